@@ -329,6 +329,14 @@ void dstb_commit_work_fn(void *arg)
 			dstb_join_explain(members->set->nodes[i]);
 }
 
+/* Refuses a command because no record can be committed. Returns -EAGAIN. */
+int dstb_commit_refuse(const struct dstb_node_set *set, struct netlink_ext_ack *extack)
+{
+	return dstb_error(extack, -EAGAIN,
+			  "volume '%s' has no quorum. Bring its nodes back. If they are lost for good, see 'dstctl volume assemble %s --rescue --dry-run'",
+			  set->client.name, set->client.name);
+}
+
 /**
  * dstb_commit_check_votes() - check that enough nodes are there to change the table
  * @set:	the nodes of the volume
@@ -362,7 +370,7 @@ int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *l
  * @extack:	gets the error message
  *
  * Context: the volume's meta_wq.
- * Return: 0, -EAGAIN or -EBUSY.
+ * Return: 0 or -EAGAIN.
  */
 int dstb_commit_before_change(struct dstb_members *members, const struct dstb_node *leaving,
 			      struct netlink_ext_ack *extack)
@@ -375,9 +383,7 @@ int dstb_commit_before_change(struct dstb_members *members, const struct dstb_no
 	spin_unlock_irq(&set->lock);
 	if (may)
 		return 0;
-	if (dstb_commit_check_votes(set, leaving, extack))
-		return -EAGAIN;
-	return dstb_error(extack, -EBUSY, "volume '%s' has no quorum", set->client.name);
+	return dstb_commit_check_votes(set, leaving, extack) ?: dstb_commit_refuse(set, extack);
 }
 
 /**

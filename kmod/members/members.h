@@ -196,6 +196,7 @@ void dstb_tick_stop(struct dstb_members *members);
 /* commit.c */
 bool dstb_commit(struct dstb_members *members);
 void dstb_commit_work_fn(void *arg);
+int dstb_commit_refuse(const struct dstb_node_set *set, struct netlink_ext_ack *extack);
 int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *leaving,
 			    struct netlink_ext_ack *extack);
 int dstb_commit_before_change(struct dstb_members *members, const struct dstb_node *leaving,

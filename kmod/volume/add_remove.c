@@ -51,15 +51,13 @@ static int check_volume(struct dstb_volume *vol, const struct dstb_node *leaving
 			struct netlink_ext_ack *extack)
 {
 	bool abandoned = leaving && dstb_node_has_mark(leaving, DSTB_MARK_ABANDONED);
-	bool quorum;
 
 	if (!READ_ONCE(vol->set.started) || READ_ONCE(vol->set.client.dead))
 		return dstb_error(extack, -EBUSY, "volume '%s' is fenced, or not in service",
 				  vol->set.client.name);
-	spin_lock_irq(&vol->path.lock);
-	quorum = vol->path.quorum && (abandoned || !vol->set.core->forced);
-	spin_unlock_irq(&vol->path.lock);
-	if (!quorum)
+	if (!READ_ONCE(vol->path.quorum))
+		return dstb_commit_refuse(&vol->set, extack);
+	if (!abandoned && READ_ONCE(vol->set.core->forced))
 		return dstb_error(extack, -EAGAIN,
 				  "volume '%s' has no quorum. First bring a missing node back, or replace it",
 				  vol->set.client.name);

@@ -355,8 +355,7 @@ static void clear_fn(void *arg)
 	struct job *job = arg;
 
 	if (!clear_extents(&job->vol->members))
-		job->err = dstb_error(job->extack, -EAGAIN, "volume '%s' has no quorum",
-				      job->vol->set.client.name);
+		job->err = dstb_commit_refuse(&job->vol->set, job->extack);
 }
 
 /* Lets all lost extents be used again. Returns 0 or a negative errno. Sleeps. */

@@ -305,8 +305,7 @@ static int change_size(struct dstb_relayout *r)
 	u32 i;
 
 	if (!dstb_commit_may_amend(&vol->members))
-		return dstb_error(r->extack, -EAGAIN, "volume '%s' has no quorum",
-				  vol->set.client.name);
+		return dstb_commit_refuse(&vol->set, r->extack);
 	err = check_state(z, false) ?: zero_new_space(z);
 	if (!err && z->nr_regions != vol->wi.nr_regions)
 		err = z->nr_regions > vol->wi.nr_regions ? add_regions(z) : clean_old_regions(z);

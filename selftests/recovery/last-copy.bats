@@ -181,6 +181,26 @@ witnessed() {
 	writes 0
 }
 
+@test "the survivor of a pair dies, and the other disk returns: the advice leads to a new disk" {
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	volume v --policy mirror "$(dm_linear flaw /dev/a)" /dev/b
+	patterns 1
+	put "$old" /dev/dst/v
+	quiet v
+	dstctl node suspend v 1
+	sleep 5
+	dm_table flaw "0 $(sectors /dev/a) error"
+	sleep 60
+	dstctl node resume v 1
+	retry 30 volume_is v state no-quorum
+	refused "volume assemble v --rescue" dstctl node replace v 0 /dev/c
+	dstctl volume assemble v --rescue
+	dstctl node replace v 0 /dev/c
+	in_sync v
+	got "$old" /dev/c
+}
+
 @test "--rescue starts a stripe whose disks are from different times" {
 	policies stripe
 	for name in a b; do disk $name 16 > /dev/null; done

@@ -175,8 +175,10 @@ static bool has_all_extents(void)
 	for (e = 0; e < view.nr_extents; e++)
 		if (!(view.places[e].holders & alive))
 			return false;
+	/* The dead disk of a pair may say that it is the survivor. The refusals advise --rescue. */
 	return 2 * count(alive) > count(view.members) ||
-	       (count(alive) == 1 && count(view.members) == 2 && faults.sure);
+	       (count(alive) == 1 && count(view.members) == 2 && faults.sure &&
+		view.info.state != DST_VOLUME_STATE_NO_QUORUM);
 }
 
 static void read_all(void)
