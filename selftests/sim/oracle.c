@@ -230,8 +230,9 @@ static void settle(const struct status *status)
 	}
 	set.sure = status->recorded & ~without_superblock();
 	map_settle();
+	/* An extent without a holder in sync must have an heir among the keepers that it had. */
 	for (e = 0; e < map.nr; e++)
-		set.keepers[e] = status->recorded & map.extents[e].holders;
+		set.keepers[e] = (status->recorded & map.extents[e].holders) ?: set.keepers[e];
 	set.intact = status->info.dirty ? 0 : set.sure;
 	set.survivor = count(volume_members()) == 2 && count(status->recorded) == 1 ? set.sure : 0;
 	set.ruined &= ~steady;
