@@ -376,12 +376,21 @@ static void renew(struct dstb_node *node)
 	dstb_inventory_set(node, new);
 }
 
+/* A trailing disk has all data when it stores the record that says so, long before its receipt. */
+static bool is_whole_by_record(const struct dstb_node *node)
+{
+	u8 flags = node->set->core->record.entries[node->index].flags;
+
+	return dstb_node_in_sync(node) ||
+	       (is_in_resync(node) && !(flags & DST_DISK_NODE_INCONSISTENT));
+}
+
 static void keep(struct dstb_node *node)
 {
 	u32 nr = node->set->map.geo.nr_extents;
 	struct dstb_inventory *inventory = node->sync.inventory;
 
-	if (dstb_node_is_whole(node)) {
+	if (is_whole_by_record(node)) {
 		if (inventory)
 			dstb_inventory_set(node, NULL);
 		return;

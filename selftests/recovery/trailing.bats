@@ -332,6 +332,24 @@ site_lost() {
 	got "$new" /dev/c
 }
 
+is_inconsistent() { [[ $("$superdump" /dev/c) =~ \"inconsistent\":\ *true ]]; }
+
+@test "an asynchronous copy has all pieces as soon as its disk says that its resync has ended" {
+	two_sites 16
+	patterns 8
+	dstctl node suspend v 2
+	put "$old" /dev/dst/v
+	dstctl node resume v 2
+	disk clone 16 > /dev/null
+	until is_inconsistent; do pause 0.02; done
+	while is_inconsistent; do pause 0.02; done
+	cut
+	dd if=/dev/c of=/dev/clone bs=1M iflag=direct oflag=direct status=none
+	dstctl volume stop v --force
+	again v /dev/clone --degraded
+	got "$old" /dev/dst/v
+}
+
 @test "a stop brings an asynchronous copy into sync, and an assembly lets it trail again" {
 	two_sites 16
 	patterns 4
