@@ -3,6 +3,7 @@
  * Opens and reads the nodes of an assembly or of a new volume. Each node has a thread, so that
  * round trips and the timeouts of dead nodes pass at the same time.
  */
+#include <linux/delay.h>
 #include <linux/netlink.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
@@ -91,9 +92,17 @@ void dstb_inspect_all(struct dstb_candidate *all, u32 nr)
 /* A step that opens a node again as the writer, if it is open as a reader. */
 int dstb_step_own(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 {
+	enum dstb_open_mode mode = c->node->set->opts.open_mode;
+	int err;
+
 	if (!dstb_node_is_inspected(c->node))
 		return 0;
-	return dstb_node_reopen(c->node, c->node->set->opts.open_mode, extack);
+	err = dstb_node_reopen(c->node, mode, extack);
+	if (err != -EBUSY || mode != DSTB_OPEN_IF_FREE)
+		return err;
+	/* A stop by force says no BYE. The target may not have noticed it yet. */
+	msleep(200);
+	return dstb_node_reopen(c->node, mode, extack);
 }
 
 static int acquire(struct dstb_candidate *c, struct netlink_ext_ack *extack)
