@@ -212,6 +212,9 @@ static void admit_blank(struct admission *a)
 	else if (err)
 		reject(node, DST_REJECTION_NOT_BLANK,
 		       "no superblock, and a sector that can't be read may have data");
+	else if (node->config.path[0] == '/' && dstb_node_path_dev(node) != node->local.dev)
+		reject(node, DST_REJECTION_WRONG_DISK,
+		       "its disk is gone, and a blank one with another name has got its device number");
 	else if (dstb_node_is_only_holder(node))
 		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is blank, and no other node has its data");

@@ -77,6 +77,21 @@ int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 index, struct netlink
 	return err ? open_error(cfg->path, index, err, extack) : 0;
 }
 
+/* Returns the device that the path of a local disk leads to now, or 0. May sleep. */
+dev_t dstb_node_path_dev(const struct dstb_node *node)
+{
+	struct fs_struct *own;
+	dev_t dev;
+	int err;
+
+	if (node->config.path[0] != '/')
+		return 0;
+	own = dstb_paths_begin();
+	err = lookup_bdev(node->config.path, &dev);
+	dstb_paths_end(own);
+	return err ? 0 : dev;
+}
+
 static struct dstb_tracker *tracker_of(const struct dstb_node *node)
 {
 	return smp_load_acquire(&node->local.tracker); /* pairs with dstb_node_bdev_track() */

@@ -745,6 +745,7 @@ int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 index, struct netlink
 void dstb_node_bdev_oldest(const struct dstb_node *node, struct dstb_oldest *oldest);
 void dstb_node_bdev_abandon(struct dstb_node *node, bool outdated);
 void dstb_node_bdev_drain(struct dstb_node *node);
+dev_t dstb_node_path_dev(const struct dstb_node *node);
 void dstb_node_bdev_track(struct dstb_node *node);
 void dstb_node_bdev_limits(struct dstb_node *node);
 u32 dstb_node_depth(const struct dstb_node *node);
