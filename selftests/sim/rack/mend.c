@@ -325,6 +325,16 @@ static void rewrite_damage(void)
 	load_drain();
 }
 
+/* The copies are equal again. The status asks for a repair that names a holder of each extent. */
+static void end_differences(void)
+{
+	unsigned int disk;
+
+	for_each_disk(disk, view.in_sync)
+		if (view.info.differing && view.members & BIT(disk))
+			dstctl(0, "volume scrub v --repair --source %u --wait", view.nodes[disk]);
+}
+
 /* A volume reads only one copy. So look at all. */
 static void check_holders(void)
 {
@@ -372,6 +382,7 @@ bool rack_mend(u64 random)
 		demand_nodes();
 	}
 	rewrite_damage();
+	end_differences();
 	demand_copies();
 	rewrite_damage();
 	has_word = false;

@@ -130,6 +130,7 @@ struct cell {
 	unsigned int oldest;
 	unsigned int newest;
 	bool zeroes;
+	unsigned int discarded; /* the last version before a discard. A disk may still show it */
 	double filled_at; /* since when it can't hold zeroes */
 	/* Since its last write: */
 	bool spoiled; /* a copy has got a bad sector */

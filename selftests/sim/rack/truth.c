@@ -120,6 +120,7 @@ void cell_renew(struct cell *cell, bool zeroes)
 		.oldest = cell->newest + zeroes,
 		.newest = cell->newest,
 		.zeroes = zeroes,
+		.discarded = zeroes ? cell->newest : cell->discarded,
 		.was_garbled = cell->was_garbled,
 		.filled_at = cell->zeroes ? now() : cell->filled_at,
 	};
@@ -317,6 +318,7 @@ static bool accept_copy(struct cell *cell, unsigned int disk, bool may_lack)
 		sector_read((char *)buf + i * SECTOR_SIZE, &content);
 		if (is_own(cell, i, &content)) {
 			has_data = true;
+			cell->zeroes |= content.key.seq <= cell->discarded;
 			if (content.key.seq < cell->oldest)
 				cell->oldest = (unsigned int)content.key.seq;
 		} else if (!i && cell->was_garbled && content.kind >= KIND_TORN) {
