@@ -42,6 +42,27 @@ static void show_listed(struct seq_file *m, struct dstb_write_intent *wi, u64 ba
 	}
 }
 
+/* Lists the regions whose resync waits for a repair. */
+static void show_waiting(struct seq_file *m, struct dstb_volume *vol)
+{
+	const struct dstb_geometry *geo = &vol->set.map.geo;
+	u64 size = BIT_ULL(vol->wi.shift), run, first, at;
+	u32 nr;
+
+	for (nr = 0; READ_ONCE(vol->set.map.nr_unlisted); nr++) {
+		guard(spinlock_irq)(&vol->set.lock);
+		if (!vol->set.started || nr >= dstb_extent_region(&vol->wi, geo->nr_extents))
+			return;
+		if (!dstb_sync_would_erase(vol->members.sync, nr))
+			continue;
+		run = geo->columns > 1 ? min_t(u64, geo->chunk, size) : size;
+		for (at = nr * size; at < (nr + 1) * size; at += run) {
+			first = dstb_sector_of(geo, at);
+			seq_printf(m, "  waits: sectors %llu to %llu\n", first, first + run - 1);
+		}
+	}
+}
+
 static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 {
 	struct dstb_session *session;
@@ -63,6 +84,10 @@ static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 	rcu_read_unlock();
 	show_listed(m, &vol->wi, 0, "lost");
 	show_listed(m, &vol->wi, DST_DISK_DISPUTED, "differ");
+	if (!percpu_ref_tryget_live(&vol->users))
+		return;
+	show_waiting(m, vol);
+	percpu_ref_put(&vol->users);
 }
 
 static int volumes_show(struct seq_file *m, void *unused)

@@ -438,7 +438,7 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 		done = (u64)node->sync.done << wi->shift;
 	}
 	/* A resync that waits has no rate, and so no time left. */
-	if (sync && dstb_resync_must_wait(sync, node))
+	if (sync && (dstb_resync_must_wait(sync, node) || READ_ONCE(node->set->map.nr_unlisted)))
 		done = 0;
 	if ((node->config.witness && nla_put_flag(skb, DST_A_NODE_WITNESS)) ||
 	    (dstb_node_emulates_zeroes(node) && nla_put_flag(skb, DST_A_NODE_EMULATES_ZEROES)) ||

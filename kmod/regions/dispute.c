@@ -59,7 +59,7 @@ bool dstb_dispute_spreads(struct dstb_write_intent *wi, const struct dstb_node *
  * @address:	of the block. Its region is locked
  *
  * Context: process; sleeps.
- * Return: false if the list can't take it.
+ * Return: false if the list can't take it, or all its keepers.
  */
 bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement *place,
 		      unsigned long legs, u64 address)
@@ -71,6 +71,9 @@ bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement 
 	bool is_listed;
 	u32 i;
 
+	/* Without a bit, the holders that are away have missed no write either. */
+	if (!test_bit(dstb_write_intent_region(wi, address), wi->bits))
+		legs = BIT(place->nr_legs) - 1;
 	dstb_lost_extent(&wi->lost, DST_DISK_DISPUTED + address, 1, &is_listed);
 	for (i = 0; i < place->nr_legs; i++) {
 		node = wi->set->nodes[place->legs[i].node];
@@ -83,7 +86,8 @@ bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement 
 	}
 	return !dstb_lost_prepare(&wi->lost) &&
 	       dstb_lost_add(&wi->lost, first, block << address % SPAN, &keepers,
-			     wi->set->nr_nodes);
+			     wi->set->nr_nodes) &&
+	       keepers.nr <= DST_DISK_KEEPERS;
 }
 
 /* Ends the dispute about @nr sectors, with the next record. Any context. */

@@ -206,6 +206,7 @@ struct dstb_sync {
 	bool scrub;			/* a scrub is running */
 	bool repair;			/* the scrub overwrites differences */
 	uuid_t source;			/* the disk that is right; null: the majority */
+	bool source_missed;		/* it was not compared in some run that it holds */
 	u32 scrub_next;			/* its next region */
 	enum dstb_scrub_gap scrub_gap;	/* of that region; @work only */
 	struct dstb_scrub_status status;

@@ -267,6 +267,8 @@ int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_placement *plac
 	for (leg = 0; leg < place->nr_legs; leg++)
 		if (can_compare(node_of(&run, leg), nr))
 			all |= BIT(leg);
+		else if (uuid_equal(&node_of(&run, leg)->disk.uuid, &sync->source))
+			WRITE_ONCE(sync->source_missed, true);
 	run.legs = all;
 	run.current_legs = all;
 	err = all ? compare(&run, false) : -EAGAIN;

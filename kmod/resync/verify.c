@@ -202,8 +202,7 @@ static bool is_held_by(const struct dstb_node_set *set, u32 extent, const uuid_t
 
 	for (i = 0; i < set->nr_data && !uuid_is_null(disk); i++)
 		if (uuid_equal(&set->nodes[i]->disk.uuid, disk))
-			return dstb_node_in_sync(set->nodes[i]) &&
-			       dstb_map_holds(&set->map, extent, i);
+			return dstb_map_holds(&set->map, extent, i);
 	return false;
 }
 

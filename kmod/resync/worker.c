@@ -465,7 +465,7 @@ static bool settles_differences(struct dstb_sync *sync)
 	scoped_guard(spinlock_irq, &sync->lock) {
 		if (!sync->scrub || sync->scrub_next < sync->wi->nr_regions)
 			return false;
-		source = sync->source;
+		source = sync->source_missed ? uuid_null : sync->source;
 		complete = !sync->status.skipped;
 		equal = complete && sync->status.errors == sync->status.mended;
 	}
@@ -686,6 +686,7 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source,
 	} else {
 		sync->repair = repair;
 		sync->source = *source;
+		sync->source_missed = false;
 		sync->status.mended = 0;
 		forget_findings(sync->set);
 		sync->scrub_next = 0;

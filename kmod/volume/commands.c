@@ -74,15 +74,7 @@ int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
 /* Looks the path up again, because the device number may have changed. */
 static void refresh_dev(struct dstb_node *node)
 {
-	struct fs_struct *own;
-	dev_t dev;
-
-	if (node->config.path[0] != '/')
-		return;
-	own = dstb_paths_begin();
-	if (!lookup_bdev(node->config.path, &dev))
-		node->local.dev = dev;
-	dstb_paths_end(own);
+	node->local.dev = dstb_node_path_dev(node) ?: node->local.dev;
 }
 
 /**
@@ -342,7 +334,7 @@ static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
 	guard(rcu)();
 	node = dstb_nodes_at(&vol->set, source);
 	/* A resync may wait for this repair. Its node counts in the regions that it has. */
-	if (!node || node->config.witness ||
+	if (!node || node->config.witness || READ_ONCE(node->sync.blank) ||
 	    !(READ_ONCE(vol->set.map.nr_unlisted) ? dstb_node_keeps_up(node) :
 						    dstb_node_in_sync(node)))
 		return dstb_error(extack, -EINVAL, "node %u is no copy that is in sync", source);

@@ -301,6 +301,29 @@ repairs() {
 	repairs --source 1
 }
 
+@test "a copy that was away during the scrub keeps its version, too" {
+	filled 3 mirror
+	dstctl node suspend v 2
+	spoil /dev/sim0 $((800 * 512)) 4096
+	not dstctl volume scrub v --wait
+	rewrite 101
+	dstctl node resume v 2
+	in_sync v
+	repairs
+}
+
+@test "so does the last of five copies" {
+	disputed 5
+	dstctl node suspend v 4
+	rewrite 101
+	dstctl node resume v 4
+	sleep 60
+	cmp -n 4096 -i $((800 * 512)):$((2848 * 512)) "$old" /dev/sim4
+	dstctl volume scrub v --repair --source 1 --wait || :
+	in_sync v
+	repairs --source 1
+}
+
 @test "so does a resync with digests" {
 	disputed 2 --checksum
 	dstctl node suspend v 1
@@ -368,6 +391,7 @@ renew() {
 	sleep 120
 	node_is v 1 dirty $((1 << 20))
 	status_says "too many places"
+	equal list "$(grep -o 'waits: .*' /sys/kernel/debug/dst/volumes)" "waits: sectors $((29 * 2048)) to $((30 * 2048 - 1))"
 	dstctl volume scrub v --repair --source 1 --wait || :
 	cmp -n $((29 << 20)) "$old" /dev/dst/v
 	dd if=/dev/b of=/dev/dst/v bs=4k skip=$((30 * 256 + 1)) seek=$((29 * 256 + 1)) count=255 iflag=direct oflag=direct status=none
@@ -426,4 +450,20 @@ renew() {
 	before=$(sum /dev/s)
 	refused "old copy of node 1" dstctl volume assemble v /dev/s /dev/w
 	equal snapshot "$(sum /dev/s)" "$before"
+}
+
+@test "a blank disk with another name does not become a node by getting its device number" {
+	filled 2 mirror
+	number=$(< /sys/block/sim1/dev)
+	dstctl node suspend v 1
+	sim 1 off 0
+	sleep 5
+	sim 5 add $((12 * 2048)) 0
+	defer sim 5 remove
+	equal number "$(< /sys/block/sim5/dev)" "$number"
+	dstctl node resume v 1
+	because 1 rejected "another name"
+	sim 1 on
+	dstctl node rejoin /dev/sim1
+	in_sync v
 }

@@ -569,7 +569,9 @@ static void add_kept_problem(json_t *volume, const json_t *node)
 				      "node %ju can't leave, because it may have the only good version of some sectors",
 				      (uintmax_t)json_number(node, "index"));
 
-	add_advice(problem, "It leaves when they are repaired or written");
+	add_advice(problem, json_number(volume, "differing") ?
+			    "It leaves after a repair of the differences" :
+			    "It leaves when they are repaired or written");
 	add_advice(problem, "'dstctl node remove' with --discard gives that version up");
 	json_object_set(problem, "node", json_object_get(node, "index"));
 }
@@ -636,13 +638,14 @@ static void add_lost_extents(json_t *problems, const struct dst_volume_info *vol
 	problem = add_problem(problems, "extents-lost",
 			      "%s are lost with the nodes that were given up. Requests for them fail",
 			      size_text(volume->lost_extents, size));
-	add_advice(problem, "List their sectors, and find the files that use them");
-	add_command(problem, "dstctl map %s", volume->name);
 	if (volume->lost_unplaced) {
 		add_advice(problem, "Before you can confirm the loss, they need other nodes");
 		add_advice(problem, "Replace those that were given up, unless healing finds room");
-		return;
 	}
+	add_advice(problem, "Save the list of their sectors, and find the files that use them");
+	add_command(problem, "dstctl map %s", volume->name);
+	if (volume->lost_unplaced)
+		return;
 	add_advice(problem, "Then confirm the loss. AFTER THAT THEY READ AS ZEROES");
 	add_command(problem, "dstctl volume clear %s", volume->name);
 }
@@ -723,6 +726,8 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 		return;
 	problem = add_problem(problems, "copies-differ", "a scrub has found that %s differ",
 			      size_text(volume->differing, size));
+	if (volume->last_scrub_skipped)
+		add_advice(problem, "Only a scrub with all nodes in sync can end this warning");
 	if (volume->copied_in_doubt) {
 		add_advice(problem,
 			   "They were copied since, so THE DATA MAY BE WRONG also where copies agree");
@@ -737,10 +742,14 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 	}
 	add_advice(problem, "Then name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
 	add_command(problem, "dstctl volume scrub %s --repair --source INDEX", volume->name);
-	if (volume->unlisted)
-		add_problem(problems, "too-many-differences",
-			    "%s differ in too many places to remember. A resync could erase the right data there, so it waits for a repair with a --source that is in sync. If a syncing node is right, name that one first",
-			    size_text(volume->unlisted, size));
+	if (!volume->unlisted)
+		return;
+	problem = add_problem(problems, "too-many-differences",
+			      "%s differ in too many places to list. A resync of them waits until a repair names a node in sync. THAT ERASES THE VERSION OF THE SYNCING NODE",
+			      size_text(volume->unlisted, size));
+	add_advice(problem, "If that is the right one, first name the syncing node");
+	add_advice(problem, "Then restore the sectors that wait, from a backup or from its disk");
+	add_command(problem, "grep waits: " SECTOR_LIST);
 }
 
 /* Appends the problems of a volume to an array, except those of its nodes. */
@@ -779,7 +788,7 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 	}
 	if (volume->doubtful && !volume->unreadable && !volume->differing)
 		add_command(add_problem(problems, "copies-in-doubt",
-					"%s keep all their copies, until DST has read each of them without an error. To try that now",
+					"%s had a difference or a read error, and keep all their copies until DST has read these again. It tries that by itself. To try now",
 					size_text(volume->doubtful, size)),
 			    "dstctl volume scrub %s", volume->name);
 	add_differences(problems, volume);
