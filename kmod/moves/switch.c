@@ -100,6 +100,23 @@ static bool is_unchanged(const struct dstb_members *members, const struct dstb_b
 	return true;
 }
 
+/* A disk with last copies stays in use although it fails. It must not get more of them. */
+static bool has_failing_newcomer(const struct dstb_members *members, const struct dstb_extent *from,
+				 const struct dstb_extent *to)
+{
+	const struct dstb_core *core = members->set->core;
+	const struct dstb_node *node;
+	u32 i;
+
+	for (i = 0; i < to->nr; i++) {
+		node = holder(members, to, i);
+		if (dstb_extent_find(from, node->index) == from->nr && dstb_node_in_sync(node) &&
+		    core->members[node->index].stamp != core->stamp)
+			return true;
+	}
+	return false;
+}
+
 static int check(struct dstb_members *members, const struct dstb_baseline *baseline,
 		 const struct dstb_switch *s, const struct dstb_extent *from)
 {
@@ -121,6 +138,8 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 	/* The first copy serves the reads of an unclean region, so it must stay the first (R3). */
 	if (!dstb_same_holders(from, &s->to) && dstb_extent_is_unclean(wi, s->extent))
 		return -EAGAIN;
+	if (has_failing_newcomer(members, from, &s->to))
+		return -EIO;
 	left = dstb_core_switch_needs_bits(members->set->core, from, &s->to);
 	for (; left; left &= left - 1)
 		if (dstb_bitmap_is_bad(wi, dstb_piece_region(wi, s->extent, __ffs(left))))
