@@ -302,6 +302,7 @@ static int change_size(struct dstb_relayout *r)
 	struct resize *z = container_of(r, struct resize, r);
 	struct dstb_volume *vol = r->vol;
 	int err;
+	u64 end;
 	u32 i;
 
 	if (!dstb_commit_may_amend(&vol->members))
@@ -317,8 +318,11 @@ static int change_size(struct dstb_relayout *r)
 		WRITE_ONCE(vol->set.nodes[i]->data_sectors, z->sizes[i]);
 		vol->members.super->nodes[i].size = z->sizes[i];
 	}
-	if (z->shrink)
+	if (z->shrink) {
+		end = dstb_address_end(&vol->set.map.geo);
+		dstb_dispute_end(&vol->wi, end, DST_DISK_DISPUTED - end);
 		dstb_moves_discard(&vol->moves);
+	}
 	if (dstb_commit(&vol->members))
 		return 0;
 	return dstb_error(r->extack, -EIO,
