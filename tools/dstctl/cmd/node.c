@@ -142,6 +142,9 @@ static int report_removal(const struct context *ctx, const char *what, uint32_t 
 		printf("Node %u (%s) is leaving. %s\n", index, node.where,
 		       node.abandoned ? "DST removes it when its data has been rebuilt." :
 					"Keep its disk connected until DST has removed it.");
+	if (leaving && !ctx->json && successor >= 0)
+		printf("Until then the new disk is node %u, and later nodes have moved up by one.\n",
+		       index + 1);
 	return status;
 }
 
