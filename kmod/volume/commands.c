@@ -336,7 +336,7 @@ static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
 	/* A resync may wait for this repair. Its node counts in the regions that it has. */
 	if (!node || node->config.witness || READ_ONCE(node->sync.blank) ||
 	    !(READ_ONCE(vol->set.map.nr_unlisted) ? dstb_node_keeps_up(node) :
-						    dstb_node_in_sync(node)))
+	      dstb_node_in_sync(node) || dstb_node_is_async_copy(node)))
 		return dstb_error(extack, -EINVAL, "node %u is no copy that is in sync", source);
 	*disk = node->disk.uuid;
 	return 0;

@@ -339,14 +339,26 @@ is_inconsistent() { [[ $("$superdump" /dev/c) =~ \"inconsistent\":\ *true ]]; }
 	patterns 8
 	dstctl node suspend v 2
 	put "$old" /dev/dst/v
-	dstctl node resume v 2
 	disk clone 16 > /dev/null
+	slow_link init far delay 300ms limit 100000
+	dstctl node resume v 2
 	until is_inconsistent; do pause 0.02; done
 	while is_inconsistent; do pause 0.02; done
 	cut
 	dd if=/dev/c of=/dev/clone bs=1M iflag=direct oflag=direct status=none
 	dstctl volume stop v --force
 	again v /dev/clone --degraded
+	got "$old" /dev/dst/v
+}
+
+@test "an asynchronous copy can be the source of a repair" {
+	two_sites 16
+	patterns 4
+	put "$old" /dev/dst/v
+	sleep 5
+	for name in a b; do dd if=/dev/urandom of=/dev/$name bs=4k seek=300 count=1 oflag=direct status=none; done
+	not dstctl volume scrub v --wait
+	dstctl volume scrub v --repair --source 2 --wait
 	got "$old" /dev/dst/v
 }
 
