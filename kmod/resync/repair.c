@@ -417,6 +417,9 @@ static void find_bad_blocks(struct search *s)
 		len = min(nr_sectors - at, PART);
 		if (!has_lost(d, at, len) && !read_part(d, d->leg, at, len, d->copier->part))
 			continue;
+		/* On a long link, the good parts alone would leave time for only one bad block. */
+		if (bitmap_empty(s->lost, nr_sectors))
+			s->end = jiffies + MAX_LOCKED;
 		for (i = at; i < at + len && !err; i += block_sectors(d)) {
 			err = try_block(s, i);
 			if (test_bit(i, s->lost) && must_yield(s))
