@@ -194,6 +194,7 @@ static int note_disputes(const struct run *run, u32 quorum, bool repair)
 	u32 extent = dstb_region_extent(sync->wi, run->nr);
 	/* An unfinished write may explain the difference. The resync must end that (R3). */
 	bool lists = !test_bit(run->nr, sync->wi->unclean);
+	u64 found = 0;
 
 	for (at = 0; at < run->place->nr_sectors; at += block) {
 		if (!is_disputed(run, at, block, quorum, repair)) {
@@ -201,8 +202,9 @@ static int note_disputes(const struct run *run, u32 quorum, bool repair)
 				dstb_dispute_end(sync->wi, run->sector + at, block);
 			continue;
 		}
+		found += block;
 		scoped_guard(spinlock_irq, &sync->lock)
-			sync->status.last.differing = sync->status.last.differing ?: 1;
+			sync->status.last.differing = max(sync->status.last.differing, found);
 		if (!dstb_sync_note_doubt(sync, extent, 0))
 			return -EAGAIN;
 		if (lists &&
