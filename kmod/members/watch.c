@@ -373,6 +373,9 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	if (timeout_ms && disk_ms + 2 * MSEC_PER_SEC > timeout_ms &&
 	    disk_ms > peer_ms + MSEC_PER_SEC)
 		WRITE_ONCE(node->disk.unanswered.collects, true);
+	/* It has answered after all. Its next quick error must not count as silence. */
+	else if (disk_ms < MSEC_PER_SEC && READ_ONCE(node->ready) && !dstb_node_is_breaking(node))
+		WRITE_ONCE(node->disk.unanswered.collects, false);
 	if (!timeout_ms && peer_ms >= limit)
 		ops->abort(node, "the peer stopped responding");
 	else if (hangs)
