@@ -96,7 +96,9 @@ static void draw_sites(u64 random)
 	far = machine_of(volume.disks[volume.nr_disks - 1]);
 	volume.far = BIT(far);
 	/* A stripe can keep its copies apart only if both sites have as many nodes. */
-	volume.zones |= !strcmp(volume.policy, "stripe") && volume.copies > 1 && volume.nr_disks % 2;
+	volume.zones |= !strcmp(volume.policy, "stripe") && volume.copies > 1 &&
+			volume.nr_disks % 2;
+	volume.zones |= !strcmp(volume.policy, "spread") && volume.copies > 2;
 	for (m = 0; m < MACHINES; m++) {
 		if (m == far)
 			continue;
