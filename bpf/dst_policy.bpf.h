@@ -87,6 +87,17 @@ static __always_inline __u64 dstb_fewest_slots(struct dstb_layout_args *args)
 	return fewest;
 }
 
+/* For layout(): returns true if the nodes are on more than one machine. */
+static __always_inline bool dstb_has_machines(struct dstb_layout_args *args)
+{
+	__u32 i;
+
+	bpf_for(i, 1, args->nr_nodes)
+		if (dstb_get_node(args, i).machine != dstb_get_node(args, 0).machine)
+			return true;
+	return false;
+}
+
 /* For layout(): sets copies, and min_copies from the parameter of that name. May refuse. */
 static __always_inline int dstb_set_copies(struct dstb_layout_args *args, __u64 copies)
 {

@@ -41,7 +41,7 @@ int dst_export_spec__new(struct dst_handle *handle, const char *name, const char
 		err = dsti_check_name(handle, "export", name, DST_EXPORT_NAME_MAX);
 	if (err)
 		return err;
-	path = realpath(device, NULL);
+	path = strcmp(device, "none") ? realpath(device, NULL) : strdup(device);
 	if (!path)
 		return dsti_error(handle, -errno, "device '%s': %m", device);
 	spec = calloc(1, sizeof(*spec));

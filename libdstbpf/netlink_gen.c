@@ -70,6 +70,11 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_FULL, "full", NULL },
 	{ DST_A_NODE_HEIR, "heir", NULL },
 	{ DST_A_NODE_ABANDONED, "abandoned", NULL },
+	{ DST_A_NODE_MACHINE, "machine", NULL },
+	{ DST_A_NODE_HERE, "here", NULL },
+	{ DST_A_NODE_VOTES, "votes", NULL },
+	{ DST_A_NODE_MACHINE_NEEDED, "machine-needed", NULL },
+	{ DST_A_NODE_ZONE_NEEDED, "zone-needed", NULL },
 	{ 0 },
 };
 
@@ -180,6 +185,16 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_OLD_EXTENTS, "old-extents", NULL },
 	{ DST_A_VOLUME_ABSENT, "absent", NULL },
 	{ DST_A_VOLUME_LOST_UNPLACED, "lost-unplaced", NULL },
+	{ DST_A_VOLUME_HAS_VOTES, "has-votes", NULL },
+	{ DST_A_VOLUME_SPARE_VOTES, "spare-votes", NULL },
+	{ DST_A_VOLUME_ROOM_FOR_MACHINE, "room-for-machine", NULL },
+	{ DST_A_VOLUME_CROWDED, "crowded", NULL },
+	{ DST_A_VOLUME_NO_FAILOVER, "no-failover", NULL },
+	{ DST_A_VOLUME_HAS_STANDBY, "has-standby", NULL },
+	{ DST_A_VOLUME_NO_ROUTE, "no-route", NULL },
+	{ DST_A_VOLUME_SPLIT_BRAIN, "split-brain", NULL },
+	{ DST_A_VOLUME_STANDBY_LACKS_POLICY, "standby-lacks-policy", NULL },
+	{ DST_A_VOLUME_SUCCESSOR, "successor", NULL },
 	{ 0 },
 };
 
@@ -524,6 +539,7 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 	info->key = "";
 	info->primary = "";
 	info->move_reason = "";
+	info->no_failover = "";
 	mnl_attr_for_each_payload(attrs.first, attrs.len) {
 		switch (mnl_attr_get_type(attr)) {
 		case DST_A_VOLUME_NAME:
@@ -781,6 +797,33 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_LOST_UNPLACED:
 			info->lost_unplaced = dsti_u64(attr);
 			break;
+		case DST_A_VOLUME_HAS_VOTES:
+			info->has_votes = true;
+			break;
+		case DST_A_VOLUME_SPARE_VOTES:
+			info->spare_votes = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_ROOM_FOR_MACHINE:
+			info->room_for_machine = true;
+			break;
+		case DST_A_VOLUME_CROWDED:
+			info->crowded = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_NO_FAILOVER:
+			info->no_failover = dsti_str(attr);
+			break;
+		case DST_A_VOLUME_NO_ROUTE:
+			info->no_route = true;
+			break;
+		case DST_A_VOLUME_SPLIT_BRAIN:
+			info->split_brain = true;
+			break;
+		case DST_A_VOLUME_STANDBY_LACKS_POLICY:
+			info->standby_lacks_policy = true;
+			break;
+		case DST_A_VOLUME_HAS_STANDBY:
+			info->has_standby = true;
+			break;
 		}
 	}
 }
@@ -943,6 +986,21 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_ABANDONED:
 			info->abandoned = true;
+			break;
+		case DST_A_NODE_MACHINE:
+			info->machine = dsti_u32(attr);
+			break;
+		case DST_A_NODE_HERE:
+			info->here = true;
+			break;
+		case DST_A_NODE_VOTES:
+			info->votes = dsti_u32(attr);
+			break;
+		case DST_A_NODE_MACHINE_NEEDED:
+			info->machine_needed = true;
+			break;
+		case DST_A_NODE_ZONE_NEEDED:
+			info->zone_needed = true;
 			break;
 		}
 	}

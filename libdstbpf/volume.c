@@ -425,6 +425,9 @@ int dst_volume__demote(struct dst_handle *handle, const char *name,
 	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
 	put_flag(nlh, DST_A_VOLUME_FORCE, known.force);
 	put_flag(nlh, DST_A_VOLUME_FAILED, known.failed);
+	known.to[sizeof(known.to) - 1] = '\0';
+	if (*known.to)
+		mnl_attr_put_strz(nlh, DST_A_VOLUME_SUCCESSOR, known.to);
 	return dsti_talk(handle, nlh, NULL);
 }
 

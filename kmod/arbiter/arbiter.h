@@ -87,6 +87,8 @@ struct dstb_grant {
 	bool left;			/* the initiator has sent BYE */
 	u16 bye_flags;			/* DST_WIRE_F_* of that BYE */
 	int ready;			/* 1: a standby, whose last PING had DST_WIRE_F_READY */
+	int notes;			/* DST_WIRE_NOTE_* of its last PING */
+	bool has_rival;			/* another initiator was a writer when it began */
 	bool fenced;			/* another writer has taken over */
 };
 
@@ -96,12 +98,14 @@ struct dstb_grant {
  *		dstb_grant_close() yet
  * @check:	returns a status and its message, if the target has its own reason for a refusal
  * @is_broken:	returns true if a connection of the session is broken
+ * @is_deaf:	returns true if no further command of a DST_WIRE_FORWARD session can arrive
  */
 struct dstb_arbiter_ops {
 	void (*end)(struct dstb_grant *grant, u32 status, const char *why);
 	u32 (*check)(const struct dstb_arbiter *arb, const struct dstb_claim *claim,
 		     const struct dst_wire_hello *hello, char *text);
 	bool (*is_broken)(const struct dstb_grant *grant);
+	bool (*is_deaf)(const struct dstb_grant *grant);
 };
 
 /* An export as the rules know it. */
@@ -116,6 +120,8 @@ struct dstb_arbiter {
 	char last_denied[DSTB_WHY_LEN];	/* the address of the last one, and the reason */
 	struct dstb_silence silence;	/* in jiffies */
 	atomic_t standbys;		/* sessions that are ready */
+	atomic_t notes[DST_WIRE_NOTES];	/* sessions with each note */
+	u64 last_writer;		/* from dstb_writer_id(); 0 if there was none */
 };
 
 /**
@@ -151,6 +157,12 @@ static inline u64 dstb_target_random_id(void)
 static inline bool dstb_same_volume(const struct dstb_identity *a, const struct dstb_identity *b)
 {
 	return !memcmp(a->client, b->client, sizeof(a->client));
+}
+
+/* Shared writers expect each other, so they count as one. */
+static inline u64 dstb_writer_id(const struct dstb_identity *ident, u8 role)
+{
+	return role == DST_WIRE_SHARED ? ~0ULL : ident->instance;
 }
 
 /* Returns the milliseconds since a writer was heard, or DST_WIRE_RELEASED. Any context. */
@@ -209,7 +221,8 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 			  const struct dst_wire_hello *hello, u32 max_conns);
 void dstb_grant_welcome(const struct dstb_grant *grant, struct dst_wire_welcome *w);
 void dstb_grant_open(struct dstb_grant *grant);
-u64 dstb_grant_ping(struct dstb_grant *grant, u16 flags);
+u16 dstb_arbiter_notes(const struct dstb_arbiter *arb);
+u64 dstb_grant_ping(struct dstb_grant *grant, const struct dstb_wire_msg *ping);
 void dstb_grant_bye(struct dstb_grant *grant, u16 flags);
 void dstb_grant_break(struct dstb_grant *grant, const char *why);
 void dstb_grant_end(struct dstb_grant *grant, u32 status, const char *why);

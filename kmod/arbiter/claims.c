@@ -176,6 +176,10 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_arbite
 	if (arb->config.read_only && claim->wanted.role != DST_WIRE_READER)
 		return dstb_refuse(text, DST_WIRE_EROFS,
 				   "export '%s' is read-only: use it with --raw --read-only", name);
+	if (hello->hello_flags & DST_WIRE_HELLO_IF_LAST && arb->last_writer &&
+	    arb->last_writer != dstb_writer_id(&claim->ident, claim->wanted.role))
+		return dstb_refuse(text, DST_WIRE_EFENCED,
+				   "another writer has used export '%s' meanwhile", name);
 	/* This is checked again when the fenced session has ended. It may have sent a last PING. */
 	if (claim->wanted.flags & DST_WIRE_HELLO_IF_SILENT &&
 	    dstb_arbiter_silence(arb) < le32_to_cpu(hello->failover_ms))
@@ -215,7 +219,12 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_arbiter *arb, bool
 	list_for_each_entry(grant, &arb->grants, list) {
 		if (dstb_claim_is_from(claim, &grant->ident, &grant->peer, grant->right) ||
 		    is_predecessor(grant, claim)) {
-			*wait = true;
+			/* A shared volume orders the writes that it has, and a read may hang. */
+			if (grant->held.role == DST_WIRE_FORWARD &&
+			    claim->wanted.role == DST_WIRE_FORWARD && arb->ops->is_deaf(grant))
+				count(&stay, claim, grant->held.role, grant->right, &grant->peer);
+			else
+				*wait = true;
 			continue;
 		}
 		verdict = conflict(claim, &grant->ident, &grant->held);

@@ -48,6 +48,9 @@ static bool is_allowed(const struct dstb_grant *grant, const struct dstb_access 
 {
 	u32 needed = grant->held.role == DST_WIRE_READER ? DST_RIGHT_READ : DST_RIGHT_WRITE, i;
 
+	/* A standby promises to take over. */
+	if (grant->held.flags & DST_WIRE_HELLO_STANDBY)
+		needed = DST_RIGHT_TAKEOVER;
 	for (i = 1; i < grant->nr_conns; i++)
 		if (grant->joined >> i & 1 && dstb_access_right(access, &grant->peers[i]) < needed)
 			return false;

@@ -27,6 +27,10 @@ void dstb_claim_kick(struct dstb_arbiter *arb)
 void dstb_grant_init(struct dstb_grant *grant, struct dstb_arbiter *arb,
 		     const struct dstb_claim *claim)
 {
+	const struct dstb_grant *other;
+
+	list_for_each_entry(other, &arb->grants, list)
+		grant->has_rival |= dstb_role_writes(other->held.role) && !other->dead;
 	grant->arbiter = arb;
 	grant->id = dstb_target_random_id();
 	grant->ident = claim->ident;
@@ -73,7 +77,8 @@ void dstb_grant_welcome(const struct dstb_grant *grant, struct dst_wire_welcome 
 		.version = DST_WIRE_VERSION,
 		.nr_conns = cpu_to_le16(grant->nr_conns),
 		.depth = cpu_to_le16(lim->depth),
-		.device = cpu_to_le16(lim->read_only ? DST_WIRE_DEV_READ_ONLY : 0),
+		.device = cpu_to_le16((lim->read_only ? DST_WIRE_DEV_READ_ONLY : 0) |
+				      (grant->has_rival ? DST_WIRE_DEV_HAS_WRITER : 0)),
 		.max_request = cpu_to_le32(lim->max_request),
 		.window = cpu_to_le32(grant->window),
 		.features = cpu_to_le32(lim->features),
@@ -92,28 +97,51 @@ void dstb_grant_open(struct dstb_grant *grant)
 	struct dstb_arbiter *arb = grant->arbiter;
 
 	list_add_tail(&grant->list, &arb->grants);
-	if (dstb_role_writes(grant->held.role))
-		dstb_silence_begin(&arb->silence, jiffies, !grant->nr_conns);
+	if (!dstb_role_writes(grant->held.role))
+		return;
+	dstb_silence_begin(&arb->silence, jiffies, !grant->nr_conns);
+	arb->last_writer = dstb_writer_id(&grant->ident, grant->held.role);
+}
+
+static void set_notes(struct dstb_grant *grant, int notes)
+{
+	int before = xchg(&grant->notes, notes), i;
+
+	for (i = 0; notes != before && i < DST_WIRE_NOTES; i++)
+		atomic_add((notes >> i & 1) - (before >> i & 1), &grant->arbiter->notes[i]);
+}
+
+/* Returns the DST_WIRE_NOTE_* of all sessions. Any context. */
+u16 dstb_arbiter_notes(const struct dstb_arbiter *arb)
+{
+	u16 notes = 0, i;
+
+	for (i = 0; i < DST_WIRE_NOTES; i++)
+		notes |= (atomic_read(&arb->notes[i]) > 0) << i;
+	return notes;
 }
 
 /**
  * dstb_grant_ping() - handle a PING
  * @grant:	its session
- * @flags:	of its header
+ * @ping:	its header
  *
  * Context: any.
  * Return: the field "sector" of the reply.
  */
-u64 dstb_grant_ping(struct dstb_grant *grant, u16 flags)
+u64 dstb_grant_ping(struct dstb_grant *grant, const struct dstb_wire_msg *ping)
 {
 	struct dstb_arbiter *arb = grant->arbiter;
-	int ready = !!(flags & DST_WIRE_F_READY);
+	int ready = !!(ping->flags & DST_WIRE_F_READY);
 
 	/* Only a session with DST_WIRE_HELLO_STANDBY is known to have the right to take over. */
 	if (grant->held.flags & DST_WIRE_HELLO_STANDBY)
 		atomic_add(ready - xchg(&grant->ready, ready), &arb->standbys);
+	if (grant->held.flags & DST_WIRE_HELLO_STANDBY || grant->held.role == DST_WIRE_WRITER)
+		set_notes(grant, (int)ping->sector);
 	dstb_grant_heard(grant);
-	return (u64)atomic_read(&arb->standbys) << 32 | dstb_arbiter_silence(arb);
+	return (u64)dstb_arbiter_notes(arb) << 48 | (u64)(u16)atomic_read(&arb->standbys) << 32 |
+	       dstb_arbiter_silence(arb);
 }
 
 /* Reports the initiator's BYE, with the flags of its header. Any context. */
@@ -154,5 +182,6 @@ void dstb_grant_close(struct dstb_grant *grant)
 				 grant->right == DST_RIGHT_TAKEOVER &&
 				 grant->bye_flags & DST_WIRE_F_RELEASE);
 	atomic_add(-grant->ready, &arb->standbys);
+	set_notes(grant, 0);
 	dstb_claim_kick(arb);
 }

@@ -45,10 +45,16 @@ struct dstb_primary {
  * @error:	why the last one has failed
  * @wary_until:	jiffies until which it waits for all nodes that answer, after such a failure; or 0
  * @yields_to:	after a demote: it makes no claim while the latest record has this writer's term
+ * @takes_back:	it does make one, if no successor has appeared in time
+ * @suspect:	it has stepped down for lack of nodes, so the other standbys go first
+ * @fork:	see dstb_elect_standby()
+ * @heard:	the DST_WIRE_NOTE_* that the nodes have reported
+ * @notes:	its own
+ * @routed:	jiffies at which its requests last had a route, or no primary was heard
  * @failures:	demotes in a row because a service had failed
  * @failed:	jiffies of the last one
  * @asked:	jiffies at which it asked the primary to hand over; 0 if it does not wait for that
- * @has_primary: half of the nodes hear a writer
+ * @has_primary: nodes with half of the votes hear a writer
  */
 struct dstb_standby {
 	unsigned long next_claim;
@@ -57,6 +63,12 @@ struct dstb_standby {
 	char error[DSTB_MSG_LEN];
 	unsigned long wary_until;
 	u64 yields_to;
+	bool takes_back;
+	bool suspect;
+	struct dstb_last_fork fork;
+	u16 heard;
+	u16 notes;
+	unsigned long routed;
 	u32 failures;
 	unsigned long failed;
 	unsigned long asked;
@@ -83,7 +95,7 @@ struct dstb_standby {
  * @reason:	why a standby could not take over, or empty
  * @since:	jiffies of the last change of its role, or of its connection if it is raw
  * @primary:	needs only @step_lock
- * @standby:	likewise, except for @standby.has_primary
+ * @standby:	likewise, except for @standby.has_primary and @standby.notes
  */
 struct dstb_attachment {
 	struct dstb_holder holder;
@@ -137,7 +149,7 @@ int dstb_attach_standby(struct net *net, struct dstb_volume_config *cfg,
 int dstb_attach_raw(struct net *net, const struct dstb_volume_config *cfg,
 		    struct netlink_ext_ack *extack);
 int dstb_attach_stop(struct dstb_attachment *att, bool force, struct netlink_ext_ack *extack);
-int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed,
+int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed, const char *to,
 		       struct netlink_ext_ack *extack);
 int dstb_attach_promote(struct dstb_attachment *att, struct netlink_ext_ack *extack);
 int dstb_attach_clear(struct dstb_attachment *att, struct netlink_ext_ack *extack);

@@ -110,6 +110,7 @@ struct dstb_attachment *dstb_attach_new(struct net *net, const struct dstb_volum
 	att->holder.client = &att->client;
 	att->since = jiffies;
 	att->standby.next_claim = jiffies;
+	att->standby.routed = jiffies;
 	att->super = raw ? NULL : kvzalloc(sizeof(*att->super), GFP_KERNEL);
 	att->cfg = kvmemdup(cfg, sizeof(*cfg), GFP_KERNEL);
 	if (att->cfg) {

@@ -7,11 +7,11 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
-#include "attach/attach.h"
+#include "attach/verdict.h"
 #include "lib/event.h"
 
 #define ROLE_WAIT	(10 * HZ)	/* for a change of the role */
-#define READY_WAIT	(3 * HZ)	/* for a standby, before a demote is refused */
+#define READY_WAIT	(6 * HZ)	/* for a standby, before a demote is refused */
 #define PENALTY		(60UL * HZ)	/* without a claim, after a service has failed */
 #define FORGIVEN	(3600UL * HZ)
 
@@ -59,6 +59,35 @@ int dstb_attach_volume(struct dstb_volume *vol, const struct dstb_volume_config 
 	return run_or_discard(att, err, extack);
 }
 
+static bool is_known(const struct dstb_volume_config *cfg, const struct dstb_node_config *node)
+{
+	const struct dstb_node_config *known;
+
+	for (known = cfg->nodes; known < cfg->nodes + cfg->nr_nodes; known++)
+		if (!strcmp(known->path, node->path) &&
+		    (node->path[0] || (dstb_addr_equal(&known->addr, &node->addr) &&
+				       !strcmp(known->export, node->export))))
+			return true;
+	return false;
+}
+
+/*
+ * A forced assembly asks only the given nodes. But this one must find the others when they return:
+ * they could elect a second primary, or have one.
+ */
+static void add_absent(const struct dstb_attachment *att, struct dstb_volume_config *cfg)
+{
+	const struct dstb_node_config *node;
+
+	for (node = att->cfg->nodes; node < att->cfg->nodes + att->cfg->nr_nodes; node++) {
+		if (is_known(cfg, node) || cfg->nr_nodes == DSTB_MAX_NODES)
+			continue;
+		__set_bit(cfg->nr_nodes, cfg->absent);
+		cfg->nodes[cfg->nr_nodes] = *node;
+		cfg->nodes[cfg->nr_nodes++].learned = true;
+	}
+}
+
 /* The operator assembles the volume of a standby, as with --takeover or --degraded. */
 static int assemble_attached(struct dstb_attachment *att, struct dstb_volume_config *cfg,
 			     struct dstb_volume **volp, struct netlink_ext_ack *extack)
@@ -75,6 +104,8 @@ static int assemble_attached(struct dstb_attachment *att, struct dstb_volume_con
 	cfg->grace_given = att->cfg->grace_given;
 	if (!cfg->key[0])
 		strscpy(cfg->key, att->cfg->key);
+	if (cfg->risk == DSTB_RISK_DEGRADED)
+		add_absent(att, cfg);
 	err = dstb_volume_make(att->client.net, cfg, true, volp, extack);
 	if (err)
 		return err;
@@ -122,6 +153,23 @@ int dstb_attach_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 	return err;
 }
 
+/* A standby that has lost track of its volume learns where to look. Needs the step_lock. */
+static void add_nodes(struct dstb_attachment *att, const struct dstb_volume_config *cfg)
+{
+	const struct dstb_node_config *node;
+
+	for (node = cfg->nodes; !att->vol && node < cfg->nodes + cfg->nr_nodes; node++) {
+		if (!dstb_node_export(node) || is_known(att->cfg, node) ||
+		    att->cfg->nr_nodes == DSTB_MAX_NODES ||
+		    (!node->path[0] && dstb_addr_is_own(att->client.net, &node->addr) &&
+		     dstb_export_instance_of(att->client.net, node->export)))
+			continue;
+		dstb_sight_close(att);
+		guard(mutex)(&att->lock);
+		att->cfg->nodes[att->cfg->nr_nodes++] = *node;
+	}
+}
+
 static int attach_again(struct dstb_attachment *att, const struct dstb_volume_config *cfg,
 			struct netlink_ext_ack *extack)
 {
@@ -135,6 +183,7 @@ static int attach_again(struct dstb_attachment *att, const struct dstb_volume_co
 	if (cfg->key[0])
 		strscpy(att->cfg->key, cfg->key);
 	mutex_unlock(&att->lock);
+	add_nodes(att, cfg);
 	mutex_unlock(&att->step_lock);
 	return 0;
 }
@@ -291,21 +340,40 @@ static bool wait_for_role(struct dstb_attachment *att, bool primary, int request
 	return true;
 }
 
+/* Names the successor in the record; NULL for any. Returns why it could not take over, or NULL. */
+static const char *offer(struct dstb_attachment *att, const char *to, bool force)
+{
+	u16 wanted = force ? DST_WIRE_NOTE_NAMED : DST_WIRE_NOTE_CHOSEN;
+	u32 id = to ? dstb_successor_id(to) : 0;
+	struct dstb_volume *vol;
+	const char *why;
+
+	guard(mutex)(&att->lock);
+	vol = att->vol;
+	if (!vol || !percpu_ref_tryget_live(&vol->users))
+		return NULL;
+	if (xchg(&vol->members.wish.successor, id) != id)
+		dstb_nodes_kick_commit(&vol->set);
+	why = force ? NULL : dstb_verdict_heard(&vol->set);
+	if (!why && to && !(dstb_watch_standbys(&vol->set).notes & wanted))
+		why = "none that is ready has that host name, or that address without a port";
+	percpu_ref_put(&vol->users);
+	return why;
+}
+
 /* A machine that has just become a standby needs a moment to say that it is ready. */
-static void wait_for_standby(struct dstb_attachment *att)
+static int find_successor(struct dstb_attachment *att, const char *to, bool force,
+			  struct netlink_ext_ack *extack)
 {
 	unsigned long end = jiffies + READY_WAIT;
-	bool waits;
+	const char *why;
 
-	do {
-		mutex_lock(&att->lock);
-		waits = att->vol && percpu_ref_tryget_live(&att->vol->users);
-		if (waits) {
-			waits = !dstb_watch_standbys(&att->vol->set);
-			percpu_ref_put(&att->vol->users);
-		}
-		mutex_unlock(&att->lock);
-	} while (waits && time_before(jiffies, end) && !msleep_interruptible(50));
+	while ((why = offer(att, to, force)))
+		if (time_after(jiffies, end) || msleep_interruptible(50))
+			return dstb_error(extack, -ENOLINK,
+					  "no standby would take over if this machine failed: %s. See 'dstctl status %s' on each machine%s",
+					  why, att->client.name, force ? "" : ", or use --force");
+	return 0;
 }
 
 /* Needs the step_lock. */
@@ -314,19 +382,13 @@ static int begin_demote(struct dstb_attachment *att, bool force, bool failed,
 {
 	struct dstb_standby *standby = &att->standby;
 	struct dstb_volume *vol = att->vol;
-	bool alone;
 
-	if (!vol || !percpu_ref_tryget_live(&vol->users))
+	if (!vol || percpu_ref_is_dying(&vol->users))
 		return dstb_error(extack, -EALREADY, "this machine is not the primary of '%s'",
-				  att->client.name);
-	alone = !dstb_watch_standbys(&vol->set) || !vol->set.client.failover_ms;
-	percpu_ref_put(&vol->users);
-	if (alone && !force && !failed)
-		return dstb_error(extack, -ENOLINK,
-				  "no standby would take over. Run 'dstctl volume attach %s' on another machine, or use --force",
 				  att->client.name);
 	if (!failed) {
 		standby->yields_to = READ_ONCE(vol->set.client.term);
+		standby->takes_back = !force;
 		return 0;
 	}
 	if (jiffies - standby->failed > FORGIVEN)
@@ -336,25 +398,12 @@ static int begin_demote(struct dstb_attachment *att, bool force, bool failed,
 	return 0;
 }
 
-/**
- * dstb_attach_demote() - release the volume, and make this machine a standby
- * @att:	the attachment, not raw
- * @force:	also without a standby, and if the block device is open
- * @failed:	a service has failed. The machine then abstains for a time, instead of until another
- *		one has been the primary
- * @extack:	gets the error message
- *
- * Context: process, sleeps.
- * Return: 0 or a negative errno.
- */
-int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed,
-		       struct netlink_ext_ack *extack)
+static int demote(struct dstb_attachment *att, bool force, bool failed,
+		  struct netlink_ext_ack *extack)
 {
 	bool shared = has_proxy(att), in_use;
 	int err;
 
-	if (!force && !failed)
-		wait_for_standby(att);
 	if (mutex_lock_killable(&att->step_lock))
 		return interrupted(extack);
 	err = begin_demote(att, force, failed, extack);
@@ -371,9 +420,34 @@ int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed,
 				 att->client.name);
 	if (err && err != -EINTR && !mutex_lock_killable(&att->step_lock)) {
 		if (att->vol)
-			att->standby = (struct dstb_standby) { .next_claim = jiffies };
+			att->standby = (struct dstb_standby) {
+				.next_claim = jiffies, .routed = jiffies,
+			};
 		mutex_unlock(&att->step_lock);
 	}
+	return err;
+}
+
+/**
+ * dstb_attach_demote() - release the volume, and make this machine a standby
+ * @att:	the attachment, not raw
+ * @force:	also without a standby, and if the block device is open
+ * @failed:	a service has failed. The machine then abstains for a time, instead of until another
+ *		one has been the primary
+ * @to:		the host name or address of the standby that is to take over; NULL for any
+ * @extack:	gets the error message
+ *
+ * Context: process, sleeps.
+ * Return: 0 or a negative errno.
+ */
+int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed, const char *to,
+		       struct netlink_ext_ack *extack)
+{
+	int err = (force || failed) && !to ? 0 : find_successor(att, to, force, extack);
+
+	err = err ?: demote(att, force, failed, extack);
+	if (err)
+		offer(att, NULL, true);
 	return err;
 }
 

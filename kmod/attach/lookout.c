@@ -47,6 +47,21 @@ s64 dstb_lookout_silence(struct dstb_lookout *lookout, u32 i)
 	return min_t(s64, (s64)report.silence_ms + jiffies_to_msecs(age), DST_WIRE_RELEASED);
 }
 
+/* Returns the DST_WIRE_NOTE_* that any node has reported lately. Any context. */
+u16 dstb_lookout_notes(struct dstb_lookout *lookout)
+{
+	struct dstb_report report;
+	u16 notes = 0;
+	u32 i;
+
+	for (i = 0; i < lookout->nr; i++) {
+		get_report(lookout->nodes[i].node, false, &report);
+		if (time_before_eq(jiffies, report.time + FRESH))
+			notes |= report.notes;
+	}
+	return notes;
+}
+
 /* Makes all targets report soon, and reads each superblock that is older than @age. Any context. */
 void dstb_lookout_ask(struct dstb_lookout *lookout, unsigned long age)
 {

@@ -57,6 +57,7 @@ struct dstb_lookout *dstb_lookout_start(const struct dstb_client *like,
 					struct completion *news);
 void dstb_lookout_stop(struct dstb_lookout *lookout);
 s64 dstb_lookout_silence(struct dstb_lookout *lookout, u32 i);
+u16 dstb_lookout_notes(struct dstb_lookout *lookout);
 void dstb_lookout_ask(struct dstb_lookout *lookout, unsigned long age);
 
 #endif /* _DSTB_LOOKOUT_H */

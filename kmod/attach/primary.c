@@ -7,16 +7,30 @@
 
 #include <linux/delay.h>
 
-#include "attach/attach.h"
+#include "attach/verdict.h"
 #include "lib/event.h"
 
 #define POLL		(HZ / 4)
 #define HEAD_START_MS	5000	/* it steps down so long before the failover time */
 #define YIELD		(2 * HZ) /* for the standby that has asked for the volume */
 
+/* Tells the standbys what they can't see. The map is searched only after a commit. */
+static void tell_standbys(struct dstb_volume *vol, bool committed)
+{
+	u16 notes = vol->set.client.notes & DST_WIRE_NOTE_NEEDED;
+
+	if (committed)
+		notes = dstb_primary_is_needed(&vol->set, DSTB_OTHERS_ANY) ?
+			DST_WIRE_NOTE_NEEDED : 0;
+	if (READ_ONCE(vol->members.wish.successor))
+		notes |= DST_WIRE_NOTE_CHOOSES;
+	WRITE_ONCE(vol->set.client.notes, notes);
+}
+
 /* Copies what a standby needs to know. The volume is held. */
 static void remember(struct dstb_attachment *att)
 {
+	u64 generation = READ_ONCE(att->vol->members.generation);
 	struct dstb_volume_config *cfg = att->cfg;
 	struct dstb_volume *vol = att->vol;
 	struct dstb_node_config *to;
@@ -26,9 +40,10 @@ static void remember(struct dstb_attachment *att)
 	guard(mutex)(&att->lock);
 	cfg->opts = vol->set.opts;
 	cfg->grace_given = true;
-	if (att->primary.generation == READ_ONCE(vol->members.generation))
+	tell_standbys(vol, att->primary.generation != generation);
+	if (att->primary.generation == generation)
 		return;
-	att->primary.generation = READ_ONCE(vol->members.generation);
+	att->primary.generation = generation;
 	/* The meta_wq may hang, so this can't wait for it. A torn copy is read again later. */
 	data_race(memcpy(att->super, vol->members.super, sizeof(*att->super)));
 	cfg->nr_nodes = 0;
@@ -52,7 +67,7 @@ static void hand_over_fn(struct dstb_forward *forward)
 
 static void start_forward(struct dstb_attachment *att)
 {
-	if (dstb_failover_home(&att->vol->set, att->primary.forward.export))
+	if (dstb_locations_entrance(&att->vol->set, att->primary.forward.export))
 		dstb_forward_start(&att->primary.forward);
 }
 
@@ -67,6 +82,7 @@ static int share(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 	dstb_proxy_disconnect(att->proxy, 0);
 	forward->client = &att->vol->set.client;
 	forward->bdev = att->primary.disk->part0;
+	forward->arrivals = &att->proxy->arrivals;
 	forward->hand_over = hand_over_fn;
 	start_forward(att);
 	dstb_proxy_open(att->proxy, forward->bdev);
@@ -102,7 +118,7 @@ int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
 	att->since = jiffies;
 	att->standby = (struct dstb_standby) {
 		.next_claim = jiffies, .failures = att->standby.failures,
-		.failed = att->standby.failed,
+		.failed = att->standby.failed, .routed = jiffies,
 	};
 	mutex_unlock(&att->lock);
 	remember(att);
@@ -185,6 +201,11 @@ static bool pause_requests(struct dstb_attachment *att)
 	return false;
 }
 
+static bool has_willing_standby(const struct dstb_attachment *att)
+{
+	return dstb_watch_standbys(&att->vol->set).notes & DST_WIRE_NOTE_WILLING;
+}
+
 /* Returns true if no standby can send its requests to this machine. */
 static bool is_cut_off(struct dstb_attachment *att)
 {
@@ -192,16 +213,17 @@ static bool is_cut_off(struct dstb_attachment *att)
 	char home[DSTB_EXPORT_NAME_LEN] = "";
 
 	/* The operator has replaced or removed that node. */
-	dstb_failover_home(&att->vol->set, home);
+	dstb_locations_entrance(&att->vol->set, home);
 	if (strcmp(home, forward->export)) {
 		dstb_forward_stop(forward);
 		if (!dstb_forward_wait(forward, HZ))
 			return false;
 		forward->export[0] = 0;
 		start_forward(att);
+		WRITE_ONCE(att->vol->members.wish.relocate, true);
+		dstb_nodes_kick_commit(&att->vol->set);
 	}
-	return dstb_watch_standbys(&att->vol->set) && jiffies - att->since > 10 * HZ &&
-	       !dstb_export_instance_of(att->client.net, home);
+	return !*home && has_willing_standby(att) && jiffies - att->since > 10 * HZ;
 }
 
 static bool serves_any(const struct dstb_node_set *set)
@@ -218,12 +240,12 @@ static bool serves_any(const struct dstb_node_set *set)
 
 /*
  * An assembly needs a copy of each extent. So a primary keeps the part that it has, unless a
- * standby is still ready after it has read all nodes again.
+ * standby has all data after it has read all nodes again.
  */
 static bool has_enough_data(struct dstb_attachment *att)
 {
 	struct dstb_node_set *set = &att->vol->set;
-	bool alone = !dstb_watch_standbys(set);
+	bool alone = !has_willing_standby(att);
 
 	guard(spinlock_irq)(&set->lock);
 	if (!serves_any(set))
@@ -231,6 +253,24 @@ static bool has_enough_data(struct dstb_attachment *att)
 	if (alone || !dstb_core_count_unavailable(set->core))
 		att->primary.unrivalled = jiffies;
 	return jiffies - att->primary.unrivalled < 2 * DSTB_READ_AGAIN;
+}
+
+/* Returns true if writes wait for a copy that only this machine has lost. */
+static bool is_at_fault(struct dstb_node_set *set)
+{
+	struct dstb_report heard = dstb_watch_standbys(set);
+	const struct dstb_node *node;
+	u32 i;
+
+	if (!heard.standbys && !(heard.notes & DST_WIRE_NOTE_CUT_OFF))
+		return false;
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
+		if (READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING &&
+		    jiffies - READ_ONCE(node->since) > msecs_to_jiffies(DST_WIRE_DEAD_MS) &&
+		    dstb_watch_spares(node))
+			return true;
+	return false;
 }
 
 /* Returns why the primary must step down, or NULL. The volume is held. */
@@ -243,6 +283,8 @@ static const char *check(struct dstb_attachment *att)
 
 	if (READ_ONCE(vol->state) == DST_VOLUME_STATE_FENCED)
 		return "another machine has taken the volume over";
+	if (is_at_fault(&vol->set))
+		return "its links fail, and those of a standby work";
 	if (!ms)
 		att->primary.contact = jiffies;
 	else if (has_data && dstb_watch_last_contact(&vol->members, &contact) &&
@@ -279,6 +321,7 @@ unsigned long dstb_primary_step(struct dstb_attachment *att)
 	if (why) {
 		pr_warn("volume %s: the primary steps down: %s\n", att->client.name, why);
 		dstb_primary_end(att, DSTB_STOP_FORCE, why);
+		att->standby.suspect = true;
 	} else if (hand_over) {
 		dstb_primary_end(att, DSTB_STOP_QUICK, "it has handed the volume over");
 		if (time_before(att->standby.next_claim, jiffies + YIELD))

@@ -17,6 +17,7 @@
 struct proxy_io {
 	struct dstb_proxy *proxy;
 	unsigned long start_time;
+	struct dstb_arrival turn;
 	struct dstb_request req;
 	struct dstb_leg leg;
 };
@@ -125,6 +126,8 @@ static void end_clone(struct bio *clone)
 	blk_status_t status = clone->bi_status;
 
 	bio_uninit(clone);
+	if (io->req.op == REQ_OP_WRITE)
+		dstb_arrival_end(&io->proxy->arrivals, &io->turn);
 	if (status && READ_ONCE(dstb_client_of(io->proxy->bdev)->dead))
 		status = BLK_STS_TRANSPORT;
 	else if (status == BLK_STS_TRANSPORT)
@@ -133,8 +136,9 @@ static void end_clone(struct bio *clone)
 }
 
 /* A new primary can't know what its predecessor has flushed. So each write is durable. */
-static void start_clone(struct proxy_io *io)
+static void start_clone(struct dstb_arrival *turn)
 {
+	struct proxy_io *io = container_of(turn, struct proxy_io, turn);
 	struct bio *clone = &io->leg.bio;
 
 	/* This allocates nothing: the bio has no integrity data or inline encryption. */
@@ -166,7 +170,10 @@ static void start(struct dstb_proxy *proxy, struct bio *bio)
 		.nr_sectors = flush ? 0 : bio_sectors(bio),
 	};
 	if (proxy->bdev) {
-		start_clone(io);
+		if (io->req.op != REQ_OP_WRITE ||
+		    dstb_arrival_add(&proxy->arrivals, &io->turn, bio->bi_iter.bi_sector,
+				     bio_sectors(bio), start_clone))
+			start_clone(&io->turn);
 		return;
 	}
 	io->leg = (struct dstb_leg) {
@@ -281,6 +288,8 @@ static const char *misfit(const struct dstb_proxy *proxy)
 int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_node_config *to,
 		       struct netlink_ext_ack *extack)
 {
+	/* The requests that wait are older than the writes of any other machine. */
+	bool again = proxy->disk && dstb_role_writes(proxy->set.opts.role);
 	struct dstb_node *node = proxy->node;
 	const char *why;
 	int err;
@@ -290,7 +299,9 @@ int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_node_config *
 	strscpy(node->config.export, to->export);
 	spin_unlock_irq(&node->lock);
 	WRITE_ONCE(proxy->broken, false);
-	err = dstb_node_reopen(node, DSTB_OPEN_IF_FREE, extack);
+	err = dstb_node_reopen(node, again ? DSTB_OPEN_IF_LAST : DSTB_OPEN_IF_FREE, extack);
+	if (err == -EREMCHG)
+		WRITE_ONCE(proxy->fenced, true);
 	if (err)
 		return err;
 	why = proxy->disk ? misfit(proxy) : NULL;
@@ -484,6 +495,7 @@ void dstb_proxy_destroy(struct dstb_proxy *proxy)
 		dstb_proxy_shut(proxy, DSTB_PROXY_FAILS);
 		dstb_proxy_disconnect(proxy, 0);
 		flush_work(&proxy->held_work);
+		flush_work(&proxy->arrivals.work);
 	}
 	if (proxy->disk) {
 		if (READ_ONCE(proxy->device.openers))
@@ -532,8 +544,10 @@ struct dstb_proxy *dstb_proxy_create(const struct dstb_client *like,
 	    !percpu_ref_init(&proxy->inflight, inflight_release, PERCPU_REF_INIT_DEAD, GFP_KERNEL))
 		proxy->node = dstb_node_alloc(&proxy->set, 0, &nowhere);
 	proxy->set.opts.use = DSTB_USE_RAW;
-	if (proxy->node)
-		return proxy;
-	dstb_proxy_destroy(proxy);
-	return NULL;
+	if (!proxy->node) {
+		dstb_proxy_destroy(proxy);
+		return NULL;
+	}
+	dstb_arrivals_init(&proxy->arrivals, proxy->set.workers->submit);
+	return proxy;
 }

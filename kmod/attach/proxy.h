@@ -9,6 +9,7 @@
 #define _DSTB_PROXY_H
 
 #include "attach/bare.h"
+#include "lib/arrivals.h"
 
 enum dstb_proxy_gate {
 	DSTB_PROXY_HOLDS,	/* requests wait */
@@ -31,6 +32,7 @@ struct dstb_proxy_failure {
  * @disk:	the block device; NULL before dstb_proxy_add()
  * @node:	the route to an export; closed while that is not the route
  * @bdev:	the route to a volume, or NULL
+ * @arrivals:	of the writes to @bdev. Those of standbys take part
  * @news:	completed when the route breaks
  * @pool:	of requests
  * @inflight:	a reference for each request on the route; live only while @gate is open
@@ -38,7 +40,7 @@ struct dstb_proxy_failure {
  * @lock:	protects @gate, @held, @nr_held, @why and @failed; irq-safe
  * @gate:	what happens to a new request
  * @broken:	the route has ended
- * @fenced:	a session has ended because another writer took the export over
+ * @fenced:	another writer has had the export
  * @why:	why it has, or why there is none
  * @failed:	the last READ and the last WRITE that a route has failed
  * @held:	bios that wait for a route
@@ -53,6 +55,7 @@ struct dstb_proxy {
 	struct gendisk *disk;
 	struct dstb_node *node;
 	struct block_device *bdev;
+	struct dstb_arrivals arrivals;
 	struct completion *news;
 	mempool_t pool;
 	struct percpu_ref inflight;

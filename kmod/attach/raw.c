@@ -123,8 +123,12 @@ unsigned long dstb_raw_step(struct dstb_attachment *att)
 	struct dstb_proxy *proxy = att->proxy;
 
 	if (!dstb_proxy_is_open(proxy)) {
+		bool was_fenced = proxy->fenced;
+
 		if (reconnect(att))
 			report(att, true, "");
+		else if (proxy->fenced && !was_fenced)
+			begin_outage(att);
 	} else if (READ_ONCE(proxy->broken)) {
 		/* A session that breaks at each request must not make this spin. */
 		bool brief = jiffies - att->since < HZ;

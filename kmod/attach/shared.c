@@ -74,27 +74,64 @@ static bool may_be_primary(struct dstb_attachment *att, u32 i)
 	       k < record->nr && !dstb_record_is_witness(record, k);
 }
 
+static void try_route(struct dstb_proxy *proxy, const struct dstb_node_config *to)
+{
+	struct netlink_ext_ack extack = {};
+	int err = dstb_proxy_connect(proxy, to, &extack);
+
+	if (!err)
+		dstb_proxy_open(proxy, NULL);
+	else if (err != -EREMOTE)
+		dstb_proxy_set_why(proxy, extack._msg ?: "can't connect");
+}
+
+/* A dead address costs seconds. So the nodes that name it must hear its writer now. */
+static bool is_entrance_agreed(struct dstb_attachment *att)
+{
+	const struct dst_disk_location *at = &att->super->primary_at;
+	const struct dstb_super *super;
+	u32 credit = 0, i;
+
+	guard(mutex)(&att->lookout->lock);
+	for (i = 0; i < att->lookout->nr; i++) {
+		super = dstb_sight_super(att, i);
+		if (super && super->label.promised == super->label.record.gen.term &&
+		    !READ_ONCE(att->lookout->nodes[i].was_silent) &&
+		    !memcmp(&super->primary_at, at, sizeof(*at)))
+			credit += dstb_credit(att->cfg, att->lookout->nr, i);
+	}
+	return at->transport && credit >= DSTB_CREDIBLE;
+}
+
+/* The record names the entrance, also if that has no disk, or one that hangs. */
+static void try_entrance(struct dstb_attachment *att)
+{
+	struct dstb_node_config *to __free(kfree) = kzalloc(sizeof(*to), GFP_KERNEL);
+
+	if (!to || !att->standby.has_primary || !is_entrance_agreed(att))
+		return;
+	dstb_location_to_addr(&att->super->primary_at, att->cfg->key, &to->addr);
+	strscpy(to->export, att->super->primary_at.export);
+	try_route(att->proxy, to);
+}
+
 /* Keeps the requests of a standby going to the primary. Sleeps for a handshake at times. */
 void dstb_shared_step(struct dstb_attachment *att)
 {
 	struct dstb_proxy *proxy = att->proxy;
 	struct netlink_ext_ack extack = {};
-	int err = -EREMOTE;
 	u32 i;
 
 	if (dstb_proxy_is_open(proxy) && has_ended(att)) {
 		dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 		dstb_proxy_disconnect(proxy, 0);
 	}
-	for (i = 0; i < att->cfg->nr_nodes && !dstb_proxy_is_open(proxy); i++) {
-		if (!may_be_primary(att, i))
-			continue;
-		err = dstb_proxy_connect(proxy, &att->cfg->nodes[i], &extack);
-		if (!err)
-			dstb_proxy_open(proxy, NULL);
-		else if (err != -EREMOTE)
-			dstb_proxy_set_why(proxy, extack._msg ?: "can't connect");
-	}
+	/* To ask the copies is quicker than to wait for the record of a new primary. */
+	for (i = 0; i < att->cfg->nr_nodes && !dstb_proxy_is_open(proxy); i++)
+		if (may_be_primary(att, i))
+			try_route(proxy, &att->cfg->nodes[i]);
+	if (!dstb_proxy_is_open(proxy))
+		try_entrance(att);
 	if (dstb_proxy_is_open(proxy))
 		dstb_shared_show(att, &extack);
 }

@@ -21,32 +21,38 @@ const struct dstb_super *dstb_sight_super(const struct dstb_attachment *att, u32
 	return memcmp(super->volume, &att->cfg->uuid, UUID_SIZE) ? NULL : super;
 }
 
-/* Returns how many nodes have a record that is not older than @gen. */
-static u32 count_current(const struct dstb_super *const *supers, u32 nr, struct dstb_gen gen)
+/* One hostile node must not change what a standby knows. So credible nodes must be that far. */
+static bool is_confirmed(const struct dstb_volume_config *cfg,
+			 const struct dstb_super *const *supers, struct dstb_gen gen)
 {
-	u32 count = 0;
+	u32 credit = 0, i;
 
-	while (nr--)
-		count += supers[nr] && !dstb_gen_before(supers[nr]->label.record.gen, gen);
-	return count;
+	for (i = 0; i < cfg->nr_nodes; i++)
+		if (supers[i] && !dstb_gen_before(supers[i]->label.record.gen, gen))
+			credit += dstb_credit(cfg, cfg->nr_nodes, i);
+	return credit >= DSTB_CREDIBLE;
 }
 
-/* One hostile node must not change what a standby knows. So half of the nodes must be that far. */
-static const struct dstb_super *find_latest(const struct dstb_super *const *supers, u32 nr,
-					    u32 needed)
+/* What a standby knows may never have been committed. But only most nodes can show that. */
+static const struct dstb_super *find_latest(const struct dstb_attachment *att,
+					    const struct dstb_super *const *supers)
 {
 	const struct dstb_super *latest = NULL;
+	u32 answers = 0, i;
 	struct dstb_gen gen;
-	u32 i;
 
-	for (i = 0; i < nr; i++) {
+	for (i = 0; i < att->cfg->nr_nodes; i++) {
 		if (!supers[i])
 			continue;
+		answers++;
 		gen = supers[i]->label.record.gen;
-		if (count_current(supers, nr, gen) >= needed &&
+		if (is_confirmed(att->cfg, supers, gen) &&
 		    (!latest || dstb_gen_before(latest->label.record.gen, gen)))
 			latest = supers[i];
 	}
+	if (!latest || (2 * answers < att->cfg->nr_nodes &&
+			dstb_gen_before(latest->label.record.gen, att->super->label.record.gen)))
+		return att->super;
 	return latest;
 }
 
@@ -98,15 +104,13 @@ static bool follow(struct dstb_attachment *att, const struct dstb_super *const *
 	const struct dstb_super *latest;
 	u32 i;
 
-	latest = find_latest(supers, cfg->nr_nodes, (cfg->nr_nodes + 1) / 2);
-	if (!latest)
-		return false;
+	latest = find_latest(att, supers);
 	if (memcmp(&latest->label.record.gen, &att->super->label.record.gen,
 		   sizeof(struct dstb_gen)))
 		*att->super = *latest;
 	if (dstb_discover(att->client.net, cfg, supers, latest) || make_local(att, latest))
 		return true;
-	for (i = 0; i < cfg->nr_nodes; i++) {
+	for (i = 0; latest != att->super && i < cfg->nr_nodes; i++) {
 		if (!is_obsolete(att, supers, i))
 			continue;
 		memmove(&cfg->nodes[i], &cfg->nodes[i + 1],

@@ -55,6 +55,11 @@ static inline int dstb_netlink_put_bytes(struct sk_buff *skb, int type, u64 sect
 	return nla_put_u64_64bit(skb, type, sectors << SECTOR_SHIFT, 0);
 }
 
+static inline int put_flag(struct sk_buff *skb, int type, bool set)
+{
+	return set ? nla_put_flag(skb, type) : 0;
+}
+
 /* netlink.c */
 int dstb_netlink_check_name(const char *name, const char *what, size_t size,
 			    const struct nlattr *attr, struct netlink_ext_ack *extack);
@@ -98,5 +103,10 @@ int dstb_netlink_dump_attached_nodes(struct sk_buff *skb, struct netlink_callbac
 bool dstb_netlink_raw(struct genl_info *info,
 		      int (*fn)(struct dstb_attachment *att, struct netlink_ext_ack *extack),
 		      int *err);
+
+/* netlink_survival.c */
+struct dstb_node_set;
+int dstb_netlink_put_survival(struct sk_buff *skb, const struct dstb_node_set *set);
+int dstb_netlink_put_domains(struct sk_buff *skb, const struct dstb_node *node);
 
 #endif /* _DSTB_NETLINK_H */

@@ -4,13 +4,8 @@
  */
 #include <net/sock.h>
 
-#include "attach/attach.h"
+#include "attach/verdict.h"
 #include "control/netlink.h"
-
-static int put_flag(struct sk_buff *skb, int type, bool value)
-{
-	return value ? nla_put_flag(skb, type) : 0;
-}
 
 /* Returns the attachment that a request names, or NULL. */
 static struct dstb_attachment *named(struct genl_info *info)
@@ -71,12 +66,16 @@ int dstb_nl_volume_promote_doit(struct sk_buff *skb, struct genl_info *info)
 int dstb_nl_volume_demote_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct dstb_attachment *att = with_failover(info);
+	char to[DSTB_HOST_LEN] = "";
 	int err;
 
 	if (IS_ERR(att))
 		return PTR_ERR(att);
+	if (info->attrs[DST_A_VOLUME_SUCCESSOR])
+		nla_strscpy(to, info->attrs[DST_A_VOLUME_SUCCESSOR], sizeof(to));
 	err = dstb_attach_demote(att, nla_get_flag(info->attrs[DST_A_VOLUME_FORCE]),
-				 nla_get_flag(info->attrs[DST_A_VOLUME_FAILED]), info->extack);
+				 nla_get_flag(info->attrs[DST_A_VOLUME_FAILED]), *to ? to : NULL,
+				 info->extack);
 	dstb_attach_put(att);
 	return err;
 }
@@ -116,6 +115,25 @@ static int put_attached(struct sk_buff *skb, const struct dstb_attachment *att)
 	       nla_put_string(skb, DST_A_VOLUME_KEY, att->cfg->key);
 }
 
+static int put_verdict(struct sk_buff *skb, const char *why, u16 notes)
+{
+	return nla_put_string(skb, DST_A_VOLUME_NO_FAILOVER, why ?: "") ?:
+	       put_flag(skb, DST_A_VOLUME_NO_ROUTE, notes & DST_WIRE_NOTE_NO_ROUTE) ?:
+	       put_flag(skb, DST_A_VOLUME_SPLIT_BRAIN, notes & DST_WIRE_NOTE_FOREIGN) ?:
+	       put_flag(skb, DST_A_VOLUME_STANDBY_LACKS_POLICY, notes & DST_WIRE_NOTE_NO_POLICY);
+}
+
+static int put_standbys(struct sk_buff *skb, struct dstb_node_set *set)
+{
+	struct dstb_report heard = dstb_watch_standbys(set);
+
+	if (!READ_ONCE(set->client.failover_ms))
+		return 0;
+	return nla_put_u32(skb, DST_A_VOLUME_STANDBYS, heard.standbys) ?:
+	       put_flag(skb, DST_A_VOLUME_HAS_STANDBY, heard.notes & ~DSTB_PRIMARY_NOTES) ?:
+	       put_verdict(skb, dstb_verdict_heard(set), heard.notes);
+}
+
 /* Puts the block device that users see, and all about failover. The volume is held. */
 int dstb_netlink_put_role(struct sk_buff *skb, struct dstb_volume *vol)
 {
@@ -131,7 +149,7 @@ int dstb_netlink_put_role(struct sk_buff *skb, struct dstb_volume *vol)
 	dstb_attach_put(att);
 	return err ?: put_flag(skb, DST_A_VOLUME_SHARED, super->shared) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_FAILOVER_MS, READ_ONCE(vol->set.client.failover_ms)) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_STANDBYS, dstb_watch_standbys(&vol->set)) ?:
+	       put_standbys(skb, &vol->set) ?:
 	       put_flag(skb, DST_A_VOLUME_HAS_PRIMARY, !READ_ONCE(vol->set.client.dead)) ?:
 	       nla_put_string(skb, DST_A_VOLUME_PRIMARY, super->primary_host);
 }
@@ -167,11 +185,13 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 
 	return nla_put_u32(skb, DST_A_VOLUME_STATE, DST_VOLUME_STATE_STANDBY) ?:
 	       nla_put_string(skb, DST_A_VOLUME_REASON, att->reason) ?:
+	       put_verdict(skb, att->reason, att->standby.notes) ?:
 	       nla_put_string(skb, DST_A_VOLUME_POLICY, super->policy) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, grace_ms) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, super->geo.capacity) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, super->geo.block_size) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_COPIES, super->geo.copies) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, super->geo.min_copies) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_NR_NODES, super->label.record.nr) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, super->label.record.nr) ?:
 	       nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, super->label.record.gen.index, 0) ?:
@@ -307,7 +327,8 @@ static u32 latest_state(const struct dstb_attachment *att, u64 id)
 
 	for (k = 0; k < att->cfg->nr_nodes; k++) {
 		super = dstb_sight_super(att, k);
-		if (super && dstb_gen_before(latest->label.record.gen, super->label.record.gen) &&
+		if (super &&
+		    dstb_record_relate(&super->label.record, &latest->label.record) == DSTB_LEADS &&
 		    dstb_record_find(&super->label.record, id) < super->label.record.nr)
 			latest = super;
 	}
@@ -332,6 +353,11 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 			      "no answer" : NULL;
 	}
 	state = why ? DST_NODE_STATE_RECONNECTING : latest_state(att, record->entries[i].id);
+	if (!why && dstb_record_relate(&dstb_sight_super(att, found)->label.record, record) ==
+		    DSTB_DIVERGED) {
+		state = DST_NODE_STATE_REJECTED;
+		why = "split brain: it was written independently of the other nodes";
+	}
 	return (found < cfg->nr_nodes ? dstb_netlink_put_place(skb, &cfg->nodes[found]) : 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_STATE, state) ?:
 	       put_flag(skb, DST_A_NODE_ASYNCHRONOUS, state == DST_NODE_STATE_TRAILING) ?:
@@ -352,6 +378,7 @@ static int put_member(struct sk_buff *skb, const struct dstb_attachment *att, u3
 	return err ?: nla_put(skb, DST_A_NODE_UUID, UUID_SIZE, node->uuid) ?:
 	       nla_put_u32(skb, DST_A_NODE_WEIGHT, node->weight) ?:
 	       nla_put_u32(skb, DST_A_NODE_ZONE, node->zone) ?:
+	       nla_put_u32(skb, DST_A_NODE_MACHINE, record->entries[i].machine) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_NODE_SIZE, node->size) ?:
 	       put_flag(skb, DST_A_NODE_WITNESS, dstb_record_is_witness(record, i)) ?:
 	       put_flag(skb, DST_A_NODE_IN_SYNC, dstb_record_in_sync(record, i));

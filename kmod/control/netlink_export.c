@@ -17,7 +17,7 @@ static int parse_path(struct genl_info *info, struct dstb_export_config *cfg)
 	if (GENL_REQ_ATTR_CHECK(info, DST_A_EXPORT_PATH))
 		return dstb_error(info->extack, -EINVAL, "the path of the device is missing");
 	nla_strscpy(cfg->path, attr, sizeof(cfg->path));
-	if (cfg->path[0] != '/')
+	if (cfg->path[0] != '/' && strcmp(cfg->path, DSTB_NO_DISK))
 		return dstb_attr_error(info->extack, attr, -EINVAL,
 				       "the path of the device must start with '/'");
 	return 0;

@@ -49,7 +49,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1] = {
 	[DST_A_ADDR_RESOLVE] = { .type = NLA_FLAG, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_ABANDONED + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_ZONE_NEEDED + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -102,6 +102,11 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_ABANDONED + 1] = {
 	[DST_A_NODE_FULL] = { .type = NLA_FLAG, },
 	[DST_A_NODE_HEIR] = { .type = NLA_FLAG, },
 	[DST_A_NODE_ABANDONED] = { .type = NLA_FLAG, },
+	[DST_A_NODE_MACHINE] = { .type = NLA_U32, },
+	[DST_A_NODE_HERE] = { .type = NLA_FLAG, },
+	[DST_A_NODE_VOTES] = { .type = NLA_U32, },
+	[DST_A_NODE_MACHINE_NEEDED] = { .type = NLA_FLAG, },
+	[DST_A_NODE_ZONE_NEEDED] = { .type = NLA_FLAG, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
@@ -363,10 +368,11 @@ static const struct nla_policy dstb_volume_promote_nl_policy[DST_A_VOLUME_NAME +
 };
 
 /* DST_CMD_VOLUME_DEMOTE - do */
-static const struct nla_policy dstb_volume_demote_nl_policy[DST_A_VOLUME_FAILED + 1] = {
+static const struct nla_policy dstb_volume_demote_nl_policy[DST_A_VOLUME_SUCCESSOR + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_FORCE] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_FAILED] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_SUCCESSOR] = { .type = NLA_NUL_STRING, .len = 64, },
 };
 
 /* DST_CMD_VOLUME_REBALANCE - do */
@@ -648,7 +654,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_demote_doit,
 		.policy		= dstb_volume_demote_nl_policy,
-		.maxattr	= DST_A_VOLUME_FAILED,
+		.maxattr	= DST_A_VOLUME_SUCCESSOR,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

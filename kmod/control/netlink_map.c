@@ -7,11 +7,6 @@
 #include "control/netlink.h"
 #include "volume/volume.h"
 
-static int put_flag(struct sk_buff *skb, int type, bool set)
-{
-	return set ? nla_put_flag(skb, type) : 0;
-}
-
 static u32 count_serving(const struct dstb_core *core, u32 extent)
 {
 	struct dstb_extent entry;
@@ -59,25 +54,6 @@ static int put_extent_bytes(struct sk_buff *skb, int type, const struct dstb_geo
 	return dstb_netlink_put_bytes(skb, type, min(dstb_extent_sectors(geo, nr), geo->capacity));
 }
 
-/* This counts only slots. A policy may also need them in a certain zone. */
-static bool has_room_to_heal(const struct dstb_node_set *set)
-{
-	u32 nodes = 0, largest = 0, slots, i;
-	u64 total = 0;
-
-	for (i = 0; i < set->nr_data; i++) {
-		if (!dstb_node_is_awaited(set->nodes[i]) || set->nodes[i]->config.leaving)
-			continue;
-		slots = min(dstb_geometry_slots(&set->map.geo, set->nodes[i]->data_sectors),
-			    set->map.geo.nr_extents);
-		largest = max(largest, slots);
-		total += slots;
-		nodes++;
-	}
-	return nodes > set->map.geo.copies &&
-	       total - largest >= set->map.geo.nr_extents * set->map.geo.copies;
-}
-
 static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
 {
 	const struct dstb_geometry *geo = &set->map.geo;
@@ -107,7 +83,7 @@ static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
 	      put_extent_bytes(skb, DST_A_VOLUME_LOST_EXTENTS, geo, set->map.nr_lost) ?:
 	      put_extent_bytes(skb, DST_A_VOLUME_LOST_UNPLACED, geo, count_unplaced(set)) ?:
 	      nla_put_u32(skb, DST_A_VOLUME_LEAST_COPIES, count_least_copies(set)) ?:
-	      put_flag(skb, DST_A_VOLUME_ROOM_TO_HEAL, has_room_to_heal(set));
+	      dstb_netlink_put_survival(skb, set);
 	spin_unlock_irq(&set->lock);
 	return err;
 }
@@ -161,7 +137,7 @@ int dstb_netlink_put_slots(struct sk_buff *skb, struct dstb_node *node)
 				     dstb_extent_sectors(&map->geo, map->used[node->index])) ?:
 	      put_flag(skb, DST_A_NODE_LEAVING, node->config.leaving) ?:
 	      put_flag(skb, DST_A_NODE_PLAIN, dstb_map_is_plain(map, node->index)) ?:
-	      put_healing(skb, node);
+	      put_healing(skb, node) ?: dstb_netlink_put_domains(skb, node);
 	spin_unlock_irqrestore(&node->set->lock, flags);
 	return err;
 }

@@ -46,6 +46,7 @@ static int parse_node(struct trial *t, const struct nlattr *nest, struct netlink
 		return err;
 	t->draft.nodes[i].weight = dstb_netlink_u32(tb[DST_A_TRIAL_NODE_WEIGHT], 100);
 	t->draft.nodes[i].zone = dstb_netlink_u32(tb[DST_A_TRIAL_NODE_ZONE], 0);
+	t->draft.nodes[i].machine = i + 1;
 	__assign_bit(i, t->removed, tb[DST_A_TRIAL_NODE_REMOVED]);
 	if (!tb[DST_A_TRIAL_NODE_ADDED] && t->draft.layout.nr_nodes++ != i)
 		return dstb_attr_error(extack, nest, -EINVAL, "nodes that are added come last");

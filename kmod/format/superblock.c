@@ -118,6 +118,8 @@ static void put_roles(struct dst_disk_super *disk, const struct dstb_super *supe
 {
 	disk->failover_ms = cpu_to_le32(super->failover_ms);
 	disk->mode = cpu_to_le32(super->mode | (super->shared ? DST_DISK_SHARED : 0));
+	disk->primary.successor = cpu_to_le32(super->successor);
+	disk->primary.location = super->primary_at;
 	disk->primary.node = cpu_to_le64(super->primary_node);
 	put_name(disk->primary.host, super->primary_host, sizeof(disk->primary.host));
 }
@@ -152,6 +154,7 @@ static void put_label(struct dst_disk_super *disk, const struct dstb_label *labe
 	disk->gen = put_gen(record->gen);
 	disk->flags = cpu_to_le32(record->flags);
 	disk->nr_nodes = cpu_to_le32(record->nr);
+	disk->votes_gone = cpu_to_le32(record->votes_gone);
 	disk->nr_before = cpu_to_le32(record->nr_before);
 	for (i = 0; i < DST_DISK_FORKS; i++) {
 		disk->forks[i].lineage = cpu_to_le64(record->forks[i].lineage);
@@ -159,6 +162,9 @@ static void put_label(struct dst_disk_super *disk, const struct dstb_label *labe
 	}
 	for (i = 0; i < record->nr; i++) {
 		disk->nodes[i].flags |= cpu_to_le16(record->entries[i].flags);
+		disk->nodes[i].votes = cpu_to_le16(record->entries[i].votes);
+		disk->nodes[i].votes_before = cpu_to_le16(record->entries[i].votes_before);
+		disk->nodes[i].machine = cpu_to_le16(record->entries[i].machine);
 		disk->nodes[i].rank = cpu_to_le16(record->entries[i].rank);
 		disk->nodes[i].gen = put_gen(record->entries[i].gen);
 		disk->nodes[i].stamp = cpu_to_le64(record->entries[i].stamp);
@@ -275,12 +281,13 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 static const char *check_unused(const struct dst_disk_super *disk)
 {
 	u32 nr_nodes = le32_to_cpu(disk->nr_nodes), nr_params = le32_to_cpu(disk->nr_params), i;
+	u32 most_before = disk->nr_before ? DST_DISK_VOTE : 0;
 
 	if (le32_to_cpu(disk->flags) & ~(DST_DISK_CLEAN | DST_DISK_INVENTORY) ||
 	    le32_to_cpu(disk->mode) & ~(DST_DISK_SHARED | MODES))
 		return "unknown flag";
-	if (disk->reserved || disk->primary.reserved)
-		return "reserved field not zero";
+	if (le32_to_cpu(disk->votes_gone) > most_before)
+		return "votes out of bounds";
 	if (!is_zero(&disk->params[nr_params],
 		     (DST_DISK_MAX_PARAMS - nr_params) * sizeof(disk->params[0])))
 		return "unused parameter not zero";
@@ -288,7 +295,7 @@ static const char *check_unused(const struct dst_disk_super *disk)
 		const struct dst_disk_node *node = &disk->nodes[i];
 
 		if (le16_to_cpu(node->flags) & ~(DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS |
-						 DST_DISK_NODE_INVALID | DST_DISK_NODE_NEW |
+						 DST_DISK_NODE_INVALID |
 						 DST_DISK_NODE_SYNCING | NOT_IN_RECORD |
 						 DST_DISK_NODE_INCONSISTENT |
 						 DST_DISK_NODE_ABANDONED))
@@ -297,6 +304,13 @@ static const char *check_unused(const struct dst_disk_super *disk)
 		    (node->rank &&
 		     le16_to_cpu(node->flags) & (DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS)))
 			return "invalid rank of a node";
+		if (le16_to_cpu(node->votes) > DST_DISK_VOTE ||
+		    le16_to_cpu(node->votes_before) > most_before)
+			return "votes out of bounds";
+		if (le16_to_cpu(node->machine) > DST_DISK_MAX_NODES)
+			return "machine of a node out of bounds";
+		if (node->reserved)
+			return "reserved field not zero";
 	}
 	return NULL;
 }
@@ -320,6 +334,8 @@ static void get_roles(struct dstb_super *super, const struct dst_disk_super *dis
 	super->failover_ms = le32_to_cpu(disk->failover_ms);
 	super->shared = le32_to_cpu(disk->mode) & DST_DISK_SHARED;
 	super->mode = le32_to_cpu(disk->mode) & MODES;
+	super->successor = le32_to_cpu(disk->primary.successor);
+	super->primary_at = disk->primary.location;
 	super->primary_node = le64_to_cpu(disk->primary.node);
 	memcpy(super->primary_host, disk->primary.host, sizeof(super->primary_host));
 }
@@ -361,6 +377,7 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 	record->gen = get_gen(disk->gen);
 	record->flags = le32_to_cpu(disk->flags) & DST_DISK_CLEAN;
 	record->nr = le32_to_cpu(disk->nr_nodes);
+	record->votes_gone = le32_to_cpu(disk->votes_gone);
 	record->nr_before = le32_to_cpu(disk->nr_before);
 	for (i = 0; i < DST_DISK_FORKS; i++) {
 		record->forks[i].lineage = le64_to_cpu(disk->forks[i].lineage);
@@ -369,6 +386,9 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 	for (i = 0; i < record->nr; i++) {
 		record->entries[i].id = dstb_disk_id(disk->nodes[i].uuid);
 		record->entries[i].flags = le16_to_cpu(disk->nodes[i].flags) & ~NOT_IN_RECORD;
+		record->entries[i].votes = le16_to_cpu(disk->nodes[i].votes);
+		record->entries[i].votes_before = le16_to_cpu(disk->nodes[i].votes_before);
+		record->entries[i].machine = le16_to_cpu(disk->nodes[i].machine);
 		record->entries[i].rank = le16_to_cpu(disk->nodes[i].rank);
 		record->entries[i].gen = get_gen(disk->nodes[i].gen);
 		record->entries[i].stamp = le64_to_cpu(disk->nodes[i].stamp);
@@ -448,6 +468,8 @@ static const char *check_roles(const struct dstb_super *super)
 {
 	if (!is_host(super->primary_host))
 		return "invalid name of the primary";
+	if (!is_location(&super->primary_at))
+		return "invalid location of the primary";
 	if (!super->failover_ms)
 		return super->shared ? "shared without failover" : NULL;
 	if (super->failover_ms < DST_DISK_MIN_FAILOVER ||

@@ -64,6 +64,8 @@ struct dstb_super {
 	u32 mode;			/* the flags after DST_DISK_SHARED */
 	u64 primary_node;
 	char primary_host[DST_DISK_HOST];
+	struct dst_disk_location primary_at;
+	u32 successor;
 	struct dstb_scrub_result scrub;
 	struct dstb_label label;
 	struct dstb_super_param params[DST_DISK_MAX_PARAMS];

@@ -155,7 +155,8 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 	if (msg->payload_crc && msg->op != DST_WIRE_WRITE)
 		return "digest without a payload";
 	if (msg->op == DST_WIRE_BYE || msg->op == DST_WIRE_PING) {
-		if (msg->tag || msg->sector || msg->length)
+		if (msg->tag || msg->length ||
+		    msg->sector >> (msg->op == DST_WIRE_PING ? DST_WIRE_NOTES : 0))
 			return "reserved field not zero";
 		return msg->flags & ~(msg->op == DST_WIRE_BYE ? BYE_FLAGS : DST_WIRE_F_READY) ?
 		       "flag not allowed" : NULL;
@@ -270,6 +271,8 @@ int dstb_wire_errno(u32 status)
 		return -EAGAIN;
 	case DST_WIRE_ENOTPRIMARY:
 		return -EREMOTE;
+	case DST_WIRE_EFENCED:
+		return -EREMCHG;
 	default:
 		return -ECONNREFUSED;
 	}
@@ -281,12 +284,14 @@ static const char *check_role(const struct dst_wire_hello *hello)
 
 	if (hello->role > DST_WIRE_FORWARD)
 		return "unknown role";
-	if (flags > DST_WIRE_HELLO_STANDBY || flags & (flags - 1))
+	if (flags > DST_WIRE_HELLO_IF_LAST || flags & (flags - 1))
 		return "unknown flag, or takeover by a probe";
 	if (flags && hello->conn)
 		return "takeover or probe not on the first connection";
 	if (flags == DST_WIRE_HELLO_STANDBY)
 		return hello->role == DST_WIRE_READER ? NULL : "standby without the reader role";
+	if (flags == DST_WIRE_HELLO_IF_LAST && hello->role == DST_WIRE_SHARED)
+		return NULL;
 	if (flags & ~DST_WIRE_HELLO_PROBE && hello->role != DST_WIRE_WRITER)
 		return "takeover without the writer role";
 	if (flags == DST_WIRE_HELLO_IF_SILENT &&

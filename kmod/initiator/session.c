@@ -10,6 +10,7 @@
 #include <linux/netlink.h>
 #include <linux/slab.h>
 #include <net/sock.h>
+#include <net/tcp.h>
 
 #include "initiator/initiator.h"
 #include "lib/compat.h"
@@ -115,6 +116,7 @@ static void apply_grant(struct dstb_session *session, const struct dst_wire_welc
 	session->nr_queues = min_t(u32, wanted, le16_to_cpu(w->nr_conns));
 	session->device = device;
 	session->instance = le64_to_cpu(w->instance);
+	session->machine_id = le64_to_cpu(w->machine);
 	lim->size = le64_to_cpu(w->size);
 	lim->depth = granted_depth(session, w);
 	lim->features = le32_to_cpu(w->features);
@@ -258,6 +260,8 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	}
 	apply_grant(session, &w, wanted);
 	dstb_transport_get_own(sock, &session->own);
+	if (sk_is_tcp(sock->sk))
+		session->first_trip_ns = (u64)tcp_min_rtt(tcp_sk(sock->sk)) * NSEC_PER_USEC + 1;
 	err = check_grant(session, extack);
 	if (err) {
 		dstb_transport_release(sock);

@@ -22,6 +22,7 @@
  * @term:	for its sessions: see struct dstb_reservation
  * @failover_ms: the silence after which a standby takes over; 0: never
  * @ping_flags:	DST_WIRE_F_* for its PINGs
+ * @notes:	DST_WIRE_NOTE_* for its PINGs
  * @bye_flags:	DST_WIRE_F_* for the sessions that it closes
  * @depth:	height of the stack of local volumes that has this one on top
  * @level:	of its workqueues
@@ -39,6 +40,7 @@ struct dstb_client {
 	u64 term;
 	u32 failover_ms;
 	u16 ping_flags;
+	u16 notes;
 	u16 bye_flags;
 	u32 depth;
 	u32 level;

@@ -300,6 +300,34 @@ bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, 
 	return true;
 }
 
+/**
+ * dstb_map_count_crowded() - count the extents whose holders are in too few failure domains
+ * @map:	the map
+ * @domains:	a number for each node
+ * @wanted:	different numbers among the holders of an extent, if it has so many holders
+ *
+ * Return: the extents.
+ */
+u32 dstb_map_count_crowded(const struct dstb_map *map, const u16 *domains, u32 wanted)
+{
+	u32 crowded = 0, found, i, j, k;
+	struct dstb_extent entry;
+
+	for (k = 0; k < (map->groups ? map->groups->nr : map->geo.nr_extents); k++) {
+		if (!get_holders(map, k, &entry))
+			continue;
+		for (i = 0, found = 0; i < entry.nr; i++) {
+			for (j = 0; domains[dstb_slot_node(entry.slots[j])] !=
+				    domains[dstb_slot_node(entry.slots[i])];)
+				j++;
+			found += j == i;
+		}
+		if (found < wanted && found < entry.nr)
+			crowded += map->groups ? map->groups->all[k].nr_extents : 1;
+	}
+	return crowded;
+}
+
 /* Returns true if each extent that node @of holds has a holder among @nodes. */
 bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of)
 {

@@ -325,6 +325,7 @@ bool dstb_map_holds(const struct dstb_map *map, u32 extent, u32 node);
 u32 dstb_map_fewest(const struct dstb_map *map);
 u32 dstb_map_most(const struct dstb_map *map);
 bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of, u32 copies);
+u32 dstb_map_count_crowded(const struct dstb_map *map, const u16 *domains, u32 wanted);
 bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of);
 bool dstb_map_is_plain(const struct dstb_map *map, u32 node);
 u32 dstb_map_crc(const struct dstb_map *map);

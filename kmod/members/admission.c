@@ -152,6 +152,7 @@ static void replace_disk(void *arg)
 	if (may) {
 		node->health.behind_ms = 0;
 		node->health.absent_since = jiffies;
+		WRITE_ONCE(node->disk.machine, 0);
 		uuid_gen(&node->disk.uuid);
 		export_uuid(uuid, &node->disk.uuid);
 		members->super->nodes[node->index].location = (struct dst_disk_location) {};
@@ -292,15 +293,19 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 	int err = dstb_super_read_stamp(node, theirs);
 	struct dstb_node_set *set = node->set;
 	enum dstb_verdict verdict;
-	bool forked;
+	bool forked, yields;
 
 	a->label = &theirs->label;
 	spin_lock_irq(&set->lock);
 	verdict = dstb_core_inspect(set->core, node->index, a->label);
 	forked = dstb_record_relate(&a->label->record, &set->core->record) == DSTB_DIVERGED;
+	yields = forked && dstb_record_yields_to(&set->core->record, &a->label->record);
 	spin_unlock_irq(&set->lock);
 	if (verdict == DSTB_VERDICT_FENCED) {
 		fence(node, a->label->record.gen.index);
+	} else if (verdict == DSTB_VERDICT_DIVERGED && yields && node->disk.has_rival) {
+		dstb_member_fence(dstb_members_of(set),
+				  "split brain: another machine has started the volume without a quorum, and writes to one of its nodes");
 	} else if (verdict == DSTB_VERDICT_DAMAGED) {
 		reject(node, DST_REJECTION_NOT_BLANK, "its superblock is damaged (term too high)");
 	} else if (verdict == DSTB_VERDICT_DIVERGED && !is_discarded(a)) {

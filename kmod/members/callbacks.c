@@ -32,6 +32,24 @@ u32 dstb_recovery_flags(const struct dstb_node *node)
 	       (READ_ONCE(node->config.leaving) ? DSTB_VIEW_LEAVING : 0);
 }
 
+/* One slow PING must not make a node far. So this compares the best round trips. */
+static bool is_far(const struct dstb_node *node)
+{
+	u64 trip = READ_ONCE(node->health.best_trip_ns) ?: U64_MAX, its;
+	const struct dstb_node *other;
+	u32 i;
+
+	if (node->config.path[0])
+		return false;
+	guard(rcu)();
+	for (i = 0; (other = dstb_nodes_at(node->set, i)) && !other->config.witness; i++) {
+		its = READ_ONCE(other->health.best_trip_ns);
+		if ((its || other->config.path[0]) && trip > 4 * its + NSEC_PER_MSEC)
+			return true;
+	}
+	return false;
+}
+
 /**
  * dstb_recovery_view() - describe a node for the policy's callbacks for failures
  * @node:	the node
@@ -47,7 +65,8 @@ void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view)
 	view->size = node->data_sectors;
 	view->weight = node->config.weight;
 	view->zone = node->config.zone;
-	view->flags = dstb_recovery_flags(node);
+	view->machine = READ_ONCE(node->disk.machine);
+	view->flags = dstb_recovery_flags(node) | (is_far(node) ? DSTB_VIEW_FAR : 0);
 	view->lacks = dstb_node_missing_sectors(dstb_members_of(node->set)->wi, node);
 }
 

@@ -90,6 +90,19 @@ static void note_outdated(struct dstb_members *members)
 	}
 }
 
+/* Notes what the standbys must know about this machine. */
+static void note_roles(struct dstb_members *members)
+{
+	u32 successor = READ_ONCE(members->wish.successor);
+
+	members->amended |= members->super->successor != successor;
+	members->super->successor = successor;
+	if (!READ_ONCE(members->wish.relocate))
+		return;
+	WRITE_ONCE(members->wish.relocate, false);
+	dstb_locations_update(members);
+}
+
 static void make_record(struct dstb_members *members)
 {
 	struct dstb_core *core = members->set->core;
@@ -109,6 +122,7 @@ static void propose(struct dstb_members *members)
 	note_policy(members);
 	note_async(members);
 	note_blank(members);
+	note_roles(members);
 	members->amended |= dstb_lost_store(&members->wi->lost, members->super);
 	note_scrub(members); /* after the list, so that no dispute is stored without its warning */
 	spin_lock_irq(&set->lock);

@@ -135,11 +135,18 @@ static void end_grace(struct dstb_life *life)
 		mod_timer(&life->grace, life->grace_end);
 		return;
 	}
+	if (dstb_node_in_sync(node) && dstb_watch_spares(node)) {
+		strscpy(life->outlook, "writes wait, because other links fail too");
+		mod_timer(&life->grace, jiffies + HZ);
+		return;
+	}
 	dstb_node_give_up(node, false);
 	if (READ_ONCE(node->needed))
 		report_needed(life);
 	else if (dstb_watch_is_flapping(node))
 		strscpy(life->outlook, "writes no longer wait for it");
+	else if (time_in_range(life->joined, life->grace_end - life->grace_time + 1, jiffies))
+		strscpy(life->outlook, "an earlier loss has used up its grace time");
 	else
 		scnprintf(life->outlook, sizeof(life->outlook), "not back within %u s",
 			  jiffies_to_msecs(life->grace_time) / 1000);

@@ -35,6 +35,69 @@ static void locate(struct dstb_node *node, const struct in6_addr *own, struct ds
 		memset(at, 0, sizeof(*at));
 }
 
+/* Gets the name of the export of node @i, if that is a local copy. Returns false after the last. */
+static bool get_own_export(const struct dstb_node_set *set, u32 i, char *name)
+{
+	struct dstb_node *node;
+
+	*name = 0;
+	guard(rcu)();
+	node = dstb_nodes_at(set, i);
+	if (!node || node->config.witness)
+		return false;
+	guard(spinlock_irq)(&node->lock);
+	if (node->config.path[0] && dstb_node_export(&node->config))
+		strscpy(name, dstb_node_export(&node->config), DSTB_EXPORT_NAME_LEN);
+	return true;
+}
+
+/**
+ * dstb_locations_entrance() - find the export at which a primary takes the requests of standbys
+ * @set:	the nodes of a shared volume
+ * @name:	gets its name, or ""; DSTB_EXPORT_NAME_LEN bytes
+ *
+ * That is an export without a disk, which has the name of the volume. Or else it is that of a copy,
+ * whether its disk works or not. The allow-list of any other is not meant for this data.
+ *
+ * Context: process, may sleep.
+ * Return: true if there is one.
+ */
+bool dstb_locations_entrance(const struct dstb_node_set *set, char *name)
+{
+	u32 i;
+
+	strscpy(name, set->client.name, DSTB_EXPORT_NAME_LEN);
+	if (dstb_export_is_diskless(set->client.net, name))
+		return true;
+	for (i = 0; get_own_export(set, i, name); i++)
+		if (dstb_export_instance_of(set->client.net, name))
+			return true;
+	return false;
+}
+
+/* The primary's own node may have been replaced, or be reached through a socket. */
+static void locate_primary(struct dstb_members *members, const struct in6_addr *own)
+{
+	const struct dstb_node_set *set = members->set;
+	struct dstb_super *super = members->super;
+	struct dst_disk_location at = {};
+	char name[DSTB_EXPORT_NAME_LEN];
+	u32 i = set->nr_nodes;
+	u64 id = 0;
+
+	if (super->shared && dstb_locations_entrance(set, name))
+		dstb_export_locate(set->client.net, name, own, &at);
+	while (i--)
+		if (set->nodes[i]->up && set->nodes[i]->disk.here &&
+		    (set->nodes[i]->config.path[0] || (!id && super->failover_ms)))
+			id = dstb_disk_id(super->nodes[i].uuid);
+	id = id ?: super->primary_node;
+	members->amended |= id != super->primary_node ||
+			    memcmp(&at, &super->primary_at, sizeof(at));
+	super->primary_node = id;
+	super->primary_at = at;
+}
+
 /**
  * dstb_locations_update() - note where the nodes are that are up, for the next record
  * @members:	the membership of the volume
@@ -55,8 +118,12 @@ void dstb_locations_update(struct dstb_members *members)
 		if (READ_ONCE(set->nodes[i]->up))
 			locate(set->nodes[i], &own, &at);
 		members->amended |= !!memcmp(&at, stored, sizeof(at));
+		if (memcmp(at.address, stored->address, sizeof(at.address)))
+			WRITE_ONCE(set->nodes[i]->disk.machine, 0);
 		*stored = at;
 	}
+	members->amended |= dstb_machines_update(set);
+	locate_primary(members, &own);
 }
 
 /**
@@ -75,8 +142,6 @@ void dstb_locations_set_primary(struct dstb_members *members, const char *host)
 	strscpy_pad(super->primary_host, host);
 	super->primary_node = 0;
 	while (i--) {
-		if (set->nodes[i]->up && set->nodes[i]->config.path[0])
-			super->primary_node = dstb_disk_id(super->nodes[i].uuid);
 		/* The operator has chosen a side. Finding the other would block assemblies. */
 		if (set->core->forced && !dstb_node_has_location(set->nodes[i]))
 			super->nodes[i].location = (struct dst_disk_location) {};

@@ -115,6 +115,16 @@ struct dstb_map_io {
 };
 
 /**
+ * struct dstb_wish - what the attachment of a primary asks for
+ * @successor:	see struct dst_disk_primary
+ * @relocate:	look for the entrance again
+ */
+struct dstb_wish {
+	u32 successor;
+	bool relocate;
+};
+
+/**
  * struct dstb_members - the membership of a volume
  * @set:	its nodes, and the recovery core. This object is their owner
  * @wi:		its bitmap
@@ -129,6 +139,7 @@ struct dstb_map_io {
  * @trail_bans:	how many callers need all nodes in sync. Under set->nodes_lock
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
+ * @wish:	what the attachment wants of the next record. Any task sets it
  * @vetoed:	the policy finds them too few. Under the lock of @set
  * @amended:	@super has a change outside of the record, and no record was made since
  * @assembled:	the volume was assembled, not created
@@ -153,6 +164,7 @@ struct dstb_members {
 	u32 trail_bans;
 	u64 generation;
 	u32 votes;
+	struct dstb_wish wish;
 	bool vetoed;
 	bool amended;
 	bool assembled;
@@ -241,8 +253,13 @@ void dstb_link_close_fn(struct work_struct *work);
 void dstb_link_wait_for_disk(struct dstb_node *node);
 
 /* locations.c */
+bool dstb_locations_entrance(const struct dstb_node_set *set, char *name);
 void dstb_locations_update(struct dstb_members *members);
 void dstb_locations_set_primary(struct dstb_members *members, const char *host);
+
+/* machines.c */
+bool dstb_machines_update(struct dstb_node_set *set);
+void dstb_machines_add(struct dstb_node *node);
 
 /* map_io.c */
 void *dstb_map_alloc(const struct dstb_geometry *geo);
@@ -301,7 +318,8 @@ void dstb_trail_link_up(struct dstb_node *node);
 void dstb_lease_renew(struct dstb_members *members);
 void dstb_lease_wait(void);
 bool dstb_watch_last_contact(struct dstb_members *members, unsigned long *time);
-u32 dstb_watch_standbys(const struct dstb_node_set *set);
+struct dstb_report dstb_watch_standbys(const struct dstb_node_set *set);
+bool dstb_watch_spares(const struct dstb_node *node);
 bool dstb_watch_is_flapping(const struct dstb_node *node);
 unsigned long dstb_watch_probation(const struct dstb_node *node);
 void dstb_watch_forgive(struct dstb_node *node);

@@ -17,6 +17,7 @@
 #define HUNG_MS		110000	/* longer than a disk tries to read a bad sector */
 #define STALL		(2 * HZ)	/* a node that is lost for so long has stalled writes */
 #define PROBATION	(15UL * HZ)	/* of a node that flaps; each stall doubles it */
+#define LOSSY		2	/* seconds in half a minute; then a link is not steady */
 #define DOUBLINGS	5U
 #define RETRY_FAILED	(10 * HZ)
 #define FORGIVEN	(120 * HZ)	/* stalls are forgotten after so long in steady service */
@@ -64,6 +65,12 @@ static unsigned long quiet_time(const struct dstb_node *node)
 	return ops->silence ? ops->silence(node) : 0;
 }
 
+/* A node that was accepted comes up on the meta_wq, which may wait for a node that has died. */
+static bool has_answered(const struct dstb_node *node)
+{
+	return READ_ONCE(node->up) || READ_ONCE(node->life->entering);
+}
+
 /**
  * dstb_watch_last_contact() - find out when a quorum has last answered
  * @members:	the membership of the volume
@@ -85,7 +92,8 @@ bool dstb_watch_last_contact(struct dstb_members *members, unsigned long *time)
 	spin_lock_irq(&set->lock);
 	for (age = members->vetoed ? limit : 0; age < limit; age += HZ / 4) {
 		for (i = 0; i < set->nr_nodes; i++)
-			answered[i] = set->nodes[i]->up && quiet_time(set->nodes[i]) <= age;
+			answered[i] = has_answered(set->nodes[i]) &&
+				      quiet_time(set->nodes[i]) <= age;
 		if (dstb_core_has_lease(set->core, answered))
 			break;
 	}
@@ -94,23 +102,63 @@ bool dstb_watch_last_contact(struct dstb_members *members, unsigned long *time)
 	return age < limit;
 }
 
-/* Returns how many standbys watch the volume, as far as its targets have said. Any context. */
-u32 dstb_watch_standbys(const struct dstb_node_set *set)
+static struct dstb_report report_of(const struct dstb_node *node)
 {
-	const struct dstb_node_ops *ops;
+	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+	struct dstb_report report = {};
+
+	if (ops->report && READ_ONCE(node->up))
+		ops->report(node, false, &report);
+	return report;
+}
+
+/* Returns what the standbys say: the most that are ready, and all notes. Any context. */
+struct dstb_report dstb_watch_standbys(const struct dstb_node_set *set)
+{
+	struct dstb_report all = {}, report;
 	const struct dstb_node *node;
-	u32 most = 0, i;
+	u32 i;
 
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++) {
-		struct dstb_report report = {};
-
-		ops = READ_ONCE(node->ops);
-		if (ops->report && READ_ONCE(node->up))
-			ops->report(node, false, &report);
-		most = max(most, report.standbys);
+		report = report_of(node);
+		all.standbys = max(all.standbys, report.standbys);
+		all.notes |= report.notes;
 	}
-	return most;
+	return all;
+}
+
+/**
+ * dstb_watch_spares() - decide whether the loss of a copy may be the fault of this machine
+ * @node:	the copy, which is away
+ *
+ * A primary with a bad network card loses its nodes one by one. If it gave the first one up, no
+ * standby could take over. So that needs a quorum with steady links, or a node that says that no
+ * standby could take over anyway.
+ *
+ * Context: process.
+ * Return: true if writes must wait for it.
+ */
+bool dstb_watch_spares(const struct dstb_node *node)
+{
+	struct dstb_node_set *set = node->set;
+	bool steady[DSTB_MAX_MEMBERS] = {};
+	struct dstb_report report;
+	u32 i;
+
+	if (!READ_ONCE(set->client.failover_ms) || node->config.path[0] || node->config.witness)
+		return false;
+	guard(rcu)();
+	guard(spinlock_irq)(&set->lock);
+	for (i = 0; i < set->nr_nodes; i++) {
+		report = report_of(set->nodes[i]);
+		if (!set->nodes[i]->config.path[0] && report.time && !report.standbys &&
+		    !(report.notes & DST_WIRE_NOTE_CUT_OFF))
+			return false;
+		steady[i] = set->nodes[i]->up &&
+			    hweight32(READ_ONCE(set->nodes[i]->health.losses)) < LOSSY;
+	}
+	return !dstb_core_has_lease(set->core, steady);
 }
 
 /* ---- nodes that keep failing ---- */
@@ -243,7 +291,7 @@ static void watch_gates(struct dstb_members *members)
 static bool is_about_to_join(const struct dstb_node *node)
 {
 	return dstb_node_has_mark(node, DSTB_MARK_CURRENT) && !READ_ONCE(node->ready) &&
-	       (READ_ONCE(node->up) || READ_ONCE(node->life->entering));
+	       has_answered(node);
 }
 
 /*
@@ -332,6 +380,19 @@ static bool holds_up_trailing(struct dstb_node *node)
 	       !READ_ONCE(node->local.bdev) && dstb_node_busy(node);
 }
 
+static void measure_link(struct dstb_node *node, u32 peer_ms)
+{
+	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+	u64 trip = ops->round_trip ? ops->round_trip(node, false) : 0;
+	struct dstb_node_health *health = &node->health;
+	bool lossy = peer_ms >= SHOW_MS || report_of(node).lossy;
+
+	WRITE_ONCE(health->losses, health->losses << 1 | lossy);
+	if (trip)
+		WRITE_ONCE(health->best_trip_ns,
+			   min_not_zero(trip, health->best_trip_ns + health->best_trip_ns / 256));
+}
+
 static void watch_node(struct dstb_node *node, u32 *aborted)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
@@ -351,6 +412,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	else if (READ_ONCE(node->disk.one_super))
 		strscpy(reason, "one of its two superblocks can't be written");
 	note_trouble(node, reason);
+	measure_link(node, peer_ms);
 	count_stalls(node, max(disk_ms, peer_ms), limit);
 	dstb_heartbeat_tick(node, disk_ms >= limit);
 	retry_if_missed(node);

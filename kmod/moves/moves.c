@@ -143,6 +143,20 @@ static int run_mover(struct dstb_mover *mover)
 	return dstb_discard_run(moves) ?: err;
 }
 
+/* A node that was healed before the volume started gets its share back when it returns, too. */
+static u32 count_left_out(const struct dstb_members *members)
+{
+	u32 outdated = 0, healed = 0, i;
+
+	for (i = 0; i < members->set->nr_data; i++) {
+		if (!members->super->nodes[i].outdated || members->super->nodes[i].leaving)
+			continue;
+		outdated++;
+		healed += !members->set->map.used[i];
+	}
+	return healed ? outdated : 0;
+}
+
 /**
  * dstb_moves_init() - prepare the moves of a volume
  * @moves:	zeroed
@@ -154,6 +168,7 @@ static int run_mover(struct dstb_mover *mover)
 int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 {
 	moves->members = members;
+	moves->left_out = count_left_out(members);
 	dstb_healing_set_clocks(members);
 	moves->mover.run = run_mover;
 	moves->mover.recheck = dstb_recheck;

@@ -167,7 +167,7 @@ static void finish(struct dstb_moves *moves)
 	status = moves->status;
 	spin_unlock_irq(&moves->lock);
 	dstb_pass_drop(moves);
-	if (left || dstb_moves_have(moves, DST_DISK_MOVING))
+	if (left || status.running || dstb_moves_have(moves, DST_DISK_MOVING))
 		WRITE_ONCE(moves->left_out, dstb_pass_count_away(set));
 	if (dstb_moves_have(moves, DST_DISK_MOVING))
 		dstb_meta_call(&set->meta_wq, end_command_fn, moves->members);

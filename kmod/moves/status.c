@@ -47,6 +47,8 @@ void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft)
 	for (i = 0; i < set->nr_data; i++) {
 		node = set->nodes[i];
 		draft->nodes[i].flags = dstb_recovery_flags(node);
+		draft->nodes[i].machine = set->core->record.entries[i].machine ?:
+					  node->disk.machine;
 		draft->nodes[i].absent_ms = node->ready && dstb_node_keeps_up(node) ? 0 :
 			clamp_t(u64, dstb_node_absent_ms(node), 1, U32_MAX);
 	}

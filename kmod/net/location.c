@@ -4,6 +4,8 @@
  * has a location. A location never has the name of a key: each machine chooses its own.
  */
 #include <linux/in.h>
+#include <linux/siphash.h>
+#include <uapi/linux/vm_sockets.h>
 #include <net/addrconf.h>
 #include <net/ipv6.h>
 #include <net/route.h>
@@ -189,4 +191,39 @@ void dstb_location_of_listener(struct dst_disk_location *at, const struct dstb_a
 	if (ipv6_addr_any(&ip) || (is_wildcard(&ip) && ipv6_addr_v4mapped(own)))
 		ip = *own;
 	fill(at, listen->transport, &ip, port, export);
+}
+
+static u32 cid_of(const struct dstb_addr *addr)
+{
+	return ((const struct sockaddr_vm *)&addr->ss)->svm_cid;
+}
+
+/* Returns true if an address leads to the machine with the namespace @net. Any context. */
+bool dstb_addr_is_own(struct net *net, const struct dstb_addr *addr)
+{
+	struct in6_addr ip;
+
+	if (split(addr, &ip))
+		return is_wildcard(&ip) || is_own(net, &ip);
+	return addr->ss.ss_family == AF_UNIX ||
+	       (addr->ss.ss_family == AF_VSOCK && cid_of(addr) == VMADDR_CID_LOCAL);
+}
+
+/* Returns true if two addresses differ at most in their ports and transports. Any context. */
+bool dstb_addr_same_host(const struct dstb_addr *a, const struct dstb_addr *b)
+{
+	struct in6_addr x, y;
+
+	if (a->ss.ss_family == AF_VSOCK && b->ss.ss_family == AF_VSOCK)
+		return cid_of(a) == cid_of(b);
+	return split(a, &x) && split(b, &y) && ipv6_addr_equal(&x, &y);
+}
+
+/* Returns what the exports of a namespace call their machine; not 0. Any context. */
+u64 dstb_machine_id(const struct net *net)
+{
+	static siphash_aligned_key_t key;
+
+	net_get_random_once(&key, sizeof(key));
+	return siphash_1u64(net->net_cookie, &key) ?: 1;
 }

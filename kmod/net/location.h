@@ -21,5 +21,8 @@ bool dstb_location_reaches(const struct dst_disk_location *at, struct net *net,
 			   const struct dstb_addr *listen);
 void dstb_location_of_listener(struct dst_disk_location *at, const struct dstb_addr *listen,
 			       const struct in6_addr *own, const char *export);
+bool dstb_addr_is_own(struct net *net, const struct dstb_addr *addr);
+bool dstb_addr_same_host(const struct dstb_addr *a, const struct dstb_addr *b);
+u64 dstb_machine_id(const struct net *net);
 
 #endif /* _DSTB_LOCATION_H */

@@ -76,6 +76,7 @@ static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	if (IS_ERR(attached))
 		return PTR_ERR(attached);
 	smp_store_release(&node->local.attached, attached); /* pairs with export_report() */
+	node->disk.has_rival = attached->sess.grant.has_rival;
 	node->local.bdev = attached->sess.export->bdev; /* open as long as the session lasts */
 	dstb_node_bdev_track(node);
 	dstb_device_link(node->set->device, &node->local.link, node->local.bdev);
@@ -98,6 +99,7 @@ static void export_report(const struct dstb_node *node, bool ask, struct dstb_re
 	report->time = jiffies ?: 1;
 	report->silence_ms = dstb_arbiter_silence(attached->sess.grant.arbiter);
 	report->standbys = atomic_read(&attached->sess.grant.arbiter->standbys);
+	report->notes = dstb_arbiter_notes(attached->sess.grant.arbiter);
 }
 
 static u64 export_instance(const struct dstb_node *node)

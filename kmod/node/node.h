@@ -133,6 +133,10 @@ struct dstb_node_map {
  * @room:	whether it is full
  * @unanswered:	the places that it needs too long to read
  * @instance:	of the export or the disk, when it was last in service
+ * @machine_id:	what its target has last said about its machine; 0 for a local one
+ * @machine:	the number of its machine; 0 until that is known. See members/machines.c
+ * @here:	that is this machine
+ * @has_rival:	another initiator was writing to its export when it was last opened
  * @uuid:	identifies the disk in the record
  * @super_seq:	sequence number of the superblock written last
  * @one_super:	only one of its two superblocks could be written
@@ -152,6 +156,10 @@ struct dstb_node_disk {
 	struct dstb_room room;
 	struct dstb_unanswered unanswered;
 	u64 instance;
+	u64 machine_id;
+	u16 machine;
+	bool here;
+	bool has_rival;
 	uuid_t uuid;
 	u64 super_seq;
 	bool one_super;
@@ -220,6 +228,8 @@ struct dstb_heartbeat {
  * @steady_since: jiffies since which it has been connected, and has not been silent
  * @stalls:	how often it has lately made writes wait for seconds. Under set->lock
  * @stalling:	it does so now
+ * @best_trip_ns: its shortest round trip, which slowly forgets; or 0. Also set by a new session
+ * @losses:	a bit for each of the last 32 seconds in which its link was lossy or silent
  * @absent_since: jiffies at which it last stopped being ready. Under set->lock
  * @behind_ms:	its earlier absences since it was last in sync. Under set->lock
  * @heal_ms:	the absence after which the policy moves its extents, or DSTB_NEVER_HEALS. It is 0
@@ -234,6 +244,8 @@ struct dstb_node_health {
 	unsigned long steady_since;
 	u32 stalls;
 	bool stalling;
+	u64 best_trip_ns;
+	u32 losses;
 	unsigned long absent_since;
 	u64 behind_ms;
 	u32 heal_ms;
@@ -450,6 +462,8 @@ static inline u8 dstb_node_hello_flags(const struct dstb_node *node)
 		return DST_WIRE_HELLO_TAKEOVER;
 	case DSTB_OPEN_IF_SILENT:
 		return DST_WIRE_HELLO_IF_SILENT;
+	case DSTB_OPEN_IF_LAST:
+		return DST_WIRE_HELLO_IF_LAST;
 	default:
 		return 0;
 	}

@@ -27,6 +27,7 @@ enum dstb_open_mode {
 	DSTB_OPEN_IF_OLDER,	/* likewise; end the session of an earlier writer of it */
 	DSTB_OPEN_TAKEOVER,	/* likewise; end the session of any writer */
 	DSTB_OPEN_IF_SILENT,	/* likewise; only if all writers have been silent for long enough */
+	DSTB_OPEN_IF_LAST,	/* likewise; only if no other writer has had it meanwhile */
 };
 
 /* What the nodes of a set are for. */

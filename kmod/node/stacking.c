@@ -87,7 +87,8 @@ static int refuse_cycle_at(struct net *net, const struct dstb_node_config *to,
 	if (dstb_node_export(to)) {
 		guard(mutex)(&dstb_target_lock);
 		exp = dstb_export_lookup(net, dstb_node_export(to));
-		return exp && !exp->removed ? refuse_cycle(exp->bdev, hello, extack) : 0;
+		return exp && !exp->removed && exp->bdev ?
+			refuse_cycle(exp->bdev, hello, extack) : 0;
 	}
 	file = open_disk(to);
 	if (IS_ERR(file))

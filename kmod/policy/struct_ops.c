@@ -266,6 +266,7 @@ __bpf_kfunc int dstb_pick_view(struct dstb_pick *pick, u32 leg, void *view, u32 
 	full.size = ctx->draft->nodes[full.node].slots * ctx->draft->layout.extent_sectors;
 	full.weight = ctx->draft->nodes[full.node].weight;
 	full.zone = ctx->draft->nodes[full.node].zone;
+	full.machine = ctx->draft->nodes[full.node].machine;
 	return copy_out(view, view__sz, &full, sizeof(full));
 }
 

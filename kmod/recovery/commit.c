@@ -50,7 +50,7 @@ static bool is_quorum(const struct dstb_core *core, const bool *set, bool forced
 		else if (core->members[i].marks & DSTB_MARK_SURVIVOR)
 			return false;
 	}
-	return forced ? votes.all : dstb_votes_commit(&votes, &core->record);
+	return forced ? votes.members : dstb_votes_commit(&votes, &core->record);
 }
 
 static bool is_quorum_up(const struct dstb_core *core, u16 without_mark)
@@ -61,22 +61,6 @@ static bool is_quorum_up(const struct dstb_core *core, u16 without_mark)
 	for (i = 0; i < core->record.nr; i++)
 		up[i] = core->members[i].link && !(core->members[i].marks & without_mark);
 	return is_quorum(core, up, core->forced);
-}
-
-/**
- * dstb_core_keeps_old_map() - decide whether a member must not store the latest record
- * @core:	the core
- * @i:		the member
- *
- * A copy is whole only together with its map. So an outdated one gets no record with a later map,
- * until it is marked as inconsistent: for its resync, or because the volume needs its vote or data.
- *
- * Return: true if it is outdated and whole, and the map has changed since its last record.
- */
-bool dstb_core_keeps_old_map(const struct dstb_core *core, u32 i)
-{
-	return dstb_core_is_old_copy(core, i) &&
-	       dstb_gen_before(core->members[i].gen, core->record.map_gen);
 }
 
 /**
@@ -133,7 +117,7 @@ static u8 data_flags(const struct dstb_core *core, u32 i)
 
 static u8 changed_flags(const struct dstb_core *core, u32 i)
 {
-	return (core->record.entries[i].flags & ~DST_DISK_NODE_NEW) ^ data_flags(core, i);
+	return core->record.entries[i].flags ^ data_flags(core, i);
 }
 
 /**
@@ -172,8 +156,6 @@ void dstb_core_new_record(struct dstb_core *core)
 		struct dstb_member *m = &core->members[i];
 
 		entry->flags ^= changed_flags(core, i);
-		if (!record->nr_before)
-			entry->flags &= ~DST_DISK_NODE_NEW;
 		entry->gen = m->gen;
 		entry->stamp = m->stamp;
 		entry->rank = m->rank;
@@ -236,7 +218,7 @@ bool dstb_core_propose(struct dstb_core *core)
 	if (core->phase == DSTB_CLAIMING || core->old_lease || !is_quorum_up(core, 0))
 		return false;
 	if (record->nr_before && core->phase == DSTB_COMMITTED) {
-		record->nr_before = 0;
+		dstb_record_end_change(record);
 		news = true;
 	}
 	/* A resync without a source is no news: after --degraded it would be a split brain. */
@@ -247,6 +229,8 @@ bool dstb_core_propose(struct dstb_core *core)
 			core->members[i].rank != record->entries[i].rank;
 	if (news || core->phase != DSTB_COMMITTED)
 		news |= enlist_votes(core);
+	else if (!core->wanted && has_source(core))
+		news = dstb_core_revote(core);
 	if (news)
 		dstb_core_new_record(core);
 	return news;
@@ -347,7 +331,7 @@ static void count_promises(struct dstb_core *core)
 	}
 	if (!on_disk)
 		votes.current_data = 0;
-	if (core->forced ? votes.all : dstb_votes_elect(&votes, &core->record))
+	if (core->forced ? votes.members : dstb_votes_elect(&votes, &core->record))
 		core->phase = DSTB_CLAIMED;
 	/*
 	 * The last writer can't read from a copy that has promised our term. But it needs no copy

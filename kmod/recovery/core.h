@@ -104,6 +104,7 @@ enum dstb_phase {
  * @wanted:	flags that the next record gets
  * @forced:	one vote is a quorum, by --degraded, until a real quorum has stored a record
  * @old_lease:	an earlier writer may still serve reads
+ * @home:	the machine of the writer, as the record numbers it; 0 if that has no member
  * @record:	the latest record
  * @map:	its extent map. The caller owns it, and changes it as switch.c and table.c say
  * @members:	in the order of the record
@@ -116,6 +117,7 @@ struct dstb_core {
 	u8 wanted;
 	bool forced;
 	bool old_lease;
+	DSTB_SHARE home;
 	struct dstb_record record;
 	const struct dstb_map *map;
 	struct dstb_member members[DSTB_MAX_MEMBERS];
@@ -147,7 +149,6 @@ static inline DSTB_COUNTER dstb_term_above(DSTB_COUNTER above, DSTB_COUNTER owne
 }
 
 void dstb_core_claim(struct dstb_core *core, DSTB_COUNTER above);
-bool dstb_core_keeps_old_map(const struct dstb_core *core, u32 i);
 void dstb_core_fork(struct dstb_core *core);
 bool dstb_core_has_quorum(const struct dstb_core *core);
 bool dstb_core_has_quorum_without(const struct dstb_core *core, u32 i);
@@ -306,6 +307,13 @@ void dstb_core_strand(struct dstb_core *core);
 void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 		      const struct dstb_remains *remains);
 
+/* ---- survival.c ---- */
+
+bool dstb_core_keeps_data(const struct dstb_core *core, const bool *lost, enum dstb_others others,
+			  u32 copies);
+bool dstb_core_keeps_quorum(const struct dstb_core *core, const bool *lost);
+u32 dstb_core_spare_votes(const struct dstb_core *core);
+
 /* ---- switch.c ---- */
 
 bool dstb_core_may_fill(const struct dstb_core *core, u32 i);
@@ -351,5 +359,12 @@ void dstb_core_add(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness)
 void dstb_core_remove(struct dstb_core *core, u32 i);
 void dstb_core_replace(struct dstb_core *core, u32 i, DSTB_COUNTER id);
 void dstb_core_resize(struct dstb_core *core);
+
+/* ---- votes.c ---- */
+
+void dstb_core_deal_votes(const struct dstb_core *core, DSTB_SHARE *votes);
+bool dstb_core_keeps_old_map(const struct dstb_core *core, u32 i);
+bool dstb_core_has_prompt_quorum(const struct dstb_core *core, u32 without);
+bool dstb_core_revote(struct dstb_core *core);
 
 #endif /* _DSTB_CORE_H */

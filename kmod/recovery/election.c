@@ -143,8 +143,8 @@ static enum dstb_outcome check_votes(struct dstb_election *e, const struct dstb_
 		if (e->found[i] >= DSTB_FOUND_INVALID)
 			dstb_votes_add(&votes, record, i);
 	}
-	e->votes = votes.all;
-	if (diverged && 2 * votes.all <= record->nr)
+	e->votes = votes.members;
+	if (diverged && 2 * votes.members <= record->nr)
 		return DSTB_SPLIT_BRAIN;
 	return dstb_votes_elect(&votes, record) ? DSTB_ELECTED : DSTB_NO_QUORUM;
 }
@@ -272,4 +272,72 @@ enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_l
 		return risk ? salvage(election, labels, nr, risk, map) : DSTB_NO_COPY;
 	election->salvaged = risk == DSTB_RISK_RESCUE;
 	return DSTB_ELECTED;
+}
+
+static bool counts(const struct dstb_record *record, DSTB_COUNTER id)
+{
+	u32 i = dstb_record_find(record, id);
+
+	return i < record->nr && !(record->entries[i].flags & DST_DISK_NODE_ABANDONED);
+}
+
+/**
+ * dstb_find_foreign() - look for a member that another lineage has written
+ * @record:	the record from which a machine would claim the volume
+ * @labels:	of all disks that it can read, also those that have a writer; NULL for the others
+ * @nr:		length of @labels
+ *
+ * Only a person knows which side of a fork counts. So no machine claims by itself while it finds
+ * one. A disk that the operator has given up does not count.
+ *
+ * Return: the index of its label, or @nr.
+ */
+u32 dstb_find_foreign(const struct dstb_record *record, const struct dstb_label *const *labels,
+		      u32 nr)
+{
+	u32 k;
+
+	for (k = 0; k < nr; k++) {
+		if (labels[k] && counts(record, labels[k]->id) &&
+		    labels[k]->record.forks[0].lineage != record->forks[0].lineage &&
+		    dstb_record_relate(&labels[k]->record, record) != DSTB_ANCESTOR)
+			break;
+	}
+	return k;
+}
+
+/**
+ * dstb_elect_standby() - decide whether a standby claims the volume
+ * @election:	gets the details
+ * @seen:	kept between the calls, because a successor that reboots can't be read for a while
+ * @readable:	the labels of all disks that it can read; NULL for the others
+ * @silent:	those of them that have heard no writer for the failover time, or were released
+ * @nr:		length of both
+ *
+ * The claim itself is an assembly from @silent, which also reads the map.
+ *
+ * Return: DSTB_ELECTED, or why not.
+ */
+enum dstb_outcome dstb_elect_standby(struct dstb_election *election, struct dstb_last_fork *seen,
+				     const struct dstb_label *const *readable,
+				     const struct dstb_label *const *silent, u32 nr)
+{
+	enum dstb_outcome outcome = dstb_elect(election, silent, nr, DSTB_RISK_NONE, NULL);
+	const struct dstb_record *record;
+	u32 k;
+
+	if (outcome == DSTB_NO_LABEL)
+		return outcome;
+	record = &silent[election->winner]->record;
+	for (k = 0; k < nr; k++) {
+		const struct dstb_label *l = readable[k];
+
+		if (l && counts(record, l->id) &&
+		    (l->id == seen->member || l->record.forks[0].lineage > seen->lineage))
+			*seen = (struct dstb_last_fork) { l->id, l->record.forks[0].lineage };
+	}
+	if (dstb_find_foreign(record, readable, nr) < nr ||
+	    (seen->lineage > record->forks[0].lineage && counts(record, seen->member)))
+		return DSTB_SPLIT_BRAIN;
+	return outcome;
 }

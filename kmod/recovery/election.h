@@ -60,7 +60,22 @@ struct dstb_election {
 
 u32 dstb_elect_record(const struct dstb_label *const *labels, u32 nr);
 bool dstb_label_is_whole(const struct dstb_label *label);
+/**
+ * struct dstb_last_fork - the latest lineage that a standby has ever read
+ * @member:	the id of a member that has it
+ * @lineage:	its first term; 0 if the standby has seen no fork
+ */
+struct dstb_last_fork {
+	DSTB_COUNTER member;
+	DSTB_COUNTER lineage;
+};
+
 enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,
 			     u32 nr, enum dstb_risk risk, const struct dstb_map *map);
+u32 dstb_find_foreign(const struct dstb_record *record, const struct dstb_label *const *labels,
+		      u32 nr);
+enum dstb_outcome dstb_elect_standby(struct dstb_election *election, struct dstb_last_fork *seen,
+				     const struct dstb_label *const *readable,
+				     const struct dstb_label *const *silent, u32 nr);
 
 #endif /* _DSTB_ELECTION_H */

@@ -14,6 +14,7 @@
  */
 void dstb_core_create(struct dstb_core *core, DSTB_COUNTER owner)
 {
+	DSTB_SHARE votes[DSTB_MAX_MEMBERS];
 	u32 i;
 
 	core->term = owner;
@@ -24,6 +25,9 @@ void dstb_core_create(struct dstb_core *core, DSTB_COUNTER owner)
 		core->members[i].link = DSTB_LINK_UP;
 		core->members[i].data = DSTB_DATA_IN_SYNC;
 	}
+	dstb_core_deal_votes(core, votes);
+	for (i = 0; i < core->record.nr; i++)
+		core->record.entries[i].votes = votes[i];
 }
 
 static void apply_found(struct dstb_core *core, u32 i, const struct dstb_election *election)

@@ -68,6 +68,20 @@ enum dstb_relation dstb_record_relate(const struct dstb_record *theirs,
 }
 
 /**
+ * dstb_record_yields_to() - decide which of two writers stops, if they see each other
+ * @ours:	the record of one
+ * @theirs:	that of the other, which has diverged
+ *
+ * A fork is a decision of the operator, so the later one counts.
+ *
+ * Return: true if the writer of @ours stops.
+ */
+bool dstb_record_yields_to(const struct dstb_record *ours, const struct dstb_record *theirs)
+{
+	return theirs->forks[0].lineage > ours->forks[0].lineage;
+}
+
+/**
  * dstb_label_is_invalid() - check whether a disk was rolled back to an older state (R4)
  * @label:	what the disk says
  * @gen:	the last record that it is known to have stored
@@ -94,9 +108,42 @@ bool dstb_label_is_invalid(const struct dstb_label *label, struct dstb_gen gen, 
  */
 void dstb_votes_add(struct dstb_votes *votes, const struct dstb_record *record, u32 i)
 {
-	votes->all++;
-	votes->old += !(record->entries[i].flags & DST_DISK_NODE_NEW);
+	votes->members++;
+	votes->all += record->entries[i].votes;
+	votes->old += record->entries[i].votes_before;
 	votes->current_data += !!dstb_record_standing(record, i);
+}
+
+/* Counts all members, and the one that a pending change has removed. */
+struct dstb_votes dstb_votes_total(const struct dstb_record *record)
+{
+	struct dstb_votes total = { .old = record->votes_gone };
+	u32 i;
+
+	for (i = 0; i < record->nr; i++)
+		dstb_votes_add(&total, record, i);
+	return total;
+}
+
+/* From now on, each quorum also needs the members and votes that the record has at present. */
+void dstb_record_begin_change(struct dstb_record *record)
+{
+	u32 i;
+
+	record->nr_before = record->nr;
+	for (i = 0; i < record->nr; i++)
+		record->entries[i].votes_before = record->entries[i].votes;
+}
+
+/* Forgets the old members and votes, after they have committed the change. */
+void dstb_record_end_change(struct dstb_record *record)
+{
+	u32 i;
+
+	record->nr_before = 0;
+	record->votes_gone = 0;
+	for (i = 0; i < record->nr; i++)
+		record->entries[i].votes_before = 0;
 }
 
 /**
@@ -108,12 +155,14 @@ void dstb_votes_add(struct dstb_votes *votes, const struct dstb_record *record, 
  */
 bool dstb_votes_commit(const struct dstb_votes *votes, const struct dstb_record *record)
 {
-	return 2 * votes->all >= record->nr && 2 * votes->old >= record->nr_before;
+	struct dstb_votes total = dstb_votes_total(record);
+
+	return votes->members && 2 * votes->all >= total.all && 2 * votes->old >= total.old;
 }
 
-static bool is_majority(u32 votes, u32 nr, bool has_all_copies)
+static bool is_majority(u32 votes, u32 total, u32 nr, bool has_all_copies)
 {
-	return !nr || 2 * votes > nr || (nr == 2 && votes && has_all_copies);
+	return !nr || 2 * votes > total || (nr == 2 && 2 * votes == total && has_all_copies);
 }
 
 /**
@@ -125,12 +174,11 @@ static bool is_majority(u32 votes, u32 nr, bool has_all_copies)
  */
 bool dstb_votes_elect(const struct dstb_votes *votes, const struct dstb_record *record)
 {
-	u32 all = 0, i;
+	struct dstb_votes total = dstb_votes_total(record);
+	bool has_all_copies = votes->current_data == total.current_data;
 
-	for (i = 0; i < record->nr; i++)
-		all += !!dstb_record_standing(record, i);
-	return is_majority(votes->all, record->nr, votes->current_data == all) &&
-	       is_majority(votes->old, record->nr_before, votes->current_data == all);
+	return is_majority(votes->all, total.all, record->nr, has_all_copies) &&
+	       is_majority(votes->old, total.old, record->nr_before, has_all_copies);
 }
 
 /**
@@ -138,7 +186,7 @@ bool dstb_votes_elect(const struct dstb_votes *votes, const struct dstb_record *
  * @record:	the record that the member has
  * @i:		the member
  *
- * Return: true for the only copy in sync of a pair.
+ * Return: true for the only copy in sync of a pair, and for one with most of the votes.
  */
 bool dstb_record_is_survivor(const struct dstb_record *record, u32 i)
 {

@@ -14,6 +14,8 @@
 #define DSTB_MAX_MEMBERS	DST_DISK_MAX_NODES
 #define DSTB_MAX_FORKS		DST_DISK_FORKS
 #define DSTB_OWNER_BITS		32
+#define DSTB_SHARE		u16
+#define DSTB_VOTE		DST_DISK_VOTE
 #define DSTB_MAX_LEAD		(1ULL << (16 + DSTB_OWNER_BITS)) /* 2^16 claims */
 #endif
 
@@ -38,6 +40,9 @@ struct dstb_gen {
  * @stamp:	the last write of the bitmap that the disk is known to have stored
  * @flags:	DST_DISK_NODE_*
  * @rank:	not 0 for an heir: see heirs.c
+ * @votes:	in parts of DSTB_VOTE: see votes.c
+ * @votes_before: the same before a change that is not committed yet; else 0
+ * @machine:	the same for all members on one machine; 0 if that is not known
  */
 struct dstb_entry {
 	DSTB_COUNTER id;
@@ -45,6 +50,9 @@ struct dstb_entry {
 	DSTB_COUNTER stamp;
 	u8 flags;
 	u8 rank;
+	DSTB_SHARE votes;
+	DSTB_SHARE votes_before;
+	DSTB_SHARE machine;
 };
 
 /**
@@ -63,6 +71,7 @@ struct dstb_fork {
  * @map_gen:	the record in which the extent map has last changed. The map is part of the record
  * @nr:		number of members
  * @nr_before:	their number before a change that is not committed yet; else 0
+ * @votes_gone:	of the disk that this change has removed; else 0
  * @flags:	DST_DISK_CLEAN
  * @forks:	the latest first
  * @entries:	the members with data, then the witnesses
@@ -72,6 +81,7 @@ struct dstb_record {
 	struct dstb_gen map_gen;
 	u16 nr;
 	u16 nr_before;
+	DSTB_SHARE votes_gone;
 	u8 flags;
 	struct dstb_fork forks[DSTB_MAX_FORKS];
 	struct dstb_entry entries[DSTB_MAX_MEMBERS];
@@ -93,11 +103,13 @@ struct dstb_label {
 
 /**
  * struct dstb_votes - a count of members; start with zeroes
- * @all:	how many
- * @old:	how many of them were members before the change that is not committed yet
+ * @members:	how many
+ * @all:	their votes
+ * @old:	their votes before the change that is not committed yet
  * @current_data: how many of them the record calls in sync, or heirs
  */
 struct dstb_votes {
+	u32 members;
 	u32 all;
 	u32 old;
 	u32 current_data;
@@ -145,6 +157,16 @@ static inline bool dstb_record_is_witness(const struct dstb_record *record, u32 
 	return record->entries[i].flags & DST_DISK_NODE_WITNESS;
 }
 
+static inline bool dstb_record_same_machine(const struct dstb_record *record, u32 i, u32 k)
+{
+	return i == k || (record->entries[i].machine &&
+			  record->entries[i].machine == record->entries[k].machine);
+}
+
+void dstb_record_begin_change(struct dstb_record *record);
+void dstb_record_end_change(struct dstb_record *record);
+bool dstb_record_yields_to(const struct dstb_record *ours, const struct dstb_record *theirs);
+struct dstb_votes dstb_votes_total(const struct dstb_record *record);
 u8 dstb_label_own_flags(const struct dstb_label *label);
 u32 dstb_record_find(const struct dstb_record *record, DSTB_COUNTER id);
 enum dstb_relation dstb_record_relate(const struct dstb_record *theirs,

@@ -12,15 +12,26 @@
  * @core:	the core
  * @leaving:	the member to remove or replace; record.nr when adding a member
  *
+ * An addition needs more than half of the votes, because it ends the rule for a pair.
+ *
  * Return: how many more links must be up.
  */
 u32 dstb_core_votes_missing(const struct dstb_core *core, u32 leaving)
 {
-	u32 nr = core->record.nr, missing = core->forced ? 1 : (nr + (leaving == nr) + 1) / 2, i;
+	const struct dstb_record *record = &core->record;
+	u32 needed = (dstb_votes_total(record).all + (leaving == record->nr) + 1) / 2, up, i;
+	struct dstb_votes votes = {};
 
-	for (i = 0; missing && i < nr; i++)
-		missing -= i != leaving && core->members[i].link;
-	return missing;
+	for (i = 0; i < record->nr; i++)
+		if (i != leaving && core->members[i].link)
+			dstb_votes_add(&votes, record, i);
+	up = votes.members;
+	if (core->forced)
+		return !up;
+	for (i = 0; votes.all < needed && i < record->nr; i++)
+		if (i != leaving && !core->members[i].link && record->entries[i].votes)
+			dstb_votes_add(&votes, record, i);
+	return votes.members - up + (votes.all < needed);
 }
 
 /**
@@ -61,7 +72,7 @@ static void set_new(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness
 {
 	core->record.entries[i] = (struct dstb_entry) {
 		.id = id,
-		.flags = DST_DISK_NODE_NEW | (witness ? DST_DISK_NODE_WITNESS : 0),
+		.flags = witness ? DST_DISK_NODE_WITNESS : 0,
 	};
 	core->members[i] = (struct dstb_member) { .doubt = DSTB_DOUBT_INVALID };
 }
@@ -71,9 +82,9 @@ static void move(struct dstb_core *core, u32 to, u32 from)
 	struct dstb_record *record = &core->record;
 	u32 nr = record->nr - from;
 
+	dstb_record_begin_change(record);
 	memmove(record->entries + to, record->entries + from, nr * sizeof(record->entries[0]));
 	memmove(core->members + to, core->members + from, nr * sizeof(core->members[0]));
-	record->nr_before = record->nr;
 	record->nr = to + nr;
 }
 
@@ -86,7 +97,7 @@ static void change_table(struct dstb_core *core, bool witness)
 }
 
 /**
- * dstb_core_add() - add a member, whose link is down
+ * dstb_core_add() - add a member, whose link is down. It gets its votes later
  * @core:	the core, after dstb_core_may_change()
  * @i:		its index; the members from there on move up
  * @id:		the id of its disk
@@ -108,6 +119,7 @@ void dstb_core_remove(struct dstb_core *core, u32 i)
 {
 	bool witness = dstb_record_is_witness(&core->record, i);
 
+	core->record.votes_gone = core->record.entries[i].votes;
 	move(core, i, i + 1);
 	change_table(core, witness);
 }
@@ -120,8 +132,14 @@ void dstb_core_remove(struct dstb_core *core, u32 i)
  */
 void dstb_core_replace(struct dstb_core *core, u32 i, DSTB_COUNTER id)
 {
-	core->record.nr_before = core->record.nr;
-	set_new(core, i, id, dstb_record_is_witness(&core->record, i));
+	struct dstb_record *record = &core->record;
+	struct dstb_entry old = record->entries[i];
+
+	dstb_record_begin_change(record);
+	set_new(core, i, id, dstb_record_is_witness(record, i));
+	record->entries[i].votes = old.votes;
+	record->entries[i].machine = old.machine;
+	record->votes_gone = old.votes;
 	dstb_core_new_record(core);
 }
 
@@ -131,6 +149,6 @@ void dstb_core_replace(struct dstb_core *core, u32 i, DSTB_COUNTER id)
  */
 void dstb_core_resize(struct dstb_core *core)
 {
-	core->record.nr_before = core->record.nr;
+	dstb_record_begin_change(&core->record);
 	dstb_core_new_map(core);
 }

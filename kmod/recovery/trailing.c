@@ -12,22 +12,6 @@
  */
 #include "recovery/core.h"
 
-static bool is_quorum_without(const struct dstb_core *core, u32 i)
-{
-	const u16 late = DSTB_MARK_TRAILING | DSTB_MARK_MISSED;
-	struct dstb_votes votes = {};
-	u32 k;
-
-	for (k = 0; k < core->record.nr; k++) {
-		if (k != i && core->members[k].link && !(core->members[k].marks & late) &&
-		    !dstb_core_keeps_old_map(core, k))
-			dstb_votes_add(&votes, &core->record, k);
-		else if (core->members[k].marks & DSTB_MARK_SURVIVOR)
-			return false;
-	}
-	return dstb_votes_commit(&votes, &core->record);
-}
-
 /**
  * dstb_core_may_trail() - decide whether the volume can do without waiting for a member
  * @core:	the core
@@ -42,7 +26,7 @@ bool dstb_core_may_trail(const struct dstb_core *core, u32 i, u32 copies)
 	u32 nr = core->record.nr, k;
 
 	if (dstb_record_is_witness(&core->record, i) || core->phase < DSTB_COMMITTING ||
-	    !is_quorum_without(core, i))
+	    !dstb_core_has_prompt_quorum(core, i))
 		return false;
 	for (k = 0; k < nr; k++)
 		others[k] = k != i && dstb_core_counts(core, k, DSTB_OTHERS_READY);

@@ -30,7 +30,8 @@ static bool is_unlisted(const struct dstb_write_intent *wi, u64 address)
 /* Returns true if the copies may be known to differ in @nr sectors of one extent. Any context. */
 bool dstb_dispute_has(struct dstb_write_intent *wi, u64 address, u64 nr)
 {
-	return is_unlisted(wi, address) || dstb_lost_has(&wi->lost, DST_DISK_DISPUTED + address, nr);
+	return is_unlisted(wi, address) ||
+	       dstb_lost_has(&wi->lost, DST_DISK_DISPUTED + address, nr);
 }
 
 /* Returns true if a resync of the locked region @nr would give a node a disputed version. */

@@ -88,12 +88,12 @@ static void tconn_piece(struct dstb_conn *conn)
 		dstb_export_io_piece(tc);
 }
 
-static void tconn_pong(struct dstb_tconn *tc, u16 flags)
+static void tconn_pong(struct dstb_tconn *tc, const struct dstb_wire_msg *ping)
 {
 	struct dstb_grant *grant = &tc->session->grant;
 	struct dstb_wire_msg msg = {
 		.op = DST_WIRE_PING, .flags = DST_WIRE_F_REPLY, .epoch = grant->limits.epoch,
-		.sector = dstb_grant_ping(grant, flags),
+		.sector = dstb_grant_ping(grant, ping),
 	};
 
 	dstb_conn_queue(&tc->conn, &tc->pong, &msg);
@@ -110,7 +110,7 @@ static void tconn_message(struct dstb_conn *conn, const struct dstb_wire_msg *ms
 		handshake_message(tc, msg);
 		return;
 	case DST_WIRE_PING:
-		tconn_pong(tc, msg->flags);
+		tconn_pong(tc, msg);
 		return;
 	case DST_WIRE_BYE:
 		dstb_grant_bye(&tc->session->grant, msg->flags);
@@ -269,6 +269,7 @@ static void close_work_fn(struct work_struct *work)
 	disable_work_sync(&tc->hello_work);
 	dstb_tls_end(&tc->tls);
 	dstb_conn_close(&tc->conn);
+	smp_store_release(&tc->deaf, true); /* pairs with is_deaf() */
 	dstb_export_io_stop(tc);
 	dstb_conn_drain(&tc->conn);
 	dstb_export_io_exit(tc);

@@ -11,11 +11,15 @@
 
 #include "arbiter/config.h"
 #include "lib/client.h"
+#include "lib/arrivals.h"
 #include "net/location.h"
 
 struct net;
 struct netlink_ext_ack;
 struct dstb_export;
+
+/* An export with this path has no disk. It only offers the shared volume of the same name. */
+#define DSTB_NO_DISK	"none"
 
 int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 		    struct netlink_ext_ack *extack);
@@ -34,7 +38,8 @@ int dstb_export_set_access(struct net *net, const char *name, struct dstb_access
  * @list:	in the list of all, or empty
  * @client:	the volume
  * @bdev:	its block device
- * @export:	name of the export, which has a copy of it
+ * @arrivals:	of the writes to @bdev, from all machines
+ * @export:	name of the export
  * @sessions:	with the role FORWARD, until their commands have ended
  * @serial:	of the export that has these sessions. It may have been removed
  * @hand_over:	a standby asks for the volume. Must not sleep
@@ -43,6 +48,7 @@ struct dstb_forward {
 	struct list_head list;
 	const struct dstb_client *client;
 	struct block_device *bdev;
+	struct dstb_arrivals *arrivals;
 	char export[DSTB_EXPORT_NAME_LEN];
 	u32 sessions;
 	u64 serial;
@@ -55,6 +61,7 @@ void dstb_forward_stop(struct dstb_forward *forward);
 bool dstb_forward_wait(struct dstb_forward *forward, unsigned long timeout);
 
 /* export_location.c */
+bool dstb_export_is_diskless(struct net *net, const char *name);
 bool dstb_export_is_at(struct net *net, const struct dst_disk_location *at);
 void dstb_export_locate(struct net *net, const char *name, const struct in6_addr *own,
 			struct dst_disk_location *at);

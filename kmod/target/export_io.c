@@ -171,6 +171,8 @@ static void cmd_done(struct dstb_cmd *cmd, u32 status)
 	struct dstb_tconn *tc = cmd->tc;
 
 	trace_dstb_cmd_done(cmd->op, cmd->tag, cmd->sector, cmd->length, status);
+	if (unlikely(tc->session->forward) && cmd->arrival.start)
+		dstb_arrival_end(tc->session->forward->arrivals, &cmd->arrival);
 	if (!reply_bytes(cmd))
 		dstb_pool_give(&tc->pool, &cmd->buf, false);
 	if (unlikely(cmd->flags & DST_WIRE_F_ORDERED))
@@ -476,6 +478,19 @@ static noinline void verify_write(struct dstb_cmd *cmd, u32 crc)
 	cmd->refusal = DST_WIRE_EBADCRC;
 }
 
+static void start_forwarded(struct dstb_arrival *turn)
+{
+	cmd_submit(container_of(turn, struct dstb_cmd, arrival), false);
+}
+
+/* Its machine may die now. No later write of another one may pass it. Returns true if it waits. */
+static noinline bool waits_for_turn(struct dstb_cmd *cmd)
+{
+	return cmd->op == DST_WIRE_WRITE && !(cmd->flags & DST_WIRE_F_ORDERED) &&
+	       !dstb_arrival_add(cmd->tc->session->forward->arrivals, &cmd->arrival, cmd->sector,
+				 cmd->length >> SECTOR_SHIFT, start_forwarded);
+}
+
 /* Queues a command that has arrived completely. */
 void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg)
 {
@@ -485,6 +500,8 @@ void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *m
 	if (unlikely(dstb_wire_has_data_digest(&tc->session->grant.limits)) &&
 	    cmd->op == DST_WIRE_WRITE)
 		verify_write(cmd, msg->payload_crc);
+	if (unlikely(tc->session->forward) && waits_for_turn(cmd))
+		return;
 	llist_add(&cmd->ready, &tc->ready);
 }
 

@@ -196,5 +196,5 @@ u64 dstb_export_instance_of(struct net *net, const char *name)
 
 	guard(mutex)(&dstb_target_lock);
 	exp = dstb_export_lookup(net, name);
-	return exp && exp->added ? dstb_disk_instance(exp->bdev, exp->instance) : 0;
+	return exp && exp->added && exp->bdev ? dstb_disk_instance(exp->bdev, exp->instance) : 0;
 }

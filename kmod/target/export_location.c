@@ -58,3 +58,13 @@ void dstb_export_locate(struct net *net, const char *name, const struct in6_addr
 	if (at->transport && at->transport != DST_DISK_MPTCP)
 		at->transport = exp->arb.config.access.tls ? DST_DISK_TLS : DST_DISK_TCP;
 }
+
+/* Returns true if this machine has an export with this name, and without a disk. May sleep. */
+bool dstb_export_is_diskless(struct net *net, const char *name)
+{
+	const struct dstb_export *exp;
+
+	guard(mutex)(&dstb_target_lock);
+	exp = dstb_export_lookup(net, name);
+	return exp && !exp->removed && !exp->bdev;
+}

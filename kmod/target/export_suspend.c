@@ -91,7 +91,7 @@ static int end_sessions(struct dstb_export *exp)
 
 static bool has_cache(const struct dstb_export *exp)
 {
-	return !exp->arb.config.read_only && bdev_write_cache(exp->bdev);
+	return !exp->arb.config.read_only && exp->bdev && bdev_write_cache(exp->bdev);
 }
 
 /*

@@ -133,7 +133,7 @@ u32 dstb_export_level(const char *volume)
 	guard(mutex)(&dstb_target_lock);
 	list_for_each_entry(exp, &dstb_exports, list)
 		dstb_for_each_session(sess, exp)
-			if (!strcmp(sess->grant.volume, volume))
+			if (exp->bdev && !strcmp(sess->grant.volume, volume))
 				level = max(level, dstb_stacking_level(exp->bdev));
 	return level;
 }
@@ -294,10 +294,12 @@ static int export_open(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
 	int err;
 
-	err = open_device(exp, extack);
-	if (err)
-		return err;
-	read_limits(exp);
+	if (strcmp(exp->arb.config.path, DSTB_NO_DISK)) {
+		err = open_device(exp, extack);
+		if (err)
+			return err;
+		read_limits(exp);
+	}
 	/* Only now is the disk safe from an earlier export of it, which may have heard a writer. */
 	dstb_silence_begin(&exp->arb.silence, jiffies, false);
 	err = bioset_init(&exp->bios, BIO_POOL_SIZE, 0, BIOSET_NEED_BVECS);

@@ -41,12 +41,13 @@ static u32 check_claim(const struct dstb_arbiter *arb, const struct dstb_claim *
 {
 	const struct dstb_export *exp = container_of(arb, struct dstb_export, arb);
 	char above[DSTB_VOLUME_NAME_LEN];
-	u32 status;
 
-	status = claim->wanted.role == DST_WIRE_FORWARD ?
-			 check_forward(exp, claim->ident.client, text) : DST_WIRE_OK;
-	if (status)
-		return status;
+	if (claim->wanted.role == DST_WIRE_FORWARD)
+		return check_forward(exp, claim->ident.client, text);
+	if (!exp->bdev)
+		return dstb_refuse(text, DST_WIRE_ENOENT,
+				   "export '%s' has no disk. It is only for the standbys of a shared volume",
+				   arb->config.name);
 	if (dstb_stacking_loops(exp->bdev, hello, above, sizeof(above)))
 		return dstb_refuse(text, DST_WIRE_ELOOP,
 				   "export '%s' is stacked on volume '%s', which would then contain itself (a cycle)",
@@ -65,10 +66,22 @@ static bool is_broken(const struct dstb_grant *grant)
 	return false;
 }
 
+static bool is_deaf(const struct dstb_grant *grant)
+{
+	const struct dstb_tsession *sess = container_of(grant, struct dstb_tsession, grant);
+	const struct dstb_tconn *tc;
+
+	list_for_each_entry(tc, &sess->tconns, list)
+		if (!smp_load_acquire(&tc->deaf)) /* pairs with close_work_fn() */
+			return false;
+	return grant->dead;
+}
+
 const struct dstb_arbiter_ops dstb_target_ops = {
 	.end = dstb_tsession_end,
 	.check = check_claim,
 	.is_broken = is_broken,
+	.is_deaf = is_deaf,
 };
 
 /* Fills in a zeroed session from a granted claim and its validated HELLO. */
@@ -138,7 +151,8 @@ static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_expo
 		return NULL;
 	dstb_tsession_init(sess, exp, &tc->login.claim, &tc->login.hello);
 	dstb_transport_peer_text(tc->conn.sock, sess->address, sizeof(sess->address));
-	dstb_arbiter_grow(&exp->arb, bdev_nr_sectors(exp->bdev));
+	if (!sess->forward)
+		dstb_arbiter_grow(&exp->arb, bdev_nr_sectors(exp->bdev));
 	device = exp->arb.limits;
 	/* Each write of a shared volume must be durable, which a discard or zeroes can't be. */
 	if (sess->forward)
@@ -179,7 +193,8 @@ static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	w->io_min = cpu_to_le32(bdev_io_min(bdev));
 	w->io_opt = cpu_to_le32(bdev_io_opt(bdev));
 	w->discard_granularity = cpu_to_le32(bdev_discard_granularity(bdev));
-	w->instance = cpu_to_le64(dstb_disk_instance(sess->export->bdev, sess->export->instance));
+	w->instance = cpu_to_le64(dstb_disk_instance(bdev, sess->export->instance));
+	w->machine = cpu_to_le64(dstb_machine_id(sess->export->net));
 }
 
 /*

@@ -134,6 +134,7 @@ struct dstb_cmd {
 	u32 crc;			/* with data digests: of the pages received before @fill */
 	struct dstb_buffer buf;		/* the data, borrowed from tc->pool */
 	struct page *fill;		/* the page that is being received */
+	struct dstb_arrival arrival;	/* of a WRITE to a shared volume */
 };
 
 /* Buffers for the control messages of a connection, in a page of their own. */
@@ -168,6 +169,7 @@ struct dstb_tconn {
 	unsigned long pong_busy;	/* bit 0: @pong is being sent */
 	unsigned long leaving_busy;	/* bit 0: @leaving is being sent */
 	bool answered;			/* @answer was queued; the handshake is over */
+	bool deaf;			/* its socket is closed */
 	bool rejecting;			/* @answer is a REJECT */
 
 	u32 depth;			/* length of @cmds */

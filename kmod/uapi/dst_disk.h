@@ -12,7 +12,7 @@
 #include <linux/types.h>
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	9
+#define DST_DISK_VERSION	10
 #define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */
 /*
  * That of a volume that can grow beyond 4 GiB. It has room for DST_DISK_LARGE_EXTENTS. For more of
@@ -46,6 +46,7 @@
 #define DST_DISK_MIN_REGION	11	/* log2 of sectors: 1 MiB */
 #define DST_DISK_FORKS		16
 #define DST_DISK_MAX_NODES	256
+#define DST_DISK_VOTE		55440U	/* the parts of a vote; up to 12 disks share it evenly */
 #define DST_DISK_MAX_PARAMS	16
 #define DST_DISK_MAX_LOST	1536	/* or as many as the superblock has room for */
 #define DST_DISK_HOST		68	/* room for the name of a host, with a terminating zero */
@@ -76,7 +77,6 @@ struct dst_disk_fork {
 #define DST_DISK_NODE_IN_SYNC	(1U << 0)	/* has all acknowledged writes */
 #define DST_DISK_NODE_WITNESS	(1U << 1)	/* votes, holds no data */
 #define DST_DISK_NODE_INVALID	(1U << 2)	/* needs a full resync */
-#define DST_DISK_NODE_NEW	(1U << 3)	/* was not among the nr_before nodes */
 #define DST_DISK_NODE_SYNCING	(1U << 4)	/* is in a resync, and gets the bitmap */
 /* It may have got a resync or a later map, so its data is not from one point in time. */
 #define DST_DISK_NODE_INCONSISTENT (1U << 5)
@@ -130,6 +130,10 @@ struct dst_disk_location {
  * @outdated:	when it stopped being in sync, in seconds since 1970 (UTC); 0 while it is in sync
  * @gen:	the last generation that its disk is known to have stored
  * @stamp:	the last stamp that its disk is known to have stored
+ * @votes:	in parts of DST_DISK_VOTE
+ * @votes_before: the same before a change that may not be committed yet; else 0
+ * @machine:	1..DST_DISK_MAX_NODES, and the same for all nodes of one machine; 0: not known
+ * @reserved:	0
  * @location:	where the primary has last found it
  */
 struct dst_disk_node {
@@ -142,6 +146,10 @@ struct dst_disk_node {
 	__le32 outdated;
 	struct dst_disk_gen gen;
 	__le64 stamp;
+	__le16 votes;
+	__le16 votes_before;
+	__le16 machine;
+	__le16 reserved;
 	struct dst_disk_location location;
 } __attribute__((packed));
 
@@ -228,12 +236,14 @@ struct dst_disk_lost {
  * struct dst_disk_primary - the machine that has made a record
  * @node:	the id of a node that is a disk or an export of that machine; 0 if it has none
  * @host:	its name, for the operator; may be empty
- * @reserved:	0
+ * @successor:	the crc32c of the name or address of the machine that is to follow it; 0: any
+ * @location:	where it takes the requests of the standbys of a shared volume
  */
 struct dst_disk_primary {
 	__le64 node;
 	char host[DST_DISK_HOST];
-	__le32 reserved;
+	__le32 successor;
+	struct dst_disk_location location;
 } __attribute__((packed));
 
 /* An extent consists of at most 32 equal pieces, each of at least 1 MiB. */
@@ -313,7 +323,7 @@ struct dst_disk_map {
  * @node:	uuid of this disk
  * @name:	of the volume, with a terminating zero
  * @index:	of the node in @nodes
- * @reserved:	0
+ * @votes_gone:	with @nr_before: the votes of the disk that was removed; else 0
  * @nr_nodes:	1..DST_DISK_MAX_NODES
  * @nr_params:	0..DST_DISK_MAX_PARAMS
  * @block_size:	logical block size of the volume, in bytes
@@ -350,7 +360,7 @@ struct dst_disk_super {
 	__u8 node[16];
 	char name[32];
 	__le32 index;
-	__le32 reserved;
+	__le32 votes_gone;
 	__le32 nr_nodes;
 	__le32 nr_params;
 	__le32 block_size;

@@ -30,6 +30,7 @@
 #define DSTB_VIEW_WITNESS	(1U << 3)	/* votes, holds no data */
 #define DSTB_VIEW_LEAVING	(1U << 4)	/* is being removed, and must get no extent */
 #define DSTB_VIEW_ABANDONED	(1U << 5)	/* --rescue has given it up; it has no data */
+#define DSTB_VIEW_FAR		(1U << 6)	/* much farther away than the nearest copy */
 
 /**
  * struct dstb_layout_node - a node in the layout
@@ -37,8 +38,9 @@
  * @slots:	how many extents it has room for
  * @free_slots:	how many of them are free, after the moves that place() has asked for so far
  * @weight:	relative share of data, 100 by default
- * @zone:	failure domain, 0 by default
+ * @zone:	the operator's number for a rack or a site, 0 by default
  * @flags:	DSTB_VIEW_*
+ * @machine:	1..DSTB_MAX_NODES, and the same for all nodes of one machine. DST finds that out
  * @absent_ms:	for how long it has been out of service since it was last in sync; 0 if it is in
  *		service now, also for a resync
  *
@@ -52,7 +54,8 @@ struct dstb_layout_node {
 	__u32 free_slots;
 	__u32 weight;
 	__u32 zone;
-	__u32 flags;
+	__u16 flags;
+	__u16 machine;
 	__u32 absent_ms;
 };
 
@@ -185,7 +188,7 @@ enum dstb_node_state {
  * @weight:	as in the layout
  * @zone:	as in the layout
  * @state:	enum dstb_node_state
- * @reserved:	0
+ * @machine:	as in the layout
  * @lacks:	sectors in the regions that the node lacks. 0 in pick_read(), as counting is slow
  */
 struct dstb_node_view {
@@ -198,7 +201,7 @@ struct dstb_node_view {
 	__u32 weight;
 	__u32 zone;
 	__u32 state;
-	__u32 reserved;
+	__u32 machine;
 	__u64 lacks;
 };
 

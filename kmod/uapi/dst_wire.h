@@ -48,8 +48,9 @@ enum dst_wire_op {
 	DST_WIRE_DISCARD = 7, /* length is in sectors, as in WRITE_ZEROES */
 	DST_WIRE_WRITE_ZEROES = 8,
 	/*
-	 * The low half of the reply's sector is the silence of the export, in milliseconds.
-	 * The high half counts the standbys whose last PING had DST_WIRE_F_READY
+	 * Its sector has DST_WIRE_NOTE_*. The low half of the reply's sector is the silence of the
+	 * export, in milliseconds. The next 16 bits count the standbys whose last PING had
+	 * DST_WIRE_F_READY. The last 16 bits have the notes of all standbys and writers
 	 */
 	DST_WIRE_PING = 9,
 	DST_WIRE_BYE = 10, /* no reply: the session ends in an orderly way; status as in REJECT */
@@ -76,10 +77,29 @@ enum dst_wire_tls {
 #define DST_WIRE_F_NOUNMAP	(1U << 2)	/* WRITE_ZEROES: keep the space allocated */
 #define DST_WIRE_F_RELEASE	(1U << 3)	/* BYE: no lease rests on this export */
 #define DST_WIRE_F_HAND_OVER	(1U << 4)	/* BYE: this standby asks the primary to release */
-#define DST_WIRE_F_READY	(1U << 5)	/* PING: this standby would claim the volume */
+#define DST_WIRE_F_READY	(1U << 5)	/* PING: this standby could take over */
 /* WRITE, FLUSH, DISCARD and WRITE_ZEROES: it starts after earlier barriers of its connection */
 #define DST_WIRE_F_ORDERED	(1U << 6)
 #define DST_WIRE_F_BARRIER	(1U << 7)	/* with ORDERED: no other one runs beside it */
+
+/* The machines of a volume tell each other these things through its targets. */
+#define DST_WIRE_NOTES		16
+/* Why a standby is not ready: */
+#define DST_WIRE_NOTE_ABSTAINS	(1U << 0)	/* it makes no claim */
+#define DST_WIRE_NOTE_FOREIGN	(1U << 1)	/* a node has another lineage */
+#define DST_WIRE_NOTE_NO_QUORUM	(1U << 2)	/* it reaches too few nodes beside the primary's */
+#define DST_WIRE_NOTE_NO_COPY	(1U << 3)	/* these nodes lack some data */
+#define DST_WIRE_NOTE_CUT_OFF	(1U << 4)	/* it would win, but does not see the primary */
+/* More about a standby: */
+#define DST_WIRE_NOTE_WILLING	(1U << 5)	/* it has all data, counting the primary's nodes */
+#define DST_WIRE_NOTE_NO_POLICY	(1U << 6)	/* it lacks the policy */
+#define DST_WIRE_NOTE_NO_ROUTE	(1U << 7)	/* its requests do not reach the primary */
+#define DST_WIRE_NOTE_CHOSEN	(1U << 8)	/* it is ready, and the record's successor */
+#define DST_WIRE_NOTE_NAMED	(1U << 12)	/* it is willing, and that successor */
+#define DST_WIRE_NOTE_PREFERRED	(1U << 9)	/* it goes before the others */
+/* From the primary: */
+#define DST_WIRE_NOTE_NEEDED	(1U << 10)	/* some data lacks copies on other machines */
+#define DST_WIRE_NOTE_CHOOSES	(1U << 11)	/* the record names a successor */
 
 /* The status of a reply is below this. An initiator treats an unknown one as DST_WIRE_EIO. */
 #define DST_WIRE_REPLY_STATUSES	32
@@ -105,7 +125,7 @@ enum dst_wire_status {
 	DST_WIRE_ESESSION = 37,		/* no such session */
 	DST_WIRE_EPROTO = 38,		/* reserved, never sent */
 	DST_WIRE_EGONE = 39,		/* the export was removed */
-	DST_WIRE_EFENCED = 40,		/* only in BYE: another writer has taken the export */
+	DST_WIRE_EFENCED = 40,		/* another writer has taken the export */
 	DST_WIRE_ESUSPENDED = 41,	/* the export is suspended: try again later */
 	DST_WIRE_EACCES = 43,		/* the peer is not allowed to do this */
 	DST_WIRE_ENOTPRIMARY = 44,	/* FORWARD: the volume is not served through this export */
@@ -160,6 +180,8 @@ enum dst_wire_role {
 #define DST_WIRE_HELLO_IF_SILENT (1U << 3)
 /* this reader may come back with IF_SILENT. Only with DST_WIRE_READER */
 #define DST_WIRE_HELLO_STANDBY	(1U << 4)
+/* refuse with EFENCED if another writer has had the export since this one. Also with SHARED */
+#define DST_WIRE_HELLO_IF_LAST	(1U << 5)
 
 /**
  * struct dst_wire_hello - the initiator's half of the handshake on each connection
@@ -214,6 +236,7 @@ struct dst_wire_hello {
 #define DST_WIRE_DEV_ROTATIONAL	(1U << 2)
 #define DST_WIRE_DEV_VOLUME	(1U << 3)	/* the export is a DST volume, @volume its uuid */
 #define DST_WIRE_DEV_SLOW_ZEROES (1U << 4)	/* the target emulates WRITE_ZEROES with writes */
+#define DST_WIRE_DEV_HAS_WRITER	(1U << 5)	/* another initiator has a session that writes */
 
 /**
  * struct dst_wire_welcome - the target's answer to HELLO
@@ -239,6 +262,7 @@ struct dst_wire_hello {
  * @instance:	random, not 0; new with each start of the export. After a change, the device may
  *		have lost its volatile cache
  * @volume:	uuid of the exported volume with DST_WIRE_DEV_VOLUME
+ * @machine:	the same for exports that fail together, until the next boot; 0: not known
  */
 struct dst_wire_welcome {
 	__u8 version;
@@ -261,6 +285,7 @@ struct dst_wire_welcome {
 	__le32 max_write_zeroes;
 	__le64 instance;
 	__u8 volume[16];
+	__le64 machine;
 } __attribute__((packed, aligned(8)));
 
 #endif /* _UAPI_DST_WIRE_H */

@@ -103,6 +103,7 @@ static void table_add(struct change *c)
 	/* Raise the count only when the pointer is visible. */
 	smp_store_release(&vol->set.nr_nodes, vol->set.nr_nodes + 1);
 	dstb_core_add(vol->set.core, c->index, dstb_disk_id(entry->uuid), c->node->config.witness);
+	vol->set.core->record.entries[c->index].machine = c->node->disk.machine;
 }
 
 static void table_remove(struct change *c)
@@ -263,6 +264,7 @@ static int draft_addition(struct change *c)
 
 	if (err)
 		return err;
+	dstb_machines_add(c->node);
 	dstb_relayout_add(r, c->index, c->node);
 	if (c->predecessor != DSTB_NO_NODE)
 		r->draft->nodes[c->predecessor].flags |= DSTB_VIEW_LEAVING;
@@ -710,6 +712,7 @@ void dstb_layout_work_fn(struct work_struct *work)
 	if (!percpu_ref_tryget_live(&vol->users))
 		return;
 	mutex_lock(&vol->control_lock);
+	dstb_volume_show_size(vol);
 	remove_needless(vol);
 	if (READ_ONCE(vol->moves.needs_width))
 		dstb_volume_widen(vol);

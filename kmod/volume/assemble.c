@@ -18,22 +18,9 @@
 #include <linux/slab.h>
 
 #include "members/inventory.h"
-#include "volume/inspect.h"
+#include "volume/assembly.h"
 
 #define MAX_CHANGES	3 /* so often a takeover begins again if the old writer commits meanwhile */
-
-struct assembly {
-	struct dstb_volume *vol;
-	u32 nr;					/* length of all and labels */
-	struct dstb_candidate *all;			/* in the order of the command */
-	struct dstb_candidate *best;			/* has the elected record */
-	const struct dstb_label **labels;	/* NULL for a node without a valid superblock */
-	struct dstb_left_out *left_out;		/* in the order of the command */
-	const struct dstb_node_config *nodes;	/* likewise */
-	char *error;				/* DSTB_MSG_LEN bytes for error_of() */
-	struct dstb_election election;
-	const struct dstb_map *map;		/* of the elected record; NULL until it is read */
-};
 
 /* ---- reading ---- */
 
@@ -475,6 +462,7 @@ static int build_table(struct assembly *as)
 		}
 		node->config.weight = entry->weight;
 		node->config.zone = entry->zone;
+		node->disk.machine = super->label.record.entries[i].machine;
 		node->config.witness = dstb_record_is_witness(&super->label.record, i);
 		node->config.leaving = entry->leaving;
 		node->data_sectors = entry->size;
@@ -513,11 +501,6 @@ static int leave_out_unfit(struct assembly *as)
 }
 
 /* ---- opening for writing ---- */
-
-static bool is_other_writer(u64 term, u64 other)
-{
-	return dstb_term_above(0, term) != dstb_term_above(0, other);
-}
 
 /* Returns true if the last writer of a disk has lost the volume to the elected record's writer. */
 static bool has_old_writer(const struct assembly *as, const struct dstb_candidate *c)
@@ -587,81 +570,6 @@ static int leave_out_failed(struct dstb_volume *vol, const struct dstb_volume_co
 		}
 	}
 	return err;
-}
-
-/* Returns true if a disk was rolled back, or is the clone of a disk that has been used since. */
-static bool was_rolled_back(const struct assembly *as, const struct dstb_candidate *c)
-{
-	const struct dstb_record *record = &as->best->super->label.record;
-
-	return as->election.found[c->index] == DSTB_FOUND_INVALID &&
-	       c->super->label.stamp != DSTB_NO_STAMP &&
-	       !(record->entries[c->index].flags & DST_DISK_NODE_INVALID);
-}
-
-/* Who names only snapshots wants their data. The nodes that they name would overwrite it. */
-static int check_not_snapshots(const struct assembly *as, const struct dstb_volume_config *cfg,
-			       struct netlink_ext_ack *extack)
-{
-	const struct dstb_candidate *c, *named = NULL;
-
-	if (cfg->unattended || cfg->holder)
-		return 0;
-	for (c = as->all; c < as->all + as->nr; c++) {
-		if (cfg->nodes[c - as->all].learned || !c->node || !c->valid ||
-		    c->node->config.witness)
-			continue;
-		if (!was_rolled_back(as, c))
-			return 0;
-		named = c;
-	}
-	if (!named)
-		return 0;
-	return dstb_error(extack, -EUCLEAN,
-			  "the given disk is an old copy of node %u, such as a snapshot, and the other nodes would overwrite it. To allow that, also give a current copy. --degraded starts the old data instead",
-			  named->index);
-}
-
-/* Returns true if a disk of this machine shows that the volume has gone on without it. */
-static bool was_passed(const struct assembly *as, const struct dstb_candidate *c)
-{
-	const struct dstb_record *record = &as->best->super->label.record;
-	const struct dstb_label *label = &c->super->label;
-
-	return (label->promised < record->gen.term &&
-		is_other_writer(label->promised, record->gen.term)) || was_rolled_back(as, c);
-}
-
-static bool was_last_primary(const struct assembly *as, const char *host)
-{
-	const struct dstb_super *super = as->best->super;
-	u32 own = dstb_record_find(&super->label.record, super->primary_node);
-	const struct dstb_candidate *c, *home = NULL;
-	bool remote = false;
-
-	for (c = as->all; c < as->all + as->nr; c++) {
-		remote |= c->node && !c->node->config.path[0];
-		if (c->node && c->index == own)
-			home = c;
-	}
-	if (!remote)
-		return true;
-	if (home && !home->node->config.path[0])
-		return false;
-	return home && home->valid ? !was_passed(as, home) : !strcmp(super->primary_host, host);
-}
-
-/* A former primary and a clone have a saved configuration, too. Only a person can tell. */
-static int check_last_primary(const struct assembly *as, const struct dstb_volume_config *cfg,
-			      struct netlink_ext_ack *extack)
-{
-	const char *host = as->best->super->primary_host;
-
-	if (!cfg->unattended || was_last_primary(as, cfg->host))
-		return 0;
-	return dstb_error(extack, -EREMCHG,
-			  "another machine%s%s%s has used the volume since this one, or this machine is a clone or was rolled back",
-			  *host ? " (" : "", host, *host ? ")" : "");
 }
 
 /* The command succeeds, so its message is a warning. */
@@ -790,15 +698,15 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	err = check_same_volume(as, extack) ?: discover(as, cfg) ?: read_map(as, false) ?:
 	      elect(as, cfg->risk, extack) ?: assign_indices(as, cfg, extack) ?:
 	      dstb_volume_take_uuid(vol, as->best->super->volume, extack) ?: build_table(as) ?:
-	      leave_out_unfit(as);
+	      leave_out_unfit(as) ?: dstb_check_lineages(as, cfg, extack);
 	if (err)
 		return err;
 	if (cfg->rescue.dry_run)
 		return forecast(as, cfg, extack);
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
 	err = bind_policy(vol, cfg, extack) ?: acquire_all(as, cfg, extack) ?: read_map(as, true) ?:
-	      elect(as, cfg->risk, extack) ?: check_last_primary(as, cfg, extack) ?:
-	      check_not_snapshots(as, cfg, extack) ?: read_inventories(as) ?: start_core(as, cfg);
+	      elect(as, cfg->risk, extack) ?: dstb_check_succession(as, cfg, extack) ?:
+	      read_inventories(as) ?: start_core(as, cfg);
 	if (err)
 		return err;
 	if (as->election.salvaged)

@@ -67,6 +67,8 @@ int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
 		return PTR_ERR(node);
 	if (dstb_life_state(node) == DSTB_LIFE_SUSPENDED)
 		return dstb_error(extack, -EALREADY, "node %u is suspended already", ref.index);
+	if (dstb_failover_check_suspend(node, extack))
+		return -EBUSY;
 	dstb_life_suspend(node);
 	return 0;
 }

@@ -171,8 +171,11 @@ int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *
 			return -ENOMEM;
 	}
 	err = dstb_step_all(&vol->set, cfg->overwrite ? open_to_write : dstb_step_inspect, true,
-			    extack) ?:
-	      dstb_failover_check(vol, cfg->failover_ms, cfg->shared, extack) ?:
+			    extack);
+	if (err)
+		return err;
+	dstb_machines_update(&vol->set);
+	err = dstb_failover_check(vol, cfg->failover_ms, cfg->shared, extack) ?:
 	      inspect_disks(&vol->set, cfg->overwrite, extack) ?:
 	      lay_out(vol, cfg, extack) ?: own_disks(&vol->set, extack);
 	if (err)

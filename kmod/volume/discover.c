@@ -2,14 +2,14 @@
 /*
  * Completes a list of nodes from the locations in their superblocks.
  *
- * A location counts only if at least half of the known nodes name it. Otherwise a hostile witness
+ * A location counts only if the nodes that name it are credible. Otherwise a hostile witness
  * could name its own host as a copy.
  */
 #include "target/export.h"
 #include "volume/volume.h"
 
-static bool is_agreed(const struct dstb_super *const *supers, u32 nr, u64 id,
-		      const struct dst_disk_location *at)
+static bool is_agreed(const struct dstb_volume_config *cfg, const struct dstb_super *const *supers,
+		      u32 nr, u64 id, const struct dst_disk_location *at)
 {
 	u32 votes = 0, i, k;
 
@@ -17,10 +17,11 @@ static bool is_agreed(const struct dstb_super *const *supers, u32 nr, u64 id,
 		if (!supers[k])
 			continue;
 		i = dstb_record_find(&supers[k]->label.record, id);
-		votes += i < supers[k]->label.record.nr &&
-			 !memcmp(&supers[k]->nodes[i].location, at, sizeof(*at));
+		if (i < supers[k]->label.record.nr &&
+		    !memcmp(&supers[k]->nodes[i].location, at, sizeof(*at)))
+			votes += dstb_credit(cfg, nr, k);
 	}
-	return 2 * votes >= nr;
+	return votes >= DSTB_CREDIBLE;
 }
 
 static bool is_found(const struct dstb_super *const *supers, u32 nr, u64 id)
@@ -88,7 +89,7 @@ bool dstb_discover(struct net *net, struct dstb_volume_config *cfg,
 		node = find_at(net, cfg, at);
 		if (node)
 			node->id = id;
-		else if (cfg->nr_nodes < DSTB_MAX_NODES && is_agreed(supers, known, id, at))
+		else if (cfg->nr_nodes < DSTB_MAX_NODES && is_agreed(cfg, supers, known, id, at))
 			add(net, cfg, id, at);
 	}
 	for (i = 0; i < known; i++)

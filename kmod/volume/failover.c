@@ -16,31 +16,6 @@ static int check_export(const struct dstb_node_config *node, struct netlink_ext_
 }
 
 /**
- * dstb_failover_home() - find the export through which a primary takes the requests of standbys
- * @set:	the nodes of a volume
- * @name:	gets its name, DSTB_EXPORT_NAME_LEN bytes; may be NULL
- *
- * Context: process.
- * Return: true if an export of this machine has a copy.
- */
-bool dstb_failover_home(const struct dstb_node_set *set, char *name)
-{
-	struct dstb_node *node;
-	bool found = false;
-	u32 i;
-
-	guard(rcu)();
-	for (i = 0; !found && (node = dstb_nodes_at(set, i)) && !node->config.witness; i++) {
-		spin_lock_irq(&node->lock);
-		found = node->config.path[0] && dstb_node_export(&node->config);
-		if (found && name)
-			strscpy(name, dstb_node_export(&node->config), DSTB_EXPORT_NAME_LEN);
-		spin_unlock_irq(&node->lock);
-	}
-	return found;
-}
-
-/**
  * dstb_failover_check() - check that a volume can have a failover time
  * @vol:	the volume; its table of nodes can't change
  * @ms:		the failover time, or 0
@@ -54,6 +29,7 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 			struct netlink_ext_ack *extack)
 {
 	const struct dstb_node_set *set = &vol->set;
+	char entrance[DSTB_EXPORT_NAME_LEN];
 	int err = 0;
 	u32 i;
 
@@ -68,9 +44,10 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 				  set->nr_nodes);
 	for (i = 0; i < set->nr_nodes && !err; i++)
 		err = check_export(&set->nodes[i]->config, extack);
-	if (!err && shared && !dstb_failover_home(set, NULL))
+	if (!err && shared && !dstb_locations_entrance(set, entrance))
 		err = dstb_error(extack, -EINVAL,
-				 "the primary of a shared volume must have a copy. Give one node as export:NAME");
+				 "standbys must reach the primary of a shared volume. Give one node as export:NAME, or run 'dstctl export add %s none' with --listen and --allow",
+				 set->client.name);
 	return err;
 }
 
@@ -88,4 +65,22 @@ int dstb_failover_check_removal(const struct dstb_volume *vol, struct netlink_ex
 		return 0;
 	return dstb_error(extack, -EBUSY,
 			  "failover needs three votes. Add a node first, or use 'dstctl node replace'");
+}
+
+/* A primary that can't serve steps down, which would end the suspension. */
+int dstb_failover_check_suspend(const struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	struct dstb_node_set *set = node->set;
+	bool has_data;
+
+	if (!set->client.failover_ms || !READ_ONCE(node->up))
+		return 0;
+	scoped_guard(spinlock_irq, &set->lock) {
+		has_data = dstb_core_is_spare(set->core, node->index, DSTB_OTHERS_READY);
+		if (has_data && dstb_core_has_quorum_without(set->core, node->index))
+			return 0;
+	}
+	return dstb_error(extack, -EBUSY,
+			  "the volume needs the %s of node %u, and its primary would step down. Bring the other nodes back first, or stop the volume",
+			  has_data ? "vote" : "data", node->index);
 }

@@ -330,6 +330,22 @@ static int change_size(struct dstb_relayout *r)
 			  vol->set.client.name);
 }
 
+/*
+ * Gives the block device the size of the volume. Another machine may still take over with the old
+ * size, so it grows only after the commit. Needs the control_lock.
+ */
+void dstb_volume_show_size(struct dstb_volume *vol)
+{
+	u64 capacity = vol->set.map.geo.capacity;
+
+	if (READ_ONCE(vol->set.client.dead) || capacity == get_capacity(vol->path.disk))
+		return;
+	if (capacity < get_capacity(vol->path.disk) || !dstb_commit_check_stored(&vol->set, NULL))
+		set_capacity_and_notify(vol->path.disk, capacity);
+	else
+		queue_delayed_work(dstb_run_wq, &vol->layout_work, HZ);
+}
+
 /* ---- the command ---- */
 
 static int resize(struct resize *z)
@@ -340,9 +356,7 @@ static int resize(struct resize *z)
 	if (err || z->r.effect->dry_run)
 		return err;
 	err = alloc_bitmaps(z) ?: dstb_relayout_frozen(&z->r, change_size);
-	/* Also after a failed commit: the volume repeats it, and holds requests until then. */
-	if (!READ_ONCE(vol->set.client.dead))
-		set_capacity_and_notify(vol->path.disk, vol->set.map.geo.capacity);
+	dstb_volume_show_size(vol);
 	return err;
 }
 

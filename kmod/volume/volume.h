@@ -273,6 +273,17 @@ static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *clien
 	return container_of(client, struct dstb_volume, set.client);
 }
 
+#define DSTB_CREDIBLE	2
+
+/*
+ * Returns what the word of node @i counts among @nr known ones. A disk of this machine is credible.
+ * Any other node needs a second one, unless there are only two.
+ */
+static inline u32 dstb_credit(const struct dstb_volume_config *cfg, u32 nr, u32 i)
+{
+	return nr <= 2 || cfg->nodes[i].path[0] ? DSTB_CREDIBLE : 1;
+}
+
 /* Describes a node with data to the policy. */
 static inline struct dstb_layout_node dstb_node_layout(const struct dstb_node *node)
 {
@@ -280,6 +291,7 @@ static inline struct dstb_layout_node dstb_node_layout(const struct dstb_node *n
 		.slots = dstb_geometry_slots(&node->set->map.geo, node->data_sectors),
 		.weight = node->config.weight,
 		.zone = node->config.zone,
+		.machine = READ_ONCE(node->disk.machine),
 		.flags = node->config.leaving ? DSTB_VIEW_LEAVING : 0,
 	};
 }
@@ -339,11 +351,11 @@ bool dstb_discover(struct net *net, struct dstb_volume_config *cfg,
 		   const struct dstb_super *const *supers, const struct dstb_super *latest);
 
 /* failover.c */
-bool dstb_failover_home(const struct dstb_node_set *set, char *name);
 int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 			struct netlink_ext_ack *extack);
 int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_node_config *node,
 			     struct netlink_ext_ack *extack);
+int dstb_failover_check_suspend(const struct dstb_node *node, struct netlink_ext_ack *extack);
 int dstb_failover_check_removal(const struct dstb_volume *vol, struct netlink_ext_ack *extack);
 
 /* volume.c */
@@ -436,6 +448,7 @@ int dstb_volume_rescue(struct dstb_volume *vol, struct dstb_rescue *rescue,
 int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 
 /* resize.c */
+void dstb_volume_show_size(struct dstb_volume *vol);
 int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
 		       struct dstb_effect *effect, struct netlink_ext_ack *extack);
 

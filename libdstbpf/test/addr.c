@@ -180,7 +180,7 @@ static void check_padding(void)
 	ENDS_WITH(dst_volume_rescue_opts, reserved, sizeof(size_t) - 1);
 	ENDS_WITH(dst_toll, reserved, sizeof(size_t) - 1);
 	ENDS_WITH(dst_volume_attach_opts, reserved, sizeof(size_t) - 1);
-	ENDS_WITH(dst_volume_demote_opts, reserved, sizeof(size_t) - 2);
+	ENDS_WITH(dst_volume_demote_opts, reserved, 5);
 	ENDS_WITH(dst_volume_scrub_opts, reserved, 4);
 	ENDS_WITH(dst_volume_stop_opts, reserved, sizeof(size_t) - 1);
 	ENDS_WITH(dst_node_replace_opts, reserved, sizeof(size_t) - 4);

@@ -316,13 +316,13 @@ alone() {
 	for name in a b c; do disk $name 16 > /dev/null; done
 	remote b /dev/b
 	remote c /dev/c
-	volume v --policy mirror --grace 1 /dev/a "dst://$far/b" "dst://$far/c"
+	volume v --policy mirror --grace 1 /dev/a "dst://$far/c" --witness "dst://$far/b"
 	quiet v
 	unexport b
-	retry 20 state_is 1 outdated
+	retry 20 state_is 2 outdated
 	writes 0
-	refused "no quorum: 1 of the other nodes are connected, 2 are needed" dstctl node remove v 2
-	dstctl node remove v 1
+	refused "no quorum: 1 of the other nodes are connected, 2 are needed" dstctl node remove v 1
+	dstctl node remove v 2
 	# Of two data nodes, the one with all data can't be removed.
 	disk d 16 > /dev/null
 	disk w 4 > /dev/null

@@ -83,7 +83,7 @@ load ../lib/members
 	again v --degraded /dev/a
 	intact
 	dstctl node show v --json | jq -e '.[1].where == ""'
-	status_says "^  node 1 .not given.: outdated.*Assemble the volume again with it"
+	status_says "^  node 1 .not given.: outdated.*give its path or address"
 	status_says "DEGRADED: one more failure can stop it"
 	dstctl tree | grep -q "node 1 not given"
 	# Guards against: the saved configuration lacks the missing node, so the next boot ignores it too.

@@ -155,7 +155,7 @@ replug() {
 	not at_most 20 dd if="$new" of=/dev/dst0 bs=1M oflag=direct
 	dstctl volume stop v --force
 	ns=far in_sync v
-	says "primary: beta \(dst://$far:" dstctl status v
+	says "primary: beta \($far\)" dstctl status v
 	ns=far stop v
 }
 
@@ -367,7 +367,7 @@ replug() {
 @test "a secondary and a witness show the volume, its primary and the state of their copy" {
 	trio
 	local json
-	ns=far says "export b: offered, 1 session.  volume v, node 1: in sync.  primary: alpha \(dst://$near:[0-9]+\)" dst status
+	ns=far says "export b: offered, 1 session.  volume v, node 1: in sync.  primary: alpha \($near\)" dst status
 	ns=far says "volume v, node 2: witness" dst status v
 	says "primary: alpha \(this machine\)" dstctl status
 	ns=far says "copy:? +in sync.*primary:? +alpha" dst export show b

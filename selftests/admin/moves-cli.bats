@@ -113,7 +113,7 @@ slow_target() {
 	disks 4 a
 	volume v --policy mirror /dev/a
 	equal set "$(offered volume set v --unset-param "")" "min_copies trail"
-	equal policy "$(offered volume policy v spread --param "")" "copies= min_copies= heal= spare="
+	equal policy "$(offered volume policy v spread --param "")" "copies= min_copies= heal= spare= machines="
 	equal create "$(offered volume create w --policy tier --param "")" hot=
 }
 
@@ -148,7 +148,7 @@ slow_target() {
 	defer rm -f /sys/fs/bpf/dst/stripe
 	run -0 dstctl volume policy v stripe --param copies=2 --wait
 	equal output "$output" $'v: copying 8M. That goes on if you interrupt this command\nv: done'
-	status_says "^v  8M  stripe: 2 copies  HEALTHY: survives 1 failure$"
+	status_says "^v  8M  stripe: 2 copies  HEALTHY: survives any 1 disk$"
 	jq -e '.volumes[0] | .policy == "stripe" and .params == {copies: 2}' /etc/dst/config.json
 	intact
 	stop v

@@ -26,7 +26,7 @@ load ../lib/members
 	restore_link init far
 	in_sync v
 	run -0 dstctl status v
-	retry 5 status_says "HEALTHY: survives 1 failure$"
+	retry 5 status_says "HEALTHY: survives any 1 disk, or any 1 other machine$"
 	dmesg_since | grep "volume v: node 1 in-sync"
 	dmesg_since | tail -n 3 | grep "volume v is active"
 }
@@ -39,7 +39,7 @@ load ../lib/members
 	disk c 16 > /dev/null
 	remote b /dev/b
 	remote c /dev/c
-	volume v --policy mirror --grace 1 /dev/a "dst://$far/b" "dst://$far/c"
+	volume v --policy mirror --grace 1 /dev/a "dst://$far/b" --witness "dst://$far/c"
 	cut_link init far
 	kill_connections init 7700
 	retry 60 volume_is v state no-quorum
@@ -78,7 +78,7 @@ load ../lib/members
 	equal stripe "$(dstctl status s)" $'s  14M  stripe: 1 copy on 2 nodes  HEALTHY: no redundancy\n  0  /dev/a  in-sync\n  1  /dev/b  in-sync'
 	volume v --policy mirror /dev/c /dev/d --witness /dev/e
 	in_sync v
-	status_says "^v  7M  mirror: 2 copies and a witness  HEALTHY: survives 1 failure$"
+	status_says "^v  7M  mirror: 2 copies and a witness  HEALTHY: survives any 1 disk$"
 	status_says "^  2  /dev/e  witness$"
 	# The worst volume decides the exit status.
 	dstctl node suspend v 2

@@ -5,8 +5,11 @@
 void find_disks(struct world *w, struct host *h)
 {
 	h->nodes = 0;
+	/* The writers are on the machines a and b in turn. */
+	h->core.home = config.machines[0] ? 'a' + w->assemblies % 2 : 0;
 	for_each_member(h) {
 		h->disks[i] = w->places[h->core.record.entries[i].id];
+		h->core.record.entries[i].machine = config.machines[h->disks[i]];
 		h->nodes += !dstb_record_is_witness(&h->core.record, i);
 	}
 }
@@ -182,15 +185,31 @@ bool rescue(struct world *w, struct host *h, u32 set)
 	return assemble(w, h, set, DSTB_RISK_RESCUE);
 }
 
-/* Ends the lease of a machine, unless half of its members may have renewed it since. */
+/* Ends the lease of a machine, unless half of its votes may have renewed it since. */
 static void keep_silent(struct host *h, u8 disks)
 {
-	u32 renewed = 0;
+	struct dstb_votes renewed = {};
 
 	h->renewed &= ~disks;
 	for_each_member(h)
-		renewed += h->renewed >> h->disks[i] & 1;
-	h->lease &= 2 * renewed >= h->core.record.nr;
+		if (h->renewed & BIT(h->disks[i]))
+			dstb_votes_add(&renewed, &h->core.record, i);
+	h->lease &= dstb_votes_commit(&renewed, &h->core.record);
+}
+
+/* Asks the standby's own rule. It reads the disks in @readable, and those in @set are silent. */
+static bool would_claim(const struct world *w, u32 readable, u32 set)
+{
+	const struct dstb_label *all[DISKS], *silent[DISKS];
+	struct dstb_election election;
+
+	for (u32 d = 0; d < DISKS; d++)
+		if (!w->disks[d].label.id || w->dead & BIT(d))
+			readable &= ~BIT(d);
+	find_labels(w, readable, all);
+	find_labels(w, readable & set, silent);
+	return dstb_elect_standby(&election, &(struct dstb_last_fork) {}, all, silent, DISKS) ==
+	       DSTB_ELECTED;
 }
 
 /*
@@ -199,9 +218,14 @@ static void keep_silent(struct host *h, u8 disks)
  */
 bool fail_over(struct world *w, struct host *h, u32 set)
 {
+	const struct host *other = other_host(w, h);
+
 	keep_silent(other_host(w, h), set & ~w->released);
-	if (!restart(w, h, set) || h->core.record.nr < 3)
+	if (!would_claim(w, set, set) || !restart(w, h, set) || h->core.record.nr < 3)
 		return false;
+	if (other->started && w->excuses == FORKED && would_claim(w, ~0U, set) &&
+	    other->core.record.forks[0].lineage > h->core.record.forks[0].lineage)
+		broken("a standby that can read all disks claims beside a successor");
 	dstb_core_lease_expired(&h->core);
 	h->conditional = true;
 	return true;

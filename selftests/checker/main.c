@@ -3,7 +3,8 @@
  * checker NODES[:MAP] WITNESSES WRITES FAULTS KIND...
  *
  * MAP lists the holders of one or two extents, and "u" makes one unwritten: 3:01,12u. Without it,
- * the volume is a mirror of one extent. Each KIND "move" allows one move.
+ * the volume is a mirror of one extent. Each KIND "move" allows one move. A KIND such as @aabb
+ * names the machine of each disk.
  *
  * Searches breadth first, so the way to a broken promise is a shortest one. Of a visited state it
  * keeps a hash of 64 bits, as TLC does. With 10^7 states, the chance to miss one is below 10^-5.
@@ -197,6 +198,10 @@ static void parse(int argc, char **argv)
 	if (config.nodes + config.witnesses > DISKS || config.writes >= ZEROES || config.faults > 4)
 		errx(2, "the limits are %d nodes, %d writes and 4 faults", DISKS, ZEROES - 1);
 	for (i = 5; i < argc; i++) {
+		if (*argv[i] == '@') {
+			memcpy(config.machines, argv[i] + 1, strnlen(argv[i] + 1, DISKS));
+			continue;
+		}
 		if (!strcmp(argv[i], "move")) {
 			config.moves++;
 			continue;

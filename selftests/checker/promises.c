@@ -93,9 +93,11 @@ static bool has_living_quorum(const struct world *w)
 		u32 living = 0;
 
 		for (u32 i = 0; i < record->nr; i++)
-			living += !(w->dead & BIT(w->places[record->entries[i].id])) &&
-				  w->disks[w->places[record->entries[i].id]].label.id;
-		if (record->nr && (record->nr_before || 2 * living + runs <= record->nr))
+			if (!(w->dead & BIT(w->places[record->entries[i].id])) &&
+			    w->disks[w->places[record->entries[i].id]].label.id)
+				living += record->entries[i].votes;
+		if (record->nr &&
+		    (record->nr_before || 2 * living + runs <= dstb_votes_total(record).all))
 			return false;
 	}
 	return true;
@@ -123,6 +125,9 @@ void check_end(const struct world *w)
 	if (w->dead && !config.mirror && !w->hosts[1].core.term &&
 	    !(w->excuses & (FORKED | DESTROYED)))
 		check_survivors(w, w->hosts);
+	if (w->excuses == FORKED && !w->dead && serves(w->hosts) && serves(w->hosts + 1) &&
+	    !(config.kinds & BIT(TABLE)))
+		broken("two machines that see each other both keep the volume");
 	if (w->excuses & (FORKED | DESTROYED | LAST_DIED))
 		return;
 	if (w->dead && has_living_quorum(w) && !serves(w->hosts) && !serves(w->hosts + 1))

@@ -38,7 +38,8 @@ static void forget_labels(struct world *w, struct host *h)
 			new->record.gen.term = verdict == DSTB_VERDICT_FENCED ? 3 : 2;
 			new->record.gen.index = simple_index(record, old->record.gen);
 			new->record.forks[0].lineage = verdict == DSTB_VERDICT_DIVERGED;
-			new->record.nr = dstb_record_is_survivor(&old->record, own) ? 1 : 3;
+			new->record.nr = 1;
+			new->record.entries[0].votes = dstb_record_is_survivor(&old->record, own);
 			new->record.entries[0].id = new->id;
 			new->record.entries[0].flags =
 				dstb_label_own_flags(old) & DST_DISK_NODE_INCONSISTENT;

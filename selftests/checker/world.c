@@ -140,6 +140,7 @@ static bool connect_blank(struct world *w, struct host *h, u32 i)
 		w->excuses |= DESTROYED;
 	w->places[++w->ids] = h->disks[i];
 	dstb_core_replace(&h->core, i, w->ids);
+	h->core.record.entries[i].machine = config.machines[h->disks[i]];
 	h->fresh |= BIT(i);
 	return true;
 }
@@ -166,6 +167,10 @@ static bool connect(struct world *w, struct host *h, u32 i)
 		/* The export is busy, so the machine inspects it as a reader. */
 		if (label->id == h->core.record.entries[i].id &&
 		    dstb_core_inspect(&h->core, i, label) == DSTB_VERDICT_FENCED)
+			return crash(w, h, 0);
+		if (label->id == h->core.record.entries[i].id &&
+		    dstb_record_relate(&label->record, &h->core.record) == DSTB_DIVERGED &&
+		    dstb_record_yields_to(&h->core.record, &label->record))
 			return crash(w, h, 0);
 		if (!takes_export(w, h, d))
 			return false;

@@ -10,6 +10,8 @@
 #define DSTB_MAX_MEMBERS	4
 #define DSTB_MAX_FORKS		3
 #define DSTB_OWNER_BITS		3
+#define DSTB_SHARE		u8
+#define DSTB_VOTE		36
 #define DSTB_MAX_LEAD		255
 
 #include "recovery/core.h"
@@ -63,6 +65,7 @@ struct config {
 	struct entry map[EXTENTS]; /* at the start */
 	bool mirror;		/* the map was not given, so all nodes hold the only extent */
 	unsigned int witnesses;
+	u8 machines[DISKS];	/* of each disk; 0: one of its own */
 	unsigned int writes;	/* and discards */
 	unsigned int moves;
 	unsigned int faults;	/* so many in one run */

@@ -104,7 +104,7 @@ _commands() {
 	on c volume attach v "$(at w)"
 	ns=a in_sync v
 	sleep 3
-	tells a "no machine stands by"
+	tells a "the standby abstains"
 	refused "no standby would take over" on a volume demote v
 	ends_in 15 writes_on a
 }
@@ -299,4 +299,14 @@ _commands() {
 	done
 	ns=a in_sync v
 	copies_equal
+}
+
+@test "a forwarded read that hangs at the primary's disk does not keep the standby from connecting again" {
+	dm=1 cluster --shared
+	dd if=/dev/urandom of="$(device b)" bs=4k count=1 oflag=direct status=none
+	hang a
+	dd if="$(device b)" of=/dev/null bs=4k count=1 iflag=direct status=none 3>&- &
+	sleep 100
+	in_ns b ss -K -t dst "${ip[a]}" > /dev/null
+	ends_in 60 dd if=/dev/urandom of="$(device b)" bs=4k seek=9 count=1 oflag=direct status=none
 }

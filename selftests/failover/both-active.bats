@@ -136,7 +136,7 @@ slowest() {
 
 @test "a machine without a copy uses a shared volume, and never becomes its primary" {
 	machines a b c w
-	refused "must have a copy" on c volume create v --policy mirror "$(at a)" "$(at b)" --witness "$(at w)" --failover 10 --shared
+	refused "export add v none" on c volume create v --policy mirror "$(at a)" "$(at b)" --witness "$(at w)" --failover 10 --shared
 	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 10 --shared
 	on b volume attach v
 	on c volume attach v "$(at w)"

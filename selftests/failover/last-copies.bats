@@ -39,7 +39,8 @@ reads_on() { dd if="$(device "$1")" of=/dev/null bs=4k count=1 skip=$(($2 << 8))
 	refused "no standby would take over" on a volume demote v
 	on a volume assemble v --rescue
 	not reads_on a "$both"
-	retry 30 on a volume demote v
+	sleep 15
+	on a volume demote v --force
 	becomes b primary
 	reads_on b "$own"
 	not reads_on b "$both"

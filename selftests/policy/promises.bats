@@ -120,7 +120,7 @@ at_rest() { equal "to copy" "$(dstctl volume rebalance v --dry-run --json | jq .
 	shows '.size == 200 * 1048576 and .changes[1].no_room > 0'
 }
 
-@test "spread rebuilds the copies of a node that stays away, and only a rebalance refills it" {
+@test "spread rebuilds the copies of a node that stays away, and refills it when it is back" {
 	local before after n
 	policies spread
 	blank 10 a b c d
@@ -139,10 +139,8 @@ at_rest() { equal "to copy" "$(dstctl volume rebalance v --dry-run --json | jq .
 	dstctl node resume v 3
 	retry 60 node_is v 3 state in-sync
 	sleep 70
-	used_is '* 0'
-	dstctl volume rebalance v
 	settled
-	equal "after a rebalance" "$(used)" "4 4 4 4"
+	equal "after its return" "$(used)" "4 4 4 4"
 	volume_is v move_done $((4 << 20))
 	intact
 }

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 HELLO, WELCOME, REJECT, READ, WRITE, FLUSH, DISCARD, WRITE_ZEROES, PING, BYE, LEAVING, DIGEST, STARTTLS = range(1, 14)
 REPLY, FUA, NOUNMAP, RELEASE, HAND_OVER, READY, ORDERED, BARRIER = (1 << bit for bit in range(8))
 WRITER, READER, SHARED, FORWARD = range(4)
-TAKEOVER, PROBE, IF_OLDER, IF_SILENT, STANDBY = (1 << bit for bit in range(5))
+TAKEOVER, PROBE, IF_OLDER, IF_SILENT, STANDBY, IF_LAST = (1 << bit for bit in range(6))
 HAS_DIGEST, HAS_DATA_DIGEST = 1, 2
 CACHE, READ_ONLY, ROTATIONAL, IS_VOLUME = (1 << bit for bit in range(4))
 PSK, X509 = 1, 2
@@ -63,7 +63,7 @@ HELLO_BODY = Layout("version_min:B version_max:B role:B hello_flags:B conn:H nr_
                     "failover_ms:I reserved:I")
 WELCOME_BODY = Layout("version:B reserved:B nr_conns:H depth:H device:H max_request:I window:I features:I block_size:I "
                       "session:Q epoch:Q size:Q physical_block_size:I io_min:I io_opt:I discard_granularity:I "
-                      "max_discard:I max_write_zeroes:I instance:Q volume:16s")
+                      "max_discard:I max_write_zeroes:I instance:Q volume:16s machine:Q")
 
 
 def encode(op, payload=b"", **fields):

@@ -48,7 +48,8 @@ def example_bytes(t):
     conn.send(example(HELLO))
     got, wanted = conn.gets(WELCOME).bytes, example(WELCOME)
     ours = WELCOME_BODY.unpack(wanted[HEADER_BYTES:])
-    theirs = {**vars(WELCOME_BODY.unpack(got[HEADER_BYTES:])), "session": ours.session, "epoch": ours.epoch, "instance": ours.instance}
+    theirs = {**vars(WELCOME_BODY.unpack(got[HEADER_BYTES:])), "session": ours.session, "epoch": ours.epoch, "instance": ours.instance,
+              "machine": ours.machine}
     expect(got[:HEADER_BYTES] + WELCOME_BODY.pack(**theirs) == wanted, f"got {got.hex()}")
 
 
@@ -96,7 +97,7 @@ def invalid_hello(t):
         conn.send(data)
         conn.is_closed()
 
-    cases = [{"version_min": 0}, {"version_min": 2}, {"role": 4}, {"hello_flags": 32}, {"hello_flags": TAKEOVER | PROBE},
+    cases = [{"version_min": 0}, {"version_min": 2}, {"role": 4}, {"hello_flags": 64}, {"hello_flags": TAKEOVER | PROBE},
              {"hello_flags": STANDBY}, {"hello_flags": TAKEOVER, "role": READER}, {"hello_flags": IF_OLDER, "role": SHARED},
              {"hello_flags": IF_SILENT, "failover_ms": FAILOVER_MS - 1}, {"conn": 1, "session": 1}, {"session": 1},
              {"conn": 1, "nr_conns": 2}, {"conn": 1, "nr_conns": 2, "session": 1, "hello_flags": PROBE}, {"nr_conns": 0},
@@ -644,6 +645,18 @@ def takeovers_in_order(t):
     conns[-1].welcomed().is_quiet().write()
 
 
+@rule("T54")
+def if_last(t):
+    """a writer with IF_LAST is refused after another one, also if that has left"""
+    first = t.open()
+    first.leave()
+    t.open(first, hello_flags=IF_LAST).leave()
+    other = t.open()
+    t.hello(first, hello_flags=IF_LAST).refused(EFENCED)
+    other.leave()
+    t.hello(first, hello_flags=IF_LAST).refused(EFENCED)
+
+
 # ---- failover
 
 @rule("T38")
@@ -659,6 +672,9 @@ def silence(t):
     for flags, count in (READY, 1), (READY, 1), (0, 0):
         standby.call(PING, flags=flags)
         expect(writer.call(PING, flags=READY).sector >> 32 == count, f"the number of standbys is not {count}")
+    for notes in 0x8001, 2, 0:
+        standby.call(PING, sector=notes)
+        expect(writer.call(PING, sector=4).sector >> 48 == notes | 4, f"the notes {notes} are not passed on")
     for flags in 0, RELEASE:
         writer.leave(flags)
         time.sleep(QUIET)

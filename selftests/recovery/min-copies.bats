@@ -37,7 +37,7 @@ still_waits() { sleep 20 && kill -0 "$1"; }
 
 @test "with three copies, one may fail; with --no-wait the second failure fails writes" {
 	mirrored 3 8 --param min_copies=2 --grace 1 --no-wait --witness "$(disk w 4)"
-	status_says "HEALTHY: survives 1 failure"
+	status_says "HEALTHY: survives any 1 disk"
 	dstctl node suspend v 2
 	writes 0
 	dstctl node suspend v 1

@@ -79,7 +79,8 @@ heals_around() {
 	dstctl node resume v "$good"
 	sleep 130
 	dstctl volume resize v --size 5M
-	held_by 3
+	[[ $(holders) == *$good* ]]
+	[[ $(holders) == *$sick* ]]
 	not reads $((800 * 512))
 	status_says "node $good may still have them.* its version MAY BE OLD"
 	for nr in $(holders); do [ "$nr" = "$good" ] || dstctl volume scrub v --repair --source "$nr" --wait || true; done

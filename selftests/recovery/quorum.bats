@@ -81,7 +81,8 @@ majority() {
 	disk c 16 > /dev/null
 	unexport w
 	retry 20 state_is 2 outdated
-	dstctl node replace v 1 /dev/c
+	remote c /dev/c
+	dstctl node replace v 1 "dst://$far/c"
 	retry 60 volume_is v nr_nodes 3
 	works 1
 	within 1 writes 0

@@ -90,14 +90,43 @@ static unsigned int without_superblock(void)
 	return found;
 }
 
-static bool has_half(unsigned int disks)
+/* The oracle believes DST about the votes. Each dealing since the last calm time may count. */
+static struct {
+	u64 half; /* bit n: the set n of disks has half of the votes in each of them */
+	u64 most; /* more than half */
+	u64 maybe_half; /* in some of them */
+	u64 maybe_most;
+	u64 half_now; /* in the last one */
+} quorums;
+
+static void watch_votes(const struct status *status, bool anew)
 {
-	return 2 * count(disks) >= count(volume_members());
+	unsigned int disks, i;
+	u64 half = 0, most = 0;
+	int lead;
+
+	if (!status->there || status->nr_nodes != count(volume_members()))
+		return;
+	for (disks = 0; disks < BIT(SHARED); disks++) {
+		for (i = 0, lead = 0; i < status->nr_nodes; i++)
+			if (disks & BIT(i < volume.nr_disks ? volume.disks[i] : WITNESS))
+				lead += (int)status->votes[i];
+			else
+				lead -= (int)status->votes[i];
+		half |= (u64)(lead >= 0) << disks;
+		most |= (u64)(lead > 0) << disks;
+	}
+	anew |= !quorums.maybe_half;
+	quorums.half = anew ? half : quorums.half & half;
+	quorums.most = anew ? most : quorums.most & most;
+	quorums.maybe_half = anew ? half : quorums.maybe_half | half;
+	quorums.maybe_most = anew ? most : quorums.maybe_most | most;
+	quorums.half_now = half;
 }
 
-static bool has_majority(unsigned int disks)
+static bool is_among(u64 sets, unsigned int disks)
 {
-	return 2 * count(disks) > count(volume_members());
+	return sets >> disks % BIT(SHARED) & 1;
 }
 
 /* Returns the keepers of the extents that may have no holder among @disks. */
@@ -230,6 +259,7 @@ static void settle(const struct status *status)
 	}
 	set.sure = status->recorded & ~without_superblock();
 	map_settle();
+	watch_votes(status, true);
 	/* An extent without a holder in sync must have an heir among the keepers that it had. */
 	for (e = 0; e < map.nr; e++)
 		set.keepers[e] = (status->recorded & map.extents[e].holders) ?: set.keepers[e];
@@ -241,7 +271,7 @@ static void settle(const struct status *status)
 	set.failed &= ~steady;
 	doubtful &= !map_has(set.sure, 1);
 	contested &= steady != volume_members();
-	changing &= !has_majority(steady) || operator_runs(CHANGE);
+	changing &= !is_among(quorums.most, steady) || operator_runs(CHANGE);
 }
 
 void oracle_repaired(void)
@@ -259,7 +289,8 @@ static bool is_calm(const struct status *status, unsigned int works)
 
 	return status->there && !home_is_claimed() && status->recorded &&
 	       (state == DST_VOLUME_STATE_ACTIVE || state == DST_VOLUME_STATE_DEGRADED) &&
-	       !(status->recorded & ~(status->steady & works)) && has_half(status->steady & works);
+	       !(status->recorded & ~(status->steady & works)) &&
+	       is_among(quorums.half_now, status->steady & works);
 }
 
 /* The limits under "Rollback" in docs/dev/recovery.md, and those of --degraded. */
@@ -288,14 +319,14 @@ static unsigned int watch_writer(unsigned int m)
 
 	watch_limits(m);
 	if (claim->runs) {
-		claim->had_votes |= has_majority(stores) ||
+		claim->had_votes |= is_among(quorums.maybe_most, stores) ||
 				    (count(volume_members()) == 2 && stores) || changing;
 		claim->had_trouble |= healthy(m) != volume_members() || home_is_claimed() > 1 ||
 				      set.ruined & volume_members() || changing ||
 				      operator_runs(RESET);
 	}
 	contested |= claim->runs;
-	if ((int)m != volume.home && !has_half(stores) && !changing)
+	if ((int)m != volume.home && !is_among(quorums.maybe_half, stores) && !changing)
 		return 0;
 	set.sure &= healthy(m);
 	return stores;
@@ -402,7 +433,9 @@ void oracle_watch(void)
 {
 	const struct status *status = &volume.status;
 	unsigned int works = healthy((unsigned int)volume.home), stores = 0, m;
+	bool leased;
 
+	watch_votes(status, false);
 	if (!is_calm(status, works))
 		calm_since = now();
 	else if (now() - calm_since > SETTLE && now() - volume.changed > SETTLE)
@@ -412,8 +445,10 @@ void oracle_watch(void)
 		if (claims[m].runs || (claims[m].has_volume && !claims[m].fenced))
 			stores |= watch_writer(m) & volume_copies();
 	/* A standby claims the volume unseen. */
-	for (m = 0; m < MACHINES && !(status->there && has_half(status->steady & works)); m++) {
-		if (!claims[m].stands_by || (!has_majority(storing(m)) && !changing))
+	leased = status->there && is_among(quorums.half, status->steady & works);
+	for (m = 0; m < MACHINES && !leased; m++) {
+		if (!claims[m].stands_by ||
+		    (!is_among(quorums.maybe_most, storing(m)) && !changing))
 			continue;
 		watch_limits(m);
 		stores |= storing(m) & volume_copies();
@@ -487,7 +522,8 @@ const char *oracle_may_refuse(void)
 		return "the disks may disagree about the members";
 	if (!runs && set.forked & volume_members())
 		return "there is a split brain";
-	if (!has_majority(votes) && !(runs && !contested && has_half(votes)) &&
+	if (!is_among(quorums.most, votes) &&
+	    !(runs && !contested && is_among(quorums.half, votes)) &&
 	    !(votes & set.survivor))
 		return "too few nodes are healthy";
 	if (keepers_beside(set.sure | (set.intact & works)) & ~works)

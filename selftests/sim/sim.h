@@ -116,6 +116,7 @@ struct status {
 	unsigned int rejections[DISKS];
 	unsigned int disks[DISKS]; /* of each node, or NO_DISK */
 	unsigned int lag_ms[DISKS]; /* of each disk */
+	unsigned int votes[DISKS]; /* of each node */
 	/* Sets of disks: */
 	unsigned int located; /* those in @disks */
 	unsigned int recorded; /* a superblock may call them copies in sync */

@@ -32,6 +32,7 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	if (status->nr_nodes == DISKS)
 		return 0;
 	status->disks[status->nr_nodes] = disk;
+	status->votes[status->nr_nodes] = info->votes;
 	status->rejections[status->nr_nodes] = info->rejection;
 	status->states[status->nr_nodes++] = info->state;
 	if (disk >= DISKS)

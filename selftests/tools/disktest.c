@@ -12,8 +12,8 @@
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
-#define HEAD_BYTES	1408
-#define NODE_BYTES	216
+#define HEAD_BYTES	1560
+#define NODE_BYTES	224
 #define MIB		2048ULL /* in sectors */
 #define ARRAY_SIZE(a)	(sizeof(a) / sizeof((a)[0]))
 
@@ -136,13 +136,13 @@ static void format(void)
 	CHECK(offsetof(struct dst_disk_super, map) == 1216, "map");
 	for (nr = 1; nr <= DST_DISK_MAX_NODES; nr++)
 		CHECK(dstb_disk_bytes(nr, dstb_disk_max_lost(nr)) <= COPY_BYTES, "no room");
-	CHECK(dstb_disk_max_lost(69) == DST_DISK_MAX_LOST, "%u", dstb_disk_max_lost(69));
-	CHECK(dstb_disk_max_lost(256) == 276, "%u", dstb_disk_max_lost(256));
+	CHECK(dstb_disk_max_lost(66) == DST_DISK_MAX_LOST, "%u", dstb_disk_max_lost(66));
+	CHECK(dstb_disk_max_lost(256) == 207, "%u", dstb_disk_max_lost(256));
 
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
 	CHECK(bytes == HEAD_BYTES + 2 * NODE_BYTES, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\11\0\0\0\60\7\0\0", 16), "head");
+	CHECK(!memcmp(image.bytes, "DSTSUPER\12\0\0\0\330\7\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	mend(image.bytes);
@@ -252,7 +252,13 @@ static const struct damage damages[] = {
 	{ AT(index), 4, 1, NULL, "node uuid does not match the node table" },
 	{ AT(index), 4, 3, NULL, "index out of bounds" },
 	{ AT(index), 4, ~0U, NULL, "index out of bounds" },
-	{ AT(reserved), 4, 1, NULL, "reserved field not zero" },
+	{ AT(nodes[0].reserved), 2, 1, NULL, "reserved field not zero" },
+	{ AT(votes_gone), 4, DST_DISK_VOTE + 1, NULL, "votes out of bounds" },
+	{ AT(nodes[0].votes), 2, DST_DISK_VOTE, NULL, NULL },
+	{ AT(nodes[0].votes), 2, DST_DISK_VOTE + 1, NULL, "votes out of bounds" },
+	{ AT(nodes[0].votes_before), 2, DST_DISK_VOTE + 1, NULL, "votes out of bounds" },
+	{ AT(nodes[0].machine), 2, 256, NULL, NULL },
+	{ AT(nodes[0].machine), 2, 257, NULL, "machine of a node out of bounds" },
 	{ AT(nr_nodes), 4, 0, NULL, "number of nodes out of bounds" },
 	{ AT(nr_nodes), 4, 2, NULL, "length does not fit the number of nodes" },
 	{ AT(nr_nodes), 4, 4, NULL, "length does not fit the number of nodes" },
@@ -307,7 +313,7 @@ static const struct damage damages[] = {
 	{ AT(nodes[1].location.export), 8, 0, "a/b", "invalid location of a node" },
 	{ AT(nr_lost), 4, 1, NULL, "length does not fit the number of nodes" },
 	{ AT(nr_lost), 4, DST_DISK_MAX_LOST + 1, NULL, "number of lost sectors out of bounds" },
-	{ AT(primary.reserved), 4, 0x80, NULL, "reserved field not zero" },
+	{ AT(primary.location.port), 2, 1, NULL, "invalid location of the primary" },
 	{ AT(scrub.differing), 8, 4, NULL, NULL },
 	{ AT(policy), 16, 0, NULL, "invalid policy name" },
 	{ AT(policy), 16, 'x', NULL, "invalid policy name" },

@@ -2,7 +2,9 @@
 /*
  * Sessions. One opens with its first connection, and closes when its last command has ended.
  */
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "serve.h"
 
@@ -70,6 +72,21 @@ struct session *session_new(struct conn *conn, struct export *exp)
 	return sess;
 }
 
+/* All servers in one network namespace of one kernel get the same result. 0: not known. */
+static u64 machine_id(void)
+{
+	static u64 id;
+	FILE *boot = id ? NULL : fopen("/proc/sys/kernel/random/boot_id", "re");
+	struct stat net;
+	char text[9];
+
+	if (boot && fgets(text, sizeof(text), boot) && !stat("/proc/self/ns/net", &net))
+		id = strtoull(text, NULL, 16) << 32 | (u32)net.st_ino;
+	if (boot)
+		fclose(boot);
+	return id;
+}
+
 /* The page cache is a volatile cache, whatever is below it. */
 void session_welcome(const struct session *sess, struct dst_wire_welcome *welcome)
 {
@@ -83,6 +100,7 @@ void session_welcome(const struct session *sess, struct dst_wire_welcome *welcom
 	welcome->io_min = welcome->physical_block_size;
 	welcome->discard_granularity = cpu_to_le32(DST_WIRE_UNIT);
 	welcome->instance = cpu_to_le64(exp->instance);
+	welcome->machine = cpu_to_le64(machine_id());
 }
 
 /* Moves a connection from its listener to a session. */

@@ -116,6 +116,9 @@ static const struct option_def volume_demote_options[] = {
 	  .help = "also without a standby, and while it is in use: requests fail" },
 	{ .name = "failed",
 	  .help = "a service has failed here. Take over again only after a pause" },
+	{ .name = "to", .arg = "MACHINE",
+	  .help = "the host name or address of the standby that takes over" },
+	{ .name = "all", .help = "each volume of which this machine is the primary" },
 	{ 0 },
 };
 
@@ -350,7 +353,7 @@ const struct command all_commands[] = {
 	  volume_attach_options, volume_attach },
 	{ "volume", "promote", "VOL", 1, 1, "make this standby the primary", no_options,
 	  volume_promote },
-	{ "volume", "demote", "VOL", 1, 1, "let a standby take over from this primary",
+	{ "volume", "demote", "[VOL]", 0, 1, "let a standby take over from this primary",
 	  volume_demote_options, volume_demote },
 	{ "volume", "services", "VOL [UNIT...]", 1, -1,
 	  "set or show the systemd units that run on the primary", volume_services_options,

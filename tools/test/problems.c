@@ -132,7 +132,7 @@ static void unusable_nodes(void)
 	     REPLACE RESUME);
 	out.where = NULL;
 	node(mirror, (struct dst_node_info){ .state = DST_NODE_STATE_CONNECTING, .where = "" },
-	     "node 1 (not given): connecting. Assemble the volume again with it, unless you have started from an old copy. Otherwise replace it"
+	     "node 1 (not given): connecting. If its disk works, give its path or address. Otherwise replace it; dstctl node replace v 1 ITS-DISK"
 	     REPLACE);
 	out.state = DST_NODE_STATE_REJECTED;
 	out.rejection = DST_REJECTION_SPLIT_BRAIN;
@@ -201,8 +201,8 @@ static json_t *make_volume(int copies, int least, const char *nodes)
 			 "state", 2 * votes < nr ? "no-quorum" :
 			 strpbrk(nodes, "sCNWE") || least < copies ? "degraded" : "active",
 			 "metadata", 1, "min_copies", 1, "copies", copies, "least_copies", least,
-			 "votes", votes, "nr_votes", nr, "nr_nodes", nr, "nodes", array,
-			 "problems");
+			 "spare_votes", 2 * votes < nr ? 0 : votes - (nr + 1) / 2, "nr_votes", nr,
+			 "nr_nodes", nr, "nodes", array, "problems");
 }
 
 static void health(int copies, int least, const char *nodes, const char *want)
@@ -221,27 +221,27 @@ static void healths(void)
 {
 	health(1, 1, "nn", "1 copy on 2 nodes, healthy: no redundancy");
 	health(1, 1, "nN", "1 copy on 2 nodes, down: some data has no copy that works");
-	health(2, 2, "cc", "2 copies, healthy: survives 1 failure");
+	health(2, 2, "cc", "2 copies, healthy: survives any 1 disk");
 	health(2, 2, "nc", "2 copies, healthy: one failure can stop it");
 	health(2, 1, "nC", "2 copies, degraded: one more failure can stop it");
 	health(2, 2, "Nc", "2 copies, down: some data has no copy that works");
-	health(2, 2, "ccw", "2 copies and a witness, healthy: survives 1 failure");
+	health(2, 2, "ccw", "2 copies and a witness, healthy: survives any 1 disk");
 	health(2, 2, "ccW", "2 copies and a witness, degraded: one more failure can stop it");
 	health(2, 1, "nsw", "2 copies and a witness, degraded: one more failure can stop it");
 	health(2, 1, "nCW", "2 copies and a witness, down: no quorum");
 	/* The last of three copies has no quorum. */
-	health(3, 3, "ccc", "3 copies, healthy: survives 1 failure");
-	health(3, 3, "cccww", "3 copies and 2 witnesses, healthy: survives 2 failures");
-	health(4, 3, "cccC", "4 copies, degraded: survives 1 more failure");
-	health(2, 2, "cccc", "2 copies on 4 nodes, healthy: survives 1 failure");
+	health(3, 3, "ccc", "3 copies, healthy: survives any 1 disk");
+	health(3, 3, "cccww", "3 copies and 2 witnesses, healthy: survives any 2 disks");
+	health(4, 3, "cccC", "4 copies, degraded: survives any 1 more disk");
+	health(2, 2, "cccc", "2 copies on 4 nodes, healthy: survives any 1 disk");
 	health(2, 2, "hhw", "2 copies and a witness, down: some data has no copy that works");
 	/* What counts is the extent with the fewest copies, not how many nodes are lost. */
 	health(2, 1, "nCnCw",
 	       "2 copies on 4 nodes and a witness, degraded: one more failure can stop it");
 	health(2, 2, "chchw",
 	       "2 copies on 4 nodes and a witness, degraded: one more failure can stop it");
-	health(2, 2, "ccccE", "2 copies on 5 nodes, degraded: survives 1 more failure");
-	health(3, 2, "ccccc", "3 copies on 5 nodes, degraded: survives 1 more failure");
+	health(2, 2, "ccccE", "2 copies on 5 nodes, degraded: survives any 1 more disk");
+	health(3, 2, "ccccc", "3 copies on 5 nodes, degraded: survives any 1 more disk");
 }
 
 /* @flag and @why are set in a volume that wants 2 copies. @stuck: it needs a person. */

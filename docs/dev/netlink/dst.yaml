@@ -169,6 +169,11 @@ attribute-sets:
       - { name: full, type: flag, doc: "its disk has refused a write for lack of space, and DST has found no room since" }
       - { name: heir, type: flag, doc: "it is not in sync, but has the last current copy of some extent" }
       - { name: abandoned, type: flag, doc: "the operator has given it up for good" }
+      - { name: machine, type: u32, doc: "a number from 1 on, the same for all nodes of one machine" }
+      - { name: here, type: flag, doc: "that is the machine of the primary" }
+      - { name: votes, type: u32, doc: "its parts of a vote. A whole one has 55440" }
+      - { name: machine-needed, type: flag, doc: "the volume would stop without the nodes of its machine" }
+      - { name: zone-needed, type: flag, doc: "the volume would stop without the nodes of its zone, which is not 0" }
   -
     name: volume
     doc: A volume.
@@ -238,7 +243,7 @@ attribute-sets:
       - { name: raw, type: flag, doc: "it shows one export from its first sector, without a policy" }
       - { name: prefer, type: flag, doc: "as a standby, this machine takes over before the others" }
       - { name: attached, type: flag, doc: "this machine is the primary or a standby, and changes its role by itself" }
-      - { name: standbys, type: u32, doc: "on the primary: how many machines stand by" }
+      - { name: standbys, type: u32, doc: "on the primary: how many standbys could take over" }
       - { name: has-primary, type: flag, doc: "some machine is the primary now" }
       - { name: primary, type: string, doc: "host name of the current or last primary; may be empty" }
       - { name: failed, type: flag, doc: "demote: a service has failed, so this machine abstains for a minute or more" }
@@ -279,12 +284,22 @@ attribute-sets:
       - { name: old-extents, type: u64, doc: "rescue: bytes of the extents that go back to a stale copy" }
       - { name: absent, type: binary, checks: { exact-len: 32 }, doc: "rescue: bit n % 8 of byte n / 8 says that node n is given up" }
       - { name: lost-unplaced, type: u64, doc: "bytes of lost-extents that lack nodes in service. After volume-clear, writes to them would wait" }
+      - { name: has-votes, type: flag, doc: "the nodes that can be reached have enough votes for a commit" }
+      - { name: spare-votes, type: u32, doc: "how many of them may fail, whichever they are, before that ends" }
+      - { name: room-for-machine, type: flag, doc: "like room-to-heal, for all nodes of a machine, and with copies on different machines" }
+      - { name: crowded, type: u64, doc: "bytes that have two copies on one machine, although another machine has none" }
+      - { name: no-failover, type: string, doc: "why no standby could take over; on a standby, why this one could not. Empty if one could" }
+      - { name: has-standby, type: flag, doc: "on the primary: a machine stands by, ready or not" }
+      - { name: no-route, type: flag, doc: "the requests of a standby of a shared volume do not reach the primary" }
+      - { name: split-brain, type: flag, doc: "a standby has found a node of another lineage" }
+      - { name: standby-lacks-policy, type: flag, doc: "a standby has not loaded the policy" }
+      - { name: successor, type: string, checks: { max-len: 64 }, doc: "demote: the host name or address of the standby that is to take over" }
   -
     name: export
     doc: A block device that is offered to other machines.
     attributes:
       - { name: name, type: string, checks: { max-len: 63 } }
-      - { name: path, type: string, checks: { max-len: 255 }, doc: "the block device" }
+      - { name: path, type: string, checks: { max-len: 255 }, doc: "the block device, or none for the entrance of a shared volume" }
       - { name: listen, type: nest, nested-attributes: addr, multi-attr: true, doc: "1 to 8 addresses" }
       - { name: read-only, type: flag }
       - { name: shared, type: flag, doc: "more than one writer at a time" }
@@ -529,7 +544,8 @@ operations:
                        least-copies, policy-missing, room-to-heal, moving, moves-paused, move-done, move-total, move-reason,
                        no-room, resync-limit, resync-paused, resync-deferred, doubtful, copied-in-doubt, unlisted, lost-full,
                        failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
-                       lost-unplaced]
+                       lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
+                       standby-lacks-policy, has-standby]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -712,7 +728,7 @@ operations:
     -
       name: volume-attach
       doc: |
-        Make this machine a standby of a volume with failover. If it is attached already, only prefer and key change.
+        Make this machine a standby of a volume with failover. If it is attached already, prefer and key change, and it also watches the given nodes.
         The reply names the policy, which should be loaded before a takeover. With unattended, a clone gets EREMCHG.
       attribute-set: volume
       flags: [admin-perm]
@@ -734,13 +750,13 @@ operations:
           attributes: [name]
     -
       name: volume-demote
-      doc: Make the primary a standby, which abstains until another machine has taken over. ENOLINK means that there is no standby.
+      doc: Make the primary a standby, which abstains until another machine has taken over. ENOLINK means that none could.
       attribute-set: volume
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, force, failed]
+          attributes: [name, force, failed, successor]
     -
       name: volume-rebalance
       doc: |

@@ -494,7 +494,8 @@ struct dst_volume_demote_opts {
 	size_t sz;
 	bool force;	/* also without a standby, and if the device is open: its requests fail */
 	bool failed;	/* a service has failed here: abstain for a minute, doubling each time */
-	bool reserved[sizeof(size_t) - 2];
+	char to[65];	/* host name or address of the standby that is to take over; "": any */
+	bool reserved[5];
 };
 
 /**
@@ -504,9 +505,10 @@ struct dst_volume_demote_opts {
  * @opts:	options, or NULL
  *
  * The machine then abstains until another one has been the primary, or dst_volume__promote().
+ * Without force, it takes the volume back if no successor appears within seconds.
  *
  * Return: 0 or a negative errno: -EBUSY if the device is open and the volume is not shared,
- * -ENOLINK without a standby, -EALREADY if this machine is not the primary.
+ * -ENOLINK if no standby is ready, -EALREADY if this machine is not the primary.
  */
 int dst_volume__demote(struct dst_handle *handle, const char *name,
 		       const struct dst_volume_demote_opts *opts);

@@ -114,7 +114,7 @@ struct dst_volume_info {
 	 * this machine is the primary or a standby, and changes its role by itself
 	 */
 	bool attached;
-	uint32_t standbys; /* on the primary: how many machines stand by */
+	uint32_t standbys; /* on the primary: how many standbys could take over */
 	bool has_primary; /* some machine is the primary now */
 	const char *primary; /* host name of the current or last primary; may be empty */
 	uint64_t max_size; /* bytes to which it can grow */
@@ -200,6 +200,24 @@ struct dst_volume_info {
 	 * would wait
 	 */
 	uint64_t lost_unplaced;
+	bool has_votes; /* the nodes that can be reached have enough votes for a commit */
+	uint32_t spare_votes; /* how many of them may fail, whichever they are, before that ends */
+	/*
+	 * like room-to-heal, for all nodes of a machine, and with copies on different machines
+	 */
+	bool room_for_machine;
+	/*
+	 * bytes that have two copies on one machine, although another machine has none
+	 */
+	uint64_t crowded;
+	/*
+	 * why no standby could take over; on a standby, why this one could not. Empty if one could
+	 */
+	const char *no_failover;
+	bool no_route; /* the requests of a standby of a shared volume do not reach the primary */
+	bool split_brain; /* a standby has found a node of another lineage */
+	bool standby_lacks_policy; /* a standby has not loaded the policy */
+	bool has_standby; /* on the primary: a machine stands by, ready or not */
 };
 
 /* A node of a volume. */
@@ -285,6 +303,11 @@ struct dst_node_info {
 	bool full;
 	bool heir; /* it is not in sync, but has the last current copy of some extent */
 	bool abandoned; /* the operator has given it up for good */
+	uint32_t machine; /* a number from 1 on, the same for all nodes of one machine */
+	bool here; /* that is the machine of the primary */
+	uint32_t votes; /* its parts of a vote. A whole one has 55440 */
+	bool machine_needed; /* the volume would stop without the nodes of its machine */
+	bool zone_needed; /* the volume would stop without the nodes of its zone, which is not 0 */
 };
 
 /* One copy of some sectors. */
@@ -312,7 +335,7 @@ struct dst_map_info {
 struct dst_export_info {
 	size_t sz;
 	const char *name;
-	const char *device; /* the block device */
+	const char *device; /* the block device, or none for the entrance of a shared volume */
 	const char *const *listen; /* 1 to 8 addresses */
 	uint32_t nr_listen;
 	bool read_only;

@@ -176,7 +176,7 @@ static bool has_all_extents(void)
 		if (!(view.places[e].holders & alive))
 			return false;
 	/* The dead disk of a pair may say that it is the survivor. The refusals advise --rescue. */
-	return 2 * count(alive) > count(view.members) ||
+	return view_lead(alive) > 0 ||
 	       (count(alive) == 1 && count(view.members) == 2 && faults.sure &&
 		view.info.state != DST_VOLUME_STATE_NO_QUORUM);
 }
@@ -275,7 +275,7 @@ static void replace_dead(unsigned int disk, unsigned int dead)
 /* With only half of the votes, a larger table would have no quorum. So a member comes first. */
 static unsigned int next_to_replace(unsigned int left)
 {
-	if (2 * count(view.members & ~faults.dead) <= count(view.members) && left & view.members)
+	if (view_lead(~faults.dead) <= 0 && left & view.members)
 		left &= view.members;
 	return (unsigned int)__builtin_ctz(left);
 }

@@ -86,6 +86,7 @@ struct view {
 	struct dst_volume_info info; /* without the strings */
 	bool heals; /* its policy does */
 	unsigned int nodes[BAYS]; /* the index of each member */
+	unsigned int votes[BAYS];
 	/* Sets of disks: */
 	unsigned int members;
 	unsigned int in_sync;
@@ -104,6 +105,8 @@ extern struct view view;
 void view_update(bool anew);
 /* Returns the offset in the volume of an offset in an extent, in bytes. */
 u64 view_offset(unsigned int extent, u64 within);
+/* Returns the votes of these disks, minus those of the other members. */
+int view_lead(unsigned int disks);
 bool view_is_unwritten(u64 offset);
 
 /* ---- truth.c: the faults, and what each cell must hold ---- */

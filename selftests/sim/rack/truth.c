@@ -68,7 +68,7 @@ double calm_seconds(void)
 
 bool is_owed(unsigned int extent, unsigned int copies)
 {
-	return view.runs && 2 * count(faults.sure) >= count(view.members) &&
+	return view.runs && view_lead(faults.sure) >= 0 &&
 	       count(faults.sure & view.places[extent].holders) >= copies &&
 	       !fates[extent].may_be_lost;
 }

@@ -68,6 +68,7 @@ static int see_node(const struct dst_node_info *info, void *arg)
 
 	reading->disks[info->index] = disk;
 	seen->nodes[disk] = info->index;
+	seen->votes[disk] = info->votes;
 	seen->members |= bit;
 	if (info->state == DST_NODE_STATE_IN_SYNC)
 		seen->in_sync |= bit;
@@ -175,4 +176,14 @@ bool view_is_unwritten(u64 offset)
 
 	dst_volume__map(machines[0].dst, VOLUME, offset >> SECTOR_SHIFT, see_unwritten, &unwritten);
 	return unwritten;
+}
+
+int view_lead(unsigned int disks)
+{
+	unsigned int disk;
+	int lead = 0;
+
+	for_each_disk(disk, view.members)
+		lead += (disks & BIT(disk) ? 1 : -1) * (int)view.votes[disk];
+	return lead;
 }

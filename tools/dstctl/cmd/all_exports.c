@@ -142,7 +142,7 @@ static bool serves(const struct context *ctx, const json_t *export, const struct
 	return found;
 }
 
-static bool is_served_here(const struct context *ctx, const char *where)
+bool is_served_here(const struct context *ctx, const char *where)
 {
 	json_t *exports = NULL, *export;
 	struct dst_addr *node;

@@ -20,6 +20,7 @@ int volume_assemble(struct context *ctx);
 int volume_attach(struct context *ctx);
 int volume_promote(struct context *ctx);
 int volume_demote(struct context *ctx);
+int resolve_on_standby(const struct context *ctx, uint32_t index, bool *done);
 int volume_services(struct context *ctx);
 int volume_set(struct context *ctx);
 int volume_suspend(struct context *ctx);
@@ -67,6 +68,7 @@ int show_events(struct context *ctx);
 /* all_exports.c */
 json_t *all_exports(const struct context *ctx, const char *name, bool watch);
 int find_served(const struct context *ctx, const char *name, json_t **export);
+bool is_served_here(const struct context *ctx, const char *where);
 int check_not_served_here(const struct context *ctx, const char *where);
 
 /* copies.c */

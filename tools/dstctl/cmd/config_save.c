@@ -239,16 +239,6 @@ static void keep_places(const json_t *all, const json_t *before)
 	}
 }
 
-static int sync_folder(const char *folder)
-{
-	FILE *file = fopen(folder, "re");
-	int err = file ? fsync(fileno(file)) : -1;
-
-	if (file)
-		fclose(file);
-	return err;
-}
-
 /* A volume may have another name now. */
 static bool has(const json_t *array, const json_t *former)
 {
@@ -360,6 +350,8 @@ int config_save(struct context *ctx)
 		return print_json(all);
 	status = write_config(all, path);
 	json_decref(all);
+	if (!status)
+		note_current_disks(ctx, NULL);
 	if (!status && ctx->json)
 		return print_json(json_pack("{s:s}", "saved", path));
 	return status;

@@ -315,7 +315,8 @@ static int lacks_nodes(const struct context *ctx, struct saved *item)
 {
 	free(item->why);
 	if (asprintf(&item->why, "%s. If nodes are lost for good, 'dstctl volume assemble %s' %s",
-		     dst_handle__error(ctx->dst), item->name, "says how to go on") < 0)
+		     dst_handle__error(ctx->dst), item->name,
+		     "says whether --degraded or --rescue helps") < 0)
 		item->why = NULL;
 	return -1;
 }
@@ -350,9 +351,17 @@ static int assemble(const struct context *ctx, struct saved *item, const struct 
 		err = find_nodes(item, survey, &scan, spec);
 		if (!err)
 			err = dst_volume__assemble(ctx->dst, spec, &how);
+		how.degraded = err == -EAGAIN && are_current_half(item->name, &scan) &&
+			       !forget_current_disks(item->name);
+		if (how.degraded)
+			err = dst_volume__assemble(ctx->dst, spec, &how);
 		dst_volume_spec__free(spec);
 	}
 	scan_free(&scan);
+	if (!err && how.degraded)
+		warn("warning: volume %s has started with half of its disks", item->name);
+	if (!err)
+		note_current_disks(ctx, item->name);
 	if (err == -EREMCHG)
 		return needs_person(ctx, item, "assemble");
 	if (err == -EAGAIN || err == -ESTALE || err == -ENODATA)

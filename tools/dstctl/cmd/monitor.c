@@ -289,6 +289,10 @@ static int check_volumes(struct monitor *monitor)
 	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
 		state = json_incref(json_object_get(monitor->volumes, json_text(volume, "uuid")));
 		state = state ? state : json_pack("{s:{}}", "links");
+		/* The primary has got another policy. If this fails, the alert follows. */
+		if (json_is(volume, "state", "standby") &&
+		    json_flag(volume, "standby_lacks_policy"))
+			dst_policy__load(monitor->ctx->dst, json_text(volume, "policy"), NULL);
 		check_volume(monitor, volume, state);
 		json_object_set_new(states, json_text(volume, "uuid"), state);
 	}

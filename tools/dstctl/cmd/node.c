@@ -143,7 +143,7 @@ static int report_removal(const struct context *ctx, const char *what, uint32_t 
 		       node.abandoned ? "DST removes it when its data has been rebuilt." :
 					"Keep its disk connected until DST has removed it.");
 	if (leaving && !ctx->json && successor >= 0)
-		printf("Until then the new disk is node %u, and later nodes have moved up by one.\n",
+		printf("Until then the new disk is node %u, and later nodes move up by one.\n",
 		       index + 1);
 	return status;
 }
@@ -237,10 +237,13 @@ int node_remove(struct context *ctx)
 int node_resolve(struct context *ctx)
 {
 	uint32_t index;
+	bool resolved;
 
 	if (!take_index(ctx, &index))
 		return EXIT_USAGE;
-	if (dst_node__resolve(ctx->dst, ctx->args[0], index))
+	if (resolve_on_standby(ctx, index, &resolved))
+		return EXIT_REFUSED;
+	if (!resolved && dst_node__resolve(ctx->dst, ctx->args[0], index))
 		return refused(ctx);
 	return done(ctx, "resolved", index);
 }

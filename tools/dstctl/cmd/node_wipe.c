@@ -74,6 +74,8 @@ int node_wipe(struct context *ctx)
 	state = disk_read_super(path, super);
 	if (state == DSTB_DISK_VALID || state == DSTB_DISK_CORRUPT)
 		status = zero_supers(path, fd, super);
+	else if (is_block(path) && !disk_is_readable(path))
+		status = refuse("can't wipe '%s': it can't be read. See the kernel's log", path);
 	else
 		status = refuse("'%s' is not a node: it has no DST superblock", path);
 	free(super);

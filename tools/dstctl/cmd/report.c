@@ -7,8 +7,6 @@
 
 #include "cmd/config.h"
 
-#define FAILOVER_SAMPLES	256
-
 struct report {
 	const struct context *ctx;
 	const char *name;	/* of the wanted volume; NULL: all */
@@ -24,17 +22,6 @@ static int check_node(const struct dst_node_info *info, void *arg)
 	if (report->volume->state != DST_VOLUME_STATE_STANDBY)
 		add_node_problem(json_object_get(report->json, "problems"), report->volume, info);
 	return append_node_json(info, json_object_get(report->json, "nodes"));
-}
-
-/* Unless each node has all data, only the map tells whether other machines have all of it. */
-static void check_failover(const struct context *ctx, json_t *volume)
-{
-	json_t *samples = NULL;
-
-	if (data_nodes(volume) > json_number(volume, "copies"))
-		samples = sample_extents(ctx, volume, FAILOVER_SAMPLES);
-	add_primary_problems(volume, samples);
-	json_decref(samples);
 }
 
 static int check_volume(const struct dst_volume_info *info, void *arg)
@@ -65,8 +52,8 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 		advise_no_quorum(report->json);
 		advise_rescue(report->json);
 		advise_last_copies(report->json);
-		if (info->failover_ms)
-			check_failover(report->ctx, report->json);
+		add_primary_problems(report->json);
+		add_placement_problem(report->json);
 	}
 	add_move_problems(report->json);
 	judge_volume(report->json);

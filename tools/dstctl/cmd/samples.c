@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Samples the extent map of a running volume, for its status and for the picture of "dstctl map".
+ * Samples the extent map of a running volume, for the picture of "dstctl map".
  */
 #include <errno.h>
 

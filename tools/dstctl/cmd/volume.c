@@ -223,6 +223,9 @@ int volume_stop(struct context *ctx)
 		usleep(50 * 1000);
 		err = dst_volume__stop(ctx->dst, ctx->args[0], &opts);
 	}
+	if (err == -EBUSY && !opts.force)
+		return refuse_with(EBUSY, "%s. End that use first. %s", dst_handle__error(ctx->dst),
+				   "--force stops it anyway, and its requests fail");
 	if (err)
 		return refused(ctx);
 	if (update_links())

@@ -7,8 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/cmd.h"
-#include "disk/disk.h"
+#include "cmd/config.h"
 
 static int add_param(const struct context *ctx, struct dst_volume_spec *spec, const char *text)
 {
@@ -86,6 +85,8 @@ static int print_started(const struct context *ctx, const char *name)
 	if (json_flag(volume, "attached") && !json_number(volume, "standbys") &&
 	    option(ctx, "failover"))
 		printf("For failover, run 'dstctl volume attach %s' on another machine.\n", name);
+	if (option(ctx, "policy"))
+		print_machine_advice(volume, !option(ctx, "size"));
 	json_decref(volumes);
 	return 0;
 }
@@ -295,6 +296,9 @@ static int assemble(struct context *ctx, const char *name, const struct scan *sc
 	if (dst_volume_spec__new(ctx->dst, name, NULL, &opts, &spec))
 		return refused(ctx);
 	status = add_nodes(ctx, name, spec, scan);
+	if (!status && (option(ctx, "degraded") || option(ctx, "rescue")) &&
+	    !option(ctx, "dry-run"))
+		status = forget_current_disks(name);
 	if (!status)
 		status = assemble_spec(ctx, name, spec);
 	dst_volume_spec__free(spec);

@@ -11,7 +11,7 @@
 #include "disk/disk.h"
 
 #define SETTLE_MS	3000	/* for a new standby to hear from all nodes */
-#define SUCCESSOR_MS	8000	/* for another machine to take over */
+#define SUCCESSOR_MS	15000	/* for another machine, or this one, to take over */
 #define UDEV_READ_MS	3000
 #define SCAN_MS		500
 
@@ -46,6 +46,20 @@ static int has_primary(void *arg)
 	return read_role(role) ? json_flag(role->volume, "has_primary") : -refused(role->ctx);
 }
 
+/* A failover would make it a node of a volume on its own machine. */
+static void warn_of_own_servers(const struct context *ctx, const json_t *volume)
+{
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach(json_object_get(volume, "nodes"), i, node)
+		if (!json_flag(node, "witness") && strstr(json_text(node, "where"), "://") &&
+		    is_served_here(ctx, json_text(node, "where")))
+			warn("warning: node %zu is a dst-serve on this same machine. %s. %s", i,
+			     "After a failover, writes to it can hang when memory is short",
+			     "Offer it with 'dstctl export add' instead");
+}
+
 /* Waits up to @ms for @check, and prints the role of this machine. Returns an exit status. */
 static int report_role(const struct context *ctx, int ms, int (*check)(void *arg), bool *reached)
 {
@@ -68,6 +82,8 @@ static int report_role(const struct context *ctx, int ms, int (*check)(void *arg
 	    *json_text(role.volume, "reason") && check == is_settled)
 		warn("warning: this machine can't take over now: %s",
 		     json_text(role.volume, "reason"));
+	if (result >= 0 && check == is_settled)
+		warn_of_own_servers(ctx, role.volume);
 	json_decref(role.volume);
 	return result < 0 ? EXIT_REFUSED : 0;
 }
@@ -118,6 +134,9 @@ static int demote(const struct context *ctx, const struct dst_volume_demote_opts
 	/* udev opens the device for a moment after each write, and the kernel after a takeover. */
 	while ((err = dst_volume__demote(ctx->dst, ctx->args[0], opts)) == -EBUSY && now_ms() < end)
 		usleep(50 * 1000);
+	if (err == -EBUSY)
+		return refuse_with(EBUSY, "%s. End that use first. %s", dst_handle__error(ctx->dst),
+				   "--force demotes it anyway, and its requests fail");
 	return err ? refused(ctx) : 0;
 }
 
@@ -127,7 +146,7 @@ static bool may_demote(const struct context *ctx, bool needs_standby)
 	struct role role = { .ctx = ctx };
 	bool may = read_role(&role) && !json_is(role.volume, "state", "standby") &&
 		   json_flag(role.volume, "attached") &&
-		   (!needs_standby || (json_number(role.volume, "standbys") &&
+		   (!needs_standby || (!*json_text(role.volume, "no_failover") &&
 				       json_number(role.volume, "failover_ms")));
 
 	json_decref(role.volume);
@@ -155,21 +174,117 @@ static int stop_and_demote(const struct context *ctx, const struct dst_volume_de
 	return status;
 }
 
-int volume_demote(struct context *ctx)
+static int demote_one(const struct context *ctx)
 {
 	DST_OPTS(dst_volume_demote_opts, opts, .force = option(ctx, "force"),
 		 .failed = option(ctx, "failed"));
 	const char *name = ctx->args[0];
 	bool taken;
 
+	if (option(ctx, "to"))
+		snprintf(opts.to, sizeof(opts.to), "%s", option(ctx, "to"));
 	if (stop_and_demote(ctx, &opts))
 		return EXIT_REFUSED;
 	if (opts.force || opts.failed)
 		return report_role(ctx, 0, has_primary, &taken);
 	if (report_role(ctx, SUCCESSOR_MS, has_primary, &taken))
 		return EXIT_REFUSED;
+	if (taken && may_demote(ctx, false))
+		return refuse("no standby has taken over, so this machine has taken %s back. %s",
+			      name, "'dstctl status' there says why");
 	if (taken)
 		return 0;
 	return refuse("no standby has taken over yet. 'dstctl status' there says why. %s %s",
 		      "To take the volume back, run: dstctl volume promote", name);
+}
+
+int volume_demote(struct context *ctx)
+{
+	struct context one = *ctx;
+	json_t *volumes, *volume;
+	int status = 0;
+	size_t i;
+
+	if (!ctx->nargs == !option(ctx, "all"))
+		return usage_error(ctx, "give the name of a volume, or --all");
+	if (ctx->nargs)
+		return demote_one(ctx);
+	volumes = running_status(ctx, NULL);
+	if (!volumes)
+		return refused(ctx);
+	json_array_foreach(volumes, i, volume) {
+		char *name = strdupa(json_text(volume, "name"));
+
+		one.args = &name;
+		if (!json_flag(volume, "attached"))
+			warn("warning: volume %s has no failover, and stays here", name);
+		else if (!json_is(volume, "state", "standby") && demote_one(&one))
+			status = EXIT_REFUSED;
+	}
+	json_decref(volumes);
+	return status;
+}
+
+/* ---- a split brain without a primary ---- */
+
+static bool is_on_side(const json_t *node, const json_t *other)
+{
+	return json_is(node, "state", "rejected") == json_is(other, "state", "rejected");
+}
+
+/* Starts the volume from the nodes that are not on the side of @loser. Returns 0 or an errno. */
+static int start_other_side(const struct context *ctx, const json_t *nodes, const json_t *loser)
+{
+	DST_OPTS(dst_volume_assemble_opts, how, .degraded = true);
+	struct dst_volume_spec *spec;
+	const json_t *node;
+	size_t i;
+	int err = dst_volume_spec__new(ctx->dst, ctx->args[0], NULL, NULL, &spec);
+
+	if (err)
+		return err;
+	json_array_foreach(nodes, i, node)
+		if (!err && !is_on_side(node, loser))
+			err = dst_volume_spec__add_node(spec, json_text(node, "where"), NULL);
+	if (!err)
+		err = dst_volume__assemble(ctx->dst, spec, &how);
+	dst_volume_spec__free(spec);
+	return err;
+}
+
+/* The volume must first have read the disk, and rejected it. A witness may just join. */
+static int discard_side(const struct context *ctx, uint32_t index)
+{
+	int64_t end = now_ms() + SETTLE_MS;
+	int err;
+
+	while ((err = dst_node__resolve(ctx->dst, ctx->args[0], index)) && now_ms() < end)
+		usleep(100 * 1000);
+	return err == -EINVAL ? 0 : err;
+}
+
+/*
+ * "node resolve" on a standby that has found two lineages, and no primary: it becomes the primary
+ * of the side without node @index. Sets @done if it is such a standby. Returns an exit status.
+ */
+int resolve_on_standby(const struct context *ctx, uint32_t index, bool *done)
+{
+	struct role role = { .ctx = ctx };
+	const json_t *nodes = read_role(&role) ? json_object_get(role.volume, "nodes") : NULL;
+	const json_t *loser = json_array_get(nodes, index), *node;
+	int status = 0;
+	size_t i;
+
+	*done = json_is(role.volume, "state", "standby") && loser &&
+		!json_flag(role.volume, "has_primary") && json_find(nodes, "state", "rejected");
+	if (*done && json_find(nodes, "state", "reconnecting"))
+		status = refuse("the side of a node that can't be reached is not known. %s",
+				"Name the nodes that count to 'dstctl volume assemble --degraded'");
+	else if (*done && start_other_side(ctx, nodes, loser))
+		status = refused(ctx);
+	json_array_foreach(nodes, i, node)
+		if (*done && !status && is_on_side(node, loser) && discard_side(ctx, (uint32_t)i))
+			status = refused(ctx);
+	json_decref(role.volume);
+	return status;
 }

@@ -13,15 +13,15 @@ const char *copy_state_name(uint32_t state)
 	return state <= COPY_WITNESS ? names[state] : "unknown";
 }
 
-/* "alpha (dst://192.0.2.1:40000)" */
+/* "alpha (192.0.2.1)" */
 const char *primary_text(const json_t *export, char buf[static MESSAGE_SIZE])
 {
 	const char *host = json_text(export, "primary"), *peer = json_text(export, "primary_peer");
+	char address[MESSAGE_SIZE];
 
-	if (!strcmp(peer, "local"))
-		peer = "this machine";
+	peer = strcmp(peer, "local") ? host_text(peer, address) : "this machine";
 	if (*host && *peer)
-		snprintf(buf, MESSAGE_SIZE, "%s (%s)", host, peer);
+		snprintf(buf, MESSAGE_SIZE, "%.128s (%.128s)", host, peer);
 	else
 		snprintf(buf, MESSAGE_SIZE, "%s", *host ? host : *peer ? peer : "unknown");
 	return buf;

@@ -113,8 +113,7 @@ static bool lacks_copies(const json_t *volume, const struct tally *tally)
 static int64_t tolerated_failures(const json_t *volume, const struct tally *tally)
 {
 	int64_t copies = least_copies(volume, tally) - (int64_t)json_number(volume, "min_copies");
-	int64_t votes = (int64_t)json_number(volume, "votes") -
-			((int64_t)json_number(volume, "nr_votes") + 1) / 2;
+	int64_t votes = (int64_t)json_number(volume, "spare_votes");
 
 	if (json_flag(volume, "metadata") && votes < copies)
 		copies = votes;
@@ -129,13 +128,19 @@ static bool has_problem(const json_t *volume, const char *code)
 	return json_find(json_object_get(volume, "problems"), "code", code);
 }
 
+static bool has_standby_problem(const json_t *volume)
+{
+	return has_problem(volume, "no-failover") || has_problem(volume, "no-route") ||
+	       has_problem(volume, "standby-lacks-policy");
+}
+
 static enum health judge(const json_t *volume, const struct tally *tally)
 {
 	bool degraded = json_is(volume, "state", "degraded");
 
 	if (json_is(volume, "state", "standby"))
 		return !json_flag(volume, "has_primary") ? DOWN :
-		       has_problem(volume, "no-failover") || tally->missing ||
+		       has_standby_problem(volume) || tally->missing ||
 		       has_problem(volume, "requests-failed") ? DEGRADED : HEALTHY;
 	/* A degraded volume may have a quorum, but no copy of some sectors. */
 	if ((!degraded && !json_is(volume, "state", "active")) || tally->lacks_one ||
@@ -144,7 +149,7 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 		return DOWN;
 	if (json_number(volume, "differing") || json_number(volume, "unreadable") ||
 	    json_number(volume, "failed_writes") || tally->full ||
-	    json_number(volume, "lost_extents") || has_problem(volume, "no-failover"))
+	    json_number(volume, "lost_extents") || has_standby_problem(volume))
 		return DEGRADED;
 	return degraded || tally->missing > tally->joining ? DEGRADED : HEALTHY;
 }
@@ -156,9 +161,13 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 	if (health != DOWN && has_problem(volume, "requests-failed"))
 		return json_string("requests have failed");
 	if (json_is(volume, "state", "standby"))
-		return json_string(health == DOWN ? "no primary" :
+		return json_string(has_problem(volume, "split-brain") ? "split brain" :
+				   has_problem(volume, "no-route") ? "can't reach the primary" :
+				   health == DOWN ? "no primary" :
 				   has_problem(volume, "no-failover") ? "can't take over" :
-									"ready to take over");
+				   json_number(volume, "min_copies") > 1 ?
+				   "can take over, but writes then wait if min_copies is not met" :
+				   "ready to take over");
 	if (has_problem(volume, "no-copy-left"))
 		return json_string("its last copy does not work");
 	if (health == DOWN && json_is(volume, "state", "no-quorum"))
@@ -184,9 +193,10 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string("the copies differ");
 	if (has_problem(volume, "no-failover") && json_is(volume, "state", "active"))
 		return json_string("no failover is possible");
+	if (has_problem(volume, "no-route"))
+		return json_string("a standby has no service");
 	if (tolerated)
-		return json_sprintf("survives %d%s failure%s", (int)tolerated, more,
-				    tolerated > 1 ? "s" : "");
+		return survival_text(volume, more);
 	if (json_number(volume, "copies") == 1)
 		return json_string("no redundancy");
 	return json_sprintf("one%s failure can stop it", more);
@@ -226,7 +236,9 @@ void judge_volume(json_t *volume)
 	json_object_set_new(volume, "tolerated_failures", json_integer(tolerated));
 	json_object_set_new(volume, "failover_blocked",
 			    json_boolean(json_number(volume, "failover_ms") &&
-					 has_problem(volume, "no-failover")));
+					 has_standby_problem(volume)));
+	if (!json_is(volume, "state", "standby"))
+		add_survival(volume, tolerated, !tally.doubtful);
 	json_object_set_new(volume, "summary", summarize(volume, health, tolerated));
 	json_object_set_new(volume, "layout", describe_layout(volume, &tally));
 }

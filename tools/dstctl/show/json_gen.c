@@ -102,6 +102,15 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "unavailable", number_json(info->unavailable));
 	json_object_set_new(json, "lost_extents", number_json(info->lost_extents));
 	json_object_set_new(json, "lost_unplaced", number_json(info->lost_unplaced));
+	json_object_set_new(json, "has_votes", json_boolean(info->has_votes));
+	json_object_set_new(json, "spare_votes", number_json(info->spare_votes));
+	json_object_set_new(json, "room_for_machine", json_boolean(info->room_for_machine));
+	json_object_set_new(json, "crowded", number_json(info->crowded));
+	json_object_set_new(json, "no_failover", text_json(info->no_failover));
+	json_object_set_new(json, "no_route", json_boolean(info->no_route));
+	json_object_set_new(json, "split_brain", json_boolean(info->split_brain));
+	json_object_set_new(json, "standby_lacks_policy", json_boolean(info->standby_lacks_policy));
+	json_object_set_new(json, "has_standby", json_boolean(info->has_standby));
 	return json;
 }
 
@@ -160,6 +169,11 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "full", json_boolean(info->full));
 	json_object_set_new(json, "heir", json_boolean(info->heir));
 	json_object_set_new(json, "abandoned", json_boolean(info->abandoned));
+	json_object_set_new(json, "machine", number_json(info->machine));
+	json_object_set_new(json, "here", json_boolean(info->here));
+	json_object_set_new(json, "votes", number_json(info->votes));
+	json_object_set_new(json, "machine_needed", json_boolean(info->machine_needed));
+	json_object_set_new(json, "zone_needed", json_boolean(info->zone_needed));
 	return json;
 }
 

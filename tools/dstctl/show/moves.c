@@ -104,6 +104,10 @@ const char *room_text(const json_t *volume)
 		return others_have_room(volume) ?
 			"enough for the data of the missing nodes" :
 			"too little for the data of the missing nodes. Add or replace a node";
+	if (json_flag(volume, "room_for_machine"))
+		return "enough for the data of any one machine";
+	if (json_flag(volume, "room_to_heal") && count_machines(volume, false) > 1)
+		return "enough for the data of any one node, but not of a machine";
 	return json_flag(volume, "room_to_heal") ?
 		"enough for the data of any one node" :
 		"too little to heal after the next loss of a node. Add a node for that";

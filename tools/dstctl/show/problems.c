@@ -188,9 +188,9 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 	if (node->needed)
 		return;
 	if (!*node->where) {
-		/* After such a start, all other nodes count as a split brain. */
-		add_advice(problem,
-			   "Assemble the volume again with it, unless you have started from an old copy");
+		add_advice(problem, "If its disk works, give its path or address");
+		add_command(problem, "dstctl node replace %s %u ITS-DISK", node->volume,
+			    node->index);
 		advise_replace(problem, node, "Otherwise replace it");
 	} else if (node->digest_errors) {
 		add_advice(problem, "Check the network cards, cables and switches on the way");
@@ -203,7 +203,7 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 	}
 }
 
-/* After healing, a lost node has only its vote. Returns true if this is such a node. */
+/* After healing, a lost node has neither data nor a vote. Returns true if this is such a node. */
 static bool advise_empty(json_t *problem, const struct dst_node_info *node)
 {
 	if (node->used || node->witness ||
@@ -265,8 +265,10 @@ static void announce_healing(json_t *problem, const struct dst_volume_info *volu
 	    volume->policy_missing || node->heir)
 		return;
 	if (node->heal_left_ms) {
-		snprintf(text, sizeof(text), "In %s, DST begins to rebuild its data on other nodes",
-			 duration_text(node->heal_left_ms + 999, left));
+		snprintf(text, sizeof(text), "In %s, %s%s",
+			 duration_text(node->heal_left_ms + 999, left),
+			 "DST begins to rebuild its data on other nodes",
+			 volume->room_to_heal ? "" : ", as far as they have room");
 		add_advice(problem, text);
 	} else if (!volume->no_room) {
 		add_advice(problem, volume->moving ? "DST is rebuilding its data on other nodes" :
@@ -412,7 +414,7 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 		add_too_few_copies(problems, volume);
 		break;
 	case DST_VOLUME_STATE_NO_QUORUM:
-		if (2 * volume->votes >= volume->nr_votes) {
+		if (volume->has_votes) {
 			add_problem(problems, "no-commit",
 				    "a disk can't store the metadata, or the policy demands more votes. Requests %s",
 				    wait_or_fail(volume));

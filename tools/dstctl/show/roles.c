@@ -13,7 +13,9 @@ const char *role_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 	const char *primary = json_text(volume, "primary");
 	uintmax_t standbys = json_number(volume, "standbys");
 
-	if (!json_is(volume, "state", "standby"))
+	if (!json_is(volume, "state", "standby") && !standbys && json_flag(volume, "has_standby"))
+		strcpy(buf, "primary, with 0 standbys that are ready");
+	else if (!json_is(volume, "state", "standby"))
 		sprintf(buf, "primary, with %ju standby%s", standbys, standbys == 1 ? "" : "s");
 	else if (!json_flag(volume, "has_primary"))
 		strcpy(buf, "standby, and it knows of no primary");
@@ -36,72 +38,44 @@ const char *services_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 	return buf;
 }
 
-static const char no_standby[] = "no machine stands by";
-
-/* Returns true if the node would still work after the loss of this machine. */
-static bool stays(const json_t *node)
+/* Both the primary and the standby report these. @who is the standby. */
+static void add_common_problems(json_t *volume, const char *who)
 {
-	return !json_flag(node, "local") && node_works(node);
+	json_t *problems = json_object_get(volume, "problems");
+	const char *name = json_text(volume, "name");
+
+	if (*json_text(volume, "no_failover") && count_machines(volume, true) < 3)
+		add_command(add_problem(problems, "no-witness", "%s. On the primary, run",
+					"failover needs nodes on three machines"),
+			    "dstctl node add %s --witness dst://HOST/EXPORT", name);
+	if (json_flag(volume, "no_route") && !json_flag(volume, "split_brain"))
+		add_command(add_problem(problems, "no-route",
+					"%s can't reach the primary, so its requests wait. %s. %s",
+					who, "Check the link and the primary's export",
+					"Or, on a machine that all reach, run"),
+			    "dstctl volume promote %s", name);
+	if (json_flag(volume, "standby_lacks_policy") && !json_flag(volume, "policy_missing"))
+		add_command(add_problem(problems, "standby-lacks-policy",
+					"%s lacks the policy, so %s. On the standby, run", who,
+					"nothing would heal after a failover"),
+			    "dstctl policy load %s", json_text(volume, "policy"));
 }
 
-/* Returns true if a holder of the extent stays. */
-static bool sample_stays(const json_t *sample, const json_t *nodes)
+/* Adds what the standbys say to the problems of a primary. */
+void add_primary_problems(json_t *volume)
 {
-	const json_t *holders = json_object_get(sample, "nodes"), *index;
-	size_t i;
+	const char *why = json_text(volume, "no_failover");
+	bool alone = *why && !json_flag(volume, "has_standby");
+	json_t *problem = NULL;
 
-	for (i = 0; (index = json_array_get(holders, i)); i++)
-		if (stays(json_array_get(nodes, (size_t)json_integer_value(index))))
-			return true;
-	return false;
-}
-
-/* Returns true if some data is known to have no copy that stays. */
-static bool lacks_remote_copy(const json_t *volume, const json_t *samples)
-{
-	const json_t *nodes = json_object_get(volume, "nodes"), *node;
-	uint64_t held = 0;
-	size_t i;
-
-	for (i = 0; (node = json_array_get(nodes, i)); i++)
-		held += stays(node) ? json_number(node, "used") : 0;
-	for (i = 0; i < json_array_size(samples); i++)
-		if (!sample_stays(json_array_get(samples, i), nodes))
-			return true;
-	return held < json_number(volume, "size");
-}
-
-/* Returns why no standby could take over if this primary failed now, or NULL. */
-static const char *why_no_failover(const json_t *volume, const json_t *samples)
-{
-	const json_t *nodes = json_object_get(volume, "nodes"), *node;
-	uint64_t votes = 0;
-	size_t i;
-
-	for (i = 0; (node = json_array_get(nodes, i)); i++)
-		votes += stays(node) ||
-			 (!json_flag(node, "local") && (json_is(node, "state", "syncing") ||
-							json_is(node, "state", "trailing")));
-	if (2 * votes <= json_array_size(nodes))
-		return "too few nodes of other machines work";
-	if (lacks_remote_copy(volume, samples))
-		return "no other machine has a copy in sync";
-	return json_number(volume, "standbys") ? NULL : no_standby;
-}
-
-/* Adds the problem "no-failover" to the volume of a primary. @samples may have some extents. */
-void add_primary_problems(json_t *volume, const json_t *samples)
-{
-	const char *why = why_no_failover(volume, samples);
-	json_t *problem;
-
-	if (!why)
-		return;
-	problem = add_problem(json_object_get(volume, "problems"), "no-failover",
-			      "no failover is possible: %s%s", why,
-			      why == no_standby ? ". On another machine, run" : "");
-	if (why == no_standby)
+	if (*why)
+		problem = add_problem(json_object_get(volume, "problems"), "no-failover",
+				      "no failover is possible: %s%s", why,
+				      alone ? ". On another machine, run" :
+					      ". See also the status on the standby");
+	if (alone)
 		add_command(problem, "dstctl volume attach %s", json_text(volume, "name"));
+	add_common_problems(volume, "a standby");
 }
 
 /* Adds all problems to the volume of a standby. Only its primary can do something for a node. */
@@ -112,12 +86,21 @@ void add_standby_problems(json_t *volume)
 	const char *why = json_text(volume, "reason");
 	size_t i;
 
-	if (!json_flag(volume, "has_primary"))
-		add_problem(problems, "no-primary", "no primary is known here%s",
-			    *why ? ". One may run where this machine can't reach it" :
-				   ". A standby takes over when the failover time has passed");
+	if (!json_flag(volume, "has_primary") && *why)
+		add_problem(problems, "no-primary", "no primary is known here. %s. %s",
+			    "One may run where this machine can't reach it",
+			    "If the other machines are lost for good, 'dstctl volume assemble' says how to go on");
+	else if (!json_flag(volume, "has_primary"))
+		add_problem(problems, "no-primary", "no primary is known here. %s",
+			    "A standby takes over when the failover time has passed");
 	if (*why)
 		add_problem(problems, "no-failover", "this machine can't take over: %s", why);
+	if (json_flag(volume, "split_brain"))
+		add_problem(problems, "split-brain", "%s. %s. %s",
+			    "if another machine runs the volume, follow its status, or stop it there",
+			    "Otherwise choose a side, and name a node of the other one to 'dstctl node resolve'",
+			    "All writes of that other side are lost");
+	add_common_problems(volume, "this machine");
 	if (json_number(volume, "held"))
 		add_problem(problems, "requests-wait", "requests that wait: %ju",
 			    (uintmax_t)json_number(volume, "held"));

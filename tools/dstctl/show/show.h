@@ -88,12 +88,20 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 /* roles.c */
 const char *role_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
 const char *services_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
-void add_primary_problems(json_t *volume, const json_t *samples);
+void add_primary_problems(json_t *volume);
 void add_standby_problems(json_t *volume);
 
 /* status_text.c */
 const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
 void print_status(FILE *out, const json_t *volume, const struct terminal *terminal);
+
+/* survival.c */
+const char *host_text(const char *address, char buf[static MESSAGE_SIZE]);
+uint64_t count_machines(const json_t *volume, bool witnesses);
+void add_survival(json_t *volume, int64_t disks, bool sure);
+json_t *survival_text(const json_t *volume, const char *more);
+void add_placement_problem(json_t *volume);
+void print_machine_advice(const json_t *volume, bool has_full_size);
 
 /* table.c */
 struct table *table_new(const char *first, ...);

@@ -39,7 +39,11 @@ static const char *node_detail(const json_t *volume, const json_t *node, char bu
 			 json_flag(node, "asynchronous") ? "asynchronous" : "slow",
 			 size_text(json_number(node, "lag"), size),
 			 (double)json_number(node, "lag_ms") / 1e3);
-	else if (json_is(node, "state", "syncing"))
+	else if (json_is(node, "state", "syncing") && json_is(volume, "state", "standby"))
+		strcpy(buf, "the primary knows how far");
+	else if (json_is(node, "state", "rejected") && json_is(volume, "state", "standby"))
+		strcpy(buf, "split brain");
+	else if (json_is(node, "state", "syncing") && total)
 		bar_text(done_of(total, json_number(node, "dirty")), total,
 			 json_number(node, "sync_rate"), buf);
 	else if (node_works(node) && ns)

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The verdict on failover. Each standby makes it, and the primary repeats it.
+ */
+#ifndef _DSTB_VERDICT_H
+#define _DSTB_VERDICT_H
+
+#include "attach/attach.h"
+
+#define DSTB_PRIMARY_NOTES	(DST_WIRE_NOTE_NEEDED | DST_WIRE_NOTE_CHOOSES)
+
+/**
+ * struct dstb_poll - what the lookout has found
+ * @readable:	the labels of the nodes that answer, else NULL
+ * @labels:	those of the nodes that count
+ * @election:	among them
+ * @outcome:	its result
+ * @complete:	all nodes count
+ * @own_index:	of a node of this machine in the record, or 0
+ * @own_copy:	an export of this machine has a copy
+ * @own_in_sync: that copy is in sync
+ * @has_rival:	so is a copy on a machine other than this one and the primary
+ */
+struct dstb_poll {
+	const struct dstb_label *readable[DSTB_MAX_NODES];
+	const struct dstb_label *labels[DSTB_MAX_NODES];
+	struct dstb_election election;
+	enum dstb_outcome outcome;
+	bool complete;
+	u32 own_index;
+	bool own_copy;
+	bool own_in_sync;
+	bool has_rival;
+};
+
+void dstb_verdict_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms, bool without);
+const char *dstb_verdict_abstains(struct dstb_attachment *att, const struct dstb_poll *s);
+bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s);
+u32 dstb_successor_id(const char *machine);
+bool dstb_is_successor(const struct dstb_attachment *att);
+bool dstb_primary_is_needed(struct dstb_node_set *set, enum dstb_others others);
+const char *dstb_verdict_heard(struct dstb_node_set *set);
+
+#endif /* _DSTB_VERDICT_H */

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Reports which failures a volume survives, and has room to heal. All functions need set->lock.
+ */
+#include <net/genetlink.h>
+
+#include "control/netlink.h"
+#include "volume/volume.h"
+
+static bool takes_extents(const struct dstb_node *node)
+{
+	return dstb_node_is_awaited(node) && !node->config.leaving;
+}
+
+/* Returns the slots of node @i. With @machine, those of the machine whose first node it is. */
+static u32 usable_slots(const struct dstb_node_set *set, u32 i, bool machine)
+{
+	u64 slots = 0;
+	u32 k;
+
+	for (k = 0; k < set->nr_data; k++) {
+		if (k != i && !(machine && dstb_record_same_machine(&set->core->record, i, k)))
+			continue;
+		if (k < i)
+			return 0;
+		if (takes_extents(set->nodes[k]))
+			slots += dstb_geometry_slots(&set->map.geo, set->nodes[k]->data_sectors);
+	}
+	return min_t(u64, slots, set->map.geo.nr_extents);
+}
+
+/* This counts only slots. A policy may also need them in a certain zone. */
+static bool has_room_to_heal(const struct dstb_node_set *set, bool machine)
+{
+	u32 largest = 0, slots, i;
+	u64 total = 0;
+
+	for (i = 0; i < set->nr_data; i++) {
+		slots = usable_slots(set, i, machine);
+		largest = max(largest, slots);
+		total += slots;
+	}
+	return total - largest >= (u64)set->map.geo.nr_extents * set->map.geo.copies;
+}
+
+/* Returns the sectors that have two copies on one machine, although another machine has none. */
+static u64 count_crowded(const struct dstb_node_set *set)
+{
+	const struct dstb_geometry *geo = &set->map.geo;
+	u16 machines[DSTB_MAX_NODES];
+	u32 nr = 0, i;
+
+	for (i = 0; i < set->nr_data; i++) {
+		machines[i] = set->core->record.entries[i].machine;
+		nr += !!usable_slots(set, i, true);
+	}
+	if (nr < 2 || nr == set->nr_data)
+		return 0;
+	nr = dstb_map_count_crowded(&set->map, machines, min_t(u32, nr, geo->copies));
+	return min(dstb_extent_sectors(geo, nr), geo->capacity);
+}
+
+int dstb_netlink_put_survival(struct sk_buff *skb, const struct dstb_node_set *set)
+{
+	bool has_votes = dstb_core_has_quorum_without(set->core, set->nr_nodes);
+
+	return put_flag(skb, DST_A_VOLUME_ROOM_TO_HEAL, has_room_to_heal(set, false)) ?:
+	       put_flag(skb, DST_A_VOLUME_ROOM_FOR_MACHINE, has_room_to_heal(set, true)) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_CROWDED, count_crowded(set)) ?:
+	       put_flag(skb, DST_A_VOLUME_HAS_VOTES, has_votes) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_SPARE_VOTES, dstb_core_spare_votes(set->core));
+}
+
+/* A witness has no zone. It is in that of its machine. */
+static bool is_in_zone(const struct dstb_node_set *set, u32 i, u32 zone)
+{
+	u32 k;
+
+	for (k = 0; k < set->nr_data; k++)
+		if (set->nodes[k]->config.zone == zone &&
+		    (k == i || (!set->nodes[i]->config.zone && !set->nodes[i]->disk.here &&
+				dstb_record_same_machine(&set->core->record, i, k))))
+			return true;
+	return false;
+}
+
+/* Returns true if the volume needs the nodes of @zone; without one, those of the node's machine. */
+static bool is_needed(const struct dstb_node *node, u32 zone)
+{
+	const struct dstb_core *core = node->set->core;
+	bool lost[DSTB_MAX_NODES];
+	u32 i;
+
+	for (i = 0; i < core->record.nr; i++)
+		lost[i] = zone ? is_in_zone(node->set, i, zone) :
+				 dstb_record_same_machine(&core->record, node->index, i);
+	return !dstb_core_keeps_quorum(core, lost) ||
+	       !dstb_core_keeps_data(core, lost, DSTB_OTHERS_READY, core->map->geo.min_copies);
+}
+
+int dstb_netlink_put_domains(struct sk_buff *skb, const struct dstb_node *node)
+{
+	const struct dstb_entry *entry = &node->set->core->record.entries[node->index];
+	u32 zone = node->config.zone;
+
+	if (!dstb_node_is_listed(node))
+		return 0;
+	return nla_put_u32(skb, DST_A_NODE_MACHINE, entry->machine) ?:
+	       nla_put_u32(skb, DST_A_NODE_VOTES, entry->votes) ?:
+	       put_flag(skb, DST_A_NODE_HERE, node->disk.here) ?:
+	       put_flag(skb, DST_A_NODE_MACHINE_NEEDED, is_needed(node, 0)) ?:
+	       put_flag(skb, DST_A_NODE_ZONE_NEEDED, zone && is_needed(node, zone));
+}

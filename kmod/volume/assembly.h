@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * One attempt to assemble a volume.
+ */
+#ifndef _DSTB_ASSEMBLY_H
+#define _DSTB_ASSEMBLY_H
+
+#include "volume/inspect.h"
+
+struct assembly {
+	struct dstb_volume *vol;
+	u32 nr;					/* length of all and labels */
+	struct dstb_candidate *all;			/* in the order of the command */
+	struct dstb_candidate *best;			/* has the elected record */
+	const struct dstb_label **labels;	/* NULL for a node without a valid superblock */
+	struct dstb_left_out *left_out;		/* in the order of the command */
+	const struct dstb_node_config *nodes;	/* likewise */
+	char *error;				/* DSTB_MSG_LEN bytes for error_of() */
+	struct dstb_election election;
+	const struct dstb_map *map;		/* of the elected record; NULL until it is read */
+};
+
+static inline bool is_other_writer(u64 term, u64 other)
+{
+	return dstb_term_above(0, term) != dstb_term_above(0, other);
+}
+
+/* succession.c */
+int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_config *cfg,
+			struct netlink_ext_ack *extack);
+int dstb_check_succession(const struct assembly *as, const struct dstb_volume_config *cfg,
+			  struct netlink_ext_ack *extack);
+
+#endif /* _DSTB_ASSEMBLY_H */

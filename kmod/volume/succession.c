@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Refuses an assembly that has won its election, but is not what the operator means: the volume has
+ * gone on elsewhere, or the disks are snapshots.
+ */
+#include "volume/assembly.h"
+
+/* Returns true if a disk was rolled back, or is the clone of a disk that has been used since. */
+static bool was_rolled_back(const struct assembly *as, const struct dstb_candidate *c)
+{
+	const struct dstb_record *record = &as->best->super->label.record;
+
+	return as->election.found[c->index] == DSTB_FOUND_INVALID &&
+	       c->super->label.stamp != DSTB_NO_STAMP &&
+	       !(record->entries[c->index].flags & DST_DISK_NODE_INVALID);
+}
+
+/* Who names only snapshots wants their data. The nodes that they name would overwrite it. */
+static int check_not_snapshots(const struct assembly *as, const struct dstb_volume_config *cfg,
+			       struct netlink_ext_ack *extack)
+{
+	const struct dstb_candidate *c, *named = NULL;
+
+	if (cfg->unattended || cfg->holder)
+		return 0;
+	for (c = as->all; c < as->all + as->nr; c++) {
+		if (cfg->nodes[c - as->all].learned || !c->node || !c->valid ||
+		    c->node->config.witness)
+			continue;
+		if (!was_rolled_back(as, c))
+			return 0;
+		named = c;
+	}
+	if (!named)
+		return 0;
+	return dstb_error(extack, -EUCLEAN,
+			  "the given disk is an old copy of node %u, such as a snapshot, and the other nodes would overwrite it. To allow that, also give a current copy. --degraded starts the old data instead",
+			  named->index);
+}
+
+/* Returns true if a disk of this machine shows that the volume has gone on without it. */
+static bool was_passed(const struct assembly *as, const struct dstb_candidate *c)
+{
+	const struct dstb_record *record = &as->best->super->label.record;
+	const struct dstb_label *label = &c->super->label;
+
+	return (label->promised < record->gen.term &&
+		is_other_writer(label->promised, record->gen.term)) || was_rolled_back(as, c);
+}
+
+static bool was_last_primary(const struct assembly *as, const char *host)
+{
+	const struct dstb_super *super = as->best->super;
+	u32 own = dstb_record_find(&super->label.record, super->primary_node);
+	const struct dstb_candidate *c, *home = NULL;
+	bool remote = false;
+
+	for (c = as->all; c < as->all + as->nr; c++) {
+		remote |= c->node && !c->node->config.path[0];
+		if (c->node && c->index == own)
+			home = c;
+	}
+	if (!remote)
+		return true;
+	if (home && !home->node->config.path[0])
+		return false;
+	return home && home->valid ? !was_passed(as, home) : !strcmp(super->primary_host, host);
+}
+
+/* A former primary and a clone have a saved configuration, too. Only a person can tell. */
+static int check_last_primary(const struct assembly *as, const struct dstb_volume_config *cfg,
+			      struct netlink_ext_ack *extack)
+{
+	const char *host = as->best->super->primary_host;
+
+	if (!cfg->unattended || was_last_primary(as, cfg->host))
+		return 0;
+	return dstb_error(extack, -EREMCHG,
+			  "another machine%s%s%s has used the volume since this one, or this machine is a clone or was rolled back",
+			  *host ? " (" : "", host, *host ? ")" : "");
+}
+
+/* Makes the checks that need the stamps, so no other writer is left. Returns 0 or an errno. */
+int dstb_check_succession(const struct assembly *as, const struct dstb_volume_config *cfg,
+			  struct netlink_ext_ack *extack)
+{
+	return check_last_primary(as, cfg, extack) ?: check_not_snapshots(as, cfg, extack);
+}
+
+/* Only a person may go on beside another lineage, and nobody beside the writer of a later one. */
+int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_config *cfg,
+			struct netlink_ext_ack *extack)
+{
+	const struct dstb_record *record = &as->best->super->label.record;
+	const struct dstb_candidate *c;
+	u32 i;
+
+	for (i = 0, c = as->all; i < as->nr; i++, c++) {
+		if (!c->node || dstb_find_foreign(record, &as->labels[i], 1))
+			continue;
+		if (c->node->disk.has_rival && !as->election.forced &&
+		    dstb_record_yields_to(record, &as->labels[i]->record))
+			return dstb_error(extack, -ENOTUNIQ,
+					  "split brain: another machine has started the volume from node %u without a quorum, and still runs it. Give the other nodes to that machine, or stop it there first",
+					  c->index);
+		if (cfg->unattended || cfg->opts.open_mode == DSTB_OPEN_IF_SILENT)
+			return dstb_error(extack, -ENOTUNIQ,
+					  "split brain: node %u was written independently of the others. Run 'dstctl volume assemble %s --degraded' with the nodes of the side that counts",
+					  c->index, cfg->name);
+	}
+	return 0;
+}
