@@ -6,9 +6,9 @@
  * trails, and always holds a state that a crash could have left, unless it is in a resync. Give
  * each site its own zone.
  *
- * The zone of the primary is that of its first local node, or else that of node 0. DST waits for
- * another zone all the same while it needs a vote or a copy from there. So more than half of the
- * nodes should be in the zone of the primary.
+ * The zone of the primary is that of its first local node, or else that of the nearest nodes. If
+ * several zones are near, it is the lowest one. DST waits for another zone all the same while it
+ * needs a vote or a copy from there. So half of the votes should be in the zone of the primary.
  *
  * As an example, it shows trail().
  */
@@ -33,17 +33,20 @@ int DSTB_PROG(place, sites_place, struct dstb_layout *layout, struct dstb_place 
 	return dstb_mirror_place(layout, where);
 }
 
-static __always_inline __u32 home_zone(struct dstb_layout *layout,
-				       const struct dstb_layout_node *nodes)
+static __always_inline __u32 home_zone(struct dstb_layout *layout)
 {
 	struct dstb_node_view view = {};
-	__u32 i;
+	__u32 home = ~0U, i;
 
-	bpf_for(i, 0, layout->nr_nodes)
-		if (!dstb_member_view(layout, i, &view, sizeof(view)) &&
-		    view.flags & DSTB_VIEW_LOCAL)
+	bpf_for(i, 0, layout->nr_nodes) {
+		if (dstb_member_view(layout, i, &view, sizeof(view)))
+			continue;
+		if (view.flags & DSTB_VIEW_LOCAL)
 			return view.zone;
-	return dstb_node(nodes, 0)->zone;
+		if (!(view.flags & DSTB_VIEW_FAR) && view.zone < home)
+			home = view.zone;
+	}
+	return home;
 }
 
 int DSTB_PROG(trail, sites_trail, struct dstb_layout *layout, struct dstb_trail *trail)
@@ -53,7 +56,7 @@ int DSTB_PROG(trail, sites_trail, struct dstb_layout *layout, struct dstb_trail 
 	if (!nodes || layout->priv[SYNC])
 		return DSTB_TRAIL_NO;
 	trail->limit = layout->priv[BACKLOG];
-	if (dstb_node(nodes, trail->node)->zone == home_zone(layout, nodes))
+	if (dstb_node(nodes, trail->node)->zone == home_zone(layout))
 		return -1;
 	trail->copies = 1;
 	trail->resync = !!layout->priv[RESYNC];

@@ -3,8 +3,9 @@
  * spread: keeps some copies of each extent on any number of unequal nodes, and heals itself.
  *
  * The share of a node is its size times its weight. The copies of an extent are in different zones,
- * so no zone gets more than one copy of the volume. The copies of a node that stays away are
- * rebuilt on the others. Otherwise an extent moves only from a node above its share to one below.
+ * so no zone gets more than one copy of the volume. They are also on different machines, as long as
+ * those have room. The copies of a node that stays away are rebuilt on the others. Otherwise an
+ * extent moves only from a node above its share to one below.
  *
  * As an example, it shows a placement that is no formula: DST remembers the holders, so place()
  * only ranks the nodes. The value of a node is the part of the extents that it should hold.
@@ -13,35 +14,53 @@
 
 #define WHOLE	23	/* a value of 1 << WHOLE means all extents */
 #define FIRST	0x8000000000000000ULL
+#define REST	32
+#define PLENTY	0x40000000ULL	/* more slots than any volume needs */
 
-enum { HEAL_MS };	/* indexes of priv */
-enum rank { SETTLED, LAGGING, BELOW_SHARE, ABOVE_SHARE, HAS_ROOM, GONE, UNFIT };
+enum { HEAL_MS, MACHINES, APART };	/* indexes of priv. APART: there are enough machines */
+enum spare { NO_SPARE, DISK, MACHINE, MOST };
+/* CROWDED is added to a lower rank, if the machine has a copy already. */
+enum rank { SETTLED, LAGGING, BELOW_SHARE, ABOVE_SHARE, HAS_ROOM, CROWDED, GONE = 10, UNFIT };
 
 static __always_inline __u64 share_of(struct dstb_layout_node node, bool weighted)
 {
 	return node.flags & DSTB_VIEW_LEAVING ? 0 : node.slots * (weighted ? node.weight : 1ULL);
 }
 
-/* Sets the value of each node to the share of its zone, with FIRST for one node of the zone. */
-static __always_inline void sum_zones(struct dstb_layout_args *args, bool weighted)
+/* Without a zone, a node counts as one. With APART, its machine does. */
+static __always_inline bool same_zone(struct dstb_layout_args *args, struct dstb_layout_node a,
+				      struct dstb_layout_node b)
+{
+	return a.zone == b.zone && (a.zone || (args->priv[APART] && a.machine == b.machine));
+}
+
+/*
+ * Sets the value of each node to the share of its zone, with FIRST for one node of the zone. With a
+ * @spare, that is unweighted, and the bits from REST on have what is left after such a loss.
+ */
+static __always_inline void sum_zones(struct dstb_layout_args *args, enum spare spare)
 {
 	__u32 i, j;
 
 	bpf_for(i, 0, args->nr_nodes) {
-		__u32 zone = dstb_get_node(args, i).zone;
-
 		dstb_layout_set_value(args, i, FIRST);
 		bpf_for(j, 0, args->nr_nodes) {
+			struct dstb_layout_node node = dstb_get_node(args, i);
 			struct dstb_layout_node other = dstb_get_node(args, j);
-			__u64 sum = dstb_get_node(args, i).value + share_of(other, weighted);
+			__u64 share = share_of(other, !spare), sum = node.value;
 
-			if (j == i || (zone && other.zone == zone))
-				dstb_layout_set_value(args, i, j < i ? sum & ~FIRST : sum);
+			if (j != i && !same_zone(args, node, other))
+				continue;
+			sum += spare && sum & PLENTY ? 0 : share;
+			if (spare && !(sum >> REST & PLENTY) &&
+			    (spare == MACHINE ? other.machine != node.machine : j != i))
+				sum += share << REST;
+			dstb_layout_set_value(args, i, j < i ? sum & ~FIRST : sum);
 		}
 	}
 }
 
-/* Returns true if the zones can hold all copies of @size; with @spare, also without any node. */
+/* Returns true if the zones can hold all copies of @size; with @spare, also after any such loss. */
 static __always_inline bool zones_hold(struct dstb_layout_args *args, __u64 size, bool spare)
 {
 	__u64 room = 0, worst = 0;
@@ -49,8 +68,8 @@ static __always_inline bool zones_hold(struct dstb_layout_args *args, __u64 size
 
 	bpf_for(i, 0, args->nr_nodes) {
 		struct dstb_layout_node node = dstb_get_node(args, i);
-		__u64 zone = node.value & ~FIRST, usable = dstb_min(zone, size);
-		__u64 rest = spare ? zone - share_of(node, false) : zone;
+		__u64 zone = node.value & ~FIRST, rest = spare ? zone >> REST : zone;
+		__u64 usable = dstb_min(spare ? (__u32)zone : zone, size);
 
 		room += node.value & FIRST ? usable : 0;
 		worst = dstb_max(worst, usable - dstb_min(rest, size));
@@ -59,10 +78,11 @@ static __always_inline bool zones_hold(struct dstb_layout_args *args, __u64 size
 }
 
 /* Returns the largest size that the zones hold, by bisection. */
-static __always_inline __u64 largest(struct dstb_layout_args *args, bool spare)
+static __always_inline __u64 largest(struct dstb_layout_args *args, enum spare spare)
 {
 	__u32 bit;
 
+	sum_zones(args, spare);
 	args->capacity = 0;
 	bpf_for(bit, 0, 49)
 		if (zones_hold(args, args->capacity | (1ULL << 48) >> bit, spare))
@@ -73,23 +93,27 @@ static __always_inline __u64 largest(struct dstb_layout_args *args, bool spare)
 int DSTB_PROG(layout, spread_layout, struct dstb_layout_args *args)
 {
 	int err = dstb_set_copies(args, dstb_layout_param(args, "copies", 2));
-	__u64 capacity, copy;
+	__u64 spare = dstb_layout_param(args, "spare", MOST), capacity = 0, copy;
 	__u32 i;
 
 	args->priv[HEAL_MS] = dstb_min(dstb_layout_param(args, "heal", 600), ~0U) * 1000;
 	if (err)
 		return err;
-	sum_zones(args, false);
-	capacity = largest(args, true);
-	/* Healing can't use each free slot: it may be on a node that has the extent already. */
-	capacity = dstb_max(capacity * 7 / 8, dstb_min(capacity, dstb_fewest_slots(args)));
-	if (!dstb_layout_param(args, "spare", !!capacity))
-		capacity = ~0U;
-	else if (!capacity && !args->nr_extents)
+	args->priv[MACHINES] = dstb_layout_param(args, "machines", 1) && args->copies > 1 &&
+			       dstb_has_machines(args);
+	args->priv[APART] = args->priv[MACHINES];
+	if (args->priv[APART] && !largest(args, NO_SPARE))
+		args->priv[APART] = false;
+	if (spare > DISK && args->priv[APART])
+		capacity = largest(args, MACHINE);
+	if (!capacity && spare && spare != MACHINE)
+		capacity = largest(args, DISK);
+	if (!capacity && spare && spare < MOST && !args->nr_extents)
 		return dstb_layout_refuse(args,
-					  "spare needs more nodes or zones. Add one, or give spare=0");
-	sum_zones(args, true);
-	copy = largest(args, false);
+					  "spare needs more nodes or zones, and spare=2 more machines. Add one, or give spare=0");
+	/* Healing can't use each free slot: it may be on a node that has the extent already. */
+	capacity = dstb_max(capacity * 7 / 8, dstb_min(capacity, dstb_fewest_slots(args))) ?: ~0U;
+	copy = largest(args, NO_SPARE);
 	if (!copy)
 		return dstb_layout_refuse(args,
 					  "there are fewer zones than copies. Add a node in another zone, or lower the parameter copies");
@@ -136,6 +160,7 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 {
 	const struct dstb_layout_node *nodes = dstb_nodes(layout);
 	__u8 holds[DSTB_MAX_NODES / 8] = {}, taken[DSTB_MAX_NODES / 8] = {};
+	__u8 crowded[DSTB_MAX_NODES / 8] = {};
 	bool healthy = true;
 	__u32 i, k;
 
@@ -150,7 +175,7 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 	}
 	bpf_for(k, 0, layout->copies) {
 		__u64 best = (__u64)UNFIT << 60;
-		__u32 zone;
+		__u32 zone, machine;
 
 		/* The lowest key wins. It has the rank, the load, and the index. */
 		bpf_for(i, 0, layout->nr_nodes) {
@@ -158,6 +183,8 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 			__u64 rank = rank_of(layout, where, node, dstb_set_has(holds, i), healthy);
 			__u64 load = load_of(node, i, where->extent);
 
+			if (rank < CROWDED && dstb_set_has(crowded, node->machine & 255))
+				rank += CROWDED;
 			if (!dstb_set_has(taken, i))
 				best = dstb_min(best, rank << 60 | load << 8 | i);
 		}
@@ -166,18 +193,27 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 		dstb_place_node(where, best & 255);
 		dstb_set_add(taken, best & 255);
 		zone = dstb_node(nodes, best & 255)->zone;
-		bpf_for(i, 0, zone ? layout->nr_nodes : 0)
-			if (dstb_node(nodes, i)->zone == zone)
+		machine = dstb_node(nodes, best & 255)->machine;
+		if (layout->priv[MACHINES])
+			dstb_set_add(crowded, machine & 255);
+		/* A smaller volume is better than a new extent that one machine takes down. */
+		bpf_for(i, 0, layout->nr_nodes) {
+			if (!zone && (where->nr_holders || !layout->priv[APART]))
+				break;
+			if (dstb_node(nodes, i)->zone == zone &&
+			    (zone || dstb_node(nodes, i)->machine == machine))
 				dstb_set_add(taken, i);
+		}
 	}
 	return DSTB_PLACE_NAMED;
 }
 
 DSTB_POLICY(spread,
-	    .description = "copies in different zones, on any number of nodes; heals itself",
-	    .parameters = "copies: copies of each extent (default 2)\n"
-			  "min_copies: writes wait while fewer copies are in sync (default 1)\n"
+	    .description = "copies on different machines, on any number of nodes; heals itself",
+	    .parameters = "copies: of each extent (default 2)\n"
+			  "min_copies: writes wait with fewer in sync (default 1)\n"
 			  "heal: seconds until a lost node is replaced (default 600)\n"
-			  "spare: 1 leaves room for that, 0 does not (default 1 if possible)",
+			  "spare: room for that: 0 none, 1 a disk, 2 a machine\n"
+			  "machines: 0 lets copies share one (default 1)",
 	    .layout = (void *)spread_layout,
 	    .place = (void *)spread_place);

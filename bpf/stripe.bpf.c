@@ -4,39 +4,48 @@
  *
  * Use it for throughput: many requests, or a large one, use all nodes at the same time. Each node
  * stores as much as the smallest one. The copies of an extent are in different zones, so a zone may
- * have at most one in "copies" of the nodes. The chunks and columns of a volume never change.
+ * have at most one in "copies" of the nodes. If no machine has more, they are also on different
+ * machines. The chunks and columns of a volume never change.
  *
  * As an example, it shows a placement that is a formula, with a table that layout() computes. The
  * nodes stand in a ring, and the value of node p names the node at position p. Copy k of extent e
- * is at position e * STEP + k * GAP. If nodes share a zone, they are neighbours in the ring, and
- * GAP leads out of the zone. Otherwise the copies are neighbours.
+ * is at position e * STEP + k * GAP. If nodes share a zone or a machine, they are neighbours in the
+ * ring, and GAP leads out of it. Otherwise the copies are neighbours.
  */
 #include "dst_policy.bpf.h"
 
 enum { STEP, GAP };	/* indexes of priv */
 
-/* Puts node @i into the ring, which is sorted by zone if @zoned. Returns the size of its zone. */
-static __always_inline __u32 join_ring(struct dstb_layout_args *args, __u32 i, bool zoned)
+#define BY_ZONE		(~0ULL << 32)
+#define BY_MACHINE	(~0ULL >> 32)
+
+static __always_inline __u64 key_of(struct dstb_layout_node node, __u64 by)
 {
-	__u32 zone = zoned ? dstb_get_node(args, i).zone : 0, j;
+	return ((__u64)node.zone << 32 | node.machine) & by;
+}
+
+/* Puts node @i into the ring, which is sorted @by a key. Returns how many nodes have its key. */
+static __always_inline __u32 join_ring(struct dstb_layout_args *args, __u32 i, __u64 by)
+{
+	__u64 key = key_of(dstb_get_node(args, i), by);
 	/* Count down. The verifier would follow each round of a loop that counts from 0. */
-	__u32 position = args->nr_nodes - args->nr_leaving, same = position;
+	__u32 position = args->nr_nodes - args->nr_leaving, same = position, j;
 
 	bpf_for(j, 0, args->nr_nodes) {
 		struct dstb_layout_node other = dstb_get_node(args, j);
-		__u32 its = zoned ? other.zone : 0;
+		__u64 its = key_of(other, by);
 
 		if (other.flags & DSTB_VIEW_LEAVING)
 			continue;
-		position -= its > zone || (its == zone && j >= i);
-		same -= its != zone;
+		position -= its > key || (its == key && j >= i);
+		same -= its != key;
 	}
 	dstb_layout_set_value(args, position, i);
-	return zone ? same : 1;
+	return key ? same : 1;
 }
 
-/* Returns the size of the largest zone. */
-static __always_inline __u32 make_ring(struct dstb_layout_args *args, bool zoned)
+/* Returns the most nodes that have one key. */
+static __always_inline __u32 make_ring(struct dstb_layout_args *args, __u64 by)
 {
 	__u32 largest = 1, i;
 
@@ -45,7 +54,7 @@ static __always_inline __u32 make_ring(struct dstb_layout_args *args, bool zoned
 
 		if (dstb_get_node(args, i).flags & DSTB_VIEW_LEAVING)
 			continue;
-		size = join_ring(args, i, zoned);
+		size = join_ring(args, i, by);
 		if (size > largest)
 			largest = size;
 	}
@@ -80,12 +89,14 @@ int DSTB_PROG(layout, stripe_layout, struct dstb_layout_args *args)
 
 	if (err)
 		return err;
-	largest = make_ring(args, copies > 1);
+	largest = copies > 1 ? make_ring(args, BY_ZONE) : 1;
 	if (largest > n / copies)
 		return dstb_layout_refuse(args,
 					  "a zone has too many nodes to keep copies apart. Add nodes in other zones");
+	if (dstb_layout_param(args, "machines", 1) && copies > 1 && dstb_has_machines(args))
+		largest = dstb_max(largest, make_ring(args, largest > 1 ? ~0ULL : BY_MACHINE));
 	if (largest == 1)
-		make_ring(args, false);
+		make_ring(args, 0);
 	args->priv[STEP] = largest > 1 ? 1 : copies;
 	args->priv[GAP] = largest > 1 ? n / copies : 1;
 	slots = dstb_fewest_slots(args);
@@ -115,6 +126,7 @@ DSTB_POLICY(stripe,
 	    .description = "chunks go to the nodes in turn (RAID0, or RAID10 with copies)",
 	    .parameters = "stripe: bytes of a chunk, a power of two (default 64k)\n"
 			  "copies: copies of each chunk, in different zones (default 1)\n"
+			  "machines: 0 lets copies share one (default 1)\n"
 			  "min_copies: writes wait while fewer copies are in sync (default 1)",
 	    .layout = (void *)stripe_layout,
 	    .place = (void *)stripe_place);
