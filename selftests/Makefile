@@ -25,7 +25,7 @@ peer := $(sort $(wildcard tools/wirepeer*.c)) ../kmod/format/wire.c
 history := $(sort $(wildcard tools/history/*.c)) tools/history/history.h
 
 .PHONY: all clean
-all: $(hostile) build/disktest build/wirepeer build/superdump build/history build/sim build/policies.md \
+all: $(hostile) build/disktest build/wirepeer build/superdump build/history build/sim build/policies.md build/howto-cluster.md \
      build/operation.md
 build build/hostile:
 	$(Q)mkdir -p $@
