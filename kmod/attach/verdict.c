@@ -136,8 +136,7 @@ static bool is_penalized(const struct dstb_standby *standby)
 	return standby->failures && time_before(jiffies + 10 * HZ, standby->next_claim);
 }
 
-static const char no_entrance[] =
-	"no export of this machine has a copy, so other standbys could not reach it. Run 'dstctl export add VOLUME none --listen ADDRESS --allow STANDBYS'";
+#define NO_ENTRANCE "no export of this machine has a copy, so other standbys could not reach it. Run 'dstctl export add VOLUME none --listen ADDRESS --allow STANDBYS'"
 
 /* Returns why this machine makes no claim, whatever the nodes say; or NULL. */
 const char *dstb_verdict_abstains(struct dstb_attachment *att, const struct dstb_poll *s)
@@ -161,7 +160,7 @@ const char *dstb_verdict_abstains(struct dstb_attachment *att, const struct dstb
 		return "the policy of the volume decides about its quorum, and is not loaded";
 	if (att->super->shared && !s->own_copy &&
 	    !dstb_export_is_diskless(att->client.net, att->client.name))
-		return no_entrance;
+		return NO_ENTRANCE;
 	return NULL;
 }
 

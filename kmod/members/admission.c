@@ -303,7 +303,7 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 	spin_unlock_irq(&set->lock);
 	if (verdict == DSTB_VERDICT_FENCED) {
 		fence(node, a->label->record.gen.index);
-	} else if (verdict == DSTB_VERDICT_DIVERGED && yields && node->disk.has_rival) {
+	} else if (verdict == DSTB_VERDICT_DIVERGED && yields && node->disk.target.has_rival) {
 		dstb_member_fence(dstb_members_of(set),
 				  "split brain: another machine has started the volume without a quorum, and writes to one of its nodes");
 	} else if (verdict == DSTB_VERDICT_DAMAGED) {

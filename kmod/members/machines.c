@@ -14,7 +14,7 @@ static bool is_here(const struct dstb_node *node)
 	struct net *net = node->set->client.net;
 
 	return node->config.path[0] || dstb_addr_is_own(net, &node->config.addr) ||
-	       READ_ONCE(node->disk.machine_id) == dstb_machine_id(net);
+	       READ_ONCE(node->disk.target.machine_id) == dstb_machine_id(net);
 }
 
 static bool is_open(const struct dstb_node *node)
@@ -32,7 +32,8 @@ static bool are_together(const struct dstb_node *a, const struct dstb_node *b)
 	if (a->disk.here || b->disk.here)
 		return a->disk.here && b->disk.here;
 	return dstb_addr_same_host(&a->config.addr, &b->config.addr) ||
-	       (open && a->disk.machine_id && a->disk.machine_id == b->disk.machine_id);
+	       (open && a->disk.target.machine_id &&
+		a->disk.target.machine_id == b->disk.target.machine_id);
 }
 
 /* Gives each node in @first the index of the first node of its machine. */

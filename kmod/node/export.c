@@ -76,7 +76,7 @@ static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	if (IS_ERR(attached))
 		return PTR_ERR(attached);
 	smp_store_release(&node->local.attached, attached); /* pairs with export_report() */
-	node->disk.has_rival = attached->sess.grant.has_rival;
+	node->disk.target.has_rival = attached->sess.grant.has_rival;
 	node->local.bdev = attached->sess.export->bdev; /* open as long as the session lasts */
 	dstb_node_bdev_track(node);
 	dstb_device_link(node->set->device, &node->local.link, node->local.bdev);

@@ -118,6 +118,16 @@ struct dstb_node_map {
 };
 
 /**
+ * struct dstb_node_target - what the target of a node has said
+ * @machine_id:	identifies its machine; 0 for a local node
+ * @has_rival:	another initiator was writing to the export
+ */
+struct dstb_node_target {
+	u64 machine_id;
+	bool has_rival;
+};
+
+/**
  * struct dstb_node_disk - the disk of a node
  * @size:	in sectors
  * @lim:	its queue limits when it was last opened
@@ -133,10 +143,9 @@ struct dstb_node_map {
  * @room:	whether it is full
  * @unanswered:	the places that it needs too long to read
  * @instance:	of the export or the disk, when it was last in service
- * @machine_id:	what its target has last said about its machine; 0 for a local one
+ * @target:	what its target has said when it was last opened
  * @machine:	the number of its machine; 0 until that is known. See members/machines.c
  * @here:	that is this machine
- * @has_rival:	another initiator was writing to its export when it was last opened
  * @uuid:	identifies the disk in the record
  * @super_seq:	sequence number of the superblock written last
  * @one_super:	only one of its two superblocks could be written
@@ -156,10 +165,9 @@ struct dstb_node_disk {
 	struct dstb_room room;
 	struct dstb_unanswered unanswered;
 	u64 instance;
-	u64 machine_id;
+	struct dstb_node_target target;
 	u16 machine;
 	bool here;
-	bool has_rival;
 	uuid_t uuid;
 	u64 super_seq;
 	bool one_super;

@@ -72,8 +72,8 @@ static void install_session(struct dstb_node *node, struct dstb_session *session
 	node->disk.lim = session->lim;
 	WRITE_ONCE(node->health.best_trip_ns,
 		   min_not_zero(node->health.best_trip_ns, session->first_trip_ns));
-	node->disk.has_rival = session->device & DST_WIRE_DEV_HAS_WRITER;
-	WRITE_ONCE(node->disk.machine_id, session->machine_id);
+	node->disk.target.has_rival = session->device & DST_WIRE_DEV_HAS_WRITER;
+	WRITE_ONCE(node->disk.target.machine_id, session->machine_id);
 	WRITE_ONCE(node->disk.emulates_zeroes, session->device & DST_WIRE_DEV_SLOW_ZEROES);
 	rcu_assign_pointer(node->session, session);
 }

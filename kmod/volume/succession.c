@@ -98,7 +98,7 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
 		if (!c->node || dstb_find_foreign(record, &as->labels[i], 1))
 			continue;
-		if (c->node->disk.has_rival && !as->election.forced &&
+		if (c->node->disk.target.has_rival && !as->election.forced &&
 		    dstb_record_yields_to(record, &as->labels[i]->record))
 			return dstb_error(extack, -ENOTUNIQ,
 					  "split brain: another machine has started the volume from node %u without a quorum, and still runs it. Give the other nodes to that machine, or stop it there first",
