@@ -204,13 +204,20 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 }
 
 /* After healing, a lost node has neither data nor a vote. Returns true if this is such a node. */
-static bool advise_empty(json_t *problem, const struct dst_node_info *node)
+static bool advise_empty(json_t *problem, const struct dst_volume_info *volume,
+			 const struct dst_node_info *node)
 {
 	if (node->used || node->witness ||
 	    (node->state != DST_NODE_STATE_OUTDATED && node->state != DST_NODE_STATE_FAILED))
 		return false;
-	add_advice(problem, "It holds no data. If it is lost for good, remove it");
-	add_command(problem, "dstctl node remove %s %u", node->volume, node->index);
+	/* Failover may need its vote, and then it can't be removed. */
+	if (volume->failover_ms) {
+		advise_replace(problem, node,
+			       "It holds no data. If it is lost for good, replace it");
+	} else {
+		add_advice(problem, "It holds no data. If it is lost for good, remove it");
+		add_command(problem, "dstctl node remove %s %u", node->volume, node->index);
+	}
 	if (node->state == DST_NODE_STATE_FAILED) {
 		add_advice(problem, "Otherwise resume it");
 		advise_resume(problem, node);
@@ -292,7 +299,7 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		}
 		return;
 	}
-	if (advise_heir(problem, node) || advise_empty(problem, node) ||
+	if (advise_heir(problem, node) || advise_empty(problem, volume, node) ||
 	    advise_irreplaceable(problem, volume, node) || advise_abandoned(problem, node))
 		return;
 	switch (node->state) {

@@ -109,9 +109,15 @@ void add_standby_problems(json_t *volume)
 			continue;
 		problem = add_problem(problems, "node-reconnecting",
 				      "node %zu (%s) can't be used from here%s%s", i,
-				      json_text(node, "where"),
+				      *json_text(node, "where") ? json_text(node, "where") :
+								  "not given",
 				      *json_text(node, "reason") ? ": " : "",
 				      json_text(node, "reason"));
 		json_object_set_new(problem, "node", json_integer((json_int_t)i));
+		/* A standby believes no address that only one node names. */
+		if (*json_text(node, "where"))
+			continue;
+		add_advice(problem, "If the status on the primary shows its address, give that");
+		add_command(problem, "dstctl volume attach %s ITS-DISK", json_text(volume, "name"));
 	}
 }
