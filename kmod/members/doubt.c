@@ -4,6 +4,8 @@
  */
 #include "members/members.h"
 
+#define SEARCH_WAIT	(60 * HZ)
+
 struct call {
 	struct dstb_members *members;
 	u32 nr;
@@ -84,8 +86,15 @@ enum dstb_stake dstb_member_stake(const struct dstb_node *node, bool unverified)
 /* Tries to end the doubts that keep a node from going. Sleeps. The worker must not be paused. */
 void dstb_member_verify(const struct dstb_node *node)
 {
+	struct dstb_sync *sync = dstb_members_of(node->set)->sync;
+	unsigned long end = jiffies + SEARCH_WAIT;
+
+	/* A copier whose read has failed raises its doubt only when it has found the sector. */
+	while (sync && atomic_read_acquire(&sync->searches) && time_before(jiffies, end) &&
+	       !dstb_member_stake(node, true))
+		schedule_timeout_idle(HZ / 10);
 	if (dstb_member_stake(node, true) == DSTB_STAKE_DOUBT)
-		dstb_verify_now(dstb_members_of(node->set)->sync, node);
+		dstb_verify_now(sync, node);
 }
 
 /**

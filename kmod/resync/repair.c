@@ -316,12 +316,14 @@ int dstb_repair_read(struct dstb_copier *copier, const struct dstb_placement *pl
 
 	if (err != -EIO)
 		return err;
+	atomic_inc(&sync->searches);
 	atomic64_inc(&node->stats.errors);
 	damage.repair = should_repair(sync, node, sector, place->nr_sectors);
 	err = READ_ONCE(node->ready) ? read_damaged(&damage, buf) : -EAGAIN;
 	/* Not if the data was found: a move that passes lost sectors would cancel itself. */
 	if (err == -EIO)
 		dstb_doubt_raise(sync->wi, dstb_region_extent(sync->wi, nr));
+	atomic_dec_return_release(&sync->searches); /* pairs with dstb_member_verify() */
 	return err;
 }
 

@@ -196,6 +196,7 @@ struct dstb_sync {
 	const struct dstb_node *going;	/* a verification leaves this node out; or NULL */
 	unsigned long verified;		/* jiffies when the doubts of the map were last verified */
 	u32 verifications;		/* is odd while one is under way */
+	atomic_t searches;		/* failed reads that may yet raise a doubt */
 	atomic64_t asked;		/* count_requests() when the policy was last asked */
 	u8 votes[DSTB_META_IO_SECTORS];	/* for each sector of a run that a scrub finds to differ */
 	spinlock_t lock; /* protects the members below; irq-safe */
