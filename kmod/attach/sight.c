@@ -33,6 +33,27 @@ static bool is_confirmed(const struct dstb_volume_config *cfg,
 	return credit >= DSTB_CREDIBLE;
 }
 
+static bool has_writer(const struct dstb_attachment *att, u32 i)
+{
+	s64 silence = dstb_lookout_silence(att->lookout, i);
+
+	return silence != DSTB_NO_ANSWER && silence < DSTB_QUIET_MS;
+}
+
+/* A disk that a fork has left behind may have the latest record. The side that runs counts. */
+static bool is_left_behind(const struct dstb_attachment *att,
+			   const struct dstb_super *const *supers, u32 i)
+{
+	u32 credit = 0, k;
+
+	for (k = 0; k < att->cfg->nr_nodes; k++)
+		if (supers[k] &&
+		    dstb_record_yields_to(&supers[i]->label.record, &supers[k]->label.record) &&
+		    has_writer(att, k))
+			credit += dstb_credit(att->cfg, att->cfg->nr_nodes, k);
+	return credit >= DSTB_CREDIBLE && !has_writer(att, i);
+}
+
 /* What a standby knows may never have been committed. But only most nodes can show that. */
 static const struct dstb_super *find_latest(const struct dstb_attachment *att,
 					    const struct dstb_super *const *supers)
@@ -46,7 +67,7 @@ static const struct dstb_super *find_latest(const struct dstb_attachment *att,
 			continue;
 		answers++;
 		gen = supers[i]->label.record.gen;
-		if (is_confirmed(att->cfg, supers, gen) &&
+		if (is_confirmed(att->cfg, supers, gen) && !is_left_behind(att, supers, i) &&
 		    (!latest || dstb_gen_before(latest->label.record.gen, gen)))
 			latest = supers[i];
 	}
