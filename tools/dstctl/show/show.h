@@ -95,13 +95,19 @@ void add_standby_problems(json_t *volume);
 const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
 void print_status(FILE *out, const json_t *volume, const struct terminal *terminal);
 
+/* placement.c */
+void add_placement_problem(json_t *volume);
+void print_machine_advice(const json_t *volume, bool has_full_size);
+
 /* survival.c */
+#define for_each_node(volume, i, node) \
+	json_array_foreach(json_object_get(volume, "nodes"), i, node)
+
+bool is_first_of(const json_t *volume, const json_t *node, const char *domain);
 const char *host_text(const char *address, char buf[static MESSAGE_SIZE]);
 uint64_t count_machines(const json_t *volume, bool witnesses);
 void add_survival(json_t *volume, int64_t disks, bool sure);
 json_t *survival_text(const json_t *volume, const char *more);
-void add_placement_problem(json_t *volume);
-void print_machine_advice(const json_t *volume, bool has_full_size);
 
 /* table.c */
 struct table *table_new(const char *first, ...);

@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Says which machines and zones a volume can lose, and what it costs to keep them apart. The kernel
- * decides the former. All functions take a volume from volume_json(), with its "nodes".
+ * Says which machines and zones a volume can lose. The kernel decides that.
+ * All functions take a volume from volume_json(), with its "nodes".
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "show/show.h"
-
-#define for_each_node(volume, i, node) \
-	json_array_foreach(json_object_get(volume, "nodes"), i, node)
 
 /* Returns the host of an address such as dst://beta:7700/disk, or all of another address. */
 const char *host_text(const char *address, char buf[static MESSAGE_SIZE])
@@ -25,7 +22,7 @@ const char *host_text(const char *address, char buf[static MESSAGE_SIZE])
 }
 
 /* Returns true if no earlier node has the same "machine" or "zone" as @node. */
-static bool is_first(const json_t *volume, const json_t *node, const char *domain)
+bool is_first_of(const json_t *volume, const json_t *node, const char *domain)
 {
 	const json_t *other;
 	size_t i;
@@ -44,7 +41,7 @@ uint64_t count_machines(const json_t *volume, bool witnesses)
 	size_t i;
 
 	for_each_node(volume, i, node)
-		nr += is_first(volume, node, "machine") &&
+		nr += is_first_of(volume, node, "machine") &&
 		      (witnesses || !json_flag(node, "witness"));
 	return nr;
 }
@@ -73,7 +70,7 @@ static const char *survey(const json_t *volume, const char *domain, json_t *need
 	const json_t *node;
 
 	for_each_node(volume, i, node) {
-		if (!is_first(volume, node, domain))
+		if (!is_first_of(volume, node, domain))
 			continue;
 		if (has_this_machine(volume, node, domain) &&
 		    (!zones || count_machines(volume, true) > 1)) {
@@ -140,99 +137,4 @@ json_t *survival_text(const json_t *volume, const char *more)
 	json = json_string(text);
 	free(text);
 	return json;
-}
-
-/* ---- placement ---- */
-
-static bool waives_machines(const json_t *volume)
-{
-	const json_t *value = json_object_get(json_object_get(volume, "params"), "machines");
-
-	return value && !json_integer_value(value);
-}
-
-void add_placement_problem(json_t *volume)
-{
-	char size[32];
-
-	if (!json_number(volume, "crowded") || is_moving(volume) || waives_machines(volume))
-		return;
-	add_command(add_problem(json_object_get(volume, "problems"), "copies-together",
-				"%s have two copies on the same machine. %s. Then run",
-				size_text(json_number(volume, "crowded"), size),
-				"If the other machines have too few disks for them, add one"),
-		    "dstctl volume rebalance %s", json_text(volume, "name"));
-}
-
-static uint64_t room_of(const json_t *volume, const json_t *node, const char *domain)
-{
-	const json_t *other;
-	uint64_t room = 0;
-	size_t i;
-
-	for_each_node(volume, i, other)
-		if (!json_flag(other, "witness") &&
-		    json_number(other, domain) == json_number(node, domain))
-			room += json_number(other, "size");
-	return room;
-}
-
-/* Returns the largest size of which no machine needs two copies; without @apart, no node. */
-static uint64_t capacity(const json_t *volume, bool apart)
-{
-	uint64_t size = 0, bit, total, room;
-	const json_t *node;
-	size_t i;
-
-	for (bit = 1ULL << 58; bit >= json_number(volume, "extent_size") && bit; bit /= 2) {
-		total = 0;
-		for_each_node(volume, i, node) {
-			if (json_flag(node, "witness") ||
-			    (apart && !is_first(volume, node, "machine")))
-				continue;
-			room = apart ? room_of(volume, node, "machine") : json_number(node, "size");
-			total += room < size + bit ? room : size + bit;
-		}
-		if (total / json_number(volume, "copies") >= size + bit)
-			size += bit;
-	}
-	return size;
-}
-
-/* With zones or weights, other things than machines and the spare limit the size. */
-static void print_costs(const json_t *volume)
-{
-	uint64_t all = capacity(volume, false), size = json_number(volume, "size"), apart;
-	const json_t *node;
-	char text[32];
-	size_t i;
-
-	for_each_node(volume, i, node)
-		if (json_number(node, "zone") || json_number(node, "weight") != 100)
-			return;
-	apart = waives_machines(volume) ? 0 : capacity(volume, true);
-	if (apart && apart < all)
-		printf("Copies on different machines cost %s. --param machines=0 waives that.\n",
-		       size_text(all - apart, text));
-	apart = apart ? apart : all;
-	if (json_flag(volume, "room_to_heal") && size < apart)
-		printf("Room to heal a %s costs %s. --param spare=0 waives that.\n",
-		       json_flag(volume, "room_for_machine") ? "machine" : "disk",
-		       size_text(apart - size, text));
-}
-
-/* Tells the creator of a volume on several machines what follows from their number. */
-void print_machine_advice(const json_t *volume, bool has_full_size)
-{
-	uint64_t machines = count_machines(volume, false), copies = json_number(volume, "copies");
-	bool spread = json_is(volume, "policy", "spread") && copies > 1;
-
-	if (json_number(volume, "failover_ms") && count_machines(volume, true) < 3)
-		printf("Failover needs nodes on three machines. Add a witness on a third one.\n");
-	if (data_nodes(volume) > copies && (machines < copies || json_number(volume, "crowded")))
-		printf("Some copies are on the same machine, on different disks.\n");
-	if (spread && has_full_size)
-		print_costs(volume);
-	if (spread && machines > 1 && !json_flag(volume, "room_for_machine"))
-		printf("If a machine is lost, the others have no room to keep its copies apart.\n");
 }
