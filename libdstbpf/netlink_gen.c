@@ -75,6 +75,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_VOTES, "votes", NULL },
 	{ DST_A_NODE_MACHINE_NEEDED, "machine-needed", NULL },
 	{ DST_A_NODE_ZONE_NEEDED, "zone-needed", NULL },
+	{ DST_A_NODE_CREDIBLE, "credible", NULL },
 	{ 0 },
 };
 
@@ -194,6 +195,9 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_NO_ROUTE, "no-route", NULL },
 	{ DST_A_VOLUME_SPLIT_BRAIN, "split-brain", NULL },
 	{ DST_A_VOLUME_STANDBY_LACKS_POLICY, "standby-lacks-policy", NULL },
+	{ DST_A_VOLUME_STANDBY_LACKS_COPIES, "standby-lacks-copies", NULL },
+	{ DST_A_VOLUME_USERS_OUTDATED, "users-outdated", NULL },
+	{ DST_A_VOLUME_PASS_DUE, "pass-due", NULL },
 	{ DST_A_VOLUME_SUCCESSOR, "successor", NULL },
 	{ 0 },
 };
@@ -823,6 +827,15 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_HAS_STANDBY:
 			info->has_standby = true;
+			break;
+		case DST_A_VOLUME_STANDBY_LACKS_COPIES:
+			info->standby_lacks_copies = true;
+			break;
+		case DST_A_VOLUME_USERS_OUTDATED:
+			info->users_outdated = true;
+			break;
+		case DST_A_VOLUME_PASS_DUE:
+			info->pass_due = true;
 			break;
 		}
 	}

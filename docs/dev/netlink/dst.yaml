@@ -174,6 +174,7 @@ attribute-sets:
       - { name: votes, type: u32, doc: "its parts of a vote. A whole one has 55440" }
       - { name: machine-needed, type: flag, doc: "the volume would stop without the nodes of its machine" }
       - { name: zone-needed, type: flag, doc: "the volume would stop without the nodes of its zone, which is not 0" }
+      - { name: credible, type: flag, doc: "assemble, attach: it was a copy, so its word on where the others are is enough" }
   -
     name: volume
     doc: A volume.
@@ -293,6 +294,9 @@ attribute-sets:
       - { name: no-route, type: flag, doc: "the requests of a standby of a shared volume do not reach the primary" }
       - { name: split-brain, type: flag, doc: "a standby has found a node of another lineage" }
       - { name: standby-lacks-policy, type: flag, doc: "a standby has not loaded the policy" }
+      - { name: standby-lacks-copies, type: flag, doc: "after a failover to a standby, writes would wait for min-copies" }
+      - { name: users-outdated, type: flag, doc: "shared: its users have seen another lineage. Requests fail until they close it" }
+      - { name: pass-due, type: flag, doc: "a pass has done without a node. Another one follows when that is back" }
       - { name: successor, type: string, checks: { max-len: 64 }, doc: "demote: the host name or address of the standby that is to take over" }
   -
     name: export
@@ -545,7 +549,7 @@ operations:
                        no-room, resync-limit, resync-paused, resync-deferred, doubtful, copied-in-doubt, unlisted, lost-full,
                        failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
-                       standby-lacks-policy, has-standby]
+                       standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply

@@ -218,6 +218,15 @@ struct dst_volume_info {
 	bool split_brain; /* a standby has found a node of another lineage */
 	bool standby_lacks_policy; /* a standby has not loaded the policy */
 	bool has_standby; /* on the primary: a machine stands by, ready or not */
+	/*
+	 * after a failover to a standby, writes would wait for min-copies
+	 */
+	bool standby_lacks_copies;
+	/*
+	 * shared: its users have seen another lineage. Requests fail until they close it
+	 */
+	bool users_outdated;
+	bool pass_due; /* a pass has done without a node. Another one follows when that is back */
 };
 
 /* A node of a volume. */

@@ -111,6 +111,9 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "split_brain", json_boolean(info->split_brain));
 	json_object_set_new(json, "standby_lacks_policy", json_boolean(info->standby_lacks_policy));
 	json_object_set_new(json, "has_standby", json_boolean(info->has_standby));
+	json_object_set_new(json, "standby_lacks_copies", json_boolean(info->standby_lacks_copies));
+	json_object_set_new(json, "users_outdated", json_boolean(info->users_outdated));
+	json_object_set_new(json, "pass_due", json_boolean(info->pass_due));
 	return json;
 }
 
