@@ -266,10 +266,11 @@ time.sleep(600)' > "$BATS_TEST_TMPDIR/out"
 @test "a failed read or digest returns no data" {
 	dm_error bad 16384 > /dev/null
 	exported e /dev/mapper/bad
-	says 'read tag=5 status=1 length=0' 0 read "$tcp" e
-	says 'read tag=5 status=1 length=0' 0 --length 1048576 read "$tcp" e
-	says 'digest tag=5 status=1 length=0' 0 digest "$tcp" e
-	says 'digest tag=5 status=1 length=0' 0 --length 1048576 digest "$tcp" e
+	# A writer that leaves without BYE keeps the next one out, until the target has noticed that.
+	says 'read tag=5 status=1 length=0' 0 --role reader read "$tcp" e
+	says 'read tag=5 status=1 length=0' 0 --role reader --length 1048576 read "$tcp" e
+	says 'digest tag=5 status=1 length=0' 0 --role reader digest "$tcp" e
+	says 'digest tag=5 status=1 length=0' 0 --role reader --length 1048576 digest "$tcp" e
 	equal rejected "$(rejected)" 0
 }
 

@@ -158,7 +158,10 @@ read_overwrites() {
 	got "$old" /dev/dst/v
 	retries 0 17
 	# Some reads go to the slower disk.
-	for _ in {1..4}; do got "$old" /dev/dst/v; done
+	for _ in {1..100}; do
+		got "$old" /dev/dst/v
+		node_is v 0 outages 0 || break
+	done
 	retry 120 readable 0 17
 	in_sync v
 	dstctl volume scrub v --wait

@@ -411,7 +411,8 @@ is_inconsistent() { [[ $("$superdump" /dev/c) =~ \"inconsistent\":\ *true ]]; }
 	dstctl node add v "dst://$far/c,zone=1"
 	retry 60 node_is v 2 used "$(node_field v 0 used)"
 	commits 2
-	at_most "the longest commit in ms" "$most" 5
+	# A write may wait while the local disks store a record, but never for the round trip of 50 ms.
+	at_most "the longest commit in ms" "$most" 15
 	because 2 trailing asynchronous
 	retry 10 node_is v 2 lag 0
 	cut
