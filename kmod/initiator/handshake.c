@@ -16,6 +16,7 @@
 #include "initiator/initiator.h"
 #include "net/tlshd.h"
 #include "net/transport.h"
+#include "recovery/reservation.h"
 
 /* For how long a handshake is repeated if the target has no room for it, and the longest pause. */
 #define CROWDED_MS	10000
@@ -42,7 +43,10 @@ struct handshake {
 
 static u32 wanted_features(const struct dstb_session_config *cfg)
 {
-	return DST_WIRE_FEAT_DIGEST | (cfg->data_digest ? DST_WIRE_FEAT_DATA_DIGEST : 0);
+	bool raw_writer = !cfg->metadata && !cfg->probe && dstb_role_writes(cfg->role);
+
+	return DST_WIRE_FEAT_DIGEST | (cfg->data_digest ? DST_WIRE_FEAT_DATA_DIGEST : 0) |
+	       (raw_writer ? DST_WIRE_FEAT_REMEMBER : 0);
 }
 
 static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cfg, u32 conn,

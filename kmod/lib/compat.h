@@ -8,6 +8,7 @@
 #include <crypto/blake2s.h>
 #include <linux/bio.h>
 #include <linux/blkdev.h>
+#include <linux/fs_struct.h>
 #include <linux/btf.h>
 #include <linux/dcache.h>
 #include <linux/dns_resolver.h>
@@ -161,6 +162,18 @@ static inline char *dstb_dns_query(const char *host)
 	    dns_query(&init_net, NULL, host, strlen(host), "list", &list, NULL, true) >= 0)
 		return list;
 	return NULL;
+}
+
+/* Opens a file in a kernel thread. In newer kernels such a thread has no file system of its own. */
+static inline struct file *dstb_open_host_file(const char *path, int flags, umode_t mode)
+{
+	struct file *file;
+
+#ifdef scoped_with_init_fs
+	scoped_with_init_fs()
+#endif
+		file = filp_open(path, flags, mode);
+	return file;
 }
 
 #endif /* _DSTB_COMPAT_H */

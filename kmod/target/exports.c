@@ -240,8 +240,10 @@ static void free_queues(struct dstb_export *exp)
 	/* The close_work of the last connection may still be running. */
 	if (exp->close_wq)
 		destroy_workqueue(exp->close_wq);
-	if (exp->wq)
+	if (exp->wq) {
 		destroy_workqueue(exp->wq);
+		flush_work(&exp->writer_work);
+	}
 	bioset_exit(&exp->bios);
 }
 
@@ -302,6 +304,7 @@ static int export_open(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	}
 	/* Only now is the disk safe from an earlier export of it, which may have heard a writer. */
 	dstb_silence_begin(&exp->arb.silence, jiffies, false);
+	dstb_writer_file_load(exp);
 	err = bioset_init(&exp->bios, BIO_POOL_SIZE, 0, BIOSET_NEED_BVECS);
 	if (err)
 		return err;

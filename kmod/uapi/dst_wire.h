@@ -71,6 +71,8 @@ enum dst_wire_tls {
 #define DST_WIRE_FEAT_DIGEST	(1U << 0)	/* the target answers DIGEST */
 /* the payloads of WRITE, and of the replies to READ and DIGEST, have a payload_crc */
 #define DST_WIRE_FEAT_DATA_DIGEST (1U << 1)
+/* this writer may return with IF_LAST, also after a restart of the export */
+#define DST_WIRE_FEAT_REMEMBER	(1U << 2)
 
 #define DST_WIRE_F_REPLY	(1U << 0)
 #define DST_WIRE_F_FUA		(1U << 1)	/* WRITE: on stable storage before the reply */

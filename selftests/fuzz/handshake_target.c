@@ -3,6 +3,7 @@
  * Runs dst-serve in the fuzzer's thread. This file replaces main.c, clock.c and workers.c. The
  * linker also sends some calls through the functions __wrap_NAME(): see selftests/fuzz/run.
  */
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -292,6 +293,8 @@ static void set_up(void)
 	char error[ERROR_SIZE];
 
 	MUST(fd >= 0 && !ftruncate(fd, STORE_BYTES) && loop_init() && tls_load(&files, error));
+	/* A stored writer would change the next input. So there is no place for it. */
+	MUST(!setenv("STATE_DIRECTORY", "/dev/null", 1));
 	snprintf(spec.store.path, sizeof(spec.store.path), "/proc/self/fd/%d", fd);
 	strscpy(spec.config.name, EXPORT, sizeof(spec.config.name));
 	*addr = (struct dstb_addr) { .transport = DST_TRANSPORT_TCP };

@@ -86,7 +86,7 @@ closes() {
 	says '^welcome' 0 --role reader hello "$tcp" e
 	grep -qx features=0 "$BATS_TEST_TMPDIR/out"
 	says '^welcome' 0 --role reader --features 0xffffffff hello "$tcp" e
-	grep -qx features=3 "$BATS_TEST_TMPDIR/out"
+	grep -qx features=7 "$BATS_TEST_TMPDIR/out"
 	closes digest-unwanted digest-zero digest-odd digest-over digest-huge digest-past-end digest-over-end digest-fua \
 		digest-reply digest-tag digest-window
 	got "$BATS_TEST_TMPDIR/numbers" /dev/a

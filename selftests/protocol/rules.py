@@ -221,7 +221,7 @@ def limits(t):
         w = conn.welcome
         conn.leave()
         expect(w.version == 1 and not w.reserved and w.device < 32 and w.session and w.epoch and w.instance and
-               1 <= w.nr_conns <= 64 and 1 <= w.depth <= 1024 and not w.features & ~(wishes["features"] & 3) and
+               1 <= w.nr_conns <= 64 and 1 <= w.depth <= 1024 and not w.features & ~(wishes["features"] & 7) and
                w.max_request in range(4096, (1 << 20) + 1, 4096) and w.max_request <= w.window <= 64 << 20 and
                w.block_size in (512, 1024, 2048, 4096) and w.physical_block_size in [1 << n for n in range(21)] and
                w.physical_block_size >= w.block_size and 0 < w.size <= 1 << 54 and
@@ -655,6 +655,28 @@ def if_last(t):
     t.hello(first, hello_flags=IF_LAST).refused(EFENCED)
     other.leave()
     t.hello(first, hello_flags=IF_LAST).refused(EFENCED)
+
+
+@rule("T55")
+def remembers(t):
+    """a target that grants REMEMBER knows its last writer after a restart"""
+    def restart():
+        t.hook("restart")
+        time.sleep(QUIET)
+        t.returned(role=READER).leave()
+
+    first = t.open(features=REMEMBER)
+    if not first.welcome.features & REMEMBER:
+        raise Skip("the target does not grant REMEMBER")
+    first.leave()
+    restart()
+    t.open(first, hello_flags=IF_LAST).leave()
+    for features in REMEMBER, 0:
+        t.open(first).leave()
+        restart()
+        t.open(features=features).leave()
+        restart()
+        t.hello(first, hello_flags=IF_LAST).refused(EFENCED)
 
 
 # ---- failover
