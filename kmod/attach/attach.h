@@ -65,7 +65,7 @@ struct dstb_standby {
 	u64 yields_to;
 	bool takes_back;
 	bool suspect;
-	struct dstb_last_fork fork;
+	struct dstb_seen_fork fork;
 	u16 heard;
 	u16 notes;
 	unsigned long routed;

@@ -114,6 +114,30 @@ static void read_super(struct dstb_watched *w)
 	publish(w, NULL, err ? "its disk can't be read" : "it has no valid superblock");
 }
 
+/*
+ * That needs a session as a writer, for a moment. It ends like a claim that has failed, so that no
+ * standby takes it for a primary.
+ */
+static void store_fork(struct dstb_watched *w, s64 silence)
+{
+	struct dstb_lookout *lookout = lookout_of(w->node);
+	struct netlink_ext_ack extack = {};
+	struct dstb_seen_fork fork;
+
+	scoped_guard(mutex, &lookout->lock)
+		fork = lookout->fork;
+	if (!w->super || silence < lookout->set.client.failover_ms ||
+	    !dstb_label_lacks_fork(&w->super->label, fork) ||
+	    (w->store_time && jiffies - w->store_time < DSTB_READ_AGAIN))
+		return;
+	w->store_time = jiffies ?: 1;
+	WRITE_ONCE(lookout->set.client.bye_flags, DST_WIRE_F_RELEASE);
+	if (!dstb_node_reopen(w->node, DSTB_OPEN_IF_SILENT, &extack))
+		dstb_super_store_fork(w->node, fork);
+	if (!dstb_node_reopen(w->node, DSTB_OPEN_INSPECT, &extack))
+		read_super(w);
+}
+
 /* Returns true if the node has a session. */
 static bool stay_connected(struct dstb_watched *w)
 {
@@ -139,14 +163,16 @@ static void watch_fn(struct work_struct *work)
 	struct dstb_watched *w = container_of(to_delayed_work(work), struct dstb_watched, work);
 	struct dstb_lookout *lookout = lookout_of(w->node);
 	unsigned int noio = memalloc_noio_save();
-	bool silent;
 
 	if (stay_connected(w)) {
-		silent = dstb_lookout_silence(lookout, w - lookout->nodes) >= DSTB_QUIET_MS;
+		s64 silence = dstb_lookout_silence(lookout, w - lookout->nodes);
+		bool silent = silence >= DSTB_QUIET_MS;
+
 		/* A writer that has gone has left its last record. A new one has made its first. */
 		if (silent != w->was_silent || jiffies - w->read_time >= DSTB_READ_AGAIN)
 			read_super(w);
 		WRITE_ONCE(w->was_silent, silent);
+		store_fork(w, silence);
 	}
 	memalloc_noio_restore(noio);
 	queue_delayed_work(lookout->set.workers->connect, &w->work, POLL);

@@ -15,6 +15,7 @@
  * @answered:	jiffies at which its disk has last ended a read
  * @read_time:	jiffies at which the superblock was read
  * @was_silent:	its writers were silent then
+ * @store_time:	jiffies of the last attempt to store a fork on it, or 0
  * @super:	its superblock; NULL if it has no valid one, or is not connected
  * @why:	why @super is NULL; empty before the first attempt has ended
  */
@@ -25,6 +26,7 @@ struct dstb_watched {
 	unsigned long answered;
 	unsigned long read_time;
 	bool was_silent;
+	unsigned long store_time;
 	struct dstb_super *super;
 	char why[DSTB_MSG_LEN];
 };
@@ -34,7 +36,8 @@ struct dstb_watched {
  * @set:	a bare set
  * @device:	for @set; never added
  * @news:	completed after each change
- * @lock:	protects @super and @why of the nodes
+ * @lock:	protects @fork, and @super and @why of the nodes
+ * @fork:	the latest one that the standby has read. Nodes of earlier lineages store it
  * @nr:		length of @nodes
  * @nodes:	in the order of the configuration
  */
@@ -42,7 +45,8 @@ struct dstb_lookout {
 	struct dstb_node_set set;
 	struct dstb_device device;
 	struct completion *news;
-	struct mutex lock; /* protects super, why */
+	struct mutex lock; /* protects fork, super, why */
+	struct dstb_seen_fork fork;
 	u32 nr;
 	struct dstb_watched nodes[] __counted_by(nr);
 };

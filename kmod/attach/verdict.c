@@ -73,6 +73,7 @@ void dstb_verdict_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms,
 	}
 	s->outcome = dstb_elect_standby(&s->election, &att->standby.fork, s->readable, s->labels,
 					nr);
+	att->lookout->fork = att->standby.fork;
 }
 
 /* Counts the members that have heard a writer just now. */

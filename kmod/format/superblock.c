@@ -151,6 +151,8 @@ static void put_label(struct dst_disk_super *disk, const struct dstb_label *labe
 	u32 i;
 
 	disk->promised = cpu_to_le64(label->promised);
+	disk->later.member = cpu_to_le64(label->later.member);
+	disk->later.lineage = cpu_to_le64(label->later.lineage);
 	disk->gen = put_gen(record->gen);
 	disk->flags = cpu_to_le32(record->flags);
 	disk->nr_nodes = cpu_to_le32(record->nr);
@@ -374,6 +376,8 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 	label->id = dstb_disk_id(disk->node);
 	label->promised = le64_to_cpu(disk->promised);
 	label->stamp = DSTB_NO_STAMP;
+	label->later.member = le64_to_cpu(disk->later.member);
+	label->later.lineage = le64_to_cpu(disk->later.lineage);
 	record->gen = get_gen(disk->gen);
 	record->flags = le32_to_cpu(disk->flags) & DST_DISK_CLEAN;
 	record->nr = le32_to_cpu(disk->nr_nodes);

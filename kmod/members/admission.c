@@ -259,14 +259,28 @@ static bool is_discarded(struct admission *a)
 	return a->discard;
 }
 
-static void fence(struct dstb_node *node, u64 theirs)
+#define HAS_SUCCESSOR "split brain: another machine has started the volume without a quorum, and writes to one of its nodes"
+
+static void fence(struct dstb_node *node, const struct dstb_label *theirs, bool forked)
 {
 	char reason[DSTB_REASON_LEN];
 
 	scnprintf(reason, sizeof(reason),
 		  "another machine has written to node %u (generation %llu, expected %llu)",
-		  node->index, theirs, READ_ONCE(dstb_members_of(node->set)->generation));
-	dstb_member_fence(dstb_members_of(node->set), reason);
+		  node->index, theirs->record.gen.index,
+		  READ_ONCE(dstb_members_of(node->set)->generation));
+	dstb_member_fence(dstb_members_of(node->set), theirs, forked ? HAS_SUCCESSOR : reason);
+}
+
+/* Takes a disk from the writer of an earlier lineage, which is fenced when it has it again. */
+static void stop_predecessor(struct dstb_node *node, const struct dstb_label *theirs, u64 lineage)
+{
+	struct dstb_seen_fork own = { .lineage = lineage };
+	struct netlink_ext_ack extack = {};
+
+	if (node->disk.target.has_rival && dstb_label_lacks_fork(theirs, own) &&
+	    !dstb_node_reopen(node, DSTB_OPEN_TAKEOVER, &extack))
+		dstb_super_store_fork(node, own);
 }
 
 static void enter(struct admission *a, const struct dstb_super *theirs)
@@ -293,22 +307,26 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 	int err = dstb_super_read_stamp(node, theirs);
 	struct dstb_node_set *set = node->set;
 	enum dstb_verdict verdict;
-	bool forked, yields;
+	bool forked, yields, succeeded;
+	u64 lineage;
 
 	a->label = &theirs->label;
 	spin_lock_irq(&set->lock);
 	verdict = dstb_core_inspect(set->core, node->index, a->label);
 	forked = dstb_record_relate(&a->label->record, &set->core->record) == DSTB_DIVERGED;
 	yields = forked && dstb_record_yields_to(&set->core->record, &a->label->record);
+	succeeded = dstb_label_has_successor(a->label, &set->core->record);
+	lineage = set->core->record.forks[0].lineage;
 	spin_unlock_irq(&set->lock);
 	if (verdict == DSTB_VERDICT_FENCED) {
-		fence(node, a->label->record.gen.index);
+		fence(node, a->label, succeeded);
 	} else if (verdict == DSTB_VERDICT_DIVERGED && yields && node->disk.target.has_rival) {
-		dstb_member_fence(dstb_members_of(set),
-				  "split brain: another machine has started the volume without a quorum, and writes to one of its nodes");
+		fence(node, a->label, true);
 	} else if (verdict == DSTB_VERDICT_DAMAGED) {
 		reject(node, DST_REJECTION_NOT_BLANK, "its superblock is damaged (term too high)");
 	} else if (verdict == DSTB_VERDICT_DIVERGED && !is_discarded(a)) {
+		if (forked)
+			stop_predecessor(node, &theirs->label, lineage);
 		reject(node, DST_REJECTION_SPLIT_BRAIN,
 		       forked ? "split brain: it was written independently of this volume" :
 				"it was given up for good, and may have data that the volume lacks");

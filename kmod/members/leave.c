@@ -36,8 +36,9 @@ void dstb_member_leaving(struct dstb_node *node)
 	dstb_events_post(&node->events, DSTB_ON_LEAVE, suspended);
 }
 
-/* Lets go of all nodes for good, because another machine has taken the volume over. */
-void dstb_member_fence(struct dstb_members *members, const char *reason)
+/* Lets go of all nodes for good, because the disk with the label @theirs has another writer. */
+void dstb_member_fence(struct dstb_members *members, const struct dstb_label *theirs,
+		       const char *reason)
 {
 	struct dstb_node_set *set = members->set;
 	struct dstb_node *node;
@@ -50,6 +51,9 @@ void dstb_member_fence(struct dstb_members *members, const char *reason)
 		return;
 	}
 	strscpy(members->fenced, reason, sizeof(members->fenced));
+	members->fenced_by = dstb_label_fork(theirs);
+	if (theirs->later.lineage > members->fenced_by.lineage)
+		members->fenced_by = theirs->later;
 	WRITE_ONCE(set->client.dead, true);
 	spin_unlock_irqrestore(&members->path->lock, flags);
 	rcu_read_lock();

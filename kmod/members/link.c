@@ -31,6 +31,16 @@ static void flush_last_copy(struct dstb_node *node)
 		dstb_write_intent_all_unclean(dstb_members_of(node->set)->wi);
 }
 
+/* The nodes of a fenced volume may be a quorum, and must not start it again after a reboot. */
+static void store_fork(struct dstb_node *node)
+{
+	struct dstb_members *members = dstb_members_of(node->set);
+
+	if (members->fenced_by.lineage && !dstb_node_is_inspected(node) &&
+	    dstb_node_wait_idle(node, HZ))
+		dstb_super_store_fork(node, members->fenced_by);
+}
+
 static void close_node(struct dstb_node *node)
 {
 	enum dstb_life_state state = dstb_life_state(node);
@@ -43,6 +53,8 @@ static void close_node(struct dstb_node *node)
 			;
 		flush_last_copy(node);
 	}
+	if (state == DSTB_LIFE_FENCED)
+		store_fork(node);
 	node->ops->close(node);
 	if (state == DSTB_LIFE_LEAVING)
 		dstb_events_post(&node->events, DSTB_ON_CLOSED, "");

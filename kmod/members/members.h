@@ -145,6 +145,7 @@ struct dstb_wish {
  * @assembled:	the volume was assembled, not created
  * @degraded_ok: --degraded overrules the policy's quorum() until that agrees
  * @fenced:	why the volume is fenced, or empty. Under the lock of @path
+ * @fenced_by:	the lineage of the disk that has shown this. Set once, with @fenced
  * @watch_work:	renews the lease, looks for silent disks, and sends heartbeats
  * @tick_work:	calls the policy's tick()
  * @ticks:	number of ticks so far; only @tick_work uses it
@@ -170,6 +171,7 @@ struct dstb_members {
 	bool assembled;
 	bool degraded_ok;
 	char fenced[DSTB_REASON_LEN];
+	struct dstb_seen_fork fenced_by;
 	struct delayed_work watch_work;
 	struct delayed_work tick_work;
 	u64 ticks;
@@ -237,7 +239,8 @@ void dstb_member_synced(struct dstb_node *node);
 /* leave.c */
 void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason);
 void dstb_member_leaving(struct dstb_node *node);
-void dstb_member_fence(struct dstb_members *members, const char *reason);
+void dstb_member_fence(struct dstb_members *members, const struct dstb_label *theirs,
+		       const char *reason);
 
 /* life.c */
 int dstb_life_init(struct dstb_node *node);
@@ -300,6 +303,7 @@ int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_
 void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr);
 blk_status_t dstb_super_promise(struct dstb_node *node);
 int dstb_super_rewrite(struct dstb_node *node, struct dstb_super *super);
+void dstb_super_store_fork(struct dstb_node *node, struct dstb_seen_fork fork);
 int dstb_super_init(struct dstb_members *members);
 void dstb_super_exit(struct dstb_members *members);
 

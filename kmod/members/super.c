@@ -218,6 +218,7 @@ void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u
 	dstb_inventory_reserve_new(mios, nr);
 	super->label.record = members->set->core->record;
 	super->label.promised = members->set->core->term;
+	super->label.later = (struct dstb_seen_fork) {};
 	bytes = bytes_of(super);
 	for (; nr; mios += batch, nr -= batch) {
 		batch = min3(nr, BUF_BYTES / bytes, BATCH);
@@ -294,6 +295,28 @@ blk_status_t dstb_super_promise(struct dstb_node *node)
 int dstb_super_rewrite(struct dstb_node *node, struct dstb_super *super)
 {
 	return blk_status_to_errno(store_one(node, super, true));
+}
+
+/**
+ * dstb_super_store_fork() - tell a disk that another one has a later lineage
+ * @node:	the node, open as a writer; its link is down, and it has no request
+ * @fork:	what the other disk has
+ *
+ * This changes no record. A disk that fails is left as it is, because the others may be enough.
+ *
+ * Context: process; sleeps as long as the node's timeouts allow.
+ */
+void dstb_super_store_fork(struct dstb_node *node, struct dstb_seen_fork fork)
+{
+	struct dstb_super *theirs __free(kvfree) = kvmalloc(sizeof(*theirs), GFP_KERNEL);
+	enum dstb_disk_state state;
+	const char *why;
+
+	if (!theirs || dstb_super_read(node, theirs, &state, &why) || state != DSTB_DISK_VALID ||
+	    !dstb_label_lacks_fork(&theirs->label, fork))
+		return;
+	dstb_label_store_fork(&theirs->label, fork);
+	store_one(node, theirs, true);
 }
 
 /* Call dstb_super_exit() also after a failure. */

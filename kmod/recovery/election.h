@@ -60,21 +60,17 @@ struct dstb_election {
 
 u32 dstb_elect_record(const struct dstb_label *const *labels, u32 nr);
 bool dstb_label_is_whole(const struct dstb_label *label);
-/**
- * struct dstb_last_fork - the latest lineage that a standby has ever read
- * @member:	the id of a member that has it
- * @lineage:	its first term; 0 if the standby has seen no fork
- */
-struct dstb_last_fork {
-	DSTB_COUNTER member;
-	DSTB_COUNTER lineage;
-};
-
 enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,
 			     u32 nr, enum dstb_risk risk, const struct dstb_map *map);
+
+/* lineage.c */
 u32 dstb_find_foreign(const struct dstb_record *record, const struct dstb_label *const *labels,
 		      u32 nr);
-enum dstb_outcome dstb_elect_standby(struct dstb_election *election, struct dstb_last_fork *seen,
+struct dstb_seen_fork dstb_find_later_fork(const struct dstb_record *record,
+					   const struct dstb_label *const *labels, u32 nr);
+bool dstb_label_lacks_fork(const struct dstb_label *label, struct dstb_seen_fork fork);
+void dstb_label_store_fork(struct dstb_label *label, struct dstb_seen_fork fork);
+enum dstb_outcome dstb_elect_standby(struct dstb_election *election, struct dstb_seen_fork *seen,
 				     const struct dstb_label *const *readable,
 				     const struct dstb_label *const *silent, u32 nr);
 

@@ -136,10 +136,12 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
 	enum dstb_relation relation = dstb_record_relate(&label->record, &core->record);
 	const struct dstb_member *m = &core->members[i];
 
-	if (dstb_label_is_far_ahead(label, core->term))
+	if (dstb_term_is_far_ahead(label->promised, core->term))
 		return DSTB_VERDICT_DAMAGED;
 	if (relation != DSTB_ANCESTOR)
 		return relation == DSTB_LEADS ? DSTB_VERDICT_FENCED : DSTB_VERDICT_DIVERGED;
+	if (dstb_label_has_successor(label, &core->record))
+		return DSTB_VERDICT_FENCED;
 	if (m->marks & DSTB_MARK_ABANDONED)
 		return DSTB_VERDICT_DIVERGED;
 	if (m->doubt == DSTB_DOUBT_INVALID || dstb_label_is_invalid(label, m->gen, m->stamp))

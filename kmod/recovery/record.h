@@ -88,16 +88,28 @@ struct dstb_record {
 };
 
 /**
+ * struct dstb_seen_fork - a lineage that a machine has read
+ * @member:	the id of a member that has it; 0 if its writer has stored this itself
+ * @lineage:	its first term; 0 for none
+ */
+struct dstb_seen_fork {
+	DSTB_COUNTER member;
+	DSTB_COUNTER lineage;
+};
+
+/**
  * struct dstb_label - what one disk says about itself
  * @id:		its id in @record
  * @promised:	it accepts no record of a lower term
  * @stamp:	the highest stamp in its bitmap, or DSTB_NO_STAMP
+ * @later:	a later lineage than its own. Storing a record clears this: see lineage.c
  * @record:	the last record that it stored
  */
 struct dstb_label {
 	DSTB_COUNTER id;
 	DSTB_COUNTER promised;
 	DSTB_COUNTER stamp;
+	struct dstb_seen_fork later;
 	struct dstb_record record;
 };
 
@@ -126,10 +138,23 @@ static inline bool dstb_gen_before(struct dstb_gen a, struct dstb_gen b)
 	return a.term != b.term ? a.term < b.term : a.index < b.index;
 }
 
-/* Returns true if no series of claims leads so far from @term. To outbid it would use up terms. */
-static inline bool dstb_label_is_far_ahead(const struct dstb_label *label, DSTB_COUNTER term)
+/* Returns true if no series of claims leads to @term. To outbid it would use up terms. */
+static inline bool dstb_term_is_far_ahead(DSTB_COUNTER term, DSTB_COUNTER from)
 {
-	return label->promised > term && label->promised - term > DSTB_MAX_LEAD;
+	return term > from && term - from > DSTB_MAX_LEAD;
+}
+
+static inline struct dstb_seen_fork dstb_label_fork(const struct dstb_label *label)
+{
+	return (struct dstb_seen_fork) { label->id, label->record.forks[0].lineage };
+}
+
+/* Returns true if the writer of a later lineage than that of @record has had the disk. */
+static inline bool dstb_label_has_successor(const struct dstb_label *label,
+					    const struct dstb_record *record)
+{
+	return !label->later.member && label->later.lineage > record->forks[0].lineage &&
+	       label->later.lineage <= label->promised;
 }
 
 static inline bool dstb_record_in_sync(const struct dstb_record *record, u32 i)

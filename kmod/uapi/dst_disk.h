@@ -15,7 +15,7 @@
 #define DST_WRITERS_FOLDER	"/etc/dst/writers"
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	10
+#define DST_DISK_VERSION	11
 #define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */
 /*
  * That of a volume that can grow beyond 4 GiB. It has room for DST_DISK_LARGE_EXTENTS. For more of
@@ -75,6 +75,16 @@ struct dst_disk_gen {
 struct dst_disk_fork {
 	__le64 lineage;
 	struct dst_disk_gen from;
+} __attribute__((packed));
+
+/**
+ * struct dst_disk_seen_fork - a fork that another disk has. All zero: none
+ * @member:	the id of that disk
+ * @lineage:	the first term after the fork
+ */
+struct dst_disk_seen_fork {
+	__le64 member;
+	__le64 lineage;
 } __attribute__((packed));
 
 #define DST_DISK_NODE_IN_SYNC	(1U << 0)	/* has all acknowledged writes */
@@ -347,6 +357,7 @@ struct dst_disk_map {
  * @mode:	DST_DISK_SHARED and the flags that follow it
  * @primary:	who has made this record
  * @scrub:	only for the operator; no rule of recovery uses it
+ * @later:	a later fork than this disk has, which was seen since it stored its record
  * @nodes:	the nodes of the layout, then the witnesses
  */
 struct dst_disk_super {
@@ -383,6 +394,7 @@ struct dst_disk_super {
 	__le32 mode;
 	struct dst_disk_primary primary;
 	struct dst_disk_scrub scrub;
+	struct dst_disk_seen_fork later;
 	struct dst_disk_node nodes[];
 } __attribute__((packed, aligned(8)));
 

@@ -179,7 +179,7 @@ static void leave_out_far_ahead(struct assembly *as)
 	for (i = 0; i < as->nr; i++)
 		if (as->labels[i] && i != top)
 			others = max(others, as->labels[i]->promised);
-	if (others && dstb_label_is_far_ahead(as->labels[top], others))
+	if (others && dstb_term_is_far_ahead(as->labels[top]->promised, others))
 		leave_out(as, &as->all[top], "the superblock of node %u is damaged: term too high",
 			  top);
 }
@@ -735,6 +735,8 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 		return -ENOMEM;
 	as.labels = kcalloc(as.nr, sizeof(*as.labels), GFP_KERNEL);
 	err = as.labels && error ? assemble(&as, cfg, extack) : -ENOMEM;
+	if (err && as.best && !cfg->rescue.dry_run)
+		dstb_store_later_forks(&as);
 	kfree(as.labels);
 	for (i = 0; i < as.nr; i++)
 		kvfree(as.all[i].super);

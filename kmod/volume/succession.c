@@ -3,6 +3,8 @@
  * Refuses an assembly that has won its election, but is not what the operator means: the volume has
  * gone on elsewhere, or the disks are snapshots.
  */
+#include <linux/netlink.h>
+
 #include "volume/assembly.h"
 
 /* Returns true if a disk was rolled back, or is the clone of a disk that has been used since. */
@@ -92,6 +94,7 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 			struct netlink_ext_ack *extack)
 {
 	const struct dstb_record *record = &as->best->super->label.record;
+	struct dstb_seen_fork later = dstb_find_later_fork(record, as->labels, as->nr);
 	const struct dstb_candidate *c;
 	u32 i;
 
@@ -108,5 +111,28 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 					  "split brain: node %u was written independently of the others. Run 'dstctl volume assemble %s --degraded' with the nodes of the side that counts",
 					  c->index, cfg->name);
 	}
-	return 0;
+	if (!later.lineage || cfg->risk)
+		return 0;
+	return dstb_error(extack, -ENOTUNIQ,
+			  "split brain: node %u was started without a quorum, and may have newer data. Assemble the nodes of the side that counts with --degraded. The volume then lacks all writes of the other side",
+			  dstb_record_find(record, later.member));
+}
+
+/* After a refused assembly, tells the disks of each lineage about the later ones. Sleeps. */
+void dstb_store_later_forks(const struct assembly *as)
+{
+	struct netlink_ext_ack extack = {};
+	struct dstb_seen_fork fork;
+	struct dstb_node *node;
+	u32 i;
+
+	for (i = 0; i < as->nr; i++) {
+		node = as->all[i].node;
+		if (!node || !as->labels[i])
+			continue;
+		fork = dstb_find_later_fork(&as->labels[i]->record, as->labels, as->nr);
+		if (dstb_label_lacks_fork(as->labels[i], fork) &&
+		    !dstb_node_reopen(node, DSTB_OPEN_IF_FREE, &extack))
+			dstb_super_store_fork(node, fork);
+	}
 }

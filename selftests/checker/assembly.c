@@ -208,8 +208,36 @@ static bool would_claim(const struct world *w, u32 readable, u32 set)
 			readable &= ~BIT(d);
 	find_labels(w, readable, all);
 	find_labels(w, readable & set, silent);
-	return dstb_elect_standby(&election, &(struct dstb_last_fork) {}, all, silent, DISKS) ==
+	return dstb_elect_standby(&election, &(struct dstb_seen_fork) {}, all, silent, DISKS) ==
 	       DSTB_ELECTED;
+}
+
+/* A standby reads all disks, and disk @d has no writer. The standby may reboot at any time. */
+bool store_fork(struct world *w, struct host *h, u32 d)
+{
+	const struct dstb_label *labels[DISKS];
+	struct dstb_label *label = &w->disks[d].label;
+	struct dstb_seen_fork fork;
+
+	if (w->excuses != FORKED || w->faults == config.faults || !label->id ||
+	    member_with_session(w->hosts, d) != NONE ||
+	    member_with_session(w->hosts + 1, d) != NONE)
+		return false;
+	find_labels(w, BIT(config.nodes + config.witnesses) - 1, labels);
+	fork = dstb_find_later_fork(&label->record, labels, DISKS);
+	if (!dstb_label_lacks_fork(label, fork))
+		return false;
+	dstb_label_store_fork(label, fork);
+	return true;
+}
+
+/* Returns true if each disk in @set has stored a fork. */
+static bool all_know_fork(const struct world *w, u32 set)
+{
+	for (u32 d = 0; d < DISKS; d++)
+		if (set & BIT(d) && !w->disks[d].label.later.lineage)
+			return false;
+	return true;
 }
 
 /*
@@ -226,6 +254,9 @@ bool fail_over(struct world *w, struct host *h, u32 set)
 	if (other->started && w->excuses == FORKED && would_claim(w, ~0U, set) &&
 	    other->core.record.forks[0].lineage > h->core.record.forks[0].lineage)
 		broken("a standby that can read all disks claims beside a successor");
+	if (all_know_fork(w, set) && other->core.record.forks[0].lineage >
+				     h->core.record.forks[0].lineage)
+		broken("a standby claims from disks that have seen a successor");
 	dstb_core_lease_expired(&h->core);
 	h->conditional = true;
 	return true;

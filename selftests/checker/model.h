@@ -257,6 +257,7 @@ bool rescue(struct world *w, struct host *h, u32 set);
 bool strand(struct world *w, struct host *h, u32 unused);
 bool rescue_running(struct world *w, struct host *h, u32 unused);
 bool clear_lost(struct world *w, struct host *h, u32 e);
+bool store_fork(struct world *w, struct host *h, u32 d);
 bool fail_over(struct world *w, struct host *h, u32 set);
 bool release(struct world *w, struct host *h, u32 unused);
 

@@ -22,6 +22,7 @@ static enum dstb_write store_label(struct world *w, struct host *h, u32 i)
 		label->promised = h->core.term;
 	if (what == DSTB_WRITE_RECORD) {
 		label->record = h->core.record;
+		label->later = (struct dstb_seen_fork) {};
 		label->id = label->record.entries[i].id;
 		disk_of(w, h, i)->layout = layout_of(h)->id;
 		disk_of(w, h, i)->stuck = false;
@@ -592,6 +593,7 @@ enum {
 	PLACES = 512,	/* for each extent << 4 | each set of holders */
 	CHANGE = 1024,	/* only while the map is being changed */
 	BACKLOG = 2048,	/* only in worlds with TRAIL */
+	STANDBY = 4096,	/* for each disk, in worlds with FAILOVER */
 };
 
 static const struct rule {
@@ -638,6 +640,7 @@ static const struct rule {
 	{ replace_member, DOWN | META | OPTIONAL, FAULTS, "replaces member %u" },
 	{ rescue_running, META, FAULTS, "gives its absent members up" },
 	{ clear_lost, EXTENT | META | OPTIONAL, FAULTS, "clears extent %u" },
+	{ store_fork, STANDBY | ANY_TIME | OPTIONAL, FAULTS, "a standby stores a fork on disk %u" },
 	{ restart, ALONE, FAULTS, "assembles from disks %#x" },
 	{ restart, BESIDE, TAKEOVER, "takes over disks %#x" },
 	{ fail_over, BESIDE, FAILOVER, "claims the silent or released disks %#x" },
@@ -688,6 +691,8 @@ static u32 arguments(const struct world *w, const struct host *h, const struct r
 		return 0;
 	if (!(rule->flags & ANY_TIME) && (!h->started || is_stopping(h)))
 		return 0;
+	if (rule->flags & STANDBY)
+		return config.kinds & BIT(FAILOVER) ? BIT(DISKS) - 1 : 0;
 	if (rule->flags & PLACES)
 		return w->moves < config.moves && !h->move.stage ? ~0U : 0;
 	if (rule->flags & CHANGE)

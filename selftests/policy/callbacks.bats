@@ -506,11 +506,13 @@ sides() {
 	quiet v
 	patterns
 	write_apart "$old"
-	apart=$(sum /dev/b)
+	apart=$(data_sum /dev/b)
 	switched sides "$1"
 	# volume assemble refuses both copies together, whatever the policy answers.
 	refused "split brain: the nodes were written independently" dstctl volume assemble v /dev/a "dst://$far/b"
 	refused "split brain: the nodes were written independently" dstctl volume assemble v --degraded /dev/a "dst://$far/b"
+	equal "the data on b" "$(data_sum /dev/b)" "$apart"
+	apart=$(sum /dev/b)
 	unexport b
 	again v --degraded --grace 1 /dev/a "dst://$far/b"
 	remote b /dev/b

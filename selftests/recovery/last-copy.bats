@@ -74,7 +74,7 @@ load ../lib/members
 	heal_host 0
 	heal_host 1
 	refused "node 0 is missing.*--rescue" dstctl volume assemble v "${where[1]}" --degraded --takeover
-	before=$(sum /dev/d0)
+	before=$(data_sum /dev/d0)
 	refused "To give it up, do not name it" dstctl volume assemble v "${where[1]}" "${where[0]}-gone" --rescue --takeover
 	again v "${where[1]}" --rescue --takeover 2> "$BATS_TEST_TMPDIR/said"
 	grep "lost if the disk was new" "$BATS_TEST_TMPDIR/said"
@@ -83,7 +83,7 @@ load ../lib/members
 	writes 0
 	stop v
 	refused "split brain" dstctl volume assemble v "${where[@]}" --takeover
-	equal "the old source" "$(sum /dev/d0)" "$before"
+	equal "the old source" "$(data_sum /dev/d0)" "$before"
 	again v "${where[1]}"
 	dstctl node replace v 0 "$(disk c 16)"
 	in_sync v

@@ -16,11 +16,11 @@ apart() {
 @test "copies with a split brain are not assembled together" {
 	apart
 	local a b
-	a=$(sum /dev/a) b=$(sum /dev/b)
+	a=$(data_sum /dev/a) b=$(data_sum /dev/b)
 	refused "split brain: the nodes were written independently" dstctl volume assemble v /dev/a "dst://$far/b"
 	refused "split brain: the nodes were written independently" dstctl volume assemble v --degraded "dst://$far/b" /dev/a
-	equal a "$(sum /dev/a)" "$a"
-	equal b "$(sum /dev/b)" "$b"
+	equal a "$(data_sum /dev/a)" "$a"
+	equal b "$(data_sum /dev/b)" "$b"
 }
 
 @test "a node with a split brain is rejected until node resolve --discard discards its data" {

@@ -12,7 +12,7 @@
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
-#define HEAD_BYTES	1560
+#define HEAD_BYTES	1576
 #define NODE_BYTES	224
 #define MIB		2048ULL /* in sectors */
 #define ARRAY_SIZE(a)	(sizeof(a) / sizeof((a)[0]))
@@ -137,12 +137,12 @@ static void format(void)
 	for (nr = 1; nr <= DST_DISK_MAX_NODES; nr++)
 		CHECK(dstb_disk_bytes(nr, dstb_disk_max_lost(nr)) <= COPY_BYTES, "no room");
 	CHECK(dstb_disk_max_lost(66) == DST_DISK_MAX_LOST, "%u", dstb_disk_max_lost(66));
-	CHECK(dstb_disk_max_lost(256) == 207, "%u", dstb_disk_max_lost(256));
+	CHECK(dstb_disk_max_lost(256) == 206, "%u", dstb_disk_max_lost(256));
 
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
 	CHECK(bytes == HEAD_BYTES + 2 * NODE_BYTES, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\12\0\0\0\330\7\0\0", 16), "head");
+	CHECK(!memcmp(image.bytes, "DSTSUPER\13\0\0\0\350\7\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	mend(image.bytes);
