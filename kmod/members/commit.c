@@ -524,6 +524,9 @@ void dstb_commit_clean(struct dstb_members *members)
 	spin_unlock_irq(&members->set->lock);
 	if (!clean)
 		return;
-	propose(members);
-	write_superblocks(members);
+	/* The votes may change for the time in which it is stopped. */
+	do {
+		propose(members);
+		write_superblocks(members);
+	} while (count(members));
 }

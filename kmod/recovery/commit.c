@@ -229,7 +229,7 @@ bool dstb_core_propose(struct dstb_core *core)
 			core->members[i].rank != record->entries[i].rank;
 	if (news || core->phase != DSTB_COMMITTED)
 		news |= enlist_votes(core);
-	else if (!core->wanted && has_source(core))
+	else if (has_source(core))
 		news = dstb_core_revote(core);
 	if (news)
 		dstb_core_new_record(core);

@@ -106,6 +106,17 @@ static bool has_current_data(const struct ballot *b, u32 i)
 	return false;
 }
 
+/*
+ * A single disk should not keep the other machine from starting. But the machine of a writer that
+ * runs needs half of the votes, to outlast the other one.
+ */
+static bool may_outvote(const struct ballot *b, u32 i)
+{
+	return b->by_machine && (b->core->wanted & DST_DISK_CLEAN ||
+				 (b->core->home &&
+				  b->core->record.entries[i].machine == b->core->home));
+}
+
 /* Of two voters, the one that member @i leads may count less. Then the other can start alone. */
 static void break_tie(const struct ballot *b, const bool *shares, u32 i, u32 other,
 		      DSTB_SHARE *votes)
@@ -113,9 +124,7 @@ static void break_tie(const struct ballot *b, const bool *shares, u32 i, u32 oth
 	/* The other one has all current data, like the survivor of a pair. */
 	if (!has_current_data(b, i) && has_current_data(b, other))
 		split(b, shares, i, votes[other] / 2, votes);
-	/* A single disk must not keep the machine of the writer from starting. */
-	else if (has_current_data(b, other) && votes[i] == DSTB_VOTE && b->by_machine &&
-		 b->core->home && b->core->record.entries[other].machine == b->core->home)
+	else if (has_current_data(b, other) && votes[i] == DSTB_VOTE && may_outvote(b, other))
 		votes[i] = votes[other];
 }
 

@@ -82,11 +82,24 @@ static int check_last_primary(const struct assembly *as, const struct dstb_volum
 			  *host ? " (" : "", host, *host ? ")" : "");
 }
 
+/* A boot may force half of a mirror that it knows to be current. Less could be outvoted later. */
+static int check_half(const struct assembly *as, const struct dstb_volume_config *cfg,
+		      struct netlink_ext_ack *extack)
+{
+	u32 nr = as->best->super->label.record.nr;
+
+	if (!cfg->unattended || !cfg->risk || 2 * as->election.votes >= nr)
+		return 0;
+	return dstb_error(extack, -EAGAIN, "only %u of %u nodes can be written", as->election.votes,
+			  nr);
+}
+
 /* Makes the checks that need the stamps, so no other writer is left. Returns 0 or an errno. */
 int dstb_check_succession(const struct assembly *as, const struct dstb_volume_config *cfg,
 			  struct netlink_ext_ack *extack)
 {
-	return check_last_primary(as, cfg, extack) ?: check_not_snapshots(as, cfg, extack);
+	return check_half(as, cfg, extack) ?: check_last_primary(as, cfg, extack) ?:
+	       check_not_snapshots(as, cfg, extack);
 }
 
 /* Only a person may go on beside another lineage, and nobody beside the writer of a later one. */

@@ -41,6 +41,7 @@ int write_config(const json_t *all, const char *path);
 /* current_disks.c */
 int sync_folder(const char *folder);
 void note_current_disks(const struct context *ctx, const char *name);
+void refresh_current_disks(const struct context *ctx, const char *name);
 int forget_current_disks(const char *volume);
 bool are_current_half(const char *volume, const struct scan *scan);
 

@@ -77,6 +77,15 @@ void note_current_disks(const struct context *ctx, const char *name)
 	json_decref(volumes);
 }
 
+/* Adds the disks that have got in sync since the note was written, before the volume stops. */
+void refresh_current_disks(const struct context *ctx, const char *name)
+{
+	char path[PATH_MAX];
+
+	if (path_exists(note_path(name, path)))
+		note_current_disks(ctx, name);
+}
+
 /* Removes the note durably, before a forced start. Returns an exit status. */
 int forget_current_disks(const char *volume)
 {
@@ -104,12 +113,15 @@ static bool is_current(const struct dstb_super *super, const json_t *note)
 	       super->label.promised == record->gen.term && !(super->mode & DST_DISK_POLICY_VOTES);
 }
 
-/* Returns true if the disks of a scan are half of their volume, and have all its writes. */
+/*
+ * Returns true if the disks of a scan are at least half of their volume, and have all its writes.
+ * Some may take no writes, so the module checks that half of them are left.
+ */
 bool are_current_half(const char *volume, const struct scan *scan)
 {
 	char path[PATH_MAX];
 	json_t *note = json_load_file(note_path(volume, path), 0, NULL);
-	bool current = scan->nr && 2 * scan->nr == newest_super(scan)->label.record.nr;
+	bool current = scan->nr && 2 * scan->nr >= newest_super(scan)->label.record.nr;
 	size_t i;
 
 	for (i = 0; current && i < scan->nr; i++)

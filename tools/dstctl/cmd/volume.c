@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cmd/cmd.h"
+#include "cmd/config.h"
 #include "disk/disk.h"
 
 #define UDEV_READ_MS	3000
@@ -211,10 +212,13 @@ int volume_show(struct context *ctx)
 int volume_stop(struct context *ctx)
 {
 	DST_OPTS(dst_volume_stop_opts, opts, .force = option(ctx, "force"));
-	int err = dst_volume__stop(ctx->dst, ctx->args[0], &opts);
 	int64_t end = 0;
 	char path[64];
+	int err;
 
+	if (!opts.force)
+		refresh_current_disks(ctx, ctx->args[0]);
+	err = dst_volume__stop(ctx->dst, ctx->args[0], &opts);
 	/* udev opens the device for a moment after each write to it, but not exclusively. */
 	snprintf(path, sizeof(path), LINK_FOLDER "%s", ctx->args[0]);
 	if (err == -EBUSY && udev_runs() && !disk_is_busy(path))
