@@ -17,11 +17,10 @@
 /* Tells the standbys what they can't see. The map is searched only after a commit. */
 static void tell_standbys(struct dstb_volume *vol, bool committed)
 {
-	u16 notes = vol->set.client.notes & DST_WIRE_NOTE_NEEDED;
+	u16 notes = vol->set.client.notes & DSTB_COPY_NOTES;
 
 	if (committed)
-		notes = dstb_primary_is_needed(&vol->set, DSTB_OTHERS_ANY) ?
-			DST_WIRE_NOTE_NEEDED : 0;
+		notes = dstb_primary_notes(&vol->set, DSTB_OTHERS_ANY);
 	if (READ_ONCE(vol->members.wish.successor))
 		notes |= DST_WIRE_NOTE_CHOOSES;
 	WRITE_ONCE(vol->set.client.notes, notes);

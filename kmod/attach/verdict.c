@@ -26,6 +26,15 @@ static bool is_with_primary(const struct dstb_super *super, u64 id)
 	return i < record->nr && k < record->nr && dstb_record_same_machine(record, i, k);
 }
 
+/* Returns true if member @id would give no vote after the loss of the primary's machine. */
+static bool is_useless(const struct dstb_super *super, u64 id)
+{
+	u32 i = dstb_record_find(&super->label.record, id);
+
+	return is_with_primary(super, id) ||
+	       (i < super->label.record.nr && super->nodes[i].unwritable);
+}
+
 /* A disk may hang behind a target that answers. So it must have been read since it fell silent. */
 static bool is_silent(struct dstb_lookout *lookout, u32 i, s64 ms)
 {
@@ -62,7 +71,7 @@ void dstb_verdict_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms,
 		super = dstb_sight_super(att, i);
 		s->readable[i] = super ? &super->label : NULL;
 		s->labels[i] = super && is_silent(att->lookout, i, ms) ? &super->label : NULL;
-		if (super && without && is_with_primary(att->super, super->label.id))
+		if (super && without && is_useless(att->super, super->label.id))
 			s->labels[i] = NULL;
 		for (k = 0; k < i && s->labels[i]; k++)
 			if (s->labels[k] && s->labels[k]->id == super->label.id)
@@ -166,14 +175,15 @@ const char *dstb_verdict_abstains(struct dstb_attachment *att, const struct dstb
 }
 
 /*
- * Returns false if some extent may have no current copy on the nodes that this machine reaches. If
- * @without is set, the primary's don't count. Beyond what the primary says, this assumes that any
- * nodes may share an extent.
+ * Returns false if some extent may have fewer than @copies, which is 1 or min_copies, on the nodes
+ * that this machine reaches. If @without is set, the primary's don't count. Beyond what the primary
+ * says, this assumes that any nodes may share an extent.
  */
-static bool reaches_all_data(struct dstb_attachment *att, bool without)
+static bool reaches_copies(struct dstb_attachment *att, bool without, u32 copies)
 {
+	u16 note = copies > 1 ? DST_WIRE_NOTE_FEW_COPIES : DST_WIRE_NOTE_NEEDED;
 	const struct dstb_record *record = &att->super->label.record;
-	bool needed = att->standby.heard & DST_WIRE_NOTE_NEEDED, its;
+	bool needed = att->standby.heard & note, its;
 	DECLARE_BITMAP(reached, DSTB_MAX_NODES + 1) = {};
 	u32 missing = 0, elsewhere = 0, stale = 0, i;
 	const struct dstb_super *super;
@@ -197,7 +207,8 @@ static bool reaches_all_data(struct dstb_attachment *att, bool without)
 	}
 	if (needed && without)
 		return false;
-	return !missing || (!elsewhere && !needed) || missing + stale < att->super->geo.copies;
+	return !missing || (!elsewhere && !needed) ||
+	       missing + stale + copies <= att->super->geo.copies;
 }
 
 /* Returns the DST_WIRE_NOTE_* for what keeps this machine from taking over, or 0. */
@@ -206,9 +217,9 @@ static u16 find_obstacle(struct dstb_attachment *att, const struct dstb_poll *s,
 {
 	switch (s->outcome) {
 	case DSTB_ELECTED:
-		if (reaches_all_data(att, has_primary))
+		if (reaches_copies(att, has_primary, 1))
 			return 0;
-		*text = reaches_all_data(att, false) ?
+		*text = reaches_copies(att, false, 1) ?
 			"some data may have no copy beside those of the primary" :
 			"it does not reach a node that may have the last copy of some data";
 		return DST_WIRE_NOTE_NO_COPY;
@@ -244,7 +255,7 @@ static bool sees_two_lineages(struct dstb_attachment *att)
 	return false;
 }
 
-static u16 describe(struct dstb_attachment *att, u16 obstacle, bool hears)
+static u16 describe(struct dstb_attachment *att, u16 obstacle, bool hears, bool has_primary)
 {
 	struct dstb_standby *standby = &att->standby;
 	u16 notes = obstacle;
@@ -256,8 +267,10 @@ static u16 describe(struct dstb_attachment *att, u16 obstacle, bool hears)
 		notes |= DST_WIRE_NOTE_NO_ROUTE;
 	if (!has_policy(att))
 		notes |= DST_WIRE_NOTE_NO_POLICY;
+	if (!obstacle && !reaches_copies(att, has_primary, att->super->geo.min_copies))
+		notes |= DST_WIRE_NOTE_NO_WRITES;
 	if (!(obstacle & (DST_WIRE_NOTE_ABSTAINS | DST_WIRE_NOTE_FOREIGN)) &&
-	    reaches_all_data(att, false))
+	    reaches_copies(att, false, 1))
 		notes |= DST_WIRE_NOTE_WILLING;
 	if (standby->heard & DST_WIRE_NOTE_CHOOSES && notes & DST_WIRE_NOTE_WILLING &&
 	    dstb_is_successor(att))
@@ -317,7 +330,7 @@ bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s)
 		text = "it reaches only some nodes, and one of them still hears a primary";
 		obstacle = obstacle ?: DST_WIRE_NOTE_CUT_OFF;
 	}
-	notes = describe(att, obstacle, hearing.members);
+	notes = describe(att, obstacle, hearing.members, has_primary);
 	tell(att->lookout, obstacle ? 0 : DST_WIRE_F_READY, notes);
 	guard(mutex)(&att->lock);
 	att->standby.has_primary = has_primary;
@@ -328,8 +341,8 @@ bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s)
 
 /* ---- the primary ---- */
 
-/* Returns true if some extent has no copy on other machines. Process context. */
-bool dstb_primary_is_needed(struct dstb_node_set *set, enum dstb_others others)
+/* Returns the DSTB_COPY_NOTES: which copies the other machines lack. Process context. */
+u16 dstb_primary_notes(struct dstb_node_set *set, enum dstb_others others)
 {
 	bool here[DSTB_MAX_NODES];
 	u32 i;
@@ -337,7 +350,10 @@ bool dstb_primary_is_needed(struct dstb_node_set *set, enum dstb_others others)
 	guard(spinlock_irq)(&set->lock);
 	for (i = 0; i < set->nr_nodes; i++)
 		here[i] = set->nodes[i]->disk.here;
-	return !dstb_core_keeps_data(set->core, here, others, 1);
+	if (dstb_core_keeps_data(set->core, here, others, set->map.geo.min_copies))
+		return 0;
+	return dstb_core_keeps_data(set->core, here, others, 1) ? DST_WIRE_NOTE_FEW_COPIES :
+								  DSTB_COPY_NOTES;
 }
 
 /**
@@ -354,7 +370,7 @@ const char *dstb_verdict_heard(struct dstb_node_set *set)
 	if (!READ_ONCE(set->client.failover_ms))
 		return "failover is turned off";
 	/* The standbys learn that from this machine, a moment later. */
-	if (dstb_primary_is_needed(set, DSTB_OTHERS_READY))
+	if (dstb_primary_notes(set, DSTB_OTHERS_READY) & DST_WIRE_NOTE_NEEDED)
 		return "some data has no copy in sync on another machine";
 	if (heard.standbys)
 		return NULL;

@@ -7,7 +7,8 @@
 
 #include "attach/attach.h"
 
-#define DSTB_PRIMARY_NOTES	(DST_WIRE_NOTE_NEEDED | DST_WIRE_NOTE_CHOOSES)
+#define DSTB_COPY_NOTES		(DST_WIRE_NOTE_NEEDED | DST_WIRE_NOTE_FEW_COPIES)
+#define DSTB_PRIMARY_NOTES	(DSTB_COPY_NOTES | DST_WIRE_NOTE_CHOOSES)
 
 /**
  * struct dstb_poll - what the lookout has found
@@ -38,7 +39,7 @@ const char *dstb_verdict_abstains(struct dstb_attachment *att, const struct dstb
 bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s);
 u32 dstb_successor_id(const char *machine);
 bool dstb_is_successor(const struct dstb_attachment *att);
-bool dstb_primary_is_needed(struct dstb_node_set *set, enum dstb_others others);
+u16 dstb_primary_notes(struct dstb_node_set *set, enum dstb_others others);
 const char *dstb_verdict_heard(struct dstb_node_set *set);
 
 #endif /* _DSTB_VERDICT_H */

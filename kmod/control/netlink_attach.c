@@ -120,6 +120,7 @@ static int put_verdict(struct sk_buff *skb, const char *why, u16 notes)
 	return nla_put_string(skb, DST_A_VOLUME_NO_FAILOVER, why ?: "") ?:
 	       put_flag(skb, DST_A_VOLUME_NO_ROUTE, notes & DST_WIRE_NOTE_NO_ROUTE) ?:
 	       put_flag(skb, DST_A_VOLUME_SPLIT_BRAIN, notes & DST_WIRE_NOTE_FOREIGN) ?:
+	       put_flag(skb, DST_A_VOLUME_STANDBY_LACKS_COPIES, notes & DST_WIRE_NOTE_NO_WRITES) ?:
 	       put_flag(skb, DST_A_VOLUME_STANDBY_LACKS_POLICY, notes & DST_WIRE_NOTE_NO_POLICY);
 }
 

@@ -16,7 +16,7 @@
 #define MODES		(DST_DISK_POLICY_VOTES | DST_DISK_MOVING | DST_DISK_MOVES_PAUSED)
 /* flags of a node */
 #define NOT_IN_RECORD	(DST_DISK_NODE_LEAVING | DST_DISK_NODE_ASYNC | DST_DISK_NODE_EXCUSED | \
-			 DST_DISK_NODE_BLANK)
+			 DST_DISK_NODE_BLANK | DST_DISK_NODE_UNWRITABLE)
 #define MAX_WEIGHT	1000000 /* the limit of netlink, on which policies rely */
 
 /* dstb_disk_pick() compares the address, to tell this result from damage. */
@@ -109,6 +109,7 @@ static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *n
 	disk->flags = cpu_to_le16((node->leaving ? DST_DISK_NODE_LEAVING : 0) |
 				  (node->excused ? DST_DISK_NODE_EXCUSED : 0) |
 				  (node->blank ? DST_DISK_NODE_BLANK : 0) |
+				  (node->unwritable ? DST_DISK_NODE_UNWRITABLE : 0) |
 				  (node->async ? DST_DISK_NODE_ASYNC : 0));
 	disk->outdated = cpu_to_le32(node->outdated);
 	disk->location = node->location;
@@ -328,6 +329,7 @@ static void get_node(struct dstb_super_node *node, const struct dst_disk_node *d
 	node->leaving = le16_to_cpu(disk->flags) & DST_DISK_NODE_LEAVING;
 	node->excused = le16_to_cpu(disk->flags) & DST_DISK_NODE_EXCUSED;
 	node->async = le16_to_cpu(disk->flags) & DST_DISK_NODE_ASYNC;
+	node->unwritable = le16_to_cpu(disk->flags) & DST_DISK_NODE_UNWRITABLE;
 	node->location = disk->location;
 }
 

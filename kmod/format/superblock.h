@@ -18,6 +18,7 @@ struct dstb_super_node {
 	bool leaving;			/* DST_DISK_NODE_LEAVING */
 	bool async;			/* DST_DISK_NODE_ASYNC */
 	bool excused;			/* DST_DISK_NODE_EXCUSED */
+	bool unwritable;		/* DST_DISK_NODE_UNWRITABLE */
 	struct dst_disk_location location;
 };
 

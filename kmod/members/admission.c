@@ -421,6 +421,9 @@ void dstb_admit(struct dstb_node *node)
 	/* A forced stop may have aborted the sessions before this one existed. */
 	while (!err && dstb_life_is_returning(node) && (mode = inspect(node)))
 		err = dstb_node_reopen(node, mode, &extack);
+	WRITE_ONCE(node->life->read_only, err == -EROFS);
+	if (err == -EROFS)
+		dstb_nodes_kick_commit(node->set);
 	if (err)
 		report_closed(node, err, extack._msg ?: "can't connect");
 }

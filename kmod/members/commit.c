@@ -90,6 +90,22 @@ static void note_outdated(struct dstb_members *members)
 	}
 }
 
+/* Notes which disks refuse writes. A standby only reads them, and would count on their votes. */
+static void note_unwritable(struct dstb_members *members)
+{
+	const struct dstb_node *node;
+	bool *noted, refuses;
+	u32 i;
+
+	for (i = 0; i < members->set->nr_nodes; i++) {
+		node = members->set->nodes[i];
+		noted = &members->super->nodes[i].unwritable;
+		refuses = !READ_ONCE(node->up) && (*noted || dstb_life_refuses_writes(node));
+		members->amended |= refuses != *noted && members->super->failover_ms;
+		*noted = refuses;
+	}
+}
+
 /* Notes what the standbys must know about this machine. */
 static void note_roles(struct dstb_members *members)
 {
@@ -97,6 +113,7 @@ static void note_roles(struct dstb_members *members)
 
 	members->amended |= members->super->successor != successor;
 	members->super->successor = successor;
+	dstb_locations_note_own(members);
 	if (!READ_ONCE(members->wish.relocate))
 		return;
 	WRITE_ONCE(members->wish.relocate, false);
@@ -122,6 +139,7 @@ static void propose(struct dstb_members *members)
 	note_policy(members);
 	note_async(members);
 	note_blank(members);
+	note_unwritable(members);
 	note_roles(members);
 	members->amended |= dstb_lost_store(&members->wi->lost, members->super);
 	note_scrub(members); /* after the list, so that no dispute is stored without its warning */

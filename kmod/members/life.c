@@ -265,6 +265,7 @@ static void failed(struct dstb_life *life)
 	u32 ms;
 
 	stop_waiting(life);
+	dstb_nodes_kick_commit(life->node->set);
 	if (dstb_recovery_retries(life->node, &ms))
 		retry_in(life, ms);
 }

@@ -75,27 +75,55 @@ bool dstb_locations_entrance(const struct dstb_node_set *set, char *name)
 	return false;
 }
 
-/* The primary's own node may have been replaced, or be reached through a socket. */
-static void locate_primary(struct dstb_members *members, const struct in6_addr *own)
+static void locate_entrance(struct dstb_members *members, const struct in6_addr *own)
 {
 	const struct dstb_node_set *set = members->set;
 	struct dstb_super *super = members->super;
 	struct dst_disk_location at = {};
 	char name[DSTB_EXPORT_NAME_LEN];
-	u32 i = set->nr_nodes;
-	u64 id = 0;
 
 	if (super->shared && dstb_locations_entrance(set, name))
 		dstb_export_locate(set->client.net, name, own, &at);
-	while (i--)
-		if (set->nodes[i]->up && set->nodes[i]->disk.here &&
-		    (set->nodes[i]->config.path[0] || (!id && super->failover_ms)))
-			id = dstb_disk_id(super->nodes[i].uuid);
-	id = id ?: super->primary_node;
-	members->amended |= id != super->primary_node ||
-			    memcmp(&at, &super->primary_at, sizeof(at));
-	super->primary_node = id;
+	members->amended |= !!memcmp(&at, &super->primary_at, sizeof(at));
 	super->primary_at = at;
+}
+
+/* The node that the record names stays. Among the others, a disk that works goes first. */
+static u32 rank_as_own(const struct dstb_members *members, const struct dstb_node *node)
+{
+	const struct dstb_super *super = members->super;
+
+	if (!node->disk.here || (!node->config.path[0] && !super->failover_ms))
+		return 0;
+	if (dstb_disk_id(super->nodes[node->index].uuid) == super->primary_node)
+		return 4;
+	return node->up ? 2 + !!node->config.path[0] : !!super->failover_ms;
+}
+
+/**
+ * dstb_locations_note_own() - name a node of this machine in the next record
+ * @members:	the membership of the volume
+ *
+ * It tells the standbys which nodes fail together with the primary. Any change of the table may
+ * bring the first such node, or take the named one.
+ *
+ * Context: the volume's meta_wq, or while the volume is made.
+ */
+void dstb_locations_note_own(struct dstb_members *members)
+{
+	const struct dstb_node_set *set = members->set;
+	struct dstb_super *super = members->super;
+	u32 best = 0, rank, i;
+	u64 id = 0;
+
+	for (i = 0; i < set->nr_nodes; i++) {
+		rank = rank_as_own(members, set->nodes[i]);
+		if (rank > best)
+			id = dstb_disk_id(super->nodes[i].uuid);
+		best = max(best, rank);
+	}
+	members->amended |= id != super->primary_node;
+	super->primary_node = id;
 }
 
 /**
@@ -123,7 +151,8 @@ void dstb_locations_update(struct dstb_members *members)
 		*stored = at;
 	}
 	members->amended |= dstb_machines_update(set);
-	locate_primary(members, &own);
+	locate_entrance(members, &own);
+	dstb_locations_note_own(members);
 }
 
 /**

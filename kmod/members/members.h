@@ -44,6 +44,7 @@ enum dstb_life_state {
  * @awaited:	requests wait for it: it has joined, and was not given up since
  * @cause:	the text of the event that has led to it
  * @outlook:	what follows from that for the requests; or empty
+ * @read_only:	that was why it could not be opened the last time
  * @rejection:	enum dst_rejection; set by the admission before it posts DSTB_ON_REJECTED
  * @grace:	posts DSTB_ON_GRACE_OVER
  * @grace_end:	jiffies until which requests wait for it. Read anywhere
@@ -67,6 +68,7 @@ struct dstb_life {
 	bool awaited;
 	char cause[DSTB_REASON_LEN];
 	char outlook[64];
+	bool read_only;
 	u8 rejection;
 	struct timer_list grace;
 	unsigned long grace_end;
@@ -88,6 +90,12 @@ struct dstb_life {
 static inline enum dstb_life_state dstb_life_state(const struct dstb_node *node)
 {
 	return READ_ONCE(node->life->state);
+}
+
+/* Returns true if the node is away because of its disk or its export, and not because of a link. */
+static inline bool dstb_life_refuses_writes(const struct dstb_node *node)
+{
+	return dstb_life_state(node) == DSTB_LIFE_FAILED || READ_ONCE(node->life->read_only);
 }
 
 /* Returns true if DST tries to bring the node into service. */
@@ -257,6 +265,7 @@ void dstb_link_wait_for_disk(struct dstb_node *node);
 
 /* locations.c */
 bool dstb_locations_entrance(const struct dstb_node_set *set, char *name);
+void dstb_locations_note_own(struct dstb_members *members);
 void dstb_locations_update(struct dstb_members *members);
 void dstb_locations_set_primary(struct dstb_members *members, const char *host);
 

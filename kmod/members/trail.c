@@ -150,6 +150,23 @@ static bool pass_needs(struct dstb_node *node)
 	return READ_ONCE(node->trail.holds_pass) && node->trail.waiting_ns < STALL_NS;
 }
 
+/*
+ * If the network card of the primary is bad, the copies of all other machines look slow. So one of
+ * them stays in sync, or no standby could take over. Needs the lock of the node set.
+ */
+static bool failover_needs(const struct dstb_node *node)
+{
+	const struct dstb_node_set *set = node->set;
+	bool lost[DSTB_MAX_NODES];
+	u32 i;
+
+	if (!READ_ONCE(set->client.failover_ms) || node->disk.here)
+		return false;
+	for (i = 0; i < set->nr_nodes; i++)
+		lost[i] = set->nodes[i]->disk.here || i == node->index;
+	return !dstb_core_keeps_data(set->core, lost, DSTB_OTHERS_READY, 1);
+}
+
 static enum dstb_trail_verdict decide(struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
@@ -174,6 +191,8 @@ static enum dstb_trail_verdict decide(struct dstb_node *node)
 		WRITE_ONCE(node->backlog.slows, verdict == DSTB_TRAIL_ASYNC && !question.resync);
 	}
 	spin_lock_irq(&set->lock);
+	if (verdict == DSTB_TRAIL_SLOW && failover_needs(node))
+		verdict = DSTB_TRAIL_NO;
 	if (verdict == DSTB_TRAIL_SLOW)
 		question.copies += count_predecessors(node);
 	if (verdict == DSTB_TRAIL_ASYNC && is_bad_time(node))

@@ -102,6 +102,8 @@ struct dst_disk_seen_fork {
 #define DST_DISK_NODE_EXCUSED	(1U << 10)
 /* Its disk is new, and its first resync has not ended. */
 #define DST_DISK_NODE_BLANK	(1U << 11)
+/* Its disk has failed, or is read-only. So a standby does not count on its vote. */
+#define DST_DISK_NODE_UNWRITABLE (1U << 12)
 
 /* enum dst_disk_transport - how other machines connect to a node */
 enum dst_disk_transport {

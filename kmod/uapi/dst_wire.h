@@ -97,11 +97,13 @@ enum dst_wire_tls {
 #define DST_WIRE_NOTE_NO_POLICY	(1U << 6)	/* it lacks the policy */
 #define DST_WIRE_NOTE_NO_ROUTE	(1U << 7)	/* its requests do not reach the primary */
 #define DST_WIRE_NOTE_CHOSEN	(1U << 8)	/* it is ready, and the record's successor */
-#define DST_WIRE_NOTE_NAMED	(1U << 12)	/* it is willing, and that successor */
-#define DST_WIRE_NOTE_PREFERRED	(1U << 9)	/* it goes before the others */
+#define DST_WIRE_NOTE_NAMED	(1U << 9)	/* it is willing, and that successor */
+#define DST_WIRE_NOTE_PREFERRED	(1U << 10)	/* it goes before the others */
+#define DST_WIRE_NOTE_NO_WRITES	(1U << 11)	/* it is ready, but would lack min_copies */
 /* From the primary: */
-#define DST_WIRE_NOTE_NEEDED	(1U << 10)	/* some data lacks copies on other machines */
-#define DST_WIRE_NOTE_CHOOSES	(1U << 11)	/* the record names a successor */
+#define DST_WIRE_NOTE_NEEDED	(1U << 12)	/* some data has no copy on other machines */
+#define DST_WIRE_NOTE_FEW_COPIES (1U << 13)	/* some data has fewer than min_copies there */
+#define DST_WIRE_NOTE_CHOOSES	(1U << 14)	/* the record names a successor */
 
 /* The status of a reply is below this. An initiator treats an unknown one as DST_WIRE_EIO. */
 #define DST_WIRE_REPLY_STATUSES	32

@@ -391,6 +391,7 @@ static const struct damage damages[] = {
 	{ AT(nodes[2].flags), 4, 1U << 15, NULL, "unknown flag of a node" },
 	{ AT(nodes[1].outdated), 4, ~0U, NULL, NULL },
 	{ AT(nodes[0].flags), 4, DST_DISK_NODE_BLANK, NULL, NULL },
+	{ AT(nodes[0].flags), 4, DST_DISK_NODE_UNWRITABLE, NULL, NULL },
 	{ AT(nodes[0].gen), 16, 0, NULL, NULL },
 	{ AT(nodes[0].gen.index), 8, 6, NULL, "a node has a newer generation than the volume" },
 	{ AT(nodes[0].gen.term), 8, 9, NULL, "a node has a newer generation than the volume" },

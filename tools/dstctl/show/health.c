@@ -6,6 +6,8 @@
 
 #include "show/show.h"
 
+#define NO_WRITES	"after a failover, writes would wait"
+
 static const char *const health_names[] = { "healthy", "degraded", "down" };
 
 /* Returns the health of a volume that judge_volume() has judged. */
@@ -131,7 +133,8 @@ static bool has_problem(const json_t *volume, const char *code)
 static bool has_standby_problem(const json_t *volume)
 {
 	return has_problem(volume, "no-failover") || has_problem(volume, "no-route") ||
-	       has_problem(volume, "standby-lacks-policy");
+	       has_problem(volume, "standby-lacks-policy") ||
+	       has_problem(volume, "standby-lacks-copies");
 }
 
 static enum health judge(const json_t *volume, const struct tally *tally)
@@ -165,8 +168,7 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 				   has_problem(volume, "no-route") ? "can't reach the primary" :
 				   health == DOWN ? "no primary" :
 				   has_problem(volume, "no-failover") ? "can't take over" :
-				   json_number(volume, "min_copies") > 1 ?
-				   "can take over, but writes then wait if min_copies is not met" :
+				   has_problem(volume, "standby-lacks-copies") ? NO_WRITES :
 				   "ready to take over");
 	if (has_problem(volume, "no-copy-left"))
 		return json_string("its last copy does not work");
@@ -195,6 +197,8 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string("no failover is possible");
 	if (has_problem(volume, "no-route"))
 		return json_string("a standby has no service");
+	if (has_problem(volume, "standby-lacks-copies") && json_is(volume, "state", "active"))
+		return json_string(NO_WRITES);
 	if (tolerated)
 		return survival_text(volume, more);
 	if (json_number(volume, "copies") == 1)

@@ -54,6 +54,17 @@ static void add_common_problems(json_t *volume, const char *who)
 					who, "Check the link and the primary's export",
 					"Or, on a machine that all reach, run"),
 			    "dstctl volume promote %s", name);
+	if (json_flag(volume, "users_outdated"))
+		add_problem(problems, "users-outdated",
+			    "it was started without a quorum while it was open here, and may lack what its users have seen. Requests fail until all have closed it. Unmount it, and mount it again");
+	if (json_flag(volume, "standby_lacks_copies"))
+		add_command(add_problem(problems, "standby-lacks-copies",
+					"%s could take over, but %s. %s. %s", who,
+					"writes would wait then, because of min_copies",
+					"Each extent needs so many copies beside the primary's",
+					"To accept fewer, run on the primary"),
+			    "dstctl volume set %s --param min_copies=%u", name,
+			    (uint32_t)json_number(volume, "min_copies") - 1);
 	if (json_flag(volume, "standby_lacks_policy") && !json_flag(volume, "policy_missing"))
 		add_command(add_problem(problems, "standby-lacks-policy",
 					"%s lacks the policy, so %s. On the standby, run", who,
