@@ -110,6 +110,7 @@ int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
 		.disk = vol->path.disk, .contact = jiffies, .unrivalled = jiffies,
 	};
 	INIT_LIST_HEAD(&att->primary.forward.list);
+	INIT_LIST_HEAD(&att->primary.forward.sessions);
 	get_device(disk_to_dev(vol->path.disk));
 	mutex_lock(&att->lock);
 	att->vol = vol;
@@ -215,8 +216,6 @@ static bool is_cut_off(struct dstb_attachment *att)
 	dstb_locations_entrance(&att->vol->set, home);
 	if (strcmp(home, forward->export)) {
 		dstb_forward_stop(forward);
-		if (!dstb_forward_wait(forward, HZ))
-			return false;
 		forward->export[0] = 0;
 		start_forward(att);
 		WRITE_ONCE(att->vol->members.wish.relocate, true);

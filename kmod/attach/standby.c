@@ -151,7 +151,7 @@ static bool ask_primary(struct dstb_attachment *att, struct dstb_poll *s)
 		return false;
 	/* The primary stays alive, so its nodes count. */
 	dstb_verdict_poll(att, s, 0, false);
-	if (s->outcome != DSTB_ELECTED || dstb_verdict_abstains(att, s))
+	if (s->outcome != DSTB_ELECTED || dstb_verdict_abstains(att))
 		return false;
 	dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 	if (!dstb_proxy_drain(proxy, DSTB_HAND_OVER_WAIT / 2)) {

@@ -55,7 +55,6 @@ static void note_copy(const struct dstb_attachment *att, struct dstb_poll *s,
 		return;
 	}
 	s->own_index = super->index;
-	s->own_copy = true;
 	s->own_in_sync |= flags & DST_DISK_NODE_IN_SYNC;
 }
 
@@ -148,8 +147,24 @@ static bool is_penalized(const struct dstb_standby *standby)
 
 #define NO_ENTRANCE "no export of this machine has a copy, so other standbys could not reach it. Run 'dstctl export add VOLUME none --listen ADDRESS --allow STANDBYS'"
 
+/* As for dstb_locations_entrance(), the disk of a copy need not work. */
+static bool has_entrance(const struct dstb_attachment *att)
+{
+	const struct dstb_record *record = &att->super->label.record;
+	const struct dstb_node_config *node;
+	u32 i;
+
+	for (node = att->cfg->nodes; node < att->cfg->nodes + att->cfg->nr_nodes; node++) {
+		i = dstb_record_find(record, node->id);
+		if (node->path[0] && i < record->nr && !dstb_record_is_witness(record, i) &&
+		    dstb_export_instance_of(att->client.net, dstb_node_export(node)))
+			return true;
+	}
+	return dstb_export_is_diskless(att->client.net, att->client.name);
+}
+
 /* Returns why this machine makes no claim, whatever the nodes say; or NULL. */
-const char *dstb_verdict_abstains(struct dstb_attachment *att, const struct dstb_poll *s)
+const char *dstb_verdict_abstains(struct dstb_attachment *att)
 {
 	struct dstb_standby *standby = &att->standby;
 
@@ -168,8 +183,7 @@ const char *dstb_verdict_abstains(struct dstb_attachment *att, const struct dstb
 		return "a service has failed here lately";
 	if (att->super->mode & DST_DISK_POLICY_VOTES && !has_policy(att))
 		return "the policy of the volume decides about its quorum, and is not loaded";
-	if (att->super->shared && !s->own_copy &&
-	    !dstb_export_is_diskless(att->client.net, att->client.name))
+	if (att->super->shared && !has_entrance(att))
 		return NO_ENTRANCE;
 	return NULL;
 }
@@ -324,7 +338,7 @@ bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s)
 	dstb_verdict_poll(att, s, 0, has_primary);
 	if (sees_two_lineages(att))
 		s->outcome = DSTB_SPLIT_BRAIN;
-	why = dstb_verdict_abstains(att, s);
+	why = dstb_verdict_abstains(att);
 	obstacle = why ? DST_WIRE_NOTE_ABSTAINS : find_obstacle(att, s, has_primary, &text);
 	if (!has_primary && hearing.members && !s->complete && obstacle != DST_WIRE_NOTE_FOREIGN) {
 		text = "it reaches only some nodes, and one of them still hears a primary";

@@ -18,7 +18,6 @@
  * @outcome:	its result
  * @complete:	all nodes count
  * @own_index:	of a node of this machine in the record, or 0
- * @own_copy:	an export of this machine has a copy
  * @own_in_sync: that copy is in sync
  * @has_rival:	so is a copy on a machine other than this one and the primary
  */
@@ -29,13 +28,12 @@ struct dstb_poll {
 	enum dstb_outcome outcome;
 	bool complete;
 	u32 own_index;
-	bool own_copy;
 	bool own_in_sync;
 	bool has_rival;
 };
 
 void dstb_verdict_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms, bool without);
-const char *dstb_verdict_abstains(struct dstb_attachment *att, const struct dstb_poll *s);
+const char *dstb_verdict_abstains(struct dstb_attachment *att);
 bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s);
 u32 dstb_successor_id(const char *machine);
 bool dstb_is_successor(const struct dstb_attachment *att);

@@ -40,8 +40,8 @@ int dstb_export_set_access(struct net *net, const char *name, struct dstb_access
  * @bdev:	its block device
  * @arrivals:	of the writes to @bdev, from all machines
  * @export:	name of the export
- * @sessions:	with the role FORWARD, until their commands have ended
- * @serial:	of the export that has these sessions. It may have been removed
+ * @lineage:	of the volume. Its sessions get that plus 1 as the instance
+ * @sessions:	with the role FORWARD, until their commands have ended; also of a former export
  * @hand_over:	a standby asks for the volume. Must not sleep
  */
 struct dstb_forward {
@@ -50,8 +50,8 @@ struct dstb_forward {
 	struct block_device *bdev;
 	struct dstb_arrivals *arrivals;
 	char export[DSTB_EXPORT_NAME_LEN];
-	u32 sessions;
-	u64 serial;
+	u64 lineage;
+	struct list_head sessions;
 	void (*hand_over)(struct dstb_forward *forward);
 };
 

@@ -3,9 +3,9 @@
  * The primary of a shared volume takes the requests of its standbys. Their sessions have the role
  * FORWARD, and their commands go to the volume instead of the export's disk.
  *
- * Only one export offers a volume. So the claims of that export let a new session of a standby
- * begin only when the commands of its old one have ended (R6). If the export is removed and added
- * again, the new one takes no such session until all commands of the old one have ended.
+ * The volume orders the writes that it has received. So a new session of a standby begins only when
+ * its old one receives no more (R6). Only one export offers a volume, and its claims see to that.
+ * If another export takes its place, that waits for all sessions of the first.
  */
 #include <linux/wait_bit.h>
 #include <net/net_namespace.h>
@@ -70,7 +70,7 @@ void dstb_forward_stop(struct dstb_forward *forward)
  */
 bool dstb_forward_wait(struct dstb_forward *forward, unsigned long timeout)
 {
-	wait_var_event_timeout(forward, !READ_ONCE(forward->sessions), timeout);
+	wait_var_event_timeout(forward, list_empty(&forward->sessions), timeout);
 	guard(mutex)(&dstb_target_lock);
-	return !forward->sessions;
+	return list_empty(&forward->sessions);
 }

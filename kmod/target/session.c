@@ -21,18 +21,30 @@ static DEFINE_MUTEX(hello_lock);
 /* Connections of sessions whose work runs on each CPU. Under dstb_target_lock. */
 static DEFINE_PER_CPU(u32, cpu_conns);
 
+static bool is_deaf(const struct dstb_grant *grant)
+{
+	const struct dstb_tsession *sess = container_of(grant, struct dstb_tsession, grant);
+	const struct dstb_tconn *tc;
+
+	list_for_each_entry(tc, &sess->tconns, list)
+		if (!smp_load_acquire(&tc->deaf)) /* pairs with close_work_fn() */
+			return false;
+	return grant->dead;
+}
+
 static u32 check_forward(const struct dstb_export *exp, const u8 *volume, char *text)
 {
 	const struct dstb_forward *forward = dstb_forward_find(exp, volume);
+	const struct dstb_tsession *sess;
 
 	if (!forward)
 		return dstb_refuse(text, DST_WIRE_ENOTPRIMARY, "the primary is not at export '%s'",
 				   exp->arb.config.name);
 	/* The claims of this export do not know these sessions (R6). */
-	if (forward->sessions && forward->serial != exp->serial)
-		return dstb_refuse(text, DST_WIRE_EBUSY,
-				   "the primary still has requests from before export '%s' was removed",
-				   exp->arb.config.name);
+	list_for_each_entry(sess, &forward->sessions, in_forward)
+		if (sess->export != exp && !is_deaf(&sess->grant))
+			return dstb_refuse(text, DST_WIRE_EBUSY,
+					   "the primary still receives requests at its former export");
 	return DST_WIRE_OK;
 }
 
@@ -66,17 +78,6 @@ static bool is_broken(const struct dstb_grant *grant)
 	return false;
 }
 
-static bool is_deaf(const struct dstb_grant *grant)
-{
-	const struct dstb_tsession *sess = container_of(grant, struct dstb_tsession, grant);
-	const struct dstb_tconn *tc;
-
-	list_for_each_entry(tc, &sess->tconns, list)
-		if (!smp_load_acquire(&tc->deaf)) /* pairs with close_work_fn() */
-			return false;
-	return grant->dead;
-}
-
 const struct dstb_arbiter_ops dstb_target_ops = {
 	.end = dstb_tsession_end,
 	.check = check_claim,
@@ -107,12 +108,10 @@ void dstb_tsession_opened(struct dstb_tsession *sess)
 
 	lockdep_assert_held(&dstb_target_lock);
 	dstb_grant_open(&sess->grant);
-	if (sess->forward) {
-		sess->forward->sessions++;
-		sess->forward->serial = exp->serial;
-	} else {
+	if (sess->forward)
+		list_add(&sess->in_forward, &sess->forward->sessions);
+	else
 		exp->disk_sessions++;
-	}
 	dstb_event_session(exp->net, exp->arb.config.name, "", "open", sess->grant.volume);
 }
 
@@ -122,8 +121,8 @@ static void leave_forward(struct dstb_tsession *sess)
 
 	if (sess->grant.bye_flags & DST_WIRE_F_HAND_OVER && sess->grant.right == DST_RIGHT_TAKEOVER)
 		forward->hand_over(forward);
-	WRITE_ONCE(forward->sessions, forward->sessions - 1);
-	smp_mb(); /* count, then wake */
+	list_del(&sess->in_forward);
+	smp_mb(); /* remove, then wake */
 	wake_up_var(forward);
 }
 

@@ -90,6 +90,7 @@ struct dstb_tsession {
 	struct dstb_grant grant;
 	struct dstb_export *export;
 	struct dstb_forward *forward;	/* with the role FORWARD */
+	struct list_head in_forward;	/* in its sessions, while this one is open */
 	struct block_device *bdev;	/* gets its commands: that of @forward, or of @export */
 	struct dstb_local_session *local; /* NULL for a session with connections */
 	char address[DSTB_ADDR_TEXT];	/* of the peer of its first connection */

@@ -197,14 +197,17 @@ slowest() {
 	sleep 1
 	in_ns a timeout -s KILL 5 dstctl export remove --force a
 	offers a
-	# The standby must not repeat the write while the first attempt can still land (R6).
+	# The standby repeats the write. Its first attempt must not land after a later write (R6).
 	sleep 3
-	tells b "requests that wait: 1"
 	kill -0 "$writer"
 	on a node resume v 0
 	retry 20 not kill -0 "$writer" 2> /dev/null
 	wait "$writer"
+	echo later | dd of="$(device b)" bs=4k seek=3000 conv=sync,nocreat oflag=direct status=none
+	sleep 10
+	on a volume set v --param min_copies=1
 	all_well a b
+	equal block "$(dd if="$(device a)" bs=4k skip=3000 count=1 iflag=direct status=none | tr -d '\0')" later
 	copies_equal
 }
 
