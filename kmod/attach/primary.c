@@ -70,6 +70,25 @@ static void start_forward(struct dstb_attachment *att)
 		dstb_forward_start(&att->primary.forward);
 }
 
+static void open_device(struct dstb_attachment *att)
+{
+	dstb_shared_open(att, att->primary.forward.bdev, att->primary.forward.lineage);
+}
+
+/* The operator has started a lineage on this machine, from disks that have all that it knows. */
+static void follow_own_fork(struct dstb_attachment *att, struct dstb_node_set *set)
+{
+	const struct dstb_record *known = &att->super->label.record;
+
+	guard(spinlock_irq)(&set->lock);
+	att->primary.forward.lineage = set->core->record.forks[0].lineage;
+	if (att->lineage && att->lineage == known->forks[0].lineage + 1 &&
+	    dstb_term_above(0, att->primary.forward.lineage) ==
+	    dstb_term_above(0, set->core->record.gen.term) &&
+	    dstb_record_relate(known, &set->core->record) == DSTB_ANCESTOR)
+		att->lineage = att->primary.forward.lineage + 1;
+}
+
 static int share(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 {
 	struct dstb_forward *forward = &att->primary.forward;
@@ -77,14 +96,14 @@ static int share(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 
 	if (err || !att->proxy)
 		return err;
-	dstb_proxy_shut(att->proxy, DSTB_PROXY_HOLDS);
+	dstb_shared_hold(att);
 	dstb_proxy_disconnect(att->proxy, 0);
 	forward->client = &att->vol->set.client;
 	forward->bdev = att->primary.disk->part0;
 	forward->arrivals = &att->proxy->arrivals;
 	forward->hand_over = hand_over_fn;
 	start_forward(att);
-	dstb_proxy_open(att->proxy, forward->bdev);
+	open_device(att);
 	return dstb_shared_show(att, extack);
 }
 
@@ -121,6 +140,7 @@ int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
 		.failed = att->standby.failed, .routed = jiffies,
 	};
 	mutex_unlock(&att->lock);
+	follow_own_fork(att, &vol->set);
 	remember(att);
 	err = share(att, extack);
 	percpu_ref_put(&vol->users);
@@ -159,8 +179,8 @@ void dstb_primary_end(struct dstb_attachment *att, enum dstb_stop how, const cha
 	struct dstb_volume *vol = att->vol;
 
 	dstb_forward_stop(&att->primary.forward);
-	if (att->proxy && dstb_proxy_is_open(att->proxy))
-		dstb_proxy_shut(att->proxy, DSTB_PROXY_HOLDS);
+	if (att->proxy)
+		dstb_shared_hold(att);
 	/* Requests that wait for a node or a quorum would keep any other stop waiting. */
 	if (att->proxy && how != DSTB_STOP_FORCE &&
 	    !(dstb_forward_wait(&att->primary.forward, HZ) && dstb_proxy_drain(att->proxy, HZ)))
@@ -191,13 +211,13 @@ static bool pause_requests(struct dstb_attachment *att)
 {
 	unsigned long end = jiffies + DSTB_HAND_OVER_WAIT;
 
-	dstb_proxy_shut(att->proxy, DSTB_PROXY_HOLDS);
+	dstb_shared_hold(att);
 	dstb_forward_stop(&att->primary.forward);
 	if (dstb_proxy_drain(att->proxy, DSTB_HAND_OVER_WAIT) &&
 	    dstb_forward_wait(&att->primary.forward, max_t(long, end - jiffies, 1)))
 		return true;
 	start_forward(att);
-	dstb_proxy_open(att->proxy, att->primary.forward.bdev);
+	open_device(att);
 	return false;
 }
 
@@ -311,6 +331,8 @@ unsigned long dstb_primary_step(struct dstb_attachment *att)
 	remember(att);
 	why = check(att);
 	if (att->proxy && !why) {
+		if (att->proxy->gate == DSTB_PROXY_FAILS)
+			open_device(att);
 		dstb_shared_show(att, NULL);
 		hand_over = (test_bit(DSTB_ASK_HAND_OVER, &att->requests) || is_cut_off(att)) &&
 			    !READ_ONCE(vol->path.suspended) && pause_requests(att);

@@ -46,6 +46,48 @@ int dstb_shared_show(struct dstb_attachment *att, struct netlink_ext_ack *extack
 	return 0;
 }
 
+/* Lets the requests wait for the next route, unless they fail. */
+void dstb_shared_hold(struct dstb_attachment *att)
+{
+	if (dstb_proxy_is_open(att->proxy))
+		dstb_proxy_shut(att->proxy, DSTB_PROXY_HOLDS);
+}
+
+/* Returns true until all users of an earlier lineage have closed the device. */
+static bool keeps_failing(struct dstb_attachment *att)
+{
+	struct dstb_proxy *proxy = att->proxy;
+
+	if (proxy->gate == DSTB_PROXY_FAILS && !READ_ONCE(proxy->device.openers)) {
+		att->lineage = 0;
+		dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
+	}
+	return proxy->gate == DSTB_PROXY_FAILS;
+}
+
+/**
+ * dstb_shared_open() - send the requests to a primary
+ * @att:	the attachment; its proxy is shut
+ * @bdev:	as for dstb_proxy_open()
+ * @lineage:	of that primary
+ *
+ * Another lineage may lack writes that the users of the device have made or read. They must not go
+ * on as if nothing had happened (R8). So all requests fail until they have closed it.
+ *
+ * Context: process, with the step_lock. May sleep.
+ * Return: false if the requests fail.
+ */
+bool dstb_shared_open(struct dstb_attachment *att, struct block_device *bdev, u64 lineage)
+{
+	if (att->lineage && att->lineage != lineage + 1 && READ_ONCE(att->proxy->device.openers))
+		dstb_proxy_shut(att->proxy, DSTB_PROXY_FAILS);
+	if (keeps_failing(att))
+		return false;
+	att->lineage = lineage + 1;
+	dstb_proxy_open(att->proxy, bdev);
+	return true;
+}
+
 static bool has_ended(const struct dstb_attachment *att)
 {
 	const struct dstb_node *node = att->proxy->node;
@@ -74,14 +116,15 @@ static bool may_be_primary(struct dstb_attachment *att, u32 i)
 	       k < record->nr && !dstb_record_is_witness(record, k);
 }
 
-static void try_route(struct dstb_proxy *proxy, const struct dstb_node_config *to)
+static void try_route(struct dstb_attachment *att, const struct dstb_node_config *to)
 {
+	struct dstb_proxy *proxy = att->proxy;
 	struct netlink_ext_ack extack = {};
 	int err = dstb_proxy_connect(proxy, to, &extack);
 
-	if (!err)
-		dstb_proxy_open(proxy, NULL);
-	else if (err != -EREMOTE)
+	if (!err && !dstb_shared_open(att, NULL, proxy->node->ops->instance(proxy->node) - 1))
+		dstb_proxy_disconnect(proxy, 0);
+	else if (err && err != -EREMOTE)
 		dstb_proxy_set_why(proxy, extack._msg ?: "can't connect");
 }
 
@@ -112,7 +155,7 @@ static void try_entrance(struct dstb_attachment *att)
 		return;
 	dstb_location_to_addr(&att->super->primary_at, att->cfg->key, &to->addr);
 	strscpy(to->export, att->super->primary_at.export);
-	try_route(att->proxy, to);
+	try_route(att, to);
 }
 
 /* Keeps the requests of a standby going to the primary. Sleeps for a handshake at times. */
@@ -126,11 +169,13 @@ void dstb_shared_step(struct dstb_attachment *att)
 		dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 		dstb_proxy_disconnect(proxy, 0);
 	}
+	if (keeps_failing(att))
+		return;
 	/* To ask the copies is quicker than to wait for the record of a new primary. */
-	for (i = 0; i < att->cfg->nr_nodes && !dstb_proxy_is_open(proxy); i++)
+	for (i = 0; i < att->cfg->nr_nodes && proxy->gate == DSTB_PROXY_HOLDS; i++)
 		if (may_be_primary(att, i))
-			try_route(proxy, &att->cfg->nodes[i]);
-	if (!dstb_proxy_is_open(proxy))
+			try_route(att, &att->cfg->nodes[i]);
+	if (proxy->gate == DSTB_PROXY_HOLDS)
 		try_entrance(att);
 	if (dstb_proxy_is_open(proxy))
 		dstb_shared_show(att, &extack);

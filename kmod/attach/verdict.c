@@ -274,7 +274,7 @@ static u16 describe(struct dstb_attachment *att, u16 obstacle, bool hears, bool 
 	struct dstb_standby *standby = &att->standby;
 	u16 notes = obstacle;
 
-	if (!att->proxy || dstb_proxy_is_open(att->proxy) || !hears ||
+	if (!att->proxy || READ_ONCE(att->proxy->gate) != DSTB_PROXY_HOLDS || !hears ||
 	    time_before(standby->routed, att->since))
 		standby->routed = jiffies;
 	if (jiffies - standby->routed > ROUTE_TIME)

@@ -110,6 +110,8 @@ static int put_attached(struct sk_buff *skb, const struct dstb_attachment *att)
 	const struct dstb_proxy *proxy = att->proxy;
 
 	return (proxy ? put_device_of(skb, &proxy->device, READ_ONCE(proxy->device.disk)) : 0) ?:
+	       put_flag(skb, DST_A_VOLUME_USERS_OUTDATED,
+			att->super && proxy && READ_ONCE(proxy->gate) == DSTB_PROXY_FAILS) ?:
 	       put_flag(skb, DST_A_VOLUME_ATTACHED, att->super) ?:
 	       put_flag(skb, DST_A_VOLUME_PREFER, att->cfg->prefer) ?:
 	       nla_put_string(skb, DST_A_VOLUME_KEY, att->cfg->key);

@@ -264,7 +264,7 @@ struct dst_wire_hello {
  * @max_discard: in sectors; 0: no DISCARD
  * @max_write_zeroes: in sectors; 0: no WRITE_ZEROES
  * @instance:	random, not 0; new with each start of the export. After a change, the device may
- *		have lost its volatile cache
+ *		have lost its volatile cache. With DST_WIRE_FORWARD: the volume's lineage plus 1
  * @volume:	uuid of the exported volume with DST_WIRE_DEV_VOLUME
  * @machine:	the same for exports that fail together, until the next boot; 0: not known
  */

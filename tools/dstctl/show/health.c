@@ -141,6 +141,8 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 {
 	bool degraded = json_is(volume, "state", "degraded");
 
+	if (json_flag(volume, "users_outdated"))
+		return DOWN;
 	if (json_is(volume, "state", "standby"))
 		return !json_flag(volume, "has_primary") ? DOWN :
 		       has_standby_problem(volume) || tally->missing ||
@@ -161,6 +163,8 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 {
 	const char *more = health == DEGRADED ? " more" : "";
 
+	if (json_flag(volume, "users_outdated"))
+		return json_string("its users must close it");
 	if (health != DOWN && has_problem(volume, "requests-failed"))
 		return json_string("requests have failed");
 	if (json_is(volume, "state", "standby"))
