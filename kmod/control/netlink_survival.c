@@ -13,7 +13,7 @@ static bool takes_extents(const struct dstb_node *node)
 }
 
 /* Returns the slots of node @i. With @machine, those of the machine whose first node it is. */
-static u32 usable_slots(const struct dstb_node_set *set, u32 i, bool machine)
+static u64 usable_slots(const struct dstb_node_set *set, u32 i, bool machine)
 {
 	u64 slots = 0;
 	u32 k;
@@ -26,21 +26,45 @@ static u32 usable_slots(const struct dstb_node_set *set, u32 i, bool machine)
 		if (takes_extents(set->nodes[k]))
 			slots += dstb_geometry_slots(&set->map.geo, set->nodes[k]->data_sectors);
 	}
-	return min_t(u64, slots, set->map.geo.nr_extents);
+	return slots;
 }
 
-/* This counts only slots. A policy may also need them in a certain zone. */
+/* Returns the slots of the zone of node @i. Sets @first if no earlier node is in it. */
+static u64 zone_slots(const struct dstb_node_set *set, u32 i, bool *first)
+{
+	u64 slots = 0;
+	u32 k;
+
+	*first = true;
+	for (k = 0; k < set->nr_data; k++) {
+		if (set->nodes[k]->config.zone != set->nodes[i]->config.zone)
+			continue;
+		*first &= k >= i;
+		if (takes_extents(set->nodes[k]))
+			slots += dstb_geometry_slots(&set->map.geo, set->nodes[k]->data_sectors);
+	}
+	return slots;
+}
+
+/* A node, a zone, and with @machine a machine, each take at most one copy of an extent. */
 static bool has_room_to_heal(const struct dstb_node_set *set, bool machine)
 {
-	u32 largest = 0, slots, i;
-	u64 total = 0;
+	u64 extents = set->map.geo.nr_extents, total = 0, largest = 0, own, zone;
+	bool first;
+	u32 i;
 
 	for (i = 0; i < set->nr_data; i++) {
-		slots = usable_slots(set, i, machine);
-		largest = max(largest, slots);
-		total += slots;
+		own = usable_slots(set, i, machine);
+		if (!set->nodes[i]->config.zone) {
+			total += min(own, extents);
+			largest = max(largest, min(own, extents));
+			continue;
+		}
+		zone = zone_slots(set, i, &first);
+		total += first ? min(zone, extents) : 0;
+		largest = max(largest, min(zone, extents) - min(zone - min(own, zone), extents));
 	}
-	return total - largest >= (u64)set->map.geo.nr_extents * set->map.geo.copies;
+	return total - largest >= extents * set->map.geo.copies;
 }
 
 /* Returns the sectors that have two copies on one machine, although another machine has none. */
@@ -71,17 +95,23 @@ int dstb_netlink_put_survival(struct sk_buff *skb, const struct dstb_node_set *s
 	       nla_put_u32(skb, DST_A_VOLUME_SPARE_VOTES, dstb_core_spare_votes(set->core));
 }
 
-/* A witness has no zone. It is in that of its machine. */
+/* A node without a zone is in that of its machine. If that has none, a witness may be in any. */
 static bool is_in_zone(const struct dstb_node_set *set, u32 i, u32 zone)
 {
+	const struct dstb_node *node = set->nodes[i];
+	bool unknown = node->config.witness;
 	u32 k;
 
-	for (k = 0; k < set->nr_data; k++)
-		if (set->nodes[k]->config.zone == zone &&
-		    (k == i || (!set->nodes[i]->config.zone && !set->nodes[i]->disk.here &&
-				dstb_record_same_machine(&set->core->record, i, k))))
+	if (node->config.zone || node->disk.here)
+		return node->config.zone == zone;
+	for (k = 0; k < set->nr_nodes; k++) {
+		if (k == i || !dstb_record_same_machine(&set->core->record, i, k))
+			continue;
+		if (set->nodes[k]->config.zone == zone)
 			return true;
-	return false;
+		unknown &= set->nodes[k]->config.witness && !set->nodes[k]->config.zone;
+	}
+	return unknown;
 }
 
 /* Returns true if the volume needs the nodes of @zone; without one, those of the node's machine. */

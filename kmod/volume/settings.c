@@ -282,7 +282,41 @@ int dstb_volume_set(struct dstb_volume *vol, const struct dstb_settings *setting
 
 /* ---- nodes ---- */
 
-static int configure(struct dstb_relayout *r, const struct dstb_node *node, const u32 *zone,
+struct witness_zone {
+	struct dstb_node *node;
+	u32 zone;
+	bool done;
+};
+
+static void set_witness_zone(void *arg)
+{
+	struct witness_zone *c = arg;
+	struct dstb_members *members = dstb_members_of(c->node->set);
+
+	if (!dstb_commit_may_amend(members))
+		return;
+	members->super->nodes[c->node->index].zone = c->zone;
+	WRITE_ONCE(c->node->config.zone, c->zone);
+	members->amended = true;
+	c->done = dstb_commit(members);
+}
+
+/* No policy sees a witness. Its zone only tells what the volume survives. */
+static int configure_witness(struct dstb_relayout *r, struct dstb_node *node, const u32 *zone,
+			     u32 weight)
+{
+	struct witness_zone c = { node, zone ? *zone : 0, r->effect->dry_run };
+
+	if (weight || !zone)
+		return dstb_error(r->extack, -EINVAL,
+				  "node %u is a witness. Only a node with data has a weight",
+				  node->index);
+	if (!c.done)
+		dstb_meta_call(&node->set->meta_wq, set_witness_zone, &c);
+	return c.done ? 0 : dstb_commit_refuse(node->set, r->extack);
+}
+
+static int configure(struct dstb_relayout *r, struct dstb_node *node, const u32 *zone,
 		     u32 weight)
 {
 	struct dstb_layout_node *drafted;
@@ -290,9 +324,7 @@ static int configure(struct dstb_relayout *r, const struct dstb_node *node, cons
 	int err;
 
 	if (node->config.witness)
-		return dstb_error(r->extack, -EINVAL,
-				  "node %u is a witness. Only a node with data has a zone and a weight",
-				  node->index);
+		return configure_witness(r, node, zone, weight);
 	err = dstb_relayout_begin(r);
 	if (err)
 		return err;

@@ -193,6 +193,17 @@ int report_plan(const struct context *ctx, const char *name, const struct dst_pl
 	return 0;
 }
 
+static void print_nothing_to_copy(const struct context *ctx, const char *name)
+{
+	json_t *volumes = running_status(ctx, name);
+	char why[MESSAGE_SIZE];
+
+	printf("%s: nothing to copy\n", name);
+	if (explain_crowded(json_array_get(volumes, 0), why))
+		warn("warning: %s", why);
+	json_decref(volumes);
+}
+
 int volume_rebalance(struct context *ctx)
 {
 	DST_OPTS(dst_plan, plan);
@@ -214,7 +225,7 @@ int volume_rebalance(struct context *ctx)
 		return refused(ctx);
 	if (!opts.pause && !opts.end) {
 		if (!plan.to_copy && !opts.dry_run && !ctx->json)
-			printf("%s: nothing to copy\n", name);
+			print_nothing_to_copy(ctx, name);
 		return report_plan(ctx, name, &plan, NO_NODE, json_pack("{s:s}", "started", name));
 	}
 	if (ctx->json)

@@ -154,7 +154,8 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 		return DOWN;
 	if (json_number(volume, "differing") || json_number(volume, "unreadable") ||
 	    json_number(volume, "failed_writes") || tally->full ||
-	    json_number(volume, "lost_extents") || has_standby_problem(volume))
+	    json_number(volume, "lost_extents") || has_standby_problem(volume) ||
+	    has_problem(volume, "copies-moving-apart"))
 		return DEGRADED;
 	return degraded || tally->missing > tally->joining ? DEGRADED : HEALTHY;
 }

@@ -76,18 +76,32 @@ static bool needs_healing(const json_t *volume)
 	return false;
 }
 
-/* Returns true if the nodes that are not lost have slots for all copies. This ignores zones. */
+/* Returns the slots of a node that is not lost; for the first one of a zone, those of all. */
+static uint64_t working_slots(const json_t *volume, const json_t *node)
+{
+	uint64_t zone = json_number(node, "zone"), slots = 0;
+	const json_t *other;
+	size_t i;
+
+	if (zone && !is_first_of(volume, node, "zone"))
+		return 0;
+	for_each_node(volume, i, other)
+		if ((other == node || (zone && json_number(other, "zone") == zone)) &&
+		    !is_lost(other) && !json_flag(other, "witness"))
+			slots += json_number(other, "size") / json_number(volume, "extent_size");
+	return slots;
+}
+
+/* Returns true if the nodes that are not lost have slots for all copies, in different zones. */
 static bool others_have_room(const json_t *volume)
 {
-	uint64_t extent = json_number(volume, "extent_size"), room = 0, slots;
-	uint64_t extents = count_extents(volume);
+	uint64_t extents = count_extents(volume), room = 0, slots;
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
 	size_t i;
 
-	for (i = 0; extent && (node = json_array_get(nodes, i)); i++) {
-		slots = json_number(node, "size") / extent;
-		if (!is_lost(node) && !json_flag(node, "witness"))
-			room += slots < extents ? slots : extents;
+	for (i = 0; extents && (node = json_array_get(nodes, i)); i++) {
+		slots = working_slots(volume, node);
+		room += slots < extents ? slots : extents;
 	}
 	return room >= extents * json_number(volume, "copies");
 }

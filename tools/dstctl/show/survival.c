@@ -89,7 +89,8 @@ static const char *survey(const json_t *volume, const char *domain, json_t *need
 		return "none";
 	if (!zones && json_number(volume, "failover_ms"))
 		return stops || *json_text(volume, "no_failover") ? "other" : "any";
-	return own ? "other" : "any";
+	/* A primary without a disk is in some zone, too. */
+	return own || json_number(volume, "failover_ms") ? "other" : "any";
 }
 
 /* Adds "survives" to the volume of a primary. Without @sure, a node is failing just now. */
