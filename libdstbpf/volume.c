@@ -14,6 +14,7 @@ struct node_spec {
 	struct dsti_place place;
 	uint32_t weight;
 	uint32_t zone;
+	bool credible;
 	bool witness;
 };
 
@@ -82,6 +83,7 @@ int dst_volume_spec__add_node(struct dst_volume_spec *spec, const char *where,
 	node->weight = known.weight;
 	node->zone = known.zone;
 	node->witness = known.witness;
+	node->credible = known.credible;
 	spec->nr_nodes++;
 	return 0;
 }
@@ -129,6 +131,7 @@ static bool put_node(struct nlmsghdr *nlh, size_t size, const struct node_spec *
 		return false;
 	if ((node->weight && !mnl_attr_put_u32_check(nlh, size, DST_A_NODE_WEIGHT, node->weight)) ||
 	    (node->zone && !mnl_attr_put_u32_check(nlh, size, DST_A_NODE_ZONE, node->zone)) ||
+	    (node->credible && !mnl_attr_put_check(nlh, size, DST_A_NODE_CREDIBLE, 0, NULL)) ||
 	    (node->witness && !mnl_attr_put_check(nlh, size, DST_A_NODE_WITNESS, 0, NULL)))
 		return false;
 	mnl_attr_nest_end(nlh, nest);

@@ -18,11 +18,12 @@
 #define PLACE (BIT(DST_A_NODE_PATH) | BIT(DST_A_NODE_ADDR) | BIT(DST_A_NODE_EXPORT))
 #define SETTINGS (BIT(DST_A_NODE_WEIGHT) | BIT(DST_A_NODE_ZONE))
 #define LAYOUT (SETTINGS | BIT(DST_A_NODE_WITNESS))
+#define CREDIBLE BIT_ULL(DST_A_NODE_CREDIBLE)
 #define INDEX BIT(DST_A_NODE_INDEX)
 static_assert(DST_A_NODE_MAX < 64);
 
 /* Parses a node, and refuses attributes outside @allowed. @index is for the error message. */
-static int parse_attrs(const struct nlattr *nest, u32 index, u32 allowed, struct nlattr **tb,
+static int parse_attrs(const struct nlattr *nest, u32 index, u64 allowed, struct nlattr **tb,
 		       struct netlink_ext_ack *extack)
 {
 	int i, err;
@@ -73,9 +74,10 @@ static void parse_layout(struct nlattr **tb, struct dstb_node_config *node)
 	node->weight = dstb_netlink_u32(tb[DST_A_NODE_WEIGHT], 100);
 	node->zone = dstb_netlink_u32(tb[DST_A_NODE_ZONE], 0);
 	node->witness = nla_get_flag(tb[DST_A_NODE_WITNESS]);
+	node->credible = nla_get_flag(tb[DST_A_NODE_CREDIBLE]);
 }
 
-static int parse_node(const struct nlattr *nest, u32 allowed, struct dstb_volume_config *cfg,
+static int parse_node(const struct nlattr *nest, u64 allowed, struct dstb_volume_config *cfg,
 		      struct netlink_ext_ack *extack)
 {
 	u32 index = cfg->nr_nodes;
@@ -109,7 +111,7 @@ int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume
 		if (cfg->nr_nodes == DSTB_MAX_NODES)
 			return dstb_attr_error(info->extack, attr, -E2BIG, "more than %u nodes",
 					       DSTB_MAX_NODES);
-		err = parse_node(attr, assemble ? PLACE : PLACE | LAYOUT, cfg, info->extack);
+		err = parse_node(attr, PLACE | (assemble ? CREDIBLE : LAYOUT), cfg, info->extack);
 		if (err)
 			return err;
 		cfg->nr_nodes++;
@@ -120,7 +122,7 @@ int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume
 /* ---- commands that change a node ---- */
 
 /* Parses the only node of a request into @tb. */
-static int parse_one(struct genl_info *info, u32 allowed, struct nlattr **tb)
+static int parse_one(struct genl_info *info, u64 allowed, struct nlattr **tb)
 {
 	const struct nlattr *attr;
 	int rem, nr = 0;
@@ -139,7 +141,7 @@ static int parse_one(struct genl_info *info, u32 allowed, struct nlattr **tb)
  * ERR_PTR. @tb gets its attributes: the index, and those in @allowed. With PLACE, @cfg gets the
  * location of a new disk.
  */
-static struct dstb_volume *get_node(struct genl_info *info, u32 allowed, struct nlattr **tb,
+static struct dstb_volume *get_node(struct genl_info *info, u64 allowed, struct nlattr **tb,
 				    struct dstb_node_ref *ref, struct dstb_node_config *cfg)
 {
 	const struct nlattr *nest = info->attrs[DST_A_VOLUME_NODE];

@@ -42,6 +42,7 @@ struct netlink_ext_ack;
  * @dev:	the device number of @path, from dstb_node_lookup_dev(); 0: not looked up
  * @id:		the member that is expected here; 0 if that is not known
  * @learned:	the superblocks have named this location, not the operator
+ * @credible:	the operator knows it as a copy, so its word on the other nodes needs no second one
  * @weight:	relative share of data
  * @zone:	failure domain
  * @witness:	votes, holds no data; such nodes come last
@@ -54,6 +55,7 @@ struct dstb_node_config {
 	dev_t dev;
 	u64 id;
 	bool learned;
+	bool credible;
 	u32 weight;
 	u32 zone;
 	bool witness;

@@ -277,11 +277,12 @@ static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *clien
 
 /*
  * Returns what the word of node @i counts among @nr known ones. A disk of this machine is credible.
- * Any other node needs a second one, unless there are only two.
+ * So is one that this machine has saved as a copy. Any other node needs a second one, unless there
+ * are only two.
  */
 static inline u32 dstb_credit(const struct dstb_volume_config *cfg, u32 nr, u32 i)
 {
-	return nr <= 2 || cfg->nodes[i].path[0] ? DSTB_CREDIBLE : 1;
+	return nr <= 2 || cfg->nodes[i].path[0] || cfg->nodes[i].credible ? DSTB_CREDIBLE : 1;
 }
 
 /* Describes a node with data to the policy. */

@@ -332,7 +332,10 @@ struct dst_node_opts {
 	bool may_be_absent;	/* for dst_volume__assemble(): if this absolute path does not exist
 				 * yet, the node is used when it appears
 				 */
-	bool reserved[sizeof(size_t) - 2];
+	bool credible;		/* for dst_volume__attach(): it is known to have been a copy, so its
+				 * word on where the other nodes are needs no second one
+				 */
+	bool reserved[sizeof(size_t) - 3];
 };
 
 /**

@@ -93,6 +93,9 @@ int follow_node(const struct context *ctx, const char *volume, uint32_t index, b
 bool is_own_disk(const struct context *ctx, const char *volume, uint32_t index, const char *path);
 
 /* own_nodes.c */
+json_t *own_exports(const struct context *ctx, const char *volume, bool original);
+const char *own_exports_text(const struct context *ctx, const char *volume,
+			     char buf[static MESSAGE_SIZE]);
 int add_own_exports(const struct context *ctx, const char *volume, struct dst_volume_spec *spec,
 		    size_t *found);
 int check_not_exported(const struct context *ctx, const char *node);

@@ -387,20 +387,33 @@ static int create_raw(const struct context *ctx, struct saved *item, struct dst_
 	return err ? failed(ctx, item) : 0;
 }
 
-/* One node is enough, so a host that can't be looked up is left out. */
+/*
+ * One node is enough, so a host that can't be looked up is left out. A disk of this machine may
+ * have become a node after the save.
+ */
 static int attach(const struct context *ctx, struct saved *item, const struct dst_volume_opts *opts)
 {
 	DST_OPTS(dst_volume_attach_opts, how, .unattended = true);
 	const json_t *nodes = json_object_get(item->json, "nodes");
 	struct dst_volume_spec *spec;
+	json_t *own, *where;
 	size_t i;
 	int err;
 
 	if (dst_volume_spec__new(ctx->dst, item->name, NULL, opts, &spec))
 		return failed(ctx, item);
-	for (i = 0; i < json_array_size(nodes); i++)
+	own = own_exports(ctx, item->name, true);
+	json_array_foreach(own, i, where)
+		if (!json_find(nodes, "where", json_string_value(where)))
+			dst_volume_spec__add_node(spec, json_string_value(where), NULL);
+	json_decref(own);
+	for (i = 0; i < json_array_size(nodes); i++) {
+		DST_OPTS(dst_node_opts, saved,
+			 .credible = !json_flag(json_array_get(nodes, i), "witness"));
+
 		if (*saved_place(nodes, i) && !is_device_path(saved_place(nodes, i)))
-			dst_volume_spec__add_node(spec, saved_place(nodes, i), NULL);
+			dst_volume_spec__add_node(spec, saved_place(nodes, i), &saved);
+	}
 	err = dst_volume__attach(ctx->dst, spec, &how);
 	dst_volume_spec__free(spec);
 	if (err == -EREMCHG)

@@ -11,44 +11,87 @@
 
 struct search {
 	const char *volume;
-	struct dst_volume_spec *spec;
-	size_t found;
+	bool original;
+	json_t *found;
 };
 
-static bool read_name(const char *path, void *name)
+struct identity {
+	char volume[32];
+	char export[DST_EXPORT_NAME_MAX + 1];
+};
+
+static bool read_identity(const char *path, void *arg)
 {
 	struct dstb_super *super = malloc(sizeof(*super));
 	bool valid = super && disk_read_super(path, super) == DSTB_DISK_VALID;
+	struct identity *disk = arg;
 
-	if (valid)
-		strcpy(name, super->name);
+	if (valid) {
+		strcpy(disk->volume, super->name);
+		strcpy(disk->export, super->nodes[super->index].location.export);
+	}
 	free(super);
 	return valid;
 }
 
 static int add_if_node(const struct dst_export_info *info, void *arg)
 {
-	char name[32] = "", where[DST_EXPORT_NAME_MAX + sizeof("export:")];
 	struct search *search = arg;
+	struct identity disk = { "", "" };
 
-	if (info->read_only || !probe_with_timeout(info->device, read_name, name, sizeof(name)) ||
-	    strcmp(name, search->volume))
-		return 0;
-	search->found++;
-	snprintf(where, sizeof(where), "export:%s", info->name);
-	return dst_volume_spec__add_node(search->spec, where, NULL);
+	if (!info->read_only &&
+	    probe_with_timeout(info->device, read_identity, &disk, sizeof(disk)) &&
+	    !strcmp(disk.volume, search->volume) &&
+	    (!search->original || !strcmp(disk.export, info->name)))
+		json_array_append_new(search->found, json_sprintf("export:%s", info->name));
+	return 0;
+}
+
+/*
+ * Returns the exports of this machine that are nodes of @volume, as an array of "export:NAME". With
+ * @original, each must have the name that its disk has stored, which a snapshot does not. Returns
+ * NULL after an error of the library.
+ */
+json_t *own_exports(const struct context *ctx, const char *volume, bool original)
+{
+	struct search search = { volume, original, json_array() };
+
+	if (!dst_export__for_each(ctx->dst, NULL, add_if_node, &search))
+		return search.found;
+	json_decref(search.found);
+	return NULL;
 }
 
 /* Adds the exports of this machine that are nodes of @volume, and counts them in @found. */
 int add_own_exports(const struct context *ctx, const char *volume, struct dst_volume_spec *spec,
 		    size_t *found)
 {
-	struct search search = { volume, spec, 0 };
+	json_t *exports = own_exports(ctx, volume, false), *where;
+	int err = exports ? 0 : -1;
+	size_t i;
 
-	if (dst_export__for_each(ctx->dst, NULL, add_if_node, &search))
-		return refused(ctx);
-	*found = search.found;
-	return 0;
+	*found = json_array_size(exports);
+	json_array_foreach(exports, i, where)
+		err = err ? err : dst_volume_spec__add_node(spec, json_string_value(where), NULL);
+	json_decref(exports);
+	return err ? refused(ctx) : 0;
+}
+
+/* Returns a sentence that lists these exports, with a full stop before it; or "". */
+const char *own_exports_text(const struct context *ctx, const char *volume,
+			     char buf[static MESSAGE_SIZE])
+{
+	json_t *exports = own_exports(ctx, volume, false), *where;
+	size_t len = 0, i;
+
+	*buf = '\0';
+	json_array_foreach(exports, i, where)
+		if (len < MESSAGE_SIZE)
+			len += (size_t)snprintf(buf + len, MESSAGE_SIZE - len, "%s %s",
+						i ? "" : ". The nodes of this machine are:",
+						json_string_value(where));
+	json_decref(exports);
+	return buf;
 }
 
 static int refuse_if_held(const struct dst_export_info *info, void *path)
