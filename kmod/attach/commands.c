@@ -104,7 +104,7 @@ static int assemble_attached(struct dstb_attachment *att, struct dstb_volume_con
 	cfg->grace_given = att->cfg->grace_given;
 	if (!cfg->key[0])
 		strscpy(cfg->key, att->cfg->key);
-	if (cfg->risk == DSTB_RISK_DEGRADED)
+	if (cfg->risk)
 		add_absent(att, cfg);
 	err = dstb_volume_make(att->client.net, cfg, true, volp, extack);
 	if (err)

@@ -256,6 +256,19 @@ static bool serves_any(const struct dstb_node_set *set)
 	return false;
 }
 
+/* Returns true if a node with current data is away. Without one, no standby could serve more. */
+static bool misses_current(const struct dstb_node_set *set)
+{
+	const struct dstb_member *m = set->core->members;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		if (m[i].link != DSTB_LINK_READY && !(m[i].marks & DSTB_MARK_ABANDONED) &&
+		    (m[i].data == DSTB_DATA_IN_SYNC || m[i].rank))
+			return true;
+	return false;
+}
+
 /*
  * An assembly needs a copy of each extent. So a primary keeps the part that it has, unless a
  * standby has all data after it has read all nodes again.
@@ -268,7 +281,7 @@ static bool has_enough_data(struct dstb_attachment *att)
 	guard(spinlock_irq)(&set->lock);
 	if (!serves_any(set))
 		return false;
-	if (alone || !dstb_core_count_unavailable(set->core))
+	if (alone || !misses_current(set) || !dstb_core_count_unavailable(set->core))
 		att->primary.unrivalled = jiffies;
 	return jiffies - att->primary.unrivalled < 2 * DSTB_READ_AGAIN;
 }
