@@ -95,7 +95,10 @@ static int assemble_attached(struct dstb_attachment *att, struct dstb_volume_con
 	enum dstb_open_mode mode = cfg->opts.open_mode;
 	int err;
 
-	if (att->vol || test_bit(DSTB_ASK_END, &att->requests))
+	if (att->vol)
+		return dstb_error(extack, -EEXIST, "volume '%s' already runs on this machine",
+				  cfg->name);
+	if (test_bit(DSTB_ASK_END, &att->requests))
 		return dstb_error(extack, -EEXIST, "volume name '%s' is taken", cfg->name);
 	cfg->holder = &att->holder;
 	cfg->uuid = att->client.uuid;
@@ -340,6 +343,8 @@ static bool wait_for_role(struct dstb_attachment *att, bool primary, int request
 	return true;
 }
 
+static const char no_such_standby[] = "no standby that is ready has that name";
+
 /* Names the successor in the record; NULL for any. Returns why it could not take over, or NULL. */
 static const char *offer(struct dstb_attachment *att, const char *to, bool force)
 {
@@ -356,7 +361,7 @@ static const char *offer(struct dstb_attachment *att, const char *to, bool force
 		dstb_nodes_kick_commit(&vol->set);
 	why = force ? NULL : dstb_verdict_heard(&vol->set);
 	if (!why && to && !(dstb_watch_standbys(&vol->set).notes & wanted))
-		why = "none that is ready has that host name, or that address without a port";
+		why = no_such_standby;
 	percpu_ref_put(&vol->users);
 	return why;
 }
@@ -370,9 +375,15 @@ static int find_successor(struct dstb_attachment *att, const char *to, bool forc
 
 	while ((why = offer(att, to, force)))
 		if (time_after(jiffies, end) || msleep_interruptible(50))
-			return dstb_error(extack, -ENOLINK,
-					  "no standby would take over if this machine failed: %s. See 'dstctl status %s' on each machine%s",
-					  why, att->client.name, force ? "" : ", or use --force");
+			break;
+	if (why == no_such_standby)
+		return dstb_error(extack, -ENOLINK,
+				  "%s. Give its host name, or its address without a port. 'dstctl status %s' on that machine says whether it is ready",
+				  why, att->client.name);
+	if (why)
+		return dstb_error(extack, -ENOLINK,
+				  "no standby would take over if this machine failed: %s. See 'dstctl status %s' on each machine%s",
+				  why, att->client.name, force ? "" : ", or use --force");
 	return 0;
 }
 

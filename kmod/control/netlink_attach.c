@@ -182,7 +182,10 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 {
 	const struct dstb_super *super = att->super;
 	const struct dstb_volume_config *cfg = att->cfg;
-	bool served = !super->shared || (att->proxy && dstb_proxy_is_open(att->proxy));
+	/* A former primary has its own record, until it has read that of its successor. */
+	const char *primary = strcmp(super->primary_host, cfg->host) ? super->primary_host : "";
+	bool served = !super->shared ||
+		      (att->proxy && READ_ONCE(att->proxy->gate) != DSTB_PROXY_HOLDS);
 	u32 grace_ms = cfg->grace_given ? cfg->opts.grace_ms :
 					  dstb_default_grace_ms(super->geo.copies);
 
@@ -202,7 +205,7 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 	       nla_put_u32(skb, DST_A_VOLUME_FAILOVER_MS, super->failover_ms) ?:
 	       put_flag(skb, DST_A_VOLUME_SHARED, super->shared) ?:
 	       put_flag(skb, DST_A_VOLUME_HAS_PRIMARY, att->standby.has_primary && served) ?:
-	       nla_put_string(skb, DST_A_VOLUME_PRIMARY, super->primary_host);
+	       nla_put_string(skb, DST_A_VOLUME_PRIMARY, primary);
 }
 
 static int put_failures(struct sk_buff *skb, struct dstb_proxy *proxy)

@@ -81,7 +81,7 @@ static const char *first_error(const struct assembly *as)
 	u32 i;
 
 	for (i = 0; i < as->nr; i++)
-		if (as->all[i].why[0])
+		if (as->left_out[i].why[0] && !as->left_out[i].unnamed)
 			return error_of(as, i);
 	return NULL;
 }
@@ -92,7 +92,8 @@ static const char *most_useful_error(const struct assembly *as)
 	u32 i;
 
 	for (i = 0; i < as->nr; i++)
-		if (as->left_out[i].why[0] && !as->left_out[i].unreachable)
+		if (as->left_out[i].why[0] && !as->left_out[i].unreachable &&
+		    !as->left_out[i].unnamed)
 			return error_of(as, i);
 	return first_error(as);
 }

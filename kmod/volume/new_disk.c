@@ -10,9 +10,10 @@
 
 /*
  * Refuses the disk of another member that is given under a different name. Opening it succeeds if
- * that member is suspended or outdated, so only the superblock reveals it.
+ * that member is suspended or outdated, so only the superblock reveals it. Only with @overwrite
+ * may a node get its own disk again.
  */
-static int check_not_member(struct dstb_node *node, struct netlink_ext_ack *extack)
+static int check_not_member(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
 {
 	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_NOIO);
 	const struct dstb_super *ours = dstb_members_of(node->set)->super;
@@ -28,7 +29,7 @@ static int check_not_member(struct dstb_node *node, struct netlink_ext_ack *exta
 	if (err)
 		return dstb_error(extack, err, "the new disk can't be read (error %d)", -err);
 	for (i = 0; state == DSTB_DISK_VALID && i < node->set->nr_nodes; i++)
-		if (node->set->nodes[i] != node &&
+		if ((node->set->nodes[i] != node || !overwrite) &&
 		    !memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
 			return dstb_error(extack, -EEXIST,
 					  "the disk is already node %u of the volume", i);
@@ -46,8 +47,10 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_e
 				  "the new disk has blocks of %u bytes, the maximum is %u",
 				  node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
 	if (overwrite)
-		return check_not_member(node, extack);
+		return check_not_member(node, true, extack);
 	err = dstb_super_check_blank(node, &sector);
+	if (err == -EEXIST && check_not_member(node, false, extack) == -EEXIST)
+		return err;
 	if (err == -EEXIST)
 		return dstb_error(extack, err,
 				  "the new disk is not blank (sector %llu). --overwrite destroys all data on it",

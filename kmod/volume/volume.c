@@ -468,9 +468,11 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 	cfg->left_out = kvcalloc(DSTB_MAX_NODES, sizeof(*cfg->left_out), GFP_KERNEL);
 	if (!cfg->left_out)
 		return -ENOMEM;
-	for_each_set_bit(i, cfg->absent, cfg->nr_nodes)
+	for_each_set_bit(i, cfg->absent, cfg->nr_nodes) {
 		scnprintf(cfg->left_out[i].why, DSTB_MSG_LEN,
 			  "node %u can't be reached, or has heard a primary lately", i);
+		cfg->left_out[i].unnamed = cfg->risk;
+	}
 	/* A node that fails a step counts as missing, and the election runs again. */
 	do {
 		err = make_once(net, cfg, assemble, volp, extack);

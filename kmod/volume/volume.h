@@ -18,10 +18,12 @@ struct seq_file;
  * struct dstb_left_out - why an assembly goes on without a node. It outlasts each attempt
  * @why:	the reason; empty if the node is not left out
  * @unreachable: no export has answered at its address
+ * @unnamed:	the operator has left it out of a forced assembly, so @why is no error
  */
 struct dstb_left_out {
 	char why[DSTB_MSG_LEN];
 	bool unreachable;
+	bool unnamed;
 };
 
 /**

@@ -233,18 +233,24 @@ static int add_nodes(const struct context *ctx, const char *name, struct dst_vol
  */
 static int not_assembled(const struct context *ctx, int err)
 {
-	if (err == -EAGAIN && !option(ctx, "degraded"))
-		return refuse("%s. If no other machine uses the missing nodes, %s",
-			      dst_handle__error(ctx->dst),
-			      "--degraded starts from the nodes that you name. Writes that only the others have are lost");
+	char own[MESSAGE_SIZE], why[MESSAGE_SIZE];
+
+	if (err == -EAGAIN && !option(ctx, "degraded")) {
+		snprintf(why, sizeof(why), "%s", dst_handle__error(ctx->dst));
+		return refuse_with(EAGAIN, "%s. If no other machine uses the missing nodes, %s%s",
+				   why,
+				   "--degraded starts from the nodes that you name. Writes that only the others have are lost",
+				   own_exports_text(ctx, ctx->args[0], own));
+	}
 	if (err == -ESTALE)
 		return refuse("%s. If the newer copies are lost for good, %s",
 			      dst_handle__error(ctx->dst),
 			      "assemble that node alone with --degraded. All later writes are lost then");
 	if (err == -ENODATA && !option(ctx, "rescue"))
-		return refuse("%s. If that is lost for good, name all nodes that are left. %s",
+		return refuse("%s. If that is lost for good, %s %s",
 			      dst_handle__error(ctx->dst),
-			      "--rescue --dry-run then says how much data is old or lost");
+			      "repeat the command with --rescue --dry-run, and all nodes that are left.",
+			      "It says how much data is old or lost");
 	if (err == -EHOSTDOWN && option(ctx, "rescue"))
 		return refuse("%s. Repair that node. To give it up, do not name it",
 			      dst_handle__error(ctx->dst));

@@ -20,6 +20,19 @@ static json_t *absent_nodes(const struct dst_toll *toll)
 	return nodes;
 }
 
+/* The costs leave out what an earlier rescue has lost. Returns false if there is no such loss. */
+static bool print_earlier_loss(const struct context *ctx)
+{
+	json_t *volumes = running_status(ctx, ctx->args[0]);
+	uint64_t lost = json_number(json_array_get(volumes, 0), "lost_extents");
+	char size[32];
+
+	json_decref(volumes);
+	if (lost)
+		printf("Lost before: %s have no copy left\n", size_text(lost, size));
+	return lost;
+}
+
 /* Prints what a rescue is going to do, unless the output is JSON. */
 void announce_toll(const struct context *ctx, const struct dst_toll *toll)
 {
@@ -40,7 +53,7 @@ void announce_toll(const struct context *ctx, const struct dst_toll *toll)
 		       size_text(toll->old, size));
 	if (toll->lost)
 		printf("Lost: up to %s have no copy left\n", size_text(toll->lost, size));
-	if (!toll->old && !toll->lost)
+	if (!print_earlier_loss(ctx) && !toll->old && !toll->lost)
 		puts(toll->no_quorum ? "No data is old or lost, as far as these nodes know" :
 				       "No data is old or lost");
 	if (toll->no_quorum && ctx->nargs > 1)

@@ -107,7 +107,7 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 	case DST_NODE_STATE_OUTDATED:
 	case DST_NODE_STATE_SUSPENDED:
 		fprintf(out, "%s for %s", state, duration_text(node->since_ms, since));
-		if (*node->reason)
+		if (*node->reason && !node->abandoned)
 			fprintf(out, " (%s)", node->reason);
 		if (node->state == DST_NODE_STATE_RECONNECTING)
 			describe_reconnecting(volume, node, out);
@@ -427,8 +427,11 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 				    wait_or_fail(volume));
 			break;
 		}
-		add_problem(problems, code, "%u of %u votes. Requests %s until more nodes are back",
-			    volume->votes, volume->nr_votes, wait_or_fail(volume));
+		add_problem(problems, code, "%u of %u %s. Requests %s until more nodes are back",
+			    volume->votes, volume->nr_votes,
+			    2 * volume->votes < volume->nr_votes ? "votes" :
+			    "nodes are there, but the nodes of a machine share one vote",
+			    wait_or_fail(volume));
 		break;
 	case DST_VOLUME_STATE_FENCED:
 		add_command(add_problem(problems, code,
@@ -462,6 +465,7 @@ void advise_no_quorum(json_t *volume)
 	char places[MESSAGE_SIZE] = "";
 	size_t len = 0, i;
 	uint64_t held = 0;
+	bool whole;
 
 	/* If the survivor of a pair can't store a record, only the operator can go on. */
 	for (i = 0; !problem && (node = json_array_get(nodes, i)); i++)
@@ -475,9 +479,10 @@ void advise_no_quorum(json_t *volume)
 		len += (size_t)snprintf(places + len, sizeof(places) - len, " %s%s%s",
 					shell_quote(where), where, shell_quote(where));
 	}
-	if (held && held < json_number(volume, "size"))
+	whole = held >= json_number(volume, "size") && !json_number(volume, "unavailable");
+	if (held && !whole)
 		advise_dry_run(problem, volume);
-	if (held < json_number(volume, "size") || !len || len >= sizeof(places))
+	if (!whole || !len || len >= sizeof(places))
 		return;
 	add_advice(problem, "If the other nodes are lost for good, start the volume without them");
 	add_advice(problem, "NO OTHER MACHINE MAY USE IT. Its users get errors, so mount it again");

@@ -76,14 +76,16 @@ static void add_common_problems(json_t *volume, const char *who)
 void add_primary_problems(json_t *volume)
 {
 	const char *why = json_text(volume, "no_failover");
-	bool alone = *why && !json_flag(volume, "has_standby");
+	/* A standby that was attached returns with its machine. */
+	bool alone = *why && !json_flag(volume, "has_standby") && !missing_copies(volume);
 	json_t *problem = NULL;
 
 	if (*why)
 		problem = add_problem(json_object_get(volume, "problems"), "no-failover",
 				      "no failover is possible: %s%s", why,
 				      alone ? ". On another machine, run" :
-					      ". See also the status on the standby");
+				      json_flag(volume, "has_standby") ?
+				      ". See also the status on the standby" : "");
 	if (alone)
 		add_command(problem, "dstctl volume attach %s", json_text(volume, "name"));
 	add_common_problems(volume, "a standby");
