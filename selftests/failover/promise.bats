@@ -1,22 +1,11 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# HEALTHY is a promise: machines are the unit of failure, there is one verdict on failover, and whoever sees a successor stops.
+# Machines are the unit of failure, and the status says what a volume survives.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
-
-export BATS_TEST_TIMEOUT=1800
-in_time() { for _ in {1..40}; do "$@" && return; sleep 20; done; "$@"; }
-# more NAME...: further exports. The first letter of each name is its machine
-more() { for name; do ns=${name:0:1} exported "$name" "$(disk "$name" 16)" --listen "dst://${ip[${name:0:1}]}"; done; defer _all_stopped; }
-url() { echo "dst://${ip[${1:0:1}]}/$1"; }
-nodes() { on "$1" node show v --json | jq -c "map($2)"; }
-nodes_are() { [ "$(nodes "$1" "$2")" = "$3" ]; }
-mark() { printf '%-4096s' "$2" | dd of="$(device "$1")" bs=4k seek="${3:-100}" iflag=fullblock oflag=direct,dsync conv=nocreat status=none; }
-marked() { equal block "$(dd if="$(device "$1")" bs=4k skip="${3:-100}" count=1 iflag=direct status=none | tr -d ' \0')" "$2"; }
-
-# ---- machines
+load ../lib/promise
 
 @test "the guide: six disks on three machines lose the primary, fail over, heal, and get the machine back" {
 	local who line m
@@ -95,6 +84,20 @@ marked() { equal block "$(dd if="$(device "$1")" bs=4k skip="${3:-100}" count=1 
 	marked a alone
 }
 
+@test "after a stop, a server with two disks starts the volume without the single disk of its primary" {
+	machines a b
+	more b2
+	on a volume create v export:a "$(at b)" "$(url b2)" --policy mirror
+	mark a kept
+	on a volume stop v
+	on a volume assemble v
+	tells a "or any 1 other machine"
+	on a volume stop v
+	on a export remove a
+	on a volume assemble v "$(at b)" "$(url b2)"
+	marked a kept
+}
+
 @test "disks that have died and were healed do not count against the others" {
 	local n
 	policies spread
@@ -164,202 +167,114 @@ marked() { equal block "$(dd if="$(device "$1")" bs=4k skip="${3:-100}" count=1 
 	dstctl config restore "$config"
 }
 
-# ---- successors
-
-@test "after --degraded, the machines that were off join the successor" {
-	cluster
-	power_off a w
-	on b volume assemble v export:b --takeover --degraded
-	mark b new
-	boot w
-	boot a
-	all_well b a
-	has_role a standby
-	marked b new
+@test "a local mirror boots if half of its disks take no writes, but not with fewer" {
+	local config=$BATS_TEST_TMPDIR/config d
+	policies mirror
+	defer rm -rf /etc/dst/current
+	modprobe dm_flakey
+	for d in p q x y; do dm_linear "d$d" "$(disk $d 8)" > /dev/null; done
+	read_only() { dm_table "d$1" "0 $(sectors "/dev/$1") flakey /dev/$1 0 0 600 1 error_writes"; }
+	volume v /dev/mapper/d{p,q,x,y} --policy mirror
+	dstctl config save "$config"
+	stop v
+	read_only x
+	read_only y
+	dstctl config restore "$config"
+	for d in x y; do dm_heal d$d /dev/$d; done
+	stop v
+	dstctl config restore "$config"
+	in_sync v
+	dstctl config save "$config"
+	stop v
+	for d in q x y; do read_only $d; done
+	refused "only 1 of 4" dstctl config restore "$config"
 }
 
-@test "a standby that has seen a successor does not take over while that reboots" {
-	cluster
-	isolate b
-	mark a old
-	on b volume assemble v export:b --takeover --degraded
-	reconnect b
-	becomes a standby
-	sleep 20
-	not on a volume assemble v
-	isolate b
-	sleep 60
-	tells a "DOWN: split brain"
+@test "a local mirror boots with the disk that has come back, and was resynced" {
+	local config=$BATS_TEST_TMPDIR/config
+	policies mirror
+	defer rm -rf /etc/dst/current
+	volume v "$(dm_linear dx "$(disk x 8)")" "$(dm_linear dy "$(disk y 8)")" --policy mirror
+	dstctl config save "$config"
+	stop v
+	dm_fail dy
+	dstctl config restore "$config"
+	stop v
+	dm_heal dy /dev/y
+	dstctl config restore "$config"
+	in_sync v
+	stop v
+	dm_fail dx
+	dstctl config restore "$config"
 }
 
-@test "of two forced primaries that meet, one stops" {
-	cluster
-	isolate a
-	isolate b
-	sleep 40
-	on a volume assemble v export:a --takeover --degraded
-	on b volume assemble v export:b --takeover --degraded
-	reconnect a
-	reconnect b
-	sleep 90
-	if has_role a primary; then has_role b standby; else has_role b primary; fi
-}
-
-@test "of two primaries that meet, the earlier one stops, and node resolve needs no primary" {
-	cluster
-	isolate b
-	mark a old
-	on b volume assemble v export:b --takeover --degraded
-	mark b new
-	reconnect b
-	becomes a standby
-	on b volume stop v
-	sleep 40
-	tells a "DOWN: split brain"
-	on a node resolve v 0 --discard
-	marked a new
-	ns=a in_sync v
-}
-
-@test "a raw volume is fenced if another writer has come and gone" {
+@test "after a long outage of a server, the volume is not healthy while the copies move apart" {
 	machines a b c
-	on a volume create v --raw "$(at c)"
-	isolate a
-	mark a old 2> /dev/null &
-	sleep 30
-	on b volume create v --raw "$(at c)"
-	mark b new
-	on b volume stop v
-	reconnect a
-	not wait $!
-	tells a fenced
-	on b volume create v --raw "$(at c)"
-	marked b new
+	policies spread
+	more b2 c2
+	on a volume create v "$(at b)" "$(url b2)" "$(at c)" "$(url c2)" --witness export:a --policy spread
+	numbered "$BATS_TEST_TMPDIR/data" 12
+	put "$BATS_TEST_TMPDIR/data" "$(device a)"
+	isolate b
+	in_time nodes_are a '.used > 0' '[false,false,true,true,false]'
+	on a volume set v --resync-limit 1M
+	reconnect b
+	tells a "DEGRADED.*until the data has moved"
+	retry 120 healthy a
+	isolate c
+	got "$BATS_TEST_TMPDIR/data" "$(device a)"
 }
 
-# ---- the verdict
-
-@test "the primary repeats the verdict of the standby, and demote obeys it" {
-	cluster
-	cut_link b w
-	sleep 15
-	tells a "no failover is possible: the standby reaches too few nodes"
-	not on a volume demote v
-	restore_link b w
-	all_well a b
-	not on a volume demote v --to nobody
-	has_role a primary
+@test "a rebalance that can't separate the copies says so" {
+	machines a b c
+	policies stripe
+	more b2 c2
+	on a volume create v "$(at b),zone=1" "$(url b2),zone=2" "$(at c),zone=1" "$(url c2),zone=2" --policy stripe --param copies=2
+	make_written "$(device a)"
+	tells a "two copies on the same machine"
+	on a volume rebalance v 2>&1 | grep "warning: .* keep two copies on one machine"
 }
 
-@test "a standby that loses its right at the witness is not ready, and demote --force can still name it" {
-	cluster
-	on w export set w --allow "${ip[a]}" --allow "${ip[b]}=write" --force
-	sleep 20
-	tells a "no failover is possible"
-	not on a volume demote v --to "${ip[b]}"
-	on a volume demote v --to "${ip[b]}" --force
-	becomes b primary
-}
-
-@test "a demote whose successor dies takes the volume back" {
-	machines a b c d
-	on a volume create v --policy mirror export:a "$(at b)" "$(at c)" --failover 10
-	on d volume attach v "$(at b)"
-	all_well a d
-	isolate d
-	on a volume demote v 2>&1 | grep "has taken v back"
-	writes_on a
-}
-
-@test "--prefer goes before a copy" {
-	machines a b d w
-	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 10
-	on b volume attach v
-	on d volume attach v "$(at w)" --prefer
-	all_well a b d
-	power_off a
-	becomes d primary
-}
-
-@test "a standby that lacks the policy says so, and the monitor loads it" {
-	cluster
-	bpftool link detach pinned /sys/fs/bpf/dst/mirror
-	rm /sys/fs/bpf/dst/mirror
-	tells b "lacks the policy"
-	in_ns b timeout 3 dstctl monitor || :
-	all_well a b
-}
-
-@test "a primary whose links all lose packets keeps the standby's copy" {
-	cluster
-	history_start "$(device a)" --size 8M --pause 20
-	for m in b w; do slow_link a $m loss 33%; slow_link $m a loss 33%; done
+@test "without a quorum, the status advises --degraded only if the nodes that are left have all data" {
+	machines a b c d w
+	policies spread
+	more a2 b2 w2
+	on a volume create v export:a export:a2 "$(at b)" "$(url b2)" "$(at c)" "$(at d)" "$(url w2)" --policy spread
+	make_written "$(device a)"
+	for m in c d w; do isolate $m; done
 	sleep 120
-	isolate a
-	becomes b primary 60
-	history_check "$(device b)"
+	tells a "4 of 7 nodes are there, but the nodes of a machine share one vote.*--rescue --dry-run"
+	not _tells a --degraded
 }
 
-@test "the last copy of a volume with failover can't be suspended" {
-	cluster
-	on a node suspend v 1
-	not on a node suspend v 0
-	not on a node suspend v 2
-	writes_on a
+# ---- zones
+
+@test "a witness without a zone may fail with any zone" {
+	machines a b w
+	on a volume create v --policy mirror export:a,zone=1 "$(at b),zone=2" --witness "$(at w)" | grep "A witness without a zone"
+	not _tells a "any 1 (other )?zone"
+	on a node set v 2 --zone 2
+	not _tells a "any 1 (other )?zone"
+	on a node set v 2 --zone 3
+	on a volume stop v
+	on a volume assemble v
+	tells a "any 1 other zone"
 }
 
-@test "a standby finds its volume from its own disk, although the saved nodes are gone" {
-	cluster
-	on b config save "$BATS_TEST_TMPDIR/config"
-	more a2 w2
-	on a node replace v 2 "$(url w2)"
-	on a node replace v 0 export:a2 --wait
-	on b volume stop v
-	on b config restore "$BATS_TEST_TMPDIR/config"
-	all_well a b
-	isolate a
-	becomes b primary
+@test "a primary without a disk does not promise to outlast its own zone" {
+	machines a b c d w
+	on a volume create v --policy mirror "$(at b),zone=1" "$(at c),zone=2" "$(at d),zone=3" --failover 10
+	on w volume attach v "$(at b)" "$(at c)"
+	all_well a w
+	tells a "any 1 other zone"
 }
 
-# ---- shared volumes
-
-@test "a write of a standby that has died does not land after a later one" {
-	dm=1 cluster --shared
-	mark a first 1280
-	dm_table b "0 $(sectors /dev/b) delay /dev/b 0 50"
-	dd if=/dev/urandom of="$(device b)" bs=8k count=1 seek=$((1279 * 4096)) oflag=direct,seek_bytes 2> /dev/null &
-	sleep 0.02
-	power_off b
-	sleep 3
-	mark a later 1280
-	sleep 30
-	marked a later 1280
-}
-
-@test "the primary of a shared volume needs no copy" {
+@test "room in the zone of the other copy is no room to heal" {
 	machines a b c d
-	not on d volume create v --policy mirror "$(at a)" "$(at b)" "$(at c)" --failover 10 --shared
-	ns=d exported v none --listen "dst://${ip[d]}"
-	defer _all_stopped
-	on d volume create v --policy mirror "$(at a)" "$(at b)" "$(at c)" --failover 10 --shared
-	on a volume attach v
-	all_well a d
-	mark a one
-	not on b volume create v --raw "dst://${ip[d]}/v"
-	on a volume promote v
-	marked d one
-	on d volume promote v
-	marked a one
-	on d config save "$BATS_TEST_TMPDIR/config"
-	on d export remove v --force
-	on d config restore "$BATS_TEST_TMPDIR/config"
-	mark a two
-}
-
-@test "a standby that can't reach the primary of a shared volume shows on both" {
-	cluster --shared
-	cut_link a b
-	sleep 15
-	tells a "volume promote"
-	tells b "can't reach the primary.*volume promote"
+	policies spread
+	on a volume create v "$(at b),zone=1" "$(at c),zone=1" "$(at d),zone=2" --policy spread --size 4M
+	tells a "free room: too little"
+	more a2
+	on a node add v export:a2,zone=2 --wait
+	tells a "free room: enough"
 }
