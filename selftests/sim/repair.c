@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* sim: what an operator does for nodes and volumes that do not come back by themselves. */
 #include <errno.h>
+#include <string.h>
 #include <stdlib.h>
 
 #include "sim.h"
@@ -17,8 +18,13 @@ int node_replace(struct dst_handle *dst, unsigned int node, unsigned int disk)
 /* The disk may be a few MiB too small. Then the next attempt finds a larger one. */
 static int replace_or_enlarge(struct dst_handle *dst, unsigned int node, unsigned int disk)
 {
+	DST_OPTS(dst_node_replace_opts, for_good, .overwrite = true, .discard = true);
 	int err = node_replace(dst, node, disk);
 
+	/* The last copy has a bad sector. But the old contents of this disk are gone. */
+	if (err == -EBUSY && strstr(dst_handle__error(dst), "the only good version"))
+		err = dst_node__replace(dst, VOLUME, node, where((unsigned int)volume.home, disk),
+					&for_good);
 	if (err == -EMEDIUMTYPE && volume.moves) {
 		disks_enlarge();
 		stacks_enlarge();
