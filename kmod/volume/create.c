@@ -4,6 +4,8 @@
  */
 #include <linux/slab.h>
 
+#include "net/location.h"
+#include "target/export.h"
 #include "volume/inspect.h"
 
 /* Refuses a disk that is not blank (R4). */
@@ -44,6 +46,34 @@ static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netli
 					  block, DSTB_MAX_BLOCK);
 	}
 	return overwrite ? 0 : dstb_step_all(set, check_unused, false, extack);
+}
+
+/* Returns true if @remote is the address of @own, which is an export of this machine. */
+static bool leads_to(struct net *net, const struct dstb_node_config *remote,
+		     const struct dstb_node_config *own)
+{
+	const char *name = dstb_node_export(own);
+	struct dst_disk_location at = {};
+
+	if (remote->path[0] || !own->path[0] || !name || strcmp(name, remote->export))
+		return false;
+	dstb_location_from_addr(&at, &remote->addr, remote->export);
+	return dstb_export_is_at(net, &at);
+}
+
+/* The second session of such an export would wait for the first, until its handshake times out. */
+static int check_own_exports(struct net *net, const struct dstb_volume_config *cfg,
+			     struct netlink_ext_ack *extack)
+{
+	u32 i, k;
+
+	for (i = 0; i < cfg->nr_nodes; i++)
+		for (k = 0; k < cfg->nr_nodes; k++)
+			if (leads_to(net, &cfg->nodes[i], &cfg->nodes[k]))
+				return dstb_error(extack, -EEXIST,
+						  "nodes %u and %u are the same export, '%s' of this machine. Give it only once",
+						  min(i, k), max(i, k), cfg->nodes[i].export);
+	return 0;
 }
 
 static int open_to_write(struct dstb_candidate *c, struct netlink_ext_ack *extack)
@@ -170,7 +200,8 @@ int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *
 		if (!vol->set.nodes[i])
 			return -ENOMEM;
 	}
-	err = dstb_step_all(&vol->set, cfg->overwrite ? open_to_write : dstb_step_inspect, true,
+	err = check_own_exports(vol->set.client.net, cfg, extack) ?:
+	      dstb_step_all(&vol->set, cfg->overwrite ? open_to_write : dstb_step_inspect, true,
 			    extack);
 	if (err)
 		return err;

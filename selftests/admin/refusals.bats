@@ -259,6 +259,11 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	dstctl export remove --force e
 	exported f "$a"
 	refused "nodes 0 and 1 are the same export, 'f'" at_most 20 dstctl volume create v --policy linear export:f export:f
+	ip address add 10.9.9.1/32 dev lo
+	defer ip address del 10.9.9.1/32 dev lo
+	exported g "$(disk g 8)" --listen dst://10.9.9.1:7701
+	refused "nodes 0 and 1 are the same export, 'g' of this machine" \
+		dstctl volume create v --policy linear export:g dst://10.9.9.1:7701/g
 	nothing_made
 }
 
