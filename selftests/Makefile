@@ -26,7 +26,7 @@ history := $(sort $(wildcard tools/history/*.c)) tools/history/history.h
 
 .PHONY: all clean
 all: $(hostile) build/disktest build/wirepeer build/superdump build/history build/sim build/policies.md build/howto-cluster.md \
-     build/operation.md
+     build/repair.md
 build build/hostile:
 	$(Q)mkdir -p $@
 # Tests run the examples of these pages, and a test machine has only this folder.

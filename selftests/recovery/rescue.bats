@@ -165,7 +165,7 @@ crowded() {
 	dies "$x" "$y"
 	dstctl volume assemble v --rescue
 	dstctl map v --json > lost.json
-	sed -n "/^    jq '.lost_ranges/,/^$/ { s,/dev/dst/data,/dev/dst/v,; p }" "$BATS_TEST_DIRNAME/../build/operation.md" > recipe
+	sed -n "/^    jq '.lost_ranges/,/^$/ { s,/dev/dst/data,/dev/dst/v,; p }" "$BATS_TEST_DIRNAME/../build/repair.md" > recipe
 	bash -e recipe > named
 	dstctl volume clear v
 	e2fsck -fn /dev/dst/v
