@@ -9,7 +9,7 @@ FUZZ_SECONDS ?= 60
 version := $(shell sed -n 's/^.define DST_VERSION "\(.*\)"/\1/p' kmod/version.h)
 
 # Pass these variables to the test scripts: `make check TESTS=mirror` and `TESTS=mirror make check` do the same.
-export KERNEL KERNELS TESTS FILTER JOBS SEED DST_CACHE DST_MIRROR BATS_TEST_TIMEOUT DST_QEMU \
+export KERNEL KERNELS TESTS FILTER JOBS SEED LATE DST_CACHE DST_MIRROR BATS_TEST_TIMEOUT DST_QEMU \
 	MINUTES COUNT ROUNDS WITHOUT
 
 ifeq ($(V),1)
@@ -211,6 +211,7 @@ help:
 	@echo '  JOBS=2           parallel VMs (default: one per CPU); with 1, both CPUs of the VM run in parallel'
 	@echo '  BATS_TEST_TIMEOUT=120  limit for a test in seconds'
 	@echo '  SEED=N           repeats a random run (sim and check-power print their seed)'
+	@echo '  LATE=20          check: 20 of 1000 work items, mutexes and timers are late in virtual time'
 	@echo '  MINUTES=5        sim: run time; COUNT=N runs N scenarios instead'
 	@echo '  DEBUG=1          sim: on a kernel with KASAN, lockdep and others'
 	@echo '  FUZZ_SECONDS=60  how long to fuzz each target'

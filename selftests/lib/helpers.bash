@@ -26,6 +26,15 @@ common_setup() {
 	: > "$_allowed"
 	_marker="dst-test: begin ${BATS_TEST_FILENAME##*/} $BATS_TEST_NUMBER $$ $BATS_TEST_DESCRIPTION"
 	echo "<5>$_marker" > /dev/kmsg
+	[ "${DST_KERNEL-}" != uml ] || vary_timing
+}
+
+# vary_timing: applies SEED and LATE of selftests/vm/run. Without them, a test would only ever meet one order of events.
+vary_timing() {
+	local late=${LATE:-0} ms=$(((${SEED:-0} * 7919 + BATS_TEST_NUMBER * 613) % 1000))
+	[[ " ${BATS_TEST_TAGS[*]} " != *" latency "* ]] || late=0
+	echo "$late" > /sys/module/kernel/parameters/late
+	[ ! "${SEED-}" ] || sleep "${ms}e-3"
 }
 
 common_teardown() {

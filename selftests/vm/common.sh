@@ -14,6 +14,9 @@ stock_tests="boot data dm-thin howto-integrity load smoke tls"
 # Test files that run only in virtual time on a kernel with KASAN, kmemleak and others.
 # shellcheck disable=SC2034 # likewise
 debug_tests="churn"
+# Test files that need two CPUs that run at the same time. They run only if both KERNELS and TESTS name them.
+# shellcheck disable=SC2034 # likewise
+parallel_tests="parallel"
 
 # The outermost script of this run, or the make that has started it.
 if [ -z "${DST_RUN-}" ]; then
@@ -87,7 +90,13 @@ find_mirror() {
 
 # kernel_find NAME: finds the kernel of a line such as 6.12. Sets version, image, build and kdir (a path in the tree).
 # If the tree no longer has that line, because backports moved on, takes the newest kernel of the same major version.
+# "kcsan" is the kernel of selftests/sim/kernel --kcsan. It has no modules in the tree, so version is empty.
 kernel_find() {
+	if [ "$1" = kcsan ]; then
+		build=$("$project/selftests/sim/kernel" --kcsan)
+		version='' image=$build/linux build=${build##*/}
+		return
+	fi
 	image=$(printf '%s\n' "$cache/rootfs/boot/vmlinuz-$1"[.+-]* | sort -V | tail -n 1)
 	if [ ! -e "$image" ]; then
 		image=$(printf '%s\n' "$cache/rootfs/boot/vmlinuz-${1%%.*}."* | sort -V | tail -n 1)
