@@ -163,13 +163,13 @@ version:
 	@echo $(version)
 
 help:
-	@echo 'Build (needs the headers of the kernel, clang, pahole, libbpf, libmnl, jansson, libblkid, GnuTLS, libb2):'
+	@echo 'Build (needs the headers of the kernel, clang, pahole, libbpf, libmnl, jansson, libblkid, GnuTLS):'
 	@echo '  all (default)    modules bpf lib tools serve'
 	@echo '  modules          kmod/dstblk.ko for the kernel of KDIR'
 	@echo '  bpf              the policies, bpf/*.bpf.o'
 	@echo '  lib              libdstbpf'
 	@echo '  tools            dstctl and its man pages, completion and units'
-	@echo '  serve            dst-serve, the target in user space; needs only GnuTLS, libb2 and jansson'
+	@echo '  serve            dst-serve, the target in user space; needs only GnuTLS and jansson'
 	@echo '  tests            test programs and hostile policies'
 	@echo '  install          installs everything; depmod runs only without DESTDIR'
 	@echo '  install-modules  installs only the module'

@@ -42,7 +42,6 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_SYNC_RATE, "sync-rate", NULL },
 	{ DST_A_NODE_SINCE_MS, "since-ms", NULL },
 	{ DST_A_NODE_LEFT_MS, "left-ms", NULL },
-	{ DST_A_NODE_SYNC_SAME, "sync-same", NULL },
 	{ DST_A_NODE_DISK_SIZE, "disk-size", NULL },
 	{ DST_A_NODE_REJECTION, "rejection", NULL },
 	{ DST_A_NODE_NEEDED, "needed", NULL },
@@ -119,7 +118,6 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_SCRUB_ERRORS, "scrub-errors", NULL },
 	{ DST_A_VOLUME_REPAIRED, "repaired", NULL },
 	{ DST_A_VOLUME_END, "end", NULL },
-	{ DST_A_VOLUME_CHECKSUM, "checksum", NULL },
 	{ DST_A_VOLUME_SCRUB_SKIPPED, "scrub-skipped", NULL },
 	{ DST_A_VOLUME_LAST_SCRUB_TIME, "last-scrub-time", NULL },
 	{ DST_A_VOLUME_LAST_SCRUB_REPAIRED, "last-scrub-repaired", NULL },
@@ -642,9 +640,6 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_REPAIRED:
 			info->repaired = dsti_u64(attr);
 			break;
-		case DST_A_VOLUME_CHECKSUM:
-			info->checksum = true;
-			break;
 		case DST_A_VOLUME_SCRUB_SKIPPED:
 			info->scrub_skipped = dsti_u64(attr);
 			break;
@@ -915,9 +910,6 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_LEFT_MS:
 			info->left_ms = dsti_u64(attr);
-			break;
-		case DST_A_NODE_SYNC_SAME:
-			info->sync_same = dsti_u64(attr);
 			break;
 		case DST_A_NODE_DISK_SIZE:
 			info->disk_size = dsti_u64(attr);

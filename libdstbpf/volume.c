@@ -186,7 +186,6 @@ static void put_opts(struct nlmsghdr *nlh, const struct dst_volume_opts *opts)
 	put_flag(nlh, DST_A_VOLUME_PREFER, opts->prefer);
 	put_flag(nlh, DST_A_VOLUME_OVERWRITE, opts->overwrite);
 	put_flag(nlh, DST_A_VOLUME_NO_WAIT, opts->no_wait);
-	put_flag(nlh, DST_A_VOLUME_CHECKSUM, opts->checksum);
 	put_flag(nlh, DST_A_VOLUME_DATA_DIGEST, opts->data_digest);
 	if (opts->resync_limit)
 		mnl_attr_put_u64(nlh, DST_A_VOLUME_RESYNC_LIMIT, opts->resync_limit);

@@ -40,7 +40,6 @@ int dstb_bare_init(struct dstb_node_set *set, const struct dstb_client *like,
 	set->client.level = LEVEL;
 	set->client.fill_stacking = fill_stacking;
 	set->opts = *opts;
-	set->opts.checksum = false;
 	set->ops = ops;
 	spin_lock_init(&set->lock);
 	set->core = kvzalloc(sizeof(*set->core), GFP_KERNEL);

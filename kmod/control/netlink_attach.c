@@ -90,7 +90,6 @@ int dstb_netlink_put_options(struct sk_buff *skb, const struct dstb_options *opt
 	       nla_put_u64_64bit(skb, DST_A_VOLUME_RESYNC_LIMIT, opts->resync_limit, 0) ?:
 	       put_flag(skb, DST_A_VOLUME_READ_ONLY, opts->role == DST_ROLE_READER) ?:
 	       put_flag(skb, DST_A_VOLUME_NO_WAIT, opts->no_wait) ?:
-	       put_flag(skb, DST_A_VOLUME_CHECKSUM, opts->checksum) ?:
 	       put_flag(skb, DST_A_VOLUME_DATA_DIGEST, opts->data_digest);
 }
 

@@ -459,7 +459,6 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	    dstb_netlink_put_bytes(skb, DST_A_NODE_SYNC_TOTAL, total) ||
 	    dstb_netlink_put_bytes(skb, DST_A_NODE_SYNC_RATE,
 				   ms ? div_u64(done * MSEC_PER_SEC, ms) : 0) ||
-	    dstb_netlink_put_bytes(skb, DST_A_NODE_SYNC_SAME, READ_ONCE(node->sync.same)) ||
 	    dstb_netlink_put_bytes(skb, DST_A_NODE_DISK_SIZE, READ_ONCE(node->disk.size)) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_SINCE_MS, jiffies64_to_msecs(now - since), 0) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_LEFT_MS, left_ms, 0))

@@ -128,7 +128,6 @@ static int parse_common(struct genl_info *info, bool exists, struct dstb_volume_
 	cfg->opts.connections = dstb_netlink_u32(attrs[DST_A_VOLUME_CONNECTIONS], 0);
 	cfg->opts.io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], 0);
 	cfg->opts.no_wait = nla_get_flag(attrs[DST_A_VOLUME_NO_WAIT]);
-	cfg->opts.checksum = nla_get_flag(attrs[DST_A_VOLUME_CHECKSUM]);
 	cfg->opts.data_digest = nla_get_flag(attrs[DST_A_VOLUME_DATA_DIGEST]);
 	if (attrs[DST_A_VOLUME_UUID])
 		import_uuid(&cfg->uuid, nla_data(attrs[DST_A_VOLUME_UUID]));
@@ -147,7 +146,7 @@ static int check_raw(struct genl_info *info, const struct dstb_volume_config *cf
 		return dstb_error(info->extack, -EINVAL,
 				  "a raw volume has one node, which is the address of an export");
 	if (attrs[DST_A_VOLUME_POLICY] || attrs[DST_A_VOLUME_PARAM] || cfg->overwrite ||
-	    cfg->failover_ms || cfg->shared || cfg->opts.checksum || cfg->grace_given)
+	    cfg->failover_ms || cfg->shared || cfg->grace_given)
 		return dstb_error(info->extack, -EINVAL,
 				  "a raw volume has no policy, no failover, no grace time and no resync");
 	if (cfg->capacity || cfg->limit || cfg->block_size)

@@ -163,12 +163,9 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 	}
 	if (msg->tag >= lim->depth)
 		return "tag out of bounds";
-	if (msg->op == DST_WIRE_DIGEST && !(lim->features & DST_WIRE_FEAT_DIGEST))
-		return "opcode was not negotiated";
 
 	switch (msg->op) {
 	case DST_WIRE_READ:
-	case DST_WIRE_DIGEST:
 		flags = 0;
 		why = check_data(msg, lim);
 		break;
@@ -193,8 +190,7 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 		return why;
 	if (msg->flags & ~flags)
 		return "flag not allowed";
-	if (lim->read_only && msg->op != DST_WIRE_READ && msg->op != DST_WIRE_DIGEST &&
-	    msg->op != DST_WIRE_FLUSH)
+	if (lim->read_only && msg->op != DST_WIRE_READ && msg->op != DST_WIRE_FLUSH)
 		return "write to a read-only session";
 	return NULL;
 }

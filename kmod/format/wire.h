@@ -14,8 +14,7 @@
 #include "uapi/dst_wire.h"
 
 /* The optional features that this module supports, as initiator and as target. */
-#define DSTB_WIRE_FEATURES	(DST_WIRE_FEAT_DIGEST | DST_WIRE_FEAT_DATA_DIGEST | \
-				 DST_WIRE_FEAT_REMEMBER)
+#define DSTB_WIRE_FEATURES	(DST_WIRE_FEAT_DATA_DIGEST | DST_WIRE_FEAT_REMEMBER)
 
 /* A decoded header, in the CPU's byte order. struct dst_wire_hdr describes the members. */
 struct dstb_wire_msg {
@@ -34,7 +33,7 @@ struct dstb_wire_limits {
 	u64 size;			/* of the export, in sectors */
 	u32 depth;			/* all tags are below this */
 	u32 features;			/* DST_WIRE_FEAT_* */
-	u32 max_request;		/* bytes of a READ, WRITE or DIGEST */
+	u32 max_request;		/* bytes of a READ or WRITE */
 	u32 max_discard;		/* in sectors; 0 if not supported */
 	u32 max_write_zeroes;		/* in sectors; 0 if not supported */
 	u32 block_size;			/* in bytes */
@@ -82,7 +81,6 @@ static inline u32 dstb_wire_payload(const struct dstb_wire_msg *msg)
 	case DST_WIRE_WRITE:
 		return msg->flags & DST_WIRE_F_REPLY ? 0 : msg->length;
 	case DST_WIRE_READ:
-	case DST_WIRE_DIGEST:
 		return msg->flags & DST_WIRE_F_REPLY && !msg->status ? msg->length : 0;
 	default:
 		return 0;

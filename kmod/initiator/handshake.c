@@ -45,7 +45,7 @@ static u32 wanted_features(const struct dstb_session_config *cfg)
 {
 	bool raw_writer = !cfg->metadata && !cfg->probe && dstb_role_writes(cfg->role);
 
-	return DST_WIRE_FEAT_DIGEST | (cfg->data_digest ? DST_WIRE_FEAT_DATA_DIGEST : 0) |
+	return (cfg->data_digest ? DST_WIRE_FEAT_DATA_DIGEST : 0) |
 	       (raw_writer ? DST_WIRE_FEAT_REMEMBER : 0);
 }
 

@@ -13,13 +13,12 @@
 #define DSTB_LARGE_BYTES	SZ_64K	/* a read or write of this size is paced */
 #define DSTB_STREAM_BYTES	SZ_256K	/* below this size, it does not wait behind larger ones */
 
-/* Each kind of command has its own rate: a link may be asymmetric, and a digest has no payload. */
+/* Each kind of command has its own rate, because a link may be asymmetric. */
 enum dstb_lane_kind {
 	DSTB_LANE_READ,
 	DSTB_LANE_WRITE,
 	DSTB_LANE_SHORT_READ,
 	DSTB_LANE_SHORT_WRITE,
-	DSTB_LANE_DIGEST,
 	DSTB_LANE_ERASE,
 	DSTB_LANE_ORDERED,	/* also the small ones, which must not pass the large ones */
 	DSTB_LANES,
@@ -62,8 +61,6 @@ static inline enum dstb_lane_kind dstb_lane_of(const struct dstb_request *req)
 		return DSTB_LANE_ERASE;
 	if (req->nr_sectors < DSTB_LARGE_BYTES >> SECTOR_SHIFT)
 		return DSTB_LANE_NONE;
-	if (req->digest)
-		return DSTB_LANE_DIGEST;
 	if (req->op == REQ_OP_READ)
 		return stream ? DSTB_LANE_READ : DSTB_LANE_SHORT_READ;
 	return stream ? DSTB_LANE_WRITE : DSTB_LANE_SHORT_WRITE;

@@ -44,7 +44,6 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	io->req.end = dstb_io_leg_end;
 	io->req.internal = false;
 	io->req.scratch = false;
-	io->req.digest = false;
 	io->req.reach = DSTB_REACH_READY;
 	io->req.unmapped = false;
 	io->req.order = DSTB_TURN_ANY;

@@ -5,7 +5,6 @@
 #ifndef _DSTB_COMPAT_H
 #define _DSTB_COMPAT_H
 
-#include <crypto/blake2s.h>
 #include <linux/bio.h>
 #include <linux/blkdev.h>
 #include <linux/fs_struct.h>
@@ -47,13 +46,6 @@
 typedef struct sockaddr_unsized dstb_sockaddr;
 #else
 typedef struct sockaddr dstb_sockaddr;
-#endif
-
-/* The BLAKE2s context was renamed in 6.19. */
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 19, 0)
-typedef struct blake2s_ctx dstb_blake2s;
-#else
-typedef struct blake2s_state dstb_blake2s;
 #endif
 
 /* 6.17 added a limit for zeroes that unmap. It must be 0 or equal max_write_zeroes_sectors. */

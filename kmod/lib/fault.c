@@ -10,7 +10,7 @@
 
 DEFINE_STATIC_KEY_FALSE(dstb_fault_used);
 
-/* The fault points of all exports. They use only reply_ms and digest_ms. */
+/* The fault points of all exports. They use only reply_ms. */
 struct dstb_faults dstb_target_faults;
 
 bool dstb_fault_machines;
@@ -78,7 +78,6 @@ void dstb_fault_module_init(struct dentry *root)
 	faults_dir = debugfs_create_dir("faults", root);
 	debugfs_create_u32("first_region_ms", 0600, root, &first_region_ms);
 	debugfs_create_u32("target_reply_ms", 0600, root, &dstb_target_faults.reply_ms);
-	debugfs_create_u32("target_digest_ms", 0600, root, &dstb_target_faults.digest_ms);
 	debugfs_create_atomic_t("target_waiting", 0400, root, &dstb_target_faults.waiting);
 	debugfs_create_bool("target_no_pages", 0600, root, &dstb_target_no_pages);
 	debugfs_create_bool("machines", 0600, root, &dstb_fault_machines);

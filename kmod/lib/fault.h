@@ -29,7 +29,6 @@ struct dentry;
  * @bye_ms:	delay before a received BYE is handled. It does not apply to plain TCP, whose
  *		receiver may not sleep
  * @reply_ms:	at the target: delay while a reply with data is sent
- * @digest_ms:	at the target: delay for each digest
  * @hold_legs:	the legs for node n are held back while bit n is set
  * @lose_reply:	enum dst_wire_op: the next reply to such a command is dropped, which resets this
  * @backlog_bytes: a backlog that has so many bytes gets no more memory for data
@@ -46,7 +45,6 @@ struct dstb_faults {
 	u32 region_ms;
 	u32 bye_ms;
 	u32 reply_ms;
-	u32 digest_ms;
 	u32 hold_legs;
 	u32 lose_reply;
 	u32 backlog_bytes;

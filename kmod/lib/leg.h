@@ -40,7 +40,6 @@ enum dstb_turn {
  * @nr_legs:	copies of its data; 0 for a flush of all nodes
  * @scratch:	a read into pages that no reader has. It must not wait for a disk that hangs
  * @internal:	it is the module's own I/O. Only then can the following members be set
- * @digest:	a read that asks for the digest of its data
  * @bulk:	data of a resync, a move or a scrub. No commit waits for it
  * @reach:	enum dstb_reach
  * @unmapped:	no record has data in its sectors, so a cache that loses it loses nothing
@@ -59,7 +58,6 @@ struct dstb_request {
 	u16 nr_legs;
 	bool scratch;
 	bool internal;
-	bool digest;
 	bool bulk;
 	u8 reach;
 	bool unmapped;

@@ -226,7 +226,6 @@ void dstb_meta_wq_init(struct dstb_meta_wq *wq)
 
 struct workqueue_struct *dstb_wq;
 struct workqueue_struct *dstb_watch_wq;
-struct workqueue_struct *dstb_digest_wq;
 struct workqueue_struct *dstb_queue_wq;
 struct workqueue_struct *dstb_lookup_wq;
 struct workqueue_struct *dstb_copier_wq;
@@ -344,7 +343,7 @@ void dstb_workqueues_exit(void)
 {
 	struct workqueue_struct *all[] = {
 		dstb_copier_wq,
-		dstb_lookup_wq, dstb_run_wq, dstb_queue_wq, dstb_digest_wq, dstb_watch_wq,
+		dstb_lookup_wq, dstb_run_wq, dstb_queue_wq, dstb_watch_wq,
 		dstb_wq,
 	};
 	u32 i;
@@ -363,13 +362,11 @@ int dstb_workqueues_init(void)
 {
 	dstb_wq = alloc_workqueue("dstb", WQ_UNBOUND | WQ_MEM_RECLAIM, 0);
 	dstb_watch_wq = alloc_workqueue("dstb_watch", WQ_UNBOUND | WQ_MEM_RECLAIM, 0);
-	dstb_digest_wq = alloc_workqueue("dstb_digest", WQ_UNBOUND | WQ_MEM_RECLAIM,
-					 num_online_cpus());
 	dstb_queue_wq = alloc_workqueue("dstb_queue", WQ_PERCPU | WQ_MEM_RECLAIM, 0);
 	/* At shutdown all volumes stop at once, and each may wait for a dead machine. */
 	dstb_run_wq = alloc_workqueue("dstb_run", WQ_UNBOUND, WQ_MAX_ACTIVE);
 	dstb_lookup_wq = alloc_workqueue("dstb_lookup", WQ_UNBOUND, 8);
 	dstb_copier_wq = alloc_workqueue("dstb_copier", WQ_UNBOUND, WQ_MAX_ACTIVE);
-	return dstb_wq && dstb_watch_wq && dstb_digest_wq && dstb_queue_wq && dstb_run_wq &&
+	return dstb_wq && dstb_watch_wq && dstb_queue_wq && dstb_run_wq &&
 	       dstb_lookup_wq && dstb_copier_wq ? 0 : -ENOMEM;
 }

@@ -84,13 +84,6 @@ extern struct workqueue_struct *dstb_wq;
  */
 extern struct workqueue_struct *dstb_watch_wq;
 
-/*
- * Computes the digests of the target, at most as many at a time as there are CPUs. They use much
- * CPU time, and must not delay replies. It has WQ_MEM_RECLAIM, because a write to a region waits
- * for the resync of that region.
- */
-extern struct workqueue_struct *dstb_digest_wq;
-
 /* Sends and receives for the connections of all volumes. This work never waits for I/O. */
 extern struct workqueue_struct *dstb_queue_wq;
 

@@ -82,7 +82,6 @@ static int begin_resync(struct dstb_node *node, bool full)
 			clear_bit(nr, node->sync.lacks);
 	node->sync.total = bitmap_weight(node->sync.lacks, wi->nr_regions);
 	node->sync.done = 0;
-	WRITE_ONCE(node->sync.same, 0);
 	node->sync.stamp = jiffies;
 	return 0;
 }

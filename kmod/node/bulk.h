@@ -24,7 +24,7 @@ struct dstb_bulk {
 enum dstb_bulk_kind {
 	DSTB_BULK_READ,
 	DSTB_BULK_WRITE,
-	DSTB_BULK_BARE,		/* digests and zeroes */
+	DSTB_BULK_ZEROES,
 	DSTB_BULK_KINDS,
 };
 

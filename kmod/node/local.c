@@ -353,11 +353,6 @@ static __always_inline void submit_leg(struct dstb_leg *leg, bool failed)
 	struct block_device *bdev = READ_ONCE(leg->node->local.bdev);
 	struct bio *bio = &leg->bio;
 
-	/* The caller then reads the data, and computes the digest itself. */
-	if (req->digest) {
-		dstb_leg_end(leg, BLK_STS_NOTSUPP);
-		return;
-	}
 	/* The node is being reopened. */
 	if (unlikely(!bdev)) {
 		dstb_node_pend(leg);

@@ -46,7 +46,7 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 	dstb_node_leg_ended(leg, status);
 	if (status || !mio->bulk)
 		WRITE_ONCE(mio->status, status);
-	if (mio->op == REQ_OP_READ && !mio->digest && is_vmalloc_addr(mio->buf))
+	if (mio->op == REQ_OP_READ && is_vmalloc_addr(mio->buf))
 		invalidate_kernel_vmap_range(mio->buf, mio->nr_sectors << SECTOR_SHIFT);
 	if (mr->req.data)
 		bio_put(mr->req.data);
@@ -56,7 +56,7 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 
 static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io *mio)
 {
-	u32 bytes = mio->digest ? DST_WIRE_DIGEST_BYTES : mio->nr_sectors << SECTOR_SHIFT;
+	u32 bytes = mio->nr_sectors << SECTOR_SHIFT;
 	bool mapped = is_vmalloc_addr(mio->buf);
 	struct bio *bio;
 	u32 off, len;
@@ -98,8 +98,7 @@ static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio
 		.end = end_request, .bio = bio, .data = bio, .op = mio->op,
 		.opf = REQ_SYNC | REQ_META | (mio->fua ? REQ_FUA : 0),
 		.nr_sectors = bio ? mio->nr_sectors : 0, .nr_legs = 1, .internal = true,
-		.digest = mio->digest, .unmapped = mio->unmapped, .order = mio->order,
-		.bulk = mio->bulk,
+		.unmapped = mio->unmapped, .order = mio->order, .bulk = mio->bulk,
 		.reach = mio->always ? DSTB_REACH_ANY :
 			 mio->joining ? DSTB_REACH_UP : DSTB_REACH_READY,
 	};
@@ -120,12 +119,12 @@ static void start_chunks(struct dstb_node_set *set, struct dstb_meta_io *whole,
 			 struct meta_batch *batch)
 {
 	struct dstb_throttle_waiter waiter = { .node = whole->node, .bulk = whole->bulk };
-	bool bare = whole->digest || !whole->buf;
-	u32 left = whole->nr_sectors, least = bare ? left : set->map.geo.block_size >> SECTOR_SHIFT;
+	u32 left = whole->nr_sectors;
+	u32 least = whole->buf ? set->map.geo.block_size >> SECTOR_SHIFT : left;
 	struct dstb_meta_io mio = *whole;
 	struct dstb_chunk chunk;
 
-	dstb_throttle_queue(&waiter, bare ? DSTB_BULK_BARE :
+	dstb_throttle_queue(&waiter, !mio.buf ? DSTB_BULK_ZEROES :
 			    mio.op == REQ_OP_READ ? DSTB_BULK_READ : DSTB_BULK_WRITE, left);
 	for (; left && !READ_ONCE(whole->status); left -= chunk.nr_sectors) {
 		chunk = dstb_throttle_next_chunk(&waiter, least, left);

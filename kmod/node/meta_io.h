@@ -19,12 +19,10 @@
  * @always:	send it in any state of the node. Only for the holder of life->lock
  * @joining:	send it also to a node that is up, but not ready
  * @unmapped:	its slot is free or unwritten. Whoever switches to it must flush it first
- * @digest:	read the digest of the data, DST_WIRE_DIGEST_BYTES long. Ends with BLK_STS_NOTSUPP
- *		if the node is local, or its target has no digests
  * @order:	enum dstb_turn. Only for a node that keeps the order
  * @sector:	from the start of the disk
  * @nr_sectors:	length, at most DSTB_META_IO_SECTORS; without data, dstb_node_max_erase()
- * @buf:	data, or NULL; kernel memory in whole pages (a digest: within one page), or
+ * @buf:	data, or NULL; kernel memory in whole pages, or
  *		from vmalloc()
  * @status:	gets the result
  */
@@ -36,7 +34,6 @@ struct dstb_meta_io {
 	bool always;
 	bool joining;
 	bool unmapped;
-	bool digest;
 	u8 order;
 	u64 sector;
 	u32 nr_sectors;
@@ -46,8 +43,6 @@ struct dstb_meta_io {
 
 /* The longest I/O: 1 MiB. */
 #define DSTB_META_IO_SECTORS	2048U
-/* The resync cuts such an I/O into this many parts, and asks for their digests at once. */
-#define DSTB_META_IO_DIGESTS	16U
 
 void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr);
 void dstb_meta_io_run_ordered(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr,

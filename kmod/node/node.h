@@ -324,7 +324,6 @@ enum dstb_put_off {
  * @gen:	increases when the node stops being ready, or may have lost data
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced
- * @same:	sectors in those regions that were already equal, and were not copied
  * @wrong:	sectors in which the last scrub has found this copy to be the wrong one
  * @stamp:	jiffies when its resync began
  * @inventory:	NULL, or what its disk has while it is not whole: members/inventory.c
@@ -344,7 +343,6 @@ struct dstb_node_sync {
 	u32 gen;
 	u32 total;
 	u32 done;
-	u64 same;
 	u64 wrong;
 	unsigned long stamp;
 	struct dstb_inventory *inventory;

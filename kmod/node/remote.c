@@ -172,8 +172,6 @@ static bool is_supported(const struct dstb_leg *leg, const struct dstb_session *
 	const struct dstb_wire_limits *lim = &session->limits;
 	const struct dstb_request *req = leg->req;
 
-	if (req->digest)
-		return lim->features & DST_WIRE_FEAT_DIGEST;
 	if (req->op == REQ_OP_DISCARD)
 		return req->nr_sectors <= lim->max_discard;
 	return req->op != REQ_OP_WRITE_ZEROES || req->nr_sectors <= lim->max_write_zeroes;

@@ -47,7 +47,6 @@ enum dstb_use {
  * @grace_ms:	how long a lost node is waited for
  * @resync_limit: bytes a second for resyncs, moves and scrubs; 0 for no limit
  * @no_wait:	requests that would wait for a node or a quorum fail
- * @checksum:	resync compares digests first
  * @data_digest: the payload to and from remote nodes has a checksum
  */
 struct dstb_options {
@@ -59,7 +58,6 @@ struct dstb_options {
 	u32 grace_ms;
 	u64 resync_limit;
 	bool no_wait;
-	bool checksum;
 	bool data_digest;
 };
 

@@ -59,14 +59,12 @@ static void free_copier(struct dstb_copier *copier)
 		return;
 	flush_work(&copier->work);
 	vfree(copier->from);
-	free_page((unsigned long)copier->digest);
 	kfree(copier);
 }
 
 static bool add_copier(struct dstb_sync *sync, gfp_t gfp)
 {
 	struct dstb_copier *copier = kzalloc(sizeof(*copier), gfp);
-	bool checksum = sync->set->opts.checksum;
 
 	if (!copier)
 		return false;
@@ -74,8 +72,7 @@ static bool add_copier(struct dstb_sync *sync, gfp_t gfp)
 	copier->sync = sync;
 	copier->bulk.is_urgent = is_urgent;
 	copier->from = __vmalloc(2 * BUF_BYTES + PAGE_SIZE, gfp);
-	copier->digest = checksum ? (void *)get_zeroed_page(gfp) : NULL;
-	if (!copier->from || (checksum && !copier->digest)) {
+	if (!copier->from) {
 		free_copier(copier);
 		return false;
 	}

@@ -83,12 +83,6 @@ static int sync_run(struct dstb_copier *copier, struct dstb_copy *copy)
 	from = dstb_sync_source(sync->set, &place, copy->nr, copy->unclean);
 	if (from < 0)
 		return -EAGAIN;
-	if (copier->digest && !dstb_lost_has(&sync->wi->lost, copier->address, place.nr_sectors) &&
-	    !dstb_dispute_has(sync->wi, copier->address, place.nr_sectors)) {
-		err = dstb_sync_digest_run(copier, copy, &place, from);
-		if (err != -EIO)
-			return err;
-	}
 	err = read_source(copier, &place, from, copy->nr);
 	for (i = 0; i < place.nr_legs && !err; i++)
 		if (i != from)
@@ -116,7 +110,6 @@ static void end_region(struct dstb_sync *sync, const struct dstb_copy *copy)
 			continue;
 		clear_bit(nr, node->sync.lacks);
 		node->sync.done++;
-		WRITE_ONCE(node->sync.same, node->sync.same + atomic64_read(&copy->same[i]));
 	}
 	if (same && copy->unclean) {
 		/* From now on reads must not change, and the outdated copies may differ. */
@@ -227,8 +220,7 @@ bool dstb_copy_has_room(struct dstb_sync *sync, u32 nr)
  */
 struct dstb_copy *dstb_copy_start(struct dstb_sync *sync, u32 nr)
 {
-	struct dstb_copy *copy = kzalloc(struct_size(copy, same, sync->set->nr_data),
-					 GFP_KERNEL | __GFP_NOWARN);
+	struct dstb_copy *copy = kzalloc(sizeof(*copy), GFP_KERNEL | __GFP_NOWARN);
 
 	if (!copy)
 		return NULL;

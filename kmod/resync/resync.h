@@ -38,17 +38,6 @@ struct dstb_scrub_status {
 	struct dstb_scrub_result last;
 };
 
-/* Memory for digest.c. It is allocated as a page, because no digest may cross a page boundary. */
-struct dstb_sync_digest {
-	u8 from[DSTB_META_IO_DIGESTS][DST_WIRE_DIGEST_BYTES];	/* of the source */
-	u8 to[DSTB_META_IO_DIGESTS][DST_WIRE_DIGEST_BYTES];	/* of another copy */
-	struct dstb_meta_io mios[DSTB_META_IO_DIGESTS];
-	u32 have;	/* a bit for each piece whose data is in dstb_copier.from */
-	u32 gen;	/* sync.gen of the source before its digests were made */
-};
-
-static_assert(sizeof(struct dstb_sync_digest) <= PAGE_SIZE);
-
 #define DSTB_MAX_REPAIRS	32
 
 /* A read that failed on one node. */
@@ -114,7 +103,6 @@ struct dstb_baseline {
  * @from:	a run of the source
  * @to:		a run of another copy; also scratch memory for writes without FUA
  * @part:	a page to verify a repair
- * @digest:	NULL without the checksum option
  */
 struct dstb_copier {
 	struct dstb_sync *sync;
@@ -131,7 +119,6 @@ struct dstb_copier {
 	void *from;
 	void *to;
 	void *part;
-	struct dstb_sync_digest *digest;
 };
 
 /**
@@ -147,7 +134,6 @@ struct dstb_copier {
  * @err:	the first error of a run
  * @ended:	the region is unlocked, and @err is final
  * @missed:	the nodes that have missed a part of it
- * @same:	each node's sectors in it that needed no copy
  */
 struct dstb_copy {
 	struct list_head list;
@@ -161,7 +147,6 @@ struct dstb_copy {
 	int err;
 	bool ended;
 	DECLARE_BITMAP(missed, DSTB_MAX_NODES);
-	atomic64_t same[];
 };
 
 /* Why a scrub has not compared all of a region. The worst reason counts. */
@@ -246,10 +231,6 @@ bool dstb_sync_note_doubt(struct dstb_sync *sync, u32 extent, u8 flags);
 int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
 		     bool first);
 void dstb_resync_kick(struct dstb_sync *sync);
-
-/* digest.c */
-int dstb_sync_digest_run(struct dstb_copier *copier, struct dstb_copy *copy,
-			 const struct dstb_placement *place, u32 from);
 
 /* heal.c */
 void dstb_heal_all(struct dstb_sync *sync);

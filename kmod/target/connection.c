@@ -243,7 +243,6 @@ static void claim_kick(struct dstb_claim *claim)
 
 static void tconn_free(struct dstb_tconn *tc)
 {
-	dstb_digests_put(tc->digests);
 	dstb_tls_exit(&tc->tls);
 	dstb_conn_exit(&tc->conn);
 	free_page((unsigned long)tc->ctl);

@@ -20,14 +20,7 @@
 /* Returns the payload size of a successful reply. The payload is in the command's pages. */
 static u32 reply_bytes(const struct dstb_cmd *cmd)
 {
-	switch (cmd->op) {
-	case DST_WIRE_READ:
-		return cmd->length;
-	case DST_WIRE_DIGEST:
-		return DST_WIRE_DIGEST_BYTES;
-	default:
-		return 0;
-	}
+	return cmd->op == DST_WIRE_READ ? cmd->length : 0;
 }
 
 static void reply(struct dstb_cmd *cmd, u32 status)
@@ -182,38 +175,6 @@ static void cmd_done(struct dstb_cmd *cmd, u32 status)
 	bios_put(tc); /* the connection may be freed after this */
 }
 
-/*
- * Hashes the data of a DIGEST into its first page, and replies. May sleep. The command still counts
- * in tc->bios, which keeps the connection alive.
- */
-void dstb_export_io_digest(struct dstb_cmd *cmd)
-{
-	u32 left = cmd->length, len;
-	dstb_blake2s blake;
-	struct page *page;
-
-	blake2s_init(&blake, DST_WIRE_DIGEST_BYTES);
-	list_for_each_entry(page, &cmd->buf.pages, lru) {
-		len = min_t(u32, left, PAGE_SIZE);
-		blake2s_update(&blake, page_address(page), len);
-		left -= len;
-		cond_resched();
-	}
-	page = list_first_entry(&cmd->buf.pages, struct page, lru);
-	blake2s_final(&blake, page_address(page));
-	cmd_done(cmd, DST_WIRE_OK);
-}
-
-static void queue_digest(struct dstb_cmd *cmd)
-{
-	struct dstb_tconn *tc = cmd->tc;
-
-	/* The command may complete at once. Keep the connection alive, and with it the queue. */
-	atomic_inc(&tc->bios);
-	dstb_digests_add(tc->digests, cmd);
-	bios_put(tc);
-}
-
 static void note_error(struct dstb_tconn *tc, const struct bio *bio)
 {
 	const struct dstb_forward *forward = tc->session->forward;
@@ -252,11 +213,7 @@ static void cmd_end_io(struct bio *bio)
 	if (unlikely(status))
 		note_error(cmd->tc, bio);
 	bio_put(bio);
-	/* Hashing takes too long for an interrupt. */
-	if (cmd->op == DST_WIRE_DIGEST && !status)
-		queue_digest(cmd);
-	else
-		cmd_done(cmd, status);
+	cmd_done(cmd, status);
 }
 
 /*
@@ -274,7 +231,6 @@ static blk_opf_t cmd_opf(const struct dstb_cmd *cmd)
 {
 	switch (cmd->op) {
 	case DST_WIRE_READ:
-	case DST_WIRE_DIGEST:
 		return REQ_OP_READ;
 	case DST_WIRE_WRITE:
 		return REQ_OP_WRITE | REQ_SYNC | REQ_IDLE |
@@ -397,8 +353,7 @@ static void submit_work_fn(struct work_struct *work)
  */
 enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct dstb_wire_msg *msg)
 {
-	bool data = msg->op == DST_WIRE_READ || msg->op == DST_WIRE_WRITE ||
-		    msg->op == DST_WIRE_DIGEST;
+	bool data = msg->op == DST_WIRE_READ || msg->op == DST_WIRE_WRITE;
 	const char *why = dstb_wire_check_command(msg, &tc->session->grant.limits);
 	struct dstb_cmd *cmd;
 	u8 state;

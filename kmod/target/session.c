@@ -302,11 +302,9 @@ again:
 	WRITE_ONCE(tc->login.state, DSTB_TCONN_DECIDING);
 	max_request = hello_locked(tc);
 	if (max_request) {
-		tc->digests = tc->digests ?:
-			dstb_digests_get(&tc->login.peer, dstb_export_io_digest);
 		/* The allocation may be slow. A queued claim keeps its place meanwhile. */
 		mutex_unlock(&dstb_target_lock);
-		if (tc->digests && !dstb_export_io_init(tc, max_request))
+		if (!dstb_export_io_init(tc, max_request))
 			goto again;
 		mutex_lock(&dstb_target_lock);
 		report_no_memory(tc);

@@ -117,13 +117,12 @@ enum dstb_cmd_state {
 	DSTB_CMD_REPLYING,	/* its reply is queued or being sent */
 };
 
-struct dstb_digests;
 struct dstb_tconn;
 
 /* A command. Each connection preallocates one for each tag. */
 struct dstb_cmd {
 	struct dstb_msg msg;		/* the reply */
-	struct llist_node ready;	/* in tc->ready; later in tc->unzeroed, or with digests */
+	struct llist_node ready;	/* in tc->ready; later in tc->unzeroed */
 	struct list_head turn;		/* in tc->ordered */
 	struct dstb_tconn *tc;
 	u8 refusal;			/* not 0: it gets this status, and is not executed */
@@ -190,7 +189,6 @@ struct dstb_tconn {
 	struct task_struct *submitter;	/* the task that runs @submit_work: see reply() */
 	atomic_t bios;			/* commands in flight, plus 1 until the connection closes */
 	struct completion idle;		/* @bios has reached 0 */
-	struct dstb_digests *digests;	/* shared by all connections of the peer */
 };
 
 #define dstb_for_each_session(sess, exp) \
@@ -205,17 +203,10 @@ static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)
 /* connection.c */
 int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock);
 
-/* digest.c */
-void dstb_digests_add(struct dstb_digests *queue, struct dstb_cmd *cmd);
-struct dstb_digests *dstb_digests_get(const struct dstb_peer *peer,
-				      void (*compute)(struct dstb_cmd *cmd));
-void dstb_digests_put(struct dstb_digests *queue);
-
 /* export_io.c */
 void dstb_export_io_sent(struct dstb_msg *msg);
 void dstb_export_io_seal(struct dstb_msg *msg);
 u32 dstb_export_io_vecs(struct dstb_msg *msg, u32 off, struct bio_vec *vecs, u32 max);
-void dstb_export_io_digest(struct dstb_cmd *cmd);
 enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);
 void dstb_export_io_piece(struct dstb_tconn *tc);
 void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);

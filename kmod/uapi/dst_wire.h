@@ -22,7 +22,6 @@
 #define DST_WIRE_MAX_CHAIN	16		/* depth of stacked volumes, at most */
 #define DST_WIRE_NAME		64		/* of an export, with the terminating zero */
 #define DST_WIRE_TEXT		200		/* of a REJECT, no terminating zero needed */
-#define DST_WIRE_DIGEST_BYTES	32		/* payload of the reply to a DIGEST: BLAKE2s-256 */
 /* timeout from accept to HELLO, and from connect to WELCOME */
 #define DST_WIRE_HANDSHAKE_MS	5000
 #define DST_WIRE_PING_MS	3000		/* longest time from one PING to the next */
@@ -56,10 +55,8 @@ enum dst_wire_op {
 	DST_WIRE_BYE = 10, /* no reply: the session ends in an orderly way; status as in REJECT */
 	/* target to initiator, no reply: finish the running commands, and end the session */
 	DST_WIRE_LEAVING = 11,
-	/* with DST_WIRE_FEAT_DIGEST; the reply carries the digest of what a READ would carry */
-	DST_WIRE_DIGEST = 12,
 	/* before HELLO; the tag is an enum dst_wire_tls. A TLS handshake follows the reply */
-	DST_WIRE_STARTTLS = 13,
+	DST_WIRE_STARTTLS = 12,
 };
 
 /* enum dst_wire_tls - the method of authentication */
@@ -68,11 +65,10 @@ enum dst_wire_tls {
 	DST_WIRE_TLS_X509 = 2,
 };
 
-#define DST_WIRE_FEAT_DIGEST	(1U << 0)	/* the target answers DIGEST */
-/* the payloads of WRITE, and of the replies to READ and DIGEST, have a payload_crc */
-#define DST_WIRE_FEAT_DATA_DIGEST (1U << 1)
+/* the payloads of WRITE, and of the replies to READ, have a payload_crc */
+#define DST_WIRE_FEAT_DATA_DIGEST (1U << 0)
 /* this writer may return with IF_LAST, also after a restart of the export */
-#define DST_WIRE_FEAT_REMEMBER	(1U << 2)
+#define DST_WIRE_FEAT_REMEMBER	(1U << 1)
 
 #define DST_WIRE_F_REPLY	(1U << 0)
 #define DST_WIRE_F_FUA		(1U << 1)	/* WRITE: on stable storage before the reply */
@@ -144,8 +140,8 @@ enum dst_wire_status {
  * @tag:	identifies a command and its reply. The initiator chooses it below the granted depth
  * @status:	enum dst_wire_status; 0 in commands
  * @sector:	first sector of 512 bytes
- * @length:	bytes of data of READ, WRITE and DIGEST; sectors of DISCARD and WRITE_ZEROES; else
- *		bytes of payload, also of the reply to a DIGEST
+ * @length:	bytes of data of READ and WRITE; sectors of DISCARD and WRITE_ZEROES; else
+ *		bytes of payload
  * @payload_crc: crc32c of the payload with DST_WIRE_FEAT_DATA_DIGEST; else 0
  * @epoch:	of the session; 0 in HELLO
  * @reserved:	0

@@ -65,7 +65,7 @@ load ../lib/members
 	disk a 16 > /dev/null
 	disk b 16 > /dev/null
 	dm_linear first /dev/b > /dev/null
-	volume v --policy mirror --grace 5 --connections 3 --io-timeout 9 --checksum /dev/a /dev/mapper/first
+	volume v --policy mirror --grace 5 --connections 3 --io-timeout 9 /dev/a /dev/mapper/first
 	numbered "$BATS_TEST_TMPDIR/data" 4
 	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	dstctl config save "$BATS_TEST_TMPDIR/config"
@@ -80,7 +80,7 @@ load ../lib/members
 	dm_linear first /dev/c > /dev/null
 	dstctl config restore "$BATS_TEST_TMPDIR/config"
 	intact
-	dstctl volume show v --json | jq -e '.grace_ms == 5000 and .connections == 3 and .io_timeout_ms == 9000 and .checksum and .in_sync_nodes == 2'
+	dstctl volume show v --json | jq -e '.grace_ms == 5000 and .connections == 3 and .io_timeout_ms == 9000 and .in_sync_nodes == 2'
 	dstctl node show v --json | jq -e 'map(.where) == ["/dev/a", "/dev/mapper/second"]'
 	dstctl config restore "$BATS_TEST_TMPDIR/config"
 }

@@ -185,7 +185,7 @@ static void send_command(struct link *link, const struct event *e)
 {
 	static const u8 commands[][2] = {
 		{ DST_WIRE_WRITE }, { DST_WIRE_WRITE, DST_WIRE_F_FUA }, { DST_WIRE_FLUSH },
-		{ DST_WIRE_READ }, { DST_WIRE_DIGEST }, { DST_WIRE_DISCARD },
+		{ DST_WIRE_READ }, { DST_WIRE_READ }, { DST_WIRE_DISCARD },
 		{ DST_WIRE_WRITE_ZEROES }, { DST_WIRE_WRITE_ZEROES, DST_WIRE_F_NOUNMAP },
 	};
 	static const u8 data[MAX_DATA] = { 1 };

@@ -342,7 +342,7 @@ void oracle_executes(const struct dstb_wire_msg *msg)
 	MUST(session);
 	MUST(!session->succeeded);
 	MUST(!session->lost);
-	MUST(writes(session) || msg->op == DST_WIRE_READ || msg->op == DST_WIRE_DIGEST);
+	MUST(writes(session) || msg->op == DST_WIRE_READ);
 }
 
 /* The disk has reported that its cache is lost. */

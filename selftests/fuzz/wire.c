@@ -76,7 +76,6 @@ static void check_command(const struct dstb_wire_msg *msg, const struct dstb_wir
 		return;
 	MUST(msg->epoch == lim->epoch && !(msg->flags & DST_WIRE_F_REPLY));
 	MUST(dstb_wire_payload(msg) <= lim->max_request);
-	MUST(msg->op != DST_WIRE_DIGEST || lim->features & DST_WIRE_FEAT_DIGEST);
 	MUST(!msg->payload_crc || (msg->op == DST_WIRE_WRITE && dstb_wire_has_data_digest(lim)));
 	MUST(!(msg->flags & DST_WIRE_F_BARRIER) || msg->flags & DST_WIRE_F_ORDERED);
 	MUST(!(msg->flags & DST_WIRE_F_ORDERED) ||
@@ -84,7 +83,6 @@ static void check_command(const struct dstb_wire_msg *msg, const struct dstb_wir
 	switch (msg->op) {
 	case DST_WIRE_READ:
 	case DST_WIRE_WRITE:
-	case DST_WIRE_DIGEST:
 		MUST(msg->tag < lim->depth && msg->length <= lim->max_request);
 		MUST(!(msg->length & 511));
 		MUST(dstb_wire_window(msg->length) >= msg->length);
@@ -266,7 +264,7 @@ int main(int argc, char **argv)
 	for (op = DST_WIRE_READ; op <= DST_WIRE_STARTTLS; op++) {
 		snprintf(name, sizeof(name), "op%u", op);
 		msg = (struct dstb_wire_msg) { .op = op, .epoch = 5, .tag = op };
-		if (op == DST_WIRE_READ || op == DST_WIRE_WRITE || op == DST_WIRE_DIGEST)
+		if (op == DST_WIRE_READ || op == DST_WIRE_WRITE)
 			msg.length = 4096;
 		else if (op == DST_WIRE_DISCARD || op == DST_WIRE_WRITE_ZEROES)
 			msg.length = 8;

@@ -56,8 +56,8 @@ maps() {
 }
 
 # Space of such a pool reads as zeroes until its neighbour is written. Then it has the old data of the pool.
-@test "a pool that does not zero its chunks shows no old data after a resync, with or without checksums, or after a move" {
-	local data want=$BATS_TEST_TMPDIR/want n=0 option
+@test "a pool that does not zero its chunks shows no old data after a resync or after a move" {
+	local data want=$BATS_TEST_TMPDIR/want
 	policies linear
 	patterns 32
 	modprobe dm-thin-pool
@@ -66,17 +66,14 @@ maps() {
 	dm_disk pool "0 $((32 << 11)) thin-pool $(loop_disk meta 8M) $data 512 0 1 skip_block_zeroing" > /dev/null
 	perl -e 'print "\0" x 65536, "d" x 196608 for 1 .. 16' > "$want"
 	disk a 5 > /dev/null
-	for option in "" --checksum; do
-		volume v --policy linear --overwrite $option /dev/a
-		put "$want" /dev/dst/v
-		dstctl node replace v 0 "$(thin $n)" --wait
-		n=$((n + 1))
-		got "$want" /dev/dst/v
-		stop v
-	done
 	volume v --policy linear --overwrite /dev/a
 	put "$want" /dev/dst/v
-	dstctl node add v "$(thin 2)"
+	dstctl node replace v 0 "$(thin 0)" --wait
+	got "$want" /dev/dst/v
+	stop v
+	volume v --policy linear --overwrite /dev/a
+	put "$want" /dev/dst/v
+	dstctl node add v "$(thin 1)"
 	dstctl node remove v 0 --wait
 	got "$want" /dev/dst/v
 	# A discard of some chunks must not make them undefined.

@@ -157,25 +157,6 @@ storm() {
 	dstctl node replace v 2 /dev/w --overwrite
 }
 
-# bats test_tags=kernel
-@test "a peer that floods an export with digests gets no more turns than another peer" {
-	local digests reads
-	hosts bad good
-	offered --allow any=read
-	defer eval "echo 0 > /sys/kernel/debug/dst/target_digest_ms"
-	echo 20 > /sys/kernel/debug/dst/target_digest_ms
-	replies() { from good --role reader --count 2 --seconds 1 "$1-flood" | sed -n s/^replies=//p; }
-	digests=$(replies digest) reads=$(replies read)
-	[ "$digests" -ge 20 ]
-	for _ in 1 2 3 4; do
-		background nsenter --net=/run/netns/bad "$peer" --role reader --count 16 --seconds 30 digest-flood "$(address init bad):7700" e
-	done
-	sleep 1
-	equal sessions "$(export_field 'sessions | length')" 4
-	[ "$(replies digest)" -ge $((digests * 4 / 10)) ]
-	[ "$(replies read)" -ge $((reads / 2)) ]
-}
-
 @test "storms of silent connections are bounded, end after 5 s, fill no log, and keep no allowed peer out" {
 	hosts good bad stranger
 	offered --allow 10.77.1.2 --allow 10.77.2.2=read

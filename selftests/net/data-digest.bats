@@ -106,11 +106,11 @@ undisturbed() { equal "digest errors" "$(node_field v 0 digest_errors)" 0 && equ
 	done
 }
 
-@test "assemble and config restore take the option, and the replies to DIGEST pass the check" {
-	pair 16 --checksum
+@test "assemble and config restore take the option, and a resync passes the check" {
+	pair 16
 	equal "data digest" "$(volume_field v data_digest)" false
 	stop v
-	again v --data-digest --checksum /dev/a "dst://$far/b"
+	again v --data-digest /dev/a "dst://$far/b"
 	dstctl config save "$BATS_TEST_TMPDIR/config"
 	stop v
 	dstctl config restore "$BATS_TEST_TMPDIR/config"
@@ -121,7 +121,6 @@ undisturbed() { equal "digest errors" "$(node_field v 0 digest_errors)" 0 && equ
 	dd if=/dev/urandom of=/dev/dst/v bs=4k count=1 oflag=direct status=none
 	dstctl node resume v 1
 	in_sync v
-	node_has v 1 sync_same 1
 	equal "digest errors" "$(node_field v 1 digest_errors)" 0
 	stopped_equal /dev/a /dev/b
 }
@@ -129,10 +128,10 @@ undisturbed() { equal "digest errors" "$(node_field v 0 digest_errors)" 0 && equ
 @test "a target is refused if it does not grant data digests, or grants them unasked" {
 	local socket=$BATS_TEST_TMPDIR/socket features
 	policies linear
-	for features in 1 3; do
+	for features in 0 1; do
 		background "$peer" --features $features good "$socket$features" > "$socket$features.log"
 		retry 5 grep -q listening "$socket$features.log"
 	done
-	refused "has no data digests" dstctl volume create v --policy linear --data-digest "dst+unix:///e?socket=${socket}1"
-	refused "feature that was not requested" dstctl volume create v --policy linear "dst+unix:///e?socket=${socket}3"
+	refused "has no data digests" dstctl volume create v --policy linear --data-digest "dst+unix:///e?socket=${socket}0"
+	refused "feature that was not requested" dstctl volume create v --policy linear "dst+unix:///e?socket=${socket}1"
 }

@@ -217,26 +217,6 @@ breaks() {
 	done
 }
 
-@test "a mirror with --checksum continues when a target sends invalid digest replies" {
-	local a fault
-	a=$(disk a 64)
-	policies mirror
-	numbered "$BATS_TEST_TMPDIR/numbers" 4
-	target named --sector 4096 --features 1
-	for fault in short-reply long-reply wrong-op odd-status no-reply; do
-		volume v --policy mirror --checksum --grace 1 --overwrite "$a" "dst+unix:///$fault?socket=$sock"
-		dstctl node suspend v 1
-		put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
-		put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v 4
-		dstctl node resume v 1
-		retry 20 grep -q "now: $fault" "$BATS_TEST_TMPDIR/named"
-		got "$BATS_TEST_TMPDIR/numbers" /dev/dst/v 4
-		equal local "$(node_field v 0 state)" in-sync
-		at_most 30 dstctl volume stop v
-	done
-	not grep broke "$BATS_TEST_TMPDIR/named"
-}
-
 @test "a forced stop ends at once, even if the target is silent" {
 	policies linear
 	target named --sector 4096

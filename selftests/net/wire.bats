@@ -64,33 +64,12 @@ closes() {
 	says '^right' 0 --role shared roundtrip "$tcp" e
 }
 
-@test "digests are correct, also for readers, and are only available if they were negotiated" {
-	local n
-	on_offer a 8 --shared
-	numbered "$BATS_TEST_TMPDIR/numbers" 7
-	put "$BATS_TEST_TMPDIR/numbers" /dev/a
-	# digest_is SECTOR BYTES [OPTION...]: the target's digest must be the same as the one that Python computes
-	digest_is() {
-		says "^digest $(dd if=/dev/a bs=512 skip="$1" count=$(($2 / 512)) iflag=direct status=none |
-			python3 -c 'import hashlib, sys; print(hashlib.blake2s(sys.stdin.buffer.read()).hexdigest())')\$" \
-			0 --role reader --sector "$1" --length "$2" digest "${@:3}" e
-	}
-	for n in "$tcp" "$un"; do
-		digest_is 0 512 "$n"
-		digest_is 16383 512 "$n"
-		digest_is 4711 65536 "$n"
-		digest_is 8 5120 "$n"
-		digest_is 2047 1048576 "$n"
-		says '^closed' 0 --role shared digest-unwanted "$n" e
-	done
+@test "a target grants only the features that it knows, and that are wanted" {
+	on_offer a 8
 	says '^welcome' 0 --role reader hello "$tcp" e
 	grep -qx features=0 "$BATS_TEST_TMPDIR/out"
 	says '^welcome' 0 --role reader --features 0xffffffff hello "$tcp" e
-	grep -qx features=7 "$BATS_TEST_TMPDIR/out"
-	closes digest-unwanted digest-zero digest-odd digest-over digest-huge digest-past-end digest-over-end digest-fua \
-		digest-reply digest-tag digest-window
-	got "$BATS_TEST_TMPDIR/numbers" /dev/a
-	says '^right' 0 --role shared roundtrip "$tcp" e
+	grep -qx features=3 "$BATS_TEST_TMPDIR/out"
 }
 
 @test "a command that is not aligned to blocks ends the connection" {
@@ -263,14 +242,12 @@ time.sleep(600)' > "$BATS_TEST_TMPDIR/out"
 	[ $((SECONDS - start)) -le 15 ]
 }
 
-@test "a failed read or digest returns no data" {
+@test "a failed read returns no data" {
 	dm_error bad 16384 > /dev/null
 	exported e /dev/mapper/bad
 	# A writer that leaves without BYE keeps the next one out, until the target has noticed that.
 	says 'read tag=5 status=1 length=0' 0 --role reader read "$tcp" e
 	says 'read tag=5 status=1 length=0' 0 --role reader --length 1048576 read "$tcp" e
-	says 'digest tag=5 status=1 length=0' 0 --role reader digest "$tcp" e
-	says 'digest tag=5 status=1 length=0' 0 --role reader --length 1048576 digest "$tcp" e
 	equal rejected "$(rejected)" 0
 }
 

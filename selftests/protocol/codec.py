@@ -3,11 +3,11 @@
 import struct
 from types import SimpleNamespace
 
-HELLO, WELCOME, REJECT, READ, WRITE, FLUSH, DISCARD, WRITE_ZEROES, PING, BYE, LEAVING, DIGEST, STARTTLS = range(1, 14)
+HELLO, WELCOME, REJECT, READ, WRITE, FLUSH, DISCARD, WRITE_ZEROES, PING, BYE, LEAVING, STARTTLS = range(1, 13)
 REPLY, FUA, NOUNMAP, RELEASE, HAND_OVER, READY, ORDERED, BARRIER = (1 << bit for bit in range(8))
 WRITER, READER, SHARED, FORWARD = range(4)
 TAKEOVER, PROBE, IF_OLDER, IF_SILENT, STANDBY, IF_LAST = (1 << bit for bit in range(6))
-HAS_DIGEST, HAS_DATA_DIGEST, REMEMBER = 1, 2, 4
+HAS_DATA_DIGEST, REMEMBER = 1, 2
 CACHE, READ_ONLY, ROTATIONAL, IS_VOLUME = (1 << bit for bit in range(4))
 PSK, X509 = 1, 2
 OK, EIO, ENOSPC, ENOTSUPP, EROFS, EINVAL, ETIMEDOUT, ENOMEM, EBADCRC, ECANCELED = range(10)
@@ -81,9 +81,9 @@ def decode(head):
 
 def payload_bytes(msg):
     if msg.flags & REPLY:
-        return msg.length if msg.op in (READ, DIGEST) else 0
+        return msg.length if msg.op == READ else 0
     return msg.length if msg.op in (HELLO, WELCOME, REJECT, WRITE) else 0
 
 
 def window_bytes(msg):
-    return (msg.length + 4095) // 4096 * 4096 if msg.op in (READ, WRITE, DIGEST) else 0
+    return (msg.length + 4095) // 4096 * 4096 if msg.op in (READ, WRITE) else 0

@@ -67,7 +67,7 @@ class Connection:
     def _check(self, msg):
         """Checks a header against the table of fields."""
         if self.welcome:
-            used = {READ: "tag status length", DIGEST: "tag status length", PING: "sector", BYE: "status", LEAVING: "",
+            used = {READ: "tag status length", PING: "sector", BYE: "status", LEAVING: "",
                     **dict.fromkeys((WRITE, FLUSH, DISCARD, WRITE_ZEROES), "tag status")}
         else:
             used = {WELCOME: "length", REJECT: "status length", STARTTLS: ""}

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
 """The tests of the rules for targets. Each gets a Target without a writer. Its docstring says what must be true."""
-import hashlib
 import os
 import time
 
@@ -56,14 +55,11 @@ def example_bytes(t):
 @rule("T1")
 def replies(t):
     """each reply has the fields of its opcode, and the commands do what they say"""
-    conn = t.open(features=HAS_DIGEST)
+    conn = t.open()
     w = conn.welcome
     tag, last = w.depth - 1, w.size - w.max_request // 512
     data = conn.write(last, w.max_request, tag=tag, flags=FUA)
     expect(conn.read(last, w.max_request) == data, "READ does not return what was written")
-    if w.features & HAS_DIGEST:
-        digest = conn.call(DIGEST, tag=tag, sector=last, length=len(data)).payload
-        expect(digest == hashlib.blake2s(data).digest(), "wrong digest")
     conn.call(FLUSH, tag=tag)
     conn.call(PING)
     for op, flags, limit in (WRITE_ZEROES, 0, w.max_write_zeroes), (WRITE_ZEROES, NOUNMAP, w.max_write_zeroes), (DISCARD, 0, w.max_discard):
@@ -110,7 +106,7 @@ def invalid_hello(t):
 @rule("T4")
 def same_grant(t):
     """all connections of a session get the same WELCOME, whatever the later ones ask for"""
-    first = t.open(nr_conns=2, features=HAS_DIGEST)
+    first = t.open(nr_conns=2)
     if first.welcome.nr_conns < 2:
         raise Skip("the target grants one connection")
     second = t.join(first, depth=1, window=BLOCK, max_request=BLOCK, features=HAS_DATA_DIGEST).welcomed()
@@ -221,7 +217,7 @@ def limits(t):
         w = conn.welcome
         conn.leave()
         expect(w.version == 1 and not w.reserved and w.device < 32 and w.session and w.epoch and w.instance and
-               1 <= w.nr_conns <= 64 and 1 <= w.depth <= 1024 and not w.features & ~(wishes["features"] & 7) and
+               1 <= w.nr_conns <= 64 and 1 <= w.depth <= 1024 and not w.features & ~(wishes["features"] & 3) and
                w.max_request in range(4096, (1 << 20) + 1, 4096) and w.max_request <= w.window <= 64 << 20 and
                w.block_size in (512, 1024, 2048, 4096) and w.physical_block_size in [1 << n for n in range(21)] and
                w.physical_block_size >= w.block_size and 0 < w.size <= 1 << 54 and
@@ -425,7 +421,7 @@ def past_the_order(t):
 
 
 def with_checksums(t):
-    conn = t.open(features=HAS_DIGEST | HAS_DATA_DIGEST)
+    conn = t.open(features=HAS_DATA_DIGEST)
     if not conn.welcome.features & HAS_DATA_DIGEST:
         raise Skip("the target has no DATA_DIGEST")
     return conn
@@ -445,8 +441,6 @@ def wrong_checksum(t):
 def checksum(t):
     """replies have the checksum of their payload, also while its sectors are overwritten"""
     conn = with_checksums(t)
-    if conn.welcome.features & HAS_DIGEST:
-        conn.call(DIGEST, length=BLOCK)
     conn.read()
     if conn.welcome.depth < 2 or conn.welcome.window < 2 * BLOCK:
         return
@@ -787,8 +781,8 @@ def violations(t):
     cases = [{**read, **wrong} for wrong in (
         {"magic": 0}, {"version": 2}, {"reserved": 1}, {"epoch": 0}, {"status": 1}, {"payload_crc": 1}, {"tag": w.depth},
         {"flags": REPLY}, {"flags": FUA}, {"flags": ORDERED}, {"flags": 256}, {"length": 0}, {"length": BLOCK - 1}, {"length": w.max_request + BLOCK},
-        {"sector": w.size}, {"sector": w.size - SECTORS, "length": 2 * BLOCK}, {"sector": (1 << 64) - SECTORS}, {"op": DIGEST})]
-    cases += [{"op": op} for op in (0, HELLO, WELCOME, REJECT, LEAVING, STARTTLS, 14, DISCARD, WRITE_ZEROES)]
+        {"sector": w.size}, {"sector": w.size - SECTORS, "length": 2 * BLOCK}, {"sector": (1 << 64) - SECTORS})]
+    cases += [{"op": op} for op in (0, HELLO, WELCOME, REJECT, LEAVING, STARTTLS, 13, DISCARD, WRITE_ZEROES)]
     cases += [{"op": FLUSH, "sector": SECTORS}, {"op": FLUSH, "flags": BARRIER}, {"op": PING, "flags": ORDERED},
               {"op": PING, "tag": 1}, {"op": PING, "flags": RELEASE},
               {"op": DISCARD, "length": w.max_discard + SECTORS}, {"op": WRITE_ZEROES, "length": w.max_write_zeroes + SECTORS}]

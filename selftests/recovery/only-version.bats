@@ -260,9 +260,9 @@ no_majority() {
 	no_majority
 }
 
-# disputed N [OPTION...]: a scrub has found that node 0 of N differs from the others
+# disputed N: a scrub has found that node 0 of N differs from the others
 disputed() {
-	filled "$1" mirror "${@:2}"
+	filled "$1" mirror
 	spoil /dev/sim0 $((800 * 512)) 4096
 	not dstctl volume scrub v --wait
 }
@@ -321,15 +321,6 @@ repairs() {
 	sleep 60
 	cmp -n 4096 -i $((800 * 512)):$((2848 * 512)) "$old" /dev/sim4
 	dstctl volume scrub v --repair --source 1 --wait || :
-	in_sync v
-	repairs --source 1
-}
-
-@test "so does a resync with digests" {
-	disputed 2 --checksum
-	dstctl node suspend v 1
-	rewrite 101
-	dstctl node resume v 1
 	in_sync v
 	repairs --source 1
 }

@@ -288,7 +288,7 @@ stays_whole() {
 	stopped_equal /dev/a /dev/b
 }
 
-# Guards against: the resync waits for the backlog, or for digests behind it, while it has a region locked.
+# Guards against: the resync waits for the backlog while it has a region locked.
 @test "no write waits for the resync of a slow node that trails" {
 	local slowest
 	virtual_time
@@ -296,7 +296,7 @@ stays_whole() {
 	disk a 34 > /dev/null
 	disk b 34 > /dev/null
 	disk c 34 completion_nsec=100000000 hw_queue_depth=1 submit_queues=1 max_sectors=512 > /dev/null
-	volume v --policy sites --param backlog=8M --checksum /dev/a,zone=1 /dev/b,zone=1 /dev/c,zone=2
+	volume v --policy sites --param backlog=8M /dev/a,zone=1 /dev/b,zone=1 /dev/c,zone=2
 	retry 120 node_is v 2 state trailing
 	dstctl node suspend v 2
 	numbered "$BATS_TEST_TMPDIR/data" 32

@@ -129,7 +129,7 @@ bad_spot() {
 
 # Guards against: a read error during the resync after a crash marks the disk as failed. Or DST copies the whole range from the
 # other node, although it could read most of it (R3).
-mended_after_a_crash() {
+@test "the resync after a crash copies only unreadable sectors from the other node" {
 	local bad=$((3 * 2048 + 64))
 	requires module dm_snapshot
 	modprobe dm_snapshot
@@ -139,7 +139,7 @@ mended_after_a_crash() {
 	dstctl volume stop v --force
 	spoil /dev/b $((3 << 20)) 4096
 	unreadable $bad
-	again v "$@" /dev/mapper/flaw /dev/b
+	again v /dev/mapper/flaw /dev/b
 	quiet v
 	equal "nodes up" "$(volume_field v in_sync_nodes)" 2
 	equal repaired "$(volume_field v repaired)" 1
@@ -147,10 +147,6 @@ mended_after_a_crash() {
 	got "$new" /dev/mapper/flaw 3
 	got "$new" /dev/b 3
 }
-
-@test "the resync after a crash copies only unreadable sectors from the other node" { mended_after_a_crash; }
-
-@test "with --checksum, the resync after a crash also copies only unreadable sectors" { mended_after_a_crash --checksum; }
 
 # Guards against: DST can't repair the sector, so it marks the only reachable node as failed, and no node is left.
 @test "a bad sector fails no node while the other copy is reconnecting, and is repaired when that copy returns" {

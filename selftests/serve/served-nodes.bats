@@ -40,7 +40,7 @@ forget_cache() { sync; echo 3 > /proc/sys/vm/drop_caches; }
 	same_as_a "$files/b"
 }
 
-@test "data digests, checksums, several connections, discards and zeroes work, and a discard gives space back" {
+@test "data digests, several connections, discards and zeroes work, and a discard gives space back" {
 	policies linear
 	serves b "$files/b" --create 18M
 	volume v --policy linear --data-digest --connections 2 "dst://$far/b"

@@ -276,7 +276,6 @@ struct volume {
 	unsigned int disks[DISKS]; /* of node 0, 1, ... */
 	bool witness;
 	unsigned int min_copies;
-	bool checksum;
 	bool data_digest;
 	unsigned int mebibytes; /* of data on a disk, at first */
 	unsigned int grace_ms;

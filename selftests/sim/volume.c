@@ -140,7 +140,7 @@ void volume_draw(u64 seed)
 		volume.disks[i] = i;
 	volume.witness = volume.nr_disks == 2 && random_next(&random) % 4;
 	volume.min_copies = random_next(&random) % 4 ? 1 : 2;
-	volume.checksum = !(random_next(&random) % 4);
+	random_next(&random); /* unused: each seed keeps its scenario */
 	volume.connections = 1 + random_next(&random) % 3;
 	volume.cache = random_next(&random) % 2;
 	volume.home = (int)(random_next(&random) % MACHINES);
@@ -166,9 +166,9 @@ void volume_draw(u64 seed)
 		volume.nr_disks -= seed % 2;
 	}
 	change_draw(seed);
-	say("%s of %u disks%s%s%s, min_copies %u, %u connections, grace %u ms, timeout %u ms on %d",
+	say("%s of %u disks%s%s, min_copies %u, %u connections, grace %u ms, timeout %u ms on %d",
 	    volume.policy, volume.nr_disks, volume.witness ? " and a witness" : "",
-	    volume.cache ? " with caches" : "", volume.checksum ? ", by digests" : "",
+	    volume.cache ? " with caches" : "",
 	    volume.min_copies, volume.connections, volume.grace_ms, volume.io_timeout_ms,
 	    volume.home);
 	draw_delays(random);
@@ -245,7 +245,7 @@ int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, 
 {
 	DST_OPTS(dst_volume_opts, opts, .connections = volume.connections,
 		 .io_timeout_ms = volume.io_timeout_ms, .has_grace = true,
-		 .grace_ms = volume.grace_ms, .checksum = volume.checksum,
+		 .grace_ms = volume.grace_ms,
 		 .data_digest = volume.data_digest, .shared = create && volume.shared,
 		 .failover_ms = create ? volume.failover_ms : 0,
 		 .size = create ? (u64)volume.size << 20 : 0);

@@ -12,7 +12,7 @@ import struct
 import sys
 import time
 
-REJECT, STARTTLS, X509 = 3, 13, 2
+REJECT, STARTTLS, X509 = 3, 12, 2
 SOURCES = {"stall": "127.0.0.2", "fail": "127.0.0.3"}
 
 

@@ -94,7 +94,7 @@ const char *op_name(unsigned int op)
 		[DST_WIRE_WRITE] = "write",	[DST_WIRE_FLUSH] = "flush",
 		[DST_WIRE_DISCARD] = "discard", [DST_WIRE_WRITE_ZEROES] = "write-zeroes",
 		[DST_WIRE_PING] = "ping",	[DST_WIRE_BYE] = "bye",
-		[DST_WIRE_LEAVING] = "leaving", [DST_WIRE_DIGEST] = "digest",
+		[DST_WIRE_LEAVING] = "leaving",
 	};
 
 	return op < sizeof(names) / sizeof(*names) && names[op] ? names[op] : "?";
@@ -251,7 +251,7 @@ static void show_usage(void)
 	     "  --role writer|reader|shared --volume NAME --client UUID --chain UUID (repeatable) --conn N --conns N\n"
 	     "  --instance N (default: random) --term N --takeover --if-older --probe --session N --sector N --length BYTES --seed N --count N --seconds N --hold (until killed)\n"
 	     "  --size SECTORS --block BYTES --status N --text TEXT --bad FIELD\n"
-	     "  --features BITS (wanted, or granted; default: none, of an initiator's mode of that name and storm: digest)\n"
+	     "  --features BITS (wanted, or granted; default: none)\n"
 	     "initiator modes (EXPORT needed); status 0 for the hostile ones: the target closed the connection");
 	client_modes();
 	puts("target modes:");

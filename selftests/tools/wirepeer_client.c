@@ -108,23 +108,6 @@ static int mode_read(int fd)
 	return status < 0 ? PEER_OTHER : PEER_DONE;
 }
 
-static int mode_digest(int fd)
-{
-	struct dstb_wire_msg msg = {
-		.op = DST_WIRE_DIGEST, .tag = 5, .sector = opt.sector, .length = opt.length
-	};
-	char text[2 * DST_WIRE_DIGEST_BYTES + 1];
-	int status, i;
-
-	say_welcome();
-	status = command(fd, &msg, NULL);
-	for (i = 0; !status && i < DST_WIRE_DIGEST_BYTES; i++)
-		snprintf(text + 2 * i, 3, "%02x", in.payload[i]);
-	if (!status)
-		say("digest %s", text);
-	return status < 0 ? PEER_OTHER : PEER_DONE;
-}
-
 /* Opens a session and does nothing with it, until the target ends it. */
 static int mode_watch(int fd)
 {
@@ -283,10 +266,7 @@ static const char *const command_twists[] = {
 	"over-end",	  "sector-huge",  "unaligned",	   "short-block",      "write-over",
 	"write-past-end", "write",	  "welcome",	   "reject",	       "flush-range",
 	"ping-flag",	  "bye-epoch",	  "zeroes-over",   "zeroes-past-end",  "discard-over",
-	"discard-huge",	  "leaving",	  "zeroes-fua",	   "digest-unwanted",
-	"digest-zero",	  "digest-odd",	  "digest-over",   "digest-huge",
-	"digest-past-end", "digest-over-end", "digest-fua", "digest-reply",
-	"digest-tag",	  NULL,
+	"discard-huge",	  "leaving",	  "zeroes-fua",	   NULL,
 };
 
 static void twist_op(struct dstb_wire_msg *m)
@@ -297,8 +277,6 @@ static void twist_op(struct dstb_wire_msg *m)
 		m->op = DST_WIRE_WRITE_ZEROES;
 	else if (!strncmp(opt.mode, "discard", 7))
 		m->op = DST_WIRE_DISCARD;
-	else if (!strncmp(opt.mode, "digest", 6))
-		m->op = DST_WIRE_DIGEST;
 	else if (is("welcome"))
 		m->op = DST_WIRE_WELCOME;
 	else if (is("reject"))
@@ -311,9 +289,9 @@ static void twist_op(struct dstb_wire_msg *m)
 		m->op = DST_WIRE_BYE;
 	else if (is("leaving"))
 		m->op = DST_WIRE_LEAVING;
-	if (is("reply-flag") || is("digest-reply"))
+	if (is("reply-flag"))
 		m->flags = DST_WIRE_F_REPLY;
-	if (is("read-fua") || is("ping-flag") || is("zeroes-fua") || is("digest-fua"))
+	if (is("read-fua") || is("ping-flag") || is("zeroes-fua"))
 		m->flags = DST_WIRE_F_FUA;
 	if (is("wrong-epoch") || is("bye-epoch"))
 		m->epoch++;
@@ -323,7 +301,7 @@ static void twist_op(struct dstb_wire_msg *m)
 		m->status = 1;
 	if (is("has-digest"))
 		m->payload_crc = 1;
-	if (is("tag-out-of-range") || is("digest-tag"))
+	if (is("tag-out-of-range"))
 		m->tag = grant.depth;
 	if (is("tag-huge"))
 		m->tag = ~0U;
@@ -331,13 +309,13 @@ static void twist_op(struct dstb_wire_msg *m)
 
 static void twist_range(struct dstb_wire_msg *m)
 {
-	if (is("length-zero") || is("welcome") || is("digest-zero"))
+	if (is("length-zero") || is("welcome"))
 		m->length = 0;
-	if (is("length-huge") || is("digest-huge"))
+	if (is("length-huge"))
 		m->length = ~0U & ~511U;
-	if (is("length-over") || is("write-over") || is("digest-over"))
+	if (is("length-over") || is("write-over"))
 		m->length = grant.max_request + 512;
-	if (is("length-odd") || is("digest-odd"))
+	if (is("length-odd"))
 		m->length = 513;
 	if (is("short-block"))
 		m->length = grant.block / 2;
@@ -345,9 +323,9 @@ static void twist_range(struct dstb_wire_msg *m)
 		m->sector = 1;
 		m->length = grant.block;
 	}
-	if (is("past-end") || is("write-past-end") || is("digest-past-end"))
+	if (is("past-end") || is("write-past-end"))
 		m->sector = grant.size;
-	if (is("over-end") || is("digest-over-end")) {
+	if (is("over-end")) {
 		m->sector = grant.size - 1;
 		m->length = 8192;
 	}
@@ -677,7 +655,7 @@ static int mode_tag_in_use(int fd)
 
 static int mode_window(int fd)
 {
-	struct dstb_wire_msg msg = { .op = is("window") ? DST_WIRE_READ : DST_WIRE_DIGEST,
+	struct dstb_wire_msg msg = { .op = DST_WIRE_READ,
 				     .length = grant.max_request,
 				     .epoch = grant.epoch };
 
@@ -700,11 +678,11 @@ static int mode_ping_flood(int fd)
 	return PEER_DONE;
 }
 
-/* Keeps --count reads or digests in flight for --seconds, and prints the number of replies. */
+/* Keeps --count reads in flight for --seconds, and prints the number of replies. */
 static int mode_flood(int fd)
 {
 	struct dstb_wire_msg reply, msg = {
-		.op = is("read-flood") ? DST_WIRE_READ : DST_WIRE_DIGEST,
+		.op = DST_WIRE_READ,
 		.length = opt.length, .epoch = grant.epoch,
 	};
 	int64_t end = now_ms() + opt.seconds * 1000, round = 0;
@@ -762,7 +740,6 @@ static const struct {
 } modes[] = {
 	{ "hello", mode_hello, NULL },
 	{ "read", mode_read, NULL },
-	{ "digest", mode_digest, NULL },
 	{ "watch", mode_watch, NULL },
 	{ "submit", mode_submit, NULL },
 	{ "leave", mode_submit, NULL },
@@ -785,11 +762,9 @@ static const struct {
 	{ "vanish", mode_vanish, NULL },
 	{ "tag-in-use", mode_tag_in_use, NULL },
 	{ "window", mode_window, NULL },
-	{ "digest-window", mode_window, NULL },
 	{ "ping-flood", mode_ping_flood, NULL },
 	{ "read-flood", mode_flood, NULL },
 	{ "late-flood", mode_late_flood, NULL },
-	{ "digest-flood", mode_flood, NULL },
 	{ "hello-twice", mode_hello_twice, NULL },
 	{ "storm", NULL, mode_storm },
 	{ "crowd", NULL, mode_crowd },

@@ -29,9 +29,6 @@ void hello_fill(struct hello_packet *p)
 			 (opt.probe ? DST_WIRE_HELLO_PROBE : 0);
 	h->term = cpu_to_le64(opt.term);
 	h->features = cpu_to_le32(opt.features);
-	if ((!strncmp(opt.mode, "digest", 6) && strcmp(opt.mode, "digest-unwanted")) ||
-	    !strcmp(opt.mode, "storm"))
-		h->features |= cpu_to_le32(DST_WIRE_FEAT_DIGEST);
 	h->instance = cpu_to_le64(opt.instance);
 	h->session = cpu_to_le64(opt.session);
 	memcpy(h->client, opt.client, sizeof(h->client));

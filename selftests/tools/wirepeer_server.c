@@ -219,9 +219,6 @@ static bool reply(int fd, const struct dstb_wire_msg *cmd)
 	};
 
 	switch (cmd->op) {
-	case DST_WIRE_DIGEST: /* not the real digest */
-		msg.length = DST_WIRE_DIGEST_BYTES;
-		return peer_send_msg(fd, &msg, medium, DST_WIRE_DIGEST_BYTES);
 	case DST_WIRE_READ:
 		msg.length = cmd->length;
 		return peer_send_msg(fd, &msg, at(cmd->sector), cmd->length);
@@ -254,9 +251,7 @@ static bool misbehave(int fd, const struct dstb_wire_msg *cmd)
 	struct dstb_wire_msg msg = {
 		.op = cmd->op, .flags = DST_WIRE_F_REPLY, .tag = cmd->tag, .epoch = EPOCH
 	};
-	uint32_t data = cmd->op == DST_WIRE_READ   ? cmd->length :
-			cmd->op == DST_WIRE_DIGEST ? DST_WIRE_DIGEST_BYTES :
-						     0;
+	uint32_t data = cmd->op == DST_WIRE_READ ? cmd->length : 0;
 
 	msg.length = data;
 	say("now: %s", opt.mode);

@@ -16,7 +16,7 @@ CFLAGS ?= -O2 -g
 has = $(shell pkg-config --exists $(1) && echo 1)
 NBD ?= $(call has,libnbd)
 SYSTEMD ?= $(call has,libsystemd)
-libraries := gnutls libb2 jansson $(if $(filter 1,$(NBD)),libnbd) $(if $(filter 1,$(SYSTEMD)),libsystemd)
+libraries := gnutls jansson $(if $(filter 1,$(NBD)),libnbd) $(if $(filter 1,$(SYSTEMD)),libsystemd)
 top := ../..
 
 warnings := -Wall -Wextra -Wno-unused-parameter -Wformat=2 -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wno-format-nonliteral
@@ -43,7 +43,7 @@ all: build/dst-serve
 # Everything is built again when a setting changes.
 build/settings: always
 	$(Q)pkg-config --exists $(libraries) || { echo "make: dst-serve needs pkg-config, and the development files of: $(libraries)." \
-		"On Debian: apt install pkgconf libgnutls28-dev libb2-dev libjansson-dev" >&2; exit 1; }
+		"On Debian: apt install pkgconf libgnutls28-dev libjansson-dev" >&2; exit 1; }
 	$(Q)mkdir -p build
 	$(Q)echo '$(libraries)' | cmp -s - $@ || echo '$(libraries)' > $@
 

@@ -84,7 +84,7 @@ static int write_zeroes(struct store *store, const struct dstb_wire_msg *msg, u3
 /**
  * store_execute() - execute a command
  * @store:	the store
- * @msg:	the command, validated. DIGEST only reads
+ * @msg:	the command, validated
  * @data:	msg->length bytes from store_alloc(), if the command has data
  * @thread:	the number of the calling thread
  *

@@ -6,7 +6,6 @@
  * not read can't make a connection use more than its window. Beyond DSTB_TARGET_OWN bytes, all
  * connections share a budget. If that is used up, a connection is not read until it has less.
  */
-#include <blake2.h>
 #include <malloc.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -23,7 +22,7 @@ static struct command *to_command(struct job *job)
 
 static bool has_data(const struct dstb_wire_msg *msg)
 {
-	return msg->op == DST_WIRE_READ || msg->op == DST_WIRE_WRITE || msg->op == DST_WIRE_DIGEST;
+	return msg->op == DST_WIRE_READ || msg->op == DST_WIRE_WRITE;
 }
 
 static u32 window_of(const struct dstb_wire_msg *msg)
@@ -34,8 +33,6 @@ static u32 window_of(const struct dstb_wire_msg *msg)
 /* Returns the bytes of the payload of a successful reply. */
 static u32 reply_bytes(const struct dstb_wire_msg *msg)
 {
-	if (msg->op == DST_WIRE_DIGEST)
-		return DST_WIRE_DIGEST_BYTES;
 	return msg->op == DST_WIRE_READ ? msg->length : 0;
 }
 
@@ -47,7 +44,6 @@ static void run(struct job *job, u32 thread)
 	struct session *sess = cmd->conn->session;
 	bool checksums = dstb_wire_has_data_digest(&sess->grant.limits);
 	const struct dstb_wire_msg *msg = &cmd->msg;
-	u8 digest[DST_WIRE_DIGEST_BYTES];
 
 	/* Nobody would get this data, and the session can't end before its commands. */
 	if (cmd->conn->closed && reply_bytes(msg))
@@ -60,10 +56,6 @@ static void run(struct job *job, u32 thread)
 		cmd->status = store_execute(&sess->export->store, msg, cmd->data, thread);
 	if (cmd->status)
 		return;
-	if (msg->op == DST_WIRE_DIGEST) {
-		blake2s(digest, cmd->data, NULL, sizeof(digest), msg->length, 0);
-		memcpy(cmd->data, digest, sizeof(digest));
-	}
 	if (checksums)
 		cmd->crc = dstb_wire_crc(0, cmd->data, reply_bytes(msg));
 }

@@ -346,7 +346,6 @@ int file_execute(struct store *store, const struct dstb_wire_msg *msg, void *dat
 
 	switch (msg->op) {
 	case DST_WIRE_READ:
-	case DST_WIRE_DIGEST:
 		return transfer(fd, msg, data, 0) ?: check_cache(store, fd);
 	case DST_WIRE_WRITE:
 		err = command_syncs(msg) ? write_durably(store, fd, msg, data) :

@@ -34,7 +34,6 @@ static const char key_help[] =
 	"the pre-shared key for nodes with TLS that are not given (default: certificates)";
 static const char same_machine_help[] =
 	"allow data on a dst-serve of this machine. It can hang when memory is short";
-static const char checksum_help[] = "a resync compares checksums, and copies only what differs";
 static const char data_digest_help[] =
 	"checksum the data to and from remote nodes, and send damaged data again";
 
@@ -72,7 +71,6 @@ static const struct option_def volume_create_options[] = {
 	{ .name = "io-timeout", .arg = "SECONDS", .help = io_timeout_help },
 	{ .name = "no-wait", .help = no_wait_help },
 	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
-	{ .name = "checksum", .help = checksum_help },
 	{ .name = "data-digest", .help = data_digest_help },
 	{ 0 },
 };
@@ -90,7 +88,6 @@ static const struct option_def volume_assemble_options[] = {
 	{ .name = "io-timeout", .arg = "SECONDS", .help = io_timeout_help },
 	{ .name = "no-wait", .help = no_wait_help },
 	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
-	{ .name = "checksum", .help = checksum_help },
 	{ .name = "data-digest", .help = data_digest_help },
 	{ 0 },
 };
@@ -101,7 +98,6 @@ static const struct option_def volume_attach_options[] = {
 	{ .name = "connections", .arg = "NUMBER", .help = connections_help },
 	{ .name = "io-timeout", .arg = "SECONDS", .help = io_timeout_help },
 	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
-	{ .name = "checksum", .help = checksum_help },
 	{ .name = "data-digest", .help = data_digest_help },
 	{ 0 },
 };

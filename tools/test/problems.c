@@ -106,9 +106,6 @@ static void syncing_nodes(void)
 				      .dirty = 4800 * MB, .sync_rate = 120 * MB };
 
 	node(mirror, sync, SDB "syncing, 36 %, 120 MiB/s, 40 s left");
-	sync.sync_same = 2048 * MB;
-	node(mirror, sync, SDB "syncing, 36 %, 120 MiB/s, 40 s left, 2G were the same already");
-	sync.sync_same = 0;
 	sync.sync_rate = 0;
 	node(mirror, sync, SDB "syncing, 36 %, 4.69G left");
 	sync.dirty = 0;

@@ -141,7 +141,6 @@ attribute-sets:
       - { name: sync-rate, type: u64, doc: "recent resync rate in bytes per second" }
       - { name: since-ms, type: u64, doc: "how long it has been in its state" }
       - { name: left-ms, type: u64, doc: "remaining grace time of a reconnecting node" }
-      - { name: sync-same, type: u64, doc: "bytes that the last resync skipped because their checksums matched" }
       - { name: disk-size, type: u64, doc: "bytes that its disk had when DST opened it; 0 if it never did" }
       - { name: rejection, type: u32, enum: rejection }
       - { name: needed, type: flag, doc: "no other node is known to have its data, so the volume can't go on without it" }
@@ -218,7 +217,6 @@ attribute-sets:
       - { name: scrub-errors, type: u64, doc: "bytes that differed" }
       - { name: repaired, type: u64, doc: "reads that failed on one copy and were repaired from another" }
       - { name: end, type: flag, doc: "scrub: stop the running scrub" }
-      - { name: checksum, type: flag, doc: "a resync compares checksums first, and copies only what differs" }
       - { name: scrub-skipped, type: u64, doc: "bytes of scrub-done that were skipped because a copy was missing or the scrub was stopped" }
       - { name: last-scrub-time, type: u64, doc: "when the last scrub came to its end, in seconds since 1970; 0 if none has" }
       - { name: last-scrub-repaired, type: u64, doc: "bytes that it has overwritten, because they differed" }
@@ -428,7 +426,7 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms, checksum,
+          attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms,
                        data-digest, failover-ms, shared, raw, prefer, key, size, block-size, max-size,
                        resync-limit]
         reply:
@@ -449,7 +447,7 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum, rescue, data-digest,
+          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, rescue, data-digest,
                        resync-limit,
                        unattended, key, prefer, dry-run]
         reply:
@@ -541,7 +539,7 @@ operations:
         reply: &volume-reply
           attributes: [name, uuid, policy, param, state, reason, size, block-size, copies, policy-faults, open, held, major,
                        minor, read-only, role, connections, io-timeout-ms, in-sync-nodes, nr-nodes, no-wait, grace-ms, metadata, generation, votes,
-                       nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, checksum, scrub-skipped,
+                       nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, scrub-skipped,
                        last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified, unreadable, min-copies,
                        too-few-copies, writes-lost, lost, lost-offset, lost-length, data-digest, failover-ms, shared, raw, prefer, key,
                        attached, standbys, has-primary, primary, max-size, extent-size, data-offset, columns, chunk, written,
@@ -739,7 +737,7 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, checksum, data-digest, unattended, key, prefer,
+          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, data-digest, unattended, key, prefer,
                        resync-limit]
         reply:
           attributes: [policy]

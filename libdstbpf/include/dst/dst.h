@@ -299,7 +299,6 @@ struct dst_volume_opts {
 				 * given node, or certificates
 				 */
 	uint32_t failover_ms;	/* of a new volume: its failover time, or 0 */
-	bool checksum;		/* a resync compares checksums first */
 	bool data_digest;	/* the data to and from remote nodes has a checksum */
 	bool raw;		/* show one export from its first sector, without a policy */
 	bool prefer;		/* as a standby, this machine takes over before the others */

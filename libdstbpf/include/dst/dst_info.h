@@ -60,7 +60,6 @@ struct dst_volume_info {
 	uint64_t scrub_total;
 	uint64_t scrub_errors; /* bytes that differed */
 	uint64_t repaired; /* reads that failed on one copy and were repaired from another */
-	bool checksum; /* a resync compares checksums first, and copies only what differs */
 	/*
 	 * bytes of scrub-done that were skipped because a copy was missing or the scrub was
 	 * stopped
@@ -256,7 +255,6 @@ struct dst_node_info {
 	uint64_t sync_rate; /* recent resync rate in bytes per second */
 	uint64_t since_ms; /* how long it has been in its state */
 	uint64_t left_ms; /* remaining grace time of a reconnecting node */
-	uint64_t sync_same; /* bytes that the last resync skipped because their checksums matched */
 	uint64_t disk_size; /* bytes that its disk had when DST opened it; 0 if it never did */
 	uint32_t rejection; /* enum dst_rejection */
 	/*

@@ -41,7 +41,7 @@ static void draw_shape(u64 *random)
 			draw(random, shape->most_nodes - shape->least_nodes + 1);
 	rack.min_copies = rack.copies == 3 && draw(random, 2) ? 2 : 1;
 	rack.heal = 20U << draw(random, 3);
-	rack.checksum = !draw(random, 4);
+	draw(random, 4); /* unused: each seed keeps its scenario */
 	rack.extent_size = draw(random, 4) ? MIB : 4 * MIB << 2 * draw(random, 3);
 	rack.nr_extents = rack.extent_size > MIB ? 4 + draw(random, 4) :
 						   6 + rack.nr_nodes + draw(random, 8);

@@ -132,8 +132,7 @@ void rack_stop(bool force)
 bool rack_assemble(const char *options)
 {
 	unsigned int disks = view.members & ~(faults.dead | faults.off | faults.cut);
-	bool done = dstctl(0, "volume assemble v %s%s%s", bay_names(disks, false),
-			   rack.checksum ? " --checksum" : "", options);
+	bool done = dstctl(0, "volume assemble v %s%s", bay_names(disks, false), options);
 
 	truth_disturb();
 	if (done)

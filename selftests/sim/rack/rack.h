@@ -56,7 +56,6 @@ struct rack {
 	unsigned int nr_extents; /* at first */
 	u64 extent_size;
 	bool zones; /* each machine is a zone */
-	bool checksum;
 	unsigned int thin; /* a set of disks */
 };
 

@@ -528,10 +528,10 @@ static void begin(u64 seed)
 	/* An extent is 2^-20 of the limit. */
 	if (rack.extent_size > MIB)
 		snprintf(limit, sizeof(limit), " --max-size %lluT", rack.extent_size / MIB);
-	if (!dstctl(0, "volume create v %s --overwrite --policy %s%s --size %llu%s%s",
+	if (!dstctl(0, "volume create v %s --overwrite --policy %s%s --size %llu%s",
 		    bay_names(BIT(rack.nr_nodes) - 1, true), rack.policy,
 		    policy_params(rack.policy, rack.copies, rack.min_copies),
-		    rack.nr_extents * rack.extent_size, limit, rack.checksum ? " --checksum" : ""))
+		    rack.nr_extents * rack.extent_size, limit))
 		finding("there is no volume");
 	if (view.info.extent_size != rack.extent_size)
 		fail("the extents have %llu bytes", (u64)view.info.extent_size);

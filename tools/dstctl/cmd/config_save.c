@@ -147,7 +147,6 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 	json_object_set_new(json, "key", json_string(info->key));
 	json_object_set_new(json, "resync_limit", json_integer((json_int_t)info->resync_limit));
 	json_object_set_new(json, "grace_ms", json_integer(info->grace_ms));
-	json_object_set_new(json, "checksum", json_boolean(info->checksum));
 	json_object_set_new(json, "data_digest", json_boolean(info->data_digest));
 	json_object_set_new(json, "connections", json_integer(info->connections));
 	json_object_set_new(json, "io_timeout_ms", json_integer(info->io_timeout_ms));

@@ -453,7 +453,6 @@ int start_volume(const struct context *ctx, struct saved *item, const struct sur
 	uint8_t uuid[16] = { 0 };
 
 	DST_OPTS(dst_volume_opts, opts, .uuid = uuid, .no_wait = json_flag(item->json, "no_wait"),
-		 .checksum = json_flag(item->json, "checksum"),
 		 .data_digest = json_flag(item->json, "data_digest"),
 		 .connections = number(item->json, "connections"),
 		 .io_timeout_ms = number(item->json, "io_timeout_ms"));

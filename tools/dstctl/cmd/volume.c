@@ -69,8 +69,6 @@ static void show_members(const struct dst_volume_info *info)
 		print_field("region size", "%s", size_text(info->region_size, size));
 		print_field("dirty", "%s", size_text(info->dirty, size));
 	}
-	if (info->checksum)
-		print_field("resync", "compares checksums first");
 	if (info->repaired)
 		print_field("reads repaired", "%ju", (uintmax_t)info->repaired);
 	if (info->copies < 2)

@@ -62,7 +62,6 @@ bool volume_options(const struct context *ctx, struct dst_volume_opts *opts)
 	opts->connections = (uint32_t)connections;
 	opts->io_timeout_ms = (uint32_t)timeout * 1000;
 	opts->no_wait = option(ctx, "no-wait");
-	opts->checksum = option(ctx, "checksum");
 	opts->data_digest = option(ctx, "data-digest");
 	opts->prefer = option(ctx, "prefer");
 	opts->key = option(ctx, "key");
@@ -121,7 +120,7 @@ static int check_raw(const struct context *ctx)
 {
 	static const char *const others[] = {
 		"policy", "param", "witness", "overwrite", "failover", "prefer", "grace",
-		"checksum", "size", "max-size", "block-size", NULL,
+		"size", "max-size", "block-size", NULL,
 	};
 	const char *const *name;
 

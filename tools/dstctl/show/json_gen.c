@@ -49,7 +49,6 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "scrub_total", number_json(info->scrub_total));
 	json_object_set_new(json, "scrub_errors", number_json(info->scrub_errors));
 	json_object_set_new(json, "repaired", number_json(info->repaired));
-	json_object_set_new(json, "checksum", json_boolean(info->checksum));
 	json_object_set_new(json, "scrub_skipped", number_json(info->scrub_skipped));
 	json_object_set_new(json, "last_scrub_time", number_json(info->last_scrub_time));
 	json_object_set_new(json, "last_scrub_repaired", number_json(info->last_scrub_repaired));
@@ -144,7 +143,6 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "sync_rate", number_json(info->sync_rate));
 	json_object_set_new(json, "since_ms", number_json(info->since_ms));
 	json_object_set_new(json, "left_ms", number_json(info->left_ms));
-	json_object_set_new(json, "sync_same", number_json(info->sync_same));
 	json_object_set_new(json, "disk_size", number_json(info->disk_size));
 	json_object_set_new(json, "rejection", json_string(dst_rejection__name(info->rejection)));
 	json_object_set_new(json, "needed", json_boolean(info->needed));

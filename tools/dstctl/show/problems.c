@@ -81,7 +81,7 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 			  FILE *out)
 {
 	const char *state = dst_node_state__name(node->state);
-	char text[64], since[32], same[32];
+	char text[64], since[32];
 
 	fprintf(out, "node %u (%s): ", node->index, *node->where ? node->where : "not given");
 	switch (node->state) {
@@ -94,9 +94,6 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 		fprintf(out, "syncing, %s",
 			progress_text(done_of(node->sync_total, node->dirty), node->sync_total,
 				      node->sync_rate, text));
-		if (node->sync_same)
-			fprintf(out, ", %s were the same already",
-				size_text(node->sync_same, same));
 		break;
 	case DST_NODE_STATE_TRAILING:
 		fprintf(out, "trailing for %s, because it is slow: its writes take %.0f ms",
