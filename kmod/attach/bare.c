@@ -8,9 +8,6 @@
 
 #include "attach/bare.h"
 
-/* Its requests may go to a volume of this machine, which must have other workers. */
-#define LEVEL	1
-
 static void fill_stacking(const struct dstb_client *client, struct dst_wire_hello *hello)
 {
 	const struct dstb_node_set *set = container_of(client, struct dstb_node_set, client);
@@ -37,13 +34,12 @@ int dstb_bare_init(struct dstb_node_set *set, const struct dstb_client *like,
 	set->client.failover_ms = like->failover_ms;
 	set->client.instance = get_random_u64() ?: 1;
 	set->client.depth = 1;
-	set->client.level = LEVEL;
 	set->client.fill_stacking = fill_stacking;
 	set->opts = *opts;
 	set->ops = ops;
 	spin_lock_init(&set->lock);
 	set->core = kvzalloc(sizeof(*set->core), GFP_KERNEL);
-	set->workers = dstb_workers_get(LEVEL);
+	set->workers = dstb_workers_create();
 	return set->core && set->workers ? dstb_meta_io_init(set) : -ENOMEM;
 }
 
@@ -56,8 +52,7 @@ int dstb_bare_init(struct dstb_node_set *set, const struct dstb_client *like,
 void dstb_bare_exit(struct dstb_node_set *set)
 {
 	dstb_meta_io_exit(set);
-	if (set->workers)
-		dstb_workers_put(set->workers);
+	dstb_workers_put(set->workers);
 	kvfree(set->core);
 }
 

@@ -25,13 +25,6 @@ struct dstb_io_pools {
 	mempool_t *flush;
 };
 
-/* Limits how many shared workers the requests of one volume occupy. */
-struct dstb_io_queue {
-	spinlock_t lock; /* protects the rest; irq-safe, nests inside all other locks */
-	u32 active; /* requests on the workqueue, at most DSTB_WORK_SHARE */
-	struct list_head waiting; /* the other requests, linked by range_lock.wait */
-};
-
 /* What happens to a new bio. The path's inflight is live only while this is open. */
 enum dstb_entry_state {
 	DSTB_ENTRY_OPEN,
@@ -55,7 +48,7 @@ enum dstb_entry_state {
  * @erases:	erases that were held and may go on. Under @lock
  * @erase_work:	submits @erases
  * @range_lock:	orders overlapping writes with several copies
- * @later:	requests that go on in a worker
+ * @wq:		continues requests that need a process
  * @flushed:	bios whose flush is done, and whose data is to be written. Under @lock
  * @flushed_work: starts @flushed
  * @meter:	counts the requests while somebody looks
@@ -84,7 +77,7 @@ struct dstb_io_path {
 	struct bio_list erases;
 	struct work_struct erase_work;
 	struct dstb_range_lock range_lock;
-	struct dstb_io_queue later;
+	struct workqueue_struct *wq;
 	struct bio_list flushed;
 	struct work_struct flushed_work;
 	struct dstb_meter meter;

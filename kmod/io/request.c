@@ -108,15 +108,6 @@ static void later_work_fn(struct work_struct *work)
 	/* The request may end while this worker still uses a queue of the volume. */
 	percpu_ref_get(&path->inflight);
 	io->later(io);
-	spin_lock_irq(&path->later.lock);
-	io = list_first_entry_or_null(&path->later.waiting, struct dstb_io, range_lock.wait);
-	if (io) {
-		list_del(&io->range_lock.wait);
-		queue_work(path->set->workers->io, &io->work);
-	} else {
-		path->later.active--;
-	}
-	spin_unlock_irq(&path->later.lock);
 	percpu_ref_put(&path->inflight);
 }
 
@@ -126,19 +117,9 @@ static void later_work_fn(struct work_struct *work)
  */
 void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io))
 {
-	struct dstb_io_queue *later = &io->path->later;
-	unsigned long flags;
-
 	io->later = fn;
 	INIT_WORK(&io->work, later_work_fn);
-	spin_lock_irqsave(&later->lock, flags);
-	if (later->active < DSTB_WORK_SHARE) {
-		later->active++;
-		queue_work(io->path->set->workers->io, &io->work);
-	} else {
-		list_add_tail(&io->range_lock.wait, &later->waiting);
-	}
-	spin_unlock_irqrestore(&later->lock, flags);
+	queue_work(io->path->wq, &io->work);
 }
 
 /*

@@ -18,6 +18,7 @@
 #include "node/heirs.h"
 
 #define POOL_MIN	64	/* requests in reserve */
+#define MAX_WORKERS	16	/* a burst of requests must not start a thread for each */
 #define MAX_ERASING	1024	/* discards and writes of zeroes in flight */
 #define MAX_WANTED	(SZ_64M >> SECTOR_SHIFT)	/* of a bio, are zeroed at a time */
 #define CACHE_BYTES	struct_size_t(struct dstb_io, legs, 4)
@@ -562,7 +563,7 @@ void dstb_io_pools_free(struct dstb_io_pools *pools)
 }
 
 /**
- * dstb_io_init() - set up the lists and mempools of an I/O path
+ * dstb_io_init() - set up the lists, mempools and workqueue of an I/O path
  * @path:	the I/O path of the volume; nodes and layout are known
  *
  * Context: process, may sleep.
@@ -577,9 +578,10 @@ int dstb_io_init(struct dstb_io_path *path)
 	bio_list_init(&path->erases);
 	INIT_WORK(&path->erase_work, erase_work_fn);
 	INIT_WORK(&path->flushed_work, flushed_work_fn);
-	spin_lock_init(&path->later.lock);
-	INIT_LIST_HEAD(&path->later.waiting);
 	INIT_LIST_HEAD(&path->parked);
+	path->wq = alloc_workqueue("dstb-request", WQ_MEM_RECLAIM | WQ_UNBOUND, MAX_WORKERS);
+	if (!path->wq)
+		return -ENOMEM;
 	return dstb_io_pools_create(&path->pools, path->set->map.geo.width, path->set->nr_data);
 }
 
@@ -591,6 +593,8 @@ int dstb_io_init(struct dstb_io_path *path)
  */
 void dstb_io_exit(struct dstb_io_path *path)
 {
+	if (path->wq)
+		destroy_workqueue(path->wq);
 	dstb_io_pools_free(&path->pools);
 	dstb_meter_free(&path->meter);
 }

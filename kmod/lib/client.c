@@ -65,16 +65,3 @@ bool dstb_stacking_loops(struct block_device *bdev, const struct dst_wire_hello 
 	}
 	return false;
 }
-
-/**
- * dstb_stacking_level() - the lowest level of workers for a volume that uses a device
- * @bdev:	an open device, or NULL
- *
- * Return: 0 if the device is no volume.
- */
-u32 dstb_stacking_level(struct block_device *bdev)
-{
-	const struct dstb_client *below = bdev ? dstb_client_of(bdev) : NULL;
-
-	return below ? below->level + 1 : 0;
-}

@@ -25,7 +25,6 @@
  * @notes:	DST_WIRE_NOTE_* for its PINGs
  * @bye_flags:	DST_WIRE_F_* for the sessions that it closes
  * @depth:	height of the stack of local volumes that has this one on top
- * @level:	of its workqueues
  * @dead:	it was stopped by force, or fenced: requests and handshakes fail
  * @emulates_zeroes: one of its nodes does, so a volume on top of it must not send zeroes lightly
  * @fill_stacking: lists the volume, and the volumes stacked on it, in a HELLO. May sleep
@@ -43,7 +42,6 @@ struct dstb_client {
 	u16 notes;
 	u16 bye_flags;
 	u32 depth;
-	u32 level;
 	bool dead;
 	bool emulates_zeroes;
 	void (*fill_stacking)(const struct dstb_client *client, struct dst_wire_hello *hello);
@@ -69,6 +67,5 @@ u32 dstb_stacking_add(u8 chain[][16], u32 len, const u8 *uuid);
 void dstb_stacking_note_unverified(struct netlink_ext_ack *extack);
 bool dstb_stacking_loops(struct block_device *bdev, const struct dst_wire_hello *hello, char *name,
 			 size_t size);
-u32 dstb_stacking_level(struct block_device *bdev);
 
 #endif /* _DSTB_CLIENT_H */

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A workqueue that makes progress without memory costs a thread, so volumes share workqueues.
- * docs/dev/decisions.md, "Shared workqueues", explains which volumes may share them.
+ * The workqueues of a volume and of the module. docs/dev/decisions.md, "Workqueues", explains which
+ * work may wait for which.
  */
 #include <linux/file.h>
 #include <linux/kthread.h>
-#include <linux/moduleparam.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 #include <net/net_namespace.h>
@@ -13,163 +12,85 @@
 #include "lib/compat.h"
 #include "lib/work.h"
 
-#define GROUP_SIZE	32	/* volumes */
-
-static bool share_workers = true;
-module_param(share_workers, bool, 0444);
-MODULE_PARM_DESC(share_workers, "Volumes share their kernel threads (default: Y)");
-
-static DEFINE_MUTEX(groups_lock); /* protects groups, and their users */
-static LIST_HEAD(groups);
-
-static void workers_free(struct dstb_workers *w)
+/**
+ * dstb_workers_create() - create the workqueues for the nodes of a volume
+ *
+ * Context: process, may sleep.
+ * Return: the workqueues with one reference, or NULL without memory.
+ */
+struct dstb_workers *dstb_workers_create(void)
 {
-	struct workqueue_struct *all[] = { w->io, w->submit, w->connect, w->meta };
-	u32 i;
-
-	for (i = 0; i < ARRAY_SIZE(all); i++)
-		if (all[i])
-			destroy_workqueue(all[i]);
-	list_del(&w->list);
-	kfree(w);
-}
-
-static struct dstb_workers *workers_alloc(u32 level)
-{
-	const u32 flags = WQ_MEM_RECLAIM | WQ_UNBOUND, active = GROUP_SIZE * DSTB_WORK_SHARE;
 	struct dstb_workers *w = kzalloc(sizeof(*w), GFP_KERNEL);
+	const u32 flags = WQ_MEM_RECLAIM | WQ_UNBOUND;
 
 	if (!w)
 		return NULL;
-	list_add(&w->list, &groups);
-	w->level = level;
-	w->users = 1;
-	w->io = alloc_workqueue("dstb-io/%u", flags, active, level);
-	w->submit = alloc_workqueue("dstb-submit/%u", flags, active, level);
-	w->connect = alloc_workqueue("dstb-connect/%u", flags, active, level);
-	w->meta = alloc_workqueue("dstb-meta/%u", flags, active, level);
-	if (w->io && w->submit && w->connect && w->meta)
+	refcount_set(&w->refs, 1);
+	w->io = alloc_workqueue("dstb-io", flags, WQ_MAX_ACTIVE);
+	w->submit = alloc_workqueue("dstb-submit", flags, 0);
+	w->connect = alloc_workqueue("dstb-connect", flags, WQ_MAX_ACTIVE);
+	if (w->io && w->submit && w->connect)
 		return w;
-	workers_free(w);
+	dstb_workers_put(w);
 	return NULL;
 }
 
 /**
- * dstb_workers_get() - join a group of volumes, or start a new group
- * @level:	higher than the level of each volume below the new one
- *
- * Context: process, may sleep.
- * Return: the group's workqueues, or NULL without memory.
- */
-struct dstb_workers *dstb_workers_get(u32 level)
-{
-	struct dstb_workers *w;
-
-	guard(mutex)(&groups_lock);
-	list_for_each_entry(w, &groups, list) {
-		if (share_workers && w->level == level && w->users < GROUP_SIZE) {
-			w->users++;
-			return w;
-		}
-	}
-	return workers_alloc(level);
-}
-
-/**
- * dstb_workers_put() - leave a group
- * @workers:	the group; the caller has waited for its own work
+ * dstb_workers_put() - drop a reference. The last one destroys the workqueues
+ * @workers:	the workqueues, or NULL. The caller has waited for its own work
  *
  * Context: process, may sleep.
  */
 void dstb_workers_put(struct dstb_workers *workers)
 {
-	guard(mutex)(&groups_lock);
-	if (!--workers->users)
-		workers_free(workers);
+	if (!workers || !refcount_dec_and_test(&workers->refs))
+		return;
+	if (workers->connect)
+		destroy_workqueue(workers->connect);
+	if (workers->submit)
+		destroy_workqueue(workers->submit);
+	if (workers->io)
+		destroy_workqueue(workers->io);
+	kfree(workers);
 }
 
-/* Runs only one item, so that volumes take turns when the rescuer is the only worker. */
-static void runner_fn(struct work_struct *runner)
-{
-	struct dstb_meta_wq *wq = container_of(runner, struct dstb_meta_wq, runner);
-	unsigned int noio = memalloc_noio_save();
-	struct dstb_meta_work *work;
+/* ---- work on metadata ---- */
 
-	spin_lock_irq(&wq->lock);
-	work = list_first_entry_or_null(&wq->queued, struct dstb_meta_work, list);
-	if (work) {
-		list_del_init(&work->list);
-		wq->running = work;
-		spin_unlock_irq(&wq->lock);
-		work->fn(work->arg);
-		spin_lock_irq(&wq->lock);
-		wq->running = NULL;
-		wake_up_all(&wq->done);
-	}
-	if (!list_empty(&wq->queued))
-		queue_work(wq->runs_on, runner);
-	spin_unlock_irq(&wq->lock);
+/* Memory reclaim may wait for this work. */
+static void call_noio(void (*fn)(void *arg), void *arg)
+{
+	unsigned int noio = memalloc_noio_save();
+
+	fn(arg);
 	memalloc_noio_restore(noio);
 }
 
-static void enqueue(struct dstb_meta_work *work)
+static void now_fn(struct work_struct *now)
 {
-	list_add_tail(&work->list, &work->wq->queued);
-	if (!work->wq->running)
-		queue_work(work->wq->runs_on, &work->wq->runner);
+	struct dstb_meta_work *work = container_of(now, struct dstb_meta_work, now);
+
+	cancel_delayed_work(&work->later);
+	call_noio(work->fn, work->arg);
+}
+
+static void later_fn(struct work_struct *later)
+{
+	dstb_meta_now(container_of(to_delayed_work(later), struct dstb_meta_work, later));
 }
 
 /**
- * dstb_meta_now() - queue an item, and stop its timer. An item that is queued keeps its place
+ * dstb_meta_work_init() - prepare an item
  * @work:	the item
- *
- * Context: any.
- */
-void dstb_meta_now(struct dstb_meta_work *work)
-{
-	unsigned long flags;
-
-	spin_lock_irqsave(&work->wq->lock, flags);
-	if (!work->disabled && list_empty(&work->list)) {
-		timer_delete(&work->timer);
-		enqueue(work);
-	}
-	spin_unlock_irqrestore(&work->wq->lock, flags);
-}
-
-/**
- * dstb_meta_later() - queue an item after a delay, unless it is queued or its timer runs
- * @work:	the item
- * @delay:	in jiffies
- *
- * Context: any.
- */
-void dstb_meta_later(struct dstb_meta_work *work, unsigned long delay)
-{
-	unsigned long flags;
-
-	spin_lock_irqsave(&work->wq->lock, flags);
-	if (!work->disabled && list_empty(&work->list) && !timer_pending(&work->timer))
-		mod_timer(&work->timer, jiffies + delay);
-	spin_unlock_irqrestore(&work->wq->lock, flags);
-}
-
-/**
- * dstb_meta_call() - run a function after the items that are queued, and wait for it
- * @wq:		the queue
- * @fn:		the function
+ * @wq:		its workqueue
+ * @fn:		does the work
  * @arg:	for @fn
- *
- * Context: process, sleeps; not on @wq.
  */
-void dstb_meta_call(struct dstb_meta_wq *wq, void (*fn)(void *arg), void *arg)
+void dstb_meta_work_init(struct dstb_meta_work *work, struct workqueue_struct *wq,
+			 void (*fn)(void *arg), void *arg)
 {
-	struct dstb_meta_work work = { .wq = wq, .fn = fn, .arg = arg };
-
-	spin_lock_irq(&wq->lock);
-	enqueue(&work);
-	wait_event_lock_irq(wq->done, list_empty(&work.list) && wq->running != &work, wq->lock);
-	spin_unlock_irq(&wq->lock);
+	*work = (struct dstb_meta_work) { .wq = wq, .fn = fn, .arg = arg };
+	INIT_WORK(&work->now, now_fn);
+	INIT_DELAYED_WORK(&work->later, later_fn);
 }
 
 /**
@@ -180,46 +101,43 @@ void dstb_meta_call(struct dstb_meta_wq *wq, void (*fn)(void *arg), void *arg)
  */
 void dstb_meta_disable(struct dstb_meta_work *work)
 {
-	struct dstb_meta_wq *wq = work->wq;
-
-	spin_lock_irq(&wq->lock);
-	work->disabled = true;
-	list_del_init(&work->list);
-	wait_event_lock_irq(wq->done, wq->running != work, wq->lock);
-	spin_unlock_irq(&wq->lock);
-	timer_delete_sync(&work->timer);
+	disable_work_sync(&work->now);
+	disable_delayed_work_sync(&work->later);
 }
 
-static void timer_fn(struct timer_list *timer)
+/* One call of dstb_meta_call(). */
+struct meta_call {
+	struct work_struct work;
+	struct completion done;
+	void (*fn)(void *arg);
+	void *arg;
+};
+
+static void meta_call_fn(struct work_struct *work)
 {
-	dstb_meta_now(container_of(timer, struct dstb_meta_work, timer));
+	struct meta_call *call = container_of(work, struct meta_call, work);
+
+	call_noio(call->fn, call->arg);
+	complete(&call->done);
 }
 
 /**
- * dstb_meta_work_init() - prepare an item
- * @work:	the item
- * @wq:		its queue
- * @fn:		does the work
+ * dstb_meta_call() - run a function after the items that are queued, and wait for it
+ * @wq:		the meta_wq of a volume
+ * @fn:		the function; it runs with memalloc_noio_save()
  * @arg:	for @fn
+ *
+ * Context: process, sleeps; not on @wq.
  */
-void dstb_meta_work_init(struct dstb_meta_work *work, struct dstb_meta_wq *wq,
-			 void (*fn)(void *arg), void *arg)
+void dstb_meta_call(struct workqueue_struct *wq, void (*fn)(void *arg), void *arg)
 {
-	*work = (struct dstb_meta_work) { .wq = wq, .fn = fn, .arg = arg };
-	INIT_LIST_HEAD(&work->list);
-	timer_setup(&work->timer, timer_fn, 0);
-}
+	struct meta_call call = { .fn = fn, .arg = arg };
 
-/**
- * dstb_meta_wq_init() - prepare a queue. To end it, disable its items and cancel its runner
- * @wq:		the queue, zeroed
- */
-void dstb_meta_wq_init(struct dstb_meta_wq *wq)
-{
-	spin_lock_init(&wq->lock);
-	INIT_LIST_HEAD(&wq->queued);
-	init_waitqueue_head(&wq->done);
-	INIT_WORK(&wq->runner, runner_fn);
+	init_completion(&call.done);
+	INIT_WORK_ONSTACK(&call.work, meta_call_fn);
+	queue_work(wq, &call.work);
+	wait_for_completion(&call.done);
+	destroy_work_on_stack(&call.work);
 }
 
 /* ---- the workqueues of the module ---- */

@@ -1,74 +1,58 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Where work runs: the module's workqueues, those that volumes share, and each volume's meta_wq.
+ * Where work runs: the workqueues of each volume, and those of the module.
  */
 #ifndef _DSTB_WORK_H
 #define _DSTB_WORK_H
 
-#include <linux/wait.h>
+#include <linux/refcount.h>
 #include <linux/workqueue.h>
 
 #include "lib/guard.h"
 
-/* Work items that one volume may have on a shared workqueue without delaying other volumes. */
-#define DSTB_WORK_SHARE	16
-
 /**
- * struct dstb_workers - the workqueues of a group of volumes, none of which is stacked on another
- * @list:	in the list of all groups
- * @level:	0, or one more than the highest level below the volumes
- * @users:	number of volumes
- * @io:		continues requests that need a process
- * @submit:	starts requests. They may wait for the mempool, which work on @io refills. Also
- *		zeroes pieces for first writes, which waits for @meta
+ * struct dstb_workers - the workqueues for the nodes of one volume
+ * @refs:	one for the volume, and one for each open local disk, which may outlast it
+ * @io:		sends legs to nodes. This work waits only for its own disk
+ * @submit:	starts requests. They may wait for the mempool, which running requests refill. Also
+ *		zeroes pieces for first writes, which waits for the meta_wq
  * @connect:	connects nodes
- * @meta:	runs the meta_wq of each volume
  */
 struct dstb_workers {
-	struct list_head list;
-	u32 level;
-	u32 users;
+	refcount_t refs;
 	struct workqueue_struct *io;
 	struct workqueue_struct *submit;
 	struct workqueue_struct *connect;
-	struct workqueue_struct *meta;
 };
 
 /**
- * struct dstb_meta_wq - runs the metadata work of one volume in order, one item at a time
- * @lock:	protects @queued, @running and the items; irq-safe, inside all other locks
- * @queued:	items that wait for their turn
- * @running:	the item that runs now, or NULL
- * @done:	woken after each item
- * @runs_on:	where @runner runs; set before the first item is queued
- * @runner:	runs the first item, with memalloc_noio_save()
- */
-struct dstb_meta_wq {
-	spinlock_t lock; /* protects queued, running */
-	struct list_head queued;
-	struct dstb_meta_work *running;
-	wait_queue_head_t done;
-	struct workqueue_struct *runs_on;
-	struct work_struct runner;
-};
-
-/**
- * struct dstb_meta_work - an item for a meta_wq
- * @wq:		its queue
- * @fn:		does the work
+ * struct dstb_meta_work - work on metadata that is due at once, or after a delay
+ * @wq:		its workqueue
+ * @fn:		does the work, with memalloc_noio_save()
  * @arg:	for @fn
- * @list:	in the queue, or empty
- * @timer:	for dstb_meta_later()
- * @disabled:	the item is never queued again
+ * @now:	calls @fn
+ * @later:	queues @now. One delayed work would not do: mod_delayed_work() moves a queued item
+ *		to the end of the queue, so an item that is often due could starve
  */
 struct dstb_meta_work {
-	struct dstb_meta_wq *wq;
+	struct workqueue_struct *wq;
 	void (*fn)(void *arg);
 	void *arg;
-	struct list_head list;
-	struct timer_list timer;
-	bool disabled;
+	struct work_struct now;
+	struct delayed_work later;
 };
+
+/* Queues an item. One that is queued keeps its place. Any context. */
+static inline void dstb_meta_now(struct dstb_meta_work *work)
+{
+	queue_work(work->wq, &work->now);
+}
+
+/* Queues an item after @delay jiffies, unless it runs before, or has a delay. Any context. */
+static inline void dstb_meta_later(struct dstb_meta_work *work, unsigned long delay)
+{
+	queue_delayed_work(work->wq, &work->later, delay);
+}
 
 struct net;
 
@@ -80,7 +64,7 @@ extern struct workqueue_struct *dstb_wq;
 
 /*
  * Timeouts and the handling of failures. This work ends stuck I/O, so it must never wait for I/O.
- * It can't use dstb_wq, where a write may wait for the queue of a disk.
+ * It can't use dstb_wq, where closing a disk may wait for it.
  */
 extern struct workqueue_struct *dstb_watch_wq;
 
@@ -96,15 +80,12 @@ extern struct workqueue_struct *dstb_copier_wq;
 /* Its work may wait for anything, so reclaim must not depend on it. */
 extern struct workqueue_struct *dstb_run_wq;
 
-struct dstb_workers *dstb_workers_get(u32 level);
+struct dstb_workers *dstb_workers_create(void);
 void dstb_workers_put(struct dstb_workers *workers);
-void dstb_meta_now(struct dstb_meta_work *work);
-void dstb_meta_later(struct dstb_meta_work *work, unsigned long delay);
-void dstb_meta_call(struct dstb_meta_wq *wq, void (*fn)(void *arg), void *arg);
+void dstb_meta_call(struct workqueue_struct *wq, void (*fn)(void *arg), void *arg);
 void dstb_meta_disable(struct dstb_meta_work *work);
-void dstb_meta_work_init(struct dstb_meta_work *work, struct dstb_meta_wq *wq,
+void dstb_meta_work_init(struct dstb_meta_work *work, struct workqueue_struct *wq,
 			 void (*fn)(void *arg), void *arg);
-void dstb_meta_wq_init(struct dstb_meta_wq *wq);
 void dstb_run_all(u32 nr, void (*fn)(void *arg, u32 i), void *arg);
 int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg);
 void dstb_workqueues_exit(void);

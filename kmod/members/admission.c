@@ -176,7 +176,7 @@ bool dstb_admit_new_disk(struct dstb_node *node)
 {
 	uuid_t old = node->disk.uuid;
 
-	dstb_meta_call(&node->set->meta_wq, replace_disk, node);
+	dstb_meta_call(node->set->meta_wq, replace_disk, node);
 	return !uuid_equal(&old, &node->disk.uuid);
 }
 
@@ -254,7 +254,7 @@ static bool is_discarded(struct admission *a)
 		return false;
 	a->discard = dstb_life_state(a->node) == DSTB_LIFE_DISCARDING;
 	if (!a->discard && !dstb_node_has_mark(a->node, DSTB_MARK_ABANDONED))
-		dstb_meta_call(&a->node->set->meta_wq, arbitrate, a);
+		dstb_meta_call(a->node->set->meta_wq, arbitrate, a);
 	a->label = NULL;
 	return a->discard;
 }
@@ -296,7 +296,7 @@ static void enter(struct admission *a, const struct dstb_super *theirs)
 		return;
 	}
 	WRITE_ONCE(node->life->entering, true);
-	dstb_meta_call(&node->set->meta_wq, link_up, a);
+	dstb_meta_call(node->set->meta_wq, link_up, a);
 	WRITE_ONCE(node->life->entering, false);
 	kvfree(a->inventory);
 }

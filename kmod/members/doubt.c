@@ -41,7 +41,7 @@ bool dstb_member_commit_doubt(struct dstb_node_set *set, u32 extent, u8 flags)
 {
 	struct call call = { dstb_members_of(set), extent, flags };
 
-	dstb_meta_call(&set->meta_wq, commit_doubt_fn, &call);
+	dstb_meta_call(set->meta_wq, commit_doubt_fn, &call);
 	return call.done;
 }
 
@@ -72,7 +72,7 @@ bool dstb_member_commit_bit(struct dstb_node_set *set, u32 nr)
 {
 	struct call call = { dstb_members_of(set), nr };
 
-	dstb_meta_call(&set->meta_wq, commit_bit_fn, &call);
+	dstb_meta_call(set->meta_wq, commit_bit_fn, &call);
 	return call.done;
 }
 

@@ -431,7 +431,7 @@ int dstb_map_io_init(struct dstb_members *members)
 
 	io->version = 1;
 	io->whole = 1;
-	dstb_meta_work_init(&io->work, &members->set->meta_wq, dstb_map_io_refresh, members);
+	dstb_meta_work_init(&io->work, members->set->meta_wq, dstb_map_io_refresh, members);
 	io->mios = kcalloc(BATCH, sizeof(*io->mios), GFP_KERNEL);
 	return io->mios ? 0 : -ENOMEM;
 }

@@ -13,11 +13,11 @@
  */
 int dstb_member_init(struct dstb_members *members)
 {
-	dstb_meta_work_init(&members->commit_work, &members->set->meta_wq, dstb_commit_work_fn,
+	dstb_meta_work_init(&members->commit_work, members->set->meta_wq, dstb_commit_work_fn,
 			    members);
-	dstb_meta_work_init(&members->trail_work, &members->set->meta_wq, dstb_trail_work_fn,
+	dstb_meta_work_init(&members->trail_work, members->set->meta_wq, dstb_trail_work_fn,
 			    members);
-	dstb_meta_work_init(&members->inventory_work, &members->set->meta_wq,
+	dstb_meta_work_init(&members->inventory_work, members->set->meta_wq,
 			    dstb_inventory_work_fn, members);
 	INIT_DELAYED_WORK(&members->watch_work, dstb_watch_work_fn);
 	return dstb_map_io_init(members) ?: dstb_super_init(members);
@@ -50,7 +50,7 @@ static bool commit_lost(struct dstb_node_set *set)
 {
 	struct lost_commit commit = { dstb_members_of(set) };
 
-	dstb_meta_call(&set->meta_wq, commit_lost_fn, &commit);
+	dstb_meta_call(set->meta_wq, commit_lost_fn, &commit);
 	return commit.done;
 }
 

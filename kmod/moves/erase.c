@@ -181,7 +181,7 @@ void dstb_erase_batch(struct dstb_fill *fill, enum req_op op, const struct dstb_
 		run(e);
 		/* A commit has several steps. Each one would wait behind another round. */
 		if (more)
-			dstb_meta_call(&e->set->meta_wq, nothing_fn, NULL);
+			dstb_meta_call(e->set->meta_wq, nothing_fn, NULL);
 	} while (more);
 	for (i = 0, s = fill->switches; i < fill->nr && op != REQ_OP_DISCARD; i++, s++)
 		s->err = s->err ?: result_of(e, s->extent, &s->to);

@@ -323,7 +323,7 @@ static void fill_batch(struct dstb_fill *fill)
 	WRITE_ONCE(fill->zeroing, 0);
 	zeroed = ktime_get_ns();
 	blame(fill, fill->nr == 1 && fill->sectors == fill->wanted);
-	dstb_meta_call(&fill->members->set->meta_wq, switch_fn, fill);
+	dstb_meta_call(fill->members->set->meta_wq, switch_fn, fill);
 	if (!fill->slow)
 		learn_speed(fill, zeroed - began, ktime_get_ns() - zeroed);
 	dstb_cargo_end(cargo, open_failed(fill) && fill->committed && has_enough_copies(fill));
@@ -337,7 +337,7 @@ static void trim_batch(struct dstb_fill *fill)
 
 	for (i = 0; i < fill->nr; i++)
 		dstb_gate_stay(gates_of(fill), fill->switches[i].extent);
-	dstb_meta_call(&fill->members->set->meta_wq, switch_fn, fill);
+	dstb_meta_call(fill->members->set->meta_wq, switch_fn, fill);
 	if (!open_failed(fill))
 		dstb_io_kick_held(fill->members->path);
 	if (fill->committed)

@@ -142,7 +142,7 @@ static bool dispatch(struct dstb_lanes *lanes)
 	return any;
 }
 
-/* The work of the gates. */
+/* The work of the gates. It waits for nothing. */
 static void work_fn(void *arg)
 {
 	struct dstb_lanes *lanes = arg;
@@ -174,9 +174,8 @@ struct dstb_lanes *dstb_lanes_new(struct dstb_members *members)
 		dstb_fill_init(&lanes->all[i], members);
 		INIT_WORK(&lanes->all[i].work, lane_work_fn);
 	}
-	dstb_meta_wq_init(&lanes->wq);
-	lanes->wq.runs_on = members->set->workers->submit;
-	dstb_meta_work_init(&members->wi->gates.work, &lanes->wq, work_fn, lanes);
+	dstb_meta_work_init(&members->wi->gates.work, members->set->workers->submit, work_fn,
+			    lanes);
 	return lanes;
 }
 
@@ -188,7 +187,6 @@ void dstb_lanes_stop(struct dstb_lanes *lanes)
 	if (!lanes)
 		return;
 	dstb_meta_disable(&lanes->all[0].members->wi->gates.work);
-	cancel_work_sync(&lanes->wq.runner);
 	for (i = 0; i < DSTB_LANES; i++)
 		flush_work(&lanes->all[i].work);
 }

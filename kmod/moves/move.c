@@ -327,6 +327,6 @@ void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
 	each_move(moves, batch, reopen_if_failed);
 	each_move(moves, batch, copy_stale);
 	each_move(moves, batch, reopen_if_failed);
-	dstb_meta_call(&moves->members->set->meta_wq, switch_fn, &call);
+	dstb_meta_call(moves->members->set->meta_wq, switch_fn, &call);
 	each_move(moves, batch, end_move);
 }

@@ -170,7 +170,7 @@ static void finish(struct dstb_moves *moves)
 	if (left || status.running || dstb_moves_have(moves, DST_DISK_MOVING))
 		WRITE_ONCE(moves->left_out, dstb_pass_count_away(set));
 	if (dstb_moves_have(moves, DST_DISK_MOVING))
-		dstb_meta_call(&set->meta_wq, end_command_fn, moves->members);
+		dstb_meta_call(set->meta_wq, end_command_fn, moves->members);
 	if (!status.running)
 		return;
 	pr_info("volume %s: a pass has moved %llu MiB%s%s\n", set->client.name,

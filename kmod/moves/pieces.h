@@ -81,11 +81,9 @@ struct dstb_fill {
 
 /**
  * struct dstb_lanes - the first writes and discards of a volume
- * @wq:		runs the dispatcher, which is the work of the gates. It waits for nothing
  * @all:	the lanes
  */
 struct dstb_lanes {
-	struct dstb_meta_wq wq;
 	struct dstb_fill all[DSTB_LANES];
 };
 

@@ -40,6 +40,7 @@ struct dstb_tracker {
 	spinlock_t lock;		/* protects queued; irq-safe */
 	struct bio_list queued;		/* for submit_work */
 	struct work_struct submit_work;
+	struct dstb_workers *workers;	/* of the volume that has opened it */
 	const struct dstb_tracker_ops *ops;
 	dstb_tracker_end_fn *end;
 	refcount_t refs;		/* one until it is closed, one for each abandoned bio */
@@ -278,7 +279,7 @@ static bool may_submit_here(struct bio *bio, bool scratch)
 	const blk_opf_t unthrottled = REQ_SYNC | REQ_IDLE;
 	struct gendisk *disk = bio->bi_bdev->bd_disk;
 
-	/* A volume has no such queue, and may itself need dstb_wq. */
+	/* A volume has no such queue. */
 	if (disk->fops->owner == THIS_MODULE)
 		return true;
 	if (!current->bio_list || !op_is_write(bio_op(bio)))
@@ -312,7 +313,7 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 	}
 	spin_lock_irq(&tracker->lock);
 	bio_list_add(&tracker->queued, bio);
-	queue_work(dstb_wq, &tracker->submit_work);
+	queue_work(tracker->workers->io, &tracker->submit_work);
 	spin_unlock_irq(&tracker->lock);
 }
 
@@ -409,6 +410,7 @@ static void release_work_fn(struct work_struct *work)
 	LIST_HEAD(all);
 
 	cancel_work_sync(&tracker->submit_work);
+	dstb_workers_put(tracker->workers);
 	for (shelf = tracker->shelves; shelf < tracker->shelves + nr_cpu_ids; shelf++) {
 		spin_lock_irq(&shelf->lock);
 		list_splice_init(&shelf->all, &all);
@@ -425,7 +427,7 @@ static void release_work_fn(struct work_struct *work)
 }
 
 /* Starts to track a disk. @end gets the legs that it ends. May sleep; NULL without memory. */
-struct dstb_tracker *dstb_tracker_open(struct block_device *bdev,
+struct dstb_tracker *dstb_tracker_open(struct block_device *bdev, struct dstb_workers *workers,
 				       const struct dstb_tracker_ops *ops, dstb_tracker_end_fn *end)
 {
 	struct dstb_tracker *tracker;
@@ -444,6 +446,8 @@ struct dstb_tracker *dstb_tracker_open(struct block_device *bdev,
 	INIT_WORK(&tracker->release_work, release_work_fn);
 	INIT_WORK(&tracker->submit_work, submit_work_fn);
 	refcount_set(&tracker->refs, 1);
+	refcount_inc(&workers->refs);
+	tracker->workers = workers;
 	tracker->bdev = bdev;
 	tracker->dev = bdev->bd_dev;
 	tracker->ops = ops;

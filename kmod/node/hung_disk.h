@@ -8,6 +8,7 @@
 #include "lib/leg.h"
 
 struct dstb_tracker;
+struct dstb_workers;
 
 typedef void dstb_tracker_end_fn(struct dstb_leg *leg, enum req_op op, blk_status_t status);
 
@@ -23,7 +24,7 @@ struct dstb_tracker_ops {
 	void (*resubmit)(struct bio *bio);
 };
 
-struct dstb_tracker *dstb_tracker_open(struct block_device *bdev,
+struct dstb_tracker *dstb_tracker_open(struct block_device *bdev, struct dstb_workers *workers,
 				       const struct dstb_tracker_ops *ops,
 				       dstb_tracker_end_fn *end);
 void dstb_tracker_close(struct dstb_tracker *tracker, void (*release)(void *arg), void *arg);

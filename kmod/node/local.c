@@ -181,7 +181,8 @@ void dstb_node_bdev_track(struct dstb_node *node)
 	WRITE_ONCE(node->health.answered, jiffies);
 	/* Initialize the object before publishing it: pairs with tracker_of(). */
 	smp_store_release(&node->local.tracker,
-			  dstb_tracker_open(node->local.bdev, &node->set->ops->tracker, end_leg));
+			  dstb_tracker_open(node->local.bdev, node->set->workers,
+					    &node->set->ops->tracker, end_leg));
 }
 
 /* Copies the size and the limits of the open disk to the node. */

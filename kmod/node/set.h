@@ -122,7 +122,7 @@ struct dstb_shortage {
  * @joins:	grows when a node joins, or finishes its resync: dstb_nodes_retry_reads()
  * @lock:	irq-safe. The locks of a node and of the I/O path nest inside it
  * @core:	decides which nodes are in sync. Its record changes only on @meta_wq
- * @workers:	the workqueues that it shares with other volumes; set when its nodes are open
+ * @workers:	its workqueues
  * @meta_wq:	runs all reads and writes of metadata, one at a time
  * @mios:	one entry for each node; only works on @meta_wq use them
  * @meta_pool:	requests for the module's own I/O
@@ -156,7 +156,7 @@ struct dstb_node_set {
 	spinlock_t lock; /* protects core */
 	struct dstb_core *core;
 	struct dstb_workers *workers;
-	struct dstb_meta_wq meta_wq;
+	struct workqueue_struct *meta_wq;
 	struct dstb_meta_io *mios;
 	mempool_t meta_pool;
 	struct bio_set meta_bios;

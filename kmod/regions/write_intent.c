@@ -825,8 +825,8 @@ int dstb_write_intent_init(struct dstb_write_intent *wi)
 	INIT_LIST_HEAD(&wi->starved);
 	init_waitqueue_head(&wi->wait);
 	wi->doubt_stamp = jiffies - HZ;
-	dstb_meta_work_init(&wi->intent_work, &wi->set->meta_wq, intent_work_fn, wi);
-	dstb_meta_work_init(&wi->clean_work, &wi->set->meta_wq, clean_work_fn, wi);
+	dstb_meta_work_init(&wi->intent_work, wi->set->meta_wq, intent_work_fn, wi);
+	dstb_meta_work_init(&wi->clean_work, wi->set->meta_wq, clean_work_fn, wi);
 	return write_intent_alloc(wi);
 }
 

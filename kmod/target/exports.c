@@ -117,27 +117,6 @@ u32 dstb_export_extend_chain(u8 chain[][16], u32 len, bool remote)
 	return len;
 }
 
-/**
- * dstb_export_level() - the highest dstb_stacking_level() of the exports that a volume uses
- * @volume:	its name. A volume of that name on another machine counts too, which is harmless
- *
- * Context: process, may sleep.
- * Return: the level, or 0.
- */
-u32 dstb_export_level(const char *volume)
-{
-	const struct dstb_tsession *sess;
-	const struct dstb_export *exp;
-	u32 level = 0;
-
-	guard(mutex)(&dstb_target_lock);
-	list_for_each_entry(exp, &dstb_exports, list)
-		dstb_for_each_session(sess, exp)
-			if (exp->bdev && !strcmp(sess->grant.volume, volume))
-				level = max(level, dstb_stacking_level(exp->bdev));
-	return level;
-}
-
 /* ---- lookup and status ---- */
 
 /**

@@ -300,7 +300,7 @@ static int attach_node(struct change *c)
 		return err;
 	dstb_event_node(&node->set->client, node->index, NULL,
 			dstb_node_state_name(READ_ONCE(node->state)), "added");
-	dstb_meta_call(&node->set->meta_wq, admit_fn, c);
+	dstb_meta_call(node->set->meta_wq, admit_fn, c);
 	return 0;
 }
 

@@ -57,7 +57,7 @@ static int set_mode(struct dstb_relayout *r, u32 clear, u32 set)
 	struct mode_change c = { r, clear, set };
 
 	if (!r->effect->dry_run)
-		dstb_meta_call(&r->vol->set.meta_wq, set_mode_fn, &c);
+		dstb_meta_call(r->vol->set.meta_wq, set_mode_fn, &c);
 	return c.err;
 }
 

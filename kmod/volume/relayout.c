@@ -362,7 +362,7 @@ int dstb_relayout_frozen(struct dstb_relayout *r, int (*fn)(struct dstb_relayout
 	err = dstb_volume_freeze(r->vol, &what);
 	if (err)
 		return report_busy(r->extack, err, what);
-	dstb_meta_call(&r->vol->set.meta_wq, call_fn, &call);
+	dstb_meta_call(r->vol->set.meta_wq, call_fn, &call);
 	dstb_volume_thaw(r->vol);
 	return call.err;
 }

@@ -30,7 +30,7 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext
 
 	if (err || dstb_node_is_inspected(node))
 		return err;
-	dstb_meta_call(&node->set->meta_wq, commit_fn, &r);
+	dstb_meta_call(node->set->meta_wq, commit_fn, &r);
 	err = r.err ?: dstb_super_wipe(node);
 	if (err)
 		return err;

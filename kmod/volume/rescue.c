@@ -265,7 +265,7 @@ static int carry_out(struct job *job, const unsigned long *dead)
 		dstb_member_lost(set->nodes[i], 0, "its disk does not work");
 	for (i = 0; i < set->nr_nodes; i++)
 		take_requests(set->nodes[i], false);
-	dstb_meta_call(&set->meta_wq, strand_fn, job);
+	dstb_meta_call(set->meta_wq, strand_fn, job);
 	if (job->err)
 		return job->err;
 	for (i = 0; i < set->nr_data; i++)
@@ -276,7 +276,7 @@ static int carry_out(struct job *job, const unsigned long *dead)
 		return dstb_error(job->extack, err,
 				  "%s while waiting for %s, so no node was given up. Try again, or stop the volume with --force and name the nodes that stay",
 				  err == -EINTR ? "interrupted" : "timed out", what);
-	dstb_meta_call(&set->meta_wq, give_up_fn, job);
+	dstb_meta_call(set->meta_wq, give_up_fn, job);
 	dstb_volume_thaw(vol);
 	if (!job->err)
 		dstb_moves_want(&vol->moves, DSTB_PASS_HEAL);
@@ -370,7 +370,7 @@ static int clear_lost(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	if (err) {
 		dstb_set_error_msg(extack, "the resync does not pause. Nothing was changed");
 	} else {
-		dstb_meta_call(&vol->set.meta_wq, clear_fn, &job);
+		dstb_meta_call(vol->set.meta_wq, clear_fn, &job);
 		dstb_resync_resume(vol->members.sync);
 	}
 	mutex_unlock(&vol->control_lock);

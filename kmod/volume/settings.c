@@ -199,7 +199,7 @@ static int change_stored(struct change *c)
 {
 	if (c->r.draft)
 		return dstb_relayout_frozen(&c->r, change_frozen);
-	dstb_meta_call(&c->vol->set.meta_wq, change_fn, c);
+	dstb_meta_call(c->vol->set.meta_wq, change_fn, c);
 	return c->err;
 }
 
@@ -312,7 +312,7 @@ static int configure_witness(struct dstb_relayout *r, struct dstb_node *node, co
 				  "node %u is a witness. Only a node with data has a weight",
 				  node->index);
 	if (!c.done)
-		dstb_meta_call(&node->set->meta_wq, set_witness_zone, &c);
+		dstb_meta_call(node->set->meta_wq, set_witness_zone, &c);
 	return c.done ? 0 : dstb_commit_refuse(node->set, r->extack);
 }
 

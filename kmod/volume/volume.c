@@ -145,12 +145,11 @@ static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	return err;
 }
 
-/* Waits for each item, because flushing a shared workqueue would wait for other volumes' disks. */
+/* Waits for each item, because flushing a workqueue would also wait for a disk that hangs. */
 static void stop_work(struct dstb_volume *vol)
 {
 	u32 i;
 
-	cancel_work_sync(&vol->set.meta_wq.runner);
 	disable_work_sync(&vol->path.held_work);
 	flush_work(&vol->path.erase_work);
 	flush_work(&vol->path.flushed_work);
@@ -189,7 +188,7 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	dstb_member_quiesce(&vol->set);
 	dstb_member_stop(&vol->members, reason == DSTB_EXIT_STOPPED && !vol->set.client.dead);
 	dstb_binding_exit(&vol->set.binding, reason);
-	if (vol->set.workers)
+	if (vol->path.wq)
 		stop_work(vol);
 	dstb_volume_unlist(vol);
 	if (release)
@@ -206,8 +205,9 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	dstb_member_exit(&vol->members);
 	dstb_meta_io_exit(&vol->set);
 	dstb_io_exit(&vol->path);
-	if (vol->set.workers)
-		dstb_workers_put(vol->set.workers);
+	if (vol->set.meta_wq)
+		destroy_workqueue(vol->set.meta_wq);
+	dstb_workers_put(vol->set.workers);
 	/* dstb_io_frozen() must also fail the bios of a volume whose build has failed. */
 	vol->path.entry = DSTB_ENTRY_ENDED;
 	percpu_ref_exit(&vol->path.inflight);
@@ -232,25 +232,12 @@ static int volume_prepare(struct dstb_volume *vol)
 		return err;
 	vol->set.nodes = kcalloc(DSTB_MAX_NODES, sizeof(*vol->set.nodes), GFP_KERNEL);
 	vol->set.core = kvzalloc(sizeof(*vol->set.core), GFP_KERNEL);
-	if (!vol->set.nodes || !vol->set.core)
+	vol->set.workers = dstb_workers_create();
+	vol->set.meta_wq = alloc_ordered_workqueue("dstb-meta", WQ_MEM_RECLAIM);
+	if (!vol->set.nodes || !vol->set.core || !vol->set.workers || !vol->set.meta_wq)
 		return -ENOMEM;
 	vol->set.core->map = &vol->set.map;
 	return dstb_meta_io_init(&vol->set) ?: dstb_member_init(&vol->members);
-}
-
-/* Gives a volume workqueues that no volume below it uses. Its nodes are open. */
-static int join_workers(struct dstb_node_set *set)
-{
-	u32 level = dstb_export_level(set->client.name), i;
-
-	for (i = 0; i < set->nr_nodes; i++)
-		level = max(level, dstb_stacking_level(set->nodes[i]->local.bdev));
-	set->client.level = level;
-	set->workers = dstb_workers_get(level);
-	if (!set->workers)
-		return -ENOMEM;
-	set->meta_wq.runs_on = set->workers->meta;
-	return 0;
 }
 
 static int volume_build(struct dstb_volume *vol, struct dstb_volume_config *cfg,
@@ -263,7 +250,7 @@ static int volume_build(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 		err = vol->members.assembled ? dstb_assemble_nodes(vol, cfg, extack) :
 		      dstb_create_nodes(vol, cfg, extack);
 	if (!err)
-		err = join_workers(&vol->set) ?: dstb_io_init(&vol->path);
+		err = dstb_io_init(&vol->path);
 	if (!err)
 		err = vol->members.assembled ? dstb_assemble_metadata(vol, cfg, extack) :
 		      dstb_create_metadata(vol, cfg, extack);
@@ -367,7 +354,6 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 		vol->set.client.instance = get_random_u64();
 	} while (!vol->set.client.instance);
 	spin_lock_init(&vol->set.lock);
-	dstb_meta_wq_init(&vol->set.meta_wq);
 	mutex_init(&vol->control_lock);
 	mutex_init(&vol->set.nodes_lock);
 	return vol;

@@ -54,20 +54,14 @@ disks() {
 	for ((n = 0; n <= $1; n++)); do disk "a$n" 32 memory_backed=0 && disk "b$n" 32 memory_backed=0; done
 }
 
-@test "mirrors share their threads, but not with a volume below them" {
-	policies mirror linear
+@test "each volume has five threads of its own, until it stops" {
+	policies mirror
 	none=$(threads)
-	disks 2
-	mirrors 0 0
-	one=$(threads)
-	mirrors 1 2
-	equal "threads of three mirrors" "$(threads)" "$one"
-	volume above --policy linear --overwrite /dev/dst/v0
-	equal "threads of two levels" "$(threads)" $((2 * one - none))
-	exported e /dev/dst/above
-	before=$(threads)
-	volume top --policy linear --overwrite dst://127.0.0.1/e
-	equal "threads of three levels" "$(threads)" $((before + one - none))
+	disks 1
+	mirrors 0 1
+	equal "threads of two mirrors" "$(threads)" $((none + 10))
+	dstctl volume stop v1
+	retry 5 eval '[ "$(threads)" = $((none + 5)) ]'
 }
 
 @test "a disk that hangs does not stall another volume, nor its stop" {
