@@ -328,15 +328,11 @@ struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u
 {
 	struct hello_msg *hello __free(kfree) = kzalloc(sizeof(*hello), GFP_KERNEL);
 	struct handshake hs = { .cfg = cfg, .extack = extack };
-	bool unverified;
 	int err;
 
 	if (!hello)
 		return ERR_PTR(-ENOMEM);
 	hello_fill(hello, cfg, conn, nr_conns, session);
-	unverified = cfg->add_unverified && cfg->add_unverified(&hello->hello);
 	err = attempt_until_room(&hs, hello, welcome);
-	if (err == -ELOOP && unverified)
-		dstb_stacking_note_unverified(extack);
 	return err ? ERR_PTR(err) : hs.sock;
 }

@@ -2,8 +2,6 @@
 /*
  * Helpers for volumes that are stacked. node/stacking.c explains how cycles are found.
  */
-#include <linux/netlink.h>
-
 #include "lib/client.h"
 
 /**
@@ -25,20 +23,6 @@ u32 dstb_stacking_add(u8 chain[][16], u32 len, const u8 *uuid)
 	if (len < DST_WIRE_MAX_CHAIN)
 		memcpy(chain[len++], uuid, sizeof(*chain));
 	return len;
-}
-
-/**
- * dstb_stacking_note_unverified() - add to the message about a cycle that a peer may have lied
- * @extack:	has the message; may be NULL
- *
- * Context: any.
- */
-void dstb_stacking_note_unverified(struct netlink_ext_ack *extack)
-{
-	if (extack)
-		dstb_set_error_msg(extack,
-				   "%s. This may be only the claim of a remote writer: see dstctl export show",
-				   extack->_msg);
 }
 
 /**

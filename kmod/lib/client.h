@@ -64,7 +64,6 @@ static inline const struct dstb_client *dstb_client_of(struct block_device *bdev
 }
 
 u32 dstb_stacking_add(u8 chain[][16], u32 len, const u8 *uuid);
-void dstb_stacking_note_unverified(struct netlink_ext_ack *extack);
 bool dstb_stacking_loops(struct block_device *bdev, const struct dst_wire_hello *hello, char *name,
 			 size_t size);
 

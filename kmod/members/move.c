@@ -68,7 +68,7 @@ static bool may_inspect(const struct dstb_node *node, const struct dstb_node_con
 	const struct dstb_node *other;
 	u32 i;
 
-	if (dstb_nodes_probe(node->set, to, false, &welcome, &ignored))
+	if (dstb_nodes_probe(node->set, to, &welcome, &ignored))
 		return false;
 	guard(rcu)();
 	for (i = 0; (other = dstb_nodes_at(node->set, i)); i++)

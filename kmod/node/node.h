@@ -789,7 +789,7 @@ void dstb_node_destroy(struct dstb_node *node);
 
 /* remote.c */
 int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_config *to,
-		     bool is_new, struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack);
+		     struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack);
 
 /* room.c */
 void dstb_room_refused(const struct dstb_leg *leg);
@@ -826,12 +826,8 @@ void dstb_heartbeat_all(struct dstb_node_set *set);
 void dstb_heartbeat_tick(struct dstb_node *node, bool silent);
 
 /* stacking.c */
-bool dstb_stacking_add_unverified(struct dst_wire_hello *hello);
 int dstb_stacking_check(const struct dstb_node_set *set, struct block_device *bdev,
 			struct netlink_ext_ack *extack);
-int dstb_stacking_check_unverified(const struct dstb_node_set *set,
-				   const struct dstb_node_config *to,
-				   struct netlink_ext_ack *extack);
 
 /* state.c */
 const char *dstb_node_state_name(u32 state);

@@ -41,7 +41,6 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
  * dstb_nodes_probe() - ask a target about an export, without opening or ending a session
  * @set:	the nodes of the volume
  * @to:		where the export is
- * @is_new:	the export is no member yet, so the cycle check trusts remote writers
  * @welcome:	gets the answer
  * @extack:	gets the error message
  *
@@ -49,12 +48,11 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
  * Return: 0 or a negative errno.
  */
 int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_config *to,
-		     bool is_new, struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack)
+		     struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack)
 {
 	const struct dstb_session_config cfg = {
 		.client = &set->client, .addr = &to->addr, .export = to->export,
 		.role = DST_ROLE_READER, .probe = true,
-		.add_unverified = is_new ? dstb_stacking_add_unverified : NULL,
 	};
 	struct socket *sock = dstb_handshake(&cfg, 0, 1, 0, welcome, extack);
 

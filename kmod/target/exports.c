@@ -80,13 +80,13 @@ static void read_limits(struct dstb_export *exp)
 	lim->read_only = exp->arb.config.read_only;
 }
 
-static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len, bool remote)
+static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len)
 {
 	const struct dstb_tsession *sess;
 	u32 i;
 
 	dstb_for_each_session(sess, exp)
-		for (i = 0; (sess->local || remote) && i < sess->chain_len; i++)
+		for (i = 0; sess->local && i < sess->chain_len; i++)
 			len = dstb_stacking_add(chain, len, sess->chain[i]);
 	return len;
 }
@@ -95,12 +95,11 @@ static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len
  * dstb_export_extend_chain() - extend a chain by the volumes that are stacked on it through exports
  * @chain:	uuids of volumes
  * @len:	number of entries in @chain
- * @remote:	also add the volumes that remote writers have named, which can't be verified
  *
  * Context: process, may sleep.
  * Return: the new length.
  */
-u32 dstb_export_extend_chain(u8 chain[][16], u32 len, bool remote)
+u32 dstb_export_extend_chain(u8 chain[][16], u32 len)
 {
 	const struct dstb_export *exp;
 	const struct dstb_client *below;
@@ -111,7 +110,7 @@ u32 dstb_export_extend_chain(u8 chain[][16], u32 len, bool remote)
 		list_for_each_entry(exp, &dstb_exports, list) {
 			below = exp->added && exp->bdev ? dstb_client_of(exp->bdev) : NULL;
 			if (below && !memcmp(chain[i], &below->uuid, sizeof(below->uuid)))
-				len = sessions_above(exp, chain, len, remote);
+				len = sessions_above(exp, chain, len);
 		}
 	}
 	return len;

@@ -216,7 +216,7 @@ int dstb_export_io_init(struct dstb_tconn *tc, u32 max_request);
 void dstb_export_io_exit(struct dstb_tconn *tc);
 
 /* exports.c */
-u32 dstb_export_extend_chain(u8 chain[][16], u32 len, bool remote);
+u32 dstb_export_extend_chain(u8 chain[][16], u32 len);
 void dstb_export_net_exit(struct net *net);
 
 /* forward.c */

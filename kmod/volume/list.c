@@ -385,7 +385,7 @@ void dstb_stacking_fill_disk(const struct dstb_client *client, const struct gend
 		for (i = 0; i < len; i++)
 			len = add_above(hello->chain, len, i ? disk_of(hello->chain[i]) : disk);
 		mutex_unlock(&volumes_lock);
-		len = dstb_export_extend_chain(hello->chain, len, false);
+		len = dstb_export_extend_chain(hello->chain, len);
 	}
 	hello->chain_len = cpu_to_le16(len);
 }

@@ -73,10 +73,9 @@ static int find_instance(struct dstb_node_set *set, const struct dstb_node_confi
 	if (to->path[0]) {
 		if (dstb_node_export(to))
 			*instance = dstb_export_instance_of(set->client.net, dstb_node_export(to));
-		return dstb_stacking_check_unverified(set, to, extack);
+		return 0;
 	}
-	err = dstb_addr_check(&to->addr, extack) ?:
-	      dstb_nodes_probe(set, to, true, &welcome, extack);
+	err = dstb_addr_check(&to->addr, extack) ?: dstb_nodes_probe(set, to, &welcome, extack);
 	if (!err)
 		*instance = le64_to_cpu(welcome.instance);
 	return err;

@@ -66,7 +66,7 @@ static int check_state(const struct resize *z, bool may_trail)
 static int measure_remote(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	struct dst_wire_welcome welcome;
-	int err = dstb_nodes_probe(node->set, &node->config, false, &welcome, extack);
+	int err = dstb_nodes_probe(node->set, &node->config, &welcome, extack);
 
 	if (err)
 		return err;

@@ -143,16 +143,16 @@ storm() {
 }
 
 # bats test_tags=kernel
-@test "node add and node replace refuse a cycle that only a remote writer knows of, and say so" {
-	local node claim="volume 'upper', which would then contain itself.*claim of a remote writer"
+@test "node add and node replace refuse a cycle through a local export" {
+	local node cycle="volume 'upper', which would then contain itself"
 	policies linear mirror
 	volume v --policy mirror "$(disk a 16)" "$(disk b 16)" --witness "$(disk w 8)"
 	exported e /dev/dst/v
-	volume upper --policy linear dst://127.0.0.1/e
+	volume upper --policy linear export:e
 	for node in /dev/dst/upper export:upper dst://127.0.0.1/upper; do
 		[ $node != export:upper ] || exported upper /dev/dst/upper
-		refused "$claim" dstctl node add v $node --witness --overwrite
-		refused "$claim" dstctl node replace v 2 $node --overwrite
+		refused "$cycle" dstctl node add v $node --witness --overwrite
+		refused "$cycle" dstctl node replace v 2 $node --overwrite
 	done
 	dstctl node replace v 2 /dev/w --overwrite
 }
