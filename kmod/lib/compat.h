@@ -10,7 +10,6 @@
 #include <linux/fs_struct.h>
 #include <linux/btf.h>
 #include <linux/dcache.h>
-#include <linux/dns_resolver.h>
 #include <linux/fs.h>
 #include <linux/fs_struct.h>
 #include <linux/hrtimer.h>
@@ -138,22 +137,6 @@ static inline void dstb_end_removing(struct dentry *parent, struct dentry *child
 	inode_unlock(d_inode(parent));
 	dput(child);
 #endif
-}
-
-/**
- * dstb_dns_query() - look up a host, if the kernel has a resolver. Sleeps until that answers
- * @host:	its name
- *
- * Return: its addresses with commas between them, for kfree(); or NULL.
- */
-static inline char *dstb_dns_query(const char *host)
-{
-	char *list = NULL;
-
-	if (IS_ENABLED(CONFIG_DNS_RESOLVER) &&
-	    dns_query(&init_net, NULL, host, strlen(host), "list", &list, NULL, true) >= 0)
-		return list;
-	return NULL;
 }
 
 /* Opens a file in a kernel thread. In newer kernels such a thread has no file system of its own. */

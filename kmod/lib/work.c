@@ -145,7 +145,6 @@ void dstb_meta_call(struct workqueue_struct *wq, void (*fn)(void *arg), void *ar
 struct workqueue_struct *dstb_wq;
 struct workqueue_struct *dstb_watch_wq;
 struct workqueue_struct *dstb_queue_wq;
-struct workqueue_struct *dstb_lookup_wq;
 struct workqueue_struct *dstb_copier_wq;
 struct workqueue_struct *dstb_run_wq;
 
@@ -260,9 +259,7 @@ void dstb_run_all(u32 nr, void (*fn)(void *arg, u32 i), void *arg)
 void dstb_workqueues_exit(void)
 {
 	struct workqueue_struct *all[] = {
-		dstb_copier_wq,
-		dstb_lookup_wq, dstb_run_wq, dstb_queue_wq, dstb_watch_wq,
-		dstb_wq,
+		dstb_copier_wq, dstb_run_wq, dstb_queue_wq, dstb_watch_wq, dstb_wq,
 	};
 	u32 i;
 
@@ -283,8 +280,8 @@ int dstb_workqueues_init(void)
 	dstb_queue_wq = alloc_workqueue("dstb_queue", WQ_PERCPU | WQ_MEM_RECLAIM, 0);
 	/* At shutdown all volumes stop at once, and each may wait for a dead machine. */
 	dstb_run_wq = alloc_workqueue("dstb_run", WQ_UNBOUND, WQ_MAX_ACTIVE);
-	dstb_lookup_wq = alloc_workqueue("dstb_lookup", WQ_UNBOUND, 8);
 	dstb_copier_wq = alloc_workqueue("dstb_copier", WQ_UNBOUND, WQ_MAX_ACTIVE);
-	return dstb_wq && dstb_watch_wq && dstb_queue_wq && dstb_run_wq &&
-	       dstb_lookup_wq && dstb_copier_wq ? 0 : -ENOMEM;
+	if (!dstb_wq || !dstb_watch_wq || !dstb_queue_wq || !dstb_run_wq || !dstb_copier_wq)
+		return -ENOMEM;
+	return 0;
 }

@@ -71,9 +71,6 @@ extern struct workqueue_struct *dstb_watch_wq;
 /* Sends and receives for the connections of all volumes. This work never waits for I/O. */
 extern struct workqueue_struct *dstb_queue_wq;
 
-/* Looks up the names of hosts. This work waits for a program, so nothing else may wait for it. */
-extern struct workqueue_struct *dstb_lookup_wq;
-
 /* Copies for resyncs and moves. It needs no rescuer: see resync/copiers.c. */
 extern struct workqueue_struct *dstb_copier_wq;
 

@@ -12,7 +12,6 @@
 
 #include "lib/message.h"
 #include "members/members.h"
-#include "net/lookup.h"
 #include "node/heirs.h"
 #include "policy/recovery.h"
 
@@ -446,7 +445,6 @@ int dstb_life_init(struct dstb_node *node)
 	life->node = node;
 	life->grace_end = jiffies;
 	life->retry_due = jiffies - STEADY;
-	life->looked_up = jiffies;
 	mutex_init(&life->lock);
 	timer_setup(&life->grace, grace_timer_fn, 0);
 	timer_setup(&life->retry, retry_timer_fn, 0);
@@ -485,8 +483,6 @@ void dstb_life_stop(struct dstb_node *node)
 	dstb_link_wait_for_disk(node);
 	disable_work_sync(&life->connect_work);
 	disable_work_sync(&life->close_work);
-	dstb_lookup_put(life->lookup);
-	life->lookup = NULL;
 }
 
 /**

@@ -60,17 +60,9 @@ static void close_node(struct dstb_node *node)
 		dstb_events_post(&node->events, DSTB_ON_CLOSED, "");
 }
 
-static bool is_sought(const struct dstb_node *node)
-{
-	return dstb_life_is_returning(node) && !READ_ONCE(node->up) && dstb_node_has_location(node);
-}
-
 static void connect_node(struct dstb_node *node)
 {
-	if (is_sought(node))
-		dstb_admit(node);
-	if (is_sought(node) && dstb_life_state(node) != DSTB_LIFE_PAUSED &&
-	    dstb_move_with_host(node))
+	if (dstb_life_is_returning(node) && !READ_ONCE(node->up) && dstb_node_has_location(node))
 		dstb_admit(node);
 }
 

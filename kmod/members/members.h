@@ -14,7 +14,6 @@
 #include "node/meta_io.h"
 #include "resync/resync.h"
 
-struct dstb_lookup;
 struct netlink_ext_ack;
 
 #define DSTB_SUPER_BUF_SECTORS	DST_DISK_SUPER_SECTORS
@@ -57,8 +56,6 @@ enum dstb_life_state {
  * @obstructs:	for so many rounds of the watch, it has held up work on other nodes. Set there
  * @opened:	gates.opened at the last one. Likewise
  * @lock:	held by whoever opens, inspects or closes the node, once the volume has started
- * @lookup:	looks up the name of its host; or NULL. Only @connect_work uses it
- * @looked_up:	jiffies at which the last lookup ended. Likewise
  * @connect_work: opens and admits it
  * @close_work:	closes it
  */
@@ -81,8 +78,6 @@ struct dstb_life {
 	u32 obstructs;
 	u32 opened;
 	struct mutex lock; /* serializes opening, inspecting and closing */
-	struct dstb_lookup *lookup;
-	unsigned long looked_up;
 	struct work_struct connect_work;
 	struct work_struct close_work;
 };
@@ -304,7 +299,6 @@ void dstb_member_exit(struct dstb_members *members);
 /* move.c */
 void dstb_move_to(struct dstb_node *node, const struct dstb_node_config *to);
 bool dstb_move_if_own(struct dstb_node *node, const struct dstb_node_config *to);
-bool dstb_move_with_host(struct dstb_node *node);
 
 /* super.c */
 int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,

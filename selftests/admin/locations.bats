@@ -314,10 +314,19 @@ replug() {
 	equal location "$(dump /dev/a '.nodes[1].location | "\(.host) \(.address)"')" "beta $moved"
 }
 
-@test "the kernel follows a host to its new address without a person" {
-	requires config DNS_RESOLVER
-	requires command key.dns_resolver
+@test "the monitor does not resume a suspended node whose host has a new address" {
 	named_pair
+	dstctl node suspend v 1
+	renumber
+	name_is "$moved"
+	background dstctl monitor
+	sleep 30
+	state_is 1 suspended
+}
+
+@test "the monitor follows a host to its new address without a person" {
+	named_pair
+	background dstctl monitor
 	renumber
 	name_is "$moved"
 	catches_up 1 /dev/b true

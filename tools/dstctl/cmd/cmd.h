@@ -90,6 +90,7 @@ int report_plan(const struct context *ctx, const char *name, const struct dst_pl
 
 /* node_follow.c */
 int follow_node(const struct context *ctx, const char *volume, uint32_t index, bool *moved);
+void follow_hosts(const json_t *volumes);
 bool is_own_disk(const struct context *ctx, const char *volume, uint32_t index, const char *path);
 
 /* own_nodes.c */

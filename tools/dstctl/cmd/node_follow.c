@@ -11,6 +11,9 @@
 #include "cmd/cmd.h"
 #include "disk/disk.h"
 
+#define LOOKUP_PAUSE_MS		10000
+#define LOOKUP_PATIENCE_MS	60000
+
 /* A node of a running volume. The search is by @uuid if that is set, else by @index. */
 struct member {
 	bool found;
@@ -124,6 +127,61 @@ int follow_node(const struct context *ctx, const char *volume, uint32_t index, b
 	else if (is_device_path(member.where) && has_left(&member))
 		return follow_device(ctx, &member, moved);
 	return 0;
+}
+
+/* A move would resume a node that is suspended or has failed. Only a person may do that. */
+static bool is_sought(const json_t *node)
+{
+	return has_host_name(json_text(node, "where")) &&
+	       (json_is(node, "state", "connecting") || json_is(node, "state", "reconnecting") ||
+		json_is(node, "state", "outdated") || json_is(node, "state", "rejected"));
+}
+
+/* Runs in a child. The kernel refuses an address that has not changed. */
+static int look_up(void *node)
+{
+	DST_OPTS(dst_node_replace_opts, opts, .same_disk = true);
+	struct dst_handle *dst = dst_handle__new();
+
+	return !dst || dst_node__replace(dst, json_text(node, "volume"),
+					 (uint32_t)json_number(node, "index"),
+					 json_text(node, "where"), &opts);
+}
+
+static json_t *sought_nodes(const json_t *volumes)
+{
+	json_t *sought = json_array(), *volume, *node;
+	size_t i, j;
+
+	for (i = 0; (volume = json_array_get(volumes, i)); i++)
+		for (j = 0; (node = json_array_get(json_object_get(volume, "nodes"), j)); j++)
+			if (!json_is(volume, "state", "standby") && is_sought(node))
+				json_array_append(sought, node);
+	return sought;
+}
+
+/* Looks up the hosts of the nodes that are away, unless that was just done. Waits for nothing. */
+void follow_hosts(const json_t *volumes)
+{
+	static struct child *children;
+	static int64_t began;
+	static size_t nr;
+	json_t *nodes;
+	size_t i;
+
+	children_wait(0);
+	for (i = 0; i < nr; i++)
+		if (now_ms() - began < (children[i].pid ? LOOKUP_PATIENCE_MS : LOOKUP_PAUSE_MS))
+			return;
+	while (nr)
+		child_free(&children[--nr]);
+	free(children);
+	nodes = sought_nodes(volumes);
+	children = calloc(json_array_size(nodes), sizeof(*children));
+	for (; children && nr < json_array_size(nodes); nr++)
+		child_start(&children[nr], look_up, json_array_get(nodes, nr));
+	json_decref(nodes);
+	began = now_ms();
 }
 
 /* Finds the node of a running volume whose superblock is on a local device. */
