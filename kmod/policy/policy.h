@@ -103,7 +103,7 @@ void dstb_binding_policy_registered(const struct dstb_policy *policy);
 int dstb_binding_module_init(void);
 void dstb_binding_module_exit(void);
 
-/* bpftool.c */
+/* bpftool.c, only outside the kernel's tree */
 struct btf;
 struct btf_type;
 void dstb_bpftool_workaround(const struct dstb_policy_ops *ops, const struct btf *btf,

@@ -515,7 +515,8 @@ static int ops_reg(void *kdata, struct bpf_link *link)
 	err = dstb_policy_publish(policy);
 	if (err)
 		goto err_srcu;
-	dstb_bpftool_workaround(policy->ops, own_btf, READ_ONCE(ops_type));
+	if (__is_defined(DSTB_OUT_OF_TREE))
+		dstb_bpftool_workaround(policy->ops, own_btf, READ_ONCE(ops_type));
 	dstb_event_policy(policy->ops->name, NULL, "registered", NULL);
 	dstb_binding_policy_registered(policy);
 	return 0;
