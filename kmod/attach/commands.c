@@ -250,7 +250,7 @@ int dstb_attach_raw(struct net *net, const struct dstb_volume_config *cfg,
 	err = run_or_discard(att, err, extack);
 	while (!err && scans && !fatal_signal_pending(current)) {
 		mutex_lock(&att->lock);
-		scans = att->proxy && work_busy(&att->proxy->scan_work) &&
+		scans = att->proxy && !READ_ONCE(att->proxy->device.scanned) &&
 			dstb_proxy_is_open(att->proxy);
 		mutex_unlock(&att->lock);
 		if (scans)

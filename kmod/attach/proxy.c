@@ -432,7 +432,10 @@ static bool proxy_is_blocked(const struct dstb_client *client)
 
 static void scan_work_fn(struct work_struct *work)
 {
-	dstb_device_scan(container_of(work, struct dstb_proxy, scan_work)->disk);
+	struct dstb_proxy *proxy = container_of(work, struct dstb_proxy, scan_work);
+
+	dstb_device_scan(proxy->disk);
+	WRITE_ONCE(proxy->device.scanned, true);
 }
 
 /**

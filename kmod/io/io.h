@@ -59,6 +59,7 @@ enum dstb_entry_state {
  * @suspended:	the operator has suspended the volume. Under @lock
  * @held:	bios that wait for a gate, the lease, more copies, or a pause or freeze to end
  * @nr_held:	bios in @held, plus those that are being resubmitted
+ * @releasing:	tasks that resubmit them now
  * @held_work:	resubmits @held
  * @parked:	writes and flushes that wait for a commit. Under @lock
  * @park_fails:	parked and held requests fail: no quorum, and --no-wait. Under @lock
@@ -88,6 +89,7 @@ struct dstb_io_path {
 	bool suspended;
 	struct bio_list held;
 	u32 nr_held;
+	atomic_t releasing;
 	struct work_struct held_work;
 	struct list_head parked;
 	bool park_fails;

@@ -453,6 +453,7 @@ void dstb_io_release_held(struct dstb_io_path *path)
 	struct bio *bio;
 	u32 nr = 0;
 
+	atomic_inc(&path->releasing);
 	while ((bio = bio_list_pop(&held))) {
 		if (is_erase(bio))
 			bio_list_add(&erases, bio);
@@ -460,6 +461,7 @@ void dstb_io_release_held(struct dstb_io_path *path)
 			dstb_submit_bio(path, bio);
 		nr++;
 	}
+	atomic_dec(&path->releasing);
 	spin_lock_irq(&path->lock);
 	path->nr_held -= nr;
 	if (!bio_list_empty(&erases)) {

@@ -172,14 +172,14 @@ static void retry_with_backoff(struct dstb_life *life, u32 doublings)
 
 static void close_node(struct dstb_life *life)
 {
-	queue_work(life->node->set->workers->connect, &life->close_work);
+	dstb_link_queue(life, &life->close_work);
 }
 
 /* ---- the actions of the table ---- */
 
 static void connect_node(struct dstb_life *life)
 {
-	queue_work(life->node->set->workers->connect, &life->connect_work);
+	dstb_link_queue(life, &life->connect_work);
 }
 
 static void stop_timers(struct dstb_life *life)
@@ -483,6 +483,7 @@ void dstb_life_stop(struct dstb_node *node)
 	dstb_link_wait_for_disk(node);
 	disable_work_sync(&life->connect_work);
 	disable_work_sync(&life->close_work);
+	atomic_set(&life->works, 0);
 }
 
 /**

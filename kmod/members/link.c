@@ -77,6 +77,15 @@ static void run_locked(struct dstb_life *life, void (*fn)(struct dstb_node *node
 	fn(life->node);
 	mutex_unlock(&life->lock);
 	memalloc_noio_restore(noio);
+	atomic_dec(&life->works);
+}
+
+/* Queues the work that connects a node, or the one that closes it. For the node's worker. */
+void dstb_link_queue(struct dstb_life *life, struct work_struct *work)
+{
+	atomic_inc(&life->works);
+	if (!queue_work(life->node->set->workers->connect, work))
+		atomic_dec(&life->works);
 }
 
 void dstb_link_connect_fn(struct work_struct *work)
@@ -102,8 +111,6 @@ void dstb_link_wait_for_disk(struct dstb_node *node)
 {
 	struct dstb_life *life = node->life;
 
-	while (!READ_ONCE(node->up) &&
-	       (work_busy(&life->close_work) || work_busy(&life->connect_work)) &&
-	       !dstb_node_wait_idle(node, HZ))
+	while (!READ_ONCE(node->up) && atomic_read(&life->works) && !dstb_node_wait_idle(node, HZ))
 		;
 }

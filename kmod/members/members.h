@@ -56,6 +56,7 @@ enum dstb_life_state {
  * @obstructs:	for so many rounds of the watch, it has held up work on other nodes. Set there
  * @opened:	gates.opened at the last one. Likewise
  * @lock:	held by whoever opens, inspects or closes the node, once the volume has started
+ * @works:	how often the next two are queued or running
  * @connect_work: opens and admits it
  * @close_work:	closes it
  */
@@ -78,6 +79,7 @@ struct dstb_life {
 	u32 obstructs;
 	u32 opened;
 	struct mutex lock; /* serializes opening, inspecting and closing */
+	atomic_t works;
 	struct work_struct connect_work;
 	struct work_struct close_work;
 };
@@ -256,6 +258,7 @@ int dstb_life_retire(struct dstb_node *node, struct netlink_ext_ack *extack);
 /* link.c */
 void dstb_link_connect_fn(struct work_struct *work);
 void dstb_link_close_fn(struct work_struct *work);
+void dstb_link_queue(struct dstb_life *life, struct work_struct *work);
 void dstb_link_wait_for_disk(struct dstb_node *node);
 
 /* locations.c */

@@ -97,6 +97,12 @@ static bool copy_bio(struct dstb_cargo *cargo, struct bio *bio)
 	return true;
 }
 
+/* Returns true if no held bio is being started again. A wrong answer only costs zeroes. */
+static bool are_all_back(struct dstb_io_path *path)
+{
+	return !work_pending(&path->held_work) && !atomic_read(&path->releasing);
+}
+
 /* Takes the held writes that fit. Returns their sectors. */
 static u64 take_writes(struct dstb_cargo *cargo)
 {
@@ -107,7 +113,7 @@ static u64 take_writes(struct dstb_cargo *cargo)
 	int i;
 
 	/* The last commit has started all held bios again. Most of them are about to return. */
-	for (i = 0; i < 10 && work_busy(&path->held_work); i++)
+	for (i = 0; i < 10 && !are_all_back(path); i++)
 		usleep_range(500, 1000);
 	scoped_guard(spinlock_irq, &path->lock)
 		bio_list_merge_init(&held, &path->held);
