@@ -7,30 +7,29 @@
 #include "control/netlink.h"
 #include "volume/volume.h"
 
-static u32 count_serving(const struct dstb_core *core, u32 extent)
+static u32 count_serving(const struct dstb_core *core, const struct dstb_extent *entry)
 {
-	struct dstb_extent entry;
 	u32 nr = 0, k;
 
-	dstb_map_get(core->map, extent, &entry);
-	for (k = 0; k < entry.nr; k++)
-		nr += dstb_core_serves(core, &entry, dstb_slot_node(entry.slots[k]));
+	for (k = 0; k < entry->nr; k++)
+		nr += dstb_core_serves(core, entry, dstb_slot_node(entry->slots[k]));
 	return nr;
 }
 
 /* An heir serves only extents that have no holder in sync. Lost extents need no copy. */
 static u32 count_least_copies(const struct dstb_node_set *set)
 {
-	u32 copies = dstb_map_fewest(&set->map), extent;
+	u32 copies = dstb_map_fewest(&set->map), cursor = 0;
+	struct dstb_extent entry;
 
 	while (copies && !dstb_nodes_have_data(set, DSTB_ANY_NODE, DSTB_LINK_READY, copies))
 		copies--;
 	if (copies && !set->map.nr_lost)
 		return copies;
 	copies = dstb_map_most(&set->map);
-	for (extent = 0; copies && extent < set->map.geo.nr_extents; extent++)
-		if (!(dstb_map_flags(&set->map, extent) & DST_DISK_EXTENT_LOST))
-			copies = min(copies, count_serving(set->core, extent));
+	while (copies && dstb_map_next_group(&set->map, &cursor, &entry))
+		if (!(entry.flags & DST_DISK_EXTENT_LOST))
+			copies = min(copies, count_serving(set->core, &entry));
 	return copies;
 }
 
@@ -38,14 +37,12 @@ static u32 count_least_copies(const struct dstb_node_set *set)
 static u32 count_unplaced(const struct dstb_node_set *set)
 {
 	struct dstb_extent entry;
-	u32 nr = 0, extent;
+	u32 nr = 0, cursor = 0, alike;
 
-	for (extent = 0; set->map.nr_lost && extent < set->map.geo.nr_extents; extent++) {
-		if (!(dstb_map_flags(&set->map, extent) & DST_DISK_EXTENT_LOST))
-			continue;
-		dstb_map_get(&set->map, extent, &entry);
-		nr += dstb_core_access(set->core, &entry, true) == DSTB_ACCESS_WAITS;
-	}
+	while (set->map.nr_lost && (alike = dstb_map_next_group(&set->map, &cursor, &entry)))
+		if (entry.flags & DST_DISK_EXTENT_LOST &&
+		    dstb_core_access(set->core, &entry, true) == DSTB_ACCESS_WAITS)
+			nr += alike;
 	return nr;
 }
 

@@ -44,6 +44,12 @@ void dstb_map_get(const struct dstb_map *map, u32 extent, struct dstb_extent *ou
 	out->nr = i;
 }
 
+static u32 kind_of(const struct dstb_extent *entry)
+{
+	return (entry->written ? DSTB_KIND_WRITTEN : 0) |
+	       (entry->flags & DST_DISK_EXTENT_LOST ? DSTB_KIND_LOST : 0);
+}
+
 /* Counts an extent in the group of its holders. With too many groups, drops all: returns false. */
 static bool count_group(struct dstb_map *map, const struct dstb_extent *entry, int by)
 {
@@ -68,12 +74,12 @@ static bool count_group(struct dstb_map *map, const struct dstb_extent *entry, i
 		groups->all[groups->nr] = group;
 		*place = ++groups->nr;
 	}
-	groups->all[*place - 1].nr_extents += by;
+	groups->all[*place - 1].nr_extents[kind_of(entry)] += by;
 	return true;
 }
 
 /**
- * dstb_map_group() - keep track of the sets of holders, so that dstb_map_has_copies() is fast
+ * dstb_map_group() - keep track of the sets of holders, so that dstb_map_next_group() ends soon
  * @map:	a map without groups
  * @groups:	memory that lasts as long as its entries
  */
@@ -251,19 +257,37 @@ u32 dstb_map_most(const struct dstb_map *map)
 	return nr;
 }
 
-/* Gets the holders of group @i, or of extent @i in a map without groups. Only the nodes count. */
-static bool get_holders(const struct dstb_map *map, u32 i, struct dstb_extent *out)
+/**
+ * dstb_map_next_group() - visit all extents, many at a time if the map has groups
+ * @map:	the map; it must not change between the calls
+ * @cursor:	0 to begin
+ * @out:	gets what some extents have in common. Only this counts: the nodes of the slots,
+ *		whether any piece is written, and DST_DISK_EXTENT_LOST
+ *
+ * Return: the number of these extents; 0 at the end.
+ */
+u32 dstb_map_next_group(const struct dstb_map *map, u32 *cursor, struct dstb_extent *out)
 {
 	const struct dstb_group *group;
+	u32 kind;
 
 	if (!map->groups) {
-		dstb_map_get(map, i, out);
-		return true;
+		if (*cursor == map->geo.nr_extents)
+			return 0;
+		dstb_map_get(map, (*cursor)++, out);
+		return 1;
 	}
-	group = &map->groups->all[i];
+	do {
+		if (*cursor == map->groups->nr * DSTB_KINDS)
+			return 0;
+		group = &map->groups->all[*cursor / DSTB_KINDS];
+		kind = (*cursor)++ % DSTB_KINDS;
+	} while (!group->nr_extents[kind]);
+	out->written = kind & DSTB_KIND_WRITTEN;
+	out->flags = kind & DSTB_KIND_LOST ? DST_DISK_EXTENT_LOST : 0;
 	for (out->nr = 0; out->nr < group->nr; out->nr++)
 		out->slots[out->nr] = dstb_slot(group->nodes[out->nr], 0);
-	return group->nr_extents;
+	return group->nr_extents[kind];
 }
 
 /**
@@ -281,16 +305,14 @@ static bool get_holders(const struct dstb_map *map, u32 i, struct dstb_extent *o
  */
 bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of, u32 copies)
 {
-	u32 missing = 0, found, i, k;
+	u32 missing = 0, found, cursor, i;
 	struct dstb_extent entry;
 
 	for (i = 0; i < nr; i++)
 		missing += !nodes[i] && map->used[i];
 	if (missing + copies <= dstb_map_fewest(map) || (of != DSTB_ANY_NODE && !map->used[of]))
 		return true;
-	for (k = 0; k < (map->groups ? map->groups->nr : map->geo.nr_extents); k++) {
-		if (!get_holders(map, k, &entry))
-			continue;
+	for (cursor = 0; dstb_map_next_group(map, &cursor, &entry);) {
 		for (i = 0, found = 0; i < entry.nr; i++)
 			found += nodes[dstb_slot_node(entry.slots[i])];
 		if (found < copies &&
@@ -310,12 +332,10 @@ bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, 
  */
 u32 dstb_map_count_crowded(const struct dstb_map *map, const u16 *domains, u32 wanted)
 {
-	u32 crowded = 0, found, i, j, k;
+	u32 crowded = 0, found, cursor, nr, i, j;
 	struct dstb_extent entry;
 
-	for (k = 0; k < (map->groups ? map->groups->nr : map->geo.nr_extents); k++) {
-		if (!get_holders(map, k, &entry))
-			continue;
+	for (cursor = 0; (nr = dstb_map_next_group(map, &cursor, &entry));) {
 		for (i = 0, found = 0; i < entry.nr; i++) {
 			for (j = 0; domains[dstb_slot_node(entry.slots[j])] !=
 				    domains[dstb_slot_node(entry.slots[i])];)
@@ -323,7 +343,7 @@ u32 dstb_map_count_crowded(const struct dstb_map *map, const u16 *domains, u32 w
 			found += j == i;
 		}
 		if (found < wanted && found < entry.nr)
-			crowded += map->groups ? map->groups->all[k].nr_extents : 1;
+			crowded += nr;
 	}
 	return crowded;
 }

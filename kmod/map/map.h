@@ -59,14 +59,19 @@ struct dstb_geometry {
 
 #define DSTB_MAX_GROUPS		16384U
 
+/* The kind of an extent: what a group knows of it besides its holders. */
+#define DSTB_KIND_WRITTEN	1
+#define DSTB_KIND_LOST		2
+#define DSTB_KINDS		4
+
 /**
  * struct dstb_group - the extents that have the same holders
- * @nr_extents:	how many there are; may be 0
+ * @nr_extents:	how many there are of each kind; may be 0
  * @nr:		length of @nodes
  * @nodes:	the holders, ascending
  */
 struct dstb_group {
-	u32 nr_extents;
+	u32 nr_extents[DSTB_KINDS];
 	u8 nr;
 	u8 nodes[DST_DISK_MAX_WIDTH];
 };
@@ -324,6 +329,7 @@ void dstb_extent_add(struct dstb_extent *extent, u32 slot);
 bool dstb_map_holds(const struct dstb_map *map, u32 extent, u32 node);
 u32 dstb_map_fewest(const struct dstb_map *map);
 u32 dstb_map_most(const struct dstb_map *map);
+u32 dstb_map_next_group(const struct dstb_map *map, u32 *cursor, struct dstb_extent *out);
 bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of, u32 copies);
 u32 dstb_map_count_crowded(const struct dstb_map *map, const u16 *domains, u32 wanted);
 bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of);

@@ -173,14 +173,13 @@ static bool has_dead_source(const struct dstb_node *node)
 	const struct dstb_node_set *set = node->set;
 	struct dstb_extent entry;
 	bool any = false;
-	u32 extent, i;
+	u32 cursor, i;
 
 	for (i = 0; i < set->nr_data; i++)
 		any |= seems_dead(set->nodes[i]);
 	if (!any || !dstb_core_is_old_copy(set->core, node->index))
 		return false;
-	for (extent = 0; extent < set->map.geo.nr_extents; extent++) {
-		dstb_map_get(&set->map, extent, &entry);
+	for (cursor = 0; dstb_map_next_group(&set->map, &cursor, &entry);) {
 		if (entry.written && dstb_extent_find(&entry, node->index) < entry.nr &&
 		    is_served_by_dead(set, &entry))
 			return true;

@@ -362,7 +362,7 @@ static bool is_unproven(const struct dstb_core *core, const struct dstb_extent *
 static bool lacks_evidence(const struct dstb_core *core, const bool *stored)
 {
 	const u16 marks = DSTB_MARK_CURRENT | DSTB_MARK_RECORDED;
-	u32 nr = core->record.nr, extent, i;
+	u32 nr = core->record.nr, cursor, i;
 	bool working[DSTB_MAX_MEMBERS];
 	struct dstb_extent entry;
 
@@ -372,8 +372,7 @@ static bool lacks_evidence(const struct dstb_core *core, const bool *stored)
 		if ((core->members[i].marks & marks) != marks ||
 		    dstb_map_covers(core->map, working, nr, i))
 			continue;
-		for (extent = 0; extent < core->map->geo.nr_extents; extent++) {
-			dstb_map_get(core->map, extent, &entry);
+		for (cursor = 0; dstb_map_next_group(core->map, &cursor, &entry);) {
 			if (dstb_extent_find(&entry, i) < entry.nr &&
 			    is_unproven(core, &entry, working))
 				return true;

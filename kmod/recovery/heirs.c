@@ -93,7 +93,7 @@ enum dstb_permit dstb_core_access(const struct dstb_core *core, const struct dst
  * dstb_core_count_unavailable() - count the extents that no holder serves
  * @core:	the core
  *
- * This reads the whole map only if the members that are ready and in sync lack some extent.
+ * This visits the groups only if the members that are ready and in sync lack some extent.
  *
  * Return: their number. Unwritten ones count, because writes to them wait. Lost ones don't.
  */
@@ -101,19 +101,19 @@ u32 dstb_core_count_unavailable(const struct dstb_core *core)
 {
 	bool ready[DSTB_MAX_MEMBERS];
 	struct dstb_extent entry;
-	u32 nr = 0, extent, k;
+	u32 nr = 0, cursor, alike, k;
 
 	for (k = 0; k < core->record.nr; k++)
 		ready[k] = core->members[k].data == DSTB_DATA_IN_SYNC &&
 			   core->members[k].link == DSTB_LINK_READY;
 	if (dstb_map_covers(core->map, ready, core->record.nr, DSTB_ANY_NODE))
 		return 0;
-	for (extent = 0; extent < core->map->geo.nr_extents; extent++) {
-		dstb_map_get(core->map, extent, &entry);
+	for (cursor = 0; (alike = dstb_map_next_group(core->map, &cursor, &entry));) {
 		for (k = 0; k < entry.nr; k++)
 			if (dstb_core_serves(core, &entry, dstb_slot_node(entry.slots[k])))
 				break;
-		nr += k == entry.nr && !(entry.flags & DST_DISK_EXTENT_LOST);
+		if (k == entry.nr && !(entry.flags & DST_DISK_EXTENT_LOST))
+			nr += alike;
 	}
 	return nr;
 }
@@ -152,11 +152,11 @@ static u32 top_rank(const struct dstb_core *core)
  * dstb_core_settle_ranks() - take their ranks from the members that are heirs of nothing
  * @core:	the core
  *
- * The other ranks are numbered from 1 afterwards. Usually this reads only the first extents.
+ * The other ranks are numbered from 1 afterwards.
  */
 void dstb_core_settle_ranks(struct dstb_core *core)
 {
-	u32 open = 0, extent, rank, i, k;
+	u32 open = 0, cursor, rank, i, k;
 	bool heir[DSTB_MAX_MEMBERS] = {};
 	struct dstb_extent entry;
 
@@ -164,8 +164,7 @@ void dstb_core_settle_ranks(struct dstb_core *core)
 		open += !!core->members[i].rank;
 	if (!open)
 		return;
-	for (extent = 0; open && extent < core->map->geo.nr_extents; extent++) {
-		dstb_map_get(core->map, extent, &entry);
+	for (cursor = 0; open && dstb_map_next_group(core->map, &cursor, &entry);) {
 		for (k = 0; k < entry.nr; k++) {
 			i = dstb_slot_node(entry.slots[k]);
 			if (heir[i] || !dstb_core_is_heir(core, &entry, i))

@@ -234,7 +234,7 @@ static bool may_all_leave(const struct dstb_core *core, enum dstb_others others,
 {
 	bool any = false, unproven = false;
 	struct dstb_extent entry;
-	u32 extent, i;
+	u32 cursor, i;
 
 	for (i = 0; i < core->record.nr; i++) {
 		leave[i] = core->members[i].marks & DSTB_MARK_LEAVING &&
@@ -243,8 +243,7 @@ static bool may_all_leave(const struct dstb_core *core, enum dstb_others others,
 		unproven |= !leave[i] && is_copy_in_sync(core, i) &&
 			    !dstb_core_counts(core, i, others);
 	}
-	for (extent = 0; any && unproven && extent < core->map->geo.nr_extents; extent++) {
-		dstb_map_get(core->map, extent, &entry);
+	for (cursor = 0; any && unproven && dstb_map_next_group(core->map, &cursor, &entry);) {
 		if (rests_on_unproven(core, &entry, leave, others))
 			return false;
 	}

@@ -285,15 +285,14 @@ bool dstb_core_has_source(const struct dstb_core *core, u32 i)
 {
 	bool sources[DSTB_MAX_MEMBERS];
 	struct dstb_extent entry;
-	u32 extent, k;
+	u32 cursor, k;
 
 	for (k = 0; k < core->record.nr; k++)
 		sources[k] = dstb_core_counts(core, k, DSTB_OTHERS_ANY) &&
 			     core->members[k].link == DSTB_LINK_READY;
 	if (dstb_map_covers(core->map, sources, core->record.nr, i))
 		return true;
-	for (extent = 0; extent < core->map->geo.nr_extents; extent++) {
-		dstb_map_get(core->map, extent, &entry);
+	for (cursor = 0; dstb_map_next_group(core->map, &cursor, &entry);) {
 		if (dstb_extent_find(&entry, i) < entry.nr && !has_source_for(core, &entry))
 			return false;
 	}

@@ -747,6 +747,22 @@ static void spans(u16 columns, u8 shift)
 	}
 }
 
+/* Returns a checksum of all that dstb_map_next_group() tells, whatever its order. */
+static u64 sum_groups(const struct dstb_map *map, u32 *steps)
+{
+	struct dstb_extent entry;
+	u32 cursor = 0, nr, k;
+	u64 sum = 0, key;
+
+	for (*steps = 0; (nr = dstb_map_next_group(map, &cursor, &entry)); ++*steps) {
+		key = 4 + 2 * !entry.written + !(entry.flags & DST_DISK_EXTENT_LOST);
+		for (k = 0; k < entry.nr; k++)
+			key = key * 8 + dstb_slot_node(entry.slots[k]);
+		sum += nr * key * key * key;
+	}
+	return sum;
+}
+
 /* The checksum of a large map follows from the shares, and its groups give the same answers. */
 static void short_cuts(void)
 {
@@ -763,6 +779,8 @@ static void short_cuts(void)
 		struct dstb_extent entry = { i, 0, 2, { dstb_slot(i % 3, i) } };
 
 		entry.slots[1] = dstb_slot(i < 3000 ? 3 + i % 3 : 6, i);
+		entry.written *= !!(i % 5);
+		entry.flags = i % 11 ? 0 : DST_DISK_EXTENT_LOST;
 		extent = i * 7 % 3000;
 		for (k = 0; k < 8 && i % 100 == 99; k++) {
 			if (k == 0)
@@ -776,6 +794,8 @@ static void short_cuts(void)
 	}
 	plain = map;
 	plain.groups = NULL;
+	CHECK(sum_groups(&map, &i) == sum_groups(&plain, &k), "the kinds of the groups");
+	CHECK(i <= 6 * DSTB_KINDS && k == 3000, "%u groups of %u extents", i, k);
 	for (i = 0; i < 128 * 8; i++) {
 		for (k = 0; k < 7; k++)
 			nodes[k] = i >> k & 1;
