@@ -29,22 +29,20 @@ static void tell_standbys(struct dstb_volume *vol, bool committed)
 /* Copies what a standby needs to know. The volume is held. */
 static void remember(struct dstb_attachment *att)
 {
-	u64 generation = READ_ONCE(att->vol->members.generation);
 	struct dstb_volume_config *cfg = att->cfg;
 	struct dstb_volume *vol = att->vol;
 	struct dstb_node_config *to;
 	struct dstb_node *node;
+	bool committed;
 	u32 i;
 
 	guard(mutex)(&att->lock);
 	cfg->opts = vol->set.opts;
 	cfg->grace_given = true;
-	tell_standbys(vol, att->primary.generation != generation);
-	if (att->primary.generation == generation)
+	committed = dstb_super_get(&vol->members, att->super, &att->primary.generation);
+	tell_standbys(vol, committed);
+	if (!committed)
 		return;
-	att->primary.generation = generation;
-	/* The meta_wq may hang, so this can't wait for it. A torn copy is read again later. */
-	data_race(memcpy(att->super, vol->members.super, sizeof(*att->super)));
 	cfg->nr_nodes = 0;
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++) {

@@ -238,6 +238,7 @@ static bool count(struct dstb_members *members)
 	spin_unlock_irq(&set->lock);
 	if (core->phase == DSTB_COMMITTED)
 		WRITE_ONCE(members->generation, core->record.gen.index);
+	dstb_super_keep(members);
 	dstb_lease_renew(members);
 
 	spin_lock_irq(&members->path->lock);

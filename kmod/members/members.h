@@ -136,6 +136,8 @@ struct dstb_wish {
  * @path:	its requests
  * @sync:	its resync
  * @super:	the content of the superblocks. After the start, only the meta_wq changes it
+ * @kept:	NULL, or see dstb_super_keep()
+ * @kept_lock:	protects @kept
  * @super_bufs:	DSTB_SUPER_BUF_SECTORS for one batch of superblock writes, or other meta_wq work
  * @map_io:	writes the extent map
  * @commit_work: runs dstb_commit() on the meta_wq
@@ -162,6 +164,8 @@ struct dstb_members {
 	struct dstb_io_path *path;
 	struct dstb_sync *sync;
 	struct dstb_super *super;
+	struct dstb_super *kept;
+	struct mutex kept_lock; /* protects kept */
 	void *super_bufs;
 	struct dstb_map_io map_io;
 	struct dstb_meta_work commit_work;
@@ -310,6 +314,8 @@ void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u
 blk_status_t dstb_super_promise(struct dstb_node *node);
 int dstb_super_rewrite(struct dstb_node *node, struct dstb_super *super);
 void dstb_super_store_fork(struct dstb_node *node, struct dstb_seen_fork fork);
+void dstb_super_keep(struct dstb_members *members);
+bool dstb_super_get(struct dstb_members *members, struct dstb_super *super, u64 *known);
 int dstb_super_init(struct dstb_members *members);
 void dstb_super_exit(struct dstb_members *members);
 

@@ -319,9 +319,48 @@ void dstb_super_store_fork(struct dstb_node *node, struct dstb_seen_fork fork)
 	store_one(node, theirs, true);
 }
 
+/**
+ * dstb_super_keep() - copy a committed superblock for dstb_super_get(), if the volume has failover
+ * @members:	the membership of the volume
+ *
+ * Context: that of dstb_commit(). Only the commit that begins the failover allocates memory.
+ */
+void dstb_super_keep(struct dstb_members *members)
+{
+	const struct dstb_super *super = members->super;
+
+	guard(mutex)(&members->kept_lock);
+	if (!members->kept && super->failover_ms)
+		members->kept = kvmalloc(sizeof(*super), GFP_KERNEL | __GFP_NOFAIL);
+	else if (!members->kept || members->set->core->phase != DSTB_COMMITTED ||
+		 !dstb_gen_before(members->kept->label.record.gen, super->label.record.gen))
+		return;
+	*members->kept = *super;
+}
+
+/**
+ * dstb_super_get() - get the superblock of a volume with failover
+ * @members:	the membership of the volume
+ * @super:	gets it
+ * @known:	the generation that the caller has got before, or 0. Gets the new one
+ *
+ * Context: process, may sleep. Does not wait for the meta_wq, which may hang.
+ * Return: false if there is no newer one.
+ */
+bool dstb_super_get(struct dstb_members *members, struct dstb_super *super, u64 *known)
+{
+	guard(mutex)(&members->kept_lock);
+	if (!members->kept || members->kept->label.record.gen.index == *known)
+		return false;
+	*super = *members->kept;
+	*known = super->label.record.gen.index;
+	return true;
+}
+
 /* Call dstb_super_exit() also after a failure. */
 int dstb_super_init(struct dstb_members *members)
 {
+	mutex_init(&members->kept_lock);
 	members->super_bufs = kvmalloc(BUF_BYTES, GFP_KERNEL);
 	members->super = kvzalloc(sizeof(*members->super), GFP_KERNEL);
 	members->set->mios = kvcalloc(DST_DISK_MAX_NODES, sizeof(*members->set->mios), GFP_KERNEL);
@@ -330,6 +369,7 @@ int dstb_super_init(struct dstb_members *members)
 
 void dstb_super_exit(struct dstb_members *members)
 {
+	kvfree(members->kept);
 	kvfree(members->super_bufs);
 	kvfree(members->super);
 	kvfree(members->set->mios);
