@@ -52,14 +52,16 @@ struct dstb_super {
 	u64 incompat;
 	u8 volume[16];
 	u8 node[16];
-	char name[32];
 	u32 index;
-	u32 nr_params;
 	struct dstb_geometry geo;
 	u32 map_crc;
 	u32 map_side;
 	bool inventory;			/* DST_DISK_INVENTORY */
+	struct dstb_label label;
+	/* The description, from here on. Each change of it makes a record. */
+	char name[32];
 	char policy[16];
+	u32 nr_params;
 	u32 failover_ms;
 	bool shared;
 	u32 mode;			/* the flags after DST_DISK_SHARED */
@@ -68,7 +70,6 @@ struct dstb_super {
 	struct dst_disk_location primary_at;
 	u32 successor;
 	struct dstb_scrub_result scrub;
-	struct dstb_label label;
 	struct dstb_super_param params[DST_DISK_MAX_PARAMS];
 	struct dstb_super_node nodes[DST_DISK_MAX_NODES];
 	u32 nr_lost;

@@ -3,8 +3,6 @@
  * Carries out the commits that the recovery core asks for, and lets nodes join between them. All of
  * it runs on the volume's meta_wq, or while the volume is made or stopped.
  */
-#include <linux/timekeeping.h>
-
 #include "members/inventory.h"
 
 #define RETRY	HZ	/* delay after a failed write, or without a quorum */
@@ -26,128 +24,18 @@ static bool policy_agrees(struct dstb_members *members)
 	return true;
 }
 
-/* Puts the result of a scrub into the superblock. */
-static void note_scrub(struct dstb_members *members)
-{
-	struct dstb_scrub_status status;
-
-	dstb_resync_status(members->sync, &status);
-	members->amended |= !!memcmp(&members->super->scrub, &status.last, sizeof(status.last));
-	members->super->scrub = status.last;
-}
-
-/* Notes whether the policy has a say in the quorum. An assembly needs the policy then. */
-static void note_policy(struct dstb_members *members)
-{
-	u32 *mode = &members->super->mode;
-
-	if (!!(*mode & DST_DISK_POLICY_VOTES) == READ_ONCE(members->set->binding.votes))
-		return;
-	WRITE_ONCE(*mode, *mode ^ DST_DISK_POLICY_VOTES);
-	members->amended = true;
-}
-
-/* Notes which copies are meant to trail. Otherwise standbys would report them as outdated. */
-static void note_async(struct dstb_members *members)
-{
-	bool async;
-	u32 i;
-
-	for (i = 0; i < members->set->nr_data; i++) {
-		async = dstb_node_is_async_copy(members->set->nodes[i]);
-		members->amended |= members->super->nodes[i].async != async;
-		members->super->nodes[i].async = async;
-	}
-}
-
-/* Notes which disks are new. A rescue needs that. */
-static void note_blank(struct dstb_members *members)
-{
-	bool blank;
-	u32 i;
-
-	for (i = 0; i < members->set->nr_data; i++) {
-		blank = READ_ONCE(members->set->nodes[i]->sync.blank);
-		members->amended |= blank && !members->super->nodes[i].blank;
-		members->super->nodes[i].blank = blank;
-	}
-}
-
-/* Notes since when each copy is outdated. A trailing one has all writes before this record. */
-static void note_outdated(struct dstb_members *members)
-{
-	u32 i;
-
-	for (i = 0; i < members->set->nr_data; i++) {
-		u32 *since = &members->super->nodes[i].outdated;
-
-		if (dstb_node_is_whole(members->set->nodes[i]))
-			members->super->nodes[i].excused = false;
-		if (dstb_record_in_sync(&members->set->core->record, i))
-			*since = 0;
-		else if (!*since || READ_ONCE(members->set->nodes[i]->backlog.whole))
-			*since = ktime_get_real_seconds();
-	}
-}
-
-/* Notes which disks refuse writes. A standby only reads them, and would count on their votes. */
-static void note_unwritable(struct dstb_members *members)
-{
-	const struct dstb_node *node;
-	bool *noted, refuses;
-	u32 i;
-
-	for (i = 0; i < members->set->nr_nodes; i++) {
-		node = members->set->nodes[i];
-		noted = &members->super->nodes[i].unwritable;
-		refuses = !READ_ONCE(node->up) && (*noted || dstb_life_refuses_writes(node));
-		members->amended |= refuses != *noted && members->super->failover_ms;
-		*noted = refuses;
-	}
-}
-
-/* Notes what the standbys must know about this machine. */
-static void note_roles(struct dstb_members *members)
-{
-	u32 successor = READ_ONCE(members->wish.successor);
-
-	members->amended |= members->super->successor != successor;
-	members->super->successor = successor;
-	dstb_locations_note_own(members);
-	if (!READ_ONCE(members->wish.relocate))
-		return;
-	WRITE_ONCE(members->wish.relocate, false);
-	dstb_locations_update(members);
-}
-
-static void make_record(struct dstb_members *members)
-{
-	struct dstb_core *core = members->set->core;
-
-	if (!dstb_core_propose(core)) {
-		if (!members->amended || !dstb_core_may_amend(core))
-			return;
-		dstb_core_new_record(core);
-	}
-	members->amended = false;
-}
-
 static void propose(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;
+	bool differs;
 
-	note_policy(members);
-	note_async(members);
-	note_blank(members);
-	note_unwritable(members);
-	note_roles(members);
-	members->amended |= dstb_lost_store(&members->wi->lost, members->super);
-	note_scrub(members); /* after the list, so that no dispute is stored without its warning */
+	dstb_description_update(members);
+	differs = dstb_description_differs(members);
 	spin_lock_irq(&set->lock);
 	/* A dead volume gives up its nodes one by one. They missed nothing, so don't record it. */
-	if (!set->client.dead)
-		make_record(members);
-	note_outdated(members);
+	if (!set->client.dead && !dstb_core_propose(set->core) && differs &&
+	    dstb_core_may_amend(set->core))
+		dstb_core_new_record(set->core);
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 }
@@ -276,7 +164,7 @@ static bool commit_round(struct dstb_members *members)
 	progress = write_superblocks(members);
 	committed = count(members);
 	/* An entry that no record ever had goes without a new record. */
-	if (members->set->core->phase == DSTB_COMMITTED && !members->amended)
+	if (members->set->core->phase == DSTB_COMMITTED && !dstb_description_differs(members))
 		committed |= dstb_lost_committed(&members->wi->lost, members->super);
 	if (members->set->core->phase == DSTB_COMMITTED)
 		dstb_gates_committed(&members->wi->gates);
@@ -320,6 +208,19 @@ bool dstb_commit(struct dstb_members *members)
 	if (!members->path->quorum && set->started)
 		dstb_meta_later(&members->commit_work, RETRY);
 	return set->core->phase == DSTB_COMMITTED;
+}
+
+/* Like dstb_commit(), but returns true only if that record has the present description. */
+bool dstb_commit_description(struct dstb_members *members)
+{
+	return dstb_commit(members) && !dstb_description_differs(members);
+}
+
+/* Asks for a record although nothing differs, for the stamps that it has. On the meta_wq. */
+void dstb_commit_renew(struct dstb_members *members)
+{
+	members->said.hash = 0;
+	dstb_nodes_kick_commit(members->set);
 }
 
 static bool is_unflushed(const struct dstb_node_set *set)

@@ -84,7 +84,6 @@ static void locate_entrance(struct dstb_members *members, const struct in6_addr 
 
 	if (super->shared && dstb_locations_entrance(set, name))
 		dstb_export_locate(set->client.net, name, own, &at);
-	members->amended |= !!memcmp(&at, &super->primary_at, sizeof(at));
 	super->primary_at = at;
 }
 
@@ -122,7 +121,6 @@ void dstb_locations_note_own(struct dstb_members *members)
 			id = dstb_disk_id(super->nodes[i].uuid);
 		best = max(best, rank);
 	}
-	members->amended |= id != super->primary_node;
 	super->primary_node = id;
 }
 
@@ -145,12 +143,11 @@ void dstb_locations_update(struct dstb_members *members)
 		at = *stored;
 		if (READ_ONCE(set->nodes[i]->up))
 			locate(set->nodes[i], &own, &at);
-		members->amended |= !!memcmp(&at, stored, sizeof(at));
 		if (memcmp(at.address, stored->address, sizeof(at.address)))
 			WRITE_ONCE(set->nodes[i]->disk.machine, 0);
 		*stored = at;
 	}
-	members->amended |= dstb_machines_update(set);
+	dstb_machines_update(set);
 	locate_entrance(members, &own);
 	dstb_locations_note_own(members);
 }

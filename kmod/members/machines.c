@@ -60,14 +60,12 @@ static void find_groups(const struct dstb_node_set *set, u8 *first)
  * @set:	the nodes of a volume. One with machine 0 is new or has moved, and is open
  *
  * Context: the volume's meta_wq, or while the volume is made.
- * Return: true if the record must be stored again.
  */
-bool dstb_machines_update(struct dstb_node_set *set)
+void dstb_machines_update(struct dstb_node_set *set)
 {
 	DECLARE_BITMAP(taken, DSTB_MAX_NODES + 1) = { 1 };
 	u16 numbers[DSTB_MAX_NODES] = {};
 	u8 first[DSTB_MAX_NODES];
-	bool changed = false;
 	u32 i;
 
 	find_groups(set, first);
@@ -80,13 +78,11 @@ bool dstb_machines_update(struct dstb_node_set *set)
 		if (!numbers[first[i]])
 			numbers[first[i]] = find_first_zero_bit(taken, DSTB_MAX_NODES + 1);
 		__set_bit(numbers[first[i]], taken);
-		changed |= set->core->record.entries[i].machine != numbers[first[i]];
 		set->core->record.entries[i].machine = numbers[first[i]];
 		WRITE_ONCE(set->nodes[i]->disk.machine, numbers[first[i]]);
 		if (set->nodes[i]->disk.here)
 			set->core->home = numbers[first[i]];
 	}
-	return changed;
 }
 
 /* Finds the machine of an open node that is about to be added. Needs the control_lock. */

@@ -43,7 +43,7 @@ static void commit_lost_fn(void *arg)
 	struct lost_commit *commit = arg;
 	struct dstb_members *members = commit->members;
 
-	commit->done = dstb_commit(members) && !members->amended && members->path->quorum;
+	commit->done = dstb_commit_description(members) && members->path->quorum;
 }
 
 static bool commit_lost(struct dstb_node_set *set)

@@ -130,6 +130,16 @@ struct dstb_wish {
 };
 
 /**
+ * struct dstb_said - the last record that was written to any disk: see description.c
+ * @gen:	its generation
+ * @hash:	of the description that it was written with; 0 matches none
+ */
+struct dstb_said {
+	struct dstb_gen gen;
+	u64 hash;
+};
+
+/**
  * struct dstb_members - the membership of a volume
  * @set:	its nodes, and the recovery core. This object is their owner
  * @wi:		its bitmap
@@ -138,6 +148,7 @@ struct dstb_wish {
  * @super:	the content of the superblocks. After the start, only the meta_wq changes it
  * @kept:	NULL, or see dstb_super_keep()
  * @kept_lock:	protects @kept
+ * @said:	what the disks have got of it. Only the meta_wq uses this
  * @super_bufs:	DSTB_SUPER_BUF_SECTORS for one batch of superblock writes, or other meta_wq work
  * @map_io:	writes the extent map
  * @commit_work: runs dstb_commit() on the meta_wq
@@ -148,7 +159,6 @@ struct dstb_wish {
  * @votes:	nodes that vote now
  * @wish:	what the attachment wants of the next record. Any task sets it
  * @vetoed:	the policy finds them too few. Under the lock of @set
- * @amended:	@super has a change outside of the record, and no record was made since
  * @assembled:	the volume was assembled, not created
  * @degraded_ok: --degraded overrules the policy's quorum() until that agrees
  * @fenced:	why the volume is fenced, or empty. Under the lock of @path
@@ -166,6 +176,7 @@ struct dstb_members {
 	struct dstb_super *super;
 	struct dstb_super *kept;
 	struct mutex kept_lock; /* protects kept */
+	struct dstb_said said;
 	void *super_bufs;
 	struct dstb_map_io map_io;
 	struct dstb_meta_work commit_work;
@@ -176,7 +187,6 @@ struct dstb_members {
 	u32 votes;
 	struct dstb_wish wish;
 	bool vetoed;
-	bool amended;
 	bool assembled;
 	bool degraded_ok;
 	char fenced[DSTB_REASON_LEN];
@@ -218,6 +228,8 @@ void dstb_tick_stop(struct dstb_members *members);
 
 /* commit.c */
 bool dstb_commit(struct dstb_members *members);
+bool dstb_commit_description(struct dstb_members *members);
+void dstb_commit_renew(struct dstb_members *members);
 void dstb_commit_work_fn(void *arg);
 int dstb_commit_refuse(const struct dstb_node_set *set, struct netlink_ext_ack *extack);
 int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *leaving,
@@ -229,6 +241,11 @@ bool dstb_commit_may_amend(struct dstb_members *members);
 bool dstb_member_has_data(struct dstb_node_set *set);
 int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ack *extack);
 void dstb_commit_clean(struct dstb_members *members);
+
+/* description.c */
+void dstb_description_update(struct dstb_members *members);
+bool dstb_description_differs(const struct dstb_members *members);
+void dstb_description_say(struct dstb_members *members);
 
 /* doubt.c */
 bool dstb_member_commit_doubt(struct dstb_node_set *set, u32 extent, u8 flags);
@@ -272,7 +289,7 @@ void dstb_locations_update(struct dstb_members *members);
 void dstb_locations_set_primary(struct dstb_members *members, const char *host);
 
 /* machines.c */
-bool dstb_machines_update(struct dstb_node_set *set);
+void dstb_machines_update(struct dstb_node_set *set);
 void dstb_machines_add(struct dstb_node *node);
 
 /* map_io.c */

@@ -216,6 +216,7 @@ void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u
 	}
 	dstb_map_io_write(members, mios, nr);
 	dstb_inventory_reserve_new(mios, nr);
+	dstb_description_say(members);
 	super->label.record = members->set->core->record;
 	super->label.promised = members->set->core->term;
 	super->label.later = (struct dstb_seen_fork) {};

@@ -135,7 +135,6 @@ static void end_command_fn(void *arg)
 	struct dstb_members *members = arg;
 
 	WRITE_ONCE(members->super->mode, members->super->mode & ~DST_DISK_MOVING);
-	members->amended = true;
 	dstb_commit(members);
 }
 

@@ -354,14 +354,13 @@ void dstb_lost_flushed(struct dstb_lost *lost)
 	spin_unlock_irq(&lost->lock);
 }
 
-/* Puts the list for the next record into @super. Returns true for a change. On the meta_wq. */
-bool dstb_lost_store(struct dstb_lost *lost, struct dstb_super *super)
+/* Puts the list for the next record into @super. On the meta_wq. */
+void dstb_lost_store(struct dstb_lost *lost, struct dstb_super *super)
 {
-	bool changed = false;
 	u32 nr = 0, i;
 
 	if (!READ_ONCE(lost->nr))
-		return false;
+		return;
 	spin_lock_irq(&lost->lock);
 	for (i = 0; i < lost->nr; i++) {
 		const struct dstb_lost_entry *entry = &lost->entries[i];
@@ -370,13 +369,10 @@ bool dstb_lost_store(struct dstb_lost *lost, struct dstb_super *super)
 		if (!now.sectors)
 			continue;
 		memcpy(now.keepers, entry->keepers, sizeof(now.keepers));
-		changed |= !!memcmp(&super->lost[nr], &now, sizeof(now));
 		super->lost[nr++] = now;
 	}
 	spin_unlock_irq(&lost->lock);
-	changed |= super->nr_lost != nr;
 	super->nr_lost = nr;
-	return changed;
 }
 
 static u64 stored_sectors(const struct dstb_super *super, u64 first)

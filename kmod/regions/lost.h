@@ -85,7 +85,7 @@ bool dstb_lost_next(struct dstb_lost *lost, u64 *sector);
 bool dstb_lost_begin_flush(struct dstb_lost *lost);
 bool dstb_lost_doubt_writes(struct dstb_lost *lost, u32 losses);
 void dstb_lost_flushed(struct dstb_lost *lost);
-bool dstb_lost_store(struct dstb_lost *lost, struct dstb_super *super);
+void dstb_lost_store(struct dstb_lost *lost, struct dstb_super *super);
 bool dstb_lost_committed(struct dstb_lost *lost, const struct dstb_super *super);
 struct dstb_lost_summary dstb_lost_summarize(struct dstb_lost *lost);
 

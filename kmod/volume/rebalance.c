@@ -15,7 +15,7 @@ static int refuse_without_quorum(struct dstb_relayout *r)
 
 static int commit(struct dstb_relayout *r)
 {
-	if (dstb_commit(&r->vol->members) && !r->vol->members.amended)
+	if (dstb_commit_description(&r->vol->members))
 		return 0;
 	return dstb_error(r->extack, -EIO,
 			  "volume '%s' is changed, but too few nodes have stored that. DST stores it when they are back",
@@ -47,7 +47,6 @@ static void set_mode_fn(void *arg)
 		return;
 	}
 	WRITE_ONCE(members->super->mode, (members->super->mode & ~c->clear) | c->set);
-	members->amended = true;
 	c->err = commit(c->r);
 }
 

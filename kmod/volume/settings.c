@@ -171,8 +171,7 @@ static int apply_and_commit(struct change *c)
 	strscpy(members->super->name, client->name);
 	members->super->failover_ms = c->failover_ms;
 	WRITE_ONCE(c->vol->set.client.failover_ms, c->failover_ms);
-	members->amended = true;
-	if (dstb_commit(members) && !members->amended)
+	if (dstb_commit_description(members))
 		return 0;
 	return dstb_error(c->extack, -EIO,
 			  "volume '%s' is changed, but too few nodes have stored that. DST stores it when they are back",
@@ -297,7 +296,6 @@ static void set_witness_zone(void *arg)
 		return;
 	members->super->nodes[c->node->index].zone = c->zone;
 	WRITE_ONCE(c->node->config.zone, c->zone);
-	members->amended = true;
 	c->done = dstb_commit(members);
 }
 

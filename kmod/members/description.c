@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The description is what a superblock says beside its record: the name, the policy, the settings,
+ * the nodes and the lost sectors. Each commit compares it with what the latest record has said, and
+ * makes a new record if they differ. So code that changes it need not tell anybody.
+ *
+ * All of this runs in the context of dstb_commit().
+ */
+#include <linux/siphash.h>
+#include <linux/timekeeping.h>
+
+#include "members/members.h"
+
+/* Notes whether the policy has a say in the quorum. An assembly needs the policy then. */
+static void note_policy(struct dstb_members *members)
+{
+	u32 votes = READ_ONCE(members->set->binding.votes) ? DST_DISK_POLICY_VOTES : 0;
+
+	WRITE_ONCE(members->super->mode, (members->super->mode & ~DST_DISK_POLICY_VOTES) | votes);
+}
+
+static void note_node(struct dstb_super *super, const struct dstb_node *node)
+{
+	struct dstb_super_node *entry = &super->nodes[node->index];
+
+	/* A standby only reads the disk, and would count on its vote. */
+	entry->unwritable = super->failover_ms && !READ_ONCE(node->up) &&
+			    (entry->unwritable || dstb_life_refuses_writes(node));
+	if (node->config.witness)
+		return;
+	/* Standbys would report such a copy as outdated. */
+	entry->async = dstb_node_is_async_copy(node);
+	/* A rescue must know which disks are new. */
+	entry->blank = READ_ONCE(node->sync.blank);
+	if (dstb_node_is_whole(node))
+		entry->excused = false;
+}
+
+/* Notes what the standbys must know about this machine. */
+static void note_roles(struct dstb_members *members)
+{
+	members->super->successor = READ_ONCE(members->wish.successor);
+	dstb_locations_note_own(members);
+	if (!READ_ONCE(members->wish.relocate))
+		return;
+	WRITE_ONCE(members->wish.relocate, false);
+	dstb_locations_update(members);
+}
+
+/**
+ * dstb_description_update() - collect the parts of the description that other tasks change
+ * @members:	the membership of the volume
+ */
+void dstb_description_update(struct dstb_members *members)
+{
+	struct dstb_node_set *set = members->set;
+	struct dstb_super *super = members->super;
+	struct dstb_scrub_status scrub;
+	u32 i;
+
+	note_policy(members);
+	for (i = 0; i < set->nr_nodes; i++)
+		note_node(super, set->nodes[i]);
+	note_roles(members);
+	dstb_lost_store(&members->wi->lost, super);
+	/* After the list, so that no dispute is stored without its warning. */
+	dstb_resync_status(members->sync, &scrub);
+	super->scrub = scrub.last;
+}
+
+/* A copy would take 100 KiB. The key is random, and the result is never 0. */
+static u64 hash_description(const struct dstb_members *members)
+{
+	const struct dstb_record *record = &members->set->core->record;
+	const struct dstb_super *super = members->super;
+	siphash_key_t key = { { members->set->client.instance } };
+	const void *start = (const void *)super + offsetof(struct dstb_super, name);
+	u32 i;
+
+	/* The core does not count another machine as news. */
+	for (i = 0; i < record->nr; i++)
+		key.key[1] = siphash_1u32(record->entries[i].machine, &key);
+	key.key[1] = siphash(start, (const void *)(super->nodes + record->nr) - start, &key);
+	return siphash(super->lost, super->nr_lost * sizeof(*super->lost), &key) ?: 1;
+}
+
+/**
+ * dstb_description_differs() - compare the description with the last record that was written
+ * @members:	the membership of the volume
+ *
+ * Return: true if a disk may have that record with another description.
+ */
+bool dstb_description_differs(const struct dstb_members *members)
+{
+	return hash_description(members) != members->said.hash;
+}
+
+/* Notes since when each copy is outdated. A trailing one has all writes before this record. */
+static void note_outdated(struct dstb_members *members)
+{
+	u32 i;
+
+	for (i = 0; i < members->set->nr_data; i++) {
+		u32 *since = &members->super->nodes[i].outdated;
+
+		if (dstb_record_in_sync(&members->set->core->record, i))
+			*since = 0;
+		else if (!*since || READ_ONCE(members->set->nodes[i]->backlog.whole))
+			*since = ktime_get_real_seconds();
+	}
+}
+
+/**
+ * dstb_description_say() - note that disks are about to get the latest record
+ * @members:	the membership of the volume
+ *
+ * A disk that gets a record late may get it with a newer description. A new record must follow
+ * then, even if the description changes back.
+ */
+void dstb_description_say(struct dstb_members *members)
+{
+	struct dstb_gen gen = members->set->core->record.gen;
+
+	if (dstb_gen_before(members->said.gen, gen)) {
+		note_outdated(members);
+		members->said = (struct dstb_said) { gen, hash_description(members) };
+	} else if (dstb_description_differs(members)) {
+		members->said.hash = 0;
+	}
+}
