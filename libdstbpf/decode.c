@@ -96,6 +96,11 @@ uint32_t dsti_u32(const struct nlattr *attr)
 									    0;
 }
 
+uint8_t dsti_u8(const struct nlattr *attr)
+{
+	return attr && mnl_attr_get_payload_len(attr) ? mnl_attr_get_u8(attr) : 0;
+}
+
 uint64_t dsti_u64(const struct nlattr *attr)
 {
 	return attr && mnl_attr_get_payload_len(attr) >= sizeof(uint64_t) ? mnl_attr_get_u64(attr) :

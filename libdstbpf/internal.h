@@ -89,6 +89,7 @@ struct dsti_attrs dsti_message_attrs(const struct nlmsghdr *nlh);
 struct dsti_attrs dsti_nest_attrs(const struct nlattr *nest);
 void dsti_parse(const struct nlattr **tb, unsigned int max, const struct nlmsghdr *nlh);
 void dsti_parse_nest(const struct nlattr **tb, unsigned int max, const struct nlattr *nest);
+uint8_t dsti_u8(const struct nlattr *attr);
 uint32_t dsti_u32(const struct nlattr *attr);
 uint64_t dsti_u64(const struct nlattr *attr);
 const char *dsti_str(const struct nlattr *attr);

@@ -150,7 +150,6 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_MAX_SIZE, "max-size", NULL },
 	{ DST_A_VOLUME_DRY_RUN, "dry-run", NULL },
 	{ DST_A_VOLUME_SHRINK, "shrink", NULL },
-	{ DST_A_VOLUME_PAUSE, "pause", NULL },
 	{ DST_A_VOLUME_TO_COPY, "to-copy", NULL },
 	{ DST_A_VOLUME_EXTENT_SIZE, "extent-size", NULL },
 	{ DST_A_VOLUME_DATA_OFFSET, "data-offset", NULL },
@@ -161,7 +160,6 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_POLICY_MISSING, "policy-missing", NULL },
 	{ DST_A_VOLUME_ROOM_TO_HEAL, "room-to-heal", NULL },
 	{ DST_A_VOLUME_MOVING, "moving", NULL },
-	{ DST_A_VOLUME_MOVES_PAUSED, "moves-paused", NULL },
 	{ DST_A_VOLUME_MOVE_DONE, "move-done", NULL },
 	{ DST_A_VOLUME_MOVE_TOTAL, "move-total", NULL },
 	{ DST_A_VOLUME_MOVE_REASON, "move-reason", NULL },
@@ -169,7 +167,6 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_RESYNC_LIMIT, "resync-limit", NULL },
 	{ DST_A_VOLUME_RESYNC_PAUSED, "resync-paused", NULL },
 	{ DST_A_VOLUME_RESYNC_DEFERRED, "resync-deferred", NULL },
-	{ DST_A_VOLUME_RESUME, "resume", NULL },
 	{ DST_A_VOLUME_DISCARD, "discard", NULL },
 	{ DST_A_VOLUME_DOUBTFUL, "doubtful", NULL },
 	{ DST_A_VOLUME_COPIED_IN_DOUBT, "copied-in-doubt", NULL },
@@ -605,7 +602,7 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			info->nr_nodes = dsti_u32(attr);
 			break;
 		case DST_A_VOLUME_NO_WAIT:
-			info->no_wait = true;
+			info->no_wait = dsti_u8(attr);
 			break;
 		case DST_A_VOLUME_GRACE_MS:
 			info->grace_ms = dsti_u32(attr);
@@ -680,7 +677,7 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			info->lost_length = dsti_u64(attr);
 			break;
 		case DST_A_VOLUME_DATA_DIGEST:
-			info->data_digest = true;
+			info->data_digest = dsti_u8(attr);
 			break;
 		case DST_A_VOLUME_FAILOVER_MS:
 			info->failover_ms = dsti_u32(attr);
@@ -739,9 +736,6 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_MOVING:
 			info->moving = true;
 			break;
-		case DST_A_VOLUME_MOVES_PAUSED:
-			info->moves_paused = true;
-			break;
 		case DST_A_VOLUME_MOVE_DONE:
 			info->move_done = dsti_u64(attr);
 			break;
@@ -758,7 +752,7 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			info->resync_limit = dsti_u64(attr);
 			break;
 		case DST_A_VOLUME_RESYNC_PAUSED:
-			info->resync_paused = true;
+			info->resync_paused = dsti_u8(attr);
 			break;
 		case DST_A_VOLUME_RESYNC_DEFERRED:
 			info->resync_deferred = true;

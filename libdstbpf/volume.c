@@ -185,8 +185,10 @@ static void put_opts(struct nlmsghdr *nlh, const struct dst_volume_opts *opts)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_BLOCK_SIZE, opts->block_size);
 	put_flag(nlh, DST_A_VOLUME_PREFER, opts->prefer);
 	put_flag(nlh, DST_A_VOLUME_OVERWRITE, opts->overwrite);
-	put_flag(nlh, DST_A_VOLUME_NO_WAIT, opts->no_wait);
-	put_flag(nlh, DST_A_VOLUME_DATA_DIGEST, opts->data_digest);
+	if (opts->no_wait)
+		mnl_attr_put_u8(nlh, DST_A_VOLUME_NO_WAIT, 1);
+	if (opts->data_digest)
+		mnl_attr_put_u8(nlh, DST_A_VOLUME_DATA_DIGEST, 1);
 	if (opts->resync_limit)
 		mnl_attr_put_u64(nlh, DST_A_VOLUME_RESYNC_LIMIT, opts->resync_limit);
 	if (opts->has_grace)
@@ -509,14 +511,12 @@ int dst_volume__rebalance(struct dst_handle *handle, const char *name,
 		err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
 	if (err)
 		return err;
-	if (known.pause + known.end + known.dry_run > 1)
-		return dsti_error(handle, -EINVAL,
-				  "rebalance: pause, end and dry_run can't be combined");
+	if (known.end && known.dry_run)
+		return dsti_error(handle, -EINVAL, "rebalance: end and dry_run can't be combined");
 	nlh = dsti_request(handle, DST_CMD_VOLUME_REBALANCE, 0, NULL);
 	if (!nlh)
 		return -handle->err;
 	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
-	put_flag(nlh, DST_A_VOLUME_PAUSE, known.pause);
 	put_flag(nlh, DST_A_VOLUME_END, known.end);
 	put_flag(nlh, DST_A_VOLUME_DRY_RUN, known.dry_run);
 	return dsti_talk_plan(handle, nlh, known.plan);
@@ -544,6 +544,27 @@ static int put_param_text(struct dst_handle *handle, struct nlmsghdr *nlh, const
 		mnl_attr_put_u64(nlh, DST_A_PARAM_VALUE, number);
 	mnl_attr_nest_end(nlh, nest);
 	return 0;
+}
+
+static void put_switch(struct nlmsghdr *nlh, uint16_t type, uint8_t value)
+{
+	if (value != DST_KEEP)
+		mnl_attr_put_u8(nlh, type, (uint8_t)(value - DST_OFF));
+}
+
+static void put_settings(struct nlmsghdr *nlh, const struct dst_volume_settings *settings)
+{
+	if (settings->has_io_timeout)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_IO_TIMEOUT_MS, settings->io_timeout_ms);
+	if (settings->has_grace)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_GRACE_MS, settings->grace_ms);
+	if (settings->has_resync_limit)
+		mnl_attr_put_u64(nlh, DST_A_VOLUME_RESYNC_LIMIT, settings->resync_limit);
+	if (settings->has_failover)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_FAILOVER_MS, settings->failover_ms);
+	put_switch(nlh, DST_A_VOLUME_RESYNC_PAUSED, settings->paused);
+	put_switch(nlh, DST_A_VOLUME_NO_WAIT, settings->no_wait);
+	put_switch(nlh, DST_A_VOLUME_DATA_DIGEST, settings->data_digest);
 }
 
 int dst_volume__set(struct dst_handle *handle, const char *name,
@@ -578,17 +599,8 @@ int dst_volume__set(struct dst_handle *handle, const char *name,
 	if (known.policy)
 		mnl_attr_put_strz(nlh, DST_A_VOLUME_POLICY, known.policy);
 	put_flag(nlh, DST_A_VOLUME_DRY_RUN, known.dry_run);
-	if (known.has_io_timeout)
-		mnl_attr_put_u32(nlh, DST_A_VOLUME_IO_TIMEOUT_MS, known.io_timeout_ms);
-	if (known.has_grace)
-		mnl_attr_put_u32(nlh, DST_A_VOLUME_GRACE_MS, known.grace_ms);
-	if (known.has_resync_limit)
-		mnl_attr_put_u64(nlh, DST_A_VOLUME_RESYNC_LIMIT, known.resync_limit);
-	put_flag(nlh, DST_A_VOLUME_PAUSE, known.pause_resync);
-	put_flag(nlh, DST_A_VOLUME_RESUME, known.resume_resync);
 	put_flag(nlh, DST_A_VOLUME_DISCARD, known.discard);
-	if (known.has_failover)
-		mnl_attr_put_u32(nlh, DST_A_VOLUME_FAILOVER_MS, known.failover_ms);
+	put_settings(nlh, &known);
 	for (i = 0; !err && i < known.nr_params; i++)
 		err = put_param_text(handle, nlh, known.params[i]);
 	if (!err)

@@ -104,7 +104,6 @@ static int assemble_attached(struct dstb_attachment *att, struct dstb_volume_con
 	cfg->uuid = att->client.uuid;
 	cfg->opts = att->cfg->opts;
 	cfg->opts.open_mode = mode;
-	cfg->grace_given = att->cfg->grace_given;
 	if (!cfg->key[0])
 		strscpy(cfg->key, att->cfg->key);
 	if (cfg->risk)

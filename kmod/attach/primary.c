@@ -38,7 +38,6 @@ static void remember(struct dstb_attachment *att)
 
 	guard(mutex)(&att->lock);
 	cfg->opts = vol->set.opts;
-	cfg->grace_given = true;
 	committed = dstb_super_get(&vol->members, att->super, &att->primary.generation);
 	tell_standbys(vol, committed);
 	if (!committed)

@@ -54,7 +54,10 @@ int dstb_raw_begin(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 	int err;
 
 	att->proxy = dstb_proxy_create(&att->client, &att->cfg->opts, &att->news);
-	err = att->proxy ? connect(att, extack) : -ENOMEM;
+	if (!att->proxy)
+		return -ENOMEM;
+	dstb_settings_set(&att->proxy->set, &att->cfg->settings.values);
+	err = connect(att, extack);
 	if (err)
 		return err;
 	node = att->proxy->node;
@@ -90,7 +93,7 @@ static void begin_outage(struct dstb_attachment *att)
 	struct dstb_proxy *proxy = att->proxy;
 	char why[DSTB_REASON_LEN];
 
-	if (att->cfg->opts.no_wait || proxy->fenced)
+	if (dstb_setting(&proxy->set, DST_SET_NO_WAIT) || proxy->fenced)
 		dstb_proxy_shut(proxy, DSTB_PROXY_FAILS);
 	WRITE_ONCE(proxy->node->health.outages, proxy->node->health.outages + 1);
 	spin_lock_irq(&proxy->lock);

@@ -92,8 +92,9 @@ static bool has_ended(const struct dstb_attachment *att)
 {
 	const struct dstb_node *node = att->proxy->node;
 
-	/* Only a new session has the new size. */
-	if (READ_ONCE(att->proxy->broken) || node->disk.size < att->super->geo.capacity)
+	/* Only a new session has the new size, or other data digests. */
+	if (READ_ONCE(att->proxy->broken) || node->disk.size < att->super->geo.capacity ||
+	    dstb_node_has_old_session(node))
 		return true;
 	guard(rcu)();
 	return node->ops->silence(node) > DEAD;
@@ -165,6 +166,7 @@ void dstb_shared_step(struct dstb_attachment *att)
 	struct netlink_ext_ack extack = {};
 	u32 i;
 
+	dstb_settings_set(&proxy->set, &att->super->settings);
 	if (dstb_proxy_is_open(proxy) && has_ended(att)) {
 		dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 		dstb_proxy_disconnect(proxy, 0);

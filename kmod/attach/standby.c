@@ -59,6 +59,7 @@ static void claim(struct dstb_attachment *att, const struct dstb_poll *s)
 		__assign_bit(i, cfg->absent, !s->labels[i]);
 	cfg->opts.open_mode = DSTB_OPEN_IF_SILENT;
 	cfg->opts.role = DST_ROLE_WRITER;
+	cfg->settings = (struct dstb_given_settings) { att->super->settings };
 	cfg->risk = DSTB_RISK_NONE;
 	cfg->unattended = false;
 	err = dstb_volume_make(att->client.net, cfg, true, &vol, &extack);

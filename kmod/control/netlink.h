@@ -9,6 +9,7 @@
 #include <net/genetlink.h>
 
 #include "control/netlink_gen.h"
+#include "format/settings.h"
 #include "lib/message.h"
 
 struct dstb_addr;
@@ -80,6 +81,11 @@ int dstb_netlink_reply_end(struct sk_buff *reply, struct genl_info *info, int er
 int dstb_netlink_reply_effect(struct genl_info *info, const struct dstb_effect *effect);
 void *dstb_netlink_dump_begin(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd);
 int dstb_netlink_dump_end(struct sk_buff *skb, void *head, bool full);
+
+/* netlink_settings.c */
+int dstb_netlink_settings(struct genl_info *info, bool shared,
+			  struct dstb_given_settings *settings);
+int dstb_netlink_put_settings(struct sk_buff *skb, struct dstb_settings settings, u32 copies);
 
 /* netlink_volume.c */
 int dstb_netlink_params(struct genl_info *info, int type, struct dstb_param *params, u32 *nr,

@@ -86,11 +86,7 @@ int dstb_netlink_put_options(struct sk_buff *skb, const struct dstb_options *opt
 {
 	return nla_put_u32(skb, DST_A_VOLUME_ROLE, opts->role) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_CONNECTIONS, opts->connections) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_IO_TIMEOUT_MS, opts->io_timeout_ms) ?:
-	       nla_put_u64_64bit(skb, DST_A_VOLUME_RESYNC_LIMIT, opts->resync_limit, 0) ?:
-	       put_flag(skb, DST_A_VOLUME_READ_ONLY, opts->role == DST_ROLE_READER) ?:
-	       put_flag(skb, DST_A_VOLUME_NO_WAIT, opts->no_wait) ?:
-	       put_flag(skb, DST_A_VOLUME_DATA_DIGEST, opts->data_digest);
+	       put_flag(skb, DST_A_VOLUME_READ_ONLY, opts->role == DST_ROLE_READER);
 }
 
 static int put_device_of(struct sk_buff *skb, const struct dstb_device *device,
@@ -165,6 +161,7 @@ static int put_raw(struct sk_buff *skb, const struct dstb_attachment *att)
 	u32 state = fenced ? DST_VOLUME_STATE_FENCED : DST_VOLUME_STATE_DEGRADED;
 
 	return nla_put_flag(skb, DST_A_VOLUME_RAW) ?:
+	       dstb_netlink_put_settings(skb, proxy->set.settings, 1) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_STATE, open ? DST_VOLUME_STATE_ACTIVE : state) ?:
 	       nla_put_string(skb, DST_A_VOLUME_REASON, open ? "" : why) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, get_capacity(proxy->disk)) ?:
@@ -185,14 +182,12 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 	const char *primary = strcmp(super->primary_host, cfg->host) ? super->primary_host : "";
 	bool served = !super->shared ||
 		      (att->proxy && READ_ONCE(att->proxy->gate) != DSTB_PROXY_HOLDS);
-	u32 grace_ms = cfg->grace_given ? cfg->opts.grace_ms :
-					  dstb_default_grace_ms(super->geo.copies);
 
 	return nla_put_u32(skb, DST_A_VOLUME_STATE, DST_VOLUME_STATE_STANDBY) ?:
 	       nla_put_string(skb, DST_A_VOLUME_REASON, att->reason) ?:
 	       put_verdict(skb, att->reason, att->standby.notes) ?:
 	       nla_put_string(skb, DST_A_VOLUME_POLICY, super->policy) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, grace_ms) ?:
+	       dstb_netlink_put_settings(skb, super->settings, super->geo.copies) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, super->geo.capacity) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, super->geo.block_size) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_COPIES, super->geo.copies) ?:

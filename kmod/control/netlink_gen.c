@@ -18,14 +18,6 @@ static const struct netlink_range_validation dstb_a_node_weight_range = {
 	.max	= 1000000ULL,
 };
 
-static const struct netlink_range_validation dstb_a_volume_io_timeout_ms_range = {
-	.max	= 3600000ULL,
-};
-
-static const struct netlink_range_validation dstb_a_volume_grace_ms_range = {
-	.max	= 3600000ULL,
-};
-
 static const struct netlink_range_validation dstb_a_volume_failover_ms_range = {
 	.max	= 3600000ULL,
 };
@@ -141,11 +133,11 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_RESYNC_
 	[DST_A_VOLUME_READ_ONLY] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_ROLE] = NLA_POLICY_MAX(NLA_U32, 3),
 	[DST_A_VOLUME_CONNECTIONS] = NLA_POLICY_RANGE(NLA_U32, 1, 64),
-	[DST_A_VOLUME_IO_TIMEOUT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_io_timeout_ms_range),
+	[DST_A_VOLUME_IO_TIMEOUT_MS] = { .type = NLA_U32, },
 	[DST_A_VOLUME_OVERWRITE] = { .type = NLA_FLAG, },
-	[DST_A_VOLUME_NO_WAIT] = { .type = NLA_FLAG, },
-	[DST_A_VOLUME_GRACE_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_grace_ms_range),
-	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_NO_WAIT] = { .type = NLA_U8, },
+	[DST_A_VOLUME_GRACE_MS] = { .type = NLA_U32, },
+	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_U8, },
 	[DST_A_VOLUME_FAILOVER_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_failover_ms_range),
 	[DST_A_VOLUME_SHARED] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_RAW] = { .type = NLA_FLAG, },
@@ -163,13 +155,13 @@ static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_RESYN
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 	[DST_A_VOLUME_CONNECTIONS] = NLA_POLICY_RANGE(NLA_U32, 1, 64),
-	[DST_A_VOLUME_IO_TIMEOUT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_io_timeout_ms_range),
-	[DST_A_VOLUME_NO_WAIT] = { .type = NLA_FLAG, },
-	[DST_A_VOLUME_GRACE_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_grace_ms_range),
+	[DST_A_VOLUME_IO_TIMEOUT_MS] = { .type = NLA_U32, },
+	[DST_A_VOLUME_NO_WAIT] = { .type = NLA_U8, },
+	[DST_A_VOLUME_GRACE_MS] = { .type = NLA_U32, },
 	[DST_A_VOLUME_DEGRADED] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_TAKEOVER] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_RESCUE] = { .type = NLA_FLAG, },
-	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_U8, },
 	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
 	[DST_A_VOLUME_UNATTENDED] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
@@ -320,14 +312,15 @@ static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_DISCARD + 
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NEW_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
-	[DST_A_VOLUME_IO_TIMEOUT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_io_timeout_ms_range),
-	[DST_A_VOLUME_GRACE_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_grace_ms_range),
+	[DST_A_VOLUME_IO_TIMEOUT_MS] = { .type = NLA_U32, },
+	[DST_A_VOLUME_GRACE_MS] = { .type = NLA_U32, },
 	[DST_A_VOLUME_FAILOVER_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_failover_ms_range),
 	[DST_A_VOLUME_POLICY] = { .type = NLA_NUL_STRING, .len = 15, },
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
-	[DST_A_VOLUME_PAUSE] = { .type = NLA_FLAG, },
-	[DST_A_VOLUME_RESUME] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_RESYNC_PAUSED] = { .type = NLA_U8, },
+	[DST_A_VOLUME_NO_WAIT] = { .type = NLA_U8, },
+	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_U8, },
 	[DST_A_VOLUME_DISCARD] = { .type = NLA_FLAG, },
 };
 
@@ -344,19 +337,14 @@ static const struct nla_policy dstb_volume_clear_nl_policy[DST_A_VOLUME_NAME + 1
 };
 
 /* DST_CMD_VOLUME_ATTACH - do */
-static const struct nla_policy dstb_volume_attach_nl_policy[DST_A_VOLUME_RESYNC_LIMIT + 1] = {
+static const struct nla_policy dstb_volume_attach_nl_policy[DST_A_VOLUME_PREFER + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 	[DST_A_VOLUME_CONNECTIONS] = NLA_POLICY_RANGE(NLA_U32, 1, 64),
-	[DST_A_VOLUME_IO_TIMEOUT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_io_timeout_ms_range),
-	[DST_A_VOLUME_NO_WAIT] = { .type = NLA_FLAG, },
-	[DST_A_VOLUME_GRACE_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_grace_ms_range),
-	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_UNATTENDED] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
 	[DST_A_VOLUME_PREFER] = { .type = NLA_FLAG, },
-	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
 };
 
 /* DST_CMD_VOLUME_PROMOTE - do */
@@ -373,9 +361,8 @@ static const struct nla_policy dstb_volume_demote_nl_policy[DST_A_VOLUME_SUCCESS
 };
 
 /* DST_CMD_VOLUME_REBALANCE - do */
-static const struct nla_policy dstb_volume_rebalance_nl_policy[DST_A_VOLUME_PAUSE + 1] = {
+static const struct nla_policy dstb_volume_rebalance_nl_policy[DST_A_VOLUME_DRY_RUN + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
-	[DST_A_VOLUME_PAUSE] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_END] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
 };
@@ -635,7 +622,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_attach_doit,
 		.policy		= dstb_volume_attach_nl_policy,
-		.maxattr	= DST_A_VOLUME_RESYNC_LIMIT,
+		.maxattr	= DST_A_VOLUME_PREFER,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -659,7 +646,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_rebalance_doit,
 		.policy		= dstb_volume_rebalance_nl_policy,
-		.maxattr	= DST_A_VOLUME_PAUSE,
+		.maxattr	= DST_A_VOLUME_DRY_RUN,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

@@ -75,16 +75,6 @@ int dstb_netlink_sectors(const struct nlattr *attr, u64 *sectors, struct netlink
 			       "a size must be a multiple of 512 bytes, above 0 and below 8 EiB. Without a suffix such as G, it counts bytes");
 }
 
-static int check_io_timeout(struct genl_info *info)
-{
-	const struct nlattr *attr = info->attrs[DST_A_VOLUME_IO_TIMEOUT_MS];
-	u32 ms = dstb_netlink_u32(attr, 0);
-
-	if (!ms || ms >= MSEC_PER_SEC)
-		return 0;
-	return dstb_attr_error(info->extack, attr, -ERANGE, "the I/O timeout must be at least 1 s");
-}
-
 /* The superblocks can store only some names. Others stay empty. */
 static void get_host(char host[DSTB_HOST_LEN])
 {
@@ -115,7 +105,8 @@ static int parse_common(struct genl_info *info, bool exists, struct dstb_volume_
 	err = dstb_netlink_name(attrs[DST_A_VOLUME_NAME], "volume", cfg->name, sizeof(cfg->name),
 				info->extack);
 	if (!err)
-		err = dstb_netlink_nodes(info, exists, cfg) ?: check_io_timeout(info) ?:
+		err = dstb_netlink_nodes(info, exists, cfg) ?:
+		      dstb_netlink_settings(info, cfg->shared, &cfg->settings) ?:
 		      parse_key(attrs[DST_A_VOLUME_KEY], cfg, info->extack);
 	if (err)
 		return err;
@@ -126,15 +117,8 @@ static int parse_common(struct genl_info *info, bool exists, struct dstb_volume_
 	cfg->unattended = nla_get_flag(attrs[DST_A_VOLUME_UNATTENDED]);
 	cfg->opts.open_mode = attrs[DST_A_VOLUME_TAKEOVER] ? DSTB_OPEN_TAKEOVER : DSTB_OPEN_IF_FREE;
 	cfg->opts.connections = dstb_netlink_u32(attrs[DST_A_VOLUME_CONNECTIONS], 0);
-	cfg->opts.io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], 0);
-	cfg->opts.no_wait = nla_get_flag(attrs[DST_A_VOLUME_NO_WAIT]);
-	cfg->opts.data_digest = nla_get_flag(attrs[DST_A_VOLUME_DATA_DIGEST]);
 	if (attrs[DST_A_VOLUME_UUID])
 		import_uuid(&cfg->uuid, nla_data(attrs[DST_A_VOLUME_UUID]));
-	if (attrs[DST_A_VOLUME_RESYNC_LIMIT])
-		cfg->opts.resync_limit = nla_get_u64(attrs[DST_A_VOLUME_RESYNC_LIMIT]);
-	cfg->grace_given = attrs[DST_A_VOLUME_GRACE_MS];
-	cfg->opts.grace_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_GRACE_MS], 0);
 	return 0;
 }
 
@@ -146,7 +130,7 @@ static int check_raw(struct genl_info *info, const struct dstb_volume_config *cf
 		return dstb_error(info->extack, -EINVAL,
 				  "a raw volume has one node, which is the address of an export");
 	if (attrs[DST_A_VOLUME_POLICY] || attrs[DST_A_VOLUME_PARAM] || cfg->overwrite ||
-	    cfg->failover_ms || cfg->shared || cfg->grace_given)
+	    cfg->failover_ms || cfg->shared || attrs[DST_A_VOLUME_GRACE_MS])
 		return dstb_error(info->extack, -EINVAL,
 				  "a raw volume has no policy, no failover, no grace time and no resync");
 	if (cfg->capacity || cfg->limit || cfg->block_size)
@@ -174,23 +158,23 @@ static int parse_shape(struct genl_info *info, struct dstb_volume_config *cfg)
 static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 {
 	struct nlattr **attrs = info->attrs;
-	int err = parse_common(info, false, cfg) ?: parse_shape(info, cfg);
+	int err;
 
+	cfg->shared = nla_get_flag(attrs[DST_A_VOLUME_SHARED]);
+	err = parse_common(info, false, cfg) ?: parse_shape(info, cfg);
 	if (err)
 		return err;
 	cfg->overwrite = nla_get_flag(attrs[DST_A_VOLUME_OVERWRITE]);
 	cfg->failover_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_FAILOVER_MS], 0);
-	cfg->shared = nla_get_flag(attrs[DST_A_VOLUME_SHARED]);
 	cfg->opts.role = attrs[DST_A_VOLUME_READ_ONLY] ? DST_ROLE_READER :
 			 dstb_netlink_u32(attrs[DST_A_VOLUME_ROLE], DST_ROLE_WRITER);
-	if (attrs[DST_A_VOLUME_RAW])
+	if (attrs[DST_A_VOLUME_RAW]) {
+		cfg->settings.values.of[DST_SET_GRACE_MS] = 0;
 		return check_raw(info, cfg);
+	}
 	if (cfg->opts.role != DST_ROLE_WRITER)
 		return dstb_error(info->extack, -EINVAL,
 				  "only a raw volume can be read-only, or share its export");
-	if (cfg->shared && cfg->opts.no_wait)
-		return dstb_error(info->extack, -EINVAL,
-				  "the requests of a shared volume always wait for a primary");
 	return dstb_netlink_name(attrs[DST_A_VOLUME_POLICY], "policy", cfg->policy,
 				 sizeof(cfg->policy), info->extack) ?:
 	       dstb_netlink_params(info, DST_A_VOLUME_PARAM, cfg->params, &cfg->nr_params, NULL);
@@ -415,17 +399,14 @@ int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
 int dstb_nl_volume_rebalance_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct dstb_effect effect = { .dry_run = info->attrs[DST_A_VOLUME_DRY_RUN] };
-	bool pause = info->attrs[DST_A_VOLUME_PAUSE], end = info->attrs[DST_A_VOLUME_END];
+	bool end = info->attrs[DST_A_VOLUME_END];
 	struct dstb_volume *vol;
 	int err;
 
-	if (pause && end)
-		return dstb_attr_error(info->extack, info->attrs[DST_A_VOLUME_END], -EINVAL,
-				       "rebalance: pause and end can't be combined");
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	err = dstb_volume_rebalance(vol, pause, end, &effect, info->extack);
+	err = dstb_volume_rebalance(vol, end, &effect, info->extack);
 	dstb_netlink_put_volume(vol);
 	return err ?: dstb_netlink_reply_effect(info, &effect);
 }
@@ -450,7 +431,7 @@ static int become_primary(struct dstb_volume *vol, struct netlink_ext_ack *extac
 
 int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	struct dstb_settings *new __free(kfree) = kzalloc(sizeof(*new), GFP_KERNEL);
+	struct dstb_edit *new __free(kfree) = kzalloc(sizeof(*new), GFP_KERNEL);
 	struct dstb_effect effect = { .dry_run = info->attrs[DST_A_VOLUME_DRY_RUN] };
 	struct nlattr **attrs = info->attrs;
 	struct dstb_volume *vol;
@@ -458,7 +439,7 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 
 	if (!new)
 		return -ENOMEM;
-	err = check_io_timeout(info) ?:
+	err = dstb_netlink_settings(info, false, &new->settings) ?:
 	      dstb_netlink_params(info, DST_A_VOLUME_PARAM, new->params, &new->nr_params,
 				  &new->removed);
 	if (!err && attrs[DST_A_VOLUME_NEW_NAME])
@@ -469,16 +450,7 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 					sizeof(new->policy), info->extack);
 	if (err)
 		return err;
-	new->io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], DSTB_KEEP);
-	new->grace_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_GRACE_MS], DSTB_KEEP);
-	new->resync_limit = attrs[DST_A_VOLUME_RESYNC_LIMIT] ?
-				    nla_get_u64(attrs[DST_A_VOLUME_RESYNC_LIMIT]) : U64_MAX;
 	effect.discard = attrs[DST_A_VOLUME_DISCARD];
-	new->pause = attrs[DST_A_VOLUME_PAUSE];
-	new->resume = attrs[DST_A_VOLUME_RESUME];
-	if (new->pause && new->resume)
-		return dstb_attr_error(info->extack, attrs[DST_A_VOLUME_RESUME], -EINVAL,
-				       "set: pause and resume can't be combined");
 	new->failover_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_FAILOVER_MS], DSTB_KEEP);
 	vol = dstb_netlink_get_volume(info, attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
@@ -598,7 +570,7 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	unclean = bitmap_weight(wi->unclean, wi->nr_regions);
 	rcu_read_unlock();
 	if ((dstb_nodes_lost_writes(&vol->set) && nla_put_flag(skb, DST_A_VOLUME_WRITES_LOST)) ||
-	    nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, vol->set.opts.grace_ms) ||
+	    dstb_netlink_put_settings(skb, dstb_settings_get(&vol->set), vol->set.map.geo.copies) ||
 	    nla_put_flag(skb, DST_A_VOLUME_METADATA) ||
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, READ_ONCE(vol->members.generation),
 			      0) || nla_put_u32(skb, DST_A_VOLUME_VOTES, votes) ||

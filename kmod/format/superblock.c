@@ -13,7 +13,7 @@
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS << 9)
 #define MAX_SECTORS	(8ULL << (60 - 9)) /* 8 EiB: no block device has more */
-#define MODES		(DST_DISK_POLICY_VOTES | DST_DISK_MOVING | DST_DISK_MOVES_PAUSED)
+#define MODES		(DST_DISK_POLICY_VOTES | DST_DISK_MOVING)
 /* flags of a node */
 #define NOT_IN_RECORD	(DST_DISK_NODE_LEAVING | DST_DISK_NODE_ASYNC | DST_DISK_NODE_EXCUSED | \
 			 DST_DISK_NODE_BLANK | DST_DISK_NODE_UNWRITABLE)
@@ -226,6 +226,8 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	}
 	for (i = 0; i < super->label.record.nr; i++)
 		put_node(&disk->nodes[i], &super->nodes[i]);
+	for (i = 0; i < DST_NR_SETTINGS; i++)
+		disk->settings[i] = cpu_to_le64(super->settings.of[i]);
 	put_label(disk, &super->label);
 	put_map(disk, super);
 	put_roles(disk, super);
@@ -294,6 +296,9 @@ static const char *check_unused(const struct dst_disk_super *disk)
 	if (!is_zero(&disk->params[nr_params],
 		     (DST_DISK_MAX_PARAMS - nr_params) * sizeof(disk->params[0])))
 		return "unused parameter not zero";
+	for (i = DST_NR_SETTINGS; i < DST_DISK_MAX_SETTINGS; i++)
+		if (disk->settings[i])
+			return "unknown setting";
 	for (i = 0; i < nr_nodes; i++) {
 		const struct dst_disk_node *node = &disk->nodes[i];
 
@@ -439,6 +444,8 @@ static void get_super(struct dstb_super *super, const struct dst_disk_super *dis
 	get_map(super, disk);
 	get_roles(super, disk);
 	get_lost(super, disk);
+	for (i = 0; i < DST_NR_SETTINGS; i++)
+		super->settings.of[i] = le64_to_cpu(disk->settings[i]);
 	for (i = 0; i < super->nr_params; i++) {
 		memcpy(super->params[i].name, disk->params[i].name, sizeof(super->params[i].name));
 		super->params[i].value = le64_to_cpu(disk->params[i].value);
@@ -617,7 +624,8 @@ const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 	if (is_zero(super->volume, sizeof(super->volume)))
 		return "no volume uuid";
 	why = check_names(super) ?: dstb_disk_check_label(&super->label) ?: check_map(super, disk);
-	return why ?: check_lost(super) ?: check_roles(super) ?: check_nodes(super);
+	return why ?: check_lost(super) ?: check_roles(super) ?: check_nodes(super) ?:
+	       dstb_settings_check(&super->settings, super->shared);
 }
 
 static const struct dst_disk_super *copy_of(const void *area, u32 n)

@@ -5,7 +5,7 @@
 #ifndef _DSTB_DISK_H
 #define _DSTB_DISK_H
 
-#include "recovery/record.h"
+#include "format/settings.h"
 
 /* A node of the layout, as the superblock lists it. */
 struct dstb_super_node {
@@ -62,6 +62,7 @@ struct dstb_super {
 	char name[32];
 	char policy[16];
 	u32 nr_params;
+	struct dstb_settings settings;
 	u32 failover_ms;
 	bool shared;
 	u32 mode;			/* the flags after DST_DISK_SHARED */

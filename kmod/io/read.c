@@ -155,7 +155,7 @@ static noinline bool avoids_silence(struct dstb_io *io, struct dstb_leg *leg)
 {
 	blk_status_t status = dstb_unanswered_check(&leg->node->disk.unanswered, leg->sector,
 						    io->req.nr_sectors,
-						    !io->path->set->opts.no_wait);
+						    !dstb_setting(io->path->set, DST_SET_NO_WAIT));
 
 	if (status == BLK_STS_TRANSPORT) {
 		end_parts(io);

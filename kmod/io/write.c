@@ -280,7 +280,7 @@ static void write_start(struct dstb_io *io)
 		dstb_io_again(io);
 		return;
 	}
-	if (unlikely(io->path->set->opts.no_wait) && must_fail_fast(io)) {
+	if (unlikely(dstb_setting(io->path->set, DST_SET_NO_WAIT)) && must_fail_fast(io)) {
 		write_end(io, BLK_STS_IOERR);
 		return;
 	}

@@ -165,7 +165,7 @@ static bool commit_round(struct dstb_members *members)
 	committed = count(members);
 	/* An entry that no record ever had goes without a new record. */
 	if (members->set->core->phase == DSTB_COMMITTED && !dstb_description_differs(members))
-		committed |= dstb_lost_committed(&members->wi->lost, members->super);
+		committed |= dstb_description_committed(members);
 	if (members->set->core->phase == DSTB_COMMITTED)
 		dstb_gates_committed(&members->wi->gates);
 	release_requests(members, committed);
@@ -195,7 +195,7 @@ bool dstb_commit(struct dstb_members *members)
 	if (READ_ONCE(set->client.dead))
 		return false;
 	/* Not before the last round: a second claim has no quorum until its first commit. */
-	if (!members->path->quorum && set->opts.no_wait) {
+	if (!members->path->quorum && dstb_setting(set, DST_SET_NO_WAIT)) {
 		spin_lock_irq(&members->path->lock);
 		members->path->park_fails = true;
 		spin_unlock_irq(&members->path->lock);

@@ -8,6 +8,7 @@
  */
 #include <linux/siphash.h>
 #include <linux/timekeeping.h>
+#include <linux/wait_bit.h>
 
 #include "members/members.h"
 
@@ -58,6 +59,7 @@ void dstb_description_update(struct dstb_members *members)
 	struct dstb_scrub_status scrub;
 	u32 i;
 
+	super->settings = dstb_settings_get(set);
 	note_policy(members);
 	for (i = 0; i < set->nr_nodes; i++)
 		note_node(super, set->nodes[i]);
@@ -127,4 +129,19 @@ void dstb_description_say(struct dstb_members *members)
 	} else if (dstb_description_differs(members)) {
 		members->said.hash = 0;
 	}
+}
+
+/**
+ * dstb_description_committed() - tell those who wait that a quorum has the present description
+ * @members:	the membership of the volume
+ *
+ * Return: true if writes to lost sectors may be acknowledged now.
+ */
+bool dstb_description_committed(struct dstb_members *members)
+{
+	scoped_guard(spinlock_irq, &members->set->lock) {
+		members->stored = members->super->settings;
+		wake_up_var(&members->stored);
+	}
+	return dstb_lost_committed(&members->wi->lost, members->super);
 }

@@ -72,7 +72,7 @@ static void set_grace(struct dstb_life *life, unsigned long time)
 static void wait_for_node(struct dstb_life *life)
 {
 	struct dstb_node *node = life->node;
-	u32 ms = READ_ONCE(node->set->opts.grace_ms);
+	u32 ms = dstb_grace_ms(node->set);
 
 	if (!life->awaited)
 		return;
@@ -96,7 +96,7 @@ static bool is_overdue(const struct dstb_life *life)
 static void report_needed(struct dstb_life *life)
 {
 	struct dstb_node *node = life->node;
-	bool fail = node->set->opts.no_wait;
+	bool fail = dstb_setting(node->set, DST_SET_NO_WAIT);
 
 	if (!is_overdue(life))
 		return;
@@ -364,7 +364,7 @@ static const struct transition {
 
 static void enter(struct dstb_life *life, enum dstb_life_state state)
 {
-	unsigned long grace = msecs_to_jiffies(READ_ONCE(life->node->set->opts.grace_ms));
+	unsigned long grace = msecs_to_jiffies(dstb_grace_ms(life->node->set));
 
 	/*
 	 * A node gets a new grace time only if it was in service for a whole one. Otherwise a node

@@ -149,6 +149,7 @@ struct dstb_said {
  * @kept:	NULL, or see dstb_super_keep()
  * @kept_lock:	protects @kept
  * @said:	what the disks have got of it. Only the meta_wq uses this
+ * @stored:	the settings that a quorum is known to have. Under the lock of @set
  * @super_bufs:	DSTB_SUPER_BUF_SECTORS for one batch of superblock writes, or other meta_wq work
  * @map_io:	writes the extent map
  * @commit_work: runs dstb_commit() on the meta_wq
@@ -177,6 +178,7 @@ struct dstb_members {
 	struct dstb_super *kept;
 	struct mutex kept_lock; /* protects kept */
 	struct dstb_said said;
+	struct dstb_settings stored;
 	void *super_bufs;
 	struct dstb_map_io map_io;
 	struct dstb_meta_work commit_work;
@@ -246,6 +248,7 @@ void dstb_commit_clean(struct dstb_members *members);
 void dstb_description_update(struct dstb_members *members);
 bool dstb_description_differs(const struct dstb_members *members);
 void dstb_description_say(struct dstb_members *members);
+bool dstb_description_committed(struct dstb_members *members);
 
 /* doubt.c */
 bool dstb_member_commit_doubt(struct dstb_node_set *set, u32 extent, u8 flags);

@@ -75,7 +75,8 @@ static u64 others_delay(const struct dstb_node *node)
 /* An operator or a policy may have said how long to wait for a node that does not answer. */
 static bool has_own_grace(struct dstb_node_set *set)
 {
-	return READ_ONCE(set->opts.grace_ms) != dstb_default_grace_ms(set->map.geo.copies) ||
+	return dstb_grace_ms(set) !=
+	       dstb_settings_grace_ms(DST_GRACE_DEFAULT, set->map.geo.copies) ||
 	       dstb_policy_has(&set->binding, node_event);
 }
 
@@ -145,7 +146,7 @@ static bool pass_needs(struct dstb_node *node)
 {
 	u32 mode = READ_ONCE(dstb_members_of(node->set)->super->mode);
 
-	if ((mode & (DST_DISK_MOVING | DST_DISK_MOVES_PAUSED)) != DST_DISK_MOVING)
+	if (!(mode & DST_DISK_MOVING) || dstb_setting(node->set, DST_SET_PAUSED))
 		WRITE_ONCE(node->trail.holds_pass, false);
 	return READ_ONCE(node->trail.holds_pass) && node->trail.waiting_ns < STALL_NS;
 }

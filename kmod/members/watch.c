@@ -324,7 +324,8 @@ static void lose_local_disk(struct dstb_node *node, const char *reason)
 {
 	bool outdated = !dstb_node_is_awaited(node) &&
 			!dstb_node_has_mark(node, DSTB_MARK_RECORDED) &&
-			!(dstb_node_has_mark(node, DSTB_MARK_HEIR) && node->set->opts.no_wait);
+			!(dstb_node_has_mark(node, DSTB_MARK_HEIR) &&
+			  dstb_setting(node->set, DST_SET_NO_WAIT));
 
 	if (!may_lose(node, DSTB_OTHERS_ANY))
 		return;
@@ -396,7 +397,7 @@ static void measure_link(struct dstb_node *node, u32 peer_ms)
 static void watch_node(struct dstb_node *node, u32 *aborted)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
-	u32 timeout_ms = READ_ONCE(node->set->opts.io_timeout_ms);
+	u32 timeout_ms = dstb_setting(node->set, DST_SET_IO_TIMEOUT_MS);
 	u32 limit = max_t(u32, timeout_ms ?: SILENT_MS, SHOW_MS);
 	u32 disk_ms = measure_silence(node), peer_ms = 0;
 	char reason[48] = "";

@@ -177,7 +177,7 @@ static void copy_parts(struct dstb_move *m, u32 first, u32 end)
 			continue;
 		if (!is_closed(m))
 			wait_for_turn(m);
-		if (READ_ONCE(sync->stop) || READ_ONCE(sync->paused)) {
+		if (READ_ONCE(sync->stop) || dstb_setting(sync->set, DST_SET_PAUSED)) {
 			cmpxchg(&m->s->err, 0, -EAGAIN);
 			break;
 		}

@@ -426,9 +426,9 @@ static bool must_yield(struct dstb_moves *moves)
 	struct dstb_members *members = moves->members;
 
 	return READ_ONCE(members->sync->stop) || READ_ONCE(members->set->paused) ||
-	       READ_ONCE(members->sync->paused) ||
+	       dstb_setting(members->set, DST_SET_PAUSED) ||
 	       READ_ONCE(members->set->client.dead) || READ_ONCE(moves->mover.due) ||
-	       dstb_moves_have(moves, DST_DISK_MOVES_PAUSED) || awaits_node(members->set);
+	       awaits_node(members->set);
 }
 
 /* Healing must not wait for a disk that can't store data, if the policy finds another one. */
@@ -516,8 +516,8 @@ int dstb_pass_run(struct dstb_moves *moves)
 	u8 kind = DSTB_PASS_NONE;
 
 	WRITE_ONCE(moves->mover.due, false);
-	if (dstb_binding_lost(&set->binding) || dstb_moves_have(moves, DST_DISK_MOVES_PAUSED) ||
-	    READ_ONCE(moves->members->sync->paused) || READ_ONCE(set->client.dead))
+	if (dstb_binding_lost(&set->binding) || dstb_setting(set, DST_SET_PAUSED) ||
+	    READ_ONCE(set->client.dead))
 		return 0;
 	if (!READ_ONCE(moves->wanted) && !moves->pass)
 		return 0;

@@ -14,6 +14,11 @@
 #define PATIENCE_MS	10000 /* of a volume that is being made, unless --io-timeout is given */
 #define POOL_MIN	4 /* I/Os in reserve */
 
+static unsigned long patience(const struct dstb_node_set *set)
+{
+	return msecs_to_jiffies(dstb_setting(set, DST_SET_IO_TIMEOUT_MS) ?: PATIENCE_MS);
+}
+
 /* The I/Os of one dstb_meta_io_run(). */
 struct meta_batch {
 	atomic_t left; /* I/Os in flight, plus one while they are being started */
@@ -192,8 +197,7 @@ void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 
 		wait_for_completion(&batch.done);
 		return;
 	}
-	while (!wait_for_completion_timeout(&batch.done, msecs_to_jiffies(set->opts.io_timeout_ms ?:
-										  PATIENCE_MS)))
+	while (!wait_for_completion_timeout(&batch.done, patience(set)))
 		abandon_silent(mios, nr);
 }
 

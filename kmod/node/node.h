@@ -788,6 +788,7 @@ void dstb_node_close_for_good(struct dstb_node *node);
 void dstb_node_destroy(struct dstb_node *node);
 
 /* remote.c */
+bool dstb_node_has_old_session(const struct dstb_node *node);
 int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_config *to,
 		     struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack);
 

@@ -18,13 +18,14 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
 		.ops = &set->ops->session, .owner = node, .client = &set->client,
 		.addr = &node->config.addr, .export = node->config.export,
 		.role = dstb_node_role(node), .connections = set->opts.connections,
-		.io_timeout_ms = &set->opts.io_timeout_ms,
+		.io_timeout_ms = &set->settings.of[DST_SET_IO_TIMEOUT_MS],
 		.metadata = set->opts.use != DSTB_USE_RAW,
 		.depth = READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC ? ASYNC_DEPTH : 0,
 		.window = set->opts.use == DSTB_USE_STANDBY ? STANDBY_WINDOW : 0,
 		.flags = dstb_node_hello_flags(node),
 		.lease = &set->leased, .faults = &set->faults,
-		.data_digest = set->opts.data_digest, .digest_errors = &node->stats.digest_errors,
+		.data_digest = dstb_setting(set, DST_SET_DATA_DIGEST),
+		.digest_errors = &node->stats.digest_errors,
 	};
 	struct dstb_session *session = dstb_session_open(&cfg, extack);
 
@@ -35,6 +36,17 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
 	return ERR_PTR(dstb_error(extack, -EMEDIUMTYPE,
 				  "the target of export '%s' does not write zeroes. Update it",
 				  node->config.export));
+}
+
+/* Returns true if a node has a session from before a change of DST_SET_DATA_DIGEST. Any context. */
+bool dstb_node_has_old_session(const struct dstb_node *node)
+{
+	const struct dstb_session *session;
+
+	guard(rcu)();
+	session = rcu_dereference(node->session);
+	return session &&
+	       session->config.data_digest != dstb_setting(node->set, DST_SET_DATA_DIGEST);
 }
 
 /**

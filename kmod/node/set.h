@@ -7,6 +7,7 @@
 
 #include <linux/mempool.h>
 
+#include "format/settings.h"
 #include "initiator/initiator.h"
 #include "lib/device.h"
 #include "lib/work.h"
@@ -38,34 +39,18 @@ enum dstb_use {
 };
 
 /**
- * struct dstb_options - how a volume uses its nodes
+ * struct dstb_options - how this machine uses the nodes of a volume
  * @use:	what they are for
  * @role:	enum dst_role, how remote nodes are opened
  * @open_mode:	how the creation or assembly opens them for writing
  * @connections: most connections for each remote node; 0 for the default
- * @io_timeout_ms: a remote request that takes longer fails its node; 0 for the default
- * @grace_ms:	how long a lost node is waited for
- * @resync_limit: bytes a second for resyncs, moves and scrubs; 0 for no limit
- * @no_wait:	requests that would wait for a node or a quorum fail
- * @data_digest: the payload to and from remote nodes has a checksum
  */
 struct dstb_options {
 	enum dstb_use use;
 	u32 role;
 	enum dstb_open_mode open_mode;
 	u32 connections;
-	u32 io_timeout_ms;
-	u32 grace_ms;
-	u64 resync_limit;
-	bool no_wait;
-	bool data_digest;
 };
-
-/* Returns the default grace time. That of a mirror is short, because another copy can take over. */
-static inline u32 dstb_default_grace_ms(u32 copies)
-{
-	return copies > 1 ? 5000 : 30000;
-}
 
 /**
  * struct dstb_node_set_ops - what a set of nodes tells its owner
@@ -98,7 +83,8 @@ struct dstb_shortage {
 /**
  * struct dstb_node_set - the nodes of a volume
  * @client:	identifies the volume to the lower layers
- * @opts:	the options of the volume
+ * @opts:	the options of this machine
+ * @settings:	of the volume. They change under @lock. Read one with dstb_setting()
  * @ops:	callbacks to the volume
  * @owner:	for @ops
  * @device:	shows the local disks in sysfs
@@ -134,6 +120,7 @@ struct dstb_shortage {
 struct dstb_node_set {
 	struct dstb_client client;
 	struct dstb_options opts;
+	struct dstb_settings settings;
 	const struct dstb_node_set_ops *ops;
 	void *owner;
 	struct dstb_device *device;
@@ -173,6 +160,33 @@ static inline struct dstb_node *dstb_nodes_at(const struct dstb_node_set *set, u
 {
 	/* Load the count before the node: pairs with volume/add_remove.c. */
 	return i < smp_load_acquire(&set->nr_nodes) ? READ_ONCE(set->nodes[i]) : NULL;
+}
+
+static inline u64 dstb_setting(const struct dstb_node_set *set, enum dst_setting which)
+{
+	return READ_ONCE(set->settings.of[which]);
+}
+
+static inline u32 dstb_grace_ms(const struct dstb_node_set *set)
+{
+	return dstb_settings_grace_ms(dstb_setting(set, DST_SET_GRACE_MS), set->map.geo.copies);
+}
+
+/* Process context. */
+static inline struct dstb_settings dstb_settings_get(struct dstb_node_set *set)
+{
+	guard(spinlock_irq)(&set->lock);
+	return set->settings;
+}
+
+/* Process context. */
+static inline void dstb_settings_set(struct dstb_node_set *set, const struct dstb_settings *new)
+{
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	for (i = 0; i < DST_NR_SETTINGS; i++)
+		WRITE_ONCE(set->settings.of[i], new->of[i]);
 }
 
 /* Returns true if writes may be lost, and the operator has not confirmed that yet (R7). */

@@ -213,7 +213,7 @@ void dstb_copiers_drain(struct dstb_sync *sync)
 /* Counts sectors against the limit. */
 void dstb_sync_charge(struct dstb_sync *sync, u32 nr_sectors)
 {
-	if (READ_ONCE(sync->set->opts.resync_limit))
+	if (dstb_setting(sync->set, DST_SET_RESYNC_LIMIT))
 		sync->owed += (u64)nr_sectors << SECTOR_SHIFT;
 }
 
@@ -222,7 +222,7 @@ void dstb_sync_obey_limit(struct dstb_sync *sync)
 {
 	u64 limit, now, due = 0;
 
-	while (sync->owed && (limit = READ_ONCE(sync->set->opts.resync_limit))) {
+	while (sync->owed && (limit = dstb_setting(sync->set, DST_SET_RESYNC_LIMIT))) {
 		now = ktime_get_ns();
 		due = sync->paid_ns + mul_u64_u64_div_u64(sync->owed, NSEC_PER_SEC, limit);
 		if (now >= due || READ_ONCE(sync->stop))

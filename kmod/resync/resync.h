@@ -166,7 +166,6 @@ struct dstb_sync {
 	struct delayed_work work;
 	bool stop;			/* asks @work to return */
 	u32 pauses;			/* dstb_resync_pause() nests; under the control_lock */
-	bool paused;			/* by the operator; repairs and unclean regions go on */
 	unsigned long deferred;		/* jiffies until which the policy lets nodes wait, or 0 */
 	u64 owed;			/* bytes that the operator's limit has yet to allow */
 	u64 paid_ns;			/* when it had allowed all before these */
@@ -277,7 +276,6 @@ bool dstb_resync_is_deferred(const struct dstb_sync *sync);
 bool dstb_resync_is_due(struct dstb_sync *sync);
 int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source, bool end);
 void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status);
-void dstb_resync_set_paused(struct dstb_sync *sync, bool paused);
 void dstb_resync_recheck(struct dstb_sync *sync);
 void dstb_resync_stop(struct dstb_sync *sync);
 int dstb_resync_pause(struct dstb_sync *sync, u32 ms);

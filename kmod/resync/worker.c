@@ -53,7 +53,7 @@ static bool nodes_must_wait(const struct dstb_sync *sync)
 {
 	unsigned long deferred = READ_ONCE(sync->deferred);
 
-	return READ_ONCE(sync->paused) ||
+	return dstb_setting(sync->set, DST_SET_PAUSED) ||
 	       (deferred && time_before(jiffies, deferred) && !writes_wait(sync));
 }
 
@@ -191,7 +191,7 @@ static u32 ask_policy(struct dstb_sync *sync, u32 next, u32 *pause_ms)
 		return next;
 	if (next_lacked(sync, ctx.next.region) != ctx.next.region) {
 		/* The default may have become obsolete, which is not the policy's fault. */
-		if (ctx.next.region != next && !READ_ONCE(sync->paused))
+		if (ctx.next.region != next && !dstb_setting(sync->set, DST_SET_PAUSED))
 			dstb_recovery_fault(&sync->set->binding, "resync_next", ctx.next.region,
 					    "a region that needs no resync");
 		return next;
@@ -511,7 +511,8 @@ static int scrub(struct dstb_sync *sync, bool stuck, bool moves)
 	unsigned long end = jiffies + SCRUB_TURN;
 	u32 nr;
 
-	while (READ_ONCE(sync->scrub) && !READ_ONCE(sync->stop) && !READ_ONCE(sync->paused)) {
+	while (READ_ONCE(sync->scrub) && !READ_ONCE(sync->stop) &&
+	       !dstb_setting(sync->set, DST_SET_PAUSED)) {
 		nr = sync->scrub_next;
 		if (nr >= sync->wi->nr_regions) {
 			finish_scrub(sync);
@@ -562,7 +563,7 @@ static bool policy_says_later(struct dstb_sync *sync)
  */
 enum dstb_put_off dstb_resync_put_off(struct dstb_sync *sync, const struct dstb_node *node)
 {
-	bool paused = READ_ONCE(sync->paused);
+	bool paused = dstb_setting(sync->set, DST_SET_PAUSED);
 
 	if (!paused && (writes_wait(sync) || !dstb_policy_has(&sync->set->binding, resync_next)))
 		return DSTB_PUT_OFF_NO;
@@ -726,22 +727,6 @@ void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status
 	if (sync->scrub)
 		status->done = min(status->done, status->total - 1);
 	spin_unlock_irq(&sync->lock);
-}
-
-/**
- * dstb_resync_set_paused() - pause resyncs, moves and scrubs for the operator, or end that pause
- * @sync:	the worker, or NULL
- * @paused:	the new setting. What is under way still ends
- *
- * Context: any.
- */
-void dstb_resync_set_paused(struct dstb_sync *sync, bool paused)
-{
-	if (!sync)
-		return;
-	WRITE_ONCE(sync->paused, paused);
-	dstb_nodes_kick_commit(sync->set);
-	dstb_resync_kick(sync);
 }
 
 /**

@@ -15,7 +15,7 @@
 #define DST_WRITERS_FOLDER	"/etc/dst/writers"
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	11
+#define DST_DISK_VERSION	12
 #define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */
 /*
  * That of a volume that can grow beyond 4 GiB. It has room for DST_DISK_LARGE_EXTENTS. For more of
@@ -316,7 +316,20 @@ struct dst_disk_map {
 #define DST_DISK_SHARED		(1U << 0)
 #define DST_DISK_POLICY_VOTES	(1U << 1)	/* the policy has quorum(), so requests need it */
 #define DST_DISK_MOVING		(1U << 2)	/* the operator has started a pass */
-#define DST_DISK_MOVES_PAUSED	(1U << 3)
+
+/* The settings of a volume: see docs/user/settings.md. A switch is 0 or 1. */
+enum dst_setting {
+	DST_SET_IO_TIMEOUT_MS,	/* a request that takes longer fails its node; 0: the default */
+	DST_SET_GRACE_MS,	/* how long a lost node is waited for; or DST_GRACE_DEFAULT */
+	DST_SET_RESYNC_LIMIT,	/* bytes a second for resyncs, moves and scrubs; 0: no limit */
+	DST_SET_PAUSED,		/* they wait. Repairs and unclean regions go on */
+	DST_SET_NO_WAIT,	/* requests that would wait for a node or a quorum fail */
+	DST_SET_DATA_DIGEST,	/* the payload to and from remote nodes has a checksum */
+	DST_NR_SETTINGS,
+};
+
+#define DST_DISK_MAX_SETTINGS	16
+#define DST_GRACE_DEFAULT	0xffffffffU	/* it depends on the number of copies */
 
 /* The volume was stopped cleanly, so no bit of the bitmap stands for a write in flight. */
 #define DST_DISK_CLEAN		(1U << 0)
@@ -360,6 +373,7 @@ struct dst_disk_map {
  * @primary:	who has made this record
  * @scrub:	only for the operator; no rule of recovery uses it
  * @later:	a later fork than this disk has, which was seen since it stored its record
+ * @settings:	by enum dst_setting; the rest is 0
  * @nodes:	the nodes of the layout, then the witnesses
  */
 struct dst_disk_super {
@@ -397,6 +411,7 @@ struct dst_disk_super {
 	struct dst_disk_primary primary;
 	struct dst_disk_scrub scrub;
 	struct dst_disk_seen_fork later;
+	__le64 settings[DST_DISK_MAX_SETTINGS];
 	struct dst_disk_node nodes[];
 } __attribute__((packed, aligned(8)));
 

@@ -476,6 +476,17 @@ static int build_table(struct assembly *as)
 	return 0;
 }
 
+/* This comes before the nodes are opened for writing, because a session keeps its digests. */
+static int take_settings(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
+			 struct netlink_ext_ack *extack)
+{
+	struct dstb_settings settings = vol->members.super->settings;
+
+	dstb_settings_merge(&settings, &cfg->settings);
+	dstb_settings_set(&vol->set, &settings);
+	return dstb_volume_check_settings(vol, &settings, extack);
+}
+
 /* Returns -ERESTART if a disk can't hold its part of the elected volume. */
 static int leave_out_unfit(struct assembly *as)
 {
@@ -699,7 +710,8 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	err = check_same_volume(as, extack) ?: discover(as, cfg) ?: read_map(as, false) ?:
 	      elect(as, cfg->risk, extack) ?: assign_indices(as, cfg, extack) ?:
 	      dstb_volume_take_uuid(vol, as->best->super->volume, extack) ?: build_table(as) ?:
-	      leave_out_unfit(as) ?: dstb_check_lineages(as, cfg, extack);
+	      take_settings(vol, cfg, extack) ?: leave_out_unfit(as) ?:
+	      dstb_check_lineages(as, cfg, extack);
 	if (err)
 		return err;
 	if (cfg->rescue.dry_run)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Starts, pauses and cancels a pass. The superblocks store that, so it outlasts a failover.
+ * Starts and cancels a pass. The superblocks store that, so it outlasts a failover.
  */
 #include <linux/netlink.h>
 
@@ -62,7 +62,6 @@ static int set_mode(struct dstb_relayout *r, u32 clear, u32 set)
 
 static int start(struct dstb_relayout *r)
 {
-	bool paused = r->mode & DST_DISK_MOVES_PAUSED;
 	struct dstb_geometry geo;
 	int err = dstb_relayout_ask(r, &geo) ?: dstb_relayout_copy(r, &geo);
 
@@ -70,9 +69,6 @@ static int start(struct dstb_relayout *r)
 		return err;
 	r->mode = 0;
 	err = dstb_relayout_plan_pass(r);
-	/* Room may be missing because a node is away. The pause must end, or nothing heals. */
-	if (err == -ENOSPC && paused)
-		err = 0;
 	if (err || r->effect->dry_run)
 		return err;
 	dstb_moves_discard(&r->vol->moves);
@@ -110,17 +106,16 @@ static int cancel(struct dstb_relayout *r)
 /**
  * dstb_volume_rebalance() - move extents to where the policy wants them
  * @vol:	the volume
- * @pause:	instead, pause all moves until the next call without @pause
  * @end:	instead, cancel the pass. No node is leaving afterwards
  * @effect:	of the command
  * @extack:	gets the error message
  *
- * No extent is in the middle of a move when this returns after @pause or @end.
+ * No extent is in the middle of a move when this returns after @end.
  *
  * Context: process; sleeps. The caller holds a reference of vol->users.
  * Return: 0; -EIO if no quorum has stored the change yet; or an error if nothing has changed.
  */
-int dstb_volume_rebalance(struct dstb_volume *vol, bool pause, bool end, struct dstb_effect *effect,
+int dstb_volume_rebalance(struct dstb_volume *vol, bool end, struct dstb_effect *effect,
 			  struct netlink_ext_ack *extack)
 {
 	struct dstb_relayout r = { .vol = vol, .effect = effect, .extack = extack };
@@ -130,9 +125,7 @@ int dstb_volume_rebalance(struct dstb_volume *vol, bool pause, bool end, struct 
 		return err;
 	effect->capacity = vol->set.map.geo.capacity;
 	err = dstb_volume_check_serving(vol, extack) ?: dstb_relayout_begin(&r);
-	if (!err && pause)
-		err = set_mode(&r, 0, DST_DISK_MOVES_PAUSED);
-	else if (!err)
+	if (!err)
 		err = end ? cancel(&r) : start(&r);
 	dstb_relayout_end(&r);
 	mutex_unlock(&vol->control_lock);

@@ -17,7 +17,6 @@
 #include "volume/volume.h"
 
 #define PAUSE_MS	10000
-#define PASS_MODES	(DST_DISK_MOVING | DST_DISK_MOVES_PAUSED)
 
 static int report_busy(struct netlink_ext_ack *extack, int err, const char *what)
 {
@@ -41,7 +40,7 @@ int dstb_relayout_begin(struct dstb_relayout *r)
 	}
 	r->added = DSTB_NO_NODE;
 	r->removed = DSTB_NO_NODE;
-	r->mode = r->vol->members.super->mode & PASS_MODES;
+	r->mode = r->vol->members.super->mode & DST_DISK_MOVING;
 	r->draft->layout.nr_extents = set->map.geo.nr_extents;
 	for (i = 0; i < set->nr_data; i++)
 		r->draft->nodes[i] = dstb_node_layout(set->nodes[i]);
@@ -268,8 +267,6 @@ void dstb_relayout_apply(struct dstb_relayout *r)
 	struct dstb_node_set *set = &vol->set;
 	u32 kept = min(set->map.geo.nr_extents, r->map->geo.nr_extents), i;
 
-	if (set->opts.grace_ms == dstb_default_grace_ms(set->map.geo.copies))
-		WRITE_ONCE(set->opts.grace_ms, dstb_default_grace_ms(r->map->geo.copies));
 	copy_flags(r->map, &set->map, kept);
 	exchange_maps(&set->map, r->map);
 	dstb_gates_swap(&vol->wi.gates, &r->gates, kept);
@@ -287,7 +284,7 @@ void dstb_relayout_applied(struct dstb_relayout *r)
 	struct dstb_super *super = vol->members.super;
 
 	dstb_super_fill_params(super, r->draft);
-	WRITE_ONCE(super->mode, (super->mode & ~PASS_MODES) | r->mode);
+	WRITE_ONCE(super->mode, (super->mode & ~DST_DISK_MOVING) | r->mode);
 	dstb_map_io_replaced(&vol->members, r->map);
 	dstb_recovery_policy_changed(&vol->members);
 	dstb_moves_restart(&vol->moves, r->effect->to_copy);

@@ -133,7 +133,8 @@ static u32 derive_state(const struct dstb_volume *vol, char *reason)
 	if (!vol->path.quorum) {
 		scnprintf(reason, DSTB_REASON_LEN, "%u of %u votes; %s", vol->members.votes,
 			  vol->set.nr_nodes,
-			  vol->set.opts.no_wait ? "I/O fails" : "I/O waits for nodes to come back");
+			  dstb_setting(&vol->set, DST_SET_NO_WAIT) ?
+			  "I/O fails" : "I/O waits for nodes to come back");
 		return DST_VOLUME_STATE_NO_QUORUM;
 	}
 	if (vol->path.suspended) {
@@ -248,8 +249,6 @@ int dstb_volume_bind(struct dstb_volume *vol, const struct dstb_volume_config *c
 {
 	struct dstb_binding *binding = &vol->set.binding;
 
-	if (!cfg->grace_given)
-		vol->set.opts.grace_ms = dstb_default_grace_ms(vol->set.map.geo.copies);
 	binding->owner_ops = &binding_ops;
 	binding->votes = vol->members.super->mode & DST_DISK_POLICY_VOTES;
 	strscpy(binding->volume, vol->set.client.name);

@@ -347,6 +347,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	dstb_tick_init(&vol->members);
 	vol->state = DST_VOLUME_STATE_ASSEMBLING;
 	vol->set.opts = cfg->opts;
+	vol->set.settings = cfg->settings.values;
 	vol->set.nr_nodes = cfg->nr_nodes;
 	for (i = 0; i < cfg->nr_nodes; i++)
 		vol->set.nr_data += !cfg->nodes[i].witness;

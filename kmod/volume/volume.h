@@ -79,7 +79,9 @@ struct dstb_rescue {
  * @name:	1 to 27 characters
  * @uuid:	null to generate one, or to assemble the volume that has @name
  * @policy:	name of a registered policy
- * @opts:	how the volume uses its nodes
+ * @opts:	how this machine uses the nodes
+ * @settings:	of a new volume. An assembly uses them until it has elected a superblock. Then only
+ *		the given ones stay, and are stored
  * @overwrite:	accept disks that are not blank
  * @risk:	what an assembly may lose
  * @rescue:	what it does lose
@@ -94,7 +96,6 @@ struct dstb_rescue {
  * @prefer:	as a standby, this machine claims the volume before the others
  * @holder:	has reserved @name for this volume, or NULL
  * @absent:	a bit for each of @nodes that the assembly does not ask
- * @grace_given: use the grace time in @opts instead of the default
  * @nr_params:	length of @params
  * @params:	parameters of the policy
  * @nr_nodes:	1..DSTB_MAX_NODES
@@ -108,6 +109,7 @@ struct dstb_volume_config {
 	uuid_t uuid;
 	char policy[DSTB_POLICY_NAME_LEN];
 	struct dstb_options opts;
+	struct dstb_given_settings settings;
 	bool overwrite;
 	enum dstb_risk risk;
 	struct dstb_rescue rescue;
@@ -122,7 +124,6 @@ struct dstb_volume_config {
 	bool prefer;
 	const struct dstb_holder *holder;
 	DECLARE_BITMAP(absent, DSTB_MAX_NODES);
-	bool grace_given;
 	u32 nr_params;
 	struct dstb_param params[DSTB_MAX_PARAMS];
 	u32 nr_nodes;
@@ -176,27 +177,19 @@ struct dstb_volume {
 };
 
 /**
- * struct dstb_settings - a change of the settings of a running volume
+ * struct dstb_edit - the arguments of 'volume set'
  * @name:	the new name; empty to keep it
- * @io_timeout_ms: as in struct dstb_options; DSTB_KEEP to keep it
- * @grace_ms:	likewise
+ * @settings:	those that change
  * @failover_ms: as in struct dst_disk_super; DSTB_KEEP to keep it
- * @resync_limit: as in struct dstb_options; U64_MAX to keep it
- * @pause:	pause resyncs, moves and scrubs
- * @resume:	end that pause
  * @policy:	the new policy; empty to keep it
  * @nr_params:	length of @params
  * @params:	parameters of the policy to set or to remove. The others stay, if the policy does
  * @removed:	bit n: remove the parameter that @params[n] names
  */
-struct dstb_settings {
+struct dstb_edit {
 	char name[DSTB_VOLUME_NAME_LEN];
-	u32 io_timeout_ms;
-	u32 grace_ms;
+	struct dstb_given_settings settings;
 	u32 failover_ms;
-	u64 resync_limit;
-	bool pause;
-	bool resume;
 	char policy[DSTB_POLICY_NAME_LEN];
 	u32 nr_params;
 	struct dstb_param params[DSTB_MAX_PARAMS];
@@ -230,7 +223,7 @@ struct dstb_effect {
  * @pools:	likewise, the request pools
  * @added:	index of a node with data that joins, or DSTB_NO_NODE
  * @removed:	index of one that leaves the table, or DSTB_NO_NODE
- * @mode:	DST_DISK_MOVING and DST_DISK_MOVES_PAUSED, as they are to be
+ * @mode:	DST_DISK_MOVING, if a pass is to follow
  */
 struct dstb_relayout {
 	struct dstb_volume *vol;
@@ -353,6 +346,12 @@ void dstb_create_undo(struct dstb_volume *vol);
 bool dstb_discover(struct net *net, struct dstb_volume_config *cfg,
 		   const struct dstb_super *const *supers, const struct dstb_super *latest);
 
+/* edit.c */
+int dstb_node_configure(struct dstb_volume *vol, struct dstb_node_ref ref, const u32 *zone,
+			u32 weight, struct dstb_effect *effect, struct netlink_ext_ack *extack);
+int dstb_volume_set(struct dstb_volume *vol, const struct dstb_edit *edit,
+		    struct dstb_effect *effect, struct netlink_ext_ack *extack);
+
 /* failover.c */
 int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 			struct netlink_ext_ack *extack);
@@ -409,7 +408,7 @@ int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 /* rebalance.c */
 int dstb_relayout_commit(struct dstb_relayout *r);
 void dstb_volume_widen(struct dstb_volume *vol);
-int dstb_volume_rebalance(struct dstb_volume *vol, bool pause, bool end, struct dstb_effect *effect,
+int dstb_volume_rebalance(struct dstb_volume *vol, bool end, struct dstb_effect *effect,
 			  struct netlink_ext_ack *extack);
 
 /* relayout.c */
@@ -456,10 +455,10 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
 		       struct dstb_effect *effect, struct netlink_ext_ack *extack);
 
 /* settings.c */
-int dstb_node_configure(struct dstb_volume *vol, struct dstb_node_ref ref, const u32 *zone,
-			u32 weight, struct dstb_effect *effect, struct netlink_ext_ack *extack);
-int dstb_volume_set(struct dstb_volume *vol, const struct dstb_settings *settings,
-		    struct dstb_effect *effect, struct netlink_ext_ack *extack);
+int dstb_volume_check_settings(const struct dstb_volume *vol, const struct dstb_settings *new,
+			       struct netlink_ext_ack *extack);
+void dstb_volume_apply_settings(struct dstb_volume *vol, const struct dstb_settings *new,
+				struct netlink_ext_ack *extack);
 
 /* state.c */
 const char *dstb_volume_state_name(u32 state);

@@ -162,22 +162,22 @@ slow_target() {
 	run -0 dstctl node remove v 0
 	equal first "${lines[0]}" "v: copying 32M in the background. 'dstctl status v' shows the progress"
 	[[ ${lines[1]} == "Node 0 (/dev/a) is leaving. Keep its disk connected"* ]]
-	dstctl volume rebalance v --pause
+	dstctl volume set v --resync pause
 	status_says "^  0  /dev/a +in-sync, leaving"
 	status_says "^  moving data  \[.*\] [0-9]+ %"
-	status_says "^ +dstctl volume rebalance v$"
+	status_says "^ +dstctl volume set v --resync resume$"
 	dstctl node show v | grep -E '^0 .* leaving'
 	dstctl tree | grep "in-sync, leaving"
 	dstctl top --count 1 --json | jq -e '.[0].moved_percent < 100 and .[1].leaving'
-	equal metrics "$(metric dst_node_leaving) $(metric dst_volume_moves_paused)" "1 0 1"
-	refused "is still paused in its moves after 30 s" dstctl volume wait v --until in-sync --timeout 30
-	dstctl node remove v 0 | grep "to copy, but the moves are paused. To go on: dstctl volume rebalance v$"
+	equal metrics "$(metric dst_node_leaving) $(metric dst_volume_resync_paused)" "1 0 1"
+	refused "is still paused in its resync after 30 s" dstctl volume wait v --until in-sync --timeout 30
+	dstctl node remove v 0 | grep "to copy, but that is paused. To go on: dstctl volume set v --resync resume$"
 	dstctl volume rebalance v --cancel | grep "^v: cancelled"
 	nodes_are .leaving "false false"
 	in_sync v
 	dstctl node remove v 0 > /dev/null
-	dstctl volume rebalance v --pause
-	dstctl volume rebalance v
+	dstctl volume set v --resync pause
+	dstctl volume set v --resync resume
 	in_sync v
 	nodes_are .where /dev/mapper/slow
 	intact
@@ -190,9 +190,9 @@ slow_target() {
 	dstctl volume policy v mirror --wait > "$BATS_TEST_TMPDIR/said" 2>&1 &
 	background=$!
 	retry 30 grep -E "^moving data  \[.*\] [0-9]+ %" "$BATS_TEST_TMPDIR/said"
-	dstctl volume rebalance v --pause
+	dstctl volume set v --resync pause
 	not wait $background
-	grep "has not finished copying: its moves are paused" "$BATS_TEST_TMPDIR/said"
+	grep "has not finished copying: its resyncs and moves are paused" "$BATS_TEST_TMPDIR/said"
 }
 
 @test "node replace --wait ends when the old disk is no longer needed" {
@@ -207,12 +207,12 @@ slow_target() {
 	slow_target
 	dstctl node add v /dev/mapper/slow
 	dstctl node remove v 0
-	dstctl volume rebalance v --pause
+	dstctl volume set v --resync pause
 	dstctl config save "$BATS_TEST_TMPDIR/config"
 	stop v
 	dstctl config restore "$BATS_TEST_TMPDIR/config"
 	nodes_are .leaving "true false"
-	dstctl volume rebalance v --wait
+	dstctl volume set v --resync resume --wait
 	stop v
 	dstctl config restore "$BATS_TEST_TMPDIR/config"
 	nodes_are .where /dev/mapper/slow

@@ -81,8 +81,40 @@ renamed() { defer _volume_gone "$2" init && dstctl volume set "$1" --name "${@:2
 	retry 30 volume_is v state no-quorum
 	refused "its state is no-quorum" dstctl volume set v --name w --grace 7
 	volume_is v grace_ms 1000
-	dstctl volume set v --grace 7
+	dstctl volume set v --grace 7 2>&1 | grep "too few nodes have stored them yet"
 	volume_is v grace_ms 7000
+	export_host 1
+	export_host 2
+	in_sync v
+	dstctl volume stop v --force
+	again v "${where[@]}"
+	volume_is v grace_ms 7000
+}
+
+@test "an assembly has the stored settings, and stores those that it is given" {
+	local_pair 8 --grace 7 --io-timeout 9
+	stop v
+	again v /dev/a /dev/b --grace 3
+	dstctl volume stop v --force
+	again v /dev/a /dev/b
+	volume_is v grace_ms 3000
+	volume_is v io_timeout_ms 9000
+}
+
+@test "--no-wait on fails the requests that wait, and off needs the nodes back" {
+	mirrored 1 8 --grace 1
+	writes 0
+	unexport_host 0
+	background writes 0
+	sleep 20
+	kill -0 "$background"
+	dstctl volume set v --no-wait on
+	not wait "$background"
+	refused "fail already" dstctl volume set v --no-wait off
+	export_host 0
+	in_sync v
+	dstctl volume set v --no-wait off
+	volume_is v no_wait false
 }
 
 @test "a parameter takes effect at once, and is stored" {

@@ -135,3 +135,20 @@ undisturbed() { equal "digest errors" "$(node_field v 0 digest_errors)" 0 && equ
 	refused "has no data digests" dstctl volume create v --policy linear --data-digest "dst+unix:///e?socket=${socket}0"
 	refused "feature that was not requested" dstctl volume create v --policy linear "dst+unix:///e?socket=${socket}1"
 }
+
+@test "digests are turned on for the connections that exist, and no request fails for that" {
+	mirrored 1 16 --no-wait
+	history_start /dev/dst/v --offset 8M --size 4M --pause 5
+	dstctl volume set v --data-digest on
+	dstctl volume set v --data-digest off
+	dstctl volume set v --data-digest on
+	history_stop
+	dstctl volume set v --no-wait off
+	pattern
+	damaging init
+	background put "$data" /dev/dst/v
+	retry 30 node_has v 0 digest_errors 1
+	mended init
+	wait "$background"
+	got "$data" /dev/dst/v
+}

@@ -177,12 +177,12 @@ scattered() {
 @test "a full list of lost sectors leaves room for 66 nodes" {
 	scattered 1536
 	in_sync v 300
-	for nr in {2..66}; do disk "w$nr" 2 > /dev/null; done
+	for nr in {2..65}; do disk "w$nr" 2 > /dev/null; done
 	defer _volume_gone v init
-	for nr in {2..65}; do dstctl node add v "/dev/w$nr" --witness; done
-	refused "no room for another node" dstctl node add v /dev/w66 --witness
+	for nr in {2..64}; do dstctl node add v "/dev/w$nr" --witness; done
+	refused "no room for another node" dstctl node add v /dev/w65 --witness
 	for nr in {1..7}; do zero $((nr * 64)); done
-	dstctl node add v /dev/w66 --witness
+	dstctl node add v /dev/w65 --witness
 }
 
 @test "hundreds of lost sectors that were written without the stale copy are lost again after a rescue" {
@@ -335,11 +335,11 @@ scattered() {
 	dstctl node resume v 1
 	in_sync v
 	dstctl volume policy v spread --param spare=0
-	dstctl volume rebalance v --pause
+	dstctl volume set v --resync pause
 	dstctl node add v /dev/sim2
 	spoil 0 800 8
 	dstctl node remove v 1
-	dstctl volume rebalance v
+	dstctl volume set v --resync resume
 	in_sync v
 	volume_is v lost 0
 	got "$old" /dev/sim0

@@ -128,12 +128,12 @@ export BATS_TEST_TIMEOUT=300
 	policies spread
 	hosts 3 10
 	volume v --policy spread --size 8M "${where[@]}"
-	dstctl volume rebalance v --pause
+	dstctl volume set v --resync pause
 	dstctl node remove v 1
 	unexport_host 0
 	retry 30 state_is 0 outdated
-	dstctl volume rebalance v
-	volume_is v moves_paused false
+	dstctl volume set v --resync resume
+	volume_is v resync_paused false
 	export_host 0
 	in_sync v 90
 	equal used "$(used)" "8 8"

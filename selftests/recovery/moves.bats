@@ -76,11 +76,11 @@ crash() {
 	refused "timed out while waiting for requests" dstctl node remove v 0
 	let_go
 	wait "$background"
-	dstctl volume rebalance v --pause
+	dstctl volume set v --resync pause
 	dstctl node remove v 0
 	put "$old" /dev/dst/v
 	window region_ms
-	dstctl volume rebalance v
+	dstctl volume set v --resync resume
 	in_window
 	fault hold_legs 1
 	background dd if="$new" of=/dev/dst/v bs=1M count=1 oflag=direct status=none
@@ -136,11 +136,11 @@ crash() {
 
 @test "a pass waits for a target that is away, says so, and the old holder keeps serving" {
 	leaving --grace 1
-	dstctl volume rebalance v --pause
+	dstctl volume set v --resync pause
 	dstctl node remove v 0
 	unexport_host 1
 	retry 20 state_is 1 outdated
-	dstctl volume rebalance v
+	dstctl volume set v --resync resume
 	retry 20 volume_is v move_reason "extents wait until node 1 is in sync"
 	put "$new" /dev/dst/v
 	export_host 1

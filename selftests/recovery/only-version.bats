@@ -63,7 +63,7 @@ heals_around() {
 
 @test "a lost sector comes back while another holder is away, and that one gets it later" {
 	heals_around true
-	dstctl volume rebalance v --pause
+	dstctl volume set v --param heal=3600
 	dstctl node suspend v "$sick"
 	dstctl node resume v "$good"
 	retry 60 volume_is v lost 0

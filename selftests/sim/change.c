@@ -315,13 +315,20 @@ bool policy_changes(struct event *e)
 	return change(set_policy, i, min_copies);
 }
 
-int volume_rebalance(struct dst_handle *dst, unsigned int how, unsigned int unused)
+int volume_rebalance(struct dst_handle *dst, unsigned int end, unsigned int unused)
 {
-	DST_OPTS(dst_volume_rebalance_opts, opts, .pause = how == PASS_PAUSE,
-		 .end = how == PASS_END);
+	DST_OPTS(dst_volume_rebalance_opts, opts, .end = end);
 
 	(void)unused;
 	return dst_volume__rebalance(dst, VOLUME, &opts);
+}
+
+int volume_pause(struct dst_handle *dst, unsigned int pause, unsigned int unused)
+{
+	DST_OPTS(dst_volume_settings, settings, .paused = pause ? DST_ON : DST_OFF);
+
+	(void)unused;
+	return dst_volume__set(dst, VOLUME, &settings);
 }
 
 bool pass_begins(struct event *e)
@@ -332,19 +339,19 @@ bool pass_begins(struct event *e)
 
 bool pass_pauses(struct event *e)
 {
-	say("%u: moves are paused", e->id);
-	return on_home(REBALANCE, volume_rebalance, PASS_PAUSE);
+	say("%u: resyncs and moves are paused", e->id);
+	return on_home(REBALANCE, volume_pause, true);
 }
 
 void pass_goes_on(struct event *e)
 {
 	(void)e;
-	on_home(REBALANCE, volume_rebalance, 0);
+	on_home(REBALANCE, volume_pause, false);
 }
 
 bool pass_is_cancelled(struct event *e)
 {
 	say("%u: the pass is cancelled", e->id);
 	pass_cancelled = true;
-	return on_home(REBALANCE, volume_rebalance, PASS_END);
+	return on_home(REBALANCE, volume_rebalance, true);
 }

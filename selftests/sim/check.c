@@ -215,7 +215,7 @@ static bool is_in_sync(const struct status *status)
 	return status->there && status->complete == volume_members() && !status->lagging &&
 	       active && !status->info.dirty &&
 	       status->info.scrub_done >= status->info.scrub_total && !operator_busy() &&
-	       !status->info.moving && !status->leaving;
+	       !status->info.moving && !status->leaving && !status->info.resync_paused;
 }
 
 void wait_until_in_sync(void)

@@ -20,7 +20,7 @@ static int assemble_once(struct dst_handle *dst, unsigned int m, unsigned int di
 			 const struct dst_volume_assemble_opts *opts)
 {
 	struct dst_volume_spec *spec = NULL;
-	int err = volume_spec_new(dst, m, disks, false, &spec) ?:
+	int err = volume_spec_new(dst, m, disks, TO_ASSEMBLE, &spec) ?:
 		  dst_volume__assemble(dst, spec, opts);
 
 	dst_volume_spec__free(spec);

@@ -61,6 +61,12 @@ static void repair_node(unsigned int i, bool all)
 	}
 }
 
+/* Writes wait for min_copies also during a pause. The status says so. */
+static bool awaits_resync(void)
+{
+	return volume.status.info.least_copies < volume.status.info.min_copies;
+}
+
 void repair_nodes(bool all)
 {
 	static double last;
@@ -72,6 +78,9 @@ void repair_nodes(bool all)
 	last = now();
 	if (volume.status.info.state == DST_VOLUME_STATE_SUSPENDED)
 		operator_does((unsigned int)volume.home, "volume resume", volume_resume, 0, 0);
+	if (volume.status.info.resync_paused && (all || awaits_resync()) &&
+	    !operator_runs(REBALANCE))
+		operator_does((unsigned int)volume.home, REBALANCE, volume_pause, false, 0);
 	for (i = 0; i < volume.status.nr_nodes; i++)
 		repair_node(i, all);
 }
@@ -119,14 +128,13 @@ void repair_pass(void)
 		return;
 	}
 	was_stuck &= now() < last + 30;
-	if (!status->info.moves_paused &&
-	    !(ended && unfinished &&
+	if (!(ended && unfinished &&
 	      (pass_cancelled || status->has_move_reason || oracle_excuse())))
 		return;
 	last = now();
 	oracle_change();
 	operator_does((unsigned int)volume.home, CHANGE, finish_pass, was_stuck, 0);
-	was_stuck = !status->info.moves_paused;
+	was_stuck = true;
 }
 
 /* Requests of standbys wait while only servers have copies: docs/user/limits.md. */

@@ -318,7 +318,8 @@ bool volume_has_cache(void);
 /* Return sets of disks: those with data, and these with the witness. */
 unsigned int volume_copies(void);
 unsigned int volume_members(void);
-int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, bool create,
+enum start { TO_CREATE, TO_ASSEMBLE, TO_ATTACH };
+int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, enum start how,
 		    struct dst_volume_spec **spec);
 void volume_create(void);
 /* Returns the seconds in which the volume must get over any fault of a minority. */
@@ -474,7 +475,7 @@ unsigned int oracle_holding_reads(void); /* local disks that hang: DST can't tak
 command_fn node_replace;
 /* Resumes nodes. With @all, also replaces those that are destroyed. Call this often. */
 void repair_nodes(bool all);
-/* Lets a pass go on that was paused, was cancelled, or lacks room. Call this often. */
+/* Lets a pass go on that was cancelled, or lacks room. Call this often. */
 void repair_pass(void);
 /* Gives a shared volume that is in sync a copy on a machine that can be its primary. */
 void repair_sharing(void);
@@ -553,7 +554,6 @@ extern bool pass_cancelled; /* since the volume was last complete */
 /* Draws the nodes and the policy of a scenario with moves, or with copies that trail. */
 void change_draw(u64 seed);
 /* @a is 0 to start a pass or to go on, or one of these: */
-enum { PASS_PAUSE = 1, PASS_END };
 command_fn volume_rebalance;
 /* @a is the size in MiB, or 0 for the largest one. */
 command_fn volume_resize;
@@ -563,6 +563,7 @@ bool node_is_removed(struct event *e);
 bool disks_grow(struct event *e);
 bool policy_changes(struct event *e);
 bool pass_begins(struct event *e);
+command_fn volume_pause;
 bool pass_pauses(struct event *e);
 void pass_goes_on(struct event *e);
 bool pass_is_cancelled(struct event *e);

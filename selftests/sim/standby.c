@@ -16,7 +16,7 @@ static double insecure_at = -AFTERMATH;
 static int attach(struct dst_handle *dst, unsigned int m, unsigned int unused)
 {
 	struct dst_volume_spec *spec = NULL;
-	int err = volume_spec_new(dst, m, volume_members(), false, &spec) ?:
+	int err = volume_spec_new(dst, m, volume_members(), TO_ATTACH, &spec) ?:
 		  dst_volume__attach(dst, spec, NULL);
 
 	(void)unused;

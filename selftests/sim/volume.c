@@ -240,13 +240,16 @@ unsigned int zone_of(unsigned int disk)
 	return volume.far ? 1 + !!(volume.far & BIT(machine_of(disk))) : 0;
 }
 
-int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, bool create,
+int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, enum start how,
 		    struct dst_volume_spec **spec)
 {
+	bool create = how == TO_CREATE;
+
+	/* An assembly needs the timeout before it has read a superblock. */
 	DST_OPTS(dst_volume_opts, opts, .connections = volume.connections,
-		 .io_timeout_ms = volume.io_timeout_ms, .has_grace = true,
+		 .io_timeout_ms = how == TO_ATTACH ? 0 : volume.io_timeout_ms, .has_grace = create,
 		 .grace_ms = volume.grace_ms,
-		 .data_digest = volume.data_digest, .shared = create && volume.shared,
+		 .data_digest = create && volume.data_digest, .shared = create && volume.shared,
 		 .failover_ms = create ? volume.failover_ms : 0,
 		 .size = create ? (u64)volume.size << 20 : 0);
 	DST_OPTS(dst_node_opts, witness, .witness = create);
@@ -298,7 +301,7 @@ void stacks_enlarge(void)
 static int create(struct dst_handle *dst, unsigned int m, unsigned int unused)
 {
 	struct dst_volume_spec *spec = NULL;
-	int err = volume_spec_new(dst, m, volume_members(), true, &spec);
+	int err = volume_spec_new(dst, m, volume_members(), TO_CREATE, &spec);
 	unsigned int grown = 0;
 
 	(void)unused;

@@ -12,7 +12,7 @@
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
-#define HEAD_BYTES	1576
+#define HEAD_BYTES	1704
 #define NODE_BYTES	224
 #define MIB		2048ULL /* in sectors */
 #define ARRAY_SIZE(a)	(sizeof(a) / sizeof((a)[0]))
@@ -77,6 +77,7 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 	strcpy(super->policy, "mirror");
 	super->failover_ms = 15000;
 	super->shared = true;
+	super->settings = (struct dstb_settings) { { 9000, 7000, 1ULL << 40, 0, 0, 1 } };
 	super->primary_node = 0xa0a0a0a0a0a0a000;
 	strcpy(super->primary_host, "alpha");
 	super->label.promised = 8;
@@ -136,13 +137,13 @@ static void format(void)
 	CHECK(offsetof(struct dst_disk_super, map) == 1216, "map");
 	for (nr = 1; nr <= DST_DISK_MAX_NODES; nr++)
 		CHECK(dstb_disk_bytes(nr, dstb_disk_max_lost(nr)) <= COPY_BYTES, "no room");
-	CHECK(dstb_disk_max_lost(66) == DST_DISK_MAX_LOST, "%u", dstb_disk_max_lost(66));
-	CHECK(dstb_disk_max_lost(256) == 206, "%u", dstb_disk_max_lost(256));
+	CHECK(dstb_disk_max_lost(65) == DST_DISK_MAX_LOST, "%u", dstb_disk_max_lost(65));
+	CHECK(dstb_disk_max_lost(256) == 202, "%u", dstb_disk_max_lost(256));
 
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
 	CHECK(bytes == HEAD_BYTES + 2 * NODE_BYTES, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\13\0\0\0\350\7\0\0", 16), "head");
+	CHECK(!memcmp(image.bytes, "DSTSUPER\14\0\0\0\150\10\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	mend(image.bytes);
@@ -302,8 +303,16 @@ static const struct damage damages[] = {
 	{ AT(failover_ms), 4, 9999, NULL, "failover time out of bounds" },
 	{ AT(failover_ms), 4, 3600001, NULL, "failover time out of bounds" },
 	{ AT(failover_ms), 4, 0, NULL, "shared without failover" },
-	{ AT(mode), 4, 15, NULL, NULL },
-	{ AT(mode), 4, 17, NULL, "unknown flag" },
+	{ AT(settings[DST_SET_IO_TIMEOUT_MS]), 8, 999, NULL,
+	  "the I/O timeout must be 1 to 3600 s" },
+	{ AT(settings[DST_SET_GRACE_MS]), 8, DST_GRACE_DEFAULT, NULL, NULL },
+	{ AT(settings[DST_SET_GRACE_MS]), 8, 3600001, NULL, "the grace time must be 0 to 3600 s" },
+	{ AT(settings[DST_SET_PAUSED]), 8, 2, NULL, "a switch must be 0 or 1" },
+	{ AT(settings[DST_SET_NO_WAIT]), 8, 1, NULL,
+	  "the requests of a shared volume always wait for a primary" },
+	{ AT(settings[DST_NR_SETTINGS]), 8, 1, NULL, "unknown setting" },
+	{ AT(mode), 4, 7, NULL, NULL },
+	{ AT(mode), 4, 9, NULL, "unknown flag" },
 	{ AT(primary.host), 8, 0, "a b", "invalid name of the primary" },
 	{ AT(nodes[1].location.transport), 1, 0, NULL, "invalid location of a node" },
 	{ AT(nodes[1].location.transport), 1, 4, NULL, "invalid location of a node" },

@@ -96,9 +96,6 @@ static const struct option_def volume_attach_options[] = {
 	{ .name = "prefer", .help = prefer_help },
 	{ .name = "key", .arg = "NAME", .help = key_help },
 	{ .name = "connections", .arg = "NUMBER", .help = connections_help },
-	{ .name = "io-timeout", .arg = "SECONDS", .help = io_timeout_help },
-	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
-	{ .name = "data-digest", .help = data_digest_help },
 	{ 0 },
 };
 
@@ -130,13 +127,15 @@ static const struct option_def volume_set_options[] = {
 	  .help = "how long a request may get no answer, 1 to 3600 or 'default'" },
 	{ .name = "grace",
 	  .arg = "SECONDS",
-	  .help = "how long writes wait for a lost node, 0 to 3600" },
+	  .help = "how long writes wait for a lost node, 0 to 3600 or 'default'" },
+	{ .name = "no-wait", .arg = "on|off", .help = no_wait_help },
+	{ .name = "data-digest", .arg = "on|off", .help = data_digest_help },
 	{ .name = "resync-limit",
 	  .arg = "SIZE",
 	  .help = "bytes a second for resyncs, moves and scrubs (at least 64k), or 'none'" },
 	{ .name = "resync",
 	  .arg = "pause|resume",
-	  .help = "pause resyncs, moves and scrubs, or let them go on" },
+	  .help = "pause resyncs, moves and scrubs, or let them go on. Nothing heals meanwhile" },
 	{ .name = "param",
 	  .arg = "KEY=VALUE",
 	  .repeat = true,
@@ -160,7 +159,6 @@ static const struct option_def volume_policy_options[] = {
 };
 
 static const struct option_def volume_rebalance_options[] = {
-	{ .name = "pause", .help = "move no data until the next rebalance. Nothing heals then" },
 	{ .name = "cancel", .help = "leave all data where it is now, and remove no leaving node" },
 	{ .name = "dry-run", .help = dry_run_help },
 	{ .name = "wait", .help = wait_help },
@@ -360,7 +358,7 @@ const struct command all_commands[] = {
 	{ "volume", "list", "", 0, 0, "list all volumes", no_options, volume_list },
 	{ "volume", "show", "VOL", 1, 1, "show a volume and its nodes", no_options, volume_show },
 	{ "volume", "set", "VOL", 1, 1,
-	  "change the name, time-outs, resync or parameters of a volume", volume_set_options,
+	  "change the name, the settings or the parameters of a volume", volume_set_options,
 	  volume_set },
 	{ "volume", "wait", "VOL", 1, 1, "wait until a volume has a state", volume_wait_options,
 	  volume_wait },
@@ -371,7 +369,7 @@ const struct command all_commands[] = {
 	  "give a volume another policy, and move its data accordingly", volume_policy_options,
 	  volume_policy },
 	{ "volume", "rebalance", "VOL", 1, 1,
-	  "move data to where the policy wants it; or pause, continue or cancel that",
+	  "move data to where the policy wants it; or cancel that",
 	  volume_rebalance_options, volume_rebalance },
 	{ "volume", "scrub", "[VOL]", 0, 1, "compare all copies in the background",
 	  volume_scrub_options, volume_scrub },

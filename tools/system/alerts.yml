@@ -128,13 +128,13 @@ groups:
           summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} can't move its data"
           description: "A node may be away, or have bad sectors. Run 'dstctl status {{ $labels.volume }}' there."
 
-      - alert: DstMovesPaused
-        expr: dst_volume_moves_paused == 1
+      - alert: DstPaused
+        expr: dst_volume_resync_paused == 1
         for: 1d
         labels: {severity: warning}
         annotations:
-          summary: "The moves of volume {{ $labels.volume }} on {{ $labels.instance }} have been paused for a day"
-          description: "Nothing heals. 'dstctl volume rebalance {{ $labels.volume }}' there ends the pause."
+          summary: "The resyncs and moves of volume {{ $labels.volume }} on {{ $labels.instance }} have been paused for a day"
+          description: "Nothing heals. 'dstctl volume set {{ $labels.volume }} --resync resume' on the primary ends the pause."
 
       - alert: DstCopiesDiffer
         expr: dst_volume_differing_bytes > 0

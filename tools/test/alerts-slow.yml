@@ -14,13 +14,13 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 73d
         exp_samples: [{labels: '{alertname="DstScrubOverdue"}', value: 1}]
-  - name: a pause of the moves was forgotten
+  - name: a pause was forgotten
     interval: 1d
     input_series:
-      - {series: 'dst_volume_moves_paused{volume="v"}', values: 0 1 1}
+      - {series: 'dst_volume_resync_paused{volume="v"}', values: 0 1 1}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 1d
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 2d
-        exp_samples: [{labels: '{alertname="DstMovesPaused"}', value: 1}]
+        exp_samples: [{labels: '{alertname="DstPaused"}', value: 1}]

@@ -263,8 +263,8 @@ static void move_problems(void)
 	move(1, "other", "no room", true, "some data stays where it is: no room");
 	move(1, "other", "", true,
 	     "some data has only 1 of 2 copies. To add the others; dstctl volume rebalance v");
-	move(1, "moves_paused", "", false,
-	     "the moves are paused, so nothing heals. To go on; dstctl volume rebalance v");
+	move(1, "resync_paused", "", false,
+	     "resyncs, moves and scrubs are paused, so nothing heals. To go on; dstctl volume set v --resync resume");
 	move(2, "policy_missing", "", false,
 	     "policy p is missing. No data moves, and nothing heals; dstctl policy load p");
 }

@@ -197,12 +197,12 @@ attribute-sets:
       - { name: read-only, type: flag }
       - { name: role, type: u32, enum: role, doc: "how a raw volume opens its export" }
       - { name: connections, type: u32, checks: { min: 1, max: 64 }, doc: "maximum number of connections to each remote node" }
-      - { name: io-timeout-ms, type: u32, checks: { max: 3600000 }, doc: "DST closes a connection if a request gets no answer in this time; at least 1000, or 0 for the default" }
+      - { name: io-timeout-ms, type: u32, doc: "DST closes a connection if a request gets no answer in this time; 1000 to 3600000, or 0 for the default" }
       - { name: in-sync-nodes, type: u32 }
       - { name: nr-nodes, type: u32 }
       - { name: overwrite, type: flag, doc: "accept disks that are not blank; all data on them is lost" }
-      - { name: no-wait, type: flag, doc: "requests that would wait for a node or a quorum fail at once" }
-      - { name: grace-ms, type: u32, checks: { max: 3600000 }, doc: "how long writes wait for a reconnecting node" }
+      - { name: no-wait, type: u8, doc: "requests that would wait for a node or a quorum fail at once" }
+      - { name: grace-ms, type: u32, doc: "how long writes wait for a reconnecting node, up to 3600000. In a request, 0xffffffff is the default" }
       - { name: degraded, type: flag, doc: "assemble without a quorum or without some nodes; writes that only they have are lost" }
       - { name: takeover, type: flag, doc: "assemble even if another machine uses the nodes, and fence that machine" }
       - { name: metadata, type: flag, doc: "its nodes hold superblocks: it is not raw" }
@@ -230,7 +230,7 @@ attribute-sets:
       - { name: writes-lost, type: flag, doc: "acknowledged writes may be gone with a cache; flushes fail until volume-clear" }
       - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the index of the node that is right" }
       - { name: rescue, type: flag, doc: "give the nodes that are not named up for good; implies degraded" }
-      - { name: data-digest, type: flag, doc: "the data to and from remote nodes has a checksum" }
+      - { name: data-digest, type: u8, doc: "the data to and from remote nodes has a checksum" }
       - { name: lost, type: u64, doc: "bytes that no copy could read in a resync. Reads of them fail until they are written" }
       - { name: lost-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
       - { name: lost-length, type: u64, doc: "bytes that are lost in a row from there" }
@@ -249,7 +249,6 @@ attribute-sets:
       - { name: max-size, type: u64, doc: "bytes to which it can grow" }
       - { name: dry-run, type: flag, doc: "only check the command, and report what it would copy" }
       - { name: shrink, type: flag, doc: "resize: allow a smaller size. The data beyond it is lost" }
-      - { name: pause, type: flag, doc: "rebalance: pause all moves. set: pause resyncs, moves and scrubs" }
       - { name: to-copy, type: u64, doc: "bytes that the command makes DST write to other nodes" }
       - { name: extent-size, type: u64, doc: "bytes" }
       - { name: data-offset, type: u64, doc: "where the first slot is on each disk, in bytes" }
@@ -260,15 +259,13 @@ attribute-sets:
       - { name: policy-missing, type: flag, doc: "the policy is not loaded, or has refused the volume. No data moves" }
       - { name: room-to-heal, type: flag, doc: "whichever node is lost, the others have enough free slots for its extents" }
       - { name: moving, type: flag, doc: "a pass is under way, or paused" }
-      - { name: moves-paused, type: flag }
       - { name: move-done, type: u64, doc: "bytes that the current or last pass has copied" }
       - { name: move-total, type: u64, doc: "bytes that it has to copy in all; an estimate" }
       - { name: move-reason, type: string, doc: "why extents wait, or stay where they are; or why the policy has refused. May be empty" }
       - { name: no-room, type: u64, doc: "bytes of the extents for which the last pass has found no room, for example to heal" }
-      - { name: resync-limit, type: u64, doc: "bytes a second for resyncs, moves and scrubs on this machine; 0 for no limit" }
-      - { name: resync-paused, type: flag, doc: "the operator has paused resyncs, moves and scrubs" }
+      - { name: resync-limit, type: u64, doc: "bytes a second for resyncs, moves and scrubs; 0 for no limit" }
+      - { name: resync-paused, type: u8, doc: "the operator has paused resyncs, moves and scrubs" }
       - { name: resync-deferred, type: flag, doc: "the policy lets the resync of nodes wait" }
-      - { name: resume, type: flag, doc: "set: end the pause of resyncs, moves and scrubs" }
       - { name: discard, type: flag, doc: "replace, remove: also if data may be lost with the node. set: also if the data gets fewer copies" }
       - { name: doubtful, type: u64, doc: "bytes of the extents that keep all their holders, because a copy is unreadable or differs" }
       - { name: copied-in-doubt, type: u64, doc: "bytes of doubtful that were copied while copies differed, so they may agree on wrong data" }
@@ -441,7 +438,7 @@ operations:
         With rescue, the reply also has what volume-rescue has, dry-run is allowed, and EHOSTDOWN means that a given node is unusable.
         The reply names the policy, which need not be loaded. If it must be, because it decides about the quorum, a reply with its
         name comes before the error ENOPKG. With uuid,
-        the nodes must belong to that volume, and it gets the name whatever its name was.
+        the nodes must belong to that volume, and it gets the name whatever its name was. Settings that are given replace the stored ones.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -543,7 +540,7 @@ operations:
                        last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified, unreadable, min-copies,
                        too-few-copies, writes-lost, lost, lost-offset, lost-length, data-digest, failover-ms, shared, raw, prefer, key,
                        attached, standbys, has-primary, primary, max-size, extent-size, data-offset, columns, chunk, written,
-                       least-copies, policy-missing, room-to-heal, moving, moves-paused, move-done, move-total, move-reason,
+                       least-copies, policy-missing, room-to-heal, moving, move-done, move-total, move-reason,
                        no-room, resync-limit, resync-paused, resync-deferred, doubtful, copied-in-doubt, unlisted, lost-full,
                        failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
@@ -707,7 +704,8 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run, resync-limit, pause, resume, discard]
+          attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run, resync-limit, resync-paused, no-wait,
+                       data-digest, discard]
         reply: *plan-reply
     -
       name: export-set
@@ -737,8 +735,7 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, data-digest, unattended, key, prefer,
-                       resync-limit]
+          attributes: [name, uuid, node, connections, unattended, key, prefer]
         reply:
           attributes: [policy]
     -
@@ -762,14 +759,14 @@ operations:
     -
       name: volume-rebalance
       doc: |
-        Start a pass, which moves extents to where the policy wants them, or go on with a paused one. With end, cancel the pass.
+        Start a pass, which moves extents to where the policy wants them. With end, cancel the pass.
         Extents then stay where they are, and no node is leaving any more.
       attribute-set: volume
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, pause, end, dry-run]
+          attributes: [name, end, dry-run]
         reply: *plan-reply
     -
       name: policy-try

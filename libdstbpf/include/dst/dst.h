@@ -580,16 +580,15 @@ struct dst_volume_rebalance_opts {
 	size_t sz;
 	struct dst_plan *plan;	/* gets the result; or NULL */
 	bool dry_run;		/* only check the change, and fill in the plan */
-	bool pause;		/* pause all moves */
 	bool end;		/* cancel the pass. No node is leaving any more */
-	bool reserved[sizeof(size_t) - 3];
+	bool reserved[sizeof(size_t) - 2];
 };
 
 /**
  * dst_volume__rebalance() - move extents to where the policy wants them, in the background
  * @handle:	the handle
  * @name:	the volume
- * @opts:	options; NULL starts a pass, or goes on with one that is paused
+ * @opts:	options; NULL starts a pass
  *
  * struct dst_volume_info has the progress.
  *
@@ -597,6 +596,13 @@ struct dst_volume_rebalance_opts {
  */
 int dst_volume__rebalance(struct dst_handle *handle, const char *name,
 			  const struct dst_volume_rebalance_opts *opts);
+
+/** enum dst_switch - a change of a setting that is on or off */
+enum dst_switch {
+	DST_KEEP,
+	DST_OFF,
+	DST_ON,
+};
 
 /** struct dst_volume_settings - what dst_volume__set() changes. Members that are zero stay */
 struct dst_volume_settings {
@@ -607,7 +613,7 @@ struct dst_volume_settings {
 	const char *const *params;	/* "NAME=VALUE" sets a parameter, "NAME" removes it */
 	uint32_t nr_params;
 	uint32_t io_timeout_ms;		/* 0: the default */
-	uint32_t grace_ms;
+	uint32_t grace_ms;		/* UINT32_MAX: the default */
 	uint32_t failover_ms;		/* 0: no failover */
 	uint64_t resync_limit;		/* bytes a second for resyncs, moves and scrubs; 0: any */
 	bool has_io_timeout;		/* use io_timeout_ms */
@@ -615,10 +621,11 @@ struct dst_volume_settings {
 	bool has_failover;		/* use failover_ms */
 	bool dry_run;			/* only check the change, and fill in the plan */
 	bool has_resync_limit;		/* use resync_limit */
-	bool pause_resync;		/* pause resyncs, moves and scrubs */
-	bool resume_resync;		/* end that pause */
 	bool discard;			/* also if the data gets fewer copies */
-	bool reserved[8];
+	uint8_t paused;			/* enum dst_switch: resyncs, moves and scrubs wait */
+	uint8_t no_wait;		/* enum dst_switch; see struct dst_volume_opts */
+	uint8_t data_digest;		/* likewise */
+	bool reserved[7];
 };
 
 /**
@@ -627,8 +634,9 @@ struct dst_volume_settings {
  * @name:	the volume
  * @settings:	the changes. A value is a number, as for dst_size__parse()
  *
- * The I/O time-out and the grace time last until the volume is stopped. The rest is stored on the
- * nodes. A change of the policy or its parameters starts a pass, as dst_volume__rebalance()
+ * The nodes store all of them. Only the name, the failover time, the policy and its parameters need
+ * a quorum. The others take effect at once, and dst_handle__warning() says if they are not stored
+ * yet. A change of the policy or its parameters starts a pass, as dst_volume__rebalance()
  * does. Loads the new policy if it is one of DST's.
  *
  * Return: 0; -EIO if the volume has changed, but too few nodes have stored that yet; or another

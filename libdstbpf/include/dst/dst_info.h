@@ -39,14 +39,18 @@ struct dst_volume_info {
 	uint32_t role; /* enum dst_role; how a raw volume opens its export */
 	uint32_t connections; /* maximum number of connections to each remote node */
 	/*
-	 * DST closes a connection if a request gets no answer in this time; at least 1000, or 0
+	 * DST closes a connection if a request gets no answer in this time; 1000 to 3600000, or 0
 	 * for the default
 	 */
 	uint32_t io_timeout_ms;
 	uint32_t in_sync_nodes;
 	uint32_t nr_nodes;
 	bool no_wait; /* requests that would wait for a node or a quorum fail at once */
-	uint32_t grace_ms; /* how long writes wait for a reconnecting node */
+	/*
+	 * how long writes wait for a reconnecting node, up to 3600000. In a request, 0xffffffff is
+	 * the default
+	 */
+	uint32_t grace_ms;
 	bool metadata; /* its nodes hold superblocks: it is not raw */
 	uint64_t generation; /* increases with each change of the superblocks */
 	uint32_t votes; /* nodes with a superblock that can be reached */
@@ -138,7 +142,6 @@ struct dst_volume_info {
 	 */
 	bool room_to_heal;
 	bool moving; /* a pass is under way, or paused */
-	bool moves_paused;
 	uint64_t move_done; /* bytes that the current or last pass has copied */
 	uint64_t move_total; /* bytes that it has to copy in all; an estimate */
 	/*
@@ -149,10 +152,7 @@ struct dst_volume_info {
 	 * bytes of the extents for which the last pass has found no room, for example to heal
 	 */
 	uint64_t no_room;
-	/*
-	 * bytes a second for resyncs, moves and scrubs on this machine; 0 for no limit
-	 */
-	uint64_t resync_limit;
+	uint64_t resync_limit; /* bytes a second for resyncs, moves and scrubs; 0 for no limit */
 	bool resync_paused; /* the operator has paused resyncs, moves and scrubs */
 	bool resync_deferred; /* the policy lets the resync of nodes wait */
 	/*

@@ -134,22 +134,23 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 	for (i = 0; i < info->nr_params; i++)
 		json_object_set_new(params, info->params[i]->name,
 				    json_integer((json_int_t)info->params[i]->value));
-	json = json_pack("{s:s, s:s, s:s, s:o, s:o, s:b, s:b, s:b, s:b}", "name", info->name,
+	json = json_pack("{s:s, s:s, s:s, s:o, s:o, s:b, s:b, s:b}", "name", info->name,
 			 "uuid", uuid_text(info->uuid, uuid), "policy", info->policy, "params",
 			 params, "nodes", nodes, "raw", info->raw, "read_only",
-			 info->read_only, "shared", info->role == DST_ROLE_SHARED, "no_wait",
-			 info->no_wait);
+			 info->read_only, "shared", info->role == DST_ROLE_SHARED);
 	if (!json)
 		return -ENOMEM;
 	/* The machines find out at boot which of them is the primary. */
 	json_object_set_new(json, "attached", json_boolean(info->failover_ms));
 	json_object_set_new(json, "prefer", json_boolean(info->prefer));
 	json_object_set_new(json, "key", json_string(info->key));
-	json_object_set_new(json, "resync_limit", json_integer((json_int_t)info->resync_limit));
-	json_object_set_new(json, "grace_ms", json_integer(info->grace_ms));
-	json_object_set_new(json, "data_digest", json_boolean(info->data_digest));
 	json_object_set_new(json, "connections", json_integer(info->connections));
-	json_object_set_new(json, "io_timeout_ms", json_integer(info->io_timeout_ms));
+	/* Other volumes have their settings on their nodes. */
+	if (info->raw) {
+		json_object_set_new(json, "no_wait", json_boolean(info->no_wait));
+		json_object_set_new(json, "data_digest", json_boolean(info->data_digest));
+		json_object_set_new(json, "io_timeout_ms", json_integer(info->io_timeout_ms));
+	}
 	return append(all->array, json);
 }
 

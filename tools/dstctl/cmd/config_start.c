@@ -452,22 +452,21 @@ int start_volume(const struct context *ctx, struct saved *item, const struct sur
 {
 	uint8_t uuid[16] = { 0 };
 
-	DST_OPTS(dst_volume_opts, opts, .uuid = uuid, .no_wait = json_flag(item->json, "no_wait"),
-		 .data_digest = json_flag(item->json, "data_digest"),
-		 .connections = number(item->json, "connections"),
-		 .io_timeout_ms = number(item->json, "io_timeout_ms"));
+	DST_OPTS(dst_volume_opts, opts, .uuid = uuid,
+		 .connections = number(item->json, "connections"));
 	if (!parse_uuid(json_text(item->json, "uuid"), uuid)) {
 		free(item->why);
 		item->why = strdup("its uuid is invalid");
 		return -1;
 	}
-	if (json_flag(item->json, "raw"))
+	if (json_flag(item->json, "raw")) {
+		opts.no_wait = json_flag(item->json, "no_wait");
+		opts.data_digest = json_flag(item->json, "data_digest");
+		opts.io_timeout_ms = number(item->json, "io_timeout_ms");
 		return create_raw(ctx, item, &opts);
+	}
 	opts.prefer = json_flag(item->json, "prefer");
 	opts.key = *json_text(item->json, "key") ? json_text(item->json, "key") : NULL;
-	opts.resync_limit = json_number(item->json, "resync_limit");
-	opts.has_grace = true;
-	opts.grace_ms = number(item->json, "grace_ms");
 	return json_flag(item->json, "attached") ? attach(ctx, item, &opts) :
 						   assemble(ctx, item, survey, &opts);
 }

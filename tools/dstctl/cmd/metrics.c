@@ -49,7 +49,6 @@ static const struct metric volume_metrics[] = {
 	       "1 if the free slots of the other nodes suffice for the data of any node"),
 	METRIC("policy_missing", "policy_missing", "1 if no data can move for lack of its policy"),
 	METRIC("moving", "moving", "1 if a pass is under way, or paused"),
-	METRIC("moves_paused", "moves_paused", "1 if its moves are paused"),
 	METRIC("resync_limit_bytes_per_second", "resync_limit", "The operator's limit, or 0"),
 	METRIC("resync_paused", "resync_paused", "1 if resyncs, moves and scrubs are paused"),
 	METRIC("resync_deferred", "resync_deferred", "1 if the policy lets the resync wait"),

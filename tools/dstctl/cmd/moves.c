@@ -56,10 +56,8 @@ static const char *why_no_progress(const json_t *volume, const json_t *node)
 		return "this machine is no longer its primary";
 	if (json_is(node, "state", "failed") || json_is(node, "state", "rejected"))
 		return "the new node does not work";
-	if (json_flag(volume, "moving") && json_flag(volume, "moves_paused"))
-		return "its moves are paused";
 	if (json_flag(volume, "resync_paused"))
-		return "its resync is paused";
+		return "its resyncs and moves are paused";
 	if (json_flag(volume, "moving") && json_flag(volume, "policy_missing"))
 		return "its policy is missing";
 	if (json_find(json_object_get(volume, "problems"), "code", "node-kept"))
@@ -107,7 +105,7 @@ static bool is_paused(const struct context *ctx, const char *name)
 {
 	json_t *volumes = running_status(ctx, name);
 	const json_t *volume = json_array_get(volumes, 0);
-	bool paused = json_flag(volume, "moving") && json_flag(volume, "moves_paused");
+	bool paused = json_flag(volume, "resync_paused");
 
 	json_decref(volumes);
 	return paused;
@@ -155,8 +153,8 @@ static void print_plan(const struct context *ctx, const char *name, uint64_t to_
 		printf("%s: this would copy %s. Nothing has changed\n", name,
 		       to_copy ? size : "no data");
 	else if (to_copy && is_paused(ctx, name))
-		printf("%s: %s to copy, but the moves are paused. To go on: %s %s\n", name, size,
-		       "dstctl volume rebalance", name);
+		printf("%s: %s to copy, but that is paused. To go on: %s %s --resync resume\n",
+		       name, size, "dstctl volume set", name);
 	else if (to_copy && option(ctx, "wait"))
 		printf("%s: copying %s. That goes on if you interrupt this command\n", name, size);
 	else if (to_copy)
@@ -208,13 +206,13 @@ int volume_rebalance(struct context *ctx)
 {
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_volume_rebalance_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
-		 .pause = option(ctx, "pause"), .end = option(ctx, "cancel"));
+		 .end = option(ctx, "cancel"));
 	const char *name = ctx->args[0];
 
 	if (ctx->nopts - ctx->json > 1)
-		return usage_error(ctx, "give only one of --pause, --cancel, --dry-run and --wait");
+		return usage_error(ctx, "give only one of --cancel, --dry-run and --wait");
 	/* A policy that was loaded again may want fewer copies. */
-	if (!opts.pause && !opts.end) {
+	if (!opts.end) {
 		DST_OPTS(dst_volume_rebalance_opts, trial, .plan = &plan, .dry_run = true);
 
 		if (dst_volume__rebalance(ctx->dst, name, &trial))
@@ -223,18 +221,14 @@ int volume_rebalance(struct context *ctx)
 	}
 	if (!opts.dry_run && dst_volume__rebalance(ctx->dst, name, &opts))
 		return refused(ctx);
-	if (!opts.pause && !opts.end) {
+	if (!opts.end) {
 		if (!plan.to_copy && !opts.dry_run && !ctx->json)
 			print_nothing_to_copy(ctx, name);
 		return report_plan(ctx, name, &plan, NO_NODE, json_pack("{s:s}", "started", name));
 	}
 	if (ctx->json)
-		return print_json(json_pack("{s:s}", opts.pause ? "paused" : "cancelled", name));
-	if (opts.pause)
-		printf("%s: no data moves, and nothing heals, until 'dstctl volume rebalance %s'\n",
-		       name, name);
-	else
-		printf("%s: cancelled. The data stays where it is, and no node is leaving\n", name);
+		return print_json(json_pack("{s:s}", "cancelled", name));
+	printf("%s: cancelled. The data stays where it is, and no node is leaving\n", name);
 	return 0;
 }
 

@@ -131,10 +131,7 @@ static int check_rename(const struct context *ctx, const char *name)
 
 static int save_volume(const struct dst_volume_info *info, void *arg)
 {
-	static const char *const keys[] = {
-		"name", "policy", "params", "grace_ms", "io_timeout_ms", "resync_limit", "attached",
-		NULL,
-	};
+	static const char *const keys[] = { "name", "policy", "params", "attached", NULL };
 	json_t *now = volume_json(info);
 	int status;
 
@@ -147,16 +144,17 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 
 static bool take_timeouts(const struct context *ctx, struct dst_volume_settings *settings)
 {
+	bool default_grace = option(ctx, "grace") && !strcmp(option(ctx, "grace"), "default");
 	const char *timeout = option(ctx, "io-timeout");
 	uint64_t seconds = 0, grace = 0, failover = 0;
 
-	if (!option_number(ctx, "grace", 0, 3600, &grace) ||
+	if ((!default_grace && !option_number(ctx, "grace", 0, 3600, &grace)) ||
 	    !option_number(ctx, "failover", 0, 3600, &failover) ||
 	    (timeout && strcmp(timeout, "default") &&
 	     !option_number(ctx, "io-timeout", 1, 3600, &seconds)))
 		return false;
 	settings->has_grace = option(ctx, "grace");
-	settings->grace_ms = (uint32_t)grace * 1000;
+	settings->grace_ms = default_grace ? UINT32_MAX : (uint32_t)grace * 1000;
 	settings->has_failover = option(ctx, "failover");
 	settings->failover_ms = (uint32_t)failover * 1000;
 	settings->has_io_timeout = timeout;
@@ -164,23 +162,31 @@ static bool take_timeouts(const struct context *ctx, struct dst_volume_settings 
 	return true;
 }
 
-static bool take_resync(const struct context *ctx, struct dst_volume_settings *settings)
+static bool take_limit(const struct context *ctx, struct dst_volume_settings *settings)
 {
-	const char *limit = option(ctx, "resync-limit"), *state = option(ctx, "resync");
+	const char *limit = option(ctx, "resync-limit");
 
 	settings->has_resync_limit = limit;
-	settings->pause_resync = state && !strcmp(state, "pause");
-	settings->resume_resync = state && !strcmp(state, "resume");
-	if (state && !settings->pause_resync && !settings->resume_resync)
-		usage_error(ctx, "--resync: '%s' is neither 'pause' nor 'resume'", state);
-	else if (limit && strcmp(limit, "none") &&
-		 (dst_size__parse(limit, &settings->resync_limit) ||
-		  settings->resync_limit < MIN_RESYNC_LIMIT))
-		usage_error(ctx, "--resync-limit: '%s' is not 'none', or a size of at least 64k",
-			    limit);
-	else
+	if (!limit || !strcmp(limit, "none") ||
+	    (!dst_size__parse(limit, &settings->resync_limit) &&
+	     settings->resync_limit >= MIN_RESYNC_LIMIT))
 		return true;
+	usage_error(ctx, "--resync-limit: '%s' is not 'none', or a size of at least 64k", limit);
 	return false;
+}
+
+static bool take_switch(const struct context *ctx, const char *name, const char *on,
+			const char *off, uint8_t *value)
+{
+	const char *word = option(ctx, name);
+
+	if (word && strcmp(word, on) && strcmp(word, off)) {
+		usage_error(ctx, "--%s: '%s' is neither '%s' nor '%s'", name, word, on, off);
+		return false;
+	}
+	if (word)
+		*value = strcmp(word, on) ? DST_OFF : DST_ON;
+	return true;
 }
 
 /* Tries a change of the layout first, to say what it costs. Returns 0 or a negative errno. */
@@ -233,6 +239,8 @@ static int change_volume(const struct context *ctx, struct dst_volume_settings *
 	settings->discard = option(ctx, "discard");
 	hold_signals(true);
 	status = set_with_params(ctx, settings);
+	if (!status && *dst_handle__warning(ctx->dst))
+		warn("warning: %s", dst_handle__warning(ctx->dst));
 	/* After EIO the volume has changed, although too few nodes have stored that. */
 	if (status && dst_handle__errno(ctx->dst) != EIO)
 		return status;
@@ -259,7 +267,10 @@ int volume_set(struct context *ctx)
 			  !!option(ctx, "discard"))
 		return usage_error(ctx, "give at least one setting");
 	if (!check_plan_options(ctx) || !take_timeouts(ctx, &settings) ||
-	    !take_resync(ctx, &settings))
+	    !take_limit(ctx, &settings) ||
+	    !take_switch(ctx, "resync", "pause", "resume", &settings.paused) ||
+	    !take_switch(ctx, "no-wait", "on", "off", &settings.no_wait) ||
+	    !take_switch(ctx, "data-digest", "on", "off", &settings.data_digest))
 		return EXIT_USAGE;
 	if (settings.name && strcmp(settings.name, ctx->args[0]))
 		status = check_rename(ctx, settings.name);

@@ -103,11 +103,8 @@ static void show_extents(const struct dst_volume_info *info)
 			    size_text(info->chunk, size));
 	print_field("room to heal", "%s", info->room_to_heal ? "yes" : "no");
 	if (info->moving)
-		print_field("moves", "%u %% of %s%s", percent(info->move_done, info->move_total),
-			    size_text(info->move_total, size),
-			    info->moves_paused ? ", paused" : "");
-	else if (info->moves_paused)
-		print_field("moves", "paused");
+		print_field("moves", "%u %% of %s", percent(info->move_done, info->move_total),
+			    size_text(info->move_total, size));
 	if (info->resync_limit)
 		print_field("resync limit", "%s/s", size_text(info->resync_limit, size));
 	if (info->resync_paused || info->resync_deferred)

@@ -88,7 +88,7 @@ static const char *current_state(const json_t *volume)
 	if (json_flag(volume, "resync_deferred"))
 		return "waiting for its policy to allow the resync";
 	if (json_flag(volume, "moving"))
-		return json_flag(volume, "moves_paused") ? "paused in its moves" : "moving data";
+		return "moving data";
 	if (leaving_node(volume))
 		return "waiting for a node to leave";
 	if (json_is(volume, "state", "active") && json_number(volume, "unverified"))

@@ -82,7 +82,6 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "policy_missing", json_boolean(info->policy_missing));
 	json_object_set_new(json, "room_to_heal", json_boolean(info->room_to_heal));
 	json_object_set_new(json, "moving", json_boolean(info->moving));
-	json_object_set_new(json, "moves_paused", json_boolean(info->moves_paused));
 	json_object_set_new(json, "move_done", number_json(info->move_done));
 	json_object_set_new(json, "move_total", number_json(info->move_total));
 	json_object_set_new(json, "move_reason", text_json(info->move_reason));

@@ -182,7 +182,9 @@ static void add_resync_problem(json_t *problems, const json_t *volume)
 
 	if (json_flag(volume, "resync_paused"))
 		add_command(add_problem(problems, "resync-paused",
-					"resyncs, moves and scrubs are paused. To go on"),
+					"resyncs, moves and scrubs are paused, so nothing heals. To go on%s",
+					json_is(volume, "state", "standby") ? ", on the primary" :
+									      ""),
 			    "dstctl volume set %s --resync resume", name);
 	else if (json_flag(volume, "resync_deferred"))
 		add_deferred_problem(problems, volume);
@@ -205,10 +207,8 @@ void add_move_problems(json_t *volume)
 		add_policy_problem(problems, volume);
 	} else if (!json_flag(volume, "metadata") || json_is(volume, "state", "standby")) {
 		return;
-	} else if (json_flag(volume, "moves_paused")) {
-		add_command(add_problem(problems, "moves-paused",
-					"the moves are paused, so nothing heals. To go on"),
-			    "dstctl volume rebalance %s", name);
+	} else if (json_flag(volume, "resync_paused")) {
+		/* Nothing is stuck that has not been tried. */
 	} else if (json_number(volume, "no_room") && !json_flag(volume, "moving")) {
 		add_room_problem(problems, volume);
 		stuck = is_moving(volume) || lacks_copies(volume);

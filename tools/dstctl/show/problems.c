@@ -265,7 +265,7 @@ static void announce_healing(json_t *problem, const struct dst_volume_info *volu
 {
 	char text[128], left[32];
 
-	if (!node->heals || volume->state != DST_VOLUME_STATE_DEGRADED || volume->moves_paused ||
+	if (!node->heals || volume->state != DST_VOLUME_STATE_DEGRADED || volume->resync_paused ||
 	    volume->policy_missing || node->heir)
 		return;
 	if (node->heal_left_ms) {
