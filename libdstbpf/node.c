@@ -100,7 +100,7 @@ static struct nlmsghdr *node_request(struct dst_handle *handle, uint8_t cmd, con
 }
 
 /* Only a removal has @opts. */
-static int change_node(struct dst_handle *handle, uint8_t cmd, const char *volume, uint32_t index,
+static int change_node(struct dst_handle *handle, uint8_t cmd, const char *volume, uint32_t number,
 		       const struct dst_node_remove_opts *opts)
 {
 	struct nlattr *nest;
@@ -111,7 +111,7 @@ static int change_node(struct dst_handle *handle, uint8_t cmd, const char *volum
 	if (!nlh)
 		return err;
 	nest = mnl_attr_nest_start(nlh, DST_A_VOLUME_NODE);
-	mnl_attr_put_u32(nlh, DST_A_NODE_INDEX, index);
+	mnl_attr_put_u32(nlh, DST_A_NODE_INDEX, number);
 	mnl_attr_nest_end(nlh, nest);
 	if (opts && opts->discard)
 		mnl_attr_put(nlh, DST_A_VOLUME_DISCARD, 0, NULL);
@@ -120,19 +120,19 @@ static int change_node(struct dst_handle *handle, uint8_t cmd, const char *volum
 	return dsti_talk_plan(handle, nlh, opts ? opts->plan : NULL);
 }
 
-int dst_node__suspend(struct dst_handle *handle, const char *volume, uint32_t index)
+int dst_node__suspend(struct dst_handle *handle, const char *volume, uint32_t number)
 {
-	return change_node(handle, DST_CMD_NODE_SUSPEND, volume, index, NULL);
+	return change_node(handle, DST_CMD_NODE_SUSPEND, volume, number, NULL);
 }
 
-int dst_node__resume(struct dst_handle *handle, const char *volume, uint32_t index)
+int dst_node__resume(struct dst_handle *handle, const char *volume, uint32_t number)
 {
-	return change_node(handle, DST_CMD_NODE_RESUME, volume, index, NULL);
+	return change_node(handle, DST_CMD_NODE_RESUME, volume, number, NULL);
 }
 
-int dst_node__resolve(struct dst_handle *handle, const char *volume, uint32_t index)
+int dst_node__resolve(struct dst_handle *handle, const char *volume, uint32_t number)
 {
-	return change_node(handle, DST_CMD_NODE_RESOLVE, volume, index, NULL);
+	return change_node(handle, DST_CMD_NODE_RESOLVE, volume, number, NULL);
 }
 
 struct place_flags {
@@ -145,9 +145,9 @@ struct place_flags {
 	bool discard;
 };
 
-/* Sends a request with the place of a node. @index is NULL for a new node. */
+/* Sends a request with the place of a node. @number is NULL for a new node. */
 static int change_place(struct dst_handle *handle, uint8_t cmd, const char *volume,
-			const uint32_t *index, const char *where,
+			const uint32_t *number, const char *where,
 			const struct place_flags *opts, struct dsti_answer *answer)
 {
 	struct dsti_place place;
@@ -162,8 +162,8 @@ static int change_place(struct dst_handle *handle, uint8_t cmd, const char *volu
 	nlh = node_request(handle, cmd, volume, &size, &err);
 	if (nlh) {
 		nest = mnl_attr_nest_start(nlh, DST_A_VOLUME_NODE);
-		if (index)
-			mnl_attr_put_u32(nlh, DST_A_NODE_INDEX, *index);
+		if (number)
+			mnl_attr_put_u32(nlh, DST_A_NODE_INDEX, *number);
 		/* This always fits: the buffer has room for 256 nodes. */
 		dsti_put_place(nlh, size, &place);
 		if (opts->weight)
@@ -187,7 +187,7 @@ static int change_place(struct dst_handle *handle, uint8_t cmd, const char *volu
 	return err;
 }
 
-int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t index,
+int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t number,
 		      const char *where, const struct dst_node_replace_opts *opts)
 {
 	struct dst_node_replace_opts known;
@@ -195,7 +195,7 @@ int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t in
 	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_node_replace_opts));
 
 	if (!err)
-		err = change_place(handle, DST_CMD_NODE_REPLACE, volume, &index, where,
+		err = change_place(handle, DST_CMD_NODE_REPLACE, volume, &number, where,
 				   &(struct place_flags){ .overwrite = known.overwrite,
 							  .same_disk = known.same_disk,
 							  .discard = known.discard,
@@ -218,7 +218,7 @@ static uint32_t added_index(const struct dsti_answer *answer)
 }
 
 int dst_node__add(struct dst_handle *handle, const char *volume, const char *where,
-		  const struct dst_node_add_opts *opts, uint32_t *index)
+		  const struct dst_node_add_opts *opts, uint32_t *number)
 {
 	struct dst_node_add_opts known;
 	struct dsti_answer answer = { 0 };
@@ -234,13 +234,13 @@ int dst_node__add(struct dst_handle *handle, const char *volume, const char *whe
 							  .dry_run = known.dry_run }, &answer);
 	if (!err)
 		dsti_take_plan(&answer, known.plan);
-	if (!err && index)
-		*index = answer.len ? added_index(&answer) : 0;
+	if (!err && number)
+		*number = answer.len ? added_index(&answer) : 0;
 	free(answer.buf);
 	return err;
 }
 
-int dst_node__set(struct dst_handle *handle, const char *volume, uint32_t index,
+int dst_node__set(struct dst_handle *handle, const char *volume, uint32_t number,
 		  const struct dst_node_settings *settings)
 {
 	struct dst_node_settings known;
@@ -252,7 +252,7 @@ int dst_node__set(struct dst_handle *handle, const char *volume, uint32_t index,
 	if (!nlh)
 		return err;
 	nest = mnl_attr_nest_start(nlh, DST_A_VOLUME_NODE);
-	mnl_attr_put_u32(nlh, DST_A_NODE_INDEX, index);
+	mnl_attr_put_u32(nlh, DST_A_NODE_INDEX, number);
 	if (known.weight)
 		mnl_attr_put_u32(nlh, DST_A_NODE_WEIGHT, known.weight);
 	if (known.has_zone)
@@ -263,13 +263,13 @@ int dst_node__set(struct dst_handle *handle, const char *volume, uint32_t index,
 	return dsti_talk_plan(handle, nlh, known.plan);
 }
 
-int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t index,
+int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t number,
 		     const struct dst_node_remove_opts *opts)
 {
 	struct dst_node_remove_opts known;
 	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_node_remove_opts));
 
-	return err ? err : change_node(handle, DST_CMD_NODE_REMOVE, volume, index, &known);
+	return err ? err : change_node(handle, DST_CMD_NODE_REMOVE, volume, number, &known);
 }
 
 struct node_call {

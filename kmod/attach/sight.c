@@ -206,7 +206,7 @@ static int check_not_clone(struct dstb_attachment *att, const struct dstb_super 
 		return 0;
 	return dstb_error(extack, -EREMCHG,
 			  "the volume has node %u at another address than %s. This machine may be a clone",
-			  super->index, att->cfg->nodes[i].path);
+			  dstb_super_number(super), att->cfg->nodes[i].path);
 }
 
 /* Returns -EAGAIN while the nodes that have answered do not tell. Needs the lookout's lock. */

@@ -74,7 +74,7 @@ static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 		   READ_ONCE(vol->path.nr_held));
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++) {
-		seq_printf(m, "  node %u: %s in flight %d\n", i,
+		seq_printf(m, "  node %u: %s in flight %d\n", node->number,
 			   dstb_node_state_name(READ_ONCE(node->state)),
 			   dstb_counts_in_flight(node->stats.counts));
 		session = rcu_dereference(node->session);

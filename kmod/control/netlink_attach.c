@@ -391,7 +391,8 @@ static int put_node(struct sk_buff *skb, const struct dstb_attachment *att, u32 
 	if (nla_put_string(skb, DST_A_VOLUME_NAME, att->client.name))
 		return -EMSGSIZE;
 	nest = nla_nest_start(skb, DST_A_VOLUME_NODE);
-	if (!nest || nla_put_u32(skb, DST_A_NODE_INDEX, i) ||
+	if (!nest ||
+	    nla_put_u32(skb, DST_A_NODE_INDEX, att->super ? att->super->nodes[i].number : 0) ||
 	    nla_put_string(skb, DST_A_NODE_VOLUME, att->client.name) ||
 	    (att->super ? put_member(skb, att, i) : put_raw_node(skb, att)))
 		return -EMSGSIZE;

@@ -181,7 +181,7 @@ static int put_legs(struct sk_buff *skb, struct dstb_node_set *set, u64 sector, 
 		const struct dstb_leg_addr *leg = &place.legs[i];
 		struct nlattr *nest = nla_nest_start(skb, DST_A_MAP_LEG);
 
-		if (!nest || nla_put_u32(skb, DST_A_LEG_NODE, leg->node) ||
+		if (!nest || nla_put_u32(skb, DST_A_LEG_NODE, set->nodes[leg->node]->number) ||
 		    nla_put_u64_64bit(skb, DST_A_LEG_SECTOR, leg->sector - geo->data_offset, 0) ||
 		    put_flag(skb, DST_A_LEG_IN_SYNC, dstb_node_in_sync(set->nodes[leg->node])))
 			return -EMSGSIZE;

@@ -138,47 +138,36 @@ static int parse_one(struct genl_info *info, u64 allowed, struct nlattr **tb)
 
 /*
  * Finds the node that a request names. Returns its volume, for dstb_netlink_put_volume(), or an
- * ERR_PTR. @tb gets its attributes: the index, and those in @allowed. With PLACE, @cfg gets the
+ * ERR_PTR. @tb gets its attributes: the number, and those in @allowed. With PLACE, @cfg gets the
  * location of a new disk.
  */
 static struct dstb_volume *get_node(struct genl_info *info, u64 allowed, struct nlattr **tb,
-				    struct dstb_node_ref *ref, struct dstb_node_config *cfg)
+				    u32 *number, struct dstb_node_config *cfg)
 {
 	const struct nlattr *nest = info->attrs[DST_A_VOLUME_NODE];
-	struct dstb_volume *vol;
 	int err;
 
 	err = parse_one(info, INDEX | allowed, tb);
 	if (err)
 		return ERR_PTR(err);
 	if (NL_REQ_ATTR_CHECK(info->extack, nest, tb, DST_A_NODE_INDEX)) {
-		NL_SET_ERR_MSG(info->extack, "the index of the node is missing");
+		NL_SET_ERR_MSG(info->extack, "the number of the node is missing");
 		return ERR_PTR(-EINVAL);
 	}
-	ref->index = nla_get_u32(tb[DST_A_NODE_INDEX]);
+	*number = nla_get_u32(tb[DST_A_NODE_INDEX]);
 	if (allowed & PLACE)
-		err = parse_place(tb, ref->index, cfg, info->extack);
+		err = parse_place(tb, *number, cfg, info->extack);
 	if (err)
 		return ERR_PTR(err);
-	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
-	if (IS_ERR(vol))
-		return vol;
-	ref->table = READ_ONCE(vol->table);
-	if (ref->index < vol->set.nr_nodes)
-		return vol;
-	NL_SET_ERR_MSG_ATTR_FMT(info->extack, tb[DST_A_NODE_INDEX],
-				"volume %s has no node %u, its nodes are 0 to %u",
-				vol->set.client.name, ref->index, vol->set.nr_nodes - 1);
-	dstb_netlink_put_volume(vol);
-	return ERR_PTR(-ENOENT);
+	return dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 }
 
 /* A command for a node. It runs in a worker, because it may wait for a disk that hangs. */
 struct node_job {
 	refcount_t refs; /* one for the worker, one for the waiting handler */
 	struct dstb_volume *vol;
-	struct dstb_node_ref ref;
-	int (*change)(struct dstb_volume *vol, struct dstb_node_ref ref,
+	u32 number;
+	int (*change)(struct dstb_volume *vol, u32 number,
 		      struct netlink_ext_ack *extack);
 	struct dstb_node_config cfg; /* for a replace: the new disk */
 	enum dstb_accept accept; /* for a replace */
@@ -199,11 +188,11 @@ static void job_fn(void *arg)
 	struct node_job *job = arg;
 
 	if (job->change)
-		job->err = job->change(job->vol, job->ref, &job->extack);
+		job->err = job->change(job->vol, job->number, &job->extack);
 	else if (job->cmd == DST_CMD_NODE_REMOVE)
-		job->err = dstb_node_remove(job->vol, job->ref, &job->effect, &job->extack);
+		job->err = dstb_node_remove(job->vol, job->number, &job->effect, &job->extack);
 	else
-		job->err = dstb_node_replace(job->vol, job->ref, &job->cfg, job->accept,
+		job->err = dstb_node_replace(job->vol, job->number, &job->cfg, job->accept,
 					     &job->effect, &job->extack);
 	dstb_netlink_put_volume(job->vol);
 	job_put(job);
@@ -218,7 +207,7 @@ static enum dstb_accept parse_accept(struct nlattr **attrs)
 
 /* A NULL @change replaces or removes. The job holds the volume, and outlives a killed caller. */
 static int run_job(struct genl_info *info,
-		   int (*change)(struct dstb_volume *vol, struct dstb_node_ref ref,
+		   int (*change)(struct dstb_volume *vol, u32 number,
 				 struct netlink_ext_ack *extack))
 {
 	struct node_job *job = kzalloc(sizeof(*job), GFP_KERNEL);
@@ -228,13 +217,13 @@ static int run_job(struct genl_info *info,
 
 	if (!job)
 		return -ENOMEM;
-	job->vol = get_node(info, replace ? PLACE : 0, tb, &job->ref, &job->cfg);
+	job->vol = get_node(info, replace ? PLACE : 0, tb, &job->number, &job->cfg);
 	if (IS_ERR(job->vol)) {
 		err = PTR_ERR(job->vol);
 		kfree(job);
 		return err;
 	}
-	err = replace ? dstb_node_lookup_dev(&job->cfg, job->ref.index, info->extack) : 0;
+	err = replace ? dstb_node_lookup_dev(&job->cfg, job->number, info->extack) : 0;
 	if (err) {
 		dstb_netlink_put_volume(job->vol);
 		kfree(job);
@@ -289,23 +278,23 @@ int dstb_nl_node_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct dstb_effect effect = { .dry_run = info->attrs[DST_A_VOLUME_DRY_RUN] };
 	struct nlattr *tb[DST_A_NODE_MAX + 1];
-	struct dstb_node_ref ref;
+	u32 number;
 	struct dstb_volume *vol;
 	u32 zone;
 	int err;
 
-	vol = get_node(info, SETTINGS, tb, &ref, NULL);
+	vol = get_node(info, SETTINGS, tb, &number, NULL);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
 	zone = dstb_netlink_u32(tb[DST_A_NODE_ZONE], 0);
-	err = dstb_node_configure(vol, ref, tb[DST_A_NODE_ZONE] ? &zone : NULL,
+	err = dstb_node_configure(vol, number, tb[DST_A_NODE_ZONE] ? &zone : NULL,
 				  dstb_netlink_u32(tb[DST_A_NODE_WEIGHT], 0), &effect,
 				  info->extack);
 	dstb_netlink_put_volume(vol);
 	return err ?: dstb_netlink_reply_effect(info, &effect);
 }
 
-static int put_added(struct sk_buff *skb, const struct dstb_volume *vol, u32 index, u64 to_copy)
+static int put_added(struct sk_buff *skb, const struct dstb_volume *vol, u32 number, u64 to_copy)
 {
 	struct nlattr *nest;
 
@@ -313,7 +302,7 @@ static int put_added(struct sk_buff *skb, const struct dstb_volume *vol, u32 ind
 	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_TO_COPY, to_copy))
 		return -EMSGSIZE;
 	nest = nla_nest_start(skb, DST_A_VOLUME_NODE);
-	if (!nest || nla_put_u32(skb, DST_A_NODE_INDEX, index))
+	if (!nest || nla_put_u32(skb, DST_A_NODE_INDEX, number))
 		return -EMSGSIZE;
 	nla_nest_end(skb, nest);
 	return 0;
@@ -327,7 +316,7 @@ int dstb_nl_node_add_doit(struct sk_buff *skb, struct genl_info *info)
 	struct nlattr *tb[DST_A_NODE_MAX + 1];
 	struct dstb_volume *vol;
 	struct sk_buff *reply;
-	u32 index = 0;
+	u32 number = 0;
 	int err;
 
 	if (!cfg)
@@ -341,8 +330,8 @@ int dstb_nl_node_add_doit(struct sk_buff *skb, struct genl_info *info)
 		return PTR_ERR(vol);
 	/* The command must not fail once the node is added, so the reply is allocated first. */
 	reply = dstb_netlink_reply_new(info);
-	err = reply ? dstb_node_add(vol, cfg, overwrite, &index, &effect, info->extack) : -ENOMEM;
-	dstb_netlink_reply_end(reply, info, err ?: put_added(reply, vol, index, effect.to_copy));
+	err = reply ? dstb_node_add(vol, cfg, overwrite, &number, &effect, info->extack) : -ENOMEM;
+	dstb_netlink_reply_end(reply, info, err ?: put_added(reply, vol, number, effect.to_copy));
 	dstb_netlink_put_volume(vol);
 	return err;
 }
@@ -470,7 +459,7 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 {
 	struct nlattr *nest = nla_nest_start(skb, DST_A_VOLUME_NODE);
 
-	if (!nest || nla_put_u32(skb, DST_A_NODE_INDEX, node->index) || put_state(skb, node) ||
+	if (!nest || nla_put_u32(skb, DST_A_NODE_INDEX, node->number) || put_state(skb, node) ||
 	    nla_put_string(skb, DST_A_NODE_VOLUME, node->set->client.name) ||
 	    nla_put_u32(skb, DST_A_NODE_WEIGHT, READ_ONCE(node->config.weight)) ||
 	    nla_put_u32(skb, DST_A_NODE_ZONE, READ_ONCE(node->config.zone)) ||

@@ -13,6 +13,7 @@
 struct reading {
 	struct dstb_meter spare;
 	struct dstb_counts counts;
+	u32 number;	/* of the node */
 };
 
 static int put_op(struct sk_buff *skb, enum dst_io_op op, const struct dstb_op_counts *counts)
@@ -46,22 +47,22 @@ static bool read_part(struct dstb_volume *vol, u32 part, struct reading *reading
 	node = part ? dstb_nodes_at(&vol->set, part - 1) : NULL;
 	if (part && !node)
 		return false;
+	reading->number = node ? node->number : 0;
 	dstb_meter_read(node ? &node->stats.meter : &vol->path.meter, &reading->spare,
 			&reading->counts);
 	return true;
 }
 
-static int put_part(struct sk_buff *skb, const char *name, u32 part,
-		    const struct dstb_counts *counts)
+static int put_part(struct sk_buff *skb, const char *name, u32 part, const struct reading *reading)
 {
 	int err = nla_put_string(skb, DST_A_STATS_VOLUME, name) ?:
 		  nla_put_u64_64bit(skb, DST_A_STATS_TIME_NS, ktime_get_ns(), 0);
 	u32 op;
 
 	if (!err && part)
-		err = nla_put_u32(skb, DST_A_STATS_NODE, part - 1);
+		err = nla_put_u32(skb, DST_A_STATS_NODE, reading->number);
 	for (op = 0; !err && op < DSTB_METER_OPS; op++)
-		err = put_op(skb, op, &counts->ops[op]);
+		err = put_op(skb, op, &reading->counts.ops[op]);
 	return err;
 }
 
@@ -78,7 +79,7 @@ static int put_parts(struct sk_buff *skb, struct netlink_callback *cb, struct ds
 		if (!read_part(vol, ctx->part, reading))
 			return 0;
 		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_STATS_GET);
-		full = !head || put_part(skb, vol->set.client.name, ctx->part, &reading->counts);
+		full = !head || put_part(skb, vol->set.client.name, ctx->part, reading);
 		if (dstb_netlink_dump_end(skb, head, full))
 			return -EMSGSIZE;
 	}
@@ -98,11 +99,12 @@ static int put_raw_parts(struct sk_buff *skb, struct netlink_callback *cb,
 	if (!att->proxy)
 		return 0;
 	ctx->found = true;
+	reading->number = 0;
 	dstb_meter_read(&att->proxy->node->stats.meter, &reading->spare,
 			&reading->counts);
 	for (; ctx->part < 2; ctx->part++) {
 		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_STATS_GET);
-		full = !head || put_part(skb, att->client.name, ctx->part, &reading->counts);
+		full = !head || put_part(skb, att->client.name, ctx->part, reading);
 		if (dstb_netlink_dump_end(skb, head, full))
 			return -EMSGSIZE;
 	}

@@ -112,6 +112,7 @@ static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *n
 				  (node->unwritable ? DST_DISK_NODE_UNWRITABLE : 0) |
 				  (node->async ? DST_DISK_NODE_ASYNC : 0));
 	disk->outdated = cpu_to_le32(node->outdated);
+	disk->number = cpu_to_le16(node->number);
 	disk->location = node->location;
 }
 
@@ -213,6 +214,7 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	memcpy(disk->node, super->node, sizeof(disk->node));
 	put_name(disk->name, super->name, sizeof(disk->name));
 	disk->index = cpu_to_le32(super->index);
+	disk->next_number = cpu_to_le64(super->next_number);
 	disk->nr_params = cpu_to_le32(super->nr_params);
 	disk->scrub.time = cpu_to_le64(super->scrub.time);
 	disk->scrub.differing = cpu_to_le64(super->scrub.differing);
@@ -293,6 +295,8 @@ static const char *check_unused(const struct dst_disk_super *disk)
 		return "unknown flag";
 	if (le32_to_cpu(disk->votes_gone) > most_before)
 		return "votes out of bounds";
+	if (le64_to_cpu(disk->next_number) >= DST_DISK_MAX_NODES)
+		return "number of a node out of bounds";
 	if (!is_zero(&disk->params[nr_params],
 		     (DST_DISK_MAX_PARAMS - nr_params) * sizeof(disk->params[0])))
 		return "unused parameter not zero";
@@ -317,8 +321,8 @@ static const char *check_unused(const struct dst_disk_super *disk)
 			return "votes out of bounds";
 		if (le16_to_cpu(node->machine) > DST_DISK_MAX_NODES)
 			return "machine of a node out of bounds";
-		if (node->reserved)
-			return "reserved field not zero";
+		if (le16_to_cpu(node->number) >= DST_DISK_MAX_NODES)
+			return "number of a node out of bounds";
 	}
 	return NULL;
 }
@@ -330,6 +334,7 @@ static void get_node(struct dstb_super_node *node, const struct dst_disk_node *d
 	node->weight = le32_to_cpu(disk->weight);
 	node->zone = le32_to_cpu(disk->zone);
 	node->outdated = le32_to_cpu(disk->outdated);
+	node->number = le16_to_cpu(disk->number);
 	node->blank = le16_to_cpu(disk->flags) & DST_DISK_NODE_BLANK;
 	node->leaving = le16_to_cpu(disk->flags) & DST_DISK_NODE_LEAVING;
 	node->excused = le16_to_cpu(disk->flags) & DST_DISK_NODE_EXCUSED;
@@ -433,6 +438,7 @@ static void get_super(struct dstb_super *super, const struct dst_disk_super *dis
 	memcpy(super->node, disk->node, sizeof(super->node));
 	memcpy(super->name, disk->name, sizeof(super->name));
 	super->index = le32_to_cpu(disk->index);
+	super->next_number = le64_to_cpu(disk->next_number);
 	super->nr_params = le32_to_cpu(disk->nr_params);
 	memcpy(super->policy, disk->policy, sizeof(super->policy));
 	super->scrub.time = le64_to_cpu(disk->scrub.time);
@@ -575,9 +581,12 @@ static const char *check_nodes(const struct dstb_super *super)
 
 		if (is_zero(node->uuid, sizeof(node->uuid)))
 			return "a node without uuid";
-		for (k = 0; k < i; k++)
+		for (k = 0; k < i; k++) {
 			if (dstb_disk_id(node->uuid) == dstb_disk_id(super->nodes[k].uuid))
 				return "duplicate node uuid";
+			if (node->number == super->nodes[k].number)
+				return "duplicate node number";
+		}
 		if (!node->weight || node->weight > MAX_WEIGHT)
 			return "weight of a node out of bounds";
 		if (!is_location(&node->location))

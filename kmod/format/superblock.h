@@ -14,6 +14,7 @@ struct dstb_super_node {
 	u32 weight;
 	u32 zone;
 	u32 outdated;			/* see struct dst_disk_node */
+	u8 number;			/* likewise */
 	bool blank;			/* DST_DISK_NODE_BLANK */
 	bool leaving;			/* DST_DISK_NODE_LEAVING */
 	bool async;			/* DST_DISK_NODE_ASYNC */
@@ -70,12 +71,19 @@ struct dstb_super {
 	char primary_host[DST_DISK_HOST];
 	struct dst_disk_location primary_at;
 	u32 successor;
+	u8 next_number;
 	struct dstb_scrub_result scrub;
 	struct dstb_super_param params[DST_DISK_MAX_PARAMS];
 	struct dstb_super_node nodes[DST_DISK_MAX_NODES];
 	u32 nr_lost;
 	struct dstb_super_lost lost[DST_DISK_MAX_LOST];
 };
+
+/* Returns the number of the node whose disk has this superblock. */
+static inline u32 dstb_super_number(const struct dstb_super *super)
+{
+	return super->nodes[super->index].number;
+}
 
 enum dstb_disk_state {
 	DSTB_DISK_VALID,	/* the disk has a valid superblock */

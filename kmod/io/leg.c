@@ -97,7 +97,7 @@ void dstb_io_leg_end(struct dstb_leg *leg, blk_status_t status)
 	struct dstb_io *io = dstb_leg_io(leg);
 
 	dstb_node_leg_ended(leg, status);
-	trace_dstb_leg_end(io->path->set->client.name, leg->node->index, (__force u32)io->req.op,
+	trace_dstb_leg_end(io->path->set->client.name, leg->node->number, (__force u32)io->req.op,
 			   leg->sector, io->req.nr_sectors, blk_status_to_errno(status));
 	if (unlikely(!status && is_stale(leg))) {
 		/* Repeat the read on a node that has the data now. */

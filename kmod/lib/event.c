@@ -21,7 +21,7 @@ struct event {
 	u32 kind; /* enum dst_event_kind */
 	const char *name;
 	const uuid_t *uuid; /* of the volume, or NULL */
-	u32 node; /* index of the node, for DST_EVENT_KIND_NODE */
+	u32 node; /* number of the node, for DST_EVENT_KIND_NODE */
 	const char *old;
 	const char *new;
 	const char *reason;
@@ -116,7 +116,7 @@ void dstb_event_volume(const struct dstb_client *client, const char *old, const 
 /**
  * dstb_event_node() - report a new state of a node
  * @client:	its volume
- * @node:	its index
+ * @node:	its number
  * @old:	its state before, NULL for a new one
  * @new:	its state now
  * @reason:	text for the operator, or NULL

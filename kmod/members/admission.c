@@ -267,7 +267,7 @@ static void fence(struct dstb_node *node, const struct dstb_label *theirs, bool 
 
 	scnprintf(reason, sizeof(reason),
 		  "another machine has written to node %u (generation %llu, expected %llu)",
-		  node->index, theirs->record.gen.index,
+		  node->number, theirs->record.gen.index,
 		  READ_ONCE(dstb_members_of(node->set)->generation));
 	dstb_member_fence(dstb_members_of(node->set), theirs, forked ? HAS_SUCCESSOR : reason);
 }
@@ -345,12 +345,13 @@ static void admit_valid(struct admission *a, struct dstb_super *theirs)
 	struct dstb_node *node = a->node;
 	struct dstb_node_set *set = node->set;
 	bool is_member, is_this;
-	u32 i;
+	u32 number, i;
 
 	spin_lock_irq(&set->lock);
 	i = dstb_record_find(&set->core->record, theirs->label.id);
 	is_member = i < set->nr_nodes;
 	is_this = i == node->index;
+	number = is_member ? set->nodes[i]->number : 0;
 	spin_unlock_irq(&set->lock);
 	if (memcmp(theirs->volume, &set->client.uuid, sizeof(theirs->volume)))
 		reject(node, DST_REJECTION_WRONG_DISK, "belongs to volume %s, not to this one",
@@ -358,7 +359,8 @@ static void admit_valid(struct admission *a, struct dstb_super *theirs)
 	else if (!is_member)
 		reject(node, DST_REJECTION_NOT_BLANK, "the disk is no longer part of this volume");
 	else if (!is_this)
-		reject(node, DST_REJECTION_WRONG_DISK, "the disk is node %u of this volume", i);
+		reject(node, DST_REJECTION_WRONG_DISK, "the disk is node %u of this volume",
+		       number);
 	else
 		admit_member(a, theirs);
 }

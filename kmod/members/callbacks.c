@@ -171,7 +171,7 @@ bool dstb_recovery_arbitrate(struct dstb_node *node, u64 theirs)
 	if (!dstb_ask_arbitrate(&members->set->binding, &question))
 		return false;
 	pr_warn("volume %s: split brain on node %u (generation %llu, the volume has %llu): policy '%s' discards the data of the node\n",
-		members->set->client.name, question.node, theirs, question.ours,
+		members->set->client.name, node->number, theirs, question.ours,
 		members->set->binding.draft->policy);
 	return true;
 }

@@ -377,7 +377,8 @@ static int check_started(struct dstb_members *members, struct netlink_ext_ack *e
 		if (!dstb_node_in_sync(set->nodes[i]) || READ_ONCE(set->nodes[i]->ready))
 			continue;
 		dstb_events_last_trouble(&set->nodes[i]->events, reason);
-		return dstb_error(extack, -EIO, "node %u failed: %s", i, reason);
+		return dstb_error(extack, -EIO, "node %u failed: %s", set->nodes[i]->number,
+				  reason);
 	}
 	return 0;
 }

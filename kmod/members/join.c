@@ -342,7 +342,8 @@ void dstb_join_explain(struct dstb_node *node)
 	better = dstb_core_awaited(set->core, node->index);
 	if (dstb_node_in_sync(node) && better < set->nr_nodes)
 		scnprintf(reason, sizeof(reason),
-			  "lost its write cache; waiting for node %u, which has that data", better);
+			  "lost its write cache; waiting for node %u, which has that data",
+			  set->nodes[better]->number);
 	else if (set->core->phase != DSTB_COMMITTED)
 		strscpy(reason, "connected; waiting for a quorum");
 	else if (!dstb_node_in_sync(node) && !dstb_core_has_source(set->core, node->index))

@@ -528,5 +528,6 @@ int dstb_life_retire(struct dstb_node *node, struct netlink_ext_ack *extack)
 		if (dstb_node_wait_given_up(node, msecs_to_jiffies(2 * DST_WIRE_DEAD_MS)))
 			return 0;
 	}
-	return dstb_error(extack, -EBUSY, "node %u is the last one that has all data", node->index);
+	return dstb_error(extack, -EBUSY, "node %u is the last one that has all data",
+			  node->number);
 }

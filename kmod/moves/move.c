@@ -74,11 +74,11 @@ static int write_run(struct dstb_copier *copier, const struct dstb_move *m,
 	atomic64_inc(&node->stats.errors);
 	WRITE_ONCE(node->sync.shunned, jiffies | 1);
 	if (err == -ENOSPC)
-		dstb_moves_explain(m->moves, "node %u: " DSTB_NO_SPACE, to->node);
+		dstb_moves_explain(m->moves, "node %u: " DSTB_NO_SPACE, node->number);
 	else
 		dstb_moves_explain(m->moves,
 				   "node %u can't store extent %u (error %d). Its disk is bad, or has no space left",
-				   to->node, m->s->extent, -err);
+				   node->number, m->s->extent, -err);
 	return -EAGAIN;
 }
 

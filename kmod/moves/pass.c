@@ -269,7 +269,7 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 	dstb_plan_release(batch->plan, &s->to, from);
 	if (dstb_node_is_full(set->nodes[obstacle])) {
 		moves->pass->waits = true;
-		dstb_moves_explain(moves, "node %u: " DSTB_NO_SPACE, obstacle);
+		dstb_moves_explain(moves, "node %u: " DSTB_NO_SPACE, set->nodes[obstacle]->number);
 		return false;
 	}
 	/* Only the operator's pass waits. Another one follows in a minute. */
@@ -280,7 +280,8 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 	moves->pass->waits = true;
 	if (dstb_node_trails(set->nodes[obstacle]))
 		WRITE_ONCE(set->nodes[obstacle]->trail.holds_pass, true);
-	dstb_moves_explain(moves, "extents wait until node %u is in sync%s", obstacle,
+	dstb_moves_explain(moves, "extents wait until node %u is in sync%s",
+			   set->nodes[obstacle]->number,
 			   dstb_node_is_async_copy(set->nodes[obstacle]) ?
 			   ". It is asynchronous; with sites, set sync=1 for now" : "");
 	return false;

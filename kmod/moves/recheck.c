@@ -133,7 +133,7 @@ static void test_room(struct dstb_moves *moves, struct dstb_node *node)
 
 	if (err == -ENOSPC || err == -ENOLINK || err == -EAGAIN || !dstb_room_found(node, &place))
 		return;
-	pr_info("volume %s: node %u has room again\n", node->set->client.name, node->index);
+	pr_info("volume %s: node %u has room again\n", node->set->client.name, node->number);
 	dstb_nodes_kick_commit(node->set);
 	dstb_write_intent_kick(moves->members->wi);
 }

@@ -56,7 +56,8 @@ static bool same_twice(const struct dstb_node *node, struct netlink_ext_ack *ext
 			!strcmp(other->config.path, node->config.path);
 		if (twice)
 			dstb_set_error_msg(extack, "nodes %u and %u are the same export, '%s'",
-					   min(i, node->index), max(i, node->index),
+					   min(other->number, node->number),
+					   max(other->number, node->number),
 					   export_name(node));
 	}
 	rcu_read_unlock();

@@ -30,29 +30,30 @@ static int same_twice(const struct dstb_node *node, dev_t dev, struct netlink_ex
 		if (other == node || !bdev || bdev->bd_dev != dev)
 			continue;
 		err = dstb_error(extack, -EEXIST, "nodes %u and %u are the same device, %s",
-				 min(i, node->index), max(i, node->index), node->config.path);
+				 min(other->number, node->number),
+				 max(other->number, node->number), node->config.path);
 	}
 	rcu_read_unlock();
 	return err;
 }
 
-static int open_error(const char *path, u32 index, int err, struct netlink_ext_ack *extack)
+static int open_error(const char *path, u32 number, int err, struct netlink_ext_ack *extack)
 {
 	switch (err) {
 	case -ENOENT:
 	case -ENXIO:
 	case -ENODEV:
-		return dstb_error(extack, err, "node %u: %s does not exist", index, path);
+		return dstb_error(extack, err, "node %u: %s does not exist", number, path);
 	case -ENOTBLK:
-		return dstb_error(extack, err, "node %u: %s is not a block device", index, path);
+		return dstb_error(extack, err, "node %u: %s is not a block device", number, path);
 	case -EBUSY:
-		return dstb_error(extack, err, "node %u: %s is busy: something else uses it", index,
-				  path);
+		return dstb_error(extack, err, "node %u: %s is busy: something else uses it",
+				  number, path);
 	case -EACCES:
 	case -EROFS:
-		return dstb_error(extack, err, "node %u: %s is read-only", index, path);
+		return dstb_error(extack, err, "node %u: %s is read-only", number, path);
 	default:
-		return dstb_error(extack, err, "node %u: can't open %s (error %d)", index, path,
+		return dstb_error(extack, err, "node %u: can't open %s (error %d)", number, path,
 				  -err);
 	}
 }
@@ -60,21 +61,21 @@ static int open_error(const char *path, u32 index, int err, struct netlink_ext_a
 /**
  * dstb_node_lookup_dev() - look up the path of a local disk in the mounts of the calling process
  * @cfg:	the location of a node; gets the device number if it is a local disk
- * @index:	of the node, for the error message
+ * @number:	of the node, for the error message
  * @extack:	gets the error message
  *
  * The worker that opens the disk later may see other mounts.
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack)
+int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 number, struct netlink_ext_ack *extack)
 {
 	int err;
 
 	if (cfg->path[0] != '/')
 		return 0;
 	err = lookup_bdev(cfg->path, &cfg->dev);
-	return err ? open_error(cfg->path, index, err, extack) : 0;
+	return err ? open_error(cfg->path, number, err, extack) : 0;
 }
 
 /* Returns the device that the path of a local disk leads to now, or 0. May sleep. */
@@ -254,7 +255,7 @@ static int check_hangs(const struct dstb_node *node, dev_t dev, struct netlink_e
 	if (!dstb_disk_hangs(dev))
 		return 0;
 	return dstb_error(extack, -ETIMEDOUT,
-			  "node %u: %s is busy: it has not ended earlier requests", node->index,
+			  "node %u: %s is busy: it has not ended earlier requests", node->number,
 			  node->config.path);
 }
 
@@ -293,18 +294,18 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 			return err;
 	}
 	if (IS_ERR(file))
-		return open_error(node->config.path, node->index, PTR_ERR(file), extack);
+		return open_error(node->config.path, node->number, PTR_ERR(file), extack);
 	node->local.file = file;
 	node->local.bdev = file_bdev(file);
 	dstb_node_bdev_track(node);
 	/* The disk may still be claimed by a freed node that had the address of this one. */
 	if (dstb_disk_hangs(node->local.dev)) {
 		local_close(node);
-		return open_error(node->config.path, node->index, -EBUSY, extack);
+		return open_error(node->config.path, node->number, -EBUSY, extack);
 	}
 	if (bdev_is_zoned(node->local.bdev)) {
 		dstb_set_error_msg(extack, "node %u: %s is a zoned device, which can't be a node",
-				   node->index, node->config.path);
+				   node->number, node->config.path);
 		local_close(node);
 		return -EOPNOTSUPP;
 	}

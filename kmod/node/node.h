@@ -382,7 +382,8 @@ struct dstb_pending {
 /**
  * struct dstb_node - a member of a volume
  * @set:	the nodes of its volume
- * @index:	its position in set->nodes
+ * @index:	its position in set->nodes. It changes with the table, so the operator never sees it
+ * @number:	names it in commands and messages. Until an election: its place in the command
  * @ops:	its kind
  * @session:	the session of a remote node; RCU-protected
  * @config:	its location and settings
@@ -416,6 +417,7 @@ struct dstb_pending {
 struct dstb_node {
 	struct dstb_node_set *set;
 	u32 index;
+	u32 number;
 	const struct dstb_node_ops *ops;
 	struct dstb_session __rcu *session;
 	struct dstb_node_config config;
@@ -763,7 +765,7 @@ bool dstb_unsettled_has(struct dstb_node *node, u64 sector);
 bool dstb_unsettled_prune(struct dstb_node *node, u64 settled);
 
 /* local.c */
-int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack);
+int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 number, struct netlink_ext_ack *extack);
 void dstb_node_bdev_oldest(const struct dstb_node *node, struct dstb_oldest *oldest);
 void dstb_node_bdev_abandon(struct dstb_node *node, bool outdated);
 void dstb_node_bdev_drain(struct dstb_node *node);
@@ -778,6 +780,7 @@ void dstb_node_bdev_init(struct dstb_node *node);
 
 /* open.c */
 const struct dstb_node_ops *dstb_node_ops_of(const struct dstb_node_config *cfg);
+struct dstb_node *dstb_nodes_find(const struct dstb_node_set *set, u32 number);
 struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 				  const struct dstb_node_config *cfg);
 int dstb_node_open(struct dstb_node *node, enum dstb_open_mode mode,

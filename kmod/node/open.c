@@ -11,13 +11,13 @@ static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
 	if (node->disk.size < DSTB_MIN_SECTORS)
 		return dstb_error(extack, -ENOSPC,
 				  "node %u is too small: %llu bytes, at least %llu are needed",
-				  node->index, (u64)node->disk.size << 9,
+				  node->number, (u64)node->disk.size << 9,
 				  (u64)DSTB_MIN_SECTORS << 9);
 	if (node->disk.size > DSTB_MAX_SECTORS)
 		return dstb_error(extack, -EFBIG, "node %u has %llu sectors, the maximum is %llu",
-				  node->index, node->disk.size, DSTB_MAX_SECTORS);
+				  node->number, node->disk.size, DSTB_MAX_SECTORS);
 	if (node->disk.read_only && !dstb_node_is_inspected(node))
-		return dstb_error(extack, -EROFS, "node %u is read-only", node->index);
+		return dstb_error(extack, -EROFS, "node %u is read-only", node->number);
 	return 0;
 }
 
@@ -32,6 +32,17 @@ const struct dstb_node_ops *dstb_node_ops_of(const struct dstb_node_config *cfg)
 	if (str_has_prefix(cfg->path, DSTB_PATH_EXPORT))
 		return &dstb_node_export_ops;
 	return cfg->path[0] ? &dstb_node_local_ops : &dstb_node_remote_ops;
+}
+
+/* Returns the node with this number, or NULL. The table can't change, or the caller holds RCU. */
+struct dstb_node *dstb_nodes_find(const struct dstb_node_set *set, u32 number)
+{
+	struct dstb_node *node;
+	u32 i;
+
+	for (i = 0; (node = dstb_nodes_at(set, i)) && node->number != number; i++)
+		;
+	return node;
 }
 
 /**
@@ -52,6 +63,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 		return NULL;
 	node->set = set;
 	node->index = index;
+	node->number = index;
 	node->config = *cfg;
 	if (!node->config.weight)
 		node->config.weight = 100;

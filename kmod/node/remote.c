@@ -104,8 +104,8 @@ static int remote_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 		if (!other->path[0] && dstb_addr_equal(&other->addr, &node->config.addr) &&
 		    !strcmp(other->export, node->config.export))
 			return dstb_error(extack, -EEXIST,
-					  "nodes %u and %u are the same export, '%s'", i,
-					  node->index, node->config.export);
+					  "nodes %u and %u are the same export, '%s'",
+					  set->nodes[i]->number, node->number, node->config.export);
 	}
 	session = open_session(node, extack);
 	if (IS_ERR(session))

@@ -47,7 +47,7 @@ void dstb_room_refused(const struct dstb_leg *leg)
 	spin_unlock_irqrestore(&room->lock, flags);
 	if (news)
 		pr_warn("volume %s: node %u: " DSTB_NO_SPACE "\n", node->set->client.name,
-			node->index);
+			node->number);
 }
 
 /**

@@ -119,7 +119,7 @@ static void narrow(struct dstb_node *node)
 		return;
 	list->suspect.nr_sectors = 0;
 	pr_warn("volume %s: node %u: its disk does not read sector %llu in time\n",
-		node->set->client.name, node->index, step.sector);
+		node->set->client.name, node->number, step.sector);
 	block->span = step;
 	block->silent = list->silent;
 	list_add(&no_free_ptr(block)->list, &list->bad);

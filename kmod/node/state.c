@@ -55,15 +55,15 @@ void dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 	spin_unlock_irq(&node->lock);
 	if (state == old)
 		return;
-	trace_dstb_node_state(node->set->client.name, node->index, old, state);
+	trace_dstb_node_state(node->set->client.name, node->number, old, state);
 	if (state == DST_NODE_STATE_FAILED || state == DST_NODE_STATE_RECONNECTING ||
 	    state == DST_NODE_STATE_OUTDATED || state == DST_NODE_STATE_REJECTED)
-		pr_warn("volume %s: node %u %s: %s\n", node->set->client.name, node->index,
+		pr_warn("volume %s: node %u %s: %s\n", node->set->client.name, node->number,
 			state_names[state], reason);
 	else if (READ_ONCE(node->set->started) && state != DST_NODE_STATE_CONNECTING)
-		pr_info("volume %s: node %u %s%s%s\n", node->set->client.name, node->index,
+		pr_info("volume %s: node %u %s%s%s\n", node->set->client.name, node->number,
 			state_names[state], *reason ? ": " : "", reason);
-	dstb_event_node(&node->set->client, node->index, state_names[old], state_names[state],
+	dstb_event_node(&node->set->client, node->number, state_names[old], state_names[state],
 			reason);
 	node->set->ops->changed(node->set);
 }

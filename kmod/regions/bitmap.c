@@ -100,7 +100,7 @@ static int read_sectors(struct dstb_write_intent *wi, const struct reader *reade
 	for (i = 0; i < nr; i++) {
 		if (!dstb_disk_bits_decode(&reader->buf[i], first + i, words)) {
 			pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap is damaged: its regions are marked dirty\n",
-					    wi->set->client.name, node->index, first + i);
+					    wi->set->client.name, node->number, first + i);
 			memset(words, 0xff, sizeof(words));
 		}
 		bitmap_from_arr64(to + i * SECTOR_LONGS, words, DST_DISK_BITS);
@@ -126,7 +126,7 @@ static int read_blocks(struct dstb_write_intent *wi, const struct reader *reader
 		if (!is_disk_error(err))
 			return err;
 		pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap can't be read: its regions are marked dirty\n",
-				    wi->set->client.name, reader->node->index, sector + i);
+				    wi->set->client.name, reader->node->number, sector + i);
 		bitmap_fill(bits + i * SECTOR_LONGS, unit * DST_DISK_BITS);
 	}
 	return 0;

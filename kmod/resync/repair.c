@@ -253,7 +253,8 @@ static int read_damaged(struct damage *d, void *buf)
 	sync->status.repaired++;
 	spin_unlock_irq(&sync->lock);
 	pr_info_ratelimited("volume %s: node %u: %u sectors at sector %llu were repaired from another copy\n",
-			    sync->set->client.name, d->place->legs[d->leg].node, d->repaired,
+			    sync->set->client.name,
+			    sync->set->nodes[d->place->legs[d->leg].node]->number, d->repaired,
 			    dstb_sector_of(&sync->set->map.geo, d->sector));
 	return err;
 }

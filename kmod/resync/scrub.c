@@ -151,7 +151,7 @@ static int judge_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
 	pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu %s wrong on node %u\n",
 			    sync->set->client.name, nr,
 			    dstb_sector_of(&sync->set->map.geo, run->sector + first),
-			    repair ? "were" : "are", node->index);
+			    repair ? "were" : "are", node->number);
 	return 0;
 }
 

@@ -148,7 +148,7 @@ struct dst_disk_location {
  * @votes:	in parts of DST_DISK_VOTE
  * @votes_before: the same before a change that may not be committed yet; else 0
  * @machine:	1..DST_DISK_MAX_NODES, and the same for all nodes of one machine; 0: not known
- * @reserved:	0
+ * @number:	by which the operator knows it; unique, and below DST_DISK_MAX_NODES
  * @location:	where the primary has last found it
  */
 struct dst_disk_node {
@@ -164,7 +164,7 @@ struct dst_disk_node {
 	__le16 votes;
 	__le16 votes_before;
 	__le16 machine;
-	__le16 reserved;
+	__le16 number;
 	struct dst_disk_location location;
 } __attribute__((packed));
 
@@ -373,6 +373,7 @@ enum dst_setting {
  * @primary:	who has made this record
  * @scrub:	only for the operator; no rule of recovery uses it
  * @later:	a later fork than this disk has, which was seen since it stored its record
+ * @next_number: a new node gets the first free number from here on; below DST_DISK_MAX_NODES
  * @settings:	by enum dst_setting; the rest is 0
  * @nodes:	the nodes of the layout, then the witnesses
  */
@@ -411,6 +412,7 @@ struct dst_disk_super {
 	struct dst_disk_primary primary;
 	struct dst_disk_scrub scrub;
 	struct dst_disk_seen_fork later;
+	__le64 next_number;
 	__le64 settings[DST_DISK_MAX_SETTINGS];
 	struct dst_disk_node nodes[];
 } __attribute__((packed, aligned(8)));

@@ -78,20 +78,35 @@ static int check_no_waiting(const struct change *c)
 			continue;
 		return dstb_error(c->extack, -EAGAIN,
 				  "node %u is %s, and requests wait for it. Try again when it is in-sync or outdated",
-				  i, dstb_node_state_name(READ_ONCE(node->state)));
+				  node->number, dstb_node_state_name(READ_ONCE(node->state)));
 	}
 	return 0;
 }
 
 /* ---- switching the table ---- */
 
+/* Numbers go round, so that a late command or an old graph does not meet another node. */
+static u32 free_number(const struct dstb_volume *vol)
+{
+	u32 number = vol->members.super->next_number, i;
+
+	for (i = 0; i < DSTB_MAX_NODES && dstb_nodes_find(&vol->set, number); i++)
+		number = (number + 1) % DSTB_MAX_NODES;
+	return number;
+}
+
 static void table_add(struct change *c)
 {
 	struct dstb_volume *vol = c->vol;
 	struct dstb_super *super = vol->members.super;
 	struct dstb_super_node *entry = &super->nodes[c->index];
-	u32 i;
+	u32 number = free_number(vol), i;
 
+	super->next_number = (number + 1) % DSTB_MAX_NODES;
+	if (c->predecessor != DSTB_NO_NODE) {
+		WRITE_ONCE(vol->set.nodes[c->predecessor]->number, number);
+		super->nodes[c->predecessor].number = number;
+	}
 	for (i = vol->set.nr_nodes; i > c->index; i--) {
 		WRITE_ONCE(vol->set.nodes[i], vol->set.nodes[i - 1]);
 		WRITE_ONCE(vol->set.nodes[i]->index, i);
@@ -128,7 +143,6 @@ static void change_table(struct change *c)
 {
 	struct dstb_volume *vol = c->vol;
 
-	WRITE_ONCE(vol->table, vol->table + 1);
 	spin_lock_irq(&vol->set.lock);
 	if (c->add)
 		table_add(c);
@@ -298,7 +312,7 @@ static int attach_node(struct change *c)
 		err = inspect_disk(c) ?: switch_over(c);
 	if (err)
 		return err;
-	dstb_event_node(&node->set->client, node->index, NULL,
+	dstb_event_node(&node->set->client, node->number, NULL,
 			dstb_node_state_name(READ_ONCE(node->state)), "added");
 	dstb_meta_call(node->set->meta_wq, admit_fn, c);
 	return 0;
@@ -325,6 +339,8 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
 	node = dstb_node_alloc(&vol->set, c->index, cfg);
 	if (!node)
 		return -ENOMEM;
+	node->number = c->predecessor == DSTB_NO_NODE ? free_number(vol) :
+							vol->set.nodes[c->predecessor]->number;
 	uuid_gen(&node->disk.uuid);
 	node->newcomer = true;
 	c->node = node;
@@ -342,18 +358,16 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
  * @vol:	the volume
  * @cfg:	location, weight and zone of the node, and whether it is a witness
  * @overwrite:	accept a disk that is not blank
- * @index:	gets the index of the node
+ * @number:	gets the number of the node
  * @effect:	of the command
  * @extack:	gets the error message
- *
- * Nodes with data come before witnesses, so the index of a witness may change.
  *
  * Context: process, may sleep.
  * Return: 0 if the node is a member; its resync or a pass starts. After an error nothing changed,
  * except with -EINPROGRESS.
  */
 int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, bool overwrite,
-		  u32 *index, struct dstb_effect *effect, struct netlink_ext_ack *extack)
+		  u32 *number, struct dstb_effect *effect, struct netlink_ext_ack *extack)
 {
 	struct change c = {
 		.vol = vol, .add = true, .overwrite = overwrite, .predecessor = DSTB_NO_NODE,
@@ -363,18 +377,18 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
 
 	if (err)
 		return err;
+	*number = free_number(vol);
 	c.index = cfg->witness ? vol->set.nr_nodes : vol->set.nr_data;
 	err = check_volume(vol, NULL, extack) ?: add_node(&c, cfg);
 	if (!err && !effect->dry_run)
 		err = dstb_commit_check_stored(&vol->set, extack);
 	mutex_unlock(&vol->control_lock);
-	*index = c.index;
 	return err;
 }
 
 /*
- * Adds a node that gets all extents of @old, which is leaving afterwards. It comes right after
- * @old, and so gets its index in the end. The caller holds the control_lock.
+ * Adds a node that gets all extents of @old, which is leaving afterwards. It takes the number of
+ * @old at once, and its index in the end. The caller holds the control_lock.
  */
 int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config *cfg,
 			    bool overwrite, struct dstb_effect *effect,
@@ -390,7 +404,7 @@ int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config
 	if (!new)
 		return -ENOMEM;
 	if (old->config.leaving)
-		return dstb_error(extack, -EALREADY, "node %u is leaving already", old->index);
+		return dstb_error(extack, -EALREADY, "node %u is leaving already", old->number);
 	new->weight = old->config.weight;
 	new->zone = old->config.zone;
 	return check_volume(vol, NULL, extack) ?: add_node(&c, new);
@@ -442,8 +456,8 @@ static void release_node(struct change *c)
 	node->ops->close(node);
 	if (err)
 		pr_warn("volume %s: can't erase the superblock of removed node %u (error %d)\n",
-			c->vol->set.client.name, c->index, -err);
-	dstb_event_node(&node->set->client, node->index,
+			c->vol->set.client.name, c->node->number, -err);
+	dstb_event_node(&node->set->client, node->number,
 			dstb_node_state_name(READ_ONCE(node->state)), "removed",
 			err ? "its superblock could not be erased" : "");
 	synchronize_rcu(); /* for users of dstb_nodes_at() */
@@ -521,7 +535,7 @@ static int check_none_leaving(const struct change *c)
 		if (c->vol->set.nodes[i]->config.leaving)
 			return dstb_error(c->extack, -EBUSY,
 					  "node %u is still leaving. Wait for that, or use 'dstctl volume rebalance %s --cancel'",
-					  i, c->vol->set.client.name);
+					  c->vol->set.nodes[i]->number, c->vol->set.client.name);
 	return 0;
 }
 
@@ -570,7 +584,7 @@ static int check_removal(struct change *c)
 	if (!c->node->config.witness && set->nr_data == 1)
 		return dstb_error(c->extack, -EBUSY,
 				  "node %u is the only one with data. Replace it, or add another node first",
-				  c->index);
+				  c->node->number);
 	err = dstb_node_check_not_heir(c->node, c->extack) ?:
 	      dstb_failover_check_removal(c->vol, c->extack) ?: check_no_waiting(c) ?:
 	      dstb_commit_check_votes(set, c->node, c->extack);
@@ -628,6 +642,7 @@ static bool read_other_copies(struct change *c)
 
 static int begin_removal(struct change *c)
 {
+	c->index = c->node->index;
 	c->unread = !c->r.effect->discard && !read_other_copies(c);
 	return remove_node(c);
 }
@@ -635,30 +650,26 @@ static int begin_removal(struct change *c)
 /**
  * dstb_node_remove() - remove a node from a running volume
  * @vol:	the volume
- * @ref:	the node
+ * @number:	of the node
  * @effect:	of the command
  * @extack:	gets the error message
  *
- * Later nodes move down by one index. If the disk can be reached, its superblock is erased. After a
- * failure the node stays a member. If its extents need other holders, it is only marked as leaving.
+ * If the disk can be reached, its superblock is erased. After a failure the node stays a member.
+ * If its extents need other holders, it is only marked as leaving.
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref, struct dstb_effect *effect,
+int dstb_node_remove(struct dstb_volume *vol, u32 number, struct dstb_effect *effect,
 		     struct netlink_ext_ack *extack)
 {
-	struct change c = { .vol = vol, .index = ref.index, .r = { vol, effect, extack },
-		.extack = extack };
+	struct change c = { .vol = vol, .r = { vol, effect, extack }, .extack = extack };
 	int err = dstb_volume_lock(vol, extack);
 
 	if (err)
 		return err;
-	c.node = dstb_node_of(vol, ref, extack);
+	c.node = dstb_node_of(vol, number, extack);
 	err = PTR_ERR_OR_ZERO(c.node) ?: check_volume(vol, c.node, extack) ?: begin_removal(&c);
-	/* That takes time. A command sent meanwhile for this index must not hit the next node. */
-	if (!err && vol->table != ref.table)
-		WRITE_ONCE(vol->table, vol->table + 1);
 	dstb_relayout_end(&c.r);
 	if (!err && !effect->dry_run)
 		err = dstb_commit_check_stored(&vol->set, extack);
@@ -693,7 +704,7 @@ static void remove_needless(struct dstb_volume *vol)
 	c.node = READ_ONCE(vol->set.client.dead) ? NULL : find_needless(&vol->set);
 	c.index = c.node ? c.node->index : 0;
 	if (c.node && (check_volume(vol, c.node, &extack) ?: remove_node(&c))) {
-		dstb_moves_explain(&vol->moves, "node %u can't be removed yet: %s", c.index,
+		dstb_moves_explain(&vol->moves, "node %u can't be removed yet: %s", c.node->number,
 				   extack._msg ?: "out of memory");
 		/*
 		 * The attempt may have caused commits, which must not start the next one at once.

@@ -42,21 +42,30 @@ static void leave_out(struct assembly *as, struct dstb_candidate *c, const char 
 	c->node->ops->close(c->node);
 }
 
-/* Returns true if each disk that was read has its place in the command as its index. */
+static bool is_numbered_by_place(const struct dstb_super *super, u32 place)
+{
+	u32 i;
+
+	for (i = 0; i < super->label.record.nr; i++)
+		if (super->nodes[i].number != i)
+			return false;
+	return super->index == place;
+}
+
+/* Returns true if each disk that was read has its place in the command as its number. */
 static bool is_in_order(const struct assembly *as)
 {
-	u32 winner = dstb_elect_record(as->labels, as->nr), i;
+	u32 i;
 
 	for (i = 0; i < as->nr; i++)
-		if (as->labels[i] &&
-		    dstb_record_find(&as->labels[winner]->record, as->labels[i]->id) != i)
+		if (as->labels[i] && !is_numbered_by_place(as->all[i].super, i))
 			return false;
 	return true;
 }
 
 /*
  * The error of a node that shows no superblock names it by its place in the command. If that may be
- * the index of another node, this names its disk instead. The result lasts until the next call.
+ * the number of another node, this names its disk instead. The result lasts until the next call.
  */
 static const char *error_of(const struct assembly *as, u32 i)
 {
@@ -269,6 +278,7 @@ static u32 find_whole_copy(const struct assembly *as)
 static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *extack)
 {
 	u32 index = as->election.culprit, whole = find_whole_copy(as);
+	u32 number = as->best->super->nodes[index].number;
 	const char *error = first_error(as);
 	char missing[DSTB_MSG_LEN];
 	time64_t since;
@@ -276,18 +286,18 @@ static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *ext
 	if (as->election.found[index] == DSTB_FOUND_INVALID)
 		scnprintf(missing, sizeof(missing),
 			  "the disk of node %u is an old copy. Assemble with the current disk",
-			  index);
+			  number);
 	else if (error)
-		scnprintf(missing, sizeof(missing), "node %u has the only copy; %s", index, error);
+		scnprintf(missing, sizeof(missing), "node %u has the only copy; %s", number, error);
 	else
 		scnprintf(missing, sizeof(missing),
 			  "node %u is missing, and no other node has its data. Assemble with that node",
-			  index);
+			  number);
 	if (whole == as->best->super->label.record.nr)
 		return dstb_error(extack, -ENODATA, "%s", missing);
 	since = as->best->super->nodes[whole].outdated;
 	return dstb_error(extack, -ESTALE, "%.190s. Node %u is outdated since %ptTs UTC", missing,
-			  whole, &since);
+			  as->best->super->nodes[whole].number, &since);
 }
 
 static bool has_same_map(const struct dstb_super *a, const struct dstb_super *b)
@@ -330,7 +340,8 @@ static int read_map(struct assembly *as, bool owned)
 		return 0;
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->node && c->valid && !c->excluded && has_same_map(c->super, super))
-			leave_out(as, c, "the extent map of node %u is damaged: %s", c->index, why);
+			leave_out(as, c, "the extent map of node %u is damaged: %s",
+				  c->node->number, why);
 	return -ERESTART;
 }
 
@@ -461,6 +472,7 @@ static int build_table(struct assembly *as)
 				return -ENOMEM;
 			vol->set.nodes[i] = node;
 		}
+		node->number = entry->number;
 		node->config.weight = entry->weight;
 		node->config.zone = entry->zone;
 		node->disk.machine = super->label.record.entries[i].machine;
@@ -502,10 +514,11 @@ static int leave_out_unfit(struct assembly *as)
 		if (node->disk.size < dstb_node_min_size(node))
 			leave_out(as, c,
 				  "node %u is too small: %llu bytes, at least %llu are needed",
-				  c->index, (u64)node->disk.size << 9,
+				  c->node->number, (u64)node->disk.size << 9,
 				  dstb_node_min_size(node) << 9);
 		else if (!node->config.witness && node->disk.lim.logical_block_size > block_size)
-			leave_out(as, c, "node %u has larger blocks than the volume", c->index);
+			leave_out(as, c, "node %u has larger blocks than the volume",
+				  c->node->number);
 		if (!c->valid)
 			result = -ERESTART;
 	}
@@ -575,8 +588,8 @@ static int leave_out_failed(struct dstb_volume *vol, const struct dstb_volume_co
 		for (k = 0; k < cfg->nr_nodes; k++) {
 			if (*cfg->left_out[k].why || !is_at(node, &cfg->nodes[k]))
 				continue;
-			scnprintf(cfg->left_out[k].why, DSTB_MSG_LEN, "node %u failed: %s", i,
-				  reason);
+			scnprintf(cfg->left_out[k].why, DSTB_MSG_LEN, "node %u failed: %s",
+				  node->number, reason);
 			pr_warn("volume %s: %s\n", vol->set.client.name, cfg->left_out[k].why);
 			err = -ERESTART;
 		}
@@ -617,7 +630,7 @@ static int read_inventories(struct assembly *as)
 			continue;
 		err = dstb_inventory_read(c->node, c->super, &inventory);
 		if (err == -ENOLINK)
-			leave_out(as, c, "node %u can't be read any more", c->index);
+			leave_out(as, c, "node %u can't be read any more", c->node->number);
 		if (err)
 			return err == -ENOLINK ? -ERESTART : err;
 		dstb_inventory_set(c->node, inventory);
@@ -637,7 +650,7 @@ static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
 		return -ENOMEM;
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->valid && !c->excluded && dstb_super_read_stamp(c->node, c->super))
-			leave_out(as, c, "node %u can't be read any more", c->index);
+			leave_out(as, c, "node %u can't be read any more", c->node->number);
 	err = read_map(as, true) ?: elect(as, cfg->risk, extack) ?: read_inventories(as);
 	if (err)
 		return err;
@@ -771,7 +784,7 @@ static int read_bitmap(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 	err = dstb_bitmap_load(dstb_members_of(node->set)->wi, node);
 	if (err)
 		dstb_set_error_msg(extack, "can't read the bitmap of node %u (error %d)",
-				   node->index, -err);
+				   node->number, -err);
 	return err;
 }
 

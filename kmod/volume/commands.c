@@ -26,28 +26,23 @@ static bool is_settled(struct dstb_node_set *set)
 	return settled;
 }
 
-/*
- * Returns the node that @ref names, or an ERR_PTR. Fails if indices have changed while the command
- * waited for the control_lock. The node is valid as long as the caller holds that lock. Sleeps.
- */
-struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
-			       struct netlink_ext_ack *extack)
+/* Returns the node with this number, or an ERR_PTR. The caller keeps the control_lock. Sleeps. */
+struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number, struct netlink_ext_ack *extack)
 {
-	if (ref.table != vol->table || ref.index >= vol->set.nr_nodes) {
-		dstb_set_error_msg(extack,
-				   "the nodes of volume '%s' have changed meanwhile. Check the index and try again",
-				   vol->set.client.name);
-		return ERR_PTR(-EAGAIN);
-	}
+	struct dstb_node *node = dstb_nodes_find(&vol->set, number);
+
+	if (!node)
+		return ERR_PTR(dstb_error(extack, -ENOENT, "volume %s has no node %u",
+					  vol->set.client.name, number));
 	/* A node shows as in sync a moment before the commit that lets it replace another. */
 	wait_var_event_timeout(&vol->set, is_settled(&vol->set), 2 * HZ);
-	return vol->set.nodes[ref.index];
+	return node;
 }
 
 /**
  * dstb_node_suspend() - stop using a node until it is resumed
  * @vol:	the volume
- * @ref:	the node
+ * @number:	of the node
  * @extack:	gets the error message
  *
  * Waits for the I/O of the node, and closes it. The last copy is flushed first, and requests then
@@ -56,17 +51,17 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
+int dstb_node_suspend(struct dstb_volume *vol, u32 number,
 		      struct netlink_ext_ack *extack)
 {
 	struct dstb_node *node;
 
 	guard(mutex)(&vol->control_lock);
-	node = dstb_node_of(vol, ref, extack);
+	node = dstb_node_of(vol, number, extack);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
 	if (dstb_life_state(node) == DSTB_LIFE_SUSPENDED)
-		return dstb_error(extack, -EALREADY, "node %u is suspended already", ref.index);
+		return dstb_error(extack, -EALREADY, "node %u is suspended already", number);
 	if (dstb_failover_check_suspend(node, extack))
 		return -EBUSY;
 	dstb_life_suspend(node);
@@ -82,30 +77,30 @@ static void refresh_dev(struct dstb_node *node)
 /**
  * dstb_node_resume() - reconnect a suspended, failed or rejected node in the background
  * @vol:	the volume
- * @ref:	the node
+ * @number:	of the node
  * @extack:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
+int dstb_node_resume(struct dstb_volume *vol, u32 number,
 		     struct netlink_ext_ack *extack)
 {
 	struct dstb_node *node;
 
 	guard(mutex)(&vol->control_lock);
-	node = dstb_node_of(vol, ref, extack);
+	node = dstb_node_of(vol, number, extack);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
 	/* The last copy stays in service although its disk fails. It may need a new open. */
 	if (READ_ONCE(node->ready) && READ_ONCE(node->disk.failing))
 		dstb_life_suspend(node);
 	if (READ_ONCE(node->ready))
-		return dstb_error(extack, -EALREADY, "node %u is in service", ref.index);
+		return dstb_error(extack, -EALREADY, "node %u is in service", number);
 	if (!dstb_node_has_location(node))
 		return dstb_error(extack, -ENXIO,
 				  "node %u was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'",
-				  ref.index);
+				  number);
 	refresh_dev(node);
 	dstb_life_command(node, DSTB_ON_RESUME, "");
 	return 0;
@@ -119,10 +114,10 @@ int dstb_node_check_not_heir(const struct dstb_node *node, struct netlink_ext_ac
 	if (READ_ONCE(node->ready))
 		return dstb_error(extack, -EBUSY,
 				  "node %u has the last current copy of some data. Wait until it is in sync",
-				  node->index);
+				  node->number);
 	return dstb_error(extack, -EBUSY,
 			  "node %u has the last current copy of some data. Bring it back. If it is lost for good, see 'dstctl volume assemble %s --rescue --dry-run'",
-			  node->index, node->set->client.name);
+			  node->number, node->set->client.name);
 }
 
 /* Returns the sectors that a full resync of the node copies. Needs the control_lock. */
@@ -158,32 +153,32 @@ void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo
 /**
  * dstb_node_resolve() - end a split brain: discard the writes of a diverged node, and resync it
  * @vol:	the volume
- * @ref:	the node
+ * @number:	of the node
  * @extack:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
+int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 		      struct netlink_ext_ack *extack)
 {
 	struct dstb_node *node;
 
 	guard(mutex)(&vol->control_lock);
-	node = dstb_node_of(vol, ref, extack);
+	node = dstb_node_of(vol, number, extack);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
 	if (READ_ONCE(node->state) != DST_NODE_STATE_REJECTED)
 		return dstb_error(extack, -EINVAL, "node %u is %s: there is nothing to resolve",
-				  ref.index, dstb_node_state_name(READ_ONCE(node->state)));
+				  number, dstb_node_state_name(READ_ONCE(node->state)));
 	if (dstb_life_state(node) != DSTB_LIFE_REJECTED ||
 	    READ_ONCE(node->life->rejection) != DST_REJECTION_SPLIT_BRAIN)
 		return dstb_error(extack, -EINVAL,
 				  "node %u has no split brain. 'dstctl status' says why it is rejected",
-				  ref.index);
+				  number);
 	if (dstb_node_is_only_holder(node))
 		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
-				  ref.index);
+				  number);
 	if (dstb_node_check_not_heir(node, extack))
 		return -EBUSY;
 	dstb_life_command(node, DSTB_ON_RESOLVE, "");
@@ -334,7 +329,7 @@ static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
 		return dstb_error(extack, -EINVAL,
 				  "two copies have no majority. Name the node that is right with --source");
 	guard(rcu)();
-	node = dstb_nodes_at(&vol->set, source);
+	node = dstb_nodes_find(&vol->set, source);
 	/* A resync may wait for this repair. Its node counts in the regions that it has. */
 	if (!node || node->config.witness || READ_ONCE(node->sync.blank) ||
 	    !(READ_ONCE(vol->set.map.nr_unlisted) ? dstb_node_keeps_up(node) :
@@ -358,7 +353,7 @@ static bool has_findings(struct dstb_volume *vol)
  * dstb_volume_scrub() - start or stop a background comparison of all copies
  * @vol:	the volume
  * @repair:	overwrite wrong sectors
- * @source:	index of the node that is right; DSTB_MAJORITY to let the copies vote
+ * @source:	number of the node that is right; DSTB_MAJORITY to let the copies vote
  * @end:	stop the running scrub
  * @extack:	gets the error message
  *

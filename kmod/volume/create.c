@@ -22,15 +22,15 @@ static int check_unused(struct dstb_candidate *c, struct netlink_ext_ack *extack
 	if (!err && state == DSTB_DISK_VALID)
 		return dstb_error(extack, -EEXIST,
 				  "node %u belongs to volume '%s'. 'dstctl volume assemble' starts that volume. --overwrite destroys its data on this disk",
-				  node->index, super->name);
+				  node->number, super->name);
 	if (!err)
 		err = dstb_super_check_blank(node, &sector);
 	if (err == -EEXIST)
 		dstb_set_error_msg(extack,
 				   "node %u is not blank (sector %llu). --overwrite destroys all data on it",
-				   node->index, sector);
+				   node->number, sector);
 	else if (err)
-		dstb_set_error_msg(extack, "node %u can't be read (error %d)", node->index, -err);
+		dstb_set_error_msg(extack, "node %u can't be read (error %d)", node->number, -err);
 	return err;
 }
 
@@ -110,7 +110,8 @@ int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *ext
 		if (READ_ONCE(node->up) && !dstb_node_is_breaking(node))
 			continue;
 		dstb_node_link_down(node, DSTB_ON_LOST, "its connection broke");
-		return dstb_error(extack, -EIO, "node %u failed: its connection broke", i);
+		return dstb_error(extack, -EIO, "node %u failed: its connection broke",
+				  node->number);
 	}
 	return 0;
 }
@@ -127,7 +128,8 @@ int dstb_volume_check_witnesses(const struct dstb_node_set *set, const struct ds
 		if (size && size < dstb_witness_min_size(geo))
 			return dstb_error(extack, -ENOSPC,
 					  "witness %u is too small for the extent map: it needs %llu MiB",
-					  i, dstb_mib(dstb_witness_min_size(geo)));
+					  set->nodes[i]->number,
+					  dstb_mib(dstb_witness_min_size(geo)));
 	}
 	return 0;
 }
@@ -219,6 +221,7 @@ void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node 
 {
 	memset(entry, 0, sizeof(*entry));
 	export_uuid(entry->uuid, &node->disk.uuid);
+	entry->number = node->number;
 	entry->size = node->data_sectors;
 	entry->weight = node->config.weight;
 	entry->zone = node->config.zone;
@@ -245,6 +248,7 @@ static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config 
 	export_uuid(super->volume, &vol->set.client.uuid);
 	strscpy(super->name, vol->set.client.name, sizeof(super->name));
 	super->failover_ms = cfg->failover_ms;
+	super->next_number = vol->set.nr_nodes % DSTB_MAX_NODES;
 	super->shared = cfg->shared;
 	vol->set.client.failover_ms = cfg->failover_ms;
 	dstb_super_fill_params(super, vol->set.binding.draft);

@@ -301,7 +301,7 @@ static int configure_witness(struct dstb_relayout *r, struct dstb_node *node, co
 	if (weight || !zone)
 		return dstb_error(r->extack, -EINVAL,
 				  "node %u is a witness. Only a node with data has a weight",
-				  node->index);
+				  node->number);
 	if (!c.done)
 		dstb_meta_call(node->set->meta_wq, set_witness_zone, &c);
 	return c.done ? 0 : dstb_commit_refuse(node->set, r->extack);
@@ -332,7 +332,7 @@ static int configure(struct dstb_relayout *r, struct dstb_node *node, const u32 
 /**
  * dstb_node_configure() - change the zone or the weight of a node, and start a pass
  * @vol:	the volume
- * @ref:	the node
+ * @number:	of the node
  * @zone:	the new zone, or NULL to keep it
  * @weight:	the new weight, or 0 to keep it
  * @effect:	of the command
@@ -341,7 +341,7 @@ static int configure(struct dstb_relayout *r, struct dstb_node *node, const u32 
  * Context: process; sleeps. The caller holds a reference of vol->users.
  * Return: as dstb_volume_set().
  */
-int dstb_node_configure(struct dstb_volume *vol, struct dstb_node_ref ref, const u32 *zone,
+int dstb_node_configure(struct dstb_volume *vol, u32 number, const u32 *zone,
 			u32 weight, struct dstb_effect *effect, struct netlink_ext_ack *extack)
 {
 	struct dstb_relayout r = { .vol = vol, .effect = effect, .extack = extack };
@@ -350,7 +350,7 @@ int dstb_node_configure(struct dstb_volume *vol, struct dstb_node_ref ref, const
 
 	if (err)
 		return err;
-	node = dstb_node_of(vol, ref, extack);
+	node = dstb_node_of(vol, number, extack);
 	err = dstb_volume_check_serving(vol, extack) ?: PTR_ERR_OR_ZERO(node) ?:
 	      configure(&r, node, zone, weight);
 	dstb_relayout_end(&r);

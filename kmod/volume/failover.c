@@ -82,5 +82,5 @@ int dstb_failover_check_suspend(const struct dstb_node *node, struct netlink_ext
 	}
 	return dstb_error(extack, -EBUSY,
 			  "the volume needs the %s of node %u, and its primary would step down. Bring the other nodes back first, or stop the volume",
-			  has_data ? "vote" : "data", node->index);
+			  has_data ? "vote" : "data", node->number);
 }

@@ -39,9 +39,9 @@ static int read_super(struct dstb_candidate *c, struct dstb_super *super,
 		return dstb_error(extack, err, "%s can't be read (error %d)", name, -err);
 	if (*state == DSTB_DISK_CORRUPT)
 		return dstb_error(extack, -EIO, "the superblock of node %u is damaged: %s",
-				  c->node->index, why);
+				  c->node->number, why);
 	if (*state == DSTB_DISK_FOREIGN)
-		return dstb_error(extack, -EIO, "node %u has no DST superblock", c->node->index);
+		return dstb_error(extack, -EIO, "node %u has no DST superblock", c->node->number);
 	return 0;
 }
 
@@ -120,13 +120,13 @@ static int acquire(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 	    memcmp(&again->label, &c->super->label, sizeof(again->label)))
 		return dstb_error(extack, -ESTALE,
 				  "another machine wrote to node %u during assembly",
-				  c->node->index);
+				  c->node->number);
 	c->node->disk.super_seq = again->sequence;
 	dstb_map_io_found(c->node, again);
 	err = dstb_super_read_stamp(c->node, c->super);
 	if (err)
 		return dstb_error(extack, err, "node %u can't be read any more (error %d)",
-				  c->node->index, -err);
+				  c->node->number, -err);
 	return 0;
 }
 

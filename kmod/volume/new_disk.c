@@ -32,7 +32,8 @@ static int check_not_member(struct dstb_node *node, bool overwrite, struct netli
 		if ((node->set->nodes[i] != node || !overwrite) &&
 		    !memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
 			return dstb_error(extack, -EEXIST,
-					  "the disk is already node %u of the volume", i);
+					  "the disk is already node %u of the volume",
+					  ours->nodes[i].number);
 	return 0;
 }
 
@@ -101,7 +102,8 @@ static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
 		if (other == node || READ_ONCE(other->disk.instance) != instance || !name ||
 		    strcmp(name, dstb_node_export(to)))
 			continue;
-		err = dstb_error(extack, -EEXIST, "the export is already node %u of the volume", i);
+		err = dstb_error(extack, -EEXIST, "the export is already node %u of the volume",
+				 other->number);
 	}
 	return err;
 }
@@ -122,7 +124,8 @@ int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 		    (!to->path[0] && (!dstb_addr_equal(&other->addr, &to->addr) ||
 				      strcmp(other->export, to->export))))
 			continue;
-		return dstb_error(extack, -EEXIST, "the disk is already node %u of the volume", i);
+		return dstb_error(extack, -EEXIST, "the disk is already node %u of the volume",
+				  vol->set.nodes[i]->number);
 	}
 	return check_export(&vol->set, node, to, extack);
 }

@@ -336,7 +336,7 @@ static int reserve_map(struct dstb_relayout *r)
 		    !dstb_node_is_spare(set->nodes[i], DSTB_OTHERS_READY))
 			return dstb_error(r->extack, -ENOSPC,
 					  "node %u has no space left for a larger map. Free some in its pool or its file system",
-					  i);
+					  set->nodes[i]->number);
 	return 0;
 }
 

@@ -40,7 +40,7 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext
 	if (dstb_admit_new_disk(node))
 		return 0;
 	return dstb_error(extack, -EAGAIN, "volume '%s' has no quorum, so node %u keeps its disk",
-			  node->set->client.name, node->index);
+			  node->set->client.name, node->number);
 }
 
 /* Returns true if the node is away, and its own disk is at @to. It then has that location. */
@@ -76,18 +76,18 @@ static int replace_location(struct dstb_node *node, const struct dstb_node_confi
 
 	if (has_address(node, cfg))
 		return dstb_error(extack, -EALREADY, "node %u has that address already",
-				  node->index);
+				  node->number);
 	/* The last copy stays in service although its disk fails. */
 	if (READ_ONCE(node->up) && (READ_ONCE(node->disk.failing) || is_pulled_out(node)))
 		dstb_life_suspend(node);
 	if (READ_ONCE(node->up))
-		return dstb_error(extack, -EALREADY, "node %u is in service", node->index);
+		return dstb_error(extack, -EALREADY, "node %u is in service", node->number);
 	err = dstb_check_location(dstb_volume_of(&node->set->client), node, cfg, extack);
 	if (err || follow_disk(node, cfg))
 		return err;
 	return dstb_error(extack, -EMEDIUMTYPE,
 			  "the disk there is not node %u of the volume, or can't be used",
-			  node->index);
+			  node->number);
 }
 
 /* Checks the votes first: another machine must not be able to form a quorum with the old disk. */
@@ -137,14 +137,14 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
 	if (works(node) && blocks_commits(node))
 		return dstb_error(extack, -EIO,
 				  "node %u has the last copy, and its disk fails writes, so it can't store the change. See 'dstctl status %s'",
-				  node->index, node->set->client.name);
+				  node->number, node->set->client.name);
 	/* A disk can't be its own successor. */
 	if (works(node) && !dstb_check_location(vol, NULL, cfg, NULL))
 		return dstb_node_add_successor(node, cfg, overwrite, effect, extack);
 	if (dstb_node_is_only_holder(node))
 		return dstb_error(extack, -EINVAL,
 				  "no other node has the data of node %u. Bring it back or resume it first",
-				  node->index);
+				  node->number);
 	if (dstb_node_check_not_heir(node, extack))
 		return -EBUSY;
 	if (!effect->discard) {
@@ -179,7 +179,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
 /**
  * dstb_node_replace() - give a node another disk, and start its resync
  * @vol:	the volume
- * @ref:	the node
+ * @number:	of the node
  * @cfg:	location of the new disk
  * @accept:	which disks may be there
  * @effect:	of the command
@@ -190,7 +190,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
+int dstb_node_replace(struct dstb_volume *vol, u32 number,
 		      const struct dstb_node_config *cfg, enum dstb_accept accept,
 		      struct dstb_effect *effect, struct netlink_ext_ack *extack)
 {
@@ -199,7 +199,7 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 	int err;
 
 	guard(mutex)(&vol->control_lock);
-	node = dstb_node_of(vol, ref, extack);
+	node = dstb_node_of(vol, number, extack);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
 	err = dstb_failover_check_node(vol, cfg, extack);

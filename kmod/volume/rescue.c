@@ -35,8 +35,11 @@ void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *co
 
 	dstb_core_forecast_rescue(core, &rescue->survey.remains, &rescue->toll);
 	memset(rescue->absent, 0, sizeof(rescue->absent));
-	for (i = 0; i < core->record.nr; i++)
-		rescue->absent[i / BITS_PER_BYTE] |= rescue->toll.absent[i] << i % BITS_PER_BYTE;
+	for (i = 0; i < core->record.nr; i++) {
+		u32 n = rescue->survey.vol->set.nodes[i]->number;
+
+		rescue->absent[n / BITS_PER_BYTE] |= rescue->toll.absent[i] << n % BITS_PER_BYTE;
+	}
 	rescue->forks = core->forced;
 	rescue->old = sectors_of(&core->map->geo, rescue->toll.old);
 	rescue->lost = sectors_of(&core->map->geo, rescue->toll.lost);

@@ -54,10 +54,10 @@ static int check_state(const struct resize *z, bool may_trail)
 		if (READ_ONCE(node->backlog.whole))
 			return dstb_error(extack, -EAGAIN,
 					  "node %u is too far behind. Try again when 'dstctl status' shows less lag",
-					  i);
+					  node->number);
 		return dstb_error(extack, -EAGAIN,
 				  "node %u is %s. Try again when it is in-sync, or remove or replace it",
-				  i, dstb_node_state_name(READ_ONCE(node->state)));
+				  node->number, dstb_node_state_name(READ_ONCE(node->state)));
 	}
 	return 0;
 }
@@ -72,7 +72,7 @@ static int measure_remote(struct dstb_node *node, struct netlink_ext_ack *extack
 		return err;
 	if (le64_to_cpu(welcome.instance) != node->ops->instance(node))
 		return dstb_error(extack, -EAGAIN, "the export of node %u has restarted. Try again",
-				  node->index);
+				  node->number);
 	WRITE_ONCE(node->disk.size, le64_to_cpu(welcome.size));
 	return 0;
 }
@@ -167,7 +167,8 @@ static int report_no_growth(struct resize *z, const struct dstb_geometry *geo)
 					    READ_ONCE(set->nodes[i]->disk.size)) >> geo->shift <=
 		    set->map.geo.nr_extents)
 			return dstb_error(z->r.extack, -ENOSPC,
-					  "node %u has no unused space. Enlarge its disk first", i);
+					  "node %u has no unused space. Enlarge its disk first",
+					  set->nodes[i]->number);
 	return dstb_error(z->r.extack, -ENOSPC,
 			  "policy '%s' finds no unused space. Enlarge the disks, or add a node",
 			  z->r.draft->policy);
@@ -255,7 +256,7 @@ static int add_regions(struct resize *z)
 		dstb_node_error(vol->set.nodes[i], errno_to_blk_status(err), "writing the bitmap");
 		result = dstb_error(z->r.extack, err,
 				    "can't write the bitmap of node %u (error %d). The size is unchanged",
-				    i, -err);
+				    vol->set.nodes[i]->number, -err);
 	}
 	return result;
 }

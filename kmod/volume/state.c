@@ -110,7 +110,7 @@ static void node_reason(const struct dstb_node_set *set, char *reason)
 		if (READ_ONCE(node->state) == DST_NODE_STATE_IN_SYNC ||
 		    need_not_be_in_sync(node, i))
 			continue;
-		scnprintf(reason, DSTB_REASON_LEN, "node %u is %s", i,
+		scnprintf(reason, DSTB_REASON_LEN, "node %u is %s", node->number,
 			  dstb_node_state_name(READ_ONCE(node->state)));
 		break;
 	}

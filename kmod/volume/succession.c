@@ -37,7 +37,7 @@ static int check_not_snapshots(const struct assembly *as, const struct dstb_volu
 		return 0;
 	return dstb_error(extack, -EUCLEAN,
 			  "the given disk is an old copy of node %u, such as a snapshot, and the other nodes would overwrite it. To allow that, also give a current copy. --degraded starts the old data instead",
-			  named->index);
+			  named->node->number);
 }
 
 /* Returns true if a disk of this machine shows that the volume has gone on without it. */
@@ -118,17 +118,18 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 		    dstb_record_yields_to(record, &as->labels[i]->record))
 			return dstb_error(extack, -ENOTUNIQ,
 					  "split brain: another machine has started the volume from node %u without a quorum, and still runs it. Give the other nodes to that machine, or stop it there first",
-					  c->index);
+					  c->node->number);
 		if (cfg->unattended || cfg->opts.open_mode == DSTB_OPEN_IF_SILENT)
 			return dstb_error(extack, -ENOTUNIQ,
 					  "split brain: node %u was written independently of the others. Run 'dstctl volume assemble %s --degraded' with the nodes of the side that counts",
-					  c->index, cfg->name);
+					  c->node->number, cfg->name);
 	}
 	if (!later.lineage || cfg->risk)
 		return 0;
+	i = dstb_record_find(record, later.member);
 	return dstb_error(extack, -ENOTUNIQ,
 			  "split brain: node %u was started without a quorum, and may have newer data. Assemble the nodes of the side that counts with --degraded. The volume then lacks all writes of the other side",
-			  dstb_record_find(record, later.member));
+			  i < record->nr ? as->best->super->nodes[i].number : i);
 }
 
 /* After a refused assembly, tells the disks of each lineage about the later ones. Sleeps. */

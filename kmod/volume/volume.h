@@ -56,7 +56,7 @@ struct dstb_survey {
  * struct dstb_rescue - what it costs to give the absent nodes up
  * @dry_run:	in: only fill in the rest
  * @has_absent:	in: @absent is the result of a dry run. Other nodes must not be given up
- * @absent:	a bit for each node that is given up
+ * @absent:	a bit for the number of each node that is given up
  * @forks:	the nodes that stay are no quorum
  * @toll:	in extents
  * @old:	sectors of the extents that go back to a stale copy
@@ -149,7 +149,6 @@ struct dstb_volume_config {
  * @state:	enum dst_volume_state. Changes under the lock of @path, as @reason does
  * @reason:	explains @state to the user
  * @control_lock: one change by the operator at a time
- * @table:	incremented when the indices of nodes change. Under @control_lock
  * @wrote:	a creation has begun to write metadata, and must erase it if it fails
  * @stop:	the kind of the stop under way
  * @drained_once: a stop has drained all requests, and starts the teardown. Under @control_lock
@@ -170,7 +169,6 @@ struct dstb_volume {
 	u32 state;
 	char reason[DSTB_REASON_LEN];
 	struct mutex control_lock; /* changes by the operator */
-	u32 table;
 	bool wrote;
 	enum dstb_stop stop;
 	bool drained_once;
@@ -242,16 +240,6 @@ struct dstb_relayout {
 #define DSTB_MAJORITY	U32_MAX		/* for dstb_volume_scrub() */
 
 /**
- * struct dstb_node_ref - the node that a command names
- * @index:	index of the node
- * @table:	dstb_volume.table when the command arrived; detects a stale @index
- */
-struct dstb_node_ref {
-	u32 index;
-	u32 table;
-};
-
-/**
  * struct dstb_node_memo - how a node was before a command suspended it
  * @suspended:	the operator had suspended it
  * @failed:	it was a local disk that had failed
@@ -294,11 +282,11 @@ static inline struct dstb_layout_node dstb_node_layout(const struct dstb_node *n
 
 /* add_remove.c */
 int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, bool overwrite,
-		  u32 *index, struct dstb_effect *effect, struct netlink_ext_ack *extack);
+		  u32 *number, struct dstb_effect *effect, struct netlink_ext_ack *extack);
 int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config *cfg,
 			    bool overwrite, struct dstb_effect *effect,
 			    struct netlink_ext_ack *extack);
-int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref, struct dstb_effect *effect,
+int dstb_node_remove(struct dstb_volume *vol, u32 number, struct dstb_effect *effect,
 		     struct netlink_ext_ack *extack);
 void dstb_layout_work_fn(struct work_struct *work);
 
@@ -309,17 +297,17 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 			   struct netlink_ext_ack *extack);
 
 /* commands.c */
-struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
+struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number,
 			       struct netlink_ext_ack *extack);
 int dstb_node_check_not_heir(const struct dstb_node *node, struct netlink_ext_ack *extack);
 u64 dstb_node_written(const struct dstb_node *node);
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo);
 void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo);
-int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
+int dstb_node_suspend(struct dstb_volume *vol, u32 number,
 		      struct netlink_ext_ack *extack);
-int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
+int dstb_node_resume(struct dstb_volume *vol, u32 number,
 		     struct netlink_ext_ack *extack);
-int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
+int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 		      struct netlink_ext_ack *extack);
 int dstb_volume_lock(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_check_serving(const struct dstb_volume *vol, struct netlink_ext_ack *extack);
@@ -347,7 +335,7 @@ bool dstb_discover(struct net *net, struct dstb_volume_config *cfg,
 		   const struct dstb_super *const *supers, const struct dstb_super *latest);
 
 /* edit.c */
-int dstb_node_configure(struct dstb_volume *vol, struct dstb_node_ref ref, const u32 *zone,
+int dstb_node_configure(struct dstb_volume *vol, u32 number, const u32 *zone,
 			u32 weight, struct dstb_effect *effect, struct netlink_ext_ack *extack);
 int dstb_volume_set(struct dstb_volume *vol, const struct dstb_edit *edit,
 		    struct dstb_effect *effect, struct netlink_ext_ack *extack);
@@ -433,7 +421,7 @@ enum dstb_accept {
 };
 
 /* replace.c */
-int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
+int dstb_node_replace(struct dstb_volume *vol, u32 number,
 		      const struct dstb_node_config *cfg, enum dstb_accept accept,
 		      struct dstb_effect *effect, struct netlink_ext_ack *extack);
 

@@ -94,14 +94,14 @@ alone() {
 	alone /dev/a "$BATS_TEST_TMPDIR/file"
 }
 
-@test "a witness can be added and removed, and new data nodes get an index before it" {
+@test "a witness can be added and removed, and new data nodes are listed before it" {
 	mirrored 16
 	disk w 4 > /dev/null
 	equal added "$(dstctl node add v /dev/w --witness --json | jq .added)" 2
 	retry 10 works 2
 	equal votes "$(volume_field v votes) of $(volume_field v nr_votes), $(volume_field v copies) copies" "3 of 3, 2 copies"
 	dstctl node show v --json | jq -e 'map(.witness) == [false, false, true]'
-	equal added "$(dstctl node add v /dev/c --json | jq .added)" 2
+	equal added "$(dstctl node add v /dev/c --json | jq .added)" 3
 	in_sync v
 	equal places "$(places)" "/dev/a /dev/b /dev/c /dev/w"
 	equal tables "$(table /dev/c), $(table /dev/w)" "2 +++w, 3 +++w"
@@ -241,7 +241,7 @@ alone() {
 	refused "the new disk is not blank \\(sector [0-9]+\\). --overwrite destroys all data" dstctl node add v dst://127.0.0.1/c
 	dstctl export remove --force c
 	refused "is stacked on volume|busy" dstctl node add v /dev/dst/v --overwrite
-	refused "volume v has no node 7, its nodes are 0 to 1" dstctl node remove v 7
+	refused "volume v has no node 7" dstctl node remove v 7
 	refused "there is no volume w" dstctl node add w /dev/c --overwrite
 	refused "there is no volume w" dstctl node remove w 0
 	equal table "$(table /dev/a)" "$before"
@@ -439,7 +439,7 @@ loses_quorum() {
 		dstctl node add v /dev/c --overwrite
 		history_goes_on
 		in_sync v
-		quietly() { dstctl node remove v 2; }
+		quietly() { dstctl node remove v /dev/c; }
 		retry 20 quietly
 		history_goes_on
 	done

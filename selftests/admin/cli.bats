@@ -305,12 +305,12 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	a=$(disk a 8)
 	volume v --policy linear "$a"
 	for verb in suspend resume; do
-		refused "volume v has no node 1, its nodes are 0 to 0" dstctl node $verb v 1
+		refused "volume v has no node 1" dstctl node $verb v 1
 		refused "there is no volume w" dstctl node $verb w 0
 		refused "there is no volume w" dstctl volume $verb w
 		refused "no export" dstctl export $verb e
 	done
-	refused "volume v has no node 4294967295, its nodes are 0 to 0" dstctl node resolve v 4294967295 --discard
+	refused "volume v has no node 4294967295" dstctl node resolve v 4294967295 --discard
 	refused "volume v has no node 1" dstctl node replace v 1 export:e
 	refused "there is no volume w" dstctl node replace w 0 dst://127.0.0.1/e
 	refused "there is no volume w" dstctl volume scrub w

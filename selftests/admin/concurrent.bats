@@ -79,7 +79,7 @@ here=dst://127.0.0.1
 }
 
 # Guards against: the second command removes the next node, which has the old index of the first one.
-@test "if two commands remove a node by the same index, the second one is refused" {
+@test "if two commands remove a node by the same number, the second one is refused" {
 	local name first second
 	policies mirror
 	for name in a b c d; do disk $name 16 > /dev/null; done
@@ -98,14 +98,14 @@ here=dst://127.0.0.1
 	let_go
 	wait "$first"
 	not wait "$second"
-	grep "the nodes of volume 'v' have changed meanwhile" "$BATS_TEST_TMPDIR/said"
+	grep "volume v has no node 2" "$BATS_TEST_TMPDIR/said"
 	equal places "$(dstctl node show v --json | jq -r 'map(.where) | join(" ")')" "/dev/a /dev/b /dev/d"
 	in_sync v
 }
 
 # Guards against: the same. DST spends most of the time looking for the missing disk,
 # when the other nodes already have new indexes.
-@test "while an unreachable node is being removed, its index does not select the next node" {
+@test "while an unreachable node is being removed, its number does not select the next node" {
 	local name first
 	policies mirror
 	far
@@ -120,7 +120,7 @@ here=dst://127.0.0.1
 	background dstctl node remove v 2
 	first=$background
 	retry 20 node_is v 2 where /dev/w
-	refused "the nodes of volume 'v' have changed meanwhile" dstctl node remove v 2
+	refused "volume v has no node 2" dstctl node remove v 2
 	wait "$first"
 	equal places "$(dstctl node show v --json | jq -r 'map(.where) | join(" ")')" "/dev/a /dev/b /dev/w"
 }

@@ -83,7 +83,7 @@ slow_target() {
 	dstctl node remove v 1
 	dstctl volume policy v mirror
 	dstctl node add v /dev/c
-	dmesg_since | grep "is degraded: node 1 is \(connecting\|syncing\)"
+	dmesg_since | grep "is degraded: node 2 is \(connecting\|syncing\)"
 	in_sync v
 }
 

@@ -5,6 +5,7 @@ load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
+load ../lib/promise
 
 # settings_are MACHINE JSON
 settings_are() {
@@ -50,4 +51,33 @@ arrives_whole() {
 	retry 30 settings_are b '[0,5000,0,false,false,true]'
 	all_well a b
 	arrives_whole b
+}
+
+@test "a node keeps its number on all machines, and a new one gets an unused number" {
+	cluster
+	more a2 a3 b2
+	mark a data
+	equal added "$(on a node add v export:a2 --wait --json | jq .added)" 3
+	on a node remove v 0 --wait
+	on a volume set v --resync pause
+	on a node replace v 1 "$(url b2)" | grep -x "The new disk is node 1. The old one is node 4 now."
+	nodes_are a '[.index, .leaving]' '[[4,true],[1,false],[3,false],[2,false]]'
+	on a volume set v --resync resume --wait
+	retry 30 nodes_are b .index '[1,3,2]'
+	all_well a b
+	on a volume demote v
+	becomes b primary
+	all_well a b
+	equal legs "$(on b map v 800 --json | jq -c '.legs | map(.node, .where)')" "[1,\"export:b2\",3,\"dst://10.9.0.1:7700/a2\"]"
+	equal top "$(on b top --count 1 --json | jq -c 'map(.node)')" '[null,1,3,2]'
+	on b metrics | grep '^dst_node_errors.*node="3".*/a2'
+	equal export "$(on a export show a2 --json | jq .node)" 3
+	refused "has no node 0" on b node suspend v 0
+	on b node suspend v 3
+	tells b "node resume v 3"
+	dmesg_since | grep "is degraded: node 3 is"
+	equal absent "$(on b volume assemble v --rescue --dry-run --json | jq -c .absent)" '[3]'
+	on b node resume v 3
+	all_well b
+	equal added "$(on b node add v "$(url a3)" --json | jq .added)" 5
 }

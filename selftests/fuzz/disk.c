@@ -424,6 +424,7 @@ static u32 make(void *buf, u32 nr_nodes, u64 sequence)
 		super.nodes[i].uuid[0] = 1;
 		super.nodes[i].size = super.geo.capacity;
 		super.nodes[i].weight = 100;
+		super.nodes[i].number = i;
 		super.label.record.entries[i].flags = i % 2 ? 0 : DST_DISK_NODE_IN_SYNC;
 		super.nodes[i].leaving = i == 2;
 		super.nodes[i].async = i == 1;

@@ -655,7 +655,7 @@ ticked() { [ "$(seen 0)" -ge "$1" ]; }
 		dstctl node add v /dev/c --overwrite
 		in_sync v
 		retry 10 seen_is 1 3
-		dstctl node remove v 2
+		dstctl node remove v /dev/c
 		retry 10 seen_is 1 2
 	done
 	seen_is 2 0

@@ -30,7 +30,7 @@ at_rest() { equal "to copy" "$(dstctl volume rebalance v --dry-run --json | jq .
 	filled 5
 	dstctl node remove v 0
 	retry 60 nodes_are 2
-	equal holders "$(holders 0 4)" "0 1 1 0 0"
+	equal holders "$(holders 0 4)" "1 2 2 1 1"
 	at_rest
 	intact
 }

@@ -105,12 +105,12 @@ minutes() {
 
 	fault region_ms 1000
 	dstctl node replace v 1 /dev/e
-	dstctl node suspend v 3
+	dstctl node suspend v 2
 	let_go
 	sleep 30
 	node_is v 1 leaving true
 	volume_is v least_copies 3
-	dstctl node remove v 3
+	dstctl node remove v 2
 	retry 30 volume_is v nr_nodes 3
 	volume_is v least_copies 2
 }
@@ -122,10 +122,10 @@ minutes() {
 	fault region_ms 1000
 	dstctl node replace v 0 "$(disk c 9)"
 	sleep 2
-	dstctl node suspend v 1
+	dstctl node suspend v 0
 	let_go
 	sleep 30
-	refused "node 0 is still leaving" dstctl node remove v 1
+	refused "node 3 is still leaving" dstctl node remove v 0
 	volume_is v least_copies 2
 }
 

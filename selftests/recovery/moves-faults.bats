@@ -112,11 +112,11 @@ export BATS_TEST_TIMEOUT=300
 	local_pair 10
 	blank 10 c d
 	defer let_go
-	for how in "add v /dev/c" "replace v 0 /dev/d"; do
+	for how in "add v /dev/c" "replace v 1 /dev/d"; do
 		fault region_ms 1000
 		# shellcheck disable=SC2086 # several words
 		dstctl node $how
-		dstctl node remove v 0
+		dstctl node remove v "$(node_field v 0 where)"
 		volume_is v least_copies 2
 		let_go
 		in_sync v

@@ -49,8 +49,8 @@ crash() {
 	step "8 8 8 8" node add v "${where[3]}"
 	step any node remove v 0
 	step any volume policy v linear --discard
-	step any node remove v 0
-	step "16" node remove v 0
+	step any node remove v 1
+	step "16" node remove v 2
 	history_stop
 	stop v
 	again v "${where[3]}"

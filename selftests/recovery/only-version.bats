@@ -423,7 +423,7 @@ renew() {
 	not dstctl volume scrub v --wait
 	dstctl node suspend v 0
 	dstctl node remove v 0 --discard
-	dstctl volume scrub v --repair --source 0 --wait
+	dstctl volume scrub v --repair --source 1 --wait
 	volume_is v differing 0
 	in_time volume_is v doubtful 0
 	got "$old" /dev/dst/v

@@ -599,7 +599,7 @@ is_lost_again() {
 	got "$new" /dev/dst/v
 }
 
-@test "the commands of the status remove the dead nodes, although each removal changes numbers" {
+@test "the commands of the status remove the dead nodes" {
 	over 6 spread --param heal=1
 	for i in 1 2; do
 		dies "$i"

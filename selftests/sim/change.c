@@ -229,7 +229,7 @@ bool node_is_added(struct event *e)
 static int node_remove(struct dst_handle *dst, unsigned int node, unsigned int unused)
 {
 	(void)unused;
-	return dst_node__remove(dst, VOLUME, node, NULL);
+	return dst_node__remove(dst, VOLUME, number_of(dst, node), NULL);
 }
 
 bool node_is_removed(struct event *e)

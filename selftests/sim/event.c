@@ -473,7 +473,7 @@ static void load_goes_on(struct event *e)
 static int node_suspend(struct dst_handle *dst, unsigned int node, unsigned int unused)
 {
 	(void)unused;
-	return dst_node__suspend(dst, VOLUME, node);
+	return dst_node__suspend(dst, VOLUME, number_of(dst, node));
 }
 
 static int suspend(struct dst_handle *dst, unsigned int a, unsigned int b)

@@ -14,13 +14,16 @@ struct map map;
 static int see_extent(const struct dst_map_info *info, void *arg)
 {
 	struct extent *extent = arg;
-	unsigned int i, disk;
+	unsigned int i, node, disk;
 
 	extent->unwritten = info->unwritten;
 	for (i = 0; i < info->nr_legs; i++) {
-		if (info->legs[i]->node >= volume.nr_disks)
+		for (node = 0; node < volume.nr_disks; node++)
+			if (volume.status.numbers[node] == info->legs[i]->node)
+				break;
+		if (node == volume.nr_disks)
 			return 1;
-		disk = volume.disks[info->legs[i]->node];
+		disk = volume.disks[node];
 		extent->holders |= BIT(disk);
 		extent->sectors[disk] = info->legs[i]->sector;
 	}

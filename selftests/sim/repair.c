@@ -12,7 +12,8 @@ int node_replace(struct dst_handle *dst, unsigned int node, unsigned int disk)
 {
 	DST_OPTS(dst_node_replace_opts, opts, .overwrite = true);
 
-	return dst_node__replace(dst, VOLUME, node, where((unsigned int)volume.home, disk), &opts);
+	return dst_node__replace(dst, VOLUME, number_of(dst, node),
+				 where((unsigned int)volume.home, disk), &opts);
 }
 
 /* The disk may be a few MiB too small. Then the next attempt finds a larger one. */
@@ -23,8 +24,8 @@ static int replace_or_enlarge(struct dst_handle *dst, unsigned int node, unsigne
 
 	/* The last copy has a bad sector. But the old contents of this disk are gone. */
 	if (err == -EBUSY && strstr(dst_handle__error(dst), "the only good version"))
-		err = dst_node__replace(dst, VOLUME, node, where((unsigned int)volume.home, disk),
-					&for_good);
+		err = dst_node__replace(dst, VOLUME, number_of(dst, node),
+					where((unsigned int)volume.home, disk), &for_good);
 	if (err == -EMEDIUMTYPE && volume.moves) {
 		disks_enlarge();
 		stacks_enlarge();
@@ -35,7 +36,7 @@ static int replace_or_enlarge(struct dst_handle *dst, unsigned int node, unsigne
 static int node_resolve(struct dst_handle *dst, unsigned int node, unsigned int unused)
 {
 	(void)unused;
-	return dst_node__resolve(dst, VOLUME, node);
+	return dst_node__resolve(dst, VOLUME, number_of(dst, node));
 }
 
 /* Commands that destroy data are only for disks whose contents an event has destroyed. */

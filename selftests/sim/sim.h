@@ -112,6 +112,7 @@ struct status {
 	bool has_move_reason;
 	bool pass_needs_sync;
 	unsigned int nr_nodes;
+	unsigned int numbers[DISKS];
 	unsigned int states[DISKS];
 	unsigned int rejections[DISKS];
 	unsigned int disks[DISKS]; /* of each node, or NO_DISK */
@@ -132,6 +133,8 @@ struct status {
 	unsigned int steady; /* and DST reports no trouble */
 };
 
+/* The simulator knows a node by its place in the table. This returns its number, for a command. */
+unsigned int number_of(struct dst_handle *dst, unsigned int node);
 bool is_fenced(const struct status *status);
 struct status status_of(struct dst_handle *dst, const char *name);
 /* Returns the path of the volume's device. */

@@ -32,6 +32,7 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	if (status->nr_nodes == DISKS)
 		return 0;
 	status->disks[status->nr_nodes] = disk;
+	status->numbers[status->nr_nodes] = info->index;
 	status->votes[status->nr_nodes] = info->votes;
 	status->rejections[status->nr_nodes] = info->rejection;
 	status->states[status->nr_nodes++] = info->state;
@@ -72,6 +73,14 @@ struct status status_of(struct dst_handle *dst, const char *name)
 	if (status.there)
 		dst_node__for_each(dst, name, see_node, &status);
 	return status;
+}
+
+unsigned int number_of(struct dst_handle *dst, unsigned int node)
+{
+	struct status status = { 0 };
+
+	dst_node__for_each(dst, VOLUME, see_node, &status);
+	return node < status.nr_nodes ? status.numbers[node] : -1U;
 }
 
 bool is_fenced(const struct status *status)

@@ -638,7 +638,7 @@ void load_watch(void)
 int node_resume(struct dst_handle *dst, unsigned int node, unsigned int unused)
 {
 	(void)unused;
-	return dst_node__resume(dst, VOLUME, node);
+	return dst_node__resume(dst, VOLUME, number_of(dst, node));
 }
 
 int volume_resume(struct dst_handle *dst, unsigned int a, unsigned int b)

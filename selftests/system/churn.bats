@@ -116,7 +116,7 @@ one_first_write() {
 # one_pass: the data moves to another node. Then the volume is stopped while the data moves back.
 one_pass() {
 	small linear /dev/a && dstctl node add v dst://127.0.0.1/b --overwrite && dstctl node remove v 0 --wait &&
-		dstctl node add v /dev/a && window region_ms && dstctl node remove v 0 && in_window && stop v
+		dstctl node add v /dev/a && window region_ms && dstctl node remove v 1 && in_window && stop v
 }
 
 # one_policy_change: a dry run, a refusal, and changes that drop copies and make them again

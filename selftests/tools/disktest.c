@@ -12,7 +12,7 @@
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
-#define HEAD_BYTES	1704
+#define HEAD_BYTES	1712
 #define NODE_BYTES	224
 #define MIB		2048ULL /* in sectors */
 #define ARRAY_SIZE(a)	(sizeof(a) / sizeof((a)[0]))
@@ -77,6 +77,7 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 	strcpy(super->policy, "mirror");
 	super->failover_ms = 15000;
 	super->shared = true;
+	super->next_number = 9;
 	super->settings = (struct dstb_settings) { { 9000, 7000, 1ULL << 40, 0, 0, 1 } };
 	super->primary_node = 0xa0a0a0a0a0a0a000;
 	strcpy(super->primary_host, "alpha");
@@ -97,6 +98,7 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 		node->size = 1000 * MIB + i;
 		node->weight = 100 + i;
 		node->zone = i;
+		node->number = 255 - i;
 		node->location = (struct dst_disk_location) {
 			DST_DISK_TLS, DST_DISK_RESOLVE, cpu_to_le16(7700), { 0x20, i },
 			"beta", "disk",
@@ -143,7 +145,7 @@ static void format(void)
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
 	CHECK(bytes == HEAD_BYTES + 2 * NODE_BYTES, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\14\0\0\0\150\10\0\0", 16), "head");
+	CHECK(!memcmp(image.bytes, "DSTSUPER\14\0\0\0\160\10\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	mend(image.bytes);
@@ -253,7 +255,9 @@ static const struct damage damages[] = {
 	{ AT(index), 4, 1, NULL, "node uuid does not match the node table" },
 	{ AT(index), 4, 3, NULL, "index out of bounds" },
 	{ AT(index), 4, ~0U, NULL, "index out of bounds" },
-	{ AT(nodes[0].reserved), 2, 1, NULL, "reserved field not zero" },
+	{ AT(nodes[0].number), 2, 256, NULL, "number of a node out of bounds" },
+	{ AT(nodes[0].number), 2, 254, NULL, "duplicate node number" },
+	{ AT(next_number), 8, 256, NULL, "number of a node out of bounds" },
 	{ AT(votes_gone), 4, DST_DISK_VOTE + 1, NULL, "votes out of bounds" },
 	{ AT(nodes[0].votes), 2, DST_DISK_VOTE, NULL, NULL },
 	{ AT(nodes[0].votes), 2, DST_DISK_VOTE + 1, NULL, "votes out of bounds" },

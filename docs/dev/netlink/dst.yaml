@@ -117,7 +117,7 @@ attribute-sets:
     name: node
     doc: A node of a volume.
     attributes:
-      - { name: index, type: u32 }
+      - { name: index, type: u32, doc: "its number. The other nodes keep theirs when it is added or removed" }
       - { name: path, type: string, checks: { max-len: 255 }, doc: "in place of addr: a local block device, or export:NAME for an export of this machine, used without a socket" }
       - { name: addr, type: nest, nested-attributes: addr, doc: "address of a remote node" }
       - { name: export, type: string, checks: { max-len: 63 }, doc: "name of the export, with addr" }
@@ -228,7 +228,7 @@ attribute-sets:
       - { name: min-copies, type: u32, doc: "writes and flushes wait while fewer copies are in sync" }
       - { name: too-few-copies, type: flag, doc: "min-copies is above 1, and fewer copies are in sync" }
       - { name: writes-lost, type: flag, doc: "acknowledged writes may be gone with a cache; flushes fail until volume-clear" }
-      - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the index of the node that is right" }
+      - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the number of the node that is right" }
       - { name: rescue, type: flag, doc: "give the nodes that are not named up for good; implies degraded" }
       - { name: data-digest, type: u8, doc: "the data to and from remote nodes has a checksum" }
       - { name: lost, type: u64, doc: "bytes that no copy could read in a resync. Reads of them fail until they are written" }
@@ -387,7 +387,7 @@ attribute-sets:
     attributes:
       - { name: kind, type: u32, enum: event-kind }
       - { name: name, type: string, doc: "name of the volume, policy or export" }
-      - { name: node, type: u32, doc: "index of the node, in a node event" }
+      - { name: node, type: u32, doc: "number of the node, in a node event" }
       - { name: old, type: string, doc: "previous state; empty for a new object" }
       - { name: new, type: string, doc: "state now" }
       - { name: reason, type: string }
@@ -407,7 +407,7 @@ attribute-sets:
     doc: The counters of a volume or a node. Only the difference between two replies has a meaning.
     attributes:
       - { name: volume, type: string, checks: { max-len: 27 } }
-      - { name: node, type: u32, doc: "index of the node; absent for the volume itself" }
+      - { name: node, type: u32, doc: "number of the node; absent for the volume itself" }
       - { name: time-ns, type: u64, doc: "CLOCK_MONOTONIC" }
       - { name: op, type: nest, nested-attributes: op-stats, multi-attr: true, doc: "one for each enum dst_io_op, in order" }
       - { name: count-ms, type: u32, checks: { min: 1, max: 10000000 }, doc: "how long DST goes on counting" }
@@ -497,7 +497,7 @@ operations:
       name: node-replace
       doc: |
         Replace the disk of a node, and copy all data to the new disk. The node's own disk gets only what it missed.
-        If the old disk is in sync, the new one is added after it, and the old one is leaving until the new one is complete.
+        If the old disk is in sync, the new one is added with its number. The old one gets a new number, and is leaving until the new one is complete.
         With same-disk, EMEDIUMTYPE means another disk, and EALREADY that the node is in service or has that address.
       attribute-set: volume
       flags: [admin-perm]
@@ -651,7 +651,7 @@ operations:
       mcgrp: events
     -
       name: node-add
-      doc: Add a node to a running volume. The reply has its index. Data nodes come before witnesses.
+      doc: Add a node to a running volume. The reply has its number.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -663,7 +663,7 @@ operations:
     -
       name: node-remove
       doc: |
-        Remove a node from a running volume. The index of each later node decreases by one. If its extents must move first, the
+        Remove a node from a running volume. The other nodes keep their numbers. If its extents must move first, the
         node is only marked as leaving, and DST removes it when it is empty. ENOSPC means that the other nodes lack room.
       attribute-set: volume
       flags: [admin-perm]

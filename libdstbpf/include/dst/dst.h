@@ -651,7 +651,7 @@ struct dst_volume_scrub_opts {
 	bool repair;	/* overwrite sectors that differ from the majority of the copies */
 	bool end;	/* end the scrub that runs */
 	bool has_source; /* with repair: one node is right, whatever the others have */
-	uint8_t source;	/* its index */
+	uint8_t source;	/* its number */
 	bool reserved[4];
 };
 

@@ -233,7 +233,7 @@ struct dst_node_info {
 	size_t sz;
 	const char *where; /* as for dst_volume_spec__add_node(); empty if it is not known */
 	bool local; /* a disk or an export of this machine */
-	uint32_t index;
+	uint32_t index; /* its number. The other nodes keep theirs when it is added or removed */
 	uint32_t weight;
 	uint32_t zone;
 	uint32_t state; /* enum dst_node_state */
@@ -393,7 +393,7 @@ struct dst_event_info {
 	uint32_t kind; /* enum dst_event_kind */
 	const char *name; /* name of the volume, policy or export */
 	bool has_node;
-	uint32_t node; /* index of the node, in a node event */
+	uint32_t node; /* number of the node, in a node event */
 	const char *old_state; /* previous state; empty for a new object */
 	const char *new_state; /* state now */
 	const char *reason;
@@ -421,7 +421,7 @@ struct dst_stats_info {
 	size_t sz;
 	const char *volume;
 	bool has_node;
-	uint32_t node; /* index of the node; absent for the volume itself */
+	uint32_t node; /* number of the node; absent for the volume itself */
 	uint64_t time_ns; /* CLOCK_MONOTONIC */
 	const struct dst_op_stats_info *const *ops; /* one for each enum dst_io_op, in order */
 	uint32_t nr_ops;

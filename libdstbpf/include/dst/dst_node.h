@@ -21,23 +21,23 @@ int dst_node__for_each(struct dst_handle *handle, const char *volume,
  * dst_node__suspend() - stop using a node for a while
  * @handle:	the handle
  * @volume:	the volume
- * @index:	index of the node
+ * @number:	of the node
  *
  * When it is resumed, DST copies to it what it missed.
  *
  * Return: 0 or a negative errno.
  */
-int dst_node__suspend(struct dst_handle *handle, const char *volume, uint32_t index);
+int dst_node__suspend(struct dst_handle *handle, const char *volume, uint32_t number);
 
 /**
  * dst_node__resume() - use a node again that was suspended or has failed
  * @handle:	the handle
  * @volume:	the volume
- * @index:	index of the node
+ * @number:	of the node
  *
  * Return: 0 or a negative errno.
  */
-int dst_node__resume(struct dst_handle *handle, const char *volume, uint32_t index);
+int dst_node__resume(struct dst_handle *handle, const char *volume, uint32_t number);
 
 /** struct dst_node_replace_opts - options of dst_node__replace() */
 struct dst_node_replace_opts {
@@ -54,7 +54,7 @@ struct dst_node_replace_opts {
  * dst_node__replace() - use another disk in place of a node
  * @handle:	the handle
  * @volume:	the volume
- * @index:	index of the node
+ * @number:	of the node
  * @where:	the new disk, as for dst_volume_spec__add_node()
  * @opts:	options, or NULL
  *
@@ -66,7 +66,7 @@ struct dst_node_replace_opts {
  * it was in use, otherwise it is suspended. With @opts->same_disk, -EMEDIUMTYPE means another disk,
  * and -EALREADY that the node is in service or has that address.
  */
-int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t index,
+int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t number,
 		      const char *where, const struct dst_node_replace_opts *opts);
 
 /** struct dst_node_add_opts - options of dst_node__add() */
@@ -87,16 +87,16 @@ struct dst_node_add_opts {
  * @volume:	the volume
  * @where:	the new disk, as for dst_volume_spec__add_node()
  * @opts:	options, or NULL
- * @index:	gets the index of the new node; or NULL
+ * @number:	gets the number of the new node; or NULL
  *
  * The policy decides which data the new node gets. The size of the volume does not change.
  *
- * Nodes with data come before witnesses, so the indices of witnesses change.
+ * The other nodes keep their numbers.
  *
  * Return: 0 or a negative errno. After an error the volume and the disk are unchanged.
  */
 int dst_node__add(struct dst_handle *handle, const char *volume, const char *where,
-		  const struct dst_node_add_opts *opts, uint32_t *index);
+		  const struct dst_node_add_opts *opts, uint32_t *number);
 
 /** struct dst_node_settings - the changes for dst_node__set() */
 struct dst_node_settings {
@@ -113,12 +113,12 @@ struct dst_node_settings {
  * dst_node__set() - change the zone or the weight of a node, and move data accordingly
  * @handle:	the handle
  * @volume:	the volume
- * @index:	index of a node with data
+ * @number:	of a node with data
  * @settings:	the changes
  *
  * Return: 0 or a negative errno. Only after -EIO has the node changed.
  */
-int dst_node__set(struct dst_handle *handle, const char *volume, uint32_t index,
+int dst_node__set(struct dst_handle *handle, const char *volume, uint32_t number,
 		  const struct dst_node_settings *settings);
 
 /** struct dst_node_remove_opts - options of dst_node__remove() */
@@ -134,7 +134,7 @@ struct dst_node_remove_opts {
  * dst_node__remove() - remove a node from a volume that runs
  * @handle:	the handle
  * @volume:	the volume
- * @index:	index of the node. The indices of the nodes after it change
+ * @number:	of the node
  * @opts:	options, or NULL
  *
  * If its extents must move first, the node is only marked as leaving, and DST removes it when it is
@@ -143,17 +143,17 @@ struct dst_node_remove_opts {
  * Return: 0 or a negative errno. After an error the volume still has the node: DST uses it again if
  * it was in use, otherwise it is suspended.
  */
-int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t index,
+int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t number,
 		     const struct dst_node_remove_opts *opts);
 
 /**
  * dst_node__resolve() - after a split brain, overwrite a node with the data of the volume
  * @handle:	the handle
  * @volume:	the volume
- * @index:	index of the node
+ * @number:	of the node
  *
  * Return: 0 or a negative errno.
  */
-int dst_node__resolve(struct dst_handle *handle, const char *volume, uint32_t index);
+int dst_node__resolve(struct dst_handle *handle, const char *volume, uint32_t number);
 
 #endif /* DST_DST_NODE_H */

@@ -84,7 +84,7 @@ struct view {
 	bool runs;
 	struct dst_volume_info info; /* without the strings */
 	bool heals; /* its policy does */
-	unsigned int nodes[BAYS]; /* the index of each member */
+	unsigned int nodes[BAYS]; /* the number of each member */
 	unsigned int votes[BAYS];
 	/* Sets of disks: */
 	unsigned int members;

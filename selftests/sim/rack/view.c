@@ -11,7 +11,7 @@ static uint8_t uuids[BAYS][16];
 
 struct reading {
 	struct view view;
-	unsigned int disks[BAYS]; /* of each node */
+	unsigned int disks[UINT8_MAX + 1]; /* for the number of each node */
 	struct place *place;
 };
 

@@ -20,7 +20,7 @@ int volume_assemble(struct context *ctx);
 int volume_attach(struct context *ctx);
 int volume_promote(struct context *ctx);
 int volume_demote(struct context *ctx);
-int resolve_on_standby(const struct context *ctx, uint32_t index, bool *done);
+int resolve_on_standby(const struct context *ctx, uint32_t number, bool *done);
 int volume_services(struct context *ctx);
 int volume_set(struct context *ctx);
 int volume_suspend(struct context *ctx);
@@ -89,9 +89,9 @@ int report_plan(const struct context *ctx, const char *name, const struct dst_pl
 		int64_t node, json_t *result);
 
 /* node_follow.c */
-int follow_node(const struct context *ctx, const char *volume, uint32_t index, bool *moved);
+int follow_node(const struct context *ctx, const char *volume, uint32_t number, bool *moved);
 void follow_hosts(const json_t *volumes);
-bool is_own_disk(const struct context *ctx, const char *volume, uint32_t index, const char *path);
+bool is_own_disk(const struct context *ctx, const char *volume, uint32_t number, const char *path);
 
 /* own_nodes.c */
 json_t *own_exports(const struct context *ctx, const char *volume, bool original);

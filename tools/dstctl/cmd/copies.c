@@ -43,7 +43,7 @@ static void add_copy(json_t *export, const struct glance *glance)
 	json_object_set_new(export, "volume", json_string(super->name));
 	json_object_set_new(export, "volume_uuid", uuid_json(super->volume));
 	json_object_set_new(export, "volume_clean", json_boolean(record->flags & DST_DISK_CLEAN));
-	json_object_set_new(export, "node", number_json(super->index));
+	json_object_set_new(export, "node", number_json(dstb_super_number(super)));
 	json_object_set_new(export, "copy",
 			    json_string(copy_state_name(state_of(record, super->index))));
 	json_object_set_new(export, "last_copy", json_boolean(is_last_copy(glance)));

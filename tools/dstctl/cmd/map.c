@@ -182,7 +182,7 @@ struct mapping {
 
 static const char *where(const struct mapping *mapping, uint32_t node)
 {
-	return json_text(json_array_get(json_object_get(mapping->volume, "nodes"), node), "where");
+	return json_text(json_node(mapping->volume, node), "where");
 }
 
 static int print_sector_json(const struct dst_map_info *info, void *arg)

@@ -13,7 +13,7 @@
 struct progress {
 	const struct context *ctx;
 	const char *name;
-	int64_t node;		/* the index of a node that must get in sync, or NO_NODE */
+	int64_t node;		/* the number of a node that must get in sync, or NO_NODE */
 	int64_t print_at;
 	bool damaged;		/* at the end, some data can't be read */
 };
@@ -79,7 +79,7 @@ static int check_progress(void *arg)
 	if (!volumes)
 		return -refused(progress->ctx);
 	if (progress->node != NO_NODE)
-		node = json_array_get(json_object_get(volume, "nodes"), (size_t)progress->node);
+		node = json_node(volume, (size_t)progress->node);
 	why = why_no_progress(volume, node);
 	if (why) {
 		clear_progress(progress);

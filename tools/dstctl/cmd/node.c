@@ -12,7 +12,7 @@
 
 struct wanted_node {
 	const char *where;
-	int64_t index;
+	int64_t number;
 };
 
 static int compare_node(const struct dst_node_info *info, void *arg)
@@ -20,44 +20,45 @@ static int compare_node(const struct dst_node_info *info, void *arg)
 	struct wanted_node *wanted = arg;
 
 	if (!strcmp(info->where, wanted->where) || same_device(info->where, wanted->where))
-		wanted->index = info->index;
+		wanted->number = info->index;
 	return 0;
 }
 
 /*
- * Gets the index of a node from the second argument: its index, path or address. Prints an error if
- * there is no such node.
+ * Gets the number of a node from the second argument: its number, path or address. Prints an error
+ * if there is no such node.
  */
-static bool take_index(const struct context *ctx, uint32_t *index)
+static bool take_number(const struct context *ctx, uint32_t *number)
 {
-	struct wanted_node wanted = { .where = ctx->args[1], .index = -1 };
+	struct wanted_node wanted = { .where = ctx->args[1], .number = -1 };
 	uint64_t value;
 
 	if (parse_number(ctx->args[1], &value) && value <= UINT32_MAX) {
-		*index = (uint32_t)value;
+		*number = (uint32_t)value;
 		return true;
 	}
 	if (dst_node__for_each(ctx->dst, ctx->args[0], compare_node, &wanted)) {
 		refused(ctx);
 		return false;
 	}
-	if (wanted.index < 0) {
-		usage_error(ctx, "'%s' is not the index or the disk of a node: dstctl node show %s",
+	if (wanted.number < 0) {
+		usage_error(ctx,
+			    "'%s' is not the number or the disk of a node: dstctl node show %s",
 			    ctx->args[1], ctx->args[0]);
 		return false;
 	}
-	*index = (uint32_t)wanted.index;
+	*number = (uint32_t)wanted.number;
 	return true;
 }
 
-static json_t *result(const struct context *ctx, const char *what, uint32_t index)
+static json_t *result(const struct context *ctx, const char *what, uint32_t number)
 {
-	return json_pack("{s:s, s:I}", "volume", ctx->args[0], what, (json_int_t)index);
+	return json_pack("{s:s, s:I}", "volume", ctx->args[0], what, (json_int_t)number);
 }
 
-static int done(const struct context *ctx, const char *what, uint32_t index)
+static int done(const struct context *ctx, const char *what, uint32_t number)
 {
-	return ctx->json ? print_json(result(ctx, what, index)) : 0;
+	return ctx->json ? print_json(result(ctx, what, number)) : 0;
 }
 
 /* The operator may want that, as for the only disk. But it must not come as a surprise. */
@@ -74,110 +75,132 @@ static void warn_if_down(const struct context *ctx)
 
 int node_suspend(struct context *ctx)
 {
-	uint32_t index;
+	uint32_t number;
 
-	if (!take_index(ctx, &index))
+	if (!take_number(ctx, &number))
 		return EXIT_USAGE;
-	if (dst_node__suspend(ctx->dst, ctx->args[0], index))
+	if (dst_node__suspend(ctx->dst, ctx->args[0], number))
 		return refused(ctx);
 	warn_if_down(ctx);
-	return done(ctx, "suspended", index);
+	return done(ctx, "suspended", number);
 }
 
 int node_resume(struct context *ctx)
 {
-	uint32_t index;
+	uint32_t number;
 	bool moved;
 
-	if (!take_index(ctx, &index))
+	if (!take_number(ctx, &number))
 		return EXIT_USAGE;
-	if (follow_node(ctx, ctx->args[0], index, &moved))
+	if (follow_node(ctx, ctx->args[0], number, &moved))
 		return EXIT_REFUSED;
-	if (!moved && dst_node__resume(ctx->dst, ctx->args[0], index))
+	if (!moved && dst_node__resume(ctx->dst, ctx->args[0], number))
 		return refused(ctx);
-	return done(ctx, "resumed", index);
+	return done(ctx, "resumed", number);
 }
 
-static int find_witness(const struct dst_node_info *info, void *index)
+static int find_witness(const struct dst_node_info *info, void *number)
 {
-	return info->index == *(uint32_t *)index && info->witness;
+	return info->index == *(uint32_t *)number && info->witness;
 }
 
-static bool is_witness(const struct context *ctx, uint32_t index)
+static bool is_witness(const struct context *ctx, uint32_t number)
 {
-	return dst_node__for_each(ctx->dst, ctx->args[0], find_witness, &index) > 0;
+	return dst_node__for_each(ctx->dst, ctx->args[0], find_witness, &number) > 0;
 }
 
+/* The disk that a command removes. A replacement gives it another number. */
 struct leaving_node {
-	uint32_t index;
+	uint32_t number;
+	uint8_t uuid[16];
 	bool abandoned;
 	char where[MESSAGE_SIZE];
 };
+
+static int find_uuid(const struct dst_node_info *info, void *arg)
+{
+	struct leaving_node *node = arg;
+
+	if (info->index == node->number)
+		memcpy(node->uuid, info->uuid, sizeof(node->uuid));
+	return 0;
+}
+
+static struct leaving_node before_removal(const struct context *ctx, uint32_t number)
+{
+	struct leaving_node node = { .number = number };
+
+	dst_node__for_each(ctx->dst, ctx->args[0], find_uuid, &node);
+	return node;
+}
 
 static int find_leaving(const struct dst_node_info *info, void *arg)
 {
 	struct leaving_node *node = arg;
 
-	if (info->index != node->index || !info->leaving)
+	if (memcmp(info->uuid, node->uuid, sizeof(node->uuid)) || !info->leaving)
 		return 0;
+	node->number = info->index;
 	snprintf(node->where, sizeof(node->where), "%s", *info->where ? info->where : "not given");
 	node->abandoned = info->abandoned;
 	return 1;
 }
 
-/* Ends a command that removes node @index. The operator must not pull a disk that is leaving. */
-static int report_removal(const struct context *ctx, const char *what, uint32_t index,
+/* Ends a command that removes a disk. The operator must not pull a disk that is leaving. */
+static int report_removal(const struct context *ctx, const char *what, struct leaving_node node,
 			  const struct dst_plan *plan, int64_t successor)
 {
-	struct leaving_node node = { .index = index };
+	uint32_t number = node.number;
 	bool leaving = !option(ctx, "dry-run") && !option(ctx, "wait") &&
 		       dst_node__for_each(ctx->dst, ctx->args[0], find_leaving, &node) > 0;
-	json_t *json = result(ctx, what, index);
+	json_t *json = result(ctx, what, number);
 	int status;
 
 	json_object_set_new(json, "leaving", json_boolean(leaving));
 	print_layout(ctx, ctx->args[0], plan);
 	status = report_plan(ctx, ctx->args[0], plan, successor, json);
+	if (node.number != number && !ctx->json)
+		printf("The new disk is node %u. The old one is node %u now.\n", number,
+		       node.number);
 	if (leaving && !ctx->json)
-		printf("Node %u (%s) is leaving. %s\n", index, node.where,
+		printf("Node %u (%s) is leaving. %s\n", node.number, node.where,
 		       node.abandoned ? "DST removes it when its data has been rebuilt." :
 					"Keep its disk connected until DST has removed it.");
-	if (leaving && !ctx->json && successor >= 0)
-		printf("Until then the new disk is node %u, and later nodes move up by one.\n",
-		       index + 1);
 	return status;
 }
 
 int node_replace(struct context *ctx)
 {
-	uint32_t index, weight = 0, zone = 0;
+	uint32_t number, weight = 0, zone = 0;
 	size_t len = strlen(ctx->args[2]);
+	struct leaving_node old;
 	int err;
 
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_node_replace_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
 		 .overwrite = option(ctx, "overwrite"), .discard = option(ctx, "discard"));
-	if (!check_plan_options(ctx) || !take_index(ctx, &index))
+	if (!check_plan_options(ctx) || !take_number(ctx, &number))
 		return EXIT_USAGE;
 	if (!take_node_options(ctx, ctx->args[2], &weight, &zone))
 		return EXIT_USAGE;
 	if (strlen(ctx->args[2]) != len)
 		return usage_error(ctx, "the new disk gets the zone and weight of the old one. %s",
 				   "'dstctl node set' changes them");
-	if (!is_witness(ctx, index) && check_not_served_here(ctx, ctx->args[2]))
+	if (!is_witness(ctx, number) && check_not_served_here(ctx, ctx->args[2]))
 		return EXIT_REFUSED;
-	opts.same_disk = !opts.overwrite && is_own_disk(ctx, ctx->args[0], index, ctx->args[2]);
+	opts.same_disk = !opts.overwrite && is_own_disk(ctx, ctx->args[0], number, ctx->args[2]);
 	if (!opts.overwrite && !opts.same_disk && check_blank(ctx->args[2]))
 		return EXIT_REFUSED;
-	err = dst_node__replace(ctx->dst, ctx->args[0], index, ctx->args[2], &opts);
+	old = before_removal(ctx, number);
+	err = dst_node__replace(ctx->dst, ctx->args[0], number, ctx->args[2], &opts);
 	if (err)
 		return refused(ctx);
-	return report_removal(ctx, "replaced", index, &plan, index);
+	return report_removal(ctx, "replaced", old, &plan, number);
 }
 
 int node_add(struct context *ctx)
 {
-	uint32_t index;
+	uint32_t number;
 
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_node_add_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
@@ -189,16 +212,16 @@ int node_add(struct context *ctx)
 		return EXIT_REFUSED;
 	if (!opts.overwrite && check_blank(ctx->args[1]))
 		return EXIT_REFUSED;
-	if (dst_node__add(ctx->dst, ctx->args[0], ctx->args[1], &opts, &index))
+	if (dst_node__add(ctx->dst, ctx->args[0], ctx->args[1], &opts, &number))
 		return refused(ctx);
 	print_layout(ctx, ctx->args[0], &plan);
-	return report_plan(ctx, ctx->args[0], &plan, index, result(ctx, "added", index));
+	return report_plan(ctx, ctx->args[0], &plan, number, result(ctx, "added", number));
 }
 
 int node_set(struct context *ctx)
 {
 	uint64_t zone = 0, weight = 0;
-	uint32_t index;
+	uint32_t number;
 
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_node_settings, settings, .plan = &plan, .dry_run = option(ctx, "dry-run"),
@@ -206,46 +229,46 @@ int node_set(struct context *ctx)
 	if (!settings.has_zone && !option(ctx, "weight"))
 		return usage_error(ctx, "give --zone or --weight");
 	if (!check_plan_options(ctx) || !option_number(ctx, "zone", 0, UINT32_MAX, &zone) ||
-	    !option_number(ctx, "weight", 1, MAX_WEIGHT, &weight) || !take_index(ctx, &index))
+	    !option_number(ctx, "weight", 1, MAX_WEIGHT, &weight) || !take_number(ctx, &number))
 		return EXIT_USAGE;
 	settings.zone = (uint32_t)zone;
 	settings.weight = (uint32_t)weight;
-	if (dst_node__set(ctx->dst, ctx->args[0], index, &settings))
+	if (dst_node__set(ctx->dst, ctx->args[0], number, &settings))
 		return refused(ctx);
 	print_layout(ctx, ctx->args[0], &plan);
-	return report_plan(ctx, ctx->args[0], &plan, NO_NODE, result(ctx, "changed", index));
+	return report_plan(ctx, ctx->args[0], &plan, NO_NODE, result(ctx, "changed", number));
 }
 
 int node_remove(struct context *ctx)
 {
-	uint32_t index;
+	uint32_t number;
 
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_node_remove_opts, opts, .plan = &plan, .dry_run = true,
 		 .discard = option(ctx, "discard"));
-	if (!check_plan_options(ctx) || !take_index(ctx, &index))
+	if (!check_plan_options(ctx) || !take_number(ctx, &number))
 		return EXIT_USAGE;
-	if (dst_node__remove(ctx->dst, ctx->args[0], index, &opts))
+	if (dst_node__remove(ctx->dst, ctx->args[0], number, &opts))
 		return refused(ctx);
 	announce_fewer_copies(ctx, &plan);
 	opts.dry_run = option(ctx, "dry-run");
-	if (!opts.dry_run && dst_node__remove(ctx->dst, ctx->args[0], index, &opts))
+	if (!opts.dry_run && dst_node__remove(ctx->dst, ctx->args[0], number, &opts))
 		return refused(ctx);
-	return report_removal(ctx, "removed", index, &plan, NO_NODE);
+	return report_removal(ctx, "removed", before_removal(ctx, number), &plan, NO_NODE);
 }
 
 int node_resolve(struct context *ctx)
 {
-	uint32_t index;
+	uint32_t number;
 	bool resolved;
 
-	if (!take_index(ctx, &index))
+	if (!take_number(ctx, &number))
 		return EXIT_USAGE;
-	if (resolve_on_standby(ctx, index, &resolved))
+	if (resolve_on_standby(ctx, number, &resolved))
 		return EXIT_REFUSED;
-	if (!resolved && dst_node__resolve(ctx->dst, ctx->args[0], index))
+	if (!resolved && dst_node__resolve(ctx->dst, ctx->args[0], number))
 		return refused(ctx);
-	return done(ctx, "resolved", index);
+	return done(ctx, "resolved", number);
 }
 
 int node_show(struct context *ctx)

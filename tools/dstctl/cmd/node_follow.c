@@ -14,12 +14,12 @@
 #define LOOKUP_PAUSE_MS		10000
 #define LOOKUP_PATIENCE_MS	60000
 
-/* A node of a running volume. The search is by @uuid if that is set, else by @index. */
+/* A node of a running volume. The search is by @uuid if that is set, else by @number. */
 struct member {
 	bool found;
 	bool has_uuid;
 	uint8_t uuid[16];
-	uint32_t index;
+	uint32_t number;
 	uint32_t state;
 	char volume[DST_VOLUME_NAME_MAX + 1];
 	char where[PATH_MAX];
@@ -32,11 +32,11 @@ static int match_member(const struct dst_node_info *info, void *arg)
 	if (member->found || !info->has_uuid)
 		return 0;
 	if (member->has_uuid ? !!memcmp(info->uuid, member->uuid, 16) :
-			       info->index != member->index)
+			       info->index != member->number)
 		return 0;
 	member->found = true;
 	memcpy(member->uuid, info->uuid, 16);
-	member->index = info->index;
+	member->number = info->index;
 	member->state = info->state;
 	snprintf(member->volume, sizeof(member->volume), "%s", info->volume);
 	snprintf(member->where, sizeof(member->where), "%s", info->where);
@@ -47,7 +47,7 @@ static int move_to(const struct context *ctx, const struct member *member, const
 {
 	DST_OPTS(dst_node_replace_opts, opts, .same_disk = true);
 
-	return dst_node__replace(ctx->dst, member->volume, member->index, where, &opts);
+	return dst_node__replace(ctx->dst, member->volume, member->number, where, &opts);
 }
 
 /*
@@ -82,7 +82,7 @@ static int follow_device(const struct context *ctx, const struct member *member,
 	path = survey_next_node(&survey, member->uuid, &next);
 	second = survey_next_node(&survey, member->uuid, &next);
 	if (!status && second)
-		status = refuse("%s and %s are copies of node %u. %s", path, second, member->index,
+		status = refuse("%s and %s are copies of node %u. %s", path, second, member->number,
 				"Name the right one with 'dstctl node replace'");
 	else if (!status && path && move_to(ctx, member, path))
 		status = refused(ctx);
@@ -109,15 +109,15 @@ static bool follow_host(const struct context *ctx, const struct member *member)
 	int err = move_to(ctx, member, member->where);
 
 	if (err && err != -EALREADY)
-		warn("warning: node %u keeps its old address: %s", member->index,
+		warn("warning: node %u keeps its old address: %s", member->number,
 		     dst_handle__error(ctx->dst));
 	return !err;
 }
 
 /* Resumes a node if its disk has a new name or address, and sets @moved. Returns an exit status. */
-int follow_node(const struct context *ctx, const char *volume, uint32_t index, bool *moved)
+int follow_node(const struct context *ctx, const char *volume, uint32_t number, bool *moved)
 {
-	struct member member = { .index = index };
+	struct member member = { .number = number };
 
 	*moved = false;
 	if (dst_node__for_each(ctx->dst, volume, match_member, &member) || !member.found)
@@ -200,12 +200,12 @@ static bool find_member(const struct context *ctx, const char *volume, const cha
 }
 
 /* Returns true if the local device at @path has the superblock of that node. */
-bool is_own_disk(const struct context *ctx, const char *volume, uint32_t index, const char *path)
+bool is_own_disk(const struct context *ctx, const char *volume, uint32_t number, const char *path)
 {
 	struct member member = { 0 };
 
 	return is_device_path(path) && find_member(ctx, volume, path, &member) &&
-	       member.index == index;
+	       member.number == number;
 }
 
 /* udev runs this. So it respects a node that a person has suspended, or left out of an assembly. */
@@ -230,6 +230,6 @@ int node_rejoin(struct context *ctx)
 	if (ctx->json)
 		return print_json(json_pack("{s:b}", "rejoined", !err));
 	if (!err)
-		printf("%s rejoins volume %s as node %u\n", path, member.volume, member.index);
+		printf("%s rejoins volume %s as node %u\n", path, member.volume, member.number);
 	return 0;
 }

@@ -21,10 +21,10 @@ static int print_super(const struct context *ctx, const struct dstb_super *super
 	uuid_text(super->node, node);
 	if (ctx->json)
 		return print_json(json_pack("{s:b, s:i, s:s, s:s, s:s}", "damaged", 0, "node",
-					    (int)super->index, "node_uuid", node, "volume",
-					    super->name, "volume_uuid", volume));
-	printf("DST_NODE=%u\nDST_NODE_UUID=%s\nDST_VOLUME=%s\nDST_VOLUME_UUID=%s\n", super->index,
-	       node, super->name, volume);
+					    (int)dstb_super_number(super), "node_uuid", node,
+					    "volume", super->name, "volume_uuid", volume));
+	printf("DST_NODE=%u\nDST_NODE_UUID=%s\nDST_VOLUME=%s\nDST_VOLUME_UUID=%s\n",
+	       dstb_super_number(super), node, super->name, volume);
 	return 0;
 }
 

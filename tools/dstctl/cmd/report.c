@@ -57,7 +57,6 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 	}
 	add_move_problems(report->json);
 	judge_volume(report->json);
-	order_removals(report->json);
 	return json_array_append_new(report->volumes, report->json) ? -ENOMEM : 0;
 }
 

@@ -105,11 +105,11 @@ static int take_counters(const struct dst_stats_info *info, void *arg)
 	uint32_t op;
 
 	if (info->has_node)
-		node = json_array_get(json_object_get(volume, "nodes"), info->node);
+		node = json_node(volume, info->node);
 	/* The object has appeared since its status was read. */
 	if (!volume || (info->has_node && !node))
 		return 0;
-	/* The index of a node and the name of a volume may change. */
+	/* A node may get another disk, and a volume another name. */
 	snprintf(id, sizeof(id), "%s %s %s %d", json_text(volume, "uuid"), json_text(node, "uuid"),
 		 json_text(node, "where"), info->has_node);
 	counters = stats_fields(info);

@@ -137,13 +137,15 @@ static void warn_of_usable_nodes(const struct context *ctx)
 	size_t i;
 
 	for (i = 0; (node = json_array_get(nodes, i)); i++) {
+		uintmax_t number = json_number(node, "index");
+
 		if (!json_number(node, "used") || json_flag(node, "abandoned"))
 			continue;
 		if (json_is(node, "state", "suspended"))
-			warn("warning: node %zu is only suspended. %s 'dstctl node resume %s %zu'",
-			     i, "To keep its data, first run", ctx->args[0], i);
+			warn("warning: node %ju is only suspended. %s 'dstctl node resume %s %ju'",
+			     number, "To keep its data, first run", ctx->args[0], number);
 		else if (json_is(node, "rejection", "wrong-disk"))
-			warn("warning: the disk of node %zu (%s) is rejected. %s %s", i,
+			warn("warning: the disk of node %ju (%s) is rejected. %s %s", number,
 			     json_text(node, "where"),
 			     "If it is an old copy, you can keep its data: stop the volume,",
 			     "and name that disk and all other nodes for --rescue");

@@ -55,7 +55,8 @@ static void warn_of_own_servers(const struct context *ctx, const json_t *volume)
 	json_array_foreach(json_object_get(volume, "nodes"), i, node)
 		if (!json_flag(node, "witness") && strstr(json_text(node, "where"), "://") &&
 		    is_served_here(ctx, json_text(node, "where")))
-			warn("warning: node %zu is a dst-serve on this same machine. %s. %s", i,
+			warn("warning: node %ju is a dst-serve on this same machine. %s. %s",
+			     (uintmax_t)json_number(node, "index"),
 			     "After a failover, writes to it can hang when memory is short",
 			     "Offer it with 'dstctl export add' instead");
 }
@@ -253,25 +254,25 @@ static int start_other_side(const struct context *ctx, const json_t *nodes, cons
 }
 
 /* The volume must first have read the disk, and rejected it. A witness may just join. */
-static int discard_side(const struct context *ctx, uint32_t index)
+static int discard_side(const struct context *ctx, uint32_t number)
 {
 	int64_t end = now_ms() + SETTLE_MS;
 	int err;
 
-	while ((err = dst_node__resolve(ctx->dst, ctx->args[0], index)) && now_ms() < end)
+	while ((err = dst_node__resolve(ctx->dst, ctx->args[0], number)) && now_ms() < end)
 		usleep(100 * 1000);
 	return err == -EINVAL ? 0 : err;
 }
 
 /*
  * "node resolve" on a standby that has found two lineages, and no primary: it becomes the primary
- * of the side without node @index. Sets @done if it is such a standby. Returns an exit status.
+ * of the side without node @number. Sets @done if it is such a standby. Returns an exit status.
  */
-int resolve_on_standby(const struct context *ctx, uint32_t index, bool *done)
+int resolve_on_standby(const struct context *ctx, uint32_t number, bool *done)
 {
 	struct role role = { .ctx = ctx };
 	const json_t *nodes = read_role(&role) ? json_object_get(role.volume, "nodes") : NULL;
-	const json_t *loser = json_array_get(nodes, index), *node;
+	const json_t *loser = json_node(role.volume, number), *node;
 	int status = 0;
 	size_t i;
 
@@ -283,7 +284,8 @@ int resolve_on_standby(const struct context *ctx, uint32_t index, bool *done)
 	else if (*done && start_other_side(ctx, nodes, loser))
 		status = refused(ctx);
 	json_array_foreach(nodes, i, node)
-		if (*done && !status && is_on_side(node, loser) && discard_side(ctx, (uint32_t)i))
+		if (*done && !status && is_on_side(node, loser) &&
+		    discard_side(ctx, (uint32_t)json_number(node, "index")))
 			status = refused(ctx);
 	json_decref(role.volume);
 	return status;

@@ -214,7 +214,7 @@ static char *describe_super(int fd, uint64_t size, bool *is_node)
 	switch (read_super(fd, size, super)) {
 	case DSTB_DISK_VALID:
 		*is_node = true;
-		len = asprintf(&text, "node %u of the DST volume %s (%s)", super->index,
+		len = asprintf(&text, "node %u of the DST volume %s (%s)", dstb_super_number(super),
 			       super->name, uuid_text(super->volume, uuid));
 		break;
 	case DSTB_DISK_CORRUPT:

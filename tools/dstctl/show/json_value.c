@@ -70,6 +70,18 @@ json_t *json_find(const json_t *array, const char *key, const char *value)
 	return object;
 }
 
+/* Returns the node of a volume that has this number, or NULL. */
+json_t *json_node(const json_t *volume, uint64_t number)
+{
+	json_t *node;
+	size_t i;
+
+	json_array_foreach(json_object_get(volume, "nodes"), i, node)
+		if (json_number(node, "index") == number)
+			return node;
+	return NULL;
+}
+
 json_t *number_json(uint64_t value)
 {
 	return json_integer((json_int_t)value);

@@ -587,29 +587,6 @@ static void add_kept_problem(json_t *volume, const json_t *node)
 	json_object_set(problem, "node", json_object_get(node, "index"));
 }
 
-/* A removal gives the later nodes other numbers. So removals come last, the highest one first. */
-void order_removals(json_t *volume)
-{
-	json_t *problems = json_object_get(volume, "problems"), *problem;
-	const json_t *nodes = json_object_get(volume, "nodes"), *node;
-	size_t i, k;
-
-	for (i = json_array_size(nodes); i--;) {
-		node = json_array_get(nodes, i);
-		if (json_number(node, "used") || json_flag(node, "witness") ||
-		    !(json_is(node, "state", "outdated") || json_is(node, "state", "failed")))
-			continue;
-		json_array_foreach(problems, k, problem) {
-			if (!json_equal(json_object_get(problem, "node"),
-					json_object_get(node, "index")))
-				continue;
-			json_array_append(problems, problem);
-			json_array_remove(problems, k);
-			break;
-		}
-	}
-}
-
 /* Adds what the operator must know so that the only copy of some data survives. */
 void advise_last_copies(json_t *volume)
 {
@@ -752,7 +729,7 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 			   "Without a majority, read the sectors that " SECTOR_LIST " lists");
 	}
 	add_advice(problem, "Then name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
-	add_command(problem, "dstctl volume scrub %s --repair --source INDEX", volume->name);
+	add_command(problem, "dstctl volume scrub %s --repair --source NUMBER", volume->name);
 	if (!volume->unlisted)
 		return;
 	problem = add_problem(problems, "too-many-differences",

@@ -121,12 +121,13 @@ void add_standby_problems(json_t *volume)
 		if (!json_is(node, "state", "reconnecting"))
 			continue;
 		problem = add_problem(problems, "node-reconnecting",
-				      "node %zu (%s) can't be used from here%s%s", i,
+				      "node %ju (%s) can't be used from here%s%s",
+				      (uintmax_t)json_number(node, "index"),
 				      *json_text(node, "where") ? json_text(node, "where") :
 								  "not given",
 				      *json_text(node, "reason") ? ": " : "",
 				      json_text(node, "reason"));
-		json_object_set_new(problem, "node", json_integer((json_int_t)i));
+		json_object_set(problem, "node", json_object_get(node, "index"));
 		/* A standby believes no address that only one node names. */
 		if (*json_text(node, "where"))
 			continue;

@@ -58,6 +58,7 @@ const char *json_text(const json_t *json, const char *key);
 uint64_t json_number(const json_t *json, const char *key);
 bool json_flag(const json_t *json, const char *key);
 bool json_is(const json_t *json, const char *key, const char *value);
+json_t *json_node(const json_t *volume, uint64_t number);
 json_t *json_find(const json_t *array, const char *key, const char *value);
 json_t *number_json(uint64_t value);
 json_t *strings_json(const char *const *strings, uint32_t nr);
@@ -81,7 +82,6 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 void advise_no_quorum(json_t *volume);
 void advise_rescue(json_t *volume);
 void advise_last_copies(json_t *volume);
-void order_removals(json_t *volume);
 void add_passed_failures(json_t *problems, const struct dst_volume_info *volume);
 void add_volume_problems(json_t *problems, const struct dst_volume_info *volume);
 
