@@ -320,6 +320,14 @@ int dstb_commit_before_change(struct dstb_members *members, const struct dstb_no
 	return dstb_commit_check_votes(set, leaving, extack) ?: dstb_commit_refuse(set, extack);
 }
 
+/* Ends a command whose change is made, but not committed. Returns -EINPROGRESS. */
+int dstb_commit_report_unstored(const struct dstb_node_set *set, struct netlink_ext_ack *extack)
+{
+	return dstb_error(extack, -EINPROGRESS,
+			  "the change is not stored yet, because volume '%s' has lost its quorum. It ends when the nodes return. Keep all disks until then",
+			  set->client.name);
+}
+
 /**
  * dstb_commit_check_stored() - check that a change of the table is committed
  * @set:	the nodes of the volume, after a command has made that change
@@ -333,9 +341,7 @@ int dstb_commit_check_stored(struct dstb_node_set *set, struct netlink_ext_ack *
 	scoped_guard(spinlock_irq, &set->lock)
 		if (!set->core->record.nr_before || set->core->phase == DSTB_COMMITTED)
 			return 0;
-	return dstb_error(extack, -EINPROGRESS,
-			  "the change is not stored yet, because volume '%s' has lost its quorum. It ends when the nodes return. Keep all disks until then",
-			  set->client.name);
+	return dstb_commit_report_unstored(set, extack);
 }
 
 /* Commits all pending changes. Returns true if a record without news may follow. On the meta_wq. */

@@ -238,6 +238,7 @@ int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *l
 			    struct netlink_ext_ack *extack);
 int dstb_commit_before_change(struct dstb_members *members, const struct dstb_node *leaving,
 			      struct netlink_ext_ack *extack);
+int dstb_commit_report_unstored(const struct dstb_node_set *set, struct netlink_ext_ack *extack);
 int dstb_commit_check_stored(struct dstb_node_set *set, struct netlink_ext_ack *extack);
 bool dstb_commit_may_amend(struct dstb_members *members);
 bool dstb_member_has_data(struct dstb_node_set *set);

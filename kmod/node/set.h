@@ -158,7 +158,7 @@ struct dstb_node_set {
  */
 static inline struct dstb_node *dstb_nodes_at(const struct dstb_node_set *set, u32 i)
 {
-	/* Load the count before the node: pairs with volume/add_remove.c. */
+	/* Load the count before the node: pairs with volume/table.c. */
 	return i < smp_load_acquire(&set->nr_nodes) ? READ_ONCE(set->nodes[i]) : NULL;
 }
 

@@ -195,17 +195,6 @@ int dstb_volume_lock(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	return dstb_error(extack, -EINTR, "interrupted while waiting for another command");
 }
 
-int dstb_volume_check_serving(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
-{
-	u32 state = READ_ONCE(vol->state);
-
-	if (READ_ONCE(vol->set.started) && !READ_ONCE(vol->set.client.dead) &&
-	    (state == DST_VOLUME_STATE_ACTIVE || state == DST_VOLUME_STATE_DEGRADED))
-		return 0;
-	return dstb_error(extack, -EBUSY, "volume '%s' does not serve requests: its state is %s",
-			  vol->set.client.name, dstb_volume_state_name(state));
-}
-
 /*
  * Pauses the resync and all requests until dstb_volume_thaw(). The caller holds the control_lock.
  * On -ETIMEDOUT or -EINTR both go on, and @what names the wait that failed.

@@ -3,7 +3,7 @@
  * Changes the size of a running volume, and gives enlarged disks more slots. No data moves.
  *
  * The command first measures the disks, and lets the policy place the new extents. In a freeze
- * (relayout.c), it takes three steps:
+ * (change.c), it takes three steps:
  *
  * 1. It zeroes the rest of the last row, and writes the larger bitmap to every node.
  * 2. It commits the new map.
@@ -22,7 +22,7 @@
 #define NR_BITMAPS	3	/* bits, unclean and seen of struct dstb_write_intent */
 
 struct resize {
-	struct dstb_relayout r;
+	struct dstb_change c;
 	u64 capacity;				/* that the operator wants, or 0 */
 	bool shrink;				/* it may be less than now */
 	u32 nr_regions;				/* at the new size */
@@ -36,14 +36,15 @@ struct resize {
  * Every node with data must get the larger bitmap, so none of them may be missing. The present size
  * only gives enlarged disks more slots. The healing of a missing node may wait for just that.
  */
-static int check_state(const struct resize *z, bool may_trail)
+static int check_nodes(const struct resize *z, bool may_trail)
 {
-	struct netlink_ext_ack *extack = z->r.extack;
-	const struct dstb_volume *vol = z->r.vol;
+	struct netlink_ext_ack *extack = z->c.extack;
+	const struct dstb_volume *vol = z->c.vol;
 	u32 i;
 
-	if (dstb_volume_check_serving(vol, extack))
-		return -EBUSY;
+	if (READ_ONCE(vol->path.suspended))
+		return dstb_error(extack, -EBUSY, "volume '%s' is suspended. Resume it first",
+				  vol->set.client.name);
 	for (i = 0; i < vol->set.nr_data && z->capacity != vol->set.map.geo.capacity; i++) {
 		const struct dstb_node *node = vol->set.nodes[i];
 
@@ -98,7 +99,7 @@ static int measure(struct dstb_node *node, struct netlink_ext_ack *extack)
 /* A witness that is away can't be measured. It is refused when it returns, if it is too small. */
 static int measure_all(struct resize *z)
 {
-	struct dstb_node_set *set = &z->r.vol->set;
+	struct dstb_node_set *set = &z->c.vol->set;
 	u64 smallest = U64_MAX;
 	int err;
 	u32 i;
@@ -107,7 +108,7 @@ static int measure_all(struct resize *z)
 		if (READ_ONCE(set->nodes[i]->ready))
 			measure(set->nodes[i], NULL);
 	for (i = 0; i < set->nr_data; i++) {
-		err = READ_ONCE(set->nodes[i]->ready) ? measure(set->nodes[i], z->r.extack) : 0;
+		err = READ_ONCE(set->nodes[i]->ready) ? measure(set->nodes[i], z->c.extack) : 0;
 		if (err)
 			return err;
 		z->sizes[i] = dstb_node_safe_capacity(&set->map.geo,
@@ -122,7 +123,7 @@ static int measure_all(struct resize *z)
 		if (set->map.geo.copies == set->nr_data)
 			z->sizes[i] = smallest;
 		z->sizes[i] = max(z->sizes[i], set->nodes[i]->data_sectors);
-		z->r.draft->nodes[i].slots = dstb_geometry_slots(&set->map.geo, z->sizes[i]);
+		z->c.draft->nodes[i].slots = dstb_geometry_slots(&set->map.geo, z->sizes[i]);
 	}
 	return 0;
 }
@@ -141,58 +142,58 @@ static bool has_lost_beyond(struct dstb_write_intent *wi, const struct dstb_geom
 static int check_shrink(struct resize *z, const struct dstb_geometry *geo)
 {
 	if (!z->shrink)
-		return dstb_error(z->r.extack, -EINVAL,
+		return dstb_error(z->c.extack, -EINVAL,
 				  "volume '%s' is larger than that. --shrink destroys all data beyond the new size",
-				  z->r.vol->set.client.name);
+				  z->c.vol->set.client.name);
 	/* Its users on other machines would learn of that too late. */
-	if (z->r.vol->members.super->shared)
-		return dstb_error(z->r.extack, -EOPNOTSUPP, "a shared volume can't shrink");
-	if (has_lost_beyond(&z->r.vol->wi, geo))
-		return dstb_error(z->r.extack, -EBUSY,
+	if (z->c.vol->members.super->shared)
+		return dstb_error(z->c.extack, -EOPNOTSUPP, "a shared volume can't shrink");
+	if (has_lost_beyond(&z->c.vol->wi, geo))
+		return dstb_error(z->c.extack, -EBUSY,
 				  "sectors beyond the new size are lost. Overwrite them first");
 	return 0;
 }
 
 static int report_no_growth(struct resize *z, const struct dstb_geometry *geo)
 {
-	const struct dstb_node_set *set = &z->r.vol->set;
+	const struct dstb_node_set *set = &z->c.vol->set;
 	u32 i;
 
 	if (set->map.geo.nr_extents == dstb_geometry_max_extents(geo))
-		return dstb_error(z->r.extack, -EFBIG,
+		return dstb_error(z->c.extack, -EFBIG,
 				  "the volume can't grow beyond %llu MiB. Only 'volume create --max-size' sets that limit",
 				  dstb_mib(set->map.geo.capacity));
 	for (i = 0; geo->copies == set->nr_data && i < set->nr_data; i++)
 		if (dstb_node_safe_capacity(geo,
 					    READ_ONCE(set->nodes[i]->disk.size)) >> geo->shift <=
 		    set->map.geo.nr_extents)
-			return dstb_error(z->r.extack, -ENOSPC,
+			return dstb_error(z->c.extack, -ENOSPC,
 					  "node %u has no unused space. Enlarge its disk first",
 					  set->nodes[i]->number);
-	return dstb_error(z->r.extack, -ENOSPC,
+	return dstb_error(z->c.extack, -ENOSPC,
 			  "policy '%s' finds no unused space. Enlarge the disks, or add a node",
-			  z->r.draft->policy);
+			  z->c.draft->policy);
 }
 
 /* Makes the map with the new size. */
 static int draft_map(struct resize *z)
 {
-	struct dstb_relayout *r = &z->r;
-	const struct dstb_geometry *old = &r->vol->set.map.geo;
+	struct dstb_change *c = &z->c;
+	const struct dstb_geometry *old = &c->vol->set.map.geo;
 	struct dstb_geometry geo;
 	int err;
 
-	err = dstb_relayout_begin(r) ?: measure_all(z) ?: dstb_relayout_ask(r, &geo) ?:
-	      dstb_shape_size(r->draft, &geo, z->capacity, r->extack);
+	err = dstb_change_draft(c) ?: measure_all(z) ?: dstb_relayout_ask(c, &geo) ?:
+	      dstb_shape_size(c->draft, &geo, z->capacity, c->extack);
 	if (!err && !z->capacity && geo.capacity <= old->capacity)
 		err = report_no_growth(z, &geo);
 	if (!err && geo.capacity < old->capacity)
 		err = check_shrink(z, &geo);
-	err = err ?: dstb_relayout_copy(r, &geo);
+	err = err ?: dstb_relayout_copy(c, &geo);
 	if (err || geo.nr_extents <= old->nr_extents)
 		return err;
-	err = dstb_shape_extend(r->draft, r->map, old->nr_extents, z->capacity, r->extack);
-	r->effect->capacity = r->map->geo.capacity;
+	err = dstb_shape_extend(c->draft, c->map, old->nr_extents, z->capacity, c->extack);
+	c->effect->capacity = c->map->geo.capacity;
 	return err;
 }
 
@@ -200,8 +201,8 @@ static int alloc_bitmaps(struct resize *z)
 {
 	u32 i;
 
-	z->nr_regions = dstb_disk_regions(&z->r.map->geo);
-	for (i = 0; i < NR_BITMAPS && z->nr_regions > z->r.vol->wi.nr_regions; i++) {
+	z->nr_regions = dstb_disk_regions(&z->c.map->geo);
+	for (i = 0; i < NR_BITMAPS && z->nr_regions > z->c.vol->wi.nr_regions; i++) {
 		z->bitmaps[i] = dstb_bitmap_alloc(z->nr_regions);
 		if (!z->bitmaps[i])
 			return -ENOMEM;
@@ -214,7 +215,7 @@ static int alloc_bitmaps(struct resize *z)
 /* Status queries and dstb_write_intent_all_unclean() can still use the bitmaps, under RCU. */
 static void swap_bitmaps(struct resize *z)
 {
-	struct dstb_volume *vol = z->r.vol;
+	struct dstb_volume *vol = z->c.vol;
 	struct dstb_write_intent *wi = &vol->wi;
 	unsigned long **live[NR_BITMAPS] = { &wi->bits, &wi->unclean, &wi->seen };
 	unsigned long *old_unclean = wi->unclean;
@@ -239,7 +240,7 @@ static void swap_bitmaps(struct resize *z)
 
 static int add_regions(struct resize *z)
 {
-	struct dstb_volume *vol = z->r.vol;
+	struct dstb_volume *vol = z->c.vol;
 	struct dstb_write_intent *wi = &vol->wi;
 	int result = 0, err;
 	u32 i;
@@ -254,7 +255,7 @@ static int add_regions(struct resize *z)
 		if (!err)
 			continue;
 		dstb_node_error(vol->set.nodes[i], errno_to_blk_status(err), "writing the bitmap");
-		result = dstb_error(z->r.extack, err,
+		result = dstb_error(z->c.extack, err,
 				    "can't write the bitmap of node %u (error %d). The size is unchanged",
 				    vol->set.nodes[i]->number, -err);
 	}
@@ -276,45 +277,51 @@ static void drop_regions(struct dstb_write_intent *wi)
 /* An election may still choose the old size. So the regions that go must need no bits. */
 static int clean_old_regions(struct resize *z)
 {
-	struct dstb_write_intent *wi = &z->r.vol->wi;
+	struct dstb_write_intent *wi = &z->c.vol->wi;
 
 	if (dstb_write_intent_clean_now(wi) ||
 	    find_next_bit(wi->bits, wi->nr_regions, z->nr_regions) < wi->nr_regions)
-		return dstb_error(z->r.extack, -EAGAIN,
+		return dstb_error(z->c.extack, -EAGAIN,
 				  "copies are still being compared. Try again when the volume is in sync");
 	return 0;
 }
 
 static int zero_new_space(struct resize *z)
 {
-	struct dstb_volume *vol = z->r.vol;
+	struct dstb_volume *vol = z->c.vol;
 
-	if (z->r.map->geo.capacity <= vol->set.map.geo.capacity)
+	if (z->c.map->geo.capacity <= vol->set.map.geo.capacity)
 		return 0;
 	if (dstb_erase_beyond_end(&vol->moves))
-		return check_state(z, false);
-	return dstb_error(z->r.extack, -EIO,
+		return check_nodes(z, false);
+	return dstb_error(z->c.extack, -EIO,
 			  "a node can't zero the new space. The size is unchanged. See 'dstctl status %s'",
 			  vol->set.client.name);
 }
 
-static int change_size(struct dstb_relayout *r)
+static int prepare_size(struct dstb_change *c)
 {
-	struct resize *z = container_of(r, struct resize, r);
-	struct dstb_volume *vol = r->vol;
-	int err;
+	struct resize *z = container_of(c, struct resize, c);
+	struct dstb_write_intent *wi = &c->vol->wi;
+	int err = check_nodes(z, false) ?: zero_new_space(z);
+
+	if (!err && z->nr_regions != wi->nr_regions)
+		err = z->nr_regions > wi->nr_regions ? add_regions(z) : clean_old_regions(z);
+	if (err)
+		drop_regions(wi);
+	return err;
+}
+
+static void finish_size(struct dstb_change *c)
+{
+	struct resize *z = container_of(c, struct resize, c);
+	struct dstb_volume *vol = c->vol;
 	u64 end;
 	u32 i;
 
-	if (!dstb_commit_may_amend(&vol->members))
-		return dstb_commit_refuse(&vol->set, r->extack);
-	err = check_state(z, false) ?: zero_new_space(z);
-	if (!err && z->nr_regions != vol->wi.nr_regions)
-		err = z->nr_regions > vol->wi.nr_regions ? add_regions(z) : clean_old_regions(z);
-	err = err ?: dstb_relayout_switch(r);
 	drop_regions(&vol->wi);
-	if (err)
-		return err;
+	if (!c->made)
+		return;
 	for (i = 0; i < vol->set.nr_data; i++) {
 		WRITE_ONCE(vol->set.nodes[i]->data_sectors, z->sizes[i]);
 		vol->members.super->nodes[i].size = z->sizes[i];
@@ -324,11 +331,6 @@ static int change_size(struct dstb_relayout *r)
 		dstb_dispute_end(&vol->wi, end, DST_DISK_DISPUTED - end);
 		dstb_moves_discard(&vol->moves);
 	}
-	if (dstb_commit(&vol->members))
-		return 0;
-	return dstb_error(r->extack, -EIO,
-			  "too few nodes have stored the new size of volume '%s'. Check its size when it is active again",
-			  vol->set.client.name);
 }
 
 /*
@@ -351,12 +353,12 @@ void dstb_volume_show_size(struct dstb_volume *vol)
 
 static int resize(struct resize *z)
 {
-	struct dstb_volume *vol = z->r.vol;
-	int err = check_state(z, z->r.effect->dry_run) ?: draft_map(z);
+	struct dstb_volume *vol = z->c.vol;
+	int err = check_nodes(z, z->c.effect->dry_run) ?: draft_map(z);
 
-	if (err || z->r.effect->dry_run)
+	if (err || z->c.effect->dry_run)
 		return err;
-	err = alloc_bitmaps(z) ?: dstb_relayout_frozen(&z->r, change_size);
+	err = alloc_bitmaps(z) ?: dstb_change_commit(&z->c);
 	dstb_volume_show_size(vol);
 	return err;
 }
@@ -374,14 +376,12 @@ static bool any_trails(const struct dstb_node_set *set)
 /* A node that has caught up needs a resync to trail again. So first see that the size fits. */
 static int resize_in_sync(struct resize *z)
 {
-	const struct dstb_relayout unused = z->r;
-	struct dstb_members *members = &z->r.vol->members;
-	int err = check_state(z, true) ?: draft_map(z);
+	struct dstb_members *members = &z->c.vol->members;
+	int err = check_nodes(z, true) ?: draft_map(z);
 
 	if (err)
 		return err;
-	dstb_relayout_end(&z->r);
-	z->r = unused;
+	dstb_relayout_end(&z->c);
 	dstb_trail_ban(members);
 	dstb_trail_wait(members);
 	err = resize(z);
@@ -409,11 +409,13 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
 
 	if (err)
 		return err;
-	z->r = (struct dstb_relayout) { .vol = vol, .effect = effect, .extack = extack };
+	dstb_change_begin(&z->c, vol, effect, extack);
+	z->c.prepare = prepare_size;
+	z->c.finish = finish_size;
 	z->capacity = capacity;
 	z->shrink = shrink;
 	err = effect->dry_run || !any_trails(&vol->set) ? resize(z) : resize_in_sync(z);
-	dstb_relayout_end(&z->r);
+	err = dstb_change_end(&z->c, err);
 	mutex_unlock(&vol->control_lock);
 	for (i = 0; i < NR_BITMAPS; i++)
 		vfree(z->bitmaps[i]);

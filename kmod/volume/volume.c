@@ -493,7 +493,7 @@ static void fail_requests(struct dstb_volume *vol)
  */
 static void volume_kill(struct dstb_volume *vol, bool gone)
 {
-	/* switch_fn() tests dead under nodes_lock, so the table can't change after this. */
+	/* A change tests dead under nodes_lock, so the table can't change after this. */
 	mutex_lock(&vol->set.nodes_lock);
 	spin_lock_irq(&vol->path.lock);
 	vol->set.client.dead = true;

@@ -211,29 +211,53 @@ struct dstb_effect {
 };
 
 /**
- * struct dstb_relayout - another layout and map for a running volume: see relayout.c
+ * struct dstb_change - a copy of the description of a running volume, for a command: change.c
  * @vol:	the volume
  * @effect:	of the command
  * @extack:	gets the error message
- * @draft:	the new layout; NULL until dstb_relayout_begin()
- * @map:	the new map; after the switch, the old one
+ * @name:	its name
+ * @failover_ms: its failover time
+ * @settings:	its settings
+ * @joins:	a node that enters the table at its index, or NULL
+ * @predecessor: the node whose number and extents @joins gets, or NULL
+ * @leaves:	a node that leaves the table, or NULL
+ * @witness:	a witness that gets @zone, or NULL. The other nodes are in @draft
+ * @zone:	see @witness
+ * @draft:	the layout; NULL until dstb_change_draft()
+ * @moving:	with @draft: a pass is to follow
+ * @added:	index of the node that @draft has got, or DSTB_NO_NODE
+ * @removed:	index of the one that it has lost, or DSTB_NO_NODE
+ * @map:	the map for @draft, which is not used without one. After the switch, the old map
  * @gates:	likewise
  * @pools:	likewise, the request pools
- * @added:	index of a node with data that joins, or DSTB_NO_NODE
- * @removed:	index of one that leaves the table, or DSTB_NO_NODE
- * @mode:	DST_DISK_MOVING, if a pass is to follow
+ * @prepare:	optional: adapts what is no part of the description. On the meta_wq, in the freeze
+ * @finish:	follows each @prepare that has succeeded, before the commit. Undoes it unless @made
+ * @made:	the volume has the new description
+ * @stored:	so has a quorum of its nodes
  */
-struct dstb_relayout {
+struct dstb_change {
 	struct dstb_volume *vol;
 	struct dstb_effect *effect;
 	struct netlink_ext_ack *extack;
+	char name[DSTB_VOLUME_NAME_LEN];
+	u32 failover_ms;
+	struct dstb_settings settings;
+	struct dstb_node *joins;
+	struct dstb_node *predecessor;
+	struct dstb_node *leaves;
+	struct dstb_node *witness;
+	u32 zone;
 	struct dstb_draft *draft;
+	bool moving;
+	u32 added;
+	u32 removed;
 	struct dstb_map *map;
 	struct dstb_gate_array gates;
 	struct dstb_io_pools pools;
-	u32 added;
-	u32 removed;
-	u32 mode;
+	int (*prepare)(struct dstb_change *c);
+	void (*finish)(struct dstb_change *c);
+	bool made;
+	bool stored;
 };
 
 #define DSTB_KEEP	U32_MAX
@@ -296,6 +320,14 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 			   struct netlink_ext_ack *extack);
 
+/* change.c */
+void dstb_change_begin(struct dstb_change *c, struct dstb_volume *vol, struct dstb_effect *effect,
+		       struct netlink_ext_ack *extack);
+int dstb_change_draft(struct dstb_change *c);
+int dstb_change_check(const struct dstb_change *c);
+int dstb_change_commit(struct dstb_change *c);
+int dstb_change_end(struct dstb_change *c, int err);
+
 /* commands.c */
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number,
 			       struct netlink_ext_ack *extack);
@@ -310,7 +342,6 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 		      struct netlink_ext_ack *extack);
 int dstb_volume_lock(struct dstb_volume *vol, struct netlink_ext_ack *extack);
-int dstb_volume_check_serving(const struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_freeze(struct dstb_volume *vol, const char **what);
 void dstb_volume_thaw(struct dstb_volume *vol);
 int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack);
@@ -394,24 +425,24 @@ int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 			const struct dstb_node_config *to, struct netlink_ext_ack *extack);
 
 /* rebalance.c */
-int dstb_relayout_commit(struct dstb_relayout *r);
 void dstb_volume_widen(struct dstb_volume *vol);
 int dstb_volume_rebalance(struct dstb_volume *vol, bool end, struct dstb_effect *effect,
 			  struct netlink_ext_ack *extack);
 
 /* relayout.c */
-int dstb_relayout_begin(struct dstb_relayout *r);
-void dstb_relayout_add(struct dstb_relayout *r, u32 index, const struct dstb_node *node);
-void dstb_relayout_remove(struct dstb_relayout *r, u32 index);
-int dstb_relayout_ask(struct dstb_relayout *r, struct dstb_geometry *geo);
-int dstb_relayout_copy(struct dstb_relayout *r, const struct dstb_geometry *geo);
-int dstb_relayout_assign(struct dstb_relayout *r, u32 predecessor);
-int dstb_relayout_plan_pass(struct dstb_relayout *r);
-void dstb_relayout_apply(struct dstb_relayout *r);
-void dstb_relayout_applied(struct dstb_relayout *r);
-int dstb_relayout_switch(struct dstb_relayout *r);
-int dstb_relayout_frozen(struct dstb_relayout *r, int (*fn)(struct dstb_relayout *r));
-void dstb_relayout_end(struct dstb_relayout *r);
+void dstb_relayout_begin(struct dstb_change *c);
+void dstb_relayout_add(struct dstb_change *c);
+void dstb_relayout_remove(struct dstb_change *c, u32 index);
+int dstb_relayout_ask(struct dstb_change *c, struct dstb_geometry *geo);
+int dstb_relayout_copy(struct dstb_change *c, const struct dstb_geometry *geo);
+int dstb_relayout_assign(struct dstb_change *c);
+int dstb_relayout_plan_pass(struct dstb_change *c);
+int dstb_relayout_plan(struct dstb_change *c);
+int dstb_relayout_alloc(struct dstb_change *c);
+int dstb_relayout_reserve(struct dstb_change *c);
+void dstb_relayout_apply(struct dstb_change *c);
+void dstb_relayout_applied(struct dstb_change *c);
+void dstb_relayout_end(struct dstb_change *c);
 
 /* The disks that may take the place of a node. */
 enum dstb_accept {
@@ -457,5 +488,12 @@ struct dstb_draft *dstb_volume_draft(const struct dstb_volume *vol,
 int dstb_volume_bind(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		     const struct dstb_draft *draft, struct netlink_ext_ack *extack);
 void dstb_volume_set_stopped(struct dstb_volume *vol, const char *reason);
+
+/* table.c */
+u32 dstb_table_free_number(const struct dstb_volume *vol);
+int dstb_table_check(const struct dstb_change *c);
+int dstb_table_settle(struct dstb_change *c);
+void dstb_table_add(struct dstb_change *c);
+void dstb_table_remove(struct dstb_change *c);
 
 #endif /* _DSTB_VOLUME_H */

@@ -181,7 +181,7 @@ crashed() {
 	a=$(loop_disk a 6M) b=$(loop_disk b 6M)
 	volume v --policy mirror "$a" "$b"
 	dstctl volume suspend v
-	refused "its state is suspended" dstctl volume resize v
+	refused "is suspended. Resume it first" dstctl volume resize v
 	dstctl volume resume v
 	enlarge "$a" 5T
 	enlarge "$b" 5T

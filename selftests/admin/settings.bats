@@ -79,7 +79,7 @@ renamed() { defer _volume_gone "$2" init && dstctl volume set "$1" --name "${@:2
 	unexport_host 1
 	unexport_host 2
 	retry 30 volume_is v state no-quorum
-	refused "its state is no-quorum" dstctl volume set v --name w --grace 7
+	refused "has no quorum" dstctl volume set v --name w --grace 7
 	volume_is v grace_ms 1000
 	dstctl volume set v --grace 7 2>&1 | grep "too few nodes have stored them yet"
 	volume_is v grace_ms 7000

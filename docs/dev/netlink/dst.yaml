@@ -697,7 +697,7 @@ operations:
       name: volume-set
       doc: |
         Change settings of a running volume. What is not given stays. A parameter without a value is removed. After a refusal
-        nothing has changed, except for EIO: too few nodes have stored the change yet. Another policy gets the parameters that
+        nothing has changed, except for EINPROGRESS: too few nodes have stored the change yet. Another policy gets the parameters that
         are given, and inherits the copies. A change of the policy or its parameters starts a pass.
       attribute-set: volume
       flags: [admin-perm]

@@ -639,8 +639,8 @@ struct dst_volume_settings {
  * yet. A change of the policy or its parameters starts a pass, as dst_volume__rebalance()
  * does. Loads the new policy if it is one of DST's.
  *
- * Return: 0; -EIO if the volume has changed, but too few nodes have stored that yet; or another
- * negative errno if nothing has changed.
+ * Return: 0; -EINPROGRESS if the volume has changed, but too few nodes have stored that yet; or
+ * another negative errno if nothing has changed.
  */
 int dst_volume__set(struct dst_handle *handle, const char *name,
 		    const struct dst_volume_settings *settings);

@@ -241,8 +241,8 @@ static int change_volume(const struct context *ctx, struct dst_volume_settings *
 	status = set_with_params(ctx, settings);
 	if (!status && *dst_handle__warning(ctx->dst))
 		warn("warning: %s", dst_handle__warning(ctx->dst));
-	/* After EIO the volume has changed, although too few nodes have stored that. */
-	if (status && dst_handle__errno(ctx->dst) != EIO)
+	/* After EINPROGRESS the volume has changed, although too few nodes have stored that. */
+	if (status && dst_handle__errno(ctx->dst) != EINPROGRESS)
 		return status;
 	err = settings->dry_run ? 0 : dst_volume__for_each(ctx->dst, name, save_volume, NULL);
 	status |= err < 0 ? refused(ctx) : err;
