@@ -216,13 +216,6 @@ bool dstb_commit_description(struct dstb_members *members)
 	return dstb_commit(members) && !dstb_description_differs(members);
 }
 
-/* Asks for a record although nothing differs, for the stamps that it has. On the meta_wq. */
-void dstb_commit_renew(struct dstb_members *members)
-{
-	members->said.hash = 0;
-	dstb_nodes_kick_commit(members->set);
-}
-
 static bool is_unflushed(const struct dstb_node_set *set)
 {
 	u32 i;

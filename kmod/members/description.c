@@ -145,3 +145,10 @@ bool dstb_description_committed(struct dstb_members *members)
 	}
 	return dstb_lost_committed(&members->wi->lost, members->super);
 }
+
+/* Asks for a record although nothing differs, for the stamps that it has. */
+void dstb_description_renew(struct dstb_members *members)
+{
+	members->said.hash = 0;
+	dstb_nodes_kick_commit(members->set);
+}

@@ -231,7 +231,6 @@ void dstb_tick_stop(struct dstb_members *members);
 /* commit.c */
 bool dstb_commit(struct dstb_members *members);
 bool dstb_commit_description(struct dstb_members *members);
-void dstb_commit_renew(struct dstb_members *members);
 void dstb_commit_work_fn(void *arg);
 int dstb_commit_refuse(const struct dstb_node_set *set, struct netlink_ext_ack *extack);
 int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *leaving,
@@ -249,6 +248,7 @@ void dstb_commit_clean(struct dstb_members *members);
 void dstb_description_update(struct dstb_members *members);
 bool dstb_description_differs(const struct dstb_members *members);
 void dstb_description_say(struct dstb_members *members);
+void dstb_description_renew(struct dstb_members *members);
 bool dstb_description_committed(struct dstb_members *members);
 
 /* doubt.c */

@@ -366,7 +366,7 @@ bool dstb_trail_stop(struct dstb_node *node)
 static void record_receipt(struct dstb_node *node)
 {
 	node->trail.recorded = jiffies;
-	dstb_commit_renew(dstb_members_of(node->set));
+	dstb_description_renew(dstb_members_of(node->set));
 }
 
 /* Bits can be cleared only after a new stamp, a receipt for it, and a record with that receipt. */
