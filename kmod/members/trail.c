@@ -108,7 +108,7 @@ static u32 count_predecessors(const struct dstb_node *node)
 	for (i = 0; i < set->nr_data; i++)
 		nr += i != node->index && set->nodes[i]->config.leaving &&
 		      dstb_node_in_sync(set->nodes[i]) &&
-		      (READ_ONCE(node->newcomer) ||
+		      (READ_ONCE(node->sync.newcomer) ||
 		       dstb_nodes_have_data(set, i, DSTB_LINK_READY, set->map.geo.copies));
 	return nr;
 }

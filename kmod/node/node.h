@@ -328,6 +328,7 @@ enum dstb_put_off {
  * @stamp:	jiffies when its resync began
  * @inventory:	NULL, or what its disk has while it is not whole: members/inventory.c
  * @blank:	DST_DISK_NODE_BLANK
+ * @newcomer:	it was just added, and has only been connecting or syncing so far. Read anywhere
  * @heir:	it has a rank in the recovery core. Read anywhere
  * @put_off:	enum dstb_put_off, as of its last try to join with this link. Read anywhere
  * @shunned:	jiffies at which it has last failed a write to a free slot, or 0
@@ -347,6 +348,7 @@ struct dstb_node_sync {
 	unsigned long stamp;
 	struct dstb_inventory *inventory;
 	bool blank;
+	bool newcomer;
 	bool heir;
 	u8 put_off;
 	unsigned long shunned;
@@ -397,7 +399,6 @@ struct dstb_pending {
  * @ready:	legs may be started; else they wait in @pending. Read anywhere
  * @marks:	its marks in the recovery core. Here a node in sync has DSTB_MARK_CURRENT, too
  * @needed:	dstb_core_is_needed()
- * @newcomer:	it was just added, and has only been connecting or syncing so far. Read anywhere
  * @pending:	legs that wait until it is ready
  * @data_sectors: size of the data area that the layout may use; a replacement disk does not change
  *		it
@@ -431,7 +432,6 @@ struct dstb_node {
 	bool ready;
 	u16 marks;
 	bool needed;
-	bool newcomer;
 	struct dstb_pending pending;
 	u64 data_sectors;
 	struct dstb_node_stats stats;

@@ -152,7 +152,7 @@ static int join(struct dstb_change *c, bool overwrite)
 	int err;
 
 	uuid_gen(&c->joins->disk.uuid);
-	c->joins->newcomer = true;
+	c->joins->sync.newcomer = true;
 	/* The larger table may have no quorum without a node that has just died. */
 	dstb_heartbeat_all(&c->vol->set);
 	err = dstb_change_check(c) ?:

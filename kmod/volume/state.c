@@ -83,7 +83,7 @@ static bool need_not_be_in_sync(const struct dstb_node *node, u32 index)
 {
 	return (READ_ONCE(node->state) == DST_NODE_STATE_TRAILING &&
 		READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC) ||
-	       (READ_ONCE(node->newcomer) && !READ_ONCE(node->set->map.used[index]));
+	       (READ_ONCE(node->sync.newcomer) && !READ_ONCE(node->set->map.used[index]));
 }
 
 static bool lacks_node(const struct dstb_node_set *set)
