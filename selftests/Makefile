@@ -32,7 +32,7 @@ build build/hostile:
 # Tests run the examples of these pages, and a test machine has only this folder.
 build/%.md: ../docs/user/%.md | build
 	$(Q)cp $< $@
-build/disktest: tools/disktest.c $(disk) | build
+build/disktest: tools/disktest.c tools/damages.h $(disk) | build
 	$(say) CC $@
 	$(Q)$(CC) $(CFLAGS) -o $@ $(filter %.c,$^)
 build/superdump: tools/superdump.c $(disk) | build
