@@ -24,7 +24,7 @@ ifeq ($(WERROR),1)
 endif
 
 sources := $(sort $(wildcard dstctl/*.c dstctl/*/*.c))
-objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o build/geometry.o build/map.o build/key_file.o build/skeleton.o
+objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o build/geometry.o build/map.o build/advice.o build/key_file.o build/skeleton.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
@@ -61,7 +61,7 @@ build/geometry.o build/map.o: build/%.o: ../kmod/map/%.c Makefile | build
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
-build/key_file.o: common/key_file.c Makefile | build
+build/advice.o build/key_file.o: build/%.o: common/%.c Makefile | build
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
@@ -97,7 +97,7 @@ build/$(rules): system/dst-node.rules.in build/prefix
 	$(say) GEN tools/$@
 	$(Q)sed -e 's|@PREFIX@|$(PREFIX)|g' $< > $@
 
-build/test-problems: test/problems.c $(filter build/show/% build/cli/%,$(objects)) | lib
+build/test-problems: test/problems.c $(filter build/show/% build/cli/% build/advice.o,$(objects)) | lib
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MF $@.d -o $@ $< $(filter %.o,$^) -L$(LIB)/build -ldstbpf -ljansson -lsmartcols \
 		-Wl,-rpath-link,$(LIB)/build

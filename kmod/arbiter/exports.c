@@ -102,12 +102,12 @@ static bool is_local(const struct dstb_addr *addr)
 const char *dstb_check_listen(const struct dstb_addr *addr, const struct dstb_access *access)
 {
 	static const char open_to_all[] = {
-		"anyone who can connect could read and write the disk. Use --tls, or --allow ADDRESS. '--allow any' accepts the risk",
+		"anyone who can connect could read and write the disk [open-to-all]",
 	};
 
 	if (addr->transport == DST_TRANSPORT_TLS ||
 	    (access->tls && addr->transport != DST_TRANSPORT_TCP))
-		return "TLS needs --tls, and a plain TCP address to listen on";
+		return "an export with TLS needs a plain TCP address to listen on [tls]";
 	if (!access->tls && !access->nr_rules && !is_local(addr))
 		return open_to_all;
 	return NULL;

@@ -20,7 +20,7 @@ DEFINE_FREE(attachment, struct dstb_attachment *, dstb_attach_put(_T))
 static int interrupted(struct netlink_ext_ack *extack)
 {
 	return dstb_error(extack, -EINTR,
-			  "the command was killed. 'dstctl status' shows the result");
+			  "the command was killed [killed]");
 }
 
 /* ---- beginning ---- */
@@ -377,12 +377,12 @@ static int find_successor(struct dstb_attachment *att, const char *to, bool forc
 			break;
 	if (why == no_such_standby)
 		return dstb_error(extack, -ENOLINK,
-				  "%s. Give its host name, or its address without a port. 'dstctl status %s' on that machine says whether it is ready",
+				  "%s [no-such-standby:%s]",
 				  why, att->client.name);
 	if (why)
 		return dstb_error(extack, -ENOLINK,
-				  "no standby would take over if this machine failed: %s. See 'dstctl status %s' on each machine%s",
-				  why, att->client.name, force ? "" : ", or use --force");
+				  "no standby would take over if this machine failed: %s [no-successor:%s]%s",
+				  why, att->client.name, force ? "" : " [or-force]");
 	return 0;
 }
 
@@ -470,12 +470,12 @@ static int report_not_promoted(struct dstb_attachment *att, struct netlink_ext_a
 		return 0;
 	if (att->standby.has_primary && !att->super->shared)
 		return dstb_error(extack, -EBUSY,
-				  "%s is the primary. Run 'dstctl volume demote %s' there",
+				  "%s is the primary [demote-there:%s]",
 				  *host ? host : "another machine", att->client.name);
 	if (*att->reason)
 		return dstb_error(extack, -EAGAIN, "this machine can't take over: %s", att->reason);
 	return dstb_error(extack, -ETIMEDOUT,
-			  "the primary has not released the volume, and has not been silent for the failover time. See 'dstctl status'");
+			  "the primary has not released the volume, and has not been silent for the failover time [status]");
 }
 
 /**

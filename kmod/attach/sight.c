@@ -238,7 +238,7 @@ static int identify(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 		return dstb_error(extack, -ENODEV, "no node is available; %s", why);
 	if (!found->failover_ms)
 		return dstb_error(extack, -EINVAL,
-				  "the volume has no failover. On its primary, run 'dstctl volume set %s --failover 15'",
+				  "the volume has no failover [no-failover-there:%s]",
 				  att->client.name);
 	*att->super = *found;
 	import_uuid(&att->cfg->uuid, found->volume);

@@ -145,7 +145,7 @@ static bool is_penalized(const struct dstb_standby *standby)
 	return standby->failures && time_before(jiffies + 10 * HZ, standby->next_claim);
 }
 
-#define NO_ENTRANCE "no export of this machine has a copy, so other standbys could not reach it. Run 'dstctl export add VOLUME none --listen ADDRESS --allow STANDBYS'"
+#define NO_ENTRANCE "no export of this machine has a copy, so other standbys could not reach it [standby-entrance]"
 
 /* As for dstb_locations_entrance(), the disk of a copy need not work. */
 static bool has_entrance(const struct dstb_attachment *att)
@@ -178,7 +178,7 @@ const char *dstb_verdict_abstains(struct dstb_attachment *att)
 	if (test_bit(DSTB_ASK_STAY, &att->requests))
 		return "it is being stopped";
 	if (standby->yields_to)
-		return "it was demoted. 'dstctl volume promote' takes the volume back";
+		return "it was demoted [demoted]";
 	if (is_penalized(standby))
 		return "a service has failed here lately";
 	if (att->super->mode & DST_DISK_POLICY_VOTES && !has_policy(att))

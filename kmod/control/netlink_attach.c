@@ -45,7 +45,7 @@ static struct dstb_attachment *with_failover(struct genl_info *info)
 	if (IS_ERR(vol))
 		return ERR_CAST(vol);
 	dstb_set_error_msg(info->extack,
-			   "volume %s has no failover. 'dstctl volume set' with --failover turns it on",
+			   "volume %s has no failover [no-failover]",
 			   vol->set.client.name);
 	dstb_netlink_put_volume(vol);
 	return ERR_PTR(-EINVAL);

@@ -336,7 +336,7 @@ int dstb_nl_volume_stop_doit(struct sk_buff *skb, struct genl_info *info)
 			    dstb_volume_stop(net, name, force, info->extack);
 	} else {
 		err = dstb_error(info->extack, -EXDEV,
-				 "volume '%s' belongs to another network namespace: stop it there, or use --force, which fails its requests",
+				 "volume '%s' belongs to another network namespace [other-namespace]",
 				 name);
 	}
 	dstb_attach_put(att);

@@ -173,7 +173,7 @@ static int check_features(const struct handshake *hs, u32 granted)
 		return protocol_error(hs, "grants a feature that was not requested");
 	if (hs->cfg->data_digest && !(granted & DST_WIRE_FEAT_DATA_DIGEST))
 		return dstb_error(hs->extack, -EPROTONOSUPPORT,
-				  "%s has no data digests: update it, or omit --data-digest",
+				  "%s has no data digests [no-digests]",
 				  hs->target);
 	return 0;
 }

@@ -194,7 +194,7 @@ static int open_queues(struct dstb_session *session, struct socket *first, unsig
 	for (i = 0; i < session->nr_queues; i++) {
 		if (i && time_after(jiffies, end))
 			return dstb_error(extack, -ETIMEDOUT,
-					  "connecting to the target takes too long: try fewer --connections");
+					  "connecting to the target takes too long [slow-connect]");
 		err = open_queue(session, i, i ? NULL : first, extack);
 		if (err)
 			return err;

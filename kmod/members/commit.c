@@ -260,7 +260,7 @@ void dstb_commit_work_fn(void *arg)
 int dstb_commit_refuse(const struct dstb_node_set *set, struct netlink_ext_ack *extack)
 {
 	return dstb_error(extack, -EAGAIN,
-			  "volume '%s' has no quorum. Bring its nodes back. If they are lost for good, see 'dstctl volume assemble %s --rescue --dry-run'",
+			  "volume '%s' has no quorum [no-quorum:%s]",
 			  set->client.name, set->client.name);
 }
 

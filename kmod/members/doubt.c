@@ -116,12 +116,12 @@ int dstb_member_check_stake(const struct dstb_node *node, bool unverified,
 		return 0;
 	if (stake == DSTB_STAKE_DOUBT)
 		return dstb_error(extack, -EBUSY,
-				  "node %u may have the only good version of some sectors. See 'dstctl status %s'. --discard gives that version up",
+				  "node %u may have the only good version of some sectors [only-version:%s]",
 				  node->number, name);
 	if (dstb_node_in_sync(node))
 		return dstb_error(extack, -EBUSY, "node %u is the last one that has all data",
 				  node->number);
 	return dstb_error(extack, -EBUSY,
-			  "node %u may have the last copy of some data: no copy in sync is connected. See 'dstctl status %s'. --discard gives its copy up",
+			  "node %u may have the last copy of some data: no copy in sync is connected [only-copy:%s]",
 			  node->number, name);
 }

@@ -496,7 +496,7 @@ static bool fits_map(struct dstb_moves *moves, const struct dstb_draft *draft)
 	if (draft->layout.copies == moves->members->set->map.geo.copies)
 		return true;
 	dstb_moves_explain(moves,
-			   "the policy wants %u copies now. 'dstctl volume rebalance' accepts that",
+			   "the policy wants %u copies now [other-copies]",
 			   draft->layout.copies);
 	return false;
 }

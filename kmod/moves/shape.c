@@ -113,7 +113,7 @@ int dstb_shape_size(const struct dstb_draft *draft, struct dstb_geometry *geo, u
 				  geo->block_size);
 	if (capacity > limit)
 		return dstb_error(extack, -EFBIG,
-				  "the volume can't grow beyond %llu MiB. Only 'volume create --max-size' sets that limit",
+				  "the volume can't grow beyond %llu MiB [max-size]",
 				  dstb_mib(limit));
 	if (!room && !capacity)
 		return dstb_error(extack, -ENOSPC, "policy '%s' finds no room on these nodes",
@@ -245,7 +245,7 @@ static int choose_extents(struct dstb_draft *draft, struct dstb_geometry *geo,
 	for (i = 0; i < draft->layout.nr_nodes; i++)
 		if (!(dstb_node_safe_capacity(geo, shape->sizes[i]) >> geo->shift))
 			return dstb_error(extack, -ENOSPC,
-					  "node %u is too small for this volume: its metadata and one extent need more than %llu MiB. Use a larger disk, or a smaller --size or --max-size",
+					  "node %u is too small for this volume: its metadata and one extent need more than %llu MiB [small-disk]",
 					  i,
 					  dstb_mib(geo->data_offset + dstb_extent_sectors(geo, 1) +
 						      DST_DISK_TAIL_SECTORS));

@@ -324,7 +324,7 @@ void dstb_node_report_loss(struct dstb_node *node)
 	struct dstb_node_set *set = node->set;
 
 	if (!set->write_through && !dstb_nodes_lost_writes(set))
-		pr_err("volume %s: node %u may have lost writes with its cache. All flushes fail until 'dstctl volume clear'\n",
+		pr_err("volume %s: node %u may have lost writes with its cache. All flushes fail until the volume is cleared\n",
 		       set->client.name, node->number);
 	atomic_inc(&set->losses);
 	/* Count, then call the node flushed: pairs with the end of the legs in dstb_flush_go(). */

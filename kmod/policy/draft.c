@@ -33,7 +33,7 @@ struct dstb_draft *dstb_draft_of(const struct dstb_binding *binding)
 int dstb_draft_missing(const struct dstb_draft *draft, struct netlink_ext_ack *extack)
 {
 	return dstb_error(extack, -ENOPKG,
-			  "policy '%s' is not loaded. Load it with 'dstctl policy load'",
+			  "policy '%s' is not loaded [no-policy]",
 			  draft->policy);
 }
 
@@ -71,7 +71,7 @@ static int check_layout(const struct dstb_draft *draft, const struct dstb_layout
 	for (i = 0; i < draft->nr_params; i++)
 		if (!draft->params[i].asked)
 			return explain(why,
-				       "policy '%s' has no parameter '%s'. 'dstctl policy list' shows its parameters",
+				       "policy '%s' has no parameter '%s' [no-parameter]",
 				       draft->policy, draft->params[i].name);
 	if (!args->copies || args->copies > DSTB_MAX_LEGS)
 		return explain(why, "layout() returned %u copies, the valid range is 1 to %d",

@@ -37,7 +37,7 @@ int dstb_export_set_access(struct net *net, const char *name, struct dstb_access
 	barred = force ? NULL : dstb_arbiter_find_barred(&exp->arb, access);
 	if (barred)
 		return dstb_error(extack, -EBUSY,
-				  "volume '%s' at %s uses the export, and the new allow-list does not let it. --force takes the disk away from it",
+				  "volume '%s' at %s uses the export, and the new allow-list does not let it [bars-user]",
 				  barred->volume,
 				  container_of(barred, struct dstb_tsession, grant)->address);
 	dstb_arbiter_set_access(&exp->arb, access);

@@ -176,7 +176,7 @@ int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ac
 		return dstb_error(extack, -EALREADY, "export '%s' is suspended already", name);
 	if (dstb_forward_find(exp, NULL))
 		return dstb_error(extack, -EBUSY,
-				  "the standbys of a shared volume send their requests to export '%s'. Run 'dstctl volume promote' on one of them first",
+				  "the standbys of a shared volume send their requests to export '%s' [is-entrance]",
 				  name);
 	/* The export was resumed, but the previous suspend command has not noticed it yet. */
 	if (exp->step != DSTB_SUSPEND_NONE)

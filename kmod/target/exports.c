@@ -35,10 +35,10 @@ static int open_device(struct dstb_export *exp, struct netlink_ext_ack *extack)
 
 		if (err == -EBUSY)
 			dstb_set_error_msg(extack,
-					   "%s is busy: stop what uses it, or export it --read-only",
+					   "%s is busy [disk-busy]",
 					   cfg->path);
 		else if (err == -EACCES || err == -EROFS)
-			dstb_set_error_msg(extack, "%s is read-only: export it --read-only",
+			dstb_set_error_msg(extack, "%s is read-only [disk-read-only]",
 					   cfg->path);
 		else if (err == -ENOTBLK)
 			dstb_set_error_msg(extack,

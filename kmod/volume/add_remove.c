@@ -355,7 +355,7 @@ static int check_none_leaving(const struct dstb_change *c)
 	for (i = 0; i < c->vol->set.nr_data && !c->leaves->config.leaving; i++)
 		if (c->vol->set.nodes[i]->config.leaving)
 			return dstb_error(c->extack, -EBUSY,
-					  "node %u is still leaving. Wait for that, or use 'dstctl volume rebalance %s --cancel'",
+					  "node %u is still leaving [still-leaving:%s]",
 					  c->vol->set.nodes[i]->number, c->vol->set.client.name);
 	return 0;
 }
@@ -392,7 +392,7 @@ static int draft_removal(struct dstb_change *c, bool unread)
 	if (dstb_node_in_sync(c->leaves) && c->vol->set.map.used[c->leaves->index] &&
 	    !bitmap_empty(wi->unclean, wi->nr_regions))
 		return dstb_error(c->extack, -EAGAIN,
-				  "copies are still being compared. Try again when 'dstctl volume show' reports nothing dirty");
+				  "copies are still being compared [comparing]");
 	dstb_relayout_remove(c, c->leaves->index);
 	return dstb_relayout_ask(c, &geo) ?: dstb_relayout_copy(c, &geo);
 }

@@ -369,7 +369,7 @@ static int elect(struct assembly *as, enum dstb_risk risk, struct netlink_ext_ac
 		return report_no_quorum(as, extack);
 	case DSTB_SPLIT_BRAIN:
 		return dstb_error(extack, -ENOTUNIQ,
-				  "split brain: the nodes were written independently. Assemble the nodes of one side with --degraded. The volume then lacks all writes of the other side");
+				  "split brain: the nodes were written independently [split-brain]");
 	case DSTB_NO_COPY:
 		return report_no_copy(as, extack);
 	}

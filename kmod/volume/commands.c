@@ -99,7 +99,7 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 		return dstb_error(extack, -EALREADY, "node %u is in service", number);
 	if (!dstb_node_has_location(node))
 		return dstb_error(extack, -ENXIO,
-				  "node %u was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'",
+				  "node %u was not given at assembly [not-given]",
 				  number);
 	refresh_dev(node);
 	dstb_life_command(node, DSTB_ON_RESUME, "");
@@ -116,7 +116,7 @@ int dstb_node_check_not_heir(const struct dstb_node *node, struct netlink_ext_ac
 				  "node %u has the last current copy of some data. Wait until it is in sync",
 				  node->number);
 	return dstb_error(extack, -EBUSY,
-			  "node %u has the last current copy of some data. Bring it back. If it is lost for good, see 'dstctl volume assemble %s --rescue --dry-run'",
+			  "node %u has the last current copy of some data [last-copy:%s]",
 			  node->number, node->set->client.name);
 }
 
@@ -174,7 +174,7 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 	if (dstb_life_state(node) != DSTB_LIFE_REJECTED ||
 	    READ_ONCE(node->life->rejection) != DST_REJECTION_SPLIT_BRAIN)
 		return dstb_error(extack, -EINVAL,
-				  "node %u has no split brain. 'dstctl status' says why it is rejected",
+				  "node %u has no split brain [why-rejected]",
 				  number);
 	if (dstb_node_is_only_holder(node))
 		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
@@ -316,7 +316,7 @@ static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
 		return 0;
 	if (source == DSTB_MAJORITY)
 		return dstb_error(extack, -EINVAL,
-				  "two copies have no majority. Name the node that is right with --source");
+				  "two copies have no majority [no-majority]");
 	guard(rcu)();
 	node = dstb_nodes_find(&vol->set, source);
 	/* A resync may wait for this repair. Its node counts in the regions that it has. */

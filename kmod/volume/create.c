@@ -21,13 +21,13 @@ static int check_unused(struct dstb_candidate *c, struct netlink_ext_ack *extack
 	err = super ? dstb_super_read(node, super, &state, &why) : -ENOMEM;
 	if (!err && state == DSTB_DISK_VALID)
 		return dstb_error(extack, -EEXIST,
-				  "node %u belongs to volume '%s'. 'dstctl volume assemble' starts that volume. --overwrite destroys its data on this disk",
+				  "node %u belongs to volume '%s' [other-volume]",
 				  node->number, super->name);
 	if (!err)
 		err = dstb_super_check_blank(node, &sector);
 	if (err == -EEXIST)
 		dstb_set_error_msg(extack,
-				   "node %u is not blank (sector %llu). --overwrite destroys all data on it",
+				   "node %u is not blank (sector %llu) [not-blank]",
 				   node->number, sector);
 	else if (err)
 		dstb_set_error_msg(extack, "node %u can't be read (error %d)", node->number, -err);

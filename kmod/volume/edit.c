@@ -89,7 +89,7 @@ static int keep_copies(struct dstb_change *c, const struct dstb_edit *edit, bool
 		return err;
 	if (copies && geo->copies < old->copies)
 		return dstb_error(c->extack, -EINVAL,
-				  "the data has %u copies, and policy '%s' would keep only %u. --discard erases the others",
+				  "the data has %u copies, and policy '%s' would keep only %u [fewer-copies]",
 				  old->copies, c->draft->policy, geo->copies);
 	if (new_policy && least && geo->min_copies < old->min_copies)
 		return dstb_error(c->extack, -EINVAL,

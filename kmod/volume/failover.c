@@ -34,7 +34,8 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 	u32 i;
 
 	if (!ms)
-		return shared ? dstb_error(extack, -EINVAL, "a shared volume needs --failover") : 0;
+		return !shared ? 0 :
+		       dstb_error(extack, -EINVAL, "a shared volume needs failover [failover]");
 	if (ms < DST_DISK_MIN_FAILOVER || ms > DST_DISK_MAX_FAILOVER)
 		return dstb_error(extack, -ERANGE, "the failover time must be %u to %u s",
 				  DST_DISK_MIN_FAILOVER / 1000, DST_DISK_MAX_FAILOVER / 1000);
@@ -46,7 +47,7 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 		err = check_export(&set->nodes[i]->config, extack);
 	if (!err && shared && !dstb_locations_entrance(set, entrance))
 		err = dstb_error(extack, -EINVAL,
-				 "standbys must reach the primary of a shared volume. Give one node as export:NAME, or run 'dstctl export add %s none' with --listen and --allow",
+				 "standbys must reach the primary of a shared volume [primary-entrance:%s]",
 				 set->client.name);
 	return err;
 }
@@ -64,7 +65,7 @@ int dstb_failover_check_removal(const struct dstb_volume *vol, struct netlink_ex
 	if (!vol->set.client.failover_ms || vol->set.nr_nodes > MIN_VOTES)
 		return 0;
 	return dstb_error(extack, -EBUSY,
-			  "failover needs three votes. Add a node first, or use 'dstctl node replace'");
+			  "failover needs three votes [few-votes]");
 }
 
 /* A primary that can't serve steps down, which would end the suspension. */

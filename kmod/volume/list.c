@@ -330,7 +330,7 @@ int dstb_volume_take_name(struct dstb_volume *vol, const char *name, struct netl
 	guard(mutex)(&volumes_lock);
 	if (find_holder(&vol->set.client, vol->set.client.name, NULL))
 		return dstb_error(extack, -EBUSY,
-				  "standbys and services know the volume by its name. Set --failover 0, stop it on all machines, and assemble it first");
+				  "standbys and services know the volume by its name [name-in-use]");
 	err = check_name(&vol->set.client, name, find(vol->set.client.net, name), extack) ?:
 	      check_holders(&vol->set.client, name, NULL, extack);
 	if (err)

@@ -54,11 +54,11 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_e
 		return err;
 	if (err == -EEXIST)
 		return dstb_error(extack, err,
-				  "the new disk is not blank (sector %llu). --overwrite destroys all data on it",
+				  "the new disk is not blank (sector %llu) [not-blank]",
 				  sector);
 	if (err)
 		dstb_set_error_msg(extack,
-				   "the new disk can't be read (error %d). --overwrite destroys all data on it",
+				   "the new disk can't be read (error %d) [not-blank]",
 				   -err);
 	return err;
 }

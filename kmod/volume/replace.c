@@ -136,7 +136,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
 		dstb_heartbeat_all(node->set);
 	if (works(node) && blocks_commits(node))
 		return dstb_error(extack, -EIO,
-				  "node %u has the last copy, and its disk fails writes, so it can't store the change. See 'dstctl status %s'",
+				  "node %u has the last copy, and its disk fails writes, so it can't store the change [status-of:%s]",
 				  node->number, node->set->client.name);
 	/* A disk can't be its own successor. */
 	if (works(node) && !dstb_check_location(vol, NULL, cfg, NULL))

@@ -177,7 +177,7 @@ static bool is_as_planned(const struct job *job)
 static int report_no_commit(struct job *job)
 {
 	return dstb_error(job->extack, -EIO,
-			  "the nodes that stay can't store the metadata. See 'dstctl status %s'",
+			  "the nodes that stay can't store the metadata [status-of:%s]",
 			  job->vol->set.client.name);
 }
 
@@ -277,7 +277,7 @@ static int carry_out(struct job *job, const unsigned long *dead)
 	err = dstb_volume_freeze(vol, &what);
 	if (err)
 		return dstb_error(job->extack, err,
-				  "%s while waiting for %s, so no node was given up. Try again, or stop the volume with --force and name the nodes that stay",
+				  "%s while waiting for %s, so no node was given up [rescue-waits]",
 				  err == -EINTR ? "interrupted" : "timed out", what);
 	dstb_meta_call(set->meta_wq, give_up_fn, job);
 	dstb_volume_thaw(vol);

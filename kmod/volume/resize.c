@@ -54,7 +54,7 @@ static int check_nodes(const struct resize *z, bool may_trail)
 			continue;
 		if (READ_ONCE(node->backlog.whole))
 			return dstb_error(extack, -EAGAIN,
-					  "node %u is too far behind. Try again when 'dstctl status' shows less lag",
+					  "node %u is too far behind [lag]",
 					  node->number);
 		return dstb_error(extack, -EAGAIN,
 				  "node %u is %s. Try again when it is in-sync, or remove or replace it",
@@ -143,7 +143,7 @@ static int check_shrink(struct resize *z, const struct dstb_geometry *geo)
 {
 	if (!z->shrink)
 		return dstb_error(z->c.extack, -EINVAL,
-				  "volume '%s' is larger than that. --shrink destroys all data beyond the new size",
+				  "volume '%s' is larger than that [shrink]",
 				  z->c.vol->set.client.name);
 	/* Its users on other machines would learn of that too late. */
 	if (z->c.vol->members.super->shared)
@@ -161,7 +161,7 @@ static int report_no_growth(struct resize *z, const struct dstb_geometry *geo)
 
 	if (set->map.geo.nr_extents == dstb_geometry_max_extents(geo))
 		return dstb_error(z->c.extack, -EFBIG,
-				  "the volume can't grow beyond %llu MiB. Only 'volume create --max-size' sets that limit",
+				  "the volume can't grow beyond %llu MiB [max-size]",
 				  dstb_mib(set->map.geo.capacity));
 	for (i = 0; geo->copies == set->nr_data && i < set->nr_data; i++)
 		if (dstb_node_safe_capacity(geo,
@@ -295,7 +295,7 @@ static int zero_new_space(struct resize *z)
 	if (dstb_erase_beyond_end(&vol->moves))
 		return check_nodes(z, false);
 	return dstb_error(z->c.extack, -EIO,
-			  "a node can't zero the new space. The size is unchanged. See 'dstctl status %s'",
+			  "a node can't zero the new space. The size is unchanged [status-of:%s]",
 			  vol->set.client.name);
 }
 

@@ -36,7 +36,7 @@ static int check_not_snapshots(const struct assembly *as, const struct dstb_volu
 	if (!named)
 		return 0;
 	return dstb_error(extack, -EUCLEAN,
-			  "the given disk is an old copy of node %u, such as a snapshot, and the other nodes would overwrite it. To allow that, also give a current copy. --degraded starts the old data instead",
+			  "the given disk is an old copy of node %u, such as a snapshot, and the other nodes would overwrite it [old-copy]",
 			  named->node->number);
 }
 
@@ -121,14 +121,14 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 					  c->node->number);
 		if (cfg->unattended || cfg->opts.open_mode == DSTB_OPEN_IF_SILENT)
 			return dstb_error(extack, -ENOTUNIQ,
-					  "split brain: node %u was written independently of the others. Run 'dstctl volume assemble %s --degraded' with the nodes of the side that counts",
+					  "split brain: node %u was written independently of the others [split-node:%s]",
 					  c->node->number, cfg->name);
 	}
 	if (!later.lineage || cfg->risk)
 		return 0;
 	i = dstb_record_find(record, later.member);
 	return dstb_error(extack, -ENOTUNIQ,
-			  "split brain: node %u was started without a quorum, and may have newer data. Assemble the nodes of the side that counts with --degraded. The volume then lacks all writes of the other side",
+			  "split brain: node %u was started without a quorum, and may have newer data [forced-node]",
 			  i < record->nr ? as->best->super->nodes[i].number : i);
 }
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "common/advice.h"
 #include "common/key_file.h"
 #include "parse.h"
 #include "serve.h"
@@ -35,7 +36,7 @@ static bool add_address(struct spec *spec, const char *text, char *error)
 			return fail(error, "the address %s is given twice", text);
 	why = dstb_check_listen(to, &config->access);
 	config->nr_listen++;
-	return !why || fail(error, "%s: %s", spec->listen[config->nr_listen - 1], why);
+	return !why || fail(error, "%s: %s", spec->listen[config->nr_listen - 1], advised(why));
 }
 
 static bool add_rule(struct spec *spec, const char *text, char *error)
@@ -53,7 +54,7 @@ static bool add_rule(struct spec *spec, const char *text, char *error)
 	strscpy(to->name, rule.name, sizeof(to->name));
 	access->nr_rules++;
 	why = dstb_access_check(access);
-	return !why || fail(error, "%s", why);
+	return !why || fail(error, "%s", advised(why));
 }
 
 static bool add_all(struct spec *spec, const json_t *list, const char *key,

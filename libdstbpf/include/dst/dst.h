@@ -80,6 +80,9 @@ void dst_handle__free(struct dst_handle *handle);
  * dst_handle__error() - get the message of the last error
  * @handle:	the handle
  *
+ * A message or a reason from the module may have a code in square brackets, such as "[not-blank]"
+ * or "[no-quorum:VOLUME]". Codes do not change in later versions. dstctl replaces them by advice.
+ *
  * Return: a sentence without a full stop. It is valid until the next call.
  */
 const char *dst_handle__error(const struct dst_handle *handle);

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "common/advice.h"
 
 static bool json_errors;
 
@@ -22,6 +23,7 @@ static void print_error(const char *code, const char *text)
 {
 	json_t *json;
 
+	text = advised(text);
 	fflush(stdout);
 	if (!json_errors) {
 		fprintf(stderr, "dstctl: %s\n", text);

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/advice.h"
 #include "cmd/cmd.h"
 #include "cmd/config.h"
 #include "disk/disk.h"
@@ -111,7 +112,7 @@ static void show_extents(const struct dst_volume_info *info)
 		print_field("resync", "%s",
 			    info->resync_paused ? "paused" : "waits for the policy");
 	if (*info->move_reason)
-		print_field("not moved", "%s", info->move_reason);
+		print_field("not moved", "%s", advised(info->move_reason));
 }
 
 static void show_role(const struct dst_volume_info *info)
@@ -141,7 +142,7 @@ static int show_text(const struct dst_volume_info *info)
 		print_field("device", "/dev/dst/%s (%u:%u)", info->name, info->major, info->minor);
 	print_field("uuid", "%s", uuid_text(info->uuid, uuid));
 	print_field("state", "%s%s%s", dst_volume_state__name(info->state),
-		    *info->reason ? ": " : "", info->reason);
+		    *info->reason ? ": " : "", advised(info->reason));
 	print_field("size", "%s (%ju bytes)", size_text(info->size, size), (uintmax_t)info->size);
 	print_field("block size", "%u", info->block_size);
 	print_field("policy", "%s%s", info->raw ? "none: it is raw" : info->policy,
