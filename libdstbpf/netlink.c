@@ -47,6 +47,25 @@ static void attr_path(const struct nlmsghdr *request, uint32_t at, char *path, s
 	}
 }
 
+/* An ACK has only the beginning of a long text. */
+static const char *message_of(const struct dst_handle *handle, const struct nlattr **tb)
+{
+	return *handle->message ? handle->message : dsti_str(tb[NLMSGERR_ATTR_MSG]);
+}
+
+/* Returns true if @nlh has the whole text for the ACK that follows. */
+static bool take_message(struct dst_handle *handle, const struct nlmsghdr *nlh)
+{
+	const struct genlmsghdr *genl = mnl_nlmsg_get_payload(nlh);
+	const struct nlattr *tb[DST_A_EVENT_MAX + 1];
+
+	if (nlh->nlmsg_type != handle->family || genl->cmd != DST_CMD_MESSAGE)
+		return false;
+	dsti_parse(tb, DST_A_EVENT_MAX, nlh);
+	snprintf(handle->message, sizeof(handle->message), "%s", dsti_str(tb[DST_A_EVENT_REASON]));
+	return true;
+}
+
 /*
  * @tb has the details of the error. The kernel's generic checks of a value add its policy. Their
  * message does not name the attribute, unlike the messages of the module.
@@ -54,7 +73,7 @@ static void attr_path(const struct nlmsghdr *request, uint32_t at, char *path, s
 static int refusal(struct dst_handle *handle, int err, const struct nlmsghdr *request,
 		   const struct nlattr **tb)
 {
-	const char *message = dsti_str(tb[NLMSGERR_ATTR_MSG]);
+	const char *message = message_of(handle, tb);
 	char path[64] = "";
 
 	if (tb[NLMSGERR_ATTR_POLICY] && tb[NLMSGERR_ATTR_OFFS])
@@ -88,7 +107,7 @@ static int end_of_answer(struct dst_handle *handle, const struct nlmsghdr *reque
 	}
 	if (err < 0)
 		return refusal(handle, err, request, tb);
-	snprintf(handle->warning, sizeof(handle->warning), "%s", dsti_str(tb[NLMSGERR_ATTR_MSG]));
+	snprintf(handle->warning, sizeof(handle->warning), "%s", message_of(handle, tb));
 	return 0;
 }
 
@@ -125,7 +144,7 @@ static int take(struct dst_handle *handle, const struct nlmsghdr *request,
 			answer->disturbed = true;
 		if (nlh->nlmsg_type == NLMSG_ERROR || nlh->nlmsg_type == NLMSG_DONE)
 			return end_of_answer(handle, request, nlh);
-		if (nlh->nlmsg_type < NLMSG_MIN_TYPE || !answer)
+		if (nlh->nlmsg_type < NLMSG_MIN_TYPE || take_message(handle, nlh) || !answer)
 			continue;
 		err = keep(handle, answer, nlh);
 		if (err)
@@ -143,6 +162,7 @@ static int talk_once(struct dst_handle *handle, struct nlmsghdr *request,
 	if (!buf)
 		return dsti_error(handle, -ENOMEM, "out of memory");
 	request->nlmsg_seq = ++handle->seq;
+	handle->message[0] = '\0';
 	if (answer) {
 		answer->len = 0;
 		answer->disturbed = false;

@@ -26,6 +26,7 @@
  */
 struct dst_handle {
 	char error[512];
+	char message[256];	/* DST_CMD_MESSAGE of the current request */
 	char warning[768];
 	int err;
 	char *log;

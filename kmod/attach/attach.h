@@ -134,7 +134,7 @@ static inline void dstb_attach_ask(struct dstb_attachment *att, enum dstb_reques
 /* attachment.c */
 struct dstb_attachment *dstb_attach_new(struct net *net, const struct dstb_volume_config *cfg,
 					bool raw);
-int dstb_attach_run(struct dstb_attachment *att, struct netlink_ext_ack *extack);
+int dstb_attach_run(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
 void dstb_attach_discard(struct dstb_attachment *att);
 struct dstb_attachment *dstb_attach_get(struct net *net, const char *name);
 struct dstb_attachment *dstb_attach_next(struct net *net, u64 serial);
@@ -143,39 +143,39 @@ void dstb_attach_net_exit(struct net *net);
 
 /* commands.c */
 int dstb_attach_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
-		     struct dstb_volume **volp, struct netlink_ext_ack *extack);
+		     struct dstb_volume **volp, struct dstb_errmsg *errmsg);
 int dstb_attach_volume(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-		       struct netlink_ext_ack *extack);
+		       struct dstb_errmsg *errmsg);
 int dstb_attach_standby(struct net *net, struct dstb_volume_config *cfg,
-			struct netlink_ext_ack *extack);
+			struct dstb_errmsg *errmsg);
 int dstb_attach_raw(struct net *net, const struct dstb_volume_config *cfg,
-		    struct netlink_ext_ack *extack);
-int dstb_attach_stop(struct dstb_attachment *att, bool force, struct netlink_ext_ack *extack);
+		    struct dstb_errmsg *errmsg);
+int dstb_attach_stop(struct dstb_attachment *att, bool force, struct dstb_errmsg *errmsg);
 int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed, const char *to,
-		       struct netlink_ext_ack *extack);
-int dstb_attach_promote(struct dstb_attachment *att, struct netlink_ext_ack *extack);
-int dstb_attach_clear(struct dstb_attachment *att, struct netlink_ext_ack *extack);
-int dstb_attach_resize(struct dstb_attachment *att, struct netlink_ext_ack *extack);
+		       struct dstb_errmsg *errmsg);
+int dstb_attach_promote(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
+int dstb_attach_clear(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
+int dstb_attach_resize(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
 
 /* primary.c */
 int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
-		       struct netlink_ext_ack *extack);
+		       struct dstb_errmsg *errmsg);
 unsigned long dstb_primary_step(struct dstb_attachment *att);
 void dstb_primary_end(struct dstb_attachment *att, enum dstb_stop how, const char *why);
 
 /* raw.c */
-int dstb_raw_begin(struct dstb_attachment *att, struct netlink_ext_ack *extack);
+int dstb_raw_begin(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
 unsigned long dstb_raw_step(struct dstb_attachment *att);
 
 /* shared.c */
 int dstb_shared_prepare(struct dstb_attachment *att);
-int dstb_shared_show(struct dstb_attachment *att, struct netlink_ext_ack *extack);
+int dstb_shared_show(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
 void dstb_shared_hold(struct dstb_attachment *att);
 bool dstb_shared_open(struct dstb_attachment *att, struct block_device *bdev, u64 lineage);
 void dstb_shared_step(struct dstb_attachment *att);
 
 /* sight.c */
-int dstb_sight_first(struct dstb_attachment *att, struct netlink_ext_ack *extack);
+int dstb_sight_first(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
 bool dstb_sight_update(struct dstb_attachment *att);
 void dstb_sight_close(struct dstb_attachment *att);
 const struct dstb_super *dstb_sight_super(const struct dstb_attachment *att, u32 i);

@@ -185,12 +185,12 @@ static int thread_fn(void *arg)
 }
 
 /* Lists an attachment that has begun as primary, standby or raw volume, and starts its thread. */
-int dstb_attach_run(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+int dstb_attach_run(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	struct task_struct *thread = kthread_create(thread_fn, att, "dstb/%s", att->client.name);
 
 	if (IS_ERR(thread))
-		return dstb_error(extack, PTR_ERR(thread), "can't start a thread (error %d)",
+		return dstb_error(errmsg, PTR_ERR(thread), "can't start a thread (error %d)",
 				  (int)-PTR_ERR(thread));
 	kref_get(&att->kref);
 	mutex_lock(&attachments_lock);

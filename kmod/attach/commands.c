@@ -3,7 +3,6 @@
  * The commands that begin and end an attachment, or change its role.
  */
 #include <linux/delay.h>
-#include <linux/netlink.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
@@ -17,17 +16,17 @@
 
 DEFINE_FREE(attachment, struct dstb_attachment *, dstb_attach_put(_T))
 
-static int interrupted(struct netlink_ext_ack *extack)
+static int interrupted(struct dstb_errmsg *errmsg)
 {
-	return dstb_error(extack, -EINTR,
+	return dstb_error(errmsg, -EINTR,
 			  "the command was killed [killed]");
 }
 
 /* ---- beginning ---- */
 
-static int run_or_discard(struct dstb_attachment *att, int err, struct netlink_ext_ack *extack)
+static int run_or_discard(struct dstb_attachment *att, int err, struct dstb_errmsg *errmsg)
 {
-	err = err ?: dstb_attach_run(att, extack);
+	err = err ?: dstb_attach_run(att, errmsg);
 	if (err)
 		dstb_attach_discard(att);
 	return err;
@@ -37,13 +36,13 @@ static int run_or_discard(struct dstb_attachment *att, int err, struct netlink_e
  * dstb_attach_volume() - make this machine the primary of a running volume that has failover
  * @vol:	the volume, which has no attachment
  * @cfg:	the options of this machine
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0, or a negative errno. The volume may be stopped then.
  */
 int dstb_attach_volume(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-		       struct netlink_ext_ack *extack)
+		       struct dstb_errmsg *errmsg)
 {
 	struct dstb_attachment *att __free(attachment) =
 		dstb_attach_new(vol->set.client.net, cfg, false);
@@ -54,9 +53,9 @@ int dstb_attach_volume(struct dstb_volume *vol, const struct dstb_volume_config 
 	att->client.uuid = vol->set.client.uuid;
 	att->cfg->uuid = vol->set.client.uuid;
 	mutex_lock(&att->step_lock);
-	err = dstb_holder_add(&att->holder, vol, extack) ?: dstb_primary_begin(att, vol, extack);
+	err = dstb_holder_add(&att->holder, vol, errmsg) ?: dstb_primary_begin(att, vol, errmsg);
 	mutex_unlock(&att->step_lock);
-	return run_or_discard(att, err, extack);
+	return run_or_discard(att, err, errmsg);
 }
 
 static bool is_known(const struct dstb_volume_config *cfg, const struct dstb_node_config *node)
@@ -90,16 +89,16 @@ static void add_absent(const struct dstb_attachment *att, struct dstb_volume_con
 
 /* The operator assembles the volume of a standby, as with --takeover or --degraded. */
 static int assemble_attached(struct dstb_attachment *att, struct dstb_volume_config *cfg,
-			     struct dstb_volume **volp, struct netlink_ext_ack *extack)
+			     struct dstb_volume **volp, struct dstb_errmsg *errmsg)
 {
 	enum dstb_open_mode mode = cfg->opts.open_mode;
 	int err;
 
 	if (att->vol)
-		return dstb_error(extack, -EEXIST, "volume '%s' already runs on this machine",
+		return dstb_error(errmsg, -EEXIST, "volume '%s' already runs on this machine",
 				  cfg->name);
 	if (test_bit(DSTB_ASK_END, &att->requests))
-		return dstb_error(extack, -EEXIST, "volume name '%s' is taken", cfg->name);
+		return dstb_error(errmsg, -EEXIST, "volume name '%s' is taken", cfg->name);
 	cfg->holder = &att->holder;
 	cfg->uuid = att->client.uuid;
 	cfg->opts = att->cfg->opts;
@@ -108,10 +107,10 @@ static int assemble_attached(struct dstb_attachment *att, struct dstb_volume_con
 		strscpy(cfg->key, att->cfg->key);
 	if (cfg->risk)
 		add_absent(att, cfg);
-	err = dstb_volume_make(att->client.net, cfg, true, volp, extack);
+	err = dstb_volume_make(att->client.net, cfg, true, volp, errmsg);
 	if (err)
 		return err;
-	err = dstb_primary_begin(att, *volp, extack);
+	err = dstb_primary_begin(att, *volp, errmsg);
 	if (err && att->vol)
 		dstb_primary_end(att, DSTB_STOP_FORCE, "its block device can't be added");
 	if (err)
@@ -126,28 +125,28 @@ static int assemble_attached(struct dstb_attachment *att, struct dstb_volume_con
  * @cfg:	its configuration
  * @assemble:	the volume already exists on its nodes
  * @volp:	gets the volume with a reference
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; may sleep for seconds.
  * Return: 0, or a negative errno. No volume is left then.
  */
 int dstb_attach_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
-		     struct dstb_volume **volp, struct netlink_ext_ack *extack)
+		     struct dstb_volume **volp, struct dstb_errmsg *errmsg)
 {
 	struct dstb_attachment *att __free(attachment) = dstb_attach_get(net, cfg->name);
 	int err;
 
 	if (att && att->super && assemble) {
 		if (mutex_lock_killable(&att->step_lock))
-			return interrupted(extack);
-		err = assemble_attached(att, cfg, volp, extack);
+			return interrupted(errmsg);
+		err = assemble_attached(att, cfg, volp, errmsg);
 		mutex_unlock(&att->step_lock);
 		return err;
 	}
-	err = dstb_volume_make(net, cfg, assemble, volp, extack);
+	err = dstb_volume_make(net, cfg, assemble, volp, errmsg);
 	if (err || !(*volp)->set.client.failover_ms)
 		return err;
-	err = dstb_attach_volume(*volp, cfg, extack);
+	err = dstb_attach_volume(*volp, cfg, errmsg);
 	if (err) {
 		dstb_volume_end(*volp, DSTB_STOP_FORCE);
 		dstb_volume_put(*volp);
@@ -173,13 +172,13 @@ static void add_nodes(struct dstb_attachment *att, const struct dstb_volume_conf
 }
 
 static int attach_again(struct dstb_attachment *att, const struct dstb_volume_config *cfg,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	if (!att->super ||
 	    (!uuid_is_null(&cfg->uuid) && !uuid_equal(&cfg->uuid, &att->client.uuid)))
-		return dstb_error(extack, -EEXIST, "volume name '%s' is taken", cfg->name);
+		return dstb_error(errmsg, -EEXIST, "volume name '%s' is taken", cfg->name);
 	if (mutex_lock_killable(&att->step_lock))
-		return interrupted(extack);
+		return interrupted(errmsg);
 	mutex_lock(&att->lock);
 	att->cfg->prefer = cfg->prefer;
 	if (cfg->key[0])
@@ -194,50 +193,50 @@ static int attach_again(struct dstb_attachment *att, const struct dstb_volume_co
  * dstb_attach_standby() - make this machine a standby, unless it is attached already
  * @net:	network namespace of its sockets
  * @cfg:	some nodes of the volume, and the options of this machine. Gets the policy
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps until a node has answered.
  * Return: 0 or a negative errno.
  */
 int dstb_attach_standby(struct net *net, struct dstb_volume_config *cfg,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	struct dstb_attachment *att __free(attachment) = dstb_attach_get(net, cfg->name);
 	int err;
 	u32 i;
 
 	if (att)
-		return attach_again(att, cfg, extack);
+		return attach_again(att, cfg, errmsg);
 	if (!cfg->nr_nodes)
-		return dstb_error(extack, -ENXIO, "no node of volume '%s' is known here",
+		return dstb_error(errmsg, -ENXIO, "no node of volume '%s' is known here",
 				  cfg->name);
 	for (i = 0; i < cfg->nr_nodes; i++)
 		if (!dstb_node_export(&cfg->nodes[i]))
-			return dstb_error(extack, -EINVAL,
+			return dstb_error(errmsg, -EINVAL,
 					  "a standby uses only exports. Export %s, and attach again",
 					  cfg->nodes[i].path);
 	att = dstb_attach_new(net, cfg, false);
 	if (!att)
 		return -ENOMEM;
 	strscpy(att->reason, "it has not heard from the nodes yet");
-	err = dstb_sight_first(att, extack) ?: dstb_holder_add(&att->holder, NULL, extack);
+	err = dstb_sight_first(att, errmsg) ?: dstb_holder_add(&att->holder, NULL, errmsg);
 	strscpy(cfg->policy, att->super->policy);
 	if (!err)
 		dstb_event_volume(&att->client, "", "standby", "");
-	return run_or_discard(att, err, extack);
+	return run_or_discard(att, err, errmsg);
 }
 
 /**
  * dstb_attach_raw() - create a raw volume
  * @net:	network namespace of its sockets
  * @cfg:	its name and options, and one remote node
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps until the partition table has been read, unless the caller is killed.
  * Return: 0 or a negative errno.
  */
 int dstb_attach_raw(struct net *net, const struct dstb_volume_config *cfg,
-		    struct netlink_ext_ack *extack)
+		    struct dstb_errmsg *errmsg)
 {
 	struct dstb_attachment *att __free(attachment) = dstb_attach_new(net, cfg, true);
 	bool scans = true;
@@ -245,8 +244,8 @@ int dstb_attach_raw(struct net *net, const struct dstb_volume_config *cfg,
 
 	if (!att)
 		return -ENOMEM;
-	err = dstb_holder_add(&att->holder, NULL, extack) ?: dstb_raw_begin(att, extack);
-	err = run_or_discard(att, err, extack);
+	err = dstb_holder_add(&att->holder, NULL, errmsg) ?: dstb_raw_begin(att, errmsg);
+	err = run_or_discard(att, err, errmsg);
 	while (!err && scans && !fatal_signal_pending(current)) {
 		mutex_lock(&att->lock);
 		scans = att->proxy && !READ_ONCE(att->proxy->device.scanned) &&
@@ -260,13 +259,13 @@ int dstb_attach_raw(struct net *net, const struct dstb_volume_config *cfg,
 
 /* ---- ending ---- */
 
-static int close_proxy(struct dstb_attachment *att, bool force, struct netlink_ext_ack *extack)
+static int close_proxy(struct dstb_attachment *att, bool force, struct dstb_errmsg *errmsg)
 {
 	guard(mutex)(&att->lock);
 	if (!att->proxy)
 		return 0;
 	if (dstb_device_close(&att->proxy->device, force) == -EBUSY)
-		return dstb_error(extack, -EBUSY, "volume '%s' is in use (mounted, exported, open)",
+		return dstb_error(errmsg, -EBUSY, "volume '%s' is in use (mounted, exported, open)",
 				  att->client.name);
 	/* A handshake need not end by itself. */
 	WRITE_ONCE(att->proxy->set.client.dead, true);
@@ -280,16 +279,16 @@ static bool has_proxy(struct dstb_attachment *att)
 }
 
 /* A claim may be under way, so the volume is looked up when no other one can follow. */
-static int stop_volume(struct dstb_attachment *att, bool force, struct netlink_ext_ack *extack)
+static int stop_volume(struct dstb_attachment *att, bool force, struct dstb_errmsg *errmsg)
 {
 	int err = dstb_volume_stop(att->client.net, att->client.name, force, NULL);
 
 	if (err == -ENOENT && !mutex_lock_killable(&att->step_lock))
 		mutex_unlock(&att->step_lock);
 	if (err == -ENOENT || err == -EBUSY)
-		err = dstb_volume_stop(att->client.net, att->client.name, force, extack);
+		err = dstb_volume_stop(att->client.net, att->client.name, force, errmsg);
 	if (err == -ENOENT)
-		extack->_msg = NULL;
+		errmsg->text[0] = 0;
 	return err == -ENOENT || err == -EINPROGRESS ? 0 : err;
 }
 
@@ -297,23 +296,23 @@ static int stop_volume(struct dstb_attachment *att, bool force, struct netlink_e
  * dstb_attach_stop() - end an attachment, and stop its volume
  * @att:	the attachment
  * @force:	also if the block device is open; its requests fail
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, sleeps. If the caller is killed, the stop goes on.
  * Return: 0, -EBUSY or -EINTR.
  */
-int dstb_attach_stop(struct dstb_attachment *att, bool force, struct netlink_ext_ack *extack)
+int dstb_attach_stop(struct dstb_attachment *att, bool force, struct dstb_errmsg *errmsg)
 {
 	int err;
 
 	set_bit(DSTB_ASK_STAY, &att->requests);
-	err = has_proxy(att) ? close_proxy(att, force, extack) : stop_volume(att, force, extack);
+	err = has_proxy(att) ? close_proxy(att, force, errmsg) : stop_volume(att, force, errmsg);
 	if (err == -EBUSY) {
 		clear_bit(DSTB_ASK_STAY, &att->requests);
 		return err;
 	}
 	dstb_attach_ask(att, DSTB_ASK_END);
-	return wait_for_completion_killable(&att->ended) ? interrupted(extack) : 0;
+	return wait_for_completion_killable(&att->ended) ? interrupted(errmsg) : 0;
 }
 
 /* ---- roles ---- */
@@ -367,7 +366,7 @@ static const char *offer(struct dstb_attachment *att, const char *to, bool force
 
 /* A machine that has just become a standby needs a moment to say that it is ready. */
 static int find_successor(struct dstb_attachment *att, const char *to, bool force,
-			  struct netlink_ext_ack *extack)
+			  struct dstb_errmsg *errmsg)
 {
 	unsigned long end = jiffies + READY_WAIT;
 	const char *why;
@@ -376,11 +375,11 @@ static int find_successor(struct dstb_attachment *att, const char *to, bool forc
 		if (time_after(jiffies, end) || msleep_interruptible(50))
 			break;
 	if (why == no_such_standby)
-		return dstb_error(extack, -ENOLINK,
+		return dstb_error(errmsg, -ENOLINK,
 				  "%s [no-such-standby:%s]",
 				  why, att->client.name);
 	if (why)
-		return dstb_error(extack, -ENOLINK,
+		return dstb_error(errmsg, -ENOLINK,
 				  "no standby would take over if this machine failed: %s [no-successor:%s]%s",
 				  why, att->client.name, force ? "" : " [or-force]");
 	return 0;
@@ -388,13 +387,13 @@ static int find_successor(struct dstb_attachment *att, const char *to, bool forc
 
 /* Needs the step_lock. */
 static int begin_demote(struct dstb_attachment *att, bool force, bool failed,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	struct dstb_standby *standby = &att->standby;
 	struct dstb_volume *vol = att->vol;
 
 	if (!vol || percpu_ref_is_dying(&vol->users))
-		return dstb_error(extack, -EALREADY, "this machine is not the primary of '%s'",
+		return dstb_error(errmsg, -EALREADY, "this machine is not the primary of '%s'",
 				  att->client.name);
 	if (!failed) {
 		standby->yields_to = READ_ONCE(vol->set.client.term);
@@ -409,24 +408,24 @@ static int begin_demote(struct dstb_attachment *att, bool force, bool failed,
 }
 
 static int demote(struct dstb_attachment *att, bool force, bool failed,
-		  struct netlink_ext_ack *extack)
+		  struct dstb_errmsg *errmsg)
 {
 	bool shared = has_proxy(att), in_use;
 	int err;
 
 	if (mutex_lock_killable(&att->step_lock))
-		return interrupted(extack);
-	err = begin_demote(att, force, failed, extack);
+		return interrupted(errmsg);
+	err = begin_demote(att, force, failed, errmsg);
 	in_use = !err && READ_ONCE(att->vol->device.openers);
 	mutex_unlock(&att->step_lock);
 	if (err)
 		return err;
 	/* Only a stop without force releases the volume. */
 	if (!shared)
-		err = dstb_volume_stop(att->client.net, att->client.name, force && in_use, extack);
+		err = dstb_volume_stop(att->client.net, att->client.name, force && in_use, errmsg);
 	complete(&att->news);
 	if (!err && !wait_for_role(att, false, shared ? DSTB_ASK_HAND_OVER : -1))
-		err = dstb_error(extack, -ETIMEDOUT, "requests of volume '%s' do not end in time",
+		err = dstb_error(errmsg, -ETIMEDOUT, "requests of volume '%s' do not end in time",
 				 att->client.name);
 	if (err && err != -EINTR && !mutex_lock_killable(&att->step_lock)) {
 		if (att->vol)
@@ -445,23 +444,23 @@ static int demote(struct dstb_attachment *att, bool force, bool failed,
  * @failed:	a service has failed. The machine then abstains for a time, instead of until another
  *		one has been the primary
  * @to:		the host name or address of the standby that is to take over; NULL for any
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, sleeps.
  * Return: 0 or a negative errno.
  */
 int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed, const char *to,
-		       struct netlink_ext_ack *extack)
+		       struct dstb_errmsg *errmsg)
 {
-	int err = (force || failed) && !to ? 0 : find_successor(att, to, force, extack);
+	int err = (force || failed) && !to ? 0 : find_successor(att, to, force, errmsg);
 
-	err = err ?: demote(att, force, failed, extack);
+	err = err ?: demote(att, force, failed, errmsg);
 	if (err)
 		offer(att, NULL, true);
 	return err;
 }
 
-static int report_not_promoted(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+static int report_not_promoted(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	const char *host = att->super->primary_host;
 
@@ -469,31 +468,31 @@ static int report_not_promoted(struct dstb_attachment *att, struct netlink_ext_a
 	if (att->vol)
 		return 0;
 	if (att->standby.has_primary && !att->super->shared)
-		return dstb_error(extack, -EBUSY,
+		return dstb_error(errmsg, -EBUSY,
 				  "%s is the primary [demote-there:%s]",
 				  *host ? host : "another machine", att->client.name);
 	if (*att->reason)
-		return dstb_error(extack, -EAGAIN, "this machine can't take over: %s", att->reason);
-	return dstb_error(extack, -ETIMEDOUT,
+		return dstb_error(errmsg, -EAGAIN, "this machine can't take over: %s", att->reason);
+	return dstb_error(errmsg, -ETIMEDOUT,
 			  "the primary has not released the volume, and has not been silent for the failover time [status]");
 }
 
 /**
  * dstb_attach_promote() - make this machine the primary, without force
  * @att:	the attachment, not raw
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * The primary of a shared volume is asked to hand it over. Another volume must have no primary.
  *
  * Context: process; sleeps for seconds at most.
  * Return: 0 if the machine is the primary, or a negative errno.
  */
-int dstb_attach_promote(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+int dstb_attach_promote(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	bool refused;
 
 	if (mutex_lock_killable(&att->step_lock))
-		return interrupted(extack);
+		return interrupted(errmsg);
 	att->standby.yields_to = 0;
 	att->standby.next_claim = jiffies;
 	if (att->lookout)
@@ -507,38 +506,38 @@ int dstb_attach_promote(struct dstb_attachment *att, struct netlink_ext_ack *ext
 	if (!refused)
 		wait_for_role(att, true, DSTB_ASK_PROMOTE);
 	clear_bit(DSTB_ASK_PROMOTE, &att->requests);
-	return report_not_promoted(att, extack);
+	return report_not_promoted(att, errmsg);
 }
 
 /* ---- raw volumes ---- */
 
 /* Like dstb_volume_clear(), for a raw volume. */
-int dstb_attach_clear(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+int dstb_attach_clear(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_set *set;
 
 	guard(mutex)(&att->lock);
 	set = att->proxy ? &att->proxy->set : NULL;
 	if (!set || !dstb_nodes_lost_writes(set))
-		return dstb_error(extack, -EALREADY, "volume '%s' has lost no writes",
+		return dstb_error(errmsg, -EALREADY, "volume '%s' has lost no writes",
 				  att->client.name);
 	WRITE_ONCE(set->losses_seen, atomic_read(&set->losses));
 	return 0;
 }
 
 /* Gives a raw volume the size that its export has now. Sleeps for a handshake. */
-int dstb_attach_resize(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+int dstb_attach_resize(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	dstb_attach_ask(att, DSTB_ASK_RECONNECT);
 	while (test_bit(DSTB_ASK_RECONNECT, &att->requests) && !completion_done(&att->ended))
 		if (msleep_interruptible(20))
-			return interrupted(extack);
+			return interrupted(errmsg);
 	guard(mutex)(&att->lock);
 	if (att->proxy && dstb_proxy_is_open(att->proxy))
 		return 0;
 	if (att->proxy && READ_ONCE(att->proxy->fenced))
-		return dstb_error(extack, -ESTALE, "volume '%s' is fenced", att->client.name);
-	return dstb_error(extack, -ENOLINK,
+		return dstb_error(errmsg, -ESTALE, "volume '%s' is fenced", att->client.name);
+	return dstb_error(errmsg, -ENOLINK,
 			  "volume '%s' can't reach its export. It gets the new size when it can",
 			  att->client.name);
 }

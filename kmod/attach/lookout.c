@@ -3,7 +3,6 @@
  * Each node has a work of its own, so a dead one delays nobody. What a lookout finds only starts a
  * claim. The claim reads the superblocks again, and the targets check their silence again.
  */
-#include <linux/netlink.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 
@@ -121,7 +120,7 @@ static void read_super(struct dstb_watched *w)
 static void store_fork(struct dstb_watched *w, s64 silence)
 {
 	struct dstb_lookout *lookout = lookout_of(w->node);
-	struct netlink_ext_ack extack = {};
+	struct dstb_errmsg errmsg = {};
 	struct dstb_seen_fork fork;
 
 	scoped_guard(mutex, &lookout->lock)
@@ -132,16 +131,16 @@ static void store_fork(struct dstb_watched *w, s64 silence)
 		return;
 	w->store_time = jiffies ?: 1;
 	WRITE_ONCE(lookout->set.client.bye_flags, DST_WIRE_F_RELEASE);
-	if (!dstb_node_reopen(w->node, DSTB_OPEN_IF_SILENT, &extack))
+	if (!dstb_node_reopen(w->node, DSTB_OPEN_IF_SILENT, &errmsg))
 		dstb_super_store_fork(w->node, fork);
-	if (!dstb_node_reopen(w->node, DSTB_OPEN_INSPECT, &extack))
+	if (!dstb_node_reopen(w->node, DSTB_OPEN_INSPECT, &errmsg))
 		read_super(w);
 }
 
 /* Returns true if the node has a session. */
 static bool stay_connected(struct dstb_watched *w)
 {
-	struct netlink_ext_ack extack = {};
+	struct dstb_errmsg errmsg = {};
 	struct dstb_report report;
 
 	if (!READ_ONCE(w->lost) && dstb_node_connections(w->node))
@@ -149,8 +148,8 @@ static bool stay_connected(struct dstb_watched *w)
 	WRITE_ONCE(w->lost, false);
 	if (w->super)
 		publish(w, NULL, "its connection broke");
-	if (dstb_node_reopen(w->node, DSTB_OPEN_INSPECT, &extack)) {
-		publish(w, NULL, extack._msg ?: "can't connect");
+	if (dstb_node_reopen(w->node, DSTB_OPEN_INSPECT, &errmsg)) {
+		publish(w, NULL, dstb_errmsg_or(&errmsg, "can't connect"));
 		return false;
 	}
 	get_report(w->node, true, &report);

@@ -86,7 +86,7 @@ static void follow_own_fork(struct dstb_attachment *att, struct dstb_node_set *s
 		att->lineage = att->primary.forward.lineage + 1;
 }
 
-static int share(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+static int share(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	struct dstb_forward *forward = &att->primary.forward;
 	int err = dstb_shared_prepare(att);
@@ -101,26 +101,26 @@ static int share(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 	forward->hand_over = hand_over_fn;
 	start_forward(att);
 	open_device(att);
-	return dstb_shared_show(att, extack);
+	return dstb_shared_show(att, errmsg);
 }
 
 /**
  * dstb_primary_begin() - make a machine the primary
  * @att:	the attachment, which has no volume
  * @vol:	the volume that this machine has just made. The attachment takes its own reference
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, with the step_lock. May sleep.
  * Return: 0, or a negative errno. Unless that is -ENODEV, dstb_primary_end() must follow.
  */
 int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
-		       struct netlink_ext_ack *extack)
+		       struct dstb_errmsg *errmsg)
 {
 	struct dstb_lookout *lookout = att->lookout;
 	int err;
 
 	if (!percpu_ref_tryget_live(&vol->users))
-		return dstb_error(extack, -ENODEV, "the volume was stopped meanwhile");
+		return dstb_error(errmsg, -ENODEV, "the volume was stopped meanwhile");
 	kref_get(&vol->kref);
 	att->primary = (struct dstb_primary) {
 		.disk = vol->path.disk, .contact = jiffies, .unrivalled = jiffies,
@@ -139,7 +139,7 @@ int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
 	mutex_unlock(&att->lock);
 	follow_own_fork(att, &vol->set);
 	remember(att);
-	err = share(att, extack);
+	err = share(att, errmsg);
 	percpu_ref_put(&vol->users);
 	clear_bit(DSTB_ASK_HAND_OVER, &att->requests);
 	clear_bit(DSTB_ASK_PROMOTE, &att->requests);

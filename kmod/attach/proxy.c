@@ -280,13 +280,13 @@ static const char *misfit(const struct dstb_proxy *proxy)
  * dstb_proxy_connect() - open a session, for dstb_proxy_open()
  * @proxy:	the proxy, without a route
  * @to:		an export of another machine
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps, seconds at most.
  * Return: 0 or a negative errno.
  */
 int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_node_config *to,
-		       struct netlink_ext_ack *extack)
+		       struct dstb_errmsg *errmsg)
 {
 	/* The requests that wait are older than the writes of any other machine. */
 	bool again = proxy->disk && dstb_role_writes(proxy->set.opts.role);
@@ -299,7 +299,7 @@ int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_node_config *
 	strscpy(node->config.export, to->export);
 	spin_unlock_irq(&node->lock);
 	WRITE_ONCE(proxy->broken, false);
-	err = dstb_node_reopen(node, again ? DSTB_OPEN_IF_LAST : DSTB_OPEN_IF_FREE, extack);
+	err = dstb_node_reopen(node, again ? DSTB_OPEN_IF_LAST : DSTB_OPEN_IF_FREE, errmsg);
 	if (err == -EREMCHG)
 		WRITE_ONCE(proxy->fenced, true);
 	if (err)
@@ -310,7 +310,7 @@ int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_node_config *
 	if (!why)
 		return 0;
 	node->ops->close(node);
-	return dstb_error(extack, -EMEDIUMTYPE, "export '%s' %s", to->export, why);
+	return dstb_error(errmsg, -EMEDIUMTYPE, "export '%s' %s", to->export, why);
 }
 
 /**
@@ -443,13 +443,13 @@ static void scan_work_fn(struct work_struct *work)
  * @proxy:	the proxy, open
  * @lim:	the limits of all its routes
  * @sectors:	its size
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, may sleep. Does not wait for the route.
  * Return: 0 or a negative errno.
  */
 int dstb_proxy_add(struct dstb_proxy *proxy, struct queue_limits *lim, u64 sectors,
-		   struct netlink_ext_ack *extack)
+		   struct dstb_errmsg *errmsg)
 {
 	struct gendisk *disk;
 	int err;
@@ -457,7 +457,7 @@ int dstb_proxy_add(struct dstb_proxy *proxy, struct queue_limits *lim, u64 secto
 	lim->features = (lim->features & ~BLK_FEAT_NOWAIT) | BLK_FEAT_IO_STAT;
 	disk = blk_alloc_disk(lim, NUMA_NO_NODE);
 	if (IS_ERR(disk))
-		return dstb_error(extack, PTR_ERR(disk), "can't create the block device (error %d)",
+		return dstb_error(errmsg, PTR_ERR(disk), "can't create the block device (error %d)",
 				  (int)-PTR_ERR(disk));
 	disk->fops = &proxy_fops;
 	disk->private_data = &proxy->set.client;
@@ -476,7 +476,7 @@ int dstb_proxy_add(struct dstb_proxy *proxy, struct queue_limits *lim, u64 secto
 	dstb_device_exit(&proxy->device);
 	dstb_device_init(&proxy->device);
 	kref_put(&proxy->kref, proxy_release);
-	return dstb_error(extack, err, "can't add the block device (error %d)", -err);
+	return dstb_error(errmsg, err, "can't add the block device (error %d)", -err);
 }
 
 static void inflight_release(struct percpu_ref *ref)

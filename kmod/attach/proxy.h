@@ -76,10 +76,10 @@ struct dstb_proxy *dstb_proxy_create(const struct dstb_client *like,
 				     const struct dstb_options *opts, struct completion *news);
 struct dstb_proxy_failure dstb_proxy_last_failure(struct dstb_proxy *proxy, int rw);
 int dstb_proxy_add(struct dstb_proxy *proxy, struct queue_limits *lim, u64 sectors,
-		   struct netlink_ext_ack *extack);
+		   struct dstb_errmsg *errmsg);
 void dstb_proxy_destroy(struct dstb_proxy *proxy);
 int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_node_config *to,
-		       struct netlink_ext_ack *extack);
+		       struct dstb_errmsg *errmsg);
 void dstb_proxy_open(struct dstb_proxy *proxy, struct block_device *bdev);
 void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_proxy_gate gate);
 bool dstb_proxy_drain(struct dstb_proxy *proxy, unsigned long timeout);

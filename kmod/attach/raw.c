@@ -6,7 +6,6 @@
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include <linux/delay.h>
-#include <linux/netlink.h>
 
 #include "attach/attach.h"
 #include "lib/compat.h"
@@ -29,11 +28,11 @@ static void report(struct dstb_attachment *att, bool connected, const char *why)
 			  connected ? "active" : "degraded", why);
 }
 
-static int connect(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+static int connect(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	struct dstb_proxy *proxy = att->proxy;
 	struct dstb_node *node = proxy->node;
-	int err = dstb_proxy_connect(proxy, &att->cfg->nodes[0], extack);
+	int err = dstb_proxy_connect(proxy, &att->cfg->nodes[0], errmsg);
 
 	if (err)
 		return err;
@@ -47,7 +46,7 @@ static int connect(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 }
 
 /* Connects for the first time, and adds the block device. Sleeps. */
-int dstb_raw_begin(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+int dstb_raw_begin(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node *node;
 	struct queue_limits lim;
@@ -57,7 +56,7 @@ int dstb_raw_begin(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 	if (!att->proxy)
 		return -ENOMEM;
 	dstb_settings_set(&att->proxy->set, &att->cfg->settings.values);
-	err = connect(att, extack);
+	err = connect(att, errmsg);
 	if (err)
 		return err;
 	node = att->proxy->node;
@@ -71,7 +70,7 @@ int dstb_raw_begin(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 	lim.max_zone_append_sectors = 0;
 	dstb_limits_plain_zeroes(&lim);
 	att->proxy->set.client.emulates_zeroes = dstb_node_emulates_zeroes(node);
-	err = dstb_proxy_add(att->proxy, &lim, node->disk.size, extack);
+	err = dstb_proxy_add(att->proxy, &lim, node->disk.size, errmsg);
 	if (!err)
 		dstb_event_volume(&att->client, "", "active", "");
 	return err;
@@ -109,13 +108,13 @@ static void begin_outage(struct dstb_attachment *att)
 
 static bool reconnect(struct dstb_attachment *att)
 {
-	struct netlink_ext_ack extack = {};
+	struct dstb_errmsg errmsg = {};
 
 	if (att->proxy->fenced)
 		return false;
-	if (!connect(att, &extack))
+	if (!connect(att, &errmsg))
 		return true;
-	dstb_proxy_set_why(att->proxy, extack._msg ?: "can't connect");
+	dstb_proxy_set_why(att->proxy, dstb_errmsg_or(&errmsg, "can't connect"));
 	return false;
 }
 

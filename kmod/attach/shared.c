@@ -2,7 +2,6 @@
 /*
  * The block device of a shared volume. On a standby, its route is the export of the primary.
  */
-#include <linux/netlink.h>
 #include <linux/slab.h>
 
 #include "attach/attach.h"
@@ -28,7 +27,7 @@ int dstb_shared_prepare(struct dstb_attachment *att)
  * Adds the block device when it has its first route, because udev reads it at once. Its limits
  * must suit any primary. It has no write cache.
  */
-int dstb_shared_show(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+int dstb_shared_show(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	struct queue_limits lim = {
 		.logical_block_size = att->super->geo.block_size,
@@ -41,7 +40,7 @@ int dstb_shared_show(struct dstb_attachment *att, struct netlink_ext_ack *extack
 	u64 sectors = proxy->bdev ? bdev_nr_sectors(proxy->bdev) : proxy->node->disk.size;
 
 	if (!proxy->disk)
-		return dstb_proxy_add(att->proxy, &lim, sectors, extack);
+		return dstb_proxy_add(att->proxy, &lim, sectors, errmsg);
 	dstb_proxy_grow(att->proxy, sectors);
 	return 0;
 }
@@ -120,13 +119,13 @@ static bool may_be_primary(struct dstb_attachment *att, u32 i)
 static void try_route(struct dstb_attachment *att, const struct dstb_node_config *to)
 {
 	struct dstb_proxy *proxy = att->proxy;
-	struct netlink_ext_ack extack = {};
-	int err = dstb_proxy_connect(proxy, to, &extack);
+	struct dstb_errmsg errmsg = {};
+	int err = dstb_proxy_connect(proxy, to, &errmsg);
 
 	if (!err && !dstb_shared_open(att, NULL, proxy->node->ops->instance(proxy->node) - 1))
 		dstb_proxy_disconnect(proxy, 0);
 	else if (err && err != -EREMOTE)
-		dstb_proxy_set_why(proxy, extack._msg ?: "can't connect");
+		dstb_proxy_set_why(proxy, dstb_errmsg_or(&errmsg, "can't connect"));
 }
 
 /* A dead address costs seconds. So the nodes that name it must hear its writer now. */
@@ -163,7 +162,7 @@ static void try_entrance(struct dstb_attachment *att)
 void dstb_shared_step(struct dstb_attachment *att)
 {
 	struct dstb_proxy *proxy = att->proxy;
-	struct netlink_ext_ack extack = {};
+	struct dstb_errmsg errmsg = {};
 	u32 i;
 
 	dstb_settings_set(&proxy->set, &att->super->settings);
@@ -180,5 +179,5 @@ void dstb_shared_step(struct dstb_attachment *att)
 	if (proxy->gate == DSTB_PROXY_HOLDS)
 		try_entrance(att);
 	if (dstb_proxy_is_open(proxy))
-		dstb_shared_show(att, &extack);
+		dstb_shared_show(att, &errmsg);
 }

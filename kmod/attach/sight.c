@@ -197,20 +197,20 @@ bool dstb_sight_update(struct dstb_attachment *att)
 
 /* A clone has the disk and the configuration of its original, but another address. */
 static int check_not_clone(struct dstb_attachment *att, const struct dstb_super *super, u32 i,
-			   struct netlink_ext_ack *extack)
+			   struct dstb_errmsg *errmsg)
 {
 	const struct dst_disk_location *at = &super->nodes[super->index].location;
 
 	if (!att->cfg->unattended || !att->cfg->nodes[i].path[0] || !at->transport ||
 	    dstb_export_is_at(att->client.net, at))
 		return 0;
-	return dstb_error(extack, -EREMCHG,
+	return dstb_error(errmsg, -EREMCHG,
 			  "the volume has node %u at another address than %s. This machine may be a clone",
 			  dstb_super_number(super), att->cfg->nodes[i].path);
 }
 
 /* Returns -EAGAIN while the nodes that have answered do not tell. Needs the lookout's lock. */
-static int identify(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+static int identify(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_super *super, *found = NULL;
 	const char *why = "";
@@ -224,7 +224,7 @@ static int identify(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 			return -EAGAIN;
 		waits |= !w->super && !w->why[0];
 		super = dstb_sight_super(att, i);
-		if (super && check_not_clone(att, super, i, extack))
+		if (super && check_not_clone(att, super, i, errmsg))
 			return -EREMCHG;
 		if (!super)
 			why = w->super ? "a node belongs to another volume" : w->why;
@@ -235,9 +235,9 @@ static int identify(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 	if (waits && (!found || !found->failover_ms))
 		return -EAGAIN;
 	if (!found)
-		return dstb_error(extack, -ENODEV, "no node is available; %s", why);
+		return dstb_error(errmsg, -ENODEV, "no node is available; %s", why);
 	if (!found->failover_ms)
-		return dstb_error(extack, -EINVAL,
+		return dstb_error(errmsg, -EINVAL,
 				  "the volume has no failover [no-failover-there:%s]",
 				  att->client.name);
 	*att->super = *found;
@@ -247,7 +247,7 @@ static int identify(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 }
 
 /* Reads the first superblock of a new standby. Sleeps until a node has answered, or none can. */
-int dstb_sight_first(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+int dstb_sight_first(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	unsigned long end = jiffies + FIRST_LOOK;
 	int err;
@@ -258,8 +258,8 @@ int dstb_sight_first(struct dstb_attachment *att, struct netlink_ext_ack *extack
 		if (wait_for_completion_killable_timeout(&att->news, HZ / 10) < 0)
 			return -EINTR;
 		mutex_lock(&att->lookout->lock);
-		err = identify(att, extack);
+		err = identify(att, errmsg);
 		mutex_unlock(&att->lookout->lock);
 	} while (err == -EAGAIN && time_before(jiffies, end));
-	return err == -EAGAIN ? dstb_error(extack, -ENODEV, "no node is available") : err;
+	return err == -EAGAIN ? dstb_error(errmsg, -ENODEV, "no node is available") : err;
 }

@@ -6,7 +6,6 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
-#include <linux/netlink.h>
 #include <linux/random.h>
 #include <linux/slab.h>
 
@@ -50,7 +49,7 @@ static void back_off(struct dstb_attachment *att, const char *why)
 static void claim(struct dstb_attachment *att, const struct dstb_poll *s)
 {
 	struct dstb_volume_config *cfg = att->cfg;
-	struct netlink_ext_ack extack = {};
+	struct dstb_errmsg errmsg = {};
 	struct dstb_volume *vol;
 	int err;
 	u32 i;
@@ -62,16 +61,16 @@ static void claim(struct dstb_attachment *att, const struct dstb_poll *s)
 	cfg->settings = (struct dstb_given_settings) { att->super->settings };
 	cfg->risk = DSTB_RISK_NONE;
 	cfg->unattended = false;
-	err = dstb_volume_make(att->client.net, cfg, true, &vol, &extack);
+	err = dstb_volume_make(att->client.net, cfg, true, &vol, &errmsg);
 	if (!err) {
 		pr_info("volume %s: this machine has taken over\n", att->client.name);
-		err = dstb_primary_begin(att, vol, &extack);
+		err = dstb_primary_begin(att, vol, &errmsg);
 		dstb_volume_put(vol);
 	}
 	if (err && att->vol)
 		dstb_primary_end(att, DSTB_STOP_FORCE, "its block device can't be added");
 	if (err)
-		back_off(att, extack._msg ?: "out of memory");
+		back_off(att, dstb_errmsg_or(&errmsg, "out of memory"));
 }
 
 /*

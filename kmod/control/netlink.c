@@ -27,13 +27,47 @@ static int check_admin(struct sk_buff *request, struct netlink_ext_ack *extack)
 	/* GENL_ADMIN_PERM checks only CAP_NET_ADMIN, which is too little for block devices. */
 	if (netlink_capable(request, CAP_SYS_ADMIN))
 		return 0;
-	return dstb_error(extack, -EPERM, "this needs CAP_SYS_ADMIN (root)");
+	NL_SET_ERR_MSG(extack, "this needs CAP_SYS_ADMIN (root)");
+	return -EPERM;
 }
 
 /* Runs before each doit handler. */
 int dstb_nl_do_admin(const struct genl_split_ops *ops, struct sk_buff *skb, struct genl_info *info)
 {
-	return check_admin(skb, info->extack);
+	int err = check_admin(skb, info->extack);
+	struct dstb_errmsg *errmsg;
+
+	if (err)
+		return err;
+	errmsg = kzalloc(sizeof(*errmsg), GFP_KERNEL);
+	if (!errmsg)
+		return -ENOMEM;
+	errmsg->extack = info->extack;
+	info->user_ptr[0] = errmsg;
+	return 0;
+}
+
+/* Without memory, the sender gets only the beginning of the text. */
+static void send_whole_text(struct genl_info *info, const char *text)
+{
+	struct sk_buff *skb = genlmsg_new(nla_total_size(DSTB_MSG_LEN), GFP_KERNEL);
+	int err = -ENOMEM;
+
+	if (skb && genlmsg_put_reply(skb, info, &dstb_nl_family, 0, DST_CMD_MESSAGE))
+		err = nla_put_string(skb, DST_A_EVENT_REASON, text);
+	dstb_netlink_reply_end(skb, info, err);
+}
+
+/* Runs after each doit handler. */
+void dstb_nl_do_end(const struct genl_split_ops *ops, struct sk_buff *skb, struct genl_info *info)
+{
+	const char *text = msg_of(info)->text;
+
+	if (*text)
+		NL_SET_ERR_MSG_FMT(info->extack, "%.*s", NETLINK_MAX_FMTMSG_LEN - 1, text);
+	if (strlen(text) >= NETLINK_MAX_FMTMSG_LEN)
+		send_whole_text(info, text);
+	kfree(msg_of(info));
 }
 
 /* Runs before each dump. */
@@ -45,53 +79,53 @@ int dstb_nl_dump_admin(struct netlink_callback *cb)
 
 /* Checks a name from @attr. @what is the kind of object, for the message. @size counts the NUL. */
 int dstb_netlink_check_name(const char *name, const char *what, size_t size,
-			    const struct nlattr *attr, struct netlink_ext_ack *extack)
+			    const struct nlattr *attr, struct dstb_errmsg *errmsg)
 {
 	if (strlen(name) >= size)
-		return dstb_attr_error(extack, attr, -ENAMETOOLONG,
+		return dstb_attr_error(errmsg, attr, -ENAMETOOLONG,
 				       "name of the %s: longer than %zu characters", what,
 				       size - 1);
 	if (!*name)
-		return dstb_attr_error(extack, attr, -EINVAL, "name of the %s: empty", what);
+		return dstb_attr_error(errmsg, attr, -EINVAL, "name of the %s: empty", what);
 	if (!dstb_name_len(name, size))
-		return dstb_attr_error(extack, attr, -EINVAL,
+		return dstb_attr_error(errmsg, attr, -EINVAL,
 				       "name of the %s: only [A-Za-z0-9_.-] are allowed", what);
 	if (!strcmp(name, ".") || !strcmp(name, ".."))
-		return dstb_attr_error(extack, attr, -EINVAL,
+		return dstb_attr_error(errmsg, attr, -EINVAL,
 				       "name of the %s: can't be '.' or '..'", what);
 	return 0;
 }
 
 /* Copies a name from @attr to @buf, and checks it. A NULL @attr is reported as missing. */
 int dstb_netlink_name(const struct nlattr *attr, const char *what, char *buf, size_t size,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	if (!attr)
-		return dstb_error(extack, -EINVAL, "the name of the %s is missing", what);
+		return dstb_error(errmsg, -EINVAL, "the name of the %s is missing", what);
 	if (nla_strscpy(buf, attr, size) < 0)
-		return dstb_attr_error(extack, attr, -ENAMETOOLONG,
+		return dstb_attr_error(errmsg, attr, -ENAMETOOLONG,
 				       "name of the %s: longer than %zu characters", what,
 				       size - 1);
-	return dstb_netlink_check_name(buf, what, size, attr, extack);
+	return dstb_netlink_check_name(buf, what, size, attr, errmsg);
 }
 
 int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
-			  struct netlink_ext_ack *extack)
+			  struct dstb_errmsg *errmsg)
 {
 	struct nlattr *tb[DST_A_ADDR_MAX + 1];
 	int err;
 
-	err = nla_parse_nested(tb, DST_A_ADDR_MAX, nest, dstb_addr_nl_policy, extack);
+	err = nla_parse_nested(tb, DST_A_ADDR_MAX, nest, dstb_addr_nl_policy, errmsg->extack);
 	if (err)
 		return err;
-	if (NL_REQ_ATTR_CHECK(extack, nest, tb, DST_A_ADDR_TRANSPORT) ||
-	    NL_REQ_ATTR_CHECK(extack, nest, tb, DST_A_ADDR_SOCKADDR))
-		return dstb_error(extack, -EINVAL, "an address needs a transport and a sockaddr");
+	if (NL_REQ_ATTR_CHECK(errmsg->extack, nest, tb, DST_A_ADDR_TRANSPORT) ||
+	    NL_REQ_ATTR_CHECK(errmsg->extack, nest, tb, DST_A_ADDR_SOCKADDR))
+		return dstb_error(errmsg, -EINVAL, "an address needs a transport and a sockaddr");
 	memset(addr, 0, sizeof(*addr));
 	addr->transport = nla_get_u32(tb[DST_A_ADDR_TRANSPORT]);
 	addr->len = nla_len(tb[DST_A_ADDR_SOCKADDR]);
 	if (addr->len < sizeof(sa_family_t) || addr->len > sizeof(addr->ss))
-		return dstb_attr_error(extack, tb[DST_A_ADDR_SOCKADDR], -EINVAL,
+		return dstb_attr_error(errmsg, tb[DST_A_ADDR_SOCKADDR], -EINVAL,
 				       "bad address: a sockaddr of %u bytes", addr->len);
 	memcpy(&addr->ss, nla_data(tb[DST_A_ADDR_SOCKADDR]), addr->len);
 	if (tb[DST_A_ADDR_KEY])
@@ -100,9 +134,9 @@ int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
 		nla_strscpy(addr->host, tb[DST_A_ADDR_HOST], sizeof(addr->host));
 	addr->resolve = nla_get_flag(tb[DST_A_ADDR_RESOLVE]) &&
 			dstb_name_len(addr->host, sizeof(addr->host));
-	err = dstb_addr_check(addr, extack);
+	err = dstb_addr_check(addr, errmsg);
 	if (err)
-		NL_SET_BAD_ATTR(extack, tb[DST_A_ADDR_SOCKADDR]);
+		NL_SET_BAD_ATTR(errmsg->extack, tb[DST_A_ADDR_SOCKADDR]);
 	return err;
 }
 
@@ -275,11 +309,11 @@ static int report_no_volume(struct genl_info *info, const struct nlattr *attr, c
 
 	dstb_attach_put(att);
 	if (!att)
-		return dstb_attr_error(info->extack, attr, -ENOENT, "there is no volume %s", name);
+		return dstb_attr_error(msg_of(info), attr, -ENOENT, "there is no volume %s", name);
 	if (raw)
-		return dstb_error(info->extack, -EOPNOTSUPP,
+		return dstb_error(msg_of(info), -EOPNOTSUPP,
 				  "volume %s is raw, so this command does not apply to it", name);
-	return dstb_error(info->extack, -EREMOTE,
+	return dstb_error(msg_of(info), -EREMOTE,
 			  "this machine is a standby of volume %s. Run this on the primary", name);
 }
 
@@ -290,7 +324,7 @@ struct dstb_volume *dstb_netlink_get_volume(struct genl_info *info, const struct
 	struct dstb_volume *vol;
 	int err;
 
-	err = dstb_netlink_name(attr, "volume", name, sizeof(name), info->extack);
+	err = dstb_netlink_name(attr, "volume", name, sizeof(name), msg_of(info));
 	if (err)
 		return ERR_PTR(err);
 	vol = dstb_volume_get(genl_info_net(info), name);
@@ -298,8 +332,8 @@ struct dstb_volume *dstb_netlink_get_volume(struct genl_info *info, const struct
 		return ERR_PTR(report_no_volume(info, attr, name));
 	if (!dstb_netlink_hold(vol)) {
 		dstb_volume_put(vol);
-		NL_SET_ERR_MSG_ATTR_FMT(info->extack, attr, "volume %s is being stopped", name);
-		return ERR_PTR(-ENODEV);
+		return ERR_PTR(dstb_attr_error(msg_of(info), attr, -ENODEV,
+					       "volume %s is being stopped", name));
 	}
 	return vol;
 }

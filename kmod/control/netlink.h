@@ -38,12 +38,19 @@ static inline void dstb_netlink_dump_next(struct dstb_netlink_dump *ctx, u64 ser
 	ctx->part_of = serial;
 }
 
+/* Returns the message of a request that is no dump. */
+static inline struct dstb_errmsg *msg_of(const struct genl_info *info)
+{
+	return info->user_ptr[0];
+}
+
 /* Like dstb_error(), and tells the sender that @attr has caused the error. */
-#define dstb_attr_error(extack, attr, err, ...) ({	\
-	struct netlink_ext_ack *__ack = (extack);	\
+#define dstb_attr_error(errmsg, attr, err, ...) ({	\
+	struct dstb_errmsg *__to = (errmsg);		\
 							\
-	NL_SET_BAD_ATTR(__ack, attr);			\
-	dstb_error(__ack, err, __VA_ARGS__);		\
+	if (__to)					\
+		NL_SET_BAD_ATTR(__to->extack, attr);	\
+	dstb_error(__to, err, __VA_ARGS__);		\
 })
 
 static inline u32 dstb_netlink_u32(const struct nlattr *attr, u32 absent)
@@ -63,11 +70,11 @@ static inline int put_flag(struct sk_buff *skb, int type, bool set)
 
 /* netlink.c */
 int dstb_netlink_check_name(const char *name, const char *what, size_t size,
-			    const struct nlattr *attr, struct netlink_ext_ack *extack);
+			    const struct nlattr *attr, struct dstb_errmsg *errmsg);
 int dstb_netlink_name(const struct nlattr *attr, const char *what, char *buf, size_t size,
-		      struct netlink_ext_ack *extack);
+		      struct dstb_errmsg *errmsg);
 int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
-			  struct netlink_ext_ack *extack);
+			  struct dstb_errmsg *errmsg);
 int dstb_netlink_addr_put(struct sk_buff *skb, int type, const struct dstb_addr *addr);
 int dstb_netlink_put_place(struct sk_buff *skb, const struct dstb_node_config *cfg);
 int dstb_netlink_init(void);
@@ -90,7 +97,7 @@ int dstb_netlink_put_settings(struct sk_buff *skb, struct dstb_settings settings
 /* netlink_volume.c */
 int dstb_netlink_params(struct genl_info *info, int type, struct dstb_param *params, u32 *nr,
 			u32 *removed);
-int dstb_netlink_sectors(const struct nlattr *attr, u64 *sectors, struct netlink_ext_ack *extack);
+int dstb_netlink_sectors(const struct nlattr *attr, u64 *sectors, struct dstb_errmsg *errmsg);
 
 /* netlink_map.c */
 int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol);
@@ -107,7 +114,7 @@ int dstb_netlink_dump_attachments(struct sk_buff *skb, struct netlink_callback *
 int dstb_netlink_dump_attached_nodes(struct sk_buff *skb, struct netlink_callback *cb,
 				     const struct nlattr *name);
 bool dstb_netlink_raw(struct genl_info *info,
-		      int (*fn)(struct dstb_attachment *att, struct netlink_ext_ack *extack),
+		      int (*fn)(struct dstb_attachment *att, struct dstb_errmsg *errmsg),
 		      int *err);
 
 /* netlink_survival.c */

@@ -21,14 +21,14 @@ static struct dstb_attachment *named(struct genl_info *info)
 
 /* If the request names a raw volume, calls @fn, stores its result in @err, and returns true. */
 bool dstb_netlink_raw(struct genl_info *info,
-		      int (*fn)(struct dstb_attachment *att, struct netlink_ext_ack *extack),
+		      int (*fn)(struct dstb_attachment *att, struct dstb_errmsg *errmsg),
 		      int *err)
 {
 	struct dstb_attachment *att = named(info);
 	bool raw = att && !att->super;
 
 	if (raw)
-		*err = fn(att, info->extack);
+		*err = fn(att, msg_of(info));
 	dstb_attach_put(att);
 	return raw;
 }
@@ -44,7 +44,7 @@ static struct dstb_attachment *with_failover(struct genl_info *info)
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return ERR_CAST(vol);
-	dstb_set_error_msg(info->extack,
+	dstb_set_error_msg(msg_of(info),
 			   "volume %s has no failover [no-failover]",
 			   vol->set.client.name);
 	dstb_netlink_put_volume(vol);
@@ -58,7 +58,7 @@ int dstb_nl_volume_promote_doit(struct sk_buff *skb, struct genl_info *info)
 
 	if (IS_ERR(att))
 		return PTR_ERR(att);
-	err = dstb_attach_promote(att, info->extack);
+	err = dstb_attach_promote(att, msg_of(info));
 	dstb_attach_put(att);
 	return err;
 }
@@ -75,7 +75,7 @@ int dstb_nl_volume_demote_doit(struct sk_buff *skb, struct genl_info *info)
 		nla_strscpy(to, info->attrs[DST_A_VOLUME_SUCCESSOR], sizeof(to));
 	err = dstb_attach_demote(att, nla_get_flag(info->attrs[DST_A_VOLUME_FORCE]),
 				 nla_get_flag(info->attrs[DST_A_VOLUME_FAILED]), *to ? to : NULL,
-				 info->extack);
+				 msg_of(info));
 	dstb_attach_put(att);
 	return err;
 }
@@ -236,7 +236,7 @@ int dstb_netlink_attachment_get(struct genl_info *info, int err)
 
 	if (!att)
 		return err;
-	info->extack->_msg = NULL;
+	msg_of(info)->text[0] = 0;
 	NL_SET_BAD_ATTR(info->extack, NULL);
 	reply = dstb_netlink_reply_new(info);
 	err = reply ? put_attachment(reply, att) : -ENOMEM;

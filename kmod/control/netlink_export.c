@@ -15,10 +15,10 @@ static int parse_path(struct genl_info *info, struct dstb_export_config *cfg)
 	const struct nlattr *attr = info->attrs[DST_A_EXPORT_PATH];
 
 	if (GENL_REQ_ATTR_CHECK(info, DST_A_EXPORT_PATH))
-		return dstb_error(info->extack, -EINVAL, "the path of the device is missing");
+		return dstb_error(msg_of(info), -EINVAL, "the path of the device is missing");
 	nla_strscpy(cfg->path, attr, sizeof(cfg->path));
 	if (cfg->path[0] != '/' && strcmp(cfg->path, DSTB_NO_DISK))
-		return dstb_attr_error(info->extack, attr, -EINVAL,
+		return dstb_attr_error(msg_of(info), attr, -EINVAL,
 				       "the path of the device must start with '/'");
 	return 0;
 }
@@ -32,36 +32,36 @@ static int parse_listen(struct genl_info *info, struct dstb_export_config *cfg)
 	nla_for_each_attr_type(attr, DST_A_EXPORT_LISTEN, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
 		if (cfg->nr_listen == DSTB_MAX_LISTEN)
-			return dstb_attr_error(info->extack, attr, -E2BIG, "more than %u addresses",
+			return dstb_attr_error(msg_of(info), attr, -E2BIG, "more than %u addresses",
 					       DSTB_MAX_LISTEN);
-		err = dstb_netlink_addr_get(attr, &cfg->listen[cfg->nr_listen], info->extack);
+		err = dstb_netlink_addr_get(attr, &cfg->listen[cfg->nr_listen], msg_of(info));
 		if (err)
 			return err;
 		for (i = 0; i < cfg->nr_listen; i++) {
 			if (!dstb_addr_equal(&cfg->listen[i], &cfg->listen[cfg->nr_listen]))
 				continue;
-			return dstb_attr_error(info->extack, attr, -EINVAL,
+			return dstb_attr_error(msg_of(info), attr, -EINVAL,
 					       "an address is given twice");
 		}
 		cfg->nr_listen++;
 	}
 	if (!cfg->nr_listen)
-		return dstb_error(info->extack, -EINVAL,
+		return dstb_error(msg_of(info), -EINVAL,
 				  "an export needs at least one address to listen on");
 	return 0;
 }
 
 static int parse_rule(const struct nlattr *nest, struct dstb_rule *rule,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	struct nlattr *tb[DST_A_RULE_MAX + 1];
-	int err = nla_parse_nested(tb, DST_A_RULE_MAX, nest, dstb_rule_nl_policy, extack);
+	int err = nla_parse_nested(tb, DST_A_RULE_MAX, nest, dstb_rule_nl_policy, errmsg->extack);
 
 	if (err)
 		return err;
 	rule->right = dstb_netlink_u32(tb[DST_A_RULE_RIGHT], DST_RIGHT_NONE);
 	if (!rule->right || !tb[DST_A_RULE_PREFIX] != !tb[DST_A_RULE_PREFIX_LEN])
-		return dstb_attr_error(extack, nest, -EINVAL,
+		return dstb_attr_error(errmsg, nest, -EINVAL,
 				       "a rule needs a right, and a prefix its length");
 	if (tb[DST_A_RULE_PREFIX]) {
 		rule->prefix = nla_get_in6_addr(tb[DST_A_RULE_PREFIX]);
@@ -81,15 +81,15 @@ static int parse_access(struct genl_info *info, struct dstb_access *access)
 	nla_for_each_attr_type(attr, DST_A_EXPORT_ALLOW, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
 		if (access->nr_rules == DSTB_MAX_RULES)
-			return dstb_attr_error(info->extack, attr, -E2BIG, "more than %u rules",
+			return dstb_attr_error(msg_of(info), attr, -E2BIG, "more than %u rules",
 					       DSTB_MAX_RULES);
-		err = parse_rule(attr, &access->rules[access->nr_rules], info->extack);
+		err = parse_rule(attr, &access->rules[access->nr_rules], msg_of(info));
 		if (err)
 			return err;
 		access->nr_rules++;
 	}
 	why = dstb_access_check(access);
-	return why ? dstb_error(info->extack, -EINVAL, "%s", why) : 0;
+	return why ? dstb_error(msg_of(info), -EINVAL, "%s", why) : 0;
 }
 
 int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
@@ -103,11 +103,11 @@ int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
 	cfg->shared = nla_get_flag(info->attrs[DST_A_EXPORT_SHARED]);
 	cfg->max_sessions = dstb_netlink_u32(info->attrs[DST_A_EXPORT_MAX_SESSIONS], 0);
 	return dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", cfg->name,
-				 sizeof(cfg->name), info->extack) ?:
+				 sizeof(cfg->name), msg_of(info)) ?:
 	       parse_path(info, cfg) ?:
 	       parse_listen(info, cfg) ?:
 	       parse_access(info, &cfg->access) ?:
-	       dstb_export_add(genl_info_net(info), cfg, info->extack);
+	       dstb_export_add(genl_info_net(info), cfg, msg_of(info));
 }
 
 int dstb_nl_export_set_doit(struct sk_buff *skb, struct genl_info *info)
@@ -119,23 +119,23 @@ int dstb_nl_export_set_doit(struct sk_buff *skb, struct genl_info *info)
 		return -ENOMEM;
 	/* An empty list would allow everybody. */
 	if (GENL_REQ_ATTR_CHECK(info, DST_A_EXPORT_ALLOW))
-		return dstb_error(info->extack, -EINVAL, "the allow-list needs at least one rule");
+		return dstb_error(msg_of(info), -EINVAL, "the allow-list needs at least one rule");
 	access->tls = true; /* only the export knows whether the rules may have names */
 	return dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", name, sizeof(name),
-				 info->extack) ?:
+				 msg_of(info)) ?:
 	       parse_access(info, access) ?:
 	       dstb_export_set_access(genl_info_net(info), name, access,
-				      nla_get_flag(info->attrs[DST_A_EXPORT_FORCE]), info->extack);
+				      nla_get_flag(info->attrs[DST_A_EXPORT_FORCE]), msg_of(info));
 }
 
 static int change_export(struct genl_info *info,
-			 int (*change)(struct net *, const char *, struct netlink_ext_ack *))
+			 int (*change)(struct net *, const char *, struct dstb_errmsg *))
 {
 	char name[DSTB_EXPORT_NAME_LEN];
 
 	return dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", name, sizeof(name),
-				 info->extack) ?:
-	       change(genl_info_net(info), name, info->extack);
+				 msg_of(info)) ?:
+	       change(genl_info_net(info), name, msg_of(info));
 }
 
 int dstb_nl_export_remove_doit(struct sk_buff *skb, struct genl_info *info)
@@ -208,12 +208,12 @@ int dstb_nl_export_get_doit(struct sk_buff *skb, struct genl_info *info)
 	struct sk_buff *reply;
 	int err;
 
-	err = dstb_netlink_name(attr, "export", name, sizeof(name), info->extack);
+	err = dstb_netlink_name(attr, "export", name, sizeof(name), msg_of(info));
 	if (err)
 		return err;
 	exp = dstb_export_get(genl_info_net(info), name);
 	if (!exp)
-		return dstb_attr_error(info->extack, attr, -ENOENT, "there is no export %s", name);
+		return dstb_attr_error(msg_of(info), attr, -ENOENT, "there is no export %s", name);
 	reply = dstb_netlink_reply_new(info);
 	err = reply ? put_export(reply, exp) : -ENOMEM;
 	dstb_export_put(exp);
@@ -304,5 +304,6 @@ int dstb_nl_session_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	}
 	if (err || !name || ctx->found)
 		return err;
-	return dstb_attr_error(cb->extack, name, -ENOENT, "there is no such export");
+	NL_SET_ERR_MSG_ATTR(cb->extack, name, "there is no such export");
+	return -ENOENT;
 }

@@ -21,6 +21,9 @@ extern const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_USED_A
 
 int dstb_nl_do_admin(const struct genl_split_ops *ops, struct sk_buff *skb,
 		     struct genl_info *info);
+void
+dstb_nl_do_end(const struct genl_split_ops *ops, struct sk_buff *skb,
+	      struct genl_info *info);
 int dstb_nl_dump_admin(struct netlink_callback *cb);
 
 int dstb_nl_volume_create_doit(struct sk_buff *skb, struct genl_info *info);

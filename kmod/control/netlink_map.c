@@ -145,15 +145,15 @@ static int map_range(struct genl_info *info, const struct dstb_volume *vol, u64 
 	u32 block = vol->set.map.geo.block_size >> SECTOR_SHIFT;
 
 	if (GENL_REQ_ATTR_CHECK(info, DST_A_MAP_SECTOR))
-		return dstb_error(info->extack, -EINVAL, "the sector is missing");
+		return dstb_error(msg_of(info), -EINVAL, "the sector is missing");
 	*sector = nla_get_u64(attrs[DST_A_MAP_SECTOR]);
 	*nr = dstb_netlink_u32(attrs[DST_A_MAP_NR_SECTORS], round_down(U32_MAX, block));
 	if (*sector >= capacity)
-		return dstb_attr_error(info->extack, attrs[DST_A_MAP_SECTOR], -ERANGE,
+		return dstb_attr_error(msg_of(info), attrs[DST_A_MAP_SECTOR], -ERANGE,
 				       "sector %llu is past the end, the volume has %llu", *sector,
 				       capacity);
 	if (!*nr || *nr % block || *sector & (block - 1))
-		return dstb_error(info->extack, -EINVAL,
+		return dstb_error(msg_of(info), -EINVAL,
 				  "sector and length must be multiples of %u, and length can't be 0",
 				  block);
 	*nr = min_t(u64, *nr, capacity - *sector);
@@ -204,7 +204,7 @@ static int find_lost(struct genl_info *info, const struct dstb_map *map, u64 *se
 		if (*sector < geo->capacity)
 			return 0;
 	}
-	return dstb_error(info->extack, -ENODATA, "no further extent is lost");
+	return dstb_error(msg_of(info), -ENODATA, "no further extent is lost");
 }
 
 static int put_run(struct sk_buff *skb, struct genl_info *info, struct dstb_volume *vol)

@@ -24,49 +24,49 @@ static_assert(DST_A_NODE_MAX < 64);
 
 /* Parses a node, and refuses attributes outside @allowed. @index is for the error message. */
 static int parse_attrs(const struct nlattr *nest, u32 index, u64 allowed, struct nlattr **tb,
-		       struct netlink_ext_ack *extack)
+		       struct dstb_errmsg *errmsg)
 {
 	int i, err;
 
-	err = nla_parse_nested(tb, DST_A_NODE_MAX, nest, dstb_node_nl_policy, extack);
+	err = nla_parse_nested(tb, DST_A_NODE_MAX, nest, dstb_node_nl_policy, errmsg->extack);
 	if (err)
 		return err;
 	index = dstb_netlink_u32(tb[DST_A_NODE_INDEX], index);
 	for (i = 1; i <= DST_A_NODE_MAX; i++) {
 		if (!tb[i] || allowed & BIT_ULL(i))
 			continue;
-		return dstb_attr_error(extack, tb[i], -EINVAL,
+		return dstb_attr_error(errmsg, tb[i], -EINVAL,
 				       "node %u: attribute %d can't be given", index, i);
 	}
 	return 0;
 }
 
 static int parse_path(const struct nlattr *attr, u32 index, struct dstb_node_config *node,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	nla_strscpy(node->path, attr, sizeof(node->path));
 	if (node->path[0] == '/')
 		return 0;
 	if (!strncmp(node->path, DSTB_PATH_EXPORT, strlen(DSTB_PATH_EXPORT)))
 		return dstb_netlink_check_name(node->path + strlen(DSTB_PATH_EXPORT), "export",
-					       DSTB_EXPORT_NAME_LEN, attr, extack);
-	return dstb_attr_error(extack, attr, -EINVAL,
+					       DSTB_EXPORT_NAME_LEN, attr, errmsg);
+	return dstb_attr_error(errmsg, attr, -EINVAL,
 			       "node %u: the path must start with '/', or be export:NAME", index);
 }
 
 static int parse_place(struct nlattr **tb, u32 index, struct dstb_node_config *node,
-		       struct netlink_ext_ack *extack)
+		       struct dstb_errmsg *errmsg)
 {
 	if (!tb[DST_A_NODE_PATH] == !tb[DST_A_NODE_ADDR])
-		return dstb_error(extack, -EINVAL, "node %u: give either path or addr", index);
+		return dstb_error(errmsg, -EINVAL, "node %u: give either path or addr", index);
 	if (!tb[DST_A_NODE_ADDR] != !tb[DST_A_NODE_EXPORT])
-		return dstb_error(extack, -EINVAL,
+		return dstb_error(errmsg, -EINVAL,
 				  "node %u: addr and export must be given together", index);
 	if (tb[DST_A_NODE_PATH])
-		return parse_path(tb[DST_A_NODE_PATH], index, node, extack);
+		return parse_path(tb[DST_A_NODE_PATH], index, node, errmsg);
 	return dstb_netlink_name(tb[DST_A_NODE_EXPORT], "export", node->export,
-				 sizeof(node->export), extack) ?:
-	       dstb_netlink_addr_get(tb[DST_A_NODE_ADDR], &node->addr, extack);
+				 sizeof(node->export), errmsg) ?:
+	       dstb_netlink_addr_get(tb[DST_A_NODE_ADDR], &node->addr, errmsg);
 }
 
 static void parse_layout(struct nlattr **tb, struct dstb_node_config *node)
@@ -78,24 +78,24 @@ static void parse_layout(struct nlattr **tb, struct dstb_node_config *node)
 }
 
 static int parse_node(const struct nlattr *nest, u64 allowed, struct dstb_volume_config *cfg,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	u32 index = cfg->nr_nodes;
 	struct dstb_node_config *node = &cfg->nodes[index];
 	struct nlattr *tb[DST_A_NODE_MAX + 1];
 	int err;
 
-	err = parse_attrs(nest, index, allowed, tb, extack);
+	err = parse_attrs(nest, index, allowed, tb, errmsg);
 	if (!err)
-		err = parse_place(tb, index, node, extack);
+		err = parse_place(tb, index, node, errmsg);
 	if (err)
 		return err;
 	parse_layout(tb, node);
 	if (node->witness && !index)
-		return dstb_attr_error(extack, tb[DST_A_NODE_WITNESS], -EINVAL,
+		return dstb_attr_error(errmsg, tb[DST_A_NODE_WITNESS], -EINVAL,
 				       "node 0 can't be a witness: witnesses come after the nodes");
 	if (!node->witness && index && node[-1].witness)
-		return dstb_attr_error(extack, nest, -EINVAL,
+		return dstb_attr_error(errmsg, nest, -EINVAL,
 				       "node %u comes after a witness: witnesses come last", index);
 	return 0;
 }
@@ -109,9 +109,9 @@ int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume
 	nla_for_each_attr_type(attr, DST_A_VOLUME_NODE, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
 		if (cfg->nr_nodes == DSTB_MAX_NODES)
-			return dstb_attr_error(info->extack, attr, -E2BIG, "more than %u nodes",
+			return dstb_attr_error(msg_of(info), attr, -E2BIG, "more than %u nodes",
 					       DSTB_MAX_NODES);
-		err = parse_node(attr, PLACE | (assemble ? CREDIBLE : LAYOUT), cfg, info->extack);
+		err = parse_node(attr, PLACE | (assemble ? CREDIBLE : LAYOUT), cfg, msg_of(info));
 		if (err)
 			return err;
 		cfg->nr_nodes++;
@@ -131,8 +131,8 @@ static int parse_one(struct genl_info *info, u64 allowed, struct nlattr **tb)
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem)
 		nr++;
 	if (nr == 1)
-		return parse_attrs(info->attrs[DST_A_VOLUME_NODE], 0, allowed, tb, info->extack);
-	return dstb_error(info->extack, -EINVAL,
+		return parse_attrs(info->attrs[DST_A_VOLUME_NODE], 0, allowed, tb, msg_of(info));
+	return dstb_error(msg_of(info), -EINVAL,
 			  "this command needs exactly one node, %d were given", nr);
 }
 
@@ -156,7 +156,7 @@ static struct dstb_volume *get_node(struct genl_info *info, u64 allowed, struct 
 	}
 	*number = nla_get_u32(tb[DST_A_NODE_INDEX]);
 	if (allowed & PLACE)
-		err = parse_place(tb, *number, cfg, info->extack);
+		err = parse_place(tb, *number, cfg, msg_of(info));
 	if (err)
 		return ERR_PTR(err);
 	return dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
@@ -168,12 +168,12 @@ struct node_job {
 	struct dstb_volume *vol;
 	u32 number;
 	int (*change)(struct dstb_volume *vol, u32 number,
-		      struct netlink_ext_ack *extack);
+		      struct dstb_errmsg *errmsg);
 	struct dstb_node_config cfg; /* for a replace: the new disk */
 	enum dstb_accept accept; /* for a replace */
 	u8 cmd;
 	struct dstb_effect effect; /* of a replace or a remove */
-	struct netlink_ext_ack extack;
+	struct dstb_errmsg errmsg;
 	int err;
 };
 
@@ -188,12 +188,12 @@ static void job_fn(void *arg)
 	struct node_job *job = arg;
 
 	if (job->change)
-		job->err = job->change(job->vol, job->number, &job->extack);
+		job->err = job->change(job->vol, job->number, &job->errmsg);
 	else if (job->cmd == DST_CMD_NODE_REMOVE)
-		job->err = dstb_node_remove(job->vol, job->number, &job->effect, &job->extack);
+		job->err = dstb_node_remove(job->vol, job->number, &job->effect, &job->errmsg);
 	else
 		job->err = dstb_node_replace(job->vol, job->number, &job->cfg, job->accept,
-					     &job->effect, &job->extack);
+					     &job->effect, &job->errmsg);
 	dstb_netlink_put_volume(job->vol);
 	job_put(job);
 }
@@ -208,7 +208,7 @@ static enum dstb_accept parse_accept(struct nlattr **attrs)
 /* A NULL @change replaces or removes. The job holds the volume, and outlives a killed caller. */
 static int run_job(struct genl_info *info,
 		   int (*change)(struct dstb_volume *vol, u32 number,
-				 struct netlink_ext_ack *extack))
+				 struct dstb_errmsg *errmsg))
 {
 	struct node_job *job = kzalloc(sizeof(*job), GFP_KERNEL);
 	bool replace = info->genlhdr->cmd == DST_CMD_NODE_REPLACE;
@@ -223,7 +223,7 @@ static int run_job(struct genl_info *info,
 		kfree(job);
 		return err;
 	}
-	err = replace ? dstb_node_lookup_dev(&job->cfg, job->number, info->extack) : 0;
+	err = replace ? dstb_node_lookup_dev(&job->cfg, job->number, msg_of(info)) : 0;
 	if (err) {
 		dstb_netlink_put_volume(job->vol);
 		kfree(job);
@@ -240,8 +240,8 @@ static int run_job(struct genl_info *info,
 	err = dstb_run_killable(genl_info_net(info), job_fn, job);
 	if (!err) {
 		err = job->err;
-		if (job->extack._msg)
-			dstb_set_error_msg(info->extack, "%s", job->extack._msg);
+		if (job->errmsg.text[0])
+			dstb_set_error_msg(msg_of(info), "%s", job->errmsg.text);
 	}
 	if (!err && !change)
 		err = dstb_netlink_reply_effect(info, &job->effect);
@@ -289,7 +289,7 @@ int dstb_nl_node_set_doit(struct sk_buff *skb, struct genl_info *info)
 	zone = dstb_netlink_u32(tb[DST_A_NODE_ZONE], 0);
 	err = dstb_node_configure(vol, number, tb[DST_A_NODE_ZONE] ? &zone : NULL,
 				  dstb_netlink_u32(tb[DST_A_NODE_WEIGHT], 0), &effect,
-				  info->extack);
+				  msg_of(info));
 	dstb_netlink_put_volume(vol);
 	return err ?: dstb_netlink_reply_effect(info, &effect);
 }
@@ -321,7 +321,7 @@ int dstb_nl_node_add_doit(struct sk_buff *skb, struct genl_info *info)
 
 	if (!cfg)
 		return -ENOMEM;
-	err = parse_one(info, PLACE | LAYOUT, tb) ?: parse_place(tb, 0, cfg, info->extack);
+	err = parse_one(info, PLACE | LAYOUT, tb) ?: parse_place(tb, 0, cfg, msg_of(info));
 	if (err)
 		return err;
 	parse_layout(tb, cfg);
@@ -330,7 +330,7 @@ int dstb_nl_node_add_doit(struct sk_buff *skb, struct genl_info *info)
 		return PTR_ERR(vol);
 	/* The command must not fail once the node is added, so the reply is allocated first. */
 	reply = dstb_netlink_reply_new(info);
-	err = reply ? dstb_node_add(vol, cfg, overwrite, &number, &effect, info->extack) : -ENOMEM;
+	err = reply ? dstb_node_add(vol, cfg, overwrite, &number, &effect, msg_of(info)) : -ENOMEM;
 	dstb_netlink_reply_end(reply, info, err ?: put_added(reply, vol, number, effect.to_copy));
 	dstb_netlink_put_volume(vol);
 	return err;
@@ -525,5 +525,6 @@ int dstb_nl_node_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 		return -EMSGSIZE;
 	if (!name || ctx->found)
 		return 0;
-	return dstb_attr_error(cb->extack, name, -ENOENT, "there is no such volume");
+	NL_SET_ERR_MSG_ATTR(cb->extack, name, "there is no such volume");
+	return -ENOENT;
 }

@@ -53,7 +53,7 @@ int dstb_netlink_settings(struct genl_info *info, bool shared, struct dstb_given
 		settings->given |= BIT(i);
 		why = dstb_settings_check(&settings->values, shared);
 		if (why)
-			return dstb_attr_error(info->extack, attr, -EINVAL, "%s", why);
+			return dstb_attr_error(msg_of(info), attr, -EINVAL, "%s", why);
 	}
 	return 0;
 }

@@ -148,5 +148,6 @@ int dstb_nl_stats_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	dstb_meter_free(&reading->spare);
 	if (err || !name || ctx->found)
 		return err;
-	return dstb_attr_error(cb->extack, name, -ENOENT, "there is no such volume");
+	NL_SET_ERR_MSG_ATTR(cb->extack, name, "there is no such volume");
+	return -ENOENT;
 }

@@ -32,16 +32,17 @@ struct trial {
 	struct dstb_forecast forecast;
 };
 
-static int parse_node(struct trial *t, const struct nlattr *nest, struct netlink_ext_ack *extack)
+static int parse_node(struct trial *t, const struct nlattr *nest, struct dstb_errmsg *errmsg)
 {
 	struct nlattr *tb[DST_A_TRIAL_NODE_MAX + 1];
 	u32 i = t->nr_nodes++;
 	int err;
 
 	if (i == DSTB_MAX_NODES)
-		return dstb_error(extack, -E2BIG, "more than %u nodes", DSTB_MAX_NODES);
-	err = nla_parse_nested(tb, DST_A_TRIAL_NODE_MAX, nest, dstb_trial_node_nl_policy, extack) ?:
-	      dstb_netlink_sectors(tb[DST_A_TRIAL_NODE_SIZE], &t->shape.sizes[i], extack);
+		return dstb_error(errmsg, -E2BIG, "more than %u nodes", DSTB_MAX_NODES);
+	err = nla_parse_nested(tb, DST_A_TRIAL_NODE_MAX, nest, dstb_trial_node_nl_policy,
+			       errmsg->extack) ?:
+	      dstb_netlink_sectors(tb[DST_A_TRIAL_NODE_SIZE], &t->shape.sizes[i], errmsg);
 	if (err)
 		return err;
 	t->draft.nodes[i].weight = dstb_netlink_u32(tb[DST_A_TRIAL_NODE_WEIGHT], 100);
@@ -49,7 +50,7 @@ static int parse_node(struct trial *t, const struct nlattr *nest, struct netlink
 	t->draft.nodes[i].machine = i + 1;
 	__assign_bit(i, t->removed, tb[DST_A_TRIAL_NODE_REMOVED]);
 	if (!tb[DST_A_TRIAL_NODE_ADDED] && t->draft.layout.nr_nodes++ != i)
-		return dstb_attr_error(extack, nest, -EINVAL, "nodes that are added come last");
+		return dstb_attr_error(errmsg, nest, -EINVAL, "nodes that are added come last");
 	return 0;
 }
 
@@ -60,15 +61,15 @@ static int parse(struct trial *t, struct genl_info *info)
 	int rem, err;
 
 	err = dstb_netlink_name(info->attrs[DST_A_TRIAL_POLICY], "policy", draft->policy,
-				sizeof(draft->policy), info->extack) ?:
+				sizeof(draft->policy), msg_of(info)) ?:
 	      dstb_netlink_params(info, DST_A_TRIAL_PARAM, draft->params, &draft->nr_params,
 				  NULL) ?:
-	      dstb_netlink_sectors(info->attrs[DST_A_TRIAL_SIZE], &t->shape.capacity, info->extack);
+	      dstb_netlink_sectors(info->attrs[DST_A_TRIAL_SIZE], &t->shape.capacity, msg_of(info));
 	nla_for_each_attr_type(attr, DST_A_TRIAL_NODE, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem)
-		err = err ?: parse_node(t, attr, info->extack);
+		err = err ?: parse_node(t, attr, msg_of(info));
 	if (!err && !draft->layout.nr_nodes)
-		return dstb_error(info->extack, -EINVAL, "a volume needs at least one node");
+		return dstb_error(msg_of(info), -EINVAL, "a volume needs at least one node");
 	return err;
 }
 
@@ -87,7 +88,7 @@ static void fill_volume(struct dstb_map *map)
 }
 
 /* The nodes that are added later must be zero for the policy until then. */
-static int make_volume(struct trial *t, struct netlink_ext_ack *extack)
+static int make_volume(struct trial *t, struct dstb_errmsg *errmsg)
 {
 	struct dstb_draft *first __free(kvfree) = kvmemdup(&t->draft, sizeof(*first), GFP_KERNEL);
 	u32 nr = t->draft.layout.nr_nodes, i;
@@ -100,13 +101,13 @@ static int make_volume(struct trial *t, struct netlink_ext_ack *extack)
 		first->nodes[i].flags = DSTB_VIEW_HERE | DSTB_VIEW_IN_SYNC;
 	t->nr_first = nr;
 	t->shape.block_size = SECTOR_SIZE;
-	err = dstb_shape_new(first, &t->before, &t->shape, extack);
+	err = dstb_shape_new(first, &t->before, &t->shape, errmsg);
 	t->draft.layout = first->layout;
 	return err;
 }
 
 /* Adds and removes the nodes, and does the pass. */
-static int change_nodes(struct trial *t, struct netlink_ext_ack *extack)
+static int change_nodes(struct trial *t, struct dstb_errmsg *errmsg)
 {
 	struct dstb_plan *plan __free(dstb_plan) = NULL;
 	struct dstb_geometry geo = t->before.geo;
@@ -122,14 +123,14 @@ static int change_nodes(struct trial *t, struct netlink_ext_ack *extack)
 					(test_bit(i, t->removed) ? DSTB_VIEW_LEAVING : 0);
 	}
 	draft->layout.nr_nodes = t->nr_nodes;
-	err = dstb_draft_lay_out(draft, extack);
+	err = dstb_draft_lay_out(draft, errmsg);
 	geo.width = max_t(u32, geo.width, draft->layout.copies + 1);
 	err = err ?: dstb_shape_copy(&t->after, &geo, &t->before, DSTB_NO_NODE, DSTB_NO_NODE);
 	if (err)
 		return err;
 	plan = dstb_plan_new(draft, &t->after, NULL);
-	err = plan ? dstb_plan_run(plan, NULL, &t->forecast, extack) : -ENOMEM;
-	return err ?: dstb_forecast_check(&t->forecast, draft, &geo, extack);
+	err = plan ? dstb_plan_run(plan, NULL, &t->forecast, errmsg) : -ENOMEM;
+	return err ?: dstb_forecast_check(&t->forecast, draft, &geo, errmsg);
 }
 
 /* Reports the extents of the new volume that have two copies in one zone, or all of them. */
@@ -192,21 +193,21 @@ static int put_trial(struct sk_buff *skb, const struct trial *t, const char *rea
 
 static int run_trial(struct trial *t, struct genl_info *info)
 {
-	struct netlink_ext_ack refusal = {};
+	struct dstb_errmsg refusal = {};
 	struct sk_buff *reply;
 	int err;
 
-	err = parse(t, info) ?: make_volume(t, info->extack);
+	err = parse(t, info) ?: make_volume(t, msg_of(info));
 	if (err)
 		return err;
 	fill_volume(&t->before);
 	err = change_nodes(t, &refusal);
-	if (err && !refusal._msg)
+	if (err && !refusal.text[0])
 		return err;
 	reply = genlmsg_new(NLMSG_GOODSIZE + t->nr_nodes * 80, GFP_KERNEL);
 	if (!reply)
 		return -ENOMEM;
-	err = genlmsg_iput(reply, info) ? put_trial(reply, t, refusal._msg ?: "") : -EMSGSIZE;
+	err = genlmsg_iput(reply, info) ? put_trial(reply, t, refusal.text) : -EMSGSIZE;
 	return dstb_netlink_reply_end(reply, info, err);
 }
 

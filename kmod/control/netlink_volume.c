@@ -28,18 +28,18 @@ static int parse_param(struct genl_info *info, const struct nlattr *nest, struct
 	err = nla_parse_nested(tb, DST_A_PARAM_MAX, nest, dstb_param_nl_policy, info->extack);
 	if (!err)
 		err = dstb_netlink_name(tb[DST_A_PARAM_NAME], "parameter", param->name,
-					sizeof(param->name), info->extack);
+					sizeof(param->name), msg_of(info));
 	if (err)
 		return err;
 	if (!removed && NL_REQ_ATTR_CHECK(info->extack, nest, tb, DST_A_PARAM_VALUE))
-		return dstb_error(info->extack, -EINVAL, "parameter %s has no value", param->name);
+		return dstb_error(msg_of(info), -EINVAL, "parameter %s has no value", param->name);
 	if (tb[DST_A_PARAM_VALUE])
 		param->value = nla_get_u64(tb[DST_A_PARAM_VALUE]);
 	else
 		*removed |= BIT(nr);
 	for (i = 0; i < nr; i++)
 		if (!strcmp(params[i].name, param->name))
-			return dstb_attr_error(info->extack, nest, -EINVAL,
+			return dstb_attr_error(msg_of(info), nest, -EINVAL,
 					       "parameter %s is given twice", param->name);
 	return 0;
 }
@@ -54,7 +54,7 @@ int dstb_netlink_params(struct genl_info *info, int type, struct dstb_param *par
 	nla_for_each_attr_type(attr, type, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
 		if (*nr == DSTB_MAX_PARAMS)
-			return dstb_attr_error(info->extack, attr, -E2BIG,
+			return dstb_attr_error(msg_of(info), attr, -E2BIG,
 					       "more than %u parameters", DSTB_MAX_PARAMS);
 		err = parse_param(info, attr, params, (*nr)++, removed);
 		if (err)
@@ -64,14 +64,14 @@ int dstb_netlink_params(struct genl_info *info, int type, struct dstb_param *par
 }
 
 /* Parses a size in bytes. Without the attribute, @sectors gets 0. */
-int dstb_netlink_sectors(const struct nlattr *attr, u64 *sectors, struct netlink_ext_ack *extack)
+int dstb_netlink_sectors(const struct nlattr *attr, u64 *sectors, struct dstb_errmsg *errmsg)
 {
 	u64 bytes = attr ? nla_get_u64(attr) : 0;
 
 	*sectors = bytes >> SECTOR_SHIFT;
 	if (!attr || (bytes && !(bytes % SECTOR_SIZE) && *sectors <= DSTB_MAX_SECTORS))
 		return 0;
-	return dstb_attr_error(extack, attr, -EINVAL,
+	return dstb_attr_error(errmsg, attr, -EINVAL,
 			       "a size must be a multiple of 512 bytes, above 0 and below 8 EiB. Without a suffix such as G, it counts bytes");
 }
 
@@ -85,12 +85,12 @@ static void get_host(char host[DSTB_HOST_LEN])
 
 /* Without the attribute, the key of a given node is the best guess. */
 static int parse_key(const struct nlattr *attr, struct dstb_volume_config *cfg,
-		     struct netlink_ext_ack *extack)
+		     struct dstb_errmsg *errmsg)
 {
 	u32 i;
 
 	if (attr)
-		return dstb_netlink_name(attr, "key", cfg->key, sizeof(cfg->key), extack);
+		return dstb_netlink_name(attr, "key", cfg->key, sizeof(cfg->key), errmsg);
 	for (i = 0; i < cfg->nr_nodes && !cfg->key[0]; i++)
 		strscpy(cfg->key, cfg->nodes[i].addr.key);
 	return 0;
@@ -103,15 +103,15 @@ static int parse_common(struct genl_info *info, bool exists, struct dstb_volume_
 	int err;
 
 	err = dstb_netlink_name(attrs[DST_A_VOLUME_NAME], "volume", cfg->name, sizeof(cfg->name),
-				info->extack);
+				msg_of(info));
 	if (!err)
 		err = dstb_netlink_nodes(info, exists, cfg) ?:
 		      dstb_netlink_settings(info, cfg->shared, &cfg->settings) ?:
-		      parse_key(attrs[DST_A_VOLUME_KEY], cfg, info->extack);
+		      parse_key(attrs[DST_A_VOLUME_KEY], cfg, msg_of(info));
 	if (err)
 		return err;
 	if (!cfg->nr_nodes && info->genlhdr->cmd != DST_CMD_VOLUME_ATTACH)
-		return dstb_error(info->extack, -EINVAL, "a volume needs at least one node");
+		return dstb_error(msg_of(info), -EINVAL, "a volume needs at least one node");
 	get_host(cfg->host);
 	cfg->prefer = nla_get_flag(attrs[DST_A_VOLUME_PREFER]);
 	cfg->unattended = nla_get_flag(attrs[DST_A_VOLUME_UNATTENDED]);
@@ -127,17 +127,17 @@ static int check_raw(struct genl_info *info, const struct dstb_volume_config *cf
 	struct nlattr **attrs = info->attrs;
 
 	if (cfg->nr_nodes != 1 || cfg->nodes[0].path[0])
-		return dstb_error(info->extack, -EINVAL,
+		return dstb_error(msg_of(info), -EINVAL,
 				  "a raw volume has one node, which is the address of an export");
 	if (attrs[DST_A_VOLUME_POLICY] || attrs[DST_A_VOLUME_PARAM] || cfg->overwrite ||
 	    cfg->failover_ms || cfg->shared || attrs[DST_A_VOLUME_GRACE_MS])
-		return dstb_error(info->extack, -EINVAL,
+		return dstb_error(msg_of(info), -EINVAL,
 				  "a raw volume has no policy, no failover, no grace time and no resync");
 	if (cfg->capacity || cfg->limit || cfg->block_size)
-		return dstb_error(info->extack, -EINVAL,
+		return dstb_error(msg_of(info), -EINVAL,
 				  "a raw volume has the size, the blocks and the contents of its export");
 	if (cfg->opts.role == DST_ROLE_FORWARD)
-		return dstb_attr_error(info->extack, attrs[DST_A_VOLUME_ROLE], -EINVAL,
+		return dstb_attr_error(msg_of(info), attrs[DST_A_VOLUME_ROLE], -EINVAL,
 				       "only a standby has the role forward");
 	return 0;
 }
@@ -149,10 +149,10 @@ static int parse_shape(struct genl_info *info, struct dstb_volume_config *cfg)
 	cfg->block_size = dstb_netlink_u32(block, 0);
 	if (block && (!is_power_of_2(cfg->block_size) || cfg->block_size < SECTOR_SIZE ||
 		      cfg->block_size > DSTB_MAX_BLOCK))
-		return dstb_attr_error(info->extack, block, -EINVAL,
+		return dstb_attr_error(msg_of(info), block, -EINVAL,
 				       "the block size must be 512, 1024, 2048 or 4096 bytes");
-	return dstb_netlink_sectors(info->attrs[DST_A_VOLUME_SIZE], &cfg->capacity, info->extack) ?:
-	       dstb_netlink_sectors(info->attrs[DST_A_VOLUME_MAX_SIZE], &cfg->limit, info->extack);
+	return dstb_netlink_sectors(info->attrs[DST_A_VOLUME_SIZE], &cfg->capacity, msg_of(info)) ?:
+	       dstb_netlink_sectors(info->attrs[DST_A_VOLUME_MAX_SIZE], &cfg->limit, msg_of(info));
 }
 
 static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
@@ -173,10 +173,10 @@ static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 		return check_raw(info, cfg);
 	}
 	if (cfg->opts.role != DST_ROLE_WRITER)
-		return dstb_error(info->extack, -EINVAL,
+		return dstb_error(msg_of(info), -EINVAL,
 				  "only a raw volume can be read-only, or share its export");
 	return dstb_netlink_name(attrs[DST_A_VOLUME_POLICY], "policy", cfg->policy,
-				 sizeof(cfg->policy), info->extack) ?:
+				 sizeof(cfg->policy), msg_of(info)) ?:
 	       dstb_netlink_params(info, DST_A_VOLUME_PARAM, cfg->params, &cfg->nr_params, NULL);
 }
 
@@ -188,7 +188,7 @@ static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg
 		cfg->risk = DSTB_RISK_DEGRADED;
 	cfg->rescue.dry_run = info->attrs[DST_A_VOLUME_DRY_RUN];
 	if (cfg->rescue.dry_run && cfg->risk != DSTB_RISK_RESCUE)
-		return dstb_error(info->extack, -EINVAL, "assemble: a dry run needs rescue");
+		return dstb_error(msg_of(info), -EINVAL, "assemble: a dry run needs rescue");
 	return parse_common(info, true, cfg);
 }
 
@@ -247,9 +247,9 @@ static int make_volume(struct genl_info *info, bool assemble)
 	if (reply && cfg->nodes)
 		err = (assemble ? parse_assemble : parse_create)(info, cfg);
 	if (!err && !assemble && info->attrs[DST_A_VOLUME_RAW])
-		err = dstb_attach_raw(genl_info_net(info), cfg, info->extack);
+		err = dstb_attach_raw(genl_info_net(info), cfg, msg_of(info));
 	else if (!err)
-		err = dstb_attach_make(genl_info_net(info), cfg, assemble, &vol, info->extack);
+		err = dstb_attach_make(genl_info_net(info), cfg, assemble, &vol, msg_of(info));
 	if (err == -ECANCELED && cfg->rescue.dry_run)
 		err = 0;
 	/* The reply has room for that. */
@@ -295,7 +295,7 @@ int dstb_nl_volume_rescue_doit(struct sk_buff *skb, struct genl_info *info)
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
 	reply = dstb_netlink_reply_new(info);
-	err = reply ? dstb_volume_rescue(vol, rescue, info->extack) : -ENOMEM;
+	err = reply ? dstb_volume_rescue(vol, rescue, msg_of(info)) : -ENOMEM;
 	dstb_netlink_put_volume(vol);
 	return dstb_netlink_reply_end(reply, info, err ?: put_rescue(reply, rescue));
 }
@@ -310,7 +310,7 @@ int dstb_nl_volume_attach_doit(struct sk_buff *skb, struct genl_info *info)
 		cfg->nodes = kvcalloc(DSTB_MAX_NODES, sizeof(*cfg->nodes), GFP_KERNEL);
 	if (cfg && cfg->nodes && reply)
 		err = parse_common(info, true, cfg) ?:
-		      dstb_attach_standby(genl_info_net(info), cfg, info->extack) ?:
+		      dstb_attach_standby(genl_info_net(info), cfg, msg_of(info)) ?:
 		      nla_put_string(reply, DST_A_VOLUME_POLICY, cfg->policy);
 	if (cfg)
 		kvfree(cfg->nodes);
@@ -326,16 +326,16 @@ int dstb_nl_volume_stop_doit(struct sk_buff *skb, struct genl_info *info)
 	int err;
 
 	err = dstb_netlink_name(info->attrs[DST_A_VOLUME_NAME], "volume", name, sizeof(name),
-				info->extack);
+				msg_of(info));
 	if (err)
 		return err;
 	net = dstb_volume_get_net(genl_info_net(info), name);
 	att = dstb_attach_get(net, name);
 	if (force || net_eq(net, genl_info_net(info))) {
-		err = att ? dstb_attach_stop(att, force, info->extack) :
-			    dstb_volume_stop(net, name, force, info->extack);
+		err = att ? dstb_attach_stop(att, force, msg_of(info)) :
+			    dstb_volume_stop(net, name, force, msg_of(info));
 	} else {
-		err = dstb_error(info->extack, -EXDEV,
+		err = dstb_error(msg_of(info), -EXDEV,
 				 "volume '%s' belongs to another network namespace [other-namespace]",
 				 name);
 	}
@@ -345,7 +345,7 @@ int dstb_nl_volume_stop_doit(struct sk_buff *skb, struct genl_info *info)
 }
 
 static int change_volume(struct genl_info *info,
-			 int (*change)(struct dstb_volume *vol, struct netlink_ext_ack *extack))
+			 int (*change)(struct dstb_volume *vol, struct dstb_errmsg *errmsg))
 {
 	struct dstb_volume *vol;
 	int err;
@@ -353,7 +353,7 @@ static int change_volume(struct genl_info *info,
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	err = change(vol, info->extack);
+	err = change(vol, msg_of(info));
 	dstb_netlink_put_volume(vol);
 	return err;
 }
@@ -383,7 +383,7 @@ int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
 	u64 capacity;
 	int err;
 
-	err = dstb_netlink_sectors(info->attrs[DST_A_VOLUME_SIZE], &capacity, info->extack);
+	err = dstb_netlink_sectors(info->attrs[DST_A_VOLUME_SIZE], &capacity, msg_of(info));
 	if (err ||
 	    (!capacity && !effect.dry_run && dstb_netlink_raw(info, dstb_attach_resize, &err)))
 		return err;
@@ -391,7 +391,7 @@ int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
 	err = dstb_volume_resize(vol, capacity, info->attrs[DST_A_VOLUME_SHRINK], &effect,
-				 info->extack);
+				 msg_of(info));
 	dstb_netlink_put_volume(vol);
 	return err ?: dstb_netlink_reply_effect(info, &effect);
 }
@@ -406,13 +406,13 @@ int dstb_nl_volume_rebalance_doit(struct sk_buff *skb, struct genl_info *info)
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	err = dstb_volume_rebalance(vol, end, &effect, info->extack);
+	err = dstb_volume_rebalance(vol, end, &effect, msg_of(info));
 	dstb_netlink_put_volume(vol);
 	return err ?: dstb_netlink_reply_effect(info, &effect);
 }
 
 /* Attaches a volume that has got a failover time. */
-static int become_primary(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+static int become_primary(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	struct dstb_attachment *att = dstb_attach_get(vol->set.client.net, vol->set.client.name);
 	struct dstb_volume_config *cfg __free(kvfree) = NULL;
@@ -426,7 +426,7 @@ static int become_primary(struct dstb_volume *vol, struct netlink_ext_ack *extac
 		return -ENOMEM;
 	strscpy(cfg->name, vol->set.client.name);
 	get_host(cfg->host);
-	return dstb_attach_volume(vol, cfg, extack);
+	return dstb_attach_volume(vol, cfg, errmsg);
 }
 
 int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
@@ -444,10 +444,10 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 				  &new->removed);
 	if (!err && attrs[DST_A_VOLUME_NEW_NAME])
 		err = dstb_netlink_name(attrs[DST_A_VOLUME_NEW_NAME], "volume", new->name,
-					sizeof(new->name), info->extack);
+					sizeof(new->name), msg_of(info));
 	if (!err && attrs[DST_A_VOLUME_POLICY])
 		err = dstb_netlink_name(attrs[DST_A_VOLUME_POLICY], "policy", new->policy,
-					sizeof(new->policy), info->extack);
+					sizeof(new->policy), msg_of(info));
 	if (err)
 		return err;
 	effect.discard = attrs[DST_A_VOLUME_DISCARD];
@@ -455,10 +455,10 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 	vol = dstb_netlink_get_volume(info, attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	err = dstb_volume_set(vol, new, &effect, info->extack);
+	err = dstb_volume_set(vol, new, &effect, msg_of(info));
 	dstb_netlink_release(vol);
 	if (READ_ONCE(vol->set.client.failover_ms))
-		err = become_primary(vol, info->extack) ?: err;
+		err = become_primary(vol, msg_of(info)) ?: err;
 	dstb_volume_put(vol);
 	return err ?: dstb_netlink_reply_effect(info, &effect);
 }
@@ -472,12 +472,12 @@ int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 	int err;
 
 	if (repair && end)
-		return dstb_attr_error(info->extack, info->attrs[DST_A_VOLUME_END], -EINVAL,
+		return dstb_attr_error(msg_of(info), info->attrs[DST_A_VOLUME_END], -EINVAL,
 				       "scrub: repair and end can't be combined");
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	err = dstb_volume_scrub(vol, repair, source, end, info->extack);
+	err = dstb_volume_scrub(vol, repair, source, end, msg_of(info));
 	dstb_netlink_put_volume(vol);
 	return err;
 }

@@ -35,7 +35,7 @@ struct handshake {
 	struct socket *sock;
 	char target[DSTB_ADDR_TEXT];	/* its address, for error messages */
 	unsigned long deadline;		/* in jiffies */
-	struct netlink_ext_ack *extack;
+	struct dstb_errmsg *errmsg;
 	struct dstb_tls tls;		/* unused without TLS */
 	bool answered;			/* the target has sent a header */
 	bool crowded;			/* the target may have too many handshakes in progress */
@@ -106,24 +106,24 @@ static int transfer(const struct handshake *hs, void *buf, size_t len, bool send
 
 static int receive_reject(const struct handshake *hs, const struct dstb_wire_msg *msg)
 {
-	struct netlink_ext_ack *extack = hs->extack;
+	struct dstb_errmsg *errmsg = hs->errmsg;
 	char text[DST_WIRE_TEXT + 1] = "";
 	u32 i;
 
 	if (msg->length > DST_WIRE_TEXT || transfer(hs, text, msg->length, false))
-		return dstb_error(extack, -EPROTO,
+		return dstb_error(errmsg, -EPROTO,
 				  "%s does not follow the DST protocol: malformed REJECT",
 				  hs->target);
 	/* The text comes from the peer, so replace unprintable characters. */
 	for (i = 0; text[i]; i++)
 		if (!isascii(text[i]) || !isprint(text[i]))
 			text[i] = '?';
-	return dstb_error(extack, dstb_wire_errno(msg->status), "%s: %s", hs->target, text);
+	return dstb_error(errmsg, dstb_wire_errno(msg->status), "%s: %s", hs->target, text);
 }
 
 static int tls_failed(const struct handshake *hs, int err)
 {
-	return dstb_error(hs->extack, -EACCES, "%s: %s%s", hs->target,
+	return dstb_error(hs->errmsg, -EACCES, "%s: %s%s", hs->target,
 			  err == -ESRCH || err == -ENOKEY ? "on this machine, " : "",
 			  dstb_tls_error(&hs->tls, err));
 }
@@ -135,15 +135,15 @@ static int io_failed(const struct handshake *hs, int err)
 	    (err == -EIO || err == -EPIPE || err == -ECONNRESET || err == -EBADMSG))
 		return tls_failed(hs, -EKEYREJECTED);
 	if (err == -ETIMEDOUT)
-		return dstb_error(hs->extack, err, "%s: connected, but no answer for %u s",
+		return dstb_error(hs->errmsg, err, "%s: connected, but no answer for %u s",
 				  hs->target, DST_WIRE_HANDSHAKE_MS / 1000);
-	return dstb_error(hs->extack, err, "%s: connection lost in the handshake (error %d)",
+	return dstb_error(hs->errmsg, err, "%s: connection lost in the handshake (error %d)",
 			  hs->target, -err);
 }
 
 static int protocol_error(const struct handshake *hs, const char *why)
 {
-	return dstb_error(hs->extack, -EPROTO, "%s does not follow the DST protocol: %s",
+	return dstb_error(hs->errmsg, -EPROTO, "%s does not follow the DST protocol: %s",
 			  hs->target, why);
 }
 
@@ -172,7 +172,7 @@ static int check_features(const struct handshake *hs, u32 granted)
 	if (granted & ~wanted_features(hs->cfg))
 		return protocol_error(hs, "grants a feature that was not requested");
 	if (hs->cfg->data_digest && !(granted & DST_WIRE_FEAT_DATA_DIGEST))
-		return dstb_error(hs->extack, -EPROTONOSUPPORT,
+		return dstb_error(hs->errmsg, -EPROTONOSUPPORT,
 				  "%s has no data digests [no-digests]",
 				  hs->target);
 	return 0;
@@ -262,14 +262,14 @@ static int attempt(struct handshake *hs, struct hello_msg *hello, struct dst_wir
 	int err;
 
 	*hs = (struct handshake){
-		.cfg = cfg, .extack = hs->extack,
+		.cfg = cfg, .errmsg = hs->errmsg,
 		.deadline = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS),
 	};
 	dstb_addr_text(cfg->addr, hs->target, sizeof(hs->target));
 	err = dstb_transport_connect(cfg->client->net, cfg->addr, DST_WIRE_HANDSHAKE_MS,
 				     &cfg->client->dead, &hs->sock);
 	if (err) {
-		dstb_set_error_msg(hs->extack, "%s: %s", hs->target, connect_error(err));
+		dstb_set_error_msg(hs->errmsg, "%s: %s", hs->target, connect_error(err));
 		return err;
 	}
 	if (cfg->addr->transport == DST_TRANSPORT_TLS)
@@ -303,8 +303,8 @@ static int attempt_until_room(struct handshake *hs, struct hello_msg *hello,
 		msleep(get_random_u32_inclusive(20, CROWDED_PAUSE_MS));
 		if (READ_ONCE(hs->cfg->client->dead) || fatal_signal_pending(current))
 			break;
-		if (hs->extack)
-			hs->extack->_msg = NULL;
+		if (hs->errmsg)
+			hs->errmsg->text[0] = 0;
 	}
 	atomic_dec(&nr_handshakes);
 	return err;
@@ -317,17 +317,17 @@ static int attempt_until_room(struct handshake *hs, struct hello_msg *hello,
  * @nr_conns:	connections wanted
  * @session:	number of the session; 0 for the first connection
  * @welcome:	gets the target's WELCOME, validated
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps for some seconds at most.
  * Return: the connected socket, or an ERR_PTR.
  */
 struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u32 nr_conns,
 			      u64 session, struct dst_wire_welcome *welcome,
-			      struct netlink_ext_ack *extack)
+			      struct dstb_errmsg *errmsg)
 {
 	struct hello_msg *hello __free(kfree) = kzalloc(sizeof(*hello), GFP_KERNEL);
-	struct handshake hs = { .cfg = cfg, .extack = extack };
+	struct handshake hs = { .cfg = cfg, .errmsg = errmsg };
 	int err;
 
 	if (!hello)

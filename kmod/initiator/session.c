@@ -7,7 +7,6 @@
  * connections. Only then does it give the legs back to the node, which ends them or keeps them for
  * the next session. dstb_session_close() takes the same steps.
  */
-#include <linux/netlink.h>
 #include <linux/slab.h>
 #include <net/sock.h>
 #include <net/tcp.h>
@@ -147,7 +146,7 @@ static void apply_grant(struct dstb_session *session, const struct dst_wire_welc
 }
 
 static int open_queue(struct dstb_session *session, u32 index, struct socket *sock,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	struct dst_wire_welcome w;
 	struct dstb_queue *queue;
@@ -160,15 +159,15 @@ static int open_queue(struct dstb_session *session, u32 index, struct socket *so
 	session->queues[index] = queue;
 	if (!sock) {
 		sock = dstb_handshake(&session->config, index, session->nr_queues, session->id, &w,
-				      extack);
+				      errmsg);
 		if (IS_ERR(sock))
 			return PTR_ERR(sock);
 		if (le64_to_cpu(w.epoch) != session->limits.epoch ||
 		    granted_depth(session, &w) != session->limits.depth ||
 		    le32_to_cpu(w.features) != session->limits.features ||
 		    granted_window(&w) != session->window) {
-			NL_SET_ERR_MSG(extack,
-				       "the target grants different limits to connections of one session");
+			dstb_set_error_msg(errmsg,
+					   "the target grants different limits to connections of one session");
 			dstb_transport_release(sock);
 			return -EPROTO;
 		}
@@ -185,7 +184,7 @@ static int open_queue(struct dstb_session *session, u32 index, struct socket *so
  * for the queues that are open.
  */
 static int open_queues(struct dstb_session *session, struct socket *first, unsigned long end,
-		       struct netlink_ext_ack *extack)
+		       struct dstb_errmsg *errmsg)
 {
 	u32 i;
 	int err;
@@ -193,9 +192,9 @@ static int open_queues(struct dstb_session *session, struct socket *first, unsig
 	queue_delayed_work(dstb_watch_wq, &session->tick, TICK);
 	for (i = 0; i < session->nr_queues; i++) {
 		if (i && time_after(jiffies, end))
-			return dstb_error(extack, -ETIMEDOUT,
+			return dstb_error(errmsg, -ETIMEDOUT,
 					  "connecting to the target takes too long [slow-connect]");
-		err = open_queue(session, i, i ? NULL : first, extack);
+		err = open_queue(session, i, i ? NULL : first, errmsg);
 		if (err)
 			return err;
 		/* Publish the queue before the count. Pairs with tick_fn(). */
@@ -205,14 +204,14 @@ static int open_queues(struct dstb_session *session, struct socket *first, unsig
 }
 
 /* One request reads both superblocks, so the target must allow requests of that size. */
-static int check_grant(const struct dstb_session *session, struct netlink_ext_ack *extack)
+static int check_grant(const struct dstb_session *session, struct dstb_errmsg *errmsg)
 {
 	u32 needed = DST_DISK_COPIES * DST_DISK_SUPER_SECTORS << SECTOR_SHIFT;
 	u32 granted = min(session->limits.max_request, session->window);
 
 	if (!session->config.metadata || granted >= needed)
 		return 0;
-	return dstb_error(extack, -EMEDIUMTYPE,
+	return dstb_error(errmsg, -EMEDIUMTYPE,
 			  "the target limits requests to %u bytes, superblocks need %u", granted,
 			  needed);
 }
@@ -228,13 +227,13 @@ static u32 default_connections(void)
 /**
  * dstb_session_open() - open a session with all its connections
  * @cfg:	the volume that connects, and the export
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps for at most OPEN_MS and one handshake.
  * Return: the session, or an ERR_PTR.
  */
 struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
-				       struct netlink_ext_ack *extack)
+				       struct dstb_errmsg *errmsg)
 {
 	u32 wanted = cfg->connections ?: default_connections(), i;
 	unsigned long end = jiffies + msecs_to_jiffies(OPEN_MS);
@@ -253,7 +252,7 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	/* Handle a broken connection only after all connections are open. */
 	disable_work(&session->fail_work);
 
-	sock = dstb_handshake(cfg, 0, wanted, 0, &w, extack);
+	sock = dstb_handshake(cfg, 0, wanted, 0, &w, errmsg);
 	if (IS_ERR(sock)) {
 		kfree(session);
 		return ERR_CAST(sock);
@@ -262,13 +261,13 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	dstb_transport_get_own(sock, &session->own);
 	if (sk_is_tcp(sock->sk))
 		session->first_trip_ns = (u64)tcp_min_rtt(tcp_sk(sock->sk)) * NSEC_PER_USEC + 1;
-	err = check_grant(session, extack);
+	err = check_grant(session, errmsg);
 	if (err) {
 		dstb_transport_release(sock);
 		kfree(session);
 		return ERR_PTR(err);
 	}
-	err = open_queues(session, sock, end, extack);
+	err = open_queues(session, sock, end, errmsg);
 	if (err) {
 		dstb_session_close(session, true);
 		return ERR_PTR(err);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Error messages for the sender of a netlink command.
+ * Error messages for the sender of a netlink command, or for the reason of a state.
  */
 #ifndef _DSTB_MESSAGE_H
 #define _DSTB_MESSAGE_H
@@ -12,10 +12,25 @@ struct netlink_ext_ack;
 #define DSTB_REASON_LEN	256	/* room for the reason of a state, with its NUL */
 #define DSTB_MSG_LEN	256	/* room for a message, with its NUL */
 
-__printf(2, 3)
-void dstb_set_error_msg(struct netlink_ext_ack *extack, const char *format, ...);
+/**
+ * struct dstb_errmsg - what is wrong. After a success, it is a warning
+ * @text:	one line; or empty
+ * @extack:	of the netlink request, while its handler runs. Only control/ uses it
+ */
+struct dstb_errmsg {
+	char text[DSTB_MSG_LEN];
+	struct netlink_ext_ack *extack;
+};
 
-/* Sets the message, and evaluates to @err: "return dstb_error(extack, -EBUSY, ...)". */
-#define dstb_error(extack, err, ...) ({ dstb_set_error_msg(extack, __VA_ARGS__); (err); })
+static inline const char *dstb_errmsg_or(const struct dstb_errmsg *errmsg, const char *otherwise)
+{
+	return errmsg->text[0] ? errmsg->text : otherwise;
+}
+
+__printf(2, 3)
+void dstb_set_error_msg(struct dstb_errmsg *errmsg, const char *format, ...);
+
+/* Sets the message, and evaluates to @err: "return dstb_error(errmsg, -EBUSY, ...)". */
+#define dstb_error(errmsg, err, ...) ({ dstb_set_error_msg(errmsg, __VA_ARGS__); (err); })
 
 #endif /* _DSTB_MESSAGE_H */

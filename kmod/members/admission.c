@@ -6,7 +6,6 @@
  * This runs in the node's connect work, with life->lock. Only the last step runs on the
  * meta_wq, so a disk that hangs here does not delay requests.
  */
-#include <linux/netlink.h>
 #include <linux/slab.h>
 
 #include "members/inventory.h"
@@ -276,10 +275,10 @@ static void fence(struct dstb_node *node, const struct dstb_label *theirs, bool 
 static void stop_predecessor(struct dstb_node *node, const struct dstb_label *theirs, u64 lineage)
 {
 	struct dstb_seen_fork own = { .lineage = lineage };
-	struct netlink_ext_ack extack = {};
+	struct dstb_errmsg errmsg = {};
 
 	if (node->disk.target.has_rival && dstb_label_lacks_fork(theirs, own) &&
-	    !dstb_node_reopen(node, DSTB_OPEN_TAKEOVER, &extack))
+	    !dstb_node_reopen(node, DSTB_OPEN_TAKEOVER, &errmsg))
 		dstb_super_store_fork(node, own);
 }
 
@@ -414,18 +413,18 @@ void dstb_admit(struct dstb_node *node)
 	/* A rejected export may belong to another volume. To open it would disturb its writer. */
 	enum dstb_open_mode mode = dstb_life_state(node) == DSTB_LIFE_REJECTED ? DSTB_OPEN_INSPECT :
 										DSTB_OPEN_IF_FREE;
-	struct netlink_ext_ack extack = {};
-	int err = dstb_node_reopen(node, mode, &extack);
+	struct dstb_errmsg errmsg = {};
+	int err = dstb_node_reopen(node, mode, &errmsg);
 
 	/* Another writer has the export. Only the superblock tells which of the two must go. */
 	if (err == -EBUSY && node->ops->connections)
-		err = dstb_node_reopen(node, DSTB_OPEN_INSPECT, &extack);
+		err = dstb_node_reopen(node, DSTB_OPEN_INSPECT, &errmsg);
 	/* A forced stop may have aborted the sessions before this one existed. */
 	while (!err && dstb_life_is_returning(node) && (mode = inspect(node)))
-		err = dstb_node_reopen(node, mode, &extack);
+		err = dstb_node_reopen(node, mode, &errmsg);
 	WRITE_ONCE(node->life->read_only, err == -EROFS);
 	if (err == -EROFS)
 		dstb_nodes_kick_commit(node->set);
 	if (err)
-		report_closed(node, err, extack._msg ?: "can't connect");
+		report_closed(node, err, dstb_errmsg_or(&errmsg, "can't connect"));
 }

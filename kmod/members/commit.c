@@ -257,9 +257,9 @@ void dstb_commit_work_fn(void *arg)
 }
 
 /* Refuses a command because no record can be committed. Returns -EAGAIN. */
-int dstb_commit_refuse(const struct dstb_node_set *set, struct netlink_ext_ack *extack)
+int dstb_commit_refuse(const struct dstb_node_set *set, struct dstb_errmsg *errmsg)
 {
-	return dstb_error(extack, -EAGAIN,
+	return dstb_error(errmsg, -EAGAIN,
 			  "volume '%s' has no quorum [no-quorum:%s]",
 			  set->client.name, set->client.name);
 }
@@ -268,13 +268,13 @@ int dstb_commit_refuse(const struct dstb_node_set *set, struct netlink_ext_ack *
  * dstb_commit_check_votes() - check that enough nodes are there to change the table
  * @set:	the nodes of the volume
  * @leaving:	the node to remove or replace; NULL to add one
- * @extack:	gets the error message; may be NULL
+ * @errmsg:	gets the error message; may be NULL
  *
  * Context: process.
  * Return: 0 or -EAGAIN.
  */
 int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *leaving,
-			    struct netlink_ext_ack *extack)
+			    struct dstb_errmsg *errmsg)
 {
 	u32 missing, votes;
 
@@ -284,7 +284,7 @@ int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *l
 	spin_unlock_irq(&set->lock);
 	if (!missing)
 		return 0;
-	return dstb_error(extack, -EAGAIN,
+	return dstb_error(errmsg, -EAGAIN,
 			  "no quorum: %u of the %snodes are connected, %u are needed%s", votes,
 			  leaving ? "other " : "", votes + missing,
 			  leaving ? "" : ". First bring a missing node back, or replace it");
@@ -294,13 +294,13 @@ int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *l
  * dstb_commit_before_change() - commit all pending changes, so that the table may change
  * @members:	the membership of the volume
  * @leaving:	the node to remove or replace, given up; NULL to add one
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: the volume's meta_wq.
  * Return: 0 or -EAGAIN.
  */
 int dstb_commit_before_change(struct dstb_members *members, const struct dstb_node *leaving,
-			      struct netlink_ext_ack *extack)
+			      struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_set *set = members->set;
 	bool may = dstb_commit(members);
@@ -310,13 +310,13 @@ int dstb_commit_before_change(struct dstb_members *members, const struct dstb_no
 	spin_unlock_irq(&set->lock);
 	if (may)
 		return 0;
-	return dstb_commit_check_votes(set, leaving, extack) ?: dstb_commit_refuse(set, extack);
+	return dstb_commit_check_votes(set, leaving, errmsg) ?: dstb_commit_refuse(set, errmsg);
 }
 
 /* Ends a command whose change is made, but not committed. Returns -EINPROGRESS. */
-int dstb_commit_report_unstored(const struct dstb_node_set *set, struct netlink_ext_ack *extack)
+int dstb_commit_report_unstored(const struct dstb_node_set *set, struct dstb_errmsg *errmsg)
 {
-	return dstb_error(extack, -EINPROGRESS,
+	return dstb_error(errmsg, -EINPROGRESS,
 			  "the change is not stored yet, because volume '%s' has lost its quorum. It ends when the nodes return. Keep all disks until then",
 			  set->client.name);
 }
@@ -324,17 +324,17 @@ int dstb_commit_report_unstored(const struct dstb_node_set *set, struct netlink_
 /**
  * dstb_commit_check_stored() - check that a change of the table is committed
  * @set:	the nodes of the volume, after a command has made that change
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process.
  * Return: 0, or -EINPROGRESS if the quorum was lost just then. The change can't be taken back.
  */
-int dstb_commit_check_stored(struct dstb_node_set *set, struct netlink_ext_ack *extack)
+int dstb_commit_check_stored(struct dstb_node_set *set, struct dstb_errmsg *errmsg)
 {
 	scoped_guard(spinlock_irq, &set->lock)
 		if (!set->core->record.nr_before || set->core->phase == DSTB_COMMITTED)
 			return 0;
-	return dstb_commit_report_unstored(set, extack);
+	return dstb_commit_report_unstored(set, errmsg);
 }
 
 /* Commits all pending changes. Returns true if a record without news may follow. On the meta_wq. */
@@ -360,7 +360,7 @@ bool dstb_member_has_data(struct dstb_node_set *set)
 	return has;
 }
 
-static int check_started(struct dstb_members *members, struct netlink_ext_ack *extack)
+static int check_started(struct dstb_members *members, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_set *set = members->set;
 	char reason[DSTB_REASON_LEN];
@@ -369,14 +369,14 @@ static int check_started(struct dstb_members *members, struct netlink_ext_ack *e
 	for (i = 0; i < set->nr_nodes; i++)
 		stored += set->nodes[i]->up && !(set->core->members[i].marks & DSTB_MARK_MISSED);
 	if (!members->path->quorum || (!members->assembled && stored < set->nr_nodes))
-		return dstb_error(extack, -EIO,
+		return dstb_error(errmsg, -EIO,
 				  "the superblock could be written to only %u of %u nodes", stored,
 				  set->nr_nodes);
 	for (i = 0; i < set->nr_data && !(members->assembled && dstb_member_has_data(set)); i++) {
 		if (!dstb_node_in_sync(set->nodes[i]) || READ_ONCE(set->nodes[i]->ready))
 			continue;
 		dstb_events_last_trouble(&set->nodes[i]->events, reason);
-		return dstb_error(extack, -EIO, "node %u failed: %s", set->nodes[i]->number,
+		return dstb_error(errmsg, -EIO, "node %u failed: %s", set->nodes[i]->number,
 				  reason);
 	}
 	return 0;
@@ -385,18 +385,18 @@ static int check_started(struct dstb_members *members, struct netlink_ext_ack *e
 /**
  * dstb_member_first_commit() - claim the volume, and bring its nodes into service
  * @members:	the membership of the volume; its recovery core is started
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, while the volume is made. Sleeps for a lease if a copy is missing.
  * Return: 0, -EAGAIN if the policy sees no quorum, or -EIO.
  */
-int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ack *extack)
+int dstb_member_first_commit(struct dstb_members *members, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_set *set = members->set;
 	int tries;
 
 	if (!policy_agrees(members))
-		return dstb_error(extack, -EAGAIN,
+		return dstb_error(errmsg, -EAGAIN,
 				  "policy '%s' reports no quorum with %u of %u nodes",
 				  set->binding.draft->policy, count_votes(set), set->nr_nodes);
 	/* The promise and the record may each fail once, and the lease may have to end. */
@@ -406,7 +406,7 @@ int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ac
 		dstb_lease_wait();
 		dstb_core_lease_expired(set->core);
 	}
-	return check_started(members, extack);
+	return check_started(members, errmsg);
 }
 
 /* The watch goes on during a stop, and must not drop a node that has caught up. */

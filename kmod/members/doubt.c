@@ -101,13 +101,13 @@ void dstb_member_verify(const struct dstb_node *node)
  * dstb_member_check_stake() - refuse a command that could lose data with the disk of a node
  * @node:	the node
  * @unverified:	as for dstb_node_stake()
- * @extack:	gets the error message; may be NULL
+ * @errmsg:	gets the error message; may be NULL
  *
  * Context: process.
  * Return: 0 or -EBUSY.
  */
 int dstb_member_check_stake(const struct dstb_node *node, bool unverified,
-			    struct netlink_ext_ack *extack)
+			    struct dstb_errmsg *errmsg)
 {
 	enum dstb_stake stake = dstb_member_stake(node, unverified);
 	const char *name = node->set->client.name;
@@ -115,13 +115,13 @@ int dstb_member_check_stake(const struct dstb_node *node, bool unverified,
 	if (stake == DSTB_STAKE_NONE)
 		return 0;
 	if (stake == DSTB_STAKE_DOUBT)
-		return dstb_error(extack, -EBUSY,
+		return dstb_error(errmsg, -EBUSY,
 				  "node %u may have the only good version of some sectors [only-version:%s]",
 				  node->number, name);
 	if (dstb_node_in_sync(node))
-		return dstb_error(extack, -EBUSY, "node %u is the last one that has all data",
+		return dstb_error(errmsg, -EBUSY, "node %u is the last one that has all data",
 				  node->number);
-	return dstb_error(extack, -EBUSY,
+	return dstb_error(errmsg, -EBUSY,
 			  "node %u may have the last copy of some data: no copy in sync is connected [only-copy:%s]",
 			  node->number, name);
 }

@@ -516,18 +516,18 @@ void dstb_life_suspend(struct dstb_node *node)
 /**
  * dstb_life_retire() - suspend a node that is to be removed or replaced, and give it up
  * @node:	the node
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process. Sleeps until the other copies have shown that they work.
  * Return: 0, or -EBUSY if they can't. The node may then be suspended.
  */
-int dstb_life_retire(struct dstb_node *node, struct netlink_ext_ack *extack)
+int dstb_life_retire(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	if (dstb_node_is_spare(node, DSTB_OTHERS_READY)) {
 		dstb_life_suspend(node);
 		if (dstb_node_wait_given_up(node, msecs_to_jiffies(2 * DST_WIRE_DEAD_MS)))
 			return 0;
 	}
-	return dstb_error(extack, -EBUSY, "node %u is the last one that has all data",
+	return dstb_error(errmsg, -EBUSY, "node %u is the last one that has all data",
 			  node->number);
 }

@@ -14,7 +14,7 @@
 #include "node/meta_io.h"
 #include "resync/resync.h"
 
-struct netlink_ext_ack;
+struct dstb_errmsg;
 
 #define DSTB_SUPER_BUF_SECTORS	DST_DISK_SUPER_SECTORS
 
@@ -232,16 +232,16 @@ void dstb_tick_stop(struct dstb_members *members);
 bool dstb_commit(struct dstb_members *members);
 bool dstb_commit_description(struct dstb_members *members);
 void dstb_commit_work_fn(void *arg);
-int dstb_commit_refuse(const struct dstb_node_set *set, struct netlink_ext_ack *extack);
+int dstb_commit_refuse(const struct dstb_node_set *set, struct dstb_errmsg *errmsg);
 int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *leaving,
-			    struct netlink_ext_ack *extack);
+			    struct dstb_errmsg *errmsg);
 int dstb_commit_before_change(struct dstb_members *members, const struct dstb_node *leaving,
-			      struct netlink_ext_ack *extack);
-int dstb_commit_report_unstored(const struct dstb_node_set *set, struct netlink_ext_ack *extack);
-int dstb_commit_check_stored(struct dstb_node_set *set, struct netlink_ext_ack *extack);
+			      struct dstb_errmsg *errmsg);
+int dstb_commit_report_unstored(const struct dstb_node_set *set, struct dstb_errmsg *errmsg);
+int dstb_commit_check_stored(struct dstb_node_set *set, struct dstb_errmsg *errmsg);
 bool dstb_commit_may_amend(struct dstb_members *members);
 bool dstb_member_has_data(struct dstb_node_set *set);
-int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ack *extack);
+int dstb_member_first_commit(struct dstb_members *members, struct dstb_errmsg *errmsg);
 void dstb_commit_clean(struct dstb_members *members);
 
 /* description.c */
@@ -257,7 +257,7 @@ bool dstb_member_commit_bit(struct dstb_node_set *set, u32 nr);
 enum dstb_stake dstb_member_stake(const struct dstb_node *node, bool unverified);
 void dstb_member_verify(const struct dstb_node *node);
 int dstb_member_check_stake(const struct dstb_node *node, bool unverified,
-			    struct netlink_ext_ack *extack);
+			    struct dstb_errmsg *errmsg);
 
 /* join.c */
 void dstb_join_failed(struct dstb_node *node, int err);
@@ -278,7 +278,7 @@ void dstb_life_start(struct dstb_node *node);
 void dstb_life_stop(struct dstb_node *node);
 void dstb_life_command(struct dstb_node *node, enum dstb_life_event event, const char *reason);
 void dstb_life_suspend(struct dstb_node *node);
-int dstb_life_retire(struct dstb_node *node, struct netlink_ext_ack *extack);
+int dstb_life_retire(struct dstb_node *node, struct dstb_errmsg *errmsg);
 
 /* link.c */
 void dstb_link_connect_fn(struct work_struct *work);

@@ -3,7 +3,6 @@
  * Follows the disk of a node to another device name or address. The node moves only if its own
  * superblock is there, because the admission would overwrite a blank disk.
  */
-#include <linux/netlink.h>
 #include <linux/slab.h>
 
 #include "members/members.h"
@@ -23,7 +22,7 @@ void dstb_move_to(struct dstb_node *node, const struct dstb_node_config *to)
 static bool has_own_disk(struct dstb_node *node)
 {
 	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_NOIO);
-	struct netlink_ext_ack ignored = {};
+	struct dstb_errmsg ignored = {};
 	enum dstb_disk_state state;
 	const char *why;
 

@@ -66,9 +66,9 @@ void dstb_plan_free(struct dstb_plan *plan)
 /*
  * Keeps the policy for questions. Its unload waits meanwhile, so no I/O may follow. 0 or -ENOPKG.
  */
-int dstb_plan_begin(struct dstb_plan *plan, struct netlink_ext_ack *extack)
+int dstb_plan_begin(struct dstb_plan *plan, struct dstb_errmsg *errmsg)
 {
-	return dstb_draft_use(plan->draft, &plan->use, extack);
+	return dstb_draft_use(plan->draft, &plan->use, errmsg);
 }
 
 void dstb_plan_end(struct dstb_plan *plan)
@@ -259,19 +259,19 @@ static u32 count_missing(const struct dstb_plan *plan)
  * @plan:	the plan, whose map no volume uses
  * @extents:	a bit for each extent to ask about; NULL for all
  * @forecast:	gets what has happened
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Return: 0, -ENOPKG, -EINTR or -ENOMEM.
  */
 int dstb_plan_run(struct dstb_plan *plan, const unsigned long *extents,
-		  struct dstb_forecast *forecast, struct netlink_ext_ack *extack)
+		  struct dstb_forecast *forecast, struct dstb_errmsg *errmsg)
 {
 	unsigned long *todo __free(kvfree) = NULL;
 	u32 nr = plan->map->geo.nr_extents, rounds = 0, before, extent;
 	int err;
 
 	todo = kvcalloc(BITS_TO_LONGS(nr), sizeof(long), GFP_KERNEL);
-	err = todo ? dstb_plan_begin(plan, extack) : -ENOMEM;
+	err = todo ? dstb_plan_begin(plan, errmsg) : -ENOMEM;
 	if (err)
 		return err;
 	memset(forecast, 0, sizeof(*forecast));
@@ -294,16 +294,16 @@ int dstb_plan_run(struct dstb_plan *plan, const unsigned long *extents,
 
 /* Refuses a layout whose pass would fail: -EINVAL for a wrong answer, or -ENOSPC. */
 int dstb_forecast_check(const struct dstb_forecast *forecast, const struct dstb_draft *draft,
-			const struct dstb_geometry *geo, struct netlink_ext_ack *extack)
+			const struct dstb_geometry *geo, struct dstb_errmsg *errmsg)
 {
 	if (forecast->wrong)
-		return dstb_error(extack, -EINVAL, "%s", forecast->why);
+		return dstb_error(errmsg, -EINVAL, "%s", forecast->why);
 	if (forecast->missing && !forecast->no_room)
-		return dstb_error(extack, -EINVAL,
+		return dstb_error(errmsg, -EINVAL,
 				  "policy '%s' would leave extents with too few copies, or on a leaving node",
 				  draft->policy);
 	if (forecast->missing)
-		return dstb_error(extack, -ENOSPC,
+		return dstb_error(errmsg, -ENOSPC,
 				  "the nodes that policy '%s' wants lack room for %llu MiB. Add a node first, or replace one with a larger disk",
 				  draft->policy,
 				  dstb_mib(dstb_extent_sectors(geo, forecast->missing)));

@@ -71,7 +71,7 @@ struct dstb_shape {
 struct dstb_plan *dstb_plan_new(struct dstb_draft *draft, struct dstb_map *map,
 				const struct dstb_gates *gates);
 void dstb_plan_free(struct dstb_plan *plan);
-int dstb_plan_begin(struct dstb_plan *plan, struct netlink_ext_ack *extack);
+int dstb_plan_begin(struct dstb_plan *plan, struct dstb_errmsg *errmsg);
 void dstb_plan_end(struct dstb_plan *plan);
 bool dstb_plan_is_free(const struct dstb_plan *plan, u32 slot);
 int dstb_plan_ask(struct dstb_plan *plan, u32 extent, const struct dstb_extent *from,
@@ -84,9 +84,9 @@ void dstb_plan_expect(struct dstb_plan *plan, const struct dstb_extent *from,
 		      const struct dstb_extent *to, int moves);
 u32 dstb_count_new(const struct dstb_extent *from, const struct dstb_extent *to);
 int dstb_plan_run(struct dstb_plan *plan, const unsigned long *extents,
-		  struct dstb_forecast *forecast, struct netlink_ext_ack *extack);
+		  struct dstb_forecast *forecast, struct dstb_errmsg *errmsg);
 int dstb_forecast_check(const struct dstb_forecast *forecast, const struct dstb_draft *draft,
-			const struct dstb_geometry *geo, struct netlink_ext_ack *extack);
+			const struct dstb_geometry *geo, struct dstb_errmsg *errmsg);
 
 DEFINE_FREE(dstb_plan, struct dstb_plan *, dstb_plan_free(_T))
 
@@ -95,13 +95,13 @@ int dstb_shape_copy(struct dstb_map *to, const struct dstb_geometry *geo,
 		    const struct dstb_map *from, u32 added, u32 removed);
 int dstb_shape_forecast(struct dstb_draft *draft, const struct dstb_map *map,
 			const struct dstb_gates *gates, const unsigned long *extents,
-			struct dstb_forecast *forecast, struct netlink_ext_ack *extack);
+			struct dstb_forecast *forecast, struct dstb_errmsg *errmsg);
 int dstb_shape_size(const struct dstb_draft *draft, struct dstb_geometry *geo, u64 capacity,
-		    struct netlink_ext_ack *extack);
+		    struct dstb_errmsg *errmsg);
 int dstb_shape_extend(struct dstb_draft *draft, struct dstb_map *map, u32 first, bool exact,
-		      struct netlink_ext_ack *extack);
+		      struct dstb_errmsg *errmsg);
 int dstb_shape_new(struct dstb_draft *draft, struct dstb_map *map, struct dstb_shape *shape,
-		   struct netlink_ext_ack *extack);
+		   struct dstb_errmsg *errmsg);
 
 /* Returns whole MiB, rounded up, for a message. */
 static inline u64 dstb_mib(u64 sectors)

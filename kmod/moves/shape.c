@@ -61,13 +61,13 @@ int dstb_shape_copy(struct dstb_map *to, const struct dstb_geometry *geo,
  * @gates:	for the heat of the extents, or NULL
  * @extents:	a bit for each extent of the pass; NULL for all
  * @forecast:	gets the result
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Return: as dstb_plan_run().
  */
 int dstb_shape_forecast(struct dstb_draft *draft, const struct dstb_map *map,
 			const struct dstb_gates *gates, const unsigned long *extents,
-			struct dstb_forecast *forecast, struct netlink_ext_ack *extack)
+			struct dstb_forecast *forecast, struct dstb_errmsg *errmsg)
 {
 	struct dstb_map *copy __free(kfree) = kzalloc(sizeof(*copy), GFP_KERNEL);
 	struct dstb_plan *plan __free(dstb_plan) = NULL;
@@ -77,7 +77,7 @@ int dstb_shape_forecast(struct dstb_draft *draft, const struct dstb_map *map,
 		return -ENOMEM;
 	if (!dstb_shape_copy(copy, &map->geo, map, DSTB_NO_NODE, DSTB_NO_NODE))
 		plan = dstb_plan_new(draft, copy, gates);
-	err = plan ? dstb_plan_run(plan, extents, forecast, extack) : -ENOMEM;
+	err = plan ? dstb_plan_run(plan, extents, forecast, errmsg) : -ENOMEM;
 	vfree(copy->entries);
 	return err;
 }
@@ -97,29 +97,29 @@ static u32 offered(const struct dstb_draft *draft, const struct dstb_geometry *g
  * @draft:	its layout
  * @geo:	its shape, which gets the size
  * @capacity:	in sectors; 0 for the most that the policy offers, and the map has room for
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Return: 0, -EINVAL, -EFBIG or -ENOSPC.
  */
 int dstb_shape_size(const struct dstb_draft *draft, struct dstb_geometry *geo, u64 capacity,
-		    struct netlink_ext_ack *extack)
+		    struct dstb_errmsg *errmsg)
 {
 	u64 limit = min(dstb_extent_sectors(geo, dstb_geometry_max_extents(geo)), DSTB_MAX_SECTORS);
 	u64 room = dstb_extent_sectors(geo, offered(draft, geo));
 	u32 block = geo->block_size >> SECTOR_SHIFT;
 
 	if (capacity & (block - 1))
-		return dstb_error(extack, -EINVAL, "the size must be a multiple of %u bytes",
+		return dstb_error(errmsg, -EINVAL, "the size must be a multiple of %u bytes",
 				  geo->block_size);
 	if (capacity > limit)
-		return dstb_error(extack, -EFBIG,
+		return dstb_error(errmsg, -EFBIG,
 				  "the volume can't grow beyond %llu MiB [max-size]",
 				  dstb_mib(limit));
 	if (!room && !capacity)
-		return dstb_error(extack, -ENOSPC, "policy '%s' finds no room on these nodes",
+		return dstb_error(errmsg, -ENOSPC, "policy '%s' finds no room on these nodes",
 				  draft->policy);
 	if (capacity > max(room, geo->capacity))
-		return dstb_error(extack, -ENOSPC,
+		return dstb_error(errmsg, -ENOSPC,
 				  "policy '%s' has room for %llu MiB on these nodes, so %llu MiB are missing. Give a smaller size, or provide more disk space",
 				  draft->policy, dstb_mib(room), dstb_mib(capacity - room));
 	geo->capacity = capacity ?: round_down(min(room, limit), block);
@@ -167,15 +167,15 @@ static int place_new(struct dstb_plan *plan, u32 *extent)
  * @map:	the map
  * @first:	its first extent without holders
  * @exact:	fail if not all of them find room. Otherwise the map ends where the room does
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Return: 0; -ENOSPC; -EINVAL for a wrong answer; or the errors of dstb_plan_run().
  */
 int dstb_shape_extend(struct dstb_draft *draft, struct dstb_map *map, u32 first, bool exact,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	struct dstb_plan *plan __free(dstb_plan) = dstb_plan_new(draft, map, NULL);
-	int err = plan ? dstb_plan_begin(plan, extack) : -ENOMEM;
+	int err = plan ? dstb_plan_begin(plan, errmsg) : -ENOMEM;
 	u32 end = first;
 
 	if (err)
@@ -183,12 +183,12 @@ int dstb_shape_extend(struct dstb_draft *draft, struct dstb_map *map, u32 first,
 	err = place_new(plan, &end);
 	dstb_plan_end(plan);
 	if (err == -EINVAL)
-		return dstb_error(extack, err, "%s", plan->why);
+		return dstb_error(errmsg, err, "%s", plan->why);
 	if (err != -ENOSPC)
 		return err;
 	end = rounddown(end, map->geo.columns);
 	if (exact || end <= first)
-		return dstb_error(extack, err, "policy '%s' finds no room for the last %llu MiB",
+		return dstb_error(errmsg, err, "policy '%s' finds no room for the last %llu MiB",
 				  draft->policy,
 				  dstb_mib(dstb_extent_sectors(&map->geo,
 							       map->geo.nr_extents - end)));
@@ -199,7 +199,7 @@ int dstb_shape_extend(struct dstb_draft *draft, struct dstb_map *map, u32 first,
 
 /* Asks for a layout with the extents of @geo, which gets its outputs. */
 static int lay_out(struct dstb_draft *draft, struct dstb_geometry *geo,
-		   const struct dstb_shape *shape, struct netlink_ext_ack *extack)
+		   const struct dstb_shape *shape, struct dstb_errmsg *errmsg)
 {
 	struct dstb_layout *layout = &draft->layout;
 	int err;
@@ -214,7 +214,7 @@ static int lay_out(struct dstb_draft *draft, struct dstb_geometry *geo,
 			dstb_geometry_slots(geo, dstb_node_safe_capacity(geo, shape->sizes[i]));
 		draft->nodes[i].free_slots = draft->nodes[i].slots;
 	}
-	err = dstb_draft_lay_out(draft, extack);
+	err = dstb_draft_lay_out(draft, errmsg);
 	geo->columns = layout->columns;
 	geo->chunk = layout->chunk;
 	geo->copies = layout->copies;
@@ -225,7 +225,7 @@ static int lay_out(struct dstb_draft *draft, struct dstb_geometry *geo,
 
 /* The size of extents follows from that of the volume, so the policy is asked twice. */
 static int choose_extents(struct dstb_draft *draft, struct dstb_geometry *geo,
-			  const struct dstb_shape *shape, struct netlink_ext_ack *extack)
+			  const struct dstb_shape *shape, struct dstb_errmsg *errmsg)
 {
 	u64 capacity = shape->capacity, largest = 0;
 	int err;
@@ -244,12 +244,12 @@ static int choose_extents(struct dstb_draft *draft, struct dstb_geometry *geo,
 	dstb_geometry_choose(geo, shape->limit ?: dstb_geometry_default_limit(capacity));
 	for (i = 0; i < draft->layout.nr_nodes; i++)
 		if (!(dstb_node_safe_capacity(geo, shape->sizes[i]) >> geo->shift))
-			return dstb_error(extack, -ENOSPC,
+			return dstb_error(errmsg, -ENOSPC,
 					  "node %u is too small for this volume: its metadata and one extent need more than %llu MiB [small-disk]",
 					  i,
 					  dstb_mib(geo->data_offset + dstb_extent_sectors(geo, 1) +
 						      DST_DISK_TAIL_SECTORS));
-	return lay_out(draft, geo, shape, extack);
+	return lay_out(draft, geo, shape, errmsg);
 }
 
 /**
@@ -258,24 +258,24 @@ static int choose_extents(struct dstb_draft *draft, struct dstb_geometry *geo,
  *		Gets the layout
  * @map:	gets the map
  * @shape:	what the operator asks for
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Return: 0 or a negative errno.
  */
 int dstb_shape_new(struct dstb_draft *draft, struct dstb_map *map, struct dstb_shape *shape,
-		   struct netlink_ext_ack *extack)
+		   struct dstb_errmsg *errmsg)
 {
 	struct dstb_geometry geo = { .block_size = shape->block_size };
 	int err;
 	u32 i;
 
 	if (shape->limit && shape->limit < shape->capacity)
-		return dstb_error(extack, -EINVAL, "the size is larger than the maximum size");
-	err = choose_extents(draft, &geo, shape, extack) ?:
-	      dstb_shape_size(draft, &geo, shape->capacity, extack) ?: new_map(map, &geo);
+		return dstb_error(errmsg, -EINVAL, "the size is larger than the maximum size");
+	err = choose_extents(draft, &geo, shape, errmsg) ?:
+	      dstb_shape_size(draft, &geo, shape->capacity, errmsg) ?: new_map(map, &geo);
 	if (err)
 		return err;
 	for (i = 0; i < draft->layout.nr_nodes; i++)
 		shape->sizes[i] = dstb_node_safe_capacity(&geo, shape->sizes[i]);
-	return dstb_shape_extend(draft, map, 0, shape->capacity, extack);
+	return dstb_shape_extend(draft, map, 0, shape->capacity, errmsg);
 }

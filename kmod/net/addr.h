@@ -12,7 +12,7 @@
 #include "lib/user_kernel.h"
 #endif
 
-struct netlink_ext_ack;
+struct dstb_errmsg;
 
 #define DSTB_ADDR_TEXT	128
 #define DSTB_KEY_LEN	32
@@ -40,7 +40,7 @@ struct dstb_addr {
 	bool resolve;
 };
 
-int dstb_addr_check(const struct dstb_addr *addr, struct netlink_ext_ack *extack);
+int dstb_addr_check(const struct dstb_addr *addr, struct dstb_errmsg *errmsg);
 bool dstb_addr_equal(const struct dstb_addr *a, const struct dstb_addr *b);
 const char *dstb_addr_text(const struct dstb_addr *addr, char *buf, size_t size);
 

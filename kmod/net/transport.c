@@ -232,21 +232,21 @@ static const struct transport transports[] = {
 /**
  * dstb_addr_check() - validate an address
  * @addr:	the address
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: any.
  * Return: 0, or -EINVAL, or -EAFNOSUPPORT.
  */
-int dstb_addr_check(const struct dstb_addr *addr, struct netlink_ext_ack *extack)
+int dstb_addr_check(const struct dstb_addr *addr, struct dstb_errmsg *errmsg)
 {
 	const char *why;
 
 	if (addr->transport >= ARRAY_SIZE(transports))
-		return dstb_error(extack, -EAFNOSUPPORT, "address of an unknown transport (%u)",
+		return dstb_error(errmsg, -EAFNOSUPPORT, "address of an unknown transport (%u)",
 				  addr->transport);
 	why = transports[addr->transport].check(addr);
 	if (why)
-		return dstb_error(extack, -EINVAL, "bad address: %s", why);
+		return dstb_error(errmsg, -EINVAL, "bad address: %s", why);
 	return 0;
 }
 

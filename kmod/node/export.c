@@ -44,7 +44,7 @@ static void export_close(struct dstb_node *node)
 }
 
 /* The second session of a volume would take the place of the first. */
-static bool same_twice(const struct dstb_node *node, struct netlink_ext_ack *extack)
+static bool same_twice(const struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node *other;
 	bool twice = false;
@@ -55,7 +55,7 @@ static bool same_twice(const struct dstb_node *node, struct netlink_ext_ack *ext
 		twice = other != node && READ_ONCE(other->local.attached) &&
 			!strcmp(other->config.path, node->config.path);
 		if (twice)
-			dstb_set_error_msg(extack, "nodes %u and %u are the same export, '%s'",
+			dstb_set_error_msg(errmsg, "nodes %u and %u are the same export, '%s'",
 					   min(other->number, node->number),
 					   max(other->number, node->number),
 					   export_name(node));
@@ -64,16 +64,16 @@ static bool same_twice(const struct dstb_node *node, struct netlink_ext_ack *ext
 	return twice;
 }
 
-static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
+static int export_open(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node_set *set = node->set;
 	struct dstb_local_session *attached;
 
-	if (same_twice(node, extack))
+	if (same_twice(node, errmsg))
 		return -EEXIST;
 	WRITE_ONCE(node->local.ended, false);
 	attached = dstb_export_attach(&set->client, export_name(node), dstb_node_role(node),
-				      dstb_node_hello_flags(node), leave, node, extack);
+				      dstb_node_hello_flags(node), leave, node, errmsg);
 	if (IS_ERR(attached))
 		return PTR_ERR(attached);
 	smp_store_release(&node->local.attached, attached); /* pairs with export_report() */

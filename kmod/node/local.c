@@ -15,7 +15,7 @@
 #define NOT_FOR_LEGS \
 	(REQ_POLLED | REQ_ALLOC_CACHE | REQ_PREFLUSH | REQ_RAHEAD | REQ_FAILFAST_MASK)
 
-static int same_twice(const struct dstb_node *node, dev_t dev, struct netlink_ext_ack *extack)
+static int same_twice(const struct dstb_node *node, dev_t dev, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node_set *set = node->set;
 	const struct dstb_node *other;
@@ -29,7 +29,7 @@ static int same_twice(const struct dstb_node *node, dev_t dev, struct netlink_ex
 
 		if (other == node || !bdev || bdev->bd_dev != dev)
 			continue;
-		err = dstb_error(extack, -EEXIST, "nodes %u and %u are the same device, %s",
+		err = dstb_error(errmsg, -EEXIST, "nodes %u and %u are the same device, %s",
 				 min(other->number, node->number),
 				 max(other->number, node->number), node->config.path);
 	}
@@ -37,23 +37,23 @@ static int same_twice(const struct dstb_node *node, dev_t dev, struct netlink_ex
 	return err;
 }
 
-static int open_error(const char *path, u32 number, int err, struct netlink_ext_ack *extack)
+static int open_error(const char *path, u32 number, int err, struct dstb_errmsg *errmsg)
 {
 	switch (err) {
 	case -ENOENT:
 	case -ENXIO:
 	case -ENODEV:
-		return dstb_error(extack, err, "node %u: %s does not exist", number, path);
+		return dstb_error(errmsg, err, "node %u: %s does not exist", number, path);
 	case -ENOTBLK:
-		return dstb_error(extack, err, "node %u: %s is not a block device", number, path);
+		return dstb_error(errmsg, err, "node %u: %s is not a block device", number, path);
 	case -EBUSY:
-		return dstb_error(extack, err, "node %u: %s is busy: something else uses it",
+		return dstb_error(errmsg, err, "node %u: %s is busy: something else uses it",
 				  number, path);
 	case -EACCES:
 	case -EROFS:
-		return dstb_error(extack, err, "node %u: %s is read-only", number, path);
+		return dstb_error(errmsg, err, "node %u: %s is read-only", number, path);
 	default:
-		return dstb_error(extack, err, "node %u: can't open %s (error %d)", number, path,
+		return dstb_error(errmsg, err, "node %u: can't open %s (error %d)", number, path,
 				  -err);
 	}
 }
@@ -62,20 +62,20 @@ static int open_error(const char *path, u32 number, int err, struct netlink_ext_
  * dstb_node_lookup_dev() - look up the path of a local disk in the mounts of the calling process
  * @cfg:	the location of a node; gets the device number if it is a local disk
  * @number:	of the node, for the error message
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * The worker that opens the disk later may see other mounts.
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 number, struct netlink_ext_ack *extack)
+int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 number, struct dstb_errmsg *errmsg)
 {
 	int err;
 
 	if (cfg->path[0] != '/')
 		return 0;
 	err = lookup_bdev(cfg->path, &cfg->dev);
-	return err ? open_error(cfg->path, number, err, extack) : 0;
+	return err ? open_error(cfg->path, number, err, errmsg) : 0;
 }
 
 /* Returns the device that the path of a local disk leads to now, or 0. May sleep. */
@@ -229,13 +229,13 @@ void dstb_node_update_depth(const struct dstb_node *node)
 }
 
 /* Checks a reopened disk against the size and limits that the volume already has. */
-static int check_bdev(const struct dstb_node *node, struct netlink_ext_ack *extack)
+static int check_bdev(const struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node_set *set = node->set;
 	const char *why = NULL;
 
 	if (node->disk.size < dstb_node_min_size(node))
-		return dstb_error(extack, -EMEDIUMTYPE,
+		return dstb_error(errmsg, -EMEDIUMTYPE,
 				  "%s is too small: %llu bytes, at least %llu are needed",
 				  node->config.path, (u64)node->disk.size << 9,
 				  dstb_node_min_size(node) << 9);
@@ -246,21 +246,21 @@ static int check_bdev(const struct dstb_node *node, struct netlink_ext_ack *exta
 		why = "has larger blocks than the volume";
 	if (!why)
 		return 0;
-	return dstb_error(extack, -EMEDIUMTYPE, "%s %s", node->config.path, why);
+	return dstb_error(errmsg, -EMEDIUMTYPE, "%s %s", node->config.path, why);
 }
 
 /* A disk that an earlier node has left with abandoned I/O is faulty, not in use. */
-static int check_hangs(const struct dstb_node *node, dev_t dev, struct netlink_ext_ack *extack)
+static int check_hangs(const struct dstb_node *node, dev_t dev, struct dstb_errmsg *errmsg)
 {
 	if (!dstb_disk_hangs(dev))
 		return 0;
-	return dstb_error(extack, -ETIMEDOUT,
+	return dstb_error(errmsg, -ETIMEDOUT,
 			  "node %u: %s is busy: it has not ended earlier requests", node->number,
 			  node->config.path);
 }
 
 static int open_path(struct dstb_node *node, blk_mode_t mode, struct file **file,
-		     struct netlink_ext_ack *extack)
+		     struct dstb_errmsg *errmsg)
 {
 	struct fs_struct *own = dstb_paths_begin();
 	dev_t dev;
@@ -268,14 +268,14 @@ static int open_path(struct dstb_node *node, blk_mode_t mode, struct file **file
 
 	/* If the lookup fails, the open reports the error. */
 	if (!lookup_bdev(node->config.path, &dev))
-		err = same_twice(node, dev, extack) ?: check_hangs(node, dev, extack);
+		err = same_twice(node, dev, errmsg) ?: check_hangs(node, dev, errmsg);
 	if (!err)
 		*file = bdev_file_open_by_path(node->config.path, mode, node, NULL);
 	dstb_paths_end(own);
 	return err;
 }
 
-static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
+static int local_open(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	blk_mode_t mode = BLK_OPEN_READ | BLK_OPEN_WRITE;
 	struct file *file;
@@ -283,28 +283,28 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 
 	/* The node is the exclusive holder, so other nodes of the volume are kept out too. */
 	if (node->local.dev) {
-		err = same_twice(node, node->local.dev, extack) ?:
-		      check_hangs(node, node->local.dev, extack);
+		err = same_twice(node, node->local.dev, errmsg) ?:
+		      check_hangs(node, node->local.dev, errmsg);
 		if (err)
 			return err;
 		file = bdev_file_open_by_dev(node->local.dev, mode, node, NULL);
 	} else {
-		err = open_path(node, mode, &file, extack);
+		err = open_path(node, mode, &file, errmsg);
 		if (err)
 			return err;
 	}
 	if (IS_ERR(file))
-		return open_error(node->config.path, node->number, PTR_ERR(file), extack);
+		return open_error(node->config.path, node->number, PTR_ERR(file), errmsg);
 	node->local.file = file;
 	node->local.bdev = file_bdev(file);
 	dstb_node_bdev_track(node);
 	/* The disk may still be claimed by a freed node that had the address of this one. */
 	if (dstb_disk_hangs(node->local.dev)) {
 		local_close(node);
-		return open_error(node->config.path, node->number, -EBUSY, extack);
+		return open_error(node->config.path, node->number, -EBUSY, errmsg);
 	}
 	if (bdev_is_zoned(node->local.bdev)) {
-		dstb_set_error_msg(extack, "node %u: %s is a zoned device, which can't be a node",
+		dstb_set_error_msg(errmsg, "node %u: %s is a zoned device, which can't be a node",
 				   node->number, node->config.path);
 		local_close(node);
 		return -EOPNOTSUPP;
@@ -312,7 +312,7 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	dstb_node_bdev_limits(node);
 	/* No volume is stacked on one that has not started, so there can be no cycle. */
 	if (READ_ONCE(node->set->started))
-		err = dstb_stacking_check(node->set, node->local.bdev, extack);
+		err = dstb_stacking_check(node->set, node->local.bdev, errmsg);
 	if (err)
 		local_close(node);
 	else
@@ -321,20 +321,20 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 }
 
 /* The reopen() of local disks and local exports. After an error, the node is closed. */
-int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack)
+int dstb_node_bdev_reopen(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	int err;
 
 	node->ops->close(node);
 	if (node->local.silent_since && dstb_disk_hangs(node->local.dev))
-		return dstb_error(extack, -ETIMEDOUT,
+		return dstb_error(errmsg, -ETIMEDOUT,
 				  "no answer for %u s: %s has not ended earlier requests",
 				  jiffies_to_msecs(jiffies - node->local.silent_since) / 1000,
 				  node->config.path);
-	err = node->ops->open(node, extack);
+	err = node->ops->open(node, errmsg);
 	if (err)
 		return err;
-	err = check_bdev(node, extack);
+	err = check_bdev(node, errmsg);
 	if (err)
 		node->ops->close(node);
 	else if (READ_ONCE(node->set->started))

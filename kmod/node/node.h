@@ -24,7 +24,7 @@
 struct dstb_life;
 struct dstb_local_session;
 struct dstb_node;
-struct netlink_ext_ack;
+struct dstb_errmsg;
 
 /* A disk has metadata, whole MiB of data, and an unused tail: docs/dev/recovery.md. */
 #define DSTB_ALIGN_SECTORS	2048U
@@ -86,8 +86,8 @@ struct dstb_node_config {
  * @keeps_order: it heeds the barriers of ordered requests, so their sender need not wait for them
  */
 struct dstb_node_ops {
-	int (*open)(struct dstb_node *node, struct netlink_ext_ack *extack);
-	int (*reopen)(struct dstb_node *node, struct netlink_ext_ack *extack);
+	int (*open)(struct dstb_node *node, struct dstb_errmsg *errmsg);
+	int (*reopen)(struct dstb_node *node, struct dstb_errmsg *errmsg);
 	void (*start)(struct dstb_leg *leg);
 	void (*abort)(struct dstb_node *node, const char *why);
 	void (*oldest)(const struct dstb_node *node, struct dstb_oldest *oldest);
@@ -765,7 +765,7 @@ bool dstb_unsettled_has(struct dstb_node *node, u64 sector);
 bool dstb_unsettled_prune(struct dstb_node *node, u64 settled);
 
 /* local.c */
-int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 number, struct netlink_ext_ack *extack);
+int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 number, struct dstb_errmsg *errmsg);
 void dstb_node_bdev_oldest(const struct dstb_node *node, struct dstb_oldest *oldest);
 void dstb_node_bdev_abandon(struct dstb_node *node, bool outdated);
 void dstb_node_bdev_drain(struct dstb_node *node);
@@ -774,7 +774,7 @@ void dstb_node_bdev_track(struct dstb_node *node);
 void dstb_node_bdev_limits(struct dstb_node *node);
 u32 dstb_node_depth(const struct dstb_node *node);
 void dstb_node_update_depth(const struct dstb_node *node);
-int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack);
+int dstb_node_bdev_reopen(struct dstb_node *node, struct dstb_errmsg *errmsg);
 void dstb_node_bdev_start(struct dstb_leg *leg);
 void dstb_node_bdev_init(struct dstb_node *node);
 
@@ -784,16 +784,16 @@ struct dstb_node *dstb_nodes_find(const struct dstb_node_set *set, u32 number);
 struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 				  const struct dstb_node_config *cfg);
 int dstb_node_open(struct dstb_node *node, enum dstb_open_mode mode,
-		   struct netlink_ext_ack *extack);
+		   struct dstb_errmsg *errmsg);
 int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
-		     struct netlink_ext_ack *extack);
+		     struct dstb_errmsg *errmsg);
 void dstb_node_close_for_good(struct dstb_node *node);
 void dstb_node_destroy(struct dstb_node *node);
 
 /* remote.c */
 bool dstb_node_has_old_session(const struct dstb_node *node);
 int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_config *to,
-		     struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack);
+		     struct dst_wire_welcome *welcome, struct dstb_errmsg *errmsg);
 
 /* room.c */
 void dstb_room_refused(const struct dstb_leg *leg);
@@ -831,7 +831,7 @@ void dstb_heartbeat_tick(struct dstb_node *node, bool silent);
 
 /* stacking.c */
 int dstb_stacking_check(const struct dstb_node_set *set, struct block_device *bdev,
-			struct netlink_ext_ack *extack);
+			struct dstb_errmsg *errmsg);
 
 /* state.c */
 const char *dstb_node_state_name(u32 state);

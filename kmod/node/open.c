@@ -6,18 +6,18 @@
 
 #include "node/node.h"
 
-static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
+static int check_size(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	if (node->disk.size < DSTB_MIN_SECTORS)
-		return dstb_error(extack, -ENOSPC,
+		return dstb_error(errmsg, -ENOSPC,
 				  "node %u is too small: %llu bytes, at least %llu are needed",
 				  node->number, (u64)node->disk.size << 9,
 				  (u64)DSTB_MIN_SECTORS << 9);
 	if (node->disk.size > DSTB_MAX_SECTORS)
-		return dstb_error(extack, -EFBIG, "node %u has %llu sectors, the maximum is %llu",
+		return dstb_error(errmsg, -EFBIG, "node %u has %llu sectors, the maximum is %llu",
 				  node->number, node->disk.size, DSTB_MAX_SECTORS);
 	if (node->disk.read_only && !dstb_node_is_inspected(node))
-		return dstb_error(extack, -EROFS, "node %u is read-only", node->number);
+		return dstb_error(errmsg, -EROFS, "node %u is read-only", node->number);
 	return 0;
 }
 
@@ -103,21 +103,21 @@ static void set_mode(struct dstb_node *node, enum dstb_open_mode mode)
  * dstb_node_open() - open or connect a node for the first time
  * @node:	the node
  * @mode:	how to open it
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps, seconds at most.
  * Return: 0, and its size and limits are known; or a negative errno, and it is not open.
  */
-int dstb_node_open(struct dstb_node *node, enum dstb_open_mode mode, struct netlink_ext_ack *extack)
+int dstb_node_open(struct dstb_node *node, enum dstb_open_mode mode, struct dstb_errmsg *errmsg)
 {
 	int err;
 
 	set_mode(node, mode);
 	dstb_throttle_locate(node);
-	err = node->ops->open(node, extack);
+	err = node->ops->open(node, errmsg);
 	if (err)
 		return err;
-	err = check_size(node, extack);
+	err = check_size(node, errmsg);
 	if (err)
 		node->ops->close(node);
 	return err;
@@ -127,18 +127,18 @@ int dstb_node_open(struct dstb_node *node, enum dstb_open_mode mode, struct netl
  * dstb_node_reopen() - close a node if it is open, and open it again
  * @node:	the node, whose link is down
  * @mode:	how to open it
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Another writer may have used the node meanwhile, so the caller must inspect it again.
  * Context: process; sleeps, seconds at most. Needs life->lock, unless the volume is being made.
  * Return: 0, or a negative errno, and it is closed.
  */
 int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
-		     struct netlink_ext_ack *extack)
+		     struct dstb_errmsg *errmsg)
 {
 	set_mode(node, mode);
 	dstb_throttle_locate(node);
-	return node->ops->reopen(node, extack);
+	return node->ops->reopen(node, errmsg);
 }
 
 /**

@@ -11,7 +11,7 @@
 #define STANDBY_WINDOW	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS << SECTOR_SHIFT)
 #define ASYNC_DEPTH	512	/* a backlog has one connection, and often a long link */
 
-static struct dstb_session *open_session(struct dstb_node *node, struct netlink_ext_ack *extack)
+static struct dstb_session *open_session(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_set *set = node->set;
 	const struct dstb_session_config cfg = {
@@ -27,13 +27,13 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
 		.data_digest = dstb_setting(set, DST_SET_DATA_DIGEST),
 		.digest_errors = &node->stats.digest_errors,
 	};
-	struct dstb_session *session = dstb_session_open(&cfg, extack);
+	struct dstb_session *session = dstb_session_open(&cfg, errmsg);
 
 	if (IS_ERR(session) || set->opts.use != DSTB_USE_VOLUME || session->limits.read_only ||
 	    session->limits.max_write_zeroes >= DSTB_MIN_ZEROES)
 		return session;
 	dstb_session_close(session, true);
-	return ERR_PTR(dstb_error(extack, -EMEDIUMTYPE,
+	return ERR_PTR(dstb_error(errmsg, -EMEDIUMTYPE,
 				  "the target of export '%s' does not write zeroes. Update it",
 				  node->config.export));
 }
@@ -54,19 +54,19 @@ bool dstb_node_has_old_session(const struct dstb_node *node)
  * @set:	the nodes of the volume
  * @to:		where the export is
  * @welcome:	gets the answer
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps, seconds at most.
  * Return: 0 or a negative errno.
  */
 int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_config *to,
-		     struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack)
+		     struct dst_wire_welcome *welcome, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_session_config cfg = {
 		.client = &set->client, .addr = &to->addr, .export = to->export,
 		.role = DST_ROLE_READER, .probe = true,
 	};
-	struct socket *sock = dstb_handshake(&cfg, 0, 1, 0, welcome, extack);
+	struct socket *sock = dstb_handshake(&cfg, 0, 1, 0, welcome, errmsg);
 
 	if (!IS_ERR(sock))
 		dstb_transport_release(sock);
@@ -88,14 +88,14 @@ static void install_session(struct dstb_node *node, struct dstb_session *session
 	rcu_assign_pointer(node->session, session);
 }
 
-static int remote_open(struct dstb_node *node, struct netlink_ext_ack *extack)
+static int remote_open(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node_set *set = node->set;
 	struct dstb_session *session;
 	u32 i;
 	int err;
 
-	err = dstb_addr_check(&node->config.addr, extack);
+	err = dstb_addr_check(&node->config.addr, errmsg);
 	if (err)
 		return err;
 	for (i = 0; i < node->index; i++) {
@@ -103,11 +103,11 @@ static int remote_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 
 		if (!other->path[0] && dstb_addr_equal(&other->addr, &node->config.addr) &&
 		    !strcmp(other->export, node->config.export))
-			return dstb_error(extack, -EEXIST,
+			return dstb_error(errmsg, -EEXIST,
 					  "nodes %u and %u are the same export, '%s'",
 					  set->nodes[i]->number, node->number, node->config.export);
 	}
-	session = open_session(node, extack);
+	session = open_session(node, errmsg);
 	if (IS_ERR(session))
 		return PTR_ERR(session);
 	install_session(node, session);
@@ -130,7 +130,7 @@ static void remote_close(struct dstb_node *node)
  * is_supported() checks discards and writes of zeroes later, for each leg.
  */
 static int check_export(const struct dstb_node *node, const struct dstb_session *session,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	const struct dstb_wire_limits *lim = &session->limits;
 	const struct dstb_node_set *set = node->set;
@@ -139,7 +139,7 @@ static int check_export(const struct dstb_node *node, const struct dstb_session 
 	if (set->opts.use == DSTB_USE_RAW)
 		return 0;
 	if (lim->size < dstb_node_min_size(node))
-		return dstb_error(extack, -EMEDIUMTYPE,
+		return dstb_error(errmsg, -EMEDIUMTYPE,
 				  "the export is too small: %llu bytes, at least %llu are needed",
 				  (u64)lim->size << 9, dstb_node_min_size(node) << 9);
 	if (lim->read_only && !dstb_node_is_inspected(node))
@@ -152,19 +152,19 @@ static int check_export(const struct dstb_node *node, const struct dstb_session 
 		why = "has a smaller maximum request size than the volume";
 	if (!why)
 		return 0;
-	return dstb_error(extack, -EMEDIUMTYPE, "the export %s", why);
+	return dstb_error(errmsg, -EMEDIUMTYPE, "the export %s", why);
 }
 
-static int remote_reopen(struct dstb_node *node, struct netlink_ext_ack *extack)
+static int remote_reopen(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	struct dstb_session *session;
 	int err;
 
 	remote_close(node);
-	session = open_session(node, extack);
+	session = open_session(node, errmsg);
 	if (IS_ERR(session))
 		return PTR_ERR(session);
-	err = check_export(node, session, extack);
+	err = check_export(node, session, errmsg);
 	if (err) {
 		dstb_session_close(session, !dstb_node_busy(node));
 		return err;

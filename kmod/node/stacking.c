@@ -19,7 +19,7 @@
  * sleep. For a local or remote export, the target makes this check.
  */
 int dstb_stacking_check(const struct dstb_node_set *set, struct block_device *bdev,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	struct dst_wire_hello *hello __free(kfree) = NULL;
 	char name[DSTB_VOLUME_NAME_LEN];
@@ -32,7 +32,7 @@ int dstb_stacking_check(const struct dstb_node_set *set, struct block_device *bd
 	set->client.fill_stacking(&set->client, hello);
 	if (!dstb_stacking_loops(bdev, hello, name, sizeof(name)))
 		return 0;
-	return dstb_error(extack, -ELOOP,
+	return dstb_error(errmsg, -ELOOP,
 			  "the disk is stacked on volume '%s', which would then contain itself (a cycle)",
 			  name);
 }

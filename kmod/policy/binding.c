@@ -166,7 +166,7 @@ static void unbind(struct dstb_binding *binding, enum dstb_exit_reason reason)
  * @binding:	zeroed, except for owner_ops, votes and volume
  * @draft:	the policy, its parameters, and the inputs of layout(); is copied
  * @required:	fail without the policy. Otherwise it is lost until one of that name accepts
- * @extack:	gets the error message; may be NULL
+ * @errmsg:	gets the error message; may be NULL
  *
  * Calls layout() and init(). Call dstb_binding_exit() after an error, too.
  *
@@ -174,7 +174,7 @@ static void unbind(struct dstb_binding *binding, enum dstb_exit_reason reason)
  * Return: 0 or -ENOMEM. With @required also the errors of dstb_draft_lay_out(), or that of init().
  */
 int dstb_binding_init(struct dstb_binding *binding, const struct dstb_draft *draft, bool required,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	struct dstb_policy_use use;
 	bool found;
@@ -189,10 +189,10 @@ int dstb_binding_init(struct dstb_binding *binding, const struct dstb_draft *dra
 	found = dstb_policy_use(draft->policy, &use);
 	mutex_unlock(&dstb_policy_lock);
 	if (!found)
-		return required ? dstb_draft_missing(draft, extack) : 0;
+		return required ? dstb_draft_missing(draft, errmsg) : 0;
 	err = offer(binding, &use);
 	if (err && required)
-		dstb_set_error_msg(extack, "%s", binding->refusal);
+		dstb_set_error_msg(errmsg, "%s", binding->refusal);
 	dstb_policy_unuse(&use);
 	return required ? err : 0;
 }
@@ -201,13 +201,13 @@ int dstb_binding_init(struct dstb_binding *binding, const struct dstb_draft *dra
  * dstb_binding_switch() - make a draft the layout of a volume
  * @binding:	the binding, for which no callback runs meanwhile
  * @draft:	after dstb_draft_lay_out(). It may name another policy
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, may sleep. Takes dstb_policy_lock.
  * Return: 0, -ENOPKG, or the error of init(). After an error nothing has changed.
  */
 int dstb_binding_switch(struct dstb_binding *binding, const struct dstb_draft *draft,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	struct dstb_policy_use use;
 	char why[DSTB_REASON_LEN];
@@ -219,12 +219,12 @@ int dstb_binding_switch(struct dstb_binding *binding, const struct dstb_draft *d
 	if (same)
 		set_draft(binding, draft);
 	mutex_unlock(&dstb_policy_lock);
-	err = same ? 0 : dstb_draft_use(draft, &use, extack);
+	err = same ? 0 : dstb_draft_use(draft, &use, errmsg);
 	if (same || err)
 		return err;
 	err = call_init(binding, &draft->layout, use.policy->ops, why);
 	if (err) {
-		dstb_set_error_msg(extack, "%s", why);
+		dstb_set_error_msg(errmsg, "%s", why);
 	} else {
 		unbind(binding, DSTB_EXIT_REPLACED);
 		attach(binding, draft, &use);

@@ -30,19 +30,19 @@ struct dstb_draft *dstb_draft_of(const struct dstb_binding *binding)
 }
 
 /* Reports that the policy of @draft is not loaded. */
-int dstb_draft_missing(const struct dstb_draft *draft, struct netlink_ext_ack *extack)
+int dstb_draft_missing(const struct dstb_draft *draft, struct dstb_errmsg *errmsg)
 {
-	return dstb_error(extack, -ENOPKG,
+	return dstb_error(errmsg, -ENOPKG,
 			  "policy '%s' is not loaded [no-policy]",
 			  draft->policy);
 }
 
 /* Keeps the policy of @draft until dstb_policy_unuse(). Returns 0 or -ENOPKG. Sleeps. */
 int dstb_draft_use(const struct dstb_draft *draft, struct dstb_policy_use *use,
-		   struct netlink_ext_ack *extack)
+		   struct dstb_errmsg *errmsg)
 {
 	guard(mutex)(&dstb_policy_lock);
-	return dstb_policy_use(draft->policy, use) ? 0 : dstb_draft_missing(draft, extack);
+	return dstb_policy_use(draft->policy, use) ? 0 : dstb_draft_missing(draft, errmsg);
 }
 
 static int check_stripes(const struct dstb_layout *layout, const struct dstb_layout_args *args,
@@ -135,23 +135,23 @@ int dstb_draft_ask_layout(struct dstb_draft *draft, const struct dstb_policy_ops
 /**
  * dstb_draft_lay_out() - ask the policy of a draft for its layout
  * @draft:	has the policy, its parameters, the nodes, and the inputs of layout(). Gets the rest
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, may sleep. Takes dstb_policy_lock.
  * Return: 0; -ENOPKG if the policy is not loaded; -EINVAL for a refusal or a wrong answer; or the
  * error of layout().
  */
-int dstb_draft_lay_out(struct dstb_draft *draft, struct netlink_ext_ack *extack)
+int dstb_draft_lay_out(struct dstb_draft *draft, struct dstb_errmsg *errmsg)
 {
 	struct dstb_policy_use use;
 	char why[DSTB_REASON_LEN];
-	int err = dstb_draft_use(draft, &use, extack);
+	int err = dstb_draft_use(draft, &use, errmsg);
 
 	if (err)
 		return err;
 	err = dstb_draft_ask_layout(draft, use.policy->ops, why);
 	dstb_policy_unuse(&use);
-	return err ? dstb_error(extack, err, "%s", why) : 0;
+	return err ? dstb_error(errmsg, err, "%s", why) : 0;
 }
 
 static bool has(const u32 *nodes, u32 nr, u32 node)

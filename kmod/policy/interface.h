@@ -21,7 +21,7 @@
 struct bpf_link;
 struct dstb_binding;
 struct dstb_policy;
-struct netlink_ext_ack;
+struct dstb_errmsg;
 
 #define DSTB_MAX_PARAMS		16
 
@@ -154,9 +154,9 @@ static inline bool dstb_binding_lost(const struct dstb_binding *binding)
 
 /* binding.c */
 int dstb_binding_init(struct dstb_binding *binding, const struct dstb_draft *draft, bool required,
-		      struct netlink_ext_ack *extack);
+		      struct dstb_errmsg *errmsg);
 int dstb_binding_switch(struct dstb_binding *binding, const struct dstb_draft *draft,
-			struct netlink_ext_ack *extack);
+			struct dstb_errmsg *errmsg);
 void dstb_binding_exit(struct dstb_binding *binding, enum dstb_exit_reason reason);
 
 /* default.c */
@@ -164,7 +164,7 @@ u32 dstb_default_pick_read(const struct dstb_pick_leg *legs, u32 nr_legs);
 
 /* draft.c */
 struct dstb_draft *dstb_draft_of(const struct dstb_binding *binding);
-int dstb_draft_lay_out(struct dstb_draft *draft, struct netlink_ext_ack *extack);
+int dstb_draft_lay_out(struct dstb_draft *draft, struct dstb_errmsg *errmsg);
 
 /* pick.c */
 u32 dstb_pick_read(struct dstb_binding *binding, u64 sector, u32 nr_sectors,

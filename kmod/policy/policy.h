@@ -114,9 +114,9 @@ void dstb_default_layout(struct dstb_layout_args *args, struct dstb_draft *draft
 int dstb_default_place(const struct dstb_draft *draft, struct dstb_place_ctx *ctx);
 
 /* draft.c */
-int dstb_draft_missing(const struct dstb_draft *draft, struct netlink_ext_ack *extack);
+int dstb_draft_missing(const struct dstb_draft *draft, struct dstb_errmsg *errmsg);
 int dstb_draft_use(const struct dstb_draft *draft, struct dstb_policy_use *use,
-		   struct netlink_ext_ack *extack);
+		   struct dstb_errmsg *errmsg);
 int dstb_draft_ask_layout(struct dstb_draft *draft, const struct dstb_policy_ops *ops, char *why);
 int dstb_draft_ask_place(struct dstb_draft *draft, const struct dstb_policy_ops *ops,
 			 struct dstb_place_ctx *ctx, const char **wrong);

@@ -15,15 +15,15 @@
 #include "net/location.h"
 
 struct net;
-struct netlink_ext_ack;
+struct dstb_errmsg;
 struct dstb_export;
 
 /* An export with this path has no disk. It only offers the shared volume of the same name. */
 #define DSTB_NO_DISK	"none"
 
 int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
-		    struct netlink_ext_ack *extack);
-int dstb_export_remove(struct net *net, const char *name, struct netlink_ext_ack *extack);
+		    struct dstb_errmsg *errmsg);
+int dstb_export_remove(struct net *net, const char *name, struct dstb_errmsg *errmsg);
 struct dstb_export *dstb_export_get(struct net *net, const char *name);
 struct dstb_export *dstb_export_next(struct net *net, u64 serial);
 u32 dstb_export_generation(void);
@@ -31,7 +31,7 @@ void dstb_export_put(struct dstb_export *exp);
 
 /* export_access.c */
 int dstb_export_set_access(struct net *net, const char *name, struct dstb_access *access,
-			   bool force, struct netlink_ext_ack *extack);
+			   bool force, struct dstb_errmsg *errmsg);
 
 /**
  * struct dstb_forward - a shared volume that takes the requests of its standbys through an export
@@ -67,15 +67,15 @@ void dstb_export_locate(struct net *net, const char *name, const struct in6_addr
 			struct dst_disk_location *at);
 
 /* export_suspend.c */
-int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ack *extack);
-int dstb_export_resume(struct net *net, const char *name, struct netlink_ext_ack *extack);
+int dstb_export_suspend(struct net *net, const char *name, struct dstb_errmsg *errmsg);
+int dstb_export_resume(struct net *net, const char *name, struct dstb_errmsg *errmsg);
 
 /* export_local.c: volumes of this kernel that use an export without a socket */
 struct dstb_local_session;
 struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, const char *name,
 					      u32 role, u8 flags,
 					      void (*leave)(void *arg, u32 status, const char *why),
-					      void *arg, struct netlink_ext_ack *extack);
+					      void *arg, struct dstb_errmsg *errmsg);
 void dstb_export_leave(struct dstb_local_session *ls, u16 flags);
 void dstb_export_detach(struct dstb_local_session *ls);
 u64 dstb_export_instance_of(struct net *net, const char *name);

@@ -11,7 +11,7 @@
  * @name:	name of the export
  * @access:	at least one rule. Its member tls is set to that of the export
  * @force:	end the sessions that the new list does not allow
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Commands that such a session has at the device may complete after this has returned.
  *
@@ -19,24 +19,24 @@
  * Return: 0, -ENOENT, -EINVAL, or -EBUSY without @force. After an error nothing has changed.
  */
 int dstb_export_set_access(struct net *net, const char *name, struct dstb_access *access,
-			   bool force, struct netlink_ext_ack *extack)
+			   bool force, struct dstb_errmsg *errmsg)
 {
 	struct dstb_grant *barred;
 	struct dstb_export *exp;
 	const char *state, *why;
 
 	guard(mutex)(&dstb_target_lock);
-	exp = dstb_export_require(net, name, extack);
+	exp = dstb_export_require(net, name, errmsg);
 	if (!exp)
 		return -ENOENT;
 	access->tls = exp->arb.config.access.tls;
 	why = dstb_access_check(access);
 	if (why)
-		return dstb_error(extack, -EINVAL, "%s", why);
+		return dstb_error(errmsg, -EINVAL, "%s", why);
 	/* A typing error in an address must not take a disk away from a volume. */
 	barred = force ? NULL : dstb_arbiter_find_barred(&exp->arb, access);
 	if (barred)
-		return dstb_error(extack, -EBUSY,
+		return dstb_error(errmsg, -EBUSY,
 				  "volume '%s' at %s uses the export, and the new allow-list does not let it [bars-user]",
 				  barred->volume,
 				  container_of(barred, struct dstb_tsession, grant)->address);

@@ -22,15 +22,15 @@ static void claim_kick(struct dstb_claim *claim)
 	complete(&container_of(claim, struct dstb_local_session, claim)->kicked);
 }
 
-static int report_missing(const char *name, struct netlink_ext_ack *extack)
+static int report_missing(const char *name, struct dstb_errmsg *errmsg)
 {
-	return dstb_error(extack, -ENOENT, "no export named '%s' here", name);
+	return dstb_error(errmsg, -ENOENT, "no export named '%s' here", name);
 }
 
 /* Drops dstb_target_lock while it waits, so the caller holds a reference on the export. */
 static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 			const struct dstb_client *client, const struct dst_wire_hello *hello,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	unsigned long end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
 	char text[DST_WIRE_TEXT];
@@ -42,10 +42,10 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 		if (!status)
 			return 0;
 		if (status != DSTB_CLAIM_WAIT)
-			return dstb_error(extack, dstb_wire_errno(status), "%s", text);
+			return dstb_error(errmsg, dstb_wire_errno(status), "%s", text);
 		/* A remote initiator waits just as long. The other nodes may be enough. */
 		if (time_after(jiffies, end))
-			return dstb_error(extack, -ETIMEDOUT,
+			return dstb_error(errmsg, -ETIMEDOUT,
 					  "export '%s' is busy: its disk has not finished the requests of an earlier session",
 					  exp->arb.config.name);
 		mutex_unlock(&dstb_target_lock);
@@ -59,17 +59,17 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 		/* No kick is lost: under the lock, the next decision covers all kicks so far. */
 		reinit_completion(&ls->kicked);
 	}
-	return report_missing(exp->arb.config.name, extack);
+	return report_missing(exp->arb.config.name, errmsg);
 }
 
 static int attach(struct dstb_local_session *ls, struct dstb_export *exp,
 		  const struct dstb_client *client, const struct dst_wire_hello *hello,
-		  struct netlink_ext_ack *extack)
+		  struct dstb_errmsg *errmsg)
 {
 	int err;
 
 	guard(mutex)(&dstb_target_lock);
-	err = wait_granted(ls, exp, client, hello, extack);
+	err = wait_granted(ls, exp, client, hello, errmsg);
 	if (!err) {
 		dstb_tsession_init(&ls->sess, exp, &ls->claim, hello);
 		ls->sess.local = ls;
@@ -101,7 +101,7 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_client *clien
  * @flags:	one of DST_WIRE_HELLO_*, or 0
  * @leave:	asks the volume to stop its I/O, wait for it, and detach
  * @arg:	for @leave
- * @extack:	gets the error message, or NULL
+ * @errmsg:	gets the error message, or NULL
  *
  * Waits, with no lock held, until the device has completed the requests of the replaced sessions.
  *
@@ -121,7 +121,7 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_client *clien
 struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, const char *name,
 					      u32 role, u8 flags,
 					      void (*leave)(void *arg, u32 status, const char *why),
-					      void *arg, struct netlink_ext_ack *extack)
+					      void *arg, struct dstb_errmsg *errmsg)
 {
 	struct dstb_local_session *ls __free(kfree) = kzalloc(sizeof(*ls), GFP_KERNEL);
 	struct dst_wire_hello *hello __free(kfree) = kzalloc(sizeof(*hello), GFP_KERNEL);
@@ -138,8 +138,8 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, 
 	ls->arg = arg;
 	exp = dstb_export_get(client->net, name);
 	if (!exp)
-		return ERR_PTR(report_missing(name, extack));
-	err = attach(ls, exp, client, hello, extack);
+		return ERR_PTR(report_missing(name, errmsg));
+	err = attach(ls, exp, client, hello, errmsg);
 	if (err) {
 		dstb_export_put(exp);
 		return ERR_PTR(err);

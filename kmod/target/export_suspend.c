@@ -120,7 +120,7 @@ static int flush_device(struct dstb_export *exp)
 	return err;
 }
 
-static int suspend(struct dstb_export *exp, struct netlink_ext_ack *extack)
+static int suspend(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 {
 	const char *name = exp->arb.config.name;
 	int err, flush_err = 0;
@@ -139,15 +139,15 @@ static int suspend(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	}
 	exp->step = DSTB_SUSPEND_NONE;
 	if (exp->removed)
-		return dstb_error(extack, -ENOENT, "export '%s' was removed meanwhile", name);
+		return dstb_error(errmsg, -ENOENT, "export '%s' was removed meanwhile", name);
 	if (!exp->arb.suspended)
-		return dstb_error(extack, -ECANCELED, "export '%s' was resumed meanwhile", name);
+		return dstb_error(errmsg, -ECANCELED, "export '%s' was resumed meanwhile", name);
 	if (err)
-		dstb_set_error_msg(extack,
+		dstb_set_error_msg(errmsg,
 				   "interrupted: export '%s' is suspended, but its device is still busy",
 				   name);
 	if (flush_err)
-		dstb_set_error_msg(extack,
+		dstb_set_error_msg(errmsg,
 				   "export '%s' is suspended, but can't be flushed (error %d)",
 				   name, -flush_err);
 	return err ? -EINTR : flush_err;
@@ -157,38 +157,38 @@ static int suspend(struct dstb_export *exp, struct netlink_ext_ack *extack)
  * dstb_export_suspend() - end all sessions of an export, and refuse new ones until it is resumed
  * @net:	network namespace
  * @name:	name of the export
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps until the device is idle. A signal ends the wait.
  * Return: 0, -ENOENT, -EALREADY, -EBUSY if it is being resumed, -ECANCELED if it was resumed
  * meanwhile. After -EINTR or an error of the flush, the export is suspended nevertheless.
  */
-int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ack *extack)
+int dstb_export_suspend(struct net *net, const char *name, struct dstb_errmsg *errmsg)
 {
 	struct dstb_export *exp;
 	int err;
 
 	guard(mutex)(&dstb_target_lock);
-	exp = dstb_export_require(net, name, extack);
+	exp = dstb_export_require(net, name, errmsg);
 	if (!exp)
 		return -ENOENT;
 	if (exp->arb.suspended)
-		return dstb_error(extack, -EALREADY, "export '%s' is suspended already", name);
+		return dstb_error(errmsg, -EALREADY, "export '%s' is suspended already", name);
 	if (dstb_forward_find(exp, NULL))
-		return dstb_error(extack, -EBUSY,
+		return dstb_error(errmsg, -EBUSY,
 				  "the standbys of a shared volume send their requests to export '%s' [is-entrance]",
 				  name);
 	/* The export was resumed, but the previous suspend command has not noticed it yet. */
 	if (exp->step != DSTB_SUSPEND_NONE)
-		return dstb_error(extack, -EBUSY, "export '%s' is being resumed: try again", name);
+		return dstb_error(errmsg, -EBUSY, "export '%s' is being resumed: try again", name);
 	kref_get(&exp->kref);
-	err = suspend(exp, extack);
+	err = suspend(exp, errmsg);
 	dstb_export_put(exp);
 	return err;
 }
 
 /* Waits for a running flush_device(). Drops the lock while waiting. */
-static int wait_flushed(struct dstb_export *exp, struct netlink_ext_ack *extack)
+static int wait_flushed(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 {
 	int err = 0;
 
@@ -200,18 +200,18 @@ static int wait_flushed(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	}
 	if (!err)
 		return 0;
-	return dstb_error(extack, -EINTR, "interrupted: export '%s' is still being flushed",
+	return dstb_error(errmsg, -EINTR, "interrupted: export '%s' is still being flushed",
 			  exp->arb.config.name);
 }
 
-static int resume(struct dstb_export *exp, struct netlink_ext_ack *extack)
+static int resume(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 {
 	const char *name = exp->arb.config.name;
 
 	if (exp->removed)
-		return dstb_error(extack, -ENOENT, "export '%s' was removed meanwhile", name);
+		return dstb_error(errmsg, -ENOENT, "export '%s' was removed meanwhile", name);
 	if (!exp->arb.suspended)
-		return dstb_error(extack, -EALREADY, "export '%s' is not suspended", name);
+		return dstb_error(errmsg, -EALREADY, "export '%s' is not suspended", name);
 	exp->arb.suspended = false;
 	/* A new instance number tells the initiators that cached writes may be lost. */
 	if (exp->unflushed)
@@ -225,22 +225,22 @@ static int resume(struct dstb_export *exp, struct netlink_ext_ack *extack)
  * dstb_export_resume() - accept sessions again
  * @net:	network namespace
  * @name:	name of the export
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps while the device is being flushed.
  * Return: 0, -ENOENT, -EALREADY, or -EINTR.
  */
-int dstb_export_resume(struct net *net, const char *name, struct netlink_ext_ack *extack)
+int dstb_export_resume(struct net *net, const char *name, struct dstb_errmsg *errmsg)
 {
 	struct dstb_export *exp;
 	int err;
 
 	guard(mutex)(&dstb_target_lock);
-	exp = dstb_export_require(net, name, extack);
+	exp = dstb_export_require(net, name, errmsg);
 	if (!exp)
 		return -ENOENT;
 	kref_get(&exp->kref);
-	err = wait_flushed(exp, extack) ?: resume(exp, extack);
+	err = wait_flushed(exp, errmsg) ?: resume(exp, errmsg);
 	dstb_export_put(exp);
 	return err;
 }

@@ -4,7 +4,6 @@
  */
 #include <linux/blkdev.h>
 #include <linux/module.h>
-#include <linux/netlink.h>
 #include <linux/slab.h>
 #include <net/net_namespace.h>
 
@@ -18,7 +17,7 @@ static u32 generation = 1; /* incremented when an export is added or removed */
 
 /* ---- the device ---- */
 
-static int open_device(struct dstb_export *exp, struct netlink_ext_ack *extack)
+static int open_device(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_export_config *cfg = &exp->arb.config;
 	blk_mode_t mode = BLK_OPEN_READ | (cfg->read_only ? 0 : BLK_OPEN_WRITE);
@@ -34,31 +33,31 @@ static int open_device(struct dstb_export *exp, struct netlink_ext_ack *extack)
 		int err = PTR_ERR(file);
 
 		if (err == -EBUSY)
-			dstb_set_error_msg(extack,
+			dstb_set_error_msg(errmsg,
 					   "%s is busy [disk-busy]",
 					   cfg->path);
 		else if (err == -EACCES || err == -EROFS)
-			dstb_set_error_msg(extack, "%s is read-only [disk-read-only]",
+			dstb_set_error_msg(errmsg, "%s is read-only [disk-read-only]",
 					   cfg->path);
 		else if (err == -ENOTBLK)
-			dstb_set_error_msg(extack,
+			dstb_set_error_msg(errmsg,
 					   "%s is not a block device. dst-serve can export a file",
 					   cfg->path);
 		else
-			dstb_set_error_msg(extack, "can't open %s (error %d)", cfg->path, -err);
+			dstb_set_error_msg(errmsg, "can't open %s (error %d)", cfg->path, -err);
 		return err;
 	}
 	exp->bdev_file = file;
 	exp->bdev = file_bdev(file);
 	if (bdev_is_zoned(exp->bdev))
-		return dstb_error(extack, -EOPNOTSUPP,
+		return dstb_error(errmsg, -EOPNOTSUPP,
 				  "%s is a zoned device, which can't be exported", cfg->path);
 	if (bdev_logical_block_size(exp->bdev) > DST_WIRE_UNIT)
-		return dstb_error(extack, -EOPNOTSUPP,
+		return dstb_error(errmsg, -EOPNOTSUPP,
 				  "%s has blocks of %u bytes, at most %u can be exported",
 				  cfg->path, bdev_logical_block_size(exp->bdev), DST_WIRE_UNIT);
 	if (!bdev_nr_sectors(exp->bdev))
-		return dstb_error(extack, -ENODEV, "%s has size 0", cfg->path);
+		return dstb_error(errmsg, -ENODEV, "%s has size 0", cfg->path);
 	return 0;
 }
 
@@ -270,12 +269,12 @@ static void export_close(struct dstb_export *exp)
 }
 
 /* This and export_listen() run without dstb_target_lock: a hung device may block for minutes. */
-static int export_open(struct dstb_export *exp, struct netlink_ext_ack *extack)
+static int export_open(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 {
 	int err;
 
 	if (strcmp(exp->arb.config.path, DSTB_NO_DISK)) {
-		err = open_device(exp, extack);
+		err = open_device(exp, errmsg);
 		if (err)
 			return err;
 		read_limits(exp);
@@ -291,13 +290,13 @@ static int export_open(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	return exp->wq && exp->close_wq ? 0 : -ENOMEM;
 }
 
-static int export_listen(struct dstb_export *exp, struct netlink_ext_ack *extack)
+static int export_listen(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 {
 	u32 i;
 
 	for (i = 0; i < exp->arb.config.nr_listen; i++) {
 		struct dstb_listener *listener =
-			dstb_listener_get(exp->net, &exp->arb.config.listen[i], extack);
+			dstb_listener_get(exp->net, &exp->arb.config.listen[i], errmsg);
 
 		if (IS_ERR(listener))
 			return PTR_ERR(listener);
@@ -307,9 +306,9 @@ static int export_listen(struct dstb_export *exp, struct netlink_ext_ack *extack
 }
 
 static int check_listen(const struct dstb_addr *addr, const struct dstb_access *access,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
-	int err = dstb_addr_check(addr, extack);
+	int err = dstb_addr_check(addr, errmsg);
 	char text[DSTB_ADDR_TEXT];
 	const char *why;
 
@@ -318,19 +317,19 @@ static int check_listen(const struct dstb_addr *addr, const struct dstb_access *
 	why = dstb_check_listen(addr, access);
 	if (!why)
 		return 0;
-	return dstb_error(extack, -EINVAL, "%s: %s", dstb_addr_text(addr, text, sizeof(text)), why);
+	return dstb_error(errmsg, -EINVAL, "%s: %s", dstb_addr_text(addr, text, sizeof(text)), why);
 }
 
 /* Lists the export, but keeps it invisible and closed to initiators until it is complete. */
-static int reserve_name(struct dstb_export *exp, struct netlink_ext_ack *extack)
+static int reserve_name(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 {
 	guard(mutex)(&dstb_target_lock);
 	if (dstb_export_lookup(exp->net, exp->arb.config.name))
-		return dstb_error(extack, -EEXIST, "export name '%s' is taken",
+		return dstb_error(errmsg, -EEXIST, "export name '%s' is taken",
 				  exp->arb.config.name);
 	/* The netlink handler holds no reference, so the module may be unloading. */
 	if (!try_module_get(THIS_MODULE))
-		return dstb_error(extack, -ENODEV, "the module is being unloaded");
+		return dstb_error(errmsg, -ENODEV, "the module is being unloaded");
 	exp->removed = true;
 	exp->serial = ++last_serial;
 	list_add_tail(&exp->list, &dstb_exports);
@@ -341,20 +340,20 @@ static int reserve_name(struct dstb_export *exp, struct netlink_ext_ack *extack)
  * dstb_export_add() - export a block device
  * @net:	network namespace of the export and its sockets
  * @cfg:	the settings, which are copied
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
 int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
-		    struct netlink_ext_ack *extack)
+		    struct dstb_errmsg *errmsg)
 {
 	struct dstb_export *exp;
 	int err;
 	u32 i;
 
 	for (i = 0; i < cfg->nr_listen; i++) {
-		err = check_listen(&cfg->listen[i], &cfg->access, extack);
+		err = check_listen(&cfg->listen[i], &cfg->access, errmsg);
 		if (err)
 			return err;
 	}
@@ -368,12 +367,12 @@ int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 	init_waitqueue_head(&exp->gone);
 	INIT_WORK(&exp->finish_work, finish_work_fn);
 
-	err = reserve_name(exp, extack);
+	err = reserve_name(exp, errmsg);
 	if (err) {
 		kfree(exp);
 		return err;
 	}
-	err = export_open(exp, extack) ?: export_listen(exp, extack);
+	err = export_open(exp, errmsg) ?: export_listen(exp, errmsg);
 	guard(mutex)(&dstb_target_lock);
 	if (err) {
 		export_close(exp);
@@ -402,17 +401,17 @@ static void remove_fn(void *arg)
  * dstb_export_remove() - end the sessions of an export, wait for its device, and remove it
  * @net:	network namespace
  * @name:	name of the export
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps until the device is idle. A fatal signal ends the wait, not the removal.
  * Return: 0, -ENOENT, or -EINTR.
  */
-int dstb_export_remove(struct net *net, const char *name, struct netlink_ext_ack *extack)
+int dstb_export_remove(struct net *net, const char *name, struct dstb_errmsg *errmsg)
 {
 	struct dstb_export *exp;
 
 	mutex_lock(&dstb_target_lock);
-	exp = dstb_export_require(net, name, extack);
+	exp = dstb_export_require(net, name, errmsg);
 	if (exp) {
 		exp->removed = true; /* excludes a second removal */
 		kref_get(&exp->kref);

@@ -74,7 +74,7 @@ static void accept_work_fn(struct work_struct *work)
 	memalloc_noio_restore(noio);
 }
 
-static int listener_open(struct dstb_listener *listener, struct netlink_ext_ack *extack)
+static int listener_open(struct dstb_listener *listener, struct dstb_errmsg *errmsg)
 {
 	char text[DSTB_ADDR_TEXT];
 	struct sock *sk;
@@ -82,7 +82,7 @@ static int listener_open(struct dstb_listener *listener, struct netlink_ext_ack 
 
 	err = dstb_transport_listen(listener->net, &listener->addr, &listener->sock);
 	if (err)
-		return dstb_error(extack, err, "can't listen on %s: %s (error %d)",
+		return dstb_error(errmsg, err, "can't listen on %s: %s (error %d)",
 				  dstb_addr_text(&listener->addr, text, sizeof(text)),
 				  err == -EADDRINUSE	? "the address is in use" :
 				  err == -EADDRNOTAVAIL ? "not an address of this machine" :
@@ -126,7 +126,7 @@ static void log_denial(struct dstb_port *port, const char *denial)
 }
 
 static struct dstb_listener *make(struct net *net, const struct dstb_addr *addr,
-				  struct netlink_ext_ack *extack)
+				  struct dstb_errmsg *errmsg)
 {
 	struct dstb_listener *listener = kzalloc(sizeof(*listener), GFP_KERNEL);
 	int err;
@@ -143,7 +143,7 @@ static struct dstb_listener *make(struct net *net, const struct dstb_addr *addr,
 	listener->port.log = log_denial;
 	init_waitqueue_head(&listener->gone);
 	ratelimit_state_init(&listener->log, 600 * HZ, LOG_LINES);
-	err = listener_open(listener, extack);
+	err = listener_open(listener, errmsg);
 	if (err) {
 		kfree(listener);
 		return ERR_PTR(err);
@@ -158,7 +158,7 @@ static struct dstb_listener *make(struct net *net, const struct dstb_addr *addr,
  * Call it without dstb_target_lock: binding a UNIX socket waits for its file system.
  */
 struct dstb_listener *dstb_listener_get(struct net *net, const struct dstb_addr *addr,
-					struct netlink_ext_ack *extack)
+					struct dstb_errmsg *errmsg)
 {
 	struct dstb_listener *listener;
 	bool closing;
@@ -170,7 +170,7 @@ struct dstb_listener *dstb_listener_get(struct net *net, const struct dstb_addr 
 			return ERR_PTR(-EINTR);
 		listener = find(net, addr, &closing);
 		if (!listener && !closing)
-			listener = make(net, addr, extack);
+			listener = make(net, addr, errmsg);
 		mutex_unlock(&open_lock);
 		if (closing &&
 		    wait_event_killable(listener_closed, atomic_read(&nr_closed) != seen))

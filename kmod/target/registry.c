@@ -31,13 +31,13 @@ struct dstb_export *dstb_export_lookup(struct net *net, const char *name)
 
 /* Finds the export that a command names. Sets the error message if it is missing or removed. */
 struct dstb_export *dstb_export_require(struct net *net, const char *name,
-					struct netlink_ext_ack *extack)
+					struct dstb_errmsg *errmsg)
 {
 	struct dstb_export *exp = dstb_export_lookup(net, name);
 
 	if (exp && !exp->removed)
 		return exp;
-	dstb_set_error_msg(extack, "no export named '%s'", name);
+	dstb_set_error_msg(errmsg, "no export named '%s'", name);
 	return NULL;
 }
 

@@ -224,7 +224,7 @@ struct dstb_forward *dstb_forward_find(const struct dstb_export *exp, const u8 *
 
 /* listener.c */
 struct dstb_listener *dstb_listener_get(struct net *net, const struct dstb_addr *addr,
-					struct netlink_ext_ack *extack);
+					struct dstb_errmsg *errmsg);
 void dstb_listener_put(struct dstb_listener *listener);
 
 /* notify.c */
@@ -236,7 +236,7 @@ void dstb_tsession_end(struct dstb_grant *grant, u32 status, const char *why);
 /* registry.c */
 struct dstb_export *dstb_export_lookup(struct net *net, const char *name);
 struct dstb_export *dstb_export_require(struct net *net, const char *name,
-					struct netlink_ext_ack *extack);
+					struct dstb_errmsg *errmsg);
 struct dstb_arbiter *dstb_export_next_at(const struct dstb_port *port, struct dstb_arbiter *arb);
 
 /* session.c */

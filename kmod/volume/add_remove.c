@@ -15,7 +15,6 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
-#include <linux/netlink.h>
 #include <linux/rcupdate.h>
 #include <linux/slab.h>
 
@@ -39,7 +38,7 @@ static int add_limits(struct dstb_change *c)
 
 	if (!err)
 		return 0;
-	return dstb_error(c->extack, err,
+	return dstb_error(c->errmsg, err,
 			  "the queue limits of the new disk don't fit the volume (error %d)", -err);
 }
 
@@ -51,13 +50,13 @@ static void restore_limits(struct dstb_change *c)
 
 static int inspect_disk(struct dstb_change *c, bool overwrite)
 {
-	int err = dstb_check_new_disk(c->joins, overwrite, c->extack);
+	int err = dstb_check_new_disk(c->joins, overwrite, c->errmsg);
 
 	if (err || dstb_node_is_inspected(c->joins))
 		return err;
 	err = dstb_super_test_write(c->joins);
 	if (err)
-		dstb_set_error_msg(c->extack, "the new disk can't be written (error %d)", -err);
+		dstb_set_error_msg(c->errmsg, "the new disk can't be written (error %d)", -err);
 	return err;
 }
 
@@ -92,7 +91,7 @@ static int set_data_size(struct dstb_change *c)
 	if (c->joins->config.witness ? size >= dstb_node_min_size(c->joins) :
 				       c->joins->data_sectors >> set->map.geo.shift)
 		return 0;
-	return dstb_error(c->extack, -ENOSPC,
+	return dstb_error(c->errmsg, -ENOSPC,
 			  "the new disk is too small: it has no room for the metadata of this volume%s",
 			  c->joins->config.witness ? "" : " and one extent");
 }
@@ -126,17 +125,17 @@ static int attach_node(struct dstb_change *c, bool overwrite)
 	struct dstb_node *node = c->joins;
 	int err;
 
-	err = dstb_node_open(node, writes ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT, c->extack) ?:
+	err = dstb_node_open(node, writes ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT, c->errmsg) ?:
 	      set_data_size(c);
 	if (!err && !node->config.witness)
-		err = dstb_limits_check_node(c->vol, node, c->extack) ?: draft_addition(c);
+		err = dstb_limits_check_node(c->vol, node, c->errmsg) ?: draft_addition(c);
 	if (c->effect->dry_run)
-		return err ?: dstb_check_new_disk(node, overwrite, c->extack);
+		return err ?: dstb_check_new_disk(node, overwrite, c->errmsg);
 	if (!err && !node->config.witness)
 		dstb_limits_shorten(c->vol, node);
 	if (!err && dstb_node_is_inspected(node))
 		err = inspect_disk(c, overwrite) ?:
-		      dstb_node_reopen(node, DSTB_OPEN_IF_FREE, c->extack);
+		      dstb_node_reopen(node, DSTB_OPEN_IF_FREE, c->errmsg);
 	if (!err)
 		err = inspect_disk(c, overwrite) ?: dstb_change_commit(c);
 	if (err)
@@ -156,7 +155,7 @@ static int join(struct dstb_change *c, bool overwrite)
 	/* The larger table may have no quorum without a node that has just died. */
 	dstb_heartbeat_all(&c->vol->set);
 	err = dstb_change_check(c) ?:
-	      dstb_check_location(c->vol, NULL, &c->joins->config, c->extack) ?:
+	      dstb_check_location(c->vol, NULL, &c->joins->config, c->errmsg) ?:
 	      attach_node(c, overwrite);
 	dstb_relayout_end(c);
 	if (c->made)
@@ -169,7 +168,7 @@ static int join(struct dstb_change *c, bool overwrite)
 /* Nodes with data come before witnesses. The successor of @old comes right after that. */
 static int add_node(struct dstb_volume *vol, const struct dstb_node_config *cfg,
 		    struct dstb_node *old, bool overwrite, struct dstb_effect *effect,
-		    struct netlink_ext_ack *extack)
+		    struct dstb_errmsg *errmsg)
 {
 	struct addition *add __free(kfree) = kzalloc(sizeof(*add), GFP_KERNEL);
 	u32 end = cfg->witness ? vol->set.nr_nodes : vol->set.nr_data;
@@ -179,7 +178,7 @@ static int add_node(struct dstb_volume *vol, const struct dstb_node_config *cfg,
 	if (!node)
 		return -ENOMEM;
 	node->number = old ? old->number : dstb_table_free_number(vol);
-	dstb_change_begin(&add->change, vol, effect, extack);
+	dstb_change_begin(&add->change, vol, effect, errmsg);
 	add->change.joins = node;
 	add->change.predecessor = old;
 	return dstb_change_end(&add->change, join(&add->change, overwrite));
@@ -192,21 +191,21 @@ static int add_node(struct dstb_volume *vol, const struct dstb_node_config *cfg,
  * @overwrite:	accept a disk that is not blank
  * @number:	gets the number of the node
  * @effect:	of the command
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 if the node is a member; its resync or a pass starts. After an error nothing changed,
  * except with -EINPROGRESS.
  */
 int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, bool overwrite,
-		  u32 *number, struct dstb_effect *effect, struct netlink_ext_ack *extack)
+		  u32 *number, struct dstb_effect *effect, struct dstb_errmsg *errmsg)
 {
-	int err = dstb_volume_lock(vol, extack);
+	int err = dstb_volume_lock(vol, errmsg);
 
 	if (err)
 		return err;
 	*number = dstb_table_free_number(vol);
-	err = add_node(vol, cfg, NULL, overwrite, effect, extack);
+	err = add_node(vol, cfg, NULL, overwrite, effect, errmsg);
 	mutex_unlock(&vol->control_lock);
 	return err;
 }
@@ -217,7 +216,7 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
  */
 int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config *cfg,
 			    bool overwrite, struct dstb_effect *effect,
-			    struct netlink_ext_ack *extack)
+			    struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_config *new __free(kfree) = kmemdup(cfg, sizeof(*cfg), GFP_KERNEL);
 	struct dstb_volume *vol = dstb_volume_of(&old->set->client);
@@ -225,10 +224,10 @@ int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config
 	if (!new)
 		return -ENOMEM;
 	if (old->config.leaving)
-		return dstb_error(extack, -EALREADY, "node %u is leaving already", old->number);
+		return dstb_error(errmsg, -EALREADY, "node %u is leaving already", old->number);
 	new->weight = old->config.weight;
 	new->zone = old->config.zone;
-	return add_node(vol, new, old, overwrite, effect, extack);
+	return add_node(vol, new, old, overwrite, effect, errmsg);
 }
 
 /* ---- removing ---- */
@@ -262,7 +261,7 @@ static int erase_super(struct dstb_change *c)
 /* Erases the superblock of a node that has left the table, and frees the node. */
 static void release_node(struct dstb_change *c)
 {
-	struct netlink_ext_ack ignored = {};
+	struct dstb_errmsg ignored = {};
 	struct dstb_node *node = c->leaves;
 	int err;
 
@@ -354,7 +353,7 @@ static int check_none_leaving(const struct dstb_change *c)
 		return 0;
 	for (i = 0; i < c->vol->set.nr_data && !c->leaves->config.leaving; i++)
 		if (c->vol->set.nodes[i]->config.leaving)
-			return dstb_error(c->extack, -EBUSY,
+			return dstb_error(c->errmsg, -EBUSY,
 					  "node %u is still leaving [still-leaving:%s]",
 					  c->vol->set.nodes[i]->number, c->vol->set.client.name);
 	return 0;
@@ -381,7 +380,7 @@ static int draft_removal(struct dstb_change *c, bool unread)
 	later = !has_other_holders(&c->vol->set, c->leaves->index, geo.copies) ||
 		must_await_resync(c->leaves, geo.copies);
 	if (!later && !c->effect->discard) {
-		err = dstb_member_check_stake(c->leaves, false, c->extack);
+		err = dstb_member_check_stake(c->leaves, false, c->errmsg);
 		if (err)
 			return err;
 		later = unread || dstb_member_stake(c->leaves, true);
@@ -391,7 +390,7 @@ static int draft_removal(struct dstb_change *c, bool unread)
 	/* Data that was read from an unclean region may exist only on this node (R3). */
 	if (dstb_node_in_sync(c->leaves) && c->vol->set.map.used[c->leaves->index] &&
 	    !bitmap_empty(wi->unclean, wi->nr_regions))
-		return dstb_error(c->extack, -EAGAIN,
+		return dstb_error(c->errmsg, -EAGAIN,
 				  "copies are still being compared [comparing]");
 	dstb_relayout_remove(c, c->leaves->index);
 	return dstb_relayout_ask(c, &geo) ?: dstb_relayout_copy(c, &geo);
@@ -409,7 +408,7 @@ static int remove_node(struct dstb_change *c, bool unread)
 		return dstb_change_commit(c);
 	}
 	dstb_node_remember(c->leaves, &memo);
-	err = dstb_life_retire(c->leaves, c->extack) ?: dstb_change_commit(c);
+	err = dstb_life_retire(c->leaves, c->errmsg) ?: dstb_change_commit(c);
 	if (err) {
 		dstb_node_restore(c->leaves, &memo);
 		return err;
@@ -454,7 +453,7 @@ static bool read_other_copies(struct dstb_change *c)
  * @vol:	the volume
  * @number:	of the node
  * @effect:	of the command
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * If the disk can be reached, its superblock is erased. After a failure the node stays a member.
  * If its extents need other holders, it is only marked as leaving.
@@ -463,15 +462,15 @@ static bool read_other_copies(struct dstb_change *c)
  * Return: 0 or a negative errno.
  */
 int dstb_node_remove(struct dstb_volume *vol, u32 number, struct dstb_effect *effect,
-		     struct netlink_ext_ack *extack)
+		     struct dstb_errmsg *errmsg)
 {
-	int err = dstb_volume_lock(vol, extack);
+	int err = dstb_volume_lock(vol, errmsg);
 	struct dstb_change c;
 
 	if (err)
 		return err;
-	dstb_change_begin(&c, vol, effect, extack);
-	c.leaves = dstb_node_of(vol, number, extack);
+	dstb_change_begin(&c, vol, effect, errmsg);
+	c.leaves = dstb_node_of(vol, number, errmsg);
 	err = PTR_ERR_OR_ZERO(c.leaves) ?: dstb_change_check(&c) ?:
 	      remove_node(&c, !effect->discard && !read_other_copies(&c));
 	err = dstb_change_end(&c, err);
@@ -499,7 +498,7 @@ static struct dstb_node *find_needless(struct dstb_node_set *set)
 /* Removes a leaving node, if it is no longer needed. The caller holds the control_lock. */
 static void remove_needless(struct dstb_volume *vol)
 {
-	struct netlink_ext_ack extack = {};
+	struct dstb_errmsg errmsg = {};
 	struct dstb_effect effect = {};
 	struct dstb_node *node;
 	struct dstb_change c;
@@ -507,12 +506,12 @@ static void remove_needless(struct dstb_volume *vol)
 	node = READ_ONCE(vol->set.client.dead) ? NULL : find_needless(&vol->set);
 	if (!node)
 		return;
-	dstb_change_begin(&c, vol, &effect, &extack);
+	dstb_change_begin(&c, vol, &effect, &errmsg);
 	c.leaves = node;
 	if (!dstb_change_end(&c, remove_node(&c, false)) || c.made)
 		return;
 	dstb_moves_explain(&vol->moves, "node %u can't be removed yet: %s", node->number,
-			   extack._msg ?: "out of memory");
+			   dstb_errmsg_or(&errmsg, "out of memory"));
 	/* The attempt may have caused commits, which must not start the next one at once. */
 	mod_delayed_work(dstb_run_wq, &vol->layout_work, RETRY);
 }

@@ -13,7 +13,6 @@
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include <linux/ctype.h>
-#include <linux/netlink.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
@@ -114,7 +113,7 @@ static bool is_unreachable(int err)
 }
 
 static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
-		    struct netlink_ext_ack *extack)
+		    struct dstb_errmsg *errmsg)
 {
 	struct dstb_candidate *c;
 	u32 i;
@@ -132,9 +131,9 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
 		/* -EBUSY would mean that another machine has the volume, so a takeover helps. */
 		if (c->err == -EBUSY && cfg->nodes[i].path[0])
-			return dstb_error(extack, -ETXTBSY, "%s", c->message);
+			return dstb_error(errmsg, -ETXTBSY, "%s", c->message);
 		if (c->err == -EEXIST || c->err == -ENOMEM)
-			return dstb_error(extack, c->err, "%s", c->message);
+			return dstb_error(errmsg, c->err, "%s", c->message);
 		if (c->err)
 			leave_out(as, c, "%s", c->message);
 		as->left_out[i].unreachable |= is_unreachable(c->err);
@@ -214,7 +213,7 @@ static int discover(struct assembly *as, struct dstb_volume_config *cfg)
 		       -ERESTART : 0;
 }
 
-static int check_same_volume(const struct assembly *as, struct netlink_ext_ack *extack)
+static int check_same_volume(const struct assembly *as, struct dstb_errmsg *errmsg)
 {
 	u32 i, j;
 
@@ -225,11 +224,11 @@ static int check_same_volume(const struct assembly *as, struct netlink_ext_ack *
 			if (!a->valid || !b->valid)
 				continue;
 			if (memcmp(a->super->volume, b->super->volume, sizeof(a->super->volume)))
-				return dstb_error(extack, -EMEDIUMTYPE,
+				return dstb_error(errmsg, -EMEDIUMTYPE,
 						  "nodes %u and %u belong to different volumes with the same name",
 						  j, i);
 			if (a->super->label.id == b->super->label.id)
-				return dstb_error(extack, -EEXIST,
+				return dstb_error(errmsg, -EEXIST,
 						  "nodes %u and %u are the same disk, or one is a clone. Give only one of them",
 						  j, i);
 		}
@@ -237,7 +236,7 @@ static int check_same_volume(const struct assembly *as, struct netlink_ext_ack *
 	return 0;
 }
 
-static int report_no_quorum(const struct assembly *as, struct netlink_ext_ack *extack)
+static int report_no_quorum(const struct assembly *as, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_record *record = &as->best->super->label.record;
 	const char *error = most_useful_error(as);
@@ -247,11 +246,11 @@ static int report_no_quorum(const struct assembly *as, struct netlink_ext_ack *e
 		if (!as->labels[i] ||
 		    dstb_record_find(record, as->labels[i]->id) < record->nr)
 			continue;
-		return dstb_error(extack, -EMEDIUMTYPE,
+		return dstb_error(errmsg, -EMEDIUMTYPE,
 				  "node %u is no longer part of the volume. Assemble without it",
 				  i);
 	}
-	return dstb_error(extack, -EAGAIN, "only %u of %u nodes are available%s%s",
+	return dstb_error(errmsg, -EAGAIN, "only %u of %u nodes are available%s%s",
 			  as->election.votes, record->nr,
 			  error ? "; " : ", and more than half are needed", error ?: "");
 }
@@ -275,7 +274,7 @@ static u32 find_whole_copy(const struct assembly *as)
 }
 
 /* Returns -ESTALE if --degraded is a way out, and -ENODATA if only --rescue may be one. */
-static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *extack)
+static int report_no_copy(const struct assembly *as, struct dstb_errmsg *errmsg)
 {
 	u32 index = as->election.culprit, whole = find_whole_copy(as);
 	u32 number = as->best->super->nodes[index].number;
@@ -294,9 +293,9 @@ static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *ext
 			  "node %u is missing, and no other node has its data. Assemble with that node",
 			  number);
 	if (whole == as->best->super->label.record.nr)
-		return dstb_error(extack, -ENODATA, "%s", missing);
+		return dstb_error(errmsg, -ENODATA, "%s", missing);
 	since = as->best->super->nodes[whole].outdated;
-	return dstb_error(extack, -ESTALE, "%.190s. Node %u is outdated since %ptTs UTC", missing,
+	return dstb_error(errmsg, -ESTALE, "%.190s. Node %u is outdated since %ptTs UTC", missing,
 			  as->best->super->nodes[whole].number, &since);
 }
 
@@ -345,7 +344,7 @@ static int read_map(struct assembly *as, bool owned)
 	return -ERESTART;
 }
 
-static int elect(struct assembly *as, enum dstb_risk risk, struct netlink_ext_ack *extack)
+static int elect(struct assembly *as, enum dstb_risk risk, struct dstb_errmsg *errmsg)
 {
 	enum dstb_outcome outcome = dstb_elect(&as->election, as->labels, as->nr, risk, as->map);
 	const char *error = most_useful_error(as);
@@ -355,23 +354,23 @@ static int elect(struct assembly *as, enum dstb_risk risk, struct netlink_ext_ac
 	case DSTB_ELECTED:
 		/* Another node that was given may have newer data, and be only unreachable. */
 		if (as->election.salvaged && error && risk == DSTB_RISK_RESCUE)
-			return dstb_error(extack, -EHOSTDOWN, "%s", error);
+			return dstb_error(errmsg, -EHOSTDOWN, "%s", error);
 		if (as->election.salvaged && error)
-			return report_no_copy(as, extack);
+			return report_no_copy(as, errmsg);
 		break;
 	case DSTB_NO_LABEL:
 		if (error)
-			dstb_set_error_msg(extack, "no node is available; %s", error);
+			dstb_set_error_msg(errmsg, "no node is available; %s", error);
 		else
-			NL_SET_ERR_MSG(extack, "no node has a superblock of this volume");
+			dstb_set_error_msg(errmsg, "no node has a superblock of this volume");
 		return -ENODEV;
 	case DSTB_NO_QUORUM:
-		return report_no_quorum(as, extack);
+		return report_no_quorum(as, errmsg);
 	case DSTB_SPLIT_BRAIN:
-		return dstb_error(extack, -ENOTUNIQ,
+		return dstb_error(errmsg, -ENOTUNIQ,
 				  "split brain: the nodes were written independently [split-brain]");
 	case DSTB_NO_COPY:
-		return report_no_copy(as, extack);
+		return report_no_copy(as, errmsg);
 	}
 	return 0;
 }
@@ -401,7 +400,7 @@ static u32 guessed_index(const struct dstb_record *record, const unsigned long *
  * learned ones come first. A node that is left over gets the number of members.
  */
 static int assign_indices(struct assembly *as, const struct dstb_volume_config *cfg,
-			  struct netlink_ext_ack *extack)
+			  struct dstb_errmsg *errmsg)
 {
 	const struct dstb_record *record = &as->best->super->label.record;
 	DECLARE_BITMAP(taken, DST_DISK_MAX_NODES + 1) = {};
@@ -429,7 +428,7 @@ static int assign_indices(struct assembly *as, const struct dstb_volume_config *
 	}
 	for (c = as->all; given > record->nr && !cfg->unattended && c < as->all + given; c++)
 		if (!c->valid && c->index == record->nr)
-			return dstb_error(extack, -E2BIG,
+			return dstb_error(errmsg, -E2BIG,
 					  "%u nodes were given, the volume has %u. Node %td shows no superblock of it, and may have been removed. Assemble without that node",
 					  given, record->nr, c - as->all);
 	return 0;
@@ -490,13 +489,13 @@ static int build_table(struct assembly *as)
 
 /* This comes before the nodes are opened for writing, because a session keeps its digests. */
 static int take_settings(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-			 struct netlink_ext_ack *extack)
+			 struct dstb_errmsg *errmsg)
 {
 	struct dstb_settings settings = vol->members.super->settings;
 
 	dstb_settings_merge(&settings, &cfg->settings);
 	dstb_settings_set(&vol->set, &settings);
-	return dstb_volume_check_settings(vol, &settings, extack);
+	return dstb_volume_check_settings(vol, &settings, errmsg);
 }
 
 /* Returns -ERESTART if a disk can't hold its part of the elected volume. */
@@ -535,14 +534,14 @@ static bool has_old_writer(const struct assembly *as, const struct dstb_candidat
 }
 
 static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
-		       struct netlink_ext_ack *extack)
+		       struct dstb_errmsg *errmsg)
 {
 	struct dstb_client *client = &as->vol->set.client;
 	struct dstb_candidate *c;
 	int result = 0;
 
 	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT && !client->failover_ms)
-		return dstb_error(extack, -EPERM, "failover was turned off");
+		return dstb_error(errmsg, -EPERM, "failover was turned off");
 	client->term = dstb_term_above(as->election.promised, client->instance);
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->node && (!c->valid || c->excluded))
@@ -556,9 +555,9 @@ static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
 			return -ERESTART;
 		/* Without --takeover, an assembly yields to a writer that it can see. */
 		if (c->err == -ESTALE || (c->err == -EBUSY && !has_old_writer(as, c)))
-			return dstb_error(extack, -EBUSY, "%s", c->message);
+			return dstb_error(errmsg, -EBUSY, "%s", c->message);
 		if (c->err == -ENOMEM || c->err == -ELOOP)
-			return dstb_error(extack, c->err, "%s", c->message);
+			return dstb_error(errmsg, c->err, "%s", c->message);
 		leave_out(as, c, "%s", c->message);
 		result = -ERESTART;
 	}
@@ -598,7 +597,7 @@ static int leave_out_failed(struct dstb_volume *vol, const struct dstb_volume_co
 }
 
 /* The command succeeds, so its message is a warning. */
-static void report_old_copy(const struct assembly *as, struct netlink_ext_ack *extack)
+static void report_old_copy(const struct assembly *as, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_super *super = as->best->super;
 	time64_t since = super->nodes[super->index].outdated;
@@ -606,11 +605,11 @@ static void report_old_copy(const struct assembly *as, struct netlink_ext_ack *e
 	if (!as->election.alone || !since)
 		return;
 	if (dstb_label_is_whole(&super->label))
-		dstb_set_error_msg(extack,
+		dstb_set_error_msg(errmsg,
 				   "this copy has been outdated since %ptTs UTC. The volume may lack all later writes",
 				   &since);
 	else
-		dstb_set_error_msg(extack,
+		dstb_set_error_msg(errmsg,
 				   "the resync of this copy did not end. The rest of its data is old, or lost if the disk was new. Check its contents");
 }
 
@@ -640,7 +639,7 @@ static int read_inventories(struct assembly *as)
 
 /* Returns -ECANCELED after a dry run. It takes the nodes from no writer, and changes nothing. */
 static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
-		    struct netlink_ext_ack *extack)
+		    struct dstb_errmsg *errmsg)
 {
 	struct dstb_core *core __free(kvfree) = kvzalloc(sizeof(*core), GFP_KERNEL);
 	struct dstb_candidate *c;
@@ -651,19 +650,19 @@ static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->valid && !c->excluded && dstb_super_read_stamp(c->node, c->super))
 			leave_out(as, c, "node %u can't be read any more", c->node->number);
-	err = read_map(as, true) ?: elect(as, cfg->risk, extack) ?: read_inventories(as);
+	err = read_map(as, true) ?: elect(as, cfg->risk, errmsg) ?: read_inventories(as);
 	if (err)
 		return err;
 	core->map = as->map;
 	dstb_core_assemble(core, &as->election, as->labels, as->nr, as->vol->set.client.instance);
 	dstb_survey_begin(&cfg->rescue.survey, as->vol, as->best->super);
 	dstb_rescue_forecast(&cfg->rescue, core);
-	report_old_copy(as, extack);
+	report_old_copy(as, errmsg);
 	return -ECANCELED;
 }
 
 static int bind_policy(struct dstb_volume *vol, struct dstb_volume_config *cfg,
-		       struct netlink_ext_ack *extack)
+		       struct dstb_errmsg *errmsg)
 {
 	const struct dstb_super *super = vol->members.super;
 	struct dstb_draft *draft __free(kvfree) = NULL;
@@ -676,7 +675,7 @@ static int bind_policy(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 		cfg->params[i].value = super->params[i].value;
 	}
 	draft = dstb_volume_draft(vol, cfg);
-	return draft ? dstb_volume_bind(vol, cfg, draft, extack) : -ENOMEM;
+	return draft ? dstb_volume_bind(vol, cfg, draft, errmsg) : -ENOMEM;
 }
 
 /* Returns true if the last writer was this machine, and could have used only its own disks. */
@@ -710,34 +709,34 @@ static int start_core(struct assembly *as, struct dstb_volume_config *cfg)
 }
 
 static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
-		    struct netlink_ext_ack *extack)
+		    struct dstb_errmsg *errmsg)
 {
 	struct dstb_volume *vol = as->vol;
 	int err;
 
-	err = read_all(as, cfg, extack);
+	err = read_all(as, cfg, errmsg);
 	if (err)
 		return err;
 	leave_out_others(as, &cfg->uuid);
 	leave_out_far_ahead(as);
-	err = check_same_volume(as, extack) ?: discover(as, cfg) ?: read_map(as, false) ?:
-	      elect(as, cfg->risk, extack) ?: assign_indices(as, cfg, extack) ?:
-	      dstb_volume_take_uuid(vol, as->best->super->volume, extack) ?: build_table(as) ?:
-	      take_settings(vol, cfg, extack) ?: leave_out_unfit(as) ?:
-	      dstb_check_lineages(as, cfg, extack);
+	err = check_same_volume(as, errmsg) ?: discover(as, cfg) ?: read_map(as, false) ?:
+	      elect(as, cfg->risk, errmsg) ?: assign_indices(as, cfg, errmsg) ?:
+	      dstb_volume_take_uuid(vol, as->best->super->volume, errmsg) ?: build_table(as) ?:
+	      take_settings(vol, cfg, errmsg) ?: leave_out_unfit(as) ?:
+	      dstb_check_lineages(as, cfg, errmsg);
 	if (err)
 		return err;
 	if (cfg->rescue.dry_run)
-		return forecast(as, cfg, extack);
+		return forecast(as, cfg, errmsg);
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
-	err = bind_policy(vol, cfg, extack) ?: acquire_all(as, cfg, extack) ?: read_map(as, true) ?:
-	      elect(as, cfg->risk, extack) ?: dstb_check_succession(as, cfg, extack) ?:
+	err = bind_policy(vol, cfg, errmsg) ?: acquire_all(as, cfg, errmsg) ?: read_map(as, true) ?:
+	      elect(as, cfg->risk, errmsg) ?: dstb_check_succession(as, cfg, errmsg) ?:
 	      read_inventories(as) ?: start_core(as, cfg);
 	if (err)
 		return err;
 	if (as->election.salvaged)
-		report_old_copy(as, extack);
-	err = dstb_volume_check_links(vol, extack);
+		report_old_copy(as, errmsg);
+	err = dstb_volume_check_links(vol, errmsg);
 	return err ? leave_out_failed(vol, cfg, err) : 0;
 }
 
@@ -746,7 +745,7 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
  * superblock and map, and @cfg gets the policy and its parameters. Writes nothing to the disks.
  */
 int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	char *error __free(kfree) = kmalloc(DSTB_MSG_LEN, GFP_KERNEL);
 	struct assembly as = {
@@ -760,7 +759,7 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 	if (!as.all)
 		return -ENOMEM;
 	as.labels = kcalloc(as.nr, sizeof(*as.labels), GFP_KERNEL);
-	err = as.labels && error ? assemble(&as, cfg, extack) : -ENOMEM;
+	err = as.labels && error ? assemble(&as, cfg, errmsg) : -ENOMEM;
 	if (err && as.best && !cfg->rescue.dry_run)
 		dstb_store_later_forks(&as);
 	kfree(as.labels);
@@ -772,7 +771,7 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 
 /* ---- the metadata ---- */
 
-static int read_bitmap(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+static int read_bitmap(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node *node = c->node;
 	int err;
@@ -783,15 +782,15 @@ static int read_bitmap(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 		return 0;
 	err = dstb_bitmap_load(dstb_members_of(node->set)->wi, node);
 	if (err)
-		dstb_set_error_msg(extack, "can't read the bitmap of node %u (error %d)",
+		dstb_set_error_msg(errmsg, "can't read the bitmap of node %u (error %d)",
 				   node->number, -err);
 	return err;
 }
 
-static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+static int read_bitmaps(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	struct dstb_write_intent *wi = &vol->wi;
-	int err = dstb_step_all(&vol->set, read_bitmap, false, extack);
+	int err = dstb_step_all(&vol->set, read_bitmap, false, errmsg);
 
 	/* Writes were under way: their regions may differ between copies (R3). */
 	if (!(vol->set.core->record.flags & DST_DISK_CLEAN))
@@ -801,7 +800,7 @@ static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 
 /* Reads the bitmaps, claims the volume, and commits the first record of the new term. */
 int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-			   struct netlink_ext_ack *extack)
+			   struct dstb_errmsg *errmsg)
 {
 	int err;
 	u32 i;
@@ -820,9 +819,9 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 	}
 	err = dstb_member_init_regions(&vol->members) ?:
 		dstb_moves_init(&vol->moves, &vol->members) ?:
-	      read_bitmaps(vol, extack);
+	      read_bitmaps(vol, errmsg);
 	vol->members.degraded_ok = cfg->risk;
 	dstb_locations_set_primary(&vol->members, cfg->host);
-	err = err ?: dstb_member_first_commit(&vol->members, extack);
+	err = err ?: dstb_member_first_commit(&vol->members, errmsg);
 	return err ? leave_out_failed(vol, cfg, err) : 0;
 }

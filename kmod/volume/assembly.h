@@ -27,9 +27,9 @@ static inline bool is_other_writer(u64 term, u64 other)
 
 /* succession.c */
 int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_config *cfg,
-			struct netlink_ext_ack *extack);
+			struct dstb_errmsg *errmsg);
 void dstb_store_later_forks(const struct assembly *as);
 int dstb_check_succession(const struct assembly *as, const struct dstb_volume_config *cfg,
-			  struct netlink_ext_ack *extack);
+			  struct dstb_errmsg *errmsg);
 
 #endif /* _DSTB_ASSEMBLY_H */

@@ -34,9 +34,9 @@ static bool needs_quorum(const struct dstb_change *c)
 	       c->draft || changes_table(c);
 }
 
-static int report_busy(struct netlink_ext_ack *extack, int err, const char *what)
+static int report_busy(struct dstb_errmsg *errmsg, int err, const char *what)
 {
-	return dstb_error(extack, err, "%s while waiting for %s. Nothing was changed",
+	return dstb_error(errmsg, err, "%s while waiting for %s. Nothing was changed",
 			  err == -EINTR ? "interrupted" : "timed out", what);
 }
 
@@ -44,7 +44,7 @@ static int check_alive(const struct dstb_change *c)
 {
 	if (!READ_ONCE(c->vol->set.client.dead))
 		return 0;
-	return dstb_error(c->extack, -EBUSY, "volume '%s' is fenced, or being stopped",
+	return dstb_error(c->errmsg, -EBUSY, "volume '%s' is fenced, or being stopped",
 			  c->vol->set.client.name);
 }
 
@@ -54,7 +54,7 @@ static int check_quorum(const struct dstb_change *c)
 
 	if (err || READ_ONCE(c->vol->path.quorum))
 		return err;
-	return dstb_commit_refuse(&c->vol->set, c->extack);
+	return dstb_commit_refuse(&c->vol->set, c->errmsg);
 }
 
 /**
@@ -62,16 +62,16 @@ static int check_quorum(const struct dstb_change *c)
  * @c:		gets the copy. dstb_change_end() must follow
  * @vol:	the volume
  * @effect:	of the command
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process. The caller holds the control_lock until the end of the change.
  */
 void dstb_change_begin(struct dstb_change *c, struct dstb_volume *vol, struct dstb_effect *effect,
-		       struct netlink_ext_ack *extack)
+		       struct dstb_errmsg *errmsg)
 {
 	lockdep_assert_held(&vol->control_lock);
 	*c = (struct dstb_change) {
-		.vol = vol, .effect = effect, .extack = extack,
+		.vol = vol, .effect = effect, .errmsg = errmsg,
 		.failover_ms = vol->set.client.failover_ms, .settings = vol->set.settings,
 	};
 	strscpy(c->name, vol->set.client.name);
@@ -95,7 +95,7 @@ int dstb_change_draft(struct dstb_change *c)
 		return err;
 	err = dstb_resync_pause(c->vol->members.sync, PAUSE_MS);
 	if (err)
-		return report_busy(c->extack, err, "the resync to pause");
+		return report_busy(c->errmsg, err, "the resync to pause");
 	c->draft = dstb_draft_of(&c->vol->set.binding);
 	if (!c->draft) {
 		dstb_resync_resume(c->vol->members.sync);
@@ -117,13 +117,13 @@ int dstb_change_draft(struct dstb_change *c)
 int dstb_change_check(const struct dstb_change *c)
 {
 	const struct dstb_volume *vol = c->vol;
-	int err = dstb_volume_check_settings(vol, &c->settings, c->extack);
+	int err = dstb_volume_check_settings(vol, &c->settings, c->errmsg);
 
 	if (!err && needs_quorum(c))
 		err = check_quorum(c);
 	if (!err && c->failover_ms != vol->set.client.failover_ms)
 		err = dstb_failover_check(vol, c->failover_ms, vol->members.super->shared,
-					  c->extack);
+					  c->errmsg);
 	if (!err && changes_table(c))
 		err = dstb_table_check(c);
 	return err;
@@ -138,7 +138,7 @@ static int settle(struct dstb_change *c)
 		return dstb_table_settle(c);
 	if (dstb_commit_may_amend(&c->vol->members))
 		return 0;
-	return dstb_error(c->extack, -EAGAIN,
+	return dstb_error(c->errmsg, -EAGAIN,
 			  "volume '%s' can't store a change now, because nodes are missing. Try again when they are back",
 			  c->vol->set.client.name);
 }
@@ -152,7 +152,7 @@ static int switch_nodes_and_map(struct dstb_change *c)
 	/* Checked under nodes_lock, so that a later volume_kill() sees the new table. */
 	err = check_alive(c);
 	if (!err && c->map)
-		err = dstb_binding_switch(&set->binding, c->draft, c->extack);
+		err = dstb_binding_switch(&set->binding, c->draft, c->errmsg);
 	if (err)
 		return err;
 	spin_lock_irq(&set->lock);
@@ -176,7 +176,7 @@ static int make(struct dstb_change *c)
 {
 	struct dstb_super *super = c->vol->members.super;
 	bool rename = renames(c);
-	int err = rename ? dstb_volume_take_name(c->vol, c->name, c->extack) : 0;
+	int err = rename ? dstb_volume_take_name(c->vol, c->name, c->errmsg) : 0;
 
 	if (err)
 		return err;
@@ -243,7 +243,7 @@ static int store(struct dstb_change *c)
 		return err;
 	err = freeze ? dstb_volume_freeze(c->vol, &what) : 0;
 	if (err)
-		return report_busy(c->extack, err, what);
+		return report_busy(c->errmsg, err, what);
 	dstb_meta_call(c->vol->set.meta_wq, store_fn, &call);
 	if (freeze)
 		dstb_volume_thaw(c->vol);
@@ -274,7 +274,7 @@ int dstb_change_commit(struct dstb_change *c)
 		dstb_volume_changed();
 		dstb_volume_update(vol);
 	}
-	dstb_volume_apply_settings(vol, &c->settings, c->extack);
+	dstb_volume_apply_settings(vol, &c->settings, c->errmsg);
 	return 0;
 }
 
@@ -293,6 +293,6 @@ int dstb_change_end(struct dstb_change *c, int err)
 		return err;
 	/* Such a command goes on for a while, and the quorum may have returned. */
 	if (changes_table(c))
-		return dstb_commit_check_stored(&c->vol->set, c->extack);
-	return dstb_commit_report_unstored(&c->vol->set, c->extack);
+		return dstb_commit_check_stored(&c->vol->set, c->errmsg);
+	return dstb_commit_report_unstored(&c->vol->set, c->errmsg);
 }

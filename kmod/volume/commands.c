@@ -27,12 +27,12 @@ static bool is_settled(struct dstb_node_set *set)
 }
 
 /* Returns the node with this number, or an ERR_PTR. The caller keeps the control_lock. Sleeps. */
-struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number, struct netlink_ext_ack *extack)
+struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node *node = dstb_nodes_find(&vol->set, number);
 
 	if (!node)
-		return ERR_PTR(dstb_error(extack, -ENOENT, "volume %s has no node %u",
+		return ERR_PTR(dstb_error(errmsg, -ENOENT, "volume %s has no node %u",
 					  vol->set.client.name, number));
 	/* A node shows as in sync a moment before the commit that lets it replace another. */
 	wait_var_event_timeout(&vol->set, is_settled(&vol->set), 2 * HZ);
@@ -43,7 +43,7 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number, struct netli
  * dstb_node_suspend() - stop using a node until it is resumed
  * @vol:	the volume
  * @number:	of the node
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Waits for the I/O of the node, and closes it. The last copy is flushed first, and requests then
  * wait for it.
@@ -52,17 +52,17 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number, struct netli
  * Return: 0 or a negative errno.
  */
 int dstb_node_suspend(struct dstb_volume *vol, u32 number,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	struct dstb_node *node;
 
 	guard(mutex)(&vol->control_lock);
-	node = dstb_node_of(vol, number, extack);
+	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
 	if (dstb_life_state(node) == DSTB_LIFE_SUSPENDED)
-		return dstb_error(extack, -EALREADY, "node %u is suspended already", number);
-	if (dstb_failover_check_suspend(node, extack))
+		return dstb_error(errmsg, -EALREADY, "node %u is suspended already", number);
+	if (dstb_failover_check_suspend(node, errmsg))
 		return -EBUSY;
 	dstb_life_suspend(node);
 	return 0;
@@ -78,27 +78,27 @@ static void refresh_dev(struct dstb_node *node)
  * dstb_node_resume() - reconnect a suspended, failed or rejected node in the background
  * @vol:	the volume
  * @number:	of the node
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
 int dstb_node_resume(struct dstb_volume *vol, u32 number,
-		     struct netlink_ext_ack *extack)
+		     struct dstb_errmsg *errmsg)
 {
 	struct dstb_node *node;
 
 	guard(mutex)(&vol->control_lock);
-	node = dstb_node_of(vol, number, extack);
+	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
 	/* The last copy stays in service although its disk fails. It may need a new open. */
 	if (READ_ONCE(node->ready) && READ_ONCE(node->disk.failing))
 		dstb_life_suspend(node);
 	if (READ_ONCE(node->ready))
-		return dstb_error(extack, -EALREADY, "node %u is in service", number);
+		return dstb_error(errmsg, -EALREADY, "node %u is in service", number);
 	if (!dstb_node_has_location(node))
-		return dstb_error(extack, -ENXIO,
+		return dstb_error(errmsg, -ENXIO,
 				  "node %u was not given at assembly [not-given]",
 				  number);
 	refresh_dev(node);
@@ -107,15 +107,15 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 }
 
 /* Only a rescue gives an heir up, because its extents need another copy. Returns 0 or -EBUSY. */
-int dstb_node_check_not_heir(const struct dstb_node *node, struct netlink_ext_ack *extack)
+int dstb_node_check_not_heir(const struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	if (!dstb_node_is_heir(node))
 		return 0;
 	if (READ_ONCE(node->ready))
-		return dstb_error(extack, -EBUSY,
+		return dstb_error(errmsg, -EBUSY,
 				  "node %u has the last current copy of some data. Wait until it is in sync",
 				  node->number);
-	return dstb_error(extack, -EBUSY,
+	return dstb_error(errmsg, -EBUSY,
 			  "node %u has the last current copy of some data [last-copy:%s]",
 			  node->number, node->set->client.name);
 }
@@ -154,32 +154,32 @@ void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo
  * dstb_node_resolve() - end a split brain: discard the writes of a diverged node, and resync it
  * @vol:	the volume
  * @number:	of the node
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
 int dstb_node_resolve(struct dstb_volume *vol, u32 number,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	struct dstb_node *node;
 
 	guard(mutex)(&vol->control_lock);
-	node = dstb_node_of(vol, number, extack);
+	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
 	if (READ_ONCE(node->state) != DST_NODE_STATE_REJECTED)
-		return dstb_error(extack, -EINVAL, "node %u is %s: there is nothing to resolve",
+		return dstb_error(errmsg, -EINVAL, "node %u is %s: there is nothing to resolve",
 				  number, dstb_node_state_name(READ_ONCE(node->state)));
 	if (dstb_life_state(node) != DSTB_LIFE_REJECTED ||
 	    READ_ONCE(node->life->rejection) != DST_REJECTION_SPLIT_BRAIN)
-		return dstb_error(extack, -EINVAL,
+		return dstb_error(errmsg, -EINVAL,
 				  "node %u has no split brain [why-rejected]",
 				  number);
 	if (dstb_node_is_only_holder(node))
-		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
+		return dstb_error(errmsg, -EINVAL, "no other node has the data of node %u",
 				  number);
-	if (dstb_node_check_not_heir(node, extack))
+	if (dstb_node_check_not_heir(node, errmsg))
 		return -EBUSY;
 	dstb_life_command(node, DSTB_ON_RESOLVE, "");
 	return 0;
@@ -188,11 +188,11 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 /* ---- volumes ---- */
 
 /* Takes the control_lock. The wait is interruptible, because its holder may wait for a disk. */
-int dstb_volume_lock(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+int dstb_volume_lock(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	if (!mutex_lock_interruptible(&vol->control_lock))
 		return 0;
-	return dstb_error(extack, -EINTR, "interrupted while waiting for another command");
+	return dstb_error(errmsg, -EINTR, "interrupted while waiting for another command");
 }
 
 /*
@@ -251,12 +251,12 @@ static int drain(struct dstb_volume *vol)
 /**
  * dstb_volume_suspend() - hold new requests, and wait for those under way
  * @vol:	the volume
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno. After -EINTR or -ETIMEDOUT the volume stays suspended.
  */
-int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+int dstb_volume_suspend(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	bool was;
 	int err;
@@ -267,15 +267,15 @@ int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	WRITE_ONCE(vol->set.paused, true);
 	spin_unlock_irq(&vol->path.lock);
 	if (was)
-		return dstb_error(extack, -EALREADY, "volume '%s' is suspended already",
+		return dstb_error(errmsg, -EALREADY, "volume '%s' is suspended already",
 				  vol->set.client.name);
 	dstb_volume_update(vol);
 	err = drain(vol);
 	if (err == -ECANCELED)
-		dstb_set_error_msg(extack, "volume '%s' was resumed meanwhile",
+		dstb_set_error_msg(errmsg, "volume '%s' was resumed meanwhile",
 				   vol->set.client.name);
 	else if (err)
-		dstb_set_error_msg(extack,
+		dstb_set_error_msg(errmsg,
 				   "%s: new requests wait, but earlier ones are still under way",
 				   err == -EINTR ? "interrupted" : "timed out");
 	return err;
@@ -284,12 +284,12 @@ int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 /**
  * dstb_volume_resume() - release the requests of a suspended volume
  * @vol:	the volume
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process.
  * Return: 0, or -EALREADY if the volume is not suspended.
  */
-int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+int dstb_volume_resume(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	bool was;
 
@@ -299,7 +299,7 @@ int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	WRITE_ONCE(vol->set.paused, !vol->path.quorum);
 	spin_unlock_irq(&vol->path.lock);
 	if (!was)
-		return dstb_error(extack, -EALREADY, "volume '%s' is not suspended",
+		return dstb_error(errmsg, -EALREADY, "volume '%s' is not suspended",
 				  vol->set.client.name);
 	dstb_volume_update(vol);
 	dstb_io_kick_held(&vol->path);
@@ -308,14 +308,14 @@ int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 
 /* Gets the uuid of the disk from which a scrub repairs, unless the majority decides. */
 static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
-		       struct netlink_ext_ack *extack)
+		       struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node *node;
 
 	if (source == DSTB_MAJORITY && vol->set.map.geo.copies > 2)
 		return 0;
 	if (source == DSTB_MAJORITY)
-		return dstb_error(extack, -EINVAL,
+		return dstb_error(errmsg, -EINVAL,
 				  "two copies have no majority [no-majority]");
 	guard(rcu)();
 	node = dstb_nodes_find(&vol->set, source);
@@ -323,7 +323,7 @@ static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
 	if (!node || node->config.witness || READ_ONCE(node->sync.blank) ||
 	    !(READ_ONCE(vol->set.map.nr_unlisted) ? dstb_node_keeps_up(node) :
 	      dstb_node_in_sync(node) || dstb_node_is_async_copy(node)))
-		return dstb_error(extack, -EINVAL, "node %u is no copy that is in sync", source);
+		return dstb_error(errmsg, -EINVAL, "node %u is no copy that is in sync", source);
 	*disk = node->disk.uuid;
 	return 0;
 }
@@ -344,32 +344,32 @@ static bool has_findings(struct dstb_volume *vol)
  * @repair:	overwrite wrong sectors
  * @source:	number of the node that is right; DSTB_MAJORITY to let the copies vote
  * @end:	stop the running scrub
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
 int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	uuid_t disk = uuid_null;
 	int err = 0;
 
 	if (!end && dstb_map_most(&vol->set.map) == 1 && !has_findings(vol))
-		return dstb_error(extack, -EOPNOTSUPP,
+		return dstb_error(errmsg, -EOPNOTSUPP,
 				  "volume '%s' has no redundant copies to compare",
 				  vol->set.client.name);
 	if (repair)
-		err = find_source(vol, source, &disk, extack);
+		err = find_source(vol, source, &disk, errmsg);
 	if (err)
 		return err;
 	err = dstb_resync_scrub(vol->members.sync, repair, &disk, end);
 	switch (err) {
 	case -EALREADY:
-		return dstb_error(extack, err, "a scrub of volume '%s' is under way",
+		return dstb_error(errmsg, err, "a scrub of volume '%s' is under way",
 				  vol->set.client.name);
 	case -ENOENT:
-		return dstb_error(extack, err, "no scrub of volume '%s' is under way",
+		return dstb_error(errmsg, err, "no scrub of volume '%s' is under way",
 				  vol->set.client.name);
 	}
 	return err;

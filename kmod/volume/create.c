@@ -9,7 +9,7 @@
 #include "volume/inspect.h"
 
 /* Refuses a disk that is not blank (R4). */
-static int check_unused(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+static int check_unused(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
 	struct dstb_super *super __free(kvfree) = kvzalloc(sizeof(*super), GFP_KERNEL);
 	struct dstb_node *node = c->node;
@@ -20,32 +20,32 @@ static int check_unused(struct dstb_candidate *c, struct netlink_ext_ack *extack
 
 	err = super ? dstb_super_read(node, super, &state, &why) : -ENOMEM;
 	if (!err && state == DSTB_DISK_VALID)
-		return dstb_error(extack, -EEXIST,
+		return dstb_error(errmsg, -EEXIST,
 				  "node %u belongs to volume '%s' [other-volume]",
 				  node->number, super->name);
 	if (!err)
 		err = dstb_super_check_blank(node, &sector);
 	if (err == -EEXIST)
-		dstb_set_error_msg(extack,
+		dstb_set_error_msg(errmsg,
 				   "node %u is not blank (sector %llu) [not-blank]",
 				   node->number, sector);
 	else if (err)
-		dstb_set_error_msg(extack, "node %u can't be read (error %d)", node->number, -err);
+		dstb_set_error_msg(errmsg, "node %u can't be read (error %d)", node->number, -err);
 	return err;
 }
 
-static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netlink_ext_ack *extack)
+static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct dstb_errmsg *errmsg)
 {
 	u32 block, i;
 
 	for (i = 0; i < set->nr_nodes; i++) {
 		block = set->nodes[i]->disk.lim.logical_block_size;
 		if (block > DSTB_MAX_BLOCK)
-			return dstb_error(extack, -EMEDIUMTYPE,
+			return dstb_error(errmsg, -EMEDIUMTYPE,
 					  "node %u has blocks of %u bytes, the maximum is %u", i,
 					  block, DSTB_MAX_BLOCK);
 	}
-	return overwrite ? 0 : dstb_step_all(set, check_unused, false, extack);
+	return overwrite ? 0 : dstb_step_all(set, check_unused, false, errmsg);
 }
 
 /* Returns true if @remote is the address of @own, which is an export of this machine. */
@@ -63,41 +63,41 @@ static bool leads_to(struct net *net, const struct dstb_node_config *remote,
 
 /* The second session of such an export would wait for the first, until its handshake times out. */
 static int check_own_exports(struct net *net, const struct dstb_volume_config *cfg,
-			     struct netlink_ext_ack *extack)
+			     struct dstb_errmsg *errmsg)
 {
 	u32 i, k;
 
 	for (i = 0; i < cfg->nr_nodes; i++)
 		for (k = 0; k < cfg->nr_nodes; k++)
 			if (leads_to(net, &cfg->nodes[i], &cfg->nodes[k]))
-				return dstb_error(extack, -EEXIST,
+				return dstb_error(errmsg, -EEXIST,
 						  "nodes %u and %u are the same export, '%s' of this machine. Give it only once",
 						  min(i, k), max(i, k), cfg->nodes[i].export);
 	return 0;
 }
 
-static int open_to_write(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+static int open_to_write(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
-	return dstb_node_open(c->node, c->node->set->opts.open_mode, extack);
+	return dstb_node_open(c->node, c->node->set->opts.open_mode, errmsg);
 }
 
 /*
  * Reopens exports for writing. This may end the session of a writer, so it comes after the
  * inspection. A second inspection finds writes that another machine has made in between.
  */
-static int own_disks(struct dstb_node_set *set, struct netlink_ext_ack *extack)
+static int own_disks(struct dstb_node_set *set, struct dstb_errmsg *errmsg)
 {
 	u32 i;
 
 	for (i = 0; i < set->nr_nodes; i++)
 		if (dstb_node_is_inspected(set->nodes[i]))
-			return dstb_step_all(set, dstb_step_own, true, extack) ?:
-			       inspect_disks(set, false, extack);
+			return dstb_step_all(set, dstb_step_own, true, errmsg) ?:
+			       inspect_disks(set, false, errmsg);
 	return 0;
 }
 
 /* Returns -EIO if a node was lost before the recovery core was started and could be told. */
-int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+int dstb_volume_check_links(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	u32 i;
 
@@ -110,7 +110,7 @@ int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *ext
 		if (READ_ONCE(node->up) && !dstb_node_is_breaking(node))
 			continue;
 		dstb_node_link_down(node, DSTB_ON_LOST, "its connection broke");
-		return dstb_error(extack, -EIO, "node %u failed: its connection broke",
+		return dstb_error(errmsg, -EIO, "node %u failed: its connection broke",
 				  node->number);
 	}
 	return 0;
@@ -118,7 +118,7 @@ int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *ext
 
 /* Checks that each witness whose size is known has room for a map of this shape. */
 int dstb_volume_check_witnesses(const struct dstb_node_set *set, const struct dstb_geometry *geo,
-				struct netlink_ext_ack *extack)
+				struct dstb_errmsg *errmsg)
 {
 	u64 size;
 	u32 i;
@@ -126,7 +126,7 @@ int dstb_volume_check_witnesses(const struct dstb_node_set *set, const struct ds
 	for (i = set->nr_data; i < set->nr_nodes; i++) {
 		size = READ_ONCE(set->nodes[i]->disk.size);
 		if (size && size < dstb_witness_min_size(geo))
-			return dstb_error(extack, -ENOSPC,
+			return dstb_error(errmsg, -ENOSPC,
 					  "witness %u is too small for the extent map: it needs %llu MiB",
 					  set->nodes[i]->number,
 					  dstb_mib(dstb_witness_min_size(geo)));
@@ -135,7 +135,7 @@ int dstb_volume_check_witnesses(const struct dstb_node_set *set, const struct ds
 }
 
 static int describe_disks(const struct dstb_node_set *set, const struct dstb_volume_config *cfg,
-			  struct dstb_shape *shape, struct netlink_ext_ack *extack)
+			  struct dstb_shape *shape, struct dstb_errmsg *errmsg)
 {
 	u32 block, i;
 
@@ -146,7 +146,7 @@ static int describe_disks(const struct dstb_node_set *set, const struct dstb_vol
 		shape->sizes[i] = set->nodes[i]->disk.size;
 		block = set->nodes[i]->disk.lim.logical_block_size;
 		if (cfg->block_size && block > cfg->block_size)
-			return dstb_error(extack, -EMEDIUMTYPE,
+			return dstb_error(errmsg, -EMEDIUMTYPE,
 					  "node %u has blocks of %u bytes, so the volume can't have smaller ones",
 					  i, block);
 		shape->block_size = max(shape->block_size, block);
@@ -156,7 +156,7 @@ static int describe_disks(const struct dstb_node_set *set, const struct dstb_vol
 
 /* Asks the policy for the map. */
 static int lay_out(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-		   struct netlink_ext_ack *extack)
+		   struct dstb_errmsg *errmsg)
 {
 	struct dstb_shape *shape __free(kfree) = kzalloc(sizeof(*shape), GFP_KERNEL);
 	struct dstb_draft *draft __free(kvfree) = dstb_volume_draft(vol, cfg);
@@ -166,14 +166,14 @@ static int lay_out(struct dstb_volume *vol, const struct dstb_volume_config *cfg
 
 	if (!shape || !draft)
 		return -ENOMEM;
-	err = describe_disks(set, cfg, shape, extack) ?:
-	      dstb_shape_new(draft, &set->map, shape, extack);
+	err = describe_disks(set, cfg, shape, errmsg) ?:
+	      dstb_shape_new(draft, &set->map, shape, errmsg);
 	if (err)
 		return err;
 	for (i = 0; i < set->nr_data; i++)
 		set->nodes[i]->data_sectors = shape->sizes[i];
-	return dstb_volume_check_witnesses(set, &set->map.geo, extack) ?:
-	       dstb_volume_bind(vol, cfg, draft, extack);
+	return dstb_volume_check_witnesses(set, &set->map.geo, errmsg) ?:
+	       dstb_volume_bind(vol, cfg, draft, errmsg);
 }
 
 static void start_core(struct dstb_node_set *set)
@@ -192,7 +192,7 @@ static void start_core(struct dstb_node_set *set)
 
 /* Opens the nodes of a new volume, makes its map, and starts the recovery core. */
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	u32 i;
 	int err;
@@ -202,19 +202,19 @@ int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *
 		if (!vol->set.nodes[i])
 			return -ENOMEM;
 	}
-	err = check_own_exports(vol->set.client.net, cfg, extack) ?:
+	err = check_own_exports(vol->set.client.net, cfg, errmsg) ?:
 	      dstb_step_all(&vol->set, cfg->overwrite ? open_to_write : dstb_step_inspect, true,
-			    extack);
+			    errmsg);
 	if (err)
 		return err;
 	dstb_machines_update(&vol->set);
-	err = dstb_failover_check(vol, cfg->failover_ms, cfg->shared, extack) ?:
-	      inspect_disks(&vol->set, cfg->overwrite, extack) ?:
-	      lay_out(vol, cfg, extack) ?: own_disks(&vol->set, extack);
+	err = dstb_failover_check(vol, cfg->failover_ms, cfg->shared, errmsg) ?:
+	      inspect_disks(&vol->set, cfg->overwrite, errmsg) ?:
+	      lay_out(vol, cfg, errmsg) ?: own_disks(&vol->set, errmsg);
 	if (err)
 		return err;
 	start_core(&vol->set);
-	return dstb_volume_check_links(vol, extack);
+	return dstb_volume_check_links(vol, errmsg);
 }
 
 void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node *node)
@@ -282,14 +282,14 @@ static int begin_tracking(struct dstb_volume *vol)
 	return err;
 }
 
-static int wipe(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+static int wipe(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
 	return dstb_super_wipe(c->node);
 }
 
 /* Writes the bitmaps and superblocks. After a failure, the caller must call dstb_create_undo(). */
 int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-			 struct netlink_ext_ack *extack)
+			 struct dstb_errmsg *errmsg)
 {
 	int err = dstb_step_all(&vol->set, wipe, false, NULL);
 
@@ -300,9 +300,9 @@ int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_confi
 		err = begin_tracking(vol);
 	}
 	if (err)
-		return dstb_error(extack, err, "can't write metadata (error %d)%s", -err,
+		return dstb_error(errmsg, err, "can't write metadata (error %d)%s", -err,
 				  err == -ENOSPC ? ": a node has no space left" : "");
-	err = dstb_member_first_commit(&vol->members, extack);
+	err = dstb_member_first_commit(&vol->members, errmsg);
 	/* Write the second side of the map now. Until then, one bad sector could lose the map. */
 	if (!err)
 		dstb_map_io_refresh(&vol->members);

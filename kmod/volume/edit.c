@@ -8,7 +8,7 @@
 
 /* Applies @edit to the *@nr parameters in @params, which has room for twice the maximum. */
 static int merge_params(struct dstb_param *params, u32 *nr, const struct dstb_edit *edit,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	u32 i, k;
 
@@ -23,12 +23,12 @@ static int merge_params(struct dstb_param *params, u32 *nr, const struct dstb_ed
 		} else if (k < *nr) {
 			params[k] = params[--*nr];
 		} else {
-			return dstb_error(extack, -EINVAL, "parameter '%s' is not set",
+			return dstb_error(errmsg, -EINVAL, "parameter '%s' is not set",
 					  param->name);
 		}
 	}
 	if (*nr > DSTB_MAX_PARAMS)
-		return dstb_error(extack, -E2BIG, "more than %u parameters", DSTB_MAX_PARAMS);
+		return dstb_error(errmsg, -E2BIG, "more than %u parameters", DSTB_MAX_PARAMS);
 	return 0;
 }
 
@@ -42,7 +42,7 @@ static int check_min_copies(const struct dstb_change *c, const struct dstb_geome
 		fewest = dstb_map_fewest(&set->map);
 	if (geo->min_copies <= max_t(u32, fewest, set->map.geo.min_copies))
 		return 0;
-	return dstb_error(c->extack, -EINVAL,
+	return dstb_error(c->errmsg, -EINVAL,
 			  "writes would wait until all data has %u copies. Raise min_copies after the data is copied",
 			  geo->min_copies);
 }
@@ -88,11 +88,11 @@ static int keep_copies(struct dstb_change *c, const struct dstb_edit *edit, bool
 	if (err || c->effect->discard)
 		return err;
 	if (copies && geo->copies < old->copies)
-		return dstb_error(c->extack, -EINVAL,
+		return dstb_error(c->errmsg, -EINVAL,
 				  "the data has %u copies, and policy '%s' would keep only %u [fewer-copies]",
 				  old->copies, c->draft->policy, geo->copies);
 	if (new_policy && least && geo->min_copies < old->min_copies)
-		return dstb_error(c->extack, -EINVAL,
+		return dstb_error(c->errmsg, -EINVAL,
 				  "policy '%s' can't keep min_copies=%u. Lower that parameter first",
 				  c->draft->policy, old->min_copies);
 	return 0;
@@ -115,7 +115,7 @@ static int draft_layout(struct dstb_change *c, const struct dstb_edit *edit)
 		draft->nr_params = 0;
 	}
 	memcpy(params, draft->params, sizeof(draft->params));
-	err = merge_params(params, &draft->nr_params, edit, c->extack);
+	err = merge_params(params, &draft->nr_params, edit, c->errmsg);
 	if (err)
 		return err;
 	memcpy(draft->params, params, sizeof(draft->params));
@@ -129,7 +129,7 @@ static int draft_layout(struct dstb_change *c, const struct dstb_edit *edit)
  * @vol:	the volume
  * @edit:	the changes
  * @effect:	of the command
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * A grace time that has begun keeps its length.
  *
@@ -137,14 +137,14 @@ static int draft_layout(struct dstb_change *c, const struct dstb_edit *edit)
  * Return: as dstb_change_end().
  */
 int dstb_volume_set(struct dstb_volume *vol, const struct dstb_edit *edit,
-		    struct dstb_effect *effect, struct netlink_ext_ack *extack)
+		    struct dstb_effect *effect, struct dstb_errmsg *errmsg)
 {
-	int err = dstb_volume_lock(vol, extack);
+	int err = dstb_volume_lock(vol, errmsg);
 	struct dstb_change c;
 
 	if (err)
 		return err;
-	dstb_change_begin(&c, vol, effect, extack);
+	dstb_change_begin(&c, vol, effect, errmsg);
 	dstb_settings_merge(&c.settings, &edit->settings);
 	if (edit->name[0])
 		strscpy(c.name, edit->name);
@@ -164,7 +164,7 @@ static int configure_witness(struct dstb_change *c, struct dstb_node *node, cons
 			     u32 weight)
 {
 	if (weight || !zone)
-		return dstb_error(c->extack, -EINVAL,
+		return dstb_error(c->errmsg, -EINVAL,
 				  "node %u is a witness. Only a node with data has a weight",
 				  node->number);
 	c->witness = node;
@@ -197,22 +197,22 @@ static int configure(struct dstb_change *c, struct dstb_node *node, const u32 *z
  * @zone:	the new zone, or NULL to keep it
  * @weight:	the new weight, or 0 to keep it
  * @effect:	of the command
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps. The caller holds a reference of vol->users.
  * Return: as dstb_volume_set().
  */
 int dstb_node_configure(struct dstb_volume *vol, u32 number, const u32 *zone,
-			u32 weight, struct dstb_effect *effect, struct netlink_ext_ack *extack)
+			u32 weight, struct dstb_effect *effect, struct dstb_errmsg *errmsg)
 {
-	int err = dstb_volume_lock(vol, extack);
+	int err = dstb_volume_lock(vol, errmsg);
 	struct dstb_node *node;
 	struct dstb_change c;
 
 	if (err)
 		return err;
-	dstb_change_begin(&c, vol, effect, extack);
-	node = dstb_node_of(vol, number, extack);
+	dstb_change_begin(&c, vol, effect, errmsg);
+	node = dstb_node_of(vol, number, errmsg);
 	err = PTR_ERR_OR_ZERO(node) ?: configure(&c, node, zone, weight) ?: dstb_change_commit(&c);
 	err = dstb_change_end(&c, err);
 	mutex_unlock(&vol->control_lock);

@@ -6,11 +6,11 @@
 
 #define MIN_VOTES	3
 
-static int check_export(const struct dstb_node_config *node, struct netlink_ext_ack *extack)
+static int check_export(const struct dstb_node_config *node, struct dstb_errmsg *errmsg)
 {
 	if (dstb_node_export(node))
 		return 0;
-	return dstb_error(extack, -EINVAL,
+	return dstb_error(errmsg, -EINVAL,
 			  "with failover, other machines must reach each node. Export %s, and give it as export:NAME",
 			  node->path);
 }
@@ -20,13 +20,13 @@ static int check_export(const struct dstb_node_config *node, struct netlink_ext_
  * @vol:	the volume; its table of nodes can't change
  * @ms:		the failover time, or 0
  * @shared:	each attached machine has its block device
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process.
  * Return: 0 or a negative errno.
  */
 int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node_set *set = &vol->set;
 	char entrance[DSTB_EXPORT_NAME_LEN];
@@ -35,18 +35,18 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 
 	if (!ms)
 		return !shared ? 0 :
-		       dstb_error(extack, -EINVAL, "a shared volume needs failover [failover]");
+		       dstb_error(errmsg, -EINVAL, "a shared volume needs failover [failover]");
 	if (ms < DST_DISK_MIN_FAILOVER || ms > DST_DISK_MAX_FAILOVER)
-		return dstb_error(extack, -ERANGE, "the failover time must be %u to %u s",
+		return dstb_error(errmsg, -ERANGE, "the failover time must be %u to %u s",
 				  DST_DISK_MIN_FAILOVER / 1000, DST_DISK_MAX_FAILOVER / 1000);
 	if (set->nr_nodes < MIN_VOTES)
-		return dstb_error(extack, -EINVAL,
+		return dstb_error(errmsg, -EINVAL,
 				  "failover needs three votes, and the volume has %u. Add a witness",
 				  set->nr_nodes);
 	for (i = 0; i < set->nr_nodes && !err; i++)
-		err = check_export(&set->nodes[i]->config, extack);
+		err = check_export(&set->nodes[i]->config, errmsg);
 	if (!err && shared && !dstb_locations_entrance(set, entrance))
-		err = dstb_error(extack, -EINVAL,
+		err = dstb_error(errmsg, -EINVAL,
 				 "standbys must reach the primary of a shared volume [primary-entrance:%s]",
 				 set->client.name);
 	return err;
@@ -54,22 +54,22 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 
 /* Checks the location of a new disk for a running volume. */
 int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_node_config *node,
-			     struct netlink_ext_ack *extack)
+			     struct dstb_errmsg *errmsg)
 {
-	return vol->set.client.failover_ms ? check_export(node, extack) : 0;
+	return vol->set.client.failover_ms ? check_export(node, errmsg) : 0;
 }
 
 /* Checks that a running volume can do without one of its nodes. */
-int dstb_failover_check_removal(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
+int dstb_failover_check_removal(const struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	if (!vol->set.client.failover_ms || vol->set.nr_nodes > MIN_VOTES)
 		return 0;
-	return dstb_error(extack, -EBUSY,
+	return dstb_error(errmsg, -EBUSY,
 			  "failover needs three votes [few-votes]");
 }
 
 /* A primary that can't serve steps down, which would end the suspension. */
-int dstb_failover_check_suspend(const struct dstb_node *node, struct netlink_ext_ack *extack)
+int dstb_failover_check_suspend(const struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_set *set = node->set;
 	bool has_data;
@@ -81,7 +81,7 @@ int dstb_failover_check_suspend(const struct dstb_node *node, struct netlink_ext
 		if (has_data && dstb_core_has_quorum_without(set->core, node->index))
 			return 0;
 	}
-	return dstb_error(extack, -EBUSY,
+	return dstb_error(errmsg, -EBUSY,
 			  "the volume needs the %s of node %u, and its primary would step down. Bring the other nodes back first, or stop the volume",
 			  has_data ? "vote" : "data", node->number);
 }

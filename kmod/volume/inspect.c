@@ -4,7 +4,6 @@
  * round trips and the timeouts of dead nodes pass at the same time.
  */
 #include <linux/delay.h>
-#include <linux/netlink.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
@@ -12,10 +11,10 @@
 
 static void run_step(struct dstb_candidate *c, dstb_step_fn *step)
 {
-	struct netlink_ext_ack extack = {};
+	struct dstb_errmsg errmsg = {};
 
-	c->err = step(c, &extack);
-	strscpy(c->message, extack._msg ?: "can't be opened");
+	c->err = step(c, &errmsg);
+	strscpy(c->message, dstb_errmsg_or(&errmsg, "can't be opened"));
 }
 
 static void run_own_step(void *all, u32 i)
@@ -27,42 +26,42 @@ static void run_own_step(void *all, u32 i)
 }
 
 static int read_super(struct dstb_candidate *c, struct dstb_super *super,
-		      enum dstb_disk_state *state, struct netlink_ext_ack *extack)
+		      enum dstb_disk_state *state, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node_config *cfg = &c->node->config;
 	const char *name = cfg->path[0] ? cfg->path : cfg->export, *why = NULL;
 	int err = dstb_super_read(c->node, super, state, &why);
 
 	if (err == -ENOLINK)
-		return dstb_error(extack, err, "%s does not answer", name);
+		return dstb_error(errmsg, err, "%s does not answer", name);
 	if (err)
-		return dstb_error(extack, err, "%s can't be read (error %d)", name, -err);
+		return dstb_error(errmsg, err, "%s can't be read (error %d)", name, -err);
 	if (*state == DSTB_DISK_CORRUPT)
-		return dstb_error(extack, -EIO, "the superblock of node %u is damaged: %s",
+		return dstb_error(errmsg, -EIO, "the superblock of node %u is damaged: %s",
 				  c->node->number, why);
 	if (*state == DSTB_DISK_FOREIGN)
-		return dstb_error(extack, -EIO, "node %u has no DST superblock", c->node->number);
+		return dstb_error(errmsg, -EIO, "node %u has no DST superblock", c->node->number);
 	return 0;
 }
 
 /* A step that opens a node as a reader. */
-int dstb_step_inspect(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+int dstb_step_inspect(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
-	return dstb_node_open(c->node, DSTB_OPEN_INSPECT, extack);
+	return dstb_node_open(c->node, DSTB_OPEN_INSPECT, errmsg);
 }
 
-static int read_label(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+static int read_label(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
 	enum dstb_disk_state state;
-	int err = read_super(c, c->super, &state, extack);
+	int err = read_super(c, c->super, &state, errmsg);
 
 	c->valid = !err && state == DSTB_DISK_VALID;
 	return err;
 }
 
-static int open_and_read(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+static int open_and_read(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
-	return dstb_step_inspect(c, extack) ?: read_label(c, extack);
+	return dstb_step_inspect(c, errmsg) ?: read_label(c, errmsg);
 }
 
 /* A path means something only in the mounts of the calling process. */
@@ -90,22 +89,22 @@ void dstb_inspect_all(struct dstb_candidate *all, u32 nr)
 }
 
 /* A step that opens a node again as the writer, if it is open as a reader. */
-int dstb_step_own(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+int dstb_step_own(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
 	enum dstb_open_mode mode = c->node->set->opts.open_mode;
 	int err;
 
 	if (!dstb_node_is_inspected(c->node))
 		return 0;
-	err = dstb_node_reopen(c->node, mode, extack);
+	err = dstb_node_reopen(c->node, mode, errmsg);
 	if (err != -EBUSY || mode != DSTB_OPEN_IF_FREE)
 		return err;
 	/* A stop by force says no BYE. The target may not have noticed it yet. */
 	msleep(200);
-	return dstb_node_reopen(c->node, mode, extack);
+	return dstb_node_reopen(c->node, mode, errmsg);
 }
 
-static int acquire(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+static int acquire(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
 	struct dstb_super *again __free(kvfree) = kvzalloc(sizeof(*again), GFP_KERNEL);
 	enum dstb_disk_state state;
@@ -113,19 +112,19 @@ static int acquire(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 
 	if (!again)
 		return -ENOMEM;
-	err = dstb_step_own(c, extack) ?: read_super(c, again, &state, extack);
+	err = dstb_step_own(c, errmsg) ?: read_super(c, again, &state, errmsg);
 	if (err)
 		return err;
 	if (state != DSTB_DISK_VALID ||
 	    memcmp(&again->label, &c->super->label, sizeof(again->label)))
-		return dstb_error(extack, -ESTALE,
+		return dstb_error(errmsg, -ESTALE,
 				  "another machine wrote to node %u during assembly",
 				  c->node->number);
 	c->node->disk.super_seq = again->sequence;
 	dstb_map_io_found(c->node, again);
 	err = dstb_super_read_stamp(c->node, c->super);
 	if (err)
-		return dstb_error(extack, err, "node %u can't be read any more (error %d)",
+		return dstb_error(errmsg, err, "node %u can't be read any more (error %d)",
 				  c->node->number, -err);
 	return 0;
 }
@@ -154,7 +153,7 @@ void dstb_acquire_all(struct dstb_candidate *all, u32 nr)
  * step @opens them, nodes with a path go first, in the calling process. Sleeps.
  */
 int dstb_step_all(struct dstb_node_set *set, dstb_step_fn *step, bool opens,
-		  struct netlink_ext_ack *extack)
+		  struct dstb_errmsg *errmsg)
 {
 	struct dstb_candidate *all __free(kvfree) =
 		kvcalloc(set->nr_nodes, sizeof(*all), GFP_KERNEL);
@@ -166,13 +165,13 @@ int dstb_step_all(struct dstb_node_set *set, dstb_step_fn *step, bool opens,
 	for (i = 0; i < set->nr_nodes; i++) {
 		all[i].node = set->nodes[i];
 		all[i].step = opens && has_path(set->nodes[i]) ? NULL : step;
-		err = all[i].step ? 0 : step(&all[i], extack);
+		err = all[i].step ? 0 : step(&all[i], errmsg);
 		if (err)
 			return err;
 	}
 	dstb_run_all(set->nr_nodes, run_own_step, all);
 	for (i = 0; i < set->nr_nodes; i++)
 		if (all[i].err)
-			return dstb_error(extack, all[i].err, "%s", all[i].message);
+			return dstb_error(errmsg, all[i].err, "%s", all[i].message);
 	return fatal_signal_pending(current) ? -EINTR : 0;
 }

@@ -9,7 +9,7 @@
 
 struct dstb_candidate;
 
-typedef int dstb_step_fn(struct dstb_candidate *c, struct netlink_ext_ack *extack);
+typedef int dstb_step_fn(struct dstb_candidate *c, struct dstb_errmsg *errmsg);
 
 /**
  * struct dstb_candidate - a node that the command names
@@ -35,11 +35,11 @@ struct dstb_candidate {
 	dstb_step_fn *step;
 };
 
-int dstb_step_inspect(struct dstb_candidate *c, struct netlink_ext_ack *extack);
+int dstb_step_inspect(struct dstb_candidate *c, struct dstb_errmsg *errmsg);
 void dstb_inspect_all(struct dstb_candidate *all, u32 nr);
-int dstb_step_own(struct dstb_candidate *c, struct netlink_ext_ack *extack);
+int dstb_step_own(struct dstb_candidate *c, struct dstb_errmsg *errmsg);
 void dstb_acquire_all(struct dstb_candidate *all, u32 nr);
 int dstb_step_all(struct dstb_node_set *set, dstb_step_fn *step, bool opens,
-		  struct netlink_ext_ack *extack);
+		  struct dstb_errmsg *errmsg);
 
 #endif /* _DSTB_INSPECT_H */

@@ -25,14 +25,14 @@ static void stack_node(struct queue_limits *lim, struct dstb_node *node)
 }
 
 static int limits_check(struct dstb_node_set *set, struct queue_limits *lim, u32 block,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	if (set->client.depth > DSTB_MAX_DEPTH)
-		return dstb_error(extack, -ELOOP, "more than %u volumes would be stacked",
+		return dstb_error(errmsg, -ELOOP, "more than %u volumes would be stacked",
 				  DSTB_MAX_DEPTH);
 	set->max_sectors = round_down(set->max_sectors, block);
 	if (!set->max_sectors)
-		return dstb_error(extack, -EMEDIUMTYPE,
+		return dstb_error(errmsg, -EMEDIUMTYPE,
 				  "a node does not accept requests as large as one block (%u bytes)",
 				  block << SECTOR_SHIFT);
 	lim->max_hw_sectors = min_not_zero(lim->max_hw_sectors, set->max_sectors);
@@ -65,7 +65,7 @@ static void set_erase_limits(struct queue_limits *lim)
  * is known. Returns 0, -ELOOP or -EMEDIUMTYPE.
  */
 int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	u32 block, i;
 
@@ -100,12 +100,12 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 	limits_cap(lim);
 	if (vol->set.map.geo.chunk && vol->set.map.geo.chunk <= MAX_IO_MIN >> 9)
 		lim->io_min = max_t(u32, lim->io_min, vol->set.map.geo.chunk << 9);
-	return limits_check(&vol->set, lim, block, extack);
+	return limits_check(&vol->set, lim, block, errmsg);
 }
 
 /* Checks that an open node that is to be added accepts all requests of the volume. */
 int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node *node,
-			   struct netlink_ext_ack *extack)
+			   struct dstb_errmsg *errmsg)
 {
 	const char *why = NULL;
 
@@ -115,7 +115,7 @@ int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node
 		why = "is a volume that is stacked too deeply";
 	if (!why)
 		return 0;
-	return dstb_error(extack, -EMEDIUMTYPE, "the new disk %s", why);
+	return dstb_error(errmsg, -EMEDIUMTYPE, "the new disk %s", why);
 }
 
 /*

@@ -67,14 +67,14 @@ static const struct dstb_holder *find_holder(const struct dstb_client *client, c
 }
 
 static int name_taken(const struct dstb_client *client, const struct dstb_client *other,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
-	return dstb_error(extack, -EEXIST, "volume name '%s' is taken%s", other->name,
+	return dstb_error(errmsg, -EEXIST, "volume name '%s' is taken%s", other->name,
 			  net_eq(other->net, client->net) ? "" : " in another network namespace");
 }
 
 static int check_holders(const struct dstb_client *client, const char *name,
-			 const struct dstb_holder *own, struct netlink_ext_ack *extack)
+			 const struct dstb_holder *own, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_holder *holder = find_holder(client, name, own);
 
@@ -82,12 +82,12 @@ static int check_holders(const struct dstb_client *client, const char *name,
 		return 0;
 	/* Only a raw volume has no failover time. */
 	if (!holder->client->failover_ms && !strcmp(holder->client->name, name))
-		return name_taken(client, holder->client, extack);
-	return dstb_error(extack, -EEXIST, "volume '%s' is attached to this machine already",
+		return name_taken(client, holder->client, errmsg);
+	return dstb_error(errmsg, -EEXIST, "volume '%s' is attached to this machine already",
 			  holder->client->name);
 }
 
-static int check_uuid(struct net *net, const uuid_t *uuid, struct netlink_ext_ack *extack)
+static int check_uuid(struct net *net, const uuid_t *uuid, struct dstb_errmsg *errmsg)
 {
 	struct dstb_volume *vol;
 
@@ -95,7 +95,7 @@ static int check_uuid(struct net *net, const uuid_t *uuid, struct netlink_ext_ac
 	list_for_each_entry(vol, &volumes, list) {
 		if (!uuid_equal(&vol->set.client.uuid, uuid) || !same_machine(&vol->set, net))
 			continue;
-		return dstb_error(extack, -EEXIST, "a volume with uuid %pUb is already running",
+		return dstb_error(errmsg, -EEXIST, "a volume with uuid %pUb is already running",
 				  uuid);
 	}
 	return 0;
@@ -266,31 +266,31 @@ static struct dstb_volume *find_lasting(struct net *net, const char *name)
 
 /* Checks that @name is valid, and that @other, which has that name, is NULL. */
 static int check_name(const struct dstb_client *client, const char *name,
-		      const struct dstb_volume *other, struct netlink_ext_ack *extack)
+		      const struct dstb_volume *other, struct dstb_errmsg *errmsg)
 {
 	if (is_partition_name(name))
-		return dstb_error(extack, -EINVAL,
+		return dstb_error(errmsg, -EINVAL,
 				  "volume name '%s' ends like the name of a partition: choose another one",
 				  name);
-	return other ? name_taken(client, &other->set.client, extack) : 0;
+	return other ? name_taken(client, &other->set.client, errmsg) : 0;
 }
 
 /* Reserves the name and UUID until dstb_volume_unlist(), so that the slow build needs no lock. */
 int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_holder *holder,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	const struct dstb_client *client = &vol->set.client;
 	int err;
 
 	guard(mutex)(&volumes_lock);
 	err = check_name(client, client->name, find_lasting(client->net, client->name),
-			 extack) ?:
-	      check_holders(client, client->name, holder, extack) ?:
-	      check_uuid(client->net, &client->uuid, extack);
+			 errmsg) ?:
+	      check_holders(client, client->name, holder, errmsg) ?:
+	      check_uuid(client->net, &client->uuid, errmsg);
 	if (err)
 		return err;
 	if (list_count_nodes(&volumes) == MAX_VOLUMES)
-		return dstb_error(extack, -EUSERS, "the maximum of %u volumes is reached",
+		return dstb_error(errmsg, -EUSERS, "the maximum of %u volumes is reached",
 				  MAX_VOLUMES);
 	vol->serial = ++last_serial;
 	list_add_tail(&vol->list, &volumes);
@@ -299,7 +299,7 @@ int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_holder *holde
 
 /* Reserves a name until dstb_holder_remove(). @vol is NULL, or the volume that has it now. */
 int dstb_holder_add(struct dstb_holder *holder, const struct dstb_volume *vol,
-		    struct netlink_ext_ack *extack)
+		    struct dstb_errmsg *errmsg)
 {
 	const struct dstb_client *client = holder->client;
 	int err;
@@ -307,9 +307,9 @@ int dstb_holder_add(struct dstb_holder *holder, const struct dstb_volume *vol,
 	guard(mutex)(&volumes_lock);
 	err = vol ? 0 :
 		    check_name(client, client->name, find_lasting(client->net, client->name),
-			       extack) ?:
-		    check_uuid(client->net, &client->uuid, extack);
-	err = err ?: check_holders(client, client->name, NULL, extack);
+			       errmsg) ?:
+		    check_uuid(client->net, &client->uuid, errmsg);
+	err = err ?: check_holders(client, client->name, NULL, errmsg);
 	if (!err)
 		list_add(&holder->list, &holders);
 	return err;
@@ -323,16 +323,16 @@ void dstb_holder_remove(struct dstb_holder *holder)
 }
 
 /* Gives a volume another name, if that is free. Does not change its superblocks. */
-int dstb_volume_take_name(struct dstb_volume *vol, const char *name, struct netlink_ext_ack *extack)
+int dstb_volume_take_name(struct dstb_volume *vol, const char *name, struct dstb_errmsg *errmsg)
 {
 	int err;
 
 	guard(mutex)(&volumes_lock);
 	if (find_holder(&vol->set.client, vol->set.client.name, NULL))
-		return dstb_error(extack, -EBUSY,
+		return dstb_error(errmsg, -EBUSY,
 				  "standbys and services know the volume by its name [name-in-use]");
-	err = check_name(&vol->set.client, name, find(vol->set.client.net, name), extack) ?:
-	      check_holders(&vol->set.client, name, NULL, extack);
+	err = check_name(&vol->set.client, name, find(vol->set.client.net, name), errmsg) ?:
+	      check_holders(&vol->set.client, name, NULL, errmsg);
 	if (err)
 		return err;
 	dstb_client_set_name(&vol->set.client, name);
@@ -341,13 +341,13 @@ int dstb_volume_take_name(struct dstb_volume *vol, const char *name, struct netl
 }
 
 /* Gives a volume that is being assembled the UUID from its superblocks. */
-int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlink_ext_ack *extack)
+int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct dstb_errmsg *errmsg)
 {
 	uuid_t id;
 
 	import_uuid(&id, uuid);
 	guard(mutex)(&volumes_lock);
-	if (!uuid_equal(&id, &vol->set.client.uuid) && check_uuid(vol->set.client.net, &id, extack))
+	if (!uuid_equal(&id, &vol->set.client.uuid) && check_uuid(vol->set.client.net, &id, errmsg))
 		return -EEXIST;
 	vol->set.client.uuid = id;
 	return 0;

@@ -3,8 +3,6 @@
  * Checks a disk that is about to join a running volume. It must not be a member already, and it
  * must be blank unless the operator lets DST overwrite it.
  */
-#include <linux/netlink.h>
-
 #include "target/export.h"
 #include "volume/volume.h"
 
@@ -13,7 +11,7 @@
  * that member is suspended or outdated, so only the superblock reveals it. Only with @overwrite
  * may a node get its own disk again.
  */
-static int check_not_member(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
+static int check_not_member(struct dstb_node *node, bool overwrite, struct dstb_errmsg *errmsg)
 {
 	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_NOIO);
 	const struct dstb_super *ours = dstb_members_of(node->set)->super;
@@ -27,37 +25,37 @@ static int check_not_member(struct dstb_node *node, bool overwrite, struct netli
 	if (err == -EIO || err == -ENODATA)
 		return 0;
 	if (err)
-		return dstb_error(extack, err, "the new disk can't be read (error %d)", -err);
+		return dstb_error(errmsg, err, "the new disk can't be read (error %d)", -err);
 	for (i = 0; state == DSTB_DISK_VALID && i < node->set->nr_nodes; i++)
 		if ((node->set->nodes[i] != node || !overwrite) &&
 		    !memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
-			return dstb_error(extack, -EEXIST,
+			return dstb_error(errmsg, -EEXIST,
 					  "the disk is already node %u of the volume",
 					  ours->nodes[i].number);
 	return 0;
 }
 
 /* Checks the open disk of 'node add' or 'node replace'. No worker may use it meanwhile. */
-int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
+int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg *errmsg)
 {
 	u64 sector;
 	int err;
 
 	if (node->disk.lim.logical_block_size > DSTB_MAX_BLOCK)
-		return dstb_error(extack, -EMEDIUMTYPE,
+		return dstb_error(errmsg, -EMEDIUMTYPE,
 				  "the new disk has blocks of %u bytes, the maximum is %u",
 				  node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
 	if (overwrite)
-		return check_not_member(node, true, extack);
+		return check_not_member(node, true, errmsg);
 	err = dstb_super_check_blank(node, &sector);
-	if (err == -EEXIST && check_not_member(node, false, extack) == -EEXIST)
+	if (err == -EEXIST && check_not_member(node, false, errmsg) == -EEXIST)
 		return err;
 	if (err == -EEXIST)
-		return dstb_error(extack, err,
+		return dstb_error(errmsg, err,
 				  "the new disk is not blank (sector %llu) [not-blank]",
 				  sector);
 	if (err)
-		dstb_set_error_msg(extack,
+		dstb_set_error_msg(errmsg,
 				   "the new disk can't be read (error %d) [not-blank]",
 				   -err);
 	return err;
@@ -65,7 +63,7 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_e
 
 /* Gets the instance number of the export at @to, or 0 for a plain local disk. */
 static int find_instance(struct dstb_node_set *set, const struct dstb_node_config *to,
-			 u64 *instance, struct netlink_ext_ack *extack)
+			 u64 *instance, struct dstb_errmsg *errmsg)
 {
 	struct dst_wire_welcome welcome;
 	int err;
@@ -76,7 +74,7 @@ static int find_instance(struct dstb_node_set *set, const struct dstb_node_confi
 			*instance = dstb_export_instance_of(set->client.net, dstb_node_export(to));
 		return 0;
 	}
-	err = dstb_addr_check(&to->addr, extack) ?: dstb_nodes_probe(set, to, &welcome, extack);
+	err = dstb_addr_check(&to->addr, errmsg) ?: dstb_nodes_probe(set, to, &welcome, errmsg);
 	if (!err)
 		*instance = le64_to_cpu(welcome.instance);
 	return err;
@@ -87,13 +85,13 @@ static int find_instance(struct dstb_node_set *set, const struct dstb_node_confi
  * node's session before the superblock could be read.
  */
 static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
-			const struct dstb_node_config *to, struct netlink_ext_ack *extack)
+			const struct dstb_node_config *to, struct dstb_errmsg *errmsg)
 {
 	u64 instance;
 	int err;
 	u32 i;
 
-	err = find_instance(set, to, &instance, extack);
+	err = find_instance(set, to, &instance, errmsg);
 	for (i = 0; !err && instance && i < set->nr_nodes; i++) {
 		const struct dstb_node *other = set->nodes[i];
 		const char *name = dstb_node_export(&other->config);
@@ -102,7 +100,7 @@ static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
 		if (other == node || READ_ONCE(other->disk.instance) != instance || !name ||
 		    strcmp(name, dstb_node_export(to)))
 			continue;
-		err = dstb_error(extack, -EEXIST, "the export is already node %u of the volume",
+		err = dstb_error(errmsg, -EEXIST, "the export is already node %u of the volume",
 				 other->number);
 	}
 	return err;
@@ -113,7 +111,7 @@ static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
  * target, which may take seconds or fail. The caller holds the control_lock.
  */
 int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
-			const struct dstb_node_config *to, struct netlink_ext_ack *extack)
+			const struct dstb_node_config *to, struct dstb_errmsg *errmsg)
 {
 	u32 i;
 
@@ -124,8 +122,8 @@ int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 		    (!to->path[0] && (!dstb_addr_equal(&other->addr, &to->addr) ||
 				      strcmp(other->export, to->export))))
 			continue;
-		return dstb_error(extack, -EEXIST, "the disk is already node %u of the volume",
+		return dstb_error(errmsg, -EEXIST, "the disk is already node %u of the volume",
 				  vol->set.nodes[i]->number);
 	}
-	return check_export(&vol->set, node, to, extack);
+	return check_export(&vol->set, node, to, errmsg);
 }

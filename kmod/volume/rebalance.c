@@ -2,8 +2,6 @@
 /*
  * Starts and cancels a pass. The superblocks store that, so it outlasts a failover.
  */
-#include <linux/netlink.h>
-
 #include "volume/volume.h"
 
 static int start(struct dstb_change *c)
@@ -30,7 +28,7 @@ static int cancel(struct dstb_change *c)
 	}
 	dstb_moves_status(&c->vol->moves, &status);
 	if (!leaving && !status.running && !c->moving)
-		return dstb_error(c->extack, -ENOENT,
+		return dstb_error(c->errmsg, -ENOENT,
 				  "volume '%s' moves no data, so nothing was cancelled",
 				  c->vol->set.client.name);
 	c->moving = false;
@@ -45,7 +43,7 @@ static int cancel(struct dstb_change *c)
  * @vol:	the volume
  * @end:	instead, cancel the pass. No node is leaving afterwards
  * @effect:	of the command
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * No extent is in the middle of a move when this returns after @end.
  *
@@ -53,14 +51,14 @@ static int cancel(struct dstb_change *c)
  * Return: as dstb_change_end().
  */
 int dstb_volume_rebalance(struct dstb_volume *vol, bool end, struct dstb_effect *effect,
-			  struct netlink_ext_ack *extack)
+			  struct dstb_errmsg *errmsg)
 {
-	int err = dstb_volume_lock(vol, extack);
+	int err = dstb_volume_lock(vol, errmsg);
 	struct dstb_change c;
 
 	if (err)
 		return err;
-	dstb_change_begin(&c, vol, effect, extack);
+	dstb_change_begin(&c, vol, effect, errmsg);
 	err = dstb_change_draft(&c) ?: (end ? cancel(&c) : start(&c)) ?: dstb_change_commit(&c);
 	err = dstb_change_end(&c, err);
 	mutex_unlock(&vol->control_lock);
@@ -70,21 +68,21 @@ int dstb_volume_rebalance(struct dstb_volume *vol, bool end, struct dstb_effect 
 /* Gives each entry of the map room for one more holder, for healing. Needs the control_lock. */
 void dstb_volume_widen(struct dstb_volume *vol)
 {
-	struct netlink_ext_ack extack = {};
+	struct dstb_errmsg errmsg = {};
 	struct dstb_effect effect = {};
 	struct dstb_geometry geo = vol->set.map.geo;
 	struct dstb_change c;
 	int err;
 
 	geo.width++;
-	dstb_change_begin(&c, vol, &effect, &extack);
+	dstb_change_begin(&c, vol, &effect, &errmsg);
 	err = dstb_change_draft(&c);
 	WRITE_ONCE(vol->moves.needs_width, false);
-	err = err ?: dstb_draft_lay_out(c.draft, &extack) ?: dstb_relayout_copy(&c, &geo) ?:
+	err = err ?: dstb_draft_lay_out(c.draft, &errmsg) ?: dstb_relayout_copy(&c, &geo) ?:
 	      dstb_change_commit(&c);
 	if (dstb_change_end(&c, err))
 		dstb_moves_explain(&vol->moves, "an extent in doubt can't heal: %s",
-				   extack._msg ?: "out of memory");
+				   dstb_errmsg_or(&errmsg, "out of memory"));
 	else
 		dstb_moves_want(&vol->moves, DSTB_PASS_HEAL);
 }

@@ -60,7 +60,7 @@ void dstb_relayout_remove(struct dstb_change *c, u32 index)
 int dstb_relayout_ask(struct dstb_change *c, struct dstb_geometry *geo)
 {
 	const struct dstb_map *map = &c->vol->set.map;
-	int err = dstb_draft_lay_out(c->draft, c->extack);
+	int err = dstb_draft_lay_out(c->draft, c->errmsg);
 	u32 most;
 
 	if (err)
@@ -81,20 +81,20 @@ int dstb_relayout_copy(struct dstb_change *c, const struct dstb_geometry *geo)
 	struct dstb_node_set *set = &c->vol->set;
 
 	if (geo->width > DST_DISK_MAX_WIDTH || geo->nr_extents > dstb_geometry_max_extents(geo))
-		return dstb_error(c->extack, -EFBIG, "the extent map has no room for %u copies",
+		return dstb_error(c->errmsg, -EFBIG, "the extent map has no room for %u copies",
 				  geo->width - 1);
 	c->map = kzalloc(sizeof(*c->map), GFP_KERNEL);
 	if (!c->map)
 		return -ENOMEM;
 	c->effect->capacity = geo->capacity;
 	c->effect->copies = geo->copies;
-	return dstb_volume_check_witnesses(set, geo, c->extack) ?:
+	return dstb_volume_check_witnesses(set, geo, c->errmsg) ?:
 	       dstb_shape_copy(c->map, geo, &set->map, c->added, c->removed);
 }
 
 static int report_too_small(const struct dstb_change *c, u32 missing)
 {
-	return dstb_error(c->extack, -ENOSPC,
+	return dstb_error(c->errmsg, -ENOSPC,
 			  "the new disk is too small: %llu MiB are missing. Use a larger one",
 			  dstb_mib(dstb_extent_sectors(&c->map->geo, missing)));
 }
@@ -132,7 +132,7 @@ static bool inherits(const struct dstb_change *c, const struct dstb_extent *from
 int dstb_relayout_assign(struct dstb_change *c)
 {
 	struct dstb_plan *plan __free(dstb_plan) = dstb_plan_new(c->draft, c->map, NULL);
-	int err = plan ? dstb_plan_begin(plan, c->extack) : -ENOMEM;
+	int err = plan ? dstb_plan_begin(plan, c->errmsg) : -ENOMEM;
 	struct dstb_extent from, to;
 	struct dstb_place_ctx ctx;
 	u32 missing = 0, extent;
@@ -160,14 +160,14 @@ int dstb_relayout_plan_pass(struct dstb_change *c)
 {
 	struct dstb_forecast forecast;
 	int err = dstb_shape_forecast(c->draft, c->map, &c->vol->wi.gates, NULL, &forecast,
-				      c->extack);
+				      c->errmsg);
 
 	if (err)
 		return err;
 	c->effect->to_copy += forecast.to_copy;
 	if (forecast.moves)
 		c->moving = true;
-	err = dstb_forecast_check(&forecast, c->draft, &c->map->geo, c->extack);
+	err = dstb_forecast_check(&forecast, c->draft, &c->map->geo, c->errmsg);
 	if (err == -ENOSPC && c->added != DSTB_NO_NODE)
 		return report_too_small(c, forecast.missing);
 	return err;
@@ -302,7 +302,7 @@ int dstb_relayout_reserve(struct dstb_change *c)
 	for (i = 0; c->map && i < set->nr_nodes; i++)
 		if (reserve_on(set->nodes[i], &c->map->geo) == -ENOSPC &&
 		    !dstb_node_is_spare(set->nodes[i], DSTB_OTHERS_READY))
-			return dstb_error(c->extack, -ENOSPC,
+			return dstb_error(c->errmsg, -ENOSPC,
 					  "node %u has no space left for a larger map. Free some in its pool or its file system",
 					  set->nodes[i]->number);
 	return 0;

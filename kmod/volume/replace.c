@@ -5,13 +5,11 @@
  *
  * If the new location has the node's own disk, the node only moves there, and gets what it missed.
  */
-#include <linux/netlink.h>
-
 #include "volume/volume.h"
 
 struct replacement {
 	struct dstb_node *node;
-	struct netlink_ext_ack *extack;
+	struct dstb_errmsg *errmsg;
 	int err;
 };
 
@@ -19,14 +17,14 @@ static void commit_fn(void *arg)
 {
 	struct replacement *r = arg;
 
-	r->err = dstb_commit_before_change(dstb_members_of(r->node->set), r->node, r->extack);
+	r->err = dstb_commit_before_change(dstb_members_of(r->node->set), r->node, r->errmsg);
 }
 
 /* Erases and admits the new disk. With a reader's session, this only checks it. */
-static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
+static int admit_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg *errmsg)
 {
-	struct replacement r = { .node = node, .extack = extack };
-	int err = dstb_check_new_disk(node, overwrite, extack);
+	struct replacement r = { .node = node, .errmsg = errmsg };
+	int err = dstb_check_new_disk(node, overwrite, errmsg);
 
 	if (err || dstb_node_is_inspected(node))
 		return err;
@@ -39,7 +37,7 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext
 	dstb_life_command(node, DSTB_ON_RESUME, "");
 	if (dstb_admit_new_disk(node))
 		return 0;
-	return dstb_error(extack, -EAGAIN, "volume '%s' has no quorum, so node %u keeps its disk",
+	return dstb_error(errmsg, -EAGAIN, "volume '%s' has no quorum, so node %u keeps its disk",
 			  node->set->client.name, node->number);
 }
 
@@ -70,33 +68,33 @@ static bool has_address(const struct dstb_node *node, const struct dstb_node_con
 
 /* Like replace_disk(), but accepts only the node's own disk. */
 static int replace_location(struct dstb_node *node, const struct dstb_node_config *cfg,
-			    struct netlink_ext_ack *extack)
+			    struct dstb_errmsg *errmsg)
 {
 	int err;
 
 	if (has_address(node, cfg))
-		return dstb_error(extack, -EALREADY, "node %u has that address already",
+		return dstb_error(errmsg, -EALREADY, "node %u has that address already",
 				  node->number);
 	/* The last copy stays in service although its disk fails. */
 	if (READ_ONCE(node->up) && (READ_ONCE(node->disk.failing) || is_pulled_out(node)))
 		dstb_life_suspend(node);
 	if (READ_ONCE(node->up))
-		return dstb_error(extack, -EALREADY, "node %u is in service", node->number);
-	err = dstb_check_location(dstb_volume_of(&node->set->client), node, cfg, extack);
+		return dstb_error(errmsg, -EALREADY, "node %u is in service", node->number);
+	err = dstb_check_location(dstb_volume_of(&node->set->client), node, cfg, errmsg);
 	if (err || follow_disk(node, cfg))
 		return err;
-	return dstb_error(extack, -EMEDIUMTYPE,
+	return dstb_error(errmsg, -EMEDIUMTYPE,
 			  "the disk there is not node %u of the volume, or can't be used",
 			  node->number);
 }
 
 /* Checks the votes first: another machine must not be able to form a quorum with the old disk. */
-static int give_up_node(struct dstb_node *node, struct netlink_ext_ack *extack)
+static int give_up_node(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	if (dstb_node_is_spare(node, DSTB_OTHERS_READY) &&
-	    dstb_commit_check_votes(node->set, node, extack))
+	    dstb_commit_check_votes(node->set, node, errmsg))
 		return -EAGAIN;
-	return dstb_life_retire(node, extack);
+	return dstb_life_retire(node, errmsg);
 }
 
 static bool works(const struct dstb_node *node)
@@ -122,53 +120,53 @@ static bool blocks_commits(const struct dstb_node *node)
  * suspended.
  */
 static int replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
-			struct dstb_effect *effect, struct netlink_ext_ack *extack)
+			struct dstb_effect *effect, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_config old = node->config;
 	struct dstb_volume *vol = dstb_volume_of(&node->set->client);
 	int err;
 
 	old.dev = node->local.dev;
-	err = dstb_check_location(vol, node, cfg, extack);
+	err = dstb_check_location(vol, node, cfg, errmsg);
 	if (err || (!overwrite && !effect->dry_run && follow_disk(node, cfg)))
 		return err;
 	if (works(node))
 		dstb_heartbeat_all(node->set);
 	if (works(node) && blocks_commits(node))
-		return dstb_error(extack, -EIO,
+		return dstb_error(errmsg, -EIO,
 				  "node %u has the last copy, and its disk fails writes, so it can't store the change [status-of:%s]",
 				  node->number, node->set->client.name);
 	/* A disk can't be its own successor. */
 	if (works(node) && !dstb_check_location(vol, NULL, cfg, NULL))
-		return dstb_node_add_successor(node, cfg, overwrite, effect, extack);
+		return dstb_node_add_successor(node, cfg, overwrite, effect, errmsg);
 	if (dstb_node_is_only_holder(node))
-		return dstb_error(extack, -EINVAL,
+		return dstb_error(errmsg, -EINVAL,
 				  "no other node has the data of node %u. Bring it back or resume it first",
 				  node->number);
-	if (dstb_node_check_not_heir(node, extack))
+	if (dstb_node_check_not_heir(node, errmsg))
 		return -EBUSY;
 	if (!effect->discard) {
 		dstb_member_verify(node);
-		err = dstb_member_check_stake(node, true, extack);
+		err = dstb_member_check_stake(node, true, errmsg);
 		if (err)
 			return err;
 	}
 	effect->to_copy = dstb_node_written(node);
 	if (effect->dry_run)
 		return 0;
-	err = give_up_node(node, extack);
+	err = give_up_node(node, errmsg);
 	if (err)
 		return err;
 	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
 	dstb_move_to(node, cfg);
 	/* Never end the session of another writer, even if the volume was taken over. */
-	err = dstb_node_reopen(node, overwrite ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT, extack);
+	err = dstb_node_reopen(node, overwrite ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT, errmsg);
 	if (!err && dstb_node_is_inspected(node))
-		err = admit_disk(node, overwrite, extack) ?:
-		      dstb_node_reopen(node, DSTB_OPEN_IF_FREE, extack);
+		err = admit_disk(node, overwrite, errmsg) ?:
+		      dstb_node_reopen(node, DSTB_OPEN_IF_FREE, errmsg);
 	if (!err)
-		err = admit_disk(node, overwrite, extack);
+		err = admit_disk(node, overwrite, errmsg);
 	if (err) {
 		node->ops->close(node);
 		dstb_move_to(node, &old);
@@ -183,7 +181,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
  * @cfg:	location of the new disk
  * @accept:	which disks may be there
  * @effect:	of the command
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * After a failure the node keeps its old disk, except with -EINPROGRESS.
  *
@@ -192,28 +190,28 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
  */
 int dstb_node_replace(struct dstb_volume *vol, u32 number,
 		      const struct dstb_node_config *cfg, enum dstb_accept accept,
-		      struct dstb_effect *effect, struct netlink_ext_ack *extack)
+		      struct dstb_effect *effect, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_memo memo;
 	struct dstb_node *node;
 	int err;
 
 	guard(mutex)(&vol->control_lock);
-	node = dstb_node_of(vol, number, extack);
+	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
-	err = dstb_failover_check_node(vol, cfg, extack);
+	err = dstb_failover_check_node(vol, cfg, errmsg);
 	if (err)
 		return err;
 	dstb_node_remember(node, &memo);
 	effect->capacity = vol->set.map.geo.capacity;
 	if (accept == DSTB_ACCEPT_OWN)
-		err = effect->dry_run ? 0 : replace_location(node, cfg, extack);
+		err = effect->dry_run ? 0 : replace_location(node, cfg, errmsg);
 	else
-		err = replace_disk(node, cfg, accept == DSTB_ACCEPT_ANY, effect, extack);
+		err = replace_disk(node, cfg, accept == DSTB_ACCEPT_ANY, effect, errmsg);
 	if (err)
 		dstb_node_restore(node, &memo);
 	else if (accept != DSTB_ACCEPT_OWN && !effect->dry_run)
-		err = dstb_commit_check_stored(&vol->set, extack);
+		err = dstb_commit_check_stored(&vol->set, errmsg);
 	return err;
 }

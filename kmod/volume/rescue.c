@@ -19,7 +19,7 @@
 struct job {
 	struct dstb_volume *vol;
 	struct dstb_rescue *rescue;
-	struct netlink_ext_ack *extack;
+	struct dstb_errmsg *errmsg;
 	int err;
 };
 
@@ -118,7 +118,7 @@ static int forecast(struct job *job, unsigned long *dead)
 
 static int report_change(struct job *job)
 {
-	return dstb_error(job->extack, -EAGAIN,
+	return dstb_error(job->errmsg, -EAGAIN,
 			  "a node has left or returned meanwhile, so none was given up. Look at the costs again");
 }
 
@@ -130,7 +130,7 @@ static int plan(struct job *job, unsigned long *dead)
 	int err;
 
 	if (!READ_ONCE(job->vol->set.started) || READ_ONCE(job->vol->set.client.dead))
-		return dstb_error(job->extack, -EBUSY, "volume '%s' is fenced, or not in service",
+		return dstb_error(job->errmsg, -EBUSY, "volume '%s' is fenced, or not in service",
 				  name);
 	memcpy(announced, rescue->absent, sizeof(announced));
 	err = forecast(job, dead);
@@ -139,11 +139,11 @@ static int plan(struct job *job, unsigned long *dead)
 	if (rescue->has_absent && memcmp(announced, rescue->absent, sizeof(announced)))
 		return report_change(job);
 	if (!rescue->toll.left)
-		return dstb_error(job->extack, -ENODATA,
+		return dstb_error(job->errmsg, -ENODATA,
 				  "no node that holds data of volume '%s' is there. Bring one back",
 				  name);
 	if (!rescue->forks && !memchr_inv(rescue->absent, 0, sizeof(rescue->absent)))
-		return dstb_error(job->extack, -EALREADY,
+		return dstb_error(job->errmsg, -EALREADY,
 				  "no node of volume '%s' is absent. To give up a disk that can still be read, suspend its node first",
 				  name);
 	return 0;
@@ -176,7 +176,7 @@ static bool is_as_planned(const struct job *job)
 
 static int report_no_commit(struct job *job)
 {
-	return dstb_error(job->extack, -EIO,
+	return dstb_error(job->errmsg, -EIO,
 			  "the nodes that stay can't store the metadata [status-of:%s]",
 			  job->vol->set.client.name);
 }
@@ -276,7 +276,7 @@ static int carry_out(struct job *job, const unsigned long *dead)
 			take_requests(set->nodes[i], true);
 	err = dstb_volume_freeze(vol, &what);
 	if (err)
-		return dstb_error(job->extack, err,
+		return dstb_error(job->errmsg, err,
 				  "%s while waiting for %s, so no node was given up [rescue-waits]",
 				  err == -EINTR ? "interrupted" : "timed out", what);
 	dstb_meta_call(set->meta_wq, give_up_fn, job);
@@ -290,17 +290,17 @@ static int carry_out(struct job *job, const unsigned long *dead)
  * dstb_volume_rescue() - give the absent nodes of a running volume up for good
  * @vol:	the volume
  * @rescue:	gets the costs
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps for seconds.
  * Return: 0, or a negative errno. No data is lost then, but a lineage may have begun.
  */
 int dstb_volume_rescue(struct dstb_volume *vol, struct dstb_rescue *rescue,
-		       struct netlink_ext_ack *extack)
+		       struct dstb_errmsg *errmsg)
 {
-	struct job job = { vol, rescue, extack };
+	struct job job = { vol, rescue, errmsg };
 	DECLARE_BITMAP(dead, DSTB_MAX_NODES) = {};
-	int err = dstb_volume_lock(vol, extack);
+	int err = dstb_volume_lock(vol, errmsg);
 
 	if (err)
 		return err;
@@ -358,20 +358,20 @@ static void clear_fn(void *arg)
 	struct job *job = arg;
 
 	if (!clear_extents(&job->vol->members))
-		job->err = dstb_commit_refuse(&job->vol->set, job->extack);
+		job->err = dstb_commit_refuse(&job->vol->set, job->errmsg);
 }
 
 /* Lets all lost extents be used again. Returns 0 or a negative errno. Sleeps. */
-static int clear_lost(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+static int clear_lost(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
-	struct job job = { .vol = vol, .extack = extack };
-	int err = dstb_volume_lock(vol, extack);
+	struct job job = { .vol = vol, .errmsg = errmsg };
+	int err = dstb_volume_lock(vol, errmsg);
 
 	if (err)
 		return err;
 	err = dstb_resync_pause(vol->members.sync, PAUSE_MS);
 	if (err) {
-		dstb_set_error_msg(extack, "the resync does not pause. Nothing was changed");
+		dstb_set_error_msg(errmsg, "the resync does not pause. Nothing was changed");
 	} else {
 		dstb_meta_call(vol->set.meta_wq, clear_fn, &job);
 		dstb_resync_resume(vol->members.sync);
@@ -383,21 +383,21 @@ static int clear_lost(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 /**
  * dstb_volume_clear() - confirm a loss: flushes succeed again, and so do requests for lost extents
  * @vol:	the volume
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0, -EALREADY if there is no such loss, or another negative errno.
  */
-int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+int dstb_volume_clear(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	bool extents = READ_ONCE(vol->set.map.nr_lost);
 	u32 losses = atomic_read(&vol->set.losses);
-	int err = extents ? clear_lost(vol, extack) : 0;
+	int err = extents ? clear_lost(vol, errmsg) : 0;
 
 	if (err)
 		return err;
 	if ((vol->set.write_through || xchg(&vol->set.losses_seen, losses) == losses) && !extents)
-		return dstb_error(extack, -EALREADY,
+		return dstb_error(errmsg, -EALREADY,
 				  "volume '%s' has lost no writes and no extents",
 				  vol->set.client.name);
 	pr_info("volume %s: the loss of %s was confirmed\n", vol->set.client.name,

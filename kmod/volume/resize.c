@@ -38,12 +38,12 @@ struct resize {
  */
 static int check_nodes(const struct resize *z, bool may_trail)
 {
-	struct netlink_ext_ack *extack = z->c.extack;
+	struct dstb_errmsg *errmsg = z->c.errmsg;
 	const struct dstb_volume *vol = z->c.vol;
 	u32 i;
 
 	if (READ_ONCE(vol->path.suspended))
-		return dstb_error(extack, -EBUSY, "volume '%s' is suspended. Resume it first",
+		return dstb_error(errmsg, -EBUSY, "volume '%s' is suspended. Resume it first",
 				  vol->set.client.name);
 	for (i = 0; i < vol->set.nr_data && z->capacity != vol->set.map.geo.capacity; i++) {
 		const struct dstb_node *node = vol->set.nodes[i];
@@ -53,10 +53,10 @@ static int check_nodes(const struct resize *z, bool may_trail)
 		if (READ_ONCE(node->backlog.whole) && may_trail)
 			continue;
 		if (READ_ONCE(node->backlog.whole))
-			return dstb_error(extack, -EAGAIN,
+			return dstb_error(errmsg, -EAGAIN,
 					  "node %u is too far behind [lag]",
 					  node->number);
-		return dstb_error(extack, -EAGAIN,
+		return dstb_error(errmsg, -EAGAIN,
 				  "node %u is %s. Try again when it is in-sync, or remove or replace it",
 				  node->number, dstb_node_state_name(READ_ONCE(node->state)));
 	}
@@ -64,22 +64,22 @@ static int check_nodes(const struct resize *z, bool may_trail)
 }
 
 /* The PROBE also makes the target accept the new sectors in the node's session. */
-static int measure_remote(struct dstb_node *node, struct netlink_ext_ack *extack)
+static int measure_remote(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	struct dst_wire_welcome welcome;
-	int err = dstb_nodes_probe(node->set, &node->config, &welcome, extack);
+	int err = dstb_nodes_probe(node->set, &node->config, &welcome, errmsg);
 
 	if (err)
 		return err;
 	if (le64_to_cpu(welcome.instance) != node->ops->instance(node))
-		return dstb_error(extack, -EAGAIN, "the export of node %u has restarted. Try again",
+		return dstb_error(errmsg, -EAGAIN, "the export of node %u has restarted. Try again",
 				  node->number);
 	WRITE_ONCE(node->disk.size, le64_to_cpu(welcome.size));
 	return 0;
 }
 
 /* Updates node->disk.size. */
-static int measure(struct dstb_node *node, struct netlink_ext_ack *extack)
+static int measure(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	/* A reconnect needs life->lock, and memory reclaim may wait for that reconnect. */
 	unsigned int noio = memalloc_noio_save();
@@ -88,7 +88,7 @@ static int measure(struct dstb_node *node, struct netlink_ext_ack *extack)
 	dstb_link_wait_for_disk(node);
 	mutex_lock(&node->life->lock);
 	if (!node->config.path[0])
-		err = measure_remote(node, extack);
+		err = measure_remote(node, errmsg);
 	else if (node->local.bdev)
 		WRITE_ONCE(node->disk.size, bdev_nr_sectors(node->local.bdev));
 	mutex_unlock(&node->life->lock);
@@ -108,7 +108,7 @@ static int measure_all(struct resize *z)
 		if (READ_ONCE(set->nodes[i]->ready))
 			measure(set->nodes[i], NULL);
 	for (i = 0; i < set->nr_data; i++) {
-		err = READ_ONCE(set->nodes[i]->ready) ? measure(set->nodes[i], z->c.extack) : 0;
+		err = READ_ONCE(set->nodes[i]->ready) ? measure(set->nodes[i], z->c.errmsg) : 0;
 		if (err)
 			return err;
 		z->sizes[i] = dstb_node_safe_capacity(&set->map.geo,
@@ -142,14 +142,14 @@ static bool has_lost_beyond(struct dstb_write_intent *wi, const struct dstb_geom
 static int check_shrink(struct resize *z, const struct dstb_geometry *geo)
 {
 	if (!z->shrink)
-		return dstb_error(z->c.extack, -EINVAL,
+		return dstb_error(z->c.errmsg, -EINVAL,
 				  "volume '%s' is larger than that [shrink]",
 				  z->c.vol->set.client.name);
 	/* Its users on other machines would learn of that too late. */
 	if (z->c.vol->members.super->shared)
-		return dstb_error(z->c.extack, -EOPNOTSUPP, "a shared volume can't shrink");
+		return dstb_error(z->c.errmsg, -EOPNOTSUPP, "a shared volume can't shrink");
 	if (has_lost_beyond(&z->c.vol->wi, geo))
-		return dstb_error(z->c.extack, -EBUSY,
+		return dstb_error(z->c.errmsg, -EBUSY,
 				  "sectors beyond the new size are lost. Overwrite them first");
 	return 0;
 }
@@ -160,17 +160,17 @@ static int report_no_growth(struct resize *z, const struct dstb_geometry *geo)
 	u32 i;
 
 	if (set->map.geo.nr_extents == dstb_geometry_max_extents(geo))
-		return dstb_error(z->c.extack, -EFBIG,
+		return dstb_error(z->c.errmsg, -EFBIG,
 				  "the volume can't grow beyond %llu MiB [max-size]",
 				  dstb_mib(set->map.geo.capacity));
 	for (i = 0; geo->copies == set->nr_data && i < set->nr_data; i++)
 		if (dstb_node_safe_capacity(geo,
 					    READ_ONCE(set->nodes[i]->disk.size)) >> geo->shift <=
 		    set->map.geo.nr_extents)
-			return dstb_error(z->c.extack, -ENOSPC,
+			return dstb_error(z->c.errmsg, -ENOSPC,
 					  "node %u has no unused space. Enlarge its disk first",
 					  set->nodes[i]->number);
-	return dstb_error(z->c.extack, -ENOSPC,
+	return dstb_error(z->c.errmsg, -ENOSPC,
 			  "policy '%s' finds no unused space. Enlarge the disks, or add a node",
 			  z->c.draft->policy);
 }
@@ -184,7 +184,7 @@ static int draft_map(struct resize *z)
 	int err;
 
 	err = dstb_change_draft(c) ?: measure_all(z) ?: dstb_relayout_ask(c, &geo) ?:
-	      dstb_shape_size(c->draft, &geo, z->capacity, c->extack);
+	      dstb_shape_size(c->draft, &geo, z->capacity, c->errmsg);
 	if (!err && !z->capacity && geo.capacity <= old->capacity)
 		err = report_no_growth(z, &geo);
 	if (!err && geo.capacity < old->capacity)
@@ -192,7 +192,7 @@ static int draft_map(struct resize *z)
 	err = err ?: dstb_relayout_copy(c, &geo);
 	if (err || geo.nr_extents <= old->nr_extents)
 		return err;
-	err = dstb_shape_extend(c->draft, c->map, old->nr_extents, z->capacity, c->extack);
+	err = dstb_shape_extend(c->draft, c->map, old->nr_extents, z->capacity, c->errmsg);
 	c->effect->capacity = c->map->geo.capacity;
 	return err;
 }
@@ -255,7 +255,7 @@ static int add_regions(struct resize *z)
 		if (!err)
 			continue;
 		dstb_node_error(vol->set.nodes[i], errno_to_blk_status(err), "writing the bitmap");
-		result = dstb_error(z->c.extack, err,
+		result = dstb_error(z->c.errmsg, err,
 				    "can't write the bitmap of node %u (error %d). The size is unchanged",
 				    vol->set.nodes[i]->number, -err);
 	}
@@ -281,7 +281,7 @@ static int clean_old_regions(struct resize *z)
 
 	if (dstb_write_intent_clean_now(wi) ||
 	    find_next_bit(wi->bits, wi->nr_regions, z->nr_regions) < wi->nr_regions)
-		return dstb_error(z->c.extack, -EAGAIN,
+		return dstb_error(z->c.errmsg, -EAGAIN,
 				  "copies are still being compared. Try again when the volume is in sync");
 	return 0;
 }
@@ -294,7 +294,7 @@ static int zero_new_space(struct resize *z)
 		return 0;
 	if (dstb_erase_beyond_end(&vol->moves))
 		return check_nodes(z, false);
-	return dstb_error(z->c.extack, -EIO,
+	return dstb_error(z->c.errmsg, -EIO,
 			  "a node can't zero the new space. The size is unchanged [status-of:%s]",
 			  vol->set.client.name);
 }
@@ -395,21 +395,21 @@ static int resize_in_sync(struct resize *z)
  * @capacity:	in sectors; 0 for the most that its disks allow now
  * @shrink:	the size may become smaller. The data beyond it is lost
  * @effect:	of the command
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; sleeps.
  * Return: 0 if a quorum of the nodes has stored the new size, or a negative errno.
  */
 int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
-		       struct dstb_effect *effect, struct netlink_ext_ack *extack)
+		       struct dstb_effect *effect, struct dstb_errmsg *errmsg)
 {
 	struct resize *z __free(kfree) = kzalloc(sizeof(*z), GFP_KERNEL);
-	int err = z ? dstb_volume_lock(vol, extack) : -ENOMEM;
+	int err = z ? dstb_volume_lock(vol, errmsg) : -ENOMEM;
 	u32 i;
 
 	if (err)
 		return err;
-	dstb_change_begin(&z->c, vol, effect, extack);
+	dstb_change_begin(&z->c, vol, effect, errmsg);
 	z->c.prepare = prepare_size;
 	z->c.finish = finish_size;
 	z->capacity = capacity;

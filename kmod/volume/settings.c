@@ -25,22 +25,22 @@ static bool fails_requests(const struct dstb_volume *vol)
  * dstb_volume_check_settings() - check that a volume can get these settings
  * @vol:	the volume; its table of nodes can't change
  * @new:	all settings
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process.
  * Return: 0 or a negative errno.
  */
 int dstb_volume_check_settings(const struct dstb_volume *vol, const struct dstb_settings *new,
-			       struct netlink_ext_ack *extack)
+			       struct dstb_errmsg *errmsg)
 {
 	const char *why = dstb_settings_check(new, vol->members.super->shared);
 
 	if (why)
-		return dstb_error(extack, -EINVAL, "%s", why);
+		return dstb_error(errmsg, -EINVAL, "%s", why);
 	/* The bitmap has not waited for those nodes either. */
 	if (!new->of[DST_SET_NO_WAIT] && dstb_setting(&vol->set, DST_SET_NO_WAIT) &&
 	    fails_requests(vol))
-		return dstb_error(extack, -EBUSY,
+		return dstb_error(errmsg, -EBUSY,
 				  "the requests of volume '%s' fail already. They can wait again when its nodes are back",
 				  vol->set.client.name);
 	return 0;
@@ -80,12 +80,12 @@ static bool are_stored(struct dstb_volume *vol)
  * dstb_volume_apply_settings() - give a running volume other settings
  * @vol:	the volume
  * @new:	all settings, after dstb_volume_check_settings()
- * @extack:	gets a warning if no quorum has stored them yet
+ * @errmsg:	gets a warning if no quorum has stored them yet
  *
  * Context: process, with the control_lock. Sleeps for seconds.
  */
 void dstb_volume_apply_settings(struct dstb_volume *vol, const struct dstb_settings *new,
-				struct netlink_ext_ack *extack)
+				struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_set *set = &vol->set;
 	const struct dstb_settings old = set->settings;
@@ -105,6 +105,6 @@ void dstb_volume_apply_settings(struct dstb_volume *vol, const struct dstb_setti
 			renew_session(vol, set->nodes[i]);
 	}
 	if (!are_stored(vol))
-		dstb_set_error_msg(extack,
+		dstb_set_error_msg(errmsg,
 				   "the settings are in effect, but too few nodes have stored them yet. Until then, a stop or a failover may undo them");
 }

@@ -245,7 +245,7 @@ struct dstb_draft *dstb_volume_draft(const struct dstb_volume *vol,
  * runs before exports are opened for writing, so a takeover that fails here fences no writer.
  */
 int dstb_volume_bind(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-		     const struct dstb_draft *draft, struct netlink_ext_ack *extack)
+		     const struct dstb_draft *draft, struct dstb_errmsg *errmsg)
 {
 	struct dstb_binding *binding = &vol->set.binding;
 
@@ -253,7 +253,7 @@ int dstb_volume_bind(struct dstb_volume *vol, const struct dstb_volume_config *c
 	binding->votes = vol->members.super->mode & DST_DISK_POLICY_VOTES;
 	strscpy(binding->volume, vol->set.client.name);
 	return dstb_binding_init(binding, draft,
-				 !vol->members.assembled || (binding->votes && !cfg->risk), extack);
+				 !vol->members.assembled || (binding->votes && !cfg->risk), errmsg);
 }
 
 void dstb_volume_set_stopped(struct dstb_volume *vol, const char *reason)

@@ -3,8 +3,6 @@
  * Refuses an assembly that has won its election, but is not what the operator means: the volume has
  * gone on elsewhere, or the disks are snapshots.
  */
-#include <linux/netlink.h>
-
 #include "volume/assembly.h"
 
 /* Returns true if a disk was rolled back, or is the clone of a disk that has been used since. */
@@ -19,7 +17,7 @@ static bool was_rolled_back(const struct assembly *as, const struct dstb_candida
 
 /* Who names only snapshots wants their data. The nodes that they name would overwrite it. */
 static int check_not_snapshots(const struct assembly *as, const struct dstb_volume_config *cfg,
-			       struct netlink_ext_ack *extack)
+			       struct dstb_errmsg *errmsg)
 {
 	const struct dstb_candidate *c, *named = NULL;
 
@@ -35,7 +33,7 @@ static int check_not_snapshots(const struct assembly *as, const struct dstb_volu
 	}
 	if (!named)
 		return 0;
-	return dstb_error(extack, -EUCLEAN,
+	return dstb_error(errmsg, -EUCLEAN,
 			  "the given disk is an old copy of node %u, such as a snapshot, and the other nodes would overwrite it [old-copy]",
 			  named->node->number);
 }
@@ -71,40 +69,40 @@ static bool was_last_primary(const struct assembly *as, const char *host)
 
 /* A former primary and a clone have a saved configuration, too. Only a person can tell. */
 static int check_last_primary(const struct assembly *as, const struct dstb_volume_config *cfg,
-			      struct netlink_ext_ack *extack)
+			      struct dstb_errmsg *errmsg)
 {
 	const char *host = as->best->super->primary_host;
 
 	if (!cfg->unattended || was_last_primary(as, cfg->host))
 		return 0;
-	return dstb_error(extack, -EREMCHG,
+	return dstb_error(errmsg, -EREMCHG,
 			  "another machine%s%s%s has used the volume since this one, or this machine is a clone or was rolled back",
 			  *host ? " (" : "", host, *host ? ")" : "");
 }
 
 /* A boot may force half of a mirror that it knows to be current. Less could be outvoted later. */
 static int check_half(const struct assembly *as, const struct dstb_volume_config *cfg,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_errmsg *errmsg)
 {
 	u32 nr = as->best->super->label.record.nr;
 
 	if (!cfg->unattended || !cfg->risk || 2 * as->election.votes >= nr)
 		return 0;
-	return dstb_error(extack, -EAGAIN, "only %u of %u nodes can be written", as->election.votes,
+	return dstb_error(errmsg, -EAGAIN, "only %u of %u nodes can be written", as->election.votes,
 			  nr);
 }
 
 /* Makes the checks that need the stamps, so no other writer is left. Returns 0 or an errno. */
 int dstb_check_succession(const struct assembly *as, const struct dstb_volume_config *cfg,
-			  struct netlink_ext_ack *extack)
+			  struct dstb_errmsg *errmsg)
 {
-	return check_half(as, cfg, extack) ?: check_last_primary(as, cfg, extack) ?:
-	       check_not_snapshots(as, cfg, extack);
+	return check_half(as, cfg, errmsg) ?: check_last_primary(as, cfg, errmsg) ?:
+	       check_not_snapshots(as, cfg, errmsg);
 }
 
 /* Only a person may go on beside another lineage, and nobody beside the writer of a later one. */
 int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_config *cfg,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	const struct dstb_record *record = &as->best->super->label.record;
 	struct dstb_seen_fork later = dstb_find_later_fork(record, as->labels, as->nr);
@@ -116,18 +114,18 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 			continue;
 		if (c->node->disk.target.has_rival && !as->election.forced &&
 		    dstb_record_yields_to(record, &as->labels[i]->record))
-			return dstb_error(extack, -ENOTUNIQ,
+			return dstb_error(errmsg, -ENOTUNIQ,
 					  "split brain: another machine has started the volume from node %u without a quorum, and still runs it. Give the other nodes to that machine, or stop it there first",
 					  c->node->number);
 		if (cfg->unattended || cfg->opts.open_mode == DSTB_OPEN_IF_SILENT)
-			return dstb_error(extack, -ENOTUNIQ,
+			return dstb_error(errmsg, -ENOTUNIQ,
 					  "split brain: node %u was written independently of the others [split-node:%s]",
 					  c->node->number, cfg->name);
 	}
 	if (!later.lineage || cfg->risk)
 		return 0;
 	i = dstb_record_find(record, later.member);
-	return dstb_error(extack, -ENOTUNIQ,
+	return dstb_error(errmsg, -ENOTUNIQ,
 			  "split brain: node %u was started without a quorum, and may have newer data [forced-node]",
 			  i < record->nr ? as->best->super->nodes[i].number : i);
 }
@@ -135,7 +133,7 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 /* After a refused assembly, tells the disks of each lineage about the later ones. Sleeps. */
 void dstb_store_later_forks(const struct assembly *as)
 {
-	struct netlink_ext_ack extack = {};
+	struct dstb_errmsg errmsg = {};
 	struct dstb_seen_fork fork;
 	struct dstb_node *node;
 	u32 i;
@@ -146,7 +144,7 @@ void dstb_store_later_forks(const struct assembly *as)
 			continue;
 		fork = dstb_find_later_fork(&as->labels[i]->record, as->labels, as->nr);
 		if (dstb_label_lacks_fork(as->labels[i], fork) &&
-		    !dstb_node_reopen(node, DSTB_OPEN_IF_FREE, &extack))
+		    !dstb_node_reopen(node, DSTB_OPEN_IF_FREE, &errmsg))
 			dstb_super_store_fork(node, fork);
 	}
 }

@@ -27,7 +27,7 @@ static int check_no_waiting(const struct dstb_change *c)
 		if (node == c->leaves || READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED ||
 		    READ_ONCE(node->ready))
 			continue;
-		return dstb_error(c->extack, -EAGAIN,
+		return dstb_error(c->errmsg, -EAGAIN,
 				  "node %u is %s, and requests wait for it. Try again when it is in-sync or outdated",
 				  node->number, dstb_node_state_name(READ_ONCE(node->state)));
 	}
@@ -39,20 +39,20 @@ static int check_joining(const struct dstb_change *c)
 	const struct dstb_node_set *set = &c->vol->set;
 
 	if (set->nr_nodes == DSTB_MAX_NODES)
-		return dstb_error(c->extack, -E2BIG,
+		return dstb_error(c->errmsg, -E2BIG,
 				  "volume '%s' already has the maximum of %u nodes",
 				  set->client.name, set->nr_nodes);
-	return dstb_failover_check_node(c->vol, &c->joins->config, c->extack);
+	return dstb_failover_check_node(c->vol, &c->joins->config, c->errmsg);
 }
 
 static int check_leaving(const struct dstb_change *c)
 {
 	if (!c->leaves->config.witness && c->vol->set.nr_data == 1)
-		return dstb_error(c->extack, -EBUSY,
+		return dstb_error(c->errmsg, -EBUSY,
 				  "node %u is the only one with data. Replace it, or add another node first",
 				  c->leaves->number);
-	return dstb_node_check_not_heir(c->leaves, c->extack) ?:
-	       dstb_failover_check_removal(c->vol, c->extack);
+	return dstb_node_check_not_heir(c->leaves, c->errmsg) ?:
+	       dstb_failover_check_removal(c->vol, c->errmsg);
 }
 
 /* For dstb_change_check(). */
@@ -63,11 +63,11 @@ int dstb_table_check(const struct dstb_change *c)
 	/* After a rescue without a quorum, removing the abandoned nodes brings a real one back. */
 	if (READ_ONCE(set->core->forced) &&
 	    !(c->leaves && dstb_node_has_mark(c->leaves, DSTB_MARK_ABANDONED)))
-		return dstb_error(c->extack, -EAGAIN,
+		return dstb_error(c->errmsg, -EAGAIN,
 				  "volume '%s' has no quorum. First bring a missing node back, or replace it",
 				  set->client.name);
 	return (c->joins ? check_joining(c) : check_leaving(c)) ?: check_no_waiting(c) ?:
-	       dstb_commit_check_votes(set, c->leaves, c->extack);
+	       dstb_commit_check_votes(set, c->leaves, c->errmsg);
 }
 
 /* Commits all that is pending, and makes the last checks. On the meta_wq, in a freeze. */
@@ -79,14 +79,14 @@ int dstb_table_settle(struct dstb_change *c)
 	/* A write to a single copy has no bit that would cover it when it gets a second one. */
 	if (c->joins && c->map && dstb_map_fewest(&vol->set.map) == 1 &&
 	    !dstb_write_intent_flush(&vol->wi, NULL))
-		return dstb_error(c->extack, -EIO, "a node can't be flushed. Nothing was changed");
-	err = dstb_commit_before_change(&vol->members, c->leaves, c->extack);
+		return dstb_error(c->errmsg, -EIO, "a node can't be flushed. Nothing was changed");
+	err = dstb_commit_before_change(&vol->members, c->leaves, c->errmsg);
 	if (!err && c->joins && vol->wi.lost.nr > dstb_disk_max_lost(vol->set.nr_nodes + 1))
-		err = dstb_error(c->extack, -ENOSPC,
+		err = dstb_error(c->errmsg, -ENOSPC,
 				 "the superblock has no room for another node. First write some of the lost sectors");
 	/* Another copy may have failed since the command began. */
 	if (!err && c->leaves && !c->effect->discard)
-		err = dstb_member_check_stake(c->leaves, true, c->extack);
+		err = dstb_member_check_stake(c->leaves, true, c->errmsg);
 	return err;
 }
 

@@ -114,18 +114,18 @@ static void inflight_release(struct percpu_ref *ref)
 	complete(&container_of(ref, struct dstb_io_path, inflight)->drained);
 }
 
-static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+static int open_disk(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	struct queue_limits lim;
 	struct gendisk *disk;
 	int err;
 
-	err = dstb_limits_stack(vol, &lim, extack);
+	err = dstb_limits_stack(vol, &lim, errmsg);
 	if (err)
 		return err;
 	disk = blk_alloc_disk(&lim, NUMA_NO_NODE);
 	if (IS_ERR(disk))
-		return dstb_error(extack, PTR_ERR(disk), "can't create the block device (error %d)",
+		return dstb_error(errmsg, PTR_ERR(disk), "can't create the block device (error %d)",
 				  (int)-PTR_ERR(disk));
 	disk->fops = &volume_fops;
 	disk->private_data = &vol->set.client;
@@ -139,7 +139,7 @@ static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	kref_get(&vol->kref);
 	err = dstb_device_add(&vol->device, disk);
 	if (err) {
-		dstb_set_error_msg(extack, "can't add the block device (error %d)", -err);
+		dstb_set_error_msg(errmsg, "can't add the block device (error %d)", -err);
 		dstb_volume_put(vol);
 	}
 	return err;
@@ -241,21 +241,21 @@ static int volume_prepare(struct dstb_volume *vol)
 }
 
 static int volume_build(struct dstb_volume *vol, struct dstb_volume_config *cfg,
-			struct netlink_ext_ack *extack)
+			struct dstb_errmsg *errmsg)
 {
 	int err;
 
 	err = volume_prepare(vol);
 	if (!err)
-		err = vol->members.assembled ? dstb_assemble_nodes(vol, cfg, extack) :
-		      dstb_create_nodes(vol, cfg, extack);
+		err = vol->members.assembled ? dstb_assemble_nodes(vol, cfg, errmsg) :
+		      dstb_create_nodes(vol, cfg, errmsg);
 	if (!err)
 		err = dstb_io_init(&vol->path);
 	if (!err)
-		err = vol->members.assembled ? dstb_assemble_metadata(vol, cfg, extack) :
-		      dstb_create_metadata(vol, cfg, extack);
+		err = vol->members.assembled ? dstb_assemble_metadata(vol, cfg, errmsg) :
+		      dstb_create_metadata(vol, cfg, errmsg);
 	if (!err)
-		err = open_disk(vol, extack);
+		err = open_disk(vol, errmsg);
 	if (err && !vol->members.assembled)
 		dstb_create_undo(vol);
 	return err;
@@ -399,7 +399,7 @@ static void scan_partitions(struct dstb_volume *vol, unsigned long patience)
 }
 
 static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assemble,
-		     struct dstb_volume **volp, struct netlink_ext_ack *extack)
+		     struct dstb_volume **volp, struct dstb_errmsg *errmsg)
 {
 	struct dstb_volume *vol = volume_alloc(net, cfg);
 	int err;
@@ -407,12 +407,12 @@ static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assem
 	if (!vol)
 		return -ENOMEM;
 	vol->members.assembled = assemble;
-	err = dstb_volume_reserve(vol, cfg->holder, extack);
+	err = dstb_volume_reserve(vol, cfg->holder, errmsg);
 	if (err) {
 		dstb_volume_put(vol);
 		return err;
 	}
-	err = volume_build(vol, cfg, extack);
+	err = volume_build(vol, cfg, errmsg);
 	if (err) {
 		/* The next standby need not wait for the failover time again. */
 		volume_destroy(vol, DSTB_EXIT_FAILED, cfg->opts.open_mode == DSTB_OPEN_IF_SILENT);
@@ -441,13 +441,13 @@ static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assem
  * @cfg:	its configuration. An assembly fills in the policy and its parameters
  * @assemble:	the volume already exists on its nodes
  * @volp:	gets the volume with a reference
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; may sleep for seconds.
  * Return: 0, or a negative errno. No volume is left then.
  */
 int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
-		     struct dstb_volume **volp, struct netlink_ext_ack *extack)
+		     struct dstb_volume **volp, struct dstb_errmsg *errmsg)
 {
 	int err;
 	u32 i;
@@ -462,7 +462,7 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 	}
 	/* A node that fails a step counts as missing, and the election runs again. */
 	do {
-		err = make_once(net, cfg, assemble, volp, extack);
+		err = make_once(net, cfg, assemble, volp, errmsg);
 	} while (err == -ERESTART && !fatal_signal_pending(current));
 	kvfree(cfg->left_out);
 	return err == -ERESTART ? -EINTR : err;
@@ -554,16 +554,16 @@ static void escalate_fn(void *arg)
 }
 
 /* Succeeds for only one caller. Without @force, the device must not be open. */
-static int volume_claim_stop(struct dstb_volume *vol, bool force, struct netlink_ext_ack *extack)
+static int volume_claim_stop(struct dstb_volume *vol, bool force, struct dstb_errmsg *errmsg)
 {
 	int err = dstb_device_close(&vol->device, force);
 
 	if (err == -EALREADY) {
-		dstb_set_error_msg(extack, "volume '%s' is being stopped", vol->set.client.name);
+		dstb_set_error_msg(errmsg, "volume '%s' is being stopped", vol->set.client.name);
 		return force ? -EINPROGRESS : -EBUSY;
 	}
 	if (err)
-		dstb_set_error_msg(extack, "volume '%s' is in use (mounted, exported, open)",
+		dstb_set_error_msg(errmsg, "volume '%s' is in use (mounted, exported, open)",
 				   vol->set.client.name);
 	return err;
 }
@@ -581,19 +581,19 @@ static void stop_fn(void *arg)
  * @net:	its network namespace
  * @name:	its name
  * @force:	stop it even if it is open, and fail its requests
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  *
  * Context: process; waits for the I/O on local disks. If the caller is killed, the stop goes on.
  * Return: 0, -ENOENT, -EBUSY, -EINTR; -EINPROGRESS if @force was applied to a stop under way.
  */
-int dstb_volume_stop(struct net *net, const char *name, bool force, struct netlink_ext_ack *extack)
+int dstb_volume_stop(struct net *net, const char *name, bool force, struct dstb_errmsg *errmsg)
 {
 	struct dstb_volume *vol = dstb_volume_get(net, name);
 	int err;
 
 	if (!vol)
-		return dstb_error(extack, -ENOENT, "no volume named '%s'", name);
-	err = volume_claim_stop(vol, force, extack);
+		return dstb_error(errmsg, -ENOENT, "no volume named '%s'", name);
+	err = volume_claim_stop(vol, force, errmsg);
 	if (!err) {
 		vol->stop = force ? DSTB_STOP_FORCE : DSTB_STOP_CLEAN;
 		kref_get(&vol->kref);

@@ -9,7 +9,7 @@
 
 #include "moves/moves.h"
 
-struct netlink_ext_ack;
+struct dstb_errmsg;
 struct seq_file;
 
 #define DSTB_MAX_BLOCK	4096U	/* metadata is written in blocks of this size */
@@ -214,7 +214,7 @@ struct dstb_effect {
  * struct dstb_change - a copy of the description of a running volume, for a command: change.c
  * @vol:	the volume
  * @effect:	of the command
- * @extack:	gets the error message
+ * @errmsg:	gets the error message
  * @name:	its name
  * @failover_ms: its failover time
  * @settings:	its settings
@@ -238,7 +238,7 @@ struct dstb_effect {
 struct dstb_change {
 	struct dstb_volume *vol;
 	struct dstb_effect *effect;
-	struct netlink_ext_ack *extack;
+	struct dstb_errmsg *errmsg;
 	char name[DSTB_VOLUME_NAME_LEN];
 	u32 failover_ms;
 	struct dstb_settings settings;
@@ -306,23 +306,23 @@ static inline struct dstb_layout_node dstb_node_layout(const struct dstb_node *n
 
 /* add_remove.c */
 int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, bool overwrite,
-		  u32 *number, struct dstb_effect *effect, struct netlink_ext_ack *extack);
+		  u32 *number, struct dstb_effect *effect, struct dstb_errmsg *errmsg);
 int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config *cfg,
 			    bool overwrite, struct dstb_effect *effect,
-			    struct netlink_ext_ack *extack);
+			    struct dstb_errmsg *errmsg);
 int dstb_node_remove(struct dstb_volume *vol, u32 number, struct dstb_effect *effect,
-		     struct netlink_ext_ack *extack);
+		     struct dstb_errmsg *errmsg);
 void dstb_layout_work_fn(struct work_struct *work);
 
 /* assemble.c */
 int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
-			struct netlink_ext_ack *extack);
+			struct dstb_errmsg *errmsg);
 int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-			   struct netlink_ext_ack *extack);
+			   struct dstb_errmsg *errmsg);
 
 /* change.c */
 void dstb_change_begin(struct dstb_change *c, struct dstb_volume *vol, struct dstb_effect *effect,
-		       struct netlink_ext_ack *extack);
+		       struct dstb_errmsg *errmsg);
 int dstb_change_draft(struct dstb_change *c);
 int dstb_change_check(const struct dstb_change *c);
 int dstb_change_commit(struct dstb_change *c);
@@ -330,35 +330,35 @@ int dstb_change_end(struct dstb_change *c, int err);
 
 /* commands.c */
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number,
-			       struct netlink_ext_ack *extack);
-int dstb_node_check_not_heir(const struct dstb_node *node, struct netlink_ext_ack *extack);
+			       struct dstb_errmsg *errmsg);
+int dstb_node_check_not_heir(const struct dstb_node *node, struct dstb_errmsg *errmsg);
 u64 dstb_node_written(const struct dstb_node *node);
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo);
 void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo);
 int dstb_node_suspend(struct dstb_volume *vol, u32 number,
-		      struct netlink_ext_ack *extack);
+		      struct dstb_errmsg *errmsg);
 int dstb_node_resume(struct dstb_volume *vol, u32 number,
-		     struct netlink_ext_ack *extack);
+		     struct dstb_errmsg *errmsg);
 int dstb_node_resolve(struct dstb_volume *vol, u32 number,
-		      struct netlink_ext_ack *extack);
-int dstb_volume_lock(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+		      struct dstb_errmsg *errmsg);
+int dstb_volume_lock(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 int dstb_volume_freeze(struct dstb_volume *vol, const char **what);
 void dstb_volume_thaw(struct dstb_volume *vol);
-int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack);
-int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+int dstb_volume_suspend(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
+int dstb_volume_resume(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end,
-		      struct netlink_ext_ack *extack);
+		      struct dstb_errmsg *errmsg);
 
 /* create.c */
 void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node *node);
 void dstb_super_fill_params(struct dstb_super *super, const struct dstb_draft *draft);
 int dstb_volume_check_witnesses(const struct dstb_node_set *set, const struct dstb_geometry *geo,
-				struct netlink_ext_ack *extack);
-int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+				struct dstb_errmsg *errmsg);
+int dstb_volume_check_links(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-		      struct netlink_ext_ack *extack);
+		      struct dstb_errmsg *errmsg);
 int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-			 struct netlink_ext_ack *extack);
+			 struct dstb_errmsg *errmsg);
 void dstb_create_undo(struct dstb_volume *vol);
 
 /* discover.c */
@@ -367,31 +367,31 @@ bool dstb_discover(struct net *net, struct dstb_volume_config *cfg,
 
 /* edit.c */
 int dstb_node_configure(struct dstb_volume *vol, u32 number, const u32 *zone,
-			u32 weight, struct dstb_effect *effect, struct netlink_ext_ack *extack);
+			u32 weight, struct dstb_effect *effect, struct dstb_errmsg *errmsg);
 int dstb_volume_set(struct dstb_volume *vol, const struct dstb_edit *edit,
-		    struct dstb_effect *effect, struct netlink_ext_ack *extack);
+		    struct dstb_effect *effect, struct dstb_errmsg *errmsg);
 
 /* failover.c */
 int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
-			struct netlink_ext_ack *extack);
+			struct dstb_errmsg *errmsg);
 int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_node_config *node,
-			     struct netlink_ext_ack *extack);
-int dstb_failover_check_suspend(const struct dstb_node *node, struct netlink_ext_ack *extack);
-int dstb_failover_check_removal(const struct dstb_volume *vol, struct netlink_ext_ack *extack);
+			     struct dstb_errmsg *errmsg);
+int dstb_failover_check_suspend(const struct dstb_node *node, struct dstb_errmsg *errmsg);
+int dstb_failover_check_removal(const struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 
 /* volume.c */
 void dstb_volume_put(struct dstb_volume *vol);
 int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
-		     struct dstb_volume **volp, struct netlink_ext_ack *extack);
-int dstb_volume_stop(struct net *net, const char *name, bool force, struct netlink_ext_ack *extack);
+		     struct dstb_volume **volp, struct dstb_errmsg *errmsg);
+int dstb_volume_stop(struct net *net, const char *name, bool force, struct dstb_errmsg *errmsg);
 bool dstb_volume_end(struct dstb_volume *vol, enum dstb_stop how);
 void dstb_volume_net_exit(struct net *net);
 
 /* limits.c */
 int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
-		      struct netlink_ext_ack *extack);
+		      struct dstb_errmsg *errmsg);
 int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node *node,
-			   struct netlink_ext_ack *extack);
+			   struct dstb_errmsg *errmsg);
 void dstb_limits_shorten(struct dstb_volume *vol, const struct dstb_node *node);
 int dstb_limits_set(struct dstb_volume *vol, const struct queue_limits *lim);
 int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queue_limits *old);
@@ -405,13 +405,13 @@ void dstb_volume_for_each(struct seq_file *m,
 			  void (*show)(struct seq_file *m, struct dstb_volume *vol));
 void dstb_volume_changed(void);
 int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_holder *holder,
-			struct netlink_ext_ack *extack);
+			struct dstb_errmsg *errmsg);
 int dstb_holder_add(struct dstb_holder *holder, const struct dstb_volume *vol,
-		    struct netlink_ext_ack *extack);
+		    struct dstb_errmsg *errmsg);
 void dstb_holder_remove(struct dstb_holder *holder);
 int dstb_volume_take_name(struct dstb_volume *vol, const char *name,
-			  struct netlink_ext_ack *extack);
-int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlink_ext_ack *extack);
+			  struct dstb_errmsg *errmsg);
+int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct dstb_errmsg *errmsg);
 void dstb_volume_publish(struct dstb_volume *vol);
 void dstb_volume_unlist(struct dstb_volume *vol);
 void dstb_stacking_fill_disk(const struct dstb_client *client, const struct gendisk *disk,
@@ -420,14 +420,14 @@ void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello 
 void dstb_volume_add_faults(struct dstb_volume *vol);
 
 /* new_disk.c */
-int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack);
+int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg *errmsg);
 int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
-			const struct dstb_node_config *to, struct netlink_ext_ack *extack);
+			const struct dstb_node_config *to, struct dstb_errmsg *errmsg);
 
 /* rebalance.c */
 void dstb_volume_widen(struct dstb_volume *vol);
 int dstb_volume_rebalance(struct dstb_volume *vol, bool end, struct dstb_effect *effect,
-			  struct netlink_ext_ack *extack);
+			  struct dstb_errmsg *errmsg);
 
 /* relayout.c */
 void dstb_relayout_begin(struct dstb_change *c);
@@ -454,7 +454,7 @@ enum dstb_accept {
 /* replace.c */
 int dstb_node_replace(struct dstb_volume *vol, u32 number,
 		      const struct dstb_node_config *cfg, enum dstb_accept accept,
-		      struct dstb_effect *effect, struct netlink_ext_ack *extack);
+		      struct dstb_effect *effect, struct dstb_errmsg *errmsg);
 
 /* remains.c */
 void dstb_survey_begin(struct dstb_survey *survey, struct dstb_volume *vol,
@@ -465,19 +465,19 @@ void dstb_survey_keep_lost(const struct dstb_survey *survey, struct dstb_lost *l
 void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *core);
 int dstb_rescue_assembled(struct dstb_rescue *rescue, struct dstb_volume *vol);
 int dstb_volume_rescue(struct dstb_volume *vol, struct dstb_rescue *rescue,
-		       struct netlink_ext_ack *extack);
-int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+		       struct dstb_errmsg *errmsg);
+int dstb_volume_clear(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 
 /* resize.c */
 void dstb_volume_show_size(struct dstb_volume *vol);
 int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
-		       struct dstb_effect *effect, struct netlink_ext_ack *extack);
+		       struct dstb_effect *effect, struct dstb_errmsg *errmsg);
 
 /* settings.c */
 int dstb_volume_check_settings(const struct dstb_volume *vol, const struct dstb_settings *new,
-			       struct netlink_ext_ack *extack);
+			       struct dstb_errmsg *errmsg);
 void dstb_volume_apply_settings(struct dstb_volume *vol, const struct dstb_settings *new,
-				struct netlink_ext_ack *extack);
+				struct dstb_errmsg *errmsg);
 
 /* state.c */
 const char *dstb_volume_state_name(u32 state);
@@ -486,7 +486,7 @@ void dstb_volume_update(struct dstb_volume *vol);
 struct dstb_draft *dstb_volume_draft(const struct dstb_volume *vol,
 				     const struct dstb_volume_config *cfg);
 int dstb_volume_bind(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-		     const struct dstb_draft *draft, struct netlink_ext_ack *extack);
+		     const struct dstb_draft *draft, struct dstb_errmsg *errmsg);
 void dstb_volume_set_stopped(struct dstb_volume *vol, const char *reason);
 
 /* table.c */

@@ -422,6 +422,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms,
                        data-digest, failover-ms, shared, raw, prefer, key, size, block-size, max-size,
@@ -443,6 +444,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, rescue, data-digest,
                        resync-limit,
@@ -456,6 +458,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name]
     -
@@ -465,6 +468,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name]
     -
@@ -474,6 +478,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, repair, end, source]
     -
@@ -483,6 +488,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request: &node-request
           attributes: [name, node]
     -
@@ -492,6 +498,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request: *node-request
     -
       name: node-replace
@@ -503,6 +510,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, node, overwrite, same-disk, dry-run, discard]
         reply: &plan-reply
@@ -514,6 +522,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request: *node-request
     -
       name: volume-stop
@@ -522,6 +531,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, force]
     -
@@ -531,6 +541,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name]
         reply: &volume-reply
@@ -566,6 +577,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, path, listen, read-only, shared, max-sessions, tls, allow]
     -
@@ -575,6 +587,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name]
     -
@@ -584,6 +597,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name]
     -
@@ -593,6 +607,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name]
     -
@@ -602,6 +617,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name]
         reply: &export-reply
@@ -638,6 +654,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [volume, sector, nr-sectors, extent, lost]
         reply:
@@ -656,6 +673,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, node, overwrite, dry-run]
         reply:
@@ -669,6 +687,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, node, dry-run, discard]
         reply: *plan-reply
@@ -679,6 +698,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, size, shrink, dry-run]
         reply: *plan-reply
@@ -703,6 +723,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run, resync-limit, resync-paused, no-wait,
                        data-digest, discard]
@@ -714,6 +735,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, allow, force]
     -
@@ -723,6 +745,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name]
     -
@@ -734,6 +757,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, uuid, node, connections, unattended, key, prefer]
         reply:
@@ -745,6 +769,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name]
     -
@@ -754,6 +779,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, force, failed, successor]
     -
@@ -765,6 +791,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, end, dry-run]
         reply: *plan-reply
@@ -775,6 +802,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [policy, param, node, size]
         reply:
@@ -786,6 +814,7 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, node, dry-run]
         reply: *plan-reply
@@ -799,10 +828,17 @@ operations:
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
+        post: dst-nl-do-end
         request:
           attributes: [name, dry-run, absent]
         reply:
           attributes: [old-extents, lost-extents, absent, degraded]
+    -
+      name: message
+      doc: The whole text of an error or a warning, if the ACK has no room for it. Only the sender of the request gets it, before that ACK.
+      attribute-set: event
+      event:
+        attributes: [reason]
 
 mcast-groups:
   list:
