@@ -59,11 +59,13 @@ arrives_whole() {
 	mark a data
 	equal added "$(on a node add v export:a2 --wait --json | jq .added)" 3
 	on a node remove v 0 --wait
+	# A standby does not believe the witness alone, so it must see one change at a time.
+	retry 30 nodes_are b .index '[1,3,2]'
 	on a volume set v --resync pause
 	on a node replace v 1 "$(url b2)" | grep -x "The new disk is node 1. The old one is node 4 now."
 	nodes_are a '[.index, .leaving]' '[[4,true],[1,false],[3,false],[2,false]]'
 	on a volume set v --resync resume --wait
-	retry 30 nodes_are b .index '[1,3,2]'
+	retry 30 nodes_are b '.where == "export:b2"' '[true,false,false]'
 	all_well a b
 	on a volume demote v
 	becomes b primary
