@@ -62,10 +62,11 @@ static void repair_node(unsigned int i, bool all)
 	}
 }
 
-/* Writes wait for min_copies also during a pause. The status says so. */
+/* A pause may stay for the next round, unless a healthy node or the writes wait for its end. */
 static bool awaits_resync(void)
 {
-	return volume.status.info.least_copies < volume.status.info.min_copies;
+	return oracle_healthy() & ~volume.status.complete ||
+	       volume.status.info.least_copies < volume.status.info.min_copies;
 }
 
 void repair_nodes(bool all)
