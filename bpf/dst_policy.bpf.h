@@ -41,7 +41,7 @@ extern int dstb_place_node(struct dstb_place *where, __u32 node) __ksym;
 /* For pick_read(). */
 extern int dstb_pick_view(struct dstb_pick *pick, __u32 leg, void *view, __u32 view__sz) __ksym;
 
-/* For the callbacks for failures: quorum() and those after it. Witnesses have the last indexes. */
+/* For the callbacks for failures: resync_next() and those after it. Witnesses come last. */
 extern int dstb_member_view(struct dstb_layout *layout, __u32 node, void *view,
 			    __u32 view__sz) __ksym;
 /* For resync_next(). */
@@ -241,9 +241,6 @@ static __always_inline typeof(name(0)) _dstb_##name(args)
 #define _DSTB_SEC_layout	"struct_ops.s/layout"
 #define _DSTB_SEC_place		"struct_ops/place"
 #define _DSTB_SEC_pick_read	"struct_ops/pick_read"
-#define _DSTB_SEC_init		"struct_ops.s/init"
-#define _DSTB_SEC_exit		"struct_ops.s/exit"
-#define _DSTB_SEC_quorum	"struct_ops/quorum"
 #define _DSTB_SEC_resync_next	"struct_ops/resync_next"
 #define _DSTB_SEC_node_event	"struct_ops/node_event"
 #define _DSTB_SEC_io_error	"struct_ops/io_error"

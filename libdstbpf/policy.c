@@ -579,8 +579,8 @@ int dst_policy__unload(struct dst_handle *handle, const char *name,
 const char *dst_policy__callback_name(unsigned int n)
 {
 	static const char *const names[] = {
-		"layout", "place", "pick_read", "init", "exit", "quorum",
-		"resync_next", "node_event", "io_error", "arbitrate", "tick", "trail",
+		"layout", "place", "pick_read", "resync_next", "node_event", "io_error",
+		"arbitrate", "tick", "trail",
 	};
 
 	return n < ARRAY_SIZE(names) ? names[n] : NULL;

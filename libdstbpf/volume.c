@@ -317,7 +317,6 @@ static void take_toll(const struct dsti_answer *answer, struct dst_toll *toll)
 	toll->no_quorum = tb[DST_A_VOLUME_DEGRADED];
 }
 
-/* If the volume can't start without its policy, the kernel names it, and has changed nothing. */
 static int assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
 		    const struct dst_volume_assemble_opts *opts)
 {
@@ -327,10 +326,6 @@ static int assemble(struct dst_handle *handle, const struct dst_volume_spec *spe
 	if (!err) {
 		take_toll(&answer, opts->toll);
 		offer_policy(handle, named_policy(&answer));
-	} else if (err == -ENOPKG && answer.len) {
-		err = dsti_require_policy(handle, named_policy(&answer));
-		if (!err)
-			err = make(handle, DST_CMD_VOLUME_ASSEMBLE, spec, opts, NULL);
 	}
 	free(answer.buf);
 	return err;

@@ -181,8 +181,6 @@ const char *dstb_verdict_abstains(struct dstb_attachment *att)
 		return "it was demoted [demoted]";
 	if (is_penalized(standby))
 		return "a service has failed here lately";
-	if (att->super->mode & DST_DISK_POLICY_VOTES && !has_policy(att))
-		return "the policy of the volume decides about its quorum, and is not loaded";
 	if (att->super->shared && !has_entrance(att))
 		return NO_ENTRANCE;
 	return NULL;

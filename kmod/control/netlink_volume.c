@@ -255,12 +255,7 @@ static int make_volume(struct genl_info *info, bool assemble)
 	/* The reply has room for that. */
 	if (!err && cfg->risk == DSTB_RISK_RESCUE)
 		put_rescue(reply, &cfg->rescue);
-	/* Only the superblocks know the policy, and the sender needs its name to load it. */
-	if (err == -ENOPKG && assemble)
-		dstb_netlink_reply_end(reply, info,
-				       nla_put_string(reply, DST_A_VOLUME_POLICY, cfg->policy));
-	else
-		dstb_netlink_reply_end(reply, info, err ?: vol ? put_made(reply, vol) : 0);
+	dstb_netlink_reply_end(reply, info, err ?: vol ? put_made(reply, vol) : 0);
 	if (!err && vol)
 		dstb_volume_put(vol);
 	kvfree(cfg->nodes);

@@ -7,7 +7,6 @@
 
 #include <linux/build_bug.h>
 #include <linux/jiffies.h>
-#include <linux/math.h>
 #include <linux/mutex.h>
 
 #include "members/members.h"
@@ -80,26 +79,6 @@ void dstb_recovery_policy_changed(struct dstb_members *members)
 {
 	dstb_nodes_kick_commit(members->set);
 	dstb_tick_start(members);
-}
-
-/*
- * Returns false if the policy finds @votes too few. The recovery core must agree too, so a policy
- * can only be stricter than the default. Runs in the context of dstb_commit().
- */
-bool dstb_recovery_quorum(struct dstb_members *members, u32 votes)
-{
-	struct dstb_node_set *set = members->set;
-	bool assemble = members->assembled && !READ_ONCE(set->started);
-	struct dstb_quorum question = {
-		.votes = votes,
-		.nr_nodes = set->nr_nodes,
-		.enough = assemble ? set->nr_nodes / 2 + 1 : DIV_ROUND_UP(set->nr_nodes, 2),
-		.flags = assemble ? DSTB_QUORUM_ASSEMBLE : 0,
-	};
-
-	if (dstb_binding_lost(&set->binding) && READ_ONCE(set->binding.votes))
-		return false;
-	return votes && dstb_ask_quorum(&set->binding, &question);
 }
 
 /* A node that is being added, or was removed, has no index that the policy knows. */

@@ -16,14 +16,6 @@ static u32 count_votes(const struct dstb_node_set *set)
 	return votes;
 }
 
-static bool policy_agrees(struct dstb_members *members)
-{
-	if (!dstb_recovery_quorum(members, count_votes(members->set)))
-		return members->degraded_ok;
-	members->degraded_ok &= members->set->core->forced;
-	return true;
-}
-
 static void propose(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;
@@ -112,17 +104,15 @@ static bool write_superblocks(struct dstb_members *members)
 static bool count(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;
-	bool quorum = policy_agrees(members);
 	struct dstb_core *core = set->core;
 	u8 phase = core->phase;
+	bool quorum;
 
 	spin_lock_irq(&set->lock);
-	members->vetoed = !quorum;
-	if (quorum)
-		dstb_core_count(core);
+	dstb_core_count(core);
 	WRITE_ONCE(set->client.term, core->committed);
 	dstb_nodes_publish(set);
-	quorum = quorum && dstb_core_has_quorum(core);
+	quorum = dstb_core_has_quorum(core);
 	spin_unlock_irq(&set->lock);
 	if (core->phase == DSTB_COMMITTED)
 		WRITE_ONCE(members->generation, core->record.gen.index);
@@ -158,8 +148,7 @@ static bool commit_round(struct dstb_members *members)
 	bool progress, committed;
 	u32 i;
 
-	if (policy_agrees(members))
-		propose(members);
+	propose(members);
 	dstb_inventory_keep(members);
 	progress = write_superblocks(members);
 	committed = count(members);
@@ -204,7 +193,6 @@ bool dstb_commit(struct dstb_members *members)
 	set->ops->changed(set);
 	if (set->started)
 		dstb_meta_later(&members->map_io.work, HZ);
-	/* The policy may change its mind. */
 	if (!members->path->quorum && set->started)
 		dstb_meta_later(&members->commit_work, RETRY);
 	return set->core->phase == DSTB_COMMITTED;
@@ -388,17 +376,13 @@ static int check_started(struct dstb_members *members, struct dstb_errmsg *errms
  * @errmsg:	gets the error message
  *
  * Context: process, while the volume is made. Sleeps for a lease if a copy is missing.
- * Return: 0, -EAGAIN if the policy sees no quorum, or -EIO.
+ * Return: 0 or -EIO.
  */
 int dstb_member_first_commit(struct dstb_members *members, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_set *set = members->set;
 	int tries;
 
-	if (!policy_agrees(members))
-		return dstb_error(errmsg, -EAGAIN,
-				  "policy '%s' reports no quorum with %u of %u nodes",
-				  set->binding.draft->policy, count_votes(set), set->nr_nodes);
 	/* The promise and the record may each fail once, and the lease may have to end. */
 	for (tries = 0; tries < 4 && !dstb_commit(members); tries++) {
 		if (set->core->phase != DSTB_CLAIMED || !set->core->old_lease)

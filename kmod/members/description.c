@@ -12,14 +12,6 @@
 
 #include "members/members.h"
 
-/* Notes whether the policy has a say in the quorum. An assembly needs the policy then. */
-static void note_policy(struct dstb_members *members)
-{
-	u32 votes = READ_ONCE(members->set->binding.votes) ? DST_DISK_POLICY_VOTES : 0;
-
-	WRITE_ONCE(members->super->mode, (members->super->mode & ~DST_DISK_POLICY_VOTES) | votes);
-}
-
 static void note_node(struct dstb_super *super, const struct dstb_node *node)
 {
 	struct dstb_super_node *entry = &super->nodes[node->index];
@@ -60,7 +52,6 @@ void dstb_description_update(struct dstb_members *members)
 	u32 i;
 
 	super->settings = dstb_settings_get(set);
-	note_policy(members);
 	for (i = 0; i < set->nr_nodes; i++)
 		note_node(super, set->nodes[i]);
 	note_roles(members);

@@ -159,9 +159,7 @@ struct dstb_said {
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
  * @wish:	what the attachment wants of the next record. Any task sets it
- * @vetoed:	the policy finds them too few. Under the lock of @set
  * @assembled:	the volume was assembled, not created
- * @degraded_ok: --degraded overrules the policy's quorum() until that agrees
  * @fenced:	why the volume is fenced, or empty. Under the lock of @path
  * @fenced_by:	the lineage of the disk that has shown this. Set once, with @fenced
  * @watch_work:	renews the lease, looks for silent disks, and sends heartbeats
@@ -188,9 +186,7 @@ struct dstb_members {
 	u64 generation;
 	u32 votes;
 	struct dstb_wish wish;
-	bool vetoed;
 	bool assembled;
-	bool degraded_ok;
 	char fenced[DSTB_REASON_LEN];
 	struct dstb_seen_fork fenced_by;
 	struct delayed_work watch_work;
@@ -220,7 +216,6 @@ int dstb_super_wipe(struct dstb_node *node);
 u32 dstb_recovery_flags(const struct dstb_node *node);
 void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view);
 void dstb_recovery_policy_changed(struct dstb_members *members);
-bool dstb_recovery_quorum(struct dstb_members *members, u32 votes);
 bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event, u32 *ms);
 bool dstb_recovery_retries(struct dstb_node *node, u32 *ms);
 bool dstb_recovery_arbitrate(struct dstb_node *node, u64 theirs);

@@ -40,7 +40,7 @@ void dstb_lease_renew(struct dstb_members *members)
 	u32 i;
 
 	spin_lock_irq(&set->lock);
-	for (age = members->vetoed ? lease : 0; age < lease; age += HZ / 4) {
+	for (age = 0; age < lease; age += HZ / 4) {
 		for (i = 0; i < set->nr_nodes; i++)
 			renewed[i] = set->nodes[i]->up && unheard(set->nodes[i], now) <= age;
 		if (dstb_core_has_lease(set->core, renewed))
@@ -90,7 +90,7 @@ bool dstb_watch_last_contact(struct dstb_members *members, unsigned long *time)
 
 	guard(rcu)();
 	spin_lock_irq(&set->lock);
-	for (age = members->vetoed ? limit : 0; age < limit; age += HZ / 4) {
+	for (age = 0; age < limit; age += HZ / 4) {
 		for (i = 0; i < set->nr_nodes; i++)
 			answered[i] = has_answered(set->nodes[i]) &&
 				      quiet_time(set->nodes[i]) <= age;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Binds a binding to its policy, from layout() to exit(). Also handles a policy that is detached
- * while volumes use it, and is loaded again later.
+ * Binds a volume to its policy. Also handles a policy that is detached while volumes use it, and
+ * is loaded again later.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -20,39 +20,6 @@ static LIST_HEAD(bindings);			/* under dstb_policy_lock */
 static DECLARE_WAIT_QUEUE_HEAD(unpinned);	/* woken when a binding is unpinned */
 static struct workqueue_struct *reattach_wq;
 
-static int call_init(const struct dstb_binding *binding, const struct dstb_layout *layout,
-		     const struct dstb_policy_ops *ops, char *why)
-{
-	struct dstb_init init = {
-		.nr_nodes = layout->nr_nodes,
-		.copies = layout->copies,
-		.capacity = layout->nr_extents * layout->extent_sectors,
-	};
-	int err;
-
-	if (!ops->init)
-		return 0;
-	strscpy(init.volume, binding->volume, sizeof(init.volume));
-	memcpy(init.uuid, layout->uuid, sizeof(init.uuid));
-	err = ops->init(&init);
-	if (!err)
-		return 0;
-	scnprintf(why, DSTB_REASON_LEN, "init() of policy '%s' returned %d", ops->name, err);
-	return dstb_policy_errno(err);
-}
-
-static void call_exit(const struct dstb_binding *binding, const struct dstb_policy_ops *ops,
-		      enum dstb_exit_reason reason)
-{
-	struct dstb_exit exit = { .reason = reason };
-
-	if (!ops->exit)
-		return;
-	strscpy(exit.volume, binding->volume, sizeof(exit.volume));
-	memcpy(exit.uuid, binding->draft->layout.uuid, sizeof(exit.uuid));
-	ops->exit(&exit);
-}
-
 static void set_draft(struct dstb_binding *binding, const struct dstb_draft *draft)
 {
 	lockdep_assert_held(&dstb_policy_lock);
@@ -61,31 +28,26 @@ static void set_draft(struct dstb_binding *binding, const struct dstb_draft *dra
 }
 
 /*
- * Binds a binding without a policy to that of @use, whose init() has succeeded, and takes the
- * reference of its link. If a detach has begun meanwhile, the policy is lost at once.
+ * Binds a binding without a policy to that of @use, and takes the reference of its link. If a
+ * detach has begun meanwhile, the policy is lost at once.
  */
 static void attach(struct dstb_binding *binding, const struct dstb_draft *draft,
 		   struct dstb_policy_use *use)
 {
 	struct dstb_policy *policy = use->policy;
-	bool dead;
 
 	mutex_lock(&dstb_policy_lock);
-	dead = policy->dead;
 	set_draft(binding, draft);
 	binding->refusal[0] = 0;
-	WRITE_ONCE(binding->votes, policy->ops->quorum);
 	if (list_empty(&binding->list))
 		list_add_tail(&binding->list, &bindings);
-	if (!dead) {
+	if (!policy->dead) {
 		binding->policy = policy;
 		policy->nr_volumes++;
 		swap(binding->link, use->link);
 		rcu_assign_pointer(binding->ops, policy->ops);
 	}
 	mutex_unlock(&dstb_policy_lock);
-	if (dead)
-		call_exit(binding, policy->ops, DSTB_EXIT_DETACHED);
 }
 
 /* Offers the volume to the policy of @use. After a refusal, the binding waits for another one. */
@@ -97,7 +59,6 @@ static int offer(struct dstb_binding *binding, struct dstb_policy_use *use)
 	int err;
 
 	err = draft ? dstb_draft_ask_layout(draft, ops, why) : -ENOMEM;
-	err = err ?: call_init(binding, &draft->layout, ops, why);
 	if (!err) {
 		attach(binding, draft, use);
 		return 0;
@@ -134,11 +95,10 @@ static void lock_unpinned(struct dstb_binding *binding)
 }
 
 /* Takes the binding from its policy and from the list. No callback may be running for it. */
-static void unbind(struct dstb_binding *binding, enum dstb_exit_reason reason)
+static void unbind(struct dstb_binding *binding)
 {
 	struct dstb_policy *policy = NULL;
 	struct bpf_link *link = NULL;
-	int idx;
 
 	lock_unpinned(binding);
 	list_del_init(&binding->list);
@@ -146,32 +106,24 @@ static void unbind(struct dstb_binding *binding, enum dstb_exit_reason reason)
 	RCU_INIT_POINTER(binding->ops, NULL);
 	swap(policy, binding->policy);
 	swap(link, binding->link);
-	if (policy) {
+	if (policy)
 		policy->nr_volumes--;
-		/* ->unreg no longer finds this binding. SRCU makes it wait for exit(). */
-		idx = dstb_policy_srcu_lock(policy);
-	}
 	mutex_unlock(&dstb_policy_lock);
-
-	if (policy) {
-		call_exit(binding, policy->ops, reason);
-		dstb_policy_srcu_unlock(policy, idx);
-	}
 	if (link)
 		bpf_link_put(link);
 }
 
 /**
  * dstb_binding_init() - bind a volume to its policy
- * @binding:	zeroed, except for owner_ops, votes and volume
+ * @binding:	zeroed, except for owner_ops and volume
  * @draft:	the policy, its parameters, and the inputs of layout(); is copied
  * @required:	fail without the policy. Otherwise it is lost until one of that name accepts
  * @errmsg:	gets the error message; may be NULL
  *
- * Calls layout() and init(). Call dstb_binding_exit() after an error, too.
+ * Calls layout(). Call dstb_binding_exit() after an error, too.
  *
  * Context: process, may sleep. Takes dstb_policy_lock.
- * Return: 0 or -ENOMEM. With @required also the errors of dstb_draft_lay_out(), or that of init().
+ * Return: 0 or -ENOMEM. With @required also the errors of dstb_draft_lay_out().
  */
 int dstb_binding_init(struct dstb_binding *binding, const struct dstb_draft *draft, bool required,
 		      struct dstb_errmsg *errmsg)
@@ -204,13 +156,12 @@ int dstb_binding_init(struct dstb_binding *binding, const struct dstb_draft *dra
  * @errmsg:	gets the error message
  *
  * Context: process, may sleep. Takes dstb_policy_lock.
- * Return: 0, -ENOPKG, or the error of init(). After an error nothing has changed.
+ * Return: 0 or -ENOPKG. After an error nothing has changed.
  */
 int dstb_binding_switch(struct dstb_binding *binding, const struct dstb_draft *draft,
 			struct dstb_errmsg *errmsg)
 {
 	struct dstb_policy_use use;
-	char why[DSTB_REASON_LEN];
 	bool same;
 	int err;
 
@@ -222,28 +173,22 @@ int dstb_binding_switch(struct dstb_binding *binding, const struct dstb_draft *d
 	err = same ? 0 : dstb_draft_use(draft, &use, errmsg);
 	if (same || err)
 		return err;
-	err = call_init(binding, &draft->layout, use.policy->ops, why);
-	if (err) {
-		dstb_set_error_msg(errmsg, "%s", why);
-	} else {
-		unbind(binding, DSTB_EXIT_REPLACED);
-		attach(binding, draft, &use);
-	}
+	unbind(binding);
+	attach(binding, draft, &use);
 	dstb_policy_unuse(&use);
-	return err;
+	return 0;
 }
 
 /**
- * dstb_binding_exit() - call the policy's exit(), and release a binding
+ * dstb_binding_exit() - release a binding
  * @binding:	the binding, which must no longer be in use. It may be zeroed
- * @reason:	for the policy's exit()
  *
  * Context: process. Takes dstb_policy_lock, and waits for running callbacks of the owner.
  */
-void dstb_binding_exit(struct dstb_binding *binding, enum dstb_exit_reason reason)
+void dstb_binding_exit(struct dstb_binding *binding)
 {
 	if (binding->draft)
-		unbind(binding, reason);
+		unbind(binding);
 	kvfree(binding->draft);
 	binding->draft = NULL;
 }
@@ -300,11 +245,10 @@ void dstb_binding_policy_detached(struct dstb_policy *policy)
 	 * in progress.
 	 */
 	synchronize_srcu(&policy->srcu);
-	/* Wait for the other callbacks: exit() must be last, and the layout must be unused. */
+	/* Wait for the other callbacks: the layout must be unused. */
 	if (nr)
 		synchronize_rcu();
 	while ((binding = detach_next(policy, &link))) {
-		call_exit(binding, policy->ops, DSTB_EXIT_DETACHED);
 		binding->owner_ops->changed(binding);
 		unpin(binding);
 		if (link)

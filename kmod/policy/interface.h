@@ -77,9 +77,8 @@ struct dstb_binding_ops {
  * @draft:	the layout. It changes under dstb_policy_lock, while no callback runs
  * @owner_ops:	the callbacks of the volume
  * @faults:	counts the wrong answers of the policy
- * @votes:	the policy had quorum() when it was last there
  * @list:	entry in the list of all bindings
- * @policy:	the policy, whose init() has succeeded; NULL while it is lost
+ * @policy:	the policy; NULL while it is lost
  * @link:	a reference to the BPF link, which keeps the policy when its bpffs file is removed
  * @pins:	detaches and reattaches in progress
  * @retry:	the lost policy was loaded again, and has not been tried yet
@@ -91,7 +90,6 @@ struct dstb_binding {
 	struct dstb_draft *draft;
 	const struct dstb_binding_ops *owner_ops;
 	atomic64_t faults;
-	bool votes;
 
 	/* After the setup, these change only under dstb_policy_lock. */
 	struct list_head list;
@@ -157,7 +155,7 @@ int dstb_binding_init(struct dstb_binding *binding, const struct dstb_draft *dra
 		      struct dstb_errmsg *errmsg);
 int dstb_binding_switch(struct dstb_binding *binding, const struct dstb_draft *draft,
 			struct dstb_errmsg *errmsg);
-void dstb_binding_exit(struct dstb_binding *binding, enum dstb_exit_reason reason);
+void dstb_binding_exit(struct dstb_binding *binding);
 
 /* default.c */
 u32 dstb_default_pick_read(const struct dstb_pick_leg *legs, u32 nr_legs);

@@ -22,7 +22,7 @@ struct dstb_policy {
 	struct list_head list;		/* in dstb_policies */
 	struct dstb_policy_ops *ops;	/* in BPF's memory */
 	struct bpf_link *link;		/* valid while listed; NULL if registered without a link */
-	struct srcu_struct srcu;	/* held around layout(), init() and exit() */
+	struct srcu_struct srcu;	/* held around layout() */
 	bool dead;			/* being detached: no new users, but the name is taken */
 	u32 nr_volumes;			/* bindings that are bound to it */
 };
@@ -91,7 +91,7 @@ static inline void dstb_policy_srcu_unlock(struct dstb_policy *policy, int idx)
 	srcu_read_unlock(&policy->srcu, idx);
 }
 
-/* Returns the errno for a result of layout() or init() that is not 0. */
+/* Returns the errno for a result of layout() that is not 0. */
 static inline int dstb_policy_errno(int result)
 {
 	return result > 0 || result < -MAX_ERRNO ? -EINVAL : result;

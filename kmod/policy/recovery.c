@@ -51,30 +51,6 @@ bool dstb_has_callback(struct dstb_binding *binding, size_t offset)
 }
 
 /**
- * dstb_ask_quorum() - ask whether the votes are enough to accept writes
- * @binding:	the binding
- * @question:	the votes
- *
- * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
- * Return: 1 for yes, 0 for no, -1 for the default.
- */
-int dstb_ask_quorum(struct dstb_binding *binding, struct dstb_quorum *question)
-{
-	const struct dstb_policy_ops *ops;
-	int answer = -1;
-
-	rcu_read_lock();
-	ops = rcu_dereference(binding->ops);
-	if (ops && ops->quorum)
-		answer = ops->quorum(&binding->draft->layout, question);
-	rcu_read_unlock();
-	if (answer <= 1)
-		return max(answer, -1);
-	dstb_recovery_fault(binding, "quorum", answer, "neither yes nor no");
-	return -1;
-}
-
-/**
  * dstb_ask_resync_next() - ask which region the resync copies next
  * @binding:	the binding
  * @next:	the question; must be part of a struct dstb_resync_ctx

@@ -14,7 +14,6 @@
 void dstb_recovery_fault(struct dstb_binding *binding, const char *callback, s64 answer,
 			 const char *wrong);
 bool dstb_has_callback(struct dstb_binding *binding, size_t offset);
-int dstb_ask_quorum(struct dstb_binding *binding, struct dstb_quorum *question);
 int dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *next);
 bool dstb_ask_node_event(struct dstb_binding *binding, struct dstb_node_event *event);
 int dstb_ask_io_error(struct dstb_binding *binding, struct dstb_io_error *error);

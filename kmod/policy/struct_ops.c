@@ -27,18 +27,15 @@
 #define IN_LAYOUT	BIT(0)
 #define IN_PLACE	BIT(1)
 #define IN_PICK_READ	BIT(2)
-#define IN_INIT		BIT(3)
-#define IN_EXIT		BIT(4)
-#define IN_QUORUM	BIT(5)
-#define IN_RESYNC_NEXT	BIT(6)
-#define IN_NODE_EVENT	BIT(7)
-#define IN_IO_ERROR	BIT(8)
-#define IN_ARBITRATE	BIT(9)
-#define IN_TICK		BIT(10)
-#define IN_TRAIL	BIT(11)
+#define IN_RESYNC_NEXT	BIT(3)
+#define IN_NODE_EVENT	BIT(4)
+#define IN_IO_ERROR	BIT(5)
+#define IN_ARBITRATE	BIT(6)
+#define IN_TICK		BIT(7)
+#define IN_TRAIL	BIT(8)
 
-#define IN_RECOVERY	(IN_QUORUM | IN_RESYNC_NEXT | IN_NODE_EVENT | IN_IO_ERROR | \
-			 IN_ARBITRATE | IN_TICK | IN_TRAIL)
+#define IN_RECOVERY	(IN_RESYNC_NEXT | IN_NODE_EVENT | IN_IO_ERROR | IN_ARBITRATE | IN_TICK | \
+			 IN_TRAIL)
 
 static const struct callback {
 	u32 offset;
@@ -48,9 +45,6 @@ static const struct callback {
 	{ MEMBER(layout),	IN_LAYOUT,	.sleepable = true },
 	{ MEMBER(place),	IN_PLACE },
 	{ MEMBER(pick_read),	IN_PICK_READ },
-	{ MEMBER(init),		IN_INIT,	.sleepable = true },
-	{ MEMBER(exit),		IN_EXIT,	.sleepable = true },
-	{ MEMBER(quorum),	IN_QUORUM },
 	{ MEMBER(resync_next),	IN_RESYNC_NEXT },
 	{ MEMBER(node_event),	IN_NODE_EVENT },
 	{ MEMBER(io_error),	IN_IO_ERROR },
@@ -575,20 +569,6 @@ static int dstb_policy_ops__pick_read(struct dstb_layout *layout, struct dstb_pi
 	return 0;
 }
 
-static int dstb_policy_ops__init(struct dstb_init *init)
-{
-	return 0;
-}
-
-static void dstb_policy_ops__exit(struct dstb_exit *exit)
-{
-}
-
-static int dstb_policy_ops__quorum(struct dstb_layout *layout, struct dstb_quorum *quorum)
-{
-	return 0;
-}
-
 static int dstb_policy_ops__resync_next(struct dstb_layout *layout, struct dstb_resync_next *next)
 {
 	return 0;
@@ -622,9 +602,6 @@ static struct dstb_policy_ops stubs = {
 	.layout = dstb_policy_ops__layout,
 	.place = dstb_policy_ops__place,
 	.pick_read = dstb_policy_ops__pick_read,
-	.init = dstb_policy_ops__init,
-	.exit = dstb_policy_ops__exit,
-	.quorum = dstb_policy_ops__quorum,
 	.resync_next = dstb_policy_ops__resync_next,
 	.node_event = dstb_policy_ops__node_event,
 	.io_error = dstb_policy_ops__io_error,
@@ -651,7 +628,7 @@ static struct bpf_struct_ops struct_ops = {
  * @ops:	the policy
  *
  * Context: any.
- * Return: bit n is set for callback n of @ops (layout is 0, exit is 5, quorum is 6).
+ * Return: bit n is set for callback n of @ops; layout is 0.
  */
 u32 dstb_policy_callbacks(const struct dstb_policy_ops *ops)
 {

@@ -314,7 +314,6 @@ struct dst_disk_map {
 
 /* Each attached machine has the block device. Needs failover. */
 #define DST_DISK_SHARED		(1U << 0)
-#define DST_DISK_POLICY_VOTES	(1U << 1)	/* the policy has quorum(), so requests need it */
 #define DST_DISK_MOVING		(1U << 2)	/* the operator has started a pass */
 
 /* The settings of a volume: see docs/user/settings.md. A switch is 0 or 1. */

@@ -15,7 +15,7 @@
 
 #include <linux/types.h>
 
-#define DSTB_POLICY_ABI		2	/* dstb_policy_ops.abi */
+#define DSTB_POLICY_ABI		3	/* dstb_policy_ops.abi */
 #define DSTB_POLICY_NAME_LEN	16	/* with the terminating zero, like BPF's names */
 #define DSTB_POLICY_TEXT_LEN	256
 #define DSTB_MAX_LEGS		16	/* copies of one extent; it may have one more holder */
@@ -205,24 +205,6 @@ struct dstb_node_view {
 	__u64 lacks;
 };
 
-#define DSTB_QUORUM_ASSEMBLE	(1U << 0)	/* the volume is being assembled */
-
-/**
- * struct dstb_quorum - the argument of quorum(): the current votes
- * @votes:	in: number of nodes with DSTB_VIEW_HERE, at least 1
- * @nr_nodes:	in: nodes of the volume, witnesses included
- * @enough:	in: number of votes that the default requires
- * @flags:	in: DSTB_QUORUM_*
- *
- * dstb_member_view() describes a node.
- */
-struct dstb_quorum {
-	__u32 votes;
-	__u32 nr_nodes;
-	__u32 enough;
-	__u32 flags;
-};
-
 #define DSTB_RESYNC_LATER	1	/* an answer of resync_next(): not now */
 #define DSTB_RESYNC_PAUSE_MAX	10000	/* ms */
 
@@ -401,50 +383,12 @@ struct dstb_tick {
 };
 
 /**
- * struct dstb_init - the argument of init(): a volume begins to use the policy
- * @volume:	name of the volume
- * @uuid:	of the volume
- * @nr_nodes:	number of nodes, without witnesses
- * @copies:	holders of each extent, from layout()
- * @reserved:	0
- * @capacity:	size of the volume's extents in sectors
- */
-struct dstb_init {
-	char volume[DSTB_VOLUME_NAME_LEN];
-	__u32 nr_nodes;
-	__u8 uuid[16];
-	__u32 copies;
-	__u32 reserved;
-	__u64 capacity;
-};
-
-enum dstb_exit_reason {
-	DSTB_EXIT_STOPPED = 1,		/* the volume was stopped */
-	DSTB_EXIT_DETACHED = 2,		/* the policy was detached while the volume ran */
-	DSTB_EXIT_FAILED = 3,		/* the volume failed to start after init() */
-	DSTB_EXIT_REPLACED = 4,		/* the volume has got another policy */
-};
-
-/**
- * struct dstb_exit - the argument of exit(): a volume no longer uses the policy
- * @volume:	name of the volume
- * @reason:	enum dstb_exit_reason
- * @uuid:	of the volume
- */
-struct dstb_exit {
-	char volume[DSTB_VOLUME_NAME_LEN];
-	__u32 reason;
-	__u8 uuid[16];
-};
-
-/**
  * struct dstb_policy_ops - a policy. Only name and abi are required
  *
- * layout, init and exit must be in a sleepable section ("struct_ops.s/"). The other callbacks can't
- * sleep. Only pick_read runs on the path of a request. The members from quorum on are the
- * recovery callbacks.
+ * layout must be in a sleepable section ("struct_ops.s/"). The other callbacks can't sleep. Only
+ * pick_read runs on the path of a request. The callbacks from resync_next on are for recovery.
  *
- * DST uses the default for a missing callback. Except for layout, place and init, it also uses the
+ * DST uses the default for a missing callback. Except for layout and place, it also uses the
  * default for a wrong answer, and counts a policy fault.
  */
 struct dstb_policy_ops {
@@ -474,27 +418,12 @@ struct dstb_policy_ops {
 	 * both cases.
 	 */
 	int (*pick_read)(struct dstb_layout *layout, struct dstb_pick *pick);
-	/**
-	 * @init: A volume begins to use this policy, after layout().
-	 * Return: 0, or a negative errno that refuses the volume.
-	 */
-	int (*init)(struct dstb_init *init);
-	/** @exit: A volume for which init() returned 0 no longer uses this policy. */
-	void (*exit)(struct dstb_exit *exit);
 	/** @name: For ``dstctl volume create --policy``: 1 to 15 characters of [A-Za-z0-9_.-]. */
 	char name[DSTB_POLICY_NAME_LEN];
 	/** @abi: DSTB_POLICY_ABI. */
 	__u32 abi;
 	/** @flags: 0. */
 	__u32 flags;
-	/**
-	 * @quorum: Decides whether the votes are enough to accept writes. Called at assembly, when
-	 * the record may have changed, and each second while the answer is no. Not called for zero
-	 * votes. --degraded overrides it. The default is half of the nodes, and more than half to
-	 * assemble. DST needs these votes in any case, so a policy can only be stricter.
-	 * Return: 1 for yes; 0 for no, so that I/O waits; a negative number for the default.
-	 */
-	int (*quorum)(struct dstb_layout *layout, struct dstb_quorum *quorum);
 	/**
 	 * @resync_next: Chooses the region that the resync copies next, and the pause after it.
 	 * After a failed copy, DST continues in order for a while. The default is ascending order,

@@ -820,7 +820,6 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 	err = dstb_member_init_regions(&vol->members) ?:
 		dstb_moves_init(&vol->moves, &vol->members) ?:
 	      read_bitmaps(vol, errmsg);
-	vol->members.degraded_ok = cfg->risk;
 	dstb_locations_set_primary(&vol->members, cfg->host);
 	err = err ?: dstb_member_first_commit(&vol->members, errmsg);
 	return err ? leave_out_failed(vol, cfg, err) : 0;

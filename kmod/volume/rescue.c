@@ -191,7 +191,6 @@ static int strand(struct job *job)
 		if (!is_as_planned(job))
 			return report_change(job);
 		dstb_core_strand(set->core);
-		members->degraded_ok = true;
 		dstb_nodes_publish(set);
 	}
 	return dstb_commit(members) ? 0 : report_no_commit(job);

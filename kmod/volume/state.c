@@ -125,11 +125,6 @@ static u32 derive_state(const struct dstb_volume *vol, char *reason)
 		strscpy(reason, vol->members.fenced, DSTB_REASON_LEN);
 		return DST_VOLUME_STATE_FENCED;
 	}
-	if (!vol->path.quorum && vol->set.binding.votes && dstb_binding_lost(&vol->set.binding)) {
-		strscpy(reason, "its policy decides about the quorum, and is not loaded",
-			DSTB_REASON_LEN);
-		return DST_VOLUME_STATE_NO_QUORUM;
-	}
 	if (!vol->path.quorum) {
 		scnprintf(reason, DSTB_REASON_LEN, "%u of %u votes; %s", vol->members.votes,
 			  vol->set.nr_nodes,
@@ -240,20 +235,15 @@ struct dstb_draft *dstb_volume_draft(const struct dstb_volume *vol,
 	return draft;
 }
 
-/*
- * Binds a volume to its policy. An existing one needs it only if it decides about the quorum. This
- * runs before exports are opened for writing, so a takeover that fails here fences no writer.
- */
+/* Binds a volume to its policy. An existing volume also runs without it. */
 int dstb_volume_bind(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		     const struct dstb_draft *draft, struct dstb_errmsg *errmsg)
 {
 	struct dstb_binding *binding = &vol->set.binding;
 
 	binding->owner_ops = &binding_ops;
-	binding->votes = vol->members.super->mode & DST_DISK_POLICY_VOTES;
 	strscpy(binding->volume, vol->set.client.name);
-	return dstb_binding_init(binding, draft,
-				 !vol->members.assembled || (binding->votes && !cfg->risk), errmsg);
+	return dstb_binding_init(binding, draft, !vol->members.assembled, errmsg);
 }
 
 void dstb_volume_set_stopped(struct dstb_volume *vol, const char *reason)

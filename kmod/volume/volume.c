@@ -175,7 +175,7 @@ static void prepare_release(struct dstb_node_set *set)
 }
 
 /* Undoes volume_build(), even a partial one. The disk is not registered, and no request runs. */
-static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason, bool release)
+static void volume_destroy(struct dstb_volume *vol, bool has_run, bool release)
 {
 	u32 i;
 
@@ -186,8 +186,8 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	disable_delayed_work_sync(&vol->layout_work);
 	dstb_moves_stop(&vol->moves);
 	dstb_member_quiesce(&vol->set);
-	dstb_member_stop(&vol->members, reason == DSTB_EXIT_STOPPED && !vol->set.client.dead);
-	dstb_binding_exit(&vol->set.binding, reason);
+	dstb_member_stop(&vol->members, has_run && !vol->set.client.dead);
+	dstb_binding_exit(&vol->set.binding);
 	if (vol->path.wq)
 		stop_work(vol);
 	dstb_volume_unlist(vol);
@@ -415,7 +415,7 @@ static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assem
 	err = volume_build(vol, cfg, errmsg);
 	if (err) {
 		/* The next standby need not wait for the failover time again. */
-		volume_destroy(vol, DSTB_EXIT_FAILED, cfg->opts.open_mode == DSTB_OPEN_IF_SILENT);
+		volume_destroy(vol, false, cfg->opts.open_mode == DSTB_OPEN_IF_SILENT);
 		return err;
 	}
 	kref_get(&vol->kref);
@@ -531,7 +531,7 @@ static void volume_stop(struct dstb_volume *vol)
 	if (vol->stop == DSTB_STOP_QUICK)
 		WRITE_ONCE(vol->set.client.dead, true);
 	dstb_volume_set_stopped(vol, force ? "stopped by force" : "");
-	volume_destroy(vol, DSTB_EXIT_STOPPED, release);
+	volume_destroy(vol, true, release);
 }
 
 /*

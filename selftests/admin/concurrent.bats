@@ -7,30 +7,6 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/peers
 
-here=dst://127.0.0.1
-
-# Guards against: the active volume is fenced and stops, although the new one can't start.
-@test "a takeover that is refused because a policy with quorum() is missing fences no writer" {
-	local name policy=$BATS_TEST_DIRNAME/../build/hostile/quorum.bpf.o
-	dstctl policy load "$policy"
-	defer rm -f /sys/fs/bpf/dst/quorum
-	for name in a b; do disk $name 16 > /dev/null; exported $name /dev/$name; done
-	volume v --policy quorum $here/a $here/b
-	in_sync v
-	stop v
-	dstctl policy unload quorum
-	background "$peer" --seconds 90 --client 00000000-0000-0000-0000-000000000002 watch "$tcp" a
-	retry 5 sessions_are a 1
-	refused "policy 'quorum' is not loaded" dstctl volume assemble v $here/a $here/b --takeover
-	retry 5 sessions_are a 1
-	# The other writer would exit if it was fenced.
-	kill -0 "$background"
-	kill_wait "$background"
-	dstctl policy load "$policy"
-	again v $here/a $here/b
-	in_sync v
-}
-
 # Guards against: the grace time of the node does not start, so requests hang instead of failing.
 @test "with --no-wait, requests fail when a suspended node returns with a different disk" {
 	local was=$BATS_TEST_TMPDIR/was

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# The callbacks of a policy for recovery (selftests/policy/hostile/quorum and others). DST follows their answers.
+# The callbacks of a policy for recovery (selftests/policy/hostile/resync and others). DST follows their answers.
 # If an answer is invalid, DST uses the default.
 load ../lib/helpers
 load ../lib/volumes
@@ -26,7 +26,6 @@ disks() {
 	shift
 	for name; do disk "$name" "$size" > /dev/null || return; done
 }
-reason_is() { [[ $(volume_field v reason) =~ $1 ]] || { volume_field v reason; return 1; }; }
 
 # ---- the interface
 
@@ -53,129 +52,10 @@ verifier_says() {
 	verifier_says 'dstb_member_view' wrong_view
 	verifier_says 'dstblk: the member at offset 8 is read-only' wrong_out
 	local name
-	for name in quorum:quorum resync:resync_next hold:node_event errs:io_error sides:arbitrate ticks:tick lags:trail; do
+	for name in resync:resync_next hold:node_event errs:io_error sides:arbitrate ticks:tick lags:trail; do
 		loaded "${name%:*}"
 		equal callbacks "$(dstctl policy show "${name%:*}" --json | jq -r '.callbacks | join(" ")')" "layout place ${name#*:}"
 	done
-}
-
-# ---- quorum
-
-# three_quorum: creates a mirror over the local disks a, b and c with the policy quorum, and waits until no region is dirty
-three_quorum() {
-	disks 8 a b c
-	loaded quorum
-	volume v --policy quorum /dev/a /dev/b /dev/c
-	quiet v
-}
-
-@test "quorum() can require more than half of the votes, and I/O waits until it agrees" {
-	three_quorum
-	dstctl node suspend v 2
-	volume_is v state degraded
-	writes 0
-	dstctl node resume v 2
-	in_sync v
-	switched quorum 1
-	dstctl node suspend v 2
-	retry 10 volume_is v state no-quorum
-	reason_is "2 of 3 votes; I/O waits for nodes to come back"
-	background writes 4096
-	local writer=$background
-	retry 5 volume_is v held 1
-	sleep 2
-	kill -0 "$writer"
-	dstctl node resume v 2
-	wait "$writer"
-	retry 10 volume_is v state active
-	# The policy can also change its answer while the nodes stay the same.
-	dstctl node suspend v 2
-	retry 10 volume_is v state no-quorum
-	switched quorum 0
-	retry 10 volume_is v state degraded
-	writes 0
-	faults_are 0
-	dstctl node resume v 2
-	in_sync v
-	stop v
-	same_bytes /dev/a /dev/b "$(data_bytes /dev/a)"
-	same_bytes /dev/a /dev/c "$(data_bytes /dev/a)"
-}
-
-@test "quorum() can't accept less than half of the votes" {
-	three_quorum
-	switched quorum 2
-	dstctl node suspend v 2
-	dstctl node suspend v 1
-	retry 10 volume_is v state no-quorum
-	dstctl node resume v 2
-	dstctl node resume v 1
-	in_sync v
-	faults_are 0
-}
-
-@test "an invalid answer of quorum() is counted, and half of the votes decide" {
-	three_quorum
-	switched quorum 3
-	dstctl node suspend v 2
-	retry 10 volume_is v state degraded
-	writes 0
-	retry 10 at_least_faults 1
-	dstctl node suspend v 1
-	retry 10 volume_is v state no-quorum
-	dstctl node resume v 1
-	dstctl node resume v 2
-	in_sync v
-	retry 10 volume_is v state active
-}
-
-@test "quorum() can also refuse an assembly, but can't allow one with half of the nodes or fewer" {
-	three_quorum
-	stop v
-	switched quorum 1
-	sum /dev/a > "$BATS_TEST_TMPDIR/before"
-	sum /dev/b >> "$BATS_TEST_TMPDIR/before"
-	refused "policy 'quorum' reports no quorum with 2 of 3 nodes" dstctl volume assemble v /dev/a /dev/b
-	sum /dev/a > "$BATS_TEST_TMPDIR/after"
-	sum /dev/b >> "$BATS_TEST_TMPDIR/after"
-	same_bytes "$BATS_TEST_TMPDIR/before" "$BATS_TEST_TMPDIR/after"
-	switched quorum 2
-	refused "only 1 of 3 nodes are available, and more than half are needed" dstctl volume assemble v /dev/a
-	# The operator's option --degraded overrides the policy.
-	switched quorum 1
-	again v --degraded /dev/a /dev/b
-	writes 0
-	volume_is v state degraded
-	stop v
-	switched quorum 0
-	again v /dev/a /dev/b
-	writes 0
-	stop v
-	again v /dev/a /dev/b /dev/c
-	in_sync v
-	stopped_equal /dev/a /dev/c
-}
-
-@test "without a policy that has quorum(), requests wait and an assembly fails" {
-	local writer
-	three_quorum
-	detach() { bpftool link detach pinned /sys/fs/bpf/dst/quorum && rm /sys/fs/bpf/dst/quorum && retry 10 volume_is v state no-quorum; }
-	detach
-	background writes 0
-	writer=$background
-	retry 5 volume_is v held 1
-	loaded quorum
-	wait "$writer"
-	detach
-	background writes 0 2> /dev/null
-	writer=$background
-	retry 5 volume_is v held 1
-	at_most 10 dstctl volume stop v --force
-	not wait "$writer"
-	refused "policy 'quorum' is not loaded" dstctl volume assemble v /dev/a /dev/b /dev/c
-	loaded quorum
-	again v /dev/a /dev/b /dev/c
-	writes 0
 }
 
 # ---- resync_next

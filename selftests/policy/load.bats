@@ -128,7 +128,7 @@ verifier_says() {
 	for name in bad_abi bad_flags bad_name; do
 		refused "$name" dstctl policy load "$hostile/$name.bpf.o"
 	done
-	dmesg_since | grep -q "policy 'bad_abi' was built for ABI 3, but this module has ABI 2"
+	dmesg_since | grep -q "policy 'bad_abi' was built for ABI 4, but this module has ABI 3"
 	dmesg_since | grep -q "a policy name must have 1 to 15 characters"
 	equal policies "$(dstctl policy list --json | jq 'map(select(.loaded)) | length')" 0
 }

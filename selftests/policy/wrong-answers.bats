@@ -6,13 +6,11 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/policies
 
-@test "init() and layout() can refuse a volume, and layout() can return an error message" {
+@test "layout() can refuse a volume, and can return an error message" {
 	local a
 	a=$(disk a 8)
-	loaded init_refuses
 	loaded refuses
 	loaded layout_error
-	refused "init\(\) of policy 'init_refuses' returned -22" dstctl volume create v --policy init_refuses "$a"
 	refused 'this policy refuses every volume' dstctl volume create v --policy refuses "$a"
 	refused "layout\(\) of policy 'layout_error' returned -22" dstctl volume create v --policy layout_error "$a"
 	equal volumes "$(dstctl volume list --json | jq length)" 0

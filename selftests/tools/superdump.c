@@ -181,7 +181,6 @@ static void add_modes(json_t *json, const struct dstb_super *super)
 	u32 mode = super->mode;
 
 	json_object_set_new(json, "shared", json_boolean(super->shared));
-	json_object_set_new(json, "policy_votes", json_boolean(mode & DST_DISK_POLICY_VOTES));
 	json_object_set_new(json, "moving", json_boolean(mode & DST_DISK_MOVING));
 	json_object_set_new(json, "paused", json_boolean(super->settings.of[DST_SET_PAUSED]));
 }

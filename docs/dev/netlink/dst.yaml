@@ -437,8 +437,7 @@ operations:
         EUCLEAN that each given disk was rolled back.
         Without degraded and rescue, the nodes that the superblocks name are used, too.
         With rescue, the reply also has what volume-rescue has, dry-run is allowed, and EHOSTDOWN means that a given node is unusable.
-        The reply names the policy, which need not be loaded. If it must be, because it decides about the quorum, a reply with its
-        name comes before the error ENOPKG. With uuid,
+        The reply names the policy, which need not be loaded. With uuid,
         the nodes must belong to that volume, and it gets the name whatever its name was. Settings that are given replace the stored ones.
       attribute-set: volume
       flags: [admin-perm]

@@ -415,9 +415,8 @@ struct dst_volume_assemble_opts {
  * Loads the policy if it is one of DST's. Without its policy a volume runs, but moves no data.
  *
  * Return: 0 or a negative errno: -EAGAIN without a quorum, -EBUSY if another machine has the
- * volume, -ETXTBSY if a local disk is in use, -ENOPKG if a policy is missing that decides about
- * the quorum, -EREMCHG if @opts->unattended is refused, -EHOSTDOWN if @opts->rescue can't use a
- * given node.
+ * volume, -ETXTBSY if a local disk is in use, -EREMCHG if @opts->unattended is refused,
+ * -EHOSTDOWN if @opts->rescue can't use a given node.
  */
 int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
 			 const struct dst_volume_assemble_opts *opts);

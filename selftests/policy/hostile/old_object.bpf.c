@@ -11,8 +11,6 @@ struct dstb_policy_ops {
 	int (*layout)(void *args);
 	int (*place)(void *layout, void *where);
 	int (*pick_read)(void *layout, void *pick);
-	int (*init)(void *init);
-	void (*exit)(void *exit);
 	char name[16];
 	__u32 abi;
 	__u32 flags;
@@ -29,5 +27,5 @@ SEC(".struct_ops.link")
 struct dstb_policy_ops old_object = {
 	.pick_read = (void *)old_pick_read,
 	.name = "old_object",
-	.abi = 2,
+	.abi = 3,
 };

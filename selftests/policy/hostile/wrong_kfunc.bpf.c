@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* wrong_kfunc: does not load: init() calls a kfunc that only place() may call. */
+/* wrong_kfunc: does not load: layout() calls a kfunc that only place() may call. */
 #include "hostile.h"
 
-int DSTB_PROG(init, wrong_kfunc_init, struct dstb_init *init)
+int DSTB_PROG(layout, wrong_kfunc_layout, struct dstb_layout_args *args)
 {
-	return dstb_place_node((void *)init, 0);
+	return dstb_place_node((void *)args, 0);
 }
 
-DSTB_POLICY(wrong_kfunc, .init = (void *)wrong_kfunc_init);
+DSTB_POLICY(wrong_kfunc, .layout = (void *)wrong_kfunc_layout);

@@ -110,7 +110,7 @@ static bool is_current(const struct dstb_super *super, const json_t *note)
 	if (!json_object_get(note, uuid) || !dstb_record_in_sync(record, super->index))
 		return false;
 	return record->flags & DST_DISK_CLEAN && !record->nr_before &&
-	       super->label.promised == record->gen.term && !(super->mode & DST_DISK_POLICY_VOTES);
+	       super->label.promised == record->gen.term;
 }
 
 /*

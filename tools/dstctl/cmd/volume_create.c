@@ -256,9 +256,6 @@ static int not_assembled(const struct context *ctx, int err)
 	if (err == -EEXIST && option(ctx, "rescue"))
 		return refuse("%s. To rescue a volume that runs, name no nodes",
 			      dst_handle__error(ctx->dst));
-	if (err == -ENOPKG)
-		return refuse_with(ENOPKG, "%s. Load it with 'dstctl policy load FILE'",
-				   dst_handle__error(ctx->dst));
 	if (err != -EBUSY || option(ctx, "takeover"))
 		return refused(ctx);
 	return refuse("%s. If it has failover, 'dstctl volume attach' joins it. %s",

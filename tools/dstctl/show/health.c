@@ -110,7 +110,7 @@ static bool lacks_copies(const json_t *volume, const struct tally *tally)
 
 /*
  * Returns how many nodes may fail, whichever they are. A running volume needs min_copies of each
- * extent, and half of the votes. A policy that demands more votes lowers the true number.
+ * extent, and half of the votes.
  */
 static int64_t tolerated_failures(const json_t *volume, const struct tally *tally)
 {

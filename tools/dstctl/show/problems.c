@@ -420,7 +420,7 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 	case DST_VOLUME_STATE_NO_QUORUM:
 		if (volume->has_votes) {
 			add_problem(problems, "no-commit",
-				    "a disk can't store the metadata, or the policy demands more votes. Requests %s",
+				    "a disk can't store the metadata. Requests %s",
 				    wait_or_fail(volume));
 			break;
 		}
