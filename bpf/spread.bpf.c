@@ -17,7 +17,7 @@
 #define REST	32
 #define PLENTY	0x40000000ULL	/* more slots than any volume needs */
 
-enum { HEAL_MS, MACHINES, APART };	/* indexes of priv. APART: there are enough machines */
+enum { MACHINES, APART };	/* indexes of priv. APART: there are enough machines */
 enum spare { NO_SPARE, DISK, MACHINE, MOST };
 /* CROWDED is added to a lower rank, if the machine has a copy already. */
 enum rank { SETTLED, LAGGING, BELOW_SHARE, ABOVE_SHARE, HAS_ROOM, CROWDED, GONE = 10, UNFIT };
@@ -94,11 +94,13 @@ int DSTB_PROG(layout, spread_layout, struct dstb_layout_args *args)
 {
 	int err = dstb_set_copies(args, dstb_layout_param(args, "copies", 2));
 	__u64 spare = dstb_layout_param(args, "spare", MOST), capacity = 0, copy;
+	__u64 heal = dstb_min(dstb_layout_param(args, "heal", 600), ~0U);
 	__u32 i;
 
-	args->priv[HEAL_MS] = dstb_min(dstb_layout_param(args, "heal", 600), ~0U) * 1000;
 	if (err)
 		return err;
+	if (args->nr_nodes - args->nr_leaving > args->copies)
+		args->heal_ms = dstb_min(heal * 1000, DSTB_NEVER_HEALS);
 	args->priv[MACHINES] = dstb_layout_param(args, "machines", 1) && args->copies > 1 &&
 			       dstb_has_machines(args);
 	args->priv[APART] = args->priv[MACHINES];
@@ -142,7 +144,7 @@ static __always_inline enum rank rank_of(struct dstb_layout *layout, struct dstb
 	if (holds && node->flags & DSTB_VIEW_IN_SYNC)
 		return healthy && used > share ? ABOVE_SHARE : SETTLED;
 	if (holds)
-		return node->absent_ms > layout->priv[HEAL_MS] ? GONE : LAGGING;
+		return node->absent_ms > layout->heal_ms ? GONE : LAGGING;
 	if (!node->free_slots || (node->absent_ms && where->nr_holders))
 		return UNFIT;
 	return used < share && where->nr_holders ? BELOW_SHARE : HAS_ROOM;
@@ -161,7 +163,7 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 	const struct dstb_layout_node *nodes = dstb_nodes(layout);
 	__u8 holds[DSTB_MAX_NODES / 8] = {}, taken[DSTB_MAX_NODES / 8] = {};
 	__u8 crowded[DSTB_MAX_NODES / 8] = {};
-	bool healthy = true;
+	bool healthy = true, same = where->nr_holders == layout->copies;
 	__u32 i, k;
 
 	if (!nodes)
@@ -188,7 +190,9 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 			if (!dstb_set_has(taken, i))
 				best = dstb_min(best, rank << 60 | load << 8 | i);
 		}
-		if (best >> 60 == UNFIT)
+		/* A holder that is gone stays, if that lets the extent replace another one. */
+		same &= dstb_set_has(holds, best & 255);
+		if (best >> 60 == UNFIT || (best >> 60 == GONE && same))
 			return DSTB_PLACE_FULL;
 		dstb_place_node(where, best & 255);
 		dstb_set_add(taken, best & 255);

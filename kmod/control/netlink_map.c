@@ -109,9 +109,9 @@ int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol)
 static int put_healing(struct sk_buff *skb, const struct dstb_node *node)
 {
 	u64 absent_ms = dstb_node_absent_ms(node);
-	u32 heal_ms = READ_ONCE(node->health.heal_ms);
+	u32 heal_ms = dstb_node_heal_ms(node);
 
-	if (dstb_node_is_awaited(node) || !node->set->map.used[node->index] || !heal_ms ||
+	if (dstb_node_is_awaited(node) || !node->set->map.used[node->index] ||
 	    heal_ms == DSTB_NEVER_HEALS)
 		return 0;
 	return nla_put_flag(skb, DST_A_NODE_HEALS) ?:

@@ -56,8 +56,6 @@ static void publish(struct dstb_life *life)
 	scnprintf(reason, sizeof(reason), "%.*s%s%s", *life->outlook ? 180 : DSTB_REASON_LEN, cause,
 		  *cause && *life->outlook ? "; " : "", life->outlook);
 	dstb_node_set_state(life->node, state, reason);
-	if (life->awaited)
-		WRITE_ONCE(life->node->health.heal_ms, 0);
 }
 
 /* ---- the grace time ---- */
@@ -380,7 +378,7 @@ static void enter(struct dstb_life *life, enum dstb_life_state state)
 static void handle(struct dstb_life *life, enum dstb_life_event event, const char *reason)
 {
 	const struct transition *row = table;
-	bool awaited = life->awaited, moves;
+	bool moves;
 
 	while (row->event != event || !(row->from & BIT(life->state)))
 		if (++row == table + ARRAY_SIZE(table))
@@ -401,9 +399,6 @@ static void handle(struct dstb_life *life, enum dstb_life_event event, const cha
 		row->action(life);
 		publish(life);
 	}
-	/* The resync's worker asks the policy about a node that has just been given up. */
-	if (awaited && !life->awaited)
-		dstb_resync_kick(dstb_members_of(life->node->set)->sync);
 }
 
 static void life_work_fn(struct work_struct *work)

@@ -134,10 +134,8 @@ static void minute_work_fn(struct work_struct *work)
 static int run_mover(struct dstb_mover *mover)
 {
 	struct dstb_moves *moves = container_of(mover, struct dstb_moves, mover);
-	int err;
+	int err = dstb_pass_run(moves);
 
-	dstb_healing_predict(moves);
-	err = dstb_pass_run(moves);
 	if (!moves->pass && atomic_xchg(&moves->recount, 0))
 		dstb_healing_count_room(moves);
 	return dstb_discard_run(moves) ?: err;

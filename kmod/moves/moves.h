@@ -143,9 +143,6 @@ static inline bool dstb_extent_is_written_to(u32 extent, const struct dstb_node 
 bool dstb_erase_beyond_end(struct dstb_moves *moves);
 
 /* healing.c */
-bool dstb_healing_lacks_room(const struct dstb_node_set *set, struct dstb_plan *plan, u32 extent,
-			     const struct dstb_extent *from);
-void dstb_healing_predict(struct dstb_moves *moves);
 void dstb_healing_count_room(struct dstb_moves *moves);
 void dstb_healing_set_clocks(struct dstb_members *members);
 

@@ -246,8 +246,6 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 		strscpy(moves->pass->wrong, batch->plan->why);
 		dstb_moves_explain(moves, "%s", batch->plan->why);
 	}
-	if (!result && dstb_healing_lacks_room(set, batch->plan, extent, from))
-		result = -ENOSPC;
 	if (!result || result == -EINVAL)
 		__clear_bit(extent, moves->pass->todo);
 	if (result <= 0 || dstb_plan_reserve(batch->plan, from, ctx.wanted, ctx.nr_wanted, &s->to))

@@ -226,7 +226,6 @@ struct dstb_heartbeat {
 	struct bio_vec vec;
 };
 
-#define DSTB_NEVER_HEALS	U32_MAX
 #define DSTB_FLAPPING		3U	/* stalls after which writes no longer wait for a node */
 
 /**
@@ -242,8 +241,6 @@ struct dstb_heartbeat {
  * @losses:	a bit for each of the last 32 seconds in which its link was lossy or silent
  * @absent_since: jiffies at which it last stopped being ready. Under set->lock
  * @behind_ms:	its earlier absences since it was last in sync. Under set->lock
- * @heal_ms:	the absence after which the policy moves its extents, or DSTB_NEVER_HEALS. It is 0
- *		until the node is outdated, and moves/healing.c has asked
  * @outages:	how often it was lost while in service or flapping. Counted by its worker
  */
 struct dstb_node_health {
@@ -258,7 +255,6 @@ struct dstb_node_health {
 	u32 losses;
 	unsigned long absent_since;
 	u64 behind_ms;
-	u32 heal_ms;
 	u32 outages;
 };
 
@@ -611,6 +607,14 @@ static inline u64 dstb_node_absent_ms(const struct dstb_node *node)
 	if (dstb_node_has_mark(node, DSTB_MARK_ABANDONED))
 		return U32_MAX;
 	return node->health.behind_ms + jiffies64_to_msecs(jiffies - node->health.absent_since);
+}
+
+/* Returns the absence after which other nodes get its extents, or DSTB_NEVER_HEALS. Any context. */
+static inline u32 dstb_node_heal_ms(const struct dstb_node *node)
+{
+	if (dstb_binding_lost(&node->set->binding))
+		return DSTB_NEVER_HEALS;
+	return READ_ONCE(node->config.leaving) ? 0 : READ_ONCE(node->set->binding.heal_ms);
 }
 
 /* Returns true if the node would lose data with its cache, even if its disk has none by now. */

@@ -25,6 +25,7 @@ static void set_draft(struct dstb_binding *binding, const struct dstb_draft *dra
 	lockdep_assert_held(&dstb_policy_lock);
 	*binding->draft = *draft;
 	binding->draft->binding = binding;
+	WRITE_ONCE(binding->heal_ms, draft->layout.heal_ms);
 }
 
 /*

@@ -20,6 +20,7 @@ void dstb_default_layout(struct dstb_layout_args *args, struct dstb_draft *draft
 	}
 	args->copies = 1;
 	args->min_copies = 1;
+	args->heal_ms = DSTB_NEVER_HEALS;
 	args->columns = draft->layout.columns;
 	args->chunk = draft->layout.chunk;
 }

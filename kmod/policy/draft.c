@@ -128,6 +128,7 @@ int dstb_draft_ask_layout(struct dstb_draft *draft, const struct dstb_policy_ops
 	layout->min_copies = ctx.args.min_copies;
 	layout->columns = ctx.args.columns;
 	layout->chunk = ctx.args.chunk;
+	layout->heal_ms = ctx.args.heal_ms;
 	memcpy(layout->priv, ctx.args.priv, sizeof(layout->priv));
 	return 0;
 }

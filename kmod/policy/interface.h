@@ -77,6 +77,7 @@ struct dstb_binding_ops {
  * @draft:	the layout. It changes under dstb_policy_lock, while no callback runs
  * @owner_ops:	the callbacks of the volume
  * @faults:	counts the wrong answers of the policy
+ * @heal_ms:	of the layout. Read anywhere
  * @list:	entry in the list of all bindings
  * @policy:	the policy; NULL while it is lost
  * @link:	a reference to the BPF link, which keeps the policy when its bpffs file is removed
@@ -90,6 +91,7 @@ struct dstb_binding {
 	struct dstb_draft *draft;
 	const struct dstb_binding_ops *owner_ops;
 	atomic64_t faults;
+	u32 heal_ms;
 
 	/* After the setup, these change only under dstb_policy_lock. */
 	struct list_head list;

@@ -328,7 +328,7 @@ static bool healing_waits(const struct dstb_sync *sync)
 		return false;
 	for (i = 0; i < set->nr_data; i++)
 		if (READ_ONCE(set->map.used[i]) && !dstb_node_keeps_up(set->nodes[i]) &&
-		    READ_ONCE(set->nodes[i]->health.heal_ms) != DSTB_NEVER_HEALS)
+		    dstb_node_heal_ms(set->nodes[i]) != DSTB_NEVER_HEALS)
 			return true;
 	return false;
 }

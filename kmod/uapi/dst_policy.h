@@ -59,6 +59,8 @@ struct dstb_layout_node {
 	__u32 absent_ms;
 };
 
+#define DSTB_NEVER_HEALS	(~0U)
+
 /**
  * struct dstb_layout_args - the inputs and outputs of layout()
  * @nr_nodes:	in: number of nodes, without witnesses
@@ -71,6 +73,8 @@ struct dstb_layout_node {
  * @min_copies:	out: writes and flushes wait while fewer copies are in sync: 1..copies
  * @columns:	out: so many extents in a row get the chunks of the volume in turn: 1..nr_nodes
  * @chunk:	out: sectors of a chunk; a power of two, at least a block. 0 without stripes
+ * @heal_ms:	out: place() replaces a holder with a larger absent_ms. Preset to DSTB_NEVER_HEALS
+ * @reserved:	0
  * @priv:	out: private data for place()
  *
  * The outputs are preset for one copy on all nodes that are not leaving. @columns and @chunk are
@@ -87,6 +91,8 @@ struct dstb_layout_args {
 	__u32 min_copies;
 	__u32 columns;
 	__u32 chunk;
+	__u32 heal_ms;
+	__u32 reserved;
 	__u64 priv[DSTB_LAYOUT_PRIV];
 };
 
@@ -102,6 +108,8 @@ struct dstb_layout_args {
  * @min_copies:	from layout()
  * @columns:	from layout(). Extent n belongs to column n % @columns
  * @chunk:	from layout()
+ * @heal_ms:	from layout()
+ * @reserved:	0
  * @priv:	from layout()
  */
 struct dstb_layout {
@@ -115,6 +123,8 @@ struct dstb_layout {
 	__u32 min_copies;
 	__u32 columns;
 	__u32 chunk;
+	__u32 heal_ms;
+	__u32 reserved;
 	__u64 priv[DSTB_LAYOUT_PRIV];
 };
 

@@ -156,7 +156,7 @@ static void add_room_problem(json_t *problems, const json_t *volume)
 		return;
 	}
 	add_command(add_problem(problems, "no-room",
-				"%s can't %s, because the nodes that the policy wants are full. Add a node",
+				"%s can't %s, because the nodes that the policy wants are full or missing. Add a node",
 				size, needs_healing(volume) ? "heal" : "move"),
 		    "dstctl node add %s NEW-DISK", json_text(volume, "name"));
 }
