@@ -11,7 +11,7 @@
  *
  * As an example, it shows a trail() with a parameter.
  */
-#include "dst_policy.bpf.h"
+#include "dst_copies.bpf.h"
 
 enum { TRAIL };	/* indexes of priv */
 
@@ -22,7 +22,7 @@ int DSTB_PROG(layout, mirror_layout, struct dstb_layout_args *args)
 	if (trail >= DSTB_MAX_LEGS)
 		return dstb_layout_refuse(args, "trail must be from 0 to 15");
 	args->priv[TRAIL] = trail;
-	return dstb_mirror_layout(args);
+	return dstb_mirror_layout(args) ?: dstb_copies_layout(args);
 }
 
 int DSTB_PROG(place, mirror_place, struct dstb_layout *layout, struct dstb_place *where)
@@ -40,8 +40,9 @@ int DSTB_PROG(trail, mirror_trail, struct dstb_layout *layout, struct dstb_trail
 
 DSTB_POLICY(mirror,
 	    .description = "each node has a copy of all data (RAID1)",
-	    .parameters = "min_copies: writes wait while fewer copies are in sync (default 1)\n"
+	    .parameters = DSTB_COPIES_PARAMETERS "\n"
 			  "trail: a slow copy trails while so many others are in sync; 0: never (default 2)",
+	    DSTB_COPIES_CALLBACKS,
 	    .layout = (void *)mirror_layout,
 	    .place = (void *)mirror_place,
 	    .trail = (void *)mirror_trail);

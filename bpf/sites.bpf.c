@@ -12,7 +12,7 @@
  *
  * As an example, it shows trail().
  */
-#include "dst_policy.bpf.h"
+#include "dst_copies.bpf.h"
 
 enum { BACKLOG, SYNC, RESYNC };	/* indexes of priv */
 
@@ -25,7 +25,7 @@ int DSTB_PROG(layout, sites_layout, struct dstb_layout_args *args)
 	args->priv[BACKLOG] = backlog;
 	args->priv[SYNC] = dstb_layout_param(args, "sync", 0);
 	args->priv[RESYNC] = dstb_layout_param(args, "prefer_resync", 0);
-	return dstb_mirror_layout(args);
+	return dstb_mirror_layout(args) ?: dstb_copies_layout(args);
 }
 
 int DSTB_PROG(place, sites_place, struct dstb_layout *layout, struct dstb_place *where)
@@ -68,7 +68,8 @@ DSTB_POLICY(sites,
 	    .parameters = "backlog: most bytes that wait for a copy (default 64M)\n"
 			  "prefer_resync: 1: a full backlog costs a resync, not speed (default 0)\n"
 			  "sync: 1 makes writes wait for all copies (default 0)\n"
-			  "min_copies: writes wait while fewer copies are in sync (default 1)",
+			  DSTB_COPIES_PARAMETERS,
+	    DSTB_COPIES_CALLBACKS,
 	    .layout = (void *)sites_layout,
 	    .place = (void *)sites_place,
 	    .trail = (void *)sites_trail);

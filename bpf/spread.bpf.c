@@ -10,7 +10,7 @@
  * As an example, it shows a placement that is no formula: DST remembers the holders, so place()
  * only ranks the nodes. The value of a node is the part of the extents that it should hold.
  */
-#include "dst_policy.bpf.h"
+#include "dst_copies.bpf.h"
 
 #define WHOLE	23	/* a value of 1 << WHOLE means all extents */
 #define FIRST	0x8000000000000000ULL
@@ -128,7 +128,7 @@ int DSTB_PROG(layout, spread_layout, struct dstb_layout_args *args)
 			capacity = dstb_min(capacity, whole / node.weight);
 	}
 	args->capacity = capacity;
-	return 0;
+	return dstb_copies_layout(args);
 }
 
 /* If a holder is not @healthy, the extent gets only the moves that it needs. */
@@ -215,9 +215,10 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 DSTB_POLICY(spread,
 	    .description = "copies on different machines, on any number of nodes; heals itself",
 	    .parameters = "copies: of each extent (default 2)\n"
-			  "min_copies: writes wait with fewer in sync (default 1)\n"
 			  "heal: seconds until a lost node is replaced (default 600)\n"
 			  "spare: room for that: 0 none, 1 a disk, 2 a machine\n"
-			  "machines: 0 lets copies share one (default 1)",
+			  "machines: 0 lets copies share one (default 1)\n"
+			  DSTB_COPIES_PARAMETERS,
+	    DSTB_COPIES_CALLBACKS,
 	    .layout = (void *)spread_layout,
 	    .place = (void *)spread_place);

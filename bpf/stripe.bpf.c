@@ -12,7 +12,7 @@
  * is at position e * STEP + k * GAP. If nodes share a zone or a machine, they are neighbours in the
  * ring, and GAP leads out of it. Otherwise the copies are neighbours.
  */
-#include "dst_policy.bpf.h"
+#include "dst_copies.bpf.h"
 
 enum { STEP, GAP };	/* indexes of priv */
 
@@ -101,7 +101,7 @@ int DSTB_PROG(layout, stripe_layout, struct dstb_layout_args *args)
 	args->priv[GAP] = largest > 1 ? n / copies : 1;
 	slots = dstb_fewest_slots(args);
 	args->capacity = largest > 1 && n % copies ? slots / copies * n : slots * n / copies;
-	return set_chunks(args, n / copies);
+	return set_chunks(args, n / copies) ?: dstb_copies_layout(args);
 }
 
 int DSTB_PROG(place, stripe_place, struct dstb_layout *layout, struct dstb_place *where)
@@ -127,6 +127,7 @@ DSTB_POLICY(stripe,
 	    .parameters = "stripe: bytes of a chunk, a power of two (default 64k)\n"
 			  "copies: copies of each chunk, in different zones (default 1)\n"
 			  "machines: 0 lets copies share one (default 1)\n"
-			  "min_copies: writes wait while fewer copies are in sync (default 1)",
+			  DSTB_COPIES_PARAMETERS,
+	    DSTB_COPIES_CALLBACKS,
 	    .layout = (void *)stripe_layout,
 	    .place = (void *)stripe_place);

@@ -20,7 +20,7 @@
 #include "netlink_gen.h"
 
 #define LOG_SIZE	(1024 * 1024)
-#define TEXT_LEN	256	/* DSTB_POLICY_TEXT_LEN */
+#define TEXT_LEN	1024	/* DSTB_POLICY_TEXT_LEN */
 #define OPS_TYPE	"dstb_policy_ops"
 
 /* ---- messages of libbpf ---- */

@@ -17,10 +17,10 @@
 
 #define DSTB_POLICY_ABI		3	/* dstb_policy_ops.abi */
 #define DSTB_POLICY_NAME_LEN	16	/* with the terminating zero, like BPF's names */
-#define DSTB_POLICY_TEXT_LEN	256
+#define DSTB_POLICY_TEXT_LEN	1024
 #define DSTB_MAX_LEGS		16	/* copies of one extent; it may have one more holder */
 #define DSTB_MAX_NODES		256	/* nodes of a volume */
-#define DSTB_LAYOUT_PRIV	8	/* words that layout() computes for place() */
+#define DSTB_LAYOUT_PRIV	16	/* words that layout() computes for the other callbacks */
 #define DSTB_PARAM_NAME_LEN	32	/* with the terminating zero */
 #define DSTB_VOLUME_NAME_LEN	28	/* with the terminating zero */
 

@@ -112,8 +112,8 @@ slow_target() {
 	policies mirror
 	disks 4 a
 	volume v --policy mirror /dev/a
-	equal set "$(offered volume set v --unset-param "")" "min_copies trail"
-	equal policy "$(offered volume policy v spread --param "")" "copies= min_copies= heal= spare= machines="
+	equal set "$(offered volume set v --unset-param "")" "min_copies hedge resync_from resync_hours retry discard_diverged trail"
+	equal policy "$(offered volume policy v spread --param he)" "heal= hedge="
 	equal create "$(offered volume create w --policy tier --param "")" hot=
 }
 

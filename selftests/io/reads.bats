@@ -49,7 +49,7 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 
 @test "reads leave a slow local disk, no reader waits for a probe, and they return when it is fast" {
 	local before
-	three hedge --param after=0
+	three mirror --param hedge=0
 	equal healthy "$(late 20)" 0
 	[ "$(node_field v 0 reads)" -ge 20 ]
 	[ "$(node_field v 1 reads)" -le 3 ]
@@ -82,7 +82,7 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 
 @test "hedge: no read waits for two late copies, local or remote, and the losers leave the buffer alone" {
 	remote=c
-	three hedge
+	three mirror --param hedge=1000
 	late 5
 	pace a 100
 	pace b 100
@@ -93,11 +93,11 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 	pace c 100
 	equal "a late export" "$(late 20)" 0
 	node_has v 2 hedged 1
-	refused "after must be from 0 to 1000000" dstctl volume policy v hedge --param after=1000001
+	refused "hedge must be from 0 to 1000000" dstctl volume policy v mirror --param hedge=1000001
 }
 
 @test "hedge: a read does not wait for a local disk that hangs, and the volume can stop" {
-	three hedge
+	three spread --param copies=3 --param hedge=1000
 	dmsetup suspend --noudevsync --noflush --nolockfs a
 	defer dmsetup resume --noudevsync a
 	equal "late reads" "$(late 20)" 0
@@ -106,7 +106,7 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 }
 
 @test "hedge: a read that fails goes to another copy at once, and fails if no copy has the sector" {
-	three hedge --param after=1000000
+	three mirror --param hedge=1000000
 	dm_hole a /dev/raw-a 0 8
 	equal "late reads" "$(late 1)" 0
 	retry 20 node_is v 0 state failed
@@ -117,12 +117,12 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 
 # Guards against: the error of one attempt and the lost connection of the other add up to a failed read.
 @test "hedge: a read waits for a copy that reconnects, if the other one has a bad sector" {
-	policies hedge
+	policies mirror
 	far
 	remote b "$(disk b 6 completion_nsec=200000000)"
 	disk raw-a 6 > /dev/null
 	dm_linear bad /dev/raw-a > /dev/null
-	volume v --policy hedge "$(dm_linear a /dev/mapper/bad)" "dst://$far/b"
+	volume v --policy mirror --param hedge=1000 "$(dm_linear a /dev/mapper/bad)" "dst://$far/b"
 	patterns 1
 	put "$old" /dev/dst/v
 	quiet v
@@ -137,9 +137,9 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 }
 
 @test "hedge: reads of io_uring that the local disk must split stay there" {
-	policies hedge
+	policies mirror
 	exported b "$(disk b 6 completion_nsec=5000000)"
-	volume v --policy hedge --param after=20000 "$(disk a 6 max_sectors=128)" dst://127.0.0.1/b
+	volume v --policy mirror --param hedge=20000 "$(disk a 6 max_sectors=128)" dst://127.0.0.1/b
 	writes 0 1024
 	quiet v
 	fio --name=r --filename=/dev/dst/v --direct=1 --ioengine=io_uring --thread --bs=256k --size=1M --loops=25 > /dev/null
@@ -148,10 +148,10 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 }
 
 @test "hedge: the reads that have lost do not pile up behind a slow link" {
-	policies hedge
+	policies mirror
 	far
 	remote b "$(disk b 6)"
-	volume v --policy hedge "$(disk a 6 completion_nsec=2000000 max_sectors=2048)" "dst://$far/b"
+	volume v --policy mirror --param hedge=1000 "$(disk a 6 completion_nsec=2000000 max_sectors=2048)" "dst://$far/b"
 	patterns 2
 	put "$old" /dev/dst/v
 	quiet v

@@ -372,6 +372,20 @@ reads_flaw() { node_has v 0 errors "$1"; }
 	got "$old" /dev/dst/v
 }
 
+@test "with the parameter retry, a failed disk returns by itself when it works again" {
+	policies stripe
+	disks 8 a b
+	volume v --policy stripe --param copies=2 --param retry=20 "$(dm_linear flaw /dev/a)" /dev/b
+	dm_fail flaw
+	writes 0
+	sleep 25
+	dm_heal flaw /dev/a
+	sleep 5
+	state_is 0 failed
+	in_sync v 20
+	faults_are 0
+}
+
 # ---- arbitrate
 
 # sides LEVEL: causes a split brain between the local disk a and the remote disk b, in a mirror with the policy sides. Then v
@@ -423,6 +437,18 @@ stays_apart() {
 	in_sync v
 	got "$new" /dev/dst/v
 	stopped_equal /dev/a /dev/b
+}
+
+@test "with the parameter discard_diverged, the running volume wins a split brain" {
+	policies mirror
+	sides 0
+	dstctl volume policy v mirror
+	sleep 12
+	stays_apart
+	dstctl volume set v --param discard_diverged=1
+	in_sync v
+	stop v
+	got "$new" /dev/b
 }
 
 @test "an invalid answer of arbitrate() is counted, and no copy is discarded" {

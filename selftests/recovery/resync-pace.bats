@@ -210,8 +210,8 @@ stays_whole() {
 }
 
 @test "a copy that waits for the night stays whole" {
-	policies night
-	unwritten=1 volume v --policy night --param from=$(((EPOCHSECONDS / 3600 + 3) % 24)) "$(disk a 18)" "$(disk b 18)"
+	policies sites
+	unwritten=1 volume v --policy sites --param resync_from=$(((EPOCHSECONDS / 3600 + 3) % 24)) "$(disk a 18)" "$(disk b 18)"
 	stays_whole "waits for the policy"
 }
 
@@ -230,31 +230,31 @@ stays_whole() {
 	got "$data" /dev/dst/v 8
 }
 
-@test "night resyncs only in its window" {
+@test "a resync runs only in its window" {
 	local hour=$((EPOCHSECONDS / 3600))
-	policies night
+	policies mirror
 	disk a 10 > /dev/null
 	disk b 10 > /dev/null
-	refused "from must be an hour" dstctl volume create v --policy night --param from=24 /dev/a /dev/b
-	volume v --policy night --param from=$(((hour + 3) % 24)) --param hours=20 /dev/a /dev/b
+	refused "from must be an hour" dstctl volume create v --policy mirror --param resync_from=24 /dev/a /dev/b
+	volume v --policy mirror --param resync_from=$(((hour + 3) % 24)) --param resync_hours=20 /dev/a /dev/b
 	quiet v
 	misses 8
 	dstctl node resume v 1
 	sleep 30
 	node_is v 1 dirty $((8 << 20))
 	run dstctl status
-	[[ $output == *"the resync waits until policy night allows it"*"--param hours=24"* ]]
+	[[ $output == *"the resync waits until policy mirror allows it"*"--param resync_hours=24"* ]]
 	equal metric "$(metric dst_volume_resync_deferred)" 1
-	dstctl volume set v --param hours=24
+	dstctl volume set v --param resync_hours=24
 	in_sync v 15
 	volume_is v resync_deferred false
 	volume_is v policy_faults 0
 	stopped_equal /dev/a /dev/b
 }
 
-@test "night resyncs at once if writes wait for min_copies" {
-	policies night
-	volume v --policy night --param from=$(((EPOCHSECONDS / 3600 + 3) % 24)) "$(disk a 10)" "$(disk b 10)"
+@test "a resync ignores its window if writes wait for min_copies" {
+	policies mirror
+	volume v --policy mirror --param resync_from=$(((EPOCHSECONDS / 3600 + 3) % 24)) "$(disk a 10)" "$(disk b 10)"
 	quiet v
 	misses 2
 	dstctl node resume v 1
@@ -266,19 +266,19 @@ stays_whole() {
 
 @test "a change of the policy keeps min_copies" {
 	local_pair 10
-	policies night
+	policies sites
 	dstctl volume set v --param min_copies=2
-	dstctl volume policy v night
+	dstctl volume policy v sites
 	volume_is v min_copies 2
 }
 
-@test "night begins by itself when its window opens" {
+@test "a resync begins by itself when its window opens" {
 	virtual_time
-	policies night
+	policies mirror
 	disk a 10 > /dev/null
 	disk b 10 > /dev/null
 	date -s "@$((EPOCHSECONDS / 3600 * 3600 + 7200 - 60))" > /dev/null
-	volume v --policy night --param from=$(((EPOCHSECONDS / 3600 + 1) % 24)) /dev/a /dev/b
+	volume v --policy mirror --param resync_from=$(((EPOCHSECONDS / 3600 + 1) % 24)) /dev/a /dev/b
 	quiet v
 	misses 8
 	dstctl node resume v 1

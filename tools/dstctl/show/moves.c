@@ -167,10 +167,11 @@ static void add_deferred_problem(json_t *problems, const json_t *volume)
 				      "the resync waits until policy %s allows it",
 				      json_text(volume, "policy"));
 
-	if (!json_is(volume, "policy", "night"))
+	if (!json_object_get(json_object_get(volume, "params"), "resync_from"))
 		return;
 	add_advice(problem, "To resync now, open its window, and set it back afterwards");
-	add_command(problem, "dstctl volume set %s --param hours=24", json_text(volume, "name"));
+	add_command(problem, "dstctl volume set %s --param resync_hours=24",
+		    json_text(volume, "name"));
 }
 
 static void add_resync_problem(json_t *problems, const json_t *volume)
