@@ -2,7 +2,8 @@
 /*
  * The parameters and callbacks that all of DST's policies with copies share. To get them, include
  * this file, call dstb_copies_layout() in layout(), and put DSTB_COPIES_PARAMETERS and
- * DSTB_COPIES_CALLBACKS into DSTB_POLICY(). mirror.bpf.c does no more than that.
+ * DSTB_COPIES_CALLBACKS into DSTB_POLICY(). Its judge() calls dstb_copies_judge().
+ * mirror.bpf.c does no more than that.
  */
 #ifndef _DST_COPIES_BPF_H
 #define _DST_COPIES_BPF_H
@@ -12,6 +13,7 @@
 /* Indexes of priv. The lower half is left to the policy. */
 enum {
 	DSTB_PRIV_HEDGE_US = DSTB_LAYOUT_PRIV / 2,
+	DSTB_PRIV_SLOW,
 	DSTB_PRIV_FROM,
 	DSTB_PRIV_HOURS,
 	DSTB_PRIV_RETRY_MS,
@@ -22,6 +24,7 @@ enum {
 
 #define DSTB_COPIES_PARAMETERS								\
 	"min_copies: writes wait while fewer copies are in sync (default 1)\n"		\
+	"slow: other copies in sync that let a slow one go; 0: never (default 2)\n"	\
 	"hedge: microseconds until each read also goes to another copy; 0: never\n"	\
 	"resync_from: resyncs run only from this hour on, in UTC\n"			\
 	"resync_hours: and for so many hours (default 8)\n"				\
@@ -41,7 +44,10 @@ static __always_inline int dstb_copies_layout(struct dstb_layout_args *args)
 	__u64 from = dstb_layout_param(args, "resync_from", DSTB_NOT_GIVEN);
 	__u64 hours = dstb_layout_param(args, "resync_hours", from == DSTB_NOT_GIVEN ? 24 : 8);
 	__u64 retry = dstb_layout_param(args, "retry", 0);
+	__u64 slow = dstb_layout_param(args, "slow", 2);
 
+	if (slow >= DSTB_MAX_LEGS)
+		return dstb_layout_refuse(args, "slow must be from 0 to 15");
 	if (hedge > DSTB_HEDGE_MAX && hedge != DSTB_NOT_GIVEN)
 		return dstb_layout_refuse(args, "hedge must be from 0 to 1000000 microseconds");
 	if (!hours || hours > 24)
@@ -52,11 +58,19 @@ static __always_inline int dstb_copies_layout(struct dstb_layout_args *args)
 		return dstb_layout_refuse(args, "retry must be from 0 to 3600 seconds");
 	args->priv[DSTB_PRIV_HEDGE_US] = hedge == DSTB_NOT_GIVEN ? DSTB_HEDGE_DEFAULT :
 								   hedge ?: DSTB_HEDGE_NEVER;
+	args->priv[DSTB_PRIV_SLOW] = slow;
 	args->priv[DSTB_PRIV_FROM] = from;
 	args->priv[DSTB_PRIV_HOURS] = hours;
 	args->priv[DSTB_PRIV_RETRY_MS] = retry * 1000;
 	args->priv[DSTB_PRIV_DISCARD] = dstb_layout_param(args, "discard_diverged", 0);
 	return 0;
+}
+
+/* For judge(): returns the verdict that DST proposes, on the terms of the parameter slow. */
+static __always_inline int dstb_copies_judge(struct dstb_layout *layout, struct dstb_judge *judge)
+{
+	judge->copies = layout->priv[DSTB_PRIV_SLOW];
+	return judge->proposed;
 }
 
 /* Leaves the choice of the copy to DST, and only sets the hedge. */

@@ -49,18 +49,31 @@ static __always_inline __u32 home_zone(struct dstb_layout *layout)
 	return home;
 }
 
-int DSTB_PROG(trail, sites_trail, struct dstb_layout *layout, struct dstb_trail *trail)
+static __always_inline bool is_at_home(struct dstb_layout *layout, __u32 node)
 {
 	const struct dstb_layout_node *nodes = dstb_nodes(layout);
 
-	if (!nodes || layout->priv[SYNC])
+	return !nodes || dstb_node(nodes, node)->zone == home_zone(layout);
+}
+
+int DSTB_PROG(trail, sites_trail, struct dstb_layout *layout, struct dstb_trail *trail)
+{
+	if (layout->priv[SYNC] || is_at_home(layout, trail->node))
 		return DSTB_TRAIL_NO;
 	trail->limit = layout->priv[BACKLOG];
-	if (dstb_node(nodes, trail->node)->zone == home_zone(layout))
-		return -1;
 	trail->copies = 1;
 	trail->resync = !!layout->priv[RESYNC];
 	return DSTB_TRAIL_ASYNC;
+}
+
+int DSTB_PROG(judge, sites_judge, struct dstb_layout *layout, struct dstb_judge *judge)
+{
+	int verdict = dstb_copies_judge(layout, judge);
+
+	/* A distant copy is always slow. If it does not trail, there is a reason to wait for it. */
+	if (verdict == DSTB_JUDGE_SLOW && (layout->priv[SYNC] || !is_at_home(layout, judge->node)))
+		judge->copies = 0;
+	return verdict;
 }
 
 DSTB_POLICY(sites,
@@ -72,4 +85,5 @@ DSTB_POLICY(sites,
 	    DSTB_COPIES_CALLBACKS,
 	    .layout = (void *)sites_layout,
 	    .place = (void *)sites_place,
+	    .judge = (void *)sites_judge,
 	    .trail = (void *)sites_trail);

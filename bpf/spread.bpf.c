@@ -212,6 +212,11 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 	return DSTB_PLACE_NAMED;
 }
 
+int DSTB_PROG(judge, spread_judge, struct dstb_layout *layout, struct dstb_judge *judge)
+{
+	return dstb_copies_judge(layout, judge);
+}
+
 DSTB_POLICY(spread,
 	    .description = "copies on different machines, on any number of nodes; heals itself",
 	    .parameters = "copies: of each extent (default 2)\n"
@@ -221,4 +226,5 @@ DSTB_POLICY(spread,
 			  DSTB_COPIES_PARAMETERS,
 	    DSTB_COPIES_CALLBACKS,
 	    .layout = (void *)spread_layout,
-	    .place = (void *)spread_place);
+	    .place = (void *)spread_place,
+	    .judge = (void *)spread_judge);

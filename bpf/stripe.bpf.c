@@ -122,6 +122,11 @@ int DSTB_PROG(place, stripe_place, struct dstb_layout *layout, struct dstb_place
 	return DSTB_PLACE_NAMED;
 }
 
+int DSTB_PROG(judge, stripe_judge, struct dstb_layout *layout, struct dstb_judge *judge)
+{
+	return dstb_copies_judge(layout, judge);
+}
+
 DSTB_POLICY(stripe,
 	    .description = "chunks go to the nodes in turn (RAID0, or RAID10 with copies)",
 	    .parameters = "stripe: bytes of a chunk, a power of two (default 64k)\n"
@@ -130,4 +135,5 @@ DSTB_POLICY(stripe,
 			  DSTB_COPIES_PARAMETERS,
 	    DSTB_COPIES_CALLBACKS,
 	    .layout = (void *)stripe_layout,
-	    .place = (void *)stripe_place);
+	    .place = (void *)stripe_place,
+	    .judge = (void *)stripe_judge);

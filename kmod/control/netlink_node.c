@@ -398,7 +398,9 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 	       nla_put_u64_64bit(skb, DST_A_NODE_HEDGED, atomic64_read(&node->stats.hedged), 0) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_DIGEST_ERRORS,
 				 atomic64_read(&node->stats.digest_errors), 0) ?:
-	       (dstb_watch_is_flapping(node) ? nla_put_flag(skb, DST_A_NODE_FLAPPING) : 0) ?:
+	       (dstb_node_flaps(node) ? nla_put_flag(skb, DST_A_NODE_FLAPPING) : 0) ?:
+	       (dstb_node_is_slow(node) && READ_ONCE(node->up) ?
+		nla_put_flag(skb, DST_A_NODE_SLOW) : 0) ?:
 	       (dstb_node_is_full(node) ? nla_put_flag(skb, DST_A_NODE_FULL) : 0) ?:
 	       is_failing(node) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;
 }

@@ -13,7 +13,7 @@
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS << 9)
 #define MAX_SECTORS	(8ULL << (60 - 9)) /* 8 EiB: no block device has more */
-#define MODES		(DST_DISK_MOVING)
+#define MODES		DST_DISK_MOVING
 /* flags of a node */
 #define NOT_IN_RECORD	(DST_DISK_NODE_LEAVING | DST_DISK_NODE_ASYNC | DST_DISK_NODE_EXCUSED | \
 			 DST_DISK_NODE_BLANK | DST_DISK_NODE_UNWRITABLE)

@@ -91,33 +91,6 @@ static bool is_listed(const struct dstb_node *node)
 }
 
 /*
- * Asks the policy how long to wait for a lost node. Returns true if its answer has replaced the
- * default in @ms. Runs in the node's worker, so it may sleep, but must not wait for I/O.
- */
-bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event, u32 *ms)
-{
-	struct dstb_node_set *set = node->set;
-	struct dstb_node_event question = {
-		.event = event,
-		.hold_ms = *ms,
-		.lost_ms = jiffies64_to_msecs(jiffies - READ_ONCE(node->since)),
-	};
-	bool answered = false;
-
-	/* The lock keeps the layout and the indexes of the nodes stable. */
-	mutex_lock(&set->nodes_lock);
-	if (is_listed(node)) {
-		question.node = node->index;
-		question.nr_nodes = set->nr_nodes;
-		answered = dstb_ask_node_event(&set->binding, &question);
-	}
-	mutex_unlock(&set->nodes_lock);
-	if (answered)
-		*ms = question.hold_ms;
-	return answered;
-}
-
-/*
  * Returns true if the policy wants to retry a failed node after @ms. A retry is safe: the node
  * returns as an outdated one. Runs in the node's worker.
  */

@@ -32,14 +32,21 @@ static void propose(struct dstb_members *members)
 	spin_unlock_irq(&set->lock);
 }
 
-/* Puts the nodes that need a write into set->mios. Returns how many. */
-static u32 begin_writes(struct dstb_node_set *set, enum dstb_write *what)
+static bool is_slow(const struct dstb_node *node)
+{
+	return dstb_node_is_slow(node) && !dstb_node_is_awaited(node);
+}
+
+/* Puts the @slow nodes, or the others, into set->mios if they need a write. Returns how many. */
+static u32 begin_writes(struct dstb_node_set *set, enum dstb_write *what, bool slow)
 {
 	enum dstb_write write;
 	u32 nr = 0, i;
 
 	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_nodes && !READ_ONCE(set->client.dead); i++) {
+		if (is_slow(set->nodes[i]) != slow)
+			continue;
 		write = dstb_core_begin_write(set->core, i);
 		if (!write)
 			continue;
@@ -70,12 +77,12 @@ static void write_promises(struct dstb_node_set *set, u32 nr)
 }
 
 /* Returns true if a node has stored its superblock, or has left. */
-static bool write_superblocks(struct dstb_members *members)
+static bool write_superblocks(struct dstb_members *members, bool slow)
 {
 	struct dstb_node_set *set = members->set;
 	bool is_new = set->core->phase != DSTB_COMMITTED, progress = false;
 	enum dstb_write what = DSTB_WRITE_NOTHING;
-	u32 nr = begin_writes(set, &what);
+	u32 nr = begin_writes(set, &what, slow);
 	struct dstb_meta_io *mio;
 
 	if (nr && is_new)
@@ -98,6 +105,12 @@ static bool write_superblocks(struct dstb_members *members)
 	if (nr && is_new)
 		dstb_fault_wait(&set->faults, &set->faults.commit_after_ms);
 	return progress;
+}
+
+/* A commit waits for slow nodes only if it needs their votes. Returns as write_superblocks(). */
+static bool ask_slow_nodes(struct dstb_members *members)
+{
+	return members->set->core->phase != DSTB_COMMITTED && write_superblocks(members, true);
 }
 
 /* Counts the writes, and opens or closes the gate for requests. Returns true after a commit. */
@@ -150,7 +163,7 @@ static bool commit_round(struct dstb_members *members)
 
 	propose(members);
 	dstb_inventory_keep(members);
-	progress = write_superblocks(members);
+	progress = write_superblocks(members, false);
 	committed = count(members);
 	/* An entry that no record ever had goes without a new record. */
 	if (members->set->core->phase == DSTB_COMMITTED && !dstb_description_differs(members))
@@ -165,7 +178,8 @@ static bool commit_round(struct dstb_members *members)
 	for (i = 0; i < members->set->nr_nodes; i++)
 		if (dstb_join(members->set->nodes[i]))
 			return true;
-	return members->set->core->phase != DSTB_COMMITTED && dstb_trail_end_all(members);
+	return ask_slow_nodes(members) ||
+	       (members->set->core->phase != DSTB_COMMITTED && dstb_trail_end_all(members));
 }
 
 /**
@@ -431,6 +445,6 @@ void dstb_commit_clean(struct dstb_members *members)
 	/* The votes may change for the time in which it is stopped. */
 	do {
 		propose(members);
-		write_superblocks(members);
-	} while (count(members));
+		write_superblocks(members, false);
+	} while (count(members) || ask_slow_nodes(members));
 }

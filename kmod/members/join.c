@@ -104,13 +104,6 @@ static int begin_partial(struct dstb_node *node)
 	return dstb_bitmap_merge(wi, node);
 }
 
-/* A node that keeps failing must first be steady for a while, unless writes wait for it anyway. */
-static unsigned long probation(const struct dstb_node *node)
-{
-	return dstb_io_lacks_copies(dstb_members_of(node->set)->path) ? 0 :
-									dstb_watch_probation(node);
-}
-
 /* A resync makes a whole copy useless until it ends. So it does not begin only to wait. */
 static enum dstb_put_off put_off(struct dstb_node *node)
 {
@@ -211,7 +204,8 @@ static enum dstb_join decide(struct dstb_node *node)
 	WRITE_ONCE(node->sync.put_off, by);
 	stranded = has_dead_source(node);
 	how = dstb_core_join(members->set->core, node->index,
-			     !by && !stranded && !probation(node) && !waits_for_room(node), &loss);
+			     !by && !stranded && !dstb_standing_delays_resync(node) &&
+			     !waits_for_room(node), &loss);
 	dstb_nodes_publish(members->set);
 	spin_unlock_irq(&members->set->lock);
 	if (stranded)
@@ -307,7 +301,7 @@ bool dstb_join(struct dstb_node *node)
 		how = decide(node);
 	/* Other nodes have its last copies now. It waits for its resync like any outdated one. */
 	if (!how && partial && !dstb_node_is_heir(node))
-		dstb_node_link_down(node, DSTB_ON_TRAIL, "");
+		dstb_node_link_down(node, DSTB_ON_ASIDE, "");
 	if (!err && how < DSTB_JOIN_KEEP)
 		return how;
 	if (how == DSTB_JOIN_PARTIAL)
@@ -352,7 +346,10 @@ void dstb_join_explain(struct dstb_node *node)
 		strscpy(reason, "connected; waiting for a copy in sync that can be read");
 	else if (!dstb_node_in_sync(node) && dstb_room_is_awaited(node))
 		strscpy(reason, DSTB_NO_SPACE);
-	else if (!dstb_node_in_sync(node) && probation(node))
+	else if (!dstb_node_in_sync(node) && dstb_node_is_slow(node))
+		strscpy(reason, "connected; it is slow, so its resync waits until it is fast");
+	else if (!dstb_node_in_sync(node) && dstb_node_flaps(node) &&
+		 dstb_standing_delays_resync(node))
 		strscpy(reason,
 			"connected; it has stalled writes repeatedly, so its resync waits until it is steady");
 	else if (node->sync.put_off == DSTB_PUT_OFF_OPERATOR)

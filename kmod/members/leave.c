@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * How nodes leave because of other machines. All of this works in any context.
+ * How nodes leave because of other machines, or so that no write waits for them.
  */
 #include "members/members.h"
 
@@ -34,6 +34,25 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 void dstb_member_leaving(struct dstb_node *node)
 {
 	dstb_events_post(&node->events, DSTB_ON_LEAVE, suspended);
+}
+
+/**
+ * dstb_member_set_aside() - give a node up without a grace time. It connects again at once
+ * @node:	the node
+ * @reason:	text for the operator
+ *
+ * Context: process.
+ */
+void dstb_member_set_aside(struct dstb_node *node, const char *reason)
+{
+	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+	bool up = READ_ONCE(node->up);
+
+	if (up)
+		dstb_node_link_down(node, DSTB_ON_ASIDE, reason);
+	dstb_node_give_up(node, false);
+	if (up && ops->abort && dstb_node_busy(node))
+		ops->abort(node, reason);
 }
 
 /* Lets go of all nodes for good, because the disk with the label @theirs has another writer. */

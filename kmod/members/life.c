@@ -13,7 +13,6 @@
 #include "lib/message.h"
 #include "members/members.h"
 #include "node/heirs.h"
-#include "policy/recovery.h"
 
 #define RETRY_FIRST_MS	50
 #define RETRY_MAX_MS	5000U
@@ -60,12 +59,6 @@ static void publish(struct dstb_life *life)
 
 /* ---- the grace time ---- */
 
-static void set_grace(struct dstb_life *life, unsigned long time)
-{
-	WRITE_ONCE(life->grace_end, jiffies + time);
-	life->grace_time = max(life->grace_time, time);
-}
-
 /* Makes sure that the wait of the requests has an end. */
 static void wait_for_node(struct dstb_life *life)
 {
@@ -74,13 +67,13 @@ static void wait_for_node(struct dstb_life *life)
 
 	if (!life->awaited)
 		return;
-	if (dstb_watch_is_flapping(node)) {
+	if (dstb_node_flaps(node)) {
 		ms = 0;
 		life->grace_time = 0;
 	}
 	if (!life->grace_time) {
-		dstb_recovery_hold(node, DSTB_EVENT_LOST, &ms);
-		set_grace(life, msecs_to_jiffies(ms));
+		life->grace_time = msecs_to_jiffies(ms);
+		WRITE_ONCE(life->grace_end, jiffies + life->grace_time);
 	}
 	mod_timer(&life->grace, life->grace_end);
 }
@@ -116,7 +109,6 @@ static void report_needed(struct dstb_life *life)
 static void end_grace(struct dstb_life *life)
 {
 	struct dstb_node *node = life->node;
-	u32 ms = 0;
 
 	if (!is_overdue(life))
 		return;
@@ -127,11 +119,6 @@ static void end_grace(struct dstb_life *life)
 		mod_timer(&life->grace, jiffies + HZ);
 		return;
 	}
-	if (dstb_recovery_hold(node, DSTB_EVENT_OVERDUE, &ms) && ms) {
-		set_grace(life, msecs_to_jiffies(ms));
-		mod_timer(&life->grace, life->grace_end);
-		return;
-	}
 	if (dstb_node_in_sync(node) && dstb_watch_spares(node)) {
 		strscpy(life->outlook, "writes wait, because other links fail too");
 		mod_timer(&life->grace, jiffies + HZ);
@@ -140,7 +127,7 @@ static void end_grace(struct dstb_life *life)
 	dstb_node_give_up(node, false);
 	if (READ_ONCE(node->needed))
 		report_needed(life);
-	else if (dstb_watch_is_flapping(node))
+	else if (dstb_node_flaps(node))
 		strscpy(life->outlook, "writes no longer wait for it");
 	else if (time_in_range(life->joined, life->grace_end - life->grace_time + 1, jiffies))
 		strscpy(life->outlook, "an earlier loss has used up its grace time");
@@ -209,7 +196,7 @@ static void lost(struct dstb_life *life)
 /* A node that keeps failing stays out of service. Its outages must still raise an alert. */
 static void lost_again(struct dstb_life *life)
 {
-	if (dstb_watch_is_flapping(life->node))
+	if (READ_ONCE(life->node->standing.verdict))
 		lost(life);
 	else
 		reconnect(life);
@@ -293,7 +280,7 @@ static void suspend(struct dstb_life *life)
 static void resume(struct dstb_life *life)
 {
 	life->tries = 0;
-	dstb_watch_forgive(life->node);
+	dstb_standing_forgive(life->node);
 	dstb_room_found(life->node, NULL);
 	wait_for_node(life);
 	connect_node(life);
@@ -332,7 +319,7 @@ static const struct transition {
 	{ DSTB_ON_NOTE,		IN(IN_SYNC),		SAME,			NULL },
 	{ DSTB_ON_LOST,		SERVING,		DSTB_LIFE_AWAY,		lost },
 	{ DSTB_ON_LOST,		RETURNING | BROKEN,	DSTB_LIFE_AWAY,		lost_again },
-	{ DSTB_ON_TRAIL,	SERVING | RETURNING,	DSTB_LIFE_AWAY,		reconnect },
+	{ DSTB_ON_ASIDE,	SERVING | RETURNING,	DSTB_LIFE_AWAY,		reconnect },
 	{ DSTB_ON_GRACE_OVER,	SEEKING,		SAME,			end_grace },
 	{ DSTB_ON_RETRY,	RETURNING,		SAME,			connect_node },
 	{ DSTB_ON_RETRY,	IN(FAILED),		DSTB_LIFE_CONNECTING,	connect_node },
@@ -371,7 +358,8 @@ static void enter(struct dstb_life *life, enum dstb_life_state state)
 	if (BIT(life->state) & SERVING && jiffies - life->joined >= min(life->grace_time, grace))
 		life->grace_time = 0;
 	WRITE_ONCE(life->state, state);
-	life->awaited |= !!(BIT(state) & SERVING);
+	if (BIT(state) & SERVING)
+		WRITE_ONCE(life->awaited, true);
 	life->outlook[0] = 0;
 }
 
@@ -383,7 +371,8 @@ static void handle(struct dstb_life *life, enum dstb_life_event event, const cha
 	while (row->event != event || !(row->from & BIT(life->state)))
 		if (++row == table + ARRAY_SIZE(table))
 			return;
-	life->awaited = event == DSTB_ON_NEEDED || (life->awaited && event != DSTB_ON_GIVEN_UP);
+	if (event == DSTB_ON_NEEDED || event == DSTB_ON_GIVEN_UP)
+		WRITE_ONCE(life->awaited, event == DSTB_ON_NEEDED);
 	moves = row->to != SAME && row->to != life->state;
 	if (moves)
 		enter(life, row->to);

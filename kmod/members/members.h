@@ -40,7 +40,7 @@ enum dstb_life_state {
  * struct dstb_life - the life of a node. Only its worker changes this, except as noted
  * @node:	the node
  * @state:	enum dstb_life_state. Read anywhere
- * @awaited:	requests wait for it: it has joined, and was not given up since
+ * @awaited:	requests wait for it: it has joined, and was not given up since. Read anywhere
  * @cause:	the text of the event that has led to it
  * @outlook:	what follows from that for the requests; or empty
  * @read_only:	that was why it could not be opened the last time
@@ -93,6 +93,12 @@ static inline enum dstb_life_state dstb_life_state(const struct dstb_node *node)
 static inline bool dstb_life_refuses_writes(const struct dstb_node *node)
 {
 	return dstb_life_state(node) == DSTB_LIFE_FAILED || READ_ONCE(node->life->read_only);
+}
+
+/* Returns true if the node is lost, and was neither given up nor suspended. */
+static inline bool dstb_life_is_awaited(const struct dstb_node *node)
+{
+	return dstb_life_state(node) < DSTB_LIFE_PAUSED && READ_ONCE(node->life->awaited);
 }
 
 /* Returns true if DST tries to bring the node into service. */
@@ -216,7 +222,6 @@ int dstb_super_wipe(struct dstb_node *node);
 u32 dstb_recovery_flags(const struct dstb_node *node);
 void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view);
 void dstb_recovery_policy_changed(struct dstb_members *members);
-bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event, u32 *ms);
 bool dstb_recovery_retries(struct dstb_node *node, u32 *ms);
 bool dstb_recovery_arbitrate(struct dstb_node *node, u64 theirs);
 void dstb_tick_init(struct dstb_members *members);
@@ -264,6 +269,7 @@ void dstb_member_synced(struct dstb_node *node);
 /* leave.c */
 void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason);
 void dstb_member_leaving(struct dstb_node *node);
+void dstb_member_set_aside(struct dstb_node *node, const char *reason);
 void dstb_member_fence(struct dstb_members *members, const struct dstb_label *theirs,
 		       const char *reason);
 
@@ -323,6 +329,11 @@ void dstb_member_exit(struct dstb_members *members);
 void dstb_move_to(struct dstb_node *node, const struct dstb_node_config *to);
 bool dstb_move_if_own(struct dstb_node *node, const struct dstb_node_config *to);
 
+/* standing.c */
+void dstb_standing_watch(struct dstb_members *members);
+bool dstb_standing_delays_resync(const struct dstb_node *node);
+void dstb_standing_forgive(struct dstb_node *node);
+
 /* super.c */
 int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,
 		    const char **why);
@@ -337,7 +348,6 @@ void dstb_super_exit(struct dstb_members *members);
 
 /* trail.c */
 void dstb_trail_watch(struct dstb_members *members);
-void dstb_trail_forget(struct dstb_node *node);
 void dstb_trail_ban(struct dstb_members *members);
 void dstb_trail_allow(struct dstb_members *members);
 void dstb_trail_wait(struct dstb_members *members);
@@ -352,9 +362,6 @@ void dstb_lease_wait(void);
 bool dstb_watch_last_contact(struct dstb_members *members, unsigned long *time);
 struct dstb_report dstb_watch_standbys(const struct dstb_node_set *set);
 bool dstb_watch_spares(const struct dstb_node *node);
-bool dstb_watch_is_flapping(const struct dstb_node *node);
-unsigned long dstb_watch_probation(const struct dstb_node *node);
-void dstb_watch_forgive(struct dstb_node *node);
 void dstb_watch_work_fn(struct work_struct *work);
 
 #endif /* _DSTB_MEMBERS_H */

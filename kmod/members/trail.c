@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Decides which nodes trail, so that no request waits for them. The policy chooses, and the
+ * Decides which nodes are asynchronous copies, and so trail. The policy chooses, and the
  * recovery core has the last word.
  *
  * A node begins to trail by leaving as if it were lost. It returns at once, with a backlog and a
@@ -9,109 +9,17 @@
 #include <linux/delay.h>
 
 #include "members/members.h"
-#include "node/account.h"
 #include "policy/recovery.h"
 
-#define SLOW_NS		(10 * NSEC_PER_MSEC)	/* writes that take less never count as slow */
-#define SLOWER		8			/* nor do those within this factor of the others */
-#define STALL_NS	(500 * NSEC_PER_MSEC)	/* a single request counts after so long */
-#define CAUGHT_UP_MS	200			/* a slow node returns with a lag below this */
-#define LEAST_MS	10000U			/* it trails so long; each relapse doubles that */
 #define DOUBLINGS	6U
-#define FORGIVEN	(600 * HZ)		/* relapses are forgotten after so long */
 #define CATCH_UP	(3 * HZ / 2)	/* requests wait so long for a backlog at first */
 #define MAX_REPEATED	(16U << 11)	/* sectors in the resync of a copy that begins to trail */
 #define FORGETTING	(30 * HZ)	/* it waits so long for fewer */
 #define SETTLE		(5 * HZ)		/* between records that only store receipts */
 
-static const char *const reasons[] = {
-	[DSTB_TRAIL_SLOW] = "it is slow, so writes do not wait for it",
-	[DSTB_TRAIL_ASYNC] = "it is an asynchronous copy",
-};
+static const char asynchronous[] = "it is an asynchronous copy";
 
 /* ---- the decision ---- */
-
-/*
- * Returns the whole jiffies for which a node has kept a request waiting. A long queue does not
- * count while the node answers, and its oldest request changes.
- */
-static unsigned long measure_wait(struct dstb_node *node)
-{
-	const struct dstb_node_health *health = &node->health;
-	unsigned long since = READ_ONCE(health->answered), waited;
-	struct dstb_oldest oldest = {};
-
-	scoped_guard(rcu)
-		READ_ONCE(node->ops)->oldest(node, &oldest);
-	if (!READ_ONCE(node->ready) && READ_ONCE(node->pending.nr))
-		since = READ_ONCE(health->absent_since);
-	else if (!oldest.nr)
-		return 0;
-	else if (time_after(oldest.sent, since) ||
-		 (oldest.sent == health->oldest.sent && oldest.nr >= health->oldest.nr))
-		since = oldest.sent;
-	waited = jiffies - since;
-	return waited ? waited - 1 : 0;
-}
-
-/* Returns the delay of the second fastest other copy, or of the only one. */
-static u64 others_delay(const struct dstb_node *node)
-{
-	u64 least = U64_MAX, second = U64_MAX, delay;
-	const struct dstb_node *other;
-	u32 i;
-
-	for (i = 0; i < node->set->nr_data; i++) {
-		other = node->set->nodes[i];
-		if (other == node || !READ_ONCE(other->ready) || !dstb_node_in_sync(other))
-			continue;
-		delay = max(dstb_node_write_latency(other), other->trail.waiting_ns);
-		second = min(second, max(least, delay));
-		least = min(least, delay);
-	}
-	return second != U64_MAX ? second : least != U64_MAX ? least : 0;
-}
-
-/* An operator or a policy may have said how long to wait for a node that does not answer. */
-static bool has_own_grace(struct dstb_node_set *set)
-{
-	return dstb_grace_ms(set) !=
-	       dstb_settings_grace_ms(DST_GRACE_DEFAULT, set->map.geo.copies) ||
-	       dstb_policy_has(&set->binding, node_event);
-}
-
-static bool is_slow(struct dstb_node *node, const struct dstb_trail *question)
-{
-	const struct dstb_node_trail *trail = &node->trail;
-	u64 limit = max_t(u64, SLOW_NS, SLOWER * question->others_ns), delay = question->write_ns;
-
-	/* No write waits for a node without extents. */
-	if (!READ_ONCE(node->set->map.used[node->index]))
-		return false;
-	if (question->waiting_ns >= STALL_NS && !has_own_grace(node->set))
-		delay = max(delay, question->waiting_ns);
-	if (trail->verdict != DSTB_TRAIL_SLOW)
-		return delay > limit && (READ_ONCE(node->ready) || dstb_node_in_sync(node));
-	return delay > limit / 2 || question->lag_ms > CAUGHT_UP_MS ||
-	       question->trailing_ms < LEAST_MS << min(trail->times - 1, DOUBLINGS);
-}
-
-/*
- * A node must not trail only because the nodes that it replaces still count as copies. That also
- * holds after its resync, until they are removed. Needs the lock of the node set.
- */
-static u32 count_predecessors(const struct dstb_node *node)
-{
-	struct dstb_node_set *set = node->set;
-	u32 nr = 0, i;
-
-	for (i = 0; i < set->nr_data; i++)
-		nr += i != node->index && set->nodes[i]->config.leaving &&
-		      dstb_node_in_sync(set->nodes[i]) &&
-		      (READ_ONCE(node->sync.newcomer) ||
-		       dstb_nodes_have_data(set, i, DSTB_LINK_READY, set->map.geo.copies));
-	return nr;
-}
 
 /*
  * A copy in sync is not whole for a while when it begins to trail. So that waits while another copy
@@ -128,8 +36,8 @@ static bool is_bad_time(const struct dstb_node *node)
 		return false;
 	for (i = 0; i < node->set->nr_data; i++) {
 		other = node->set->nodes[i];
-		if (other->up && !other->trail.verdict && node->set->map.used[i] &&
-		    dstb_node_has_mark(other, DSTB_MARK_INCONSISTENT))
+		if (other->up && !other->trail.verdict && !dstb_node_is_slow(other) &&
+		    node->set->map.used[i] && dstb_node_has_mark(other, DSTB_MARK_INCONSISTENT))
 			return true;
 	}
 	guard(rcu)(); /* resize.c replaces the bitmaps */
@@ -138,70 +46,25 @@ static bool is_bad_time(const struct dstb_node *node)
 	       (u64)bitmap_weight_and(missed, wi->bits, wi->nr_regions) << wi->shift > MAX_REPEATED;
 }
 
-/*
- * No move trades a copy in sync for one that trails, and a distant node never gets fast. So a slow
- * node that has held up the operator's pass stays in sync while that runs, unless it hangs.
- */
-static bool pass_needs(struct dstb_node *node)
-{
-	u32 mode = READ_ONCE(dstb_members_of(node->set)->super->mode);
-
-	if (!(mode & DST_DISK_MOVING) || dstb_setting(node->set, DST_SET_PAUSED))
-		WRITE_ONCE(node->trail.holds_pass, false);
-	return READ_ONCE(node->trail.holds_pass) && node->trail.waiting_ns < STALL_NS;
-}
-
-/*
- * If the network card of the primary is bad, the copies of all other machines look slow. So one of
- * them stays in sync, or no standby could take over. Needs the lock of the node set.
- */
-static bool failover_needs(const struct dstb_node *node)
-{
-	const struct dstb_node_set *set = node->set;
-	bool lost[DSTB_MAX_NODES];
-	u32 i;
-
-	if (!READ_ONCE(set->client.failover_ms) || node->disk.here)
-		return false;
-	for (i = 0; i < set->nr_nodes; i++)
-		lost[i] = set->nodes[i]->disk.here || i == node->index;
-	return !dstb_core_keeps_data(set->core, lost, DSTB_OTHERS_READY, 1);
-}
-
 static enum dstb_trail_verdict decide(struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
-	u64 since_ms = jiffies64_to_msecs(jiffies - node->trail.since);
 	struct dstb_trail question = {
 		.node = node->index, .nr_nodes = set->nr_nodes,
-		.write_ns = dstb_node_write_latency(node), .waiting_ns = node->trail.waiting_ns,
-		.others_ns = others_delay(node),
 		.backlog = READ_ONCE(node->backlog.bytes), .lag_ms = dstb_backlog_lag_ms(node),
-		.trailing_ms = node->trail.verdict ? clamp_t(u64, since_ms, 1, U32_MAX) : 0,
 		.limit = DSTB_BACKLOG_DEFAULT, .copies = 2,
 	};
-	enum dstb_trail_verdict verdict;
+	enum dstb_trail_verdict verdict = dstb_ask_trail(&set->binding, &question);
 
-	question.slow = is_slow(node, &question);
-	verdict = dstb_ask_trail(&set->binding, &question);
-	if (pass_needs(node) && verdict == DSTB_TRAIL_SLOW)
-		verdict = DSTB_TRAIL_NO;
 	/* A node that is to catch up keeps its terms, or its backlog could overflow just then. */
 	if (verdict || !dstb_node_trails(node)) {
 		WRITE_ONCE(node->backlog.limit, question.limit);
-		WRITE_ONCE(node->backlog.slows, verdict == DSTB_TRAIL_ASYNC && !question.resync);
+		WRITE_ONCE(node->backlog.slows, verdict && !question.resync);
 	}
-	spin_lock_irq(&set->lock);
-	if (verdict == DSTB_TRAIL_SLOW && failover_needs(node))
-		verdict = DSTB_TRAIL_NO;
-	if (verdict == DSTB_TRAIL_SLOW)
-		question.copies += count_predecessors(node);
-	if (verdict == DSTB_TRAIL_ASYNC && is_bad_time(node))
-		verdict = DSTB_TRAIL_NO;
-	if (verdict && (dstb_members_of(set)->trail_bans ||
+	guard(spinlock_irq)(&set->lock);
+	if (verdict && (is_bad_time(node) || dstb_members_of(set)->trail_bans ||
 			!dstb_core_may_trail(set->core, node->index, question.copies)))
-		verdict = DSTB_TRAIL_NO;
-	spin_unlock_irq(&set->lock);
+		return DSTB_TRAIL_NO;
 	return verdict;
 }
 
@@ -211,40 +74,9 @@ static void note_verdict(struct dstb_node *node, enum dstb_trail_verdict verdict
 
 	if (verdict == trail->verdict)
 		return;
-	if (!trail->verdict && jiffies - trail->since > FORGIVEN)
-		trail->times = 0;
-	trail->times += verdict == DSTB_TRAIL_SLOW;
 	trail->since = jiffies;
 	WRITE_ONCE(trail->verdict, verdict);
 	node->set->ops->changed(node->set);
-}
-
-/* Forgets that a node was slow, because it has a new disk. Its link is down. Process context. */
-void dstb_trail_forget(struct dstb_node *node)
-{
-	struct dstb_stopwatch *watch = node->timing.stopwatches;
-
-	guard(mutex)(&node->set->nodes_lock);
-	for (; watch < node->timing.stopwatches + ARRAY_SIZE(node->timing.stopwatches); watch++) {
-		WRITE_ONCE(watch->mean_ns, 0);
-		watch->last_ns = 0;
-	}
-	if (node->trail.verdict == DSTB_TRAIL_SLOW)
-		note_verdict(node, DSTB_TRAIL_NO);
-	node->trail.times = 0;
-}
-
-static void stop_waiting_for(struct dstb_node *node)
-{
-	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
-	const char *why = reasons[node->trail.verdict];
-	bool up = READ_ONCE(node->up);
-
-	if (up)
-		dstb_node_link_down(node, DSTB_ON_TRAIL, why);
-	dstb_node_give_up(node, false);
-	if (up && ops->abort && dstb_node_busy(node))
-		ops->abort(node, why);
 }
 
 /**
@@ -260,8 +92,6 @@ void dstb_trail_watch(struct dstb_members *members)
 	u32 i;
 
 	guard(mutex)(&set->nodes_lock);
-	for (i = 0; i < set->nr_data && set->nr_data > 1; i++)
-		set->nodes[i]->trail.waiting_ns = jiffies_to_nsecs(measure_wait(set->nodes[i]));
 	for (i = 0; i < set->nr_data && set->nr_data > 1 && !READ_ONCE(set->client.dead); i++) {
 		node = set->nodes[i];
 		note_verdict(node, decide(node));
@@ -270,7 +100,7 @@ void dstb_trail_watch(struct dstb_members *members)
 			dstb_meta_now(&members->trail_work);
 		else if (node->trail.verdict && !dstb_node_trails(node) &&
 			 dstb_node_is_awaited(node))
-			stop_waiting_for(node);
+			dstb_member_set_aside(node, asynchronous);
 	}
 }
 
@@ -359,7 +189,7 @@ bool dstb_trail_stop(struct dstb_node *node)
 	if (READ_ONCE(node->backlog.mode) != DSTB_BACKLOG_ON)
 		return false;
 	if (!dstb_backlog_drain(node, 10 * HZ))
-		dstb_node_link_down(node, DSTB_ON_TRAIL, "it could not catch up in time");
+		dstb_node_link_down(node, DSTB_ON_ASIDE, "it could not catch up in time");
 	return true;
 }
 
@@ -392,10 +222,9 @@ static void settle(struct dstb_node *node)
 	record_receipt(node);
 }
 
-/* A receipt is a flush, so it is asked for only if it tells something new, or tests a slow disk. */
+/* A receipt is a flush, so it is asked for only if it tells something new. */
 static void ask_receipt(struct dstb_node *node)
 {
-	bool probe = node->trail.verdict == DSTB_TRAIL_SLOW && !READ_ONCE(node->backlog.bytes);
 	struct dstb_receipt receipt, *last = &node->trail.asked;
 	bool news, whole;
 
@@ -403,18 +232,15 @@ static void ask_receipt(struct dstb_node *node)
 	receipt = dstb_core_receipt(node->set->core, node->index);
 	news = dstb_gen_before(last->gen, receipt.gen) || last->stamp != receipt.stamp ||
 	       last->whole != receipt.whole;
-	if (probe)
-		node->heartbeat.due = jiffies;
 	whole = node->ready && READ_ONCE(node->backlog.whole) &&
 		READ_ONCE(node->state) != DST_NODE_STATE_TRAILING;
 	if (whole)
-		dstb_events_post(&node->events, DSTB_ON_TRAILING,
-				 reasons[node->trail.verdict] ?: "");
+		dstb_events_post(&node->events, DSTB_ON_TRAILING, asynchronous);
 	spin_unlock_irq(&node->set->lock);
 	/* A node that it replaces is removed after a commit. */
 	if (whole)
 		record_receipt(node);
-	if ((news || probe) && dstb_backlog_ask_receipt(node))
+	if (news && dstb_backlog_ask_receipt(node))
 		*last = receipt;
 }
 

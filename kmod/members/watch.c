@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The watch runs once a second. It renews the lease for reads, looks for silent nodes and for those
- * that keep failing, asks which nodes trail, and sends the regular heartbeats.
+ * The watch runs once a second. It renews the lease for reads, looks for silent nodes, has all
+ * nodes judged, asks which of them trail, and sends the regular heartbeats.
  *
  * A target answers a PING only while the session is valid. So an answer proves that no other writer
  * had claimed that node when the PING was sent (Gray and Cheriton, "Leases", 1989).
@@ -9,18 +9,13 @@
 #include <linux/delay.h>
 
 #include "members/members.h"
+#include "node/progress.h"
 
 #define LEASE_MS	5000	/* below DST_WIRE_LEASE_MS, because clocks differ */
-#define SHOW_MS		3000	/* status names a node that is silent for so long */
-#define SILENT_MS	7000	/* a node is lost then, unless --io-timeout is given */
 #define OBSTRUCTS	2	/* rounds of the watch in which no gate opens */
 #define HUNG_MS		110000	/* longer than a disk tries to read a bad sector */
-#define STALL		(2 * HZ)	/* a node that is lost for so long has stalled writes */
-#define PROBATION	(15UL * HZ)	/* of a node that flaps; each stall doubles it */
 #define LOSSY		2	/* seconds in half a minute; then a link is not steady */
-#define DOUBLINGS	5U
 #define RETRY_FAILED	(10 * HZ)
-#define FORGIVEN	(120 * HZ)	/* stalls are forgotten after so long in steady service */
 
 /* Returns the jiffies since the target last confirmed the session; 0 for a local disk. */
 static unsigned long unheard(const struct dstb_node *node, unsigned long now)
@@ -58,13 +53,6 @@ void dstb_lease_wait(void)
 
 /* ---- failover ---- */
 
-static unsigned long quiet_time(const struct dstb_node *node)
-{
-	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
-
-	return ops->silence ? ops->silence(node) : 0;
-}
-
 /* A node that was accepted comes up on the meta_wq, which may wait for a node that has died. */
 static bool has_answered(const struct dstb_node *node)
 {
@@ -88,12 +76,11 @@ bool dstb_watch_last_contact(struct dstb_members *members, unsigned long *time)
 	bool answered[DSTB_MAX_MEMBERS] = {};
 	u32 i;
 
-	guard(rcu)();
 	spin_lock_irq(&set->lock);
 	for (age = 0; age < limit; age += HZ / 4) {
 		for (i = 0; i < set->nr_nodes; i++)
 			answered[i] = has_answered(set->nodes[i]) &&
-				      quiet_time(set->nodes[i]) <= age;
+				      dstb_node_quiet_ms(set->nodes[i]) <= jiffies_to_msecs(age);
 		if (dstb_core_has_lease(set->core, answered))
 			break;
 	}
@@ -161,91 +148,7 @@ bool dstb_watch_spares(const struct dstb_node *node)
 	return !dstb_core_has_lease(set->core, steady);
 }
 
-/* ---- nodes that keep failing ---- */
-
-/* Returns true if the node has stalled writes so often that they no longer wait for it. */
-bool dstb_watch_is_flapping(const struct dstb_node *node)
-{
-	return READ_ONCE(node->health.stalls) >= DSTB_FLAPPING;
-}
-
-static unsigned long probation_time(const struct dstb_node *node)
-{
-	u32 stalls = READ_ONCE(node->health.stalls);
-
-	return stalls < DSTB_FLAPPING ? 0 : PROBATION << min(stalls - DSTB_FLAPPING, DOUBLINGS);
-}
-
-/* Returns the jiffies for which the node must still be steady, before it gets writes again. */
-unsigned long dstb_watch_probation(const struct dstb_node *node)
-{
-	unsigned long time = probation_time(node);
-
-	return time - min(time, jiffies - READ_ONCE(node->health.steady_since));
-}
-
-/* Forgets the stalls of a node, because the operator wants it back. Process context. */
-void dstb_watch_forgive(struct dstb_node *node)
-{
-	spin_lock_irq(&node->set->lock);
-	WRITE_ONCE(node->health.stalls, 0);
-	spin_unlock_irq(&node->set->lock);
-}
-
-/* No write waits for a node that trails. But a slow one that stalls its resync holds up healing. */
-static bool can_stall(const struct dstb_node *node)
-{
-	if (!dstb_node_trails(node))
-		return !node->config.witness;
-	return READ_ONCE(node->trail.verdict) != DSTB_TRAIL_ASYNC && !dstb_node_is_whole(node);
-}
-
-/* Counts each time that writes wait for seconds, only because of this node. */
-static void count_stalls(struct dstb_node *node, u32 silent_ms, u32 limit_ms)
-{
-	struct dstb_node_health *health = &node->health;
-	bool lost = READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING;
-	bool ready = READ_ONCE(node->ready), stalls;
-
-	stalls = ready ? silent_ms >= max_t(u32, limit_ms / 2, SHOW_MS) :
-			 lost && (health->stalling || jiffies - READ_ONCE(node->since) >= STALL);
-	stalls = stalls && can_stall(node) && dstb_node_is_spare(node, DSTB_OTHERS_READY);
-	if (!READ_ONCE(node->up) || stalls || (!ready && silent_ms >= SHOW_MS))
-		WRITE_ONCE(health->steady_since, jiffies);
-	spin_lock_irq(&node->set->lock);
-	if (stalls && !health->stalling)
-		WRITE_ONCE(health->stalls, health->stalls + 1);
-	else if (ready && jiffies - health->steady_since > probation_time(node) + FORGIVEN)
-		WRITE_ONCE(health->stalls, 0);
-	spin_unlock_irq(&node->set->lock);
-	health->stalling = stalls;
-	if (!ready && dstb_watch_is_flapping(node) && !dstb_watch_probation(node))
-		dstb_nodes_kick_commit(node->set);
-}
-
 /* ---- silent nodes ---- */
-
-/*
- * Returns for how many milliseconds a disk has made no progress. It may answer other requests, and
- * still never end its oldest one. The age of that request alone would also blame a long queue.
- */
-static u32 measure_silence(struct dstb_node *node)
-{
-	struct dstb_node_health *health = &node->health;
-	struct dstb_oldest oldest = {};
-	unsigned long now = jiffies, answered;
-
-	if (!dstb_node_busy(node))
-		WRITE_ONCE(health->answered, now);
-	READ_ONCE(node->ops)->oldest(node, &oldest);
-	if (!oldest.nr || oldest.sent != health->oldest.sent || oldest.nr < health->oldest.nr)
-		health->oldest_since = now;
-	health->oldest = oldest;
-	answered = READ_ONCE(health->answered);
-	WRITE_ONCE(health->silent_ms,
-		   jiffies_to_msecs(max(jiffies - answered, now - health->oldest_since)));
-	return health->silent_ms;
-}
 
 /* Returns true if the gate of an extent is closed that the node does not hold. */
 static bool others_wait(struct dstb_gates *gates, const struct dstb_node *node)
@@ -279,7 +182,7 @@ static void watch_gates(struct dstb_members *members)
 	for (i = 0; i < members->set->nr_data; i++) {
 		node = members->set->nodes[i];
 		if (holds_up_worker(members, node) ||
-		    (node->life->opened == opened && node->health.silent_ms >= SHOW_MS &&
+		    (node->life->opened == opened && node->health.silent_ms >= DSTB_SILENT_MS &&
 		     others_wait(gates, node)))
 			node->life->obstructs++;
 		else
@@ -341,8 +244,8 @@ static void lose_remote_disk(struct dstb_node *node, const struct dstb_node_ops 
 	if (!may_lose(node, DSTB_OTHERS_READY) || (*aborted)++)
 		return;
 	WRITE_ONCE(node->disk.unanswered.collects, true);
-	ops->abort(node, dstb_watch_is_flapping(node) ? "its link or disk stalls again" :
-							"its disk stopped responding");
+	ops->abort(node, dstb_node_flaps(node) ? "its link or disk stalls again" :
+						 "its disk stopped responding");
 }
 
 static void note_trouble(struct dstb_node *node, const char *reason)
@@ -374,11 +277,20 @@ static void retry_if_missed(struct dstb_node *node)
 		dstb_events_post(&node->events, DSTB_ON_RETRY, "");
 }
 
-/* Returns true if a local disk that is to trail is being closed, and has requests left. */
-static bool holds_up_trailing(struct dstb_node *node)
+static bool is_set_aside(const struct dstb_node *node)
 {
-	return READ_ONCE(node->trail.verdict) && !READ_ONCE(node->ops)->abort &&
-	       !READ_ONCE(node->local.bdev) && dstb_node_busy(node);
+	return READ_ONCE(node->trail.verdict) || dstb_node_is_slow(node);
+}
+
+/*
+ * Returns true if a local disk that was set aside is being closed, and has requests left. One that
+ * is only slow may end them: the pages of an abandoned write could change, and spoil its copy.
+ */
+static bool holds_up_closing(struct dstb_node *node)
+{
+	if (dstb_node_is_slow(node) && node->health.silent_ms < DSTB_HANGS_MS)
+		return false;
+	return is_set_aside(node) && !READ_ONCE(node->local.bdev) && dstb_node_busy(node);
 }
 
 static void measure_link(struct dstb_node *node, u32 peer_ms)
@@ -386,7 +298,7 @@ static void measure_link(struct dstb_node *node, u32 peer_ms)
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 	u64 trip = ops->round_trip ? ops->round_trip(node, false) : 0;
 	struct dstb_node_health *health = &node->health;
-	bool lossy = peer_ms >= SHOW_MS || report_of(node).lossy;
+	bool lossy = peer_ms >= DSTB_SILENT_MS || report_of(node).lossy;
 
 	WRITE_ONCE(health->losses, health->losses << 1 | lossy);
 	if (trip)
@@ -398,14 +310,12 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 	u32 timeout_ms = dstb_setting(node->set, DST_SET_IO_TIMEOUT_MS);
-	u32 limit = max_t(u32, timeout_ms ?: SILENT_MS, SHOW_MS);
-	u32 disk_ms = measure_silence(node), peer_ms = 0;
+	u32 limit = dstb_nodes_patience_ms(node->set);
+	u32 disk_ms = node->health.silent_ms, peer_ms = dstb_node_quiet_ms(node);
 	char reason[48] = "";
 	bool flaps, hangs;
 
-	if (ops->silence)
-		peer_ms = jiffies_to_msecs(ops->silence(node));
-	if (max(disk_ms, peer_ms) >= SHOW_MS)
+	if (max(disk_ms, peer_ms) >= DSTB_SILENT_MS)
 		scnprintf(reason, sizeof(reason), "no answer for %u s",
 			  max(disk_ms, peer_ms) / 1000);
 	else if (dstb_node_is_full(node))
@@ -414,18 +324,18 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 		strscpy(reason, "one of its two superblocks can't be written");
 	note_trouble(node, reason);
 	measure_link(node, peer_ms);
-	count_stalls(node, max(disk_ms, peer_ms), limit);
 	dstb_heartbeat_tick(node, disk_ms >= limit);
 	retry_if_missed(node);
 	/* The policy may have changed its mind, and an heir may be ready for its resync. */
 	if (READ_ONCE(node->sync.put_off) == DSTB_PUT_OFF_POLICY ||
 	    dstb_node_has_mark(node, DSTB_MARK_PARTIAL))
 		dstb_nodes_kick_commit(node->set);
-	flaps = node->health.stalling && READ_ONCE(node->ready) && dstb_watch_is_flapping(node);
+	flaps = READ_ONCE(node->standing.conduct.stalls) && READ_ONCE(node->ready) &&
+		dstb_node_flaps(node);
 	hangs = (disk_ms >= limit && !(timeout_ms && ops->abort)) || flaps;
 	hangs &= disk_ms >= HUNG_MS || !dstb_unanswered_is_patient(&node->disk.unanswered);
 	if (!ops->abort) {
-		if (hangs || holds_up_trailing(node))
+		if (hangs || holds_up_closing(node))
 			lose_local_disk(node, reason);
 		return;
 	}
@@ -458,14 +368,18 @@ void dstb_watch_work_fn(struct work_struct *work)
 	dstb_lease_renew(members);
 	if (READ_ONCE(members->path->nr_held) && !dstb_io_reads_paused(members->path))
 		dstb_io_kick_held(members->path);
+	scoped_guard(rcu)
+		for (i = 0; (node = dstb_nodes_at(members->set, i)); i++)
+			dstb_node_measure_silence(node);
 	dstb_trail_watch(members);
+	dstb_standing_watch(members);
 	watch_gates(members);
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(members->set, i)); i++) {
 		watch_node(node, &aborted);
 		recheck |= dstb_room_is_due(node);
 		/* Writes wait until its requests can be abandoned. */
-		if (READ_ONCE(node->trail.verdict) && jiffies - node->trail.since < HZ)
+		if (is_set_aside(node) && jiffies - READ_ONCE(node->health.absent_since) < HZ)
 			delay = HZ / 10;
 	}
 	rcu_read_unlock();

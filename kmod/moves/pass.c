@@ -276,8 +276,8 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 		return false;
 	}
 	moves->pass->waits = true;
-	if (dstb_node_trails(set->nodes[obstacle]))
-		WRITE_ONCE(set->nodes[obstacle]->trail.holds_pass, true);
+	if (dstb_node_is_slow(set->nodes[obstacle]))
+		WRITE_ONCE(set->nodes[obstacle]->standing.holds_pass, true);
 	dstb_moves_explain(moves, "extents wait until node %u is in sync%s",
 			   set->nodes[obstacle]->number,
 			   dstb_node_is_async_copy(set->nodes[obstacle]) ?

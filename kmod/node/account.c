@@ -23,6 +23,8 @@ void dstb_node_time_leg(const struct dstb_leg *leg)
 	     req->internal && req->op == REQ_OP_WRITE && !(req->opf & REQ_FUA)))
 		return;
 	WRITE_ONCE(watch->jiffy, jiffies);
+	if (!req->internal && req->op == REQ_OP_WRITE)
+		WRITE_ONCE(leg->node->timing.sectors, req->nr_sectors);
 	if (!READ_ONCE(watch->leg) && !cmpxchg(&watch->leg, NULL, leg))
 		watch->began_ns = ktime_get_ns();
 }
@@ -37,8 +39,15 @@ static bool is_behind_stream(const struct dstb_leg *leg, u64 took)
 		return false;
 	/* Little's law, as if the other legs were like this one. */
 	if (bytes * dstb_counts_in_flight(node->stats.counts) * STREAM_NS >= took)
-		WRITE_ONCE(node->trail.streamed, jiffies);
-	return jiffies - READ_ONCE(node->trail.streamed) < HZ;
+		WRITE_ONCE(node->timing.streamed, jiffies);
+	return jiffies - READ_ONCE(node->timing.streamed) < HZ;
+}
+
+/* Replaces what is known about the writes and the flushes of a node. Any context. */
+void dstb_node_set_write_latency(struct dstb_node *node, u64 ns)
+{
+	WRITE_ONCE(node->timing.stopwatches[0].mean_ns, ns);
+	WRITE_ONCE(node->timing.stopwatches[1].mean_ns, ns);
 }
 
 static noinline void stop_stopwatch(const struct dstb_leg *leg, blk_status_t status)
@@ -48,6 +57,9 @@ static noinline void stop_stopwatch(const struct dstb_leg *leg, blk_status_t sta
 
 	if (!status && !is_behind_stream(leg, took)) {
 		WRITE_ONCE(watch->mean_ns, mean - (mean >> 2) + (min(took, watch->last_ns) >> 2));
+		/* A slow node gets only heartbeats, so all earlier samples are old. */
+		if (leg == &leg->node->heartbeat.leg && dstb_node_is_slow(leg->node))
+			dstb_node_set_write_latency(leg->node, min(took, watch->last_ns));
 		watch->last_ns = took;
 		dstb_distance_note(leg, took, mean);
 	}

@@ -9,6 +9,7 @@
 
 void dstb_node_time_leg(const struct dstb_leg *leg);
 u64 dstb_node_write_latency(const struct dstb_node *node);
+void dstb_node_set_write_latency(struct dstb_node *node, u64 ns);
 bool dstb_node_read_ended(const struct dstb_leg *leg);
 void dstb_node_probed(const struct dstb_leg *leg);
 void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status);

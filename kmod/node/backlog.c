@@ -7,7 +7,7 @@
  * Flushes, writes with FUA, and writes that overlap an earlier one are barriers. So the disk always
  * holds a state that a crash could have left. After any error, nothing more is sent.
  *
- * The full backlog of an asynchronous copy slows the writes, as long as its entries end. So does a
+ * Unless the policy objects, a full backlog slows the writes, as long as its entries end. So does a
  * shortage of memory. Metadata and flushes pass the writes that wait, which are not acknowledged.
  *
  * Otherwise a node whose backlog is full loses its link, and returns with a resync. In a resync its

@@ -20,7 +20,7 @@ enum dstb_life_event {
 	DSTB_ON_NEEDED,		/* it was to be given up, but the volume can't go on without it */
 	/* From its disk or its target. */
 	DSTB_ON_LOST,		/* its session broke, or its disk is silent */
-	DSTB_ON_TRAIL,		/* it leaves, to return with a backlog or without */
+	DSTB_ON_ASIDE,		/* DST has taken its link down, and it connects again at once */
 	DSTB_ON_FAILED,		/* its disk has reported an error */
 	DSTB_ON_FULL,		/* its disk has had no space for a write */
 	DSTB_ON_LEAVE,		/* its export is suspended */

@@ -371,8 +371,11 @@ static bool fail_member(struct dstb_node *node, u32 extent)
 	if (!dstb_core_fail(set->core, node->index, extent != DSTB_NO_EXTENT ? &entry : NULL))
 		return false;
 	/* It returns at once, for its last copies. It must not hold up the other extents again. */
-	if (!spare)
-		WRITE_ONCE(node->health.stalls, max(node->health.stalls + 1, DSTB_FLAPPING));
+	if (!spare) {
+		dstb_judge_distrust(&node->standing.conduct);
+		WRITE_ONCE(node->standing.verdict, DSTB_JUDGE_FLAPS);
+		node->standing.on_probation = true;
+	}
 	return true;
 }
 

@@ -2,7 +2,7 @@
 /*
  * A heartbeat writes zeroes to an unused block of the metadata area, durably. Each disk gets one
  * regularly, so that a dead disk of an idle volume is noticed. The recovery core also takes it as
- * the evidence on which it gives another copy up.
+ * the evidence on which it gives another copy up. A slow node gets one each second, as its test.
  *
  * It needs neither memory nor the meta_wq, which may be waiting for the disk that is leaving.
  */
@@ -31,18 +31,29 @@ static void end_leg(struct dstb_leg *leg, blk_status_t status)
 	spin_unlock_irqrestore(&leg->node->lock, flags);
 }
 
+/* A thin link is fast for a short write. So the test of a slow node is as long as its last one. */
+static u32 count_blocks(const struct dstb_node *node)
+{
+	u32 sectors = dstb_node_is_slow(node) ? READ_ONCE(node->timing.sectors) : 0;
+
+	BUILD_BUG_ON(ARRAY_SIZE(node->heartbeat.vecs) * BYTES >
+		     DST_DISK_UNUSED_SECTORS / (2 * PLACES) * SECTOR_SIZE);
+	return clamp_t(u32, sectors / (BYTES >> SECTOR_SHIFT), 1, ARRAY_SIZE(node->heartbeat.vecs));
+}
+
 static void send_heartbeat(struct dstb_node *node)
 {
 	struct dstb_heartbeat *beat = &node->heartbeat;
-	u32 place = 1 + 2 * (beat->errors % PLACES);
+	u32 place = 1 + 2 * (beat->errors % PLACES), nr = count_blocks(node), i;
 
-	bvec_set_page(&beat->vec, ZERO_PAGE(0), BYTES, 0);
-	bio_init(&beat->bio, NULL, &beat->vec, 1, REQ_OP_WRITE);
-	beat->bio.bi_vcnt = 1;
-	beat->bio.bi_iter.bi_size = BYTES;
+	for (i = 0; i < nr; i++)
+		bvec_set_page(&beat->vecs[i], ZERO_PAGE(0), BYTES, 0);
+	bio_init(&beat->bio, NULL, beat->vecs, nr, REQ_OP_WRITE);
+	beat->bio.bi_vcnt = nr;
+	beat->bio.bi_iter.bi_size = nr * BYTES;
 	beat->req = (struct dstb_request) {
 		.end = end_leg, .bio = &beat->bio, .data = &beat->bio, .op = REQ_OP_WRITE,
-		.opf = REQ_SYNC | REQ_META | REQ_FUA, .nr_sectors = BYTES >> SECTOR_SHIFT,
+		.opf = REQ_SYNC | REQ_META | REQ_FUA, .nr_sectors = bio_sectors(&beat->bio),
 		.nr_legs = 1, .internal = true, .reach = DSTB_REACH_UP,
 	};
 	memset(&beat->leg, 0, sizeof(beat->leg));

@@ -20,6 +20,7 @@
 #include "node/space.h"
 #include "node/trailing.h"
 #include "node/unanswered.h"
+#include "policy/judge.h"
 
 struct dstb_life;
 struct dstb_local_session;
@@ -212,7 +213,7 @@ struct dstb_node_local {
  * @req:	its request
  * @leg:	the leg of that
  * @bio:	its data
- * @vec:	the zero page
+ * @vecs:	the zero page, for each 4 KiB
  */
 struct dstb_heartbeat {
 	struct work_struct work;
@@ -223,10 +224,8 @@ struct dstb_heartbeat {
 	struct dstb_request req;
 	struct dstb_leg leg;
 	struct bio bio;
-	struct bio_vec vec;
+	struct bio_vec vecs[8];
 };
-
-#define DSTB_FLAPPING		3U	/* stalls after which writes no longer wait for a node */
 
 /**
  * struct dstb_node_health - how well a node answers. Only the watch changes this, except as noted
@@ -234,9 +233,6 @@ struct dstb_heartbeat {
  * @oldest:	its oldest requests at the last look
  * @oldest_since: jiffies since which these have been the oldest
  * @silent_ms:	how long it has made no progress
- * @steady_since: jiffies since which it has been connected, and has not been silent
- * @stalls:	how often it has lately made writes wait for seconds. Under set->lock
- * @stalling:	it does so now
  * @best_trip_ns: its shortest round trip, which slowly forgets; or 0. Also set by a new session
  * @losses:	a bit for each of the last 32 seconds in which its link was lossy or silent
  * @absent_since: jiffies at which it last stopped being ready. Under set->lock
@@ -248,14 +244,27 @@ struct dstb_node_health {
 	struct dstb_oldest oldest;
 	unsigned long oldest_since;
 	u32 silent_ms;
-	unsigned long steady_since;
-	u32 stalls;
-	bool stalling;
 	u64 best_trip_ns;
 	u32 losses;
 	unsigned long absent_since;
 	u64 behind_ms;
 	u32 outages;
+};
+
+/**
+ * struct dstb_standing - how a node is judged: members/standing.c. Under set->lock
+ * @conduct:	its history
+ * @verdict:	enum dstb_judge_verdict. Read anywhere
+ * @on_probation: its resync waits
+ * @holds_pass:	the operator's pass has waited for it while it was slow. Any context
+ * @judged:	jiffies of the last verdict; 0 before the first
+ */
+struct dstb_standing {
+	struct dstb_conduct conduct;
+	u8 verdict;
+	bool on_probation;
+	bool holds_pass;
+	unsigned long judged;
 };
 
 /**
@@ -354,11 +363,15 @@ struct dstb_node_sync {
 /**
  * struct dstb_node_timing - how long the requests of a node take: account.c
  * @stopwatches: for its writes, and for its flushes
+ * @sectors:	length of the last write of the volume that was timed
+ * @streamed:	jiffies at which it last took a stream of writes
  * @reads:	the samples of its reads
  * @distance:	how far away it is
  */
 struct dstb_node_timing {
 	struct dstb_stopwatch stopwatches[2];
+	u32 sectors;
+	unsigned long streamed;
 	struct dstb_read_timing reads;
 	struct dstb_distance distance;
 };
@@ -400,6 +413,7 @@ struct dstb_pending {
  *		it
  * @stats:	its counters
  * @health:	how well it answers
+ * @standing:	how it is judged
  * @timing:	how long its requests take
  * @throttle:	of its bulk I/O
  * @trail:	whether it is to trail
@@ -432,6 +446,7 @@ struct dstb_node {
 	u64 data_sectors;
 	struct dstb_node_stats stats;
 	struct dstb_node_health health;
+	struct dstb_standing standing;
 	struct dstb_node_timing timing;
 	struct dstb_throttle throttle;
 	struct dstb_node_trail trail;
@@ -577,6 +592,18 @@ static inline bool dstb_room_is_due(const struct dstb_node *node)
 {
 	return dstb_node_is_full(node) && READ_ONCE(node->up) &&
 	       time_after_eq(jiffies, READ_ONCE(node->disk.room.due));
+}
+
+/* Returns true if the node is given up, or is about to be, because it is slow. Any context. */
+static inline bool dstb_node_is_slow(const struct dstb_node *node)
+{
+	return READ_ONCE(node->standing.verdict) == DSTB_JUDGE_SLOW;
+}
+
+/* Returns true if the node has held up writes so often that they no longer wait for it. */
+static inline bool dstb_node_flaps(const struct dstb_node *node)
+{
+	return READ_ONCE(node->standing.verdict) == DSTB_JUDGE_FLAPS;
 }
 
 /* Returns true if the legs of the node go through its backlog. */

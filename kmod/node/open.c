@@ -73,11 +73,10 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	spin_lock_init(&node->events.lock);
 	spin_lock_init(&node->disk.room.lock);
 	node->health.answered = jiffies;
-	node->health.steady_since = jiffies;
 	node->health.absent_since = jiffies;
 	node->disk.map.side = 1;
 	node->trail.since = jiffies;
-	node->trail.streamed = jiffies - HZ;
+	node->timing.streamed = jiffies - HZ;
 	dstb_node_bdev_init(node);
 	dstb_backlog_init(node);
 	dstb_heartbeat_init(node);

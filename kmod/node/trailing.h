@@ -90,22 +90,14 @@ struct dstb_backlog {
 /**
  * struct dstb_node_trail - whether a node is to trail: members/trail.c
  * @verdict:	enum dstb_trail_verdict. The watch sets it; read anywhere
- * @holds_pass:	the operator's pass has waited for it while it trailed
  * @since:	jiffies of its last change
- * @times:	how often the node has lately become slow
- * @streamed:	jiffies at which it last took a stream of writes. Any context
- * @waiting_ns:	for how long it had made no progress when the watch last looked
  * @asked:	the last receipt in its backlog. Only the meta_wq uses this
  * @tries:	to catch up, which have failed in a row. Likewise
  * @recorded:	jiffies at which a record was last made for its receipts. Likewise
  */
 struct dstb_node_trail {
 	u8 verdict;
-	bool holds_pass;
 	unsigned long since;
-	u32 times;
-	unsigned long streamed;
-	u64 waiting_ns;
 	struct dstb_receipt asked;
 	u32 tries;
 	unsigned long recorded;

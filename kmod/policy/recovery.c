@@ -86,33 +86,35 @@ int dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *
 }
 
 /**
- * dstb_ask_node_event() - ask how long to wait for a lost node
+ * dstb_ask_judge() - ask whether writes wait for a node
  * @binding:	the binding
- * @event:	the question
+ * @question:	describes the node. Its outputs are preset, and are valid afterwards
  *
  * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
- * Return: true if hold_ms of @event is valid; false for the default.
+ * Return: the verdict of the policy, or the proposed one.
  */
-bool dstb_ask_node_event(struct dstb_binding *binding, struct dstb_node_event *event)
+enum dstb_judge_verdict dstb_ask_judge(struct dstb_binding *binding, struct dstb_judge *question)
 {
+	const struct dstb_judge preset = *question;
 	const struct dstb_policy_ops *ops;
 	int answer = -1;
 
 	rcu_read_lock();
 	ops = rcu_dereference(binding->ops);
-	if (ops && ops->node_event)
-		answer = ops->node_event(&binding->draft->layout, event);
+	if (ops && ops->judge)
+		answer = ops->judge(&binding->draft->layout, question);
 	rcu_read_unlock();
-	if (answer < 0)
-		return false;
-	if (answer)
-		dstb_recovery_fault(binding, "node_event", answer, "neither 0 nor negative");
-	else if (event->hold_ms > DSTB_HOLD_MAX)
-		dstb_recovery_fault(binding, "node_event", event->hold_ms,
+	if (answer > DSTB_JUDGE_SLOW)
+		dstb_recovery_fault(binding, "judge", answer, "no verdict");
+	else if (question->copies > DSTB_MAX_LEGS)
+		dstb_recovery_fault(binding, "judge", question->copies, "too many copies");
+	else if (question->probation_ms > DSTB_PROBATION_MAX)
+		dstb_recovery_fault(binding, "judge", question->probation_ms,
 				    "a time that is too long");
 	else
-		return true;
-	return false;
+		return answer >= 0 ? answer : preset.proposed;
+	*question = preset;
+	return preset.proposed;
 }
 
 /**
@@ -172,7 +174,7 @@ bool dstb_ask_arbitrate(struct dstb_binding *binding, struct dstb_arbitrate *que
 }
 
 /**
- * dstb_ask_trail() - ask whether writes wait for a node
+ * dstb_ask_trail() - ask whether a node is an asynchronous copy
  * @binding:	the binding
  * @question:	describes the node. Its outputs are preset, and are valid afterwards
  *
@@ -199,9 +201,9 @@ enum dstb_trail_verdict dstb_ask_trail(struct dstb_binding *binding, struct dstb
 		dstb_recovery_fault(binding, "trail", question->limit,
 				    "a limit that is out of range");
 	else
-		return answer >= 0 ? answer : preset.slow ? DSTB_TRAIL_SLOW : DSTB_TRAIL_NO;
+		return answer >= 0 ? answer : DSTB_TRAIL_NO;
 	*question = preset;
-	return preset.slow ? DSTB_TRAIL_SLOW : DSTB_TRAIL_NO;
+	return DSTB_TRAIL_NO;
 }
 
 /**

@@ -15,7 +15,7 @@ void dstb_recovery_fault(struct dstb_binding *binding, const char *callback, s64
 			 const char *wrong);
 bool dstb_has_callback(struct dstb_binding *binding, size_t offset);
 int dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *next);
-bool dstb_ask_node_event(struct dstb_binding *binding, struct dstb_node_event *event);
+enum dstb_judge_verdict dstb_ask_judge(struct dstb_binding *binding, struct dstb_judge *question);
 int dstb_ask_io_error(struct dstb_binding *binding, struct dstb_io_error *error);
 bool dstb_ask_arbitrate(struct dstb_binding *binding, struct dstb_arbitrate *question);
 enum dstb_trail_verdict dstb_ask_trail(struct dstb_binding *binding, struct dstb_trail *question);

@@ -206,6 +206,8 @@ enum dstb_others {
 
 bool dstb_core_counts(const struct dstb_core *core, u32 k, enum dstb_others others);
 bool dstb_core_is_redundant(const struct dstb_core *core, u32 i, enum dstb_others others);
+bool dstb_core_has_other_copies(const struct dstb_core *core, u32 i, u32 copies,
+				enum dstb_others others);
 bool dstb_core_is_spare(const struct dstb_core *core, u32 i, enum dstb_others others);
 bool dstb_core_may_bequeath(const struct dstb_core *core, u32 i, enum dstb_others others);
 bool dstb_core_may_lose(const struct dstb_core *core, u32 i, enum dstb_others others);

@@ -61,6 +61,28 @@ bool dstb_core_is_redundant(const struct dstb_core *core, u32 i, enum dstb_other
 }
 
 /**
+ * dstb_core_has_other_copies() - check that writes would have enough copies without a member
+ * @core:	the core
+ * @i:		the member
+ * @copies:	how many each of its extents must have; at least min_copies
+ * @others:	which other members count
+ *
+ * Return: true if they would.
+ */
+bool dstb_core_has_other_copies(const struct dstb_core *core, u32 i, u32 copies,
+				enum dstb_others others)
+{
+	bool counts[DSTB_MAX_MEMBERS];
+	u32 nr = core->record.nr, k;
+
+	for (k = 0; k < nr; k++)
+		counts[k] = k != i && dstb_core_counts(core, k, others);
+	if (copies < core->map->geo.min_copies)
+		copies = core->map->geo.min_copies;
+	return dstb_map_has_copies(core->map, counts, nr, i, copies ?: 1);
+}
+
+/**
  * dstb_core_is_spare() - decide whether the volume could go on without a member
  * @core:	the core
  * @i:		the member

@@ -22,17 +22,9 @@
  */
 bool dstb_core_may_trail(const struct dstb_core *core, u32 i, u32 copies)
 {
-	bool others[DSTB_MAX_MEMBERS];
-	u32 nr = core->record.nr, k;
-
-	if (dstb_record_is_witness(&core->record, i) || core->phase < DSTB_COMMITTING ||
-	    !dstb_core_has_prompt_quorum(core, i))
-		return false;
-	for (k = 0; k < nr; k++)
-		others[k] = k != i && dstb_core_counts(core, k, DSTB_OTHERS_READY);
-	if (copies < core->map->geo.min_copies)
-		copies = core->map->geo.min_copies;
-	return dstb_map_has_copies(core->map, others, nr, i, copies ?: 1);
+	return !dstb_record_is_witness(&core->record, i) && core->phase >= DSTB_COMMITTING &&
+	       dstb_core_has_prompt_quorum(core, i) &&
+	       dstb_core_has_other_copies(core, i, copies, DSTB_OTHERS_READY);
 }
 
 /**

@@ -242,31 +242,55 @@ struct dstb_resync_next {
 	__u64 time;
 };
 
-#define DSTB_HOLD_MAX		3600000	/* ms */
+#define DSTB_PROBATION_MAX	3600000	/* ms */
 
-/* The reason for a call of node_event(). */
-enum dstb_node_event_kind {
-	DSTB_EVENT_LOST = 1,		/* the node is lost, and its grace time begins */
-	DSTB_EVENT_OVERDUE = 2,		/* the time is over, and the node has not returned */
+/* The result of judge(). */
+enum dstb_judge_verdict {
+	DSTB_JUDGE_WAIT = 0,	/* writes wait for the node; if it is lost, for its grace time */
+	DSTB_JUDGE_FLAPS = 1,	/* it is given up at its next stall or loss, even in a pair */
+	DSTB_JUDGE_SLOW = 2,	/* it is given up now, and gets only a test write each second */
 };
 
+#define DSTB_JUDGE_CONNECTED	(1U << 0)	/* its link is up, and it answers */
+#define DSTB_JUDGE_SERVES	(1U << 1)	/* it gets the writes */
+#define DSTB_JUDGE_HOLDS	(1U << 2)	/* it has extents */
+#define DSTB_JUDGE_WHOLE	(1U << 3)	/* its copy is in sync, or only old */
+#define DSTB_JUDGE_STALLS	(1U << 4)	/* it has been silent or lost for seconds */
+
 /**
- * struct dstb_node_event - the argument of node_event(): a lost node
+ * struct dstb_judge - the argument of judge(): how well a node keeps up, and its history
  * @node:	in: index of the node
- * @event:	in: enum dstb_node_event_kind
  * @nr_nodes:	in: nodes of the volume, witnesses included
- * @hold_ms:	out: time to wait from now on: 0..DSTB_HOLD_MAX. Preset to --grace for
- *		DSTB_EVENT_LOST, and to 0 for DSTB_EVENT_OVERDUE
- * @lost_ms:	in: time since the node was lost
+ * @write_ns:	in: moving average of the time that its writes take, or its flushes if that is more
+ * @waiting_ns:	in: for how long it has now kept a request waiting without progress, or 0
+ * @others_ns:	in: the larger of these two for the second fastest other copy in sync
+ * @flags:	in: DSTB_JUDGE_CONNECTED and those after it
+ * @strikes:	in: how often it has lately stalled writes, or has become slow
+ * @steady_ms:	in: for how long it has shown no trouble
+ * @verdict:	in: the enum dstb_judge_verdict that it has now
+ * @proposed:	in: the one that DST would give it
+ * @copies:	out: DSTB_JUDGE_SLOW holds only while each of its extents has so many other copies
+ *		in sync: 1..DSTB_MAX_LEGS, or 0 for never. Preset to 2
+ * @probation_ms: out: with DSTB_JUDGE_FLAPS, its resync waits until @steady_ms has reached this:
+ *		0..DSTB_PROBATION_MAX. Preset to what its strikes call for
+ * @reserved:	0
  *
- * dstb_member_view() describes a node.
+ * dstb_member_view() describes a node, including the latency of its reads.
  */
-struct dstb_node_event {
+struct dstb_judge {
 	__u32 node;
-	__u32 event;
 	__u32 nr_nodes;
-	__u32 hold_ms;
-	__u64 lost_ms;
+	__u64 write_ns;
+	__u64 waiting_ns;
+	__u64 others_ns;
+	__u32 flags;
+	__u32 strikes;
+	__u32 steady_ms;
+	__u32 verdict;
+	__u32 proposed;
+	__u32 copies;
+	__u32 probation_ms;
+	__u32 reserved;
 };
 
 #define DSTB_RETRY_MIN		1000	/* ms */
@@ -334,41 +358,29 @@ struct dstb_arbitrate {
 /* The result of trail(). */
 enum dstb_trail_verdict {
 	DSTB_TRAIL_NO = 0,	/* writes wait for the node */
-	DSTB_TRAIL_SLOW = 1,	/* it trails, and the volume is degraded meanwhile */
-	DSTB_TRAIL_ASYNC = 2,	/* it trails, as it is meant to */
+	DSTB_TRAIL_ASYNC = 1,	/* it is an asynchronous copy */
 };
 
 /**
- * struct dstb_trail - the argument of trail(): how well a node keeps up
+ * struct dstb_trail - the argument of trail(): a node that could be an asynchronous copy
  * @node:	in: index of the node
  * @nr_nodes:	in: nodes of the volume, witnesses included
- * @write_ns:	in: moving average of the time that its writes take, or its flushes if that is more
- * @waiting_ns:	in: for how long it has now kept a request waiting without progress, or 0
- * @others_ns:	in: the larger of these two for the second fastest other copy in sync
  * @backlog:	in: bytes of memory that wait for it
  * @lag_ms:	in: age of the oldest write in its backlog
- * @trailing_ms: in: for how long it has had its present verdict; 0 if that is DSTB_TRAIL_NO
- * @slow:	in: 1 if DST finds it slow, or not yet fast for long enough; else 0
  * @copies:	out: it trails only while each of its extents has so many other copies in sync:
  *		1..DSTB_MAX_LEGS. Preset to 2
  * @limit:	out: most bytes in its backlog: DSTB_BACKLOG_MIN..DSTB_BACKLOG_MAX. Preset to
  *		DSTB_BACKLOG_DEFAULT
- * @resync:	out, with DSTB_TRAIL_ASYNC: 0 lets a full backlog slow the writes. Otherwise the
- *		node gets a resync then, as a slow one does. Preset to 0
+ * @resync:	out: 0 (preset) lets a full backlog slow the writes. Otherwise it costs a resync
  * @reserved:	0
  *
- * dstb_member_view() describes a node, including the latency of its reads.
+ * dstb_member_view() describes a node.
  */
 struct dstb_trail {
 	__u32 node;
 	__u32 nr_nodes;
-	__u64 write_ns;
-	__u64 waiting_ns;
-	__u64 others_ns;
 	__u64 backlog;
 	__u32 lag_ms;
-	__u32 trailing_ms;
-	__u32 slow;
 	__u32 copies;
 	__u64 limit;
 	__u32 resync;
@@ -451,16 +463,13 @@ struct dstb_policy_ops {
 	 */
 	int (*resync_next)(struct dstb_layout *layout, struct dstb_resync_next *next);
 	/**
-	 * @node_event: Decides how long to wait for a lost node. Called when the node is lost, and
-	 * each time the wait ends. A time of 0 then gives the node up, if each sector has another
-	 * connected copy in sync. An answer holds until its time is over or the node returns. The
-	 * default is to wait for --grace, and then give the node up.
-	 *
-	 * A node may be lost again before it has been back for its waiting time (--grace, or a
-	 * shorter answer). It then gets only the rest of its previous time, without a call.
-	 * Return: 0 to use hold_ms of @event, or a negative number for the default.
+	 * @judge: Has the last word on a slow or flapping node. Called about once a second for each
+	 * node with data, unless it trails. DST waits for a node all the same while the volume
+	 * needs its vote or its copy.
+	 * Return: enum dstb_judge_verdict, or a negative number for the proposed one. The outputs
+	 * count in both cases.
 	 */
-	int (*node_event)(struct dstb_layout *layout, struct dstb_node_event *event);
+	int (*judge)(struct dstb_layout *layout, struct dstb_judge *judge);
 	/**
 	 * @io_error: Decides how to handle a disk error.
 	 *
@@ -491,12 +500,10 @@ struct dstb_policy_ops {
 	/** @parameters: One line "NAME: meaning" for each parameter, in ASCII. Optional. */
 	char parameters[DSTB_POLICY_TEXT_LEN];
 	/**
-	 * @trail: Decides whether writes wait for a node. Called about once a second for each node
-	 * with data. A node that trails gets all writes later, in their order. DST waits for it all
-	 * the same while it needs its vote, or its copy for min_copies. The default is
-	 * DSTB_TRAIL_SLOW for a node that is slow.
-	 * Return: enum dstb_trail_verdict, or a negative number for the default. The outputs count
-	 * in both cases.
+	 * @trail: Chooses the asynchronous copies. Called about once a second for each node with
+	 * data. Such a copy gets all writes later, in their order. DST waits for it all the same
+	 * while it needs its vote, or its copy for min_copies.
+	 * Return: enum dstb_trail_verdict, or a negative number for the default, DSTB_TRAIL_NO.
 	 */
 	int (*trail)(struct dstb_layout *layout, struct dstb_trail *trail);
 };

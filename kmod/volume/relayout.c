@@ -235,7 +235,8 @@ static void excuse_missing(struct dstb_change *c)
 		node = set->nodes[i];
 		c->vol->members.super->nodes[i].excused = begins && i != c->added &&
 			!dstb_node_is_whole(node) &&
-			(!node->up || c->added != DSTB_NO_NODE || dstb_watch_is_flapping(node));
+			(!node->up || c->added != DSTB_NO_NODE ||
+			 READ_ONCE(node->standing.verdict));
 	}
 }
 

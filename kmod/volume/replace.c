@@ -32,7 +32,6 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg
 	err = r.err ?: dstb_super_wipe(node);
 	if (err)
 		return err;
-	dstb_trail_forget(node);
 	/* The connect work waits for life->lock, and finds the node admitted. */
 	dstb_life_command(node, DSTB_ON_RESUME, "");
 	if (dstb_admit_new_disk(node))

@@ -390,7 +390,7 @@ loses_quorum() {
 	for name in a b c d e; do disk $name 16 > /dev/null; done
 	exported a /dev/a
 	exported b /dev/b
-	volume v --policy mirror dst://127.0.0.1/a dst://127.0.0.1/b /dev/c --grace 60
+	volume v --policy mirror dst://127.0.0.1/a dst://127.0.0.1/b /dev/c --grace 60 --param slow=0
 	quiet v
 	loses_quorum dstctl node add v /dev/d
 	dstctl node suspend v 3

@@ -112,7 +112,7 @@ slow_target() {
 	policies mirror
 	disks 4 a
 	volume v --policy mirror /dev/a
-	equal set "$(offered volume set v --unset-param "")" "min_copies hedge resync_from resync_hours retry discard_diverged trail"
+	equal set "$(offered volume set v --unset-param "")" "min_copies slow hedge resync_from resync_hours retry discard_diverged"
 	equal policy "$(offered volume policy v spread --param he)" "heal= hedge="
 	equal create "$(offered volume create w --policy tier --param "")" hot=
 }

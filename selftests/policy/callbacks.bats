@@ -26,6 +26,7 @@ disks() {
 	shift
 	for name; do disk "$name" "$size" > /dev/null || return; done
 }
+reason_of() { [[ $(node_field v "$1" reason) =~ $2 ]] || { node_field v "$1" reason; return 1; }; }
 
 # ---- the interface
 
@@ -52,7 +53,7 @@ verifier_says() {
 	verifier_says 'dstb_member_view' wrong_view
 	verifier_says 'dstblk: the member at offset 8 is read-only' wrong_out
 	local name
-	for name in resync:resync_next hold:node_event errs:io_error sides:arbitrate ticks:tick lags:trail; do
+	for name in resync:resync_next judges:judge errs:io_error sides:arbitrate ticks:tick lags:trail; do
 		loaded "${name%:*}"
 		equal callbacks "$(dstctl policy show "${name%:*}" --json | jq -r '.callbacks | join(" ")')" "layout place ${name#*:}"
 	done
@@ -132,108 +133,69 @@ has_mib() { dd if="$1" bs=1M skip="$2" count=1 status=none | cmp -s - <(dd if=/d
 	stopped_equal /dev/a /dev/b
 }
 
-# ---- node_event
+# ---- judge
 
-# lossy LEVEL [OPTION...]: creates a mirror over the local disk a and the remote disk b with the policy hold.
-# LEVEL selects its answers.
-lossy() {
-	local level=$1
-	shift
+# judged LEVEL DISK...: creates a mirror over the local disk a, the remote disk b, and more disks, with the policy judges
+judged() {
 	far
-	disks 16 a b
+	disks 8 a b
 	remote b /dev/b
-	loaded hold
-	volume v --policy hold "$@" /dev/a "dst://$far/b"
-	in_sync v
+	loaded judges
+	volume v --policy judges --grace 600 /dev/a "dst://$far/b" "${@:2}"
 	quiet v
-	switched hold "$level"
-}
-reason_of() { [[ $(node_field v "$1" reason) =~ $2 ]] || { node_field v "$1" reason; return 1; }; }
-
-@test "node_event() can give up a disconnected node at once" {
-	lossy 1 --grace 600
-	cut
-	retry 20 state_is 1 outdated
-	reason_of 1 "not back within 0 s"
-	writes 0
-	heal
-	in_sync v
-	faults_are 0
-	stopped_equal /dev/a /dev/b
-}
-
-@test "node_event() can extend the grace time, also several times" {
-	lossy 2 --grace 1
-	cut
-	retry 20 state_is 1 reconnecting
-	background writes 4096
-	local writer=$background
-	sleep 5
-	state_is 1 reconnecting
-	kill -0 "$writer"
-	# The policy can change its answer.
-	switched hold 0
-	retry 10 state_is 1 outdated
-	wait "$writer"
-	heal
-	in_sync v
-	switched hold 3
-	# Wait until the node is back for longer than its grace time. Otherwise DST would not ask the policy again.
+	switched judges "$1"
 	sleep 2
-	cut
-	retry 20 state_is 1 reconnecting
-	retry 10 node_has v 1 left_ms 10000
-	sleep 2
-	state_is 1 reconnecting
-	heal
-	in_sync v
-	faults_are 0
-	stopped_equal /dev/a /dev/b
 }
 
-@test "node_event() can't give up a node that has the only up-to-date copy" {
-	lossy 1 --grace 600
+@test "judge() can give a lost node up at once and choose its probation, but can't give up the last copy" {
+	judged 1
+	cut
+	within 10 writes 0
+	heal
+	retry 10 reason_of 1 "until it is steady"
+	sleep 15
+	state_is 1 outdated
+	in_sync v 15
 	dstctl node suspend v 0
-	retry 10 state_is 0 suspended
 	writes 0
 	cut
-	retry 20 reason_of 1 "no other node has its data" || { dstctl node show v; bpftool map dump name k_hold; false; }
-	state_is 1 reconnecting
-	sleep 1
-	state_is 1 reconnecting
+	because 1 reconnecting "no other node has its data"
 	heal
 	retry 30 works 1
-	dstctl node resume v 0
-	in_sync v
-	reads 0
 	faults_are 0
-	stopped_equal /dev/a /dev/b
 }
 
-@test "an invalid answer of node_event() is counted, and --grace decides" {
-	local level
-	lossy 4 --grace 1
-	for level in 4 5; do
-		switched hold "$level"
-		cut
-		retry 20 state_is 1 outdated
-		reason_of 1 "not back within 1 s"
-		# DST asks at the start and at the end of the grace time.
-		retry 5 at_least_faults $(((level - 3) * 2))
-		heal
-		in_sync v
-		sleep 2
-	done
-	stopped_equal /dev/a /dev/b
-}
-
-@test "a volume can be stopped and its policy unloaded while node_event() waits for a node" {
-	lossy 3 --grace 1
+@test "judge() can wait for a node that DST would give up" {
+	judged 3 "$(disk c 8)"
 	cut
-	retry 20 state_is 1 reconnecting
-	retry 10 node_has v 1 left_ms 10000
-	at_most 40 dstctl volume stop v
+	background writes 0
+	sleep 12
+	state_is 1 reconnecting
+	switched judges 0
+	retry 3 state_is 1 outdated
+	wait "$background"
 	heal
+}
+
+@test "judge() can't stop the volume, and its invalid answers change nothing" {
+	local level before
+	judged 0 "$(disk c 8)"
+	for level in 4 5 6; do
+		before=$(faults)
+		switched judges $level
+		retry 5 at_least_faults $((before + 4))
+		in_sync v 1
+	done
+	history_start /dev/dst/v --pause 50
+	switched judges 2
+	because 0 outdated slow
+	sleep 5
+	history_goes_on
+	switched judges 0
+	in_sync v
+	history_stop
+	history_check
+	legs_equal v /dev/{a,b,c}
 }
 
 # ---- trail

@@ -199,7 +199,7 @@ without_one() {
 
 # Guards against: the nodes wait for each other forever.
 @test "if three copies disconnect one after the other, writes complete when two of them are back" {
-	mirrored 3 16 --grace 6
+	mirrored 3 16 --grace 6 --param slow=0
 	files
 	put "$old" /dev/dst/v 5
 	cut_host 0

@@ -33,7 +33,7 @@ minutes() {
 	return 1
 }
 
-@test "a disk that keeps interrupting its resync is healed, also if it trails" {
+@test "a disk that keeps interrupting its resync is healed" {
 	spread_over 4 --param heal=200 --param copies=3 --param spare=0
 	sicken 3
 	put "$new" /dev/dst/v

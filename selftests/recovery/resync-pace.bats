@@ -312,8 +312,8 @@ stays_whole() {
 	stopped_equal /dev/a /dev/c
 }
 
-# Guards against: the old node counts as a copy, so the new one trails, and its backlog limits the resync.
-@test "a slow node that replaces one of a pair does not trail" {
+# Guards against: the old node counts as a copy, so the new one is given up, and the old one never leaves.
+@test "a slow node that replaces one of a pair is not given up" {
 	virtual_time
 	local_pair 10
 	slow_disk c 10
@@ -323,6 +323,6 @@ stays_whole() {
 	dstctl volume set v --resync-limit 1M
 	dstctl node replace v 1 /dev/c
 	in_sync v
-	equal trailing "$(dmesg_since | grep -c 'it is slow')" 0
+	equal "given up" "$(dmesg_since | grep -c 'it is slow')" 0
 	stopped_equal /dev/a /dev/c
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# A slow copy, or one at another site, trails: it gets all writes in their order, and no request waits for it.
+# No request waits for a slow copy, or for one at another site. The first is given up. The second trails: it gets all writes later.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
@@ -37,21 +37,22 @@ commits() {
 }
 dm_hang_in() { sleep "$1" && dmsetup suspend --noudevsync --noflush "$2"; }
 at_most() { [ "$2" -le "$3" ] || { echo "$1: $2, but at most $3 is allowed"; return 1; }; }
-# slow_down NAME INDEX: makes that disk slow, and writes until its node trails
+# slow_down NAME INDEX: makes that disk slow, and writes until its node is given up
 slow_down() {
 	pace "$1" 200
 	commits 5 2
-	because "$2" trailing slow
+	retry 20 node_is v "$2" slow true
 }
 
-@test "a slow copy trails, status names it, and it returns when it is fast again" {
+@test "a slow copy is given up, status names it, and it returns when it is fast again" {
 	three 16
 	for node in c:2 a:0; do
 		slow_down "${node%:*}" "${node#*:}"
 		commits 2
 		at_most "the longest commit in ms" "$most" 5
-		status_says "trailing +slow, behind by"
-		dstctl metrics | grep -E "^dst_node_lag_seconds.*node=\"${node#*:}\".* [0-9.]*[1-9]"
+		status_says "outdated +slow, writes take 2.. ms"
+		status_says "Its copy gets older"
+		dstctl metrics | grep -E "^dst_node_slow.*node=\"${node#*:}\".* 1"
 		history_start /dev/dst/v --offset 4M --size 4M --pause 20
 		pace "${node%:*}" 0
 		in_sync v 120
@@ -99,7 +100,7 @@ slow_down() {
 	state_is 2 in-sync
 }
 
-@test "a volume stops while a disk that trails hangs, and cleanly while it is only slow" {
+@test "a volume stops while a slow disk hangs, and cleanly while it is only slow" {
 	three 16
 	slow_down a 0
 	stop v
@@ -111,7 +112,7 @@ slow_down() {
 	within 30 dstctl volume stop v
 }
 
-@test "a copy does not trail if fewer than two others would be in sync, or if the policy forbids it" {
+@test "a slow copy stays if fewer than two others would be in sync, or if the policy forbids it" {
 	three 16
 	dstctl node suspend v 1
 	pace c 200
@@ -119,23 +120,22 @@ slow_down() {
 	state_is 2 in-sync
 	dstctl node resume v 1
 	commits 5 2
-	because 2 trailing slow
-	dstctl volume policy v mirror --param trail=0
+	retry 20 node_is v 2 slow true
+	dstctl volume policy v mirror --param slow=0
 	in_sync v
 	commits 5 2
 	state_is 2 in-sync
 }
 
-@test "a trailing copy catches up when the volume needs it" {
+@test "a slow copy returns when the volume needs it" {
 	three 16
 	slow_down c 2
 	patterns 2
 	put "$new" /dev/dst/v
-	retry 30 node_is v 2 lag 0
 	pace c 1600
 	dm_fail b
 	writes $((8 << 20))
-	retry 30 state_is 2 in-sync
+	retry 90 state_is 2 in-sync
 	pace c 0
 	got "$new" /dev/mapper/c
 }
@@ -253,13 +253,57 @@ site_lost() {
 	again v --degraded /dev/c
 }
 
-@test "a slow copy of a mirror does not slow a burst of writes" {
-	three 100
-	slow_down c 2
-	slow_link init far rate 20mbit limit 100000
-	numbered "$BATS_TEST_TMPDIR/data" 80
-	within 3 put "$BATS_TEST_TMPDIR/data" /dev/dst/v
-	dstctl volume stop v --force
+@test "a slow copy stays whole, also across a restart and while another node reconnects" {
+	three 16
+	patterns 4
+	put "$old" /dev/dst/v 8
+	slow_down a 0
+	within 1 put "$new" /dev/dst/v 8
+	cut
+	sleep 1.5
+	heal
+	because 2 in-sync ""
+	stop v
+	again v /dev/mapper/a /dev/mapper/b "dst://$far/c"
+	sleep 30
+	node_is v 0 slow true
+	stop v
+	pace a 0
+	again v --degraded /dev/mapper/a
+	got "$old" /dev/dst/v 8
+}
+
+# samples SECONDS: a database writes for so long. Sets $away to the seconds in which node 2 was outdated.
+samples() {
+	local n
+	away=0
+	background fio --name=db --filename=/dev/dst/v --direct=1 --rw=randwrite --bs=64k --size=4M --rate_iops=5 --time_based \
+		--runtime="$1" > /dev/null
+	for ((n = 0; n < $1; n += 5)); do
+		sleep 5
+		! state_is 2 outdated || away=$((away + 5))
+	done
+	wait "$background"
+}
+
+@test "a copy behind a thin link stays away, although short writes are fast" {
+	three 16
+	slow_link init far rate 10mbit limit 100000
+	samples 40
+	equal "seconds away" "$away" 40
+	equal resyncs "$(dmesg_since | grep -c 'node 2 syncing')" 0
+}
+
+@test "a slow disk that passes its tests ends each resync, and is away for most of the time" {
+	three 16
+	dm_table c "0 2048 linear /dev/raw-c 0
+2048 $(($(sectors /dev/raw-c) - 2048)) delay /dev/raw-c 2048 0 /dev/raw-c 2048 100 /dev/raw-c 2048 0"
+	samples 80
+	dmesg_since | grep 'node 2'
+	dmesg_since | grep -q 'node 2 syncing'
+	at_most "seconds in service" $((80 - away)) 35
+	retry 30 state_is 2 outdated
+	not is_inconsistent raw-c
 }
 
 @test "with prefer_resync, a copy that has overrun its backlog gets a resync" {
@@ -332,7 +376,7 @@ site_lost() {
 	got "$new" /dev/c
 }
 
-is_inconsistent() { [[ $("$superdump" /dev/c) =~ \"inconsistent\":\ *true ]]; }
+is_inconsistent() { [[ $("$superdump" "/dev/${1:-c}") =~ \"inconsistent\":\ *true ]]; }
 
 @test "an asynchronous copy has all pieces as soon as its disk says that its resync has ended" {
 	two_sites 16

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * sim: a copy that trails must always hold a state that a crash could have left, unless it is
- * inconsistent. So must a copy that has trailed, and has lost its primary.
+ * inconsistent. So must a copy that has trailed, and has lost its primary, and a slow one.
  *
  * To cut the power of such a copy and to assemble it alone would end its part in the scenario. So
  * this happens to a clone of its disk, on a machine of its own, while the scenario goes on.
@@ -20,6 +20,7 @@
 
 static double began; /* of the history */
 static unsigned int reached; /* disks that have trailed, and got all from before that */
+static unsigned int current; /* were in sync in this history, and have not been slow since */
 static unsigned int unchecked; /* have trailed since their last check, and are not in sync */
 
 static struct {
@@ -31,6 +32,7 @@ void behind_restart(void)
 {
 	began = now();
 	reached = 0;
+	current = 0;
 }
 
 static int assemble_clone(struct dst_handle *dst)
@@ -121,6 +123,9 @@ void behind_watch(void)
 	for (disk = 0; disk < SHARED; disk++)
 		if (status->trailing & BIT(disk) && status->lag_ms[disk] < (now() - began) * 1000)
 			reached |= BIT(disk);
+	reached |= current & status->slow;
+	unchecked |= current & status->slow;
+	current = (current | status->in_sync) & ~status->slow & ~oracle_ruined();
 	reached &= oracle_excuse() ? 0 : volume_copies() & ~oracle_ruined();
 	unchecked = (unchecked | status->trailing) & ~status->in_sync;
 	due = reached & unchecked & ~status->trailing;

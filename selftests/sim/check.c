@@ -142,7 +142,8 @@ static void wait_for_healthy_nodes(void)
 	double begin = now();
 	unsigned int late;
 
-	while ((late = oracle_healthy() & ~volume.status.complete) && !oracle_may_refuse()) {
+	while ((late = oracle_healthy() & ~volume.status.complete & ~volume.status.distant) &&
+	       !oracle_may_refuse()) {
 		if (now() > begin + 300 + PROBATION)
 			finding("disks %#x are healthy, and do not get in sync", late);
 		repair_nodes(false);
@@ -209,11 +210,8 @@ static void wait_for_standbys(void)
 
 static bool is_in_sync(const struct status *status)
 {
-	bool active = status->info.state == DST_VOLUME_STATE_ACTIVE ||
-		      (status->distant && map_has(volume_copies(), status->info.copies));
-
 	return status->there && status->complete == volume_members() && !status->lagging &&
-	       active && !status->info.dirty &&
+	       status->info.state == DST_VOLUME_STATE_ACTIVE && !status->info.dirty &&
 	       status->info.scrub_done >= status->info.scrub_total && !operator_busy() &&
 	       !status->info.moving && !status->leaving && !status->info.resync_paused;
 }
@@ -229,6 +227,7 @@ void wait_until_in_sync(void)
 				volume.status.complete == volume_members() && volume.moves ?
 					"end its pass" : "get in sync");
 		repair_nodes(true);
+		repair_distant(true);
 		repair_pass();
 	}
 	pass_cancelled = false;
@@ -596,6 +595,7 @@ static void check_without_faults(unsigned int round)
 	for (disk = 0; volume.moves && disk < SHARED; disk++)
 		if (volume_members() & BIT(disk))
 			disk_command(disk, "mend %u", data_start());
+	repair_distant(false);
 	volume_use_all();
 	oracle_repaired();
 	/* Not after each round: a rollback is to lose a round of writes, too. */

@@ -190,10 +190,11 @@ static void read_trailing(struct status *status, const struct status *old)
 	for (disk = 0; disk < SHARED; disk++) {
 		if (status->trailing & ~old->trailing & BIT(disk))
 			say("    disk %u trails", disk);
+		if (status->slow & ~old->slow & BIT(disk))
+			say("    disk %u counts as slow", disk);
 		if (links[volume.home][machine_of(disk)].distance_ms)
-			status->distant |= status->trailing & ~status->complete & BIT(disk);
+			status->distant |= status->slow & BIT(disk);
 	}
-	status->complete |= status->distant;
 }
 
 static void read_status(void)

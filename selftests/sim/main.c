@@ -49,6 +49,7 @@ static void run(u64 seed, unsigned int rounds, const char *without)
 	}
 	volume_create();
 	wait_until_in_sync();
+	repair_distant(false);
 	for (round = 1; round <= rounds; round++) {
 		u64 random = random_start(seed, 3000 + round);
 		double begin = now();

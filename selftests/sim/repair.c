@@ -100,16 +100,30 @@ static int finish_pass(struct dst_handle *dst, unsigned int was_stuck, unsigned 
 	return volume_rebalance(dst, 0, 0);
 }
 
-/* No move takes a copy to an asynchronous node: docs/user/limits.md. The volume says what to do. */
-static int make_synchronous(struct dst_handle *dst, unsigned int a, unsigned int b)
-{
-	DST_OPTS(dst_volume_settings, settings, .nr_params = 1);
-	const char *param = "sync=1";
+enum { SYNCHRONOUS, NEVER_SLOW, MAY_BE_SLOW };
 
-	settings.params = &param;
-	(void)a;
-	(void)b;
+static int set_param(struct dst_handle *dst, unsigned int which, unsigned int unused)
+{
+	static const char *const params[] = { "sync=1", "slow=0", "slow=2" };
+
+	DST_OPTS(dst_volume_settings, settings, .params = &params[which], .nr_params = 1);
+
+	(void)unused;
 	return dst_volume__set(dst, VOLUME, &settings);
+}
+
+void repair_distant(bool wait)
+{
+	static double last;
+	static bool waits;
+
+	if (wait ? !volume.status.distant || operator_busy() || now() < last + 10 : !waits)
+		return;
+	last = now();
+	waits = wait;
+	oracle_change();
+	operator_did((unsigned int)volume.home, CHANGE, set_param, wait ? NEVER_SLOW : MAY_BE_SLOW,
+		     0);
 }
 
 /* A pass that was not cancelled, and has room, must end without help. */
@@ -123,10 +137,11 @@ void repair_pass(void)
 
 	if (!volume.moves || !status->there || now() < last + 10 || operator_busy())
 		return;
+	/* No move takes a copy to an asynchronous node. The volume says what to do. */
 	if (status->info.moving && status->pass_needs_sync) {
 		last = now();
 		oracle_change();
-		operator_does((unsigned int)volume.home, CHANGE, make_synchronous, 0, 0);
+		operator_does((unsigned int)volume.home, CHANGE, set_param, SYNCHRONOUS, 0);
 		return;
 	}
 	was_stuck &= now() < last + 30;

@@ -124,8 +124,9 @@ struct status {
 	unsigned int outdated; /* their state is outdated, syncing or trailing */
 	unsigned int trailing;
 	unsigned int lagging; /* their backlog is not empty */
-	unsigned int distant; /* trail as slow, and are far from the home. Only in volume.status */
-	unsigned int complete; /* in sync, trailing as asynchronous copies, or distant */
+	unsigned int slow; /* connected, and given up as slow */
+	unsigned int distant; /* slow, and far from the home. Only in volume.status */
+	unsigned int complete; /* in sync, or trailing as asynchronous copies */
 	unsigned int heirs; /* are not in sync, but have last copies */
 	unsigned int needed; /* have data that no other node has */
 	unsigned int leaving;
@@ -480,6 +481,8 @@ command_fn node_replace;
 void repair_nodes(bool all);
 /* Lets a pass go on that was cancelled, or lacks room. Call this often. */
 void repair_pass(void);
+/* Makes the volume wait for a distant copy, which never gets fast; or takes that back. */
+void repair_distant(bool wait);
 /* Gives a shared volume that is in sync a copy on a machine that can be its primary. */
 void repair_sharing(void);
 /* Assembles the volume with --degraded or --rescue. Ends the scenario if no copy is left. */

@@ -52,6 +52,8 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	if (info->state == DST_NODE_STATE_IN_SYNC ||
 	    (info->state == DST_NODE_STATE_TRAILING && info->asynchronous))
 		status->complete |= BIT(disk);
+	if (info->slow)
+		status->slow |= BIT(disk);
 	if (info->leaving)
 		status->leaving |= BIT(disk);
 	if (info->heir)

@@ -25,12 +25,13 @@ groups:
           summary: "Disk {{ $labels.address }} of volume {{ $labels.volume }} on {{ $labels.instance }} has no space left"
           description: "Free space in its pool or its file system, or enlarge that. DST notices it by itself."
 
-      # A node that is syncing needs nobody. A failed or a full one has its own alert. Only the primary reports a node.
+      # A node that is syncing needs nobody. A failed, full or slow one has its own alert. Only the primary reports a node.
       - alert: DstNodeMissing
         expr: >-
           sum without (state) (dst_node_state{state!~"in-sync|syncing|trailing|failed"}) == 1
           unless dst_node_resync_put_off == 1
           unless dst_node_full == 1
+          unless dst_node_slow == 1
           unless on (instance, volume) dst_volume_state{state="standby"} == 1
         for: 5m
         labels: {severity: warning}
@@ -40,7 +41,7 @@ groups:
 
       - alert: DstNodeSlow
         expr: >-
-          dst_node_lag_seconds > 10 or dst_node_asynchronous == 0 and ignoring (state) dst_node_state{state="trailing"} == 1
+          dst_node_lag_seconds > 10 or dst_node_slow == 1
         for: 5m
         labels: {severity: warning}
         annotations:

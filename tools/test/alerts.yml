@@ -51,11 +51,11 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 11m
         exp_samples: [{labels: '{alertname="DstDataUnwritable"}', value: 1}]
-  - name: a node that trails needs a person if it is slow, or far behind
+  - name: a node needs a person if it is slow, or far behind
     interval: 1m
     input_series:
-      - {series: 'dst_node_state{volume="v",node="1",state="trailing"}', values: 1x20}
-      - {series: 'dst_node_asynchronous{volume="v",node="1"}', values: 0x6 1x13}
+      - {series: 'dst_node_state{volume="v",node="1",state="outdated"}', values: 1x6 0x13}
+      - {series: 'dst_node_slow{volume="v",node="1"}', values: 1x6 0x13}
       - {series: 'dst_node_lag_seconds{volume="v",node="1"}', values: 0x13 11x6}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})

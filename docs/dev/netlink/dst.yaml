@@ -151,6 +151,7 @@ attribute-sets:
       - { name: digest-errors, type: u64, doc: "how often a wrong data digest has broken a connection to it" }
       - { name: emulates-zeroes, type: flag, doc: "its disk has no command for zeroes, so they are written like data" }
       - { name: flapping, type: flag, doc: "it has stalled writes so often that they no longer wait for it" }
+      - { name: slow, type: flag, doc: "it is connected, but gets no writes until it has been fast for a while" }
       - { name: waits-for-room, type: flag, doc: "it is full, and that is the only reason why it is not in sync" }
       - { name: used, type: u64, doc: "bytes of its slots that hold extents" }
       - { name: leaving, type: flag, doc: "DST removes it when other nodes have its data" }

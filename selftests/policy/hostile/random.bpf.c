@@ -2,7 +2,8 @@
 /*
  * random: place() names valid holders at random, and tick() asks for a pass each minute. So data
  * moves all the time, if the nodes have free slots. Parameters: copies (2, or 1 on a single node),
- * min_copies. The capacity is what fits with any luck. With trail=1, nodes also trail at random.
+ * min_copies. The capacity is what fits with any luck. With trail=1, nodes also trail or count as
+ * slow at random. With slow=0, none counts as slow.
  */
 #include "hostile.h"
 
@@ -16,6 +17,7 @@ int DSTB_PROG(layout, random_layout, struct dstb_layout_args *args)
 	if (err)
 		return err;
 	args->priv[0] = dstb_layout_param(args, "trail", 0);
+	args->priv[1] = dstb_layout_param(args, "slow", 2);
 	/* An extent finds no room only if so many nodes are full. */
 	copies = args->copies;
 	full = n - copies + 1;
@@ -61,31 +63,37 @@ void DSTB_PROG(tick, random_tick, struct dstb_layout *layout, struct dstb_tick *
 }
 
 /* The verdicts of the nodes change at different times. */
+static __always_inline __u64 throw_dice(__u32 node)
+{
+	__u64 turn = (bpf_ktime_get_ns() + node * TURN_NS / 3) / TURN_NS;
+
+	return dstb_hash(turn * DSTB_MAX_LEGS + node);
+}
+
 int DSTB_PROG(trail, random_trail, struct dstb_layout *layout, struct dstb_trail *trail)
 {
-	__u64 turn = (bpf_ktime_get_ns() + trail->node * TURN_NS / 3) / TURN_NS;
-	__u64 dice = (turn * DSTB_MAX_LEGS + trail->node) * 0x9e3779b97f4a7c15ULL;
+	__u64 dice = throw_dice(trail->node);
 
-	if (!layout->priv[0])
-		return -1;
-	dice = (dice ^ dice >> 29) * 0xbf58476d1ce4e5b9ULL >> 32;
 	trail->copies = dice % 4 ? 1 : 2;
 	trail->limit = DSTB_BACKLOG_MIN;
-	switch (dice / 4 % 8) {
-	case 0:
-		return DSTB_TRAIL_SLOW;
-	case 1:
-	case 2:
-		return DSTB_TRAIL_ASYNC;
-	case 3:
-		return DSTB_TRAIL_NO;
-	default:
+	trail->resync = dice / 32 % 3 == 0;
+	return layout->priv[0] && dice / 4 % 8 < 2 ? DSTB_TRAIL_ASYNC : DSTB_TRAIL_NO;
+}
+
+int DSTB_PROG(judge, random_judge, struct dstb_layout *layout, struct dstb_judge *judge)
+{
+	__u64 dice = throw_dice(judge->node);
+
+	judge->copies = layout->priv[1];
+	if (!layout->priv[0] || !layout->priv[1])
 		return -1;
-	}
+	judge->copies = dice / 4 % 8 == 3 ? 0 : dice % 4 ? 1 : 2;
+	return dice / 4 % 8 == 2 ? DSTB_JUDGE_SLOW : -1;
 }
 
 DSTB_POLICY(random,
 	    .layout = (void *)random_layout,
 	    .place = (void *)random_place,
 	    .tick = (void *)random_tick,
+	    .judge = (void *)random_judge,
 	    .trail = (void *)random_trail);

@@ -96,9 +96,7 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 				      node->sync_rate, text));
 		break;
 	case DST_NODE_STATE_TRAILING:
-		fprintf(out, "trailing for %s, because it is slow: its writes take %.0f ms",
-			duration_text(node->since_ms, since), (double)node->write_latency_ns / 1e6);
-		fputs(". It returns by itself when it is fast again", out);
+		fputs("it catches up, and is then no asynchronous copy", out);
 		break;
 	case DST_NODE_STATE_RECONNECTING:
 	case DST_NODE_STATE_OUTDATED:
@@ -309,10 +307,6 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 	case DST_NODE_STATE_OUTDATED:
 		advise_outdated(problem, node);
 		break;
-	case DST_NODE_STATE_TRAILING:
-		advise_replace(problem, node,
-			       "Check its disk and its link. If it is far away, use the policy sites. Or replace it");
-		break;
 	case DST_NODE_STATE_CONNECTING:
 		/* A failed replacement leaves this state, also without an address. */
 		if (!*node->where)
@@ -345,6 +339,24 @@ static void add_full_node(json_t *problems, const struct dst_volume_info *volume
 	add_advice(problem, "DST notices that within three minutes");
 }
 
+static void add_slow_node(json_t *problems, const struct dst_volume_info *volume,
+			  const struct dst_node_info *node)
+{
+	char since[32], size[32];
+	json_t *problem;
+
+	problem = add_problem(problems, "node-slow",
+			      "node %u (%s): outdated for %s, because it was slow. Its copy gets older, and lacks %s. A write takes it %.0f ms now",
+			      node->index, node->where, duration_text(node->since_ms, since),
+			      size_text(node->dirty, size), (double)node->write_latency_ns / 1e6);
+	json_object_set_new(problem, "node", json_integer(node->index));
+	add_advice(problem, "It returns by itself when it has been fast for a while");
+	announce_healing(problem, volume, node);
+	add_advice(problem, "Check its disk and its link. If it is far away, use the policy sites");
+	if (!advise_irreplaceable(problem, volume, node))
+		advise_replace(problem, node, "Or replace it");
+}
+
 /* Returns true if its lack of space explains the state of a node. */
 static bool is_only_full(const struct dst_node_info *node)
 {
@@ -371,6 +383,10 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 	}
 	if (is_only_full(node)) {
 		add_full_node(problems, volume, node);
+		return;
+	}
+	if (node->slow && node->state == DST_NODE_STATE_OUTDATED) {
+		add_slow_node(problems, volume, node);
 		return;
 	}
 	/* The nodes of a fenced volume are healthy. Another machine uses them. */

@@ -36,9 +36,12 @@ static const char *node_detail(const json_t *volume, const json_t *node, char bu
 		strcpy(buf, "asynchronous; the primary knows its lag");
 	else if (json_is(node, "state", "trailing"))
 		snprintf(buf, 96, "%s, behind by %s and %.2f s",
-			 json_flag(node, "asynchronous") ? "asynchronous" : "slow",
+			 json_flag(node, "asynchronous") ? "asynchronous" : "catches up",
 			 size_text(json_number(node, "lag"), size),
 			 (double)json_number(node, "lag_ms") / 1e3);
+	else if (json_flag(node, "slow"))
+		snprintf(buf, 96, "slow, writes take %.0f ms",
+			 (double)json_number(node, "write_latency_ns") / 1e6);
 	else if (json_is(node, "state", "syncing") && json_is(volume, "state", "standby"))
 		strcpy(buf, "the primary knows how far");
 	else if (json_is(node, "state", "rejected") && json_is(volume, "state", "standby"))

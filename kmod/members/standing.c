@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Gives each node its verdict: measures it, asks the judge (policy/judge.c) and then the policy,
+ * and checks that the volume can do without it.
+ *
+ * A slow node is given up as if it were lost. It connects again at once, so it still votes. But its
+ * resync waits, so its copy stays whole. Heartbeats show when it is fast again.
+ */
+#include "members/members.h"
+#include "node/account.h"
+#include "node/progress.h"
+#include "policy/recovery.h"
+
+#define STALL_MS	2000	/* a node that is lost for so long has stalled writes */
+
+/* ---- the figures ---- */
+
+/* Returns for how long the volume has been waiting for the node to return, or 0. */
+static u32 lost_ms(const struct dstb_node *node)
+{
+	if (READ_ONCE(node->ready) || !dstb_life_is_awaited(node))
+		return 0;
+	return jiffies_to_msecs(jiffies - READ_ONCE(node->health.absent_since));
+}
+
+/* A request that was sent in the last jiffy may have taken no time. */
+static u64 waiting_ns(const struct dstb_node *node)
+{
+	u64 ms = node->health.oldest.nr ? READ_ONCE(node->health.silent_ms) : 0;
+
+	if (READ_ONCE(node->pending.nr))
+		ms = max_t(u64, ms, lost_ms(node));
+	return ms > jiffies_to_msecs(1) ? ms * NSEC_PER_MSEC : 0;
+}
+
+/* Returns the delay of the second fastest other copy, or of the only one. */
+static u64 others_delay(const struct dstb_node *node)
+{
+	u64 least = U64_MAX, second = U64_MAX, delay;
+	const struct dstb_node *other;
+	u32 i;
+
+	for (i = 0; i < node->set->nr_data; i++) {
+		other = node->set->nodes[i];
+		if (other == node || !other->ready || !dstb_node_in_sync(other))
+			continue;
+		delay = max(dstb_node_write_latency(other), waiting_ns(other));
+		second = min(second, max(least, delay));
+		least = min(least, delay);
+	}
+	return second != U64_MAX ? second : least != U64_MAX ? least : 0;
+}
+
+/* Returns true if writes wait for seconds, only because of this node. */
+static bool stalls(const struct dstb_node *node, u32 silent_ms)
+{
+	u32 limit = max(dstb_nodes_patience_ms(node->set) / 2, DSTB_SILENT_MS);
+
+	if (node->ready ? silent_ms < limit : !lost_ms(node))
+		return false;
+	return (node->ready || node->standing.conduct.stalls || lost_ms(node) >= STALL_MS) &&
+	       dstb_core_is_spare(node->set->core, node->index, DSTB_OTHERS_READY);
+}
+
+/* Returns true if the node is out of service, and has not been judged since it left. */
+static bool has_just_left(const struct dstb_node *node)
+{
+	return !node->ready && node->standing.judged &&
+	       time_after_eq(node->health.absent_since, node->standing.judged);
+}
+
+static struct dstb_judge measure(const struct dstb_node *node)
+{
+	const struct dstb_node_set *set = node->set;
+	u32 silent_ms = max(READ_ONCE(node->health.silent_ms), dstb_node_quiet_ms(node));
+	struct dstb_judge figures = {
+		.node = node->index, .nr_nodes = set->nr_nodes, .verdict = node->standing.verdict,
+		.write_ns = dstb_node_write_latency(node), .waiting_ns = waiting_ns(node),
+		.others_ns = others_delay(node),
+	};
+
+	lockdep_assert_held(&set->lock);
+	if (node->ready || (node->up && silent_ms < DSTB_SILENT_MS && !has_just_left(node)))
+		figures.flags |= DSTB_JUDGE_CONNECTED;
+	if (node->ready)
+		figures.flags |= DSTB_JUDGE_SERVES;
+	if (set->map.used[node->index])
+		figures.flags |= DSTB_JUDGE_HOLDS;
+	if (dstb_node_in_sync(node) || dstb_core_is_old_copy(set->core, node->index))
+		figures.flags |= DSTB_JUDGE_WHOLE;
+	if (stalls(node, silent_ms))
+		figures.flags |= DSTB_JUDGE_STALLS;
+	return figures;
+}
+
+/* ---- what the volume needs ---- */
+
+/* A distant node never gets fast. So the operator's pass, or a node that leaves, must not wait. */
+static bool change_needs(const struct dstb_node *node)
+{
+	const struct dstb_node_set *set = node->set;
+	u32 i;
+
+	if (READ_ONCE(node->standing.holds_pass))
+		return true;
+	if (node->config.leaving || dstb_members_of(set)->super->nodes[node->index].excused)
+		return false;
+	for (i = 0; i < set->nr_data; i++)
+		if (set->nodes[i]->config.leaving && dstb_node_in_sync(set->nodes[i]))
+			return true;
+	return false;
+}
+
+/*
+ * If the network card of the primary is bad, the copies of all other machines look slow. So one of
+ * them stays in sync, or no standby could take over.
+ */
+static bool failover_needs(const struct dstb_node *node, enum dstb_others others)
+{
+	const struct dstb_node_set *set = node->set;
+	bool lost[DSTB_MAX_NODES];
+	u32 i;
+
+	if (!READ_ONCE(set->client.failover_ms) || node->disk.here)
+		return false;
+	for (i = 0; i < set->nr_nodes; i++)
+		lost[i] = set->nodes[i]->disk.here || i == node->index;
+	return !dstb_core_keeps_data(set->core, lost, others, 1);
+}
+
+/* A slow resync is costly. So a node that is away does not return while another one reconnects. */
+static bool is_needed(const struct dstb_node *node, const struct dstb_judge *figures)
+{
+	enum dstb_others others = DSTB_OTHERS_EXPECTED;
+	const struct dstb_node_set *set = node->set;
+
+	lockdep_assert_held(&set->lock);
+	if (dstb_node_is_awaited(node)) {
+		if (dstb_members_of(set)->trail_bans ||
+		    !dstb_core_has_prompt_quorum(set->core, node->index))
+			return true;
+		others = DSTB_OTHERS_READY;
+	}
+	return !figures->copies || failover_needs(node, others) ||
+	       !dstb_core_has_other_copies(set->core, node->index, figures->copies, others) ||
+	       (change_needs(node) && !dstb_judge_hangs(figures));
+}
+
+/* ---- the verdict ---- */
+
+static void judge(struct dstb_node *node)
+{
+	struct dstb_standing *standing = &node->standing;
+	struct dstb_node_set *set = node->set;
+	unsigned long now = jiffies ?: 1;
+	enum dstb_judge_verdict verdict;
+	struct dstb_judge figures;
+	bool waited;
+
+	spin_lock_irq(&set->lock);
+	figures = measure(node);
+	dstb_judge_propose(&standing->conduct, &figures,
+			   standing->judged ? jiffies_to_msecs(now - standing->judged) : 0);
+	spin_unlock_irq(&set->lock);
+	verdict = dstb_ask_judge(&set->binding, &figures);
+
+	guard(spinlock_irq)(&set->lock);
+	verdict = dstb_judge_settle(&standing->conduct, &figures, verdict,
+				    verdict == DSTB_JUDGE_SLOW && is_needed(node, &figures));
+	waited = standing->on_probation || !standing->judged || has_just_left(node);
+	WRITE_ONCE(standing->verdict, verdict);
+	standing->judged = now;
+	standing->on_probation = verdict == DSTB_JUDGE_SLOW ||
+		(verdict == DSTB_JUDGE_FLAPS && figures.steady_ms < figures.probation_ms);
+	if (verdict == DSTB_JUDGE_SLOW)
+		node->heartbeat.due = jiffies;
+	if (node->up && !node->ready &&
+	    ((waited && !standing->on_probation) || verdict != figures.verdict))
+		dstb_nodes_kick_commit(set);
+}
+
+static void acquit(struct dstb_node *node)
+{
+	struct dstb_standing *standing = &node->standing;
+
+	guard(spinlock_irq)(&node->set->lock);
+	if (node->up && !node->ready && (standing->verdict || !standing->judged))
+		dstb_nodes_kick_commit(node->set);
+	standing->conduct = (struct dstb_conduct) {};
+	WRITE_ONCE(standing->verdict, DSTB_JUDGE_WAIT);
+	standing->on_probation = false;
+	standing->judged = jiffies ?: 1;
+}
+
+/**
+ * dstb_standing_watch() - judge the nodes with data, and give the slow ones up
+ * @members:	the membership of the volume
+ *
+ * Context: the watch; sleeps, but does not wait for I/O.
+ */
+void dstb_standing_watch(struct dstb_members *members)
+{
+	u32 mode = READ_ONCE(members->super->mode), i;
+	struct dstb_node_set *set = members->set;
+	struct dstb_node *node;
+
+	guard(mutex)(&set->nodes_lock);
+	for (i = 0; i < set->nr_data && !READ_ONCE(set->client.dead); i++) {
+		node = set->nodes[i];
+		if (!(mode & DST_DISK_MOVING) || dstb_setting(set, DST_SET_PAUSED))
+			WRITE_ONCE(node->standing.holds_pass, false);
+		/* No write waits for an asynchronous copy. */
+		if (node->trail.verdict || READ_ONCE(node->backlog.mode) == DSTB_BACKLOG_ON)
+			acquit(node);
+		else
+			judge(node);
+		if (dstb_node_is_slow(node) && dstb_node_is_awaited(node))
+			dstb_member_set_aside(node, "it is slow, so writes do not wait for it");
+	}
+}
+
+/**
+ * dstb_standing_delays_resync() - ask whether a node must first show that it is steady
+ * @node:	a node whose link is up
+ *
+ * An assembly has timed its writes, but comes before the first verdict.
+ *
+ * Context: with the lock of the node set.
+ * Return: true if its resync must wait. Not if writes wait for more copies anyway.
+ */
+bool dstb_standing_delays_resync(const struct dstb_node *node)
+{
+	struct dstb_judge figures;
+
+	if (node->config.witness || dstb_io_lacks_copies(dstb_members_of(node->set)->path))
+		return false;
+	if (node->standing.judged || !dstb_core_is_old_copy(node->set->core, node->index))
+		return node->standing.on_probation ||
+		       (dstb_node_flaps(node) && has_just_left(node));
+	figures = measure(node);
+	return dstb_judge_is_slow(&figures);
+}
+
+/**
+ * dstb_standing_forgive() - forget the history of a node, because the operator wants it back
+ * @node:	the node
+ *
+ * Context: process; takes set->nodes_lock.
+ */
+void dstb_standing_forgive(struct dstb_node *node)
+{
+	guard(mutex)(&node->set->nodes_lock);
+	dstb_node_set_write_latency(node, 0);
+	acquit(node);
+}
