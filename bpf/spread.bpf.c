@@ -7,6 +7,9 @@
  * those have room. The copies of a node that stays away are rebuilt on the others. Otherwise an
  * extent moves only from a node above its share to one below.
  *
+ * With the parameter retire, a disk that has had some errors or stalls loses its extents while it
+ * still works. So the volume never lacks a copy.
+ *
  * As an example, it shows a placement that is no formula: DST remembers the holders, so place()
  * only ranks the nodes. The value of a node is the part of the extents that it should hold.
  */
@@ -17,10 +20,13 @@
 #define REST	32
 #define PLENTY	0x40000000ULL	/* more slots than any volume needs */
 
-enum { MACHINES, APART };	/* indexes of priv. APART: there are enough machines */
+enum { MACHINES, APART, RETIRE };	/* indexes of priv. APART: there are enough machines */
 enum spare { NO_SPARE, DISK, MACHINE, MOST };
 /* CROWDED is added to a lower rank, if the machine has a copy already. */
-enum rank { SETTLED, LAGGING, BELOW_SHARE, ABOVE_SHARE, HAS_ROOM, CROWDED, GONE = 10, UNFIT };
+enum rank {
+	SETTLED, LAGGING, BELOW_SHARE, ABOVE_SHARE, HAS_ROOM, RETIRED, RETIRED_ROOM, CROWDED,
+	GONE = 2 * CROWDED, UNFIT
+};
 
 static __always_inline __u64 share_of(struct dstb_layout_node node, bool weighted)
 {
@@ -103,6 +109,7 @@ int DSTB_PROG(layout, spread_layout, struct dstb_layout_args *args)
 		args->heal_ms = dstb_min(heal * 1000, DSTB_NEVER_HEALS);
 	args->priv[MACHINES] = dstb_layout_param(args, "machines", 1) && args->copies > 1 &&
 			       dstb_has_machines(args);
+	args->priv[RETIRE] = dstb_layout_param(args, "retire", 0);
 	args->priv[APART] = args->priv[MACHINES];
 	if (args->priv[APART] && !largest(args, NO_SPARE))
 		args->priv[APART] = false;
@@ -141,6 +148,8 @@ static __always_inline enum rank rank_of(struct dstb_layout *layout, struct dstb
 
 	if (node->flags & DSTB_VIEW_LEAVING)
 		return UNFIT;
+	if (node->flags & DSTB_VIEW_RETIRED && !node->absent_ms)
+		return holds ? RETIRED : node->free_slots ? RETIRED_ROOM : UNFIT;
 	if (holds && node->flags & DSTB_VIEW_IN_SYNC)
 		return healthy && used > share ? ABOVE_SHARE : SETTLED;
 	if (holds)
@@ -171,8 +180,8 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 	bpf_for(k, 0, where->nr_holders) {
 		i = dstb_place_holder(where, k);
 		dstb_set_add(holds, i);
-		if ((dstb_node(nodes, i)->flags & (DSTB_VIEW_IN_SYNC | DSTB_VIEW_LEAVING)) !=
-		    DSTB_VIEW_IN_SYNC)
+		if ((dstb_node(nodes, i)->flags &
+		     (DSTB_VIEW_IN_SYNC | DSTB_VIEW_LEAVING | DSTB_VIEW_RETIRED)) != DSTB_VIEW_IN_SYNC)
 			healthy = false;
 	}
 	bpf_for(k, 0, layout->copies) {
@@ -214,6 +223,9 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 
 int DSTB_PROG(judge, spread_judge, struct dstb_layout *layout, struct dstb_judge *judge)
 {
+	__u64 limit = layout->priv[RETIRE];
+
+	judge->retired = limit && (judge->retired || judge->errors + judge->strikes >= limit);
 	return dstb_copies_judge(layout, judge);
 }
 
@@ -222,6 +234,7 @@ DSTB_POLICY(spread,
 	    .parameters = "copies: of each extent (default 2)\n"
 			  "heal: seconds until a lost node is replaced (default 600)\n"
 			  "spare: room for that: 0 none, 1 a disk, 2 a machine\n"
+			  "retire: errors and stalls until a disk is emptied (default 0: never)\n"
 			  "machines: 0 lets copies share one (default 1)\n"
 			  DSTB_COPIES_PARAMETERS,
 	    DSTB_COPIES_CALLBACKS,

@@ -279,7 +279,7 @@ void dstb_life_start(struct dstb_node *node);
 void dstb_life_stop(struct dstb_node *node);
 void dstb_life_command(struct dstb_node *node, enum dstb_life_event event, const char *reason);
 void dstb_life_suspend(struct dstb_node *node);
-int dstb_life_retire(struct dstb_node *node, struct dstb_errmsg *errmsg);
+int dstb_life_dismiss(struct dstb_node *node, struct dstb_errmsg *errmsg);
 
 /* link.c */
 void dstb_link_connect_fn(struct work_struct *work);

@@ -76,7 +76,8 @@ static struct dstb_judge measure(const struct dstb_node *node)
 	struct dstb_judge figures = {
 		.node = node->index, .nr_nodes = set->nr_nodes, .verdict = node->standing.verdict,
 		.write_ns = dstb_node_write_latency(node), .waiting_ns = waiting_ns(node),
-		.others_ns = others_delay(node),
+		.others_ns = others_delay(node), .retired = node->standing.retired,
+		.errors = atomic64_read(&node->stats.errors) - node->standing.forgiven,
 	};
 
 	lockdep_assert_held(&set->lock);
@@ -169,6 +170,7 @@ static void judge(struct dstb_node *node)
 				    verdict == DSTB_JUDGE_SLOW && is_needed(node, &figures));
 	waited = standing->on_probation || !standing->judged || has_just_left(node);
 	WRITE_ONCE(standing->verdict, verdict);
+	WRITE_ONCE(standing->retired, figures.retired);
 	standing->judged = now;
 	standing->on_probation = verdict == DSTB_JUDGE_SLOW ||
 		(verdict == DSTB_JUDGE_FLAPS && figures.steady_ms < figures.probation_ms);
@@ -188,6 +190,8 @@ static void acquit(struct dstb_node *node)
 		dstb_nodes_kick_commit(node->set);
 	standing->conduct = (struct dstb_conduct) {};
 	WRITE_ONCE(standing->verdict, DSTB_JUDGE_WAIT);
+	WRITE_ONCE(standing->retired, false);
+	standing->forgiven = atomic64_read(&node->stats.errors);
 	standing->on_probation = false;
 	standing->judged = jiffies ?: 1;
 }

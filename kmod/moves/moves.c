@@ -64,7 +64,8 @@ static bool needs_healing(struct dstb_node_set *set)
 	needs = dstb_map_most(&set->map) > set->map.geo.copies;
 	for (i = 0; i < set->nr_data; i++)
 		if (set->map.used[i] &&
-		    (!dstb_node_keeps_up(set->nodes[i]) || set->nodes[i]->config.leaving))
+		    (!dstb_node_keeps_up(set->nodes[i]) || set->nodes[i]->config.leaving ||
+		     set->nodes[i]->standing.retired))
 			needs = true;
 	spin_unlock_irq(&set->lock);
 	return needs;

@@ -80,7 +80,7 @@ static bool needs_healing(const struct dstb_moves *moves, u32 extent)
 		node = holder(moves, &entry, i);
 		kept = (!works(node) || entry.nr > map->geo.copies) && entry.written &&
 		       dstb_doubt_needs(moves->members->wi, extent, node->index);
-		if (!works(node) && !kept)
+		if ((!works(node) || READ_ONCE(node->standing.retired)) && !kept)
 			return true;
 		spare += !kept;
 	}

@@ -257,6 +257,8 @@ struct dstb_node_health {
  * @verdict:	enum dstb_judge_verdict. Read anywhere
  * @on_probation: its resync waits
  * @holds_pass:	the operator's pass has waited for it while it was slow. Any context
+ * @retired:	the policy expects its disk to die. Read anywhere
+ * @forgiven:	its errors that no longer count
  * @judged:	jiffies of the last verdict; 0 before the first
  */
 struct dstb_standing {
@@ -264,6 +266,8 @@ struct dstb_standing {
 	u8 verdict;
 	bool on_probation;
 	bool holds_pass;
+	bool retired;
+	u32 forgiven;
 	unsigned long judged;
 };
 

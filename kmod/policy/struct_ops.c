@@ -34,7 +34,8 @@
 #define IN_TICK		BIT(7)
 #define IN_TRAIL	BIT(8)
 
-#define IN_RECOVERY	(IN_RESYNC_NEXT | IN_JUDGE | IN_IO_ERROR | IN_ARBITRATE | IN_TICK | IN_TRAIL)
+#define IN_RECOVERY	(IN_RESYNC_NEXT | IN_JUDGE | IN_IO_ERROR | IN_ARBITRATE | IN_TICK | \
+			 IN_TRAIL)
 
 static const struct callback {
 	u32 offset;
@@ -398,7 +399,7 @@ static int struct_access(struct bpf_verifier_log *log, const struct bpf_reg_stat
 				  offsetofend(struct dstb_resync_next, pause_ms));
 	else if (id == judge_id[0])
 		writable = inside(off, size, offsetof(struct dstb_judge, copies),
-				  offsetofend(struct dstb_judge, probation_ms));
+				  offsetofend(struct dstb_judge, retired));
 	else if (id == io_error_id[0])
 		writable = inside(off, size, offsetof(struct dstb_io_error, retry_ms),
 				  offsetofend(struct dstb_io_error, retry_ms));

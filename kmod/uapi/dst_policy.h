@@ -31,6 +31,7 @@
 #define DSTB_VIEW_LEAVING	(1U << 4)	/* is being removed, and must get no extent */
 #define DSTB_VIEW_ABANDONED	(1U << 5)	/* --rescue has given it up; it has no data */
 #define DSTB_VIEW_FAR		(1U << 6)	/* much farther away than the nearest copy */
+#define DSTB_VIEW_RETIRED	(1U << 7)	/* judge() expects its disk to die */
 
 /**
  * struct dstb_layout_node - a node in the layout
@@ -266,6 +267,7 @@ enum dstb_judge_verdict {
  * @others_ns:	in: the larger of these two for the second fastest other copy in sync
  * @flags:	in: DSTB_JUDGE_CONNECTED and those after it
  * @strikes:	in: how often it has lately stalled writes, or has become slow
+ * @errors:	in: errors of its disk since the volume has started, or the node was last resumed
  * @steady_ms:	in: for how long it has shown no trouble
  * @verdict:	in: the enum dstb_judge_verdict that it has now
  * @proposed:	in: the one that DST would give it
@@ -273,6 +275,8 @@ enum dstb_judge_verdict {
  *		in sync: 1..DSTB_MAX_LEGS, or 0 for never. Preset to 2
  * @probation_ms: out: with DSTB_JUDGE_FLAPS, its resync waits until @steady_ms has reached this:
  *		0..DSTB_PROBATION_MAX. Preset to what its strikes call for
+ * @retired:	out: not 0 gives it DSTB_VIEW_RETIRED. It stays in service, DST tells the operator,
+ *		and asks place() about its extents each minute. Preset to the last answer
  * @reserved:	0
  *
  * dstb_member_view() describes a node, including the latency of its reads.
@@ -285,11 +289,13 @@ struct dstb_judge {
 	__u64 others_ns;
 	__u32 flags;
 	__u32 strikes;
+	__u32 errors;
 	__u32 steady_ms;
 	__u32 verdict;
 	__u32 proposed;
 	__u32 copies;
 	__u32 probation_ms;
+	__u32 retired;
 	__u32 reserved;
 };
 

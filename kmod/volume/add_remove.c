@@ -408,7 +408,7 @@ static int remove_node(struct dstb_change *c, bool unread)
 		return dstb_change_commit(c);
 	}
 	dstb_node_remember(c->leaves, &memo);
-	err = dstb_life_retire(c->leaves, c->errmsg) ?: dstb_change_commit(c);
+	err = dstb_life_dismiss(c->leaves, c->errmsg) ?: dstb_change_commit(c);
 	if (err) {
 		dstb_node_restore(c->leaves, &memo);
 		return err;

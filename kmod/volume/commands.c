@@ -95,6 +95,10 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 	/* The last copy stays in service although its disk fails. It may need a new open. */
 	if (READ_ONCE(node->ready) && READ_ONCE(node->disk.failing))
 		dstb_life_suspend(node);
+	if (READ_ONCE(node->ready) && READ_ONCE(node->standing.retired)) {
+		dstb_standing_forgive(node);
+		return 0;
+	}
 	if (READ_ONCE(node->ready))
 		return dstb_error(errmsg, -EALREADY, "node %u is in service", number);
 	if (!dstb_node_has_location(node))

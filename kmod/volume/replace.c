@@ -93,7 +93,7 @@ static int give_up_node(struct dstb_node *node, struct dstb_errmsg *errmsg)
 	if (dstb_node_is_spare(node, DSTB_OTHERS_READY) &&
 	    dstb_commit_check_votes(node->set, node, errmsg))
 		return -EAGAIN;
-	return dstb_life_retire(node, errmsg);
+	return dstb_life_dismiss(node, errmsg);
 }
 
 static bool works(const struct dstb_node *node)

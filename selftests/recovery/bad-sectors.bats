@@ -36,6 +36,23 @@ healthy() { dstctl status v > /dev/null; }
 	for nr in 0 1; do got "$old" /dev/sim$nr; done
 }
 
+@test "with the parameter retire, a disk with bad sectors is emptied while it serves" {
+	on_sims spread 3 --size 4M --param retire=100
+	bad 0 17; bad 0 2100
+	dstctl volume scrub v --wait
+	sleep 2
+	node_is v 0 retired false
+	dstctl volume set v --param retire=2
+	sleep 75
+	node_is v 0 used 0
+	equal "times out of service" "$(dmesg_since | grep -cE 'node 0 (outdated|failed|reconnecting)')" 0
+	status_says "node 0 .* expects its disk to die. It holds no data now"
+	got "$old" /dev/dst/v
+	dstctl node resume v 0
+	sleep 2
+	node_is v 0 retired false
+}
+
 @test "a block of 4 KiB is repaired although each copy has another bad sector in it" {
 	on_sims mirror 2 --block-size 4k
 	bad 0 17; bad 1 21

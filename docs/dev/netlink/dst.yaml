@@ -152,6 +152,7 @@ attribute-sets:
       - { name: emulates-zeroes, type: flag, doc: "its disk has no command for zeroes, so they are written like data" }
       - { name: flapping, type: flag, doc: "it has stalled writes so often that they no longer wait for it" }
       - { name: slow, type: flag, doc: "it is connected, but gets no writes until it has been fast for a while" }
+      - { name: retired, type: flag, doc: "the policy expects its disk to die, and may move its data away" }
       - { name: waits-for-room, type: flag, doc: "it is full, and that is the only reason why it is not in sync" }
       - { name: used, type: u64, doc: "bytes of its slots that hold extents" }
       - { name: leaving, type: flag, doc: "DST removes it when other nodes have its data" }

@@ -106,6 +106,7 @@ static const struct metric node_metrics[] = {
 	       "Moving average for its writes, or for its flushes if that is more", .divisor = 1e9),
 	METRIC("resync_put_off", "resync_put_off", "1 if it is whole, and its resync must wait"),
 	METRIC("slow", "slow", "1 if it gets no writes, because it is slow"),
+	METRIC("retired", "retired", "1 if the policy expects its disk to die"),
 	METRIC("asynchronous", "asynchronous", "1 if the policy means it to trail"),
 	METRIC("lag_bytes", "lag", "Its backlog, while it trails"),
 	METRIC("lag_seconds", "lag_ms", "Age of the oldest write in its backlog", .divisor = 1e3),

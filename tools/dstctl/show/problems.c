@@ -357,6 +357,18 @@ static void add_slow_node(json_t *problems, const struct dst_volume_info *volume
 		advise_replace(problem, node, "Or replace it");
 }
 
+static void add_retired_node(json_t *problems, const struct dst_node_info *node)
+{
+	json_t *problem = add_problem(problems, "node-retired",
+				      "node %u (%s): the policy expects its disk to die. %s",
+				      node->index, node->where,
+				      node->used ? "It still holds data" : "It holds no data now");
+
+	json_object_set_new(problem, "node", json_integer(node->index));
+	advise_replace(problem, node, "Replace it, or resume it if its disk is good");
+	advise_resume(problem, node);
+}
+
 /* Returns true if its lack of space explains the state of a node. */
 static bool is_only_full(const struct dst_node_info *node)
 {
@@ -381,6 +393,8 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 			add_advice(problem, "That was repaired, but its disk may be bad");
 		json_object_set_new(problem, "node", json_integer(node->index));
 	}
+	if (node->retired && node->state == DST_NODE_STATE_IN_SYNC)
+		add_retired_node(problems, node);
 	if (is_only_full(node)) {
 		add_full_node(problems, volume, node);
 		return;
