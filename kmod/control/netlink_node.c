@@ -401,7 +401,7 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 	       (dstb_node_flaps(node) ? nla_put_flag(skb, DST_A_NODE_FLAPPING) : 0) ?:
 	       (dstb_node_is_slow(node) && READ_ONCE(node->up) ?
 		nla_put_flag(skb, DST_A_NODE_SLOW) : 0) ?:
-	       (READ_ONCE(node->standing.retired) ? nla_put_flag(skb, DST_A_NODE_RETIRED) : 0) ?:
+	       (dstb_node_is_retired(node) ? nla_put_flag(skb, DST_A_NODE_RETIRED) : 0) ?:
 	       (dstb_node_is_full(node) ? nla_put_flag(skb, DST_A_NODE_FULL) : 0) ?:
 	       is_failing(node) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;
 }

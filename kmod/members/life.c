@@ -196,7 +196,7 @@ static void lost(struct dstb_life *life)
 /* A node that keeps failing stays out of service. Its outages must still raise an alert. */
 static void lost_again(struct dstb_life *life)
 {
-	if (READ_ONCE(life->node->standing.verdict))
+	if (READ_ONCE(life->node->health.standing.verdict))
 		lost(life);
 	else
 		reconnect(life);

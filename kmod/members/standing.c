@@ -58,15 +58,15 @@ static bool stalls(const struct dstb_node *node, u32 silent_ms)
 
 	if (node->ready ? silent_ms < limit : !lost_ms(node))
 		return false;
-	return (node->ready || node->standing.conduct.stalls || lost_ms(node) >= STALL_MS) &&
+	return (node->ready || node->health.standing.conduct.stalls || lost_ms(node) >= STALL_MS) &&
 	       dstb_core_is_spare(node->set->core, node->index, DSTB_OTHERS_READY);
 }
 
 /* Returns true if the node is out of service, and has not been judged since it left. */
 static bool has_just_left(const struct dstb_node *node)
 {
-	return !node->ready && node->standing.judged &&
-	       time_after_eq(node->health.absent_since, node->standing.judged);
+	return !node->ready && node->health.standing.judged &&
+	       time_after_eq(node->health.absent_since, node->health.standing.judged);
 }
 
 static struct dstb_judge measure(const struct dstb_node *node)
@@ -74,10 +74,11 @@ static struct dstb_judge measure(const struct dstb_node *node)
 	const struct dstb_node_set *set = node->set;
 	u32 silent_ms = max(READ_ONCE(node->health.silent_ms), dstb_node_quiet_ms(node));
 	struct dstb_judge figures = {
-		.node = node->index, .nr_nodes = set->nr_nodes, .verdict = node->standing.verdict,
+		.node = node->index, .nr_nodes = set->nr_nodes,
+		.verdict = node->health.standing.verdict,
 		.write_ns = dstb_node_write_latency(node), .waiting_ns = waiting_ns(node),
-		.others_ns = others_delay(node), .retired = node->standing.retired,
-		.errors = atomic64_read(&node->stats.errors) - node->standing.forgiven,
+		.others_ns = others_delay(node), .retired = node->health.standing.retired,
+		.errors = atomic64_read(&node->stats.errors) - node->health.standing.forgiven,
 	};
 
 	lockdep_assert_held(&set->lock);
@@ -102,7 +103,7 @@ static bool change_needs(const struct dstb_node *node)
 	const struct dstb_node_set *set = node->set;
 	u32 i;
 
-	if (READ_ONCE(node->standing.holds_pass))
+	if (READ_ONCE(node->health.standing.holds_pass))
 		return true;
 	if (node->config.leaving || dstb_members_of(set)->super->nodes[node->index].excused)
 		return false;
@@ -151,7 +152,7 @@ static bool is_needed(const struct dstb_node *node, const struct dstb_judge *fig
 
 static void judge(struct dstb_node *node)
 {
-	struct dstb_standing *standing = &node->standing;
+	struct dstb_standing *standing = &node->health.standing;
 	struct dstb_node_set *set = node->set;
 	unsigned long now = jiffies ?: 1;
 	enum dstb_judge_verdict verdict;
@@ -183,7 +184,7 @@ static void judge(struct dstb_node *node)
 
 static void acquit(struct dstb_node *node)
 {
-	struct dstb_standing *standing = &node->standing;
+	struct dstb_standing *standing = &node->health.standing;
 
 	guard(spinlock_irq)(&node->set->lock);
 	if (node->up && !node->ready && (standing->verdict || !standing->judged))
@@ -212,7 +213,7 @@ void dstb_standing_watch(struct dstb_members *members)
 	for (i = 0; i < set->nr_data && !READ_ONCE(set->client.dead); i++) {
 		node = set->nodes[i];
 		if (!(mode & DST_DISK_MOVING) || dstb_setting(set, DST_SET_PAUSED))
-			WRITE_ONCE(node->standing.holds_pass, false);
+			WRITE_ONCE(node->health.standing.holds_pass, false);
 		/* No write waits for an asynchronous copy. */
 		if (node->trail.verdict || READ_ONCE(node->backlog.mode) == DSTB_BACKLOG_ON)
 			acquit(node);
@@ -238,8 +239,8 @@ bool dstb_standing_delays_resync(const struct dstb_node *node)
 
 	if (node->config.witness || dstb_io_lacks_copies(dstb_members_of(node->set)->path))
 		return false;
-	if (node->standing.judged || !dstb_core_is_old_copy(node->set->core, node->index))
-		return node->standing.on_probation ||
+	if (node->health.standing.judged || !dstb_core_is_old_copy(node->set->core, node->index))
+		return node->health.standing.on_probation ||
 		       (dstb_node_flaps(node) && has_just_left(node));
 	figures = measure(node);
 	return dstb_judge_is_slow(&figures);

@@ -330,7 +330,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	if (READ_ONCE(node->sync.put_off) == DSTB_PUT_OFF_POLICY ||
 	    dstb_node_has_mark(node, DSTB_MARK_PARTIAL))
 		dstb_nodes_kick_commit(node->set);
-	flaps = READ_ONCE(node->standing.conduct.stalls) && READ_ONCE(node->ready) &&
+	flaps = READ_ONCE(node->health.standing.conduct.stalls) && READ_ONCE(node->ready) &&
 		dstb_node_flaps(node);
 	hangs = (disk_ms >= limit && !(timeout_ms && ops->abort)) || flaps;
 	hangs &= disk_ms >= HUNG_MS || !dstb_unanswered_is_patient(&node->disk.unanswered);

@@ -80,7 +80,7 @@ static bool needs_healing(const struct dstb_moves *moves, u32 extent)
 		node = holder(moves, &entry, i);
 		kept = (!works(node) || entry.nr > map->geo.copies) && entry.written &&
 		       dstb_doubt_needs(moves->members->wi, extent, node->index);
-		if ((!works(node) || READ_ONCE(node->standing.retired)) && !kept)
+		if ((!works(node) || dstb_node_is_retired(node)) && !kept)
 			return true;
 		spare += !kept;
 	}
@@ -277,7 +277,7 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 	}
 	moves->pass->waits = true;
 	if (dstb_node_is_slow(set->nodes[obstacle]))
-		WRITE_ONCE(set->nodes[obstacle]->standing.holds_pass, true);
+		WRITE_ONCE(set->nodes[obstacle]->health.standing.holds_pass, true);
 	dstb_moves_explain(moves, "extents wait until node %u is in sync%s",
 			   set->nodes[obstacle]->number,
 			   dstb_node_is_async_copy(set->nodes[obstacle]) ?

@@ -372,9 +372,9 @@ static bool fail_member(struct dstb_node *node, u32 extent)
 		return false;
 	/* It returns at once, for its last copies. It must not hold up the other extents again. */
 	if (!spare) {
-		dstb_judge_distrust(&node->standing.conduct);
-		WRITE_ONCE(node->standing.verdict, DSTB_JUDGE_FLAPS);
-		node->standing.on_probation = true;
+		dstb_judge_distrust(&node->health.standing.conduct);
+		WRITE_ONCE(node->health.standing.verdict, DSTB_JUDGE_FLAPS);
+		node->health.standing.on_probation = true;
 	}
 	return true;
 }

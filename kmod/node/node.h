@@ -228,30 +228,6 @@ struct dstb_heartbeat {
 };
 
 /**
- * struct dstb_node_health - how well a node answers. Only the watch changes this, except as noted
- * @answered:	jiffies when it last ended a leg, or had none. Also set by the end of a leg
- * @oldest:	its oldest requests at the last look
- * @oldest_since: jiffies since which these have been the oldest
- * @silent_ms:	how long it has made no progress
- * @best_trip_ns: its shortest round trip, which slowly forgets; or 0. Also set by a new session
- * @losses:	a bit for each of the last 32 seconds in which its link was lossy or silent
- * @absent_since: jiffies at which it last stopped being ready. Under set->lock
- * @behind_ms:	its earlier absences since it was last in sync. Under set->lock
- * @outages:	how often it was lost while in service or flapping. Counted by its worker
- */
-struct dstb_node_health {
-	unsigned long answered;
-	struct dstb_oldest oldest;
-	unsigned long oldest_since;
-	u32 silent_ms;
-	u64 best_trip_ns;
-	u32 losses;
-	unsigned long absent_since;
-	u64 behind_ms;
-	u32 outages;
-};
-
-/**
  * struct dstb_standing - how a node is judged: members/standing.c. Under set->lock
  * @conduct:	its history
  * @verdict:	enum dstb_judge_verdict. Read anywhere
@@ -269,6 +245,32 @@ struct dstb_standing {
 	bool retired;
 	u32 forgiven;
 	unsigned long judged;
+};
+
+/**
+ * struct dstb_node_health - how well a node answers. Only the watch changes this, except as noted
+ * @answered:	jiffies when it last ended a leg, or had none. Also set by the end of a leg
+ * @oldest:	its oldest requests at the last look
+ * @oldest_since: jiffies since which these have been the oldest
+ * @silent_ms:	how long it has made no progress
+ * @best_trip_ns: its shortest round trip, which slowly forgets; or 0. Also set by a new session
+ * @losses:	a bit for each of the last 32 seconds in which its link was lossy or silent
+ * @absent_since: jiffies at which it last stopped being ready. Under set->lock
+ * @behind_ms:	its earlier absences since it was last in sync. Under set->lock
+ * @outages:	how often it was lost while in service or flapping. Counted by its worker
+ * @standing:	what follows from all that
+ */
+struct dstb_node_health {
+	unsigned long answered;
+	struct dstb_oldest oldest;
+	unsigned long oldest_since;
+	u32 silent_ms;
+	u64 best_trip_ns;
+	u32 losses;
+	unsigned long absent_since;
+	u64 behind_ms;
+	u32 outages;
+	struct dstb_standing standing;
 };
 
 /**
@@ -417,7 +419,6 @@ struct dstb_pending {
  *		it
  * @stats:	its counters
  * @health:	how well it answers
- * @standing:	how it is judged
  * @timing:	how long its requests take
  * @throttle:	of its bulk I/O
  * @trail:	whether it is to trail
@@ -450,7 +451,6 @@ struct dstb_node {
 	u64 data_sectors;
 	struct dstb_node_stats stats;
 	struct dstb_node_health health;
-	struct dstb_standing standing;
 	struct dstb_node_timing timing;
 	struct dstb_throttle throttle;
 	struct dstb_node_trail trail;
@@ -601,13 +601,19 @@ static inline bool dstb_room_is_due(const struct dstb_node *node)
 /* Returns true if the node is given up, or is about to be, because it is slow. Any context. */
 static inline bool dstb_node_is_slow(const struct dstb_node *node)
 {
-	return READ_ONCE(node->standing.verdict) == DSTB_JUDGE_SLOW;
+	return READ_ONCE(node->health.standing.verdict) == DSTB_JUDGE_SLOW;
 }
 
 /* Returns true if the node has held up writes so often that they no longer wait for it. */
 static inline bool dstb_node_flaps(const struct dstb_node *node)
 {
-	return READ_ONCE(node->standing.verdict) == DSTB_JUDGE_FLAPS;
+	return READ_ONCE(node->health.standing.verdict) == DSTB_JUDGE_FLAPS;
+}
+
+/* Returns true if the policy expects the disk of the node to die. Any context. */
+static inline bool dstb_node_is_retired(const struct dstb_node *node)
+{
+	return READ_ONCE(node->health.standing.retired);
 }
 
 /* Returns true if the legs of the node go through its backlog. */

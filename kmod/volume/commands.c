@@ -95,7 +95,7 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 	/* The last copy stays in service although its disk fails. It may need a new open. */
 	if (READ_ONCE(node->ready) && READ_ONCE(node->disk.failing))
 		dstb_life_suspend(node);
-	if (READ_ONCE(node->ready) && READ_ONCE(node->standing.retired)) {
+	if (READ_ONCE(node->ready) && dstb_node_is_retired(node)) {
 		dstb_standing_forgive(node);
 		return 0;
 	}

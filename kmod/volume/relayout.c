@@ -236,7 +236,7 @@ static void excuse_missing(struct dstb_change *c)
 		c->vol->members.super->nodes[i].excused = begins && i != c->added &&
 			!dstb_node_is_whole(node) &&
 			(!node->up || c->added != DSTB_NO_NODE ||
-			 READ_ONCE(node->standing.verdict));
+			 READ_ONCE(node->health.standing.verdict));
 	}
 }
 

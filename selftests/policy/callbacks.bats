@@ -159,7 +159,7 @@ judged() {
 	dstctl node suspend v 0
 	writes 0
 	cut
-	because 1 reconnecting "no other node has its data"
+	retry 10 reason_of 1 "no other node has its data"
 	heal
 	retry 30 works 1
 	faults_are 0
