@@ -307,6 +307,7 @@ int dstb_commit_before_change(struct dstb_members *members, const struct dstb_no
 	struct dstb_node_set *set = members->set;
 	bool may = dstb_commit(members);
 
+	dstb_rounds_drain_all(members->wi);
 	spin_lock_irq(&set->lock);
 	may = may && dstb_core_may_change(set->core, leaving ? leaving->index : set->nr_nodes);
 	spin_unlock_irq(&set->lock);
@@ -434,8 +435,10 @@ void dstb_commit_clean(struct dstb_members *members)
 	end_trailing(members);
 	dstb_inventory_work_fn(members);
 	dstb_map_io_refresh(members);
-	if (dstb_write_intent_clean_now(wi) || !dstb_write_intent_flush(wi, NULL) ||
-	    !bitmap_empty(wi->unclean, wi->nr_regions))
+	if (!dstb_write_intent_flush(wi, NULL))
+		return;
+	dstb_write_intent_clean_now(wi);
+	if (!bitmap_empty(wi->unclean, wi->nr_regions))
 		return;
 	spin_lock_irq(&members->set->lock);
 	clean = dstb_core_stop(members->set->core);

@@ -58,7 +58,7 @@ static void commit_bit_fn(void *arg)
 	set_bit(call->nr, wi->bits);
 	dstb_missed_set(wi, call->nr);
 	dstb_bitmap_mark(wi, call->nr);
-	if (!dstb_bitmap_write(wi, true) || dstb_bitmap_is_bad(wi, call->nr))
+	if (!dstb_bitmap_write(wi) || dstb_bitmap_is_bad(wi, call->nr))
 		return;
 	guard(spinlock_irq)(&set->lock);
 	call->done = dstb_core_may_equalize(set->core);

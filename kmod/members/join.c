@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * A node whose link is up joins: it gets the bitmap, and then requests. This runs on the volume's
- * meta_wq, so the bitmap on the other disks does not change meanwhile.
+ * meta_wq, so no bit is cleared meanwhile. A write that sets one repeats that after the join.
  */
 #include <linux/slab.h>
 

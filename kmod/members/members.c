@@ -71,6 +71,7 @@ static const struct dstb_sync_ops sync_ops = {
 int dstb_member_init_regions(struct dstb_members *members)
 {
 	members->wi->ops = &write_intent_ops;
+	dstb_clean_init(members->wi);
 	return dstb_map_io_track(members) ?: dstb_write_intent_init(members->wi) ?:
 	       dstb_lost_init(&members->wi->lost, members->super) ?:
 	       dstb_resync_init(&members->sync, members->wi, &sync_ops, &members->super->scrub);
@@ -129,6 +130,7 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 	dstb_write_intent_stop(members->wi);
 	if (clean && !members->set->client.dead)
 		dstb_commit_clean(members);
+	dstb_rounds_drain_all(members->wi);
 	/* The watch ends last, because the steps above may wait for a silent disk. */
 	disable_delayed_work_sync(&members->watch_work);
 }

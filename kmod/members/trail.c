@@ -150,6 +150,8 @@ static bool catch_up(struct dstb_node *node)
 
 	if (!dstb_backlog_drain(node, CATCH_UP << min(node->trail.tries++, DOUBLINGS)))
 		return false;
+	/* The next record says that it is at most one era behind. */
+	dstb_rounds_drain(node);
 	spin_lock_irq(&node->set->lock);
 	if (node->ready)
 		dstb_events_post(&node->events, DSTB_ON_SYNCING, "it has caught up");
@@ -199,23 +201,24 @@ static void record_receipt(struct dstb_node *node)
 	dstb_description_renew(dstb_members_of(node->set));
 }
 
-/* Bits can be cleared only after a new stamp, a receipt for it, and a record with that receipt. */
+/* Bits can be cleared only after a new era, a receipt for it, and a record with that receipt. */
 static void settle(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 	struct dstb_core *core = node->set->core;
-	u64 settled, confirmed;
+	u64 settled, confirmed, era;
 
 	if (xa_empty(&node->backlog.regions))
 		return;
 	spin_lock_irq(&node->set->lock);
-	settled = dstb_core_settled_stamp(core, node->index);
-	confirmed = core->members[node->index].stamp;
+	era = core->era;
+	settled = dstb_core_settled_era(core, node->index);
+	confirmed = dstb_era_of(core->members[node->index].stamp);
 	spin_unlock_irq(&node->set->lock);
 	dstb_write_intent_sweep(members->wi);
 	if (!dstb_unsettled_prune(node, settled))
 		return;
-	if (confirmed == settled && settled == core->stamp)
+	if (confirmed == settled && settled == era)
 		WRITE_ONCE(members->wi->unstamped, true);
 	if (confirmed == settled || time_before(jiffies, node->trail.recorded + SETTLE))
 		return;
@@ -229,7 +232,7 @@ static void ask_receipt(struct dstb_node *node)
 	bool news, whole;
 
 	spin_lock_irq(&node->set->lock);
-	receipt = dstb_core_receipt(node->set->core, node->index);
+	receipt = dstb_core_receipt(node->set->core, node->index, node->disk.stamp);
 	news = dstb_gen_before(last->gen, receipt.gen) || last->stamp != receipt.stamp ||
 	       last->whole != receipt.whole;
 	whole = node->ready && READ_ONCE(node->backlog.whole) &&

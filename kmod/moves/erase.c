@@ -201,7 +201,7 @@ static int zero_rest(struct dstb_erase *e, struct dstb_write_intent *wi, u64 add
 	dstb_map_get(map, extent, &entry);
 	if (entry.written && entry.nr > 1) {
 		dstb_bitmap_set(wi, extent, entry.written);
-		if (!dstb_bitmap_write(wi, true) || dstb_bitmap_any_bad(wi))
+		if (!dstb_bitmap_write(wi) || dstb_bitmap_any_bad(wi))
 			return -EIO;
 	}
 	begin(e, REQ_OP_WRITE_ZEROES);

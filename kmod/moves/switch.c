@@ -55,30 +55,21 @@ static u32 needs_bits(struct dstb_node_set *set, const struct dstb_switch *s)
 	return needs;
 }
 
-static bool mark_bitmap(struct dstb_members *members, struct dstb_switch *all, u32 nr)
+/*
+ * The new holders need the bits of their extents. The record will have their new stamps, which show
+ * a rollback to before the flush.
+ */
+static void stamp(struct dstb_members *members, struct dstb_switch *all, u32 nr)
 {
 	struct dstb_switch *s;
-	bool any = false;
 
 	for (s = all; s < all + nr; s++) {
 		if (s->err)
 			continue;
-		any = true;
 		dstb_bitmap_set(members->wi, s->extent, needs_bits(members->set, s));
-		dstb_bitmap_mark(members->wi, dstb_extent_region(members->wi, s->extent));
+		dstb_bitmap_mark_extent(members->wi, s->extent, &s->to);
 	}
-	return any;
-}
-
-/* A new stamp shows a rollback to before the flush. The first write may only catch a node up. */
-static void stamp(struct dstb_members *members, struct dstb_switch *all, u32 nr)
-{
-	u64 before = members->set->core->stamp;
-	int tries;
-
-	for (tries = 0; tries < 2 && members->set->core->stamp == before; tries++)
-		if (mark_bitmap(members, all, nr))
-			dstb_bitmap_write(members->wi, true);
+	dstb_bitmap_write(members->wi);
 	dstb_write_intent_sweep(members->wi);
 	if (dstb_bitmap_any_bad(members->wi))
 		dstb_meta_now(&members->wi->intent_work);
@@ -102,16 +93,16 @@ static bool is_unchanged(const struct dstb_members *members, const struct dstb_b
 
 /* A disk with last copies stays in use although it fails. It must not get more of them. */
 static bool has_failing_newcomer(const struct dstb_members *members, const struct dstb_extent *from,
-				 const struct dstb_extent *to)
+				 const struct dstb_switch *s)
 {
-	const struct dstb_core *core = members->set->core;
+	const struct dstb_extent *to = &s->to;
 	const struct dstb_node *node;
 	u32 i;
 
 	for (i = 0; i < to->nr; i++) {
 		node = holder(members, to, i);
 		if (dstb_extent_find(from, node->index) == from->nr && dstb_node_in_sync(node) &&
-		    core->members[node->index].stamp != core->stamp)
+		    !dstb_bitmap_is_on(node, dstb_extent_region(members->wi, s->extent)))
 			return true;
 	}
 	return false;
@@ -138,7 +129,7 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 	/* The first copy serves the reads of an unclean region, so it must stay the first (R3). */
 	if (!dstb_same_holders(from, &s->to) && dstb_extent_is_unclean(wi, s->extent))
 		return -EAGAIN;
-	if (has_failing_newcomer(members, from, &s->to))
+	if (has_failing_newcomer(members, from, s))
 		return -EIO;
 	left = dstb_core_switch_needs_bits(members->set->core, from, &s->to);
 	for (; left; left &= left - 1)

@@ -460,7 +460,7 @@ static bool add_receipt(struct dstb_node *node, enum dstb_backlog_mode then)
 	spin_lock_irq(&node->set->lock);
 	spin_lock(&backlog->lock);
 	if (backlog->mode == DSTB_BACKLOG_ON) {
-		entry->receipt = dstb_core_receipt(node->set->core, node->index);
+		entry->receipt = dstb_core_receipt(node->set->core, node->index, node->disk.stamp);
 		append(backlog, no_free_ptr(entry));
 		WRITE_ONCE(backlog->mode, then);
 	}

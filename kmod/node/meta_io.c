@@ -204,9 +204,9 @@ void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 
 /**
  * dstb_meta_io_run_ordered() - as dstb_meta_io_run(), but tell when ordered requests may follow
  * @set:	the nodes of a volume that has started
- * @mios:	the I/Os; each gets its status. The last ordered one of each node is a barrier
+ * @mios:	the I/Os; each gets its status. All go to one node, which keeps the order
  * @nr:		entries in @mios
- * @sent:	is called when the ordered ones have been started, and the others have succeeded
+ * @sent:	is called when they have been started
  * @arg:	for @sent
  *
  * Context: process, may sleep; bounded by the nodes' own time limits.
@@ -214,27 +214,17 @@ void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 
 void dstb_meta_io_run_ordered(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr,
 			      void (*sent)(void *arg), void *arg)
 {
-	struct meta_batch batches[2]; /* the second one has the ordered I/Os */
-	bool ok = true;
+	struct meta_batch batch = { .left = ATOMIC_INIT(1) };
 	u32 i;
 
-	for (i = 0; i < ARRAY_SIZE(batches); i++) {
-		atomic_set(&batches[i].left, 1);
-		init_completion(&batches[i].done);
-	}
+	init_completion(&batch.done);
 	for (i = 0; i < nr; i++) {
-		mios[i].status = BLK_STS_TIMEOUT; /* until it has ended */
-		meta_start(set, &mios[i], &mios[i], (struct dstb_chunk) {},
-			   &batches[!!mios[i].order]);
+		mios[i].order = i == nr - 1 ? DSTB_TURN_BARRIER : DSTB_TURN_ORDERED;
+		meta_start(set, &mios[i], &mios[i], (struct dstb_chunk) {}, &batch);
 	}
-	batch_put(&batches[0]);
-	batch_put(&batches[1]);
-	wait_for_completion(&batches[0].done);
-	for (i = 0; i < nr; i++)
-		ok &= mios[i].order || !mios[i].status;
-	if (ok)
-		sent(arg);
-	wait_for_completion(&batches[1].done);
+	batch_put(&batch);
+	sent(arg);
+	wait_for_completion(&batch.done);
 }
 
 /**

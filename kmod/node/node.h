@@ -150,6 +150,8 @@ struct dstb_node_target {
  * @machine:	the number of its machine; 0 until that is known. See members/machines.c
  * @here:	that is this machine
  * @uuid:	identifies the disk in the record
+ * @rounds:	writes its bitmap: regions/rounds.c. NULL until it first joins; freed with the node
+ * @stamp:	of the last write of its bitmap, which may be in a backlog. Under set->lock
  * @super_seq:	sequence number of the superblock written last
  * @one_super:	only one of its two superblocks could be written
  * @map:	its extent map
@@ -172,6 +174,8 @@ struct dstb_node_disk {
 	u16 machine;
 	bool here;
 	uuid_t uuid;
+	struct dstb_rounds *rounds;
+	u64 stamp;
 	u64 super_seq;
 	bool one_super;
 	struct dstb_node_map map;

@@ -166,6 +166,7 @@ void dstb_node_destroy(struct dstb_node *node)
 	dstb_node_close_for_good(node);
 	dstb_unanswered_forget(&node->disk.unanswered, 0, U64_MAX);
 	kfree(node->life);
+	kvfree(node->disk.rounds);
 	kfree(node->disk.map.differs[0]);
 	kfree(node->disk.map.differs[1]);
 	kvfree(node->sync.inventory);

@@ -109,7 +109,8 @@ struct dstb_shortage {
  * @lock:	irq-safe. The locks of a node and of the I/O path nest inside it
  * @core:	decides which nodes are in sync. Its record changes only on @meta_wq
  * @workers:	its workqueues
- * @meta_wq:	runs all reads and writes of metadata, one at a time
+ * @meta_wq:	runs commits, joins and switches, one at a time
+ * @store_wq:	writes the metadata of each node. Such a work waits only for its own disk
  * @mios:	one entry for each node; only works on @meta_wq use them
  * @meta_pool:	requests for the module's own I/O
  * @meta_bios:	bios for the module's own I/O
@@ -144,6 +145,7 @@ struct dstb_node_set {
 	struct dstb_core *core;
 	struct dstb_workers *workers;
 	struct workqueue_struct *meta_wq;
+	struct workqueue_struct *store_wq;
 	struct dstb_meta_io *mios;
 	mempool_t meta_pool;
 	struct bio_set meta_bios;

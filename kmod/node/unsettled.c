@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Remembers which regions a trailing node may still lose: dstb_core_settled_stamp(). Their bits
+ * Remembers which regions a trailing node may still lose: dstb_core_settled_era(). Their bits
  * must stay set. A region is known here by its place on the disk, as in a leg.
  */
 #include "node/node.h"
@@ -18,14 +18,14 @@ bool dstb_unsettled_add(const struct dstb_leg *leg)
 	struct dstb_node *node = leg->node;
 	unsigned long key, last = key_of(node, leg->sector + leg->req->nr_sectors - 1);
 	struct xarray *regions = &node->backlog.regions;
-	void *stamp;
+	void *era;
 	int err = 0;
 
 	xa_lock(regions);
-	/* Read it under the lock, so that no older stamp replaces a newer one. */
-	stamp = xa_mk_value(data_race(node->set->core->stamp) & LONG_MAX);
+	/* Read it under the lock, so that no older era replaces a newer one. */
+	era = xa_mk_value(data_race(node->set->core->era) >> DSTB_ERA_BITS & LONG_MAX);
 	for (key = key_of(node, leg->sector); key <= last && !err; key++)
-		err = xa_err(__xa_store(regions, key, stamp, GFP_ATOMIC | __GFP_NOWARN));
+		err = xa_err(__xa_store(regions, key, era, GFP_ATOMIC | __GFP_NOWARN));
 	xa_unlock(regions);
 	return !err;
 }
@@ -36,17 +36,18 @@ bool dstb_unsettled_has(struct dstb_node *node, u64 sector)
 	return xa_load(&node->backlog.regions, key_of(node, sector));
 }
 
-/* Forgets the writes from before the stamp @settled. Returns true if others are left. May sleep. */
+/* Forgets the writes from before the era @settled. Returns true if others are left. May sleep. */
 bool dstb_unsettled_prune(struct dstb_node *node, u64 settled)
 {
 	struct xarray *regions = &node->backlog.regions;
 	unsigned long key;
-	void *stamp;
+	void *era;
 
-	xa_for_each(regions, key, stamp) {
+	settled >>= DSTB_ERA_BITS;
+	xa_for_each(regions, key, era) {
 		/* A value has only 31 bits on some machines, and wraps around. */
-		if (settled && ((settled - 1 - xa_to_value(stamp)) & LONG_MAX) < LONG_MAX / 2)
-			xa_cmpxchg(regions, key, stamp, NULL, 0);
+		if (settled && ((settled - 1 - xa_to_value(era)) & LONG_MAX) < LONG_MAX / 2)
+			xa_cmpxchg(regions, key, era, NULL, 0);
 		cond_resched();
 	}
 	return !xa_empty(regions);

@@ -409,24 +409,3 @@ void dstb_core_count(struct dstb_core *core)
 			core->members[i].marks &= ~DSTB_MARK_HEIR;
 	}
 }
-
-/**
- * dstb_core_next_stamp() - number the next write of the bitmap
- * @core:	the core
- *
- * The number grows only when all copies in sync or in a resync have the last one. So such a copy
- * that is more than one behind another was rolled back.
- *
- * Return: the stamp.
- */
-DSTB_COUNTER dstb_core_next_stamp(struct dstb_core *core)
-{
-	u32 i;
-
-	for (i = 0; i < core->record.nr; i++)
-		if ((core->members[i].marks & DSTB_MARK_RECORDED ||
-		     dstb_record_is_stamped(&core->record, i)) &&
-		    core->members[i].stamp != core->stamp)
-			return core->stamp;
-	return ++core->stamp;
-}

@@ -99,7 +99,7 @@ enum dstb_phase {
  * struct dstb_core - the state of a volume's writer
  * @term:	its term
  * @committed:	the term of its last commit; before that, @term. Its sessions carry this term
- * @stamp:	what writes of the bitmap carry now
+ * @era:	of the stamps that writes of the bitmap carry now
  * @phase:	enum dstb_phase
  * @wanted:	flags that the next record gets
  * @forced:	one vote is a quorum, by --degraded, until a real quorum has stored a record
@@ -112,7 +112,7 @@ enum dstb_phase {
 struct dstb_core {
 	DSTB_COUNTER term;
 	DSTB_COUNTER committed;
-	DSTB_COUNTER stamp;
+	DSTB_COUNTER era;
 	u8 phase;
 	u8 wanted;
 	bool forced;
@@ -160,14 +160,6 @@ bool dstb_core_may_amend(const struct dstb_core *core);
 enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i);
 void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, bool ok);
 void dstb_core_count(struct dstb_core *core);
-DSTB_COUNTER dstb_core_next_stamp(struct dstb_core *core);
-
-/* A write of the bitmap with the current stamp to member @i has succeeded. */
-static inline void dstb_core_stamped(struct dstb_core *core, u32 i)
-{
-	if (!(core->members[i].marks & DSTB_MARK_TRAILING))
-		core->members[i].stamp = core->stamp;
-}
 
 /* A full lease has passed in phase DSTB_CLAIMED. */
 static inline void dstb_core_lease_expired(struct dstb_core *core)
@@ -309,6 +301,14 @@ void dstb_core_strand(struct dstb_core *core);
 void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 		      const struct dstb_remains *remains);
 
+/* ---- stamps.c ---- */
+
+bool dstb_core_next_era(struct dstb_core *core);
+DSTB_COUNTER dstb_core_next_stamp(const struct dstb_core *core, u32 i);
+void dstb_core_stamped(struct dstb_core *core, u32 i, DSTB_COUNTER stamp);
+bool dstb_core_has_outlived(const struct dstb_core *core, DSTB_COUNTER era);
+bool dstb_core_may_clear_bits(const struct dstb_core *core, const struct dstb_extent *entry);
+
 /* ---- survival.c ---- */
 
 bool dstb_core_keeps_data(const struct dstb_core *core, const bool *lost, enum dstb_others others,
@@ -347,16 +347,15 @@ struct dstb_receipt {
 
 bool dstb_core_may_trail(const struct dstb_core *core, u32 i, u32 copies);
 bool dstb_core_trail(struct dstb_core *core, u32 i);
-struct dstb_receipt dstb_core_receipt(const struct dstb_core *core, u32 i);
+struct dstb_receipt dstb_core_receipt(const struct dstb_core *core, u32 i, DSTB_COUNTER stamp);
 void dstb_core_confirm(struct dstb_core *core, u32 i, const struct dstb_receipt *receipt);
-DSTB_COUNTER dstb_core_settled_stamp(const struct dstb_core *core, u32 i);
+DSTB_COUNTER dstb_core_settled_era(const struct dstb_core *core, u32 i);
 void dstb_core_caught_up(struct dstb_core *core, u32 i);
 
 /* ---- table.c ---- */
 
 u32 dstb_core_votes_missing(const struct dstb_core *core, u32 leaving);
 bool dstb_core_may_change(const struct dstb_core *core, u32 leaving);
-bool dstb_core_may_clear_bits(const struct dstb_core *core);
 void dstb_core_add(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness);
 void dstb_core_remove(struct dstb_core *core, u32 i);
 void dstb_core_replace(struct dstb_core *core, u32 i, DSTB_COUNTER id);

@@ -73,13 +73,13 @@ static bool covers(const struct dstb_map *map, const bool *members, u32 nr, u32 
 	return map ? dstb_map_covers(map, members, nr, of) : !!memchr(members, true, nr);
 }
 
-/* A crash leaves stamps at most one apart. */
+/* A crash leaves stamps at most one era apart. */
 static void compare_stamp(struct dstb_election *e, u32 i, DSTB_COUNTER stamp, bool is_needed)
 {
 	/* A damaged bitmap may hide a rollback. So such a copy is trusted only if it is needed. */
-	if (stamp == DSTB_NO_STAMP ? !is_needed : stamp + 1 < e->stamp)
+	if (stamp == DSTB_NO_STAMP ? !is_needed : stamp + DSTB_ERA < e->era)
 		e->found[i] = DSTB_FOUND_INVALID;
-	else if (stamp < e->stamp && e->found[i] == DSTB_FOUND_IN_SYNC)
+	else if (stamp < e->era && e->found[i] == DSTB_FOUND_IN_SYNC)
 		e->found[i] = DSTB_FOUND_BEHIND;
 }
 
@@ -100,8 +100,8 @@ static void classify_nodes(struct dstb_election *e, const struct dstb_label *con
 		if (e->found[i] != DSTB_FOUND_IN_SYNC || labels[k]->stamp == DSTB_NO_STAMP)
 			continue;
 		has_stamp[i] = true;
-		if (labels[k]->stamp > e->stamp)
-			e->stamp = labels[k]->stamp;
+		if (labels[k]->stamp > e->era)
+			e->era = dstb_era_of(labels[k]->stamp);
 	}
 	for (k = 0; k < nr; k++) {
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
@@ -234,7 +234,7 @@ static enum dstb_outcome salvage(struct dstb_election *e, const struct dstb_labe
 	e->alone = given == 1;
 	e->forced |= e->alone;
 	if (e->alone && label->stamp != DSTB_NO_STAMP)
-		e->stamp = label->stamp;
+		e->era = dstb_era_of(label->stamp);
 	return DSTB_ELECTED;
 }
 

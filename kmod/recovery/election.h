@@ -13,7 +13,7 @@ enum dstb_found {
 	DSTB_FOUND_DIVERGED,
 	DSTB_FOUND_INVALID,	/* needs a full resync */
 	DSTB_FOUND_VOTER,	/* an outdated copy, or a witness */
-	DSTB_FOUND_BEHIND,	/* in sync, but has missed the last write of the bitmap */
+	DSTB_FOUND_BEHIND,	/* in sync, but has no stamp of the latest era */
 	DSTB_FOUND_IN_SYNC,
 };
 
@@ -38,7 +38,7 @@ enum dstb_risk {
  * @votes:	how many members follow that record
  * @culprit:	see enum dstb_outcome
  * @promised:	the highest term that one of them has promised
- * @stamp:	the highest stamp of a copy in sync
+ * @era:	the latest era of a copy in sync
  * @unanimous:	the nodes that a rescue has left are all there, but are no quorum
  * @forced:	the election has succeeded only because of that, or of --degraded
  * @salvaged:	dstb_core_rescue() must follow dstb_core_assemble()
@@ -50,7 +50,7 @@ struct dstb_election {
 	u32 votes;
 	u32 culprit;
 	DSTB_COUNTER promised;
-	DSTB_COUNTER stamp;
+	DSTB_COUNTER era;
 	bool unanimous;
 	bool forced;
 	bool salvaged;

@@ -39,13 +39,13 @@ static void apply_found(struct dstb_core *core, u32 i, const struct dstb_electio
 
 	m->gen = entry->gen;
 	m->stamp = entry->stamp;
-	if (m->stamp > core->stamp)
-		core->stamp = m->stamp;
+	if (m->stamp > core->era)
+		core->era = dstb_era_of(m->stamp);
 	if (dstb_record_in_sync(record, i))
 		m->marks = DSTB_MARK_RECORDED;
-	/* A missing copy that got the stamps was at most one behind the others. */
-	if (dstb_record_is_stamped(record, i) && m->stamp + 1 < election->stamp)
-		m->stamp = election->stamp - 1;
+	/* A missing copy that got the stamps was at most one era behind the others. */
+	if (dstb_record_is_stamped(record, i) && m->stamp + DSTB_ERA < election->era)
+		m->stamp = election->era - DSTB_ERA;
 	if (entry->flags & DST_DISK_NODE_ABANDONED)
 		m->marks |= DSTB_MARK_ABANDONED;
 	if (found >= DSTB_FOUND_BEHIND)
@@ -98,7 +98,7 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	core->term = owner;
 	dstb_core_claim(core, election->promised);
 	core->committed = core->term;
-	core->stamp = election->stamp;
+	core->era = election->era;
 	core->old_lease = (!election->forced || election->unanimous) &&
 			  !(record->flags & DST_DISK_CLEAN);
 	for (i = 0; i < record->nr; i++)
@@ -107,8 +107,9 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
 		if (i < record->nr && election->found[i] >= DSTB_FOUND_INVALID)
 			dstb_core_link_up(core, i, labels[k], DSTB_DOUBT_NONE);
-		if (i < record->nr && labels[k]->stamp == election->stamp)
-			core->members[i].stamp = election->stamp;
+		if (i < record->nr && dstb_era_of(labels[k]->stamp) == election->era &&
+		    labels[k]->stamp > core->members[i].stamp)
+			core->members[i].stamp = labels[k]->stamp;
 	}
 	apply_ranks(core, election);
 	if (election->forced)

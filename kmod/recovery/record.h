@@ -14,6 +14,7 @@
 #define DSTB_MAX_MEMBERS	DST_DISK_MAX_NODES
 #define DSTB_MAX_FORKS		DST_DISK_FORKS
 #define DSTB_OWNER_BITS		32
+#define DSTB_ERA_BITS		DST_DISK_ERA_BITS
 #define DSTB_SHARE		u16
 #define DSTB_VOTE		DST_DISK_VOTE
 #define DSTB_MAX_LEAD		(1ULL << (16 + DSTB_OWNER_BITS)) /* 2^16 claims */
@@ -21,6 +22,8 @@
 
 /* The stamp of a disk that has no bitmap, or whose bitmap can't be read completely. */
 #define DSTB_NO_STAMP		((DSTB_COUNTER)~0ULL)
+/* So many stamps are one era: see stamps.c. */
+#define DSTB_ERA		((DSTB_COUNTER)1 << DSTB_ERA_BITS)
 
 /**
  * struct dstb_gen - a generation: the place of a record in the order of all records
@@ -138,6 +141,12 @@ static inline bool dstb_gen_before(struct dstb_gen a, struct dstb_gen b)
 	return a.term != b.term ? a.term < b.term : a.index < b.index;
 }
 
+/* Returns the era of a stamp. An era is known by its first stamp. */
+static inline DSTB_COUNTER dstb_era_of(DSTB_COUNTER stamp)
+{
+	return stamp & -DSTB_ERA;
+}
+
 /* Returns true if no series of claims leads to @term. To outbid it would use up terms. */
 static inline bool dstb_term_is_far_ahead(DSTB_COUNTER term, DSTB_COUNTER from)
 {
@@ -171,7 +180,7 @@ static inline u32 dstb_record_standing(const struct dstb_record *record, u32 i)
 	return dstb_record_in_sync(record, i) ? DSTB_RANK_IN_SYNC : record->entries[i].rank;
 }
 
-/* Returns true if the member gets each write of the bitmap. */
+/* Returns true if the member gets a stamp of each era. */
 static inline bool dstb_record_is_stamped(const struct dstb_record *record, u32 i)
 {
 	return record->entries[i].flags & (DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_SYNCING);

@@ -49,25 +49,6 @@ bool dstb_core_may_change(const struct dstb_core *core, u32 leaving)
 	       !dstb_core_sync_changed(core) && !dstb_core_votes_missing(core, leaving);
 }
 
-/**
- * dstb_core_may_clear_bits() - decide whether the bitmap may forget regions that all members have
- * @core:	the core
- *
- * Return: false while an election could bring back a removed member, which lacks these regions.
- * Also false while it would not notice that a holder has lost them in a rollback, and while it
- * could choose an earlier map. For members that trail, see dstb_core_settled_stamp().
- */
-bool dstb_core_may_clear_bits(const struct dstb_core *core)
-{
-	u32 i;
-
-	for (i = 0; i < core->record.nr; i++)
-		if (core->map->used[i] && !dstb_record_is_stamped(&core->record, i) &&
-		    !(core->members[i].marks & DSTB_MARK_TRAILING))
-			return false;
-	return !core->record.nr_before && core->phase == DSTB_COMMITTED;
-}
-
 static void set_new(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness)
 {
 	core->record.entries[i] = (struct dstb_entry) {

@@ -7,7 +7,7 @@
  * The end of a write to such a member proves nothing. What its disk has is known only from a
  * receipt: a flush in the backlog, which names the record and the stamp that came before it.
  *
- * It never counts as in sync, and the stamp grows without it. The record has its last receipt
+ * It never counts as in sync, and an era begins without it. The record has its last receipt
  * instead, so that an election still notices a rollback.
  */
 #include "recovery/core.h"
@@ -44,19 +44,20 @@ bool dstb_core_trail(struct dstb_core *core, u32 i)
 
 /**
  * dstb_core_receipt() - describe what a trailing member has got so far
- * @core:	the core, between two rounds of writes of records or of the bitmap
+ * @core:	the core
  * @i:		the member, with its link up
+ * @stamp:	the last one that has entered its backlog, if it is ready
  *
  * Return: the receipt, for the end of its backlog.
  */
-struct dstb_receipt dstb_core_receipt(const struct dstb_core *core, u32 i)
+struct dstb_receipt dstb_core_receipt(const struct dstb_core *core, u32 i, DSTB_COUNTER stamp)
 {
 	const struct dstb_member *m = &core->members[i];
 	bool sent = m->marks & DSTB_MARK_SENT, ready = m->link == DSTB_LINK_READY;
 
 	return (struct dstb_receipt) {
 		.gen = sent ? core->record.gen : m->gen,
-		.stamp = ready ? core->stamp : m->stamp,
+		.stamp = ready ? stamp : m->stamp,
 		.whole = sent && ready &&
 			 !(core->record.entries[i].flags & DST_DISK_NODE_INCONSISTENT),
 	};
@@ -78,20 +79,22 @@ void dstb_core_confirm(struct dstb_core *core, u32 i, const struct dstb_receipt 
 }
 
 /**
- * dstb_core_settled_stamp() - find out which writes a trailing member has for good
+ * dstb_core_settled_era() - find out which writes a trailing member has for good
  * @core:	the core
  * @i:		the member
  *
- * The bit of a region may be cleared only if its last write to the member came at a lower stamp.
+ * The bit of a region may be cleared only if its last write to the member came in an earlier era.
  * Then that write is durable, and each later writer would notice a rollback to before it.
  *
- * Return: the stamp; 0 while the latest record is not committed.
+ * Return: the era; 0 while the latest record is not committed.
  */
-DSTB_COUNTER dstb_core_settled_stamp(const struct dstb_core *core, u32 i)
+DSTB_COUNTER dstb_core_settled_era(const struct dstb_core *core, u32 i)
 {
 	DSTB_COUNTER stamp = core->record.entries[i].stamp;
 
-	return core->phase == DSTB_COMMITTED && stamp <= core->members[i].stamp ? stamp : 0;
+	if (core->phase != DSTB_COMMITTED || stamp > core->members[i].stamp)
+		return 0;
+	return dstb_era_of(stamp);
 }
 
 /**

@@ -2,13 +2,10 @@
 /*
  * Reads and writes the write-intent bitmap on the disks. Each sector has its own checksum.
  *
- * All I/O runs on the volume's meta_wq, or in the task that starts or stops the volume, so one
- * buffer is enough. Requests set bits in memory meanwhile. A write of the bitmap may miss such a
- * bit, but the request that set it also queues another write.
+ * This runs on the volume's meta_wq, or in the task that starts or stops the volume. Callers first
+ * mark the sectors to be written. The workers of the nodes write them: rounds.c.
  *
- * Callers first mark the sectors to be written. These are written in rounds, one round at a time. A
- * round writes several runs of sectors to several nodes in parallel.
- *
+ * A bit goes to the holders of its region. If one of them can't store it, it goes to all nodes.
  * A sector is bad if no copy in sync could store it. Writes to its regions fail.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
@@ -18,49 +15,17 @@
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
-#include "node/meta_io.h"
-#include "regions/regions.h"
-
-#define BLOCK_BYTES	4096U	/* the smallest write, except around bad sectors */
-#define BLOCK_SECTORS	(BLOCK_BYTES >> SECTOR_SHIFT)
-#define BLOCK_BITS	(BLOCK_SECTORS * DST_DISK_BITS)
-#define BATCH		16U	/* blocks in one I/O */
-#define SECTOR_LONGS	(DST_DISK_BITS / BITS_PER_LONG)
-#define MAX_BLOCKS	(DST_DISK_HUGE_BITMAP_SECTORS / BLOCK_SECTORS)
-#define MAX_SECTORS	(MAX_BLOCKS * BLOCK_SECTORS)
-
-/* Consecutive sectors of the bitmap that one request writes. */
-struct run {
-	u16 first;
-	u16 nr;
-	u16 at;	/* first sector in the buffer */
-};
+#include "regions/rounds.h"
 
 struct dstb_bitmap {
-	struct dst_disk_bits *buf;		/* sectors in the format of the disk */
-	u32 buf_sectors;			/* size of @buf; at least BATCH blocks */
-	u32 used;				/* sectors of @buf that this round has filled */
-	struct run runs[DSTB_MAX_NODES];	/* of this round */
-	u32 nr_runs;
-	unsigned long *bits;			/* BATCH decoded blocks */
-	u64 stamp;				/* of this round */
-	dstb_bits_sent_fn *sent;		/* with @regions: see dstb_bitmap_commit() */
-	struct list_head *regions;
-	unsigned long stamped;			/* jiffies of the last round for all nodes */
+	u32 batch;				/* blocks that are merged at a time */
+	struct dst_disk_bits *buf;		/* so many blocks in the format of the disk */
+	unsigned long *bits;			/* so many decoded blocks */
+	bool merging;				/* new bits may not be on their holders yet */
 	DECLARE_BITMAP(marked, MAX_SECTORS);	/* sectors to be written */
+	DECLARE_BITMAP(holders, DSTB_MAX_NODES); /* of the regions for which they were marked */
 	DECLARE_BITMAP(bad, MAX_SECTORS);	/* bad sectors; read in any context */
 };
-
-static u32 nr_blocks(const struct dstb_write_intent *wi)
-{
-	return DIV_ROUND_UP(wi->nr_regions, BLOCK_BITS);
-}
-
-/* Returns the sectors in a logical block: the size of an I/O around a bad sector. */
-static u32 unit_of(const struct dstb_node_set *set)
-{
-	return clamp(set->map.geo.block_size >> SECTOR_SHIFT, 1U, BLOCK_SECTORS);
-}
 
 /* Returns the number of regions in @nr blocks from block @first on. */
 static u32 regions_in(const struct dstb_write_intent *wi, u32 first, u32 nr)
@@ -132,126 +97,40 @@ static int read_blocks(struct dstb_write_intent *wi, const struct reader *reader
 	return 0;
 }
 
-static void begin_round(struct dstb_bitmap *map, u64 stamp)
+/* Returns a wish for the block with the bit of region @nr, but not for other bad sectors in it. */
+struct dstb_round_wish dstb_bitmap_wish(const struct dstb_write_intent *wi, u32 nr)
 {
-	map->stamp = stamp;
-	map->nr_runs = 0;
-	map->used = 0;
+	u32 sector = nr / DST_DISK_BITS, block = round_down(sector, BLOCK_SECTORS);
+	u32 end = block + BLOCK_SECTORS, len = BLOCK_SECTORS;
+
+	if (find_next_bit(wi->map->bad, end, block) < end)
+		len = unit_of(wi->set);
+	return (struct dstb_round_wish) { .first = round_down(sector, len), .nr = len };
 }
 
-/* Encodes @nr sectors from @bits, and adds them to the round. */
-static void add_run(struct dstb_bitmap *map, const unsigned long *bits, u32 first, u32 nr)
-{
-	u64 words[DST_DISK_BITS_WORDS];
-	u32 i;
-
-	map->runs[map->nr_runs++] = (struct run) { .first = first, .nr = nr, .at = map->used };
-	for (i = 0; i < nr; i++) {
-		bitmap_to_arr64(words, bits + i * SECTOR_LONGS, DST_DISK_BITS);
-		dstb_disk_bits_encode(&map->buf[map->used++], first + i, map->stamp, words);
-	}
-	/* Each run begins at a block of the buffer, which suits the alignment of every disk. */
-	map->used = round_up(map->used, BLOCK_SECTORS);
-}
-
-/* Handles the results of one node's @nr writes. The caller handles a joining node's errors. */
-static void end_round(struct dstb_node *node, const struct dstb_meta_io *mios, u32 nr)
-{
-	blk_status_t reported = BLK_STS_OK;
-	u32 i;
-
-	spin_lock_irq(&node->set->lock);
-	if (!mios[0].status)
-		dstb_core_stamped(node->set->core, node->index);
-	spin_unlock_irq(&node->set->lock);
-	for (i = 0; i < nr; i++) {
-		if (!mios[i].status || mios[i].status == reported || mios[i].joining)
-			continue;
-		reported = mios[i].status;
-		dstb_node_error(node, reported, "writing the bitmap");
-	}
-}
-
-/* If writes are to follow this round, its last run is a barrier. A backlog has its own order. */
-static enum dstb_turn order_of(const struct dstb_bitmap *map, const struct dstb_node *node, u32 run)
-{
-	if (!map->sent || !node->ops->keeps_order || dstb_node_trails(node))
-		return DSTB_TURN_ANY;
-	return run == map->nr_runs - 1 ? DSTB_TURN_BARRIER : DSTB_TURN_ORDERED;
-}
-
-static void tell_sent(void *arg)
-{
-	struct dstb_write_intent *wi = arg;
-
-	wi->map->sent(wi, wi->map->regions);
-}
-
-/*
- * Writes the round to the nodes in @joining, or to all that are not outdated if that is NULL.
- * Returns the number of requests. They are in set->mios, sorted by node and then by run.
- */
-static u32 write_round(struct dstb_write_intent *wi, const unsigned long *joining)
-{
-	struct dstb_node_set *set = wi->set;
-	struct dstb_bitmap *map = wi->map;
-	u32 base = dstb_geometry_bitmap_sector(&set->map.geo), i, k, nr = 0;
-
-	for (i = 0; i < set->nr_data; i++) {
-		struct dstb_node *node = set->nodes[i];
-
-		if (joining ? !test_bit(i, joining) : !dstb_node_is_awaited(node))
-			continue;
-		for (k = 0; k < map->nr_runs; k++)
-			set->mios[nr++] = (struct dstb_meta_io) {
-				.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = joining,
-				.order = order_of(map, node, k),
-				.sector = base + map->runs[k].first,
-				.nr_sectors = map->runs[k].nr, .buf = map->buf + map->runs[k].at,
-			};
-	}
-	if (map->sent)
-		dstb_meta_io_run_ordered(set, set->mios, nr, tell_sent, wi);
-	else
-		dstb_meta_io_run(set, set->mios, nr);
-	map->sent = NULL;
-	for (i = 0; i < nr; i += map->nr_runs)
-		end_round(set->mios[i].node, &set->mios[i], map->nr_runs);
-	return nr;
-}
-
-/*
- * Returns 0 if a node in sync or an heir stored run @k; another syncing node may be gone when the
- * bits are needed. Returns -EIO if the last copy can't store the run, and -EAGAIN if none of them
- * was connected.
- */
-static int run_result(const struct dstb_write_intent *wi, u32 k, u32 nr_mios)
-{
-	int err = -EAGAIN;
-
-	for (; k < nr_mios; k += wi->map->nr_runs) {
-		const struct dstb_node *node = wi->set->mios[k].node;
-		blk_status_t status = wi->set->mios[k].status;
-
-		if (!status && (dstb_node_in_sync(node) || dstb_node_is_heir(node)))
-			return 0;
-		if (status && status != BLK_STS_TRANSPORT && READ_ONCE(node->ready))
-			err = -EIO;
-	}
-	return err;
-}
-
-/* Marks the block with the bit of region @nr for writing, but not other bad sectors in it. */
+/* Marks those sectors for writing. */
 void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr)
 {
-	struct dstb_bitmap *map = wi->map;
-	u32 sector = nr / DST_DISK_BITS, block = round_down(sector, BLOCK_SECTORS);
-	u32 end = block + BLOCK_SECTORS, unit = unit_of(wi->set);
+	struct dstb_round_wish wish = dstb_bitmap_wish(wi, nr);
 
-	if (find_next_bit(map->bad, end, block) == end)
-		bitmap_set(map->marked, block, BLOCK_SECTORS);
-	else
-		bitmap_set(map->marked, round_down(sector, unit), unit);
+	bitmap_set(wi->map->marked, wish.first, wish.nr);
+	dstb_region_holders(wi, nr, wi->map->holders);
+}
+
+/* Marks the bits of an extent, which lie in one sector, also for the holders that it will have. */
+void dstb_bitmap_mark_extent(struct dstb_write_intent *wi, u32 extent, const struct dstb_extent *to)
+{
+	u32 i;
+
+	dstb_bitmap_mark(wi, dstb_extent_region(wi, extent));
+	for (i = 0; i < to->nr; i++)
+		__set_bit(dstb_slot_node(to->slots[i]), wi->map->holders);
+}
+
+static void unmark_all(struct dstb_bitmap *map)
+{
+	bitmap_zero(map->marked, MAX_SECTORS);
+	bitmap_zero(map->holders, DSTB_MAX_NODES);
 }
 
 /*
@@ -266,6 +145,7 @@ void dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 pieces)
 		i = dstb_piece_region(wi, extent, __ffs(pieces));
 		/* Atomic, because writes set other bits of the same word. */
 		set_bit(i, wi->bits);
+		clear_bit(i, wi->idle);
 		dstb_missed_set(wi, i);
 		dstb_bitmap_mark(wi, i);
 	}
@@ -277,105 +157,139 @@ bool dstb_bitmap_is_bad(const struct dstb_write_intent *wi, u32 nr)
 	return unlikely(test_bit(nr / DST_DISK_BITS, wi->map->bad));
 }
 
-static void set_bad(struct dstb_write_intent *wi, u32 first, u32 nr, bool bad)
+/* Returns true if the bit of a region without a slot is known to be on its holders. */
+bool dstb_bitmap_is_durable(const struct dstb_write_intent *wi, u32 nr)
 {
-	struct dstb_bitmap *map = wi->map;
-	u32 i;
-
-	for (i = first; i < first + nr; i++) {
-		if (!bad)
-			clear_bit(i, map->bad);
-		else if (!test_and_set_bit(i, map->bad))
-			pr_warn_ratelimited("volume %s: sector %u of the bitmap can't be written: writes that need it fail\n",
-					    wi->set->client.name, i);
-	}
+	/* Read them in this order: pairs with add_blocks(). */
+	return test_bit_acquire(nr, wi->bits) && !smp_load_acquire(&wi->map->merging) &&
+	       !dstb_bitmap_is_bad(wi, nr);
 }
 
-/* Begins a round with the marked sectors from @next on. Returns where the next round begins. */
-static u32 fill_round(struct dstb_write_intent *wi, const unsigned long *bits, u32 base, u32 next,
-		      u32 longest)
+static void set_bad(struct dstb_write_intent *wi, u32 sector, bool bad)
 {
-	struct dstb_bitmap *map = wi->map;
-	u64 before;
-	u32 nr;
+	if (!bad)
+		clear_bit(sector, wi->map->bad);
+	else if (!test_and_set_bit(sector, wi->map->bad))
+		pr_warn_ratelimited("volume %s: sector %u of the bitmap can't be written: writes that need it fail\n",
+				    wi->set->client.name, sector);
+}
 
-	spin_lock_irq(&wi->set->lock);
-	before = wi->set->core->stamp;
-	begin_round(map, dstb_core_next_stamp(wi->set->core));
-	spin_unlock_irq(&wi->set->lock);
-	if (map->stamp != before)
-		WRITE_ONCE(wi->unstamped, false);
-	map->stamped = jiffies;
-	while (next < MAX_SECTORS && map->nr_runs < DSTB_MAX_NODES / wi->set->nr_data) {
-		nr = find_next_zero_bit(map->marked, min(next + longest, MAX_SECTORS), next) - next;
-		if (map->used + nr > map->buf_sectors)
-			break;
-		add_run(map, bits + (next - base) * SECTOR_LONGS, next, nr);
-		next = find_next_bit(map->marked, MAX_SECTORS, next + nr);
+/* Returns true if a node is ready, and has stored the last write with the bit of region @nr. */
+bool dstb_bitmap_is_on(const struct dstb_node *node, u32 nr)
+{
+	return dstb_rounds_stored(node, nr / DST_DISK_BITS);
+}
+
+/* Another syncing node may be gone when the bits are needed. */
+static bool keeps_bits(const struct dstb_node *node)
+{
+	return dstb_node_in_sync(node) || dstb_node_is_heir(node);
+}
+
+/* Returns true if all of these @nodes that get writes have stored @sector, and that is enough. */
+bool dstb_bitmap_has_reached(const struct dstb_node_set *set, const unsigned long *nodes,
+			     u32 sector)
+{
+	bool enough = false;
+	u32 i;
+
+	for_each_set_bit(i, nodes, set->nr_data) {
+		if (dstb_rounds_stored(set->nodes[i], sector))
+			enough |= keeps_bits(set->nodes[i]);
+		else if (dstb_node_is_awaited(set->nodes[i]))
+			return false;
 	}
-	return next;
+	return enough;
 }
 
 /*
- * Writes the marked sectors, in runs of at most @longest. @bits begins with sector @base. A run
- * with a bad sector stays marked if it can be split. Returns false if no node in sync was there.
+ * Returns 0 if a node in sync or an heir has stored @sector. Returns -EIO if the last copy can't,
+ * and -EAGAIN if none of them was connected.
  */
-static bool write_runs(struct dstb_write_intent *wi, const unsigned long *bits, u32 base,
-		       u32 longest, bool needed)
+static int result_of(const struct dstb_node_set *set, u32 sector)
+{
+	const struct dstb_node *node;
+	int err = -EAGAIN;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++) {
+		node = set->nodes[i];
+		if (dstb_rounds_stored(node, sector) && keeps_bits(node))
+			return 0;
+		if (READ_ONCE(node->ready) && test_bit(sector, node->disk.rounds->refused))
+			err = -EIO;
+	}
+	return err;
+}
+
+/*
+ * Writes the marked sectors to all nodes. One that fails stays marked, unless it was written alone.
+ * Returns false if no node in sync was there.
+ */
+static bool try_all_nodes(struct dstb_write_intent *wi, u8 flags)
 {
 	struct dstb_bitmap *map = wi->map;
-	u32 next = find_first_bit(map->marked, MAX_SECTORS), nr_mios, k;
 	bool ok = true;
+	u32 sector;
+	int err;
 
-	while (next < MAX_SECTORS) {
-		next = fill_round(wi, bits, base, next, longest);
-		if (next < MAX_SECTORS)
-			map->sent = NULL;
-		nr_mios = write_round(wi, NULL);
-		for (k = 0; k < map->nr_runs; k++) {
-			struct run run = map->runs[k];
-			int err = run_result(wi, k, nr_mios);
-
-			if (err == -EIO && run.nr > unit_of(wi->set))
-				continue;
-			bitmap_clear(map->marked, run.first, run.nr);
-			if (err == -EAGAIN)
-				ok = false;
-			else if (needed)
-				set_bad(wi, run.first, run.nr, err);
-		}
+	bitmap_zero(map->holders, DSTB_MAX_NODES);
+	if (bitmap_empty(map->marked, MAX_SECTORS))
+		return true;
+	dstb_rounds_run(wi, &(struct dstb_round_wish) { .sectors = map->marked, .flags = flags });
+	for_each_set_bit(sector, map->marked, MAX_SECTORS) {
+		err = result_of(wi->set, sector);
+		if (err == -EIO && !(flags & DSTB_ROUND_SINGLY) && !test_bit(sector, map->bad))
+			continue;
+		__clear_bit(sector, map->marked);
+		if (err == -EAGAIN)
+			ok = false;
+		else
+			set_bad(wi, sector, err);
 	}
 	return ok;
 }
 
-static bool write_marked(struct dstb_write_intent *wi, const unsigned long *bits, u32 base,
-			 bool needed)
+static bool write_to_all(struct dstb_write_intent *wi)
 {
-	bool ok = write_runs(wi, bits, base, BATCH * BLOCK_SECTORS, needed);
+	bool ok = try_all_nodes(wi, 0);
 
-	return write_runs(wi, bits, base, unit_of(wi->set), needed) && ok;
+	return try_all_nodes(wi, DSTB_ROUND_SINGLY) && ok;
 }
 
 /*
- * Writes blocks before the caller sets their bits in memory, where a bit counts as durable unless
- * its sector is bad. No node needs to be connected: a returning node gets the whole bitmap.
+ * Writes the marked sectors to the holders, and waits. A sector that can't be written becomes bad.
+ * Returns false if no node in sync was connected.
  */
-static void write_blocks(struct dstb_write_intent *wi, unsigned long *bits, u32 first, u32 nr)
+bool dstb_bitmap_write(struct dstb_write_intent *wi)
 {
-	bitmap_set(wi->map->marked, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
-	write_marked(wi, bits, first * BLOCK_SECTORS, true);
-	/* Retry bad sectors even if the node then fails to join. */
-	if (dstb_bitmap_any_bad(wi))
-		dstb_write_intent_kick(wi);
+	struct dstb_bitmap *map = wi->map;
+	struct dstb_round_wish wish = { .nodes = map->holders, .sectors = map->marked };
+	u32 sector;
+
+	if (bitmap_empty(map->marked, MAX_SECTORS))
+		return true;
+	dstb_rounds_run(wi, &wish);
+	/* A bad sector may have bits that other holders lack. */
+	for_each_set_bit(sector, map->marked, MAX_SECTORS)
+		if (dstb_bitmap_has_reached(wi->set, map->holders, sector) &&
+		    !test_bit(sector, map->bad))
+			__clear_bit(sector, map->marked);
+	return write_to_all(wi);
 }
 
-/*
- * Writes the marked sectors. If requests depend on them (@needed), a sector that can't be written
- * becomes bad. Returns false if no node in sync was connected.
- */
-bool dstb_bitmap_write(struct dstb_write_intent *wi, bool needed)
+/* Asks all nodes to write the marked sectors, and does not wait. Returns the ticket. */
+u64 dstb_bitmap_send(struct dstb_write_intent *wi, u8 flags)
 {
-	return write_marked(wi, wi->bits, 0, needed);
+	struct dstb_round_wish wish = { .sectors = wi->map->marked, .flags = flags };
+	u64 ticket;
+
+	spin_lock_irq(&wi->set->lock);
+	ticket = dstb_rounds_ask(wi, &wish);
+	WRITE_ONCE(wi->tickets.stamped, jiffies);
+	spin_unlock_irq(&wi->set->lock);
+	unmark_all(wi->map);
+	return ticket;
 }
 
 /*
@@ -393,23 +307,10 @@ static bool any_awaited(const struct dstb_node_set *set)
 	return false;
 }
 
-/*
- * Writes the marked sectors for waiting requests. Returns false if they must wait for a node.
- *
- * @sent is optional. It is called with @regions as soon as an ordered request could pass these bits
- * on no node. That never happens if they take several rounds, or if a local disk fails them.
- */
-bool dstb_bitmap_commit(struct dstb_write_intent *wi, dstb_bits_sent_fn *sent,
-			struct list_head *regions)
+/* Writes the marked sectors to all nodes, for requests. Returns false if these must wait. */
+bool dstb_bitmap_commit(struct dstb_write_intent *wi)
 {
-	bool written;
-
-	wi->map->sent = sent;
-	wi->map->regions = regions;
-	written = dstb_bitmap_write(wi, true);
-	wi->map->sent = NULL;
-	dstb_fault_wait(&wi->set->faults, &wi->set->faults.intent_ms);
-	return written || READ_ONCE(wi->set->client.dead) || !any_awaited(wi->set);
+	return write_to_all(wi) || READ_ONCE(wi->set->client.dead) || !any_awaited(wi->set);
 }
 
 bool dstb_bitmap_any_bad(const struct dstb_write_intent *wi)
@@ -421,56 +322,33 @@ bool dstb_bitmap_any_bad(const struct dstb_write_intent *wi)
 bool dstb_bitmap_retry(struct dstb_write_intent *wi)
 {
 	bitmap_copy(wi->map->marked, wi->map->bad, MAX_SECTORS);
-	write_runs(wi, wi->bits, 0, unit_of(wi->set), true);
+	try_all_nodes(wi, DSTB_ROUND_SINGLY);
 	return dstb_bitmap_any_bad(wi);
 }
 
-/*
- * Writes a new stamp after data was written, so that a rollback shows even if no bit changes. Does
- * so at most once in @interval jiffies. Returns true if it must be called again.
- */
-bool dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval)
+/* Returns a wish for the whole bitmap of some joining @nodes. */
+static struct dstb_round_wish wish_all(const struct dstb_write_intent *wi,
+				       const unsigned long *nodes)
 {
-	if (!READ_ONCE(wi->unstamped) || dstb_bitmap_is_bad(wi, 0))
-		return false;
-	if (jiffies - wi->map->stamped < interval || READ_ONCE(wi->set->paused))
-		return true;
-	dstb_bitmap_mark(wi, 0);
-	dstb_bitmap_write(wi, false);
-	return READ_ONCE(wi->unstamped);
+	return (struct dstb_round_wish) {
+		.nodes = nodes, .nr = nr_blocks(wi) * BLOCK_SECTORS, .flags = DSTB_ROUND_JOIN,
+	};
 }
 
-/* Writes sectors durably to joining nodes. Returns the number of requests, as write_round(). */
-static u32 write_sectors(struct dstb_write_intent *wi, const unsigned long *nodes, u32 first,
-			 u32 nr)
+/* Writes again what a joining node has refused, in the smallest units. Those that fail are bad. */
+static int find_bad_sectors(struct dstb_write_intent *wi, const struct dstb_rounds *rounds,
+			    const unsigned long *one)
 {
-	begin_round(wi->map, wi->set->core->stamp);
-	add_run(wi->map, wi->bits + first * SECTOR_LONGS, first, nr);
-	return write_round(wi, nodes);
-}
+	u32 sector;
 
-static int write_joining(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr)
-{
-	DECLARE_BITMAP(one, DSTB_MAX_NODES) = {};
-
-	__set_bit(node->index, one);
-	write_sectors(wi, one, first, nr);
-	return blk_status_to_errno(wi->set->mios[0].status);
-}
-
-/* Writes @nr blocks in the smallest units, and records the sectors that fail as bad. */
-static int write_joining_units(struct dstb_write_intent *wi, struct dstb_node *node, u32 first,
-			       u32 nr)
-{
-	u32 i = first * BLOCK_SECTORS, end = i + nr * BLOCK_SECTORS, unit = unit_of(wi->set);
-	int err;
-
-	for (; i < end; i += unit) {
-		err = write_joining(wi, node, i, unit);
-		if (err && !is_disk_error(err))
-			return err;
-		if (err)
-			set_bad(wi, i, unit, true);
+	dstb_rounds_run(wi, &(struct dstb_round_wish) {
+		.nodes = one, .sectors = rounds->refused,
+		.flags = DSTB_ROUND_JOIN | DSTB_ROUND_SINGLY,
+	});
+	for_each_set_bit(sector, rounds->unstored, nr_blocks(wi) * BLOCK_SECTORS) {
+		if (!test_bit(sector, rounds->refused))
+			return -ENOLINK;
+		set_bad(wi, sector, true);
 	}
 	return 0;
 }
@@ -487,22 +365,25 @@ static int write_joining_units(struct dstb_write_intent *wi, struct dstb_node *n
  */
 int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 {
-	u32 first, nr;
-	int err = 0;
+	DECLARE_BITMAP(one, DSTB_MAX_NODES) = {};
+	struct dstb_round_wish wish = wish_all(wi, one);
+	int err = dstb_rounds_prepare(wi, node);
 
-	for (first = 0; first < nr_blocks(wi) && !err; first += nr) {
-		nr = min(nr_blocks(wi) - first, BATCH);
-		err = write_joining(wi, node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
-		if (!is_disk_error(err))
-			continue;
-		/* An heir serves its last copies despite errors. Its resync asks again. */
-		if (dstb_node_has_mark(node, DSTB_MARK_PARTIAL))
-			err = 0;
-		else if (!dstb_node_is_heir(node) &&
-			 !dstb_node_is_spare(node, DSTB_OTHERS_EXPECTED))
-			err = write_joining_units(wi, node, first, nr);
+	if (err)
+		return err;
+	__set_bit(node->index, one);
+	dstb_rounds_run(wi, &wish);
+	err = blk_status_to_errno(node->disk.rounds->failure);
+	if (!is_disk_error(err))
+		return err;
+	/* An heir serves its last copies despite errors. The other nodes keep its bits for it. */
+	if (dstb_node_has_mark(node, DSTB_MARK_PARTIAL)) {
+		dstb_rounds_run(wi, &(struct dstb_round_wish) { .nr = wish.nr });
+		return 0;
 	}
-	return err;
+	if (dstb_node_is_heir(node) || dstb_node_is_spare(node, DSTB_OTHERS_EXPECTED))
+		return err;
+	return find_bad_sectors(wi, node->disk.rounds, one);
 }
 
 /**
@@ -515,46 +396,56 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
  */
 void dstb_bitmap_write_many(struct dstb_write_intent *wi, unsigned long *nodes)
 {
-	const struct dstb_meta_io *mios = wi->set->mios;
-	u32 first, nr, i;
+	struct dstb_round_wish wish = wish_all(wi, nodes);
+	u32 i;
 
-	for (first = 0; first < nr_blocks(wi); first += nr) {
-		nr = min(nr_blocks(wi) - first, BATCH);
-		for (i = write_sectors(wi, nodes, first * BLOCK_SECTORS, nr * BLOCK_SECTORS); i--;)
-			if (mios[i].status)
-				__clear_bit(mios[i].node->index, nodes);
-	}
+	for_each_set_bit(i, nodes, wi->set->nr_data)
+		if (dstb_rounds_prepare(wi, wi->set->nodes[i]))
+			__clear_bit(i, nodes);
+	dstb_rounds_run(wi, &wish);
+	for_each_set_bit(i, nodes, wi->set->nr_data)
+		if (wi->set->nodes[i]->disk.rounds->failure)
+			__clear_bit(i, nodes);
 }
 
-/* Adds the blocks in @theirs to the volume's bitmap. With @write_first, to the disks first. */
+/*
+ * Adds the blocks in @theirs to the volume's bitmap. With @store, also to that of the nodes. None
+ * needs to be connected: a returning node gets the whole bitmap.
+ */
 static void add_blocks(struct dstb_write_intent *wi, unsigned long *theirs, u32 first, u32 nr,
-		       bool write_first)
+		       bool store)
 {
 	unsigned long *ours = wi->bits + first * BLOCK_SECTORS * SECTOR_LONGS;
 	u32 bits = regions_in(wi, first, nr), bit;
 
 	if (bitmap_subset(theirs, ours, bits))
 		return;
-	if (write_first) {
-		bitmap_or(theirs, theirs, ours, bits);
-		write_blocks(wi, theirs, first, nr);
-	}
+	/* Store before the bits: pairs with dstb_bitmap_is_durable(). */
+	smp_store_mb(wi->map->merging, store);
 	/* Atomic, because writes set other bits of the same word. */
 	for_each_set_bit(bit, theirs, bits)
 		set_bit(bit, ours);
+	if (!store)
+		return;
+	bitmap_set(wi->map->marked, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
+	write_to_all(wi);
+	smp_store_release(&wi->map->merging, false); /* after the bad sectors: likewise */
+	/* Retry bad sectors even if the node then fails to join. */
+	if (dstb_bitmap_any_bad(wi))
+		dstb_write_intent_kick(wi);
 }
 
-static int merge(struct dstb_write_intent *wi, const struct reader *reader, bool write_first)
+static int merge(struct dstb_write_intent *wi, const struct reader *reader, bool store)
 {
 	u32 first, nr;
 	int err;
 
 	for (first = 0; first < nr_blocks(wi); first += nr) {
-		nr = min(nr_blocks(wi) - first, BATCH);
+		nr = min(nr_blocks(wi) - first, wi->map->batch);
 		err = read_blocks(wi, reader, first, nr);
 		if (err)
 			return err;
-		add_blocks(wi, reader->bits, first, nr, write_first);
+		add_blocks(wi, reader->bits, first, nr, store);
 	}
 	return 0;
 }
@@ -564,7 +455,7 @@ static int merge(struct dstb_write_intent *wi, const struct reader *reader, bool
  * @wi:		the bitmap of the volume
  * @node:	the node, not ready yet
  *
- * New bits go to the other nodes first, because a write treats a bit in memory as durable.
+ * New bits go to the other nodes at once, because a write treats a bit in memory as durable.
  *
  * Context: the volume's meta_wq.
  * Return: 0 or a negative errno.
@@ -593,7 +484,7 @@ int dstb_bitmap_load(struct dstb_write_intent *wi, struct dstb_node *node)
 }
 
 /**
- * dstb_bitmap_fill() - set the bits of all data of a node, first on the disks and then in memory
+ * dstb_bitmap_fill() - set the bits of all data of a node, in memory and on the disks
  * @wi:		the bitmap of the volume
  * @node:	the node
  *
@@ -605,7 +496,7 @@ void dstb_bitmap_fill(struct dstb_write_intent *wi, const struct dstb_node *node
 	u32 first, nr, bit;
 
 	for (first = 0; first < nr_blocks(wi); first += nr) {
-		nr = min(nr_blocks(wi) - first, BATCH);
+		nr = min(nr_blocks(wi) - first, wi->map->batch);
 		bitmap_zero(map->bits, nr * BLOCK_BITS);
 		for (bit = 0; bit < regions_in(wi, first, nr); bit++)
 			if (dstb_region_is_on(wi, first * BLOCK_BITS + bit, node))
@@ -626,7 +517,7 @@ unsigned long *dstb_bitmap_alloc(u32 nr_regions)
 	return vzalloc(DIV_ROUND_UP(nr_regions, BLOCK_BITS) * (BLOCK_BITS / BITS_PER_BYTE));
 }
 
-/* Allocates the buffers for wi->nr_regions. Call dstb_bitmap_exit() after a failure, too. */
+/* Allocates the buffers. Call dstb_bitmap_exit() after a failure, too. */
 int dstb_bitmap_init(struct dstb_write_intent *wi)
 {
 	struct dstb_bitmap *map;
@@ -638,9 +529,9 @@ int dstb_bitmap_init(struct dstb_write_intent *wi)
 	wi->map = map;
 	if (!map)
 		return -ENOMEM;
-	map->buf_sectors = max(nr_blocks(wi), BATCH) * BLOCK_SECTORS;
-	map->buf = vmalloc(map->buf_sectors << SECTOR_SHIFT);
-	map->bits = kvcalloc(BATCH, BLOCK_BITS / BITS_PER_BYTE, GFP_KERNEL);
+	map->batch = batch_blocks(wi);
+	map->buf = vmalloc(map->batch * BLOCK_BYTES);
+	map->bits = kvcalloc(map->batch, BLOCK_BITS / BITS_PER_BYTE, GFP_KERNEL);
 	return map->buf && map->bits ? 0 : -ENOMEM;
 }
 

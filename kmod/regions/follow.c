@@ -10,20 +10,18 @@
  * That order holds only for one session. So such a leg is never sent again by itself. When its
  * write has ended all legs, it waits for the outcome of the bit, and goes on like any other write.
  */
-#include <linux/delay.h>
-
 #include "node/account.h"
-#include "regions/regions.h"
+#include "regions/rounds.h"
 
-/* Returns the time that a write to the most distant node takes; 0 if writes are not to follow. */
-static u64 find_gain(const struct dstb_write_intent *wi)
+/* Returns the time that a write to the most distant holder takes; 0 if none is to follow. */
+u64 dstb_follow_gain(const struct dstb_write_intent *wi, const unsigned long *holders)
 {
 	const struct dstb_node_ops *ops;
 	const struct dstb_node *node;
 	u64 gain = 0;
 	u32 i;
 
-	for (i = 0; i < wi->set->nr_data; i++) {
+	for_each_set_bit(i, holders, wi->set->nr_data) {
 		node = wi->set->nodes[i];
 		if (!dstb_node_is_awaited(node))
 			continue;
@@ -33,7 +31,7 @@ static u64 find_gain(const struct dstb_write_intent *wi)
 			return 0;
 		if (dstb_node_trails(node) || !dstb_node_distance(node))
 			continue;
-		/* The bits would wait behind a stream, and the meta_wq with them. */
+		/* The bits would wait behind a stream. */
 		ops = READ_ONCE(node->ops);
 		if (ops->is_backed_up && ops->is_backed_up(node))
 			return 0;
@@ -43,51 +41,33 @@ static u64 find_gain(const struct dstb_write_intent *wi)
 }
 
 /*
- * Returns true if writes are to follow the next round of bits. A write to another region that just
- * misses that round would wait for a whole one, so this gives a burst a moment. On the meta_wq.
+ * Returns a holder on which an ordered write could still pass the bit of @region, or NULL. Needs
+ * set->lock.
  */
-bool dstb_follow_prepare(struct dstb_write_intent *wi)
+struct dstb_node *dstb_follow_obstacle(const struct dstb_node_set *set,
+				       const unsigned long *holders,
+				       const struct dstb_region *region)
 {
-	u64 gain = list_empty_careful(&wi->pending) ? 0 : find_gain(wi);
-	unsigned long us = min_t(u64, div_u64(gain, 64 * NSEC_PER_USEC), USEC_PER_MSEC);
+	u32 i;
 
-	if (us)
-		usleep_range(us, us + 1);
-	return gain;
+	for_each_set_bit(i, holders, set->nr_data)
+		if (dstb_rounds_owe(set->nodes[i], region->ticket) &&
+		    set->nodes[i]->disk.rounds->sent < region->ticket)
+			return set->nodes[i];
+	return NULL;
 }
 
-/* Resumes the writes to the @pending regions, whose bits have been sent. On the meta_wq. */
-static void let_follow(struct dstb_write_intent *wi, struct list_head *pending)
+/* Resumes the writes to a region whose bit has been sent. */
+void dstb_follow_begin(struct dstb_write_intent *wi, struct dstb_region *region)
 {
-	struct dstb_write_intent_bucket *bucket;
-	struct dstb_region *region;
+	struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, region->nr);
 	LIST_HEAD(waiters);
 
-	list_for_each_entry(region, pending, queue) {
-		bucket = dstb_region_bucket(wi, region->nr);
-		spin_lock_irq(&bucket->lock);
-		region->state = REGION_SENT;
-		list_splice_tail_init(&region->waiters, &waiters);
-		spin_unlock_irq(&bucket->lock);
-	}
+	spin_lock_irq(&bucket->lock);
+	region->state = REGION_SENT;
+	list_splice_init(&region->waiters, &waiters);
+	spin_unlock_irq(&bucket->lock);
 	dstb_write_intent_resume_all(wi, &waiters);
-}
-
-/* As dstb_bitmap_commit(), for the @pending regions. Their writes follow the bits meanwhile. */
-bool dstb_follow_commit(struct dstb_write_intent *wi, struct list_head *pending)
-{
-	bool written = dstb_bitmap_commit(wi, let_follow, pending);
-	struct dstb_write_intent_bucket *bucket;
-	struct dstb_region *region;
-
-	/* From now on a node can return with a new session. */
-	list_for_each_entry(region, pending, queue) {
-		bucket = dstb_region_bucket(wi, region->nr);
-		spin_lock_irq(&bucket->lock);
-		region->state = REGION_PENDING;
-		spin_unlock_irq(&bucket->lock);
-	}
-	return written;
 }
 
 /**

@@ -36,6 +36,19 @@ u32 dstb_next_to_compare(const struct dstb_map *map, u64 *address, u64 end, u32 
 	return entry.nr > 1 ? dstb_map_next_written(map, address, end, most) : 0;
 }
 
+/* Sets the bits of the holders of region @nr in @nodes. It has none after the volume has shrunk. */
+void dstb_region_holders(const struct dstb_write_intent *wi, u32 nr, unsigned long *nodes)
+{
+	struct dstb_extent entry;
+	u32 i;
+
+	if (dstb_region_extent(wi, nr) >= wi->set->map.geo.nr_extents)
+		return;
+	dstb_map_get(&wi->set->map, dstb_region_extent(wi, nr), &entry);
+	for (i = 0; i < entry.nr; i++)
+		__set_bit(dstb_slot_node(entry.slots[i]), nodes);
+}
+
 /* Returns true if a resync of @node would have to copy region @nr. */
 bool dstb_region_is_on(const struct dstb_write_intent *wi, u32 nr, const struct dstb_node *node)
 {

@@ -15,7 +15,7 @@
 /**
  * dstb_missed_set() - note that a region is about to change
  * @wi:		the bitmap of the volume
- * @nr:		the region, whose bit in wi->bits is set. It is not being cleaned
+ * @nr:		the region, whose bit in wi->bits is set.
  *
  * Context: any, while the table of nodes can't change.
  */
@@ -105,17 +105,17 @@ bool dstb_node_has_got(const struct dstb_write_intent *wi, struct dstb_node *nod
 /**
  * dstb_missed_forget() - clear a region for the nodes that have it for good
  * @wi:		the bitmap of the volume
- * @nr:		the region; no write to it has run since before the last flush of all nodes
- * @stamp:	the volume's stamp when that flush had ended
+ * @nr:		the region
+ * @nodes:	a bit for each node that was flushed after its last write, and then got a new stamp
  *
  * Context: the volume's meta_wq.
  */
-void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, u64 stamp)
+void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, const unsigned long *nodes)
 {
 	u32 i;
 
 	for (i = 0; i < wi->set->nr_data && !test_bit(nr, wi->unclean); i++)
-		if (could_forget(wi->set->nodes[i], nr) && wi->set->core->members[i].stamp > stamp)
+		if (could_forget(wi->set->nodes[i], nr) && test_bit(i, nodes))
 			clear_bit(nr, wi->set->nodes[i]->sync.missed);
 }
 

@@ -42,14 +42,19 @@ struct dstb_placement {
 enum region_state {
 	REGION_PENDING,		/* the bit is being written; writes wait */
 	REGION_SENT,		/* likewise, but writes may follow it: follow.c */
-	REGION_SET,		/* the bit is on all nodes that get writes */
-	REGION_CLEANING,	/* the bit is being cleared; writes wait */
+	REGION_SET,		/* the bit is on all holders that get writes */
 };
 
-/* A slot, which tracks a recently written region. The bucket's lock protects all but @queue. */
+/*
+ * A slot, which tracks a recently written region. Whoever has it in a queue owns @ticket, @joins
+ * and @leads. The bucket's lock protects the rest.
+ */
 struct dstb_region {
 	struct hlist_node hash;
-	struct list_head queue;		/* in wi->free, wi->pending or a batch of the meta_wq */
+	struct list_head queue;		/* in wi->free, wi->pending or the rounds of a holder */
+	u64 ticket;			/* of the rounds that write its bit */
+	u32 joins;			/* set->joins when it got that */
+	bool leads;			/* its writes are to follow the bit */
 	u32 nr;
 	u8 state;			/* enum region_state */
 	u32 count;			/* running writes */
@@ -91,15 +96,52 @@ struct dstb_write_intent_ops {
 	void (*unclean)(struct dstb_node_set *set);
 };
 
+struct dstb_write_intent;
+
+/**
+ * struct dstb_tickets - what the rounds of all nodes share: rounds.c. Under set->lock
+ * @last:	the ticket of the last wish
+ * @stamped:	jiffies at which all nodes were last asked for a stamp. Read anywhere
+ * @widened:	jiffies at which a wish for only some nodes has last begun an era
+ * @wait:	is woken when a round ends
+ * @advance:	gets each region that has waited for a node, when that has made progress
+ */
+struct dstb_tickets {
+	u64 last;
+	unsigned long stamped;
+	unsigned long widened;
+	wait_queue_head_t wait;
+	void (*advance)(struct dstb_write_intent *wi, struct dstb_region *region);
+};
+
+/**
+ * struct dstb_clean_pass - the state of clean.c. Only the meta_wq uses it
+ * @awaited:	ticket of the rounds for which the pass waits; 0 if none is under way
+ * @flush:	ticket of its flush
+ * @era:	in which it has begun
+ * @region:	one of its regions. Its stamps go to that block of the bitmap
+ * @retried:	it has asked for stamps a second time
+ * @more:	the next pass is due at once
+ */
+struct dstb_clean_pass {
+	u64 awaited;
+	u64 flush;
+	u64 era;
+	u32 region;
+	bool retried;
+	bool more;
+};
+
 /**
  * struct dstb_write_intent - the write-intent bitmap of a volume
  * @set:	the nodes that store it
  * @ops:	callbacks to the owner
- * @bits:	the bits that are on the disks or are being written
+ * @bits:	the bits that are on the holders of their regions, or are being written
  * @nr_regions:	number of regions
  * @shift:	log2 of a region's sectors
  * @unclean:	regions whose copies may differ although no node lacks them
  * @seen:	unclean regions that were read; the resync takes them first
+ * @idle:	regions that have had no write and no lock since @pass began
  * @buckets:	hash table of the slots in use
  * @hash_bits:	log2 of the number of buckets
  * @hand:	the bucket that is cleaned next
@@ -108,16 +150,18 @@ struct dstb_write_intent_ops {
  * @lock:	protects @free, @pending and @starved; irq-safe; never taken under a bucket's lock
  * @free:	unused slots
  * @nr_free:	length of @free
- * @pending:	regions whose bit must be written
+ * @pending:	regions whose bit must go to all nodes
  * @bad_stamp:	jiffies of the last retry of bad sectors; meta_wq only
  * @bad_pause:	jiffies until the next retry; 0 while no sector is bad
  * @starved:	requests that wait for a slot
- * @intent_work: sets bits, on the volume's meta_wq
+ * @intent_work: writes the bits of @pending, on the volume's meta_wq
  * @clean_work:	clears bits, on the volume's meta_wq
+ * @pass:	the state of @clean_work
+ * @tickets:	numbers the wishes for writes of the bitmap
  * @doubt:	a flush has failed, so a call of dstb_write_intent_all_unclean() is due
  * @doubt_stamp: jiffies when @doubt was last handled; meta_wq only
  * @doubts:	counts the calls of dstb_write_intent_all_unclean(); written under set->lock
- * @unstamped:	a write has ended since the stamp last grew
+ * @unstamped:	a write has ended since the last era began
  * @sweep:	regions without a slot may have bits that can be cleared
  * @wait:	the resync waits here for gates, and for the writes in the region that it locks
  * @gates:	the gates of the extents
@@ -136,6 +180,7 @@ struct dstb_write_intent {
 	u32 shift;
 	unsigned long *unclean;
 	unsigned long *seen;
+	unsigned long *idle;
 	struct dstb_write_intent_bucket *buckets;
 	u32 hash_bits;
 	u32 hand;
@@ -150,6 +195,8 @@ struct dstb_write_intent {
 	struct list_head starved;
 	struct dstb_meta_work intent_work;
 	struct dstb_meta_work clean_work;
+	struct dstb_clean_pass pass;
+	struct dstb_tickets tickets;
 	bool doubt;
 	unsigned long doubt_stamp;
 	u32 doubts;
@@ -228,18 +275,24 @@ static inline u64 dstb_node_id(const struct dstb_node *node)
 	return dstb_disk_id(node->disk.uuid.b);
 }
 
-typedef void dstb_bits_sent_fn(struct dstb_write_intent *wi, struct list_head *regions);
+/* Returns true if so few slots are free that regions are cleaned before they are idle. */
+static inline bool dstb_slots_are_low(const struct dstb_write_intent *wi)
+{
+	return READ_ONCE(wi->nr_free) < wi->nr_slots / 16;
+}
 
 /* bitmap.c */
 void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr);
+void dstb_bitmap_mark_extent(struct dstb_write_intent *wi, u32 extent,
+			     const struct dstb_extent *to);
 void dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 pieces);
 bool dstb_bitmap_is_bad(const struct dstb_write_intent *wi, u32 nr);
-bool dstb_bitmap_write(struct dstb_write_intent *wi, bool needed);
-bool dstb_bitmap_commit(struct dstb_write_intent *wi, dstb_bits_sent_fn *sent,
-			struct list_head *regions);
+bool dstb_bitmap_is_durable(const struct dstb_write_intent *wi, u32 nr);
+bool dstb_bitmap_is_on(const struct dstb_node *node, u32 nr);
+bool dstb_bitmap_write(struct dstb_write_intent *wi);
+bool dstb_bitmap_commit(struct dstb_write_intent *wi);
 bool dstb_bitmap_any_bad(const struct dstb_write_intent *wi);
 bool dstb_bitmap_retry(struct dstb_write_intent *wi);
-bool dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval);
 int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node);
 void dstb_bitmap_write_many(struct dstb_write_intent *wi, unsigned long *nodes);
 int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node);
@@ -249,6 +302,11 @@ unsigned long *dstb_bitmap_alloc(u32 nr_regions);
 int dstb_bitmap_init(struct dstb_write_intent *wi);
 void dstb_bitmap_exit(struct dstb_write_intent *wi);
 void dstb_write_intent_kick(struct dstb_write_intent *wi);
+
+/* clean.c */
+void dstb_write_intent_sweep(struct dstb_write_intent *wi);
+void dstb_write_intent_clean_now(struct dstb_write_intent *wi);
+void dstb_clean_init(struct dstb_write_intent *wi);
 
 /* dispute.c */
 u32 dstb_dispute_extent(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
@@ -273,9 +331,19 @@ bool dstb_doubt_keep(struct dstb_write_intent *wi, u32 extent, const struct dstb
 enum dstb_stake dstb_node_stake(struct dstb_write_intent *wi, const struct dstb_node *node,
 				bool unverified);
 
+/* flush.c */
+void dstb_write_intent_all_unclean(struct dstb_write_intent *wi);
+bool dstb_write_intent_check_flush(struct dstb_write_intent *wi);
+void dstb_write_intent_flush_failed(struct dstb_write_intent *wi);
+bool dstb_write_intent_flush_node(struct dstb_write_intent *wi, struct dstb_node *node);
+bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes);
+
 /* follow.c */
-bool dstb_follow_prepare(struct dstb_write_intent *wi);
-bool dstb_follow_commit(struct dstb_write_intent *wi, struct list_head *pending);
+u64 dstb_follow_gain(const struct dstb_write_intent *wi, const unsigned long *holders);
+struct dstb_node *dstb_follow_obstacle(const struct dstb_node_set *set,
+				       const unsigned long *holders,
+				       const struct dstb_region *region);
+void dstb_follow_begin(struct dstb_write_intent *wi, struct dstb_region *region);
 enum dstb_write_intent_verdict dstb_follow_confirm(struct dstb_write_intent *wi,
 						   struct dstb_intent *intent);
 
@@ -283,6 +351,7 @@ enum dstb_write_intent_verdict dstb_follow_confirm(struct dstb_write_intent *wi,
 void dstb_locate(const struct dstb_map *map, u64 address, u32 nr_sectors,
 		 struct dstb_placement *out);
 u32 dstb_next_to_compare(const struct dstb_map *map, u64 *address, u64 end, u32 most);
+void dstb_region_holders(const struct dstb_write_intent *wi, u32 nr, unsigned long *nodes);
 bool dstb_region_is_on(const struct dstb_write_intent *wi, u32 nr, const struct dstb_node *node);
 
 /* missed.c */
@@ -290,24 +359,25 @@ void dstb_missed_set(struct dstb_write_intent *wi, u32 nr);
 int dstb_missed_track(struct dstb_write_intent *wi, struct dstb_node *node, bool all);
 bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr);
 bool dstb_node_has_got(const struct dstb_write_intent *wi, struct dstb_node *node, u32 nr);
-void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, u64 stamp);
+void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, const unsigned long *nodes);
 u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node);
 
+/* rounds.c */
+void dstb_rounds_drain(struct dstb_node *node);
+void dstb_rounds_drain_all(struct dstb_write_intent *wi);
+
 /* write_intent.c */
+struct dstb_region *dstb_slot_find(const struct dstb_write_intent_bucket *bucket, u32 nr);
 enum dstb_write_intent_verdict dstb_write_intent_begin(struct dstb_write_intent *wi,
 						       struct dstb_intent *intent,
 						       u64 sector, bool nowait);
 void dstb_write_intent_end(struct dstb_write_intent *wi, struct dstb_intent *intent);
 void dstb_write_intent_unclean(struct dstb_write_intent *wi, struct dstb_intent *intent);
-void dstb_write_intent_all_unclean(struct dstb_write_intent *wi);
-bool dstb_write_intent_check_flush(struct dstb_write_intent *wi);
-void dstb_write_intent_flush_failed(struct dstb_write_intent *wi);
 bool dstb_write_intent_lock(struct dstb_write_intent *wi, struct dstb_region_lock *lock, u32 nr,
 			    const bool *stop);
 void dstb_write_intent_unlock(struct dstb_write_intent *wi, struct dstb_region_lock *lock);
-bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes);
-void dstb_write_intent_sweep(struct dstb_write_intent *wi);
-int dstb_write_intent_clean_now(struct dstb_write_intent *wi);
+bool dstb_slots_expire(struct dstb_write_intent *wi, unsigned long idle,
+		       void (*expired)(struct dstb_write_intent *wi, u32 nr));
 int dstb_write_intent_init(struct dstb_write_intent *wi);
 void dstb_write_intent_stop(struct dstb_write_intent *wi);
 void dstb_write_intent_exit(struct dstb_write_intent *wi);

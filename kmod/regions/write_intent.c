@@ -1,28 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Sets and clears the bits of the write-intent bitmap. docs/dev/recovery.md explains their meaning.
+ * Sets the bits of the write-intent bitmap. docs/dev/recovery.md explains their meaning.
  *
  * A recently written region has a slot (struct dstb_region) in a hash table. If a region has no
- * slot, its bit in memory is also set on the disks. is_durable() knows the exceptions.
+ * slot, its bit in memory is also set on its holders. dstb_bitmap_is_durable() knows exceptions.
  *
- * The volume's ordered meta_wq does all I/O (bitmap.c). So two writes of one block of the bitmap
- * never overlap, and the later one wins.
- *
- * This I/O does not wait for disconnected nodes. A returning node gets the whole bitmap on the same
- * workqueue, before it gets any write (members/join.c).
+ * A write waits for one round of each holder (rounds.c), and for nothing else. If a holder fails
+ * that or is away, or if a node joins meanwhile, the volume's meta_wq writes the bit again, to all
+ * nodes that are ready. A returning node gets the whole bitmap on that workqueue, before it gets
+ * any write (members/join.c).
  */
-#include <linux/delay.h>
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
-#include "node/meta_io.h"
-#include "regions/regions.h"
+#include "regions/rounds.h"
 
 #define BAD_MAX		(60UL * HZ)	/* longest pause between retries of a bad sector */
-#define IDLE		(5 * HZ)	/* time without a write before a region is cleaned */
 #define BUCKET_SLOTS	16		/* slots for each bucket of the hash table */
 
-static struct dstb_region *find_region(const struct dstb_write_intent_bucket *bucket, u32 nr)
+/* Returns the slot of region @nr, or NULL. */
+struct dstb_region *dstb_slot_find(const struct dstb_write_intent_bucket *bucket, u32 nr)
 {
 	struct dstb_region *region;
 
@@ -33,25 +30,19 @@ static struct dstb_region *find_region(const struct dstb_write_intent_bucket *bu
 	return NULL;
 }
 
-static struct dstb_region *get_slot(struct dstb_write_intent *wi, u32 reserve)
+static struct dstb_region *get_slot(struct dstb_write_intent *wi)
 {
 	struct dstb_region *region = NULL;
 	unsigned long flags;
 
 	spin_lock_irqsave(&wi->lock, flags);
-	if (wi->nr_free > reserve) {
+	if (wi->nr_free) {
 		region = list_first_entry(&wi->free, struct dstb_region, queue);
 		list_del(&region->queue);
 		wi->nr_free--;
 	}
 	spin_unlock_irqrestore(&wi->lock, flags);
 	return region;
-}
-
-/* Returns true if so few slots are free that regions are cleaned before they are idle. */
-static bool low_on_slots(const struct dstb_write_intent *wi)
-{
-	return READ_ONCE(wi->nr_free) < wi->nr_slots / 16;
 }
 
 /* Frees a slot, or hands it to the oldest waiting write. The others would find no slot. */
@@ -112,15 +103,54 @@ static void queue_pending(struct dstb_write_intent *wi, struct dstb_region *regi
 	dstb_meta_now(&wi->intent_work);
 }
 
+/* Returns true if a node may have got its bitmap without the bit of @region, or a new session. */
+static bool has_met_join(const struct dstb_write_intent *wi, const struct dstb_region *region)
+{
+	return (u32)atomic_read(&wi->set->joins) != region->joins;
+}
+
+/* Lets @region wait for a holder that has not ended its round. Returns false if there is none. */
+static bool wait_for_holder(struct dstb_node_set *set, const unsigned long *holders,
+			    struct dstb_region *region)
+{
+	struct dstb_node *node = dstb_follow_obstacle(set, holders, region);
+	u32 i;
+
+	for_each_set_bit(i, holders, set->nr_data)
+		if (!node && dstb_rounds_owe(set->nodes[i], region->ticket))
+			node = set->nodes[i];
+	if (node)
+		list_add_tail(&region->queue, &node->disk.rounds->regions);
+	return node;
+}
+
+/* Sends the bit of a region to its holders. advance() goes on. */
+static void ask_holders(struct dstb_write_intent *wi, struct dstb_region *region)
+{
+	struct dstb_round_wish wish = dstb_bitmap_wish(wi, region->nr);
+	DECLARE_BITMAP(holders, DSTB_MAX_NODES) = {};
+	unsigned long flags;
+	bool waits;
+
+	spin_lock_irqsave(&wi->set->lock, flags);
+	dstb_region_holders(wi, region->nr, holders);
+	wish.nodes = holders;
+	wish.flags = DSTB_ROUND_AWAITED;
+	if (bitmap_full(holders, wi->set->nr_data))
+		wish.flags |= DSTB_ROUND_SHARED;
+	wish.gain_ns = dstb_follow_gain(wi, holders);
+	region->leads = wish.gain_ns;
+	region->joins = atomic_read(&wi->set->joins);
+	region->ticket = dstb_rounds_ask(wi, &wish);
+	waits = wait_for_holder(wi->set, holders, region);
+	spin_unlock_irqrestore(&wi->set->lock, flags);
+	if (!waits)
+		queue_pending(wi, region);
+}
+
 static bool is_bad(const struct dstb_write_intent *wi, const struct dstb_region *region)
 {
 	return region->state == REGION_PENDING && dstb_bitmap_is_bad(wi, region->nr);
-}
-
-/* Returns true if the bit of a region without a slot is known to be on the disks. */
-static bool is_durable(const struct dstb_write_intent *wi, u32 nr)
-{
-	return test_bit_acquire(nr, wi->bits) && !dstb_bitmap_is_bad(wi, nr);
 }
 
 static enum dstb_write_intent_verdict enter(const struct dstb_write_intent *wi,
@@ -136,7 +166,8 @@ static enum dstb_write_intent_verdict enter(const struct dstb_write_intent *wi,
 		return DSTB_INTENT_FAILS;
 	if (nowait)
 		return DSTB_INTENT_AGAIN;
-	if (region->state == REGION_SENT && !region->locked && intent->may_follow) {
+	if (region->state == REGION_SENT && !region->locked && intent->may_follow &&
+	    !has_met_join(wi, region)) {
 		region->count++;
 		intent->region = region;
 		return DSTB_INTENT_FOLLOWS;
@@ -171,7 +202,7 @@ enum dstb_write_intent_verdict dstb_write_intent_begin(struct dstb_write_intent 
 	intent->region = NULL;
 again:
 	spin_lock_irqsave(&bucket->lock, flags);
-	region = find_region(bucket, nr);
+	region = dstb_slot_find(bucket, nr);
 	/* The bit may be set in memory all the same: see drop_region(). */
 	bad = !region && dstb_bitmap_is_bad(wi, nr);
 	if (fresh && (region || bad)) {
@@ -186,17 +217,18 @@ again:
 		spin_unlock_irqrestore(&bucket->lock, flags);
 		return verdict;
 	}
-	set = is_durable(wi, nr);
+	set = dstb_bitmap_is_durable(wi, nr);
 	if (fresh && (set || !nowait)) {
 		region_init(fresh, nr, set ? REGION_SET : REGION_PENDING);
 		hlist_add_head(&fresh->hash, &bucket->regions);
 		if (!set)
 			set_bit(nr, wi->bits);
+		clear_bit(nr, wi->idle);
 		dstb_missed_set(wi, nr);
 		verdict = enter(wi, fresh, intent, nowait);
 		spin_unlock_irqrestore(&bucket->lock, flags);
 		if (!set)
-			queue_pending(wi, fresh);
+			ask_holders(wi, fresh);
 		else
 			dstb_meta_later(&wi->clean_work, IDLE);
 		return verdict;
@@ -206,7 +238,7 @@ again:
 		put_slot(wi, fresh);
 	if (nowait && !set)
 		return DSTB_INTENT_AGAIN;
-	fresh = get_slot(wi, 0);
+	fresh = get_slot(wi);
 	if (fresh)
 		goto again;
 	if (nowait)
@@ -257,73 +289,6 @@ void dstb_write_intent_unclean(struct dstb_write_intent *wi, struct dstb_intent 
 		wi->ops->unclean(wi->set);
 }
 
-/**
- * dstb_write_intent_all_unclean() - mark all regions whose bit is set as unclean
- * @wi:		the bitmap of the volume
- *
- * A copy in sync may have lost recent writes that other copies have. Reads use the first copy until
- * all are equal again.
- *
- * Context: any.
- */
-void dstb_write_intent_all_unclean(struct dstb_write_intent *wi)
-{
-	struct dstb_node_set *set = wi->set;
-	unsigned long flags;
-	u32 nr;
-
-	if (!wi->bits)
-		return;
-	/* Make the resync repeat the region that it is comparing now. */
-	spin_lock_irqsave(&set->lock, flags);
-	WRITE_ONCE(wi->doubts, wi->doubts + 1);
-	spin_unlock_irqrestore(&set->lock, flags);
-	rcu_read_lock(); /* resize.c replaces the bitmaps */
-	for_each_set_bit(nr, wi->bits, wi->nr_regions)
-		set_bit(nr, wi->unclean);
-	rcu_read_unlock();
-	if (!READ_ONCE(set->client.dead) && READ_ONCE(set->started))
-		wi->ops->unclean(set);
-}
-
-/**
- * dstb_write_intent_check_flush() - mark regions as unclean if a flush has failed
- * @wi:		the bitmap of the volume
- *
- * This happens at most once a second, because the resync then compares all of them again. No bit is
- * cleared in the meantime.
- *
- * Context: process; the volume's meta_wq.
- * Return: true if it must be called again in a second.
- */
-bool dstb_write_intent_check_flush(struct dstb_write_intent *wi)
-{
-	if (!READ_ONCE(wi->doubt))
-		return false;
-	if (time_before(jiffies, wi->doubt_stamp + HZ))
-		return true;
-	/* Clear the flag, then read the bits: pairs with dstb_write_intent_flush_failed(). */
-	smp_store_mb(wi->doubt, false);
-	wi->doubt_stamp = jiffies;
-	dstb_write_intent_all_unclean(wi);
-	return false;
-}
-
-/**
- * dstb_write_intent_flush_failed() - report a failed flush of a node that stays in use
- * @wi:		the bitmap of the volume
- *
- * The commit work then calls dstb_write_intent_check_flush(). The caller fails the request.
- *
- * Context: any.
- */
-void dstb_write_intent_flush_failed(struct dstb_write_intent *wi)
-{
-	/* Store after the bits of the writes: pairs with dstb_write_intent_check_flush(). */
-	smp_store_release(&wi->doubt, true);
-	dstb_nodes_kick_commit(wi->set);
-}
-
 /* ---- resync ---- */
 
 static bool is_quiet(struct dstb_write_intent *wi, u32 nr)
@@ -334,24 +299,10 @@ static bool is_quiet(struct dstb_write_intent *wi, u32 nr)
 	bool quiet;
 
 	spin_lock_irqsave(&bucket->lock, flags);
-	region = find_region(bucket, nr);
+	region = dstb_slot_find(bucket, nr);
 	quiet = !region->count && (region->state == REGION_SET || is_bad(wi, region));
 	spin_unlock_irqrestore(&bucket->lock, flags);
 	return quiet;
-}
-
-/* A lock would set the bit again, as a write does. A node that is away would seem to miss one. */
-static void let_cleaning_end(struct dstb_write_intent_bucket *bucket, u32 nr)
-{
-	unsigned long end = jiffies + HZ;
-	const struct dstb_region *region;
-
-	while ((region = find_region(bucket, nr)) && region->state == REGION_CLEANING &&
-	       time_before(jiffies, end)) {
-		spin_unlock_irq(&bucket->lock);
-		schedule_timeout_idle(1);
-		spin_lock_irq(&bucket->lock);
-	}
 }
 
 /**
@@ -376,8 +327,10 @@ bool dstb_write_intent_lock(struct dstb_write_intent *wi, struct dstb_region_loc
 				     dstb_gate_enter(&wi->gates, dstb_region_extent(wi, nr)), HZ))
 		return false;
 	spin_lock_irq(&bucket->lock);
-	let_cleaning_end(bucket, nr);
-	region = find_region(bucket, nr);
+	/* The caller may write to the region, so a flush that has begun does not count for it. */
+	if (test_and_clear_bit(nr, wi->idle))
+		WRITE_ONCE(wi->sweep, true);
+	region = dstb_slot_find(bucket, nr);
 	if (!region) {
 		region = &lock->spare;
 		region_init(region, nr, REGION_SET);
@@ -462,14 +415,62 @@ static bool drop_region(struct dstb_write_intent *wi, struct dstb_region *region
 	return !used;
 }
 
-/* Writes the bits of the @pending regions, and resumes their writes. */
-static void set_bits(struct dstb_write_intent *wi, struct list_head *pending, bool follow)
+static void schedule_cleaning(struct dstb_write_intent *wi)
+{
+	if (dstb_slots_are_low(wi))
+		dstb_meta_now(&wi->clean_work);
+	else
+		dstb_meta_later(&wi->clean_work, IDLE);
+}
+
+enum progress { BIT_WAITS, BIT_SENT, BIT_STORED, BIT_MISSING };
+
+/* Finds out how far the bit of a region has got. With BIT_WAITS, a holder has taken the region. */
+static enum progress check_holders(struct dstb_write_intent *wi, struct dstb_region *region)
+{
+	DECLARE_BITMAP(holders, DSTB_MAX_NODES) = {};
+	struct dstb_node_set *set = wi->set;
+	bool well;
+
+	guard(spinlock_irq)(&set->lock);
+	dstb_region_holders(wi, region->nr, holders);
+	well = !has_met_join(wi, region) && !dstb_bitmap_is_bad(wi, region->nr) &&
+	       dstb_bitmap_has_reached(set, holders, region->nr / DST_DISK_BITS);
+	if (!wait_for_holder(set, holders, region))
+		return well ? BIT_STORED : BIT_MISSING;
+	if (!well || !region->leads || dstb_follow_obstacle(set, holders, region))
+		return BIT_WAITS;
+	list_del(&region->queue);
+	region->leads = false;
+	return BIT_SENT;
+}
+
+/* The holder for which a region has waited has sent or ended a round. Runs in its worker. */
+static void advance(struct dstb_write_intent *wi, struct dstb_region *region)
+{
+	struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, region->nr);
+	enum progress progress;
+
+	while ((progress = check_holders(wi, region)) == BIT_SENT)
+		dstb_follow_begin(wi, region);
+	if (progress == BIT_STORED) {
+		activate_region(wi, region);
+		schedule_cleaning(wi);
+	} else if (progress == BIT_MISSING) {
+		scoped_guard(spinlock_irq, &bucket->lock)
+			region->state = REGION_PENDING;
+		queue_pending(wi, region);
+	}
+}
+
+/* Writes the bits of the @pending regions to all nodes, and resumes their writes. */
+static void set_bits(struct dstb_write_intent *wi, struct list_head *pending)
 {
 	struct dstb_region *region, *next;
 
 	list_for_each_entry(region, pending, queue)
 		dstb_bitmap_mark(wi, region->nr);
-	if (!(follow ? dstb_follow_commit(wi, pending) : dstb_bitmap_commit(wi, NULL, NULL))) {
+	if (!dstb_bitmap_commit(wi)) {
 		/* No node in sync is connected. A returning one calls dstb_write_intent_kick(). */
 		spin_lock_irq(&wi->lock);
 		list_splice(pending, &wi->pending);
@@ -488,10 +489,7 @@ static void set_bits(struct dstb_write_intent *wi, struct list_head *pending, bo
 			dstb_meta_later(&wi->intent_work, HZ);
 		}
 	}
-	if (low_on_slots(wi))
-		dstb_meta_now(&wi->clean_work);
-	else
-		dstb_meta_later(&wi->clean_work, IDLE);
+	schedule_cleaning(wi);
 }
 
 /* Retries bad sectors separately and with backoff: a disk may take seconds to fail a write. */
@@ -517,56 +515,23 @@ static void retry_bad(struct dstb_write_intent *wi)
 	dstb_meta_later(&wi->intent_work, time_after(due, jiffies) ? due - jiffies : 1);
 }
 
-/*
- * Under load, the writes of the round before end at about the same time as this round. The writes
- * that follow them would just miss the next round, and wait for a whole one. So it starts a little
- * later, as a group commit does.
- */
-static void gather_writes(struct dstb_write_intent *wi, ktime_t began)
-{
-	unsigned long us = min_t(s64, ktime_us_delta(ktime_get(), began) >> 5, USEC_PER_MSEC);
-
-	if (us >= 10 && !list_empty_careful(&wi->pending))
-		usleep_range(us, us + 1);
-}
-
 static void intent_work_fn(void *arg)
 {
 	struct dstb_write_intent *wi = arg;
-	bool follow = dstb_follow_prepare(wi);
 	LIST_HEAD(pending);
 
 	spin_lock_irq(&wi->lock);
 	list_splice_init(&wi->pending, &pending);
 	spin_unlock_irq(&wi->lock);
-	if (!list_empty(&pending)) {
-		ktime_t began = ktime_get();
-
-		set_bits(wi, &pending, follow);
-		gather_writes(wi, began);
-	}
+	if (!list_empty(&pending))
+		set_bits(wi, &pending);
 	retry_bad(wi);
 }
 
-/* ---- cleaning ---- */
+/* ---- slots, for clean.c ---- */
 
-/* A bit may be cleared if all nodes with slots are ready, and have the same data in the region. */
-static bool may_clean(const struct dstb_write_intent *wi, u32 nr)
-{
-	u32 i;
-
-	if (test_bit(nr, wi->unclean) || !dstb_core_may_clear_bits(wi->set->core))
-		return false;
-	for (i = 0; i < wi->set->nr_data; i++)
-		if (wi->set->map.used[i] && (!READ_ONCE(wi->set->nodes[i]->ready) ||
-					     !dstb_node_has_got(wi, wi->set->nodes[i], nr)))
-			return false;
-	return true;
-}
-
-/* Moves a bucket's regions that were idle for @idle jiffies to @clean. Returns their number. */
-static u32 collect_idle(struct dstb_write_intent *wi, struct dstb_write_intent_bucket *bucket,
-			unsigned long idle, struct list_head *clean)
+static u32 expire_bucket(struct dstb_write_intent *wi, struct dstb_write_intent_bucket *bucket,
+			 unsigned long idle, void (*expired)(struct dstb_write_intent *wi, u32 nr))
 {
 	struct dstb_region *region;
 	struct hlist_node *next;
@@ -578,15 +543,10 @@ static u32 collect_idle(struct dstb_write_intent *wi, struct dstb_write_intent_b
 		if (region->state != REGION_SET || region->count || region->locked ||
 		    time_before(jiffies, region->stamp + idle))
 			continue;
-		if (may_clean(wi, region->nr) || dstb_missed_may_forget(wi, region->nr)) {
-			region->state = REGION_CLEANING;
-			list_add_tail(&region->queue, clean);
-			nr++;
-		} else {
-			/* The bit stays: the next write finds it set. */
-			hlist_del(&region->hash);
-			list_add_tail(&region->queue, &unused);
-		}
+		hlist_del(&region->hash);
+		list_add_tail(&region->queue, &unused);
+		expired(wi, region->nr);
+		nr++;
 	}
 	spin_unlock_irq(&bucket->lock);
 	while ((region = list_first_entry_or_null(&unused, struct dstb_region, queue))) {
@@ -596,189 +556,23 @@ static u32 collect_idle(struct dstb_write_intent *wi, struct dstb_write_intent_b
 	return nr;
 }
 
-/* Adds up to @max regions to @clean that have a bit but no slot, as after a resync. */
-static u32 collect_bits(struct dstb_write_intent *wi, u32 max, struct list_head *clean)
-{
-	struct dstb_write_intent_bucket *bucket;
-	struct dstb_region *region;
-	u32 nr, found = 0;
-
-	/* Clear the flag, then look: pairs with dstb_write_intent_sweep(). */
-	smp_store_mb(wi->sweep, false);
-	for_each_set_bit(nr, wi->bits, wi->nr_regions) {
-		if (found == max)
-			break;
-		if (!may_clean(wi, nr) && !dstb_missed_may_forget(wi, nr))
-			continue;
-		region = get_slot(wi, wi->nr_slots / 4);
-		if (!region)
-			break;
-		bucket = dstb_region_bucket(wi, nr);
-		spin_lock_irq(&bucket->lock);
-		if (!find_region(bucket, nr)) {
-			region_init(region, nr, REGION_CLEANING);
-			hlist_add_head(&region->hash, &bucket->regions);
-			list_add_tail(&region->queue, clean);
-			region = NULL;
-			found++;
-		}
-		spin_unlock_irq(&bucket->lock);
-		if (region)
-			put_slot(wi, region);
-	}
-	if (nr < wi->nr_regions)
-		WRITE_ONCE(wi->sweep, true);
-	return found;
-}
-
 /**
- * dstb_write_intent_flush() - flush all nodes that are not outdated
- * @wi:		the write-intent bitmap
- * @nodes:	NULL, or a bit for each node to flush. The bits of those that fail are cleared
- *
- * Context: the volume's meta_wq, or after dstb_write_intent_stop().
- * Return: true if the data on these nodes is durable.
- */
-bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes)
-{
-	struct dstb_node_set *set = wi->set;
-	struct dstb_meta_io *mios = set->mios;
-	bool ok = true;
-	u32 i;
-
-	for (i = 0; i < set->nr_data; i++) {
-		struct dstb_node *node = set->nodes[i];
-		bool pass = !dstb_node_may_cache(node) || !dstb_node_is_awaited(node) ||
-			    (nodes && !test_bit(i, nodes));
-
-		mios[i] = (struct dstb_meta_io) { .node = pass ? NULL : node, .op = REQ_OP_FLUSH };
-	}
-	dstb_meta_io_run(set, mios, set->nr_data);
-	for (i = 0; i < set->nr_data; i++) {
-		if (!mios[i].node || !mios[i].status)
-			continue;
-		ok = false;
-		if (nodes)
-			__clear_bit(i, nodes);
-		dstb_node_error(mios[i].node, mios[i].status, "a flush");
-		if (mios[i].status != BLK_STS_TRANSPORT && dstb_node_flush_failed(mios[i].node))
-			dstb_write_intent_all_unclean(wi);
-	}
-	/* If another flush has failed, dstb_write_intent_check_flush() still needs the bits. */
-	return ok && !READ_ONCE(wi->doubt);
-}
-
-/* Frees the slots in @clean and resumes their writes, whether the bits were cleared or not. */
-static void release_cleaned(struct dstb_write_intent *wi, struct list_head *clean)
-{
-	struct dstb_region *region;
-
-	while ((region = list_first_entry_or_null(clean, struct dstb_region, queue))) {
-		struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, region->nr);
-		LIST_HEAD(waiters);
-		bool locked;
-
-		list_del(&region->queue);
-		spin_lock_irq(&bucket->lock);
-		locked = region->locked;
-		if (locked) {
-			/* The resync holds the slot now, and later writes need the bit again. */
-			region->state = REGION_PENDING;
-			set_bit(region->nr, wi->bits);
-			dstb_missed_set(wi, region->nr);
-		} else {
-			hlist_del(&region->hash);
-			list_splice_init(&region->waiters, &waiters);
-		}
-		spin_unlock_irq(&bucket->lock);
-		if (locked)
-			queue_pending(wi, region);
-		else
-			put_slot(wi, region);
-		dstb_write_intent_resume_all(wi, &waiters);
-	}
-}
-
-/*
- * Cleans about a quarter of the slots at most, with one flush and one write of the bitmap. Returns
- * the number of regions that need no further pass, or -EIO if the flush failed.
- */
-static int clean_pass(struct dstb_write_intent *wi, unsigned long idle)
-{
-	struct dstb_region *region;
-	LIST_HEAD(clean);
-	u32 i, nr = 0, batch = wi->nr_slots / 4, nr_buckets = BIT(wi->hash_bits);
-	u64 stamp;
-
-	for (i = 0; i < nr_buckets && nr < batch; i++)
-		nr += collect_idle(wi, &wi->buckets[wi->hand++ % nr_buckets], idle, &clean);
-	if (READ_ONCE(wi->sweep) && nr < batch)
-		nr += collect_bits(wi, batch - nr, &clean);
-	if (!nr)
-		return 0;
-	if (!dstb_write_intent_flush(wi, NULL)) {
-		release_cleaned(wi, &clean);
-		return -EIO;
-	}
-	stamp = wi->set->core->stamp;
-	list_for_each_entry(region, &clean, queue) {
-		/* Ask again: a node that was given up meanwhile was not flushed. */
-		if (may_clean(wi, region->nr))
-			clear_bit(region->nr, wi->bits);
-		dstb_bitmap_mark(wi, region->nr);
-	}
-	dstb_bitmap_write(wi, false);
-	list_for_each_entry(region, &clean, queue) {
-		dstb_missed_forget(wi, region->nr, stamp);
-		nr -= test_bit(region->nr, wi->bits) && dstb_missed_may_forget(wi, region->nr);
-	}
-	release_cleaned(wi, &clean);
-	return nr;
-}
-
-static void clean_work_fn(void *arg)
-{
-	struct dstb_write_intent *wi = arg;
-	int cleaned = clean_pass(wi, low_on_slots(wi) ? 0 : IDLE);
-
-	if (cleaned > 0 && cleaned >= wi->nr_slots / 4)
-		dstb_meta_now(&wi->clean_work);
-	else if (READ_ONCE(wi->nr_free) < wi->nr_slots || READ_ONCE(wi->sweep))
-		dstb_meta_later(&wi->clean_work, low_on_slots(wi) ? HZ / 20 : HZ);
-	if (dstb_bitmap_restamp(wi, IDLE + HZ))
-		dstb_meta_later(&wi->clean_work, HZ);
-}
-
-/**
- * dstb_write_intent_sweep() - schedule a search for bits that are no longer needed
+ * dstb_slots_expire() - free the slots of idle regions, about a quarter of all at most
  * @wi:		the bitmap of the volume
+ * @idle:	jiffies for which a region must have had no write. Its bit stays
+ * @expired:	is called for each, with the lock of its bucket
  *
- * Context: any.
+ * Context: the volume's meta_wq.
+ * Return: true if there may be more.
  */
-void dstb_write_intent_sweep(struct dstb_write_intent *wi)
+bool dstb_slots_expire(struct dstb_write_intent *wi, unsigned long idle,
+		       void (*expired)(struct dstb_write_intent *wi, u32 nr))
 {
-	if (!wi->bits)
-		return;
-	smp_store_release(&wi->sweep, true); /* after the reason: pairs with collect_bits() */
-	dstb_meta_later(&wi->clean_work, HZ);
-}
+	u32 nr_buckets = BIT(wi->hash_bits), nr = 0, i;
 
-/**
- * dstb_write_intent_clean_now() - clear all bits that are not needed, when the volume stops
- * @wi:		the write-intent bitmap, after dstb_write_intent_stop()
- *
- * Context: process, may sleep.
- * Return: 0, or -EIO if a flush failed. The volume is not clean then.
- */
-int dstb_write_intent_clean_now(struct dstb_write_intent *wi)
-{
-	int ret;
-
-	WRITE_ONCE(wi->sweep, true);
-	do {
-		ret = clean_pass(wi, 0);
-	} while (ret > 0);
-	return ret;
+	for (i = 0; i < nr_buckets && nr < wi->nr_slots / 4; i++)
+		nr += expire_bucket(wi, &wi->buckets[wi->hand++ % nr_buckets], idle, expired);
+	return i < nr_buckets;
 }
 
 /* ---- setup and teardown ---- */
@@ -794,9 +588,10 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 	wi->bits = dstb_bitmap_alloc(wi->nr_regions);
 	wi->unclean = dstb_bitmap_alloc(wi->nr_regions);
 	wi->seen = dstb_bitmap_alloc(wi->nr_regions);
+	wi->idle = dstb_bitmap_alloc(wi->nr_regions);
 	wi->buckets = kvcalloc(BIT(wi->hash_bits), sizeof(*wi->buckets), GFP_KERNEL);
 	wi->slots = kvcalloc(wi->nr_slots, sizeof(*wi->slots), GFP_KERNEL);
-	if (!wi->bits || !wi->unclean || !wi->seen || !wi->buckets || !wi->slots)
+	if (!wi->bits || !wi->unclean || !wi->seen || !wi->idle || !wi->buckets || !wi->slots)
 		return -ENOMEM;
 	for (i = 0; i < BIT(wi->hash_bits); i++)
 		spin_lock_init(&wi->buckets[i].lock);
@@ -808,7 +603,7 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 
 /**
  * dstb_write_intent_init() - set up an empty bitmap, and open gates, for the map of the volume
- * @wi:		zeroed, except for wi->set and wi->ops
+ * @wi:		zeroed, except for wi->set and wi->ops, and after dstb_clean_init()
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM. Call dstb_write_intent_exit() in both cases.
@@ -824,9 +619,11 @@ int dstb_write_intent_init(struct dstb_write_intent *wi)
 	INIT_LIST_HEAD(&wi->pending);
 	INIT_LIST_HEAD(&wi->starved);
 	init_waitqueue_head(&wi->wait);
+	init_waitqueue_head(&wi->tickets.wait);
+	wi->tickets.advance = advance;
+	wi->tickets.widened = jiffies - IDLE;
 	wi->doubt_stamp = jiffies - HZ;
 	dstb_meta_work_init(&wi->intent_work, wi->set->meta_wq, intent_work_fn, wi);
-	dstb_meta_work_init(&wi->clean_work, wi->set->meta_wq, clean_work_fn, wi);
 	return write_intent_alloc(wi);
 }
 
@@ -857,6 +654,7 @@ void dstb_write_intent_exit(struct dstb_write_intent *wi)
 	kvfree(wi->lost.entries);
 	kvfree(wi->slots);
 	kvfree(wi->buckets);
+	vfree(wi->idle);
 	vfree(wi->seen);
 	vfree(wi->unclean);
 	vfree(wi->bits);

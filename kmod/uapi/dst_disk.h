@@ -45,6 +45,7 @@
 #define DST_DISK_MAX_WIDTH	17	/* one more than the most copies */
 #define DST_DISK_BITS_WORDS	62U
 #define DST_DISK_BITS		(64U * DST_DISK_BITS_WORDS)	/* regions per bitmap sector */
+#define DST_DISK_ERA_BITS	16
 #define DST_DISK_MAX_REGIONS	(1U << 22)
 #define DST_DISK_MIN_REGION	11	/* log2 of sectors: 1 MiB */
 #define DST_DISK_FORKS		16
@@ -181,7 +182,8 @@ struct dst_disk_param {
 /**
  * struct dst_disk_bits - a sector of the bitmap
  * @words:	one bit for each region, least significant first; 0 beyond the last region
- * @stamp:	numbers the writes of the bitmap, so that a rollback of the disk shows
+ * @stamp:	numbers the writes of the bitmap, so that a rollback of the disk shows. Only
+ *		the bits above DST_DISK_ERA_BITS can be compared with those of another disk
  * @index:	number of this sector in the bitmap, from 0
  * @crc:	crc32c of the preceding bytes
  *

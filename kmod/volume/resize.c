@@ -19,7 +19,7 @@
 
 #include "volume/volume.h"
 
-#define NR_BITMAPS	3	/* bits, unclean and seen of struct dstb_write_intent */
+#define NR_BITMAPS	4	/* bits, unclean, seen and idle of struct dstb_write_intent */
 
 struct resize {
 	struct dstb_change c;
@@ -217,7 +217,7 @@ static void swap_bitmaps(struct resize *z)
 {
 	struct dstb_volume *vol = z->c.vol;
 	struct dstb_write_intent *wi = &vol->wi;
-	unsigned long **live[NR_BITMAPS] = { &wi->bits, &wi->unclean, &wi->seen };
+	unsigned long **live[NR_BITMAPS] = { &wi->bits, &wi->unclean, &wi->seen, &wi->idle };
 	unsigned long *old_unclean = wi->unclean;
 	u32 i;
 
@@ -245,6 +245,7 @@ static int add_regions(struct resize *z)
 	int result = 0, err;
 	u32 i;
 
+	dstb_rounds_drain_all(wi);
 	swap_bitmaps(z);
 	dstb_bitmap_set_regions(wi, z->nr_regions);
 	/* Go on after an error: a bit that is set in memory must be on each node in service. */
@@ -279,8 +280,8 @@ static int clean_old_regions(struct resize *z)
 {
 	struct dstb_write_intent *wi = &z->c.vol->wi;
 
-	if (dstb_write_intent_clean_now(wi) ||
-	    find_next_bit(wi->bits, wi->nr_regions, z->nr_regions) < wi->nr_regions)
+	dstb_write_intent_clean_now(wi);
+	if (find_next_bit(wi->bits, wi->nr_regions, z->nr_regions) < wi->nr_regions)
 		return dstb_error(z->c.errmsg, -EAGAIN,
 				  "copies are still being compared. Try again when the volume is in sync");
 	return 0;

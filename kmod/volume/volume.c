@@ -205,6 +205,8 @@ static void volume_destroy(struct dstb_volume *vol, bool has_run, bool release)
 	dstb_member_exit(&vol->members);
 	dstb_meta_io_exit(&vol->set);
 	dstb_io_exit(&vol->path);
+	if (vol->set.store_wq)
+		destroy_workqueue(vol->set.store_wq);
 	if (vol->set.meta_wq)
 		destroy_workqueue(vol->set.meta_wq);
 	dstb_workers_put(vol->set.workers);
@@ -234,7 +236,10 @@ static int volume_prepare(struct dstb_volume *vol)
 	vol->set.core = kvzalloc(sizeof(*vol->set.core), GFP_KERNEL);
 	vol->set.workers = dstb_workers_create();
 	vol->set.meta_wq = alloc_ordered_workqueue("dstb-meta", WQ_MEM_RECLAIM);
-	if (!vol->set.nodes || !vol->set.core || !vol->set.workers || !vol->set.meta_wq)
+	vol->set.store_wq = alloc_workqueue("dstb-store", WQ_MEM_RECLAIM | WQ_UNBOUND,
+					    WQ_MAX_ACTIVE);
+	if (!vol->set.nodes || !vol->set.core || !vol->set.workers || !vol->set.meta_wq ||
+	    !vol->set.store_wq)
 		return -ENOMEM;
 	vol->set.core->map = &vol->set.map;
 	return dstb_meta_io_init(&vol->set) ?: dstb_member_init(&vol->members);

@@ -154,6 +154,9 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 		if (labels[d])
 			end_sessions(w, d);
 	w->released &= ~set;
+	/* A snapshot from the last seconds before a crash: no era has begun since. */
+	if (config.kinds & BIT(RECENT) && w->excuses & ROLLED_BACK && !election.era)
+		w->excuses |= SET_BACK;
 	h->core.map = &layout_by_id(w->disks[election.winner].layout)->map;
 	dstb_core_assemble(&h->core, &election, labels, DISKS, ++w->assemblies);
 	find_disks(w, h);

@@ -41,7 +41,7 @@ bool ask_receipt(struct world *w, struct host *h, u32 i)
 	if (!trails(h, i) || w->backlog.receipt.gen.term)
 		return false;
 	flush(w, h, BIT(i));
-	w->backlog.receipt = dstb_core_receipt(&h->core, i);
+	w->backlog.receipt = dstb_core_receipt(&h->core, i, w->backlog.ahead.label.stamp);
 	w->backlog.receipt.whole = false;
 	return reach_disk(w, h, i);
 }
@@ -58,8 +58,8 @@ bool get_receipt(struct world *w, struct host *h, u32 i)
 /* Takes the next step towards clearing bits: settle() in kmod/members/trail.c. */
 bool settle_writes(struct world *w, struct host *h, u32 i)
 {
-	DSTB_COUNTER settled = dstb_core_settled_stamp(&h->core, i);
-	DSTB_COUNTER confirmed = h->core.members[i].stamp;
+	DSTB_COUNTER settled = dstb_core_settled_era(&h->core, i);
+	DSTB_COUNTER confirmed = dstb_era_of(h->core.members[i].stamp);
 	u8 *unsettled = w->backlog.unsettled, before = unsettled[0] + unsettled[1];
 
 	if (!trails(h, i) || !before || h->core.phase != DSTB_COMMITTED)
@@ -69,8 +69,8 @@ bool settle_writes(struct world *w, struct host *h, u32 i)
 			unsettled[slot] = 0;
 	if (unsettled[0] + unsettled[1] != before)
 		return true;
-	if (confirmed == settled && settled == h->core.stamp)
-		begin_marking(h, 0);
+	if (confirmed == settled && settled == h->core.era)
+		begin_marking(h, 0, ALL(h));
 	else if (confirmed != settled && dstb_core_may_amend(&h->core))
 		dstb_core_new_record(&h->core);
 	return true;
@@ -80,7 +80,7 @@ bool settle_writes(struct world *w, struct host *h, u32 i)
 bool catch_up(struct world *w, struct host *h, u32 i)
 {
 	memset(&w->backlog.receipt, 0, sizeof(w->backlog.receipt));
-	if (!ask_receipt(w, h, i))
+	if (h->marking & BIT(i) || !ask_receipt(w, h, i))
 		return false;
 	get_receipt(w, h, i);
 	dstb_core_caught_up(&h->core, i);

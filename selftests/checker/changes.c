@@ -48,7 +48,7 @@ static bool prepare(struct world *w, struct host *h, struct change *change)
 	}
 	if (bits)
 		h->has[change->extent] = 0;
-	begin_marking(h, bits);
+	begin_marking(h, bits, change->from | change->to.holders);
 	return can_reach(w, h, keepers);
 }
 
@@ -67,7 +67,7 @@ bool switch_map(struct world *w, struct host *h, u32 unused)
 	struct dstb_extent from, to;
 	u8 before;
 
-	if (change->stage != PREPARED || h->marking)
+	if (change->stage != PREPARED || h->marking & (change->from | change->to.holders))
 		return false;
 	if (!may_switch(h, change)) {
 		end_change(change);

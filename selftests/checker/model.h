@@ -187,7 +187,7 @@ static inline bool is_changing(const struct host *h)
 /* Returns true if the ordered queue for metadata is at work. */
 static inline bool is_busy(const struct host *h)
 {
-	return h->round || h->marking || h->move.stage == PREPARED || h->flip.stage == PREPARED;
+	return h->round || h->move.stage == PREPARED || h->flip.stage == PREPARED;
 }
 
 /* Returns true if a later step or check can tell what the disks have stored. */
@@ -275,7 +275,7 @@ void settle_backlog(struct world *w);
 void flush(struct world *w, struct host *h, u8 set);
 void store_data(struct world *w, struct host *h, struct entry entry, u32 i, u8 data);
 void store_bits(struct world *w, struct host *h, u8 set);
-void begin_marking(struct host *h, u8 bits);
+void begin_marking(struct host *h, u8 bits, u8 set);
 void begin_request(struct world *w, u32 e, u8 value);
 void add_overlapping(struct world *w, struct host *h, u32 e);
 bool mark_member(struct world *w, struct host *h, u32 i);

@@ -43,12 +43,12 @@ static void forget_labels(struct world *w, struct host *h)
 			new->record.entries[0].id = new->id;
 			new->record.entries[0].flags =
 				dstb_label_own_flags(old) & DST_DISK_NODE_INCONSISTENT;
-			new->stamp = verdict != DSTB_VERDICT_INVALID;
+			new->stamp = verdict != DSTB_VERDICT_INVALID ? DSTB_ERA : 0;
 			if (new->stamp && old->stamp == DSTB_NO_STAMP)
 				new->stamp = DSTB_NO_STAMP;
 		}
 		m->gen = (struct dstb_gen) { 2, simple_index(record, m->gen) };
-		m->stamp = 1;
+		m->stamp = DSTB_ERA;
 		m->marks |= DSTB_MARK_PROMISED;
 		record->entries[i].gen = (struct dstb_gen) {};
 		record->entries[i].stamp = 0;
@@ -68,7 +68,7 @@ static void forget_labels(struct world *w, struct host *h)
 	record->map_gen = (struct dstb_gen) { 2, 1 };
 	h->core.term = 2;
 	h->core.committed = 2;
-	h->core.stamp = 1;
+	h->core.era = DSTB_ERA;
 	w->assemblies = 0;
 }
 

@@ -18,7 +18,7 @@ void store_data(struct world *w, struct host *h, struct entry entry, u32 i, u8 d
 	slot_of(w, h, entry, i)->data = data;
 	h->unflushed |= BIT(h->disks[i]);
 	if (trails(h, i))
-		w->backlog.unsettled[slot_index(entry, i)] = h->core.stamp + 1;
+		w->backlog.unsettled[slot_index(entry, i)] = h->core.era + 1;
 }
 
 static void skip(struct world *w, struct host *h, u32 i)
@@ -35,18 +35,25 @@ void store_bits(struct world *w, struct host *h, u8 set)
 		if (!(set & BIT(i)))
 			continue;
 		disk_of(w, h, i)->bits = h->bits;
-		disk_of(w, h, i)->label.stamp = h->core.stamp;
-		dstb_core_stamped(&h->core, i);
+		disk_of(w, h, i)->label.stamp = dstb_core_next_stamp(&h->core, i);
+		dstb_core_stamped(&h->core, i, disk_of(w, h, i)->label.stamp);
 	}
 }
 
-/* Begins to write the bitmap with a new stamp, and with these bits, too. */
-void begin_marking(struct host *h, u8 bits)
+/*
+ * Begins to write the bitmap to the members in @set, with these bits, too. After some quiet seconds
+ * that begins an era, and goes to all members. Here they can only follow a snapshot.
+ */
+void begin_marking(struct host *h, u8 bits, u8 set)
 {
-	h->setting = bits & ~h->bits;
+	bool was_quiet = config.kinds & BIT(ROLLBACK) && !(config.kinds & BIT(RECENT)) &&
+			 !h->core.era;
+
+	h->setting |= bits & ~h->bits;
 	h->bits |= bits;
-	h->marking = READY(h);
-	dstb_core_next_stamp(&h->core);
+	h->marking |= READY(h) & set;
+	if ((was_quiet || !(READY(h) & ~set)) && dstb_core_next_era(&h->core))
+		h->marking = READY(h);
 }
 
 bool mark_member(struct world *w, struct host *h, u32 i)
@@ -58,37 +65,44 @@ bool mark_member(struct world *w, struct host *h, u32 i)
 	return true;
 }
 
-/* Nodes without slots do not keep a bit set. */
+/* Only its holders keep a bit set. The pass needs two eras. */
 bool clear_bit(struct world *w, struct host *h, u32 e)
 {
-	if (!(h->bits & ~h->unclean & BIT(e)) || is_writing(h, e) || h->lacks[e] ||
-	    layout_of(h)->used & ~READY(h) || !dstb_core_may_clear_bits(&h->core) ||
-	    READY(h) & dead_members(w, h) || !is_settled(w, h, e))
+	DSTB_COUNTER era = h->core.era;
+
+	if (!(h->bits & ~h->unclean & BIT(e)) || is_writing(h, e) || h->lacks[e] || h->marking ||
+	    holders(h, e) & ~READY(h) || READY(h) & dead_members(w, h) || !is_settled(w, h, e) ||
+	    !dstb_core_may_clear_bits(&h->core, &layout_of(h)->extents[e]))
 		return false;
 	flush(w, h, READY(h));
-	h->bits &= ~BIT(e);
+	for (u32 step = 0; step < 3; step++) {
+		dstb_core_next_era(&h->core);
+		if (dstb_core_has_outlived(&h->core, era))
+			h->bits &= ~BIT(e);
+		store_bits(w, h, READY(h));
+		if (!(h->bits & BIT(e)))
+			break;
+	}
 	h->has[e] = 0;
-	dstb_core_next_stamp(&h->core);
-	store_bits(w, h, READY(h));
-	return true;
+	return !(h->bits & BIT(e));
 }
 
 /* The bit stays for a node that is away. The others stop counting the extent as missed. */
 bool forget(struct world *w, struct host *h, u32 e)
 {
-	DSTB_COUNTER stamp = h->core.stamp;
+	struct dstb_core before = h->core;
 	u8 has = h->has[e];
 
 	if ((config.mirror && h->nodes < 3) || !(h->bits & ~h->unclean & BIT(e)) ||
 	    is_writing(h, e) || READY(h) != WRITTEN(h) || READY(h) == ALL(h) ||
-	    READY(h) & dead_members(w, h))
+	    READY(h) & dead_members(w, h) || h->marking)
 		return false;
 	flush(w, h, READY(h));
-	dstb_core_next_stamp(&h->core);
+	dstb_core_next_era(&h->core);
 	store_bits(w, h, READY(h));
 	for_each_member(h)
 		if (READY(h) & ~h->lacks[e] & ~TRAILING(h) & BIT(i) &&
-		    h->core.members[i].stamp > stamp)
+		    h->core.members[i].stamp > before.members[i].stamp)
 			h->has[e] |= BIT(h->disks[i]);
 	return h->has[e] != has;
 }
@@ -172,7 +186,7 @@ bool begin_write(struct world *w, struct host *h, u32 e)
 	if (h->write || (w->writes == config.writes && !w->pending) || (is_forwarding() && e) ||
 	    is_gated(h, e) || entry_of(h, e).unwritten || !dstb_core_has_quorum(&h->core) ||
 	    !(READY(h) & ((IN_SYNC(h) & holders(h, e)) | heirs(h, e))) ||
-	    !may_access(h, e, true) || (marks && is_busy(h)))
+	    !may_access(h, e, true))
 		return false;
 	h->write = w->pending ?: ++w->writes;
 	h->extent = e;
@@ -184,7 +198,7 @@ bool begin_write(struct world *w, struct host *h, u32 e)
 		h->has[e] = 0;
 	begin_request(w, e, h->write);
 	if (marks)
-		begin_marking(h, BIT(e));
+		begin_marking(h, BIT(e), holders(h, e));
 	h->todo = receivers(h, e);
 	return true;
 }
@@ -298,8 +312,9 @@ void settle_requests(struct host *h)
 		h->lacks[e] &= written & holders(h, e);
 	h->marking &= READY(h);
 	h->todo &= written;
-	if (!h->marking)
-		h->setting = 0;
+	for_each_extent()
+		if (!(h->marking & holders(h, e)))
+			h->setting &= ~BIT(e);
 	/* A copy that has returned in sync gets the write, too. */
 	if (!(h->setting & BIT(h->extent)))
 		h->todo |= IN_SYNC(h) & legs & ~h->done;

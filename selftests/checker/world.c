@@ -307,7 +307,7 @@ static bool cut_after_data(struct world *w, struct host *h, u32 i)
 	/* The data has followed its bit, and neither got a reply. */
 	if (h->setting & BIT(h->extent) && h->marking & BIT(i)) {
 		disk_of(w, h, i)->bits = h->bits;
-		disk_of(w, h, i)->label.stamp = h->core.stamp;
+		disk_of(w, h, i)->label.stamp = dstb_core_next_stamp(&h->core, i);
 	}
 	slot_of(w, h, entry_of(h, h->extent), i)->data = data_of(h->extent, h->write);
 	return cut(w, h, i);
@@ -316,7 +316,7 @@ static bool cut_after_data(struct world *w, struct host *h, u32 i)
 static bool stop(struct world *w, struct host *h, u32 unused)
 {
 	flush(w, h, READY(h));
-	return !h->write && !h->unclean && !is_changing(h) && !TRAILING(h) &&
+	return !h->write && !h->unclean && !is_changing(h) && !TRAILING(h) && !h->marking &&
 	       dstb_core_stop(&h->core);
 }
 
@@ -466,7 +466,8 @@ static bool roll_back(struct world *w, struct host *h, u32 i)
 /* The module changes the table only while no request, resync or move is under way. */
 static bool is_still(const struct host *h)
 {
-	return !h->write && !lacking(h) && !is_changing(h) && !h->fresh && !h->core.forced;
+	return !h->write && !lacking(h) && !is_changing(h) && !h->marking && !h->fresh &&
+	       !h->core.forced;
 }
 
 static bool spare_is_unused(const struct world *w)

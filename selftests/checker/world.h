@@ -10,6 +10,7 @@
 #define DSTB_MAX_MEMBERS	4
 #define DSTB_MAX_FORKS		3
 #define DSTB_OWNER_BITS		3
+#define DSTB_ERA_BITS		2
 #define DSTB_SHARE		u8
 #define DSTB_VOTE		36
 #define DSTB_MAX_LEAD		255
@@ -38,6 +39,7 @@ enum fault {
 	DISCARD,	/* a request may be a discard of an extent */
 	PEEK,		/* check_degraded() */
 	TRAIL,		/* the last copy trails, also after each loss, until it catches up */
+	RECENT,		/* an era has begun just before the snapshot of ROLLBACK */
 	FAULTS
 };
 
@@ -146,7 +148,7 @@ struct host {
 struct backlog {
 	struct disk ahead;	/* what its disk will be when it has stored the whole backlog */
 	struct dstb_receipt receipt; /* one that its disk has answered; term 0: none */
-	u8 unsettled[EXTENTS];	/* for each slot: 1 + the stamp at its last write, or 0 */
+	u8 unsettled[EXTENTS];	/* for each slot: 1 + the era at its last write, or 0 */
 	u8 wanted;	/* a bit for the disk that the policy wants to trail */
 };
 

@@ -54,14 +54,14 @@ disks() {
 	for ((n = 0; n <= $1; n++)); do disk "a$n" 32 memory_backed=0 && disk "b$n" 32 memory_backed=0; done
 }
 
-@test "each volume has five threads of its own, until it stops" {
+@test "each volume has six threads of its own, until it stops" {
 	policies mirror
 	none=$(threads)
 	disks 1
 	mirrors 0 1
-	equal "threads of two mirrors" "$(threads)" $((none + 10))
+	equal "threads of two mirrors" "$(threads)" $((none + 12))
 	dstctl volume stop v1
-	retry 5 eval '[ "$(threads)" = $((none + 5)) ]'
+	retry 5 eval '[ "$(threads)" = $((none + 6)) ]'
 }
 
 @test "a disk that hangs does not stall another volume, nor its stop" {

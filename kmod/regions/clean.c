@@ -1,0 +1,244 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Clears the bits of the write-intent bitmap that are no longer needed.
+ *
+ * A pass notes idle regions in wi->idle, and lets each node flush and store a stamp. Two eras later
+ * it clears the bits of those that are still noted. A write takes its region out of the pass.
+ *
+ * So no write waits for a pass. Nor does the meta_wq, on which each step runs: the rounds of the
+ * nodes queue the next step when they end.
+ */
+#include "regions/rounds.h"
+
+/* A bit may be cleared if all holders are among the @flushed nodes, and have the same data. */
+static bool may_clean(const struct dstb_write_intent *wi, u32 nr, const unsigned long *flushed)
+{
+	struct dstb_extent entry;
+	struct dstb_node *node;
+	u32 i;
+
+	dstb_map_get(&wi->set->map, dstb_region_extent(wi, nr), &entry);
+	if (test_bit(nr, wi->unclean) || !dstb_core_may_clear_bits(wi->set->core, &entry))
+		return false;
+	for (i = 0; i < entry.nr; i++) {
+		node = wi->set->nodes[dstb_slot_node(entry.slots[i])];
+		if (!READ_ONCE(node->ready) || !dstb_node_has_got(wi, node, nr) ||
+		    (flushed && !test_bit(node->index, flushed)))
+			return false;
+	}
+	return true;
+}
+
+static bool is_worth_a_pass(const struct dstb_write_intent *wi, u32 nr)
+{
+	return nr < wi->nr_regions && test_bit(nr, wi->bits) &&
+	       (may_clean(wi, nr, NULL) || dstb_missed_may_forget(wi, nr));
+}
+
+/* ---- the begin of a pass ---- */
+
+static void note_idle(struct dstb_write_intent *wi, u32 nr)
+{
+	if (is_worth_a_pass(wi, nr))
+		set_bit(nr, wi->idle);
+}
+
+static void leave_to_sweep(struct dstb_write_intent *wi, u32 nr)
+{
+	WRITE_ONCE(wi->sweep, true);
+}
+
+/* Notes regions that have a bit but no slot, as after a resync. Returns true if there are more. */
+static bool collect_bits(struct dstb_write_intent *wi)
+{
+	struct dstb_write_intent_bucket *bucket;
+	const struct dstb_region *region;
+	u32 found = 0, nr;
+
+	/* Clear the flag, then look: pairs with dstb_write_intent_sweep(). */
+	smp_store_mb(wi->sweep, false);
+	for_each_set_bit(nr, wi->bits, wi->nr_regions) {
+		if (found == wi->nr_slots) {
+			WRITE_ONCE(wi->sweep, true);
+			return true;
+		}
+		if (!is_worth_a_pass(wi, nr))
+			continue;
+		bucket = dstb_region_bucket(wi, nr);
+		spin_lock_irq(&bucket->lock);
+		region = dstb_slot_find(bucket, nr);
+		if (!region)
+			found += !test_and_set_bit(nr, wi->idle);
+		else if (region->locked)
+			leave_to_sweep(wi, nr);
+		spin_unlock_irq(&bucket->lock);
+	}
+	return false;
+}
+
+static u64 current_era(struct dstb_node_set *set)
+{
+	guard(spinlock_irq)(&set->lock);
+	return set->core->era;
+}
+
+/* Begins a pass with the regions that have had no write for @idle jiffies, if there are any. */
+static void begin_pass(struct dstb_write_intent *wi, unsigned long idle)
+{
+	struct dstb_clean_pass *pass = &wi->pass;
+
+	pass->more = dstb_slots_expire(wi, idle, note_idle);
+	if (READ_ONCE(wi->sweep))
+		pass->more |= collect_bits(wi);
+	pass->region = find_first_bit(wi->idle, wi->nr_regions);
+	if (pass->region == wi->nr_regions)
+		return;
+	pass->era = current_era(wi->set);
+	pass->retried = false;
+	dstb_bitmap_mark(wi, pass->region);
+	pass->flush = dstb_bitmap_send(wi, DSTB_ROUND_CLEANS | DSTB_ROUND_FLUSH);
+	pass->awaited = pass->flush;
+}
+
+/* ---- its end ---- */
+
+/* Finds the nodes that the pass has flushed, and those of them that have a new stamp since. */
+static void find_flushed(struct dstb_write_intent *wi, unsigned long *flushed,
+			 unsigned long *stamped)
+{
+	struct dstb_node_set *set = wi->set;
+	const struct dstb_rounds *rounds;
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	/* If another flush has failed, dstb_write_intent_check_flush() still needs the bits. */
+	for (i = 0; i < set->nr_data && !READ_ONCE(wi->doubt); i++) {
+		rounds = set->nodes[i]->disk.rounds;
+		if (!rounds || rounds->flushed < wi->pass.flush)
+			continue;
+		__set_bit(i, flushed);
+		__assign_bit(i, stamped, set->core->members[i].stamp > rounds->flushed_at);
+	}
+}
+
+/* Lets the nodes forget the regions that are still idle. With @clear, their bits go, too. */
+static void end_pass(struct dstb_write_intent *wi, bool clear)
+{
+	DECLARE_BITMAP(flushed, DSTB_MAX_NODES) = {};
+	DECLARE_BITMAP(stamped, DSTB_MAX_NODES) = {};
+	bool any = false;
+	u32 nr;
+
+	find_flushed(wi, flushed, stamped);
+	for_each_set_bit(nr, wi->idle, wi->nr_regions) {
+		guard(spinlock_irq)(&dstb_region_bucket(wi, nr)->lock);
+		/* This is a full barrier after the new era: pairs with encode_runs(). */
+		if (!test_and_clear_bit(nr, wi->idle))
+			continue;
+		if (clear && may_clean(wi, nr, flushed)) {
+			clear_bit(nr, wi->bits);
+			dstb_bitmap_mark(wi, nr);
+		}
+		dstb_missed_forget(wi, nr, stamped);
+		any |= !is_worth_a_pass(wi, nr);
+	}
+	wi->pass.more &= any;
+	wi->pass.awaited = 0;
+}
+
+/*
+ * Goes on when all nodes have ended their rounds. The first ones may only have caught a node up. If
+ * no era can begin, the bits stay: the commit or the join that changes this asks for a sweep.
+ */
+static void continue_pass(struct dstb_write_intent *wi)
+{
+	struct dstb_clean_pass *pass = &wi->pass;
+	bool outlived;
+
+	spin_lock_irq(&wi->set->lock);
+	dstb_rounds_next_era(wi);
+	outlived = dstb_core_has_outlived(wi->set->core, pass->era);
+	spin_unlock_irq(&wi->set->lock);
+	dstb_bitmap_mark(wi, pass->region);
+	if (outlived || pass->retried) {
+		end_pass(wi, outlived);
+		dstb_bitmap_send(wi, 0);
+	} else {
+		pass->retried = true;
+		pass->awaited = dstb_bitmap_send(wi, DSTB_ROUND_CLEANS);
+	}
+}
+
+/* ---- when ---- */
+
+/* Begins an era after data was written, so that a rollback shows even if no bit changes. */
+static void restamp(struct dstb_write_intent *wi)
+{
+	if (!READ_ONCE(wi->unstamped) || dstb_bitmap_is_bad(wi, 0))
+		return;
+	if (jiffies - READ_ONCE(wi->tickets.stamped) >= IDLE + HZ && !READ_ONCE(wi->set->paused)) {
+		dstb_bitmap_mark(wi, 0);
+		dstb_bitmap_send(wi, 0);
+	}
+	dstb_meta_later(&wi->clean_work, HZ);
+}
+
+static void clean_work_fn(void *arg)
+{
+	struct dstb_write_intent *wi = arg;
+	struct dstb_clean_pass *pass = &wi->pass;
+
+	if (!pass->awaited)
+		begin_pass(wi, dstb_slots_are_low(wi) ? 0 : IDLE);
+	else if (dstb_rounds_have_ended(wi->set, NULL, pass->awaited))
+		continue_pass(wi);
+	else if (dstb_slots_are_low(wi)) /* no write may wait for a slot because a node is slow */
+		dstb_slots_expire(wi, 0, leave_to_sweep);
+	if (!pass->awaited && pass->more)
+		dstb_meta_now(&wi->clean_work);
+	else if (pass->awaited || READ_ONCE(wi->nr_free) < wi->nr_slots || READ_ONCE(wi->sweep))
+		dstb_meta_later(&wi->clean_work, dstb_slots_are_low(wi) ? HZ / 20 : HZ);
+	restamp(wi);
+}
+
+/**
+ * dstb_write_intent_sweep() - schedule a search for bits that are no longer needed
+ * @wi:		the bitmap of the volume
+ *
+ * Context: any.
+ */
+void dstb_write_intent_sweep(struct dstb_write_intent *wi)
+{
+	if (!wi->bits)
+		return;
+	smp_store_release(&wi->sweep, true); /* after the reason: pairs with collect_bits() */
+	dstb_meta_later(&wi->clean_work, HZ);
+}
+
+static void finish_pass(struct dstb_write_intent *wi)
+{
+	for (dstb_rounds_drain_all(wi); wi->pass.awaited; dstb_rounds_drain_all(wi))
+		continue_pass(wi);
+}
+
+/**
+ * dstb_write_intent_clean_now() - clear all bits that are not needed, and wait for the disks
+ * @wi:		the write-intent bitmap; no request runs
+ *
+ * Context: the volume's meta_wq, or after dstb_write_intent_stop().
+ */
+void dstb_write_intent_clean_now(struct dstb_write_intent *wi)
+{
+	finish_pass(wi);
+	WRITE_ONCE(wi->sweep, true);
+	do {
+		begin_pass(wi, 0);
+		finish_pass(wi);
+	} while (wi->pass.more);
+}
+
+/* Prepares the work that cleans. dstb_write_intent_stop() ends it. */
+void dstb_clean_init(struct dstb_write_intent *wi)
+{
+	dstb_meta_work_init(&wi->clean_work, wi->set->meta_wq, clean_work_fn, wi);
+}

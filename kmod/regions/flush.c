@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The bits cover what the caches of the nodes hold. So a flush comes before a bit is cleared, and a
+ * flush that fails makes all marked regions unclean.
+ */
+#include "node/meta_io.h"
+#include "regions/regions.h"
+
+/**
+ * dstb_write_intent_all_unclean() - mark all regions whose bit is set as unclean
+ * @wi:		the bitmap of the volume
+ *
+ * A copy in sync may have lost recent writes that other copies have. Reads use the first copy until
+ * all are equal again.
+ *
+ * Context: any.
+ */
+void dstb_write_intent_all_unclean(struct dstb_write_intent *wi)
+{
+	struct dstb_node_set *set = wi->set;
+	unsigned long flags;
+	u32 nr;
+
+	if (!wi->bits)
+		return;
+	/* Make the resync repeat the region that it is comparing now. */
+	spin_lock_irqsave(&set->lock, flags);
+	WRITE_ONCE(wi->doubts, wi->doubts + 1);
+	spin_unlock_irqrestore(&set->lock, flags);
+	rcu_read_lock(); /* resize.c replaces the bitmaps */
+	for_each_set_bit(nr, wi->bits, wi->nr_regions)
+		set_bit(nr, wi->unclean);
+	rcu_read_unlock();
+	if (!READ_ONCE(set->client.dead) && READ_ONCE(set->started))
+		wi->ops->unclean(set);
+}
+
+/**
+ * dstb_write_intent_check_flush() - mark regions as unclean if a flush has failed
+ * @wi:		the bitmap of the volume
+ *
+ * This happens at most once a second, because the resync then compares all of them again. No bit is
+ * cleared in the meantime.
+ *
+ * Context: process; the volume's meta_wq.
+ * Return: true if it must be called again in a second.
+ */
+bool dstb_write_intent_check_flush(struct dstb_write_intent *wi)
+{
+	if (!READ_ONCE(wi->doubt))
+		return false;
+	if (time_before(jiffies, wi->doubt_stamp + HZ))
+		return true;
+	/* Clear the flag, then read the bits: pairs with dstb_write_intent_flush_failed(). */
+	smp_store_mb(wi->doubt, false);
+	wi->doubt_stamp = jiffies;
+	dstb_write_intent_all_unclean(wi);
+	return false;
+}
+
+/**
+ * dstb_write_intent_flush_failed() - report a failed flush of a node that stays in use
+ * @wi:		the bitmap of the volume
+ *
+ * The commit work then calls dstb_write_intent_check_flush(). The caller fails the request.
+ *
+ * Context: any.
+ */
+void dstb_write_intent_flush_failed(struct dstb_write_intent *wi)
+{
+	/* Store after the bits of the writes: pairs with dstb_write_intent_check_flush(). */
+	smp_store_release(&wi->doubt, true);
+	dstb_nodes_kick_commit(wi->set);
+}
+
+static void handle_failure(struct dstb_write_intent *wi, const struct dstb_meta_io *mio)
+{
+	dstb_node_error(mio->node, mio->status, "a flush");
+	if (mio->status != BLK_STS_TRANSPORT && dstb_node_flush_failed(mio->node))
+		dstb_write_intent_all_unclean(wi);
+}
+
+/* Flushes one node, if it may have a cache. Returns false if that has failed. Sleeps. */
+bool dstb_write_intent_flush_node(struct dstb_write_intent *wi, struct dstb_node *node)
+{
+	struct dstb_meta_io mio = { .node = node, .op = REQ_OP_FLUSH };
+
+	if (dstb_node_may_cache(node))
+		dstb_meta_io_run(wi->set, &mio, 1);
+	if (mio.status)
+		handle_failure(wi, &mio);
+	return !mio.status;
+}
+
+/**
+ * dstb_write_intent_flush() - flush all nodes that are not outdated
+ * @wi:		the write-intent bitmap
+ * @nodes:	NULL, or a bit for each node to flush. The bits of those that fail are cleared
+ *
+ * Context: the volume's meta_wq, or after dstb_write_intent_stop().
+ * Return: true if the data on these nodes is durable.
+ */
+bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes)
+{
+	struct dstb_node_set *set = wi->set;
+	struct dstb_meta_io *mios = set->mios;
+	bool ok = true;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++) {
+		struct dstb_node *node = set->nodes[i];
+		bool pass = !dstb_node_may_cache(node) || !dstb_node_is_awaited(node) ||
+			    (nodes && !test_bit(i, nodes));
+
+		mios[i] = (struct dstb_meta_io) { .node = pass ? NULL : node, .op = REQ_OP_FLUSH };
+	}
+	dstb_meta_io_run(set, mios, set->nr_data);
+	for (i = 0; i < set->nr_data; i++) {
+		if (!mios[i].node || !mios[i].status)
+			continue;
+		ok = false;
+		if (nodes)
+			__clear_bit(i, nodes);
+		handle_failure(wi, &mios[i]);
+	}
+	/* If another flush has failed, dstb_write_intent_check_flush() still needs the bits. */
+	return ok && !READ_ONCE(wi->doubt);
+}

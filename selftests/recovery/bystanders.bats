@@ -1,0 +1,112 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# A write waits only for its holders. The other nodes are bystanders.
+# shellcheck disable=SC2154 # the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+# spread: v lies on five remote disks with caches. Node 0 holds the extents in $its, and none of $others. $old is what v must have.
+spread() {
+	local i first
+	policies spread
+	far
+	nodes=() its=() others=()
+	for i in {0..4}; do
+		remote "n$i" "$(dm_linear "n$i" "$(disk "d$i" 10 cache=1)")"
+		nodes+=("dst://$far/n$i")
+	done
+	unwritten=1 volume v --policy spread --size 10M --grace 1 "${nodes[@]}"
+	patterns 10
+	head -c 10M /dev/zero > "$old"
+	i=0
+	for first in $(for i in {0..9}; do dstctl map v $((i << 11)) --json; done | jq '[.legs[].node] | min'); do
+		if [ "$first" = 0 ]; then its+=($((i++))); else others+=($((i++))); fi
+	done
+}
+# change MIB...: writes a new block to each of these extents durably, also in $old
+change() {
+	local mib to
+	for mib; do
+		version=$((${version-0} + 1))
+		for to in "$old" /dev/dst/v; do
+			dd if="$new" of="$to" bs=4k skip=$version seek=$((mib << 8)) count=1 conv=notrunc oflag=direct,dsync status=none
+		done
+	done
+}
+hang() { defer resume; dmsetup suspend --noudevsync --nolockfs n0; }
+resume() { dmsetup resume --noudevsync n0; }
+save() { dd if=/dev/d0 of="$BATS_TEST_TMPDIR/snapshot" bs=1M iflag=direct status=none; }
+roll_back() { dd if="$BATS_TEST_TMPDIR/snapshot" of=/dev/d0 bs=1M oflag=direct status=none; }
+all_equal() {
+	got "$old" /dev/dst/v
+	in_sync v
+	dstctl volume scrub v --wait
+}
+
+# bats test_tags=latency
+@test "a disk that hangs delays no write to the idle regions of other disks, while a write and the cleaning wait for it" {
+	spread
+	change "${its[0]}" "${others[@]}"
+	quiet v
+	change "${others[0]}"
+	sleep 4
+	hang
+	background change "${its[0]}"
+	sleep 3
+	within 1 change "${others[@]}"
+	kill -0 "$background"
+	resume
+	wait "$background"
+	quiet v
+	all_equal
+}
+
+# bats test_tags=latency
+@test "only the first of several writes to idle regions reaches a bystander" {
+	spread
+	change "${others[@]}"
+	quiet v
+	sleep 2
+	before=$(sectors_written /dev/d0)
+	change "${others[@]}"
+	equal "sectors" $(($(sectors_written /dev/d0) - before)) 8
+}
+
+@test "while a node is away, only its own regions stay dirty, also across a restart" {
+	spread
+	unexport n0
+	change "${its[0]}" "${others[@]}"
+	retry 30 volume_is v dirty $((1 << 20))
+	stop v
+	remote n0 /dev/mapper/n0
+	again v "${nodes[@]}"
+	all_equal
+}
+
+@test "after a crash, a holder that was rolled back is not the source" {
+	spread
+	change "${its[@]}"
+	quiet v
+	save
+	change "${its[@]}"
+	dstctl volume stop v --force
+	roll_back
+	again v --takeover "${nodes[@]}"
+	all_equal
+}
+
+@test "a running volume notices the rollback of a holder that loses one bit" {
+	spread
+	change "${its[@]}"
+	quiet v
+	change "${its[0]}"
+	save
+	change "${its[1]}"
+	roll_back
+	cut
+	heal
+	retry 30 eval 'dmesg_since | grep -q "node 0 syncing: full resync"'
+	all_equal
+}
