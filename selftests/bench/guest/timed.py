@@ -15,6 +15,8 @@ for n in range(count):
     at = 4096 * random.randrange(256 * int(steps.get('spread', 1)))
     if 'stride' in steps:
         at = (n + 1) * int(steps['stride']) << 20
+    if 'at' in steps:
+        at = int(steps['at'].split()[n]) << 20
     if 'append' in steps:
         at = os.fstat(fd).st_size
     began = time.monotonic()
