@@ -67,8 +67,9 @@ static void link_up(void *arg)
 	enum dstb_doubt doubt = dstb_admit_instance(node);
 	bool up;
 
-	/* Nothing of the old backlog may follow the new link. */
+	/* Nothing of the old backlog may follow the new link, and no old record. */
 	dstb_backlog_exit(node);
+	dstb_store_drain(node);
 	spin_lock_irq(&set->lock);
 	up = dstb_life_is_returning(node) && !dstb_node_is_breaking(node) && !needs_inventory(a) &&
 	     dstb_core_link_up(set->core, node->index, a->label, doubt);
@@ -288,6 +289,7 @@ static void enter(struct admission *a, const struct dstb_super *theirs)
 	int err;
 
 	a->super = theirs;
+	dstb_store_drain(node);
 	dstb_map_io_compare(node);
 	err = needs_inventory(a) ? dstb_inventory_read(node, theirs, &a->inventory) : 0;
 	if (err) {

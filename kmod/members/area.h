@@ -11,4 +11,7 @@
 #define BLOCK		4096U
 #define BLOCK_SECTORS	(BLOCK >> SECTOR_SHIFT)
 
+/* For the own buffers of a write. Memory reclaim may wait for it, so it can do without them. */
+#define GFP_STORE	(GFP_NOIO | __GFP_NORETRY | __GFP_NOMEMALLOC | __GFP_NOWARN)
+
 #endif /* _DSTB_AREA_H */

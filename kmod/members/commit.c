@@ -5,7 +5,7 @@
  */
 #include "members/inventory.h"
 
-#define RETRY	HZ	/* delay after a failed write, or without a quorum */
+#define RETRY	HZ	/* delay without a quorum */
 
 static u32 count_votes(const struct dstb_node_set *set)
 {
@@ -30,87 +30,6 @@ static void propose(struct dstb_members *members)
 		dstb_core_new_record(set->core);
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
-}
-
-static bool is_slow(const struct dstb_node *node)
-{
-	return dstb_node_is_slow(node) && !dstb_node_is_awaited(node);
-}
-
-/* Puts the @slow nodes, or the others, into set->mios if they need a write. Returns how many. */
-static u32 begin_writes(struct dstb_node_set *set, enum dstb_write *what, bool slow)
-{
-	enum dstb_write write;
-	u32 nr = 0, i;
-
-	spin_lock_irq(&set->lock);
-	for (i = 0; i < set->nr_nodes && !READ_ONCE(set->client.dead); i++) {
-		if (is_slow(set->nodes[i]) != slow)
-			continue;
-		write = dstb_core_begin_write(set->core, i);
-		if (!write)
-			continue;
-		*what = write;
-		set->mios[nr++].node = set->nodes[i];
-	}
-	spin_unlock_irq(&set->lock);
-	return nr;
-}
-
-static void write_promise(void *mios, u32 i)
-{
-	struct dstb_meta_io *mio = (struct dstb_meta_io *)mios + i;
-
-	mio->status = dstb_super_promise(mio->node);
-}
-
-/* Memory reclaim may wait for a volume that runs, so that must not wait for new threads. */
-static void write_promises(struct dstb_node_set *set, u32 nr)
-{
-	u32 i;
-
-	if (!set->started)
-		dstb_run_all(nr, write_promise, set->mios);
-	else
-		for (i = 0; i < nr; i++)
-			write_promise(set->mios, i);
-}
-
-/* Returns true if a node has stored its superblock, or has left. */
-static bool write_superblocks(struct dstb_members *members, bool slow)
-{
-	struct dstb_node_set *set = members->set;
-	bool is_new = set->core->phase != DSTB_COMMITTED, progress = false;
-	enum dstb_write what = DSTB_WRITE_NOTHING;
-	u32 nr = begin_writes(set, &what, slow);
-	struct dstb_meta_io *mio;
-
-	if (nr && is_new)
-		dstb_fault_wait(&set->faults, &set->faults.commit_before_ms);
-	if (what == DSTB_WRITE_RECORD)
-		dstb_super_write(members, set->mios, nr);
-	else
-		write_promises(set, nr);
-	for (mio = set->mios; mio < set->mios + nr; mio++) {
-		spin_lock_irq(&set->lock);
-		dstb_core_end_write(set->core, mio->node->index, what, !mio->status);
-		spin_unlock_irq(&set->lock);
-		if (mio->status)
-			dstb_node_error(mio->node, mio->status, "writing the superblock");
-		if (!mio->status || !READ_ONCE(mio->node->up))
-			progress = true;
-		else if (set->started)
-			dstb_meta_later(&members->commit_work, RETRY);
-	}
-	if (nr && is_new)
-		dstb_fault_wait(&set->faults, &set->faults.commit_after_ms);
-	return progress;
-}
-
-/* A commit waits for slow nodes only if it needs their votes. Returns as write_superblocks(). */
-static bool ask_slow_nodes(struct dstb_members *members)
-{
-	return members->set->core->phase != DSTB_COMMITTED && write_superblocks(members, true);
 }
 
 /* Counts the writes, and opens or closes the gate for requests. Returns true after a commit. */
@@ -163,7 +82,7 @@ static bool commit_round(struct dstb_members *members)
 
 	propose(members);
 	dstb_inventory_keep(members);
-	progress = write_superblocks(members, false);
+	progress = dstb_store_records(members);
 	committed = count(members);
 	/* An entry that no record ever had goes without a new record. */
 	if (members->set->core->phase == DSTB_COMMITTED && !dstb_description_differs(members))
@@ -178,8 +97,7 @@ static bool commit_round(struct dstb_members *members)
 	for (i = 0; i < members->set->nr_nodes; i++)
 		if (dstb_join(members->set->nodes[i]))
 			return true;
-	return ask_slow_nodes(members) ||
-	       (members->set->core->phase != DSTB_COMMITTED && dstb_trail_end_all(members));
+	return members->set->core->phase != DSTB_COMMITTED && dstb_trail_end_all(members);
 }
 
 /**
@@ -308,6 +226,7 @@ int dstb_commit_before_change(struct dstb_members *members, const struct dstb_no
 	bool may = dstb_commit(members);
 
 	dstb_rounds_drain_all(members->wi);
+	dstb_store_drain_all(set);
 	spin_lock_irq(&set->lock);
 	may = may && dstb_core_may_change(set->core, leaving ? leaving->index : set->nr_nodes);
 	spin_unlock_irq(&set->lock);
@@ -434,7 +353,7 @@ void dstb_commit_clean(struct dstb_members *members)
 
 	end_trailing(members);
 	dstb_inventory_work_fn(members);
-	dstb_map_io_refresh(members);
+	dstb_store_refresh(members);
 	if (!dstb_write_intent_flush(wi, NULL))
 		return;
 	dstb_write_intent_clean_now(wi);
@@ -448,6 +367,6 @@ void dstb_commit_clean(struct dstb_members *members)
 	/* The votes may change for the time in which it is stopped. */
 	do {
 		propose(members);
-		write_superblocks(members, false);
-	} while (count(members) || ask_slow_nodes(members));
+		dstb_store_records(members);
+	} while (count(members));
 }

@@ -430,6 +430,7 @@ int dstb_life_init(struct dstb_node *node)
 	life->grace_end = jiffies;
 	life->retry_due = jiffies - STEADY;
 	mutex_init(&life->lock);
+	dstb_store_init(node);
 	timer_setup(&life->grace, grace_timer_fn, 0);
 	timer_setup(&life->retry, retry_timer_fn, 0);
 	INIT_WORK(&life->connect_work, dstb_link_connect_fn);

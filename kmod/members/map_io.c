@@ -7,8 +7,8 @@
  * superblock. So a crash leaves the old record or the new one. A second later, both sides get the
  * latest map, and a reader tries both. So a sector that goes bad later loses nothing.
  *
- * Only the granules that a side lacks are written. A disk that connects is read first, to find out
- * which these are. All writes run in the context of dstb_commit(), and requests may wait for them.
+ * Only the blocks that a side lacks are written. A disk that connects is read first, to find out
+ * which these are. The meta_wq plans a write, and the worker of the node carries it out: store.c.
  */
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
@@ -16,7 +16,9 @@
 #include "members/area.h"
 #include "members/members.h"
 
-#define BATCH		64U	/* granules in flight */
+#define BATCH		64U	/* granules that are read at a time */
+#define BLOCKS		(DSTB_MAP_GRANULE / BLOCK)	/* in a granule */
+#define MAX_COPIES	1024U	/* granules that a node may lack, if nobody is to wait for it */
 #define MIN_GROUPED	65536U	/* a map with so many extents has its groups behind its granules */
 
 /**
@@ -202,14 +204,23 @@ void dstb_map_io_found(struct dstb_node *node, const struct dstb_super *super)
 
 /* ---- writing ---- */
 
-static void touch_granule(struct dstb_members *members, u32 granule)
+static bool is_changed_in(const struct dstb_map_io *io, u32 granule, u64 version)
+{
+	u32 i;
+
+	for (i = 0; i < BLOCKS; i++)
+		if (io->changed[granule * BLOCKS + i] == version)
+			return true;
+	return false;
+}
+
+static void touch_block(struct dstb_members *members, u32 block)
 {
 	struct dstb_map_io *io = &members->map_io;
 
-	if (io->changed[granule] == io->version + 1)
-		return;
-	io->changed[granule] = io->version + 1;
-	io->old_shares ^= dstb_map_crc_share(&members->set->map, granule);
+	if (!is_changed_in(io, block / BLOCKS, io->version + 1))
+		io->old_shares ^= dstb_map_crc_share(&members->set->map, block / BLOCKS);
+	io->changed[block] = io->version + 1;
 }
 
 /* Notes that an entry is about to change. dstb_map_io_changed() must follow. */
@@ -217,8 +228,8 @@ void dstb_map_io_touch(struct dstb_members *members, u32 extent)
 {
 	const struct dstb_geometry *geo = &members->set->map.geo;
 
-	touch_granule(members, dstb_entries_bytes(geo, extent) / DSTB_MAP_GRANULE);
-	touch_granule(members, (dstb_entries_bytes(geo, extent + 1) - 1) / DSTB_MAP_GRANULE);
+	touch_block(members, dstb_entries_bytes(geo, extent) / BLOCK);
+	touch_block(members, (dstb_entries_bytes(geo, extent + 1) - 1) / BLOCK);
 }
 
 /* Describes the changed map in the superblock. With @whole, any part of it may have changed. */
@@ -232,7 +243,7 @@ void dstb_map_io_changed(struct dstb_members *members, bool whole)
 	if (whole)
 		io->whole = io->version;
 	for (i = 0; !whole && i < total; i++)
-		if (io->changed[i] == io->version)
+		if (is_changed_in(io, i, io->version))
 			crc ^= dstb_map_crc_share(map, i);
 	members->super->geo = map->geo;
 	members->super->map_crc = whole ? dstb_map_crc(map) : crc ^ io->old_shares;
@@ -252,7 +263,7 @@ void dstb_map_io_replaced(struct dstb_members *members, const struct dstb_map *o
 		at = i * DSTB_MAP_GRANULE;
 		if (at + bytes > dstb_entries_bytes(&old->geo, old->geo.nr_extents) ||
 		    memcmp(map->entries + at, old->entries + at, bytes))
-			io->changed[i] = io->version;
+			memset64(&io->changed[i * BLOCKS], io->version, BLOCKS);
 	}
 	members->super->geo = map->geo;
 	members->super->map_crc = dstb_map_crc(map);
@@ -264,73 +275,9 @@ static bool has_latest(const struct dstb_node *node)
 		       sizeof(struct dstb_gen));
 }
 
-/* Returns the side that the next superblock of a node names. */
-u32 dstb_map_io_next_side(const struct dstb_node *node)
+static bool is_settled(const struct dstb_node *node)
 {
-	return node->disk.map.side ^ !has_latest(node);
-}
-
-/* Writes the first @nr granules of the batch. A failure goes to the entry of its node in @nodes. */
-static void run_batch(struct dstb_members *members, u32 nr, struct dstb_meta_io *nodes)
-{
-	struct dstb_meta_io *mio = members->map_io.mios;
-
-	dstb_meta_io_run(members->set, mio, nr);
-	for (; nr--; mio++) {
-		while (nodes->node != mio->node)
-			nodes++;
-		nodes->status = nodes->status ?: mio->status;
-	}
-}
-
-static bool has_granule(const struct dstb_map_io *io, const struct dstb_node_map *disk, u32 side,
-			u32 granule)
-{
-	return max(io->changed[granule], io->whole) <= disk->has[side] &&
-	       !(disk->differs[side] && test_bit(granule, disk->differs[side]));
-}
-
-static void note_written(const struct dstb_map_io *io, struct dstb_node_map *disk, u32 side)
-{
-	disk->has[side] = io->version;
-	kfree(disk->differs[side]);
-	disk->differs[side] = NULL;
-}
-
-/* Brings a side of some nodes up to date: the @other one, or the one that the superblock names. */
-static void write_sides(struct dstb_members *members, struct dstb_meta_io *nodes, u32 nr_nodes,
-			bool (*wanted)(const struct dstb_node *node), bool other)
-{
-	const struct dstb_map *map = &members->set->map;
-	struct dstb_map_io *io = &members->map_io;
-	struct dstb_meta_io *to;
-	u32 nr = 0, side, i;
-
-	for (to = nodes; to < nodes + nr_nodes; to++) {
-		side = to->node->disk.map.side ^ other;
-		for (i = 0; i < dstb_geometry_granules(&map->geo); i++) {
-			if (to->status || !wanted(to->node))
-				break;
-			if (has_granule(io, &to->node->disk.map, side, i))
-				continue;
-			io->mios[nr] = granule_io(to->node, map, side, i);
-			io->mios[nr].op = REQ_OP_WRITE;
-			io->mios[nr].fua = true;
-			io->mios[nr++].joining = true;
-			if (nr == BATCH)
-				run_batch(members, nr, nodes);
-			nr %= BATCH;
-		}
-	}
-	run_batch(members, nr, nodes);
-	for (to = nodes; to < nodes + nr_nodes; to++)
-		if (!to->status && wanted(to->node))
-			note_written(io, &to->node->disk.map, to->node->disk.map.side ^ other);
-}
-
-static bool lacks_latest(const struct dstb_node *node)
-{
-	return !has_latest(node);
+	return !node->disk.map.unsure && has_latest(node);
 }
 
 /* Returns true if the disk of a node has never stored a map. */
@@ -339,52 +286,184 @@ bool dstb_map_io_is_blank(const struct dstb_node *node)
 	return !node->disk.map.gen.term && !has_latest(node);
 }
 
-/*
- * Writes the latest map to those nodes in @mios that lack it. Skips entries whose status is an
- * error. The others get their status.
- */
-void dstb_map_io_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr)
+static bool has_block(const struct dstb_node *node, u32 side, u32 block)
 {
-	write_sides(members, mios, nr, lacks_latest, true);
-	/* A thin disk must give all metadata its space before data takes it. */
-	write_sides(members, mios, nr, dstb_map_io_is_blank, false);
+	const struct dstb_map_io *io = &dstb_members_of(node->set)->map_io;
+	const struct dstb_node_map *disk = &node->disk.map;
+
+	return max(io->changed[block], io->whole) <= disk->has[side] &&
+	       !(disk->differs[side] && test_bit(block / BLOCKS, disk->differs[side]));
 }
 
-/* Notes the result of a write of the latest record, after dstb_map_io_write() has succeeded. */
+/* Finds the next write that a side needs, from @granule on. Returns false if there is none. */
+static bool next_write(struct dstb_node *node, u32 side, u32 *granule, struct dstb_meta_io *mio)
+{
+	const struct dstb_map *map = &node->set->map;
+	u32 total = dstb_geometry_granules(&map->geo), first, end;
+
+	for (; *granule < total; ++*granule) {
+		first = *granule * BLOCKS;
+		end = first + DIV_ROUND_UP(dstb_granule_bytes(&map->geo, *granule), BLOCK);
+		while (first < end && has_block(node, side, first))
+			first++;
+		if (first == end)
+			continue;
+		while (has_block(node, side, end - 1))
+			end--;
+		*mio = (struct dstb_meta_io) {
+			.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = true,
+			.sector = dstb_geometry_map_sector(side, *granule) +
+				  first % BLOCKS * BLOCK_SECTORS,
+			.nr_sectors = (end - first) * BLOCK_SECTORS,
+			.buf = map->entries + first * BLOCK,
+		};
+		++*granule;
+		return true;
+	}
+	return false;
+}
+
+/* Plans writes to the @other side, and to the @named one. Returns true if any is needed. */
+static bool plan_sides(struct dstb_node *node, bool other, bool named)
+{
+	struct dstb_side_write *sides = node->life->store.sides;
+	struct dstb_meta_io mio;
+	u32 granule, i;
+
+	for (i = 0; i < 2; i++) {
+		sides[i] = (struct dstb_side_write) {
+			.side = node->disk.map.side ^ !i,
+			.version = dstb_members_of(node->set)->map_io.version,
+		};
+		for (granule = 0; (i ? named : other) &&
+		     next_write(node, sides[i].side, &granule, &mio);)
+			sides[i].nr++;
+	}
+	return sides[0].nr || sides[1].nr;
+}
+
+/* Plans the writes that the latest record needs. Returns the side that its superblock names. */
+u32 dstb_map_io_plan(struct dstb_node *node)
+{
+	node->life->store.map_gen = node->set->core->record.map_gen;
+	/* A thin disk must give all metadata its space before data takes it. */
+	plan_sides(node, !has_latest(node), dstb_map_io_is_blank(node));
+	return node->disk.map.side ^ !has_latest(node);
+}
+
+/*
+ * Plans to give both sides the latest map. The named side has it already, unless it is damaged.
+ * Returns true if there is anything to write.
+ */
+bool dstb_map_io_plan_refresh(struct dstb_node *node)
+{
+	return is_settled(node) && plan_sides(node, true, true);
+}
+
+static void free_copies(struct dstb_side_write *write)
+{
+	u32 i;
+
+	for (i = 0; write->copies && i < write->nr; i++)
+		kfree(write->copies[i].buf);
+	kfree(write->copies);
+	write->copies = NULL;
+}
+
+static bool copy_side(struct dstb_node *node, struct dstb_side_write *write)
+{
+	struct dstb_meta_io *mio;
+	u32 granule = 0, i;
+
+	if (write->nr && write->nr <= MAX_COPIES)
+		write->copies = kcalloc(write->nr, sizeof(*mio), GFP_STORE);
+	for (i = 0; write->copies && i < write->nr; i++) {
+		mio = &write->copies[i];
+		if (next_write(node, write->side, &granule, mio))
+			mio->buf = kmemdup(mio->buf, mio->nr_sectors << SECTOR_SHIFT, GFP_STORE);
+		if (!mio->buf)
+			free_copies(write);
+	}
+	return write->copies || !write->nr;
+}
+
+/* Copies the blocks of the planned writes. Returns true if the map may change from now on. */
+bool dstb_map_io_copy(struct dstb_node *node)
+{
+	struct dstb_side_write *sides = node->life->store.sides;
+
+	return copy_side(node, &sides[0]) && copy_side(node, &sides[1]);
+}
+
+static blk_status_t run_batch(struct dstb_node *node, struct dstb_meta_io *mios, u32 nr)
+{
+	blk_status_t status = BLK_STS_OK;
+
+	dstb_meta_io_run(node->set, mios, nr);
+	while (nr--)
+		status = mios[nr].status ?: status;
+	return status;
+}
+
+static blk_status_t write_from_map(struct dstb_node *node, u32 side)
+{
+	struct dstb_store *store = &node->life->store;
+	blk_status_t status;
+	u32 granule = 0, nr;
+
+	do {
+		for (nr = 0; nr < ARRAY_SIZE(store->mios); nr++)
+			if (!next_write(node, side, &granule, &store->mios[nr]))
+				break;
+		status = run_batch(node, store->mios, nr);
+	} while (nr && !status);
+	return status;
+}
+
+static blk_status_t write_side(struct dstb_node *node, const struct dstb_side_write *write)
+{
+	struct dstb_node_map *disk = &node->disk.map;
+	blk_status_t status = write->copies ? run_batch(node, write->copies, write->nr) :
+					      write_from_map(node, write->side);
+
+	if (status)
+		return status;
+	disk->has[write->side] = write->version;
+	kfree(disk->differs[write->side]);
+	disk->differs[write->side] = NULL;
+	return BLK_STS_OK;
+}
+
+/* Carries out the planned writes, in the worker of the node. */
+blk_status_t dstb_map_io_write(struct dstb_node *node)
+{
+	struct dstb_side_write *sides = node->life->store.sides;
+	blk_status_t status = BLK_STS_OK;
+	u32 i;
+
+	for (i = 0; i < 2; i++) {
+		if (sides[i].nr && !status)
+			status = write_side(node, &sides[i]);
+		free_copies(&sides[i]);
+		sides[i].nr = 0;
+	}
+	return status;
+}
+
+/* Notes the result of a write of a record, after dstb_map_io_write() has succeeded. */
 void dstb_map_io_stored(struct dstb_node *node, bool ok)
 {
+	const struct dstb_gen *gen = &node->life->store.map_gen;
 	struct dstb_node_map *map = &node->disk.map;
 
-	if (has_latest(node))
+	if (!memcmp(&map->gen, gen, sizeof(*gen)))
 		return;
 	/* A disk without any record has no side to protect. */
 	map->unsure = !ok && map->gen.term;
 	if (!ok)
 		return;
 	map->side ^= 1;
-	map->gen = node->set->core->record.map_gen;
-}
-
-static bool is_settled(const struct dstb_node *node)
-{
-	return !node->disk.map.unsure && has_latest(node);
-}
-
-/*
- * Gives both sides the latest map. The named side has it already, unless it is damaged. A failure
- * changes nothing: the next record tries again.
- */
-void dstb_map_io_refresh(void *arg)
-{
-	struct dstb_members *members = arg;
-	struct dstb_node_set *set = members->set;
-	u32 nr = 0, i;
-
-	for (i = 0; i < set->nr_nodes && !READ_ONCE(set->client.dead); i++)
-		if (READ_ONCE(set->nodes[i]->ready))
-			set->mios[nr++] = (struct dstb_meta_io) { .node = set->nodes[i] };
-	write_sides(members, set->mios, nr, is_settled, true);
-	write_sides(members, set->mios, nr, is_settled, false);
+	map->gen = *gen;
 }
 
 static u32 map_bytes(const struct dstb_geometry *geo)
@@ -409,7 +488,9 @@ int dstb_map_io_reserve(struct dstb_node *node, const struct dstb_geometry *geo)
 	u64 sector;
 	int err = 0;
 
-	if (!is_settled(node))
+	dstb_store_drain(node);
+	/* An older map may be larger, except for that of a bystander. */
+	if (!is_settled(node) && !data_race(node->set->core->members[node->index].bystander))
 		return 0;
 	memset(members->super_bufs, 0, DSTB_MAP_GRANULE);
 	for (; at < map_bytes(geo) && !err; at += len) {
@@ -424,16 +505,12 @@ int dstb_map_io_reserve(struct dstb_node *node, const struct dstb_geometry *geo)
 	return err;
 }
 
-/* Call dstb_map_io_exit() also after a failure. */
-int dstb_map_io_init(struct dstb_members *members)
+void dstb_map_io_init(struct dstb_members *members)
 {
 	struct dstb_map_io *io = &members->map_io;
 
 	io->version = 1;
 	io->whole = 1;
-	dstb_meta_work_init(&io->work, members->set->meta_wq, dstb_map_io_refresh, members);
-	io->mios = kcalloc(BATCH, sizeof(*io->mios), GFP_KERNEL);
-	return io->mios ? 0 : -ENOMEM;
 }
 
 /* Goes on with that when the volume has its map. */
@@ -442,7 +519,7 @@ int dstb_map_io_track(struct dstb_members *members)
 	struct dstb_map_io *io = &members->map_io;
 
 	dstb_map_prepare(&members->set->map);
-	io->changed = kvcalloc(dstb_geometry_max_granules(&members->set->map.geo),
+	io->changed = kvcalloc(dstb_geometry_max_granules(&members->set->map.geo) * BLOCKS,
 			       sizeof(*io->changed), GFP_KERNEL);
 	return io->changed ? 0 : -ENOMEM;
 }
@@ -450,5 +527,4 @@ int dstb_map_io_track(struct dstb_members *members)
 void dstb_map_io_exit(struct dstb_members *members)
 {
 	kvfree(members->map_io.changed);
-	kfree(members->map_io.mios);
 }

@@ -20,7 +20,10 @@ int dstb_member_init(struct dstb_members *members)
 	dstb_meta_work_init(&members->inventory_work, members->set->meta_wq,
 			    dstb_inventory_work_fn, members);
 	INIT_DELAYED_WORK(&members->watch_work, dstb_watch_work_fn);
-	return dstb_map_io_init(members) ?: dstb_super_init(members);
+	dstb_meta_work_init(&members->map_io.work, members->set->meta_wq, dstb_store_refresh,
+			    members);
+	dstb_map_io_init(members);
+	return dstb_super_init(members);
 }
 
 static void kick_resync(struct dstb_node_set *set)
@@ -130,7 +133,8 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 	dstb_write_intent_stop(members->wi);
 	if (clean && !members->set->client.dead)
 		dstb_commit_clean(members);
-	dstb_rounds_drain_all(members->wi);
+	if (members->set->store_wq)
+		flush_workqueue(members->set->store_wq);
 	/* The watch ends last, because the steps above may wait for a silent disk. */
 	disable_delayed_work_sync(&members->watch_work);
 }

@@ -9,6 +9,7 @@
 #include <linux/blk_types.h>
 #include <linux/types.h>
 #include <linux/uuid.h>
+#include <linux/wait_bit.h>
 
 #include "io/io.h"
 #include "node/meta_io.h"
@@ -37,6 +38,46 @@ enum dstb_life_state {
 };
 
 /**
+ * struct dstb_side_write - brings one side of the map of a disk up to date
+ * @side:	the side
+ * @version:	of the map
+ * @nr:		how many writes that takes
+ * @copies:	the writes, with copies of their blocks. NULL: it reads the map itself
+ */
+struct dstb_side_write {
+	u8 side;
+	u64 version;
+	u32 nr;
+	struct dstb_meta_io *copies;
+};
+
+/**
+ * struct dstb_store - what is on its way to the metadata of one disk: see store.c
+ * @work:	writes it, on set->store_wq
+ * @busy:	@work owns this object, and disk.map of the node. Under set->lock
+ * @borrows:	it reads what the meta_wq owns, so that must wait for it
+ * @what:	enum dstb_write. With DSTB_WRITE_NOTHING, it has only @sides
+ * @gen:	of its record
+ * @map_gen:	of that record
+ * @sides:	the side that the superblock of the disk does not name, and then the other one
+ * @super:	the write of its superblock
+ * @status:	its result
+ * @mios:	for a batch of writes of the map
+ */
+struct dstb_store {
+	struct dstb_meta_work work;
+	bool busy;
+	bool borrows;
+	u8 what;
+	struct dstb_gen gen;
+	struct dstb_gen map_gen;
+	struct dstb_side_write sides[2];
+	struct dstb_meta_io super;
+	blk_status_t status;
+	struct dstb_meta_io mios[32];
+};
+
+/**
  * struct dstb_life - the life of a node. Only its worker changes this, except as noted
  * @node:	the node
  * @state:	enum dstb_life_state. Read anywhere
@@ -59,6 +100,7 @@ enum dstb_life_state {
  * @works:	how often the next two are queued or running
  * @connect_work: opens and admits it
  * @close_work:	closes it
+ * @store:	writes its records
  */
 struct dstb_life {
 	struct dstb_node *node;
@@ -82,7 +124,15 @@ struct dstb_life {
 	atomic_t works;
 	struct work_struct connect_work;
 	struct work_struct close_work;
+	struct dstb_store store;
 };
+
+/* Waits until no record or map is on its way to a node. Sleeps. */
+static inline void dstb_store_drain(struct dstb_node *node)
+{
+	wait_var_event(node->set->owner, !READ_ONCE(node->life->store.busy));
+	flush_work(&node->life->store.work.now);
+}
 
 static inline enum dstb_life_state dstb_life_state(const struct dstb_node *node)
 {
@@ -111,9 +161,8 @@ static inline bool dstb_life_is_returning(const struct dstb_node *node)
  * struct dstb_map_io - writes the extent map to the disks. Only the meta_wq uses this
  * @version:	counts the changes of the map since the volume has started, from 1
  * @whole:	the version in which all of the map has last changed
- * @changed:	for each granule, the version in which it has last changed
+ * @changed:	for each block, the version in which it has last changed
  * @old_shares:	of the checksum, of the granules that the next version changes
- * @mios:	for a batch of granules
  * @work:	brings the second side of each disk up to date
  */
 struct dstb_map_io {
@@ -121,7 +170,6 @@ struct dstb_map_io {
 	u64 whole;
 	u64 *changed;
 	u32 old_shares;
-	struct dstb_meta_io *mios;
 	struct dstb_meta_work work;
 };
 
@@ -156,7 +204,7 @@ struct dstb_said {
  * @kept_lock:	protects @kept
  * @said:	what the disks have got of it. Only the meta_wq uses this
  * @stored:	the settings that a quorum is known to have. Under the lock of @set
- * @super_bufs:	DSTB_SUPER_BUF_SECTORS for one batch of superblock writes, or other meta_wq work
+ * @super_bufs:	DSTB_SUPER_BUF_SECTORS for work on the meta_wq
  * @map_io:	writes the extent map
  * @commit_work: runs dstb_commit() on the meta_wq
  * @trail_work:	looks after the nodes that trail, on the meta_wq
@@ -307,13 +355,14 @@ void dstb_map_io_replaced(struct dstb_members *members, const struct dstb_map *o
 void dstb_map_io_found(struct dstb_node *node, const struct dstb_super *super);
 void dstb_map_io_touch(struct dstb_members *members, u32 extent);
 void dstb_map_io_changed(struct dstb_members *members, bool whole);
-u32 dstb_map_io_next_side(const struct dstb_node *node);
 bool dstb_map_io_is_blank(const struct dstb_node *node);
-void dstb_map_io_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr);
+u32 dstb_map_io_plan(struct dstb_node *node);
+bool dstb_map_io_plan_refresh(struct dstb_node *node);
+bool dstb_map_io_copy(struct dstb_node *node);
+blk_status_t dstb_map_io_write(struct dstb_node *node);
 void dstb_map_io_stored(struct dstb_node *node, bool ok);
-void dstb_map_io_refresh(void *arg);
 int dstb_map_io_reserve(struct dstb_node *node, const struct dstb_geometry *geo);
-int dstb_map_io_init(struct dstb_members *members);
+void dstb_map_io_init(struct dstb_members *members);
 int dstb_map_io_track(struct dstb_members *members);
 void dstb_map_io_exit(struct dstb_members *members);
 
@@ -334,10 +383,17 @@ void dstb_standing_watch(struct dstb_members *members);
 bool dstb_standing_delays_resync(const struct dstb_node *node);
 void dstb_standing_forgive(struct dstb_node *node);
 
+/* store.c */
+bool dstb_store_records(struct dstb_members *members);
+void dstb_store_refresh(void *arg);
+void dstb_store_drain_all(struct dstb_node_set *set);
+void dstb_store_init(struct dstb_node *node);
+
 /* super.c */
 int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,
 		    const char **why);
-void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr);
+struct dstb_meta_io dstb_super_encode(struct dstb_node *node, u32 side);
+void dstb_super_write(struct dstb_meta_io *mio);
 blk_status_t dstb_super_promise(struct dstb_node *node);
 int dstb_super_rewrite(struct dstb_node *node, struct dstb_super *super);
 void dstb_super_store_fork(struct dstb_node *node, struct dstb_seen_fork fork);

@@ -5,8 +5,8 @@
  * A disk has two superblocks. They get the same contents, one after the other. So a torn write
  * leaves one intact, and a sector that goes bad later does not take a vote back.
  *
- * dstb_super_write() and dstb_super_promise() run in the context of dstb_commit(). The other I/O
- * needs life->lock once the volume has started.
+ * store.c calls dstb_super_write() and dstb_super_promise(), one at a time for each node. The other
+ * I/O needs life->lock once the volume has started.
  */
 #include <linux/slab.h>
 #include <linux/string.h>
@@ -14,8 +14,7 @@
 #include "members/area.h"
 #include "members/inventory.h"
 
-#define BATCH		8U		/* disks that are written at a time, at most */
-#define BUF_BYTES	(DSTB_SUPER_BUF_SECTORS << SECTOR_SHIFT) /* for their superblocks */
+#define BUF_BYTES	(DSTB_SUPER_BUF_SECTORS << SECTOR_SHIFT)
 
 /* ---- reading ---- */
 
@@ -151,33 +150,23 @@ static bool end_write(struct store *store, const struct dstb_meta_io *write)
 	return false;
 }
 
-/* Writes to at most BATCH disks in parallel. Skips those whose write has a status already. */
-static void store_all(struct dstb_node_set *set, struct store *stores, u32 nr)
+/* Writes to both places, unless @mio has a status already. Returns the new sequence number. */
+static u64 store_both(struct dstb_meta_io *mio, u64 sequence)
 {
-	struct dstb_meta_io writes[BATCH];
-	u32 left = 0, i;
+	struct dstb_node_set *set = mio->node->set;
+	struct store store = { mio, sequence };
+	struct dstb_meta_io write = *mio;
 
-	for (i = 0; i < nr; i++) {
-		writes[i] = *stores[i].mio;
-		writes[i].nr_sectors = dstb_fault_tear(&set->faults, writes[i].nr_sectors);
-		if (writes[i].status)
-			writes[i].node = NULL;
-		left += !!writes[i].node;
-	}
-	while (left) {
-		for (i = 0; i < nr; i++) {
-			dstb_disk_set_sequence(writes[i].buf, stores[i].sequence + 1);
-			writes[i].sector = (~stores[i].sequence & 1) * DST_DISK_SUPER_SECTORS;
-		}
-		dstb_meta_io_run(set, writes, nr);
-		for (i = 0; i < nr; i++) {
-			if (!writes[i].node || end_write(&stores[i], &writes[i]))
-				continue;
-			WRITE_ONCE(writes[i].node->disk.one_super, stores[i].stored == 1);
-			writes[i].node = NULL;
-			left--;
-		}
-	}
+	if (mio->status)
+		return sequence;
+	write.nr_sectors = dstb_fault_tear(&set->faults, write.nr_sectors);
+	do {
+		dstb_disk_set_sequence(write.buf, store.sequence + 1);
+		write.sector = (~store.sequence & 1) * DST_DISK_SUPER_SECTORS;
+		dstb_meta_io_run(set, &write, 1);
+	} while (end_write(&store, &write));
+	WRITE_ONCE(mio->node->disk.one_super, store.stored == 1);
+	return store.sequence;
 }
 
 static u32 bytes_of(const struct dstb_super *super)
@@ -197,51 +186,33 @@ static struct dstb_meta_io encode(struct dstb_node *node, const struct dstb_supe
 	};
 }
 
-/*
- * Writes the latest record with its map to the nodes in @mios, which are up. Each entry gets its
- * status.
+/**
+ * dstb_super_encode() - prepare a write of the latest record
+ * @node:	the node
+ * @side:	of its disk, which will have the map of that record
+ *
+ * Context: that of dstb_commit().
+ * Return: the write. Its buffer needs kfree(). Without memory it is members->super_bufs instead.
  */
-void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr)
+struct dstb_meta_io dstb_super_encode(struct dstb_node *node, u32 side)
 {
+	struct dstb_members *members = dstb_members_of(node->set);
 	struct dstb_super *super = members->super;
-	struct store stores[BATCH];
-	blk_status_t map_status[BATCH];
-	u32 bytes, batch, i;
 
-	for (i = 0; i < nr; i++) {
-		mios[i].status = dstb_inventory_failure(mios[i].node);
-		/* Either side of the map may count. Rewriting the superblock settles which one. */
-		if (!mios[i].status && mios[i].node->disk.map.unsure)
-			mios[i].status = dstb_super_promise(mios[i].node);
-	}
-	dstb_map_io_write(members, mios, nr);
-	dstb_inventory_reserve_new(mios, nr);
-	dstb_description_say(members);
-	super->label.record = members->set->core->record;
-	super->label.promised = members->set->core->term;
+	super->label.record = node->set->core->record;
+	super->label.promised = node->set->core->term;
 	super->label.later = (struct dstb_seen_fork) {};
-	bytes = bytes_of(super);
-	for (; nr; mios += batch, nr -= batch) {
-		batch = min3(nr, BUF_BYTES / bytes, BATCH);
-		for (i = 0; i < batch; i++) {
-			struct dstb_node *node = mios[i].node;
+	super->index = node->index;
+	memcpy(super->node, super->nodes[super->index].uuid, sizeof(super->node));
+	super->map_side = side;
+	super->inventory = node->sync.inventory && node->sync.inventory->stored;
+	return encode(node, super, kmalloc(bytes_of(super), GFP_STORE) ?: members->super_bufs);
+}
 
-			super->index = node->index;
-			memcpy(super->node, super->nodes[super->index].uuid, sizeof(super->node));
-			super->map_side = dstb_map_io_next_side(node);
-			super->inventory = node->sync.inventory && node->sync.inventory->stored;
-			map_status[i] = mios[i].status;
-			mios[i] = encode(node, super, members->super_bufs + i * bytes);
-			mios[i].status = map_status[i] ?: mios[i].status;
-			stores[i] = (struct store) { &mios[i], node->disk.super_seq };
-		}
-		store_all(members->set, stores, batch);
-		for (i = 0; i < batch; i++) {
-			mios[i].node->disk.super_seq = stores[i].sequence;
-			if (!map_status[i])
-				dstb_map_io_stored(mios[i].node, !mios[i].status);
-		}
-	}
+/* Carries out a write from dstb_super_encode(), which gets its status. Sleeps. */
+void dstb_super_write(struct dstb_meta_io *mio)
+{
+	mio->node->disk.super_seq = store_both(mio, mio->node->disk.super_seq);
 }
 
 /* Stores @super, and updates its sequence number. */
@@ -249,14 +220,12 @@ static blk_status_t store_one(struct dstb_node *node, struct dstb_super *super, 
 {
 	void *buf __free(kvfree) = kvmalloc(bytes_of(super), GFP_KERNEL);
 	struct dstb_meta_io mio;
-	struct store store = { &mio, super->sequence };
 
 	if (!buf)
 		return BLK_STS_TRANSPORT; /* not the fault of the disk */
 	mio = encode(node, super, buf);
 	mio.always = always;
-	store_all(node->set, &store, 1);
-	super->sequence = store.sequence;
+	super->sequence = store_both(&mio, super->sequence);
 	return mio.status;
 }
 

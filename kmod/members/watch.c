@@ -171,7 +171,7 @@ static bool holds_up_worker(const struct dstb_members *members, const struct dst
 	       work_busy(&members->sync->work.work) & WORK_BUSY_RUNNING;
 }
 
-/* Each node gets the record of a switch. So a silent one holds up first writes on all others. */
+/* A commit may wait for a silent node. It then holds up the first writes on all others. */
 static void watch_gates(struct dstb_members *members)
 {
 	struct dstb_gates *gates = &members->wi->gates;

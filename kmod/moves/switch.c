@@ -149,14 +149,14 @@ static void end_disputes(struct dstb_write_intent *wi, u32 extent, u32 pieces)
 }
 
 static void switch_one(struct dstb_members *members, const struct dstb_switch *s,
-		       const struct dstb_extent *from)
+		       const struct dstb_extent *from, bool *holders)
 {
 	struct dstb_node_set *set = members->set;
 	struct dstb_gates *gates = &members->wi->gates;
 	u32 left = s->to.written & ~from->written;
 
 	dstb_gate_set(gates, s->extent, DSTB_GATE_SWITCHED, false);
-	dstb_core_switch_extent(set->core, from, &s->to);
+	dstb_core_switch_extent(set->core, from, &s->to, holders);
 	end_disputes(members->wi, s->extent, s->to.written ^ from->written);
 	dstb_map_io_touch(members, s->extent);
 	dstb_map_set(&set->map, s->extent, &s->to);
@@ -172,6 +172,7 @@ static bool switch_locked(struct dstb_members *members, const struct dstb_baseli
 			  struct dstb_switch *all, u32 nr)
 {
 	struct dstb_node_set *set = members->set;
+	bool holders[DSTB_MAX_MEMBERS] = {};
 	struct dstb_extent from;
 	struct dstb_switch *s;
 	bool may, any = false;
@@ -182,11 +183,11 @@ static bool switch_locked(struct dstb_members *members, const struct dstb_baseli
 		dstb_map_get(&set->map, s->extent, &from);
 		s->err = s->err ?: may ? check(members, baseline, s, &from) : -EAGAIN;
 		if (!s->err)
-			switch_one(members, s, &from);
+			switch_one(members, s, &from, holders);
 		any |= !s->err;
 	}
 	if (any) {
-		dstb_core_new_map(set->core);
+		dstb_core_new_switch(set->core, holders);
 		dstb_nodes_publish(set);
 	}
 	spin_unlock_irq(&set->lock);

@@ -104,8 +104,8 @@ struct dstb_node_ops {
 };
 
 /**
- * struct dstb_node_map - the extent map on the disk of a node. Only the meta_wq uses this while
- * the node is up
+ * struct dstb_node_map - the extent map on the disk of a node. Only members/store.c uses this
+ * while the node is up
  * @gen:	of the map that its superblock names
  * @side:	the side that its superblock names
  * @unsure:	a write of its superblock has failed, so it may name the other side

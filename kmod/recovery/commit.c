@@ -7,6 +7,9 @@
  *
  * The caller works in rounds: dstb_core_propose(), a write to each member that needs one,
  * dstb_core_count(). Only between rounds may a link come up, or the table change.
+ *
+ * A round may end before the write to a bystander does. That member gets no other write, and no new
+ * link, until then.
  */
 #include "recovery/core.h"
 
@@ -21,8 +24,10 @@ void dstb_core_claim(struct dstb_core *core, DSTB_COUNTER above)
 
 	core->term = dstb_term_above(above, core->term);
 	core->phase = DSTB_CLAIMING;
-	for (i = 0; i < core->record.nr; i++)
+	for (i = 0; i < core->record.nr; i++) {
 		core->members[i].marks &= ~DSTB_MARK_PROMISED;
+		core->members[i].bystander = false;
+	}
 }
 
 /**
@@ -160,6 +165,7 @@ void dstb_core_new_record(struct dstb_core *core)
 		entry->stamp = m->stamp;
 		entry->rank = m->rank;
 		m->marks &= ~DSTB_MARK_SENT;
+		m->bystander = false;
 		if (dstb_record_in_sync(record, i))
 			m->marks |= DSTB_MARK_RECORDED;
 		else
@@ -286,16 +292,26 @@ enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i)
  * @core:	the core
  * @i:		the member
  * @what:	from dstb_core_begin_write()
+ * @gen:	of the latest record at that time
  * @ok:		it is on stable storage, or in the member's backlog. Else it may be there or not
  */
-void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, bool ok)
+void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, struct dstb_gen gen,
+			 bool ok)
 {
 	struct dstb_member *m = &core->members[i];
 
 	if (!ok) {
 		m->marks |= DSTB_MARK_MISSED;
+		m->bystander = false;
 		return;
 	}
+	/* A late answer says nothing about the latest record, or about our term. */
+	if (what == DSTB_WRITE_RECORD &&
+	    (dstb_gen_before(gen, core->record.gen) || gen.term != core->term)) {
+		m->gen = gen;
+		return;
+	}
+	m->bystander = false;
 	if (m->marks & DSTB_MARK_TRAILING) {
 		m->marks |= DSTB_MARK_SENT;
 		return;
@@ -381,6 +397,30 @@ static bool lacks_evidence(const struct dstb_core *core, const bool *stored)
 	return false;
 }
 
+/* Returns true if the latest record may count. @stored gets the members that have it. */
+static bool find_stored(const struct dstb_core *core, bool *stored)
+{
+	u32 i;
+
+	for (i = 0; i < core->record.nr; i++)
+		stored[i] = !dstb_gen_before(core->members[i].gen, core->record.gen);
+	return core->record.gen.term == core->term && is_quorum(core, stored, core->forced) &&
+	       !lacks_evidence(core, stored);
+}
+
+/**
+ * dstb_core_is_stored() - decide whether a round can do without the answers of its bystanders
+ * @core:	the core
+ *
+ * Return: true if the latest record is committed, or dstb_core_count() would commit it.
+ */
+bool dstb_core_is_stored(const struct dstb_core *core)
+{
+	bool stored[DSTB_MAX_MEMBERS] = {};
+
+	return core->phase == DSTB_COMMITTED || find_stored(core, stored);
+}
+
 /**
  * dstb_core_count() - count the promises, or the members that have stored the record
  * @core:	the core
@@ -392,10 +432,7 @@ void dstb_core_count(struct dstb_core *core)
 
 	if (core->phase == DSTB_CLAIMING)
 		count_promises(core);
-	for (i = 0; i < core->record.nr; i++)
-		stored[i] = !dstb_gen_before(core->members[i].gen, core->record.gen);
-	if (core->record.gen.term != core->term || !is_quorum(core, stored, core->forced) ||
-	    lacks_evidence(core, stored))
+	if (!find_stored(core, stored))
 		return;
 	core->phase = DSTB_COMMITTED;
 	core->committed = core->term;

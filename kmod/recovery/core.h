@@ -76,6 +76,8 @@ enum dstb_mark {
  * @data:	enum dstb_data_state. A witness is "in sync" until it is given up
  * @doubt:	enum dstb_doubt
  * @rank:	not 0 for an heir: see heirs.c
+ * @bystander:	it is ready, and the records that it lacks only switch extents of other members. So
+ *		no commit waits for it, unless that needs its vote
  * @marks:	enum dstb_mark
  */
 struct dstb_member {
@@ -85,6 +87,7 @@ struct dstb_member {
 	u8 data;
 	u8 doubt;
 	u8 rank;
+	bool bystander;
 	u16 marks;
 };
 
@@ -158,7 +161,9 @@ void dstb_core_new_record(struct dstb_core *core);
 bool dstb_core_propose(struct dstb_core *core);
 bool dstb_core_may_amend(const struct dstb_core *core);
 enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i);
-void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, bool ok);
+void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, struct dstb_gen gen,
+			 bool ok);
+bool dstb_core_is_stored(const struct dstb_core *core);
 void dstb_core_count(struct dstb_core *core);
 
 /* A full lease has passed in phase DSTB_CLAIMED. */
@@ -328,8 +333,9 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 u32 dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_extent *from,
 				const struct dstb_extent *to);
 void dstb_core_switch_extent(struct dstb_core *core, const struct dstb_extent *from,
-			     const struct dstb_extent *to);
+			     const struct dstb_extent *to, bool *holders);
 void dstb_core_new_map(struct dstb_core *core);
+void dstb_core_new_switch(struct dstb_core *core, const bool *holders);
 
 /* ---- trailing.c ---- */
 

@@ -27,13 +27,14 @@ static bool is_trailing(const struct dstb_core *core, u32 i)
  * @i:		the member
  *
  * Return: true if no record that could count, not even the member's own, still uses these slots.
- * A member that trails stores the latest record before these writes.
+ * A member that trails stores the latest record before these writes. A bystander has the same slots
+ * in its own record.
  */
 bool dstb_core_may_fill(const struct dstb_core *core, u32 i)
 {
 	return core->phase == DSTB_COMMITTED && (is_serving(core, i) || is_trailing(core, i)) &&
 	       (!dstb_gen_before(core->members[i].gen, core->record.map_gen) ||
-		core->members[i].marks & DSTB_MARK_SENT);
+		core->members[i].bystander || core->members[i].marks & DSTB_MARK_SENT);
 }
 
 /**
@@ -51,7 +52,8 @@ bool dstb_core_may_discard(const struct dstb_core *core, u32 i)
 
 	return dstb_core_may_fill(core, i) ||
 	       (core->phase == DSTB_COMMITTED && m->link &&
-		(!dstb_gen_before(m->gen, core->record.gen) || m->marks & DSTB_MARK_SENT));
+		(!dstb_gen_before(m->gen, core->record.gen) || m->bystander ||
+		 m->marks & DSTB_MARK_SENT));
 }
 
 /**
@@ -144,15 +146,20 @@ u32 dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_
 
 /**
  * dstb_core_switch_extent() - report that an entry of the map changes
- * @core:	the core, after dstb_core_may_switch_extent(). dstb_core_new_map() must follow
+ * @core:	the core, after dstb_core_may_switch_extent(). dstb_core_new_switch() must follow
  * @from:	the entry before
  * @to:		the new entry
+ * @holders:	gets true for the holders of both
  */
 void dstb_core_switch_extent(struct dstb_core *core, const struct dstb_extent *from,
-			     const struct dstb_extent *to)
+			     const struct dstb_extent *to, bool *holders)
 {
 	u32 k;
 
+	for (k = 0; k < from->nr; k++)
+		holders[dstb_slot_node(from->slots[k])] = true;
+	for (k = 0; k < to->nr; k++)
+		holders[dstb_slot_node(to->slots[k])] = true;
 	/* The first write has zeroed the slots, but not those of outdated holders. */
 	for (k = 0; to->written & ~from->written && k < to->nr; k++)
 		dstb_core_skip(core, dstb_slot_node(to->slots[k]));
@@ -169,4 +176,31 @@ void dstb_core_new_map(struct dstb_core *core)
 {
 	dstb_core_new_record(core);
 	core->record.map_gen = core->record.gen;
+}
+
+/* A member that is not ready needs the latest record to join. A backlog takes one at once. */
+static bool may_lag(const struct dstb_core *core, u32 i)
+{
+	const struct dstb_member *m = &core->members[i];
+
+	return m->link == DSTB_LINK_READY && !(m->marks & DSTB_MARK_TRAILING) &&
+	       (m->bystander || !dstb_gen_before(m->gen, core->record.gen));
+}
+
+/**
+ * dstb_core_new_switch() - like dstb_core_new_map(), if only some entries have changed
+ * @core:	the core
+ * @holders:	from dstb_core_switch_extent(). They must store the record before a request uses
+ *		these extents. The other members become bystanders
+ */
+void dstb_core_new_switch(struct dstb_core *core, const bool *holders)
+{
+	bool bystanders[DSTB_MAX_MEMBERS];
+	u32 nr = core->record.nr, i;
+
+	for (i = 0; i < nr; i++)
+		bystanders[i] = !holders[i] && may_lag(core, i);
+	dstb_core_new_map(core);
+	for (i = 0; i < nr; i++)
+		core->members[i].bystander = bystanders[i];
 }

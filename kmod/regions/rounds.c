@@ -323,7 +323,7 @@ void dstb_rounds_drain_all(struct dstb_write_intent *wi)
 {
 	u32 i;
 
-	for (i = 0; wi->bits && i < wi->set->nr_data; i++)
+	for (i = 0; i < wi->set->nr_data; i++)
 		dstb_rounds_drain(wi->set->nodes[i]);
 }
 

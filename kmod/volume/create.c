@@ -305,7 +305,8 @@ int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_confi
 	err = dstb_member_first_commit(&vol->members, errmsg);
 	/* Write the second side of the map now. Until then, one bad sector could lose the map. */
 	if (!err)
-		dstb_map_io_refresh(&vol->members);
+		dstb_store_refresh(&vol->members);
+	dstb_store_drain_all(&vol->set);
 	return err;
 }
 

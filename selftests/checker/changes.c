@@ -65,6 +65,7 @@ bool switch_map(struct world *w, struct host *h, u32 unused)
 	struct change *change = h->move.stage == PREPARED ? &h->move : &h->flip;
 	struct entry map[EXTENTS];
 	struct dstb_extent from, to;
+	bool concerned[DISKS] = {};
 	u8 before;
 
 	if (change->stage != PREPARED || h->marking & (change->from | change->to.holders))
@@ -80,9 +81,9 @@ bool switch_map(struct world *w, struct host *h, u32 unused)
 	map[change->extent] = change->to;
 	if (!from.written && to.written)
 		note_skipped(w, h, change->from);
-	dstb_core_switch_extent(&h->core, &from, &to);
+	dstb_core_switch_extent(&h->core, &from, &to, concerned);
 	h->core.map = &layout_with(map)->map;
-	dstb_core_new_map(&h->core);
+	dstb_core_new_switch(&h->core, concerned);
 	if (are_several(before | first_value(w, h, change->extent)))
 		broken("R3: a move changes what a read returns");
 	change->stage = SWITCHED;

@@ -185,7 +185,7 @@ static void parse(int argc, char **argv)
 	static const char *const names[FAULTS] = {
 		"cut", "crash", "stop", "takeover", "power", "error", "swap", "rollback", "table",
 		"degraded", "amend", "death", "rot", "failover", "release", "rescue", "force",
-		"forward", "discard", "peek", "trail", "recent",
+		"forward", "discard", "peek", "trail", "recent", "late",
 	};
 	int i, kind;
 

@@ -271,6 +271,17 @@ bool settle_writes(struct world *w, struct host *h, u32 i);
 bool catch_up(struct world *w, struct host *h, u32 i);
 void settle_backlog(struct world *w);
 
+/* commits.c */
+enum dstb_write store_label(struct world *w, struct host *h, u32 i);
+u8 storing(const struct world *w, const struct host *h);
+bool write_label(struct world *w, struct host *h, u32 i);
+bool pass_by(struct world *w, struct host *h, u32 i);
+bool answer_late(struct world *w, struct host *h, u32 i);
+bool get_late_answer(struct world *w, struct host *h, u32 i);
+bool begin_round(struct world *w, struct host *h, u32 unused);
+bool amend(struct world *w, struct host *h, u32 unused);
+bool wait_for_lease(struct world *w, struct host *h, u32 unused);
+
 /* requests.c */
 void flush(struct world *w, struct host *h, u8 set);
 void store_data(struct world *w, struct host *h, struct entry entry, u32 i, u8 data);

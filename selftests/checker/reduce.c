@@ -6,7 +6,7 @@
 static bool is_last_writer(struct world *w, struct host *h)
 {
 	if (may_elect(w) || other_host(w, h)->core.term || is_stopping(h) ||
-	    h->core.phase < DSTB_COMMITTING || w->dead || w->backlog.wanted)
+	    h->core.phase < DSTB_COMMITTING || w->dead || w->backlog.wanted || h->late)
 		return false;
 	for (u32 d = 0; d < DISKS; d++)
 		if (w->disks[d].label.promised > h->core.term)
@@ -99,6 +99,8 @@ static void renumber(struct world *w)
 		struct dstb_record *record = record_at(w, n);
 
 		gens[nr++] = &record->gen;
+		if (n < HOSTS && w->hosts[n].late)
+			gens[nr++] = &w->hosts[n].late_gen;
 		for (i = 0; i < DSTB_MAX_FORKS && record->forks[i].lineage; i++)
 			gens[nr++] = &record->forks[i].from;
 		for (i = 0; i < record->nr; i++) {

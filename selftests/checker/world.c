@@ -11,63 +11,6 @@
  */
 #include "model.h"
 
-/* ---- commits ---- */
-
-static enum dstb_write store_label(struct world *w, struct host *h, u32 i)
-{
-	enum dstb_write what = dstb_core_begin_write(&h->core, i);
-	struct dstb_label *label = &disk_of(w, h, i)->label;
-
-	if (what)
-		label->promised = h->core.term;
-	if (what == DSTB_WRITE_RECORD) {
-		label->record = h->core.record;
-		label->later = (struct dstb_seen_fork) {};
-		label->id = label->record.entries[i].id;
-		disk_of(w, h, i)->layout = layout_of(h)->id;
-		disk_of(w, h, i)->stuck = false;
-	}
-	return what;
-}
-
-static bool write_label(struct world *w, struct host *h, u32 i)
-{
-	if (!(h->round & ~dead_members(w, h) & BIT(i)))
-		return false;
-	h->round &= ~BIT(i);
-	dstb_core_end_write(&h->core, i, store_label(w, h, i), true);
-	return true;
-}
-
-static bool begin_round(struct world *w, struct host *h, u32 unused)
-{
-	u8 phase = h->core.phase;
-
-	dstb_core_propose(&h->core);
-	for_each_member(h)
-		if (dstb_core_begin_write(&h->core, i))
-			h->round |= BIT(i);
-	return h->round || phase != h->core.phase;
-}
-
-static bool amend(struct world *w, struct host *h, u32 unused)
-{
-	if (!dstb_core_may_amend(&h->core))
-		return false;
-	dstb_core_new_record(&h->core);
-	return true;
-}
-
-static bool wait_for_lease(struct world *w, struct host *h, u32 unused)
-{
-	if (h->core.phase != DSTB_CLAIMED || !h->core.old_lease)
-		return false;
-	dstb_core_lease_expired(&h->core);
-	other_host(w, h)->lease = false;
-	other_host(w, h)->renewed = 0;
-	return true;
-}
-
 /* ---- members ---- */
 
 static bool give_up(struct world *w, struct host *h, u32 i)
@@ -297,7 +240,7 @@ static bool cut(struct world *w, struct host *h, u32 i)
 
 static bool cut_after_label(struct world *w, struct host *h, u32 i)
 {
-	return h->round & ~dead_members(w, h) & BIT(i) && store_label(w, h, i) && cut(w, h, i);
+	return storing(w, h) & BIT(i) && store_label(w, h, i) && cut(w, h, i);
 }
 
 static bool cut_after_data(struct world *w, struct host *h, u32 i)
@@ -364,7 +307,9 @@ static bool fail_label(struct world *w, struct host *h, u32 i)
 	if (!(h->round & BIT(i)))
 		return false;
 	h->round &= ~BIT(i);
-	dstb_core_end_write(&h->core, i, dstb_core_begin_write(&h->core, i), false);
+	h->late &= ~BIT(i);
+	dstb_core_end_write(&h->core, i, dstb_core_begin_write(&h->core, i), h->core.record.gen,
+			    false);
 	if (!dstb_core_fail(&h->core, i, NULL) && config.kinds & BIT(PEEK))
 		disk_of(w, h, i)->stuck = disk_of(w, h, i)->layout != layout_of(h)->id;
 	return true;
@@ -373,7 +318,7 @@ static bool fail_label(struct world *w, struct host *h, u32 i)
 /* The disk reports an error, but has stored the label. */
 static bool fail_after_label(struct world *w, struct host *h, u32 i)
 {
-	return h->round & ~dead_members(w, h) & BIT(i) && store_label(w, h, i) &&
+	return storing(w, h) & BIT(i) && store_label(w, h, i) &&
 	       fail_label(w, h, i);
 }
 
@@ -467,7 +412,7 @@ static bool roll_back(struct world *w, struct host *h, u32 i)
 static bool is_still(const struct host *h)
 {
 	return !h->write && !lacking(h) && !is_changing(h) && !h->marking && !h->fresh &&
-	       !h->core.forced;
+	       !h->late && !h->core.forced;
 }
 
 static bool spare_is_unused(const struct world *w)
@@ -605,6 +550,9 @@ static const struct rule {
 } rules[] = {
 	{ begin_round, META | ANY_TIME, FAULTS, "begins to write superblocks" },
 	{ write_label, LINKED | ANY_TIME, FAULTS, "member %u stores its superblock" },
+	{ pass_by, LINKED | OPTIONAL, FAULTS, "goes on without bystander %u" },
+	{ answer_late, LINKED | OPTIONAL, FAULTS, "bystander %u stores its label, and is late" },
+	{ get_late_answer, LINKED | ANY_TIME, FAULTS, "gets the late answer of member %u" },
 	{ wait_for_lease, META | ANY_TIME, FAULTS, "waits for a full lease" },
 	{ end_stop, META | ANY_TIME, FAULTS, "ends" },
 	{ give_up, DOWN, FAULTS, "the grace time of member %u ends" },
@@ -761,6 +709,7 @@ static void settle(struct world *w, struct host *h)
 		up[i] = h->core.members[i].link;
 		if (!up[i]) {
 			h->round &= ~BIT(i);
+			h->late &= ~BIT(i);
 			h->beating &= ~BIT(h->disks[i]);
 			h->terms[h->disks[i]] = 0;
 		}
@@ -768,6 +717,8 @@ static void settle(struct world *w, struct host *h)
 		if (!may_elect(w) && !write_label(w, h, i))
 			mark_member(w, h, i);
 	}
+	if (!h->late)
+		h->late_gen = (struct dstb_gen) {};
 	if (!h->round)
 		dstb_core_count(&h->core);
 	/* A late heartbeat has the same effect as a grace time that ends later. */

@@ -40,6 +40,7 @@ enum fault {
 	PEEK,		/* check_degraded() */
 	TRAIL,		/* the last copy trails, also after each loss, until it catches up */
 	RECENT,		/* an era has begun just before the snapshot of ROLLBACK */
+	LATE,		/* a commit may go on without its bystanders */
 	FAULTS
 };
 
@@ -121,6 +122,8 @@ struct host {
 	u8 started;	/* its assembly has ended */
 	u8 joined;	/* a bit for the disk that is to trail, if it has been in service here */
 	u8 round;	/* members whose superblock is being written */
+	u8 late;	/* the member that has stored a record, and has not answered yet */
+	struct dstb_gen late_gen; /* of that record */
 	u8 fresh;	/* the member that has just got a new id */
 	u8 leaving;	/* the member that the operator is removing or replacing */
 	u8 bits;	/* a bit for each extent: the write-intent bitmap */

@@ -110,3 +110,31 @@ all_equal() {
 	retry 30 eval 'dmesg_since | grep -q "node 0 syncing: full resync"'
 	all_equal
 }
+
+# bats test_tags=latency
+@test "a disk that hangs delays no first write to other disks, and gets the latest record afterwards" {
+	spread
+	hang
+	within 1 change "${others[@]:0:2}"
+	sleep 2
+	within 1 change "${others[@]:2}"
+	resume
+	sleep 3
+	node_is v 0 state in-sync
+	equal "the generation of node 0" "$("$superdump" /dev/d0 | jq .super.gen.index)" "$(volume_field v generation)"
+	cmp -i $((788 << 10)) -n $((32 << 10)) /dev/d0 /dev/d1
+	change "${its[@]}"
+	all_equal
+}
+
+# bats test_tags=latency
+@test "a crash loses no first write while a bystander is some records behind" {
+	spread
+	change "${its[0]}"
+	hang
+	within 1 change "${others[@]}"
+	dstctl volume stop v --force
+	resume
+	again v --takeover "${nodes[@]}"
+	all_equal
+}
