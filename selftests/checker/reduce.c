@@ -123,6 +123,22 @@ static void renumber(struct world *w)
 		close_gaps(&record_at(w, n)->map_gen, used);
 }
 
+/* The stamps within an era only show more rollbacks. So only worlds with RECENT have them. */
+static void keep_only_eras(struct world *w)
+{
+	for (u32 i = 0; i < DISKS; i++) {
+		for (u32 n = 0; n <= HOSTS + DISKS; n++)
+			record_at(w, n)->entries[i].stamp &= -DSTB_ERA;
+		for (u32 n = 0; n < HOSTS; n++)
+			w->hosts[n].core.members[i].stamp &= -DSTB_ERA;
+		if (w->disks[i].label.stamp != DSTB_NO_STAMP)
+			w->disks[i].label.stamp &= -DSTB_ERA;
+	}
+	if (w->backlog.ahead.label.stamp != DSTB_NO_STAMP)
+		w->backlog.ahead.label.stamp &= -DSTB_ERA;
+	w->backlog.receipt.stamp &= -DSTB_ERA;
+}
+
 /* Clears what no later step or check depends on, so that more states are equal. */
 static void forget_history(struct world *w)
 {
@@ -203,5 +219,7 @@ void reduce(struct world *w)
 		forget_labels(w, w->hosts);
 	else
 		renumber(w);
+	if (!(config.kinds & BIT(RECENT)))
+		keep_only_eras(w);
 	forget_history(w);
 }

@@ -40,7 +40,7 @@ enum fault {
 	PEEK,		/* check_degraded() */
 	TRAIL,		/* the last copy trails, also after each loss, until it catches up */
 	RECENT,		/* an era has begun just before the snapshot of ROLLBACK */
-	LATE,		/* a commit may go on without its bystanders */
+	LATE,		/* rounds of the bitmap, and records of bystanders, overlap other work */
 	FAULTS
 };
 
