@@ -168,7 +168,7 @@ static bool others_wait(struct dstb_gates *gates, const struct dstb_node *node)
 static bool holds_up_worker(const struct dstb_members *members, const struct dstb_node *node)
 {
 	return node->health.silent_ms >= HUNG_MS && members->sync &&
-	       work_busy(&members->sync->work.work) & WORK_BUSY_RUNNING;
+	       dstb_resync_is_running(members->sync);
 }
 
 /* A commit may wait for a silent node. It then holds up the first writes on all others. */
@@ -384,6 +384,6 @@ void dstb_watch_work_fn(struct work_struct *work)
 	}
 	rcu_read_unlock();
 	if (recheck && !READ_ONCE(members->set->paused))
-		dstb_resync_recheck(members->sync);
+		dstb_resync_kick(members->sync);
 	queue_delayed_work(dstb_watch_wq, &members->watch_work, delay);
 }

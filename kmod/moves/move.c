@@ -13,7 +13,6 @@
 
 #define ROUNDS		3		/* in which stale parts are copied again with open gates */
 #define DRAIN		HZ		/* longest wait for the users of the gates */
-#define PATIENCE	(60 * HZ)	/* until a move passes sectors that no copy can read */
 
 static bool is_closed(const struct dstb_move *m)
 {
@@ -38,25 +37,19 @@ static int drain(const struct dstb_move *m, unsigned long end)
 						       left) ? 0 : -EAGAIN;
 }
 
-/* Takes bad sectors from other copies. That must not race with writes, so it closes the gate. */
-static int read_damaged(struct dstb_copier *copier, const struct dstb_move *m,
-			const struct dstb_placement *place, u32 leg, u64 address)
+/* Writes to a single copy pass the lock of a region. So a repair closes the gate. */
+static int read_exclusive(struct dstb_copier *copier, u32 leg,
+			  int (*read)(struct dstb_copier *copier, u32 leg))
 {
-	u32 nr = dstb_write_intent_region(m->sync->wi, address);
+	const struct dstb_move *m = container_of(copier->copy, struct dstb_move, copy);
 	bool closes = dstb_gate_close(m->gates, m->s->extent, DSTB_GATE_MOVE);
-	unsigned long *since = &m->moves->unreadable_since;
 	int err = drain(m, jiffies + DRAIN);
 
 	/* A discard may have come first. A first write would make the piece stale again. */
-	if (!err && dstb_map_has_data(&m->sync->set->map, address)) {
+	if (!err && dstb_map_has_data(&m->sync->set->map, copier->address)) {
 		dstb_sync_begin(copier);
-		err = dstb_repair_read(copier, place, leg, address, nr, copier->from);
+		err = read(copier, leg);
 	}
-	if (err == -EIO && *since && time_after(jiffies, *since + PATIENCE) &&
-	    dstb_repair_salvage(copier, place, leg, address, nr))
-		err = dstb_repair_read(copier, place, leg, address, nr, copier->from);
-	if (err == -EIO)
-		*since = *since ?: jiffies | 1;
 	if (closes)
 		reopen(m);
 	return err;
@@ -64,10 +57,10 @@ static int read_damaged(struct dstb_copier *copier, const struct dstb_move *m,
 
 /* The slot is free, so an error costs the node no data. It only cancels the move: -EAGAIN. */
 static int write_run(struct dstb_copier *copier, const struct dstb_move *m,
-		     const struct dstb_leg_addr *to, u32 nr_sectors)
+		     const struct dstb_leg_addr *to)
 {
 	struct dstb_node *node = m->sync->set->nodes[to->node];
-	int err = dstb_sync_fill(copier, to, nr_sectors, copier->from);
+	int err = dstb_run_write(copier, *to, copier->from, DSTB_WRITE_FILL);
 
 	if (!err || err == -ENOLINK)
 		return err ? -EAGAIN : 0;
@@ -82,130 +75,51 @@ static int write_run(struct dstb_copier *copier, const struct dstb_move *m,
 	return -EAGAIN;
 }
 
-/* The new holders get no data for lost sectors. No election may forget that. */
-static int pass_lost(const struct dstb_move *m, u64 address, u32 nr_sectors)
+static int move_run(struct dstb_copier *copier)
 {
-	struct dstb_sync *sync = m->sync;
-	u32 node, i;
-
-	for (i = 0; i < m->s->to.nr; i++) {
-		node = dstb_slot_node(m->s->to.slots[i]);
-		if (dstb_extent_find(m->from, node) == m->from->nr)
-			dstb_lost_pass(&sync->wi->lost, address, nr_sectors,
-				       dstb_node_id(sync->set->nodes[node]), true);
-	}
-	return sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
-}
-
-static int copy_run(struct dstb_copier *copier, const struct dstb_move *m, u64 address,
-		    u32 nr_sectors)
-{
-	struct dstb_sync *sync = m->sync;
-	const struct dstb_map *map = &sync->set->map;
-	u64 offset = address - dstb_extent_sectors(&map->geo, m->s->extent);
-	struct dstb_placement place;
+	const struct dstb_move *m = container_of(copier->copy, struct dstb_move, copy);
+	const struct dstb_geometry *geo = &m->sync->set->map.geo;
+	u64 offset = copier->address - dstb_extent_sectors(geo, m->s->extent);
 	struct dstb_leg_addr to;
-	int leg, err;
+	int err;
 	u32 i;
 
-	dstb_locate(map, address, nr_sectors, &place);
-	leg = dstb_sync_source(sync->set, &place, dstb_write_intent_region(sync->wi, address),
-			       false);
-	if (leg < 0)
+	if (dstb_setting(m->sync->set, DST_SET_PAUSED))
 		return -EAGAIN;
-	err = dstb_lost_has(&sync->wi->lost, address, nr_sectors) ? -EIO :
-		dstb_sync_read(copier, &place.legs[leg], 0, nr_sectors, copier->from);
-	if (err == -EIO) {
-		guard(mutex)(&m->moves->damage_lock);
-		err = read_damaged(copier, m, &place, leg, address);
-	}
-	if (!err && dstb_lost_has(&sync->wi->lost, address, nr_sectors))
-		err = pass_lost(m, address, nr_sectors);
+	err = min(dstb_run_read(copier, false), 0);
 	for (i = 0; i < m->s->to.nr && !err; i++) {
 		to.node = dstb_slot_node(m->s->to.slots[i]);
-		to.sector = dstb_slot_sector(&map->geo, m->s->to.slots[i]) + offset;
+		to.sector = dstb_slot_sector(geo, m->s->to.slots[i]) + offset;
 		if (dstb_extent_find(m->from, to.node) == m->from->nr)
-			err = write_run(copier, m, &to, nr_sectors);
+			err = write_run(copier, m, &to);
 	}
 	return err;
 }
 
-static void run_fn(struct dstb_copier *copier)
-{
-	const struct dstb_move *m = copier->job;
-
-	cmpxchg(&m->s->err, 0, copy_run(copier, m, copier->address, copier->nr_sectors));
-}
-
-/* A move must not overflow the backlog of an asynchronous copy. */
-static bool has_room(const struct dstb_move *m)
-{
-	u64 bytes = (READ_ONCE(m->sync->nr_running) + 1ULL) * DSTB_GRANULE << SECTOR_SHIFT;
-	const struct dstb_extent *to = &m->s->to;
-	u32 node, i;
-
-	for (i = 0; i < to->nr; i++) {
-		node = dstb_slot_node(to->slots[i]);
-		if (dstb_extent_find(m->from, node) == m->from->nr &&
-		    !dstb_backlog_has_room(m->sync->set->nodes[node], bytes))
-			return false;
-	}
-	return true;
-}
-
-/* Waits for the operator's limit, and for room. Requests must not wait at the gate meanwhile. */
-static void wait_for_turn(const struct dstb_move *m)
-{
-	dstb_sync_obey_limit(m->sync);
-	while (!has_room(m) && !READ_ONCE(m->sync->stop))
-		schedule_timeout_idle(1);
-}
-
-/* Gives parts @first to @end - 1 to copiers. They take their time, unless the gate is closed. */
-static void copy_parts(struct dstb_move *m, u32 first, u32 end)
-{
-	struct dstb_sync *sync = m->sync;
-	struct dstb_node_set *set = sync->set;
-	u64 base = dstb_extent_sectors(&set->map.geo, m->s->extent);
-	u32 shift = dstb_part_shift(&set->map.geo), len;
-	u64 address = base + ((u64)first << shift), stop = base + ((u64)end << shift);
-
-	for (; address < stop && !READ_ONCE(m->s->err); address += len) {
-		len = min_t(u64, stop - address, DSTB_GRANULE - address % DSTB_GRANULE);
-		len = min(len, set->max_sectors);
-		if (!dstb_map_has_data(&set->map, address))
-			continue;
-		if (!is_closed(m))
-			wait_for_turn(m);
-		if (READ_ONCE(sync->stop) || dstb_setting(sync->set, DST_SET_PAUSED)) {
-			cmpxchg(&m->s->err, 0, -EAGAIN);
-			break;
-		}
-		dstb_copier_start(dstb_copier_get(sync), run_fn, m, address, len);
-		if (dstb_fault_slows_regions(&set->faults) && !is_closed(m)) {
-			dstb_copiers_drain(sync);
-			dstb_fault_wait(&set->faults, &set->faults.region_ms);
-		}
-	}
-}
+static const struct dstb_copy_kind move_kind = {
+	.pace = DSTB_COPY_LIMITED,
+	.run = move_run,
+	.exclusive = read_exclusive,
+};
 
 /* Begins to copy the parts that are stale now. An unwritten piece has nothing to copy. */
 static void copy_stale(struct dstb_move *m)
 {
 	const struct dstb_map *map = &m->sync->set->map;
-	u32 total = BIT(map->geo.shift - dstb_part_shift(&map->geo)), most, first, end;
+	u32 shift = dstb_part_shift(&map->geo), total = BIT(map->geo.shift - shift);
+	u32 most = max_t(u64, (u64)DSTB_GRANULE >> shift, 1), first, end;
+	u64 base = dstb_extent_sectors(&map->geo, m->s->extent);
 
-	if (!m->copying)
+	if (!m->copying || m->s->err)
 		return;
-	most = max_t(u64, (u64)DSTB_GRANULE >> dstb_part_shift(&map->geo), 1);
 	for (first = 0;
-	     first < total && !READ_ONCE(m->s->err) && !dstb_map_is_unwritten(map, m->s->extent);
+	     first < total && !READ_ONCE(m->copy.err) && !dstb_map_is_unwritten(map, m->s->extent);
 	     first = max(end, first + 1)) {
 		/* Clear the bit, then read: a write that ends later sets it again. */
 		for (end = first; end < min(first + most, total); end++)
 			if (!test_and_clear_bit(end, m->copying->stale))
 				break;
-		copy_parts(m, first, end);
+		dstb_copy_range(&m->copy, base + ((u64)first << shift), base + ((u64)end << shift));
 	}
 }
 
@@ -230,11 +144,13 @@ void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch)
 		return;
 	/* A new holder gets all data. Without one, those that stay must show that they have it. */
 	if (!dstb_count_new(m->from, &m->s->to)) {
-		m->s->err = dstb_verify_holders(m->sync, m->s->extent, &m->s->to);
-		if (m->s->err == -EIO)
-			dstb_doubt_raise(m->sync->wi, m->s->extent);
+		dstb_verify_start(m->sync, &m->copy, m->s->extent, &m->s->to);
 		return;
 	}
+	m->copy = (struct dstb_copy) {
+		.sync = m->sync, .kind = &move_kind, .to = &m->s->to,
+		.nr = dstb_extent_region(m->sync->wi, m->s->extent),
+	};
 	m->copying = &gates->copying[batch->nr_copying++];
 	dstb_gate_begin_copy(gates, m->copying, m->s->extent);
 	copy_stale(m);
@@ -281,6 +197,8 @@ static void each_move(struct dstb_moves *moves, struct dstb_batch *batch,
 	for (i = 0; i < batch->nr; i++)
 		step(&batch->each[i]);
 	dstb_copiers_drain(moves->members->sync);
+	for (i = 0; i < batch->nr; i++)
+		batch->switches[i].err = batch->switches[i].err ?: batch->each[i].copy.err;
 }
 
 static void close_gate(struct dstb_move *m)
@@ -299,6 +217,10 @@ static void end_move(struct dstb_move *m)
 {
 	if (m->copying)
 		dstb_gate_end_copy(m->gates, m->copying);
+	else if (m->copy.err == -EIO)
+		dstb_doubt_raise(m->sync->wi, m->s->extent);
+	if (m->copying && !m->s->err)
+		dstb_copy_was_readable(&m->copy);
 	reopen(m);
 }
 

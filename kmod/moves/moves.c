@@ -19,7 +19,6 @@ void dstb_moves_want(struct dstb_moves *moves, enum dstb_pass_kind kind)
 {
 	scoped_guard(spinlock_irq, &moves->lock)
 		moves->wanted = max_t(u8, moves->wanted, kind);
-	WRITE_ONCE(moves->mover.due, true);
 	dstb_resync_kick(moves->members->sync);
 }
 
@@ -132,15 +131,21 @@ static void minute_work_fn(struct work_struct *work)
 	queue_delayed_work(dstb_watch_wq, &moves->minute_work, MINUTE);
 }
 
-static int run_mover(struct dstb_mover *mover)
+static enum dstb_step move_step(struct dstb_sync *sync)
 {
-	struct dstb_moves *moves = container_of(mover, struct dstb_moves, mover);
-	int err = dstb_pass_run(moves);
+	struct dstb_moves *moves = dstb_moves_of(sync);
+	enum dstb_step step = dstb_pass_step(moves);
 
+	if (step == DSTB_STEP_MORE)
+		return step;
 	if (!moves->pass && atomic_xchg(&moves->recount, 0))
 		dstb_healing_count_room(moves);
-	return dstb_discard_run(moves) ?: err;
+	return dstb_discard_run(moves) ? DSTB_STEP_LATER : step;
 }
+
+static const struct dstb_job move_job = {
+	.urgency = dstb_pass_urgency, .step = move_step, .end_turn = dstb_pass_end_turn,
+};
 
 /* A node that was healed before the volume started gets its share back when it returns, too. */
 static u32 count_left_out(const struct dstb_members *members)
@@ -169,11 +174,10 @@ int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 	moves->members = members;
 	moves->left_out = count_left_out(members);
 	dstb_healing_set_clocks(members);
-	moves->mover.run = run_mover;
-	moves->mover.recheck = dstb_recheck;
+	moves->mover.move = &move_job;
+	moves->mover.recheck = &dstb_recheck_job;
 	members->sync->mover = &moves->mover;
 	spin_lock_init(&moves->lock);
-	mutex_init(&moves->damage_lock);
 	INIT_DELAYED_WORK(&moves->minute_work, minute_work_fn);
 	moves->lanes = dstb_lanes_new(members);
 	return moves->lanes ? 0 : -ENOMEM;

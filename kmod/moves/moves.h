@@ -28,8 +28,9 @@ struct dstb_switch {
  * @moves:	the moves of the volume
  * @sync:	its worker
  * @gates:	its gates
- * @s:		the new entry. Copiers set its first error
+ * @s:		the new entry, and the first error
  * @from:	the old entry
+ * @copy:	fills the new holders; without any, it verifies those that stay
  * @copying:	tracks the writes to the extent; NULL if nothing is copied
  */
 struct dstb_move {
@@ -38,12 +39,14 @@ struct dstb_move {
 	struct dstb_gates *gates;
 	struct dstb_switch *s;
 	const struct dstb_extent *from;
+	struct dstb_copy copy;
 	struct dstb_copying *copying;
 };
 
 /**
  * struct dstb_batch - moves that share a commit
  * @plan:	has reserved their slots
+ * @hides:	it gives no slots on disks that can't store data
  * @baseline:	from before the first one
  * @nr:		length of the arrays
  * @nr_copying:	how many of them copy data
@@ -53,6 +56,7 @@ struct dstb_move {
  */
 struct dstb_batch {
 	struct dstb_plan *plan;
+	bool hides;
 	struct dstb_baseline baseline;
 	u32 nr;
 	u32 nr_copying;
@@ -89,8 +93,7 @@ struct dstb_move_status {
  * @members:	its membership
  * @mover:	lets the resync's worker run the pass
  * @pass:	the pass under way, or NULL. Only the worker uses it, or who has paused the worker
- * @unreadable_since: jiffies since which moves meet sectors that no copy can read, or 0. Likewise
- * @damage_lock: lets one copier at a time repair sectors, and change @unreadable_since
+ * @batch:	with its plan and draft, while the pass has its turn in the worker; else NULL
  * @left_out:	how many nodes were away when the operator's pass, or one that lacked room, ended
  * @needs_width: an extent can heal only if the map gets room for one more holder
  * @discard_all: all free slots are to be discarded
@@ -105,8 +108,7 @@ struct dstb_moves {
 	struct dstb_members *members;
 	struct dstb_mover mover;
 	struct dstb_pass *pass;
-	unsigned long unreadable_since;
-	struct mutex damage_lock; /* protects unreadable_since */
+	struct dstb_batch *batch;
 	u32 left_out;
 	bool needs_width;
 	atomic_t discard_all;
@@ -117,6 +119,11 @@ struct dstb_moves {
 	u8 wanted;
 	struct dstb_move_status status;
 };
+
+static inline struct dstb_moves *dstb_moves_of(const struct dstb_sync *sync)
+{
+	return container_of(sync->mover, struct dstb_moves, mover);
+}
 
 /* Returns true if the superblock has one of these flags from DST_DISK_MOVING on. Any context. */
 static inline bool dstb_moves_have(const struct dstb_moves *moves, u32 mode)
@@ -165,11 +172,13 @@ void dstb_moves_exit(struct dstb_moves *moves);
 
 /* pass.c */
 u32 dstb_pass_count_away(struct dstb_node_set *set);
-int dstb_pass_run(struct dstb_moves *moves);
+enum dstb_urgency dstb_pass_urgency(struct dstb_sync *sync);
+enum dstb_step dstb_pass_step(struct dstb_moves *moves);
+void dstb_pass_end_turn(struct dstb_sync *sync);
 void dstb_pass_drop(struct dstb_moves *moves);
 
 /* recheck.c */
-void dstb_recheck(struct dstb_mover *mover);
+extern const struct dstb_job dstb_recheck_job;
 
 /* status.c */
 __printf(2, 3)

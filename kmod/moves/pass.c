@@ -4,7 +4,7 @@
  * Extents with the fewest copies in sync come first. Those that found no room are asked again while
  * others still move. So a pass ends with any policy, unless it must wait for a node.
  *
- * It runs in the resync's worker, whenever no resync and no repair is due.
+ * It is a job of the resync's worker, and moves one batch in each step.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -92,7 +92,6 @@ void dstb_pass_drop(struct dstb_moves *moves)
 {
 	kvfree(moves->pass);
 	moves->pass = NULL;
-	moves->unreadable_since = 0;
 	spin_lock_irq(&moves->lock);
 	moves->status.running = false;
 	spin_unlock_irq(&moves->lock);
@@ -381,18 +380,20 @@ static int run_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 	return found;
 }
 
-/* Returns 1 if the next sweep may begin, -EAGAIN if it must wait, or 0 if the pass is over. */
-static int end_sweep(struct dstb_moves *moves)
+static enum dstb_step end_sweep(struct dstb_moves *moves)
 {
 	const struct dstb_geometry *geo = &moves->members->set->map.geo;
 	struct dstb_pass *pass = moves->pass;
 	bool moved = pass->moved, waits = pass->waits;
+	bool left = !bitmap_empty(pass->todo, geo->nr_extents);
 
 	pass->cursor = 0;
-	if (pass->level++ < geo->copies)
-		return 1;
-	if (bitmap_empty(pass->todo, geo->nr_extents) || (!moved && !waits))
-		return 0;
+	if (left && pass->level++ < geo->copies)
+		return DSTB_STEP_MORE;
+	if (!left || (!moved && !waits)) {
+		finish(moves);
+		return DSTB_STEP_DONE;
+	}
 	pass->level = 0;
 	pass->moved = false;
 	pass->waits = false;
@@ -400,7 +401,7 @@ static int end_sweep(struct dstb_moves *moves)
 	pass->resume = jiffies + pass->pause;
 	if (moved)
 		dstb_moves_explain(moves, "%s", pass->wrong);
-	return moved ? 1 : -EAGAIN;
+	return moved ? DSTB_STEP_MORE : DSTB_STEP_LATER;
 }
 
 /*
@@ -418,16 +419,6 @@ static bool awaits_node(struct dstb_node_set *set)
 			awaits = true;
 	spin_unlock_irq(&set->lock);
 	return awaits;
-}
-
-static bool must_yield(struct dstb_moves *moves)
-{
-	struct dstb_members *members = moves->members;
-
-	return READ_ONCE(members->sync->stop) || READ_ONCE(members->set->paused) ||
-	       dstb_setting(members->set, DST_SET_PAUSED) ||
-	       READ_ONCE(members->set->client.dead) || READ_ONCE(moves->mover.due) ||
-	       awaits_node(members->set);
 }
 
 /* Healing must not wait for a disk that can't store data, if the policy finds another one. */
@@ -448,44 +439,23 @@ static bool hide_useless_slots(const struct dstb_node_set *set, struct dstb_draf
 	return any;
 }
 
+static bool has_lost_holder(const struct dstb_node_set *set)
+{
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		if (READ_ONCE(set->map.used[i]) && !dstb_node_keeps_up(set->nodes[i]))
+			return true;
+	return false;
+}
+
 /* The operator's pass waits for such a disk, except in its sweeps for extents that lack copies. */
 static bool is_healing(struct dstb_moves *moves)
 {
 	struct dstb_node_set *set = moves->members->set;
-	bool lost = false;
-	u32 i;
 
-	if (!dstb_moves_have(moves, DST_DISK_MOVING))
-		return true;
-	for (i = 0; i < set->nr_data; i++)
-		lost |= READ_ONCE(set->map.used[i]) && !dstb_node_keeps_up(set->nodes[i]);
-	return lost && moves->pass->level < set->map.geo.copies;
-}
-
-static int run(struct dstb_moves *moves, struct dstb_draft *draft)
-{
-	struct dstb_batch *batch __free(kvfree) = kvmalloc(sizeof(*batch), GFP_KERNEL);
-	struct dstb_members *members = moves->members;
-	struct dstb_plan *plan __free(dstb_plan) =
-		dstb_plan_new(draft, &members->set->map, &members->wi->gates);
-	bool hidden;
-	int result = 1;
-
-	if (!batch || !plan)
-		return -EAGAIN;
-	batch->plan = plan;
-	hidden = is_healing(moves) && hide_useless_slots(members->set, draft);
-	while (result > 0 && !must_yield(moves) && (!hidden || is_healing(moves))) {
-		result = run_batch(moves, batch);
-		if (!result && !READ_ONCE(members->sync->stop))
-			result = end_sweep(moves);
-		else if (result >= 0)
-			result = dstb_resync_is_due(members->sync) ? -EAGAIN : 1;
-	}
-	if (result)
-		return -EAGAIN;
-	finish(moves);
-	return 0;
+	return !dstb_moves_have(moves, DST_DISK_MOVING) ||
+	       (has_lost_holder(set) && moves->pass->level < set->map.geo.copies);
 }
 
 /* A policy that was loaded again may want other copies. Only a command can reshape the map. */
@@ -499,39 +469,89 @@ static bool fits_map(struct dstb_moves *moves, const struct dstb_draft *draft)
 	return false;
 }
 
+/* ---- the job ---- */
+
+/* Begins the wanted pass. A plan scans the map, so it serves all batches of a turn. */
+static bool begin_turn(struct dstb_moves *moves)
+{
+	struct dstb_node_set *set = moves->members->set;
+	struct dstb_batch *batch __free(kvfree) = kvmalloc(sizeof(*batch), GFP_KERNEL);
+	struct dstb_draft *draft __free(kvfree) = dstb_draft_of(&set->binding);
+	u8 kind = DSTB_PASS_NONE;
+
+	if (!batch || !draft || !fits_map(moves, draft))
+		return false;
+	scoped_guard(spinlock_irq, &moves->lock)
+		swap(kind, moves->wanted);
+	dstb_moves_describe(set, draft);
+	if (kind && extend(moves, draft, kind)) {
+		scoped_guard(spinlock_irq, &moves->lock)
+			moves->wanted = max(moves->wanted, kind);
+		return false;
+	}
+	batch->plan = dstb_plan_new(draft, &set->map, &moves->members->wi->gates);
+	if (!batch->plan)
+		return false;
+	batch->hides = is_healing(moves) && hide_useless_slots(set, draft);
+	batch->plan->draft = no_free_ptr(draft);
+	moves->batch = no_free_ptr(batch);
+	return true;
+}
+
+/* For struct dstb_job. */
+void dstb_pass_end_turn(struct dstb_sync *sync)
+{
+	struct dstb_moves *moves = dstb_moves_of(sync);
+
+	if (!moves->batch)
+		return;
+	kvfree(moves->batch->plan->draft);
+	dstb_plan_free(moves->batch->plan);
+	kvfree(moves->batch);
+	moves->batch = NULL;
+}
+
+/* For struct dstb_job. A holder that is only syncing is the business of the resync. */
+enum dstb_urgency dstb_pass_urgency(struct dstb_sync *sync)
+{
+	struct dstb_moves *moves = dstb_moves_of(sync);
+	struct dstb_node_set *set = sync->set;
+	u32 level = READ_ONCE(moves->wanted) ? 0 : moves->pass ? moves->pass->level : U32_MAX;
+
+	if (level >= set->map.geo.copies)
+		return DSTB_URGENCY_MOVE;
+	guard(spinlock_irq)(&set->lock);
+	return has_lost_holder(set) || dstb_map_fewest(&set->map) < set->map.geo.copies ?
+	       DSTB_URGENCY_COPIES + level : DSTB_URGENCY_MOVE;
+}
+
 /**
- * dstb_pass_run() - begin the wanted pass, and move extents until other work is due
+ * dstb_pass_step() - begin the wanted pass, and move one batch
  * @moves:	the moves of the volume
  *
  * A volume without its policy, and one whose moves are paused, is kicked when that ends.
  *
  * Context: the resync's worker.
- * Return: 0, or -EAGAIN if it must be called again.
+ * Return: as for struct dstb_job.
  */
-int dstb_pass_run(struct dstb_moves *moves)
+enum dstb_step dstb_pass_step(struct dstb_moves *moves)
 {
 	struct dstb_node_set *set = moves->members->set;
-	struct dstb_draft *draft __free(kvfree) = NULL;
-	u8 kind = DSTB_PASS_NONE;
+	struct dstb_sync *sync = moves->members->sync;
+	bool wanted = READ_ONCE(moves->wanted);
+	int found;
 
-	WRITE_ONCE(moves->mover.due, false);
 	if (dstb_binding_lost(&set->binding) || dstb_setting(set, DST_SET_PAUSED) ||
-	    READ_ONCE(set->client.dead))
-		return 0;
-	if (!READ_ONCE(moves->wanted) && !moves->pass)
-		return 0;
-	if (awaits_node(set))
-		return -EAGAIN;
-	scoped_guard(spinlock_irq, &moves->lock)
-		swap(kind, moves->wanted);
-	if (!kind && time_before(jiffies, moves->pass->resume))
-		return -EAGAIN;
-	draft = dstb_draft_of(&set->binding);
-	if (draft)
-		dstb_moves_describe(set, draft);
-	if (draft && fits_map(moves, draft) && (!kind || !extend(moves, draft, kind)))
-		return run(moves, draft);
-	scoped_guard(spinlock_irq, &moves->lock)
-		moves->wanted = max(moves->wanted, kind);
-	return -EAGAIN;
+	    READ_ONCE(set->client.dead) || (!wanted && !moves->pass))
+		return DSTB_STEP_DONE;
+	if (awaits_node(set) || (!wanted && time_before(jiffies, moves->pass->resume)))
+		return DSTB_STEP_LATER;
+	if (moves->batch && (wanted || (moves->batch->hides && !is_healing(moves))))
+		dstb_pass_end_turn(sync);
+	if ((!moves->batch && !begin_turn(moves)) || READ_ONCE(set->paused))
+		return DSTB_STEP_LATER;
+	found = run_batch(moves, moves->batch);
+	if (found < 0)
+		return DSTB_STEP_LATER;
+	return found || READ_ONCE(sync->stop) ? DSTB_STEP_MORE : end_sweep(moves);
 }

@@ -326,21 +326,20 @@ static void check_failures(struct dstb_moves *moves, int rw)
 	WRITE_ONCE(failures->due, jiffies + max(DSTB_RECHECK, SHARE * (jiffies - began)));
 }
 
-/**
- * dstb_recheck() - do the tests that are due
- * @mover:	of the moves of a volume
- *
- * Context: the resync's worker, while no copier runs.
- */
-void dstb_recheck(struct dstb_mover *mover)
+/* Without a quorum, another machine may have the volume. */
+static enum dstb_urgency recheck_urgency(struct dstb_sync *sync)
 {
-	struct dstb_moves *moves = container_of(mover, struct dstb_moves, mover);
+	return READ_ONCE(sync->set->client.dead) || READ_ONCE(sync->set->paused) ?
+	       DSTB_URGENCY_NONE : DSTB_URGENCY_RECHECK;
+}
+
+/* Does the tests that are due. */
+static enum dstb_step recheck_step(struct dstb_sync *sync)
+{
+	struct dstb_moves *moves = dstb_moves_of(sync);
 	struct dstb_node_set *set = moves->members->set;
 	u32 i;
 
-	/* Without a quorum, another machine may have the volume. */
-	if (READ_ONCE(set->client.dead) || READ_ONCE(set->paused))
-		return;
 	for (i = 0; i < set->nr_nodes && !READ_ONCE(moves->members->sync->stop); i++)
 		if (dstb_room_is_due(set->nodes[i]))
 			test_room(moves, set->nodes[i]);
@@ -349,4 +348,7 @@ void dstb_recheck(struct dstb_mover *mover)
 	for (i = READ; i <= WRITE; i++)
 		if (dstb_failures_are_due(&moves->members->wi->failures[i]))
 			check_failures(moves, i);
+	return DSTB_STEP_DONE;
 }
+
+const struct dstb_job dstb_recheck_job = { .urgency = recheck_urgency, .step = recheck_step };

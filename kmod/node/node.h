@@ -347,7 +347,7 @@ enum dstb_put_off {
  * @heir:	it has a rank in the recovery core. Read anywhere
  * @put_off:	enum dstb_put_off, as of its last try to join with this link. Read anywhere
  * @shunned:	jiffies at which it has last failed a write to a free slot, or 0
- * @heal_ns:	until when its failed reads of lost sectors use its share of time: resync/heal.c
+ * @revive_ns:	until when its failed reads of lost sectors use its share of time
  */
 struct dstb_node_sync {
 	unsigned long *lacks;
@@ -367,7 +367,7 @@ struct dstb_node_sync {
 	bool heir;
 	u8 put_off;
 	unsigned long shunned;
-	u64 heal_ns;
+	u64 revive_ns;
 };
 
 /**

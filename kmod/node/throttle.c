@@ -332,8 +332,9 @@ void dstb_throttle_queue(struct dstb_throttle_waiter *waiter, enum dstb_bulk_kin
 {
 	struct dstb_throttle *throttle = &waiter->node->throttle;
 
-	/* A repair goes page by page. A backlog takes no time, and has its own limit. */
-	if (nr_sectors <= PAGE_SECTORS || dstb_node_trails(waiter->node))
+	/* A repair goes page by page. A backlog takes writes at once, and has its own limit. */
+	if (nr_sectors <= PAGE_SECTORS ||
+	    (kind != DSTB_BULK_READ && dstb_node_trails(waiter->node)))
 		return;
 	waiter->window = &throttle->windows[kind];
 	spin_lock_irq(&throttle->lock);

@@ -15,7 +15,6 @@
 #include "resync/resync.h"
 
 #define BUF_BYTES	(DSTB_META_IO_SECTORS << SECTOR_SHIFT)
-#define MAX_COPIERS	128U	/* of a volume */
 #define MAX_EXTRA	256UL	/* copiers of all volumes, beyond the first of each */
 #define SLEEP_MS	50	/* a wait for the operator's limit checks this often for news */
 
@@ -153,7 +152,7 @@ static u32 count_wanted(const struct dstb_sync *sync)
 
 	for (i = 0; i < sync->set->nr_data; i++)
 		sectors += dstb_throttle_sectors(sync->set->nodes[i]);
-	return min_t(u64, div_u64(sectors, dstb_sync_run_sectors(sync)) + 2, MAX_COPIERS);
+	return min_t(u64, div_u64(sectors, dstb_sync_run_sectors(sync)) + 2, DSTB_MAX_COPIERS);
 }
 
 /**
@@ -183,22 +182,17 @@ struct dstb_copier *dstb_copier_get(struct dstb_sync *sync)
 	return copier;
 }
 
-/* Lets a copier from dstb_copier_get() call @run, to copy a run of one extent. */
-void dstb_copier_start(struct dstb_copier *copier, void (*run)(struct dstb_copier *copier),
-		       void *job, u64 address, u32 nr_sectors)
+/* Lets a copier from dstb_copier_get() call @run. It has the address of its run. */
+void dstb_copier_start(struct dstb_copier *copier, void (*run)(struct dstb_copier *copier))
 {
 	struct dstb_sync *sync = copier->sync;
 
 	copier->run = run;
-	copier->job = job;
-	copier->address = address;
-	copier->nr_sectors = nr_sectors;
-	copier->extent = address >> sync->set->map.geo.shift;
+	copier->extent = copier->address >> sync->set->map.geo.shift;
 	spin_lock_irq(&sync->lock);
 	list_move(&copier->list, &sync->running_copiers);
 	WRITE_ONCE(sync->nr_running, sync->nr_running + 1);
 	spin_unlock_irq(&sync->lock);
-	dstb_sync_charge(sync, nr_sectors);
 	queue_work(dstb_copier_wq, &copier->work);
 }
 

@@ -1,250 +1,224 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Helpers for resync, scrub and repair. A copier does this I/O with the region locked. The limits
- * of dstb_meta_io_one() apply to lengths and buffers.
+ * The one loop that cuts a copy into runs, and gives them to copiers. The kind of the copy says
+ * what a copier does with its run. Most copies lock their region, and the last copier unlocks it.
+ * A move and a verification let writes go on.
+ *
+ * Only the worker calls the functions of this file, except dstb_run_locked().
  */
 #include "resync/resync.h"
 
-#define PIECE		128U	/* sectors that count as zeroes only together */
+#define ROOM_WAIT	(HZ / 10)
 
-/* Returns true if @node is syncing and still needs region @nr. */
-bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
+static bool has_room(const struct dstb_copy *copy, u64 nr_sectors)
 {
-	return READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && !dstb_node_has_region(node, nr);
-}
-
-/* Returns true if a node gets the region of @copy, or is compared with its source. */
-bool dstb_sync_gets(const struct dstb_node *node, const struct dstb_copy *copy)
-{
-	/* Read the data state before sync.lacks: pairs with set_data_state(). */
-	u8 data_state = smp_load_acquire(&node->data_state);
-
-	if (!dstb_node_gets_writes(node, copy->nr))
-		return false;
-	return copy->unclean ||
-	       (data_state == DSTB_DATA_SYNCING && test_bit(copy->nr, node->sync.lacks));
-}
-
-/*
- * Reads a copy, @at sectors into @leg. Returns -EIO for an error of the disk, or -EAGAIN if the
- * node can't be reached now.
- */
-int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 at,
-		   u32 nr_sectors, void *buf)
-{
-	struct dstb_meta_io mio = {
-		.node = copier->sync->set->nodes[leg->node],
-		.bulk = &copier->bulk,
-		.op = REQ_OP_READ,
-		.sector = leg->sector + at,
-		.nr_sectors = nr_sectors,
-		.buf = buf,
-	};
-	int err;
-
-	dstb_meta_io_run(mio.node->set, &mio, 1);
-	err = blk_status_to_errno(mio.status);
-	if (!err)
-		return 0;
-	return err == -ENOLINK || err == -ENOMEM || !READ_ONCE(mio.node->ready) ? -EAGAIN : -EIO;
-}
-
-static bool is_zero(const void *buf, u32 at, u32 nr_sectors)
-{
-	return !memchr_inv(buf + (at << SECTOR_SHIFT), 0,
-			   min(nr_sectors - at, PIECE) << SECTOR_SHIFT);
-}
-
-/* @mio says how. Without FUA, pieces of zeroes cross no link, and may take no space. */
-static int write_pieces(struct dstb_copier *copier, struct dstb_meta_io *mio,
-			const struct dstb_leg_addr *leg, u32 nr_sectors, void *buf)
-{
-	u32 at, end;
-	bool zero;
-
-	mio->node = copier->sync->set->nodes[leg->node];
-	mio->bulk = &copier->bulk;
-	for (at = 0; at < nr_sectors && !mio->status; at = end) {
-		zero = !mio->fua && is_zero(buf, at, nr_sectors);
-		end = at + PIECE;
-		while (end < nr_sectors && (mio->fua || is_zero(buf, end, nr_sectors) == zero))
-			end += PIECE;
-		mio->sector = leg->sector + at;
-		mio->nr_sectors = min(end, nr_sectors) - at;
-		mio->op = zero ? REQ_OP_WRITE_ZEROES : REQ_OP_WRITE;
-		mio->buf = zero ? NULL : buf + (at << SECTOR_SHIFT);
-		dstb_meta_io_run(copier->sync->set, mio, 1);
-	}
-	if (mio->status && !mio->unmapped)
-		dstb_node_data_error(mio->node, DSTB_NO_EXTENT, mio->status, "writing for resync");
-	return blk_status_to_errno(mio->status);
-}
-
-/*
- * Writes a copy, and reports an error to its node. Use @fua if the region's bit may be clear,
- * because no resync would repeat the write after a loss of the cache.
- */
-int dstb_sync_write(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
-		    void *buf, bool fua)
-{
-	struct dstb_meta_io mio = { .fua = fua };
-
-	return write_pieces(copier, &mio, leg, nr_sectors, buf);
-}
-
-/* Like dstb_sync_write(), for a slot that is still free. An error there fails no node. */
-int dstb_sync_fill(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
-		   void *buf)
-{
-	struct dstb_meta_io mio = { .unmapped = true };
-
-	return write_pieces(copier, &mio, leg, nr_sectors, buf);
-}
-
-/*
- * Writes a run that begins at @sector of the volume to copy @leg, like dstb_sync_write(). It leaves
- * the lost sectors out, because that copy may be the only one that can still read them. The copy
- * also keeps its version of disputed sectors, except in the @repair of a scrub, which has FUA.
- */
-int dstb_sync_write_run(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
-			u64 sector, void *buf, bool repair)
-{
-	struct dstb_write_intent *wi = copier->sync->wi;
-	struct dstb_leg_addr to = place->legs[leg];
-	u32 at, len;
-	int err = 0;
-	bool keeps;
-
-	for (at = 0; at < place->nr_sectors && !err; at += len, to.sector += len) {
-		len = dstb_lost_extent(&wi->lost, sector + at, place->nr_sectors - at, &keeps);
-		if (!keeps && !repair)
-			len = dstb_dispute_extent(wi, wi->set->nodes[to.node], sector + at, len,
-						  &keeps);
-		if (!keeps)
-			err = dstb_sync_write(copier, &to, len, buf + (at << SECTOR_SHIFT), repair);
-	}
-	return err;
-}
-
-/* The copies differ in lost sectors. Zeroes them in @buf, so that no comparison counts them. */
-void dstb_sync_blank_lost(struct dstb_sync *sync, u64 sector, u32 nr_sectors, void *buf)
-{
-	bool is_lost;
-	u32 at, len;
-
-	for (at = 0; at < nr_sectors; at += len) {
-		len = dstb_lost_extent(&sync->wi->lost, sector + at, nr_sectors - at, &is_lost);
-		if (is_lost)
-			memset(buf + (at << SECTOR_SHIFT), 0, len << SECTOR_SHIFT);
-	}
-}
-
-/* Saves the counters that dstb_baseline_holds() checks. */
-void dstb_baseline_take(const struct dstb_sync *sync, struct dstb_baseline *baseline)
-{
-	u32 i;
-
-	spin_lock_irq(&sync->set->lock);
-	for (i = 0; i < sync->set->nr_data; i++)
-		baseline->gens[i] = sync->set->nodes[i]->sync.gen;
-	baseline->doubts = sync->wi->doubts;
-	spin_unlock_irq(&sync->set->lock);
-}
-
-/*
- * Returns false if a node may have lost its cache since @baseline. Data that was read or
- * written since then can't be trusted, whether that node is resynced or stays in sync.
- */
-bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baseline *baseline)
-{
-	u32 i;
-
-	for (i = 0; i < sync->set->nr_data; i++)
-		if (READ_ONCE(sync->set->nodes[i]->sync.gen) != baseline->gens[i])
-			return false;
-	return READ_ONCE(sync->wi->doubts) == baseline->doubts;
-}
-
-/* Takes the baseline of a copier, before it reads. */
-void dstb_sync_begin(struct dstb_copier *copier)
-{
-	dstb_baseline_take(copier->sync, &copier->baseline);
-}
-
-/* Returns false if what the copier has read or written since its baseline can't be trusted. */
-bool dstb_sync_is_valid(const struct dstb_copier *copier)
-{
-	return dstb_baseline_holds(copier->sync, &copier->baseline);
-}
-
-/*
- * Returns the first leg whose node has region @nr and is ready, or -1. With @first, a node that is
- * not ready is not skipped: it may have served reads of differing data, and may return soon (R3).
- * Without it, a node that a scrub has blamed comes last.
- */
-int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
-		     bool first)
-{
-	int blamed = -1;
-	u32 i;
-
-	for (i = 0; i < place->nr_legs; i++) {
-		struct dstb_node *node = set->nodes[place->legs[i].node];
-
-		if (!dstb_node_has_region(node, nr))
-			continue;
-		if (!READ_ONCE(node->ready) && first)
-			break;
-		if (!READ_ONCE(node->ready))
-			continue;
-		if (first || !READ_ONCE(node->sync.wrong))
-			return i;
-		blamed = i;
-	}
-	return blamed;
-}
-
-/* Returns true if a resync of region @nr could overwrite disputed sectors that the list lacks. */
-bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr)
-{
-	u32 extent = dstb_region_extent(sync->wi, nr), versions = 0, i;
+	const struct dstb_sync *sync = copy->sync;
 	const struct dstb_node *node;
-	struct dstb_extent entry;
+	u32 i;
 
-	if (!(dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_UNLISTED))
-		return false;
-	dstb_map_get(&sync->set->map, extent, &entry);
-	for (i = 0; i < entry.nr; i++) {
-		node = sync->set->nodes[dstb_slot_node(entry.slots[i])];
-		if (READ_ONCE(node->sync.blank) || !dstb_node_gets_writes(node, nr))
-			continue;
-		if (dstb_sync_lacks(node, nr))
-			return true;
-		versions++;
+	nr_sectors += (u64)READ_ONCE(sync->nr_running) * dstb_sync_run_sectors(sync);
+	for (i = 0; i < sync->set->nr_data; i++) {
+		node = sync->set->nodes[i];
+		if (!dstb_backlog_has_room(node, nr_sectors << SECTOR_SHIFT) &&
+		    (dstb_copy_fills(copy, node) ||
+		     (!copy->to && test_bit(copy->nr, sync->wi->unclean))))
+			return false;
 	}
-	return versions > 1 && test_bit(nr, sync->wi->unclean);
+	return true;
 }
 
 /*
- * Puts an extent in doubt, with further DSTB_DOUBT_FLAGS. Returns false if that can't be committed
- * now. Sleeps. The caller has passed or closed the gate of @extent.
+ * Returns true if @nr_sectors of a copy fit into the backlogs, now or in a moment. Call it while no
+ * write waits for the copy, because no write may wait for an asynchronous node.
  */
-bool dstb_sync_note_doubt(struct dstb_sync *sync, u32 extent, u8 flags)
+bool dstb_copy_wait_for_room(const struct dstb_copy *copy, u64 nr_sectors)
 {
-	u8 before = dstb_map_flags(&sync->set->map, extent) & DSTB_DOUBT_FLAGS;
+	unsigned long end = jiffies + ROOM_WAIT;
 
-	flags |= before | DST_DISK_EXTENT_DOUBT;
-	return flags == before || sync->ops->commit_doubt(sync->set, extent, flags);
+	while (!has_room(copy, nr_sectors)) {
+		if (time_after(jiffies, end))
+			return false;
+		dstb_copiers_drain(copy->sync);
+		schedule_timeout_idle(1);
+	}
+	return true;
+}
+
+static void fail(struct dstb_copy *copy, int err)
+{
+	cmpxchg(&copy->err, 0, err);
+}
+
+static void put_lock(struct dstb_copy *copy)
+{
+	if (!atomic_dec_and_test(&copy->users))
+		return;
+	if (!copy->err && copy->kind->complete)
+		copy->kind->complete(copy);
+	dstb_write_intent_unlock(copy->sync->wi, &copy->lock);
+	smp_store_release(&copy->ended, true); /* it may be freed: pairs with dstb_copies_reap() */
+}
+
+static void run_fn(struct dstb_copier *copier)
+{
+	struct dstb_copy *copy = copier->copy;
+
+	fail(copy, copy->kind->run(copier));
+	if (copy->lock.region)
+		put_lock(copy);
+}
+
+/* Finds the next run before @end. Returns its sectors, or 0 if there is none. */
+static u32 next_run(const struct dstb_copy *copy, u64 *address, u64 end)
+{
+	const struct dstb_map *map = &copy->sync->set->map;
+	u32 most = dstb_sync_run_sectors(copy->sync), len;
+	bool is_lost = false;
+
+	for (;; *address += len) {
+		len = copy->kind->needs_two ? dstb_next_to_compare(map, address, end, most) :
+					      dstb_map_next_written(map, address, end, most);
+		len = min_t(u32, len, DSTB_META_IO_SECTORS - (u32)*address % DSTB_META_IO_SECTORS);
+		if (len && copy->kind->skips_lost)
+			len = dstb_lost_extent(&copy->sync->wi->lost, *address, len, &is_lost);
+		if (!len || !is_lost)
+			return len;
+	}
+}
+
+static void start_run(struct dstb_copy *copy, u64 address, u32 nr_sectors)
+{
+	struct dstb_sync *sync = copy->sync;
+	struct dstb_copier *copier = dstb_copier_get(sync);
+
+	if (READ_ONCE(sync->stop))
+		fail(copy, -EAGAIN);
+	if (READ_ONCE(copy->err))
+		return;
+	copier->copy = copy;
+	copier->address = address;
+	copier->nr = dstb_write_intent_region(sync->wi, address);
+	dstb_locate(&sync->set->map, address, nr_sectors, &copier->place);
+	copier->locked = copy->lock.region;
+	if (copier->locked)
+		atomic_inc(&copy->users);
+	if (copy->kind->pace == DSTB_COPY_LIMITED)
+		dstb_sync_charge(sync, nr_sectors);
+	if (copy->kind->pace == DSTB_COPY_AT_ONCE)
+		run_fn(copier);
+	else
+		dstb_copier_start(copier, run_fn);
+}
+
+/* Returns true if a copy waits between its runs. It must not while it holds writes up. */
+static bool takes_its_time(const struct dstb_copy *copy)
+{
+	struct dstb_write_intent *wi = copy->sync->wi;
+
+	return copy->kind->pace == DSTB_COPY_LIMITED && !copy->lock.region &&
+	       dstb_gate_closed(&wi->gates, dstb_region_extent(wi, copy->nr)) != DSTB_GATE_MOVE;
 }
 
 /**
- * dstb_resync_kick() - run the worker now, to look for work
- * @sync:	the worker, or NULL
+ * dstb_copy_range() - give the written sectors of a range to copiers
+ * @copy:	the copy. Its result is final after dstb_copiers_drain()
+ * @address:	the first sector
+ * @end:	the one after the last, in the same extent
  *
- * Context: any.
+ * Context: the worker; sleeps until the last run has a copier.
  */
-void dstb_resync_kick(struct dstb_sync *sync)
+void dstb_copy_range(struct dstb_copy *copy, u64 address, u64 end)
 {
-	if (sync)
-		mod_delayed_work(sync->wq, &sync->work, 0);
+	struct dstb_sync *sync = copy->sync;
+	struct dstb_faults *faults = &sync->set->faults;
+	u32 len;
+
+	for (; !READ_ONCE(copy->err) && (len = next_run(copy, &address, end)); address += len) {
+		if (takes_its_time(copy)) {
+			dstb_sync_obey_limit(sync);
+			while (!READ_ONCE(sync->stop) && !dstb_copy_wait_for_room(copy, len))
+				;
+		}
+		start_run(copy, address, len);
+		if (dstb_fault_slows_regions(faults) && takes_its_time(copy)) {
+			dstb_copiers_drain(sync);
+			if (copy->err != -EAGAIN)
+				dstb_fault_wait(faults, &faults->region_ms);
+		}
+	}
+}
+
+/**
+ * dstb_copy_locked() - like dstb_copy_range(), with the region locked
+ * @copy:	a new copy of a region that is not under way. With DSTB_COPY_AT_ONCE, it has ended
+ *		when this returns
+ * @address:	the first sector
+ * @end:	the one after the last, in the same region
+ *
+ * Context: the worker; sleeps until the last run has a copier.
+ * Return: false if it got no lock, because the worker is stopping, or the extent is changing.
+ */
+bool dstb_copy_locked(struct dstb_copy *copy, u64 address, u64 end)
+{
+	if (!dstb_write_intent_lock(copy->sync->wi, &copy->lock, copy->nr, &copy->sync->stop)) {
+		copy->err = -EAGAIN;
+		copy->ended = true;
+		return false;
+	}
+	atomic_set(&copy->users, 1);
+	if (copy->kind->begin)
+		copy->err = copy->kind->begin(copy);
+	dstb_copy_range(copy, address, end);
+	put_lock(copy);
+	return true;
+}
+
+/* Like dstb_copy_locked(), for all of the region. The worker calls end() of its kind later. */
+void dstb_copy_start(struct dstb_copy *copy)
+{
+	u32 shift = copy->sync->wi->shift;
+
+	list_add_tail(&copy->list, &copy->sync->copies);
+	dstb_copy_locked(copy, (u64)copy->nr << shift, (copy->nr + 1ULL) << shift);
+}
+
+/* Calls @read with the region of a run locked. For a copier whose copy has no lock. */
+int dstb_run_locked(struct dstb_copier *copier, u32 leg,
+		    int (*read)(struct dstb_copier *copier, u32 leg))
+{
+	struct dstb_sync *sync = copier->sync;
+	struct dstb_region_lock lock;
+	int err;
+
+	guard(mutex)(&sync->damage_lock);
+	if (READ_ONCE(copier->copy->err) ||
+	    !dstb_write_intent_lock(sync->wi, &lock, copier->nr, &sync->stop))
+		return -EAGAIN;
+	copier->locked = lock.region;
+	dstb_sync_begin(copier);
+	err = read(copier, leg);
+	copier->locked = NULL;
+	dstb_write_intent_unlock(sync->wi, &lock);
+	fail(copier->copy, err); /* before the next copier tries a bad disk */
+	return err;
+}
+
+/* Takes the results of the regions that have ended. */
+void dstb_copies_reap(struct dstb_sync *sync)
+{
+	struct dstb_copy *copy, *next;
+
+	list_for_each_entry_safe(copy, next, &sync->copies, list) {
+		if (!smp_load_acquire(&copy->ended)) /* pairs with put_lock() */
+			continue;
+		list_del(&copy->list);
+		copy->kind->end(copy);
+	}
+}
+
+/* Waits for all regions under way, and takes their results. */
+void dstb_copies_finish(struct dstb_sync *sync)
+{
+	dstb_copiers_drain(sync);
+	dstb_copies_reap(sync);
 }

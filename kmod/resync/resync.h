@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The resync makes the copies of a volume equal, region by region. A scrub compares them.
+ * The worker of a volume does all that copies or compares data in the background.
  *
- * A run is a part of a region that is contiguous on each copy, of at most DSTB_META_IO_SECTORS. The
- * source is the copy whose data the other copies get. Sectors are addresses: map/map.h.
+ * A job chooses what is copied next, and worker.c chooses the job. A copy is one such choice: a
+ * region or an extent, and what is done with it. copy.c cuts it into runs, for the copiers.
+ *
+ * A run is a part of a region that is contiguous on each holder, of at most DSTB_META_IO_SECTORS.
+ * The source is the holder whose data the others get. Sectors are addresses: map/map.h.
  */
 #ifndef _DSTB_RESYNC_H
 #define _DSTB_RESYNC_H
 
 #include <linux/kfifo.h>
 #include <linux/types.h>
+#include <linux/xarray.h>
 
 #include "node/meta_io.h"
 #include "regions/regions.h"
@@ -38,7 +42,10 @@ struct dstb_scrub_status {
 	struct dstb_scrub_result last;
 };
 
+/* A whole physical block, because a disk can't write a part of one that it can't read. */
+#define DSTB_PART		(4096U >> SECTOR_SHIFT)
 #define DSTB_MAX_REPAIRS	32
+#define DSTB_MAX_COPIERS	128U	/* of a volume */
 
 /* A read that failed on one node. */
 struct dstb_repair {
@@ -61,20 +68,42 @@ struct dstb_sync_ops {
 	bool (*commit_bit)(struct dstb_node_set *set, u32 nr);
 };
 
+/* The order in which the worker serves its jobs. */
+enum dstb_urgency {
+	DSTB_URGENCY_REPAIR,
+	DSTB_URGENCY_VERIFY,	/* moves and commands wait for it */
+	DSTB_URGENCY_RECHECK,
+	DSTB_URGENCY_REVIVE,
+	DSTB_URGENCY_COPIES,	/* data that lacks a copy; add the copies that it has left */
+	DSTB_URGENCY_MOVE = DSTB_URGENCY_COPIES + DST_DISK_MAX_WIDTH + 1,
+	DSTB_URGENCY_SCRUB,
+	DSTB_URGENCY_NONE,	/* nothing to do */
+};
+
+enum dstb_step {
+	DSTB_STEP_MORE,		/* the job goes on when it is the most urgent one */
+	DSTB_STEP_DONE,		/* it has nothing to do until dstb_resync_kick() */
+	DSTB_STEP_LATER,	/* it can't go on now, and wants another try */
+};
+
+struct dstb_sync;
+
 /**
- * struct dstb_mover - moves extents in the worker, so that no resync runs during a move
- * @run:	moves until it is done, or must yield. Returns 0, or -EAGAIN to be called again
- * @due:	it has new work, to which a scrub yields
- * @unfinished:	@run has asked to be called again. Only the worker uses this
- * @recheck:	tests full nodes, and the ranges in which requests have failed
- * @recheck_due: other work yields to @recheck, as to a repair
+ * struct dstb_job - a kind of work. No job runs beside another one, or knows when those do
+ * @urgency:	of its next step
+ * @step:	takes one region, extent or batch. Copies of regions may be under way afterwards
+ * @end_turn:	optional: the worker turns to another job, or returns
  */
+struct dstb_job {
+	enum dstb_urgency (*urgency)(struct dstb_sync *sync);
+	enum dstb_step (*step)(struct dstb_sync *sync);
+	void (*end_turn)(struct dstb_sync *sync);
+};
+
+/* The jobs of moves/. */
 struct dstb_mover {
-	int (*run)(struct dstb_mover *mover);
-	bool due;
-	bool unfinished;
-	void (*recheck)(struct dstb_mover *mover);
-	bool recheck_due;
+	const struct dstb_job *recheck;
+	const struct dstb_job *move;
 };
 
 /**
@@ -93,9 +122,10 @@ struct dstb_baseline {
  * @list:	among the idle or the running copiers
  * @work:	calls @run
  * @run:	copies the run
- * @job:	for @run
+ * @copy:	to which the run belongs
  * @address:	of the run
- * @nr_sectors:	its length
+ * @nr:		its region
+ * @place:	its length, and its holders
  * @extent:	its I/O is urgent while this gate is closed; always with DSTB_NO_EXTENT
  * @locked:	and while writes wait for this region; or NULL
  * @bulk:	the owner of its I/O
@@ -103,15 +133,17 @@ struct dstb_baseline {
  * @from:	a run of the source
  * @to:		a run of another copy; also scratch memory for writes without FUA
  * @part:	a page to verify a repair
+ * @votes:	for each sector of a run that a scrub finds to differ
  */
 struct dstb_copier {
 	struct dstb_sync *sync;
 	struct list_head list;
 	struct work_struct work;
 	void (*run)(struct dstb_copier *copier);
-	void *job;
+	struct dstb_copy *copy;
 	u64 address;
-	u32 nr_sectors;
+	u32 nr;
+	struct dstb_placement place;
 	u32 extent;
 	const struct dstb_region *locked;
 	struct dstb_bulk bulk;
@@ -119,41 +151,108 @@ struct dstb_copier {
 	void *from;
 	void *to;
 	void *part;
+	u8 votes[DSTB_META_IO_SECTORS];
+};
+
+enum dstb_copy_pace {
+	DSTB_COPY_AT_ONCE,	/* the worker does one run after the other, at full speed */
+	DSTB_COPY_PACED,	/* many runs at a time, which leave room for requests */
+	DSTB_COPY_LIMITED,	/* the operator's limit applies, too */
 };
 
 /**
- * struct dstb_copy - the resync of one region, whose runs go to copiers: region.c
+ * struct dstb_copy_kind - what a copy does
+ * @pace:	of its runs
+ * @needs_two:	it leaves out extents with a single holder
+ * @skips_lost:	no run has lost sectors
+ * @run:	does one run, in a copier. The first error ends the copy
+ * @exclusive:	calls @read while no write can reach the run. Only for dstb_run_read(), in a copy
+ *		that locks no region
+ * @begin:	optional: the region is locked now. An error ends the copy
+ * @complete:	optional: all runs have succeeded, and the region is still locked
+ * @end:	for dstb_copy_start(): takes the result, in the worker, and frees the copy
+ */
+struct dstb_copy_kind {
+	enum dstb_copy_pace pace;
+	bool needs_two;
+	bool skips_lost;
+	int (*run)(struct dstb_copier *copier);
+	int (*exclusive)(struct dstb_copier *copier, u32 leg,
+			 int (*read)(struct dstb_copier *copier, u32 leg));
+	int (*begin)(struct dstb_copy *copy);
+	void (*complete)(struct dstb_copy *copy);
+	void (*end)(struct dstb_copy *copy);
+};
+
+/**
+ * struct dstb_copy - the work on a region, or on an extent: copy.c
+ * @sync:	its worker
+ * @kind:	what it does
+ * @nr:		the region, or the first one of the extent
+ * @to:		the entry whose new holders get the data; NULL if the holders stay
+ * @legs:	a bit for each holder that a verification reads
  * @list:	in the copies of the worker, until it has seen the result
- * @nr:		the region
- * @seen:	it comes first, because it was read
- * @began_ns:	when it began
- * @unclean:	all copies are made equal. Otherwise only those that lack the region are written
  * @lock:	of the region
- * @baseline:	from before the lock
- * @users:	running copiers, and the worker while it starts them
- * @err:	the first error of a run
+ * @users:	of @lock: running copiers, and the worker while it starts them
+ * @err:	the first error: -EIO if no holder can read some data, or -EAGAIN
  * @ended:	the region is unlocked, and @err is final
- * @missed:	the nodes that have missed a part of it
  */
 struct dstb_copy {
-	struct list_head list;
+	struct dstb_sync *sync;
+	const struct dstb_copy_kind *kind;
 	u32 nr;
-	bool seen;
-	u64 began_ns;
-	bool unclean;
+	const struct dstb_extent *to;
+	unsigned long legs;
+	struct list_head list;
 	struct dstb_region_lock lock;
-	struct dstb_baseline baseline;
 	atomic_t users;
 	int err;
 	bool ended;
-	DECLARE_BITMAP(missed, DSTB_MAX_NODES);
 };
 
-/* Why a scrub has not compared all of a region. The worst reason counts. */
-enum dstb_scrub_gap {
-	DSTB_SCRUB_COMPLETE,
-	DSTB_SCRUB_MISSED,	/* a copy is missing, or can't be read */
-	DSTB_SCRUB_UNREADABLE,	/* it has data that no copy can read */
+/* What a write of a run leaves as it is, and when it is durable. */
+enum dstb_run_write {
+	DSTB_WRITE_RESYNC,	/* spares lost and disputed sectors; the region's bit covers it */
+	DSTB_WRITE_REPAIR,	/* spares lost sectors; with FUA, because the bit may be clear */
+	DSTB_WRITE_REVIVE,	/* spares nothing; with FUA */
+	DSTB_WRITE_FILL,	/* to a slot that is still free. An error there fails no node */
+};
+
+/* Where the resync is: resync.c. It passes over the regions until none is left. */
+struct dstb_resync {
+	u32 cursor;			/* the search for the next region starts here */
+	u32 unreadable;			/* regions before @cursor that have no readable copy */
+	u32 failed;			/* regions that have failed since the last rest */
+	bool node_complete;		/* a node has got its last region */
+	u32 scout;			/* the search for a region with one copy starts here */
+	u32 seen_after;			/* the search in wi->seen starts here */
+	unsigned long ahead_from;	/* jiffies from which these two kinds come first again */
+};
+
+/* What the operator has asked of a scrub. */
+struct dstb_scrub_order {
+	u32 id;				/* changes with each start */
+	bool repair;			/* overwrite differences */
+	uuid_t source;			/* the disk that is right; null: the majority */
+};
+
+/* Where a scrub is: scrub.c. */
+struct dstb_scrub {
+	struct dstb_scrub_order order;
+	u32 next;			/* the first region that it has not begun */
+	u64 next_lost;			/* it has tried the lost sectors before this address */
+	bool source_missed;		/* the source was not compared in some run that it holds */
+	bool failed;			/* a region has failed since the last rest */
+	DECLARE_KFIFO(again, u32, 2 * DSTB_MAX_COPIERS);	/* such regions */
+};
+
+/* The scrub of one region. Its copiers change the findings under sync->lock. */
+struct dstb_scrub_copy {
+	struct dstb_copy copy;
+	u64 differing;			/* sectors that still differ */
+	u64 mended;			/* sectors that were overwritten with the right data */
+	bool missed;			/* a holder is missing, or can't be read */
+	bool unreadable;		/* it has data that no holder can read */
 };
 
 /* The worker of a volume. Only resync/ and moves/ use the members. */
@@ -161,9 +260,10 @@ struct dstb_sync {
 	struct dstb_node_set *set;
 	struct dstb_write_intent *wi;
 	const struct dstb_sync_ops *ops;
-	struct dstb_mover *mover;	/* moves extents when nothing else is to do */
+	struct dstb_mover *mover;
 	struct workqueue_struct *wq;
 	struct delayed_work work;
+	atomic_t kicked;		/* since @work has begun its round */
 	bool stop;			/* asks @work to return */
 	u32 pauses;			/* dstb_resync_pause() nests; under the control_lock */
 	unsigned long deferred;		/* jiffies until which the policy lets nodes wait, or 0 */
@@ -172,28 +272,28 @@ struct dstb_sync {
 	u32 nr_copiers;			/* 0 unless @work runs */
 	wait_queue_head_t copier_ended;
 	struct list_head copies;	/* the regions under way; @work only */
-	u32 cursor;			/* the search for the next region starts here */
-	u32 unreadable;			/* regions before @cursor that have no readable copy */
-	unsigned long stuck_since;	/* jiffies of the first pass that left such regions, or 0 */
-	unsigned long seen_from;	/* jiffies from which wi->seen has priority again */
-	u32 seen_after;			/* the search in wi->seen starts here */
+	struct xarray unreadable;	/* for dstb_copy.nr: since when no holder can read it */
+	struct mutex damage_lock;	/* one copier at a time keeps writes away, to repair */
+	struct mutex doubt_lock;	/* one copier at a time changes the doubts of the map */
+	struct dstb_resync resync;
+	struct dstb_scrub scrub;
+	u64 next_lost;			/* this round has tried the lost sectors before it */
+	u32 revived;			/* pages that are not reported yet */
+	u32 next_doubt;			/* the next extent of the verification under way */
+	bool all_doubts;		/* it includes the doubts of the map */
 	const struct dstb_node *going;	/* a verification leaves this node out; or NULL */
 	unsigned long verified;		/* jiffies when the doubts of the map were last verified */
 	u32 verifications;		/* is odd while one is under way */
 	atomic_t searches;		/* failed reads that may yet raise a doubt */
 	atomic64_t asked;		/* count_requests() when the policy was last asked */
-	u8 votes[DSTB_META_IO_SECTORS];	/* for each sector of a run that a scrub finds to differ */
 	spinlock_t lock; /* protects the members below; irq-safe */
 	struct list_head idle_copiers;
 	struct list_head running_copiers;
 	u32 nr_running;
 	DECLARE_KFIFO(repairs, struct dstb_repair, DSTB_MAX_REPAIRS);
-	bool scrub;			/* a scrub is running */
-	bool repair;			/* the scrub overwrites differences */
-	uuid_t source;			/* the disk that is right; null: the majority */
-	bool source_missed;		/* it was not compared in some run that it holds */
-	u32 scrub_next;			/* its next region */
-	enum dstb_scrub_gap scrub_gap;	/* of that region; @work only */
+	bool running;			/* @work uses the volume */
+	bool scrubbing;			/* a scrub is running */
+	struct dstb_scrub_order order;	/* of the last scrub */
 	struct dstb_scrub_status status;
 };
 
@@ -209,74 +309,98 @@ static inline u32 dstb_sync_next_run(const struct dstb_sync *sync, u64 *sector, 
 	return dstb_next_to_compare(&sync->set->map, sector, end, dstb_sync_run_sectors(sync));
 }
 
-/* copy.c */
+/* Returns the holder that has leg @leg of the copier's run. */
+static inline struct dstb_node *dstb_run_node(const struct dstb_copier *copier, u32 leg)
+{
+	return copier->sync->set->nodes[copier->place.legs[leg].node];
+}
+
+/* Returns false if the worker's scrub was cancelled, or has ended. Needs sync->lock. */
+static inline bool dstb_scrub_is_wanted(const struct dstb_sync *sync)
+{
+	return sync->scrubbing && sync->scrub.order.id == sync->order.id;
+}
+
+/* run.c */
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr);
-bool dstb_sync_gets(const struct dstb_node *node, const struct dstb_copy *copy);
+bool dstb_copy_fills(const struct dstb_copy *copy, const struct dstb_node *node);
 int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 at,
 		   u32 nr_sectors, void *buf);
-int dstb_sync_write(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
-		    void *buf, bool fua);
-int dstb_sync_fill(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
-		   void *buf);
-int dstb_sync_write_run(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
-			u64 sector, void *buf, bool repair);
-void dstb_sync_blank_lost(struct dstb_sync *sync, u64 sector, u32 nr_sectors, void *buf);
+int dstb_run_write(struct dstb_copier *copier, struct dstb_leg_addr to, void *buf,
+		   enum dstb_run_write how);
 void dstb_baseline_take(const struct dstb_sync *sync, struct dstb_baseline *baseline);
 bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baseline *baseline);
 void dstb_sync_begin(struct dstb_copier *copier);
 bool dstb_sync_is_valid(const struct dstb_copier *copier);
 bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr);
 bool dstb_sync_note_doubt(struct dstb_sync *sync, u32 extent, u8 flags);
-int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
-		     bool first);
 void dstb_resync_kick(struct dstb_sync *sync);
-
-/* heal.c */
-void dstb_heal_all(struct dstb_sync *sync);
-void dstb_heal_region(struct dstb_sync *sync, u32 nr);
 
 /* copiers.c */
 bool dstb_copiers_init(struct dstb_sync *sync);
 void dstb_copiers_exit(struct dstb_sync *sync);
 struct dstb_copier *dstb_copier_get(struct dstb_sync *sync);
-void dstb_copier_start(struct dstb_copier *copier, void (*run)(struct dstb_copier *copier),
-		       void *job, u64 address, u32 nr_sectors);
+void dstb_copier_start(struct dstb_copier *copier, void (*run)(struct dstb_copier *copier));
 void dstb_copiers_drain(struct dstb_sync *sync);
 void dstb_sync_charge(struct dstb_sync *sync, u32 nr_sectors);
 void dstb_sync_obey_limit(struct dstb_sync *sync);
 
-/* region.c */
-bool dstb_copy_has_room(struct dstb_sync *sync, u32 nr);
-struct dstb_copy *dstb_copy_start(struct dstb_sync *sync, u32 nr);
+/* copy.c */
+bool dstb_copy_wait_for_room(const struct dstb_copy *copy, u64 nr_sectors);
+void dstb_copy_range(struct dstb_copy *copy, u64 address, u64 end);
+bool dstb_copy_locked(struct dstb_copy *copy, u64 address, u64 end);
+void dstb_copy_start(struct dstb_copy *copy);
+int dstb_run_locked(struct dstb_copier *copier, u32 leg,
+		    int (*read)(struct dstb_copier *copier, u32 leg));
+void dstb_copies_reap(struct dstb_sync *sync);
+void dstb_copies_finish(struct dstb_sync *sync);
+
+/* read.c */
+int dstb_run_read_plain(struct dstb_copier *copier, u32 leg, void *buf);
+int dstb_run_read_leg(struct dstb_copier *copier, u32 leg, void *buf);
+int dstb_run_read(struct dstb_copier *copier, bool first);
+void dstb_copy_was_readable(const struct dstb_copy *copy);
+bool dstb_sync_should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,
+			     u32 nr_sectors);
+int dstb_run_repair(struct dstb_copier *copier, u32 leg);
 
 /* repair.c */
-int dstb_repair_read(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
-		     u64 sector, u32 nr, void *buf);
-bool dstb_repair_salvage(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
-			 u64 sector, u32 nr);
-void dstb_repair_all(struct dstb_sync *sync);
+extern const struct dstb_job dstb_repair_job;
 bool dstb_resync_queue_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,
 			      u32 nr_sectors);
 void dstb_resync_drop_repairs(struct dstb_sync *sync, const struct dstb_node *gone);
 
-/* scrub.c */
-int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_placement *place, u64 sector,
-		   u32 nr);
-
-/* verify.c */
-int dstb_verify_holders(struct dstb_sync *sync, u32 extent, const struct dstb_extent *holders);
-void dstb_verify_all(struct dstb_sync *sync);
-bool dstb_verify_accept(struct dstb_sync *sync, const uuid_t *source, u8 flag);
-bool dstb_verify_now(struct dstb_sync *sync, const struct dstb_node *going);
-
-/* worker.c */
+/* resync.c */
+extern const struct dstb_job dstb_resync_job;
 bool dstb_resync_must_wait(const struct dstb_sync *sync, const struct dstb_node *node);
 enum dstb_put_off dstb_resync_put_off(struct dstb_sync *sync, const struct dstb_node *node);
 bool dstb_resync_is_deferred(const struct dstb_sync *sync);
 bool dstb_resync_is_due(struct dstb_sync *sync);
+bool dstb_resync_awaits(const struct dstb_sync *sync, u32 nr);
+void dstb_resync_forget_policy(struct dstb_sync *sync);
+
+/* revive.c */
+extern const struct dstb_job dstb_revive_job;
+void dstb_revive_report(struct dstb_sync *sync);
+bool dstb_revive_next(struct dstb_sync *sync, u64 *next, u64 end, bool all);
+
+/* vote.c */
+int dstb_scrub_run(struct dstb_copier *copier);
+
+/* scrub.c */
+extern const struct dstb_job dstb_scrub_job;
 int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source, bool end);
 void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status);
-void dstb_resync_recheck(struct dstb_sync *sync);
+
+/* verify.c */
+extern const struct dstb_job dstb_verify_job;
+void dstb_verify_start(struct dstb_sync *sync, struct dstb_copy *copy, u32 extent,
+		       const struct dstb_extent *holders);
+bool dstb_verify_accept(struct dstb_sync *sync, const uuid_t *source, u8 flag);
+bool dstb_verify_now(struct dstb_sync *sync, const struct dstb_node *going);
+
+/* worker.c */
+bool dstb_resync_is_running(struct dstb_sync *sync);
 void dstb_resync_stop(struct dstb_sync *sync);
 int dstb_resync_pause(struct dstb_sync *sync, u32 ms);
 void dstb_resync_resume(struct dstb_sync *sync);

@@ -1,291 +1,274 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Compares the copies of one run for a scrub. If they differ, it decides for each sector which data
- * is right: that of the copy that the operator has named, or else that of more than half of the
- * copies. Without such a majority the sector is only reported.
- *
- * The vote needs two buffers, however many copies there are (Boyer and Moore, "MJRTY", 1991).
+ * A scrub compares all regions in order, many at a time, and adds up what vote.c finds in them.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
-#include <linux/bitmap.h>
+#include <linux/slab.h>
 
+#include "lib/event.h"
 #include "resync/resync.h"
 
-#define MAX_LAG_MS	1000
+/* A scrub takes hours. Its first finding is stored at once, so that a crash does not hide it. */
+static bool note_findings(struct dstb_sync *sync)
+{
+	struct dstb_scrub_status *status = &sync->status;
+	bool first = status->unreadable && !status->last.unreadable;
 
-struct run {
-	struct dstb_sync *sync;
-	struct dstb_copier *copier;
-	const struct dstb_placement *place;
-	u64 sector;		/* in the volume */
-	u32 nr;			/* its region */
-	unsigned long legs;	/* a bit for each copy that votes */
-	unsigned long current_legs; /* those that have the region. Unreadable ones abstain */
+	lockdep_assert_held(&sync->lock);
+	status->last.differing = max(status->last.differing, status->errors - status->mended);
+	status->last.unreadable = max(status->last.unreadable, status->unreadable);
+	return first;
+}
+
+/* A region that has failed is repeated. That finds its differences again, but not its repairs. */
+static void count_region(struct dstb_scrub_status *status, const struct dstb_scrub_copy *region)
+{
+	u32 shift = region->copy.sync->wi->shift;
+	u64 first = min((u64)region->copy.nr << shift, status->total);
+	u64 nr_sectors = min(BIT_ULL(shift), status->total - first);
+
+	status->errors += region->mended;
+	status->mended += region->mended;
+	if (region->copy.err)
+		return;
+	status->errors += region->differing;
+	status->done += nr_sectors;
+	if (region->missed || region->unreadable)
+		status->skipped += nr_sectors;
+	if (region->unreadable)
+		status->unreadable += nr_sectors;
+}
+
+static void end_region(struct dstb_copy *copy)
+{
+	struct dstb_scrub_copy *region = container_of(copy, struct dstb_scrub_copy, copy);
+	struct dstb_sync *sync = copy->sync;
+	bool news;
+
+	/* It fits: each region under way has a copier, and no new one begins after a failure. */
+	if (copy->err) {
+		WARN_ON_ONCE(!kfifo_put(&sync->scrub.again, copy->nr));
+		sync->scrub.failed = true;
+	}
+	spin_lock_irq(&sync->lock);
+	if (dstb_scrub_is_wanted(sync))
+		count_region(&sync->status, region);
+	news = note_findings(sync);
+	spin_unlock_irq(&sync->lock);
+	if (news)
+		dstb_nodes_kick_commit(sync->set);
+	kfree(region);
+}
+
+/* Before its resync, a region would be skipped, or would differ for no fault of a disk. */
+static int begin_region(struct dstb_copy *copy)
+{
+	return dstb_resync_awaits(copy->sync, copy->nr) ? -EAGAIN : 0;
+}
+
+static const struct dstb_copy_kind scrub_kind = {
+	.pace = DSTB_COPY_LIMITED,
+	.needs_two = true,
+	.run = dstb_scrub_run,
+	.begin = begin_region,
+	.end = end_region,
 };
 
-#define for_each_copy(leg, run)	for_each_set_bit(leg, &(run)->legs, DST_DISK_MAX_WIDTH)
-
-static struct dstb_node *node_of(const struct run *run, u32 leg)
-{
-	return run->sync->set->nodes[run->place->legs[leg].node];
-}
-
-static int read_copy(const struct run *run, u32 leg, void *buf)
-{
-	return dstb_repair_read(run->copier, run->place, leg, run->sector, run->nr, buf);
-}
-
-static bool same_sector(const struct run *run, u32 i)
-{
-	return !memcmp(run->copier->from + (i << SECTOR_SHIFT),
-		       run->copier->to + (i << SECTOR_SHIFT), SECTOR_SIZE);
-}
-
-static void copy_sector(void *to, const void *from, u32 i)
-{
-	memcpy(to + (i << SECTOR_SHIFT), from + (i << SECTOR_SHIFT), SECTOR_SIZE);
-}
-
 /*
- * Returns 0 if all copies are equal, 1 if not, or a negative errno. With @mend, pages that can't be
- * read are repaired from another copy. Otherwise such a copy leaves the vote.
+ * With skipped sectors, a scrub can't prove that known differences are gone. Copies of a disputed
+ * version may agree on wrong data, so only the operator ends the doubt about these.
  */
-static int compare(struct run *run, bool mend)
+static bool settles_differences(struct dstb_sync *sync)
 {
-	u32 nr = run->place->nr_sectors, leg;
-	struct dstb_sync *sync = run->sync;
-	void *buf = run->copier->from;
-	bool differ = false;
-	int err;
+	bool complete, equal;
+	uuid_t source;
 
-	for_each_copy(leg, run) {
-		err = mend ? read_copy(run, leg, buf) :
-		      dstb_sync_read(run->copier, &run->place->legs[leg], 0, nr, buf);
-		if (err == -EIO && !mend) {
-			run->legs &= ~BIT(leg);
-			continue;
-		}
-		if (err)
-			return err;
-		dstb_sync_blank_lost(sync, run->sector, nr, buf);
-		differ = differ || (buf == run->copier->to &&
-				    memcmp(run->copier->from, buf, nr << SECTOR_SHIFT));
-		buf = run->copier->to;
+	scoped_guard(spinlock_irq, &sync->lock) {
+		if (!dstb_scrub_is_wanted(sync))
+			return false;
+		source = sync->scrub.source_missed ? uuid_null : sync->order.source;
+		complete = !sync->status.skipped;
+		equal = complete && sync->status.errors == sync->status.mended;
 	}
-	return differ;
+	if (equal)
+		dstb_dispute_end(sync->wi, 0, DST_DISK_DISPUTED);
+	if (!dstb_verify_accept(sync, equal ? NULL : &source, DST_DISK_EXTENT_UNLISTED) && equal)
+		return false;
+	return complete && dstb_verify_accept(sync, &source, DST_DISK_EXTENT_COPIED);
 }
 
-/* Puts the only data that can have a majority into copier->from, for each sector. */
-static int find_candidates(const struct run *run)
+static void finish_scrub(struct dstb_sync *sync)
 {
-	struct dstb_sync *sync = run->sync;
-	u32 leg, i;
-	int err;
+	struct dstb_scrub_status *status = &sync->status;
+	bool settles = settles_differences(sync);
+	const char *result = NULL;
 
-	memset(sync->votes, 0, sizeof(sync->votes));
-	for_each_copy(leg, run) {
-		err = read_copy(run, leg, run->copier->to);
-		if (err)
-			return err;
-		for (i = 0; i < run->place->nr_sectors; i++) {
-			if (!sync->votes[i])
-				copy_sector(run->copier->from, run->copier->to, i);
-			sync->votes[i] += same_sector(run, i) ? 1 : -1;
-		}
-	}
-	return 0;
-}
-
-/* Counts the copies that agree with copier->from, for each sector. */
-static int count_votes(const struct run *run)
-{
-	struct dstb_sync *sync = run->sync;
-	u32 leg, i;
-	int err;
-
-	memset(sync->votes, 0, sizeof(sync->votes));
-	for_each_copy(leg, run) {
-		err = read_copy(run, leg, run->copier->to);
-		if (err)
-			return err;
-		for (i = 0; i < run->place->nr_sectors; i++)
-			sync->votes[i] += same_sector(run, i);
-	}
-	return 0;
-}
-
-/* Returns the leg that the operator has named, or -1. */
-static int named_source(const struct run *run)
-{
-	u32 leg;
-
-	for_each_copy(leg, run)
-		if (uuid_equal(&node_of(run, leg)->disk.uuid, &run->sync->source))
-			return leg;
-	return -1;
-}
-
-/* Blames a copy for its sectors that lost against @quorum votes, and repairs them if asked to. */
-static int judge_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
-{
-	struct dstb_node *node = node_of(run, leg);
-	struct dstb_sync *sync = run->sync;
-	u32 nr = 0, first = 0, i;
-	int err = read_copy(run, leg, run->copier->to);
-
-	for (i = 0; !err && i < run->place->nr_sectors; i++) {
-		if (sync->votes[i] < quorum || same_sector(run, i))
-			continue;
-		if (!nr++)
-			first = i;
-		copy_sector(run->copier->to, run->copier->from, i);
-	}
-	if (err || !nr)
-		return err;
-	if (!dstb_sync_is_valid(run->copier) ||
-	    (repair &&
-	     dstb_sync_write_run(run->copier, run->place, leg, run->sector, run->copier->to, true)))
-		return -EAGAIN;
-	WRITE_ONCE(node->sync.wrong, node->sync.wrong + nr);
-	pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu %s wrong on node %u\n",
-			    sync->set->client.name, nr,
-			    dstb_sector_of(&sync->set->map.geo, run->sector + first),
-			    repair ? "were" : "are", node->number);
-	return 0;
-}
-
-static void count_differences(const struct run *run, u32 quorum, bool repair)
-{
-	u32 copies = hweight_long(run->legs), differing = 0, open = 0, first = 0, i;
-	struct dstb_sync *sync = run->sync;
-
-	for (i = 0; i < run->place->nr_sectors; i++) {
-		differing += sync->votes[i] < copies;
-		if (sync->votes[i] < quorum && !open++)
-			first = i;
-	}
-	if (open)
-		pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu differ, and no data has a majority\n",
-				    sync->set->client.name, open,
-				    dstb_sector_of(&sync->set->map.geo, run->sector + first));
 	spin_lock_irq(&sync->lock);
-	sync->status.errors += differing;
-	sync->status.mended += repair ? differing - open : 0;
+	if (dstb_scrub_is_wanted(sync)) {
+		WRITE_ONCE(sync->scrubbing, false);
+		status->done = status->total;
+		if (settles)
+			status->last.differing = status->errors - status->mended;
+		status->last.unreadable = status->unreadable;
+		status->last.time = ktime_get_real_seconds();
+		status->last.repaired = status->mended;
+		status->last.skipped = status->skipped;
+		result = status->errors ? "differs" : status->skipped ? "incomplete" : "same";
+	}
 	spin_unlock_irq(&sync->lock);
+	if (!result)
+		return;
+	WRITE_ONCE(sync->wi->reverify, true);
+	pr_info("volume %s: the scrub has ended: %s\n", sync->set->client.name, result);
+	dstb_event_volume(&sync->set->client, "scrub", result, "");
+	dstb_nodes_kick_commit(sync->set);
+	dstb_resync_kick(sync); /* regions and moves may have waited for the end of a dispute */
 }
 
-/* Returns true if the copies differ in the block that begins at sector @at, also after a repair. */
-static bool is_disputed(const struct run *run, u32 at, u32 len, u32 quorum, bool repair)
+/* Begins again if the operator has started another scrub. */
+static void take_order(struct dstb_sync *sync)
 {
-	u32 enough = repair ? quorum : hweight_long(run->legs), i;
-
-	for (i = at; i < at + len; i++)
-		if (run->sync->votes[i] < enough)
-			return true;
-	return false;
+	if (sync->scrub.order.id == READ_ONCE(sync->order.id))
+		return;
+	dstb_copies_finish(sync);
+	memset(&sync->scrub, 0, sizeof(sync->scrub));
+	INIT_KFIFO(sync->scrub.again);
+	guard(spinlock_irq)(&sync->lock);
+	sync->scrub.order = sync->order;
 }
 
-/* While copies differ, any of them may be the right one. So none may be forgotten. */
-static int note_disputes(const struct run *run, u32 quorum, bool repair)
+/* Starts a region that has failed, or else the next one. Returns false without memory. */
+static bool start_region(struct dstb_sync *sync)
 {
-	struct dstb_sync *sync = run->sync;
-	u32 block = sync->set->map.geo.block_size >> SECTOR_SHIFT, at;
-	u32 extent = dstb_region_extent(sync->wi, run->nr);
-	/* An unfinished write may explain the difference. The resync must end that (R3). */
-	bool lists = !test_bit(run->nr, sync->wi->unclean);
-	u64 found = 0;
+	struct dstb_scrub_copy *region = kzalloc(sizeof(*region), GFP_KERNEL | __GFP_NOWARN);
 
-	for (at = 0; at < run->place->nr_sectors; at += block) {
-		if (!is_disputed(run, at, block, quorum, repair)) {
-			if (hweight_long(run->legs) == run->place->nr_legs)
-				dstb_dispute_end(sync->wi, run->sector + at, block);
-			continue;
-		}
-		found += block;
-		scoped_guard(spinlock_irq, &sync->lock)
-			sync->status.last.differing = max(sync->status.last.differing, found);
-		if (!dstb_sync_note_doubt(sync, extent, 0))
-			return -EAGAIN;
-		if (lists &&
-		    !dstb_dispute_add(sync->wi, run->place, run->current_legs, run->sector + at) &&
-		    !dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_UNLISTED))
-			return -EAGAIN;
+	if (!region)
+		return false;
+	region->copy.sync = sync;
+	region->copy.kind = &scrub_kind;
+	if (!kfifo_get(&sync->scrub.again, &region->copy.nr))
+		region->copy.nr = sync->scrub.next++;
+	/* The volume may have shrunk. */
+	if (region->copy.nr < sync->wi->nr_regions)
+		dstb_copy_start(&region->copy);
+	else
+		kfree(region);
+	return true;
+}
+
+static enum dstb_urgency scrub_urgency(struct dstb_sync *sync)
+{
+	return READ_ONCE(sync->scrubbing) && !dstb_setting(sync->set, DST_SET_PAUSED) ?
+	       DSTB_URGENCY_SCRUB : DSTB_URGENCY_NONE;
+}
+
+static enum dstb_step scrub_step(struct dstb_sync *sync)
+{
+	struct dstb_scrub *scrub = &sync->scrub;
+
+	take_order(sync);
+	if (scrub->failed) {
+		dstb_copies_finish(sync);
+		scrub->failed = false;
+		return DSTB_STEP_LATER;
 	}
-	return !READ_ONCE(sync->wi->lost.nr) || sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
+	if (kfifo_is_empty(&scrub->again) &&
+	    dstb_revive_next(sync, &scrub->next_lost, (scrub->next + 1ULL) << sync->wi->shift,
+			     true))
+		return DSTB_STEP_MORE;
+	if (!start_region(sync))
+		return DSTB_STEP_LATER;
+	/* The result does not wait for the operator's limit. */
+	if (scrub->next >= sync->wi->nr_regions) {
+		dstb_copies_finish(sync);
+		if (kfifo_is_empty(&scrub->again))
+			finish_scrub(sync);
+	}
+	return DSTB_STEP_MORE;
 }
 
-/* A copy that was made while the copies differed only repeats a vote. Then no majority counts. */
-static u32 votes_needed(const struct run *run)
+const struct dstb_job dstb_scrub_job = {
+	.urgency = scrub_urgency, .step = scrub_step, .end_turn = dstb_revive_report,
+};
+
+/* ---- the operator ---- */
+
+static void forget_findings(const struct dstb_node_set *set)
 {
-	u32 extent = dstb_region_extent(run->sync->wi, run->nr);
-	u32 copies = hweight_long(run->current_legs);
+	struct dstb_node *node;
+	u32 i;
 
-	if (dstb_map_flags(&run->sync->set->map, extent) & DST_DISK_EXTENT_COPIED)
-		return copies;
-	return copies / 2 + 1;
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++) {
+		WRITE_ONCE(node->sync.wrong, 0);
+		WRITE_ONCE(node->sync.revive_ns, 0);
+		dstb_unanswered_forget(&node->disk.unanswered, 0, U64_MAX);
+	}
 }
 
-static int resolve(const struct run *run)
-{
-	struct dstb_sync *sync = run->sync;
-	int source = named_source(run), err;
-	u32 quorum = source < 0 ? votes_needed(run) : 1, leg;
-	/* If the named copy is missing, the others must not decide in its place. */
-	bool repair = READ_ONCE(sync->repair) && (source >= 0 || uuid_is_null(&sync->source));
-
-	err = source < 0 ? find_candidates(run) : read_copy(run, source, run->copier->from);
-	err = err ?: count_votes(run);
-	for_each_copy(leg, run)
-		err = err ?: judge_copy(run, leg, quorum, repair);
-	err = err ?: note_disputes(run, quorum, repair);
-	if (!err)
-		count_differences(run, quorum, repair);
-	return err;
-}
-
-/* A read of an asynchronous copy waits for its backlog, and writes to the region wait with it. */
-static bool can_compare(struct dstb_node *node, u32 nr)
-{
-	return dstb_node_has_region(node, nr) ||
-	       (dstb_node_is_async_copy(node) && dstb_backlog_lag_ms(node) <= MAX_LAG_MS);
-}
-
-/*
- * Scrubs a run that begins at @sector of the volume, in the locked region @nr. Call
- * dstb_sync_begin() first. Returns -EAGAIN to try again later.
+/**
+ * dstb_resync_scrub() - start or cancel a scrub
+ * @sync:	the worker
+ * @repair:	overwrite wrong sectors
+ * @source:	the disk that is right; null to let the majority decide
+ * @end:	cancel the running scrub
+ *
+ * Context: process.
+ * Return: 0, -EALREADY if a scrub is running, or -ENOENT if there is none to cancel.
  */
-int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_placement *place, u64 sector,
-		   u32 nr)
+int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source, bool end)
 {
-	struct dstb_sync *sync = copier->sync;
-	struct run run = {
-		.sync = sync, .copier = copier, .place = place, .sector = sector, .nr = nr
-	};
-	unsigned long all = 0;
-	u32 leg;
-	int err;
+	int err = 0;
 
-	for (leg = 0; leg < place->nr_legs; leg++)
-		if (can_compare(node_of(&run, leg), nr))
-			all |= BIT(leg);
-		else if (uuid_equal(&node_of(&run, leg)->disk.uuid, &sync->source))
-			WRITE_ONCE(sync->source_missed, true);
-	run.legs = all;
-	run.current_legs = all;
-	err = all ? compare(&run, false) : -EAGAIN;
-	/* Repair only from copies that agree. Otherwise wrong data could get a second vote. */
-	if (!err && run.legs != all) {
-		run.legs = all;
-		err = compare(&run, true);
+	spin_lock_irq(&sync->lock);
+	if (end) {
+		err = sync->scrubbing ? 0 : -ENOENT;
+		WRITE_ONCE(sync->scrubbing, false);
+		sync->status.skipped += sync->status.total - sync->status.done;
+		sync->status.done = sync->status.total;
+	} else if (sync->scrubbing) {
+		err = -EALREADY;
+	} else {
+		sync->order.repair = repair;
+		sync->order.source = *source;
+		WRITE_ONCE(sync->order.id, sync->order.id + 1);
+		sync->status.mended = 0;
+		forget_findings(sync->set);
+		sync->status.done = 0;
+		sync->status.skipped = 0;
+		sync->status.errors = 0;
+		sync->status.unreadable = 0;
+		sync->status.total = dstb_address_end(&sync->set->map.geo);
+		WRITE_ONCE(sync->scrubbing, true);
 	}
-	if (hweight_long(run.legs) < place->nr_legs && !sync->scrub_gap)
-		sync->scrub_gap = DSTB_SCRUB_MISSED;
-	if (err > 0)
-		err = resolve(&run);
-	else if (!err && hweight_long(run.legs) == place->nr_legs)
-		dstb_dispute_end(sync->wi, sector, place->nr_sectors);
-	if (err == -EIO)
-		sync->scrub_gap = DSTB_SCRUB_UNREADABLE;
-	return err == -EIO ? 0 : err;
+	spin_unlock_irq(&sync->lock);
+	if (!err && end)
+		dstb_nodes_kick_commit(sync->set);
+	if (err)
+		return err;
+	/* The operator may have just repaired these ranges. */
+	WRITE_ONCE(sync->wi->failures[READ].due, jiffies);
+	dstb_resync_kick(sync);
+	return 0;
+}
+
+/**
+ * dstb_resync_status() - get the progress of the scrub
+ * @sync:	the worker, or NULL
+ * @status:	receives the progress; all zero without a worker
+ *
+ * Context: process.
+ */
+void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status)
+{
+	memset(status, 0, sizeof(*status));
+	if (!sync)
+		return;
+	spin_lock_irq(&sync->lock);
+	*status = sync->status;
+	/* Whoever sees that all is done expects the result. */
+	if (sync->scrubbing)
+		status->done = min(status->done, status->total - 1);
+	spin_unlock_irq(&sync->lock);
 }

@@ -11,54 +11,34 @@
 
 #define PATIENCE	(10 * HZ)	/* of a command that waits for a verification */
 
-/* A policy may forbid the repair, so only the second read counts. */
-static int read_run(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
-		    u64 address)
+static int repair_leg(struct dstb_copier *copier, u32 leg)
 {
-	struct dstb_sync *sync = copier->sync;
-	u32 nr = dstb_write_intent_region(sync->wi, address);
-	struct dstb_region_lock lock;
+	return dstb_run_read_leg(copier, leg, copier->from);
+}
+
+static int verify_run(struct dstb_copier *copier)
+{
+	u32 leg;
 	int err;
 
-	err = dstb_sync_read(copier, &place->legs[leg], 0, place->nr_sectors, copier->from);
-	if (err != -EIO)
-		return err;
-	if (!dstb_write_intent_lock(sync->wi, &lock, nr, &sync->stop))
-		return -EAGAIN;
-	copier->locked = lock.region;
-	dstb_sync_begin(copier);
-	err = dstb_repair_read(copier, place, leg, address, nr, copier->from);
-	copier->locked = NULL;
-	dstb_write_intent_unlock(sync->wi, &lock);
-	return err ?: dstb_sync_read(copier, &place->legs[leg], 0, place->nr_sectors, copier->from);
-}
-
-/* Reads the sectors of a piece that are not lost, from one holder. */
-static int read_piece(struct dstb_sync *sync, u64 address, u32 node)
-{
-	const struct dstb_map *map = &sync->set->map;
-	u64 end = address + dstb_pieces_sectors(&map->geo, 1);
-	struct dstb_placement place;
-	struct dstb_copier *copier;
-	bool is_lost;
-	u32 len, leg;
-	int err = 0;
-
-	for (; address < end && !err; address += len) {
-		len = min_t(u32, DSTB_META_IO_SECTORS - (address & (DSTB_META_IO_SECTORS - 1)),
-			    dstb_sync_run_sectors(sync));
-		len = dstb_lost_extent(&sync->wi->lost, address, len, &is_lost);
-		if (is_lost)
-			continue;
-		dstb_locate(map, address, len, &place);
-		for (leg = 0; place.legs[leg].node != node; leg++)
-			;
-		copier = dstb_copier_get(sync);
-		copier->extent = address >> map->geo.shift;
-		err = READ_ONCE(sync->stop) ? -EAGAIN : read_run(copier, &place, leg, address);
+	for_each_set_bit(leg, &copier->copy->legs, DST_DISK_MAX_WIDTH) {
+		err = dstb_run_read_plain(copier, leg, copier->from);
+		/* A policy may forbid the repair, so only the second read counts. */
+		if (err == -EIO)
+			err = dstb_run_locked(copier, leg, repair_leg) ?:
+			      dstb_run_read_plain(copier, leg, copier->from);
+		if (err)
+			return err;
 	}
-	return err;
+	return 0;
 }
+
+/* It takes no lock, because that would wait for the writes to a node that hangs. */
+static const struct dstb_copy_kind verify_kind = {
+	.pace = DSTB_COPY_PACED,
+	.skips_lost = true,
+	.run = verify_run,
+};
 
 static bool stays_and_serves(const struct dstb_sync *sync, const struct dstb_node *node)
 {
@@ -67,33 +47,44 @@ static bool stays_and_serves(const struct dstb_sync *sync, const struct dstb_nod
 }
 
 /**
- * dstb_verify_holders() - read all data of an extent from some holders
+ * dstb_verify_start() - begin to read all data of an extent from some holders
  * @sync:	the worker
+ * @copy:	has the result after dstb_copiers_drain(): 0; -EIO if a holder can't read it all, in
+ *		spite of a repair; or -EAGAIN
  * @extent:	the number of the extent
  * @holders:	some of its holders. Those that are leaving, or do not serve, are left out
  *
  * Context: the worker; sleeps.
- * Return: 0; -EIO if one of them can't read it all, in spite of a repair; or -EAGAIN.
  */
-int dstb_verify_holders(struct dstb_sync *sync, u32 extent, const struct dstb_extent *holders)
+void dstb_verify_start(struct dstb_sync *sync, struct dstb_copy *copy, u32 extent,
+		       const struct dstb_extent *holders)
 {
-	const struct dstb_geometry *geo = &sync->set->map.geo;
-	unsigned long written = dstb_map_written(&sync->set->map, extent);
-	u64 base = dstb_extent_sectors(geo, extent);
-	u32 node, piece, i;
-	bool any = false;
-	int err = 0;
+	const struct dstb_map *map = &sync->set->map;
+	struct dstb_extent entry;
+	u32 node, i;
 
+	*copy = (struct dstb_copy) {
+		.sync = sync, .kind = &verify_kind, .nr = dstb_extent_region(sync->wi, extent),
+	};
+	dstb_map_get(map, extent, &entry);
 	for (i = 0; i < holders->nr; i++) {
 		node = dstb_slot_node(holders->slots[i]);
-		if (!stays_and_serves(sync, sync->set->nodes[node]))
-			continue;
-		any = true;
-		for_each_set_bit(piece, &written, BIT(DST_DISK_PIECE_BITS))
-			err = err ?: read_piece(sync, base + ((u64)piece << dstb_piece_shift(geo)),
-						node);
+		if (stays_and_serves(sync, sync->set->nodes[node]))
+			copy->legs |= BIT(dstb_extent_find(&entry, node));
 	}
-	return any || !written ? err : -EAGAIN;
+	if (!copy->legs && entry.written)
+		copy->err = -EAGAIN;
+	dstb_copy_range(copy, dstb_extent_sectors(&map->geo, extent),
+			dstb_extent_sectors(&map->geo, extent + 1));
+}
+
+static int read_holders(struct dstb_sync *sync, u32 extent, const struct dstb_extent *entry)
+{
+	struct dstb_copy copy;
+
+	dstb_verify_start(sync, &copy, extent, entry);
+	dstb_copiers_drain(sync);
+	return copy.err;
 }
 
 /* A record that no disk can store would hold all requests. A dead disk fails reads, too. */
@@ -132,7 +123,7 @@ static void verify_extent(struct dstb_sync *sync, u32 extent)
 	WRITE_ONCE(sync->wi->verifying, extent + 1);
 	for (tries = 0; tries < 2 && !err && (!tries || test_bit(extent, doubted)); tries++) {
 		test_and_clear_bit(extent, doubted); /* a barrier: pairs with is_unverified() */
-		err = is_read_by_move(sync, &entry) ? 0 : dstb_verify_holders(sync, extent, &entry);
+		err = is_read_by_move(sync, &entry) ? 0 : read_holders(sync, extent, &entry);
 	}
 	if (entry.flags & DST_DISK_EXTENT_DOUBT) {
 		if (!err && commit_doubt(sync, extent, 0))
@@ -160,41 +151,56 @@ static bool is_due(struct dstb_sync *sync, u32 extent, bool all)
 	return test_bit(extent, doubted);
 }
 
-/* Verifies the extents with a new doubt; with wi->reverify, also those of the map. The worker. */
-void dstb_verify_all(struct dstb_sync *sync)
+static enum dstb_urgency verify_urgency(struct dstb_sync *sync)
+{
+	return sync->verifications & 1 || READ_ONCE(sync->wi->verify) ||
+	       READ_ONCE(sync->wi->reverify) ? DSTB_URGENCY_VERIFY : DSTB_URGENCY_NONE;
+}
+
+/* It takes the extents with a new doubt; with wi->reverify, also those of the map. */
+static void begin_verification(struct dstb_sync *sync)
 {
 	struct dstb_write_intent *wi = sync->wi;
-	const struct dstb_map *map = &sync->set->map;
-	u32 extent;
-	bool all;
 
-	if (!READ_ONCE(wi->verify) && !READ_ONCE(wi->reverify))
-		return;
 	WRITE_ONCE(sync->verifications, sync->verifications + 1);
 	WRITE_ONCE(wi->verify, false);
 	smp_mb(); /* clear the requests, then look: pairs with dstb_doubt_raise() */
-	all = READ_ONCE(wi->reverify);
-	if (all) {
-		WRITE_ONCE(wi->reverify, false);
-		WRITE_ONCE(sync->verified, jiffies);
-		all = READ_ONCE(map->nr_doubted) && !knows_differences(sync);
-	}
-	for (extent = 0; extent < map->geo.nr_extents && !READ_ONCE(sync->stop); extent++) {
-		if (!all)
-			extent = find_next_bit(wi->gates.array.doubted, map->geo.nr_extents,
-					       extent);
-		if (extent < map->geo.nr_extents && is_due(sync, extent, all)) {
+	sync->next_doubt = 0;
+	sync->all_doubts = false;
+	if (!READ_ONCE(wi->reverify))
+		return;
+	WRITE_ONCE(wi->reverify, false);
+	WRITE_ONCE(sync->verified, jiffies);
+	sync->all_doubts = READ_ONCE(sync->set->map.nr_doubted) && !knows_differences(sync);
+}
+
+static enum dstb_step verify_step(struct dstb_sync *sync)
+{
+	u32 total = sync->set->map.geo.nr_extents, extent;
+	struct dstb_write_intent *wi = sync->wi;
+
+	if (!(sync->verifications & 1))
+		begin_verification(sync);
+	for (extent = sync->next_doubt; extent < total; extent++) {
+		if (!sync->all_doubts)
+			extent = find_next_bit(wi->gates.array.doubted, total, extent);
+		if (extent < total && is_due(sync, extent, sync->all_doubts)) {
 			verify_extent(sync, extent);
-			dstb_repair_all(sync);
+			sync->next_doubt = extent + 1;
+			if (READ_ONCE(sync->stop))
+				WRITE_ONCE(wi->reverify, true);
+			return DSTB_STEP_MORE;
 		}
 		cond_resched();
 	}
-	if (READ_ONCE(sync->stop))
-		WRITE_ONCE(wi->reverify, true);
 	WRITE_ONCE(sync->verifications, sync->verifications + 1);
 	wake_up_all(&wi->wait);
 	sync->set->ops->changed(sync->set); /* a leaving node may have waited for this */
+	/* Its own reads may have asked for the next one. */
+	return READ_ONCE(wi->verify) && !READ_ONCE(wi->reverify) ? DSTB_STEP_LATER : DSTB_STEP_MORE;
 }
+
+const struct dstb_job dstb_verify_job = { .urgency = verify_urgency, .step = verify_step };
 
 static bool is_held_by(const struct dstb_node_set *set, u32 extent, const uuid_t *disk)
 {

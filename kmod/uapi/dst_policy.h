@@ -455,7 +455,8 @@ struct dstb_policy_ops {
 	/**
 	 * @resync_next: Chooses the region that the resync copies next, and the pause after it.
 	 * After a failed copy, DST continues in order for a while. The default is ascending order,
-	 * with many regions under way, at a pace that leaves room for requests.
+	 * but regions with one copy left come first. Many regions are under way at a time, at a
+	 * pace that leaves room for requests.
 	 * A region that no node lacks is a wrong answer, and so is a pause above the maximum.
 	 *
 	 * After DSTB_RESYNC_LATER, nodes get no regions for ten seconds. Then DST asks again.

@@ -91,6 +91,31 @@ minutes() {
 	got "$old" /dev/dst/v
 }
 
+@test "extents with one copy left are healed before a resync that adds a third" {
+	local n nodes=() lacked lost
+	policies spread
+	for n in {0..4}; do nodes+=("$(disk "d$n" 34)"); done
+	volume v --policy spread --size 30M --param heal=20 --param copies=3 --param spare=0 "${nodes[@]}"
+	patterns 30
+	dstctl node suspend v 0
+	put "$new" /dev/dst/v
+	lacked=$(node_field v 0 dirty) lost=$(node_field v 4 used)
+	dstctl node suspend v 4
+	dstctl volume set v --resync-limit 64k
+	dstctl node resume v 0
+	volume_is v least_copies 1
+	for n in {1..80}; do volume_is v least_copies 1 || break; sleep 10; done
+	volume_is v least_copies 2
+	# Both jobs have copied only the extents of both nodes, and have begun one more.
+	lacked=$((lacked - $(node_field v 0 dirty))) lost=$((lost - $(node_field v 4 used)))
+	echo "resynced $((lacked >> 20)) MiB, healed $((lost >> 20)) MiB"
+	[ "$lacked" -le $((lost + (2 << 20))) ]
+	state_is 0 syncing
+	dstctl volume set v --resync-limit none
+	minutes 2 volume_is v least_copies 3
+	got "$new" /dev/dst/v
+}
+
 @test "a replacement does not wait for a node that was lost before it, but for one that is lost later" {
 	policies mirror
 	for name in a b c d e; do disk $name 9 > /dev/null; done

@@ -64,6 +64,73 @@ has_no_copiers() { [ "$(copier_mib)" = 0 ]; }
 	[ $(($(now_ms) - began)) -lt 3000 ]
 }
 
+# scrubs_fast: a scrub finds the 4 KiB that differ on b, in less than half the time of one MiB after the other
+scrubs_fast() {
+	local began
+	spoil /dev/b $((40 << 20)) 4096
+	dmesg_allow 'volume v: scrub: '
+	began=$(now_ms)
+	refused differ dstctl volume scrub v --wait
+	echo "$(($(now_ms) - began)) ms"
+	[ $(($(now_ms) - began)) -lt 6400 ]
+	volume_is v scrub_errors 4096
+	volume_is v scrub_skipped 0
+}
+
+# bats test_tags=latency
+@test "a scrub keeps many regions under way, also on an asynchronous copy" {
+	virtual_time
+	policies sites
+	disk a 66 > /dev/null
+	slow_disk b 66
+	volume v --policy sites --param sync=1 /dev/a,zone=1 /dev/b,zone=2
+	numbered "$BATS_TEST_TMPDIR/data" 64
+	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
+	scrubs_fast
+	dstctl volume set v --param sync=0
+	retry 30 node_is v 1 state trailing
+	sleep 10
+	scrubs_fast
+}
+
+@test "a scrub whose connection breaks counts each difference once" {
+	local n
+	pair 34
+	numbered "$BATS_TEST_TMPDIR/data" 32
+	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
+	quiet v
+	for n in {0..31}; do spoil /dev/b $((n << 20)) 512; done
+	dmesg_allow 'volume v: scrub: '
+	slow_link far init delay 20ms rate 200mbit limit 100000
+	dstctl volume scrub v
+	retry 10 not volume_is v scrub_done 0
+	kill_connections init 7700
+	[ "$(volume_field v scrub_done)" -lt $((24 << 20)) ]
+	retry 60 volume_is v scrub_done "$(volume_field v scrub_total)"
+	volume_is v scrub_skipped 0
+	volume_is v scrub_errors $((32 * 512))
+}
+
+@test "regions with one copy left are resynced first, and their node does not wait for the other one" {
+	mirrored 3 18
+	dstctl node add v "$(disk w 2)" --witness
+	dstctl node add v "$(disk x 2)" --witness
+	quiet v
+	misses 16
+	sleep 30 # until node 2 is known to have these regions
+	dstctl node suspend v 2
+	dd if="$data" of=/dev/dst/v bs=1M skip=14 seek=14 oflag=direct status=none
+	dstctl volume set v --resync-limit 256k
+	dstctl node resume v 1
+	retry 10 state_is 1 syncing
+	dstctl node resume v 2
+	retry 30 state_is 2 in-sync
+	[ "$(node_field v 1 dirty)" -ge $((10 << 20)) ]
+	dstctl volume set v --resync-limit none
+	in_sync v
+	dstctl volume scrub v --wait
+}
+
 @test "a move keeps many pieces under way" {
 	local began
 	virtual_time

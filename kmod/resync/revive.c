@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Gets lost sectors back from a copy that has their data and can read it now: one that could not
+ * Revives lost sectors from a copy that has their data and can read it now: one that could not
  * read it before, or one that was away and has missed nothing in their region. A copy that has
  * missed writes there may have an old version. It counts only if a repair names it as its source.
  *
@@ -11,15 +11,19 @@
 #include "node/heirs.h"
 #include "resync/resync.h"
 
-/* A whole physical block, because a disk can't write a part of one that it can't read. */
-#define PART	(4096U >> SECTOR_SHIFT)
 #define SHARE	60			/* failed tries get this part of the time of a disk */
 #define BURST	(SHARE * NSEC_PER_SEC)	/* so they may take a second in a row */
+
+struct revival {
+	struct dstb_copy copy;
+	bool all;	/* it is for a scrub */
+};
 
 static bool is_named(struct dstb_sync *sync, const struct dstb_node *node)
 {
 	guard(spinlock_irq)(&sync->lock);
-	return sync->scrub && sync->repair && uuid_equal(&sync->source, &node->disk.uuid);
+	return sync->scrubbing && sync->order.repair &&
+	       uuid_equal(&sync->order.source, &node->disk.uuid);
 }
 
 static bool has_data(struct dstb_sync *sync, const struct dstb_node *node, u64 sector, u32 len)
@@ -40,16 +44,17 @@ static bool try_holder(struct dstb_copier *copier, const struct dstb_leg_addr *l
 		       bool all)
 {
 	struct dstb_node *node = copier->sync->set->nodes[leg->node];
-	u64 began = ktime_get_ns(), busy = READ_ONCE(node->sync.heal_ns);
+	u64 began = ktime_get_ns(), busy = READ_ONCE(node->sync.revive_ns);
 
 	if (busy == U64_MAX || (!all && busy > began + BURST))
 		return false;
 	if (!dstb_sync_read(copier, leg, 0, nr_sectors, copier->from))
 		return true;
 	if (READ_ONCE(node->disk.unanswered.collects))
-		WRITE_ONCE(node->sync.heal_ns, U64_MAX);
+		WRITE_ONCE(node->sync.revive_ns, U64_MAX);
 	else if (!all)
-		WRITE_ONCE(node->sync.heal_ns, max(busy, began) + SHARE * (ktime_get_ns() - began));
+		WRITE_ONCE(node->sync.revive_ns,
+			   max(busy, began) + SHARE * (ktime_get_ns() - began));
 	return false;
 }
 
@@ -92,80 +97,93 @@ static bool find_targets(const struct dstb_sync *sync, const struct dstb_placeme
 	return !needs_bit || sync->ops->commit_bit(sync->set, nr);
 }
 
-/* Returns true if all copies in service have the data of @place now. Region @nr is locked. */
-static bool heal_page(struct dstb_copier *copier, const struct dstb_placement *place, u64 sector,
-		      u32 nr, bool all)
+/* Gives a page to all copies in service. Then its sectors are no longer lost. */
+static int revive_run(struct dstb_copier *copier)
 {
+	bool all = container_of(copier->copy, struct revival, copy)->all;
+	const struct dstb_placement *place = &copier->place;
 	struct dstb_sync *sync = copier->sync;
-	u32 legs, i;
+	u32 nr = copier->nr, legs, i;
+	u64 sector = copier->address;
 	int from;
 
 	dstb_sync_begin(copier);
 	from = test_bit(nr, sync->wi->unclean) ? -1 : read_holder(copier, place, sector, all);
 	if (from < 0 || !find_targets(sync, place, nr, &legs) || !dstb_sync_is_valid(copier))
-		return false;
+		return -EAGAIN;
 	if (dstb_dispute_has(sync->wi, sector, place->nr_sectors) &&
 	    !dstb_sync_note_doubt(sync, dstb_region_extent(sync->wi, nr), DST_DISK_EXTENT_COPIED))
-		return false;
+		return -EAGAIN;
 	for (i = 0; i < place->nr_legs; i++)
 		if (i != from && legs & BIT(i) &&
-		    dstb_sync_write(copier, &place->legs[i], place->nr_sectors, copier->from, true))
-			return false;
-	return dstb_sync_is_valid(copier);
+		    dstb_run_write(copier, place->legs[i], copier->from, DSTB_WRITE_REVIVE))
+			return -EAGAIN;
+	if (!dstb_sync_is_valid(copier))
+		return -EAGAIN;
+	sync->revived += dstb_lost_written(&sync->wi->lost, sector, place->nr_sectors);
+	return 0;
 }
 
-/* Finds what to copy for a lost @sector: its page from @done on, unless copies differ in that. */
-static void locate_page(struct dstb_write_intent *wi, u64 *sector, u64 done,
-			struct dstb_placement *place)
+static const struct dstb_copy_kind revive_kind = { .pace = DSTB_COPY_AT_ONCE, .run = revive_run };
+
+/* Reports the pages that have come back, and lets the list of lost sectors be committed. */
+void dstb_revive_report(struct dstb_sync *sync)
 {
-	u64 first = max(round_down(*sector, PART), done);
-	u32 len = round_up(*sector + 1, PART) - first;
-
-	if (dstb_dispute_has(wi, first, len))
-		len = wi->set->map.geo.block_size >> SECTOR_SHIFT;
-	else
-		*sector = first;
-	dstb_locate(&wi->set->map, *sector, len, place);
-}
-
-/* Tries each page with lost sectors once. It yields to repairs. */
-static void heal_range(struct dstb_sync *sync, u64 first, u64 end, bool all)
-{
-	struct dstb_write_intent *wi = sync->wi;
-	struct dstb_region_lock lock;
-	struct dstb_placement place;
-	u32 nr, healed = 0;
-	u64 sector, done;
-
-	for (done = first; ; done = sector + place.nr_sectors) {
-		sector = done;
-		if (!dstb_lost_next(&wi->lost, &sector) || sector >= end)
-			break;
-		nr = dstb_write_intent_region(wi, sector);
-		if (READ_ONCE(sync->stop) ||
-		    !kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock) ||
-		    !dstb_write_intent_lock(wi, &lock, nr, &sync->stop))
-			break;
-		locate_page(wi, &sector, done, &place);
-		if (heal_page(dstb_copier_get(sync), &place, sector, nr, all))
-			healed += dstb_lost_written(&wi->lost, sector, place.nr_sectors);
-		dstb_write_intent_unlock(wi, &lock);
-	}
-	if (!healed)
+	if (!sync->revived)
 		return;
 	pr_info("volume %s: lost sectors in %u pages could be read again, and were repaired\n",
-		sync->set->client.name, healed);
+		sync->set->client.name, sync->revived);
+	sync->revived = 0;
 	dstb_nodes_kick_commit(sync->set);
 }
 
-/* Tries the lost sectors, as far as that does not keep a disk busy. For the worker. */
-void dstb_heal_all(struct dstb_sync *sync)
+/**
+ * dstb_revive_next() - try the next page with lost sectors
+ * @sync:	the worker
+ * @next:	the search starts at this address. Gets the end of the page
+ * @end:	the search ends here
+ * @all:	try it although that keeps a disk busy
+ *
+ * Context: the worker; sleeps. Call dstb_revive_report() at the end of the turn.
+ * Return: false if no such page is left.
+ */
+bool dstb_revive_next(struct dstb_sync *sync, u64 *next, u64 end, bool all)
 {
-	heal_range(sync, 0, U64_MAX, false);
+	struct revival r = { .copy = { .sync = sync, .kind = &revive_kind }, .all = all };
+	struct dstb_write_intent *wi = sync->wi;
+	u64 sector = *next, first;
+
+	if (sector >= end || !dstb_lost_next(&wi->lost, &sector) || sector >= end) {
+		dstb_revive_report(sync);
+		return false;
+	}
+	dstb_copies_finish(sync);
+	first = max(round_down(sector, DSTB_PART), *next);
+	*next = round_up(sector + 1, DSTB_PART);
+	/* If the copies differ in the rest of the page, each keeps its version. */
+	if (dstb_dispute_has(wi, first, *next - first)) {
+		first = sector;
+		*next = sector + (wi->set->map.geo.block_size >> SECTOR_SHIFT);
+	}
+	r.copy.nr = dstb_write_intent_region(wi, sector);
+	if (!dstb_copy_locked(&r.copy, first, *next))
+		*next = end;
+	return true;
 }
 
-/* Tries all lost sectors of region @nr, which is not locked. For a scrub. */
-void dstb_heal_region(struct dstb_sync *sync, u32 nr)
+/* While the resync still finds sectors that no copy can read, their disks have not recovered. */
+static enum dstb_urgency revive_urgency(struct dstb_sync *sync)
 {
-	heal_range(sync, (u64)nr << sync->wi->shift, (nr + 1ULL) << sync->wi->shift, true);
+	return READ_ONCE(sync->wi->lost.nr) && !sync->status.stuck ? DSTB_URGENCY_REVIVE :
+								     DSTB_URGENCY_NONE;
 }
+
+static enum dstb_step revive_step(struct dstb_sync *sync)
+{
+	return dstb_revive_next(sync, &sync->next_lost, U64_MAX, false) ? DSTB_STEP_MORE :
+									  DSTB_STEP_DONE;
+}
+
+const struct dstb_job dstb_revive_job = {
+	.urgency = revive_urgency, .step = revive_step, .end_turn = dstb_revive_report,
+};

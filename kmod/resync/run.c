@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The I/O of a copier, and the questions that all kinds of copies share. The limits of
+ * dstb_meta_io_one() apply to lengths and buffers.
+ */
+#include "resync/resync.h"
+
+#define PIECE		128U	/* sectors that count as zeroes only together */
+
+/* Returns true if @node is syncing and still needs region @nr. */
+bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
+{
+	return READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && !dstb_node_has_region(node, nr);
+}
+
+/* Returns true if a node lacks the data of a resync or a move, and is to get it. */
+bool dstb_copy_fills(const struct dstb_copy *copy, const struct dstb_node *node)
+{
+	/* Read the data state before sync.lacks: pairs with set_data_state(). */
+	u8 data_state = smp_load_acquire(&node->data_state);
+
+	if (copy->to)
+		return dstb_extent_find(copy->to, node->index) < copy->to->nr &&
+		       !dstb_map_holds(&node->set->map,
+				       dstb_region_extent(copy->sync->wi, copy->nr), node->index);
+	return data_state == DSTB_DATA_SYNCING && dstb_node_gets_writes(node, copy->nr) &&
+	       test_bit(copy->nr, node->sync.lacks);
+}
+
+/*
+ * Reads a copy, @at sectors into @leg. Returns -EIO for an error of the disk, or -EAGAIN if the
+ * node can't be reached now.
+ */
+int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 at,
+		   u32 nr_sectors, void *buf)
+{
+	struct dstb_meta_io mio = {
+		.node = copier->sync->set->nodes[leg->node],
+		.bulk = &copier->bulk,
+		.op = REQ_OP_READ,
+		.sector = leg->sector + at,
+		.nr_sectors = nr_sectors,
+		.buf = buf,
+	};
+	int err;
+
+	dstb_meta_io_run(mio.node->set, &mio, 1);
+	err = blk_status_to_errno(mio.status);
+	if (!err)
+		return 0;
+	return err == -ENOLINK || err == -ENOMEM || !READ_ONCE(mio.node->ready) ? -EAGAIN : -EIO;
+}
+
+static bool is_zero(const void *buf, u32 at, u32 nr_sectors)
+{
+	return !memchr_inv(buf + (at << SECTOR_SHIFT), 0,
+			   min(nr_sectors - at, PIECE) << SECTOR_SHIFT);
+}
+
+/* @mio says how. Without FUA, pieces of zeroes cross no link, and may take no space. */
+static int write_pieces(struct dstb_copier *copier, struct dstb_meta_io *mio,
+			const struct dstb_leg_addr *leg, u32 nr_sectors, void *buf)
+{
+	u32 at, end;
+	bool zero;
+
+	mio->node = copier->sync->set->nodes[leg->node];
+	mio->bulk = &copier->bulk;
+	for (at = 0; at < nr_sectors && !mio->status; at = end) {
+		zero = !mio->fua && is_zero(buf, at, nr_sectors);
+		end = at + PIECE;
+		while (end < nr_sectors && (mio->fua || is_zero(buf, end, nr_sectors) == zero))
+			end += PIECE;
+		mio->sector = leg->sector + at;
+		mio->nr_sectors = min(end, nr_sectors) - at;
+		mio->op = zero ? REQ_OP_WRITE_ZEROES : REQ_OP_WRITE;
+		mio->buf = zero ? NULL : buf + (at << SECTOR_SHIFT);
+		dstb_meta_io_run(copier->sync->set, mio, 1);
+	}
+	if (mio->status && !mio->unmapped)
+		dstb_node_data_error(mio->node, DSTB_NO_EXTENT, mio->status, "writing for resync");
+	return blk_status_to_errno(mio->status);
+}
+
+/**
+ * dstb_run_write() - write the run of a copier to one slot
+ * @copier:	the copier
+ * @to:		where the run begins on a node
+ * @buf:	the data
+ * @how:	what is spared. A holder may be the only one that can still read a lost sector, or
+ *		that has the right version of a disputed one
+ *
+ * Context: the copier; sleeps.
+ * Return: 0, or the error of the node. The node knows of it, unless the slot is free.
+ */
+int dstb_run_write(struct dstb_copier *copier, struct dstb_leg_addr to, void *buf,
+		   enum dstb_run_write how)
+{
+	struct dstb_meta_io mio = {
+		.fua = how == DSTB_WRITE_REPAIR || how == DSTB_WRITE_REVIVE,
+		.unmapped = how == DSTB_WRITE_FILL,
+	};
+	struct dstb_write_intent *wi = copier->sync->wi;
+	u32 nr_sectors = copier->place.nr_sectors, at, len;
+	u64 sector = copier->address;
+	int err = 0;
+	bool keeps;
+
+	if (how == DSTB_WRITE_REVIVE || how == DSTB_WRITE_FILL)
+		return write_pieces(copier, &mio, &to, nr_sectors, buf);
+	for (at = 0; at < nr_sectors && !err; at += len, to.sector += len) {
+		len = dstb_lost_extent(&wi->lost, sector + at, nr_sectors - at, &keeps);
+		if (!keeps && how == DSTB_WRITE_RESYNC)
+			len = dstb_dispute_extent(wi, wi->set->nodes[to.node], sector + at, len,
+						  &keeps);
+		if (!keeps)
+			err = write_pieces(copier, &mio, &to, len, buf + (at << SECTOR_SHIFT));
+	}
+	return err;
+}
+
+/* Saves the counters that dstb_baseline_holds() checks. */
+void dstb_baseline_take(const struct dstb_sync *sync, struct dstb_baseline *baseline)
+{
+	u32 i;
+
+	spin_lock_irq(&sync->set->lock);
+	for (i = 0; i < sync->set->nr_data; i++)
+		baseline->gens[i] = sync->set->nodes[i]->sync.gen;
+	baseline->doubts = sync->wi->doubts;
+	spin_unlock_irq(&sync->set->lock);
+}
+
+/*
+ * Returns false if a node may have lost its cache since @baseline. Data that was read or
+ * written since then can't be trusted, whether that node is resynced or stays in sync.
+ */
+bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baseline *baseline)
+{
+	u32 i;
+
+	for (i = 0; i < sync->set->nr_data; i++)
+		if (READ_ONCE(sync->set->nodes[i]->sync.gen) != baseline->gens[i])
+			return false;
+	return READ_ONCE(sync->wi->doubts) == baseline->doubts;
+}
+
+/* Takes the baseline of a copier, before it reads. */
+void dstb_sync_begin(struct dstb_copier *copier)
+{
+	dstb_baseline_take(copier->sync, &copier->baseline);
+}
+
+/* Returns false if what the copier has read or written since its baseline can't be trusted. */
+bool dstb_sync_is_valid(const struct dstb_copier *copier)
+{
+	return dstb_baseline_holds(copier->sync, &copier->baseline);
+}
+
+/* Returns true if a resync of region @nr could overwrite disputed sectors that the list lacks. */
+bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr)
+{
+	u32 extent = dstb_region_extent(sync->wi, nr), versions = 0, i;
+	const struct dstb_node *node;
+	struct dstb_extent entry;
+
+	if (!(dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_UNLISTED))
+		return false;
+	dstb_map_get(&sync->set->map, extent, &entry);
+	for (i = 0; i < entry.nr; i++) {
+		node = sync->set->nodes[dstb_slot_node(entry.slots[i])];
+		if (READ_ONCE(node->sync.blank) || !dstb_node_gets_writes(node, nr))
+			continue;
+		if (dstb_sync_lacks(node, nr))
+			return true;
+		versions++;
+	}
+	return versions > 1 && test_bit(nr, sync->wi->unclean);
+}
+
+/*
+ * Puts an extent in doubt, with further DSTB_DOUBT_FLAGS. Returns false if that can't be committed
+ * now. Sleeps. The caller has passed or closed the gate of @extent.
+ */
+bool dstb_sync_note_doubt(struct dstb_sync *sync, u32 extent, u8 flags)
+{
+	u8 before;
+
+	guard(mutex)(&sync->doubt_lock);
+	before = dstb_map_flags(&sync->set->map, extent) & DSTB_DOUBT_FLAGS;
+	flags |= before | DST_DISK_EXTENT_DOUBT;
+	return flags == before || sync->ops->commit_doubt(sync->set, extent, flags);
+}
+
+/**
+ * dstb_resync_kick() - let all jobs of the worker look for work
+ * @sync:	the worker, or NULL
+ *
+ * Context: any.
+ */
+void dstb_resync_kick(struct dstb_sync *sync)
+{
+	if (!sync)
+		return;
+	atomic_set_release(&sync->kicked, 1); /* pairs with begin_round() */
+	mod_delayed_work(sync->wq, &sync->work, 0);
+}
