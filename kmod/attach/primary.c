@@ -235,7 +235,7 @@ static bool is_cut_off(struct dstb_attachment *att)
 		dstb_forward_stop(forward);
 		forward->export[0] = 0;
 		start_forward(att);
-		WRITE_ONCE(att->vol->members.wish.relocate, true);
+		WRITE_ONCE(att->vol->members.wish.find_entrance, true);
 		dstb_nodes_kick_commit(&att->vol->set);
 	}
 	return !*home && has_willing_standby(att) && jiffies - att->since > 10 * HZ;

@@ -36,7 +36,7 @@ u32 dstb_pace_window(const struct dstb_pace *pace, const struct dstb_leg *leg)
 static void start_lane(const struct dstb_pace *pace, struct dstb_lane *lane)
 {
 	lane->limit = min(DISK_SURPLUS, pace->max_limit);
-	lane->moved = 0;
+	lane->ended = 0;
 	lane->began_ns = ktime_get_ns();
 }
 
@@ -73,8 +73,8 @@ void dstb_pace_admit(struct dstb_pace *pace, struct list_head *admitted)
 /* Returns the limit after a round that took @took_ns. */
 static u64 next_limit(const struct dstb_lane *lane, u64 took_ns, u64 rtt_ns, u64 ping_ns)
 {
-	u64 on_link = mul_u64_u64_div_u64(lane->moved, min_t(u64, rtt_ns, MAX_RTT_NS), took_ns);
-	u64 queued = mul_u64_u64_div_u64(lane->moved, ping_ns - min(rtt_ns, ping_ns), took_ns);
+	u64 on_link = mul_u64_u64_div_u64(lane->ended, min_t(u64, rtt_ns, MAX_RTT_NS), took_ns);
+	u64 queued = mul_u64_u64_div_u64(lane->ended, ping_ns - min(rtt_ns, ping_ns), took_ns);
 
 	if (queued > LINK_IS_FULL)
 		return on_link + on_link / 4 + LINK_SURPLUS;
@@ -98,14 +98,14 @@ bool dstb_pace_end(struct dstb_pace *pace, const struct dstb_leg *leg, u64 rtt_n
 
 	WRITE_ONCE(pace->nr, pace->nr - 1);
 	lane->used -= dstb_pace_window(pace, leg);
-	lane->moved += dstb_leg_bytes(leg);
-	if (lane->moved < lane->limit)
+	lane->ended += dstb_leg_bytes(leg);
+	if (lane->ended < lane->limit)
 		return false;
 	took = ktime_get_ns() - lane->began_ns;
 	if (took < max_t(u64, rtt_ns, MIN_ROUND_NS))
 		return false;
 	lane->limit = min_t(u64, next_limit(lane, took, rtt_ns, ping_ns), pace->max_limit);
-	lane->moved = 0;
+	lane->ended = 0;
 	lane->began_ns += took;
 	return true;
 }

@@ -30,7 +30,7 @@ struct dstb_lane {
 	struct list_head waiting;	/* legs that are not admitted yet, oldest first */
 	u32 used;			/* bytes of window that the admitted legs take */
 	u32 limit;			/* of @used */
-	u64 moved;			/* bytes of the legs that have ended in this round */
+	u64 ended;			/* bytes of the legs that have ended in this round */
 	u64 began_ns;			/* start of this round */
 };
 

@@ -366,19 +366,19 @@ static void enter(struct dstb_life *life, enum dstb_life_state state)
 static void handle(struct dstb_life *life, enum dstb_life_event event, const char *reason)
 {
 	const struct transition *row = table;
-	bool moves;
+	bool changes;
 
 	while (row->event != event || !(row->from & BIT(life->state)))
 		if (++row == table + ARRAY_SIZE(table))
 			return;
 	if (event == DSTB_ON_NEEDED || event == DSTB_ON_GIVEN_UP)
 		WRITE_ONCE(life->awaited, event == DSTB_ON_NEEDED);
-	moves = row->to != SAME && row->to != life->state;
-	if (moves)
+	changes = row->to != SAME && row->to != life->state;
+	if (changes)
 		enter(life, row->to);
 	/* Events of the timers and of the recovery core have no text, and keep the old one. */
 	if (*reason || event == DSTB_ON_NOTE ||
-	    (moves && BIT(life->state) & (SERVING | IN(CONNECTING))))
+	    (changes && BIT(life->state) & (SERVING | IN(CONNECTING))))
 		strscpy(life->cause, reason);
 	if (*reason && !life->awaited)
 		life->outlook[0] = 0;

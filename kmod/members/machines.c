@@ -57,7 +57,7 @@ static void find_groups(const struct dstb_node_set *set, u8 *first)
 
 /**
  * dstb_machines_update() - number the machines of all nodes, for policies and for the next record
- * @set:	the nodes of a volume. One with machine 0 is new or has moved, and is open
+ * @set:	the nodes of a volume. One with machine 0 is new or was relocated, and is open
  *
  * Context: the volume's meta_wq, or while the volume is made.
  */

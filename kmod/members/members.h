@@ -176,11 +176,11 @@ struct dstb_map_io {
 /**
  * struct dstb_wish - what the attachment of a primary asks for
  * @successor:	see struct dst_disk_primary
- * @relocate:	look for the entrance again
+ * @find_entrance: look for the entrance again
  */
 struct dstb_wish {
 	u32 successor;
-	bool relocate;
+	bool find_entrance;
 };
 
 /**
@@ -374,9 +374,9 @@ void dstb_member_quiesce(struct dstb_node_set *set);
 void dstb_member_stop(struct dstb_members *members, bool clean);
 void dstb_member_exit(struct dstb_members *members);
 
-/* move.c */
-void dstb_move_to(struct dstb_node *node, const struct dstb_node_config *to);
-bool dstb_move_if_own(struct dstb_node *node, const struct dstb_node_config *to);
+/* relocate.c */
+void dstb_relocate(struct dstb_node *node, const struct dstb_node_config *to);
+bool dstb_relocate_if_own(struct dstb_node *node, const struct dstb_node_config *to);
 
 /* standing.c */
 void dstb_standing_watch(struct dstb_members *members);

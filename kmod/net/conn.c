@@ -681,17 +681,17 @@ bool dstb_conn_stop(struct dstb_conn *conn)
 }
 
 /**
- * dstb_conn_move() - move the work of a connection to another workqueue and CPU
+ * dstb_conn_rebind() - bind the work of a connection to another workqueue and CPU
  * @conn:	the connection, started; nothing is being sent
  * @wq:		as in dstb_conn_init()
  * @cpu:	as in dstb_conn_init()
  *
- * The work is disabled during the move. A running work item that is queued on another workqueue
+ * The work is disabled meanwhile. A running work item that is queued on another workqueue
  * could run twice at the same time.
  *
  * Context: process, may sleep; not from the connection's own work.
  */
-void dstb_conn_move(struct dstb_conn *conn, struct workqueue_struct *wq, int cpu)
+void dstb_conn_rebind(struct dstb_conn *conn, struct workqueue_struct *wq, int cpu)
 {
 	disable_work_sync(&conn->rx_work);
 	disable_work_sync(&conn->tx_work);

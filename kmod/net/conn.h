@@ -129,7 +129,7 @@ int dstb_conn_init(struct dstb_conn *conn, const struct dstb_conn_ops *ops,
 		   struct workqueue_struct *wq, int cpu);
 void dstb_conn_start(struct dstb_conn *conn, struct socket *sock);
 bool dstb_conn_stop(struct dstb_conn *conn);
-void dstb_conn_move(struct dstb_conn *conn, struct workqueue_struct *wq, int cpu);
+void dstb_conn_rebind(struct dstb_conn *conn, struct workqueue_struct *wq, int cpu);
 void dstb_conn_close(struct dstb_conn *conn);
 void dstb_conn_drain(struct dstb_conn *conn);
 void dstb_conn_exit(struct dstb_conn *conn);

@@ -178,7 +178,7 @@ static void append(struct dstb_backlog *backlog, struct dstb_backlog_entry *entr
 {
 	lockdep_assert_held(&backlog->lock);
 	if (list_empty(&backlog->entries))
-		backlog->moved = jiffies;
+		backlog->advanced = jiffies;
 	list_add_tail(&entry->list, &backlog->entries);
 	backlog->next = backlog->next ?: entry;
 	backlog->added++;
@@ -503,7 +503,7 @@ static bool retire_one(struct dstb_backlog *backlog)
 		list_del(&entry->list);
 		backlog->nr_sent--;
 		backlog->retired++;
-		backlog->moved = jiffies;
+		backlog->advanced = jiffies;
 		WRITE_ONCE(backlog->bytes, backlog->bytes - entry->bytes);
 		if (entry->is_meta)
 			WRITE_ONCE(backlog->meta_bytes, backlog->meta_bytes - entry->bytes);
@@ -630,7 +630,7 @@ static void work_fn(struct work_struct *work)
 /* ---- control ---- */
 
 /**
- * dstb_backlog_watch() - stop slowing the writes for a backlog that does not move
+ * dstb_backlog_watch() - stop slowing the writes for a backlog that does not advance
  * @node:	any node with data
  *
  * Context: the watch.
@@ -645,8 +645,8 @@ void dstb_backlog_watch(struct dstb_node *node)
 	awaited = backlog->mode == DSTB_BACKLOG_ON &&
 		  (backlog->starved || !list_empty(&backlog->slowed) || is_full_of_metadata(node));
 	if (empty && !awaited)
-		backlog->moved = jiffies;
-	stuck = awaited && time_after(jiffies, backlog->moved + PATIENCE);
+		backlog->advanced = jiffies;
+	stuck = awaited && time_after(jiffies, backlog->advanced + PATIENCE);
 	/* There may be memory again, or another limit. */
 	if (awaited)
 		kick(backlog);

@@ -53,7 +53,7 @@ struct dstb_backlog_ops {
  * @bytes:	memory of the entries
  * @meta_bytes:	the part of @bytes that has not waited for room
  * @limit:	the most that @bytes may be. Set by the watch
- * @moved:	jiffies at which an entry last retired, or the backlog last had nothing to do
+ * @advanced:	jiffies at which an entry last retired, or the backlog last had nothing to do
  * @held:	legs that wait for their turn, for room, or until it is off
  * @slowed:	writes that wait for room because of @slows, oldest first
  * @dropped:	entries that @work frees
@@ -78,7 +78,7 @@ struct dstb_backlog {
 	u64 bytes;
 	u64 meta_bytes;
 	u64 limit;
-	unsigned long moved;
+	unsigned long advanced;
 	struct list_head held;
 	struct list_head slowed;
 	struct list_head dropped;

@@ -276,7 +276,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
 		max_request = sess->grant.limits.max_request;
 		tc->depth = sess->grant.limits.depth;
 	} else {
-		dstb_conn_move(&tc->conn, sess->export->wq, pick_cpu(sess, le16_to_cpu(h->conn)));
+		dstb_conn_rebind(&tc->conn, sess->export->wq, pick_cpu(sess, le16_to_cpu(h->conn)));
 		join(tc, sess);
 		return 0;
 	}

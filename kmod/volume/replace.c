@@ -3,7 +3,7 @@
  * Replaces the disk of a node while the volume runs. A disk that works stays until its successor is
  * complete. Otherwise the new disk inherits the slots of the node, and gets a full resync.
  *
- * If the new location has the node's own disk, the node only moves there, and gets what it missed.
+ * If the new location has the node's own disk, the node is relocated, and gets what it missed.
  */
 #include "volume/volume.h"
 
@@ -45,7 +45,8 @@ static bool follow_disk(struct dstb_node *node, const struct dstb_node_config *t
 {
 	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
-	if (READ_ONCE(node->up) || READ_ONCE(node->set->client.dead) || !dstb_move_if_own(node, to))
+	if (READ_ONCE(node->up) || READ_ONCE(node->set->client.dead) ||
+	    !dstb_relocate_if_own(node, to))
 		return false;
 	dstb_life_command(node, DSTB_ON_RESUME, "");
 	return true;
@@ -158,7 +159,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
 		return err;
 	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
-	dstb_move_to(node, cfg);
+	dstb_relocate(node, cfg);
 	/* Never end the session of another writer, even if the volume was taken over. */
 	err = dstb_node_reopen(node, overwrite ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT, errmsg);
 	if (!err && dstb_node_is_inspected(node))
@@ -168,7 +169,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
 		err = admit_disk(node, overwrite, errmsg);
 	if (err) {
 		node->ops->close(node);
-		dstb_move_to(node, &old);
+		dstb_relocate(node, &old);
 	}
 	return err;
 }

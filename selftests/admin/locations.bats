@@ -161,7 +161,7 @@ replug() {
 
 @test "a location that fewer than half of the known nodes name is not used" {
 	mirrored 5 16 --grace 1
-	# Only the nodes 0 and 4 learn that node 1 has moved.
+	# Only the nodes 0 and 4 learn that node 1 was relocated.
 	ip -n h1 address add 10.77.2.9/24 dev to-init
 	dstctl node suspend v 2
 	dstctl node suspend v 3
@@ -218,7 +218,7 @@ replug() {
 	got "$new" /dev/b
 }
 
-# ---- nodes that move
+# ---- nodes that are relocated
 
 @test "node replace follows an export to another address, and it gets only what it missed" {
 	named_pair

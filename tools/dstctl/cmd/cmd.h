@@ -89,7 +89,7 @@ int report_plan(const struct context *ctx, const char *name, const struct dst_pl
 		int64_t node, json_t *result);
 
 /* node_follow.c */
-int follow_node(const struct context *ctx, const char *volume, uint32_t number, bool *moved);
+int follow_node(const struct context *ctx, const char *volume, uint32_t number, bool *relocated);
 void follow_hosts(const json_t *volumes);
 bool is_own_disk(const struct context *ctx, const char *volume, uint32_t number, const char *path);
 

@@ -88,13 +88,13 @@ int node_suspend(struct context *ctx)
 int node_resume(struct context *ctx)
 {
 	uint32_t number;
-	bool moved;
+	bool relocated;
 
 	if (!take_number(ctx, &number))
 		return EXIT_USAGE;
-	if (follow_node(ctx, ctx->args[0], number, &moved))
+	if (follow_node(ctx, ctx->args[0], number, &relocated))
 		return EXIT_REFUSED;
-	if (!moved && dst_node__resume(ctx->dst, ctx->args[0], number))
+	if (!relocated && dst_node__resume(ctx->dst, ctx->args[0], number))
 		return refused(ctx);
 	return done(ctx, "resumed", number);
 }

@@ -72,7 +72,7 @@ static bool has_left(const struct member *member)
 	return left;
 }
 
-static int follow_device(const struct context *ctx, const struct member *member, bool *moved)
+static int follow_device(const struct context *ctx, const struct member *member, bool *relocated)
 {
 	struct survey survey = { 0 };
 	const char *path, *second;
@@ -86,7 +86,7 @@ static int follow_device(const struct context *ctx, const struct member *member,
 				"Name the right one with 'dstctl node replace'");
 	else if (!status && path && move_to(ctx, member, path))
 		status = refused(ctx);
-	*moved = path && !status;
+	*relocated = path && !status;
 	survey_free(&survey);
 	return status;
 }
@@ -114,22 +114,22 @@ static bool follow_host(const struct context *ctx, const struct member *member)
 	return !err;
 }
 
-/* Resumes a node if its disk has a new name or address, and sets @moved. Returns an exit status. */
-int follow_node(const struct context *ctx, const char *volume, uint32_t number, bool *moved)
+/* Resumes a node if its disk has a new location, and sets @relocated. Returns an exit status. */
+int follow_node(const struct context *ctx, const char *volume, uint32_t number, bool *relocated)
 {
 	struct member member = { .number = number };
 
-	*moved = false;
+	*relocated = false;
 	if (dst_node__for_each(ctx->dst, volume, match_member, &member) || !member.found)
 		return 0;
 	if (has_host_name(member.where))
-		*moved = follow_host(ctx, &member);
+		*relocated = follow_host(ctx, &member);
 	else if (is_device_path(member.where) && has_left(&member))
-		return follow_device(ctx, &member, moved);
+		return follow_device(ctx, &member, relocated);
 	return 0;
 }
 
-/* A move would resume a node that is suspended or has failed. Only a person may do that. */
+/* A relocation would resume a suspended or failed node. Only a person may do that. */
 static bool is_sought(const json_t *node)
 {
 	return has_host_name(json_text(node, "where")) &&

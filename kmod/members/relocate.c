@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Follows the disk of a node to another device name or address. The node moves only if its own
+ * Relocates a node whose disk has another device name or address. That happens only if its own
  * superblock is there, because the admission would overwrite a blank disk.
  */
 #include <linux/slab.h>
@@ -8,7 +8,7 @@
 #include "members/members.h"
 
 /* Changes the location of a closed node. Status queries read it under node->lock. */
-void dstb_move_to(struct dstb_node *node, const struct dstb_node_config *to)
+void dstb_relocate(struct dstb_node *node, const struct dstb_node_config *to)
 {
 	spin_lock_irq(&node->lock);
 	strscpy(node->config.path, to->path, sizeof(node->config.path));
@@ -32,14 +32,14 @@ static bool has_own_disk(struct dstb_node *node)
 }
 
 /**
- * dstb_move_if_own() - give a node another location, if its own disk is there
+ * dstb_relocate_if_own() - give a node another location, if its own disk is there
  * @node:	the node, whose link is down. It is closed afterwards
  * @to:		the location; not the export of another node
  *
  * Context: process, with life->lock; sleeps.
- * Return: true if the node has moved.
+ * Return: true if the node was relocated.
  */
-bool dstb_move_if_own(struct dstb_node *node, const struct dstb_node_config *to)
+bool dstb_relocate_if_own(struct dstb_node *node, const struct dstb_node_config *to)
 {
 	struct dstb_node_config *old __free(kfree) = kmemdup(&node->config, sizeof(*old), GFP_NOIO);
 	bool own;
@@ -48,10 +48,10 @@ bool dstb_move_if_own(struct dstb_node *node, const struct dstb_node_config *to)
 	if (!old)
 		return false;
 	old->dev = node->local.dev;
-	dstb_move_to(node, to);
+	dstb_relocate(node, to);
 	own = has_own_disk(node);
 	node->ops->close(node);
 	if (!own)
-		dstb_move_to(node, old);
+		dstb_relocate(node, old);
 	return own;
 }
