@@ -164,11 +164,18 @@ static bool others_wait(struct dstb_gates *gates, const struct dstb_node *node)
 	return false;
 }
 
-/* One worker does all moves. It can wait for a late answer, but not for ever. */
+/*
+ * One worker does all moves, and begins none during a commit. Both can wait for a late answer, but
+ * not for ever.
+ */
 static bool holds_up_worker(const struct dstb_members *members, const struct dstb_node *node)
 {
-	return node->health.silent_ms >= HUNG_MS && members->sync &&
-	       dstb_resync_is_running(members->sync);
+	if (node->health.silent_ms < HUNG_MS || !members->sync)
+		return false;
+	if (dstb_resync_is_running(members->sync))
+		return true;
+	guard(spinlock_irq)(&node->set->lock);
+	return node->set->core->phase != DSTB_COMMITTED;
 }
 
 /* A commit may wait for a silent node. It then holds up the first writes on all others. */
