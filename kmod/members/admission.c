@@ -424,7 +424,7 @@ void dstb_admit(struct dstb_node *node)
 	/* A forced stop may have aborted the sessions before this one existed. */
 	while (!err && dstb_life_is_returning(node) && (mode = inspect(node)))
 		err = dstb_node_reopen(node, mode, &errmsg);
-	WRITE_ONCE(node->life->read_only, err == -EROFS);
+	WRITE_ONCE(node->life->open_err, err);
 	if (err == -EROFS)
 		dstb_nodes_kick_commit(node->set);
 	if (err)

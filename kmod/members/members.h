@@ -84,7 +84,7 @@ struct dstb_store {
  * @awaited:	requests wait for it: it has joined, and was not given up since. Read anywhere
  * @cause:	the text of the event that has led to it
  * @outlook:	what follows from that for the requests; or empty
- * @read_only:	that was why it could not be opened the last time
+ * @open_err:	why it could not be opened the last time, or 0
  * @rejection:	enum dst_rejection; set by the admission before it posts DSTB_ON_REJECTED
  * @grace:	posts DSTB_ON_GRACE_OVER
  * @grace_end:	jiffies until which requests wait for it. Read anywhere
@@ -108,7 +108,7 @@ struct dstb_life {
 	bool awaited;
 	char cause[DSTB_REASON_LEN];
 	char outlook[64];
-	bool read_only;
+	int open_err;
 	u8 rejection;
 	struct timer_list grace;
 	unsigned long grace_end;
@@ -142,7 +142,8 @@ static inline enum dstb_life_state dstb_life_state(const struct dstb_node *node)
 /* Returns true if the node is away because of its disk or its export, and not because of a link. */
 static inline bool dstb_life_refuses_writes(const struct dstb_node *node)
 {
-	return dstb_life_state(node) == DSTB_LIFE_FAILED || READ_ONCE(node->life->read_only);
+	return dstb_life_state(node) == DSTB_LIFE_FAILED ||
+	       READ_ONCE(node->life->open_err) == -EROFS;
 }
 
 /* Returns true if the node is lost, and was neither given up nor suspended. */

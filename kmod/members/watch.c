@@ -115,13 +115,21 @@ struct dstb_report dstb_watch_standbys(const struct dstb_node_set *set)
 	return all;
 }
 
+/* Returns true if its machine has answered that the export is not there. */
+static bool is_refused(const struct dstb_node *node)
+{
+	int err = READ_ONCE(node->life->open_err);
+
+	return err == -ECONNREFUSED || err == -ENOENT;
+}
+
 /**
  * dstb_watch_spares() - decide whether the loss of a copy may be the fault of this machine
  * @node:	the copy, which is away
  *
  * A primary with a bad network card loses its nodes one by one. If it gave the first one up, no
  * standby could take over. So that needs a quorum with steady links, or a node that says that no
- * standby could take over anyway.
+ * standby could take over anyway. No standby can use an export that is gone.
  *
  * Context: process.
  * Return: true if writes must wait for it.
@@ -133,7 +141,8 @@ bool dstb_watch_spares(const struct dstb_node *node)
 	struct dstb_report report;
 	u32 i;
 
-	if (!READ_ONCE(set->client.failover_ms) || node->config.path[0] || node->config.witness)
+	if (!READ_ONCE(set->client.failover_ms) || node->config.path[0] || node->config.witness ||
+	    is_refused(node))
 		return false;
 	guard(rcu)();
 	guard(spinlock_irq)(&set->lock);

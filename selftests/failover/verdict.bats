@@ -78,6 +78,21 @@ load ../lib/promise
 	history_check "$(device b)"
 }
 
+@test "a primary with a bad link gives up a copy whose export is gone, although a standby still counts as ready" {
+	cluster --grace 2 --io-timeout 20
+	on a volume set v --failover 30
+	cut_link a w
+	sleep 6
+	restore_link a w
+	sleep 8
+	cut_link b w
+	on b export remove --force b
+	local began=$SECONDS
+	writes_on a
+	((SECONDS - began < 5))
+	has_role a primary
+}
+
 @test "the last copy of a volume with failover can't be suspended" {
 	cluster
 	on a node suspend v 1
