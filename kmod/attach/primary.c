@@ -294,7 +294,7 @@ static bool is_at_fault(struct dstb_node_set *set)
 		return false;
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
-		if (READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING &&
+		if (dstb_life_is_awaited(node) &&
 		    jiffies - READ_ONCE(node->since) > msecs_to_jiffies(DST_WIRE_DEAD_MS) &&
 		    dstb_watch_spares(node))
 			return true;

@@ -236,7 +236,7 @@ static void ask_receipt(struct dstb_node *node)
 	news = dstb_gen_before(last->gen, receipt.gen) || last->stamp != receipt.stamp ||
 	       last->whole != receipt.whole;
 	whole = node->ready && READ_ONCE(node->backlog.whole) &&
-		READ_ONCE(node->state) != DST_NODE_STATE_TRAILING;
+		dstb_life_state(node) != DSTB_LIFE_TRAILING;
 	if (whole)
 		dstb_events_post(&node->events, DSTB_ON_TRAILING, asynchronous);
 	spin_unlock_irq(&node->set->lock);

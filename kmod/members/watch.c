@@ -269,7 +269,7 @@ static void note_trouble(struct dstb_node *node, const char *reason)
 	bool news;
 
 	spin_lock_irq(&node->lock);
-	news = node->state == DST_NODE_STATE_IN_SYNC && strcmp(node->reason, reason);
+	news = dstb_life_state(node) == DSTB_LIFE_IN_SYNC && strcmp(node->reason, reason);
 	spin_unlock_irq(&node->lock);
 	if (news)
 		dstb_events_post(&node->events, DSTB_ON_NOTE, reason);
