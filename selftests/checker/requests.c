@@ -42,12 +42,11 @@ void store_bits(struct world *w, struct host *h, u8 set)
 
 /*
  * Begins to write the bitmap to the members in @set, with these bits, too. After some quiet seconds
- * that begins an era, and goes to all members. Here they can only follow a snapshot.
+ * that begins an era, and goes to all members. Here these can only lie before the first step.
  */
 void begin_marking(struct host *h, u8 bits, u8 set)
 {
-	bool was_quiet = config.kinds & BIT(ROLLBACK) && !(config.kinds & BIT(RECENT)) &&
-			 !h->core.era;
+	bool was_quiet = !(config.kinds & BIT(RECENT)) && !h->core.era;
 
 	h->setting |= bits & ~h->bits;
 	h->bits |= bits;

@@ -39,7 +39,7 @@ enum fault {
 	DISCARD,	/* a request may be a discard of an extent */
 	PEEK,		/* check_degraded() */
 	TRAIL,		/* the last copy trails, also after each loss, until it catches up */
-	RECENT,		/* an era has begun just before the snapshot of ROLLBACK */
+	RECENT,		/* an era has begun just before the first step, and the snapshot */
 	LATE,		/* rounds of the bitmap, and records of bystanders, overlap other work */
 	FAULTS
 };
