@@ -159,6 +159,15 @@ static bool stalls_disks(command_fn *fn)
 	return fn == volume_resize && stacked && volume_has_delays();
 }
 
+/* A new size needs all copies. One may have been given up as slow since the last status. */
+static bool has_met_slow_copy(command_fn *fn)
+{
+	if (fn != volume_resize || !volume.trails)
+		return false;
+	pass_time(1);
+	return volume.status.slow;
+}
+
 /* With faults, DST may refuse the command. Without any, it must have a reason. */
 static bool change(command_fn *fn, unsigned int a, unsigned int b)
 {
@@ -170,7 +179,8 @@ static bool change(command_fn *fn, unsigned int a, unsigned int b)
 	refusable = fn;
 	if (!owed)
 		operator_does(m, CHANGE, fn, a, b);
-	else if (operator_did(m, CHANGE, volume.moves ? run_refusable : fn, a, b))
+	else if (operator_did(m, CHANGE, volume.moves ? run_refusable : fn, a, b) &&
+		 !has_met_slow_copy(fn))
 		finding("a healthy volume can't be changed");
 	standby_disturb();
 	return true;
