@@ -184,12 +184,24 @@ static void note_least(struct dstb_throttle *throttle, u32 ns)
 		   minmax_reset(&throttle->least, jiffies, ns));
 }
 
+/*
+ * Returns true if the resync of the node slows the writes. Its disk may still be fast for metadata.
+ * That latency would allow only one short chunk at a time, and the resync would hardly end.
+ */
+static bool slows_writes(const struct dstb_throttle *throttle)
+{
+	const struct dstb_node *node = container_of(throttle, struct dstb_node, throttle);
+
+	/* An old value only costs one sample. */
+	return data_race(node->health.standing.conduct.slowed_ms) && !dstb_node_in_sync(node);
+}
+
 static void measure(struct dstb_throttle *throttle, const struct dstb_request *req)
 {
 	u64 now = ktime_get_ns(), took = max(now - throttle->began_ns, LEAST_NS);
 	u64 usual = READ_ONCE(throttle->usual_ns[class_of(req)]);
 
-	if (req->op != REQ_OP_FLUSH)
+	if (req->op != REQ_OP_FLUSH && !(req->internal && slows_writes(throttle)))
 		note_least(throttle, min_t(u64, took, U32_MAX));
 	if (req->internal)
 		return;

@@ -277,7 +277,7 @@ site_lost() {
 samples() {
 	local n
 	away=0
-	background fio --name=db --filename=/dev/dst/v --direct=1 --rw=randwrite --bs=64k --size=4M --rate_iops=5 --time_based \
+	background fio --name=db --filename=/dev/dst/v --direct=1 --rw=randwrite --bs=64k --size=14M --rate_iops=10 --time_based \
 		--runtime="$1" > /dev/null
 	for ((n = 0; n < $1; n += 5)); do
 		sleep 5
@@ -296,6 +296,7 @@ samples() {
 
 @test "a slow disk that passes its tests ends each resync, and is away for most of the time" {
 	three 16
+	yes | dd of=/dev/dst/v bs=1M count=14 iflag=fullblock oflag=direct status=none
 	dm_table c "0 2048 linear /dev/raw-c 0
 2048 $(($(sectors /dev/raw-c) - 2048)) delay /dev/raw-c 2048 0 /dev/raw-c 2048 100 /dev/raw-c 2048 0"
 	samples 80
