@@ -5,7 +5,7 @@
 # systems: dst
 wire 200 10
 nodes=()
-for n in {1..64}; do disk "d$n" 16 hw_queue_depth=32; exported "/dev/d$n"; nodes+=("$url"); done
+for n in {1..64}; do disk "d$n" 24 hw_queue_depth=32; exported "/dev/d$n"; nodes+=("$url"); done
 requests() { awk '{ n += $5 } END { print n }' /sys/block/d[0-9]*/stat; }
 for n in 3 64; do
 	create_unwritten spread --size 16M "${nodes[@]:0:n}"
