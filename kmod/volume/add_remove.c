@@ -177,7 +177,7 @@ static int add_node(struct dstb_volume *vol, const struct dstb_node_config *cfg,
 	node = add ? dstb_node_alloc(&vol->set, old ? old->index + 1 : end, cfg) : NULL;
 	if (!node)
 		return -ENOMEM;
-	node->number = old ? old->number : dstb_table_free_number(vol);
+	node->number = dstb_table_free_number(vol);
 	dstb_change_begin(&add->change, vol, effect, errmsg);
 	add->change.joins = node;
 	add->change.predecessor = old;
@@ -211,8 +211,8 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
 }
 
 /*
- * Adds a node that gets all extents of @old, which is leaving afterwards. It takes the number of
- * @old at once, and its index in the end. The caller holds the control_lock.
+ * Adds a node that gets all extents of @old, which is leaving afterwards. It has a number of its
+ * own, and the index of @old in the end. The caller holds the control_lock.
  */
 int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config *cfg,
 			    bool overwrite, struct dstb_effect *effect,

@@ -97,13 +97,9 @@ void dstb_table_add(struct dstb_change *c)
 	struct dstb_volume *vol = c->vol;
 	struct dstb_super *super = vol->members.super;
 	struct dstb_super_node *entry = &super->nodes[node->index];
-	u32 number = dstb_table_free_number(vol), i;
+	u32 i;
 
-	super->next_number = (number + 1) % DSTB_MAX_NODES;
-	if (c->predecessor) {
-		WRITE_ONCE(c->predecessor->number, number);
-		super->nodes[c->predecessor->index].number = number;
-	}
+	super->next_number = (node->number + 1) % DSTB_MAX_NODES;
 	for (i = vol->set.nr_nodes; i > node->index; i--) {
 		WRITE_ONCE(vol->set.nodes[i], vol->set.nodes[i - 1]);
 		WRITE_ONCE(vol->set.nodes[i]->index, i);

@@ -219,7 +219,7 @@ struct dstb_effect {
  * @failover_ms: its failover time
  * @settings:	its settings
  * @joins:	a node that enters the table at its index, or NULL
- * @predecessor: the node whose number and extents @joins gets, or NULL
+ * @predecessor: the node whose extents @joins gets, or NULL
  * @leaves:	a node that leaves the table, or NULL
  * @witness:	a witness that gets @zone, or NULL. The other nodes are in @draft
  * @zone:	see @witness

@@ -248,5 +248,5 @@ load ../lib/members
 	# The replaced disk is no longer a node.
 	again v --scan
 	dstctl node show v --json | jq -e 'map(.where) == ["/dev/a", "/dev/c"]'
-	refused "there is nothing to resolve|in service" dstctl node resolve v 1 --discard
+	refused "there is nothing to resolve|in service" dstctl node resolve v /dev/c --discard
 }

@@ -62,16 +62,16 @@ arrives_whole() {
 	# A standby does not believe the witness alone, so it must see one change at a time.
 	retry 30 nodes_are b .index '[1,3,2]'
 	on a volume set v --resync pause
-	on a node replace v 1 "$(url b2)" | grep -x "The new disk is node 1. The old one is node 4 now."
-	nodes_are a '[.index, .leaving]' '[[4,true],[1,false],[3,false],[2,false]]'
+	on a node replace v 1 "$(url b2)" | grep -x "The new disk is node 4."
+	nodes_are a '[.index, .leaving]' '[[1,true],[4,false],[3,false],[2,false]]'
 	on a volume set v --resync resume --wait
 	retry 30 nodes_are b '.where == "export:b2"' '[true,false,false]'
 	all_well a b
 	on a volume demote v
 	becomes b primary
 	all_well a b
-	equal legs "$(on b map v 800 --json | jq -c '.legs | map(.node, .where)')" "[1,\"export:b2\",3,\"dst://10.9.0.1:7700/a2\"]"
-	equal top "$(on b top --count 1 --json | jq -c 'map(.node)')" '[null,1,3,2]'
+	equal legs "$(on b map v 800 --json | jq -c '.legs | map(.node, .where)')" "[4,\"export:b2\",3,\"dst://10.9.0.1:7700/a2\"]"
+	equal top "$(on b top --count 1 --json | jq -c 'map(.node)')" '[null,4,3,2]'
 	on b metrics | grep '^dst_node_errors.*node="3".*/a2'
 	equal export "$(on a export show a2 --json | jq .node)" 3
 	refused "has no node 0" on b node suspend v 0

@@ -122,14 +122,14 @@ minutes() {
 	volume v --policy mirror /dev/{a,b,c} --witness "$(disk w 2)"
 	defer let_go
 	dstctl node suspend v 2
-	dstctl node replace v 1 /dev/d
+	equal successor "$(dstctl node replace v 1 /dev/d --json | jq .added)" 4
 	retry 30 volume_is v nr_nodes 4
 	volume_is v least_copies 2
 	dstctl node resume v 2
 	in_sync v
 
 	fault region_ms 1000
-	dstctl node replace v 1 /dev/e
+	dstctl node replace v 4 /dev/e
 	dstctl node suspend v 2
 	let_go
 	sleep 30
@@ -147,10 +147,10 @@ minutes() {
 	fault region_ms 1000
 	dstctl node replace v 0 "$(disk c 9)"
 	sleep 2
-	dstctl node suspend v 0
+	dstctl node suspend v 3
 	let_go
 	sleep 30
-	refused "node 3 is still leaving" dstctl node remove v 0
+	refused "node 0 is still leaving" dstctl node remove v 3
 	volume_is v least_copies 2
 }
 

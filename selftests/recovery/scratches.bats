@@ -83,8 +83,8 @@ stays_connected() {
 	sim 0 bad 5000 5000
 	dstctl node replace v 0 /dev/sim1
 	minutes 15 volume_is v lost $((5000 * 512))
-	minutes 5 status_says "node 1 can't leave"
-	dstctl node remove v 1 --discard
+	minutes 5 status_says "node 0 can't leave"
+	dstctl node remove v 0 --discard
 	node_is v 0 where /dev/sim1
 	only_lost 2952 5000
 }

@@ -66,7 +66,7 @@ load ../lib/members
 	retry 60 works 2
 	got "$new" /dev/d
 	refused "4k differ" dstctl volume scrub v --wait --repair
-	dstctl volume scrub v --wait --repair --source 1
+	dstctl volume scrub v --wait --repair --source 3
 	in_sync v
 	got "$new" /dev/a
 }

@@ -505,7 +505,7 @@ operations:
       name: node-replace
       doc: |
         Replace the disk of a node, and copy all data to the new disk. The node's own disk gets only what it missed.
-        If the old disk is in sync, the new one is added with its number. The old one gets a new number, and is leaving until the new one is complete.
+        If the old disk is in sync, the new one is added with a new number. The old one is leaving until the new one is complete.
         With same-disk, EMEDIUMTYPE means another disk, and EALREADY that the node is in service or has that address.
       attribute-set: volume
       flags: [admin-perm]

@@ -109,59 +109,40 @@ static bool is_witness(const struct context *ctx, uint32_t number)
 	return dst_node__for_each(ctx->dst, ctx->args[0], find_witness, &number) > 0;
 }
 
-/* The disk that a command removes. A replacement gives it another number. */
 struct leaving_node {
 	uint32_t number;
-	uint8_t uuid[16];
 	bool abandoned;
 	char where[MESSAGE_SIZE];
 };
-
-static int find_uuid(const struct dst_node_info *info, void *arg)
-{
-	struct leaving_node *node = arg;
-
-	if (info->index == node->number)
-		memcpy(node->uuid, info->uuid, sizeof(node->uuid));
-	return 0;
-}
-
-static struct leaving_node before_removal(const struct context *ctx, uint32_t number)
-{
-	struct leaving_node node = { .number = number };
-
-	dst_node__for_each(ctx->dst, ctx->args[0], find_uuid, &node);
-	return node;
-}
 
 static int find_leaving(const struct dst_node_info *info, void *arg)
 {
 	struct leaving_node *node = arg;
 
-	if (memcmp(info->uuid, node->uuid, sizeof(node->uuid)) || !info->leaving)
+	if (info->index != node->number || !info->leaving)
 		return 0;
-	node->number = info->index;
 	snprintf(node->where, sizeof(node->where), "%s", *info->where ? info->where : "not given");
 	node->abandoned = info->abandoned;
 	return 1;
 }
 
 /* Ends a command that removes a disk. The operator must not pull a disk that is leaving. */
-static int report_removal(const struct context *ctx, const char *what, struct leaving_node node,
+static int report_removal(const struct context *ctx, const char *what, uint32_t number,
 			  const struct dst_plan *plan, int64_t successor)
 {
-	uint32_t number = node.number;
+	struct leaving_node node = { .number = number };
 	bool leaving = !option(ctx, "dry-run") && !option(ctx, "wait") &&
 		       dst_node__for_each(ctx->dst, ctx->args[0], find_leaving, &node) > 0;
 	json_t *json = result(ctx, what, number);
 	int status;
 
 	json_object_set_new(json, "leaving", json_boolean(leaving));
+	if (successor != NO_NODE && !option(ctx, "dry-run"))
+		json_object_set_new(json, "added", json_integer(successor));
+	if (successor != NO_NODE && successor != number && !ctx->json)
+		printf("The new disk is node %u.\n", (uint32_t)successor);
 	print_layout(ctx, ctx->args[0], plan);
 	status = report_plan(ctx, ctx->args[0], plan, successor, json);
-	if (node.number != number && !ctx->json)
-		printf("The new disk is node %u. The old one is node %u now.\n", number,
-		       node.number);
 	if (leaving && !ctx->json)
 		printf("Node %u (%s) is leaving. %s\n", node.number, node.where,
 		       node.abandoned ? "DST removes it when its data has been rebuilt." :
@@ -169,11 +150,26 @@ static int report_removal(const struct context *ctx, const char *what, struct le
 	return status;
 }
 
+struct known_nodes {
+	bool has[UINT8_MAX + 1];
+	uint32_t newest;	/* the last one that was not known */
+};
+
+static int learn_node(const struct dst_node_info *info, void *arg)
+{
+	struct known_nodes *known = arg;
+
+	if (!known->has[(uint8_t)info->index])
+		known->newest = info->index;
+	known->has[(uint8_t)info->index] = true;
+	return 0;
+}
+
 int node_replace(struct context *ctx)
 {
 	uint32_t number, weight = 0, zone = 0;
 	size_t len = strlen(ctx->args[2]);
-	struct leaving_node old;
+	struct known_nodes known = { 0 };
 	int err;
 
 	DST_OPTS(dst_plan, plan);
@@ -191,11 +187,14 @@ int node_replace(struct context *ctx)
 	opts.same_disk = !opts.overwrite && is_own_disk(ctx, ctx->args[0], number, ctx->args[2]);
 	if (!opts.overwrite && !opts.same_disk && check_blank(ctx->args[2]))
 		return EXIT_REFUSED;
-	old = before_removal(ctx, number);
+	dst_node__for_each(ctx->dst, ctx->args[0], learn_node, &known);
 	err = dst_node__replace(ctx->dst, ctx->args[0], number, ctx->args[2], &opts);
 	if (err)
 		return refused(ctx);
-	return report_removal(ctx, "replaced", old, &plan, number);
+	/* If the old disk works, the new one joins under a number of its own. */
+	known.newest = number;
+	dst_node__for_each(ctx->dst, ctx->args[0], learn_node, &known);
+	return report_removal(ctx, "replaced", number, &plan, known.newest);
 }
 
 int node_add(struct context *ctx)
@@ -254,7 +253,7 @@ int node_remove(struct context *ctx)
 	opts.dry_run = option(ctx, "dry-run");
 	if (!opts.dry_run && dst_node__remove(ctx->dst, ctx->args[0], number, &opts))
 		return refused(ctx);
-	return report_removal(ctx, "removed", before_removal(ctx, number), &plan, NO_NODE);
+	return report_removal(ctx, "removed", number, &plan, NO_NODE);
 }
 
 int node_resolve(struct context *ctx)
