@@ -122,6 +122,13 @@ static int named_source(const struct run *run)
 	return -1;
 }
 
+/* The operator may stop a repair because its source is wrong. Many runs are under way then. */
+static bool was_stopped(struct dstb_sync *sync)
+{
+	guard(spinlock_irq)(&sync->lock);
+	return !dstb_scrub_is_wanted(sync);
+}
+
 /* Blames a copy for its sectors that lost against @quorum votes, and repairs them if asked to. */
 static int judge_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
 {
@@ -139,7 +146,7 @@ static int judge_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
 	}
 	if (err || !nr)
 		return err;
-	if (!dstb_sync_is_valid(run->copier) ||
+	if (!dstb_sync_is_valid(run->copier) || (repair && was_stopped(sync)) ||
 	    (repair && dstb_run_write(run->copier, run->place->legs[leg], run->copier->to,
 				      DSTB_WRITE_REPAIR)))
 		return -EAGAIN;

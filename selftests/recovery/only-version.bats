@@ -145,6 +145,20 @@ heals_around() {
 	got "$old" /dev/dst/v
 }
 
+@test "a repair from the wrong source overwrites nothing after it was stopped" {
+	filled 2 mirror
+	spoil /dev/sim0 $((800 * 512)) 4096
+	sim 1 hang 1
+	dstctl volume scrub v --repair --source 0
+	sleep 1
+	dstctl volume scrub v --stop
+	sim 1 hang 0
+	sleep 5
+	got "$old" /dev/sim1
+	dstctl volume scrub v --repair --source 1 --wait
+	got "$old" /dev/sim0
+}
+
 @test "after a failed read, neither a command nor a blank disk takes the place of the copy that is away" {
 	filled 2 mirror
 	dstctl node suspend v 1
