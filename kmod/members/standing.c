@@ -247,7 +247,7 @@ bool dstb_standing_delays_resync(const struct dstb_node *node)
 }
 
 /**
- * dstb_standing_forgive() - forget the history of a node, because the operator wants it back
+ * dstb_standing_forgive() - forget the history of a node that is resumed, or gets a new disk
  * @node:	the node
  *
  * Context: process; takes set->nodes_lock.

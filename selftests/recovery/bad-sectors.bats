@@ -53,6 +53,24 @@ healthy() { dstctl status v > /dev/null; }
 	node_is v 0 retired false
 }
 
+@test "a blank disk in the place of a retired one is not retired" {
+	on_sims spread 3 --size 4M --param retire=1
+	stop v
+	defer dstctl export remove e --force
+	dstctl export add e /dev/sim0 --listen 127.0.0.1 --allow any
+	again v dst://127.0.0.1/e /dev/sim{1,2}
+	bad 0 17; bad 0 2100
+	dstctl volume scrub v --wait
+	retry 5 node_is v 0 retired true
+	dstctl export remove e --force
+	retry 20 state_is 0 outdated
+	simdisk 0 blank
+	dstctl export add e /dev/sim0 --listen 127.0.0.1 --allow any
+	in_sync v
+	sleep 2
+	node_is v 0 retired false
+}
+
 @test "a block of 4 KiB is repaired although each copy has another bad sector in it" {
 	on_sims mirror 2 --block-size 4k
 	bad 0 17; bad 1 21
