@@ -62,6 +62,23 @@ static bool is_in_order(const struct assembly *as)
 	return true;
 }
 
+struct disk_name {
+	char text[DSTB_ADDR_TEXT + DSTB_EXPORT_NAME_LEN];
+};
+
+/* Names a disk of the command. Its place there may be the number of another node. */
+static const char *name_of(const struct assembly *as, u32 i, struct disk_name *name)
+{
+	const struct dstb_node_config *place = &as->nodes[i];
+	char addr[DSTB_ADDR_TEXT];
+
+	if (place->path[0])
+		return place->path;
+	scnprintf(name->text, sizeof(name->text), "%s/%s",
+		  dstb_addr_text(&place->addr, addr, sizeof(addr)), place->export);
+	return name->text;
+}
+
 /*
  * The error of a node that shows no superblock names it by its place in the command. If that may be
  * the number of another node, this names its disk instead. The result lasts until the next call.
@@ -215,6 +232,7 @@ static int discover(struct assembly *as, struct dstb_volume_config *cfg)
 
 static int check_same_volume(const struct assembly *as, struct dstb_errmsg *errmsg)
 {
+	struct disk_name x, y;
 	u32 i, j;
 
 	for (i = 0; i < as->nr; i++) {
@@ -225,12 +243,12 @@ static int check_same_volume(const struct assembly *as, struct dstb_errmsg *errm
 				continue;
 			if (memcmp(a->super->volume, b->super->volume, sizeof(a->super->volume)))
 				return dstb_error(errmsg, -EMEDIUMTYPE,
-						  "nodes %u and %u belong to different volumes with the same name",
-						  j, i);
+						  "nodes %s and %s belong to different volumes with the same name",
+						  name_of(as, j, &x), name_of(as, i, &y));
 			if (a->super->label.id == b->super->label.id)
 				return dstb_error(errmsg, -EEXIST,
-						  "nodes %u and %u are the same disk, or one is a clone. Give only one of them",
-						  j, i);
+						  "nodes %s and %s are the same disk, or one is a clone. Give only one of them",
+						  name_of(as, j, &x), name_of(as, i, &y));
 		}
 	}
 	return 0;
@@ -240,6 +258,7 @@ static int report_no_quorum(const struct assembly *as, struct dstb_errmsg *errms
 {
 	const struct dstb_record *record = &as->best->super->label.record;
 	const char *error = most_useful_error(as);
+	struct disk_name name;
 	u32 i;
 
 	for (i = 0; i < as->nr; i++) {
@@ -247,8 +266,8 @@ static int report_no_quorum(const struct assembly *as, struct dstb_errmsg *errms
 		    dstb_record_find(record, as->labels[i]->id) < record->nr)
 			continue;
 		return dstb_error(errmsg, -EMEDIUMTYPE,
-				  "node %u is no longer part of the volume. Assemble without it",
-				  i);
+				  "%s is no longer part of the volume. Assemble without it",
+				  name_of(as, i, &name));
 	}
 	return dstb_error(errmsg, -EAGAIN, "only %u of %u nodes are available%s%s",
 			  as->election.votes, record->nr,
@@ -407,6 +426,7 @@ static int assign_indices(struct assembly *as, const struct dstb_volume_config *
 	const struct dstb_node_config *node;
 	u32 given = 0, round, i;
 	struct dstb_candidate *c;
+	struct disk_name name;
 
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
 		given += !cfg->nodes[i].learned;
@@ -429,8 +449,8 @@ static int assign_indices(struct assembly *as, const struct dstb_volume_config *
 	for (c = as->all; given > record->nr && !cfg->unattended && c < as->all + given; c++)
 		if (!c->valid && c->index == record->nr)
 			return dstb_error(errmsg, -E2BIG,
-					  "%u nodes were given, the volume has %u. Node %td shows no superblock of it, and may have been removed. Assemble without that node",
-					  given, record->nr, c - as->all);
+					  "%u nodes were given, the volume has %u. %s shows no superblock of it, and may have been removed. Assemble without that node",
+					  given, record->nr, name_of(as, c - as->all, &name));
 	return 0;
 }
 

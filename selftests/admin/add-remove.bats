@@ -196,7 +196,7 @@ alone() {
 	refused "no longer part of the volume|only 1 of" dstctl volume assemble v /dev/c
 	refused "no longer part of the volume" dstctl volume assemble v /dev/a /dev/c
 	disk erased 4
-	refused "3 nodes were given, the volume has 2. Node 1 shows no superblock" dstctl volume assemble v /dev/a /dev/erased /dev/b
+	refused "3 nodes were given, the volume has 2. /dev/erased shows no superblock" dstctl volume assemble v /dev/a /dev/erased /dev/b
 	again v /dev/a /dev/b /dev/c
 	equal places "$(places)" "/dev/a /dev/b"
 	got "$new" /dev/dst/v

@@ -37,7 +37,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	stop w
 	for name in a b c d e f; do sum /dev/$name; done > "$BATS_TEST_TMPDIR/before"
 	refused "superblock of node '?1'?.* is damaged|node '/dev/c'.*damaged" dstctl volume assemble v /dev/a /dev/c
-	refused "nodes .* are the same disk, or one is a clone" dstctl volume assemble v /dev/a /dev/b /dev/d
+	refused "nodes /dev/. and /dev/d are the same disk, or one is a clone" dstctl volume assemble v /dev/a /dev/b /dev/d
 	refused "has no DST superblock|only 1 of 2 nodes" dstctl volume assemble v /dev/a /dev/e
 	refused "belongs to volume 'w', not to 'v'" dstctl volume assemble v /dev/a /dev/f
 	refused "only 1 of 2 nodes are available, and more than half are needed.*--degraded" dstctl volume assemble v /dev/b

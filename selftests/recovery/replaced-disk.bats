@@ -25,7 +25,7 @@ load ../lib/members
 	local before
 	before=$(sum /dev/b)
 	unexport b
-	refused "node 1 is no longer part of the volume" dstctl volume assemble v /dev/a /dev/b
+	refused "/dev/b is no longer part of the volume" dstctl volume assemble v /dev/a /dev/b
 	equal "what was replaced" "$(sum /dev/b)" "$before"
 }
 
