@@ -177,6 +177,16 @@ heals_around() {
 	got "$old" /dev/dst/v
 }
 
+@test "a local disk that waits for the night is healed, but is not called lost" {
+	filled 3 spread --param heal=5 --param resync_from=$(((EPOCHSECONDS / 3600 + 3) % 24))
+	dstctl node suspend v 1
+	put "$new" /dev/dst/v
+	dstctl node resume v 1
+	in_time node_is v 1 used 0
+	status_says "until its resync can begin"
+	not status_says "lost for good"
+}
+
 @test "a failed read that was repaired keeps no node" {
 	filled 3 mirror
 	dstctl node suspend v 2

@@ -106,7 +106,8 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 			fprintf(out, " (%s)", node->reason);
 		if (node->state == DST_NODE_STATE_RECONNECTING)
 			describe_reconnecting(volume, node, out);
-		else if (node->connections && node->state == DST_NODE_STATE_OUTDATED)
+		else if ((node->connections || node->resync_put_off) &&
+			 node->state == DST_NODE_STATE_OUTDATED)
 			describe_absent(node, "its resync can begin", out);
 		else
 			describe_absent(node, node->state == DST_NODE_STATE_OUTDATED ?
@@ -202,7 +203,7 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 static bool advise_empty(json_t *problem, const struct dst_volume_info *volume,
 			 const struct dst_node_info *node)
 {
-	if (node->used || node->witness ||
+	if (node->used || node->witness || node->resync_put_off ||
 	    (node->state != DST_NODE_STATE_OUTDATED && node->state != DST_NODE_STATE_FAILED))
 		return false;
 	/* Failover may need its vote, and then it can't be removed. */
