@@ -107,6 +107,14 @@ static bool is_followed(const struct dstb_rounds *rounds)
 	       bitmap_empty(rounds->now.sectors, MAX_SECTORS);
 }
 
+/* The bitmap grows before the map. If that fails, nobody reads the stamps of its new blocks. */
+static bool is_beyond_map(const struct dstb_rounds *rounds, const struct dstb_meta_io *mio)
+{
+	u32 blocks = DIV_ROUND_UP(dstb_disk_regions(&rounds->node->set->map.geo), BLOCK_BITS);
+
+	return mio->sector >= first_sector(rounds) + blocks * BLOCK_SECTORS;
+}
+
 /* @gen is sync.gen of the node from before the write. With a new one, it may have a new link. */
 static void end_run(struct dstb_rounds *rounds, const struct dstb_meta_io *mio, u64 stamp, u32 gen)
 {
@@ -121,7 +129,7 @@ static void end_run(struct dstb_rounds *rounds, const struct dstb_meta_io *mio, 
 	}
 	if (mio->joining)
 		rounds->failure = rounds->failure ?: mio->status;
-	if (mio->status || node->sync.gen != gen)
+	if (mio->status || node->sync.gen != gen || is_beyond_map(rounds, mio))
 		return;
 	node->disk.stamp = stamp;
 	dstb_core_stamped(node->set->core, node->index, stamp);

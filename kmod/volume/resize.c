@@ -238,6 +238,13 @@ static void swap_bitmaps(struct resize *z)
 	}
 }
 
+/* Gives each disk its highest stamp in the block that the bitmaps of all sizes have. */
+static void stamp_first_block(struct dstb_write_intent *wi)
+{
+	dstb_bitmap_mark(wi, 0);
+	dstb_bitmap_commit(wi);
+}
+
 static int add_regions(struct resize *z)
 {
 	struct dstb_volume *vol = z->c.vol;
@@ -260,6 +267,8 @@ static int add_regions(struct resize *z)
 				    "can't write the bitmap of node %u (error %d). The size is unchanged",
 				    vol->set.nodes[i]->number, -err);
 	}
+	if (!result)
+		stamp_first_block(wi);
 	return result;
 }
 
@@ -275,6 +284,21 @@ static void drop_regions(struct dstb_write_intent *wi)
 	}
 }
 
+/* A disk whose latest stamp is cut off would look rolled back. */
+static int keep_stamps(struct resize *z)
+{
+	struct dstb_volume *vol = z->c.vol;
+	u32 i;
+
+	stamp_first_block(&vol->wi);
+	for (i = 0; i < vol->set.nr_data; i++)
+		if (!dstb_bitmap_is_on(vol->set.nodes[i], 0))
+			return dstb_error(z->c.errmsg, -EIO,
+					  "can't write the bitmap of node %u. The size is unchanged",
+					  vol->set.nodes[i]->number);
+	return 0;
+}
+
 /* An election may still choose the old size. So the regions that go must need no bits. */
 static int clean_old_regions(struct resize *z)
 {
@@ -284,7 +308,7 @@ static int clean_old_regions(struct resize *z)
 	if (find_next_bit(wi->bits, wi->nr_regions, z->nr_regions) < wi->nr_regions)
 		return dstb_error(z->c.errmsg, -EAGAIN,
 				  "copies are still being compared. Try again when the volume is in sync");
-	return 0;
+	return keep_stamps(z);
 }
 
 static int zero_new_space(struct resize *z)

@@ -189,3 +189,26 @@ crashed() {
 	refused "--shrink" dstctl volume resize v --size 2M
 	size_is 4
 }
+
+@test "a volume starts again after a shrink has cut off the part of the bitmap that was written last" {
+	policies mirror
+	volume v --policy mirror --size 32G "$(disk a 34000)" "$(disk b 34000)"
+	write_within 5 32000
+	dstctl volume resize v --size 1G --shrink
+	stop v
+	again v /dev/a /dev/b
+	works 0
+	works 1
+}
+
+@test "a volume starts again after a growth has failed, although one node has stored the larger bitmap" {
+	policies mirror
+	volume v --policy mirror --size 2G --max-size 1T "$(disk a 560000)" "$(dm_linear lb "$(disk b 560000)")"
+	# The second block of the bitmap
+	dm_table lb "$(printf '%s\n' "0 520 linear /dev/b 0" "520 8 error" "528 $(($(sectors /dev/b) - 528)) linear /dev/b 528")"
+	refused "The size is unchanged" dstctl volume resize v --size 520G
+	sleep 3
+	stop v
+	again v /dev/a /dev/mapper/lb
+	works 0
+}
