@@ -187,7 +187,14 @@ static bool holds_up_worker(const struct dstb_members *members, const struct dst
 	return node->set->core->phase != DSTB_COMMITTED;
 }
 
-/* A commit may wait for a silent node. It then holds up the first writes on all others. */
+/* Returns true if all requests wait for a command, which may wait for any node. */
+static bool is_frozen(struct dstb_io_path *path)
+{
+	guard(spinlock_irq)(&path->lock);
+	return path->entry == DSTB_ENTRY_FROZEN && percpu_ref_is_zero(&path->inflight);
+}
+
+/* A commit or a command may wait for a silent node. It then holds up requests to all others. */
 static void watch_gates(struct dstb_members *members)
 {
 	struct dstb_gates *gates = &members->wi->gates;
@@ -199,7 +206,7 @@ static void watch_gates(struct dstb_members *members)
 		node = members->set->nodes[i];
 		if (holds_up_worker(members, node) ||
 		    (node->life->opened == opened && node->health.silent_ms >= DSTB_SILENT_MS &&
-		     others_wait(gates, node)))
+		     (others_wait(gates, node) || is_frozen(members->path))))
 			node->life->obstructs++;
 		else
 			node->life->obstructs = 0;

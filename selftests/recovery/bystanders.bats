@@ -138,3 +138,15 @@ all_equal() {
 	again v --takeover "${nodes[@]}"
 	all_equal
 }
+
+@test "a command that pauses all requests does not wait for a bystander that hangs with its only copies" {
+	policies linear
+	unwritten=1 volume v --policy linear --size 12M "$(dm_linear n0 "$(disk a 5)")" "$(disk b 5)" "$(disk c 5)"
+	hang
+	write_within 3 10
+	background dstctl node add v "$(disk d 5)"
+	retry 60 not kill -0 "$background"
+	write_within 3 10
+	resume
+	retry 30 works 0
+}
