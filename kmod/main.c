@@ -11,6 +11,7 @@
 #include "control/netlink.h"
 #include "lib/compat.h"
 #include "lib/zeroes.h"
+#include "net/cork.h"
 #include "policy/policy.h"
 #include "target/target.h"
 #include "version.h"
@@ -33,7 +34,7 @@ static int __init dstb_init(void)
 	int err;
 
 	dstb_zeroes_init();
-	err = dstb_workqueues_init() ?: dstb_io_cache_create();
+	err = dstb_workqueues_init() ?: dstb_io_cache_create() ?: dstb_corks_init();
 	if (err)
 		goto queues;
 	dstb_debugfs_init();
@@ -53,6 +54,7 @@ pernet:
 	unregister_pernet_subsys(&net_ops);
 debugfs:
 	dstb_debugfs_exit();
+	dstb_corks_exit();
 queues:
 	dstb_workqueues_exit();
 	kmem_cache_destroy(dstb_io_cache);
@@ -67,6 +69,7 @@ static void __exit dstb_exit(void)
 	dstb_policy_module_exit();
 	unregister_pernet_subsys(&net_ops);
 	dstb_debugfs_exit();
+	dstb_corks_exit();
 	dstb_workqueues_exit();
 	kmem_cache_destroy(dstb_io_cache);
 	/* The task that dropped the last reference may still run code of the module. */
