@@ -70,7 +70,7 @@ static unsigned int healthy(unsigned int m)
 	for (disk = 0; disk < SHARED; disk++) {
 		unsigned int at = machine_of(disk);
 
-		/* It keeps all its nodes until that disk answers: docs/user/limits.md. */
+		/* It keeps all its nodes until that disk answers: docs/user/failover.md. */
 		if (claims[at].steps_down && machine_has_hung_disk(at))
 			continue;
 		if (!is_cut(m, at) && link_is_good(m, at) && link_is_good(at, m) &&

@@ -154,7 +154,7 @@ void repair_pass(void)
 	was_stuck = true;
 }
 
-/* Requests of standbys wait while only servers have copies: docs/user/limits.md. */
+/* Requests of standbys wait while only servers have copies: docs/user/failover.md. */
 void repair_sharing(void)
 {
 	unsigned int disk = 0, tries;

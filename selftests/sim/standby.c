@@ -109,7 +109,7 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	return 0;
 }
 
-/* Returns the limit in docs/user/limits.md for which a standby must be attached again, or NULL. */
+/* Returns the case in docs/user/failover.md for which a standby must be attached again, or NULL. */
 static const char *why_blind(unsigned int m, const struct status *status)
 {
 	bool miscabled = claims[m].miscabled && !volume.status.there;
