@@ -344,6 +344,7 @@ took() {
 stream() { dd if=/dev/zero of=/dev/dst/v bs=4M count=32 oflag=direct conv=fsync status=none; }
 scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); done; }
 
+# bats test_tags=latency
 @test "figures: a sequential writer on a new volume has 80 % of its rate on a written one" {
 	local first
 	policies mirror
@@ -364,6 +365,7 @@ scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); don
 	echo "# 16 scattered writes: $first ms when new, $took ms when written" >&3
 }
 
+# bats test_tags=latency
 @test "figures: a rebuild of a volume that is a tenth full takes less than a fifth of the time" {
 	local tenth
 	policies mirror

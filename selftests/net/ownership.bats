@@ -467,6 +467,7 @@ suspending() {
 	exported e /dev/mapper/slow
 	says '^welcome' 0 hello "$tcp" e
 	life=$(instance out)
+	retry 5 sessions_are e 0
 	wait=submitted start old submit "$tcp" e
 	suspending
 	refused "'e' is suspended already" dstctl export suspend e

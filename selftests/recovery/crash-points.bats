@@ -69,6 +69,7 @@ marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <=
 
 # Guards against: data reaches a copy before the region is marked as dirty on all of them.
 # After the crash DST does not compare it.
+# bats test_tags=latency
 @test "a crash after a region is marked as dirty, and before its data is written, leaves equal copies" {
 	mirrored 3 16
 	quiet v

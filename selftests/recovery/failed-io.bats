@@ -56,7 +56,7 @@ failed() {
 lost() {
 	retry "${3:-10}" told "$1" reconnecting "$2"
 	retry 10 node_is v "$1" state outdated
-	told "$1" outdated "not back within 1 s"
+	retry 5 told "$1" outdated "not back within 1 s"
 	retry 5 volume_is v state degraded
 	dstctl status v | grep -qE "^v .* (DEGRADED|DOWN): "
 	dstctl status v | grep -qE "^  node $1( [(].*[)]|): "

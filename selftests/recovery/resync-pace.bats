@@ -150,6 +150,7 @@ scrubs_fast() {
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
 }
 
+# bats test_tags=latency
 @test "the resyncs of other volumes leave a database on the same disk half of its speed" {
 	local i before during
 	virtual_time

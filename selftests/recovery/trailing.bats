@@ -44,6 +44,7 @@ slow_down() {
 	retry 20 node_is v "$2" slow true
 }
 
+# bats test_tags=latency
 @test "a slow copy is given up, status names it, and it returns when it is fast again" {
 	three 16
 	for node in c:2 a:0; do
