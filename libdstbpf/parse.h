@@ -16,6 +16,7 @@
 /**
  * struct dst_handle - a handle of the library
  * @error:	message of the last error
+ * @message:	DST_CMD_MESSAGE of the current request
  * @warning:	what the last successful request has warned of, or empty
  * @err:	errno of the last error
  * @log:	messages of libbpf about the last policy, or NULL
@@ -26,7 +27,7 @@
  */
 struct dst_handle {
 	char error[512];
-	char message[256];	/* DST_CMD_MESSAGE of the current request */
+	char message[256];
 	char warning[768];
 	int err;
 	char *log;
