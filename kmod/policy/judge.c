@@ -6,6 +6,7 @@
  * A node gets a strike each time that it holds up writes. Each strike doubles its probation: the
  * time for which it must show no trouble before it returns.
  */
+#include <linux/limits.h>
 #include <linux/minmax.h>
 #include <linux/time64.h>
 
