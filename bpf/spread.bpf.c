@@ -180,8 +180,8 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 	bpf_for(k, 0, where->nr_holders) {
 		i = dstb_place_holder(where, k);
 		dstb_set_add(holds, i);
-		if ((dstb_node(nodes, i)->flags &
-		     (DSTB_VIEW_IN_SYNC | DSTB_VIEW_LEAVING | DSTB_VIEW_RETIRED)) != DSTB_VIEW_IN_SYNC)
+		if (!(dstb_node(nodes, i)->flags & DSTB_VIEW_IN_SYNC) ||
+		    dstb_node(nodes, i)->flags & (DSTB_VIEW_LEAVING | DSTB_VIEW_RETIRED))
 			healthy = false;
 	}
 	bpf_for(k, 0, layout->copies) {

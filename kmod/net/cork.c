@@ -132,7 +132,7 @@ void dstb_cork_exit(struct dstb_cork *cork)
 	struct dstb_uncorker *uncorker;
 	int cpu;
 
-	/* An uncorker uses the connection after it has cleared cork->uncorker. So take each lock. */
+	/* An uncorker uses the connection after it clears cork->uncorker. So take each lock. */
 	for_each_possible_cpu(cpu) {
 		uncorker = per_cpu_ptr(&uncorkers, cpu);
 		guard(raw_spinlock_irqsave)(&uncorker->lock);
