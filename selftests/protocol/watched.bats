@@ -41,7 +41,7 @@ mirror() {
 	watching
 	refused "offers no export with TLS" dstctl volume create v --raw dst+tls://127.0.0.1:7701/e
 	sleep 2
-	saw 1 'opcode 13'
+	saw 1 'opcode 12'
 	not saw 1 hello
 }
 

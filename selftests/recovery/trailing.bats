@@ -378,7 +378,7 @@ samples() {
 	got "$new" /dev/c
 }
 
-is_inconsistent() { [[ $("$superdump" "/dev/${1:-c}") =~ \"inconsistent\":\ *true ]]; }
+is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]]; }
 
 @test "an asynchronous copy has all pieces as soon as its disk says that its resync has ended" {
 	two_sites 16
@@ -388,8 +388,8 @@ is_inconsistent() { [[ $("$superdump" "/dev/${1:-c}") =~ \"inconsistent\":\ *tru
 	disk clone 16 > /dev/null
 	slow_link init far delay 300ms limit 100000
 	dstctl node resume v 2
-	until is_inconsistent; do pause 0.02; done
-	while is_inconsistent; do pause 0.02; done
+	until is_inconsistent c; do pause 0.02; done
+	while is_inconsistent c; do pause 0.02; done
 	cut
 	dd if=/dev/c of=/dev/clone bs=1M iflag=direct oflag=direct status=none
 	dstctl volume stop v --force

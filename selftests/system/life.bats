@@ -14,6 +14,8 @@ joins() {
 	# A loop device takes no virtual time. With this delay, writes meet the extents that move.
 	[ "${DST_KERNEL-}" != uml ] || slow_link init "$1" delay 2ms limit 100000
 	ns=$1 exported "$1" "$(loop_disk "$1" 1200M)" --listen "dst://$(address "$1" init)"
+	# After a failure, the writer must not wait for ever for the exports that the teardown removes.
+	defer eval 'dstctl volume stop v --force 2> /dev/null || :'
 	dstctl node add v "dst://$(address "$1" init)/$1" --wait
 }
 
@@ -89,6 +91,7 @@ has_healed() { volume_is v least_copies 2 && volume_is v moving false; }
 	dstctl node suspend v 0
 	files_are_right
 	dstctl node resume v 0
+	retry 30 node_is v 0 state in-sync
 	dstctl node remove v 2
 	in_sync v
 

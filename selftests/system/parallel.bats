@@ -37,12 +37,12 @@ resumed() {
 	background "$history" write "$(device b)" --log "$history_log" --join --size 8M --max 16K --pause 5 --readers 1 --seed 99
 	on_b=$background
 	for _ in 1 2 3; do
-		kill_connections $to 7700
+		kill_connections "$to" 7700
 		history_goes_on
-		resumed $from 0 1 2
-		retry 30 on $from volume demote v
+		resumed "$from" 0 1 2
+		retry 30 on "$from" volume demote v
 		kill_connections w 7700
-		becomes $to primary 60
+		becomes "$to" primary 60
 		history_goes_on
 		read -r from to <<< "$to $from"
 	done

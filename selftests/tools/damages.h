@@ -129,7 +129,7 @@ static const struct damage damages[] = {
 	{ AT(settings[DST_SET_NO_WAIT]), 8, 1, NULL,
 	  "the requests of a shared volume always wait for a primary" },
 	{ AT(settings[DST_NR_SETTINGS]), 8, 1, NULL, "unknown setting" },
-	{ AT(mode), 4, 7, NULL, NULL },
+	{ AT(mode), 4, DST_DISK_SHARED | DST_DISK_MOVING, NULL, NULL },
 	{ AT(mode), 4, 9, NULL, "unknown flag" },
 	{ AT(primary.host), 8, 0, "a b", "invalid name of the primary" },
 	{ AT(nodes[1].location.transport), 1, 0, NULL, "invalid location of a node" },
