@@ -399,7 +399,7 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 	       nla_put_u64_64bit(skb, DST_A_NODE_DIGEST_ERRORS,
 				 atomic64_read(&node->stats.digest_errors), 0) ?:
 	       (dstb_node_flaps(node) ? nla_put_flag(skb, DST_A_NODE_FLAPPING) : 0) ?:
-	       (dstb_node_is_slow(node) && READ_ONCE(node->up) ?
+	       (dstb_node_is_slow(node) && dstb_node_is_up(node) ?
 		nla_put_flag(skb, DST_A_NODE_SLOW) : 0) ?:
 	       (dstb_node_is_retired(node) ? nla_put_flag(skb, DST_A_NODE_RETIRED) : 0) ?:
 	       (dstb_node_is_full(node) ? nla_put_flag(skb, DST_A_NODE_FULL) : 0) ?:
@@ -427,7 +427,7 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 
 	if (READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING && time_after(end, now))
 		left_ms = jiffies_to_msecs(end - now);
-	if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING) {
+	if (dstb_node_is_syncing(node)) {
 		total = (u64)node->sync.total << wi->shift;
 		done = (u64)node->sync.done << wi->shift;
 	}

@@ -560,7 +560,7 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 
 	rcu_read_lock(); /* volume/resize.c replaces the bitmaps */
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++)
-		votes += READ_ONCE(node->up);
+		votes += dstb_node_is_up(node);
 	marked = bitmap_weight(wi->bits, wi->nr_regions);
 	unclean = bitmap_weight(wi->unclean, wi->nr_regions);
 	rcu_read_unlock();

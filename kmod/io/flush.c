@@ -157,7 +157,7 @@ void dstb_flush_go(struct dstb_io *io)
 	/* Start the legs only when all are filled in, because the first may end at once. */
 	for (i = 0; i < set->nr_data; i++) {
 		if (!dstb_node_may_cache(set->nodes[i]) ||
-		    READ_ONCE(set->nodes[i]->data_state) == DSTB_DATA_OUTDATED)
+		    !dstb_node_is_awaited(set->nodes[i]))
 			continue;
 		dstb_distance_flushed(set->nodes[i]);
 		if (has_nothing_to_flush(set->nodes[i])) {

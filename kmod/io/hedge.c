@@ -141,6 +141,14 @@ static void probe(const struct dstb_leg *leg)
 	dstb_io_later(io, attempt_start);
 }
 
+static bool may_probe(struct dstb_leg *leg)
+{
+	struct dstb_cond cond = dstb_node_cond_acquire(leg->node);
+
+	return dstb_leg_may_read(leg, cond) && dstb_cond_is(cond, DSTB_COND_READY) &&
+	       has_room(leg->node, MAX_EXTRA);
+}
+
 static noinline void probe_others(struct dstb_io *io, const struct dstb_leg *chosen)
 {
 	struct dstb_leg *leg;
@@ -148,8 +156,7 @@ static noinline void probe_others(struct dstb_io *io, const struct dstb_leg *cho
 	io->ioprio = io->req.bio->bi_ioprio;
 	for (leg = io->legs; leg < io->legs + io->req.nr_legs; leg++)
 		if (leg != chosen && dstb_node_unread_for(leg->node) > PROBE_AFTER &&
-		    dstb_leg_may_read(leg) && READ_ONCE(leg->node->ready) &&
-		    has_room(leg->node, MAX_EXTRA))
+		    may_probe(leg))
 			probe(leg);
 }
 

@@ -16,7 +16,7 @@
  */
 static bool is_stale(const struct dstb_leg *leg)
 {
-	return dstb_leg_is_choice(leg) && READ_ONCE(leg->node->sync.gen) != leg->sync_gen;
+	return dstb_leg_is_choice(leg) && dstb_node_gen(leg->node) != leg->sync_gen;
 }
 
 /* Returns true if the request did not suit a healthy disk, which is the submitter's problem. */

@@ -35,11 +35,13 @@ static __always_inline u32 candidates(struct dstb_io *io, u32 *index, bool *may_
 	if (fixed && !test_bit(region, wi->seen))
 		set_bit(region, wi->seen);
 	for (i = 0; i < io->req.nr_legs; i++) {
+		struct dstb_cond cond = dstb_node_cond_acquire(io->legs[i].node);
+
 		if (fixed && wait_expired(&io->legs[i]))
 			break;
-		if (io->legs[i].state != LEG_UNUSED || !dstb_leg_may_read(&io->legs[i]))
+		if (io->legs[i].state != LEG_UNUSED || !dstb_leg_may_read(&io->legs[i], cond))
 			continue;
-		if (READ_ONCE(io->legs[i].node->ready))
+		if (dstb_cond_is(cond, DSTB_COND_READY))
 			index[nr++] = i;
 		else if (away == DST_DISK_MAX_WIDTH)
 			away = i;
@@ -240,7 +242,7 @@ void dstb_read_go(struct dstb_io *io)
 
 	/* A healthy single copy leaves no choice. */
 	if (unlikely(io->req.nr_legs > 1 || io->status || READ_ONCE(io->path->wi->lost.nr) ||
-		     !dstb_node_in_sync(leg->node) || !READ_ONCE(leg->node->ready) ||
+		     !dstb_node_serves_all(leg->node) ||
 		     READ_ONCE(leg->node->disk.unanswered.searched))) {
 		choose_and_start(io);
 		return;

@@ -141,7 +141,7 @@ void dstb_leg_start(struct dstb_leg *leg, bool may_wait)
 	dstb_node_leg_begins(leg);
 	if (dstb_fault_hold(&node->set->faults, node->index))
 		dstb_node_pend(leg);
-	else if (likely(READ_ONCE(node->ready)))
+	else if (likely(dstb_node_is_ready(node)))
 		dstb_node_start(leg);
 	else
 		dstb_node_pend(leg);
@@ -198,14 +198,16 @@ bool dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 	return dstb_node_failed(leg->node, extent, reason);
 }
 
+static bool is_due(const struct dstb_leg *leg, struct dstb_cond cond)
+{
+	return leg->state == LEG_UNUSED && dstb_cond_holds_writes(cond) &&
+	       !READ_ONCE(leg->node->set->client.dead);
+}
+
 /* Returns true if a write or flush must still be sent to a node, or wait for it. Any context. */
 bool dstb_leg_is_due(const struct dstb_leg *leg)
 {
-	const struct dstb_node *node = leg->node;
-
-	return leg->state == LEG_UNUSED && dstb_node_in_sync(node) &&
-	       (READ_ONCE(node->ready) || !READ_ONCE(node->pending.fail_fast)) &&
-	       !READ_ONCE(node->set->client.dead);
+	return is_due(leg, dstb_node_cond(leg->node));
 }
 
 /*
@@ -238,21 +240,18 @@ static bool missed_a_copy(const struct dstb_io *io)
 
 	for (i = 0; i < nr; i++) {
 		const struct dstb_leg *leg = &io->legs[i];
+		struct dstb_cond cond = dstb_node_cond(leg->node);
 
 		if (io->flush && leg->state == LEG_UNUSED && !dstb_node_may_cache(leg->node))
 			continue;
 		/* The node has just returned. dstb_io_skip_nodes() notices that. */
-		if (dstb_leg_is_due(leg))
+		if (is_due(leg, cond))
 			continue;
 		/* A node that is not in sync any more may have lost its cache. */
-		if (READ_ONCE(leg->state) == LEG_DONE && dstb_node_in_sync(leg->node))
+		if (READ_ONCE(leg->state) == LEG_DONE && dstb_cond_is(cond, DSTB_COND_IN_SYNC))
 			continue;
-		/* Read the data state before the marks: pairs with set_data_state(). */
-		smp_rmb();
-		if (dstb_node_has_mark(leg->node, DSTB_MARK_RECORDED))
-			return true;
-		/* The node serves reads, though not yet recorded, and could not be given up. */
-		if (READ_ONCE(leg->state) != LEG_DONE && dstb_node_in_sync(leg->node))
+		/* A node in sync serves reads, even if that is not recorded yet. */
+		if (dstb_cond_is_any(cond, DSTB_MARK_RECORDED | DSTB_COND_IN_SYNC))
 			return true;
 	}
 	return false;
@@ -268,11 +267,12 @@ static bool recordable(const struct dstb_io *io)
 
 	for (i = 0; i < nr; i++) {
 		const struct dstb_leg *leg = &io->legs[i];
+		struct dstb_cond cond = dstb_node_cond(leg->node);
 
 		if (io->flush && leg->state == LEG_UNUSED && !dstb_node_may_cache(leg->node))
 			continue;
-		if (READ_ONCE(leg->state) != LEG_DONE && dstb_node_in_sync(leg->node) &&
-		    !dstb_leg_is_due(leg))
+		if (READ_ONCE(leg->state) != LEG_DONE && dstb_cond_is(cond, DSTB_COND_IN_SYNC) &&
+		    !is_due(leg, cond))
 			return false;
 	}
 	return true;

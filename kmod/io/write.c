@@ -142,20 +142,23 @@ static bool must_restart(struct dstb_io *io, blk_status_t *status)
 	struct dstb_node_set *set = io->path->set;
 	const struct dstb_leg *leg;
 	u32 heirs = 0, i;
-	bool restart, in_sync;
+	bool restart;
 
 	if (*status && *status != BLK_STS_IOERR)
 		return false;
 	restart = dstb_nodes_some_wait(set) && dstb_nodes_ask_access(set, io->extent, true, &heirs);
 	for (i = 0, leg = io->legs; i < io->req.nr_legs; i++, leg++) {
-		in_sync = dstb_node_in_sync(leg->node);
+		struct dstb_cond cond = dstb_node_cond_acquire(leg->node);
+		bool in_sync = dstb_cond_is(cond, DSTB_COND_IN_SYNC);
+
 		if (leg->state == LEG_FAILED && (heirs & BIT(i) || in_sync)) {
 			*status = BLK_STS_IOERR;
 			return false;
 		}
 		/* A node that has returned as an heir serves reads, even if it is none by now. */
 		restart |= leg->state != LEG_DONE &&
-			   (heirs & BIT(i) || (!in_sync && dstb_leg_readable(leg)));
+			   (heirs & BIT(i) ||
+			    (!in_sync && dstb_cond_has_region(cond, leg->node, io->req.region)));
 	}
 	return restart;
 }
@@ -260,13 +263,9 @@ static bool must_fail_fast(const struct dstb_io *io)
 {
 	u32 i;
 
-	for (i = 0; i < io->req.nr_legs; i++) {
-		const struct dstb_node *node = io->legs[i].node;
-
-		if (READ_ONCE(node->pending.fail_fast) && !READ_ONCE(node->ready) &&
-		    dstb_node_in_sync(node))
+	for (i = 0; i < io->req.nr_legs; i++)
+		if (dstb_node_fails_fast(io->legs[i].node))
 			return true;
-	}
 	return false;
 }
 
@@ -302,7 +301,7 @@ static void write_single(struct dstb_io *io)
 {
 	struct dstb_leg *leg = &io->legs[0];
 
-	if (unlikely(!dstb_node_in_sync(leg->node) || !READ_ONCE(leg->node->ready))) {
+	if (unlikely(!dstb_node_serves_all(leg->node))) {
 		write_start(io);
 		return;
 	}

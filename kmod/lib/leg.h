@@ -71,7 +71,7 @@ struct dstb_request {
  * @counts:	where it counts as in flight
  * @sector:	first sector on the disk of the node
  * @started_ns:	start time; 0 if the latency is not measured
- * @sync_gen:	for a read: sync.gen of the node when it was found to have the data
+ * @sync_gen:	for a read: dstb_node_gen() when the node was found to have the data
  * @cached:	for a flush: disk.cache_gen of the node when it began
  * @epoch:	for a flush: its number among those of the volume
  * @state:	LEG_*

@@ -25,7 +25,7 @@ static_assert(DSTB_NODE_TRAILING == (u32)DST_NODE_STATE_TRAILING);
 /* Returns the DSTB_VIEW_* of a node. Any context. */
 u32 dstb_recovery_flags(const struct dstb_node *node)
 {
-	return dstb_node_pick_leg(node).flags | (READ_ONCE(node->up) ? DSTB_VIEW_HERE : 0) |
+	return dstb_node_pick_leg(node).flags | (dstb_node_is_up(node) ? DSTB_VIEW_HERE : 0) |
 	       (node->config.witness ? DSTB_VIEW_WITNESS : 0) |
 	       (dstb_node_has_mark(node, DSTB_MARK_ABANDONED) ? DSTB_VIEW_ABANDONED : 0) |
 	       (dstb_node_is_retired(node) ? DSTB_VIEW_RETIRED : 0) |

@@ -12,7 +12,7 @@ static u32 count_votes(const struct dstb_node_set *set)
 	u32 votes = 0, i;
 
 	for (i = 0; i < set->nr_nodes; i++)
-		votes += READ_ONCE(set->nodes[i]->up);
+		votes += dstb_node_is_up(set->nodes[i]);
 	return votes;
 }
 
@@ -141,7 +141,7 @@ static bool is_unflushed(const struct dstb_node_set *set)
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++)
-		if ((dstb_node_is_awaited(set->nodes[i]) || dstb_node_is_heir(set->nodes[i])) &&
+		if (!dstb_cond_is_given_up(dstb_node_cond(set->nodes[i])) &&
 		    dstb_node_is_unflushed(set->nodes[i]))
 			return true;
 	return false;
@@ -172,7 +172,7 @@ void dstb_commit_work_fn(void *arg)
 	dstb_commit(members);
 	dstb_write_intent_kick(members->wi);
 	for (i = 0; i < members->set->nr_nodes; i++)
-		if (!READ_ONCE(members->set->nodes[i]->ready))
+		if (!dstb_node_is_ready(members->set->nodes[i]))
 			dstb_join_explain(members->set->nodes[i]);
 }
 
@@ -200,7 +200,7 @@ int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *l
 
 	spin_lock_irq(&set->lock);
 	missing = dstb_core_votes_missing(set->core, leaving ? leaving->index : set->nr_nodes);
-	votes = count_votes(set) - (leaving && leaving->up);
+	votes = count_votes(set) - (leaving && dstb_node_is_up(leaving));
 	spin_unlock_irq(&set->lock);
 	if (!missing)
 		return 0;
@@ -289,13 +289,14 @@ static int check_started(struct dstb_members *members, struct dstb_errmsg *errms
 	u32 stored = 0, i;
 
 	for (i = 0; i < set->nr_nodes; i++)
-		stored += set->nodes[i]->up && !(set->core->members[i].marks & DSTB_MARK_MISSED);
+		stored += dstb_node_is_up(set->nodes[i]) &&
+			  !(set->core->members[i].marks & DSTB_MARK_MISSED);
 	if (!members->path->quorum || (!members->assembled && stored < set->nr_nodes))
 		return dstb_error(errmsg, -EIO,
 				  "the superblock could be written to only %u of %u nodes", stored,
 				  set->nr_nodes);
 	for (i = 0; i < set->nr_data && !(members->assembled && dstb_member_has_data(set)); i++) {
-		if (!dstb_node_in_sync(set->nodes[i]) || READ_ONCE(set->nodes[i]->ready))
+		if (!dstb_node_in_sync(set->nodes[i]) || dstb_node_is_ready(set->nodes[i]))
 			continue;
 		dstb_events_last_trouble(&set->nodes[i]->events, reason);
 		return dstb_error(errmsg, -EIO, "node %u failed: %s", set->nodes[i]->number,
@@ -338,7 +339,7 @@ static void end_trailing(struct dstb_members *members)
 		if (!dstb_trail_stop(members->set->nodes[i]))
 			continue;
 		any = true;
-		if (READ_ONCE(members->set->nodes[i]->ready))
+		if (dstb_node_is_ready(members->set->nodes[i]))
 			dstb_member_synced(members->set->nodes[i]);
 	}
 	if (any)

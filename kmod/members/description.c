@@ -17,7 +17,7 @@ static void note_node(struct dstb_super *super, const struct dstb_node *node)
 	struct dstb_super_node *entry = &super->nodes[node->index];
 
 	/* A standby only reads the disk, and would count on its vote. */
-	entry->unwritable = super->failover_ms && !READ_ONCE(node->up) &&
+	entry->unwritable = super->failover_ms && !dstb_node_is_up(node) &&
 			    (entry->unwritable || dstb_life_refuses_writes(node));
 	if (node->config.witness)
 		return;
@@ -98,7 +98,7 @@ static void note_outdated(struct dstb_members *members)
 
 		if (dstb_record_in_sync(&members->set->core->record, i))
 			*since = 0;
-		else if (!*since || READ_ONCE(members->set->nodes[i]->backlog.whole))
+		else if (!*since || dstb_node_trails_whole(members->set->nodes[i]))
 			*since = ktime_get_real_seconds();
 	}
 }

@@ -213,7 +213,7 @@ void dstb_inventory_set(struct dstb_node *node, struct dstb_inventory *inventory
 
 static bool is_in_resync(const struct dstb_node *node)
 {
-	return READ_ONCE(node->ready) && READ_ONCE(node->data_state) == DSTB_DATA_SYNCING;
+	return dstb_node_takes_resync(node);
 }
 
 /* Returns true if a resync that is under way has brought the region of @address, or needs not. */
@@ -410,7 +410,7 @@ static void keep(struct dstb_node *node)
  */
 blk_status_t dstb_inventory_failure(const struct dstb_node *node)
 {
-	if (!node->sync.inventory || READ_ONCE(node->sync.heir))
+	if (!node->sync.inventory || dstb_node_is_heir(node))
 		return BLK_STS_OK;
 	return node->sync.inventory->failure;
 }
@@ -422,7 +422,7 @@ void dstb_inventory_keep(struct dstb_members *members)
 	u32 i;
 
 	for (i = 0; i < set->nr_data && !READ_ONCE(set->client.dead); i++) {
-		if (READ_ONCE(set->nodes[i]->up))
+		if (dstb_node_is_up(set->nodes[i]))
 			keep(set->nodes[i]);
 		if (set->started && set->nodes[i]->sync.inventory && is_in_resync(set->nodes[i]))
 			dstb_meta_later(&members->inventory_work, PROGRESS);

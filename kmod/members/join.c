@@ -66,7 +66,7 @@ static int begin_resync(struct dstb_node *node, bool full)
 		WRITE_ONCE(node->sync.wrong, 0);
 		dstb_dispute_exclude(wi, node);
 		dstb_bitmap_fill(wi, node);
-	} else if (!node->ready && (!dstb_node_trails(node) || !node->sync.missed)) {
+	} else if (!dstb_node_is_ready(node) && (!dstb_node_trails(node) || !node->sync.missed)) {
 		err = dstb_bitmap_merge(wi, node);
 	}
 	err = err ?: dstb_missed_track(wi, node, full);
@@ -119,7 +119,7 @@ static enum dstb_put_off put_off(struct dstb_node *node)
 /* A disk that only fails writes is still a source. That may be the last chance for its data. */
 static bool seems_dead(const struct dstb_node *node)
 {
-	return READ_ONCE(node->ready) &&
+	return dstb_node_is_ready(node) &&
 	       dstb_node_has_mark(node, DSTB_MARK_FAILING | DSTB_MARK_MISSED) &&
 	       (READ_ONCE(node->health.silent_ms) >= HUNG_MS ||
 		READ_ONCE(node->disk.failing) & BIT(READ));
@@ -134,7 +134,7 @@ static void test_sources(struct dstb_node_set *set)
 	for (i = 0; i < set->nr_data; i++) {
 		struct dstb_node *node = set->nodes[i];
 
-		if (!READ_ONCE(node->ready) || READ_ONCE(node->health.silent_ms) >= HUNG_MS ||
+		if (!dstb_node_is_ready(node) || READ_ONCE(node->health.silent_ms) >= HUNG_MS ||
 		    !dstb_node_has_mark(node, DSTB_MARK_FAILING | DSTB_MARK_MISSED))
 			continue;
 		buf = buf ?: kmalloc(PAGE_SIZE, GFP_NOIO);
@@ -198,7 +198,7 @@ static enum dstb_join decide(struct dstb_node *node)
 	bool loss, stranded;
 	enum dstb_join how;
 
-	if (!dstb_node_in_sync(node) && !node->config.witness && !READ_ONCE(node->ready))
+	if (!dstb_node_in_sync(node) && !node->config.witness && !dstb_node_is_ready(node))
 		test_sources(members->set);
 	spin_lock_irq(&members->set->lock);
 	WRITE_ONCE(node->sync.put_off, by);
@@ -236,10 +236,10 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 	WRITE_ONCE(node->disk.unanswered.collects, false);
 	spin_lock_irq(&members->set->lock);
 	/* A region that is being copied just now does not count for this node. */
-	dstb_node_invalidate_reads(node);
+	dstb_node_set_cond(node, dstb_cond_next_gen(dstb_node_cond(node)));
 	atomic_inc(&members->set->joins); /* before the node is ready: has_lost_its_bit() */
 	if (!resync && !members->set->started)
-		node->sync.swept = node->sync.gen; /* it has missed no discard */
+		WRITE_ONCE(node->sync.swept, dstb_node_gen(node)); /* it has missed no discard */
 	ok = dstb_core_ready(members->set->core, node->index);
 	dstb_nodes_publish(members->set);
 	if (ok)
@@ -287,12 +287,12 @@ bool dstb_join(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 	bool has_bitmap = !node->config.witness;
-	bool awaited = dstb_node_is_awaited(node);
-	bool partial = dstb_node_has_mark(node, DSTB_MARK_PARTIAL);
+	struct dstb_cond cond = dstb_node_cond(node);
+	bool partial = dstb_cond_is(cond, DSTB_MARK_PARTIAL);
 	enum dstb_join how = DSTB_JOIN_NOTHING;
 	int err = 0;
 
-	if (!READ_ONCE(node->up) || (READ_ONCE(node->ready) && !partial) ||
+	if (!dstb_cond_is(cond, DSTB_COND_UP) || dstb_cond_is_present(cond) ||
 	    READ_ONCE(members->set->client.dead))
 		return false;
 	if (has_bitmap && !dstb_node_in_sync(node) && !partial)
@@ -317,7 +317,7 @@ bool dstb_join(struct dstb_node *node)
 	if (err) {
 		dstb_join_failed(node, err);
 		/* The node was outdated before, so requests must not begin to wait for it. */
-		if (!awaited)
+		if (!dstb_cond_is_awaited(cond))
 			dstb_node_give_up(node, true);
 		return true;
 	}
@@ -356,7 +356,7 @@ void dstb_join_explain(struct dstb_node *node)
 		strscpy(reason, "connected; its resync is paused");
 	else if (node->sync.put_off == DSTB_PUT_OFF_POLICY)
 		strscpy(reason, "connected; its resync waits for the policy");
-	if (*reason && node->up && !node->ready)
+	if (*reason && dstb_node_waits_to_join(node))
 		dstb_events_post(&node->events, DSTB_ON_WAITS, reason);
 	spin_unlock_irq(&set->lock);
 }

@@ -46,7 +46,7 @@ void dstb_member_leaving(struct dstb_node *node)
 void dstb_member_set_aside(struct dstb_node *node, const char *reason)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
-	bool up = READ_ONCE(node->up);
+	bool up = dstb_node_is_up(node);
 
 	if (up)
 		dstb_node_link_down(node, DSTB_ON_ASIDE, reason);

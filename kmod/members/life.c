@@ -100,9 +100,9 @@ static void report_needed(struct dstb_life *life)
 		mod_timer(&life->grace, jiffies + HZ);
 		return;
 	}
-	spin_lock_irq(&node->lock);
-	node->pending.fail_fast = !node->ready && dstb_node_in_sync(node);
-	spin_unlock_irq(&node->lock);
+	spin_lock_irq(&node->set->lock);
+	dstb_node_set_cond(node, dstb_cond_with(dstb_node_cond(node), DSTB_COND_FAILS_FAST));
+	spin_unlock_irq(&node->set->lock);
 	dstb_node_end_pending(node);
 }
 
@@ -113,7 +113,7 @@ static void end_grace(struct dstb_life *life)
 	if (!is_overdue(life))
 		return;
 	/* A node that is up is about to join, unless the volume has no quorum. */
-	if (READ_ONCE(node->up)) {
+	if (dstb_node_is_up(node)) {
 		if (!READ_ONCE(dstb_members_of(node->set)->path->quorum))
 			report_needed(life);
 		mod_timer(&life->grace, jiffies + HZ);
@@ -125,7 +125,7 @@ static void end_grace(struct dstb_life *life)
 		return;
 	}
 	dstb_node_give_up(node, false);
-	if (READ_ONCE(node->needed))
+	if (dstb_node_is_needed(node))
 		report_needed(life);
 	else if (dstb_node_flaps(node))
 		strscpy(life->outlook, "writes no longer wait for it");

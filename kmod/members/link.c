@@ -26,7 +26,7 @@ static void flush_last_copy(struct dstb_node *node)
 	if (!same)
 		WRITE_ONCE(node->disk.flushed, flushed);
 	/* Another copy may have returned meanwhile, so that this node was given up. */
-	if (err && err != -ENOLINK && (dstb_node_in_sync(node) || dstb_node_is_heir(node)) &&
+	if (err && err != -ENOLINK && dstb_node_is_source(node) &&
 	    dstb_node_flush_failed(node))
 		dstb_write_intent_all_unclean(dstb_members_of(node->set)->wi);
 }
@@ -46,7 +46,7 @@ static void close_node(struct dstb_node *node)
 	enum dstb_life_state state = dstb_life_state(node);
 
 	/* The node has returned since this work was queued. */
-	if (READ_ONCE(node->up))
+	if (dstb_node_is_up(node))
 		return;
 	if (state == DSTB_LIFE_LEAVING || state == DSTB_LIFE_SUSPENDED) {
 		while (!dstb_node_wait_idle(node, HZ))
@@ -62,7 +62,7 @@ static void close_node(struct dstb_node *node)
 
 static void connect_node(struct dstb_node *node)
 {
-	if (dstb_life_is_returning(node) && !READ_ONCE(node->up) && dstb_node_has_location(node))
+	if (dstb_life_is_returning(node) && !dstb_node_is_up(node) && dstb_node_has_location(node))
 		dstb_admit(node);
 }
 
@@ -111,6 +111,7 @@ void dstb_link_wait_for_disk(struct dstb_node *node)
 {
 	struct dstb_life *life = node->life;
 
-	while (!READ_ONCE(node->up) && atomic_read(&life->works) && !dstb_node_wait_idle(node, HZ))
+	while (!dstb_node_is_up(node) && atomic_read(&life->works) &&
+	       !dstb_node_wait_idle(node, HZ))
 		;
 }

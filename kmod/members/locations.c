@@ -96,7 +96,7 @@ static u32 rank_as_own(const struct dstb_members *members, const struct dstb_nod
 		return 0;
 	if (dstb_disk_id(super->nodes[node->index].uuid) == super->primary_node)
 		return 4;
-	return node->up ? 2 + !!node->config.path[0] : !!super->failover_ms;
+	return dstb_node_is_up(node) ? 2 + !!node->config.path[0] : !!super->failover_ms;
 }
 
 /**
@@ -141,7 +141,7 @@ void dstb_locations_update(struct dstb_members *members)
 	for (i = 0; i < set->nr_nodes; i++) {
 		stored = &members->super->nodes[i].location;
 		at = *stored;
-		if (READ_ONCE(set->nodes[i]->up))
+		if (dstb_node_is_up(set->nodes[i]))
 			locate(set->nodes[i], &own, &at);
 		if (memcmp(at.address, stored->address, sizeof(at.address)))
 			WRITE_ONCE(set->nodes[i]->disk.machine, 0);

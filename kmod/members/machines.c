@@ -19,7 +19,7 @@ static bool is_here(const struct dstb_node *node)
 
 static bool is_open(const struct dstb_node *node)
 {
-	return READ_ONCE(node->up) || !node->disk.machine;
+	return dstb_node_is_up(node) || !node->disk.machine;
 }
 
 static bool are_together(const struct dstb_node *a, const struct dstb_node *b)

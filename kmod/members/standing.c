@@ -18,7 +18,7 @@
 /* Returns for how long the volume has been waiting for the node to return, or 0. */
 static u32 lost_ms(const struct dstb_node *node)
 {
-	if (READ_ONCE(node->ready) || !dstb_life_is_awaited(node))
+	if (dstb_node_is_ready(node) || !dstb_life_is_awaited(node))
 		return 0;
 	return jiffies_to_msecs(jiffies - READ_ONCE(node->health.absent_since));
 }
@@ -42,7 +42,7 @@ static u64 others_delay(const struct dstb_node *node)
 
 	for (i = 0; i < node->set->nr_data; i++) {
 		other = node->set->nodes[i];
-		if (other == node || !other->ready || !dstb_node_in_sync(other))
+		if (other == node || !dstb_node_serves_all(other))
 			continue;
 		delay = max(dstb_node_write_latency(other), waiting_ns(other));
 		second = min(second, max(least, delay));
@@ -56,16 +56,17 @@ static bool stalls(const struct dstb_node *node, u32 silent_ms)
 {
 	u32 limit = max(dstb_nodes_patience_ms(node->set) / 2, DSTB_SILENT_MS);
 
-	if (node->ready ? silent_ms < limit : !lost_ms(node))
+	if (dstb_node_is_ready(node) ? silent_ms < limit : !lost_ms(node))
 		return false;
-	return (node->ready || node->health.standing.conduct.stalls || lost_ms(node) >= STALL_MS) &&
+	return (dstb_node_is_ready(node) || node->health.standing.conduct.stalls ||
+		lost_ms(node) >= STALL_MS) &&
 	       dstb_core_is_spare(node->set->core, node->index, DSTB_OTHERS_READY);
 }
 
 /* Returns true if the node is out of service, and has not been judged since it left. */
 static bool has_just_left(const struct dstb_node *node)
 {
-	return !node->ready && node->health.standing.judged &&
+	return !dstb_node_is_ready(node) && node->health.standing.judged &&
 	       time_after_eq(node->health.absent_since, node->health.standing.judged);
 }
 
@@ -82,9 +83,10 @@ static struct dstb_judge measure(const struct dstb_node *node)
 	};
 
 	lockdep_assert_held(&set->lock);
-	if (node->ready || (node->up && silent_ms < DSTB_SILENT_MS && !has_just_left(node)))
+	if (dstb_node_is_ready(node) ||
+	    (dstb_node_is_up(node) && silent_ms < DSTB_SILENT_MS && !has_just_left(node)))
 		figures.flags |= DSTB_JUDGE_CONNECTED;
-	if (node->ready)
+	if (dstb_node_is_ready(node))
 		figures.flags |= DSTB_JUDGE_SERVES;
 	if (set->map.used[node->index])
 		figures.flags |= DSTB_JUDGE_HOLDS;
@@ -177,7 +179,7 @@ static void judge(struct dstb_node *node)
 		(verdict == DSTB_JUDGE_FLAPS && figures.steady_ms < figures.probation_ms);
 	if (verdict == DSTB_JUDGE_SLOW)
 		node->heartbeat.due = jiffies;
-	if (node->up && !node->ready &&
+	if (dstb_node_waits_to_join(node) &&
 	    ((waited && !standing->on_probation) || verdict != figures.verdict))
 		dstb_nodes_kick_commit(set);
 }
@@ -187,7 +189,7 @@ static void acquit(struct dstb_node *node)
 	struct dstb_standing *standing = &node->health.standing;
 
 	guard(spinlock_irq)(&node->set->lock);
-	if (node->up && !node->ready && (standing->verdict || !standing->judged))
+	if (dstb_node_waits_to_join(node) && (standing->verdict || !standing->judged))
 		dstb_nodes_kick_commit(node->set);
 	standing->conduct = (struct dstb_conduct) {};
 	WRITE_ONCE(standing->verdict, DSTB_JUDGE_WAIT);

@@ -48,7 +48,7 @@ static void report(struct dstb_node *node)
 	if (!store->status)
 		return;
 	dstb_node_error(node, store->status, "writing the superblock");
-	if (READ_ONCE(node->up) && READ_ONCE(set->started))
+	if (dstb_node_is_up(node) && READ_ONCE(set->started))
 		dstb_meta_later(&dstb_members_of(set)->commit_work, RETRY);
 }
 
@@ -179,7 +179,7 @@ static enum step next_step(struct dstb_node_set *set, const unsigned long *start
 			return STEP_START;
 		if (!store->busy)
 			continue;
-		votes = due || (store->what && set->nodes[i]->up);
+		votes = due || (store->what && dstb_node_is_up(set->nodes[i]));
 		must_wait |= store->borrows || (votes && is_awaited(set->nodes[i]));
 		may_help |= votes;
 	}
@@ -194,7 +194,7 @@ static bool has_progress(struct dstb_node_set *set, const unsigned long *started
 	guard(spinlock_irq)(&set->lock);
 	for_each_set_bit(i, started, set->nr_nodes) {
 		store = &set->nodes[i]->life->store;
-		if (!store->busy && (!store->status || !set->nodes[i]->up))
+		if (!store->busy && (!store->status || !dstb_node_is_up(set->nodes[i])))
 			return true;
 	}
 	return false;
@@ -231,7 +231,7 @@ static bool start_refresh(struct dstb_node *node)
 	struct dstb_store *store = &node->life->store;
 
 	scoped_guard(spinlock_irq, &node->set->lock) {
-		if (store->busy || !node->ready || lacks_record(node))
+		if (store->busy || !dstb_node_is_ready(node) || lacks_record(node))
 			return !store->busy;
 		reserve(node, DSTB_WRITE_NOTHING);
 	}

@@ -32,11 +32,11 @@ static bool is_bad_time(const struct dstb_node *node)
 	const unsigned long *missed;
 	u32 i;
 
-	if (node->trail.verdict || !node->ready || !dstb_node_in_sync(node))
+	if (node->trail.verdict || !dstb_node_serves_all(node))
 		return false;
 	for (i = 0; i < node->set->nr_data; i++) {
 		other = node->set->nodes[i];
-		if (other->up && !other->trail.verdict && !dstb_node_is_slow(other) &&
+		if (dstb_node_is_up(other) && !other->trail.verdict && !dstb_node_is_slow(other) &&
 		    node->set->map.used[i] && dstb_node_has_mark(other, DSTB_MARK_INCONSISTENT))
 			return true;
 	}
@@ -112,7 +112,7 @@ static bool is_any_catching_up(struct dstb_node_set *set)
 
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
-		if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING &&
+		if (dstb_node_is_syncing(node) &&
 		    !dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT))
 			return true;
 	return false;
@@ -153,7 +153,7 @@ static bool catch_up(struct dstb_node *node)
 	/* The next record says that it is at most one era behind. */
 	dstb_rounds_drain(node);
 	spin_lock_irq(&node->set->lock);
-	if (node->ready)
+	if (dstb_node_is_ready(node))
 		dstb_events_post(&node->events, DSTB_ON_SYNCING, "it has caught up");
 	spin_unlock_irq(&node->set->lock);
 	dstb_resync_kick(members->sync);
@@ -235,7 +235,7 @@ static void ask_receipt(struct dstb_node *node)
 	receipt = dstb_core_receipt(node->set->core, node->index, node->disk.stamp);
 	news = dstb_gen_before(last->gen, receipt.gen) || last->stamp != receipt.stamp ||
 	       last->whole != receipt.whole;
-	whole = node->ready && READ_ONCE(node->backlog.whole) &&
+	whole = dstb_node_is_ready(node) && dstb_node_trails_whole(node) &&
 		dstb_life_state(node) != DSTB_LIFE_TRAILING;
 	if (whole)
 		dstb_events_post(&node->events, DSTB_ON_TRAILING, asynchronous);

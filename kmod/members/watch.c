@@ -37,7 +37,8 @@ void dstb_lease_renew(struct dstb_members *members)
 	spin_lock_irq(&set->lock);
 	for (age = 0; age < lease; age += HZ / 4) {
 		for (i = 0; i < set->nr_nodes; i++)
-			renewed[i] = set->nodes[i]->up && unheard(set->nodes[i], now) <= age;
+			renewed[i] = dstb_node_is_up(set->nodes[i]) &&
+				     unheard(set->nodes[i], now) <= age;
 		if (dstb_core_has_lease(set->core, renewed))
 			break;
 	}
@@ -56,7 +57,7 @@ void dstb_lease_wait(void)
 /* A node that was accepted comes up on the meta_wq, which may wait for a node that has died. */
 static bool has_answered(const struct dstb_node *node)
 {
-	return READ_ONCE(node->up) || READ_ONCE(node->life->entering);
+	return dstb_node_is_up(node) || READ_ONCE(node->life->entering);
 }
 
 /**
@@ -94,7 +95,7 @@ static struct dstb_report report_of(const struct dstb_node *node)
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 	struct dstb_report report = {};
 
-	if (ops->report && READ_ONCE(node->up))
+	if (ops->report && dstb_node_is_up(node))
 		ops->report(node, false, &report);
 	return report;
 }
@@ -151,7 +152,7 @@ bool dstb_watch_spares(const struct dstb_node *node)
 		if (!set->nodes[i]->config.path[0] && report.time && !report.standbys &&
 		    !(report.notes & DST_WIRE_NOTE_CUT_OFF))
 			return false;
-		steady[i] = set->nodes[i]->up &&
+		steady[i] = dstb_node_is_up(set->nodes[i]) &&
 			    hweight32(READ_ONCE(set->nodes[i]->health.losses)) < LOSSY;
 	}
 	return !dstb_core_has_lease(set->core, steady);
@@ -216,7 +217,7 @@ static void watch_gates(struct dstb_members *members)
 
 static bool is_about_to_join(const struct dstb_node *node)
 {
-	return dstb_node_has_mark(node, DSTB_MARK_CURRENT) && !READ_ONCE(node->ready) &&
+	return dstb_node_has_mark(node, DSTB_MARK_CURRENT) && !dstb_node_is_ready(node) &&
 	       has_answered(node);
 }
 
@@ -248,15 +249,15 @@ static bool may_lose(const struct dstb_node *node, enum dstb_others others)
  */
 static void lose_local_disk(struct dstb_node *node, const char *reason)
 {
-	bool outdated = !dstb_node_is_awaited(node) &&
-			!dstb_node_has_mark(node, DSTB_MARK_RECORDED) &&
-			!(dstb_node_has_mark(node, DSTB_MARK_HEIR) &&
+	struct dstb_cond cond = dstb_node_cond(node);
+	bool outdated = !dstb_cond_is_awaited(cond) && !dstb_cond_is(cond, DSTB_MARK_RECORDED) &&
+			!(dstb_cond_is(cond, DSTB_MARK_HEIR) &&
 			  dstb_setting(node->set, DST_SET_NO_WAIT));
 
 	if (!may_lose(node, DSTB_OTHERS_ANY))
 		return;
 	WRITE_ONCE(node->disk.unanswered.collects, true);
-	if (READ_ONCE(node->up))
+	if (dstb_node_is_up(node))
 		dstb_member_lost(node, 0, reason);
 	dstb_node_bdev_abandon(node, outdated);
 }
@@ -353,7 +354,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	if (READ_ONCE(node->sync.put_off) == DSTB_PUT_OFF_POLICY ||
 	    dstb_node_has_mark(node, DSTB_MARK_PARTIAL))
 		dstb_nodes_kick_commit(node->set);
-	flaps = READ_ONCE(node->health.standing.conduct.stalls) && READ_ONCE(node->ready) &&
+	flaps = READ_ONCE(node->health.standing.conduct.stalls) && dstb_node_is_ready(node) &&
 		dstb_node_flaps(node);
 	hangs = (disk_ms >= limit && !(timeout_ms && ops->abort)) || flaps;
 	hangs &= disk_ms >= HUNG_MS || !dstb_unanswered_is_patient(&node->disk.unanswered);
@@ -363,14 +364,14 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 		return;
 	}
 	/* A node that was given up may still have requests. */
-	if (!READ_ONCE(node->up) && !dstb_node_busy(node))
+	if (!dstb_node_is_up(node) && !dstb_node_busy(node))
 		return;
 	/* With --io-timeout, the session has its own limit for each request. */
 	if (timeout_ms && disk_ms + 2 * MSEC_PER_SEC > timeout_ms &&
 	    disk_ms > peer_ms + MSEC_PER_SEC)
 		WRITE_ONCE(node->disk.unanswered.collects, true);
 	/* It has answered after all. Its next quick error must not count as silence. */
-	else if (disk_ms < MSEC_PER_SEC && READ_ONCE(node->ready) && !dstb_node_is_breaking(node))
+	else if (disk_ms < MSEC_PER_SEC && dstb_node_is_ready(node) && !dstb_node_is_breaking(node))
 		WRITE_ONCE(node->disk.unanswered.collects, false);
 	if (!timeout_ms && peer_ms >= limit)
 		ops->abort(node, "the peer stopped responding");

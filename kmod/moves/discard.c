@@ -25,7 +25,7 @@ static void note(struct dstb_node *node, u32 first, u32 nr)
 	struct dstb_node_sync *sync = &node->sync;
 	unsigned long *left;
 
-	if (READ_ONCE(node->up) && !dstb_node_max_erase(node, REQ_OP_DISCARD))
+	if (dstb_node_is_up(node) && !dstb_node_max_erase(node, REQ_OP_DISCARD))
 		return;
 	if (sync->nr_left < slots) {
 		left = kvcalloc(BITS_TO_LONGS(slots), sizeof(long), GFP_KERNEL | __GFP_NOWARN);
@@ -63,7 +63,7 @@ void dstb_discard_later(struct dstb_moves *moves, const struct dstb_extent *gone
 /* Returns true if the node has returned since all its slots were noted. */
 static bool has_returned(const struct dstb_node *node)
 {
-	return READ_ONCE(node->sync.gen) != READ_ONCE(node->sync.swept);
+	return dstb_node_gen(node) != READ_ONCE(node->sync.swept);
 }
 
 /* Returns true if a node may need discards. Any context. */
@@ -75,7 +75,7 @@ bool dstb_discard_is_left(const struct dstb_node *node)
 
 static void note_all(struct dstb_node *node)
 {
-	WRITE_ONCE(node->sync.swept, READ_ONCE(node->sync.gen));
+	WRITE_ONCE(node->sync.swept, dstb_node_gen(node));
 	note(node, 0, U32_MAX);
 	if (dstb_node_max_erase(node, REQ_OP_DISCARD))
 		WRITE_ONCE(node->sync.to_sweep, node->set->map.geo.nr_extents);
@@ -88,7 +88,7 @@ static bool is_due(struct dstb_node *node)
 
 	spin_lock_irq(&set->lock);
 	due = dstb_discard_is_left(node) && !set->client.dead && !set->paused &&
-	      (node->ready || dstb_room_is_awaited(node)) &&
+	      (dstb_node_is_ready(node) || dstb_room_is_awaited(node)) &&
 	      dstb_core_may_discard(set->core, node->index);
 	spin_unlock_irq(&set->lock);
 	return due;

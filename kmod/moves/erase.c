@@ -138,7 +138,7 @@ static int result_of(struct dstb_erase *e, u32 extent, const struct dstb_extent 
 		if (!test_bit(node->index, e->failed) || !dstb_extent_is_written_to(extent, node))
 			continue;
 		dstb_node_data_error(node, extent, e->errors[node->index], "writing zeroes");
-		if (e->errors[node->index] != BLK_STS_TRANSPORT && READ_ONCE(node->ready))
+		if (e->errors[node->index] != BLK_STS_TRANSPORT && dstb_node_is_ready(node))
 			err = -EIO;
 		else if (dstb_node_is_awaited(node))
 			err = -EAGAIN;

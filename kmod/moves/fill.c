@@ -30,8 +30,7 @@ static int check_holders(struct dstb_node_set *set, const struct dstb_extent *en
 
 	for (i = 0; i < entry->nr; i++) {
 		node = set->nodes[dstb_slot_node(entry->slots[i])];
-		if (READ_ONCE(node->pending.fail_fast) && !READ_ONCE(node->ready) &&
-		    dstb_node_in_sync(node))
+		if (dstb_node_fails_fast(node))
 			return -EIO;
 	}
 	guard(spinlock_irq)(&set->lock);

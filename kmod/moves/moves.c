@@ -77,7 +77,7 @@ static bool has_left_slots(struct dstb_node_set *set)
 
 	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
-		has |= set->nodes[i]->ready && dstb_discard_is_left(set->nodes[i]);
+		has |= dstb_node_is_ready(set->nodes[i]) && dstb_discard_is_left(set->nodes[i]);
 	spin_unlock_irq(&set->lock);
 	return has;
 }

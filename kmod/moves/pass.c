@@ -144,7 +144,7 @@ u32 dstb_pass_count_away(struct dstb_node_set *set)
 
 	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
-		away += !set->nodes[i]->ready && !set->nodes[i]->config.leaving;
+		away += !dstb_node_is_ready(set->nodes[i]) && !set->nodes[i]->config.leaving;
 	spin_unlock_irq(&set->lock);
 	return away;
 }
@@ -415,7 +415,8 @@ static bool awaits_node(struct dstb_node_set *set)
 
 	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
-		if (!set->nodes[i]->ready && dstb_node_absent_ms(set->nodes[i]) < SETTLE_MS)
+		if (!dstb_node_is_ready(set->nodes[i]) &&
+		    dstb_node_absent_ms(set->nodes[i]) < SETTLE_MS)
 			awaits = true;
 	spin_unlock_irq(&set->lock);
 	return awaits;

@@ -38,10 +38,10 @@ static struct dstb_meta_io test_io(struct dstb_moves *moves, const struct dstb_l
 
 static int write_same(struct dstb_meta_io mio)
 {
-	u32 gen = READ_ONCE(mio.node->sync.gen);
+	u32 gen = dstb_node_gen(mio.node);
 	int err = transfer(mio, REQ_OP_READ);
 
-	if (!err && gen != READ_ONCE(mio.node->sync.gen))
+	if (!err && gen != dstb_node_gen(mio.node))
 		return -EAGAIN;
 	err = err ?: transfer(mio, REQ_OP_WRITE);
 	/* A backlog takes each write. A read waits until the disk has it. */
@@ -222,7 +222,7 @@ static void settle_unanswered(struct dstb_moves *moves, struct dstb_node *node)
 	struct dstb_stretch read, none = {};
 	int err = 0;
 
-	while (err != -EAGAIN && READ_ONCE(node->ready) && !READ_ONCE(sync->stop) &&
+	while (err != -EAGAIN && dstb_node_is_ready(node) && !READ_ONCE(sync->stop) &&
 	       dstb_search_run(node, buf, &sync->stop) &&
 	       dstb_unanswered_next(&node->disk.unanswered, &read)) {
 		err = dstb_search_repeat(node, read, buf);

@@ -49,7 +49,7 @@ void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft)
 		draft->nodes[i].flags = dstb_recovery_flags(node);
 		draft->nodes[i].machine = set->core->record.entries[i].machine ?:
 					  node->disk.machine;
-		draft->nodes[i].absent_ms = node->ready && dstb_node_keeps_up(node) ? 0 :
+		draft->nodes[i].absent_ms = dstb_cond_is_present(dstb_node_cond(node)) ? 0 :
 			clamp_t(u64, dstb_node_absent_ms(node), 1, U32_MAX);
 	}
 	spin_unlock_irq(&set->lock);

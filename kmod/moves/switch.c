@@ -38,7 +38,7 @@ static void flush_holders(struct dstb_members *members, struct dstb_switch *all,
 		for (i = 0; !s->err && has_new_data(members, s) && i < s->to.nr; i++)
 			if (!test_bit(holder(members, &s->to, i)->index, nodes) &&
 			    dstb_extent_is_written_to(s->extent, holder(members, &s->to, i)))
-				s->err = READ_ONCE(holder(members, &s->to, i)->ready) ? -EIO :
+				s->err = dstb_node_is_ready(holder(members, &s->to, i)) ? -EIO :
 					-EAGAIN;
 }
 
@@ -84,8 +84,8 @@ static bool is_unchanged(const struct dstb_members *members, const struct dstb_b
 
 	for (i = 0; i < entry->nr; i++) {
 		node = holder(members, entry, i);
-		if (node->sync.gen != baseline->gens[node->index] ||
-		    (node->ready && dstb_node_is_breaking(node)))
+		if (dstb_node_gen(node) != baseline->gens[node->index] ||
+		    (dstb_node_is_ready(node) && dstb_node_is_breaking(node)))
 			return false;
 	}
 	return true;

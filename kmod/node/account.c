@@ -120,7 +120,7 @@ static void note_write(const struct dstb_leg *leg)
 	if (leg->req->op == REQ_OP_FLUSH) {
 		WRITE_ONCE(node->disk.flushed, leg->cached);
 		/* A node that is out of service may have dropped its cache before. */
-		if (READ_ONCE(node->ready))
+		if (dstb_node_is_ready(node))
 			WRITE_ONCE(node->disk.epoch, leg->epoch);
 	} else if (!dstb_leg_has_fua(leg) && !leg->req->unmapped &&
 		   (node->disk.volatile_cache || (bdev && bdev_write_cache(bdev)))) {
@@ -180,6 +180,6 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 	smp_mb__before_atomic(); /* note the write, then count: pairs with dstb_node_busy() */
 	atomic_dec(&leg->counts->in_flight);
 	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
-	if (unlikely(!READ_ONCE(node->ready)))
+	if (unlikely(!dstb_node_is_ready(node)))
 		wake_up_var(node);
 }

@@ -72,7 +72,7 @@ static void report_error(struct dstb_node *node, enum req_op op, blk_status_t st
 		WRITE_ONCE(node->backlog.refused, true);
 	else
 		dstb_node_error(node, status, "a write from its backlog");
-	if (READ_ONCE(node->up))
+	if (dstb_node_is_up(node))
 		dstb_node_link_down(node, DSTB_ON_LOST,
 				    refused ? "its disk refused a discard" : "");
 }
@@ -283,7 +283,7 @@ static bool leave_to_resync(const struct dstb_leg *leg)
 		return false;
 	spin_lock_irq(&node->set->lock);
 	/* Ask again: dstb_member_synced() holds this lock. */
-	left = node->ready && dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT) &&
+	left = dstb_node_is_ready(node) && dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT) &&
 	       (test_bit(leg->req->region, node->sync.lacks) || is_nearly_full(&node->backlog));
 	if (left && !test_and_set_bit(leg->req->region, node->sync.lacks))
 		node->sync.total++;
@@ -486,6 +486,13 @@ static struct dstb_backlog_entry *oldest(struct dstb_backlog *backlog)
 	return list_first_entry_or_null(&backlog->entries, struct dstb_backlog_entry, list);
 }
 
+static void confirm(struct dstb_node *node, const struct dstb_receipt *receipt)
+{
+	dstb_core_confirm(node->set->core, node->index, receipt);
+	if (receipt->whole)
+		dstb_node_set_cond(node, dstb_cond_with(dstb_node_cond(node), DSTB_COND_WHOLE));
+}
+
 /* Removes the oldest entry if it has ended, and returns true. */
 static bool retire_one(struct dstb_backlog *backlog)
 {
@@ -496,10 +503,6 @@ static bool retire_one(struct dstb_backlog *backlog)
 	spin_lock(&backlog->lock);
 	entry = oldest(backlog);
 	if (entry && entry->ended) {
-		if (entry->is_receipt) {
-			dstb_core_confirm(node->set->core, node->index, &entry->receipt);
-			WRITE_ONCE(backlog->whole, entry->receipt.whole);
-		}
 		list_del(&entry->list);
 		backlog->nr_sent--;
 		backlog->retired++;
@@ -511,6 +514,8 @@ static bool retire_one(struct dstb_backlog *backlog)
 		entry = NULL;
 	}
 	spin_unlock(&backlog->lock);
+	if (entry && entry->is_receipt)
+		confirm(node, &entry->receipt);
 	spin_unlock_irq(&node->set->lock);
 	if (entry)
 		free_entry(entry);
@@ -674,10 +679,8 @@ bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout)
 	spin_lock(&backlog->lock);
 	draining = backlog->mode == DSTB_BACKLOG_DRAINING;
 	done = draining && list_empty(&backlog->entries);
-	if (done) {
+	if (done)
 		dstb_core_caught_up(node->set->core, node->index);
-		WRITE_ONCE(backlog->whole, false);
-	}
 	if (draining)
 		WRITE_ONCE(backlog->mode, done ? DSTB_BACKLOG_OFF : DSTB_BACKLOG_ON);
 	kick(backlog);
@@ -726,7 +729,6 @@ static void drop_all(struct dstb_node *node)
 		backlog->retired = backlog->added;
 		WRITE_ONCE(backlog->bytes, 0);
 		WRITE_ONCE(backlog->meta_bytes, 0);
-		WRITE_ONCE(backlog->whole, false);
 		kick(backlog);
 	}
 	spin_unlock(&backlog->lock);

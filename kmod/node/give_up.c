@@ -14,23 +14,6 @@
 
 #define RETRY_MS	10000	/* default retry_ms for the policy's io_error() */
 
-/* Starts the pending legs of a ready node. An outdated node needs dstb_node_end_pending(). */
-static void set_data_state(struct dstb_node *node, enum dstb_data_state data_state, bool ready)
-{
-	unsigned long flags;
-
-	spin_lock_irqsave(&node->lock, flags);
-	/* Store after @lacks: pairs with dstb_node_has_region(). */
-	smp_store_release(&node->data_state, data_state);
-	/* Store after set->joins: pairs with has_lost_its_bit(). */
-	smp_store_release(&node->ready, ready);
-	/* A write fails if it skips a node in sync. One that skips a joining node would succeed. */
-	node->pending.fail_fast &= !ready && data_state == DSTB_DATA_IN_SYNC;
-	if (ready && !list_empty(&node->pending.legs))
-		queue_work(node->set->workers->io, &node->pending.work);
-	spin_unlock_irqrestore(&node->lock, flags);
-}
-
 /**
  * dstb_nodes_kick_commit() - schedule a commit
  * @set:	the nodes of the volume
@@ -60,34 +43,24 @@ static void note_absence(struct dstb_node *node, bool present)
 
 static void publish_member(struct dstb_node *node, const struct dstb_member *m, bool needed)
 {
-	bool ready = m->link == DSTB_LINK_READY, partial = m->marks & DSTB_MARK_PARTIAL;
-	bool was_partial = dstb_node_has_mark(node, DSTB_MARK_PARTIAL);
-	bool outdated = node->data_state && !m->data;
-	/* Requests still wait for an heir, if only for some extents. */
-	bool given_up = (node->data_state || node->sync.heir) && !m->data && !m->rank;
+	struct dstb_cond old = dstb_node_cond(node), cond = dstb_cond_next(old, m, needed);
+	bool outdated = dstb_cond_is_awaited(old) && !dstb_cond_is_awaited(cond);
+	bool given_up = !dstb_cond_is_given_up(old) && dstb_cond_is_given_up(cond);
+	bool outcome = given_up || (needed && !dstb_cond_is(old, DSTB_COND_NEEDED));
 
-	WRITE_ONCE(node->sync.heir, m->rank);
-	/* A copy or a switch that is under way has left the node out. */
-	if (was_partial && !partial)
-		dstb_node_invalidate_reads(node);
-	WRITE_ONCE(node->marks, m->marks | (m->data == DSTB_DATA_IN_SYNC ? DSTB_MARK_CURRENT : 0));
-	WRITE_ONCE(node->up, m->link);
-	if (m->link != DSTB_LINK_UP)
+	if (!dstb_cond_waits_to_join(cond))
 		WRITE_ONCE(node->sync.put_off, DSTB_PUT_OFF_NO);
-	if ((node->ready && !was_partial) != (ready && !partial))
-		note_absence(node, ready && !partial);
-	if (!m->link && dstb_node_trails(node))
+	if (cond.word == old.word)
+		return;
+	if (dstb_cond_is_present(old) != dstb_cond_is_present(cond))
+		note_absence(node, dstb_cond_is_present(cond));
+	dstb_node_set_cond(node, cond);
+	if (!m->link && dstb_cond_is(old, DSTB_MARK_TRAILING))
 		node->backlog.ops->close(node);
-	if (node->data_state != m->data || node->ready != ready) {
-		set_data_state(node, m->data, ready);
-		if (!ready)
-			dstb_node_invalidate_reads(node);
-	}
-	if (given_up || (needed && !node->needed))
+	if (outcome)
 		dstb_events_post(&node->events, given_up ? DSTB_ON_GIVEN_UP : DSTB_ON_NEEDED, "");
-	if (outdated || given_up || (needed && !node->needed))
+	if (outdated || outcome)
 		dstb_nodes_kick_commit(node->set);
-	WRITE_ONCE(node->needed, needed);
 }
 
 /* A copy counts towards min_copies only if each later election would use it (R1). */
@@ -247,7 +220,7 @@ void dstb_node_give_up(struct dstb_node *node, bool even_if_up)
 	struct dstb_node_set *set = node->set;
 
 	spin_lock_irq(&set->lock);
-	if (dstb_node_is_listed(node) && (even_if_up || !node->up)) {
+	if (dstb_node_is_listed(node) && (even_if_up || !dstb_node_is_up(node))) {
 		dstb_core_link_down(set->core, node->index);
 		dstb_core_give_up(set->core, node->index);
 		dstb_nodes_publish(set);
@@ -267,10 +240,10 @@ void dstb_node_give_up(struct dstb_node *node, bool even_if_up)
  */
 bool dstb_node_wait_given_up(struct dstb_node *node, unsigned long timeout)
 {
-	wait_var_event_timeout(node->set, !dstb_node_is_awaited(node) || READ_ONCE(node->needed),
+	wait_var_event_timeout(node->set, !dstb_node_is_awaited(node) || dstb_node_is_needed(node),
 			       timeout);
 	guard(spinlock_irq)(&node->set->lock);
-	return !dstb_node_is_awaited(node) && !node->sync.heir;
+	return dstb_cond_is_given_up(dstb_node_cond(node));
 }
 
 /**
@@ -346,9 +319,9 @@ bool dstb_node_flush_failed(struct dstb_node *node)
 
 	/* The cache may still have held the data of a move, which must then begin again. */
 	if (!dstb_node_is_unflushed(node))
-		return READ_ONCE(node->ready);
+		return dstb_node_is_ready(node);
 	spin_lock_irqsave(&set->lock, flags);
-	lost = node->ready || dstb_map_most(&set->map) == 1;
+	lost = dstb_node_is_ready(node) || dstb_map_most(&set->map) == 1;
 	/* If the node returns as the last copy, its join reports the loss. */
 	if (!lost && dstb_node_is_listed(node))
 		dstb_core_doubt(set->core, node->index, DSTB_DOUBT_CACHE_LOST);
@@ -384,17 +357,18 @@ static bool take_out(struct dstb_node *node, u32 extent, enum dstb_life_event ev
 		     const char *reason)
 {
 	struct dstb_node_set *set = node->set;
+	struct dstb_cond old = dstb_node_cond(node);
 
 	lockdep_assert_held(&set->lock);
 	if (dstb_node_is_listed(node) && !fail_member(node, extent))
 		return false;
 	dstb_events_post(&node->events, event, reason);
-	/* Its worker waits for the outcome, even if that has not changed. */
-	WRITE_ONCE(node->needed, false);
-	/* An outdated node that fails loses only its vote. */
-	if (!dstb_node_is_awaited(node) && !node->sync.heir)
-		dstb_events_post(&node->events, DSTB_ON_GIVEN_UP, "");
 	dstb_nodes_publish(set);
+	/* Its worker waits for the outcome, even if that has not changed. */
+	if (dstb_cond_is_given_up(old))
+		dstb_events_post(&node->events, DSTB_ON_GIVEN_UP, "");
+	else if (dstb_cond_is(old, DSTB_COND_NEEDED) && dstb_node_is_needed(node))
+		dstb_events_post(&node->events, DSTB_ON_NEEDED, "");
 	dstb_nodes_kick_commit(set);
 	return true;
 }

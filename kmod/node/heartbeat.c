@@ -103,14 +103,14 @@ static bool begin_heartbeat(struct dstb_node *node)
 	struct dstb_core *core = node->set->core;
 
 	lockdep_assert_held(&node->set->lock);
-	if (beat->in_flight || !node->up || !dstb_node_is_listed(node))
+	if (beat->in_flight || !dstb_node_is_up(node) || !dstb_node_is_listed(node))
 		return false;
 	if (time_before(jiffies, beat->due) &&
 	    !(dstb_core_needs_evidence(core) &&
 	      dstb_core_counts(core, node->index, DSTB_OTHERS_READY) &&
 	      !dstb_core_counts(core, node->index, DSTB_OTHERS_PROVEN)))
 		return false;
-	if (node->ready)
+	if (dstb_node_is_ready(node))
 		dstb_core_begin_heartbeat(core, node->index);
 	beat->in_flight = true;
 	return true;
@@ -155,9 +155,10 @@ void dstb_heartbeat_tick(struct dstb_node *node, bool silent)
 	struct dstb_node_set *set = node->set;
 
 	spin_lock_irq(&set->lock);
-	if (!beat->in_flight && node->up && time_after_eq(jiffies, beat->due)) {
+	if (!beat->in_flight && dstb_node_is_up(node) && time_after_eq(jiffies, beat->due)) {
 		queue_work(set->workers->io, &beat->work);
-	} else if (beat->in_flight && node->ready && silent && dstb_node_is_listed(node)) {
+	} else if (beat->in_flight && dstb_node_is_ready(node) && silent &&
+		   dstb_node_is_listed(node)) {
 		dstb_core_late_heartbeat(set->core, node->index);
 		dstb_nodes_publish(set);
 		dstb_nodes_kick_commit(set);
@@ -170,7 +171,7 @@ static bool has_ended(struct dstb_node *node)
 	bool ended;
 
 	spin_lock_irq(&node->set->lock);
-	ended = !node->ready ||
+	ended = !dstb_node_is_ready(node) ||
 		(!node->heartbeat.in_flight && time_before(jiffies, node->heartbeat.due));
 	spin_unlock_irq(&node->set->lock);
 	return ended;
@@ -189,7 +190,7 @@ void dstb_heartbeat_all(struct dstb_node_set *set)
 
 	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_nodes; i++) {
-		if (!set->nodes[i]->ready)
+		if (!dstb_node_is_ready(set->nodes[i]))
 			continue;
 		set->nodes[i]->heartbeat.due = jiffies;
 		queue_work(set->workers->io, &set->nodes[i]->heartbeat.work);

@@ -15,6 +15,7 @@
 #include "lib/meter.h"
 #include "lib/zeroes.h"
 #include "node/bulk.h"
+#include "node/condition.h"
 #include "node/events.h"
 #include "node/set.h"
 #include "node/space.h"
@@ -334,9 +335,8 @@ enum dstb_put_off {
  *		bits that the volume's bitmap has too count. NULL until it first joins
  * @left:	a bit for each slot that moves/discard.c has still to discard; or NULL
  * @nr_left:	length of @left
- * @swept:	what @gen was when moves/discard.c last noted all its slots
+ * @swept:	what dstb_node_gen() was when moves/discard.c last noted all its slots
  * @to_sweep:	so many extents at the end of the map still need discards for unwritten pieces
- * @gen:	increases when the node stops being ready, or may have lost data
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced
  * @wrong:	sectors in which the last scrub has found this copy to be the wrong one
@@ -344,7 +344,6 @@ enum dstb_put_off {
  * @inventory:	NULL, or what its disk has while it is not whole: members/inventory.c
  * @blank:	DST_DISK_NODE_BLANK
  * @newcomer:	it was just added, and has only been connecting or syncing so far. Read anywhere
- * @heir:	it has a rank in the recovery core. Read anywhere
  * @put_off:	enum dstb_put_off, as of its last try to join with this link. Read anywhere
  * @shunned:	jiffies at which it has last failed a write to a free slot, or 0
  * @revive_ns:	until when its failed reads of lost sectors use its share of time
@@ -356,7 +355,6 @@ struct dstb_node_sync {
 	u32 nr_left;
 	u32 swept;
 	u32 to_sweep;
-	u32 gen;
 	u32 total;
 	u32 done;
 	u64 wrong;
@@ -364,7 +362,6 @@ struct dstb_node_sync {
 	struct dstb_inventory *inventory;
 	bool blank;
 	bool newcomer;
-	bool heir;
 	u8 put_off;
 	unsigned long shunned;
 	u64 revive_ns;
@@ -390,13 +387,11 @@ struct dstb_node_timing {
  * struct dstb_pending - the legs that wait until their node is ready. Under the lock of the node
  * @legs:	oldest first
  * @nr:		length of @legs
- * @fail_fast:	legs fail instead of waiting
  * @work:	starts @legs
  */
 struct dstb_pending {
 	struct list_head legs;
 	u32 nr;
-	bool fail_fast;
 	struct work_struct work;
 };
 
@@ -410,14 +405,10 @@ struct dstb_pending {
  * @config:	its location and settings
  * @mode:	how it was last opened
  * @state:	enum dst_node_state; what members/life.c has published. Read anywhere
- * @lock:	protects changes of @state, @reason, @data_state, @ready, @pending; irq-safe
+ * @lock:	protects changes of @state, @reason, @condition, @pending; irq-safe
  * @reason:	explains @state to the user
  * @since:	jiffies of the last change of @state
- * @data_state:	enum dstb_data_state; read anywhere
- * @up:		it votes, and metadata may be written to it. Read anywhere
- * @ready:	legs may be started; else they wait in @pending. Read anywhere
- * @marks:	its marks in the recovery core. Here a node in sync has DSTB_MARK_CURRENT, too
- * @needed:	dstb_core_is_needed()
+ * @condition:	struct dstb_cond. A change needs set->lock, too. Read anywhere
  * @pending:	legs that wait until it is ready
  * @data_sectors: size of the data area that the layout may use; a replacement disk does not change
  *		it
@@ -443,14 +434,10 @@ struct dstb_node {
 	struct dstb_node_config config;
 	enum dstb_open_mode mode;
 	u32 state;
-	spinlock_t lock; /* protects state, reason, data_state, ready, pending */
+	spinlock_t lock; /* protects state, reason, condition, pending */
 	char reason[DSTB_REASON_LEN];
 	unsigned long since;
-	u8 data_state;
-	bool up;
-	bool ready;
-	u16 marks;
-	bool needed;
+	atomic64_t condition;
 	struct dstb_pending pending;
 	u64 data_sectors;
 	struct dstb_node_stats stats;
@@ -504,28 +491,106 @@ static inline bool dstb_node_has_location(const struct dstb_node *node)
 	return node->config.path[0] || node->config.addr.len;
 }
 
+/* Returns the condition of the node. The functions below are for those with only one question. */
+static inline struct dstb_cond dstb_node_cond(const struct dstb_node *node)
+{
+	return (struct dstb_cond) { atomic64_read(&node->condition) };
+}
+
+/* Likewise, for those who then read sync.lacks: pairs with dstb_node_set_cond(). */
+static inline struct dstb_cond dstb_node_cond_acquire(const struct dstb_node *node)
+{
+	return (struct dstb_cond) { atomic64_read_acquire(&node->condition) };
+}
+
+/* Returns true if the node votes, and metadata may be written to it. */
+static inline bool dstb_node_is_up(const struct dstb_node *node)
+{
+	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_UP);
+}
+
+/* Returns true if legs may start. Otherwise they wait in node->pending. */
+static inline bool dstb_node_is_ready(const struct dstb_node *node)
+{
+	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_READY);
+}
+
+/* Returns true if the node has a link, but gets no requests yet. */
+static inline bool dstb_node_waits_to_join(const struct dstb_node *node)
+{
+	return dstb_cond_waits_to_join(dstb_node_cond(node));
+}
+
+/* Returns true if the node is ready and in sync. */
+static inline bool dstb_node_serves_all(const struct dstb_node *node)
+{
+	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_READY | DSTB_COND_IN_SYNC);
+}
+
+/* Returns true if the node is ready and syncing. */
+static inline bool dstb_node_takes_resync(const struct dstb_node *node)
+{
+	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_READY | DSTB_COND_SYNCING);
+}
+
+/* Returns true if the node has only the regions that are not in sync.lacks. */
+static inline bool dstb_node_is_syncing(const struct dstb_node *node)
+{
+	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_SYNCING);
+}
+
+/* Returns true if the node is in sync, or an heir. */
+static inline bool dstb_node_is_source(const struct dstb_node *node)
+{
+	return dstb_cond_is_any(dstb_node_cond(node), DSTB_COND_IN_SYNC | DSTB_COND_HEIR);
+}
+
+/* Returns true if the node was to be given up, but the volume can't go on without it. */
+static inline bool dstb_node_is_needed(const struct dstb_node *node)
+{
+	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_NEEDED);
+}
+
+/* Returns true if the node is in sync but lost, and requests fail instead of waiting. */
+static inline bool dstb_node_fails_fast(const struct dstb_node *node)
+{
+	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_FAILS_FAST);
+}
+
+/* Returns true if the node trails, and its disk has a whole copy. */
+static inline bool dstb_node_trails_whole(const struct dstb_node *node)
+{
+	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_WHOLE);
+}
+
+/* Returns a number that increases when the node stops being ready, or may have lost data. */
+static inline u32 dstb_node_gen(const struct dstb_node *node)
+{
+	return dstb_cond_gen(dstb_node_cond(node));
+}
+
 /* Returns true if the recovery core has published this mark. Any context. */
 static inline bool dstb_node_has_mark(const struct dstb_node *node, u16 mark)
 {
-	return READ_ONCE(node->marks) & mark;
+	return dstb_cond_is_any(dstb_node_cond(node), mark);
 }
 
 /* Returns true if requests go to the node, or wait for it. */
 static inline bool dstb_node_is_awaited(const struct dstb_node *node)
 {
-	return READ_ONCE(node->data_state) != DSTB_DATA_OUTDATED;
+	return dstb_cond_is_awaited(dstb_node_cond(node));
 }
 
 /* Returns true if the node is not in sync, but has the last current copy of some extent. */
 static inline bool dstb_node_is_heir(const struct dstb_node *node)
 {
-	return READ_ONCE(node->sync.heir);
+	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_HEIR);
 }
 
 /* Returns true if the node gets the writes to all its extents, or they wait for it. */
 static inline bool dstb_node_keeps_up(const struct dstb_node *node)
 {
-	return dstb_node_is_awaited(node) && !dstb_node_has_mark(node, DSTB_MARK_PARTIAL);
+	return dstb_cond_keeps_up(dstb_node_cond(node));
 }
 
 /* Returns how many sectors of data fit on a disk of @size sectors. */
@@ -586,7 +651,7 @@ static inline u32 dstb_node_max_erase(const struct dstb_node *node, enum req_op 
 /* Returns true if the node has all data, so it may serve any read. */
 static inline bool dstb_node_in_sync(const struct dstb_node *node)
 {
-	return READ_ONCE(node->data_state) == DSTB_DATA_IN_SYNC;
+	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_IN_SYNC);
 }
 
 /* Returns true if the disk of the node has no space left. Any context. */
@@ -598,7 +663,7 @@ static inline bool dstb_node_is_full(const struct dstb_node *node)
 /* Returns true if the node is to be tested for room now. Any context. */
 static inline bool dstb_room_is_due(const struct dstb_node *node)
 {
-	return dstb_node_is_full(node) && READ_ONCE(node->up) &&
+	return dstb_node_is_full(node) && dstb_node_is_up(node) &&
 	       time_after_eq(jiffies, READ_ONCE(node->disk.room.due));
 }
 
@@ -623,19 +688,19 @@ static inline bool dstb_node_is_retired(const struct dstb_node *node)
 /* Returns true if the legs of the node go through its backlog. */
 static inline bool dstb_node_trails(const struct dstb_node *node)
 {
-	return READ_ONCE(node->backlog.mode);
+	return dstb_node_has_mark(node, DSTB_MARK_TRAILING);
 }
 
 /* Returns true if the node is meant to trail, and its disk has a whole copy. */
 static inline bool dstb_node_is_async_copy(const struct dstb_node *node)
 {
-	return READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC && READ_ONCE(node->backlog.whole);
+	return READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC && dstb_node_trails_whole(node);
 }
 
 /* Returns true if the node is in sync, or trails with a whole copy. So it needs no resync. */
 static inline bool dstb_node_is_whole(const struct dstb_node *node)
 {
-	return dstb_node_in_sync(node) || READ_ONCE(node->backlog.whole);
+	return dstb_cond_is_any(dstb_node_cond(node), DSTB_COND_IN_SYNC | DSTB_COND_WHOLE);
 }
 
 /*
@@ -694,34 +759,29 @@ static inline bool dstb_node_may_cache(const struct dstb_node *node)
 	       dstb_node_trails(node);
 }
 
+/* As dstb_node_has_region(), for a @cond from dstb_node_cond_acquire(). */
+static inline bool dstb_cond_has_region(struct dstb_cond cond, const struct dstb_node *node,
+					u32 region)
+{
+	return likely(dstb_cond_is(cond, DSTB_COND_IN_SYNC)) ||
+	       (dstb_cond_is(cond, DSTB_COND_SYNCING) && !dstb_cond_is(cond, DSTB_MARK_TRAILING) &&
+		!test_bit(region, node->sync.lacks));
+}
+
 /* Returns true if the node has valid data in @region. One that trails may have it only later. */
 static inline bool dstb_node_has_region(const struct dstb_node *node, u32 region)
 {
-	/* Read the data state before @lacks: pairs with set_data_state(). */
-	u8 data_state = smp_load_acquire(&node->data_state);
-
-	return likely(data_state == DSTB_DATA_IN_SYNC) ||
-	       (data_state == DSTB_DATA_SYNCING && !dstb_node_trails(node) &&
-		!test_bit(region, node->sync.lacks));
+	return dstb_cond_has_region(dstb_node_cond_acquire(node), node, region);
 }
 
 /* Returns true if the writes to @region go to the node, or wait for it. */
 static inline bool dstb_node_gets_writes(const struct dstb_node *node, u32 region)
 {
-	/* Read the data state before the marks and @lacks: pairs with set_data_state(). */
-	u8 data_state = smp_load_acquire(&node->data_state);
+	struct dstb_cond cond = dstb_node_cond_acquire(node);
 
-	return likely(data_state == DSTB_DATA_IN_SYNC) ||
-	       (data_state == DSTB_DATA_SYNCING &&
-		!(dstb_node_has_mark(node, DSTB_MARK_PARTIAL) &&
-		  test_bit(region, node->sync.lacks)));
-}
-
-/* Invalidates the reads in flight, because the node may have lost data. Needs set->lock. */
-static inline void dstb_node_invalidate_reads(struct dstb_node *node)
-{
-	/* Store after @data_state and @ready: pairs with dstb_leg_may_read(). */
-	smp_store_release(&node->sync.gen, node->sync.gen + 1);
+	return likely(dstb_cond_is(cond, DSTB_COND_IN_SYNC)) ||
+	       (dstb_cond_is(cond, DSTB_COND_SYNCING) &&
+		!(dstb_cond_is(cond, DSTB_MARK_PARTIAL) && test_bit(region, node->sync.lacks)));
 }
 
 extern const struct dstb_node_ops dstb_node_local_ops;
@@ -731,16 +791,17 @@ extern const struct dstb_node_ops dstb_node_remote_ops;
 /* Returns true if the state of its node lets a leg start. */
 static inline bool dstb_leg_may_start(const struct dstb_leg *leg)
 {
-	return READ_ONCE(leg->node->ready) || leg->req->reach == DSTB_REACH_ANY ||
-	       (leg->req->reach == DSTB_REACH_UP && READ_ONCE(leg->node->up));
+	struct dstb_cond cond = dstb_node_cond(leg->node);
+
+	return dstb_cond_is(cond, DSTB_COND_READY) || leg->req->reach == DSTB_REACH_ANY ||
+	       (leg->req->reach == DSTB_REACH_UP && dstb_cond_is(cond, DSTB_COND_UP));
 }
 
 /* Returns true if the node has the data of a read. The end of the leg checks @sync_gen again. */
-static inline bool dstb_leg_may_read(struct dstb_leg *leg)
+static inline bool dstb_leg_may_read(struct dstb_leg *leg, struct dstb_cond cond)
 {
-	/* Load before @data_state and @ready: pairs with dstb_node_invalidate_reads(). */
-	leg->sync_gen = smp_load_acquire(&leg->node->sync.gen);
-	return dstb_node_has_region(leg->node, leg->req->region);
+	leg->sync_gen = dstb_cond_gen(cond);
+	return dstb_cond_has_region(cond, leg->node, leg->req->region);
 }
 
 /* Returns how many small reads take as long as this one, roughly. */
@@ -881,6 +942,7 @@ int dstb_stacking_check(const struct dstb_node_set *set, struct block_device *bd
 /* state.c */
 const char *dstb_node_state_name(u32 state);
 void dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason);
+void dstb_node_set_cond(struct dstb_node *node, struct dstb_cond cond);
 void dstb_node_pend(struct dstb_leg *leg);
 u32 dstb_node_busy(struct dstb_node *node);
 bool dstb_node_wait_idle(struct dstb_node *node, unsigned long timeout);

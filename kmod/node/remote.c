@@ -198,7 +198,7 @@ static bool has_lost_its_bit(const struct dstb_leg *leg)
 {
 	if (likely(!leg->req->order) || leg->req->internal)
 		return false;
-	smp_rmb(); /* read node->ready, then the count: pairs with set_data_state() */
+	smp_rmb(); /* the condition, then the count: pairs with dstb_node_set_cond() */
 	return atomic_read(&leg->node->set->joins) != leg->req->joins;
 }
 

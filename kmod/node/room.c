@@ -120,7 +120,7 @@ blk_status_t dstb_nodes_write_error(const struct dstb_node_set *set)
 
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
-		if (dstb_node_is_full(node) && (dstb_node_in_sync(node) || dstb_node_is_heir(node)))
+		if (dstb_node_is_full(node) && dstb_node_is_source(node))
 			return BLK_STS_NOSPC;
 	return BLK_STS_IOERR;
 }

@@ -65,7 +65,7 @@ static int probe(struct dstb_node *node, struct dstb_stretch span, void *buf)
 	};
 	unsigned long began = jiffies;
 
-	if (!READ_ONCE(node->ready))
+	if (!dstb_node_is_ready(node))
 		return -EAGAIN;
 	dstb_meta_io_run(node->set, &mio, 1);
 	if (mio.status == BLK_STS_TRANSPORT)
@@ -168,7 +168,7 @@ bool dstb_search_run(struct dstb_node *node, void *buf, const bool *stop)
 	struct dstb_unanswered *list = &node->disk.unanswered;
 	int err;
 
-	while (list->suspect.nr_sectors && READ_ONCE(node->ready) && !READ_ONCE(*stop)) {
+	while (list->suspect.nr_sectors && dstb_node_is_ready(node) && !READ_ONCE(*stop)) {
 		if (READ_ONCE(list->failed))
 			msleep(SETTLE_MS);
 		err = probe(node, control, buf);

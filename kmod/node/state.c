@@ -68,10 +68,21 @@ void dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 	node->set->ops->changed(node->set);
 }
 
-/* Returns true if legs wait for the node while it is not ready. Needs node->lock. */
-static bool keeps_legs(const struct dstb_node *node)
+/**
+ * dstb_node_set_cond() - publish the condition of a node, and start its legs if it is ready
+ * @node:	the node
+ * @cond:	its condition. If that keeps no legs, dstb_node_end_pending() must follow
+ *
+ * Context: any, with the lock of the node set.
+ */
+void dstb_node_set_cond(struct dstb_node *node, struct dstb_cond cond)
 {
-	return node->data_state != DSTB_DATA_OUTDATED && !node->pending.fail_fast;
+	lockdep_assert_held(&node->set->lock);
+	guard(spinlock_irqsave)(&node->lock);
+	/* After sync.lacks, set->joins: pairs with dstb_node_cond_acquire(), has_lost_its_bit(). */
+	atomic64_set_release(&node->condition, cond.word);
+	if (dstb_cond_is(cond, DSTB_COND_READY) && !list_empty(&node->pending.legs))
+		queue_work(node->set->workers->io, &node->pending.work);
 }
 
 /* Returns true if a node has joined since the read chose to wait for this one. */
@@ -105,7 +116,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 		dstb_unanswered_note(&node->disk.unanswered, leg);
 	if (wait) {
 		spin_lock_irqsave(&node->lock, flags);
-		wait = keeps_legs(node);
+		wait = dstb_cond_keeps_legs(dstb_node_cond(node));
 		if (must_pick_again(leg)) {
 			/* The read chooses again, and may choose this node. */
 			leg->may_wait = false;
@@ -115,7 +126,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 			list_add_tail(&leg->wait, &node->pending.legs);
 			WRITE_ONCE(node->pending.nr, node->pending.nr + 1);
 			/* The node may have returned before the leg was in the list. */
-			if (node->ready)
+			if (dstb_node_is_ready(node))
 				queue_work(node->set->workers->io, &node->pending.work);
 		}
 		spin_unlock_irqrestore(&node->lock, flags);
@@ -181,7 +192,7 @@ void dstb_node_end_pending(struct dstb_node *node)
 	LIST_HEAD(legs);
 
 	spin_lock_irq(&node->lock);
-	if (!keeps_legs(node))
+	if (!dstb_cond_keeps_legs(dstb_node_cond(node)))
 		take_pending(node, &legs);
 	spin_unlock_irq(&node->lock);
 	list_for_each_entry_safe(leg, next, &legs, wait)
@@ -239,19 +250,21 @@ void dstb_node_pend_work(struct work_struct *work)
 	struct dstb_leg *leg, *next;
 	LIST_HEAD(legs);
 
-	if (READ_ONCE(node->ready) && !dstb_fault_hold(&node->set->faults, node->index)) {
+	if (dstb_node_is_ready(node) && !dstb_fault_hold(&node->set->faults, node->index)) {
 		spin_lock_irq(&node->lock);
 		take_pending(node, &legs);
 		spin_unlock_irq(&node->lock);
 	}
 	list_for_each_entry_safe(leg, next, &legs, wait) {
+		struct dstb_cond cond = dstb_node_cond_acquire(node);
+
 		/* The node may have returned without the data of this read, or was lost for it. */
 		if (leg->req->op == REQ_OP_READ &&
-		    (!dstb_leg_may_read(leg) ||
+		    (!dstb_leg_may_read(leg, cond) ||
 		     dstb_unanswered_check(&node->disk.unanswered, leg->sector,
 					   leg->req->nr_sectors, true)))
 			dstb_leg_end(leg, BLK_STS_TRANSPORT);
-		else if (READ_ONCE(node->ready))
+		else if (dstb_cond_is(cond, DSTB_COND_READY))
 			dstb_node_start(leg);
 		else /* the node is lost again */
 			dstb_node_pend(leg);

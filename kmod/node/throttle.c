@@ -372,7 +372,7 @@ struct dstb_chunk dstb_throttle_next_chunk(struct dstb_throttle_waiter *waiter, 
 
 	if (!chunk.window)
 		return chunk;
-	while (!bytes && !bulk->is_urgent(bulk) && READ_ONCE(waiter->node->ready))
+	while (!bytes && !bulk->is_urgent(bulk) && dstb_node_is_ready(waiter->node))
 		wait_event_idle_timeout(throttle->wait, (bytes = find_room(waiter)),
 					usecs_to_jiffies(POLL_US));
 	if (bytes) {

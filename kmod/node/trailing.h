@@ -39,9 +39,8 @@ struct dstb_backlog_ops {
  * struct dstb_backlog - the writes that a trailing node has yet to store, with their data
  * @ops:	its functions
  * @lock:	protects the rest, except @regions; irq-safe, nests inside the lock of the node set
- * @mode:	enum dstb_backlog_mode. Read anywhere
+ * @mode:	enum dstb_backlog_mode. Requests go by dstb_node_trails() instead
  * @unflushed:	it has got a write without FUA since its last flush
- * @whole:	a receipt has shown that the disk has a whole copy
  * @slows:	while the copy is whole, writes wait for room. Set by the watch
  * @starved:	a leg has got no memory since @work has last begun
  * @refused:	the disk has refused a discard
@@ -66,7 +65,6 @@ struct dstb_backlog {
 	spinlock_t lock; /* protects the lists and the counts */
 	u8 mode;
 	bool unflushed;
-	bool whole;
 	bool slows;
 	bool starved;
 	bool refused;

@@ -180,12 +180,6 @@ bool dstb_bitmap_is_on(const struct dstb_node *node, u32 nr)
 	return dstb_rounds_stored(node, nr / DST_DISK_BITS);
 }
 
-/* Another syncing node may be gone when the bits are needed. */
-static bool keeps_bits(const struct dstb_node *node)
-{
-	return dstb_node_in_sync(node) || dstb_node_is_heir(node);
-}
-
 /* Returns true if all of these @nodes that get writes have stored @sector, and that is enough. */
 bool dstb_bitmap_has_reached(const struct dstb_node_set *set, const unsigned long *nodes,
 			     u32 sector)
@@ -194,8 +188,9 @@ bool dstb_bitmap_has_reached(const struct dstb_node_set *set, const unsigned lon
 	u32 i;
 
 	for_each_set_bit(i, nodes, set->nr_data) {
+		/* Another syncing node may be gone when the bits are needed. */
 		if (dstb_rounds_stored(set->nodes[i], sector))
-			enough |= keeps_bits(set->nodes[i]);
+			enough |= dstb_node_is_source(set->nodes[i]);
 		else if (dstb_node_is_awaited(set->nodes[i]))
 			return false;
 	}
@@ -214,9 +209,9 @@ static int result_of(const struct dstb_node_set *set, u32 sector)
 
 	for (i = 0; i < set->nr_data; i++) {
 		node = set->nodes[i];
-		if (dstb_rounds_stored(node, sector) && keeps_bits(node))
+		if (dstb_rounds_stored(node, sector) && dstb_node_is_source(node))
 			return 0;
-		if (READ_ONCE(node->ready) && test_bit(sector, node->disk.rounds->refused))
+		if (dstb_node_is_ready(node) && test_bit(sector, node->disk.rounds->refused))
 			err = -EIO;
 	}
 	return err;
@@ -301,8 +296,7 @@ static bool any_awaited(const struct dstb_node_set *set)
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++)
-		if (dstb_node_in_sync(set->nodes[i]) &&
-		    !READ_ONCE(set->nodes[i]->pending.fail_fast))
+		if (dstb_cond_holds_writes(dstb_node_cond(set->nodes[i])))
 			return true;
 	return false;
 }

@@ -22,7 +22,7 @@ static bool may_clean(const struct dstb_write_intent *wi, u32 nr, const unsigned
 		return false;
 	for (i = 0; i < entry.nr; i++) {
 		node = wi->set->nodes[dstb_slot_node(entry.slots[i])];
-		if (!READ_ONCE(node->ready) || !dstb_node_has_got(wi, node, nr) ||
+		if (!dstb_node_is_ready(node) || !dstb_node_has_got(wi, node, nr) ||
 		    (flushed && !test_bit(node->index, flushed)))
 			return false;
 	}

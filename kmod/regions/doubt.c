@@ -41,7 +41,7 @@ static enum dst_disk_kept kept_at_loss(struct dstb_node_set *set, u32 slot, u32 
 	if (set->ops->never_got(node, address >> set->map.geo.shift,
 				BIT(dstb_piece_of(&set->map.geo, address))))
 		return DST_DISK_KEPT_NOTHING;
-	if (!READ_ONCE(node->ready) ||
+	if (!dstb_node_is_ready(node) ||
 	    dstb_unanswered_is_silent(&node->disk.unanswered,
 				      dstb_slot_sector(&set->map.geo, slot) + offset))
 		return DST_DISK_KEPT_CURRENT;

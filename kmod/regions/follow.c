@@ -26,7 +26,7 @@ u64 dstb_follow_gain(const struct dstb_write_intent *wi, const unsigned long *ho
 		if (!dstb_node_is_awaited(node))
 			continue;
 		/* An ordered command that fails costs the session. */
-		if (!READ_ONCE(node->ready) || READ_ONCE(node->disk.failing) ||
+		if (!dstb_node_is_ready(node) || READ_ONCE(node->disk.failing) ||
 		    dstb_node_is_full(node))
 			return 0;
 		if (dstb_node_trails(node) || !dstb_node_distance(node))

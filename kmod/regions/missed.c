@@ -61,7 +61,7 @@ int dstb_missed_track(struct dstb_write_intent *wi, struct dstb_node *node, bool
 
 static bool could_forget(const struct dstb_node *node, u32 nr)
 {
-	return READ_ONCE(node->ready) && node->sync.missed && test_bit(nr, node->sync.missed) &&
+	return dstb_node_is_ready(node) && node->sync.missed && test_bit(nr, node->sync.missed) &&
 	       dstb_node_has_region(node, nr);
 }
 
@@ -76,7 +76,7 @@ bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr)
 	for (i = 0; i < wi->set->nr_data; i++) {
 		const struct dstb_node *node = wi->set->nodes[i];
 
-		if (dstb_node_is_awaited(node) && !READ_ONCE(node->ready))
+		if (dstb_node_is_awaited(node) && !dstb_node_is_ready(node))
 			return false;
 		any |= could_forget(node, nr);
 	}
@@ -86,14 +86,14 @@ bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr)
 /* Returns true if a flush would make region @nr durable on a node, or it is so. On the meta_wq. */
 bool dstb_node_has_got(const struct dstb_write_intent *wi, struct dstb_node *node, u32 nr)
 {
+	struct dstb_cond cond = dstb_node_cond_acquire(node);
 	struct dstb_placement place;
 	u32 i;
 
-	if (!dstb_node_trails(node))
-		return dstb_node_has_region(node, nr);
+	if (!dstb_cond_is(cond, DSTB_MARK_TRAILING))
+		return dstb_cond_has_region(cond, node, nr);
 	/* The resync notes its writes as unsettled before it clears the bit. */
-	if (READ_ONCE(node->data_state) != DSTB_DATA_SYNCING ||
-	    test_bit_acquire(nr, node->sync.lacks))
+	if (!dstb_cond_is(cond, DSTB_COND_SYNCING) || test_bit_acquire(nr, node->sync.lacks))
 		return false;
 	dstb_locate(&wi->set->map, (u64)nr << wi->shift, 1, &place);
 	for (i = 0; i < place.nr_legs; i++)
@@ -131,7 +131,7 @@ u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct d
 {
 	const unsigned long *lacks;
 
-	if (!wi->bits || node->config.witness || READ_ONCE(node->data_state) == DSTB_DATA_IN_SYNC)
+	if (!wi->bits || node->config.witness || dstb_node_in_sync(node))
 		return 0;
 	guard(rcu)(); /* resize.c replaces the bitmaps */
 	if (dstb_node_keeps_up(node))

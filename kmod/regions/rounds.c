@@ -115,7 +115,7 @@ static bool is_beyond_map(const struct dstb_rounds *rounds, const struct dstb_me
 	return mio->sector >= first_sector(rounds) + blocks * BLOCK_SECTORS;
 }
 
-/* @gen is sync.gen of the node from before the write. With a new one, it may have a new link. */
+/* @gen is dstb_node_gen() from before the write. With a new one, the node may have a new link. */
 static void end_run(struct dstb_rounds *rounds, const struct dstb_meta_io *mio, u64 stamp, u32 gen)
 {
 	u32 sector = mio->sector - first_sector(rounds), end = sector + mio->nr_sectors;
@@ -129,7 +129,7 @@ static void end_run(struct dstb_rounds *rounds, const struct dstb_meta_io *mio, 
 	}
 	if (mio->joining)
 		rounds->failure = rounds->failure ?: mio->status;
-	if (mio->status || node->sync.gen != gen || is_beyond_map(rounds, mio))
+	if (mio->status || dstb_node_gen(node) != gen || is_beyond_map(rounds, mio))
 		return;
 	node->disk.stamp = stamp;
 	dstb_core_stamped(node->set->core, node->index, stamp);
@@ -138,7 +138,7 @@ static void end_run(struct dstb_rounds *rounds, const struct dstb_meta_io *mio, 
 static void write_runs(struct dstb_rounds *rounds, u32 nr)
 {
 	struct dstb_node *node = rounds->node;
-	u32 gen = READ_ONCE(node->sync.gen);
+	u32 gen = dstb_node_gen(node);
 	u64 stamp = encode_runs(rounds, nr);
 	blk_status_t reported = BLK_STS_OK;
 	const struct dstb_meta_io *mio;
@@ -263,7 +263,7 @@ static void widen_wish(struct dstb_write_intent *wi, const struct dstb_round_wis
 		return;
 	wi->tickets.widened = jiffies;
 	for_each_clear_bit(i, wish->nodes, set->nr_data)
-		if (set->nodes[i]->ready)
+		if (dstb_node_is_ready(set->nodes[i]))
 			add_wish(set->nodes[i]->disk.rounds, wish);
 }
 
@@ -285,8 +285,8 @@ u64 dstb_rounds_ask(struct dstb_write_intent *wi, const struct dstb_round_wish *
 	wi->tickets.last++;
 	for (i = 0; i < set->nr_data; i++) {
 		if (!is_among(wish->nodes, i))
-			all = all && !set->nodes[i]->ready;
-		else if (join || set->nodes[i]->ready)
+			all = all && !dstb_node_is_ready(set->nodes[i]);
+		else if (join || dstb_node_is_ready(set->nodes[i]))
 			add_wish(set->nodes[i]->disk.rounds, wish);
 	}
 	if (!join && all)

@@ -127,7 +127,7 @@ static inline bool dstb_rounds_owe(const struct dstb_node *node, u64 ticket)
 /* Returns true if a node is ready, and its last write of @sector has succeeded. */
 static inline bool dstb_rounds_stored(const struct dstb_node *node, u32 sector)
 {
-	return READ_ONCE(node->ready) && !test_bit(sector, node->disk.rounds->unstored);
+	return dstb_node_is_ready(node) && !test_bit(sector, node->disk.rounds->unstored);
 }
 
 /* bitmap.c */

@@ -275,7 +275,7 @@ bool dstb_sync_should_repair(struct dstb_sync *sync, struct dstb_node *node, u64
 	};
 	int verdict;
 
-	if (may_differ(sync, sector) || !READ_ONCE(node->ready))
+	if (may_differ(sync, sector) || !dstb_node_is_ready(node))
 		return true;
 	verdict = dstb_node_ask_io_error(node, &question);
 	if (verdict == DSTB_IO_DROP && dstb_node_is_spare(node, DSTB_OTHERS_READY))
@@ -322,7 +322,7 @@ int dstb_run_read_leg(struct dstb_copier *copier, u32 leg, void *buf)
 	atomic64_inc(&node->stats.errors);
 	damage.repair = dstb_sync_should_repair(sync, node, damage.sector,
 						copier->place.nr_sectors);
-	err = READ_ONCE(node->ready) ? read_damaged(&damage, buf) : -EAGAIN;
+	err = dstb_node_is_ready(node) ? read_damaged(&damage, buf) : -EAGAIN;
 	/* Not if the data was found: a move that passes lost sectors would cancel itself. */
 	if (err == -EIO)
 		dstb_doubt_raise(sync->wi, dstb_region_extent(sync->wi, copier->nr));
@@ -512,9 +512,9 @@ static int find_source(const struct dstb_copier *copier, bool first)
 
 		if (!dstb_node_has_region(node, copier->nr))
 			continue;
-		if (!READ_ONCE(node->ready) && first)
+		if (!dstb_node_is_ready(node) && first)
 			break;
-		if (!READ_ONCE(node->ready))
+		if (!dstb_node_is_ready(node))
 			continue;
 		if (first || !READ_ONCE(node->sync.wrong))
 			return i;
@@ -560,7 +560,7 @@ static bool pass_lost(struct dstb_copier *copier)
 
 	for (i = 0; i < sync->set->nr_data; i++) {
 		node = sync->set->nodes[i];
-		if (dstb_copy_fills(copy, node) && (copy->to || READ_ONCE(node->ready)))
+		if (dstb_copy_fills(copy, node) && (copy->to || dstb_node_is_ready(node)))
 			dstb_lost_pass(&sync->wi->lost, copier->address, copier->place.nr_sectors,
 				       dstb_node_id(node), copy->to);
 	}

@@ -160,7 +160,7 @@ static void complete_region(struct dstb_copy *copy)
 		struct dstb_node *node = sync->set->nodes[i];
 
 		/* A node that is not ready may be joining, which rewrites sync.lacks. */
-		if (node->data_state != DSTB_DATA_SYNCING || !node->ready ||
+		if (!dstb_node_takes_resync(node) ||
 		    !dstb_node_keeps_up(node) || test_bit(i, region->missed) ||
 		    !test_bit(nr, node->sync.lacks))
 			continue;
@@ -273,7 +273,7 @@ static u32 find_lacked(const struct dstb_sync *sync, u32 from, u32 end)
 	for (i = 0; i < sync->set->nr_data; i++) {
 		const struct dstb_node *node = sync->set->nodes[i];
 
-		if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && READ_ONCE(node->ready) &&
+		if (dstb_node_takes_resync(node) &&
 		    dstb_node_keeps_up(node) && !dstb_resync_must_wait(sync, node))
 			next = find_next_bit(node->sync.lacks, next, from);
 	}
@@ -321,7 +321,7 @@ static void finish_nodes(struct dstb_sync *sync)
 	for (i = 0; i < set->nr_data; i++) {
 		struct dstb_node *node = set->nodes[i];
 
-		if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && READ_ONCE(node->ready) &&
+		if (dstb_node_takes_resync(node) &&
 		    bitmap_empty(node->sync.lacks, sync->wi->nr_regions) && flush_node(node)) {
 			sync->ops->synced(node);
 			/* It may be able to repair what no other copy could. */

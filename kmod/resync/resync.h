@@ -108,7 +108,7 @@ struct dstb_mover {
 
 /**
  * struct dstb_baseline - the state of the nodes before data was read or written for a copy
- * @gens:	sync.gen of each node
+ * @gens:	dstb_node_gen() of each node
  * @doubts:	of the bitmap
  */
 struct dstb_baseline {

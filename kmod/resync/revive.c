@@ -30,7 +30,7 @@ static bool has_data(struct dstb_sync *sync, const struct dstb_node *node, u64 s
 {
 	enum dst_disk_kept kept = dstb_node_kept(sync->wi, node, sector, len);
 
-	if (!kept || !READ_ONCE(node->ready) || READ_ONCE(node->sync.wrong) ||
+	if (!kept || !dstb_node_is_ready(node) || READ_ONCE(node->sync.wrong) ||
 	    !dstb_node_has_region(node, dstb_write_intent_region(sync->wi, sector)))
 		return false;
 	return kept != DST_DISK_KEPT_OLD || is_named(sync, node);
@@ -88,7 +88,7 @@ static bool find_targets(const struct dstb_sync *sync, const struct dstb_placeme
 		const struct dstb_node *node = sync->set->nodes[place->legs[i].node];
 
 		if (dstb_node_gets_writes(node, nr)) {
-			if (!READ_ONCE(node->ready))
+			if (!dstb_node_is_ready(node))
 				return false;
 			*legs |= BIT(i);
 		}

@@ -10,20 +10,21 @@
 /* Returns true if @node is syncing and still needs region @nr. */
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
 {
-	return READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && !dstb_node_has_region(node, nr);
+	struct dstb_cond cond = dstb_node_cond_acquire(node);
+
+	return dstb_cond_is(cond, DSTB_COND_SYNCING) && !dstb_cond_has_region(cond, node, nr);
 }
 
 /* Returns true if a node lacks the data of a resync or a move, and is to get it. */
 bool dstb_copy_fills(const struct dstb_copy *copy, const struct dstb_node *node)
 {
-	/* Read the data state before sync.lacks: pairs with set_data_state(). */
-	u8 data_state = smp_load_acquire(&node->data_state);
+	struct dstb_cond cond = dstb_node_cond_acquire(node);
 
 	if (copy->to)
 		return dstb_extent_find(copy->to, node->index) < copy->to->nr &&
 		       !dstb_map_holds(&node->set->map,
 				       dstb_region_extent(copy->sync->wi, copy->nr), node->index);
-	return data_state == DSTB_DATA_SYNCING && dstb_node_gets_writes(node, copy->nr) &&
+	return dstb_cond_is(cond, DSTB_COND_SYNCING) && dstb_cond_keeps_up(cond) &&
 	       test_bit(copy->nr, node->sync.lacks);
 }
 
@@ -48,7 +49,7 @@ int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, 
 	err = blk_status_to_errno(mio.status);
 	if (!err)
 		return 0;
-	return err == -ENOLINK || err == -ENOMEM || !READ_ONCE(mio.node->ready) ? -EAGAIN : -EIO;
+	return err == -ENOLINK || err == -ENOMEM || !dstb_node_is_ready(mio.node) ? -EAGAIN : -EIO;
 }
 
 static bool is_zero(const void *buf, u32 at, u32 nr_sectors)
@@ -126,7 +127,7 @@ void dstb_baseline_take(const struct dstb_sync *sync, struct dstb_baseline *base
 
 	spin_lock_irq(&sync->set->lock);
 	for (i = 0; i < sync->set->nr_data; i++)
-		baseline->gens[i] = sync->set->nodes[i]->sync.gen;
+		baseline->gens[i] = dstb_node_gen(sync->set->nodes[i]);
 	baseline->doubts = sync->wi->doubts;
 	spin_unlock_irq(&sync->set->lock);
 }
@@ -140,7 +141,7 @@ bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baselin
 	u32 i;
 
 	for (i = 0; i < sync->set->nr_data; i++)
-		if (READ_ONCE(sync->set->nodes[i]->sync.gen) != baseline->gens[i])
+		if (dstb_node_gen(sync->set->nodes[i]) != baseline->gens[i])
 			return false;
 	return READ_ONCE(sync->wi->doubts) == baseline->doubts;
 }

@@ -42,7 +42,7 @@ static const struct dstb_copy_kind verify_kind = {
 
 static bool stays_and_serves(const struct dstb_sync *sync, const struct dstb_node *node)
 {
-	return dstb_node_in_sync(node) && READ_ONCE(node->ready) && !node->config.leaving &&
+	return dstb_node_serves_all(node) && !node->config.leaving &&
 	       node != READ_ONCE(sync->going);
 }
 
@@ -96,7 +96,7 @@ static bool commit_doubt(struct dstb_sync *sync, u32 extent, u8 flags)
 
 	dstb_heartbeat_all(set);
 	for (i = 0; i < set->nr_data; i++)
-		if (READ_ONCE(set->nodes[i]->ready) &&
+		if (dstb_node_is_ready(set->nodes[i]) &&
 		    READ_ONCE(set->nodes[i]->disk.failing) & BIT(WRITE))
 			return false;
 	if (!dstb_gate_enter(&sync->wi->gates, extent))

@@ -314,7 +314,7 @@ static bool has_other_copies(const struct dstb_node_set *set, u32 of, u32 copies
 
 	for (i = 0; i < set->nr_data; i++)
 		counts[i] = i != of && (is_excused(set->nodes[i]) ||
-					(set->nodes[i]->ready &&
+					(dstb_node_is_ready(set->nodes[i]) &&
 					 dstb_node_is_whole(set->nodes[i])));
 	return dstb_map_has_copies(&set->map, counts, set->nr_data, of, copies);
 }
@@ -329,10 +329,10 @@ static bool must_await_resync(const struct dstb_node *node, u32 copies)
 
 	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
-		resync |= set->map.used[i] && set->nodes[i]->up &&
+		resync |= set->map.used[i] && dstb_node_is_up(set->nodes[i]) &&
 			  !dstb_node_in_sync(set->nodes[i]);
 	/* The last copy is refused later. */
-	must = resync && node->ready && dstb_node_in_sync(node) &&
+	must = resync && dstb_node_serves_all(node) &&
 	       dstb_nodes_have_data(set, node->index, DSTB_LINK_READY, 1) &&
 	       !has_other_copies(set, node->index, copies);
 	spin_unlock_irq(&set->lock);
@@ -420,7 +420,7 @@ static int remove_node(struct dstb_change *c, bool unread)
 /* Returns true if a pass takes the extents from a leaving node that could still repair them. */
 static bool is_being_emptied(const struct dstb_node *node)
 {
-	return node->config.leaving && dstb_node_in_sync(node) && READ_ONCE(node->ready) &&
+	return node->config.leaving && dstb_node_serves_all(node) &&
 	       READ_ONCE(node->set->map.used[node->index]) &&
 	       dstb_moves_have(&dstb_volume_of(&node->set->client)->moves, DST_DISK_MOVING);
 }
@@ -433,7 +433,7 @@ static bool read_other_copies(struct dstb_change *c)
 {
 	struct dstb_node_set *set = &c->vol->set;
 	u32 copies = min_t(u32, set->map.geo.copies, set->nr_data - 1), extent;
-	bool all = copies && dstb_node_in_sync(c->leaves) && READ_ONCE(c->leaves->ready) &&
+	bool all = copies && dstb_node_serves_all(c->leaves) &&
 		   !c->leaves->config.witness && !c->leaves->config.leaving &&
 		   has_other_holders(set, c->leaves->index, copies) &&
 		   !dstb_member_stake(c->leaves, false);

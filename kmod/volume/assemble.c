@@ -601,7 +601,8 @@ static int leave_out_failed(struct dstb_volume *vol, const struct dstb_volume_co
 		struct dstb_node *node = vol->set.nodes[i];
 
 		if (!node->disk.super_seq ||
-		    (READ_ONCE(node->up) && !(vol->set.core->members[i].marks & DSTB_MARK_MISSED)))
+		    (dstb_node_is_up(node) &&
+		     !(vol->set.core->members[i].marks & DSTB_MARK_MISSED)))
 			continue;
 		dstb_events_last_trouble(&node->events, reason);
 		for (k = 0; k < cfg->nr_nodes; k++) {
@@ -796,9 +797,10 @@ static int read_bitmap(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	struct dstb_node *node = c->node;
 	int err;
 
-	if (node->disk.super_seq && READ_ONCE(node->up))
+	if (node->disk.super_seq && dstb_node_is_up(node))
 		dstb_map_io_compare(node);
-	if (node->config.witness || !(dstb_node_in_sync(node) || (node->sync.heir && node->up)))
+	if (node->config.witness ||
+	    !(dstb_node_in_sync(node) || (dstb_node_is_heir(node) && dstb_node_is_up(node))))
 		return 0;
 	err = dstb_bitmap_load(dstb_members_of(node->set)->wi, node);
 	if (err)

@@ -93,13 +93,13 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 	if (IS_ERR(node))
 		return PTR_ERR(node);
 	/* The last copy stays in service although its disk fails. It may need a new open. */
-	if (READ_ONCE(node->ready) && READ_ONCE(node->disk.failing))
+	if (dstb_node_is_ready(node) && READ_ONCE(node->disk.failing))
 		dstb_life_suspend(node);
-	if (READ_ONCE(node->ready) && dstb_node_is_retired(node)) {
+	if (dstb_node_is_ready(node) && dstb_node_is_retired(node)) {
 		dstb_standing_forgive(node);
 		return 0;
 	}
-	if (READ_ONCE(node->ready))
+	if (dstb_node_is_ready(node))
 		return dstb_error(errmsg, -EALREADY, "node %u is in service", number);
 	if (!dstb_node_has_location(node))
 		return dstb_error(errmsg, -ENXIO,
@@ -115,7 +115,7 @@ int dstb_node_check_not_heir(const struct dstb_node *node, struct dstb_errmsg *e
 {
 	if (!dstb_node_is_heir(node))
 		return 0;
-	if (READ_ONCE(node->ready))
+	if (dstb_node_is_ready(node))
 		return dstb_error(errmsg, -EBUSY,
 				  "node %u has the last current copy of some data. Wait until it is in sync",
 				  node->number);

@@ -107,7 +107,7 @@ int dstb_volume_check_links(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 		if (vol->members.assembled && !node->disk.super_seq)
 			continue;
 		dstb_admit_instance(node);
-		if (READ_ONCE(node->up) && !dstb_node_is_breaking(node))
+		if (dstb_node_is_up(node) && !dstb_node_is_breaking(node))
 			continue;
 		dstb_node_link_down(node, DSTB_ON_LOST, "its connection broke");
 		return dstb_error(errmsg, -EIO, "node %u failed: its connection broke",
@@ -316,7 +316,7 @@ void dstb_create_undo(struct dstb_volume *vol)
 	u32 i;
 
 	for (i = 0; vol->wrote && i < vol->set.nr_nodes; i++)
-		if (vol->set.nodes[i] && READ_ONCE(vol->set.nodes[i]->up))
+		if (vol->set.nodes[i] && dstb_node_is_up(vol->set.nodes[i]))
 			dstb_super_wipe(vol->set.nodes[i]);
 	vol->set.client.dead = true; /* prevents further commits */
 }

@@ -74,7 +74,7 @@ int dstb_failover_check_suspend(const struct dstb_node *node, struct dstb_errmsg
 	struct dstb_node_set *set = node->set;
 	bool has_data;
 
-	if (!set->client.failover_ms || !READ_ONCE(node->up))
+	if (!set->client.failover_ms || !dstb_node_is_up(node))
 		return 0;
 	scoped_guard(spinlock_irq, &set->lock) {
 		has_data = dstb_core_is_spare(set->core, node->index, DSTB_OTHERS_READY);

@@ -235,7 +235,7 @@ static void excuse_missing(struct dstb_change *c)
 		node = set->nodes[i];
 		c->vol->members.super->nodes[i].excused = begins && i != c->added &&
 			!dstb_node_is_whole(node) &&
-			(!node->up || c->added != DSTB_NO_NODE ||
+			(!dstb_node_is_up(node) || c->added != DSTB_NO_NODE ||
 			 READ_ONCE(node->health.standing.verdict));
 	}
 }
@@ -289,7 +289,7 @@ void dstb_relayout_applied(struct dstb_change *c)
 
 static int reserve_on(struct dstb_node *node, const struct dstb_geometry *geo)
 {
-	if (!READ_ONCE(node->ready))
+	if (!dstb_node_is_ready(node))
 		return 0;
 	return dstb_map_io_reserve(node, geo) ?: dstb_inventory_reserve(node, geo->nr_extents);
 }

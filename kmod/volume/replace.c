@@ -45,7 +45,7 @@ static bool follow_disk(struct dstb_node *node, const struct dstb_node_config *t
 {
 	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
-	if (READ_ONCE(node->up) || READ_ONCE(node->set->client.dead) ||
+	if (dstb_node_is_up(node) || READ_ONCE(node->set->client.dead) ||
 	    !dstb_relocate_if_own(node, to))
 		return false;
 	dstb_life_command(node, DSTB_ON_RESUME, "");
@@ -76,9 +76,9 @@ static int replace_location(struct dstb_node *node, const struct dstb_node_confi
 		return dstb_error(errmsg, -EALREADY, "node %u has that address already",
 				  node->number);
 	/* The last copy stays in service although its disk fails. */
-	if (READ_ONCE(node->up) && (READ_ONCE(node->disk.failing) || is_pulled_out(node)))
+	if (dstb_node_is_up(node) && (READ_ONCE(node->disk.failing) || is_pulled_out(node)))
 		dstb_life_suspend(node);
-	if (READ_ONCE(node->up))
+	if (dstb_node_is_up(node))
 		return dstb_error(errmsg, -EALREADY, "node %u is in service", node->number);
 	err = dstb_check_location(dstb_volume_of(&node->set->client), node, cfg, errmsg);
 	if (err || follow_disk(node, cfg))
@@ -100,7 +100,8 @@ static int give_up_node(struct dstb_node *node, struct dstb_errmsg *errmsg)
 static bool works(const struct dstb_node *node)
 {
 	return (dstb_node_in_sync(node) || dstb_node_is_async_copy(node)) &&
-	       !node->config.witness && READ_ONCE(node->ready) && node->set->map.used[node->index];
+	       !node->config.witness && dstb_node_is_ready(node) &&
+	       node->set->map.used[node->index];
 }
 
 /* Returns true if a node fails its heartbeats, and no record can be committed without it. */

@@ -83,13 +83,14 @@ static bool has_died(struct dstb_node *node, struct dstb_super *scratch)
 	const char *why;
 	int err;
 
-	if (!READ_ONCE(node->up) || !dstb_node_has_mark(node, DSTB_MARK_FAILING | DSTB_MARK_MISSED))
+	if (!dstb_node_is_up(node) ||
+	    !dstb_node_has_mark(node, DSTB_MARK_FAILING | DSTB_MARK_MISSED))
 		return false;
 	if (READ_ONCE(node->health.silent_ms) >= HUNG_MS)
 		return true;
 	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
-	err = READ_ONCE(node->up) ? dstb_super_read(node, scratch, &state, &why) : 0;
+	err = dstb_node_is_up(node) ? dstb_super_read(node, scratch, &state, &why) : 0;
 	return err && err != -ENOMEM;
 }
 
@@ -154,7 +155,7 @@ static void take_requests(struct dstb_node *node, bool outdated)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 
-	if (READ_ONCE(node->up) || !dstb_node_busy(node))
+	if (dstb_node_is_up(node) || !dstb_node_busy(node))
 		return;
 	if (ops->abort)
 		ops->abort(node, "its disk does not work");

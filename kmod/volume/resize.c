@@ -48,11 +48,11 @@ static int check_nodes(const struct resize *z, bool may_trail)
 	for (i = 0; i < vol->set.nr_data && z->capacity != vol->set.map.geo.capacity; i++) {
 		const struct dstb_node *node = vol->set.nodes[i];
 
-		if (dstb_node_in_sync(node) && READ_ONCE(node->ready))
+		if (dstb_node_serves_all(node))
 			continue;
-		if (READ_ONCE(node->backlog.whole) && may_trail)
+		if (dstb_node_trails_whole(node) && may_trail)
 			continue;
-		if (READ_ONCE(node->backlog.whole))
+		if (dstb_node_trails_whole(node))
 			return dstb_error(errmsg, -EAGAIN,
 					  "node %u is too far behind [lag]",
 					  node->number);
@@ -105,10 +105,10 @@ static int measure_all(struct resize *z)
 	u32 i;
 
 	for (i = set->nr_data; i < set->nr_nodes; i++)
-		if (READ_ONCE(set->nodes[i]->ready))
+		if (dstb_node_is_ready(set->nodes[i]))
 			measure(set->nodes[i], NULL);
 	for (i = 0; i < set->nr_data; i++) {
-		err = READ_ONCE(set->nodes[i]->ready) ? measure(set->nodes[i], z->c.errmsg) : 0;
+		err = dstb_node_is_ready(set->nodes[i]) ? measure(set->nodes[i], z->c.errmsg) : 0;
 		if (err)
 			return err;
 		z->sizes[i] = dstb_node_safe_capacity(&set->map.geo,

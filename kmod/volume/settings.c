@@ -16,7 +16,7 @@ static bool fails_requests(const struct dstb_volume *vol)
 	u32 i;
 
 	for (i = 0; i < vol->set.nr_nodes; i++)
-		if (READ_ONCE(vol->set.nodes[i]->pending.fail_fast))
+		if (dstb_node_fails_fast(vol->set.nodes[i]))
 			return true;
 	return READ_ONCE(vol->path.park_fails);
 }
@@ -60,11 +60,11 @@ static void renew_session(struct dstb_volume *vol, struct dstb_node *node)
 		if (!dstb_node_has_old_session(node))
 			return;
 	frozen = dstb_setting(&vol->set, DST_SET_NO_WAIT) && !dstb_volume_freeze(vol, &what);
-	ready = READ_ONCE(node->ready);
+	ready = dstb_node_is_ready(node);
 	end = jiffies + RENEW_WAIT;
 	node->ops->abort(node, "data digests were turned on or off");
 	while (ready && time_before(jiffies, end) &&
-	       (dstb_node_has_old_session(node) || !READ_ONCE(node->ready)))
+	       (dstb_node_has_old_session(node) || !dstb_node_is_ready(node)))
 		msleep(20);
 	if (frozen)
 		dstb_volume_thaw(vol);

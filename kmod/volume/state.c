@@ -73,7 +73,7 @@ u32 dstb_volume_count_in_sync(const struct dstb_volume *vol)
 
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++)
-		nr += dstb_node_in_sync(node) && READ_ONCE(node->ready);
+		nr += dstb_node_serves_all(node);
 	rcu_read_unlock();
 	return nr;
 }
@@ -93,7 +93,7 @@ static bool lacks_node(const struct dstb_node_set *set)
 
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
-		if (!(dstb_node_in_sync(node) && READ_ONCE(node->ready)) &&
+		if (!dstb_node_serves_all(node) &&
 		    !need_not_be_in_sync(node, i))
 			return true;
 	return false;

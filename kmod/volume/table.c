@@ -24,8 +24,8 @@ static int check_no_waiting(const struct dstb_change *c)
 	for (i = 0; i < set->nr_data; i++) {
 		const struct dstb_node *node = set->nodes[i];
 
-		if (node == c->leaves || READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED ||
-		    READ_ONCE(node->ready))
+		if (node == c->leaves || !dstb_node_is_awaited(node) ||
+		    dstb_node_is_ready(node))
 			continue;
 		return dstb_error(c->errmsg, -EAGAIN,
 				  "node %u is %s, and requests wait for it. Try again when it is in-sync or outdated",

@@ -39,8 +39,8 @@ static bool volume_is_blocked(const struct dstb_client *client)
 
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++)
-		blocked |= !node->config.witness && !READ_ONCE(node->ready) &&
-			   (dstb_node_is_awaited(node) || dstb_node_is_heir(node));
+		blocked |= !node->config.witness && !dstb_node_is_ready(node) &&
+			   !dstb_cond_is_given_up(dstb_node_cond(node));
 	return blocked;
 }
 
@@ -165,7 +165,7 @@ static void prepare_release(struct dstb_node_set *set)
 
 	for (i = 0; set->started && i < set->nr_nodes; i++) {
 		/* A later writer may count on a node that has not joined. */
-		if (!READ_ONCE(set->nodes[i]->up))
+		if (!dstb_node_is_up(set->nodes[i]))
 			dstb_node_close_for_good(set->nodes[i]);
 		/* Only an idle session ends with a BYE, and a heartbeat may be under way. */
 		while (dstb_node_busy(set->nodes[i]) && time_before(jiffies, end))
