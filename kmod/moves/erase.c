@@ -5,6 +5,8 @@
  */
 #include "moves/pieces.h"
 
+#define MAX_ROUND	64U	/* requests at a time */
+
 static void note_failure(struct dstb_erase *e, const struct dstb_meta_io *mio)
 {
 	/* A disk that refuses a discard is not at fault. */
@@ -16,15 +18,16 @@ static void note_failure(struct dstb_erase *e, const struct dstb_meta_io *mio)
 static void run(struct dstb_erase *e)
 {
 	WRITE_ONCE(e->sent, jiffies);
-	dstb_meta_io_run(e->set, e->mios, e->nr);
+	dstb_meta_io_run_by(e->set, e->mios, e->nr, e->deadline);
 	while (e->nr)
 		if (e->mios[--e->nr].status)
 			note_failure(e, &e->mios[e->nr]);
 }
 
-static void begin(struct dstb_erase *e, enum req_op op)
+static void begin(struct dstb_erase *e, enum req_op op, struct dstb_deadline *deadline)
 {
 	e->op = op;
+	e->deadline = deadline;
 	bitmap_zero(e->failed, DSTB_MAX_NODES);
 }
 
@@ -45,22 +48,26 @@ static bool extend(struct dstb_erase *e, const struct dstb_node *node, u64 secto
 	return false;
 }
 
-/* Erases a range of a disk, or writes @data to it if that is not NULL. */
-static void add(struct dstb_erase *e, struct dstb_node *node, u64 sector, u64 nr_sectors,
-		void *data)
+/*
+ * Erases a range of a disk, or writes @data to it if that is not NULL. A missed deadline may open
+ * the gate of @s. That has an error then, and must get no more requests.
+ */
+static void add(struct dstb_erase *e, const struct dstb_switch *s, struct dstb_node *node,
+		u64 sector, u64 nr_sectors, void *data)
 {
 	u32 longest = data ? READ_ONCE(e->set->max_sectors) : dstb_node_max_erase(node, e->op);
 	u64 at;
 
-	if (!longest || (!data && extend(e, node, sector, nr_sectors)))
+	if (s->err || !longest || (!data && extend(e, node, sector, nr_sectors)))
 		return;
-	for (at = 0; at < nr_sectors && !test_bit(node->index, e->failed); at += longest) {
+	for (at = 0; at < nr_sectors && !s->err && !test_bit(node->index, e->failed);
+	     at += longest) {
 		e->mios[e->nr++] = (struct dstb_meta_io) {
 			.node = node, .op = data ? REQ_OP_WRITE : e->op, .unmapped = true,
 			.sector = sector + at, .nr_sectors = min_t(u64, nr_sectors - at, longest),
 			.buf = data ? data + (at << SECTOR_SHIFT) : NULL,
 		};
-		if (e->nr == ARRAY_SIZE(e->mios))
+		if (e->nr == MAX_ROUND)
 			run(e);
 	}
 }
@@ -82,16 +89,16 @@ static bool may_erase(const struct dstb_erase *e, const struct dstb_node *node, 
 	return test_bit(node->index, e->may_discard);
 }
 
-static void add_holders(struct dstb_erase *e, u32 extent, const struct dstb_extent *entry,
-			u64 offset, u64 nr_sectors, void *data)
+static void add_holders(struct dstb_erase *e, const struct dstb_switch *s, u64 offset,
+			u64 nr_sectors, void *data)
 {
 	struct dstb_node *node;
 	u32 i;
 
-	for (i = 0; i < entry->nr; i++) {
-		node = e->set->nodes[dstb_slot_node(entry->slots[i])];
-		if (may_erase(e, node, extent))
-			add(e, node, dstb_slot_sector(&e->set->map.geo, entry->slots[i]) + offset,
+	for (i = 0; i < s->to.nr; i++) {
+		node = e->set->nodes[dstb_slot_node(s->to.slots[i])];
+		if (may_erase(e, node, s->extent))
+			add(e, s, node, dstb_slot_sector(&e->set->map.geo, s->to.slots[i]) + offset,
 			    nr_sectors, data);
 	}
 }
@@ -154,27 +161,26 @@ static void nothing_fn(void *arg)
  * dstb_erase_batch() - zero or discard the pieces of a batch
  * @fill:	has the batch. Extents with an error are skipped, and others may get one from zeroes
  * @op:		REQ_OP_WRITE_ZEROES or REQ_OP_DISCARD
- * @cargo:	has data that some pieces get instead of zeroes; or NULL
  *
  * Context: the work of @fill.
  */
-void dstb_erase_batch(struct dstb_fill *fill, enum req_op op, const struct dstb_cargo *cargo)
+void dstb_erase_batch(struct dstb_fill *fill, enum req_op op)
 {
 	struct dstb_erase *e = &fill->erase;
 	u32 shift = dstb_piece_shift(&e->set->map.geo), left[DSTB_MAX_FILLS], piece, i;
 	struct dstb_switch *s;
 	bool more;
 
-	begin(e, op);
+	fill->deadline.at = jiffies + DSTB_LATE;
+	begin(e, op, fill->switching.deadline);
 	for (i = 0; i < fill->nr; i++)
 		left[i] = fill->switches[i].err ? 0 : fill->pieces[i];
 	do {
 		for (i = 0, s = fill->switches, more = false; i < fill->nr; i++, s++) {
 			for (; left[i] && has_room(e, &s->to); left[i] &= left[i] - 1) {
 				piece = __ffs(left[i]);
-				add_holders(e, s->extent, &s->to, (u64)piece << shift,
-					    BIT_ULL(shift),
-					    dstb_cargo_data(cargo, s->extent, piece));
+				add_holders(e, s, (u64)piece << shift, BIT_ULL(shift),
+					    dstb_cargo_data(fill->cargo, s->extent, piece));
 			}
 			more |= !!left[i];
 		}
@@ -196,19 +202,19 @@ static int zero_rest(struct dstb_erase *e, struct dstb_write_intent *wi, u64 add
 	u32 extent = address >> map->geo.shift, len;
 	u64 base = dstb_extent_sectors(&map->geo, extent);
 	u64 end = dstb_extent_sectors(&map->geo, extent + 1);
-	struct dstb_extent entry;
+	struct dstb_switch s = { .extent = extent };
 
-	dstb_map_get(map, extent, &entry);
-	if (entry.written && entry.nr > 1) {
-		dstb_bitmap_set(wi, extent, entry.written);
+	dstb_map_get(map, extent, &s.to);
+	if (s.to.written && s.to.nr > 1) {
+		dstb_bitmap_set(wi, extent, s.to.written);
 		if (!dstb_bitmap_write(wi) || dstb_bitmap_any_bad(wi))
 			return -EIO;
 	}
-	begin(e, REQ_OP_WRITE_ZEROES);
+	begin(e, REQ_OP_WRITE_ZEROES, NULL);
 	for (; (len = dstb_map_next_written(map, &address, end, U32_MAX)); address += len)
-		add_holders(e, extent, &entry, address - base, len, NULL);
+		add_holders(e, &s, address - base, len, NULL);
 	run(e);
-	return result_of(e, extent, &entry) || !bitmap_empty(e->failed, DSTB_MAX_NODES) ? -EIO : 0;
+	return result_of(e, extent, &s.to) || !bitmap_empty(e->failed, DSTB_MAX_NODES) ? -EIO : 0;
 }
 
 /**

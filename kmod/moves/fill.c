@@ -50,6 +50,25 @@ static bool zeroes_slowly(const struct dstb_node_set *set, const struct dstb_ext
 
 /* ---- making a batch ---- */
 
+static bool has_holder_in(const struct dstb_extent *entry, const unsigned long *nodes)
+{
+	u32 i;
+
+	for (i = 0; i < entry->nr; i++)
+		if (test_bit(dstb_slot_node(entry->slots[i]), nodes))
+			return true;
+	return false;
+}
+
+/* First writes with a late holder share no batch with others. Returns true if @extent fits in. */
+bool dstb_fill_suits(const struct dstb_fill *fill, u32 extent)
+{
+	struct dstb_extent entry;
+
+	dstb_map_get(&fill->members->set->map, extent, &entry);
+	return fill->prompt != has_holder_in(&entry, dstb_lanes_of(fill)->late);
+}
+
 static bool is_full(const struct dstb_fill *fill)
 {
 	return fill->nr == (fill->singly ? 1 : DSTB_MAX_FILLS) ||
@@ -145,6 +164,7 @@ static void add_ahead(struct dstb_fill *fill, u32 extent, u32 pieces)
 		dstb_map_get(&set->map, extent, &entry);
 		if (!(pieces & ~entry.written) || entry.flags & DST_DISK_EXTENT_LOST ||
 		    is_full(fill) || zeroes_slowly(set, &entry) || check_holders(set, &entry) ||
+		    !dstb_fill_suits(fill, extent) ||
 		    !dstb_gate_close(gates, extent, DSTB_GATE_FILL))
 			return;
 		if (!dstb_gate_is_idle(gates, extent)) {
@@ -198,6 +218,29 @@ static void learn_speed(struct dstb_fill *fill, u64 zeroing_ns, u64 commit_ns)
 			      MAX_AHEAD);
 }
 
+static bool has_extent(const struct dstb_fill *lane, u32 extent)
+{
+	u32 i;
+
+	for (i = 0; i < lane->nr; i++)
+		if (lane->switches[i].extent == extent)
+			return !test_bit_acquire(i, lane->released);
+	return false;
+}
+
+/* Returns true if no lane has an extent, and its gate is closed for @why. */
+static bool is_free_for(const struct dstb_fill *fill, u32 extent, enum dstb_closed why)
+{
+	const struct dstb_fill *lane = dstb_lanes_of(fill)->all;
+	u32 i;
+
+	for (i = 0; i < DSTB_LANES; i++)
+		if (lane[i].why && has_extent(&lane[i], extent))
+			return false;
+	/* Only now: a lane may just have opened it. */
+	return dstb_gate_closed(gates_of(fill), extent) == why;
+}
+
 /* Full batches begin at one waiting extent after the other, so that a stream keeps none out. */
 static u32 first_extent(const struct dstb_fill *fill)
 {
@@ -213,7 +256,7 @@ static u32 first_extent(const struct dstb_fill *fill)
  * dstb_fill_collect() - make a batch
  * @fill:	a lane without one
  * @why:	it takes the extents that are closed for this
- * @must_wait:	returns true for those that it must leave alone
+ * @must_wait:	returns true for those that it must leave alone; may be NULL
  *
  * Context: the dispatcher.
  * Return: true if there is one. dstb_fill_run() must follow.
@@ -228,14 +271,17 @@ bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_closed why,
 	fill->nr = 0;
 	fill->sectors = 0;
 	fill->slow = false;
+	bitmap_zero(fill->late, DSTB_MAX_NODES);
+	bitmap_zero(fill->released, DSTB_MAX_FILLS);
 	dstb_baseline_take(fill->members->sync, &fill->baseline);
 	for (extent = first; dstb_gates_next(gates, &extent); extent++)
-		if (dstb_gate_closed(gates, extent) == why && !must_wait(fill, extent))
+		if (is_free_for(fill, extent, why) && !(must_wait && must_wait(fill, extent)))
 			opened |= consider(fill, extent, why);
 	for (extent = 0; dstb_gates_next(gates, &extent) && extent < first; extent++)
-		if (dstb_gate_closed(gates, extent) == why && !must_wait(fill, extent))
+		if (is_free_for(fill, extent, why) && !(must_wait && must_wait(fill, extent)))
 			opened |= consider(fill, extent, why);
-	fill->turn = is_full(fill) ? fill->turn + fill->nr : 0;
+	if (fill->nr)
+		fill->turn = is_full(fill) ? fill->turn + fill->nr : 0;
 	fill->nr_wanted = fill->nr;
 	fill->wanted = fill->sectors;
 	if (why == DSTB_GATE_FILL && !fill->slow && !fill->singly)
@@ -248,32 +294,94 @@ bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_closed why,
 
 /* ---- running a batch ---- */
 
+/* Returns true if a holder has failed to store the bits. Then they must go to the other nodes. */
+static bool lacks_bits(const struct dstb_fill *fill, const struct dstb_switch *s)
+{
+	const struct dstb_write_intent *wi = fill->members->wi;
+	const struct dstb_node *node;
+	u32 i;
+
+	for (i = 0; i < s->to.nr; i++) {
+		node = wi->set->nodes[dstb_slot_node(s->to.slots[i])];
+		if (dstb_node_is_awaited(node) &&
+		    !dstb_bitmap_is_on(node, dstb_extent_region(wi, s->extent)))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * When a prompt batch meets late @nodes, it opens the gates of the extents that these do not hold.
+ * Their writes ask for another batch, unless they are switched already. A cargo can't be divided.
+ */
+static void deadline_missed(struct dstb_deadline *deadline, const unsigned long *nodes)
+{
+	struct dstb_fill *fill = container_of(deadline, struct dstb_fill, deadline);
+	struct dstb_switch *s = fill->switches;
+	u32 i;
+
+	for_each_set_bit(i, nodes, DSTB_MAX_NODES)
+		set_bit(i, fill->late);
+	if (!fill->prompt || bitmap_empty(nodes, DSTB_MAX_NODES))
+		return;
+	for (i = 0; i < fill->nr && !fill->cargo; i++, s++) {
+		if (s->err || has_holder_in(&s->to, nodes) || lacks_bits(fill, s))
+			continue;
+		s->err = -ECANCELED;
+		give_up(fill, s->extent, 0);
+		smp_mb__before_atomic(); /* open the gate first: pairs with has_extent() */
+		set_bit(i, fill->released);
+	}
+	WRITE_ONCE(fill->prompt, false);
+	dstb_io_kick_held(fill->members->path);
+	dstb_meta_now(&gates_of(fill)->work);
+}
+
 static void switch_fn(void *arg)
 {
 	struct dstb_fill *fill = arg;
 	struct dstb_switch *s;
+	u32 i;
 
 	for (s = fill->switches; s < fill->switches + fill->nr; s++)
 		s->to.flags = dstb_map_flags(&fill->members->set->map, s->extent);
-	fill->committed = dstb_switch_all(fill->members, &fill->baseline, fill->switches, fill->nr);
+	fill->committed = dstb_switch_all(&fill->switching);
 	if (fill->why == DSTB_GATE_TRIM)
 		dstb_erase_allow_discards(&fill->erase);
+	/* A commit that fails has waited for all nodes. So the next one may open the gates. */
+	for (i = 0, s = fill->switches; i < fill->nr; i++, s++)
+		if (fill->why == DSTB_GATE_FILL && !fill->committed && !s->err)
+			dstb_gate_set(gates_of(fill), s->extent, DSTB_GATE_SWITCHED, false);
 }
 
-/* Opens the gates that were not switched. Returns true if there are none. */
-static bool open_failed(struct dstb_fill *fill)
+/* Switches the batch, and opens the gates for which that fails. Returns true if there are none. */
+static bool switch_batch(struct dstb_fill *fill)
 {
 	bool none = true;
 	u32 i;
 
+	dstb_switch_prepare(&fill->switching);
+	dstb_meta_call(fill->members->set->meta_wq, switch_fn, fill);
 	for (i = 0; i < fill->nr; i++) {
-		if (!fill->switches[i].err)
+		if (!fill->switches[i].err || test_bit(i, fill->released))
 			continue;
 		give_up(fill, fill->switches[i].extent,
 			i < fill->nr_wanted ? fill->switches[i].err : 0);
 		none = false;
 	}
+	if (!none)
+		dstb_io_kick_held(fill->members->path);
 	return none;
+}
+
+static void open_switched(struct dstb_fill *fill)
+{
+	struct dstb_switch *s;
+
+	dstb_switch_wait_for_holders(&fill->switching);
+	for (s = fill->switches; s < fill->switches + fill->nr; s++)
+		if (!s->err)
+			dstb_gate_set(gates_of(fill), s->extent, DSTB_GATE_OPEN, false);
 }
 
 /* Returns true if the writes that the batch has carried may be acknowledged. */
@@ -314,18 +422,22 @@ static void blame(struct dstb_fill *fill, bool alone)
 
 static void fill_batch(struct dstb_fill *fill)
 {
-	struct dstb_cargo *cargo = fill->slow ? dstb_cargo_load(fill) : NULL;
-	u64 began = ktime_get_ns(), zeroed;
+	u64 began, zeroed;
+	bool all;
 
+	fill->cargo = fill->slow ? dstb_cargo_load(fill) : NULL;
+	began = ktime_get_ns();
 	WRITE_ONCE(fill->zeroing, jiffies ?: 1);
-	dstb_erase_batch(fill, REQ_OP_WRITE_ZEROES, cargo);
+	dstb_erase_batch(fill, REQ_OP_WRITE_ZEROES);
 	WRITE_ONCE(fill->zeroing, 0);
 	zeroed = ktime_get_ns();
 	blame(fill, fill->nr == 1 && fill->sectors == fill->wanted);
-	dstb_meta_call(fill->members->set->meta_wq, switch_fn, fill);
+	all = switch_batch(fill);
+	if (fill->committed)
+		open_switched(fill);
 	if (!fill->slow)
 		learn_speed(fill, zeroed - began, ktime_get_ns() - zeroed);
-	dstb_cargo_end(cargo, open_failed(fill) && fill->committed && has_enough_copies(fill));
+	dstb_cargo_end(fill->cargo, all && fill->committed && has_enough_copies(fill));
 	dstb_io_kick_held(fill->members->path);
 }
 
@@ -336,11 +448,9 @@ static void trim_batch(struct dstb_fill *fill)
 
 	for (i = 0; i < fill->nr; i++)
 		dstb_gate_stay(gates_of(fill), fill->switches[i].extent);
-	dstb_meta_call(fill->members->set->meta_wq, switch_fn, fill);
-	if (!open_failed(fill))
-		dstb_io_kick_held(fill->members->path);
+	switch_batch(fill);
 	if (fill->committed)
-		dstb_erase_batch(fill, REQ_OP_DISCARD, NULL);
+		dstb_erase_batch(fill, REQ_OP_DISCARD);
 	for (i = 0; i < fill->nr; i++)
 		dstb_gate_leave(gates_of(fill), fill->switches[i].extent);
 }
@@ -348,6 +458,11 @@ static void trim_batch(struct dstb_fill *fill)
 /* Carries out the batch of a lane. Sleeps. */
 void dstb_fill_run(struct dstb_fill *fill)
 {
+	fill->switching = (struct dstb_switching) {
+		.members = fill->members, .baseline = &fill->baseline,
+		.all = fill->switches, .nr = fill->nr, .mios = fill->erase.mios,
+		.deadline = fill->why == DSTB_GATE_FILL ? &fill->deadline : NULL,
+	};
 	if (fill->why == DSTB_GATE_FILL)
 		fill_batch(fill);
 	else
@@ -382,5 +497,6 @@ void dstb_fill_init(struct dstb_fill *fill, struct dstb_members *members)
 {
 	fill->members = members;
 	fill->ahead = MIN_AHEAD;
+	fill->deadline.missed = deadline_missed;
 	fill->erase.set = members->set;
 }

@@ -3,7 +3,9 @@
  * Decides when a batch of first writes or discards begins. Each batch runs in a lane.
  *
  * Discards have a lane of their own. First writes usually take turns, because a longer batch saves
- * commits. But a batch whose zeroes take long holds up only the extents on its own disks, and small
+ * commits. But those with a late holder have batches of their own, beside the prompt one.
+ *
+ * Among them, a batch whose zeroes take long holds up only the extents on its own disks, and small
  * first writes pass it even there. If it gets no answers, it holds up none.
  */
 #include <linux/sched/mm.h>
@@ -11,25 +13,9 @@
 
 #include "moves/pieces.h"
 
-#define LONG	(HZ / 50)	/* zeroes that take longer are not waited for on other disks */
-#define STUCK	(HZ / 2)	/* nor on the same ones, after so long without an answer */
+#define STUCK	(HZ / 2)	/* zeroes are not waited for after so long without an answer */
 #define RETRY	(HZ / 4)
 #define SMALL	(SZ_4M >> SECTOR_SHIFT)	/* a batch that passes another one has at most so much */
-
-static struct dstb_lanes *lanes_of(const struct dstb_fill *fill)
-{
-	return fill->members->wi->gates.work.arg;
-}
-
-static bool has_extent(const struct dstb_fill *lane, u32 extent)
-{
-	u32 i;
-
-	for (i = 0; i < lane->nr; i++)
-		if (lane->switches[i].extent == extent)
-			return true;
-	return false;
-}
 
 static bool shares_holder(const struct dstb_fill *lane, u32 extent)
 {
@@ -45,17 +31,6 @@ static bool shares_holder(const struct dstb_fill *lane, u32 extent)
 	return false;
 }
 
-static bool is_taken(struct dstb_fill *fill, u32 extent)
-{
-	const struct dstb_fill *lane = lanes_of(fill)->all;
-	u32 i;
-
-	for (i = 0; i < DSTB_LANES; i++)
-		if (lane[i].why && has_extent(&lane[i], extent))
-			return true;
-	return false;
-}
-
 /* The next pieces of a stream wait, because their data can replace the zeroes of a long batch. */
 static bool may_pass(const struct dstb_fill *fill, const struct dstb_fill *lane, u32 extent)
 {
@@ -68,14 +43,15 @@ static bool may_pass(const struct dstb_fill *fill, const struct dstb_fill *lane,
 
 static bool waits_for_zeroes(struct dstb_fill *fill, u32 extent)
 {
-	const struct dstb_fill *lane = lanes_of(fill)->all;
+	const struct dstb_fill *lane = dstb_lanes_of(fill)->all;
 	u32 i;
 
-	if (is_taken(fill, extent))
+	if (!dstb_fill_suits(fill, extent))
 		return true;
 	/* The first lane takes any extent. Otherwise two batches could keep one out by turns. */
-	for (i = 0; i < DSTB_LANES && fill != lane; i++)
-		if (lane[i].why == DSTB_GATE_FILL && shares_holder(&lane[i], extent) &&
+	for (i = 0; i < DSTB_LANES && fill != lane && !fill->prompt; i++)
+		if (lane[i].why == DSTB_GATE_FILL && !READ_ONCE(lane[i].prompt) &&
+		    shares_holder(&lane[i], extent) &&
 		    time_before(jiffies, READ_ONCE(lane[i].erase.sent) + STUCK) &&
 		    !may_pass(fill, &lane[i], extent))
 			return true;
@@ -83,19 +59,24 @@ static bool waits_for_zeroes(struct dstb_fill *fill, u32 extent)
 }
 
 /* Returns the lane for the next batch of first writes, or NULL if that must wait. */
-static struct dstb_fill *find_lane(struct dstb_lanes *lanes)
+static struct dstb_fill *find_lane(struct dstb_lanes *lanes, bool prompt)
 {
 	struct dstb_fill *idle = NULL, *lane;
 	unsigned long since;
+	u32 alike = 0;
 
 	for (lane = lanes->all; lane < lanes->all + DSTB_LANES - 1; lane++) {
-		since = READ_ONCE(lane->zeroing);
 		if (!lane->why)
 			idle = idle ?: lane;
-		else if (!since || time_before(jiffies, since + LONG))
+		if (!lane->why || READ_ONCE(lane->prompt) != prompt)
+			continue;
+		since = READ_ONCE(lane->zeroing);
+		if (prompt || !since || time_before(jiffies, since + DSTB_LATE))
 			return NULL;
+		alike++;
 	}
-	return idle;
+	/* One lane stays for the prompt batch. */
+	return alike < DSTB_LANES - 2 ? idle : NULL;
 }
 
 static void lane_work_fn(struct work_struct *work)
@@ -119,6 +100,33 @@ static void start(struct dstb_fill *lane)
 	queue_work(lane->members->set->workers->submit, &lane->work);
 }
 
+static void start_first_writes(struct dstb_lanes *lanes, bool prompt)
+{
+	struct dstb_fill *lane = find_lane(lanes, prompt);
+
+	if (!lane)
+		return;
+	lane->prompt = prompt;
+	if (dstb_fill_collect(lane, DSTB_GATE_FILL, waits_for_zeroes))
+		start(lane);
+}
+
+/* Notes the holders that are late for a batch. When that has @ended, the others no longer are. */
+static void note_late(struct dstb_lanes *lanes, const struct dstb_fill *lane, bool ended)
+{
+	const struct dstb_switch *s;
+	u32 node, i;
+
+	for (s = lane->switches; lane->why == DSTB_GATE_FILL && s < lane->switches + lane->nr; s++)
+		for (i = 0; i < s->to.nr; i++) {
+			node = dstb_slot_node(s->to.slots[i]);
+			if (test_bit(node, lane->late))
+				__set_bit(node, lanes->late);
+			else if (ended)
+				__clear_bit(node, lanes->late);
+		}
+}
+
 /* Returns true if first writes are under way. */
 static bool dispatch(struct dstb_lanes *lanes)
 {
@@ -128,14 +136,17 @@ static bool dispatch(struct dstb_lanes *lanes)
 	for (lane = lanes->all; lane <= trims; lane++) {
 		if (!smp_load_acquire(&lane->ended)) /* pairs with lane_work_fn() */
 			continue;
+		note_late(lanes, lane, true);
 		lane->ended = false;
 		lane->why = DSTB_GATE_OPEN;
 	}
 	dstb_fill_resume_postponed(trims);
-	lane = find_lane(lanes);
-	if (lane && dstb_fill_collect(lane, DSTB_GATE_FILL, waits_for_zeroes))
-		start(lane);
-	if (!trims->why && dstb_fill_collect(trims, DSTB_GATE_TRIM, is_taken))
+	for (lane = lanes->all; lane < trims; lane++)
+		note_late(lanes, lane, false);
+	if (!bitmap_empty(lanes->late, DSTB_MAX_NODES))
+		start_first_writes(lanes, false);
+	start_first_writes(lanes, true);
+	if (!trims->why && dstb_fill_collect(trims, DSTB_GATE_TRIM, NULL))
 		start(trims);
 	for (lane = lanes->all; lane < trims; lane++)
 		any |= lane->why;
@@ -159,7 +170,7 @@ static void work_fn(void *arg)
 		percpu_ref_put(&path->inflight);
 	}
 	if (dstb_gates_any_busy(gates))
-		dstb_meta_later(&gates->work, soon ? LONG : RETRY);
+		dstb_meta_later(&gates->work, soon ? DSTB_LATE : RETRY);
 }
 
 /* Prepares the first writes and discards of a volume. Returns NULL without memory. May sleep. */

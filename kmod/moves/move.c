@@ -175,17 +175,9 @@ static void finish_copy(const struct dstb_move *m, unsigned long end)
 		s->err = -EAGAIN;
 }
 
-struct call {
-	struct dstb_members *members;
-	struct dstb_batch *batch;
-};
-
 static void switch_fn(void *arg)
 {
-	struct call *call = arg;
-
-	dstb_switch_all(call->members, &call->batch->baseline, call->batch->switches,
-			call->batch->nr);
+	dstb_switch_all(arg);
 }
 
 /* Calls @step for each move of a batch. Then it waits, so that two copies of a part never race. */
@@ -233,7 +225,10 @@ static void end_move(struct dstb_move *m)
  */
 void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
 {
-	struct call call = { moves->members, batch };
+	struct dstb_switching sw = {
+		.members = moves->members, .baseline = &batch->baseline,
+		.all = batch->switches, .nr = batch->nr, .mios = batch->flushes,
+	};
 	unsigned long end;
 	u32 i;
 
@@ -249,6 +244,7 @@ void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
 	each_move(moves, batch, reopen_if_failed);
 	each_move(moves, batch, copy_stale);
 	each_move(moves, batch, reopen_if_failed);
-	dstb_meta_call(moves->members->set->meta_wq, switch_fn, &call);
+	dstb_switch_prepare(&sw);
+	dstb_meta_call(moves->members->set->meta_wq, switch_fn, &sw);
 	each_move(moves, batch, end_move);
 }

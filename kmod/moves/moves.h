@@ -10,6 +10,7 @@
 #include "moves/plan.h"
 
 #define DSTB_MAX_SWITCHES	256U	/* extents in one commit of a pass */
+#define DSTB_LATE		(HZ / 50)	/* a holder that needs longer for a step is late */
 
 /**
  * struct dstb_switch - a change of one entry of the map
@@ -21,6 +22,28 @@ struct dstb_switch {
 	u32 extent;
 	struct dstb_extent to;
 	int err;
+};
+
+/**
+ * struct dstb_switching - switches that share a record
+ * @members:	the membership of the volume
+ * @baseline:	from before their slots were written
+ * @all:	the switches. Those with an error are skipped. The others get their result
+ * @nr:		length of @all
+ * @mios:	memory for one I/O to each node
+ * @deadline:	NULL, or one for each wait for the holders. Its callback may set errors
+ * @ticket:	of the rounds that give the holders their stamps
+ * @gen:	of the record
+ */
+struct dstb_switching {
+	struct dstb_members *members;
+	const struct dstb_baseline *baseline;
+	struct dstb_switch *all;
+	u32 nr;
+	struct dstb_meta_io *mios;
+	struct dstb_deadline *deadline;
+	u64 ticket;
+	struct dstb_gen gen;
 };
 
 /**
@@ -53,6 +76,7 @@ struct dstb_move {
  * @switches:	the new entries
  * @from:	the old entries
  * @each:	the moves
+ * @flushes:	of their holders
  */
 struct dstb_batch {
 	struct dstb_plan *plan;
@@ -63,6 +87,7 @@ struct dstb_batch {
 	struct dstb_switch switches[DSTB_MAX_SWITCHES];
 	struct dstb_extent from[DSTB_MAX_SWITCHES];
 	struct dstb_move each[DSTB_MAX_SWITCHES];
+	struct dstb_meta_io flushes[DSTB_MAX_NODES];
 };
 
 /* The extents that a pass asks about. A later kind includes those before it. */
@@ -187,7 +212,8 @@ void dstb_moves_status(struct dstb_moves *moves, struct dstb_move_status *status
 void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft);
 
 /* switch.c */
-bool dstb_switch_all(struct dstb_members *members, const struct dstb_baseline *baseline,
-		     struct dstb_switch *all, u32 nr);
+void dstb_switch_prepare(struct dstb_switching *sw);
+bool dstb_switch_all(struct dstb_switching *sw);
+void dstb_switch_wait_for_holders(struct dstb_switching *sw);
 
 #endif /* _DSTB_MOVES_H */

@@ -8,7 +8,7 @@
 #include "moves/moves.h"
 
 #define DSTB_MAX_FILLS	64U	/* extents whose first writes or discards share a commit */
-#define DSTB_LANES	4U	/* batches at a time. The last one is for discards */
+#define DSTB_LANES	5U	/* batches at a time. The last one is for discards */
 
 /* Zeroes that are written like data. A request for another extent waits behind so many. */
 #define DSTB_MAX_QUEUED	(SZ_8M >> SECTOR_SHIFT)
@@ -19,22 +19,24 @@ struct dstb_cargo;
  * struct dstb_erase - discards or writes of zeroes on their way
  * @set:	the nodes
  * @op:		REQ_OP_DISCARD or REQ_OP_WRITE_ZEROES
+ * @deadline:	for all of them, or NULL
  * @nr:		how many of @mios have not been sent
  * @sent:	jiffies at which the last ones were sent. Read anywhere
  * @may_discard: a bit for each node that has stored the map that allows the discards
  * @failed:	a bit for each node that has failed one
  * @errors:	for each of these, its first error in writing zeroes
- * @mios:	the requests
+ * @mios:	the requests, and later the flushes
  */
 struct dstb_erase {
 	struct dstb_node_set *set;
 	enum req_op op;
+	struct dstb_deadline *deadline;
 	u32 nr;
 	unsigned long sent;
 	DECLARE_BITMAP(may_discard, DSTB_MAX_NODES);
 	DECLARE_BITMAP(failed, DSTB_MAX_NODES);
 	blk_status_t errors[DSTB_MAX_NODES];
-	struct dstb_meta_io mios[64];
+	struct dstb_meta_io mios[DSTB_MAX_NODES];
 };
 
 /**
@@ -44,6 +46,11 @@ struct dstb_erase {
  * @why:	enum dstb_closed of its gates; DSTB_GATE_OPEN if it has none. Set by the dispatcher
  * @ended:	@work is done with the batch
  * @zeroing:	jiffies since which the batch writes its zeroes, or 0. Read anywhere
+ * @prompt:	the batch has first writes, and none of its holders is known to be late. Likewise
+ * @late:	a bit for each holder that was late for it. Likewise
+ * @released:	a bit for each extent of the batch whose gate it has let go. Likewise
+ * @deadline:	of its present step
+ * @cargo:	the writes that it carries, or NULL
  * @ahead:	sectors that may be zeroed ahead of a writer, at the last speed of the disks
  * @turn:	extents that it has taken since its last batch that was not full
  * @baseline:	from before the batch
@@ -54,6 +61,7 @@ struct dstb_erase {
  * @slow:	a holder of the batch emulates zeroes
  * @singly:	the last zeroes have failed. So a batch has one extent, and nothing is zeroed ahead
  * @committed:	its switch is committed
+ * @switching:	describes the batch for switch.c
  * @switches:	the new entries
  * @pieces:	for each of them, the pieces that change
  * @erase:	their I/O
@@ -64,6 +72,11 @@ struct dstb_fill {
 	u8 why;
 	bool ended;
 	unsigned long zeroing;
+	bool prompt;
+	DECLARE_BITMAP(late, DSTB_MAX_NODES);
+	DECLARE_BITMAP(released, DSTB_MAX_FILLS);
+	struct dstb_deadline deadline;
+	struct dstb_cargo *cargo;
 	u32 ahead;
 	u32 turn;
 	struct dstb_baseline baseline;
@@ -74,6 +87,7 @@ struct dstb_fill {
 	bool slow;
 	bool singly;
 	bool committed;
+	struct dstb_switching switching;
 	struct dstb_switch switches[DSTB_MAX_FILLS];
 	u32 pieces[DSTB_MAX_FILLS];
 	struct dstb_erase erase;
@@ -82,10 +96,17 @@ struct dstb_fill {
 /**
  * struct dstb_lanes - the first writes and discards of a volume
  * @all:	the lanes
+ * @late:	a bit for each node that was late for its last batch. Only for the dispatcher
  */
 struct dstb_lanes {
 	struct dstb_fill all[DSTB_LANES];
+	DECLARE_BITMAP(late, DSTB_MAX_NODES);
 };
+
+static inline struct dstb_lanes *dstb_lanes_of(const struct dstb_fill *fill)
+{
+	return fill->members->wi->gates.work.arg;
+}
 
 /* cargo.c */
 struct dstb_cargo *dstb_cargo_load(const struct dstb_fill *fill);
@@ -93,10 +114,11 @@ void *dstb_cargo_data(const struct dstb_cargo *cargo, u32 extent, u32 piece);
 void dstb_cargo_end(struct dstb_cargo *cargo, bool stored);
 
 /* erase.c */
-void dstb_erase_batch(struct dstb_fill *fill, enum req_op op, const struct dstb_cargo *cargo);
+void dstb_erase_batch(struct dstb_fill *fill, enum req_op op);
 void dstb_erase_allow_discards(struct dstb_erase *e);
 
 /* fill.c */
+bool dstb_fill_suits(const struct dstb_fill *fill, u32 extent);
 bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_closed why,
 		       bool (*must_wait)(struct dstb_fill *fill, u32 extent));
 void dstb_fill_run(struct dstb_fill *fill);

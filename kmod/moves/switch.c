@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Switches entries of the map, after their slots have got their data. recovery/switch.c has the
- * rules. This runs on the meta_wq, so no node joins and no bit is cleared meanwhile.
+ * rules. The switch runs on the meta_wq, so no node joins and no bit is cleared meanwhile. Its
+ * caller waits for the holders outside of that queue, so that other switches can pass.
  */
 #include "moves/moves.h"
 
@@ -22,17 +23,21 @@ static bool has_new_data(const struct dstb_members *members, const struct dstb_s
 }
 
 /* Holders that stay are flushed, too: a write to a single copy has no bit that would cover it. */
-static void flush_holders(struct dstb_members *members, struct dstb_switch *all, u32 nr)
+static void flush_holders(struct dstb_switching *sw)
 {
 	DECLARE_BITMAP(nodes, DSTB_MAX_NODES) = {};
-	struct dstb_switch *s;
-	u32 i;
+	struct dstb_members *members = sw->members;
+	struct dstb_switch *all = sw->all, *s;
+	u32 nr = sw->nr, i;
 
 	for (s = all; s < all + nr; s++)
 		for (i = 0; !s->err && has_new_data(members, s) && i < s->to.nr; i++)
 			if (dstb_extent_is_written_to(s->extent, holder(members, &s->to, i)))
 				__set_bit(holder(members, &s->to, i)->index, nodes);
-	if (bitmap_empty(nodes, DSTB_MAX_NODES) || dstb_write_intent_flush(members->wi, nodes))
+	if (sw->deadline)
+		sw->deadline->at = jiffies + DSTB_LATE;
+	if (bitmap_empty(nodes, DSTB_MAX_NODES) ||
+	    dstb_write_intent_flush_by(members->wi, nodes, sw->mios, sw->deadline))
 		return;
 	for (s = all; s < all + nr; s++)
 		for (i = 0; !s->err && has_new_data(members, s) && i < s->to.nr; i++)
@@ -57,22 +62,104 @@ static u32 needs_bits(struct dstb_node_set *set, const struct dstb_switch *s)
 
 /*
  * The new holders need the bits of their extents. The record will have their new stamps, which show
- * a rollback to before the flush.
+ * a rollback to before the flush. Returns true if a bit is new.
  */
-static void stamp(struct dstb_members *members, struct dstb_switch *all, u32 nr)
+static bool mark_bits(struct dstb_switching *sw)
 {
+	struct dstb_write_intent *wi = sw->members->wi;
 	struct dstb_switch *s;
+	bool any = false;
 
-	for (s = all; s < all + nr; s++) {
+	for (s = sw->all; s < sw->all + sw->nr; s++) {
 		if (s->err)
 			continue;
-		dstb_bitmap_set(members->wi, s->extent, needs_bits(members->set, s));
-		dstb_bitmap_mark_extent(members->wi, s->extent, &s->to);
+		any |= dstb_bitmap_set(wi, s->extent, needs_bits(wi->set, s));
+		dstb_bitmap_mark_extent(wi, s->extent, &s->to);
 	}
-	dstb_bitmap_write(members->wi);
-	dstb_write_intent_sweep(members->wi);
-	if (dstb_bitmap_any_bad(members->wi))
-		dstb_meta_now(&members->wi->intent_work);
+	return any;
+}
+
+static void begin_stamp_fn(void *arg)
+{
+	struct dstb_switching *sw = arg;
+
+	mark_bits(sw);
+	sw->ticket = dstb_bitmap_begin_write(sw->members->wi);
+}
+
+/* A bit may have been cleared meanwhile. A node that has joined has got the whole bitmap. */
+static void end_stamp(struct dstb_switching *sw)
+{
+	struct dstb_write_intent *wi = sw->members->wi;
+
+	if (mark_bits(sw))
+		dstb_bitmap_write(wi);
+	else
+		dstb_bitmap_end_write(wi);
+	dstb_write_intent_sweep(wi);
+	if (dstb_bitmap_any_bad(wi))
+		dstb_meta_now(&wi->intent_work);
+}
+
+/* Finds the old and new holders. */
+static void find_holders(const struct dstb_switching *sw, unsigned long *nodes)
+{
+	struct dstb_write_intent *wi = sw->members->wi;
+	const struct dstb_switch *s;
+	u32 i;
+
+	for (s = sw->all; s < sw->all + sw->nr; s++) {
+		if (s->err)
+			continue;
+		dstb_region_holders(wi, dstb_extent_region(wi, s->extent), nodes);
+		for (i = 0; i < s->to.nr; i++)
+			__set_bit(dstb_slot_node(s->to.slots[i]), nodes);
+	}
+}
+
+/* Drops those @nodes that are done with their stamp. Returns true if none is left. */
+static bool have_stamp(const struct dstb_switching *sw, unsigned long *nodes)
+{
+	struct dstb_node_set *set = sw->members->set;
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	for_each_set_bit(i, nodes, set->nr_data)
+		if (!dstb_rounds_owe(set->nodes[i], sw->ticket))
+			__clear_bit(i, nodes);
+	return bitmap_empty(nodes, DSTB_MAX_NODES);
+}
+
+/* Likewise for the record. */
+static bool have_record(const struct dstb_switching *sw, unsigned long *nodes)
+{
+	struct dstb_node_set *set = sw->members->set;
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	for_each_set_bit(i, nodes, set->nr_data)
+		if (set->client.dead || !dstb_core_is_storing(set->core, i, sw->gen))
+			__clear_bit(i, nodes);
+	return bitmap_empty(nodes, DSTB_MAX_NODES);
+}
+
+/**
+ * dstb_switch_prepare() - flush the holders, and give them a new stamp
+ * @sw:		the switches. dstb_switch_all() must follow
+ *
+ * Context: process, may sleep; not on the meta_wq. The table of nodes does not change.
+ */
+void dstb_switch_prepare(struct dstb_switching *sw)
+{
+	wait_queue_head_t *wait = &sw->members->wi->tickets.wait;
+	DECLARE_BITMAP(nodes, DSTB_MAX_NODES) = {};
+
+	flush_holders(sw);
+	dstb_meta_call(sw->members->set->meta_wq, begin_stamp_fn, sw);
+	find_holders(sw, nodes);
+	if (sw->deadline && !wait_event_idle_timeout(*wait, have_stamp(sw, nodes), DSTB_LATE))
+		sw->deadline->missed(sw->deadline, nodes);
+	wait_event_idle(*wait, have_stamp(sw, nodes));
 }
 
 /* Returns true if no holder has been lost since @baseline. It may have lost its cache then. */
@@ -155,7 +242,8 @@ static void switch_one(struct dstb_members *members, const struct dstb_switch *s
 	struct dstb_gates *gates = &members->wi->gates;
 	u32 left = s->to.written & ~from->written;
 
-	dstb_gate_set(gates, s->extent, DSTB_GATE_SWITCHED, false);
+	if (!left)
+		dstb_gate_set(gates, s->extent, DSTB_GATE_SWITCHED, false);
 	dstb_core_switch_extent(set->core, from, &s->to, holders);
 	end_disputes(members->wi, s->extent, s->to.written ^ from->written);
 	dstb_map_io_touch(members, s->extent);
@@ -168,9 +256,9 @@ static void switch_one(struct dstb_members *members, const struct dstb_switch *s
 }
 
 /* Changes the entries that may change, and makes their record. Returns true if there are any. */
-static bool switch_locked(struct dstb_members *members, const struct dstb_baseline *baseline,
-			  struct dstb_switch *all, u32 nr)
+static bool switch_locked(struct dstb_switching *sw)
 {
+	struct dstb_members *members = sw->members;
 	struct dstb_node_set *set = members->set;
 	bool holders[DSTB_MAX_MEMBERS] = {};
 	struct dstb_extent from;
@@ -179,15 +267,16 @@ static bool switch_locked(struct dstb_members *members, const struct dstb_baseli
 
 	spin_lock_irq(&set->lock);
 	may = !set->client.dead && dstb_core_may_switch(set->core);
-	for (s = all; s < all + nr; s++) {
+	for (s = sw->all; s < sw->all + sw->nr; s++) {
 		dstb_map_get(&set->map, s->extent, &from);
-		s->err = s->err ?: may ? check(members, baseline, s, &from) : -EAGAIN;
+		s->err = s->err ?: may ? check(members, sw->baseline, s, &from) : -EAGAIN;
 		if (!s->err)
 			switch_one(members, s, &from, holders);
 		any |= !s->err;
 	}
 	if (any) {
 		dstb_core_new_switch(set->core, holders);
+		sw->gen = set->core->record.gen;
 		dstb_nodes_publish(set);
 	}
 	spin_unlock_irq(&set->lock);
@@ -196,25 +285,36 @@ static bool switch_locked(struct dstb_members *members, const struct dstb_baseli
 
 /**
  * dstb_switch_all() - change entries of the map, in one record
- * @members:	the membership of the volume
- * @baseline:	from before the slots were written
- * @all:	the changes. Those with an error are skipped. The others get their result
- * @nr:		length of @all
+ * @sw:		the switches, after dstb_switch_prepare()
  *
- * The gates of the switched extents open with the commit, which may come later. The caller opens
- * the others.
+ * The gates of moves and discards open with the commit, which may come later. The caller opens
+ * those that are not switched, and those of first writes.
  *
  * Context: the volume's meta_wq.
  * Return: true if extents were switched, and that is committed.
  */
-bool dstb_switch_all(struct dstb_members *members, const struct dstb_baseline *baseline,
-		     struct dstb_switch *all, u32 nr)
+bool dstb_switch_all(struct dstb_switching *sw)
 {
-	dstb_commit(members);
-	flush_holders(members, all, nr);
-	stamp(members, all, nr);
-	if (!switch_locked(members, baseline, all, nr))
+	dstb_commit(sw->members);
+	end_stamp(sw);
+	if (!switch_locked(sw))
 		return false;
-	dstb_map_io_changed(members, false);
-	return dstb_commit(members);
+	dstb_map_io_changed(sw->members, false);
+	return dstb_commit(sw->members);
+}
+
+/**
+ * dstb_switch_wait_for_holders() - wait until the gates of first writes may open
+ * @sw:		their switches, which are committed. It has a deadline
+ *
+ * Context: process, may sleep; not on the meta_wq.
+ */
+void dstb_switch_wait_for_holders(struct dstb_switching *sw)
+{
+	DECLARE_BITMAP(nodes, DSTB_MAX_NODES) = {};
+
+	find_holders(sw, nodes);
+	/* The worker of a node wakes this. The loss of a link does not. */
+	while (!wait_var_event_timeout(sw->members, have_record(sw, nodes), DSTB_LATE))
+		sw->deadline->missed(sw->deadline, nodes);
 }

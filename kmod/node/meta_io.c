@@ -161,15 +161,28 @@ static void abandon_silent(struct dstb_meta_io *mios, u32 nr)
 	}
 }
 
+static void report_late(const struct dstb_meta_io *mios, u32 nr, struct dstb_deadline *deadline)
+{
+	DECLARE_BITMAP(nodes, DSTB_MAX_NODES) = {};
+	u32 i;
+
+	for (i = 0; i < nr; i++)
+		if (mios[i].node && READ_ONCE(mios[i].status) == BLK_STS_TIMEOUT)
+			__set_bit(mios[i].node->index, nodes);
+	deadline->missed(deadline, nodes);
+}
+
 /**
- * dstb_meta_io_run() - start I/Os and wait for all of them
+ * dstb_meta_io_run_by() - start I/Os and wait for all of them
  * @set:	the nodes of the volume
  * @mios:	the I/Os; each gets its status. Entries without a node are skipped
  * @nr:		entries in @mios
+ * @deadline:	may be NULL, and must be for bulk I/O
  *
  * Context: process, may sleep; bounded by the nodes' own time limits.
  */
-void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr)
+void dstb_meta_io_run_by(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr,
+			 struct dstb_deadline *deadline)
 {
 	struct meta_batch batch = {
 		.left = ATOMIC_INIT(1),
@@ -193,12 +206,23 @@ void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 
 		}
 	}
 	batch_put(&batch);
+	if (deadline) {
+		if (wait_for_completion_timeout(&batch.done, dstb_deadline_left(deadline)))
+			return;
+		report_late(mios, nr, deadline);
+	}
 	if (READ_ONCE(set->started)) {
 		wait_for_completion(&batch.done);
 		return;
 	}
 	while (!wait_for_completion_timeout(&batch.done, patience(set)))
 		abandon_silent(mios, nr);
+}
+
+/* The same without a deadline. */
+void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr)
+{
+	dstb_meta_io_run_by(set, mios, nr, NULL);
 }
 
 /**

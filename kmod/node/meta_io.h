@@ -41,10 +41,27 @@ struct dstb_meta_io {
 	blk_status_t status;
 };
 
+/**
+ * struct dstb_deadline - tells a caller which nodes keep it waiting. The wait goes on
+ * @at:		jiffies
+ * @missed:	gets a bit for each node that has not answered by then. It runs in the caller's task
+ */
+struct dstb_deadline {
+	unsigned long at;
+	void (*missed)(struct dstb_deadline *deadline, const unsigned long *nodes);
+};
+
+static inline long dstb_deadline_left(const struct dstb_deadline *deadline)
+{
+	return max_t(long, deadline->at - jiffies, 0);
+}
+
 /* The longest I/O: 1 MiB. */
 #define DSTB_META_IO_SECTORS	2048U
 
 void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr);
+void dstb_meta_io_run_by(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr,
+			 struct dstb_deadline *deadline);
 void dstb_meta_io_run_ordered(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr,
 			      void (*sent)(void *arg), void *arg);
 int dstb_meta_io_one(struct dstb_node *node, enum req_op op, bool always, u64 sector,

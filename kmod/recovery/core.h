@@ -76,8 +76,8 @@ enum dstb_mark {
  * @data:	enum dstb_data_state. A witness is "in sync" until it is given up
  * @doubt:	enum dstb_doubt
  * @rank:	not 0 for an heir: see heirs.c
- * @bystander:	it is ready, and the records that it lacks only switch extents of other members. So
- *		no commit waits for it, unless that needs its vote
+ * @bystander:	it is ready, and the records that it lacks take no slot and no piece from it,
+ *		and give it no slot. So no commit waits for it, unless that needs its vote
  * @marks:	enum dstb_mark
  */
 struct dstb_member {
@@ -336,6 +336,7 @@ void dstb_core_switch_extent(struct dstb_core *core, const struct dstb_extent *f
 			     const struct dstb_extent *to, bool *holders);
 void dstb_core_new_map(struct dstb_core *core);
 void dstb_core_new_switch(struct dstb_core *core, const bool *holders);
+bool dstb_core_is_storing(const struct dstb_core *core, u32 i, struct dstb_gen gen);
 
 /* ---- trailing.c ---- */
 

@@ -149,20 +149,24 @@ u32 dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_
  * @core:	the core, after dstb_core_may_switch_extent(). dstb_core_new_switch() must follow
  * @from:	the entry before
  * @to:		the new entry
- * @holders:	gets true for the holders of both
+ * @holders:	gets true for the holders of both, except in a first write. That frees nothing, so
+ *		only its own extent must wait for them: see dstb_core_is_storing()
  */
 void dstb_core_switch_extent(struct dstb_core *core, const struct dstb_extent *from,
 			     const struct dstb_extent *to, bool *holders)
 {
 	u32 k;
 
+	if (to->written & ~from->written) {
+		/* It has zeroed the slots, but not those of outdated holders. */
+		for (k = 0; k < to->nr; k++)
+			dstb_core_skip(core, dstb_slot_node(to->slots[k]));
+		return;
+	}
 	for (k = 0; k < from->nr; k++)
 		holders[dstb_slot_node(from->slots[k])] = true;
 	for (k = 0; k < to->nr; k++)
 		holders[dstb_slot_node(to->slots[k])] = true;
-	/* The first write has zeroed the slots, but not those of outdated holders. */
-	for (k = 0; to->written & ~from->written && k < to->nr; k++)
-		dstb_core_skip(core, dstb_slot_node(to->slots[k]));
 }
 
 /**
@@ -190,8 +194,8 @@ static bool may_lag(const struct dstb_core *core, u32 i)
 /**
  * dstb_core_new_switch() - like dstb_core_new_map(), if only some entries have changed
  * @core:	the core
- * @holders:	from dstb_core_switch_extent(). They must store the record before a request uses
- *		these extents. The other members become bystanders
+ * @holders:	from dstb_core_switch_extent(). The commit waits for them. The other members
+ *		become bystanders
  */
 void dstb_core_new_switch(struct dstb_core *core, const bool *holders)
 {
@@ -203,4 +207,20 @@ void dstb_core_new_switch(struct dstb_core *core, const bool *holders)
 	dstb_core_new_map(core);
 	for (i = 0; i < nr; i++)
 		core->members[i].bystander = bystanders[i];
+}
+
+/**
+ * dstb_core_is_storing() - decide whether a first write still waits for a holder after its commit
+ * @core:	the core
+ * @i:		the holder
+ * @gen:	of a record with the switch
+ *
+ * Return: true if it would get writes to pieces that its own map calls unwritten.
+ */
+bool dstb_core_is_storing(const struct dstb_core *core, u32 i, struct dstb_gen gen)
+{
+	const struct dstb_member *m = &core->members[i];
+
+	return m->link == DSTB_LINK_READY && dstb_gen_before(m->gen, gen) &&
+	       (m->bystander || !(m->marks & (DSTB_MARK_TRAILING | DSTB_MARK_MISSED)));
 }

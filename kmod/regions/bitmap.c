@@ -135,20 +135,23 @@ static void unmark_all(struct dstb_bitmap *map)
 
 /*
  * Sets the bits of some pieces in memory, and marks their sectors for writing. Their gate must stay
- * closed until they are written, because a write treats a bit in memory as durable.
+ * closed until they are written, because a write treats a bit in memory as durable. Returns true if
+ * any of them is new.
  */
-void dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 pieces)
+bool dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 pieces)
 {
+	bool any = false;
 	u32 i;
 
 	for (; pieces; pieces &= pieces - 1) {
 		i = dstb_piece_region(wi, extent, __ffs(pieces));
 		/* Atomic, because writes set other bits of the same word. */
-		set_bit(i, wi->bits);
+		any |= !test_and_set_bit(i, wi->bits);
 		clear_bit(i, wi->idle);
 		dstb_missed_set(wi, i);
 		dstb_bitmap_mark(wi, i);
 	}
+	return any;
 }
 
 /* Returns true if region @nr has its bit in a bad sector. Any context. */
@@ -252,19 +255,38 @@ static bool write_to_all(struct dstb_write_intent *wi)
 	return try_all_nodes(wi, DSTB_ROUND_SINGLY) && ok;
 }
 
+static u64 send_marked(struct dstb_write_intent *wi, const unsigned long *nodes, u8 flags)
+{
+	struct dstb_round_wish wish = { nodes, wi->map->marked, .flags = flags };
+	u64 ticket;
+
+	spin_lock_irq(&wi->set->lock);
+	ticket = dstb_rounds_ask(wi, &wish);
+	spin_unlock_irq(&wi->set->lock);
+	unmark_all(wi->map);
+	return ticket;
+}
+
 /*
- * Writes the marked sectors to the holders, and waits. A sector that can't be written becomes bad.
- * Returns false if no node in sync was connected.
+ * Asks the holders to write the marked sectors. Returns the ticket. When they have served that, the
+ * caller marks the same sectors again, and calls dstb_bitmap_end_write().
  */
-bool dstb_bitmap_write(struct dstb_write_intent *wi)
+u64 dstb_bitmap_begin_write(struct dstb_write_intent *wi)
+{
+	if (bitmap_empty(wi->map->marked, MAX_SECTORS))
+		return 0;
+	return send_marked(wi, wi->map->holders, 0);
+}
+
+/*
+ * Writes those marked sectors to all nodes that a holder has not stored. One that can't be written
+ * becomes bad. Returns false if no node in sync was connected.
+ */
+bool dstb_bitmap_end_write(struct dstb_write_intent *wi)
 {
 	struct dstb_bitmap *map = wi->map;
-	struct dstb_round_wish wish = { .nodes = map->holders, .sectors = map->marked };
 	u32 sector;
 
-	if (bitmap_empty(map->marked, MAX_SECTORS))
-		return true;
-	dstb_rounds_run(wi, &wish);
 	/* A bad sector may have bits that other holders lack. */
 	for_each_set_bit(sector, map->marked, MAX_SECTORS)
 		if (dstb_bitmap_has_reached(wi->set, map->holders, sector) &&
@@ -273,18 +295,21 @@ bool dstb_bitmap_write(struct dstb_write_intent *wi)
 	return write_to_all(wi);
 }
 
+/* Does both, and waits for the holders in between. */
+bool dstb_bitmap_write(struct dstb_write_intent *wi)
+{
+	struct dstb_round_wish wish = { .nodes = wi->map->holders, .sectors = wi->map->marked };
+
+	if (!bitmap_empty(wish.sectors, MAX_SECTORS))
+		dstb_rounds_run(wi, &wish);
+	return dstb_bitmap_end_write(wi);
+}
+
 /* Asks all nodes to write the marked sectors, and does not wait. Returns the ticket. */
 u64 dstb_bitmap_send(struct dstb_write_intent *wi, u8 flags)
 {
-	struct dstb_round_wish wish = { .sectors = wi->map->marked, .flags = flags };
-	u64 ticket;
-
-	spin_lock_irq(&wi->set->lock);
-	ticket = dstb_rounds_ask(wi, &wish);
 	WRITE_ONCE(wi->tickets.stamped, jiffies);
-	spin_unlock_irq(&wi->set->lock);
-	unmark_all(wi->map);
-	return ticket;
+	return send_marked(wi, NULL, flags);
 }
 
 /*

@@ -93,17 +93,19 @@ bool dstb_write_intent_flush_node(struct dstb_write_intent *wi, struct dstb_node
 }
 
 /**
- * dstb_write_intent_flush() - flush all nodes that are not outdated
+ * dstb_write_intent_flush_by() - flush all nodes that are not outdated
  * @wi:		the write-intent bitmap
  * @nodes:	NULL, or a bit for each node to flush. The bits of those that fail are cleared
+ * @mios:	memory for one I/O to each node
+ * @deadline:	may be NULL
  *
- * Context: the volume's meta_wq, or after dstb_write_intent_stop().
+ * Context: process, may sleep. The table of nodes does not change.
  * Return: true if the data on these nodes is durable.
  */
-bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes)
+bool dstb_write_intent_flush_by(struct dstb_write_intent *wi, unsigned long *nodes,
+				struct dstb_meta_io *mios, struct dstb_deadline *deadline)
 {
 	struct dstb_node_set *set = wi->set;
-	struct dstb_meta_io *mios = set->mios;
 	bool ok = true;
 	u32 i;
 
@@ -114,7 +116,7 @@ bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes)
 
 		mios[i] = (struct dstb_meta_io) { .node = pass ? NULL : node, .op = REQ_OP_FLUSH };
 	}
-	dstb_meta_io_run(set, mios, set->nr_data);
+	dstb_meta_io_run_by(set, mios, set->nr_data, deadline);
 	for (i = 0; i < set->nr_data; i++) {
 		if (!mios[i].node || !mios[i].status)
 			continue;
@@ -125,4 +127,10 @@ bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes)
 	}
 	/* If another flush has failed, dstb_write_intent_check_flush() still needs the bits. */
 	return ok && !READ_ONCE(wi->doubt);
+}
+
+/* The same on the volume's meta_wq, or after dstb_write_intent_stop(). */
+bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes)
+{
+	return dstb_write_intent_flush_by(wi, nodes, wi->set->mios, NULL);
 }

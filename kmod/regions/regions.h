@@ -12,7 +12,7 @@
 #include <linux/types.h>
 #include <linux/wait.h>
 
-#include "node/node.h"
+#include "node/meta_io.h"
 #include "regions/failures.h"
 #include "regions/gate.h"
 #include "regions/lost.h"
@@ -285,10 +285,12 @@ static inline bool dstb_slots_are_low(const struct dstb_write_intent *wi)
 void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr);
 void dstb_bitmap_mark_extent(struct dstb_write_intent *wi, u32 extent,
 			     const struct dstb_extent *to);
-void dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 pieces);
+bool dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 pieces);
 bool dstb_bitmap_is_bad(const struct dstb_write_intent *wi, u32 nr);
 bool dstb_bitmap_is_durable(const struct dstb_write_intent *wi, u32 nr);
 bool dstb_bitmap_is_on(const struct dstb_node *node, u32 nr);
+u64 dstb_bitmap_begin_write(struct dstb_write_intent *wi);
+bool dstb_bitmap_end_write(struct dstb_write_intent *wi);
 bool dstb_bitmap_write(struct dstb_write_intent *wi);
 bool dstb_bitmap_commit(struct dstb_write_intent *wi);
 bool dstb_bitmap_any_bad(const struct dstb_write_intent *wi);
@@ -336,6 +338,8 @@ void dstb_write_intent_all_unclean(struct dstb_write_intent *wi);
 bool dstb_write_intent_check_flush(struct dstb_write_intent *wi);
 void dstb_write_intent_flush_failed(struct dstb_write_intent *wi);
 bool dstb_write_intent_flush_node(struct dstb_write_intent *wi, struct dstb_node *node);
+bool dstb_write_intent_flush_by(struct dstb_write_intent *wi, unsigned long *nodes,
+				struct dstb_meta_io *mios, struct dstb_deadline *deadline);
 bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes);
 
 /* follow.c */
@@ -363,6 +367,7 @@ void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, const unsigned lon
 u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node);
 
 /* rounds.c */
+bool dstb_rounds_owe(const struct dstb_node *node, u64 ticket);
 void dstb_rounds_drain(struct dstb_node *node);
 void dstb_rounds_drain_all(struct dstb_write_intent *wi);
 

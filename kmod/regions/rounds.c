@@ -296,6 +296,14 @@ u64 dstb_rounds_ask(struct dstb_write_intent *wi, const struct dstb_round_wish *
 	return wi->tickets.last;
 }
 
+/* Returns true if a node has not ended all wishes up to @ticket. Needs set->lock. */
+bool dstb_rounds_owe(const struct dstb_node *node, u64 ticket)
+{
+	const struct dstb_rounds *rounds = node->disk.rounds;
+
+	return rounds && rounds->done < min(ticket, rounds->next.ticket);
+}
+
 /* Returns true if some @nodes, or all for NULL, have ended the wishes up to @ticket. */
 bool dstb_rounds_have_ended(struct dstb_node_set *set, const unsigned long *nodes, u64 ticket)
 {

@@ -116,14 +116,6 @@ static inline u32 unit_of(const struct dstb_node_set *set)
 	return clamp(set->map.geo.block_size >> SECTOR_SHIFT, 1U, BLOCK_SECTORS);
 }
 
-/* Returns true if a node has not ended all wishes up to @ticket. Needs set->lock. */
-static inline bool dstb_rounds_owe(const struct dstb_node *node, u64 ticket)
-{
-	const struct dstb_rounds *rounds = node->disk.rounds;
-
-	return rounds && rounds->done < min(ticket, rounds->next.ticket);
-}
-
 /* Returns true if a node is ready, and its last write of @sector has succeeded. */
 static inline bool dstb_rounds_stored(const struct dstb_node *node, u32 sector)
 {

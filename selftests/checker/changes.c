@@ -66,9 +66,10 @@ bool switch_map(struct world *w, struct host *h, u32 unused)
 	struct entry map[EXTENTS];
 	struct dstb_extent from, to;
 	bool concerned[DISKS] = {};
-	u8 before;
+	u8 before, bits;
 
-	if (change->stage != PREPARED || h->marking & (change->from | change->to.holders))
+	if (change->stage != PREPARED || h->round ||
+	    h->marking & (change->from | change->to.holders))
 		return false;
 	if (!may_switch(h, change)) {
 		end_change(change);
@@ -78,6 +79,15 @@ bool switch_map(struct world *w, struct host *h, u32 unused)
 	memcpy(map, layout_of(h)->entries, sizeof(map));
 	from = extent_of(map[change->extent]);
 	to = extent_of(change->to);
+	/* The bit may have been cleared while the holders stored their stamps. */
+	bits = dstb_core_switch_needs_bits(&h->core, &from, &to) << change->extent;
+	if (bits)
+		h->has[change->extent] = 0;
+	change->remarks = !!(bits & ~h->bits);
+	if (change->remarks) {
+		begin_marking(h, bits, change->from | change->to.holders);
+		return true;
+	}
 	map[change->extent] = change->to;
 	if (!from.written && to.written)
 		note_skipped(w, h, change->from);
@@ -236,12 +246,23 @@ void cancel_changes(struct host *h)
 		end_change(&h->flip);
 }
 
-static void settle_change(struct host *h, struct change *change)
+/* Returns true if a first write waits for a holder to store its map. */
+static bool awaits_holder(struct world *w, struct host *h, u32 e)
+{
+	for_each_member(h)
+		if (holders(h, e) & BIT(i) && !entry_of(h, e).unwritten &&
+		    layout_by_id(disk_of(w, h, i)->layout)->entries[e].unwritten &&
+		    dstb_core_is_storing(&h->core, i, h->core.record.gen))
+			return true;
+	return false;
+}
+
+static void settle_change(struct world *w, struct host *h, struct change *change)
 {
 	u8 linked = copies(h, DSTB_LINK_UP, DSTB_DATA_OUTDATED, 0);
 
 	if (change->stage == SWITCHED) {
-		if (h->core.phase == DSTB_COMMITTED)
+		if (h->core.phase == DSTB_COMMITTED && !awaits_holder(w, h, change->extent))
 			end_change(change);
 	} else if (change->linked & ~linked) {
 		end_change(change);
@@ -259,9 +280,10 @@ void settle_changes(struct world *w, struct host *h)
 	if (flip->stage == SWITCHED && flip->to.unwritten && h->core.phase == DSTB_COMMITTED)
 		end_discard(w, h, flip->extent);
 	/* A holder that has joined since has not got the zeroes. */
-	if (flip->stage == FILLING && receivers(h, flip->extent) & ~flip->filled)
+	if (flip->stage && flip->stage != SWITCHED && !flip->to.unwritten &&
+	    receivers(h, flip->extent) & ~flip->filled)
 		end_change(flip);
-	settle_change(h, &h->move);
-	settle_change(h, &h->moved);
-	settle_change(h, flip);
+	settle_change(w, h, &h->move);
+	settle_change(w, h, &h->moved);
+	settle_change(w, h, flip);
 }

@@ -187,8 +187,9 @@ static inline bool is_changing(const struct host *h)
 /* Returns true if the ordered queue for metadata is at work. */
 static inline bool is_busy(const struct host *h)
 {
-	return h->round || (h->marking && !(config.kinds & BIT(LATE))) ||
-	       h->move.stage == PREPARED || h->flip.stage == PREPARED;
+	return h->round || h->move.remarks || h->flip.remarks ||
+	       (!(config.kinds & BIT(LATE)) &&
+		(h->marking || h->move.stage == PREPARED || h->flip.stage == PREPARED));
 }
 
 /* Returns true if a later step or check can tell what the disks have stored. */

@@ -106,6 +106,7 @@ struct change {
 	u8 number;	/* of a discard, among the writes */
 	u8 linked;	/* the old and new holders whose links have been up since it began */
 	u8 filled;	/* the holders that have got the present data, or the zeroes */
+	u8 remarks;	/* it writes its bit again, and keeps the queue for metadata meanwhile */
 };
 
 struct host {

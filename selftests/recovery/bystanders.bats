@@ -128,6 +128,42 @@ all_equal() {
 }
 
 # bats test_tags=latency
+@test "a first write that waits for a disk that hangs delays no other one, not even of its own batch" {
+	spread
+	slow_link init far delay 2ms
+	hang
+	# All later writes arrive during the batch of the first one, and share the next.
+	for mib in "${others[0]}" "${its[@]}" "${others[@]:2}"; do
+		background change "$mib"
+		pids[mib]=$background
+	done
+	for mib in "${others[0]}" "${others[@]:2}"; do within 1 wait "${pids[mib]}"; done
+	sleep 2
+	within 1 change "${others[1]}"
+	kill -0 "${pids[its[0]]}"
+	resume
+	for mib in "${its[@]}"; do wait "${pids[mib]}"; done
+	all_equal
+}
+
+# bats test_tags=latency
+@test "no step of a first write to a slow disk delays other first writes" {
+	spread
+	modprobe dm_delay
+	dm_table n0 "0 $(sectors /dev/d0) delay /dev/d0 0 0 /dev/d0 0 200"
+	background change "${its[0]}"
+	for mib in "${others[@]}"; do
+		sleep 0.3
+		began=${EPOCHREALTIME/./}
+		dd if=/dev/zero of=/dev/dst/v bs=4k seek=$((mib << 8)) count=1 oflag=direct status=none
+		equal "tenths of a second" $(((${EPOCHREALTIME/./} - began) / 100000)) 0
+	done
+	wait "$background"
+	dm_heal n0 /dev/d0
+	all_equal
+}
+
+# bats test_tags=latency
 @test "a crash loses no first write while a bystander is some records behind" {
 	spread
 	change "${its[0]}"
