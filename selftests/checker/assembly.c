@@ -155,7 +155,8 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 			end_sessions(w, d);
 	w->released &= ~set;
 	/* A snapshot from the last seconds before a crash: no era has begun since. */
-	if (config.kinds & BIT(RECENT) && w->excuses & ROLLED_BACK && !election.era)
+	if (config.kinds & BIT(RECENT) && w->excuses & ROLLED_BACK && !election.era &&
+	    !(labels[election.winner]->record.flags & DST_DISK_CLEAN))
 		w->excuses |= SET_BACK;
 	h->core.map = &layout_by_id(w->disks[election.winner].layout)->map;
 	dstb_core_assemble(&h->core, &election, labels, DISKS, ++w->assemblies);

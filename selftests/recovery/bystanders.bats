@@ -97,6 +97,20 @@ all_equal() {
 	all_equal
 }
 
+@test "a crash hides no rollback that loses a write of more than 7 s ago, although no bit has changed" {
+	spread
+	change "${its[0]}"
+	save
+	for _ in {0..7}; do
+		change "${its[0]}"
+		sleep 1
+	done
+	dstctl volume stop v --force
+	roll_back
+	again v --takeover "${nodes[@]}"
+	all_equal
+}
+
 @test "a running volume notices the rollback of a holder that loses one bit" {
 	spread
 	change "${its[@]}"
