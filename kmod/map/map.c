@@ -55,18 +55,18 @@ static bool count_group(struct dstb_map *map, const struct dstb_extent *entry, i
 {
 	struct dstb_groups *groups = map->groups;
 	struct dstb_group group = { .nr = entry->nr };
-	u32 hash = 0, i;
-	u16 *place;
+	u16 *table = (u16 *)(groups->all + groups->room), *place;
+	u32 size = 2 * groups->room, hash = 0, i;
 
 	for (i = 0; i < entry->nr; i++) {
 		group.nodes[i] = dstb_slot_node(entry->slots[i]);
 		hash = (hash + group.nodes[i] + 1) * 0x9e3779b1;
 	}
-	for (hash >>= 16; *(place = &groups->table[hash % (2 * DSTB_MAX_GROUPS)]); hash++)
+	for (hash = (u64)hash * size >> 32; *(place = &table[hash % size]); hash++)
 		if (groups->all[*place - 1].nr == group.nr &&
 		    !memcmp(groups->all[*place - 1].nodes, group.nodes, group.nr))
 			break;
-	if (!*place && groups->nr == DSTB_MAX_GROUPS) {
+	if (!*place && groups->nr == groups->room) {
 		map->groups = NULL;
 		return false;
 	}
@@ -76,6 +76,19 @@ static bool count_group(struct dstb_map *map, const struct dstb_extent *entry, i
 	}
 	groups->all[*place - 1].nr_extents[kind_of(entry)] += by;
 	return true;
+}
+
+/* With more groups than extents, a scan of the entries is shorter. */
+static u32 room_for_groups(const struct dstb_geometry *geo)
+{
+	return geo->nr_extents < DSTB_MAX_GROUPS ? geo->nr_extents + 1 : DSTB_MAX_GROUPS;
+}
+
+/* Returns the size of the memory for dstb_map_group(). */
+u32 dstb_groups_bytes(const struct dstb_geometry *geo)
+{
+	return sizeof(struct dstb_groups) +
+	       room_for_groups(geo) * (sizeof(struct dstb_group) + 2 * sizeof(u16));
 }
 
 /**
@@ -88,7 +101,8 @@ void dstb_map_group(struct dstb_map *map, struct dstb_groups *groups)
 	struct dstb_extent entry;
 	u32 extent;
 
-	memset(groups, 0, sizeof(*groups));
+	memset(groups, 0, dstb_groups_bytes(&map->geo));
+	groups->room = room_for_groups(&map->geo);
 	map->groups = groups;
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
 		dstb_map_get(map, extent, &entry);

@@ -57,7 +57,8 @@ struct dstb_geometry {
 	u8 min_copies;
 };
 
-#define DSTB_MAX_GROUPS		16384U
+#define DSTB_MAX_GROUPS		65535U
+#define DSTB_SCAN_STEP		256U	/* extents that a scan visits without dropping its lock */
 
 /* The kind of an extent: what a group knows of it besides its holders. */
 #define DSTB_KIND_WRITTEN	1
@@ -79,13 +80,13 @@ struct dstb_group {
 /**
  * struct dstb_groups - the groups of a map. A large map has far fewer of them than extents
  * @nr:		length of @all
- * @all:	the groups
- * @table:	a hash table of their indexes plus 1
+ * @room:	the most that @all can take
+ * @all:	the groups. A hash table of their indexes plus 1 follows, with 2 * @room of u16
  */
 struct dstb_groups {
 	u32 nr;
-	struct dstb_group all[DSTB_MAX_GROUPS];
-	u16 table[2 * DSTB_MAX_GROUPS];
+	u32 room;
+	struct dstb_group all[];
 };
 
 /**
@@ -320,6 +321,7 @@ const char *dstb_geometry_check(const struct dstb_geometry *geo);
 /* map.c */
 void dstb_map_init(struct dstb_map *map, const struct dstb_geometry *geo, void *entries);
 void dstb_map_get(const struct dstb_map *map, u32 extent, struct dstb_extent *out);
+u32 dstb_groups_bytes(const struct dstb_geometry *geo);
 void dstb_map_group(struct dstb_map *map, struct dstb_groups *groups);
 void dstb_map_set(struct dstb_map *map, u32 extent, const struct dstb_extent *to);
 u64 dstb_map_alike(const struct dstb_map *map, u64 address);

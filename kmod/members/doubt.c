@@ -76,10 +76,9 @@ bool dstb_member_commit_bit(struct dstb_node_set *set, u32 nr)
 	return call.done;
 }
 
-/* Like dstb_node_stake(), without its lock. Any context. */
+/* Like dstb_node_stake(), for the layers that know only the node. */
 enum dstb_stake dstb_member_stake(const struct dstb_node *node, bool unverified)
 {
-	guard(spinlock_irqsave)(&node->set->lock);
 	return dstb_node_stake(dstb_members_of(node->set)->wi, node, unverified);
 }
 

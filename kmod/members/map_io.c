@@ -19,10 +19,9 @@
 #define BATCH		64U	/* granules that are read at a time */
 #define BLOCKS		(DSTB_MAP_GRANULE / BLOCK)	/* in a granule */
 #define MAX_COPIES	1024U	/* granules that a node may lack, if nobody is to wait for it */
-#define MIN_GROUPED	65536U	/* a map with so many extents has its groups behind its granules */
 
 /**
- * dstb_map_alloc() - allocate zeroed entries for a map, in whole granules
+ * dstb_map_alloc() - allocate zeroed entries for a map, in whole granules, and its groups
  * @geo:	its shape
  *
  * Context: process, may sleep.
@@ -30,16 +29,13 @@
  */
 void *dstb_map_alloc(const struct dstb_geometry *geo)
 {
-	return vzalloc(dstb_geometry_granules(geo) * DSTB_MAP_GRANULE +
-		       (geo->nr_extents < MIN_GROUPED ? 0 : sizeof(struct dstb_groups)));
+	return vzalloc(dstb_geometry_granules(geo) * DSTB_MAP_GRANULE + dstb_groups_bytes(geo));
 }
 
 /* Prepares a map from dstb_map_alloc() for a volume, which asks about its copies under a lock. */
 void dstb_map_prepare(struct dstb_map *map)
 {
-	if (map->geo.nr_extents >= MIN_GROUPED)
-		dstb_map_group(map, map->entries +
-			       dstb_geometry_granules(&map->geo) * DSTB_MAP_GRANULE);
+	dstb_map_group(map, map->entries + dstb_geometry_granules(&map->geo) * DSTB_MAP_GRANULE);
 }
 
 static struct dstb_meta_io granule_io(struct dstb_node *node, const struct dstb_map *map, u32 side,

@@ -197,4 +197,14 @@ static inline bool dstb_nodes_lost_writes(const struct dstb_node_set *set)
 	return !set->write_through && (u32)atomic_read(&set->losses) != READ_ONCE(set->losses_seen);
 }
 
+/* A scan calls this after each extent. It drops the lock now and then, so all may change. */
+static inline void dstb_nodes_pause_scan(struct dstb_node_set *set, u32 extent)
+	__must_hold(&set->lock)
+{
+	if ((extent + 1) % DSTB_SCAN_STEP)
+		return;
+	spin_unlock_irq(&set->lock);
+	spin_lock_irq(&set->lock);
+}
+
 #endif /* _DSTB_SET_H */

@@ -291,11 +291,13 @@ struct dstb_toll {
  * @outdated:	for each member, the time since which it is outdated; 0 if it was in sync
  * @blank:	for each member, 0 unless it is new, or forgot what it has. Higher if it has more
  * @pieces:	returns the pieces of @extent that member @i may have got. NULL: all
+ * @pause:	NULL, or is called after each extent of a forecast, to drop a lock
  */
 struct dstb_remains {
 	u32 outdated[DSTB_MAX_MEMBERS];
 	u32 blank[DSTB_MAX_MEMBERS];
 	u32 (*pieces)(const struct dstb_remains *remains, u32 i, u32 extent);
+	void (*pause)(const struct dstb_remains *remains, u32 extent);
 };
 
 u32 dstb_core_fallback(const struct dstb_core *core, const struct dstb_remains *remains,

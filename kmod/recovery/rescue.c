@@ -134,6 +134,8 @@ void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_r
 			toll->left++;
 			toll->old += !fresh && entry.written;
 		}
+		if (remains->pause)
+			remains->pause(remains, extent);
 	}
 }
 

@@ -153,29 +153,29 @@ static bool has_got_nothing(const struct dstb_member *m)
  * @node:	the node
  * @unverified:	also count the doubts that the worker has not looked into yet
  *
- * Context: any, with the lock of the node set. Without @unverified, it rarely scans the map.
+ * Context: process; takes the lock of the node set. Without @unverified, it rarely scans the map.
  * Return: the worst answer of dstb_forget_stake() for its extents.
  */
 enum dstb_stake dstb_node_stake(struct dstb_write_intent *wi, const struct dstb_node *node,
 				bool unverified)
 {
 	enum dstb_stake stake = DSTB_STAKE_NONE;
-	const struct dstb_node_set *set = wi->set;
+	struct dstb_node_set *set = wi->set;
 	struct dstb_extent entry;
 	bool covered, doubted;
-	u32 extent, end;
+	u32 extent;
 
+	guard(spinlock_irq)(&set->lock);
 	if (node->config.witness || !dstb_node_is_listed(node) ||
 	    has_got_nothing(&set->core->members[node->index]) ||
 	    set->core->members[node->index].marks & DSTB_MARK_ABANDONED)
 		return stake;
 	if (dstb_node_kept(wi, node, 0, DST_DISK_DISPUTED) >= DST_DISK_KEPT_CURRENT)
 		stake = DSTB_STAKE_DOUBT;
-	end = set->map.geo.nr_extents;
 	covered = dstb_nodes_have_data(set, node->index, DSTB_LINK_READY, 1);
 	if (covered && !unverified && !set->map.nr_doubted)
 		return stake;
-	for (extent = 0; extent < end; extent++) {
+	for (extent = 0; extent < set->map.geo.nr_extents; dstb_nodes_pause_scan(set, extent++)) {
 		doubted = unverified && is_unverified(wi, extent);
 		if (covered && !doubted && !is_flagged(wi, extent))
 			continue;

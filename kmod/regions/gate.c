@@ -212,14 +212,13 @@ void dstb_gate_array_free(struct dstb_gate_array *array)
 	kvfree(array->doubted);
 }
 
-/* Exchanges the gates for those in @array. The first @nr_kept keep their state. Without users. */
-void dstb_gates_swap(struct dstb_gates *gates, struct dstb_gate_array *array, u32 nr_kept)
+/* Gives @array the state of the first @nr_kept gates, before it replaces them. Without users. */
+void dstb_gates_copy(struct dstb_gates *gates, struct dstb_gate_array *array, u32 nr_kept)
 {
 	memcpy(array->all, gates->array.all, nr_kept * sizeof(*array->all));
 	bitmap_copy_clear_tail(array->busy, gates->array.busy, nr_kept);
 	WRITE_ONCE(gates->nr_busy, bitmap_weight(array->busy, nr_kept));
 	bitmap_copy_clear_tail(array->doubted, gates->array.doubted, nr_kept);
-	swap(*array, gates->array);
 }
 
 /* Sets up zeroed gates, except for their work. May sleep. */

@@ -118,7 +118,7 @@ void dstb_gate_mark_stale(struct dstb_gates *gates, u64 address, u64 nr_sectors)
 void dstb_gates_cool(struct dstb_gates *gates);
 int dstb_gate_array_alloc(struct dstb_gate_array *array, u32 nr_extents);
 void dstb_gate_array_free(struct dstb_gate_array *array);
-void dstb_gates_swap(struct dstb_gates *gates, struct dstb_gate_array *array, u32 nr_kept);
+void dstb_gates_copy(struct dstb_gates *gates, struct dstb_gate_array *array, u32 nr_kept);
 int dstb_gates_init(struct dstb_gates *gates, const struct dstb_geometry *geo,
 		    wait_queue_head_t *wait);
 

@@ -478,21 +478,24 @@ int dstb_node_remove(struct dstb_volume *vol, u32 number, struct dstb_effect *ef
 	return err;
 }
 
+static bool is_covered(struct dstb_node_set *set, u32 i)
+{
+	guard(spinlock_irq)(&set->lock);
+	return dstb_core_may_amend(set->core) && !is_being_emptied(set->nodes[i]) &&
+	       has_other_copies(set, i, set->map.geo.copies) &&
+	       dstb_nodes_have_data(set, i, DSTB_LINK_READY, 1);
+}
+
 /* Returns a leaving node whose extents have enough other copies in service; or NULL. */
 static struct dstb_node *find_needless(struct dstb_node_set *set)
 {
-	struct dstb_node *found = NULL;
 	u32 i;
 
-	spin_lock_irq(&set->lock);
-	for (i = 0; !found && i < set->nr_data && dstb_core_may_amend(set->core); i++)
-		if (set->nodes[i]->config.leaving && !is_being_emptied(set->nodes[i]) &&
-		    has_other_copies(set, i, set->map.geo.copies) &&
-		    !dstb_node_stake(dstb_members_of(set)->wi, set->nodes[i], true) &&
-		    dstb_nodes_have_data(set, i, DSTB_LINK_READY, 1))
-			found = set->nodes[i];
-	spin_unlock_irq(&set->lock);
-	return found;
+	for (i = 0; i < set->nr_data; i++)
+		if (set->nodes[i]->config.leaving && is_covered(set, i) &&
+		    !dstb_member_stake(set->nodes[i], true))
+			return set->nodes[i];
+	return NULL;
 }
 
 /* Removes a leaving node, if it is no longer needed. The caller holds the control_lock. */

@@ -155,6 +155,8 @@ static int switch_nodes_and_map(struct dstb_change *c)
 		err = dstb_binding_switch(&set->binding, c->draft, c->errmsg);
 	if (err)
 		return err;
+	if (c->map)
+		dstb_relayout_catch_up(c);
 	spin_lock_irq(&set->lock);
 	if (c->joins)
 		dstb_table_add(c);

@@ -251,6 +251,16 @@ static void apply_node(struct dstb_node *node, struct dstb_super_node *entry,
 	WRITE_ONCE(node->config.zone, entry->zone);
 }
 
+/* Brings the new map and gates up to date. On the meta_wq in the freeze, with nodes_lock. */
+void dstb_relayout_catch_up(struct dstb_change *c)
+{
+	const struct dstb_map *old = &c->vol->set.map;
+	u32 kept = min(old->geo.nr_extents, c->map->geo.nr_extents);
+
+	copy_flags(c->map, old, kept);
+	dstb_gates_copy(&c->vol->wi.gates, &c->gates, kept);
+}
+
 /*
  * Replaces the map, after dstb_binding_switch() and the change of the table. The caller makes a
  * record, and calls dstb_relayout_applied(). On the meta_wq, with nodes_lock and set->lock.
@@ -259,11 +269,10 @@ void dstb_relayout_apply(struct dstb_change *c)
 {
 	struct dstb_volume *vol = c->vol;
 	struct dstb_node_set *set = &vol->set;
-	u32 kept = min(set->map.geo.nr_extents, c->map->geo.nr_extents), i;
+	u32 i;
 
-	copy_flags(c->map, &set->map, kept);
 	exchange_maps(&set->map, c->map);
-	dstb_gates_swap(&vol->wi.gates, &c->gates, kept);
+	swap(vol->wi.gates.array, c->gates);
 	swap(vol->path.pools, c->pools);
 	set->nr_data = c->draft->layout.nr_nodes;
 	excuse_missing(c);

@@ -13,12 +13,15 @@ static u32 find_pieces(const struct dstb_remains *remains, u32 i, u32 extent)
 	return dstb_inventory_pieces(survey->vol->set.nodes[i], extent);
 }
 
-static u32 count_extents(const struct dstb_inventory *inventory)
+static u32 count_extents(const struct dstb_remains *remains, const struct dstb_node_sync *sync)
 {
 	u32 nr = 0, i;
 
-	for (i = 0; inventory && i < inventory->nr; i++)
-		nr += !!READ_ONCE(inventory->pieces[i]);
+	for (i = 0; sync->inventory && i < sync->inventory->nr; i++) {
+		nr += !!READ_ONCE(sync->inventory->pieces[i]);
+		if (remains->pause)
+			remains->pause(remains, i);
+	}
 	return nr;
 }
 
@@ -36,7 +39,7 @@ void dstb_survey_begin(struct dstb_survey *survey, struct dstb_volume *vol,
 		survey->remains.outdated[i] = READ_ONCE(super->nodes[i].outdated);
 		/* What a damaged inventory does not list is lost, as on a new disk. */
 		if (READ_ONCE(sync->blank) || (sync->inventory && sync->inventory->damaged))
-			survey->remains.blank[i] = 1 + count_extents(sync->inventory);
+			survey->remains.blank[i] = 1 + count_extents(&survey->remains, sync);
 		else
 			survey->remains.blank[i] = 0;
 	}

@@ -94,6 +94,12 @@ static bool has_died(struct dstb_node *node, struct dstb_super *scratch)
 	return err && err != -ENOMEM;
 }
 
+static void pause_forecast(const struct dstb_remains *remains, u32 extent)
+{
+	dstb_nodes_pause_scan(&container_of(remains, struct dstb_survey, remains)->vol->set,
+			      extent);
+}
+
 /* Fills in the costs. @dead gets the nodes that count as absent although they are up. */
 static int forecast(struct job *job, unsigned long *dead)
 {
@@ -112,6 +118,7 @@ static int forecast(struct job *job, unsigned long *dead)
 	for_each_set_bit(i, dead, set->nr_nodes)
 		dstb_core_link_down(core, i);
 	dstb_core_strand(core);
+	job->rescue->survey.remains.pause = pause_forecast;
 	dstb_survey_begin(&job->rescue->survey, job->vol, job->vol->members.super);
 	dstb_rescue_forecast(job->rescue, core);
 	return 0;
@@ -228,9 +235,12 @@ static int give_up(struct job *job)
 	if (!dstb_commit(members))
 		return report_no_commit(job);
 	scoped_guard(spinlock_irq, &set->lock) {
+		if (!is_as_planned(job))
+			return report_change(job);
+		/* This drops the lock. */
+		dstb_rescue_forecast(job->rescue, set->core);
 		if (!is_as_planned(job) || !is_settled(job))
 			return report_change(job);
-		dstb_rescue_forecast(job->rescue, set->core);
 		dstb_survey_keep_lost(&job->rescue->survey, &members->wi->lost);
 		dstb_core_rescue(set->core, &set->map, &job->rescue->survey.remains);
 		dstb_core_new_map(set->core);
@@ -331,6 +341,20 @@ static void clear_extent(struct dstb_members *members, u32 extent)
 				  dstb_extent_sectors(&map->geo, 1));
 }
 
+/* Clears the lost ones among some extents from @first on. */
+static void clear_some(struct dstb_members *members, u32 first)
+{
+	struct dstb_node_set *set = members->set;
+	u32 before = set->map.nr_lost, extent;
+
+	guard(spinlock_irq)(&set->lock);
+	for (extent = first; extent < first + DSTB_SCAN_STEP && set->map.nr_lost; extent++)
+		if (dstb_map_flags(&set->map, extent) & DST_DISK_EXTENT_LOST)
+			clear_extent(members, extent);
+	if (set->map.nr_lost != before)
+		dstb_nodes_publish(set);
+}
+
 /* No request uses a lost extent, so its gate can stay open. */
 static bool clear_extents(struct dstb_members *members)
 {
@@ -342,11 +366,12 @@ static bool clear_extents(struct dstb_members *members)
 	scoped_guard(spinlock_irq, &set->lock) {
 		if (set->client.dead || !dstb_core_may_switch(set->core))
 			return false;
-		for (extent = 0; set->map.nr_lost; extent++)
-			if (dstb_map_flags(&set->map, extent) & DST_DISK_EXTENT_LOST)
-				clear_extent(members, extent);
 		dstb_core_new_map(set->core);
-		dstb_nodes_publish(set);
+	}
+	/* Only this queue gives that record to the disks. */
+	for (extent = 0; set->map.nr_lost; extent += DSTB_SCAN_STEP) {
+		clear_some(members, extent);
+		cond_resched();
 	}
 	dstb_map_io_changed(members, false);
 	dstb_nodes_kick_commit(set); /* for the lost sectors */

@@ -440,6 +440,7 @@ int dstb_relayout_plan_pass(struct dstb_change *c);
 int dstb_relayout_plan(struct dstb_change *c);
 int dstb_relayout_alloc(struct dstb_change *c);
 int dstb_relayout_reserve(struct dstb_change *c);
+void dstb_relayout_catch_up(struct dstb_change *c);
 void dstb_relayout_apply(struct dstb_change *c);
 void dstb_relayout_applied(struct dstb_change *c);
 void dstb_relayout_end(struct dstb_change *c);

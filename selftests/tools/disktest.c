@@ -561,13 +561,13 @@ static void short_cuts(void)
 {
 	struct dstb_geometry geo = { .nr_extents = 3000, .width = 3, .shift = 17 };
 	static u32 entries[3000 * 5];
-	static struct dstb_groups groups;
+	struct dstb_groups *groups = malloc(dstb_groups_bytes(&geo));
 	struct dstb_map map, plain;
 	u32 crc, extent, i, k;
 	bool nodes[7];
 
 	dstb_map_init(&map, &geo, entries);
-	dstb_map_group(&map, &groups);
+	dstb_map_group(&map, groups);
 	for (i = 0, crc = dstb_map_crc(&map); i < 3100; i++) {
 		struct dstb_extent entry = { i, 0, 2, { dstb_slot(i % 3, i) } };
 
@@ -596,6 +596,7 @@ static void short_cuts(void)
 		CHECK(map.groups && dstb_map_covers(&map, nodes, 7, k) ==
 		      dstb_map_covers(&plain, nodes, 7, k), "groups, case %u", i);
 	}
+	free(groups);
 }
 
 /* Tests a sector of the bitmap. It must be refused with any wrong bit, or at another position. */
