@@ -188,11 +188,18 @@ static bool holds_up_worker(const struct dstb_members *members, const struct dst
 	return node->set->core->phase != DSTB_COMMITTED;
 }
 
-/* Returns true if all requests wait for a command, which may wait for any node. */
-static bool is_frozen(struct dstb_io_path *path)
+/*
+ * Returns true if all requests wait for a command, which may wait for any node. Also true if a stop
+ * waits, unless it must flush this @node.
+ */
+static bool holds_up_command(struct dstb_io_path *path, struct dstb_node *node)
 {
+	bool unflushed = dstb_node_is_unflushed(node);
+
 	guard(spinlock_irq)(&path->lock);
-	return path->entry == DSTB_ENTRY_FROZEN && percpu_ref_is_zero(&path->inflight);
+	return (path->entry == DSTB_ENTRY_FROZEN ||
+		(path->entry == DSTB_ENTRY_ENDED && !unflushed)) &&
+	       percpu_ref_is_zero(&path->inflight);
 }
 
 /* A commit or a command may wait for a silent node. It then holds up requests to all others. */
@@ -207,7 +214,7 @@ static void watch_gates(struct dstb_members *members)
 		node = members->set->nodes[i];
 		if (holds_up_worker(members, node) ||
 		    (node->life->opened == opened && node->health.silent_ms >= DSTB_SILENT_MS &&
-		     (others_wait(gates, node) || is_frozen(members->path))))
+		     (others_wait(gates, node) || holds_up_command(members->path, node))))
 			node->life->obstructs++;
 		else
 			node->life->obstructs = 0;
@@ -235,7 +242,7 @@ static bool may_lose(const struct dstb_node *node, enum dstb_others others)
 		if (other != node && is_about_to_join(other))
 			return true;
 	guard(spinlock_irq)(&node->set->lock);
-	return !dstb_node_is_listed(node) ||
+	return !dstb_node_is_listed(node) || READ_ONCE(node->set->client.dead) ||
 	       dstb_core_may_lose(node->set->core, node->index, others) ||
 	       (node->life->obstructs >= OBSTRUCTS &&
 		dstb_core_has_quorum_without(node->set->core, node->index));

@@ -220,6 +220,7 @@ static void volume_destroy(struct dstb_volume *vol, bool has_run, bool release)
 	vol->set.nodes = NULL;
 	if (vol->path.disk)
 		put_disk(vol->path.disk);
+	complete_all(&vol->stopped);
 	dstb_volume_put(vol);
 }
 
@@ -344,6 +345,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 		uuid_gen(&vol->set.client.uuid);
 	vol->set.client.net = net;
 	dstb_device_init(&vol->device);
+	init_completion(&vol->stopped);
 	init_completion(&vol->unused);
 	init_completion(&vol->path.drained);
 	spin_lock_init(&vol->path.lock);
@@ -541,13 +543,14 @@ static void volume_stop(struct dstb_volume *vol)
 
 /*
  * Fails the requests that another task's stop waits for. The control_lock keeps that task from
- * tearing the volume down meanwhile.
+ * tearing the volume down meanwhile. If that has begun, the watch gives the silent nodes up.
  */
 static void escalate_stop(struct dstb_volume *vol)
 {
 	guard(mutex)(&vol->control_lock);
 	if (!vol->drained_once && !READ_ONCE(vol->set.client.dead))
 		volume_kill(vol, false);
+	WRITE_ONCE(vol->set.client.dead, true);
 }
 
 static void escalate_fn(void *arg)
@@ -558,15 +561,28 @@ static void escalate_fn(void *arg)
 	dstb_volume_put(vol);
 }
 
+/* Applies force to the stop of another task, and waits some seconds for its end. */
+static int force_stop(struct net *net, struct dstb_volume *vol, struct dstb_errmsg *errmsg)
+{
+	kref_get(&vol->kref);
+	if (dstb_run_killable(net, escalate_fn, vol))
+		return -EINTR;
+	if (wait_for_completion_killable_timeout(&vol->stopped, 10 * HZ) > 0)
+		return 0;
+	return dstb_error(errmsg, -EINPROGRESS,
+			  "volume '%s' is being stopped, and waits for a local disk to answer",
+			  vol->set.client.name);
+}
+
 /* Succeeds for only one caller. Without @force, the device must not be open. */
 static int volume_claim_stop(struct dstb_volume *vol, bool force, struct dstb_errmsg *errmsg)
 {
 	int err = dstb_device_close(&vol->device, force);
 
-	if (err == -EALREADY) {
-		dstb_set_error_msg(errmsg, "volume '%s' is being stopped", vol->set.client.name);
-		return force ? -EINPROGRESS : -EBUSY;
-	}
+	if (err == -EALREADY)
+		return force ? -EINPROGRESS :
+			       dstb_error(errmsg, -EBUSY, "volume '%s' is being stopped",
+					  vol->set.client.name);
 	if (err)
 		dstb_set_error_msg(errmsg, "volume '%s' is in use (mounted, exported, open)",
 				   vol->set.client.name);
@@ -589,7 +605,7 @@ static void stop_fn(void *arg)
  * @errmsg:	gets the error message
  *
  * Context: process; waits for the I/O on local disks. If the caller is killed, the stop goes on.
- * Return: 0, -ENOENT, -EBUSY, -EINTR; -EINPROGRESS if @force was applied to a stop under way.
+ * Return: 0, -ENOENT, -EBUSY, -EINTR; -EINPROGRESS if @force was applied to a stop that goes on.
  */
 int dstb_volume_stop(struct net *net, const char *name, bool force, struct dstb_errmsg *errmsg)
 {
@@ -604,9 +620,7 @@ int dstb_volume_stop(struct net *net, const char *name, bool force, struct dstb_
 		kref_get(&vol->kref);
 		err = dstb_run_killable(net, stop_fn, vol);
 	} else if (err == -EINPROGRESS) {
-		kref_get(&vol->kref);
-		if (dstb_run_killable(net, escalate_fn, vol))
-			err = -EINTR;
+		err = force_stop(net, vol, errmsg);
 	}
 	dstb_volume_put(vol);
 	return err;

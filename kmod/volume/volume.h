@@ -145,6 +145,7 @@ struct dstb_volume_config {
  * @kref:	held by the list, the disk and each caller of dstb_volume_get()
  * @device:	its name, openers and links in sysfs
  * @users:	held by each running command or query. A stop waits for them before it drains I/O
+ * @stopped:	its stop has ended
  * @unused:	completed when @users reaches zero
  * @state:	enum dst_volume_state. Changes under the lock of @path, as @reason does
  * @reason:	explains @state to the user
@@ -165,6 +166,7 @@ struct dstb_volume {
 	struct kref kref;
 	struct dstb_device device;
 	struct percpu_ref users;
+	struct completion stopped;
 	struct completion unused;
 	u32 state;
 	char reason[DSTB_REASON_LEN];

@@ -200,3 +200,22 @@ all_equal() {
 	resume
 	retry 30 works 0
 }
+
+@test "a stop does not wait for a local disk that hangs, and has no writes in its cache" {
+	policies linear
+	unwritten=1 volume v --policy linear --size 12M "$(dm_linear n0 "$(disk a 5)")" "$(disk b 5)" "$(disk c 5)"
+	hang
+	write_within 3 10
+	timeout -s KILL 20 dstctl volume stop v
+}
+
+@test "--force ends a stop that waits for the cache of a local disk that hangs" {
+	policies linear
+	unwritten=1 volume v --policy linear --size 12M "$(dm_linear n0 "$(disk a 5 cache=1)")" "$(disk b 5)" "$(disk c 5)"
+	write_within 3 0
+	hang
+	background dstctl volume stop v
+	sleep 20
+	kill -0 "$background"
+	timeout -s KILL 20 dstctl volume stop v --force
+}
