@@ -91,7 +91,7 @@ void dstb_volume_apply_settings(struct dstb_volume *vol, const struct dstb_setti
 	const struct dstb_settings old = set->settings;
 	u32 i;
 
-	if (!memcmp(&old, new, sizeof(old)))
+	if (!memcmp(&old, new, sizeof(old)) && are_stored(vol))
 		return;
 	dstb_settings_set(set, new);
 	dstb_nodes_kick_commit(set);

@@ -81,7 +81,7 @@ renamed() { defer _volume_gone "$2" init && dstctl volume set "$1" --name "${@:2
 	retry 30 volume_is v state no-quorum
 	refused "has no quorum" dstctl volume set v --name w --grace 7
 	volume_is v grace_ms 1000
-	dstctl volume set v --grace 7 2>&1 | grep "too few nodes have stored them yet"
+	for _ in 1 2; do dstctl volume set v --grace 7 2>&1 | grep "too few nodes have stored them yet"; done
 	volume_is v grace_ms 7000
 	export_host 1
 	export_host 2
