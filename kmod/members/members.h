@@ -382,6 +382,7 @@ bool dstb_relocate_if_own(struct dstb_node *node, const struct dstb_node_config 
 /* standing.c */
 void dstb_standing_watch(struct dstb_members *members);
 bool dstb_standing_delays_resync(const struct dstb_node *node);
+void dstb_standing_new_policy(struct dstb_node_set *set);
 void dstb_standing_forgive(struct dstb_node *node);
 
 /* store.c */

@@ -248,6 +248,16 @@ bool dstb_standing_delays_resync(const struct dstb_node *node)
 	return dstb_judge_is_slow(&figures);
 }
 
+/* Only the policy that has retired a node would take that back. Needs set->nodes_lock. */
+void dstb_standing_new_policy(struct dstb_node_set *set)
+{
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	for (i = 0; i < set->nr_data; i++)
+		WRITE_ONCE(set->nodes[i]->health.standing.retired, false);
+}
+
 /**
  * dstb_standing_forgive() - forget the history of a node that is resumed, or gets a new disk
  * @node:	the node

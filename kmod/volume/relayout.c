@@ -286,6 +286,8 @@ void dstb_relayout_applied(struct dstb_change *c)
 	struct dstb_volume *vol = c->vol;
 	struct dstb_super *super = vol->members.super;
 
+	if (c->map && strcmp(super->policy, c->draft->policy))
+		dstb_standing_new_policy(&vol->set);
 	WRITE_ONCE(super->mode,
 		   (super->mode & ~DST_DISK_MOVING) | (c->moving ? DST_DISK_MOVING : 0));
 	if (c->map) {

@@ -53,6 +53,17 @@ healthy() { dstctl status v > /dev/null; }
 	node_is v 0 retired false
 }
 
+@test "a disk is not retired under another policy" {
+	on_sims spread 3 --size 4M --param retire=1
+	policies mirror
+	bad 0 17; bad 0 2100
+	dstctl volume scrub v --wait
+	retry 5 node_is v 0 retired true
+	dstctl volume policy v mirror
+	sleep 2
+	node_is v 0 retired false
+}
+
 @test "a blank disk in the place of a retired one is not retired" {
 	on_sims spread 3 --size 4M --param retire=1
 	stop v
