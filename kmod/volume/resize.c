@@ -56,6 +56,10 @@ static int check_nodes(const struct resize *z, bool may_trail)
 			return dstb_error(errmsg, -EAGAIN,
 					  "node %u is too far behind [lag]",
 					  node->number);
+		if (dstb_node_is_slow(node))
+			return dstb_error(errmsg, -EAGAIN,
+					  "node %u is slow, and a new size needs all copies in sync [slow-copy:%s]",
+					  node->number, vol->set.client.name);
 		return dstb_error(errmsg, -EAGAIN,
 				  "node %u is %s. Try again when it is in-sync, or remove or replace it",
 				  node->number, dstb_node_state_name(READ_ONCE(node->state)));

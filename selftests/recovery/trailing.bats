@@ -104,6 +104,7 @@ slow_down() {
 @test "a volume stops while a slow disk hangs, and cleanly while it is only slow" {
 	three 16
 	slow_down a 0
+	refused "node 0 is slow.*set v --param slow=0" dstctl volume resize v --size 8M --shrink
 	stop v
 	within 5 again v /dev/mapper/a /dev/mapper/b "dst://$far/c"
 	slow_down a 0

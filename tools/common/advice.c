@@ -71,6 +71,7 @@ static const struct {
 	  ". Try again, or stop the volume with --force and name the nodes that stay" },
 	{ "shrink", ". --shrink destroys all data beyond the new size" },
 	{ "slow-connect", ": try fewer --connections" },
+	{ "slow-copy", ". Replace it, or let writes wait: 'dstctl volume set @ --param slow=0'" },
 	{ "small-disk", ". Use a larger disk, or a smaller --size or --max-size" },
 	{ "split-brain",
 	  ". Assemble the nodes of one side with --degraded. The volume then lacks all writes of the other side"
