@@ -140,6 +140,7 @@ struct cell {
 	bool reported; /* and a scrub has found that */
 	bool latent; /* at the last look, a holder had a bad sector that nothing had read */
 	bool ruined; /* no holder has it, and DST is not to blame */
+	unsigned int doomed; /* a write under way whose last holder in sync died with it; or 0 */
 	bool stranded; /* no holder in sync had it at some time */
 	bool forgotten; /* its region was written, so DST can't know that a holder has it */
 	bool cold; /* the load leaves it alone */
@@ -185,6 +186,7 @@ const char *cell_judge(const struct cell *cell, const void *buf, bool allow_garb
 unsigned int cell_keepers(const struct cell *cell, unsigned int disks);
 /* Checks that DST has given no data up. With @excused, a fault or the operator has done that. */
 void truth_survey(bool excused);
+void truth_note_death(unsigned int disk);
 /* The same for the extents that have other holders or damage. Call this often. */
 void truth_watch(void);
 /* --rescue is about to give the dead disks up. */

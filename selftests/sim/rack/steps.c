@@ -125,6 +125,7 @@ static void kill_one(u64 *random, unsigned int id, unsigned int among)
 	truth_survey(false);
 	faults.dead |= BIT(disk);
 	truth_survey(true);
+	truth_note_death(disk);
 	switch_off(random, disk);
 }
 

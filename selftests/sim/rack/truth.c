@@ -121,6 +121,7 @@ void cell_renew(struct cell *cell, bool zeroes)
 		.newest = cell->newest,
 		.zeroes = zeroes,
 		.discarded = zeroes ? cell->newest : cell->discarded,
+		.doomed = cell->doomed,
 		.was_garbled = cell->was_garbled,
 		.filled_at = cell->zeroes ? now() : cell->filled_at,
 	};
@@ -221,6 +222,8 @@ static const char *find_excuse(const struct cell *cell)
 {
 	if (has_word)
 		return "the operator has agreed";
+	if (cell->doomed == cell->oldest)
+		return "its last holder in sync has died between its write and the answer";
 	if (cell->latent)
 		return "nothing had found the bad sector of another copy";
 	if (cell->garbled && !cell->reported)
@@ -266,6 +269,23 @@ void truth_survey(bool excused)
 	view_update(true);
 	for (e = 0; e < view.nr_extents; e++)
 		survey_extent(e, excused);
+}
+
+/* A write that the dying @disk has stored may still be acknowledged, if it waits for others. */
+void truth_note_death(unsigned int disk)
+{
+	struct cell *cell, acked;
+	unsigned int holders;
+
+	for_each_cell(cell) {
+		acked = *cell;
+		cell_renew(&acked, false);
+		holders = view.places[cell->extent].holders;
+		if (cell->busy && (cell->zeroes || cell->oldest < cell->newest) &&
+		    holders & BIT(disk) && !(holders & view.in_sync & ~faults.dead) &&
+		    keeps(&acked, disk) && !is_kept(&acked))
+			cell->doomed = cell->newest;
+	}
 }
 
 void truth_watch(void)
