@@ -8,7 +8,6 @@
  * CPU has an uncorker, a thread with SCHED_BATCH, which preempts no task. When it gets the CPU, it
  * lets the connections send. If the CPU stays busy, a timer does that.
  */
-#include <linux/cleanup.h>
 #include <linux/percpu.h>
 #include <linux/sched.h>
 #include <linux/smpboot.h>
@@ -41,9 +40,10 @@ static DEFINE_PER_CPU(struct task_struct *, threads);
 static u32 send_all(struct dstb_uncorker *uncorker)
 {
 	struct dstb_cork *cork, *next;
+	unsigned long flags;
 	u32 added;
 
-	guard(raw_spinlock_irqsave)(&uncorker->lock);
+	raw_spin_lock_irqsave(&uncorker->lock, flags);
 	list_for_each_entry_safe(cork, next, &uncorker->corks, entry) {
 		list_del(&cork->entry);
 		/* Whoever has still seen the uncorker has queued its message before this. */
@@ -53,6 +53,7 @@ static u32 send_all(struct dstb_uncorker *uncorker)
 	added = uncorker->added;
 	uncorker->added = 0;
 	hrtimer_try_to_cancel(&uncorker->timer);
+	raw_spin_unlock_irqrestore(&uncorker->lock, flags);
 	return added;
 }
 
@@ -89,15 +90,18 @@ static bool expects_more(struct dstb_cork *cork)
 
 static void wait_for_more(struct dstb_uncorker *uncorker, struct dstb_cork *cork)
 {
-	guard(raw_spinlock_irqsave)(&uncorker->lock);
+	unsigned long flags;
+
+	raw_spin_lock_irqsave(&uncorker->lock, flags);
 	uncorker->added++;
-	if (cmpxchg(&cork->uncorker, NULL, uncorker))
-		return;
-	list_add_tail(&cork->entry, &uncorker->corks);
-	if (list_is_singular(&uncorker->corks)) {
-		hrtimer_start(&uncorker->timer, ns_to_ktime(MAX_WAIT_NS), HRTIMER_MODE_REL_PINNED);
-		wake_up_process(this_cpu_read(threads));
+	if (!cmpxchg(&cork->uncorker, NULL, uncorker)) {
+		list_add_tail(&cork->entry, &uncorker->corks);
+		if (list_is_singular(&uncorker->corks)) {
+			hrtimer_start(&uncorker->timer, MAX_WAIT_NS, HRTIMER_MODE_REL_PINNED);
+			wake_up_process(this_cpu_read(threads));
+		}
 	}
+	raw_spin_unlock_irqrestore(&uncorker->lock, flags);
 }
 
 /**
@@ -130,14 +134,16 @@ void dstb_cork(struct dstb_cork *cork)
 void dstb_cork_exit(struct dstb_cork *cork)
 {
 	struct dstb_uncorker *uncorker;
+	unsigned long flags;
 	int cpu;
 
 	/* An uncorker uses the connection after it clears cork->uncorker. So take each lock. */
 	for_each_possible_cpu(cpu) {
 		uncorker = per_cpu_ptr(&uncorkers, cpu);
-		guard(raw_spinlock_irqsave)(&uncorker->lock);
+		raw_spin_lock_irqsave(&uncorker->lock, flags);
 		if (READ_ONCE(cork->uncorker) == uncorker)
 			list_del(&cork->entry);
+		raw_spin_unlock_irqrestore(&uncorker->lock, flags);
 	}
 }
 
