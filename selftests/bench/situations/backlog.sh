@@ -1,11 +1,11 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # SPDX-License-Identifier: GPL-2.0
-# A mirror of three copies. The third takes 200 ms for each write, so it falls behind while a program writes 400 MiB.
+# An asynchronous copy takes 200 ms for each write, so it falls behind while a program writes 400 MiB.
 # systems: dst
 wire 200 10
-for name in a b c; do big $name; done
+for name in a c; do big $name; done
 table c "0 2048 linear /dev/c-meta 0" "2048 $((404 << 11)) linear /dev/c 0"
-mirror /dev/mapper/{a,b,c}
+distant /dev/mapper/{a,c}
 table c "0 2048 delay /dev/c-meta 0 0 /dev/c-meta 0 200" "2048 $((404 << 11)) delay /dev/c 0 0 /dev/c 0 200"
 before=$(free_mib)
 least=$before

@@ -1,7 +1,8 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # SPDX-License-Identifier: GPL-2.0
 # A program reads 4 KiB from a remote disk, with one system call for each read. This runs on Linux 6.12 in a VM that counts
-# instructions: those of both ends, above the raw disk. The last figure is for a disk that takes 0.3 ms.
+# instructions: those of both ends, above the raw disk. The last figure is for a disk that takes 0.3 ms. The link takes no time,
+# and the same workers serve both ends, so depth 32 is the best case. For two machines, see `batches`.
 # counts instructions
 # systems: dst nvme
 there=127.0.0.1
