@@ -295,7 +295,7 @@ static bool is_at_fault(struct dstb_node_set *set)
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
 		if (dstb_life_is_awaited(node) &&
-		    jiffies - READ_ONCE(node->since) > msecs_to_jiffies(DST_WIRE_DEAD_MS) &&
+		    jiffies - READ_ONCE(node->life->since) > msecs_to_jiffies(DST_WIRE_DEAD_MS) &&
 		    dstb_watch_spares(node))
 			return true;
 	return false;

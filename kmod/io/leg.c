@@ -43,7 +43,7 @@ static void handle_leg_error(struct dstb_leg *leg, blk_status_t status)
 
 	if (away) {
 		/* A leg for a suspended node was never sent, so it is no error of the node. */
-		if (READ_ONCE(leg->node->state) != DST_NODE_STATE_SUSPENDED)
+		if (!dstb_life_is_suspended(dstb_life_state(leg->node)))
 			atomic64_inc(&leg->node->stats.errors);
 	} else if (is_refusal(leg, status)) {
 		atomic_inc(&io->refused);

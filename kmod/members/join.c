@@ -243,7 +243,7 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 	ok = dstb_core_ready(members->set->core, node->index);
 	dstb_nodes_publish(members->set);
 	if (ok)
-		dstb_events_post(&node->events, resync ? DSTB_ON_SYNCING : DSTB_ON_IN_SYNC, reason);
+		dstb_events_post(&node->events, DSTB_ON_JOINED, reason);
 	spin_unlock_irq(&members->set->lock);
 	return ok ? 0 : -ENOLINK;
 }
@@ -375,7 +375,7 @@ void dstb_member_synced(struct dstb_node *node)
 	     dstb_core_synced(members->set->core, node->index);
 	dstb_nodes_publish(members->set);
 	if (ok)
-		dstb_events_post(&node->events, DSTB_ON_IN_SYNC, "");
+		dstb_events_post(&node->events, DSTB_ON_NOTE, "");
 	spin_unlock_irq(&members->set->lock);
 	if (!ok && !news)
 		return;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The life of a node is the table at the end of this file. One worker for each node takes the
- * events in their order, looks them up there, and publishes the state that users see.
+ * events in their order, looks them up there, and publishes the state that users see. The table
+ * only knows why a node is out of service. What data it has is in its condition.
  *
  * The worker never waits for I/O, because it ends the waits of requests. It leaves opening and
  * closing to the works of link.c, which answer with events. Only one step comes before the worker:
@@ -24,32 +25,21 @@
 
 /* ---- what users see ---- */
 
-#define SHOWN(awaited, outdated) { DST_NODE_STATE_ ## outdated, DST_NODE_STATE_ ## awaited }
-
-/* For each state: what it is called while requests wait for the node, and when they do not. */
-static const u8 shown[][2] = {
-	[DSTB_LIFE_CONNECTING]	= SHOWN(RECONNECTING, CONNECTING),
-	[DSTB_LIFE_DISCARDING]	= SHOWN(RECONNECTING, CONNECTING),
-	[DSTB_LIFE_AWAY]	= SHOWN(RECONNECTING, OUTDATED),
-	[DSTB_LIFE_REJECTED]	= SHOWN(RECONNECTING, REJECTED),
-	[DSTB_LIFE_PAUSED]	= SHOWN(SUSPENDED, SUSPENDED),
-	[DSTB_LIFE_SYNCING]	= SHOWN(SYNCING, SYNCING),
-	[DSTB_LIFE_TRAILING]	= SHOWN(TRAILING, TRAILING),
-	[DSTB_LIFE_IN_SYNC]	= SHOWN(IN_SYNC, IN_SYNC),
-	[DSTB_LIFE_FAILING]	= SHOWN(FAILED, FAILED),
-	[DSTB_LIFE_FAILED]	= SHOWN(FAILED, FAILED),
-	[DSTB_LIFE_FULL]	= SHOWN(RECONNECTING, OUTDATED),
-	[DSTB_LIFE_LEAVING]	= SHOWN(SUSPENDED, SUSPENDED),
-	[DSTB_LIFE_SUSPENDED]	= SHOWN(SUSPENDED, SUSPENDED),
-	[DSTB_LIFE_FENCED]	= SHOWN(REJECTED, REJECTED),
-};
-
-static void publish(struct dstb_life *life)
+/* Returns true if the node has joined or left, and the event with the reason is still to come. */
+static bool lacks_reason(enum dstb_life_state state, struct dstb_cond cond)
 {
-	u8 state = shown[life->state][life->awaited];
+	return dstb_cond_is(cond, DSTB_COND_READY) ? state < DSTB_LIFE_SERVING :
+						     state == DSTB_LIFE_SERVING;
+}
+
+static void publish(struct dstb_life *life, struct dstb_cond cond)
+{
+	enum dst_node_state state = dstb_life_shown(life->node->life_state, cond);
 	const char *cause = life->cause;
 	char reason[DSTB_REASON_LEN];
 
+	if (lacks_reason(life->node->life_state, cond))
+		return;
 	if (!*cause && state == DST_NODE_STATE_RECONNECTING)
 		cause = "not connected yet";
 	scnprintf(reason, sizeof(reason), "%.*s%s%s", *life->outlook ? 180 : DSTB_REASON_LEN, cause,
@@ -65,7 +55,7 @@ static void wait_for_node(struct dstb_life *life)
 	struct dstb_node *node = life->node;
 	u32 ms = dstb_grace_ms(node->set);
 
-	if (!life->awaited)
+	if (!dstb_cond_is_missed(dstb_node_cond(node)))
 		return;
 	if (dstb_node_flaps(node)) {
 		ms = 0;
@@ -80,7 +70,7 @@ static void wait_for_node(struct dstb_life *life)
 
 static bool is_overdue(const struct dstb_life *life)
 {
-	return life->awaited && !timer_pending(&life->grace);
+	return dstb_cond_is_missed(dstb_node_cond(life->node)) && !timer_pending(&life->grace);
 }
 
 /* The node can't be given up, and has not returned in time. */
@@ -299,7 +289,7 @@ static void end_life(struct dstb_life *life)
 #define IN(state)	BIT(DSTB_LIFE_ ## state)
 #define SEEKING		(IN(CONNECTING) | IN(DISCARDING) | IN(AWAY) | IN(REJECTED))
 #define RETURNING	(SEEKING | IN(PAUSED))
-#define SERVING		(IN(SYNCING) | IN(TRAILING) | IN(IN_SYNC))
+#define SERVING		BIT(DSTB_LIFE_SERVING)
 #define BROKEN		(IN(FAILING) | IN(FAILED) | IN(FULL))
 #define MANAGED		(RETURNING | SERVING | BROKEN)
 #define ALIVE		(MANAGED | IN(LEAVING) | IN(SUSPENDED))
@@ -312,11 +302,9 @@ static const struct transition {
 	u8 to;
 	void (*action)(struct dstb_life *life);
 } table[] = {
-	{ DSTB_ON_IN_SYNC,	MANAGED,		DSTB_LIFE_IN_SYNC,	joined },
-	{ DSTB_ON_SYNCING,	MANAGED,		DSTB_LIFE_SYNCING,	joined },
-	{ DSTB_ON_TRAILING,	SERVING,		DSTB_LIFE_TRAILING,	NULL },
+	{ DSTB_ON_JOINED,	MANAGED,		DSTB_LIFE_SERVING,	joined },
 	{ DSTB_ON_WAITS,	RETURNING,		DSTB_LIFE_AWAY,		wait_for_node },
-	{ DSTB_ON_NOTE,		IN(IN_SYNC),		SAME,			NULL },
+	{ DSTB_ON_NOTE,		SERVING,		SAME,			NULL },
 	{ DSTB_ON_LOST,		SERVING,		DSTB_LIFE_AWAY,		lost },
 	{ DSTB_ON_LOST,		RETURNING | BROKEN,	DSTB_LIFE_AWAY,		lost_again },
 	{ DSTB_ON_ASIDE,	SERVING | RETURNING,	DSTB_LIFE_AWAY,		reconnect },
@@ -325,6 +313,7 @@ static const struct transition {
 	{ DSTB_ON_RETRY,	IN(FAILED),		DSTB_LIFE_CONNECTING,	connect_node },
 	{ DSTB_ON_UNREACHABLE,	SEEKING,		SAME,			retry_later },
 	{ DSTB_ON_UNREACHABLE,	IN(PAUSED),		DSTB_LIFE_AWAY,		retry_later },
+	{ DSTB_ON_UNREACHABLE,	SERVING,		DSTB_LIFE_AWAY,		lost },
 	{ DSTB_ON_BUSY,		IN(DISCARDING),		SAME,			retry_soon },
 	{ DSTB_ON_BUSY,		RETURNING,		DSTB_LIFE_AWAY,		retry_soon },
 	{ DSTB_ON_REJECTED,	RETURNING,		DSTB_LIFE_REJECTED,	reject },
@@ -355,38 +344,47 @@ static void enter(struct dstb_life *life, enum dstb_life_state state)
 	 * A node gets a new grace time only if it was in service for a whole one. Otherwise a node
 	 * that breaks at each request would hold that request forever.
 	 */
-	if (BIT(life->state) & SERVING && jiffies - life->joined >= min(life->grace_time, grace))
+	if (life->node->life_state == DSTB_LIFE_SERVING &&
+	    jiffies - life->joined >= min(life->grace_time, grace))
 		life->grace_time = 0;
-	WRITE_ONCE(life->state, state);
-	if (BIT(state) & SERVING)
-		WRITE_ONCE(life->awaited, true);
+	WRITE_ONCE(life->node->life_state, state);
+	WRITE_ONCE(life->since, jiffies);
 	life->outlook[0] = 0;
 }
 
-static void handle(struct dstb_life *life, enum dstb_life_event event, const char *reason)
+/* Returns true if a node that was just added is still on its first way to a whole copy. */
+static bool stays_new(enum dstb_life_state state, struct dstb_cond cond)
+{
+	return BIT(state) & (IN(CONNECTING) | SERVING) &&
+	       !dstb_cond_is_any(cond, DSTB_COND_IN_SYNC | DSTB_COND_WHOLE);
+}
+
+/* @cond is from the time of the event, for what users see. The actions go by the present one. */
+static void handle(struct dstb_life *life, enum dstb_life_event event, const char *reason,
+		   struct dstb_cond cond)
 {
 	const struct transition *row = table;
 	bool changes;
 
-	while (row->event != event || !(row->from & BIT(life->state)))
+	while (row->event != event || !(row->from & BIT(life->node->life_state)))
 		if (++row == table + ARRAY_SIZE(table))
 			return;
-	if (event == DSTB_ON_NEEDED || event == DSTB_ON_GIVEN_UP)
-		WRITE_ONCE(life->awaited, event == DSTB_ON_NEEDED);
-	changes = row->to != SAME && row->to != life->state;
+	changes = row->to != SAME && row->to != life->node->life_state;
 	if (changes)
 		enter(life, row->to);
 	/* Events of the timers and of the recovery core have no text, and keep the old one. */
 	if (*reason || event == DSTB_ON_NOTE ||
-	    (changes && BIT(life->state) & (SERVING | IN(CONNECTING))))
+	    (changes && BIT(life->node->life_state) & (SERVING | IN(CONNECTING))))
 		strscpy(life->cause, reason);
-	if (*reason && !life->awaited)
+	if (*reason && !dstb_cond_is_missed(cond))
 		life->outlook[0] = 0;
+	if (!stays_new(life->node->life_state, cond))
+		WRITE_ONCE(life->node->sync.newcomer, false);
 	/* Publish first: the action may end requests, whose submitters then look at the state. */
-	publish(life);
+	publish(life, cond);
 	if (row->action) {
 		row->action(life);
-		publish(life);
+		publish(life, cond);
 	}
 }
 
@@ -395,9 +393,10 @@ static void life_work_fn(struct work_struct *work)
 	struct dstb_node *node = container_of(work, struct dstb_node, events.work);
 	char reason[DSTB_REASON_LEN];
 	enum dstb_life_event event;
+	struct dstb_cond cond;
 
-	while ((event = dstb_events_take(&node->events, reason)) != DSTB_NR_EVENTS)
-		handle(node->life, event, reason);
+	while ((event = dstb_events_take(&node->events, reason, &cond)) != DSTB_NR_EVENTS)
+		handle(node->life, event, reason, cond);
 }
 
 static void grace_timer_fn(struct timer_list *timer)
@@ -427,6 +426,7 @@ int dstb_life_init(struct dstb_node *node)
 		return -ENOMEM;
 	node->life = life;
 	life->node = node;
+	life->since = jiffies;
 	life->grace_end = jiffies;
 	life->retry_due = jiffies - STEADY;
 	mutex_init(&life->lock);

@@ -19,24 +19,6 @@ struct dstb_errmsg;
 
 #define DSTB_SUPER_BUF_SECTORS	DST_DISK_SUPER_SECTORS
 
-/* Where a node stands between service, reconnects, suspension and failure: see life.c. */
-enum dstb_life_state {
-	DSTB_LIFE_CONNECTING,	/* it is new, or the operator has resumed it */
-	DSTB_LIFE_DISCARDING,	/* likewise, and its data is discarded if that has diverged */
-	DSTB_LIFE_AWAY,		/* it was lost, or waits to join */
-	DSTB_LIFE_REJECTED,	/* it has the wrong contents, and is inspected rarely */
-	DSTB_LIFE_PAUSED,	/* its export is suspended */
-	DSTB_LIFE_SYNCING,
-	DSTB_LIFE_TRAILING,
-	DSTB_LIFE_IN_SYNC,
-	DSTB_LIFE_FAILING,	/* its disk has failed, and it is not given up yet */
-	DSTB_LIFE_FAILED,
-	DSTB_LIFE_FULL,		/* its disk has no space left, and it is not given up yet */
-	DSTB_LIFE_LEAVING,	/* its export is being suspended, and waits until it is closed */
-	DSTB_LIFE_SUSPENDED,	/* by the operator */
-	DSTB_LIFE_FENCED,
-};
-
 /**
  * struct dstb_side_write - brings one side of the map of a disk up to date
  * @side:	the side
@@ -80,8 +62,7 @@ struct dstb_store {
 /**
  * struct dstb_life - the life of a node. Only its worker changes this, except as noted
  * @node:	the node
- * @state:	enum dstb_life_state. Read anywhere
- * @awaited:	requests wait for it: it has joined, and was not given up since. Read anywhere
+ * @since:	jiffies at which node->life_state has last changed. Read anywhere
  * @cause:	the text of the event that has led to it
  * @outlook:	what follows from that for the requests; or empty
  * @open_err:	why it could not be opened the last time, or 0
@@ -104,8 +85,7 @@ struct dstb_store {
  */
 struct dstb_life {
 	struct dstb_node *node;
-	u8 state;
-	bool awaited;
+	unsigned long since;
 	char cause[DSTB_REASON_LEN];
 	char outlook[64];
 	int open_err;
@@ -134,11 +114,6 @@ static inline void dstb_store_drain(struct dstb_node *node)
 	flush_work(&node->life->store.work.now);
 }
 
-static inline enum dstb_life_state dstb_life_state(const struct dstb_node *node)
-{
-	return READ_ONCE(node->life->state);
-}
-
 /* Returns true if the node is away because of its disk or its export, and not because of a link. */
 static inline bool dstb_life_refuses_writes(const struct dstb_node *node)
 {
@@ -149,7 +124,8 @@ static inline bool dstb_life_refuses_writes(const struct dstb_node *node)
 /* Returns true if the node is lost, and was neither given up nor suspended. */
 static inline bool dstb_life_is_awaited(const struct dstb_node *node)
 {
-	return dstb_life_state(node) < DSTB_LIFE_PAUSED && READ_ONCE(node->life->awaited);
+	return dstb_life_state(node) < DSTB_LIFE_PAUSED &&
+	       dstb_cond_is_missed(dstb_node_cond(node));
 }
 
 /* Returns true if DST tries to bring the node into service. */

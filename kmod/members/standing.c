@@ -18,7 +18,7 @@
 /* Returns for how long the volume has been waiting for the node to return, or 0. */
 static u32 lost_ms(const struct dstb_node *node)
 {
-	if (dstb_node_is_ready(node) || !dstb_life_is_awaited(node))
+	if (!dstb_life_is_awaited(node))
 		return 0;
 	return jiffies_to_msecs(jiffies - READ_ONCE(node->health.absent_since));
 }

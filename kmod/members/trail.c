@@ -17,8 +17,6 @@
 #define FORGETTING	(30 * HZ)	/* it waits so long for fewer */
 #define SETTLE		(5 * HZ)		/* between records that only store receipts */
 
-static const char asynchronous[] = "it is an asynchronous copy";
-
 /* ---- the decision ---- */
 
 /*
@@ -100,7 +98,7 @@ void dstb_trail_watch(struct dstb_members *members)
 			dstb_meta_now(&members->trail_work);
 		else if (node->trail.verdict && !dstb_node_trails(node) &&
 			 dstb_node_is_awaited(node))
-			dstb_member_set_aside(node, asynchronous);
+			dstb_member_set_aside(node, DSTB_ASYNCHRONOUS);
 	}
 }
 
@@ -154,7 +152,7 @@ static bool catch_up(struct dstb_node *node)
 	dstb_rounds_drain(node);
 	spin_lock_irq(&node->set->lock);
 	if (dstb_node_is_ready(node))
-		dstb_events_post(&node->events, DSTB_ON_SYNCING, "it has caught up");
+		dstb_events_post(&node->events, DSTB_ON_NOTE, "it has caught up");
 	spin_unlock_irq(&node->set->lock);
 	dstb_resync_kick(members->sync);
 	dstb_nodes_kick_commit(node->set);
@@ -195,12 +193,6 @@ bool dstb_trail_stop(struct dstb_node *node)
 	return true;
 }
 
-static void record_receipt(struct dstb_node *node)
-{
-	node->trail.recorded = jiffies;
-	dstb_description_renew(dstb_members_of(node->set));
-}
-
 /* Bits can be cleared only after a new era, a receipt for it, and a record with that receipt. */
 static void settle(struct dstb_node *node)
 {
@@ -222,27 +214,21 @@ static void settle(struct dstb_node *node)
 		WRITE_ONCE(members->wi->unstamped, true);
 	if (confirmed == settled || time_before(jiffies, node->trail.recorded + SETTLE))
 		return;
-	record_receipt(node);
+	node->trail.recorded = jiffies;
+	dstb_description_renew(members);
 }
 
 /* A receipt is a flush, so it is asked for only if it tells something new. */
 static void ask_receipt(struct dstb_node *node)
 {
 	struct dstb_receipt receipt, *last = &node->trail.asked;
-	bool news, whole;
+	bool news;
 
 	spin_lock_irq(&node->set->lock);
 	receipt = dstb_core_receipt(node->set->core, node->index, node->disk.stamp);
 	news = dstb_gen_before(last->gen, receipt.gen) || last->stamp != receipt.stamp ||
 	       last->whole != receipt.whole;
-	whole = dstb_node_is_ready(node) && dstb_node_trails_whole(node) &&
-		dstb_life_state(node) != DSTB_LIFE_TRAILING;
-	if (whole)
-		dstb_events_post(&node->events, DSTB_ON_TRAILING, asynchronous);
 	spin_unlock_irq(&node->set->lock);
-	/* A node that it replaces is removed after a commit. */
-	if (whole)
-		record_receipt(node);
 	if (news && dstb_backlog_ask_receipt(node))
 		*last = receipt;
 }

@@ -284,7 +284,7 @@ static void note_trouble(struct dstb_node *node, const char *reason)
 	bool news;
 
 	spin_lock_irq(&node->lock);
-	news = dstb_life_state(node) == DSTB_LIFE_IN_SYNC && strcmp(node->reason, reason);
+	news = dstb_node_serves_all(node) && strcmp(node->reason, reason);
 	spin_unlock_irq(&node->lock);
 	if (news)
 		dstb_events_post(&node->events, DSTB_ON_NOTE, reason);
@@ -297,7 +297,7 @@ static void retry_if_missed(struct dstb_node *node)
 	bool missed;
 
 	if (dstb_life_state(node) != DSTB_LIFE_FAILED ||
-	    jiffies - READ_ONCE(node->since) < RETRY_FAILED)
+	    jiffies - READ_ONCE(node->life->since) < RETRY_FAILED)
 		return;
 	spin_lock_irq(&set->lock);
 	missed = !dstb_core_has_quorum(set->core) ||

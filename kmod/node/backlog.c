@@ -489,8 +489,12 @@ static struct dstb_backlog_entry *oldest(struct dstb_backlog *backlog)
 static void confirm(struct dstb_node *node, const struct dstb_receipt *receipt)
 {
 	dstb_core_confirm(node->set->core, node->index, receipt);
-	if (receipt->whole)
-		dstb_node_set_cond(node, dstb_cond_with(dstb_node_cond(node), DSTB_COND_WHOLE));
+	if (!receipt->whole || dstb_node_trails_whole(node))
+		return;
+	dstb_node_set_cond(node, dstb_cond_with(dstb_node_cond(node), DSTB_COND_WHOLE));
+	dstb_events_post(&node->events, DSTB_ON_NOTE, DSTB_ASYNCHRONOUS);
+	/* Its description differs now. A node that it replaces is removed after that commit. */
+	dstb_nodes_kick_commit(node->set);
 }
 
 /* Removes the oldest entry if it has ended, and returns true. */

@@ -61,6 +61,15 @@ static inline bool dstb_cond_is_given_up(struct dstb_cond cond)
 	return !dstb_cond_is_awaited(cond) && !dstb_cond_is(cond, DSTB_COND_HEIR);
 }
 
+/* Returns true if requests wait for the node to return. One that begins its resync is back. */
+static inline bool dstb_cond_is_missed(struct dstb_cond cond)
+{
+	if (dstb_cond_is(cond, DSTB_COND_READY))
+		return false;
+	return dstb_cond_is_any(cond, DSTB_COND_IN_SYNC | DSTB_COND_HEIR) ||
+	       (dstb_cond_is(cond, DSTB_COND_SYNCING) && !dstb_cond_is(cond, DSTB_COND_UP));
+}
+
 /* Returns true if the node gets the writes to all its extents, or they wait for it. */
 static inline bool dstb_cond_keeps_up(struct dstb_cond cond)
 {

@@ -5,7 +5,7 @@
 #include <linux/string.h>
 
 #include "lib/work.h"
-#include "node/events.h"
+#include "node/node.h"
 
 static void remove_at(struct dstb_events *events, const u8 *at)
 {
@@ -32,6 +32,7 @@ void dstb_events_post(struct dstb_events *events, enum dstb_life_event event, co
 	if (at)
 		remove_at(events, at);
 	events->order[events->nr++] = event;
+	events->conds[event] = dstb_node_cond(container_of(events, struct dstb_node, events));
 	/* Later errors of a disk often only follow from the first. */
 	if (!at || event != DSTB_ON_FAILED)
 		strscpy(events->reasons[event], reason);
@@ -43,17 +44,20 @@ void dstb_events_post(struct dstb_events *events, enum dstb_life_event event, co
  * dstb_events_take() - remove the oldest event from the queue
  * @events:	of the node
  * @reason:	gets its text; DSTB_REASON_LEN bytes
+ * @cond:	gets the condition of the node at the time of the event
  *
  * Context: process.
  * Return: the event, or DSTB_NR_EVENTS if there is none.
  */
-enum dstb_life_event dstb_events_take(struct dstb_events *events, char *reason)
+enum dstb_life_event dstb_events_take(struct dstb_events *events, char *reason,
+				      struct dstb_cond *cond)
 {
 	enum dstb_life_event event = DSTB_NR_EVENTS;
 
 	spin_lock_irq(&events->lock);
 	if (events->nr) {
 		event = events->order[0];
+		*cond = events->conds[event];
 		strscpy(reason, events->reasons[event], DSTB_REASON_LEN);
 		remove_at(events, events->order);
 	}

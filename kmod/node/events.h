@@ -9,12 +9,11 @@
 #include <linux/workqueue.h>
 
 #include "lib/message.h"
+#include "node/condition.h"
 
 enum dstb_life_event {
 	/* From the recovery core. These and the next four are posted under its lock. */
-	DSTB_ON_IN_SYNC,	/* it has joined, or its resync has ended */
-	DSTB_ON_SYNCING,	/* it has joined, and its resync begins */
-	DSTB_ON_TRAILING,	/* it trails, and its disk has a whole copy */
+	DSTB_ON_JOINED,		/* it gets requests now */
 	DSTB_ON_WAITS,		/* it is admitted, but can't join yet */
 	DSTB_ON_GIVEN_UP,	/* it is outdated now */
 	DSTB_ON_NEEDED,		/* it was to be given up, but the volume can't go on without it */
@@ -24,7 +23,7 @@ enum dstb_life_event {
 	DSTB_ON_FAILED,		/* its disk has reported an error */
 	DSTB_ON_FULL,		/* its disk has had no space for a write */
 	DSTB_ON_LEAVE,		/* its export is suspended */
-	DSTB_ON_NOTE,		/* the watch has a remark for the operator, or none any more */
+	DSTB_ON_NOTE,		/* it still serves, with another condition or remark */
 	/* From the works that open and close it. */
 	DSTB_ON_UNREACHABLE,
 	DSTB_ON_BUSY,		/* it can't be admitted just now */
@@ -49,18 +48,21 @@ enum dstb_life_event {
  * @nr:		length of @order
  * @order:	enum dstb_life_event, oldest first. An event that is posted again moves to the end
  * @reasons:	for each kind of event, its text for the operator
+ * @conds:	likewise, the node's condition at that time. So a late worker skips no state
  * @work:	handles them. It is disabled until the node is a member of a running volume
  */
 struct dstb_events {
-	spinlock_t lock; /* protects nr, order, reasons */
+	spinlock_t lock; /* protects nr, order, reasons, conds */
 	u32 nr;
 	u8 order[DSTB_NR_EVENTS];
 	char reasons[DSTB_NR_EVENTS][DSTB_REASON_LEN];
+	struct dstb_cond conds[DSTB_NR_EVENTS];
 	struct work_struct work;
 };
 
 void dstb_events_post(struct dstb_events *events, enum dstb_life_event event, const char *reason);
-enum dstb_life_event dstb_events_take(struct dstb_events *events, char *reason);
+enum dstb_life_event dstb_events_take(struct dstb_events *events, char *reason,
+				      struct dstb_cond *cond);
 void dstb_events_last_trouble(struct dstb_events *events, char *reason);
 
 #endif /* _DSTB_EVENTS_H */

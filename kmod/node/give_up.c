@@ -36,7 +36,7 @@ static void note_absence(struct dstb_node *node, bool present)
 		health->behind_ms = dstb_node_absent_ms(node);
 		return;
 	}
-	health->absent_since = jiffies;
+	WRITE_ONCE(health->absent_since, jiffies);
 	if (dstb_node_is_whole(node))
 		health->behind_ms = 0;
 }

@@ -17,6 +17,7 @@
 #include "node/bulk.h"
 #include "node/condition.h"
 #include "node/events.h"
+#include "node/life.h"
 #include "node/set.h"
 #include "node/space.h"
 #include "node/trailing.h"
@@ -404,7 +405,7 @@ struct dstb_pending {
  * @session:	the session of a remote node; RCU-protected
  * @config:	its location and settings
  * @mode:	how it was last opened
- * @state:	enum dst_node_state; what members/life.c has published. Read anywhere
+ * @state:	dstb_life_shown(), as of its last event. Read anywhere, but only to show it
  * @lock:	protects changes of @state, @reason, @condition, @pending; irq-safe
  * @reason:	explains @state to the user
  * @since:	jiffies of the last change of @state
@@ -420,7 +421,8 @@ struct dstb_pending {
  * @backlog:	its writes while it trails
  * @heartbeat:	tests its disk
  * @events:	what has happened to it
- * @life:	its state, for members/life.c; freed with the node
+ * @life_state:	enum dstb_life_state. Its worker changes it; read anywhere
+ * @life:	its timers and works, for members/life.c; freed with the node
  * @sync:	the resync of the node
  * @local:	a disk or an export of this kernel
  * @disk:	the disk of the node
@@ -448,6 +450,7 @@ struct dstb_node {
 	struct dstb_backlog backlog;
 	struct dstb_heartbeat heartbeat;
 	struct dstb_events events;
+	u8 life_state;
 	struct dstb_life *life;
 	struct dstb_node_sync sync;
 	struct dstb_node_local local;
@@ -489,6 +492,11 @@ static inline u8 dstb_node_hello_flags(const struct dstb_node *node)
 static inline bool dstb_node_has_location(const struct dstb_node *node)
 {
 	return node->config.path[0] || node->config.addr.len;
+}
+
+static inline enum dstb_life_state dstb_life_state(const struct dstb_node *node)
+{
+	return READ_ONCE(node->life_state);
 }
 
 /* Returns the condition of the node. The functions below are for those with only one question. */

@@ -48,8 +48,6 @@ void dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 	spin_lock_irq(&node->lock);
 	strscpy(node->reason, reason, sizeof(node->reason));
 	WRITE_ONCE(node->state, state);
-	if (state != DST_NODE_STATE_CONNECTING && state != DST_NODE_STATE_SYNCING)
-		WRITE_ONCE(node->sync.newcomer, false);
 	if (state != old)
 		WRITE_ONCE(node->since, jiffies);
 	spin_unlock_irq(&node->lock);

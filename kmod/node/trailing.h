@@ -16,6 +16,8 @@
 struct dstb_leg;
 struct dstb_node;
 
+#define DSTB_ASYNCHRONOUS	"it is an asynchronous copy"
+
 enum dstb_backlog_mode {
 	DSTB_BACKLOG_OFF,	/* legs go to the node */
 	DSTB_BACKLOG_ON,	/* writes and flushes end as soon as they are in the backlog */

@@ -172,11 +172,11 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
-	if (READ_ONCE(node->state) != DST_NODE_STATE_REJECTED)
+	if (dstb_life_state(node) != DSTB_LIFE_REJECTED ||
+	    !dstb_cond_is_given_up(dstb_node_cond(node)))
 		return dstb_error(errmsg, -EINVAL, "node %u is %s: there is nothing to resolve",
 				  number, dstb_node_state_name(READ_ONCE(node->state)));
-	if (dstb_life_state(node) != DSTB_LIFE_REJECTED ||
-	    READ_ONCE(node->life->rejection) != DST_REJECTION_SPLIT_BRAIN)
+	if (READ_ONCE(node->life->rejection) != DST_REJECTION_SPLIT_BRAIN)
 		return dstb_error(errmsg, -EINVAL,
 				  "node %u has no split brain [why-rejected]",
 				  number);

@@ -99,7 +99,8 @@ void dstb_volume_apply_settings(struct dstb_volume *vol, const struct dstb_setti
 	if (READ_ONCE(vol->path.quorum) && !READ_ONCE(set->client.dead))
 		wait_var_event_timeout(&vol->members.stored, are_stored(vol), STORE_WAIT);
 	for (i = 0; i < set->nr_nodes; i++) {
-		if (new->of[DST_SET_NO_WAIT] > old.of[DST_SET_NO_WAIT])
+		if (new->of[DST_SET_NO_WAIT] > old.of[DST_SET_NO_WAIT] &&
+		    dstb_node_is_needed(set->nodes[i]))
 			dstb_life_command(set->nodes[i], DSTB_ON_NEEDED, "");
 		if (new->of[DST_SET_DATA_DIGEST] != old.of[DST_SET_DATA_DIGEST])
 			renew_session(vol, set->nodes[i]);

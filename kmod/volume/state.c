@@ -81,8 +81,7 @@ u32 dstb_volume_count_in_sync(const struct dstb_volume *vol)
 /* An asynchronous copy is as it should be. So is a new node without extents while it joins. */
 static bool need_not_be_in_sync(const struct dstb_node *node, u32 index)
 {
-	return (READ_ONCE(node->state) == DST_NODE_STATE_TRAILING &&
-		READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC) ||
+	return dstb_node_is_async_copy(node) ||
 	       (READ_ONCE(node->sync.newcomer) && !READ_ONCE(node->set->map.used[index]));
 }
 

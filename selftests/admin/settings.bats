@@ -117,6 +117,14 @@ renamed() { defer _volume_gone "$2" init && dstctl volume set "$1" --name "${@:2
 	volume_is v no_wait false
 }
 
+@test "--no-wait on does not change the state of a node that was given up" {
+	mirrored 3 8 --grace 1
+	unexport_host 2
+	retry 10 node_is v 2 state outdated
+	dstctl volume set v --no-wait on
+	node_is v 2 state outdated
+}
+
 @test "a parameter takes effect at once, and is stored" {
 	local_pair 8 --no-wait
 	dstctl node suspend v 1

@@ -132,6 +132,18 @@ y_is_heir() {
 	got "$old" /dev/dst/v
 }
 
+@test "an heir that fails the bitmap of its resync is connected again" {
+	spread remote
+	y_is_heir
+	dm_table "n$y" "$(printf '%s\n' "0 512 linear /dev/d$y 0" "512 8 flakey /dev/d$y 512 0 1 1 error_writes" \
+		"520 $(($(sectors "/dev/d$y") - 520)) linear /dev/d$y 520")"
+	returns "$y"
+	sleep 30
+	dm_heal "n$y" "/dev/d$y"
+	retry 120 works "$y"
+	has "$both"
+}
+
 @test "a local disk that hangs with a last copy holds up no other extent" {
 	spread local
 	dm_fail "n$x"
