@@ -195,7 +195,7 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_arbite
  * Returns true if the claim should wait for a session instead of being refused. That is so if the
  * initiator has sent BYE, or if it is a dead session of an earlier instance of the same volume.
  */
-static bool is_leaving(const struct dstb_grant *grant, const struct dstb_claim *claim)
+static bool is_ending(const struct dstb_grant *grant, const struct dstb_claim *claim)
 {
 	return READ_ONCE(grant->left) ||
 	       (grant->dead && dstb_same_volume(&grant->ident, &claim->ident));
@@ -232,7 +232,7 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_arbiter *arb, bool
 			count(&stay, claim, grant->held.role, grant->right, &grant->peer);
 			continue;
 		}
-		if (verdict == DSTB_CONFLICT_REFUSED && !is_leaving(grant, claim))
+		if (verdict == DSTB_CONFLICT_REFUSED && !is_ending(grant, claim))
 			return dstb_refuse(text, DST_WIRE_EBUSY,
 					   "export '%s' is busy: volume '%s' uses it as %s",
 					   arb->config.name, grant->volume,

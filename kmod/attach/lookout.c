@@ -177,7 +177,7 @@ static void watch_fn(struct work_struct *work)
 	queue_delayed_work(lookout->set.workers->connect, &w->work, POLL);
 }
 
-static void node_leaving(struct dstb_node *node)
+static void node_suspending(struct dstb_node *node)
 {
 	struct dstb_watched *w = &lookout_of(node)->nodes[node->index];
 
@@ -189,11 +189,11 @@ static void node_leaving(struct dstb_node *node)
 
 static void node_lost(struct dstb_node *node, u32 bye, const char *reason)
 {
-	node_leaving(node);
+	node_suspending(node);
 }
 
 static const struct dstb_node_set_ops lookout_ops = {
-	.session.leaving = node_leaving,
+	.session.suspending = node_suspending,
 	.session.lost = node_lost,
 	.session.requeue = dstb_node_pend,
 	.tracker.requeue = dstb_node_pend,

@@ -250,13 +250,13 @@ static void node_lost(struct dstb_node *node, u32 bye, const char *reason)
 	report_broken(proxy);
 }
 
-static void node_leaving(struct dstb_node *node)
+static void node_suspending(struct dstb_node *node)
 {
 	node_lost(node, 0, "its export is suspended");
 }
 
 static const struct dstb_node_set_ops proxy_ops = {
-	.session.leaving = node_leaving,
+	.session.suspending = node_suspending,
 	.session.lost = node_lost,
 	.session.requeue = dstb_node_pend,
 	.init_node = dstb_bare_init_node,

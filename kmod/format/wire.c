@@ -196,7 +196,7 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 }
 
 /**
- * dstb_wire_check_notice() - check an unsolicited message of a target: BYE or LEAVING
+ * dstb_wire_check_notice() - check an unsolicited message of a target: BYE or SUSPENDING
  * @msg:	its header, decoded
  * @epoch:	of the session
  *
@@ -205,7 +205,7 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
  */
 const char *dstb_wire_check_notice(const struct dstb_wire_msg *msg, u64 epoch)
 {
-	if (msg->op != DST_WIRE_BYE && msg->op != DST_WIRE_LEAVING)
+	if (msg->op != DST_WIRE_BYE && msg->op != DST_WIRE_SUSPENDING)
 		return "opcode not allowed here";
 	if (msg->epoch != epoch)
 		return "wrong epoch";
@@ -213,7 +213,7 @@ const char *dstb_wire_check_notice(const struct dstb_wire_msg *msg, u64 epoch)
 		return "flag not allowed";
 	if (msg->tag || msg->sector || msg->length || msg->payload_crc)
 		return "reserved field not zero";
-	if (msg->op == DST_WIRE_LEAVING && msg->status)
+	if (msg->op == DST_WIRE_SUSPENDING && msg->status)
 		return "status in a notice";
 	return NULL;
 }

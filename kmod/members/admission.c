@@ -395,7 +395,7 @@ static void report_closed(struct dstb_node *node, int err, const char *why)
 		    (dstb_life_state(node) == DSTB_LIFE_AWAY && dstb_node_is_awaited(node));
 
 	if (err == -EAGAIN)
-		dstb_member_leaving(node);
+		dstb_member_suspending(node);
 	else if (err == -EMEDIUMTYPE)
 		reject(node, DST_REJECTION_WRONG_DISK, "%s", why);
 	else if (err == -EBUSY)

@@ -20,20 +20,20 @@ static const char suspended[] = "its export is suspended";
 void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 {
 	if (bye == DST_WIRE_ESUSPENDED)
-		dstb_node_link_down(node, DSTB_ON_LEAVE, suspended);
+		dstb_node_link_down(node, DSTB_ON_PAUSE, suspended);
 	else
 		dstb_node_link_down(node, DSTB_ON_LOST, reason);
 }
 
 /**
- * dstb_member_leaving() - handle the request of a target to stop using its export
+ * dstb_member_suspending() - handle the request of a target to stop using its export
  * @node:	the node
  *
  * Context: any.
  */
-void dstb_member_leaving(struct dstb_node *node)
+void dstb_member_suspending(struct dstb_node *node)
 {
-	dstb_events_post(&node->events, DSTB_ON_LEAVE, suspended);
+	dstb_events_post(&node->events, DSTB_ON_PAUSE, suspended);
 }
 
 /**

@@ -292,7 +292,7 @@ static void end_life(struct dstb_life *life)
 #define SERVING		BIT(DSTB_LIFE_SERVING)
 #define BROKEN		(IN(FAILING) | IN(FAILED) | IN(FULL))
 #define MANAGED		(RETURNING | SERVING | BROKEN)
-#define ALIVE		(MANAGED | IN(LEAVING) | IN(SUSPENDED))
+#define ALIVE		(MANAGED | IN(PAUSING) | IN(SUSPENDED))
 #define SAME		U8_MAX
 
 /* The first row that fits applies. An event without a row has come too late, and is ignored. */
@@ -326,8 +326,8 @@ static const struct transition {
 	{ DSTB_ON_GIVEN_UP,	ALIVE,			SAME,			stop_waiting },
 	{ DSTB_ON_NEEDED,	BROKEN,			DSTB_LIFE_AWAY,		bring_back },
 	{ DSTB_ON_NEEDED,	SEEKING,		SAME,			report_needed },
-	{ DSTB_ON_LEAVE,	MANAGED,		DSTB_LIFE_LEAVING,	suspend },
-	{ DSTB_ON_CLOSED,	IN(LEAVING),		DSTB_LIFE_PAUSED,	retry_paused },
+	{ DSTB_ON_PAUSE,	MANAGED,		DSTB_LIFE_PAUSING,	suspend },
+	{ DSTB_ON_CLOSED,	IN(PAUSING),		DSTB_LIFE_PAUSED,	retry_paused },
 	{ DSTB_ON_SUSPEND,	ALIVE,			DSTB_LIFE_SUSPENDED,	suspend },
 	{ DSTB_ON_RESUME,	RETURNING | BROKEN,	DSTB_LIFE_CONNECTING,	resume },
 	{ DSTB_ON_RESUME,	IN(SUSPENDED),		DSTB_LIFE_CONNECTING,	resume },

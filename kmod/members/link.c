@@ -48,7 +48,7 @@ static void close_node(struct dstb_node *node)
 	/* The node has returned since this work was queued. */
 	if (dstb_node_is_up(node))
 		return;
-	if (state == DSTB_LIFE_LEAVING || state == DSTB_LIFE_SUSPENDED) {
+	if (state == DSTB_LIFE_PAUSING || state == DSTB_LIFE_SUSPENDED) {
 		while (!dstb_node_wait_idle(node, HZ))
 			;
 		flush_last_copy(node);
@@ -56,7 +56,7 @@ static void close_node(struct dstb_node *node)
 	if (state == DSTB_LIFE_FENCED)
 		store_fork(node);
 	node->ops->close(node);
-	if (state == DSTB_LIFE_LEAVING)
+	if (state == DSTB_LIFE_PAUSING)
 		dstb_events_post(&node->events, DSTB_ON_CLOSED, "");
 }
 

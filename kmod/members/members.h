@@ -293,7 +293,7 @@ void dstb_member_synced(struct dstb_node *node);
 
 /* leave.c */
 void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason);
-void dstb_member_leaving(struct dstb_node *node);
+void dstb_member_suspending(struct dstb_node *node);
 void dstb_member_set_aside(struct dstb_node *node, const char *reason);
 void dstb_member_fence(struct dstb_members *members, const struct dstb_label *theirs,
 		       const char *reason);

@@ -3,7 +3,7 @@
  * Decides which nodes are asynchronous copies, and so trail. The policy chooses, and the
  * recovery core has the last word.
  *
- * A node begins to trail by leaving as if it were lost. It returns at once, with a backlog and a
+ * A node begins to trail as if it were lost. It returns at once, with a backlog and a
  * resync of what it has missed. That resync does not end while the node trails.
  */
 #include <linux/delay.h>

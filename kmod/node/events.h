@@ -22,13 +22,13 @@ enum dstb_life_event {
 	DSTB_ON_ASIDE,		/* DST has taken its link down, and it connects again at once */
 	DSTB_ON_FAILED,		/* its disk has reported an error */
 	DSTB_ON_FULL,		/* its disk has had no space for a write */
-	DSTB_ON_LEAVE,		/* its export is suspended */
+	DSTB_ON_PAUSE,		/* its export is suspended */
 	DSTB_ON_NOTE,		/* it still serves, with another condition or remark */
 	/* From the works that open and close it. */
 	DSTB_ON_UNREACHABLE,
 	DSTB_ON_BUSY,		/* it can't be admitted just now */
 	DSTB_ON_REJECTED,	/* it has the wrong contents */
-	DSTB_ON_CLOSED,		/* after DSTB_ON_LEAVE */
+	DSTB_ON_CLOSED,		/* after DSTB_ON_PAUSE */
 	/* From its timers. */
 	DSTB_ON_GRACE_OVER,
 	DSTB_ON_RETRY,

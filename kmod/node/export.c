@@ -19,7 +19,7 @@ static void leave(void *arg, u32 status, const char *why)
 	struct dstb_node *node = arg;
 
 	if (status == DST_WIRE_ESUSPENDED) {
-		node->set->ops->session.leaving(node);
+		node->set->ops->session.suspending(node);
 		return;
 	}
 	WRITE_ONCE(node->local.ended, true);

@@ -4,7 +4,7 @@
  * regularly, so that a dead disk of an idle volume is noticed. The recovery core also takes it as
  * the evidence on which it gives another copy up. A slow node gets one each second, as its test.
  *
- * It needs neither memory nor the meta_wq, which may be waiting for the disk that is leaving.
+ * It needs neither memory nor the meta_wq, which may be waiting for the disk that is outdating.
  */
 #include <linux/wait_bit.h>
 

@@ -21,7 +21,7 @@ enum dstb_life_state {
 	DSTB_LIFE_FAILING,	/* its disk has failed, and it is not given up yet */
 	DSTB_LIFE_FAILED,
 	DSTB_LIFE_FULL,		/* its disk has no space left, and it is not given up yet */
-	DSTB_LIFE_LEAVING,	/* its export is being suspended, and waits until it is closed */
+	DSTB_LIFE_PAUSING,	/* its export is being suspended, and waits until it is closed */
 	DSTB_LIFE_SUSPENDED,	/* by the operator */
 	DSTB_LIFE_FENCED,
 };
@@ -29,7 +29,7 @@ enum dstb_life_state {
 /* Returns true if an operator has suspended the node or its export. */
 static inline bool dstb_life_is_suspended(enum dstb_life_state state)
 {
-	return state == DSTB_LIFE_PAUSED || state == DSTB_LIFE_LEAVING ||
+	return state == DSTB_LIFE_PAUSED || state == DSTB_LIFE_PAUSING ||
 	       state == DSTB_LIFE_SUSPENDED;
 }
 

@@ -45,7 +45,7 @@ enum dstb_mark {
 	/* The last write of its superblock has failed. */
 	DSTB_MARK_MISSED = 16,
 	/* It is in sync but out of service, and is given up as soon as there is evidence. */
-	DSTB_MARK_LEAVING = 32,
+	DSTB_MARK_OUTDATING = 32,
 	/* A heartbeat is on its way to it, and was sent after the last member began to leave. */
 	DSTB_MARK_PROBING = 64,
 	/* It has stored such a heartbeat. */
@@ -191,12 +191,12 @@ void dstb_core_settle_ranks(struct dstb_core *core);
 void dstb_core_bequeath(struct dstb_core *core, const bool *leave);
 bool dstb_core_promote(struct dstb_core *core, u32 i);
 
-/* ---- leaving.c ---- */
+/* ---- outdating.c ---- */
 
 /* Which other copies in sync count, if a member is to be spared. Each level is stricter. */
 enum dstb_others {
 	DSTB_OTHERS_ANY,
-	DSTB_OTHERS_EXPECTED,	/* those not leaving, and not failing heartbeats or records */
+	DSTB_OTHERS_EXPECTED,	/* those not outdating, and not failing heartbeats or records */
 	DSTB_OTHERS_READY,	/* of these, the ones in service */
 	DSTB_OTHERS_PROVEN,	/* of these, the ones that have stored a new heartbeat */
 };

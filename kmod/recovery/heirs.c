@@ -199,7 +199,7 @@ void dstb_core_bequeath(struct dstb_core *core, const bool *leave)
 			continue;
 		m->rank = rank;
 		m->data = DSTB_DATA_OUTDATED;
-		m->marks &= ~(DSTB_MARK_LEAVING | DSTB_MARK_FAILING);
+		m->marks &= ~(DSTB_MARK_OUTDATING | DSTB_MARK_FAILING);
 		m->marks |= DSTB_MARK_CURRENT;
 	}
 	dstb_core_settle_ranks(core);

@@ -177,7 +177,7 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 	}
 	m->link = DSTB_LINK_UP;
 	m->marks &= ~(DSTB_MARK_SURVIVOR | DSTB_MARK_PROMISED | DSTB_MARK_MISSED |
-		      DSTB_MARK_LEAVING | DSTB_MARK_TRAILING | DSTB_MARK_SENT |
+		      DSTB_MARK_OUTDATING | DSTB_MARK_TRAILING | DSTB_MARK_SENT |
 		      DSTB_MARK_ABANDONED);
 	if (m->data == DSTB_DATA_SYNCING)
 		m->data = DSTB_DATA_OUTDATED;
@@ -256,7 +256,7 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
 	*loss = m->doubt == DSTB_DOUBT_CACHE_LOST;
 	m->doubt = DSTB_DOUBT_NONE;
 	set_in_sync(core, i);
-	m->marks &= ~(DSTB_MARK_LEAVING | DSTB_MARK_CURRENT | DSTB_MARK_INCONSISTENT);
+	m->marks &= ~(DSTB_MARK_OUTDATING | DSTB_MARK_CURRENT | DSTB_MARK_INCONSISTENT);
 	return DSTB_JOIN_KEEP;
 }
 

@@ -160,8 +160,8 @@ static void tconn_sent(struct dstb_conn *conn, struct dstb_msg *msg)
 	if (msg == &tc->pong) {
 		clear_bit_unlock(0, &tc->pong_busy);
 		dstb_conn_resume(conn);
-	} else if (msg == &tc->leaving) {
-		clear_bit_unlock(0, &tc->leaving_busy); /* pairs with dstb_tconn_leaving() */
+	} else if (msg == &tc->suspending) {
+		clear_bit_unlock(0, &tc->suspending_busy); /* pairs with dstb_tconn_suspending() */
 	} else if (msg != &tc->bye && msg != &tc->answer) {
 		dstb_export_io_sent(msg);
 	}
@@ -330,7 +330,7 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 	tc->answer.hdr = &tc->ctl->answer;
 	tc->pong.hdr = &tc->ctl->pong;
 	tc->bye.hdr = &tc->ctl->bye;
-	tc->leaving.hdr = &tc->ctl->leaving;
+	tc->suspending.hdr = &tc->ctl->suspending;
 	tc->login.peer = peer;
 	tc->login.unlisted = unlisted;
 	INIT_WORK(&tc->hello_work, hello_work_fn);

@@ -54,7 +54,7 @@ static void ask_to_leave(struct dstb_export *exp)
 			sess->local->leave(sess->local->arg, DST_WIRE_ESUSPENDED,
 					   "the export is being suspended");
 		list_for_each_entry(tc, &sess->tconns, list)
-			dstb_tconn_leaving(tc);
+			dstb_tconn_suspending(tc);
 	}
 }
 

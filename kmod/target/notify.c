@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Messages of the target other than replies: WELCOME, REJECT, LEAVING and BYE.
+ * Messages of the target other than replies: WELCOME, REJECT, SUSPENDING and BYE.
  */
 #include "lib/event.h"
 #include "lib/work.h"
@@ -48,16 +48,16 @@ static void send_bye(struct dstb_tconn *tc, u32 status)
 }
 
 /* Asks the initiator to end its session, because the export is being suspended. */
-void dstb_tconn_leaving(struct dstb_tconn *tc)
+void dstb_tconn_suspending(struct dstb_tconn *tc)
 {
 	struct dstb_wire_msg msg = {
-		.op = DST_WIRE_LEAVING, .epoch = tc->session->grant.limits.epoch,
+		.op = DST_WIRE_SUSPENDING, .epoch = tc->session->grant.limits.epoch,
 	};
 
 	lockdep_assert_held(&dstb_target_lock);
-	if (READ_ONCE(tc->conn.broken) || test_and_set_bit(0, &tc->leaving_busy))
+	if (READ_ONCE(tc->conn.broken) || test_and_set_bit(0, &tc->suspending_busy))
 		return;
-	dstb_conn_queue(&tc->conn, &tc->leaving, &msg);
+	dstb_conn_queue(&tc->conn, &tc->suspending, &msg);
 	dstb_conn_send(&tc->conn);
 }
 

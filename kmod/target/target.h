@@ -147,7 +147,7 @@ struct dstb_tctl {
 	};
 	struct dst_wire_hdr pong;	/* reply to a PING */
 	struct dst_wire_hdr bye;
-	struct dst_wire_hdr leaving;
+	struct dst_wire_hdr suspending;
 };
 
 /* A connection at the target. */
@@ -166,9 +166,9 @@ struct dstb_tconn {
 	struct dstb_msg answer;
 	struct dstb_msg pong;
 	struct dstb_msg bye;
-	struct dstb_msg leaving;
+	struct dstb_msg suspending;
 	unsigned long pong_busy;	/* bit 0: @pong is being sent */
-	unsigned long leaving_busy;	/* bit 0: @leaving is being sent */
+	unsigned long suspending_busy;	/* bit 0: @suspending is being sent */
 	bool answered;			/* @answer was queued; the handshake is over */
 	bool deaf;			/* its socket is closed */
 	bool rejecting;			/* @answer is a REJECT */
@@ -230,7 +230,7 @@ void dstb_listener_put(struct dstb_listener *listener);
 /* notify.c */
 void dstb_tconn_expect(struct dstb_tconn *tc, enum dstb_tconn_state state);
 void dstb_tconn_answer(struct dstb_tconn *tc, u32 status);
-void dstb_tconn_leaving(struct dstb_tconn *tc);
+void dstb_tconn_suspending(struct dstb_tconn *tc);
 void dstb_tsession_end(struct dstb_grant *grant, u32 status, const char *why);
 
 /* registry.c */

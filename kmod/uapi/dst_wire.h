@@ -54,7 +54,7 @@ enum dst_wire_op {
 	DST_WIRE_PING = 9,
 	DST_WIRE_BYE = 10, /* no reply: the session ends in an orderly way; status as in REJECT */
 	/* target to initiator, no reply: finish the running commands, and end the session */
-	DST_WIRE_LEAVING = 11,
+	DST_WIRE_SUSPENDING = 11,
 	/* before HELLO; the tag is an enum dst_wire_tls. A TLS handshake follows the reply */
 	DST_WIRE_STARTTLS = 12,
 };

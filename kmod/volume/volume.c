@@ -286,7 +286,7 @@ static void nodes_changed(struct dstb_node_set *set)
 }
 
 static const struct dstb_node_set_ops nodes_ops = {
-	.session.leaving = dstb_member_leaving,
+	.session.suspending = dstb_member_suspending,
 	.session.lost = dstb_member_lost,
 	.session.requeue = dstb_node_pend,
 	.tracker.requeue = dstb_node_pend,

@@ -361,7 +361,7 @@ static bool die(struct world *w, struct host *h, u32 i)
 	sure = living & IN_SYNC(h) & MARKED(h, COMMITTED);
 	/* A heartbeat that the disk has stored in time is evidence, although it is dead now. */
 	if (h->core.members[i].marks & DSTB_MARK_PROBING)
-		sure &= ~MARKED(h, LEAVING);
+		sure &= ~MARKED(h, OUTDATING);
 	for (u32 k = 0; k < h->core.record.nr; k++)
 		if (h->core.members[k].doubt >= DSTB_DOUBT_BEHIND)
 			living &= ~BIT(k);
@@ -722,7 +722,7 @@ static void settle(struct world *w, struct host *h)
 	if (!h->round)
 		dstb_core_count(&h->core);
 	/* A late heartbeat has the same effect as a grace time that ends later. */
-	for (u32 i = 0; h->started && i < h->nodes && MARKED(h, LEAVING); i++)
+	for (u32 i = 0; h->started && i < h->nodes && MARKED(h, OUTDATING); i++)
 		if (is_heartbeat_urgent(h, i))
 			send_heartbeat(w, h, i);
 	/* A new writer need not find what was never flushed. */

@@ -238,7 +238,7 @@ static void take_received(struct link *link)
 		MUST(is_explained(session, msg->status));
 	else if (msg->op == DST_WIRE_PING)
 		take_pong(link);
-	else if (msg->op != DST_WIRE_LEAVING)
+	else if (msg->op != DST_WIRE_SUSPENDING)
 		take_reply(link, msg);
 }
 

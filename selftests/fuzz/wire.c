@@ -113,7 +113,7 @@ static void check_notice(const struct dstb_wire_msg *msg, u64 epoch)
 	MUST(dstb_wire_errno(msg->status) < 0);
 	if (fuzz_refused(dstb_wire_check_notice(msg, epoch)))
 		return;
-	MUST(msg->op == DST_WIRE_BYE || msg->op == DST_WIRE_LEAVING);
+	MUST(msg->op == DST_WIRE_BYE || msg->op == DST_WIRE_SUSPENDING);
 	MUST(msg->epoch == epoch && !msg->flags && !dstb_wire_payload(msg));
 }
 

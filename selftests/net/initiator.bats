@@ -147,12 +147,12 @@ breaks() {
 }
 
 # Protocol: I24
-@test "a target may only send BYE or LEAVING without a request; any other message ends the session" {
+@test "a target may only send BYE or SUSPENDING without a request; any other message ends the session" {
 	target named --sector 4096
 	breaks no-reply 'opcode not allowed here' 5
 	breaks bye-epoch 'wrong epoch' 5
 	breaks bye-sector 'reserved field not zero' 5
-	breaks leaving-status 'status in a notice' 5
+	breaks suspending-status 'status in a notice' 5
 }
 
 @test "a target can end the session" {

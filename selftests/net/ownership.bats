@@ -318,8 +318,8 @@ suspending() {
 	start leaves --role shared --client $other polite "$tcp" e
 	life=$(instance leaves)
 	at_most 20 dstctl export suspend e
-	retry 5 said stays 'leaving tag=0 status=0 length=0' 'bye .*status=41' closed
-	retry 5 said leaves leaving closed
+	retry 5 said stays 'suspending tag=0 status=0 length=0' 'bye .*status=41' closed
+	retry 5 said leaves suspending closed
 	not said leaves bye
 	equal suspended "$(suspended)" true
 	equal sessions "$(sessions e)" 0
@@ -339,7 +339,7 @@ suspending() {
 	held
 	wait=submitted start old submit "$tcp" e
 	suspending
-	retry 5 said old leaving
+	retry 5 said old suspending
 	sleep 3
 	not said old bye
 	release
@@ -353,7 +353,7 @@ suspending() {
 	start old busy "$tcp" e
 	at_most 60 dstctl export suspend e
 	[ $((SECONDS - start)) -ge 29 ]
-	retry 5 said old leaving 'bye status=41' closed
+	retry 5 said old suspending 'bye status=41' closed
 	equal sessions "$(sessions e)" 0
 }
 

@@ -53,7 +53,7 @@ closes() {
 @test "an invalid header ends the connection" {
 	on_offer a 8 --shared
 	closes bad-magic bad-crc wrong-version reserved unknown-opcode opcode-zero unknown-flag reply-flag read-fua \
-		wrong-epoch no-epoch has-status has-digest welcome reject leaving ping-flag bye-epoch
+		wrong-epoch no-epoch has-status has-digest welcome reject suspending ping-flag bye-epoch
 	says '^right' 0 --role shared roundtrip "$tcp" e
 }
 

@@ -67,12 +67,12 @@ class Connection:
     def _check(self, msg):
         """Checks a header against the table of fields."""
         if self.welcome:
-            used = {READ: "tag status length", PING: "sector", BYE: "status", LEAVING: "",
+            used = {READ: "tag status length", PING: "sector", BYE: "status", SUSPENDING: "",
                     **dict.fromkeys((WRITE, FLUSH, DISCARD, WRITE_ZEROES), "tag status")}
         else:
             used = {WELCOME: "length", REJECT: "status length", STARTTLS: ""}
         expect(msg.op in used, f"opcode out of turn: {msg}")
-        is_reply = msg.op not in (WELCOME, REJECT, BYE, LEAVING)
+        is_reply = msg.op not in (WELCOME, REJECT, BYE, SUSPENDING)
         expect(msg.flags == (REPLY if is_reply else 0), f"wrong flags: {msg}")
         expect(msg.epoch == (self.welcome.epoch if self.welcome else 0), f"wrong epoch: {msg}")
         for name in ("tag", "status", "sector", "length"):

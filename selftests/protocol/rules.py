@@ -740,12 +740,12 @@ def not_primary(t):
 # ---- suspending
 
 @rule("T45")
-def leaving(t):
-    """a suspend sends LEAVING on each connection, and refuses each HELLO. Commands go on"""
+def suspending(t):
+    """a suspend sends SUSPENDING on each connection, and refuses each HELLO. Commands go on"""
     conns = t.pair()
     t.hook("suspend", wait=False)
     for conn in conns:
-        conn.gets(LEAVING)
+        conn.gets(SUSPENDING)
     conns[0].write()
     for fields in {"role": READER}, {"hello_flags": TAKEOVER}, {"like": conns[0]}:
         t.hello(**fields).refused(ESUSPENDED)
@@ -782,7 +782,7 @@ def violations(t):
         {"magic": 0}, {"version": 2}, {"reserved": 1}, {"epoch": 0}, {"status": 1}, {"payload_crc": 1}, {"tag": w.depth},
         {"flags": REPLY}, {"flags": FUA}, {"flags": ORDERED}, {"flags": 256}, {"length": 0}, {"length": BLOCK - 1}, {"length": w.max_request + BLOCK},
         {"sector": w.size}, {"sector": w.size - SECTORS, "length": 2 * BLOCK}, {"sector": (1 << 64) - SECTORS})]
-    cases += [{"op": op} for op in (0, HELLO, WELCOME, REJECT, LEAVING, STARTTLS, 13, DISCARD, WRITE_ZEROES)]
+    cases += [{"op": op} for op in (0, HELLO, WELCOME, REJECT, SUSPENDING, STARTTLS, 13, DISCARD, WRITE_ZEROES)]
     cases += [{"op": FLUSH, "sector": SECTORS}, {"op": FLUSH, "flags": BARRIER}, {"op": PING, "flags": ORDERED},
               {"op": PING, "tag": 1}, {"op": PING, "flags": RELEASE},
               {"op": DISCARD, "length": w.max_discard + SECTORS}, {"op": WRITE_ZEROES, "length": w.max_write_zeroes + SECTORS}]

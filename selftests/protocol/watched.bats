@@ -120,12 +120,12 @@ mirror() {
 }
 
 # Protocol: I25
-@test "a reply after LEAVING completes its request" {
+@test "a reply after SUSPENDING completes its request" {
 	policies linear
-	watching --leaving $((2048 + 800))
+	watching --suspending $((2048 + 800))
 	volume v --policy linear $node
 	writes 100
-	saw 1 leaving
+	saw 1 suspending
 	retry 20 saw 2 'hello conn=0 role=0'
 	writes 101
 	equal writes "$(grep -c "^write $((2048 + 800))$" "$seen")" 1

@@ -80,7 +80,7 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 	retry 5 heard b "bye .*status=37"
 	retry 5 heard c "bye .*status=41"
 	retry 5 heard d "bye .*status=41"
-	heard d leaving
+	heard d suspending
 	retry 5 says ^welcome 0 --role shared hello "$tcp" c
 	says "no export named" 3 hello "$tcp" d
 	says ^right 0 roundtrip "$tcp" new
@@ -89,7 +89,7 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 	kill -HUP "$served"
 	logged a "the old settings stay"
 	says ^right 0 roundtrip "$tcp" new
-	not heard a "leaving|bye|closed"
+	not heard a "suspending|bye|closed"
 }
 
 @test "with a configuration, an export whose disk or address is missing fails alone, and starts later" {

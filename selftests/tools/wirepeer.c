@@ -94,7 +94,7 @@ const char *op_name(unsigned int op)
 		[DST_WIRE_WRITE] = "write",	[DST_WIRE_FLUSH] = "flush",
 		[DST_WIRE_DISCARD] = "discard", [DST_WIRE_WRITE_ZEROES] = "write-zeroes",
 		[DST_WIRE_PING] = "ping",	[DST_WIRE_BYE] = "bye",
-		[DST_WIRE_LEAVING] = "leaving",
+		[DST_WIRE_SUSPENDING] = "suspending",
 	};
 
 	return op < sizeof(names) / sizeof(*names) && names[op] ? names[op] : "?";

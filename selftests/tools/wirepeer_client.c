@@ -18,12 +18,12 @@ static bool is(const char *mode)
 	return !strcmp(opt.mode, mode);
 }
 
-/* Returns false if @msg is a BYE or LEAVING that breaks the protocol. */
+/* Returns false if @msg is a BYE or SUSPENDING that breaks the protocol. */
 static bool sane(const struct dstb_wire_msg *msg)
 {
 	const char *why = NULL;
 
-	if (msg->op == DST_WIRE_BYE || msg->op == DST_WIRE_LEAVING)
+	if (msg->op == DST_WIRE_BYE || msg->op == DST_WIRE_SUSPENDING)
 		why = dstb_wire_check_notice(msg, grant.epoch);
 	if (why)
 		say("bad %s: %s", op_name(msg->op), why);
@@ -171,7 +171,7 @@ static int mode_busy(int fd)
 	return PEER_DONE;
 }
 
-/* Answers LEAVING with BYE. */
+/* Answers SUSPENDING with BYE. */
 static int mode_polite(int fd)
 {
 	struct dstb_wire_msg msg, bye = { .op = DST_WIRE_BYE, .epoch = grant.epoch };
@@ -179,7 +179,7 @@ static int mode_polite(int fd)
 	say_welcome();
 	while (peer_recv_msg(fd, &msg, &in, opt.seconds * 1000) == GOT_ALL && sane(&msg)) {
 		say("%s", op_name(msg.op));
-		if (msg.op != DST_WIRE_LEAVING)
+		if (msg.op != DST_WIRE_SUSPENDING)
 			continue;
 		peer_send_msg(fd, &bye, NULL, 0);
 		return until_closed(fd);
@@ -266,7 +266,7 @@ static const char *const command_twists[] = {
 	"over-end",	  "sector-huge",  "unaligned",	   "short-block",      "write-over",
 	"write-past-end", "write",	  "welcome",	   "reject",	       "flush-range",
 	"ping-flag",	  "bye-epoch",	  "zeroes-over",   "zeroes-past-end",  "discard-over",
-	"discard-huge",	  "leaving",	  "zeroes-fua",	   NULL,
+	"discard-huge",	  "suspending",	  "zeroes-fua",	   NULL,
 };
 
 static void twist_op(struct dstb_wire_msg *m)
@@ -287,8 +287,8 @@ static void twist_op(struct dstb_wire_msg *m)
 		m->op = DST_WIRE_PING;
 	else if (is("bye-epoch"))
 		m->op = DST_WIRE_BYE;
-	else if (is("leaving"))
-		m->op = DST_WIRE_LEAVING;
+	else if (is("suspending"))
+		m->op = DST_WIRE_SUSPENDING;
 	if (is("reply-flag"))
 		m->flags = DST_WIRE_F_REPLY;
 	if (is("read-fua") || is("ping-flag") || is("zeroes-fua"))

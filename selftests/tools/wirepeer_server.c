@@ -255,8 +255,8 @@ static bool misbehave(int fd, const struct dstb_wire_msg *cmd)
 
 	msg.length = data;
 	say("now: %s", opt.mode);
-	if (!strcmp(opt.mode, "leaving")) { /* before the right reply */
-		msg = (struct dstb_wire_msg){ .op = DST_WIRE_LEAVING, .epoch = EPOCH };
+	if (!strcmp(opt.mode, "suspending")) { /* before the right reply */
+		msg = (struct dstb_wire_msg){ .op = DST_WIRE_SUSPENDING, .epoch = EPOCH };
 		peer_send_msg(fd, &msg, NULL, 0);
 		return reply(fd, cmd);
 	}
@@ -295,8 +295,8 @@ static bool misbehave(int fd, const struct dstb_wire_msg *cmd)
 		msg = (struct dstb_wire_msg){ .op = DST_WIRE_BYE, .epoch = EPOCH + 1 };
 	else if (!strcmp(opt.mode, "bye-sector"))
 		msg = (struct dstb_wire_msg){ .op = DST_WIRE_BYE, .sector = 1, .epoch = EPOCH };
-	else if (!strcmp(opt.mode, "leaving-status"))
-		msg = (struct dstb_wire_msg){ .op = DST_WIRE_LEAVING,
+	else if (!strcmp(opt.mode, "suspending-status"))
+		msg = (struct dstb_wire_msg){ .op = DST_WIRE_SUSPENDING,
 					      .status = DST_WIRE_EGONE,
 					      .epoch = EPOCH };
 	else if (!strcmp(opt.mode, "reply-flag"))
@@ -467,12 +467,12 @@ static const struct {
 	{ "bye", serve_session },
 	{ "bye-epoch", serve_session },
 	{ "bye-sector", serve_session },
-	{ "leaving-status", serve_session },
+	{ "suspending-status", serve_session },
 	{ "reply-flag", serve_session },
 	{ "pong", serve_session },
 	{ "fenced", serve_session },
 	{ "suspended", serve_session },
-	{ "leaving", serve_session },
+	{ "suspending", serve_session },
 	{ "bad-reply-crc", serve_session },
 	{ "noise-reply", serve_session },
 	{ "half-reply", serve_session },

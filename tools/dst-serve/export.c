@@ -208,10 +208,10 @@ static void drain(struct export *exp, u32 status, const char *why)
 	enter(exp, STEP_DRAINING);
 }
 
-/* For STEP_SERVING and STEP_LEAVING, in which sessions execute commands. */
+/* For STEP_SERVING and STEP_SUSPENDING, in which sessions execute commands. */
 static void serve(struct export *exp)
 {
-	enum step wanted = exp->goal == GOAL_SERVE ? STEP_SERVING : STEP_LEAVING;
+	enum step wanted = exp->goal == GOAL_SERVE ? STEP_SERVING : STEP_SUSPENDING;
 	struct session *sess;
 
 	if (exp->store.lost) {
@@ -221,9 +221,9 @@ static void serve(struct export *exp)
 	} else if (exp->step != wanted) {
 		enter(exp, wanted);
 		for_each_session(sess, exp)
-			if (wanted == STEP_LEAVING)
+			if (wanted == STEP_SUSPENDING)
 				session_ask_to_leave(sess);
-	} else if (wanted == STEP_LEAVING && time_is_up(exp)) {
+	} else if (wanted == STEP_SUSPENDING && time_is_up(exp)) {
 		drain(exp, DST_WIRE_ESUSPENDED, "the export is suspended");
 	}
 }
@@ -253,7 +253,7 @@ static void take_step(struct export *exp)
 		rest(exp);
 		break;
 	case STEP_SERVING:
-	case STEP_LEAVING:
+	case STEP_SUSPENDING:
 		serve(exp);
 		break;
 	case STEP_DRAINING:

@@ -104,7 +104,7 @@ static void apply(void)
 	loop_changed();
 }
 
-/* Returns true if an export that is leaving still has the name or the file. */
+/* Returns true if an export that is being removed still has the name or the file. */
 static bool must_wait(const struct spec *spec)
 {
 	const struct export *exp;

@@ -42,7 +42,7 @@ enum step {
 	STEP_OPENING,
 	STEP_RESTING,	/* the store is open and flushed, and there is no session */
 	STEP_SERVING,
-	STEP_LEAVING,	/* the initiators were asked to leave */
+	STEP_SUSPENDING,	/* the initiators were asked to leave */
 	STEP_DRAINING,	/* their sessions were ended, but commands may still run */
 	STEP_FLUSHING,	/* then RESTING again */
 	STEP_CLOSING,	/* then CLOSED again */
@@ -72,7 +72,7 @@ struct export {
 	enum goal goal;
 	enum step step;
 	unsigned long since;		/* when the step has begun */
-	unsigned long busy_at;		/* in STEP_LEAVING: when a command last ran */
+	unsigned long busy_at;		/* in STEP_SUSPENDING: when a command last ran */
 	struct job job;			/* opens, flushes or closes the store */
 	bool job_runs;
 	char job_error[ERROR_SIZE];	/* the thread's result */
@@ -165,7 +165,7 @@ struct conn {
 	bool rejected;			/* by a REJECT, or for a violation */
 	struct list_head output;	/* of struct message */
 	u32 output_done;		/* bytes of the first one that were sent */
-	struct message answer, pong, leaving, bye;
+	struct message answer, pong, suspending, bye;
 	union {
 		struct dst_wire_welcome welcome;
 		char text[DST_WIRE_TEXT];

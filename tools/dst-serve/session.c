@@ -125,11 +125,11 @@ void session_join(struct session *sess, struct conn *conn)
 
 void session_ask_to_leave(struct session *sess)
 {
-	struct dstb_wire_msg msg = { .op = DST_WIRE_LEAVING, .epoch = sess->grant.limits.epoch };
+	struct dstb_wire_msg msg = { .op = DST_WIRE_SUSPENDING, .epoch = sess->grant.limits.epoch };
 	struct conn *conn;
 
 	list_for_each_entry(conn, &sess->conns, sibling)
-		conn_queue(conn, &conn->leaving, &msg);
+		conn_queue(conn, &conn->suspending, &msg);
 }
 
 /* Returns how many commands of the session the threads have. */

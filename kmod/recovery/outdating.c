@@ -33,7 +33,7 @@ bool dstb_core_counts(const struct dstb_core *core, u32 k, enum dstb_others othe
 
 	if (!is_copy_in_sync(core, k) || m->doubt >= DSTB_DOUBT_BEHIND)
 		return false;
-	if (others >= DSTB_OTHERS_EXPECTED && m->marks & (DSTB_MARK_LEAVING | DSTB_MARK_FAILING))
+	if (others >= DSTB_OTHERS_EXPECTED && m->marks & (DSTB_MARK_OUTDATING | DSTB_MARK_FAILING))
 		return false;
 	if (others >= DSTB_OTHERS_EXPECTED && m->link && m->marks & DSTB_MARK_MISSED)
 		return false;
@@ -166,7 +166,7 @@ static void forget_evidence(struct dstb_core *core, u16 marks)
 /**
  * dstb_core_give_up() - go on without a member, as soon as that is safe
  * @core:	the core
- * @i:		the member, not ready. A copy in sync is leaving now; any other is outdated
+ * @i:		the member, not ready. A copy in sync is outdating now; any other is outdated
  */
 void dstb_core_give_up(struct dstb_core *core, u32 i)
 {
@@ -174,8 +174,8 @@ void dstb_core_give_up(struct dstb_core *core, u32 i)
 
 	if (!is_copy_in_sync(core, i)) {
 		m->data = DSTB_DATA_OUTDATED;
-	} else if (!(m->marks & DSTB_MARK_LEAVING)) {
-		m->marks |= DSTB_MARK_LEAVING;
+	} else if (!(m->marks & DSTB_MARK_OUTDATING)) {
+		m->marks |= DSTB_MARK_OUTDATING;
 		forget_evidence(core, EVIDENCE);
 	}
 }
@@ -227,12 +227,12 @@ void dstb_core_drop(struct dstb_core *core, u32 i)
 {
 	dstb_core_link_down(core, i);
 	core->members[i].data = DSTB_DATA_OUTDATED;
-	core->members[i].marks &= ~DSTB_MARK_LEAVING;
+	core->members[i].marks &= ~DSTB_MARK_OUTDATING;
 }
 
 static bool may_leave(const struct dstb_core *core, u32 i, enum dstb_others others)
 {
-	return core->members[i].marks & DSTB_MARK_LEAVING && dstb_core_is_spare(core, i, others);
+	return core->members[i].marks & DSTB_MARK_OUTDATING && dstb_core_is_spare(core, i, others);
 }
 
 /* Returns true if those in @leave would leave an extent to a holder that has shown nothing. */
@@ -252,7 +252,7 @@ static bool rests_on_unproven(const struct dstb_core *core, const struct dstb_ex
 	return leaves && stays;
 }
 
-/* Returns true if all leaving members may go together. @leave gets them. */
+/* Returns true if all outdating members may go together. @leave gets them. */
 static bool may_all_leave(const struct dstb_core *core, enum dstb_others others, bool *leave)
 {
 	bool any = false, unproven = false;
@@ -260,7 +260,7 @@ static bool may_all_leave(const struct dstb_core *core, enum dstb_others others,
 	u32 cursor, i;
 
 	for (i = 0; i < core->record.nr; i++) {
-		leave[i] = core->members[i].marks & DSTB_MARK_LEAVING &&
+		leave[i] = core->members[i].marks & DSTB_MARK_OUTDATING &&
 			   dstb_core_may_bequeath(core, i, others);
 		any |= leave[i];
 		unproven |= !leave[i] && is_copy_in_sync(core, i) &&
@@ -293,14 +293,15 @@ static void leave_together(struct dstb_core *core)
  * @core:	the core
  * @i:		the member
  *
- * Return: true for an heir without a link. Also true if it is leaving, and the members in service
+ * Return: true for an heir without a link. Also true if it is outdating, and the members in service
  * lack some of its data.
  */
 bool dstb_core_is_needed(const struct dstb_core *core, u32 i)
 {
 	if (core->members[i].rank)
 		return !core->members[i].link;
-	return core->members[i].marks & DSTB_MARK_LEAVING && !may_leave(core, i, DSTB_OTHERS_READY);
+	return core->members[i].marks & DSTB_MARK_OUTDATING &&
+	       !may_leave(core, i, DSTB_OTHERS_READY);
 }
 
 /**
@@ -340,7 +341,7 @@ void dstb_core_end_heartbeat(struct dstb_core *core, u32 i, bool ok)
 		if (!may_leave(core, k, DSTB_OTHERS_PROVEN))
 			continue;
 		m[k].data = DSTB_DATA_OUTDATED;
-		m[k].marks &= ~(DSTB_MARK_LEAVING | DSTB_MARK_FAILING);
+		m[k].marks &= ~(DSTB_MARK_OUTDATING | DSTB_MARK_FAILING);
 		m[k].marks |= DSTB_MARK_CURRENT;
 	}
 	leave_together(core);
