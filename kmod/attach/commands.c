@@ -63,9 +63,9 @@ static bool is_known(const struct dstb_volume_config *cfg, const struct dstb_nod
 	const struct dstb_node_config *known;
 
 	for (known = cfg->nodes; known < cfg->nodes + cfg->nr_nodes; known++)
-		if (!strcmp(known->path, node->path) &&
-		    (node->path[0] || (dstb_addr_equal(&known->addr, &node->addr) &&
-				       !strcmp(known->export, node->export))))
+		if (!strcmp(known->at.path, node->at.path) &&
+		    (node->at.path[0] || (dstb_addr_equal(&known->at.addr, &node->at.addr) &&
+					  !strcmp(known->at.export, node->at.export))))
 			return true;
 	return false;
 }
@@ -160,10 +160,10 @@ static void add_nodes(struct dstb_attachment *att, const struct dstb_volume_conf
 	const struct dstb_node_config *node;
 
 	for (node = cfg->nodes; !att->vol && node < cfg->nodes + cfg->nr_nodes; node++) {
-		if (!dstb_node_export(node) || is_known(att->cfg, node) ||
+		if (!dstb_location_export(&node->at) || is_known(att->cfg, node) ||
 		    att->cfg->nr_nodes == DSTB_MAX_NODES ||
-		    (!node->path[0] && dstb_addr_is_own(att->client.net, &node->addr) &&
-		     dstb_export_instance_of(att->client.net, node->export)))
+		    (!node->at.path[0] && dstb_addr_is_own(att->client.net, &node->at.addr) &&
+		     dstb_export_instance_of(att->client.net, node->at.export)))
 			continue;
 		dstb_sight_close(att);
 		guard(mutex)(&att->lock);
@@ -211,10 +211,10 @@ int dstb_attach_standby(struct net *net, struct dstb_volume_config *cfg,
 		return dstb_error(errmsg, -ENXIO, "no node of volume '%s' is known here",
 				  cfg->name);
 	for (i = 0; i < cfg->nr_nodes; i++)
-		if (!dstb_node_export(&cfg->nodes[i]))
+		if (!dstb_location_export(&cfg->nodes[i].at))
 			return dstb_error(errmsg, -EINVAL,
 					  "a standby uses only exports. Export %s, and attach again",
-					  cfg->nodes[i].path);
+					  cfg->nodes[i].at.path);
 	att = dstb_attach_new(net, cfg, false);
 	if (!att)
 		return -ENOMEM;
@@ -268,7 +268,7 @@ static int close_proxy(struct dstb_attachment *att, bool force, struct dstb_errm
 		return dstb_error(errmsg, -EBUSY, "volume '%s' is in use (mounted, exported, open)",
 				  att->client.name);
 	/* A handshake need not end by itself. */
-	WRITE_ONCE(att->proxy->set.client.dead, true);
+	WRITE_ONCE(att->proxy->client.dead, true);
 	return 0;
 }
 
@@ -514,14 +514,11 @@ int dstb_attach_promote(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 /* Like dstb_volume_clear(), for a raw volume. */
 int dstb_attach_clear(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
-	struct dstb_node_set *set;
-
 	guard(mutex)(&att->lock);
-	set = att->proxy ? &att->proxy->set : NULL;
-	if (!set || !dstb_nodes_lost_writes(set))
+	if (!att->proxy || !READ_ONCE(att->proxy->lost_writes))
 		return dstb_error(errmsg, -EALREADY, "volume '%s' has lost no writes",
 				  att->client.name);
-	WRITE_ONCE(set->losses_seen, atomic_read(&set->losses));
+	WRITE_ONCE(att->proxy->lost_writes, false);
 	return 0;
 }
 

@@ -11,16 +11,16 @@
 #define POLL		HZ
 #define FRESH		(3 * HZ) /* an older report says nothing */
 
-static struct dstb_lookout *lookout_of(const struct dstb_node *node)
+static struct dstb_lookout *lookout_of(const struct dstb_endpoint *ep)
 {
-	return container_of(node->set, struct dstb_lookout, set);
+	return container_of(ep->group, struct dstb_lookout, endpoints);
 }
 
-static void get_report(struct dstb_node *node, bool ask, struct dstb_report *report)
+static void get_report(struct dstb_endpoint *ep, bool ask, struct dstb_report *report)
 {
 	*report = (struct dstb_report) {};
 	guard(rcu)();
-	node->ops->report(node, ask, report);
+	ep->ops->report(ep, ask, report);
 }
 
 /**
@@ -36,7 +36,7 @@ s64 dstb_lookout_silence(struct dstb_lookout *lookout, u32 i)
 	struct dstb_report report;
 	unsigned long age;
 
-	get_report(lookout->nodes[i].node, false, &report);
+	get_report(lookout->nodes[i].ep, false, &report);
 	age = jiffies - report.time;
 	if (!report.time || (long)age > FRESH)
 		return DSTB_NO_ANSWER;
@@ -54,7 +54,7 @@ u16 dstb_lookout_notes(struct dstb_lookout *lookout)
 	u32 i;
 
 	for (i = 0; i < lookout->nr; i++) {
-		get_report(lookout->nodes[i].node, false, &report);
+		get_report(lookout->nodes[i].ep, false, &report);
 		if (time_before_eq(jiffies, report.time + FRESH))
 			notes |= report.notes;
 	}
@@ -71,7 +71,7 @@ void dstb_lookout_ask(struct dstb_lookout *lookout, unsigned long age)
 
 	for (i = 0; i < lookout->nr; i++) {
 		w = &lookout->nodes[i];
-		get_report(w->node, true, &report);
+		get_report(w->ep, true, &report);
 		silence = dstb_lookout_silence(lookout, i);
 		if (silence == DSTB_NO_ANSWER)
 			continue;
@@ -79,14 +79,21 @@ void dstb_lookout_ask(struct dstb_lookout *lookout, unsigned long age)
 			WRITE_ONCE(w->read_time, jiffies - DSTB_READ_AGAIN);
 		else if ((silence >= DSTB_QUIET_MS) == READ_ONCE(w->was_silent))
 			continue;
-		mod_delayed_work(lookout->set.workers->connect, &w->work, 0);
+		mod_delayed_work(lookout->endpoints.workers->connect, &w->work, 0);
 	}
+}
+
+static int reopen(struct dstb_watched *w, enum dstb_open_mode mode, struct dstb_errmsg *errmsg)
+{
+	static const struct dstb_needs needs = { .size = DSTB_MIN_SECTORS };
+
+	return dstb_endpoint_reopen(w->ep, mode, &needs, errmsg);
 }
 
 /* Takes @super, which may be NULL. */
 static void publish(struct dstb_watched *w, struct dstb_super *super, const char *why)
 {
-	struct dstb_lookout *lookout = lookout_of(w->node);
+	struct dstb_lookout *lookout = lookout_of(w->ep);
 
 	mutex_lock(&lookout->lock);
 	swap(w->super, super);
@@ -101,7 +108,7 @@ static void read_super(struct dstb_watched *w)
 	struct dstb_super *super = kvmalloc(sizeof(*super), GFP_KERNEL);
 	enum dstb_disk_state state;
 	const char *why;
-	int err = super ? dstb_super_read(w->node, super, &state, &why) : -ENOMEM;
+	int err = super ? dstb_super_read(w->ep, super, &state, &why) : -ENOMEM;
 
 	w->read_time = jiffies;
 	WRITE_ONCE(w->answered, jiffies);
@@ -119,21 +126,21 @@ static void read_super(struct dstb_watched *w)
  */
 static void store_fork(struct dstb_watched *w, s64 silence)
 {
-	struct dstb_lookout *lookout = lookout_of(w->node);
+	struct dstb_lookout *lookout = lookout_of(w->ep);
 	struct dstb_errmsg errmsg = {};
 	struct dstb_seen_fork fork;
 
 	scoped_guard(mutex, &lookout->lock)
 		fork = lookout->fork;
-	if (!w->super || silence < lookout->set.client.failover_ms ||
+	if (!w->super || silence < lookout->client.failover_ms ||
 	    !dstb_label_lacks_fork(&w->super->label, fork) ||
 	    (w->store_time && jiffies - w->store_time < DSTB_READ_AGAIN))
 		return;
 	w->store_time = jiffies ?: 1;
-	WRITE_ONCE(lookout->set.client.bye_flags, DST_WIRE_F_RELEASE);
-	if (!dstb_node_reopen(w->node, DSTB_OPEN_IF_SILENT, &errmsg))
-		dstb_super_store_fork(w->node, fork);
-	if (!dstb_node_reopen(w->node, DSTB_OPEN_INSPECT, &errmsg))
+	WRITE_ONCE(lookout->client.bye_flags, DST_WIRE_F_RELEASE);
+	if (!reopen(w, DSTB_OPEN_IF_SILENT, &errmsg))
+		dstb_super_store_fork(w->ep, fork);
+	if (!reopen(w, DSTB_OPEN_INSPECT, &errmsg))
 		read_super(w);
 }
 
@@ -143,16 +150,16 @@ static bool stay_connected(struct dstb_watched *w)
 	struct dstb_errmsg errmsg = {};
 	struct dstb_report report;
 
-	if (!READ_ONCE(w->lost) && dstb_node_connections(w->node))
+	if (!READ_ONCE(w->lost) && dstb_endpoint_connections(w->ep))
 		return true;
 	WRITE_ONCE(w->lost, false);
 	if (w->super)
 		publish(w, NULL, "its connection broke");
-	if (dstb_node_reopen(w->node, DSTB_OPEN_INSPECT, &errmsg)) {
+	if (reopen(w, DSTB_OPEN_INSPECT, &errmsg)) {
 		publish(w, NULL, dstb_errmsg_or(&errmsg, "can't connect"));
 		return false;
 	}
-	get_report(w->node, true, &report);
+	get_report(w->ep, true, &report);
 	w->read_time = jiffies - DSTB_READ_AGAIN;
 	return true;
 }
@@ -160,7 +167,7 @@ static bool stay_connected(struct dstb_watched *w)
 static void watch_fn(struct work_struct *work)
 {
 	struct dstb_watched *w = container_of(to_delayed_work(work), struct dstb_watched, work);
-	struct dstb_lookout *lookout = lookout_of(w->node);
+	struct dstb_lookout *lookout = lookout_of(w->ep);
 	unsigned int noio = memalloc_noio_save();
 
 	if (stay_connected(w)) {
@@ -174,30 +181,34 @@ static void watch_fn(struct work_struct *work)
 		store_fork(w, silence);
 	}
 	memalloc_noio_restore(noio);
-	queue_delayed_work(lookout->set.workers->connect, &w->work, POLL);
+	queue_delayed_work(lookout->endpoints.workers->connect, &w->work, POLL);
 }
 
-static void node_suspending(struct dstb_node *node)
+static void node_suspending(struct dstb_endpoint *ep)
 {
-	struct dstb_watched *w = &lookout_of(node)->nodes[node->index];
+	struct dstb_watched *w = &lookout_of(ep)->nodes[ep->number];
 
 	WRITE_ONCE(w->lost, true);
 	/* A session that ends at once must not be opened again at once. */
 	if (jiffies - READ_ONCE(w->read_time) > POLL)
-		mod_delayed_work(node->set->workers->connect, &w->work, 0);
+		mod_delayed_work(ep->group->workers->connect, &w->work, 0);
 }
 
-static void node_lost(struct dstb_node *node, u32 bye, const char *reason)
+static void node_lost(struct dstb_endpoint *ep, u32 bye, const char *reason)
 {
-	node_suspending(node);
+	node_suspending(ep);
 }
 
-static const struct dstb_node_set_ops lookout_ops = {
+static void fill_stacking(const struct dstb_client *client, struct dst_wire_hello *hello)
+{
+	dstb_stacking_fill_disk(client, NULL, hello);
+}
+
+static const struct dstb_owner_ops lookout_ops = {
 	.session.suspending = node_suspending,
 	.session.lost = node_lost,
-	.session.requeue = dstb_node_pend,
-	.tracker.requeue = dstb_node_pend,
-	.init_node = dstb_bare_init_node,
+	.session.requeue = dstb_leg_unreachable,
+	.tracker.requeue = dstb_leg_unreachable,
 };
 
 /**
@@ -212,16 +223,16 @@ void dstb_lookout_stop(struct dstb_lookout *lookout)
 
 	if (!lookout)
 		return;
-	WRITE_ONCE(lookout->set.client.dead, true);
-	for (w = lookout->nodes; w < lookout->nodes + lookout->nr && w->node; w++)
-		if (w->node->ops->abort && dstb_node_busy(w->node))
-			w->node->ops->abort(w->node, "stopped");
-	for (w = lookout->nodes; w < lookout->nodes + lookout->nr && w->node; w++) {
+	WRITE_ONCE(lookout->client.dead, true);
+	for (w = lookout->nodes; w < lookout->nodes + lookout->nr && w->ep; w++)
+		if (dstb_endpoint_is_remote(w->ep) && dstb_endpoint_busy(w->ep))
+			dstb_endpoint_abort(w->ep, "stopped", false);
+	for (w = lookout->nodes; w < lookout->nodes + lookout->nr && w->ep; w++) {
 		disable_delayed_work_sync(&w->work);
-		dstb_node_destroy(w->node);
+		dstb_endpoint_free(w->ep);
 		kvfree(w->super);
 	}
-	dstb_bare_exit(&lookout->set);
+	dstb_endpoints_exit(&lookout->endpoints);
 	kvfree(lookout);
 }
 
@@ -240,7 +251,7 @@ struct dstb_lookout *dstb_lookout_start(const struct dstb_client *like,
 {
 	struct dstb_lookout *lookout =
 		kvzalloc(struct_size(lookout, nodes, cfg->nr_nodes), GFP_KERNEL);
-	const struct dstb_options opts = { .use = DSTB_USE_STANDBY, .connections = 1 };
+	static const struct dstb_options opts = { .use = DSTB_USE_STANDBY, .connections = 1 };
 	int err;
 	u32 i;
 
@@ -250,18 +261,24 @@ struct dstb_lookout *dstb_lookout_start(const struct dstb_client *like,
 	lookout->news = news;
 	mutex_init(&lookout->lock);
 	dstb_device_init(&lookout->device);
-	lookout->set.device = &lookout->device;
-	err = dstb_bare_init(&lookout->set, like, &opts, &lookout_ops);
+	dstb_client_init_like(&lookout->client, like);
+	lookout->client.fill_stacking = fill_stacking;
+	lookout->endpoints = (struct dstb_endpoints) {
+		.ops = &lookout_ops, .client = &lookout->client, .opts = &opts,
+		.device = &lookout->device,
+	};
+	err = dstb_endpoints_init(&lookout->endpoints);
 	for (i = 0; !err && i < lookout->nr; i++) {
 		INIT_DELAYED_WORK(&lookout->nodes[i].work, watch_fn);
-		lookout->nodes[i].node = dstb_node_alloc(&lookout->set, i, &cfg->nodes[i]);
-		err = lookout->nodes[i].node ? 0 : -ENOMEM;
+		lookout->nodes[i].ep =
+			dstb_endpoint_alloc(&lookout->endpoints, &cfg->nodes[i].at, i);
+		err = lookout->nodes[i].ep ? 0 : -ENOMEM;
 	}
 	if (err) {
 		dstb_lookout_stop(lookout);
 		return NULL;
 	}
 	for (i = 0; i < lookout->nr; i++)
-		queue_delayed_work(lookout->set.workers->connect, &lookout->nodes[i].work, 0);
+		queue_delayed_work(lookout->endpoints.workers->connect, &lookout->nodes[i].work, 0);
 	return lookout;
 }

@@ -5,11 +5,11 @@
 #ifndef _DSTB_LOOKOUT_H
 #define _DSTB_LOOKOUT_H
 
-#include "attach/bare.h"
+#include "volume/volume.h"
 
 /**
  * struct dstb_watched - a node under watch
- * @node:	the node. Only @work opens and closes it
+ * @ep:		its disk. Only @work opens and closes it
  * @work:	connects, and reads the superblock
  * @lost:	its session has ended, or must end
  * @answered:	jiffies at which its disk has last ended a read
@@ -20,7 +20,7 @@
  * @why:	why @super is NULL; empty before the first attempt has ended
  */
 struct dstb_watched {
-	struct dstb_node *node;
+	struct dstb_endpoint *ep;
 	struct delayed_work work;
 	bool lost;
 	unsigned long answered;
@@ -33,8 +33,9 @@ struct dstb_watched {
 
 /**
  * struct dstb_lookout - the nodes under watch
- * @set:	a bare set
- * @device:	for @set; never added
+ * @client:	identifies the standby
+ * @endpoints:	of @nodes
+ * @device:	for @endpoints; never added
  * @news:	completed after each change
  * @lock:	protects @fork, and @super and @why of the nodes
  * @fork:	the latest one that the standby has read. Nodes of earlier lineages store it
@@ -42,7 +43,8 @@ struct dstb_watched {
  * @nodes:	in the order of the configuration
  */
 struct dstb_lookout {
-	struct dstb_node_set set;
+	struct dstb_client client;
+	struct dstb_endpoints endpoints;
 	struct dstb_device device;
 	struct completion *news;
 	struct mutex lock; /* protects fork, super, why */

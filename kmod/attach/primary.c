@@ -47,11 +47,12 @@ static void remember(struct dstb_attachment *att)
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++) {
 		to = &cfg->nodes[cfg->nr_nodes];
 		spin_lock_irq(&node->lock);
-		*to = node->config;
+		to->at = node->ep->at;
+		to->settings = node->config;
 		spin_unlock_irq(&node->lock);
 		to->id = dstb_disk_id(node->disk.uuid.b);
 		to->learned = true;
-		cfg->nr_nodes += dstb_node_export(to) && *dstb_node_export(to);
+		cfg->nr_nodes += dstb_location_export(&to->at) && *dstb_location_export(&to->at);
 	}
 }
 

@@ -9,7 +9,7 @@
 #include <linux/slab.h>
 
 #include "attach/proxy.h"
-#include "node/account.h"
+#include "endpoint/timing.h"
 
 #define POOL_MIN	64
 #define REMEMBERED	(600 * HZ)	/* a proxy sends no requests of its own to test a failure */
@@ -24,7 +24,7 @@ struct proxy_io {
 
 static struct dstb_proxy *proxy_of(const struct dstb_client *client)
 {
-	return container_of(client, struct dstb_proxy, set.client);
+	return container_of(client, struct dstb_proxy, client);
 }
 
 /* ---- requests ---- */
@@ -93,7 +93,7 @@ static void end_io(struct proxy_io *io, blk_status_t status)
 	mempool_free(io, &proxy->pool);
 	if (unlikely(status) && status != BLK_STS_TRANSPORT && status != BLK_STS_NOTSUPP)
 		note_failure(proxy, bio);
-	if (flush && !status && dstb_nodes_lost_writes(&proxy->set))
+	if (flush && !status && READ_ONCE(proxy->lost_writes))
 		status = BLK_STS_IOERR;
 	if (status == BLK_STS_TRANSPORT) {
 		hold(proxy, bio, true);
@@ -101,7 +101,7 @@ static void end_io(struct proxy_io *io, blk_status_t status)
 	} else if (flush && !status && bio_sectors(bio)) {
 		bio->bi_opf &= ~REQ_PREFLUSH;
 		hold(proxy, bio, true);
-		queue_work(proxy->set.workers->submit, &proxy->held_work);
+		queue_work(proxy->endpoints.workers->submit, &proxy->held_work);
 	} else {
 		end_bio(bio, status);
 	}
@@ -112,11 +112,11 @@ static void end_leg(struct dstb_leg *leg, blk_status_t status)
 {
 	struct proxy_io *io = container_of(leg, struct proxy_io, leg);
 
-	dstb_node_leg_ended(leg, status);
+	dstb_endpoint_leg_ended(leg, status);
 	if (!status && io->req.op != REQ_OP_FLUSH)
 		atomic64_inc(&leg->counts->done[op_is_write(io->req.op)]);
 	else if (status && status != BLK_STS_TRANSPORT)
-		atomic64_inc(&leg->node->stats.errors);
+		atomic64_inc(&leg->ep->stats.errors);
 	end_io(io, status);
 }
 
@@ -177,11 +177,11 @@ static void start(struct dstb_proxy *proxy, struct bio *bio)
 		return;
 	}
 	io->leg = (struct dstb_leg) {
-		.req = &io->req, .node = proxy->node, .sector = bio->bi_iter.bi_sector,
+		.req = &io->req, .sector = bio->bi_iter.bi_sector,
 		.started_ns = dstb_meter_start(),
 	};
-	dstb_node_leg_begins(&io->leg);
-	proxy->node->ops->start(&io->leg);
+	dstb_endpoint_leg_begins(proxy->ep, &io->leg, false);
+	proxy->ep->ops->start(&io->leg);
 }
 
 static void held_work_fn(struct work_struct *work)
@@ -203,7 +203,7 @@ static blk_status_t check_bio(const struct dstb_proxy *proxy, struct bio *bio)
 {
 	u32 mask = (bdev_logical_block_size(bio->bi_bdev) >> SECTOR_SHIFT) - 1;
 
-	if (op_is_write(bio_op(bio)) && proxy->set.opts.role == DST_ROLE_READER)
+	if (op_is_write(bio_op(bio)) && proxy->opts.role == DST_ROLE_READER)
 		return bio_sectors(bio) ? BLK_STS_IOERR : BLK_STS_NOTSUPP;
 	if (bio_op(bio) != REQ_OP_READ && bio_op(bio) != REQ_OP_WRITE &&
 	    bio_op(bio) != REQ_OP_DISCARD && bio_op(bio) != REQ_OP_WRITE_ZEROES)
@@ -240,9 +240,9 @@ void dstb_proxy_set_why(struct dstb_proxy *proxy, const char *why)
 	spin_unlock_irqrestore(&proxy->lock, flags);
 }
 
-static void node_lost(struct dstb_node *node, u32 bye, const char *reason)
+static void node_lost(struct dstb_endpoint *ep, u32 bye, const char *reason)
 {
-	struct dstb_proxy *proxy = proxy_of(&node->set->client);
+	struct dstb_proxy *proxy = proxy_of(ep->group->client);
 
 	if (bye == DST_WIRE_EFENCED)
 		WRITE_ONCE(proxy->fenced, true);
@@ -250,21 +250,25 @@ static void node_lost(struct dstb_node *node, u32 bye, const char *reason)
 	report_broken(proxy);
 }
 
-static void node_suspending(struct dstb_node *node)
+static void node_suspending(struct dstb_endpoint *ep)
 {
-	node_lost(node, 0, "its export is suspended");
+	node_lost(ep, 0, "its export is suspended");
 }
 
-static const struct dstb_node_set_ops proxy_ops = {
+static void fill_stacking(const struct dstb_client *client, struct dst_wire_hello *hello)
+{
+	dstb_stacking_fill_disk(client, READ_ONCE(proxy_of(client)->device.disk), hello);
+}
+
+static const struct dstb_owner_ops proxy_ops = {
 	.session.suspending = node_suspending,
 	.session.lost = node_lost,
-	.session.requeue = dstb_node_pend,
-	.init_node = dstb_bare_init_node,
+	.session.requeue = dstb_leg_unreachable,
 };
 
 static const char *misfit(const struct dstb_proxy *proxy)
 {
-	const struct dstb_node_disk *disk = &proxy->node->disk;
+	const struct dstb_endpoint_disk *disk = &proxy->ep->disk;
 	const struct request_queue *queue = proxy->disk->queue;
 
 	if (disk->size < get_capacity(proxy->disk))
@@ -285,31 +289,29 @@ static const char *misfit(const struct dstb_proxy *proxy)
  * Context: process; sleeps, seconds at most.
  * Return: 0 or a negative errno.
  */
-int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_node_config *to,
+int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_location *to,
 		       struct dstb_errmsg *errmsg)
 {
 	/* The requests that wait are older than the writes of any other machine. */
-	bool again = proxy->disk && dstb_role_writes(proxy->set.opts.role);
-	struct dstb_node *node = proxy->node;
+	bool again = proxy->disk && dstb_role_writes(proxy->opts.role);
+	struct dstb_endpoint *ep = proxy->ep;
+	const struct dstb_needs any = {};
 	const char *why;
 	int err;
 
-	spin_lock_irq(&node->lock);
-	node->config.addr = to->addr;
-	strscpy(node->config.export, to->export);
-	spin_unlock_irq(&node->lock);
+	dstb_endpoint_relocate(ep, to);
 	WRITE_ONCE(proxy->broken, false);
-	err = dstb_node_reopen(node, again ? DSTB_OPEN_IF_LAST : DSTB_OPEN_IF_FREE, errmsg);
+	err = dstb_endpoint_reopen(ep, again ? DSTB_OPEN_IF_LAST : DSTB_OPEN_IF_FREE, &any, errmsg);
 	if (err == -EREMCHG)
 		WRITE_ONCE(proxy->fenced, true);
 	if (err)
 		return err;
 	why = proxy->disk ? misfit(proxy) : NULL;
-	if (!why && node->disk.read_only && proxy->set.opts.role != DST_ROLE_READER)
+	if (!why && ep->disk.read_only && proxy->opts.role != DST_ROLE_READER)
 		why = "is read-only";
 	if (!why)
 		return 0;
-	node->ops->close(node);
+	dstb_endpoint_close(ep);
 	return dstb_error(errmsg, -EMEDIUMTYPE, "export '%s' %s", to->export, why);
 }
 
@@ -332,7 +334,7 @@ void dstb_proxy_open(struct dstb_proxy *proxy, struct block_device *bdev)
 	WRITE_ONCE(proxy->gate, DSTB_PROXY_OPEN);
 	proxy->why[0] = 0;
 	spin_unlock_irq(&proxy->lock);
-	queue_work(proxy->set.workers->submit, &proxy->held_work);
+	queue_work(proxy->endpoints.workers->submit, &proxy->held_work);
 }
 
 /**
@@ -354,7 +356,7 @@ void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_proxy_gate gate)
 		percpu_ref_kill(&proxy->inflight);
 	}
 	if (gate == DSTB_PROXY_FAILS)
-		queue_work(proxy->set.workers->submit, &proxy->held_work);
+		queue_work(proxy->endpoints.workers->submit, &proxy->held_work);
 }
 
 /* Returns true if the route of a shut proxy has no request left within @timeout jiffies. */
@@ -372,10 +374,19 @@ bool dstb_proxy_drain(struct dstb_proxy *proxy, unsigned long timeout)
  */
 void dstb_proxy_disconnect(struct dstb_proxy *proxy, u16 bye_flags)
 {
-	WRITE_ONCE(proxy->set.client.bye_flags, bye_flags);
-	proxy->node->ops->close(proxy->node);
-	WRITE_ONCE(proxy->set.client.bye_flags, 0);
+	WRITE_ONCE(proxy->client.bye_flags, bye_flags);
+	dstb_endpoint_close(proxy->ep);
+	WRITE_ONCE(proxy->client.bye_flags, 0);
 	dstb_proxy_drain(proxy, MAX_SCHEDULE_TIMEOUT);
+}
+
+/* Takes the settings of the volume. A session keeps its digests. */
+void dstb_proxy_configure(struct dstb_proxy *proxy, const struct dstb_settings *settings)
+{
+	u32 i;
+
+	for (i = 0; i < DST_NR_SETTINGS; i++)
+		WRITE_ONCE(proxy->settings.of[i], settings->of[i]);
 }
 
 /* Enlarges the block device, if it exists and is smaller. Its route has that size. */
@@ -404,7 +415,7 @@ static int proxy_open(struct gendisk *disk, blk_mode_t mode)
 {
 	struct dstb_proxy *proxy = proxy_of(disk->private_data);
 
-	return dstb_device_open(&proxy->device, proxy->set.client.net);
+	return dstb_device_open(&proxy->device, proxy->client.net);
 }
 
 static void proxy_close(struct gendisk *disk)
@@ -460,9 +471,9 @@ int dstb_proxy_add(struct dstb_proxy *proxy, struct queue_limits *lim, u64 secto
 		return dstb_error(errmsg, PTR_ERR(disk), "can't create the block device (error %d)",
 				  (int)-PTR_ERR(disk));
 	disk->fops = &proxy_fops;
-	disk->private_data = &proxy->set.client;
+	disk->private_data = &proxy->client;
 	set_capacity(disk, sectors);
-	set_disk_ro(disk, proxy->set.opts.role == DST_ROLE_READER);
+	set_disk_ro(disk, proxy->opts.role == DST_ROLE_READER);
 	/* Dropped by proxy_free_disk(), which runs only if the disk was added. */
 	kref_get(&proxy->kref);
 	WRITE_ONCE(proxy->disk, disk);
@@ -494,7 +505,7 @@ void dstb_proxy_destroy(struct dstb_proxy *proxy)
 {
 	if (!proxy)
 		return;
-	if (proxy->node) {
+	if (proxy->ep) {
 		dstb_proxy_shut(proxy, DSTB_PROXY_FAILS);
 		dstb_proxy_disconnect(proxy, 0);
 		flush_work(&proxy->held_work);
@@ -507,10 +518,9 @@ void dstb_proxy_destroy(struct dstb_proxy *proxy)
 		dstb_device_del(&proxy->device);
 		put_disk(proxy->disk);
 	}
-	if (proxy->node)
-		dstb_node_destroy(proxy->node);
+	dstb_endpoint_free(proxy->ep);
 	mempool_exit(&proxy->pool);
-	dstb_bare_exit(&proxy->set);
+	dstb_endpoints_exit(&proxy->endpoints);
 	kref_put(&proxy->kref, proxy_release);
 }
 
@@ -526,7 +536,7 @@ void dstb_proxy_destroy(struct dstb_proxy *proxy)
 struct dstb_proxy *dstb_proxy_create(const struct dstb_client *like,
 				     const struct dstb_options *opts, struct completion *news)
 {
-	static const struct dstb_node_config nowhere = {};
+	static const struct dstb_location nowhere = {};
 	struct dstb_proxy *proxy = kzalloc(sizeof(*proxy), GFP_KERNEL);
 
 	if (!proxy)
@@ -534,23 +544,30 @@ struct dstb_proxy *dstb_proxy_create(const struct dstb_client *like,
 	__module_get(THIS_MODULE);
 	kref_init(&proxy->kref);
 	proxy->news = news;
-	proxy->set.device = &proxy->device;
-	proxy->set.client.is_blocked = proxy_is_blocked;
+	proxy->opts = *opts;
+	proxy->opts.use = DSTB_USE_RAW;
+	proxy->endpoints = (struct dstb_endpoints) {
+		.ops = &proxy_ops, .client = &proxy->client, .opts = &proxy->opts,
+		.settings = &proxy->settings, .device = &proxy->device,
+	};
+	dstb_client_init_like(&proxy->client, like);
+	proxy->client.fill_stacking = fill_stacking;
+	proxy->client.is_blocked = proxy_is_blocked;
 	dstb_device_init(&proxy->device);
 	init_completion(&proxy->drained);
 	complete_all(&proxy->drained);
 	spin_lock_init(&proxy->lock);
 	INIT_WORK(&proxy->held_work, held_work_fn);
 	INIT_WORK(&proxy->scan_work, scan_work_fn);
-	if (!dstb_bare_init(&proxy->set, like, opts, &proxy_ops) &&
+	if (!dstb_endpoints_init(&proxy->endpoints) &&
 	    !mempool_init_kmalloc_pool(&proxy->pool, POOL_MIN, sizeof(struct proxy_io)) &&
 	    !percpu_ref_init(&proxy->inflight, inflight_release, PERCPU_REF_INIT_DEAD, GFP_KERNEL))
-		proxy->node = dstb_node_alloc(&proxy->set, 0, &nowhere);
-	proxy->set.opts.use = DSTB_USE_RAW;
-	if (!proxy->node) {
+		proxy->ep = dstb_endpoint_alloc(&proxy->endpoints, &nowhere, 0);
+	if (!proxy->ep) {
 		dstb_proxy_destroy(proxy);
 		return NULL;
 	}
-	dstb_arrivals_init(&proxy->arrivals, proxy->set.workers->submit);
+	proxy->ep->in_service = true;
+	dstb_arrivals_init(&proxy->arrivals, proxy->endpoints.workers->submit);
 	return proxy;
 }

@@ -8,8 +8,8 @@
 #ifndef _DSTB_PROXY_H
 #define _DSTB_PROXY_H
 
-#include "attach/bare.h"
 #include "lib/arrivals.h"
+#include "volume/volume.h"
 
 enum dstb_proxy_gate {
 	DSTB_PROXY_HOLDS,	/* requests wait */
@@ -26,11 +26,14 @@ struct dstb_proxy_failure {
 
 /**
  * struct dstb_proxy - a proxy
- * @set:	a bare set. Its client is the private_data of @disk
+ * @client:	the private_data of @disk
+ * @opts:	how it uses an export
+ * @settings:	of its volume. Read anywhere
+ * @endpoints:	has only @ep
  * @kref:	held by its owner, and by @disk
  * @device:	its name and openers
  * @disk:	the block device; NULL before dstb_proxy_add()
- * @node:	the route to an export; closed while that is not the route
+ * @ep:		the route to an export; closed while that is not the route
  * @bdev:	the route to a volume, or NULL
  * @arrivals:	of the writes to @bdev. Those of standbys take part
  * @news:	completed when the route breaks
@@ -41,6 +44,8 @@ struct dstb_proxy_failure {
  * @gate:	what happens to a new request
  * @broken:	the route has ended
  * @fenced:	another writer has had the export
+ * @lost_writes: the export has lost its cache, and the operator has not confirmed that yet (R7)
+ * @outages:	how often a raw volume has lost its export
  * @why:	why it has, or why there is none
  * @failed:	the last READ and the last WRITE that a route has failed
  * @held:	bios that wait for a route
@@ -49,11 +54,14 @@ struct dstb_proxy_failure {
  * @scan_work:	reads the partition table
  */
 struct dstb_proxy {
-	struct dstb_node_set set;
+	struct dstb_client client;
+	struct dstb_options opts;
+	struct dstb_settings settings;
+	struct dstb_endpoints endpoints;
 	struct kref kref;
 	struct dstb_device device;
 	struct gendisk *disk;
-	struct dstb_node *node;
+	struct dstb_endpoint *ep;
 	struct block_device *bdev;
 	struct dstb_arrivals arrivals;
 	struct completion *news;
@@ -64,6 +72,8 @@ struct dstb_proxy {
 	enum dstb_proxy_gate gate;
 	bool broken;
 	bool fenced;
+	bool lost_writes;
+	u32 outages;
 	char why[DSTB_REASON_LEN];
 	struct dstb_proxy_failure failed[2];
 	struct bio_list held;
@@ -78,12 +88,13 @@ struct dstb_proxy_failure dstb_proxy_last_failure(struct dstb_proxy *proxy, int 
 int dstb_proxy_add(struct dstb_proxy *proxy, struct queue_limits *lim, u64 sectors,
 		   struct dstb_errmsg *errmsg);
 void dstb_proxy_destroy(struct dstb_proxy *proxy);
-int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_node_config *to,
+int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_location *to,
 		       struct dstb_errmsg *errmsg);
 void dstb_proxy_open(struct dstb_proxy *proxy, struct block_device *bdev);
 void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_proxy_gate gate);
 bool dstb_proxy_drain(struct dstb_proxy *proxy, unsigned long timeout);
 void dstb_proxy_disconnect(struct dstb_proxy *proxy, u16 bye_flags);
+void dstb_proxy_configure(struct dstb_proxy *proxy, const struct dstb_settings *settings);
 void dstb_proxy_grow(struct dstb_proxy *proxy, u64 sectors);
 void dstb_proxy_set_why(struct dstb_proxy *proxy, const char *why);
 

@@ -31,37 +31,40 @@ static void report(struct dstb_attachment *att, bool connected, const char *why)
 static int connect(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	struct dstb_proxy *proxy = att->proxy;
-	struct dstb_node *node = proxy->node;
-	int err = dstb_proxy_connect(proxy, &att->cfg->nodes[0], errmsg);
+	struct dstb_endpoint *ep = proxy->ep;
+	int err = dstb_proxy_connect(proxy, &att->cfg->nodes[0].at, errmsg);
 
 	if (err)
 		return err;
-	if (dstb_admit_instance(node) == DSTB_DOUBT_CACHE_LOST) {
-		dstb_node_report_loss(node);
-		WRITE_ONCE(node->disk.flushed, dstb_node_cover_cache(node));
+	if (dstb_endpoint_note_instance(ep) && dstb_endpoint_is_unflushed(ep)) {
+		if (!READ_ONCE(proxy->lost_writes))
+			pr_err("volume %s: node 0 may have lost writes with its cache. All flushes fail until the volume is cleared\n",
+			       att->client.name);
+		WRITE_ONCE(proxy->lost_writes, true);
+		WRITE_ONCE(ep->disk.flushed, dstb_endpoint_cover_cache(ep));
 	}
 	dstb_proxy_open(proxy, NULL);
-	dstb_proxy_grow(proxy, node->disk.size);
+	dstb_proxy_grow(proxy, ep->disk.size);
 	return 0;
 }
 
 /* Connects for the first time, and adds the block device. Sleeps. */
 int dstb_raw_begin(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
-	const struct dstb_node *node;
+	const struct dstb_endpoint *ep;
 	struct queue_limits lim;
 	int err;
 
 	att->proxy = dstb_proxy_create(&att->client, &att->cfg->opts, &att->news);
 	if (!att->proxy)
 		return -ENOMEM;
-	dstb_settings_set(&att->proxy->set, &att->cfg->settings.values);
+	dstb_proxy_configure(att->proxy, &att->cfg->settings.values);
 	err = connect(att, errmsg);
 	if (err)
 		return err;
-	node = att->proxy->node;
-	lim = node->disk.lim;
-	lim.max_hw_sectors = node->disk.max_sectors;
+	ep = att->proxy->ep;
+	lim = ep->disk.lim;
+	lim.max_hw_sectors = ep->disk.max_sectors;
 	/* The export may return with a cache. */
 	if (att->cfg->opts.role != DST_ROLE_READER)
 		lim.features |= BLK_FEAT_WRITE_CACHE | BLK_FEAT_FUA;
@@ -69,8 +72,8 @@ int dstb_raw_begin(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	/* The limits of a node are made for stacking. Linux 6.12 refuses this one without zones. */
 	lim.max_zone_append_sectors = 0;
 	dstb_limits_plain_zeroes(&lim);
-	att->proxy->set.client.emulates_zeroes = dstb_node_emulates_zeroes(node);
-	err = dstb_proxy_add(att->proxy, &lim, node->disk.size, errmsg);
+	att->proxy->client.emulates_zeroes = dstb_endpoint_emulates_zeroes(ep);
+	err = dstb_proxy_add(att->proxy, &lim, ep->disk.size, errmsg);
 	if (!err)
 		dstb_event_volume(&att->client, "", "active", "");
 	return err;
@@ -81,7 +84,7 @@ static void disconnect(struct dstb_proxy *proxy)
 {
 	dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 	/* A target that asks for the end of a session still answers. */
-	if (dstb_node_connections(proxy->node))
+	if (dstb_endpoint_connections(proxy->ep))
 		dstb_proxy_drain(proxy, HZ);
 	dstb_proxy_disconnect(proxy, 0);
 }
@@ -92,9 +95,9 @@ static void begin_outage(struct dstb_attachment *att)
 	struct dstb_proxy *proxy = att->proxy;
 	char why[DSTB_REASON_LEN];
 
-	if (dstb_setting(&proxy->set, DST_SET_NO_WAIT) || proxy->fenced)
+	if (proxy->settings.of[DST_SET_NO_WAIT] || proxy->fenced)
 		dstb_proxy_shut(proxy, DSTB_PROXY_FAILS);
-	WRITE_ONCE(proxy->node->health.outages, proxy->node->health.outages + 1);
+	WRITE_ONCE(proxy->outages, proxy->outages + 1);
 	spin_lock_irq(&proxy->lock);
 	strscpy(why, proxy->why);
 	spin_unlock_irq(&proxy->lock);

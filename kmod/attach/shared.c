@@ -37,7 +37,7 @@ int dstb_shared_show(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 		.features = BLK_FEAT_STABLE_WRITES,
 	};
 	const struct dstb_proxy *proxy = att->proxy;
-	u64 sectors = proxy->bdev ? bdev_nr_sectors(proxy->bdev) : proxy->node->disk.size;
+	u64 sectors = proxy->bdev ? bdev_nr_sectors(proxy->bdev) : proxy->ep->disk.size;
 
 	if (!proxy->disk)
 		return dstb_proxy_add(att->proxy, &lim, sectors, errmsg);
@@ -89,14 +89,14 @@ bool dstb_shared_open(struct dstb_attachment *att, struct block_device *bdev, u6
 
 static bool has_ended(const struct dstb_attachment *att)
 {
-	const struct dstb_node *node = att->proxy->node;
+	const struct dstb_endpoint *ep = att->proxy->ep;
 
 	/* Only a new session has the new size, or other data digests. */
-	if (READ_ONCE(att->proxy->broken) || node->disk.size < att->super->geo.capacity ||
-	    dstb_node_has_old_session(node))
+	if (READ_ONCE(att->proxy->broken) || ep->disk.size < att->super->geo.capacity ||
+	    dstb_endpoint_has_old_session(ep))
 		return true;
 	guard(rcu)();
-	return node->ops->silence(node) > DEAD;
+	return ep->ops->silence(ep) > DEAD;
 }
 
 /* Returns true if node @i is a copy on another machine, which answers. */
@@ -109,20 +109,21 @@ static bool may_be_primary(struct dstb_attachment *att, u32 i)
 	/* A hostile witness could show the id of a copy, to get the data. */
 	for (k = 0; k < record->nr; k++)
 		if (dstb_record_is_witness(record, k) &&
-		    dstb_location_is_at(&att->super->nodes[k].location, &node->addr, node->export))
+		    dstb_location_is_at(&att->super->nodes[k].location, &node->at.addr,
+					node->at.export))
 			return false;
 	k = dstb_record_find(record, node->id);
-	return !node->path[0] && dstb_lookout_silence(att->lookout, i) != DSTB_NO_ANSWER &&
+	return !node->at.path[0] && dstb_lookout_silence(att->lookout, i) != DSTB_NO_ANSWER &&
 	       k < record->nr && !dstb_record_is_witness(record, k);
 }
 
-static void try_route(struct dstb_attachment *att, const struct dstb_node_config *to)
+static void try_route(struct dstb_attachment *att, const struct dstb_location *to)
 {
 	struct dstb_proxy *proxy = att->proxy;
 	struct dstb_errmsg errmsg = {};
 	int err = dstb_proxy_connect(proxy, to, &errmsg);
 
-	if (!err && !dstb_shared_open(att, NULL, proxy->node->ops->instance(proxy->node) - 1))
+	if (!err && !dstb_shared_open(att, NULL, proxy->ep->ops->instance(proxy->ep) - 1))
 		dstb_proxy_disconnect(proxy, 0);
 	else if (err && err != -EREMOTE)
 		dstb_proxy_set_why(proxy, dstb_errmsg_or(&errmsg, "can't connect"));
@@ -149,7 +150,7 @@ static bool is_entrance_agreed(struct dstb_attachment *att)
 /* The record names the entrance, also if that has no disk, or one that hangs. */
 static void try_entrance(struct dstb_attachment *att)
 {
-	struct dstb_node_config *to __free(kfree) = kzalloc(sizeof(*to), GFP_KERNEL);
+	struct dstb_location *to __free(kfree) = kzalloc(sizeof(*to), GFP_KERNEL);
 
 	if (!to || !att->standby.has_primary || !is_entrance_agreed(att))
 		return;
@@ -165,7 +166,7 @@ void dstb_shared_step(struct dstb_attachment *att)
 	struct dstb_errmsg errmsg = {};
 	u32 i;
 
-	dstb_settings_set(&proxy->set, &att->super->settings);
+	dstb_proxy_configure(proxy, &att->super->settings);
 	if (dstb_proxy_is_open(proxy) && has_ended(att)) {
 		dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 		dstb_proxy_disconnect(proxy, 0);
@@ -175,7 +176,7 @@ void dstb_shared_step(struct dstb_attachment *att)
 	/* To ask the copies is quicker than to wait for the record of a new primary. */
 	for (i = 0; i < att->cfg->nr_nodes && proxy->gate == DSTB_PROXY_HOLDS; i++)
 		if (may_be_primary(att, i))
-			try_route(att, &att->cfg->nodes[i]);
+			try_route(att, &att->cfg->nodes[i].at);
 	if (proxy->gate == DSTB_PROXY_HOLDS)
 		try_entrance(att);
 	if (dstb_proxy_is_open(proxy))

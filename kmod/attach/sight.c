@@ -105,12 +105,12 @@ static bool make_local(struct dstb_attachment *att, const struct dstb_super *lat
 
 	for (; node < att->cfg->nodes + att->cfg->nr_nodes; node++) {
 		i = dstb_record_find(&latest->label.record, node->id);
-		if (node->path[0] || i == latest->label.record.nr)
+		if (node->at.path[0] || i == latest->label.record.nr)
 			continue;
 		at = &latest->nodes[i].location;
-		if (dstb_location_is_at(at, &node->addr, node->export) &&
+		if (dstb_location_is_at(at, &node->at.addr, node->at.export) &&
 		    dstb_export_is_at(att->client.net, at)) {
-			scnprintf(node->path, sizeof(node->path), DSTB_PATH_EXPORT "%s",
+			scnprintf(node->at.path, sizeof(node->at.path), DSTB_PATH_EXPORT "%s",
 				  at->export);
 			return true;
 		}
@@ -201,12 +201,12 @@ static int check_not_clone(struct dstb_attachment *att, const struct dstb_super 
 {
 	const struct dst_disk_location *at = &super->nodes[super->index].location;
 
-	if (!att->cfg->unattended || !att->cfg->nodes[i].path[0] || !at->transport ||
+	if (!att->cfg->unattended || !att->cfg->nodes[i].at.path[0] || !at->transport ||
 	    dstb_export_is_at(att->client.net, at))
 		return 0;
 	return dstb_error(errmsg, -EREMCHG,
 			  "the volume has node %u at another address than %s. This machine may be a clone",
-			  dstb_super_number(super), att->cfg->nodes[i].path);
+			  dstb_super_number(super), att->cfg->nodes[i].at.path);
 }
 
 /* Returns -EAGAIN while the nodes that have answered do not tell. Needs the lookout's lock. */
@@ -220,7 +220,7 @@ static int identify(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	for (i = 0; i < att->lookout->nr; i++) {
 		const struct dstb_watched *w = &att->lookout->nodes[i];
 
-		if (!w->super && !w->why[0] && att->cfg->nodes[i].path[0])
+		if (!w->super && !w->why[0] && att->cfg->nodes[i].at.path[0])
 			return -EAGAIN;
 		waits |= !w->super && !w->why[0];
 		super = dstb_sight_super(att, i);

@@ -77,7 +77,7 @@ void dstb_verdict_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms,
 				s->labels[i] = NULL;
 		s->complete &= !!s->labels[i];
 		if (super)
-			note_copy(att, s, super, att->cfg->nodes[i].path[0]);
+			note_copy(att, s, super, att->cfg->nodes[i].at.path[0]);
 	}
 	s->outcome = dstb_elect_standby(&s->election, &att->standby.fork, s->readable, s->labels,
 					nr);
@@ -118,7 +118,7 @@ bool dstb_is_successor(const struct dstb_attachment *att)
 
 	guard(rcu)();
 	for (i = 0; i < att->lookout->nr; i++) {
-		session = rcu_dereference(att->lookout->nodes[i].node->session);
+		session = rcu_dereference(att->lookout->nodes[i].ep->session);
 		if (!session)
 			continue;
 		if (ipv6_addr_v4mapped(&session->own))
@@ -156,8 +156,8 @@ static bool has_entrance(const struct dstb_attachment *att)
 
 	for (node = att->cfg->nodes; node < att->cfg->nodes + att->cfg->nr_nodes; node++) {
 		i = dstb_record_find(record, node->id);
-		if (node->path[0] && i < record->nr && !dstb_record_is_witness(record, i) &&
-		    dstb_export_instance_of(att->client.net, dstb_node_export(node)))
+		if (node->at.path[0] && i < record->nr && !dstb_record_is_witness(record, i) &&
+		    dstb_export_instance_of(att->client.net, dstb_location_export(&node->at)))
 			return true;
 	}
 	return dstb_export_is_diskless(att->client.net, att->client.name);
@@ -294,7 +294,7 @@ static u16 describe(struct dstb_attachment *att, u16 obstacle, bool hears, bool 
 
 static void tell(struct dstb_lookout *lookout, u16 flags, u16 notes)
 {
-	struct dstb_client *client = &lookout->set.client;
+	struct dstb_client *client = &lookout->client;
 
 	if (client->ping_flags == flags && client->notes == notes)
 		return;

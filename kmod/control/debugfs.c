@@ -76,8 +76,8 @@ static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++) {
 		seq_printf(m, "  node %u: %s in flight %d\n", node->number,
 			   dstb_node_state_name(READ_ONCE(node->state)),
-			   dstb_counts_in_flight(node->stats.counts));
-		session = rcu_dereference(node->session);
+			   dstb_counts_in_flight(node->ep->stats.counts));
+		session = rcu_dereference(node->ep->session);
 		for (j = 0; session && j < session->nr_queues; j++)
 			show_queue(m, session->queues[j]);
 	}

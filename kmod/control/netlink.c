@@ -159,7 +159,7 @@ int dstb_netlink_addr_put(struct sk_buff *skb, int type, const struct dstb_addr 
 }
 
 /* A node that was not given to the assembly has neither a path nor an address. */
-int dstb_netlink_put_place(struct sk_buff *skb, const struct dstb_node_config *cfg)
+int dstb_netlink_put_place(struct sk_buff *skb, const struct dstb_location *cfg)
 {
 	if (cfg->path[0])
 		return nla_put_string(skb, DST_A_NODE_PATH, cfg->path);

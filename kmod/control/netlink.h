@@ -14,7 +14,7 @@
 
 struct dstb_addr;
 struct dstb_attachment;
-struct dstb_node_config;
+struct dstb_location;
 struct dstb_options;
 struct dstb_effect;
 struct dstb_node;
@@ -76,7 +76,7 @@ int dstb_netlink_name(const struct nlattr *attr, const char *what, char *buf, si
 int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
 			  struct dstb_errmsg *errmsg);
 int dstb_netlink_addr_put(struct sk_buff *skb, int type, const struct dstb_addr *addr);
-int dstb_netlink_put_place(struct sk_buff *skb, const struct dstb_node_config *cfg);
+int dstb_netlink_put_place(struct sk_buff *skb, const struct dstb_location *cfg);
 int dstb_netlink_init(void);
 void dstb_netlink_exit(void);
 bool dstb_netlink_hold(struct dstb_volume *vol);

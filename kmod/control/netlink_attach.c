@@ -161,13 +161,13 @@ static int put_raw(struct sk_buff *skb, const struct dstb_attachment *att)
 	u32 state = fenced ? DST_VOLUME_STATE_FENCED : DST_VOLUME_STATE_DEGRADED;
 
 	return nla_put_flag(skb, DST_A_VOLUME_RAW) ?:
-	       dstb_netlink_put_settings(skb, proxy->set.settings, 1) ?:
+	       dstb_netlink_put_settings(skb, proxy->settings, 1) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_STATE, open ? DST_VOLUME_STATE_ACTIVE : state) ?:
 	       nla_put_string(skb, DST_A_VOLUME_REASON, open ? "" : why) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, get_capacity(proxy->disk)) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE,
 			   queue_logical_block_size(proxy->disk->queue)) ?:
-	       put_flag(skb, DST_A_VOLUME_WRITES_LOST, dstb_nodes_lost_writes(&proxy->set)) ?:
+	       put_flag(skb, DST_A_VOLUME_WRITES_LOST, READ_ONCE(proxy->lost_writes)) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_COPIES, 1) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, 1) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_IN_SYNC_NODES, open) ?:
@@ -281,29 +281,29 @@ int dstb_netlink_dump_attachments(struct sk_buff *skb, struct netlink_callback *
 static int put_raw_node(struct sk_buff *skb, const struct dstb_attachment *att)
 {
 	struct dstb_proxy *proxy = att->proxy;
-	const struct dstb_node *node = proxy->node;
+	const struct dstb_endpoint *ep = proxy->ep;
 	u32 away = READ_ONCE(proxy->fenced) ? DST_NODE_STATE_REJECTED : DST_NODE_STATE_RECONNECTING;
 	int err;
 
 	spin_lock_irq(&proxy->lock);
 	err = nla_put_string(skb, DST_A_NODE_REASON, proxy->why);
 	spin_unlock_irq(&proxy->lock);
-	return err ?: dstb_netlink_put_place(skb, &att->cfg->nodes[0]) ?:
+	return err ?: dstb_netlink_put_place(skb, &att->cfg->nodes[0].at) ?:
 	       nla_put_u32(skb, DST_A_NODE_STATE,
 			   dstb_proxy_is_open(proxy) ? DST_NODE_STATE_IN_SYNC : away) ?:
 	       nla_put_flag(skb, DST_A_NODE_NEEDED) ?: nla_put_flag(skb, DST_A_NODE_IN_SYNC) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_NODE_SIZE, get_capacity(proxy->disk)) ?:
 	       nla_put_u32(skb, DST_A_NODE_IN_FLIGHT,
-			   dstb_counts_in_flight(node->stats.counts)) ?:
-	       nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&node->stats.errors), 0) ?:
+			   dstb_counts_in_flight(ep->stats.counts)) ?:
+	       nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&ep->stats.errors), 0) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_READS,
-				 dstb_counts_done(node->stats.counts, READ), 0) ?:
+				 dstb_counts_done(ep->stats.counts, READ), 0) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_WRITES,
-				 dstb_counts_done(node->stats.counts, WRITE), 0) ?:
+				 dstb_counts_done(ep->stats.counts, WRITE), 0) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_DIGEST_ERRORS,
-				 atomic64_read(&node->stats.digest_errors), 0) ?:
-	       nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_node_connections(node)) ?:
-	       nla_put_u32(skb, DST_A_NODE_OUTAGES, READ_ONCE(node->health.outages)) ?:
+				 atomic64_read(&ep->stats.digest_errors), 0) ?:
+	       nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_endpoint_connections(ep)) ?:
+	       nla_put_u32(skb, DST_A_NODE_OUTAGES, READ_ONCE(proxy->outages)) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_SINCE_MS, jiffies64_to_msecs(jiffies - att->since),
 				 0);
 }
@@ -358,7 +358,7 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 		state = DST_NODE_STATE_REJECTED;
 		why = "split brain: it was written independently of the other nodes";
 	}
-	return (found < cfg->nr_nodes ? dstb_netlink_put_place(skb, &cfg->nodes[found]) : 0) ?:
+	return (found < cfg->nr_nodes ? dstb_netlink_put_place(skb, &cfg->nodes[found].at) : 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_STATE, state) ?:
 	       put_flag(skb, DST_A_NODE_ASYNCHRONOUS, state == DST_NODE_STATE_TRAILING) ?:
 	       nla_put_string(skb, DST_A_NODE_REASON, why ?: "");

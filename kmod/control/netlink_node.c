@@ -44,11 +44,11 @@ static int parse_attrs(const struct nlattr *nest, u32 index, u64 allowed, struct
 static int parse_path(const struct nlattr *attr, u32 index, struct dstb_node_config *node,
 		      struct dstb_errmsg *errmsg)
 {
-	nla_strscpy(node->path, attr, sizeof(node->path));
-	if (node->path[0] == '/')
+	nla_strscpy(node->at.path, attr, sizeof(node->at.path));
+	if (node->at.path[0] == '/')
 		return 0;
-	if (!strncmp(node->path, DSTB_PATH_EXPORT, strlen(DSTB_PATH_EXPORT)))
-		return dstb_netlink_check_name(node->path + strlen(DSTB_PATH_EXPORT), "export",
+	if (!strncmp(node->at.path, DSTB_PATH_EXPORT, strlen(DSTB_PATH_EXPORT)))
+		return dstb_netlink_check_name(node->at.path + strlen(DSTB_PATH_EXPORT), "export",
 					       DSTB_EXPORT_NAME_LEN, attr, errmsg);
 	return dstb_attr_error(errmsg, attr, -EINVAL,
 			       "node %u: the path must start with '/', or be export:NAME", index);
@@ -64,9 +64,9 @@ static int parse_place(struct nlattr **tb, u32 index, struct dstb_node_config *n
 				  "node %u: addr and export must be given together", index);
 	if (tb[DST_A_NODE_PATH])
 		return parse_path(tb[DST_A_NODE_PATH], index, node, errmsg);
-	return dstb_netlink_name(tb[DST_A_NODE_EXPORT], "export", node->export,
-				 sizeof(node->export), errmsg) ?:
-	       dstb_netlink_addr_get(tb[DST_A_NODE_ADDR], &node->addr, errmsg);
+	return dstb_netlink_name(tb[DST_A_NODE_EXPORT], "export", node->at.export,
+				 sizeof(node->at.export), errmsg) ?:
+	       dstb_netlink_addr_get(tb[DST_A_NODE_ADDR], &node->at.addr, errmsg);
 }
 
 static void parse_layout(struct nlattr **tb, struct dstb_node_config *node)
@@ -192,7 +192,7 @@ static void job_fn(void *arg)
 	else if (job->cmd == DST_CMD_NODE_REMOVE)
 		job->err = dstb_node_remove(job->vol, job->number, &job->effect, &job->errmsg);
 	else
-		job->err = dstb_node_replace(job->vol, job->number, &job->cfg, job->accept,
+		job->err = dstb_node_replace(job->vol, job->number, &job->cfg.at, job->accept,
 					     &job->effect, &job->errmsg);
 	dstb_netlink_put_volume(job->vol);
 	job_put(job);
@@ -223,7 +223,7 @@ static int run_job(struct genl_info *info,
 		kfree(job);
 		return err;
 	}
-	err = replace ? dstb_node_lookup_dev(&job->cfg, job->number, msg_of(info)) : 0;
+	err = replace ? dstb_location_lookup_dev(&job->cfg.at, job->number, msg_of(info)) : 0;
 	if (err) {
 		dstb_netlink_put_volume(job->vol);
 		kfree(job);
@@ -363,7 +363,7 @@ static int put_state(struct sk_buff *skb, struct dstb_node *node)
 	int err;
 
 	spin_lock_irqsave(&node->lock, flags);
-	err = dstb_netlink_put_place(skb, &node->config) ?:
+	err = dstb_netlink_put_place(skb, &node->ep->at) ?:
 	      nla_put_u32(skb, DST_A_NODE_STATE, node->state) ?:
 	      nla_put_u32(skb, DST_A_NODE_REJECTION, rejection_of(node)) ?:
 	      (waits_for_room(node) ? nla_put_flag(skb, DST_A_NODE_WAITS_FOR_ROOM) : 0) ?:
@@ -392,12 +392,13 @@ static bool is_failing(const struct dstb_node *node)
 /* What the state of a node does not show. */
 static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 {
-	return nla_put_u32(skb, DST_A_NODE_SILENT_MS, READ_ONCE(node->health.silent_ms)) ?:
+	return nla_put_u32(skb, DST_A_NODE_SILENT_MS, READ_ONCE(node->ep->progress.silent_ms)) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_NODE_WRONG, READ_ONCE(node->sync.wrong)) ?:
 	       nla_put_u32(skb, DST_A_NODE_OUTAGES, READ_ONCE(node->health.outages)) ?:
-	       nla_put_u64_64bit(skb, DST_A_NODE_HEDGED, atomic64_read(&node->stats.hedged), 0) ?:
+	       nla_put_u64_64bit(skb, DST_A_NODE_HEDGED, atomic64_read(&node->ep->stats.hedged),
+				 0) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_DIGEST_ERRORS,
-				 atomic64_read(&node->stats.digest_errors), 0) ?:
+				 atomic64_read(&node->ep->stats.digest_errors), 0) ?:
 	       (dstb_node_flaps(node) ? nla_put_flag(skb, DST_A_NODE_FLAPPING) : 0) ?:
 	       (dstb_node_is_slow(node) && dstb_node_is_up(node) ?
 		nla_put_flag(skb, DST_A_NODE_SLOW) : 0) ?:
@@ -408,8 +409,8 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 
 static int put_lag(struct sk_buff *skb, struct dstb_node *node)
 {
-	return nla_put_u64_64bit(skb, DST_A_NODE_WRITE_LATENCY_NS, dstb_node_write_latency(node),
-				 0) ?:
+	return nla_put_u64_64bit(skb, DST_A_NODE_WRITE_LATENCY_NS,
+				 dstb_endpoint_write_latency(node->ep), 0) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_LAG, READ_ONCE(node->backlog.bytes), 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_LAG_MS, dstb_backlog_lag_ms(node)) ?:
 	       READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC ?
@@ -435,7 +436,8 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	if (sync && (dstb_resync_must_wait(sync, node) || READ_ONCE(node->set->map.nr_unlisted)))
 		done = 0;
 	if ((node->config.witness && nla_put_flag(skb, DST_A_NODE_WITNESS)) ||
-	    (dstb_node_emulates_zeroes(node) && nla_put_flag(skb, DST_A_NODE_EMULATES_ZEROES)) ||
+	    (dstb_endpoint_emulates_zeroes(node->ep) &&
+	     nla_put_flag(skb, DST_A_NODE_EMULATES_ZEROES)) ||
 	    (dstb_member_stake(node, false) && nla_put_flag(skb, DST_A_NODE_IRREPLACEABLE)) ||
 	    (keeps_lost(node) && nla_put_flag(skb, DST_A_NODE_KEEPS_LOST)) ||
 	    (dstb_node_is_heir(node) && nla_put_flag(skb, DST_A_NODE_HEIR)) ||
@@ -451,7 +453,7 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	    dstb_netlink_put_bytes(skb, DST_A_NODE_SYNC_TOTAL, total) ||
 	    dstb_netlink_put_bytes(skb, DST_A_NODE_SYNC_RATE,
 				   ms ? div_u64(done * MSEC_PER_SEC, ms) : 0) ||
-	    dstb_netlink_put_bytes(skb, DST_A_NODE_DISK_SIZE, READ_ONCE(node->disk.size)) ||
+	    dstb_netlink_put_bytes(skb, DST_A_NODE_DISK_SIZE, READ_ONCE(node->ep->disk.size)) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_SINCE_MS, jiffies64_to_msecs(now - since), 0) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_LEFT_MS, left_ms, 0))
 		return -EMSGSIZE;
@@ -468,14 +470,15 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 	    nla_put_u32(skb, DST_A_NODE_ZONE, READ_ONCE(node->config.zone)) ||
 	    dstb_netlink_put_slots(skb, node) ||
 	    nla_put_u32(skb, DST_A_NODE_IN_FLIGHT,
-			dstb_counts_in_flight(node->stats.counts)) ||
-	    nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&node->stats.errors), 0) ||
+			dstb_counts_in_flight(node->ep->stats.counts)) ||
+	    nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&node->ep->stats.errors), 0) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_READS,
-			      dstb_counts_done(node->stats.counts, READ), 0) ||
+			      dstb_counts_done(node->ep->stats.counts, READ), 0) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_WRITES,
-			      dstb_counts_done(node->stats.counts, WRITE), 0) ||
-	    nla_put_u64_64bit(skb, DST_A_NODE_LATENCY_NS, READ_ONCE(node->stats.latency_ns), 0) ||
-	    nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_node_connections(node)) ||
+			      dstb_counts_done(node->ep->stats.counts, WRITE), 0) ||
+	    nla_put_u64_64bit(skb, DST_A_NODE_LATENCY_NS, READ_ONCE(node->ep->stats.latency_ns),
+			      0) ||
+	    nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_endpoint_connections(node->ep)) ||
 	    put_member(skb, node) || put_trouble(skb, node) || put_lag(skb, node))
 		return -EMSGSIZE;
 	nla_nest_end(skb, nest);

@@ -48,7 +48,7 @@ static bool read_part(struct dstb_volume *vol, u32 part, struct reading *reading
 	if (part && !node)
 		return false;
 	reading->number = node ? node->number : 0;
-	dstb_meter_read(node ? &node->stats.meter : &vol->path.meter, &reading->spare,
+	dstb_meter_read(node ? &node->ep->stats.meter : &vol->path.meter, &reading->spare,
 			&reading->counts);
 	return true;
 }
@@ -100,7 +100,7 @@ static int put_raw_parts(struct sk_buff *skb, struct netlink_callback *cb,
 		return 0;
 	ctx->found = true;
 	reading->number = 0;
-	dstb_meter_read(&att->proxy->node->stats.meter, &reading->spare,
+	dstb_meter_read(&att->proxy->ep->stats.meter, &reading->spare,
 			&reading->counts);
 	for (; ctx->part < 2; ctx->part++) {
 		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_STATS_GET);

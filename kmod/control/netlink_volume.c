@@ -92,7 +92,7 @@ static int parse_key(const struct nlattr *attr, struct dstb_volume_config *cfg,
 	if (attr)
 		return dstb_netlink_name(attr, "key", cfg->key, sizeof(cfg->key), errmsg);
 	for (i = 0; i < cfg->nr_nodes && !cfg->key[0]; i++)
-		strscpy(cfg->key, cfg->nodes[i].addr.key);
+		strscpy(cfg->key, cfg->nodes[i].at.addr.key);
 	return 0;
 }
 
@@ -126,7 +126,7 @@ static int check_raw(struct genl_info *info, const struct dstb_volume_config *cf
 {
 	struct nlattr **attrs = info->attrs;
 
-	if (cfg->nr_nodes != 1 || cfg->nodes[0].path[0])
+	if (cfg->nr_nodes != 1 || cfg->nodes[0].at.path[0])
 		return dstb_error(msg_of(info), -EINVAL,
 				  "a raw volume has one node, which is the address of an export");
 	if (attrs[DST_A_VOLUME_POLICY] || attrs[DST_A_VOLUME_PARAM] || cfg->overwrite ||

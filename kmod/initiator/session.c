@@ -66,7 +66,7 @@ static void tick_fn(struct work_struct *work)
 		container_of(to_delayed_work(work), struct dstb_session, tick);
 	u32 nr = smp_load_acquire(&session->nr_open), i; /* pairs with open_queues() */
 	u32 timeout_ms = READ_ONCE(*session->config.io_timeout_ms) ?: IO_TIMEOUT_MS;
-	bool pings = READ_ONCE(*session->config.lease) ||
+	bool pings = session->config.lease ||
 		     READ_ONCE(session->config.client->failover_ms);
 
 	if (READ_ONCE(session->broken))

@@ -69,7 +69,7 @@ static void flush_end(struct dstb_io *io, blk_status_t status)
 
 static bool has_missed_cache(const struct dstb_leg *leg)
 {
-	return leg->state != LEG_DONE && dstb_node_is_unflushed(leg->node);
+	return leg->state != LEG_DONE && dstb_endpoint_is_unflushed(leg->node->ep);
 }
 
 /* Returns true if an extent needs the cache of a node, because it has too few other copies. */
@@ -135,7 +135,7 @@ void dstb_flush_done(struct dstb_io *io)
  */
 static bool has_nothing_to_flush(const struct dstb_node *node)
 {
-	return node->disk.volatile_cache && !dstb_node_is_unflushed(node) &&
+	return node->ep->disk.volatile_cache && !dstb_endpoint_is_unflushed(node->ep) &&
 	       !dstb_node_trails(node);
 }
 
@@ -159,7 +159,7 @@ void dstb_flush_go(struct dstb_io *io)
 		if (!dstb_node_may_cache(set->nodes[i]) ||
 		    !dstb_node_is_awaited(set->nodes[i]))
 			continue;
-		dstb_distance_flushed(set->nodes[i]);
+		dstb_distance_flushed(set->nodes[i]->ep);
 		if (has_nothing_to_flush(set->nodes[i])) {
 			io->legs[i].state = LEG_DONE;
 			continue;

@@ -77,7 +77,7 @@ static struct bio *scratch_alloc(u32 bytes)
 
 static bool has_room(const struct dstb_node *node, int bytes)
 {
-	return atomic_read(&node->timing.reads.attempts) < bytes;
+	return atomic_read(&node->ep->timing.reads.attempts) < bytes;
 }
 
 /* Returns an attempt for the first @nr_sectors of a leg, or NULL. */
@@ -106,7 +106,7 @@ static struct dstb_io *attempt_alloc(const struct dstb_leg *leg, u32 nr_sectors)
 	io->legs[0].node = leg->node;
 	io->legs[0].sector = leg->sector;
 	io->legs[0].sync_gen = leg->sync_gen;
-	atomic_add(nr_sectors << SECTOR_SHIFT, &leg->node->timing.reads.attempts);
+	atomic_add(nr_sectors << SECTOR_SHIFT, &leg->node->ep->timing.reads.attempts);
 	percpu_ref_get(&io->path->inflight);
 	return io;
 }
@@ -118,7 +118,8 @@ static void attempt_start(struct dstb_io *io)
 
 static void attempt_free(struct dstb_io *io)
 {
-	atomic_sub(io->req.nr_sectors << SECTOR_SHIFT, &io->legs[0].node->timing.reads.attempts);
+	atomic_sub(io->req.nr_sectors << SECTOR_SHIFT,
+		   &io->legs[0].node->ep->timing.reads.attempts);
 	scratch_free(io->req.bio);
 	dstb_io_free(io);
 }
@@ -137,7 +138,7 @@ static void probe(const struct dstb_leg *leg)
 	if (!io)
 		return;
 	io->req.opf |= REQ_BACKGROUND;
-	WRITE_ONCE(leg->node->timing.reads.jiffy, jiffies);
+	WRITE_ONCE(leg->node->ep->timing.reads.jiffy, jiffies);
 	dstb_io_later(io, attempt_start);
 }
 
@@ -155,7 +156,7 @@ static noinline void probe_others(struct dstb_io *io, const struct dstb_leg *cho
 
 	io->ioprio = io->req.bio->bi_ioprio;
 	for (leg = io->legs; leg < io->legs + io->req.nr_legs; leg++)
-		if (leg != chosen && dstb_node_unread_for(leg->node) > PROBE_AFTER &&
+		if (leg != chosen && dstb_endpoint_unread_for(leg->node->ep) > PROBE_AFTER &&
 		    may_probe(leg))
 			probe(leg);
 }
@@ -192,7 +193,7 @@ static u64 delay_ns(const struct dstb_race *race, const struct dstb_node *node)
 {
 	if (race->delay_us != DSTB_HEDGE_DEFAULT)
 		return (u64)race->delay_us * NSEC_PER_USEC;
-	return (DELAY_FACTOR * READ_ONCE(node->stats.latency_ns) + DELAY_NS) *
+	return (DELAY_FACTOR * READ_ONCE(node->ep->stats.latency_ns) + DELAY_NS) *
 	       dstb_read_weight(&race->read->req);
 }
 
@@ -230,7 +231,7 @@ static void race_go_on(struct dstb_io *read)
 		return;
 	}
 	if (leg && race_enter(race, leg, more) && late)
-		atomic64_inc(&node->stats.hedged);
+		atomic64_inc(&node->ep->stats.hedged);
 	race_put(race);
 }
 
@@ -297,7 +298,7 @@ void dstb_attempt_done(struct dstb_io *io)
 
 	if (!race) {
 		if (good)
-			dstb_node_probed(&io->legs[0]);
+			dstb_endpoint_probed(&io->legs[0]);
 		attempt_free(io);
 		return;
 	}
@@ -335,7 +336,7 @@ void dstb_hedge_read(struct dstb_io *io)
 	if (unlikely(!leg))
 		return;
 	if (likely(choice.nr > 1)) {
-		if (unlikely(dstb_node_unread_for(leg->node)))
+		if (unlikely(dstb_endpoint_unread_for(leg->node->ep)))
 			probe_others(io, leg);
 		if ((choice.hedge_us == DSTB_HEDGE_DEFAULT ? take_credit(io) :
 							     choice.hedge_us != DSTB_HEDGE_NEVER) &&

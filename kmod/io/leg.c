@@ -32,7 +32,7 @@ static void account_leg(struct dstb_leg *leg)
 		return;
 	}
 	atomic64_inc(&leg->counts->done[READ]);
-	if (leg->req->nr_legs > 1 && unlikely(dstb_node_read_ended(leg)))
+	if (leg->req->nr_legs > 1 && unlikely(dstb_endpoint_read_ended(leg)))
 		WRITE_ONCE(dstb_leg_io(leg)->path->hedge_credit, HEDGED_READS);
 }
 
@@ -44,14 +44,14 @@ static void handle_leg_error(struct dstb_leg *leg, blk_status_t status)
 	if (away) {
 		/* A leg for a suspended node was never sent, so it is no error of the node. */
 		if (!dstb_life_is_suspended(dstb_life_state(leg->node)))
-			atomic64_inc(&leg->node->stats.errors);
+			atomic64_inc(&leg->node->ep->stats.errors);
 	} else if (is_refusal(leg, status)) {
 		atomic_inc(&io->refused);
 	} else if (status == BLK_STS_NOSPC && op_is_write(io->req.op)) {
 		/* The node leaves only if another copy takes the write: fail_others(). */
-		atomic64_inc(&leg->node->stats.errors);
+		atomic64_inc(&leg->node->ep->stats.errors);
 	} else {
-		atomic64_inc(&leg->node->stats.errors);
+		atomic64_inc(&leg->node->ep->stats.errors);
 		away = dstb_leg_failed(leg, status);
 		if (io->flush && dstb_node_flush_failed(leg->node))
 			dstb_write_intent_flush_failed(io->path->wi);

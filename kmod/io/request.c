@@ -124,7 +124,7 @@ void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io))
 
 /*
  * Sends a leg, which the caller has counted in io->left. With @may_wait, the leg waits for a lost
- * node. Process context; may sleep as dstb_node_ops.start() does.
+ * node. Process context; may sleep as dstb_endpoint_ops.start() does.
  */
 void dstb_leg_start(struct dstb_leg *leg, bool may_wait)
 {
@@ -132,10 +132,10 @@ void dstb_leg_start(struct dstb_leg *leg, bool may_wait)
 
 	leg->state = LEG_STARTED;
 	leg->may_wait = may_wait;
-	leg->through = unlikely(atomic_read(&node->timing.distance.left) > 0) &&
-		       dstb_distance_writes_through(leg);
+	leg->through = unlikely(atomic_read(&node->ep->timing.distance.left) > 0) &&
+		       dstb_distance_writes_through(node->ep, leg);
 	if (dstb_leg_is_choice(leg))
-		dstb_node_read_begins(leg);
+		dstb_endpoint_read_begins(leg->node->ep, leg);
 	else
 		leg->started_ns = dstb_meter_start();
 	dstb_node_leg_begins(leg);
@@ -222,7 +222,7 @@ bool dstb_io_skip_nodes(struct dstb_io *io)
 		struct dstb_node *node = io->legs[i].node;
 
 		if (likely(io->legs[i].state == LEG_DONE) ||
-		    (io->flush && !dstb_node_is_unflushed(node)))
+		    (io->flush && !dstb_endpoint_is_unflushed(node->ep)))
 			continue;
 		if (!dstb_node_skip(node))
 			return false;

@@ -151,7 +151,7 @@ static bool can_zero(const struct dstb_io_path *path, const struct piece *piece)
 
 	for (i = 0; i < piece->nr_legs; i++)
 		if (dstb_node_is_awaited(holder(path, piece, i)) &&
-		    dstb_node_emulates_zeroes(holder(path, piece, i)))
+		    dstb_endpoint_emulates_zeroes(holder(path, piece, i)->ep))
 			return false;
 	return true;
 }

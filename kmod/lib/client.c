@@ -1,8 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Helpers for volumes that are stacked. node/stacking.c explains how cycles are found.
+ * Helpers for clients, and stacks of them. endpoint/stacking.c explains how cycles are found.
  */
+#include <linux/random.h>
+
 #include "lib/client.h"
+
+/* Makes a new instance with the name, the uuid, the namespace and the failover time of @like. */
+void dstb_client_init_like(struct dstb_client *client, const struct dstb_client *like)
+{
+	dstb_client_set_name(client, like->name);
+	client->uuid = like->uuid;
+	client->net = like->net;
+	client->failover_ms = like->failover_ms;
+	client->instance = get_random_u64() ?: 1;
+	client->depth = 1;
+}
 
 /**
  * dstb_stacking_add() - add a volume to a chain, unless the chain has it or is full

@@ -63,6 +63,7 @@ static inline const struct dstb_client *dstb_client_of(struct block_device *bdev
 	return bdev->bd_disk->fops->owner == THIS_MODULE ? bdev->bd_disk->private_data : NULL;
 }
 
+void dstb_client_init_like(struct dstb_client *client, const struct dstb_client *like);
 u32 dstb_stacking_add(u8 chain[][16], u32 len, const u8 *uuid);
 bool dstb_stacking_loops(struct block_device *bdev, const struct dst_wire_hello *hello, char *name,
 			 size_t size);

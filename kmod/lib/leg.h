@@ -7,6 +7,7 @@
 
 #include <linux/blkdev.h>
 
+struct dstb_endpoint;
 struct dstb_leg_counts;
 struct dstb_leg;
 struct dstb_node;
@@ -67,7 +68,8 @@ struct dstb_request {
 /**
  * struct dstb_leg - one node's share of one request
  * @req:	the request
- * @node:	the node
+ * @node:	the node; NULL if the disk is no member of a volume
+ * @ep:		the disk, once the leg has begun
  * @counts:	where it counts as in flight
  * @sector:	first sector on the disk of the node
  * @started_ns:	start time; 0 if the latency is not measured
@@ -78,7 +80,7 @@ struct dstb_request {
  * @error:	its last error, in a request of the block device
  * @unflushed:	for a flush: the node was not flushed when it began
  * @sampled:	for a read: it counts for the latency of its node
- * @through:	a write gets FUA although its request has none: node/distance.c
+ * @through:	a write gets FUA although its request has none: endpoint/distance.c
  * @may_wait:	the leg waits if its node is not ready, instead of failing
  * @bio:	local nodes: the bio for the disk
  * @wait:	in a list of legs that wait for their node, or for a free command
@@ -87,6 +89,7 @@ struct dstb_request {
 struct dstb_leg {
 	struct dstb_request *req;
 	struct dstb_node *node;
+	struct dstb_endpoint *ep;
 	struct dstb_leg_counts *counts;
 	u64 sector;
 	u64 started_ns;
@@ -136,6 +139,12 @@ static inline bool dstb_leg_has_fua(const struct dstb_leg *leg)
 static inline void dstb_leg_end(struct dstb_leg *leg, blk_status_t status)
 {
 	leg->req->end(leg, status);
+}
+
+/* The requeue() of an owner whose legs never wait. */
+static inline void dstb_leg_unreachable(struct dstb_leg *leg)
+{
+	dstb_leg_end(leg, BLK_STS_TRANSPORT);
 }
 
 #endif /* _DSTB_LEG_H */

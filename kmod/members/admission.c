@@ -31,7 +31,7 @@ static void reject(struct dstb_node *node, enum dst_rejection cause, const char 
 	va_start(args, format);
 	vscnprintf(reason, sizeof(reason), format, args);
 	va_end(args);
-	node->ops->close(node);
+	dstb_endpoint_close(node->ep);
 	WRITE_ONCE(node->life->rejection, cause);
 	dstb_events_post(&node->events, DSTB_ON_REJECTED, reason);
 }
@@ -45,12 +45,9 @@ static void reject(struct dstb_node *node, enum dst_rejection cause, const char 
  */
 enum dstb_doubt dstb_admit_instance(struct dstb_node *node)
 {
-	u64 before = node->disk.instance;
-
-	node->disk.instance = node->ops->instance(node);
-	if (!before || before == node->disk.instance)
+	if (!dstb_endpoint_note_instance(node->ep))
 		return DSTB_DOUBT_NONE;
-	return dstb_node_is_unflushed(node) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
+	return dstb_endpoint_is_unflushed(node->ep) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
 }
 
 static bool needs_inventory(const struct admission *a)
@@ -63,7 +60,7 @@ static void link_up(void *arg)
 	struct admission *a = arg;
 	struct dstb_node *node = a->node;
 	struct dstb_node_set *set = node->set;
-	u64 instance = node->disk.instance;
+	u64 instance = node->ep->disk.instance;
 	enum dstb_doubt doubt = dstb_admit_instance(node);
 	bool up;
 
@@ -71,7 +68,8 @@ static void link_up(void *arg)
 	dstb_backlog_exit(node);
 	dstb_store_drain(node);
 	spin_lock_irq(&set->lock);
-	up = dstb_life_is_returning(node) && !dstb_node_is_breaking(node) && !needs_inventory(a) &&
+	up = dstb_life_is_returning(node) && !dstb_endpoint_is_breaking(node->ep) &&
+	     !needs_inventory(a) &&
 	     dstb_core_link_up(set->core, node->index, a->label, doubt);
 	if (up)
 		dstb_trail_link_up(node);
@@ -86,7 +84,7 @@ static void link_up(void *arg)
 		dstb_locations_update(dstb_members_of(set));
 		dstb_nodes_kick_commit(set);
 	} else {
-		node->disk.instance = instance;
+		node->ep->disk.instance = instance;
 		dstb_events_post(&node->events, DSTB_ON_BUSY, "");
 	}
 }
@@ -100,7 +98,7 @@ static bool is_writable(struct admission *a, struct dstb_super *theirs)
 	struct dstb_node *node = a->node;
 	int err;
 
-	if (dstb_node_is_inspected(node)) {
+	if (dstb_endpoint_is_inspected(node->ep)) {
 		a->next = a->discard ? DSTB_OPEN_IF_FREE : DSTB_OPEN_IF_OLDER;
 		return false;
 	}
@@ -214,7 +212,8 @@ static void admit_blank(struct admission *a)
 	else if (err)
 		reject(node, DST_REJECTION_NOT_BLANK,
 		       "no superblock, and a sector that can't be read may have data");
-	else if (node->config.path[0] == '/' && dstb_node_path_dev(node) != node->local.dev)
+	else if (node->ep->at.path[0] == '/' &&
+		 dstb_endpoint_path_dev(node->ep) != node->ep->local.dev)
 		reject(node, DST_REJECTION_WRONG_DISK,
 		       "its disk is gone, and a blank one with another name has got its device number");
 	else if (dstb_node_is_only_holder(node))
@@ -279,9 +278,9 @@ static void stop_predecessor(struct dstb_node *node, const struct dstb_label *th
 	struct dstb_seen_fork own = { .lineage = lineage };
 	struct dstb_errmsg errmsg = {};
 
-	if (node->disk.target.has_rival && dstb_label_lacks_fork(theirs, own) &&
+	if (node->ep->disk.target.has_rival && dstb_label_lacks_fork(theirs, own) &&
 	    !dstb_node_reopen(node, DSTB_OPEN_TAKEOVER, &errmsg))
-		dstb_super_store_fork(node, own);
+		dstb_super_store_fork(node->ep, own);
 }
 
 static void enter(struct admission *a, const struct dstb_super *theirs)
@@ -322,7 +321,7 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 	spin_unlock_irq(&set->lock);
 	if (verdict == DSTB_VERDICT_FENCED) {
 		fence(node, a->label, succeeded);
-	} else if (verdict == DSTB_VERDICT_DIVERGED && yields && node->disk.target.has_rival) {
+	} else if (verdict == DSTB_VERDICT_DIVERGED && yields && node->ep->disk.target.has_rival) {
 		fence(node, a->label, true);
 	} else if (verdict == DSTB_VERDICT_DAMAGED) {
 		reject(node, DST_REJECTION_NOT_BLANK, "its superblock is damaged (term too high)");
@@ -376,7 +375,7 @@ static enum dstb_open_mode inspect(struct dstb_node *node)
 	const char *why = NULL;
 	int err;
 
-	err = theirs ? dstb_super_read(node, theirs, &state, &why) : -ENOMEM;
+	err = theirs ? dstb_super_read(node->ep, theirs, &state, &why) : -ENOMEM;
 	if (err)
 		dstb_join_failed(node, err);
 	else if (state == DSTB_DISK_VALID)
@@ -395,7 +394,7 @@ static void report_closed(struct dstb_node *node, int err, const char *why)
 		    (dstb_life_state(node) == DSTB_LIFE_AWAY && dstb_node_is_awaited(node));
 
 	if (err == -EAGAIN)
-		dstb_member_suspending(node);
+		dstb_member_suspending(node->ep);
 	else if (err == -EMEDIUMTYPE)
 		reject(node, DST_REJECTION_WRONG_DISK, "%s", why);
 	else if (err == -EBUSY)
@@ -420,7 +419,7 @@ void dstb_admit(struct dstb_node *node)
 	int err = dstb_node_reopen(node, mode, &errmsg);
 
 	/* Another writer has the export. Only the superblock tells which of the two must go. */
-	if (err == -EBUSY && node->ops->connections)
+	if (err == -EBUSY && node->ep->ops->connections)
 		err = dstb_node_reopen(node, DSTB_OPEN_INSPECT, &errmsg);
 	/* A forced stop may have aborted the sessions before this one existed. */
 	while (!err && dstb_life_is_returning(node) && (mode = inspect(node)))

@@ -62,7 +62,8 @@ static bool is_map(u64 sector)
 /* Returns the first sector of the last MiB. */
 static u64 tail_of(const struct dstb_node *node)
 {
-	return round_down(node->disk.size, node->disk.lim.logical_block_size >> SECTOR_SHIFT) -
+	return round_down(node->ep->disk.size,
+			  node->ep->disk.lim.logical_block_size >> SECTOR_SHIFT) -
 	       DST_DISK_TAIL_SECTORS;
 }
 
@@ -112,7 +113,7 @@ int dstb_super_check_blank(struct dstb_node *node, u64 *sector)
 	u32 extents = DST_DISK_LARGE_EXTENTS;
 
 	/* A disk that is not much larger than a metadata area has hardly had one. */
-	for (; extents <= DST_DISK_MAX_EXTENTS && 16 * start <= node->disk.size; extents *= 2) {
+	for (; extents <= DST_DISK_MAX_EXTENTS && 16 * start <= node->ep->disk.size; extents *= 2) {
 		err = err ?: blank_range(node, start, BLANK_SECTORS, sector);
 		start *= 2;
 	}

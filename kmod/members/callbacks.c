@@ -35,16 +35,16 @@ u32 dstb_recovery_flags(const struct dstb_node *node)
 /* One slow PING must not make a node far. So this compares the best round trips. */
 static bool is_far(const struct dstb_node *node)
 {
-	u64 trip = READ_ONCE(node->health.best_trip_ns) ?: U64_MAX, its;
+	u64 trip = READ_ONCE(node->ep->timing.best_trip_ns) ?: U64_MAX, its;
 	const struct dstb_node *other;
 	u32 i;
 
-	if (node->config.path[0])
+	if (node->ep->at.path[0])
 		return false;
 	guard(rcu)();
 	for (i = 0; (other = dstb_nodes_at(node->set, i)) && !other->config.witness; i++) {
-		its = READ_ONCE(other->health.best_trip_ns);
-		if ((its || other->config.path[0]) && trip > 4 * its + NSEC_PER_MSEC)
+		its = READ_ONCE(other->ep->timing.best_trip_ns);
+		if ((its || other->ep->at.path[0]) && trip > 4 * its + NSEC_PER_MSEC)
 			return true;
 	}
 	return false;

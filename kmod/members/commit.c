@@ -142,7 +142,7 @@ static bool is_unflushed(const struct dstb_node_set *set)
 
 	for (i = 0; i < set->nr_data; i++)
 		if (!dstb_cond_is_given_up(dstb_node_cond(set->nodes[i])) &&
-		    dstb_node_is_unflushed(set->nodes[i]))
+		    dstb_endpoint_is_unflushed(set->nodes[i]->ep))
 			return true;
 	return false;
 }

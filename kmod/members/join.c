@@ -25,11 +25,11 @@ void dstb_join_failed(struct dstb_node *node, int err)
 	scnprintf(reason, sizeof(reason), "checking the disk failed (error %d)", -err);
 	if (err == -ENOSPC)
 		strscpy(reason, DSTB_NO_SPACE);
-	if (err == -ENOLINK || err == -ENOMEM || dstb_node_is_breaking(node)) {
+	if (err == -ENOLINK || err == -ENOMEM || dstb_endpoint_is_breaking(node->ep)) {
 		dstb_node_link_down(node, DSTB_ON_LOST, "");
 		return;
 	}
-	atomic64_inc(&node->stats.errors);
+	atomic64_inc(&node->ep->stats.errors);
 	/* The other copies may be dead. Without a link, this one misses no write. */
 	if ((node->set->started && !dstb_node_is_spare(node, DSTB_OTHERS_READY)) ||
 	    !(err == -ENOSPC ? dstb_node_filled(node, DSTB_NO_EXTENT, false) :
@@ -121,7 +121,7 @@ static bool seems_dead(const struct dstb_node *node)
 {
 	return dstb_node_is_ready(node) &&
 	       dstb_node_has_mark(node, DSTB_MARK_FAILING | DSTB_MARK_MISSED) &&
-	       (READ_ONCE(node->health.silent_ms) >= HUNG_MS ||
+	       (READ_ONCE(node->ep->progress.silent_ms) >= HUNG_MS ||
 		READ_ONCE(node->disk.failing) & BIT(READ));
 }
 
@@ -134,7 +134,8 @@ static void test_sources(struct dstb_node_set *set)
 	for (i = 0; i < set->nr_data; i++) {
 		struct dstb_node *node = set->nodes[i];
 
-		if (!dstb_node_is_ready(node) || READ_ONCE(node->health.silent_ms) >= HUNG_MS ||
+		if (!dstb_node_is_ready(node) ||
+		    READ_ONCE(node->ep->progress.silent_ms) >= HUNG_MS ||
 		    !dstb_node_has_mark(node, DSTB_MARK_FAILING | DSTB_MARK_MISSED))
 			continue;
 		buf = buf ?: kmalloc(PAGE_SIZE, GFP_NOIO);
@@ -213,7 +214,7 @@ static enum dstb_join decide(struct dstb_node *node)
 	if (loss) {
 		dstb_node_report_loss(node);
 		dstb_write_intent_all_unclean(members->wi);
-		WRITE_ONCE(node->disk.flushed, dstb_node_cover_cache(node));
+		WRITE_ONCE(node->ep->disk.flushed, dstb_endpoint_cover_cache(node->ep));
 	}
 	return how;
 }

@@ -8,7 +8,7 @@ static const char suspended[] = "its export is suspended";
 
 /**
  * dstb_member_lost() - handle the broken session of a node
- * @node:	the node
+ * @ep:		the disk
  * @bye:	enum dst_wire_status from the target's BYE; 0 without a BYE
  * @reason:	text for the operator
  *
@@ -17,23 +17,32 @@ static const char suspended[] = "its export is suspended";
  *
  * Context: any.
  */
-void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
+void dstb_member_lost(struct dstb_endpoint *ep, u32 bye, const char *reason)
 {
 	if (bye == DST_WIRE_ESUSPENDED)
-		dstb_node_link_down(node, DSTB_ON_PAUSE, suspended);
+		dstb_node_link_down(ep->node, DSTB_ON_PAUSE, suspended);
 	else
+		dstb_node_link_down(ep->node, DSTB_ON_LOST, reason);
+}
+
+/* The hung() of the endpoints of a volume. A silent local disk is like a broken connection. */
+void dstb_member_hung(struct dstb_endpoint *ep, const char *reason)
+{
+	struct dstb_node *node = ep->node;
+
+	if (dstb_node_is_up(node))
 		dstb_node_link_down(node, DSTB_ON_LOST, reason);
 }
 
 /**
  * dstb_member_suspending() - handle the request of a target to stop using its export
- * @node:	the node
+ * @ep:		the disk
  *
  * Context: any.
  */
-void dstb_member_suspending(struct dstb_node *node)
+void dstb_member_suspending(struct dstb_endpoint *ep)
 {
-	dstb_events_post(&node->events, DSTB_ON_PAUSE, suspended);
+	dstb_events_post(&ep->node->events, DSTB_ON_PAUSE, suspended);
 }
 
 /**
@@ -45,14 +54,14 @@ void dstb_member_suspending(struct dstb_node *node)
  */
 void dstb_member_set_aside(struct dstb_node *node, const char *reason)
 {
-	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 	bool up = dstb_node_is_up(node);
 
 	if (up)
 		dstb_node_link_down(node, DSTB_ON_ASIDE, reason);
 	dstb_node_give_up(node, false);
-	if (up && ops->abort && dstb_node_busy(node))
-		ops->abort(node, reason);
+	/* A local disk that is only slow may still end its requests. */
+	if (up && dstb_endpoint_is_remote(node->ep) && dstb_endpoint_busy(node->ep))
+		dstb_endpoint_abort(node->ep, reason, false);
 }
 
 /* Lets go of all nodes for good, because the disk with the label @theirs has another writer. */

@@ -14,17 +14,17 @@
 static void flush_last_copy(struct dstb_node *node)
 {
 	/* A node that has restarted, and was not admitted since, may have lost its cache. */
-	bool same = node->disk.instance == node->ops->instance(node);
-	u32 flushed = READ_ONCE(node->disk.flushed);
+	bool same = node->ep->disk.instance == node->ep->ops->instance(node->ep);
+	u32 flushed = READ_ONCE(node->ep->disk.flushed);
 	int err;
 
-	if (dstb_node_wait_given_up(node, HZ) || !dstb_node_is_unflushed(node) ||
-	    dstb_node_is_inspected(node))
+	if (dstb_node_wait_given_up(node, HZ) || !dstb_endpoint_is_unflushed(node->ep) ||
+	    dstb_endpoint_is_inspected(node->ep))
 		return;
 	err = dstb_meta_io_one(node, REQ_OP_FLUSH, true, 0, 0, NULL);
 	/* The flush has not reached a cache that was lost before. */
 	if (!same)
-		WRITE_ONCE(node->disk.flushed, flushed);
+		WRITE_ONCE(node->ep->disk.flushed, flushed);
 	/* Another copy may have returned meanwhile, so that this node was given up. */
 	if (err && err != -ENOLINK && dstb_node_is_source(node) &&
 	    dstb_node_flush_failed(node))
@@ -36,9 +36,9 @@ static void store_fork(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 
-	if (members->fenced_by.lineage && !dstb_node_is_inspected(node) &&
-	    dstb_node_wait_idle(node, HZ))
-		dstb_super_store_fork(node, members->fenced_by);
+	if (members->fenced_by.lineage && !dstb_endpoint_is_inspected(node->ep) &&
+	    dstb_endpoint_wait_idle(node->ep, HZ))
+		dstb_super_store_fork(node->ep, members->fenced_by);
 }
 
 static void close_node(struct dstb_node *node)
@@ -49,20 +49,21 @@ static void close_node(struct dstb_node *node)
 	if (dstb_node_is_up(node))
 		return;
 	if (state == DSTB_LIFE_PAUSING || state == DSTB_LIFE_SUSPENDED) {
-		while (!dstb_node_wait_idle(node, HZ))
+		while (!dstb_endpoint_wait_idle(node->ep, HZ))
 			;
 		flush_last_copy(node);
 	}
 	if (state == DSTB_LIFE_FENCED)
 		store_fork(node);
-	node->ops->close(node);
+	dstb_endpoint_close(node->ep);
 	if (state == DSTB_LIFE_PAUSING)
 		dstb_events_post(&node->events, DSTB_ON_CLOSED, "");
 }
 
 static void connect_node(struct dstb_node *node)
 {
-	if (dstb_life_is_returning(node) && !dstb_node_is_up(node) && dstb_node_has_location(node))
+	if (dstb_life_is_returning(node) && !dstb_node_is_up(node) &&
+	    dstb_endpoint_has_location(node->ep))
 		dstb_admit(node);
 }
 
@@ -112,6 +113,6 @@ void dstb_link_wait_for_disk(struct dstb_node *node)
 	struct dstb_life *life = node->life;
 
 	while (!dstb_node_is_up(node) && atomic_read(&life->works) &&
-	       !dstb_node_wait_idle(node, HZ))
+	       !dstb_endpoint_wait_idle(node->ep, HZ))
 		;
 }

@@ -17,7 +17,7 @@ static void find_own_address(const struct dstb_node_set *set, struct in6_addr *o
 	*own = (struct in6_addr) {};
 	guard(rcu)();
 	for (i = 0; i < set->nr_nodes && ipv6_addr_any(own); i++) {
-		session = rcu_dereference(set->nodes[i]->session);
+		session = rcu_dereference(set->nodes[i]->ep->session);
 		if (session)
 			*own = session->own;
 	}
@@ -25,12 +25,12 @@ static void find_own_address(const struct dstb_node_set *set, struct in6_addr *o
 
 static void locate(struct dstb_node *node, const struct in6_addr *own, struct dst_disk_location *at)
 {
-	const struct dstb_node_config *config = &node->config;
+	const struct dstb_location *config = &node->ep->at;
 
 	if (!config->path[0])
 		dstb_location_from_addr(at, &config->addr, config->export);
-	else if (dstb_node_export(config))
-		dstb_export_locate(node->set->client.net, dstb_node_export(config), own, at);
+	else if (dstb_location_export(config))
+		dstb_export_locate(node->set->client.net, dstb_location_export(config), own, at);
 	else
 		memset(at, 0, sizeof(*at));
 }
@@ -46,8 +46,8 @@ static bool get_own_export(const struct dstb_node_set *set, u32 i, char *name)
 	if (!node || node->config.witness)
 		return false;
 	guard(spinlock_irq)(&node->lock);
-	if (node->config.path[0] && dstb_node_export(&node->config))
-		strscpy(name, dstb_node_export(&node->config), DSTB_EXPORT_NAME_LEN);
+	if (node->ep->at.path[0] && dstb_location_export(&node->ep->at))
+		strscpy(name, dstb_location_export(&node->ep->at), DSTB_EXPORT_NAME_LEN);
 	return true;
 }
 
@@ -92,11 +92,11 @@ static u32 rank_as_own(const struct dstb_members *members, const struct dstb_nod
 {
 	const struct dstb_super *super = members->super;
 
-	if (!node->disk.here || (!node->config.path[0] && !super->failover_ms))
+	if (!node->disk.here || (!node->ep->at.path[0] && !super->failover_ms))
 		return 0;
 	if (dstb_disk_id(super->nodes[node->index].uuid) == super->primary_node)
 		return 4;
-	return dstb_node_is_up(node) ? 2 + !!node->config.path[0] : !!super->failover_ms;
+	return dstb_node_is_up(node) ? 2 + !!node->ep->at.path[0] : !!super->failover_ms;
 }
 
 /**
@@ -169,7 +169,7 @@ void dstb_locations_set_primary(struct dstb_members *members, const char *host)
 	super->primary_node = 0;
 	while (i--) {
 		/* The operator has chosen a side. Finding the other would block assemblies. */
-		if (set->core->forced && !dstb_node_has_location(set->nodes[i]))
+		if (set->core->forced && !dstb_endpoint_has_location(set->nodes[i]->ep))
 			super->nodes[i].location = (struct dst_disk_location) {};
 	}
 	dstb_locations_update(members);

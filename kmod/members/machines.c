@@ -13,8 +13,8 @@ static bool is_here(const struct dstb_node *node)
 {
 	struct net *net = node->set->client.net;
 
-	return node->config.path[0] || dstb_addr_is_own(net, &node->config.addr) ||
-	       READ_ONCE(node->disk.target.machine_id) == dstb_machine_id(net);
+	return node->ep->at.path[0] || dstb_addr_is_own(net, &node->ep->at.addr) ||
+	       READ_ONCE(node->ep->disk.target.machine_id) == dstb_machine_id(net);
 }
 
 static bool is_open(const struct dstb_node *node)
@@ -31,9 +31,9 @@ static bool are_together(const struct dstb_node *a, const struct dstb_node *b)
 		return a->disk.machine == b->disk.machine;
 	if (a->disk.here || b->disk.here)
 		return a->disk.here && b->disk.here;
-	return dstb_addr_same_host(&a->config.addr, &b->config.addr) ||
-	       (open && a->disk.target.machine_id &&
-		a->disk.target.machine_id == b->disk.target.machine_id);
+	return dstb_addr_same_host(&a->ep->at.addr, &b->ep->at.addr) ||
+	       (open && a->ep->disk.target.machine_id &&
+		a->ep->disk.target.machine_id == b->ep->disk.target.machine_id);
 }
 
 /* Gives each node in @first the index of the first node of its machine. */

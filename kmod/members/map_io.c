@@ -155,7 +155,7 @@ static void compare_granules(struct dstb_node *node, const void *buf, u32 first,
 void dstb_map_io_compare(struct dstb_node *node)
 {
 	u32 pair = 2 * DST_DISK_MAP_GRANULE, total, room, first, nr, side;
-	u32 most = min_not_zero(node->disk.max_sectors, DSTB_META_IO_SECTORS) / pair ?: 1;
+	u32 most = min_not_zero(node->ep->disk.max_sectors, DSTB_META_IO_SECTORS) / pair ?: 1;
 	/* A version that is too old only makes the node get more granules. */
 	u64 version = data_race(dstb_members_of(node->set)->map_io.version);
 	struct dstb_node_map *disk = &node->disk.map;

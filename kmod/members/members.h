@@ -292,8 +292,9 @@ void dstb_join_explain(struct dstb_node *node);
 void dstb_member_synced(struct dstb_node *node);
 
 /* leave.c */
-void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason);
-void dstb_member_suspending(struct dstb_node *node);
+void dstb_member_lost(struct dstb_endpoint *ep, u32 bye, const char *reason);
+void dstb_member_hung(struct dstb_endpoint *ep, const char *reason);
+void dstb_member_suspending(struct dstb_endpoint *ep);
 void dstb_member_set_aside(struct dstb_node *node, const char *reason);
 void dstb_member_fence(struct dstb_members *members, const struct dstb_label *theirs,
 		       const char *reason);
@@ -352,8 +353,8 @@ void dstb_member_stop(struct dstb_members *members, bool clean);
 void dstb_member_exit(struct dstb_members *members);
 
 /* relocate.c */
-void dstb_relocate(struct dstb_node *node, const struct dstb_node_config *to);
-bool dstb_relocate_if_own(struct dstb_node *node, const struct dstb_node_config *to);
+void dstb_relocate(struct dstb_node *node, const struct dstb_location *to);
+bool dstb_relocate_if_own(struct dstb_node *node, const struct dstb_location *to);
 
 /* standing.c */
 void dstb_standing_watch(struct dstb_members *members);
@@ -368,13 +369,13 @@ void dstb_store_drain_all(struct dstb_node_set *set);
 void dstb_store_init(struct dstb_node *node);
 
 /* super.c */
-int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,
+int dstb_super_read(struct dstb_endpoint *ep, struct dstb_super *super, enum dstb_disk_state *state,
 		    const char **why);
 struct dstb_meta_io dstb_super_encode(struct dstb_node *node, u32 side);
 void dstb_super_write(struct dstb_meta_io *mio);
 blk_status_t dstb_super_promise(struct dstb_node *node);
 int dstb_super_rewrite(struct dstb_node *node, struct dstb_super *super);
-void dstb_super_store_fork(struct dstb_node *node, struct dstb_seen_fork fork);
+void dstb_super_store_fork(struct dstb_endpoint *ep, struct dstb_seen_fork fork);
 void dstb_super_keep(struct dstb_members *members);
 bool dstb_super_get(struct dstb_members *members, struct dstb_super *super, u64 *known);
 int dstb_super_init(struct dstb_members *members);

@@ -8,14 +8,10 @@
 #include "members/members.h"
 
 /* Changes the location of a closed node. Status queries read it under node->lock. */
-void dstb_relocate(struct dstb_node *node, const struct dstb_node_config *to)
+void dstb_relocate(struct dstb_node *node, const struct dstb_location *to)
 {
 	spin_lock_irq(&node->lock);
-	strscpy(node->config.path, to->path, sizeof(node->config.path));
-	node->config.addr = to->addr;
-	strscpy(node->config.export, to->export, sizeof(node->config.export));
-	WRITE_ONCE(node->ops, dstb_node_ops_of(to));
-	node->local.dev = to->dev;
+	dstb_endpoint_relocate(node->ep, to);
 	spin_unlock_irq(&node->lock);
 }
 
@@ -27,7 +23,7 @@ static bool has_own_disk(struct dstb_node *node)
 	const char *why;
 
 	return theirs && !dstb_node_reopen(node, DSTB_OPEN_INSPECT, &ignored) &&
-	       !dstb_super_read(node, theirs, &state, &why) && state == DSTB_DISK_VALID &&
+	       !dstb_super_read(node->ep, theirs, &state, &why) && state == DSTB_DISK_VALID &&
 	       !memcmp(theirs->node, &node->disk.uuid, UUID_SIZE);
 }
 
@@ -39,18 +35,18 @@ static bool has_own_disk(struct dstb_node *node)
  * Context: process, with life->lock; sleeps.
  * Return: true if the node was relocated.
  */
-bool dstb_relocate_if_own(struct dstb_node *node, const struct dstb_node_config *to)
+bool dstb_relocate_if_own(struct dstb_node *node, const struct dstb_location *to)
 {
-	struct dstb_node_config *old __free(kfree) = kmemdup(&node->config, sizeof(*old), GFP_NOIO);
+	struct dstb_location *old __free(kfree) = kmemdup(&node->ep->at, sizeof(*old), GFP_NOIO);
 	bool own;
 
-	node->ops->close(node);
+	dstb_endpoint_close(node->ep);
 	if (!old)
 		return false;
-	old->dev = node->local.dev;
+	old->dev = node->ep->local.dev;
 	dstb_relocate(node, to);
 	own = has_own_disk(node);
-	node->ops->close(node);
+	dstb_endpoint_close(node->ep);
 	if (!own)
 		dstb_relocate(node, old);
 	return own;

@@ -8,7 +8,6 @@
  */
 #include "members/members.h"
 #include "node/account.h"
-#include "node/progress.h"
 #include "policy/recovery.h"
 
 #define STALL_MS	2000	/* a node that is lost for so long has stalled writes */
@@ -26,9 +25,9 @@ static u32 lost_ms(const struct dstb_node *node)
 /* A request that was sent in the last jiffy may have taken no time. */
 static u64 waiting_ns(const struct dstb_node *node)
 {
-	u64 ms = node->health.oldest.nr ? READ_ONCE(node->health.silent_ms) : 0;
+	u64 ms = node->ep->progress.oldest.nr ? READ_ONCE(node->ep->progress.silent_ms) : 0;
 
-	if (READ_ONCE(node->pending.nr))
+	if (READ_ONCE(node->ep->parked))
 		ms = max_t(u64, ms, lost_ms(node));
 	return ms > jiffies_to_msecs(1) ? ms * NSEC_PER_MSEC : 0;
 }
@@ -44,7 +43,7 @@ static u64 others_delay(const struct dstb_node *node)
 		other = node->set->nodes[i];
 		if (other == node || !dstb_node_serves_all(other))
 			continue;
-		delay = max(dstb_node_write_latency(other), waiting_ns(other));
+		delay = max(dstb_endpoint_write_latency(other->ep), waiting_ns(other));
 		second = min(second, max(least, delay));
 		least = min(least, delay);
 	}
@@ -73,13 +72,14 @@ static bool has_just_left(const struct dstb_node *node)
 static struct dstb_judge measure(const struct dstb_node *node)
 {
 	const struct dstb_node_set *set = node->set;
-	u32 silent_ms = max(READ_ONCE(node->health.silent_ms), dstb_node_quiet_ms(node));
+	u32 silent_ms =
+		max(READ_ONCE(node->ep->progress.silent_ms), dstb_endpoint_quiet_ms(node->ep));
 	struct dstb_judge figures = {
 		.node = node->index, .nr_nodes = set->nr_nodes,
 		.verdict = node->health.standing.verdict,
-		.write_ns = dstb_node_write_latency(node), .waiting_ns = waiting_ns(node),
+		.write_ns = dstb_endpoint_write_latency(node->ep), .waiting_ns = waiting_ns(node),
 		.others_ns = others_delay(node), .retired = node->health.standing.retired,
-		.errors = atomic64_read(&node->stats.errors) - node->health.standing.forgiven,
+		.errors = atomic64_read(&node->ep->stats.errors) - node->health.standing.forgiven,
 	};
 
 	lockdep_assert_held(&set->lock);
@@ -194,7 +194,7 @@ static void acquit(struct dstb_node *node)
 	standing->conduct = (struct dstb_conduct) {};
 	WRITE_ONCE(standing->verdict, DSTB_JUDGE_WAIT);
 	WRITE_ONCE(standing->retired, false);
-	standing->forgiven = atomic64_read(&node->stats.errors);
+	standing->forgiven = atomic64_read(&node->ep->stats.errors);
 	standing->on_probation = false;
 	standing->judged = jiffies ?: 1;
 }
@@ -267,6 +267,6 @@ void dstb_standing_new_policy(struct dstb_node_set *set)
 void dstb_standing_forgive(struct dstb_node *node)
 {
 	guard(mutex)(&node->set->nodes_lock);
-	dstb_node_set_write_latency(node, 0);
+	dstb_endpoint_set_write_latency(node->ep, 0);
 	acquit(node);
 }

@@ -19,7 +19,7 @@
 /* ---- reading ---- */
 
 /* Reads up to the first bad block of one superblock. The rest stays zero. */
-static blk_status_t read_blocks(struct dstb_meta_io mio, u32 copy)
+static blk_status_t read_blocks(struct dstb_endpoint *ep, struct dstb_meta_io mio, u32 copy)
 {
 	u32 at = copy * DST_DISK_SUPER_SECTORS, i;
 
@@ -27,7 +27,7 @@ static blk_status_t read_blocks(struct dstb_meta_io mio, u32 copy)
 	mio.nr_sectors = BLOCK_SECTORS;
 	mio.buf += at << SECTOR_SHIFT;
 	for (i = 0; i < DST_DISK_SUPER_SECTORS / BLOCK_SECTORS; i++) {
-		dstb_meta_io_run(mio.node->set, &mio, 1);
+		dstb_meta_io_at(ep, &mio);
 		if (mio.status) {
 			memset(mio.buf, 0, BLOCK);
 			break;
@@ -39,16 +39,16 @@ static blk_status_t read_blocks(struct dstb_meta_io mio, u32 copy)
 }
 
 /* Tells a bad sector from a disk that fails all reads. The block after the superblocks is free. */
-static bool takes_reads(struct dstb_meta_io mio)
+static bool takes_reads(struct dstb_endpoint *ep, struct dstb_meta_io mio)
 {
 	mio.sector = AREA_SECTORS;
 	mio.nr_sectors = BLOCK_SECTORS;
-	dstb_meta_io_run(mio.node->set, &mio, 1);
+	dstb_meta_io_at(ep, &mio);
 	return !mio.status;
 }
 
-/* @mio names the node, and in which states to read it. */
-static int read_super(struct dstb_meta_io mio, struct dstb_super *super,
+/* @mio says in which states a member is read. */
+static int read_super(struct dstb_endpoint *ep, struct dstb_meta_io mio, struct dstb_super *super,
 		      enum dstb_disk_state *state, const char **why)
 {
 	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
@@ -59,17 +59,17 @@ static int read_super(struct dstb_meta_io mio, struct dstb_super *super,
 	mio.op = REQ_OP_READ;
 	mio.nr_sectors = AREA_SECTORS;
 	mio.buf = area;
-	dstb_meta_io_run(mio.node->set, &mio, 1);
+	dstb_meta_io_at(ep, &mio);
 	if (mio.status == BLK_STS_TRANSPORT)
 		return -ENOLINK;
 	if (mio.status)
 		memset(area, 0, AREA_BYTES);
 	for (copy = 0; mio.status && copy < DST_DISK_COPIES; copy++)
-		if (read_blocks(mio, copy) == BLK_STS_TRANSPORT)
+		if (read_blocks(ep, mio, copy) == BLK_STS_TRANSPORT)
 			return -ENOLINK;
 	*state = dstb_disk_pick(area, super, why);
 	if (*state != DSTB_DISK_VALID && mio.status) {
-		if (!takes_reads(mio))
+		if (!takes_reads(ep, mio))
 			return blk_status_to_errno(mio.status);
 		/* The bad sector may hide a superblock, so the disk does not count as blank. */
 		*state = DSTB_DISK_CORRUPT;
@@ -84,7 +84,7 @@ static int read_super(struct dstb_meta_io mio, struct dstb_super *super,
 
 /**
  * dstb_super_read() - read the superblock of a node
- * @node:	the node, open
+ * @ep:		the disk, open
  * @super:	gets it, if it is valid
  * @state:	gets whether the disk has a valid superblock, a damaged one, or none
  * @why:	gets a description of the damage
@@ -92,35 +92,36 @@ static int read_super(struct dstb_meta_io mio, struct dstb_super *super,
  * Context: process, may sleep.
  * Return: 0, or a negative errno if the disk can't be read.
  */
-int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,
+int dstb_super_read(struct dstb_endpoint *ep, struct dstb_super *super, enum dstb_disk_state *state,
 		    const char **why)
 {
-	return read_super((struct dstb_meta_io) { .node = node, .always = true }, super, state,
-			  why);
+	return read_super(ep, (struct dstb_meta_io) { .always = true }, super, state, why);
 }
 
 /* ---- writing ---- */
 
 /**
  * struct store - a superblock on its way to both places of a disk
+ * @ep:		the disk
  * @mio:	the write, except for its sector; gets the result
  * @sequence:	of the superblock that was written last. The next one goes to the other place
  * @stored:	places that have it
  * @skipped:	the first place has failed
  */
 struct store {
+	struct dstb_endpoint *ep;
 	struct dstb_meta_io *mio;
 	u64 sequence;
 	u8 stored;
 	bool skipped;
 };
 
-static bool takes_writes(struct dstb_meta_io mio)
+static bool takes_writes(struct dstb_endpoint *ep, struct dstb_meta_io mio)
 {
 	mio.sector = AREA_SECTORS;
 	mio.nr_sectors = BLOCK_SECTORS;
 	mio.buf = page_address(ZERO_PAGE(0));
-	dstb_meta_io_run(mio.node->set, &mio, 1);
+	dstb_meta_io_at(ep, &mio);
 	return !mio.status;
 }
 
@@ -138,7 +139,7 @@ static bool end_write(struct store *store, const struct dstb_meta_io *write)
 		return store->stored < DST_DISK_COPIES;
 	}
 	if (write->status != BLK_STS_TRANSPORT && (store->stored || !store->skipped) &&
-	    takes_writes(*store->mio)) {
+	    takes_writes(store->ep, *store->mio)) {
 		if (store->stored)
 			return false;
 		store->skipped = true;
@@ -151,21 +152,21 @@ static bool end_write(struct store *store, const struct dstb_meta_io *write)
 }
 
 /* Writes to both places, unless @mio has a status already. Returns the new sequence number. */
-static u64 store_both(struct dstb_meta_io *mio, u64 sequence)
+static u64 store_both(struct dstb_endpoint *ep, struct dstb_meta_io *mio, u64 sequence)
 {
-	struct dstb_node_set *set = mio->node->set;
-	struct store store = { mio, sequence };
+	struct store store = { ep, mio, sequence };
 	struct dstb_meta_io write = *mio;
 
 	if (mio->status)
 		return sequence;
-	write.nr_sectors = dstb_fault_tear(&set->faults, write.nr_sectors);
+	write.nr_sectors = dstb_fault_tear(ep->group->faults, write.nr_sectors);
 	do {
 		dstb_disk_set_sequence(write.buf, store.sequence + 1);
 		write.sector = (~store.sequence & 1) * DST_DISK_SUPER_SECTORS;
-		dstb_meta_io_run(set, &write, 1);
+		dstb_meta_io_at(ep, &write);
 	} while (end_write(&store, &write));
-	WRITE_ONCE(mio->node->disk.one_super, store.stored == 1);
+	if (ep->node)
+		WRITE_ONCE(ep->node->disk.one_super, store.stored == 1);
 	return store.sequence;
 }
 
@@ -212,20 +213,20 @@ struct dstb_meta_io dstb_super_encode(struct dstb_node *node, u32 side)
 /* Carries out a write from dstb_super_encode(), which gets its status. Sleeps. */
 void dstb_super_write(struct dstb_meta_io *mio)
 {
-	mio->node->disk.super_seq = store_both(mio, mio->node->disk.super_seq);
+	mio->node->disk.super_seq = store_both(mio->node->ep, mio, mio->node->disk.super_seq);
 }
 
 /* Stores @super, and updates its sequence number. */
-static blk_status_t store_one(struct dstb_node *node, struct dstb_super *super, bool always)
+static blk_status_t store_one(struct dstb_endpoint *ep, struct dstb_super *super, bool always)
 {
 	void *buf __free(kvfree) = kvmalloc(bytes_of(super), GFP_KERNEL);
 	struct dstb_meta_io mio;
 
 	if (!buf)
 		return BLK_STS_TRANSPORT; /* not the fault of the disk */
-	mio = encode(node, super, buf);
+	mio = encode(ep->node, super, buf);
 	mio.always = always;
-	super->sequence = store_both(&mio, super->sequence);
+	super->sequence = store_both(ep, &mio, super->sequence);
 	return mio.status;
 }
 
@@ -233,18 +234,18 @@ static blk_status_t store_one(struct dstb_node *node, struct dstb_super *super, 
 blk_status_t dstb_super_promise(struct dstb_node *node)
 {
 	struct dstb_super *theirs __free(kvfree) = kvmalloc(sizeof(*theirs), GFP_KERNEL);
-	struct dstb_meta_io mio = { .node = node, .joining = true };
+	struct dstb_meta_io mio = { .joining = true };
 	enum dstb_disk_state state;
 	blk_status_t status;
 	const char *why;
-	int err = theirs ? read_super(mio, theirs, &state, &why) : -ENOMEM;
+	int err = theirs ? read_super(node->ep, mio, theirs, &state, &why) : -ENOMEM;
 
 	if (err == -ENOMEM || err == -ENOLINK)
 		return BLK_STS_TRANSPORT;
 	if (err || state != DSTB_DISK_VALID)
 		return BLK_STS_IOERR;
 	theirs->label.promised = node->set->core->term;
-	status = store_one(node, theirs, false);
+	status = store_one(node->ep, theirs, false);
 	node->disk.super_seq = theirs->sequence;
 	if (!status)
 		dstb_map_io_found(node, theirs);
@@ -264,29 +265,29 @@ blk_status_t dstb_super_promise(struct dstb_node *node)
  */
 int dstb_super_rewrite(struct dstb_node *node, struct dstb_super *super)
 {
-	return blk_status_to_errno(store_one(node, super, true));
+	return blk_status_to_errno(store_one(node->ep, super, true));
 }
 
 /**
  * dstb_super_store_fork() - tell a disk that another one has a later lineage
- * @node:	the node, open as a writer; its link is down, and it has no request
+ * @ep:		the disk, open as a writer; its link is down, and it has no request
  * @fork:	what the other disk has
  *
  * This changes no record. A disk that fails is left as it is, because the others may be enough.
  *
  * Context: process; sleeps as long as the node's timeouts allow.
  */
-void dstb_super_store_fork(struct dstb_node *node, struct dstb_seen_fork fork)
+void dstb_super_store_fork(struct dstb_endpoint *ep, struct dstb_seen_fork fork)
 {
 	struct dstb_super *theirs __free(kvfree) = kvmalloc(sizeof(*theirs), GFP_KERNEL);
 	enum dstb_disk_state state;
 	const char *why;
 
-	if (!theirs || dstb_super_read(node, theirs, &state, &why) || state != DSTB_DISK_VALID ||
+	if (!theirs || dstb_super_read(ep, theirs, &state, &why) || state != DSTB_DISK_VALID ||
 	    !dstb_label_lacks_fork(&theirs->label, fork))
 		return;
 	dstb_label_store_fork(&theirs->label, fork);
-	store_one(node, theirs, true);
+	store_one(ep, theirs, true);
 }
 
 /**

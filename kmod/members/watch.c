@@ -9,7 +9,6 @@
 #include <linux/delay.h>
 
 #include "members/members.h"
-#include "node/progress.h"
 
 #define LEASE_MS	5000	/* below DST_WIRE_LEASE_MS, because clocks differ */
 #define OBSTRUCTS	2	/* rounds of the watch in which no gate opens */
@@ -20,8 +19,8 @@
 /* Returns the jiffies since the target last confirmed the session; 0 for a local disk. */
 static unsigned long unheard(const struct dstb_node *node, unsigned long now)
 {
-	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
-	unsigned long heard = ops->heard ? ops->heard(node) : now;
+	const struct dstb_endpoint_ops *ops = READ_ONCE(node->ep->ops);
+	unsigned long heard = ops->heard ? ops->heard(node->ep) : now;
 
 	return time_before(heard, now) ? now - heard : 0;
 }
@@ -81,7 +80,8 @@ bool dstb_watch_last_contact(struct dstb_members *members, unsigned long *time)
 	for (age = 0; age < limit; age += HZ / 4) {
 		for (i = 0; i < set->nr_nodes; i++)
 			answered[i] = has_answered(set->nodes[i]) &&
-				      dstb_node_quiet_ms(set->nodes[i]) <= jiffies_to_msecs(age);
+				      dstb_endpoint_quiet_ms(set->nodes[i]->ep) <=
+				      jiffies_to_msecs(age);
 		if (dstb_core_has_lease(set->core, answered))
 			break;
 	}
@@ -92,11 +92,11 @@ bool dstb_watch_last_contact(struct dstb_members *members, unsigned long *time)
 
 static struct dstb_report report_of(const struct dstb_node *node)
 {
-	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+	const struct dstb_endpoint_ops *ops = READ_ONCE(node->ep->ops);
 	struct dstb_report report = {};
 
 	if (ops->report && dstb_node_is_up(node))
-		ops->report(node, false, &report);
+		ops->report(node->ep, false, &report);
 	return report;
 }
 
@@ -142,14 +142,14 @@ bool dstb_watch_spares(const struct dstb_node *node)
 	struct dstb_report report;
 	u32 i;
 
-	if (!READ_ONCE(set->client.failover_ms) || node->config.path[0] || node->config.witness ||
+	if (!READ_ONCE(set->client.failover_ms) || node->ep->at.path[0] || node->config.witness ||
 	    is_refused(node))
 		return false;
 	guard(rcu)();
 	guard(spinlock_irq)(&set->lock);
 	for (i = 0; i < set->nr_nodes; i++) {
 		report = report_of(set->nodes[i]);
-		if (!set->nodes[i]->config.path[0] && report.time && !report.standbys &&
+		if (!set->nodes[i]->ep->at.path[0] && report.time && !report.standbys &&
 		    !(report.notes & DST_WIRE_NOTE_CUT_OFF))
 			return false;
 		steady[i] = dstb_node_is_up(set->nodes[i]) &&
@@ -180,7 +180,7 @@ static bool others_wait(struct dstb_gates *gates, const struct dstb_node *node)
  */
 static bool holds_up_worker(const struct dstb_members *members, const struct dstb_node *node)
 {
-	if (node->health.silent_ms < HUNG_MS || !members->sync)
+	if (node->ep->progress.silent_ms < HUNG_MS || !members->sync)
 		return false;
 	if (dstb_resync_is_running(members->sync))
 		return true;
@@ -194,7 +194,7 @@ static bool holds_up_worker(const struct dstb_members *members, const struct dst
  */
 static bool holds_up_command(struct dstb_io_path *path, struct dstb_node *node)
 {
-	bool unflushed = dstb_node_is_unflushed(node);
+	bool unflushed = dstb_endpoint_is_unflushed(node->ep);
 
 	guard(spinlock_irq)(&path->lock);
 	return (path->entry == DSTB_ENTRY_FROZEN ||
@@ -213,7 +213,8 @@ static void watch_gates(struct dstb_members *members)
 	for (i = 0; i < members->set->nr_data; i++) {
 		node = members->set->nodes[i];
 		if (holds_up_worker(members, node) ||
-		    (node->life->opened == opened && node->health.silent_ms >= DSTB_SILENT_MS &&
+		    (node->life->opened == opened &&
+		     node->ep->progress.silent_ms >= DSTB_SILENT_MS &&
 		     (others_wait(gates, node) || holds_up_command(members->path, node))))
 			node->life->obstructs++;
 		else
@@ -249,34 +250,29 @@ static bool may_lose(const struct dstb_node *node, enum dstb_others others)
 }
 
 /*
- * A silent local disk counts as lost, like a broken connection. Its metadata I/O is abandoned at
- * once, which lets the meta_wq go on. Data follows when a commit calls the disk outdated. Before
- * that, an election could choose the disk with pages that were changed (R10). The writes to the
- * last copies of an heir start again, so they keep their pages, unless they may not wait.
+ * The metadata I/O of a silent local disk is abandoned at once, which lets the meta_wq go on. Data
+ * follows when a commit calls the disk outdated. Before that, an election could choose the disk
+ * with pages that were changed (R10). The writes to the last copies of an heir start again, so they
+ * keep their pages, unless they may not wait.
  */
-static void lose_local_disk(struct dstb_node *node, const char *reason)
+static bool may_abandon_data(const struct dstb_node *node)
 {
 	struct dstb_cond cond = dstb_node_cond(node);
-	bool outdated = !dstb_cond_is_awaited(cond) && !dstb_cond_is(cond, DSTB_MARK_RECORDED) &&
-			!(dstb_cond_is(cond, DSTB_MARK_HEIR) &&
-			  dstb_setting(node->set, DST_SET_NO_WAIT));
 
-	if (!may_lose(node, DSTB_OTHERS_ANY))
-		return;
-	WRITE_ONCE(node->disk.unanswered.collects, true);
-	if (dstb_node_is_up(node))
-		dstb_member_lost(node, 0, reason);
-	dstb_node_bdev_abandon(node, outdated);
+	return !dstb_cond_is_awaited(cond) && !dstb_cond_is(cond, DSTB_MARK_RECORDED) &&
+	       !(dstb_cond_is(cond, DSTB_MARK_HEIR) &&
+		 dstb_setting(node->set, DST_SET_NO_WAIT));
 }
 
-/* An abort takes effect later. So only one slow disk is aborted in a round. */
-static void lose_remote_disk(struct dstb_node *node, const struct dstb_node_ops *ops, u32 *aborted)
+/* The abort of a session takes effect later. So only one of them is aborted in a round. */
+static void lose_disk(struct dstb_node *node, const char *reason, u32 *aborted)
 {
-	if (!may_lose(node, DSTB_OTHERS_READY) || (*aborted)++)
+	bool later = dstb_endpoint_is_remote(node->ep), outdated = may_abandon_data(node);
+
+	if (!may_lose(node, later ? DSTB_OTHERS_READY : DSTB_OTHERS_ANY) || (later && (*aborted)++))
 		return;
 	WRITE_ONCE(node->disk.unanswered.collects, true);
-	ops->abort(node, dstb_node_flaps(node) ? "its link or disk stalls again" :
-						 "its disk stopped responding");
+	dstb_endpoint_abort(node->ep, reason, outdated);
 }
 
 static void note_trouble(struct dstb_node *node, const char *reason)
@@ -319,30 +315,32 @@ static bool is_set_aside(const struct dstb_node *node)
  */
 static bool holds_up_closing(struct dstb_node *node)
 {
-	if (dstb_node_is_slow(node) && node->health.silent_ms < DSTB_HANGS_MS)
+	if (dstb_node_is_slow(node) && node->ep->progress.silent_ms < DSTB_HANGS_MS)
 		return false;
-	return is_set_aside(node) && !READ_ONCE(node->local.bdev) && dstb_node_busy(node);
+	return is_set_aside(node) && !READ_ONCE(node->ep->local.bdev) &&
+	       dstb_endpoint_busy(node->ep);
 }
 
 static void measure_link(struct dstb_node *node, u32 peer_ms)
 {
-	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
-	u64 trip = ops->round_trip ? ops->round_trip(node, false) : 0;
+	const struct dstb_endpoint_ops *ops = READ_ONCE(node->ep->ops);
+	u64 trip = ops->round_trip ? ops->round_trip(node->ep, false) : 0;
+	struct dstb_endpoint_timing *timing = &node->ep->timing;
 	struct dstb_node_health *health = &node->health;
 	bool lossy = peer_ms >= DSTB_SILENT_MS || report_of(node).lossy;
 
 	WRITE_ONCE(health->losses, health->losses << 1 | lossy);
 	if (trip)
-		WRITE_ONCE(health->best_trip_ns,
-			   min_not_zero(trip, health->best_trip_ns + health->best_trip_ns / 256));
+		WRITE_ONCE(timing->best_trip_ns,
+			   min_not_zero(trip, timing->best_trip_ns + timing->best_trip_ns / 256));
 }
 
 static void watch_node(struct dstb_node *node, u32 *aborted)
 {
-	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+	bool remote = dstb_endpoint_is_remote(node->ep);
 	u32 timeout_ms = dstb_setting(node->set, DST_SET_IO_TIMEOUT_MS);
 	u32 limit = dstb_nodes_patience_ms(node->set);
-	u32 disk_ms = node->health.silent_ms, peer_ms = dstb_node_quiet_ms(node);
+	u32 disk_ms = node->ep->progress.silent_ms, peer_ms = dstb_endpoint_quiet_ms(node->ep);
 	char reason[48] = "";
 	bool flaps, hangs;
 
@@ -363,27 +361,29 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 		dstb_nodes_kick_commit(node->set);
 	flaps = READ_ONCE(node->health.standing.conduct.stalls) && dstb_node_is_ready(node) &&
 		dstb_node_flaps(node);
-	hangs = (disk_ms >= limit && !(timeout_ms && ops->abort)) || flaps;
+	hangs = (disk_ms >= limit && !(timeout_ms && remote)) || flaps;
 	hangs &= disk_ms >= HUNG_MS || !dstb_unanswered_is_patient(&node->disk.unanswered);
-	if (!ops->abort) {
+	if (!remote) {
 		if (hangs || holds_up_closing(node))
-			lose_local_disk(node, reason);
+			lose_disk(node, reason, aborted);
 		return;
 	}
 	/* A node that was given up may still have requests. */
-	if (!dstb_node_is_up(node) && !dstb_node_busy(node))
+	if (!dstb_node_is_up(node) && !dstb_endpoint_busy(node->ep))
 		return;
 	/* With --io-timeout, the session has its own limit for each request. */
 	if (timeout_ms && disk_ms + 2 * MSEC_PER_SEC > timeout_ms &&
 	    disk_ms > peer_ms + MSEC_PER_SEC)
 		WRITE_ONCE(node->disk.unanswered.collects, true);
 	/* It has answered after all. Its next quick error must not count as silence. */
-	else if (disk_ms < MSEC_PER_SEC && dstb_node_is_ready(node) && !dstb_node_is_breaking(node))
+	else if (disk_ms < MSEC_PER_SEC && dstb_node_is_ready(node) &&
+		 !dstb_endpoint_is_breaking(node->ep))
 		WRITE_ONCE(node->disk.unanswered.collects, false);
 	if (!timeout_ms && peer_ms >= limit)
-		ops->abort(node, "the peer stopped responding");
+		dstb_endpoint_abort(node->ep, "the peer stopped responding", false);
 	else if (hangs)
-		lose_remote_disk(node, ops, aborted);
+		lose_disk(node, dstb_node_flaps(node) ? "its link or disk stalls again" :
+							"its disk stopped responding", aborted);
 }
 
 void dstb_watch_work_fn(struct work_struct *work)
@@ -401,7 +401,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 		dstb_io_kick_held(members->path);
 	scoped_guard(rcu)
 		for (i = 0; (node = dstb_nodes_at(members->set, i)); i++)
-			dstb_node_measure_silence(node);
+			dstb_endpoint_measure_silence(node->ep);
 	dstb_trail_watch(members);
 	dstb_standing_watch(members);
 	watch_gates(members);

@@ -121,7 +121,7 @@ static bool has_room(const struct dstb_erase *e, const struct dstb_extent *entry
 			if (e->op == REQ_OP_DISCARD && dstb_node_is_full(mio->node))
 				return false;
 			if (e->op != REQ_OP_DISCARD &&
-			    (mio->buf || dstb_node_emulates_zeroes(mio->node)))
+			    (mio->buf || dstb_endpoint_emulates_zeroes(mio->node->ep)))
 				queued += mio->nr_sectors;
 		}
 		if (queued >= DSTB_MAX_QUEUED)

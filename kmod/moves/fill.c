@@ -43,7 +43,7 @@ static bool zeroes_slowly(const struct dstb_node_set *set, const struct dstb_ext
 	u32 i;
 
 	for (i = 0; i < entry->nr; i++)
-		if (dstb_node_emulates_zeroes(set->nodes[dstb_slot_node(entry->slots[i])]))
+		if (dstb_endpoint_emulates_zeroes(set->nodes[dstb_slot_node(entry->slots[i])]->ep))
 			return true;
 	return false;
 }

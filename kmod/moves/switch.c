@@ -172,7 +172,7 @@ static bool is_unchanged(const struct dstb_members *members, const struct dstb_b
 	for (i = 0; i < entry->nr; i++) {
 		node = holder(members, entry, i);
 		if (dstb_node_gen(node) != baseline->gens[node->index] ||
-		    (dstb_node_is_ready(node) && dstb_node_is_breaking(node)))
+		    (dstb_node_is_ready(node) && dstb_endpoint_is_breaking(node->ep)))
 			return false;
 	}
 	return true;

@@ -418,7 +418,7 @@ static bool take_leg(struct dstb_leg *leg, bool its_turn)
 	if (mode == DSTB_BACKLOG_CLOSED && req->reach != DSTB_REACH_ANY)
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
 	else if (mode != DSTB_BACKLOG_ON || req->op == REQ_OP_READ)
-		leg->node->ops->start(leg);
+		leg->node->ep->ops->start(leg);
 	else if (req->op == REQ_OP_FLUSH ? !unflushed : leave_to_resync(leg))
 		dstb_leg_end(leg, BLK_STS_OK);
 	else if (req->op == REQ_OP_DISCARD &&
@@ -554,7 +554,7 @@ static bool may_send(struct dstb_backlog *backlog, struct dstb_backlog_entry *en
 		return false;
 	if (!is_barrier(entry) && overlaps_earlier(backlog, entry))
 		entry->req.order = DSTB_TURN_BARRIER;
-	return READ_ONCE(node_of(backlog)->ops)->keeps_order ||
+	return READ_ONCE(node_of(backlog)->ep->ops)->keeps_order ||
 	       (!is_barrier(entry) && !is_barrier(oldest(backlog)));
 }
 
@@ -574,7 +574,7 @@ static bool send_one(struct dstb_backlog *backlog)
 	}
 	spin_unlock_irq(&backlog->lock);
 	if (entry)
-		entry->leg.node->ops->start(&entry->leg);
+		entry->leg.node->ep->ops->start(&entry->leg);
 	return entry;
 }
 

@@ -318,7 +318,7 @@ bool dstb_node_flush_failed(struct dstb_node *node)
 	bool lost;
 
 	/* The cache may still have held the data of a move, which must then begin again. */
-	if (!dstb_node_is_unflushed(node))
+	if (!dstb_endpoint_is_unflushed(node->ep))
 		return dstb_node_is_ready(node);
 	spin_lock_irqsave(&set->lock, flags);
 	lost = dstb_node_is_ready(node) || dstb_map_most(&set->map) == 1;
@@ -421,7 +421,7 @@ static void report_error(struct dstb_node *node, u32 extent, blk_status_t status
 
 	if (status == BLK_STS_TRANSPORT)
 		return;
-	atomic64_inc(&node->stats.errors);
+	atomic64_inc(&node->ep->stats.errors);
 	if (status == BLK_STS_NOSPC) {
 		dstb_node_filled(node, extent, data);
 		return;

@@ -34,7 +34,7 @@ static void end_leg(struct dstb_leg *leg, blk_status_t status)
 /* A thin link is fast for a short write. So the test of a slow node is as long as its last one. */
 static u32 count_blocks(const struct dstb_node *node)
 {
-	u32 sectors = dstb_node_is_slow(node) ? READ_ONCE(node->timing.sectors) : 0;
+	u32 sectors = dstb_node_is_slow(node) ? READ_ONCE(node->ep->timing.sectors) : 0;
 
 	BUILD_BUG_ON(ARRAY_SIZE(node->heartbeat.vecs) * BYTES >
 		     DST_DISK_UNUSED_SECTORS / (2 * PLACES) * SECTOR_SIZE);
@@ -93,7 +93,7 @@ static void end_heartbeat(struct dstb_node *node, blk_status_t status)
 	if (!status)
 		beat->errors = 0;
 	dstb_node_leg_ended(&beat->leg, other_place ? BLK_STS_TRANSPORT : status);
-	wake_up_var(node);
+	wake_up_var(node->ep);
 }
 
 /* Returns true if a heartbeat must be sent now, and tells the recovery core. */
@@ -197,6 +197,6 @@ void dstb_heartbeat_all(struct dstb_node_set *set)
 	}
 	spin_unlock_irq(&set->lock);
 	for (i = 0; i < set->nr_nodes; i++)
-		wait_var_event_timeout(set->nodes[i], has_ended(set->nodes[i]),
+		wait_var_event_timeout(set->nodes[i]->ep, has_ended(set->nodes[i]),
 				       max_t(long, end - jiffies, 0));
 }

@@ -11,13 +11,7 @@
 #include "node/account.h"
 #include "node/meta_io.h"
 
-#define PATIENCE_MS	10000 /* of a volume that is being made, unless --io-timeout is given */
 #define POOL_MIN	4 /* I/Os in reserve */
-
-static unsigned long patience(const struct dstb_node_set *set)
-{
-	return msecs_to_jiffies(dstb_setting(set, DST_SET_IO_TIMEOUT_MS) ?: PATIENCE_MS);
-}
 
 /* The I/Os of one dstb_meta_io_run(). */
 struct meta_batch {
@@ -47,7 +41,7 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 	struct meta_batch *batch = mr->batch;
 	struct dstb_meta_io *mio = mr->mio;
 
-	dstb_throttle_chunk_ended(leg->node, &mr->chunk, !status);
+	dstb_throttle_chunk_ended(leg->node->ep, &mr->chunk, !status);
 	dstb_node_leg_ended(leg, status);
 	if (status || !mio->bulk)
 		WRITE_ONCE(mio->status, status);
@@ -62,26 +56,15 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io *mio)
 {
 	u32 bytes = mio->nr_sectors << SECTOR_SHIFT;
-	bool mapped = is_vmalloc_addr(mio->buf);
 	struct bio *bio;
-	u32 off, len;
 
 	bio = bio_alloc_bioset(NULL, mio->buf ? PFN_UP(offset_in_page(mio->buf) + bytes) : 0,
 			       mio->op, GFP_NOIO, mio->bulk ? &set->bulk_bios : &set->meta_bios);
 	bio->bi_iter.bi_sector = mio->sector;
-	if (!mio->buf) {
+	if (mio->buf)
+		dstb_bio_add_buffer(bio, mio->buf, bytes);
+	else
 		bio->bi_iter.bi_size = bytes;
-		return bio;
-	}
-	if (mapped)
-		flush_kernel_vmap_range(mio->buf, bytes);
-	for (off = 0; off < bytes; off += len) {
-		void *at = mio->buf + off;
-
-		len = min_t(u32, bytes - off, PAGE_SIZE - offset_in_page(at));
-		__bio_add_page(bio, mapped ? vmalloc_to_page(at) : virt_to_page(at), len,
-			       offset_in_page(at));
-	}
 	return bio;
 }
 
@@ -123,14 +106,17 @@ static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio
 static void start_chunks(struct dstb_node_set *set, struct dstb_meta_io *whole,
 			 struct meta_batch *batch)
 {
-	struct dstb_throttle_waiter waiter = { .node = whole->node, .bulk = whole->bulk };
+	struct dstb_throttle_waiter waiter = { .ep = whole->node->ep, .bulk = whole->bulk };
 	u32 left = whole->nr_sectors;
 	u32 least = whole->buf ? set->map.geo.block_size >> SECTOR_SHIFT : left;
 	struct dstb_meta_io mio = *whole;
 	struct dstb_chunk chunk;
 
-	dstb_throttle_queue(&waiter, !mio.buf ? DSTB_BULK_ZEROES :
-			    mio.op == REQ_OP_READ ? DSTB_BULK_READ : DSTB_BULK_WRITE, left);
+	/* A backlog takes writes at once, and has its own limit. */
+	if (mio.op == REQ_OP_READ)
+		dstb_throttle_queue(&waiter, DSTB_BULK_READ, left);
+	else if (!dstb_node_trails(mio.node))
+		dstb_throttle_queue(&waiter, mio.buf ? DSTB_BULK_WRITE : DSTB_BULK_ZEROES, left);
 	for (; left && !READ_ONCE(whole->status); left -= chunk.nr_sectors) {
 		chunk = dstb_throttle_next_chunk(&waiter, least, left);
 		mio.nr_sectors = chunk.nr_sectors;
@@ -144,21 +130,11 @@ static void start_chunks(struct dstb_node_set *set, struct dstb_meta_io *whole,
 /* No watch runs before the volume has started. A disk that hangs must not hang the command. */
 static void abandon_silent(struct dstb_meta_io *mios, u32 nr)
 {
-	static const char why[] = "its disk stopped responding";
 	u32 i;
 
-	for (i = 0; i < nr; i++) {
-		struct dstb_node *node = mios[i].node;
-
-		if (!node || READ_ONCE(mios[i].status) != BLK_STS_TIMEOUT)
-			continue;
-		if (node->ops->abort) {
-			node->ops->abort(node, why);
-		} else {
-			dstb_node_link_down(node, DSTB_ON_LOST, why);
-			dstb_node_bdev_abandon(node, false);
-		}
-	}
+	for (i = 0; i < nr; i++)
+		if (mios[i].node && READ_ONCE(mios[i].status) == BLK_STS_TIMEOUT)
+			dstb_endpoint_abort(mios[i].node->ep, "its disk stopped responding", false);
 }
 
 static void report_late(const struct dstb_meta_io *mios, u32 nr, struct dstb_deadline *deadline)
@@ -215,7 +191,7 @@ void dstb_meta_io_run_by(struct dstb_node_set *set, struct dstb_meta_io *mios, u
 		wait_for_completion(&batch.done);
 		return;
 	}
-	while (!wait_for_completion_timeout(&batch.done, patience(set)))
+	while (!wait_for_completion_timeout(&batch.done, dstb_endpoints_patience(&set->endpoints)))
 		abandon_silent(mios, nr);
 }
 
@@ -249,6 +225,22 @@ void dstb_meta_io_run_ordered(struct dstb_node_set *set, struct dstb_meta_io *mi
 	batch_put(&batch);
 	sent(arg);
 	wait_for_completion(&batch.done);
+}
+
+/**
+ * dstb_meta_io_at() - do a read or a durable write on a disk that need not be a member
+ * @ep:		the disk
+ * @mio:	the I/O; gets its node, if the disk has one, and its status
+ *
+ * Context: process, may sleep.
+ */
+void dstb_meta_io_at(struct dstb_endpoint *ep, struct dstb_meta_io *mio)
+{
+	mio->node = ep->node;
+	if (mio->node)
+		dstb_meta_io_run(mio->node->set, mio, 1);
+	else
+		mio->status = dstb_endpoint_io(ep, mio->op, mio->sector, mio->nr_sectors, mio->buf);
 }
 
 /**

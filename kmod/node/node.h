@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Nodes are the members of a volume: local disks, local exports and remote exports.
+ * Nodes are the members of a volume. Each has an endpoint, which is its disk.
  */
 #ifndef _DSTB_NODE_H
 #define _DSTB_NODE_H
@@ -14,7 +14,6 @@
 #include "format/superblock.h"
 #include "lib/meter.h"
 #include "lib/zeroes.h"
-#include "node/bulk.h"
 #include "node/condition.h"
 #include "node/events.h"
 #include "node/life.h"
@@ -25,26 +24,17 @@
 #include "policy/judge.h"
 
 struct dstb_life;
-struct dstb_local_session;
 struct dstb_node;
 struct dstb_errmsg;
 
-/* A disk has metadata, whole MiB of data, and an unused tail: docs/dev/recovery.md. */
-#define DSTB_ALIGN_SECTORS	2048U
-#define DSTB_MIN_SECTORS	(DST_DISK_META_SECTORS + DSTB_ALIGN_SECTORS + DST_DISK_TAIL_SECTORS)
-#define DSTB_MAX_SECTORS	((u64)LLONG_MAX >> SECTOR_SHIFT) /* 8 EiB: no device has more */
-
-#define DSTB_PATH_EXPORT	"export:"	/* followed by the name of a local export */
+#define DSTB_SILENT_MS	3000U	/* status names a node that is silent for so long */
 
 /**
  * struct dstb_node_config - the location and the settings of a node
- * @path:	a local block device, or DSTB_PATH_EXPORT and the name of a local export, which is
- *		used without a socket; empty for a remote node
- * @addr:	a remote node's address
- * @export:	a remote node's export
- * @dev:	the device number of @path, from dstb_node_lookup_dev(); 0: not looked up
+ * @at:		its location
  * @id:		the member that is expected here; 0 if that is not known
  * @learned:	the superblocks have named this location, not the operator
+ * @settings:	the rest, which the node keeps
  * @credible:	the operator knows it as a copy, so its word on the other nodes needs no second one
  * @weight:	relative share of data
  * @zone:	failure domain
@@ -52,57 +42,16 @@ struct dstb_errmsg;
  * @leaving:	it is removed when other nodes have its data
  */
 struct dstb_node_config {
-	char path[DSTB_PATH_LEN];
-	struct dstb_addr addr;
-	char export[DSTB_EXPORT_NAME_LEN];
-	dev_t dev;
+	struct dstb_location at;
 	u64 id;
 	bool learned;
-	bool credible;
-	u32 weight;
-	u32 zone;
-	bool witness;
-	bool leaving;
-};
-
-/**
- * struct dstb_node_ops - a kind of node
- * @open:	opens or connects, and fills in node->disk. May sleep, for seconds at most
- * @reopen:	closes the node if it is open, and opens it again. Its limits must still suit the
- *		volume. May sleep, for seconds at most
- * @start:	starts a leg. One call of dstb_leg_end() or dstb_node_pend() follows, now or later,
- *		in any context. Process context; may sleep only on preallocated pools
- * @abort:	hands all legs in flight to dstb_node_pend() within a bounded time. Any context.
- *		Remote nodes only
- * @oldest:	finds the oldest requests that the disk has. Process context, under RCU
- * @close:	the reverse of @open; does nothing if the node is closed. May sleep
- * @connections: returns the number of working connections. NULL for a local disk
- * @heard:	returns the last jiffies at which the target had this session. Any context. Optional
- * @silence:	returns the jiffies since the target last sent anything. Under RCU. Optional
- * @report:	gets the target's latest report. @ask makes it send a new one soon. Under RCU.
- *		Optional
- * @instance:	returns a number that changes when the export or the disk restarts. May sleep
- * @round_trip:	returns the nanoseconds of a round trip without a queue, or 0. @ask sends a PING.
- *		Any context. Optional
- * @is_backed_up: returns true if an ordered request would wait for others before it is sent. Any
- *		context. Optional
- * @keeps_order: it heeds the barriers of ordered requests, so their sender need not wait for them
- */
-struct dstb_node_ops {
-	int (*open)(struct dstb_node *node, struct dstb_errmsg *errmsg);
-	int (*reopen)(struct dstb_node *node, struct dstb_errmsg *errmsg);
-	void (*start)(struct dstb_leg *leg);
-	void (*abort)(struct dstb_node *node, const char *why);
-	void (*oldest)(const struct dstb_node *node, struct dstb_oldest *oldest);
-	void (*close)(struct dstb_node *node);
-	u32 (*connections)(const struct dstb_node *node);
-	unsigned long (*heard)(const struct dstb_node *node);
-	unsigned long (*silence)(const struct dstb_node *node);
-	void (*report)(const struct dstb_node *node, bool ask, struct dstb_report *report);
-	u64 (*instance)(const struct dstb_node *node);
-	u64 (*round_trip)(const struct dstb_node *node, bool ask);
-	bool (*is_backed_up)(const struct dstb_node *node);
-	bool keeps_order;
+	struct_group_tagged(dstb_node_settings, settings,
+		bool credible;
+		u32 weight;
+		u32 zone;
+		bool witness;
+		bool leaving;
+	);
 };
 
 /**
@@ -123,32 +72,11 @@ struct dstb_node_map {
 };
 
 /**
- * struct dstb_node_target - what the target of a node has said
- * @machine_id:	identifies its machine; 0 for a local node
- * @has_rival:	another initiator was writing to the export
- */
-struct dstb_node_target {
-	u64 machine_id;
-	bool has_rival;
-};
-
-/**
- * struct dstb_node_disk - the disk of a node
- * @size:	in sectors
- * @lim:	its queue limits when it was last opened
- * @max_sectors: longest leg it takes, in sectors; 0: any
- * @volatile_cache: it had a volatile write cache when it was last opened
- * @read_only:	takes no writes
- * @emulates_zeroes: it has no command for zeroes, or has refused that since it was opened
- * @cache_gen:	odd if a write has ended in a volatile cache since the last flush was sent. It only
- *		grows, and further writes only read it
- * @flushed:	what @cache_gen was when the last successful flush was sent
- * @epoch:	set->epoch of that flush
+ * struct dstb_node_disk - what the volume knows about the disk of a node
+ * @epoch:	set->epoch of its last successful flush
  * @failing:	bit READ or WRITE: it has failed the last leg of that direction
  * @room:	whether it is full
  * @unanswered:	the places that it needs too long to read
- * @instance:	of the export or the disk, when it was last in service
- * @target:	what its target has said when it was last opened
  * @machine:	the number of its machine; 0 until that is known. See members/machines.c
  * @here:	that is this machine
  * @uuid:	identifies the disk in the record
@@ -159,20 +87,10 @@ struct dstb_node_target {
  * @map:	its extent map
  */
 struct dstb_node_disk {
-	u64 size;
-	struct queue_limits lim;
-	u32 max_sectors;
-	bool volatile_cache;
-	bool read_only;
-	bool emulates_zeroes;
-	atomic_t cache_gen;
-	u32 flushed;
 	u32 epoch;
 	unsigned long failing;
 	struct dstb_room room;
 	struct dstb_unanswered unanswered;
-	u64 instance;
-	struct dstb_node_target target;
 	u16 machine;
 	bool here;
 	uuid_t uuid;
@@ -181,32 +99,6 @@ struct dstb_node_disk {
 	u64 super_seq;
 	bool one_super;
 	struct dstb_node_map map;
-};
-
-/**
- * struct dstb_node_local - a disk or an export of this kernel
- * @dev:	the device number, for a reopen. Since Linux 7.0, kernel threads can't look up paths
- * @file:	the open disk; NULL for a local export
- * @bdev:	the disk; NULL while the node is closed
- * @link:	shows @bdev below the volume in sysfs
- * @tracker:	the I/O that can be abandoned, or NULL; freed after an RCU grace period
- * @silent_since: jiffies since which it had been silent when its I/O was abandoned
- * @attached:	the session with a local export
- * @ended:	the local export has ended that session
- * @unzeroed:	legs whose WRITE_ZEROES has failed. Under the lock of the node
- * @zero_work:	sends @unzeroed again, as writes
- */
-struct dstb_node_local {
-	dev_t dev;
-	struct file *file;
-	struct block_device *bdev;
-	struct dstb_device_link link;
-	struct dstb_tracker *tracker;
-	unsigned long silent_since;
-	struct dstb_local_session *attached;
-	bool ended;
-	struct list_head unzeroed;
-	struct work_struct zero_work;
 };
 
 /**
@@ -255,11 +147,6 @@ struct dstb_standing {
 
 /**
  * struct dstb_node_health - how well a node answers. Only the watch changes this, except as noted
- * @answered:	jiffies when it last ended a leg, or had none. Also set by the end of a leg
- * @oldest:	its oldest requests at the last look
- * @oldest_since: jiffies since which these have been the oldest
- * @silent_ms:	how long it has made no progress
- * @best_trip_ns: its shortest round trip, which slowly forgets; or 0. Also set by a new session
  * @losses:	a bit for each of the last 32 seconds in which its link was lossy or silent
  * @absent_since: jiffies at which it last stopped being ready. Under set->lock
  * @behind_ms:	its earlier absences since it was last in sync. Under set->lock
@@ -267,58 +154,11 @@ struct dstb_standing {
  * @standing:	what follows from all that
  */
 struct dstb_node_health {
-	unsigned long answered;
-	struct dstb_oldest oldest;
-	unsigned long oldest_since;
-	u32 silent_ms;
-	u64 best_trip_ns;
 	u32 losses;
 	unsigned long absent_since;
 	u64 behind_ms;
 	u32 outages;
 	struct dstb_standing standing;
-};
-
-/**
- * struct dstb_stopwatch - times one leg of a node at a time, and at most one in a jiffy
- * @leg:	the leg that is being timed, or NULL. Its submitter owns the other members
- * @jiffy:	in which it began
- * @began_ns:	when it began
- * @last_ns:	the last time that was measured
- * @mean_ns:	the moving average. A single slow leg does not count
- */
-struct dstb_stopwatch {
-	const struct dstb_leg *leg;
-	unsigned long jiffy;
-	u64 began_ns;
-	u64 last_ns;
-	u64 mean_ns;
-};
-
-/**
- * struct dstb_read_timing - the samples for the latency of a node: its first read in each jiffy
- * @jiffy:	in which the last one began
- * @last_ns:	the last one that has ended
- * @attempts:	bytes of the hedged reads and probes in flight: io/hedge.c
- */
-struct dstb_read_timing {
-	unsigned long jiffy;
-	u64 last_ns;
-	atomic_t attempts;
-};
-
-/**
- * struct dstb_distance - whether a node gets writes with FUA to save a flush: distance.c
- * @last_ns:	what the last flush or write with FUA has taken, with its round trip
- * @durable_ns:	the shorter one of the last two
- * @left:	writes that may come before the next flush of the volume
- * @in_time:	how many flushes in a row have come while some were left
- */
-struct dstb_distance {
-	u64 last_ns;
-	u64 durable_ns;
-	atomic_t left;
-	u32 in_time;
 };
 
 /* Who keeps a whole copy from its resync. */
@@ -369,30 +209,12 @@ struct dstb_node_sync {
 };
 
 /**
- * struct dstb_node_timing - how long the requests of a node take: account.c
- * @stopwatches: for its writes, and for its flushes
- * @sectors:	length of the last write of the volume that was timed
- * @streamed:	jiffies at which it last took a stream of writes
- * @reads:	the samples of its reads
- * @distance:	how far away it is
- */
-struct dstb_node_timing {
-	struct dstb_stopwatch stopwatches[2];
-	u32 sectors;
-	unsigned long streamed;
-	struct dstb_read_timing reads;
-	struct dstb_distance distance;
-};
-
-/**
  * struct dstb_pending - the legs that wait until their node is ready. Under the lock of the node
  * @legs:	oldest first
- * @nr:		length of @legs
  * @work:	starts @legs
  */
 struct dstb_pending {
 	struct list_head legs;
-	u32 nr;
 	struct work_struct work;
 };
 
@@ -401,10 +223,8 @@ struct dstb_pending {
  * @set:	the nodes of its volume
  * @index:	its position in set->nodes. It changes with the table, so the operator never sees it
  * @number:	names it in commands and messages. Until an election: its place in the command
- * @ops:	its kind
- * @session:	the session of a remote node; RCU-protected
- * @config:	its location and settings
- * @mode:	how it was last opened
+ * @ep:		its disk; freed with the node
+ * @config:	its settings
  * @state:	dstb_life_shown(), as of its last event. Read anywhere, but only to show it
  * @lock:	protects changes of @state, @reason, @condition, @pending; irq-safe
  * @reason:	explains @state to the user
@@ -413,10 +233,7 @@ struct dstb_pending {
  * @pending:	legs that wait until it is ready
  * @data_sectors: size of the data area that the layout may use; a replacement disk does not change
  *		it
- * @stats:	its counters
  * @health:	how well it answers
- * @timing:	how long its requests take
- * @throttle:	of its bulk I/O
  * @trail:	whether it is to trail
  * @backlog:	its writes while it trails
  * @heartbeat:	tests its disk
@@ -424,17 +241,14 @@ struct dstb_pending {
  * @life_state:	enum dstb_life_state. Its worker changes it; read anywhere
  * @life:	its timers and works, for members/life.c; freed with the node
  * @sync:	the resync of the node
- * @local:	a disk or an export of this kernel
  * @disk:	the disk of the node
  */
 struct dstb_node {
 	struct dstb_node_set *set;
 	u32 index;
 	u32 number;
-	const struct dstb_node_ops *ops;
-	struct dstb_session __rcu *session;
-	struct dstb_node_config config;
-	enum dstb_open_mode mode;
+	struct dstb_endpoint *ep;
+	struct dstb_node_settings config;
 	u32 state;
 	spinlock_t lock; /* protects state, reason, condition, pending */
 	char reason[DSTB_REASON_LEN];
@@ -442,10 +256,7 @@ struct dstb_node {
 	atomic64_t condition;
 	struct dstb_pending pending;
 	u64 data_sectors;
-	struct dstb_node_stats stats;
 	struct dstb_node_health health;
-	struct dstb_node_timing timing;
-	struct dstb_throttle throttle;
 	struct dstb_node_trail trail;
 	struct dstb_backlog backlog;
 	struct dstb_heartbeat heartbeat;
@@ -453,46 +264,8 @@ struct dstb_node {
 	u8 life_state;
 	struct dstb_life *life;
 	struct dstb_node_sync sync;
-	struct dstb_node_local local;
 	struct dstb_node_disk disk;
 };
-
-/* Returns true if the node is open only to read its metadata. */
-static inline bool dstb_node_is_inspected(const struct dstb_node *node)
-{
-	return node->mode == DSTB_OPEN_INSPECT;
-}
-
-/* Returns the enum dst_role with which the node is opened. */
-static inline u32 dstb_node_role(const struct dstb_node *node)
-{
-	return dstb_node_is_inspected(node) ? DST_ROLE_READER : node->set->opts.role;
-}
-
-/* Returns the flags of the HELLO with which the node is opened. */
-static inline u8 dstb_node_hello_flags(const struct dstb_node *node)
-{
-	switch (node->mode) {
-	case DSTB_OPEN_INSPECT:
-		return node->set->opts.use == DSTB_USE_STANDBY ? DST_WIRE_HELLO_STANDBY : 0;
-	case DSTB_OPEN_IF_OLDER:
-		return DST_WIRE_HELLO_IF_OLDER;
-	case DSTB_OPEN_TAKEOVER:
-		return DST_WIRE_HELLO_TAKEOVER;
-	case DSTB_OPEN_IF_SILENT:
-		return DST_WIRE_HELLO_IF_SILENT;
-	case DSTB_OPEN_IF_LAST:
-		return DST_WIRE_HELLO_IF_LAST;
-	default:
-		return 0;
-	}
-}
-
-/* Returns false for a node that was not given at assembly. */
-static inline bool dstb_node_has_location(const struct dstb_node *node)
-{
-	return node->config.path[0] || node->config.addr.len;
-}
 
 static inline enum dstb_life_state dstb_life_state(const struct dstb_node *node)
 {
@@ -634,24 +407,18 @@ static inline u64 dstb_node_min_size(const struct dstb_node *node)
 			DSTB_ALIGN_SECTORS);
 }
 
-/* Returns true if the disk has no command for zeroes. They then take time and room, like data. */
-static inline bool dstb_node_emulates_zeroes(const struct dstb_node *node)
-{
-	return READ_ONCE(node->disk.emulates_zeroes);
-}
-
 /*
  * Returns the longest discard or write of zeroes that the node takes, in sectors. For a discard,
  * that may be 0. For zeroes, it is at least DSTB_MIN_ZEROES.
  */
 static inline u32 dstb_node_max_erase(const struct dstb_node *node, enum req_op op)
 {
-	const struct queue_limits *lim = &node->disk.lim;
+	const struct queue_limits *lim = &node->ep->disk.lim;
 	u32 limit = DSTB_MIN_ZEROES;
 
 	if (op == REQ_OP_DISCARD)
 		limit = min_t(u32, READ_ONCE(lim->max_discard_sectors), SZ_1G >> SECTOR_SHIFT);
-	else if (!dstb_node_emulates_zeroes(node))
+	else if (!dstb_endpoint_emulates_zeroes(node->ep))
 		limit = clamp(READ_ONCE(lim->max_write_zeroes_sectors), limit, DSTB_MAX_ZEROES);
 	return round_down(limit, node->set->map.geo.block_size >> SECTOR_SHIFT);
 }
@@ -731,31 +498,6 @@ static inline u32 dstb_node_heal_ms(const struct dstb_node *node)
 	return READ_ONCE(node->config.leaving) ? 0 : READ_ONCE(node->set->binding.heal_ms);
 }
 
-/* Returns true if the node would lose data with its cache, even if its disk has none by now. */
-static inline bool dstb_node_is_unflushed(const struct dstb_node *node)
-{
-	return (u32)atomic_read(&node->disk.cache_gen) != READ_ONCE(node->disk.flushed);
-}
-
-/* Notes data in the cache of the node that only a later flush covers. Any context. */
-static inline void dstb_node_note_cached(struct dstb_node *node)
-{
-	smp_rmb(); /* see the end of the write first: pairs with dstb_node_cover_cache() */
-	if (!(atomic_read(&node->disk.cache_gen) & 1))
-		atomic_or(1, &node->disk.cache_gen);
-}
-
-/* Returns the value of disk.flushed that covers all writes so far, and no later one. */
-static inline u32 dstb_node_cover_cache(struct dstb_node *node)
-{
-	u32 gen = atomic_read(&node->disk.cache_gen);
-
-	/* If this fails, another flush has done it. */
-	if (gen & 1)
-		atomic_cmpxchg(&node->disk.cache_gen, gen, gen + 1);
-	return round_up(gen, 2);
-}
-
 /*
  * Returns true if the node may need flushes. The cache of a local disk can be switched on at any
  * time. A target may return without its cache, and a flush must still account for the data that was
@@ -763,7 +505,8 @@ static inline u32 dstb_node_cover_cache(struct dstb_node *node)
  */
 static inline bool dstb_node_may_cache(const struct dstb_node *node)
 {
-	return node->disk.volatile_cache || dstb_node_is_unflushed(node) || node->config.path[0] ||
+	return node->ep->disk.volatile_cache || dstb_endpoint_is_unflushed(node->ep) ||
+	       node->ep->at.path[0] ||
 	       dstb_node_trails(node);
 }
 
@@ -792,10 +535,6 @@ static inline bool dstb_node_gets_writes(const struct dstb_node *node, u32 regio
 		!(dstb_cond_is(cond, DSTB_MARK_PARTIAL) && test_bit(region, node->sync.lacks)));
 }
 
-extern const struct dstb_node_ops dstb_node_local_ops;
-extern const struct dstb_node_ops dstb_node_export_ops;
-extern const struct dstb_node_ops dstb_node_remote_ops;
-
 /* Returns true if the state of its node lets a leg start. */
 static inline bool dstb_leg_may_start(const struct dstb_leg *leg)
 {
@@ -812,42 +551,24 @@ static inline bool dstb_leg_may_read(struct dstb_leg *leg, struct dstb_cond cond
 	return dstb_cond_has_region(cond, leg->node, leg->req->region);
 }
 
-/* Returns how many small reads take as long as this one, roughly. */
-static inline u32 dstb_read_weight(const struct dstb_request *req)
-{
-	return 1 + req->nr_sectors / (SZ_128K >> SECTOR_SHIFT);
-}
-
-/* Returns the jiffies since a read that could have used another copy last went to the node. */
-static inline unsigned long dstb_node_unread_for(const struct dstb_node *node)
-{
-	return jiffies - READ_ONCE(node->timing.reads.jiffy);
-}
-
-/* Sends a leg to its node, as dstb_node_ops.start() does. */
+/* Sends a leg to its node, as dstb_endpoint_ops.start() does. */
 static inline void dstb_node_start(struct dstb_leg *leg)
 {
 	if (unlikely(dstb_node_trails(leg->node)))
 		leg->node->backlog.ops->add(leg);
 	else
-		leg->node->ops->start(leg);
+		leg->ep->ops->start(leg);
 }
 
 /* Describes a node for a policy. */
 static inline struct dstb_pick_leg dstb_node_pick_leg(const struct dstb_node *node)
 {
 	return (struct dstb_pick_leg) {
-		.stats = &node->stats, .node = node->index, .state = READ_ONCE(node->state),
-		.flags = (node->config.path[0] ? DSTB_VIEW_LOCAL : 0) |
+		.stats = &node->ep->stats, .node = node->index, .state = READ_ONCE(node->state),
+		.flags = (node->ep->at.path[0] ? DSTB_VIEW_LOCAL : 0) |
 			 (dstb_node_in_sync(node) ? DSTB_VIEW_IN_SYNC : 0),
 	};
 }
-
-/* distance.c */
-void dstb_distance_note(const struct dstb_leg *leg, u64 took_ns, u64 mean_ns);
-u32 dstb_node_distance(const struct dstb_node *node);
-void dstb_distance_flushed(struct dstb_node *node);
-bool dstb_distance_writes_through(const struct dstb_leg *leg);
 
 /* backlog.c */
 bool dstb_backlog_has_room(const struct dstb_node *node, u64 bytes);
@@ -860,54 +581,20 @@ u32 dstb_backlog_lag_ms(struct dstb_node *node);
 void dstb_backlog_init(struct dstb_node *node);
 void dstb_backlog_exit(struct dstb_node *node);
 
-/* throttle.c */
-void dstb_throttle_time_leg(const struct dstb_leg *leg);
-void dstb_throttle_leg_ended(const struct dstb_leg *leg, blk_status_t status);
-void dstb_throttle_queue(struct dstb_throttle_waiter *waiter, enum dstb_bulk_kind kind,
-			 u32 nr_sectors);
-struct dstb_chunk dstb_throttle_next_chunk(struct dstb_throttle_waiter *waiter, u32 least,
-					   u32 most);
-void dstb_throttle_dequeue(struct dstb_throttle_waiter *waiter);
-void dstb_throttle_chunk_ended(struct dstb_node *node, const struct dstb_chunk *chunk, bool ok);
-u64 dstb_throttle_sectors(struct dstb_node *node);
-void dstb_throttle_locate(struct dstb_node *node);
-void dstb_throttle_init(struct dstb_node *node);
-
 /* unsettled.c */
 bool dstb_unsettled_add(const struct dstb_leg *leg);
 bool dstb_unsettled_has(struct dstb_node *node, u64 sector);
 bool dstb_unsettled_prune(struct dstb_node *node, u64 settled);
 
-/* local.c */
-int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 number, struct dstb_errmsg *errmsg);
-void dstb_node_bdev_oldest(const struct dstb_node *node, struct dstb_oldest *oldest);
-void dstb_node_bdev_abandon(struct dstb_node *node, bool outdated);
-void dstb_node_bdev_drain(struct dstb_node *node);
-dev_t dstb_node_path_dev(const struct dstb_node *node);
-void dstb_node_bdev_track(struct dstb_node *node);
-void dstb_node_bdev_limits(struct dstb_node *node);
-u32 dstb_node_depth(const struct dstb_node *node);
-void dstb_node_update_depth(const struct dstb_node *node);
-int dstb_node_bdev_reopen(struct dstb_node *node, struct dstb_errmsg *errmsg);
-void dstb_node_bdev_start(struct dstb_leg *leg);
-void dstb_node_bdev_init(struct dstb_node *node);
-
 /* open.c */
-const struct dstb_node_ops *dstb_node_ops_of(const struct dstb_node_config *cfg);
 struct dstb_node *dstb_nodes_find(const struct dstb_node_set *set, u32 number);
 struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 				  const struct dstb_node_config *cfg);
-int dstb_node_open(struct dstb_node *node, enum dstb_open_mode mode,
-		   struct dstb_errmsg *errmsg);
 int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
 		     struct dstb_errmsg *errmsg);
+void dstb_node_update_depth(const struct dstb_node *node);
 void dstb_node_close_for_good(struct dstb_node *node);
 void dstb_node_destroy(struct dstb_node *node);
-
-/* remote.c */
-bool dstb_node_has_old_session(const struct dstb_node *node);
-int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_config *to,
-		     struct dst_wire_welcome *welcome, struct dstb_errmsg *errmsg);
 
 /* room.c */
 void dstb_room_refused(const struct dstb_leg *leg);
@@ -943,22 +630,15 @@ void dstb_heartbeat_init(struct dstb_node *node);
 void dstb_heartbeat_all(struct dstb_node_set *set);
 void dstb_heartbeat_tick(struct dstb_node *node, bool silent);
 
-/* stacking.c */
-int dstb_stacking_check(const struct dstb_node_set *set, struct block_device *bdev,
-			struct dstb_errmsg *errmsg);
-
 /* state.c */
 const char *dstb_node_state_name(u32 state);
 void dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason);
 void dstb_node_set_cond(struct dstb_node *node, struct dstb_cond cond);
+u32 dstb_nodes_patience_ms(const struct dstb_node_set *set);
+bool dstb_node_lets_start(const struct dstb_leg *leg);
 void dstb_node_pend(struct dstb_leg *leg);
-u32 dstb_node_busy(struct dstb_node *node);
-bool dstb_node_wait_idle(struct dstb_node *node, unsigned long timeout);
 void dstb_node_end_pending(struct dstb_node *node);
 void dstb_nodes_retry_reads(struct dstb_node_set *set);
 void dstb_node_pend_work(struct work_struct *work);
-u32 dstb_node_connections(const struct dstb_node *node);
-const char *dstb_node_export(const struct dstb_node_config *cfg);
-bool dstb_node_is_breaking(const struct dstb_node *node);
 
 #endif /* _DSTB_NODE_H */

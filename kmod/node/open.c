@@ -1,38 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Creates, opens and destroys nodes. struct dstb_node_ops hides what differs between their kinds.
+ * Creates and destroys nodes, and says what they need of their endpoints.
  */
 #include <linux/slab.h>
 
 #include "node/node.h"
 
-static int check_size(struct dstb_node *node, struct dstb_errmsg *errmsg)
-{
-	if (node->disk.size < DSTB_MIN_SECTORS)
-		return dstb_error(errmsg, -ENOSPC,
-				  "node %u is too small: %llu bytes, at least %llu are needed",
-				  node->number, (u64)node->disk.size << 9,
-				  (u64)DSTB_MIN_SECTORS << 9);
-	if (node->disk.size > DSTB_MAX_SECTORS)
-		return dstb_error(errmsg, -EFBIG, "node %u has %llu sectors, the maximum is %llu",
-				  node->number, node->disk.size, DSTB_MAX_SECTORS);
-	if (node->disk.read_only && !dstb_node_is_inspected(node))
-		return dstb_error(errmsg, -EROFS, "node %u is read-only", node->number);
-	return 0;
-}
-
-/**
- * dstb_node_ops_of() - find the kind of a node
- * @cfg:	its location
- *
- * Return: the operations for a local export, a local disk or a remote export.
- */
-const struct dstb_node_ops *dstb_node_ops_of(const struct dstb_node_config *cfg)
-{
-	if (str_has_prefix(cfg->path, DSTB_PATH_EXPORT))
-		return &dstb_node_export_ops;
-	return cfg->path[0] ? &dstb_node_local_ops : &dstb_node_remote_ops;
-}
+#define ASYNC_DEPTH	512	/* a backlog has one connection, and often a long link */
 
 /* Returns the node with this number, or NULL. The table can't change, or the caller holds RCU. */
 struct dstb_node *dstb_nodes_find(const struct dstb_node_set *set, u32 number)
@@ -64,7 +38,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	node->set = set;
 	node->index = index;
 	node->number = index;
-	node->config = *cfg;
+	node->config = cfg->settings;
 	if (!node->config.weight)
 		node->config.weight = 100;
 	node->state = DST_NODE_STATE_CONNECTING;
@@ -72,54 +46,39 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	spin_lock_init(&node->lock);
 	spin_lock_init(&node->events.lock);
 	spin_lock_init(&node->disk.room.lock);
-	node->health.answered = jiffies;
 	node->health.absent_since = jiffies;
 	node->disk.map.side = 1;
 	node->trail.since = jiffies;
-	node->timing.streamed = jiffies - HZ;
-	dstb_node_bdev_init(node);
 	dstb_backlog_init(node);
 	dstb_heartbeat_init(node);
-	dstb_throttle_init(node);
 	dstb_unanswered_init(&node->disk.unanswered);
 	INIT_LIST_HEAD(&node->pending.legs);
 	INIT_WORK(&node->pending.work, dstb_node_pend_work);
-	node->ops = dstb_node_ops_of(cfg);
-	node->stats.counts = kcalloc(nr_cpu_ids, sizeof(*node->stats.counts), GFP_KERNEL);
-	if (node->stats.counts && !set->ops->init_node(node))
+	node->ep = dstb_endpoint_alloc(&set->endpoints, &cfg->at, index);
+	if (node->ep && !set->ops->init_node(node)) {
+		node->ep->node = node;
 		return node;
-	kfree(node->stats.counts);
+	}
+	dstb_endpoint_free(node->ep);
 	kfree(node);
 	return NULL;
 }
 
-static void set_mode(struct dstb_node *node, enum dstb_open_mode mode)
-{
-	node->mode = node->ops->connections ? mode : DSTB_OPEN_IF_FREE;
-}
-
 /**
- * dstb_node_open() - open or connect a node for the first time
- * @node:	the node
- * @mode:	how to open it
- * @errmsg:	gets the error message
+ * dstb_node_update_depth() - raise the stacking depth of a volume for a new node
+ * @node:	the node, open
  *
- * Context: process; sleeps, seconds at most.
- * Return: 0, and its size and limits are known; or a negative errno, and it is not open.
+ * Context: process. The node must not be reopened meanwhile.
  */
-int dstb_node_open(struct dstb_node *node, enum dstb_open_mode mode, struct dstb_errmsg *errmsg)
+void dstb_node_update_depth(const struct dstb_node *node)
 {
-	int err;
+	struct dstb_node_set *set = node->set;
+	u32 depth = dstb_endpoint_depth(node->ep) + 1;
 
-	set_mode(node, mode);
-	dstb_throttle_locate(node);
-	err = node->ops->open(node, errmsg);
-	if (err)
-		return err;
-	err = check_size(node, errmsg);
-	if (err)
-		node->ops->close(node);
-	return err;
+	spin_lock_irq(&set->lock);
+	if (set->client.depth < depth && !node->config.witness)
+		WRITE_ONCE(set->client.depth, depth);
+	spin_unlock_irq(&set->lock);
 }
 
 /**
@@ -135,9 +94,19 @@ int dstb_node_open(struct dstb_node *node, enum dstb_open_mode mode, struct dstb
 int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
 		     struct dstb_errmsg *errmsg)
 {
-	set_mode(node, mode);
-	dstb_throttle_locate(node);
-	return node->ops->reopen(node, errmsg);
+	const struct dstb_node_set *set = node->set;
+	bool serves = !node->config.witness && READ_ONCE(set->started);
+	const struct dstb_needs needs = {
+		.size = dstb_node_min_size(node),
+		.block_size = serves ? set->map.geo.block_size : 0,
+		.max_sectors = serves ? READ_ONCE(set->max_sectors) : 0,
+		.depth = READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC ? ASYNC_DEPTH : 0,
+	};
+	int err = dstb_endpoint_reopen(node->ep, mode, &needs, errmsg);
+
+	if (!err && serves)
+		dstb_node_update_depth(node);
+	return err;
 }
 
 /**
@@ -149,7 +118,7 @@ int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
 void dstb_node_close_for_good(struct dstb_node *node)
 {
 	dstb_backlog_exit(node);
-	node->ops->close(node);
+	dstb_endpoint_close(node->ep);
 	disable_work_sync(&node->heartbeat.work);
 	/* The last entry may still be ending. */
 	dstb_backlog_exit(node);
@@ -173,7 +142,6 @@ void dstb_node_destroy(struct dstb_node *node)
 	kvfree(node->sync.lacks);
 	kvfree(node->sync.left);
 	kvfree(node->sync.missed);
-	dstb_meter_free(&node->stats.meter);
-	kfree(node->stats.counts);
+	dstb_endpoint_free(node->ep);
 	kfree(node);
 }

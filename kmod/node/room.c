@@ -27,8 +27,6 @@ void dstb_room_refused(const struct dstb_leg *leg)
 	unsigned long flags;
 	bool news;
 
-	if (node->set->opts.use != DSTB_USE_VOLUME)
-		return;
 	spin_lock_irqsave(&room->lock, flags);
 	news = !room->full;
 	if (news) {

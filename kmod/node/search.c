@@ -29,7 +29,7 @@
 /* The logical blocks of a physical one fail together. */
 static u32 block_sectors(const struct dstb_node *node)
 {
-	return clamp(node->disk.lim.physical_block_size >> SECTOR_SHIFT,
+	return clamp(node->ep->disk.lim.physical_block_size >> SECTOR_SHIFT,
 		     node->set->map.geo.block_size >> SECTOR_SHIFT, PART);
 }
 

@@ -7,63 +7,26 @@
 
 #include <linux/mempool.h>
 
+#include "endpoint/endpoint.h"
 #include "format/settings.h"
 #include "initiator/initiator.h"
 #include "lib/device.h"
 #include "lib/work.h"
-#include "node/hung_disk.h"
 #include "policy/interface.h"
 #include "recovery/core.h"
 #include "uapi/dst_netlink.h"
 
-#define DSTB_MAX_DEPTH	16U	/* most volumes of one kernel in one stack */
-
 struct dstb_node_set;
 struct dstb_meta_io;
 
-/* How an export is opened. A local disk is always opened exclusively. */
-enum dstb_open_mode {
-	DSTB_OPEN_INSPECT,	/* as a reader, which disturbs no writer */
-	DSTB_OPEN_IF_FREE,	/* in the role of the volume */
-	DSTB_OPEN_IF_OLDER,	/* likewise; end the session of an earlier writer of it */
-	DSTB_OPEN_TAKEOVER,	/* likewise; end the session of any writer */
-	DSTB_OPEN_IF_SILENT,	/* likewise; only if all writers have been silent for long enough */
-	DSTB_OPEN_IF_LAST,	/* likewise; only if no other writer has had it meanwhile */
-};
-
-/* What the nodes of a set are for. */
-enum dstb_use {
-	DSTB_USE_VOLUME,
-	DSTB_USE_STANDBY,	/* they are watched, and only their superblocks are read */
-	DSTB_USE_RAW,		/* the only one gets all requests as they are */
-};
-
-/**
- * struct dstb_options - how this machine uses the nodes of a volume
- * @use:	what they are for
- * @role:	enum dst_role, how remote nodes are opened
- * @open_mode:	how the creation or assembly opens them for writing
- * @connections: most connections for each remote node; 0 for the default
- */
-struct dstb_options {
-	enum dstb_use use;
-	u32 role;
-	enum dstb_open_mode open_mode;
-	u32 connections;
-};
-
 /**
  * struct dstb_node_set_ops - what a set of nodes tells its owner
- * @session:	events of a node's session. A local export calls them, too
- * @tracker:	for local disks that hang
  * @init_node:	a node was allocated. Returns 0 or -ENOMEM
  * @commit:	the recovery core has something to commit. Any context
  * @changed:	the state that users see may have changed. Any context
  * @never_got:	returns true if a new disk has got none of these pieces of an extent. Needs the lock
  */
 struct dstb_node_set_ops {
-	struct dstb_session_ops session;
-	struct dstb_tracker_ops tracker;
 	int (*init_node)(struct dstb_node *node);
 	void (*commit)(struct dstb_node_set *set);
 	void (*changed)(struct dstb_node_set *set);
@@ -87,7 +50,7 @@ struct dstb_shortage {
  * @settings:	of the volume. They change under @lock. Read one with dstb_setting()
  * @ops:	callbacks to the volume
  * @owner:	for @ops
- * @device:	shows the local disks in sysfs
+ * @endpoints:	the disks of the nodes
  * @map:	where the data is. An entry changes on @meta_wq, under @lock, and while its gate is
  *		closed. The whole map is replaced like @nodes
  * @binding:	the policy
@@ -99,7 +62,6 @@ struct dstb_shortage {
  * @max_sectors: longest request that every node takes, in sectors
  * @started:	the volume runs, so nodes may come and go
  * @paused:	writes wait, for a quorum or the operator. Under the lock of the I/O path
- * @leased:	reads need a lease, so remote nodes get a PING each second
  * @shortage:	whether some extents lack copies
  * @write_through: each write of a user has FUA, so no cache can lose it. True for a shared volume
  * @losses:	how often written data was lost, for example with the cache of the last copy
@@ -108,7 +70,7 @@ struct dstb_shortage {
  * @joins:	grows when a node joins, or finishes its resync: dstb_nodes_retry_reads()
  * @lock:	irq-safe. The locks of a node and of the I/O path nest inside it
  * @core:	decides which nodes are in sync. Its record changes only on @meta_wq
- * @workers:	its workqueues
+ * @workers:	the workqueues of @endpoints
  * @meta_wq:	runs commits, joins and switches, one at a time
  * @store_wq:	writes the metadata of each node. Such a work waits only for its own disk
  * @mios:	one entry for each node; only works on @meta_wq use them
@@ -124,7 +86,7 @@ struct dstb_node_set {
 	struct dstb_settings settings;
 	const struct dstb_node_set_ops *ops;
 	void *owner;
-	struct dstb_device *device;
+	struct dstb_endpoints endpoints;
 	struct dstb_map map;
 	struct dstb_binding binding;
 	u32 nr_nodes;
@@ -134,7 +96,6 @@ struct dstb_node_set {
 	u32 max_sectors;
 	bool started;
 	bool paused;
-	bool leased;
 	struct dstb_shortage shortage;
 	bool write_through;
 	atomic_t losses;

@@ -10,6 +10,8 @@
 #include "lib/trace.h"
 #include "node/node.h"
 
+#define PATIENCE_MS	7000	/* unless --io-timeout is given */
+
 static const char * const state_names[] = {
 	[DST_NODE_STATE_CONNECTING] = "connecting",
 	[DST_NODE_STATE_IN_SYNC] = "in-sync",
@@ -79,6 +81,7 @@ void dstb_node_set_cond(struct dstb_node *node, struct dstb_cond cond)
 	guard(spinlock_irqsave)(&node->lock);
 	/* After sync.lacks, set->joins: pairs with dstb_node_cond_acquire(), has_lost_its_bit(). */
 	atomic64_set_release(&node->condition, cond.word);
+	WRITE_ONCE(node->ep->in_service, dstb_cond_is(cond, DSTB_COND_READY));
 	if (dstb_cond_is(cond, DSTB_COND_READY) && !list_empty(&node->pending.legs))
 		queue_work(node->set->workers->io, &node->pending.work);
 }
@@ -103,6 +106,7 @@ static bool must_pick_again(const struct dstb_leg *leg)
 void dstb_node_pend(struct dstb_leg *leg)
 {
 	struct dstb_node *node = leg->node;
+	struct dstb_endpoint *ep = leg->ep;
 	unsigned long flags;
 	bool wait = leg->may_wait;
 
@@ -122,7 +126,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 		}
 		if (wait) {
 			list_add_tail(&leg->wait, &node->pending.legs);
-			WRITE_ONCE(node->pending.nr, node->pending.nr + 1);
+			dstb_endpoint_park(node->ep, 1);
 			/* The node may have returned before the leg was in the list. */
 			if (dstb_node_is_ready(node))
 				queue_work(node->set->workers->io, &node->pending.work);
@@ -130,52 +134,18 @@ void dstb_node_pend(struct dstb_leg *leg)
 		spin_unlock_irqrestore(&node->lock, flags);
 	}
 	if (wait) {
-		smp_mb(); /* count, then wake: pairs with dstb_node_wait_idle() */
-		wake_up_var(node);
+		smp_mb(); /* count, then wake: pairs with dstb_endpoint_wait_idle() */
+		wake_up_var(ep);
 	} else {
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
 	}
-}
-
-/**
- * dstb_node_busy() - count the legs that a node is working on
- * @node:	the node
- *
- * Context: any.
- * Return: the legs in flight, without those that wait in node->pending.legs.
- */
-u32 dstb_node_busy(struct dstb_node *node)
-{
-	unsigned long flags;
-	u32 nr;
-
-	smp_mb(); /* stop new legs, then read the count: pairs with dstb_node_leg_begins() */
-	spin_lock_irqsave(&node->lock, flags);
-	/* Read both under the lock, because a leg leaves the two counts one after the other. */
-	nr = dstb_counts_in_flight(node->stats.counts) - node->pending.nr;
-	spin_unlock_irqrestore(&node->lock, flags);
-	smp_mb(); /* the count, then what the legs have noted: pairs with dstb_node_leg_ended() */
-	return nr;
-}
-
-/**
- * dstb_node_wait_idle() - wait until a node has ended the legs that it is working on
- * @node:	the node, not ready
- * @timeout:	in jiffies
- *
- * Context: process, sleeps.
- * Return: true if it has.
- */
-bool dstb_node_wait_idle(struct dstb_node *node, unsigned long timeout)
-{
-	return wait_var_event_timeout(node, !dstb_node_busy(node), timeout);
 }
 
 static void take_pending(struct dstb_node *node, struct list_head *legs)
 {
 	lockdep_assert_held(&node->lock);
 	list_splice_init(&node->pending.legs, legs);
-	WRITE_ONCE(node->pending.nr, 0);
+	dstb_endpoint_park(node->ep, -node->ep->parked);
 }
 
 /**
@@ -207,7 +177,7 @@ static void take_reads(struct dstb_node *node, struct list_head *legs)
 		if (leg->req->op != REQ_OP_READ || leg->req->nr_legs == 1)
 			continue;
 		list_move_tail(&leg->wait, legs);
-		WRITE_ONCE(node->pending.nr, node->pending.nr - 1);
+		dstb_endpoint_park(node->ep, -1);
 	}
 	spin_unlock_irqrestore(&node->lock, flags);
 }
@@ -269,42 +239,29 @@ void dstb_node_pend_work(struct work_struct *work)
 	}
 }
 
-/**
- * dstb_node_connections() - count the working connections of a node
- * @node:	the node
- *
- * Context: any.
- * Return: their number; 1 for an attached local export, 0 for a local disk.
- */
-u32 dstb_node_connections(const struct dstb_node *node)
+/* A write may follow its bit only in the session that has got the bit. */
+static bool has_lost_its_bit(const struct dstb_leg *leg)
 {
-	/* dstb_node_replace() may change the operations meanwhile. */
-	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+	if (likely(!leg->req->order) || leg->req->internal)
+		return false;
+	smp_rmb(); /* the condition, then the count: pairs with dstb_node_set_cond() */
+	return atomic_read(&leg->node->set->joins) != leg->req->joins;
+}
 
-	return ops->connections ? ops->connections(node) : 0;
+/* The lets_start() of the endpoints of a volume. */
+bool dstb_node_lets_start(const struct dstb_leg *leg)
+{
+	return dstb_leg_may_start(leg) && !has_lost_its_bit(leg);
 }
 
 /**
- * dstb_node_export() - get the name of a node's export
- * @cfg:	where the node is
- *
- * Return: the name, or NULL for a local disk.
- */
-const char *dstb_node_export(const struct dstb_node_config *cfg)
-{
-	if (str_has_prefix(cfg->path, DSTB_PATH_EXPORT))
-		return cfg->path + strlen(DSTB_PATH_EXPORT);
-	return cfg->path[0] ? NULL : cfg->export;
-}
-
-/**
- * dstb_node_is_breaking() - check whether the session of a node is about to end
- * @node:	the node
+ * dstb_nodes_patience_ms() - ask for how long a node may be silent
+ * @set:	the nodes of the volume
  *
  * Context: any.
- * Return: true if it is. dstb_member_lost() may have been called for it already.
+ * Return: the milliseconds after which it counts as lost.
  */
-bool dstb_node_is_breaking(const struct dstb_node *node)
+u32 dstb_nodes_patience_ms(const struct dstb_node_set *set)
 {
-	return READ_ONCE(node->ops)->connections && !dstb_node_connections(node);
+	return max_t(u32, dstb_setting(set, DST_SET_IO_TIMEOUT_MS) ?: PATIENCE_MS, DSTB_SILENT_MS);
 }

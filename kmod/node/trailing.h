@@ -29,7 +29,7 @@ struct dstb_backlog_entry;
 
 /**
  * struct dstb_backlog_ops - the ways into a backlog. Like a disk, it can take its node's link down
- * @add:	starts a leg of a node whose backlog is not off. As dstb_node_ops.start()
+ * @add:	starts a leg of a node whose backlog is not off. As dstb_endpoint_ops.start()
  * @close:	drops the backlog of a node whose link is down. Any context, with interrupts off
  */
 struct dstb_backlog_ops {

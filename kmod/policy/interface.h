@@ -15,7 +15,7 @@
 
 #include "lib/counts.h"
 #include "lib/message.h"
-#include "lib/meter.h"
+#include "lib/stats.h"
 #include "uapi/dst_policy.h"
 
 struct bpf_link;
@@ -104,24 +104,6 @@ struct dstb_binding {
 };
 
 /**
- * struct dstb_node_stats - the counters of a node
- * @counts:	its legs, for each CPU
- * @errors:	legs that failed
- * @latency_ns:	moving average of the read latency; 0 until a read has ended
- * @hedged:	reads that were late on it, and were also sent to another node
- * @digest_errors: connections that a wrong data digest has broken
- * @meter:	counts its legs, also those of the resync, while somebody looks
- */
-struct dstb_node_stats {
-	struct dstb_leg_counts *counts;
-	atomic64_t errors;
-	u64 latency_ns;
-	atomic64_t hedged;
-	atomic64_t digest_errors;
-	struct dstb_meter meter;
-};
-
-/**
  * struct dstb_pick_leg - a leg that a read may choose
  * @stats:	of its node
  * @node:	index of its node
@@ -129,7 +111,7 @@ struct dstb_node_stats {
  * @state:	enum dst_node_state
  */
 struct dstb_pick_leg {
-	const struct dstb_node_stats *stats;
+	const struct dstb_leg_stats *stats;
 	u16 node;
 	u8 flags;
 	u8 state;

@@ -16,7 +16,7 @@
 /* Returns the time that a write to the most distant holder takes; 0 if none is to follow. */
 u64 dstb_follow_gain(const struct dstb_write_intent *wi, const unsigned long *holders)
 {
-	const struct dstb_node_ops *ops;
+	const struct dstb_endpoint_ops *ops;
 	const struct dstb_node *node;
 	u64 gain = 0;
 	u32 i;
@@ -29,13 +29,13 @@ u64 dstb_follow_gain(const struct dstb_write_intent *wi, const unsigned long *ho
 		if (!dstb_node_is_ready(node) || READ_ONCE(node->disk.failing) ||
 		    dstb_node_is_full(node))
 			return 0;
-		if (dstb_node_trails(node) || !dstb_node_distance(node))
+		if (dstb_node_trails(node) || !dstb_endpoint_distance(node->ep))
 			continue;
 		/* The bits would wait behind a stream. */
-		ops = READ_ONCE(node->ops);
-		if (ops->is_backed_up && ops->is_backed_up(node))
+		ops = READ_ONCE(node->ep->ops);
+		if (ops->is_backed_up && ops->is_backed_up(node->ep))
 			return 0;
-		gain = max(gain, dstb_node_write_latency(node));
+		gain = max(gain, dstb_endpoint_write_latency(node->ep));
 	}
 	return gain && !dstb_bitmap_any_bad(wi) ? gain : 0;
 }

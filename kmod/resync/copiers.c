@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Copiers let the worker copy many runs at a time. Each has its buffers, and copies one run with
- * synchronous I/O. The worker uses as many as the windows of the nodes can take (node/throttle.c).
+ * synchronous I/O. The worker uses as many as the windows of the nodes take (endpoint/throttle.c).
  *
  * The worker allocates its first copier before it locks anything. It can do without the others, and
  * frees them all when it returns. Only the worker calls the functions of this file.
@@ -151,7 +151,7 @@ static u32 count_wanted(const struct dstb_sync *sync)
 	u32 i;
 
 	for (i = 0; i < sync->set->nr_data; i++)
-		sectors += dstb_throttle_sectors(sync->set->nodes[i]);
+		sectors += dstb_throttle_sectors(sync->set->nodes[i]->ep);
 	return min_t(u64, div_u64(sectors, dstb_sync_run_sectors(sync)) + 2, DSTB_MAX_COPIERS);
 }
 

@@ -132,7 +132,7 @@ static bool may_split_block(const struct damage *d)
 	for (i = 0; i < d->place->nr_legs; i++) {
 		if (i != d->leg && !dstb_node_has_region(node_of(d, i), d->nr))
 			continue;
-		if (node_of(d, i)->disk.lim.logical_block_size > SECTOR_SIZE)
+		if (node_of(d, i)->ep->disk.lim.logical_block_size > SECTOR_SIZE)
 			return false;
 		others += i != d->leg;
 	}
@@ -201,7 +201,8 @@ static int assemble_part(const struct damage *d, u32 at, u32 len, void *buf, boo
 {
 	int err = -EIO;
 
-	if (other || node_of(d, d->leg)->disk.lim.physical_block_size >= DSTB_PART << SECTOR_SHIFT)
+	if (other ||
+	    node_of(d, d->leg)->ep->disk.lim.physical_block_size >= DSTB_PART << SECTOR_SHIFT)
 		err = read_other(d, at, len, buf);
 	return err == -EIO ? read_blocks(d, at, len, buf) : err;
 }
@@ -319,7 +320,7 @@ int dstb_run_read_leg(struct dstb_copier *copier, u32 leg, void *buf)
 	if (err != -EIO)
 		return err;
 	atomic_inc(&sync->searches);
-	atomic64_inc(&node->stats.errors);
+	atomic64_inc(&node->ep->stats.errors);
 	damage.repair = dstb_sync_should_repair(sync, node, damage.sector,
 						copier->place.nr_sectors);
 	err = dstb_node_is_ready(node) ? read_damaged(&damage, buf) : -EAGAIN;

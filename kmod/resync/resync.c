@@ -346,8 +346,8 @@ static u64 count_requests(const struct dstb_node_set *set)
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++)
-		nr += dstb_counts_done(set->nodes[i]->stats.counts, READ) +
-		      dstb_counts_done(set->nodes[i]->stats.counts, WRITE);
+		nr += dstb_counts_done(set->nodes[i]->ep->stats.counts, READ) +
+		      dstb_counts_done(set->nodes[i]->ep->stats.counts, WRITE);
 	return nr;
 }
 

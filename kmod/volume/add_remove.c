@@ -52,7 +52,7 @@ static int inspect_disk(struct dstb_change *c, bool overwrite)
 {
 	int err = dstb_check_new_disk(c->joins, overwrite, c->errmsg);
 
-	if (err || dstb_node_is_inspected(c->joins))
+	if (err || dstb_endpoint_is_inspected(c->joins->ep))
 		return err;
 	err = dstb_super_test_write(c->joins);
 	if (err)
@@ -79,7 +79,7 @@ static void admit_fn(void *arg)
 static int set_data_size(struct dstb_change *c)
 {
 	const struct dstb_node_set *set = &c->vol->set;
-	u64 size = c->joins->disk.size, largest = 0;
+	u64 size = c->joins->ep->disk.size, largest = 0;
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++)
@@ -122,18 +122,18 @@ static int draft_addition(struct dstb_change *c)
 static int attach_node(struct dstb_change *c, bool overwrite)
 {
 	bool writes = overwrite && !c->effect->dry_run;
+	enum dstb_open_mode mode = writes ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT;
 	struct dstb_node *node = c->joins;
 	int err;
 
-	err = dstb_node_open(node, writes ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT, c->errmsg) ?:
-	      set_data_size(c);
+	err = dstb_endpoint_open(node->ep, mode, c->errmsg) ?: set_data_size(c);
 	if (!err && !node->config.witness)
 		err = dstb_limits_check_node(c->vol, node, c->errmsg) ?: draft_addition(c);
 	if (c->effect->dry_run)
 		return err ?: dstb_check_new_disk(node, overwrite, c->errmsg);
 	if (!err && !node->config.witness)
 		dstb_limits_shorten(c->vol, node);
-	if (!err && dstb_node_is_inspected(node))
+	if (!err && dstb_endpoint_is_inspected(node->ep))
 		err = inspect_disk(c, overwrite) ?:
 		      dstb_node_reopen(node, DSTB_OPEN_IF_FREE, c->errmsg);
 	if (!err)
@@ -155,7 +155,7 @@ static int join(struct dstb_change *c, bool overwrite)
 	/* The larger table may have no quorum without a node that has just died. */
 	dstb_heartbeat_all(&c->vol->set);
 	err = dstb_change_check(c) ?:
-	      dstb_check_location(c->vol, NULL, &c->joins->config, c->errmsg) ?:
+	      dstb_check_location(c->vol, NULL, &c->joins->ep->at, c->errmsg) ?:
 	      attach_node(c, overwrite);
 	dstb_relayout_end(c);
 	if (c->made)
@@ -178,6 +178,7 @@ static int add_node(struct dstb_volume *vol, const struct dstb_node_config *cfg,
 	if (!node)
 		return -ENOMEM;
 	node->number = dstb_table_free_number(vol);
+	node->ep->number = node->number;
 	dstb_change_begin(&add->change, vol, effect, errmsg);
 	add->change.joins = node;
 	add->change.predecessor = old;
@@ -214,17 +215,18 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
  * Adds a node that gets all extents of @old, which is leaving afterwards. It has a number of its
  * own, and the index of @old in the end. The caller holds the control_lock.
  */
-int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config *cfg,
+int dstb_node_add_successor(struct dstb_node *old, const struct dstb_location *cfg,
 			    bool overwrite, struct dstb_effect *effect,
 			    struct dstb_errmsg *errmsg)
 {
-	struct dstb_node_config *new __free(kfree) = kmemdup(cfg, sizeof(*cfg), GFP_KERNEL);
+	struct dstb_node_config *new __free(kfree) = kzalloc(sizeof(*new), GFP_KERNEL);
 	struct dstb_volume *vol = dstb_volume_of(&old->set->client);
 
 	if (!new)
 		return -ENOMEM;
 	if (old->config.leaving)
 		return dstb_error(errmsg, -EALREADY, "node %u is leaving already", old->number);
+	new->at = *cfg;
 	new->weight = old->config.weight;
 	new->zone = old->config.zone;
 	return add_node(vol, new, old, overwrite, effect, errmsg);
@@ -247,7 +249,7 @@ static int erase_super(struct dstb_change *c)
 
 	if (record->nr_before || READ_ONCE(c->vol->set.client.dead))
 		return -EAGAIN;
-	err = theirs ? dstb_super_read(c->leaves, theirs, &state, &why) : -ENOMEM;
+	err = theirs ? dstb_super_read(c->leaves->ep, theirs, &state, &why) : -ENOMEM;
 	if (err)
 		return err;
 	if (state != DSTB_DISK_VALID || dstb_node_has_mark(c->leaves, DSTB_MARK_ABANDONED) ||
@@ -255,7 +257,7 @@ static int erase_super(struct dstb_change *c)
 	    memcmp(theirs->node, &c->leaves->disk.uuid, UUID_SIZE) ||
 	    dstb_record_relate(&theirs->label.record, record) != DSTB_ANCESTOR)
 		return -EMEDIUMTYPE;
-	return dstb_node_is_inspected(c->leaves) ? 0 : dstb_super_wipe(c->leaves);
+	return dstb_endpoint_is_inspected(c->leaves->ep) ? 0 : dstb_super_wipe(c->leaves);
 }
 
 /* Erases the superblock of a node that has left the table, and frees the node. */
@@ -267,13 +269,13 @@ static void release_node(struct dstb_change *c)
 
 	dstb_life_stop(node);
 	disable_work_sync(&node->pending.work);
-	err = dstb_node_has_location(node) ? dstb_node_reopen(node, DSTB_OPEN_INSPECT, &ignored) :
-					     -ENODEV;
-	if (!err && dstb_node_is_inspected(node))
+	err = dstb_endpoint_has_location(node->ep) ?
+	      dstb_node_reopen(node, DSTB_OPEN_INSPECT, &ignored) : -ENODEV;
+	if (!err && dstb_endpoint_is_inspected(node->ep))
 		err = erase_super(c) ?: dstb_node_reopen(node, DSTB_OPEN_IF_FREE, &ignored);
 	if (!err)
 		err = erase_super(c);
-	node->ops->close(node);
+	dstb_endpoint_close(node->ep);
 	if (err)
 		pr_warn("volume %s: can't erase the superblock of removed node %u (error %d)\n",
 			c->vol->set.client.name, c->leaves->number, -err);

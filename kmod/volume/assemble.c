@@ -38,7 +38,7 @@ static void leave_out(struct assembly *as, struct dstb_candidate *c, const char 
 	pr_warn("volume %s: %s\n", as->vol->set.client.name, c->why);
 	c->valid = false;
 	as->labels[c - as->all] = NULL;
-	c->node->ops->close(c->node);
+	dstb_endpoint_close(c->node->ep);
 }
 
 static bool is_numbered_by_place(const struct dstb_super *super, u32 place)
@@ -69,7 +69,7 @@ struct disk_name {
 /* Names a disk of the command. Its place there may be the number of another node. */
 static const char *name_of(const struct assembly *as, u32 i, struct disk_name *name)
 {
-	const struct dstb_node_config *place = &as->nodes[i];
+	const struct dstb_location *place = &as->nodes[i].at;
 	char addr[DSTB_ADDR_TEXT];
 
 	if (place->path[0])
@@ -85,7 +85,7 @@ static const char *name_of(const struct assembly *as, u32 i, struct disk_name *n
  */
 static const char *error_of(const struct assembly *as, u32 i)
 {
-	const struct dstb_node_config *place = &as->nodes[i];
+	const struct dstb_location *place = &as->nodes[i].at;
 	const char *why = as->left_out[i].why, *at, *rest;
 	char number[16];
 	int len = scnprintf(number, sizeof(number), "node %u", i);
@@ -147,7 +147,7 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 	dstb_inspect_all(as->all, as->nr);
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
 		/* -EBUSY would mean that another machine has the volume, so a takeover helps. */
-		if (c->err == -EBUSY && cfg->nodes[i].path[0])
+		if (c->err == -EBUSY && cfg->nodes[i].at.path[0])
 			return dstb_error(errmsg, -ETXTBSY, "%s", c->message);
 		if (c->err == -EEXIST || c->err == -ENOMEM)
 			return dstb_error(errmsg, c->err, "%s", c->message);
@@ -472,7 +472,7 @@ static int build_table(struct assembly *as)
 		struct dstb_candidate *c = &as->all[i];
 
 		if (c->index == super->label.record.nr) {
-			c->node->ops->close(c->node);
+			dstb_endpoint_close(c->node->ep);
 			synchronize_rcu(); /* for users of dstb_nodes_at() */
 			dstb_node_destroy(c->node);
 			c->node = NULL;
@@ -492,6 +492,7 @@ static int build_table(struct assembly *as)
 			vol->set.nodes[i] = node;
 		}
 		node->number = entry->number;
+		node->ep->number = entry->number;
 		node->config.weight = entry->weight;
 		node->config.zone = entry->zone;
 		node->disk.machine = super->label.record.entries[i].machine;
@@ -530,12 +531,13 @@ static int leave_out_unfit(struct assembly *as)
 
 		if (!node || !c->valid)
 			continue;
-		if (node->disk.size < dstb_node_min_size(node))
+		if (node->ep->disk.size < dstb_node_min_size(node))
 			leave_out(as, c,
 				  "node %u is too small: %llu bytes, at least %llu are needed",
-				  c->node->number, (u64)node->disk.size << 9,
+				  c->node->number, (u64)node->ep->disk.size << 9,
 				  dstb_node_min_size(node) << 9);
-		else if (!node->config.witness && node->disk.lim.logical_block_size > block_size)
+		else if (!node->config.witness &&
+			 node->ep->disk.lim.logical_block_size > block_size)
 			leave_out(as, c, "node %u has larger blocks than the volume",
 				  c->node->number);
 		if (!c->valid)
@@ -565,7 +567,7 @@ static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
 	client->term = dstb_term_above(as->election.promised, client->instance);
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->node && (!c->valid || c->excluded))
-			c->node->ops->close(c->node);
+			dstb_endpoint_close(c->node->ep);
 	dstb_acquire_all(as->all, as->nr);
 	for (c = as->all; c < as->all + as->nr; c++) {
 		if (!c->err)
@@ -584,11 +586,11 @@ static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
 	return fatal_signal_pending(current) ? -EINTR : result;
 }
 
-static bool is_at(const struct dstb_node *node, const struct dstb_node_config *place)
+static bool is_at(const struct dstb_node *node, const struct dstb_location *place)
 {
-	return !strcmp(node->config.path, place->path) &&
-	       !strcmp(node->config.export, place->export) &&
-	       (place->path[0] || dstb_addr_equal(&node->config.addr, &place->addr));
+	return !strcmp(node->ep->at.path, place->path) &&
+	       !strcmp(node->ep->at.export, place->export) &&
+	       (place->path[0] || dstb_addr_equal(&node->ep->at.addr, &place->addr));
 }
 
 /* Returns -ERESTART if the attempt may have failed with @err because of some nodes. */
@@ -606,7 +608,7 @@ static int leave_out_failed(struct dstb_volume *vol, const struct dstb_volume_co
 			continue;
 		dstb_events_last_trouble(&node->events, reason);
 		for (k = 0; k < cfg->nr_nodes; k++) {
-			if (*cfg->left_out[k].why || !is_at(node, &cfg->nodes[k]))
+			if (*cfg->left_out[k].why || !is_at(node, &cfg->nodes[k].at))
 				continue;
 			scnprintf(cfg->left_out[k].why, DSTB_MSG_LEN, "node %u failed: %s",
 				  node->number, reason);
@@ -706,7 +708,7 @@ static bool has_no_other_writer(const struct dstb_volume *vol, const struct dstb
 	u32 i;
 
 	for (i = 0; i < vol->set.nr_nodes; i++)
-		if (vol->set.nodes[i]->config.path[0] != '/' || super->nodes[i].location.transport)
+		if (vol->set.nodes[i]->ep->at.path[0] != '/' || super->nodes[i].location.transport)
 			return false;
 	return !strcmp(super->primary_host, cfg->host);
 }
@@ -831,11 +833,12 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 		struct dstb_node *node = vol->set.nodes[i];
 
 		/* After a crash, a cache may hold writes of the last writer. */
-		if (!(vol->set.core->record.flags & DST_DISK_CLEAN) && node->disk.volatile_cache)
-			dstb_node_note_cached(node);
+		if (!(vol->set.core->record.flags & DST_DISK_CLEAN) &&
+		    node->ep->disk.volatile_cache)
+			dstb_endpoint_note_cached(node->ep);
 		if (!node->disk.super_seq)
 			dstb_events_post(&node->events, DSTB_ON_LOST,
-					 dstb_node_has_location(node) ?
+					 dstb_endpoint_has_location(node->ep) ?
 						 "was missing when the volume was assembled" :
 						 "was not given at assembly");
 	}

@@ -71,7 +71,7 @@ int dstb_node_suspend(struct dstb_volume *vol, u32 number,
 /* Looks the path up again, because the device number may have changed. */
 static void refresh_dev(struct dstb_node *node)
 {
-	node->local.dev = dstb_node_path_dev(node) ?: node->local.dev;
+	node->ep->local.dev = dstb_endpoint_path_dev(node->ep) ?: node->ep->local.dev;
 }
 
 /**
@@ -101,7 +101,7 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 	}
 	if (dstb_node_is_ready(node))
 		return dstb_error(errmsg, -EALREADY, "node %u is in service", number);
-	if (!dstb_node_has_location(node))
+	if (!dstb_endpoint_has_location(node->ep))
 		return dstb_error(errmsg, -ENXIO,
 				  "node %u was not given at assembly [not-given]",
 				  number);
@@ -136,7 +136,7 @@ void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo)
 {
 	spin_lock_irq(&node->lock);
 	memo->suspended = dstb_life_state(node) == DSTB_LIFE_SUSPENDED;
-	memo->failed = dstb_life_state(node) == DSTB_LIFE_FAILED && !node->ops->connections;
+	memo->failed = dstb_life_state(node) == DSTB_LIFE_FAILED && !node->ep->ops->connections;
 	strscpy(memo->reason, node->reason);
 	spin_unlock_irq(&node->lock);
 }

@@ -18,7 +18,7 @@ static int check_unused(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	u64 sector;
 	int err;
 
-	err = super ? dstb_super_read(node, super, &state, &why) : -ENOMEM;
+	err = super ? dstb_super_read(node->ep, super, &state, &why) : -ENOMEM;
 	if (!err && state == DSTB_DISK_VALID)
 		return dstb_error(errmsg, -EEXIST,
 				  "node %u belongs to volume '%s' [other-volume]",
@@ -39,7 +39,7 @@ static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct dstb_
 	u32 block, i;
 
 	for (i = 0; i < set->nr_nodes; i++) {
-		block = set->nodes[i]->disk.lim.logical_block_size;
+		block = set->nodes[i]->ep->disk.lim.logical_block_size;
 		if (block > DSTB_MAX_BLOCK)
 			return dstb_error(errmsg, -EMEDIUMTYPE,
 					  "node %u has blocks of %u bytes, the maximum is %u", i,
@@ -49,10 +49,10 @@ static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct dstb_
 }
 
 /* Returns true if @remote is the address of @own, which is an export of this machine. */
-static bool leads_to(struct net *net, const struct dstb_node_config *remote,
-		     const struct dstb_node_config *own)
+static bool leads_to(struct net *net, const struct dstb_location *remote,
+		     const struct dstb_location *own)
 {
-	const char *name = dstb_node_export(own);
+	const char *name = dstb_location_export(own);
 	struct dst_disk_location at = {};
 
 	if (remote->path[0] || !own->path[0] || !name || strcmp(name, remote->export))
@@ -69,16 +69,16 @@ static int check_own_exports(struct net *net, const struct dstb_volume_config *c
 
 	for (i = 0; i < cfg->nr_nodes; i++)
 		for (k = 0; k < cfg->nr_nodes; k++)
-			if (leads_to(net, &cfg->nodes[i], &cfg->nodes[k]))
+			if (leads_to(net, &cfg->nodes[i].at, &cfg->nodes[k].at))
 				return dstb_error(errmsg, -EEXIST,
 						  "nodes %u and %u are the same export, '%s' of this machine. Give it only once",
-						  min(i, k), max(i, k), cfg->nodes[i].export);
+						  min(i, k), max(i, k), cfg->nodes[i].at.export);
 	return 0;
 }
 
 static int open_to_write(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
-	return dstb_node_open(c->node, c->node->set->opts.open_mode, errmsg);
+	return dstb_endpoint_open(c->node->ep, c->node->set->opts.open_mode, errmsg);
 }
 
 /*
@@ -90,7 +90,7 @@ static int own_disks(struct dstb_node_set *set, struct dstb_errmsg *errmsg)
 	u32 i;
 
 	for (i = 0; i < set->nr_nodes; i++)
-		if (dstb_node_is_inspected(set->nodes[i]))
+		if (dstb_endpoint_is_inspected(set->nodes[i]->ep))
 			return dstb_step_all(set, dstb_step_own, true, errmsg) ?:
 			       inspect_disks(set, false, errmsg);
 	return 0;
@@ -107,7 +107,7 @@ int dstb_volume_check_links(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 		if (vol->members.assembled && !node->disk.super_seq)
 			continue;
 		dstb_admit_instance(node);
-		if (dstb_node_is_up(node) && !dstb_node_is_breaking(node))
+		if (dstb_node_is_up(node) && !dstb_endpoint_is_breaking(node->ep))
 			continue;
 		dstb_node_link_down(node, DSTB_ON_LOST, "its connection broke");
 		return dstb_error(errmsg, -EIO, "node %u failed: its connection broke",
@@ -124,7 +124,7 @@ int dstb_volume_check_witnesses(const struct dstb_node_set *set, const struct ds
 	u32 i;
 
 	for (i = set->nr_data; i < set->nr_nodes; i++) {
-		size = READ_ONCE(set->nodes[i]->disk.size);
+		size = READ_ONCE(set->nodes[i]->ep->disk.size);
 		if (size && size < dstb_witness_min_size(geo))
 			return dstb_error(errmsg, -ENOSPC,
 					  "witness %u is too small for the extent map: it needs %llu MiB",
@@ -143,8 +143,8 @@ static int describe_disks(const struct dstb_node_set *set, const struct dstb_vol
 	shape->limit = cfg->limit;
 	shape->block_size = cfg->block_size ?: SECTOR_SIZE;
 	for (i = 0; i < set->nr_data; i++) {
-		shape->sizes[i] = set->nodes[i]->disk.size;
-		block = set->nodes[i]->disk.lim.logical_block_size;
+		shape->sizes[i] = set->nodes[i]->ep->disk.size;
+		block = set->nodes[i]->ep->disk.lim.logical_block_size;
 		if (cfg->block_size && block > cfg->block_size)
 			return dstb_error(errmsg, -EMEDIUMTYPE,
 					  "node %u has blocks of %u bytes, so the volume can't have smaller ones",

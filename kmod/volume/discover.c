@@ -39,10 +39,11 @@ static struct dstb_node_config *find_at(struct net *net, const struct dstb_volum
 	struct dstb_node_config *node;
 
 	for (node = cfg->nodes; node < cfg->nodes + cfg->nr_nodes; node++) {
-		if (!dstb_node_export(node) || strcmp(dstb_node_export(node), at->export))
+		if (!dstb_location_export(&node->at) ||
+		    strcmp(dstb_location_export(&node->at), at->export))
 			continue;
-		if (node->path[0] ? dstb_export_is_at(net, at) :
-				    dstb_location_is_at(at, &node->addr, node->export))
+		if (node->at.path[0] ? dstb_export_is_at(net, at) :
+				       dstb_location_is_at(at, &node->at.addr, node->at.export))
 			return node;
 	}
 	return NULL;
@@ -57,10 +58,10 @@ static void add(struct net *net, struct dstb_volume_config *cfg, u64 id,
 	node->id = id;
 	node->learned = true;
 	if (dstb_export_is_at(net, at)) {
-		scnprintf(node->path, sizeof(node->path), DSTB_PATH_EXPORT "%s", at->export);
+		scnprintf(node->at.path, sizeof(node->at.path), DSTB_PATH_EXPORT "%s", at->export);
 	} else {
-		dstb_location_to_addr(at, cfg->key, &node->addr);
-		strscpy(node->export, at->export);
+		dstb_location_to_addr(at, cfg->key, &node->at.addr);
+		strscpy(node->at.export, at->export);
 	}
 }
 

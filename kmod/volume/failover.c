@@ -6,9 +6,9 @@
 
 #define MIN_VOTES	3
 
-static int check_export(const struct dstb_node_config *node, struct dstb_errmsg *errmsg)
+static int check_export(const struct dstb_location *node, struct dstb_errmsg *errmsg)
 {
-	if (dstb_node_export(node))
+	if (dstb_location_export(node))
 		return 0;
 	return dstb_error(errmsg, -EINVAL,
 			  "with failover, other machines must reach each node. Export %s, and give it as export:NAME",
@@ -44,7 +44,7 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 				  "failover needs three votes, and the volume has %u. Add a witness",
 				  set->nr_nodes);
 	for (i = 0; i < set->nr_nodes && !err; i++)
-		err = check_export(&set->nodes[i]->config, errmsg);
+		err = check_export(&set->nodes[i]->ep->at, errmsg);
 	if (!err && shared && !dstb_locations_entrance(set, entrance))
 		err = dstb_error(errmsg, -EINVAL,
 				 "standbys must reach the primary of a shared volume [primary-entrance:%s]",
@@ -53,7 +53,7 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 }
 
 /* Checks the location of a new disk for a running volume. */
-int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_node_config *node,
+int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_location *node,
 			     struct dstb_errmsg *errmsg)
 {
 	return vol->set.client.failover_ms ? check_export(node, errmsg) : 0;

@@ -28,9 +28,9 @@ static void run_own_step(void *all, u32 i)
 static int read_super(struct dstb_candidate *c, struct dstb_super *super,
 		      enum dstb_disk_state *state, struct dstb_errmsg *errmsg)
 {
-	const struct dstb_node_config *cfg = &c->node->config;
+	const struct dstb_location *cfg = &c->node->ep->at;
 	const char *name = cfg->path[0] ? cfg->path : cfg->export, *why = NULL;
-	int err = dstb_super_read(c->node, super, state, &why);
+	int err = dstb_super_read(c->node->ep, super, state, &why);
 
 	if (err == -ENOLINK)
 		return dstb_error(errmsg, err, "%s does not answer", name);
@@ -47,7 +47,7 @@ static int read_super(struct dstb_candidate *c, struct dstb_super *super,
 /* A step that opens a node as a reader. */
 int dstb_step_inspect(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
-	return dstb_node_open(c->node, DSTB_OPEN_INSPECT, errmsg);
+	return dstb_endpoint_open(c->node->ep, DSTB_OPEN_INSPECT, errmsg);
 }
 
 static int read_label(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
@@ -67,7 +67,7 @@ static int open_and_read(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 /* A path means something only in the mounts of the calling process. */
 static bool has_path(const struct dstb_node *node)
 {
-	return node->config.path[0] || node->config.addr.transport == DST_TRANSPORT_UNIX;
+	return node->ep->at.path[0] || node->ep->at.addr.transport == DST_TRANSPORT_UNIX;
 }
 
 /* Opens the candidates that are not left out as a reader, and reads their superblocks. Sleeps. */
@@ -94,7 +94,7 @@ int dstb_step_own(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	enum dstb_open_mode mode = c->node->set->opts.open_mode;
 	int err;
 
-	if (!dstb_node_is_inspected(c->node))
+	if (!dstb_endpoint_is_inspected(c->node->ep))
 		return 0;
 	err = dstb_node_reopen(c->node, mode, errmsg);
 	if (err != -EBUSY || mode != DSTB_OPEN_IF_FREE)
@@ -140,7 +140,7 @@ void dstb_acquire_all(struct dstb_candidate *all, u32 nr)
 	for (c = all; c < all + nr; c++) {
 		c->err = 0;
 		c->step = c->valid && !c->excluded ? acquire : NULL;
-		if (!c->step || c->node->config.addr.transport != DST_TRANSPORT_UNIX)
+		if (!c->step || c->node->ep->at.addr.transport != DST_TRANSPORT_UNIX)
 			continue;
 		run_step(c, dstb_step_own);
 		c->step = c->err ? NULL : acquire;

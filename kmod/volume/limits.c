@@ -15,13 +15,13 @@
 
 static void stack_node(struct queue_limits *lim, struct dstb_node *node)
 {
-	if (dstb_node_emulates_zeroes(node))
+	if (dstb_endpoint_emulates_zeroes(node->ep))
 		WRITE_ONCE(node->set->client.emulates_zeroes, true);
-	if (node->local.bdev)
-		queue_limits_stack_bdev(lim, node->local.bdev, node->set->map.geo.data_offset,
+	if (node->ep->local.bdev)
+		queue_limits_stack_bdev(lim, node->ep->local.bdev, node->set->map.geo.data_offset,
 					node->set->client.name);
 	else
-		blk_stack_limits(lim, &node->disk.lim, node->set->map.geo.data_offset);
+		blk_stack_limits(lim, &node->ep->disk.lim, node->set->map.geo.data_offset);
 }
 
 static int limits_check(struct dstb_node_set *set, struct queue_limits *lim, u32 block,
@@ -79,11 +79,14 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		struct dstb_node *node = vol->set.nodes[i];
 
 		/* A missing or wrong disk is checked against these limits when it connects. */
-		if (!node->disk.size || node->disk.lim.logical_block_size > lim->logical_block_size)
+		if (!node->ep->disk.size ||
+		    node->ep->disk.lim.logical_block_size > lim->logical_block_size)
 			continue;
-		vol->set.client.depth = max(vol->set.client.depth, dstb_node_depth(node) + 1);
+		vol->set.client.depth =
+			max(vol->set.client.depth, dstb_endpoint_depth(node->ep) + 1);
 		stack_node(lim, node);
-		vol->set.max_sectors = min_not_zero(vol->set.max_sectors, node->disk.max_sectors);
+		vol->set.max_sectors =
+			min_not_zero(vol->set.max_sectors, node->ep->disk.max_sectors);
 	}
 	lim->features &= ~NOT_FOR_VOLUMES;
 	/*
@@ -109,9 +112,9 @@ int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node
 {
 	const char *why = NULL;
 
-	if (node->disk.lim.logical_block_size > vol->set.map.geo.block_size)
+	if (node->ep->disk.lim.logical_block_size > vol->set.map.geo.block_size)
 		why = "has larger blocks than the volume";
-	else if (dstb_node_depth(node) >= DSTB_MAX_DEPTH)
+	else if (dstb_endpoint_depth(node->ep) >= DSTB_MAX_DEPTH)
 		why = "is a volume that is stacked too deeply";
 	if (!why)
 		return 0;
@@ -125,7 +128,7 @@ int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node
 void dstb_limits_shorten(struct dstb_volume *vol, const struct dstb_node *node)
 {
 	WRITE_ONCE(vol->set.max_sectors,
-		   min_not_zero(vol->set.max_sectors, node->disk.max_sectors));
+		   min_not_zero(vol->set.max_sectors, node->ep->disk.max_sectors));
 }
 
 /* Sets the queue limits of a frozen volume. May sleep. */

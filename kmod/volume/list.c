@@ -208,7 +208,7 @@ static bool has_disk(const struct dstb_node_set *set, const struct gendisk *disk
 	/* A block_device is freed after a grace period. */
 	rcu_read_lock();
 	for (i = 0; !found && (node = dstb_nodes_at(set, i)); i++) {
-		const struct block_device *bdev = READ_ONCE(node->local.bdev);
+		const struct block_device *bdev = READ_ONCE(node->ep->local.bdev);
 
 		found = bdev && bdev->bd_disk == disk;
 	}

@@ -20,7 +20,7 @@ static int check_not_member(struct dstb_node *node, bool overwrite, struct dstb_
 	int err;
 	u32 i;
 
-	err = theirs ? dstb_super_read(node, theirs, &state, &why) : -ENOMEM;
+	err = theirs ? dstb_super_read(node->ep, theirs, &state, &why) : -ENOMEM;
 	/* Such a disk is useless as a member, and overwriting it may repair the bad sector. */
 	if (err == -EIO || err == -ENODATA)
 		return 0;
@@ -41,10 +41,10 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errm
 	u64 sector;
 	int err;
 
-	if (node->disk.lim.logical_block_size > DSTB_MAX_BLOCK)
+	if (node->ep->disk.lim.logical_block_size > DSTB_MAX_BLOCK)
 		return dstb_error(errmsg, -EMEDIUMTYPE,
 				  "the new disk has blocks of %u bytes, the maximum is %u",
-				  node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
+				  node->ep->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
 	if (overwrite)
 		return check_not_member(node, true, errmsg);
 	err = dstb_super_check_blank(node, &sector);
@@ -62,7 +62,7 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errm
 }
 
 /* Gets the instance number of the export at @to, or 0 for a plain local disk. */
-static int find_instance(struct dstb_node_set *set, const struct dstb_node_config *to,
+static int find_instance(struct dstb_node_set *set, const struct dstb_location *to,
 			 u64 *instance, struct dstb_errmsg *errmsg)
 {
 	struct dst_wire_welcome welcome;
@@ -70,11 +70,13 @@ static int find_instance(struct dstb_node_set *set, const struct dstb_node_confi
 
 	*instance = 0;
 	if (to->path[0]) {
-		if (dstb_node_export(to))
-			*instance = dstb_export_instance_of(set->client.net, dstb_node_export(to));
+		if (dstb_location_export(to))
+			*instance =
+				dstb_export_instance_of(set->client.net, dstb_location_export(to));
 		return 0;
 	}
-	err = dstb_addr_check(&to->addr, errmsg) ?: dstb_nodes_probe(set, to, &welcome, errmsg);
+	err = dstb_addr_check(&to->addr, errmsg) ?:
+		dstb_endpoints_probe(&set->endpoints, to, &welcome, errmsg);
 	if (!err)
 		*instance = le64_to_cpu(welcome.instance);
 	return err;
@@ -85,7 +87,7 @@ static int find_instance(struct dstb_node_set *set, const struct dstb_node_confi
  * node's session before the superblock could be read.
  */
 static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
-			const struct dstb_node_config *to, struct dstb_errmsg *errmsg)
+			const struct dstb_location *to, struct dstb_errmsg *errmsg)
 {
 	u64 instance;
 	int err;
@@ -94,11 +96,11 @@ static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
 	err = find_instance(set, to, &instance, errmsg);
 	for (i = 0; !err && instance && i < set->nr_nodes; i++) {
 		const struct dstb_node *other = set->nodes[i];
-		const char *name = dstb_node_export(&other->config);
+		const char *name = dstb_location_export(&other->ep->at);
 
 		/* Compare the name too: other implementations may not use random numbers. */
-		if (other == node || READ_ONCE(other->disk.instance) != instance || !name ||
-		    strcmp(name, dstb_node_export(to)))
+		if (other == node || READ_ONCE(other->ep->disk.instance) != instance || !name ||
+		    strcmp(name, dstb_location_export(to)))
 			continue;
 		err = dstb_error(errmsg, -EEXIST, "the export is already node %u of the volume",
 				 other->number);
@@ -111,12 +113,12 @@ static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
  * target, which may take seconds or fail. The caller holds the control_lock.
  */
 int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
-			const struct dstb_node_config *to, struct dstb_errmsg *errmsg)
+			const struct dstb_location *to, struct dstb_errmsg *errmsg)
 {
 	u32 i;
 
 	for (i = 0; i < vol->set.nr_nodes; i++) {
-		const struct dstb_node_config *other = &vol->set.nodes[i]->config;
+		const struct dstb_location *other = &vol->set.nodes[i]->ep->at;
 
 		if (vol->set.nodes[i] == node || strcmp(other->path, to->path) ||
 		    (!to->path[0] && (!dstb_addr_equal(&other->addr, &to->addr) ||

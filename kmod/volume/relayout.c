@@ -40,7 +40,7 @@ void dstb_relayout_add(struct dstb_change *c)
 	memmove(at + 1, at, (c->draft->layout.nr_nodes++ - index) * sizeof(*at));
 	*at = dstb_node_layout(node);
 	/* So it will be when the pass begins. */
-	at->flags = DSTB_VIEW_HERE | DSTB_VIEW_IN_SYNC | (node->config.path[0] ? DSTB_VIEW_LOCAL :
+	at->flags = DSTB_VIEW_HERE | DSTB_VIEW_IN_SYNC | (node->ep->at.path[0] ? DSTB_VIEW_LOCAL :
 							  0);
 	c->added = index;
 }

@@ -26,7 +26,7 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg
 	struct replacement r = { .node = node, .errmsg = errmsg };
 	int err = dstb_check_new_disk(node, overwrite, errmsg);
 
-	if (err || dstb_node_is_inspected(node))
+	if (err || dstb_endpoint_is_inspected(node->ep))
 		return err;
 	dstb_meta_call(node->set->meta_wq, commit_fn, &r);
 	err = r.err ?: dstb_super_wipe(node);
@@ -41,7 +41,7 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg
 }
 
 /* Returns true if the node is away, and its own disk is at @to. It then has that location. */
-static bool follow_disk(struct dstb_node *node, const struct dstb_node_config *to)
+static bool follow_disk(struct dstb_node *node, const struct dstb_location *to)
 {
 	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
@@ -57,17 +57,17 @@ static bool is_pulled_out(struct dstb_node *node)
 {
 	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
-	return node->local.bdev && test_bit(GD_DEAD, &node->local.bdev->bd_disk->state);
+	return node->ep->local.bdev && test_bit(GD_DEAD, &node->ep->local.bdev->bd_disk->state);
 }
 
-static bool has_address(const struct dstb_node *node, const struct dstb_node_config *to)
+static bool has_address(const struct dstb_node *node, const struct dstb_location *to)
 {
-	return !to->path[0] && !node->config.path[0] && !strcmp(node->config.export, to->export) &&
-	       dstb_addr_equal(&node->config.addr, &to->addr);
+	return !to->path[0] && !node->ep->at.path[0] && !strcmp(node->ep->at.export, to->export) &&
+	       dstb_addr_equal(&node->ep->at.addr, &to->addr);
 }
 
 /* Like replace_disk(), but accepts only the node's own disk. */
-static int replace_location(struct dstb_node *node, const struct dstb_node_config *cfg,
+static int replace_location(struct dstb_node *node, const struct dstb_location *cfg,
 			    struct dstb_errmsg *errmsg)
 {
 	int err;
@@ -120,14 +120,14 @@ static bool blocks_commits(const struct dstb_node *node)
  * The caller holds the control_lock. After a failure the node has its old disk, and may be
  * suspended.
  */
-static int replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
+static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg, bool overwrite,
 			struct dstb_effect *effect, struct dstb_errmsg *errmsg)
 {
-	struct dstb_node_config old = node->config;
+	struct dstb_location old = node->ep->at;
 	struct dstb_volume *vol = dstb_volume_of(&node->set->client);
 	int err;
 
-	old.dev = node->local.dev;
+	old.dev = node->ep->local.dev;
 	err = dstb_check_location(vol, node, cfg, errmsg);
 	if (err || (!overwrite && !effect->dry_run && follow_disk(node, cfg)))
 		return err;
@@ -163,13 +163,13 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
 	dstb_relocate(node, cfg);
 	/* Never end the session of another writer, even if the volume was taken over. */
 	err = dstb_node_reopen(node, overwrite ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT, errmsg);
-	if (!err && dstb_node_is_inspected(node))
+	if (!err && dstb_endpoint_is_inspected(node->ep))
 		err = admit_disk(node, overwrite, errmsg) ?:
 		      dstb_node_reopen(node, DSTB_OPEN_IF_FREE, errmsg);
 	if (!err)
 		err = admit_disk(node, overwrite, errmsg);
 	if (err) {
-		node->ops->close(node);
+		dstb_endpoint_close(node->ep);
 		dstb_relocate(node, &old);
 	}
 	return err;
@@ -190,7 +190,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
  * Return: 0 or a negative errno.
  */
 int dstb_node_replace(struct dstb_volume *vol, u32 number,
-		      const struct dstb_node_config *cfg, enum dstb_accept accept,
+		      const struct dstb_location *cfg, enum dstb_accept accept,
 		      struct dstb_effect *effect, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_memo memo;

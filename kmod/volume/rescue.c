@@ -86,11 +86,11 @@ static bool has_died(struct dstb_node *node, struct dstb_super *scratch)
 	if (!dstb_node_is_up(node) ||
 	    !dstb_node_has_mark(node, DSTB_MARK_FAILING | DSTB_MARK_MISSED))
 		return false;
-	if (READ_ONCE(node->health.silent_ms) >= HUNG_MS)
+	if (READ_ONCE(node->ep->progress.silent_ms) >= HUNG_MS)
 		return true;
 	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
-	err = dstb_node_is_up(node) ? dstb_super_read(node, scratch, &state, &why) : 0;
+	err = dstb_node_is_up(node) ? dstb_super_read(node->ep, scratch, &state, &why) : 0;
 	return err && err != -ENOMEM;
 }
 
@@ -157,17 +157,12 @@ static int plan(struct job *job, unsigned long *dead)
 	return 0;
 }
 
-/* Takes back the I/O that a node without a link has not answered: see lose_local_disk(). */
+/* Takes back the I/O that a node without a link has not answered: see may_abandon_data(). */
 static void take_requests(struct dstb_node *node, bool outdated)
 {
-	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
-
-	if (dstb_node_is_up(node) || !dstb_node_busy(node))
+	if (dstb_node_is_up(node) || !dstb_endpoint_busy(node->ep))
 		return;
-	if (ops->abort)
-		ops->abort(node, "its disk does not work");
-	else
-		dstb_node_bdev_abandon(node, outdated);
+	dstb_endpoint_abort(node->ep, "its disk does not work", outdated);
 }
 
 /* Returns true if just the nodes of the forecast are absent. Needs the lock of the node set. */
@@ -275,7 +270,7 @@ static int carry_out(struct job *job, const unsigned long *dead)
 
 	/* First, because the meta_wq may wait for these disks. */
 	for_each_set_bit(i, dead, set->nr_nodes)
-		dstb_member_lost(set->nodes[i], 0, "its disk does not work");
+		dstb_member_lost(set->nodes[i]->ep, 0, "its disk does not work");
 	for (i = 0; i < set->nr_nodes; i++)
 		take_requests(set->nodes[i], false);
 	dstb_meta_call(set->meta_wq, strand_fn, job);

@@ -71,18 +71,18 @@ static int check_nodes(const struct resize *z, bool may_trail)
 static int measure_remote(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	struct dst_wire_welcome welcome;
-	int err = dstb_nodes_probe(node->set, &node->config, &welcome, errmsg);
+	int err = dstb_endpoints_probe(node->ep->group, &node->ep->at, &welcome, errmsg);
 
 	if (err)
 		return err;
-	if (le64_to_cpu(welcome.instance) != node->ops->instance(node))
+	if (le64_to_cpu(welcome.instance) != node->ep->ops->instance(node->ep))
 		return dstb_error(errmsg, -EAGAIN, "the export of node %u has restarted. Try again",
 				  node->number);
-	WRITE_ONCE(node->disk.size, le64_to_cpu(welcome.size));
+	WRITE_ONCE(node->ep->disk.size, le64_to_cpu(welcome.size));
 	return 0;
 }
 
-/* Updates node->disk.size. */
+/* Updates node->ep->disk.size. */
 static int measure(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	/* A reconnect needs life->lock, and memory reclaim may wait for that reconnect. */
@@ -91,10 +91,10 @@ static int measure(struct dstb_node *node, struct dstb_errmsg *errmsg)
 
 	dstb_link_wait_for_disk(node);
 	mutex_lock(&node->life->lock);
-	if (!node->config.path[0])
+	if (!node->ep->at.path[0])
 		err = measure_remote(node, errmsg);
-	else if (node->local.bdev)
-		WRITE_ONCE(node->disk.size, bdev_nr_sectors(node->local.bdev));
+	else if (node->ep->local.bdev)
+		WRITE_ONCE(node->ep->disk.size, bdev_nr_sectors(node->ep->local.bdev));
 	mutex_unlock(&node->life->lock);
 	memalloc_noio_restore(noio);
 	return err;
@@ -116,7 +116,7 @@ static int measure_all(struct resize *z)
 		if (err)
 			return err;
 		z->sizes[i] = dstb_node_safe_capacity(&set->map.geo,
-						      READ_ONCE(set->nodes[i]->disk.size));
+						      READ_ONCE(set->nodes[i]->ep->disk.size));
 		smallest = min(smallest, z->sizes[i]);
 	}
 	for (i = 0; i < set->nr_data; i++) {
@@ -168,9 +168,8 @@ static int report_no_growth(struct resize *z, const struct dstb_geometry *geo)
 				  "the volume can't grow beyond %llu MiB [max-size]",
 				  dstb_mib(set->map.geo.capacity));
 	for (i = 0; geo->copies == set->nr_data && i < set->nr_data; i++)
-		if (dstb_node_safe_capacity(geo,
-					    READ_ONCE(set->nodes[i]->disk.size)) >> geo->shift <=
-		    set->map.geo.nr_extents)
+		if (dstb_node_safe_capacity(geo, READ_ONCE(set->nodes[i]->ep->disk.size)) >>
+		    geo->shift <= set->map.geo.nr_extents)
 			return dstb_error(z->c.errmsg, -ENOSPC,
 					  "node %u has no unused space. Enlarge its disk first",
 					  set->nodes[i]->number);

@@ -53,18 +53,18 @@ static void renew_session(struct dstb_volume *vol, struct dstb_node *node)
 	unsigned long end;
 	const char *what;
 
-	if (node->config.path[0])
+	if (node->ep->at.path[0])
 		return;
 	/* A handshake under way may have read the old setting. */
 	scoped_guard(mutex, &node->life->lock)
-		if (!dstb_node_has_old_session(node))
+		if (!dstb_endpoint_has_old_session(node->ep))
 			return;
 	frozen = dstb_setting(&vol->set, DST_SET_NO_WAIT) && !dstb_volume_freeze(vol, &what);
 	ready = dstb_node_is_ready(node);
 	end = jiffies + RENEW_WAIT;
-	node->ops->abort(node, "data digests were turned on or off");
+	dstb_endpoint_abort(node->ep, "data digests were turned on or off", false);
 	while (ready && time_before(jiffies, end) &&
-	       (dstb_node_has_old_session(node) || !dstb_node_is_ready(node)))
+	       (dstb_endpoint_has_old_session(node->ep) || !dstb_node_is_ready(node)))
 		msleep(20);
 	if (frozen)
 		dstb_volume_thaw(vol);

@@ -56,13 +56,13 @@ static bool was_last_primary(const struct assembly *as, const char *host)
 	bool remote = false;
 
 	for (c = as->all; c < as->all + as->nr; c++) {
-		remote |= c->node && !c->node->config.path[0];
+		remote |= c->node && !c->node->ep->at.path[0];
 		if (c->node && c->index == own)
 			home = c;
 	}
 	if (!remote)
 		return true;
-	if (home && !home->node->config.path[0])
+	if (home && !home->node->ep->at.path[0])
 		return false;
 	return home && home->valid ? !was_passed(as, home) : !strcmp(super->primary_host, host);
 }
@@ -112,7 +112,7 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
 		if (!c->node || dstb_find_foreign(record, &as->labels[i], 1))
 			continue;
-		if (c->node->disk.target.has_rival && !as->election.forced &&
+		if (c->node->ep->disk.target.has_rival && !as->election.forced &&
 		    dstb_record_yields_to(record, &as->labels[i]->record))
 			return dstb_error(errmsg, -ENOTUNIQ,
 					  "split brain: another machine has started the volume from node %u without a quorum, and still runs it. Give the other nodes to that machine, or stop it there first",
@@ -145,6 +145,6 @@ void dstb_store_later_forks(const struct assembly *as)
 		fork = dstb_find_later_fork(&as->labels[i]->record, as->labels, as->nr);
 		if (dstb_label_lacks_fork(as->labels[i], fork) &&
 		    !dstb_node_reopen(node, DSTB_OPEN_IF_FREE, &errmsg))
-			dstb_super_store_fork(node, fork);
+			dstb_super_store_fork(node->ep, fork);
 	}
 }

@@ -42,7 +42,7 @@ static int check_joining(const struct dstb_change *c)
 		return dstb_error(c->errmsg, -E2BIG,
 				  "volume '%s' already has the maximum of %u nodes",
 				  set->client.name, set->nr_nodes);
-	return dstb_failover_check_node(c->vol, &c->joins->config, c->errmsg);
+	return dstb_failover_check_node(c->vol, &c->joins->ep->at, c->errmsg);
 }
 
 static int check_leaving(const struct dstb_change *c)

@@ -18,6 +18,7 @@
 
 #include "lib/compat.h"
 #include "members/inventory.h"
+#include "node/account.h"
 #include "target/target.h"
 #include "volume/volume.h"
 
@@ -168,7 +169,7 @@ static void prepare_release(struct dstb_node_set *set)
 		if (!dstb_node_is_up(set->nodes[i]))
 			dstb_node_close_for_good(set->nodes[i]);
 		/* Only an idle session ends with a BYE, and a heartbeat may be under way. */
-		while (dstb_node_busy(set->nodes[i]) && time_before(jiffies, end))
+		while (dstb_endpoint_busy(set->nodes[i]->ep) && time_before(jiffies, end))
 			msleep(20);
 	}
 	WRITE_ONCE(set->client.bye_flags, DST_WIRE_F_RELEASE);
@@ -209,7 +210,7 @@ static void volume_destroy(struct dstb_volume *vol, bool has_run, bool release)
 		destroy_workqueue(vol->set.store_wq);
 	if (vol->set.meta_wq)
 		destroy_workqueue(vol->set.meta_wq);
-	dstb_workers_put(vol->set.workers);
+	dstb_endpoints_exit(&vol->set.endpoints);
 	/* dstb_io_frozen() must also fail the bios of a volume whose build has failed. */
 	vol->path.entry = DSTB_ENTRY_ENDED;
 	percpu_ref_exit(&vol->path.inflight);
@@ -230,17 +231,17 @@ static int volume_prepare(struct dstb_volume *vol)
 
 	err = percpu_ref_init(&vol->users, users_release, 0, GFP_KERNEL) ?:
 	      percpu_ref_init(&vol->path.inflight, inflight_release, PERCPU_REF_ALLOW_REINIT,
-			      GFP_KERNEL);
+			      GFP_KERNEL) ?:
+	      dstb_endpoints_init(&vol->set.endpoints);
 	if (err)
 		return err;
 	vol->set.nodes = kcalloc(DSTB_MAX_NODES, sizeof(*vol->set.nodes), GFP_KERNEL);
 	vol->set.core = kvzalloc(sizeof(*vol->set.core), GFP_KERNEL);
-	vol->set.workers = dstb_workers_create();
+	vol->set.workers = vol->set.endpoints.workers;
 	vol->set.meta_wq = alloc_ordered_workqueue("dstb-meta", WQ_MEM_RECLAIM);
 	vol->set.store_wq = alloc_workqueue("dstb-store", WQ_MEM_RECLAIM | WQ_UNBOUND,
 					    WQ_MAX_ACTIVE);
-	if (!vol->set.nodes || !vol->set.core || !vol->set.workers || !vol->set.meta_wq ||
-	    !vol->set.store_wq)
+	if (!vol->set.nodes || !vol->set.core || !vol->set.meta_wq || !vol->set.store_wq)
 		return -ENOMEM;
 	vol->set.core->map = &vol->set.map;
 	return dstb_meta_io_init(&vol->set) ?: dstb_member_init(&vol->members);
@@ -285,13 +286,19 @@ static void nodes_changed(struct dstb_node_set *set)
 			queue_delayed_work(dstb_run_wq, &vol->layout_work, 0);
 }
 
-static const struct dstb_node_set_ops nodes_ops = {
+static const struct dstb_owner_ops endpoints_ops = {
 	.session.suspending = dstb_member_suspending,
 	.session.lost = dstb_member_lost,
 	.session.requeue = dstb_node_pend,
 	.tracker.requeue = dstb_node_pend,
 	.tracker.detach = dstb_read_detach,
 	.tracker.resubmit = volume_resubmit_bio,
+	.hung = dstb_member_hung,
+	.lets_start = dstb_node_lets_start,
+	.rate = dstb_node_rate_sample,
+};
+
+static const struct dstb_node_set_ops nodes_ops = {
 	.init_node = dstb_life_init,
 	.commit = nodes_commit,
 	.changed = nodes_changed,
@@ -311,10 +318,12 @@ static void connect_layers(struct dstb_volume *vol)
 {
 	vol->set.client.fill_stacking = dstb_stacking_fill;
 	vol->set.client.is_blocked = volume_is_blocked;
-	vol->set.leased = true;
 	vol->set.ops = &nodes_ops;
 	vol->set.owner = &vol->members;
-	vol->set.device = &vol->device;
+	vol->set.endpoints = (struct dstb_endpoints) {
+		.ops = &endpoints_ops, .client = &vol->set.client, .opts = &vol->set.opts,
+		.settings = &vol->set.settings, .device = &vol->device, .faults = &vol->set.faults,
+	};
 	vol->wi.set = &vol->set;
 	vol->path.set = &vol->set;
 	vol->path.wi = &vol->wi;
@@ -482,11 +491,10 @@ static void fail_requests(struct dstb_volume *vol)
 
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
-		const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 
 		dstb_node_drop(node);
-		if (ops->abort)
-			ops->abort(node, "stopped by force");
+		if (dstb_endpoint_is_remote(node->ep))
+			dstb_endpoint_abort(node->ep, "stopped by force", false);
 		dstb_node_end_pending(node);
 	}
 	dstb_write_intent_kick(&vol->wi);

@@ -291,7 +291,7 @@ static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *clien
  */
 static inline u32 dstb_credit(const struct dstb_volume_config *cfg, u32 nr, u32 i)
 {
-	return nr <= 2 || cfg->nodes[i].path[0] || cfg->nodes[i].credible ? DSTB_CREDIBLE : 1;
+	return nr <= 2 || cfg->nodes[i].at.path[0] || cfg->nodes[i].credible ? DSTB_CREDIBLE : 1;
 }
 
 /* Describes a node with data to the policy. */
@@ -309,7 +309,7 @@ static inline struct dstb_layout_node dstb_node_layout(const struct dstb_node *n
 /* add_remove.c */
 int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, bool overwrite,
 		  u32 *number, struct dstb_effect *effect, struct dstb_errmsg *errmsg);
-int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config *cfg,
+int dstb_node_add_successor(struct dstb_node *old, const struct dstb_location *cfg,
 			    bool overwrite, struct dstb_effect *effect,
 			    struct dstb_errmsg *errmsg);
 int dstb_node_remove(struct dstb_volume *vol, u32 number, struct dstb_effect *effect,
@@ -376,7 +376,7 @@ int dstb_volume_set(struct dstb_volume *vol, const struct dstb_edit *edit,
 /* failover.c */
 int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 			struct dstb_errmsg *errmsg);
-int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_node_config *node,
+int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_location *node,
 			     struct dstb_errmsg *errmsg);
 int dstb_failover_check_suspend(const struct dstb_node *node, struct dstb_errmsg *errmsg);
 int dstb_failover_check_removal(const struct dstb_volume *vol, struct dstb_errmsg *errmsg);
@@ -424,7 +424,7 @@ void dstb_volume_add_faults(struct dstb_volume *vol);
 /* new_disk.c */
 int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg *errmsg);
 int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
-			const struct dstb_node_config *to, struct dstb_errmsg *errmsg);
+			const struct dstb_location *to, struct dstb_errmsg *errmsg);
 
 /* rebalance.c */
 void dstb_volume_widen(struct dstb_volume *vol);
@@ -456,7 +456,7 @@ enum dstb_accept {
 
 /* replace.c */
 int dstb_node_replace(struct dstb_volume *vol, u32 number,
-		      const struct dstb_node_config *cfg, enum dstb_accept accept,
+		      const struct dstb_location *cfg, enum dstb_accept accept,
 		      struct dstb_effect *effect, struct dstb_errmsg *errmsg);
 
 /* remains.c */

@@ -17,9 +17,9 @@
 #include <linux/net.h>
 #include <linux/slab.h>
 
+#include "endpoint/hung_disk.h"
 #include "lib/device.h"
 #include "lib/work.h"
-#include "node/hung_disk.h"
 
 /* Bios with up to POOL_VECS vectors are reused. A disk keeps up to POOL_SIZE for each CPU. */
 #define POOL_VECS	32

@@ -2,12 +2,13 @@
 /*
  * Decides when a chunk of bulk I/O is sent. Two limits apply, and both follow measured latencies:
  *
- * - The window of a node grows until its chunks take 1.5 times their least latency. That keeps the
- *   link and the disk busy with a short queue, like FAST TCP (Wei et al., 2006).
+ * - The window of an endpoint grows until its chunks take 1.5 times their least latency. That keeps
+ *   the link and the disk busy with a short queue, like FAST TCP (Wei et al., 2006).
  * - While requests go to a machine, all bulk I/O to it shares one rate, whatever the volume. The
  *   rate grows until these requests take 1.4 times their usual latency.
  *
- * Volumes share only a clock and some measurements. So a node that hangs blocks no other node.
+ * Volumes share only a clock and some measurements. So an endpoint that hangs blocks no other
+ * endpoint.
  */
 #include <linux/delay.h>
 #include <linux/in.h>
@@ -16,7 +17,7 @@
 #include <linux/sizes.h>
 #include <net/net_namespace.h>
 
-#include "node/node.h"
+#include "endpoint/endpoint.h"
 
 #define ONE		256U		/* ratios are fixed-point numbers */
 #define CHUNK_DELAY	(ONE * 3 / 2)	/* the goal of a window */
@@ -39,7 +40,7 @@
 #define POLL_US		10000U			/* waiters ask this often whether they are urgent */
 
 /**
- * struct dstb_machine - what the nodes on one machine share
+ * struct dstb_machine - what the endpoints on one machine share
  * @lock:	protects the rest; irq-safe
  * @active:	windows with chunks in flight
  * @bulk_ns:	when a chunk last ended
@@ -109,11 +110,11 @@ static u32 class_of(const struct dstb_request *req)
 }
 
 /* The module's own short I/O is timed, too. It shows the round trip before any request has. */
-static bool is_worth_timing(const struct dstb_leg *leg)
+bool dstb_throttle_wants(const struct dstb_leg *leg, bool queued)
 {
 	const struct dstb_request *req = leg->req;
 
-	if (dstb_node_trails(leg->node) && !req->order)
+	if (queued && !req->order)
 		return false;
 	/* Nobody waits for a probe. */
 	if (req->op == REQ_OP_READ && req->opf & REQ_BACKGROUND)
@@ -130,21 +131,19 @@ static void become_busy(struct dstb_machine *machine, u64 now)
 	machine->round = (struct dstb_mean) { .since_ns = now };
 }
 
-/* Times a leg that is about to be sent, unless another one is being timed. Any context. */
-void dstb_throttle_time_leg(const struct dstb_leg *leg)
+/* Follows a leg that @watch has begun to time, unless it follows another one. Any context. */
+void dstb_throttle_sample_begins(const struct dstb_leg *leg, const struct dstb_stopwatch *watch)
 {
-	struct dstb_throttle *throttle = &leg->node->throttle;
+	struct dstb_throttle *throttle = &leg->ep->throttle;
 	struct dstb_machine *machine = READ_ONCE(throttle->machine);
+	u64 now = watch->began_ns;
 	unsigned long flags;
-	u64 now;
 
-	if (!is_worth_timing(leg))
+	if (!(jiffies - READ_ONCE(throttle->jiffy)))
 		return;
 	WRITE_ONCE(throttle->jiffy, jiffies);
-	if (READ_ONCE(throttle->leg) || cmpxchg(&throttle->leg, NULL, leg))
+	if (READ_ONCE(throttle->sample) || cmpxchg(&throttle->sample, NULL, watch))
 		return;
-	now = ktime_get_ns();
-	throttle->began_ns = now;
 	spin_lock_irqsave(&machine->lock, flags);
 	throttle->quiet = !machine->active && !is_recent(machine->bulk_ns, now, QUIET_NS);
 	if (!leg->req->internal) {
@@ -164,7 +163,7 @@ static void judge(const struct dstb_throttle *throttle, u64 ratio, u64 now)
 
 	spin_lock_irqsave(&machine->lock, flags);
 	machine->judged_ns = now;
-	if (throttle->began_ns >= round->since_ns) {
+	if (throttle->sample->began_ns >= round->since_ns) {
 		round->sum += min_t(u64, ratio, 8 * ONE);
 		/* A new rate shows its effect only after a round trip. */
 		if (++round->nr == 4 || now >= round->since_ns + ROUND_NS)
@@ -184,24 +183,13 @@ static void note_least(struct dstb_throttle *throttle, u32 ns)
 		   minmax_reset(&throttle->least, jiffies, ns));
 }
 
-/*
- * Returns true if the resync of the node slows the writes. Its disk may still be fast for metadata.
- * That latency would allow only one short chunk at a time, and the resync would hardly end.
- */
-static bool slows_writes(const struct dstb_throttle *throttle)
+static void measure(struct dstb_throttle *throttle, const struct dstb_request *req, u64 ns,
+		    bool flatters)
 {
-	const struct dstb_node *node = container_of(throttle, struct dstb_node, throttle);
-
-	/* An old value only costs one sample. */
-	return data_race(node->health.standing.conduct.slowed_ms) && !dstb_node_in_sync(node);
-}
-
-static void measure(struct dstb_throttle *throttle, const struct dstb_request *req)
-{
-	u64 now = ktime_get_ns(), took = max(now - throttle->began_ns, LEAST_NS);
+	u64 now = throttle->sample->began_ns + ns, took = max(ns, LEAST_NS);
 	u64 usual = READ_ONCE(throttle->usual_ns[class_of(req)]);
 
-	if (req->op != REQ_OP_FLUSH && !(req->internal && slows_writes(throttle)))
+	if (req->op != REQ_OP_FLUSH && !flatters)
 		note_least(throttle, min_t(u64, took, U32_MAX));
 	if (req->internal)
 		return;
@@ -212,14 +200,15 @@ static void measure(struct dstb_throttle *throttle, const struct dstb_request *r
 		judge(throttle, div64_u64(took * ONE, usual), now);
 }
 
-/* The leg that is being timed has ended. Any context. */
-void dstb_throttle_leg_ended(const struct dstb_leg *leg, blk_status_t status)
+/* The leg that it follows has ended after @ns. @flatters: DSTB_SAMPLE_FLATTERS. Any context. */
+void dstb_throttle_sample_ended(const struct dstb_leg *leg, blk_status_t status, u64 ns,
+				bool flatters)
 {
-	struct dstb_throttle *throttle = &leg->node->throttle;
+	struct dstb_throttle *throttle = &leg->ep->throttle;
 
 	if (!status)
-		measure(throttle, leg->req);
-	smp_store_release(&throttle->leg, NULL); /* pairs with dstb_throttle_time_leg() */
+		measure(throttle, leg->req, ns, flatters);
+	smp_store_release(&throttle->sample, NULL); /* pairs with dstb_throttle_sample_begins() */
 }
 
 /* ---- sending chunks ---- */
@@ -247,7 +236,7 @@ static void forget_if_stale(struct dstb_window *window, struct dstb_machine *mac
 /* Returns the most bytes of the waiter's next chunk, or 0 if it must wait for room. */
 static u32 find_room(const struct dstb_throttle_waiter *waiter)
 {
-	struct dstb_throttle *throttle = &waiter->node->throttle;
+	struct dstb_throttle *throttle = &waiter->ep->throttle;
 	struct dstb_machine *machine = READ_ONCE(throttle->machine);
 	struct dstb_window *window = waiter->window;
 	u64 now = ktime_get_ns(), share = U64_MAX;
@@ -332,8 +321,8 @@ static void count_chunk(struct dstb_throttle *throttle, struct dstb_chunk *chunk
 }
 
 /**
- * dstb_throttle_queue() - queue a bulk I/O behind the others of its node
- * @waiter:	has its node and its owner; needs dstb_throttle_dequeue() after its last chunk
+ * dstb_throttle_queue() - queue a bulk I/O behind the others of its endpoint
+ * @waiter:	has its endpoint and its owner; needs dstb_throttle_dequeue() after its last chunk
  * @kind:	of the I/O
  * @nr_sectors:	its length
  *
@@ -342,11 +331,10 @@ static void count_chunk(struct dstb_throttle *throttle, struct dstb_chunk *chunk
 void dstb_throttle_queue(struct dstb_throttle_waiter *waiter, enum dstb_bulk_kind kind,
 			 u32 nr_sectors)
 {
-	struct dstb_throttle *throttle = &waiter->node->throttle;
+	struct dstb_throttle *throttle = &waiter->ep->throttle;
 
-	/* A repair goes page by page. A backlog takes writes at once, and has its own limit. */
-	if (nr_sectors <= PAGE_SECTORS ||
-	    (kind != DSTB_BULK_READ && dstb_node_trails(waiter->node)))
+	/* A repair goes page by page. */
+	if (nr_sectors <= PAGE_SECTORS)
 		return;
 	waiter->window = &throttle->windows[kind];
 	spin_lock_irq(&throttle->lock);
@@ -360,19 +348,19 @@ void dstb_throttle_queue(struct dstb_throttle_waiter *waiter, enum dstb_bulk_kin
  * @least:	the fewest sectors that a chunk may have
  * @most:	the sectors that are left
  *
- * Context: process; sleeps until earlier chunks of this node have ended.
+ * Context: process; sleeps until earlier chunks of this endpoint have ended.
  * Return: the chunk. It needs dstb_throttle_chunk_ended().
  */
 struct dstb_chunk dstb_throttle_next_chunk(struct dstb_throttle_waiter *waiter, u32 least, u32 most)
 {
 	struct dstb_chunk chunk = { .window = waiter->window, .nr_sectors = most };
-	struct dstb_throttle *throttle = &waiter->node->throttle;
+	struct dstb_throttle *throttle = &waiter->ep->throttle;
 	const struct dstb_bulk *bulk = waiter->bulk;
 	u32 bytes = 0;
 
 	if (!chunk.window)
 		return chunk;
-	while (!bytes && !bulk->is_urgent(bulk) && dstb_node_is_ready(waiter->node))
+	while (!bytes && !bulk->is_urgent(bulk) && READ_ONCE(waiter->ep->in_service))
 		wait_event_idle_timeout(throttle->wait, (bytes = find_room(waiter)),
 					usecs_to_jiffies(POLL_US));
 	if (bytes) {
@@ -384,10 +372,10 @@ struct dstb_chunk dstb_throttle_next_chunk(struct dstb_throttle_waiter *waiter, 
 	return chunk;
 }
 
-/* Lets the next bulk I/O of the node send its chunks. Process context. */
+/* Lets the next bulk I/O of the endpoint send its chunks. Process context. */
 void dstb_throttle_dequeue(struct dstb_throttle_waiter *waiter)
 {
-	struct dstb_throttle *throttle = &waiter->node->throttle;
+	struct dstb_throttle *throttle = &waiter->ep->throttle;
 
 	if (!waiter->window)
 		return;
@@ -434,17 +422,17 @@ static void count_bytes(struct dstb_machine *machine, u32 bytes, u64 least_ns, u
 
 /**
  * dstb_throttle_chunk_ended() - account for a chunk
- * @node:	its node
+ * @ep:		its endpoint
  * @chunk:	from dstb_throttle_next_chunk()
  * @ok:		it has succeeded
  *
  * Context: any.
  */
-void dstb_throttle_chunk_ended(struct dstb_node *node, const struct dstb_chunk *chunk, bool ok)
+void dstb_throttle_chunk_ended(struct dstb_endpoint *ep, const struct dstb_chunk *chunk, bool ok)
 {
 	u32 bytes = chunk->nr_sectors << SECTOR_SHIFT, active;
 	struct dstb_window *window = chunk->window;
-	struct dstb_throttle *throttle = &node->throttle;
+	struct dstb_throttle *throttle = &ep->throttle;
 	unsigned long flags;
 	u64 now;
 
@@ -470,50 +458,50 @@ void dstb_throttle_chunk_ended(struct dstb_node *node, const struct dstb_chunk *
 	wake_up(&throttle->wait);
 }
 
-/* ---- nodes ---- */
+/* ---- endpoints ---- */
 
-/* Returns the sectors of bulk I/O that the node could have under way now. Process context. */
-u64 dstb_throttle_sectors(struct dstb_node *node)
+/* Returns the sectors of bulk I/O that the endpoint could have under way now. Process context. */
+u64 dstb_throttle_sectors(struct dstb_endpoint *ep)
 {
-	struct dstb_window *window = node->throttle.windows;
+	struct dstb_window *window = ep->throttle.windows;
 	u64 now = ktime_get_ns(), bytes = 0;
 
-	spin_lock_irq(&node->throttle.lock);
-	for (; window < node->throttle.windows + DSTB_BULK_KINDS; window++)
+	spin_lock_irq(&ep->throttle.lock);
+	for (; window < ep->throttle.windows + DSTB_BULK_KINDS; window++)
 		if (is_recent(window->used_ns, now, STALE_NS))
 			bytes += window->limit;
-	spin_unlock_irq(&node->throttle.lock);
+	spin_unlock_irq(&ep->throttle.lock);
 	return bytes >> SECTOR_SHIFT;
 }
 
 /*
- * Finds the machine of a node, and forgets its latencies: it may have another disk or route now.
- * All local disks count as one machine, because they may be parts of one device.
+ * Finds the machine of an endpoint, and forgets its latencies: it may have another disk or route
+ * now. All local disks count as one machine, because they may be parts of one device.
  */
-void dstb_throttle_locate(struct dstb_node *node)
+void dstb_throttle_locate(struct dstb_endpoint *ep)
 {
-	const struct sockaddr_storage *ss = &node->config.addr.ss;
+	const struct sockaddr_storage *ss = &ep->at.addr.ss;
 	const struct sockaddr_in6 *in6 = (const void *)ss;
 	const struct sockaddr_in *in = (const void *)ss;
-	u32 hash = node->set->client.net->ns.inum;
+	u32 hash = ep->group->client->net->ns.inum;
 
-	if (!node->config.path[0])
+	if (!ep->at.path[0])
 		hash = ss->ss_family == AF_INET ?
 			       jhash(&in->sin_addr, sizeof(in->sin_addr), hash) :
 			       jhash(&in6->sin6_addr, sizeof(in6->sin6_addr), hash);
-	WRITE_ONCE(node->throttle.machine, &machines[hash % ARRAY_SIZE(machines)]);
-	WRITE_ONCE(node->throttle.least_ns, 0);
-	memset(node->throttle.usual_ns, 0, sizeof(node->throttle.usual_ns));
+	WRITE_ONCE(ep->throttle.machine, &machines[hash % ARRAY_SIZE(machines)]);
+	WRITE_ONCE(ep->throttle.least_ns, 0);
+	memset(ep->throttle.usual_ns, 0, sizeof(ep->throttle.usual_ns));
 }
 
-/* Prepares the pace of a new node, which has its configuration. */
-void dstb_throttle_init(struct dstb_node *node)
+/* Prepares the pace of a new endpoint, which has its configuration. */
+void dstb_throttle_init(struct dstb_endpoint *ep)
 {
 	u32 i;
 
-	spin_lock_init(&node->throttle.lock);
-	init_waitqueue_head(&node->throttle.wait);
+	spin_lock_init(&ep->throttle.lock);
+	init_waitqueue_head(&ep->throttle.wait);
 	for (i = 0; i < DSTB_BULK_KINDS; i++)
-		INIT_LIST_HEAD(&node->throttle.windows[i].queue);
-	dstb_throttle_locate(node);
+		INIT_LIST_HEAD(&ep->throttle.windows[i].queue);
+	dstb_throttle_locate(ep);
 }

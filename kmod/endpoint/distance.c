@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A node is distant if the round trip to it takes much longer than its disk needs for a flush. Then
- * it pays to give the disk more work, and save a round trip.
+ * An endpoint is distant if the round trip to it takes much longer than its disk needs for a flush.
+ * Then it pays to give the disk more work, and save a round trip.
  *
- * While a volume gets a flush after every few writes, a distant node gets these writes with FUA. So
- * the flush has nothing to send there. Each flush allows as many of them as take the disk one round
- * trip. If more come, they go to the cache, and the flushes must show again that they are frequent.
+ * While a volume gets a flush after every few writes, a distant endpoint gets these writes with
+ * FUA. So the flush has nothing to send there. Each flush allows as many of them as take the disk
+ * one round trip. If more come, they go to the cache, and the flushes must show again that they are
+ * frequent.
  */
-#include "node/node.h"
+#include "endpoint/endpoint.h"
 
 #define DISTANT_NS	NSEC_PER_MSEC	/* a shorter round trip is not worth it */
 #define LEAST_FLUSHES	4		/* so many must fit into a round trip */
@@ -17,26 +18,26 @@
 /* Notes how long a leg has taken, and the @mean of earlier ones. Any context. */
 void dstb_distance_note(const struct dstb_leg *leg, u64 took_ns, u64 mean_ns)
 {
-	const struct dstb_node_ops *ops = READ_ONCE(leg->node->ops);
-	struct dstb_distance *distance = &leg->node->timing.distance;
+	const struct dstb_endpoint_ops *ops = READ_ONCE(leg->ep->ops);
+	struct dstb_distance *distance = &leg->ep->timing.distance;
 
 	if (!ops->round_trip)
 		return;
 	/* Only a PING can tell whether the link or the disk has become slower. */
 	if (took_ns >= DISTANT_NS && took_ns > 4 * mean_ns)
-		ops->round_trip(leg->node, true);
+		ops->round_trip(leg->ep, true);
 	if (leg->req->op != REQ_OP_FLUSH && !dstb_leg_has_fua(leg))
 		return;
 	WRITE_ONCE(distance->durable_ns, min(took_ns, READ_ONCE(distance->last_ns)));
 	WRITE_ONCE(distance->last_ns, took_ns);
 }
 
-/* Returns how many flushes of its disk fit into a round trip; 0 if the node is not distant. */
-u32 dstb_node_distance(const struct dstb_node *node)
+/* Returns how many flushes of its disk fit into a round trip; 0 if the endpoint is not distant. */
+u32 dstb_endpoint_distance(const struct dstb_endpoint *ep)
 {
-	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
-	u64 trip = ops->round_trip ? ops->round_trip(node, false) : 0;
-	u64 durable = READ_ONCE(node->timing.distance.durable_ns), nr;
+	const struct dstb_endpoint_ops *ops = READ_ONCE(ep->ops);
+	u64 trip = ops->round_trip ? ops->round_trip(ep, false) : 0;
+	u64 durable = READ_ONCE(ep->timing.distance.durable_ns), nr;
 
 	if (trip < DISTANT_NS)
 		return 0;
@@ -45,10 +46,10 @@ u32 dstb_node_distance(const struct dstb_node *node)
 }
 
 /* Notes that the volume has got a flush. A race only costs time. Any context. */
-void dstb_distance_flushed(struct dstb_node *node)
+void dstb_distance_flushed(struct dstb_endpoint *ep)
 {
-	struct dstb_distance *distance = &node->timing.distance;
-	u32 allowed = dstb_node_distance(node), in_time = READ_ONCE(distance->in_time);
+	struct dstb_distance *distance = &ep->timing.distance;
+	u32 allowed = dstb_endpoint_distance(ep), in_time = READ_ONCE(distance->in_time);
 
 	if (!allowed && atomic_read(&distance->left) <= 0)
 		return;
@@ -57,9 +58,9 @@ void dstb_distance_flushed(struct dstb_node *node)
 }
 
 /* Counts a write of the volume while distance.left is positive. Returns true if it gets FUA. */
-bool dstb_distance_writes_through(const struct dstb_leg *leg)
+bool dstb_distance_writes_through(struct dstb_endpoint *ep, const struct dstb_leg *leg)
 {
-	struct dstb_distance *distance = &leg->node->timing.distance;
+	struct dstb_distance *distance = &ep->timing.distance;
 
 	return leg->req->op == REQ_OP_WRITE && !(leg->req->opf & REQ_FUA) &&
 	       atomic_dec_return(&distance->left) >= 0 && READ_ONCE(distance->in_time) == FREQUENT;

@@ -11,6 +11,7 @@
 #include "lib/leg.h"
 
 struct dstb_machine;
+struct dstb_stopwatch;
 
 /**
  * struct dstb_bulk - the owner of bulk I/O
@@ -43,7 +44,7 @@ struct dstb_mean {
 };
 
 /**
- * struct dstb_window - one kind of bulk I/O of a node
+ * struct dstb_window - one kind of bulk I/O of an endpoint
  * @queue:	the I/Os that have chunks left to send, oldest first
  * @machine:	counts this window as active while @in_flight is not 0
  * @in_flight:	bytes
@@ -72,10 +73,9 @@ struct dstb_window {
 #define DSTB_THROTTLE_CLASSES	5
 
 /**
- * struct dstb_throttle - the bulk I/O of a node, and the requests that it may delay
- * @leg:	the leg that is being timed, or NULL. Its submitter owns the next six members
- * @jiffy:	in which it began. At most one leg is timed in a jiffy
- * @began_ns:	when it began
+ * struct dstb_throttle - the bulk I/O of an endpoint, and the requests that it may delay
+ * @sample:	the stopwatch whose result it waits for, or NULL. That owns the next five members
+ * @jiffy:	in which it began. It takes at most one sample in a jiffy
  * @quiet:	the machine had no bulk I/O then
  * @least:	the least latency of recent reads and writes: a round trip, and the disk
  * @least_ns:	its value; 0: not known
@@ -86,9 +86,8 @@ struct dstb_window {
  * @windows:	by enum dstb_bulk_kind
  */
 struct dstb_throttle {
-	const struct dstb_leg *leg;
+	const struct dstb_stopwatch *sample;
 	unsigned long jiffy;
-	u64 began_ns;
 	bool quiet;
 	struct minmax least;
 	u32 least_ns;
@@ -102,13 +101,13 @@ struct dstb_throttle {
 /**
  * struct dstb_throttle_waiter - a bulk I/O whose chunks are being sent
  * @list:	in the queue of @window
- * @node:	its node
+ * @ep:		its endpoint
  * @window:	NULL if it is not paced
  * @bulk:	its owner
  */
 struct dstb_throttle_waiter {
 	struct list_head list;
-	struct dstb_node *node;
+	struct dstb_endpoint *ep;
 	struct dstb_window *window;
 	const struct dstb_bulk *bulk;
 };

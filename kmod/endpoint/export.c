@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Endpoints that are exports of this kernel. I/O goes straight to the disk, but the export decides
+ * which writer owns it. This lets a machine use a disk that it also exports to its partner.
+ */
+#include <linux/blkdev.h>
+
+#include "endpoint/endpoint.h"
+#include "target/target.h"
+
+static const char *export_name(const struct dstb_endpoint *ep)
+{
+	return ep->at.path + strlen(DSTB_PATH_EXPORT);
+}
+
+/* Runs under dstb_target_lock. The export waits until the owner has closed the endpoint. */
+static void leave(void *arg, u32 status, const char *why)
+{
+	struct dstb_endpoint *ep = arg;
+
+	if (status == DST_WIRE_ESUSPENDED) {
+		ep->group->ops->session.suspending(ep);
+		return;
+	}
+	WRITE_ONCE(ep->local.ended, true);
+	ep->group->ops->session.lost(ep, status, dstb_queue_bye_reason(status));
+}
+
+static void release_session(void *attached)
+{
+	dstb_export_detach(attached);
+}
+
+static void export_close(struct dstb_endpoint *ep)
+{
+	struct dstb_local_session *attached = ep->local.attached;
+
+	if (!attached)
+		return;
+	dstb_bdev_drain(ep);
+	WRITE_ONCE(ep->local.attached, NULL);
+	dstb_export_leave(attached, READ_ONCE(ep->group->client->bye_flags));
+	dstb_tracker_close(xchg(&ep->local.tracker, NULL), release_session, attached);
+}
+
+/* The second session of a volume would take the place of the first. */
+static bool same_twice(const struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
+{
+	const struct dstb_endpoint *other;
+
+	guard(mutex)(&ep->group->lock);
+	list_for_each_entry(other, &ep->group->all, list) {
+		if (other == ep || !READ_ONCE(other->local.attached) ||
+		    strcmp(other->at.path, ep->at.path))
+			continue;
+		dstb_set_error_msg(errmsg, "nodes %u and %u are the same export, '%s'",
+				   min(other->number, ep->number), max(other->number, ep->number),
+				   export_name(ep));
+		return true;
+	}
+	return false;
+}
+
+static int export_open(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
+{
+	const struct dstb_endpoints *group = ep->group;
+	struct dstb_local_session *attached;
+
+	if (same_twice(ep, errmsg))
+		return -EEXIST;
+	WRITE_ONCE(ep->local.ended, false);
+	attached = dstb_export_attach(group->client, export_name(ep), dstb_endpoint_role(ep),
+				      dstb_endpoint_hello_flags(ep), leave, ep, errmsg);
+	if (IS_ERR(attached))
+		return PTR_ERR(attached);
+	smp_store_release(&ep->local.attached, attached); /* pairs with export_report() */
+	ep->disk.target.has_rival = attached->sess.grant.has_rival;
+	ep->local.bdev = attached->sess.export->bdev; /* open as long as the session lasts */
+	dstb_bdev_track(ep);
+	dstb_device_link(ep->group->device, &ep->local.link, ep->local.bdev);
+	dstb_bdev_limits(ep);
+	return 0;
+}
+
+static u32 export_connections(const struct dstb_endpoint *ep)
+{
+	return READ_ONCE(ep->local.attached) && !READ_ONCE(ep->local.ended);
+}
+
+static void export_report(const struct dstb_endpoint *ep, bool ask, struct dstb_report *report)
+{
+	/* Pairs with export_open() */
+	const struct dstb_local_session *attached = smp_load_acquire(&ep->local.attached);
+
+	if (!attached || READ_ONCE(ep->local.ended))
+		return;
+	report->time = jiffies ?: 1;
+	report->silence_ms = dstb_arbiter_silence(attached->sess.grant.arbiter);
+	report->standbys = atomic_read(&attached->sess.grant.arbiter->standbys);
+	report->notes = dstb_arbiter_notes(attached->sess.grant.arbiter);
+}
+
+static u64 export_instance(const struct dstb_endpoint *ep)
+{
+	const struct dstb_local_session *attached = ep->local.attached;
+
+	if (!attached)
+		return 0;
+	guard(mutex)(&dstb_target_lock);
+	return dstb_disk_instance(attached->sess.export->bdev, attached->sess.export->instance);
+}
+
+const struct dstb_endpoint_ops dstb_endpoint_export_ops = {
+	.open = export_open,
+	.reopen = dstb_bdev_reopen,
+	.start = dstb_bdev_start,
+	.abort = dstb_bdev_abort,
+	.oldest = dstb_bdev_oldest,
+	.close = export_close,
+	.connections = export_connections,
+	.report = export_report,
+	.instance = export_instance,
+};

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Creates, opens and frees endpoints. struct dstb_endpoint_ops hides how their kinds differ.
+ */
+#include <linux/slab.h>
+
+#include "endpoint/endpoint.h"
+
+/**
+ * dstb_endpoints_init() - prepare a group without endpoints
+ * @group:	has its callbacks, client, options and device. Settings and faults are optional
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -ENOMEM. Call dstb_endpoints_exit() in both cases.
+ */
+int dstb_endpoints_init(struct dstb_endpoints *group)
+{
+	static const struct dstb_settings defaults;
+	static struct dstb_faults no_faults;
+
+	group->settings = group->settings ?: &defaults;
+	group->faults = group->faults ?: &no_faults;
+	mutex_init(&group->lock);
+	INIT_LIST_HEAD(&group->all);
+	group->workers = dstb_workers_create();
+	return group->workers ? 0 : -ENOMEM;
+}
+
+/* The reverse of dstb_endpoints_init(), after all endpoints were freed. May sleep. */
+void dstb_endpoints_exit(struct dstb_endpoints *group)
+{
+	dstb_workers_put(group->workers);
+}
+
+static const struct dstb_endpoint_ops *ops_of(const struct dstb_location *at)
+{
+	if (str_has_prefix(at->path, DSTB_PATH_EXPORT))
+		return &dstb_endpoint_export_ops;
+	return at->path[0] ? &dstb_endpoint_local_ops : &dstb_endpoint_remote_ops;
+}
+
+/**
+ * dstb_endpoint_alloc() - allocate an endpoint, without opening it
+ * @group:	of its owner
+ * @at:		its location
+ * @number:	for messages
+ *
+ * Context: process, may sleep.
+ * Return: the endpoint; NULL without memory.
+ */
+struct dstb_endpoint *dstb_endpoint_alloc(struct dstb_endpoints *group,
+					  const struct dstb_location *at, u32 number)
+{
+	struct dstb_endpoint *ep __free(kfree) = kzalloc(sizeof(*ep), GFP_KERNEL);
+
+	if (!ep)
+		return NULL;
+	ep->stats.counts = kcalloc(nr_cpu_ids, sizeof(*ep->stats.counts), GFP_KERNEL);
+	if (!ep->stats.counts)
+		return NULL;
+	ep->group = group;
+	ep->at = *at;
+	ep->ops = ops_of(at);
+	ep->number = number;
+	ep->progress.answered = jiffies;
+	ep->timing.streamed = jiffies - HZ;
+	spin_lock_init(&ep->lock);
+	INIT_LIST_HEAD(&ep->list);
+	dstb_bdev_init(ep);
+	dstb_throttle_init(ep);
+	guard(mutex)(&group->lock);
+	if (group->opts->use == DSTB_USE_VOLUME)
+		list_add_tail(&ep->list, &group->all);
+	return_ptr(ep);
+}
+
+/* Closes and frees an endpoint that has no users left, or NULL. May sleep. */
+void dstb_endpoint_free(struct dstb_endpoint *ep)
+{
+	if (!ep)
+		return;
+	dstb_endpoint_close(ep);
+	scoped_guard(mutex, &ep->group->lock)
+		list_del(&ep->list);
+	dstb_meter_free(&ep->stats.meter);
+	kfree(ep->stats.counts);
+	kfree(ep);
+}
+
+/* Gives a closed endpoint another location. Its owner keeps the readers of that away. */
+void dstb_endpoint_relocate(struct dstb_endpoint *ep, const struct dstb_location *to)
+{
+	ep->at = *to;
+	WRITE_ONCE(ep->ops, ops_of(to));
+	ep->local.dev = to->dev;
+}
+
+static int check_size(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
+{
+	if (ep->disk.size < DSTB_MIN_SECTORS)
+		return dstb_error(errmsg, -ENOSPC,
+				  "node %u is too small: %llu bytes, at least %llu are needed",
+				  ep->number, (u64)ep->disk.size << 9,
+				  (u64)DSTB_MIN_SECTORS << 9);
+	if (ep->disk.size > DSTB_MAX_SECTORS)
+		return dstb_error(errmsg, -EFBIG, "node %u has %llu sectors, the maximum is %llu",
+				  ep->number, ep->disk.size, DSTB_MAX_SECTORS);
+	if (ep->disk.read_only && !dstb_endpoint_is_inspected(ep))
+		return dstb_error(errmsg, -EROFS, "node %u is read-only", ep->number);
+	return 0;
+}
+
+static void set_mode(struct dstb_endpoint *ep, enum dstb_open_mode mode)
+{
+	ep->mode = ep->ops->connections ? mode : DSTB_OPEN_IF_FREE;
+}
+
+/**
+ * dstb_endpoint_open() - open or connect an endpoint for the first time
+ * @ep:		the endpoint
+ * @mode:	how to open it
+ * @errmsg:	gets the error message
+ *
+ * Context: process; sleeps, seconds at most.
+ * Return: 0, and its size and limits are known; or a negative errno, and it is not open.
+ */
+int dstb_endpoint_open(struct dstb_endpoint *ep, enum dstb_open_mode mode,
+		       struct dstb_errmsg *errmsg)
+{
+	int err;
+
+	set_mode(ep, mode);
+	dstb_throttle_locate(ep);
+	err = ep->ops->open(ep, errmsg);
+	if (err)
+		return err;
+	err = check_size(ep, errmsg);
+	if (err)
+		ep->ops->close(ep);
+	return err;
+}
+
+/**
+ * dstb_endpoint_reopen() - close an endpoint if it is open, and open it again
+ * @ep:		the endpoint
+ * @mode:	how to open it
+ * @needs:	what its disk must offer
+ * @errmsg:	gets the error message
+ *
+ * Another writer may have used the disk meanwhile, so the caller must inspect it again.
+ * Context: process; sleeps, seconds at most.
+ * Return: 0, or a negative errno, and it is closed.
+ */
+int dstb_endpoint_reopen(struct dstb_endpoint *ep, enum dstb_open_mode mode,
+			 const struct dstb_needs *needs, struct dstb_errmsg *errmsg)
+{
+	set_mode(ep, mode);
+	dstb_throttle_locate(ep);
+	return ep->ops->reopen(ep, needs, errmsg);
+}
+
+/* Returns true if the open export or disk has restarted since the last call. May sleep. */
+bool dstb_endpoint_note_instance(struct dstb_endpoint *ep)
+{
+	u64 before = ep->disk.instance;
+
+	ep->disk.instance = ep->ops->instance(ep);
+	return before && before != ep->disk.instance;
+}
+
+/**
+ * dstb_endpoint_connections() - count the working connections of an endpoint
+ * @ep:		the endpoint
+ *
+ * Context: any.
+ * Return: their number; 1 for an attached local export, 0 for a local disk.
+ */
+u32 dstb_endpoint_connections(const struct dstb_endpoint *ep)
+{
+	/* dstb_endpoint_relocate() may change the operations meanwhile. */
+	const struct dstb_endpoint_ops *ops = READ_ONCE(ep->ops);
+
+	return ops->connections ? ops->connections(ep) : 0;
+}
+
+/**
+ * dstb_location_export() - get the name of an endpoint's export
+ * @at:		where the endpoint is
+ *
+ * Return: the name, or NULL for a local disk.
+ */
+const char *dstb_location_export(const struct dstb_location *at)
+{
+	if (str_has_prefix(at->path, DSTB_PATH_EXPORT))
+		return at->path + strlen(DSTB_PATH_EXPORT);
+	return at->path[0] ? NULL : at->export;
+}
+
+/**
+ * dstb_endpoint_is_breaking() - check whether the session of an endpoint is about to end
+ * @ep:		the endpoint
+ *
+ * Context: any.
+ * Return: true if it is. Its owner may have been told already.
+ */
+bool dstb_endpoint_is_breaking(const struct dstb_endpoint *ep)
+{
+	return READ_ONCE(ep->ops)->connections && !dstb_endpoint_connections(ep);
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * How long the legs of an endpoint take. One sample serves its latency, its distance and the
+ * throttle of its bulk I/O.
+ */
+#include "endpoint/timing.h"
+
+#define LATE_NS		(4 * NSEC_PER_MSEC)	/* a read that takes less is never late */
+#define LATER		8			/* nor is one within this factor of the usual */
+#define STREAM_NS	32			/* a stream takes less for each byte */
+
+/* Only this disk gets the long writes of its resync. And a backlog takes no time. */
+static bool shows_write_latency(const struct dstb_request *req, bool queued)
+{
+	if (req->op == REQ_OP_READ)
+		return false;
+	if (queued)
+		return req->order && req->internal;
+	return !req->internal || req->op == REQ_OP_FLUSH || req->opf & REQ_FUA;
+}
+
+/* Times a leg for dstb_endpoint_leg_begins(), if its stopwatch is free. Any context. */
+void dstb_stopwatch_start(const struct dstb_leg *leg, bool queued)
+{
+	struct dstb_stopwatch *watch = dstb_leg_stopwatch(leg);
+	const struct dstb_request *req = leg->req;
+	bool counts = shows_write_latency(req, queued);
+	bool throttles = dstb_throttle_wants(leg, queued);
+
+	if (!counts && !throttles)
+		return;
+	WRITE_ONCE(watch->jiffy, jiffies);
+	if (counts && !req->internal && req->op == REQ_OP_WRITE)
+		WRITE_ONCE(leg->ep->timing.sectors, req->nr_sectors);
+	if (READ_ONCE(watch->leg) || cmpxchg(&watch->leg, NULL, leg))
+		return;
+	watch->began_ns = ktime_get_ns();
+	watch->counts = counts;
+	if (throttles)
+		dstb_throttle_sample_begins(leg, watch);
+}
+
+/* A disk that takes much data is busy, not slow. What waits in its queue says nothing about it. */
+static bool is_behind_stream(const struct dstb_leg *leg, u64 took)
+{
+	struct dstb_endpoint *ep = leg->ep;
+	u64 bytes = (u64)leg->req->nr_sectors << SECTOR_SHIFT;
+
+	if (took < LATE_NS)
+		return false;
+	/* Little's law, as if the other legs were like this one. */
+	if (bytes * dstb_counts_in_flight(ep->stats.counts) * STREAM_NS >= took)
+		WRITE_ONCE(ep->timing.streamed, jiffies);
+	return jiffies - READ_ONCE(ep->timing.streamed) < HZ;
+}
+
+/* Replaces what is known about the writes and the flushes of an endpoint. Any context. */
+void dstb_endpoint_set_write_latency(struct dstb_endpoint *ep, u64 ns)
+{
+	WRITE_ONCE(ep->timing.stopwatches[DSTB_TIMES_WRITE].mean_ns, ns);
+	WRITE_ONCE(ep->timing.stopwatches[DSTB_TIMES_FLUSH].mean_ns, ns);
+}
+
+/* The leg that is being timed has ended. Any context. */
+void dstb_stopwatch_stop(const struct dstb_leg *leg, blk_status_t status)
+{
+	u32 rating = leg->node && leg->req->internal ? leg->ep->group->ops->rate(leg) : 0;
+	struct dstb_stopwatch *watch = dstb_leg_stopwatch(leg);
+	u64 took = ktime_get_ns() - watch->began_ns, mean = watch->mean_ns;
+
+	if (READ_ONCE(leg->ep->throttle.sample) == watch)
+		dstb_throttle_sample_ended(leg, status, took, rating & DSTB_SAMPLE_FLATTERS);
+	if (watch->counts && !status && !is_behind_stream(leg, took)) {
+		WRITE_ONCE(watch->mean_ns, mean - (mean >> 2) + (min(took, watch->last_ns) >> 2));
+		if (rating & DSTB_SAMPLE_ALONE)
+			dstb_endpoint_set_write_latency(leg->ep, min(took, watch->last_ns));
+		watch->last_ns = took;
+		dstb_distance_note(leg, took, mean);
+	}
+	smp_store_release(&watch->leg, NULL); /* pairs with dstb_stopwatch_start() */
+}
+
+/* Returns the nanoseconds that the endpoint's writes take, or its flushes if they take longer. */
+u64 dstb_endpoint_write_latency(const struct dstb_endpoint *ep)
+{
+	return max(READ_ONCE(ep->timing.stopwatches[DSTB_TIMES_WRITE].mean_ns),
+		   READ_ONCE(ep->timing.stopwatches[DSTB_TIMES_FLUSH].mean_ns));
+}
+
+/* A single slow read does not count, or each hiccup would drive the reads away for a second. */
+static noinline void sample_read(struct dstb_endpoint *ep, u64 took)
+{
+	u64 mean = READ_ONCE(ep->stats.latency_ns), last = READ_ONCE(ep->timing.reads.last_ns);
+
+	WRITE_ONCE(ep->timing.reads.last_ns, took);
+	WRITE_ONCE(ep->stats.latency_ns,
+		   mean ? mean - (mean >> 2) + (min(took, last) >> 2) : took ?: 1);
+}
+
+/* The counterpart of dstb_endpoint_read_begins(), for a good read. Returns true if it was late. */
+bool dstb_endpoint_read_ended(const struct dstb_leg *leg)
+{
+	u64 took = ktime_get_ns() - leg->started_ns, usual;
+	bool late = false;
+
+	if (unlikely(took > LATE_NS)) {
+		usual = READ_ONCE(leg->ep->stats.latency_ns);
+		late = usual && took >
+		       max_t(u64, LATE_NS, LATER * usual) * dstb_read_weight(leg->req);
+	}
+	if (unlikely(leg->sampled))
+		sample_read(leg->ep, took);
+	return late;
+}
+
+/* A probe replaces the latency of its disk, because all earlier samples are old. Any context. */
+void dstb_endpoint_probed(const struct dstb_leg *leg)
+{
+	u64 took = ktime_get_ns() - leg->started_ns ?: 1;
+
+	WRITE_ONCE(leg->ep->timing.reads.last_ns, took);
+	WRITE_ONCE(leg->ep->stats.latency_ns, took);
+}
