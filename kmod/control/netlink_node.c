@@ -495,6 +495,8 @@ static int put_nodes(struct sk_buff *skb, struct netlink_callback *cb, struct ds
 	if (!dstb_netlink_hold(vol))
 		return 0;
 	ctx->found = true;
+	/* The core knows nothing about a node that has just been removed. */
+	mutex_lock(&vol->set.nodes_lock);
 	rcu_read_lock();
 	for (; (node = dstb_nodes_at(&vol->set, ctx->part)); ctx->part++) {
 		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_NODE_GET);
@@ -507,6 +509,7 @@ static int put_nodes(struct sk_buff *skb, struct netlink_callback *cb, struct ds
 		genlmsg_end(skb, head);
 	}
 	rcu_read_unlock();
+	mutex_unlock(&vol->set.nodes_lock);
 	dstb_netlink_release(vol);
 	return err;
 }

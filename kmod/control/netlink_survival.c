@@ -133,8 +133,6 @@ int dstb_netlink_put_domains(struct sk_buff *skb, const struct dstb_node *node)
 	const struct dstb_entry *entry = &node->set->core->record.entries[node->index];
 	u32 zone = node->config.zone;
 
-	if (!dstb_node_is_listed(node))
-		return 0;
 	return nla_put_u32(skb, DST_A_NODE_MACHINE, entry->machine) ?:
 	       nla_put_u32(skb, DST_A_NODE_VOTES, entry->votes) ?:
 	       put_flag(skb, DST_A_NODE_HERE, node->disk.here) ?:

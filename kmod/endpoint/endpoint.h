@@ -117,7 +117,7 @@ struct dstb_owner_ops {
  * @faults:	fault injection for tests
  * @workers:	its workqueues
  * @lock:	protects @all
- * @all:	those that must be different disks, oldest first
+ * @all:	the endpoints of a volume, which must be different disks; oldest first
  */
 struct dstb_endpoints {
 	const struct dstb_owner_ops *ops;
@@ -321,6 +321,7 @@ struct dstb_endpoint_timing {
  * @ops:	its kind
  * @session:	of a remote one; RCU-protected
  * @in_service:	the owner lets all legs start, and does not wait for it to be idle. Read anywhere
+ * @recalled:	its target has asked for the end of this session. The owner notes that
  * @number:	messages call it the node with this number
  * @mode:	how it was last opened
  * @lock:	protects @parked and local.unzeroed; irq-safe, nests inside the locks of the owner
@@ -340,6 +341,7 @@ struct dstb_endpoint {
 	const struct dstb_endpoint_ops *ops;
 	struct dstb_session __rcu *session;
 	bool in_service;
+	bool recalled;
 	u32 number;
 	enum dstb_open_mode mode;
 	spinlock_t lock; /* protects parked, local.unzeroed */
@@ -460,6 +462,18 @@ static inline u32 dstb_read_weight(const struct dstb_request *req)
 	return 1 + req->nr_sectors / (SZ_128K >> SECTOR_SHIFT);
 }
 
+/* The module's own I/Os for which one task waits. */
+struct dstb_io_batch {
+	atomic_t left; /* I/Os in flight, plus one while they are being started */
+	struct completion done;
+};
+
+static inline void dstb_io_batch_put(struct dstb_io_batch *batch)
+{
+	if (atomic_dec_and_test(&batch->left))
+		complete(&batch->done);
+}
+
 /* distance.c */
 void dstb_distance_note(const struct dstb_leg *leg, u64 took_ns, u64 mean_ns);
 u32 dstb_endpoint_distance(const struct dstb_endpoint *ep);
@@ -469,8 +483,9 @@ bool dstb_distance_writes_through(struct dstb_endpoint *ep, const struct dstb_le
 /* io.c */
 unsigned long dstb_endpoints_patience(const struct dstb_endpoints *group);
 void dstb_bio_add_buffer(struct bio *bio, void *buf, u32 bytes);
-blk_status_t dstb_endpoint_io(struct dstb_endpoint *ep, enum req_op op, u64 sector, u32 nr_sectors,
-			      void *buf);
+void dstb_endpoint_io_start(struct dstb_io_batch *batch, struct dstb_endpoint *ep, enum req_op op,
+			    u64 sector, u32 nr_sectors, void *buf, blk_status_t *status);
+void dstb_endpoint_io_wait(struct dstb_io_batch *batch, struct dstb_endpoint *ep);
 
 /* local.c */
 int dstb_location_lookup_dev(struct dstb_location *at, u32 number, struct dstb_errmsg *errmsg);

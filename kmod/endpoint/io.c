@@ -13,8 +13,9 @@
 struct endpoint_io {
 	struct dstb_request req;
 	struct dstb_leg leg;
-	struct completion done;
-	blk_status_t status;
+	struct dstb_io_batch *batch;
+	blk_status_t *status;
+	void *buf;
 	struct bio bio;
 	struct bio_vec vecs[];
 };
@@ -45,31 +46,38 @@ void dstb_bio_add_buffer(struct bio *bio, void *buf, u32 bytes)
 static void end_leg(struct dstb_leg *leg, blk_status_t status)
 {
 	struct endpoint_io *io = container_of(leg, struct endpoint_io, leg);
+	struct dstb_io_batch *batch = io->batch;
 
 	dstb_endpoint_leg_ended(leg, status);
-	io->status = status;
-	complete(&io->done);
+	if (io->req.op == REQ_OP_READ && is_vmalloc_addr(io->buf))
+		invalidate_kernel_vmap_range(io->buf, io->req.nr_sectors << SECTOR_SHIFT);
+	*io->status = status;
+	kfree(io);
+	dstb_io_batch_put(batch);
 }
 
 /**
- * dstb_endpoint_io() - do one I/O and wait for it
+ * dstb_endpoint_io_start() - start one I/O
+ * @batch:	counts it, for dstb_endpoint_io_wait()
  * @ep:		the endpoint
  * @op:		REQ_OP_READ, or REQ_OP_WRITE, which is durable when it ends
  * @sector:	from the start of the disk
  * @nr_sectors:	length, at most 1 MiB
  * @buf:	data; kernel memory in whole pages, or from vmalloc()
+ * @status:	gets the result; BLK_STS_TRANSPORT if the endpoint is closed, or does not answer
  *
- * Context: process; sleeps.
- * Return: its status; BLK_STS_TRANSPORT if the endpoint is closed, or does not answer.
+ * Context: process, may sleep.
  */
-blk_status_t dstb_endpoint_io(struct dstb_endpoint *ep, enum req_op op, u64 sector, u32 nr_sectors,
-			      void *buf)
+void dstb_endpoint_io_start(struct dstb_io_batch *batch, struct dstb_endpoint *ep, enum req_op op,
+			    u64 sector, u32 nr_sectors, void *buf, blk_status_t *status)
 {
 	u32 bytes = nr_sectors << SECTOR_SHIFT, nr = PFN_UP(offset_in_page(buf) + bytes);
-	struct endpoint_io *io __free(kfree) =
-		kzalloc(struct_size(io, vecs, nr), GFP_NOIO | __GFP_NOFAIL);
+	struct endpoint_io *io = kzalloc(struct_size(io, vecs, nr), GFP_NOIO | __GFP_NOFAIL);
 
-	init_completion(&io->done);
+	atomic_inc(&batch->left);
+	io->batch = batch;
+	io->status = status;
+	io->buf = buf;
 	bio_init(&io->bio, NULL, io->vecs, nr, op);
 	dstb_bio_add_buffer(&io->bio, buf, bytes);
 	io->req = (struct dstb_request) {
@@ -82,9 +90,12 @@ blk_status_t dstb_endpoint_io(struct dstb_endpoint *ep, enum req_op op, u64 sect
 	io->leg.started_ns = dstb_meter_start();
 	dstb_endpoint_leg_begins(ep, &io->leg, false);
 	ep->ops->start(&io->leg);
-	while (!wait_for_completion_timeout(&io->done, dstb_endpoints_patience(ep->group)))
+}
+
+/* Sleeps until the I/Os of a batch have ended. All of them went to @ep. */
+void dstb_endpoint_io_wait(struct dstb_io_batch *batch, struct dstb_endpoint *ep)
+{
+	dstb_io_batch_put(batch);
+	while (!wait_for_completion_timeout(&batch->done, dstb_endpoints_patience(ep->group)))
 		dstb_endpoint_abort(ep, "its disk stopped responding", false);
-	if (op == REQ_OP_READ && is_vmalloc_addr(buf))
-		invalidate_kernel_vmap_range(buf, bytes);
-	return io->status;
 }

@@ -26,9 +26,15 @@ int dstb_endpoints_init(struct dstb_endpoints *group)
 	return group->workers ? 0 : -ENOMEM;
 }
 
-/* The reverse of dstb_endpoints_init(), after all endpoints were freed. May sleep. */
+/* The reverse of dstb_endpoints_init(). Frees the disks that a volume has left over. May sleep. */
 void dstb_endpoints_exit(struct dstb_endpoints *group)
 {
+	struct dstb_endpoint *ep, *next;
+
+	if (!group->workers)
+		return;
+	list_for_each_entry_safe(ep, next, &group->all, list)
+		dstb_endpoint_free(ep);
 	dstb_workers_put(group->workers);
 }
 
@@ -112,6 +118,7 @@ static int check_size(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 
 static void set_mode(struct dstb_endpoint *ep, enum dstb_open_mode mode)
 {
+	WRITE_ONCE(ep->recalled, false);
 	ep->mode = ep->ops->connections ? mode : DSTB_OPEN_IF_FREE;
 }
 

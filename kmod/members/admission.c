@@ -103,7 +103,7 @@ static bool is_writable(struct admission *a, struct dstb_super *theirs)
 		return false;
 	}
 	/* An I/O error counts as an answer, because the last copy stays in use despite errors. */
-	err = theirs ? dstb_super_rewrite(node, theirs) : dstb_super_test_write(node);
+	err = theirs ? dstb_super_rewrite(node, theirs) : dstb_super_test_write(node->ep);
 	if (err != -ENOLINK && err != -ENOMEM)
 		return true;
 	dstb_join_failed(node, err);
@@ -182,7 +182,7 @@ bool dstb_admit_new_disk(struct dstb_node *node)
 /* Space that only reads as zeroes may change when its neighbour is written. */
 static void wipe_and_admit(struct dstb_node *node)
 {
-	int err = dstb_super_wipe(node);
+	int err = dstb_super_wipe(node->ep);
 
 	if (err)
 		dstb_join_failed(node, err);
@@ -202,7 +202,7 @@ static void admit_blank(struct admission *a)
 {
 	struct dstb_node *node = a->node;
 	u64 sector;
-	int err = dstb_super_check_blank(node, &sector);
+	int err = dstb_super_check_blank(node->ep, &sector);
 
 	if (err == -EEXIST)
 		reject(node, DST_REJECTION_NOT_BLANK, "no superblock, and not blank (sector %llu)",

@@ -33,8 +33,8 @@ int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 		return 0;
 	for (i = 0; i < nr && !err; i++) {
 		if (!(i % AREA_SECTORS))
-			err = dstb_meta_io_one(node, REQ_OP_READ, true, first + i,
-					       min(nr - i, AREA_SECTORS), area);
+			err = dstb_meta_io_disk(node->ep, REQ_OP_READ, first + i,
+						min(nr - i, AREA_SECTORS), area);
 		if (err)
 			return err == -ENOLINK || err == -ENOMEM ? err : 0;
 		if (!dstb_disk_bits_decode(&area[i % AREA_SECTORS], i, words))
@@ -60,14 +60,13 @@ static bool is_map(u64 sector)
 }
 
 /* Returns the first sector of the last MiB. */
-static u64 tail_of(const struct dstb_node *node)
+static u64 tail_of(const struct dstb_endpoint *ep)
 {
-	return round_down(node->ep->disk.size,
-			  node->ep->disk.lim.logical_block_size >> SECTOR_SHIFT) -
+	return round_down(ep->disk.size, ep->disk.lim.logical_block_size >> SECTOR_SHIFT) -
 	       DST_DISK_TAIL_SECTORS;
 }
 
-static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
+static int blank_range(struct dstb_endpoint *ep, u64 first, u32 nr, u64 *sector)
 {
 	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
 	bool has_bitmap = false;
@@ -78,7 +77,7 @@ static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
 		return -ENOMEM;
 	for (done = 0; done < nr; done += len) {
 		len = min(nr - done, AREA_SECTORS);
-		err = dstb_meta_io_one(node, REQ_OP_READ, true, first + done, len, area);
+		err = dstb_meta_io_disk(ep, REQ_OP_READ, first + done, len, area);
 		if (err)
 			return err;
 		for (i = 0; i < len; i++) {
@@ -97,7 +96,7 @@ static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
 
 /**
  * dstb_super_check_blank() - check that a disk is blank (R4)
- * @node:	the node, open
+ * @ep:		the disk, open
  * @sector:	gets the first sector with data, for -EEXIST
  *
  * A disk whose superblocks were wiped may still have its bitmap, and the map that follows it.
@@ -106,23 +105,23 @@ static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
  * Return: 0 if its first and last MiB are otherwise zero, and so is each MiB in which a volume's
  * data could begin; -EEXIST if not; another negative errno if the disk can't be read.
  */
-int dstb_super_check_blank(struct dstb_node *node, u64 *sector)
+int dstb_super_check_blank(struct dstb_endpoint *ep, u64 *sector)
 {
-	int err = blank_range(node, 0, DST_DISK_META_SECTORS + BLANK_SECTORS, sector);
+	int err = blank_range(ep, 0, DST_DISK_META_SECTORS + BLANK_SECTORS, sector);
 	u64 start = DST_DISK_LARGE_META_SECTORS;
 	u32 extents = DST_DISK_LARGE_EXTENTS;
 
 	/* A disk that is not much larger than a metadata area has hardly had one. */
-	for (; extents <= DST_DISK_MAX_EXTENTS && 16 * start <= node->ep->disk.size; extents *= 2) {
-		err = err ?: blank_range(node, start, BLANK_SECTORS, sector);
+	for (; extents <= DST_DISK_MAX_EXTENTS && 16 * start <= ep->disk.size; extents *= 2) {
+		err = err ?: blank_range(ep, start, BLANK_SECTORS, sector);
 		start *= 2;
 	}
-	return err ?: blank_range(node, tail_of(node), DST_DISK_TAIL_SECTORS, sector);
+	return err ?: blank_range(ep, tail_of(ep), DST_DISK_TAIL_SECTORS, sector);
 }
 
 /**
  * dstb_super_test_write() - check that a disk can be written, without changing it
- * @node:	the node, open
+ * @ep:		the disk, open
  *
  * A link may lose only long packets, and a disk may hang only in writes. The meta_wq must not be
  * the first to find that out, because requests wait for it.
@@ -130,39 +129,39 @@ int dstb_super_check_blank(struct dstb_node *node, u64 *sector)
  * Context: process; sleeps as long as the node's timeouts allow.
  * Return: 0 or a negative errno.
  */
-int dstb_super_test_write(struct dstb_node *node)
+int dstb_super_test_write(struct dstb_endpoint *ep)
 {
 	void *block __free(kfree) = kmalloc(BLOCK, GFP_NOIO);
 
 	if (!block)
 		return -ENOMEM;
 	/* The block after the superblocks is unused. */
-	return dstb_meta_io_one(node, REQ_OP_READ, true, AREA_SECTORS, BLOCK_SECTORS, block) ?:
-	       dstb_meta_io_one(node, REQ_OP_WRITE, true, AREA_SECTORS, BLOCK_SECTORS, block);
+	return dstb_meta_io_disk(ep, REQ_OP_READ, AREA_SECTORS, BLOCK_SECTORS, block) ?:
+	       dstb_meta_io_disk(ep, REQ_OP_WRITE, AREA_SECTORS, BLOCK_SECTORS, block);
 }
 
-static int zero_range(struct dstb_node *node, u64 first, u32 nr)
+static int zero_range(struct dstb_endpoint *ep, u64 first, u32 nr)
 {
 	void *zeros __free(kvfree) = kvzalloc(AREA_BYTES, GFP_KERNEL);
 	int err = zeros ? 0 : -ENOMEM;
 	u32 done;
 
 	for (done = 0; done < nr && !err; done += AREA_SECTORS)
-		err = dstb_meta_io_one(node, REQ_OP_WRITE, true, first + done,
-				       min(nr - done, AREA_SECTORS), zeros);
+		err = dstb_meta_io_disk(ep, REQ_OP_WRITE, first + done,
+					min(nr - done, AREA_SECTORS), zeros);
 	return err;
 }
 
 /**
  * dstb_super_wipe() - zero the first and the last MiB of a disk
- * @node:	the node, open
+ * @ep:		the disk, open
  *
  * That erases the superblocks of DST, and the signatures of what was on the disk before.
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_super_wipe(struct dstb_node *node)
+int dstb_super_wipe(struct dstb_endpoint *ep)
 {
-	return zero_range(node, 0, DST_DISK_META_SECTORS) ?:
-	       zero_range(node, tail_of(node), DST_DISK_TAIL_SECTORS);
+	return zero_range(ep, 0, DST_DISK_META_SECTORS) ?:
+	       zero_range(ep, tail_of(ep), DST_DISK_TAIL_SECTORS);
 }

@@ -82,15 +82,6 @@ void dstb_recovery_policy_changed(struct dstb_members *members)
 	dstb_tick_start(members);
 }
 
-/* A node that is being added, or was removed, has no index that the policy knows. */
-static bool is_listed(const struct dstb_node *node)
-{
-	const struct dstb_node_set *set = node->set;
-
-	lockdep_assert_held(&set->nodes_lock);
-	return node->index < set->nr_nodes && set->nodes[node->index] == node;
-}
-
 /*
  * Returns true if the policy wants to retry a failed node after @ms. A retry is safe: the node
  * returns as an outdated one. Runs in the node's worker.
@@ -100,7 +91,7 @@ bool dstb_recovery_retries(struct dstb_node *node, u32 *ms)
 	struct dstb_io_error question = { .error = DSTB_ERROR_DROPPED };
 
 	guard(mutex)(&node->set->nodes_lock);
-	if (!is_listed(node) || dstb_node_ask_io_error(node, &question) != DSTB_IO_RETRY)
+	if (dstb_node_ask_io_error(node, &question) != DSTB_IO_RETRY)
 		return false;
 	*ms = question.retry_ms;
 	return true;

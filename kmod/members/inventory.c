@@ -95,14 +95,14 @@ static void apply_sector(struct dstb_inventory *inventory, const struct dstb_geo
 /* Reads sectors of the inventory. Those that can't be read get zeroes, which are not valid. */
 static int read_stored(struct dstb_node *node, u32 sector, u32 nr, struct dst_disk_bits *area)
 {
-	int err = dstb_meta_io_one(node, REQ_OP_READ, true, sector, nr, area);
+	int err = dstb_meta_io_disk(node->ep, REQ_OP_READ, sector, nr, area);
 	u32 i;
 
 	if (!err || err == -ENOLINK || err == -ENOMEM)
 		return err;
 	for (i = 0; i < nr; i += BLOCK_SECTORS) {
-		err = dstb_meta_io_one(node, REQ_OP_READ, true, sector + i, BLOCK_SECTORS,
-				       area + i);
+		err = dstb_meta_io_disk(node->ep, REQ_OP_READ, sector + i, BLOCK_SECTORS,
+					area + i);
 		if (err == -ENOLINK || err == -ENOMEM)
 			return err;
 		if (err)
@@ -155,7 +155,7 @@ static int apply_map(struct dstb_inventory *inventory, struct dstb_node *node,
 		return -ENOMEM;
 	own->geo = theirs->geo;
 	own->entries = dstb_map_alloc(&own->geo);
-	err = own->entries ? dstb_map_read(node, theirs, theirs->map_side, own, &why) : -ENOMEM;
+	err = own->entries ? dstb_map_read(node->ep, theirs, theirs->map_side, own, &why) : -ENOMEM;
 	for (extent = 0; !err && extent < inventory->nr; extent++) {
 		dstb_map_get(own, extent, &entry);
 		k = dstb_extent_find(&entry, theirs->index);

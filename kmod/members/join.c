@@ -139,8 +139,8 @@ static void test_sources(struct dstb_node_set *set)
 		    !dstb_node_has_mark(node, DSTB_MARK_FAILING | DSTB_MARK_MISSED))
 			continue;
 		buf = buf ?: kmalloc(PAGE_SIZE, GFP_NOIO);
-		if (buf && dstb_meta_io_one(node, REQ_OP_READ, false, 0, TEST_SECTORS, buf))
-			dstb_meta_io_one(node, REQ_OP_READ, false, set->map.geo.data_offset,
+		if (buf && dstb_meta_io_one(node, REQ_OP_READ, 0, TEST_SECTORS, buf))
+			dstb_meta_io_one(node, REQ_OP_READ, set->map.geo.data_offset,
 					 TEST_SECTORS, buf);
 	}
 }

@@ -7,6 +7,29 @@
 static const char suspended[] = "its export is suspended";
 
 /**
+ * dstb_member_enlist() - send the legs and the news of a disk through its node from now on
+ * @node:	the node, which has just entered the table of the recovery core
+ *
+ * Its session may have broken before. The caller must find that out afterwards.
+ *
+ * Context: any, with the lock of the node set.
+ */
+void dstb_member_enlist(struct dstb_node *node)
+{
+	lockdep_assert_held(&node->set->lock);
+	node->ep->node = node;
+	if (READ_ONCE(node->ep->recalled))
+		dstb_events_post(&node->events, DSTB_ON_PAUSE, suspended);
+}
+
+/* Returns the node of an open disk, or NULL. A node is removed only while its disk is closed. */
+static struct dstb_node *member_of(struct dstb_endpoint *ep)
+{
+	guard(spinlock_irqsave)(&container_of(ep->group, struct dstb_node_set, endpoints)->lock);
+	return ep->node;
+}
+
+/**
  * dstb_member_lost() - handle the broken session of a node
  * @ep:		the disk
  * @bye:	enum dst_wire_status from the target's BYE; 0 without a BYE
@@ -19,18 +42,22 @@ static const char suspended[] = "its export is suspended";
  */
 void dstb_member_lost(struct dstb_endpoint *ep, u32 bye, const char *reason)
 {
+	struct dstb_node *node = member_of(ep);
+
+	if (!node)
+		return;
 	if (bye == DST_WIRE_ESUSPENDED)
-		dstb_node_link_down(ep->node, DSTB_ON_PAUSE, suspended);
+		dstb_node_link_down(node, DSTB_ON_PAUSE, suspended);
 	else
-		dstb_node_link_down(ep->node, DSTB_ON_LOST, reason);
+		dstb_node_link_down(node, DSTB_ON_LOST, reason);
 }
 
 /* The hung() of the endpoints of a volume. A silent local disk is like a broken connection. */
 void dstb_member_hung(struct dstb_endpoint *ep, const char *reason)
 {
-	struct dstb_node *node = ep->node;
+	struct dstb_node *node = member_of(ep);
 
-	if (dstb_node_is_up(node))
+	if (node && dstb_node_is_up(node))
 		dstb_node_link_down(node, DSTB_ON_LOST, reason);
 }
 
@@ -42,7 +69,12 @@ void dstb_member_hung(struct dstb_endpoint *ep, const char *reason)
  */
 void dstb_member_suspending(struct dstb_endpoint *ep)
 {
-	dstb_events_post(&ep->node->events, DSTB_ON_PAUSE, suspended);
+	struct dstb_node *node;
+
+	WRITE_ONCE(ep->recalled, true);
+	node = member_of(ep);
+	if (node)
+		dstb_events_post(&node->events, DSTB_ON_PAUSE, suspended);
 }
 
 /**
@@ -84,11 +116,10 @@ void dstb_member_fence(struct dstb_members *members, const struct dstb_label *th
 		members->fenced_by = theirs->later;
 	WRITE_ONCE(set->client.dead, true);
 	spin_unlock_irqrestore(&members->path->lock, flags);
+	dstb_nodes_drop(set);
 	rcu_read_lock();
-	for (i = 0; (node = dstb_nodes_at(set, i)); i++) {
-		dstb_node_drop(node);
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
 		dstb_events_post(&node->events, DSTB_ON_FENCED, "the volume is fenced");
-	}
 	rcu_read_unlock();
 	set->ops->changed(set);
 	dstb_nodes_kick_commit(set); /* fails the waiting requests */

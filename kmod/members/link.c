@@ -21,7 +21,7 @@ static void flush_last_copy(struct dstb_node *node)
 	if (dstb_node_wait_given_up(node, HZ) || !dstb_endpoint_is_unflushed(node->ep) ||
 	    dstb_endpoint_is_inspected(node->ep))
 		return;
-	err = dstb_meta_io_one(node, REQ_OP_FLUSH, true, 0, 0, NULL);
+	err = dstb_meta_io_disk(node->ep, REQ_OP_FLUSH, 0, 0, NULL);
 	/* The flush has not reached a cache that was lost before. */
 	if (!same)
 		WRITE_ONCE(node->ep->disk.flushed, flushed);

@@ -38,11 +38,10 @@ void dstb_map_prepare(struct dstb_map *map)
 	dstb_map_group(map, map->entries + dstb_geometry_granules(&map->geo) * DSTB_MAP_GRANULE);
 }
 
-static struct dstb_meta_io granule_io(struct dstb_node *node, const struct dstb_map *map, u32 side,
-				      u32 granule)
+static struct dstb_meta_io granule_io(const struct dstb_map *map, u32 side, u32 granule)
 {
 	return (struct dstb_meta_io) {
-		.node = node, .sector = dstb_geometry_map_sector(side, granule),
+		.sector = dstb_geometry_map_sector(side, granule),
 		.nr_sectors = round_up(dstb_granule_bytes(&map->geo, granule), BLOCK) >>
 			      SECTOR_SHIFT,
 		.buf = map->entries + granule * DSTB_MAP_GRANULE,
@@ -51,31 +50,31 @@ static struct dstb_meta_io granule_io(struct dstb_node *node, const struct dstb_
 
 /* ---- reading ---- */
 
-static void read_granules(struct dstb_node *node, const struct dstb_map *map, u32 side, u32 first,
+static void read_granules(struct dstb_endpoint *ep, const struct dstb_map *map, u32 side, u32 first,
 			  struct dstb_meta_io *mios, u32 nr)
 {
 	u32 i;
 
 	for (i = 0; i < nr; i++) {
-		mios[i] = granule_io(node, map, side, first + i);
+		mios[i] = granule_io(map, side, first + i);
 		mios[i].op = REQ_OP_READ;
 		mios[i].always = true;
 	}
-	dstb_meta_io_run(node->set, mios, nr);
+	dstb_meta_io_at(ep, mios, nr);
 }
 
 /* Reads one side. A granule that can't be read comes from the other one. */
-static int read_side(struct dstb_node *node, const struct dstb_map *map, u32 side)
+static int read_side(struct dstb_endpoint *ep, const struct dstb_map *map, u32 side)
 {
 	struct dstb_meta_io *mios __free(kfree) = kcalloc(BATCH, sizeof(*mios), GFP_KERNEL);
 	u32 total = dstb_geometry_granules(&map->geo), first, nr, i;
 
 	for (first = 0; mios && first < total; first += nr) {
 		nr = min(total - first, BATCH);
-		read_granules(node, map, side, first, mios, nr);
+		read_granules(ep, map, side, first, mios, nr);
 		for (i = 0; i < nr; i++) {
 			if (mios[i].status && mios[i].status != BLK_STS_TRANSPORT)
-				read_granules(node, map, !side, first + i, &mios[i], 1);
+				read_granules(ep, map, !side, first + i, &mios[i], 1);
 			if (mios[i].status)
 				return blk_status_to_errno(mios[i].status);
 		}
@@ -103,7 +102,7 @@ static int decode(const struct dstb_super *super, struct dstb_map *map, const ch
 
 /**
  * dstb_map_read() - read and check the extent map of a node
- * @node:	the node, open
+ * @ep:		the disk, open
  * @super:	a superblock with the same map
  * @side:	the side that its own superblock names
  * @map:	has the shape of that superblock, and memory from dstb_map_alloc(). Gets the rest
@@ -112,14 +111,14 @@ static int decode(const struct dstb_super *super, struct dstb_map *map, const ch
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_map_read(struct dstb_node *node, const struct dstb_super *super, u32 side,
+int dstb_map_read(struct dstb_endpoint *ep, const struct dstb_super *super, u32 side,
 		  struct dstb_map *map, const char **why)
 {
 	int err = 0;
 	u32 i;
 
 	for (i = 0; i < 2 && err != -ENOLINK && err != -ENOMEM; i++) {
-		err = read_side(node, map, side ^ i);
+		err = read_side(ep, map, side ^ i);
 		*why = err ? "it can't be read" : "bad crc";
 		if (!err && dstb_map_crc(map) == super->map_crc)
 			return decode(super, map, why);
@@ -176,8 +175,8 @@ void dstb_map_io_compare(struct dstb_node *node)
 		err = -ENOMEM;
 	for (first = 0; first < total && !err; first += nr) {
 		nr = min(total - first, most);
-		err = dstb_meta_io_one(node, REQ_OP_READ, true, dstb_geometry_map_sector(0, first),
-				       nr * pair, buf);
+		err = dstb_meta_io_disk(node->ep, REQ_OP_READ, dstb_geometry_map_sector(0, first),
+					nr * pair, buf);
 		if (!err)
 			compare_granules(node, buf, first, nr);
 	}
@@ -494,7 +493,7 @@ int dstb_map_io_reserve(struct dstb_node *node, const struct dstb_geometry *geo)
 		for (side = 0; side < 2 && !err; side++) {
 			sector = dstb_geometry_map_sector(side, at / DSTB_MAP_GRANULE) +
 				 (at % DSTB_MAP_GRANULE >> SECTOR_SHIFT);
-			err = dstb_meta_io_one(node, REQ_OP_WRITE, false, sector,
+			err = dstb_meta_io_one(node, REQ_OP_WRITE, sector,
 					       len >> SECTOR_SHIFT, members->super_bufs);
 		}
 	}

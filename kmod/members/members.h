@@ -239,9 +239,9 @@ void dstb_admit(struct dstb_node *node);
 
 /* area.c */
 int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super);
-int dstb_super_check_blank(struct dstb_node *node, u64 *sector);
-int dstb_super_test_write(struct dstb_node *node);
-int dstb_super_wipe(struct dstb_node *node);
+int dstb_super_check_blank(struct dstb_endpoint *ep, u64 *sector);
+int dstb_super_test_write(struct dstb_endpoint *ep);
+int dstb_super_wipe(struct dstb_endpoint *ep);
 
 /* callbacks.c */
 u32 dstb_recovery_flags(const struct dstb_node *node);
@@ -292,6 +292,7 @@ void dstb_join_explain(struct dstb_node *node);
 void dstb_member_synced(struct dstb_node *node);
 
 /* leave.c */
+void dstb_member_enlist(struct dstb_node *node);
 void dstb_member_lost(struct dstb_endpoint *ep, u32 bye, const char *reason);
 void dstb_member_hung(struct dstb_endpoint *ep, const char *reason);
 void dstb_member_suspending(struct dstb_endpoint *ep);
@@ -325,7 +326,7 @@ void dstb_machines_add(struct dstb_node *node);
 
 /* map_io.c */
 void *dstb_map_alloc(const struct dstb_geometry *geo);
-int dstb_map_read(struct dstb_node *node, const struct dstb_super *super, u32 side,
+int dstb_map_read(struct dstb_endpoint *ep, const struct dstb_super *super, u32 side,
 		  struct dstb_map *map, const char **why);
 void dstb_map_prepare(struct dstb_map *map);
 void dstb_map_io_compare(struct dstb_node *node);

@@ -27,7 +27,7 @@ static blk_status_t read_blocks(struct dstb_endpoint *ep, struct dstb_meta_io mi
 	mio.nr_sectors = BLOCK_SECTORS;
 	mio.buf += at << SECTOR_SHIFT;
 	for (i = 0; i < DST_DISK_SUPER_SECTORS / BLOCK_SECTORS; i++) {
-		dstb_meta_io_at(ep, &mio);
+		dstb_meta_io_at(ep, &mio, 1);
 		if (mio.status) {
 			memset(mio.buf, 0, BLOCK);
 			break;
@@ -43,7 +43,7 @@ static bool takes_reads(struct dstb_endpoint *ep, struct dstb_meta_io mio)
 {
 	mio.sector = AREA_SECTORS;
 	mio.nr_sectors = BLOCK_SECTORS;
-	dstb_meta_io_at(ep, &mio);
+	dstb_meta_io_at(ep, &mio, 1);
 	return !mio.status;
 }
 
@@ -59,7 +59,7 @@ static int read_super(struct dstb_endpoint *ep, struct dstb_meta_io mio, struct 
 	mio.op = REQ_OP_READ;
 	mio.nr_sectors = AREA_SECTORS;
 	mio.buf = area;
-	dstb_meta_io_at(ep, &mio);
+	dstb_meta_io_at(ep, &mio, 1);
 	if (mio.status == BLK_STS_TRANSPORT)
 		return -ENOLINK;
 	if (mio.status)
@@ -121,7 +121,7 @@ static bool takes_writes(struct dstb_endpoint *ep, struct dstb_meta_io mio)
 	mio.sector = AREA_SECTORS;
 	mio.nr_sectors = BLOCK_SECTORS;
 	mio.buf = page_address(ZERO_PAGE(0));
-	dstb_meta_io_at(ep, &mio);
+	dstb_meta_io_at(ep, &mio, 1);
 	return !mio.status;
 }
 
@@ -163,7 +163,7 @@ static u64 store_both(struct dstb_endpoint *ep, struct dstb_meta_io *mio, u64 se
 	do {
 		dstb_disk_set_sequence(write.buf, store.sequence + 1);
 		write.sector = (~store.sequence & 1) * DST_DISK_SUPER_SECTORS;
-		dstb_meta_io_at(ep, &write);
+		dstb_meta_io_at(ep, &write, 1);
 	} while (end_write(&store, &write));
 	if (ep->node)
 		WRITE_ONCE(ep->node->disk.one_super, store.stored == 1);

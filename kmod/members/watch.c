@@ -243,7 +243,7 @@ static bool may_lose(const struct dstb_node *node, enum dstb_others others)
 		if (other != node && is_about_to_join(other))
 			return true;
 	guard(spinlock_irq)(&node->set->lock);
-	return !dstb_node_is_listed(node) || READ_ONCE(node->set->client.dead) ||
+	return READ_ONCE(node->set->client.dead) ||
 	       dstb_core_may_lose(node->set->core, node->index, others) ||
 	       (node->life->obstructs >= OBSTRUCTS &&
 		dstb_core_has_quorum_without(node->set->core, node->index));
@@ -405,6 +405,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 	dstb_trail_watch(members);
 	dstb_standing_watch(members);
 	watch_gates(members);
+	mutex_lock(&members->set->nodes_lock);
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(members->set, i)); i++) {
 		watch_node(node, &aborted);
@@ -414,6 +415,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 			delay = HZ / 10;
 	}
 	rcu_read_unlock();
+	mutex_unlock(&members->set->nodes_lock);
 	if (recheck && !READ_ONCE(members->set->paused))
 		dstb_resync_kick(members->sync);
 	queue_delayed_work(dstb_watch_wq, &members->watch_work, delay);

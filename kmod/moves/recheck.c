@@ -169,14 +169,14 @@ static bool overwrite_run(struct dstb_moves *moves, struct dstb_node *node, u64 
 	for (i = 0; i < place.nr_legs && err; i++) {
 		source = node->set->nodes[place.legs[i].node];
 		if (source != node && dstb_node_in_sync(source))
-			err = dstb_meta_io_one(source, REQ_OP_READ, false, place.legs[i].sector,
+			err = dstb_meta_io_one(source, REQ_OP_READ, place.legs[i].sector,
 					       nr_sectors, copier->from);
 	}
 	if (err || !may_overwrite(moves->members->wi, node, address, nr_sectors) ||
 	    !dstb_sync_is_valid(copier))
 		return !err && !moves->pass && !READ_ONCE(moves->wanted) &&
 		       !dstb_resync_is_due(moves->members->sync);
-	err = dstb_meta_io_one(node, REQ_OP_WRITE, false, sector, nr_sectors, copier->from);
+	err = dstb_meta_io_one(node, REQ_OP_WRITE, sector, nr_sectors, copier->from);
 	if (err)
 		dstb_node_error(node, errno_to_blk_status(err), "a write to repair a read");
 	return true;

@@ -133,7 +133,7 @@ bool dstb_nodes_have_data(const struct dstb_node_set *set, u32 of, enum dstb_lin
 
 /**
  * dstb_node_is_only_holder() - check whether a node has the only copy of some extent
- * @node:	the node, listed
+ * @node:	the node
  *
  * Context: any.
  * Return: true if it has, whatever the state of the other nodes is. An abandoned node has no copy.
@@ -154,20 +154,6 @@ bool dstb_node_is_only_holder(const struct dstb_node *node)
 }
 
 /**
- * dstb_node_is_listed() - check that the recovery core knows a node
- * @node:	the node
- *
- * Context: any, with the lock of the node set.
- * Return: false while the node or its volume is being made, and after the node was removed.
- */
-bool dstb_node_is_listed(const struct dstb_node *node)
-{
-	const struct dstb_node_set *set = node->set;
-
-	return node->index < set->core->record.nr && set->nodes[node->index] == node;
-}
-
-/**
  * dstb_node_is_spare() - ask whether the volume could go on without a node
  * @node:	the node
  * @others:	which other nodes count
@@ -182,7 +168,7 @@ bool dstb_node_is_spare(const struct dstb_node *node, enum dstb_others others)
 	bool ok;
 
 	spin_lock_irqsave(&set->lock, flags);
-	ok = !dstb_node_is_listed(node) || dstb_core_is_spare(set->core, node->index, others);
+	ok = dstb_core_is_spare(set->core, node->index, others);
 	spin_unlock_irqrestore(&set->lock, flags);
 	return ok;
 }
@@ -201,8 +187,7 @@ void dstb_node_link_down(struct dstb_node *node, enum dstb_life_event event, con
 	unsigned long flags;
 
 	spin_lock_irqsave(&set->lock, flags);
-	if (dstb_node_is_listed(node))
-		dstb_core_link_down(set->core, node->index);
+	dstb_core_link_down(set->core, node->index);
 	dstb_nodes_publish(set);
 	dstb_events_post(&node->events, event, reason);
 	spin_unlock_irqrestore(&set->lock, flags);
@@ -220,7 +205,7 @@ void dstb_node_give_up(struct dstb_node *node, bool even_if_up)
 	struct dstb_node_set *set = node->set;
 
 	spin_lock_irq(&set->lock);
-	if (dstb_node_is_listed(node) && (even_if_up || !dstb_node_is_up(node))) {
+	if (even_if_up || !dstb_node_is_up(node)) {
 		dstb_core_link_down(set->core, node->index);
 		dstb_core_give_up(set->core, node->index);
 		dstb_nodes_publish(set);
@@ -247,21 +232,19 @@ bool dstb_node_wait_given_up(struct dstb_node *node, unsigned long timeout)
 }
 
 /**
- * dstb_node_drop() - give a node up at once, because its volume is dead
- * @node:	the node
+ * dstb_nodes_drop() - give all nodes up at once, because their volume is dead
+ * @set:	the nodes of the volume
  *
  * Context: any.
  */
-void dstb_node_drop(struct dstb_node *node)
+void dstb_nodes_drop(struct dstb_node_set *set)
 {
-	struct dstb_node_set *set = node->set;
-	unsigned long flags;
+	u32 i;
 
-	spin_lock_irqsave(&set->lock, flags);
-	if (dstb_node_is_listed(node))
-		dstb_core_drop(set->core, node->index);
+	guard(spinlock_irqsave)(&set->lock);
+	for (i = 0; i < set->nr_nodes; i++)
+		dstb_core_drop(set->core, i);
 	dstb_nodes_publish(set);
-	spin_unlock_irqrestore(&set->lock, flags);
 }
 
 /**
@@ -323,7 +306,7 @@ bool dstb_node_flush_failed(struct dstb_node *node)
 	spin_lock_irqsave(&set->lock, flags);
 	lost = dstb_node_is_ready(node) || dstb_map_most(&set->map) == 1;
 	/* If the node returns as the last copy, its join reports the loss. */
-	if (!lost && dstb_node_is_listed(node))
+	if (!lost)
 		dstb_core_doubt(set->core, node->index, DSTB_DOUBT_CACHE_LOST);
 	dstb_nodes_publish(set);
 	spin_unlock_irqrestore(&set->lock, flags);
@@ -360,7 +343,7 @@ static bool take_out(struct dstb_node *node, u32 extent, enum dstb_life_event ev
 	struct dstb_cond old = dstb_node_cond(node);
 
 	lockdep_assert_held(&set->lock);
-	if (dstb_node_is_listed(node) && !fail_member(node, extent))
+	if (!fail_member(node, extent))
 		return false;
 	dstb_events_post(&node->events, event, reason);
 	dstb_nodes_publish(set);

@@ -80,7 +80,7 @@ static void end_heartbeat(struct dstb_node *node, blk_status_t status)
 	spin_lock_irq(&set->lock);
 	beat->in_flight = false;
 	beat->due = jiffies + (other_place ? 0 : status ? RETRY : INTERVAL);
-	if (status != BLK_STS_TRANSPORT && !other_place && dstb_node_is_listed(node)) {
+	if (status != BLK_STS_TRANSPORT && !other_place) {
 		bool was_failing = set->core->members[node->index].marks & DSTB_MARK_FAILING;
 
 		dstb_core_end_heartbeat(set->core, node->index, !status);
@@ -103,7 +103,7 @@ static bool begin_heartbeat(struct dstb_node *node)
 	struct dstb_core *core = node->set->core;
 
 	lockdep_assert_held(&node->set->lock);
-	if (beat->in_flight || !dstb_node_is_up(node) || !dstb_node_is_listed(node))
+	if (beat->in_flight || !dstb_node_is_up(node))
 		return false;
 	if (time_before(jiffies, beat->due) &&
 	    !(dstb_core_needs_evidence(core) &&
@@ -157,8 +157,7 @@ void dstb_heartbeat_tick(struct dstb_node *node, bool silent)
 	spin_lock_irq(&set->lock);
 	if (!beat->in_flight && dstb_node_is_up(node) && time_after_eq(jiffies, beat->due)) {
 		queue_work(set->workers->io, &beat->work);
-	} else if (beat->in_flight && dstb_node_is_ready(node) && silent &&
-		   dstb_node_is_listed(node)) {
+	} else if (beat->in_flight && dstb_node_is_ready(node) && silent) {
 		dstb_core_late_heartbeat(set->core, node->index);
 		dstb_nodes_publish(set);
 		dstb_nodes_kick_commit(set);

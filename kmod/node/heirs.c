@@ -54,6 +54,6 @@ bool dstb_node_is_heir_of(const struct dstb_node *node, u32 extent)
 bool dstb_node_may_bequeath(const struct dstb_node *node)
 {
 	guard(spinlock_irqsave)(&node->set->lock);
-	return dstb_node_is_listed(node) && dstb_core_has_quorum(node->set->core) &&
+	return dstb_core_has_quorum(node->set->core) &&
 	       dstb_core_may_bequeath(node->set->core, node->index, DSTB_OTHERS_READY);
 }

@@ -13,32 +13,20 @@
 
 #define POOL_MIN	4 /* I/Os in reserve */
 
-/* The I/Os of one dstb_meta_io_run(). */
-struct meta_batch {
-	atomic_t left; /* I/Os in flight, plus one while they are being started */
-	struct completion done;
-};
-
 /* An element of the pool. */
 struct meta_request {
 	struct dstb_request req;
 	struct dstb_leg leg;
 	struct dstb_meta_io *mio;
-	struct meta_batch *batch;
+	struct dstb_io_batch *batch;
 	struct dstb_chunk chunk;
 };
-
-static void batch_put(struct meta_batch *batch)
-{
-	if (atomic_dec_and_test(&batch->left))
-		complete(&batch->done);
-}
 
 static void end_request(struct dstb_leg *leg, blk_status_t status)
 {
 	struct meta_request *mr = container_of(leg, struct meta_request, leg);
 	struct dstb_node_set *set = leg->node->set;
-	struct meta_batch *batch = mr->batch;
+	struct dstb_io_batch *batch = mr->batch;
 	struct dstb_meta_io *mio = mr->mio;
 
 	dstb_throttle_chunk_ended(leg->node->ep, &mr->chunk, !status);
@@ -50,7 +38,7 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 	if (mr->req.data)
 		bio_put(mr->req.data);
 	mempool_free(mr, mio->bulk ? &set->bulk_pool : &set->meta_pool);
-	batch_put(batch); /* must be last: the waiter may then free @batch and @mio */
+	dstb_io_batch_put(batch); /* must be last: the waiter may then free @batch and @mio */
 }
 
 static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io *mio)
@@ -71,7 +59,7 @@ static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io
 /* Starts @mio, which is @whole or a chunk of it. */
 static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio,
 		       struct dstb_meta_io *whole, struct dstb_chunk chunk,
-		       struct meta_batch *batch)
+		       struct dstb_io_batch *batch)
 {
 	struct meta_request *mr = mempool_alloc(mio->bulk ? &set->bulk_pool : &set->meta_pool,
 						GFP_NOIO);
@@ -104,7 +92,7 @@ static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio
 
 /* Sends bulk I/O in chunks, at the pace of its node. It stops after an error. */
 static void start_chunks(struct dstb_node_set *set, struct dstb_meta_io *whole,
-			 struct meta_batch *batch)
+			 struct dstb_io_batch *batch)
 {
 	struct dstb_throttle_waiter waiter = { .ep = whole->node->ep, .bulk = whole->bulk };
 	u32 left = whole->nr_sectors;
@@ -160,7 +148,7 @@ static void report_late(const struct dstb_meta_io *mios, u32 nr, struct dstb_dea
 void dstb_meta_io_run_by(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr,
 			 struct dstb_deadline *deadline)
 {
-	struct meta_batch batch = {
+	struct dstb_io_batch batch = {
 		.left = ATOMIC_INIT(1),
 		.done = COMPLETION_INITIALIZER_ONSTACK(batch.done),
 	};
@@ -181,7 +169,7 @@ void dstb_meta_io_run_by(struct dstb_node_set *set, struct dstb_meta_io *mios, u
 			meta_start(set, &mios[i], &mios[i], (struct dstb_chunk) {}, &batch);
 		}
 	}
-	batch_put(&batch);
+	dstb_io_batch_put(&batch);
 	if (deadline) {
 		if (wait_for_completion_timeout(&batch.done, dstb_deadline_left(deadline)))
 			return;
@@ -214,7 +202,7 @@ void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 
 void dstb_meta_io_run_ordered(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr,
 			      void (*sent)(void *arg), void *arg)
 {
-	struct meta_batch batch = { .left = ATOMIC_INIT(1) };
+	struct dstb_io_batch batch = { .left = ATOMIC_INIT(1) };
 	u32 i;
 
 	init_completion(&batch.done);
@@ -222,32 +210,54 @@ void dstb_meta_io_run_ordered(struct dstb_node_set *set, struct dstb_meta_io *mi
 		mios[i].order = i == nr - 1 ? DSTB_TURN_BARRIER : DSTB_TURN_ORDERED;
 		meta_start(set, &mios[i], &mios[i], (struct dstb_chunk) {}, &batch);
 	}
-	batch_put(&batch);
+	dstb_io_batch_put(&batch);
 	sent(arg);
 	wait_for_completion(&batch.done);
 }
 
 /**
- * dstb_meta_io_at() - do a read or a durable write on a disk that need not be a member
- * @ep:		the disk
- * @mio:	the I/O; gets its node, if the disk has one, and its status
+ * dstb_meta_io_at() - as dstb_meta_io_run(), for one disk that need not be a member
+ * @ep:		the disk. If it is no member, it takes only reads and durable writes
+ * @mios:	the I/Os; each gets the node of the disk, and its status
+ * @nr:		entries in @mios
  *
  * Context: process, may sleep.
  */
-void dstb_meta_io_at(struct dstb_endpoint *ep, struct dstb_meta_io *mio)
+void dstb_meta_io_at(struct dstb_endpoint *ep, struct dstb_meta_io *mios, u32 nr)
 {
-	mio->node = ep->node;
-	if (mio->node)
-		dstb_meta_io_run(mio->node->set, mio, 1);
-	else
-		mio->status = dstb_endpoint_io(ep, mio->op, mio->sector, mio->nr_sectors, mio->buf);
+	struct dstb_io_batch batch = { .left = ATOMIC_INIT(1) };
+	struct dstb_meta_io *mio;
+
+	for (mio = mios; mio < mios + nr; mio++)
+		mio->node = ep->node;
+	if (ep->node) {
+		dstb_meta_io_run(ep->node->set, mios, nr);
+		return;
+	}
+	init_completion(&batch.done);
+	for (mio = mios; mio < mios + nr; mio++)
+		dstb_endpoint_io_start(&batch, ep, mio->op, mio->sector, mio->nr_sectors, mio->buf,
+				       &mio->status);
+	dstb_endpoint_io_wait(&batch, ep);
+}
+
+/* As dstb_meta_io_one(), for a disk in any state. A member needs its life->lock. */
+int dstb_meta_io_disk(struct dstb_endpoint *ep, enum req_op op, u64 sector, u32 nr_sectors,
+		      void *buf)
+{
+	struct dstb_meta_io mio = {
+		.op = op, .fua = op == REQ_OP_WRITE, .always = true,
+		.sector = sector, .nr_sectors = nr_sectors, .buf = buf,
+	};
+
+	dstb_meta_io_at(ep, &mio, 1);
+	return blk_status_to_errno(mio.status);
 }
 
 /**
  * dstb_meta_io_one() - do one I/O and wait for it
  * @node:	the node
  * @op:		REQ_OP_READ, REQ_OP_WRITE (durable when it ends) or REQ_OP_FLUSH
- * @always:	send it in any state of the node; see struct dstb_meta_io
  * @sector:	from the start of the disk
  * @nr_sectors:	length, at most DSTB_META_IO_SECTORS
  * @buf:	data; kernel memory in whole pages, or from vmalloc()
@@ -255,11 +265,11 @@ void dstb_meta_io_at(struct dstb_endpoint *ep, struct dstb_meta_io *mio)
  * Context: process, may sleep; bounded by the node's own time limits.
  * Return: 0 or a negative errno.
  */
-int dstb_meta_io_one(struct dstb_node *node, enum req_op op, bool always, u64 sector,
+int dstb_meta_io_one(struct dstb_node *node, enum req_op op, u64 sector,
 		     u32 nr_sectors, void *buf)
 {
 	struct dstb_meta_io mio = {
-		.node = node, .op = op, .fua = op == REQ_OP_WRITE, .always = always,
+		.node = node, .op = op, .fua = op == REQ_OP_WRITE,
 		.sector = sector, .nr_sectors = nr_sectors, .buf = buf,
 	};
 

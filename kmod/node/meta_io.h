@@ -64,8 +64,10 @@ void dstb_meta_io_run_by(struct dstb_node_set *set, struct dstb_meta_io *mios, u
 			 struct dstb_deadline *deadline);
 void dstb_meta_io_run_ordered(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr,
 			      void (*sent)(void *arg), void *arg);
-void dstb_meta_io_at(struct dstb_endpoint *ep, struct dstb_meta_io *mio);
-int dstb_meta_io_one(struct dstb_node *node, enum req_op op, bool always, u64 sector,
+void dstb_meta_io_at(struct dstb_endpoint *ep, struct dstb_meta_io *mios, u32 nr);
+int dstb_meta_io_disk(struct dstb_endpoint *ep, enum req_op op, u64 sector, u32 nr_sectors,
+		      void *buf);
+int dstb_meta_io_one(struct dstb_node *node, enum req_op op, u64 sector,
 		     u32 nr_sectors, void *buf);
 int dstb_meta_io_init(struct dstb_node_set *set);
 void dstb_meta_io_exit(struct dstb_node_set *set);

@@ -588,8 +588,8 @@ bool dstb_unsettled_prune(struct dstb_node *node, u64 settled);
 
 /* open.c */
 struct dstb_node *dstb_nodes_find(const struct dstb_node_set *set, u32 number);
-struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
-				  const struct dstb_node_config *cfg);
+struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index, struct dstb_endpoint *ep,
+				  const struct dstb_node_settings *settings);
 int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
 		     struct dstb_errmsg *errmsg);
 void dstb_node_update_depth(const struct dstb_node *node);
@@ -608,12 +608,11 @@ blk_status_t dstb_nodes_write_error(const struct dstb_node_set *set);
 void dstb_nodes_publish(struct dstb_node_set *set);
 bool dstb_nodes_have_data(const struct dstb_node_set *set, u32 of, enum dstb_link link, u32 copies);
 bool dstb_node_is_only_holder(const struct dstb_node *node);
-bool dstb_node_is_listed(const struct dstb_node *node);
 bool dstb_node_is_spare(const struct dstb_node *node, enum dstb_others others);
 void dstb_node_link_down(struct dstb_node *node, enum dstb_life_event event, const char *reason);
 void dstb_node_give_up(struct dstb_node *node, bool even_if_up);
 bool dstb_node_wait_given_up(struct dstb_node *node, unsigned long timeout);
-void dstb_node_drop(struct dstb_node *node);
+void dstb_nodes_drop(struct dstb_node_set *set);
 bool dstb_node_skip(struct dstb_node *node);
 void dstb_nodes_kick_commit(struct dstb_node_set *set);
 void dstb_node_report_loss(struct dstb_node *node);

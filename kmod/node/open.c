@@ -20,25 +20,28 @@ struct dstb_node *dstb_nodes_find(const struct dstb_node_set *set, u32 number)
 }
 
 /**
- * dstb_node_alloc() - allocate a node, without opening it
+ * dstb_node_alloc() - describe a future member
  * @set:	the nodes of the volume
  * @index:	its position in set->nodes
- * @cfg:	its location and settings
+ * @ep:		its disk, which it frees in the end. NULL makes this fail
+ * @settings:	its settings
  *
+ * Until dstb_member_enlist(), the node gets no leg and no event.
  * Context: process, may sleep.
  * Return: the node, with outdated data; NULL without memory.
  */
-struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
-				  const struct dstb_node_config *cfg)
+struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index, struct dstb_endpoint *ep,
+				  const struct dstb_node_settings *settings)
 {
-	struct dstb_node *node = kzalloc(sizeof(*node), GFP_KERNEL);
+	struct dstb_node *node = ep ? kzalloc(sizeof(*node), GFP_KERNEL) : NULL;
 
 	if (!node)
 		return NULL;
 	node->set = set;
 	node->index = index;
-	node->number = index;
-	node->config = cfg->settings;
+	node->ep = ep;
+	node->number = ep->number;
+	node->config = *settings;
 	if (!node->config.weight)
 		node->config.weight = 100;
 	node->state = DST_NODE_STATE_CONNECTING;
@@ -54,12 +57,8 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	dstb_unanswered_init(&node->disk.unanswered);
 	INIT_LIST_HEAD(&node->pending.legs);
 	INIT_WORK(&node->pending.work, dstb_node_pend_work);
-	node->ep = dstb_endpoint_alloc(&set->endpoints, &cfg->at, index);
-	if (node->ep && !set->ops->init_node(node)) {
-		node->ep->node = node;
+	if (!set->ops->init_node(node))
 		return node;
-	}
-	dstb_endpoint_free(node->ep);
 	kfree(node);
 	return NULL;
 }

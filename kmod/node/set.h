@@ -117,7 +117,8 @@ struct dstb_node_set {
 
 /*
  * Returns node @i, or NULL past the end. The caller holds rcu_read_lock(), or has interrupts off.
- * The table may change meanwhile, so a loop may see a node twice or miss it.
+ * The table may change meanwhile, so a loop may see a node twice or miss it. Who asks the core
+ * about the node needs a lock that keeps the table.
  */
 static inline struct dstb_node *dstb_nodes_at(const struct dstb_node_set *set, u32 i)
 {

@@ -166,8 +166,7 @@ enum dstb_stake dstb_node_stake(struct dstb_write_intent *wi, const struct dstb_
 	u32 extent;
 
 	guard(spinlock_irq)(&set->lock);
-	if (node->config.witness || !dstb_node_is_listed(node) ||
-	    has_got_nothing(&set->core->members[node->index]) ||
+	if (node->config.witness || has_got_nothing(&set->core->members[node->index]) ||
 	    set->core->members[node->index].marks & DSTB_MARK_ABANDONED)
 		return stake;
 	if (dstb_node_kept(wi, node, 0, DST_DISK_DISPUTED) >= DST_DISK_KEPT_CURRENT)

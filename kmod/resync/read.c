@@ -98,7 +98,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	    !dstb_sync_note_doubt(d->sync, dstb_region_extent(d->sync->wi, d->nr),
 				  DST_DISK_EXTENT_COPIED))
 		return -EAGAIN;
-	err = dstb_meta_io_one(node, REQ_OP_WRITE, false, leg->sector + at, len, buf);
+	err = dstb_meta_io_one(node, REQ_OP_WRITE, leg->sector + at, len, buf);
 	if (err == -ENOLINK || err == -ENOMEM)
 		return -EAGAIN;
 	/* The caller has the data. The next read that fails here tries again. */

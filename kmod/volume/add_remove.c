@@ -54,7 +54,7 @@ static int inspect_disk(struct dstb_change *c, bool overwrite)
 
 	if (err || dstb_endpoint_is_inspected(c->joins->ep))
 		return err;
-	err = dstb_super_test_write(c->joins);
+	err = dstb_super_test_write(c->joins->ep);
 	if (err)
 		dstb_set_error_msg(c->errmsg, "the new disk can't be written (error %d)", -err);
 	return err;
@@ -68,7 +68,7 @@ static void admit_fn(void *arg)
 
 	if (READ_ONCE(c->vol->set.client.dead))
 		return;
-	err = dstb_super_wipe(c->joins);
+	err = dstb_super_wipe(c->joins->ep);
 	if (err)
 		dstb_join_failed(c->joins, err);
 	else
@@ -172,13 +172,17 @@ static int add_node(struct dstb_volume *vol, const struct dstb_node_config *cfg,
 {
 	struct addition *add __free(kfree) = kzalloc(sizeof(*add), GFP_KERNEL);
 	u32 end = cfg->witness ? vol->set.nr_nodes : vol->set.nr_data;
+	struct dstb_endpoint *ep;
 	struct dstb_node *node;
 
-	node = add ? dstb_node_alloc(&vol->set, old ? old->index + 1 : end, cfg) : NULL;
-	if (!node)
+	if (!add)
 		return -ENOMEM;
-	node->number = dstb_table_free_number(vol);
-	node->ep->number = node->number;
+	ep = dstb_endpoint_alloc(&vol->set.endpoints, &cfg->at, dstb_table_free_number(vol));
+	node = dstb_node_alloc(&vol->set, old ? old->index + 1 : end, ep, &cfg->settings);
+	if (!node) {
+		dstb_endpoint_free(ep);
+		return -ENOMEM;
+	}
 	dstb_change_begin(&add->change, vol, effect, errmsg);
 	add->change.joins = node;
 	add->change.predecessor = old;
@@ -257,7 +261,7 @@ static int erase_super(struct dstb_change *c)
 	    memcmp(theirs->node, &c->leaves->disk.uuid, UUID_SIZE) ||
 	    dstb_record_relate(&theirs->label.record, record) != DSTB_ANCESTOR)
 		return -EMEDIUMTYPE;
-	return dstb_endpoint_is_inspected(c->leaves->ep) ? 0 : dstb_super_wipe(c->leaves);
+	return dstb_endpoint_is_inspected(c->leaves->ep) ? 0 : dstb_super_wipe(c->leaves->ep);
 }
 
 /* Erases the superblock of a node that has left the table, and frees the node. */

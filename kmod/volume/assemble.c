@@ -38,7 +38,7 @@ static void leave_out(struct assembly *as, struct dstb_candidate *c, const char 
 	pr_warn("volume %s: %s\n", as->vol->set.client.name, c->why);
 	c->valid = false;
 	as->labels[c - as->all] = NULL;
-	dstb_endpoint_close(c->node->ep);
+	dstb_endpoint_close(c->ep);
 }
 
 static bool is_numbered_by_place(const struct dstb_super *super, u32 place)
@@ -138,10 +138,8 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
 		c->why = cfg->left_out[i].why;
 		c->super = kvzalloc(sizeof(*c->super), GFP_KERNEL);
-		c->node = dstb_node_alloc(&as->vol->set, i, &cfg->nodes[i]);
-		/* Opening a node searches this table for duplicates. */
-		as->vol->set.nodes[i] = c->node;
-		if (!c->super || !c->node)
+		c->ep = dstb_endpoint_alloc(&as->vol->set.endpoints, &cfg->nodes[i].at, i);
+		if (!c->super || !c->ep)
 			return -ENOMEM;
 	}
 	dstb_inspect_all(as->all, as->nr);
@@ -346,9 +344,9 @@ static int read_map(struct assembly *as, bool owned)
 	if (!map->entries)
 		return -ENOMEM;
 	for (c = as->all; c < as->all + as->nr && !as->map; c++) {
-		if (!c->node || !c->valid || c->excluded || !has_same_map(c->super, super))
+		if (!c->valid || c->excluded || !has_same_map(c->super, super))
 			continue;
-		err = dstb_map_read(c->node, super, c->super->map_side, map, &why);
+		err = dstb_map_read(c->ep, super, c->super->map_side, map, &why);
 		if (err == -ENOMEM)
 			return err;
 		if (!err)
@@ -357,7 +355,7 @@ static int read_map(struct assembly *as, bool owned)
 	if (as->map || !owned)
 		return 0;
 	for (c = as->all; c < as->all + as->nr; c++)
-		if (c->node && c->valid && !c->excluded && has_same_map(c->super, super))
+		if (c->valid && !c->excluded && has_same_map(c->super, super))
 			leave_out(as, c, "the extent map of node %u is damaged: %s",
 				  c->node->number, why);
 	return -ERESTART;
@@ -454,43 +452,51 @@ static int assign_indices(struct assembly *as, const struct dstb_volume_config *
 	return 0;
 }
 
-/*
- * Orders the nodes as in the record, drops former members, and adds placeholders for missing ones.
- */
+/* Makes the nodes of the record. A missing one gets no location, and former members are closed. */
+static int make_nodes(struct assembly *as)
+{
+	static const struct dstb_node_config nowhere = {};
+	struct dstb_node_set *set = &as->vol->set;
+	struct dstb_endpoint *ep;
+	struct dstb_candidate *c;
+	u32 i;
+
+	set->nr_nodes = as->best->super->label.record.nr;
+	for (i = 0, c = as->all; i < as->nr; i++, c++) {
+		if (c->index == set->nr_nodes) {
+			dstb_endpoint_free(c->ep);
+			c->ep = NULL;
+			continue;
+		}
+		c->node = dstb_node_alloc(set, c->index, c->ep, &as->nodes[i].settings);
+		if (!c->node)
+			return -ENOMEM;
+		set->nodes[c->index] = c->node;
+	}
+	for (i = 0; i < set->nr_nodes; i++) {
+		if (set->nodes[i])
+			continue;
+		ep = dstb_endpoint_alloc(&set->endpoints, &nowhere.at, i);
+		set->nodes[i] = dstb_node_alloc(set, i, ep, &nowhere.settings);
+		if (!set->nodes[i])
+			return -ENOMEM;
+	}
+	return 0;
+}
+
 static int build_table(struct assembly *as)
 {
 	const struct dstb_super *super = as->best->super;
-	static const struct dstb_node_config nowhere = {};
 	struct dstb_volume *vol = as->vol;
 	u32 i;
 
-	for (i = 0; i < as->nr; i++)
-		vol->set.nodes[i] = NULL;
-	vol->set.nr_nodes = super->label.record.nr;
+	if (make_nodes(as))
+		return -ENOMEM;
 	vol->set.nr_data = 0;
-	for (i = 0; i < as->nr; i++) {
-		struct dstb_candidate *c = &as->all[i];
-
-		if (c->index == super->label.record.nr) {
-			dstb_endpoint_close(c->node->ep);
-			synchronize_rcu(); /* for users of dstb_nodes_at() */
-			dstb_node_destroy(c->node);
-			c->node = NULL;
-			continue;
-		}
-		vol->set.nodes[c->index] = c->node;
-		c->node->index = c->index;
-	}
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
 		const struct dstb_super_node *entry = &super->nodes[i];
 
-		if (!node) {
-			node = dstb_node_alloc(&vol->set, i, &nowhere);
-			if (!node)
-				return -ENOMEM;
-			vol->set.nodes[i] = node;
-		}
 		node->number = entry->number;
 		node->ep->number = entry->number;
 		node->config.weight = entry->weight;
@@ -567,7 +573,7 @@ static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
 	client->term = dstb_term_above(as->election.promised, client->instance);
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->node && (!c->valid || c->excluded))
-			dstb_endpoint_close(c->node->ep);
+			dstb_endpoint_close(c->ep);
 	dstb_acquire_all(as->all, as->nr);
 	for (c = as->all; c < as->all + as->nr; c++) {
 		if (!c->err)
@@ -718,10 +724,13 @@ static int start_core(struct assembly *as, struct dstb_volume_config *cfg)
 	struct dstb_volume *vol = as->vol;
 	struct dstb_core *core = vol->set.core;
 	int err;
+	u32 i;
 
-	scoped_guard(spinlock_irq, &vol->set.lock)
-		dstb_core_assemble(core, &as->election, as->labels, as->nr,
-				   vol->set.client.instance);
+	spin_lock_irq(&vol->set.lock);
+	dstb_core_assemble(core, &as->election, as->labels, as->nr, vol->set.client.instance);
+	for (i = 0; i < vol->set.nr_nodes; i++)
+		dstb_member_enlist(vol->set.nodes[i]);
+	spin_unlock_irq(&vol->set.lock);
 	err = as->election.salvaged ? dstb_rescue_assembled(&cfg->rescue, vol) : 0;
 	guard(spinlock_irq)(&vol->set.lock);
 	/* With IF_SILENT, each voter has confirmed that it has heard no writer for a lease. */

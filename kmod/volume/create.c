@@ -24,7 +24,7 @@ static int check_unused(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 				  "node %u belongs to volume '%s' [other-volume]",
 				  node->number, super->name);
 	if (!err)
-		err = dstb_super_check_blank(node, &sector);
+		err = dstb_super_check_blank(node->ep, &sector);
 	if (err == -EEXIST)
 		dstb_set_error_msg(errmsg,
 				   "node %u is not blank (sector %llu) [not-blank]",
@@ -78,7 +78,7 @@ static int check_own_exports(struct net *net, const struct dstb_volume_config *c
 
 static int open_to_write(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
-	return dstb_endpoint_open(c->node->ep, c->node->set->opts.open_mode, errmsg);
+	return dstb_endpoint_open(c->ep, c->node->set->opts.open_mode, errmsg);
 }
 
 /*
@@ -186,6 +186,8 @@ static void start_core(struct dstb_node_set *set)
 	for (i = set->nr_data; i < set->nr_nodes; i++)
 		record->entries[i].flags = DST_DISK_NODE_WITNESS;
 	dstb_core_create(set->core, set->client.instance);
+	for (i = 0; i < set->nr_nodes; i++)
+		dstb_member_enlist(set->nodes[i]);
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 }
@@ -198,7 +200,10 @@ int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *
 	int err;
 
 	for (i = 0; i < vol->set.nr_nodes; i++) {
-		vol->set.nodes[i] = dstb_node_alloc(&vol->set, i, &cfg->nodes[i]);
+		struct dstb_endpoint *ep =
+			dstb_endpoint_alloc(&vol->set.endpoints, &cfg->nodes[i].at, i);
+
+		vol->set.nodes[i] = dstb_node_alloc(&vol->set, i, ep, &cfg->nodes[i].settings);
 		if (!vol->set.nodes[i])
 			return -ENOMEM;
 	}
@@ -284,7 +289,7 @@ static int begin_tracking(struct dstb_volume *vol)
 
 static int wipe(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
-	return dstb_super_wipe(c->node);
+	return dstb_super_wipe(c->ep);
 }
 
 /* Writes the bitmaps and superblocks. After a failure, the caller must call dstb_create_undo(). */
@@ -317,6 +322,6 @@ void dstb_create_undo(struct dstb_volume *vol)
 
 	for (i = 0; vol->wrote && i < vol->set.nr_nodes; i++)
 		if (vol->set.nodes[i] && dstb_node_is_up(vol->set.nodes[i]))
-			dstb_super_wipe(vol->set.nodes[i]);
+			dstb_super_wipe(vol->set.nodes[i]->ep);
 	vol->set.client.dead = true; /* prevents further commits */
 }

@@ -28,9 +28,9 @@ static void run_own_step(void *all, u32 i)
 static int read_super(struct dstb_candidate *c, struct dstb_super *super,
 		      enum dstb_disk_state *state, struct dstb_errmsg *errmsg)
 {
-	const struct dstb_location *cfg = &c->node->ep->at;
+	const struct dstb_location *cfg = &c->ep->at;
 	const char *name = cfg->path[0] ? cfg->path : cfg->export, *why = NULL;
-	int err = dstb_super_read(c->node->ep, super, state, &why);
+	int err = dstb_super_read(c->ep, super, state, &why);
 
 	if (err == -ENOLINK)
 		return dstb_error(errmsg, err, "%s does not answer", name);
@@ -38,16 +38,16 @@ static int read_super(struct dstb_candidate *c, struct dstb_super *super,
 		return dstb_error(errmsg, err, "%s can't be read (error %d)", name, -err);
 	if (*state == DSTB_DISK_CORRUPT)
 		return dstb_error(errmsg, -EIO, "the superblock of node %u is damaged: %s",
-				  c->node->number, why);
+				  c->ep->number, why);
 	if (*state == DSTB_DISK_FOREIGN)
-		return dstb_error(errmsg, -EIO, "node %u has no DST superblock", c->node->number);
+		return dstb_error(errmsg, -EIO, "node %u has no DST superblock", c->ep->number);
 	return 0;
 }
 
 /* A step that opens a node as a reader. */
 int dstb_step_inspect(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
-	return dstb_endpoint_open(c->node->ep, DSTB_OPEN_INSPECT, errmsg);
+	return dstb_endpoint_open(c->ep, DSTB_OPEN_INSPECT, errmsg);
 }
 
 static int read_label(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
@@ -65,9 +65,9 @@ static int open_and_read(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 }
 
 /* A path means something only in the mounts of the calling process. */
-static bool has_path(const struct dstb_node *node)
+static bool has_path(const struct dstb_endpoint *ep)
 {
-	return node->ep->at.path[0] || node->ep->at.addr.transport == DST_TRANSPORT_UNIX;
+	return ep->at.path[0] || ep->at.addr.transport == DST_TRANSPORT_UNIX;
 }
 
 /* Opens the candidates that are not left out as a reader, and reads their superblocks. Sleeps. */
@@ -78,7 +78,7 @@ void dstb_inspect_all(struct dstb_candidate *all, u32 nr)
 	for (c = all; c < all + nr; c++) {
 		if (*c->why)
 			continue;
-		if (!has_path(c->node)) {
+		if (!has_path(c->ep)) {
 			c->step = open_and_read;
 			continue;
 		}
@@ -94,7 +94,7 @@ int dstb_step_own(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	enum dstb_open_mode mode = c->node->set->opts.open_mode;
 	int err;
 
-	if (!dstb_endpoint_is_inspected(c->node->ep))
+	if (!dstb_endpoint_is_inspected(c->ep))
 		return 0;
 	err = dstb_node_reopen(c->node, mode, errmsg);
 	if (err != -EBUSY || mode != DSTB_OPEN_IF_FREE)
@@ -119,13 +119,13 @@ static int acquire(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	    memcmp(&again->label, &c->super->label, sizeof(again->label)))
 		return dstb_error(errmsg, -ESTALE,
 				  "another machine wrote to node %u during assembly",
-				  c->node->number);
+				  c->ep->number);
 	c->node->disk.super_seq = again->sequence;
 	dstb_map_io_found(c->node, again);
 	err = dstb_super_read_stamp(c->node, c->super);
 	if (err)
 		return dstb_error(errmsg, err, "node %u can't be read any more (error %d)",
-				  c->node->number, -err);
+				  c->ep->number, -err);
 	return 0;
 }
 
@@ -140,7 +140,7 @@ void dstb_acquire_all(struct dstb_candidate *all, u32 nr)
 	for (c = all; c < all + nr; c++) {
 		c->err = 0;
 		c->step = c->valid && !c->excluded ? acquire : NULL;
-		if (!c->step || c->node->ep->at.addr.transport != DST_TRANSPORT_UNIX)
+		if (!c->step || c->ep->at.addr.transport != DST_TRANSPORT_UNIX)
 			continue;
 		run_step(c, dstb_step_own);
 		c->step = c->err ? NULL : acquire;
@@ -164,7 +164,8 @@ int dstb_step_all(struct dstb_node_set *set, dstb_step_fn *step, bool opens,
 		return -ENOMEM;
 	for (i = 0; i < set->nr_nodes; i++) {
 		all[i].node = set->nodes[i];
-		all[i].step = opens && has_path(set->nodes[i]) ? NULL : step;
+		all[i].ep = set->nodes[i]->ep;
+		all[i].step = opens && has_path(all[i].ep) ? NULL : step;
 		err = all[i].step ? 0 : step(&all[i], errmsg);
 		if (err)
 			return err;

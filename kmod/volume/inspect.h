@@ -12,8 +12,9 @@ struct dstb_candidate;
 typedef int dstb_step_fn(struct dstb_candidate *c, struct dstb_errmsg *errmsg);
 
 /**
- * struct dstb_candidate - a node that the command names
- * @node:	the node
+ * struct dstb_candidate - a disk that the command names
+ * @ep:		the disk; NULL once an election has shown that it is no member
+ * @node:	its node, once an election has shown that it is one
  * @super:	its superblock
  * @valid:	@super holds it
  * @index:	in the elected record; record.nr if it is not a member
@@ -24,6 +25,7 @@ typedef int dstb_step_fn(struct dstb_candidate *c, struct dstb_errmsg *errmsg);
  * @step:	what its thread does
  */
 struct dstb_candidate {
+	struct dstb_endpoint *ep;
 	struct dstb_node *node;
 	struct dstb_super *super;
 	bool valid;

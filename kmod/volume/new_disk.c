@@ -47,7 +47,7 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errm
 				  node->ep->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
 	if (overwrite)
 		return check_not_member(node, true, errmsg);
-	err = dstb_super_check_blank(node, &sector);
+	err = dstb_super_check_blank(node->ep, &sector);
 	if (err == -EEXIST && check_not_member(node, false, errmsg) == -EEXIST)
 		return err;
 	if (err == -EEXIST)

@@ -29,7 +29,7 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg
 	if (err || dstb_endpoint_is_inspected(node->ep))
 		return err;
 	dstb_meta_call(node->set->meta_wq, commit_fn, &r);
-	err = r.err ?: dstb_super_wipe(node);
+	err = r.err ?: dstb_super_wipe(node->ep);
 	if (err)
 		return err;
 	/* The connect work waits for life->lock, and finds the node admitted. */

@@ -56,13 +56,13 @@ static bool was_last_primary(const struct assembly *as, const char *host)
 	bool remote = false;
 
 	for (c = as->all; c < as->all + as->nr; c++) {
-		remote |= c->node && !c->node->ep->at.path[0];
+		remote |= c->node && !c->ep->at.path[0];
 		if (c->node && c->index == own)
 			home = c;
 	}
 	if (!remote)
 		return true;
-	if (home && !home->node->ep->at.path[0])
+	if (home && !home->ep->at.path[0])
 		return false;
 	return home && home->valid ? !was_passed(as, home) : !strcmp(super->primary_host, host);
 }
@@ -112,7 +112,7 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
 		if (!c->node || dstb_find_foreign(record, &as->labels[i], 1))
 			continue;
-		if (c->node->ep->disk.target.has_rival && !as->election.forced &&
+		if (c->ep->disk.target.has_rival && !as->election.forced &&
 		    dstb_record_yields_to(record, &as->labels[i]->record))
 			return dstb_error(errmsg, -ENOTUNIQ,
 					  "split brain: another machine has started the volume from node %u without a quorum, and still runs it. Give the other nodes to that machine, or stop it there first",
@@ -133,18 +133,19 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 /* After a refused assembly, tells the disks of each lineage about the later ones. Sleeps. */
 void dstb_store_later_forks(const struct assembly *as)
 {
+	const struct dstb_needs needs = { .size = DSTB_MIN_SECTORS };
 	struct dstb_errmsg errmsg = {};
 	struct dstb_seen_fork fork;
-	struct dstb_node *node;
+	struct dstb_endpoint *ep;
 	u32 i;
 
 	for (i = 0; i < as->nr; i++) {
-		node = as->all[i].node;
-		if (!node || !as->labels[i])
+		ep = as->all[i].ep;
+		if (!ep || !as->labels[i])
 			continue;
 		fork = dstb_find_later_fork(&as->labels[i]->record, as->labels, as->nr);
 		if (dstb_label_lacks_fork(as->labels[i], fork) &&
-		    !dstb_node_reopen(node, DSTB_OPEN_IF_FREE, &errmsg))
-			dstb_super_store_fork(node->ep, fork);
+		    !dstb_endpoint_reopen(ep, DSTB_OPEN_IF_FREE, &needs, &errmsg))
+			dstb_super_store_fork(ep, fork);
 	}
 }

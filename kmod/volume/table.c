@@ -112,9 +112,10 @@ void dstb_table_add(struct dstb_change *c)
 	smp_store_release(&vol->set.nr_nodes, vol->set.nr_nodes + 1);
 	dstb_core_add(vol->set.core, node->index, dstb_disk_id(entry->uuid), node->config.witness);
 	vol->set.core->record.entries[node->index].machine = node->disk.machine;
+	dstb_member_enlist(node);
 }
 
-/* Likewise. */
+/* Likewise. The node is suspended and closed, so neither its worker nor its disk has any news. */
 void dstb_table_remove(struct dstb_change *c)
 {
 	struct dstb_volume *vol = c->vol;
@@ -131,4 +132,5 @@ void dstb_table_remove(struct dstb_change *c)
 	smp_store_release(&vol->set.nr_nodes, i);
 	WRITE_ONCE(vol->set.nodes[i], NULL);
 	dstb_core_remove(vol->set.core, c->leaves->index);
+	c->leaves->ep->node = NULL;
 }

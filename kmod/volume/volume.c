@@ -286,11 +286,19 @@ static void nodes_changed(struct dstb_node_set *set)
 			queue_delayed_work(dstb_run_wq, &vol->layout_work, 0);
 }
 
+static void requeue(struct dstb_leg *leg)
+{
+	if (leg->node)
+		dstb_node_pend(leg);
+	else
+		dstb_leg_unreachable(leg);
+}
+
 static const struct dstb_owner_ops endpoints_ops = {
 	.session.suspending = dstb_member_suspending,
 	.session.lost = dstb_member_lost,
-	.session.requeue = dstb_node_pend,
-	.tracker.requeue = dstb_node_pend,
+	.session.requeue = requeue,
+	.tracker.requeue = requeue,
 	.tracker.detach = dstb_read_detach,
 	.tracker.resubmit = volume_resubmit_bio,
 	.hung = dstb_member_hung,
@@ -489,10 +497,10 @@ static void fail_requests(struct dstb_volume *vol)
 {
 	u32 i;
 
+	dstb_nodes_drop(&vol->set);
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
 
-		dstb_node_drop(node);
 		if (dstb_endpoint_is_remote(node->ep))
 			dstb_endpoint_abort(node->ep, "stopped by force", false);
 		dstb_node_end_pending(node);
