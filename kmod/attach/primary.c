@@ -74,7 +74,7 @@ static void open_device(struct dstb_attachment *att)
 }
 
 /* The operator has started a lineage on this machine, from disks that have all that it knows. */
-static void follow_own_fork(struct dstb_attachment *att, struct dstb_node_set *set)
+static void adopt_own_fork(struct dstb_attachment *att, struct dstb_node_set *set)
 {
 	const struct dstb_record *known = &att->super->label.record;
 
@@ -138,7 +138,7 @@ int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
 		.failed = att->standby.failed, .routed = jiffies,
 	};
 	mutex_unlock(&att->lock);
-	follow_own_fork(att, &vol->set);
+	adopt_own_fork(att, &vol->set);
 	remember(att);
 	err = share(att, errmsg);
 	percpu_ref_put(&vol->users);
@@ -166,7 +166,7 @@ static void wait_unlisted(struct dstb_volume *vol)
 
 /**
  * dstb_primary_end() - stop the volume. The requests of a shared volume wait for the next primary
- * @att:	the attachment; the gate of its proxy is shut, or the stop is by force
+ * @att:	the attachment; its proxy is shut, or the stop is by force
  * @how:	the kind of stop
  * @why:	why the machine is a standby now, for its operator. NULL if the attachment ends
  *
@@ -342,7 +342,7 @@ unsigned long dstb_primary_step(struct dstb_attachment *att)
 	remember(att);
 	why = check(att);
 	if (att->proxy && !why) {
-		if (att->proxy->gate == DSTB_PROXY_FAILS)
+		if (att->proxy->mode == DSTB_PROXY_FAILS)
 			open_device(att);
 		dstb_shared_show(att, NULL);
 		hand_over = (test_bit(DSTB_ASK_HAND_OVER, &att->requests) || is_cut_off(att)) &&

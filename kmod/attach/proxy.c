@@ -29,22 +29,22 @@ static struct dstb_proxy *proxy_of(const struct dstb_client *client)
 
 /* ---- requests ---- */
 
-/* Holds or fails a bio. Returns false if the gate is open, and @at_any_time is not set. */
+/* Holds or fails a bio. Returns false if the proxy is open, and @at_any_time is not set. */
 static bool hold(struct dstb_proxy *proxy, struct bio *bio, bool at_any_time)
 {
 	unsigned long flags;
-	enum dstb_proxy_gate gate;
+	enum dstb_proxy_mode mode;
 
 	spin_lock_irqsave(&proxy->lock, flags);
-	gate = proxy->gate == DSTB_PROXY_OPEN && at_any_time ? DSTB_PROXY_HOLDS : proxy->gate;
-	if (gate == DSTB_PROXY_HOLDS) {
+	mode = proxy->mode == DSTB_PROXY_OPEN && at_any_time ? DSTB_PROXY_HOLDS : proxy->mode;
+	if (mode == DSTB_PROXY_HOLDS) {
 		bio_list_add(&proxy->held, bio);
 		proxy->nr_held++;
 	}
 	spin_unlock_irqrestore(&proxy->lock, flags);
-	if (gate == DSTB_PROXY_FAILS)
+	if (mode == DSTB_PROXY_FAILS)
 		bio_io_error(bio);
-	return gate != DSTB_PROXY_OPEN;
+	return mode != DSTB_PROXY_OPEN;
 }
 
 /* A part that was split off @bio may have failed already. Its error must stay. */
@@ -331,7 +331,7 @@ void dstb_proxy_open(struct dstb_proxy *proxy, struct block_device *bdev)
 	/* The last put may not have completed @drained yet. That must not end the next wait. */
 	synchronize_rcu_expedited();
 	spin_lock_irq(&proxy->lock);
-	WRITE_ONCE(proxy->gate, DSTB_PROXY_OPEN);
+	WRITE_ONCE(proxy->mode, DSTB_PROXY_OPEN);
 	proxy->why[0] = 0;
 	spin_unlock_irq(&proxy->lock);
 	queue_work(proxy->endpoints.workers->submit, &proxy->held_work);
@@ -340,22 +340,22 @@ void dstb_proxy_open(struct dstb_proxy *proxy, struct block_device *bdev)
 /**
  * dstb_proxy_shut() - send no more requests to the route
  * @proxy:	the proxy
- * @gate:	what happens to them, and to those that come back
+ * @mode:	what happens to them, and to those that come back
  *
  * Context: process.
  */
-void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_proxy_gate gate)
+void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_proxy_mode mode)
 {
 	bool was_open = dstb_proxy_is_open(proxy);
 
 	spin_lock_irq(&proxy->lock);
-	WRITE_ONCE(proxy->gate, gate);
+	WRITE_ONCE(proxy->mode, mode);
 	spin_unlock_irq(&proxy->lock);
 	if (was_open) {
 		reinit_completion(&proxy->drained);
 		percpu_ref_kill(&proxy->inflight);
 	}
-	if (gate == DSTB_PROXY_FAILS)
+	if (mode == DSTB_PROXY_FAILS)
 		queue_work(proxy->endpoints.workers->submit, &proxy->held_work);
 }
 
@@ -438,7 +438,7 @@ static const struct block_device_operations proxy_fops = {
 
 static bool proxy_is_blocked(const struct dstb_client *client)
 {
-	return READ_ONCE(proxy_of(client)->gate) == DSTB_PROXY_HOLDS;
+	return READ_ONCE(proxy_of(client)->mode) == DSTB_PROXY_HOLDS;
 }
 
 static void scan_work_fn(struct work_struct *work)

@@ -11,7 +11,7 @@
 #include "lib/arrivals.h"
 #include "volume/volume.h"
 
-enum dstb_proxy_gate {
+enum dstb_proxy_mode {
 	DSTB_PROXY_HOLDS,	/* requests wait */
 	DSTB_PROXY_OPEN,
 	DSTB_PROXY_FAILS,	/* requests fail */
@@ -38,10 +38,10 @@ struct dstb_proxy_failure {
  * @arrivals:	of the writes to @bdev. Those of standbys take part
  * @news:	completed when the route breaks
  * @pool:	of requests
- * @inflight:	a reference for each request on the route; live only while @gate is open
+ * @inflight:	a reference for each request on the route; live only while it is open
  * @drained:	completes when @inflight reaches zero
- * @lock:	protects @gate, @held, @nr_held, @why and @failed; irq-safe
- * @gate:	what happens to a new request
+ * @lock:	protects @mode, @held, @nr_held, @why and @failed; irq-safe
+ * @mode:	what happens to a new request
  * @broken:	the route has ended
  * @fenced:	another writer has had the export
  * @lost_writes: the export has lost its cache, and the operator has not confirmed that yet (R7)
@@ -68,8 +68,8 @@ struct dstb_proxy {
 	mempool_t pool;
 	struct percpu_ref inflight;
 	struct completion drained;
-	spinlock_t lock; /* protects gate, held, nr_held, why, failed */
-	enum dstb_proxy_gate gate;
+	spinlock_t lock; /* protects mode, held, nr_held, why, failed */
+	enum dstb_proxy_mode mode;
 	bool broken;
 	bool fenced;
 	bool lost_writes;
@@ -91,7 +91,7 @@ void dstb_proxy_destroy(struct dstb_proxy *proxy);
 int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_location *to,
 		       struct dstb_errmsg *errmsg);
 void dstb_proxy_open(struct dstb_proxy *proxy, struct block_device *bdev);
-void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_proxy_gate gate);
+void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_proxy_mode mode);
 bool dstb_proxy_drain(struct dstb_proxy *proxy, unsigned long timeout);
 void dstb_proxy_disconnect(struct dstb_proxy *proxy, u16 bye_flags);
 void dstb_proxy_configure(struct dstb_proxy *proxy, const struct dstb_settings *settings);
@@ -101,7 +101,7 @@ void dstb_proxy_set_why(struct dstb_proxy *proxy, const char *why);
 /* Returns true if requests go to a route, which may have broken. */
 static inline bool dstb_proxy_is_open(const struct dstb_proxy *proxy)
 {
-	return READ_ONCE(proxy->gate) == DSTB_PROXY_OPEN;
+	return READ_ONCE(proxy->mode) == DSTB_PROXY_OPEN;
 }
 
 #endif /* _DSTB_PROXY_H */

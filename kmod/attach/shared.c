@@ -57,11 +57,11 @@ static bool keeps_failing(struct dstb_attachment *att)
 {
 	struct dstb_proxy *proxy = att->proxy;
 
-	if (proxy->gate == DSTB_PROXY_FAILS && !READ_ONCE(proxy->device.openers)) {
+	if (proxy->mode == DSTB_PROXY_FAILS && !READ_ONCE(proxy->device.openers)) {
 		att->lineage = 0;
 		dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 	}
-	return proxy->gate == DSTB_PROXY_FAILS;
+	return proxy->mode == DSTB_PROXY_FAILS;
 }
 
 /**
@@ -174,10 +174,10 @@ void dstb_shared_step(struct dstb_attachment *att)
 	if (keeps_failing(att))
 		return;
 	/* To ask the copies is quicker than to wait for the record of a new primary. */
-	for (i = 0; i < att->cfg->nr_nodes && proxy->gate == DSTB_PROXY_HOLDS; i++)
+	for (i = 0; i < att->cfg->nr_nodes && proxy->mode == DSTB_PROXY_HOLDS; i++)
 		if (may_be_primary(att, i))
 			try_route(att, &att->cfg->nodes[i].at);
-	if (proxy->gate == DSTB_PROXY_HOLDS)
+	if (proxy->mode == DSTB_PROXY_HOLDS)
 		try_entrance(att);
 	if (dstb_proxy_is_open(proxy))
 		dstb_shared_show(att, &errmsg);

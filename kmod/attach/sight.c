@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * What a standby knows about its volume: the latest superblock, and where the nodes are. Nodes
- * come and go while it stands by, so it follows the superblocks that its lookout reads.
+ * come and go while it stands by, so it learns from the superblocks that its lookout reads.
  */
 #include <linux/slab.h>
 
@@ -119,7 +119,7 @@ static bool make_local(struct dstb_attachment *att, const struct dstb_super *lat
 }
 
 /* Returns true if the known nodes have changed. Needs both locks. */
-static bool follow(struct dstb_attachment *att, const struct dstb_super *const *supers)
+static bool learn_nodes(struct dstb_attachment *att, const struct dstb_super *const *supers)
 {
 	struct dstb_volume_config *cfg = att->cfg;
 	const struct dstb_super *latest;
@@ -171,7 +171,7 @@ static bool open_lookout(struct dstb_attachment *att)
 	return lookout;
 }
 
-/* Follows the superblocks. Returns true if the attachment has a lookout for its known nodes. */
+/* Reads the superblocks. Returns true if the attachment has a lookout for its known nodes. */
 bool dstb_sight_update(struct dstb_attachment *att)
 {
 	struct dstb_lookout *old = att->lookout;
@@ -183,7 +183,7 @@ bool dstb_sight_update(struct dstb_attachment *att)
 	mutex_lock(&att->lock);
 	mutex_lock(&old->lock);
 	supers = list_supers(att);
-	changed = supers && follow(att, supers);
+	changed = supers && learn_nodes(att, supers);
 	mutex_unlock(&old->lock);
 	if (changed)
 		att->lookout = NULL;

@@ -272,7 +272,7 @@ static u16 describe(struct dstb_attachment *att, u16 obstacle, bool hears, bool 
 	struct dstb_standby *standby = &att->standby;
 	u16 notes = obstacle;
 
-	if (!att->proxy || READ_ONCE(att->proxy->gate) != DSTB_PROXY_HOLDS || !hears ||
+	if (!att->proxy || READ_ONCE(att->proxy->mode) != DSTB_PROXY_HOLDS || !hears ||
 	    time_before(standby->routed, att->since))
 		standby->routed = jiffies;
 	if (jiffies - standby->routed > ROUTE_TIME)
@@ -304,7 +304,7 @@ static void tell(struct dstb_lookout *lookout, u16 flags, u16 notes)
 }
 
 /* News from the primary means that it has made a record. */
-static void follow_primary(struct dstb_attachment *att, bool has_primary)
+static void track_primary(struct dstb_attachment *att, bool has_primary)
 {
 	struct dstb_standby *standby = &att->standby;
 	u16 heard = dstb_lookout_notes(att->lookout);
@@ -332,7 +332,7 @@ bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s)
 	const char *why, *text = NULL;
 	u16 obstacle, notes;
 
-	follow_primary(att, has_primary);
+	track_primary(att, has_primary);
 	dstb_verdict_poll(att, s, 0, has_primary);
 	if (sees_two_lineages(att))
 		s->outcome = DSTB_SPLIT_BRAIN;

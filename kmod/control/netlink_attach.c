@@ -106,7 +106,7 @@ static int put_attached(struct sk_buff *skb, const struct dstb_attachment *att)
 
 	return (proxy ? put_device_of(skb, &proxy->device, READ_ONCE(proxy->device.disk)) : 0) ?:
 	       put_flag(skb, DST_A_VOLUME_USERS_OUTDATED,
-			att->super && proxy && READ_ONCE(proxy->gate) == DSTB_PROXY_FAILS) ?:
+			att->super && proxy && READ_ONCE(proxy->mode) == DSTB_PROXY_FAILS) ?:
 	       put_flag(skb, DST_A_VOLUME_ATTACHED, att->super) ?:
 	       put_flag(skb, DST_A_VOLUME_PREFER, att->cfg->prefer) ?:
 	       nla_put_string(skb, DST_A_VOLUME_KEY, att->cfg->key);
@@ -181,7 +181,7 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 	/* A former primary has its own record, until it has read that of its successor. */
 	const char *primary = strcmp(super->primary_host, cfg->host) ? super->primary_host : "";
 	bool served = !super->shared ||
-		      (att->proxy && READ_ONCE(att->proxy->gate) != DSTB_PROXY_HOLDS);
+		      (att->proxy && READ_ONCE(att->proxy->mode) != DSTB_PROXY_HOLDS);
 
 	return nla_put_u32(skb, DST_A_VOLUME_STATE, DST_VOLUME_STATE_STANDBY) ?:
 	       nla_put_string(skb, DST_A_VOLUME_REASON, att->reason) ?:

@@ -274,7 +274,7 @@ struct dstb_stopwatch {
  * struct dstb_read_timing - the samples for the latency of a disk: its first read in each jiffy
  * @jiffy:	in which the last one began
  * @last_ns:	the last one that has ended
- * @attempts:	bytes of the hedged reads and probes in flight: io/hedge.c
+ * @attempts:	bytes of the hedged reads and samples in flight: io/hedge.c
  */
 struct dstb_read_timing {
 	unsigned long jiffy;

@@ -116,7 +116,7 @@ bool dstb_throttle_wants(const struct dstb_leg *leg, bool queued)
 
 	if (queued && !req->order)
 		return false;
-	/* Nobody waits for a probe. */
+	/* Nobody waits for a sample. */
 	if (req->op == REQ_OP_READ && req->opf & REQ_BACKGROUND)
 		return false;
 	if (req->op != REQ_OP_READ && req->op != REQ_OP_WRITE)

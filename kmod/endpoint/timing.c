@@ -113,8 +113,8 @@ bool dstb_endpoint_read_ended(const struct dstb_leg *leg)
 	return late;
 }
 
-/* A probe replaces the latency of its disk, because all earlier samples are old. Any context. */
-void dstb_endpoint_probed(const struct dstb_leg *leg)
+/* A sample replaces the latency of its disk, because all earlier samples are old. Any context. */
+void dstb_endpoint_sampled(const struct dstb_leg *leg)
 {
 	u64 took = ktime_get_ns() - leg->started_ns ?: 1;
 

@@ -14,7 +14,7 @@ void dstb_endpoint_set_write_latency(struct dstb_endpoint *ep, u64 ns);
 void dstb_stopwatch_stop(const struct dstb_leg *leg, blk_status_t status);
 u64 dstb_endpoint_write_latency(const struct dstb_endpoint *ep);
 bool dstb_endpoint_read_ended(const struct dstb_leg *leg);
-void dstb_endpoint_probed(const struct dstb_leg *leg);
+void dstb_endpoint_sampled(const struct dstb_leg *leg);
 
 static inline bool dstb_leg_has_stopwatch(const struct dstb_leg *leg)
 {

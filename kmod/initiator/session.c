@@ -19,7 +19,7 @@
 
 #define TICK		HZ
 #define CPUS_PER_CONN	4U
-#define UNSHARED_CONNS	8U
+#define PER_CPU_CONNS	8U
 #define IO_TIMEOUT_MS	30000
 #define NEVER_MS	(24 * 3600 * 1000)
 #define OPEN_MS		20000		/* for all connections of a session */
@@ -221,7 +221,7 @@ static u32 default_connections(void)
 {
 	u32 cpus = num_online_cpus();
 
-	return clamp_t(u32, cpus / CPUS_PER_CONN, min(cpus, UNSHARED_CONNS), DST_WIRE_MAX_CONNS);
+	return clamp_t(u32, cpus / CPUS_PER_CONN, min(cpus, PER_CPU_CONNS), DST_WIRE_MAX_CONNS);
 }
 
 /**

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reads with several copies, and the extra reads that keep them fast: hedges and probes.
+ * Reads with several copies, and the extra reads that keep them fast: hedges and samples.
  *
  * No disk can take a read back. So each read that may be left behind is an attempt: a request with
  * one leg and scratch pages. An attempt never waits for a lost node, and is never repeated.
  *
  * - A hedged read is a race of attempts. Another one starts whenever the last one is late or fails.
  *   The first good one is copied to the reader. If none is good, the read goes on as usual.
- * - A probe measures a copy that reads have not used lately. Nobody waits for it.
+ * - A sample measures a copy that reads have not used lately. Nobody waits for it.
  *
  * All of this is optional, so it never waits for memory. Nothing slows down the attempts that have
  * lost, so the bytes of all attempts at a node are limited.
@@ -20,10 +20,10 @@
 #include "node/account.h"
 
 #define GFP_OPTIONAL	(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN)
-#define PROBE_AFTER	HZ			/* a copy is probed if it had no read for so long */
-#define PROBE_SECTORS	(SZ_64K >> SECTOR_SHIFT)
+#define SAMPLE_AFTER	HZ			/* a copy is sampled if it had no read for so long */
+#define SAMPLE_SECTORS	(SZ_64K >> SECTOR_SHIFT)
 #define MAX_FIRST	SZ_64M			/* bytes of attempts at a node: no new race */
-#define MAX_EXTRA	SZ_4M			/* likewise: no new hedge or probe */
+#define MAX_EXTRA	SZ_4M			/* likewise: no new hedge or sample */
 #define DELAY_FACTOR	3			/* the default delay is so many usual reads, */
 #define DELAY_NS	(500 * NSEC_PER_USEC)	/* plus this */
 
@@ -124,16 +124,16 @@ static void attempt_free(struct dstb_io *io)
 	dstb_io_free(io);
 }
 
-/* ---- probes ---- */
+/* ---- samples ---- */
 
 /*
- * A worker starts the probe, because a slow disk may make its submitter wait. Nobody uses its data,
+ * A worker starts it, because a slow disk may make its submitter wait. Nobody uses its data,
  * so it passes no gate, and its extent may move meanwhile.
  */
-static void probe(const struct dstb_leg *leg)
+static void sample(const struct dstb_leg *leg)
 {
 	const struct dstb_io *read = dstb_leg_io(leg);
-	struct dstb_io *io = attempt_alloc(leg, min(read->req.nr_sectors, PROBE_SECTORS));
+	struct dstb_io *io = attempt_alloc(leg, min(read->req.nr_sectors, SAMPLE_SECTORS));
 
 	if (!io)
 		return;
@@ -150,15 +150,15 @@ static bool may_probe(struct dstb_leg *leg)
 	       has_room(leg->node, MAX_EXTRA);
 }
 
-static noinline void probe_others(struct dstb_io *io, const struct dstb_leg *chosen)
+static noinline void sample_others(struct dstb_io *io, const struct dstb_leg *chosen)
 {
 	struct dstb_leg *leg;
 
 	io->ioprio = io->req.bio->bi_ioprio;
 	for (leg = io->legs; leg < io->legs + io->req.nr_legs; leg++)
-		if (leg != chosen && dstb_endpoint_unread_for(leg->node->ep) > PROBE_AFTER &&
+		if (leg != chosen && dstb_endpoint_unread_for(leg->node->ep) > SAMPLE_AFTER &&
 		    may_probe(leg))
-			probe(leg);
+			sample(leg);
 }
 
 /* ---- races ---- */
@@ -298,7 +298,7 @@ void dstb_attempt_done(struct dstb_io *io)
 
 	if (!race) {
 		if (good)
-			dstb_endpoint_probed(&io->legs[0]);
+			dstb_endpoint_sampled(&io->legs[0]);
 		attempt_free(io);
 		return;
 	}
@@ -337,7 +337,7 @@ void dstb_hedge_read(struct dstb_io *io)
 		return;
 	if (likely(choice.nr > 1)) {
 		if (unlikely(dstb_endpoint_unread_for(leg->node->ep)))
-			probe_others(io, leg);
+			sample_others(io, leg);
 		if ((choice.hedge_us == DSTB_HEDGE_DEFAULT ? take_credit(io) :
 							     choice.hedge_us != DSTB_HEDGE_NEVER) &&
 		    race_start(io, leg, choice.hedge_us))

@@ -57,7 +57,7 @@ static struct dstb_stretch next_step(const struct dstb_unanswered *list)
 }
 
 /* Returns 0 for data or a quick error, -EIO for a slow one, -ETIME for silence, or -EAGAIN. */
-static int probe(struct dstb_node *node, struct dstb_stretch span, void *buf)
+static int try_read(struct dstb_node *node, struct dstb_stretch span, void *buf)
 {
 	struct dstb_meta_io mio = {
 		.node = node, .op = REQ_OP_READ, .unmapped = true, .sector = span.sector,
@@ -90,7 +90,7 @@ int dstb_search_repeat(struct dstb_node *node, struct dstb_stretch read, void *b
 
 	if (!dstb_stretch_overlaps(&list->repeated, read.sector, read.nr_sectors) &&
 	    read.nr_sectors <= DSTB_META_IO_SECTORS)
-		err = probe(node, read, buf);
+		err = try_read(node, read, buf);
 	guard(spinlock_irq)(&list->lock);
 	list->repeated = err == -ETIME ? read : (struct dstb_stretch) {};
 	if (!err || err == -EIO)
@@ -125,7 +125,7 @@ static void narrow(struct dstb_node *node)
 	list_add(&no_free_ptr(block)->list, &list->bad);
 }
 
-/* Reads the next step. Returns as probe(). */
+/* Reads the next step. Returns as try_read(). */
 static int take_step(struct dstb_node *node, void *buf)
 {
 	struct dstb_unanswered *list = &node->disk.unanswered;
@@ -139,7 +139,7 @@ static int take_step(struct dstb_node *node, void *buf)
 		list->failed = true;
 	if (last)
 		WRITE_ONCE(list->patient, (began + PATIENT) | 1);
-	err = probe(node, step, buf);
+	err = try_read(node, step, buf);
 	if (last && (err || jiffies - began < SLOW))
 		WRITE_ONCE(list->patient, 0);
 	guard(spinlock_irq)(&list->lock);
@@ -171,7 +171,7 @@ bool dstb_search_run(struct dstb_node *node, void *buf, const bool *stop)
 	while (list->suspect.nr_sectors && dstb_node_is_ready(node) && !READ_ONCE(*stop)) {
 		if (READ_ONCE(list->failed))
 			msleep(SETTLE_MS);
-		err = probe(node, control, buf);
+		err = try_read(node, control, buf);
 		if (err) {
 			/* The whole disk has trouble. A copier shows if the place has, too. */
 			guard(spinlock_irq)(&list->lock);

@@ -5,7 +5,7 @@
 #include "policy/policy.h"
 
 #define LEAST_NS	(20 * NSEC_PER_USEC)	/* shorter latencies say nothing about a disk */
-#define UNKNOWN_NS	NSEC_PER_MSEC		/* of a remote node, until its first probe ends */
+#define UNKNOWN_NS	NSEC_PER_MSEC		/* of a remote node, until its first sample ends */
 #define REMOTE_FACTOR	2			/* for the CPU time and bandwidth of a read */
 
 /* Presets the outputs of layout(): one copy, on all nodes that are not leaving. */

@@ -47,7 +47,7 @@ enum dstb_mark {
 	/* It is in sync but out of service, and is given up as soon as there is evidence. */
 	DSTB_MARK_OUTDATING = 32,
 	/* A heartbeat is on its way to it, and was sent after the last member began to leave. */
-	DSTB_MARK_PROBING = 64,
+	DSTB_MARK_PROVING = 64,
 	/* It has stored such a heartbeat. */
 	DSTB_MARK_PROVEN = 128,
 	/* Its last heartbeat has failed, or is overdue. */
@@ -220,7 +220,7 @@ bool dstb_core_skip(struct dstb_core *core, u32 i);
 /* A durable write is about to be sent to member @i, which is ready. */
 static inline void dstb_core_begin_heartbeat(struct dstb_core *core, u32 i)
 {
-	core->members[i].marks |= DSTB_MARK_PROBING;
+	core->members[i].marks |= DSTB_MARK_PROVING;
 }
 
 /* That write is overdue. It still counts if it ends well. */

@@ -4,15 +4,15 @@
  */
 #include "recovery/election.h"
 
-static u32 count_followers(const struct dstb_label *const *labels, u32 nr, u32 i)
+static u32 count_ancestors(const struct dstb_label *const *labels, u32 nr, u32 i)
 {
-	u32 followers = 0, k;
+	u32 ancestors = 0, k;
 
 	for (k = 0; labels[i] && k < nr; k++)
 		if (labels[k] &&
 		    dstb_record_relate(&labels[k]->record, &labels[i]->record) == DSTB_ANCESTOR)
-			followers++;
-	return followers;
+			ancestors++;
+	return ancestors;
 }
 
 /**
@@ -20,31 +20,31 @@ static u32 count_followers(const struct dstb_label *const *labels, u32 nr, u32 i
  * @labels:	as for dstb_elect()
  * @nr:		length of @labels
  *
- * Within one lineage, the latest record has the most followers.
+ * Within one lineage, the latest record has the most ancestors.
  *
  * Return: the index of a label with that record; @nr without any label.
  */
 u32 dstb_elect_record(const struct dstb_label *const *labels, u32 nr)
 {
-	u32 winner = nr, most = 0, followers, i;
+	u32 winner = nr, most = 0, ancestors, i;
 
 	for (i = 0; i < nr; i++) {
-		followers = count_followers(labels, nr, i);
-		if (followers > most) {
-			most = followers;
+		ancestors = count_ancestors(labels, nr, i);
+		if (ancestors > most) {
+			most = ancestors;
 			winner = i;
 		}
 	}
 	return winner;
 }
 
-/* Returns true if another lineage has as many followers as the record of @winner. */
+/* Returns true if another lineage has as many ancestors as the record of @winner. */
 static bool has_rival(const struct dstb_label *const *labels, u32 nr, u32 winner)
 {
-	u32 most = count_followers(labels, nr, winner), i;
+	u32 most = count_ancestors(labels, nr, winner), i;
 
 	for (i = 0; i < nr; i++)
-		if (count_followers(labels, nr, i) == most &&
+		if (count_ancestors(labels, nr, i) == most &&
 		    dstb_record_relate(&labels[i]->record, &labels[winner]->record) ==
 			    DSTB_DIVERGED)
 			return true;

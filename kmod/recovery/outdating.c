@@ -11,7 +11,7 @@
  */
 #include "recovery/core.h"
 
-#define EVIDENCE	(DSTB_MARK_PROBING | DSTB_MARK_PROVEN)
+#define EVIDENCE	(DSTB_MARK_PROVING | DSTB_MARK_PROVEN)
 
 static bool is_copy_in_sync(const struct dstb_core *core, u32 i)
 {
@@ -334,9 +334,9 @@ void dstb_core_end_heartbeat(struct dstb_core *core, u32 i, bool ok)
 
 	if (!ok)
 		m[i].marks |= DSTB_MARK_FAILING;
-	else if (m[i].marks & DSTB_MARK_PROBING)
+	else if (m[i].marks & DSTB_MARK_PROVING)
 		m[i].marks |= DSTB_MARK_PROVEN;
-	m[i].marks &= ~(DSTB_MARK_PROBING | (ok ? DSTB_MARK_FAILING : 0));
+	m[i].marks &= ~(DSTB_MARK_PROVING | (ok ? DSTB_MARK_FAILING : 0));
 	for (k = 0; k < core->record.nr; k++) {
 		if (!may_leave(core, k, DSTB_OTHERS_PROVEN))
 			continue;

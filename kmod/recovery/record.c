@@ -39,7 +39,7 @@ u8 dstb_label_own_flags(const struct dstb_label *label)
 	return label->record.entries[dstb_record_find(&label->record, label->id)].flags;
 }
 
-static bool follows(const struct dstb_record *theirs, const struct dstb_record *ours)
+static bool precedes(const struct dstb_record *theirs, const struct dstb_record *ours)
 {
 	struct dstb_gen last = ours->gen;
 	u32 i;
@@ -62,9 +62,9 @@ static bool follows(const struct dstb_record *theirs, const struct dstb_record *
 enum dstb_relation dstb_record_relate(const struct dstb_record *theirs,
 				      const struct dstb_record *ours)
 {
-	if (follows(theirs, ours))
+	if (precedes(theirs, ours))
 		return DSTB_ANCESTOR;
-	return follows(ours, theirs) ? DSTB_LEADS : DSTB_DIVERGED;
+	return precedes(ours, theirs) ? DSTB_LEADS : DSTB_DIVERGED;
 }
 
 /**

@@ -208,7 +208,7 @@ static void round_fn(void *arg)
 	wake_up_all(&rounds->wi->tickets.wait);
 	if (rounds->now.flags & DSTB_ROUND_CLEANS)
 		dstb_meta_now(&rounds->wi->clean_work);
-	if (rounds->now.flags & DSTB_ROUND_SHARED)
+	if (rounds->now.flags & DSTB_ROUND_TO_ALL)
 		keep_in_step(rounds, ktime_get_ns() - began);
 	/* Under load, the writes of the round before end just now, and new ones follow them. */
 	if (data_race(rounds->next.flags) & DSTB_ROUND_AWAITED)

@@ -137,7 +137,7 @@ static void ask_holders(struct dstb_write_intent *wi, struct dstb_region *region
 	wish.nodes = holders;
 	wish.flags = DSTB_ROUND_AWAITED;
 	if (bitmap_full(holders, wi->set->nr_data))
-		wish.flags |= DSTB_ROUND_SHARED;
+		wish.flags |= DSTB_ROUND_TO_ALL;
 	wish.gain_ns = dstb_follow_gain(wi, holders);
 	region->leads = wish.gain_ns;
 	region->joins = atomic_read(&wi->set->joins);

@@ -441,7 +441,7 @@ struct dstb_policy_ops {
 	/**
 	 * @pick_read: Chooses the leg that serves a read. The default is the leg with the lowest
 	 * product of latency and legs in flight; a remote node counts double. DST keeps the
-	 * latencies current: it probes each leg that is not chosen, once a second.
+	 * latencies current: it samples each leg that is not chosen, once a second.
 	 * Return: a leg, 0..nr_legs-1, or a negative number for the default. hedge_us counts in
 	 * both cases.
 	 */

@@ -41,7 +41,7 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg
 }
 
 /* Returns true if the node is away, and its own disk is at @to. It then has that location. */
-static bool follow_disk(struct dstb_node *node, const struct dstb_location *to)
+static bool try_relocate(struct dstb_node *node, const struct dstb_location *to)
 {
 	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
@@ -81,7 +81,7 @@ static int replace_location(struct dstb_node *node, const struct dstb_location *
 	if (dstb_node_is_up(node))
 		return dstb_error(errmsg, -EALREADY, "node %u is in service", node->number);
 	err = dstb_check_location(dstb_volume_of(&node->set->client), node, cfg, errmsg);
-	if (err || follow_disk(node, cfg))
+	if (err || try_relocate(node, cfg))
 		return err;
 	return dstb_error(errmsg, -EMEDIUMTYPE,
 			  "the disk there is not node %u of the volume, or can't be used",
@@ -129,7 +129,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
 
 	old.dev = node->ep->local.dev;
 	err = dstb_check_location(vol, node, cfg, errmsg);
-	if (err || (!overwrite && !effect->dry_run && follow_disk(node, cfg)))
+	if (err || (!overwrite && !effect->dry_run && try_relocate(node, cfg)))
 		return err;
 	if (works(node))
 		dstb_heartbeat_all(node->set);

@@ -360,7 +360,7 @@ static bool die(struct world *w, struct host *h, u32 i)
 	living = ALL(h) & ~dead_members(w, h);
 	sure = living & IN_SYNC(h) & MARKED(h, COMMITTED);
 	/* A heartbeat that the disk has stored in time is evidence, although it is dead now. */
-	if (h->core.members[i].marks & DSTB_MARK_PROBING)
+	if (h->core.members[i].marks & DSTB_MARK_PROVING)
 		sure &= ~MARKED(h, OUTDATING);
 	for (u32 k = 0; k < h->core.record.nr; k++)
 		if (h->core.members[k].doubt >= DSTB_DOUBT_BEHIND)

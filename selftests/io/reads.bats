@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Which copy serves a read: the fastest one, with probes of the others, and with hedges if it is late.
+# Which copy serves a read: the fastest one, with samples of the others, and with hedges if it is late.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
@@ -47,7 +47,7 @@ late() {
 }
 hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 
-@test "reads leave a slow local disk, no reader waits for a probe, and they return when it is fast" {
+@test "reads leave a slow local disk, no reader waits for a sample, and they return when it is fast" {
 	local before
 	three mirror --param hedge=0
 	equal healthy "$(late 20)" 0
@@ -56,7 +56,7 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 	pace a 50
 	[ "$(late 100)" -le 3 ]
 	before=$(node_field v 0 reads)
-	equal "with probes" "$(late 100 4 50)" 0
+	equal "with samples" "$(late 100 4 50)" 0
 	node_has v 0 reads $((before + 3))
 	pace a 0
 	before=$(node_field v 0 reads)
@@ -161,7 +161,7 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 	[ "$(node_field v 1 in_flight)" -le 8 ]
 }
 
-@test "probes of a very slow disk do not keep its extents from moving" {
+@test "samples of a very slow disk do not keep its extents from moving" {
 	three spread --size 3M
 	pace a 2500
 	background fio --name=r --filename=/dev/dst/v --direct=1 --thread --size=2M --rw=randread --rate_iops=10 --time_based \

@@ -88,9 +88,9 @@ void print_layout(const struct context *ctx, const char *name, const struct dst_
 int report_plan(const struct context *ctx, const char *name, const struct dst_plan *plan,
 		int64_t node, json_t *result);
 
-/* node_follow.c */
-int follow_node(const struct context *ctx, const char *volume, uint32_t number, bool *relocated);
-void follow_hosts(const json_t *volumes);
+/* node_relocate.c */
+int relocate_node(const struct context *ctx, const char *volume, uint32_t number, bool *relocated);
+void relocate_hosts(const json_t *volumes);
 bool is_own_disk(const struct context *ctx, const char *volume, uint32_t number, const char *path);
 
 /* own_nodes.c */

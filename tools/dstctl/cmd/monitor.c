@@ -286,7 +286,7 @@ static int check_volumes(struct monitor *monitor)
 
 	if (!volumes)
 		return refused(monitor->ctx);
-	follow_hosts(volumes);
+	relocate_hosts(volumes);
 	states = json_object();
 	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
 		state = json_incref(json_object_get(monitor->volumes, json_text(volume, "uuid")));

@@ -92,7 +92,7 @@ int node_resume(struct context *ctx)
 
 	if (!take_number(ctx, &number))
 		return EXIT_USAGE;
-	if (follow_node(ctx, ctx->args[0], number, &relocated))
+	if (relocate_node(ctx, ctx->args[0], number, &relocated))
 		return EXIT_REFUSED;
 	if (!relocated && dst_node__resume(ctx->dst, ctx->args[0], number))
 		return refused(ctx);

@@ -72,7 +72,7 @@ static bool has_left(const struct member *member)
 	return left;
 }
 
-static int follow_device(const struct context *ctx, const struct member *member, bool *relocated)
+static int relocate_device(const struct context *ctx, const struct member *member, bool *relocated)
 {
 	struct survey survey = { 0 };
 	const char *path, *second;
@@ -104,7 +104,7 @@ static bool has_host_name(const char *where)
 }
 
 /* The library looks the name up. */
-static bool follow_host(const struct context *ctx, const struct member *member)
+static bool relocate_host(const struct context *ctx, const struct member *member)
 {
 	int err = move_to(ctx, member, member->where);
 
@@ -115,7 +115,7 @@ static bool follow_host(const struct context *ctx, const struct member *member)
 }
 
 /* Resumes a node if its disk has a new location, and sets @relocated. Returns an exit status. */
-int follow_node(const struct context *ctx, const char *volume, uint32_t number, bool *relocated)
+int relocate_node(const struct context *ctx, const char *volume, uint32_t number, bool *relocated)
 {
 	struct member member = { .number = number };
 
@@ -123,9 +123,9 @@ int follow_node(const struct context *ctx, const char *volume, uint32_t number, 
 	if (dst_node__for_each(ctx->dst, volume, match_member, &member) || !member.found)
 		return 0;
 	if (has_host_name(member.where))
-		*relocated = follow_host(ctx, &member);
+		*relocated = relocate_host(ctx, &member);
 	else if (is_device_path(member.where) && has_left(&member))
-		return follow_device(ctx, &member, relocated);
+		return relocate_device(ctx, &member, relocated);
 	return 0;
 }
 
@@ -161,7 +161,7 @@ static json_t *sought_nodes(const json_t *volumes)
 }
 
 /* Looks up the hosts of the nodes that are away, unless that was just done. Waits for nothing. */
-void follow_hosts(const json_t *volumes)
+void relocate_hosts(const json_t *volumes)
 {
 	static struct child *children;
 	static int64_t began;
