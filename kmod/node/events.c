@@ -5,7 +5,7 @@
 #include <linux/string.h>
 
 #include "lib/work.h"
-#include "node/node.h"
+#include "node/events.h"
 
 static void remove_at(struct dstb_events *events, const u8 *at)
 {
@@ -32,7 +32,7 @@ void dstb_events_post(struct dstb_events *events, enum dstb_life_event event, co
 	if (at)
 		remove_at(events, at);
 	events->order[events->nr++] = event;
-	events->conds[event] = dstb_node_cond(container_of(events, struct dstb_node, events));
+	events->conds[event].word = atomic64_read(events->condition);
 	/* Later errors of a disk often only follow from the first. */
 	if (!at || event != DSTB_ON_FAILED)
 		strscpy(events->reasons[event], reason);

@@ -5,6 +5,7 @@
 #ifndef _DSTB_EVENTS_H
 #define _DSTB_EVENTS_H
 
+#include <linux/atomic.h>
 #include <linux/spinlock.h>
 #include <linux/workqueue.h>
 
@@ -44,6 +45,7 @@ enum dstb_life_event {
 
 /**
  * struct dstb_events - the events of one node that wait for its worker
+ * @condition:	of the node
  * @lock:	protects the rest; irq-safe, nests inside all locks of the volume
  * @nr:		length of @order
  * @order:	enum dstb_life_event, oldest first. An event that is posted again moves to the end
@@ -52,6 +54,7 @@ enum dstb_life_event {
  * @work:	handles them. It is disabled until the node is a member of a running volume
  */
 struct dstb_events {
+	const atomic64_t *condition;
 	spinlock_t lock; /* protects nr, order, reasons, conds */
 	u32 nr;
 	u8 order[DSTB_NR_EVENTS];

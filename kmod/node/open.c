@@ -48,6 +48,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index, struct d
 	node->since = jiffies;
 	spin_lock_init(&node->lock);
 	spin_lock_init(&node->events.lock);
+	node->events.condition = &node->condition;
 	spin_lock_init(&node->disk.room.lock);
 	node->health.absent_since = jiffies;
 	node->disk.map.side = 1;
