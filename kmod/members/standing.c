@@ -17,7 +17,8 @@
 /* Returns for how long the volume has been waiting for the node to return, or 0. */
 static u32 lost_ms(const struct dstb_node *node)
 {
-	if (!dstb_life_is_awaited(node))
+	/* A witness that was given up is in sync again a moment before it is ready. */
+	if (!dstb_life_is_awaited(node) || (node->config.witness && dstb_node_is_up(node)))
 		return 0;
 	return jiffies_to_msecs(jiffies - READ_ONCE(node->health.absent_since));
 }
