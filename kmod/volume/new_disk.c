@@ -54,6 +54,8 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errm
 		return dstb_error(errmsg, err,
 				  "the new disk is not blank (sector %llu) [not-blank]",
 				  sector);
+	if (err == -ENOLINK)
+		return dstb_error(errmsg, err, "the new disk does not answer");
 	if (err)
 		dstb_set_error_msg(errmsg,
 				   "the new disk can't be read (error %d) [not-blank]",

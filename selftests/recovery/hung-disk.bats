@@ -264,3 +264,22 @@ $((size - 256)) 256 linear /dev/a $((size - 256))" > /dev/null
 	dmsetup resume --noudevsync slow
 	in_sync v
 }
+
+@test "node add gives up a new disk that hangs, and takes it when it answers" {
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	dm_linear slow /dev/c > /dev/null
+	exported c /dev/mapper/slow --listen dst://127.0.0.1
+	volume v --policy mirror /dev/a /dev/b
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	background eval 'sleep 60; dmsetup resume --noudevsync slow'
+	run dstctl node add v export:c
+	echo "$output"
+	[ "$status" != 0 ]
+	[[ $output == *"the new disk does not answer"* && $output != *--overwrite* ]]
+	wait "$background"
+	sleep 1
+	dstctl node add v export:c
+	in_sync v
+}
