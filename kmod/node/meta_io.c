@@ -33,6 +33,8 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 	dstb_node_leg_ended(leg, status);
 	if (status || !mio->bulk)
 		WRITE_ONCE(mio->status, status);
+	if (status && mio->failed)
+		mio->failed(mio);
 	if (mio->op == REQ_OP_READ && is_vmalloc_addr(mio->buf))
 		invalidate_kernel_vmap_range(mio->buf, mio->nr_sectors << SECTOR_SHIFT);
 	if (mr->req.data)

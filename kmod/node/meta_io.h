@@ -24,6 +24,8 @@
  * @nr_sectors:	length, at most DSTB_META_IO_SECTORS; without data, dstb_node_max_erase()
  * @buf:	data, or NULL; kernel memory in whole pages, or
  *		from vmalloc()
+ * @failed:	NULL, or is called as soon as it has failed, in any context
+ * @arg:	for @failed
  * @status:	gets the result
  */
 struct dstb_meta_io {
@@ -38,6 +40,8 @@ struct dstb_meta_io {
 	u64 sector;
 	u32 nr_sectors;
 	void *buf;
+	void (*failed)(const struct dstb_meta_io *mio);
+	void *arg;
 	blk_status_t status;
 };
 

@@ -73,22 +73,28 @@ void dstb_write_intent_flush_failed(struct dstb_write_intent *wi)
 	dstb_nodes_kick_commit(wi->set);
 }
 
-static void handle_failure(struct dstb_write_intent *wi, const struct dstb_meta_io *mio)
+/* This can't wait for other nodes. The next flush of this one may succeed, and hide the loss. */
+static void handle_failure(const struct dstb_meta_io *mio)
 {
 	dstb_node_error(mio->node, mio->status, "a flush");
 	if (mio->status != BLK_STS_TRANSPORT && dstb_node_flush_failed(mio->node))
-		dstb_write_intent_all_unclean(wi);
+		dstb_write_intent_all_unclean(mio->arg);
+}
+
+static struct dstb_meta_io flush_io(struct dstb_write_intent *wi, struct dstb_node *node)
+{
+	return (struct dstb_meta_io) {
+		.node = node, .op = REQ_OP_FLUSH, .failed = handle_failure, .arg = wi,
+	};
 }
 
 /* Flushes one node, if it may have a cache. Returns false if that has failed. Sleeps. */
 bool dstb_write_intent_flush_node(struct dstb_write_intent *wi, struct dstb_node *node)
 {
-	struct dstb_meta_io mio = { .node = node, .op = REQ_OP_FLUSH };
+	struct dstb_meta_io mio = flush_io(wi, node);
 
 	if (dstb_node_may_cache(node))
 		dstb_meta_io_run(wi->set, &mio, 1);
-	if (mio.status)
-		handle_failure(wi, &mio);
 	return !mio.status;
 }
 
@@ -114,7 +120,7 @@ bool dstb_write_intent_flush_by(struct dstb_write_intent *wi, unsigned long *nod
 		bool pass = !dstb_node_may_cache(node) || !dstb_node_is_awaited(node) ||
 			    (nodes && !test_bit(i, nodes));
 
-		mios[i] = (struct dstb_meta_io) { .node = pass ? NULL : node, .op = REQ_OP_FLUSH };
+		mios[i] = flush_io(wi, pass ? NULL : node);
 	}
 	dstb_meta_io_run_by(set, mios, set->nr_data, deadline);
 	for (i = 0; i < set->nr_data; i++) {
@@ -123,7 +129,6 @@ bool dstb_write_intent_flush_by(struct dstb_write_intent *wi, unsigned long *nod
 		ok = false;
 		if (nodes)
 			__clear_bit(i, nodes);
-		handle_failure(wi, &mios[i]);
 	}
 	/* If another flush has failed, dstb_write_intent_check_flush() still needs the bits. */
 	return ok && !READ_ONCE(wi->doubt);

@@ -297,20 +297,7 @@ static u32 next_lacked(const struct dstb_sync *sync, u32 from)
 	return next;
 }
 
-/* The copied data must be durable before a commit calls the node in sync. */
-static bool flush_node(struct dstb_node *node)
-{
-	struct dstb_meta_io mio = { .node = node, .op = REQ_OP_FLUSH };
-
-	if (!dstb_node_may_cache(node))
-		return true;
-	dstb_meta_io_run(node->set, &mio, 1);
-	if (mio.status)
-		dstb_node_error(node, mio.status, "a flush after resync");
-	return !mio.status;
-}
-
-/* Tells the owner which syncing nodes have all regions. */
+/* Tells the owner which syncing nodes have all regions, durably. */
 static void finish_nodes(struct dstb_sync *sync)
 {
 	struct dstb_node_set *set = sync->set;
@@ -322,7 +309,8 @@ static void finish_nodes(struct dstb_sync *sync)
 		struct dstb_node *node = set->nodes[i];
 
 		if (dstb_node_takes_resync(node) &&
-		    bitmap_empty(node->sync.lacks, sync->wi->nr_regions) && flush_node(node)) {
+		    bitmap_empty(node->sync.lacks, sync->wi->nr_regions) &&
+		    dstb_write_intent_flush_node(sync->wi, node)) {
 			sync->ops->synced(node);
 			/* It may be able to repair what no other copy could. */
 			if (READ_ONCE(set->map.nr_doubted) && dstb_node_in_sync(node))

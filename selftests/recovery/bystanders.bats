@@ -219,3 +219,33 @@ all_equal() {
 	kill -0 "$background"
 	timeout -s KILL 20 dstctl volume stop v --force
 }
+
+# on_sims: v is linear and unwritten, with 8 MiB on each of three disks that exist only in virtual time
+on_sims() {
+	local nr
+	requires module simdisk
+	modprobe simdisk
+	policies linear
+	for nr in 0 1 2; do
+		simdisk $nr add $((10 * 2048)) 1
+		defer simdisk $nr remove
+	done
+	unwritten=1 volume v --policy linear /dev/sim{0..2}
+	defer simdisk 1 hang 0
+	volume_is v size $((24 << 20))
+}
+simdisk() { echo "$*" > /sys/module/simdisk/parameters/command; }
+
+@test "a failed flush counts at once, although its batch waits for another disk" {
+	on_sims
+	write_within 3 0
+	for nr in 0 1; do simdisk $nr delay 100000 100000; done
+	simdisk 0 fail 4
+	simdisk 1 hang 4
+	background dd if=/dev/zero of=/dev/dst/v bs=8k seek=$(((8 << 20) - 4096)) count=1 oflag=direct,seek_bytes status=none
+	sleep 0.6
+	simdisk 0 fail 0
+	not dd if=/dev/null of=/dev/dst/v conv=fsync,notrunc status=none
+	simdisk 1 hang 0
+	not wait "$background"
+}
