@@ -188,6 +188,18 @@ static bool holds_up_worker(const struct dstb_members *members, const struct dst
 	return node->set->core->phase != DSTB_COMMITTED;
 }
 
+/* Returns true if an extent is being zeroed ahead. That counts as a request, but has none. */
+static bool zeroes_ahead(struct dstb_gates *gates)
+{
+	u32 extent;
+
+	for (extent = 0; dstb_gates_next(gates, &extent); extent++)
+		if (dstb_gate_closed(gates, extent) == DSTB_GATE_FILL &&
+		    !dstb_gate_wanted(gates, extent))
+			return true;
+	return false;
+}
+
 /*
  * Returns true if all requests wait for a command, which may wait for any node. Also true if a stop
  * waits, unless it must flush this @node.
@@ -195,11 +207,12 @@ static bool holds_up_worker(const struct dstb_members *members, const struct dst
 static bool holds_up_command(struct dstb_io_path *path, struct dstb_node *node)
 {
 	bool unflushed = dstb_endpoint_is_unflushed(node->ep);
+	bool ahead = zeroes_ahead(&path->wi->gates);
 
 	guard(spinlock_irq)(&path->lock);
-	return (path->entry == DSTB_ENTRY_FROZEN ||
-		(path->entry == DSTB_ENTRY_ENDED && !unflushed)) &&
-	       percpu_ref_is_zero(&path->inflight);
+	if (path->entry == DSTB_ENTRY_ENDED)
+		return !unflushed;
+	return path->entry == DSTB_ENTRY_FROZEN && (ahead || percpu_ref_is_zero(&path->inflight));
 }
 
 /* A commit or a command may wait for a silent node. It then holds up requests to all others. */

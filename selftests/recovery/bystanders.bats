@@ -249,3 +249,23 @@ simdisk() { echo "$*" > /sys/module/simdisk/parameters/command; }
 	simdisk 1 hang 0
 	not wait "$background"
 }
+
+# A writer has reached the end of disk 0. The zeroes ahead of it hang on disk 1.
+hang_ahead() {
+	on_sims
+	simdisk 1 hang 3
+	for mib in {0..7}; do write_within 3 "$mib"; done
+}
+
+@test "a stop does not wait for zeroes ahead that hang" {
+	hang_ahead
+	timeout -s KILL 20 dstctl volume stop v
+}
+
+@test "a command does not wait for zeroes ahead that hang" {
+	hang_ahead
+	sleep 7
+	run dstctl volume policy v linear
+	[[ $output != *"timed out"* ]]
+	not node_is v 1 state in-sync
+}
