@@ -391,6 +391,7 @@ renew() {
 	repairs --source 1
 }
 
+# bats test_tags=latency
 @test "a resync waits for the operator where the copies differ in too many places" {
 	policies mirror
 	all=("$(disk a 40)" "$(disk b 40)")

@@ -476,8 +476,8 @@ rewritten() {
 	dstctl node replace v 1 "$(junk a)" --overwrite
 	in_sync v 90
 	volume_is v lost 512
-	dm_heal n0 /dev/d0
 	dstctl node suspend v 1
+	dm_heal n0 /dev/d0
 	dd if="$old" of=/dev/dst/v bs=512 skip=2051 seek=2051 count=1 oflag=direct status=none
 	volume_is v lost 0
 }
@@ -579,6 +579,8 @@ is_lost_again() {
 
 @test "after a rescue that leaves no majority, a disk can be added once another one is replaced" {
 	over 4 spread
+	# Healing would take the votes of the abandoned nodes.
+	dstctl volume set v --resync pause
 	dies 2 3
 	dstctl volume stop v --force
 	again v "${disks[@]:0:2}" --rescue
