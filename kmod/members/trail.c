@@ -21,7 +21,8 @@
 
 /*
  * A copy in sync is not whole for a while when it begins to trail. So that waits while another copy
- * is not whole either, and for a while if the resync would be long. Needs the lock of the node set.
+ * is in a resync or about to begin one, and for a while if its own resync would be long. Needs the
+ * lock of the node set.
  */
 static bool is_bad_time(const struct dstb_node *node)
 {
@@ -35,7 +36,7 @@ static bool is_bad_time(const struct dstb_node *node)
 	for (i = 0; i < node->set->nr_data; i++) {
 		other = node->set->nodes[i];
 		if (dstb_node_is_up(other) && !other->trail.verdict && !dstb_node_is_slow(other) &&
-		    node->set->map.used[i] && dstb_node_has_mark(other, DSTB_MARK_INCONSISTENT))
+		    node->set->map.used[i] && !dstb_node_in_sync(other))
 			return true;
 	}
 	guard(rcu)(); /* resize.c replaces the bitmaps */
