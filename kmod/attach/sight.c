@@ -129,6 +129,7 @@ static bool learn_nodes(struct dstb_attachment *att, const struct dstb_super *co
 	if (memcmp(&latest->label.record.gen, &att->super->label.record.gen,
 		   sizeof(struct dstb_gen)))
 		*att->super = *latest;
+	dstb_recognize(att->client.net, cfg, supers, latest);
 	if (dstb_discover(att->client.net, cfg, supers, latest) || make_local(att, latest))
 		return true;
 	for (i = 0; latest != att->super && i < cfg->nr_nodes; i++) {

@@ -220,10 +220,13 @@ static int discover(struct assembly *as, struct dstb_volume_config *cfg)
 	/* A standby has done this already, and has no time for nodes that may be dead. */
 	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT)
 		return 0;
-	if (cfg->risk || dstb_elect(&as->election, as->labels, as->nr, 0, NULL) == DSTB_NO_LABEL)
+	if (dstb_elect(&as->election, as->labels, as->nr, 0, NULL) == DSTB_NO_LABEL)
 		return 0;
 	for (i = 0; i < as->nr; i++)
 		supers[i] = as->all[i].valid ? as->all[i].super : NULL;
+	dstb_recognize(as->vol->set.client.net, cfg, supers, supers[as->election.winner]);
+	if (cfg->risk)
+		return 0;
 	return dstb_discover(as->vol->set.client.net, cfg, supers, supers[as->election.winner]) ?
 		       -ERESTART : 0;
 }

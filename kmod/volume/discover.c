@@ -66,9 +66,37 @@ static void add(struct net *net, struct dstb_volume_config *cfg, u64 id,
 }
 
 /**
+ * dstb_recognize() - give each known node the id of the member that is there, or is expected there
+ * @net:	as for dstb_discover()
+ * @cfg:	the known nodes
+ * @supers:	as for dstb_discover()
+ * @latest:	likewise
+ *
+ * Context: process, may sleep.
+ */
+void dstb_recognize(struct net *net, struct dstb_volume_config *cfg,
+		    const struct dstb_super *const *supers, const struct dstb_super *latest)
+{
+	struct dstb_node_config *node;
+	u32 i;
+
+	for (i = 0; i < latest->label.record.nr; i++) {
+		const struct dst_disk_location *at = &latest->nodes[i].location;
+		u64 id = latest->label.record.entries[i].id;
+
+		node = at->transport ? find_at(net, cfg, at) : NULL;
+		if (node && !is_found(supers, cfg->nr_nodes, id))
+			node->id = id;
+	}
+	for (i = 0; i < cfg->nr_nodes; i++)
+		if (supers[i])
+			cfg->nodes[i].id = supers[i]->label.id;
+}
+
+/**
  * dstb_discover() - add the members that were not found, at the locations that superblocks name
  * @net:	the network namespace; its own exports are used without a socket
- * @cfg:	the known nodes. Each gets the id of the member that is there, or is expected there
+ * @cfg:	the known nodes, after dstb_recognize()
  * @supers:	for each known node, its superblock of this volume, or NULL
  * @latest:	the one with the latest record
  *
@@ -79,22 +107,14 @@ bool dstb_discover(struct net *net, struct dstb_volume_config *cfg,
 		   const struct dstb_super *const *supers, const struct dstb_super *latest)
 {
 	u32 known = cfg->nr_nodes, i;
-	struct dstb_node_config *node;
 
 	for (i = 0; i < latest->label.record.nr; i++) {
 		const struct dst_disk_location *at = &latest->nodes[i].location;
 		u64 id = latest->label.record.entries[i].id;
 
-		if (!at->transport || is_found(supers, known, id))
-			continue;
-		node = find_at(net, cfg, at);
-		if (node)
-			node->id = id;
-		else if (cfg->nr_nodes < DSTB_MAX_NODES && is_agreed(cfg, supers, known, id, at))
+		if (at->transport && !is_found(supers, known, id) && !find_at(net, cfg, at) &&
+		    cfg->nr_nodes < DSTB_MAX_NODES && is_agreed(cfg, supers, known, id, at))
 			add(net, cfg, id, at);
 	}
-	for (i = 0; i < known; i++)
-		if (supers[i])
-			cfg->nodes[i].id = supers[i]->label.id;
 	return cfg->nr_nodes > known;
 }

@@ -364,6 +364,8 @@ int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_confi
 void dstb_create_undo(struct dstb_volume *vol);
 
 /* discover.c */
+void dstb_recognize(struct net *net, struct dstb_volume_config *cfg,
+		    const struct dstb_super *const *supers, const struct dstb_super *latest);
 bool dstb_discover(struct net *net, struct dstb_volume_config *cfg,
 		   const struct dstb_super *const *supers, const struct dstb_super *latest);
 

@@ -77,6 +77,18 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	got "$new" /dev/dst/v
 }
 
+@test "--degraded knows absent exports by their addresses, in any order" {
+	policies mirror
+	far
+	for name in b c; do remote $name "$(disk $name 8)"; done
+	volume v --policy mirror "$(disk a 8)" "dst://$far/"{b,c} --same-machine
+	stop v
+	for name in b c; do unexport $name; done
+	again v --degraded /dev/a "dst://$far/"{c,b}
+	for name in b c; do remote $name /dev/$name; done
+	in_sync v
+}
+
 # A read error in one superblock must not prevent the assembly.
 @test "a node whose superblocks can't be read counts as missing when the volume is assembled" {
 	policies mirror
