@@ -485,6 +485,13 @@ void dstb_life_command(struct dstb_node *node, enum dstb_life_event event, const
 	flush_work(&node->events.work);
 }
 
+static void suspend_and_close(struct dstb_node *node, const char *why)
+{
+	dstb_life_command(node, DSTB_ON_SUSPEND, why);
+	dstb_link_wait_for_disk(node);
+	flush_work(&node->life->close_work);
+}
+
 /**
  * dstb_life_suspend() - stop using a node until it is resumed
  * @node:	the node
@@ -493,9 +500,7 @@ void dstb_life_command(struct dstb_node *node, enum dstb_life_event event, const
  */
 void dstb_life_suspend(struct dstb_node *node)
 {
-	dstb_life_command(node, DSTB_ON_SUSPEND, "by an administrator");
-	dstb_link_wait_for_disk(node);
-	flush_work(&node->life->close_work);
+	suspend_and_close(node, "by an administrator");
 }
 
 /**
@@ -509,7 +514,7 @@ void dstb_life_suspend(struct dstb_node *node)
 int dstb_life_dismiss(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	if (dstb_node_is_spare(node, DSTB_OTHERS_READY)) {
-		dstb_life_suspend(node);
+		suspend_and_close(node, "it is to be removed or replaced");
 		if (dstb_node_wait_given_up(node, msecs_to_jiffies(2 * DST_WIRE_DEAD_MS)))
 			return 0;
 	}

@@ -56,7 +56,7 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errm
 				  sector);
 	if (err == -ENOLINK)
 		return dstb_error(errmsg, err, "the new disk does not answer");
-	if (err)
+	if (err && err != -ENOMEM)
 		dstb_set_error_msg(errmsg,
 				   "the new disk can't be read (error %d) [not-blank]",
 				   -err);
