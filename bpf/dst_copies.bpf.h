@@ -45,6 +45,7 @@ static __always_inline int dstb_copies_layout(struct dstb_layout_args *args)
 	__u64 hours = dstb_layout_param(args, "resync_hours", from == DSTB_NOT_GIVEN ? 24 : 8);
 	__u64 retry = dstb_layout_param(args, "retry", 0);
 	__u64 slow = dstb_layout_param(args, "slow", 2);
+	__u64 discard = dstb_layout_param(args, "discard_diverged", 0);
 
 	if (slow >= DSTB_MAX_LEGS)
 		return dstb_layout_refuse(args, "slow must be from 0 to 15");
@@ -52,17 +53,21 @@ static __always_inline int dstb_copies_layout(struct dstb_layout_args *args)
 		return dstb_layout_refuse(args, "hedge must be from 0 to 1000000 microseconds");
 	if (!hours || hours > 24)
 		return dstb_layout_refuse(args, "resync_hours must be from 1 to 24");
-	if (from > 23 && hours < 24)
+	if (from == DSTB_NOT_GIVEN && hours < 24)
+		return dstb_layout_refuse(args, "resync_hours needs resync_from");
+	if (from > 23 && from != DSTB_NOT_GIVEN)
 		return dstb_layout_refuse(args, "resync_from must be an hour from 0 to 23");
 	if (retry > DSTB_RETRY_MAX / 1000)
 		return dstb_layout_refuse(args, "retry must be from 0 to 3600 seconds");
+	if (discard > 1)
+		return dstb_layout_refuse(args, "discard_diverged must be 0 or 1");
 	args->priv[DSTB_PRIV_HEDGE_US] = hedge == DSTB_NOT_GIVEN ? DSTB_HEDGE_DEFAULT :
 								   hedge ?: DSTB_HEDGE_NEVER;
 	args->priv[DSTB_PRIV_SLOW] = slow;
 	args->priv[DSTB_PRIV_FROM] = from;
 	args->priv[DSTB_PRIV_HOURS] = hours;
 	args->priv[DSTB_PRIV_RETRY_MS] = retry * 1000;
-	args->priv[DSTB_PRIV_DISCARD] = dstb_layout_param(args, "discard_diverged", 0);
+	args->priv[DSTB_PRIV_DISCARD] = discard;
 	return 0;
 }
 

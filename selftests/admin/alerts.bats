@@ -59,7 +59,7 @@ metric() { dstctl metrics | awk -v series="$1" '$1 == series { print $2 }'; }
 		sleep 5
 	done
 	told_within 20 v:node-flapping
-	status_says "was lost 5 times"
+	status_says "was away 5 times"
 	equal metric "$(dstctl metrics | awk '/^dst_node_outages_total.*node="1"/ { print $2 }')" 5
 }
 

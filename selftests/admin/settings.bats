@@ -216,3 +216,13 @@ renamed() { defer _volume_gone "$2" init && dstctl volume set "$1" --name "${@:2
 	[[ $output == *"/etc/dst/config.json  DOWN: nothing starts at boot"* ]]
 	refused "the change is made, but not saved" dstctl volume set v --grace 9
 }
+
+@test "nothing is ignored or dropped in silence: a wrong parameter, those of the old policy, or a scrub in a pause" {
+	policies mirror spread
+	volume v --policy mirror "$(disk a 8)" "$(disk b 8)" --param retry=10 --param slow=0
+	refused "must be 0 or 1" dstctl volume set v --param discard_diverged=2
+	refused "needs resync_from" dstctl volume set v --param resync_hours=3
+	equal dropped "$(dstctl volume policy v spread --param slow=1 --wait 2>&1 | grep -o 'drops .*')" "drops --param retry=10"
+	dstctl volume set v --resync pause
+	[[ $(dstctl volume scrub v 2>&1) == *"the scrub is paused"* ]]
+}

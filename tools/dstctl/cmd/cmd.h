@@ -82,6 +82,7 @@ int load_keys(json_t *loaded);
 
 /* moves.c */
 #define NO_NODE	(-1)
+bool is_paused(const struct context *ctx, const char *name);
 bool check_plan_options(const struct context *ctx);
 void announce_fewer_copies(const struct context *ctx, const struct dst_plan *plan);
 void print_layout(const struct context *ctx, const char *name, const struct dst_plan *plan);

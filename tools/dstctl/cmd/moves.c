@@ -101,7 +101,7 @@ static int check_progress(void *arg)
 	return result;
 }
 
-static bool is_paused(const struct context *ctx, const char *name)
+bool is_paused(const struct context *ctx, const char *name)
 {
 	json_t *volumes = running_status(ctx, name);
 	const json_t *volume = json_array_get(volumes, 0);

@@ -189,6 +189,28 @@ static bool take_switch(const struct context *ctx, const char *name, const char 
 	return true;
 }
 
+static bool has_param(const struct dst_volume_settings *settings, const char *name)
+{
+	size_t len = strlen(name), i;
+
+	for (i = 0; i < settings->nr_params; i++)
+		if (!strncmp(settings->params[i], name, len) && settings->params[i][len] == '=')
+			return true;
+	return false;
+}
+
+/* A new policy gets only the parameters that are given with it. */
+static int announce_dropped_params(const struct dst_volume_info *info, void *settings)
+{
+	uint32_t i;
+
+	for (i = 0; i < info->nr_params; i++)
+		if (!has_param(settings, info->params[i]->name))
+			warn("warning: this drops --param %s=%ju", info->params[i]->name,
+			     (uintmax_t)info->params[i]->value);
+	return 0;
+}
+
 /* Tries a change of the layout first, to say what it costs. Returns 0 or a negative errno. */
 static int try_and_set(const struct context *ctx, const struct dst_volume_settings *settings)
 {
@@ -202,6 +224,8 @@ static int try_and_set(const struct context *ctx, const struct dst_volume_settin
 	if (err)
 		return err;
 	announce_fewer_copies(ctx, trial.plan);
+	if (settings->policy)
+		dst_volume__for_each(ctx->dst, ctx->args[0], announce_dropped_params, &trial);
 	return settings->dry_run ? 0 : dst_volume__set(ctx->dst, ctx->args[0], settings);
 }
 

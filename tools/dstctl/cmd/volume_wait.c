@@ -255,6 +255,9 @@ int volume_scrub(struct context *ctx)
 	opts.source = (uint8_t)source;
 	if (dst_volume__scrub(ctx->dst, ctx->args[0], &opts))
 		return refused(ctx);
+	if (!end && is_paused(ctx, ctx->args[0]))
+		warn("warning: the scrub is paused. To go on: dstctl volume set %s --resync resume",
+		     ctx->args[0]);
 	if (option(ctx, "wait"))
 		return wait_until(ctx, 0, check_scrub, &scrub) > 0 ? report_scrub(&scrub, repair) :
 								       EXIT_REFUSED;

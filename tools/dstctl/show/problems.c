@@ -353,7 +353,8 @@ static void add_slow_node(json_t *problems, const struct dst_volume_info *volume
 	json_object_set_new(problem, "node", json_integer(node->index));
 	add_advice(problem, "It returns by itself when it has been fast for a while");
 	announce_healing(problem, volume, node);
-	add_advice(problem, "Check its disk and its link. If it is far away, use the policy sites");
+	add_advice(problem, "Check its disk and its link");
+	add_advice(problem, "If it is far away, use the policy sites, and give it another zone");
 	if (!advise_irreplaceable(problem, volume, node))
 		advise_replace(problem, node, "Or replace it");
 }

@@ -55,7 +55,7 @@ static const char *node_detail(const json_t *volume, const json_t *node, char bu
 		sprintf(buf + strlen(buf), "%slate and hedged: %ju", *buf ? ", " : "",
 			(uintmax_t)json_number(node, "hedged"));
 	if (node_works(node) && json_number(node, "outages") > 1)
-		sprintf(buf + strlen(buf), "%swas lost %ju times", *buf ? ", " : "",
+		sprintf(buf + strlen(buf), "%swas away %ju times", *buf ? ", " : "",
 			(uintmax_t)json_number(node, "outages"));
 	if (json_number(node, "digest_errors"))
 		sprintf(buf + strlen(buf), "%swrong data digests: %ju", *buf ? ", " : "",
