@@ -14,6 +14,7 @@
 #include "moves/pieces.h"
 
 #define STUCK	(HZ / 2)	/* zeroes are not waited for after so long without an answer */
+#define MEMORY	(2 * HZ)	/* a holder that was late counts as such for at least so long */
 #define RETRY	(HZ / 4)
 #define SMALL	(SZ_4M >> SECTOR_SHIFT)	/* a batch that passes another one has at most so much */
 
@@ -120,11 +121,23 @@ static void note_late(struct dstb_lanes *lanes, const struct dstb_fill *lane, bo
 	for (s = lane->switches; lane->why == DSTB_GATE_FILL && s < lane->switches + lane->nr; s++)
 		for (i = 0; i < s->to.nr; i++) {
 			node = dstb_slot_node(s->to.slots[i]);
-			if (test_bit(node, lane->late))
+			if (test_bit(node, lane->late)) {
 				__set_bit(node, lanes->late);
-			else if (ended)
+				__set_bit(node, lanes->confirmed);
+			} else if (ended) {
 				__clear_bit(node, lanes->late);
+			}
 		}
+}
+
+/* While a late batch hangs, the other late holders get none that could show that they are well. */
+static void forget_late(struct dstb_lanes *lanes)
+{
+	if (jiffies - lanes->forgotten < MEMORY)
+		return;
+	lanes->forgotten = jiffies;
+	bitmap_and(lanes->late, lanes->late, lanes->confirmed, DSTB_MAX_NODES);
+	bitmap_zero(lanes->confirmed, DSTB_MAX_NODES);
 }
 
 /* Returns true if first writes are under way. */
@@ -143,6 +156,7 @@ static bool dispatch(struct dstb_lanes *lanes)
 	dstb_fill_resume_postponed(trims);
 	for (lane = lanes->all; lane < trims; lane++)
 		note_late(lanes, lane, false);
+	forget_late(lanes);
 	if (!bitmap_empty(lanes->late, DSTB_MAX_NODES))
 		start_first_writes(lanes, false);
 	start_first_writes(lanes, true);

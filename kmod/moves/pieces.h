@@ -97,10 +97,14 @@ struct dstb_fill {
  * struct dstb_lanes - the first writes and discards of a volume
  * @all:	the lanes
  * @late:	a bit for each node that was late for its last batch. Only for the dispatcher
+ * @confirmed:	the nodes that were late since @forgotten
+ * @forgotten:	jiffies when the others last left @late
  */
 struct dstb_lanes {
 	struct dstb_fill all[DSTB_LANES];
 	DECLARE_BITMAP(late, DSTB_MAX_NODES);
+	DECLARE_BITMAP(confirmed, DSTB_MAX_NODES);
+	unsigned long forgotten;
 };
 
 static inline struct dstb_lanes *dstb_lanes_of(const struct dstb_fill *fill)

@@ -269,3 +269,18 @@ hang_ahead() {
 	[[ $output != *"timed out"* ]]
 	not node_is v 1 state in-sync
 }
+
+# bats test_tags=latency
+@test "first writes to a disk that was late once do not stay behind a disk that hangs" {
+	on_sims
+	dstctl volume set v --io-timeout 60
+	simdisk 0 delay 100000 100000
+	write_within 3 0
+	simdisk 0 delay 100 100
+	simdisk 1 hang 4
+	background write_within 60 10
+	sleep 0.1
+	write_within 5 4
+	simdisk 1 hang 0
+	wait "$background"
+}
