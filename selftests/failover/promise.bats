@@ -32,6 +32,7 @@ load ../lib/promise
 	in_time nodes_are "$m" '.used > 0 and .votes > 0' '[true,true,true,true,true,true]'
 	all_well a b c
 	on "$m" volume demote v --to "${ip[a]}"
+	becomes a primary 10
 	got "$BATS_TEST_TMPDIR/data" "$(device a)"
 	on a volume demote --all
 	has_role a standby
