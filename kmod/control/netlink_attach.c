@@ -255,6 +255,22 @@ static bool has_volume(const struct dstb_attachment *att)
 	return runs;
 }
 
+/*
+ * A standby that takes over during a dump is neither among the volumes nor among the attachments.
+ * So such a dump ends as interrupted, and its reader repeats it.
+ */
+static void check_for_takeover(struct netlink_callback *cb)
+{
+	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	u32 now = dstb_volume_generation();
+
+	if (now == cb->seq)
+		return;
+	cb->prev_seq = cb->seq;
+	cb->seq = now;
+	ctx->found = true;
+}
+
 /* Continues a dump of volumes. */
 int dstb_netlink_dump_attachments(struct sk_buff *skb, struct netlink_callback *cb)
 {
@@ -273,6 +289,7 @@ int dstb_netlink_dump_attachments(struct sk_buff *skb, struct netlink_callback *
 			ctx->object = att->serial;
 		dstb_attach_put(att);
 	}
+	check_for_takeover(cb);
 	return err == -EMSGSIZE ? err : 0;
 }
 
@@ -433,5 +450,6 @@ int dstb_netlink_dump_attached_nodes(struct sk_buff *skb, struct netlink_callbac
 			ctx->object = att->serial;
 		dstb_attach_put(att);
 	}
+	check_for_takeover(cb);
 	return err;
 }
