@@ -177,8 +177,9 @@ void dstb_meta_io_run_by(struct dstb_node_set *set, struct dstb_meta_io *mios, u
 			return;
 		report_late(mios, nr, deadline);
 	}
+	/* A last copy is waited for as long as it hangs. That is no hung task. */
 	if (READ_ONCE(set->started)) {
-		wait_for_completion(&batch.done);
+		wait_for_completion_state(&batch.done, TASK_IDLE);
 		return;
 	}
 	while (!wait_for_completion_timeout(&batch.done, dstb_endpoints_patience(&set->endpoints)))
@@ -214,7 +215,7 @@ void dstb_meta_io_run_ordered(struct dstb_node_set *set, struct dstb_meta_io *mi
 	}
 	dstb_io_batch_put(&batch);
 	sent(arg);
-	wait_for_completion(&batch.done);
+	wait_for_completion_state(&batch.done, TASK_IDLE);
 }
 
 /**
