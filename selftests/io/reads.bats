@@ -47,6 +47,7 @@ late() {
 }
 hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 
+# bats test_tags=latency
 @test "reads leave a slow local disk, no reader waits for a sample, and they return when it is fast" {
 	local before
 	three mirror --param hedge=0
