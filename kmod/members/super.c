@@ -10,6 +10,7 @@
  */
 #include <linux/slab.h>
 #include <linux/string.h>
+#include <linux/vmalloc.h>
 
 #include "members/area.h"
 #include "members/inventory.h"
@@ -333,7 +334,7 @@ int dstb_super_init(struct dstb_members *members)
 {
 	mutex_init(&members->kept_lock);
 	members->super_bufs = kvmalloc(BUF_BYTES, GFP_KERNEL);
-	members->super = kvzalloc(sizeof(*members->super), GFP_KERNEL);
+	members->super = vzalloc(sizeof(*members->super));
 	members->set->mios = kvcalloc(DST_DISK_MAX_NODES, sizeof(*members->set->mios), GFP_KERNEL);
 	return members->super_bufs && members->super && members->set->mios ? 0 : -ENOMEM;
 }

@@ -10,6 +10,7 @@
  */
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
+#include <linux/vmalloc.h>
 
 #include "moves/pieces.h"
 
@@ -190,7 +191,7 @@ static void work_fn(void *arg)
 /* Prepares the first writes and discards of a volume. Returns NULL without memory. May sleep. */
 struct dstb_lanes *dstb_lanes_new(struct dstb_members *members)
 {
-	struct dstb_lanes *lanes = kvzalloc(sizeof(*lanes), GFP_KERNEL);
+	struct dstb_lanes *lanes = vzalloc(sizeof(*lanes));
 	u32 i;
 
 	if (!lanes)

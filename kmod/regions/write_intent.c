@@ -590,7 +590,7 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 	wi->seen = dstb_bitmap_alloc(wi->nr_regions);
 	wi->idle = dstb_bitmap_alloc(wi->nr_regions);
 	wi->buckets = kvcalloc(BIT(wi->hash_bits), sizeof(*wi->buckets), GFP_KERNEL);
-	wi->slots = kvcalloc(wi->nr_slots, sizeof(*wi->slots), GFP_KERNEL);
+	wi->slots = vcalloc(wi->nr_slots, sizeof(*wi->slots));
 	if (!wi->bits || !wi->unclean || !wi->seen || !wi->idle || !wi->buckets || !wi->slots)
 		return -ENOMEM;
 	for (i = 0; i < BIT(wi->hash_bits); i++)

@@ -236,7 +236,7 @@ static int volume_prepare(struct dstb_volume *vol)
 	if (err)
 		return err;
 	vol->set.nodes = kcalloc(DSTB_MAX_NODES, sizeof(*vol->set.nodes), GFP_KERNEL);
-	vol->set.core = kvzalloc(sizeof(*vol->set.core), GFP_KERNEL);
+	vol->set.core = vzalloc(sizeof(*vol->set.core));
 	vol->set.workers = vol->set.endpoints.workers;
 	vol->set.meta_wq = alloc_ordered_workqueue("dstb-meta", WQ_MEM_RECLAIM);
 	vol->set.store_wq = alloc_workqueue("dstb-store", WQ_MEM_RECLAIM | WQ_UNBOUND,
