@@ -20,6 +20,7 @@ huge() {
 		"$((size - end)) $end linear $ends $end")"
 }
 
+# bats test_tags=latency
 @test "random writes over 3 TiB reach 45 % of the rate over 2 GiB, and mark at most 64 GiB" {
 	policies mirror
 	volume v --policy mirror "$(huge a)" "$(huge b)"
