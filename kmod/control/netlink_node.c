@@ -71,10 +71,10 @@ static int parse_place(struct nlattr **tb, u32 index, struct dstb_node_config *n
 
 static void parse_layout(struct nlattr **tb, struct dstb_node_config *node)
 {
-	node->weight = dstb_netlink_u32(tb[DST_A_NODE_WEIGHT], 100);
-	node->zone = dstb_netlink_u32(tb[DST_A_NODE_ZONE], 0);
-	node->witness = nla_get_flag(tb[DST_A_NODE_WITNESS]);
-	node->credible = nla_get_flag(tb[DST_A_NODE_CREDIBLE]);
+	node->settings.weight = dstb_netlink_u32(tb[DST_A_NODE_WEIGHT], 100);
+	node->settings.zone = dstb_netlink_u32(tb[DST_A_NODE_ZONE], 0);
+	node->settings.witness = nla_get_flag(tb[DST_A_NODE_WITNESS]);
+	node->settings.credible = nla_get_flag(tb[DST_A_NODE_CREDIBLE]);
 }
 
 static int parse_node(const struct nlattr *nest, u64 allowed, struct dstb_volume_config *cfg,
@@ -91,10 +91,10 @@ static int parse_node(const struct nlattr *nest, u64 allowed, struct dstb_volume
 	if (err)
 		return err;
 	parse_layout(tb, node);
-	if (node->witness && !index)
+	if (node->settings.witness && !index)
 		return dstb_attr_error(errmsg, tb[DST_A_NODE_WITNESS], -EINVAL,
 				       "node 0 can't be a witness: witnesses come after the nodes");
-	if (!node->witness && index && node[-1].witness)
+	if (!node->settings.witness && index && node[-1].settings.witness)
 		return dstb_attr_error(errmsg, nest, -EINVAL,
 				       "node %u comes after a witness: witnesses come last", index);
 	return 0;

@@ -30,28 +30,33 @@ struct dstb_errmsg;
 #define DSTB_SILENT_MS	3000U	/* status names a node that is silent for so long */
 
 /**
- * struct dstb_node_config - the location and the settings of a node
- * @at:		its location
- * @id:		the member that is expected here; 0 if that is not known
- * @learned:	the superblocks have named this location, not the operator
- * @settings:	the rest, which the node keeps
+ * struct dstb_node_settings - what the operator says about a node
  * @credible:	the operator knows it as a copy, so its word on the other nodes needs no second one
  * @weight:	relative share of data
  * @zone:	failure domain
  * @witness:	votes, holds no data; such nodes come last
  * @leaving:	it is removed when other nodes have its data
  */
+struct dstb_node_settings {
+	bool credible;
+	u32 weight;
+	u32 zone;
+	bool witness;
+	bool leaving;
+};
+
+/**
+ * struct dstb_node_config - the location and the settings of a node
+ * @at:		its location
+ * @id:		the member that is expected here; 0 if that is not known
+ * @learned:	the superblocks have named this location, not the operator
+ * @settings:	the rest, which the node keeps
+ */
 struct dstb_node_config {
 	struct dstb_location at;
 	u64 id;
 	bool learned;
-	struct_group_tagged(dstb_node_settings, settings,
-		bool credible;
-		u32 weight;
-		u32 zone;
-		bool witness;
-		bool leaving;
-	);
+	struct dstb_node_settings settings;
 };
 
 /**

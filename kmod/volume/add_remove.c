@@ -171,7 +171,7 @@ static int add_node(struct dstb_volume *vol, const struct dstb_node_config *cfg,
 		    struct dstb_errmsg *errmsg)
 {
 	struct addition *add __free(kfree) = kzalloc(sizeof(*add), GFP_KERNEL);
-	u32 end = cfg->witness ? vol->set.nr_nodes : vol->set.nr_data;
+	u32 end = cfg->settings.witness ? vol->set.nr_nodes : vol->set.nr_data;
 	struct dstb_endpoint *ep;
 	struct dstb_node *node;
 
@@ -231,8 +231,8 @@ int dstb_node_add_successor(struct dstb_node *old, const struct dstb_location *c
 	if (old->config.leaving)
 		return dstb_error(errmsg, -EALREADY, "node %u is leaving already", old->number);
 	new->at = *cfg;
-	new->weight = old->config.weight;
-	new->zone = old->config.zone;
+	new->settings.weight = old->config.weight;
+	new->settings.zone = old->config.zone;
 	return add_node(vol, new, old, overwrite, effect, errmsg);
 }
 

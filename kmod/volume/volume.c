@@ -374,7 +374,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	vol->set.settings = cfg->settings.values;
 	vol->set.nr_nodes = cfg->nr_nodes;
 	for (i = 0; i < cfg->nr_nodes; i++)
-		vol->set.nr_data += !cfg->nodes[i].witness;
+		vol->set.nr_data += !cfg->nodes[i].settings.witness;
 	do {
 		vol->set.client.instance = get_random_u64();
 	} while (!vol->set.client.instance);

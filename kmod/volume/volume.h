@@ -291,7 +291,9 @@ static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *clien
  */
 static inline u32 dstb_credit(const struct dstb_volume_config *cfg, u32 nr, u32 i)
 {
-	return nr <= 2 || cfg->nodes[i].at.path[0] || cfg->nodes[i].credible ? DSTB_CREDIBLE : 1;
+	const struct dstb_node_config *node = &cfg->nodes[i];
+
+	return nr <= 2 || node->at.path[0] || node->settings.credible ? DSTB_CREDIBLE : 1;
 }
 
 /* Describes a node with data to the policy. */
