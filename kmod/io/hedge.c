@@ -20,7 +20,7 @@
 #include "node/account.h"
 
 #define GFP_OPTIONAL	(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN)
-#define SAMPLE_AFTER	HZ			/* a copy is sampled if it had no read for so long */
+#define SAMPLE_AFTER	HZ			/* a copy without a read for so long is sampled */
 #define SAMPLE_SECTORS	(SZ_64K >> SECTOR_SHIFT)
 #define MAX_FIRST	SZ_64M			/* bytes of attempts at a node: no new race */
 #define MAX_EXTRA	SZ_4M			/* likewise: no new hedge or sample */
