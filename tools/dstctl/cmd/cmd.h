@@ -82,7 +82,6 @@ int load_keys(json_t *loaded);
 
 /* moves.c */
 #define NO_NODE	(-1)
-bool is_paused(const struct context *ctx, const char *name);
 bool check_plan_options(const struct context *ctx);
 void announce_fewer_copies(const struct context *ctx, const struct dst_plan *plan);
 void print_layout(const struct context *ctx, const char *name, const struct dst_plan *plan);
@@ -127,6 +126,7 @@ int report_toll(const struct context *ctx, const struct dst_toll *toll);
 int rescue_running(const struct context *ctx);
 
 /* volume_wait.c */
+bool is_paused(const struct context *ctx, const char *name);
 int wait_until(const struct context *ctx, int64_t end, int (*check)(void *arg), void *arg);
 
 /* report.c */

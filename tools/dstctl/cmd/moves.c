@@ -101,16 +101,6 @@ static int check_progress(void *arg)
 	return result;
 }
 
-bool is_paused(const struct context *ctx, const char *name)
-{
-	json_t *volumes = running_status(ctx, name);
-	const json_t *volume = json_array_get(volumes, 0);
-	bool paused = json_flag(volume, "resync_paused");
-
-	json_decref(volumes);
-	return paused;
-}
-
 static int copy_copies(const struct dst_volume_info *info, void *copies)
 {
 	*(uint32_t *)copies = info->copies;

@@ -41,6 +41,16 @@ int wait_until(const struct context *ctx, int64_t end, int (*check)(void *arg), 
 	return result;
 }
 
+bool is_paused(const struct context *ctx, const char *name)
+{
+	json_t *volumes = running_status(ctx, name);
+	const json_t *volume = json_array_get(volumes, 0);
+	bool paused = json_flag(volume, "resync_paused");
+
+	json_decref(volumes);
+	return paused;
+}
+
 /* ---- wait ---- */
 
 struct wait {
