@@ -104,7 +104,8 @@ alone() {
 	equal added "$(dstctl node add v /dev/c --json | jq .added)" 3
 	in_sync v
 	equal places "$(places)" "/dev/a /dev/b /dev/c /dev/w"
-	equal tables "$(table /dev/c), $(table /dev/w)" "2 +++w, 3 +++w"
+	# The commit follows the end of the resync.
+	retry 1 eval '[ "$(table /dev/c), $(table /dev/w)" = "2 +++w, 3 +++w" ]'
 	stop v
 	again v /dev/w /dev/c /dev/b /dev/a
 	equal places "$(places)" "/dev/a /dev/b /dev/c /dev/w"

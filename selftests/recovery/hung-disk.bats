@@ -277,7 +277,8 @@ $((size - 256)) 256 linear /dev/a $((size - 256))" > /dev/null
 	run dstctl node add v export:c
 	echo "$output"
 	[ "$status" != 0 ]
-	[[ $output == *"the new disk does not answer"* && $output != *--overwrite* ]]
+	[[ $output == *"the new disk does not answer"* ]]
+	[[ $output != *--overwrite* ]]
 	wait "$background"
 	sleep 1
 	dstctl node add v export:c
