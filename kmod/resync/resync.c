@@ -542,7 +542,7 @@ static enum dstb_step resync_step(struct dstb_sync *sync)
 		WRITE_ONCE(sync->deferred, 0);
 	if (resync->failed >= MAX_FAILED) {
 		finish_nodes(sync);
-		resync->failed = 0;
+		resync->failed = 1; /* or the search would end as a success, and begin at once */
 		return DSTB_STEP_LATER;
 	}
 	next = choose_region(sync, &choice);
