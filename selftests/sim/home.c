@@ -122,9 +122,8 @@ bool home_is_possible(unsigned int m)
 void home_move(unsigned int m, bool clean)
 {
 	if (clean) {
-		load_leave();
 		stop_began = now();
-		operator_does((unsigned int)volume.home, STOP, volume_stop, 0, 0);
+		volume_begin_stop();
 	}
 	operator_gives_up(ASSEMBLE);
 	volume.home = (int)m;

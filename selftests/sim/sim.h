@@ -350,6 +350,8 @@ command_fn node_resume;
 bool log_has(char entry);
 /* What an operator does if the volume reports lost writes. */
 void volume_confirm_loss(void);
+/* Ends the load, and starts a clean stop on the home. Does not wait for either. */
+void volume_begin_stop(void);
 /* Starts the load when the volume is there, and checks how it ended. Call this often. */
 void load_watch(void);
 bool load_runs_on(unsigned int m);

@@ -511,15 +511,30 @@ static bool ended(struct load *l)
 	return true;
 }
 
-/* No load runs. */
-void volume_confirm_loss(void)
+static void judge_loss(void)
 {
-	if (dst_volume__clear(machines[volume.home].dst, VOLUME))
-		return;
 	say("the volume reports lost writes");
 	if (!volume.errors)
 		finding("a loss that nothing explains");
 	log_loss();
+}
+
+/* No load runs. */
+void volume_confirm_loss(void)
+{
+	if (!dst_volume__clear(machines[volume.home].dst, VOLUME))
+		judge_loss();
+}
+
+void volume_begin_stop(void)
+{
+	unsigned int m = (unsigned int)volume.home;
+
+	load_leave();
+	/* A stop makes the volume forget the loss. If a load still writes, ended() logs it. */
+	if (!load_runs_on(m) && volume_status(m).info.writes_lost)
+		judge_loss();
+	operator_does(m, STOP, volume_stop, 0, 0);
 }
 
 void load_abandon(unsigned int m)
