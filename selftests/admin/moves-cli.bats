@@ -57,6 +57,18 @@ slow_target() {
 	intact
 }
 
+@test "node replace keeps the zone and the weight, whether the old disk works or not" {
+	policies spread
+	disks 8 a b c d
+	volume v --policy spread /dev/a,zone=1,weight=50 /dev/b,zone=2,weight=70 --size 2M
+	filled 2
+	dstctl node suspend v 0
+	dstctl node replace v 0 /dev/c --wait
+	dstctl node replace v 1 /dev/d --wait
+	nodes_are '"\(.zone)/\(.weight)"' "1/50 2/70"
+	intact
+}
+
 @test "mistakes in the options of a node, and a size without its suffix, are named" {
 	policies linear
 	disks 4 a b

@@ -55,7 +55,7 @@ struct rack {
 	unsigned int heal; /* seconds */
 	unsigned int nr_extents; /* at first */
 	u64 extent_size;
-	bool zones; /* each machine is a zone */
+	bool zones; /* a new node gets the zone of its machine */
 	unsigned int thin; /* a set of disks */
 };
 
@@ -86,6 +86,7 @@ struct view {
 	bool heals; /* its policy does */
 	unsigned int nodes[BAYS]; /* the number of each member */
 	unsigned int votes[BAYS];
+	unsigned int zones[BAYS]; /* 0: none. A replacement has that of the old disk */
 	/* Sets of disks: */
 	unsigned int members;
 	unsigned int in_sync;

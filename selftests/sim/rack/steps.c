@@ -340,9 +340,9 @@ static bool has_room(unsigned int holders)
 {
 	unsigned int disk, holder, fit = faults.sure & view.roomy & ~view.leaving & ~holders;
 
-	for_each_disk(disk, rack.zones ? fit : 0)
+	for_each_disk(disk, fit)
 		for_each_disk(holder, holders)
-			if (rack.bays[holder].machine == rack.bays[disk].machine)
+			if (view.zones[disk] && view.zones[disk] == view.zones[holder])
 				fit &= ~BIT(disk);
 	return fit;
 }

@@ -69,6 +69,7 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	reading->disks[info->index] = disk;
 	seen->nodes[disk] = info->index;
 	seen->votes[disk] = info->votes;
+	seen->zones[disk] = info->zone;
 	seen->members |= bit;
 	if (info->state == DST_NODE_STATE_IN_SYNC)
 		seen->in_sync |= bit;
