@@ -3,7 +3,8 @@
  * The block layer can't cancel a bio. So each leg of a mirror on a local disk has a bio that can
  * outlive it. If the disk hangs, that bio is abandoned, and its pages must stay valid:
  *
- * - A write has its own list of pages, and takes references on them.
+ * - A write has its own list of pages, and takes references on them. Their owner may fill them with
+ *   other data before the disk reads them. So a copy of the true data is written afterwards.
  * - The module's own reads, writes that no resync would correct, and writes from pages without a
  *   reference count use bounce pages. So do the attempts of io/hedge.c, and all reads until the
  *   partition table has been read.
@@ -59,7 +60,9 @@ struct tracked {
 	struct shelf *shelf;
 	struct dstb_leg *leg;	/* NULL if idle or abandoned; xchg() decides who ends it */
 	struct bio *retry;	/* the read of an application, once abandoned */
+	struct tracked *redo;	/* follows an abandoned write, with a copy of its data */
 	unsigned long sent;	/* jiffies */
+	u32 queued;		/* for submit_work; xchg() decides whether the disk gets it */
 	u32 nr_vecs;
 	bool bounced;		/* the pages are bounce pages */
 	bool pooled;
@@ -149,6 +152,14 @@ static __always_inline void put_io(struct tracked *io)
 	kfree(io);
 }
 
+static void queue_io(struct dstb_tracker *tracker, struct tracked *io)
+{
+	guard(spinlock_irqsave)(&tracker->lock);
+	WRITE_ONCE(io->queued, true);
+	bio_list_add(&tracker->queued, &io->bio);
+	queue_work(tracker->workers->io, &tracker->submit_work);
+}
+
 /* Ends an abandoned bio. Returns its leg instead, if abandon_one() has put that back. */
 static noinline struct dstb_leg *end_abandoned(struct dstb_tracker *tracker, struct tracked *io)
 {
@@ -164,7 +175,12 @@ static noinline struct dstb_leg *end_abandoned(struct dstb_tracker *tracker, str
 		tracker->ops->resubmit(io->retry);
 	if (io->bio.bi_status && op_is_write(bio_op(&io->bio)))
 		dstb_disk_note_loss(tracker->bdev);
-	visit_pages(io, PUT);
+	if (io->redo) {
+		refcount_inc(&tracker->refs);
+		queue_io(tracker, no_free_ptr(io->redo));
+	}
+	if (!io->bounced)
+		visit_pages(io, PUT);
 	put_io(io);
 	if (refcount_dec_and_test(&tracker->refs))
 		queue_work(dstb_wq, &tracker->release_work);
@@ -193,26 +209,36 @@ static void tracked_end_io(struct bio *bio)
 		tracker->end(leg, op, status);
 }
 
-static noinline struct bio *bounce(struct dstb_tracker *tracker, const struct dstb_request *req)
+/* Gives @io bounce pages, with the data of a write. Returns false, and no pages, without memory. */
+static bool add_bounce_pages(struct tracked *io, const struct dstb_request *req)
 {
 	u32 left = req->data->bi_iter.bi_size;
-	struct tracked *io = get_io(tracker, PFN_UP(left));
 	struct page *page;
 
-	if (!io)
-		return NULL;
-	io->bounced = true;
 	for (io->nr_vecs = 0; left; left -= io->vecs[io->nr_vecs++].bv_len) {
 		page = alloc_page(GFP_OPTIONAL);
 		if (!page) {
-			put_io(io);
-			return NULL;
+			visit_pages(io, PUT);
+			return false;
 		}
 		bvec_set_page(&io->vecs[io->nr_vecs], page, min_t(u32, left, PAGE_SIZE), 0);
 	}
+	io->bounced = true;
 	if (req->op == REQ_OP_WRITE)
 		copy_bounced(io, req);
-	return &io->bio;
+	return true;
+}
+
+static noinline struct bio *bounce(struct dstb_tracker *tracker, const struct dstb_request *req)
+{
+	struct tracked *io = get_io(tracker, PFN_UP(req->data->bi_iter.bi_size));
+
+	if (!io)
+		return NULL;
+	if (add_bounce_pages(io, req))
+		return &io->bio;
+	put_io(io);
+	return NULL;
 }
 
 /*
@@ -262,8 +288,14 @@ static void submit_work_fn(struct work_struct *work)
 	swap(bios, tracker->queued);
 	spin_unlock_irq(&tracker->lock);
 	blk_start_plug(&plug);
-	while ((bio = bio_list_pop(&bios)))
-		submit_bio_noacct(bio);
+	while ((bio = bio_list_pop(&bios))) {
+		if (unlikely(!bio->bi_bdev)) /* from add_redo(), which holds a spinlock */
+			bio_set_dev(bio, tracker->bdev);
+		if (likely(xchg(&container_of(bio, struct tracked, bio)->queued, false)))
+			submit_bio_noacct(bio);
+		else
+			bio_endio(bio);
+	}
 	blk_finish_plug(&plug);
 }
 
@@ -307,14 +339,10 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 	bio->bi_end_io = tracked_end_io;
 	WRITE_ONCE(io->sent, jiffies);
 	smp_store_release(&io->leg, leg); /* after the vectors: pairs with abandon_one() */
-	if (likely(may_submit_here(bio, leg->req->scratch))) {
+	if (likely(may_submit_here(bio, leg->req->scratch)))
 		submit_bio_noacct(bio);
-		return;
-	}
-	spin_lock_irq(&tracker->lock);
-	bio_list_add(&tracker->queued, bio);
-	queue_work(tracker->workers->io, &tracker->submit_work);
-	spin_unlock_irq(&tracker->lock);
+	else
+		queue_io(tracker, io);
 }
 
 /* Adds the bios that are in flight, and not abandoned, to @oldest. Process context. */
@@ -345,47 +373,102 @@ static bool needs_outdated(const struct tracked *io, const struct dstb_request *
 	return req->op == REQ_OP_READ || (io->nr_vecs && req->data == req->bio);
 }
 
-/* Takes the leg from a bio, and adds it to @legs. Needs the lock of its shelf. */
-static void abandon_one(struct dstb_tracker *tracker, struct tracked *io, bool outdated,
-			struct list_head *legs)
+/* Prepares the second write of a leg, which is abandoned from its start. False without memory. */
+static bool add_redo(struct dstb_tracker *tracker, struct tracked *io, const struct dstb_leg *leg)
+{
+	u32 nr_vecs = PFN_UP(leg->req->data->bi_iter.bi_size);
+	struct tracked *redo __free(kfree) = kzalloc(struct_size(io, vecs, nr_vecs), GFP_OPTIONAL);
+
+	if (!redo || !add_bounce_pages(redo, leg->req))
+		return false;
+	INIT_LIST_HEAD(&redo->list);
+	redo->shelf = io->shelf;
+	redo->bio.bi_opf |= REQ_SYNC | REQ_FUA;
+	redo->bio.bi_iter.bi_sector = leg->sector;
+	redo->bio.bi_private = tracker;
+	redo->bio.bi_end_io = tracked_end_io;
+	io->redo = no_free_ptr(redo);
+	return true;
+}
+
+/* Prepares a bio to outlive its leg. Returns 0, -EBUSY if the leg must stay, or -ENOMEM. */
+static int release_leg(struct dstb_tracker *tracker, struct tracked *io, const struct dstb_leg *leg,
+		       bool outdated)
+{
+	bool lent = needs_outdated(io, leg->req);
+
+	if ((lent && !outdated) || !visit_pages(io, CHECK))
+		return -EBUSY;
+	/* A write that the disk has not got yet is dropped, and needs no copy. */
+	if (lent && leg->req->op == REQ_OP_WRITE && !xchg(&io->queued, false) &&
+	    !add_redo(tracker, io, leg))
+		return -ENOMEM;
+	if (!io->bounced)
+		visit_pages(io, GET);
+	refcount_inc(&tracker->refs);
+	return 0;
+}
+
+/* Takes the leg from a bio, and adds it to @legs. Needs the lock of its shelf. Returns an errno. */
+static int abandon_one(struct dstb_tracker *tracker, struct tracked *io, bool outdated,
+		       struct list_head *legs)
 {
 	struct dstb_leg *leg = xchg(&io->leg, NULL);
+	int err;
 
 	if (!leg)
-		return;
-	if ((!outdated && needs_outdated(io, leg->req)) || !visit_pages(io, CHECK)) {
+		return -ENOENT;
+	err = release_leg(tracker, io, leg, outdated);
+	if (err) {
 		WRITE_ONCE(io->leg, leg);
-		return;
+		return err;
 	}
-	visit_pages(io, GET);
-	refcount_inc(&tracker->refs);
 	io->retry = leg->req->op == REQ_OP_READ && !io->bounced ? leg->req->bio : NULL;
 	if (io->retry)
 		tracker->ops->detach(leg);
 	else
 		list_add_tail(&leg->wait, legs);
+	return 0;
+}
+
+/* Interrupts are off, so this copies only one write. Returns true if it must be called again. */
+static bool abandon_some(struct dstb_tracker *tracker, struct shelf *shelf, bool outdated,
+			 struct list_head *legs)
+{
+	struct tracked *io;
+	int err;
+
+	guard(spinlock_irq)(&shelf->lock);
+	list_for_each_entry(io, &shelf->all, list) {
+		err = abandon_one(tracker, io, outdated, legs);
+		if (err == -ENOMEM)
+			outdated = false;
+		if (!err && io->redo) {
+			list_rotate_to_front(&io->list, &shelf->all);
+			return true;
+		}
+	}
+	return false;
 }
 
 /**
  * dstb_tracker_abandon() - take back the legs that a disk has not answered
  * @tracker:	of that disk
- * @outdated:	the disk will be resynced, so it may store other data than was written
+ * @outdated:	the disk will be resynced, so it may miss writes, or have other data for a moment
+ *
+ * If memory is short, some legs stay until a later call.
  *
  * Context: process, under RCU.
  */
 void dstb_tracker_abandon(struct dstb_tracker *tracker, bool outdated)
 {
 	struct dstb_leg *leg, *next;
-	struct tracked *io;
 	struct shelf *shelf;
 	LIST_HEAD(legs);
 
-	for (shelf = tracker->shelves; shelf < tracker->shelves + nr_cpu_ids; shelf++) {
-		spin_lock_irq(&shelf->lock);
-		list_for_each_entry(io, &shelf->all, list)
-			abandon_one(tracker, io, outdated, &legs);
-		spin_unlock_irq(&shelf->lock);
-	}
+	for (shelf = tracker->shelves; shelf < tracker->shelves + nr_cpu_ids; shelf++)
+		while (abandon_some(tracker, shelf, outdated, &legs))
+			;
 	list_for_each_entry_safe(leg, next, &legs, wait)
 		tracker->ops->requeue(leg);
 }

@@ -324,7 +324,7 @@ static bool is_set_aside(const struct dstb_node *node)
 
 /*
  * Returns true if a local disk that was set aside is being closed, and has requests left. One that
- * is only slow may end them: the pages of an abandoned write could change, and spoil its copy.
+ * is only slow may end them: an abandoned write could spoil its copy until it is written again.
  */
 static bool holds_up_closing(struct dstb_node *node)
 {

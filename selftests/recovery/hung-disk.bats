@@ -36,6 +36,49 @@ hung_disk() {
 	got "$new" /dev/a 3
 }
 
+# hang_under_reused_buffers DISK: DISK lies on "slow", and is given up with eight writes. Each writer then fills its buffer
+# with other data. Sets $landed to the number of writes that the disk has when it has answered again.
+hang_under_reused_buffers() {
+	local n writers=()
+	policies mirror
+	volume v --policy mirror "$1" "$(disk b 16)"
+	quiet v
+	dstctl volume set v --resync pause
+	patterns 1
+	put "$old" /dev/dst/v
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	for n in {0..14..2}; do
+		background dd if="$new" of=/dev/dst/v bs=8k skip="$n" seek="$n" count=2 oflag=direct status=none
+		writers+=("$background")
+	done
+	defer dmsetup resume --noudevsync slow
+	for n in "${writers[@]}"; do wait "$n"; done
+	dmsetup resume --noudevsync slow
+	retry 30 because 0 outdated "connected; .*"
+	dstctl volume stop v
+	dstctl volume assemble v --degraded "$1"
+	landed=0
+	for n in {0..15}; do
+		cmp -s -i $((n * 8))K -n 8K /dev/dst/v "$old" && continue
+		cmp -i $((n * 8))K -n 8K /dev/dst/v "$new"
+		landed=$((landed + 1))
+	done
+}
+
+@test "late writes leave no foreign data on a local disk that was given up" {
+	hang_under_reused_buffers "$(dm_linear slow "$(disk a 16)")"
+	[ "$landed" = 8 ]
+}
+
+@test "late writes are dropped if they have not reached the queue of the disk" {
+	local loop
+	loop=$(losetup -f --show --direct-io=on "$(dm_linear slow "$(disk a 16)")")
+	defer losetup -d "$loop"
+	echo 4 > "/sys/block/${loop#/dev/}/queue/nr_requests"
+	hang_under_reused_buffers "$loop"
+	((landed > 0 && landed < 8))
+}
+
 @test "a local export whose disk hangs can be suspended and replaced" {
 	hung_disk export:a
 	dstctl node suspend v 0
