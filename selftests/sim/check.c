@@ -216,12 +216,15 @@ static bool is_in_sync(const struct status *status)
 	       !status->info.moving && !status->leaving && !status->info.resync_paused;
 }
 
-void wait_until_in_sync(void)
+/* With @may_end, it also returns when no machine runs the volume. */
+static void tend_until_in_sync(bool may_end)
 {
 	double begin = now();
 
 	volume.idle++;
 	for (pass_time(0); !is_in_sync(&volume.status); pass_time(now() > begin + 60 ? 2 : STEP)) {
+		if (may_end && !volume.status.there)
+			break;
 		if (now() > begin + 300 + PROBATION)
 			finding("the volume does not %s, although all faults have ended",
 				volume.status.complete == volume_members() && volume.moves ?
@@ -230,8 +233,13 @@ void wait_until_in_sync(void)
 		repair_distant(true);
 		repair_pass();
 	}
-	pass_cancelled = false;
+	pass_cancelled &= !volume.status.there;
 	volume.idle--;
+}
+
+void wait_until_in_sync(void)
+{
+	tend_until_in_sync(false);
 }
 
 /* ---- what is on it ---- */
@@ -571,6 +579,16 @@ static void repair_spots(void)
 	} while (volume.status.info.scrub_skipped && --left);
 }
 
+static void bring_into_service(void)
+{
+	if (!wait_for_service(volume_patience() + NOTICE * oracle_has_spots(), true)) {
+		repair_volume();
+		if (!wait_for_service(300, true))
+			finding("the volume does not serve after the operator has forced it");
+	}
+	stop_old_primaries();
+}
+
 static void check_without_faults(unsigned int round)
 {
 	unsigned int disk;
@@ -578,13 +596,13 @@ static void check_without_faults(unsigned int round)
 	volume.probed = true;
 	events_end_all();
 	wait_for_commands();
-	if (!wait_for_service(volume_patience() + NOTICE * oracle_has_spots(), true)) {
-		repair_volume();
-		if (!wait_for_service(300, true))
-			finding("the volume does not serve after the operator has forced it");
+	bring_into_service();
+	/* A volume that started from rolled back disks is fenced when a later record returns. */
+	tend_until_in_sync(oracle_excuse());
+	if (!volume.status.there) {
+		bring_into_service();
+		wait_until_in_sync();
 	}
-	stop_old_primaries();
-	wait_until_in_sync();
 	repair_sharing();
 	wait_for_standbys();
 	check_history();
