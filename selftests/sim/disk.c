@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "sim.h"
 
@@ -11,6 +12,7 @@
 unsigned int cloned;
 
 static int faults[CLONE + 1][NR_FAULTS];
+static int *nr_faults; /* of each disk; shared with the processes of commands */
 
 /* For each disk: since when it hangs, and the last long hang that has ended. */
 static struct {
@@ -18,6 +20,14 @@ static struct {
 	double long_from;
 	double long_until;
 } hangs[DISKS];
+
+void disk_init(void)
+{
+	nr_faults = mmap(NULL, ARRAY_SIZE(faults) * sizeof(*nr_faults), PROT_READ | PROT_WRITE,
+			 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (nr_faults == MAP_FAILED)
+		fail("no memory for the faults of the disks");
+}
 
 void disk_command(unsigned int disk, const char *format, ...)
 {
@@ -76,6 +86,7 @@ void disk_fault(unsigned int disk, enum fault fault, int change)
 	bool hung = disk_hangs(disk);
 
 	faults[disk][fault] += change;
+	nr_faults[disk] += change;
 	if (!hung)
 		hangs[disk].since = now();
 	if (hung && !disk_hangs(disk) && now() > hangs[disk].since + HUNG_TASK) {
@@ -106,10 +117,5 @@ bool disk_is_dead(unsigned int disk)
 
 bool disk_is_good(unsigned int disk)
 {
-	unsigned int fault;
-
-	for (fault = 0; fault < NR_FAULTS; fault++)
-		if (disk_has(disk, fault))
-			return false;
-	return true;
+	return !nr_faults[disk];
 }

@@ -28,6 +28,7 @@ static void prepare(void)
 		fail("no DST here");
 	for (m = 0; m < MACHINES; m++)
 		machines[m].on = true;
+	disk_init();
 	net_init();
 }
 

@@ -72,6 +72,7 @@ __printf(1, 2) int shell(const char *format, ...);
 
 /* ---- disk.c: commands for the driver simdisk ---- */
 
+void disk_init(void);
 __printf(2, 3) void disk_command(unsigned int disk, const char *format, ...);
 
 /* A model of disk. */
@@ -99,6 +100,7 @@ bool disk_has(unsigned int disk, enum fault fault);
 bool disk_hangs(unsigned int disk);
 /* Returns true if at that time it had hung for so long that the kernel reports who waits for it. */
 bool disk_hung_long(unsigned int disk, double when);
+/* In the process of a command, only this one knows of the changes since the command began. */
 bool disk_is_good(unsigned int disk);
 /* Returns true if the disk stores nothing. */
 bool disk_is_dead(unsigned int disk);
