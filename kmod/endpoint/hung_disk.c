@@ -10,6 +10,8 @@
  *   partition table has been read.
  * - A read of an application keeps waiting, because the disk may still fill its pages. But it
  *   leaves the volume, and is submitted again when the disk has ended it.
+ * - A dead volume can't record that the disk is outdated. So a write of an application keeps
+ *   waiting too, and its pages stay as they are. Its request ends, so that the volume can stop.
  *
  * The disk stays open until it has ended all abandoned bios, and no node may use it before (R6).
  */
@@ -60,6 +62,7 @@ struct tracked {
 	struct shelf *shelf;
 	struct dstb_leg *leg;	/* NULL if idle or abandoned; xchg() decides who ends it */
 	struct bio *retry;	/* the read of an application, once abandoned */
+	struct bio *lender;	/* the write of an application that must not end before this one */
 	struct tracked *redo;	/* follows an abandoned write, with a copy of its data */
 	unsigned long sent;	/* jiffies */
 	u32 queued;		/* for submit_work; xchg() decides whether the disk gets it */
@@ -173,6 +176,8 @@ static noinline struct dstb_leg *end_abandoned(struct dstb_tracker *tracker, str
 		return leg;
 	if (io->retry)
 		tracker->ops->resubmit(io->retry);
+	if (io->lender)
+		bio_endio(no_free_ptr(io->lender));
 	if (io->bio.bi_status && op_is_write(bio_op(&io->bio)))
 		dstb_disk_note_loss(tracker->bdev);
 	if (io->redo) {
@@ -396,11 +401,17 @@ static int release_leg(struct dstb_tracker *tracker, struct tracked *io, const s
 		       bool outdated)
 {
 	bool lent = needs_outdated(io, leg->req);
+	bool waits = lent && !outdated;
 
-	if ((lent && !outdated) || !visit_pages(io, CHECK))
+	if ((waits && (leg->req->internal || !tracker->ops->may_outlive(leg))) ||
+	    !visit_pages(io, CHECK))
 		return -EBUSY;
+	if (waits && leg->req->op == REQ_OP_WRITE) {
+		io->lender = leg->req->bio;
+		bio_inc_remaining(io->lender);
+	}
 	/* A write that the disk has not got yet is dropped, and needs no copy. */
-	if (lent && leg->req->op == REQ_OP_WRITE && !xchg(&io->queued, false) &&
+	if (lent && outdated && leg->req->op == REQ_OP_WRITE && !xchg(&io->queued, false) &&
 	    !add_redo(tracker, io, leg))
 		return -ENOMEM;
 	if (!io->bounced)

@@ -17,11 +17,14 @@ typedef void dstb_tracker_end_fn(struct dstb_leg *leg, enum req_op op, blk_statu
  * @requeue:	gets a leg back
  * @detach:	frees the request of a read without ending its bio
  * @resubmit:	gets that bio once the disk has ended the read. The volume may have stopped
+ * @may_outlive: returns true if the volume is dead, and can stop before the bio of an application
+ *		ends. Gets a leg of that bio
  */
 struct dstb_tracker_ops {
 	void (*requeue)(struct dstb_leg *leg);
 	void (*detach)(struct dstb_leg *leg);
 	void (*resubmit)(struct bio *bio);
+	bool (*may_outlive)(const struct dstb_leg *leg);
 };
 
 struct dstb_tracker *dstb_tracker_open(struct block_device *bdev, struct dstb_workers *workers,

@@ -294,6 +294,14 @@ static void requeue(struct dstb_leg *leg)
 		dstb_leg_unreachable(leg);
 }
 
+/* The primary of a shared volume must get its bios back, and is no standby before that. */
+static bool may_outlive(const struct dstb_leg *leg)
+{
+	const struct dstb_volume *vol = dstb_volume_of(leg->ep->group->client);
+
+	return READ_ONCE(vol->set.client.dead) && !(vol->path.disk->flags & GENHD_FL_HIDDEN);
+}
+
 static const struct dstb_owner_ops endpoints_ops = {
 	.session.suspending = dstb_member_suspending,
 	.session.lost = dstb_member_lost,
@@ -301,6 +309,7 @@ static const struct dstb_owner_ops endpoints_ops = {
 	.tracker.requeue = requeue,
 	.tracker.detach = dstb_read_detach,
 	.tracker.resubmit = volume_resubmit_bio,
+	.tracker.may_outlive = may_outlive,
 	.hung = dstb_member_hung,
 	.lets_start = dstb_node_lets_start,
 	.rate = dstb_node_rate_sample,

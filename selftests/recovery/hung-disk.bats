@@ -136,7 +136,7 @@ suspended_after() {
 	at_most 20 dstctl volume stop v
 }
 
-@test "the kernel reports no hung task while a stop waits for a local disk with the last copy" {
+@test "the kernel reports no hung task while commands wait for a local disk with the last copy" {
 	local setting=/proc/sys/kernel/hung_task_timeout_secs
 	defer eval "echo $(< $setting) > $setting"
 	policies mirror
@@ -269,6 +269,38 @@ hung_read() {
 	dstctl volume stop v --force
 	dmsetup resume --noudevsync slow
 	if wait "$reader"; then false; fi
+}
+
+@test "a fenced volume stops while its local disk hangs, and the requests there keep their pages" {
+	local reader writer
+	policies mirror
+	echo 1 > /sys/kernel/debug/dst/machines
+	defer eval 'echo 0 > /sys/kernel/debug/dst/machines'
+	far
+	for name in a b w; do disk $name 16 > /dev/null; done
+	for name in b w; do remote $name /dev/$name; done
+	volume v --policy mirror --grace 60 "$(dm_linear slow /dev/a)" "dst://$far/b" --witness "dst://$far/w"
+	quiet v
+	write_within 2 3
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	background dd if=/dev/dst0 of=/dev/null bs=4k count=1 skip=769 iflag=direct
+	reader=$background
+	background dd if=/dev/zero of=/dev/dst0 bs=4k count=1 seek=768 oflag=direct
+	writer=$background
+	defer dmsetup resume --noudevsync slow
+	sleep 0.1
+	ns=far again v --takeover export:b export:w
+	because 0 rejected fenced
+	timeout -s KILL 20 dstctl volume stop v --force
+	ns=far stop v
+	again v /dev/mapper/slow "dst://$far/b" "dst://$far/w"
+	kill -0 "$reader"
+	kill -0 "$writer"
+	dmsetup resume --noudevsync slow
+	not wait "$reader"
+	not wait "$writer"
+	in_sync v
+	stopped_equal /dev/a /dev/b
 }
 
 @test "a mirror goes on when a local disk hangs in a scrub" {
