@@ -207,12 +207,14 @@ static enum dstb_join decide(struct dstb_node *node)
 	how = dstb_core_join(members->set->core, node->index,
 			     !by && !stranded && !dstb_standing_delays_resync(node) &&
 			     !waits_for_room(node), &loss);
+	/* Under the lock, because the core has forgotten it now: has_unreported_loss(). */
+	if (loss)
+		dstb_node_report_loss(node);
 	dstb_nodes_publish(members->set);
 	spin_unlock_irq(&members->set->lock);
 	if (stranded)
 		dstb_meta_later(&members->commit_work, HZ);
 	if (loss) {
-		dstb_node_report_loss(node);
 		dstb_write_intent_all_unclean(members->wi);
 		WRITE_ONCE(node->ep->disk.flushed, dstb_endpoint_cover_cache(node->ep));
 	}

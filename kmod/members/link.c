@@ -6,6 +6,16 @@
 
 #include "members/members.h"
 
+/* Returns true if the node may have lost its cache, and no join has reported that yet. */
+static bool has_unreported_loss(struct dstb_node *node)
+{
+	/* The core learns of a restart only when the node is admitted. */
+	if (node->ep->disk.instance != node->ep->ops->instance(node->ep))
+		return true;
+	guard(spinlock_irq)(&node->set->lock);
+	return node->set->core->members[node->index].doubt == DSTB_DOUBT_CACHE_LOST;
+}
+
 /*
  * Flushes a suspended node that is still in sync. Its cache may hold the only copy of some data,
  * and maintenance often cuts the power or reboots the target. A reboot shows in the instance
@@ -13,18 +23,15 @@
  */
 static void flush_last_copy(struct dstb_node *node)
 {
-	/* A node that has restarted, and was not admitted since, may have lost its cache. */
-	bool same = node->ep->disk.instance == node->ep->ops->instance(node->ep);
-	u32 flushed = READ_ONCE(node->ep->disk.flushed);
 	int err;
 
 	if (dstb_node_wait_given_up(node, HZ) || !dstb_endpoint_is_unflushed(node->ep) ||
 	    dstb_endpoint_is_inspected(node->ep))
 		return;
+	/* The node would count as flushed, so a flush of the volume would succeed without it. */
+	if (has_unreported_loss(node))
+		return;
 	err = dstb_meta_io_disk(node->ep, REQ_OP_FLUSH, 0, 0, NULL);
-	/* The flush has not reached a cache that was lost before. */
-	if (!same)
-		WRITE_ONCE(node->ep->disk.flushed, flushed);
 	/* Another copy may have returned meanwhile, so that this node was given up. */
 	if (err && err != -ENOLINK && dstb_node_is_source(node) &&
 	    dstb_node_flush_failed(node))

@@ -350,3 +350,39 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	retry 20 works 0
 	loss_confirmed
 }
+
+# Guards against: the suspension flushes the empty cache. The node then counts as flushed, and a flush succeeds without it (R7).
+@test "a flush fails if a node that has lost its cache is suspended before it joins" {
+	policies linear
+	host_disk=cache=8 hosts 3 16
+	unwritten=1 volume v --policy linear --grace 60 "${where[@]}"
+	patterns 1
+	put "$old" /dev/dst/v
+	put "$new" /dev/dst/v
+	unexport_host 0
+	retry 20 state_is 0 reconnecting
+	# This first write leaves a record that lacks a quorum. The node must store it before it joins.
+	window commit_before_ms
+	defer let_go
+	background put "$new" /dev/dst/v 20
+	in_window
+	unexport_host 2
+	retry 20 state_is 2 reconnecting
+	let_go
+	sleep 1
+	window commit_before_ms
+	export_host 0
+	in_window
+	background dstctl node suspend v 0
+	retry 20 state_is 0 suspended
+	sleep 3
+	let_go
+	wait "$background"
+	export_host 2
+	retry 20 works 2
+	background flushed
+	sleep 1
+	dstctl node resume v 0
+	not wait "$background"
+	loss_confirmed
+}
