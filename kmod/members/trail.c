@@ -19,10 +19,39 @@
 
 /* ---- the decision ---- */
 
+/* Returns true if the node is the first holder that has region @nr. */
+static bool is_first_copy(const struct dstb_node *node, u32 nr)
+{
+	const struct dstb_node_set *set = node->set;
+	u32 extent = dstb_region_extent(dstb_members_of(node->set)->wi, nr), i;
+	struct dstb_extent entry;
+
+	if (extent >= set->map.geo.nr_extents)
+		return false;
+	dstb_map_get(&set->map, extent, &entry);
+	for (i = 0; i < entry.nr; i++)
+		if (dstb_node_has_region(set->nodes[dstb_slot_node(entry.slots[i])], nr))
+			return dstb_slot_node(entry.slots[i]) == node->index;
+	return false;
+}
+
+/* Returns true if reads get data from the node that the other copies may lack (R3). */
+static bool serves_unclean(const struct dstb_node *node)
+{
+	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
+	u32 nr;
+
+	guard(rcu)(); /* resize.c replaces the bitmaps */
+	for_each_set_bit(nr, wi->unclean, wi->nr_regions)
+		if (is_first_copy(node, nr))
+			return true;
+	return false;
+}
+
 /*
  * A copy in sync is not whole for a while when it begins to trail. So that waits while another copy
- * is in a resync or about to begin one, and for a while if its own resync would be long. Needs the
- * lock of the node set.
+ * is in a resync or about to begin one, and for a while if its own resync would be long. Any copy
+ * waits while reads depend on it. Needs the lock of the node set.
  */
 static bool is_bad_time(const struct dstb_node *node)
 {
@@ -31,7 +60,11 @@ static bool is_bad_time(const struct dstb_node *node)
 	const unsigned long *missed;
 	u32 i;
 
-	if (node->trail.verdict || !dstb_node_serves_all(node))
+	if (node->trail.verdict || !dstb_node_is_ready(node))
+		return false;
+	if (serves_unclean(node))
+		return true;
+	if (!dstb_node_in_sync(node))
 		return false;
 	for (i = 0; i < node->set->nr_data; i++) {
 		other = node->set->nodes[i];

@@ -490,3 +490,26 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	dstctl volume set v --resync-limit none
 	because 2 trailing asynchronous
 }
+
+# Guards against: the reads go to another copy, and return older data than before (R3).
+@test "a copy does not begin to trail while it alone has data that was read" {
+	policies sites
+	far
+	remote c "$(disk c 16)"
+	volume v --policy sites --param sync=1 "dst://$far/c,zone=1" "$(disk a 16)" "$(disk b 16)"
+	patterns 4
+	put "$old" /dev/dst/v
+	dstctl volume set v --resync-limit 256K
+	put "$old" /dev/dst/v
+	dstctl volume stop v --force
+	# As if a write had reached only this copy.
+	put "$new" /dev/c
+	again v "dst://$far/c" /dev/a /dev/b
+	got "$new" /dev/dst/v
+	dstctl volume set v --param sync=0
+	sleep 2
+	got "$new" /dev/dst/v
+	dstctl volume set v --resync-limit none
+	because 0 trailing asynchronous
+	got "$new" /dev/dst/v
+}
