@@ -12,6 +12,7 @@
 
 #define POLL		(HZ / 4)
 #define HEAD_START_MS	5000	/* it steps down so long before the failover time */
+#define HEARSAY		(2 * HZ) /* until the verdict of a standby arrives */
 #define YIELD		(2 * HZ) /* for the standby that has asked for the volume */
 
 /* Tells the standbys what they can't see. The map is searched only after a commit. */
@@ -284,6 +285,15 @@ static bool has_enough_data(struct dstb_attachment *att)
 	return jiffies - att->primary.unrivalled < 2 * DSTB_READ_AGAIN;
 }
 
+/* Returns true if the standbys would have reported by now that they have lost the node, too. */
+static bool is_lost_for_long(const struct dstb_node *node)
+{
+	unsigned long lost = jiffies - READ_ONCE(node->life->since);
+	unsigned long hung = lost + msecs_to_jiffies(dstb_nodes_patience_ms(node->set));
+
+	return lost > msecs_to_jiffies(DST_WIRE_DEAD_MS) && hung > DSTB_OVERDUE + HEARSAY;
+}
+
 /* Returns true if writes wait for a copy that only this machine has lost. */
 static bool is_at_fault(struct dstb_node_set *set)
 {
@@ -295,9 +305,7 @@ static bool is_at_fault(struct dstb_node_set *set)
 		return false;
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
-		if (dstb_life_is_awaited(node) &&
-		    jiffies - READ_ONCE(node->life->since) > msecs_to_jiffies(DST_WIRE_DEAD_MS) &&
-		    dstb_watch_spares(node))
+		if (dstb_life_is_awaited(node) && is_lost_for_long(node) && dstb_watch_spares(node))
 			return true;
 	return false;
 }

@@ -11,7 +11,6 @@
 #include "attach/verdict.h"
 #include "policy/policy.h"
 
-#define OVERDUE		(DSTB_READ_AGAIN + 5 * HZ) /* a disk that was not read for so long hangs */
 #define TAKE_BACK	(8 * HZ)	/* after a demote that has found no successor */
 #define ROUTE_TIME	(5 * HZ)	/* a new primary is found sooner */
 
@@ -42,6 +41,13 @@ static bool is_silent(struct dstb_lookout *lookout, u32 i, s64 ms)
 	       (!ms || READ_ONCE(lookout->nodes[i].was_silent));
 }
 
+/* Returns true if a claim could use node @i, which must be silent for @ms. */
+static bool is_usable(struct dstb_lookout *lookout, u32 i, s64 ms)
+{
+	return is_silent(lookout, i, ms) &&
+	       jiffies - READ_ONCE(lookout->nodes[i].answered) < DSTB_OVERDUE;
+}
+
 static void note_copy(const struct dstb_attachment *att, struct dstb_poll *s,
 		      const struct dstb_super *super, bool own)
 {
@@ -69,7 +75,7 @@ void dstb_verdict_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms,
 	for (i = 0; i < nr; i++) {
 		super = dstb_sight_super(att, i);
 		s->readable[i] = super ? &super->label : NULL;
-		s->labels[i] = super && is_silent(att->lookout, i, ms) ? &super->label : NULL;
+		s->labels[i] = super && is_usable(att->lookout, i, ms) ? &super->label : NULL;
 		if (super && without && is_useless(att->super, super->label.id))
 			s->labels[i] = NULL;
 		for (k = 0; k < i && s->labels[i]; k++)
@@ -203,8 +209,7 @@ static bool reaches_copies(struct dstb_attachment *att, bool without, u32 copies
 	guard(mutex)(&att->lookout->lock);
 	for (i = 0; i < att->lookout->nr; i++) {
 		super = dstb_sight_super(att, i);
-		if (super && is_silent(att->lookout, i, 0) &&
-		    jiffies - READ_ONCE(att->lookout->nodes[i].answered) < OVERDUE)
+		if (super && is_usable(att->lookout, i, 0))
 			__set_bit(dstb_record_find(record, super->label.id), reached);
 	}
 	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++) {

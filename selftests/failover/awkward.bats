@@ -136,6 +136,27 @@ _commands() {
 	becomes b primary 12
 }
 
+@test "a primary with a bad link does not yield to a standby that needs the vote of its hung disk" {
+	dm=1 machines a b c
+	on a volume create v --policy mirror export:a "$(at b)" "$(at c)" --failover 10 --grace 1 --io-timeout 3 --param slow=0
+	on b volume attach v
+	all_well a b
+	cut_link a c
+	sleep 5
+	restore_link a c
+	sleep 4
+	# The standby needs longest to notice it if it has just read the disk.
+	local before
+	reads() { awk '{ print $1 }' /sys/block/b/stat; }
+	has_read() { [ "$(reads)" != "$before" ]; }
+	before=$(reads)
+	retry 15 has_read
+	hang b
+	ends_in 30 writes_on a
+	has_role a primary
+	tells b "can't take over"
+}
+
 @test "a standby whose disk hangs can be stopped" {
 	dm=1 cluster
 	hang b
