@@ -78,6 +78,7 @@ struct place {
 	unsigned int holders; /* a set of disks */
 	u64 sectors[BAYS]; /* where the extent begins on each holder */
 	bool begins_written;
+	bool lost;
 };
 
 struct view {

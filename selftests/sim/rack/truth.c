@@ -222,6 +222,8 @@ static const char *find_excuse(const struct cell *cell)
 {
 	if (has_word)
 		return "the operator has agreed";
+	if (fates[cell->extent].may_be_lost && view.places[cell->extent].lost)
+		return "only an unfinished disk had it, and --rescue has reported the loss";
 	if (cell->doomed == cell->oldest)
 		return "its last holder in sync has died between its write and the answer";
 	if (cell->latent)

@@ -93,7 +93,7 @@ static int see_extent(const struct dst_map_info *info, void *arg)
 	struct place *place = reading->place;
 	unsigned int i, disk;
 
-	*place = (struct place){ .begins_written = !info->unwritten };
+	*place = (struct place){ .begins_written = !info->unwritten, .lost = info->lost };
 	for (i = 0; i < info->nr_legs; i++) {
 		disk = reading->disks[info->legs[i]->node];
 		place->holders |= BIT(disk);
