@@ -187,6 +187,7 @@ struct dstb_said {
  * @trail_work:	looks after the nodes that trail, on the meta_wq
  * @inventory_work: stores what the resyncs have brought, on the meta_wq
  * @trail_bans:	how many callers need all nodes in sync. Under set->nodes_lock
+ * @trail_later: a command relies on the nodes that are in sync. Under set->nodes_lock
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
  * @wish:	what the attachment wants of the next record. Any task sets it
@@ -214,6 +215,7 @@ struct dstb_members {
 	struct dstb_meta_work trail_work;
 	struct dstb_meta_work inventory_work;
 	u32 trail_bans;
+	bool trail_later;
 	u64 generation;
 	u32 votes;
 	struct dstb_wish wish;
@@ -384,6 +386,7 @@ void dstb_super_exit(struct dstb_members *members);
 
 /* trail.c */
 void dstb_trail_watch(struct dstb_members *members);
+void dstb_trail_put_off(struct dstb_members *members, bool later);
 void dstb_trail_ban(struct dstb_members *members);
 void dstb_trail_allow(struct dstb_members *members);
 void dstb_trail_wait(struct dstb_members *members);

@@ -49,9 +49,9 @@ static bool serves_unclean(const struct dstb_node *node)
 }
 
 /*
- * A copy in sync is not whole for a while when it begins to trail. So that waits while another copy
- * is in a resync or about to begin one, and for a while if its own resync would be long. Any copy
- * waits while reads depend on it. Needs the lock of the node set.
+ * A copy in sync is not whole for a while when it begins to trail. So that waits during a resize,
+ * while another copy is in a resync or about to begin one, and for a while if its own resync would
+ * be long. Any copy waits while reads depend on it. Needs the lock of the node set.
  */
 static bool is_bad_time(const struct dstb_node *node)
 {
@@ -66,6 +66,8 @@ static bool is_bad_time(const struct dstb_node *node)
 		return true;
 	if (!dstb_node_in_sync(node))
 		return false;
+	if (dstb_members_of(node->set)->trail_later)
+		return true;
 	for (i = 0; i < node->set->nr_data; i++) {
 		other = node->set->nodes[i];
 		if (dstb_node_is_up(other) && !other->trail.verdict && !dstb_node_is_slow(other) &&
@@ -148,6 +150,13 @@ static bool is_any_catching_up(struct dstb_node_set *set)
 		    !dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT))
 			return true;
 	return false;
+}
+
+/* While @later, no node in sync begins to trail. Needs the volume's control_lock. May sleep. */
+void dstb_trail_put_off(struct dstb_members *members, bool later)
+{
+	guard(mutex)(&members->set->nodes_lock);
+	members->trail_later = later;
 }
 
 /* Lets no node begin or go on to trail, until dstb_trail_allow(). May sleep. */

@@ -442,7 +442,9 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
 	z->c.finish = finish_size;
 	z->capacity = capacity;
 	z->shrink = shrink;
+	dstb_trail_put_off(&vol->members, true);
 	err = effect->dry_run || !any_trails(&vol->set) ? resize(z) : resize_in_sync(z);
+	dstb_trail_put_off(&vol->members, false);
 	err = dstb_change_end(&z->c, err);
 	mutex_unlock(&vol->control_lock);
 	for (i = 0; i < NR_BITMAPS; i++)

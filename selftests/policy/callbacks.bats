@@ -227,6 +227,23 @@ trailing_nodes_are() { [ "$(dstctl node show v --json | jq 'map(select(.state ==
 	legs_equal v /dev/{a,b,c}
 }
 
+@test "no copy begins to trail in the middle of a resize" {
+	disks 16 a b c
+	loaded lags
+	volume v --size 4M --policy lags /dev/a /dev/b /dev/c
+	writes 0 1024
+	quiet v
+	fault intent_ms 5000
+	background dd if=/dev/urandom of=/dev/dst/v bs=4k count=1 oflag=direct status=none
+	in_window
+	background dstctl volume resize v --size 8M
+	sleep 1
+	switched lags 1
+	wait "$background"
+	fault intent_ms 0
+	retry 60 trailing_nodes_are 1
+}
+
 # ---- io_error
 
 # flawed LEVEL: creates a mirror over the disks flaw (a dm-linear device on disk a) and b with the policy errs, and writes $new.
