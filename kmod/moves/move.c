@@ -170,7 +170,7 @@ static void finish_copy(const struct dstb_move *m, unsigned long end)
 	if (dstb_count_new(m->from, &s->to) &&
 	    dstb_dispute_has(m->sync->wi, dstb_extent_sectors(geo, s->extent),
 			     dstb_extent_sectors(geo, 1)))
-		s->to.flags |= DST_DISK_EXTENT_COPIED;
+		s->to.flags |= dstb_dispute_new_copy_flags(&s->to);
 	if (s->to.written && !m->copying && dstb_count_new(m->from, &s->to))
 		s->err = -EAGAIN;
 }

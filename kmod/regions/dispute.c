@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Remembers the sectors in which a scrub has found the copies to differ. Any version may be the
- * right one, so a resync leaves such a disputed sector as it is on the copies that were compared.
+ * right one, so a resync leaves such a disputed sector as it is on the copies that have a version.
  *
  * That is safe only while these copies have missed no write to it. So disputed sectors are in the
  * list of lost ones, at their address plus DST_DISK_DISPUTED: a write takes them out of the record
@@ -89,6 +89,49 @@ bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement 
 	       dstb_lost_add(&wi->lost, first, block << address % SPAN, &keepers,
 			     wi->set->nr_nodes) &&
 	       keepers.nr <= DST_DISK_KEEPERS;
+}
+
+/* Returns the flags for an extent whose new holder, which @entry has, gets a disputed version. */
+u8 dstb_dispute_new_copy_flags(const struct dstb_extent *entry)
+{
+	return DST_DISK_EXTENT_COPIED |
+	       (entry->nr > DST_DISK_KEEPERS ? DST_DISK_EXTENT_UNLISTED : 0);
+}
+
+static void find_holders(struct dstb_node_set *set, u64 address, struct dstb_keepers *holders)
+{
+	struct dstb_extent entry = {};
+	const struct dstb_node *node;
+	enum dst_disk_kept kept;
+
+	guard(spinlock_irq)(&set->lock);
+	if (address < dstb_address_end(&set->map.geo))
+		dstb_map_get(&set->map, address >> set->map.geo.shift, &entry);
+	for (holders->nr = 0; holders->nr < entry.nr; holders->nr++) {
+		node = set->nodes[dstb_slot_node(entry.slots[holders->nr])];
+		kept = dstb_node_serves_all(node) ? DST_DISK_KEPT_CURRENT : DST_DISK_KEPT_NOTHING;
+		holders->all[holders->nr] = dstb_keeper(dstb_node_id(node), kept);
+	}
+}
+
+/**
+ * dstb_dispute_update_keepers() - make each holder in sync a keeper of the disputed sectors
+ * @wi:		the bitmap of the volume
+ *
+ * A move or a resync has given it a version, and has flushed that. It may outlive its source.
+ *
+ * Context: that of dstb_commit(), before each record.
+ */
+void dstb_dispute_update_keepers(struct dstb_write_intent *wi)
+{
+	struct dstb_keepers holders;
+	u64 at = DST_DISK_DISPUTED;
+
+	while (READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at)) {
+		find_holders(wi->set, at - DST_DISK_DISPUTED, &holders);
+		dstb_lost_set_holders(&wi->lost, at, &holders);
+		at = round_down(at, SPAN) + SPAN;
+	}
 }
 
 /* Ends the dispute about @nr sectors, with the next record. Any context. */

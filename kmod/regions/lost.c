@@ -280,6 +280,41 @@ void dstb_lost_pass(struct dstb_lost *lost, u64 sector, u64 nr, u64 id, bool bla
 				 DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD);
 }
 
+static bool is_among(u32 keeper, const struct dstb_keepers *holders)
+{
+	u32 i;
+
+	for (i = 0; i < holders->nr; i++)
+		if (keeper == dstb_keeper(holders->all[i], kept_of(keeper)))
+			return true;
+	return false;
+}
+
+/**
+ * dstb_lost_set_holders() - let the keepers of an entry follow the holders of its extent
+ * @lost:	the list
+ * @sector:	a sector of the entry
+ * @holders:	all holders. Keepers among them stay. The others are added as far as there is room
+ *
+ * Context: process.
+ */
+void dstb_lost_set_holders(struct dstb_lost *lost, u64 sector, const struct dstb_keepers *holders)
+{
+	struct dstb_lost_entry *entry;
+	u32 i;
+
+	guard(spinlock_irq)(&lost->lock);
+	entry = entry_from(lost, sector);
+	if (!begins_before(lost, entry, sector + 1))
+		return;
+	for (i = 0; i < DST_DISK_KEEPERS; i++)
+		if (!is_among(entry->keepers[i], holders))
+			entry->keepers[i] = 0;
+	for (i = 0; i < holders->nr; i++)
+		if (!kept_by(entry, holders->all[i]))
+			set_kept(entry, holders->all[i], kept_of(holders->all[i]));
+}
+
 /* Lets the next record leave @nr sectors out. Writes to them wait for its commit. Any context. */
 void dstb_lost_drop(struct dstb_lost *lost, u64 sector, u64 nr)
 {

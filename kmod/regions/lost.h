@@ -80,6 +80,7 @@ bool dstb_lost_add(struct dstb_lost *lost, u64 first, u64 sectors,
 u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost);
 enum dst_disk_kept dstb_lost_kept(struct dstb_lost *lost, u64 sector, u64 nr, u64 id);
 void dstb_lost_pass(struct dstb_lost *lost, u64 sector, u64 nr, u64 id, bool blank);
+void dstb_lost_set_holders(struct dstb_lost *lost, u64 sector, const struct dstb_keepers *holders);
 void dstb_lost_drop(struct dstb_lost *lost, u64 sector, u64 nr);
 bool dstb_lost_next(struct dstb_lost *lost, u64 *sector);
 bool dstb_lost_begin_flush(struct dstb_lost *lost);

@@ -112,15 +112,18 @@ static bool note_spreading(struct dstb_sync *sync, struct dstb_copy *copy)
 	u32 extent = dstb_region_extent(sync->wi, copy->nr), i;
 	const struct dstb_node *node;
 	struct dstb_extent entry;
+	u8 flags = 0;
 
 	dstb_map_get(&sync->set->map, extent, &entry);
 	for (i = 0; i < entry.nr; i++) {
 		node = sync->set->nodes[dstb_slot_node(entry.slots[i])];
-		if (gets_region(node, to_region(copy)) &&
-		    dstb_dispute_spreads(sync->wi, node, copy->nr))
-			return dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_COPIED);
+		if (!gets_region(node, to_region(copy)) ||
+		    !dstb_dispute_spreads(sync->wi, node, copy->nr))
+			continue;
+		flags |= READ_ONCE(node->sync.blank) ? dstb_dispute_new_copy_flags(&entry) :
+						       DST_DISK_EXTENT_COPIED;
 	}
-	return true;
+	return !flags || dstb_sync_note_doubt(sync, extent, flags);
 }
 
 static int begin_region(struct dstb_copy *copy)

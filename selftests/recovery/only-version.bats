@@ -358,6 +358,53 @@ repairs() {
 	repairs --source 1
 }
 
+# gets_right_copy N: the new node N gets the right version, and then misses a write beside it
+gets_right_copy() {
+	disputed "$1"
+	dstctl node suspend v 0
+	dstctl node add v "/dev/sim$1"
+	retry 30 state_is "$1" in-sync
+	dstctl node resume v 0
+	in_sync v
+	dstctl node suspend v "$1"
+	rewrite 101
+}
+# keeps_version NODE OTHER...: the node returns, and the others have wrong data
+keeps_version() {
+	for nr in "${@:2}"; do spoil "/dev/sim$nr" $((($(place "$nr") - 2048) * 512)) 4096; done
+	dstctl node resume v "$1"
+	sleep 30
+	cmp -n 4096 -i $((800 * 512)):$(($(place "$1") * 512)) "$old" "/dev/sim$1"
+}
+
+@test "a copy that was added after the scrub keeps its version" {
+	gets_right_copy 3
+	keeps_version 3 1 2
+	in_sync v
+}
+
+@test "so does a fifth one" {
+	gets_right_copy 4
+	keeps_version 4 1 2 3
+	volume_is v unlisted $((1 << 20))
+	dstctl volume scrub v --repair --source 1 --wait || :
+	in_sync v
+}
+
+@test "so does one that a move has made" {
+	filled 3 spread --param heal=5
+	spoil "/dev/sim$sick" $((($(place "$sick") - 2048) * 512)) 4096
+	not dstctl volume scrub v --wait
+	dstctl node suspend v "$sick"
+	in_time held_by 3
+	dstctl node resume v "$sick"
+	in_sync v
+	dstctl node suspend v $((3 - good - sick))
+	rewrite 101
+	keeps_version $((3 - good - sick)) "$good"
+	in_sync v
+}
+
 @test "a copy that has missed a write to disputed sectors gets that" {
 	disputed 2
 	misses 1 rewrite 100
