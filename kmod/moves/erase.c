@@ -5,8 +5,6 @@
  */
 #include "moves/pieces.h"
 
-#define MAX_ROUND	64U	/* requests at a time */
-
 static void note_failure(struct dstb_erase *e, const struct dstb_meta_io *mio)
 {
 	/* A disk that refuses a discard is not at fault. */
@@ -67,7 +65,7 @@ static void add(struct dstb_erase *e, const struct dstb_switch *s, struct dstb_n
 			.sector = sector + at, .nr_sectors = min_t(u64, nr_sectors - at, longest),
 			.buf = data ? data + (at << SECTOR_SHIFT) : NULL,
 		};
-		if (e->nr == MAX_ROUND)
+		if (e->nr == DSTB_MAX_ROUND)
 			run(e);
 	}
 }

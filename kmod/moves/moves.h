@@ -10,6 +10,7 @@
 #include "moves/plan.h"
 
 #define DSTB_MAX_SWITCHES	256U	/* extents in one commit of a pass */
+#define DSTB_MAX_ROUND		64U	/* zeroes, discards or flushes of a batch at a time */
 #define DSTB_LATE		(HZ / 50)	/* a holder that needs longer for a step is late */
 
 /**
@@ -30,7 +31,7 @@ struct dstb_switch {
  * @baseline:	from before their slots were written
  * @all:	the switches. Those with an error are skipped. The others get their result
  * @nr:		length of @all
- * @mios:	memory for one I/O to each node
+ * @mios:	memory for DSTB_MAX_ROUND flushes
  * @deadline:	NULL, or one for each wait for the holders. Its callback may set errors
  * @ticket:	of the rounds that give the holders their stamps
  * @gen:	of the record
@@ -87,7 +88,7 @@ struct dstb_batch {
 	struct dstb_switch switches[DSTB_MAX_SWITCHES];
 	struct dstb_extent from[DSTB_MAX_SWITCHES];
 	struct dstb_move each[DSTB_MAX_SWITCHES];
-	struct dstb_meta_io flushes[DSTB_MAX_NODES];
+	struct dstb_meta_io flushes[DSTB_MAX_ROUND];
 };
 
 /* The extents that a pass asks about. A later kind includes those before it. */

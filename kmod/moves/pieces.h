@@ -36,7 +36,7 @@ struct dstb_erase {
 	DECLARE_BITMAP(may_discard, DSTB_MAX_NODES);
 	DECLARE_BITMAP(failed, DSTB_MAX_NODES);
 	blk_status_t errors[DSTB_MAX_NODES];
-	struct dstb_meta_io mios[DSTB_MAX_NODES];
+	struct dstb_meta_io mios[DSTB_MAX_ROUND];
 };
 
 /**

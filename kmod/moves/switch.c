@@ -37,7 +37,7 @@ static void flush_holders(struct dstb_switching *sw)
 	if (sw->deadline)
 		sw->deadline->at = jiffies + DSTB_LATE;
 	if (bitmap_empty(nodes, DSTB_MAX_NODES) ||
-	    dstb_write_intent_flush_by(members->wi, nodes, sw->mios, sw->deadline))
+	    dstb_write_intent_flush_by(members->wi, nodes, sw->mios, DSTB_MAX_ROUND, sw->deadline))
 		return;
 	for (s = all; s < all + nr; s++)
 		for (i = 0; !s->err && has_new_data(members, s) && i < s->to.nr; i++)

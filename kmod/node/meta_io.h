@@ -20,13 +20,13 @@
  * @joining:	send it also to a node that is up, but not ready
  * @unmapped:	its slot is free or unwritten. Whoever switches to it must flush it first
  * @order:	enum dstb_turn. Only for a node that keeps the order
- * @sector:	from the start of the disk
+ * @status:	gets the result
  * @nr_sectors:	length, at most DSTB_META_IO_SECTORS; without data, dstb_node_max_erase()
+ * @sector:	from the start of the disk
  * @buf:	data, or NULL; kernel memory in whole pages, or
  *		from vmalloc()
  * @failed:	NULL, or is called as soon as it has failed, in any context
  * @arg:	for @failed
- * @status:	gets the result
  */
 struct dstb_meta_io {
 	struct dstb_node *node;
@@ -37,12 +37,12 @@ struct dstb_meta_io {
 	bool joining;
 	bool unmapped;
 	u8 order;
-	u64 sector;
+	blk_status_t status;
 	u32 nr_sectors;
+	u64 sector;
 	void *buf;
 	void (*failed)(const struct dstb_meta_io *mio);
 	void *arg;
-	blk_status_t status;
 };
 
 /**

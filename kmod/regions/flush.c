@@ -102,33 +102,34 @@ bool dstb_write_intent_flush_node(struct dstb_write_intent *wi, struct dstb_node
  * dstb_write_intent_flush_by() - flush all nodes that are not outdated
  * @wi:		the write-intent bitmap
  * @nodes:	NULL, or a bit for each node to flush. The bits of those that fail are cleared
- * @mios:	memory for one I/O to each node
+ * @mios:	memory for the flushes
+ * @room:	its length. So many nodes are flushed at a time
  * @deadline:	may be NULL
  *
  * Context: process, may sleep. The table of nodes does not change.
  * Return: true if the data on these nodes is durable.
  */
 bool dstb_write_intent_flush_by(struct dstb_write_intent *wi, unsigned long *nodes,
-				struct dstb_meta_io *mios, struct dstb_deadline *deadline)
+				struct dstb_meta_io *mios, u32 room, struct dstb_deadline *deadline)
 {
 	struct dstb_node_set *set = wi->set;
+	struct dstb_node *node;
+	u32 next = 0, nr;
 	bool ok = true;
-	u32 i;
 
-	for (i = 0; i < set->nr_data; i++) {
-		struct dstb_node *node = set->nodes[i];
-		bool pass = !dstb_node_may_cache(node) || !dstb_node_is_awaited(node) ||
-			    (nodes && !test_bit(i, nodes));
-
-		mios[i] = flush_io(wi, pass ? NULL : node);
-	}
-	dstb_meta_io_run_by(set, mios, set->nr_data, deadline);
-	for (i = 0; i < set->nr_data; i++) {
-		if (!mios[i].node || !mios[i].status)
-			continue;
-		ok = false;
-		if (nodes)
-			__clear_bit(i, nodes);
+	while (next < set->nr_data) {
+		for (nr = 0; nr < room && next < set->nr_data; next++) {
+			node = set->nodes[next];
+			if (dstb_node_may_cache(node) && dstb_node_is_awaited(node) &&
+			    (!nodes || test_bit(next, nodes)))
+				mios[nr++] = flush_io(wi, node);
+		}
+		dstb_meta_io_run_by(set, mios, nr, deadline);
+		while (nr--) {
+			ok &= !mios[nr].status;
+			if (mios[nr].status && nodes)
+				__clear_bit(mios[nr].node->index, nodes);
+		}
 	}
 	/* If another flush has failed, dstb_write_intent_check_flush() still needs the bits. */
 	return ok && !READ_ONCE(wi->doubt);
@@ -137,5 +138,5 @@ bool dstb_write_intent_flush_by(struct dstb_write_intent *wi, unsigned long *nod
 /* The same on the volume's meta_wq, or after dstb_write_intent_stop(). */
 bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes)
 {
-	return dstb_write_intent_flush_by(wi, nodes, wi->set->mios, NULL);
+	return dstb_write_intent_flush_by(wi, nodes, wi->set->mios, DSTB_MAX_NODES, NULL);
 }

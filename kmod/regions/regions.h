@@ -341,7 +341,8 @@ bool dstb_write_intent_check_flush(struct dstb_write_intent *wi);
 void dstb_write_intent_flush_failed(struct dstb_write_intent *wi);
 bool dstb_write_intent_flush_node(struct dstb_write_intent *wi, struct dstb_node *node);
 bool dstb_write_intent_flush_by(struct dstb_write_intent *wi, unsigned long *nodes,
-				struct dstb_meta_io *mios, struct dstb_deadline *deadline);
+				struct dstb_meta_io *mios, u32 room,
+				struct dstb_deadline *deadline);
 bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes);
 
 /* follow.c */

@@ -388,3 +388,17 @@ scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); don
 	echo "# a tenth full: $tenth ms; full: $took ms" >&3
 	[ $((tenth * 100 / took)) -lt 20 ]
 }
+
+@test "a first write flushes its zeroes on all holders, although they are more than one round takes" {
+	local nodes=() before=() i
+	policies spread
+	for ((i = 0; i < 70; i++)); do nodes+=("$(loop_disk "d$i" 6M)"); done
+	volume v --policy spread --param copies=5 --size 14M "${nodes[@]}"
+	quiet v
+	flushes() { local stat; read -ra stat < "/sys/block/${nodes[$1]#/dev/}/stat"; echo "${stat[15]}"; }
+	for i in "${!nodes[@]}"; do before[i]=$(flushes "$i"); done
+	blkdiscard --force --zeroout /dev/dst/v
+	# Each disk has one extent, so all get the same requests.
+	for i in "${!nodes[@]}"; do equal "flushes of node $i" $(($(flushes "$i") - before[i])) $(($(flushes 0) - before[0])); done
+	[ "$(flushes 0)" -gt "${before[0]}" ]
+}
