@@ -203,7 +203,7 @@ static noinline int want_pieces(struct dstb_io_path *path, const struct bio *bio
 		any |= dstb_gate_closed(&path->wi->gates, extent) == DSTB_GATE_FILL;
 	}
 	if (any)
-		dstb_meta_now(&path->wi->gates.work);
+		dstb_gates_kick(&path->wi->gates);
 	return -EAGAIN;
 }
 

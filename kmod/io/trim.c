@@ -175,7 +175,7 @@ int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent)
 	/* If the switch is postponed, a kick would only start this bio again. */
 	if (result && result != -EBUSY &&
 	    !(dstb_gate_state(&path->wi->gates, *extent) & DSTB_GATE_POSTPONED))
-		dstb_meta_now(&path->wi->gates.work);
+		dstb_gates_kick(&path->wi->gates);
 	else if (result)
 		dstb_meta_later(&path->wi->gates.work, HZ / 4);
 	return result != -EIO && done > start ? done - start : result;

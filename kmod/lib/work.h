@@ -54,6 +54,12 @@ static inline void dstb_meta_later(struct dstb_meta_work *work, unsigned long de
 	queue_delayed_work(work->wq, &work->later, delay);
 }
 
+/* Queues an item with the next tick, even if it has a longer delay. Any context. */
+static inline void dstb_meta_soon(struct dstb_meta_work *work)
+{
+	mod_delayed_work(work->wq, &work->later, 1);
+}
+
 struct net;
 
 /*

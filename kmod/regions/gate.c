@@ -10,6 +10,21 @@
 #include "regions/gate.h"
 
 #define FAILURE_LASTS	(2 * HZ)
+#define MANY		256	/* busy gates */
+
+/*
+ * Starts gates->work for a request. That looks at all busy gates, and thousands of requests may ask
+ * in a row. So while many are busy, it starts once in a tick.
+ */
+void dstb_gates_kick(struct dstb_gates *gates)
+{
+	unsigned long now = jiffies;
+
+	if (READ_ONCE(gates->nr_busy) > MANY && xchg(&gates->kicked_at, now) == now)
+		dstb_meta_soon(&gates->work);
+	else
+		dstb_meta_now(&gates->work);
+}
 
 /* The slow path of dstb_gate_leave(). */
 void dstb_gate_drained(struct dstb_gates *gates, u32 state)
@@ -19,7 +34,7 @@ void dstb_gate_drained(struct dstb_gates *gates, u32 state)
 	if (FIELD_GET(DSTB_GATE_CLOSED, state) == DSTB_GATE_MOVE)
 		wake_up_all(gates->wait);
 	else
-		dstb_meta_now(&gates->work);
+		dstb_gates_kick(gates);
 }
 
 /* Replaces some bits of the state of a gate. Needs gates->lock. */
@@ -70,7 +85,7 @@ void dstb_gate_set(struct dstb_gates *gates, u32 extent, enum dstb_closed why, b
 
 /*
  * Asks for a switch of @pieces, unless the gate is busy with something else. The request waits in
- * any case, and asks again. Its caller kicks gates->work.
+ * any case, and asks again. dstb_gates_kick() must follow.
  *
  * The pieces are forgotten when the gate opens. So no write can come between a discard and its
  * switch, even if the discard has failed meanwhile.

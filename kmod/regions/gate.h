@@ -78,6 +78,7 @@ struct dstb_gate_array {
  * @geo:	the shape of the volume
  * @wait:	woken when a gate opens, or a closed one loses its last user
  * @work:	switches the extents that requests wait for; see moves/lanes.c
+ * @kicked_at:	jiffies at which a request has last started it, while many gates were busy
  * @lock:	is held to close or open a gate, and protects its pieces; irq-safe
  * @nr_busy:	bits in array.busy. Under @lock
  * @first_busy:	none of them is lower. Likewise
@@ -92,6 +93,7 @@ struct dstb_gates {
 	const struct dstb_geometry *geo;
 	wait_queue_head_t *wait;
 	struct dstb_meta_work work;
+	unsigned long kicked_at;
 	spinlock_t lock; /* protects the reasons and pieces of the gates, and which are busy */
 	u32 nr_busy;
 	u32 first_busy;
@@ -102,6 +104,7 @@ struct dstb_gates {
 	struct dstb_copying copying[DSTB_MAX_COPYING];
 };
 
+void dstb_gates_kick(struct dstb_gates *gates);
 void dstb_gate_drained(struct dstb_gates *gates, u32 state);
 bool dstb_gate_close(struct dstb_gates *gates, u32 extent, enum dstb_closed why);
 void dstb_gate_set(struct dstb_gates *gates, u32 extent, enum dstb_closed why, bool failed);

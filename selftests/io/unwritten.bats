@@ -402,3 +402,21 @@ scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); don
 	for i in "${!nodes[@]}"; do equal "flushes of node $i" $(($(flushes "$i") - before[i])) $(($(flushes 0) - before[0])); done
 	[ "$(flushes 0)" -gt "${before[0]}" ]
 }
+
+@test "thousands of waiting first writes do not each cause a search of the gates" {
+	local works=/sys/kernel/tracing/events/workqueue/workqueue_execute_start/enable runs
+	policies linear
+	volume v --policy linear --overwrite "$(dm_linear slow "$(disk a 4000 memory_backed=0 max_sectors=2048)")"
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	echo > /sys/kernel/tracing/trace
+	echo 1 > "$works"
+	# Each worker that this process wakes takes its CPU at once.
+	background chrt --idle 0 blkdiscard --force --zeroout /dev/dst/v
+	sleep 0.1
+	echo 0 > "$works"
+	dmsetup resume --noudevsync slow
+	wait "$background"
+	runs=$(grep -c "function now_fn" /sys/kernel/tracing/trace)
+	echo "$runs runs"
+	[ "$runs" -lt 2000 ]
+}
