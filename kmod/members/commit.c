@@ -335,13 +335,8 @@ static void end_trailing(struct dstb_members *members)
 	u32 i;
 
 	dstb_trail_ban(members);
-	for (i = 0; i < members->set->nr_data; i++) {
-		if (!dstb_trail_stop(members->set->nodes[i]))
-			continue;
-		any = true;
-		if (dstb_node_is_ready(members->set->nodes[i]))
-			dstb_member_synced(members->set->nodes[i]);
-	}
+	for (i = 0; i < members->set->nr_data; i++)
+		any |= dstb_trail_stop(members->set->nodes[i]);
 	if (any)
 		dstb_commit(members);
 }

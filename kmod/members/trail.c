@@ -15,11 +15,12 @@
 #define CATCH_UP	(3 * HZ / 2)	/* requests wait so long for a backlog at first */
 #define MAX_REPEATED	(16U << 11)	/* sectors in the resync of a copy that begins to trail */
 #define FORGETTING	(30 * HZ)	/* it waits so long for fewer */
+#define EQUALIZING	(30 * HZ)	/* a catch-up waits so long for unclean regions */
 #define SETTLE		(5 * HZ)		/* between records that only store receipts */
 
 /* ---- the decision ---- */
 
-/* Returns true if the node is the first holder that has region @nr. */
+/* Returns true if the node is the first holder with region @nr, or will be after a catch-up. */
 static bool is_first_copy(const struct dstb_node *node, u32 nr)
 {
 	const struct dstb_node_set *set = node->set;
@@ -29,9 +30,14 @@ static bool is_first_copy(const struct dstb_node *node, u32 nr)
 	if (extent >= set->map.geo.nr_extents)
 		return false;
 	dstb_map_get(&set->map, extent, &entry);
-	for (i = 0; i < entry.nr; i++)
-		if (dstb_node_has_region(set->nodes[dstb_slot_node(entry.slots[i])], nr))
-			return dstb_slot_node(entry.slots[i]) == node->index;
+	for (i = 0; i < entry.nr; i++) {
+		const struct dstb_node *holder = set->nodes[dstb_slot_node(entry.slots[i])];
+
+		if (dstb_node_has_region(holder, nr))
+			return holder == node;
+		if (holder == node)
+			return dstb_node_is_syncing(node) && !test_bit(nr, node->sync.lacks);
+	}
 	return false;
 }
 
@@ -108,8 +114,8 @@ static void note_verdict(struct dstb_node *node, enum dstb_trail_verdict verdict
 
 	if (verdict == trail->verdict)
 		return;
-	trail->since = jiffies;
-	WRITE_ONCE(trail->verdict, verdict);
+	WRITE_ONCE(trail->since, jiffies);
+	smp_store_release(&trail->verdict, verdict); /* pairs with should_catch_up() */
 	node->set->ops->changed(node->set);
 }
 
@@ -184,6 +190,23 @@ void dstb_trail_wait(struct dstb_members *members)
 
 /* ---- nodes that trail ---- */
 
+/*
+ * Returns true if the node would take the reads of an unclean region from another copy (R3), and
+ * the volume can do without it. It may have a write that has failed there.
+ */
+static bool would_change_reads(struct dstb_node *node)
+{
+	guard(spinlock_irq)(&node->set->lock);
+	return dstb_core_may_trail(node->set->core, node->index, 1) && serves_unclean(node);
+}
+
+/* The resync may be unable to make the copies equal, so the wait for it has a limit. */
+static bool should_catch_up(struct dstb_node *node)
+{
+	return !smp_load_acquire(&node->trail.verdict) && /* pairs with note_verdict() */
+	       (jiffies - READ_ONCE(node->trail.since) >= EQUALIZING || !would_change_reads(node));
+}
+
 /* Each try adds a receipt, which a very slow disk may not even end in time. So they get longer. */
 static bool catch_up(struct dstb_node *node)
 {
@@ -221,7 +244,7 @@ bool dstb_trail_end_all(struct dstb_members *members)
 }
 
 /**
- * dstb_trail_stop() - let a node catch up if it trails, because the volume stops
+ * dstb_trail_stop() - bring a node into sync if it trails, because the volume stops
  * @node:	the node, after dstb_trail_ban(); no request or resync runs
  *
  * Context: process; sleeps for up to ten seconds.
@@ -233,6 +256,8 @@ bool dstb_trail_stop(struct dstb_node *node)
 		return false;
 	if (!dstb_backlog_drain(node, 10 * HZ))
 		dstb_node_link_down(node, DSTB_ON_ASIDE, "it could not catch up in time");
+	else if (dstb_node_is_ready(node) && !would_change_reads(node))
+		dstb_member_synced(node);
 	return true;
 }
 
@@ -286,7 +311,7 @@ void dstb_trail_work_fn(void *arg)
 		node = members->set->nodes[i];
 		if (READ_ONCE(node->backlog.mode) != DSTB_BACKLOG_ON)
 			continue;
-		if (!READ_ONCE(node->trail.verdict)) {
+		if (should_catch_up(node)) {
 			catch_up(node);
 			continue;
 		}

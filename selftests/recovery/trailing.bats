@@ -513,3 +513,48 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	because 0 trailing asynchronous
 	got "$new" /dev/dst/v
 }
+
+# only_on_first [OPTION...]: node 0 trails, and alone has $new, because that write has failed. The resync is slow, and reads get $old.
+only_on_first() {
+	policies sites
+	far
+	remote c "$(disk c 16)"
+	volume v --policy sites "dst://$far/c,zone=1" "$(dm_linear near "$(disk a 16)")" "$@"
+	patterns 4
+	put "$old" /dev/dst/v
+	because 0 trailing asynchronous
+	dstctl volume set v --resync-limit 256K
+	dm_hole near /dev/a 0 8192
+	eio dd if="$new" of=/dev/dst/v bs=4M oflag=direct status=none
+	dm_heal near /dev/a
+	got "$old" /dev/dst/v
+}
+
+# Guards against: it becomes the first copy, so reads change without a write (R3).
+@test "a copy does not catch up while it alone has a failed write" {
+	only_on_first
+	dstctl volume set v --param sync=1
+	sleep 3
+	got "$old" /dev/dst/v
+	dstctl volume set v --resync-limit none
+	in_sync v 10
+	got "$old" /dev/dst/v
+}
+
+@test "a stop does not bring a copy into sync while it alone has a failed write" {
+	only_on_first
+	dstctl volume stop v
+	again v "dst://$far/c" /dev/mapper/near
+	got "$old" /dev/dst/v
+}
+
+@test "a copy that alone has a failed write still takes over from a last copy that dies" {
+	only_on_first --witness "$(disk w 16)"
+	dm_fail near
+	writes $((8 << 20)) || true
+	dstctl volume set v --resync-limit none
+	retry 10 works 0
+	retry 10 state_is 1 failed
+	put "$new" /dev/dst/v
+	got "$new" /dev/dst/v
+}
