@@ -37,7 +37,8 @@ static void queue_flush_data(struct dstb_io *io)
 
 /*
  * Returns true if acknowledged writes may be gone with a cache. A device has many users, so each
- * flush reports that, unless it began after the operator had confirmed the loss.
+ * flush reports that, unless it began after the operator had confirmed the loss. A flush that
+ * was held begins anew.
  */
 static bool flush_lost_cache(const struct dstb_io *io)
 {

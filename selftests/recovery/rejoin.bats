@@ -308,6 +308,21 @@ load ../lib/members
 	not grep -q B <(dd if=/dev/b bs=64k skip=32 count=1 iflag=direct status=none)
 }
 
+# Without digests, the packet has the pages of dd, which hold the second block by then. limits.md names this remedy.
+@test "with data digests, a late packet leaves no foreign data on an outdated copy" {
+	pair 16 --grace 1 --io-timeout 2 --data-digest
+	dstctl volume set v --resync pause
+	patterns 1
+	put "$old" /dev/dst/v
+	slow_link init far delay 5s
+	dd if="$new" of=/dev/dst/v bs=4k count=2 oflag=direct status=none
+	sleep 6
+	dstctl volume stop v
+	unexport b
+	dstctl volume assemble v --degraded /dev/b
+	cmp -n 4K /dev/dst/v "$new"
+}
+
 # Guards against: a superblock stores a history of 16 ages (generations).
 # DST does not find the node's age, and reports a split brain (R9).
 @test "a node that missed more than 16 generations returns without a split brain" {
