@@ -98,40 +98,60 @@ u8 dstb_dispute_new_copy_flags(const struct dstb_extent *entry)
 	       (entry->nr > DST_DISK_KEEPERS ? DST_DISK_EXTENT_UNLISTED : 0);
 }
 
-static void find_holders(struct dstb_node_set *set, u64 address, struct dstb_keepers *holders)
+/* Returns true if a holder has region @nr, and no lost cache or backlog can take it away. */
+static bool has_version(struct dstb_write_intent *wi, struct dstb_node *node, u32 nr)
 {
+	if (!dstb_node_takes_resync(node))
+		return dstb_node_serves_all(node);
+	if (!dstb_node_has_got(wi, node, nr))
+		return false;
+	return dstb_node_has_mark(node, DSTB_MARK_TRAILING) ||
+	       (node->sync.missed && !test_bit(nr, node->sync.missed));
+}
+
+/* Returns true if a resync is still to give one of the holders its version. */
+static bool find_holders(struct dstb_write_intent *wi, u64 address, struct dstb_keepers *holders)
+{
+	u32 nr = dstb_write_intent_region(wi, address);
+	struct dstb_node_set *set = wi->set;
 	struct dstb_extent entry = {};
-	const struct dstb_node *node;
 	enum dst_disk_kept kept;
+	struct dstb_node *node;
+	bool more = false;
 
 	guard(spinlock_irq)(&set->lock);
 	if (address < dstb_address_end(&set->map.geo))
 		dstb_map_get(&set->map, address >> set->map.geo.shift, &entry);
 	for (holders->nr = 0; holders->nr < entry.nr; holders->nr++) {
 		node = set->nodes[dstb_slot_node(entry.slots[holders->nr])];
-		kept = dstb_node_serves_all(node) ? DST_DISK_KEPT_CURRENT : DST_DISK_KEPT_NOTHING;
+		kept = has_version(wi, node, nr) ? DST_DISK_KEPT_CURRENT : DST_DISK_KEPT_NOTHING;
 		holders->all[holders->nr] = dstb_keeper(dstb_node_id(node), kept);
+		more |= !kept && dstb_node_takes_resync(node);
 	}
+	return more;
 }
 
 /**
- * dstb_dispute_update_keepers() - make each holder in sync a keeper of the disputed sectors
+ * dstb_dispute_update_keepers() - make each holder that has disputed sectors their keeper
  * @wi:		the bitmap of the volume
  *
  * A move or a resync has given it a version, and has flushed that. It may outlive its source.
  *
  * Context: that of dstb_commit(), before each record.
+ * Return: true if more keepers may follow, without any other reason for a record.
  */
-void dstb_dispute_update_keepers(struct dstb_write_intent *wi)
+bool dstb_dispute_update_keepers(struct dstb_write_intent *wi)
 {
 	struct dstb_keepers holders;
 	u64 at = DST_DISK_DISPUTED;
+	bool more = false;
 
 	while (READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at)) {
-		find_holders(wi->set, at - DST_DISK_DISPUTED, &holders);
+		more |= find_holders(wi, at - DST_DISK_DISPUTED, &holders);
 		dstb_lost_set_holders(&wi->lost, at, &holders);
 		at = round_down(at, SPAN) + SPAN;
 	}
+	return more;
 }
 
 /* Ends the dispute about @nr sectors, with the next record. Any context. */

@@ -318,7 +318,7 @@ bool dstb_dispute_spreads(struct dstb_write_intent *wi, const struct dstb_node *
 bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement *place,
 		      unsigned long legs, u64 address);
 u8 dstb_dispute_new_copy_flags(const struct dstb_extent *entry);
-void dstb_dispute_update_keepers(struct dstb_write_intent *wi);
+bool dstb_dispute_update_keepers(struct dstb_write_intent *wi);
 void dstb_dispute_end(struct dstb_write_intent *wi, u64 address, u64 nr);
 void dstb_dispute_exclude(struct dstb_write_intent *wi, const struct dstb_node *node);
 

@@ -387,6 +387,7 @@ keeps_version() {
 	gets_right_copy 4
 	keeps_version 4 1 2 3
 	volume_is v unlisted $((1 << 20))
+	status_says "too many places or copies"
 	dstctl volume scrub v --repair --source 1 --wait || :
 	in_sync v
 }
@@ -403,6 +404,34 @@ keeps_version() {
 	rewrite 101
 	keeps_version $((3 - good - sick)) "$good"
 	in_sync v
+}
+
+@test "so does one whose resync has not ended" {
+	disputed 3
+	dstctl node suspend v 0
+	fault region_ms 2000
+	dstctl node add v /dev/sim3
+	retry 30 node_is v 3 dirty $((3 << 20))
+	dstctl volume set v --resync pause
+	fault region_ms 0
+	sleep 30
+	state_is 3 syncing
+	dstctl node suspend v 3
+	rewrite 101
+	dstctl volume set v --resync resume
+	keeps_version 3 1 2
+	state_is 3 in-sync
+}
+
+@test "a new copy keeps nothing that it has not got yet" {
+	disputed 3
+	dstctl node suspend v 0
+	dstctl volume set v --resync pause
+	dstctl node add v /dev/sim3
+	sleep 30
+	dstctl volume set v --resync resume
+	retry 30 state_is 3 in-sync
+	got "$old" /dev/sim3
 }
 
 @test "a copy that has missed a write to disputed sectors gets that" {

@@ -409,6 +409,30 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	got "$old" /dev/dst/v
 }
 
+@test "a new asynchronous copy keeps its version of disputed sectors" {
+	two_sites 16
+	patterns 4
+	put "$old" /dev/dst/v
+	sleep 5
+	spoil /dev/c 8192 512
+	not dstctl volume scrub v --wait
+	remote d "$(disk d 16)"
+	# It must trail before its resync ends.
+	dstctl volume set v --resync pause
+	dstctl node add v "dst://$far/d,zone=1"
+	sleep 10
+	dstctl volume set v --resync resume
+	because 3 trailing asynchronous
+	sleep 30
+	dstctl node suspend v 3
+	dd if="$old" of=/dev/dst/v bs=4k count=1 oflag=direct status=none
+	for name in a b; do spoil /dev/$name 8192 512; done
+	dstctl node resume v 3
+	because 3 trailing asynchronous
+	stop v
+	got "$old" /dev/d
+}
+
 @test "a stop brings an asynchronous copy into sync, and an assembly lets it trail again" {
 	two_sites 16
 	patterns 4

@@ -765,7 +765,7 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 	if (!volume->unlisted)
 		return;
 	problem = add_problem(problems, "too-many-differences",
-			      "%s differ in too many places to list. A resync of them waits until a repair names a node in sync. THAT ERASES THE VERSION OF THE SYNCING NODE",
+			      "%s differ in too many places or copies to list. A resync of them waits until a repair names a node in sync. THAT ERASES THE VERSION OF THE SYNCING NODE",
 			      size_text(volume->unlisted, size));
 	add_advice(problem, "If that is the right one, first name the syncing node");
 	add_advice(problem, "Then restore the sectors that wait, from a backup or from its disk");
