@@ -476,10 +476,10 @@ renew() {
 	put "$old" /dev/dst/v
 	quiet v
 	spoil /dev/a 0 $((30 << 20))
-	# One run at a time, so that the list fills from the start of the volume.
-	fault region_ms 1
+	# One region at a time, so that the list fills from the start of the volume.
+	dstctl volume set v --resync-limit 1M
 	not dstctl volume scrub v --wait
-	fault region_ms 0
+	dstctl volume set v --resync-limit none
 	volume_is v unlisted $((6 << 20))
 	dstctl node suspend v 1
 	for block in 0 $((29 * 256)) $((31 * 256)); do rewrite $block; done
