@@ -158,9 +158,41 @@ static bool wait_for_nodes(double seconds)
 	return true;
 }
 
+/* The operator restores each cell from a backup that has had damage. */
+static void rewrite_damage(void)
+{
+	struct cell *cell;
+
+	load_drain();
+	for_each_cell(cell)
+		if (cell->spoiled || cell->garbled || cell->ruined)
+			load_request(cell, true);
+	load_drain();
+}
+
+/* The copies are equal again. The status asks for a repair that names a holder of each extent. */
+static void end_differences(void)
+{
+	unsigned int disk;
+
+	for_each_disk(disk, view.in_sync)
+		if (view.info.differing && view.members & BIT(disk))
+			dstctl(0, "volume scrub v --repair --source %u --wait", view.nodes[disk]);
+}
+
+/* The status may say that a resync waits for a repair. Returns true if that brings all in sync. */
+static bool end_unlisted(void)
+{
+	if (!view.info.unlisted)
+		return false;
+	rewrite_damage();
+	end_differences();
+	return wait_for_nodes(RESYNC);
+}
+
 static void demand_nodes(void)
 {
-	if (!wait_for_nodes(RESYNC))
+	if (!wait_for_nodes(RESYNC) && !end_unlisted())
 		finding("disks %#x have no fault, and do not get in sync",
 			view.members & ~faults.dead & ~view.in_sync);
 	while (view.members & ~faults.dead & ~faults.sure && wait_for_nodes(RESYNC))
@@ -310,28 +342,6 @@ static void demand_copies(void)
 			load_run(1);
 		demand_nodes();
 	}
-}
-
-/* The operator restores each cell from a backup that has had damage. */
-static void rewrite_damage(void)
-{
-	struct cell *cell;
-
-	load_drain();
-	for_each_cell(cell)
-		if (cell->spoiled || cell->garbled || cell->ruined)
-			load_request(cell, true);
-	load_drain();
-}
-
-/* The copies are equal again. The status asks for a repair that names a holder of each extent. */
-static void end_differences(void)
-{
-	unsigned int disk;
-
-	for_each_disk(disk, view.in_sync)
-		if (view.info.differing && view.members & BIT(disk))
-			dstctl(0, "volume scrub v --repair --source %u --wait", view.nodes[disk]);
 }
 
 /* A volume reads only one copy. So look at all. */
