@@ -130,6 +130,17 @@ static bool may_change(void)
 
 static int (*refusable)(struct dst_handle *dst, unsigned int a, unsigned int b);
 
+/* A new size needs all copies. Since the last status, one may have become slow or asynchronous. */
+static bool has_just_lost_copy(struct dst_handle *dst)
+{
+	struct dst_handle *other = dst_handle__new(); /* @dst keeps its error */
+	struct status status = status_of(other, VOLUME);
+
+	dst_handle__free(other);
+	return strstr(dst_handle__error(dst), "[slow-copy:") ||
+	       status.asynchronous & volume.status.in_sync;
+}
+
 /* Room may be missing, the policy may not accept the nodes, or another node may be leaving. */
 static int run_refusable(struct dst_handle *dst, unsigned int a, unsigned int b)
 {
@@ -138,7 +149,9 @@ static int run_refusable(struct dst_handle *dst, unsigned int a, unsigned int b)
 	if (err == -EMEDIUMTYPE && refusable == node_replace &&
 	    volume.extra[b] < volume.extra[volume.disks[a]])
 		err = -ENOSPC;
-	if (err != -ENOSPC && err != -EINVAL && (err != -EBUSY || !volume.status.leaving))
+	if (err != -ENOSPC && err != -EINVAL && (err != -EBUSY || !volume.status.leaving) &&
+	    !(err == -EAGAIN && refusable == volume_resize && volume.trails &&
+	      has_just_lost_copy(dst)))
 		return err;
 	say("    refused: %s", dst_handle__error(dst));
 	return 0;
@@ -159,15 +172,6 @@ static bool stalls_disks(command_fn *fn)
 	return fn == volume_resize && stacked && volume_has_delays();
 }
 
-/* A new size needs all copies. One may have been given up as slow since the last status. */
-static bool has_met_slow_copy(command_fn *fn)
-{
-	if (fn != volume_resize || !volume.trails)
-		return false;
-	pass_time(1);
-	return volume.status.slow;
-}
-
 /* With faults, DST may refuse the command. Without any, it must have a reason. */
 static bool change(command_fn *fn, unsigned int a, unsigned int b)
 {
@@ -179,8 +183,7 @@ static bool change(command_fn *fn, unsigned int a, unsigned int b)
 	refusable = fn;
 	if (!owed)
 		operator_does(m, CHANGE, fn, a, b);
-	else if (operator_did(m, CHANGE, volume.moves ? run_refusable : fn, a, b) &&
-		 !has_met_slow_copy(fn))
+	else if (operator_did(m, CHANGE, volume.moves ? run_refusable : fn, a, b))
 		finding("a healthy volume can't be changed");
 	standby_disturb();
 	return true;

@@ -125,6 +125,7 @@ struct status {
 	unsigned int recorded; /* a superblock may call them copies in sync */
 	unsigned int outdated; /* their state is outdated, syncing or trailing */
 	unsigned int trailing;
+	unsigned int asynchronous; /* the policy means them to trail */
 	unsigned int lagging; /* their backlog is not empty */
 	unsigned int slow; /* connected, and given up as slow */
 	unsigned int distant; /* slow, and far from the home. Only in volume.status */

@@ -46,6 +46,8 @@ static int see_node(const struct dst_node_info *info, void *arg)
 		status->outdated |= BIT(disk);
 	if (info->state == DST_NODE_STATE_TRAILING)
 		status->trailing |= BIT(disk);
+	if (info->asynchronous)
+		status->asynchronous |= BIT(disk);
 	status->lag_ms[disk] = info->lag_ms;
 	if (info->lag)
 		status->lagging |= BIT(disk);
