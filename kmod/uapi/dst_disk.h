@@ -52,7 +52,7 @@
 #define DST_DISK_MAX_NODES	256
 #define DST_DISK_VOTE		55440U	/* the parts of a vote; up to 12 disks share it evenly */
 #define DST_DISK_MAX_PARAMS	16
-#define DST_DISK_MAX_LOST	1536	/* or as many as the superblock has room for */
+#define DST_DISK_MAX_LOST	1024	/* or as many as the superblock has room for */
 #define DST_DISK_HOST		68	/* room for the name of a host, with a terminating zero */
 #define DST_DISK_MIN_FAILOVER	10000U	/* milliseconds */
 #define DST_DISK_MAX_FAILOVER	3600000U
@@ -232,7 +232,7 @@ enum dst_disk_kept {
 };
 
 #define DST_DISK_KEPT_MASK	3U
-#define DST_DISK_KEEPERS	4
+#define DST_DISK_KEEPERS	8
 /* In dst_disk_lost.first: the sectors can be read, but the keepers have different versions. */
 #define DST_DISK_DISPUTED	(1ULL << 62)
 

@@ -159,23 +159,23 @@ scattered() {
 }
 
 @test "a resync passes as many places as the list has. Further ones wait until some are written" {
-	scattered 1537
+	scattered 1025
 	sleep 300
-	volume_is v lost $((1536 * 512))
+	volume_is v lost $((1024 * 512))
 	node_is v 1 state syncing
 	status_says "That list is full"
 	zero 64
 	in_sync v
-	volume_is v lost $((1536 * 512))
+	volume_is v lost $((1024 * 512))
 	stop v
 	again v /dev/sim0 /dev/sim1
-	volume_is v lost $((1536 * 512))
-	for nr in 128 $((1537 * 64)); do not sector $nr; done
+	volume_is v lost $((1024 * 512))
+	for nr in 128 $((1025 * 64)); do not sector $nr; done
 	cmp <(sector 129) <(dd if="$new" bs=512 skip=129 count=1 status=none)
 }
 
 @test "a full list of lost sectors leaves room for 66 nodes" {
-	scattered 1536
+	scattered 1024
 	in_sync v 300
 	for nr in {2..65}; do disk "w$nr" 2 > /dev/null; done
 	defer _volume_gone v init

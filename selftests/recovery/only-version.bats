@@ -12,12 +12,12 @@ in_time() { for _ in {1..30}; do "$@" && return; sleep 10; done; "$@"; }
 
 # These disks exist only in virtual time. Their bad sectors can be written. sim N VERB...: see selftests/sim/disk/simdisk.c
 sim() { echo "$*" > /sys/module/simdisk/parameters/command; }
-# filled N POLICY [OPTION...]: v has 4 MiB with $old, on the first N of five such disks
+# filled N POLICY [OPTION...]: v has 4 MiB with $old, on the first N of at least five such disks
 filled() {
 	requires module simdisk
 	modprobe simdisk
 	policies mirror spread linear stripe
-	for nr in {0..4}; do
+	for nr in $(seq 0 $(($1 > 4 ? $1 : 4))); do
 		sim "$nr" add $((12 * 2048)) 0
 		defer sim "$nr" remove
 		sim "$nr" delay 100 100
@@ -337,13 +337,13 @@ repairs() {
 	repairs
 }
 
-@test "so does the last of five copies" {
-	disputed 5
-	dstctl node suspend v 4
+@test "so does the last of nine copies" {
+	disputed 9
+	dstctl node suspend v 8
 	rewrite 101
-	dstctl node resume v 4
+	dstctl node resume v 8
 	sleep 60
-	cmp -n 4096 -i $((800 * 512)):$((2848 * 512)) "$old" /dev/sim4
+	cmp -n 4096 -i $((800 * 512)):$((2848 * 512)) "$old" /dev/sim8
 	dstctl volume scrub v --repair --source 1 --wait || :
 	in_sync v
 	repairs --source 1
@@ -383,9 +383,15 @@ keeps_version() {
 	in_sync v
 }
 
-@test "so does a fifth one" {
-	gets_right_copy 4
-	keeps_version 4 1 2 3
+@test "so does an eighth one, without the operator" {
+	gets_right_copy 7
+	keeps_version 7 {1..6}
+	in_sync v
+}
+
+@test "so does a ninth one" {
+	gets_right_copy 8
+	keeps_version 8 {1..7}
 	volume_is v unlisted $((1 << 20))
 	status_says "too many places or copies"
 	dstctl volume scrub v --repair --source 1 --wait || :
@@ -480,7 +486,7 @@ renew() {
 	dstctl volume set v --resync-limit 1M
 	not dstctl volume scrub v --wait
 	dstctl volume set v --resync-limit none
-	volume_is v unlisted $((6 << 20))
+	volume_is v unlisted $((14 << 20))
 	dstctl node suspend v 1
 	for block in 0 $((29 * 256)) $((31 * 256)); do rewrite $block; done
 	dstctl node resume v 1

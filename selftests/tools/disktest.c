@@ -141,7 +141,7 @@ static void format(void)
 	for (nr = 1; nr <= DST_DISK_MAX_NODES; nr++)
 		CHECK(dstb_disk_bytes(nr, dstb_disk_max_lost(nr)) <= COPY_BYTES, "no room");
 	CHECK(dstb_disk_max_lost(65) == DST_DISK_MAX_LOST, "%u", dstb_disk_max_lost(65));
-	CHECK(dstb_disk_max_lost(256) == 202, "%u", dstb_disk_max_lost(256));
+	CHECK(dstb_disk_max_lost(256) == 135, "%u", dstb_disk_max_lost(256));
 
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
