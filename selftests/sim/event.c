@@ -663,6 +663,7 @@ static bool disks_swapped(struct event *e)
 	recable(a, b, true);
 	sleep_until(now() + 1 + e->c % 20);
 	recable(a, b, false);
+	standby_disturb();
 	for (m = 0; m < MACHINES; m++) {
 		claims[m].miscabled |= claims[m].runs || volume.failover_ms;
 		if (volume.failover_ms)
