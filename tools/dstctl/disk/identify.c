@@ -118,12 +118,24 @@ static enum dstb_disk_state read_super(int fd, uint64_t size, struct dstb_super 
 	return state;
 }
 
+/*
+ * The uuid of an inner device of LVM has a suffix. A thin pool is one. It begins with the first
+ * chunk that was written, which may be the superblock of any of its volumes.
+ */
+static bool is_inner_device(const char *path)
+{
+	char uuid[160];
+
+	device_attribute(path, "dm/uuid", uuid, sizeof(uuid));
+	return !strncmp(uuid, "LVM-", 4) && strchr(uuid + 4, '-');
+}
+
 /* Returns the state of the superblock on a block device. */
 enum dstb_disk_state disk_read_super(const char *path, struct dstb_super *super)
 {
 	enum dstb_disk_state state = DSTB_DISK_FOREIGN;
 	uint64_t size;
-	int fd = open_disk(path, 0, &size);
+	int fd = is_inner_device(path) ? -1 : open_disk(path, 0, &size);
 
 	if (fd < 0)
 		return state;
