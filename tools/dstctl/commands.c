@@ -2,7 +2,7 @@
 /*
  * The table of commands.
  */
-#include "cmd/cmd.h"
+#include "cmd/pooled.h"
 #include "commands.h"
 
 static const struct option_def no_options[] = { { 0 } };
@@ -51,6 +51,10 @@ static const struct option_def volume_create_options[] = {
 	{ .name = "policy", .arg = "NAME", .needed = true, .own_check = true,
 	  .help = "where data is stored: mirror, spread, stripe, or another of 'policy list'" },
 	{ .name = "param", .arg = "KEY=VALUE", .repeat = true, .help = param_help },
+	{ .name = "on", .arg = "MACHINES",
+	  .help = "in place of nodes and --policy: a mirror in their pools, such as alpha,beta" },
+	{ .name = "witness-on", .arg = "MACHINES", .help = "with --on: these get a witness" },
+	{ .name = "uuid", .arg = "UUID", .help = "of the volume (default: a random one)" },
 	{ .name = "size", .arg = "SIZE", .help = "of the volume (default: all that fits)" },
 	{ .name = "max-size", .arg = "SIZE",
 	  .help = "limit of growth (default: 16 times its size, at least 4T; 4G if below 1G)" },
@@ -167,6 +171,7 @@ static const struct option_def volume_rebalance_options[] = {
 
 static const struct option_def volume_resize_options[] = {
 	{ .name = "size", .arg = "SIZE", .help = "the new size (default: all that fits)" },
+	{ .name = "local", .help = "do not enlarge its copies in pools" },
 	{ .name = "shrink", .help = "allow a smaller --size. ALL DATA BEYOND IT IS LOST" },
 	{ .name = "dry-run", .help = "only say which size it would have, or why it is refused" },
 	{ 0 },
@@ -194,6 +199,8 @@ static const struct option_def volume_scrub_options[] = {
 };
 
 static const struct option_def node_replace_options[] = {
+	{ .name = "on", .arg = "MACHINE",
+	  .help = "in place of NODE: move the copy to its pool, and wait for that" },
 	{ .name = "discard", .help = forget_help },
 	{ .name = "overwrite", .help = "use a disk that is not blank. ALL DATA ON IT IS LOST" },
 	{ .name = "same-machine", .help = same_machine_help },
@@ -320,6 +327,48 @@ static const struct option_def events_options[] = {
 	{ 0 },
 };
 
+static const struct option_def volume_delete_options[] = {
+	{ .name = "on", .arg = "MACHINES", .help = "where to look, if this machine has no copy" },
+	{ .name = "force", .help = "also if it may run on a machine that can't be reached" },
+	{ 0 },
+};
+
+static const struct option_def pool_create_options[] = {
+	{ .name = "listen", .arg = "URI", .needed = true,
+	  .help = "the address at which other machines reach this one" },
+	{ .name = "allow", .arg = "WHO", .repeat = true, .needed = true,
+	  .help = "ADDRESS[/LENGTH] of the machines that may use its copies, or any" },
+	{ .name = "overcommit", .arg = "NUMBER",
+	  .help = "promise so many times its size (default 1). A full pool fails writes" },
+	{ 0 },
+};
+
+static const char copy_size_help[] = "of the logical volume, with DST's metadata";
+static const char tag_help[] = "a tag, such as state=ready, owner=NAME or prefer=yes";
+
+static const struct option_def copy_create_options[] = {
+	{ .name = "uuid", .arg = "UUID", .needed = true, .help = "of the volume" },
+	{ .name = "size", .arg = "SIZE", .needed = true, .help = copy_size_help },
+	{ .name = "witness", .help = "it is for a witness" },
+	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .help = tag_help },
+	{ 0 },
+};
+
+static const struct option_def copy_grow_options[] = {
+	{ .name = "size", .arg = "SIZE", .needed = true, .help = copy_size_help },
+	{ 0 },
+};
+
+static const struct option_def copy_set_options[] = {
+	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .needed = true, .help = tag_help },
+	{ 0 },
+};
+
+static const struct option_def copy_remove_options[] = {
+	{ .name = "discard", .needed = true, .help = "DATA THAT ONLY THIS COPY HAS IS LOST" },
+	{ 0 },
+};
+
 const struct command all_commands[] = {
 	{ "status", NULL, "[VOL]", 0, 1, "show the health of all volumes, and their problems",
 	  status_options, show_status },
@@ -336,7 +385,7 @@ const struct command all_commands[] = {
 	{ "map", NULL, "VOL [SECTOR]", 1, 2,
 	  "draw where the data is, and list lost extents. Or find one sector", no_options,
 	  volume_map },
-	{ "volume", "create", "VOL NODE...", 2, -1,
+	{ "volume", "create", "VOL [NODE...]", 1, -1,
 	  "create a volume. A node is a disk or an export, such as /dev/sdb,zone=1,weight=50",
 	  volume_create_options, volume_create },
 	{ "volume", "assemble", "VOL [NODE...]", 1, -1,
@@ -355,6 +404,9 @@ const struct command all_commands[] = {
 	{ "volume", "stop", "VOL", 1, 1,
 	  "stop a volume, or stop being its standby. Its data stays on the nodes",
 	  volume_stop_options, volume_stop },
+	{ "volume", "delete", "VOL", 1, 1,
+	  "remove a volume from the pools of all its machines. ALL ITS DATA IS LOST",
+	  volume_delete_options, volume_delete },
 	{ "volume", "list", "", 0, 0, "list all volumes", no_options, volume_list },
 	{ "volume", "show", "VOL", 1, 1, "show a volume and its nodes", no_options, volume_show },
 	{ "volume", "set", "VOL", 1, 1,
@@ -391,7 +443,7 @@ const struct command all_commands[] = {
 	{ "node", "rejoin", "DEV", 1, 1,
 	  "give a disk that has returned back to its running volume. udev does this", no_options,
 	  node_rejoin },
-	{ "node", "replace", "VOL NUMBER NODE", 3, 3,
+	{ "node", "replace", "VOL NUMBER [NODE]", 2, 3,
 	  "use another disk in place of a node, and copy its data there", node_replace_options,
 	  node_replace },
 	{ "node", "add", "VOL NODE", 2, 2,
@@ -410,6 +462,24 @@ const struct command all_commands[] = {
 	  node_probe },
 	{ "node", "wipe", "DEV", 1, 1, "remove the metadata of DST from an unused disk", no_options,
 	  node_wipe },
+	{ "pool", "create", "DEV...", 1, -1,
+	  "make blank disks the pool of this machine, or take LVM's thin pool GROUP/NAME",
+	  pool_create_options, pool_create },
+	{ "pool", "add", "DEV...", 1, -1, "give the pool more disks", no_options, pool_add },
+	{ "pool", "show", "[VOL]", 0, 1, "show how full the pool is, and its copies", no_options,
+	  pool_show },
+	{ "pool", "remove", "", 0, 0, "stop using a pool that is empty or lost", no_options,
+	  pool_remove },
+	{ "pool", "serve", "", 0, 0, "run steps for a command on another machine. ssh starts this",
+	  no_options, pool_serve },
+	{ "copy", "create", "VOL", 1, 1, "make an empty copy in the pool, and export it",
+	  copy_create_options, copy_create },
+	{ "copy", "grow", "COPY", 1, 1, "enlarge a copy in the pool", copy_grow_options,
+	  copy_grow },
+	{ "copy", "set", "COPY", 1, 1, "change the tags of a copy in the pool", copy_set_options,
+	  copy_set },
+	{ "copy", "remove", "COPY", 1, 1, "remove a copy that no volume uses from the pool",
+	  copy_remove_options, copy_remove },
 	{ "export", "add", "NAME DEV", 2, 2, "offer a block device to other machines",
 	  export_add_options, export_add },
 	{ "export", "set", "NAME", 1, 1, "change who may use an export", export_set_options,
@@ -444,8 +514,8 @@ const struct command all_commands[] = {
 	{ "config", "save", "[FILE]", 0, 1,
 	  "save policies, exports and volumes to /etc/dst/config.json, for the next boot",
 	  no_options, config_save },
-	{ "config", "restore", "[FILE]", 0, 1, "start everything that was saved", no_options,
-	  config_restore },
+	{ "config", "restore", "[FILE]", 0, 1, "start everything that was saved, and the pool",
+	  no_options, config_restore },
 	{ "help", NULL, "[COMMAND...]", 0, 2, "list all commands, or explain one", no_options,
 	  show_help },
 	{ 0 },

@@ -22,6 +22,38 @@ const char *option(const struct context *ctx, const char *name)
 	return NULL;
 }
 
+/* Returns the values of a repeated option, and sets @nr. The caller frees the array. */
+const char **option_values(const struct context *ctx, const char *name, uint32_t *nr)
+{
+	const char **values = calloc((size_t)ctx->nopts + 1, sizeof(*values));
+	int i;
+
+	for (i = 0, *nr = 0; values && i < ctx->nopts; i++)
+		if (!strcmp(ctx->opts[i].def->name, name))
+			values[(*nr)++] = ctx->opts[i].value;
+	return values;
+}
+
+bool parse_uuid(const char *text, uint8_t uuid[16])
+{
+	int digits = 0, value;
+
+	for (; *text; text++) {
+		if (*text == '-')
+			continue;
+		if (!isxdigit((unsigned char)*text) || digits == 32)
+			return false;
+		value = isdigit((unsigned char)*text) ? *text - '0' :
+							tolower((unsigned char)*text) - 'a' + 10;
+		if (digits % 2)
+			uuid[digits / 2] |= (uint8_t)value;
+		else
+			uuid[digits / 2] = (uint8_t)(value << 4);
+		digits++;
+	}
+	return digits == 32;
+}
+
 bool parse_number(const char *text, uint64_t *value)
 {
 	char *end;

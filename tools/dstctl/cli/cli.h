@@ -95,6 +95,8 @@ bool option_size(const struct context *ctx, const char *name, uint64_t *bytes);
 bool take_node_options(const struct context *ctx, char *node, uint32_t *weight, uint32_t *zone);
 bool parse_param(const struct context *ctx, const char *text,
 		 char name[static DST_PARAM_NAME_MAX + 2], uint64_t *value);
+const char **option_values(const struct context *ctx, const char *name, uint32_t *nr);
+bool parse_uuid(const char *text, uint8_t uuid[16]);
 bool parse_number(const char *text, uint64_t *value);
 int parse_args(struct context *ctx, int argc, char **argv);
 
@@ -122,6 +124,7 @@ int64_t now_ms(void);
 
 /* error.c */
 void print_errors_as_json(void);
+void print_error(const char *code, const char *text);
 __printf(2, 3) int usage_error(const struct context *ctx, const char *format, ...);
 __printf(1, 2) int refuse(const char *format, ...);
 __printf(2, 3) int refuse_with(int err, const char *format, ...);

@@ -19,7 +19,7 @@ void print_errors_as_json(void)
 }
 
 /* @code stays the same in later versions. The text may change. */
-static void print_error(const char *code, const char *text)
+void print_error(const char *code, const char *text)
 {
 	json_t *json;
 

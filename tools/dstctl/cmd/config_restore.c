@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/config.h"
+#include "cmd/pooled.h"
 
 enum kind { POLICY, EXPORT, VOLUME };
 
@@ -383,10 +383,15 @@ int config_restore(struct context *ctx)
 
 	all = strcmp(path, "-") ? json_load_file(path, JSON_REJECT_DUPLICATES, &error) :
 				  json_loadf(stdin, JSON_REJECT_DUPLICATES, &error);
+	if (!all && !ctx->nargs && errno == ENOENT && !path_exists(path) && path_exists(POOL_FILE))
+		all = json_pack("{s:i, s:[], s:[], s:[]}", "version", CONFIG_VERSION, "policies",
+				"exports", "volumes");
 	if (!all && error.line < 0)
 		return refuse("can't read %s: %s", path, strerror(errno));
 	if (!all)
 		return refuse("%s, line %d: %s", path, error.line, error.text);
+	if (!ctx->nargs)
+		plan.status = restore_pool(all);
 	status = make_plan(&plan, all);
 	if (!status) {
 		status = load_keys(NULL);

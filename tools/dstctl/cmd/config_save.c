@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmd/config.h"
+#include "cmd/pooled.h"
 
 #define BY_ID	"/dev/disk/by-id"
 
@@ -88,10 +88,13 @@ static char *stable_path(const char *where)
 
 static int save_export(const struct dst_export_info *info, void *arg)
 {
-	char *device = stable_path(info->device);
 	struct collection *all = arg;
 	json_t *json;
+	char *device;
 
+	if (is_pool_device(info->device))
+		return 0;
+	device = stable_path(info->device);
 	json = json_pack("{s:s, s:s, s:o, s:b, s:o, s:b, s:b, s:I}", "name", info->name, "device",
 			 device, "listen", strings_json(info->listen, info->nr_listen), "tls",
 			 info->tls, "allow", strings_json(info->allow, info->nr_allow), "read_only",
@@ -116,6 +119,18 @@ static int save_node(const struct dst_node_info *info, void *arg)
 	return err;
 }
 
+/* The pool starts its volumes by itself, but it knows no paths of other disks. */
+static bool has_local_disk(const json_t *nodes)
+{
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach(nodes, i, node)
+		if (*json_text(node, "where") == '/')
+			return true;
+	return false;
+}
+
 static int save_volume(const struct dst_volume_info *info, void *arg)
 {
 	json_t *params = json_object(), *nodes = json_array(), *json;
@@ -125,7 +140,7 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 	int err;
 
 	err = dst_node__for_each(all->ctx->dst, info->name, save_node, nodes);
-	if (err) {
+	if (err || (!has_local_disk(nodes) && is_pooled(all->ctx, info->name))) {
 		json_decref(params);
 		json_decref(nodes);
 		/* The volume was stopped after it was listed. */

@@ -2,7 +2,6 @@
 /*
  * Starts one saved policy, export or volume. config_restore.c decides when.
  */
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -91,26 +90,6 @@ int start_export(const struct context *ctx, struct saved *item)
 }
 
 /* ---- volumes ---- */
-
-static bool parse_uuid(const char *text, uint8_t uuid[16])
-{
-	int digits = 0, value;
-
-	for (; *text; text++) {
-		if (*text == '-')
-			continue;
-		if (!isxdigit((unsigned char)*text) || digits == 32)
-			return false;
-		value = isdigit((unsigned char)*text) ? *text - '0' :
-							tolower((unsigned char)*text) - 'a' + 10;
-		if (digits % 2)
-			uuid[digits / 2] |= (uint8_t)value;
-		else
-			uuid[digits / 2] = (uint8_t)(value << 4);
-		digits++;
-	}
-	return digits == 32;
-}
 
 static int one_volume(const struct dst_volume_info *info, void *arg)
 {

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/cmd.h"
+#include "cmd/pooled.h"
 
 #define LOG_MS	10000	/* between two lines of progress that do not go to a terminal */
 
@@ -45,27 +45,6 @@ static void clear_progress(const struct progress *progress)
 {
 	if (!progress->ctx->json && standard_terminal().columns)
 		fputs("\r\033[K", stdout);
-}
-
-/* Returns why it is useless to wait any longer, or NULL. @node may be NULL. */
-static const char *why_no_progress(const json_t *volume, const json_t *node)
-{
-	const json_t *nodes = json_object_get(volume, "nodes");
-
-	if (json_is(volume, "state", "fenced") || json_is(volume, "state", "standby"))
-		return "this machine is no longer its primary";
-	if (json_is(node, "state", "failed") || json_is(node, "state", "rejected"))
-		return "the new node does not work";
-	if (json_flag(volume, "resync_paused"))
-		return "its resyncs and moves are paused";
-	if (json_flag(volume, "moving") && json_flag(volume, "policy_missing"))
-		return "its policy is missing";
-	if (json_find(json_object_get(volume, "problems"), "code", "node-kept"))
-		return "a leaving node may have the only good version of some sectors";
-	if (!json_flag(volume, "moving") && json_flag(volume, "moves_stuck") &&
-	    !json_find(nodes, "state", "syncing") && *json_text(volume, "move_reason"))
-		return json_text(volume, "move_reason");
-	return NULL;
 }
 
 static int check_progress(void *arg)
@@ -236,12 +215,16 @@ int volume_resize(struct context *ctx)
 	const char *name = ctx->args[0];
 	char size[32], now[32];
 	uint64_t before = 0;
+	int err;
 
 	if (!option_size(ctx, "size", &opts.size))
 		return EXIT_USAGE;
 	if (opts.shrink && !opts.size)
 		return usage_error(ctx, "--shrink needs --size SIZE");
-	if (dst_volume__for_each(ctx->dst, name, copy_size, &before))
+	err = dst_volume__for_each(ctx->dst, name, copy_size, &before);
+	if (!option(ctx, "local") && (err ? path_exists(POOL_FILE) : is_pooled(ctx, name)))
+		return pooled_resize(ctx);
+	if (err)
 		return refused(ctx);
 	/* A size such as "20" lacks its suffix. The module says so; --shrink is wrong advice. */
 	if (opts.size && !(opts.size % 512) && opts.size < before && !opts.shrink)

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/cmd.h"
+#include "cmd/pooled.h"
 #include "disk/disk.h"
 
 struct wanted_node {
@@ -165,7 +165,7 @@ static int learn_node(const struct dst_node_info *info, void *arg)
 	return 0;
 }
 
-int node_replace(struct context *ctx)
+static int replace_with_disk(struct context *ctx)
 {
 	uint32_t number, weight = 0, zone = 0;
 	size_t len = strlen(ctx->args[2]);
@@ -195,6 +195,15 @@ int node_replace(struct context *ctx)
 	known.newest = number;
 	dst_node__for_each(ctx->dst, ctx->args[0], learn_node, &known);
 	return report_removal(ctx, "replaced", number, &plan, known.newest);
+}
+
+int node_replace(struct context *ctx)
+{
+	if (option(ctx, "on"))
+		return pooled_replace(ctx);
+	if (ctx->nargs < 3)
+		return usage_error(ctx, "missing argument NODE, or --on MACHINE");
+	return replace_with_disk(ctx);
 }
 
 int node_add(struct context *ctx)

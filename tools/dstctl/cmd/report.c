@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cmd/config.h"
+#include "cmd/pooled.h"
 
 struct report {
 	const struct context *ctx;
@@ -127,6 +127,31 @@ static void add_missing(json_t *volumes, const char *name)
 	json_decref(config);
 }
 
+static void add_stopped(json_t *volumes, const char *name, const json_t *saved, const char *why)
+{
+	json_t *volume = down(name, saved, "not running");
+
+	add_command(add_problem(json_object_get(volume, "problems"), "not-running", "%s", why),
+		    "dstctl config restore");
+	json_array_append_new(volumes, volume);
+}
+
+/* Likewise for the volumes of the pool. If it is not active, its file takes their place. */
+static void add_missing_of_pool(json_t *volumes, const char *name)
+{
+	json_t *all = name && json_array_size(volumes) ? NULL : volumes_of_pool(), *volume;
+	size_t i;
+
+	if (!name && pool_is_down())
+		add_stopped(volumes, POOL_FILE, NULL, "the pool is not active. To start it");
+	json_array_foreach(all, i, volume)
+		if ((!name || json_is(volume, "name", name)) &&
+		    !json_find(volumes, "name", json_text(volume, "name")))
+			add_stopped(volumes, json_text(volume, "name"), volume,
+				    "it is in the pool, but does not run. To start it");
+	json_decref(all);
+}
+
 /* Like running_status(). A volume that was saved for the next boot, but does not run, is down. */
 json_t *full_status(const struct context *ctx, const char *name)
 {
@@ -139,6 +164,7 @@ json_t *full_status(const struct context *ctx, const char *name)
 	if (err)
 		volumes = json_array();
 	add_missing(volumes, name);
+	add_missing_of_pool(volumes, name);
 	if (!err || !name || json_array_size(volumes))
 		return volumes;
 	json_decref(volumes);

@@ -11,21 +11,9 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "cmd/config.h"
+#include "cmd/pooled.h"
 
 #define MIN_RESYNC_LIMIT	(64 << 10)	/* a smaller one probably lacks its suffix */
-
-/* Returns the values of a repeated option, and sets @nr. The caller frees the array. */
-static const char **option_values(const struct context *ctx, const char *name, uint32_t *nr)
-{
-	const char **values = calloc((size_t)ctx->nopts + 1, sizeof(*values));
-	int i;
-
-	for (i = 0, *nr = 0; values && i < ctx->nopts; i++)
-		if (!strcmp(ctx->opts[i].def->name, name))
-			values[(*nr)++] = ctx->opts[i].value;
-	return values;
-}
 
 /*
  * Finds the entry of the saved configuration in the array @kind that has the same @id as @now, and
@@ -122,6 +110,8 @@ static int check_rename(const struct context *ctx, const char *name)
 	int err = check_saved(config, ctx->args[0], name);
 
 	json_decref(config);
+	if (!err && is_pooled(ctx, ctx->args[0]))
+		err = refuse("volume %s is in pools, and can't be renamed", ctx->args[0]);
 	if (!err)
 		err = dst_export__for_each(ctx->dst, NULL, check_export, ctx->args[0]);
 	if (!err)
@@ -318,6 +308,8 @@ static int save_export(const struct dst_export_info *info, void *arg)
 	json_t *now = export_fields(info);
 	int status = update_saved("exports", "name", now, keys);
 
+	if (is_pool_device(info->device))
+		warn("warning: at the next boot, the export gets the list of its pool again");
 	(void)arg;
 	json_decref(now);
 	return status;

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/config.h"
+#include "cmd/pooled.h"
 
 static int add_param(const struct context *ctx, struct dst_volume_spec *spec, const char *text)
 {
@@ -138,6 +138,10 @@ static int check_kind(const struct context *ctx)
 {
 	char choices[MESSAGE_SIZE];
 
+	if (!option(ctx, "on") && ctx->nargs < 2)
+		return usage_error(ctx, "missing argument NODE, or --on MACHINES");
+	if (!option(ctx, "on") && option(ctx, "witness-on"))
+		return usage_error(ctx, "--witness-on needs --on MACHINES");
 	if (option(ctx, "raw"))
 		return check_raw(ctx);
 	if (option(ctx, "read-only"))
@@ -146,7 +150,7 @@ static int check_kind(const struct context *ctx)
 		return usage_error(ctx, "--shared needs --failover SECONDS, or --raw");
 	if (option(ctx, "prefer") && !option(ctx, "failover"))
 		return usage_error(ctx, "--prefer needs --failover SECONDS");
-	if (!option(ctx, "policy"))
+	if (!option(ctx, "policy") && !option(ctx, "on"))
 		return usage_error(ctx, "missing option --policy NAME. The choices are: %s",
 				   policy_choices(ctx, choices));
 	return 0;
@@ -174,6 +178,7 @@ int volume_create(struct context *ctx)
 	const char *policy = option(ctx, "policy"), *name = ctx->args[0];
 	struct dst_volume_spec *spec;
 	uint64_t failover = 0;
+	uint8_t uuid[16];
 	int status;
 
 	DST_OPTS(dst_volume_opts, opts, .read_only = option(ctx, "read-only"),
@@ -182,6 +187,11 @@ int volume_create(struct context *ctx)
 	if (!volume_options(ctx, &opts) || !option_number(ctx, "failover", 10, 3600, &failover) ||
 	    !size_options(ctx, &opts) || check_kind(ctx))
 		return EXIT_USAGE;
+	if (option(ctx, "on"))
+		return pooled_create(ctx);
+	opts.uuid = option(ctx, "uuid") ? uuid : NULL;
+	if (opts.uuid && !parse_uuid(option(ctx, "uuid"), uuid))
+		return usage_error(ctx, "--uuid: '%s' is not a uuid", option(ctx, "uuid"));
 	opts.failover_ms = (uint32_t)failover * 1000;
 	if (dst_volume_spec__new(ctx->dst, name, policy, &opts, &spec))
 		return refused(ctx);

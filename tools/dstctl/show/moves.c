@@ -230,3 +230,24 @@ void add_move_problems(json_t *volume)
 	stuck = stuck || json_find(problems, "code", "node-kept");
 	json_object_set_new(volume, "moves_stuck", json_boolean(stuck));
 }
+
+/* Returns why it is useless to wait for moves and resyncs, or NULL. @node may be NULL. */
+const char *why_no_progress(const json_t *volume, const json_t *node)
+{
+	const json_t *nodes = json_object_get(volume, "nodes");
+
+	if (json_is(volume, "state", "fenced") || json_is(volume, "state", "standby"))
+		return "this machine is no longer its primary";
+	if (json_is(node, "state", "failed") || json_is(node, "state", "rejected"))
+		return "the new node does not work";
+	if (json_flag(volume, "resync_paused"))
+		return "its resyncs and moves are paused";
+	if (json_flag(volume, "moving") && json_flag(volume, "policy_missing"))
+		return "its policy is missing";
+	if (json_find(json_object_get(volume, "problems"), "code", "node-kept"))
+		return "a leaving node may have the only good version of some sectors";
+	if (!json_flag(volume, "moving") && json_flag(volume, "moves_stuck") &&
+	    !json_find(nodes, "state", "syncing") && *json_text(volume, "move_reason"))
+		return json_text(volume, "move_reason");
+	return NULL;
+}

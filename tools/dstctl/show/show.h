@@ -70,6 +70,7 @@ uint64_t count_extents(const json_t *volume);
 const json_t *leaving_node(const json_t *volume);
 bool is_moving(const json_t *volume);
 const char *copying_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
+const char *why_no_progress(const json_t *volume, const json_t *node);
 const char *room_text(const json_t *volume);
 void add_move_problems(json_t *volume);
 

@@ -1,0 +1,360 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl pool create, pool add, pool remove, pool show
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "cmd/pooled.h"
+
+#define OWN_TAG		"dst.pool"	/* of a volume group that DST has made */
+#define MIN_CHUNK	(64 << 10)
+#define MAX_CHUNKS	(64 << 20)	/* of a new pool, so that it can grow fourfold */
+#define CHUNK_METADATA	128		/* bytes; twice LVM's default, for snapshots */
+#define MIN_METADATA	(8 * MIB)
+#define MAX_METADATA	(16128 * MIB)
+
+static int print_pool(const struct context *ctx, struct pool *pool)
+{
+	const json_t *json;
+
+	if (!pool_read(pool))
+		return refuse("%s", pool->error);
+	json = pool_json(pool);
+	if (ctx->json)
+		return print_json(json_deep_copy(json));
+	printf("pool %s: %s, room for %s, at %s\n", pool_name(pool),
+	       sized(json_number(json, "size")), sized(json_number(json, "free")),
+	       json_text(json, "listen"));
+	return 0;
+}
+
+/*
+ * Adds the disks of the command line to those of the pool, and to @fresh if they are in no group
+ * yet. If the pool has no group, a disk may bring one that DST has made before.
+ */
+static int take_disks(const struct context *ctx, struct pool *pool, json_t *fresh)
+{
+	json_t *disks = json_object_get(pool->config, "disks");
+	struct pool one = { .config = kept(json_object()) };
+	char path[PATH_MAX], *holds;
+	const json_t *row;
+	bool is_node;
+	int i;
+
+	for (i = 0; i < ctx->nargs; i++) {
+		if (!is_block(ctx->args[i]) || !realpath(ctx->args[i], path))
+			return refuse("%s is not a block device", ctx->args[i]);
+		if (!has_word(disks, path))
+			json_array_extend(disks, WORDS(path));
+		json_object_set(one.config, "disks", WORDS(path));
+		row = json_array_get(lvm_report(&one, "pv", "vg_name,vg_tags"), 0);
+		if (one.error)
+			return refuse("%s", one.error);
+		if (!*json_text(pool->config, "group") &&
+		    has_word(split(json_text(row, "vg_tags"), ","), OWN_TAG))
+			json_object_set(pool->config, "group", json_object_get(row, "vg_name"));
+		if (*json_text(row, "vg_name")) {
+			if (json_is(row, "vg_name", json_text(pool->config, "group")))
+				continue;
+			return refuse("%s belongs to the volume group %s", path,
+				      json_text(row, "vg_name"));
+		}
+		if (disk_is_busy(path))
+			return refuse_with(EBUSY, "%s is in use", path);
+		holds = row ? NULL : disk_describe(path, &is_node);
+		if (holds) {
+			refuse("%s holds %s. '%s %s' frees it, and DESTROYS that", path, holds,
+			       is_node ? "dstctl node wipe" : "wipefs -a", path);
+			free(holds);
+			return EXIT_REFUSED;
+		}
+		json_array_extend(fresh, WORDS(path));
+	}
+	return 0;
+}
+
+static uint64_t metadata_for(uint64_t size, uint64_t chunk)
+{
+	uint64_t bytes = size / (chunk ?: MIN_CHUNK) * CHUNK_METADATA / MIB * MIB + MIN_METADATA;
+
+	return bytes < MAX_METADATA ? bytes : MAX_METADATA;
+}
+
+static int make_thin_pool(struct pool *pool)
+{
+	uint64_t size = lvm_number(json_array_get(lvm_report(pool, "pv", "vg_free"), 0), "vg_free");
+	uint64_t chunk = MIN_CHUNK;
+
+	while (size / chunk > MAX_CHUNKS)
+		chunk *= 2;
+	return lvm(pool, WORDS("lvcreate", "--thinpool", pool_name(pool), "-l", "100%FREE",
+			       "--zero", "y", "--chunksize", textf("%jub", (uintmax_t)chunk),
+			       "--poolmetadatasize",
+			       textf("%jub", (uintmax_t)metadata_for(size, chunk))));
+}
+
+/* The name of the machine keeps the groups apart if disks move to another one. */
+static int make_from_disks(const struct context *ctx, struct pool *pool)
+{
+	json_t *fresh = kept(json_array()), *command;
+	struct utsname host;
+
+	if (take_disks(ctx, pool, fresh))
+		return EXIT_REFUSED;
+	if (*json_text(pool->config, "group") && json_array_size(fresh))
+		return refuse_with(EEXIST, "the pool %s exists. 'dstctl pool add %s' enlarges it",
+				   pool_name(pool), join(fresh, " "));
+	if (json_array_size(fresh)) {
+		uname(&host);
+		json_object_set_new(pool->config, "group",
+				    json_sprintf("dst_%.24s", host.nodename));
+		command = WORDS("vgcreate", "--addtag", OWN_TAG, "--setautoactivation", "n",
+				json_text(pool->config, "group"));
+		json_array_extend(command, fresh);
+		if (lvm(pool, command))
+			return EXIT_REFUSED;
+	}
+	if (pool_read(pool))
+		return 0;
+	return pool->thin ? refuse("%s", pool->error) : make_thin_pool(pool);
+}
+
+static int take_thin_pool(const char *name, struct pool *pool)
+{
+	const json_t *parts = split(name, "/");
+
+	if (*json_text(pool->config, "group") && strcmp(name, pool_name(pool)))
+		return refuse_with(EEXIST, "this machine has the pool %s already", pool_name(pool));
+	json_object_set(pool->config, "group", json_array_get(parts, 0));
+	json_object_set(pool->config, "thin", json_array_get(parts, 1));
+	if (json_array_size(parts) != 2 || !lvm_find_disks(pool))
+		return refuse("'%s' is neither a disk, nor GROUP/NAME of a thin pool", name);
+	return pool_read(pool) ? 0 : refuse("%s", pool->error);
+}
+
+/* Lets the module check the address and the allow-list, with an export that has no disk. */
+static int take_access(const struct context *ctx, struct pool *pool)
+{
+	const char *listen, *before = json_text(pool->config, "listen");
+	struct saved trial = { .name = "dst-pool-trial" };
+	const json_t *export;
+
+	trial.json = kept(json_pack("{s:s, s:[s], s:O}", "device", "none", "listen",
+				    option(ctx, "listen"), "allow", option_words(ctx, "allow")));
+	dst_export__remove(ctx->dst, trial.name);
+	if (start_export(ctx, &trial))
+		return refused(ctx);
+	export = json_array_get(kept(all_exports(ctx, trial.name, false)), 0);
+	listen = word_at(json_object_get(export, "listen"), 0);
+	if (!listen || dst_export__remove(ctx->dst, trial.name))
+		return refused(ctx);
+	if (strstr(listen, "//0.0.0.0:") || strstr(listen, "//[::]") || strchr(listen, '?'))
+		return refuse("--listen needs the address at which other machines reach this one");
+	if (*before && strcmp(before, listen))
+		return refuse("the pool listens at %s, and its volumes expect it there", before);
+	json_object_set_new(pool->config, "listen", json_string(listen));
+	json_object_set(pool->config, "allow", json_object_get(export, "allow"));
+	return 0;
+}
+
+/* The module refuses a list that would cut off a machine which uses the export. */
+static int update_exports(const struct context *ctx, const struct pool *pool)
+{
+	DST_OPTS(dst_export_settings, settings);
+	const char **allow = option_values(ctx, "allow", &settings.nr_allow);
+	const json_t *copy;
+	int err = 0;
+	size_t i;
+
+	settings.allow = allow;
+	json_array_foreach(pool->copies, i, copy)
+		if (!err || err == -ENOENT)
+			err = dst_export__set(ctx->dst, json_text(copy, "name"), &settings);
+	free(allow);
+	return err && err != -ENOENT ? refused(ctx) : 0;
+}
+
+/* If it is repeated, it completes the pool, and gives it the new settings. */
+int pool_create(struct context *ctx)
+{
+	bool exists = ctx->nargs == 1 && *ctx->args[0] != '/' && !is_block(ctx->args[0]);
+	uint64_t overcommit = 1;
+	struct pool pool;
+
+	if (!option_number(ctx, "overcommit", 1, 1000, &overcommit))
+		return EXIT_USAGE;
+	if (pool_lock())
+		return EXIT_REFUSED;
+	if (!pool_load(&pool) && pool.config)
+		return refuse("%s. If it is lost, run 'dstctl pool remove' first", pool.error);
+	if (!pool.config)
+		pool.config = kept(json_pack("{s:s, s:[]}", "thin", "pool", "disks"));
+	if (option(ctx, "overcommit"))
+		json_object_set_new(pool.config, "overcommit", number_json(overcommit));
+	if (take_access(ctx, &pool) ||
+	    (exists ? take_thin_pool(ctx->args[0], &pool) : make_from_disks(ctx, &pool)))
+		return EXIT_REFUSED;
+	/* A full pool that holds writes would look like a disk that hangs. */
+	if (!json_is(pool.thin, "lv_when_full", "error") &&
+	    lvm(&pool, WORDS("lvchange", "--errorwhenfull", "y", pool_name(&pool))))
+		return EXIT_REFUSED;
+	mkdir(CONFIG_FOLDER, 0755);
+	if (lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool))) || update_exports(ctx, &pool) ||
+	    write_config(pool.config, POOL_FILE))
+		return EXIT_REFUSED;
+	if (systemd_runs() && systemctl("enable", WORDS("dst.service")))
+		systemctl("start", WORDS("dst-leave.service"));
+	return print_pool(ctx, &pool);
+}
+
+/* Returns the bytes that are free on the disks of the command line. */
+static uint64_t free_on_disks(const struct context *ctx, struct pool *pool)
+{
+	const json_t *rows = lvm_report(pool, "pv", "pv_name,pv_free"), *row;
+	uint64_t bytes = 0;
+	size_t k;
+	int i;
+
+	json_array_foreach(rows, k, row)
+		for (i = 0; i < ctx->nargs; i++)
+			if (same_device(json_text(row, "pv_name"), ctx->args[i]))
+				bytes += lvm_number(row, "pv_free");
+	return bytes;
+}
+
+/* Takes space only from these disks, because the group may have other users. */
+static int extend(const struct context *ctx, const struct pool *pool, const char *how,
+		  const char *much)
+{
+	json_t *command = WORDS("lvextend", how, much, pool_name(pool));
+
+	json_array_extend(command, word_list((const char *const *)ctx->args));
+	return lvm(pool, command);
+}
+
+int pool_add(struct context *ctx)
+{
+	json_t *fresh = kept(json_array()), *command;
+	uint64_t room, metadata;
+	struct pool pool;
+
+	if (pool_open(&pool) || take_disks(ctx, &pool, fresh))
+		return EXIT_REFUSED;
+	command = WORDS("vgextend", json_text(pool.config, "group"));
+	json_array_extend(command, fresh);
+	if ((json_array_size(fresh) && lvm(&pool, command)) || write_config(pool.config, POOL_FILE))
+		return EXIT_REFUSED;
+	room = free_on_disks(ctx, &pool);
+	if (pool.error)
+		return refuse("%s", pool.error);
+	metadata = metadata_for(lvm_number(pool.thin, "lv_size") + room,
+				lvm_number(pool.thin, "chunk_size"));
+	if (room && metadata > lvm_number(pool.thin, "lv_metadata_size") &&
+	    extend(ctx, &pool, "--poolmetadatasize", textf("%jub", (uintmax_t)metadata)))
+		return EXIT_REFUSED;
+	if (room && extend(ctx, &pool, "-l", "+100%PVS"))
+		return EXIT_REFUSED;
+	return print_pool(ctx, &pool);
+}
+
+/* Only forgets the pool. So this loses nothing, even if its disks return. */
+int pool_remove(struct context *ctx)
+{
+	struct pool pool;
+
+	if (pool_lock())
+		return EXIT_REFUSED;
+	if (pool_load(&pool) && json_array_size(pool.copies))
+		return refuse_with(EBUSY, "the pool still has copies. See 'dstctl pool show'");
+	if (unlink(POOL_FILE) || sync_folder(CONFIG_FOLDER))
+		return refuse("can't remove %s: %s", POOL_FILE, strerror(errno));
+	if (ctx->json)
+		return print_json(json_pack("{s:s}", "removed", pool_name(&pool)));
+	printf("DST no longer uses %s. Its disks are unchanged\n", pool_name(&pool));
+	return 0;
+}
+
+static int print_view(const struct context *ctx, const json_t *pool, const json_t *copies)
+{
+	struct table *table;
+	const json_t *copy;
+	size_t i;
+
+	print_field("pool", "%s", json_text(pool, "name"));
+	print_field("disks", "%s", join(json_object_get(pool, "disks"), " "));
+	print_field("listens on", "%s", json_text(pool, "listen"));
+	print_field("allows", "%s", join(json_object_get(pool, "allow"), " "));
+	print_field("size", "%s", sized(json_number(pool, "size")));
+	print_field("promised", "%s, room for %s more", sized(json_number(pool, "promised")),
+		    sized(json_number(pool, "free")));
+	print_field("filled", "%ju %% of the data, %ju %% of the metadata",
+		    (uintmax_t)json_number(pool, "data_percent"),
+		    (uintmax_t)json_number(pool, "metadata_percent"));
+	if (*json_text(pool, "fault"))
+		print_field("fault", "%s", json_text(pool, "fault"));
+	table = table_new("COPY", "VOLUME", "ROLE", "STATE", "OWNER", "SIZE", "MACHINES", NULL);
+	json_array_foreach(copies, i, copy) {
+		table_cell(table, "%s", json_text(copy, "name"));
+		table_cell(table, "%s", json_text(copy, "volume"));
+		table_cell(table, "%s", json_text(copy, "role"));
+		table_cell(table, "%s", json_text(copy, "state"));
+		table_cell(table, "%s", json_text(copy, "owner"));
+		table_cell(table, "%s", sized(json_number(copy, "size")));
+		table_cell(table, "%s", join(split(json_text(copy, "machines"), "+"), ","));
+	}
+	return print_list(ctx, 0, NULL, table);
+}
+
+static bool probe_blank(const char *path, void *reply)
+{
+	static struct dstb_super super;
+
+	*(bool *)reply = disk_read_super(path, &super) == DSTB_DISK_BLANK;
+	return true;
+}
+
+/* Adds its export, and whether it is known to have no superblock. */
+static void add_details(const struct context *ctx, json_t *copy)
+{
+	const json_t *exports = kept(exports_with_copies(ctx, json_text(copy, "name")));
+	bool blank = false;
+
+	if (json_is(copy, "state", "new"))
+		probe_with_timeout(json_text(copy, "device"), probe_blank, &blank, sizeof(blank));
+	json_object_set(copy, "export", json_array_get(exports, 0));
+	json_object_set_new(copy, "blank", json_boolean(blank));
+}
+
+/* With a name and --json, it also succeeds without a pool: the volume may run here all the same. */
+int pool_show(struct context *ctx)
+{
+	json_t *copies = kept(json_array()), *copy, *volume = NULL;
+	const char *name = ctx->args[0];
+	struct pool pool;
+	size_t i;
+
+	if (!pool_load(&pool) && !(name && ctx->json))
+		return refuse("%s", pool.error);
+	json_array_foreach(pool.copies, i, copy) {
+		if (pool.error || (name && !json_is(copy, "volume", name)))
+			continue;
+		if (name)
+			add_details(ctx, copy);
+		json_array_append(copies, copy);
+	}
+	if (!ctx->json)
+		return print_view(ctx, pool_json(&pool), copies);
+	if (name) {
+		volume = json_array_get(kept(full_status(ctx, name)), 0);
+		if (!volume && dst_handle__errno(ctx->dst) != ENOENT)
+			return refused(ctx);
+	}
+	return print_json(json_pack("{s:O*, s:s*, s:O, s:O*}", "pool",
+				    pool.error ? NULL : pool_json(&pool), "error", pool.error,
+				    "copies", copies, "volume", volume));
+}

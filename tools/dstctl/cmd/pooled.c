@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What the commands for a volume in pools share. Each reads the state of all machines first, checks
+ * it, and then takes the steps that are left. So it can be repeated after any interruption.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "cmd/pooled.h"
+
+/* Returns the copy of the volume on a machine, or NULL. */
+const json_t *copy_on(const struct pooled *vol, const struct machine *machine)
+{
+	return json_find(json_object_get(machine->view, "copies"), "uuid", vol->uuid ?: "");
+}
+
+/* Returns the status of the volume on its primary or on a standby, else NULL. */
+const json_t *running_on(const struct pooled *vol, const struct machine *machine)
+{
+	const json_t *volume = json_object_get(machine->view, "volume");
+
+	if (!vol->uuid || !json_is(volume, "uuid", vol->uuid) ||
+	    json_is(volume, "state", "stopped"))
+		return NULL;
+	return volume;
+}
+
+/* Returns how the primary names the copy of a machine as a node. */
+const char *place_on(const struct pooled *vol, const struct machine *machine)
+{
+	if (machine == vol->primary)
+		return textf("export:%s", vol->copy);
+	return textf("%s/%s", json_text(json_object_get(machine->view, "pool"), "listen"),
+		     vol->copy);
+}
+
+/* Returns the node that the running volume has in the pool of a machine, or NULL. */
+const json_t *node_on(const struct pooled *vol, const struct machine *machine)
+{
+	return json_find(json_object_get(vol->volume, "nodes"), "where", place_on(vol, machine));
+}
+
+/* A machine that was away during a delete has the copy of an earlier volume with this name. */
+static int choose_uuid(struct pooled *vol)
+{
+	const struct machine *m;
+	const json_t *copy;
+	size_t i;
+
+	for (m = vol->cluster.all; !vol->uuid && m < cluster_end(&vol->cluster); m++) {
+		json_array_foreach(json_object_get(m->view, "copies"), i, copy) {
+			if (!json_is(copy, "owner", HOST_OWNER))
+				return refuse("volume %s belongs to %s. Change it there", vol->name,
+					      json_text(copy, "owner"));
+			if (i)
+				return refuse("%s has copies of two volumes %s. %s", m->name,
+					      vol->name, "See 'dstctl pool show' there");
+			vol->uuid = json_text(copy, "uuid");
+			vol->copy = json_text(copy, "name");
+		}
+	}
+	return 0;
+}
+
+/* Locks the volume of the first argument, and reads its state. @vol is zeroed, or was open. */
+int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *machines)
+{
+	const json_t *volume;
+	struct machine *m;
+
+	vol->ctx = ctx;
+	vol->name = ctx->args[0];
+	vol->primary = NULL;
+	vol->volume = NULL;
+	if (cluster_open(&vol->cluster, vol->name, machines) || choose_uuid(vol))
+		return EXIT_REFUSED;
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		volume = running_on(vol, m);
+		if (!volume || json_is(volume, "state", "standby") ||
+		    json_is(volume, "state", "fenced"))
+			continue;
+		if (vol->primary)
+			return refuse("volume %s runs on %s and on %s. See 'dstctl status' on both",
+				      vol->name, vol->primary->name, m->name);
+		vol->primary = m;
+		vol->volume = volume;
+	}
+	return 0;
+}
+
+int check_exists(const struct pooled *vol)
+{
+	if (vol->uuid)
+		return 0;
+	return refuse_with(ENOENT, "no pool here has a copy of volume %s. %s", vol->name,
+			   "Check the name, or run this on a machine that has one");
+}
+
+/* Returns why the pool of a machine can't be used, or NULL. */
+const char *why_unusable(const struct machine *machine)
+{
+	if (machine->away)
+		return textf("can't reach %s: %s. Check 'ssh %s dstctl version'", machine->name,
+			     machine->away, machine->name);
+	if (!json_object_get(machine->view, "pool"))
+		return textf("%s: %s", machine->name, json_text(machine->view, "error"));
+	return NULL;
+}
+
+int check_usable(const struct machine *machine)
+{
+	const char *why = why_unusable(machine);
+
+	return why ? refuse_with(machine->away ? EHOSTUNREACH : ENODEV, "%s", why) : 0;
+}
+
+/* Refuses a volume without a primary that answers. */
+int check_runs(struct pooled *vol)
+{
+	const struct machine *m;
+
+	if (vol->primary || !vol->uuid)
+		return check_exists(vol);
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (m->away)
+			return check_usable(m);
+	return refuse("volume %s has no primary. 'dstctl volume assemble %s' starts it", vol->name,
+		      vol->name);
+}
+
+/* Refuses a machine that can't have a copy of @disk_size bytes. */
+int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t disk_size)
+{
+	const json_t *volume = json_object_get(machine->view, "volume");
+	const json_t *copy = copy_on(vol, machine);
+
+	if (check_usable(machine))
+		return EXIT_REFUSED;
+	if (json_array_size(json_object_get(machine->view, "copies")) > !!copy ||
+	    (volume && !json_is(volume, "uuid", vol->uuid)))
+		return refuse_with(EEXIST, "%s has another volume %s", machine->name, vol->name);
+	if (json_is(copy, "state", "deleting"))
+		return refuse("%s", half_deleted_text(copy));
+	if (disk_size <= json_number(copy, "size"))
+		return 0;
+	return check_room(json_object_get(machine->view, "pool"), machine->name,
+			  disk_size - json_number(copy, "size"));
+}
+
+/* Returns the bytes of a disk for @size bytes of the running volume. */
+uint64_t disk_size_of(const struct pooled *vol, uint64_t size)
+{
+	return disk_size_for(size, json_number(vol->volume, "data_offset"),
+			     json_number(vol->volume, "extent_size"));
+}
+
+/* Returns the command that makes and exports a copy. */
+json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
+		     const json_t *machines)
+{
+	return WORDS("copy", "create", vol->name, "--uuid", vol->uuid, "--size",
+		     textf("%ju", (uintmax_t)disk_size), "--tag",
+		     textf("machines=%s", join(machines, "+")), witness ? "--witness" : NULL);
+}
+
+/* Sets a tag of each copy that was found. */
+int tag_copies(struct pooled *vol, const char *key, const char *value)
+{
+	struct machine *m;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (copy_on(vol, m))
+			machine_ask(m, WORDS("copy", "set", vol->copy, "--tag",
+					     textf("%s=%s", key, value)));
+	return cluster_wait(&vol->cluster);
+}

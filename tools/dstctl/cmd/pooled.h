@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The commands for pools, and for volumes in pools. Each int is an exit status.
+ */
+#ifndef DSTCTL_POOLED_H
+#define DSTCTL_POOLED_H
+
+#include "cmd/config.h"
+#include "pool/pool.h"
+
+int pool_create(struct context *ctx);
+int pool_add(struct context *ctx);
+int pool_remove(struct context *ctx);
+int pool_show(struct context *ctx);
+int copy_create(struct context *ctx);
+int copy_grow(struct context *ctx);
+int copy_set(struct context *ctx);
+int copy_remove(struct context *ctx);
+int pooled_create(struct context *ctx);
+int pooled_resize(struct context *ctx);
+int pooled_replace(struct context *ctx);
+int volume_delete(struct context *ctx);
+
+/* pool_boot.c */
+json_t *export_of_copy(const struct pool *pool, const char *copy);
+int restore_pool(json_t *config);
+json_t *volumes_of_pool(void);
+bool pool_is_down(void);
+bool is_pooled(const struct context *ctx, const char *volume);
+
+/**
+ * struct pooled - a volume in pools, as its machines see it
+ * @ctx:	the command line
+ * @name:	of the volume
+ * @uuid:	of the volume, or NULL if no machine has a copy
+ * @copy:	the name of its copies
+ * @primary:	where it runs, or NULL
+ * @volume:	its status there
+ * @cluster:	its machines
+ */
+struct pooled {
+	const struct context *ctx;
+	const char *name;
+	const char *uuid;
+	const char *copy;
+	struct machine *primary;
+	const json_t *volume;
+	struct cluster cluster;
+};
+
+/* pooled.c */
+int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *machines);
+int check_exists(const struct pooled *vol);
+int check_runs(struct pooled *vol);
+const json_t *copy_on(const struct pooled *vol, const struct machine *machine);
+const json_t *running_on(const struct pooled *vol, const struct machine *machine);
+const json_t *node_on(const struct pooled *vol, const struct machine *machine);
+const char *place_on(const struct pooled *vol, const struct machine *machine);
+const char *why_unusable(const struct machine *machine);
+int check_usable(const struct machine *machine);
+int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t disk_size);
+uint64_t disk_size_of(const struct pooled *vol, uint64_t size);
+json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
+		     const json_t *machines);
+int tag_copies(struct pooled *vol, const char *key, const char *value);
+
+#endif /* DSTCTL_POOLED_H */

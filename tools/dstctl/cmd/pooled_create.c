@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl volume create --on: makes the copies, then the volume, marks the copies as ready, and
+ * attaches the standbys.
+ */
+#include <errno.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "cmd/pooled.h"
+
+/**
+ * struct creation - a volume to create
+ * @vol:	what exists of it
+ * @names:	its machines, first those with data
+ * @nr:		their number
+ * @nr_data:	the number of those with data
+ * @size:	in bytes
+ * @max_size:	in bytes, or 0
+ */
+struct creation {
+	struct pooled vol;
+	json_t *names;
+	size_t nr;
+	size_t nr_data;
+	uint64_t size;
+	uint64_t max_size;
+};
+
+static struct machine *machine_at(struct creation *c, size_t i)
+{
+	return &c->vol.cluster.all[json_number(c->vol.cluster.names, word_at(c->names, i))];
+}
+
+static uint64_t disk_size(const struct creation *c, size_t i)
+{
+	return new_disk_size(c->size, c->max_size, i >= c->nr_data);
+}
+
+static int take_options(const struct context *ctx, struct creation *c)
+{
+	const json_t *others = split("raw read-only overwrite same-machine witness uuid", " ");
+	const char *name;
+	size_t i;
+
+	for (i = 0; (name = word_at(others, i)); i++)
+		if (option(ctx, name))
+			return usage_error(ctx, "--%s can't be combined with --on", name);
+	c->names = split(option(ctx, "on"), ",");
+	c->nr_data = json_array_size(c->names);
+	json_array_extend(c->names, split(option(ctx, "witness-on"), ","));
+	c->nr = json_array_size(c->names);
+	if (ctx->nargs > 1 || !c->nr_data)
+		return usage_error(ctx, "give either nodes, or --on MACHINE,MACHINE");
+	if (!option_size(ctx, "size", &c->size) || !option_size(ctx, "max-size", &c->max_size))
+		return EXIT_USAGE;
+	if (!c->size || c->size % 4096 || c->size >> 62)
+		return usage_error(ctx, "--on needs --size SIZE, a multiple of 4k such as 100G");
+	if (option(ctx, "failover") && c->nr < 3)
+		return usage_error(ctx, "--failover needs three machines. Add --witness-on");
+	return 0;
+}
+
+static int refuse_name(const struct pooled *vol, const char *how)
+{
+	return refuse_with(EEXIST, "volume %s exists, %s. Choose another name", vol->name, how);
+}
+
+/* Copies that exist must come from this same command. It makes all before it writes to any. */
+static int check_machines(struct creation *c)
+{
+	bool begun = false, missing = false;
+	struct pooled *vol = &c->vol;
+	const struct machine *m;
+	const json_t *copy;
+	size_t i, k;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		copy = copy_on(vol, m);
+		if (copy && !json_is(copy, "state", "deleting") &&
+		    (!json_is(copy, "machines", join(c->names, "+")) ||
+		     lvm_number(copy, "first_size") != c->size))
+			return refuse_name(vol, "with another size or on other machines");
+	}
+	for (i = 0; i < c->nr; i++) {
+		m = machine_at(c, i);
+		for (k = 0; k < i; k++)
+			if (machine_at(c, k) == m)
+				return refuse("the machine %s is given twice", m->name);
+		if (check_fits(vol, m, disk_size(c, i)))
+			return EXIT_REFUSED;
+		copy = copy_on(vol, m);
+		missing |= !copy;
+		begun |= copy && (!json_is(copy, "state", "new") ||
+				  (json_flag(copy, "active") && !json_flag(copy, "blank")));
+	}
+	return begun && missing ? refuse_name(vol, "but lacks copies") : 0;
+}
+
+/* This machine comes first, so that "volume delete" here finds the others. */
+static int make_copies(struct creation *c, bool here)
+{
+	const char *connections = option(c->vol.ctx, "connections");
+	json_t *command;
+	size_t i;
+
+	for (i = 0; i < c->nr; i++) {
+		if ((machine_at(c, i) == c->vol.cluster.all) != here)
+			continue;
+		command = create_words(&c->vol, disk_size(c, i), i >= c->nr_data, c->names);
+		json_array_extend(command,
+				  WORDS(textf("--tag=first_size=%ju", (uintmax_t)c->size)));
+		if (!i && option(c->vol.ctx, "prefer"))
+			json_array_extend(command, WORDS("--tag=prefer=yes"));
+		if (connections)
+			json_array_extend(command,
+					  WORDS(textf("--tag=connections=%s", connections)));
+		machine_ask(machine_at(c, i), command);
+	}
+	return cluster_wait(&c->vol.cluster);
+}
+
+/*
+ * A volume gets its device only after each copy has a superblock. So if all copies are new, and one
+ * is blank, there is no data. Otherwise someone may have used the volume, and it is assembled.
+ */
+static int start(struct creation *c)
+{
+	struct pooled *vol = &c->vol;
+	json_t *command = WORDS("volume", "create", vol->name, "--uuid", vol->uuid, "--overwrite");
+	bool all_new = true, blank = false;
+	const json_t *copy;
+	size_t i;
+
+	vol->primary = machine_at(c, 0);
+	for (i = 0; i < c->nr; i++) {
+		copy = copy_on(vol, machine_at(c, i));
+		all_new &= json_is(copy, "state", "new");
+		blank |= json_flag(copy, "blank");
+		json_array_extend(command, WORDS(textf("%s%s", i < c->nr_data ? "" : "--witness=",
+						       place_on(vol, machine_at(c, i)))));
+	}
+	if (!option(vol->ctx, "policy"))
+		json_array_extend(command, WORDS("--policy", c->nr_data > 1 ? "mirror" : "linear"));
+	pass_options(vol->ctx, command, "on witness-on");
+	if (!all_new || !blank)
+		return machine_run(&vol->cluster, vol->primary,
+				   WORDS("volume", "assemble", vol->name,
+					 place_on(vol, vol->primary)));
+	if (!machine_run(&vol->cluster, vol->primary, command))
+		return 0;
+	return refuse("correct that, and repeat the command. Or 'dstctl volume delete %s' %s",
+		      vol->name, "removes the empty copies");
+}
+
+static int attach_standbys(struct creation *c, json_t *standbys)
+{
+	const char *connections = option(c->vol.ctx, "connections");
+	struct machine *m;
+	size_t i;
+
+	for (i = 0; option(c->vol.ctx, "failover") && i < c->nr_data; i++) {
+		m = machine_at(c, i);
+		if (m == c->vol.primary)
+			continue;
+		json_array_extend(standbys, WORDS(m->name));
+		if (!running_on(&c->vol, m))
+			machine_ask(m, WORDS("volume", "attach", c->vol.name,
+					     textf("export:%s", c->vol.copy),
+					     connections ? "--connections" : NULL, connections));
+	}
+	return cluster_wait(&c->vol.cluster);
+}
+
+static int report(struct pooled *vol, json_t *standbys)
+{
+	size_t nr = json_array_size(standbys);
+	const json_t *volume;
+
+	if (machine_run(&vol->cluster, vol->primary, WORDS("pool", "show", vol->name)))
+		return EXIT_REFUSED;
+	volume = json_object_get(vol->primary->result, "volume");
+	/* A script would go on with mkfs. */
+	if (json_number(volume, "written"))
+		return refuse_name(vol, "and has data");
+	if (vol->ctx->json)
+		return print_json(json_pack("{s:s, s:s, s:s, s:O}", "volume", vol->name, "device",
+					    json_text(volume, "device"), "primary",
+					    vol->primary->name, "standbys", standbys));
+	printf("%s on %s: %s, %s: %s, %s%s\n", json_text(volume, "device"), vol->primary->name,
+	       sized(json_number(volume, "size")), kind_of(volume), json_text(volume, "layout"),
+	       json_text(volume, "health"),
+	       nr ? textf("; %s stand%s by", join(standbys, ", "), nr > 1 ? "" : "s") : "");
+	return 0;
+}
+
+static int make_uuid(struct pooled *vol)
+{
+	uint8_t uuid[16];
+	char text[37];
+
+	if (getrandom(uuid, sizeof(uuid), 0) != sizeof(uuid))
+		return refuse("can't get random numbers: %s", strerror(errno));
+	vol->uuid = textf("%s", uuid_text(uuid, text));
+	vol->copy = copy_name(vol->name, vol->uuid);
+	return 0;
+}
+
+int pooled_create(struct context *ctx)
+{
+	json_t *standbys = kept(json_array());
+	static struct creation c;
+	struct pooled *vol = &c.vol;
+
+	if (take_options(ctx, &c))
+		return EXIT_USAGE;
+	return pooled_open(vol, ctx, c.names) || (!vol->uuid && make_uuid(vol)) ||
+	       check_machines(&c) || make_copies(&c, true) || make_copies(&c, false) ||
+	       cluster_look(&vol->cluster, vol->name) || (!vol->primary && start(&c)) ||
+	       tag_copies(vol, "state", "ready") || attach_standbys(&c, standbys) ||
+	       report(vol, standbys);
+}

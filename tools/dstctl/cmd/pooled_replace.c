@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl node replace --on: makes a new copy, gives it to the volume, and removes the old one when
+ * the new one has all data. The tags "replaces" and "leaves" remember the request for a repetition.
+ */
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/pooled.h"
+
+#define POLL_SECONDS	2
+#define PRINT_MS	10000
+
+/* Returns the machines of the volume, as the tags of all its copies name them. */
+static json_t *machines_of(struct pooled *vol)
+{
+	json_t *names = WORDS(option(vol->ctx, "on")), *more;
+	const struct machine *m;
+	size_t i;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		more = split(json_text(copy_on(vol, m), "machines"), "+");
+		for (i = 0; i < json_array_size(more); i++)
+			if (!has_word(names, word_at(more, i)))
+				json_array_append(names, json_array_get(more, i));
+	}
+	return names;
+}
+
+static int check_target(struct pooled *vol, const struct machine *to, const json_t *node)
+{
+	const json_t *copy = copy_on(vol, to), *there = node_on(vol, to);
+
+	if (!node)
+		return refuse("volume %s has no node %s. See 'dstctl node show %s' on %s",
+			      vol->name, vol->ctx->args[1], vol->name, vol->primary->name);
+	if (there && (there != node || copy))
+		return refuse("%s has node %ju of volume %s already", to->name,
+			      (uintmax_t)json_number(there, "index"), vol->name);
+	if (copy && !json_is(copy, "state", "new"))
+		return refuse("%s has an old copy. There, 'dstctl copy remove %s --discard' %s",
+			      to->name, vol->copy, "DESTROYS it");
+	/* Nothing would start the volume there at the next boot. */
+	if (node == node_on(vol, vol->primary) && to != vol->primary)
+		return refuse("node %s is on the primary, %s. Move the volume first: %s",
+			      vol->ctx->args[1], vol->primary->name,
+			      "'dstctl volume demote', or 'stop' there and 'assemble' elsewhere");
+	return 0;
+}
+
+static int begin(struct pooled *vol, struct machine *to, const json_t *node)
+{
+	bool witness = json_flag(node, "witness");
+	uint64_t size, extent = json_number(vol->volume, "extent_size") ?: MIB;
+	const char *number = vol->ctx->args[1];
+	json_t *create, *replace;
+	struct machine *m;
+
+	/* After a shrink, the slots that the new disk inherits can lie anywhere in the old one. */
+	size = witness ? 0 : json_number(node, "size") / extent * extent;
+	size = disk_size_of(vol, size);
+	if (check_target(vol, to, node) || check_fits(vol, to, size) ||
+	    tag_copies(vol, "machines", join(machines_of(vol), "+")))
+		return EXIT_REFUSED;
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (copy_on(vol, m) && node_on(vol, m) == node)
+			machine_ask(m, WORDS("copy", "set", vol->copy,
+					     textf("--tag=leaves=%s", number)));
+	create = create_words(vol, size, witness, machines_of(vol));
+	json_array_extend(create, WORDS(textf("--tag=replaces=%s", number)));
+	if (cluster_wait(&vol->cluster) || machine_run(&vol->cluster, to, create))
+		return EXIT_REFUSED;
+	/* The volume fills a blank disk at the old address by itself. */
+	if (node_on(vol, to))
+		return 0;
+	replace = WORDS("node", "replace", vol->name, number, place_on(vol, to), "--overwrite");
+	return machine_run(&vol->cluster, vol->primary, pass_options(vol->ctx, replace, "on wait"));
+}
+
+static bool is_complete(const struct pooled *vol, const struct machine *to)
+{
+	const json_t *node = node_on(vol, to);
+
+	return (json_is(node, "state", "in-sync") || json_is(node, "state", "trailing")) &&
+	       !is_moving(vol->volume);
+}
+
+/* This can take hours, so the name is not locked meanwhile. */
+static int await_data(struct pooled *vol, const struct machine *to)
+{
+	int64_t print_at = now_ms() + PRINT_MS;
+	char text[MESSAGE_SIZE];
+	const char *why;
+
+	if (cluster_lock(&vol->cluster, ""))
+		return EXIT_REFUSED;
+	while (!machine_run(&vol->cluster, vol->primary, WORDS("pool", "show", vol->name))) {
+		vol->volume = json_object_get(vol->primary->result, "volume");
+		if (is_complete(vol, to))
+			return 0;
+		why = node_on(vol, to) ? why_no_progress(vol->volume, node_on(vol, to)) :
+					 "it no longer runs with the new node";
+		if (why)
+			return refuse("%s: volume %s has not finished copying: %s. %s",
+				      vol->primary->name, vol->name, why,
+				      "See 'dstctl status' there, and repeat the command");
+		if (!vol->ctx->json && now_ms() >= print_at) {
+			puts(*copying_text(vol->volume, text) ? text : "waiting for the new node");
+			fflush(stdout);
+			print_at = now_ms() + PRINT_MS;
+		}
+		sleep(POLL_SECONDS);
+	}
+	return EXIT_REFUSED;
+}
+
+/* Returns true if each node is on a machine that answers. Then those that are away have none. */
+static bool knows_all_nodes(struct pooled *vol)
+{
+	const struct machine *m;
+	size_t found = 0;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		found += !!node_on(vol, m);
+	return found == json_array_size(json_object_get(vol->volume, "nodes"));
+}
+
+/* Removes the old copy, and then its machine from the tags. */
+static int clean_up(struct pooled *vol)
+{
+	json_t *before = machines_of(vol), *names = kept(json_array());
+	struct cluster *cluster = &vol->cluster;
+	struct machine *m;
+	size_t i;
+
+	for (i = 0; word_at(before, i) && (m = cluster_find(cluster, word_at(before, i))); i++) {
+		if (!node_on(vol, m) && m != vol->primary &&
+		    json_is(copy_on(vol, m), "leaves", vol->ctx->args[1])) {
+			if ((running_on(vol, m) &&
+			     machine_run(cluster, m, WORDS("volume", "stop", vol->name))) ||
+			    machine_run(cluster, m,
+					WORDS("copy", "remove", vol->copy, "--discard")))
+				return EXIT_REFUSED;
+			m->view = NULL;
+		} else if (why_unusable(m) && m != vol->primary && knows_all_nodes(vol)) {
+			warn("warning: if %s returns, remove its old copy there: %s; %s", m->name,
+			     textf("dstctl volume stop %s", vol->name),
+			     textf("dstctl copy remove %s --discard", vol->copy));
+		} else if (why_unusable(m) || copy_on(vol, m) || node_on(vol, m)) {
+			json_array_append(names, json_array_get(before, i));
+		}
+	}
+	return tag_copies(vol, "machines", join(names, "+"));
+}
+
+static int finish(struct pooled *vol, struct machine *to)
+{
+	uint64_t number = json_number(node_on(vol, to), "index");
+
+	if (!is_complete(vol, to))
+		return refuse("volume %s has changed meanwhile. Repeat the command", vol->name);
+	if (json_number(vol->volume, "failover_ms") && json_is(copy_on(vol, to), "role", "data") &&
+	    !running_on(vol, to) &&
+	    machine_run(&vol->cluster, to,
+			WORDS("volume", "attach", vol->name, textf("export:%s", vol->copy))))
+		return EXIT_REFUSED;
+	if (json_number(vol->volume, "unreadable") || json_number(vol->volume, "lost_extents"))
+		return refuse("some data of volume %s can't be read, so the old copy stays. %s",
+			      vol->name, "See 'dstctl status'");
+	if (clean_up(vol))
+		return EXIT_REFUSED;
+	if (vol->ctx->json)
+		return print_json(json_pack("{s:s, s:o}", "volume", vol->name, "added",
+					    number_json(number)));
+	printf("%s: done. Node %ju is on %s\n", vol->name, (uintmax_t)number, to->name);
+	return 0;
+}
+
+int pooled_replace(struct context *ctx)
+{
+	static struct pooled vol;
+	struct machine *to;
+	uint64_t number;
+
+	if (ctx->nargs > 2 || option(ctx, "overwrite") || option(ctx, "dry-run"))
+		return usage_error(ctx, "--on takes no NODE, --overwrite or --dry-run");
+	if (!parse_number(ctx->args[1], &number))
+		return usage_error(ctx, "'%s' is not the number of a node", ctx->args[1]);
+	if (pooled_open(&vol, ctx, WORDS(option(ctx, "on"))) || check_runs(&vol))
+		return EXIT_REFUSED;
+	to = cluster_find(&vol.cluster, option(ctx, "on"));
+	if (!(node_on(&vol, to) && json_is(copy_on(&vol, to), "replaces", ctx->args[1])) &&
+	    begin(&vol, to, json_node(vol.volume, number)))
+		return EXIT_REFUSED;
+	return machine_run(&vol.cluster, to, WORDS("copy", "set", vol.copy, "--tag=state=ready")) ||
+	       await_data(&vol, to) || pooled_open(&vol, ctx, NULL) || check_runs(&vol) ||
+	       finish(&vol, to);
+}

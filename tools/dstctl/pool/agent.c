@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl pool serve: the agent of one command on one machine. It first sends {"id": ID}. A request
+ * is {"lock": VOLUME}, where "" unlocks, or {"run": [WORD...]} with a command of dstctl. Each reply
+ * has "status", "output" and "errors".
+ *
+ * If the command is killed, the agent completes the step that runs, and only then unlocks the name.
+ */
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "pool/pool.h"
+
+/* The agent of a command whose machine has died keeps its lock for SILENCE_MS. */
+#define LOCK_MS		(2 * SILENCE_MS)
+#define RETRY_MS	200
+
+static void reply(int status, const char *output, const char *errors)
+{
+	lines_send(STDOUT_FILENO,
+		   kept(json_pack("{s:i, s:o?, s:o?}", "status", status, "output",
+				  json_loads(output, 0, NULL), "errors", json_string(errors))));
+}
+
+/* For the module, each network namespace is a machine. */
+static const char *machine_id(void)
+{
+	FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
+	struct stat net = { 0 };
+	char boot[37] = "";
+
+	if (file && !fgets(boot, sizeof(boot), file))
+		*boot = '\0';
+	if (file)
+		fclose(file);
+	stat("/proc/self/ns/net", &net);
+	return textf("%s/%ju", boot, (uintmax_t)net.st_ino);
+}
+
+static void lock_name(const char *volume, int *held)
+{
+	int64_t end = now_ms() + LOCK_MS;
+
+	if (*held >= 0)
+		close(*held);
+	*held = -1;
+	while (*volume && (*held = lock_file(textf("volume-%s", volume), false)) < 0) {
+		if (errno != EWOULDBLOCK || now_ms() > end) {
+			reply(EXIT_REFUSED, "",
+			      textf("can't lock volume %s: %s", volume,
+				    errno == EWOULDBLOCK ? "another command still works on it" :
+							   strerror(errno)));
+			return;
+		}
+		lines_send(STDOUT_FILENO, NULL);
+		usleep(RETRY_MS * 1000);
+	}
+	reply(0, "", "");
+}
+
+static void run(json_t *command)
+{
+	json_t *all = WORDS("/proc/self/exe", "--json");
+	struct program program;
+
+	json_array_extend(all, command);
+	program_start(&program, all, -1);
+	while (!program_wait(&program, PULSE_MS))
+		lines_send(STDOUT_FILENO, NULL);
+	reply(program.status, program.output, program.errors);
+}
+
+int pool_serve(struct context *ctx)
+{
+	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
+	struct lines lines = { .fd = STDIN_FILENO };
+	const json_t *request;
+	int held = -1;
+
+	(void)ctx;
+	lines_send(STDOUT_FILENO, kept(json_pack("{s:s}", "id", machine_id())));
+	while (poll(&input, 1, SILENCE_MS) > 0 && lines_read(&lines)) {
+		while ((request = lines_take(&lines))) {
+			if (json_object_get(request, "lock"))
+				lock_name(json_text(request, "lock"), &held);
+			else if (json_object_get(request, "run"))
+				run(json_object_get(request, "run"));
+			else
+				reply(EXIT_USAGE, "", "the request is unknown, or not in UTF-8");
+		}
+	}
+	free(lines.buf);
+	return 0;
+}

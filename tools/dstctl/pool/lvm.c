@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Runs LVM's programs. They get only the disks of the pool. Otherwise they would read each block
+ * device, and wait for a volume that has no quorum.
+ */
+#include <stdlib.h>
+
+#include "pool/pool.h"
+
+#define REPORT_MS	30000
+#define NO_VOLUMES	"devices/global_filter=[\"r|^/dev/dst[0-9]|\"]"
+
+static void start(const struct pool *pool, json_t *command, struct program *program)
+{
+	const char *disks = join(json_object_get(pool->config, "disks"), ",");
+	json_t *all = WORDS("lvm");
+
+	/* Then LVM makes the device files itself. */
+	if (!udev_runs())
+		setenv("DM_DISABLE_UDEV", "1", 1);
+	setenv("LC_ALL", "C", 1);
+	json_array_extend(all, command);
+	json_array_extend(all, *disks ? WORDS("--devices", disks) :
+					WORDS("--devicesfile", "", "--config", NO_VOLUMES));
+	program_start(program, all, -1);
+}
+
+/* Runs a command of LVM that changes something. */
+int lvm(const struct pool *pool, json_t *command)
+{
+	struct program program;
+
+	start(pool, command, &program);
+	program_wait(&program, -1);
+	if (!program.status)
+		return 0;
+	return refuse("%s has failed: %s", word_at(command, 0), program_error(&program));
+}
+
+/* Returns a row of @fields for each "lv" or "pv". After an error, returns NULL and sets it. */
+json_t *lvm_report(struct pool *pool, const char *kind, const char *fields)
+{
+	struct program program;
+	json_t *rows;
+
+	start(pool, WORDS(textf("%ss", kind), "--reportformat", "json", "--units", "b",
+			  "--nosuffix", "--binary", "-o", fields), &program);
+	program_end(&program, REPORT_MS);
+	rows = json_object_get(kept(json_loads(program.output, 0, NULL)), "report");
+	rows = program.status ? NULL : json_object_get(json_array_get(rows, 0), kind);
+	pool->error = rows ? NULL : textf("LVM can't read the disks: %s", program_error(&program));
+	return rows;
+}
+
+/* Returns a field of a row as a number, rounded down. */
+uint64_t lvm_number(const json_t *row, const char *field)
+{
+	return strtoull(json_text(row, field), NULL, 10);
+}
+
+/* Searches all disks for those of the pool's group. Returns true if there are any. */
+bool lvm_find_disks(struct pool *pool)
+{
+	json_t *disks = kept(json_array()), *rows, *row;
+	struct pool all = { 0 };
+	size_t i;
+
+	rows = lvm_report(&all, "pv", "pv_name,vg_name");
+	json_array_foreach(rows, i, row)
+		if (json_is(row, "vg_name", json_text(pool->config, "group")) &&
+		    is_block(json_text(row, "pv_name")))
+			json_array_append(disks, json_object_get(row, "pv_name"));
+	return json_array_size(disks) && !json_object_set(pool->config, "disks", disks);
+}

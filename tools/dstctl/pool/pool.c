@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Reads the pool of this machine, and knows how much room a copy needs.
+ */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "pool/pool.h"
+
+#define FULL_PERCENT	95	/* of data or metadata: from here on, a pool takes no more copies */
+
+static const char *const lv_fields[] = {
+	"vg_name", "vg_missing_pv_count", "lv_when_full", "lv_name", "lv_size", "lv_tags",
+	"lv_active_locally", "lv_health_status", "lv_metadata_size", "segtype", "pool_lv",
+	"chunk_size", "data_percent", "metadata_percent", NULL,
+};
+
+/* Each tag "dst.KEY=VALUE" becomes a key. */
+static json_t *copy_json(const json_t *row)
+{
+	const json_t *tags = split(json_text(row, "lv_tags"), ",");
+	const char *lv = json_text(row, "lv_name"), *tag, *value;
+	json_t *copy = kept(json_object());
+	size_t i;
+
+	for (i = 0; (tag = word_at(tags, i)); i++) {
+		value = strchr(tag, '=');
+		if (value && !strncmp(tag, "dst.", 4))
+			json_object_setn_new(copy, tag + 4, (size_t)(value - tag - 4),
+					     json_string(value + 1));
+	}
+	/* A snapshot that someone has made with LVM is no copy, whatever its tags are. */
+	tag = copy_name(json_text(copy, "volume"), json_text(copy, "uuid"));
+	if (strcmp(lv, textf(LV_PREFIX "%s", tag)))
+		return NULL;
+	json_object_set_new(copy, "name", json_string(tag));
+	json_object_set_new(copy, "device",
+			    json_sprintf("/dev/%s/%s", json_text(row, "vg_name"), lv));
+	json_object_set_new(copy, "size", number_json(lvm_number(row, "lv_size")));
+	json_object_set_new(copy, "active", json_boolean(lvm_number(row, "lv_active_locally")));
+	return copy;
+}
+
+/* Asks LVM about the pool that @pool->config names. Returns false if it has set an error. */
+bool pool_read(struct pool *pool)
+{
+	const char *thin = json_text(pool->config, "thin");
+	json_t *rows, *row;
+	size_t i;
+
+	*pool = (struct pool){ .config = pool->config, .copies = kept(json_array()) };
+	rows = lvm_report(pool, "lv", join(word_list(lv_fields), ","));
+	json_array_foreach(rows, i, row) {
+		if (!json_is(row, "vg_name", json_text(pool->config, "group")))
+			continue;
+		if (json_is(row, "lv_name", thin) && json_is(row, "segtype", "thin-pool"))
+			pool->thin = row;
+		if (!json_is(row, "pool_lv", thin))
+			continue;
+		pool->promised += lvm_number(row, "lv_size");
+		json_array_append(pool->copies, copy_json(row));
+	}
+	if (rows && (!pool->thin || lvm_number(pool->thin, "vg_missing_pv_count")))
+		pool->error = textf("the thin pool %s is missing, or lacks a disk. See 'pvs'",
+				    pool_name(pool));
+	return !pool->error;
+}
+
+/* Reads POOL_FILE, and the pool. Its disks may have other names now. Returns as pool_read(). */
+bool pool_load(struct pool *pool)
+{
+	json_error_t error;
+
+	*pool = (struct pool){ .config = kept(json_load_file(POOL_FILE, 0, &error)) };
+	if (!path_exists(POOL_FILE))
+		pool->error = "there is no pool. 'dstctl pool create' makes one";
+	else if (!pool->config)
+		pool->error = textf("can't read %s: %s", POOL_FILE, error.text);
+	else if (geteuid())
+		pool->error = "only root can read the pool";
+	return !pool->error && (pool_read(pool) || (lvm_find_disks(pool) && pool_read(pool)));
+}
+
+/* Keeps other commands from changing the pool, until dstctl ends. */
+int pool_lock(void)
+{
+	if (lock_file("pool", true) >= 0)
+		return 0;
+	return refuse("can't lock the pool: %s", strerror(errno));
+}
+
+/* Locks and loads the pool, for a command that changes it. */
+int pool_open(struct pool *pool)
+{
+	if (pool_lock())
+		return EXIT_REFUSED;
+	return pool_load(pool) ? 0 : refuse("%s", pool->error);
+}
+
+/* Returns GROUP/THIN-POOL. */
+const char *pool_name(const struct pool *pool)
+{
+	return textf("%s/%s", json_text(pool->config, "group"), json_text(pool->config, "thin"));
+}
+
+/* Returns GROUP/LV for the name of a copy. */
+const char *pool_lv(const struct pool *pool, const char *copy)
+{
+	return textf("%s/" LV_PREFIX "%s", json_text(pool->config, "group"), copy);
+}
+
+/* Describes a pool that has no error. Sizes are in bytes. */
+json_t *pool_json(const struct pool *pool)
+{
+	uint64_t size = lvm_number(pool->thin, "lv_size");
+	uint64_t limit = size * (json_number(pool->config, "overcommit") ?: 1);
+	json_t *json = kept(json_copy(pool->config));
+
+	json_object_set_new(json, "name", json_string(pool_name(pool)));
+	json_object_set_new(json, "size", number_json(size));
+	json_object_set_new(json, "promised", number_json(pool->promised));
+	json_object_set_new(json, "free",
+			    number_json(limit > pool->promised ? limit - pool->promised : 0));
+	json_object_set_new(json, "data_percent",
+			    number_json(lvm_number(pool->thin, "data_percent")));
+	json_object_set_new(json, "metadata_percent",
+			    number_json(lvm_number(pool->thin, "metadata_percent")));
+	json_object_set(json, "fault", json_object_get(pool->thin, "lv_health_status"));
+	return json;
+}
+
+/* Refuses if the pool of @machine can't promise so many more bytes. @pool: from pool_json(). */
+int check_room(const json_t *pool, const char *machine, uint64_t bytes)
+{
+	const char *advice = "'dstctl pool add' gives it another disk";
+
+	if (json_number(pool, "data_percent") >= FULL_PERCENT ||
+	    json_number(pool, "metadata_percent") >= FULL_PERCENT)
+		return refuse_with(ENOSPC, "the pool of %s is full. %s", machine, advice);
+	if (*json_text(pool, "fault"))
+		return refuse("LVM calls the pool of %s '%s'. See lvmthin(7)", machine,
+			      json_text(pool, "fault"));
+	if (bytes <= json_number(pool, "free"))
+		return 0;
+	return refuse_with(ENOSPC, "the pool of %s has room for %s, and this needs %s. %s", machine,
+			   sized(json_number(pool, "free")), sized(bytes), advice);
+}
+
+/* Returns true if @path is that of a copy in the pool. This runs no LVM, and keeps no memory. */
+bool is_pool_device(const char *path)
+{
+	json_t *config = json_load_file(POOL_FILE, 0, NULL);
+	char start[PATH_MAX];
+
+	snprintf(start, sizeof(start), "/dev/%s/" LV_PREFIX, json_text(config, "group"));
+	json_decref(config);
+	return !strncmp(path, start, strlen(start));
+}
+
+/*
+ * Returns the name of a volume's copy, and of its export. It differs from that of an earlier volume
+ * with the same name. LVM reserves many words that begin with '_'.
+ */
+const char *copy_name(const char *volume, const char *uuid)
+{
+	return textf("%s-%.8s", join(split(volume, "_"), "-"), uuid);
+}
+
+/* Returns the message about a copy in the state "deleting". */
+const char *half_deleted_text(const json_t *copy)
+{
+	const char *volume = json_text(copy, "volume");
+
+	return textf("volume %s is half deleted. 'dstctl volume delete %s' DESTROYS it. %s %s %s",
+		     volume, volume, "To keep it, run 'dstctl copy set", json_text(copy, "name"),
+		     "--tag state=ready' and 'dstctl config restore' on each of its machines");
+}
+
+/* Returns the bytes of a disk for @size bytes of a volume. A witness has none of them. */
+uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size)
+{
+	uint64_t unit = extent_size ?: MIB;
+
+	size = data_offset + (size + unit - 1) / unit * unit + (DST_DISK_TAIL_SECTORS << 9);
+	if (data_offset == DST_DISK_META_SECTORS << 9)
+		return size;
+	/* A large volume leaves a thousandth of a disk unused: see dstb_node_safe_capacity(). */
+	return size + (size / 999 / MIB + 1) * MIB;
+}
+
+/* Likewise for a volume that does not exist yet. @max_size is 0 for the default. */
+uint64_t new_disk_size(uint64_t size, uint64_t max_size, bool witness)
+{
+	struct dstb_geometry geo = { 0 };
+
+	dstb_geometry_choose(&geo, max_size >> 9 ?: dstb_geometry_default_limit(size >> 9));
+	return disk_size_for(witness ? 0 : size, (uint64_t)geo.data_offset << 9,
+			     512ULL << geo.shift);
+}

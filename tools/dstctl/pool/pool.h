@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The pool of this machine, and the way to the pools of others. A pool is a thin pool of LVM. Each
+ * node in it is a logical volume (LV), whose tags say what it is.
+ *
+ * A function that returns an int returns an exit status, and has printed the error.
+ */
+#ifndef DSTCTL_POOL_H
+#define DSTCTL_POOL_H
+
+#include "disk/disk.h"
+#include "lib/name.h"
+#include "pool/words.h"
+
+#define POOL_FILE	"/etc/dst/pool.json"
+#define LV_PREFIX	"dst-"	/* an LV has the name of its export after this */
+#define HOST_OWNER	"host"	/* the owner of the copies that dstctl itself starts and deletes */
+#define MIB		1048576ULL
+
+/**
+ * struct program - another program that runs
+ * @pid:	its process
+ * @ended:	a file that becomes readable when it has ended
+ * @files:	collect its output and its errors
+ * @status:	its exit status, when it has ended
+ * @output:	what it wrote to stdout, likewise
+ * @errors:	what it wrote to stderr, likewise
+ */
+struct program {
+	pid_t pid;
+	int ended;
+	int files[2];
+	int status;
+	const char *output;
+	const char *errors;
+};
+
+/* program.c */
+void program_start(struct program *program, const json_t *command, int socket);
+bool program_wait(struct program *program, int ms);
+void program_end(struct program *program, int ms);
+const char *program_error(const struct program *program);
+int lock_file(const char *name, bool wait);
+
+/**
+ * struct pool - the pool of this machine
+ * @config:	POOL_FILE: "group", "thin", "disks", "listen", "allow" and "overcommit"
+ * @error:	why it can't be used, or NULL
+ * @thin:	what LVM reports about the thin pool
+ * @promised:	bytes of all its thin LVs
+ * @copies:	an object for each LV of DST: "name", "device", "size", "active", and its tags
+ */
+struct pool {
+	json_t *config;
+	const char *error;
+	const json_t *thin;
+	uint64_t promised;
+	json_t *copies;
+};
+
+/* lvm.c */
+int lvm(const struct pool *pool, json_t *command);
+json_t *lvm_report(struct pool *pool, const char *kind, const char *fields);
+uint64_t lvm_number(const json_t *row, const char *field);
+bool lvm_find_disks(struct pool *pool);
+
+/* pool.c */
+bool pool_read(struct pool *pool);
+bool pool_load(struct pool *pool);
+int pool_lock(void);
+int pool_open(struct pool *pool);
+const char *pool_name(const struct pool *pool);
+const char *pool_lv(const struct pool *pool, const char *copy);
+json_t *pool_json(const struct pool *pool);
+int check_room(const json_t *pool, const char *machine, uint64_t bytes);
+bool is_pool_device(const char *path);
+const char *copy_name(const char *volume, const char *uuid);
+const char *half_deleted_text(const json_t *copy);
+uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size);
+uint64_t new_disk_size(uint64_t size, uint64_t max_size, bool witness);
+
+#define MAX_MACHINES	32
+#define PULSE_MS	5000	/* both ends of a connection send an empty line so often */
+#define SILENCE_MS	60000	/* and give the other end up after so long */
+
+/**
+ * struct lines - a connection that carries one JSON value in each line
+ * @fd:		to read from
+ * @heard_ms:	when the last byte came
+ * @buf:	what has come, and was not taken yet
+ * @len:	length of @buf
+ */
+struct lines {
+	int fd;
+	int64_t heard_ms;
+	char *buf;
+	size_t len;
+};
+
+/* lines.c */
+void lines_send(int fd, const json_t *json);
+bool lines_read(struct lines *lines);
+json_t *lines_take(struct lines *lines);
+
+/* agent.c */
+int pool_serve(struct context *ctx);
+
+/**
+ * struct machine - a machine that runs steps of a command
+ * @name:	for ssh and for messages
+ * @id:		is the same under each of its names
+ * @away:	why it can't be reached, or NULL
+ * @agent:	"dstctl pool serve", or the ssh that runs it
+ * @lines:	the connection to it
+ * @asked:	its reply is due
+ * @reply:	the last one, until it was reported
+ * @result:	the JSON that its last command has printed
+ * @view:	its "pool show VOL --json", read while the name was locked
+ */
+struct machine {
+	const char *name;
+	const char *id;
+	const char *away;
+	struct program agent;
+	struct lines lines;
+	bool asked;
+	const json_t *reply;
+	json_t *result;
+	const json_t *view;
+};
+
+/**
+ * struct cluster - the machines of a command
+ * @nr:		their number
+ * @all:	the first one is this machine
+ * @names:	the index for each name
+ */
+struct cluster {
+	size_t nr;
+	struct machine all[MAX_MACHINES];
+	json_t *names;
+};
+
+/* cluster.c */
+int cluster_open(struct cluster *cluster, const char *volume, const json_t *names);
+int cluster_lock(struct cluster *cluster, const char *volume);
+int cluster_look(struct cluster *cluster, const char *volume);
+struct machine *cluster_find(struct cluster *cluster, const char *name);
+struct machine *cluster_end(struct cluster *cluster);
+void machine_ask(struct machine *machine, json_t *command);
+int cluster_wait(struct cluster *cluster);
+int machine_run(struct cluster *cluster, struct machine *machine, json_t *command);
+
+#endif /* DSTCTL_POOL_H */
