@@ -1,0 +1,110 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# A command for pools that is killed after any step is completed by repeating it.
+# shellcheck disable=SC2154 # the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/machines
+load ../lib/pools
+
+# killed N ARGUMENT...: runs dstctl on a, and kills it when it has asked for N steps that change something. False if it ends before.
+# strace delays each message, so the kill comes before the next one.
+killed() {
+	local left=$1 line
+	while read -r line; do
+		[[ $line == *'\"run\":[\"'[cnv]* ]] || continue
+		((--left == 0)) || continue
+		kill -KILL "$(< "$BATS_TEST_TMPDIR/victim")"
+		echo "killed after $line"
+	done < <(inside a strace -s 60 -e trace=write -e inject=write:delay_enter=1ms \
+		sh -c "echo \$\$ > $BATS_TEST_TMPDIR/victim; exec dstctl ${*:2}" 2>&1)
+	((left <= 0))
+}
+
+@test "create and delete" {
+	local n
+	pools a b w
+	for ((n = 1; ; n++)); do
+		killed $n volume create v --size 20M --on a,b --witness-on w --failover 10 || break
+		pair
+		all_well a b
+		equal copies "$(holders)" "a b w"
+		killed $n volume delete v
+		run on a volume delete v
+		equal "copies after '$output'" "$(holders)" ""
+	done
+	equal steps $n 9
+}
+
+@test "a volume that was used before its creation had ended keeps its data" {
+	pools a b w
+	killed 4 volume create v --size 20M --on a,b --witness-on w --failover 10
+	retry 10 has_role a primary
+	fill a
+	crash a b w
+	restore a b w
+	refused 'has data' pair
+	all_well a b
+	intact a
+}
+
+@test "a volume that is half deleted is reported, and can be kept" {
+	pools a
+	on a volume create v --size 8M --on a
+	fill a
+	killed 1 volume delete v
+	run -1 on a volume delete v 9< "$(device a)"
+	crash a
+	restore a
+	intact a
+	killed 2 volume delete v
+	retry 10 not has_role a primary
+	crash a
+	run -0 restore a
+	[[ $output =~ dstctl\ copy\ set\ ([^ ]*) ]]
+	local copy=${BASH_REMATCH[1]}
+	run -4 on a status
+	on a copy set "$copy" --tag state=ready
+	restore a
+	intact a
+}
+
+@test "a replace is completed after a resize" {
+	pools a b c
+	on a volume create v --size 20M --on a,b
+	killed 4 node replace v 1 --on c
+	on a volume resize v --size 60M
+	on a node replace v 1 --on c
+	equal copies "$(holders)" "a c"
+}
+
+@test "resize" {
+	local n
+	pools a b w
+	pair
+	fill a
+	for n in 1 2 3; do
+		killed $n volume resize v --size $((20 + 8 * n))M
+		on a volume resize v --size $((20 + 8 * n))M
+		equal size "$(sectors "$(device a)")" $(((20 + 8 * n) << 11))
+	done
+	intact a
+}
+
+@test "replace" {
+	local n to=(b c) node=1
+	pools a b c w
+	pair
+	fill a
+	for ((n = 1; ; n++)); do
+		killed $n node replace v "$node" --on "${to[n % 2]}" || break
+		node=$(on a node replace v "$node" --on "${to[n % 2]}" --json | jq -e .added)
+		equal copies "$(holders)" "a ${to[n % 2]} w"
+		all_well a b c
+	done
+	equal steps $n 14
+	all_well a b c
+	on a volume demote v
+	intact "${to[n % 2]}"
+}

@@ -1,0 +1,182 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Volumes in pools, with the real sshd and LVM.
+# shellcheck disable=SC2154 # the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/machines
+load ../lib/pools
+
+@test "one command creates a volume with failover, one resizes it, and one deletes it" {
+	pools a b w
+	run -0 pair
+	echo "$output"
+	[[ $output == *"on a: 20"*"healthy; b stands by" ]]
+	all_well a b w
+	equal size "$(sectors "$(device a)")" $((20 << 11))
+	fill a
+	refused 'exists, and has data' pair
+	refused 'room for' on a volume resize v --size 1G
+	refused 'DESTROYS' on a volume resize v --size 8M
+	on w volume resize v --size 50M
+	isolate a
+	becomes b primary
+	intact b
+	equal size "$(sectors "$(device b)")" $((50 << 11))
+	refused "can't reach a" on b volume resize v --size 60M
+	reconnect a
+	all_well a b
+	refused 'in use on b' on a volume delete v 9< "$(device b)"
+	on a volume delete v
+	equal copies "$(holders)" ""
+	all_well a b w
+}
+
+@test "everything returns after a power loss, also on disks with other names, and config save adds nothing" {
+	pools a b w
+	pair --prefer
+	on a volume create plain --size 8M --on b --witness-on a
+	on a volume create one_tdata --size 8M --on w
+	on a copy create foreign --uuid 0123456789abcdef0123456789abcdef --size 8M --tag owner=other
+	refused 'belongs to other' on a volume delete foreign
+	fill a
+	equal saved "$(on b config save - | jq -c '[.exports[], .volumes[] | .name]')" '["b"]'
+	crash a b w
+	run -4 on a status
+	inside a sed -i "s,${pv[a]},${pv[b]}," /etc/dst/pool.json
+	inside b sed -i "s,${pv[b]},/dev/gone," /etc/dst/pool.json
+	restore b a w
+	becomes a primary
+	intact a
+	all_well a b w
+	on b volume show plain
+	on w volume show one_tdata
+	not on a volume show plain
+	not on a export show foreign-01234567
+	on b volume stop plain
+	run -4 on b status
+	on a volume assemble plain
+	crash a b
+	restore a b
+	on a volume show plain
+}
+
+@test "a wrong request is refused before anything changes" {
+	hosts a b w
+	pool a
+	pool b
+	mkfs.ext4 -q "${pv[w]}"
+	refused 'holds ext4' pool w
+	wipefs -qa "${pv[w]}"
+	refused 'reach this one' on w pool create "${pv[w]}" --listen dst://0.0.0.0:7701 --allow any
+	refused 'w: there is no pool' pair
+	refused "can't reach typo" on a volume create v --size 8M --on a,typo
+	refused 'not a host name' on a volume create v --size 8M --on a,-oProxyCommand
+	refused 'given twice' on a volume create v --size 8M --on "b,${ip[b]}"
+	refused 'not a name' on a volume create a/b --size 8M --on a,b
+	refused 'pool of a has room for' on a volume create v --size 1G --on a,b
+	refused 'no pool here has a copy' on a volume delete v
+	equal copies "$(holders)" ""
+	on w volume create v --size 8M --on a,b
+	refused 'another size' on a volume create v --size 12M --on a,b
+	refused 'still has copies' on a pool remove
+	refused 'a volume uses' on b copy remove "$(on b pool show --json | jq -r '.copies[0].name')" --discard
+	on w volume delete v --on b
+	equal copies "$(holders)" ""
+}
+
+@test "a pool grows, can be taken again, and holds terabytes" {
+	bytes=8G hosts a b c d
+	pool a
+	refused 'room for' on a volume create v --size 12G --on a
+	refused 'pool add' on a pool create "${pv[c]}" --listen "${ip[a]}" --allow any
+	on a pool add "${pv[c]}"
+	on a pool add "${pv[c]}"
+	on a volume create small --size 12G --on a
+	pool a --overcommit 1000
+	pool a
+	pool b
+	on b pool remove
+	on b pool create dst_b/pool --listen "${ip[b]}" --allow any --overcommit 1000
+	on a volume create v --size 2T --on a,b
+	fill a
+	on a volume resize v --size $(((3 << 40) + 4096))
+	equal size "$(sectors "$(device a)")" $(((3 << 31) + 8))
+	pool d --overcommit 1000
+	isolate b
+	retry 30 not healthy a
+	on a node replace v 1 --on d
+	all_well a
+	intact a
+}
+
+@test "a copy or a witness moves to another machine, also if its own is away" {
+	pools a b c w
+	pair
+	fill a
+	refused 'is on the primary' on a node replace v 0 --on c
+	refused 'has node 2' on a node replace v 1 --on w
+	refused 'has no node 7' on a node replace v 7 --on c
+	on w node replace v 2 --on c
+	equal copies "$(holders)" "a b c"
+	isolate b
+	retry 30 not healthy a
+	run -0 on a node replace v 1 --on w
+	[[ $output == *"if b returns"* ]]
+	all_well a w
+	on a volume demote v
+	intact w
+}
+
+@test "a machine with a new pool gets its copy again" {
+	pools a b w
+	pair
+	fill a
+	crash b
+	blkdiscard -f "${pv[b]}"
+	refused 'pool remove' pool b
+	on b pool remove
+	pool b
+	on a node replace v 1 --on b
+	all_well a b
+	on a volume demote v
+	intact b
+}
+
+@test "what a delete has left on a machine never harms a new volume with that name" {
+	pools a b w
+	pair
+	retry 10 inside b flock -n /run/dst-pool/volume-v true
+	isolate b
+	refused 'may run there' on b volume delete v
+	run -0 on a volume delete v
+	[[ $output == *"may be left there"* ]]
+	reconnect b
+	refused 'exists' pair
+	on a volume create v --size 8M --on a,w
+	fill a
+	refused 'b has another volume' on a node replace v 1 --on b
+	on b volume delete v
+	equal copies "$(holders)" "a w"
+	intact a
+}
+
+@test "the thin pool begins with a superblock, and is no node" {
+	pools a
+	on a volume create v --size 8M --on a
+	fill a
+	on a volume stop v
+	refused 'not a node' on a node wipe /dev/mapper/dst_a-pool
+	on a volume assemble v
+	intact a
+}
+
+@test "two machines create one name at the same time" {
+	pools a b
+	background on a volume create v --size 8M --on a,b
+	run on b volume create v --size 8M --on b,a
+	wait "$background" || status=$((status + 1))
+	equal failures "$status" 1
+	equal copies "$(holders)" "a b"
+}
