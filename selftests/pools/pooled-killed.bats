@@ -43,7 +43,10 @@ killed() {
 	retry 10 has_role a primary
 	fill a
 	crash a b w
-	restore a b w
+	run -0 restore a b w
+	[[ $output == *"Repeat the 'volume create'"* ]]
+	run -4 on a status
+	DST_SSH=false refused 'may run there' on b volume delete v
 	refused 'has data' pair
 	all_well a b
 	intact a

@@ -80,6 +80,7 @@ load ../lib/pools
 	equal copies "$(holders)" ""
 	on w volume create v --size 8M --on a,b
 	refused 'another size' on a volume create v --size 12M --on a,b
+	refused "can't be renamed" on a volume set v --name other
 	refused 'still has copies' on a pool remove
 	refused 'a volume uses' on b copy remove "$(on b pool show --json | jq -r '.copies[0].name')" --discard
 	on w volume delete v --on b

@@ -70,7 +70,12 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 		return 0;
 	}
 	json_array_append(json_object_get(config, "exports"), export_of_copy(pool, name));
-	if (json_is(copy, "state", "new") || json_find(volumes, "uuid", json_text(copy, "uuid")))
+	if (json_is(copy, "state", "new")) {
+		warn("warning: the copy %s is not ready, and starts no volume. %s", name,
+		     "Repeat the 'volume create' or 'node replace' that was interrupted");
+		return 0;
+	}
+	if (json_find(volumes, "uuid", json_text(copy, "uuid")))
 		return 0;
 	if (!volume_of_copy(name, json_text(copy, "device"), BOOT_READ_MS, &volume))
 		return refuse("can't read %s", json_text(copy, "device"));

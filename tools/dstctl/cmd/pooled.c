@@ -92,8 +92,9 @@ int check_exists(const struct pooled *vol)
 {
 	if (vol->uuid)
 		return 0;
-	return refuse_with(ENOENT, "no pool here has a copy of volume %s. %s", vol->name,
-			   "Check the name, or run this on a machine that has one");
+	return refuse_with(ENOENT, "no pool here has a copy of volume %s. %s. %s", vol->name,
+			   "Check the name, or run this on a machine that has one",
+			   "For a volume on whole disks, see 'dstctl help volume'");
 }
 
 /* Returns why the pool of a machine can't be used, or NULL. */

@@ -54,7 +54,8 @@ static int check_not_elsewhere(struct pooled *vol)
 {
 	const struct machine *m;
 
-	if (vol->primary || option(vol->ctx, "force") || !has_copy_in(vol, "ready"))
+	if (vol->primary || option(vol->ctx, "force") ||
+	    (!has_copy_in(vol, "ready") && !has_copy_in(vol, "new")))
 		return 0;
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		if (m->away)

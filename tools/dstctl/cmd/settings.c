@@ -111,7 +111,8 @@ static int check_rename(const struct context *ctx, const char *name)
 
 	json_decref(config);
 	if (!err && is_pooled(ctx, ctx->args[0]))
-		err = refuse("volume %s is in pools, and can't be renamed", ctx->args[0]);
+		err = refuse("volume %s is in pools, and can't be renamed. %s", ctx->args[0],
+			     "Create one with the new name, and copy the data");
 	if (!err)
 		err = dst_export__for_each(ctx->dst, NULL, check_export, ctx->args[0]);
 	if (!err)
