@@ -13,6 +13,7 @@
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS << 9)
 #define MAX_SECTORS	(8ULL << (60 - 9)) /* 8 EiB: no block device has more */
+#define RECORD_FLAGS	(DST_DISK_CLEAN | DST_DISK_QUIESCED)
 #define MODES		DST_DISK_MOVING
 /* flags of a node */
 #define NOT_IN_RECORD	(DST_DISK_NODE_LEAVING | DST_DISK_NODE_ASYNC | DST_DISK_NODE_EXCUSED | \
@@ -290,7 +291,7 @@ static const char *check_unused(const struct dst_disk_super *disk)
 	u32 nr_nodes = le32_to_cpu(disk->nr_nodes), nr_params = le32_to_cpu(disk->nr_params), i;
 	u32 most_before = disk->nr_before ? DST_DISK_VOTE : 0;
 
-	if (le32_to_cpu(disk->flags) & ~(DST_DISK_CLEAN | DST_DISK_INVENTORY) ||
+	if (le32_to_cpu(disk->flags) & ~(RECORD_FLAGS | DST_DISK_INVENTORY) ||
 	    le32_to_cpu(disk->mode) & ~(DST_DISK_SHARED | MODES))
 		return "unknown flag";
 	if (le32_to_cpu(disk->votes_gone) > most_before)
@@ -391,7 +392,7 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 	label->later.member = le64_to_cpu(disk->later.member);
 	label->later.lineage = le64_to_cpu(disk->later.lineage);
 	record->gen = get_gen(disk->gen);
-	record->flags = le32_to_cpu(disk->flags) & DST_DISK_CLEAN;
+	record->flags = le32_to_cpu(disk->flags) & RECORD_FLAGS;
 	record->nr = le32_to_cpu(disk->nr_nodes);
 	record->votes_gone = le32_to_cpu(disk->votes_gone);
 	record->nr_before = le32_to_cpu(disk->nr_before);

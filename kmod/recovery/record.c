@@ -39,6 +39,18 @@ u8 dstb_label_own_flags(const struct dstb_label *label)
 	return label->record.entries[dstb_record_find(&label->record, label->id)].flags;
 }
 
+/**
+ * dstb_label_is_quiesced() - check that a disk, or its snapshot, belongs to a quiesce (Q7)
+ * @label:	what the disk says
+ *
+ * Return: true if it has the data that the volume had at the generation of its record.
+ */
+bool dstb_label_is_quiesced(const struct dstb_label *label)
+{
+	return label->record.flags & DST_DISK_QUIESCED &&
+	       dstb_label_own_flags(label) & DST_DISK_NODE_IN_SYNC;
+}
+
 static bool precedes(const struct dstb_record *theirs, const struct dstb_record *ours)
 {
 	struct dstb_gen last = ours->gen;

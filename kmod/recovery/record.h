@@ -75,7 +75,7 @@ struct dstb_fork {
  * @nr:		number of members
  * @nr_before:	their number before a change that is not committed yet; else 0
  * @votes_gone:	of the disk that this change has removed; else 0
- * @flags:	DST_DISK_CLEAN
+ * @flags:	DST_DISK_CLEAN, DST_DISK_QUIESCED
  * @forks:	the latest first
  * @entries:	the members with data, then the witnesses
  */
@@ -202,6 +202,7 @@ void dstb_record_end_change(struct dstb_record *record);
 bool dstb_record_yields_to(const struct dstb_record *ours, const struct dstb_record *theirs);
 struct dstb_votes dstb_votes_total(const struct dstb_record *record);
 u8 dstb_label_own_flags(const struct dstb_label *label);
+bool dstb_label_is_quiesced(const struct dstb_label *label);
 u32 dstb_record_find(const struct dstb_record *record, DSTB_COUNTER id);
 enum dstb_relation dstb_record_relate(const struct dstb_record *theirs,
 				      const struct dstb_record *ours);

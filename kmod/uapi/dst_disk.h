@@ -336,6 +336,8 @@ enum dst_setting {
 #define DST_DISK_CLEAN		(1U << 0)
 /* This disk has only what its inventory lists. The flag is no part of the record. */
 #define DST_DISK_INVENTORY	(1U << 1)
+/* The copies in sync were flushed, and get no write while they have this record. */
+#define DST_DISK_QUIESCED	(1U << 2)
 
 /**
  * struct dst_disk_super - a superblock
@@ -343,7 +345,7 @@ enum dst_setting {
  * @version:	DST_DISK_VERSION
  * @bytes:	total length, up to the end of the lost sectors
  * @crc:	crc32c of @bytes bytes, computed with this member set to 0
- * @flags:	DST_DISK_CLEAN, DST_DISK_INVENTORY
+ * @flags:	DST_DISK_CLEAN, DST_DISK_INVENTORY, DST_DISK_QUIESCED
  * @sequence:	counts the superblock writes to this disk. A write goes to copy (sequence mod 2)
  * @compat:	features that older versions may ignore; none yet
  * @ro_compat:	features that limit older versions to reading; none yet

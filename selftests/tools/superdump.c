@@ -196,6 +196,7 @@ static json_t *super_json(const struct dstb_super *super)
 			 hex_number(super->compat), "ro_compat", hex_number(super->ro_compat),
 			 "incompat", hex_number(super->incompat), "volume", uuid(super->volume),
 			 "node", uuid(super->node));
+	json_object_set_new(json, "quiesced", json_boolean(flags & DST_DISK_QUIESCED));
 	json_object_set_new(json, "name", json_string(super->name));
 	json_object_set_new(json, "index", number(super->index));
 	add_geometry(json, &super->geo);
