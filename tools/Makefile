@@ -25,6 +25,7 @@ endif
 
 sources := $(sort $(wildcard dstctl/*.c dstctl/*/*.c))
 objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o build/geometry.o build/map.o build/advice.o build/key_file.o build/skeleton.o
+objects += build/record.o build/election.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
@@ -61,6 +62,10 @@ build/geometry.o build/map.o: build/%.o: ../kmod/map/%.c Makefile | build
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
+build/record.o build/election.o: build/%.o: ../kmod/recovery/%.c Makefile | build
+	$(say) CC tools/$@
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
+
 build/advice.o build/key_file.o: build/%.o: common/%.c Makefile | build
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
@@ -74,7 +79,7 @@ build/skeleton.o: ../bpf/skeleton/skeleton.bpf.c ../bpf/skeleton/Makefile Makefi
 
 build/dstctl: $(objects) | lib
 	$(say) LD tools/$@
-	$(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(objects) -L$(LIB)/build -ldstbpf -ljansson -lblkid -lkeyutils -lsmartcols -Wl,-rpath-link,$(LIB)/build
+	$(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(objects) -L$(LIB)/build -ldstbpf -ljansson -lblkid -luuid -lkeyutils -lsmartcols -Wl,-rpath-link,$(LIB)/build
 
 # The commands in these come from dstctl's own table.
 build/dstctl.bash: system/dstctl.bash.in build/dstctl build/prefix

@@ -237,6 +237,16 @@ static const struct option_def node_remove_options[] = {
 
 static const struct option_def node_probe_options[] = {
 	{ .name = "offset", .help = "print where its whole copy begins, in bytes, for losetup" },
+	{ .name = "whole", .help = "fail unless it has all data from one point in time" },
+	{ 0 },
+};
+
+static const struct option_def node_clone_options[] = {
+	{ .name = "name", .arg = "NAME", .needed = true, .help = "the name of the new volume" },
+	{ .name = "nodes", .arg = "NUMBERS",
+	  .help = "all nodes whose snapshots it gets, as in 0,1 (default: only this one)" },
+	{ .name = "uuid", .arg = "UUID", .help = "its uuid; the same for all these snapshots" },
+	{ .name = "force", .help = "accept a snapshot that was taken without 'volume quiesce'" },
 	{ 0 },
 };
 
@@ -460,6 +470,8 @@ const struct command all_commands[] = {
 	  node_resolve_options, node_resolve },
 	{ "node", "probe", "DEV", 1, 1, "show to which volume a disk belongs", node_probe_options,
 	  node_probe },
+	{ "node", "clone", "DEV", 1, 1, "make the snapshot of a disk a node of a new volume",
+	  node_clone_options, node_clone },
 	{ "node", "wipe", "DEV", 1, 1, "remove the metadata of DST from an unused disk", no_options,
 	  node_wipe },
 	{ "pool", "create", "DEV...", 1, -1,

@@ -46,6 +46,7 @@ int node_set(struct context *ctx);
 int node_remove(struct context *ctx);
 int node_resolve(struct context *ctx);
 int node_probe(struct context *ctx);
+int node_clone(struct context *ctx);
 int node_wipe(struct context *ctx);
 int export_add(struct context *ctx);
 int export_set(struct context *ctx);

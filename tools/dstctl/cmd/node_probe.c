@@ -15,16 +15,20 @@
 
 static int print_super(const struct context *ctx, const struct dstb_super *super)
 {
+	uint64_t generation = super->label.record.gen.index;
 	char volume[37], node[37];
 
 	uuid_text(super->volume, volume);
 	uuid_text(super->node, node);
 	if (ctx->json)
-		return print_json(json_pack("{s:b, s:i, s:s, s:s, s:s}", "damaged", 0, "node",
-					    (int)dstb_super_number(super), "node_uuid", node,
-					    "volume", super->name, "volume_uuid", volume));
+		return print_json(json_pack("{s:b, s:i, s:s, s:s, s:s, s:s, s:o}", "damaged", 0,
+					    "node", (int)dstb_super_number(super), "node_uuid",
+					    node, "volume", super->name, "volume_uuid", volume,
+					    "state", disk_state(super), "generation",
+					    number_json(generation)));
 	printf("DST_NODE=%u\nDST_NODE_UUID=%s\nDST_VOLUME=%s\nDST_VOLUME_UUID=%s\n",
 	       dstb_super_number(super), node, super->name, volume);
+	printf("DST_STATE=%s\nDST_GENERATION=%ju\n", disk_state(super), (uintmax_t)generation);
 	return 0;
 }
 
@@ -46,9 +50,21 @@ static int print_offset(const struct context *ctx, const struct dstb_super *supe
 	return 0;
 }
 
+static int print_valid(const struct context *ctx, const struct dstb_super *super)
+{
+	const char *why = option(ctx, "whole") ? disk_why_not_whole(ctx->args[0], super) : NULL;
+
+	if (why)
+		return refuse("'%s' is no whole copy of volume %s: %s", ctx->args[0], super->name,
+			      why);
+	return option(ctx, "offset") ? print_offset(ctx, super) : print_super(ctx, super);
+}
+
 /* A disk with a damaged superblock is a node too, or was one. */
 static int print_damaged(const struct context *ctx)
 {
+	if (option(ctx, "offset") || option(ctx, "whole"))
+		return refuse("the superblock of '%s' is damaged", ctx->args[0]);
 	if (ctx->json)
 		return print_json(json_pack("{s:b}", "damaged", 1));
 	puts("DST_NODE=damaged");
@@ -69,11 +85,10 @@ int node_probe(struct context *ctx)
 		return refuse("out of memory");
 	switch (disk_read_super(path, super)) {
 	case DSTB_DISK_VALID:
-		status = option(ctx, "offset") ? print_offset(ctx, super) : print_super(ctx, super);
+		status = print_valid(ctx, super);
 		break;
 	case DSTB_DISK_CORRUPT:
-		status = option(ctx, "offset") ? refuse("the superblock of '%s' is damaged", path) :
-						 print_damaged(ctx);
+		status = print_damaged(ctx);
 		break;
 	default:
 		status = refuse("'%s' is not a node: it has no DST superblock", path);

@@ -6,12 +6,8 @@
  */
 #include <endian.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <linux/fs.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "cmd/cmd.h"
@@ -40,11 +36,9 @@ static bool zero_copy(int fd, off_t at, struct dstb_super *super)
 
 static int zero_supers(const char *path, int fd, struct dstb_super *super)
 {
-	bool ok;
+	bool ok = true;
 	int i;
 
-	/* Drop the page cache: the kernel writes superblocks below it, so it may be old. */
-	ok = !is_block(path) || !ioctl(fd, BLKFLSBUF);
 	for (i = 0; ok && i < DST_DISK_COPIES; i++)
 		ok = zero_copy(fd, (off_t)(i * COPY_BYTES), super);
 	return ok && !fsync(fd) ? 0 : refuse("can't wipe '%s': %s", path, strerror(errno));
@@ -57,15 +51,10 @@ int node_wipe(struct context *ctx)
 	struct dstb_super *super;
 	int status, fd;
 
-	fd = open(path, O_RDWR | O_CLOEXEC | O_EXCL);
+	fd = disk_open_unused(path);
 	if (fd < 0)
 		return refuse("can't wipe '%s': %s", path,
 			      errno == EBUSY ? "it is in use" : strerror(errno));
-	/* dst-serve locks its files. */
-	if (!is_block(path) && flock(fd, LOCK_EX | LOCK_NB)) {
-		close(fd);
-		return refuse("can't wipe '%s': it is in use", path);
-	}
 	super = malloc(sizeof(*super));
 	if (!super) {
 		close(fd);

@@ -41,7 +41,36 @@ struct holdings {
 };
 
 /* extents.c */
+int disk_read_map(const char *path, const struct dstb_super *super, struct dstb_map *map);
 struct holdings disk_read_holdings(const char *path, const struct dstb_super *super);
+
+/* state.c */
+const char *disk_state(const struct dstb_super *super);
+const char *disk_why_no_instant(const struct dstb_super *super);
+const char *disk_why_not_whole(const char *path, const struct dstb_super *super);
+bool disk_read_own_losses(const char *path, struct dstb_super *super);
+
+/* write.c */
+int disk_open_unused(const char *path);
+bool disk_write_map(int fd, const struct dstb_map *map, u32 side);
+bool disk_write_supers(int fd, struct dstb_super *super);
+
+/**
+ * struct clone_request - the new volume that snapshots are to become
+ * @name:	its name
+ * @uuid:	its uuid, or NULL for a random one
+ * @nodes:	the numbers of the nodes whose snapshots it has, as in "0,2"; NULL: only this one
+ * @force:	the caller knows that the disk is a snapshot
+ */
+struct clone_request {
+	const char *name;
+	const char *uuid;
+	const char *nodes;
+	bool force;
+};
+
+/* clone.c */
+int disk_clone(const char *path, const struct clone_request *request);
 
 /**
  * struct found - a block device with a superblock of the wanted volume

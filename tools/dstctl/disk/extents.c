@@ -46,19 +46,34 @@ static void judge(const struct dstb_map *map, const struct dstb_super *super,
 	holdings->alone = !dstb_map_covers(map, others, record->nr, super->index);
 }
 
-/* Reads the map of the disk that has @super. */
-struct holdings disk_read_holdings(const char *path, const struct dstb_super *super)
+/*
+ * Reads the map of the disk that has @super. Returns the side that has it, or -1. In both cases the
+ * caller frees @map->entries.
+ */
+int disk_read_map(const char *path, const struct dstb_super *super, struct dstb_map *map)
 {
 	size_t bytes = (size_t)dstb_geometry_granules(&super->geo) * DSTB_MAP_GRANULE;
-	struct dstb_map map = { .geo = super->geo, .entries = malloc(bytes) };
 	u8 *area = aligned_alloc(4096, 2 * bytes);
-	struct holdings holdings = { 0 };
+	int side = -1;
 
-	if (map.entries && area && disk_read(path, area, 2 * bytes, DST_DISK_MAP_SECTOR * 512L) &&
-	    (take_side(&map, super, area, super->map_side) ||
-	     take_side(&map, super, area, !super->map_side)))
+	*map = (struct dstb_map) { .geo = super->geo, .entries = malloc(bytes) };
+	if (map->entries && area && disk_read(path, area, 2 * bytes, DST_DISK_MAP_SECTOR * 512L)) {
+		if (take_side(map, super, area, super->map_side))
+			side = (int)super->map_side;
+		else if (take_side(map, super, area, !super->map_side))
+			side = !super->map_side;
+	}
+	free(area);
+	return side;
+}
+
+struct holdings disk_read_holdings(const char *path, const struct dstb_super *super)
+{
+	struct holdings holdings = { 0 };
+	struct dstb_map map;
+
+	if (disk_read_map(path, super, &map) >= 0)
 		judge(&map, super, &holdings);
 	free(map.entries);
-	free(area);
 	return holdings;
 }

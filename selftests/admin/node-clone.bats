@@ -1,0 +1,89 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# dstctl node clone and node probe, on copies of disks.
+# shellcheck disable=SC2154 # the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+id=7c0e1f52-3b9a-4d68-a1c4-5e2f8b6d9a03
+
+setup() {
+	common_setup
+	policies mirror spread
+	patterns 4
+}
+disks() { local name; for name; do disk "$name" 12 > /dev/null; done; }
+# snap FROM TO: copies a disk that is not being written
+snap() { dd if="/dev/$1" of="/dev/$2" bs=1M iflag=direct oflag=direct status=none; }
+probed() { dstctl node probe "/dev/$1" | sed -n "s/^DST_$2=//p"; }
+
+@test "one disk of a mirror becomes a healthy volume beside its origin, and neither takes a disk of the other" {
+	disks a b w s more
+	exported b /dev/b
+	volume v --policy mirror --param min_copies=2 /dev/a dst://127.0.0.1/b --witness /dev/w
+	put "$old" /dev/dst/v
+	stop v
+	snap a s
+	equal states "$(probed s STATE) $(probed w STATE)" "whole witness"
+	refused 'is a witness' dstctl node probe /dev/w --whole
+	refused 'is a witness' dstctl node clone /dev/w --name c --force
+	refused 'would LOSE that copy' dstctl node clone /dev/a --name c
+	refused 'is in use' dstctl node clone /dev/b --name c --force
+	refused 'fits no other disk' dstctl node clone /dev/s --name c --force --nodes 0,1 --uuid $id
+	refused 'no node 2 with data' dstctl node clone /dev/s --name c --force --nodes 0,2
+	refused 'not a name' dstctl node clone /dev/s --name a/b --force
+	refused 'Give a new one' dstctl node clone /dev/s --name c --force --uuid "$(probed a VOLUME_UUID)"
+	same_bytes /dev/a /dev/s
+	again v /dev/a dst://127.0.0.1/b /dev/w
+	put "$new" /dev/dst/v
+	dstctl node probe /dev/s --whole
+	dstctl node clone /dev/s --name c --force --uuid $id
+	again c /dev/s --takeover
+	dstctl node clone /dev/s --name c --force --uuid $id
+	dstctl status c
+	volume_is c uuid $id
+	got "$old" /dev/dst/c
+	put "$old" /dev/dst/c 1
+	dstctl volume set c --resync-limit 1M
+	dstctl node add c /dev/more
+	retry 5 node_is c 1 state syncing
+	stop c
+	refused 'resync has not ended' dstctl node probe /dev/more --whole
+	refused 'resync has not ended' dstctl node clone /dev/more --name d --force
+	got "$new" /dev/dst/v
+	stop v
+	again v /dev/s dst://127.0.0.1/b /dev/w
+	sleep 5
+	stop v
+	again c /dev/s /dev/more
+	in_sync c
+	got "$old" /dev/dst/c 1
+}
+
+@test "a clone that is interrupted at any write is completed by repeating it" {
+	local write torn copy
+	disks a b s
+	volume v --policy mirror /dev/a /dev/b
+	put "$old" /dev/dst/v
+	stop v
+	for write in 1 2 3; do
+		for torn in "" yes; do
+			snap b s
+			run -137 strace -o "$BATS_TEST_TMPDIR/calls" -e pwrite64 -e inject=pwrite64:signal=KILL:when=$write \
+				dstctl node clone /dev/s --name c --force
+			[ ! "$torn" ] || raw=1 spoil /dev/s "$(sed -n "${write}s/.*, \([0-9]*\)).*/\1/p" "$BATS_TEST_TMPDIR/calls")" 512
+			dstctl node clone /dev/s --name c --force
+			# Each superblock alone must be that of the clone.
+			for copy in 0 1; do
+				snap s a
+				raw=1 spoil /dev/a $((copy << 16)) 512
+				equal volume "$(probed a VOLUME_UUID)" "$(probed s VOLUME_UUID)"
+			done
+			again c /dev/s
+			got "$old" /dev/dst/c
+			stop c
+		done
+	done
+}

@@ -1,0 +1,308 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Makes the snapshot of a node a node of a new volume. That volume has only the nodes whose
+ * snapshots take part, so it starts with a quorum. It keeps no id and no address of its origin.
+ *
+ * Each machine computes the same record, without asking another one. The new map goes to the side
+ * that is not in use. So the first superblock changes everything at once.
+ */
+#include <stdlib.h>
+#include <unistd.h>
+#include <uuid/uuid.h>
+
+#include "disk/disk.h"
+#include "lib/name.h"
+
+/* The term of a clone that has never run. Each claim is higher. */
+#define FIRST_TERM	1
+
+/**
+ * struct cloning - a disk that becomes a clone
+ * @path:	the disk
+ * @request:	what the operator wants
+ * @uuid:	of the new volume
+ * @stays:	for each index of @old, whether the clone has that node
+ * @index:	and its index there
+ * @map:	the map of @old, and then that of @new
+ * @old:	the superblock that the disk has
+ * @new:	the one that it gets
+ */
+struct cloning {
+	const char *path;
+	const struct clone_request *request;
+	uuid_t uuid;
+	bool stays[DST_DISK_MAX_NODES];
+	u32 index[DST_DISK_MAX_NODES];
+	struct dstb_map map;
+	struct dstb_super old;
+	struct dstb_super new;
+};
+
+/* ---- checks ---- */
+
+static int choose_node(struct cloning *c, unsigned long number)
+{
+	const struct dstb_record *record = &c->old.label.record;
+	u32 i = 0;
+
+	while (i < record->nr && c->old.nodes[i].number != number)
+		i++;
+	if (i == record->nr || dstb_record_is_witness(record, i))
+		return refuse("--nodes: volume %s had no node %lu with data", c->old.name, number);
+	if (i != c->old.index && !dstb_label_is_quiesced(&c->old.label))
+		return refuse("'%s' is not from a 'volume quiesce', so it fits no other disk. %s",
+			      c->path, "Clone it alone, without --nodes");
+	if (i != c->old.index && !dstb_record_in_sync(record, i))
+		return refuse("--nodes: node %lu was not in sync. Leave it out", number);
+	if (i != c->old.index && !c->request->uuid)
+		return refuse("several nodes need the same new --uuid. 'uuidgen' makes one");
+	c->stays[i] = true;
+	return 0;
+}
+
+static int choose_nodes(struct cloning *c)
+{
+	const char *next = c->request->nodes;
+	unsigned long number;
+	char *end;
+
+	c->stays[c->old.index] = !next;
+	for (; next; next = *end ? end + 1 : NULL) {
+		number = strtoul(next, &end, 10);
+		if (end == next || (*end && *end != ','))
+			return refuse("--nodes: '%s' is not a list such as 0,1", c->request->nodes);
+		if (choose_node(c, number))
+			return EXIT_REFUSED;
+	}
+	if (!c->stays[c->old.index])
+		return refuse("'%s' is node %u, and --nodes does not name it", c->path,
+			      dstb_super_number(&c->old));
+	if (!dstb_map_covers(&c->map, c->stays, c->old.label.record.nr, DSTB_ANY_NODE))
+		return refuse("the clone would lack data of volume %s. Name more --nodes",
+			      c->old.name);
+	return 0;
+}
+
+/* Only the flag of a quiesce tells a snapshot from the disk itself. */
+static int check_is_snapshot(const struct cloning *c)
+{
+	if (dstb_label_is_quiesced(&c->old.label) || c->request->force)
+		return 0;
+	return refuse("'%s' may be the real node %u of volume %s, %s. %s", c->path,
+		      dstb_super_number(&c->old), c->old.name, "which would LOSE that copy",
+		      "If it is a snapshot, add --force");
+}
+
+/* ---- the new metadata ---- */
+
+/* Snapshots of another instant, or with other partners, get other ids. So they are no members. */
+static void derive_uuid(const struct cloning *c, u32 i, uuid_t uuid)
+{
+	const struct dstb_gen *gen = &c->old.label.record.gen;
+	struct {
+		struct dst_disk_gen gen;
+		uuid_t node;
+		bool stays[DST_DISK_MAX_NODES];
+	} seed = { .gen = { cpu_to_le64(gen->term), cpu_to_le64(gen->index) } };
+
+	uuid_copy(seed.node, c->old.nodes[i].uuid);
+	memcpy(seed.stays, c->stays, sizeof(seed.stays));
+	uuid_generate_sha1(uuid, c->uuid, (const char *)&seed, sizeof(seed));
+}
+
+static void add_node(struct cloning *c, u32 i)
+{
+	const struct dstb_super_node *old = &c->old.nodes[i];
+	struct dstb_record *record = &c->new.label.record;
+	u32 n = record->nr++;
+
+	c->index[i] = n;
+	c->new.nodes[n] = (struct dstb_super_node) {
+		.size = old->size, .weight = old->weight, .zone = old->zone, .number = (u8)n,
+	};
+	derive_uuid(c, i, c->new.nodes[n].uuid);
+	record->entries[n] = (struct dstb_entry) {
+		.gen = record->gen, .flags = DST_DISK_NODE_IN_SYNC, .votes = DST_DISK_VOTE,
+		.machine = c->old.label.record.entries[i].machine,
+	};
+}
+
+static void make_record(struct cloning *c)
+{
+	struct dstb_record *record = &c->new.label.record;
+	u32 i;
+
+	c->new.label.promised = FIRST_TERM;
+	record->gen = (struct dstb_gen) { FIRST_TERM, c->old.label.record.gen.index };
+	record->map_gen = record->gen;
+	for (i = 0; i < c->old.label.record.nr; i++)
+		if (c->stays[i])
+			add_node(c, i);
+	/* Several copies may differ where the bitmap says so, for example after a failed write. */
+	record->flags = record->nr == 1 ? DST_DISK_CLEAN : 0;
+	/* Otherwise "sites" would let each node trail that is added without a zone. */
+	if (record->nr == 1)
+		c->new.nodes[0].zone = 0;
+	c->new.index = c->index[c->old.index];
+	c->new.next_number = (u8)record->nr;
+	uuid_copy(c->new.node, c->new.nodes[c->new.index].uuid);
+}
+
+/* With fewer nodes than it wants copies, the clone could not be written. */
+static void fit_copies(struct dstb_super *super)
+{
+	u32 nr = super->label.record.nr;
+	struct dstb_super_param *param;
+
+	if (super->geo.copies > nr)
+		super->geo.copies = (u8)nr;
+	if (super->geo.min_copies > nr)
+		super->geo.min_copies = (u8)nr;
+	for (param = super->params; param < super->params + super->nr_params; param++)
+		if (param->value > nr &&
+		    (!strcmp(param->name, "copies") || !strcmp(param->name, "min_copies")))
+			param->value = nr;
+}
+
+static void make_map(struct cloning *c)
+{
+	struct dstb_extent from, to;
+	u32 extent, node, slot, k;
+
+	for (extent = 0; extent < c->map.geo.nr_extents; extent++) {
+		dstb_map_get(&c->map, extent, &from);
+		to = from;
+		to.nr = 0;
+		for (k = 0; k < from.nr; k++) {
+			node = dstb_slot_node(from.slots[k]);
+			slot = dstb_slot(c->index[node], dstb_slot_index(from.slots[k]));
+			if (c->stays[node])
+				dstb_extent_add(&to, slot);
+		}
+		dstb_map_set(&c->map, extent, &to);
+	}
+	c->new.map_crc = dstb_map_crc(&c->map);
+	/* The policy makes the copies again that the other nodes had. */
+	if (dstb_map_fewest(&c->map) < c->new.geo.copies)
+		c->new.mode = DST_DISK_MOVING;
+}
+
+/* The list of lost sectors names nodes by a part of their ids. */
+static u32 new_keeper(const struct cloning *c, u32 keeper)
+{
+	u32 old, new, i;
+
+	for (i = 0; i < c->old.label.record.nr; i++) {
+		old = (u32)dstb_disk_id(c->old.nodes[i].uuid) & ~DST_DISK_KEPT_MASK;
+		new = (u32)dstb_disk_id(c->new.nodes[c->index[i]].uuid) & ~DST_DISK_KEPT_MASK;
+		if (c->stays[i] && (keeper & ~DST_DISK_KEPT_MASK) == old)
+			return new | (keeper & DST_DISK_KEPT_MASK);
+	}
+	return 0;
+}
+
+/* This names what the clone keeps. So a new member of the superblock can't lead to the origin. */
+static void make_super(struct cloning *c)
+{
+	struct dstb_super *new = &c->new, *old = &c->old;
+	u32 i, k;
+
+	uuid_copy(new->volume, c->uuid);
+	snprintf(new->name, sizeof(new->name), "%s", c->request->name);
+	new->sequence = old->sequence;
+	new->geo = old->geo;
+	new->settings = old->settings;
+	new->scrub = old->scrub;
+	new->nr_params = old->nr_params;
+	memcpy(new->params, old->params, sizeof(new->params));
+	memcpy(new->policy, old->policy, sizeof(new->policy));
+	make_record(c);
+	fit_copies(new);
+	make_map(c);
+	new->nr_lost = old->nr_lost;
+	memcpy(new->lost, old->lost, sizeof(new->lost));
+	for (i = 0; i < new->nr_lost; i++)
+		for (k = 0; k < DST_DISK_KEEPERS; k++)
+			new->lost[i].keepers[k] = new_keeper(c, old->lost[i].keepers[k]);
+}
+
+/* ---- the steps ---- */
+
+static int refuse_write(const struct cloning *c)
+{
+	return refuse("can't write '%s': %s. Correct that, and repeat the command", c->path,
+		      errno == EPERM ? "it is read-only" : strerror(errno));
+}
+
+static int rewrite(struct cloning *c, int fd)
+{
+	const char *why = disk_why_no_instant(&c->old);
+	int side;
+
+	if (why || c->old.ro_compat)
+		return refuse("can't clone '%s': %s", c->path, why ?: "it needs a newer DST");
+	if (!uuid_compare(c->uuid, c->old.volume))
+		return refuse("--uuid: volume %s has this uuid. Give a new one", c->old.name);
+	side = disk_read_map(c->path, &c->old, &c->map);
+	if (side < 0 || !disk_read_own_losses(c->path, &c->old))
+		return refuse("can't clone '%s': its metadata is damaged", c->path);
+	if (choose_nodes(c) || check_is_snapshot(c))
+		return EXIT_REFUSED;
+	make_super(c);
+	c->new.map_side = !side;
+	if (!disk_write_map(fd, &c->map, !side) || !disk_write_supers(fd, &c->new))
+		return refuse_write(c);
+	return 0;
+}
+
+/* @fd is -1 for a disk in use. */
+static int take_steps(struct cloning *c, int fd)
+{
+	bool unused;
+
+	if (disk_read_super(c->path, &c->old) != DSTB_DISK_VALID)
+		return refuse("can't clone '%s': it has no valid DST superblock", c->path);
+	unused = c->old.label.promised == FIRST_TERM;
+	/* After an interruption, the other superblock may still be that of the origin. */
+	if (!strcmp(c->old.name, c->request->name) &&
+	    (c->request->uuid ? !uuid_compare(c->uuid, c->old.volume) : unused))
+		return unused && fd >= 0 && !disk_write_supers(fd, &c->old) ? refuse_write(c) : 0;
+	if (fd < 0)
+		return refuse_with(EBUSY, "'%s' is in use. Clone a snapshot of it", c->path);
+	return rewrite(c, fd);
+}
+
+/**
+ * disk_clone() - make a disk a node of a new volume, with the data that it has
+ * @path:	a writable snapshot of a node
+ * @request:	the new volume. If the disk belongs to it already, only what is left is done
+ *
+ * Return: an exit status. An error has been printed.
+ */
+int disk_clone(const char *path, const struct clone_request *request)
+{
+	struct cloning *c;
+	int status, fd;
+	uuid_t uuid;
+
+	if (!dstb_name_len(request->name, DST_VOLUME_NAME_MAX + 1) ||
+	    !strcmp(request->name, ".") || !strcmp(request->name, ".."))
+		return refuse("'%s' is not a name for a volume", request->name);
+	if (!request->uuid)
+		uuid_generate_random(uuid);
+	else if (!parse_uuid(request->uuid, uuid) || uuid_is_null(uuid))
+		return refuse("--uuid: '%s' is not a uuid", request->uuid);
+	c = calloc(1, sizeof(*c));
+	if (!c)
+		return refuse("out of memory");
+	c->path = path;
+	c->request = request;
+	uuid_copy(c->uuid, uuid);
+	fd = disk_open_unused(path);
+	status = fd < 0 && errno != EBUSY ? refuse_write(c) : take_steps(c, fd);
+	if (fd >= 0)
+		close(fd);
+	free(c->map.entries);
+	free(c);
+	return status;
+}

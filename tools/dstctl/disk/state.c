@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What a disk, or an atomic snapshot of it, says about its own data.
+ */
+#include <stdlib.h>
+
+#include "disk/disk.h"
+#include "recovery/election.h"
+
+#define LOSS_SECTORS	(DST_DISK_INVENTORY_LOST * 8U)
+
+/* Returns "quiesced", "whole", "inconsistent" or "witness". */
+const char *disk_state(const struct dstb_super *super)
+{
+	if (dstb_record_is_witness(&super->label.record, super->index))
+		return "witness";
+	if (!dstb_label_is_whole(&super->label))
+		return "inconsistent";
+	return dstb_label_is_quiesced(&super->label) ? "quiesced" : "whole";
+}
+
+/* Returns why the disk has no data from one point in time, or NULL. */
+const char *disk_why_no_instant(const struct dstb_super *super)
+{
+	if (dstb_record_is_witness(&super->label.record, super->index))
+		return "it is a witness, and has no data";
+	if (!dstb_label_is_whole(&super->label))
+		return "its resync has not ended, so its data is not from one point in time";
+	return NULL;
+}
+
+/* Returns why a volume can't start from this disk alone, or NULL. */
+const char *disk_why_not_whole(const char *path, const struct dstb_super *super)
+{
+	const char *why = disk_why_no_instant(super);
+	struct dstb_map map;
+
+	if (why)
+		return why;
+	if (disk_read_map(path, super, &map) < 0)
+		why = "its extent map can't be read";
+	else if (map.used[super->index] < map.geo.nr_extents)
+		why = "it has only a part of the volume";
+	free(map.entries);
+	return why;
+}
+
+/* Returns false if the list is full. */
+static bool add_loss(struct dstb_super *super, u64 first, u64 sectors)
+{
+	struct dstb_super_lost *at = super->lost, *end = at + super->nr_lost;
+
+	if (!sectors || first % DST_DISK_LOST_SECTORS || first >= dstb_address_end(&super->geo))
+		return true;
+	while (at < end && at->first != first)
+		at++;
+	if (at < end)
+		sectors |= at->sectors;
+	else if (super->nr_lost++ == dstb_disk_max_lost(super->label.record.nr))
+		return false;
+	*at = (struct dstb_super_lost) { .first = first, .sectors = sectors };
+	return true;
+}
+
+/*
+ * An outdated disk stores records that no longer list a lost sector, without having its new data.
+ * This adds such sectors to @super, from the inventory. Returns false if it can't.
+ */
+bool disk_read_own_losses(const char *path, struct dstb_super *super)
+{
+	u32 first = dstb_geometry_inventory_sector(&super->geo), i, k;
+	u64 words[DST_DISK_BITS_WORDS];
+	struct dst_disk_bits *area;
+	bool ok;
+
+	if (!super->inventory)
+		return true;
+	area = aligned_alloc(4096, LOSS_SECTORS * sizeof(*area));
+	ok = area && disk_read(path, area, LOSS_SECTORS * sizeof(*area), first * 512L);
+	for (i = 0; ok && i < LOSS_SECTORS; i++) {
+		ok = dstb_disk_bits_decode(&area[i], first + i - DST_DISK_BITMAP_SECTOR, words);
+		for (k = 0; ok && k < DST_DISK_BITS_WORDS; k += 2)
+			ok = add_loss(super, words[k], words[k + 1]);
+	}
+	free(area);
+	return ok;
+}
