@@ -196,6 +196,8 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_USERS_OUTDATED, "users-outdated", NULL },
 	{ DST_A_VOLUME_PASS_DUE, "pass-due", NULL },
 	{ DST_A_VOLUME_SUCCESSOR, "successor", NULL },
+	{ DST_A_VOLUME_QUIESCE_MS, "quiesce-ms", NULL },
+	{ DST_A_VOLUME_INSTANT, "instant", NULL },
 	{ 0 },
 };
 
@@ -320,7 +322,7 @@ const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 		return volume_names;
 	case DST_CMD_VOLUME_ASSEMBLE:
 		return volume_names;
-	case DST_CMD_VOLUME_SUSPEND:
+	case DST_CMD_VOLUME_QUIESCE:
 		return volume_names;
 	case DST_CMD_VOLUME_RESUME:
 		return volume_names;
@@ -403,8 +405,6 @@ const char *dst_volume_state__name(uint32_t value)
 		return "no-quorum";
 	case DST_VOLUME_STATE_FENCED:
 		return "fenced";
-	case DST_VOLUME_STATE_SUSPENDED:
-		return "suspended";
 	case DST_VOLUME_STATE_STANDBY:
 		return "standby";
 	}
@@ -827,6 +827,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_PASS_DUE:
 			info->pass_due = true;
+			break;
+		case DST_A_VOLUME_QUIESCE_MS:
+			info->quiesce_ms = dsti_u32(attr);
 			break;
 		}
 	}

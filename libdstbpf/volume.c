@@ -430,14 +430,54 @@ int dst_volume__demote(struct dst_handle *handle, const char *name,
 	return dsti_talk(handle, nlh, NULL);
 }
 
-int dst_volume__suspend(struct dst_handle *handle, const char *name)
+static void take_instant(const struct dsti_answer *answer, struct dst_instant *instant)
 {
-	return simple(handle, DST_CMD_VOLUME_SUSPEND, name, 0);
+	const struct nlattr *tb[DST_A_VOLUME_MAX + 1] = { 0 }, *copies;
+
+	if (!instant || instant->sz < sizeof(*instant) || !answer->len)
+		return;
+	dsti_parse(tb, DST_A_VOLUME_MAX, (void *)answer->buf);
+	copies = tb[DST_A_VOLUME_INSTANT];
+	if (copies && mnl_attr_get_payload_len(copies) == sizeof(instant->copies))
+		memcpy(instant->copies, mnl_attr_get_payload(copies), sizeof(instant->copies));
+	instant->generation = dsti_u64(tb[DST_A_VOLUME_GENERATION]);
+	instant->ms = dsti_u32(tb[DST_A_VOLUME_QUIESCE_MS]);
 }
 
-int dst_volume__resume(struct dst_handle *handle, const char *name)
+static int change_quiesce(struct dst_handle *handle, uint8_t cmd, const char *name, uint32_t ms,
+			  uint64_t generation, struct dst_instant *instant)
 {
-	return simple(handle, DST_CMD_VOLUME_RESUME, name, 0);
+	int err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
+	struct dsti_answer answer = { 0 };
+	struct nlmsghdr *nlh;
+
+	if (err)
+		return err;
+	nlh = dsti_request(handle, cmd, 0, NULL);
+	if (!nlh)
+		return -handle->err;
+	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
+	if (ms)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_QUIESCE_MS, ms);
+	if (generation)
+		mnl_attr_put_u64(nlh, DST_A_VOLUME_GENERATION, generation);
+	err = dsti_talk(handle, nlh, &answer);
+	if (!err)
+		take_instant(&answer, instant);
+	free(answer.buf);
+	return err;
+}
+
+int dst_volume__quiesce(struct dst_handle *handle, const char *name, uint32_t ms,
+			struct dst_instant *instant)
+{
+	return change_quiesce(handle, DST_CMD_VOLUME_QUIESCE, name, ms, 0, instant);
+}
+
+int dst_volume__resume(struct dst_handle *handle, const char *name, uint64_t generation,
+		       struct dst_instant *instant)
+{
+	return change_quiesce(handle, DST_CMD_VOLUME_RESUME, name, 0, generation, instant);
 }
 
 int dst_volume__clear(struct dst_handle *handle, const char *name)

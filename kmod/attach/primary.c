@@ -210,6 +210,7 @@ static bool pause_requests(struct dstb_attachment *att)
 {
 	unsigned long end = jiffies + DSTB_HAND_OVER_WAIT;
 
+	dstb_quiesce_end(&att->vol->members);
 	dstb_shared_hold(att);
 	dstb_forward_stop(&att->primary.forward);
 	if (dstb_proxy_drain(att->proxy, DSTB_HAND_OVER_WAIT) &&
@@ -354,7 +355,7 @@ unsigned long dstb_primary_step(struct dstb_attachment *att)
 			open_device(att);
 		dstb_shared_show(att, NULL);
 		hand_over = (test_bit(DSTB_ASK_HAND_OVER, &att->requests) || is_cut_off(att)) &&
-			    !READ_ONCE(vol->path.suspended) && pause_requests(att);
+			    pause_requests(att);
 	}
 	percpu_ref_put(&vol->users);
 	if (why) {

@@ -22,6 +22,11 @@ static const struct netlink_range_validation dstb_a_volume_failover_ms_range = {
 	.max	= 3600000ULL,
 };
 
+static const struct netlink_range_validation dstb_a_volume_quiesce_ms_range = {
+	.min	= 1000ULL,
+	.max	= 60000ULL,
+};
+
 static const struct netlink_range_validation dstb_a_trial_node_weight_range = {
 	.min	= 1ULL,
 	.max	= 1000000ULL,
@@ -171,14 +176,16 @@ static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_RESYN
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
 };
 
-/* DST_CMD_VOLUME_SUSPEND - do */
-static const struct nla_policy dstb_volume_suspend_nl_policy[DST_A_VOLUME_NAME + 1] = {
+/* DST_CMD_VOLUME_QUIESCE - do */
+static const struct nla_policy dstb_volume_quiesce_nl_policy[DST_A_VOLUME_QUIESCE_MS + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_QUIESCE_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_quiesce_ms_range),
 };
 
 /* DST_CMD_VOLUME_RESUME - do */
-static const struct nla_policy dstb_volume_resume_nl_policy[DST_A_VOLUME_NAME + 1] = {
+static const struct nla_policy dstb_volume_resume_nl_policy[DST_A_VOLUME_GENERATION + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_GENERATION] = { .type = NLA_U64, },
 };
 
 /* DST_CMD_VOLUME_SCRUB - do */
@@ -412,12 +419,12 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
-		.cmd		= DST_CMD_VOLUME_SUSPEND,
+		.cmd		= DST_CMD_VOLUME_QUIESCE,
 		.pre_doit	= dstb_nl_do_admin,
-		.doit		= dstb_nl_volume_suspend_doit,
+		.doit		= dstb_nl_volume_quiesce_doit,
 		.post_doit	= dstb_nl_do_end,
-		.policy		= dstb_volume_suspend_nl_policy,
-		.maxattr	= DST_A_VOLUME_NAME,
+		.policy		= dstb_volume_quiesce_nl_policy,
+		.maxattr	= DST_A_VOLUME_QUIESCE_MS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -426,7 +433,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_resume_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_resume_nl_policy,
-		.maxattr	= DST_A_VOLUME_NAME,
+		.maxattr	= DST_A_VOLUME_GENERATION,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

@@ -28,7 +28,7 @@ int dstb_nl_dump_admin(struct netlink_callback *cb);
 
 int dstb_nl_volume_create_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_volume_assemble_doit(struct sk_buff *skb, struct genl_info *info);
-int dstb_nl_volume_suspend_doit(struct sk_buff *skb, struct genl_info *info);
+int dstb_nl_volume_quiesce_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_volume_resume_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_node_suspend_doit(struct sk_buff *skb, struct genl_info *info);

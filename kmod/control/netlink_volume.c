@@ -339,36 +339,60 @@ int dstb_nl_volume_stop_doit(struct sk_buff *skb, struct genl_info *info)
 	return err;
 }
 
-static int change_volume(struct genl_info *info,
-			 int (*change)(struct dstb_volume *vol, struct dstb_errmsg *errmsg))
+static int put_instant(struct sk_buff *skb, const struct dstb_instant *instant, bool begins)
 {
-	struct dstb_volume *vol;
-	int err;
-
-	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
-	if (IS_ERR(vol))
-		return PTR_ERR(vol);
-	err = change(vol, msg_of(info));
-	dstb_netlink_put_volume(vol);
-	return err;
+	if (begins && nla_put(skb, DST_A_VOLUME_INSTANT, sizeof(instant->copies), instant->copies))
+		return -EMSGSIZE;
+	return nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, instant->generation, 0) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_QUIESCE_MS, instant->ms);
 }
 
-int dstb_nl_volume_suspend_doit(struct sk_buff *skb, struct genl_info *info)
+static int change_quiesce(struct genl_info *info, struct dstb_instant *instant, bool begins)
 {
-	return change_volume(info, dstb_volume_suspend);
+	struct dstb_volume *vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
+	struct sk_buff *reply;
+	int err = -ENOMEM;
+
+	if (IS_ERR(vol))
+		return PTR_ERR(vol);
+	reply = dstb_netlink_reply_new(info);
+	if (reply)
+		err = begins ? dstb_volume_quiesce(vol, instant, msg_of(info)) :
+			       dstb_volume_resume(vol, instant, msg_of(info));
+	dstb_netlink_put_volume(vol);
+	return dstb_netlink_reply_end(reply, info, err ?: put_instant(reply, instant, begins));
+}
+
+int dstb_nl_volume_quiesce_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	struct dstb_instant instant = {
+		.ms = dstb_netlink_u32(info->attrs[DST_A_VOLUME_QUIESCE_MS], 10 * MSEC_PER_SEC),
+	};
+
+	return change_quiesce(info, &instant, true);
 }
 
 int dstb_nl_volume_resume_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	return change_volume(info, dstb_volume_resume);
+	const struct nlattr *generation = info->attrs[DST_A_VOLUME_GENERATION];
+	struct dstb_instant instant = { .generation = generation ? nla_get_u64(generation) : 0 };
+
+	return change_quiesce(info, &instant, false);
 }
 
 int dstb_nl_volume_clear_doit(struct sk_buff *skb, struct genl_info *info)
 {
+	struct dstb_volume *vol;
 	int err;
 
-	return dstb_netlink_raw(info, dstb_attach_clear, &err) ? err :
-		change_volume(info, dstb_volume_clear);
+	if (dstb_netlink_raw(info, dstb_attach_clear, &err))
+		return err;
+	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
+	if (IS_ERR(vol))
+		return PTR_ERR(vol);
+	err = dstb_volume_clear(vol, msg_of(info));
+	dstb_netlink_put_volume(vol);
+	return err;
 }
 
 int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
@@ -479,6 +503,7 @@ int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 
 static int put_volume_state(struct sk_buff *skb, struct dstb_volume *vol)
 {
+	u32 quiesce_ms = jiffies_to_msecs(dstb_quiesce_left(&vol->members));
 	char reason[DSTB_REASON_LEN];
 	unsigned long flags;
 	u32 state, held;
@@ -490,6 +515,7 @@ static int put_volume_state(struct sk_buff *skb, struct dstb_volume *vol)
 	spin_unlock_irqrestore(&vol->path.lock, flags);
 	if (nla_put_u32(skb, DST_A_VOLUME_STATE, state) ||
 	    nla_put_string(skb, DST_A_VOLUME_REASON, reason) ||
+	    nla_put_u32(skb, DST_A_VOLUME_QUIESCE_MS, quiesce_ms) ||
 	    nla_put_u32(skb, DST_A_VOLUME_HELD, held))
 		return -EMSGSIZE;
 	return 0;

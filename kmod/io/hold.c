@@ -24,8 +24,7 @@ static bool must_not_wait(const struct dstb_io_path *path, enum dstb_permit acce
 	/* Nothing could end the wait while the volume is being created. */
 	if (path->set->client.dead || !path->added || path->park_fails)
 		return true;
-	return access == DSTB_ACCESS_WAITS && dstb_setting(path->set, DST_SET_NO_WAIT) &&
-	       !path->suspended;
+	return access == DSTB_ACCESS_WAITS && dstb_setting(path->set, DST_SET_NO_WAIT);
 }
 
 /* Holds a bio, or fails it if it may not wait. Returns true in the first case. */

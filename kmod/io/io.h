@@ -54,9 +54,9 @@ enum dstb_entry_state {
  * @meter:	counts the requests while somebody looks
  * @lock:	irq-safe. Also protects the state of the volume, which follows from the fields below
  * @entry:	what happens to a new bio. Under @lock
+ * @frozen_at:	when the last freeze began. Under the volume's control_lock
  * @added:	the block device exists, and lookups find the volume
  * @quorum:	the volume has a quorum. Under @lock
- * @suspended:	the operator has suspended the volume. Under @lock
  * @held:	bios that wait for a gate, the lease, more copies, or a pause or freeze to end
  * @nr_held:	bios in @held, plus those that are being resubmitted
  * @releasing:	tasks that resubmit them now
@@ -84,9 +84,9 @@ struct dstb_io_path {
 	struct dstb_meter meter;
 	spinlock_t lock; /* protects the lists, and the fields that admit bios */
 	enum dstb_entry_state entry;
+	ktime_t frozen_at;
 	bool added;
 	bool quorum;
-	bool suspended;
 	struct bio_list held;
 	u32 nr_held;
 	atomic_t releasing;
@@ -178,12 +178,6 @@ static inline void dstb_io_meter(struct dstb_io *io)
 		dstb_meter_count(&io->path->meter, &io->req, io->started_ns);
 }
 
-/* Returns true if reads wait for the operator. They need no quorum, but only a lease. */
-static inline bool dstb_io_reads_paused(const struct dstb_io_path *path)
-{
-	return READ_ONCE(path->suspended);
-}
-
 /* Without a lease, another machine may have taken the volume over, and written newer data. */
 static inline bool dstb_io_may_read(const struct dstb_io_path *path)
 {
@@ -194,7 +188,7 @@ static inline bool dstb_io_may_read(const struct dstb_io_path *path)
 static inline bool dstb_io_must_hold(const struct dstb_io_path *path, enum req_op op)
 {
 	if (op == REQ_OP_READ)
-		return dstb_io_reads_paused(path) || !dstb_io_may_read(path);
+		return !dstb_io_may_read(path);
 	/* A discard may find nothing to do in a map that another machine has changed meanwhile. */
 	if (unlikely(op == REQ_OP_DISCARD) && !dstb_io_may_read(path))
 		return true;

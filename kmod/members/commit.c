@@ -52,11 +52,11 @@ static bool count(struct dstb_members *members)
 	dstb_lease_renew(members);
 
 	spin_lock_irq(&members->path->lock);
-	members->path->quorum = quorum;
+	WRITE_ONCE(members->path->quorum, quorum);
 	members->votes = count_votes(set);
 	members->path->park_fails &= !quorum;
-	WRITE_ONCE(set->paused, !quorum || members->path->suspended);
 	spin_unlock_irq(&members->path->lock);
+	dstb_quiesce_publish(members);
 	return core->phase != phase;
 }
 
@@ -347,6 +347,9 @@ void dstb_commit_clean(struct dstb_members *members)
 	struct dstb_write_intent *wi = members->wi;
 	bool clean;
 
+	dstb_quiesce_end(members);
+	if (members->set->core->record.flags & DST_DISK_QUIESCED)
+		dstb_commit(members);
 	end_trailing(members);
 	dstb_inventory_work_fn(members);
 	dstb_store_refresh(members);

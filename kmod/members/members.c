@@ -101,12 +101,12 @@ void dstb_member_start(struct dstb_members *members)
 }
 
 /**
- * dstb_member_quiesce() - stop the workers of all nodes, because the volume is being stopped
+ * dstb_member_halt() - stop the workers of all nodes, because the volume is being stopped
  * @set:	the nodes of the volume
  *
  * Context: process, may sleep.
  */
-void dstb_member_quiesce(struct dstb_node_set *set)
+void dstb_member_halt(struct dstb_node_set *set)
 {
 	u32 i;
 
@@ -117,7 +117,7 @@ void dstb_member_quiesce(struct dstb_node_set *set)
 
 /**
  * dstb_member_stop() - stop all work on the metadata of a volume
- * @members:	the membership of the volume, after dstb_member_quiesce(); no request or resync runs
+ * @members:	the membership of the volume, after dstb_member_halt(); no request or resync runs
  * @clean:	the stop is orderly, and the superblocks may record that
  *
  * Context: process, may sleep.

@@ -171,6 +171,22 @@ struct dstb_said {
 };
 
 /**
+ * struct dstb_quiesce - the latest quiesce of a volume. Under the lock of the node set
+ * @begins:	a command holds the writes, and has not committed its record yet
+ * @since:	when writes began to wait
+ * @deadline:	jiffies at which it ends by itself
+ * @generation:	index of its record
+ * @released:	that of the last one whose end the nodes have stored
+ */
+struct dstb_quiesce {
+	bool begins;
+	ktime_t since;
+	unsigned long deadline;
+	u64 generation;
+	u64 released;
+};
+
+/**
  * struct dstb_members - the membership of a volume
  * @set:	its nodes, and the recovery core. This object is their owner
  * @wi:		its bitmap
@@ -191,6 +207,7 @@ struct dstb_said {
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
  * @wish:	what the attachment wants of the next record. Any task sets it
+ * @quiesce:	its latest quiesce
  * @assembled:	the volume was assembled, not created
  * @fenced:	why the volume is fenced, or empty. Under the lock of @path
  * @fenced_by:	the lineage of the disk that has shown this. Set once, with @fenced
@@ -219,6 +236,7 @@ struct dstb_members {
 	u64 generation;
 	u32 votes;
 	struct dstb_wish wish;
+	struct dstb_quiesce quiesce;
 	bool assembled;
 	char fenced[DSTB_REASON_LEN];
 	struct dstb_seen_fork fenced_by;
@@ -351,9 +369,14 @@ void dstb_map_io_exit(struct dstb_members *members);
 int dstb_member_init(struct dstb_members *members);
 int dstb_member_init_regions(struct dstb_members *members);
 void dstb_member_start(struct dstb_members *members);
-void dstb_member_quiesce(struct dstb_node_set *set);
+void dstb_member_halt(struct dstb_node_set *set);
 void dstb_member_stop(struct dstb_members *members, bool clean);
 void dstb_member_exit(struct dstb_members *members);
+
+/* quiesce.c */
+void dstb_quiesce_publish(struct dstb_members *members);
+void dstb_quiesce_end(struct dstb_members *members);
+unsigned long dstb_quiesce_left(struct dstb_members *members);
 
 /* relocate.c */
 void dstb_relocate(struct dstb_node *node, const struct dstb_location *to);

@@ -57,7 +57,7 @@ static bool serves_unclean(const struct dstb_node *node)
 /*
  * A copy in sync is not whole for a while when it begins to trail. So that waits during a resize,
  * while another copy is in a resync or about to begin one, and for a while if its own resync would
- * be long. Any copy waits while reads depend on it. Needs the lock of the node set.
+ * be long. Any copy waits while reads depend on it, and during a quiesce. Needs set->lock.
  */
 static bool is_bad_time(const struct dstb_node *node)
 {
@@ -68,7 +68,7 @@ static bool is_bad_time(const struct dstb_node *node)
 
 	if (node->trail.verdict || !dstb_node_is_ready(node))
 		return false;
-	if (serves_unclean(node))
+	if (serves_unclean(node) || node->set->quiesced)
 		return true;
 	if (!dstb_node_in_sync(node))
 		return false;
@@ -268,7 +268,7 @@ static void settle(struct dstb_node *node)
 	struct dstb_core *core = node->set->core;
 	u64 settled, confirmed, era;
 
-	if (xa_empty(&node->backlog.regions))
+	if (xa_empty(&node->backlog.regions) || READ_ONCE(node->set->quiesced))
 		return;
 	spin_lock_irq(&node->set->lock);
 	era = core->era;

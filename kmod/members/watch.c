@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The watch runs once a second. It renews the lease for reads, looks for silent nodes, has all
- * nodes judged, asks which of them trail, and sends the regular heartbeats.
+ * nodes judged, asks which of them trail, sends the regular heartbeats, and times a quiesce.
  *
  * A target answers a PING only while the session is valid. So an answer proves that no other writer
  * had claimed that node when the PING was sent (Gray and Cheriton, "Leases", 1989).
@@ -212,6 +212,9 @@ static bool holds_up_command(struct dstb_io_path *path, struct dstb_node *node)
 	guard(spinlock_irq)(&path->lock);
 	if (path->entry == DSTB_ENTRY_ENDED)
 		return !unflushed;
+	/* All writes wait for the records of a quiesce. */
+	if (path->quorum && READ_ONCE(path->set->paused))
+		return true;
 	return path->entry == DSTB_ENTRY_FROZEN && (ahead || percpu_ref_is_zero(&path->inflight));
 }
 
@@ -410,7 +413,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 	u32 aborted = 0, i;
 
 	dstb_lease_renew(members);
-	if (READ_ONCE(members->path->nr_held) && !dstb_io_reads_paused(members->path))
+	if (READ_ONCE(members->path->nr_held))
 		dstb_io_kick_held(members->path);
 	scoped_guard(rcu)
 		for (i = 0; (node = dstb_nodes_at(members->set, i)); i++)
@@ -431,5 +434,6 @@ void dstb_watch_work_fn(struct work_struct *work)
 	mutex_unlock(&members->set->nodes_lock);
 	if (recheck && !READ_ONCE(members->set->paused))
 		dstb_resync_kick(members->sync);
+	delay = min_not_zero(delay, dstb_quiesce_left(members));
 	queue_delayed_work(dstb_watch_wq, &members->watch_work, delay);
 }

@@ -61,7 +61,8 @@ struct dstb_shortage {
  * @nodes_lock:	keeps @nodes stable for code that sleeps
  * @max_sectors: longest request that every node takes, in sectors
  * @started:	the volume runs, so nodes may come and go
- * @paused:	writes wait, for a quorum or the operator. Under the lock of the I/O path
+ * @paused:	writes wait, for a quorum or a quiesce. Under @lock
+ * @quiesced:	a quiesce begins or lasts, so work that leads to a commit waits. Likewise
  * @shortage:	whether some extents lack copies
  * @write_through: each write of a user has FUA, so no cache can lose it. True for a shared volume
  * @losses:	how often written data was lost, for example with the cache of the last copy
@@ -96,6 +97,7 @@ struct dstb_node_set {
 	u32 max_sectors;
 	bool started;
 	bool paused;
+	bool quiesced;
 	struct dstb_shortage shortage;
 	bool write_through;
 	atomic_t losses;

@@ -73,10 +73,15 @@ static bool is_quorum_up(const struct dstb_core *core, u16 without_mark)
  * @core:	the core
  *
  * Return: true if a record of its term is committed, no change of members is pending, and enough
- * members could store the next record.
+ * members could store the next record. After a quiesce, these include each copy in service.
  */
 bool dstb_core_has_quorum(const struct dstb_core *core)
 {
+	const struct dstb_member *m;
+
+	for (m = core->members; m < core->members + core->record.nr; m++)
+		if (m->quiesced && m->link == DSTB_LINK_READY && m->marks & DSTB_MARK_MISSED)
+			return false;
 	if (core->record.nr_before && core->phase != DSTB_COMMITTED)
 		return false;
 	return core->phase >= DSTB_COMMITTING && is_quorum_up(core, DSTB_MARK_MISSED);
@@ -153,6 +158,7 @@ void dstb_core_new_record(struct dstb_core *core)
 
 	record->gen.term = core->term;
 	record->gen.index++;
+	dstb_core_resume(core); /* Q6 */
 	record->flags = core->wanted;
 	if (!record->map_gen.term)
 		record->map_gen = record->gen;
@@ -284,6 +290,7 @@ enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i)
 		return DSTB_WRITE_NOTHING;
 	if (dstb_record_is_survivor(&core->record, i))
 		m->marks |= DSTB_MARK_SURVIVOR;
+	m->quiesced |= dstb_record_quiesces(&core->record, i);
 	return DSTB_WRITE_RECORD;
 }
 
@@ -312,6 +319,8 @@ void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, st
 		return;
 	}
 	m->bystander = false;
+	if (what == DSTB_WRITE_RECORD)
+		m->quiesced = dstb_record_quiesces(&core->record, i);
 	if (m->marks & DSTB_MARK_TRAILING) {
 		m->marks |= DSTB_MARK_SENT;
 		return;

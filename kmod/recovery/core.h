@@ -78,6 +78,7 @@ enum dstb_mark {
  * @rank:	not 0 for an heir: see heirs.c
  * @bystander:	it is ready, and the records that it lacks take no slot and no piece from it,
  *		and give it no slot. So no commit waits for it, unless that needs its vote
+ * @quiesced:	dstb_label_is_quiesced() may be true of its disk
  * @marks:	enum dstb_mark
  */
 struct dstb_member {
@@ -87,7 +88,8 @@ struct dstb_member {
 	u8 data;
 	u8 doubt;
 	u8 rank;
-	bool bystander;
+	bool bystander:1;
+	bool quiesced:1;
 	u16 marks;
 };
 
@@ -104,7 +106,7 @@ enum dstb_phase {
  * @committed:	the term of its last commit; before that, @term. Its sessions carry this term
  * @era:	of the stamps that writes of the bitmap carry now
  * @phase:	enum dstb_phase
- * @wanted:	flags that the next record gets
+ * @wanted:	flags that the latest record should have
  * @forced:	one vote is a quorum, by --degraded, until a real quorum has stored a record
  * @old_lease:	an earlier writer may still serve reads
  * @home:	the machine of the writer, as the record numbers it; 0 if that has no member
@@ -269,6 +271,28 @@ bool dstb_core_ready(struct dstb_core *core, u32 i);
 bool dstb_core_synced(struct dstb_core *core, u32 i);
 bool dstb_core_may_equalize(const struct dstb_core *core);
 bool dstb_core_stop(struct dstb_core *core);
+
+/* ---- quiesce.c ---- */
+
+u32 dstb_core_find_unready(const struct dstb_core *core);
+bool dstb_core_quiesce(struct dstb_core *core);
+bool dstb_core_holds_writes(const struct dstb_core *core);
+bool dstb_core_must_drop_flag(const struct dstb_core *core, u32 i);
+
+/* Returns true from dstb_core_quiesce() until dstb_core_resume(), or until any other record. */
+static inline bool dstb_core_is_quiesced(const struct dstb_core *core)
+{
+	return core->wanted & DST_DISK_QUIESCED;
+}
+
+/* Asks for the record that ends a quiesce. Returns false if it has ended before. */
+static inline bool dstb_core_resume(struct dstb_core *core)
+{
+	bool was = dstb_core_is_quiesced(core);
+
+	core->wanted &= ~DST_DISK_QUIESCED;
+	return was;
+}
 
 /* ---- rescue.c ---- */
 

@@ -185,6 +185,7 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 	m->gen = label ? label->record.gen : (struct dstb_gen) {};
 	if (!label)
 		return true;
+	m->quiesced = dstb_label_is_quiesced(label);
 	if (dstb_record_is_survivor(&label->record, dstb_record_find(&label->record, label->id)))
 		m->marks |= DSTB_MARK_SURVIVOR;
 	/* Its disk may have this flag from a record that was never committed. */
@@ -252,6 +253,8 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
 	}
 	/* A copy is whole only together with its map. So it gets that before any later write. */
 	if (dstb_gen_before(m->gen, core->record.map_gen) && !(m->marks & DSTB_MARK_MISSED))
+		return DSTB_JOIN_NOTHING;
+	if (dstb_core_must_drop_flag(core, i))
 		return DSTB_JOIN_NOTHING;
 	*loss = m->doubt == DSTB_DOUBT_CACHE_LOST;
 	m->doubt = DSTB_DOUBT_NONE;
@@ -327,7 +330,7 @@ static enum dstb_join join_heir(struct dstb_core *core, u32 i, bool *loss)
 	}
 	if ((dstb_gen_before(m->gen, core->record.gen) && !(m->marks & DSTB_MARK_MISSED)) ||
 	    !(core->record.entries[i].flags & DST_DISK_NODE_INCONSISTENT) ||
-	    has_better_peer(core, i))
+	    has_better_peer(core, i) || dstb_core_must_drop_flag(core, i))
 		return DSTB_JOIN_NOTHING;
 	if (dstb_core_promote(core, i))
 		return DSTB_JOIN_AGAIN;
@@ -410,7 +413,8 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool resync, bool *
 	}
 	if (m->rank)
 		return join_heir(core, i, loss);
-	return resync ? join_outdated(core, i) : DSTB_JOIN_NOTHING;
+	/* A resync begins with a record, which would end a quiesce. */
+	return resync && !dstb_core_is_quiesced(core) ? join_outdated(core, i) : DSTB_JOIN_NOTHING;
 }
 
 /**

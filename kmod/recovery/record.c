@@ -47,8 +47,7 @@ u8 dstb_label_own_flags(const struct dstb_label *label)
  */
 bool dstb_label_is_quiesced(const struct dstb_label *label)
 {
-	return label->record.flags & DST_DISK_QUIESCED &&
-	       dstb_label_own_flags(label) & DST_DISK_NODE_IN_SYNC;
+	return dstb_record_quiesces(&label->record, dstb_record_find(&label->record, label->id));
 }
 
 static bool precedes(const struct dstb_record *theirs, const struct dstb_record *ours)

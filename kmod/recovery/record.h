@@ -171,6 +171,12 @@ static inline bool dstb_record_in_sync(const struct dstb_record *record, u32 i)
 	return record->entries[i].flags & DST_DISK_NODE_IN_SYNC;
 }
 
+/* Returns true if the member gets no write while its disk has this record. */
+static inline bool dstb_record_quiesces(const struct dstb_record *record, u32 i)
+{
+	return record->flags & DST_DISK_QUIESCED && dstb_record_in_sync(record, i);
+}
+
 /* Above all ranks. */
 #define DSTB_RANK_IN_SYNC	0x100U
 

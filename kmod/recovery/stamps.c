@@ -34,6 +34,9 @@ bool dstb_core_next_era(struct dstb_core *core)
 {
 	u32 i;
 
+	/* An early snapshot of a quiesce would count as rolled back beside a late one (Q8). */
+	if (dstb_core_holds_writes(core))
+		return false;
 	for (i = 0; i < core->record.nr; i++)
 		if (keeps_step(core, i) && core->members[i].stamp < core->era)
 			return false;

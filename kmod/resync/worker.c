@@ -127,11 +127,11 @@ static bool run_jobs(struct dstb_sync *sync)
 	return false;
 }
 
-/* Returns the new state. The worker does not begin to run while it is to stop. */
+/* Returns the new state. The worker does not begin to run while it is to stop, or in a quiesce. */
 static bool set_running(struct dstb_sync *sync, bool running)
 {
 	guard(spinlock_irq)(&sync->lock);
-	sync->running = running && !READ_ONCE(sync->stop);
+	sync->running = running && !READ_ONCE(sync->stop) && !READ_ONCE(sync->set->quiesced);
 	return sync->running;
 }
 

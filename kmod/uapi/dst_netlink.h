@@ -22,8 +22,6 @@
  *   until nodes come back
  * @DST_VOLUME_STATE_FENCED: another machine took the volume over; all I/O
  *   fails
- * @DST_VOLUME_STATE_SUSPENDED: an administrator suspended the volume; I/O
- *   waits
  * @DST_VOLUME_STATE_STANDBY: another machine is the primary, or none; this one
  *   takes over if it must
  */
@@ -34,7 +32,6 @@ enum dst_volume_state {
 	DST_VOLUME_STATE_STOPPED,
 	DST_VOLUME_STATE_NO_QUORUM,
 	DST_VOLUME_STATE_FENCED,
-	DST_VOLUME_STATE_SUSPENDED,
 	DST_VOLUME_STATE_STANDBY,
 };
 
@@ -346,6 +343,8 @@ enum {
 	DST_A_VOLUME_USERS_OUTDATED,
 	DST_A_VOLUME_PASS_DUE,
 	DST_A_VOLUME_SUCCESSOR,
+	DST_A_VOLUME_QUIESCE_MS,
+	DST_A_VOLUME_INSTANT,
 
 	__DST_A_VOLUME_MAX,
 	DST_A_VOLUME_MAX = (__DST_A_VOLUME_MAX - 1)
@@ -492,7 +491,7 @@ enum {
 enum {
 	DST_CMD_VOLUME_CREATE = 1,
 	DST_CMD_VOLUME_ASSEMBLE,
-	DST_CMD_VOLUME_SUSPEND,
+	DST_CMD_VOLUME_QUIESCE,
 	DST_CMD_VOLUME_RESUME,
 	DST_CMD_VOLUME_SCRUB,
 	DST_CMD_NODE_SUSPEND,

@@ -535,9 +535,11 @@ void dstb_layout_work_fn(struct work_struct *work)
 		return;
 	mutex_lock(&vol->control_lock);
 	dstb_volume_show_size(vol);
-	remove_needless(vol);
-	if (READ_ONCE(vol->moves.needs_width))
-		dstb_volume_widen(vol);
+	if (!READ_ONCE(vol->set.quiesced)) {
+		remove_needless(vol);
+		if (READ_ONCE(vol->moves.needs_width))
+			dstb_volume_widen(vol);
+	}
 	mutex_unlock(&vol->control_lock);
 	percpu_ref_put(&vol->users);
 }

@@ -3,16 +3,12 @@
  * Commands for a running volume and its nodes. The caller holds a reference of vol->users.
  */
 #include <linux/blkdev.h>
-#include <linux/delay.h>
 #include <linux/wait_bit.h>
 
 #include "lib/compat.h"
 #include "volume/volume.h"
 
 #define FREEZE_MS	10000	/* limit for the resync to pause, and for requests to finish */
-#define DRAIN_MS	1000	/* one attempt to drain, with the control_lock held */
-#define DRAIN_MAX_MS	30000	/* all attempts; limited because netlink's lock is held */
-#define LOCK_MS		20	/* polling interval */
 
 /* ---- nodes ---- */
 
@@ -223,91 +219,6 @@ void dstb_volume_thaw(struct dstb_volume *vol)
 {
 	dstb_io_thaw(&vol->path);
 	dstb_resync_resume(vol->members.sync);
-}
-
-/*
- * Waits until no request is under way. Counting the legs of the nodes would not work: the resync
- * has legs too, and a write that waits for the bitmap has none. Drops the control_lock between
- * attempts, because a forced stop needs it to fail the requests.
- */
-static int drain(struct dstb_volume *vol)
-{
-	unsigned long end = jiffies + msecs_to_jiffies(DRAIN_MAX_MS);
-	int err;
-
-	do {
-		err = -ETIMEDOUT;
-		if (mutex_trylock(&vol->control_lock)) {
-			err = dstb_io_freeze(&vol->path, DRAIN_MS);
-			if (!err)
-				dstb_io_thaw(&vol->path);
-			mutex_unlock(&vol->control_lock);
-		} else if (msleep_interruptible(LOCK_MS)) {
-			return -EINTR;
-		}
-		/* The volume was resumed. Another freeze would block its requests. */
-		if (!READ_ONCE(vol->path.suspended))
-			return -ECANCELED;
-	} while (err == -ETIMEDOUT && time_before(jiffies, end));
-	return err;
-}
-
-/**
- * dstb_volume_suspend() - hold new requests, and wait for those under way
- * @vol:	the volume
- * @errmsg:	gets the error message
- *
- * Context: process, may sleep.
- * Return: 0 or a negative errno. After -EINTR or -ETIMEDOUT the volume stays suspended.
- */
-int dstb_volume_suspend(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
-{
-	bool was;
-	int err;
-
-	spin_lock_irq(&vol->path.lock);
-	was = vol->path.suspended;
-	vol->path.suspended = true;
-	WRITE_ONCE(vol->set.paused, true);
-	spin_unlock_irq(&vol->path.lock);
-	if (was)
-		return dstb_error(errmsg, -EALREADY, "volume '%s' is suspended already",
-				  vol->set.client.name);
-	dstb_volume_update(vol);
-	err = drain(vol);
-	if (err == -ECANCELED)
-		dstb_set_error_msg(errmsg, "volume '%s' was resumed meanwhile",
-				   vol->set.client.name);
-	else if (err)
-		dstb_set_error_msg(errmsg,
-				   "%s: new requests wait, but earlier ones are still under way",
-				   err == -EINTR ? "interrupted" : "timed out");
-	return err;
-}
-
-/**
- * dstb_volume_resume() - release the requests of a suspended volume
- * @vol:	the volume
- * @errmsg:	gets the error message
- *
- * Context: process.
- * Return: 0, or -EALREADY if the volume is not suspended.
- */
-int dstb_volume_resume(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
-{
-	bool was;
-
-	spin_lock_irq(&vol->path.lock);
-	was = vol->path.suspended;
-	vol->path.suspended = false;
-	WRITE_ONCE(vol->set.paused, !vol->path.quorum);
-	spin_unlock_irq(&vol->path.lock);
-	if (!was)
-		return dstb_error(errmsg, -EALREADY, "volume '%s' is not suspended",
-				  vol->set.client.name);
-	dstb_volume_update(vol);
-	dstb_io_kick_held(&vol->path);
-	return 0;
 }
 
 /* Gets the uuid of the disk from which a scrub repairs, unless the majority decides. */

@@ -42,8 +42,9 @@ static int check_nodes(const struct resize *z, bool may_trail)
 	const struct dstb_volume *vol = z->c.vol;
 	u32 i;
 
-	if (READ_ONCE(vol->path.suspended))
-		return dstb_error(errmsg, -EBUSY, "volume '%s' is suspended. Resume it first",
+	if (READ_ONCE(vol->set.quiesced))
+		return dstb_error(errmsg, -EBUSY,
+				  "volume '%s' is quiesced. Try again when that has ended",
 				  vol->set.client.name);
 	for (i = 0; i < vol->set.nr_data && z->capacity != vol->set.map.geo.capacity; i++) {
 		const struct dstb_node *node = vol->set.nodes[i];

@@ -15,7 +15,6 @@ static const char * const state_names[] = {
 	[DST_VOLUME_STATE_STOPPED] = "stopped",
 	[DST_VOLUME_STATE_NO_QUORUM] = "no-quorum",
 	[DST_VOLUME_STATE_FENCED] = "fenced",
-	[DST_VOLUME_STATE_SUSPENDED] = "suspended",
 	[DST_VOLUME_STATE_STANDBY] = "standby",
 };
 
@@ -50,8 +49,7 @@ static bool change_state(struct dstb_volume *vol, u32 state, const char *reason)
 static void report_state(struct dstb_node_set *set, u32 old, u32 new, const char *reason)
 {
 	trace_dstb_volume_state(set->client.name, 0, old, new);
-	if (new == DST_VOLUME_STATE_ACTIVE || new == DST_VOLUME_STATE_SUSPENDED ||
-	    new == DST_VOLUME_STATE_STOPPED)
+	if (new == DST_VOLUME_STATE_ACTIVE || new == DST_VOLUME_STATE_STOPPED)
 		pr_info("volume %s is %s\n", set->client.name, state_names[new]);
 	else
 		pr_warn("volume %s is %s: %s\n", set->client.name, state_names[new], reason);
@@ -130,10 +128,6 @@ static u32 derive_state(const struct dstb_volume *vol, char *reason)
 			  dstb_setting(&vol->set, DST_SET_NO_WAIT) ?
 			  "I/O fails" : "I/O waits for nodes to come back");
 		return DST_VOLUME_STATE_NO_QUORUM;
-	}
-	if (vol->path.suspended) {
-		strscpy(reason, "by an administrator", DSTB_REASON_LEN);
-		return DST_VOLUME_STATE_SUSPENDED;
 	}
 	if (READ_ONCE(vol->set.map.nr_lost)) {
 		strscpy(reason, "some extents are lost", DSTB_REASON_LEN);

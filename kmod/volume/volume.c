@@ -29,11 +29,11 @@ static void held_work_fn(struct work_struct *work)
 
 /* ---- the block device ---- */
 
-/* Requests may have to wait for a node, a quorum, or the end of a suspension. */
+/* Requests may have to wait for a node or a quorum. A quiesce holds no read, and ends soon. */
 static bool volume_is_blocked(const struct dstb_client *client)
 {
 	const struct dstb_volume *vol = dstb_volume_of(client);
-	bool blocked = READ_ONCE(vol->set.paused) || !dstb_io_may_read(&vol->path) ||
+	bool blocked = !READ_ONCE(vol->path.quorum) || !dstb_io_may_read(&vol->path) ||
 		       dstb_io_lacks_copies(&vol->path);
 	const struct dstb_node *node;
 	u32 i;
@@ -186,7 +186,7 @@ static void volume_destroy(struct dstb_volume *vol, bool has_run, bool release)
 	dstb_resync_stop(vol->members.sync);
 	disable_delayed_work_sync(&vol->layout_work);
 	dstb_moves_stop(&vol->moves);
-	dstb_member_quiesce(&vol->set);
+	dstb_member_halt(&vol->set);
 	dstb_member_stop(&vol->members, has_run && !vol->set.client.dead);
 	dstb_binding_exit(&vol->set.binding);
 	if (vol->path.wq)
@@ -535,7 +535,7 @@ static void volume_kill(struct dstb_volume *vol, bool gone)
 	if (gone)
 		blk_mark_disk_dead(vol->path.disk);
 	/* This may wait for a local disk. The second pass covers nodes that were connecting. */
-	dstb_member_quiesce(&vol->set);
+	dstb_member_halt(&vol->set);
 	fail_requests(vol);
 }
 

@@ -177,6 +177,18 @@ struct dstb_volume {
 };
 
 /**
+ * struct dstb_instant - a quiesce, as its commands report it
+ * @generation:	index of its record
+ * @ms:		how long writes may wait; after its end, how long they did
+ * @copies:	a bit for the number of each node that has its data
+ */
+struct dstb_instant {
+	u64 generation;
+	u32 ms;
+	u8 copies[DSTB_MAX_NODES / BITS_PER_BYTE];
+};
+
+/**
  * struct dstb_edit - the arguments of 'volume set'
  * @name:	the new name; empty to keep it
  * @settings:	those that change
@@ -348,8 +360,6 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 int dstb_volume_lock(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 int dstb_volume_freeze(struct dstb_volume *vol, const char **what);
 void dstb_volume_thaw(struct dstb_volume *vol);
-int dstb_volume_suspend(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
-int dstb_volume_resume(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end,
 		      struct dstb_errmsg *errmsg);
 
@@ -429,6 +439,12 @@ void dstb_volume_add_faults(struct dstb_volume *vol);
 int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg *errmsg);
 int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 			const struct dstb_location *to, struct dstb_errmsg *errmsg);
+
+/* quiesce.c */
+int dstb_volume_quiesce(struct dstb_volume *vol, struct dstb_instant *instant,
+			struct dstb_errmsg *errmsg);
+int dstb_volume_resume(struct dstb_volume *vol, struct dstb_instant *instant,
+		       struct dstb_errmsg *errmsg);
 
 /* rebalance.c */
 void dstb_volume_widen(struct dstb_volume *vol);

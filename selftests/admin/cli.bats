@@ -307,7 +307,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	for verb in suspend resume; do
 		refused "volume v has no node 1" dstctl node $verb v 1
 		refused "there is no volume w" dstctl node $verb w 0
-		refused "there is no volume w" dstctl volume $verb w
+		refused "there is no volume w" dstctl volume "${verb/suspend/quiesce}" w
 		refused "no export" dstctl export $verb e
 	done
 	refused "volume v has no node 4294967295" dstctl node resolve v 4294967295 --discard

@@ -26,9 +26,8 @@ load ../lib/peers
 	reads 0
 }
 
-# Guards against: the first command still blocks requests, although the volume is shown as active.
-@test "volume resume works while another command still waits to suspend the volume" {
-	local suspending writer
+@test "a quiesce that waits for a write gives up, and requests go on" {
+	local writer
 	requires module dm_delay
 	modprobe dm_delay
 	policies linear
@@ -42,13 +41,8 @@ load ../lib/peers
 	# Register this before anything waits for the write.
 	defer dm_heal slow /dev/a
 	retry 20 slowed
-	background eval 'dstctl volume suspend v 2> "$BATS_TEST_TMPDIR/said"'
-	suspending=$background
-	retry 10 volume_is v state suspended
-	dstctl volume resume v
-	at_most 10 dd if=/dev/dst/v of=/dev/null bs=1M skip=20 count=1 iflag=direct status=none
-	not wait "$suspending"
-	grep "volume 'v' was resumed meanwhile" "$BATS_TEST_TMPDIR/said"
+	refused "timed out while waiting for requests to finish" dstctl volume quiesce v
+	refused "is not quiesced" dstctl volume resume v
 	at_most 10 dd if=/dev/dst/v of=/dev/null bs=1M skip=20 count=1 iflag=direct status=none
 	dm_heal slow /dev/a
 	wait "$writer"

@@ -49,8 +49,8 @@ load ../lib/members
 	dstctl config save "$BATS_TEST_TMPDIR/config"
 	stop over
 	stop v
-	dstctl volume suspend mute
-	defer dstctl volume resume mute
+	dstctl node suspend mute 0
+	defer dstctl node resume mute 0
 	local status=0
 	at_most 90 dstctl config restore "$BATS_TEST_TMPDIR/config" 2> "$BATS_TEST_TMPDIR/said" || status=$?
 	equal status $status 1
@@ -235,8 +235,8 @@ load ../lib/members
 	stop v
 	for i in 1 2 3; do
 		stop "over$i"
-		dstctl volume suspend "mute$i"
-		defer dstctl volume resume "mute$i"
+		dstctl node suspend "mute$i" 0
+		defer dstctl node resume "mute$i" 0
 	done
 	background at_most 25 dstctl config restore "$file"
 	retry 4 sysfs v

@@ -180,8 +180,8 @@ crashed() {
 	policies mirror
 	a=$(loop_disk a 6M) b=$(loop_disk b 6M)
 	volume v --policy mirror "$a" "$b"
-	dstctl volume suspend v
-	refused "is suspended. Resume it first" dstctl volume resize v
+	dstctl volume quiesce v --for 60
+	refused "is quiesced" dstctl volume resize v
 	dstctl volume resume v
 	enlarge "$a" 5T
 	enlarge "$b" 5T

@@ -1,69 +1,10 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# The commands that suspend and resume volumes, nodes and exports.
+# The commands that suspend and resume nodes and exports.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
-
-@test "a suspended volume blocks requests, and status says so" {
-	filled_mirror
-	dstctl volume suspend v
-	equal state "$(volume_field v state)" suspended
-	status_says "^v .* DOWN: suspended"
-	status_says "^ +dstctl volume resume v$"
-	dd if=/dev/dst/v of=/dev/null bs=4k count=1 iflag=direct status=none &
-	background=$!
-	sleep 1
-	kill -0 $background
-	dstctl volume wait v --until up --timeout 60 &
-	local waiter=$!
-	refused "suspended already" dstctl volume suspend v
-	dstctl volume resume v
-	wait $background
-	wait $waiter
-	refused "not suspended" dstctl volume resume v
-	intact
-}
-
-@test "a suspended volume blocks requests, even with --no-wait" {
-	filled_mirror --no-wait
-	dstctl volume suspend v
-	background dd if=/dev/dst/v of=/dev/null bs=4k count=1 iflag=direct status=none
-	local read=$background
-	sleep 1
-	kill -0 "$read"
-	dstctl volume resume v
-	wait "$read"
-}
-
-# Guards against: volume suspend waits for the I/O of the resync, which continues.
-@test "a volume can be suspended during a resync" {
-	policies mirror
-	disk a 32 > /dev/null
-	disk b 32 > /dev/null
-	dm_linear slow /dev/b > /dev/null
-	volume v --policy mirror /dev/a /dev/mapper/slow
-	quiet v
-	dstctl node suspend v 1
-	numbered "$BATS_TEST_TMPDIR/data" 4
-	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
-	window region_ms
-	dstctl node resume v 1
-	in_window
-	# Disk b stops answering, so the next region takes longer than the test.
-	dm_table slow "0 $(sectors /dev/b) delay /dev/b 0 0 /dev/b 0 600000"
-	defer dm_heal slow /dev/b
-	let_go
-	retry 20 slowed
-	at_most 5 dstctl volume suspend v
-	slowed
-	equal state "$(volume_field v state)" suspended
-	dm_heal slow /dev/b
-	dstctl volume resume v
-	in_sync v
-	intact
-}
 
 # hung: starts a write to the node "slow", whose disk does not answer
 hung() {

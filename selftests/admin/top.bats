@@ -52,10 +52,10 @@ screen_has() { terminal capture-pane -p | grep -E "$1"; }
 
 @test "top shows the requests that wait, and the I/O of a resync" {
 	slow_mirror
-	dstctl volume suspend v
-	background reads 0
+	dstctl volume quiesce v --for 60
+	background writes 0
 	retry 10 volume_is v held 1
-	dstctl top --count 1 --json | jq -e '.[0].queue == 1 and .[0].state == "suspended"'
+	dstctl top --count 1 --json | jq -e '.[0].queue == 1 and .[0].state == "active"'
 	dstctl volume resume v
 	disk c 16 > /dev/null
 	wait "$background"

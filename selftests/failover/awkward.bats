@@ -38,7 +38,7 @@ _commands() {
 		2) on "$1" volume demote v --force ;;
 		3) on "$1" volume stop v --force; on "$1" volume attach v ;;
 		4) on "$1" volume assemble v --takeover ;;
-		5) on "$1" volume suspend v; on "$1" volume resume v ;;
+		5) on "$1" volume quiesce v; on "$1" volume resume v ;;
 		6) on "$1" volume set v --failover $((10 + n)) ;;
 		7) on "$1" status; kill_connections "$1" 7700 ;;
 		8) writes_on "$1" & ;;
@@ -218,13 +218,6 @@ _commands() {
 	becomes b primary 15
 }
 
-@test "a suspended shared volume stays suspended when a standby is promoted" {
-	cluster --shared
-	on a volume suspend v
-	on b volume promote v || :
-	not ends_in 3 writes_on b
-}
-
 @test "a standby that attached at one node during an outage finds the others" {
 	cluster
 	power_off a b w
@@ -249,7 +242,7 @@ _commands() {
 	cluster --shared
 	head -c 4096 /dev/zero | tr '\0' O > "$BATS_TEST_TMPDIR/old"
 	dev=$(device b)
-	on a volume suspend v
+	on a volume quiesce v --for 60
 	dd if="$BATS_TEST_TMPDIR/old" of="$dev" bs=4k seek=5 oflag=direct conv=nocreat 3>&- 4>&- > /dev/null 2>&1 &
 	sleep 1
 	on b volume stop v --force

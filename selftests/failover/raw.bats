@@ -470,7 +470,7 @@ in_guest() {
 	volume v --raw "$e"
 	refused "volume name 'v' is taken" dstctl volume create v --raw --read-only "$e"
 	refused "volume name 'v' is taken" dstctl volume create v --policy linear "$(disk b 8)"
-	for command in "volume scrub v" "volume suspend v" "volume set v --grace 1" "volume promote v" "volume demote v" \
+	for command in "volume scrub v" "volume quiesce v" "volume set v --grace 1" "volume promote v" "volume demote v" \
 		"node add v /dev/b" "node remove v 0" "node suspend v 0" "node replace v 0 /dev/b" "map v 0"; do
 		# shellcheck disable=SC2086 # a list of words
 		refused "volume v is raw" dstctl $command

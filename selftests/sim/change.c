@@ -157,13 +157,10 @@ static int run_refusable(struct dst_handle *dst, unsigned int a, unsigned int b)
 	return 0;
 }
 
-static command_fn set_policy;
-
-/* A suspended volume keeps its size and its policy. */
+/* A quiesced volume keeps its size. */
 static bool needs_service(command_fn *fn)
 {
-	return volume.status.info.state == DST_VOLUME_STATE_SUSPENDED &&
-	       (fn == volume_resize || fn == set_policy);
+	return volume.status.info.quiesce_ms && fn == volume_resize;
 }
 
 /* A lower volume holds its requests while it grows. Fault points make that a disk that hangs. */

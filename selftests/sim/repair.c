@@ -75,11 +75,9 @@ void repair_nodes(bool all)
 	unsigned int i;
 
 	if (!volume.status.there || now() < last + 5 || operator_runs("node resume") ||
-	    operator_runs("node resolve") || operator_runs("volume resume") || operator_runs(FORK))
+	    operator_runs("node resolve") || operator_runs(FORK))
 		return;
 	last = now();
-	if (volume.status.info.state == DST_VOLUME_STATE_SUSPENDED)
-		operator_does((unsigned int)volume.home, "volume resume", volume_resume, 0, 0);
 	if (volume.status.info.resync_paused && (all || awaits_resync()) &&
 	    !operator_runs(REBALANCE))
 		operator_does((unsigned int)volume.home, REBALANCE, volume_pause, false, 0);

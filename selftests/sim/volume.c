@@ -660,7 +660,7 @@ int volume_resume(struct dst_handle *dst, unsigned int a, unsigned int b)
 {
 	(void)a;
 	(void)b;
-	return dst_volume__resume(dst, VOLUME);
+	return dst_volume__resume(dst, VOLUME, 0, NULL);
 }
 
 int volume_scrub(struct dst_handle *dst, unsigned int a, unsigned int b)

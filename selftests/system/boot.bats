@@ -103,7 +103,7 @@ property() { udevadm info --query=property --property="$2" --value "$1"; }
 	equal type "$(property "$a" ID_FS_TYPE)" ""
 }
 
-@test "udev names a volume, its partitions and their file systems, also while the volume is suspended" {
+@test "udev names a volume, its partitions and their file systems, also while reads wait" {
 	requires command udevadm sfdisk
 	linear
 	local a wwn
@@ -116,9 +116,10 @@ property() { udevadm info --query=property --property="$2" --value "$1"; }
 	flock /dev/dst/v mkfs.ext4 -q -L inside /dev/dst/v-part1
 	retry 20 test -b /dev/disk/by-label/inside
 	udevadm settle
-	dstctl volume suspend v
+	dstctl node suspend v 0
 	timeout 20 udevadm trigger --settle --action=change /dev/dst0p1
-	dstctl volume resume v
+	dstctl node resume v 0
+	in_sync v
 	equal lsblk "$(lsblk -rn -o NAME,FSTYPE,LABEL,WWN /dev/disk/by-label/inside)" "dst0p1 ext4 inside $wwn"
 	equal link "$(readlink -f "/dev/disk/by-id/dst-$wwn")" /dev/dst0
 	# After this write udev opens the device. The stop must wait for that.

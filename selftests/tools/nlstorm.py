@@ -8,7 +8,7 @@ import struct
 import sys
 
 NLM_F_REQUEST, NLM_F_ACK, NLM_F_DUMP = 1, 4, 0x300
-VOLUME_SUSPEND, NODE_SUSPEND, VOLUME_STOP = 3, 6, 10
+VOLUME_QUIESCE, NODE_SUSPEND, VOLUME_STOP = 3, 6, 10
 
 
 def attr(kind, data):
@@ -78,7 +78,7 @@ def main():
         raw = b"".join(attrs)
         if not rng.randrange(10):
             raw = raw[:rng.randrange(len(raw) + 1)]
-        if cmd in (VOLUME_SUSPEND, NODE_SUSPEND, VOLUME_STOP):    # the module would obey these commands
+        if cmd in (VOLUME_QUIESCE, NODE_SUSPEND, VOLUME_STOP):    # the module would obey these commands
             continue
         flags = NLM_F_REQUEST | (NLM_F_DUMP if rng.randrange(3) == 0 else NLM_F_ACK)
         answers = talk(sock, family, cmd, flags, raw, seq)

@@ -177,6 +177,16 @@ static const struct option_def volume_resize_options[] = {
 	{ 0 },
 };
 
+static const struct option_def volume_quiesce_options[] = {
+	{ .name = "for", .arg = "SECONDS", .help = "it ends by itself then (1 to 60, default 10)" },
+	{ 0 },
+};
+
+static const struct option_def volume_resume_options[] = {
+	{ .name = "generation", .arg = "NUMBER", .help = "end only the quiesce that printed this" },
+	{ 0 },
+};
+
 static const struct option_def volume_wait_options[] = {
 	{ .name = "until",
 	  .arg = "STATE",
@@ -435,10 +445,11 @@ const struct command all_commands[] = {
 	  volume_rebalance_options, volume_rebalance },
 	{ "volume", "scrub", "[VOL]", 0, 1, "compare all copies in the background",
 	  volume_scrub_options, volume_scrub },
-	{ "volume", "suspend", "VOL", 1, 1, "finish all requests that are under way. New ones wait",
-	  no_options, volume_suspend },
-	{ "volume", "resume", "VOL", 1, 1, "serve requests again after a suspend", no_options,
-	  volume_resume },
+	{ "volume", "quiesce", "VOL", 1, 1,
+	  "hold the writes for a moment, so that snapshots of the nodes are one instant",
+	  volume_quiesce_options, volume_quiesce },
+	{ "volume", "resume", "VOL", 1, 1, "end a quiesce. This fails if it has ended before",
+	  volume_resume_options, volume_resume },
 	{ "volume", "clear", "VOL", 1, 1,
 	  "confirm a loss: flushes succeed again, and lost extents read as zeroes", clear_options,
 	  volume_clear },

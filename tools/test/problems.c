@@ -170,8 +170,9 @@ static void states(void)
 	      "1 of 3 votes. Requests fail until more nodes are back");
 	state(info, DST_VOLUME_STATE_FENCED,
 	      "taken over elsewhere. Requests fail. Unmount it, and stop it; dstctl volume stop v");
-	state(info, DST_VOLUME_STATE_SUSPENDED,
-	      "requests wait until it is resumed; dstctl volume resume v");
+	info.quiesce_ms = 6001;
+	state(info, DST_VOLUME_STATE_ACTIVE,
+	      "quiesced for a snapshot: writes wait for up to 7 s more");
 }
 
 /*

@@ -21,8 +21,6 @@ definitions:
         doc: too few votes, or no usable copy; I/O waits until nodes come back
       - name: fenced
         doc: another machine took the volume over; all I/O fails
-      - name: suspended
-        doc: an administrator suspended the volume; I/O waits
       - name: standby
         doc: another machine is the primary, or none; this one takes over if it must
   -
@@ -192,7 +190,7 @@ attribute-sets:
       - { name: copies, type: u32, doc: "that the policy wants of each extent" }
       - { name: policy-faults, type: u64, doc: "wrong answers of the policy so far" }
       - { name: open, type: u32, doc: "open count of the block device" }
-      - { name: held, type: u32, doc: "requests that wait: for a quorum, an extent that changes, or the end of a suspension" }
+      - { name: held, type: u32, doc: "requests that wait: for a quorum, an extent that changes, or the end of a quiesce" }
       - { name: major, type: u32 }
       - { name: minor, type: u32 }
       - { name: force, type: flag, doc: "stop the volume even if it is open; requests in flight fail" }
@@ -295,6 +293,8 @@ attribute-sets:
       - { name: users-outdated, type: flag, doc: "shared: its users have seen another lineage. Requests fail until they close it" }
       - { name: pass-due, type: flag, doc: "a pass has done without a node. Another one follows when that is back" }
       - { name: successor, type: string, checks: { max-len: 64 }, doc: "demote: the host name or address of the standby that is to take over" }
+      - { name: quiesce-ms, type: u32, checks: { min: 1000, max: 60000 }, doc: "the time that its quiesce has left; 0 if it is not quiesced" }
+      - { name: instant, type: binary, checks: { exact-len: 32 }, doc: "quiesce: bit n % 8 of byte n / 8 says that node n has its data" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -453,25 +453,33 @@ operations:
         reply:
           attributes: [name, uuid, major, minor, size, policy, old-extents, lost-extents, absent, degraded]
     -
-      name: volume-suspend
-      doc: Finish the requests in flight. New requests wait until volume-resume.
+      name: volume-quiesce
+      doc: |
+        Hold the writes, and mark the copies in sync as one instant, for snapshots of their disks. Reads go on.
+        It ends with volume-resume, with any other change of the superblocks, or after quiesce-ms (default 10000).
       attribute-set: volume
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name]
+          attributes: [name, quiesce-ms]
+        reply:
+          attributes: [generation, quiesce-ms, instant]
     -
       name: volume-resume
-      doc: Serve requests again after volume-suspend.
+      doc: |
+        End a quiesce; with generation, only that one. ESTALE means that it has ended before, EINPROGRESS that the nodes have not
+        stored its end yet. In the reply, quiesce-ms says how long writes have waited.
       attribute-set: volume
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name]
+          attributes: [name, generation]
+        reply:
+          attributes: [generation, quiesce-ms]
     -
       name: volume-scrub
       doc: Start or stop a background comparison of the copies of a volume.
@@ -556,7 +564,7 @@ operations:
                        no-room, resync-limit, resync-paused, resync-deferred, doubtful, copied-in-doubt, unlisted, lost-full,
                        failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
-                       standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due]
+                       standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply

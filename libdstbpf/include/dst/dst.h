@@ -517,23 +517,41 @@ struct dst_volume_demote_opts {
 int dst_volume__demote(struct dst_handle *handle, const char *name,
 		       const struct dst_volume_demote_opts *opts);
 
-/**
- * dst_volume__suspend() - finish the requests under way; new ones wait
- * @handle:	the handle
- * @name:	the volume
- *
- * Return: 0 or a negative errno. After -ETIMEDOUT (30 seconds) or -EINTR it is suspended, too.
- */
-int dst_volume__suspend(struct dst_handle *handle, const char *name);
+/** struct dst_instant - a quiesce. Define it with DST_OPTS() */
+struct dst_instant {
+	size_t sz;
+	uint64_t generation;	/* the snapshots of its copies show this one */
+	uint64_t ms;		/* how long writes may wait; after the resume, how long they did */
+	uint8_t copies[32];	/* bit n % 8 of byte n / 8: node n has its data */
+};
 
 /**
- * dst_volume__resume() - serve requests again after dst_volume__suspend()
+ * dst_volume__quiesce() - hold the writes, so that snapshots of the nodes are one instant
  * @handle:	the handle
  * @name:	the volume
+ * @ms:		it ends by itself after 1000 to 60000 milliseconds; 0 for 10000
+ * @instant:	gets the quiesce; may be NULL
  *
- * Return: 0 or a negative errno.
+ * Reads go on. Any other change of the superblocks ends the quiesce, such as the loss of a copy.
+ *
+ * Return: 0 or a negative errno: -EALREADY if it is quiesced, -EAGAIN if a copy in sync or the
+ * quorum is missing. No quiesce has begun then.
  */
-int dst_volume__resume(struct dst_handle *handle, const char *name);
+int dst_volume__quiesce(struct dst_handle *handle, const char *name, uint32_t ms,
+			struct dst_instant *instant);
+
+/**
+ * dst_volume__resume() - end a quiesce
+ * @handle:	the handle
+ * @name:	the volume
+ * @generation:	from dst_volume__quiesce(); 0 ends any quiesce
+ * @instant:	gets its generation and time; may be NULL
+ *
+ * Return: 0 if it has lasted until now. Otherwise a negative errno: -ESTALE if it has ended before,
+ * -EINPROGRESS if writes still wait, because the nodes have not stored its end.
+ */
+int dst_volume__resume(struct dst_handle *handle, const char *name, uint64_t generation,
+		       struct dst_instant *instant);
 
 /**
  * dst_volume__clear() - confirm that a volume has lost writes or extents

@@ -30,7 +30,7 @@ struct dst_volume_info {
 	uint64_t policy_faults; /* wrong answers of the policy so far */
 	uint32_t open; /* open count of the block device */
 	/*
-	 * requests that wait: for a quorum, an extent that changes, or the end of a suspension
+	 * requests that wait: for a quorum, an extent that changes, or the end of a quiesce
 	 */
 	uint32_t held;
 	uint32_t major;
@@ -226,6 +226,7 @@ struct dst_volume_info {
 	 */
 	bool users_outdated;
 	bool pass_due; /* a pass has done without a node. Another one follows when that is back */
+	uint32_t quiesce_ms; /* the time that its quiesce has left; 0 if it is not quiesced */
 };
 
 /* A node of a volume. */

@@ -60,6 +60,8 @@ static const char *const guesses[][2] = {
 	{ "balance", "volume rebalance" },
 	{ "rebalance", "volume rebalance" },
 	{ "pvmove", "node remove" },
+	{ "volume suspend", "volume quiesce" },
+	{ "volume freeze", "volume quiesce" },
 	{ "volume verify", "volume scrub" },
 	{ "volume check", "volume scrub" },
 	{ "verify", "volume scrub" },

@@ -23,7 +23,7 @@ int volume_demote(struct context *ctx);
 int resolve_on_standby(const struct context *ctx, uint32_t number, bool *done);
 int volume_services(struct context *ctx);
 int volume_set(struct context *ctx);
-int volume_suspend(struct context *ctx);
+int volume_quiesce(struct context *ctx);
 int volume_policy(struct context *ctx);
 int volume_rebalance(struct context *ctx);
 int volume_resize(struct context *ctx);

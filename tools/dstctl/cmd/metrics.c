@@ -69,6 +69,8 @@ static const struct metric volume_metrics[] = {
 	METRIC("crowded_bytes", "crowded", "Data that has two copies on one of several machines"),
 	METRIC("has_primary", "has_primary", "1 if this or another machine is its primary"),
 	METRIC("held_requests", "held", "Requests that wait for a quorum, an extent or a resume"),
+	METRIC("quiesce_left_seconds", "quiesce_ms", "Time until its quiesce ends; 0 without one",
+	       .divisor = 1e3),
 	METRIC("unverified_bytes", "unverified", "Data that is not compared yet, as after a crash"),
 	METRIC("differing_bytes", "differing",
 	       "Data in which a scrub has found the copies to differ"),

@@ -265,20 +265,6 @@ int volume_clear(struct context *ctx)
 	return ctx->json ? print_json(json_pack("{s:s}", "cleared", ctx->args[0])) : 0;
 }
 
-int volume_suspend(struct context *ctx)
-{
-	if (dst_volume__suspend(ctx->dst, ctx->args[0]))
-		return refused(ctx);
-	return ctx->json ? print_json(json_pack("{s:s}", "suspended", ctx->args[0])) : 0;
-}
-
-int volume_resume(struct context *ctx)
-{
-	if (dst_volume__resume(ctx->dst, ctx->args[0]))
-		return refused(ctx);
-	return ctx->json ? print_json(json_pack("{s:s}", "resumed", ctx->args[0])) : 0;
-}
-
 int volume_links(struct context *ctx)
 {
 	int status = update_links();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reads devices that may not reply, such as a volume without a quorum, or a suspended volume. A
+ * Reads devices that may not reply, such as a volume without a quorum, or without its nodes. A
  * process that reads such a device can't be killed. So a child process reads it, and dstctl goes on
  * without the child after a timeout.
  */

@@ -112,6 +112,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "standby_lacks_copies", json_boolean(info->standby_lacks_copies));
 	json_object_set_new(json, "users_outdated", json_boolean(info->users_outdated));
 	json_object_set_new(json, "pass_due", json_boolean(info->pass_due));
+	json_object_set_new(json, "quiesce_ms", number_json(info->quiesce_ms));
 	return json;
 }
 

@@ -448,6 +448,10 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 	case DST_VOLUME_STATE_DEGRADED:
 		/* The problems of the nodes explain the rest. */
 		add_too_few_copies(problems, volume);
+		if (volume->quiesce_ms)
+			add_problem(problems, "quiesced",
+				    "quiesced for a snapshot: writes wait for up to %u s more",
+				    (volume->quiesce_ms + 999) / 1000);
 		break;
 	case DST_VOLUME_STATE_NO_QUORUM:
 		if (volume->has_votes) {
@@ -467,10 +471,6 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 					"%s. Requests fail. Unmount it, and stop it",
 					*volume->reason ? volume->reason : "taken over elsewhere"),
 			    "dstctl volume stop %s", volume->name);
-		break;
-	case DST_VOLUME_STATE_SUSPENDED:
-		add_command(add_problem(problems, code, "requests wait until it is resumed"),
-			    "dstctl volume resume %s", volume->name);
 		break;
 	default:
 		add_problem(problems, code, "%s", *volume->reason ? volume->reason : code);

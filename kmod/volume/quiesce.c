@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The commands that begin and end a quiesce. The caller holds a reference of vol->users.
+ */
+#include <linux/delay.h>
+
+#include "volume/volume.h"
+
+#define SETTLE		(10 * HZ)	/* for copies to return, be given up, or become equal */
+#define RELEASE		(20 * HZ)	/* for the next record; a silent node is lost by then */
+
+static bool has_unclean(const struct dstb_write_intent *wi)
+{
+	guard(rcu)(); /* resize.c replaces the bitmaps */
+	return !bitmap_empty(wi->unclean, wi->nr_regions);
+}
+
+/* Returns 0 if the copies in sync have one state of all data; -EAGAIN if they may soon. */
+static int check_copies(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
+{
+	struct dstb_node_set *set = &vol->set;
+	bool unclean = has_unclean(&vol->wi);
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	if (READ_ONCE(set->client.dead))
+		return dstb_error(errmsg, -ENODEV, "volume '%s' is fenced, or is being stopped",
+				  set->client.name);
+	if (dstb_core_is_quiesced(set->core))
+		return dstb_error(errmsg, -EALREADY,
+				  "volume '%s' is quiesced already. Try again when that has ended",
+				  set->client.name);
+	if (dstb_nodes_lost_writes(set))
+		return dstb_error(errmsg, -EIO,
+				  "volume '%s' may have lost writes, and a snapshot would hide that. Confirm the loss first",
+				  set->client.name);
+	if (!dstb_core_has_quorum(set->core))
+		return dstb_commit_refuse(set, errmsg);
+	i = dstb_core_find_unready(set->core);
+	if (i < set->core->record.nr)
+		return dstb_error(errmsg, -EAGAIN,
+				  "node %u has current data, but is away or not in sync. Try again when it is in sync, or was given up",
+				  set->nodes[i]->number);
+	if (unclean)
+		return dstb_error(errmsg, -EAGAIN,
+				  "the copies of volume '%s' may differ, as after a crash. Try again when DST has compared them",
+				  set->client.name);
+	return 0;
+}
+
+struct call {
+	struct dstb_volume *vol;
+	struct dstb_instant *instant;
+	struct dstb_errmsg *errmsg;
+	int err;
+};
+
+static bool flush_copies(struct dstb_volume *vol)
+{
+	DECLARE_BITMAP(copies, DSTB_MAX_NODES) = {};
+	u32 i;
+
+	/* Snapshots whose stamps are an era apart would need a resync. */
+	dstb_rounds_drain_all(&vol->wi);
+	for (i = 0; i < vol->set.nr_data; i++)
+		__assign_bit(i, copies, dstb_node_in_sync(vol->set.nodes[i]));
+	return dstb_write_intent_flush(&vol->wi, copies);
+}
+
+/* Returns true if the quiesce lasts, and each copy in sync has its record. */
+static bool describe(struct dstb_node_set *set, struct dstb_instant *instant)
+{
+	const struct dstb_core *core = set->core;
+	u32 number, i;
+
+	guard(spinlock_irq)(&set->lock);
+	instant->generation = core->record.gen.index;
+	for (i = 0; i < set->nr_data; i++) {
+		if (!dstb_record_in_sync(&core->record, i))
+			continue;
+		if (dstb_gen_before(core->members[i].gen, core->record.gen))
+			return false;
+		number = set->nodes[i]->number;
+		instant->copies[number / BITS_PER_BYTE] |= BIT(number % BITS_PER_BYTE);
+	}
+	return dstb_core_is_quiesced(core);
+}
+
+static int store_instant(struct call *call)
+{
+	struct dstb_volume *vol = call->vol;
+	bool ok = dstb_commit_may_amend(&vol->members) && flush_copies(vol);
+	int err = check_copies(vol, call->errmsg);
+
+	if (err)
+		return err;
+	scoped_guard(spinlock_irq, &vol->set.lock)
+		ok = ok && dstb_core_quiesce(vol->set.core);
+	if (ok && dstb_commit(&vol->members) && describe(&vol->set, call->instant))
+		return 0;
+	dstb_quiesce_end(&vol->members);
+	return dstb_error(call->errmsg, -EAGAIN,
+			  "a node of volume '%s' has failed or changed just now. Try again",
+			  vol->set.client.name);
+}
+
+static void quiesce_fn(void *arg)
+{
+	struct call *call = arg;
+	struct dstb_members *members = &call->vol->members;
+
+	call->err = store_instant(call);
+	spin_lock_irq(&members->set->lock);
+	members->quiesce.begins = false;
+	if (!call->err) {
+		members->quiesce.generation = call->instant->generation;
+		members->quiesce.deadline = jiffies + msecs_to_jiffies(call->instant->ms);
+	}
+	spin_unlock_irq(&members->set->lock);
+	dstb_commit(members);
+}
+
+/* Lets the running requests end (Q1). Only reads go on afterwards. */
+static int hold_writes(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
+{
+	const char *what;
+	int err = dstb_volume_freeze(vol, &what);
+
+	if (err)
+		return dstb_error(errmsg, err, "%s while waiting for %s. Writes go on",
+				  err == -EINTR ? "interrupted" : "timed out", what);
+	spin_lock_irq(&vol->set.lock);
+	vol->members.quiesce.begins = true;
+	vol->members.quiesce.since = vol->path.frozen_at;
+	spin_unlock_irq(&vol->set.lock);
+	dstb_quiesce_publish(&vol->members);
+	dstb_volume_thaw(vol);
+	return 0;
+}
+
+/**
+ * dstb_volume_quiesce() - hold the writes, and mark the copies in sync as one instant
+ * @vol:	the volume
+ * @instant:	has the time limit, and is zero otherwise. Gets the rest
+ * @errmsg:	gets the error message
+ *
+ * Context: process; sleeps.
+ * Return: 0, or a negative errno if no quiesce has begun.
+ */
+int dstb_volume_quiesce(struct dstb_volume *vol, struct dstb_instant *instant,
+			struct dstb_errmsg *errmsg)
+{
+	struct call call = { vol, instant, errmsg };
+	unsigned long end = jiffies + SETTLE;
+	int err;
+
+	while (check_copies(vol, NULL) == -EAGAIN && time_before(jiffies, end))
+		if (msleep_interruptible(50))
+			return -EINTR;
+	err = dstb_volume_lock(vol, errmsg);
+	if (err)
+		return err;
+	err = check_copies(vol, errmsg) ?: hold_writes(vol, errmsg);
+	if (!err)
+		dstb_meta_call(vol->set.meta_wq, quiesce_fn, &call);
+	mutex_unlock(&vol->control_lock);
+	return err ?: call.err;
+}
+
+static int end_own(struct dstb_volume *vol, struct dstb_instant *instant, ktime_t *since,
+		   struct dstb_errmsg *errmsg)
+{
+	const struct dstb_quiesce *q = &vol->members.quiesce;
+	struct dstb_node_set *set = &vol->set;
+
+	guard(spinlock_irq)(&set->lock);
+	if (q->begins || !dstb_core_is_quiesced(set->core))
+		return dstb_error(errmsg, -ESTALE,
+				  "volume '%s' is not quiesced. If it was, its time limit or a change has ended that: take the snapshots again",
+				  set->client.name);
+	if (instant->generation && instant->generation != q->generation)
+		return dstb_error(errmsg, -ESTALE,
+				  "the quiesce at generation %llu has ended before: take its snapshots again. The one at %llu goes on",
+				  instant->generation, q->generation);
+	instant->generation = q->generation;
+	*since = q->since;
+	dstb_core_resume(set->core);
+	return 0;
+}
+
+/**
+ * dstb_volume_resume() - end a quiesce, and wait until writes go on
+ * @vol:	the volume
+ * @instant:	has the generation of that quiesce, or 0 for any. Gets it, and the time
+ * @errmsg:	gets the error message
+ *
+ * Only the next commit shows that no other machine has taken the volume over meanwhile.
+ *
+ * Context: process; sleeps.
+ * Return: 0; -ESTALE if that quiesce has ended before; -EINPROGRESS if writes still wait.
+ */
+int dstb_volume_resume(struct dstb_volume *vol, struct dstb_instant *instant,
+		       struct dstb_errmsg *errmsg)
+{
+	struct dstb_quiesce *q = &vol->members.quiesce;
+	ktime_t since = 0;
+	int err = end_own(vol, instant, &since, errmsg);
+
+	if (err)
+		return err;
+	dstb_nodes_kick_commit(&vol->set);
+	wait_var_event_timeout(q, READ_ONCE(q->released) >= instant->generation ||
+			       !READ_ONCE(vol->path.quorum), RELEASE);
+	instant->ms = ktime_ms_delta(ktime_get(), since);
+	if (READ_ONCE(q->released) >= instant->generation)
+		return 0;
+	return dstb_error(errmsg, -EINPROGRESS,
+			  "the nodes of volume '%s' have not stored the end of the quiesce. Writes go on when they have. Are they full, or away?",
+			  vol->set.client.name);
+}
