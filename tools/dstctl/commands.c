@@ -389,6 +389,26 @@ static const struct option_def copy_remove_options[] = {
 	{ 0 },
 };
 
+static const struct option_def copy_snapshot_options[] = {
+	{ .name = "id", .arg = "ID",
+	  .help = "8 digits from 0 to f, the same on all machines (default: random ones)" },
+	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .help = tag_help },
+	{ 0 },
+};
+
+static const struct option_def copy_accept_options[] = {
+	{ .name = "whole", .help = "also without a quiesce, if it can be started alone" },
+	{ 0 },
+};
+
+static const struct option_def copy_clone_options[] = {
+	{ .name = "uuid", .arg = "UUID", .needed = true, .help = "of the new volume" },
+	{ .name = "nodes", .arg = "NUMBERS",
+	  .help = "the tag 'node' of each cloned snapshot, such as 0,1 (default: this one)" },
+	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .help = tag_help },
+	{ 0 },
+};
+
 const struct command all_commands[] = {
 	{ "status", NULL, "[VOL]", 0, 1, "show the health of all volumes, and their problems",
 	  status_options, show_status },
@@ -499,10 +519,24 @@ const struct command all_commands[] = {
 	  copy_create_options, copy_create },
 	{ "copy", "grow", "COPY", 1, 1, "enlarge a copy in the pool", copy_grow_options,
 	  copy_grow },
-	{ "copy", "set", "COPY", 1, 1, "change the tags of a copy in the pool", copy_set_options,
+	{ "copy", "set", "COPY", 1, 1, "change the tags of a copy or a snapshot", copy_set_options,
 	  copy_set },
-	{ "copy", "remove", "COPY", 1, 1, "remove a copy that no volume uses from the pool",
+	{ "copy", "remove", "COPY", 1, 1, "remove an unused copy or snapshot from the pool",
 	  copy_remove_options, copy_remove },
+	{ "copy", "snapshot", "COPY NAME", 2, 2, "take a snapshot of one copy in the pool",
+	  copy_snapshot_options, copy_snapshot },
+	{ "copy", "accept", "SNAPSHOT", 1, 1, "make a snapshot ready if it was taken in a quiesce",
+	  copy_accept_options, copy_accept },
+	{ "copy", "open", "SNAPSHOT", 1, 1, "give a snapshot in the pool a read-only device",
+	  no_options, copy_open },
+	{ "copy", "close", "SNAPSHOT", 1, 1, "remove the device of a snapshot in the pool",
+	  no_options, copy_close },
+	{ "copy", "diff", "SNAPSHOT [SNAPSHOT]", 1, 2,
+	  "list the ranges that differ between an old and a new snapshot in the pool", no_options,
+	  copy_diff },
+	{ "copy", "clone", "SNAPSHOT VOL", 2, 2,
+	  "make a copy of a new volume from a snapshot in the pool, and export it",
+	  copy_clone_options, copy_create },
 	{ "export", "add", "NAME DEV", 2, 2, "offer a block device to other machines",
 	  export_add_options, export_add },
 	{ "export", "set", "NAME", 1, 1, "change who may use an export", export_set_options,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl copy ...: the steps that change one copy in the pool of this machine. Each can be
- * repeated.
+ * dstctl copy ...: the steps that change one copy or snapshot in the pool of this machine. Each can
+ * be repeated.
  */
 #include <errno.h>
 #include <string.h>
@@ -13,24 +13,47 @@ static int done(const struct context *ctx, const char *what, const char *name)
 	return ctx->json ? print_json(json_pack("{s:s}", what, name)) : 0;
 }
 
+/* Returns the copy or snapshot that has this name in @list, or NULL after an error. */
+static const json_t *find(const json_t *list, const char *kind, const char *name)
+{
+	const json_t *found = json_find(list, "name", name);
+
+	if (!found)
+		refuse_with(ENOENT, "the pool has no %s %s. See 'dstctl pool show'", kind, name);
+	return found;
+}
+
 /* Returns the copy of the first argument, or NULL after an error. */
 static const json_t *open_copy(const struct context *ctx, struct pool *pool)
 {
-	const json_t *copy;
+	return pool_open(pool) ? NULL : find(pool->copies, "copy", ctx->args[0]);
+}
 
-	if (pool_open(pool))
-		return NULL;
-	copy = json_find(pool->copies, "name", ctx->args[0]);
-	if (!copy)
-		refuse_with(ENOENT, "the pool has no copy %s. See 'dstctl pool show'",
-			    ctx->args[0]);
-	return copy;
+static const json_t *open_snapshot(const struct context *ctx, struct pool *pool)
+{
+	return pool_open(pool) ? NULL : find(pool->snapshots, "snapshot", ctx->args[0]);
+}
+
+static bool names_snapshot(const struct context *ctx)
+{
+	return strchr(ctx->args[0], '+');
+}
+
+/* Returns a snapshot that can be read, or NULL after an error. */
+const json_t *ready_snapshot(const struct pool *pool, const char *name)
+{
+	const json_t *snapshot = find(pool->snapshots, "snapshot", name);
+
+	if (!snapshot || json_is(snapshot, "state", "ready"))
+		return snapshot;
+	refuse_with(ESTALE, "snapshot %s is not ready. 'dstctl copy accept' checks it", name);
+	return NULL;
 }
 
 /* Adds each --tag to the object @tags. Returns false after an error. */
 static bool take_tags(const struct context *ctx, json_t *tags)
 {
-	const json_t *fixed = split("volume uuid name device size active export", " ");
+	const json_t *fixed = split("volume uuid id name device size active open export", " ");
 	const json_t *given = option_words(ctx, "tag"), *parts;
 	size_t i;
 
@@ -44,24 +67,6 @@ static bool take_tags(const struct context *ctx, json_t *tags)
 		json_object_set(tags, word_at(parts, 0), json_array_get(parts, 1));
 	}
 	return true;
-}
-
-/* Returns LVM's options that give @tags to @copy, which is NULL if it is new. */
-static json_t *tag_options(const json_t *copy, json_t *tags)
-{
-	json_t *options = kept(json_array()), *value;
-	const char *key, *old, *new;
-
-	json_object_foreach(tags, key, value) {
-		old = json_text(copy, key);
-		new = json_text(tags, key);
-		if (!strcmp(old, new))
-			continue;
-		if (*old)
-			json_array_extend(options, WORDS("--deltag", textf("dst.%s=%s", key, old)));
-		json_array_extend(options, WORDS("--addtag", textf("dst.%s=%s", key, new)));
-	}
-	return options;
 }
 
 static int grow_lv(const struct pool *pool, const json_t *copy, uint64_t size)
@@ -91,25 +96,43 @@ static int make_lv(const struct pool *pool, const char *name, uint64_t size, jso
 	return grow_lv(pool, copy, size);
 }
 
+/* The tag "origin" tells a repetition from another request. */
+static int clone_lv(const struct context *ctx, const struct pool *pool, const char *name,
+		    json_t *tags)
+{
+	const json_t *copy = json_find(pool->copies, "name", name), *snapshot;
+
+	json_object_set_new(tags, "origin", json_string(ctx->args[0]));
+	if (copy && !json_is(copy, "origin", ctx->args[0]))
+		return refuse_with(EEXIST, "the copy %s is no clone of %s", name, ctx->args[0]);
+	if (copy)
+		return make_lv(pool, name, 0, tags);
+	snapshot = ready_snapshot(pool, ctx->args[0]);
+	return !snapshot || snapshot_clone(pool, snapshot, tags, option(ctx, "nodes"));
+}
+
+/* Also "copy clone", which has a snapshot before the name of the volume. */
 int copy_create(struct context *ctx)
 {
+	const char *volume = ctx->args[ctx->nargs - 1];
 	struct saved export = { 0 };
 	uint64_t size = 0;
 	struct pool pool;
 	uint8_t uuid[16];
 	json_t *tags;
 
-	if (!dstb_name_len(ctx->args[0], DST_VOLUME_NAME_MAX + 1))
-		return usage_error(ctx, "'%s' is not the name of a volume", ctx->args[0]);
+	if (!dstb_name_len(volume, DST_VOLUME_NAME_MAX + 1))
+		return usage_error(ctx, "'%s' is not the name of a volume", volume);
 	if (!parse_uuid(option(ctx, "uuid"), uuid))
 		return usage_error(ctx, "--uuid: '%s' is not a uuid", option(ctx, "uuid"));
-	tags = kept(json_pack("{s:s, s:o, s:s, s:s, s:s}", "volume", ctx->args[0], "uuid",
+	tags = kept(json_pack("{s:s, s:o, s:s, s:s, s:s}", "volume", volume, "uuid",
 			      uuid_json(uuid), "role", option(ctx, "witness") ? "witness" : "data",
 			      "owner", HOST_OWNER, "state", "new"));
 	if (!option_size(ctx, "size", &size) || !take_tags(ctx, tags))
 		return EXIT_USAGE;
-	export.name = copy_name(ctx->args[0], json_text(tags, "uuid"));
-	if (pool_open(&pool) || make_lv(&pool, export.name, size, tags))
+	export.name = copy_name(volume, json_text(tags, "uuid"));
+	if (pool_open(&pool) || (ctx->nargs > 1 ? clone_lv(ctx, &pool, export.name, tags) :
+						  make_lv(&pool, export.name, size, tags)))
 		return EXIT_REFUSED;
 	export.json = export_of_copy(&pool, export.name);
 	if (start_export(ctx, &export))
@@ -135,18 +158,14 @@ int copy_grow(struct context *ctx)
 
 int copy_set(struct context *ctx)
 {
-	json_t *tags = kept(json_object()), *command;
+	json_t *tags = kept(json_object());
 	const json_t *copy;
 	struct pool pool;
 
 	if (!take_tags(ctx, tags))
 		return EXIT_USAGE;
-	copy = open_copy(ctx, &pool);
-	if (!copy)
-		return EXIT_REFUSED;
-	command = WORDS("lvchange", pool_lv(&pool, ctx->args[0]));
-	json_array_extend(command, tag_options(copy, tags));
-	if (json_array_size(command) > 2 && lvm(&pool, command))
+	copy = names_snapshot(ctx) ? open_snapshot(ctx, &pool) : open_copy(ctx, &pool);
+	if (!copy || set_tags(&pool, copy, tags))
 		return EXIT_REFUSED;
 	return done(ctx, "changed", ctx->args[0]);
 }
@@ -162,12 +181,22 @@ static int has_no_writer(void *arg)
 	return !json_find(json_object_get(export, "sessions"), "role", "writer");
 }
 
+static int remove_snapshot(const struct context *ctx)
+{
+	struct pool pool;
+	const json_t *snapshot = open_snapshot(ctx, &pool);
+
+	return !snapshot || snapshot_remove(&pool, snapshot) || done(ctx, "removed", ctx->args[0]);
+}
+
 int copy_remove(struct context *ctx)
 {
 	const char *name = ctx->args[0];
 	struct pool pool;
 	int err;
 
+	if (names_snapshot(ctx))
+		return remove_snapshot(ctx);
 	if (!open_copy(ctx, &pool))
 		return EXIT_REFUSED;
 	if (wait_until(ctx, now_ms() + WRITER_MS, has_no_writer, ctx) <= 0)
@@ -179,4 +208,54 @@ int copy_remove(struct context *ctx)
 	if (lvm(&pool, WORDS("lvremove", "--yes", pool_lv(&pool, name))))
 		return EXIT_REFUSED;
 	return done(ctx, "removed", name);
+}
+
+int copy_snapshot(struct context *ctx)
+{
+	const char *id = option(ctx, "id"), *name;
+	json_t *tags = kept(json_pack("{s:s, s:s*}", "snapshot", ctx->args[1], "id", id));
+	const json_t *copy;
+	struct pool pool;
+
+	if (id && (strspn(id, "0123456789abcdef") != SNAPSHOT_ID_LEN || id[SNAPSHOT_ID_LEN]))
+		return usage_error(ctx, "--id: '%s' is not 8 digits from 0 to f", id);
+	if (check_snapshot_name(ctx->args[1]) || !take_tags(ctx, tags))
+		return EXIT_USAGE;
+	if (!pool_load(&pool))
+		return refuse("%s", pool.error);
+	copy = find(pool.copies, "copy", ctx->args[0]);
+	name = copy ? snapshot_take(&pool, copy, tags) : NULL;
+	if (name && !ctx->json)
+		puts(name);
+	return !name || done(ctx, "created", name);
+}
+
+int copy_accept(struct context *ctx)
+{
+	struct pool pool;
+	const json_t *snapshot = open_snapshot(ctx, &pool);
+
+	return !snapshot || snapshot_accept(&pool, snapshot, option(ctx, "whole")) ||
+	       done(ctx, "accepted", ctx->args[0]);
+}
+
+int copy_open(struct context *ctx)
+{
+	struct pool pool;
+	const json_t *snapshot = pool_open(&pool) ? NULL : ready_snapshot(&pool, ctx->args[0]);
+
+	if (!snapshot || snapshot_map(&pool, snapshot))
+		return EXIT_REFUSED;
+	if (!ctx->json)
+		return puts(snapshot_device(&pool, snapshot)) < 0;
+	return print_json(json_pack("{s:s, s:o}", "device", snapshot_device(&pool, snapshot),
+				    "size", number_json(lvm_number(snapshot, "volume_size"))));
+}
+
+int copy_close(struct context *ctx)
+{
+	struct pool pool;
+	const json_t *snapshot = open_snapshot(ctx, &pool);
+
+	return !snapshot || snapshot_unmap(&pool, snapshot) || done(ctx, "closed", ctx->args[0]);
 }

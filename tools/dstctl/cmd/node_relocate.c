@@ -190,7 +190,8 @@ static bool find_member(const struct context *ctx, const char *volume, const cha
 {
 	struct dstb_super *super = malloc(sizeof(*super));
 
-	member->has_uuid = super && disk_read_super(path, super) == DSTB_DISK_VALID;
+	member->has_uuid = super && !disk_is_snapshot(path) &&
+			   disk_read_super(path, super) == DSTB_DISK_VALID;
 	if (member->has_uuid) {
 		memcpy(member->uuid, super->node, 16);
 		dst_node__for_each(ctx->dst, volume, match_member, member);

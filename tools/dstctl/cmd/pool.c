@@ -271,6 +271,8 @@ int pool_remove(struct context *ctx)
 		return EXIT_REFUSED;
 	if (pool_load(&pool) && json_array_size(pool.copies))
 		return refuse_with(EBUSY, "the pool still has copies. See 'dstctl pool show'");
+	if (!pool.error && json_array_size(pool.snapshots))
+		return refuse_with(EBUSY, "the pool still has snapshots. See 'dstctl pool show'");
 	if (unlink(POOL_FILE) || sync_folder(CONFIG_FOLDER))
 		return refuse("can't remove %s: %s", POOL_FILE, strerror(errno));
 	if (ctx->json)
@@ -306,6 +308,38 @@ static int print_view(const struct context *ctx, const json_t *pool, const json_
 		table_cell(table, "%s", json_text(copy, "owner"));
 		table_cell(table, "%s", sized(json_number(copy, "size")));
 		table_cell(table, "%s", join(split(json_text(copy, "machines"), "+"), ","));
+	}
+	return print_list(ctx, 0, NULL, table);
+}
+
+static json_t *snapshots_of(const struct pool *pool, const char *volume)
+{
+	json_t *snapshots = kept(json_array()), *snapshot;
+	size_t i;
+
+	json_array_foreach(pool->snapshots, i, snapshot)
+		if (!pool->error && (!volume || json_is(snapshot, "volume", volume)))
+			json_array_append(snapshots, snapshot);
+	return snapshots;
+}
+
+static int print_snapshots(const struct context *ctx, const json_t *snapshots)
+{
+	const json_t *snapshot;
+	struct table *table;
+	const char *name;
+	size_t i;
+
+	if (!json_array_size(snapshots))
+		return 0;
+	table = table_new("SNAPSHOT", "VOLUME", "NAME", "STATE", "OWNER", NULL);
+	json_array_foreach(snapshots, i, snapshot) {
+		table_cell(table, "%s", json_text(snapshot, "name"));
+		table_cell(table, "%s", json_text(snapshot, "volume"));
+		name = json_text(snapshot, "snapshot");
+		table_cell(table, "%s", *name ? name : "-");
+		table_cell(table, "%s", json_text(snapshot, "state"));
+		table_cell(table, "%s", json_text(snapshot, "owner"));
 	}
 	return print_list(ctx, 0, NULL, table);
 }
@@ -348,13 +382,15 @@ int pool_show(struct context *ctx)
 		json_array_append(copies, copy);
 	}
 	if (!ctx->json)
-		return print_view(ctx, pool_json(&pool), copies);
+		return print_view(ctx, pool_json(&pool), copies) ||
+		       print_snapshots(ctx, snapshots_of(&pool, name));
 	if (name) {
 		volume = json_array_get(kept(full_status(ctx, name)), 0);
 		if (!volume && dst_handle__errno(ctx->dst) != ENOENT)
 			return refused(ctx);
 	}
-	return print_json(json_pack("{s:O*, s:s*, s:O, s:O*}", "pool",
+	return print_json(json_pack("{s:O*, s:s*, s:O, s:O, s:O*}", "pool",
 				    pool.error ? NULL : pool_json(&pool), "error", pool.error,
-				    "copies", copies, "volume", volume));
+				    "copies", copies, "snapshots", snapshots_of(&pool, name),
+				    "volume", volume));
 }

@@ -5,6 +5,7 @@
  */
 #include <glob.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cmd/pooled.h"
 
@@ -85,6 +86,17 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 	return 0;
 }
 
+/* A diff that runs has the lock. */
+static void release_stale_metadata(const struct pool *pool)
+{
+	int lock = lock_file("pool", false);
+
+	if (lock < 0)
+		return;
+	release_pool_metadata(pool);
+	close(lock);
+}
+
 /* Activates the pool, if there is one, and adds its exports and volumes to @config. */
 int restore_pool(json_t *config)
 {
@@ -99,6 +111,8 @@ int restore_pool(json_t *config)
 		return refuse("%s", pool.error);
 	if (lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool))))
 		return EXIT_REFUSED;
+	if (json_array_size(pool.snapshots))
+		release_stale_metadata(&pool);
 	json_array_foreach(pool.copies, i, copy)
 		status |= restore_copy(&pool, copy, config);
 	return status;

@@ -6,7 +6,7 @@
 #define DSTCTL_POOLED_H
 
 #include "cmd/config.h"
-#include "pool/pool.h"
+#include "pool/snapshot.h"
 
 int pool_create(struct context *ctx);
 int pool_add(struct context *ctx);
@@ -16,10 +16,23 @@ int copy_create(struct context *ctx);
 int copy_grow(struct context *ctx);
 int copy_set(struct context *ctx);
 int copy_remove(struct context *ctx);
+int copy_snapshot(struct context *ctx);
+int copy_accept(struct context *ctx);
+int copy_open(struct context *ctx);
+int copy_close(struct context *ctx);
+int copy_diff(struct context *ctx);
 int pooled_create(struct context *ctx);
 int pooled_resize(struct context *ctx);
 int pooled_replace(struct context *ctx);
 int volume_delete(struct context *ctx);
+
+/* copy.c */
+const json_t *ready_snapshot(const struct pool *pool, const char *name);
+
+/* copy_diff.c */
+void print_diff(const struct context *ctx, const json_t *new, bool full,
+		const struct ranges *changes);
+int diff_here(const struct context *ctx, const char *old_name, const char *new_name);
 
 /* pool_boot.c */
 json_t *export_of_copy(const struct pool *pool, const char *copy);

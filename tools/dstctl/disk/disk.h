@@ -13,6 +13,9 @@
 /* A device that works, and does not sleep, answers in this time. */
 #define PROMPT_MS	2000
 
+/* The names of snapshots in pools begin so. No volume can have this in its name. */
+#define SNAPSHOT_PREFIX	"dst+"
+
 /* identify.c */
 bool path_exists(const char *path);
 bool is_block(const char *path);
@@ -21,6 +24,7 @@ void device_attribute(const char *device, const char *which, char *buf, size_t s
 bool disk_is_busy(const char *path);
 bool disk_read(const char *path, void *into, size_t bytes, off_t at);
 bool disk_is_readable(const char *path);
+bool disk_is_snapshot(const char *path);
 bool disk_is_md_member(const char *path);
 bool disk_is_inside_node(const char *path, char disk[static PATH_MAX]);
 enum dstb_disk_state disk_read_super(const char *path, struct dstb_super *super);

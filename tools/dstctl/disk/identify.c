@@ -130,6 +130,15 @@ static bool is_inner_device(const char *path)
 	return !strncmp(uuid, "LVM-", 4) && strchr(uuid + 4, '-');
 }
 
+/* Returns true for a snapshot in a pool. It has the superblock of a node, but is none. */
+bool disk_is_snapshot(const char *path)
+{
+	char name[160];
+
+	device_attribute(path, "dm/name", name, sizeof(name));
+	return strstr(name, SNAPSHOT_PREFIX);
+}
+
 /* Returns the state of the superblock on a block device. */
 enum dstb_disk_state disk_read_super(const char *path, struct dstb_super *super)
 {

@@ -138,7 +138,7 @@ static int add_device(struct survey *survey, const char *name)
 		return refuse("out of memory");
 	}
 	all[survey->nr++] = device;
-	if (!is_slow(device->path) && !is_held(name))
+	if (!is_slow(device->path) && !is_held(name) && !disk_is_snapshot(device->path))
 		probe_start(&device->probe, device->path, read_node, &reply, sizeof(reply));
 	/* Collect the replies so far, so that few processes and pipes exist at once. */
 	children_wait(0);

@@ -13,8 +13,14 @@
 static const char *const lv_fields[] = {
 	"vg_name", "vg_missing_pv_count", "lv_when_full", "lv_name", "lv_size", "lv_tags",
 	"lv_active_locally", "lv_health_status", "lv_metadata_size", "segtype", "pool_lv",
-	"chunk_size", "data_percent", "metadata_percent", NULL,
+	"chunk_size", "data_percent", "metadata_percent", "thin_id", "lv_dm_path", NULL,
 };
+
+/* Returns the name of the LV of a copy or a snapshot. */
+static const char *lv_name(const char *name)
+{
+	return textf("%s%s", strchr(name, '+') ? SNAPSHOT_PREFIX : LV_PREFIX, name);
+}
 
 /* Each tag "dst.KEY=VALUE" becomes a key. */
 static json_t *copy_json(const json_t *row)
@@ -32,7 +38,9 @@ static json_t *copy_json(const json_t *row)
 	}
 	/* A snapshot that someone has made with LVM is no copy, whatever its tags are. */
 	tag = copy_name(json_text(copy, "volume"), json_text(copy, "uuid"));
-	if (strcmp(lv, textf(LV_PREFIX "%s", tag)))
+	if (strcmp(lv, lv_name(tag)))
+		tag = snapshot_name(copy);
+	if (strcmp(lv, lv_name(tag)))
 		return NULL;
 	json_object_set_new(copy, "name", json_string(tag));
 	json_object_set_new(copy, "device",
@@ -40,6 +48,20 @@ static json_t *copy_json(const json_t *row)
 	json_object_set_new(copy, "size", number_json(lvm_number(row, "lv_size")));
 	json_object_set_new(copy, "active", json_boolean(lvm_number(row, "lv_active_locally")));
 	return copy;
+}
+
+static void add_lv(struct pool *pool, const json_t *row)
+{
+	json_t *lv = copy_json(row);
+
+	if (!strchr(json_text(lv, "name"), '+')) {
+		pool->promised += lvm_number(row, "lv_size");
+		json_array_append(pool->copies, lv);
+		return;
+	}
+	json_object_set(lv, "thin_id", json_object_get(row, "thin_id"));
+	json_object_set_new(lv, "open", json_boolean(is_block(snapshot_device(pool, lv))));
+	json_array_append(pool->snapshots, lv);
 }
 
 /* Asks LVM about the pool that @pool->config names. Returns false if it has set an error. */
@@ -50,16 +72,15 @@ bool pool_read(struct pool *pool)
 	size_t i;
 
 	*pool = (struct pool){ .config = pool->config, .copies = kept(json_array()) };
+	pool->snapshots = kept(json_array());
 	rows = lvm_report(pool, "lv", join(word_list(lv_fields), ","));
 	json_array_foreach(rows, i, row) {
 		if (!json_is(row, "vg_name", json_text(pool->config, "group")))
 			continue;
 		if (json_is(row, "lv_name", thin) && json_is(row, "segtype", "thin-pool"))
 			pool->thin = row;
-		if (!json_is(row, "pool_lv", thin))
-			continue;
-		pool->promised += lvm_number(row, "lv_size");
-		json_array_append(pool->copies, copy_json(row));
+		if (json_is(row, "pool_lv", thin))
+			add_lv(pool, row);
 	}
 	if (rows && (!pool->thin || lvm_number(pool->thin, "vg_missing_pv_count")))
 		pool->error = textf("the thin pool %s is missing, or lacks a disk. See 'pvs'",
@@ -82,12 +103,21 @@ bool pool_load(struct pool *pool)
 	return !pool->error && (pool_read(pool) || (lvm_find_disks(pool) && pool_read(pool)));
 }
 
-/* Keeps other commands from changing the pool, until dstctl ends. */
+static int held_lock = -1;
+
+/* Keeps other commands from changing the pool, until pool_unlock() or the end of dstctl. */
 int pool_lock(void)
 {
-	if (lock_file("pool", true) >= 0)
+	held_lock = lock_file("pool", true);
+	if (held_lock >= 0)
 		return 0;
 	return refuse("can't lock the pool: %s", strerror(errno));
+}
+
+void pool_unlock(void)
+{
+	close(held_lock);
+	held_lock = -1;
 }
 
 /* Locks and loads the pool, for a command that changes it. */
@@ -104,10 +134,10 @@ const char *pool_name(const struct pool *pool)
 	return textf("%s/%s", json_text(pool->config, "group"), json_text(pool->config, "thin"));
 }
 
-/* Returns GROUP/LV for the name of a copy. */
+/* Returns GROUP/LV for the name of a copy or a snapshot. */
 const char *pool_lv(const struct pool *pool, const char *copy)
 {
-	return textf("%s/" LV_PREFIX "%s", json_text(pool->config, "group"), copy);
+	return textf("%s/%s", json_text(pool->config, "group"), lv_name(copy));
 }
 
 /* Describes a pool that has no error. Sizes are in bytes. */
@@ -165,6 +195,47 @@ bool is_pool_device(const char *path)
 const char *copy_name(const char *volume, const char *uuid)
 {
 	return textf("%s-%.8s", join(split(volume, "_"), "-"), uuid);
+}
+
+/* Returns the name of a snapshot in the pool. The user's name for it is only a tag. */
+const char *snapshot_name(const json_t *tags)
+{
+	return textf("%s+%s", copy_name(json_text(tags, "volume"), json_text(tags, "uuid")),
+		     json_text(tags, "id"));
+}
+
+/* Returns the device that shows the volume in a snapshot while that is open. */
+const char *snapshot_device(const struct pool *pool, const json_t *snapshot)
+{
+	return textf("/dev/mapper/" SNAPSHOT_PREFIX "%s@%s.%s", json_text(snapshot, "volume"),
+		     json_text(snapshot, "id"), json_text(pool->config, "group"));
+}
+
+/* Returns LVM's options that give @tags to @copy, which is NULL if it is new. */
+json_t *tag_options(const json_t *copy, json_t *tags)
+{
+	json_t *options = kept(json_array()), *value;
+	const char *key, *old, *new;
+
+	json_object_foreach(tags, key, value) {
+		old = json_text(copy, key);
+		new = json_text(tags, key);
+		if (!strcmp(old, new))
+			continue;
+		if (*old)
+			json_array_extend(options, WORDS("--deltag", textf("dst.%s=%s", key, old)));
+		json_array_extend(options, WORDS("--addtag", textf("dst.%s=%s", key, new)));
+	}
+	return options;
+}
+
+/* Changes some tags of a copy or a snapshot, all at once. */
+int set_tags(const struct pool *pool, const json_t *copy, json_t *tags)
+{
+	json_t *command = WORDS("lvchange", pool_lv(pool, json_text(copy, "name")));
+
+	json_array_extend(command, tag_options(copy, tags));
+	return json_array_size(command) > 2 ? lvm(pool, command) : 0;
 }
 
 /* Returns the message about a copy in the state "deleting". */

@@ -40,6 +40,7 @@ void program_start(struct program *program, const json_t *command, int socket);
 bool program_wait(struct program *program, int ms);
 void program_end(struct program *program, int ms);
 const char *program_error(const struct program *program);
+const char *program_run(const json_t *command);
 int lock_file(const char *name, bool wait);
 
 /**
@@ -47,8 +48,9 @@ int lock_file(const char *name, bool wait);
  * @config:	POOL_FILE: "group", "thin", "disks", "listen", "allow" and "overcommit"
  * @error:	why it can't be used, or NULL
  * @thin:	what LVM reports about the thin pool
- * @promised:	bytes of all its thin LVs
- * @copies:	an object for each LV of DST: "name", "device", "size", "active", and its tags
+ * @promised:	bytes of all its thin LVs, except @snapshots
+ * @copies:	an object for each copy: "name", "device", "size", "active", and its tags
+ * @snapshots:	likewise, also with "thin_id" and "open"
  */
 struct pool {
 	json_t *config;
@@ -56,6 +58,7 @@ struct pool {
 	const json_t *thin;
 	uint64_t promised;
 	json_t *copies;
+	json_t *snapshots;
 };
 
 /* lvm.c */
@@ -68,6 +71,7 @@ bool lvm_find_disks(struct pool *pool);
 bool pool_read(struct pool *pool);
 bool pool_load(struct pool *pool);
 int pool_lock(void);
+void pool_unlock(void);
 int pool_open(struct pool *pool);
 const char *pool_name(const struct pool *pool);
 const char *pool_lv(const struct pool *pool, const char *copy);
@@ -75,6 +79,10 @@ json_t *pool_json(const struct pool *pool);
 int check_room(const json_t *pool, const char *machine, uint64_t bytes);
 bool is_pool_device(const char *path);
 const char *copy_name(const char *volume, const char *uuid);
+const char *snapshot_name(const json_t *tags);
+const char *snapshot_device(const struct pool *pool, const json_t *snapshot);
+json_t *tag_options(const json_t *copy, json_t *tags);
+int set_tags(const struct pool *pool, const json_t *copy, json_t *tags);
 const char *half_deleted_text(const json_t *copy);
 uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size);
 uint64_t new_disk_size(uint64_t size, uint64_t max_size, bool witness);

@@ -128,6 +128,19 @@ const char *program_error(const struct program *program)
 	return textf("%.*s", len - (text[len - 1] == '.'), text);
 }
 
+/* Runs a program to its end. Returns its output, or NULL after an error message. */
+const char *program_run(const json_t *command)
+{
+	struct program program;
+
+	program_start(&program, command, -1);
+	program_wait(&program, -1);
+	if (!program.status)
+		return program.output;
+	refuse("%s has failed: %s", word_at(command, 0), program_error(&program));
+	return NULL;
+}
+
 /* Takes a lock, which lasts until the returned file is closed. Returns -1 and errno otherwise. */
 int lock_file(const char *name, bool wait)
 {

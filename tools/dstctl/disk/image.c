@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Finds the sectors of a volume on one disk, without the module. This is for snapshots, which never
+ * change.
+ */
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "disk/image.h"
+
+/* In place of a sector of the disk. */
+#define UNWRITTEN	UINT64_MAX
+#define NOWHERE		(UINT64_MAX - 1)	/* lost, or beyond the end */
+
+/* Appends a range, or extends the last one. A list with a gap would do harm, so this may exit. */
+void ranges_add(struct ranges *ranges, uint64_t start, uint64_t end, bool zero)
+{
+	size_t nr = ranges->nr;
+
+	if (nr && ranges->all[nr - 1].end == start && ranges->all[nr - 1].zero == zero) {
+		ranges->all[nr - 1].end = end;
+		return;
+	}
+	if (powerof2(nr))
+		ranges->all = reallocarray(ranges->all, 2 * nr + 1, sizeof(*ranges->all));
+	if (!ranges->all)
+		exit(refuse("out of memory"));
+	ranges->all[ranges->nr++] = (struct range){ start, end, zero };
+}
+
+/* Returns NULL, or what is wrong with the disk. The caller calls image_free() in any case. */
+const char *image_read(struct image *image, const char *path)
+{
+	const struct dstb_geometry *geo = &image->super.geo;
+
+	image->map.entries = NULL;
+	if (disk_read_super(path, &image->super) != DSTB_DISK_VALID ||
+	    disk_read_map(path, &image->super, &image->map) < 0 ||
+	    !disk_read_own_losses(path, &image->super))
+		return "its metadata can't be read";
+	if (geo->columns > 1 || image->map.used[image->super.index] < geo->nr_extents)
+		return "it has stripes, or only a part of the volume";
+	return NULL;
+}
+
+void image_free(struct image *image)
+{
+	free(image->map.entries);
+	image->map.entries = NULL;
+}
+
+/* Returns true if @sector is in the list of lost ones. Lowers @end to where that may change. */
+static bool is_lost(const struct dstb_super *super, uint64_t sector, uint64_t *end)
+{
+	const struct dstb_super_lost *lost;
+
+	/* Disputed sectors can be read. Their flag puts them beyond each volume. */
+	for (lost = super->lost; lost < super->lost + super->nr_lost; lost++) {
+		if (sector < lost->first) {
+			*end = MIN(*end, lost->first);
+		} else if (sector < lost->first + DST_DISK_LOST_SECTORS) {
+			*end = sector + 1;
+			return lost->sectors >> (sector - lost->first) & 1;
+		}
+	}
+	return false;
+}
+
+/* Returns where the disk has a sector of the volume. Lowers @end to the end of that run. */
+static uint64_t locate(const struct image *image, uint64_t sector, uint64_t *end)
+{
+	const struct dstb_geometry *geo = &image->map.geo;
+	struct dstb_extent extent;
+
+	if (sector >= geo->capacity)
+		return NOWHERE;
+	*end = MIN(*end, MIN(geo->capacity, sector + dstb_map_alike(&image->map, sector)));
+	dstb_map_get(&image->map, (u32)(sector >> geo->shift), &extent);
+	if (extent.flags & DST_DISK_EXTENT_LOST || is_lost(&image->super, sector, end))
+		return NOWHERE;
+	if (!dstb_map_has_data(&image->map, sector))
+		return UNWRITTEN;
+	return dstb_slot_sector(geo, extent.slots[dstb_extent_find(&extent, image->super.index)]) +
+	       sector % dstb_extent_sectors(geo, 1);
+}
+
+/* Prints a table for the device mapper that shows the volume. @path is that of the disk. */
+void image_print_table(const struct image *image, const char *path, FILE *out)
+{
+	uint64_t size = image->map.geo.capacity, start, end, next, at;
+
+	for (start = 0; start < size; start = end) {
+		end = size;
+		at = locate(image, start, &end);
+		for (; end < size; end = next) {
+			next = size;
+			if (locate(image, end, &next) != (at < NOWHERE ? at + end - start : at))
+				break;
+		}
+		fprintf(out, "%ju %ju ", (uintmax_t)start, (uintmax_t)(end - start));
+		if (at < NOWHERE)
+			fprintf(out, "linear %s %ju\n", path, (uintmax_t)at);
+		else
+			fputs(at == UNWRITTEN ? "zero\n" : "error\n", out);
+	}
+}
+
+/* Adds what @on_disk has in @len sectors from @at on. In the volume, these begin at @start. */
+static void translate(const struct ranges *on_disk, uint64_t at, uint64_t len, uint64_t start,
+		      struct ranges *changes)
+{
+	size_t i = 0, above = on_disk->nr, middle;
+
+	while (i < above) {
+		middle = (i + above) / 2;
+		if (on_disk->all[middle].end <= at)
+			i = middle + 1;
+		else
+			above = middle;
+	}
+	for (; i < on_disk->nr && on_disk->all[i].start < at + len; i++)
+		ranges_add(changes, MAX(on_disk->all[i].start, at) - at + start,
+			   MIN(on_disk->all[i].end, at + len) - at + start, on_disk->all[i].zero);
+}
+
+/**
+ * image_compare() - find the sectors of a volume that may differ between two disks
+ * @old:	one disk. If it is all zero, everything differs
+ * @new:	the other one
+ * @on_disk:	the sectors in which the disks themselves may differ
+ * @changes:	gets the sectors, up to the size of @new. Lost ones always count
+ */
+void image_compare(const struct image *old, const struct image *new, const struct ranges *on_disk,
+		   struct ranges *changes)
+{
+	uint64_t size = new->map.geo.capacity, start, end, at;
+
+	for (start = 0; start < size; start = end) {
+		end = size;
+		at = locate(new, start, &end);
+		if (at == NOWHERE || locate(old, start, &end) != at)
+			ranges_add(changes, start, end, at == UNWRITTEN);
+		else if (at != UNWRITTEN)
+			translate(on_disk, at, end - start, start, changes);
+	}
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The contents of a volume, as one disk with all extents has them. All positions are in sectors.
+ */
+#ifndef DSTCTL_IMAGE_H
+#define DSTCTL_IMAGE_H
+
+#include "disk/disk.h"
+
+/**
+ * struct image - the metadata of such a disk. It is too large for the stack
+ * @super:	its superblock
+ * @map:	its extent map
+ */
+struct image {
+	struct dstb_super super;
+	struct dstb_map map;
+};
+
+/**
+ * struct range - some sectors in a row
+ * @start:	the first one
+ * @end:	the one after the last
+ * @zero:	they are known to read as zeroes
+ */
+struct range {
+	uint64_t start;
+	uint64_t end;
+	bool zero;
+};
+
+/**
+ * struct ranges - ascending ranges that do not overlap
+ * @nr:		their number
+ * @all:	the ranges; the owner frees them
+ */
+struct ranges {
+	size_t nr;
+	struct range *all;
+};
+
+void ranges_add(struct ranges *ranges, uint64_t start, uint64_t end, bool zero);
+const char *image_read(struct image *image, const char *path);
+void image_free(struct image *image);
+void image_print_table(const struct image *image, const char *path, FILE *out);
+void image_compare(const struct image *old, const struct image *new, const struct ranges *on_disk,
+		   struct ranges *changes);
+
+#endif /* DSTCTL_IMAGE_H */

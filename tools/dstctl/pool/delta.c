@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Finds what has changed between two snapshots. thin_delta names the chunks that they do not share.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pool/snapshot.h"
+
+static json_t *message(const struct pool *pool, const char *text)
+{
+	return WORDS("dmsetup", "message", textf("%s-tpool", json_text(pool->thin, "lv_dm_path")),
+		     "0", text);
+}
+
+/* A diff that was killed leaves its view of the metadata. That keeps room, also after a reboot. */
+void release_pool_metadata(const struct pool *pool)
+{
+	struct program program;
+
+	program_start(&program, message(pool, "release_metadata_snap"), -1);
+	program_wait(&program, -1);
+}
+
+/* Returns false unless each line is understood. A range that is missed would spoil a backup. */
+static bool parse_delta(const char *text, uint64_t chunk, struct ranges *on_disk)
+{
+	const json_t *frame = split("superblock diff /diff /superblock", " ");
+	const json_t *kinds = split("same different left_only right_only", " ");
+	uintmax_t begin, length, end = 0;
+	char line[256], kind[16] = "";
+	size_t len;
+	int fields;
+
+	for (; *text; text += len + strspn(text + len, "\n")) {
+		len = strcspn(text, "\n");
+		snprintf(line, sizeof(line), "%.*s", (int)len, text);
+		fields = sscanf(line, " <%15[/a-z_] begin=\"%ju\" length=\"%ju\"", kind, &begin,
+				&length);
+		if (fields == 1 && has_word(frame, kind))
+			continue;
+		if (fields != 3 || !has_word(kinds, kind) || begin < end)
+			return false;
+		end = begin + length;
+		if (strcmp(kind, "same"))
+			ranges_add(on_disk, begin * chunk, end * chunk, !strcmp(kind, "left_only"));
+	}
+	return !strcmp(kind, "/superblock");
+}
+
+static int read_delta(const struct pool *pool, const json_t *old, const json_t *new,
+		      struct ranges *on_disk)
+{
+	const char *text;
+
+	release_pool_metadata(pool);
+	if (!program_run(message(pool, "reserve_metadata_snap")))
+		return EXIT_REFUSED;
+	text = program_run(WORDS("thin_delta", "-m", "--snap1", json_text(old, "thin_id"),
+				 "--snap2", json_text(new, "thin_id"),
+				 textf("%s_tmeta", json_text(pool->thin, "lv_dm_path"))));
+	release_pool_metadata(pool);
+	if (!text)
+		return EXIT_REFUSED;
+	if (parse_delta(text, lvm_number(pool->thin, "chunk_size") >> 9, on_disk))
+		return 0;
+	return refuse("can't understand the output of thin_delta. Use a diff without OLD");
+}
+
+/* Adds the sectors of the volume that may differ to @changes. If @old is NULL, these are all. */
+int snapshot_changes(const struct pool *pool, const json_t *old, const json_t *new,
+		     struct ranges *changes)
+{
+	static struct image before, after;
+	struct ranges on_disk = { 0 };
+	int status = snapshot_read(pool, new, &after);
+
+	memset(&before, 0, sizeof(before));
+	if (!status && old)
+		status = snapshot_read(pool, old, &before) || read_delta(pool, old, new, &on_disk);
+	if (!status)
+		image_compare(&before, &after, &on_disk, changes);
+	image_free(&before);
+	image_free(&after);
+	free(on_disk.all);
+	return status;
+}

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Takes, checks, shows, clones and removes one snapshot in the pool of this machine. Each step can
+ * be repeated.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "pool/snapshot.h"
+
+static const char *lv_of(const struct pool *pool, const json_t *snapshot)
+{
+	return pool_lv(pool, json_text(snapshot, "name"));
+}
+
+static int activate(const struct pool *pool, const json_t *snapshot)
+{
+	return lvm(pool, WORDS("lvchange", "-ay", "-K", lv_of(pool, snapshot)));
+}
+
+static int deactivate(const struct pool *pool, const json_t *snapshot)
+{
+	return lvm(pool, WORDS("lvchange", "-an", lv_of(pool, snapshot)));
+}
+
+int check_snapshot_name(const char *name)
+{
+	if (!strchr("-.", *name) && dstb_name_len(name, SNAPSHOT_NAME_MAX + 1))
+		return 0;
+	return refuse("'%s' is not a name for a snapshot. Use up to %d %s", name, SNAPSHOT_NAME_MAX,
+		      "letters and digits, with '_', '.' or '-' inside");
+}
+
+const char *new_snapshot_id(void)
+{
+	return textf("%08x", arc4random());
+}
+
+/* Gives @tags the id and the time of a new snapshot, unless it has them. Returns its name. */
+static const char *name_snapshot(json_t *tags)
+{
+	json_object_update_missing_new(tags, json_pack("{s:s, s:s}", "id", new_snapshot_id(),
+						       "time", textf("%jd", (intmax_t)time(NULL))));
+	json_object_set_new(tags, "state", json_string("new"));
+	return snapshot_name(tags);
+}
+
+/**
+ * snapshot_take() - take a snapshot of a copy, in the state "new"
+ * @pool:	need not be locked, so that a quiesced volume waits for no other command
+ * @copy:	the copy
+ * @tags:	"snapshot" with the user's name for it, and any others. Gets those that it lacks
+ *
+ * Return: its name in the pool, or NULL after an error. pool_read() then finds it.
+ */
+const char *snapshot_take(const struct pool *pool, const json_t *copy, json_t *tags)
+{
+	const json_t *inherited = split("volume uuid owner machines", " ");
+	const char *name, *key;
+	json_t *command;
+	size_t i;
+
+	for (i = 0; (key = word_at(inherited, i)); i++)
+		if (!json_object_get(tags, key))
+			json_object_set(tags, key, json_object_get(copy, key));
+	name = name_snapshot(tags);
+	if (json_find(pool->snapshots, "name", name))
+		return name;
+	command = WORDS("lvcreate", "--snapshot", "-pr", "-ky", "--name", pool_lv(pool, name),
+			lv_of(pool, copy));
+	json_array_extend(command, tag_options(NULL, tags));
+	return check_room(pool_json(pool), "this machine", 0) || lvm(pool, command) ? NULL : name;
+}
+
+static int refuse_snapshot(const json_t *snapshot, const char *why)
+{
+	return refuse_with(ESTALE, "snapshot %s@%s can't be used: %s",
+			   json_text(snapshot, "volume"), json_text(snapshot, "snapshot"), why);
+}
+
+static int read_active(const json_t *snapshot, struct image *image)
+{
+	const char *why = image_read(image, json_text(snapshot, "device"));
+
+	return why ? refuse_snapshot(snapshot, why) : 0;
+}
+
+/* Reads the metadata of a snapshot. The caller calls image_free() in any case. */
+int snapshot_read(const struct pool *pool, const json_t *snapshot, struct image *image)
+{
+	int status;
+
+	if (json_flag(snapshot, "open") && json_flag(snapshot, "active"))
+		return read_active(snapshot, image);
+	status = activate(pool, snapshot) || read_active(snapshot, image);
+	return deactivate(pool, snapshot) || status;
+}
+
+/* Adds the tags of a ready snapshot to @tags. Returns NULL, or why it is not one instant. */
+static const char *judge(const json_t *snapshot, const struct dstb_super *super, bool whole,
+			 json_t *tags)
+{
+	uintmax_t generation = super->label.record.gen.index;
+
+	json_object_set_new(tags, "state", json_string("ready"));
+	json_object_set_new(tags, "generation", json_sprintf("%ju", generation));
+	json_object_set_new(tags, "node", json_sprintf("%u", dstb_super_number(super)));
+	json_object_set_new(tags, "volume_size",
+			    json_sprintf("%ju", (uintmax_t)super->geo.capacity << 9));
+	json_object_set_new(tags, "data_offset",
+			    json_sprintf("%ju", (uintmax_t)super->geo.data_offset << 9));
+	if (!whole && strcmp(disk_state(super), "quiesced"))
+		return "the volume was not quiesced, or this copy was not in sync";
+	if (*json_text(snapshot, "generation") && lvm_number(snapshot, "generation") != generation)
+		return "it is from another instant";
+	return disk_why_not_whole(json_text(snapshot, "device"), super);
+}
+
+/* Makes a snapshot ready if its own superblock says that it is quiesced, or at least @whole. */
+int snapshot_accept(const struct pool *pool, const json_t *snapshot, bool whole)
+{
+	json_t *tags = kept(json_object());
+	static struct image image;
+	const char *why;
+
+	if (json_is(snapshot, "state", "ready"))
+		return 0;
+	if (activate(pool, snapshot))
+		return EXIT_REFUSED;
+	why = image_read(&image, json_text(snapshot, "device"));
+	why = why ?: judge(snapshot, &image.super, whole, tags);
+	image_free(&image);
+	if (deactivate(pool, snapshot))
+		return EXIT_REFUSED;
+	return why ? refuse_snapshot(snapshot, why) : set_tags(pool, snapshot, tags);
+}
+
+/* udev must not see the device: it has the labels and UUIDs of the volume. */
+static int dmsetup(const struct pool *pool, const json_t *snapshot, const char *verb,
+		   const char *option, const char *file)
+{
+	const char *name = strrchr(snapshot_device(pool, snapshot), '/') + 1;
+
+	return !program_run(WORDS("dmsetup", verb, "--noudevrules", "--verifyudev", option, name,
+				  file));
+}
+
+/* Makes snapshot_device() a read-only device with the contents of the volume. */
+int snapshot_map(const struct pool *pool, const json_t *snapshot)
+{
+	static struct image image;
+	FILE *table;
+	int status;
+
+	if (json_flag(snapshot, "open"))
+		return 0;
+	table = tmpfile();
+	if (!table)
+		return refuse("can't make a temporary file: %s", strerror(errno));
+	status = activate(pool, snapshot) || read_active(snapshot, &image);
+	if (!status)
+		image_print_table(&image, json_text(snapshot, "device"), table);
+	if (fflush(table) || ferror(table))
+		status = refuse("can't write a temporary file: %s", strerror(errno));
+	status = status || dmsetup(pool, snapshot, "create", "--readonly",
+				   textf("/proc/%d/fd/%d", getpid(), fileno(table)));
+	image_free(&image);
+	fclose(table);
+	return status;
+}
+
+/* Removes that device, unless it is in use. */
+int snapshot_unmap(const struct pool *pool, const json_t *snapshot)
+{
+	const char *device = snapshot_device(pool, snapshot);
+
+	if (json_flag(snapshot, "open") &&
+	    (disk_is_busy(device) || dmsetup(pool, snapshot, "remove", "--retry", NULL)))
+		return refuse_with(EBUSY, "%s is in use. Unmount it, or end that use", device);
+	return json_flag(snapshot, "active") ? deactivate(pool, snapshot) : 0;
+}
+
+int snapshot_remove(const struct pool *pool, const json_t *snapshot)
+{
+	return snapshot_unmap(pool, snapshot) ||
+	       lvm(pool, WORDS("lvremove", "--yes", lv_of(pool, snapshot)));
+}
+
+/* Only a clone that was interrupted has the name of a snapshot, and the role of a copy. */
+static int remove_unfinished(const struct pool *pool, const char *volume)
+{
+	const json_t *old;
+	size_t i;
+
+	json_array_foreach(pool->snapshots, i, old)
+		if (json_is(old, "volume", volume) && json_is(old, "role", "data") &&
+		    json_is(old, "state", "new") && snapshot_remove(pool, old))
+			return EXIT_REFUSED;
+	return 0;
+}
+
+/**
+ * snapshot_clone() - make a copy of a new volume from a snapshot
+ * @pool:	the pool, which does not have that copy yet
+ * @snapshot:	a ready one
+ * @tags:	of the copy, with "volume" and "uuid"
+ * @nodes:	as for disk_clone()
+ *
+ * The LV gets the name of a copy only after it has got its new identity. So nothing can export it
+ * while it could be taken for a node of the origin.
+ *
+ * Return: an exit status.
+ */
+int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags, const char *nodes)
+{
+	const struct clone_request request = {
+		.name = json_text(tags, "volume"), .uuid = json_text(tags, "uuid"),
+		.nodes = nodes, .force = true,
+	};
+	const char *lv = pool_lv(pool, name_snapshot(tags));
+	json_t *command = WORDS("lvcreate", "--snapshot", "-prw", "-kn", "-ay", "--name", lv,
+				lv_of(pool, snapshot));
+
+	json_array_extend(command, tag_options(NULL, tags));
+	return remove_unfinished(pool, request.name) ||
+	       check_room(pool_json(pool), "this machine", json_number(snapshot, "size")) ||
+	       lvm(pool, command) || disk_clone(textf("/dev/%s", lv), &request) ||
+	       lvm(pool, WORDS("lvrename", lv,
+			       pool_lv(pool, copy_name(request.name, request.uuid))));
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The snapshots in the pool of this machine. Each is a read-only LV, which is active only while it
+ * is read. The caller has locked the pool, unless a function says otherwise.
+ */
+#ifndef DSTCTL_SNAPSHOT_H
+#define DSTCTL_SNAPSHOT_H
+
+#include "disk/image.h"
+#include "pool/pool.h"
+
+#define SNAPSHOT_NAME_MAX	63
+#define SNAPSHOT_ID_LEN		8
+
+/* snapshot.c */
+int check_snapshot_name(const char *name);
+const char *new_snapshot_id(void);
+const char *snapshot_take(const struct pool *pool, const json_t *copy, json_t *tags);
+int snapshot_read(const struct pool *pool, const json_t *snapshot, struct image *image);
+int snapshot_accept(const struct pool *pool, const json_t *snapshot, bool whole);
+int snapshot_map(const struct pool *pool, const json_t *snapshot);
+int snapshot_unmap(const struct pool *pool, const json_t *snapshot);
+int snapshot_remove(const struct pool *pool, const json_t *snapshot);
+int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags,
+		   const char *nodes);
+
+/* delta.c */
+void release_pool_metadata(const struct pool *pool);
+int snapshot_changes(const struct pool *pool, const json_t *old, const json_t *new,
+		     struct ranges *changes);
+
+#endif /* DSTCTL_SNAPSHOT_H */
