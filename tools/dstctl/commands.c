@@ -2,7 +2,7 @@
 /*
  * The table of commands.
  */
-#include "cmd/pooled.h"
+#include "cmd/snapshots.h"
 #include "commands.h"
 
 static const struct option_def no_options[] = { { 0 } };
@@ -353,6 +353,29 @@ static const struct option_def volume_delete_options[] = {
 	{ 0 },
 };
 
+static const struct option_def volume_clone_options[] = {
+	{ .name = "on", .arg = "MACHINES",
+	  .help = "these get a copy; the first has the snapshot (default: all that have it)" },
+	{ .name = "witness-on", .arg = "MACHINES", .help = "these get a witness" },
+	{ .name = "failover", .arg = "SECONDS",
+	  .help = "a standby takes over when the primary is silent for so long, 10 to 3600" },
+	{ 0 },
+};
+
+static const char look_help[] = "also look there, if no copy or snapshot here leads to them";
+
+static const struct option_def snapshot_options[] = {
+	{ .name = "on", .arg = "MACHINES", .help = look_help },
+	{ 0 },
+};
+
+static const struct option_def snapshot_create_options[] = {
+	{ .name = "for", .arg = "SECONDS",
+	  .help = "fail if writes would have to wait for longer, 1 to 60 (default 10)" },
+	{ .name = "on", .arg = "MACHINES", .help = look_help },
+	{ 0 },
+};
+
 static const struct option_def pool_create_options[] = {
 	{ .name = "listen", .arg = "URI", .needed = true,
 	  .help = "the address at which other machines reach this one" },
@@ -447,6 +470,8 @@ const struct command all_commands[] = {
 	{ "volume", "delete", "VOL", 1, 1,
 	  "remove a volume from the pools of all its machines. ALL ITS DATA IS LOST",
 	  volume_delete_options, volume_delete },
+	{ "volume", "clone", "VOL@SNAP NEW", 2, 2,
+	  "start a new volume with the data of a snapshot", volume_clone_options, volume_clone },
 	{ "volume", "list", "", 0, 0, "list all volumes", no_options, volume_list },
 	{ "volume", "show", "VOL", 1, 1, "show a volume and its nodes", no_options, volume_show },
 	{ "volume", "set", "VOL", 1, 1,
@@ -505,6 +530,24 @@ const struct command all_commands[] = {
 	  node_clone_options, node_clone },
 	{ "node", "wipe", "DEV", 1, 1, "remove the metadata of DST from an unused disk", no_options,
 	  node_wipe },
+	{ "snapshot", "create", "VOL NEW", 2, 2,
+	  "take a snapshot of a volume in pools, at one instant on all its machines",
+	  snapshot_create_options, snapshot_create },
+	{ "snapshot", "list", "VOL", 1, 1, "list the snapshots of a volume, also of a deleted one",
+	  snapshot_options, snapshot_list },
+	{ "snapshot", "open", "VOL SNAP", 2, 2,
+	  "give a snapshot a read-only device on this machine, and print its path",
+	  snapshot_options, snapshot_open },
+	{ "snapshot", "close", "VOL SNAP", 2, 2, "remove the device of a snapshot",
+	  snapshot_options, snapshot_close },
+	{ "snapshot", "diff", "VOL SNAP [SNAP]", 2, 3,
+	  "list the ranges that differ from an old to a new snapshot, or all ranges of one",
+	  snapshot_options, snapshot_diff },
+	{ "snapshot", "rename", "VOL SNAP NEW", 3, 3, "give a snapshot another name",
+	  snapshot_options, snapshot_rename },
+	{ "snapshot", "delete", "VOL SNAP", 2, 2,
+	  "remove a snapshot from all machines. DATA THAT ONLY IT HAS IS LOST", snapshot_options,
+	  snapshot_delete },
 	{ "pool", "create", "DEV...", 1, -1,
 	  "make blank disks the pool of this machine, or take LVM's thin pool GROUP/NAME",
 	  pool_create_options, pool_create },

@@ -73,7 +73,7 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 	json_array_append(json_object_get(config, "exports"), export_of_copy(pool, name));
 	if (json_is(copy, "state", "new")) {
 		warn("warning: the copy %s is not ready, and starts no volume. %s", name,
-		     "Repeat the 'volume create' or 'node replace' that was interrupted");
+		     "Repeat the 'volume create', 'volume clone' or 'node replace' that was interrupted");
 		return 0;
 	}
 	if (json_find(volumes, "uuid", json_text(copy, "uuid")))

@@ -65,6 +65,12 @@ static int choose_uuid(struct pooled *vol)
 /* Locks the volume of the first argument, and reads its state. @vol is zeroed, or was open. */
 int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *machines)
 {
+	return cluster_open(&vol->cluster, ctx->args[0], machines) || pooled_read(vol, ctx);
+}
+
+/* Takes that state from the views of its cluster, which is open. */
+int pooled_read(struct pooled *vol, const struct context *ctx)
+{
 	const json_t *volume;
 	struct machine *m;
 
@@ -72,7 +78,7 @@ int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *mac
 	vol->name = ctx->args[0];
 	vol->primary = NULL;
 	vol->volume = NULL;
-	if (cluster_open(&vol->cluster, vol->name, machines) || choose_uuid(vol))
+	if (choose_uuid(vol))
 		return EXIT_REFUSED;
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
 		volume = running_on(vol, m);

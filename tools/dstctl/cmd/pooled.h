@@ -63,6 +63,7 @@ struct pooled {
 
 /* pooled.c */
 int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *machines);
+int pooled_read(struct pooled *vol, const struct context *ctx);
 int check_exists(const struct pooled *vol);
 int check_runs(struct pooled *vol);
 const json_t *copy_on(const struct pooled *vol, const struct machine *machine);
@@ -76,5 +77,9 @@ uint64_t disk_size_of(const struct pooled *vol, uint64_t size);
 json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     const json_t *machines);
 int tag_copies(struct pooled *vol, const char *key, const char *value);
+
+/* pooled_create.c */
+int make_uuid(struct pooled *vol);
+int report_created(struct pooled *vol, json_t *standbys, bool empty);
 
 #endif /* DSTCTL_POOLED_H */

@@ -172,7 +172,8 @@ static int attach_standbys(struct creation *c, json_t *standbys)
 	return cluster_wait(&c->vol.cluster);
 }
 
-static int report(struct pooled *vol, json_t *standbys)
+/* Prints the result of a create or a clone. The volume must have no data if it is to be @empty. */
+int report_created(struct pooled *vol, json_t *standbys, bool empty)
 {
 	size_t nr = json_array_size(standbys);
 	const json_t *volume;
@@ -181,7 +182,7 @@ static int report(struct pooled *vol, json_t *standbys)
 		return EXIT_REFUSED;
 	volume = json_object_get(vol->primary->result, "volume");
 	/* A script would go on with mkfs. */
-	if (json_number(volume, "written"))
+	if (empty && json_number(volume, "written"))
 		return refuse_name(vol, "and has data");
 	if (vol->ctx->json)
 		return print_json(json_pack("{s:s, s:s, s:s, s:O}", "volume", vol->name, "device",
@@ -194,7 +195,8 @@ static int report(struct pooled *vol, json_t *standbys)
 	return 0;
 }
 
-static int make_uuid(struct pooled *vol)
+/* Gives a volume that has no copies yet its uuid. */
+int make_uuid(struct pooled *vol)
 {
 	uint8_t uuid[16];
 	char text[37];
@@ -218,5 +220,5 @@ int pooled_create(struct context *ctx)
 	       check_machines(&c) || make_copies(&c, true) || make_copies(&c, false) ||
 	       cluster_look(&vol->cluster, vol->name) || (!vol->primary && start(&c)) ||
 	       tag_copies(vol, "state", "ready") || attach_standbys(&c, standbys) ||
-	       report(vol, standbys);
+	       report_created(vol, standbys, true);
 }

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "cmd/pooled.h"
+#include "cmd/snapshots.h"
 
 #define UDEV_READ_SECONDS	3
 
@@ -116,6 +116,7 @@ int volume_delete(struct context *ctx)
 				       WORDS("copy", "remove", vol.copy, "--discard"))) {
 			return EXIT_REFUSED;
 		}
+		warn_of_snapshots(m, vol.name);
 	}
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:O}", "deleted", vol.name, "left_on", left));

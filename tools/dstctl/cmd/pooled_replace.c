@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/pooled.h"
+#include "cmd/snapshots.h"
 
 #define POLL_SECONDS	2
 #define PRINT_MS	10000
@@ -141,6 +141,7 @@ static int clean_up(struct pooled *vol)
 			    machine_run(cluster, m,
 					WORDS("copy", "remove", vol->copy, "--discard")))
 				return EXIT_REFUSED;
+			warn_of_snapshots(m, vol->name);
 			m->view = NULL;
 		} else if (why_unusable(m) && m != vol->primary && knows_all_nodes(vol)) {
 			warn("warning: if %s returns, remove its old copy there: %s; %s", m->name,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * dstctl pool serve: the agent of one command on one machine. It first sends {"id": ID}. A request
- * is {"lock": VOLUME}, where "" unlocks, or {"run": [WORD...]} with a command of dstctl. Each reply
- * has "status", "output" and "errors".
+ * is {"lock": "VOLUME..."}, where "" unlocks, or {"run": [WORD...]} with a command of dstctl. Each
+ * reply has "status", "output" and "errors".
  *
  * If the command is killed, the agent completes the step that runs, and only then unlocks the name.
  */
@@ -18,6 +18,7 @@
 /* The agent of a command whose machine has died keeps its lock for SILENCE_MS. */
 #define LOCK_MS		(2 * SILENCE_MS)
 #define RETRY_MS	200
+#define MAX_LOCKS	2	/* a clone and its origin */
 
 static void reply(int status, const char *output, const char *errors)
 {
@@ -41,23 +42,37 @@ static const char *machine_id(void)
 	return textf("%s/%ju", boot, (uintmax_t)net.st_ino);
 }
 
-static void lock_name(const char *volume, int *held)
+/* Returns the file of the lock, or -1 after a reply. */
+static int lock_name(const char *volume)
 {
 	int64_t end = now_ms() + LOCK_MS;
+	int fd;
 
-	if (*held >= 0)
-		close(*held);
-	*held = -1;
-	while (*volume && (*held = lock_file(textf("volume-%s", volume), false)) < 0) {
+	while ((fd = lock_file(textf("volume-%s", volume), false)) < 0) {
 		if (errno != EWOULDBLOCK || now_ms() > end) {
 			reply(EXIT_REFUSED, "",
 			      textf("can't lock volume %s: %s", volume,
 				    errno == EWOULDBLOCK ? "another command still works on it" :
 							   strerror(errno)));
-			return;
+			return -1;
 		}
 		lines_send(STDOUT_FILENO, NULL);
 		usleep(RETRY_MS * 1000);
+	}
+	return fd;
+}
+
+static void lock_names(const json_t *volumes)
+{
+	static int held[MAX_LOCKS];
+	static size_t nr;
+
+	while (nr)
+		close(held[--nr]);
+	for (; nr < MAX_LOCKS && nr < json_array_size(volumes); nr++) {
+		held[nr] = lock_name(word_at(volumes, nr));
+		if (held[nr] < 0)
+			return;
 	}
 	reply(0, "", "");
 }
@@ -79,14 +94,13 @@ int pool_serve(struct context *ctx)
 	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
 	struct lines lines = { .fd = STDIN_FILENO };
 	const json_t *request;
-	int held = -1;
 
 	(void)ctx;
 	lines_send(STDOUT_FILENO, kept(json_pack("{s:s}", "id", machine_id())));
 	while (poll(&input, 1, SILENCE_MS) > 0 && lines_read(&lines)) {
 		while ((request = lines_take(&lines))) {
 			if (json_object_get(request, "lock"))
-				lock_name(json_text(request, "lock"), &held);
+				lock_names(split(json_text(request, "lock"), " "));
 			else if (json_object_get(request, "run"))
 				run(json_object_get(request, "run"));
 			else

@@ -29,6 +29,19 @@ struct machine *cluster_find(struct cluster *cluster, const char *name)
 	return &cluster->all[json_number(cluster->names, name)];
 }
 
+/* Returns the name that the tag "machines" of @lv has for a machine. All can use that for ssh. */
+const char *name_in(struct cluster *cluster, const struct machine *machine, const json_t *lv)
+{
+	const json_t *names = split(json_text(lv, "machines"), "+");
+	const char *name;
+	size_t i;
+
+	for (i = 0; (name = word_at(names, i)); i++)
+		if (cluster_find(cluster, name) == machine)
+			return name;
+	return machine->name;
+}
+
 static void hang_up(struct machine *machine)
 {
 	close(machine->lines.fd);
@@ -194,7 +207,11 @@ int cluster_lock(struct cluster *cluster, const char *volume)
 {
 	struct machine *m, *next;
 	const char *last = "";
+	int order = *volume && cluster->also ? strcmp(volume, cluster->also) : 0;
 
+	if (order)
+		volume = order < 0 ? textf("%s %s", volume, cluster->also) :
+				     textf("%s %s", cluster->also, volume);
 	do {
 		for (next = NULL, m = cluster->all; m < cluster_end(cluster); m++)
 			if (!m->away && strcmp(m->id, last) > 0 &&
@@ -228,6 +245,15 @@ int cluster_look(struct cluster *cluster, const char *volume)
 	return add_machines(cluster, names);
 }
 
+int check_volume_name(const char *volume)
+{
+	if (strchr("-.", *volume) || !dstb_name_len(volume, DST_VOLUME_NAME_MAX + 1))
+		return refuse("'%s' is not a name for a volume. Use up to %d %s", volume,
+			      DST_VOLUME_NAME_MAX,
+			      "letters and digits, with '_', '.' or '-' inside");
+	return 0;
+}
+
 /**
  * cluster_open() - reach all machines of a volume, lock its name, and read their views
  * @cluster:	zeroed, or opened before. Its agents end with dstctl
@@ -240,11 +266,8 @@ int cluster_open(struct cluster *cluster, const char *volume, const json_t *name
 {
 	size_t known;
 
-	if (strchr("-.", *volume) || !dstb_name_len(volume, DST_VOLUME_NAME_MAX + 1))
-		return refuse("'%s' is not a name for a volume. Use up to %d %s", volume,
-			      DST_VOLUME_NAME_MAX,
-			      "letters and digits, with '_', '.' or '-' inside");
-	if ((!cluster->nr && add_this_machine(cluster)) || add_machines(cluster, names))
+	if (check_volume_name(volume) || (!cluster->nr && add_this_machine(cluster)) ||
+	    add_machines(cluster, names))
 		return EXIT_REFUSED;
 	do {
 		known = cluster->nr;

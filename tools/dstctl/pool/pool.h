@@ -142,19 +142,23 @@ struct machine {
  * @nr:		their number
  * @all:	the first one is this machine
  * @names:	the index for each name
+ * @also:	a second volume that each lock includes, or NULL
  */
 struct cluster {
 	size_t nr;
 	struct machine all[MAX_MACHINES];
 	json_t *names;
+	const char *also;
 };
 
 /* cluster.c */
+int check_volume_name(const char *volume);
 int cluster_open(struct cluster *cluster, const char *volume, const json_t *names);
 int cluster_lock(struct cluster *cluster, const char *volume);
 int cluster_look(struct cluster *cluster, const char *volume);
 struct machine *cluster_find(struct cluster *cluster, const char *name);
 struct machine *cluster_end(struct cluster *cluster);
+const char *name_in(struct cluster *cluster, const struct machine *machine, const json_t *lv);
 void machine_ask(struct machine *machine, json_t *command);
 int cluster_wait(struct cluster *cluster);
 int machine_run(struct cluster *cluster, struct machine *machine, json_t *command);

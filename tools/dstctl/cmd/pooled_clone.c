@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl volume clone: makes copies from a snapshot, and assembles them. The new volume then gets
+ * its witnesses, its further copies and its standbys. At last the copies are marked as ready.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "cmd/snapshots.h"
+
+/**
+ * struct cloning - a clone to make
+ * @vol:	what exists of it
+ * @snapshot:	its source
+ * @names:	its machines, first those with data
+ * @nr:		their number
+ * @nr_data:	the number of those with data
+ * @sources:	for each of them, the LV of @snapshot that becomes its copy, or NULL
+ * @nodes:	the numbers of the nodes that these LVs are from
+ */
+struct cloning {
+	struct pooled vol;
+	const json_t *snapshot;
+	json_t *names;
+	size_t nr;
+	size_t nr_data;
+	const json_t *sources[MAX_MACHINES];
+	json_t *nodes;
+};
+
+static struct machine *machine_at(struct cloning *c, size_t i)
+{
+	return &c->vol.cluster.all[json_number(c->vol.cluster.names, word_at(c->names, i))];
+}
+
+static uint64_t disk_size(const struct cloning *c, size_t i)
+{
+	if (i < c->nr_data)
+		return json_number(c->sources[i] ?: c->sources[0], "size");
+	return disk_size_for(0, lvm_number(c->snapshot, "data_offset"), 0);
+}
+
+/* All copies have this in their tag "clone", so that only the same request can go on. */
+static const char *request_of(const struct cloning *c)
+{
+	return textf("%s:%s:%zu", json_text(c->snapshot, "id"), join(c->nodes, "+"), c->nr_data);
+}
+
+/* Without --on, each machine that has the snapshot and answers gets a copy. */
+static int choose_machines(struct cloning *c, const struct context *ctx, const json_t *source)
+{
+	json_t *witnesses = split(option(ctx, "witness-on"), ","), *holders = kept(json_array());
+	struct cluster *cluster = &c->vol.cluster;
+	const struct machine *m;
+
+	c->names = split(option(ctx, "on"), ",");
+	json_array_extend(c->names, witnesses);
+	if (reach_snapshots(cluster, word_at(source, 0), c->names))
+		return EXIT_REFUSED;
+	c->snapshot = find_snapshot(cluster, word_at(source, 0), word_at(source, 1));
+	if (!c->snapshot)
+		return EXIT_REFUSED;
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (ready_on(m, c->snapshot))
+			json_array_extend(holders, WORDS(name_in(cluster, m, c->snapshot)));
+	if (json_array_size(c->names) == json_array_size(witnesses)) {
+		c->names = kept(json_copy(holders));
+		json_array_extend(c->names, witnesses);
+		if (json_array_size(absent_holders(cluster, c->snapshot)))
+			warn("warning: can't use %s, so the clone has no copy there",
+			     join(absent_holders(cluster, c->snapshot), ", "));
+	}
+	c->nr = json_array_size(c->names);
+	c->nr_data = c->nr - json_array_size(witnesses);
+	if (check_usable(machine_at(c, 0)))
+		return EXIT_REFUSED;
+	if (!ready_on(machine_at(c, 0), c->snapshot))
+		return refuse("%s does not have the snapshot. Begin --on with %s",
+			      word_at(c->names, 0), join(holders, " or "));
+	if (option(ctx, "failover") && c->nr < 3)
+		return refuse("--failover needs three machines. Add --on or --witness-on");
+	return 0;
+}
+
+static int choose_sources(struct cloning *c)
+{
+	size_t i, k;
+
+	c->nodes = kept(json_array());
+	for (i = 0; i < c->nr; i++) {
+		for (k = 0; k < i; k++)
+			if (machine_at(c, k) == machine_at(c, i))
+				return refuse("the machine %s is given twice. See --on",
+					      word_at(c->names, i));
+		c->sources[i] = i < c->nr_data ? ready_on(machine_at(c, i), c->snapshot) : NULL;
+		json_array_append(c->nodes, json_object_get(c->sources[i], "node"));
+	}
+	return 0;
+}
+
+/* A clone that was completed may have other data by now. So it is an error, too. */
+static int check_machines(struct cloning *c)
+{
+	bool unfinished = false, other = false, begun = c->vol.primary;
+	struct pooled *vol = &c->vol;
+	const json_t *copy, *any = NULL;
+	const struct machine *m;
+	size_t i;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		copy = copy_on(vol, m);
+		if (json_is(copy, "state", "deleting"))
+			return refuse("%s", half_deleted_text(copy));
+		any = any ?: copy;
+		unfinished |= json_is(copy, "state", "new");
+		begun |= json_is(copy, "state", "ready");
+		other |= copy && (!json_is(copy, "clone", request_of(c)) ||
+				  !json_is(copy, "machines", join(c->names, "+")));
+	}
+	for (i = 0; i < c->nr; i++) {
+		if (check_usable(machine_at(c, i)))
+			return EXIT_REFUSED;
+		other |= begun && !copy_on(vol, machine_at(c, i));
+	}
+	if (any && (other || !unfinished))
+		return refuse_with(EEXIST, "volume %s exists, on %s. Choose another name%s",
+				   vol->name, join(split(json_text(any, "machines"), "+"), ","),
+				   unfinished ? ", or complete it with these machines" : "");
+	for (i = 0; i < c->nr; i++)
+		if (check_fits(vol, machine_at(c, i), disk_size(c, i)))
+			return EXIT_REFUSED;
+	return 0;
+}
+
+/* This machine comes first, so that "volume delete" here finds the others. */
+static int make_copies(struct cloning *c, bool here)
+{
+	struct pooled *vol = &c->vol;
+	json_t *command;
+	size_t i;
+
+	for (i = 0; i < c->nr; i++) {
+		if ((machine_at(c, i) == vol->cluster.all) != here)
+			continue;
+		if (c->sources[i])
+			command = WORDS("copy", "clone", json_text(c->snapshot, "name"), vol->name,
+					"--uuid", vol->uuid, "--nodes", join(c->nodes, ","),
+					textf("--tag=machines=%s", join(c->names, "+")));
+		else
+			command = create_words(vol, disk_size(c, i), i >= c->nr_data, c->names);
+		json_array_extend(command, WORDS(textf("--tag=clone=%s", request_of(c))));
+		machine_ask(machine_at(c, i), command);
+	}
+	return cluster_wait(&vol->cluster);
+}
+
+static int on_primary(struct pooled *vol, json_t *command)
+{
+	return machine_run(&vol->cluster, vol->primary, command);
+}
+
+static int look_again(struct pooled *vol)
+{
+	return cluster_look(&vol->cluster, vol->name) || pooled_read(vol, vol->ctx) ||
+	       check_runs(vol);
+}
+
+/* The cloned nodes know no addresses yet, so all are named. */
+static int start(struct cloning *c)
+{
+	struct pooled *vol = &c->vol;
+	json_t *command = WORDS("volume", "assemble", vol->name);
+	size_t i;
+
+	vol->primary = machine_at(c, 0);
+	for (i = 0; i < c->nr; i++)
+		if (c->sources[i])
+			json_array_extend(command, WORDS(place_on(vol, machine_at(c, i))));
+	return on_primary(vol, command) || look_again(vol);
+}
+
+/* "linear" would use a further copy for more room, and "sites" might let it trail. */
+static int add_nodes(struct cloning *c)
+{
+	struct pooled *vol = &c->vol;
+	size_t i;
+
+	if (json_array_size(c->nodes) < c->nr_data &&
+	    has_word(WORDS("linear", "sites"), json_text(vol->volume, "policy")) &&
+	    on_primary(vol, WORDS("volume", "policy", vol->name, "mirror")))
+		return EXIT_REFUSED;
+	for (i = 0; i < c->nr; i++)
+		if (!c->sources[i] && !node_on(vol, machine_at(c, i)) &&
+		    on_primary(vol, WORDS("node", "add", vol->name, place_on(vol, machine_at(c, i)),
+					  "--overwrite", i < c->nr_data ? NULL : "--witness")))
+			return EXIT_REFUSED;
+	return 0;
+}
+
+static int add_failover(struct cloning *c, json_t *standbys)
+{
+	const char *seconds = option(c->vol.ctx, "failover");
+	struct pooled *vol = &c->vol;
+	size_t i;
+
+	if (!seconds)
+		return 0;
+	if (on_primary(vol, WORDS("volume", "set", vol->name, "--failover", seconds)))
+		return EXIT_REFUSED;
+	for (i = 0; i < c->nr_data; i++) {
+		if (machine_at(c, i) == vol->primary)
+			continue;
+		json_array_append(standbys, json_array_get(c->names, i));
+		if (!running_on(vol, machine_at(c, i)))
+			machine_ask(machine_at(c, i), WORDS("volume", "attach", vol->name,
+							    textf("export:%s", vol->copy)));
+	}
+	return cluster_wait(&vol->cluster);
+}
+
+int volume_clone(struct context *ctx)
+{
+	json_t *source = split(ctx->args[0], "@"), *standbys = kept(json_array());
+	static struct context new;
+	static struct cloning c;
+	struct pooled *vol = &c.vol;
+	uint64_t seconds;
+
+	if (json_array_size(source) != 2)
+		return usage_error(ctx, "'%s' is not VOL@SNAP. 'dstctl snapshot create' makes one",
+				   ctx->args[0]);
+	if (!option_number(ctx, "failover", 10, 3600, &seconds))
+		return EXIT_USAGE;
+	if (check_volume_name(ctx->args[1]) || choose_machines(&c, ctx, source) ||
+	    choose_sources(&c))
+		return EXIT_REFUSED;
+	/* From here on, the command is about the new volume. The snapshot must stay meanwhile. */
+	new = *ctx;
+	new.args++;
+	new.nargs--;
+	vol->cluster.also = word_at(source, 0);
+	return pooled_open(vol, &new, NULL) || (!vol->uuid && make_uuid(vol)) ||
+	       check_machines(&c) || make_copies(&c, true) || make_copies(&c, false) ||
+	       (!vol->primary && start(&c)) || add_nodes(&c) || add_failover(&c, standbys) ||
+	       tag_copies(vol, "state", "ready") || report_created(vol, standbys, false);
+}

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl snapshot create: quiesces the volume, takes a snapshot of each copy in sync, and resumes
+ * the volume. Then each machine checks that its snapshot has the instant of that quiesce.
+ */
+#include <errno.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cmd/snapshots.h"
+
+#define MAX_QUIESCE_SECONDS	60
+
+/**
+ * struct taking - a snapshot to take
+ * @vol:	its volume
+ * @name:	the user's name for it
+ * @id:		its id
+ * @holders:	the names of the machines that get it
+ * @waited_ms:	how long writes have waited
+ */
+struct taking {
+	struct pooled vol;
+	const char *name;
+	const char *id;
+	json_t *holders;
+	uint64_t waited_ms;
+};
+
+static int run_on_holders(struct taking *t, json_t *command)
+{
+	size_t i;
+
+	for (i = 0; i < json_array_size(t->holders); i++)
+		machine_ask(cluster_find(&t->vol.cluster, word_at(t->holders, i)), command);
+	return cluster_wait(&t->vol.cluster);
+}
+
+/* Completes a snapshot that exists. That is an error, because the caller expects a fresh one. */
+static int check_name_is_free(struct taking *t)
+{
+	struct cluster *cluster = &t->vol.cluster;
+	const json_t *old = json_array_get(snapshots_called(cluster, t->name, "ready"), 0);
+	struct machine *m;
+
+	if (!old)
+		return 0;
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (snapshot_on(m, old) && !ready_on(m, old))
+			machine_ask(m, WORDS("copy", "accept", json_text(old, "name")));
+	cluster_wait(cluster);
+	return refuse_with(EEXIST, "snapshot %s@%s exists, from %s. Choose another name",
+			   t->vol.name, t->name, snapshot_time(old));
+}
+
+/* A command that was killed may have left its quiesce. The kernel ends that soon. */
+static int await_resume(struct pooled *vol)
+{
+	int64_t end = now_ms() + MAX_QUIESCE_SECONDS * 1000;
+
+	while (json_number(vol->volume, "quiesce_ms") && now_ms() < end) {
+		sleep(1);
+		if (machine_run(&vol->cluster, vol->primary, WORDS("volume", "show", vol->name)))
+			return EXIT_REFUSED;
+		vol->volume = vol->primary->result;
+	}
+	return 0;
+}
+
+static bool has_all_data(const struct pooled *vol, const struct machine *machine)
+{
+	const json_t *node = node_on(vol, machine);
+
+	return json_is(copy_on(vol, machine), "role", "data") &&
+	       json_is(node, "state", "in-sync") && json_number(vol->volume, "columns") <= 1 &&
+	       json_number(node, "used") >= json_number(vol->volume, "size");
+}
+
+static int check_not_full(const struct machine *machine)
+{
+	return check_room(json_object_get(machine->view, "pool"), machine->name, 0);
+}
+
+static int choose_holders(struct taking *t)
+{
+	struct cluster *cluster = &t->vol.cluster;
+	const struct machine *m;
+
+	t->holders = kept(json_array());
+	for (m = cluster->all; m < cluster_end(cluster); m++) {
+		if (!has_all_data(&t->vol, m))
+			continue;
+		if (check_not_full(m))
+			return EXIT_REFUSED;
+		json_array_extend(t->holders, WORDS(name_in(cluster, m, copy_on(&t->vol, m))));
+	}
+	if (json_array_size(t->holders))
+		return 0;
+	if (check_not_full(t->vol.primary))
+		return EXIT_REFUSED;
+	return refuse("no pool that answers has all of volume %s in sync. %s %s", t->vol.name,
+		      "See 'dstctl status' on", t->vol.primary->name);
+}
+
+/* All connections are open, so writes wait only for LVM. */
+static int take(struct taking *t)
+{
+	struct pooled *vol = &t->vol;
+	const char *generation;
+	int status;
+
+	if (machine_run(&vol->cluster, vol->primary,
+			pass_options(vol->ctx, WORDS("volume", "quiesce", vol->name), "on")))
+		return EXIT_REFUSED;
+	generation = textf("%ju", (uintmax_t)json_number(vol->primary->result, "generation"));
+	status = run_on_holders(t, WORDS("copy", "snapshot", vol->copy, t->name, "--id", t->id,
+					 textf("--tag=generation=%s", generation),
+					 textf("--tag=time=%jd", (intmax_t)time(NULL)),
+					 textf("--tag=machines=%s", join(t->holders, "+"))));
+	status |= machine_run(&vol->cluster, vol->primary,
+			      WORDS("volume", "resume", vol->name, "--generation", generation));
+	t->waited_ms = json_number(vol->primary->result, "waited_ms");
+	return status ||
+	       run_on_holders(t, WORDS("copy", "accept", textf("%s+%s", vol->copy, t->id)));
+}
+
+static int give_up(struct taking *t)
+{
+	struct cluster *cluster = &t->vol.cluster;
+
+	if (cluster_look(cluster, t->vol.name) ||
+	    remove_snapshots(cluster, snapshots_called(cluster, t->id, "new")) ||
+	    remove_snapshots(cluster, snapshots_called(cluster, t->id, "ready")))
+		return EXIT_REFUSED;
+	return refuse_with(EAGAIN, "snapshot %s@%s was not taken. %s", t->vol.name, t->name,
+			   "Repeat the command. If LVM was too slow, add --for 60");
+}
+
+static int report(struct taking *t)
+{
+	size_t nr = json_array_size(t->holders);
+	uint64_t wanted = 0;
+	const json_t *node;
+	size_t i;
+
+	for_each_node(t->vol.volume, i, node)
+		wanted += !json_flag(node, "witness") && !json_is(node, "state", "trailing");
+	if (nr < wanted)
+		warn("warning: only %zu of %ju copies have this snapshot. %s", nr,
+		     (uintmax_t)wanted, "The others are away or not in sync, and never get it");
+	if (t->vol.ctx->json)
+		return print_json(json_pack("{s:s, s:s, s:s, s:O, s:o}", "volume", t->vol.name,
+					    "snapshot", t->name, "id", t->id, "machines",
+					    t->holders, "waited_ms", number_json(t->waited_ms)));
+	printf("%s@%s: taken on %s; writes waited for %ju ms\n", t->vol.name, t->name,
+	       join(t->holders, ", "), (uintmax_t)t->waited_ms);
+	return 0;
+}
+
+int snapshot_create(struct context *ctx)
+{
+	static struct taking t;
+	struct cluster *cluster = &t.vol.cluster;
+	uint64_t seconds;
+
+	t.name = ctx->args[1];
+	t.id = new_snapshot_id();
+	if (!option_number(ctx, "for", 1, MAX_QUIESCE_SECONDS, &seconds))
+		return EXIT_USAGE;
+	if (check_snapshot_name(t.name) ||
+	    reach_snapshots(cluster, ctx->args[0], split(option(ctx, "on"), ",")) ||
+	    pooled_read(&t.vol, ctx) || check_name_is_free(&t) || check_runs(&t.vol) ||
+	    await_resume(&t.vol) || choose_holders(&t) ||
+	    remove_snapshots(cluster, snapshots_called(cluster, t.name, "new")))
+		return EXIT_REFUSED;
+	return take(&t) ? give_up(&t) : report(&t);
+}

@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Finds the snapshots of a volume on all its machines. The LVs of one snapshot have the same id,
+ * and the same name in their pools. Here any one of them stands for the whole snapshot.
+ *
+ * Snapshots are found by the name of their volume, so also those of a deleted one.
+ */
+#include <errno.h>
+#include <string.h>
+#include <time.h>
+
+#include "cmd/snapshots.h"
+
+static const json_t *snapshots_on(const struct machine *machine)
+{
+	return json_object_get(machine->view, "snapshots");
+}
+
+/* Returns the LV of a snapshot on a machine, or NULL. */
+const json_t *snapshot_on(const struct machine *machine, const json_t *snapshot)
+{
+	return json_find(snapshots_on(machine), "name", json_text(snapshot, "name"));
+}
+
+/* Likewise, if it is ready. */
+const json_t *ready_on(const struct machine *machine, const json_t *snapshot)
+{
+	const json_t *lv = snapshot_on(machine, snapshot);
+
+	return json_is(lv, "state", "ready") ? lv : NULL;
+}
+
+static json_t *all_lvs(struct cluster *cluster)
+{
+	json_t *lvs = kept(json_array());
+	const struct machine *m;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		json_array_extend(lvs, json_object_get(m->view, "snapshots"));
+	return lvs;
+}
+
+/* Like cluster_open(), but also reaches the machines that only snapshots name. */
+int reach_snapshots(struct cluster *cluster, const char *volume, const json_t *machines)
+{
+	json_t *lvs, *lv, *names, *more;
+	size_t i, k;
+
+	do {
+		if (cluster_open(cluster, volume, machines))
+			return EXIT_REFUSED;
+		lvs = all_lvs(cluster);
+		more = kept(json_array());
+		json_array_foreach(lvs, i, lv) {
+			names = split(json_text(lv, "machines"), "+");
+			for (k = 0; k < json_array_size(names); k++)
+				if (!cluster_find(cluster, word_at(names, k)))
+					json_array_append(more, json_array_get(names, k));
+		}
+		machines = more;
+	} while (json_array_size(more));
+	return 0;
+}
+
+/* The time has only whole seconds. */
+static bool is_older(const json_t *a, const json_t *b)
+{
+	if (lvm_number(a, "time") != lvm_number(b, "time"))
+		return lvm_number(a, "time") < lvm_number(b, "time");
+	return lvm_number(a, "generation") < lvm_number(b, "generation");
+}
+
+/* Returns all snapshots, the oldest first. Each is ready if one of its LVs is. */
+json_t *all_snapshots(struct cluster *cluster)
+{
+	json_t *lvs = all_lvs(cluster), *by_name = kept(json_object()), *lv;
+	json_t *all = kept(json_array());
+	const char *name;
+	size_t i;
+
+	json_array_foreach(lvs, i, lv)
+		if (!json_is(json_object_get(by_name, json_text(lv, "name")), "state", "ready"))
+			json_object_set(by_name, json_text(lv, "name"), lv);
+	json_object_foreach(by_name, name, lv) {
+		for (i = json_array_size(all); i && is_older(lv, json_array_get(all, i - 1)); i--)
+			;
+		json_array_insert(all, i, lv);
+	}
+	return all;
+}
+
+/* Returns the snapshots in a @state that have @word as their id, or as their name on a machine. */
+json_t *snapshots_called(struct cluster *cluster, const char *word, const char *state)
+{
+	json_t *all = all_snapshots(cluster), *found = kept(json_array()), *snapshot;
+	const struct machine *m;
+	bool called;
+	size_t i;
+
+	json_array_foreach(all, i, snapshot) {
+		called = json_is(snapshot, "id", word);
+		for (m = cluster->all; *word && m < cluster_end(cluster); m++)
+			called |= json_is(snapshot_on(m, snapshot), "snapshot", word);
+		if (called && json_is(snapshot, "state", state))
+			json_array_append(found, snapshot);
+	}
+	return found;
+}
+
+/* Returns the ready snapshot with this name or id, or NULL after an error. */
+const json_t *find_snapshot(struct cluster *cluster, const char *volume, const char *word)
+{
+	const json_t *found = snapshots_called(cluster, word, "ready");
+	const char *list = textf("'dstctl snapshot list %s'", volume);
+	const struct machine *m = cluster->all + 1;
+
+	if (json_array_size(found) == 1)
+		return json_array_get(found, 0);
+	while (m < cluster_end(cluster) && !why_unusable(m))
+		m++;
+	if (json_array_size(found))
+		refuse_with(ENOTUNIQ, "several snapshots are called %s@%s. Give an ID from %s",
+			    volume, word, list);
+	else if (json_array_size(snapshots_called(cluster, word, "new")))
+		refuse_with(ESTALE, "snapshot %s@%s was never completed. Delete it", volume, word);
+	else if (m < cluster_end(cluster))
+		refuse_with(ENOENT, "found no snapshot %s@%s, but %s", volume, word,
+			    why_unusable(m));
+	else if (cluster->nr > 1 || !check_usable(cluster->all))
+		refuse_with(ENOENT, "there is no snapshot %s@%s. See %s", volume, word, list);
+	return NULL;
+}
+
+/* Returns the machines that may have a snapshot, and can't be asked. */
+json_t *absent_holders(struct cluster *cluster, const json_t *snapshot)
+{
+	json_t *names = split(json_text(snapshot, "machines"), "+"), *absent = kept(json_array());
+	const struct machine *m;
+	size_t i;
+
+	for (i = 0; i < json_array_size(names); i++) {
+		m = cluster_find(cluster, word_at(names, i));
+		if (!m || why_unusable(m))
+			json_array_append(absent, json_array_get(names, i));
+	}
+	return absent;
+}
+
+/* Returns when a snapshot was taken, in local time. */
+const char *snapshot_time(const json_t *snapshot)
+{
+	time_t when = (time_t)lvm_number(snapshot, "time");
+	char text[32];
+	struct tm tm;
+
+	if (!localtime_r(&when, &tm) || !strftime(text, sizeof(text), "%F %T", &tm))
+		return "?";
+	return textf("%s", text);
+}
+
+/* The machine that has led to the others comes last, so that a repetition finds them, too. */
+int remove_snapshots(struct cluster *cluster, const json_t *snapshots)
+{
+	const json_t *snapshot;
+	json_t *command;
+	size_t i, k;
+
+	json_array_foreach(snapshots, i, snapshot) {
+		command = WORDS("copy", "remove", json_text(snapshot, "name"), "--discard");
+		for (k = cluster->nr; k--;)
+			if (snapshot_on(&cluster->all[k], snapshot) &&
+			    machine_run(cluster, &cluster->all[k], command))
+				return EXIT_REFUSED;
+	}
+	return 0;
+}
+
+/* For a machine whose copy was removed. Its snapshots keep the data, and their room. */
+void warn_of_snapshots(const struct machine *machine, const char *volume)
+{
+	if (json_array_size(snapshots_on(machine)))
+		warn("warning: %s keeps its snapshots. See 'dstctl snapshot list %s --on %s'",
+		     machine->name, volume, machine->name);
+}

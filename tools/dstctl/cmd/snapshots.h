@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The commands for snapshots on all machines of a volume. Each int is an exit status.
+ */
+#ifndef DSTCTL_SNAPSHOTS_H
+#define DSTCTL_SNAPSHOTS_H
+
+#include "cmd/pooled.h"
+
+int snapshot_create(struct context *ctx);
+int snapshot_list(struct context *ctx);
+int snapshot_delete(struct context *ctx);
+int snapshot_rename(struct context *ctx);
+int snapshot_open(struct context *ctx);
+int snapshot_close(struct context *ctx);
+int snapshot_diff(struct context *ctx);
+int volume_clone(struct context *ctx);
+
+/* snapshots.c */
+int reach_snapshots(struct cluster *cluster, const char *volume, const json_t *machines);
+const json_t *snapshot_on(const struct machine *machine, const json_t *snapshot);
+const json_t *ready_on(const struct machine *machine, const json_t *snapshot);
+json_t *all_snapshots(struct cluster *cluster);
+json_t *snapshots_called(struct cluster *cluster, const char *word, const char *state);
+const json_t *find_snapshot(struct cluster *cluster, const char *volume, const char *word);
+json_t *absent_holders(struct cluster *cluster, const json_t *snapshot);
+const char *snapshot_time(const json_t *snapshot);
+int remove_snapshots(struct cluster *cluster, const json_t *snapshots);
+void warn_of_snapshots(const struct machine *machine, const char *volume);
+
+#endif /* DSTCTL_SNAPSHOTS_H */
