@@ -363,7 +363,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	a=$(disk a 8)
 	b=$(disk b 8)
 	volume v --policy linear "$a"
-	dstctl status --watch > "$BATS_TEST_TMPDIR/watch" &
+	dstctl status --watch --full > "$BATS_TEST_TMPDIR/watch" &
 	background=$!
 	defer kill_wait $background
 	retry 10 grep -q "^v .* HEALTHY" "$BATS_TEST_TMPDIR/watch"

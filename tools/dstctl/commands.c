@@ -272,6 +272,7 @@ static const struct option_def clear_options[] = {
 
 static const struct option_def status_options[] = {
 	{ .name = "watch", .help = "update it until interrupted" },
+	{ .name = "full", .help = "show the nodes and exports of healthy volumes, too" },
 	{ 0 },
 };
 

@@ -9,13 +9,19 @@
 
 #define REDRAW_MS	1000
 
-static void print_page(const json_t *volumes, const json_t *exports, FILE *out)
+static void print_page(const struct context *ctx, const json_t *volumes, const json_t *exports,
+		       FILE *out)
 {
 	struct terminal terminal = standard_terminal();
 	size_t i;
 
+	if (json_array_size(volumes) > 1 && !ctx->nargs && !option(ctx, "full")) {
+		print_brief_status(out, volumes, exports, &terminal);
+		return;
+	}
 	for (i = 0; i < json_array_size(volumes); i++)
-		print_status(out, json_array_get(volumes, i), &terminal);
+		if (!json_is(json_array_get(volumes, i), "state", "exported"))
+			print_status(out, json_array_get(volumes, i), &terminal);
 	for (i = 0; i < json_array_size(exports); i++)
 		print_export_status(out, json_array_get(exports, i), terminal.columns);
 	if (!json_array_size(volumes) && !json_array_size(exports))
@@ -64,12 +70,13 @@ static char *render_status(const struct context *ctx, int *status)
 	FILE *out = volumes ? open_memstream(&text, &len) : NULL;
 
 	*status = out ? exit_status(volumes, exports) : refused(ctx);
-	if (out && ctx->json) {
+	if (out)
 		add_exported_volumes(volumes, exports);
+	if (out && ctx->json) {
 		json_dumpf(volumes, out, option(ctx, "watch") ? JSON_COMPACT : JSON_INDENT(2));
 		fputc('\n', out);
 	} else if (out) {
-		print_page(volumes, exports, out);
+		print_page(ctx, volumes, exports, out);
 	}
 	if (out)
 		fclose(out);

@@ -29,6 +29,7 @@ static int list_row(const struct dst_volume_info *info, void *arg)
 	else
 		table_cell(arg, "%u/%u", info->in_sync_nodes, info->nr_nodes);
 	table_cell(arg, "%u", info->open);
+	table_cell(arg, "%s", !info->has_primary ? "-" : *info->primary ? info->primary : "?");
 	return 0;
 }
 
@@ -42,7 +43,8 @@ int volume_list(struct context *ctx)
 	json_t *array = ctx->json ? json_array() : NULL;
 	struct table *table =
 		ctx->json ? NULL :
-			    table_new("NAME", "STATE", "SIZE", "POLICY", "NODES", "OPEN", NULL);
+			    table_new("NAME", "STATE", "SIZE", "POLICY", "NODES", "OPEN",
+				      "PRIMARY", NULL);
 	int err = dst_volume__for_each(ctx->dst, NULL, ctx->json ? list_json : list_row,
 				       ctx->json ? (void *)array : (void *)table);
 

@@ -23,6 +23,10 @@ struct terminal {
 	bool colour;
 };
 
+/* brief_text.c */
+void print_brief_status(FILE *out, const json_t *volumes, const json_t *exports,
+			const struct terminal *terminal);
+
 /* copy_text.c */
 enum copy_state { COPY_IN_SYNC, COPY_SYNCING, COPY_OUTDATED, COPY_WITNESS };
 
@@ -94,6 +98,8 @@ void add_standby_problems(json_t *volume);
 
 /* status_text.c */
 const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
+void print_verdict(FILE *out, const json_t *volume, const struct terminal *terminal);
+void print_bars(FILE *out, const json_t *volume);
 void print_status(FILE *out, const json_t *volume, const struct terminal *terminal);
 
 /* placement.c */

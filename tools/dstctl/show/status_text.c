@@ -8,9 +8,20 @@
 
 #include "show/show.h"
 
-static void print_headline(FILE *out, const json_t *volume, const struct terminal *terminal)
+/* Ends a line with the health and the summary. */
+void print_verdict(FILE *out, const json_t *volume, const struct terminal *terminal)
 {
 	static const char *const colours[] = { "\033[32m", "\033[33m", "\033[31m" };
+	const char *health = json_text(volume, "health");
+
+	fputs(terminal->colour ? colours[health_of(volume)] : "", out);
+	while (*health)
+		fputc(toupper((unsigned char)*health++), out);
+	fprintf(out, "%s: %s\n", terminal->colour ? "\033[0m" : "", json_text(volume, "summary"));
+}
+
+static void print_headline(FILE *out, const json_t *volume, const struct terminal *terminal)
+{
 	const char *health = json_text(volume, "health"), *summary = json_text(volume, "summary");
 	int column = fprintf(out, "%s", json_text(volume, "name"));
 	char size[32];
@@ -20,10 +31,7 @@ static void print_headline(FILE *out, const json_t *volume, const struct termina
 				  kind_of(volume), json_text(volume, "layout"));
 	column += (int)(strlen("  : ") + strlen(health) + strlen(summary));
 	fputs(terminal->columns && column > terminal->columns ? "\n  " : "  ", out);
-	fputs(terminal->colour ? colours[health_of(volume)] : "", out);
-	while (*health)
-		fputc(toupper((unsigned char)*health++), out);
-	fprintf(out, "%s: %s\n", terminal->colour ? "\033[0m" : "", summary);
+	print_verdict(out, volume, terminal);
 }
 
 static const char *node_detail(const json_t *volume, const json_t *node, char buf[static 256])
@@ -129,13 +137,18 @@ const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 	return buf;
 }
 
-static void print_comparisons(FILE *out, const json_t *volume, int columns)
+/* Prints a line for each long work of a volume. */
+void print_bars(FILE *out, const json_t *volume)
 {
 	uint64_t size = json_number(volume, "size"), left = json_number(volume, "unverified");
 	uint64_t done = json_number(volume, "scrub_done"),
 		 total = json_number(volume, "scrub_total");
-	char bar[96], text[MESSAGE_SIZE + 16], last[MESSAGE_SIZE];
+	char bar[96];
 
+	if (json_flag(volume, "moving"))
+		fprintf(out, "  moving data  %s\n",
+			bar_text(json_number(volume, "move_done"),
+				 json_number(volume, "move_total"), 0, bar));
 	if (!can_compare(volume))
 		return;
 	if (left)
@@ -143,22 +156,20 @@ static void print_comparisons(FILE *out, const json_t *volume, int columns)
 			bar_text(done_of(size, left), size, 0, bar));
 	if (done < total)
 		fprintf(out, "  scrubbing  %s\n", bar_text(done, total, 0, bar));
-	snprintf(text, sizeof(text), "last scrub: %s", last_scrub_text(volume, last));
-	print_wrapped(out, text, columns);
 }
 
-static void print_moves(FILE *out, const json_t *volume, int columns)
+static void print_upkeep(FILE *out, const json_t *volume, int columns)
 {
-	char text[128];
+	char text[MESSAGE_SIZE + 16], last[MESSAGE_SIZE];
 
-	if (json_flag(volume, "moving"))
-		fprintf(out, "  moving data  %s\n",
-			bar_text(json_number(volume, "move_done"),
-				 json_number(volume, "move_total"), 0, text));
-	if (!room_text(volume))
-		return;
-	snprintf(text, sizeof(text), "free room: %s", room_text(volume));
-	print_wrapped(out, text, columns);
+	if (room_text(volume)) {
+		snprintf(text, sizeof(text), "free room: %s", room_text(volume));
+		print_wrapped(out, text, columns);
+	}
+	if (can_compare(volume)) {
+		snprintf(text, sizeof(text), "last scrub: %s", last_scrub_text(volume, last));
+		print_wrapped(out, text, columns);
+	}
 }
 
 static void print_role(FILE *out, const json_t *volume, int columns)
@@ -201,8 +212,8 @@ void print_status(FILE *out, const json_t *volume, const struct terminal *termin
 	print_headline(out, volume, terminal);
 	print_role(out, volume, terminal->columns);
 	print_nodes(out, volume, terminal->columns);
-	print_moves(out, volume, terminal->columns);
-	print_comparisons(out, volume, terminal->columns);
+	print_bars(out, volume);
+	print_upkeep(out, volume, terminal->columns);
 	for (i = 0; i < json_array_size(problems); i++)
 		print_problem(out, json_array_get(problems, i), terminal->columns);
 }
