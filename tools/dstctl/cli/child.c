@@ -21,6 +21,31 @@ static struct child **children;
 static struct pollfd *pipes;
 static size_t nr_children;
 
+/* Children that were killed, and have not ended yet. */
+static pid_t *killed;
+static size_t nr_killed;
+
+/* Without this, a command that runs for ever would collect zombies while a disk hangs. */
+static void reap_killed(void)
+{
+	size_t i = nr_killed;
+
+	while (i--)
+		if (waitpid(killed[i], NULL, WNOHANG))
+			killed[i] = killed[--nr_killed];
+}
+
+static void kill_child(pid_t pid)
+{
+	pid_t *more = reallocarray(killed, nr_killed + 1, sizeof(*killed));
+
+	kill(pid, SIGKILL);
+	if (!more)
+		return;
+	killed = more;
+	killed[nr_killed++] = pid;
+}
+
 /* Makes room for one more child. The usual limit of 1024 open files is too low for all pipes. */
 static bool make_room(void)
 {
@@ -65,6 +90,7 @@ int child_start(struct child *child, int (*fn)(void *arg), void *arg)
 	pid_t pid;
 
 	child_free(child);
+	reap_killed();
 	if (!make_room() || pipe(ends))
 		return -errno;
 	/* If the caller of dstctl ignores this signal, the exit status would be lost. */
@@ -139,7 +165,7 @@ void child_free(struct child *child)
 	for (i = 0; child->pid && i < nr_children; i++) {
 		if (children[i] != child)
 			continue;
-		kill(child->pid, SIGKILL);
+		kill_child(child->pid);
 		remove_child(i);
 	}
 	free(child->output);
