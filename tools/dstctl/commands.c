@@ -553,6 +553,8 @@ const struct command all_commands[] = {
 	  "make blank disks the pool of this machine, or take LVM's thin pool GROUP/NAME",
 	  pool_create_options, pool_create },
 	{ "pool", "add", "DEV...", 1, -1, "give the pool more disks", no_options, pool_add },
+	{ "pool", "list", "", 0, 0, "show the health and the fill of the pool in one line",
+	  no_options, pool_list },
 	{ "pool", "show", "[VOL]", 0, 1, "show how full the pool is, and its copies", no_options,
 	  pool_show },
 	{ "pool", "remove", "", 0, 0, "stop using a pool that is empty or lost", no_options,

@@ -166,6 +166,40 @@ groups:
           summary: "dst-serve on {{ $labels.instance }} has trouble with export {{ $labels.export }}"
           description: "It can't open, write or flush its disk, or can't listen. Run 'dstctl status' there."
 
+      - alert: DstPoolDown
+        expr: dst_pool_down == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Pool {{ $labels.pool }} on {{ $labels.instance }} is full, or does not work"
+          description: "Run 'dstctl status' there. It says why, and what to do."
+
+      - alert: DstPoolFilling
+        expr: dst_pool_filling == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "Pool {{ $labels.pool }} on {{ $labels.instance }} has little space left for data or metadata"
+          description: "Writes fail when it is full. 'dstctl pool add' there gives it another disk."
+
+      - alert: DstPoolFullSoon
+        expr: >-
+          (predict_linear(dst_pool_used_bytes[1h], 4 * 3600) > dst_pool_size_bytes and dst_pool_can_fill == 1
+          or predict_linear(dst_pool_metadata_used_bytes[1h], 4 * 3600) > dst_pool_metadata_size_bytes)
+          unless dst_pool_down == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "At this rate, pool {{ $labels.pool }} on {{ $labels.instance }} is full within four hours"
+          description: "Writes fail then. 'dstctl pool add' there gives it another disk."
+
+      - alert: DstCopyUnready
+        expr: dst_pool_unready_copies > 0 or dst_volume_unready_copies > 0 unless dst_volume_down == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A copy in the pool on {{ $labels.instance }} is unfinished, or can't be used"
+          description: "Its volume may not start at the next boot. Run 'dstctl status' there."
+
       - alert: DstMetricsStale
         expr: dst_metrics_success == 0 or time() - dst_metrics_timestamp_seconds > 300
         for: 2m

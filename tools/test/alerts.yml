@@ -223,3 +223,45 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 12m
         exp_samples: [{labels: '{alertname="DstExportFails"}', value: 2}]
+  - name: a pool fills, and then is full
+    interval: 1m
+    input_series:
+      - {series: 'dst_pool_filling{pool="a"}', values: 0 1 0 0}
+      - {series: 'dst_pool_down{pool="a"}', values: 0 0 1 1}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 0m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{alertname="DstPoolFilling"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="DstPoolDown"}', value: 1}]
+  - name: data or metadata that grows fast is told early, unless the copies can't fill the pool
+    interval: 1m
+    input_series:
+      - {series: 'dst_pool_used_bytes{pool="a"}', values: 0+1x20}
+      - {series: 'dst_pool_size_bytes{pool="a"}', values: 100x20}
+      - {series: 'dst_pool_can_fill{pool="a"}', values: 1x20}
+      - {series: 'dst_pool_used_bytes{pool="b"}', values: 0+1x20}
+      - {series: 'dst_pool_size_bytes{pool="b"}', values: 100x20}
+      - {series: 'dst_pool_can_fill{pool="b"}', values: 0x20}
+      - {series: 'dst_pool_metadata_used_bytes{pool="c"}', values: 0+1x20}
+      - {series: 'dst_pool_metadata_size_bytes{pool="c"}', values: 100x20}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="DstPoolFullSoon"}', value: 2}]
+  - name: copies that stay unfinished
+    interval: 1m
+    input_series:
+      - {series: 'dst_pool_unready_copies{pool="a"}', values: 1x10}
+      - {series: 'dst_volume_unready_copies{volume="v"}', values: 1x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="DstCopyUnready"}', value: 2}]

@@ -106,6 +106,9 @@ int check_not_exported(const struct context *ctx, const char *node);
 int check_not_source(const char *what);
 const char *policy_choices(const struct context *ctx, char buf[static MESSAGE_SIZE]);
 
+/* pool_status.c */
+json_t *pool_status(const struct context *ctx, json_t *volumes, const char *name);
+
 /* samples.c */
 json_t *sample_extents(const struct context *ctx, const json_t *volume, uint64_t most);
 
@@ -133,6 +136,7 @@ int wait_until(const struct context *ctx, int64_t end, int (*check)(void *arg), 
 /* report.c */
 json_t *running_status(const struct context *ctx, const char *name);
 json_t *full_status(const struct context *ctx, const char *name);
+json_t *stopped_status(const char *name, const json_t *saved, const char *summary);
 bool module_is_loaded(void);
 int await_change(struct dst_events *events, int ms);
 

@@ -67,6 +67,8 @@ static const struct metric volume_metrics[] = {
 	METRIC("standbys", "standbys", "Standbys that could take over; 0 on a standby"),
 	METRIC("survives_machine", "survives_machine", "1 if any one other machine may fail"),
 	METRIC("crowded_bytes", "crowded", "Data that has two copies on one of several machines"),
+	METRIC("unready_copies", "unready_copies",
+	       "1 if its copy in the pool here is unfinished, or has not started it"),
 	METRIC("has_primary", "has_primary", "1 if this or another machine is its primary"),
 	METRIC("held_requests", "held", "Requests that wait for a quorum, an extent or a resume"),
 	METRIC("quiesce_left_seconds", "quiesce_ms", "Time until its quiesce ends; 0 without one",
@@ -140,6 +142,22 @@ static const struct metric export_metrics[] = {
 	       .states = copy_state_name),
 	METRIC("last_copy", "last_copy", "1 if it has the last copy in sync of its volume"),
 	METRIC("primary_connected", "primary_connected", "1 if a primary uses it"),
+	{ 0 },
+};
+
+static const struct metric pool_metrics[] = {
+	METRIC("down", "health", "1 if it is full, has failed, is not active or can't be read",
+	       .is = "down"),
+	METRIC("filling", "filling", "1 if its data or its metadata may be full soon"),
+	METRIC("can_fill", "can_fill", "1 if its copies and snapshots could outgrow it"),
+	METRIC("size_bytes", "size", "Its space for data"),
+	METRIC("used_bytes", "used", "The part of that which is filled"),
+	METRIC("metadata_size_bytes", "metadata_size", "Its space for metadata"),
+	METRIC("metadata_used_bytes", "metadata_used", "The part of that which is filled"),
+	METRIC("promised_bytes", "promised", "The sizes of its copies"),
+	METRIC("room_bytes", "free", "What it can still promise"),
+	METRIC("unready_copies", "unready_copies",
+	       "Unfinished or unusable copies of volumes that do not run here"),
 	{ 0 },
 };
 
@@ -264,6 +282,7 @@ static void print_export_info(FILE *out, const json_t *exports)
 static int print_metrics(const struct context *ctx, FILE *out)
 {
 	json_t *volumes = full_status(ctx, NULL), *nodes = json_array();
+	json_t *pools = json_pack("[o*]", volumes ? pool_status(ctx, volumes, NULL) : NULL);
 	json_t *exports = volumes ? status_exports(ctx, NULL) : NULL;
 	int status = 0;
 	size_t i;
@@ -283,8 +302,10 @@ static int print_metrics(const struct context *ctx, FILE *out)
 		drop_repeated_names(exports);
 		print_export_info(out, exports);
 		print_families(out, "export", export_metrics, exports);
+		print_families(out, "pool", pool_metrics, pools);
 	}
 	json_decref(volumes);
+	json_decref(pools);
 	json_decref(nodes);
 	json_decref(exports);
 	return status;

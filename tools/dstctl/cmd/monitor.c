@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl monitor: runs a command when a volume needs a person.
+ * dstctl monitor: runs a command when a volume or the pool needs a person.
  *
  * It looks at states, not at events: an event only makes it look sooner. So it also reports what
  * happened before it started, and a lost event loses no alert. An alert is one cause to call a
@@ -21,6 +21,7 @@
 #define STEADY_MS	(600 * 1000)		/* outages are forgotten after that long */
 #define FLAPS		5			/* so many outages are an alert */
 #define MAX_LAG_MS	10000	/* an asynchronous copy that is further behind is slow */
+#define URGENT_PERCENT	90	/* of a pool's data or metadata */
 #define RUN_COMMAND	"exec timeout -k 5 60 /bin/sh -c \"$DST_MONITOR_COMMAND\""
 
 /**
@@ -93,7 +94,8 @@ static bool report_volume(const struct context *ctx, const char *event, const js
 		return false;
 	print_status(out, volume, &(struct terminal){ .columns = 78 });
 	fclose(out);
-	snprintf(summary, sizeof(summary), "volume %s is %s: %s", json_text(volume, "name"),
+	snprintf(summary, sizeof(summary), "%s %s is %s: %s",
+		 json_is(volume, "state", "pool") ? "pool" : "volume", json_text(volume, "name"),
 		 json_text(volume, "health"), json_text(volume, "summary"));
 	if (!strcmp(event, "node-flapping"))
 		snprintf(summary, sizeof(summary), "volume %s loses a node again and again",
@@ -206,6 +208,28 @@ static void add_node_alerts(const struct monitor *monitor, const json_t *volume,
 			add_alert(alerts, before, "node-flapping", json_text(node, "where"), 0);
 }
 
+/* The code of each problem is an event. A pool that goes on filling is told again. */
+static void add_pool_alerts(const struct monitor *monitor, const json_t *pool, const json_t *before,
+			    json_t *alerts)
+{
+	bool urgent = json_number(pool, "data_percent") >= URGENT_PERCENT ||
+		      json_number(pool, "metadata_percent") >= URGENT_PERCENT;
+	const json_t *problem;
+	const char *code;
+	size_t i;
+
+	json_array_foreach(json_object_get(pool, "problems"), i, problem) {
+		code = json_text(problem, "code");
+		if (strncmp(code, "pool-", 5))
+			continue;
+		/* It is not active early in a boot, and LVM may be slow for a moment. */
+		add_alert(alerts, before, code, "",
+			  json_flag(pool, "active") ? 0 : monitor->delay_ms);
+		if (urgent)
+			add_alert(alerts, before, code, "urgent", 0);
+	}
+}
+
 /* Returns the alerts of a volume, the worst first. A node that is syncing needs nobody. */
 static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, json_t *state)
 {
@@ -218,7 +242,9 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 		add_alert(alerts, before, "writes-lost", "", 0);
 	if (json_number(volume, "lost_extents"))
 		add_alert(alerts, before, "extents-lost", "", 0);
-	if (health_of(volume) == DOWN)
+	if (json_is(volume, "state", "pool"))
+		add_pool_alerts(monitor, volume, before, alerts);
+	else if (health_of(volume) == DOWN)
 		add_alert(alerts, before, "down", "", monitor->delay_ms);
 	/* The nodes of a fenced volume are healthy. A standby leaves its nodes to the primary. */
 	if (json_is(volume, "state", "standby"))
@@ -235,6 +261,8 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 		add_alert(alerts, before, "resync-paused", "", monitor->delay_ms);
 	if (json_flag(volume, "failover_blocked") && !has_resync(nodes))
 		add_alert(alerts, before, "no-failover", "", monitor->delay_ms);
+	if (json_number(volume, "unready_copies"))
+		add_alert(alerts, before, "copy-unready", "", monitor->delay_ms);
 	return alerts;
 }
 
@@ -282,21 +310,24 @@ static int check_volumes(struct monitor *monitor)
 {
 	json_t *volumes = full_status(monitor->ctx, NULL), *states, *state;
 	const json_t *volume;
+	const char *key;
 	size_t i;
 
 	if (!volumes)
 		return refused(monitor->ctx);
 	relocate_hosts(volumes);
+	json_array_append_new(volumes, pool_status(monitor->ctx, volumes, NULL));
 	states = json_object();
 	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
-		state = json_incref(json_object_get(monitor->volumes, json_text(volume, "uuid")));
+		key = json_text(volume, json_is(volume, "state", "pool") ? "name" : "uuid");
+		state = json_incref(json_object_get(monitor->volumes, key));
 		state = state ? state : json_pack("{s:{}}", "links");
 		/* The primary has got another policy. If this fails, the alert follows. */
 		if (json_is(volume, "state", "standby") &&
 		    json_flag(volume, "standby_lacks_policy"))
 			dst_policy__load(monitor->ctx->dst, json_text(volume, "policy"), NULL);
 		check_volume(monitor, volume, state);
-		json_object_set_new(states, json_text(volume, "uuid"), state);
+		json_object_set_new(states, key, state);
 	}
 	json_decref(monitor->volumes);
 	monitor->volumes = states;

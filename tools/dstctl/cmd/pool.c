@@ -237,6 +237,18 @@ static int extend(const struct context *ctx, const struct pool *pool, const char
 	return lvm(pool, command);
 }
 
+/* Snapshots can need more metadata than the size of the pool suggests. LVM also keeps a spare. */
+static uint64_t grown_metadata(const struct pool *pool, uint64_t room)
+{
+	uint64_t now = lvm_number(pool->thin, "lv_metadata_size");
+	uint64_t bytes = metadata_for(lvm_number(pool->thin, "lv_size") + room,
+				      lvm_number(pool->thin, "chunk_size"));
+
+	if (lvm_number(pool->thin, "metadata_percent") >= 50 && bytes < 2 * now)
+		bytes = 2 * now < MAX_METADATA ? 2 * now : MAX_METADATA;
+	return bytes < now + room / 4 ? bytes : now + room / 4 / MIB * MIB;
+}
+
 int pool_add(struct context *ctx)
 {
 	json_t *fresh = kept(json_array()), *command;
@@ -252,8 +264,7 @@ int pool_add(struct context *ctx)
 	room = free_on_disks(ctx, &pool);
 	if (pool.error)
 		return refuse("%s", pool.error);
-	metadata = metadata_for(lvm_number(pool.thin, "lv_size") + room,
-				lvm_number(pool.thin, "chunk_size"));
+	metadata = grown_metadata(&pool, room);
 	if (room && metadata > lvm_number(pool.thin, "lv_metadata_size") &&
 	    extend(ctx, &pool, "--poolmetadatasize", textf("%jub", (uintmax_t)metadata)))
 		return EXIT_REFUSED;

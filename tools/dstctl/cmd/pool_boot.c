@@ -3,7 +3,6 @@
  * What the pool of this machine runs. The tags and the superblocks say that, so "config save"
  * leaves it out, and "config restore" adds it to what was saved.
  */
-#include <glob.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -21,7 +20,7 @@ json_t *export_of_copy(const struct pool *pool, const char *copy)
 }
 
 /* With failover, each machine with data attaches. Otherwise the last primary starts the volume. */
-static bool runs_here(const struct dstb_super *super)
+bool runs_here(const struct dstb_super *super)
 {
 	if (super->failover_ms)
 		return !dstb_record_is_witness(&super->label.record, super->index);
@@ -30,9 +29,9 @@ static bool runs_here(const struct dstb_super *super)
 
 /*
  * Sets @volume to a new entry of the configuration if this machine is to run the volume of a copy,
- * else to NULL. Returns false if the copy can't be read within @ms.
+ * else to NULL. Returns false if the copy can't be read.
  */
-static bool volume_of_copy(const char *copy, const char *device, int ms, json_t **volume)
+static bool volume_of_copy(const char *copy, const char *device, json_t **volume)
 {
 	const struct glance *glance;
 	struct probe probe = { 0 };
@@ -40,7 +39,7 @@ static bool volume_of_copy(const char *copy, const char *device, int ms, json_t 
 
 	*volume = NULL;
 	glance_start(&probe, device);
-	probe.end_ms = now_ms() + ms;
+	probe.end_ms = now_ms() + BOOT_READ_MS;
 	glance = glance_wait(&probe);
 	readable = glance && glance->readable;
 	if (readable && glance->is_node && runs_here(&glance->super))
@@ -65,7 +64,6 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 		return 0;
 	if (!json_flag(copy, "active") && lvm(pool, WORDS("lvchange", "-ay", pool_lv(pool, name))))
 		return EXIT_REFUSED;
-	/* It is active, so the status shows that its volume does not run. */
 	if (json_is(copy, "state", "deleting")) {
 		warn("warning: %s", half_deleted_text(copy));
 		return 0;
@@ -78,7 +76,7 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 	}
 	if (json_find(volumes, "uuid", json_text(copy, "uuid")))
 		return 0;
-	if (!volume_of_copy(name, json_text(copy, "device"), BOOT_READ_MS, &volume))
+	if (!volume_of_copy(name, json_text(copy, "device"), &volume))
 		return refuse("can't read %s", json_text(copy, "device"));
 	json_object_set_new(volume, "prefer", json_boolean(json_is(copy, "prefer", "yes")));
 	json_object_set_new(volume, "connections", number_json(lvm_number(copy, "connections")));
@@ -109,6 +107,9 @@ int restore_pool(json_t *config)
 		return 0;
 	if (!pool_load(&pool))
 		return refuse("%s", pool.error);
+	/* Its disks have other names now. Otherwise each status would search all devices. */
+	if (!json_equal(pool.config, kept(json_load_file(POOL_FILE, 0, NULL))))
+		write_config(pool.config, POOL_FILE);
 	if (lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool))))
 		return EXIT_REFUSED;
 	if (json_array_size(pool.snapshots))
@@ -135,55 +136,4 @@ bool is_pooled(const struct context *ctx, const char *volume)
 {
 	return path_exists(POOL_FILE) &&
 	       dst_node__for_each(ctx->dst, volume, is_pool_node, ctx->dst) > 0;
-}
-
-/*
- * Returns a new array of the volumes that the active copies would start, for the status. It runs
- * no LVM, which could wait for a lock or a disk.
- */
-json_t *volumes_of_pool(void)
-{
-	json_t *config = json_load_file(POOL_FILE, 0, NULL), *volumes = json_array(), *volume;
-	char pattern[PATH_MAX];
-	int64_t end = INT64_MAX;
-	glob_t paths;
-	size_t i;
-
-	snprintf(pattern, sizeof(pattern), "/dev/%s/" LV_PREFIX "*", json_text(config, "group"));
-	if (config && !glob(pattern, 0, NULL, &paths)) {
-		/* If the pool's disk hangs, each copy would take its whole time. */
-		for (i = 0; i < paths.gl_pathc && now_ms() < end; i++) {
-			end = now_ms() + PROMPT_MS;
-			if (volume_of_copy("", paths.gl_pathv[i], PROMPT_MS, &volume))
-				json_array_append_new(volumes, volume);
-		}
-		globfree(&paths);
-	}
-	json_decref(config);
-	return volumes;
-}
-
-/* The device mapper doubles each '-' in the names of LVM. */
-static char *append_escaped(char *to, const char *name)
-{
-	size_t i;
-
-	for (i = 0; name[i] && i < NAME_MAX; i++) {
-		*to++ = name[i];
-		if (name[i] == '-')
-			*to++ = '-';
-	}
-	return to;
-}
-
-/* Returns true if this machine has a pool that is not active. It runs no LVM either. */
-bool pool_is_down(void)
-{
-	json_t *config = json_load_file(POOL_FILE, 0, NULL);
-	char path[PATH_MAX], *end = stpcpy(path, "/dev/mapper/");
-
-	end = stpcpy(append_escaped(end, json_text(config, "group")), "-");
-	strcpy(append_escaped(end, json_text(config, "thin")), "_tdata");
-	json_decref(config);
-	return path_exists(POOL_FILE) && !path_exists(path);
 }

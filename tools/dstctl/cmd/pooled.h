@@ -11,6 +11,7 @@
 int pool_create(struct context *ctx);
 int pool_add(struct context *ctx);
 int pool_remove(struct context *ctx);
+int pool_list(struct context *ctx);
 int pool_show(struct context *ctx);
 int copy_create(struct context *ctx);
 int copy_grow(struct context *ctx);
@@ -37,8 +38,7 @@ int diff_here(const struct context *ctx, const char *old_name, const char *new_n
 /* pool_boot.c */
 json_t *export_of_copy(const struct pool *pool, const char *copy);
 int restore_pool(json_t *config);
-json_t *volumes_of_pool(void);
-bool pool_is_down(void);
+bool runs_here(const struct dstb_super *super);
 bool is_pooled(const struct context *ctx, const char *volume);
 
 /**

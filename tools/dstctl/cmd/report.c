@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cmd/pooled.h"
+#include "cmd/config.h"
 
 struct report {
 	const struct context *ctx;
@@ -78,7 +78,7 @@ bool module_is_loaded(void)
 }
 
 /* Returns the status of something that should run, and does not. */
-static json_t *down(const char *name, const json_t *saved, const char *summary)
+json_t *stopped_status(const char *name, const json_t *saved, const char *summary)
 {
 	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:i, s:[], s:[]}", "name", name, "uuid",
 			 json_text(saved, "uuid"), "policy", json_text(saved, "policy"), "state",
@@ -88,7 +88,7 @@ static json_t *down(const char *name, const json_t *saved, const char *summary)
 
 static json_t *missing_volume(const json_t *saved)
 {
-	json_t *volume = down(json_text(saved, "name"), saved, "not running"), *problem;
+	json_t *volume = stopped_status(json_text(saved, "name"), saved, "not running"), *problem;
 
 	problem = add_problem(json_object_get(volume, "problems"), "not-running",
 			      "it is in %s, but does not run%s. %s", CONFIG_FILE,
@@ -101,7 +101,7 @@ static json_t *missing_volume(const json_t *saved)
 /* Its volumes are not known, so the file takes their place in the status and in alerts. */
 static json_t *broken_config(const json_error_t *error)
 {
-	json_t *volume = down(CONFIG_FILE, NULL, "nothing starts at boot");
+	json_t *volume = stopped_status(CONFIG_FILE, NULL, "nothing starts at boot");
 
 	add_problem(json_object_get(volume, "problems"), "config-broken",
 		    "it can't be read: %s. Repair it, or start all volumes and exports, and %s",
@@ -127,31 +127,6 @@ static void add_missing(json_t *volumes, const char *name)
 	json_decref(config);
 }
 
-static void add_stopped(json_t *volumes, const char *name, const json_t *saved, const char *why)
-{
-	json_t *volume = down(name, saved, "not running");
-
-	add_command(add_problem(json_object_get(volume, "problems"), "not-running", "%s", why),
-		    "dstctl config restore");
-	json_array_append_new(volumes, volume);
-}
-
-/* Likewise for the volumes of the pool. If it is not active, its file takes their place. */
-static void add_missing_of_pool(json_t *volumes, const char *name)
-{
-	json_t *all = name && json_array_size(volumes) ? NULL : volumes_of_pool(), *volume;
-	size_t i;
-
-	if (!name && pool_is_down())
-		add_stopped(volumes, POOL_FILE, NULL, "the pool is not active. To start it");
-	json_array_foreach(all, i, volume)
-		if ((!name || json_is(volume, "name", name)) &&
-		    !json_find(volumes, "name", json_text(volume, "name")))
-			add_stopped(volumes, json_text(volume, "name"), volume,
-				    "it is in the pool, but does not run. To start it");
-	json_decref(all);
-}
-
 /* Like running_status(). A volume that was saved for the next boot, but does not run, is down. */
 json_t *full_status(const struct context *ctx, const char *name)
 {
@@ -164,7 +139,6 @@ json_t *full_status(const struct context *ctx, const char *name)
 	if (err)
 		volumes = json_array();
 	add_missing(volumes, name);
-	add_missing_of_pool(volumes, name);
 	if (!err || !name || json_array_size(volumes))
 		return volumes;
 	json_decref(volumes);

@@ -2,6 +2,7 @@
 /*
  * dstctl status
  */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,26 +29,30 @@ static void print_page(const struct context *ctx, const json_t *volumes, const j
 		fputs("no volumes or exports here\n", out);
 }
 
-/* Sets @exports, too. A volume that runs here needs none. Returns NULL after an error. */
-static json_t *collect(const struct context *ctx, json_t **exports)
+/* Sets @pool and @exports, too. A volume that runs here needs no exports. NULL: an error. */
+static json_t *collect(const struct context *ctx, json_t **pool, json_t **exports)
 {
 	const char *name = ctx->nargs ? ctx->args[0] : NULL;
 	json_t *volumes = full_status(ctx, name);
+	int err = volumes ? 0 : dst_handle__errno(ctx->dst);
+	bool runs = name && volumes && !json_is(json_array_get(volumes, 0), "state", "stopped");
 
-	if (name && volumes && !json_is(json_array_get(volumes, 0), "state", "stopped"))
+	if (!volumes && !name)
+		return NULL;
+	volumes = volumes ?: json_array();
+	if (!err || err == ENOENT || err == ENODEV)
+		*pool = pool_status(ctx, volumes, name);
+	if (runs)
 		return volumes;
 	*exports = status_exports(ctx, name);
-	if (!*exports) {
-		json_decref(volumes);
-		return NULL;
-	}
-	if (volumes)
+	if (*exports && (!name || *pool || json_array_size(volumes) || json_array_size(*exports)))
 		return volumes;
+	json_decref(volumes);
 	/* The second call sets the error message again. */
-	return name && json_array_size(*exports) ? json_array() : full_status(ctx, name);
+	return *exports ? full_status(ctx, name) : NULL;
 }
 
-static int exit_status(const json_t *volumes, const json_t *exports)
+static int exit_status(const json_t *volumes, const json_t *pool, const json_t *exports)
 {
 	enum health worst = HEALTHY;
 	size_t i;
@@ -58,29 +63,36 @@ static int exit_status(const json_t *volumes, const json_t *exports)
 	for (i = 0; i < json_array_size(volumes); i++)
 		if (health_of(json_array_get(volumes, i)) > worst)
 			worst = health_of(json_array_get(volumes, i));
+	if (pool && health_of(pool) > worst)
+		worst = health_of(pool);
 	return worst == DOWN ? EXIT_DOWN : worst == DEGRADED ? EXIT_DEGRADED : 0;
 }
 
 /* Returns the status as text or JSON, or NULL after an error message. The caller frees it. */
 static char *render_status(const struct context *ctx, int *status)
 {
-	json_t *exports = NULL, *volumes = collect(ctx, &exports);
+	json_t *pool = NULL, *exports = NULL, *volumes = collect(ctx, &pool, &exports);
+	struct terminal terminal = standard_terminal();
 	char *text = NULL;
 	size_t len;
 	FILE *out = volumes ? open_memstream(&text, &len) : NULL;
 
-	*status = out ? exit_status(volumes, exports) : refused(ctx);
+	*status = out ? exit_status(volumes, pool, exports) : refused(ctx);
 	if (out)
 		add_exported_volumes(volumes, exports);
 	if (out && ctx->json) {
+		json_array_append(volumes, pool);
 		json_dumpf(volumes, out, option(ctx, "watch") ? JSON_COMPACT : JSON_INDENT(2));
 		fputc('\n', out);
 	} else if (out) {
 		print_page(ctx, volumes, exports, out);
+		if (pool)
+			print_status(out, pool, &terminal);
 	}
 	if (out)
 		fclose(out);
 	json_decref(volumes);
+	json_decref(pool);
 	json_decref(exports);
 	return text;
 }

@@ -10,6 +10,19 @@
 #define REPORT_MS	30000
 #define NO_VOLUMES	"devices/global_filter=[\"r|^/dev/dst[0-9]|\"]"
 
+static int watch_lock = -1;
+
+/**
+ * lvm_only_watch() - from now on, do not wait for LVM's locks. The caller must change nothing
+ *
+ * A program that reads a hung disk can't be killed. So those who watch take turns. The program has
+ * their lock as its standard input, and holds it even if dstctl has given up.
+ */
+void lvm_only_watch(void)
+{
+	watch_lock = lock_file("watch", true);
+}
+
 static void start(const struct pool *pool, json_t *command, struct program *program)
 {
 	const char *disks = join(json_object_get(pool->config, "disks"), ",");
@@ -22,7 +35,9 @@ static void start(const struct pool *pool, json_t *command, struct program *prog
 	json_array_extend(all, command);
 	json_array_extend(all, *disks ? WORDS("--devices", disks) :
 					WORDS("--devicesfile", "", "--config", NO_VOLUMES));
-	program_start(program, all, -1);
+	if (watch_lock >= 0)
+		json_array_extend(all, WORDS("--nolocking"));
+	program_start_with(program, all, watch_lock, -1);
 }
 
 /* Runs a command of LVM that changes something. */

@@ -3,6 +3,7 @@
  * Reads the pool of this machine, and knows how much room a copy needs.
  */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -13,7 +14,8 @@
 static const char *const lv_fields[] = {
 	"vg_name", "vg_missing_pv_count", "lv_when_full", "lv_name", "lv_size", "lv_tags",
 	"lv_active_locally", "lv_health_status", "lv_metadata_size", "segtype", "pool_lv",
-	"chunk_size", "data_percent", "metadata_percent", "thin_id", "lv_dm_path", NULL,
+	"chunk_size", "data_percent", "metadata_percent", "thin_id", "lv_dm_path",
+	"lv_check_needed", NULL,
 };
 
 /* Returns the name of the LV of a copy or a snapshot. */
@@ -54,6 +56,7 @@ static void add_lv(struct pool *pool, const json_t *row)
 {
 	json_t *lv = copy_json(row);
 
+	pool->demand += lvm_number(row, "lv_size");
 	if (!strchr(json_text(lv, "name"), '+')) {
 		pool->promised += lvm_number(row, "lv_size");
 		json_array_append(pool->copies, lv);
@@ -140,6 +143,33 @@ const char *pool_lv(const struct pool *pool, const char *copy)
 	return textf("%s/%s", json_text(pool->config, "group"), lv_name(copy));
 }
 
+static json_t *share_json(const json_t *row, const char *percent, const char *size)
+{
+	return number_json((uint64_t)(strtod(json_text(row, percent), NULL) / 100 *
+				      (double)lvm_number(row, size)));
+}
+
+/* LVM knows the fill only while the pool is active. */
+static void add_fill(json_t *json, const json_t *thin)
+{
+	bool active = *json_text(thin, "data_percent") &&
+		      !json_is(thin, "lv_health_status", "failed");
+
+	json_object_set_new(json, "active", json_boolean(active));
+	json_object_set_new(json, "metadata_size",
+			    number_json(lvm_number(thin, "lv_metadata_size")));
+	if (!active)
+		return;
+	json_object_set_new(json, "used", share_json(thin, "data_percent", "lv_size"));
+	json_object_set_new(json, "metadata_used",
+			    share_json(thin, "metadata_percent", "lv_metadata_size"));
+	json_object_set_new(json, "data_percent", number_json(lvm_number(thin, "data_percent")));
+	json_object_set_new(json, "metadata_percent",
+			    number_json(lvm_number(thin, "metadata_percent")));
+	json_object_set_new(json, "needs_check",
+			    json_boolean(json_is(thin, "lv_check_needed", "1")));
+}
+
 /* Describes a pool that has no error. Sizes are in bytes. */
 json_t *pool_json(const struct pool *pool)
 {
@@ -152,10 +182,8 @@ json_t *pool_json(const struct pool *pool)
 	json_object_set_new(json, "promised", number_json(pool->promised));
 	json_object_set_new(json, "free",
 			    number_json(limit > pool->promised ? limit - pool->promised : 0));
-	json_object_set_new(json, "data_percent",
-			    number_json(lvm_number(pool->thin, "data_percent")));
-	json_object_set_new(json, "metadata_percent",
-			    number_json(lvm_number(pool->thin, "metadata_percent")));
+	json_object_set_new(json, "can_fill", json_boolean(pool->demand > size));
+	add_fill(json, pool->thin);
 	json_object_set(json, "fault", json_object_get(pool->thin, "lv_health_status"));
 	return json;
 }

@@ -36,6 +36,7 @@ struct program {
 };
 
 /* program.c */
+void program_start_with(struct program *program, const json_t *command, int input, int output);
 void program_start(struct program *program, const json_t *command, int socket);
 bool program_wait(struct program *program, int ms);
 void program_end(struct program *program, int ms);
@@ -47,6 +48,7 @@ int lock_file(const char *name, bool wait);
  * struct pool - the pool of this machine
  * @config:	POOL_FILE: "group", "thin", "disks", "listen", "allow" and "overcommit"
  * @error:	why it can't be used, or NULL
+ * @demand:	the most bytes that its thin LVs and their snapshots could fill
  * @thin:	what LVM reports about the thin pool
  * @promised:	bytes of all its thin LVs, except @snapshots
  * @copies:	an object for each copy: "name", "device", "size", "active", and its tags
@@ -55,6 +57,7 @@ int lock_file(const char *name, bool wait);
 struct pool {
 	json_t *config;
 	const char *error;
+	uint64_t demand;
 	const json_t *thin;
 	uint64_t promised;
 	json_t *copies;
@@ -62,6 +65,7 @@ struct pool {
 };
 
 /* lvm.c */
+void lvm_only_watch(void);
 int lvm(const struct pool *pool, json_t *command);
 json_t *lvm_report(struct pool *pool, const char *kind, const char *fields);
 uint64_t lvm_number(const json_t *row, const char *field);
@@ -86,6 +90,9 @@ int set_tags(const struct pool *pool, const json_t *copy, json_t *tags);
 const char *half_deleted_text(const json_t *copy);
 uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size);
 uint64_t new_disk_size(uint64_t size, uint64_t max_size, bool witness);
+
+/* watch.c */
+json_t *pool_watch(void);
 
 #define MAX_MACHINES	32
 #define PULSE_MS	5000	/* both ends of a connection send an empty line so often */

@@ -23,7 +23,7 @@
 #define LOCK_FOLDER	"/run/dst-pool"
 
 /* Returns 0 or a negative errno. */
-static int spawn(struct program *program, const json_t *command, int socket)
+static int spawn(struct program *program, const json_t *command, int input, int output)
 {
 	const char **argv = calloc(json_array_size(command) + 1, sizeof(*argv));
 	posix_spawn_file_actions_t files;
@@ -38,11 +38,11 @@ static int spawn(struct program *program, const json_t *command, int socket)
 	posix_spawnattr_init(&attr);
 	posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSID);
 	posix_spawn_file_actions_init(&files);
-	if (socket < 0)
+	if (input < 0)
 		posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
 	else
-		posix_spawn_file_actions_adddup2(&files, socket, STDIN_FILENO);
-	posix_spawn_file_actions_adddup2(&files, socket < 0 ? program->files[0] : socket,
+		posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
+	posix_spawn_file_actions_adddup2(&files, output < 0 ? program->files[0] : output,
 					 STDOUT_FILENO);
 	posix_spawn_file_actions_adddup2(&files, program->files[1], STDERR_FILENO);
 	posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
@@ -73,8 +73,8 @@ static void finish(struct program *program, int status)
 	program->errors = take_file(program->files[1]);
 }
 
-/* Starts @command. @socket is its stdin and stdout, or -1. If that fails, it counts as ended. */
-void program_start(struct program *program, const json_t *command, int socket)
+/* Starts @command. The files @input and @output may be -1. If that fails, it counts as ended. */
+void program_start_with(struct program *program, const json_t *command, int input, int output)
 {
 	int err;
 
@@ -82,7 +82,7 @@ void program_start(struct program *program, const json_t *command, int socket)
 	*program = (struct program){ 0 };
 	program->files[0] = memfd_create("output", MFD_CLOEXEC);
 	program->files[1] = memfd_create("errors", MFD_CLOEXEC);
-	err = program->files[1] < 0 ? -errno : spawn(program, command, socket);
+	err = program->files[1] < 0 ? -errno : spawn(program, command, input, output);
 	if (!err) {
 		program->ended = (int)syscall(SYS_pidfd_open, program->pid, 0);
 		return;
@@ -90,6 +90,12 @@ void program_start(struct program *program, const json_t *command, int socket)
 	program->pid = 0;
 	finish(program, EXIT_FAILURE);
 	program->errors = textf("can't run %s: %s", word_at(command, 0), strerror(-err));
+}
+
+/* Likewise, with @socket as both files. */
+void program_start(struct program *program, const json_t *command, int socket)
+{
+	program_start_with(program, command, socket, socket);
 }
 
 /* Returns true if the program ends within @ms. -1 means no limit. */
@@ -147,7 +153,7 @@ int lock_file(const char *name, bool wait)
 	int fd;
 
 	mkdir(LOCK_FOLDER, 0700);
-	fd = open(textf(LOCK_FOLDER "/%s", name), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	fd = open(textf(LOCK_FOLDER "/%s", name), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0 || !flock(fd, LOCK_EX | (wait ? 0 : LOCK_NB)))
 		return fd;
 	close(fd);

@@ -78,6 +78,9 @@ const char *why_no_progress(const json_t *volume, const json_t *node);
 const char *room_text(const json_t *volume);
 void add_move_problems(json_t *volume);
 
+/* pool_health.c */
+void judge_pool(json_t *pool);
+
 /* problems.c */
 __printf(3, 4) json_t *add_problem(json_t *problems, const char *code, const char *format, ...);
 void add_advice(json_t *problem, const char *advice);

@@ -23,10 +23,11 @@ void print_verdict(FILE *out, const json_t *volume, const struct terminal *termi
 static void print_headline(FILE *out, const json_t *volume, const struct terminal *terminal)
 {
 	const char *health = json_text(volume, "health"), *summary = json_text(volume, "summary");
-	int column = fprintf(out, "%s", json_text(volume, "name"));
+	bool pool = json_is(volume, "state", "pool");
+	int column = fprintf(out, "%s%s", pool ? "pool " : "", json_text(volume, "name"));
 	char size[32];
 
-	if (json_number(volume, "size"))
+	if (!pool && json_number(volume, "size"))
 		column += fprintf(out, "  %s  %s: %s", size_text(json_number(volume, "size"), size),
 				  kind_of(volume), json_text(volume, "layout"));
 	column += (int)(strlen("  : ") + strlen(health) + strlen(summary));
@@ -203,7 +204,7 @@ static void print_problem(FILE *out, const json_t *problem, int columns)
 		fprintf(out, "      %s\n", json_string_value(json_array_get(commands, i)));
 }
 
-/* Prints a volume that judge_volume() has judged, with its "problems". */
+/* Prints a volume that judge_volume() has judged, with its "problems". Or a pool. */
 void print_status(FILE *out, const json_t *volume, const struct terminal *terminal)
 {
 	const json_t *problems = json_object_get(volume, "problems");

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Adds the pool to the status, and compares its copies with the volumes that run. Also has
+ * "dstctl pool list". The monitor calls this for ever, so it uses nothing of pool/words.c.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/pooled.h"
+
+/* Returns a new problem if the next boot would not start the volume from this copy. */
+static json_t *add_unfinished(json_t *problems, const json_t *copy)
+{
+	const char *name = json_text(copy, "name"), *volume = json_text(copy, "volume");
+	json_t *problem;
+
+	if (json_is(copy, "state", "new"))
+		return add_problem(problems, "copy-new", "the copy %s %s %s from it. %s", name,
+				   "is not ready, so no boot starts volume", volume,
+				   "If the command that makes it was interrupted, repeat that command");
+	if (!json_is(copy, "state", "deleting"))
+		return NULL;
+	problem = add_problem(problems, "copy-deleting",
+			      "volume %s is half deleted, so no boot starts it. '%s %s' %s. %s",
+			      volume, "dstctl volume delete", volume, "DESTROYS it",
+			      "To keep it, run on each of its machines");
+	add_command(problem, "dstctl copy set %s --tag state=ready", name);
+	add_command(problem, "dstctl config restore");
+	return problem;
+}
+
+/* Returns a new problem if the copy of a volume that does not run here has one. */
+static json_t *add_idle(json_t *problems, const json_t *copy, const struct glance *glance)
+{
+	const char *name = json_text(copy, "name");
+	json_t *problem;
+
+	if (!json_flag(copy, "active"))
+		problem = add_problem(problems, "copy-inactive",
+				      "the copy %s is not active. To start it", name);
+	else if (!glance || !glance->is_node)
+		return add_problem(problems, "copy-unreadable", "the copy %s %s. %s", name,
+				   !glance ? "does not answer" :
+				   glance->readable ? "has no valid superblock" : "can't be read",
+				   "See the kernel's log, and the status on the volume's other machines");
+	else if (runs_here(&glance->super))
+		problem = add_problem(problems, "not-running",
+				      "its copy %s is in the pool, but it does not run. To start it",
+				      name);
+	else
+		return NULL;
+	add_command(problem, "dstctl config restore");
+	return problem;
+}
+
+static bool has_writer(const struct context *ctx, const json_t *copy)
+{
+	json_t *exports = all_exports(ctx, json_text(copy, "name"), true);
+	bool found = json_find(json_object_get(json_array_get(exports, 0), "sessions"), "role",
+			       "writer");
+
+	json_decref(exports);
+	return found;
+}
+
+/* Without its superblock, a volume may have to run here, unless it is seen to run elsewhere. */
+static bool is_missed(const struct context *ctx, const json_t *copy, const struct glance *glance)
+{
+	if (glance && glance->is_node)
+		return runs_here(&glance->super);
+	return !json_is(copy, "state", "new") && !has_writer(ctx, copy);
+}
+
+/* Gives the problem of a copy to its volume. If the status has no such entry, the pool gets it. */
+static void check_copy(const struct context *ctx, json_t *volumes, json_t *pool, const json_t *copy,
+		       const struct glance *glance)
+{
+	json_t *entry = json_find(volumes, "uuid", json_text(copy, "uuid"));
+	const char *name = json_text(copy, "volume");
+	json_t *problems = json_array();
+
+	if (!add_unfinished(problems, copy) && (entry || !add_idle(problems, copy, glance))) {
+		json_decref(problems);
+		return;
+	}
+	/* Metrics and alerts know a volume by its name. */
+	if (!entry && !json_find(volumes, "name", name) && is_missed(ctx, copy, glance)) {
+		json_array_append_new(volumes, stopped_status(name, copy, "not running"));
+		entry = json_find(volumes, "name", name);
+		if (glance && glance->is_node)
+			json_object_set_new(entry, "policy", json_string(glance->super.policy));
+	}
+	if (entry && health_of(entry) == HEALTHY)
+		json_object_set_new(entry, "summary", json_string("it will not start at boot"));
+	entry = entry ?: pool;
+	if (health_of(entry) == HEALTHY)
+		json_object_set_new(entry, "health", json_string("degraded"));
+	json_object_set_new(entry, "unready_copies",
+			    number_json(json_number(entry, "unready_copies") + 1));
+	json_array_extend(json_object_get(entry, "problems"), problems);
+	json_decref(problems);
+}
+
+/* Checks the host's copies: all, or those of the volume @name. Reads them at the same time. */
+static void check_copies(const struct context *ctx, json_t *volumes, json_t *pool, const char *name)
+{
+	json_t *all = json_object_get(pool, "copies"), *copies = json_array(), *copy;
+	struct probe *probes = calloc(json_array_size(all) + 1, sizeof(*probes));
+	size_t i;
+
+	json_array_foreach(all, i, copy)
+		if (json_is(copy, "owner", HOST_OWNER) && (!name || json_is(copy, "volume", name)))
+			json_array_append(copies, copy);
+	for (i = 0; probes && (copy = json_array_get(copies, i)); i++) {
+		if (json_flag(copy, "active") &&
+		    !json_find(volumes, "uuid", json_text(copy, "uuid")))
+			glance_start(&probes[i], json_text(copy, "device"));
+		children_wait(0);
+	}
+	for (i = 0; probes && (copy = json_array_get(copies, i)); i++) {
+		check_copy(ctx, volumes, pool, copy, glance_wait(&probes[i]));
+		child_free(&probes[i].child);
+	}
+	free(probes);
+	json_decref(copies);
+}
+
+/**
+ * pool_status() - judge the pool of this machine, and its copies
+ * @ctx:	the command line
+ * @volumes:	from full_status(). Gets the problems of the copies, and the volumes that should run
+ * @name:	of the wanted volume, or NULL for all
+ *
+ * Return: the new status of the pool, or NULL if there is no pool. With @name, also NULL unless the
+ * pool has a problem that may concern this volume.
+ */
+json_t *pool_status(const struct context *ctx, json_t *volumes, const char *name)
+{
+	const json_t *volume = name ? json_array_get(volumes, 0) : NULL;
+	json_t *pool;
+	bool concerned;
+
+	if (volume && !json_is(volume, "state", "stopped") && !is_pooled(ctx, name))
+		return NULL;
+	pool = pool_watch();
+	if (!pool)
+		return NULL;
+	judge_pool(pool);
+	json_object_set_new(pool, "unready_copies", number_json(0));
+	check_copies(ctx, volumes, pool, name);
+	concerned = name && (*json_text(pool, "error") ||
+			     json_find(json_object_get(pool, "copies"), "volume", name));
+	json_object_del(pool, "copies");
+	if (!name || (concerned && health_of(pool) != HEALTHY))
+		return pool;
+	json_decref(pool);
+	return NULL;
+}
+
+static void add_row(struct table *table, const json_t *pool)
+{
+	static const char *const keys[] = {
+		"size", "promised", "free", "data_percent", "metadata_percent", NULL,
+	};
+	char size[32];
+	size_t i;
+
+	table_cell(table, "%s", json_text(pool, "name"));
+	table_cell(table, "%s", json_text(pool, "health"));
+	for (i = 0; keys[i]; i++) {
+		if (!json_object_get(pool, keys[i]))
+			table_cell(table, "-");
+		else if (strstr(keys[i], "_percent"))
+			table_cell(table, "%ju%%", (uintmax_t)json_number(pool, keys[i]));
+		else
+			table_cell(table, "%s", size_text(json_number(pool, keys[i]), size));
+	}
+}
+
+int pool_list(struct context *ctx)
+{
+	json_t *volumes = full_status(ctx, NULL), *pool;
+	struct table *table;
+
+	if (!volumes)
+		return refused(ctx);
+	pool = pool_status(ctx, volumes, NULL);
+	json_decref(volumes);
+	if (ctx->json)
+		return print_json(json_pack("[o*]", pool));
+	table = table_new("NAME", "HEALTH", "SIZE", "PROMISED", "ROOM", "DATA", "METADATA", NULL);
+	if (pool)
+		add_row(table, pool);
+	json_decref(pool);
+	return print_list(ctx, 0, NULL, table);
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Reads the pool for commands that must answer soon, and that may run for ever. A child process
+ * asks LVM. So it can be given up, and what words.c keeps ends with it.
+ */
+#include <stdlib.h>
+
+#include "pool/pool.h"
+
+#define WATCH_MS	10000
+
+/* Runs in the child. */
+static int describe(void *arg)
+{
+	struct pool pool;
+	json_t *json;
+
+	(void)arg;
+	lvm_only_watch();
+	if (pool_load(&pool)) {
+		json = pool_json(&pool);
+		json_object_set(json, "copies", pool.copies);
+	} else {
+		json = json_pack("{s:o}", "error", text_json(pool.error));
+	}
+	return json_dumpf(json, stdout, JSON_COMPACT) || fflush(stdout);
+}
+
+static json_t *configured_name(void)
+{
+	json_t *config = json_load_file(POOL_FILE, 0, NULL), *name;
+
+	if (!config)
+		return json_string(POOL_FILE);
+	name = json_sprintf("%s/%s", json_text(config, "group"), json_text(config, "thin"));
+	json_decref(config);
+	return name;
+}
+
+/**
+ * pool_watch() - read the pool of this machine, without waiting for a lock or a hung disk
+ *
+ * Return: NULL if there is no pool. Otherwise a new object: that of pool_json() with "copies", or
+ * one with only "name" and "error".
+ */
+json_t *pool_watch(void)
+{
+	int64_t end = now_ms() + WATCH_MS, left;
+	struct child child = { 0 };
+	json_t *json = NULL;
+
+	if (!path_exists(POOL_FILE))
+		return NULL;
+	child_start(&child, describe, NULL);
+	while (child.pid && (left = end - now_ms()) > 0)
+		children_wait((int)left);
+	children_wait(0);
+	if (child.output)
+		json = json_loadb(child.output, child.len, 0, NULL);
+	child_free(&child);
+	if (!json)
+		json = json_pack("{s:s}", "error", "LVM does not answer. A disk may hang");
+	json_object_set_new(json, "name", configured_name());
+	return json;
+}

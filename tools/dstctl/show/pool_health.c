@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Judges a pool: does it work, and is it about to run out of space?
+ */
+#include "show/show.h"
+
+#define DATA_WARNING		80	/* percent */
+#define METADATA_WARNING	70	/* from 75 on, LVM may refuse a new LV */
+
+#define ADD_DISK	"dstctl pool add NEW-DISK"
+#define MAKE_ROOM	"Run fstrim on its volumes, or delete snapshots that you no longer need. Or add a blank disk"
+
+/* Returns true if the pool fails requests. */
+static bool add_fault(const json_t *pool, json_t *problems)
+{
+	if (*json_text(pool, "error"))
+		add_problem(problems, "pool-unreadable", "%s. %s", json_text(pool, "error"),
+			    "Volumes of this pool that do not run are not shown");
+	else if (json_is(pool, "fault", "out_of_data"))
+		add_command(add_problem(problems, "pool-full", "%s. %s",
+					"it is full, so writes that need more space fail",
+					MAKE_ROOM), ADD_DISK);
+	else if (json_flag(pool, "needs_check") || json_is(pool, "fault", "failed"))
+		add_problem(problems, "pool-needs-check", "%s. %s. %s",
+			    "it could not write its metadata, for lack of room or after a disk error",
+			    "Writes fail until LVM has checked it",
+			    "Move its volumes to other machines if you can, and reboot. If that does not help, see lvmthin(7)");
+	else if (json_is(pool, "fault", "metadata_read_only"))
+		add_command(add_problem(problems, "pool-metadata-full", "%s. %s",
+					"its metadata is full, so writes that need more space fail",
+					"Add a blank disk, and then resume the failed nodes"),
+			    ADD_DISK);
+	else if (!json_flag(pool, "active"))
+		add_command(add_problem(problems, "pool-inactive", "it is not active. To start it"),
+			    "dstctl config restore");
+	return json_array_size(problems);
+}
+
+/* Returns true if the pool may be full soon. */
+static bool add_warnings(const json_t *pool, json_t *problems)
+{
+	if (json_flag(pool, "can_fill") && json_number(pool, "data_percent") >= DATA_WARNING)
+		add_command(add_problem(problems, "pool-filling", "%s. %s",
+					"little space is left, and writes fail when it is full",
+					MAKE_ROOM), ADD_DISK);
+	if (json_number(pool, "metadata_percent") >= METADATA_WARNING)
+		add_command(add_problem(problems, "pool-metadata-filling", "%s. %s. %s",
+					"little space is left for its metadata",
+					"When that is full, writes may fail until a reboot",
+					MAKE_ROOM), ADD_DISK);
+	return json_array_size(problems);
+}
+
+static json_t *summarize(const json_t *pool)
+{
+	char size[32];
+
+	if (*json_text(pool, "error") || json_is(pool, "fault", "failed"))
+		return json_string("can't be read");
+	if (!json_flag(pool, "active"))
+		return json_string("not active");
+	return json_sprintf("%ju %% of %s filled, %ju %% of the metadata",
+			    (uintmax_t)json_number(pool, "data_percent"),
+			    size_text(json_number(pool, "size"), size),
+			    (uintmax_t)json_number(pool, "metadata_percent"));
+}
+
+/**
+ * judge_pool() - give a pool the keys that each entry of the status has, and "filling"
+ * @pool:	from pool_watch()
+ */
+void judge_pool(json_t *pool)
+{
+	json_t *problems = json_array();
+	bool down = add_fault(pool, problems), filling = !down && add_warnings(pool, problems);
+
+	json_object_update_new(pool, json_pack("{s:s, s:s, s:o, s:b, s:[], s:o}", "state", "pool",
+					       "health",
+					       down ? "down" : filling ? "degraded" : "healthy",
+					       "summary", summarize(pool), "filling", filling,
+					       "nodes", "problems", problems));
+}
