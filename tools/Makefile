@@ -121,6 +121,7 @@ install: all
 	$(Q)install -m 644 $(units:%=build/%) $(DESTDIR)$(PREFIX)/lib/systemd/system/
 	$(Q)install -D -m 644 system/tlshd-drop-in.conf $(DESTDIR)$(PREFIX)/$(drop_in)
 	$(Q)install -D -m 644 system/alerts.yml $(DESTDIR)$(PREFIX)/share/dst/alerts.yml
+	$(Q)install -m 644 system/dashboard.json $(DESTDIR)$(PREFIX)/share/dst/
 	$(Q)ln -sf ../dst-shutdown.service $(DESTDIR)$(PREFIX)/$(shutdown_link)
 	$(Q)install -m 755 $(scripts:%=build/%) $(DESTDIR)$(PREFIX)/lib/dst/
 	$(Q)install -D -m 755 build/ocf-volume $(DESTDIR)$(PREFIX)/$(agent)
@@ -133,7 +134,7 @@ uninstall:
 		lib/udev/rules.d/$(volume_rules) $(shutdown_link) $(drop_in) share/dst/alerts.yml $(units:%=lib/systemd/system/%) $(scripts:%=lib/dst/%)) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man8/,$(notdir $(man8))) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man7/,$(notdir $(man7)))
-	$(Q)rm -f $(DESTDIR)$(PREFIX)/$(agent)
+	$(Q)rm -f $(DESTDIR)$(PREFIX)/$(agent) $(DESTDIR)$(PREFIX)/share/dst/dashboard.json
 	$(Q)for folder in $(addprefix $(DESTDIR)$(PREFIX)/,lib/dst share/dst $(dir $(agent))); do \
 		[ ! -d $$folder ] || rmdir --ignore-fail-on-non-empty $$folder || exit; done
 
