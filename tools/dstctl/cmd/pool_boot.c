@@ -9,6 +9,8 @@
 #include "cmd/pooled.h"
 
 #define BOOT_READ_MS	20000	/* a disk may be asleep */
+/* Debian's LVM checks a pool without this flag. One error would leave it read-only for ever. */
+#define CHECK_OPTIONS	"global/thin_check_options=[\"-q\",\"--clear-needs-check-flag\"]"
 
 /* Returns the export of a copy, as an entry of the configuration. */
 json_t *export_of_copy(const struct pool *pool, const char *copy)
@@ -110,7 +112,7 @@ int restore_pool(json_t *config)
 	/* Its disks have other names now. Otherwise each status would search all devices. */
 	if (!json_equal(pool.config, kept(json_load_file(POOL_FILE, 0, NULL))))
 		write_config(pool.config, POOL_FILE);
-	if (lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool))))
+	if (lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool), "--config", CHECK_OPTIONS)))
 		return EXIT_REFUSED;
 	if (json_array_size(pool.snapshots))
 		release_stale_metadata(&pool);
