@@ -9,6 +9,7 @@
 
 #include "control/netlink.h"
 #include "target/target.h"
+#include "volume/volume.h"
 
 static int parse_path(struct genl_info *info, struct dstb_export_config *cfg)
 {
@@ -107,7 +108,7 @@ int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
 	       parse_path(info, cfg) ?:
 	       parse_listen(info, cfg) ?:
 	       parse_access(info, &cfg->access) ?:
-	       dstb_export_add(genl_info_net(info), cfg, msg_of(info));
+	       dstb_export_disk(genl_info_net(info), cfg, msg_of(info));
 }
 
 int dstb_nl_export_set_doit(struct sk_buff *skb, struct genl_info *info)

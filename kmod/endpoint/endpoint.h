@@ -17,6 +17,7 @@
 #include "uapi/dst_disk.h"
 #include "uapi/dst_netlink.h"
 
+struct dstb_export;
 struct dstb_local_session;
 
 /* A disk has metadata, whole MiB of data, and an unused tail: docs/dev/recovery.md. */
@@ -212,6 +213,7 @@ struct dstb_endpoint_disk {
 /**
  * struct dstb_endpoint_local - a disk or an export of this kernel
  * @dev:	the device number, for a reopen. Since Linux 7.0, kernel threads can't look up paths
+ * @holder:	identifies the exclusive claim on the disk; points to nothing
  * @file:	the open disk; NULL for a local export
  * @bdev:	the disk; NULL while the endpoint is closed
  * @link:	shows @bdev below the volume in sysfs
@@ -224,6 +226,7 @@ struct dstb_endpoint_disk {
  */
 struct dstb_endpoint_local {
 	dev_t dev;
+	void *holder;
 	struct file *file;
 	struct block_device *bdev;
 	struct dstb_device_link link;
@@ -479,6 +482,10 @@ void dstb_distance_note(const struct dstb_leg *leg, u64 took_ns, u64 mean_ns);
 u32 dstb_endpoint_distance(const struct dstb_endpoint *ep);
 void dstb_distance_flushed(struct dstb_endpoint *ep);
 bool dstb_distance_writes_through(struct dstb_endpoint *ep, const struct dstb_leg *leg);
+
+/* export.c */
+int dstb_endpoint_enter_export(struct dstb_endpoint *ep, struct dstb_export *exp,
+			       struct dstb_errmsg *errmsg);
 
 /* io.c */
 unsigned long dstb_endpoints_patience(const struct dstb_endpoints *group);

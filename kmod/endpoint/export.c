@@ -61,21 +61,64 @@ static bool same_twice(const struct dstb_endpoint *ep, struct dstb_errmsg *errms
 	return false;
 }
 
-static int export_open(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
+static int attach(struct dstb_endpoint *ep, struct dstb_export *exp, struct dstb_errmsg *errmsg)
 {
-	const struct dstb_endpoints *group = ep->group;
 	struct dstb_local_session *attached;
 
-	if (same_twice(ep, errmsg))
-		return -EEXIST;
 	WRITE_ONCE(ep->local.ended, false);
-	attached = dstb_export_attach(group->client, export_name(ep), dstb_endpoint_role(ep),
+	attached = dstb_export_attach(ep->group->client, exp, dstb_endpoint_role(ep),
 				      dstb_endpoint_hello_flags(ep), leave, ep, errmsg);
 	if (IS_ERR(attached))
 		return PTR_ERR(attached);
 	smp_store_release(&ep->local.attached, attached); /* pairs with export_report() */
 	ep->disk.target.has_rival = attached->sess.grant.has_rival;
-	ep->local.bdev = attached->sess.export->bdev; /* open as long as the session lasts */
+	return 0;
+}
+
+/**
+ * dstb_endpoint_enter_export() - make a local disk the writer of its new export, while legs go on
+ * @ep:		the disk. Its owner keeps it from being opened or closed, and then relocates it
+ * @exp:	the export, which is only prepared
+ * @errmsg:	gets the error message
+ *
+ * Context: process, may sleep.
+ * Return: 0; or a negative errno, and nothing has changed.
+ */
+int dstb_endpoint_enter_export(struct dstb_endpoint *ep, struct dstb_export *exp,
+			       struct dstb_errmsg *errmsg)
+{
+	int err;
+
+	if (ep->local.bdev != exp->bdev)
+		return dstb_error(errmsg, -EAGAIN, "node %u has just lost its disk. Try again",
+				  ep->number);
+	err = attach(ep, exp, errmsg);
+	if (err)
+		return err;
+	/* This is no restart. But a loss of the cache that is not noticed yet must still show. */
+	if (ep->disk.instance)
+		WRITE_ONCE(ep->disk.instance,
+			   ep->disk.instance - exp->bdev->bd_disk->diskseq + exp->instance);
+	bdev_fput(xchg(&ep->local.file, NULL));
+	return 0;
+}
+
+static int export_open(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
+{
+	const struct dstb_endpoints *group = ep->group;
+	struct dstb_export *exp;
+	int err;
+
+	if (same_twice(ep, errmsg))
+		return -EEXIST;
+	exp = dstb_export_get(group->client->net, export_name(ep));
+	if (!exp)
+		return dstb_error(errmsg, -ENOENT, "no export named '%s' here", export_name(ep));
+	err = attach(ep, exp, errmsg);
+	dstb_export_put(exp);
+	if (err)
+		return err;
+	ep->local.bdev = ep->local.attached->sess.export->bdev; /* open as long as the session */
 	dstb_bdev_track(ep);
 	dstb_device_link(ep->group->device, &ep->local.link, ep->local.bdev);
 	dstb_bdev_limits(ep);

@@ -258,7 +258,7 @@ static int open_path(struct dstb_endpoint *ep, blk_mode_t mode, struct file **fi
 	if (!lookup_bdev(ep->at.path, &dev))
 		err = same_twice(ep, dev, errmsg) ?: check_hangs(ep, dev, errmsg);
 	if (!err)
-		*file = bdev_file_open_by_path(ep->at.path, mode, ep, NULL);
+		*file = bdev_file_open_by_path(ep->at.path, mode, ep->local.holder, NULL);
 	dstb_paths_end(own);
 	return err;
 }
@@ -275,7 +275,7 @@ static int local_open(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 		      check_hangs(ep, ep->local.dev, errmsg);
 		if (err)
 			return err;
-		file = bdev_file_open_by_dev(ep->local.dev, mode, ep, NULL);
+		file = bdev_file_open_by_dev(ep->local.dev, mode, ep->local.holder, NULL);
 	} else {
 		err = open_path(ep, mode, &file, errmsg);
 		if (err)
@@ -286,11 +286,6 @@ static int local_open(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 	ep->local.file = file;
 	ep->local.bdev = file_bdev(file);
 	dstb_bdev_track(ep);
-	/* The disk may still be claimed by a freed endpoint that had the address of this one. */
-	if (dstb_disk_hangs(ep->local.dev)) {
-		local_close(ep);
-		return open_error(ep->at.path, ep->number, -EBUSY, errmsg);
-	}
 	if (bdev_is_zoned(ep->local.bdev)) {
 		dstb_set_error_msg(errmsg, "node %u: %s is a zoned device, which can't be a node",
 				   ep->number, ep->at.path);

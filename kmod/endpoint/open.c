@@ -45,6 +45,17 @@ static const struct dstb_endpoint_ops *ops_of(const struct dstb_location *at)
 	return at->path[0] ? &dstb_endpoint_local_ops : &dstb_endpoint_remote_ops;
 }
 
+/*
+ * A claim on a disk can outlast its endpoint: the disk hangs, or an export has taken it over. So
+ * the holder is not the address of the endpoint, but a new odd number, which no object has.
+ */
+static void *new_holder(void)
+{
+	static atomic_long_t last;
+
+	return (void *)(2 * atomic_long_inc_return(&last) + 1);
+}
+
 /**
  * dstb_endpoint_alloc() - allocate an endpoint, without opening it
  * @group:	of its owner
@@ -68,6 +79,7 @@ struct dstb_endpoint *dstb_endpoint_alloc(struct dstb_endpoints *group,
 	ep->at = *at;
 	ep->ops = ops_of(at);
 	ep->number = number;
+	ep->local.holder = new_holder();
 	ep->progress.answered = jiffies;
 	ep->timing.streamed = jiffies - HZ;
 	spin_lock_init(&ep->lock);
@@ -93,12 +105,16 @@ void dstb_endpoint_free(struct dstb_endpoint *ep)
 	kfree(ep);
 }
 
-/* Gives a closed endpoint another location. Its owner keeps the readers of that away. */
+/*
+ * Gives an endpoint another location. It is closed, or has just entered the export there. Its owner
+ * keeps the readers of the location away.
+ */
 void dstb_endpoint_relocate(struct dstb_endpoint *ep, const struct dstb_location *to)
 {
 	ep->at = *to;
 	WRITE_ONCE(ep->ops, ops_of(to));
 	ep->local.dev = to->dev;
+	ep->local.holder = new_holder();
 }
 
 static int check_size(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)

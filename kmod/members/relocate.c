@@ -7,7 +7,7 @@
 
 #include "members/members.h"
 
-/* Changes the location of a closed node. Status queries read it under node->lock. */
+/* Calls dstb_endpoint_relocate(). Status queries read the location under node->lock. */
 void dstb_relocate(struct dstb_node *node, const struct dstb_location *to)
 {
 	spin_lock_irq(&node->lock);

@@ -21,8 +21,10 @@ struct dstb_export;
 /* An export with this path has no disk. It only offers the shared volume of the same name. */
 #define DSTB_NO_DISK	"none"
 
-int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
-		    struct dstb_errmsg *errmsg);
+struct dstb_export *dstb_export_prepare(struct net *net, const struct dstb_export_config *cfg,
+					void *holder, struct dstb_errmsg *errmsg);
+void dstb_export_publish(struct dstb_export *exp);
+void dstb_export_cancel(struct dstb_export *exp);
 int dstb_export_remove(struct net *net, const char *name, struct dstb_errmsg *errmsg);
 struct dstb_export *dstb_export_get(struct net *net, const char *name);
 struct dstb_export *dstb_export_next(struct net *net, u64 serial);
@@ -72,8 +74,8 @@ int dstb_export_resume(struct net *net, const char *name, struct dstb_errmsg *er
 
 /* export_local.c: volumes of this kernel that use an export without a socket */
 struct dstb_local_session;
-struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, const char *name,
-					      u32 role, u8 flags,
+struct dstb_local_session *dstb_export_attach(const struct dstb_client *client,
+					      struct dstb_export *exp, u32 role, u8 flags,
 					      void (*leave)(void *arg, u32 status, const char *why),
 					      void *arg, struct dstb_errmsg *errmsg);
 void dstb_export_leave(struct dstb_local_session *ls, u16 flags);

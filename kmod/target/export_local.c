@@ -22,11 +22,6 @@ static void claim_kick(struct dstb_claim *claim)
 	complete(&container_of(claim, struct dstb_local_session, claim)->kicked);
 }
 
-static int report_missing(const char *name, struct dstb_errmsg *errmsg)
-{
-	return dstb_error(errmsg, -ENOENT, "no export named '%s' here", name);
-}
-
 /* Drops dstb_target_lock while it waits, so the caller holds a reference on the export. */
 static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 			const struct dstb_client *client, const struct dst_wire_hello *hello,
@@ -36,7 +31,7 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 	char text[DST_WIRE_TEXT];
 	long left;
 
-	while (!exp->removed) {
+	while (!exp->removed || !exp->added) {
 		u32 status = dstb_claim_decide(&ls->claim, &exp->arb, hello, text);
 
 		if (!status)
@@ -59,7 +54,7 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 		/* No kick is lost: under the lock, the next decision covers all kicks so far. */
 		reinit_completion(&ls->kicked);
 	}
-	return report_missing(exp->arb.config.name, errmsg);
+	return dstb_error(errmsg, -ENOENT, "no export named '%s' here", exp->arb.config.name);
 }
 
 static int attach(struct dstb_local_session *ls, struct dstb_export *exp,
@@ -96,7 +91,7 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_client *clien
 /**
  * dstb_export_attach() - open a session with an export of this kernel
  * @client:	the volume. The export identifies it by its uuid and instance
- * @name:	name of the export, in the network namespace of @client
+ * @exp:	the export, with a reference; it may be only prepared
  * @role:	enum dst_wire_role
  * @flags:	one of DST_WIRE_HELLO_*, or 0
  * @leave:	asks the volume to stop its I/O, wait for it, and detach
@@ -114,18 +109,17 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_client *clien
  * - DST_WIRE_ESESSION: the same volume has opened a newer session, local or remote.
  *
  * Context: process; sleeps interruptibly for at most DST_WIRE_HANDSHAKE_MS.
- * Return: the session, or an ERR_PTR: -ENOENT no such export, -EBUSY another volume uses it,
+ * Return: the session, or an ERR_PTR: -ENOENT it was removed, -EBUSY another volume uses it,
  * -ETIMEDOUT the device took too long, -EAGAIN the export is suspended, -ECANCELED the volume was
  * stopped by force, -EROFS, -ELOOP, -EUSERS, -EINTR, -ENOMEM.
  */
-struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, const char *name,
-					      u32 role, u8 flags,
+struct dstb_local_session *dstb_export_attach(const struct dstb_client *client,
+					      struct dstb_export *exp, u32 role, u8 flags,
 					      void (*leave)(void *arg, u32 status, const char *why),
 					      void *arg, struct dstb_errmsg *errmsg)
 {
 	struct dstb_local_session *ls __free(kfree) = kzalloc(sizeof(*ls), GFP_KERNEL);
 	struct dst_wire_hello *hello __free(kfree) = kzalloc(sizeof(*hello), GFP_KERNEL);
-	struct dstb_export *exp;
 	int err;
 
 	if (!ls || !hello)
@@ -136,15 +130,11 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, 
 	init_completion(&ls->kicked);
 	ls->leave = leave;
 	ls->arg = arg;
-	exp = dstb_export_get(client->net, name);
-	if (!exp)
-		return ERR_PTR(report_missing(name, errmsg));
 	err = attach(ls, exp, client, hello, errmsg);
-	if (err) {
-		dstb_export_put(exp);
+	if (err)
 		return ERR_PTR(err);
-	}
-	return no_free_ptr(ls); /* the session keeps the reference on the export */
+	kref_get(&exp->kref);
+	return no_free_ptr(ls);
 }
 
 static void ignore_leave(void *arg, u32 status, const char *why)

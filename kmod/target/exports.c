@@ -17,7 +17,7 @@ static u32 generation = 1; /* incremented when an export is added or removed */
 
 /* ---- the device ---- */
 
-static int open_device(struct dstb_export *exp, struct dstb_errmsg *errmsg)
+static int open_device(struct dstb_export *exp, void *holder, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_export_config *cfg = &exp->arb.config;
 	blk_mode_t mode = BLK_OPEN_READ | (cfg->read_only ? 0 : BLK_OPEN_WRITE);
@@ -25,10 +25,10 @@ static int open_device(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 	 * A single writer needs the device exclusively. The device of a shared or read-only export
 	 * may have other users, and may even be mounted.
 	 */
-	void *holder = cfg->read_only || cfg->shared ? NULL : exp;
+	bool exclusive = !cfg->read_only && !cfg->shared;
 	struct file *file;
 
-	file = bdev_file_open_by_path(cfg->path, mode, holder, NULL);
+	file = bdev_file_open_by_path(cfg->path, mode, exclusive ? holder : NULL, NULL);
 	if (IS_ERR(file)) {
 		int err = PTR_ERR(file);
 
@@ -269,12 +269,12 @@ static void export_close(struct dstb_export *exp)
 }
 
 /* This and export_listen() run without dstb_target_lock: a hung device may block for minutes. */
-static int export_open(struct dstb_export *exp, struct dstb_errmsg *errmsg)
+static int export_open(struct dstb_export *exp, void *holder, struct dstb_errmsg *errmsg)
 {
 	int err;
 
 	if (strcmp(exp->arb.config.path, DSTB_NO_DISK)) {
-		err = open_device(exp, errmsg);
+		err = open_device(exp, holder, errmsg);
 		if (err)
 			return err;
 		read_limits(exp);
@@ -336,17 +336,35 @@ static int reserve_name(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 	return 0;
 }
 
+/* Lets initiators use a prepared export. It may be removed at any time from now on. May sleep. */
+void dstb_export_publish(struct dstb_export *exp)
+{
+	guard(mutex)(&dstb_target_lock);
+	exp->removed = false;
+	exp->added = true;
+	WRITE_ONCE(generation, generation + 1);
+	dstb_event_export(exp->net, exp->arb.config.name, "", "added", exp->arb.config.path);
+}
+
+/* Frees a prepared export. May sleep. */
+void dstb_export_cancel(struct dstb_export *exp)
+{
+	guard(mutex)(&dstb_target_lock);
+	export_close(exp);
+}
+
 /**
- * dstb_export_add() - export a block device
+ * dstb_export_prepare() - make an export that no initiator can find yet
  * @net:	network namespace of the export and its sockets
  * @cfg:	the settings, which are copied
+ * @holder:	with which the caller has the device open exclusively; or NULL
  * @errmsg:	gets the error message
  *
  * Context: process, may sleep.
- * Return: 0 or a negative errno.
+ * Return: the export, for dstb_export_publish() or dstb_export_cancel(); or an ERR_PTR.
  */
-int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
-		    struct dstb_errmsg *errmsg)
+struct dstb_export *dstb_export_prepare(struct net *net, const struct dstb_export_config *cfg,
+					void *holder, struct dstb_errmsg *errmsg)
 {
 	struct dstb_export *exp;
 	int err;
@@ -355,11 +373,11 @@ int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 	for (i = 0; i < cfg->nr_listen; i++) {
 		err = check_listen(&cfg->listen[i], &cfg->access, errmsg);
 		if (err)
-			return err;
+			return ERR_PTR(err);
 	}
 	exp = kzalloc(sizeof(*exp), GFP_KERNEL);
 	if (!exp)
-		return -ENOMEM;
+		return ERR_PTR(-ENOMEM);
 	kref_init(&exp->kref);
 	dstb_arbiter_init(&exp->arb, &dstb_target_ops, cfg);
 	exp->net = net;
@@ -370,19 +388,13 @@ int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 	err = reserve_name(exp, errmsg);
 	if (err) {
 		kfree(exp);
-		return err;
+		return ERR_PTR(err);
 	}
-	err = export_open(exp, errmsg) ?: export_listen(exp, errmsg);
-	guard(mutex)(&dstb_target_lock);
-	if (err) {
-		export_close(exp);
-	} else {
-		exp->removed = false;
-		exp->added = true;
-		WRITE_ONCE(generation, generation + 1);
-		dstb_event_export(net, cfg->name, "", "added", cfg->path);
-	}
-	return err;
+	err = export_open(exp, holder ?: exp, errmsg) ?: export_listen(exp, errmsg);
+	if (!err)
+		return exp;
+	dstb_export_cancel(exp);
+	return ERR_PTR(err);
 }
 
 static void remove_fn(void *arg)

@@ -6,10 +6,14 @@
 
 #define MIN_VOTES	3
 
-static int check_export(const struct dstb_location *node, struct dstb_errmsg *errmsg)
+static int check_export(const struct dstb_location *node, bool in_use, struct dstb_errmsg *errmsg)
 {
 	if (dstb_location_export(node))
 		return 0;
+	if (in_use)
+		return dstb_error(errmsg, -EINVAL,
+				  "with failover, other machines must reach each node, but %s is not exported [export-node]",
+				  node->path);
 	return dstb_error(errmsg, -EINVAL,
 			  "with failover, other machines must reach each node. Export %s, and give it as export:NAME",
 			  node->path);
@@ -44,7 +48,7 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 				  "failover needs three votes, and the volume has %u. Add a witness",
 				  set->nr_nodes);
 	for (i = 0; i < set->nr_nodes && !err; i++)
-		err = check_export(&set->nodes[i]->ep->at, errmsg);
+		err = check_export(&set->nodes[i]->ep->at, READ_ONCE(set->started), errmsg);
 	if (!err && shared && !dstb_locations_entrance(set, entrance))
 		err = dstb_error(errmsg, -EINVAL,
 				 "standbys must reach the primary of a shared volume [primary-entrance:%s]",
@@ -56,7 +60,7 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_location *node,
 			     struct dstb_errmsg *errmsg)
 {
-	return vol->set.client.failover_ms ? check_export(node, errmsg) : 0;
+	return vol->set.client.failover_ms ? check_export(node, false, errmsg) : 0;
 }
 
 /* Checks that a running volume can do without one of its nodes. */

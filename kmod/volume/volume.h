@@ -387,6 +387,11 @@ int dstb_node_configure(struct dstb_volume *vol, u32 number, const u32 *zone,
 int dstb_volume_set(struct dstb_volume *vol, const struct dstb_edit *edit,
 		    struct dstb_effect *effect, struct dstb_errmsg *errmsg);
 
+/* export_node.c */
+struct dstb_export_config;
+int dstb_export_disk(struct net *net, const struct dstb_export_config *cfg,
+		     struct dstb_errmsg *errmsg);
+
 /* failover.c */
 int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 			struct dstb_errmsg *errmsg);

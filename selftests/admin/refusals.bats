@@ -527,8 +527,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 @test "a device in use can only be exported with --read-only or --shared" {
 	local a
 	a=$(disk a 8)
-	policies linear
-	volume v --policy linear "$a"
+	dm_linear user "$a"
 	refused "$a is busy: stop what uses it, or export it --read-only" \
 		dstctl export add e "$a" --listen dst://127.0.0.1
 	exported e "$a" --read-only

@@ -21,6 +21,7 @@ static const struct {
 	{ "demoted", ". 'dstctl volume promote' takes the volume back" },
 	{ "disk-busy", ": stop what uses it, or export it --read-only" },
 	{ "disk-read-only", ": export it --read-only" },
+	{ "export-node", ". 'dstctl export add' exports it while the volume runs" },
 	{ "failover", " (--failover)" },
 	{ "few-votes", ". Add a node first, or use 'dstctl node replace'" },
 	{ "fewer-copies", ". --discard erases the others" },

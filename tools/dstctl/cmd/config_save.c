@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -351,6 +352,62 @@ int write_config(const json_t *all, const char *path)
 	free(new);
 	free(copy);
 	return err ? EXIT_REFUSED : 0;
+}
+
+/* Returns the node of a saved volume that was saved as a local disk, and is now at @where. */
+static json_t *moved_node(const struct context *ctx, const json_t *volume, const char *where)
+{
+	json_t *saved = json_object_get(volume, "nodes"), *now = json_array(), *node = NULL;
+
+	if (has_local_disk(saved) &&
+	    !dst_node__for_each(ctx->dst, json_text(volume, "name"), save_node, now))
+		node = json_find(now, "where", where);
+	if (node)
+		node = json_find(saved, "uuid", json_text(node, "uuid"));
+	json_decref(now);
+	return *json_text(node, "where") == '/' ? node : NULL;
+}
+
+static int save_one_export(const struct context *ctx, json_t *config, const char *name)
+{
+	struct collection exports = { ctx, json_object_get(config, "exports") };
+	size_t i = json_array_size(exports.array);
+
+	while (i--)
+		if (json_is(json_array_get(exports.array, i), "name", name))
+			json_array_remove(exports.array, i);
+	if (dst_export__for_each(ctx->dst, name, save_export, &exports) ||
+	    write_config(config, CONFIG_FILE))
+		return refuse("the export is added, but not saved. Run 'dstctl config save'");
+	return 0;
+}
+
+/*
+ * Saves a new export if it has taken over a local disk of a saved volume. That volume may get
+ * failover next, and then could not start from the path of the disk. Returns an exit status.
+ */
+int save_exported_node(const struct context *ctx, const char *export)
+{
+	int status = 0, lock = open(CONFIG_FOLDER, O_RDONLY | O_CLOEXEC);
+	char where[DST_EXPORT_NAME_MAX + sizeof("export:")];
+	json_t *config, *volume, *node;
+	size_t i;
+
+	if (lock < 0)
+		return 0;
+	flock(lock, LOCK_EX);
+	config = json_load_file(CONFIG_FILE, 0, NULL);
+	snprintf(where, sizeof(where), "export:%s", export);
+	json_array_foreach(json_object_get(config, "volumes"), i, volume) {
+		node = moved_node(ctx, volume, where);
+		if (!node)
+			continue;
+		json_object_set_new(node, "where", json_string(where));
+		status = save_one_export(ctx, config, export);
+	}
+	json_decref(config);
+	close(lock);
+	return status;
 }
 
 int config_save(struct context *ctx)

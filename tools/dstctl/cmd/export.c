@@ -6,8 +6,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "cmd/cmd.h"
-#include "disk/disk.h"
+#include "cmd/config.h"
 
 static int add_lists(const struct context *ctx, struct dst_export_spec *spec)
 {
@@ -42,6 +41,8 @@ int export_add(struct context *ctx)
 	if (!status && dst_export__add(ctx->dst, spec))
 		status = refused(ctx);
 	dst_export_spec__free(spec);
+	if (!status)
+		status = save_exported_node(ctx, ctx->args[0]);
 	if (!status && ctx->json)
 		return print_json(json_pack("{s:s}", "added", ctx->args[0]));
 	return status;
