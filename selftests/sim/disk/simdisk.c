@@ -8,6 +8,7 @@
  *	add SECTORS CACHE	make /dev/simDISK; with a volatile write cache if CACHE is not 0
  *	remove			forget it
  *	off PERCENT		power off, and so many per cent of what was not flushed is lost
+ *	cut COUNT		the power goes during that write or flush from now; "off" follows
  *	on			power on: the same contents, another device (diskseq)
  *	grow SECTORS		becomes larger by so many
  *	delay MIN MAX		how long a request takes, in microseconds
@@ -68,6 +69,7 @@ enum which {
  * @random:	decides how long a request takes, and what is lost
  * @cache:	has a volatile write cache
  * @off:	has no power
+ * @cut:	counts writes and flushes down until the power goes; 0: never
  * @hang:	enum which requests never end
  * @fail:	enum which requests fail
  * @min_us:	a request takes at least so long
@@ -96,6 +98,7 @@ struct sim_disk {
 	struct rnd_state random;
 	bool cache;
 	bool off;
+	u32 cut;
 	u32 hang;
 	u32 fail;
 	u32 min_us;
@@ -380,6 +383,8 @@ static enum hrtimer_restart end_request(struct hrtimer *timer)
 		hrtimer_forward_now(timer, ms_to_ktime(500));
 		return HRTIMER_RESTART;
 	}
+	if (which & OTHERS && d->cut && !--d->cut)
+		d->off = true;
 	if (!d->off && !(d->fail & which))
 		err = carry_out(d, rq);
 	else if (d->off && req_op(rq) == REQ_OP_WRITE)
@@ -529,6 +534,7 @@ static int power_on(struct sim_disk *d, u32 nr)
 	snprintf(disk->disk_name, DISK_NAME_LEN, "sim%u", nr);
 	set_capacity(disk, d->sectors);
 	d->off = false;
+	d->cut = 0;
 	err = add_disk(disk);
 	if (err)
 		put_disk(disk);
@@ -684,6 +690,8 @@ static int set(struct sim_disk *d, const char *verb, u64 a, u64 b, u64 c)
 		d->slow.ms = c;
 	} else if (!strcmp(verb, "grow")) {
 		d->sectors += a;
+	} else if (!strcmp(verb, "cut")) {
+		d->cut = a;
 	} else if (!strcmp(verb, "hang")) {
 		d->hang = a;
 	} else if (!strcmp(verb, "fail")) {
