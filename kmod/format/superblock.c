@@ -263,6 +263,8 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 		return "truncated";
 	if (memcmp(disk->magic, DST_DISK_MAGIC, sizeof(disk->magic)))
 		return "bad magic";
+	if (dstb_disk_is_adopting(disk))
+		return "its adoption was interrupted, and must be repeated";
 	bytes = le32_to_cpu(disk->bytes);
 	if (bytes < sizeof(*disk) || bytes > len)
 		return "length out of bounds";

@@ -85,6 +85,12 @@ static inline u32 dstb_super_number(const struct dstb_super *super)
 	return super->nodes[super->index].number;
 }
 
+/* Returns true if a sector is a struct dst_disk_adoption. */
+static inline bool dstb_disk_is_adopting(const void *sector)
+{
+	return !memcmp(sector, DST_DISK_ADOPTING, sizeof(DST_DISK_ADOPTING) - 1);
+}
+
 enum dstb_disk_state {
 	DSTB_DISK_VALID,	/* the disk has a valid superblock */
 	DSTB_DISK_BLANK,	/* both copies are all zeros */

@@ -7,7 +7,10 @@
 #define _DSTB_NAME_H
 
 #ifdef __KERNEL__
+#include <linux/string.h>
 #include <linux/types.h>
+#else
+#include <string.h>
 #endif
 
 static inline bool dstb_name_char(char c)
@@ -33,6 +36,17 @@ static inline size_t dstb_name_len(const char *s, size_t size)
 		if (!dstb_name_char(s[i]))
 			return 0;
 	return i < size ? i : 0;
+}
+
+/* Returns true if the name ends like the link of a partition, /dev/dst/NAME-part1. */
+static inline bool dstb_name_is_of_partition(const char *name)
+{
+	const char *end = strrchr(name, '-');
+
+	if (!end || strncmp(end, "-part", strlen("-part")))
+		return false;
+	end += strlen("-part");
+	return *end && !end[strspn(end, "0123456789")];
 }
 
 #endif /* _DSTB_NAME_H */

@@ -420,4 +420,29 @@ struct dst_disk_super {
 	struct dst_disk_node nodes[];
 } __attribute__((packed, aligned(8)));
 
+/* 16 bytes. Whoever does not know an adoption sees a damaged superblock, and leaves the disk. */
+#define DST_DISK_ADOPTING	DST_DISK_MAGIC "ADOPTING"
+
+/**
+ * struct dst_disk_adoption - the mark in the first sector of a disk while dstctl adopts it
+ * @magic:	DST_DISK_ADOPTING
+ * @version:	DST_DISK_VERSION
+ * @committed:	1 if only the copy of the first extents counts; else 0
+ * @id:		random, so that no data looks like this mark
+ * @capacity:	of the volume in sectors
+ * @limit:	to which it can grow, in sectors. The place of the copy follows from both
+ * @copy_crc:	crc32c of the copy
+ * @crc:	crc32c of the preceding bytes
+ */
+struct dst_disk_adoption {
+	char magic[16];
+	__le32 version;
+	__le32 committed;
+	__le64 id;
+	__le64 capacity;
+	__le64 limit;
+	__le32 copy_crc;
+	__le32 crc;
+};
+
 #endif /* _UAPI_DST_DISK_H */

@@ -5,6 +5,7 @@
 #include <linux/delay.h>
 #include <net/net_namespace.h>
 
+#include "lib/name.h"
 #include "target/target.h"
 #include "volume/volume.h"
 
@@ -239,17 +240,6 @@ static const struct gendisk *disk_of(const u8 *uuid)
 	return NULL;
 }
 
-/* Returns true if the name ends like the link of a partition, /dev/dst/NAME-part1. */
-static bool is_partition_name(const char *name)
-{
-	const char *end = strrchr(name, '-');
-
-	if (!end || !str_has_prefix(end, "-part"))
-		return false;
-	end += strlen("-part");
-	return *end && !end[strspn(end, "0123456789")];
-}
-
 /* Like find(), but waits for a volume of a dying namespace to stop. Drops the lock meanwhile. */
 static struct dstb_volume *find_lasting(struct net *net, const char *name)
 {
@@ -268,7 +258,7 @@ static struct dstb_volume *find_lasting(struct net *net, const char *name)
 static int check_name(const struct dstb_client *client, const char *name,
 		      const struct dstb_volume *other, struct dstb_errmsg *errmsg)
 {
-	if (is_partition_name(name))
+	if (dstb_name_is_of_partition(name))
 		return dstb_error(errmsg, -EINVAL,
 				  "volume name '%s' ends like the name of a partition: choose another one",
 				  name);

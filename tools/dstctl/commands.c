@@ -79,6 +79,15 @@ static const struct option_def volume_create_options[] = {
 	{ 0 },
 };
 
+static const struct option_def volume_adopt_options[] = {
+	{ .name = "size", .arg = "SIZE",
+	  .help = "of the data (default: that of its ext4 or XFS). WHAT LIES BEHIND IS LOST" },
+	{ .name = "max-size", .arg = "SIZE", .help = "limit of growth, as for 'volume create'" },
+	{ .name = "overwrite", .help = "also if the disk is not blank behind --size" },
+	{ .name = "dry-run", .help = "only say which size it would have, or why it is refused" },
+	{ 0 },
+};
+
 static const struct option_def volume_assemble_options[] = {
 	{ .name = "scan", .help = "search the disks of this machine for nodes of the volume" },
 	{ .name = "rescue",
@@ -452,6 +461,9 @@ const struct command all_commands[] = {
 	{ "volume", "create", "VOL [NODE...]", 1, -1,
 	  "create a volume. A node is a disk or an export, such as /dev/sdb,zone=1,weight=50",
 	  volume_create_options, volume_create },
+	{ "volume", "adopt", "VOL DEV", 2, 2,
+	  "make a disk with data a volume, in place. It needs some room behind the data",
+	  volume_adopt_options, volume_adopt },
 	{ "volume", "assemble", "VOL [NODE...]", 1, -1,
 	  "start a volume that was stopped. One node is enough, or none if it is here",
 	  volume_assemble_options, volume_assemble },

@@ -16,6 +16,7 @@ int policy_test(struct context *ctx);
 int policy_show(struct context *ctx);
 int policy_unload(struct context *ctx);
 int volume_create(struct context *ctx);
+int volume_adopt(struct context *ctx);
 int volume_assemble(struct context *ctx);
 int volume_attach(struct context *ctx);
 int volume_promote(struct context *ctx);
@@ -119,6 +120,7 @@ bool systemctl(const char *verb, json_t *units);
 json_t *unit_properties(const char *unit);
 
 /* volume_create.c */
+int report_started(const struct context *ctx, const char *name);
 int no_such_policy(const struct context *ctx, const char *policy);
 bool volume_options(const struct context *ctx, struct dst_volume_opts *opts);
 

@@ -90,7 +90,8 @@ static int print_started(const struct context *ctx, const char *name)
 	return 0;
 }
 
-static int report_started(const struct context *ctx, const char *name)
+/* Waits for the link of a volume that has started, and prints it. Returns an exit status. */
+int report_started(const struct context *ctx, const char *name)
 {
 	int status = wait_for_link(name);
 

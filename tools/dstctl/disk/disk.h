@@ -30,6 +30,7 @@ bool disk_is_inside_node(const char *path, char disk[static PATH_MAX]);
 enum dstb_disk_state disk_read_super(const char *path, struct dstb_super *super);
 char *disk_describe(const char *path, bool *is_node);
 bool is_device_path(const char *where);
+int check_not_half_adopted(const char *path);
 int check_blank(const char *where);
 
 /**

@@ -339,6 +339,19 @@ bool is_device_path(const char *where)
 	return !strstr(where, "://") && strncmp(where, "export:", 7);
 }
 
+/* Such a disk looks like a damaged node, but has all its data. Returns an exit status. */
+int check_not_half_adopted(const char *path)
+{
+	void *block = aligned_alloc(4096, 4096);
+	bool half = block && disk_read(path, block, 4096, 0) && dstb_disk_is_adopting(block);
+
+	free(block);
+	if (!half)
+		return 0;
+	return refuse("the adoption of %s was interrupted. %s", path,
+		      "Repeat 'dstctl volume adopt' to get its data");
+}
+
 /* Refuses a device that is not blank. Only local devices can be checked here. */
 int check_blank(const char *where)
 {
@@ -351,7 +364,8 @@ int check_blank(const char *where)
 	holds = disk_describe(where, &is_node);
 	if (!holds)
 		return 0;
-	status = refuse("%s holds %s%s. --overwrite destroys its data", where, holds,
+	status = check_not_half_adopted(where) ?:
+		 refuse("%s holds %s%s. --overwrite destroys its data", where, holds,
 			is_node ? ". 'dstctl volume assemble' starts that volume" : "");
 	free(holds);
 	return status;
