@@ -31,9 +31,11 @@ rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
 units := dst.service dst-leave.service dst-shutdown.service dst-monitor.service dst-metrics.service dst-metrics.timer \
 	 dst-scrub.service dst-scrub.timer dst-services@.service dst-services-kill@.service dst-services-failed@.service
+units += dst-lvm@.service
 shutdown_link := lib/systemd/system/shutdown.target.wants/dst-shutdown.service
 drop_in := lib/systemd/system/tlshd.service.d/dst.conf
 scripts := load-policies leave watch-shutdown notify-mail services
+scripts += lvm
 agent := lib/ocf/resource.d/dst/volume
 man7 := $(wildcard ../docs/man/*.7)
 run := LD_LIBRARY_PATH=$(LIB)/build build/dstctl

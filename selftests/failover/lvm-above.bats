@@ -1,0 +1,82 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# The script of dst-lvm@.service: a thin pool on a volume follows its primary. selftests/howto/lvm tries the unit with systemd.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/machines
+load ../lib/group
+
+export BATS_TEST_TIMEOUT=600
+
+sum() { dd if="$1" bs=1M iflag=direct status=none | cksum; }
+
+@test "a thin pool keeps its flushed writes and its snapshot through a cut and a demote" {
+	group 8M
+	equal autoactivation "$(vgs --noheadings --binary -o vg_autoactivation | xargs)" 0
+	refused 'no /dev/dst/my-vg. Name the unit after the volume' /usr/lib/dst/lvm start 'my\x2dvg'
+	history_start /dev/my-vg/db --writers 2 --max 8192 --flush-every 2 --pause 50
+	sleep 1
+	lvcreate -qq -s -kn -pr -n monday my-vg/db
+	monday=$(sum /dev/my-vg/monday)
+	history_goes_on
+	lose_device
+	wait "$history_pid" || :
+	unit stop
+	no_devices 'my--vg|dst_lost'
+	take_over
+	history_check --durable flushed
+
+	unit stop 9< /dev/my-vg/monday
+	refused 'in use' on b volume demote v
+	unit start
+	unit stop
+	on b volume demote v
+	becomes a primary
+	unit start
+	history_check --durable flushed
+	equal snapshot "$(sum /dev/my-vg/monday)" "$monday"
+}
+
+@test "a process that holds the lost file system can't write to the volume, and does not keep it from starting" {
+	group 16M
+	mnt=$BATS_TEST_TMPDIR/mnt
+	mkdir "$mnt"
+	mkfs.ext4 -q /dev/my-vg/db
+	mount /dev/my-vg/db "$mnt"
+	echo old > "$mnt/file"
+	exec 8<> "$mnt/file"
+	umount --lazy "$mnt"
+	# The cut comes within a snapshot, and the stop of the unit is left out.
+	dmsetup suspend my--vg-db
+	lose_device
+	take_over
+	mount /dev/my-vg/db "$mnt"
+	echo new >> "$mnt/file"
+	umount "$mnt"
+	run ! dd of=/dev/fd/8 conv=notrunc,fsync <<< bad
+	exec 8>&-
+	retry 10 no_devices dst_lost
+	fsck.ext4 -fn /dev/my-vg/db
+	equal file "$(debugfs -R 'cat file' /dev/my-vg/db | xargs)" "old new"
+}
+
+@test "the group starts after a cut at any time within lvcreate or lvremove" {
+	group 1M
+	head -c 1M /dev/urandom | dd of=/dev/my-vg/db conv=fsync status=none
+	data=$(sum /dev/my-vg/db)
+	cycle() { lvcreate -qq -s -n "$1" my-vg/db && lvremove -qq -y "my-vg/$1"; }
+	began=$(now_ms)
+	cycle first
+	took=$(($(now_ms) - began)) cuts=12
+	for ((n = 1; n < cuts; n++)); do
+		background cycle "s$n"
+		sleep "$((took * n / cuts))e-3"
+		lose_device
+		wait "$background" || :
+		unit stop
+		take_over
+		equal "data after cut $n" "$(sum /dev/my-vg/db)" "$data"
+		cycle again
+	done
+}
