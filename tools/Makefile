@@ -35,7 +35,7 @@ units += dst-lvm@.service
 shutdown_link := lib/systemd/system/shutdown.target.wants/dst-shutdown.service
 drop_in := lib/systemd/system/tlshd.service.d/dst.conf
 scripts := load-policies leave watch-shutdown notify-mail services
-scripts += lvm
+scripts += lvm backup
 agent := lib/ocf/resource.d/dst/volume
 man7 := $(wildcard ../docs/man/*.7)
 run := LD_LIBRARY_PATH=$(LIB)/build build/dstctl
