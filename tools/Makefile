@@ -109,7 +109,13 @@ build/test-problems: test/problems.c $(filter build/show/% build/cli/% build/adv
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MF $@.d -o $@ $< $(filter %.o,$^) -L$(LIB)/build -ldstbpf -ljansson -lsmartcols \
 		-Wl,-rpath-link,$(LIB)/build
 
-check: all build/test-problems
+build/test-image: test/image.c $(filter-out build/main.o build/commands.o build/cmd/% build/pool/%,$(objects)) | lib
+	$(say) CC tools/$@
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MF $@.d -o $@ $< $(filter %.o,$^) -L$(LIB)/build -ldstbpf -ljansson -lblkid -luuid \
+		-lkeyutils -lsmartcols -Wl,-rpath-link,$(LIB)/build
+
+check: all build/test-problems build/test-image
+	$(Q)LD_LIBRARY_PATH=$(LIB)/build build/test-image
 	$(Q)test/command-line $(LIB)/build build
 	$(Q)promtool test rules test/alerts*.yml
 

@@ -50,6 +50,7 @@ _forget() {
 	local name
 	for name in $(on "$1" volume list | awk 'NR > 1 { print $1 }'); do on "$1" volume stop "$name" --force; done
 	for name in $(on "$1" export list | awk '/dst-/ { print $1 }'); do on "$1" export remove "$name" --force 2> /dev/null; done
+	for name in /dev/mapper/dst+*."dst_$1"; do [ ! -e "$name" ] || dmsetup remove --noudevsync "$name"; done
 	[ ! -e "/dev/mapper/dst_$1-pool_tdata" ] || DM_DISABLE_UDEV=1 vgchange "${_only_loops[@]}" -qq -an "dst_$1"
 }
 
@@ -78,4 +79,11 @@ restore() {
 holders() { lvs "${_only_loops[@]}" --noheadings -o vg_name -S 'lv_name=~^dst-' 2> /dev/null | sed 's/ *dst_//' | xargs; }
 # fill MACHINE: writes new data to v. intact MACHINE: v has that data
 fill() { head -c 2M /dev/urandom | tee "$BATS_TEST_TMPDIR/data" | dd of="$(device "$1")" bs=1M iflag=fullblock oflag=direct conv=fsync status=none; }
-intact() { dd if="$(device "$1")" bs=1M count=2 iflag=direct status=none | cmp - "$BATS_TEST_TMPDIR/data"; }
+intact() { has_filling "$(device "$1")"; }
+
+# snapshots: prints the machine of each snapshot that LVM has
+snapshots() { lvs "${_only_loops[@]}" --noheadings -o vg_name -S 'lv_name=~"^dst[+]"' 2> /dev/null | sed 's/ *dst_//' | xargs; }
+# device_of MACHINE VOLUME: like device, for any volume
+device_of() { echo "/dev/$(basename "$(readlink "/sys/dev/block/$(on "$1" volume show "$2" --json | jq -r '"\(.major):\(.minor)"')")")"; }
+# has_filling DEVICE: it has the data of the last fill
+has_filling() { dd if="$1" bs=1M count=2 iflag=direct status=none | cmp - "$BATS_TEST_TMPDIR/data"; }

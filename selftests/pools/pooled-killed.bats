@@ -111,3 +111,64 @@ killed() {
 	on a volume demote v
 	intact "${to[n % 2]}"
 }
+
+@test "snapshot create, rename and delete" {
+	local n
+	pools a b
+	on a volume create v --size 8M --on a,b
+	for n in 1 2 3 4 5; do
+		fill a
+		killed $n snapshot create v "s$n"
+		run on a snapshot create v "s$n"
+		[[ $output == *"taken on a, b"* || $n$output == 5*exists* ]]
+		has_filling "$(on b snapshot open v "s$n")"
+	done
+	equal snapshots "$(snapshots)" "a a a a a b b b b b"
+	killed 1 snapshot rename v s1 new
+	on a snapshot rename v s1 new
+	refused 'no snapshot' on b snapshot open v s1
+	killed 2 snapshot delete v new
+	on a snapshot delete v new
+	equal snapshots "$(snapshots)" "a a a a b b b b"
+}
+
+@test "clone" {
+	local n options=(--witness-on w --failover 10)
+	pools a b w
+	on a volume create origin --size 8M --on a,b
+	head -c 2M /dev/urandom > "$BATS_TEST_TMPDIR/data"
+	put "$BATS_TEST_TMPDIR/data" "$(device_of a origin)"
+	on a snapshot create origin s
+	# Each run goes on from the one before, and gets one step further. It skips the assembly and the nodes that it finds.
+	for n in 1 2 3 4 4 4 5 5; do killed $n volume clone origin@s v "${options[@]}"; done
+	on a volume clone origin@s v "${options[@]}"
+	all_well a b w
+	intact a
+	equal copies "$(holders)" "a a b b w"
+}
+
+@test "a clone is not exported before it has its own identity, also after a power loss" {
+	local bin=$BATS_TEST_TMPDIR/bin
+	pools a
+	on a volume create v --size 8M --on a
+	fill a
+	on a snapshot create v s
+	mkdir "$bin"
+	# shellcheck disable=SC2016 # for the script
+	printf '#!/bin/sh\n%s "$@" || exit\n[ "$1" != lvcreate ] || kill -KILL $PPID\n' "$(command -v lvm)" > "$bin/lvm"
+	chmod +x "$bin/lvm"
+	PATH=$bin:$PATH refused 'was killed' on a volume clone v@s x
+	on a volume stop v
+	on a volume assemble v
+	crash a
+	restore a
+	equal exports "$(on a export list | grep -c /dst_a/)" 1
+	[[ $(on a snapshot list x) == *incomplete ]]
+	killed 2 volume clone v@s x
+	retry 10 on a volume show x
+	crash a
+	restore a
+	on a volume clone v@s x
+	has_filling "$(device_of a x)"
+	equal snapshots "$(snapshots)" a
+}
