@@ -174,3 +174,29 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	on a snapshot create v two
 	has_filling "$(on a snapshot open v two)"
 }
+
+@test "with udev, an open snapshot can be mounted, but the label of the volume never leads to it" {
+	local dev mnt=$BATS_TEST_TMPDIR/mnt
+	pools a
+	on a volume create v --size 8M --on a
+	mkdir "$mnt"
+	echo hello > "$mnt/file"
+	mkfs.ext4 -q -L origin -d "$mnt" "$(device a)"
+	rm "$mnt/file"
+	background /usr/lib/systemd/systemd-udevd
+	retry 20 udevadm control --ping
+	on a snapshot create v one
+	on a volume delete v
+	dev=$(on a snapshot open v one)
+	udevadm settle
+	[[ $(udevadm info "$dev") == *DM_NAME=dst+v@* ]]
+	[[ ! -e /dev/disk/by-label/origin ]]
+	mounted "$dev" "$mnt" -o ro,noload
+	equal file "$(< "$mnt/file")" hello
+	refused 'is in use' on a snapshot delete v one
+	umount "$mnt"
+	on a volume clone v@one v
+	on a snapshot delete v one
+	retry 20 test -e /dev/disk/by-label/origin
+	on a volume delete v
+}

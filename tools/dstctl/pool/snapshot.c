@@ -138,14 +138,12 @@ int snapshot_accept(const struct pool *pool, const json_t *snapshot, bool whole)
 	return why ? refuse_snapshot(snapshot, why) : set_tags(pool, snapshot, tags);
 }
 
-/* udev must not see the device: it has the labels and UUIDs of the volume. */
 static int dmsetup(const struct pool *pool, const json_t *snapshot, const char *verb,
 		   const char *option, const char *file)
 {
 	const char *name = strrchr(snapshot_device(pool, snapshot), '/') + 1;
 
-	return !program_run(WORDS("dmsetup", verb, "--noudevrules", "--verifyudev", option, name,
-				  file));
+	return !program_run(WORDS("dmsetup", verb, "--verifyudev", option, name, file));
 }
 
 /* Makes snapshot_device() a read-only device with the contents of the volume. */
