@@ -87,3 +87,17 @@ snapshots() { lvs "${_only_loops[@]}" --noheadings -o vg_name -S 'lv_name=~"^dst
 device_of() { echo "/dev/$(basename "$(readlink "/sys/dev/block/$(on "$1" volume show "$2" --json | jq -r '"\(.major):\(.minor)"')")")"; }
 # has_filling DEVICE: it has the data of the last fill
 has_filling() { dd if="$1" bs=1M count=2 iflag=direct status=none | cmp - "$BATS_TEST_TMPDIR/data"; }
+
+# killed N ARGUMENT...: runs dstctl on a, and kills it when it has asked for N steps that change something. False if it ends before.
+# strace delays each message, so the kill comes before the next one.
+killed() {
+	local left=$1 line
+	while read -r line; do
+		[[ $line == *'\"run\":[\"'[cnv]* ]] || continue
+		((--left == 0)) || continue
+		kill -KILL "$(< "$BATS_TEST_TMPDIR/victim")"
+		echo "killed after $line"
+	done < <(inside a strace -s 60 -e trace=write -e inject=write:delay_enter=1ms \
+		sh -c "echo \$\$ > $BATS_TEST_TMPDIR/victim; exec dstctl ${*:2}" 2>&1)
+	((left <= 0))
+}

@@ -8,20 +8,6 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/pools
 
-# killed N ARGUMENT...: runs dstctl on a, and kills it when it has asked for N steps that change something. False if it ends before.
-# strace delays each message, so the kill comes before the next one.
-killed() {
-	local left=$1 line
-	while read -r line; do
-		[[ $line == *'\"run\":[\"'[cnv]* ]] || continue
-		((--left == 0)) || continue
-		kill -KILL "$(< "$BATS_TEST_TMPDIR/victim")"
-		echo "killed after $line"
-	done < <(inside a strace -s 60 -e trace=write -e inject=write:delay_enter=1ms \
-		sh -c "echo \$\$ > $BATS_TEST_TMPDIR/victim; exec dstctl ${*:2}" 2>&1)
-	((left <= 0))
-}
-
 @test "create and delete" {
 	local n
 	pools a b w
@@ -110,41 +96,6 @@ killed() {
 	all_well a b c
 	on a volume demote v
 	intact "${to[n % 2]}"
-}
-
-@test "snapshot create, rename and delete" {
-	local n
-	pools a b
-	on a volume create v --size 8M --on a,b
-	for n in 1 2 3 4 5; do
-		fill a
-		killed $n snapshot create v "s$n"
-		run on a snapshot create v "s$n"
-		[[ $output == *"taken on a, b"* || $n$output == 5*exists* ]]
-		has_filling "$(on b snapshot open v "s$n")"
-	done
-	equal snapshots "$(snapshots)" "a a a a a b b b b b"
-	killed 1 snapshot rename v s1 new
-	on a snapshot rename v s1 new
-	refused 'no snapshot' on b snapshot open v s1
-	killed 2 snapshot delete v new
-	on a snapshot delete v new
-	equal snapshots "$(snapshots)" "a a a a b b b b"
-}
-
-@test "clone" {
-	local n options=(--witness-on w --failover 10)
-	pools a b w
-	on a volume create origin --size 8M --on a,b
-	head -c 2M /dev/urandom > "$BATS_TEST_TMPDIR/data"
-	put "$BATS_TEST_TMPDIR/data" "$(device_of a origin)"
-	on a snapshot create origin s
-	# Each run goes on from the one before, and gets one step further. It skips the assembly and the nodes that it finds.
-	for n in 1 2 3 4 4 4 5 5; do killed $n volume clone origin@s v "${options[@]}"; done
-	on a volume clone origin@s v "${options[@]}"
-	all_well a b w
-	intact a
-	equal copies "$(holders)" "a a b b w"
 }
 
 @test "a clone is not exported before it has its own identity, also after a power loss" {
