@@ -308,7 +308,8 @@ cut_again() { interrupted $((1 + (count + percent / 50) % 6)) 50 --size 4M || :;
 	is_marked
 	adopt /dev/sim0 --size ${end}M
 	echo "# both attempts took $((SECONDS - start)) s" >&3
-	((SECONDS - start < 20 && $(< /sys/kernel/debug/simdisk/0/allocated) - before <= 129 << 11))
+	((SECONDS - start < 20))
+	(($(< /sys/kernel/debug/simdisk/0/allocated) - before <= 129 << 11))
 	volume_is v dirty 0
 	sim grow $((100 << 21))
 	dstctl volume resize v

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "cmd/cmd.h"
-#include "disk/adoption.h"
+#include "disk/adopt.h"
 #include "lib/name.h"
 
 /**
@@ -29,7 +29,7 @@ static int check_contents(const char *path, const struct contents *found)
 {
 	if (!strcmp(found->member, "drbd"))
 		return refuse("%s has metadata of DRBD, which could claim it again. %s", path,
-			      "If this copy is UpToDate, remove that with 'drbdadm wipe-md'");
+			      "If this copy is current, remove that with 'drbdadm wipe-md'");
 	if (*found->member)
 		return refuse("%s is a part of an array (%s). Adopt the array itself", path,
 			      found->member);

@@ -20,7 +20,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "disk/adoption.h"
+#include "disk/adopt.h"
 
 #define TAIL_BYTES	(DST_DISK_TAIL_SECTORS * 512ULL)
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "disk/adoption.h"
+#include "disk/adopt.h"
 
 /* Before util-linux 2.39, libblkid tells no sizes. */
 #ifndef BLKID_SUBLKS_FSINFO

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#include "disk/adoption.h"
+#include "disk/adopt.h"
 
 #define DEFAULT_WEIGHT	100
 

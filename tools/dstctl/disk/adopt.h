@@ -3,8 +3,8 @@
  * Adoption makes a disk with data the only node of a new volume. The metadata takes the place of
  * the first extents, the "front". These move behind the data, and the extent map records that.
  */
-#ifndef DSTCTL_ADOPTION_H
-#define DSTCTL_ADOPTION_H
+#ifndef DSTCTL_ADOPT_H
+#define DSTCTL_ADOPT_H
 
 #include "disk/disk.h"
 
@@ -68,4 +68,4 @@ int adoption_check_copy(const struct adoption *a);
 int adoption_undo(const struct adoption *a);
 int adoption_finish(const struct adoption *a, const char *name);
 
-#endif /* DSTCTL_ADOPTION_H */
+#endif /* DSTCTL_ADOPT_H */
