@@ -37,7 +37,7 @@ static void reap_killed(void)
 
 static void kill_child(pid_t pid)
 {
-	pid_t *more = reallocarray(killed, nr_killed + 1, sizeof(*killed));
+	pid_t *more = realloc(killed, (nr_killed + 1) * sizeof(*killed));
 
 	kill(pid, SIGKILL);
 	if (!more)
