@@ -120,22 +120,3 @@ int restore_pool(json_t *config)
 		status |= restore_copy(&pool, copy, config);
 	return status;
 }
-
-static int is_pool_export(const struct dst_export_info *info, void *arg)
-{
-	(void)arg;
-	return is_pool_device(info->device);
-}
-
-static int is_pool_node(const struct dst_node_info *info, void *dst)
-{
-	return !strncmp(info->where, "export:", 7) &&
-	       dst_export__for_each(dst, info->where + 7, is_pool_export, NULL) > 0;
-}
-
-/* Returns true if a volume that runs here has a copy in the pool of this machine. */
-bool is_pooled(const struct context *ctx, const char *volume)
-{
-	return path_exists(POOL_FILE) &&
-	       dst_node__for_each(ctx->dst, volume, is_pool_node, ctx->dst) > 0;
-}

@@ -39,7 +39,6 @@ int diff_here(const struct context *ctx, const char *old_name, const char *new_n
 json_t *export_of_copy(const struct pool *pool, const char *copy);
 int restore_pool(json_t *config);
 bool runs_here(const struct dstb_super *super);
-bool is_pooled(const struct context *ctx, const char *volume);
 
 /**
  * struct pooled - a volume in pools, as its machines see it

@@ -82,6 +82,7 @@ const char *pool_lv(const struct pool *pool, const char *copy);
 json_t *pool_json(const struct pool *pool);
 int check_room(const json_t *pool, const char *machine, uint64_t bytes);
 bool is_pool_device(const char *path);
+bool is_pooled(const struct context *ctx, const char *volume);
 const char *copy_name(const char *volume, const char *uuid);
 const char *snapshot_name(const json_t *tags);
 const char *snapshot_device(const struct pool *pool, const json_t *snapshot);
