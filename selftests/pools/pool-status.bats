@@ -47,7 +47,9 @@ grows() { yes | dd of="$(device a)" bs=1M seek="$1" count="$2" iflag=fullblock o
 	equal primaries "$(on b volume list | awk 'NR > 1 { print $1, $NF }' | sort | xargs)" "plain b v a"
 	on b node suspend plain 1
 	run -3 on b status
-	[[ ${lines[0]} == "v "*"standby  HEALTHY"* && ${lines[1]} == plain*DEGRADED* && $output == *"dstctl node resume plain 1"* ]]
+	[[ ${lines[0]} == "v "*"standby  HEALTHY"* ]]
+	[[ ${lines[1]} == plain*DEGRADED* ]]
+	[[ $output == *"dstctl node resume plain 1"* ]]
 	tells a 'primary: not connected'
 }
 
