@@ -87,3 +87,32 @@ probed() { dstctl node probe "/dev/$1" | sed -n "s/^DST_$2=//p"; }
 		done
 	done
 }
+
+@test "snapshots of one quiesce make a clone, also without one of three, and those of two instants do not" {
+	local name before
+	disks a b c sb sc later
+	volume v --policy spread --param spare=0 /dev/a /dev/b /dev/c
+	put "$old" /dev/dst/v
+	dstctl volume quiesce v --for 60
+	snap b sb
+	snap c sc
+	dstctl volume resume v
+	put "$new" /dev/dst/v
+	dstctl volume quiesce v --for 60
+	snap c later
+	dstctl volume resume v
+	equal states "$(probed sb STATE) $(probed sb GENERATION)" "quiesced $(probed sc GENERATION)"
+	refused 'only a part' dstctl node probe /dev/sb --whole
+	refused 'would lack data' dstctl node clone /dev/sb --name c
+	refused 'same new --uuid' dstctl node clone /dev/sb --name c --nodes 1,2
+	refused 'does not name it' dstctl node clone /dev/sb --name c --nodes 0,2 --uuid $id
+	for name in sb sc later; do dstctl node clone /dev/$name --name c --nodes 1,2 --uuid $id; done
+	before=$(sum /dev/sb; sum /dev/later)
+	not dstctl volume assemble c /dev/sb /dev/later
+	not dstctl volume assemble c /dev/sb /dev/later --degraded
+	equal disks "$(sum /dev/sb; sum /dev/later)" "$before"
+	again c /dev/sb /dev/sc
+	got "$old" /dev/dst/c
+	put "$old" /dev/dst/c 1
+	got "$new" /dev/dst/v
+}
