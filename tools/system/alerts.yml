@@ -200,6 +200,14 @@ groups:
           summary: "A copy in the pool on {{ $labels.instance }} is unfinished, or can't be used"
           description: "Its volume may not start at the next boot. Run 'dstctl status' there."
 
+      - alert: DstSnapshotOverdue
+        expr: dst_volume_auto_snapshot_overdue == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The asynchronous copy of {{ $labels.volume }} on {{ $labels.instance }} has no recent snapshot"
+          description: "During a resync, that site can start only from its snapshot. Run 'dstctl status' there."
+
       - alert: DstMetricsStale
         expr: dst_metrics_success == 0 or time() - dst_metrics_timestamp_seconds > 300
         for: 2m

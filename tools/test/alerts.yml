@@ -254,6 +254,15 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples: [{labels: '{alertname="DstPoolFullSoon"}', value: 2}]
+  - name: an asynchronous copy without a recent snapshot
+    interval: 1m
+    input_series:
+      - {series: 'dst_volume_auto_snapshot_overdue{volume="v"}', values: 1x10}
+      - {series: 'dst_volume_auto_snapshot_overdue{volume="w"}', values: 0x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="DstSnapshotOverdue"}', value: 1}]
   - name: copies that stay unfinished
     interval: 1m
     input_series:

@@ -46,6 +46,8 @@ static void add_copy(json_t *export, const struct glance *glance)
 	json_object_set_new(export, "node", number_json(dstb_super_number(super)));
 	json_object_set_new(export, "copy",
 			    json_string(copy_state_name(state_of(record, super->index))));
+	json_object_set_new(export, "async", json_boolean(disk_is_async(super)));
+	json_object_set_new(export, "whole", json_boolean(!disk_why_no_instant(super)));
 	json_object_set_new(export, "last_copy", json_boolean(is_last_copy(glance)));
 	json_object_set_new(export, "primary", json_string(super->primary_host));
 }

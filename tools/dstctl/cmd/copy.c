@@ -205,7 +205,8 @@ int copy_remove(struct context *ctx)
 	err = dst_export__remove(ctx->dst, name);
 	if (err && err != -ENOENT)
 		return refused(ctx);
-	if (lvm(&pool, WORDS("lvremove", "--yes", pool_lv(&pool, name))))
+	if (remove_auto_snapshots(&pool, json_find(pool.copies, "name", name), NULL) ||
+	    lvm(&pool, WORDS("lvremove", "--yes", pool_lv(&pool, name))))
 		return EXIT_REFUSED;
 	return done(ctx, "removed", name);
 }

@@ -161,6 +161,13 @@ static const struct metric pool_metrics[] = {
 	{ 0 },
 };
 
+static const struct metric async_metrics[] = {
+	METRIC("auto_snapshot_age_seconds", "age",
+	       "Age of the whole snapshot of its asynchronous copy in the pool here"),
+	METRIC("auto_snapshot_overdue", "overdue", "1 if that is missing, or was not renewed"),
+	{ 0 },
+};
+
 static void print_label(FILE *out, const char *before, const char *name, const char *value)
 {
 	fprintf(out, "%s%s=\"", before, name);
@@ -283,6 +290,7 @@ static int print_metrics(const struct context *ctx, FILE *out)
 {
 	json_t *volumes = full_status(ctx, NULL), *nodes = json_array();
 	json_t *pools = json_pack("[o*]", volumes ? pool_status(ctx, volumes, NULL) : NULL);
+	json_t *async = json_object_get(json_array_get(pools, 0), "async_copies");
 	json_t *exports = volumes ? status_exports(ctx, NULL) : NULL;
 	int status = 0;
 	size_t i;
@@ -303,6 +311,8 @@ static int print_metrics(const struct context *ctx, FILE *out)
 		print_export_info(out, exports);
 		print_families(out, "export", export_metrics, exports);
 		print_families(out, "pool", pool_metrics, pools);
+		drop_repeated_names(async);
+		print_families(out, "volume", async_metrics, async);
 	}
 	json_decref(volumes);
 	json_decref(pools);

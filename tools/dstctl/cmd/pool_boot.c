@@ -21,11 +21,12 @@ json_t *export_of_copy(const struct pool *pool, const char *copy)
 			      json_object_get(pool->config, "allow")));
 }
 
-/* With failover, each machine with data attaches. Otherwise the last primary starts the volume. */
+/* With failover, each synchronous copy attaches. Otherwise the last primary starts the volume. */
 bool runs_here(const struct dstb_super *super)
 {
 	if (super->failover_ms)
-		return !dstb_record_is_witness(&super->label.record, super->index);
+		return !dstb_record_is_witness(&super->label.record, super->index) &&
+		       !disk_is_async(super);
 	return super->primary_node == dstb_disk_id(super->node);
 }
 

@@ -53,16 +53,6 @@ static json_t *add_idle(json_t *problems, const json_t *copy, const struct glanc
 	return problem;
 }
 
-static bool has_writer(const struct context *ctx, const json_t *copy)
-{
-	json_t *exports = all_exports(ctx, json_text(copy, "name"), true);
-	bool found = json_find(json_object_get(json_array_get(exports, 0), "sessions"), "role",
-			       "writer");
-
-	json_decref(exports);
-	return found;
-}
-
 /* Without its superblock, a volume may have to run here, unless it is seen to run elsewhere. */
 static bool is_missed(const struct context *ctx, const json_t *copy, const struct glance *glance)
 {
@@ -106,19 +96,24 @@ static void check_copies(const struct context *ctx, json_t *volumes, json_t *poo
 {
 	json_t *all = json_object_get(pool, "copies"), *copies = json_array(), *copy;
 	struct probe *probes = calloc(json_array_size(all) + 1, sizeof(*probes));
+	const struct glance *glance;
+	const json_t *entry;
 	size_t i;
 
 	json_array_foreach(all, i, copy)
 		if (json_is(copy, "owner", HOST_OWNER) && (!name || json_is(copy, "volume", name)))
 			json_array_append(copies, copy);
 	for (i = 0; probes && (copy = json_array_get(copies, i)); i++) {
-		if (json_flag(copy, "active") &&
-		    !json_find(volumes, "uuid", json_text(copy, "uuid")))
+		entry = json_find(volumes, "uuid", json_text(copy, "uuid"));
+		if (json_flag(copy, "active") && (!entry || json_is(entry, "policy", "sites")))
 			glance_start(&probes[i], json_text(copy, "device"));
 		children_wait(0);
 	}
 	for (i = 0; probes && (copy = json_array_get(copies, i)); i++) {
-		check_copy(ctx, volumes, pool, copy, glance_wait(&probes[i]));
+		glance = glance_wait(&probes[i]);
+		check_copy(ctx, volumes, pool, copy, glance);
+		if (glance && glance->is_node && disk_is_async(&glance->super))
+			judge_async_copy(ctx, pool, copy, &glance->super);
 		child_free(&probes[i].child);
 	}
 	free(probes);
@@ -147,10 +142,12 @@ json_t *pool_status(const struct context *ctx, json_t *volumes, const char *name
 		return NULL;
 	judge_pool(pool);
 	json_object_set_new(pool, "unready_copies", number_json(0));
+	json_object_set_new(pool, "async_copies", json_array());
 	check_copies(ctx, volumes, pool, name);
 	concerned = name && (*json_text(pool, "error") ||
 			     json_find(json_object_get(pool, "copies"), "volume", name));
 	json_object_del(pool, "copies");
+	json_object_del(pool, "snapshots");
 	if (!name || (concerned && health_of(pool) != HEALTHY))
 		return pool;
 	json_decref(pool);

@@ -14,6 +14,12 @@ const json_t *copy_on(const struct pooled *vol, const struct machine *machine)
 	return json_find(json_object_get(machine->view, "copies"), "uuid", vol->uuid ?: "");
 }
 
+/* Returns true if the copy on a machine is at another site than the primary. */
+bool is_async_on(const struct pooled *vol, const struct machine *machine)
+{
+	return json_flag(json_object_get(copy_on(vol, machine), "export"), "async");
+}
+
 /* Returns the status of the volume on its primary or on a standby, else NULL. */
 const json_t *running_on(const struct pooled *vol, const struct machine *machine)
 {

@@ -26,6 +26,7 @@ int pooled_create(struct context *ctx);
 int pooled_resize(struct context *ctx);
 int pooled_replace(struct context *ctx);
 int volume_delete(struct context *ctx);
+int snapshot_auto(struct context *ctx);
 
 /* copy.c */
 const json_t *ready_snapshot(const struct pool *pool, const char *name);
@@ -66,6 +67,7 @@ int pooled_read(struct pooled *vol, const struct context *ctx);
 int check_exists(const struct pooled *vol);
 int check_runs(struct pooled *vol);
 const json_t *copy_on(const struct pooled *vol, const struct machine *machine);
+bool is_async_on(const struct pooled *vol, const struct machine *machine);
 const json_t *running_on(const struct pooled *vol, const struct machine *machine);
 const json_t *node_on(const struct pooled *vol, const struct machine *machine);
 const char *place_on(const struct pooled *vol, const struct machine *machine);
@@ -80,5 +82,12 @@ int tag_copies(struct pooled *vol, const char *key, const char *value);
 /* pooled_create.c */
 int make_uuid(struct pooled *vol);
 int report_created(struct pooled *vol, json_t *standbys, bool empty);
+
+/* second_site.c */
+bool has_writer(const struct context *ctx, const json_t *copy);
+int take_first_snapshot(struct pooled *vol, struct machine *machine);
+void judge_async_copy(const struct context *ctx, json_t *pool, const json_t *copy,
+		      const struct dstb_super *super);
+const char *auto_snapshot_advice(const char *volume);
 
 #endif /* DSTCTL_POOLED_H */

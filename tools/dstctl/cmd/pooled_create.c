@@ -15,6 +15,7 @@
  * @names:	its machines, first those with data
  * @nr:		their number
  * @nr_data:	the number of those with data
+ * @nr_near:	the number of the first ones, whose copies are synchronous
  * @size:	in bytes
  * @max_size:	in bytes, or 0
  */
@@ -23,6 +24,7 @@ struct creation {
 	json_t *names;
 	size_t nr;
 	size_t nr_data;
+	size_t nr_near;
 	uint64_t size;
 	uint64_t max_size;
 };
@@ -47,15 +49,22 @@ static int take_options(const struct context *ctx, struct creation *c)
 		if (option(ctx, name))
 			return usage_error(ctx, "--%s can't be combined with --on", name);
 	c->names = split(option(ctx, "on"), ",");
+	c->nr_near = json_array_size(c->names);
+	json_array_extend(c->names, split(option(ctx, "async-on"), ","));
 	c->nr_data = json_array_size(c->names);
 	json_array_extend(c->names, split(option(ctx, "witness-on"), ","));
 	c->nr = json_array_size(c->names);
-	if (ctx->nargs > 1 || !c->nr_data)
+	if (ctx->nargs > 1 || !c->nr_near)
 		return usage_error(ctx, "give either nodes, or --on MACHINE,MACHINE");
 	if (!option_size(ctx, "size", &c->size) || !option_size(ctx, "max-size", &c->max_size))
 		return EXIT_USAGE;
 	if (!c->size || c->size % 4096 || c->size >> 62)
 		return usage_error(ctx, "--on needs --size SIZE, a multiple of 4k such as 100G");
+	if (option(ctx, "async-on") && strcmp(option(ctx, "policy") ?: "sites", "sites"))
+		return usage_error(ctx, "--async-on needs the policy sites. Leave --policy out");
+	if (2 * (c->nr_data - c->nr_near) > c->nr)
+		return usage_error(ctx, "writes would wait for the votes of --async-on. %s",
+				   "Add a machine to --on, or --witness-on");
 	if (option(ctx, "failover") && c->nr < 3)
 		return usage_error(ctx, "--failover needs three machines. Add --witness-on");
 	return 0;
@@ -120,6 +129,22 @@ static int make_copies(struct creation *c, bool here)
 	return cluster_wait(&c->vol.cluster);
 }
 
+static const char *node_word(struct creation *c, size_t i)
+{
+	const char *place = place_on(&c->vol, machine_at(c, i));
+
+	if (i >= c->nr_data)
+		return textf("--witness=%s", place);
+	return i < c->nr_near ? place : textf("%s,zone=1", place);
+}
+
+static const char *default_policy(const struct creation *c)
+{
+	if (c->nr_near < c->nr_data)
+		return "sites";
+	return c->nr_data > 1 ? "mirror" : "linear";
+}
+
 /*
  * A volume gets its device only after each copy has a superblock. So if all copies are new, and one
  * is blank, there is no data. Otherwise someone may have used the volume, and it is assembled.
@@ -137,12 +162,11 @@ static int start(struct creation *c)
 		copy = copy_on(vol, machine_at(c, i));
 		all_new &= json_is(copy, "state", "new");
 		blank |= json_flag(copy, "blank");
-		json_array_extend(command, WORDS(textf("%s%s", i < c->nr_data ? "" : "--witness=",
-						       place_on(vol, machine_at(c, i)))));
+		json_array_extend(command, WORDS(node_word(c, i)));
 	}
 	if (!option(vol->ctx, "policy"))
-		json_array_extend(command, WORDS("--policy", c->nr_data > 1 ? "mirror" : "linear"));
-	pass_options(vol->ctx, command, "on witness-on");
+		json_array_extend(command, WORDS("--policy", default_policy(c)));
+	pass_options(vol->ctx, command, "on witness-on async-on");
 	if (!all_new || !blank)
 		return machine_run(&vol->cluster, vol->primary,
 				   WORDS("volume", "assemble", vol->name,
@@ -159,7 +183,7 @@ static int attach_standbys(struct creation *c, json_t *standbys)
 	struct machine *m;
 	size_t i;
 
-	for (i = 0; option(c->vol.ctx, "failover") && i < c->nr_data; i++) {
+	for (i = 0; option(c->vol.ctx, "failover") && i < c->nr_near; i++) {
 		m = machine_at(c, i);
 		if (m == c->vol.primary)
 			continue;
@@ -170,6 +194,18 @@ static int attach_standbys(struct creation *c, json_t *standbys)
 					     connections ? "--connections" : NULL, connections));
 	}
 	return cluster_wait(&c->vol.cluster);
+}
+
+static int take_first_snapshots(struct creation *c)
+{
+	size_t i;
+
+	if (c->nr_near < c->nr_data && cluster_look(&c->vol.cluster, c->vol.name))
+		return EXIT_REFUSED;
+	for (i = c->nr_near; i < c->nr_data; i++)
+		if (take_first_snapshot(&c->vol, machine_at(c, i)))
+			return EXIT_REFUSED;
+	return 0;
 }
 
 /* Prints the result of a create or a clone. The volume must have no data if it is to be @empty. */
@@ -220,5 +256,5 @@ int pooled_create(struct context *ctx)
 	       check_machines(&c) || make_copies(&c, true) || make_copies(&c, false) ||
 	       cluster_look(&vol->cluster, vol->name) || (!vol->primary && start(&c)) ||
 	       tag_copies(vol, "state", "ready") || attach_standbys(&c, standbys) ||
-	       report_created(vol, standbys, true);
+	       take_first_snapshots(&c) || report_created(vol, standbys, true);
 }

@@ -73,6 +73,26 @@ static int unmark(struct pooled *vol)
 		      "To keep it, run 'dstctl config restore' on its standbys");
 }
 
+/* After the loss of the first site, an automatic snapshot may be all that is left. */
+static int keep_auto_snapshots(struct pooled *vol)
+{
+	json_t *snapshots;
+	const json_t *last;
+	struct machine *m;
+
+	if (vol->primary || !option(vol->ctx, "force"))
+		return 0;
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		snapshots = json_object_get(m->view, "snapshots");
+		last = auto_snapshot_of(snapshots, copy_on(vol, m));
+		if (!last)
+			continue;
+		machine_ask(m, WORDS("copy", "set", json_text(last, "name"), "--tag=auto=-"));
+		json_object_del(json_find(snapshots, "name", json_text(last, "name")), "auto");
+	}
+	return cluster_wait(&vol->cluster);
+}
+
 static int stop(struct pooled *vol)
 {
 	json_t *command = WORDS("volume", "stop", vol->name);
@@ -101,7 +121,8 @@ int volume_delete(struct context *ctx)
 			return EXIT_REFUSED;
 	if (check_exists(&vol) || check_unused(&vol))
 		return has_copy_in(&vol, "deleting") ? unmark(&vol) : EXIT_REFUSED;
-	if (check_not_elsewhere(&vol) || tag_copies(&vol, "state", "deleting") || stop(&vol))
+	if (check_not_elsewhere(&vol) || keep_auto_snapshots(&vol) ||
+	    tag_copies(&vol, "state", "deleting") || stop(&vol))
 		return EXIT_REFUSED;
 	/* The copy that has led to the others goes last, so that a repetition finds them, too. */
 	for (i = vol.cluster.nr; i--;) {

@@ -161,14 +161,14 @@ static int finish(struct pooled *vol, struct machine *to)
 	if (!is_complete(vol, to))
 		return refuse("volume %s has changed meanwhile. Repeat the command", vol->name);
 	if (json_number(vol->volume, "failover_ms") && json_is(copy_on(vol, to), "role", "data") &&
-	    !running_on(vol, to) &&
+	    !running_on(vol, to) && !is_async_on(vol, to) &&
 	    machine_run(&vol->cluster, to,
 			WORDS("volume", "attach", vol->name, textf("export:%s", vol->copy))))
 		return EXIT_REFUSED;
 	if (json_number(vol->volume, "unreadable") || json_number(vol->volume, "lost_extents"))
 		return refuse("some data of volume %s can't be read, so the old copy stays. %s",
 			      vol->name, "See 'dstctl status'");
-	if (clean_up(vol))
+	if (take_first_snapshot(vol, to) || clean_up(vol))
 		return EXIT_REFUSED;
 	if (vol->ctx->json)
 		return print_json(json_pack("{s:s, s:o}", "volume", vol->name, "added",

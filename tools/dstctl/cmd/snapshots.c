@@ -178,7 +178,10 @@ int remove_snapshots(struct cluster *cluster, const json_t *snapshots)
 /* For a machine whose copy was removed. Its snapshots keep the data, and their room. */
 void warn_of_snapshots(const struct machine *machine, const char *volume)
 {
-	if (json_array_size(snapshots_on(machine)))
+	const json_t *copy = json_find(json_object_get(machine->view, "copies"), "volume", volume);
+	const json_t *snapshots = snapshots_on(machine);
+
+	if (json_array_size(snapshots) > !!auto_snapshot_of(snapshots, copy))
 		warn("warning: %s keeps its snapshots. See 'dstctl snapshot list %s --on %s'",
 		     machine->name, volume, machine->name);
 }

@@ -141,8 +141,8 @@ static int check_kind(const struct context *ctx)
 
 	if (!option(ctx, "on") && ctx->nargs < 2)
 		return usage_error(ctx, "missing argument NODE, or --on MACHINES");
-	if (!option(ctx, "on") && option(ctx, "witness-on"))
-		return usage_error(ctx, "--witness-on needs --on MACHINES");
+	if (!option(ctx, "on") && (option(ctx, "witness-on") || option(ctx, "async-on")))
+		return usage_error(ctx, "--witness-on and --async-on need --on MACHINES");
 	if (option(ctx, "raw"))
 		return check_raw(ctx);
 	if (option(ctx, "read-only"))
@@ -244,6 +244,7 @@ static int add_nodes(const struct context *ctx, const char *name, struct dst_vol
 static int not_assembled(const struct context *ctx, int err)
 {
 	char own[MESSAGE_SIZE], why[MESSAGE_SIZE];
+	const char *advice = err == -ENODATA ? auto_snapshot_advice(ctx->args[0]) : NULL;
 
 	if (err == -EAGAIN && !option(ctx, "degraded")) {
 		snprintf(why, sizeof(why), "%s", dst_handle__error(ctx->dst));
@@ -252,6 +253,9 @@ static int not_assembled(const struct context *ctx, int err)
 				   "--degraded starts from the nodes that you name. Writes that only the others have are lost",
 				   own_exports_text(ctx, ctx->args[0], own));
 	}
+	if (advice)
+		return refuse("%s. If that is lost for good, %s", dst_handle__error(ctx->dst),
+			      advice);
 	if (err == -ESTALE)
 		return refuse("%s. If the newer copies are lost for good, %s",
 			      dst_handle__error(ctx->dst),

@@ -53,6 +53,7 @@ struct holdings disk_read_holdings(const char *path, const struct dstb_super *su
 const char *disk_state(const struct dstb_super *super);
 const char *disk_why_no_instant(const struct dstb_super *super);
 const char *disk_why_not_whole(const char *path, const struct dstb_super *super);
+bool disk_is_async(const struct dstb_super *super);
 bool disk_read_own_losses(const char *path, struct dstb_super *super);
 
 /* write.c */

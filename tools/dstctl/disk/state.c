@@ -45,6 +45,37 @@ const char *disk_why_not_whole(const char *path, const struct dstb_super *super)
 	return why;
 }
 
+/* Without a node on the machine of the primary, the policy decides by distance. That is unknown. */
+static u32 home_zone(const struct dstb_super *super)
+{
+	const struct dstb_record *record = &super->label.record;
+	u32 own = dstb_record_find(record, super->primary_node), lowest = ~0U, i;
+
+	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++) {
+		if (i == own)
+			return super->nodes[i].zone;
+		if (super->nodes[i].zone < lowest)
+			lowest = super->nodes[i].zone;
+	}
+	return lowest;
+}
+
+/*
+ * Returns true if the policy "sites" wants the disk to trail. Unlike DST_DISK_NODE_ASYNC, this also
+ * holds in a resync, and while the volume is stopped.
+ */
+bool disk_is_async(const struct dstb_super *super)
+{
+	u32 i;
+
+	for (i = 0; i < super->nr_params; i++)
+		if (!strcmp(super->params[i].name, "sync") && super->params[i].value)
+			return false;
+	return !strcmp(super->policy, "sites") &&
+	       !dstb_record_is_witness(&super->label.record, super->index) &&
+	       super->nodes[super->index].zone != home_zone(super);
+}
+
 /* Returns false if the list is full. */
 static bool add_loss(struct dstb_super *super, u64 first, u64 sectors)
 {

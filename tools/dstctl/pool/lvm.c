@@ -23,6 +23,14 @@ void lvm_only_watch(void)
 	watch_lock = lock_file("watch", true);
 }
 
+static bool archives = true;
+
+/* LVM keeps a file for each change, for a month. A timer would fill /etc with them. */
+void lvm_skip_archive(void)
+{
+	archives = false;
+}
+
 static void start(const struct pool *pool, json_t *command, struct program *program)
 {
 	const char *disks = join(json_object_get(pool->config, "disks"), ",");
@@ -35,6 +43,8 @@ static void start(const struct pool *pool, json_t *command, struct program *prog
 	json_array_extend(all, command);
 	json_array_extend(all, *disks ? WORDS("--devices", disks) :
 					WORDS("--devicesfile", "", "--config", NO_VOLUMES));
+	if (*disks && !archives)
+		json_array_extend(all, WORDS("--config", "backup/archive=0"));
 	if (watch_lock >= 0)
 		json_array_extend(all, WORDS("--nolocking"));
 	program_start_with(program, all, watch_lock, -1);

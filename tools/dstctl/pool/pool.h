@@ -66,6 +66,7 @@ struct pool {
 
 /* lvm.c */
 void lvm_only_watch(void);
+void lvm_skip_archive(void);
 int lvm(const struct pool *pool, json_t *command);
 json_t *lvm_report(struct pool *pool, const char *kind, const char *fields);
 uint64_t lvm_number(const json_t *row, const char *field);

@@ -48,6 +48,26 @@ static const char *name_snapshot(json_t *tags)
 	return snapshot_name(tags);
 }
 
+/* Returns true for a snapshot that "snapshot auto" has taken of @copy, until it is renamed. */
+static bool is_auto(const json_t *snapshot, const json_t *copy)
+{
+	return json_is(snapshot, "uuid", json_text(copy, "uuid")) && *json_text(snapshot, "auto") &&
+	       json_is(snapshot, "snapshot", json_text(snapshot, "auto"));
+}
+
+/* Returns the latest of them that is ready, or NULL. Needs no lock, and keeps no memory. */
+const json_t *auto_snapshot_of(const json_t *snapshots, const json_t *copy)
+{
+	const json_t *latest = NULL, *snapshot;
+	size_t i;
+
+	json_array_foreach(snapshots, i, snapshot)
+		if (is_auto(snapshot, copy) && json_is(snapshot, "state", "ready") &&
+		    lvm_number(snapshot, "time") >= lvm_number(latest, "time"))
+			latest = snapshot;
+	return latest;
+}
+
 /**
  * snapshot_take() - take a snapshot of a copy, in the state "new"
  * @pool:	need not be locked, so that a quiesced volume waits for no other command
@@ -72,7 +92,10 @@ const char *snapshot_take(const struct pool *pool, const json_t *copy, json_t *t
 	command = WORDS("lvcreate", "--snapshot", "-pr", "-ky", "--name", pool_lv(pool, name),
 			lv_of(pool, copy));
 	json_array_extend(command, tag_options(NULL, tags));
-	return check_room(pool_json(pool), "this machine", 0) || lvm(pool, command) ? NULL : name;
+	/* An automatic snapshot replaces an older one, and so makes room. */
+	if (!is_auto(tags, copy) && check_room(pool_json(pool), "this machine", 0))
+		return NULL;
+	return lvm(pool, command) ? NULL : name;
 }
 
 static int refuse_snapshot(const json_t *snapshot, const char *why)
@@ -185,6 +208,19 @@ int snapshot_remove(const struct pool *pool, const json_t *snapshot)
 {
 	return snapshot_unmap(pool, snapshot) ||
 	       lvm(pool, WORDS("lvremove", "--yes", lv_of(pool, snapshot)));
+}
+
+/* Removes the automatic snapshots of a copy, @but this one, which may be NULL. */
+int remove_auto_snapshots(const struct pool *pool, const json_t *copy, const json_t *but)
+{
+	const json_t *old;
+	int status = 0;
+	size_t i;
+
+	json_array_foreach(pool->snapshots, i, old)
+		if (is_auto(old, copy) && !json_is(old, "id", json_text(but, "id")))
+			status |= snapshot_remove(pool, old);
+	return status;
 }
 
 /* Only a clone that was interrupted has the name of a snapshot, and the role of a copy. */

@@ -21,6 +21,8 @@ int snapshot_accept(const struct pool *pool, const json_t *snapshot, bool whole)
 int snapshot_map(const struct pool *pool, const json_t *snapshot);
 int snapshot_unmap(const struct pool *pool, const json_t *snapshot);
 int snapshot_remove(const struct pool *pool, const json_t *snapshot);
+const json_t *auto_snapshot_of(const json_t *snapshots, const json_t *copy);
+int remove_auto_snapshots(const struct pool *pool, const json_t *copy, const json_t *but);
 int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags,
 		   const char *nodes);
 

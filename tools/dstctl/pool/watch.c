@@ -20,6 +20,7 @@ static int describe(void *arg)
 	if (pool_load(&pool)) {
 		json = pool_json(&pool);
 		json_object_set(json, "copies", pool.copies);
+		json_object_set(json, "snapshots", pool.snapshots);
 	} else {
 		json = json_pack("{s:o}", "error", text_json(pool.error));
 	}
@@ -40,8 +41,8 @@ static json_t *configured_name(void)
 /**
  * pool_watch() - read the pool of this machine, without waiting for a lock or a hung disk
  *
- * Return: NULL if there is no pool. Otherwise a new object: that of pool_json() with "copies", or
- * one with only "name" and "error".
+ * Return: NULL if there is no pool. Otherwise a new object: that of pool_json() with "copies" and
+ * "snapshots", or one with only "name" and "error".
  */
 json_t *pool_watch(void)
 {

@@ -36,6 +36,8 @@ static const char *copy_text(const json_t *export)
 		return now ? "the last copy in sync" : "was the last copy in sync";
 	if (json_is(export, "copy", "in-sync"))
 		return now ? "in sync" : "was in sync";
+	if (json_flag(export, "async"))
+		return json_flag(export, "whole") ? "asynchronous" : "asynchronous, inconsistent";
 	if (json_is(export, "copy", "syncing") && !now)
 		return "was syncing";
 	return json_text(export, "copy");

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl snapshot auto: keeps one whole snapshot of each asynchronous copy in the pool, because the
+ * copy itself can't start during a resync. A timer runs this each minute.
+ *
+ * It needs no other machine. A disk stores that it is inconsistent before a resync writes to it, so
+ * each snapshot says by itself whether it is whole.
+ */
+#include <string.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "cmd/pooled.h"
+#include "pool/snapshot.h"
+
+/* The name stays the same, so that advice and scripts can use it. */
+static const char *auto_name(void)
+{
+	struct utsname host;
+	int len = 0;
+
+	uname(&host);
+	while (host.nodename[len] != '.' && dstb_name_char(host.nodename[len]))
+		len++;
+	return textf("%.*s", SNAPSHOT_NAME_MAX, textf("auto-%.*s", len, host.nodename));
+}
+
+static int read_again(struct pool *pool)
+{
+	return pool_read(pool) ? 0 : refuse("%s", pool->error);
+}
+
+/* An interrupted clone needs the same snapshot when it is repeated. */
+static bool is_in_use(const struct pool *pool, const json_t *snapshot)
+{
+	const json_t *copy;
+	size_t i;
+
+	json_array_foreach(pool->copies, i, copy)
+		if (json_is(copy, "origin", json_text(snapshot, "name")) &&
+		    json_is(copy, "state", "new"))
+			return true;
+	return json_flag(snapshot, "open");
+}
+
+/* Sets @best to a new snapshot, if that is whole. */
+static int take(struct pool *pool, const json_t *copy, bool fed, const json_t **best)
+{
+	json_t *tags = kept(json_pack("{s:s, s:s, s:s}", "snapshot", auto_name(), "auto",
+				      auto_name(), "fed", fed ? "yes" : "no"));
+	const char *name = snapshot_take(pool, copy, tags);
+	const json_t *new;
+
+	if (!name || read_again(pool))
+		return EXIT_REFUSED;
+	new = json_find(pool->snapshots, "name", name);
+	if (snapshot_accept(pool, new, true))
+		return EXIT_REFUSED;
+	*best = new;
+	return 0;
+}
+
+/* Sets @best to the snapshot that the copy keeps, or to NULL. */
+static int renew(const struct context *ctx, struct pool *pool, const json_t *copy,
+		 const json_t **best)
+{
+	static struct dstb_super super;
+	const struct dstb_record *record = &super.label.record;
+	bool fed;
+
+	if (disk_read_super(json_text(copy, "device"), &super) != DSTB_DISK_VALID ||
+	    disk_why_no_instant(&super))
+		return 0;
+	if (!disk_is_async(&super)) {
+		if (dstb_record_in_sync(record, super.index))
+			*best = NULL;
+		return 0;
+	}
+	/* Without a primary, one more snapshot is enough. So its age is that of the data. */
+	fed = has_writer(ctx, copy);
+	if (!fed && json_is(*best, "fed", "no") &&
+	    lvm_number(*best, "generation") == record->gen.index)
+		return 0;
+	return take(pool, copy, fed, best);
+}
+
+/* Adds the snapshot that the copy then has to the array @result. */
+static int protect(const struct context *ctx, struct pool *pool, const json_t *copy, json_t *result)
+{
+	const json_t *best = auto_snapshot_of(pool->snapshots, copy);
+	int lock = -1, status = 0;
+
+	/* A command that has locked the name may have chosen the old snapshot. */
+	if (best)
+		lock = lock_file(textf("volume-%s", json_text(copy, "volume")), false);
+	if (!best || (lock >= 0 && !is_in_use(pool, best))) {
+		status = renew(ctx, pool, copy, &best);
+		status |= remove_auto_snapshots(pool, copy, best);
+	}
+	if (lock >= 0)
+		close(lock);
+	if (best)
+		json_array_append_new(result, json_pack("{s:s, s:s, s:s, s:o}",
+							"volume", json_text(best, "volume"),
+							"snapshot", json_text(best, "snapshot"),
+							"id", json_text(best, "id"), "time",
+							number_json(lvm_number(best, "time"))));
+	return status;
+}
+
+int snapshot_auto(struct context *ctx)
+{
+	json_t *result = kept(json_array()), *copies, *copy;
+	const char *volume = ctx->args[0];
+	struct pool pool;
+	int status = 0;
+	size_t i;
+
+	lvm_skip_archive();
+	if (pool_open(&pool))
+		return EXIT_REFUSED;
+	copies = pool.copies;
+	if (volume && !json_find(copies, "volume", volume))
+		return refuse_with(ENOENT, "the pool has no copy of volume %s", volume);
+	json_array_foreach(copies, i, copy)
+		if (!pool.error && json_is(copy, "owner", HOST_OWNER) &&
+		    !json_is(copy, "state", "deleting") &&
+		    (!volume || json_is(copy, "volume", volume)))
+			status |= protect(ctx, &pool, copy, result);
+	return status || (ctx->json && print_json(json_incref(result)));
+}
