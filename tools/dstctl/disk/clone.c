@@ -83,7 +83,7 @@ static int choose_nodes(struct cloning *c)
 	return 0;
 }
 
-/* Only the flag of a quiesce tells a snapshot from the disk itself. */
+/* A real disk that is unused has the flag of a quiesce only after a failure during that. */
 static int check_is_snapshot(const struct cloning *c)
 {
 	if (dstb_label_is_quiesced(&c->old.label) || c->request->force)
