@@ -53,7 +53,7 @@ static bool prepare(struct world *w, struct host *h, struct change *change)
 }
 
 /* Returns a bit for the value that a read of extent @e gets from a disk, or 0. */
-static u8 first_value(const struct world *w, const struct host *h, u32 e)
+u8 first_value(const struct world *w, const struct host *h, u32 e)
 {
 	if (!sources(h, e) || entry_of(h, e).unwritten)
 		return 0;
@@ -124,7 +124,8 @@ bool begin_move(struct world *w, struct host *h, u32 which)
 	struct entry to, other;
 	u8 fresh;
 
-	if (e >= config.extents || !wanted || wanted & ~ALL(h) || wanted == holders(h, e))
+	if (e >= config.extents || !wanted || wanted & ~ALL(h) || wanted == holders(h, e) ||
+	    holds_writes(h))
 		return false;
 	to = entry_of(h, e);
 	other = entry_of(h, !e);
@@ -192,7 +193,7 @@ static bool begin_flip(struct world *w, struct host *h, u32 e, bool unwritten)
 
 	if (w->writes == config.writes || h->flip.stage || is_gated(h, e) ||
 	    to.unwritten == unwritten || to.lost || !dstb_core_has_quorum(&h->core) ||
-	    !may_access(h, e, true))
+	    !may_access(h, e, true) || holds_writes(h))
 		return false;
 	to.unwritten = unwritten;
 	begin_change(h, &h->flip, e, to);

@@ -15,6 +15,8 @@ enum dstb_write store_label(struct world *w, struct host *h, u32 i)
 		label->id = label->record.entries[i].id;
 		disk_of(w, h, i)->layout = layout_of(h)->id;
 		disk_of(w, h, i)->stuck = false;
+		disk_of(w, h, i)->instant =
+			label->record.flags & DST_DISK_QUIESCED ? h->instant : 0;
 	}
 	return what;
 }
@@ -69,7 +71,8 @@ bool begin_round(struct world *w, struct host *h, u32 unused)
 {
 	u8 phase = h->core.phase;
 
-	dstb_core_propose(&h->core);
+	if (dstb_core_propose(&h->core))
+		h->instant = 0;
 	for_each_member(h)
 		if (dstb_core_begin_write(&h->core, i))
 			h->round |= BIT(i);

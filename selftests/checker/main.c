@@ -3,8 +3,8 @@
  * checker NODES[:MAP] WITNESSES WRITES FAULTS KIND...
  *
  * MAP lists the holders of one or two extents, and "u" makes one unwritten: 3:01,12u. Without it,
- * the volume is a mirror of one extent. Each KIND "move" allows one move. A KIND such as @aabb
- * names the machine of each disk.
+ * the volume is a mirror of one extent. Each KIND "move" allows one move, and each "quiesce" one
+ * quiesce. A KIND such as @aabb names the machine of each disk.
  *
  * Searches breadth first, so the way to a broken promise is a shortest one. Of a visited state it
  * keeps a hash of 64 bits, as TLC does. With 10^7 states, the chance to miss one is below 10^-5.
@@ -204,6 +204,10 @@ static void parse(int argc, char **argv)
 		}
 		if (!strcmp(argv[i], "move")) {
 			config.moves++;
+			continue;
+		}
+		if (!strcmp(argv[i], "quiesce") && config.quiesces < QUIESCES) {
+			config.quiesces++;
 			continue;
 		}
 		for (kind = 0; strcmp(names[kind], argv[i]); kind++)

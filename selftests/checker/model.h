@@ -195,7 +195,7 @@ static inline bool is_busy(const struct host *h)
 /* Returns true if a later step or check can tell what the disks have stored. */
 static inline bool may_elect(const struct world *w)
 {
-	return w->faults < config.faults || config.kinds & BIT(PEEK);
+	return w->faults < config.faults || config.kinds & BIT(PEEK) || w->snapshots;
 }
 
 /* The data changes without the members in @set. They can't stand in for a dead disk any more. */
@@ -208,6 +208,11 @@ static inline void note_skipped(struct world *w, const struct host *h, u8 set)
 static inline struct disk blank_disk(void)
 {
 	return (struct disk) { .slots = { { GARBAGE, GARBAGE }, { GARBAGE, GARBAGE } } };
+}
+
+static inline bool holds_writes(const struct host *h)
+{
+	return config.quiesces && dstb_core_holds_writes(&h->core);
 }
 
 static inline bool is_stopping(const struct host *h)
@@ -304,6 +309,7 @@ bool end_resync(struct world *w, struct host *h, u32 i);
 void settle_requests(struct host *h);
 
 /* changes.c */
+u8 first_value(const struct world *w, const struct host *h, u32 e);
 bool begin_move(struct world *w, struct host *h, u32 which);
 bool copy_extent(struct world *w, struct host *h, u32 unused);
 bool prepare_move(struct world *w, struct host *h, u32 unused);
@@ -314,6 +320,12 @@ bool begin_discard(struct world *w, struct host *h, u32 e);
 bool switch_map(struct world *w, struct host *h, u32 unused);
 void cancel_changes(struct host *h);
 void settle_changes(struct world *w, struct host *h);
+
+/* snapshots.c */
+bool quiesce(struct world *w, struct host *h, u32 unused);
+bool resume(struct world *w, struct host *h, u32 unused);
+void check_snapshots(const struct world *w);
+void settle_instants(struct world *w);
 
 /* promises.c. Each calls broken() if the state breaks a promise. */
 void check_reads(const struct world *w, const struct host *h);

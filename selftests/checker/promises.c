@@ -67,13 +67,13 @@ void check_degraded(const struct world *w)
 static bool is_healthy(const struct host *h)
 {
 	return h->core.phase == DSTB_COMMITTED && MARKED(h, COMMITTED) == ALL(h) && !h->bits &&
-	       !is_changing(h);
+	       !is_changing(h) && !holds_writes(h);
 }
 
 static bool serves(const struct host *h)
 {
 	if (!dstb_core_has_quorum(&h->core) || h->core.phase != DSTB_COMMITTED || h->write ||
-	    is_changing(h) || WRITTEN(h) & ~READY(h))
+	    is_changing(h) || WRITTEN(h) & ~READY(h) || holds_writes(h))
 		return false;
 	for_each_extent()
 		if (!sources(h, e))

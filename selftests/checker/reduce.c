@@ -6,7 +6,8 @@
 static bool is_last_writer(struct world *w, struct host *h)
 {
 	if (may_elect(w) || other_host(w, h)->core.term || is_stopping(h) ||
-	    h->core.phase < DSTB_COMMITTING || w->dead || w->backlog.wanted || h->late)
+	    h->core.phase < DSTB_COMMITTING || w->dead || w->backlog.wanted || h->late ||
+	    w->quiesces < config.quiesces)
 		return false;
 	for (u32 d = 0; d < DISKS; d++)
 		if (w->disks[d].label.promised > h->core.term)

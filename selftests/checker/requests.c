@@ -184,7 +184,7 @@ bool begin_write(struct world *w, struct host *h, u32 e)
 
 	if (h->write || (w->writes == config.writes && !w->pending) || (is_forwarding() && e) ||
 	    is_gated(h, e) || entry_of(h, e).unwritten || !dstb_core_has_quorum(&h->core) ||
-	    !(READY(h) & ((IN_SYNC(h) & holders(h, e)) | heirs(h, e))) ||
+	    !(READY(h) & ((IN_SYNC(h) & holders(h, e)) | heirs(h, e))) || holds_writes(h) ||
 	    !may_access(h, e, true) || (marks && is_busy(h) && !(config.kinds & BIT(LATE))))
 		return false;
 	h->write = w->pending ?: ++w->writes;

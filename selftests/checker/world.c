@@ -540,6 +540,7 @@ enum {
 	CHANGE = 1024,	/* only while the map is being changed */
 	BACKLOG = 2048,	/* only in worlds with TRAIL */
 	STANDBY = 4096,	/* for each disk, in worlds with FAILOVER */
+	INSTANT = 8192,	/* only in worlds with a quiesce */
 };
 
 static const struct rule {
@@ -585,6 +586,8 @@ static const struct rule {
 	{ get_receipt, BACKLOG | LINKED, FAULTS, "gets the receipt of member %u" },
 	{ settle_writes, BACKLOG | LINKED | META | OPTIONAL, FAULTS, "settles member %u" },
 	{ catch_up, BACKLOG | LINKED | META, FAULTS, "member %u catches up" },
+	{ quiesce, INSTANT | META | OPTIONAL, FAULTS, "quiesces the volume" },
+	{ resume, INSTANT, FAULTS, "ends the quiesce" },
 	{ remove_member, DOWN | META | OPTIONAL, FAULTS, "removes member %u" },
 	{ replace_member, DOWN | META | OPTIONAL, FAULTS, "replaces member %u" },
 	{ rescue_running, META, FAULTS, "gives its absent members up" },
@@ -630,6 +633,8 @@ static u32 arguments(const struct world *w, const struct host *h, const struct r
 	    (w->faults == config.faults || !(config.kinds & BIT(rule->fault))))
 		return 0;
 	if (rule->flags & BACKLOG && !(config.kinds & BIT(TRAIL)))
+		return 0;
+	if (rule->flags & INSTANT && !config.quiesces)
 		return 0;
 	/* The machines are alike, so the second one runs only beside the first. */
 	if (!h->core.term && h == w->hosts)
@@ -685,6 +690,8 @@ void world_steps(const struct world *w)
 	}
 	if (config.kinds & BIT(PEEK))
 		check_degraded(w);
+	if (config.quiesces)
+		check_snapshots(w);
 	if (!w->hosts[0].core.term)
 		check_way_out(w);
 	if (!progress)
@@ -749,6 +756,8 @@ void world_settle(struct world *w)
 	for (u32 v = 0; config.kinds & BIT(PEEK) && v < GARBAGE; v++)
 		w->moments[v] |= w->readable[0] & BIT(v) ? w->readable[1] : 0;
 	settle_backlog(w);
+	if (config.quiesces)
+		settle_instants(w);
 	reduce(w);
 }
 

@@ -20,6 +20,7 @@
 #define DISKS	DSTB_MAX_MEMBERS
 #define HOSTS	2
 #define EXTENTS	2	/* at most. Each is one block and one region; a disk has a slot for each */
+#define QUIESCES 2	/* at most */
 #define NONE	0xff
 #ifndef BIT
 #define BIT(n)	(1U << (n))
@@ -71,6 +72,7 @@ struct config {
 	u8 machines[DISKS];	/* of each disk; 0: one of its own */
 	unsigned int writes;	/* and discards */
 	unsigned int moves;
+	unsigned int quiesces;
 	unsigned int faults;	/* so many in one run */
 	unsigned int kinds;	/* a bit for each enum fault */
 };
@@ -88,6 +90,13 @@ struct disk {
 	u8 bits;	/* the write-intent bitmap */
 	u8 mixed;	/* a resync has begun to write to it: a real disk is inconsistent then */
 	u8 stuck;	/* it has failed to store a new map, and stays in use as the last copy */
+	u8 instant;	/* the quiesce of its record, from 1 on; or 0 */
+};
+
+/* What the volume had at a quiesce. */
+struct instant {
+	u8 values[EXTENTS];	/* a bit for the value */
+	u8 era;
 };
 
 enum stage {
@@ -143,6 +152,7 @@ struct host {
 	u8 renewed;	/* a bit for each disk on which that lease may rest */
 	u8 conditional;	/* it is a standby that claims the volume */
 	u8 acked;	/* a bit for each write that its data includes */
+	u8 instant;	/* as in struct disk */
 	struct change move;
 	struct change moved; /* the move before, until its commit */
 	struct change flip; /* a first write, or a discard */
@@ -168,6 +178,9 @@ struct world {
 	u8 flushed[EXTENTS];	/* likewise, after caches were lost */
 	u8 moments[GARBAGE];	/* for each value of extent 0, those that extent 1 had meanwhile */
 	u8 discards[EXTENTS];	/* the number of the last one, among the writes */
+	struct instant instants[QUIESCES];
+	u8 quiesces;
+	u8 snapshots;	/* some record has an instant */
 	u8 writes;
 	u8 moves;
 	u8 assemblies;
