@@ -7,10 +7,8 @@
  * this happens to a clone of its disk, on a machine of its own, while the scenario goes on.
  */
 #include <errno.h>
-#include <sched.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "sim.h"
@@ -23,10 +21,7 @@ static unsigned int reached; /* disks that have trailed, and got all from before
 static unsigned int current; /* were in sync in this history, and have not been slow since */
 static unsigned int unchecked; /* have trailed since their last check, and are not in sync */
 
-static struct {
-	pid_t pid;
-	double since;
-} check;
+static struct side_check check;
 
 void behind_restart(void)
 {
@@ -50,13 +45,10 @@ static int assemble_clone(struct dst_handle *dst)
 static void check_clone(bool whole)
 {
 	static const char *log = LOG;
-	struct dst_handle *dst;
+	struct dst_handle *dst = side_machine();
 	struct status status;
 	int result;
 
-	if (unshare(CLONE_NEWNET))
-		fail("no machine for the clone: %s", strerror(errno));
-	dst = dst_handle__new();
 	if (assemble_clone(dst)) {
 		say("    the clone of disk %u: %s", cloned, dst_handle__error(dst));
 		if (whole)
@@ -88,29 +80,10 @@ static void begin_check(unsigned int disk)
 	if (link(HISTORY_LOG, LOG))
 		fail("%s: %s", LOG, strerror(errno));
 	unchecked &= ~BIT(disk);
-	check.since = now();
-	check.pid = fork();
-	if (check.pid)
+	if (!side_check_fork(&check))
 		return;
 	check_clone(whole);
 	_exit(0);
-}
-
-/* Returns true if a check is under way. */
-static bool watch_check(void)
-{
-	int status;
-
-	if (check.pid && waitpid(check.pid, &status, WNOHANG) == check.pid) {
-		if (WIFEXITED(status) && WEXITSTATUS(status) == HISTORY_VIOLATED)
-			_exit(HISTORY_VIOLATED);
-		if (status)
-			finding("the clone of disk %u can't be read", cloned);
-		check.pid = 0;
-	}
-	if (check.pid && now() > check.since + 200)
-		finding("the check of the clone of disk %u does not end", cloned);
-	return check.pid;
 }
 
 void behind_watch(void)
@@ -132,6 +105,7 @@ void behind_watch(void)
 	if (!due && now() > check.since + EVERY)
 		due = reached & status->trailing & status->lagging;
 	due &= map_whole();
-	if (!watch_check() && due && !oracle_may_lose_sectors() && log_has('A'))
+	if (!side_check_runs(&check, "the clone of a disk") && due && !oracle_may_lose_sectors() &&
+	    log_has('A'))
 		begin_check((unsigned int)__builtin_ctz(due));
 }

@@ -344,8 +344,7 @@ static void check_history(void)
 	check_sync(device);
 	if (accept_loss())
 		return;
-	/* Writes that were not flushed may be lost only after a crash or a reported error. */
-	opt.flushed = volume_has_cache() && !volume.shared && (volume.crashed || log_has('E'));
+	opt.flushed = history_is_flushed_only();
 	if (!log_has('A') || (opt.flushed && !log_has('G'))) {
 		say("nothing was written");
 		return;

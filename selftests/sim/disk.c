@@ -11,7 +11,7 @@
 
 unsigned int cloned;
 
-static int faults[CLONE + 1][NR_FAULTS];
+static int faults[RESTORED(SHARED)][NR_FAULTS];
 static int *nr_faults; /* of each disk; shared with the processes of commands */
 
 /* For each disk: since when it hangs, and the last long hang that has ended. */

@@ -476,13 +476,6 @@ static int node_suspend(struct dst_handle *dst, unsigned int node, unsigned int 
 	return dst_node__suspend(dst, VOLUME, number_of(dst, node));
 }
 
-static int quiesce(struct dst_handle *dst, unsigned int a, unsigned int b)
-{
-	(void)a;
-	(void)b;
-	return dst_volume__quiesce(dst, VOLUME, 0, NULL);
-}
-
 bool on_home(const char *what, command_fn *fn, unsigned int a)
 {
 	if (home_is_on())
@@ -499,18 +492,6 @@ static bool node_suspended(struct event *e)
 static void node_resumed(struct event *e)
 {
 	on_home("node resume", node_resume, e->a % volume.nr_disks);
-}
-
-static bool volume_quiesced(struct event *e)
-{
-	say("%u: the volume is quiesced", e->id);
-	return on_home("volume quiesce", quiesce, 0);
-}
-
-static void volume_resumed(struct event *e)
-{
-	(void)e;
-	on_home("volume resume", volume_resume, 0);
 }
 
 static bool scrubbed(struct event *e)
@@ -725,7 +706,7 @@ const struct event_kind kinds[] = {
 	{ "target", 3, 0, 1, target_restarts, NULL },
 	{ "targets", 3, 0, 1, targets_restart, NULL },
 	{ "suspend node", 2, MIRROR, 15, node_suspended, node_resumed },
-	{ "quiesce", 1, 0, 10, volume_quiesced, volume_resumed },
+	{ "quiesce", 1, 0, 10, quiesce_begins, quiesce_ends },
 	{ "scrub", 1, MIRROR, 1, scrubbed, NULL },
 	{ "suspend export", 2, 0, 1, export_suspended, NULL },
 	{ "move", 2, 0, 1, moved, NULL },

@@ -48,6 +48,7 @@ static void run(u64 seed, unsigned int rounds, const char *without)
 		disk_command(CLONE, "add 1 0");
 		disk_command(CLONE, "delay 10 100");
 	}
+	snapshots_init(seed);
 	volume_create();
 	wait_until_in_sync();
 	repair_distant(false);

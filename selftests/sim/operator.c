@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* sim: the commands of an operator, each in a process of its own: some take long. */
+#include <errno.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -139,4 +141,36 @@ void operator_gives_up(const char *what)
 	for (i = 0; i < COMMANDS; i++)
 		if (commands[i].pid && !strcmp(commands[i].what, what))
 			kill(commands[i].pid, SIGKILL);
+}
+
+/* ---- checks beside the scenario ---- */
+
+bool side_check_fork(struct side_check *check)
+{
+	check->since = now();
+	check->pid = fork();
+	return !check->pid;
+}
+
+struct dst_handle *side_machine(void)
+{
+	if (unshare(CLONE_NEWNET))
+		fail("no machine for a check: %s", strerror(errno));
+	return dst_handle__new();
+}
+
+bool side_check_runs(struct side_check *check, const char *what)
+{
+	int status;
+
+	if (check->pid && waitpid(check->pid, &status, WNOHANG) == check->pid) {
+		if (WIFEXITED(status) && WEXITSTATUS(status) == HISTORY_VIOLATED)
+			_exit(HISTORY_VIOLATED);
+		if (status)
+			finding("%s can't be read", what);
+		check->pid = 0;
+	}
+	if (check->pid && now() > check->since + 200)
+		finding("the check of %s does not end", what);
+	return check->pid;
 }

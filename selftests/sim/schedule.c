@@ -8,10 +8,10 @@
 
 #include "sim.h"
 
-#define EVENTS 12 /* at most, in a round */
+#define EVENTS 12 /* at most, in a round, and a quiesce */
 #define STAYING 32 /* at most, from earlier rounds */
 
-static struct event events[EVENTS], staying[STAYING];
+static struct event events[EVENTS + 1], staying[STAYING];
 static unsigned int nr_events, nr_staying;
 
 static bool suits_volume(const struct event_kind *kind)
@@ -84,6 +84,20 @@ static struct event *draw_event(u64 seed, unsigned int round, u64 among, double 
 	return e;
 }
 
+/* A quiesce begins just before another event, often the first one, so that the two meet. */
+static void draw_quiesce(u64 seed, unsigned int round, double from, double lasts)
+{
+	struct event *e = draw_event(seed, round, find_kinds("quiesce", 0), from, lasts);
+	double length = e->until - e->at + 1;
+	const struct event *next = events, *other;
+
+	for (other = events; other < e && e->c & 64; other++)
+		if (other->at < next->at)
+			next = other;
+	e->at = next->at - e->c % 20 * 0.1;
+	e->until = e->at + length < from + lasts ? e->at + length : from + lasts;
+}
+
 /*
  * Requests and commits soon reveal a dead disk, and many faults soon leave no quorum. So each third
  * round is quiet: it has one fault that stays, few others, and often no load.
@@ -115,6 +129,8 @@ void events_draw(u64 seed, unsigned int round, double from, double lasts)
 	}
 	while (nr_events < nr)
 		draw_event(seed, round, kinds_drawn, from, lasts);
+	if (round % 3 != 1)
+		draw_quiesce(seed, round, from, lasts);
 }
 
 bool listed(const char *list, unsigned int id)
@@ -160,6 +176,7 @@ static void watch_all(void)
 	oracle_watch();
 	load_watch();
 	behind_watch();
+	snapshots_watch();
 	for (m = 0; m < MACHINES; m++)
 		if (machine_has_hung_disk(m) || (int)m != volume.home ? !machines_are_good() :
 									!!oracle_may_refuse())

@@ -22,6 +22,8 @@
 #define SHARED 6 /* the disk of shared.c; the volume uses only the disks before it */
 #define NO_DISK DISKS
 #define CLONE DISKS /* the disk of behind.c; it is in no machine */
+#define RESTORED(disk) (CLONE + 1 + (disk)) /* those of snapshot.c */
+#define SNAPSHOT(disk) RESTORED(SHARED + (disk))
 #define VOLUME "v"
 #define DATA_START 2048U /* first sector of the data on a disk */
 #define MAX_EXTENTS 256
@@ -262,6 +264,19 @@ void operator_is_patient(unsigned int m);
 /* Kills all commands with that text. */
 void operator_gives_up(const char *what);
 
+/* A check that runs beside the scenario, in a process of its own. */
+struct side_check {
+	pid_t pid;
+	double since;
+};
+
+/* Returns true in the new process. */
+bool side_check_fork(struct side_check *check);
+/* Gives that process a machine without any link. */
+struct dst_handle *side_machine(void);
+/* Returns true until it has ended. Its failure is a finding about @what. */
+bool side_check_runs(struct side_check *check, const char *what);
+
 /* ---- connection.c ---- */
 
 /* Breaks a connection to an export, then the ones that replace it: @b in all. @a is a seed. */
@@ -346,11 +361,12 @@ struct status volume_status(unsigned int m);
 bool volume_copies_region(const struct status *status);
 command_fn volume_stop;
 command_fn volume_kill;
-command_fn volume_resume;
 command_fn volume_scrub;
 command_fn node_resume;
 /* Returns true if a line of the history's log begins with that letter. */
 bool log_has(char entry);
+/* Returns true if writes that were not flushed may be lost: after a crash, or a reported error. */
+bool history_is_flushed_only(void);
 /* What an operator does if the volume reports lost writes. */
 void volume_confirm_loss(void);
 /* Ends the load, and starts a clean stop on the home. Does not wait for either. */
@@ -578,6 +594,14 @@ command_fn volume_pause;
 bool pass_pauses(struct event *e);
 void pass_goes_on(struct event *e);
 bool pass_is_cancelled(struct event *e);
+
+/* ---- snapshot.c: the promise of a quiesce ---- */
+
+void snapshots_init(u64 seed);
+bool quiesce_begins(struct event *e);
+void quiesce_ends(struct event *e);
+/* Now and then, takes snapshots of some disks and checks them. Call this often. */
+void snapshots_watch(void);
 
 /* ---- schedule.c ---- */
 

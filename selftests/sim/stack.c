@@ -11,6 +11,8 @@ static const char *name_of(unsigned int disk)
 {
 	static char name[16];
 
+	if (disk > CLONE)
+		disk -= RESTORED(0);
 	snprintf(name, sizeof(name), "lower%u", disk == CLONE ? cloned : disk);
 	return name;
 }

@@ -457,6 +457,11 @@ bool log_has(char entry)
 	return has;
 }
 
+bool history_is_flushed_only(void)
+{
+	return volume_has_cache() && !volume.shared && (volume.crashed || log_has('E'));
+}
+
 /* Tells the history of a lost cache, because the load may have had no flush since. */
 static void log_loss(void)
 {
@@ -654,13 +659,6 @@ int node_resume(struct dst_handle *dst, unsigned int node, unsigned int unused)
 {
 	(void)unused;
 	return dst_node__resume(dst, VOLUME, number_of(dst, node));
-}
-
-int volume_resume(struct dst_handle *dst, unsigned int a, unsigned int b)
-{
-	(void)a;
-	(void)b;
-	return dst_volume__resume(dst, VOLUME, 0, NULL);
 }
 
 int volume_scrub(struct dst_handle *dst, unsigned int a, unsigned int b)
