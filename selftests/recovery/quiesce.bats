@@ -176,6 +176,55 @@ era_of() { echo $(($(dd if="$1" bs=4k skip=64 count=1 iflag=direct status=none |
 	not flagged /dev/a
 }
 
+@test "snapshots of a spread volume, taken seconds apart, start as a clone. A late one is refused" {
+	local n before uuid=c10ec10e-0000-4000-8000-000000000001
+	policies spread
+	for n in d0 d1 d2 s0 s1 s2; do disk $n 6 > /dev/null; done
+	volume v --policy spread /dev/d{0,1,2} --size 4M
+	history_start /dev/dst/v --pause 200
+	sleep 2
+	dstctl volume quiesce v --for 60
+	before=$(sum /dev/dst/v)
+	for n in 0 1 2; do take /dev/d$n /dev/s$n; sleep 5; done
+	dstctl volume resume v
+	history_goes_on
+	for n in 0 1 2; do dstctl node clone /dev/s$n --name copy --uuid $uuid --nodes 0,1,2; done
+	again copy /dev/s{0,1,2}
+	volume_is copy state active
+	equal clone "$(sum /dev/dst/copy)" "$before"
+	history_stop
+	history_check /dev/dst/v
+	stop copy
+	take /dev/d0 /dev/s0
+	not dstctl node clone /dev/s0 --name copy --uuid $uuid --nodes 0,1,2
+}
+take() { dd if="$1" of="$2" bs=1M iflag=direct oflag=direct status=none; }
+
+# LVM first reads all block devices, also the volume.
+@test "LVM takes a snapshot below a quiesced volume. In a full pool, writes go on when it has room" {
+	requires command lvcreate
+	policies mirror
+	modprobe dm-thin-pool
+	lvm_does vgcreate -s 1M quiesce "$(loop_disk pv 32M)"
+	defer lvm_does vgremove -ff quiesce
+	lvm_does lvcreate -T -L 8M -c 64k --errorwhenfull y -V 6M -n node quiesce/pool
+	lvm_does lvcreate -T -V 8M -n other quiesce/pool
+	volume v --policy mirror /dev/mapper/quiesce-node
+	writes 0
+	dstctl volume quiesce v --for 60
+	within 30 lvm_does lvcreate -s -kn -n first quiesce/node
+	not dd if=/dev/zero of=/dev/mapper/quiesce-other bs=1M count=8 oflag=direct
+	dstctl node probe /dev/mapper/quiesce-first | grep -x DST_STATE=quiesced
+	refused "have not stored the end of the quiesce" dstctl volume resume v
+	held writes 0
+	within 30 lvm_does lvremove -f quiesce/other
+	wait "$writer"
+}
+lvm_does() {
+	DM_DISABLE_UDEV=1 LVM_SUPPRESS_FD_WARNINGS=1 "$1" -qq "${@:2}" \
+		--config 'activation/monitoring=0 devices/use_devicesfile=0 backup/backup=0 backup/archive=0'
+}
+
 @test "a stop, a crash and a change end a quiesce" {
 	filled_mirror
 	dstctl volume quiesce v --for 60
