@@ -119,7 +119,7 @@ property() { udevadm info --query=property --property="$2" --value "$1"; }
 	dstctl node suspend v 0
 	timeout 20 udevadm trigger --settle --action=change /dev/dst0p1
 	dstctl node resume v 0
-	in_sync v
+	dstctl volume wait v --until in-sync --timeout 60
 	equal lsblk "$(lsblk -rn -o NAME,FSTYPE,LABEL,WWN /dev/disk/by-label/inside)" "dst0p1 ext4 inside $wwn"
 	equal link "$(readlink -f "/dev/disk/by-id/dst-$wwn")" /dev/dst0
 	# After this write udev opens the device. The stop must wait for that.
