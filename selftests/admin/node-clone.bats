@@ -116,3 +116,23 @@ probed() { dstctl node probe "/dev/$1" | sed -n "s/^DST_$2=//p"; }
 	put "$old" /dev/dst/c 1
 	got "$new" /dev/dst/v
 }
+
+@test "a clone of terabytes has its data, and a lost sector stays lost" {
+	local a b
+	a=$(loop_disk a 2T)
+	b=$(loop_disk b 2T)
+	dm_linear a "$a" > /dev/null
+	volume v --policy mirror /dev/mapper/a
+	put "$old" /dev/dst/v
+	put "$new" /dev/dst/v 2000000
+	raw=1 dm_hole a "$a" $(($(dstctl node probe /dev/mapper/a --offset) / 512 + 8)) 8
+	dstctl node add v "$b"
+	retry 100 node_is v 1 state in-sync
+	stop v
+	dstctl node clone "$b" --name c --force
+	again c "$b"
+	got "$new" /dev/dst/c 2000000
+	refused 'No data available' dd if=/dev/dst/c of=/dev/null bs=4k skip=1 count=1 iflag=direct status=none
+	put "$old" /dev/dst/c
+	got "$old" /dev/dst/c
+}

@@ -26,7 +26,7 @@ until_full() { retry 120 eval 'dmsetup status dst_c-pool-tpool | grep -q out_of_
 overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblock oflag=direct conv=fsync status=none; }
 
 @test "the first site is lost in a resync, and the second one starts from a state that a crash could have left" {
-	local first last
+	local first last archived
 	pools a c
 	slow_link a c delay 10ms limit 100000
 	on a volume create v --size 40M --on a --async-on c
@@ -34,10 +34,12 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	history_start "$(device a)" --max 8K --writers 2 --flush-every 2 --pause 60
 	trails 1
 	sleep 3
+	archived=$(ls /etc/lvm/archive)
 	first=$(tick c)
 	sleep 3
 	last=$(tick c)
 	[ "$first" != "$last" ]
+	equal "archive of LVM" "$(ls /etc/lvm/archive)" "$archived"
 	equal snapshots "$(snapshots)" c
 	healthy c
 	isolate c
