@@ -7,11 +7,16 @@ load ../lib/recovery
 load ../lib/members
 
 # break_least WHAT: breaks the connection to the target for which ss reports the lowest value of WHAT. The target is not
-# notified, and keeps the other connection.
+# notified, and keeps the other connection. ss leaves a value of 0 out. Of two with the same value, the one that has sent less breaks.
 break_least() {
 	local port
 	ss -tinHO state established "dport = :7700" | tee "$BATS_TEST_TMPDIR/connections"
-	port=$(sed -E "s/.* [^ ]*:([0-9]+) +[^ ]+:7700 .*$1:([0-9]+).*/\\2 \\1/" "$BATS_TEST_TMPDIR/connections" | sort -n | sed -n '1s/.* //p')
+	port=$(awk -v what="$1" '{
+		delete value
+		for (i = 5; i <= NF; i++) if (split($i, pair, ":") == 2) value[pair[1]] = pair[2]
+		sub(/.*:/, "", $3)
+		print value[what] + 0, value["bytes_sent"], $3
+	}' "$BATS_TEST_TMPDIR/connections" | sort -k 1,1n -k 2,2n | sed -n '1s/.* //p')
 	[ "$port" ]
 	in_ns far nft "table inet one { chain in { type filter hook input priority -300; tcp sport $port drop; }; }"
 	ss -K -n "sport = :$port" > /dev/null
