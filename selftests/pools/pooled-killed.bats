@@ -68,6 +68,23 @@ load ../lib/pools
 	equal copies "$(holders)" "a c"
 }
 
+@test "add and remove" {
+	local n
+	pools a b
+	on a volume create v --size 8M --on a
+	fill a
+	for n in 3 1 2 4; do
+		killed $n node add v --on b
+		on a node add v --on b
+		all_well a b
+		killed $n node remove v 1
+		on a node remove v 1 || ((n == 4))
+		equal copies "$(holders)" a
+		equal machines "$(on a pool show --json | jq -r '.copies[].machines')" a
+	done
+	intact a
+}
+
 @test "resize" {
 	local n
 	pools a b w

@@ -130,6 +130,30 @@ load ../lib/pools
 	intact w
 }
 
+@test "a volume on one machine gets a copy, a witness and failover while it is open, and loses a node again" {
+	pools a b w
+	on a volume create v --size 21M --on a
+	fill a
+	{
+		on a node add v --on b
+		refused 'has node 1' on a node add v --on b --witness
+		on b node add v --on w --witness
+		on a volume set v --failover 10
+	} 9< "$(device a)"
+	all_well a b w
+	refused 'is on the primary' on a node remove v 0
+	refused 'has no node 7' on a node remove v 7
+	on a volume demote v
+	intact b
+	on b volume set v --failover 0
+	on w node remove v 0
+	equal copies "$(holders)" "b w"
+	not on a volume show v
+	crash b
+	restore b
+	intact b
+}
+
 @test "a machine with a new pool gets its copy again" {
 	pools a b w
 	pair

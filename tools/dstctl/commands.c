@@ -134,6 +134,7 @@ static const struct option_def volume_set_options[] = {
 	{ .name = "failover",
 	  .arg = "SECONDS",
 	  .help = "a standby takes over after this silence, 10 to 3600, or 0 for never" },
+	{ .name = "local", .help = "with --failover: attach no standbys to a volume in pools" },
 	{ .name = "name",
 	  .arg = "NAME",
 	  .help = "the new name. Change /dev/dst/VOL in /etc/fstab yourself" },
@@ -231,6 +232,8 @@ static const struct option_def node_replace_options[] = {
 };
 
 static const struct option_def node_add_options[] = {
+	{ .name = "on", .arg = "MACHINE",
+	  .help = "in place of NODE: make a copy in its pool, and wait for that" },
 	{ .name = "overwrite", .help = "use a disk that is not blank. ALL DATA ON IT IS LOST" },
 	{ .name = "same-machine", .help = same_machine_help },
 	{ .name = "witness", .help = "the node votes and stores no data" },
@@ -250,6 +253,7 @@ static const struct option_def node_set_options[] = {
 };
 
 static const struct option_def node_remove_options[] = {
+	{ .name = "local", .help = "do not delete its copy in a pool" },
 	{ .name = "discard", .help = forget_help },
 	{ .name = "dry-run", .help = dry_run_help },
 	{ .name = "wait", .help = "show the progress, and wait until the node is removed" },
@@ -527,7 +531,7 @@ const struct command all_commands[] = {
 	{ "node", "replace", "VOL NUMBER [NODE]", 2, 3,
 	  "use another disk in place of a node, and copy its data there", node_replace_options,
 	  node_replace },
-	{ "node", "add", "VOL NODE", 2, 2,
+	{ "node", "add", "VOL [NODE]", 1, 2,
 	  "add a disk or a witness to a volume, such as /dev/sdb,zone=1,weight=50",
 	  node_add_options, node_add },
 	{ "node", "set", "VOL NUMBER", 2, 2,

@@ -221,9 +221,9 @@ int volume_resize(struct context *ctx)
 		return EXIT_USAGE;
 	if (opts.shrink && !opts.size)
 		return usage_error(ctx, "--shrink needs --size SIZE");
-	err = dst_volume__for_each(ctx->dst, name, copy_size, &before);
-	if (!option(ctx, "local") && (err ? path_exists(POOL_FILE) : is_pooled(ctx, name)))
+	if (goes_to_pools(ctx))
 		return pooled_resize(ctx);
+	err = dst_volume__for_each(ctx->dst, name, copy_size, &before);
 	if (err)
 		return refused(ctx);
 	/* A size such as "20" lacks its suffix. The module says so; --shrink is wrong advice. */

@@ -213,6 +213,10 @@ int node_add(struct context *ctx)
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_node_add_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
 		 .overwrite = option(ctx, "overwrite"), .witness = option(ctx, "witness"));
+	if (!option(ctx, "on") == !ctx->args[1])
+		return usage_error(ctx, "give either NODE, or --on MACHINE");
+	if (!ctx->args[1])
+		return pooled_replace(ctx);
 	if (!check_plan_options(ctx) ||
 	    !take_node_options(ctx, ctx->args[1], &opts.weight, &opts.zone))
 		return EXIT_USAGE;
@@ -254,6 +258,8 @@ int node_remove(struct context *ctx)
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_node_remove_opts, opts, .plan = &plan, .dry_run = true,
 		 .discard = option(ctx, "discard"));
+	if (!option(ctx, "dry-run") && goes_to_pools(ctx))
+		return pooled_remove(ctx);
 	if (!check_plan_options(ctx) || !take_number(ctx, &number))
 		return EXIT_USAGE;
 	if (dst_node__remove(ctx->dst, ctx->args[0], number, &opts))

@@ -8,6 +8,14 @@
 
 #include "cmd/pooled.h"
 
+/* Returns true if a command for the volume of its first argument works on all its machines. */
+bool goes_to_pools(const struct context *ctx)
+{
+	if (option(ctx, "local") || !path_exists(POOL_FILE))
+		return false;
+	return !kept(running_status(ctx, ctx->args[0])) || is_pooled(ctx, ctx->args[0]);
+}
+
 /* Returns the copy of the volume on a machine, or NULL. */
 const json_t *copy_on(const struct pooled *vol, const struct machine *machine)
 {

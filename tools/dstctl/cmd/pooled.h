@@ -25,6 +25,7 @@ int copy_diff(struct context *ctx);
 int pooled_create(struct context *ctx);
 int pooled_resize(struct context *ctx);
 int pooled_replace(struct context *ctx);
+int pooled_remove(struct context *ctx);
 int volume_delete(struct context *ctx);
 int snapshot_auto(struct context *ctx);
 
@@ -61,7 +62,12 @@ struct pooled {
 	struct cluster cluster;
 };
 
+/* pooled_standbys.c */
+int stand_by(struct pooled *vol, struct machine *machine);
+int pooled_failover(const struct context *ctx);
+
 /* pooled.c */
+bool goes_to_pools(const struct context *ctx);
 int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *machines);
 int pooled_read(struct pooled *vol, const struct context *ctx);
 int check_exists(const struct pooled *vol);

@@ -205,7 +205,7 @@ static int add_failover(struct cloning *c, json_t *standbys)
 
 	if (!seconds)
 		return 0;
-	if (on_primary(vol, WORDS("volume", "set", vol->name, "--failover", seconds)))
+	if (on_primary(vol, WORDS("volume", "set", vol->name, "--local", "--failover", seconds)))
 		return EXIT_REFUSED;
 	for (i = 0; i < c->nr_data; i++) {
 		if (machine_at(c, i) == vol->primary)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * dstctl node replace --on: makes a new copy, gives it to the volume, and removes the old one when
- * the new one has all data. The tags "replaces" and "leaves" remember the request for a repetition.
+ * the new one has all data. "node add --on" is the first half of that, and "node remove" the
+ * second. The tags "replaces" and "leaves" remember the request for a repetition.
  */
 #include <string.h>
 #include <unistd.h>
@@ -10,6 +11,12 @@
 
 #define POLL_SECONDS	2
 #define PRINT_MS	10000
+
+/* Returns the number of the node that is to leave, as the tags have it. */
+static const char *old_node(const struct pooled *vol)
+{
+	return vol->ctx->args[1] ?: "none";
+}
 
 /* Returns the machines of the volume, as the tags of all its copies name them. */
 static json_t *machines_of(struct pooled *vol)
@@ -27,49 +34,76 @@ static json_t *machines_of(struct pooled *vol)
 	return names;
 }
 
+static int check_may_leave(struct pooled *vol, const struct machine *to, const json_t *node)
+{
+	if (!node)
+		return refuse("volume %s has no node %s. See 'dstctl node show %s' on %s",
+			      vol->name, old_node(vol), vol->name, vol->primary->name);
+	/* Nothing would start the volume there at the next boot. */
+	if (node == node_on(vol, vol->primary) && to != vol->primary)
+		return refuse("node %s is on the primary, %s. Move the volume first: %s",
+			      old_node(vol), vol->primary->name,
+			      "'dstctl volume demote', or 'stop' there and 'assemble' elsewhere");
+	return 0;
+}
+
 static int check_target(struct pooled *vol, const struct machine *to, const json_t *node)
 {
 	const json_t *copy = copy_on(vol, to), *there = node_on(vol, to);
 
-	if (!node)
-		return refuse("volume %s has no node %s. See 'dstctl node show %s' on %s",
-			      vol->name, vol->ctx->args[1], vol->name, vol->primary->name);
 	if (there && (there != node || copy))
 		return refuse("%s has node %ju of volume %s already", to->name,
 			      (uintmax_t)json_number(there, "index"), vol->name);
 	if (copy && !json_is(copy, "state", "new"))
 		return refuse("%s has an old copy. There, 'dstctl copy remove %s --discard' %s",
 			      to->name, vol->copy, "DESTROYS it");
-	/* Nothing would start the volume there at the next boot. */
-	if (node == node_on(vol, vol->primary) && to != vol->primary)
-		return refuse("node %s is on the primary, %s. Move the volume first: %s",
-			      vol->ctx->args[1], vol->primary->name,
-			      "'dstctl volume demote', or 'stop' there and 'assemble' elsewhere");
 	return 0;
 }
 
-static int begin(struct pooled *vol, struct machine *to, const json_t *node)
+static int mark_leaving(struct pooled *vol, const json_t *node)
 {
-	bool witness = json_flag(node, "witness");
-	uint64_t size, extent = json_number(vol->volume, "extent_size") ?: MIB;
-	const char *number = vol->ctx->args[1];
-	json_t *create, *replace;
 	struct machine *m;
 
+	for (m = vol->cluster.all; node && m < cluster_end(&vol->cluster); m++)
+		if (copy_on(vol, m) && node_on(vol, m) == node)
+			machine_ask(m, WORDS("copy", "set", vol->copy,
+					     textf("--tag=leaves=%s", old_node(vol))));
+	return cluster_wait(&vol->cluster);
+}
+
+/* A volume with one copy is "linear". That policy would use a second disk for more room. */
+static int add_node(struct pooled *vol, const struct machine *to)
+{
+	json_t *add = WORDS("node", "add", vol->name, place_on(vol, to), "--overwrite");
+
+	if (!option(vol->ctx, "witness") && json_is(vol->volume, "policy", "linear") &&
+	    machine_run(&vol->cluster, vol->primary,
+			WORDS("volume", "policy", vol->name, "mirror")))
+		return EXIT_REFUSED;
+	return machine_run(&vol->cluster, vol->primary, pass_options(vol->ctx, add, "on wait"));
+}
+
+/* @node is the one to replace, or NULL. */
+static int begin(struct pooled *vol, struct machine *to, const json_t *node)
+{
+	bool witness = json_flag(node, "witness") || option(vol->ctx, "witness");
+	uint64_t size, extent = json_number(vol->volume, "extent_size") ?: MIB;
+	const char *number = old_node(vol);
+	json_t *create, *replace;
+
 	/* After a shrink, the slots that the new disk inherits can lie anywhere in the old one. */
-	size = witness ? 0 : json_number(node, "size") / extent * extent;
-	size = disk_size_of(vol, size);
+	size = node ? json_number(node, "size") / extent * extent :
+		      json_number(vol->volume, "size");
+	size = disk_size_of(vol, witness ? 0 : size);
 	if (check_target(vol, to, node) || check_fits(vol, to, size) ||
 	    tag_copies(vol, "machines", join(machines_of(vol), "+")))
 		return EXIT_REFUSED;
-	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		if (copy_on(vol, m) && node_on(vol, m) == node)
-			machine_ask(m, WORDS("copy", "set", vol->copy,
-					     textf("--tag=leaves=%s", number)));
 	create = create_words(vol, size, witness, machines_of(vol));
 	json_array_extend(create, WORDS(textf("--tag=replaces=%s", number)));
-	if (cluster_wait(&vol->cluster) || machine_run(&vol->cluster, to, create))
+	if (mark_leaving(vol, node) || machine_run(&vol->cluster, to, create))
 		return EXIT_REFUSED;
+	if (!node)
+		return add_node(vol, to);
 	/* The volume fills a blank disk at the old address by itself. */
 	if (node_on(vol, to))
 		return 0;
@@ -125,6 +159,12 @@ static bool knows_all_nodes(struct pooled *vol)
 	return found == json_array_size(json_object_get(vol->volume, "nodes"));
 }
 
+static bool has_left(const struct pooled *vol, const struct machine *machine)
+{
+	return !node_on(vol, machine) && machine != vol->primary &&
+	       json_is(copy_on(vol, machine), "leaves", old_node(vol));
+}
+
 /* Removes the old copy, and then its machine from the tags. */
 static int clean_up(struct pooled *vol)
 {
@@ -133,9 +173,11 @@ static int clean_up(struct pooled *vol)
 	struct machine *m;
 	size_t i;
 
+	if (json_number(vol->volume, "unreadable") || json_number(vol->volume, "lost_extents"))
+		return refuse("some data of volume %s can't be read, so the old copy stays. %s",
+			      vol->name, "See 'dstctl status'");
 	for (i = 0; word_at(before, i) && (m = cluster_find(cluster, word_at(before, i))); i++) {
-		if (!node_on(vol, m) && m != vol->primary &&
-		    json_is(copy_on(vol, m), "leaves", vol->ctx->args[1])) {
+		if (has_left(vol, m)) {
 			if ((running_on(vol, m) &&
 			     machine_run(cluster, m, WORDS("volume", "stop", vol->name))) ||
 			    machine_run(cluster, m,
@@ -160,15 +202,8 @@ static int finish(struct pooled *vol, struct machine *to)
 
 	if (!is_complete(vol, to))
 		return refuse("volume %s has changed meanwhile. Repeat the command", vol->name);
-	if (json_number(vol->volume, "failover_ms") && json_is(copy_on(vol, to), "role", "data") &&
-	    !running_on(vol, to) && !is_async_on(vol, to) &&
-	    machine_run(&vol->cluster, to,
-			WORDS("volume", "attach", vol->name, textf("export:%s", vol->copy))))
-		return EXIT_REFUSED;
-	if (json_number(vol->volume, "unreadable") || json_number(vol->volume, "lost_extents"))
-		return refuse("some data of volume %s can't be read, so the old copy stays. %s",
-			      vol->name, "See 'dstctl status'");
-	if (take_first_snapshot(vol, to) || clean_up(vol))
+	if (stand_by(vol, to) || take_first_snapshot(vol, to) ||
+	    (vol->ctx->args[1] && clean_up(vol)))
 		return EXIT_REFUSED;
 	if (vol->ctx->json)
 		return print_json(json_pack("{s:s, s:o}", "volume", vol->name, "added",
@@ -177,23 +212,82 @@ static int finish(struct pooled *vol, struct machine *to)
 	return 0;
 }
 
+static bool take_number(const struct context *ctx, uint64_t *number)
+{
+	if (parse_number(ctx->args[1], number))
+		return true;
+	usage_error(ctx, "'%s' is not the number of a node. See 'dstctl node show %s'",
+		    ctx->args[1], ctx->args[0]);
+	return false;
+}
+
+/* Returns true if the same command has given the volume its node on @to. */
+static bool was_begun(const struct pooled *vol, const struct machine *to)
+{
+	const json_t *node = node_on(vol, to);
+
+	return node && json_is(copy_on(vol, to), "replaces", old_node(vol)) &&
+	       (vol->ctx->args[1] || json_flag(node, "witness") == !!option(vol->ctx, "witness"));
+}
+
+/* Without a second argument, the new node replaces none. */
 int pooled_replace(struct context *ctx)
 {
+	uint64_t number = UINT64_MAX;
 	static struct pooled vol;
+	const json_t *node;
 	struct machine *to;
-	uint64_t number;
 
 	if (ctx->nargs > 2 || option(ctx, "overwrite") || option(ctx, "dry-run"))
 		return usage_error(ctx, "--on takes no NODE, --overwrite or --dry-run");
-	if (!parse_number(ctx->args[1], &number))
-		return usage_error(ctx, "'%s' is not the number of a node", ctx->args[1]);
+	if (ctx->args[1] && !take_number(ctx, &number))
+		return EXIT_USAGE;
 	if (pooled_open(&vol, ctx, WORDS(option(ctx, "on"))) || check_runs(&vol))
 		return EXIT_REFUSED;
 	to = cluster_find(&vol.cluster, option(ctx, "on"));
-	if (!(node_on(&vol, to) && json_is(copy_on(&vol, to), "replaces", ctx->args[1])) &&
-	    begin(&vol, to, json_node(vol.volume, number)))
+	node = json_node(vol.volume, number);
+	if (!was_begun(&vol, to) &&
+	    ((ctx->args[1] && check_may_leave(&vol, to, node)) || begin(&vol, to, node)))
 		return EXIT_REFUSED;
 	return machine_run(&vol.cluster, to, WORDS("copy", "set", vol.copy, "--tag=state=ready")) ||
 	       await_data(&vol, to) || pooled_open(&vol, ctx, NULL) || check_runs(&vol) ||
 	       finish(&vol, to);
+}
+
+/* The number of a node that has left may have been given to a new one. */
+static bool was_removed(struct pooled *vol, const json_t *node)
+{
+	const struct machine *m;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (has_left(vol, m) || (!node && has_word(machines_of(vol), m->name) &&
+					 !why_unusable(m) && !copy_on(vol, m)))
+			return true;
+	return false;
+}
+
+int pooled_remove(struct context *ctx)
+{
+	json_t *command = WORDS("node", "remove", ctx->args[0], ctx->args[1], "--local", "--wait");
+	static struct pooled vol;
+	const json_t *node;
+	uint64_t number;
+
+	if (!take_number(ctx, &number))
+		return EXIT_USAGE;
+	if (pooled_open(&vol, ctx, NULL) || check_runs(&vol))
+		return EXIT_REFUSED;
+	node = json_node(vol.volume, number);
+	if (!was_removed(&vol, node) &&
+	    (check_may_leave(&vol, NULL, node) || mark_leaving(&vol, node) ||
+	     machine_run(&vol.cluster, vol.primary, pass_options(ctx, command, "wait")) ||
+	     pooled_open(&vol, ctx, NULL) || check_runs(&vol)))
+		return EXIT_REFUSED;
+	if (clean_up(&vol))
+		return EXIT_REFUSED;
+	if (ctx->json)
+		return print_json(json_pack("{s:s, s:o}", "volume", vol.name, "removed",
+					    number_json(number)));
+	printf("%s: node %ju is removed\n", vol.name, (uintmax_t)number);
+	return 0;
 }

@@ -264,6 +264,9 @@ static int change_volume(const struct context *ctx, struct dst_volume_settings *
 	if (settings->name)
 		status |= wait_for_link(name);
 	hold_signals(false);
+	if (!status && settings->failover_ms && !settings->dry_run && !settings->name &&
+	    goes_to_pools(ctx))
+		status = pooled_failover(ctx);
 	if (status)
 		return status;
 	if (settings->policy || settings->nr_params)
@@ -279,7 +282,7 @@ int volume_set(struct context *ctx)
 	int status = 0;
 
 	if (ctx->nopts == ctx->json + settings.dry_run + !!option(ctx, "wait") +
-			  !!option(ctx, "discard"))
+			  !!option(ctx, "discard") + !!option(ctx, "local"))
 		return usage_error(ctx, "give at least one setting");
 	if (!check_plan_options(ctx) || !take_timeouts(ctx, &settings) ||
 	    !take_limit(ctx, &settings) ||
