@@ -187,6 +187,18 @@ load ../lib/pools
 	intact a
 }
 
+@test "a delete leaves no saved entry and no services" {
+	pools a
+	on a volume create v --size 8M --on a --policy mirror
+	on a node add v "$(disk extra 128)" --wait
+	on a config save
+	inside a sh -c 'mkdir /etc/dst/services && echo srv.mount > /etc/dst/services/v'
+	equal saved "$(inside a jq '.volumes | length' /etc/dst/config.json)" 1
+	on a volume delete v
+	equal saved "$(inside a jq '.volumes | length' /etc/dst/config.json)" 0
+	not on a volume services v
+}
+
 @test "the thin pool begins with a superblock, and is no node" {
 	pools a
 	on a volume create v --size 8M --on a

@@ -39,6 +39,12 @@ bool disks_are_in_place(const struct saved *item, const struct survey *survey);
 int write_config(const json_t *all, const char *path);
 int save_exported_node(const struct context *ctx, const char *export);
 
+/* settings.c */
+int update_saved(const char *kind, const char *id, const json_t *now, const char *const *keys);
+
+/* volume_services.c */
+int forget_services(const char *volume);
+
 /* current_disks.c */
 int sync_folder(const char *folder);
 void note_current_disks(const struct context *ctx, const char *name);

@@ -189,15 +189,26 @@ static int remove_snapshot(const struct context *ctx)
 	return !snapshot || snapshot_remove(&pool, snapshot) || done(ctx, "removed", ctx->args[0]);
 }
 
+/* The boot would wait for a deleted volume, and its services would start on the next one. */
+static int forget_volume(const struct context *ctx, const json_t *copy)
+{
+	const char *volume = json_text(copy, "volume");
+
+	return update_saved("volumes", "uuid", copy, NULL) ||
+	       (!kept(running_status(ctx, volume)) && forget_services(volume));
+}
+
 int copy_remove(struct context *ctx)
 {
 	const char *name = ctx->args[0];
+	const json_t *copy;
 	struct pool pool;
 	int err;
 
 	if (names_snapshot(ctx))
 		return remove_snapshot(ctx);
-	if (!open_copy(ctx, &pool))
+	copy = open_copy(ctx, &pool);
+	if (!copy || (json_is(copy, "state", "deleting") && forget_volume(ctx, copy)))
 		return EXIT_REFUSED;
 	if (wait_until(ctx, now_ms() + WRITER_MS, has_no_writer, ctx) <= 0)
 		return refuse_with(EBUSY, "a volume uses the copy. See 'dstctl export show %s'",

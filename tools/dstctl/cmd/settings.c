@@ -17,20 +17,23 @@
 
 /*
  * Finds the entry of the saved configuration in the array @kind that has the same @id as @now, and
- * gives it the @keys of @now. Returns an exit status.
+ * gives it the @keys of @now. Without @keys, it removes that entry. Returns an exit status.
  */
-static int update_saved(const char *kind, const char *id, const json_t *now,
-			const char *const *keys)
+int update_saved(const char *kind, const char *id, const json_t *now, const char *const *keys)
 {
 	int status = 0, lock = open(CONFIG_FOLDER, O_RDONLY | O_CLOEXEC);
-	json_t *config, *saved;
+	json_t *config, *saved, *entry;
+	size_t i;
 
 	if (lock < 0)
 		return 0;
 	flock(lock, LOCK_EX);
 	config = json_load_file(CONFIG_FILE, 0, NULL);
 	saved = json_find(json_object_get(config, kind), id, json_text(now, id));
-	for (; saved && *keys; keys++)
+	json_array_foreach(json_object_get(config, kind), i, entry)
+		if (entry == saved && !keys)
+			json_array_remove(json_object_get(config, kind), i);
+	for (; saved && keys && *keys; keys++)
 		json_object_set(saved, *keys, json_object_get(now, *keys));
 	if (config ? saved && write_config(config, CONFIG_FILE) : path_exists(CONFIG_FILE))
 		status = refuse("the change is made, but not saved. Run 'dstctl config save'");

@@ -316,6 +316,18 @@ static int remove_services(struct services *s)
 	return status;
 }
 
+/* Removes the services of a volume, if it has any. Returns an exit status. */
+int forget_services(const char *volume)
+{
+	struct services s = { .volume = volume, .before = services_of(volume) };
+	int status;
+
+	name_units(&s);
+	status = json_array_size(s.before) ? remove_services(&s) : 0;
+	json_decref(s.before);
+	return status;
+}
+
 static int show_services(const struct context *ctx, const json_t *units)
 {
 	struct table *table = ctx->json ? NULL : table_new("UNIT", "STATE", NULL);
