@@ -343,8 +343,10 @@ static void measure_link(struct dstb_node *node, u32 peer_ms)
 	u64 trip = ops->round_trip ? ops->round_trip(node->ep, false) : 0;
 	struct dstb_endpoint_timing *timing = &node->ep->timing;
 	struct dstb_node_health *health = &node->health;
-	bool lossy = peer_ms >= DSTB_SILENT_MS || report_of(node).lossy;
+	unsigned long lossy_at = report_of(node).lossy_at ?: health->lossy_at;
+	bool lossy = peer_ms >= DSTB_SILENT_MS || lossy_at != health->lossy_at;
 
+	health->lossy_at = lossy_at;
 	WRITE_ONCE(health->losses, health->losses << 1 | lossy);
 	if (trip)
 		WRITE_ONCE(timing->best_trip_ns,

@@ -153,6 +153,7 @@ struct dstb_standing {
 /**
  * struct dstb_node_health - how well a node answers. Only the watch changes this, except as noted
  * @losses:	a bit for each of the last 32 seconds in which its link was lossy or silent
+ * @lossy_at:	the time of the last loss that @losses has counted
  * @absent_since: jiffies at which it last stopped being ready. Under set->lock
  * @behind_ms:	its earlier absences since it was last in sync. Under set->lock
  * @outages:	how often it was lost while in service or flapping. Counted by its worker
@@ -160,6 +161,7 @@ struct dstb_standing {
  */
 struct dstb_node_health {
 	u32 losses;
+	unsigned long lossy_at;
 	unsigned long absent_since;
 	u64 behind_ms;
 	u32 outages;
