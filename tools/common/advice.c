@@ -53,7 +53,8 @@ static const struct {
 	{ "not-blank", ". --overwrite destroys all data on it" },
 	{ "not-given", ". Assemble the volume again with it, or use 'dstctl node replace'" },
 	{ "old-copy",
-	  ". 'dstctl node clone' makes it a new volume. To overwrite it, also give a current copy" },
+	  ". 'dstctl node clone' makes it a new volume. To overwrite it, also give a current copy"
+	},
 	{ "only-copy", ". See 'dstctl status @'. --discard gives its copy up" },
 	{ "only-version", ". See 'dstctl status @'. --discard gives that version up" },
 	{ "open-to-all", ". Use --tls, or --allow ADDRESS. '--allow any' accepts the risk" },
