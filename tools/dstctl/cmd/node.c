@@ -213,7 +213,9 @@ int node_add(struct context *ctx)
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_node_add_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
 		 .overwrite = option(ctx, "overwrite"), .witness = option(ctx, "witness"));
-	if (!option(ctx, "on") == !ctx->args[1])
+	if (!option(ctx, "on") && !ctx->args[1])
+		return usage_error(ctx, "missing argument NODE, or --on MACHINE");
+	if (option(ctx, "on") && ctx->args[1])
 		return usage_error(ctx, "give either NODE, or --on MACHINE");
 	if (!ctx->args[1])
 		return pooled_replace(ctx);
