@@ -69,16 +69,17 @@ load ../lib/pools
 }
 
 @test "add and remove" {
-	local n
+	local n node
 	pools a b
 	on a volume create v --size 8M --on a
 	fill a
 	for n in 3 1 2 4; do
 		killed $n node add v --on b
-		on a node add v --on b
+		node=$(on a node add v --on b --json | jq -e .added)
 		all_well a b
-		killed $n node remove v 1
-		on a node remove v 1 || ((n == 4))
+		killed $n node remove v "$node"
+		# The fourth step is the last, so nothing is left of that node.
+		on a node remove v "$node" || ((n == 4))
 		equal copies "$(holders)" a
 		equal machines "$(on a pool show --json | jq -r '.copies[].machines')" a
 	done
