@@ -254,7 +254,7 @@ int pooled_replace(struct context *ctx)
 	       finish(&vol, to);
 }
 
-/* The number of a node that has left may have been given to a new one. */
+/* Returns true if an interrupted command has left only a copy or tags to remove. */
 static bool was_removed(struct pooled *vol, const json_t *node)
 {
 	const struct machine *m;
