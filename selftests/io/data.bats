@@ -40,6 +40,7 @@ on_mirror() {
 
 # all_in_sync: on a busy host, one of three copies may count as slow for a while
 all_in_sync() { dstctl volume wait v --until in-sync --timeout 90; }
+no_node_failed() { all_in_sync && equal errors "$(dstctl node show v --json | jq 'map(.errors) | add')" 0; }
 
 # alike DISK...: fails if the data on the disks differs
 alike() {
@@ -213,7 +214,7 @@ no_exports() {
 	    except OSError as error:
 	        assert error.errno == errno.EINVAL
 	PY
-	equal "nodes in sync" "$(volume_field v in_sync_nodes)" 3
+	no_node_failed
 }
 
 @test "data written through the page cache is stored correctly" {
@@ -257,7 +258,7 @@ no_exports() {
 	exported c "$c" --listen "dst+unix:///?socket=$BATS_TEST_TMPDIR/socket"
 	volume v --policy mirror "$a" dst://127.0.0.1/b "dst+unix:///c?socket=$BATS_TEST_TMPDIR/socket"
 	erases
-	equal "nodes up" "$(volume_field v in_sync_nodes)" 3
+	no_node_failed
 	stop v
 	no_exports b c
 	alike "$a" "$b" "$c"
@@ -279,7 +280,7 @@ no_exports() {
 	zeroes /dev/dst/v $(((5 << 20) + 512)) $((3 << 20))
 	dd if=/dev/zero of="$BATS_TEST_TMPDIR/data" bs=512 seek=$(((10 << 10) + 1)) count=$((6 << 10)) conv=notrunc status=none
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
-	equal "nodes up" "$(volume_field v in_sync_nodes)" 2
+	no_node_failed
 	# The second disk would return zeroes for discarded sectors, so the volume must not pass the discard on.
 	blkdiscard -o $((20 << 20)) -l $((1 << 19)) /dev/dst/v
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
