@@ -59,6 +59,18 @@ load ../lib/pools
 	intact a
 }
 
+@test "the primary is not healthy while the next boot would leave another copy out" {
+	pools a b
+	killed 4 volume create v --size 8M --on b,a
+	retry 10 inside b flock -n /run/dst-pool/volume-v true
+	run -3 on b status
+	on a volume create v --size 8M --on b,a
+	all_well a b
+	killed 1 volume delete v
+	retry 10 inside b flock -n /run/dst-pool/volume-v true
+	run -3 on b status
+}
+
 @test "a replace is completed after a resize" {
 	pools a b c
 	on a volume create v --size 20M --on a,b

@@ -184,14 +184,23 @@ json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     textf("machines=%s", join(machines, "+")), witness ? "--witness" : NULL);
 }
 
-/* Sets a tag of each copy that was found. */
-int tag_copies(struct pooled *vol, const char *key, const char *value)
+static int tag_some(struct pooled *vol, bool primary, const char *tag)
 {
 	struct machine *m;
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		if (copy_on(vol, m))
-			machine_ask(m, WORDS("copy", "set", vol->copy, "--tag",
-					     textf("%s=%s", key, value)));
+		if (copy_on(vol, m) && (primary ? m == vol->primary : m != vol->primary))
+			machine_ask(m, WORDS("copy", "set", vol->copy, "--tag", tag));
 	return cluster_wait(&vol->cluster);
+}
+
+/*
+ * Gives each copy that was found the tag KEY=VALUE. The status of the primary knows only the tags
+ * of its own copy. So that one is ready only while all others are.
+ */
+int tag_copies(struct pooled *vol, const char *tag)
+{
+	bool ready = !strcmp(tag, "state=ready");
+
+	return tag_some(vol, !ready, tag) || tag_some(vol, ready, tag);
 }

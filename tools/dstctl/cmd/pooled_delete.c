@@ -68,7 +68,7 @@ static int check_not_elsewhere(struct pooled *vol)
 /* A volume that someone has opened after it was marked must start again at the next boot. */
 static int unmark(struct pooled *vol)
 {
-	tag_copies(vol, "state", "ready");
+	tag_copies(vol, "state=ready");
 	return refuse("volume %s was not deleted. %s", vol->name,
 		      "To keep it, run 'dstctl config restore' on its standbys");
 }
@@ -122,7 +122,7 @@ int volume_delete(struct context *ctx)
 	if (check_exists(&vol) || check_unused(&vol))
 		return has_copy_in(&vol, "deleting") ? unmark(&vol) : EXIT_REFUSED;
 	if (check_not_elsewhere(&vol) || keep_auto_snapshots(&vol) ||
-	    tag_copies(&vol, "state", "deleting") || stop(&vol))
+	    tag_copies(&vol, "state=deleting") || stop(&vol))
 		return EXIT_REFUSED;
 	/* The copy that has led to the others goes last, so that a repetition finds them, too. */
 	for (i = vol.cluster.nr; i--;) {

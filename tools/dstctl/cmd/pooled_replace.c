@@ -96,7 +96,7 @@ static int begin(struct pooled *vol, struct machine *to, const json_t *node)
 		      json_number(vol->volume, "size");
 	size = disk_size_of(vol, witness ? 0 : size);
 	if (check_target(vol, to, node) || check_fits(vol, to, size) ||
-	    tag_copies(vol, "machines", join(machines_of(vol), "+")))
+	    tag_copies(vol, textf("machines=%s", join(machines_of(vol), "+"))))
 		return EXIT_REFUSED;
 	create = create_words(vol, size, witness, machines_of(vol));
 	json_array_extend(create, WORDS(textf("--tag=replaces=%s", number)));
@@ -193,7 +193,7 @@ static int clean_up(struct pooled *vol)
 			json_array_append(names, json_array_get(before, i));
 		}
 	}
-	return tag_copies(vol, "machines", join(names, "+"));
+	return tag_copies(vol, textf("machines=%s", join(names, "+")));
 }
 
 static int finish(struct pooled *vol, struct machine *to)
