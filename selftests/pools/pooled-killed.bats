@@ -149,6 +149,7 @@ load ../lib/pools
 	retry 10 on a volume show x
 	crash a
 	restore a
+	refused 'the clone x still needs' on a snapshot delete v s
 	on a volume clone v@s x
 	has_filling "$(device_of a x)"
 	equal snapshots "$(snapshots)" a

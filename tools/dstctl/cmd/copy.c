@@ -53,13 +53,13 @@ const json_t *ready_snapshot(const struct pool *pool, const char *name)
 /* Adds each --tag to the object @tags. Returns false after an error. */
 static bool take_tags(const struct context *ctx, json_t *tags)
 {
-	const json_t *fixed = split("volume uuid id name device size active open export", " ");
+	const char *keys = "volume uuid id name device size active open cloning export";
 	const json_t *given = option_words(ctx, "tag"), *parts;
 	size_t i;
 
 	for (i = 0; i < json_array_size(given); i++) {
 		parts = split(word_at(given, i), "=");
-		if (json_array_size(parts) != 2 || has_word(fixed, word_at(parts, 0))) {
+		if (json_array_size(parts) != 2 || has_word(split(keys, " "), word_at(parts, 0))) {
 			usage_error(ctx, "--tag: '%s' is not KEY=VALUE, or can't be set",
 				    word_at(given, i));
 			return false;

@@ -144,6 +144,9 @@ int snapshot_delete(struct context *ctx)
 			return EXIT_REFUSED;
 	/* If it is in use anywhere, it keeps all its copies. */
 	for (m = cluster.all; m < cluster_end(&cluster); m++)
+		if (check_not_cloning(snapshot_on(m, snapshot)))
+			return EXIT_REFUSED;
+	for (m = cluster.all; m < cluster_end(&cluster); m++)
 		if (json_flag(snapshot_on(m, snapshot), "open"))
 			machine_ask(m, WORDS("copy", "close", json_text(snapshot, "name")));
 	return cluster_wait(&cluster) || remove_snapshots(&cluster, all) ||

@@ -30,19 +30,6 @@ static int read_again(struct pool *pool)
 	return pool_read(pool) ? 0 : refuse("%s", pool->error);
 }
 
-/* An interrupted clone needs the same snapshot when it is repeated. */
-static bool is_in_use(const struct pool *pool, const json_t *snapshot)
-{
-	const json_t *copy;
-	size_t i;
-
-	json_array_foreach(pool->copies, i, copy)
-		if (json_is(copy, "origin", json_text(snapshot, "name")) &&
-		    json_is(copy, "state", "new"))
-			return true;
-	return json_flag(snapshot, "open");
-}
-
 /* Sets @best to a new snapshot, if that is whole. */
 static int take(struct pool *pool, const json_t *copy, bool fed, const json_t **best)
 {
@@ -93,7 +80,7 @@ static int protect(const struct context *ctx, struct pool *pool, const json_t *c
 	/* A command that has locked the name may have chosen the old snapshot. */
 	if (best)
 		lock = lock_file(textf("volume-%s", json_text(copy, "volume")), false);
-	if (!best || (lock >= 0 && !is_in_use(pool, best))) {
+	if (!best || (lock >= 0 && !json_flag(best, "open") && !*json_text(best, "cloning"))) {
 		status = renew(ctx, pool, copy, &best);
 		status |= remove_auto_snapshots(pool, copy, best);
 	}

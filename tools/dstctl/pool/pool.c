@@ -67,6 +67,19 @@ static void add_lv(struct pool *pool, const json_t *row)
 	json_array_append(pool->snapshots, lv);
 }
 
+/* A clone that was interrupted needs the same snapshot when it is repeated. */
+static void mark_origins(struct pool *pool)
+{
+	const json_t *copy;
+	size_t i;
+
+	json_array_foreach(pool->copies, i, copy)
+		if (json_is(copy, "state", "new"))
+			json_object_set(json_find(pool->snapshots, "name",
+						  json_text(copy, "origin")),
+					"cloning", json_object_get(copy, "volume"));
+}
+
 /* Asks LVM about the pool that @pool->config names. Returns false if it has set an error. */
 bool pool_read(struct pool *pool)
 {
@@ -85,6 +98,7 @@ bool pool_read(struct pool *pool)
 		if (json_is(row, "pool_lv", thin))
 			add_lv(pool, row);
 	}
+	mark_origins(pool);
 	if (rows && (!pool->thin || lvm_number(pool->thin, "vg_missing_pv_count")))
 		pool->error = textf("the thin pool %s is missing, or lacks a disk. See 'pvs'",
 				    pool_name(pool));

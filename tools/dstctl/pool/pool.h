@@ -52,7 +52,7 @@ int lock_file(const char *name, bool wait);
  * @thin:	what LVM reports about the thin pool
  * @promised:	bytes of all its thin LVs, except @snapshots
  * @copies:	an object for each copy: "name", "device", "size", "active", and its tags
- * @snapshots:	likewise, also with "thin_id" and "open"
+ * @snapshots:	likewise, also with "thin_id", "open", and in "cloning" an incomplete clone
  */
 struct pool {
 	json_t *config;

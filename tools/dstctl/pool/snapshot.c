@@ -204,9 +204,21 @@ int snapshot_unmap(const struct pool *pool, const json_t *snapshot)
 	return json_flag(snapshot, "active") ? deactivate(pool, snapshot) : 0;
 }
 
+/* Refuses a snapshot, which may be NULL, if a clone of it is incomplete. Needs no lock. */
+int check_not_cloning(const json_t *snapshot)
+{
+	const char *clone = json_text(snapshot, "cloning");
+
+	if (!*clone)
+		return 0;
+	return refuse_with(EBUSY, "the clone %s still needs snapshot %s@%s. %s", clone,
+			   json_text(snapshot, "volume"), json_text(snapshot, "snapshot"),
+			   "Repeat its 'dstctl volume clone', or delete that clone");
+}
+
 int snapshot_remove(const struct pool *pool, const json_t *snapshot)
 {
-	return snapshot_unmap(pool, snapshot) ||
+	return check_not_cloning(snapshot) || snapshot_unmap(pool, snapshot) ||
 	       lvm(pool, WORDS("lvremove", "--yes", lv_of(pool, snapshot)));
 }
 

@@ -20,6 +20,7 @@ int snapshot_read(const struct pool *pool, const json_t *snapshot, struct image 
 int snapshot_accept(const struct pool *pool, const json_t *snapshot, bool whole);
 int snapshot_map(const struct pool *pool, const json_t *snapshot);
 int snapshot_unmap(const struct pool *pool, const json_t *snapshot);
+int check_not_cloning(const json_t *snapshot);
 int snapshot_remove(const struct pool *pool, const json_t *snapshot);
 const json_t *auto_snapshot_of(const json_t *snapshots, const json_t *copy);
 int remove_auto_snapshots(const struct pool *pool, const json_t *copy, const json_t *but);
