@@ -258,7 +258,13 @@ cut_again() { interrupted $((1 + (count + percent / 50) % 6)) 50 --size 4M || :;
 	refused "has begun with --size 4194304" adopt /dev/sim0 --size 5M
 	sim save
 	sim garble 9000
-	refused "the copy of the first 1 MiB .* has changed" adopt /dev/sim0
+	refused "the copy of the first 1 MiB .* has changed.*--force" adopt /dev/sim0
+	adopt /dev/sim0 --force
+	cmp -i 1M /dev/dst/v "$tmp/before"
+	stop v
+	sim restore
+	dstctl node wipe /dev/sim0 --discard
+	not dstctl node probe /dev/sim0
 	sim restore
 	sim grow 8192
 	adopt /dev/sim0

@@ -86,6 +86,7 @@ static const struct option_def volume_adopt_options[] = {
 	  .help = "of the data (default: that of its ext4 or XFS). WHAT LIES BEHIND IS LOST" },
 	{ .name = "max-size", .arg = "SIZE", .help = "limit of growth, as for 'volume create'" },
 	{ .name = "overwrite", .help = "also if the disk is not blank behind --size" },
+	{ .name = "force", .help = "go on after an interruption, even if the moved data is damaged" },
 	{ .name = "dry-run", .help = "only say which size it would have, or why it is refused" },
 	{ 0 },
 };
@@ -272,6 +273,11 @@ static const struct option_def node_clone_options[] = {
 	  .help = "all nodes whose snapshots it gets, as in 0,1 (default: only this one)" },
 	{ .name = "uuid", .arg = "UUID", .help = "its uuid; the same for all these snapshots" },
 	{ .name = "force", .help = "accept a snapshot that was taken without 'volume quiesce'" },
+	{ 0 },
+};
+
+static const struct option_def node_wipe_options[] = {
+	{ .name = "discard", .help = "also if its adoption was interrupted. ALL ITS DATA IS LOST" },
 	{ 0 },
 };
 
@@ -547,8 +553,8 @@ const struct command all_commands[] = {
 	  node_probe },
 	{ "node", "clone", "DEV", 1, 1, "make the snapshot of a disk a node of a new volume",
 	  node_clone_options, node_clone },
-	{ "node", "wipe", "DEV", 1, 1, "remove the metadata of DST from an unused disk", no_options,
-	  node_wipe },
+	{ "node", "wipe", "DEV", 1, 1, "remove the metadata of DST from an unused disk",
+	  node_wipe_options, node_wipe },
 	{ "snapshot", "create", "VOL NEW", 2, 2,
 	  "take a snapshot of a volume in pools, at one instant on all its machines",
 	  snapshot_create_options, snapshot_create },

@@ -62,7 +62,8 @@ int node_wipe(struct context *ctx)
 	}
 	state = disk_read_super(path, super);
 	if (state == DSTB_DISK_VALID || state == DSTB_DISK_CORRUPT)
-		status = check_not_half_adopted(path) ?: zero_supers(path, fd, super);
+		status = (!option(ctx, "discard") && check_not_half_adopted(path)) ||
+			 zero_supers(path, fd, super);
 	else if (is_block(path) && !disk_is_readable(path))
 		status = refuse("can't wipe '%s': it can't be read. See the kernel's log", path);
 	else

@@ -130,7 +130,7 @@ static int resume(const struct request *r, struct adoption *a)
 	if (r->size && r->size != a->geo.capacity << 9)
 		return refuse("the adoption of %s has begun with --size %ju. Repeat it with that",
 			      a->path, (uintmax_t)a->geo.capacity << 9);
-	if (adoption_check_copy(a))
+	if (!option(r->ctx, "force") && adoption_check_copy(a))
 		return EXIT_REFUSED;
 	if (option(r->ctx, "dry-run"))
 		return 0;

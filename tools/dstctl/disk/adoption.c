@@ -171,9 +171,10 @@ int adoption_check_copy(const struct adoption *a)
 	}
 	if (~crc == le32_to_cpu(a->mark.copy_crc))
 		return 0;
-	return refuse("the copy of the first %ju MiB of %s, at %ju MiB, has changed. %s",
+	return refuse("the copy of the first %ju MiB of %s, at %ju MiB, has changed. %s%s",
 		      (uintmax_t)(at / MIB), a->path, (uintmax_t)(copy / MIB),
-		      "The disk is faulty, or another program has written to it");
+		      "The disk is faulty, or another program has written to it",
+		      a->mark.crc ? ". --force goes on, with DAMAGED DATA in that part" : "");
 }
 
 static int put_mark(struct adoption *a, uint64_t offset)

@@ -348,8 +348,9 @@ int check_not_half_adopted(const char *path)
 	free(block);
 	if (!half)
 		return 0;
-	return refuse("the adoption of %s was interrupted. %s", path,
-		      "Repeat 'dstctl volume adopt' to get its data");
+	return refuse("the adoption of %s was interrupted. %s. %s", path,
+		      "Repeat 'dstctl volume adopt' to get its data",
+		      "'dstctl node wipe --discard' DESTROYS that");
 }
 
 /* Refuses a device that is not blank. Only local devices can be checked here. */
