@@ -95,6 +95,20 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	equal left "$(holders)$(snapshots)" ""
 }
 
+@test "a volume that runs gets a second site, and keeps its parameters" {
+	pools a c d
+	on a volume create v --size 8M --on a --policy mirror --param retry=60
+	fill a
+	on a node add v --on c --async
+	trails 1
+	equal snapshots "$(snapshots)" c
+	equal retry "$(on a volume show v --json | jq .params.retry)" 60
+	refused 'would wait for the votes' on a node add v --on d --async
+	on a node add v --on d
+	reaches 2 state in-sync
+	has_filling "$(on c snapshot open v auto-c)"
+}
+
 @test "a copy keeps its snapshot while that is open, and starts the volume if it is whole" {
 	local id
 	pools a c

@@ -235,6 +235,7 @@ static const struct option_def node_replace_options[] = {
 static const struct option_def node_add_options[] = {
 	{ .name = "on", .arg = "MACHINE",
 	  .help = "in place of NODE: make a copy in its pool, and wait for that" },
+	{ .name = "async", .help = "with --on: writes do not wait for it; it is at a second site" },
 	{ .name = "overwrite", .help = "use a disk that is not blank. ALL DATA ON IT IS LOST" },
 	{ .name = "same-machine", .help = same_machine_help },
 	{ .name = "witness", .help = "the node votes and stores no data" },

@@ -217,6 +217,8 @@ int node_add(struct context *ctx)
 		return usage_error(ctx, "missing argument NODE, or --on MACHINE");
 	if (option(ctx, "on") && ctx->args[1])
 		return usage_error(ctx, "give either NODE, or --on MACHINE");
+	if (option(ctx, "async") && (ctx->args[1] || opts.witness))
+		return usage_error(ctx, "--async needs --on MACHINE, and is not for a witness");
 	if (!ctx->args[1])
 		return pooled_replace(ctx);
 	if (!check_plan_options(ctx) ||

@@ -71,16 +71,56 @@ static int mark_leaving(struct pooled *vol, const json_t *node)
 	return cluster_wait(&vol->cluster);
 }
 
+static int check_may_trail(struct pooled *vol)
+{
+	const struct machine *m;
+	size_t far = 1;
+
+	if (!option(vol->ctx, "async"))
+		return 0;
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		far += node_on(vol, m) && is_async_on(vol, m);
+	if (2 * far <= json_array_size(json_object_get(vol->volume, "nodes")) + 1)
+		return 0;
+	return refuse("writes would wait for the votes of the asynchronous copies. %s",
+		      "First add a copy or a witness at the site of the primary");
+}
+
 /* A volume with one copy is "linear". That policy would use a second disk for more room. */
+static const char *policy_for_more(const struct pooled *vol)
+{
+	const char *policy = json_text(vol->volume, "policy");
+
+	if (option(vol->ctx, "async"))
+		return "sites";
+	return !option(vol->ctx, "witness") && !strcmp(policy, "linear") ? "mirror" : policy;
+}
+
+static int change_policy(struct pooled *vol, const char *policy)
+{
+	json_t *command = WORDS("volume", "policy", vol->name, policy), *value;
+	const char *key;
+
+	json_object_foreach(json_object_get(vol->volume, "params"), key, value)
+		json_array_extend(command, WORDS(textf("--param=%s=%ju", key,
+						       (uintmax_t)json_integer_value(value))));
+	return machine_run(&vol->cluster, vol->primary, command);
+}
+
+/* With "sites", a copy is synchronous if it has the zone of the primary. */
 static int add_node(struct pooled *vol, const struct machine *to)
 {
-	json_t *add = WORDS("node", "add", vol->name, place_on(vol, to), "--overwrite");
+	uintmax_t zone = json_number(node_on(vol, vol->primary), "zone");
+	const char *policy = policy_for_more(vol), *place = place_on(vol, to);
+	json_t *add;
 
-	if (!option(vol->ctx, "witness") && json_is(vol->volume, "policy", "linear") &&
-	    machine_run(&vol->cluster, vol->primary,
-			WORDS("volume", "policy", vol->name, "mirror")))
+	if (!json_is(vol->volume, "policy", policy) && change_policy(vol, policy))
 		return EXIT_REFUSED;
-	return machine_run(&vol->cluster, vol->primary, pass_options(vol->ctx, add, "on wait"));
+	if (!strcmp(policy, "sites") && !option(vol->ctx, "witness"))
+		place = textf("%s,zone=%ju", place, option(vol->ctx, "async") ? !zone : zone);
+	add = WORDS("node", "add", vol->name, place, "--overwrite");
+	return machine_run(&vol->cluster, vol->primary,
+			   pass_options(vol->ctx, add, "on wait async"));
 }
 
 /* @node is the one to replace, or NULL. */
@@ -95,7 +135,7 @@ static int begin(struct pooled *vol, struct machine *to, const json_t *node)
 	size = node ? json_number(node, "size") / extent * extent :
 		      json_number(vol->volume, "size");
 	size = disk_size_of(vol, witness ? 0 : size);
-	if (check_target(vol, to, node) || check_fits(vol, to, size) ||
+	if (check_target(vol, to, node) || check_may_trail(vol) || check_fits(vol, to, size) ||
 	    tag_copies(vol, textf("machines=%s", join(machines_of(vol), "+"))))
 		return EXIT_REFUSED;
 	create = create_words(vol, size, witness, machines_of(vol));
