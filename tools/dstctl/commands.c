@@ -404,6 +404,7 @@ static const struct option_def pool_create_options[] = {
 	  .help = "the address at which other machines reach this one" },
 	{ .name = "allow", .arg = "WHO", .repeat = true, .needed = true,
 	  .help = "ADDRESS[/LENGTH] of the machines that may use its copies, or any" },
+	{ .name = "key", .arg = "NAME", .help = "its volumes use TLS, with this pre-shared key" },
 	{ .name = "overcommit", .arg = "NUMBER",
 	  .help = "promise so many times its size (default 1). A full pool fails writes" },
 	{ 0 },

@@ -138,7 +138,7 @@ int copy_create(struct context *ctx)
 	if (start_export(ctx, &export))
 		return refused(ctx);
 	if (!ctx->json)
-		printf("%s/%s\n", json_text(pool.config, "listen"), export.name);
+		puts(copy_address(pool.config, export.name));
 	return done(ctx, "created", export.name);
 }
 

@@ -139,6 +139,26 @@ static int take_thin_pool(const char *name, struct pool *pool)
 	return pool_read(pool) ? 0 : refuse("%s", pool->error);
 }
 
+/* The superblocks of its volumes say whether a copy is reached with TLS. */
+static int take_key(const struct context *ctx, struct pool *pool)
+{
+	const char *key = option(ctx, "key");
+	json_t *loaded = kept(json_array());
+
+	if (!key || json_is(pool->config, "key", key))
+		return 0;
+	if (json_array_size(pool->copies))
+		return refuse("the pool has copies, so it can't get another --key. %s",
+			      "To change the secret, replace the file of its key on all machines");
+	if (load_keys(loaded))
+		return EXIT_REFUSED;
+	if (!json_find(loaded, "name", key))
+		return refuse_with(ENOKEY, "there is no key %s. %s", key,
+				   "Run 'dstctl key create' on one machine, and copy its file here");
+	json_object_set_new(pool->config, "key", json_string(key));
+	return 0;
+}
+
 /* Lets the module check the address and the allow-list, with an export that has no disk. */
 static int take_access(const struct context *ctx, struct pool *pool)
 {
@@ -146,8 +166,9 @@ static int take_access(const struct context *ctx, struct pool *pool)
 	struct saved trial = { .name = "dst-pool-trial" };
 	const json_t *export;
 
-	trial.json = kept(json_pack("{s:s, s:[s], s:O}", "device", "none", "listen",
-				    option(ctx, "listen"), "allow", option_words(ctx, "allow")));
+	trial.json = kept(json_pack("{s:s, s:[s], s:O, s:b}", "device", "none", "listen",
+				    option(ctx, "listen"), "allow", option_words(ctx, "allow"),
+				    "tls", *json_text(pool->config, "key")));
 	dst_export__remove(ctx->dst, trial.name);
 	if (start_export(ctx, &trial))
 		return refused(ctx);
@@ -198,7 +219,7 @@ int pool_create(struct context *ctx)
 		pool.config = kept(json_pack("{s:s, s:[]}", "thin", "pool", "disks"));
 	if (option(ctx, "overcommit"))
 		json_object_set_new(pool.config, "overcommit", number_json(overcommit));
-	if (take_access(ctx, &pool) ||
+	if (take_key(ctx, &pool) || take_access(ctx, &pool) ||
 	    (exists ? take_thin_pool(ctx->args[0], &pool) : make_from_disks(ctx, &pool)))
 		return EXIT_REFUSED;
 	/* A full pool that holds writes would look like a disk that hangs. */
@@ -304,6 +325,8 @@ static int print_view(const struct context *ctx, const json_t *pool, const json_
 	print_field("disks", "%s", join(json_object_get(pool, "disks"), " "));
 	print_field("listens on", "%s", json_text(pool, "listen"));
 	print_field("allows", "%s", join(json_object_get(pool, "allow"), " "));
+	if (*json_text(pool, "key"))
+		print_field("TLS key", "%s", json_text(pool, "key"));
 	print_field("size", "%s", sized(json_number(pool, "size")));
 	print_field("promised", "%s, room for %s more", sized(json_number(pool, "promised")),
 		    sized(json_number(pool, "free")));

@@ -15,10 +15,11 @@
 /* Returns the export of a copy, as an entry of the configuration. */
 json_t *export_of_copy(const struct pool *pool, const char *copy)
 {
-	return kept(json_pack("{s:s, s:s, s:[s], s:O?}", "name", copy, "device",
+	return kept(json_pack("{s:s, s:s, s:[s], s:O?, s:b}", "name", copy, "device",
 			      textf("/dev/%s", pool_lv(pool, copy)), "listen",
 			      json_text(pool->config, "listen"), "allow",
-			      json_object_get(pool->config, "allow")));
+			      json_object_get(pool->config, "allow"), "tls",
+			      *json_text(pool->config, "key")));
 }
 
 /* With failover, each synchronous copy attaches. Otherwise the last primary starts the volume. */
@@ -83,6 +84,7 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 		return refuse("can't read %s", json_text(copy, "device"));
 	json_object_set_new(volume, "prefer", json_boolean(json_is(copy, "prefer", "yes")));
 	json_object_set_new(volume, "connections", number_json(lvm_number(copy, "connections")));
+	json_object_set(volume, "key", json_object_get(pool->config, "key"));
 	json_array_append_new(volumes, volume);
 	return 0;
 }

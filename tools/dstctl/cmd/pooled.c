@@ -44,8 +44,7 @@ const char *place_on(const struct pooled *vol, const struct machine *machine)
 {
 	if (machine == vol->primary)
 		return textf("export:%s", vol->copy);
-	return textf("%s/%s", json_text(json_object_get(machine->view, "pool"), "listen"),
-		     vol->copy);
+	return copy_address(json_object_get(machine->view, "pool"), vol->copy);
 }
 
 /* Returns the node that the running volume has in the pool of a machine, or NULL. */
@@ -147,6 +146,23 @@ int check_runs(struct pooled *vol)
 			return check_usable(m);
 	return refuse("volume %s has no primary. 'dstctl volume assemble %s' starts it", vol->name,
 		      vol->name);
+}
+
+static const char *key_of(const struct machine *machine)
+{
+	const char *key = json_text(json_object_get(machine->view, "pool"), "key");
+
+	return *key ? textf("the key %s", key) : "no key";
+}
+
+/* A volume has one key for all its nodes. Both machines are usable. */
+int check_same_key(const struct machine *first, const struct machine *machine)
+{
+	if (!strcmp(key_of(first), key_of(machine)))
+		return 0;
+	return refuse("the pool of %s has %s, and that of %s has %s. %s", first->name,
+		      key_of(first), machine->name, key_of(machine),
+		      "They need the same 'dstctl pool create --key'");
 }
 
 /* Refuses a machine that can't have a copy of @disk_size bytes. */

@@ -79,6 +79,7 @@ const json_t *node_on(const struct pooled *vol, const struct machine *machine);
 const char *place_on(const struct pooled *vol, const struct machine *machine);
 const char *why_unusable(const struct machine *machine);
 int check_usable(const struct machine *machine);
+int check_same_key(const struct machine *first, const struct machine *machine);
 int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t disk_size);
 uint64_t disk_size_of(const struct pooled *vol, uint64_t size);
 json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,

@@ -127,7 +127,8 @@ static int check_machines(struct cloning *c)
 				   vol->name, join(split(json_text(any, "machines"), "+"), ","),
 				   unfinished ? ", or complete it with these machines" : "");
 	for (i = 0; i < c->nr; i++)
-		if (check_fits(vol, machine_at(c, i), disk_size(c, i)))
+		if (check_fits(vol, machine_at(c, i), disk_size(c, i)) ||
+		    check_same_key(machine_at(c, 0), machine_at(c, i)))
 			return EXIT_REFUSED;
 	return 0;
 }

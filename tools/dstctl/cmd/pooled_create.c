@@ -96,7 +96,7 @@ static int check_machines(struct creation *c)
 		for (k = 0; k < i; k++)
 			if (machine_at(c, k) == m)
 				return refuse("the machine %s is given twice", m->name);
-		if (check_fits(vol, m, disk_size(c, i)))
+		if (check_fits(vol, m, disk_size(c, i)) || check_same_key(machine_at(c, 0), m))
 			return EXIT_REFUSED;
 		copy = copy_on(vol, m);
 		missing |= !copy;

@@ -64,7 +64,7 @@ bool volume_options(const struct context *ctx, struct dst_volume_opts *opts)
 	opts->no_wait = option(ctx, "no-wait");
 	opts->data_digest = option(ctx, "data-digest");
 	opts->prefer = option(ctx, "prefer");
-	opts->key = option(ctx, "key");
+	opts->key = option(ctx, "key") ?: pool_key_for(ctx, ctx->args[0]);
 	opts->has_grace = option(ctx, "grace");
 	opts->grace_ms = (uint32_t)grace * 1000;
 	return true;

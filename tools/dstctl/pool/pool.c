@@ -258,6 +258,34 @@ const char *copy_name(const char *volume, const char *uuid)
 	return textf("%s-%.8s", join(split(volume, "_"), "-"), uuid);
 }
 
+/* Returns the address at which other machines reach a copy. @config: that of its pool. */
+const char *copy_address(const json_t *config, const char *copy)
+{
+	const char *listen = json_text(config, "listen"), *key = json_text(config, "key");
+
+	if (!*key)
+		return textf("%s/%s", listen, copy);
+	return textf("dst+tls%s/%s?key=%s", strchr(listen, ':') ?: "", copy, key);
+}
+
+static int is_copy_of(const struct dst_export_info *info, void *volume)
+{
+	const char *dash = strrchr(info->name, '-');
+
+	return dash && is_pool_device(info->device) &&
+	       !strcmp(info->name, copy_name(volume, dash + 1));
+}
+
+/* Returns the key of the pool, if it has one and exports a copy of @volume; else NULL. */
+const char *pool_key_for(const struct context *ctx, const char *volume)
+{
+	const char *key = json_text(kept(json_load_file(POOL_FILE, 0, NULL)), "key");
+
+	if (!*key || dst_export__for_each(ctx->dst, NULL, is_copy_of, (void *)volume) <= 0)
+		return NULL;
+	return key;
+}
+
 /* Returns the name of a snapshot in the pool. The user's name for it is only a tag. */
 const char *snapshot_name(const json_t *tags)
 {

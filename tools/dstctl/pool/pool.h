@@ -46,7 +46,7 @@ int lock_file(const char *name, bool wait);
 
 /**
  * struct pool - the pool of this machine
- * @config:	POOL_FILE: "group", "thin", "disks", "listen", "allow" and "overcommit"
+ * @config:	POOL_FILE: "group", "thin", "disks", "listen", "allow", "key" and "overcommit"
  * @error:	why it can't be used, or NULL
  * @demand:	the most bytes that its thin LVs and their snapshots could fill
  * @thin:	what LVM reports about the thin pool
@@ -85,6 +85,8 @@ int check_room(const json_t *pool, const char *machine, uint64_t bytes);
 bool is_pool_device(const char *path);
 bool is_pooled(const struct context *ctx, const char *volume);
 const char *copy_name(const char *volume, const char *uuid);
+const char *copy_address(const json_t *config, const char *copy);
+const char *pool_key_for(const struct context *ctx, const char *volume);
 const char *snapshot_name(const json_t *tags);
 const char *snapshot_device(const struct pool *pool, const json_t *snapshot);
 json_t *tag_options(const json_t *copy, json_t *tags);
