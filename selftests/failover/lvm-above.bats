@@ -80,3 +80,25 @@ sum() { dd if="$1" bs=1M iflag=direct status=none | cksum; }
 		cycle again
 	done
 }
+
+@test "the group of a clone does not take the devices of its origin, and starts with a new identity" {
+	local before advice
+	group 8M
+	lvcreate -qq --thin -V 4M -n other my-vg/pool
+	lvchange -an my-vg/other
+	on a volume quiesce v --for 60
+	dd if=/dev/a of="$(disk s 64)" bs=1M iflag=direct oflag=direct status=none
+	on a volume resume v
+	dstctl node clone /dev/s --name c
+	dstctl volume assemble c /dev/s
+	defer dstctl volume stop c
+	defer /usr/lib/dst/lvm stop c
+	before=$(dmsetup table | grep ^my--vg)
+	run -1 /usr/lib/dst/lvm start c
+	advice=${output#*identity: }
+	${advice/NEW-NAME/copy}
+	defer rm -rf --one-file-system /dev/copy
+	/usr/lib/dst/lvm start c
+	equal tables "$(dmsetup table | grep ^my--vg)" "$before"
+	equal data "$(sum /dev/copy/db)" "$(sum /dev/my-vg/db)"
+}
