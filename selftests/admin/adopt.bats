@@ -161,6 +161,21 @@ luks() { cryptsetup luksFormat -q --pbkdf pbkdf2 --pbkdf-force-iterations 1000 -
 	refused "holds swap, and a DST superblock" dstctl volume adopt taken "$b"
 }
 
+@test "a file system that fsck has revived after an interruption does not get its old start back" {
+	local a
+	a=$(loop_disk a 24M)
+	ext4 -b 1024 "$a" 20M
+	# The sixth write is that of the metadata.
+	run -137 strace -o /dev/null -e pwrite64 -e inject=pwrite64:signal=KILL:when=6 dstctl volume adopt v "$a"
+	hidden "$a"
+	run e2fsck -y "$a"
+	debugfs -w -R "write /etc/passwd later" "$a"
+	refused "was repaired or formatted" adopt "$a"
+	dstctl node wipe "$a" --discard
+	adopt "$a"
+	debugfs -R "cat later" /dev/dst/v | cmp - /etc/passwd
+}
+
 # ---- disks that exist only in virtual time. sim VERB...: see selftests/sim/disk/simdisk.c
 
 sim() { echo "0 $*" > /sys/module/simdisk/parameters/command; }

@@ -86,7 +86,7 @@ static const struct option_def volume_adopt_options[] = {
 	  .help = "of the data (default: that of its ext4 or XFS). WHAT LIES BEHIND IS LOST" },
 	{ .name = "max-size", .arg = "SIZE", .help = "limit of growth, as for 'volume create'" },
 	{ .name = "overwrite", .help = "also if the disk is not blank behind --size" },
-	{ .name = "force", .help = "go on after an interruption, even if the moved data is damaged" },
+	{ .name = "force", .help = "go on after an interruption, even if the disk has changed" },
 	{ .name = "dry-run", .help = "only say which size it would have, or why it is refused" },
 	{ 0 },
 };
@@ -278,7 +278,7 @@ static const struct option_def node_clone_options[] = {
 };
 
 static const struct option_def node_wipe_options[] = {
-	{ .name = "discard", .help = "also if its adoption was interrupted. ALL ITS DATA IS LOST" },
+	{ .name = "discard", .help = "also give up an adoption. THE START OF ITS DATA IS LOST" },
 	{ 0 },
 };
 

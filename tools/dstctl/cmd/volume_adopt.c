@@ -125,12 +125,29 @@ static int begin(const struct request *r, struct adoption *a)
 	return adoption_begin(a, &found) ?: adoption_finish(a, r->name);
 }
 
+/* After the commit nothing recognizes the disk, unless fsck has used a spare superblock. */
+static int check_not_revived(const struct adoption *a)
+{
+	struct contents found;
+
+	if (!a->mark.committed)
+		return 0;
+	if (contents_read(a->path, a->bytes, &found))
+		return EXIT_REFUSED;
+	if (!found.nr)
+		return 0;
+	return refuse("%s was repaired or formatted since its adoption began, and holds %s. %s. %s",
+		      a->path, found.type,
+		      "To keep that, run 'dstctl node wipe --discard', and adopt it anew",
+		      "--force brings its old start back, which DESTROYS later changes");
+}
+
 static int resume(const struct request *r, struct adoption *a)
 {
 	if (r->size && r->size != a->geo.capacity << 9)
 		return refuse("the adoption of %s has begun with --size %ju. Repeat it with that",
 			      a->path, (uintmax_t)a->geo.capacity << 9);
-	if (!option(r->ctx, "force") && adoption_check_copy(a))
+	if (!option(r->ctx, "force") && (check_not_revived(a) || adoption_check_copy(a)))
 		return EXIT_REFUSED;
 	if (option(r->ctx, "dry-run"))
 		return 0;
