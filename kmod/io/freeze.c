@@ -53,7 +53,6 @@ int dstb_io_freeze(struct dstb_io_path *path, u32 ms)
 {
 	long left;
 
-	path->frozen_at = ktime_get();
 	spin_lock_irq(&path->lock);
 	path->entry = DSTB_ENTRY_FROZEN;
 	spin_unlock_irq(&path->lock);

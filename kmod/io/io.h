@@ -54,7 +54,6 @@ enum dstb_entry_state {
  * @meter:	counts the requests while somebody looks
  * @lock:	irq-safe. Also protects the state of the volume, which follows from the fields below
  * @entry:	what happens to a new bio. Under @lock
- * @frozen_at:	when the last freeze began. Under the volume's control_lock
  * @added:	the block device exists, and lookups find the volume
  * @quorum:	the volume has a quorum. Under @lock
  * @held:	bios that wait for a gate, the lease, more copies, or a pause or freeze to end
@@ -84,7 +83,6 @@ struct dstb_io_path {
 	struct dstb_meter meter;
 	spinlock_t lock; /* protects the lists, and the fields that admit bios */
 	enum dstb_entry_state entry;
-	ktime_t frozen_at;
 	bool added;
 	bool quorum;
 	struct bio_list held;

@@ -345,7 +345,8 @@ void dstb_join_explain(struct dstb_node *node)
 		strscpy(reason, "connected; waiting for a quorum");
 	else if (!dstb_node_in_sync(node) && !dstb_core_has_source(set->core, node->index))
 		strscpy(reason, "connected; waiting for a copy that is in sync");
-	else if (dstb_node_in_sync(node) && dstb_core_must_drop_flag(set->core, node->index))
+	else if (dstb_core_must_drop_flag(set->core, node->index) &&
+		 dstb_node_has_mark(node, DSTB_MARK_CURRENT | DSTB_MARK_HEIR))
 		strscpy(reason, "connected; its disk can't store the end of a quiesce");
 	else if (has_dead_source(node))
 		strscpy(reason, "connected; waiting for a copy in sync that can be read");

@@ -253,6 +253,19 @@ bool dstb_backlogs_delay_switches(const struct dstb_node_set *set)
 	return false;
 }
 
+/* Returns true if a write waits for room in the backlog of any node. Any context. */
+bool dstb_backlogs_slow_writes(const struct dstb_node_set *set)
+{
+	const struct dstb_node *node;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
+		if (!list_empty_careful(&node->backlog.slowed))
+			return true;
+	return false;
+}
+
 static bool must_wait(const struct dstb_backlog *backlog, const struct dstb_leg *leg)
 {
 	const struct dstb_request *req = leg->req;

@@ -580,6 +580,7 @@ static inline struct dstb_pick_leg dstb_node_pick_leg(const struct dstb_node *no
 /* backlog.c */
 bool dstb_backlog_has_room(const struct dstb_node *node, u64 bytes);
 bool dstb_backlogs_delay_switches(const struct dstb_node_set *set);
+bool dstb_backlogs_slow_writes(const struct dstb_node_set *set);
 void dstb_backlog_watch(struct dstb_node *node);
 bool dstb_backlog_ask_receipt(struct dstb_node *node);
 bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout);

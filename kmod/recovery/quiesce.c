@@ -44,14 +44,17 @@ bool dstb_core_quiesce(struct dstb_core *core)
  * dstb_core_holds_writes() - decide whether a quiesce keeps new writes waiting (Q4)
  * @core:	the core
  *
+ * A copy in sync also counts while it is away. So no write waits for it then, and it may return
+ * even if it can't store a record.
+ *
  * Return: true until each member that would get them has stored a later record.
  */
 bool dstb_core_holds_writes(const struct dstb_core *core)
 {
-	u32 i;
+	const struct dstb_member *m;
 
-	for (i = 0; i < core->record.nr; i++)
-		if (core->members[i].quiesced && core->members[i].link == DSTB_LINK_READY)
+	for (m = core->members; m < core->members + core->record.nr; m++)
+		if (m->quiesced && (m->link == DSTB_LINK_READY || m->data == DSTB_DATA_IN_SYNC))
 			return true;
 	return core->record.flags & DST_DISK_QUIESCED;
 }

@@ -8,8 +8,6 @@
 #include "lib/compat.h"
 #include "volume/volume.h"
 
-#define FREEZE_MS	10000	/* limit for the resync to pause, and for requests to finish */
-
 /* ---- nodes ---- */
 
 static bool is_settled(struct dstb_node_set *set)
@@ -205,11 +203,11 @@ int dstb_volume_freeze(struct dstb_volume *vol, const char **what)
 
 	/* The resync comes first, so that requests don't wait while it finishes its region. */
 	*what = "the resync to pause";
-	err = dstb_resync_pause(vol->members.sync, FREEZE_MS);
+	err = dstb_resync_pause(vol->members.sync, DSTB_FREEZE_MS);
 	if (err)
 		return err;
 	*what = "requests to finish";
-	err = dstb_io_freeze(&vol->path, FREEZE_MS);
+	err = dstb_io_freeze(&vol->path, DSTB_FREEZE_MS);
 	if (err)
 		dstb_resync_resume(vol->members.sync);
 	return err;

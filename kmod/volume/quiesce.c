@@ -7,6 +7,7 @@
 #include "volume/volume.h"
 
 #define SETTLE		(10 * HZ)	/* for copies to return, be given up, or become equal */
+#define BACKLOG		(60 * HZ)	/* for a full backlog to take the running writes */
 #define RELEASE		(20 * HZ)	/* for the next record; a silent node is lost by then */
 
 static bool has_unclean(const struct dstb_write_intent *wi)
@@ -120,22 +121,52 @@ static void quiesce_fn(void *arg)
 	dstb_commit(members);
 }
 
-/* Lets the running requests end (Q1). Only reads go on afterwards. */
-static int hold_writes(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
+static void set_begins(struct dstb_volume *vol, bool begins)
 {
-	const char *what;
-	int err = dstb_volume_freeze(vol, &what);
-
-	if (err)
-		return dstb_error(errmsg, err, "%s while waiting for %s. Writes go on",
-				  err == -EINTR ? "interrupted" : "timed out", what);
 	spin_lock_irq(&vol->set.lock);
-	vol->members.quiesce.begins = true;
-	vol->members.quiesce.since = vol->path.frozen_at;
+	vol->members.quiesce.begins = begins;
+	vol->members.quiesce.since = ktime_get();
 	spin_unlock_irq(&vol->set.lock);
 	dstb_quiesce_publish(&vol->members);
-	dstb_volume_thaw(vol);
-	return 0;
+}
+
+/* A freeze holds reads, too. So it begins only when no write waits for a distant link. */
+static int drain_writes(struct dstb_volume *vol)
+{
+	unsigned long end = jiffies + BACKLOG;
+	int err;
+
+	while (dstb_backlogs_slow_writes(&vol->set)) {
+		if (time_after(jiffies, end))
+			return -ETIMEDOUT;
+		if (msleep_interruptible(20))
+			return -EINTR;
+	}
+	err = dstb_io_freeze(&vol->path, DSTB_FREEZE_MS);
+	if (!err)
+		dstb_io_thaw(&vol->path);
+	return err;
+}
+
+/* Holds new writes, and lets the running ones end (Q1). */
+static int hold_writes(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
+{
+	int err = dstb_resync_pause(vol->members.sync, DSTB_FREEZE_MS);
+	const char *what = err ? "the resync to pause" : "requests to finish";
+
+	if (!err) {
+		set_begins(vol, true);
+		err = drain_writes(vol);
+		if (err) {
+			set_begins(vol, false);
+			dstb_io_kick_held(&vol->path);
+		}
+		dstb_resync_resume(vol->members.sync);
+	}
+	if (!err)
+		return 0;
+	return dstb_error(errmsg, err, "%s while waiting for %s. Writes go on",
+			  err == -EINTR ? "interrupted" : "timed out", what);
 }
 
 /**

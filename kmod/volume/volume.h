@@ -345,6 +345,7 @@ int dstb_change_commit(struct dstb_change *c);
 int dstb_change_end(struct dstb_change *c, int err);
 
 /* commands.c */
+#define DSTB_FREEZE_MS	10000	/* limit for the resync to pause, and for requests to finish */
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number,
 			       struct dstb_errmsg *errmsg);
 int dstb_node_check_not_heir(const struct dstb_node *node, struct dstb_errmsg *errmsg);

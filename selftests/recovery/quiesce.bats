@@ -164,6 +164,45 @@ era_of() { echo $(($(dd if="$1" bs=4k skip=64 count=1 iflag=direct status=none |
 	equal data "$(data_sum /dev/a)" "$before"
 }
 
+@test "such a copy also serves reads after a broken connection" {
+	policies mirror
+	far
+	dm_linear a "$(disk a 16)" > /dev/null
+	remote a /dev/mapper/a
+	volume v --policy mirror "dst://$far/a" --witness "$(disk w 2)" --witness "$(disk x 2)"
+	writes 0
+	dstctl volume quiesce v --for 60
+	no_records
+	not dstctl volume resume v
+	held writes 0
+	kill_connections init 7700
+	sleep 10
+	timeout 20 dd if=/dev/dst/v of=/dev/null bs=4k count=1 iflag=direct
+	kill -0 "$writer"
+	dm_heal a /dev/a
+	wait "$writer"
+}
+
+@test "a quiesce waits for the writes that a full backlog slows, and reads go on meanwhile" {
+	local flood
+	policies sites
+	far
+	remote c "$(disk c 26)"
+	volume v --policy sites --param backlog=8M "$(disk a 26)" "$(disk b 26)" "dst://$far/c,zone=1"
+	retry 60 state_is 2 trailing
+	sleep 5
+	slow_link init far rate 8mbit
+	background fio --name=f --filename=/dev/dst/v --ioengine=io_uring --direct=1 --rw=write --bs=256k --iodepth=96 --size=24M
+	flood=$background
+	sleep 2
+	background dstctl volume quiesce v
+	sleep 1
+	timeout 2 dd if=/dev/dst/v of=/dev/null bs=4k count=1 iflag=direct
+	wait "$background"
+	dstctl volume resume v
+	wait "$flood"
+}
+
 @test "writes go on by themselves when the copies can store the end of a quiesce" {
 	breakable
 	dstctl node suspend v 1
