@@ -19,7 +19,14 @@ struct relocation {
 	struct dstb_location to;
 };
 
-/* Returns the node that has @dev open as a local disk. Only the control_lock keeps it. */
+/* A node that is resumed opens its disk again. */
+static bool has_local_disk(const struct dstb_node *node)
+{
+	return READ_ONCE(node->ep->local.file) || (dstb_life_state(node) == DSTB_LIFE_SUSPENDED &&
+						   READ_ONCE(node->ep->at.path[0]) == '/');
+}
+
+/* Returns the node whose local disk is @dev. Only the control_lock keeps it. */
 static struct dstb_node *find_node(const struct dstb_volume *vol, dev_t dev)
 {
 	struct dstb_node *node;
@@ -27,7 +34,7 @@ static struct dstb_node *find_node(const struct dstb_volume *vol, dev_t dev)
 
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++)
-		if (READ_ONCE(node->ep->local.file) && READ_ONCE(node->ep->local.dev) == dev)
+		if (has_local_disk(node) && READ_ONCE(node->ep->local.dev) == dev)
 			break;
 	return node;
 }
@@ -83,6 +90,25 @@ static int enter_export(struct relocation *r, struct dstb_export *exp, struct ds
 	return err;
 }
 
+static int check_relocation(const struct relocation *r, struct dstb_errmsg *errmsg)
+{
+	const struct dstb_node_set *set = r->node->set;
+	const struct dstb_node *other;
+	u32 i;
+
+	if (dstb_life_state(r->node) == DSTB_LIFE_SUSPENDED)
+		return dstb_error(errmsg, -EBUSY,
+				  "this disk is node %u of volume '%s', which is suspended. Resume or remove it first",
+				  r->node->number, set->client.name);
+	guard(rcu)();
+	for (i = 0; (other = dstb_nodes_at(set, i)); i++)
+		if (!strncmp(other->ep->at.path, r->to.path, sizeof(r->to.path)))
+			return dstb_error(errmsg, -EEXIST,
+					  "node %u of volume '%s' is %s. Choose another name",
+					  other->number, set->client.name, r->to.path);
+	return 0;
+}
+
 static int export_node(struct dstb_volume *vol, dev_t dev, const struct dstb_export_config *cfg,
 		       struct dstb_errmsg *errmsg)
 {
@@ -98,6 +124,9 @@ static int export_node(struct dstb_volume *vol, dev_t dev, const struct dstb_exp
 				  vol->set.client.name, cfg->path);
 	scnprintf(r->to.path, sizeof(r->to.path), DSTB_PATH_EXPORT "%s", cfg->name);
 	r->to.dev = dev;
+	err = check_relocation(r, errmsg);
+	if (err)
+		return err;
 	exp = dstb_export_prepare(vol->set.client.net, cfg, r->node->ep->local.holder, errmsg);
 	if (IS_ERR(exp))
 		return PTR_ERR(exp);

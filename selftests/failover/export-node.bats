@@ -100,3 +100,15 @@ begins_local() {
 	not grep -q 12345678 /etc/dst/writers/a
 	writes_on a
 }
+
+@test "the disk of a suspended node is refused, and so is the name that another node has" {
+	policies mirror
+	exported e "$(disk b 8)"
+	volume v --policy mirror "$(disk a 8)" export:e --witness "$(disk w 2)"
+	dstctl node suspend v 0
+	refused 'which is suspended' dstctl export add f /dev/a --listen 127.0.0.1
+	dstctl node resume v 0
+	in_sync v
+	dstctl export remove e --force
+	refused 'is export:e' dstctl export add e /dev/a --listen 127.0.0.1
+}
