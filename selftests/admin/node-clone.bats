@@ -117,6 +117,46 @@ probed() { dstctl node probe "/dev/$1" | sed -n "s/^DST_$2=//p"; }
 	got "$new" /dev/dst/v
 }
 
+# clone_of DISK...: makes c from snapshots of these disks of v, which are its first nodes. It must be healthy, and take writes.
+clone_of() {
+	local name
+	put "$old" /dev/dst/v
+	dstctl volume quiesce v --for 60
+	for name; do snap "$name" "s$name"; done
+	dstctl volume resume v
+	for name; do dstctl node clone "/dev/s$name" --name c --nodes "$(seq -s , 0 $(($# - 1)))" --uuid $id; done
+	again c "${@/#//dev/s}"
+	got "$old" /dev/dst/c
+	timeout 60 dd if=/dev/zero of=/dev/dst/c bs=1M oflag=direct status=none count=$(($(blockdev --getsize64 /dev/dst/c) >> 20))
+	retry 20 dstctl status c
+	stop c
+	stop v
+}
+
+@test "a clone without some nodes wants no more copies than it has, whatever its zones are" {
+	policies stripe
+	disks a b c d sa sb sc
+	volume v --policy spread /dev/{a,b},zone=1 /dev/{c,d},zone=2
+	clone_of a b
+	volume v --policy stripe --param copies=2 /dev/{a,b},zone=1 /dev/{c,d},zone=2 --overwrite
+	clone_of a b c
+	volume v --policy spread --param spare=0 --param min_copies=2 /dev/{a,b,c} --overwrite
+	clone_of a b
+}
+
+@test "after a crash in a quiesce, the real disk is refused, and so is the identity of the origin" {
+	disks a s
+	volume v --policy mirror /dev/a
+	defer rm -f /etc/dst/config.json
+	dstctl config save
+	dstctl volume quiesce v
+	dstctl volume stop v --force
+	snap a s
+	refused 'starts at boot' dstctl node clone /dev/a --name c
+	refused 'Give a new one' dstctl node clone /dev/s --name v --uuid "$(probed a VOLUME_UUID)"
+	again v /dev/a
+}
+
 @test "a clone of terabytes has its data, and a lost sector stays lost" {
 	local a b
 	a=$(loop_disk a 2T)

@@ -3,8 +3,32 @@
  * dstctl node clone: makes the snapshot of a node a node of a new volume. This works without the
  * kernel module.
  */
-#include "cmd/cmd.h"
-#include "disk/disk.h"
+#include "cmd/pooled.h"
+
+static bool names_disk(const json_t *array, const char *key, const char *path)
+{
+	const json_t *entry;
+	size_t i;
+
+	json_array_foreach(array, i, entry)
+		if (same_device(json_text(entry, key), path))
+			return true;
+	return false;
+}
+
+/* After a crash in a quiesce, only the configuration tells a real disk from its snapshot. */
+static bool starts_at_boot(const char *path)
+{
+	const json_t *config = kept(json_load_file(CONFIG_FILE, 0, NULL)), *volume;
+	struct pool pool;
+	size_t i;
+
+	json_array_foreach(json_object_get(config, "volumes"), i, volume)
+		if (names_disk(json_object_get(volume, "nodes"), "where", path))
+			return true;
+	return names_disk(json_object_get(config, "exports"), "device", path) ||
+	       (pool_load(&pool) && names_disk(pool.copies, "device", path));
+}
 
 int node_clone(struct context *ctx)
 {
@@ -15,6 +39,9 @@ int node_clone(struct context *ctx)
 	const char *path = ctx->args[0];
 	static struct dstb_super super;
 
+	if (!request.force && !disk_is_busy(path) && starts_at_boot(path))
+		return refuse("'%s' starts at boot, so it seems to be a real node. %s", path,
+			      "Its volume would LOSE that copy. If it is a snapshot, add --force");
 	if (disk_clone(path, &request))
 		return EXIT_REFUSED;
 	if (disk_read_super(path, &super) != DSTB_DISK_VALID)

@@ -148,20 +148,36 @@ static void make_record(struct cloning *c)
 	uuid_copy(c->new.node, c->new.nodes[c->new.index].uuid);
 }
 
-/* With fewer nodes than it wants copies, the clone could not be written. */
-static void fit_copies(struct dstb_super *super)
+static struct dstb_super_param *find_param(struct dstb_super *super, const char *name)
 {
-	u32 nr = super->label.record.nr;
-	struct dstb_super_param *param;
+	u32 i;
 
-	if (super->geo.copies > nr)
-		super->geo.copies = (u8)nr;
-	if (super->geo.min_copies > nr)
-		super->geo.min_copies = (u8)nr;
-	for (param = super->params; param < super->params + super->nr_params; param++)
-		if (param->value > nr &&
-		    (!strcmp(param->name, "copies") || !strcmp(param->name, "min_copies")))
-			param->value = nr;
+	for (i = 0; i < super->nr_params; i++)
+		if (!strcmp(super->params[i].name, name))
+			return &super->params[i];
+	return NULL;
+}
+
+/* The nodes that are left may be too few for more copies, or all be in one zone. */
+static void lower_copies(struct dstb_super *super, u32 copies)
+{
+	struct dstb_super_param *param = find_param(super, "copies");
+
+	if (super->geo.copies <= copies)
+		return;
+	/* Of DST's policies, only this one has a default of more than one copy. */
+	if (!param && !strcmp(super->policy, "spread") && super->nr_params < DST_DISK_MAX_PARAMS) {
+		param = &super->params[super->nr_params++];
+		strcpy(param->name, "copies");
+	}
+	if (param)
+		param->value = copies;
+	super->geo.copies = (u8)copies;
+	if (super->geo.min_copies > copies)
+		super->geo.min_copies = (u8)copies;
+	param = find_param(super, "min_copies");
+	if (param && param->value > copies)
+		param->value = copies;
 }
 
 static void make_map(struct cloning *c)
@@ -182,9 +198,7 @@ static void make_map(struct cloning *c)
 		dstb_map_set(&c->map, extent, &to);
 	}
 	c->new.map_crc = dstb_map_crc(&c->map);
-	/* The policy makes the copies again that the other nodes had. */
-	if (dstb_map_fewest(&c->map) < c->new.geo.copies)
-		c->new.mode = DST_DISK_MOVING;
+	lower_copies(&c->new, dstb_map_fewest(&c->map));
 }
 
 /* The list of lost sectors names nodes by a part of their ids. */
@@ -212,13 +226,14 @@ static void make_super(struct cloning *c)
 	new->sequence = old->sequence;
 	new->geo = old->geo;
 	new->settings = old->settings;
-	new->scrub = old->scrub;
 	new->nr_params = old->nr_params;
 	memcpy(new->params, old->params, sizeof(new->params));
 	memcpy(new->policy, old->policy, sizeof(new->policy));
 	make_record(c);
-	fit_copies(new);
 	make_map(c);
+	/* A single copy differs from no other. */
+	if (new->label.record.nr > 1)
+		new->scrub = old->scrub;
 	new->nr_lost = old->nr_lost;
 	memcpy(new->lost, old->lost, sizeof(new->lost));
 	for (i = 0; i < new->nr_lost; i++)
@@ -264,9 +279,9 @@ static int take_steps(struct cloning *c, int fd)
 		return refuse("can't clone '%s': it has no valid DST superblock", c->path);
 	unused = c->old.label.promised == FIRST_TERM;
 	/* After an interruption, the other superblock may still be that of the origin. */
-	if (!strcmp(c->old.name, c->request->name) &&
+	if (!strcmp(c->old.name, c->request->name) && (unused || fd < 0) &&
 	    (c->request->uuid ? !uuid_compare(c->uuid, c->old.volume) : unused))
-		return unused && fd >= 0 && !disk_write_supers(fd, &c->old) ? refuse_write(c) : 0;
+		return fd >= 0 && !disk_write_supers(fd, &c->old) ? refuse_write(c) : 0;
 	if (fd < 0)
 		return refuse_with(EBUSY, "'%s' is in use. Clone a snapshot of it", c->path);
 	return rewrite(c, fd);
