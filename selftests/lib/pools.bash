@@ -75,6 +75,8 @@ restore() {
 	for m in "${failed[@]}"; do on "$m" config restore; done
 }
 
+# copy_of MACHINE: prints the name of its copy of v
+copy_of() { on "$1" pool show v --json | jq -r '.copies[0].name'; }
 # holders: prints the machine of each copy that LVM has
 holders() { lvs "${_only_loops[@]}" --noheadings -o vg_name -S 'lv_name=~^dst-' 2> /dev/null | sed 's/ *dst_//' | xargs; }
 # fill MACHINE: writes new data to v. intact MACHINE: v has that data

@@ -22,10 +22,16 @@ const json_t *copy_on(const struct pooled *vol, const struct machine *machine)
 	return json_find(json_object_get(machine->view, "copies"), "uuid", vol->uuid ?: "");
 }
 
+/* Returns the export of that copy, with what its superblock says; or NULL. */
+const json_t *export_on(const struct pooled *vol, const struct machine *machine)
+{
+	return json_object_get(copy_on(vol, machine), "export");
+}
+
 /* Returns true if the copy on a machine is at another site than the primary. */
 bool is_async_on(const struct pooled *vol, const struct machine *machine)
 {
-	return json_flag(json_object_get(copy_on(vol, machine), "export"), "async");
+	return json_flag(export_on(vol, machine), "async");
 }
 
 /* Returns the status of the volume on its primary or on a standby, else NULL. */
@@ -47,10 +53,17 @@ const char *place_on(const struct pooled *vol, const struct machine *machine)
 	return copy_address(json_object_get(machine->view, "pool"), vol->copy);
 }
 
-/* Returns the node that the running volume has in the pool of a machine, or NULL. */
+/*
+ * Returns the node that the running volume has in the pool of a machine, or NULL. The primary may
+ * know it by another address. But a copy that is blank or lost has no uuid.
+ */
 const json_t *node_on(const struct pooled *vol, const struct machine *machine)
 {
-	return json_find(json_object_get(vol->volume, "nodes"), "where", place_on(vol, machine));
+	const char *uuid = json_text(export_on(vol, machine), "node_uuid");
+	const json_t *nodes = json_object_get(vol->volume, "nodes");
+
+	return (*uuid ? json_find(nodes, "uuid", uuid) : NULL) ?:
+	       json_find(nodes, "where", place_on(vol, machine));
 }
 
 /* A machine that was away during a delete has the copy of an earlier volume with this name. */

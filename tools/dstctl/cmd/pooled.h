@@ -73,6 +73,7 @@ int pooled_read(struct pooled *vol, const struct context *ctx);
 int check_exists(const struct pooled *vol);
 int check_runs(struct pooled *vol);
 const json_t *copy_on(const struct pooled *vol, const struct machine *machine);
+const json_t *export_on(const struct pooled *vol, const struct machine *machine);
 bool is_async_on(const struct pooled *vol, const struct machine *machine);
 const json_t *running_on(const struct pooled *vol, const struct machine *machine);
 const json_t *node_on(const struct pooled *vol, const struct machine *machine);

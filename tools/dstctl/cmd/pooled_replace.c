@@ -51,10 +51,12 @@ static int check_target(struct pooled *vol, const struct machine *to, const json
 {
 	const json_t *copy = copy_on(vol, to), *there = node_on(vol, to);
 
-	if (there && (there != node || copy))
+	if (there && there != node)
 		return refuse("%s has node %ju of volume %s already", to->name,
 			      (uintmax_t)json_number(there, "index"), vol->name);
-	if (copy && !json_is(copy, "state", "new"))
+	if (there && (json_is(there, "state", "in-sync") || json_is(there, "state", "trailing")))
+		return refuse("node %s is on %s already", old_node(vol), to->name);
+	if (copy && (there || !json_is(copy, "state", "new")))
 		return refuse("%s has an old copy. There, 'dstctl copy remove %s --discard' %s",
 			      to->name, vol->copy, "DESTROYS it");
 	return 0;
@@ -73,14 +75,13 @@ static int mark_leaving(struct pooled *vol, const json_t *node)
 
 static int check_may_trail(struct pooled *vol)
 {
-	const struct machine *m;
-	size_t far = 1;
+	uint64_t home = json_number(node_on(vol, vol->primary), "zone"), far = 1;
+	const json_t *node;
+	size_t i;
 
-	if (!option(vol->ctx, "async"))
-		return 0;
-	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		far += node_on(vol, m) && is_async_on(vol, m);
-	if (2 * far <= json_array_size(json_object_get(vol->volume, "nodes")) + 1)
+	for_each_node(vol->volume, i, node)
+		far += !json_flag(node, "witness") && json_number(node, "zone") != home;
+	if (!option(vol->ctx, "async") || 2 * far <= json_number(vol->volume, "nr_nodes") + 1)
 		return 0;
 	return refuse("writes would wait for the votes of the asynchronous copies. %s",
 		      "First add a copy or a witness at the site of the primary");
@@ -200,10 +201,9 @@ static bool knows_all_nodes(struct pooled *vol)
 	return found == json_array_size(json_object_get(vol->volume, "nodes"));
 }
 
-static bool has_left(const struct pooled *vol, const struct machine *machine)
+static bool is_left_over(const struct pooled *vol, const struct machine *machine)
 {
-	return !node_on(vol, machine) && machine != vol->primary &&
-	       json_is(copy_on(vol, machine), "leaves", old_node(vol));
+	return !node_on(vol, machine) && json_is(copy_on(vol, machine), "leaves", old_node(vol));
 }
 
 /* Removes the old copy, and then its machine from the tags. */
@@ -218,7 +218,10 @@ static int clean_up(struct pooled *vol)
 		return refuse("some data of volume %s can't be read, so the old copy stays. %s",
 			      vol->name, "See 'dstctl status'");
 	for (i = 0; word_at(before, i) && (m = cluster_find(cluster, word_at(before, i))); i++) {
-		if (has_left(vol, m)) {
+		if (m == vol->primary && is_left_over(vol, m))
+			return refuse("%s is the primary now, so its old copy stays. %s", m->name,
+				      "Run 'dstctl volume demote' there, and repeat the command");
+		if (is_left_over(vol, m)) {
 			if ((running_on(vol, m) &&
 			     machine_run(cluster, m, WORDS("volume", "stop", vol->name))) ||
 			    machine_run(cluster, m,
@@ -295,14 +298,14 @@ int pooled_replace(struct context *ctx)
 	       finish(&vol, to);
 }
 
-/* Returns true if an interrupted command has left only a copy or tags to remove. */
-static bool was_removed(struct pooled *vol, const json_t *node)
+/* For a node that is gone: returns true if a command has left a copy or tags to remove. */
+static bool was_removed(struct pooled *vol)
 {
 	const struct machine *m;
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		if (has_left(vol, m) || (!node && has_word(machines_of(vol), m->name) &&
-					 !why_unusable(m) && !copy_on(vol, m)))
+		if (is_left_over(vol, m) ||
+		    (has_word(machines_of(vol), m->name) && !why_unusable(m) && !copy_on(vol, m)))
 			return true;
 	return false;
 }
@@ -319,7 +322,7 @@ int pooled_remove(struct context *ctx)
 	if (pooled_open(&vol, ctx, NULL) || check_runs(&vol))
 		return EXIT_REFUSED;
 	node = json_node(vol.volume, number);
-	if (!was_removed(&vol, node) &&
+	if ((node || !was_removed(&vol)) &&
 	    (check_may_leave(&vol, NULL, node) || mark_leaving(&vol, node) ||
 	     machine_run(&vol.cluster, vol.primary, pass_options(ctx, command, "wait")) ||
 	     pooled_open(&vol, ctx, NULL) || check_runs(&vol)))

@@ -19,6 +19,13 @@ const char *disk_state(const struct dstb_super *super)
 	return dstb_label_is_quiesced(&super->label) ? "quiesced" : "whole";
 }
 
+/* Returns a word that changes with each start without a quorum. */
+const char *lineage_text(const struct dstb_super *super, char buf[static LINEAGE_SIZE])
+{
+	snprintf(buf, LINEAGE_SIZE, "%jx", (uintmax_t)super->label.record.forks[0].lineage);
+	return buf;
+}
+
 /* Returns why the disk has no data from one point in time, or NULL. */
 const char *disk_why_no_instant(const struct dstb_super *super)
 {

@@ -225,12 +225,34 @@ int cluster_lock(struct cluster *cluster, const char *volume)
 	return EXIT_REFUSED;
 }
 
+/* A machine without a copy can be the primary, too. Only the superblocks have its name. */
+static json_t *unseen_primary(struct cluster *cluster)
+{
+	const json_t *volume, *export, *copy;
+	json_t *names = kept(json_array());
+	const struct machine *m;
+	size_t i;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++) {
+		volume = json_object_get(m->view, "volume");
+		if (volume && !json_is(volume, "state", "standby") &&
+		    !json_is(volume, "state", "stopped"))
+			return NULL;
+		json_array_foreach(json_object_get(m->view, "copies"), i, copy) {
+			export = json_object_get(copy, "export");
+			if (json_flag(export, "primary_connected") && *json_text(export, "primary"))
+				json_array_append(names, json_object_get(export, "primary"));
+		}
+	}
+	return names;
+}
+
 /* Reads the view of each machine, and adds the machines that its copies name. */
 int cluster_look(struct cluster *cluster, const char *volume)
 {
 	json_t *names = kept(json_array()), *copy;
+	size_t known = cluster->nr, i;
 	struct machine *m;
-	size_t i;
 
 	for (m = cluster->all; m < cluster_end(cluster); m++)
 		if (!m->away)
@@ -242,7 +264,8 @@ int cluster_look(struct cluster *cluster, const char *volume)
 		json_array_foreach(json_object_get(m->view, "copies"), i, copy)
 			json_array_extend(names, split(json_text(copy, "machines"), "+"));
 	}
-	return add_machines(cluster, names);
+	return add_machines(cluster, names) ||
+	       (known == cluster->nr && add_machines(cluster, unseen_primary(cluster)));
 }
 
 int check_volume_name(const char *volume)
