@@ -213,23 +213,56 @@ json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     textf("machines=%s", join(machines, "+")), witness ? "--witness" : NULL);
 }
 
-static int tag_some(struct pooled *vol, bool primary, const char *tag)
+/* Waits for changes of tags. A pool on a dying disk takes none, and then counts as absent. */
+int await_tags(struct pooled *vol)
+{
+	bool asked[MAX_MACHINES];
+	struct machine *m;
+	int status = 0;
+	size_t i;
+
+	for (i = 0; i < vol->cluster.nr; i++)
+		asked[i] = vol->cluster.all[i].asked;
+	if (!cluster_wait(&vol->cluster))
+		return 0;
+	for (i = 0, m = vol->cluster.all; i < vol->cluster.nr; i++, m++) {
+		if (!asked[i] || (m->reply && !json_number(m->reply, "status")))
+			continue;
+		if (!m->reply || m == vol->primary)
+			status = EXIT_REFUSED;
+		m->view = kept(json_pack("{s:s, s:O*}", "error", "its pool takes no changes",
+					 "volume", json_object_get(m->view, "volume")));
+		if (!status)
+			warn("warning: going on without the pool of %s", m->name);
+	}
+	return status;
+}
+
+static void ask_tag(struct pooled *vol, bool primary, const char *tag)
 {
 	struct machine *m;
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		if (copy_on(vol, m) && (primary ? m == vol->primary : m != vol->primary))
 			machine_ask(m, WORDS("copy", "set", vol->copy, "--tag", tag));
-	return cluster_wait(&vol->cluster);
 }
 
-/*
- * Gives each copy that was found the tag KEY=VALUE. The status of the primary knows only the tags
- * of its own copy. So that one is ready only while all others are.
- */
+/* Gives the copies the tag KEY=VALUE, first that of the primary. See await_tags(). */
 int tag_copies(struct pooled *vol, const char *tag)
 {
-	bool ready = !strcmp(tag, "state=ready");
+	ask_tag(vol, true, tag);
+	if (await_tags(vol))
+		return EXIT_REFUSED;
+	ask_tag(vol, false, tag);
+	return await_tags(vol);
+}
 
-	return tag_some(vol, !ready, tag) || tag_some(vol, ready, tag);
+/* The status of the primary knows only its own copy. So that is ready only while all others are. */
+int make_ready(struct pooled *vol)
+{
+	ask_tag(vol, false, "state=ready");
+	if (cluster_wait(&vol->cluster))
+		return EXIT_REFUSED;
+	ask_tag(vol, true, "state=ready");
+	return cluster_wait(&vol->cluster);
 }

@@ -85,7 +85,9 @@ int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t
 uint64_t disk_size_of(const struct pooled *vol, uint64_t size);
 json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     const json_t *machines);
+int await_tags(struct pooled *vol);
 int tag_copies(struct pooled *vol, const char *tag);
+int make_ready(struct pooled *vol);
 
 /* pooled_create.c */
 int make_uuid(struct pooled *vol);

@@ -243,5 +243,5 @@ int volume_clone(struct context *ctx)
 	return pooled_open(vol, &new, NULL) || (!vol->uuid && make_uuid(vol)) ||
 	       check_machines(&c) || make_copies(&c, true) || make_copies(&c, false) ||
 	       (!vol->primary && start(&c)) || add_nodes(&c) || add_failover(&c, standbys) ||
-	       tag_copies(vol, "state=ready") || report_created(vol, standbys, false);
+	       make_ready(vol) || report_created(vol, standbys, false);
 }

@@ -255,6 +255,6 @@ int pooled_create(struct context *ctx)
 	return pooled_open(vol, ctx, c.names) || (!vol->uuid && make_uuid(vol)) ||
 	       check_machines(&c) || make_copies(&c, true) || make_copies(&c, false) ||
 	       cluster_look(&vol->cluster, vol->name) || (!vol->primary && start(&c)) ||
-	       tag_copies(vol, "state=ready") || attach_standbys(&c, standbys) ||
+	       make_ready(vol) || attach_standbys(&c, standbys) ||
 	       take_first_snapshots(&c) || report_created(vol, standbys, true);
 }

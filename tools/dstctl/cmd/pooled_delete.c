@@ -68,7 +68,7 @@ static int check_not_elsewhere(struct pooled *vol)
 /* A volume that someone has opened after it was marked must start again at the next boot. */
 static int unmark(struct pooled *vol)
 {
-	tag_copies(vol, "state=ready");
+	make_ready(vol);
 	return refuse("volume %s was not deleted. %s", vol->name,
 		      "To keep it, run 'dstctl config restore' on its standbys");
 }

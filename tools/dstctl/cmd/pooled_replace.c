@@ -70,7 +70,7 @@ static int mark_leaving(struct pooled *vol, const json_t *node)
 		if (copy_on(vol, m) && node_on(vol, m) == node)
 			machine_ask(m, WORDS("copy", "set", vol->copy,
 					     textf("--tag=leaves=%s", old_node(vol))));
-	return cluster_wait(&vol->cluster);
+	return await_tags(vol);
 }
 
 static int check_may_trail(struct pooled *vol)
