@@ -15,12 +15,10 @@ setup() {
 }
 # tick MACHINE: does what the timer does, and prints the id of the snapshot that is kept
 tick() { on "$1" snapshot auto --json | jq -er '.[].id'; }
-# snapshots: prints the machine of each snapshot that LVM has
-snapshots() { lvs "${_only_loops[@]}" --noheadings -o vg_name -S 'lv_name=~^dst[+]' 2> /dev/null | sed 's/ *dst_//' | xargs; }
 whole() { dstctl node probe /dev/dst_c/dst-v-* --whole &> /dev/null; }
 reaches() { ns=a retry 120 node_is v "$@"; }
 trails() { reaches "$1" state trailing && retry 30 whole; }
-start_copy() { on c volume assemble v --degraded "export:$(on c pool show v --json | jq -r '.copies[0].name')"; }
+start_copy() { on c volume assemble v --degraded "export:$(copy_of c)"; }
 metric() { on c metrics | sed -n "s/^dst_volume_auto_snapshot_$1{volume=\"v\"} //p"; }
 until_full() { retry 120 eval 'dmsetup status dst_c-pool-tpool | grep -q out_of_data_space'; }
 overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblock oflag=direct conv=fsync status=none; }
@@ -130,7 +128,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	start_copy
 	intact c
 	on c snapshot auto
-	equal snapshots "$(snapshots)" ""
+	[[ $(on c snapshot list v 2> /dev/null) == *before-forced-start* ]]
 }
 
 @test "a nearly full pool renews the snapshot, and a full one keeps the last" {

@@ -53,6 +53,25 @@ static json_t *add_idle(json_t *problems, const json_t *copy, const struct glanc
 	return problem;
 }
 
+/* A standby needs no copy, so it is healthy although its own has been replaced. */
+static json_t *add_replaced(const struct context *ctx, json_t *problems, const json_t *copy,
+			    const json_t *volume)
+{
+	const char *name = json_text(copy, "name");
+	char where[DST_EXPORT_NAME_MAX + 8];
+	json_t *problem;
+
+	snprintf(where, sizeof(where), "export:%s", name);
+	if (health_of(volume) != HEALTHY || !json_is(volume, "state", "standby") ||
+	    json_find(json_object_get(volume, "nodes"), "where", where) || has_writer(ctx, copy))
+		return NULL;
+	problem = add_problem(problems, "copy-replaced", "its copy %s on this machine %s. %s", name,
+			      "is no node any more, and has old data", "To DESTROY only that copy");
+	add_command(problem, "dstctl volume stop %s", json_text(copy, "volume"));
+	add_command(problem, "dstctl copy remove %s --discard", name);
+	return problem;
+}
+
 /* Without its superblock, a volume may have to run here, unless it is seen to run elsewhere. */
 static bool is_missed(const struct context *ctx, const json_t *copy, const struct glance *glance)
 {
@@ -68,8 +87,10 @@ static void check_copy(const struct context *ctx, json_t *volumes, json_t *pool,
 	json_t *entry = json_find(volumes, "uuid", json_text(copy, "uuid"));
 	const char *name = json_text(copy, "volume");
 	json_t *problems = json_array();
+	bool unfinished = add_unfinished(problems, copy);
 
-	if (!add_unfinished(problems, copy) && (entry || !add_idle(problems, copy, glance))) {
+	if (!unfinished && !(entry ? add_replaced(ctx, problems, copy, entry) :
+				     add_idle(problems, copy, glance))) {
 		json_decref(problems);
 		return;
 	}
@@ -81,7 +102,9 @@ static void check_copy(const struct context *ctx, json_t *volumes, json_t *pool,
 			json_object_set_new(entry, "policy", json_string(glance->super.policy));
 	}
 	if (entry && health_of(entry) == HEALTHY)
-		json_object_set_new(entry, "summary", json_string("it will not start at boot"));
+		json_object_set_new(entry, "summary",
+				    json_string(unfinished ? "it will not start at boot" :
+							     "its copy here was replaced"));
 	entry = entry ?: pool;
 	if (health_of(entry) == HEALTHY)
 		json_object_set_new(entry, "health", json_string("degraded"));

@@ -66,6 +66,21 @@ const json_t *node_on(const struct pooled *vol, const struct machine *machine)
 	       json_find(nodes, "where", place_on(vol, machine));
 }
 
+/* Refuses if a machine of --on has another volume with this name. The operator may mean that. */
+int check_not_namesake(struct pooled *vol, const json_t *machines)
+{
+	const struct machine *m;
+	size_t i;
+
+	for (i = 0; word_at(machines, i); i++) {
+		m = cluster_find(&vol->cluster, word_at(machines, i));
+		if (json_array_size(json_object_get(m->view, "copies")) && !copy_on(vol, m))
+			return refuse_with(ENOTUNIQ, "%s has another volume %s. %s", m->name,
+					   vol->name, "Run this on the one that you mean");
+	}
+	return 0;
+}
+
 /* A machine that was away during a delete has the copy of an earlier volume with this name. */
 static int choose_uuid(struct pooled *vol)
 {

@@ -62,6 +62,19 @@ static json_t *add_cut_resync(json_t *problems, const json_t *snapshot)
 	return problem;
 }
 
+static json_t *add_primary_lost(json_t *problems, const json_t *copy)
+{
+	const char *volume = json_text(copy, "volume");
+	json_t *problem;
+
+	problem = add_problem(problems, "primary-lost", "the asynchronous copy of volume %s %s. %s",
+			      volume, "has lost its primary, and may lack the last writes",
+			      "Only if the other site is lost for good, and turned off, start it here");
+	add_command(problem, "dstctl volume assemble %s --degraded export:%s", volume,
+		    json_text(copy, "name"));
+	return problem;
+}
+
 static json_t *add_overdue(json_t *problems, const json_t *copy, const json_t *snapshot, bool whole)
 {
 	const char *why = "Check dst-snapshot.timer, and the log of dst-snapshot.service";
@@ -102,6 +115,8 @@ void judge_async_copy(const struct context *ctx, json_t *pool, const json_t *cop
 					"overdue", overdue));
 	if (snapshot && !whole && !fed)
 		problem = add_cut_resync(problems, snapshot);
+	else if (whole && !fed && !(super->label.record.flags & DST_DISK_CLEAN))
+		problem = add_primary_lost(problems, copy);
 	else if (overdue)
 		problem = add_overdue(problems, copy, snapshot, whole);
 	if (problem && health_of(pool) == HEALTHY)

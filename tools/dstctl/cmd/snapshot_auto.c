@@ -47,17 +47,32 @@ static int take(struct pool *pool, const json_t *copy, bool fed, const json_t **
 	return 0;
 }
 
+/* After --rescue the copy has a mix of old and new data. Only a person may give the snapshot up. */
+static int keep_for_good(struct pool *pool, const json_t **best)
+{
+	const char *name = textf("before-forced-start-%s", json_text(*best, "id"));
+
+	if (set_tags(pool, *best, kept(json_pack("{s:s}", "snapshot", name))) || read_again(pool))
+		return EXIT_REFUSED;
+	*best = NULL;
+	return 0;
+}
+
 /* Sets @best to the snapshot that the copy keeps, or to NULL. */
 static int renew(const struct context *ctx, struct pool *pool, const json_t *copy,
 		 const json_t **best)
 {
 	static struct dstb_super super;
 	const struct dstb_record *record = &super.label.record;
+	char lineage[LINEAGE_SIZE];
 	bool fed;
 
 	if (disk_read_super(json_text(copy, "device"), &super) != DSTB_DISK_VALID ||
 	    disk_why_no_instant(&super))
 		return 0;
+	if (*best && !json_is(*best, "lineage", lineage_text(&super, lineage)) &&
+	    keep_for_good(pool, best))
+		return EXIT_REFUSED;
 	if (!disk_is_async(&super)) {
 		if (dstb_record_in_sync(record, super.index))
 			*best = NULL;
@@ -114,5 +129,11 @@ int snapshot_auto(struct context *ctx)
 		    !json_is(copy, "state", "deleting") &&
 		    (!volume || json_is(copy, "volume", volume)))
 			status |= protect(ctx, &pool, copy, result);
-	return status || (ctx->json && print_json(json_incref(result)));
+	if (ctx->json)
+		return status || print_json(json_incref(result));
+	/* The timer would fill the log. */
+	for (i = 0; isatty(STDOUT_FILENO) && (copy = json_array_get(result, i)); i++)
+		printf("%s@%s: ID %s\n", json_text(copy, "volume"), json_text(copy, "snapshot"),
+		       json_text(copy, "id"));
+	return status;
 }

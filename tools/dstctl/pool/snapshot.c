@@ -127,7 +127,11 @@ static const char *judge(const json_t *snapshot, const struct dstb_super *super,
 			 json_t *tags)
 {
 	uintmax_t generation = super->label.record.gen.index;
+	char lineage[LINEAGE_SIZE];
 
+	json_object_set_new(tags, "lineage", json_string(lineage_text(super, lineage)));
+	json_object_set_new(tags, "copies", json_sprintf("%u", super->geo.copies));
+	json_object_set_new(tags, "min_copies", json_sprintf("%u", super->geo.min_copies));
 	json_object_set_new(tags, "state", json_string("ready"));
 	json_object_set_new(tags, "generation", json_sprintf("%ju", generation));
 	json_object_set_new(tags, "node", json_sprintf("%u", dstb_super_number(super)));

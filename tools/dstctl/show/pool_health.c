@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Judges a pool: does it work, and is it about to run out of space?
+ * Judges a pool: does it work, and is it about to run out of space? Also fits advice to pools.
  */
+#include <string.h>
+
 #include "show/show.h"
 
 #define DATA_WARNING		80	/* percent */
 #define METADATA_WARNING	70	/* from 75 on, LVM may refuse a new LV */
 
 #define ADD_DISK	"dstctl pool add NEW-DISK"
-#define MAKE_ROOM	"Run fstrim on its volumes, or delete snapshots that you no longer need. Or add a blank disk"
+#define MAKE_ROOM	"Run fstrim on its volumes, or delete snapshots that 'dstctl pool show' lists. Or add a blank disk"
 
 /* Returns true if the pool fails requests. */
 static bool add_fault(const json_t *pool, json_t *problems)
@@ -79,4 +81,32 @@ void judge_pool(json_t *pool)
 					       down ? "down" : filling ? "degraded" : "healthy",
 					       "summary", summarize(pool), "filling", filling,
 					       "nodes", "problems", problems));
+}
+
+static void advise_machine(json_t *command)
+{
+	const char *text = json_string_value(command), *disk = strstr(text, " NEW-DISK");
+	char line[MESSAGE_SIZE];
+
+	if (!disk)
+		return;
+	snprintf(line, sizeof(line), "%.*s --on MACHINE", (int)(disk - text), text);
+	json_string_set(command, line);
+}
+
+/* A volume in pools gets a new node from a machine, not from a disk. Changes its advice so. */
+void advise_for_pools(json_t *volume)
+{
+	const json_t *node, *problem;
+	bool pooled = false;
+	json_t *command;
+	size_t i, k;
+
+	for_each_node(volume, i, node)
+		pooled |= is_pool_address(json_text(node, "where"), json_text(volume, "uuid"));
+	if (!pooled)
+		return;
+	json_array_foreach(json_object_get(volume, "problems"), i, problem)
+		json_array_foreach(json_object_get(problem, "commands"), k, command)
+			advise_machine(command);
 }

@@ -142,11 +142,24 @@ static void advise_remove_export(json_t *problem, const char *where)
 	add_advice(problem, advice);
 }
 
-static void advise_failed(json_t *problem, const struct dst_node_info *node, bool replaceable)
+/* Returns true for the address of a copy in any pool. Its name ends with the start of @uuid. */
+bool is_pool_address(const char *where, const char *uuid)
 {
-	if (!replaceable) {
+	size_t len = strcspn(where, "?");
+
+	return *where != '/' && len > 9 && where[len - 9] == '-' &&
+	       !strncmp(where + len - 8, uuid, 8);
+}
+
+static void advise_failed(json_t *problem, const struct dst_volume_info *volume,
+			  const struct dst_node_info *node)
+{
+	char uuid[37];
+
+	uuid_text(volume->uuid, uuid);
+	if (node->needed) {
 		add_advice(problem, "No other node has its data. Resume it when its disk works");
-	} else if (*node->where == '/') {
+	} else if (*node->where == '/' || is_pool_address(node->where, uuid)) {
 		advise_replace(problem, node, "Replace it, or resume it if its disk works again");
 	} else {
 		advise_remove_export(problem, node->where);
@@ -300,7 +313,7 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		return;
 	switch (node->state) {
 	case DST_NODE_STATE_FAILED:
-		advise_failed(problem, node, replaceable);
+		advise_failed(problem, volume, node);
 		break;
 	case DST_NODE_STATE_REJECTED:
 		advise_rejected(problem, node, replaceable);

@@ -80,6 +80,7 @@ void add_move_problems(json_t *volume);
 
 /* pool_health.c */
 void judge_pool(json_t *pool);
+void advise_for_pools(json_t *volume);
 
 /* problems.c */
 __printf(3, 4) json_t *add_problem(json_t *problems, const char *code, const char *format, ...);
@@ -87,6 +88,7 @@ void add_advice(json_t *problem, const char *advice);
 __printf(2, 3) void add_command(json_t *problem, const char *format, ...);
 void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 		      const struct dst_node_info *node);
+bool is_pool_address(const char *where, const char *uuid);
 void advise_no_quorum(json_t *volume);
 void advise_rescue(json_t *volume);
 void advise_last_copies(json_t *volume);
