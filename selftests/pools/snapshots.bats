@@ -87,7 +87,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	on a snapshot rename v one old
 	run -0 on a snapshot list v
 	echo "$output"
-	[[ ${lines[1]} == old*"without its volume" ]]
+	[[ ${lines[1]} == old*"its volume was deleted or moved" ]]
 	[[ ${lines[2]} == two*" a"* ]]
 	equal full "$(on a snapshot diff v old two --json | jq .full)" true
 	crash a
@@ -199,4 +199,34 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	on a snapshot delete v one
 	retry 20 test -e /dev/disk/by-label/origin
 	on a volume delete v
+}
+
+@test "a clone from one copy gets the copies of its origin, and says how to get min_copies back" {
+	policies spread
+	pools a b c
+	on a volume create v --size 8M --on a,b --policy spread --param min_copies=2
+	fill a
+	on a snapshot create v s
+	run -0 on a volume clone v@s x --on a,c
+	[[ $output == *"volume set x --param min_copies=2"* ]]
+	retry 60 on a status x
+	equal "MiB on the nodes" "$(on a node show x --json | jq -r 'map(.used / 1048576) | join(" ")')" "8 8"
+	on a volume set x --param min_copies=2
+}
+
+@test "the snapshot of a volume that nearly fills its pool starts" {
+	local mb
+	bytes=80M pools a
+	mb=$(($(on a pool show --json | jq .pool.size) >> 20))
+	on a volume create v --size $((mb - 4))M --on a
+	dd if=/dev/zero of="$(device a)" bs=1M count=$((mb - 4)) oflag=direct status=none
+	fill a
+	on a volume stop v
+	# Only an automatic snapshot is taken in such a pool.
+	on a copy accept "$(on a copy snapshot "$(copy_of a)" auto-a --tag auto=auto-a)" --whole
+	on a snapshot rename v auto-a last
+	on a volume delete v
+	on a pool show --json | jq -e '.pool.data_percent >= 95'
+	on a volume clone v@last v
+	intact a
 }

@@ -98,6 +98,17 @@ static int choose_sources(struct cloning *c)
 	return 0;
 }
 
+/* A snapshot may be all that is left of a volume, so it also starts in a pool that it fills. */
+static int check_space(struct cloning *c, size_t i)
+{
+	const struct machine *m = machine_at(c, i);
+
+	if (!c->sources[i] || copy_on(&c->vol, m))
+		return check_fits(&c->vol, m, disk_size(c, i));
+	return check_fits(&c->vol, m, 0) ||
+	       check_promise(json_object_get(m->view, "pool"), m->name, disk_size(c, i));
+}
+
 /* A clone that was completed may have other data by now. So it is an error, too. */
 static int check_machines(struct cloning *c)
 {
@@ -125,10 +136,10 @@ static int check_machines(struct cloning *c)
 	if (any && (other || !unfinished))
 		return refuse_with(EEXIST, "volume %s exists, on %s. Choose another name%s",
 				   vol->name, join(split(json_text(any, "machines"), "+"), ","),
-				   unfinished ? ", or complete it with these machines" : "");
+				   unfinished ? ", or complete it with these machines" :
+						". For a rollback, see man dstctl");
 	for (i = 0; i < c->nr; i++)
-		if (check_fits(vol, machine_at(c, i), disk_size(c, i)) ||
-		    check_same_key(machine_at(c, 0), machine_at(c, i)))
+		if (check_space(c, i) || check_same_key(machine_at(c, 0), machine_at(c, i)))
 			return EXIT_REFUSED;
 	return 0;
 }
@@ -198,6 +209,33 @@ static int add_nodes(struct cloning *c)
 	return 0;
 }
 
+static uintmax_t fitting(const struct cloning *c, const char *tag)
+{
+	uint64_t wanted = lvm_number(c->snapshot, tag);
+
+	return wanted < c->nr_data ? wanted : c->nr_data;
+}
+
+/*
+ * The clone has begun with only the copies that have the snapshot. Writes would wait for the others
+ * if min_copies were raised now.
+ */
+static int restore_copies(struct cloning *c)
+{
+	uintmax_t copies = fitting(c, "copies"), least = fitting(c, "min_copies");
+	const json_t *params = json_object_get(c->vol.volume, "params");
+	struct pooled *vol = &c->vol;
+
+	if (json_number(vol->volume, "min_copies") < least)
+		warn("warning: min_copies is lower than in the snapshot. %s %s min_copies=%ju'",
+		     "When all copies are in sync, run",
+		     textf("'dstctl volume set %s --param", vol->name), least);
+	if (!json_object_get(params, "copies") || json_number(params, "copies") >= copies)
+		return 0;
+	return on_primary(vol, WORDS("volume", "set", vol->name, "--param",
+				     textf("copies=%ju", copies)));
+}
+
 static int add_failover(struct cloning *c, json_t *standbys)
 {
 	const char *seconds = option(c->vol.ctx, "failover");
@@ -242,6 +280,7 @@ int volume_clone(struct context *ctx)
 	vol->cluster.also = word_at(source, 0);
 	return pooled_open(vol, &new, NULL) || (!vol->uuid && make_uuid(vol)) ||
 	       check_machines(&c) || make_copies(&c, true) || make_copies(&c, false) ||
-	       (!vol->primary && start(&c)) || add_nodes(&c) || add_failover(&c, standbys) ||
-	       make_ready(vol) || report_created(vol, standbys, false);
+	       (!vol->primary && start(&c)) || add_nodes(&c) || restore_copies(&c) ||
+	       add_failover(&c, standbys) || make_ready(vol) ||
+	       report_created(vol, standbys, false);
 }

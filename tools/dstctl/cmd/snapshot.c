@@ -54,7 +54,7 @@ static void add_row(struct table *table, const json_t *snapshot)
 	if (!json_is(json, "state", "ready"))
 		json_array_extend(notes, WORDS("incomplete"));
 	else if (!json_flag(json, "origin"))
-		json_array_extend(notes, WORDS("without its volume"));
+		json_array_extend(notes, WORDS("its volume was deleted or moved"));
 	if (*open_on)
 		json_array_extend(notes, WORDS(textf("open on %s", open_on)));
 	table_cell(table, "%s", *json_text(json, "snapshot") ? json_text(json, "snapshot") : "-");

@@ -10,6 +10,7 @@
 #include "pool/pool.h"
 
 #define FULL_PERCENT	95	/* of data or metadata: from here on, a pool takes no more copies */
+#define ADD_DISK	"'dstctl pool add' gives it another disk"
 
 static const char *const lv_fields[] = {
 	"vg_name", "vg_missing_pv_count", "lv_when_full", "lv_name", "lv_size", "lv_tags",
@@ -203,20 +204,26 @@ json_t *pool_json(const struct pool *pool)
 }
 
 /* Refuses if the pool of @machine can't promise so many more bytes. @pool: from pool_json(). */
-int check_room(const json_t *pool, const char *machine, uint64_t bytes)
+int check_promise(const json_t *pool, const char *machine, uint64_t bytes)
 {
-	const char *advice = "'dstctl pool add' gives it another disk";
-
-	if (json_number(pool, "data_percent") >= FULL_PERCENT ||
-	    json_number(pool, "metadata_percent") >= FULL_PERCENT)
-		return refuse_with(ENOSPC, "the pool of %s is full. %s", machine, advice);
+	if (json_is(pool, "fault", "out_of_data"))
+		return refuse_with(ENOSPC, "the pool of %s is full. " ADD_DISK, machine);
 	if (*json_text(pool, "fault"))
 		return refuse("LVM calls the pool of %s '%s'. See lvmthin(7)", machine,
 			      json_text(pool, "fault"));
 	if (bytes <= json_number(pool, "free"))
 		return 0;
 	return refuse_with(ENOSPC, "the pool of %s has room for %s, and this needs %s. %s", machine,
-			   sized(json_number(pool, "free")), sized(bytes), advice);
+			   sized(json_number(pool, "free")), sized(bytes), ADD_DISK);
+}
+
+/* Likewise, and also if it is nearly full. Only a clone needs no more than the promise. */
+int check_room(const json_t *pool, const char *machine, uint64_t bytes)
+{
+	if (json_number(pool, "data_percent") >= FULL_PERCENT ||
+	    json_number(pool, "metadata_percent") >= FULL_PERCENT)
+		return refuse_with(ENOSPC, "the pool of %s is full. " ADD_DISK, machine);
+	return check_promise(pool, machine, bytes);
 }
 
 /* Returns true if @path is that of a copy in the pool. This runs no LVM, and keeps no memory. */

@@ -276,7 +276,7 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 
 	json_array_extend(command, tag_options(NULL, tags));
 	return remove_unfinished(pool, request.name) ||
-	       check_room(pool_json(pool), "this machine", json_number(snapshot, "size")) ||
+	       check_promise(pool_json(pool), "this machine", json_number(snapshot, "size")) ||
 	       lvm(pool, command) || disk_clone(textf("/dev/%s", lv), &request) ||
 	       lvm(pool, WORDS("lvrename", lv,
 			       pool_lv(pool, copy_name(request.name, request.uuid))));
