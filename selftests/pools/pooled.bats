@@ -75,11 +75,17 @@ load ../lib/pools
 	refused 'not a host name' on a volume create v --size 8M --on a,-oProxyCommand
 	refused 'given twice' on a volume create v --size 8M --on "b,${ip[b]}"
 	refused 'not a name' on a volume create a/b --size 8M --on a,b
+	refused 'not a name' on a volume create _ --size 8M --on a,b
+	refused 'like that of a partition' on a volume create x-part1 --size 8M --on a,b
 	refused 'pool of a has room for' on a volume create v --size 1G --on a,b
 	refused 'no pool here has a copy' on a volume delete v
 	equal copies "$(holders)" ""
 	on w volume create v --size 8M --on a,b
 	refused 'another size' on a volume create v --size 12M --on a,b
+	refused 'other options' on a volume create v --size 8M --on a,b --param min_copies=2
+	on a volume stop v
+	refused 'is stopped' on a volume create v --size 8M --on a,b
+	on a volume assemble v
 	refused "can't be renamed" on a volume set v --name other
 	refused 'still has copies' on a pool remove
 	refused 'a volume uses' on b copy remove "$(on b pool show --json | jq -r '.copies[0].name')" --discard

@@ -93,6 +93,9 @@ static int make_lv(const struct pool *pool, const char *name, uint64_t size, jso
 				   name);
 	if (!json_flag(copy, "active") && lvm(pool, WORDS("lvchange", "-ay", pool_lv(pool, name))))
 		return EXIT_REFUSED;
+	/* Another command may have left it. */
+	if (json_is(copy, "state", "new") && set_tags(pool, copy, tags))
+		return EXIT_REFUSED;
 	return grow_lv(pool, copy, size);
 }
 

@@ -47,7 +47,8 @@ static int take_options(const struct context *ctx, struct creation *c)
 
 	for (i = 0; (name = word_at(others, i)); i++)
 		if (option(ctx, name))
-			return usage_error(ctx, "--%s can't be combined with --on", name);
+			return usage_error(ctx, "--%s can't be combined with --on%s", name,
+					   strcmp(name, "witness") ? "" : ". Use --witness-on");
 	c->names = split(option(ctx, "on"), ",");
 	c->nr_near = json_array_size(c->names);
 	json_array_extend(c->names, split(option(ctx, "async-on"), ","));
@@ -75,10 +76,18 @@ static int refuse_name(const struct pooled *vol, const char *how)
 	return refuse_with(EEXIST, "volume %s exists, %s. Choose another name", vol->name, how);
 }
 
+/* Returns a checksum of the options, for the tag "request". */
+static const char *request_of(const struct creation *c)
+{
+	const char *options = join(pass_options(c->vol.ctx, kept(json_array()), ""), " ");
+
+	return textf("%08x", crc32c(0, options, strlen(options)));
+}
+
 /* Copies that exist must come from this same command. It makes all before it writes to any. */
 static int check_machines(struct creation *c)
 {
-	bool begun = false, missing = false;
+	bool begun = false, missing = false, ready = true, other = false;
 	struct pooled *vol = &c->vol;
 	const struct machine *m;
 	const json_t *copy;
@@ -100,10 +109,13 @@ static int check_machines(struct creation *c)
 			return EXIT_REFUSED;
 		copy = copy_on(vol, m);
 		missing |= !copy;
-		begun |= copy && (!json_is(copy, "state", "new") ||
-				  (json_flag(copy, "active") && !json_flag(copy, "blank")));
+		ready &= json_is(copy, "state", "ready");
+		other |= copy && !json_is(copy, "request", request_of(c));
+		begun |= copy && (!json_is(copy, "state", "new") || !json_flag(copy, "blank"));
 	}
-	return begun && missing ? refuse_name(vol, "but lacks copies") : 0;
+	if (begun && (missing || other))
+		return refuse_name(vol, missing ? "but lacks copies" : "with other options");
+	return ready && !vol->primary ? refuse_name(vol, "and is stopped") : 0;
 }
 
 /* This machine comes first, so that "volume delete" here finds the others. */
@@ -118,7 +130,8 @@ static int make_copies(struct creation *c, bool here)
 			continue;
 		command = create_words(&c->vol, disk_size(c, i), i >= c->nr_data, c->names);
 		json_array_extend(command,
-				  WORDS(textf("--tag=first_size=%ju", (uintmax_t)c->size)));
+				  WORDS(textf("--tag=first_size=%ju", (uintmax_t)c->size),
+					textf("--tag=request=%s", request_of(c))));
 		if (!i && option(c->vol.ctx, "prefer"))
 			json_array_extend(command, WORDS("--tag=prefer=yes"));
 		if (connections)

@@ -270,7 +270,10 @@ int cluster_look(struct cluster *cluster, const char *volume)
 
 int check_volume_name(const char *volume)
 {
-	if (strchr("-.", *volume) || !dstb_name_len(volume, DST_VOLUME_NAME_MAX + 1))
+	if (dstb_name_is_of_partition(volume))
+		return refuse("volume name '%s' ends like that of a partition. Choose another one",
+			      volume);
+	if (strchr("-._", *volume) || !dstb_name_len(volume, DST_VOLUME_NAME_MAX + 1))
 		return refuse("'%s' is not a name for a volume. Use up to %d %s", volume,
 			      DST_VOLUME_NAME_MAX,
 			      "letters and digits, with '_', '.' or '-' inside");
