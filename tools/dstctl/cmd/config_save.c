@@ -141,7 +141,7 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 	int err;
 
 	err = dst_node__for_each(all->ctx->dst, info->name, save_node, nodes);
-	if (err || (!has_local_disk(nodes) && is_pooled(all->ctx, info->name))) {
+	if (err || (!has_local_disk(nodes) && pool_starts(all->ctx, uuid_text(info->uuid, uuid)))) {
 		json_decref(params);
 		json_decref(nodes);
 		/* The volume was stopped after it was listed. */

@@ -22,15 +22,6 @@ json_t *export_of_copy(const struct pool *pool, const char *copy)
 			      *json_text(pool->config, "key")));
 }
 
-/* With failover, each synchronous copy attaches. Otherwise the last primary starts the volume. */
-bool runs_here(const struct dstb_super *super)
-{
-	if (super->failover_ms)
-		return !dstb_record_is_witness(&super->label.record, super->index) &&
-		       !disk_is_async(super);
-	return super->primary_node == dstb_disk_id(super->node);
-}
-
 /*
  * Sets @volume to a new entry of the configuration if this machine is to run the volume of a copy,
  * else to NULL. Returns false if the copy can't be read.

@@ -40,7 +40,6 @@ int diff_here(const struct context *ctx, const char *old_name, const char *new_n
 /* pool_boot.c */
 json_t *export_of_copy(const struct pool *pool, const char *copy);
 int restore_pool(json_t *config);
-bool runs_here(const struct dstb_super *super);
 
 /**
  * struct pooled - a volume in pools, as its machines see it

@@ -230,11 +230,13 @@ int check_room(const json_t *pool, const char *machine, uint64_t bytes)
 bool is_pool_device(const char *path)
 {
 	json_t *config = json_load_file(POOL_FILE, 0, NULL);
+	const char *dash = strrchr(path, '-');
 	char start[PATH_MAX];
 
 	snprintf(start, sizeof(start), "/dev/%s/" LV_PREFIX, json_text(config, "group"));
 	json_decref(config);
-	return !strncmp(path, start, strlen(start));
+	return !strncmp(path, start, strlen(start)) && dash >= path + strlen(start) &&
+	       strlen(dash + 1) == 8 && strspn(dash + 1, "0123456789abcdef") == 8;
 }
 
 static int is_pool_export(const struct dst_export_info *info, void *arg)
@@ -254,6 +256,38 @@ bool is_pooled(const struct context *ctx, const char *volume)
 {
 	return path_exists(POOL_FILE) &&
 	       dst_node__for_each(ctx->dst, volume, is_pool_node, ctx->dst) > 0;
+}
+
+/* With failover, each synchronous copy attaches. Otherwise the last primary starts the volume. */
+bool runs_here(const struct dstb_super *super)
+{
+	if (super->failover_ms)
+		return !dstb_record_is_witness(&super->label.record, super->index) &&
+		       !disk_is_async(super);
+	return super->primary_node == dstb_disk_id(super->node);
+}
+
+static bool probe_runs_here(const char *path, void *reply)
+{
+	static struct dstb_super super;
+
+	(void)reply;
+	return disk_read_super(path, &super) == DSTB_DISK_VALID && runs_here(&super);
+}
+
+static int starts_volume(const struct dst_export_info *info, void *uuid)
+{
+	char reply = 0;
+
+	return is_pool_device(info->device) && is_pool_address(info->name, uuid) &&
+	       probe_with_timeout(info->device, probe_runs_here, &reply, sizeof(reply));
+}
+
+/* Returns true if the next boot starts or attaches the volume with this uuid from the pool. */
+bool pool_starts(const struct context *ctx, const char *uuid)
+{
+	return path_exists(POOL_FILE) &&
+	       dst_export__for_each(ctx->dst, NULL, starts_volume, (void *)uuid) > 0;
 }
 
 /*

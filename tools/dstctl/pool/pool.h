@@ -85,6 +85,8 @@ int check_promise(const json_t *pool, const char *machine, uint64_t bytes);
 int check_room(const json_t *pool, const char *machine, uint64_t bytes);
 bool is_pool_device(const char *path);
 bool is_pooled(const struct context *ctx, const char *volume);
+bool runs_here(const struct dstb_super *super);
+bool pool_starts(const struct context *ctx, const char *uuid);
 const char *copy_name(const char *volume, const char *uuid);
 const char *copy_address(const json_t *config, const char *copy);
 const char *pool_key_for(const struct context *ctx, const char *volume);
