@@ -183,7 +183,8 @@ static const struct option_def volume_rebalance_options[] = {
 };
 
 static const struct option_def volume_resize_options[] = {
-	{ .name = "size", .arg = "SIZE", .help = "the new size (default: all that fits)" },
+	{ .name = "size", .arg = "SIZE",
+	  .help = "the new size (on whole disks by default all that fits)" },
 	{ .name = "local", .help = "do not enlarge its copies in pools" },
 	{ .name = "shrink", .help = "allow a smaller --size. ALL DATA BEYOND IT IS LOST" },
 	{ .name = "dry-run", .help = "only say which size it would have, or why it is refused" },

@@ -306,12 +306,18 @@ int pool_remove(struct context *ctx)
 	if (pool_load(&pool) && json_array_size(pool.copies))
 		return refuse_with(EBUSY, "the pool still has copies. See 'dstctl pool show'");
 	if (!pool.error && json_array_size(pool.snapshots))
-		return refuse_with(EBUSY, "the pool still has snapshots. See 'dstctl pool show'");
+		return refuse_with(EBUSY, "the pool still has snapshots. %s. %s",
+				   "See 'dstctl pool show'",
+				   "'dstctl copy remove SNAPSHOT --discard' DESTROYS one here only");
 	if (unlink(POOL_FILE) || sync_folder(CONFIG_FOLDER))
 		return refuse("can't remove %s: %s", POOL_FILE, strerror(errno));
 	if (ctx->json)
 		return print_json(json_pack("{s:s}", "removed", pool_name(&pool)));
 	printf("DST no longer uses %s. Its disks are unchanged\n", pool_name(&pool));
+	if (!pool.error && has_word(split(json_text(pool.thin, "vg_tags"), ","), OWN_TAG))
+		printf("To free them: vgremove %s && pvremove %s\n",
+		       json_text(pool.config, "group"),
+		       join(json_object_get(pool.config, "disks"), " "));
 	return 0;
 }
 

@@ -208,6 +208,8 @@ int pool_list(struct context *ctx)
 	json_decref(volumes);
 	if (ctx->json)
 		return print_json(json_pack("[o*]", pool));
+	if (!pool)
+		warn("this machine has no pool. 'dstctl pool create' makes one");
 	table = table_new("NAME", "HEALTH", "SIZE", "PROMISED", "ROOM", "DATA", "METADATA", NULL);
 	if (pool)
 		add_row(table, pool);

@@ -139,6 +139,10 @@ int check_exists(const struct pooled *vol)
 {
 	if (vol->uuid)
 		return 0;
+	if (json_object_get(vol->cluster.all->view, "volume"))
+		return refuse_with(ENOENT, "volume %s has no copy in the pool here. %s. %s",
+				   vol->name, "If it is in other pools, run this on their machines",
+				   "On whole disks, use 'node add' with an export, 'volume stop' and 'node wipe'");
 	return refuse_with(ENOENT, "no pool here has a copy of volume %s. %s. %s", vol->name,
 			   "Check the name, or run this on a machine that has one",
 			   "For a volume on whole disks, see 'dstctl help volume'");

@@ -16,7 +16,7 @@ static const char *const lv_fields[] = {
 	"vg_name", "vg_missing_pv_count", "lv_when_full", "lv_name", "lv_size", "lv_tags",
 	"lv_active_locally", "lv_health_status", "lv_metadata_size", "segtype", "pool_lv",
 	"chunk_size", "data_percent", "metadata_percent", "thin_id", "lv_dm_path",
-	"lv_check_needed", NULL,
+	"lv_check_needed", "vg_tags", NULL,
 };
 
 /* Returns the name of the LV of a copy or a snapshot. */
