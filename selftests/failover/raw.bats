@@ -167,6 +167,7 @@ restarted() { unexport e && because 0 reconnecting . && remote e "${1:-/dev/a}";
 	offered
 	volume w --policy linear "$e"
 	stop w
+	ns=far retry 5 sessions_are e 0
 	volume v --raw "$e"
 	again w "$e" --takeover
 	retry 10 volume_is v state fenced

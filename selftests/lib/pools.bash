@@ -72,7 +72,7 @@ crash() {
 restore() {
 	local m failed=()
 	for m; do on "$m" config restore || failed+=("$m"); done
-	for m in "${failed[@]}"; do on "$m" config restore; done
+	for m in "${failed[@]}"; do on "$m" config restore || { sleep 15 && on "$m" config restore; }; done
 }
 
 # copy_of MACHINE: prints the name of its copy of v
