@@ -13,7 +13,6 @@
 #define LEASE_MS	5000	/* below DST_WIRE_LEASE_MS, because clocks differ */
 #define OBSTRUCTS	2	/* rounds of the watch in which no gate opens */
 #define HUNG_MS		110000	/* longer than a disk tries to read a bad sector */
-#define LOSSY		2	/* seconds in half a minute; then a link is not steady */
 #define RETRY_FAILED	(10 * HZ)
 
 /* Returns the jiffies since the target last confirmed the session; 0 for a local disk. */
@@ -153,7 +152,7 @@ bool dstb_watch_spares(const struct dstb_node *node)
 		    !(report.notes & DST_WIRE_NOTE_CUT_OFF))
 			return false;
 		steady[i] = dstb_node_is_up(set->nodes[i]) &&
-			    hweight32(READ_ONCE(set->nodes[i]->health.losses)) < LOSSY;
+			    !READ_ONCE(set->nodes[i]->health.losses);
 	}
 	return !dstb_core_has_lease(set->core, steady);
 }
