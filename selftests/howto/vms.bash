@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # SPDX-License-Identifier: GPL-2.0
-# The machines of a how-to page: alpha and beta are VMs with systemd, and gamma is a network namespace in beta's VM.
+# The machines of a how-to page: alpha and beta are VMs with systemd, and gamma is a network namespace in beta's VM,
+# unless it gets a VM, too.
 # For a script that has set $howto to this folder, and $page. The folder $shared is /x/shared in both VMs.
 # shellcheck disable=SC2154 # howto, page
 # shellcheck source=selftests/vm/common.sh
@@ -46,14 +47,20 @@ machines() {
 }
 
 power_on() {
-	local cpu=0 peer=beta
-	[ "$1" = alpha ] || cpu=1 peer=alpha
+	local peer=beta
+	[ "$1" = alpha ] || peer=alpha
+	start_vm "$1" -x qemu="${qemu%/*}" -e "$tmp/$1.link=$tmp/$peer.link" exec /x/howto/vm-guest init
+}
+
+# start_vm MACHINE OPTION... COMMAND...: the words are for vm/boot. COMMAND also gets MACHINE, and the number of this boot.
+start_vm() {
+	local cpu=0
+	[ "$1" = alpha ] || cpu=1
 	boots[$1]=$((${boots[$1]-0} + 1)) sent[$1]=0
 	(
 		use_one_cpu $cpu
 		exec "$here/boot" -k "$kernel" -s 1 -m 1G -c "$tmp/console.$1.${boots[$1]}" -p "$tmp/$1.pid" -x howto="$howto" \
-			-x extra="$extra" -x qemu="${qemu%/*}" -o shared="$shared" -d "sdb=$tmp/$1.disk" -e "$tmp/$1.link=$tmp/$peer.link" \
-			exec /x/howto/vm-guest init "$1" "${boots[$1]}"
+			-x extra="$extra" -o shared="$shared" -d "sdb=$tmp/$1.disk" "${@:2}" "$1" "${boots[$1]}"
 	) &
 	vm_job[$1]=$!
 }
@@ -70,7 +77,7 @@ keep_etc() { on "$1" "tar -C / -cf /x/shared/$1.etc etc"; }
 # [limit=SECONDS] on MACHINE COMMAND: runs this line of shell there. Not for a subshell, because it counts the commands.
 on() {
 	local vm=$1 command=$2 end=$((SECONDS + ${limit:-600})) file
-	if [ "$vm" = gamma ]; then
+	if [ "$vm" = gamma ] && [ ! "${boots[gamma]-}" ]; then
 		command="mount --bind /tmp/gamma /etc/dst; $command"
 		vm=beta command="nsenter --net=/run/netns/gamma unshare --mount bash -ec ${command@Q}"
 	fi
