@@ -44,8 +44,8 @@ bool dstb_core_quiesce(struct dstb_core *core)
  * dstb_core_holds_writes() - decide whether a quiesce keeps new writes waiting (Q4)
  * @core:	the core
  *
- * A copy in sync also counts while it is away. So no write waits for it then, and it may return
- * even if it can't store a record.
+ * A copy in sync also counts while it is away. So no write is under way when it returns, and it may
+ * join even if it can't store a record.
  *
  * Return: true until each member that would get them has stored a later record.
  */
