@@ -146,6 +146,10 @@ static void put_map(struct dst_disk_super *disk, const struct dstb_super *super)
 	disk->map.columns = cpu_to_le32(geo->columns);
 	disk->map.chunk = cpu_to_le32(geo->chunk);
 	disk->map.min_copies = cpu_to_le32(geo->min_copies);
+	disk->incompat |= cpu_to_le64(dstb_has_parity(geo) ? DST_DISK_INCOMPAT_PARITY : 0);
+	disk->parity.data = cpu_to_le64(geo->data);
+	disk->parity.journal = cpu_to_le64(super->journal.id);
+	disk->parity.tail = cpu_to_le64(super->journal.position);
 }
 
 static void put_label(struct dst_disk_super *disk, const struct dstb_label *label)
@@ -270,7 +274,8 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 		return "length out of bounds";
 	if (le32_to_cpu(disk->crc) != crc_of(disk, bytes))
 		return "bad crc";
-	if (le32_to_cpu(disk->version) > DST_DISK_VERSION || disk->incompat)
+	if (le32_to_cpu(disk->version) > DST_DISK_VERSION ||
+	    le64_to_cpu(disk->incompat) & ~DST_DISK_INCOMPAT_PARITY)
 		return needs_newer;
 	if (le32_to_cpu(disk->version) != DST_DISK_VERSION)
 		return "written by an older DST, in a format that is no longer supported";
@@ -278,6 +283,9 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 	if (!nr_nodes || nr_nodes > DST_DISK_MAX_NODES ||
 	    le32_to_cpu(disk->nr_before) > DST_DISK_MAX_NODES)
 		return "number of nodes out of bounds";
+	if (le64_to_cpu(disk->parity.data) > DST_DISK_MAX_DATA ||
+	    !disk->parity.data != !disk->incompat)
+		return "number of shards out of bounds";
 	if (le32_to_cpu(disk->nr_lost) > dstb_disk_max_lost(nr_nodes))
 		return "number of lost sectors out of bounds";
 	if (bytes != dstb_disk_bytes(nr_nodes, le32_to_cpu(disk->nr_lost)))
@@ -381,6 +389,9 @@ static void get_map(struct dstb_super *super, const struct dst_disk_super *disk)
 	geo->columns = get_small(disk->map.columns, DST_DISK_MAX_NODES);
 	geo->chunk = le32_to_cpu(disk->map.chunk);
 	geo->min_copies = get_small(disk->map.min_copies, DST_DISK_MAX_WIDTH);
+	geo->data = le64_to_cpu(disk->parity.data);
+	super->journal.id = le64_to_cpu(disk->parity.journal);
+	super->journal.position = le64_to_cpu(disk->parity.tail);
 }
 
 static void get_label(struct dstb_label *label, const struct dst_disk_super *disk)
@@ -519,14 +530,20 @@ static const char *check_names(const struct dstb_super *super)
 }
 
 /* Disputed sectors may lie beyond the end of a volume that has shrunk. */
+static bool is_in_list(const struct dstb_geometry *geo, u64 first)
+{
+	if (dstb_has_parity(geo))
+		return first / DST_DISK_ERASED == 1 && dstb_erasure_shard(first) < geo->copies;
+	return first < dstb_address_end(geo) || first / DST_DISK_DISPUTED == 1;
+}
+
 static const char *check_lost(const struct dstb_super *super)
 {
 	const struct dstb_super_lost *lost;
 
 	for (lost = super->lost; lost < super->lost + super->nr_lost; lost++)
 		if (lost->first % DST_DISK_LOST_SECTORS || !lost->sectors ||
-		    (lost->first >= dstb_address_end(&super->geo) &&
-		     lost->first / DST_DISK_DISPUTED != 1))
+		    !is_in_list(&super->geo, lost->first))
 			return "lost sectors out of bounds";
 	return NULL;
 }

@@ -45,6 +45,12 @@ struct dstb_super_lost {
 	u32 keepers[DST_DISK_KEEPERS];
 };
 
+/* Where the replay of a journal begins: see struct dst_disk_parity. */
+struct dstb_tail {
+	u64 id;
+	u64 position;
+};
+
 /* A struct dst_disk_super in the CPU's byte order. With over 100 KiB, it is not for the stack. */
 struct dstb_super {
 	u64 sequence;
@@ -73,6 +79,7 @@ struct dstb_super {
 	u32 successor;
 	u8 next_number;
 	struct dstb_scrub_result scrub;
+	struct dstb_tail journal;
 	struct dstb_super_param params[DST_DISK_MAX_PARAMS];
 	struct dstb_super_node nodes[DST_DISK_MAX_NODES];
 	u32 nr_lost;

@@ -239,7 +239,7 @@ static int look_up(struct dstb_io_path *path, struct bio *bio, struct piece *pie
 	enum req_op op = bio_op(bio);
 	u64 run;
 
-	piece->address = dstb_address_of(&map->geo, bio->bi_iter.bi_sector, &run);
+	piece->address = dstb_copy_address(&map->geo, bio->bi_iter.bi_sector, &run);
 	piece->entry = NULL;
 	if (unlikely(op == REQ_OP_DISCARD)) {
 		int done = dstb_trim(path, bio, &piece->extent);

@@ -35,7 +35,63 @@ static bool has_huge_bitmap(const struct dstb_geometry *geo)
 }
 
 /**
- * dstb_sector_of() - the reverse of dstb_address_of()
+ * dstb_address_of() - find the address of a sector of the volume
+ * @geo:	the shape of the volume
+ * @sector:	the sector
+ * @run:	gets how many sectors follow it in order, in the same slot
+ *
+ * Return: the address. With parity, dstb_column_of() says which shard has the sector.
+ */
+u64 dstb_address_of(const struct dstb_geometry *geo, u64 sector, u64 *run)
+{
+	u32 low = sector % DST_DISK_CHUNK, column;
+
+	if (!dstb_has_parity(geo))
+		return dstb_copy_address(geo, sector, run);
+	*run = DST_DISK_CHUNK - low;
+	return dstb_extent_sectors(geo, dstb_journal_extents(geo)) +
+	       div_u64_rem(sector / DST_DISK_CHUNK, geo->data, &column) * DST_DISK_CHUNK + low;
+}
+
+/* Returns the shard that has a sector of the volume; 0 without parity. */
+u32 dstb_column_of(const struct dstb_geometry *geo, u64 sector)
+{
+	u32 column;
+
+	div_u64_rem(sector / DST_DISK_CHUNK, dstb_holders_needed(geo), &column);
+	return column;
+}
+
+/**
+ * dstb_sector_in() - the reverse of dstb_address_of() and dstb_column_of(), with parity
+ * @geo:	the shape of the volume
+ * @address:	an address in its extents
+ * @column:	a shard of data
+ *
+ * Return: the sector of the volume; 0 for an address in the journal.
+ */
+u64 dstb_sector_in(const struct dstb_geometry *geo, u64 address, u32 column)
+{
+	u64 start = dstb_extent_sectors(geo, dstb_journal_extents(geo));
+	u32 low = address % DST_DISK_CHUNK;
+
+	if (address < start)
+		return 0;
+	return (address - start - low) * geo->data + column * DST_DISK_CHUNK + low;
+}
+
+/* Returns the sectors of the volume that its first @nr_extents hold. */
+u64 dstb_geometry_capacity(const struct dstb_geometry *geo, u64 nr_extents)
+{
+	u32 journal = dstb_journal_extents(geo);
+
+	if (nr_extents < journal)
+		return 0;
+	return dstb_extent_sectors(geo, nr_extents - journal) * dstb_holders_needed(geo);
+}
+
+/**
+ * dstb_sector_of() - the reverse of dstb_address_of(); with parity, for the first shard
  * @geo:	the shape of the volume
  * @address:	an address in its extents
  *
@@ -46,6 +102,8 @@ u64 dstb_sector_of(const struct dstb_geometry *geo, u64 address)
 	u32 extent = address >> geo->shift;
 	u64 offset, low;
 
+	if (dstb_has_parity(geo))
+		return dstb_sector_in(geo, address, 0);
 	if (geo->columns == 1)
 		return address;
 	offset = dstb_extent_sectors(geo, extent / geo->columns) + address -
@@ -63,19 +121,20 @@ u64 dstb_sector_of(const struct dstb_geometry *geo, u64 address)
  */
 void dstb_span_init(struct dstb_span *span, const struct dstb_geometry *geo, u64 start, u64 end)
 {
-	u32 first = start >> geo->shift;
+	u64 most = dstb_geometry_capacity(geo, geo->nr_extents);
 
 	*span = (struct dstb_span) { .geo = geo, .start = start, .end = end };
-	if (end > dstb_address_end(geo))
-		span->end = dstb_address_end(geo);
-	span->first = first - first % geo->columns;
+	if (end > most)
+		span->end = most;
+	span->first = dstb_geometry_extents(geo, start + 1) - geo->columns;
 	span->last = dstb_geometry_extents(geo, span->end);
 }
 
 /* Returns how many sectors of an extent come before a @sector of the volume. */
 static u64 sectors_before(const struct dstb_geometry *geo, u32 extent, u64 sector)
 {
-	u64 row = dstb_extent_sectors(geo, extent / geo->columns), offset = sector;
+	u64 row = dstb_geometry_capacity(geo, extent / geo->columns), offset = sector;
+	u64 size = dstb_extent_sectors(geo, dstb_holders_needed(geo));
 	u32 column = extent % geo->columns, at;
 	int bits;
 
@@ -87,7 +146,7 @@ static u64 sectors_before(const struct dstb_geometry *geo, u32 extent, u64 secto
 	}
 	if (offset < row)
 		return 0;
-	return (offset - row) >> geo->shift ? dstb_extent_sectors(geo, 1) : offset - row;
+	return offset - row > size ? size : offset - row;
 }
 
 /**
@@ -102,13 +161,13 @@ u32 dstb_span_pieces(const struct dstb_span *span, u32 extent, bool whole)
 {
 	u64 from = sectors_before(span->geo, extent, span->start);
 	u64 to = sectors_before(span->geo, extent, span->end);
-	u32 shift = dstb_piece_shift(span->geo);
-	u64 round = (1ULL << shift) - 1;
+	u32 shift = dstb_piece_shift(span->geo), slots = dstb_holders_needed(span->geo);
+	u64 round = ((u64)slots << shift) - 1;
 
 	if (from >= to)
 		return 0;
-	from = (whole ? from + round : from) >> shift;
-	to = (whole ? to : to + round) >> shift;
+	from = (u32)((whole ? from + round : from) >> shift) / slots;
+	to = (u32)((whole ? to : to + round) >> shift) / slots;
 	return from < to ? (1ULL << to) - (1ULL << from) : 0;
 }
 
@@ -133,13 +192,14 @@ u32 dstb_geometry_slots(const struct dstb_geometry *geo, u64 sectors)
  * @geo:	the shape of the volume
  * @capacity:	the size in sectors, not 0
  *
- * Return: the extents, in whole rows.
+ * Return: the extents, in whole rows, and those of the journal.
  */
 u64 dstb_geometry_extents(const struct dstb_geometry *geo, u64 capacity)
 {
-	u32 rest;
+	u32 slots = geo->columns * dstb_holders_needed(geo), rest;
 
-	return (div_u64_rem((capacity - 1) >> geo->shift, geo->columns, &rest) + 1) * geo->columns;
+	return (div_u64_rem((capacity - 1) >> geo->shift, slots, &rest) + 1) * geo->columns +
+	       dstb_journal_extents(geo);
 }
 
 /**
@@ -281,6 +341,11 @@ void dstb_geometry_choose(struct dstb_geometry *geo, u64 limit)
 
 static const char *check_stripes(const struct dstb_geometry *geo)
 {
+	if (dstb_has_parity(geo) &&
+	    (geo->data < 2 || geo->data > DST_DISK_MAX_DATA || geo->copies <= geo->data ||
+	     geo->copies > geo->data + DST_DISK_MAX_PARITY || geo->columns != 1 || geo->chunk ||
+	     geo->min_copies > dstb_full_copies(geo) || geo->block_size > DST_DISK_STRIPE << 9))
+		return "number of shards out of bounds";
 	if (!geo->columns || geo->columns > DST_DISK_MAX_NODES)
 		return "number of columns out of bounds";
 	if (!geo->chunk && geo->columns == 1)

@@ -21,9 +21,25 @@ void dstb_map_init(struct dstb_map *map, const struct dstb_geometry *geo, void *
 
 	*map = (struct dstb_map) { .geo = *geo, .entries = entries };
 	map->nr_with[0] = map->geo.nr_extents;
+	map->nr_distinct[0] = map->geo.nr_extents;
 	memset(entries, 0, dstb_entries_bytes(&map->geo, map->geo.nr_extents));
 	for (extent = 0; extent < map->geo.nr_extents; extent++)
 		memset(dstb_map_entry(map, extent)->slots, 0xff, map->geo.width * sizeof(__le32));
+}
+
+/* Returns the byte that has the shards of holder @i and its neighbour. */
+static u8 *shard_byte(const struct dstb_map *map, u32 extent, u32 i)
+{
+	struct dst_disk_extent *entry = dstb_map_entry(map, extent);
+
+	if (i / 2 < sizeof(entry->shards))
+		return &entry->shards[i / 2];
+	return (u8 *)&entry->slots[map->geo.width] + i / 2 - sizeof(entry->shards);
+}
+
+static u32 get_shard(const struct dstb_map *map, u32 extent, u32 i)
+{
+	return *shard_byte(map, extent, i) >> i % 2 * 4 & 15;
 }
 
 /**
@@ -42,6 +58,9 @@ void dstb_map_get(const struct dstb_map *map, u32 extent, struct dstb_extent *ou
 	for (i = 0; i < map->geo.width && le32_to_cpu(entry->slots[i]) != DST_DISK_NO_SLOT; i++)
 		out->slots[i] = le32_to_cpu(entry->slots[i]);
 	out->nr = i;
+	memset(out->shards, 0, sizeof(out->shards));
+	for (i = 0; dstb_has_parity(&map->geo) && i < out->nr; i++)
+		out->shards[i] = get_shard(map, extent, i);
 }
 
 static u32 kind_of(const struct dstb_extent *entry)
@@ -50,20 +69,40 @@ static u32 kind_of(const struct dstb_extent *entry)
 	       (entry->flags & DST_DISK_EXTENT_LOST ? DSTB_KIND_LOST : 0);
 }
 
+/* Shards rotate. So a group does not know them, but only which holders have the same one. */
+static struct dstb_group group_of(const struct dstb_geometry *geo, const struct dstb_extent *entry)
+{
+	struct dstb_group group = {};
+	u32 taken = 0, i, k;
+
+	for (i = 0; i < entry->nr; i++) {
+		if (taken & 1U << i)
+			continue;
+		group.nodes[group.nr++] = dstb_slot_node(entry->slots[i]);
+		for (k = i + 1; dstb_has_parity(geo) && k < entry->nr; k++) {
+			if (entry->shards[k] != entry->shards[i])
+				continue;
+			taken |= 1U << k;
+			group.twins |= 1U << (group.nr - 1);
+			group.nodes[group.nr++] = dstb_slot_node(entry->slots[k]);
+		}
+	}
+	return group;
+}
+
 /* Counts an extent in the group of its holders. With too many groups, drops all: returns false. */
 static bool count_group(struct dstb_map *map, const struct dstb_extent *entry, int by)
 {
 	struct dstb_groups *groups = map->groups;
-	struct dstb_group group = { .nr = entry->nr };
+	struct dstb_group group = group_of(&map->geo, entry);
 	u16 *table = (u16 *)(groups->all + groups->room), *place;
 	u32 size = 2 * groups->room, hash = 0, i;
 
-	for (i = 0; i < entry->nr; i++) {
-		group.nodes[i] = dstb_slot_node(entry->slots[i]);
+	for (i = 0; i < entry->nr; i++)
 		hash = (hash + group.nodes[i] + 1) * 0x9e3779b1;
-	}
 	for (hash = (u64)hash * size >> 32; *(place = &table[hash % size]); hash++)
 		if (groups->all[*place - 1].nr == group.nr &&
+		    groups->all[*place - 1].twins == group.twins &&
 		    !memcmp(groups->all[*place - 1].nodes, group.nodes, group.nr))
 			break;
 	if (!*place && groups->nr == groups->room) {
@@ -122,6 +161,7 @@ static void count(struct dstb_map *map, u32 extent, const struct dstb_extent *en
 	map->nr_copied += entry->flags & DST_DISK_EXTENT_COPIED ? by : 0;
 	map->nr_unlisted += entry->flags & DST_DISK_EXTENT_UNLISTED ? by : 0;
 	map->nr_with[entry->nr] += by;
+	map->nr_distinct[dstb_count_pieces(dstb_extent_shards(&map->geo, entry, ~0U))] += by;
 	if (map->groups)
 		count_group(map, entry, by);
 	for (i = 0; i < entry->nr; i++) {
@@ -151,6 +191,9 @@ void dstb_map_set(struct dstb_map *map, u32 extent, const struct dstb_extent *to
 	entry->flags = to->flags;
 	for (i = 0; i < map->geo.width; i++)
 		entry->slots[i] = cpu_to_le32(i < to->nr ? to->slots[i] : DST_DISK_NO_SLOT);
+	for (i = 0; dstb_has_parity(&map->geo) && i < map->geo.width; i += 2)
+		*shard_byte(map, extent, i) = (i < to->nr ? to->shards[i] : 0) |
+					      (i + 1 < to->nr ? to->shards[i + 1] << 4 : 0);
 }
 
 /**
@@ -215,14 +258,57 @@ u32 dstb_extent_find(const struct dstb_extent *extent, u32 node)
  * dstb_extent_add() - add a holder, and keep the order
  * @extent:	a decoded entry with room for it
  * @slot:	its slot, on a node that is no holder yet
+ * @shard:	its shard; 0 without parity
  */
-void dstb_extent_add(struct dstb_extent *extent, u32 slot)
+void dstb_extent_add(struct dstb_extent *extent, u32 slot, u32 shard)
 {
 	u32 i;
 
-	for (i = extent->nr++; i && extent->slots[i - 1] > slot; i--)
+	for (i = extent->nr++; i && extent->slots[i - 1] > slot; i--) {
 		extent->slots[i] = extent->slots[i - 1];
+		extent->shards[i] = extent->shards[i - 1];
+	}
 	extent->slots[i] = slot;
+	extent->shards[i] = shard;
+}
+
+/* Returns a bit for each holder of an extent whose element of @nodes is true. */
+u32 dstb_extent_among(const struct dstb_extent *extent, const bool *nodes)
+{
+	u32 holders = 0, i;
+
+	for (i = 0; i < extent->nr; i++)
+		holders |= (u32)nodes[dstb_slot_node(extent->slots[i])] << i;
+	return holders;
+}
+
+/* Returns a bit for each shard that some @holders have. Each copy counts as another shard. */
+u32 dstb_extent_shards(const struct dstb_geometry *geo, const struct dstb_extent *extent,
+		       u32 holders)
+{
+	u32 shards = 0, i;
+
+	if (!dstb_has_parity(geo))
+		return holders & ((1U << extent->nr) - 1);
+	for (i = 0; i < extent->nr; i++)
+		shards |= (holders >> i & 1) << extent->shards[i];
+	return shards;
+}
+
+/**
+ * dstb_extent_copies() - count the copies that some holders have of an extent
+ * @geo:	the shape of the volume
+ * @extent:	a decoded entry
+ * @holders:	a bit for each of its holders that counts
+ *
+ * With k shards of data, n different shards are as safe as n - k + 1 copies. All rules count so.
+ *
+ * Return: the copies; 0 if these holders do not have the data.
+ */
+u32 dstb_extent_copies(const struct dstb_geometry *geo, const struct dstb_extent *extent,
+		       u32 holders)
+{
+	return dstb_copies_of(geo, dstb_count_pieces(dstb_extent_shards(geo, extent, holders)));
 }
 
 /**
@@ -245,13 +331,13 @@ bool dstb_map_holds(const struct dstb_map *map, u32 extent, u32 node)
  * dstb_map_fewest() - find the extent with the fewest holders
  * @map:	the map
  *
- * Return: their number.
+ * Return: their number. Those with the same shard count as one.
  */
 u32 dstb_map_fewest(const struct dstb_map *map)
 {
 	u32 nr = 0;
 
-	while (nr < map->geo.width && !map->nr_with[nr])
+	while (nr < map->geo.width && !map->nr_distinct[nr])
 		nr++;
 	return nr;
 }
@@ -276,14 +362,14 @@ u32 dstb_map_most(const struct dstb_map *map)
  * @map:	the map; it must not change between the calls
  * @cursor:	0 to begin
  * @out:	gets what some extents have in common. Only this counts: the nodes of the slots,
- *		whether any piece is written, and DST_DISK_EXTENT_LOST
+ *		which have the same shard, whether any piece is written, and DST_DISK_EXTENT_LOST
  *
  * Return: the number of these extents; 0 at the end.
  */
 u32 dstb_map_next_group(const struct dstb_map *map, u32 *cursor, struct dstb_extent *out)
 {
 	const struct dstb_group *group;
-	u32 kind;
+	u32 kind, shard, i;
 
 	if (!map->groups) {
 		if (*cursor == map->geo.nr_extents)
@@ -299,8 +385,9 @@ u32 dstb_map_next_group(const struct dstb_map *map, u32 *cursor, struct dstb_ext
 	} while (!group->nr_extents[kind]);
 	out->written = kind & DSTB_KIND_WRITTEN;
 	out->flags = kind & DSTB_KIND_LOST ? DST_DISK_EXTENT_LOST : 0;
-	for (out->nr = 0; out->nr < group->nr; out->nr++)
-		out->slots[out->nr] = dstb_slot(group->nodes[out->nr], 0);
+	out->nr = 0;
+	for (i = 0, shard = 0; i < group->nr; shard += !(group->twins >> i++ & 1))
+		dstb_extent_add(out, dstb_slot(group->nodes[i], 0), shard);
 	return group->nr_extents[kind];
 }
 
@@ -310,7 +397,7 @@ u32 dstb_map_next_group(const struct dstb_map *map, u32 *cursor, struct dstb_ext
  * @nodes:	for each node, whether it counts
  * @nr:		length of @nodes; it includes all holders
  * @of:		the node whose extents to check; DSTB_ANY_NODE for all extents
- * @copies:	how many holders each of them needs among @nodes
+ * @copies:	how many each of them needs among @nodes, as dstb_extent_copies() counts
  *
  * This scans the groups, or else the map, only if so many holders are missing that the answer could
  * be no.
@@ -319,17 +406,17 @@ u32 dstb_map_next_group(const struct dstb_map *map, u32 *cursor, struct dstb_ext
  */
 bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of, u32 copies)
 {
-	u32 missing = 0, found, cursor, i;
+	u32 missing = 0, cursor, i;
 	struct dstb_extent entry;
 
 	for (i = 0; i < nr; i++)
 		missing += !nodes[i] && map->used[i];
-	if (missing + copies <= dstb_map_fewest(map) || (of != DSTB_ANY_NODE && !map->used[of]))
+	if (missing + copies <= dstb_copies_of(&map->geo, dstb_map_fewest(map)) ||
+	    (of != DSTB_ANY_NODE && !map->used[of]))
 		return true;
 	for (cursor = 0; dstb_map_next_group(map, &cursor, &entry);) {
-		for (i = 0, found = 0; i < entry.nr; i++)
-			found += nodes[dstb_slot_node(entry.slots[i])];
-		if (found < copies &&
+		if (dstb_extent_copies(&map->geo, &entry,
+				       dstb_extent_among(&entry, nodes)) < copies &&
 		    (of == DSTB_ANY_NODE || dstb_extent_find(&entry, of) < entry.nr))
 			return false;
 	}
@@ -362,7 +449,7 @@ u32 dstb_map_count_crowded(const struct dstb_map *map, const u16 *domains, u32 w
 	return crowded;
 }
 
-/* Returns true if each extent that node @of holds has a holder among @nodes. */
+/* Returns true if each extent that node @of holds has a copy among @nodes. */
 bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of)
 {
 	return dstb_map_has_copies(map, nodes, nr, of, 1);
@@ -373,11 +460,12 @@ bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 
  * @map:	the map
  * @node:	the index of its node
  *
- * Return: true if it has each extent n in slot n, and the volume has no stripes.
+ * Return: true if it has each extent n in slot n, and the volume has no stripes or parity.
  */
 bool dstb_map_is_plain(const struct dstb_map *map, u32 node)
 {
-	return map->geo.columns == 1 && map->in_place[node] == map->geo.nr_extents;
+	return map->geo.columns == 1 && !dstb_has_parity(&map->geo) &&
+	       map->in_place[node] == map->geo.nr_extents;
 }
 
 /**
@@ -424,14 +512,19 @@ u32 dstb_map_crc_share(const struct dstb_map *map, u32 granule)
 	return share;
 }
 
-static bool has_shards(const struct dstb_geometry *geo, const struct dst_disk_extent *entry)
+static bool has_invalid_shard(const struct dstb_map *map, u32 extent)
 {
-	u32 i;
+	const struct dst_disk_extent *entry = dstb_map_entry(map, extent);
+	u32 nr = 2 * (sizeof(entry->shards) + dstb_shard_words(&map->geo) * sizeof(__le32)), i;
+	bool used;
 
-	for (i = 0; i < dstb_shard_words(geo); i++)
-		if (entry->slots[geo->width + i])
+	for (i = 0; i < nr; i++) {
+		used = dstb_has_parity(&map->geo) && i < map->geo.width &&
+		       le32_to_cpu(entry->slots[i]) != DST_DISK_NO_SLOT;
+		if (get_shard(map, extent, i) >= (used ? map->geo.copies : 1U))
 			return true;
-	return entry->shards[0] || entry->shards[1] || entry->shards[2];
+	}
+	return false;
 }
 
 static const char *check_entry(const struct dstb_map *map, u32 extent, const u32 *slots, u32 nr)
@@ -443,8 +536,8 @@ static const char *check_entry(const struct dstb_map *map, u32 extent, const u32
 		return "unknown flag of an extent";
 	if (le32_to_cpu(entry->written) & ~dstb_all_pieces(&map->geo))
 		return "a piece is outside its extent";
-	if (has_shards(&map->geo, entry))
-		return "a holder has a shard";
+	if (has_invalid_shard(map, extent))
+		return "a holder has a shard that the volume lacks";
 	for (i = 0; i < map->geo.width; i++) {
 		slot = le32_to_cpu(entry->slots[i]);
 		if (i && slot == DST_DISK_NO_SLOT) {
@@ -499,6 +592,7 @@ const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *
 	map->nr_copied = 0;
 	map->nr_unlisted = 0;
 	memset(map->nr_with, 0, sizeof(map->nr_with));
+	memset(map->nr_distinct, 0, sizeof(map->nr_distinct));
 	memset(map->used, 0, sizeof(map->used));
 	memset(map->pieces, 0, sizeof(map->pieces));
 	memset(map->in_place, 0, sizeof(map->in_place));

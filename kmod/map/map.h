@@ -9,6 +9,9 @@
  * A stripe only permutes the sectors of the volume. The result is called an address. Everything
  * below the block device uses addresses, so a region of the bitmap lies in one extent.
  *
+ * With parity, each holder has a shard in place of a copy: one of k columns of data, P or Q. An
+ * address then stands for the same sector in all slots of its extent.
+ *
  * This folder is pure: it has no locks, no memory of its own and does no I/O.
  */
 #ifndef _DSTB_MAP_H
@@ -42,7 +45,8 @@
  * @shift:	log2 of the sectors of an extent
  * @width:	the most holders that an extent can have; more than @copies
  * @copies:	holders that the policy wants
- * @min_copies:	writes wait while an extent has fewer holders in sync
+ * @min_copies:	writes wait while an extent has fewer copies in sync: dstb_extent_copies()
+ * @data:	shards of data in an extent; 0 without parity
  */
 struct dstb_geometry {
 	u64 capacity;
@@ -55,6 +59,7 @@ struct dstb_geometry {
 	u8 width;
 	u8 copies;
 	u8 min_copies;
+	u8 data;
 };
 
 #define DSTB_MAX_GROUPS		65535U
@@ -69,12 +74,14 @@ struct dstb_geometry {
  * struct dstb_group - the extents that have the same holders
  * @nr_extents:	how many there are of each kind; may be 0
  * @nr:		length of @nodes
- * @nodes:	the holders, ascending
+ * @nodes:	the holders, ascending, except that those with the same shard follow each other
+ * @twins:	bit n is set if holders n and n + 1 have the same shard
  */
 struct dstb_group {
 	u32 nr_extents[DSTB_KINDS];
 	u8 nr;
 	u8 nodes[DST_DISK_MAX_WIDTH];
+	u16 twins;
 };
 
 /**
@@ -101,6 +108,7 @@ struct dstb_groups {
  * @nr_copied:	extents with DST_DISK_EXTENT_COPIED
  * @nr_unlisted: extents with DST_DISK_EXTENT_UNLISTED
  * @nr_with:	for each number of holders, how many extents have so many
+ * @nr_distinct: likewise, if holders with the same shard count as one
  * @used:	for each node, how many extents it holds
  * @pieces:	for each node, the written pieces of these
  * @in_place:	for each node, how many extents have the number of their slot
@@ -116,6 +124,7 @@ struct dstb_map {
 	u32 nr_copied;
 	u32 nr_unlisted;
 	u32 nr_with[DST_DISK_MAX_WIDTH + 1];
+	u32 nr_distinct[DST_DISK_MAX_WIDTH + 1];
 	u32 used[DST_DISK_MAX_NODES];
 	u32 pieces[DST_DISK_MAX_NODES];
 	u32 in_place[DST_DISK_MAX_NODES];
@@ -125,12 +134,14 @@ struct dstb_map {
  * struct dstb_extent - an entry of the map, decoded
  * @written:	a bit for each written piece
  * @flags:	DST_DISK_EXTENT_*
+ * @shards:	for each holder, its shard; without parity, they mean nothing
  * @nr:		its holders
  * @slots:	one for each holder, from dstb_slot(); ascending
  */
 struct dstb_extent {
 	u32 written;
 	u8 flags;
+	u8 shards[DST_DISK_MAX_WIDTH];
 	u32 nr;
 	u32 slots[DST_DISK_MAX_WIDTH];
 };
@@ -150,6 +161,64 @@ struct dstb_span {
 	u32 first;
 	u32 last;
 };
+
+static inline bool dstb_has_parity(const struct dstb_geometry *geo)
+{
+	return geo->data;
+}
+
+/* Returns how many holders it takes to have the data of an extent. */
+static inline u32 dstb_holders_needed(const struct dstb_geometry *geo)
+{
+	return geo->data ?: 1;
+}
+
+/* Returns for how many copies so many holders with different shards count. */
+static inline u32 dstb_copies_of(const struct dstb_geometry *geo, u32 holders)
+{
+	return holders < dstb_holders_needed(geo) ? 0 : holders - dstb_holders_needed(geo) + 1;
+}
+
+/* Returns the copies of an extent that has all holders that the policy wants. */
+static inline u32 dstb_full_copies(const struct dstb_geometry *geo)
+{
+	return dstb_copies_of(geo, geo->copies);
+}
+
+/* Returns the sectors of the ring of a journal: about 64 MiB of data, or less in a small volume. */
+static inline u32 dstb_journal_sectors(const struct dstb_geometry *geo)
+{
+	u32 mib = geo->data <= 2 ? 32 : geo->data <= 4 ? 16 : geo->data <= 8 ? 8 : 4;
+
+	return (geo->data_offset == DST_DISK_META_SECTORS ? 4 : mib) << 11;
+}
+
+/* Returns how many of the first extents are the journal; 0 without parity. */
+static inline u32 dstb_journal_extents(const struct dstb_geometry *geo)
+{
+	return dstb_has_parity(geo) ? ((dstb_journal_sectors(geo) - 1ULL) >> geo->shift) + 1 : 0;
+}
+
+/* Returns where the list of lost sectors has an address of a shard: see DST_DISK_ERASED. */
+static inline u64 dstb_erasure(u64 address, u32 shard)
+{
+	u32 low = address % DST_DISK_LOST_SECTORS;
+
+	return DST_DISK_ERASED + (address - low) * DST_DISK_MAX_SHARDS +
+	       shard * DST_DISK_LOST_SECTORS + low;
+}
+
+static inline u32 dstb_erasure_shard(u64 erasure)
+{
+	return erasure / DST_DISK_LOST_SECTORS % DST_DISK_MAX_SHARDS;
+}
+
+static inline u64 dstb_erasure_address(u64 erasure)
+{
+	u64 span = (erasure - DST_DISK_ERASED) / DST_DISK_LOST_SECTORS / DST_DISK_MAX_SHARDS;
+
+	return span * DST_DISK_LOST_SECTORS + erasure % DST_DISK_LOST_SECTORS;
+}
 
 static inline u32 dstb_slot(u32 node, u32 index)
 {
@@ -282,8 +351,8 @@ static inline bool dstb_map_has_data(const struct dstb_map *map, u64 address)
 	       dstb_piece_of(&map->geo, address) & 1;
 }
 
-/* Returns the address of a sector of the volume. @run gets how many sectors follow it in order. */
-static inline u64 dstb_address_of(const struct dstb_geometry *geo, u64 sector, u64 *run)
+/* dstb_address_of() for a volume without parity. */
+static inline u64 dstb_copy_address(const struct dstb_geometry *geo, u64 sector, u64 *run)
 {
 	u64 mask = dstb_extent_sectors(geo, 1) - 1, offset;
 	u32 low = sector & (geo->chunk - 1), column;
@@ -302,6 +371,10 @@ static inline u64 dstb_address_of(const struct dstb_geometry *geo, u64 sector, u
 }
 
 /* geometry.c */
+u64 dstb_address_of(const struct dstb_geometry *geo, u64 sector, u64 *run);
+u32 dstb_column_of(const struct dstb_geometry *geo, u64 sector);
+u64 dstb_sector_in(const struct dstb_geometry *geo, u64 address, u32 column);
+u64 dstb_geometry_capacity(const struct dstb_geometry *geo, u64 nr_extents);
 u64 dstb_sector_of(const struct dstb_geometry *geo, u64 address);
 void dstb_span_init(struct dstb_span *span, const struct dstb_geometry *geo, u64 start, u64 end);
 u32 dstb_span_pieces(const struct dstb_span *span, u32 extent, bool whole);
@@ -327,7 +400,12 @@ void dstb_map_set(struct dstb_map *map, u32 extent, const struct dstb_extent *to
 u64 dstb_map_alike(const struct dstb_map *map, u64 address);
 u32 dstb_map_next_written(const struct dstb_map *map, u64 *address, u64 end, u32 most);
 u32 dstb_extent_find(const struct dstb_extent *extent, u32 node);
-void dstb_extent_add(struct dstb_extent *extent, u32 slot);
+void dstb_extent_add(struct dstb_extent *extent, u32 slot, u32 shard);
+u32 dstb_extent_shards(const struct dstb_geometry *geo, const struct dstb_extent *extent,
+		       u32 holders);
+u32 dstb_extent_copies(const struct dstb_geometry *geo, const struct dstb_extent *extent,
+		       u32 holders);
+u32 dstb_extent_among(const struct dstb_extent *extent, const bool *nodes);
 bool dstb_map_holds(const struct dstb_map *map, u32 extent, u32 node);
 u32 dstb_map_fewest(const struct dstb_map *map);
 u32 dstb_map_most(const struct dstb_map *map);

@@ -123,7 +123,10 @@ int dstb_plan_ask(struct dstb_plan *plan, u32 extent, const struct dstb_extent *
 			  plan->draft->policy, extent, wrong);
 	if (verdict == DSTB_PLACE_FULL)
 		return -ENOSPC;
-	return verdict < 0 ? verdict : verdict == DSTB_PLACE_NAMED && !wants_same(from, ctx);
+	if (verdict != DSTB_PLACE_NAMED)
+		return min(verdict, 0);
+	return !wants_same(from, ctx) ||
+	       hweight32(dstb_extent_shards(&plan->map->geo, from, ~0U)) < from->nr;
 }
 
 /* The slot with the number of another holder's slot keeps the disks of a mirror plain. */
@@ -142,20 +145,50 @@ static u32 take_slot(struct dstb_plan *plan, u32 node, const struct dstb_extent 
 	return dstb_slot(node, index);
 }
 
+/* Returns a shard that an entry lacks, or 0. @turn lets the parity rotate among the nodes. */
+static u32 missing_shard(const struct dstb_geometry *geo, const struct dstb_extent *entry, u32 turn)
+{
+	u32 shards = dstb_extent_shards(geo, entry, ~0U), i;
+
+	for (i = 0; dstb_has_parity(geo) && i < geo->copies; i++)
+		if (!(shards & BIT((turn + i) % geo->copies)))
+			return (turn + i) % geo->copies;
+	return 0;
+}
+
+/*
+ * A policy does not know the shards, so it may keep two holders of one, and let another one go.
+ * The holder of that shard then stays in place of the second of them.
+ */
+static void replace_twins(const struct dstb_geometry *geo, const struct dstb_extent *from,
+			  struct dstb_extent *to)
+{
+	const struct dstb_extent wanted = *to;
+	u32 k;
+
+	for (k = 0, to->nr = 0; k < wanted.nr; k++)
+		if (!(dstb_extent_shards(geo, to, ~0U) & BIT(wanted.shards[k])))
+			dstb_extent_add(to, wanted.slots[k], wanted.shards[k]);
+	for (k = 0; k < from->nr && to->nr < wanted.nr; k++)
+		if (!(dstb_extent_shards(geo, to, ~0U) & BIT(from->shards[k])))
+			dstb_extent_add(to, from->slots[k], from->shards[k]);
+}
+
 /**
  * dstb_plan_reserve() - choose slots for the new holders of an extent
  * @plan:	the plan
  * @from:	the entry of the extent
  * @nodes:	its wanted holders, all different
  * @nr:		length of @nodes
- * @to:		gets the new entry. Holders that stay keep their slots
+ * @to:		gets the new entry. Holders that stay keep their slots and shards
  *
  * Return: 0, or -ENOSPC if a new holder has no free slot.
  */
 int dstb_plan_reserve(struct dstb_plan *plan, const struct dstb_extent *from, const u32 *nodes,
 		      u32 nr, struct dstb_extent *to)
 {
-	u32 i, k;
+	const struct dstb_geometry *geo = &plan->map->geo;
+	u32 slot, i, k;
 
 	for (i = 0; i < nr; i++)
 		if (dstb_extent_find(from, nodes[i]) == from->nr &&
@@ -166,8 +199,16 @@ int dstb_plan_reserve(struct dstb_plan *plan, const struct dstb_extent *from, co
 	to->nr = 0;
 	for (i = 0; i < nr; i++) {
 		k = dstb_extent_find(from, nodes[i]);
-		dstb_extent_add(to, k < from->nr ? from->slots[k] :
-				take_slot(plan, nodes[i], from));
+		if (k < from->nr)
+			dstb_extent_add(to, from->slots[k], from->shards[k]);
+	}
+	if (dstb_has_parity(geo) && nr == geo->copies)
+		replace_twins(geo, from, to);
+	for (i = 0; i < nr; i++) {
+		if (dstb_extent_find(from, nodes[i]) < from->nr)
+			continue;
+		slot = take_slot(plan, nodes[i], from);
+		dstb_extent_add(to, slot, missing_shard(geo, to, dstb_slot_index(slot)));
 	}
 	return 0;
 }

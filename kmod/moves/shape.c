@@ -46,6 +46,7 @@ int dstb_shape_copy(struct dstb_map *to, const struct dstb_geometry *geo,
 			if (node == removed)
 				continue;
 			node += (node >= added) - (node > removed);
+			new.shards[new.nr] = old.shards[i];
 			new.slots[new.nr++] = dstb_slot(node, dstb_slot_index(old.slots[i]));
 		}
 		dstb_map_set(to, extent, &new);
@@ -104,8 +105,9 @@ static u32 offered(const struct dstb_draft *draft, const struct dstb_geometry *g
 int dstb_shape_size(const struct dstb_draft *draft, struct dstb_geometry *geo, u64 capacity,
 		    struct dstb_errmsg *errmsg)
 {
-	u64 limit = min(dstb_extent_sectors(geo, dstb_geometry_max_extents(geo)), DSTB_MAX_SECTORS);
-	u64 room = dstb_extent_sectors(geo, offered(draft, geo));
+	u64 limit = min(dstb_geometry_capacity(geo, dstb_geometry_max_extents(geo)),
+			DSTB_MAX_SECTORS);
+	u64 room = dstb_geometry_capacity(geo, offered(draft, geo));
 	u32 block = geo->block_size >> SECTOR_SHIFT;
 
 	if (capacity & (block - 1))
@@ -137,8 +139,9 @@ static void cut(struct dstb_map *map, u32 nr)
 		dstb_map_set(map, extent, &none);
 	memset(dstb_map_entry(map, nr), 0, dstb_entries_bytes(&map->geo, map->geo.nr_extents - nr));
 	map->nr_with[0] = 0;
+	map->nr_distinct[0] = 0;
 	map->geo.nr_extents = nr;
-	map->geo.capacity = dstb_address_end(&map->geo);
+	map->geo.capacity = dstb_geometry_capacity(&map->geo, nr);
 }
 
 /* Places new extents from *@extent on. After an error, that is the one that has failed. */
@@ -187,11 +190,11 @@ int dstb_shape_extend(struct dstb_draft *draft, struct dstb_map *map, u32 first,
 	if (err != -ENOSPC)
 		return err;
 	end = rounddown(end, map->geo.columns);
-	if (exact || end <= first)
+	if (exact || end <= max(first, dstb_journal_extents(&map->geo)))
 		return dstb_error(errmsg, err, "policy '%s' finds no room for the last %llu MiB",
 				  draft->policy,
-				  dstb_mib(dstb_extent_sectors(&map->geo,
-							       map->geo.nr_extents - end)));
+				  dstb_mib(dstb_geometry_capacity(&map->geo, map->geo.nr_extents) -
+					   dstb_geometry_capacity(&map->geo, end)));
 	cut(map, end);
 	draft->layout.nr_extents = end;
 	return 0;
@@ -218,6 +221,7 @@ static int lay_out(struct dstb_draft *draft, struct dstb_geometry *geo,
 	geo->columns = layout->columns;
 	geo->chunk = layout->chunk;
 	geo->copies = layout->copies;
+	geo->data = layout->data;
 	geo->width = layout->copies + 1;
 	geo->min_copies = layout->min_copies;
 	return err;
@@ -239,7 +243,7 @@ static int choose_extents(struct dstb_draft *draft, struct dstb_geometry *geo,
 			geo->data_offset = DST_DISK_META_SECTORS;
 		/* The policy may need larger extents than these. It is asked again in any case. */
 		err = lay_out(draft, geo, shape, NULL);
-		capacity = err ? largest : dstb_extent_sectors(geo, offered(draft, geo));
+		capacity = err ? largest : dstb_geometry_capacity(geo, offered(draft, geo));
 	}
 	dstb_geometry_choose(geo, shape->limit ?: dstb_geometry_default_limit(capacity));
 	for (i = 0; i < draft->layout.nr_nodes; i++)

@@ -67,7 +67,8 @@ static void publish_member(struct dstb_node *node, const struct dstb_member *m, 
 static void publish_copies(struct dstb_node_set *set)
 {
 	const struct dstb_core *core = set->core;
-	u32 least = set->map.geo.min_copies, missing = 0, marks = 0, i;
+	const struct dstb_geometry *geo = &set->map.geo;
+	u32 least = geo->min_copies, missing = 0, marks = 0, i;
 	bool counts[DSTB_MAX_MEMBERS];
 
 	for (i = 0; i < core->record.nr; i++) {
@@ -77,7 +78,8 @@ static void publish_copies(struct dstb_node_set *set)
 		marks |= core->members[i].marks;
 	}
 	WRITE_ONCE(set->shortage.some_wait,
-		   marks & DSTB_MARK_HEIR || missing + max(least, 1U) > dstb_map_fewest(&set->map));
+		   marks & DSTB_MARK_HEIR ||
+		   missing + max(least, 1U) > dstb_copies_of(geo, dstb_map_fewest(&set->map)));
 	WRITE_ONCE(set->shortage.below_min,
 		   least > 1 && !dstb_map_has_copies(&set->map, counts, i, DSTB_ANY_NODE, least));
 }

@@ -7,6 +7,7 @@
 #include <linux/slab.h>
 
 #include "policy/policy.h"
+#include "uapi/dst_disk.h"
 
 #define explain(why, ...) ({ scnprintf(why, DSTB_REASON_LEN, __VA_ARGS__); -EINVAL; })
 
@@ -63,6 +64,34 @@ static int check_stripes(const struct dstb_layout *layout, const struct dstb_lay
 	return 0;
 }
 
+static int check_parity(const struct dstb_layout *layout, const struct dstb_layout_args *args,
+			char *why)
+{
+	u32 parity = args->copies - args->data;
+
+	if (args->nr_extents && layout->data &&
+	    (args->data != layout->data || args->copies != layout->copies))
+		return explain(why,
+			       "the volume has %u+%u shards, and that can't change. Copy its data to a new volume",
+			       layout->data, layout->copies - layout->data);
+	if (args->data < 2)
+		return 0;
+	if (args->nr_extents && !layout->data)
+		return explain(why,
+			       "a volume with copies can't get parity. Copy its data to a new volume");
+	if (args->data > DST_DISK_MAX_DATA || !parity || parity > DST_DISK_MAX_PARITY)
+		return explain(why,
+			       "layout() returned %u shards of data for %u holders. Valid are 2 to %d, and 1 or 2 holders more",
+			       args->data, args->copies, DST_DISK_MAX_DATA);
+	if (args->columns != 1 || args->chunk)
+		return explain(why, "layout() returned columns or a chunk together with parity");
+	if (args->min_copies > parity + 1)
+		return explain(why,
+			       "layout() returned a min_copies of %u, the valid range is 1 to %u",
+			       args->min_copies, parity + 1);
+	return 0;
+}
+
 static int check_layout(const struct dstb_draft *draft, const struct dstb_layout_args *args,
 			char *why)
 {
@@ -83,7 +112,7 @@ static int check_layout(const struct dstb_draft *draft, const struct dstb_layout
 		return explain(why,
 			       "layout() returned a min_copies of %u, the valid range is 1 to %u",
 			       args->min_copies, args->copies);
-	return check_stripes(&draft->layout, args, why);
+	return check_parity(&draft->layout, args, why) ?: check_stripes(&draft->layout, args, why);
 }
 
 /*
@@ -125,6 +154,7 @@ int dstb_draft_ask_layout(struct dstb_draft *draft, const struct dstb_policy_ops
 	draft->capacity = ctx.args.capacity;
 	layout->nr_leaving = ctx.args.nr_leaving;
 	layout->copies = ctx.args.copies;
+	layout->data = ctx.args.data > 1 ? ctx.args.data : 0;
 	layout->min_copies = ctx.args.min_copies;
 	layout->columns = ctx.args.columns;
 	layout->chunk = ctx.args.chunk;

@@ -365,19 +365,16 @@ static void count_promises(struct dstb_core *core)
 	core->old_lease &= copy_left || core->map->nr_written < core->map->geo.nr_extents;
 }
 
-/* Returns true if holders of an extent are in sync, and none of them has stored the record. */
+/* Returns true if an extent has a copy in sync, and none that has stored the record. */
 static bool is_unproven(const struct dstb_core *core, const struct dstb_extent *entry,
 			const bool *working)
 {
-	bool any = false;
-	u32 k;
+	u32 in_sync = 0, k;
 
-	for (k = 0; k < entry->nr; k++) {
-		if (working[dstb_slot_node(entry->slots[k])])
-			return false;
-		any |= dstb_record_in_sync(&core->record, dstb_slot_node(entry->slots[k]));
-	}
-	return any;
+	for (k = 0; k < entry->nr; k++)
+		in_sync |= dstb_record_in_sync(&core->record, dstb_slot_node(entry->slots[k])) << k;
+	return dstb_core_copies(core, entry, in_sync) &&
+	       !dstb_core_copies(core, entry, dstb_extent_among(entry, working));
 }
 
 /*

@@ -128,6 +128,13 @@ struct dstb_core {
 	struct dstb_member members[DSTB_MAX_MEMBERS];
 };
 
+/* Returns the copies of an extent that the holders in a mask have. */
+static inline u32 dstb_core_copies(const struct dstb_core *core, const struct dstb_extent *entry,
+				   u32 holders)
+{
+	return dstb_extent_copies(&core->map->geo, entry, holders);
+}
+
 /* Returns true if member @i is outdated and whole. */
 static inline bool dstb_core_is_old_copy(const struct dstb_core *core, u32 i)
 {
@@ -301,26 +308,40 @@ static inline bool dstb_core_resume(struct dstb_core *core)
  * @left:	extents of which some copy is left
  * @old:	those of them that have data, and only a stale copy
  * @lost:	extents that have data, and no copy
+ * @pieces:	with parity: the pieces that these lose
+ * @journal:	with parity: the journal can't be replayed any more
  * @absent:	for each member, whether it is given up
  */
 struct dstb_toll {
 	u32 left;
 	u32 old;
 	u32 lost;
+	u32 pieces;
+	bool journal;
 	bool absent[DSTB_MAX_MEMBERS];
+};
+
+/* What stripes need of the journal. */
+enum dstb_replay {
+	DSTB_REPLAY_NONE,	/* nothing: all are whole, or their data is in memory */
+	DSTB_REPLAY_DUE,
+	DSTB_REPLAY_FAILED,	/* it can't be read */
 };
 
 /**
  * struct dstb_remains - what the caller knows about the stale copies
  * @outdated:	for each member, the time since which it is outdated; 0 if it was in sync
  * @blank:	for each member, 0 unless it is new, or forgot what it has. Higher if it has more
- * @pieces:	returns the pieces of @extent that member @i may have got. NULL: all
+ * @pieces:	returns the pieces of @extent that member @i may have got. NULL: all. With parity:
+ *		those in which it has missed nothing; for DSTB_ANY_NODE, those without a bit
+ * @replay:	enum dstb_replay
  * @pause:	NULL, or is called after each extent of a forecast, to drop a lock
  */
 struct dstb_remains {
 	u32 outdated[DSTB_MAX_MEMBERS];
 	u32 blank[DSTB_MAX_MEMBERS];
 	u32 (*pieces)(const struct dstb_remains *remains, u32 i, u32 extent);
+	u8 replay;
 	void (*pause)(const struct dstb_remains *remains, u32 extent);
 };
 
@@ -331,6 +352,13 @@ void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_r
 void dstb_core_strand(struct dstb_core *core);
 void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 		      const struct dstb_remains *remains);
+
+/* ---- rescue_parity.c ---- */
+
+void dstb_shards_forecast_rescue(const struct dstb_core *core, const struct dstb_remains *remains,
+				 struct dstb_toll *toll);
+void dstb_shards_rescue(const struct dstb_core *core, struct dstb_map *map,
+			const struct dstb_remains *remains, bool *takes);
 
 /* ---- stamps.c ---- */
 

@@ -151,22 +151,25 @@ static enum dstb_outcome check_votes(struct dstb_election *e, const struct dstb_
 
 /* Returns true if an extent has a current copy that is there, or needs none. Sets the culprit. */
 static bool has_copy(struct dstb_election *e, const struct dstb_record *record,
-		     const struct dstb_extent *entry)
+		     const struct dstb_geometry *geo, const struct dstb_extent *entry)
 {
-	bool there = !entry->written;
-	u32 top = 0, i, k;
+	u32 top = 0, all = 0, there = 0, i, k;
 
-	for (k = 0; k < entry->nr; k++) {
+	for (k = 0; k < entry->nr; k++)
+		if (dstb_record_standing(record, dstb_slot_node(entry->slots[k])) > top)
+			top = dstb_record_standing(record, dstb_slot_node(entry->slots[k]));
+	for (k = entry->nr; top && k--;) {
 		i = dstb_slot_node(entry->slots[k]);
-		if (dstb_record_standing(record, i) > top) {
-			top = dstb_record_standing(record, i);
+		if (dstb_record_standing(record, i) != top)
+			continue;
+		all |= 1U << k;
+		if (e->found[i] >= DSTB_FOUND_VOTER)
+			there |= 1U << k;
+		else
 			e->culprit = i;
-			there = false;
-		}
-		there |= top && dstb_record_standing(record, i) == top &&
-			 e->found[i] >= DSTB_FOUND_VOTER;
 	}
-	return there;
+	return dstb_extent_copies(geo, entry, there) ||
+	       (!entry->written && !dstb_extent_copies(geo, entry, all));
 }
 
 static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_record *record,
@@ -186,7 +189,7 @@ static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_r
 		return DSTB_ELECTED;
 	for (extent = 0; map && extent < map->geo.nr_extents; extent++) {
 		dstb_map_get(map, extent, &entry);
-		if (!has_copy(e, record, &entry))
+		if (!has_copy(e, record, &map->geo, &entry))
 			return DSTB_NO_COPY;
 	}
 	return map ? DSTB_ELECTED : DSTB_NO_COPY;
@@ -226,6 +229,9 @@ static enum dstb_outcome salvage(struct dstb_election *e, const struct dstb_labe
 	for (i = 0; i < nr; i++)
 		given += !!labels[i];
 	if (!most)
+		return DSTB_NO_COPY;
+	if (map && dstb_has_parity(&map->geo) &&
+	    (risk != DSTB_RISK_RESCUE || given < map->geo.data))
 		return DSTB_NO_COPY;
 	if (risk != DSTB_RISK_RESCUE &&
 	    (given > 1 || !dstb_label_is_whole(label) || (map && most < map->geo.nr_extents)))

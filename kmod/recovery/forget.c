@@ -8,7 +8,7 @@
 /**
  * dstb_forget_stake() - find out what could be lost if an extent forgets some holders
  * @entry:	the extent, with DST_DISK_EXTENT_DOUBT if one of them may have better data
- * @serving:	how many of the holders that stay are in sync, and in service
+ * @serving:	the copies on those holders that stay, are in sync, and are in service
  *
  * A holder in sync that is away does not count. It may never return, and then an outdated copy is
  * the best one.

@@ -72,12 +72,15 @@ enum dstb_permit dstb_core_access(const struct dstb_core *core, const struct dst
 	for (k = 0; k < entry->nr; k++) {
 		i = dstb_slot_node(entry->slots[k]);
 		marks |= core->members[i].marks;
-		serving += dstb_core_serves(core, entry, i);
+		serving |= dstb_core_serves(core, entry, i) << k;
 		if (core->members[i].data != DSTB_DATA_IN_SYNC)
 			continue;
-		in_sync++;
-		committed += !!(core->members[i].marks & DSTB_MARK_COMMITTED);
+		in_sync |= 1U << k;
+		committed |= !!(core->members[i].marks & DSTB_MARK_COMMITTED) << k;
 	}
+	in_sync = dstb_core_copies(core, entry, in_sync);
+	committed = dstb_core_copies(core, entry, committed);
+	serving = dstb_core_copies(core, entry, serving);
 	if (!in_sync && !serving)
 		return DSTB_ACCESS_WAITS;
 	/* A copy counts towards min_copies only if each later election would use it (R1). */
@@ -101,7 +104,7 @@ u32 dstb_core_count_unavailable(const struct dstb_core *core)
 {
 	bool ready[DSTB_MAX_MEMBERS];
 	struct dstb_extent entry;
-	u32 nr = 0, cursor, alike, k;
+	u32 nr = 0, cursor, alike, serving, k;
 
 	for (k = 0; k < core->record.nr; k++)
 		ready[k] = core->members[k].data == DSTB_DATA_IN_SYNC &&
@@ -109,10 +112,11 @@ u32 dstb_core_count_unavailable(const struct dstb_core *core)
 	if (dstb_map_covers(core->map, ready, core->record.nr, DSTB_ANY_NODE))
 		return 0;
 	for (cursor = 0; (alike = dstb_map_next_group(core->map, &cursor, &entry));) {
-		for (k = 0; k < entry.nr; k++)
+		for (k = 0, serving = 0; k < entry.nr; k++)
 			if (dstb_core_serves(core, &entry, dstb_slot_node(entry.slots[k])))
-				break;
-		if (k == entry.nr && !(entry.flags & DST_DISK_EXTENT_LOST))
+				serving |= 1U << k;
+		if (!dstb_core_copies(core, &entry, serving) &&
+		    !(entry.flags & DST_DISK_EXTENT_LOST))
 			nr += alike;
 	}
 	return nr;

@@ -71,7 +71,7 @@ static void apply_ranks(struct dstb_core *core, const struct dstb_election *elec
 		if (election->salvaged || election->found[i] != DSTB_FOUND_INVALID)
 			core->members[i].rank = record->entries[i].rank;
 	}
-	if (election->salvaged)
+	if (election->salvaged && !dstb_has_parity(&core->map->geo))
 		dstb_core_bequeath(core, missing);
 	for (i = 0; i < record->nr; i++)
 		core->members[i].marks &= ~DSTB_MARK_CURRENT;
@@ -267,15 +267,16 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
 static bool has_source_for(const struct dstb_core *core, const struct dstb_extent *entry)
 {
 	bool needs = entry->written || core->phase != DSTB_COMMITTED;
-	u32 i, k;
+	u32 sources = 0, in_sync = 0, i, k;
 
 	for (k = 0; k < entry->nr; k++) {
 		i = dstb_slot_node(entry->slots[k]);
 		if (dstb_core_serves(core, entry, i) && core->members[i].doubt < DSTB_DOUBT_BEHIND)
-			return true;
-		needs |= core->members[i].data == DSTB_DATA_IN_SYNC;
+			sources |= 1U << k;
+		in_sync |= (core->members[i].data == DSTB_DATA_IN_SYNC) << k;
 	}
-	return !needs;
+	needs |= dstb_core_copies(core, entry, in_sync);
+	return !needs || dstb_core_copies(core, entry, sources);
 }
 
 /**

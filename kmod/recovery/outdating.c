@@ -116,12 +116,15 @@ static bool others_have_data(const struct dstb_core *core, u32 i, enum dstb_othe
  * @i:		the member
  * @others:	which other members count
  *
- * If each extent has one holder, a member holds up no request for the other ones.
+ * If each extent has one holder, a member holds up no request for the other ones. A shard is of no
+ * use alone, so parity has no heirs.
  *
  * Return: true if it is in sync, and other members have data that the volume could go on with.
  */
 bool dstb_core_may_bequeath(const struct dstb_core *core, u32 i, enum dstb_others others)
 {
+	if (dstb_has_parity(&core->map->geo))
+		return false;
 	return is_copy_in_sync(core, i) && !(core->members[i].marks & DSTB_MARK_SURVIVOR) &&
 	       core->members[i].doubt != DSTB_DOUBT_BEHIND && core->phase >= DSTB_COMMITTING &&
 	       dstb_map_most(core->map) > 1 && others_have_data(core, i, others);

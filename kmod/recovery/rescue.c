@@ -126,6 +126,10 @@ void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_r
 	memset(toll, 0, sizeof(*toll));
 	for (i = 0; i < core->record.nr; i++)
 		toll->absent[i] = is_absent(core, i);
+	if (dstb_has_parity(&core->map->geo)) {
+		dstb_shards_forecast_rescue(core, remains, toll);
+		return;
+	}
 	for (extent = 0; extent < core->map->geo.nr_extents; extent++) {
 		dstb_map_get(core->map, extent, &entry);
 		if (is_lost(core, remains, extent, &entry)) {
@@ -143,7 +147,8 @@ void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_r
  * dstb_core_strand() - stop waiting for the members that dstb_core_rescue() will give up
  * @core:	the core of a running volume, between two rounds of writes
  *
- * This needs no evidence, and loses nothing. Without a quorum it starts a lineage.
+ * This needs no evidence, and loses nothing. Without a quorum it starts a lineage. Parity has no
+ * heirs, so its members stay in sync until the rescue.
  */
 void dstb_core_strand(struct dstb_core *core)
 {
@@ -158,10 +163,11 @@ void dstb_core_strand(struct dstb_core *core)
 		if (!leave[i])
 			core->members[i].data = DSTB_DATA_OUTDATED;
 	}
-	dstb_core_bequeath(core, leave);
+	if (!dstb_has_parity(&core->map->geo))
+		dstb_core_bequeath(core, leave);
 	/* Nobody has shown that it works, so no commit may wait for that. */
 	for (i = 0; i < core->record.nr; i++)
-		if (leave[i])
+		if (leave[i] || dstb_has_parity(&core->map->geo))
 			core->members[i].marks &= ~DSTB_MARK_CURRENT;
 	if (!forks)
 		return;
@@ -222,10 +228,27 @@ static void trim(const struct dstb_core *core, const struct dstb_remains *remain
 		    !may_stay(core, remains, t, i, best, fresh))
 			continue;
 		there += !!core->members[i].link;
-		dstb_extent_add(to, from.slots[k]);
+		dstb_extent_add(to, from.slots[k], 0);
 	}
 	for (k = 0; there > 1 && k < to->nr; k++)
 		t->shares[dstb_slot_node(to->slots[k])] = true;
+}
+
+static void trim_all(const struct dstb_core *core, struct dstb_map *map,
+		     const struct dstb_remains *remains, struct takers *t)
+{
+	struct dstb_extent to;
+	u32 extent, i;
+
+	for (extent = 0; extent < map->geo.nr_extents; extent++) {
+		i = dstb_core_fallback(core, remains, extent);
+		if (i != DSTB_ANY_NODE)
+			t->takes[i] = true;
+	}
+	for (extent = 0; extent < map->geo.nr_extents; extent++) {
+		trim(core, remains, t, extent, &to);
+		dstb_map_set(map, extent, &to);
+	}
 }
 
 /* The member joins again, because it has other extents now than when it last did. */
@@ -277,7 +300,9 @@ static void restart_resync(struct dstb_member *m)
 static void abandon(struct dstb_member *m)
 {
 	m->rank = 0;
+	m->data = DSTB_DATA_OUTDATED;
 	m->doubt = DSTB_DOUBT_INVALID;
+	m->marks &= ~DSTB_MARK_OUTDATING;
 	m->marks = (m->marks & ~DSTB_MARK_CURRENT) | DSTB_MARK_ABANDONED;
 }
 
@@ -293,20 +318,14 @@ void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 		      const struct dstb_remains *remains)
 {
 	struct takers t = {};
-	struct dstb_extent to;
-	bool stale = false;
-	u32 extent, i;
+	bool stale;
+	u32 i;
 
-	for (extent = 0; extent < map->geo.nr_extents; extent++) {
-		i = dstb_core_fallback(core, remains, extent);
-		if (i != DSTB_ANY_NODE)
-			t.takes[i] = true;
-		stale |= i != DSTB_ANY_NODE;
-	}
-	for (extent = 0; extent < map->geo.nr_extents; extent++) {
-		trim(core, remains, &t, extent, &to);
-		dstb_map_set(map, extent, &to);
-	}
+	if (dstb_has_parity(&map->geo))
+		dstb_shards_rescue(core, map, remains, t.takes);
+	else
+		trim_all(core, map, remains, &t);
+	stale = memchr(t.takes, true, core->record.nr);
 	for (i = 0; i < core->record.nr; i++) {
 		if (is_absent(core, i))
 			abandon(&core->members[i]);

@@ -82,9 +82,9 @@ enum dstb_stake dstb_core_stake(const struct dstb_core *core, const struct dstb_
 
 	for (k = 0; k < entry->nr; k++) {
 		node = dstb_slot_node(entry->slots[k]);
-		serving += node != i && is_serving(core, node);
+		serving |= (node != i && is_serving(core, node)) << k;
 	}
-	return dstb_forget_stake(entry, serving);
+	return dstb_forget_stake(entry, dstb_core_copies(core, entry, serving));
 }
 
 /**
@@ -104,12 +104,13 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 	bool forgets = false;
 
 	for (k = 0; k < from->nr; k++)
-		before += core->members[dstb_slot_node(from->slots[k])].data == DSTB_DATA_IN_SYNC;
+		if (core->members[dstb_slot_node(from->slots[k])].data == DSTB_DATA_IN_SYNC)
+			before |= 1U << k;
 	for (k = 0; k < to->nr; k++) {
 		i = dstb_slot_node(to->slots[k]);
 		if (is_serving(core, i) ||
 		    (dstb_extent_find(from, i) < from->nr && dstb_core_serves(core, from, i)))
-			after++;
+			after |= 1U << k;
 		else if (dstb_extent_find(from, i) == from->nr && !is_trailing(core, i))
 			return false;
 		else if (core->members[i].data && core->members[i].link != DSTB_LINK_READY)
@@ -117,7 +118,9 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 	}
 	for (k = 0; k < from->nr; k++)
 		forgets |= dstb_extent_find(to, dstb_slot_node(from->slots[k])) == to->nr;
-	return after && (after >= before || after >= core->map->geo.copies) &&
+	before = dstb_core_copies(core, from, before);
+	after = dstb_core_copies(core, to, after);
+	return after && (after >= before || after >= dstb_full_copies(&core->map->geo)) &&
 	       !(forgets && dstb_forget_stake(from, after));
 }
 

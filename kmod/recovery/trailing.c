@@ -22,6 +22,9 @@
  */
 bool dstb_core_may_trail(const struct dstb_core *core, u32 i, u32 copies)
 {
+	/* An old shard fits no other one. */
+	if (dstb_has_parity(&core->map->geo))
+		return false;
 	return !dstb_record_is_witness(&core->record, i) && core->phase >= DSTB_COMMITTING &&
 	       dstb_core_has_prompt_quorum(core, i) &&
 	       dstb_core_has_other_copies(core, i, copies, DSTB_OTHERS_READY);

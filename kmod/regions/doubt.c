@@ -136,7 +136,7 @@ bool dstb_doubt_keep(struct dstb_write_intent *wi, u32 extent, const struct dstb
 			continue;
 		if (to->nr == wi->set->map.geo.width)
 			return false;
-		dstb_extent_add(to, from->slots[i]);
+		dstb_extent_add(to, from->slots[i], from->shards[i]);
 	}
 	return true;
 }

@@ -235,6 +235,11 @@ enum dst_disk_kept {
 #define DST_DISK_KEEPERS	8
 /* In dst_disk_lost.first: the sectors can be read, but the keepers have different versions. */
 #define DST_DISK_DISPUTED	(1ULL << 62)
+/*
+ * Likewise: only the keepers have these sectors of one shard. The other bits are the address times
+ * DST_DISK_MAX_SHARDS, plus the shard times DST_DISK_LOST_SECTORS. Parity has no other entries.
+ */
+#define DST_DISK_ERASED		(1ULL << 61)
 
 /**
  * struct dst_disk_lost - sectors that no copy could read. Reads of them fail until they are written
@@ -278,8 +283,8 @@ struct dst_disk_primary {
  * @written:	bit n stands for piece n. Without it, the piece reads as zeroes, whatever the slots
  *		have
  * @flags:	DST_DISK_EXTENT_*
- * @shards:	4 bits for each of the first 6 slots; reserved, 0. Those of further slots follow
- *		@slots, in as many words of 32 bits as they need
+ * @shards:	4 bits for each of the first 6 slots, the low ones first: its shard; 0 without
+ *		parity. Those of further slots follow @slots, in as many words as they need
  * @slots:	as many as the map is wide: the index of a node << DST_DISK_SLOT_BITS | a slot of
  *		that node, by ascending index. DST_DISK_NO_SLOT fills the rest
  */
@@ -314,6 +319,58 @@ struct dst_disk_map {
 	__le32 min_copies;
 } __attribute__((packed));
 
+#define DST_DISK_INCOMPAT_PARITY (1ULL << 8)
+#define DST_DISK_MAX_DATA	14
+#define DST_DISK_MAX_PARITY	2
+#define DST_DISK_MAX_SHARDS	(DST_DISK_MAX_DATA + DST_DISK_MAX_PARITY)
+#define DST_DISK_CHUNK		128U	/* sectors that go to the shards of data in turn */
+#define DST_DISK_STRIPE		8U	/* sectors of each shard that are coded together */
+#define DST_DISK_MAX_STRIPES	128U	/* of a transaction */
+
+/**
+ * struct dst_disk_parity - all zero without DST_DISK_INCOMPAT_PARITY
+ * @data:	shards of data in an extent: 2..DST_DISK_MAX_DATA. P follows them, and perhaps Q
+ * @journal:	the id that valid transactions have, random; 0 if none needs a replay
+ * @tail:	the position of the oldest transaction that may be unfinished
+ *
+ * The journal is a ring in the first extents. A position counts its stripes, and never wraps.
+ */
+struct dst_disk_parity {
+	__le64 data;
+	__le64 journal;
+	__le64 tail;
+} __attribute__((packed));
+
+/**
+ * struct dst_disk_logged - a stripe of a transaction
+ * @address:	where it belongs
+ * @shards:	a bit for each shard to write there. Without the parity, that is to be erased
+ */
+struct dst_disk_logged {
+	__le64 address;
+	__le64 shards;
+};
+
+/**
+ * struct dst_disk_transaction - each shard of data has this header, in the stripe before the data
+ * @crc:	crc32c of the rest of the header
+ * @data_crc:	crc32c of the stripes that follow, one shard of data after the other
+ * @journal:	as in struct dst_disk_parity
+ * @position:	of the header
+ * @finished:	the transactions before this position need no replay
+ * @nr:		stripes that follow: 1..DST_DISK_MAX_STRIPES
+ * @stripes:	describes them; the rest is 0
+ */
+struct dst_disk_transaction {
+	__le32 crc;
+	__le32 data_crc;
+	__le64 journal;
+	__le64 position;
+	__le64 finished;
+	__le64 nr;
+	struct dst_disk_logged stripes[DST_DISK_MAX_STRIPES];
+};
+
 /* Each attached machine has the block device. Needs failover. */
 #define DST_DISK_SHARED		(1U << 0)
 #define DST_DISK_MOVING		(1U << 2)	/* the operator has started a pass */
@@ -329,7 +386,7 @@ enum dst_setting {
 	DST_NR_SETTINGS,
 };
 
-#define DST_DISK_MAX_SETTINGS	16
+#define DST_DISK_MAX_SETTINGS	13
 #define DST_GRACE_DEFAULT	0xffffffffU	/* it depends on the number of copies */
 
 /* The volume was stopped cleanly, so no bit of the bitmap stands for a write in flight. */
@@ -349,7 +406,7 @@ enum dst_setting {
  * @sequence:	counts the superblock writes to this disk. A write goes to copy (sequence mod 2)
  * @compat:	features that older versions may ignore; none yet
  * @ro_compat:	features that limit older versions to reading; none yet
- * @incompat:	features that make older versions refuse the disk; none yet
+ * @incompat:	features that make older versions refuse the disk: DST_DISK_INCOMPAT_*
  * @volume:	uuid of the volume
  * @node:	uuid of this disk
  * @name:	of the volume, with a terminating zero
@@ -358,7 +415,7 @@ enum dst_setting {
  * @nr_nodes:	1..DST_DISK_MAX_NODES
  * @nr_params:	0..DST_DISK_MAX_PARAMS
  * @block_size:	logical block size of the volume, in bytes
- * @copies:	that the policy wants of each extent
+ * @copies:	holders that the policy wants for each extent
  * @capacity:	of the volume in sectors
  * @region_shift: log2 of the sectors of a region
  * @data_offset: where slot 0 begins: DST_DISK_META_SECTORS, or DST_DISK_LARGE_META_SECTORS times a
@@ -378,6 +435,7 @@ enum dst_setting {
  * @later:	a later fork than this disk has, which was seen since it stored its record
  * @next_number: a new node gets the first free number from here on; below DST_DISK_MAX_NODES
  * @settings:	by enum dst_setting; the rest is 0
+ * @parity:	the shards and the journal
  * @nodes:	the nodes of the layout, then the witnesses
  */
 struct dst_disk_super {
@@ -417,6 +475,7 @@ struct dst_disk_super {
 	struct dst_disk_seen_fork later;
 	__le64 next_number;
 	__le64 settings[DST_DISK_MAX_SETTINGS];
+	struct dst_disk_parity parity;
 	struct dst_disk_node nodes[];
 } __attribute__((packed, aligned(8)));
 

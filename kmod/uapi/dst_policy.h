@@ -75,7 +75,9 @@ struct dstb_layout_node {
  * @columns:	out: so many extents in a row get the chunks of the volume in turn: 1..nr_nodes
  * @chunk:	out: sectors of a chunk; a power of two, at least a block. 0 without stripes
  * @heal_ms:	out: place() replaces a holder with a larger absent_ms. Preset to DSTB_NEVER_HEALS
- * @reserved:	0
+ * @data:	out: 2..14 of the holders have shards of data, and the other 1 or 2 have parity.
+ *		Then neither this nor @copies can change, and n shards count as n - @data + 1 copies
+ *		for @min_copies. With 0 or 1, each holder has a copy
  * @priv:	out: private data for place()
  *
  * The outputs are preset for one copy on all nodes that are not leaving. @columns and @chunk are
@@ -93,7 +95,7 @@ struct dstb_layout_args {
 	__u32 columns;
 	__u32 chunk;
 	__u32 heal_ms;
-	__u32 reserved;
+	__u32 data;
 	__u64 priv[DSTB_LAYOUT_PRIV];
 };
 
@@ -110,7 +112,7 @@ struct dstb_layout_args {
  * @columns:	from layout(). Extent n belongs to column n % @columns
  * @chunk:	from layout()
  * @heal_ms:	from layout()
- * @reserved:	0
+ * @data:	from layout(); 0 without parity
  * @priv:	from layout()
  */
 struct dstb_layout {
@@ -125,7 +127,7 @@ struct dstb_layout {
 	__u32 columns;
 	__u32 chunk;
 	__u32 heal_ms;
-	__u32 reserved;
+	__u32 data;
 	__u64 priv[DSTB_LAYOUT_PRIV];
 };
 

@@ -383,8 +383,8 @@ static int draft_removal(struct dstb_change *c, bool unread)
 	err = dstb_relayout_ask(c, &geo);
 	if (err)
 		return err;
-	later = !has_other_holders(&c->vol->set, c->leaves->index, geo.copies) ||
-		must_await_resync(c->leaves, geo.copies);
+	later = !has_other_holders(&c->vol->set, c->leaves->index, dstb_full_copies(&geo)) ||
+		must_await_resync(c->leaves, dstb_full_copies(&geo));
 	if (!later && !c->effect->discard) {
 		err = dstb_member_check_stake(c->leaves, false, c->errmsg);
 		if (err)
@@ -438,7 +438,8 @@ static bool is_being_emptied(const struct dstb_node *node)
 static bool read_other_copies(struct dstb_change *c)
 {
 	struct dstb_node_set *set = &c->vol->set;
-	u32 copies = min_t(u32, set->map.geo.copies, set->nr_data - 1), extent;
+	u32 holders = min_t(u32, set->map.geo.copies, set->nr_data - 1);
+	u32 copies = dstb_copies_of(&set->map.geo, holders), extent;
 	bool all = copies && dstb_node_serves_all(c->leaves) &&
 		   !c->leaves->config.witness && !c->leaves->config.leaving &&
 		   has_other_holders(set, c->leaves->index, copies) &&
@@ -488,7 +489,7 @@ static bool is_covered(struct dstb_node_set *set, u32 i)
 {
 	guard(spinlock_irq)(&set->lock);
 	return dstb_core_may_amend(set->core) && !is_being_emptied(set->nodes[i]) &&
-	       has_other_copies(set, i, set->map.geo.copies) &&
+	       has_other_copies(set, i, dstb_full_copies(&set->map.geo)) &&
 	       dstb_nodes_have_data(set, i, DSTB_LINK_READY, 1);
 }
 

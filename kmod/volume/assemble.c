@@ -281,6 +281,8 @@ static u32 find_whole_copy(const struct assembly *as)
 	const struct dstb_super *super = as->best->super;
 	u32 nr = super->label.record.nr, found = nr, i, index;
 
+	if (dstb_has_parity(&super->geo))
+		return nr;
 	for (i = 0; i < as->nr && as->map && dstb_map_most(as->map) > 1; i++) {
 		index = as->labels[i] ? dstb_record_find(&super->label.record, as->labels[i]->id) :
 					nr;

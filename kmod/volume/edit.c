@@ -39,7 +39,7 @@ static int check_min_copies(const struct dstb_change *c, const struct dstb_geome
 	u32 fewest;
 
 	scoped_guard(spinlock_irq, &set->lock)
-		fewest = dstb_map_fewest(&set->map);
+		fewest = dstb_copies_of(geo, dstb_map_fewest(&set->map));
 	if (geo->min_copies <= max_t(u32, fewest, set->map.geo.min_copies))
 		return 0;
 	return dstb_error(c->errmsg, -EINVAL,

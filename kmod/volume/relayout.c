@@ -148,6 +148,9 @@ int dstb_relayout_assign(struct dstb_change *c)
 			missing++;
 			continue;
 		}
+		if (c->predecessor)
+			to.shards[dstb_extent_find(&to, c->added)] =
+				from.shards[dstb_extent_find(&from, c->predecessor->index)];
 		dstb_map_set(c->map, extent, &to);
 		c->effect->to_copy += dstb_pieces_sectors(&c->map->geo, to.written);
 	}

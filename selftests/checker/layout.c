@@ -16,7 +16,7 @@ struct dstb_extent extent_of(struct entry entry)
 
 	for (u32 i = 0; i < DISKS; i++)
 		if (entry.holders & BIT(i))
-			dstb_extent_add(&extent, dstb_slot(i, slot_index(entry, i)));
+			dstb_extent_add(&extent, dstb_slot(i, slot_index(entry, i)), 0);
 	return extent;
 }
 

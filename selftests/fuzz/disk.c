@@ -395,7 +395,7 @@ static u32 make_map(void *buf, u8 nr_nodes)
 		struct dstb_extent entry = { i % 2, i % 4, 1, { dstb_slot(i, i) } };
 
 		if (i != head->last_node)
-			dstb_extent_add(&entry, dstb_slot(head->last_node, i));
+			dstb_extent_add(&entry, dstb_slot(head->last_node, i), 0);
 		dstb_map_set(&map, i, &entry);
 	}
 	return sizeof(*head) + dstb_entries_bytes(&geo, nr_nodes);

@@ -193,7 +193,7 @@ static void make_map(struct cloning *c)
 			node = dstb_slot_node(from.slots[k]);
 			slot = dstb_slot(c->index[node], dstb_slot_index(from.slots[k]));
 			if (c->stays[node])
-				dstb_extent_add(&to, slot);
+				dstb_extent_add(&to, slot, 0);
 		}
 		dstb_map_set(&c->map, extent, &to);
 	}
