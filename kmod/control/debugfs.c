@@ -8,6 +8,7 @@
 #include <net/net_namespace.h>
 
 #include "control/debugfs.h"
+#include "regions/erasures.h"
 #include "volume/volume.h"
 
 static struct dentry *root;
@@ -32,6 +33,12 @@ static void show_listed(struct seq_file *m, struct dstb_write_intent *wi, u64 ba
 	const struct dstb_geometry *geo = &wi->set->map.geo;
 	u64 first, nr, at = base;
 
+	if (dstb_has_parity(geo)) {
+		while (dstb_erasures_next(wi, &at, &first))
+			seq_printf(m, "  %s: sectors %llu to %llu\n", what, first,
+				   first + DST_DISK_STRIPE - 1);
+		return;
+	}
 	while (READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at)) {
 		first = dstb_sector_of(geo, at - base);
 		/* In a stripe, the next chunk of an extent is elsewhere in the volume. */

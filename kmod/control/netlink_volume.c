@@ -14,6 +14,7 @@
 #include "control/netlink.h"
 #include "lib/name.h"
 #include "policy/policy.h"
+#include "regions/erasures.h"
 #include "volume/volume.h"
 
 /* Parses @params[@nr]. With @removed, a parameter without a value sets its bit there. */
@@ -527,7 +528,7 @@ static int put_failures(struct sk_buff *skb, struct dstb_volume *vol, int rw, in
 	u64 first, total = dstb_failures_count(&vol->wi.failures[rw], &first);
 
 	return dstb_netlink_put_bytes(skb, size, total) ?:
-	       dstb_netlink_put_bytes(skb, offset, dstb_sector_of(&vol->set.map.geo, first));
+	       dstb_netlink_put_bytes(skb, offset, dstb_failure_sector(&vol->set.map.geo, first));
 }
 
 /* Until the worker has read them after a start, doubts without a difference count as unreadable. */
@@ -541,17 +542,27 @@ static u64 count_unverified(const struct dstb_volume *vol, const struct dstb_scr
 	return dstb_extent_sectors(&vol->set.map.geo, READ_ONCE(vol->set.map.nr_doubted));
 }
 
-static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
+/* Returns the lost sectors as the user of the volume counts them. */
+static struct dstb_lost_summary summarize_lost(struct dstb_volume *vol)
 {
 	struct dstb_lost_summary lost = dstb_lost_summarize(&vol->wi.lost);
 	const struct dstb_geometry *geo = &vol->set.map.geo;
-	struct dstb_scrub_status scrub;
-	u64 first, known = lost.total + dstb_failures_count(&vol->wi.failures[READ], &first);
 
+	if (dstb_has_parity(geo))
+		return dstb_erasures_summarize(&vol->wi);
 	/* The next chunk of the extent is elsewhere in the volume. */
 	if (geo->columns > 1)
 		lost.length = min(lost.length, geo->chunk - (lost.first & (geo->chunk - 1)));
 	lost.first = dstb_sector_of(geo, lost.first);
+	return lost;
+}
+
+static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
+{
+	struct dstb_lost_summary lost = summarize_lost(vol);
+	struct dstb_scrub_status scrub;
+	u64 first, known = lost.total + dstb_failures_count(&vol->wi.failures[READ], &first);
+
 	dstb_resync_status(vol->members.sync, &scrub);
 	known = max(known, count_unverified(vol, &scrub));
 	if (READ_ONCE(vol->wi.lost.nr) >= dstb_disk_max_lost(READ_ONCE(vol->set.nr_nodes)) &&

@@ -32,12 +32,28 @@ enum dstb_entry_state {
 	DSTB_ENTRY_ENDED,	/* it fails */
 };
 
+struct dstb_io;
+struct dstb_io_path;
+
+/**
+ * struct dstb_io_coding - serves the written pieces of a volume with parity. Process context
+ * @cut:	returns how many of the first @nr_sectors of a bio one request can have
+ * @start:	takes that request, which has passed its gate
+ */
+struct dstb_io_coding {
+	u32 (*cut)(const struct dstb_io_path *path, const struct bio *bio, u64 address,
+		   u32 nr_sectors);
+	void (*start)(struct dstb_io *io);
+};
+
 /**
  * struct dstb_io_path - the requests of a volume
  * @set:	its nodes
  * @wi:		its write-intent bitmap
  * @repair:	reports a read that failed on one copy; returns true if a repair follows. Any
  *		context
+ * @coding:	NULL for a volume with copies
+ * @parity:	the state of @coding
  * @disk:	the block device
  * @inflight:	one reference for each running request and each submitter; killed by a stop or a
  *		freeze
@@ -68,6 +84,8 @@ struct dstb_io_path {
 	struct dstb_node_set *set;
 	struct dstb_write_intent *wi;
 	bool (*repair)(struct dstb_node *node, u64 address, u32 nr_sectors);
+	const struct dstb_io_coding *coding;
+	struct dstb_parity *parity;
 	struct gendisk *disk;
 	struct percpu_ref inflight;
 	struct completion drained;
@@ -107,6 +125,7 @@ struct dstb_io {
 	struct dstb_io_path *path;
 	u64 address;			/* of its first sector */
 	u32 extent;			/* whose gate it has passed; DSTB_NO_EXTENT if none */
+	u32 suspect;			/* with parity: the holders that have failed this read */
 	unsigned long start_time;	/* for I/O accounting; 0 if that is off */
 	u64 started_ns;			/* for the meter; 0 if that is off */
 	struct dstb_intent intent;	/* of a write with several legs */
@@ -233,7 +252,7 @@ void dstb_hedge_read(struct dstb_io *io);
 void dstb_bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t status);
 void dstb_io_hold(struct dstb_io_path *path, struct bio *bio, u32 extent, bool copies);
 void dstb_io_hold_flush(struct dstb_io *io);
-void dstb_io_hold_read(struct dstb_io *io);
+void dstb_io_hold_request(struct dstb_io *io);
 
 /* leg.c */
 void dstb_io_leg_end(struct dstb_leg *leg, blk_status_t status);

@@ -161,7 +161,7 @@ static noinline bool avoids_silence(struct dstb_io *io, struct dstb_leg *leg)
 
 	if (status == BLK_STS_TRANSPORT) {
 		end_parts(io);
-		dstb_io_hold_read(io);
+		dstb_io_hold_request(io);
 		return true;
 	}
 	/* While copies may differ, only the error of a leg queues the repair that R3 needs. */

@@ -89,7 +89,7 @@ static bool repeats_a_page(const struct bio *bio)
 	return bio->bi_iter.bi_size > vec->bv_len && vec[0].bv_page == vec[1].bv_page;
 }
 
-static bool is_erase(const struct bio *bio)
+static __always_inline bool is_erase(const struct bio *bio)
 {
 	switch (bio_op(bio)) {
 	case REQ_OP_DISCARD:
@@ -228,18 +228,41 @@ static noinline int find_unwritten(struct dstb_io_path *path, const struct bio *
 	return lost ? -ENODATA : failed ? -EIO : want_pieces(path, bio);
 }
 
+/* The rest of look_up() with parity. A discard of less than a piece is ignored. */
+static noinline int look_up_shards(struct dstb_io_path *path, struct bio *bio, struct piece *piece)
+{
+	const struct dstb_map *map = &path->set->map;
+	u64 end = piece->address + dstb_map_alike(map, piece->address);
+	bool write = bio_op(bio) != REQ_OP_READ;
+
+	piece->nr_sectors = min(bio_end_sector(bio), dstb_sector_of(&map->geo, end)) -
+			    bio->bi_iter.bi_sector;
+	if (!dstb_map_has_data(map, piece->address))
+		return find_unwritten(path, bio, piece->extent);
+	if (bio_op(bio) == REQ_OP_DISCARD)
+		return 0;
+	if (dstb_nodes_access(path->set, piece->extent, write))
+		return wait_for_copies(path, piece->extent);
+	dstb_gate_warm(&path->wi->gates, piece->extent, write);
+	piece->entry = dstb_map_entry(map, piece->extent);
+	piece->nr_sectors = path->coding->cut(path, bio, piece->address, piece->nr_sectors);
+	return 0;
+}
+
 /*
  * Finds the first piece of a bio. Returns 0; -EAGAIN if it must wait for the gate of piece->extent,
  * or -EBUSY for its copies; -ENODATA if that extent is lost; or -EIO.
  */
-static int look_up(struct dstb_io_path *path, struct bio *bio, struct piece *piece)
+static __always_inline int look_up(struct dstb_io_path *path, struct bio *bio, struct piece *piece,
+				   bool coded)
 {
 	const struct dstb_map *map = &path->set->map;
 	struct dstb_gates *gates = &path->wi->gates;
 	enum req_op op = bio_op(bio);
 	u64 run;
 
-	piece->address = dstb_copy_address(&map->geo, bio->bi_iter.bi_sector, &run);
+	piece->address = coded ? dstb_address_of(&map->geo, bio->bi_iter.bi_sector, &run) :
+				 dstb_copy_address(&map->geo, bio->bi_iter.bi_sector, &run);
 	piece->entry = NULL;
 	if (unlikely(op == REQ_OP_DISCARD)) {
 		int done = dstb_trim(path, bio, &piece->extent);
@@ -254,6 +277,8 @@ static int look_up(struct dstb_io_path *path, struct bio *bio, struct piece *pie
 	piece->nr_sectors = min_t(u64, bio_sectors(bio), run);
 	if (unlikely(!dstb_gate_enter(gates, piece->extent)))
 		return want_pieces(path, bio);
+	if (coded)
+		return look_up_shards(path, bio, piece);
 	if (dstb_map_written(map, piece->extent) != dstb_all_pieces(&map->geo)) {
 		piece->nr_sectors = min_t(u64, piece->nr_sectors,
 					  dstb_map_alike(map, piece->address));
@@ -273,7 +298,7 @@ static int look_up(struct dstb_io_path *path, struct bio *bio, struct piece *pie
 	return 0;
 }
 
-static void io_go(struct dstb_io *io, const struct piece *piece)
+static __always_inline void io_go(struct dstb_io *io, const struct piece *piece, bool coded)
 {
 	const struct dstb_geometry *geo = &io->path->set->map.geo;
 	u64 offset = piece->address & (dstb_extent_sectors(geo, 1) - 1);
@@ -287,8 +312,12 @@ static void io_go(struct dstb_io *io, const struct piece *piece)
 		dstb_io_finish(io, BLK_STS_OK);
 		return;
 	}
-	io->req.nr_legs = piece->nr_legs;
 	io->req.region = dstb_write_intent_region(io->path->wi, piece->address);
+	if (coded) {
+		io->path->coding->start(io);
+		return;
+	}
+	io->req.nr_legs = piece->nr_legs;
 	for (i = 0; i < piece->nr_legs; i++) {
 		struct dstb_leg *leg = &io->legs[i];
 
@@ -319,10 +348,10 @@ static void piece_fail(struct dstb_io_path *path, struct bio *bio, const struct 
 }
 
 /* Starts the first piece of a bio, and resubmits the rest. Consumes an inflight reference. */
-static void io_start(struct dstb_io_path *path, struct bio *bio)
+static __always_inline void start_piece(struct dstb_io_path *path, struct bio *bio, bool coded)
 {
 	struct piece piece DSTB_UNINITIALIZED;
-	int err = look_up(path, bio, &piece);
+	int err = look_up(path, bio, &piece, coded);
 	bool erase = is_erase(bio);
 	struct bio *rest = NULL;
 	struct dstb_io *io;
@@ -354,9 +383,23 @@ static void io_start(struct dstb_io_path *path, struct bio *bio)
 		io->start_time = bio_start_io_acct(bio);
 	trace_dstb_io_start(path->set->client.name, (__force u32)io->req.op, bio->bi_iter.bi_sector,
 			    io->req.nr_sectors, 0);
-	io_go(io, &piece);
+	io_go(io, &piece, coded);
 	if (rest)
 		submit_bio_noacct(rest);
+}
+
+static noinline void start_coded(struct dstb_io_path *path, struct bio *bio)
+{
+	start_piece(path, bio, true);
+}
+
+/* The compiler makes two versions. So a volume with copies asks about parity only here. */
+static void io_start(struct dstb_io_path *path, struct bio *bio)
+{
+	if (unlikely(path->coding))
+		start_coded(path, bio);
+	else
+		start_piece(path, bio, false);
 }
 
 static blk_status_t check_bio(const struct dstb_io_path *path, const struct bio *bio)

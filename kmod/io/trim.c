@@ -68,7 +68,7 @@ static void sew(struct dstb_io_path *path, struct bio *before, struct bio *bio, 
 static void watch_seams(struct dstb_io_path *path, struct bio *bio)
 {
 	const struct dstb_geometry *geo = &path->set->map.geo;
-	u64 row = (u64)geo->columns << dstb_piece_shift(geo), rest;
+	u64 row = dstb_pieces_sectors(geo, 1) * geo->columns * dstb_holders_needed(geo), rest;
 	struct blk_plug_cb *cb = blk_check_plugged(unplug, path, sizeof(struct last_discard));
 	struct last_discard *last = container_of(cb, struct last_discard, cb);
 	struct bio *before;
@@ -165,7 +165,7 @@ int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent)
 
 	watch_seams(path, bio);
 	/* The last pieces may reach beyond the volume. */
-	dstb_span_init(&span, geo, start, done == geo->capacity ? dstb_address_end(geo) : done);
+	dstb_span_init(&span, geo, start, done == geo->capacity ? U64_MAX : done);
 	for (i = span.first; i < span.last && result != -EIO; i++) {
 		err = trim_extent(path, &span, i, &done);
 		if (err && !result)

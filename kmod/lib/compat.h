@@ -15,6 +15,8 @@
 #include <linux/hrtimer.h>
 #include <linux/namei.h>
 #include <linux/net.h>
+#include <linux/raid/pq.h>
+#include <linux/raid/xor.h>
 #include <linux/socket.h>
 #include <linux/version.h>
 #include <linux/workqueue.h>
@@ -52,6 +54,24 @@ static inline void dstb_limits_plain_zeroes(struct queue_limits *lim)
 {
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 17, 0)
 	lim->max_hw_wzeroes_unmap_sectors = 0;
+#endif
+}
+
+/* The RAID6 library of 7.3 has functions in place of pointers. */
+#ifndef RAID6_MIN_DISKS
+#define raid6_gen_syndrome	raid6_call.gen_syndrome
+#define raid6_recov_2data	raid6_2data_recov
+#define raid6_recov_datap	raid6_datap_recov
+#endif
+
+/* Adds @nr sources to @to. Older kernels take only a few at a time. Process context. */
+static inline void dstb_xor(void *to, void **sources, u32 nr, u32 bytes)
+{
+#ifdef MAX_XOR_BLOCKS
+	for (u32 i = 0; i < nr; i += MAX_XOR_BLOCKS)
+		xor_blocks(min_t(u32, nr - i, MAX_XOR_BLOCKS), bytes, to, sources + i);
+#else
+	xor_gen(to, sources, nr, bytes);
 #endif
 }
 

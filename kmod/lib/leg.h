@@ -30,7 +30,8 @@ enum dstb_turn {
  * struct dstb_request - the state that all legs of a request share
  * @end:	called once for each leg, in any context. BLK_STS_TRANSPORT means that the node was
  *		unreachable, and may or may not have done the I/O
- * @bio:	the submitted bio, or a split of it. The volume owns it until it ends it
+ * @bio:	the submitted bio, or a split of it. The volume owns it until it ends it.
+ *		NULL for a shard: see dstb_meta_io.for_user
  * @data:	the data of the legs: @bio, or other pages for an attempt of io/hedge.c
  * @op:		REQ_OP_* of the legs
  * @opf:	flags of the legs

@@ -169,6 +169,7 @@ void dstb_commit_work_fn(void *arg)
 		dstb_meta_later(&members->commit_work, HZ);
 	if (dstb_lost_begin_flush(&members->wi->lost))
 		flush_lost(members);
+	dstb_description_note_tail(members);
 	dstb_commit(members);
 	dstb_write_intent_kick(members->wi);
 	for (i = 0; i < members->set->nr_nodes; i++)
@@ -356,13 +357,15 @@ void dstb_commit_clean(struct dstb_members *members)
 	if (!dstb_write_intent_flush(wi, NULL))
 		return;
 	dstb_write_intent_clean_now(wi);
-	if (!bitmap_empty(wi->unclean, wi->nr_regions))
+	if (!bitmap_empty(wi->unclean, wi->nr_regions) ||
+	    dstb_journal_refusal(members->path->parity, WRITE))
 		return;
 	spin_lock_irq(&members->set->lock);
 	clean = dstb_core_stop(members->set->core);
 	spin_unlock_irq(&members->set->lock);
 	if (!clean)
 		return;
+	members->super->journal = (struct dstb_tail) {};
 	/* The votes may change for the time in which it is stopped. */
 	do {
 		propose(members);

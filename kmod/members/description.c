@@ -63,6 +63,12 @@ void dstb_description_update(struct dstb_members *members)
 	super->scrub = scrub.last;
 }
 
+/* Lets the next record free the finished transactions of the journal, if the volume has one. */
+void dstb_description_note_tail(struct dstb_members *members)
+{
+	dstb_journal_note_tail(members->path->parity, &members->super->journal);
+}
+
 /* A copy would take 100 KiB. The key is random, and the result is never 0. */
 static u64 hash_description(const struct dstb_members *members)
 {
@@ -136,6 +142,7 @@ bool dstb_description_committed(struct dstb_members *members)
 		members->stored = members->super->settings;
 		wake_up_var(&members->stored);
 	}
+	dstb_journal_committed(members->path->parity, &members->super->journal);
 	return dstb_lost_committed(&members->wi->lost, members->super);
 }
 

@@ -36,6 +36,8 @@ static const struct dstb_write_intent_ops write_intent_ops = {
 	.unclean = kick_resync,
 };
 
+static const struct dstb_write_intent_ops coded_intent_ops = { .resume = dstb_coders_resume };
+
 struct lost_commit {
 	struct dstb_members *members;
 	bool done;
@@ -64,8 +66,27 @@ static const struct dstb_sync_ops sync_ops = {
 	.synced = dstb_member_synced,
 };
 
+static void replayed(struct dstb_node_set *set)
+{
+	struct dstb_members *members = dstb_members_of(set);
+
+	if (!READ_ONCE(set->started))
+		return;
+	set->ops->changed(set);
+	dstb_io_kick_held(members->path);
+	dstb_gates_kick(&members->wi->gates);
+	dstb_write_intent_sweep(members->wi);
+	dstb_resync_kick(members->sync);
+}
+
+static const struct dstb_parity_ops parity_ops = {
+	.commit_lost = commit_lost,
+	.commit_doubt = dstb_member_commit_doubt,
+	.replayed = replayed,
+};
+
 /**
- * dstb_member_init_regions() - prepare the bitmap and the resync
+ * dstb_member_init_regions() - prepare the bitmap, the journal and the resync
  * @members:	the membership of the volume; its superblock is filled in
  *
  * Context: process, may sleep.
@@ -73,11 +94,13 @@ static const struct dstb_sync_ops sync_ops = {
  */
 int dstb_member_init_regions(struct dstb_members *members)
 {
-	members->wi->ops = &write_intent_ops;
+	members->wi->ops = dstb_has_parity(&members->set->map.geo) ? &coded_intent_ops :
+								     &write_intent_ops;
 	dstb_clean_init(members->wi);
 	return dstb_map_io_track(members) ?: dstb_write_intent_init(members->wi) ?:
 	       dstb_lost_init(&members->wi->lost, members->super) ?:
-	       dstb_resync_init(&members->sync, members->wi, &sync_ops, &members->super->scrub);
+	       dstb_parity_init(members->path, &parity_ops, &members->super->journal) ?:
+	       dstb_resync_init(&members->sync, members->path, &sync_ops, &members->super->scrub);
 }
 
 /**
@@ -96,6 +119,7 @@ void dstb_member_start(struct dstb_members *members)
 		dstb_life_start(set->nodes[i]);
 	dstb_nodes_kick_commit(set);
 	dstb_write_intent_kick(members->wi);
+	dstb_parity_start(members->path->parity);
 	dstb_resync_kick(members->sync);
 	queue_delayed_work(dstb_watch_wq, &members->watch_work, 0);
 }
@@ -147,6 +171,7 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
  */
 void dstb_member_exit(struct dstb_members *members)
 {
+	dstb_parity_exit(members->path->parity);
 	dstb_write_intent_exit(members->wi);
 	dstb_super_exit(members);
 	dstb_map_io_exit(members);

@@ -293,6 +293,7 @@ void dstb_commit_clean(struct dstb_members *members);
 void dstb_description_update(struct dstb_members *members);
 bool dstb_description_differs(const struct dstb_members *members);
 void dstb_description_say(struct dstb_members *members);
+void dstb_description_note_tail(struct dstb_members *members);
 void dstb_description_renew(struct dstb_members *members);
 bool dstb_description_committed(struct dstb_members *members);
 

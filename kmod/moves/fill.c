@@ -25,9 +25,12 @@ static struct dstb_gates *gates_of(const struct dstb_fill *fill)
 /* Returns 0 if an extent could be switched now; -EAGAIN; or -EIO if requests do not wait. */
 static int check_holders(struct dstb_node_set *set, const struct dstb_extent *entry)
 {
+	int err = dstb_journal_refusal(dstb_members_of(set)->path->parity, WRITE);
 	const struct dstb_node *node;
 	u32 i;
 
+	if (err)
+		return err == -EAGAIN ? err : -EIO;
 	for (i = 0; i < entry->nr; i++) {
 		node = set->nodes[dstb_slot_node(entry->slots[i])];
 		if (dstb_node_fails_fast(node))
@@ -138,7 +141,7 @@ static u64 written_before(const struct dstb_map *map, u32 extent, u32 piece, u64
 	u64 sectors = 0;
 
 	for (; sectors < most; sectors += BIT_ULL(dstb_piece_shift(&map->geo))) {
-		if (!piece && extent < map->geo.columns)
+		if (!piece && extent < dstb_journal_extents(&map->geo) + map->geo.columns)
 			break;
 		if (!piece) {
 			extent -= map->geo.columns;
@@ -186,14 +189,15 @@ static void look_ahead(struct dstb_fill *fill, u32 i, u32 pieces, u64 budget)
 	const struct dstb_geometry *geo = &map->geo;
 	u32 extent = fill->switches[i].extent, shift = dstb_piece_shift(geo);
 	u64 run = written_before(map, extent, __ffs(pieces), 2 * MAX_AHEAD / geo->columns);
-	u64 row = dstb_extent_sectors(geo, extent / geo->columns);
+	u64 row = dstb_geometry_capacity(geo, extent - extent % geo->columns);
+	u64 step = dstb_pieces_sectors(geo, 1) * geo->columns * dstb_holders_needed(geo);
 	u64 more = min(run / 2, div_u64(budget - min(budget, fill->sectors), geo->columns));
 	struct dstb_span span;
 
-	if (!run || fill->sectors >= budget)
+	if (!run || fill->sectors >= budget || extent < dstb_journal_extents(geo))
 		return;
-	dstb_span_init(&span, geo, (row + ((u64)__ffs(pieces) << shift)) * geo->columns,
-		       (row + ((fls(pieces) + (more >> shift)) << shift)) * geo->columns);
+	dstb_span_init(&span, geo, row + __ffs(pieces) * step,
+		       row + (fls(pieces) + (more >> shift)) * step);
 	for (extent = span.first; extent < span.last && fill->sectors < budget; extent++)
 		add_ahead(fill, extent, dstb_span_pieces(&span, extent, false));
 }
@@ -345,6 +349,8 @@ static void switch_fn(void *arg)
 
 	for (s = fill->switches; s < fill->switches + fill->nr; s++)
 		s->to.flags = dstb_map_flags(&fill->members->set->map, s->extent);
+	if (fill->why == DSTB_GATE_TRIM)
+		dstb_description_note_tail(fill->members);
 	fill->committed = dstb_switch_all(&fill->switching);
 	if (fill->why == DSTB_GATE_TRIM)
 		dstb_erase_allow_discards(&fill->erase);
@@ -403,6 +409,7 @@ static void blame(struct dstb_fill *fill, bool alone)
 {
 	const struct dstb_geometry *geo = gates_of(fill)->geo;
 	struct dstb_switch *s;
+	u64 address;
 	u32 left;
 
 	fill->singly = false;
@@ -412,12 +419,15 @@ static void blame(struct dstb_fill *fill, bool alone)
 			s->err = -ECANCELED;
 	}
 	s = fill->switches;
-	if (s->err != -EIO || dstb_nodes_write_error(fill->members->set) == BLK_STS_NOSPC)
+	if (s->err != -EIO || dstb_nodes_write_error(fill->members->set) == BLK_STS_NOSPC ||
+	    s->extent < dstb_journal_extents(geo))
 		return;
-	for (left = fill->pieces[0]; left; left &= left - 1)
+	for (left = fill->pieces[0]; left; left &= left - 1) {
+		address = dstb_piece_address(geo, s->extent, __ffs(left));
 		dstb_failures_add(&fill->members->wi->failures[WRITE],
-				  dstb_piece_address(geo, s->extent, __ffs(left)),
-				  dstb_pieces_sectors(geo, 1));
+				  dstb_failure_at(geo, address, 0),
+				  dstb_pieces_sectors(geo, 1) * dstb_holders_needed(geo));
+	}
 }
 
 static void fill_batch(struct dstb_fill *fill)
@@ -425,7 +435,7 @@ static void fill_batch(struct dstb_fill *fill)
 	u64 began, zeroed;
 	bool all;
 
-	fill->cargo = fill->slow ? dstb_cargo_load(fill) : NULL;
+	fill->cargo = fill->slow && !fill->members->path->coding ? dstb_cargo_load(fill) : NULL;
 	began = ktime_get_ns();
 	WRITE_ONCE(fill->zeroing, jiffies ?: 1);
 	dstb_erase_batch(fill, REQ_OP_WRITE_ZEROES);
@@ -444,10 +454,14 @@ static void fill_batch(struct dstb_fill *fill)
 /* The gates open with the commit. But no move may give the slots away before their discards end. */
 static void trim_batch(struct dstb_fill *fill)
 {
+	/* A replay must not bring their data back. So the tail of a journal passes that first. */
+	int err = dstb_journal_settle(fill->members->path->parity);
 	u32 i;
 
-	for (i = 0; i < fill->nr; i++)
+	for (i = 0; i < fill->nr; i++) {
 		dstb_gate_stay(gates_of(fill), fill->switches[i].extent);
+		fill->switches[i].err = err;
+	}
 	switch_batch(fill);
 	if (fill->committed)
 		dstb_erase_batch(fill, REQ_OP_DISCARD);

@@ -60,7 +60,7 @@ static int write_run(struct dstb_copier *copier, const struct dstb_move *m,
 		     const struct dstb_leg_addr *to)
 {
 	struct dstb_node *node = m->sync->set->nodes[to->node];
-	int err = dstb_run_write(copier, *to, copier->from, DSTB_WRITE_FILL);
+	int err = dstb_run_write(copier, *to, dstb_run_data(copier, to->shard), DSTB_WRITE_FILL);
 
 	if (!err || err == -ENOLINK)
 		return err ? -EAGAIN : 0;
@@ -89,6 +89,7 @@ static int move_run(struct dstb_copier *copier)
 	err = min(dstb_run_read(copier, false), 0);
 	for (i = 0; i < m->s->to.nr && !err; i++) {
 		to.node = dstb_slot_node(m->s->to.slots[i]);
+		to.shard = m->s->to.shards[i];
 		to.sector = dstb_slot_sector(geo, m->s->to.slots[i]) + offset;
 		if (dstb_extent_find(m->from, to.node) == m->from->nr)
 			err = write_run(copier, m, &to);

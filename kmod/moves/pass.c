@@ -219,13 +219,39 @@ static bool keep_holders(struct dstb_moves *moves, u32 extent, const struct dstb
 	return false;
 }
 
-/* Asks the policy about an extent. Returns true if its move is the next element of the batch. */
-static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 extent)
+/* Leaves an extent for later, because its move must wait for a @node. */
+static void put_off(struct dstb_moves *moves, u32 extent, struct dstb_node *node)
+{
+	if (dstb_node_is_full(node)) {
+		moves->pass->waits = true;
+		dstb_moves_explain(moves, "node %u: " DSTB_NO_SPACE, node->number);
+		return;
+	}
+	/* Only the operator's pass waits. Another one follows in a minute. */
+	if (!dstb_moves_have(moves, DST_DISK_MOVING)) {
+		__clear_bit(extent, moves->pass->todo);
+		return;
+	}
+	moves->pass->waits = true;
+	if (dstb_node_is_slow(node))
+		WRITE_ONCE(node->health.standing.holds_pass, true);
+	dstb_moves_explain(moves, "extents wait until node %u is in sync%s",
+			   node->number,
+			   dstb_node_is_async_copy(node) ?
+			   ". It is asynchronous; with sites, set sync=1 for now" : "");
+}
+
+/*
+ * Asks the policy about an extent. Returns 1 if its move is the next element of the batch; -EAGAIN
+ * to ask again after the commit that is under way; or 0.
+ */
+static int consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 extent)
 {
 	struct dstb_switch *s = &batch->switches[batch->nr];
 	struct dstb_extent *from = &batch->from[batch->nr];
 	struct dstb_node_set *set = moves->members->set;
 	struct dstb_place_ctx ctx;
+	bool committing;
 	u32 obstacle;
 	int result;
 
@@ -236,7 +262,7 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 				  "extent %u stays, because no node with its data is there",
 				  extent);
 		__clear_bit(extent, moves->pass->todo);
-		return false;
+		return 0;
 	}
 	result = dstb_plan_ask(batch->plan, extent, from, &ctx);
 	if (result == -EINVAL) {
@@ -248,40 +274,27 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 	if (!result || result == -EINVAL)
 		__clear_bit(extent, moves->pass->todo);
 	if (result <= 0 || dstb_plan_reserve(batch->plan, from, ctx.wanted, ctx.nr_wanted, &s->to))
-		return false;
+		return 0;
 	if (!keep_holders(moves, extent, from, &s->to)) {
 		dstb_plan_release(batch->plan, &s->to, from);
 		__clear_bit(extent, moves->pass->todo);
-		return false;
+		return 0;
 	}
 	s->extent = extent;
 	s->err = 0;
 	spin_lock_irq(&set->lock);
+	committing = set->core->phase == DSTB_COMMITTING;
 	obstacle = find_obstacle(set, from, &s->to);
 	spin_unlock_irq(&set->lock);
 	if (obstacle == DSTB_NO_NODE) {
 		dstb_plan_expect(batch->plan, from, &s->to, 1);
-		return true;
+		return 1;
 	}
 	dstb_plan_release(batch->plan, &s->to, from);
-	if (dstb_node_is_full(set->nodes[obstacle])) {
-		moves->pass->waits = true;
-		dstb_moves_explain(moves, "node %u: " DSTB_NO_SPACE, set->nodes[obstacle]->number);
-		return false;
-	}
-	/* Only the operator's pass waits. Another one follows in a minute. */
-	if (!dstb_moves_have(moves, DST_DISK_MOVING)) {
-		__clear_bit(extent, moves->pass->todo);
-		return false;
-	}
-	moves->pass->waits = true;
-	if (dstb_node_is_slow(set->nodes[obstacle]))
-		WRITE_ONCE(set->nodes[obstacle]->health.standing.holds_pass, true);
-	dstb_moves_explain(moves, "extents wait until node %u is in sync%s",
-			   set->nodes[obstacle]->number,
-			   dstb_node_is_async_copy(set->nodes[obstacle]) ?
-			   ". It is asynchronous; with sites, set sync=1 for now" : "");
-	return false;
+	if (committing)
+		return -EAGAIN;
+	put_off(moves, extent, set->nodes[obstacle]);
+	return 0;
 }
 
 static bool is_due(const struct dstb_moves *moves, const struct dstb_extent *entry)
@@ -294,7 +307,7 @@ static bool is_due(const struct dstb_moves *moves, const struct dstb_extent *ent
 	       moves->pass->level >= moves->members->set->map.geo.copies;
 }
 
-/* Finds the next move of this sweep. Returns 1, 0 at the end of the sweep, or -ENOPKG. */
+/* Finds the next move of this sweep. Returns 1, 0 at the end of the sweep, -EAGAIN or -ENOPKG. */
 static int next_move(struct dstb_moves *moves, struct dstb_batch *batch)
 {
 	const struct dstb_map *map = &moves->members->set->map;
@@ -308,9 +321,9 @@ static int next_move(struct dstb_moves *moves, struct dstb_batch *batch)
 		if (pass->cursor == map->geo.nr_extents)
 			break;
 		dstb_map_get(map, pass->cursor, &batch->from[batch->nr]);
-		found = is_due(moves, &batch->from[batch->nr]) &&
-			consider(moves, batch, pass->cursor);
-		pass->cursor++;
+		if (is_due(moves, &batch->from[batch->nr]))
+			found = consider(moves, batch, pass->cursor);
+		pass->cursor += found != -EAGAIN;
 	}
 	dstb_plan_end(batch->plan);
 	return found;
@@ -352,6 +365,15 @@ static void end_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 	spin_unlock_irq(&moves->lock);
 }
 
+/* Returns true if the latest record is committed before the time @end. */
+static bool await_commit(struct dstb_node_set *set, unsigned long end)
+{
+	long left = end - jiffies;
+
+	return left > 0 &&
+	       wait_var_event_timeout(set, data_race(set->core->phase) == DSTB_COMMITTED, left);
+}
+
 /* Moves the next extents of this sweep. Returns as next_move(). */
 static int run_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 {
@@ -365,7 +387,10 @@ static int run_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 	dstb_moves_describe(moves->members->set, batch->plan->draft);
 	dstb_baseline_take(moves->members->sync, &batch->baseline);
 	do {
-		found = next_move(moves, batch);
+		/* Under load, a journal commits all the time. */
+		do
+			found = next_move(moves, batch);
+		while (found == -EAGAIN && await_commit(moves->members->set, end));
 		if (found > 0)
 			dstb_move_begin(moves, batch);
 	} while (found > 0 && batch->nr < DSTB_MAX_SWITCHES &&
@@ -523,7 +548,7 @@ enum dstb_urgency dstb_pass_urgency(struct dstb_sync *sync)
 		return DSTB_URGENCY_MOVE;
 	guard(spinlock_irq)(&set->lock);
 	return has_lost_holder(set) || dstb_map_fewest(&set->map) < set->map.geo.copies ?
-	       DSTB_URGENCY_COPIES + level : DSTB_URGENCY_MOVE;
+	       DSTB_URGENCY_COPIES + dstb_copies_of(&set->map.geo, level) : DSTB_URGENCY_MOVE;
 }
 
 /**

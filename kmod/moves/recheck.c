@@ -12,6 +12,7 @@
 #include "moves/moves.h"
 #include "node/heirs.h"
 #include "node/search.h"
+#include "regions/erasures.h"
 
 #define DRAIN	HZ	/* longest wait for the users of a gate */
 #define TURN	HZ	/* after which other work comes first */
@@ -151,6 +152,17 @@ static bool may_overwrite(struct dstb_write_intent *wi, const struct dstb_node *
 	       !dstb_lost_has(&wi->lost, address, nr_sectors);
 }
 
+/* Lets the worker use a copier by itself. */
+static struct dstb_copier *copier_for(struct dstb_moves *moves, u64 address, u32 nr_sectors)
+{
+	struct dstb_copier *copier = dstb_copier_get(moves->members->sync);
+
+	copier->address = address;
+	copier->nr = dstb_write_intent_region(moves->members->wi, address);
+	dstb_locate(&moves->members->set->map, address, nr_sectors, &copier->place);
+	return copier;
+}
+
 /*
  * Overwrites a run of @node from a copy in sync, if one can be read. Its gate is closed. Returns
  * false if the volume may need to read that run of @node.
@@ -158,18 +170,19 @@ static bool may_overwrite(struct dstb_write_intent *wi, const struct dstb_node *
 static bool overwrite_run(struct dstb_moves *moves, struct dstb_node *node, u64 sector, u64 address,
 			  u32 nr_sectors)
 {
-	struct dstb_copier *copier = dstb_copier_get(moves->members->sync);
-	struct dstb_placement place;
+	struct dstb_copier *copier = copier_for(moves, address, nr_sectors);
+	const struct dstb_placement *place = &copier->place;
 	struct dstb_node *source;
 	int err = -EIO;
 	u32 i;
 
 	dstb_sync_begin(copier);
-	dstb_locate(&node->set->map, address, nr_sectors, &place);
-	for (i = 0; i < place.nr_legs && err; i++) {
-		source = node->set->nodes[place.legs[i].node];
-		if (source != node && dstb_node_in_sync(source))
-			err = dstb_meta_io_one(source, REQ_OP_READ, place.legs[i].sector,
+	for (i = 0; i < place->nr_legs && err; i++) {
+		source = dstb_run_node(copier, i);
+		if (copier->stripes && source == node)
+			err = dstb_rebuild_leg(copier, i, 0, nr_sectors, copier->from);
+		else if (!copier->stripes && source != node && dstb_node_in_sync(source))
+			err = dstb_meta_io_one(source, REQ_OP_READ, place->legs[i].sector,
 					       nr_sectors, copier->from);
 	}
 	if (err || !may_overwrite(moves->members->wi, node, address, nr_sectors) ||
@@ -235,14 +248,20 @@ static void settle_unanswered(struct dstb_moves *moves, struct dstb_node *node)
 /* ---- failed requests ---- */
 
 /* Returns true if a read of some sectors in one granule would not fail at the disks. */
-static bool can_read(struct dstb_moves *moves, u64 address, u32 nr_sectors)
+static bool can_read(struct dstb_moves *moves, u64 address, u32 shard, u32 nr_sectors)
 {
 	struct dstb_write_intent *wi = moves->members->wi;
 	u32 nr = dstb_write_intent_region(wi, address), i;
 	struct dstb_placement place;
+	struct dstb_copier *copier;
 
 	if (!dstb_map_has_data(&wi->set->map, address))
 		return true;
+	if (dstb_has_parity(&wi->set->map.geo)) {
+		copier = copier_for(moves, address, nr_sectors);
+		dstb_run_stripes(copier, 0, nr_sectors, BIT(shard));
+		return !dstb_run_read_stripes(copier);
+	}
 	dstb_locate(&wi->set->map, address, nr_sectors, &place);
 	for (i = 0; i < place.nr_legs; i++)
 		if (dstb_node_has_region(wi->set->nodes[place.legs[i].node], nr) &&
@@ -280,19 +299,24 @@ static bool check_range(struct dstb_moves *moves, int rw, struct dstb_failure *r
 {
 	struct dstb_sync *sync = moves->members->sync;
 	const struct dstb_geometry *geo = &sync->set->map.geo;
-	u32 block = geo->block_size >> SECTOR_SHIFT, step = block, len;
+	u32 block = geo->block_size >> SECTOR_SHIFT, step = block, shard, len;
+	u64 sector, address, run;
 	bool is_lost;
 
 	while (range->first < range->end && time_before(jiffies, end) && !READ_ONCE(sync->stop)) {
+		sector = dstb_failure_sector(geo, range->first);
 		/* The volume may have shrunk. */
-		if (dstb_sector_of(geo, range->first) >= geo->capacity) {
+		if (sector >= geo->capacity) {
 			range->first = range->end;
 			break;
 		}
-		len = min_t(u64, range->end - range->first,
-			    min(step, DSTB_GRANULE - (u32)range->first % DSTB_GRANULE));
-		len = dstb_lost_extent(&sync->wi->lost, range->first, len, &is_lost);
-		if (is_lost || (rw == READ ? can_read : can_write)(moves, range->first, len)) {
+		address = dstb_address_of(geo, sector, &run);
+		shard = dstb_column_of(geo, sector);
+		len = min_t(u64, min(range->end - range->first, run),
+			    min(step, DSTB_GRANULE - (u32)address % DSTB_GRANULE));
+		len = dstb_lost_run(sync->wi, address, shard, len, &is_lost);
+		if (is_lost || (rw == READ ? can_read(moves, address, shard, len) :
+					     can_write(moves, address, len))) {
 			range->first += len;
 			step = min(2 * step, dstb_sync_run_sectors(sync));
 		} else if (len > block) {

@@ -5,6 +5,7 @@
  * caller waits for the holders outside of that queue, so that other switches can pass.
  */
 #include "moves/moves.h"
+#include "regions/erasures.h"
 
 static struct dstb_node *holder(const struct dstb_members *members, const struct dstb_extent *entry,
 				u32 i)
@@ -229,10 +230,13 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 static void end_disputes(struct dstb_write_intent *wi, u32 extent, u32 pieces)
 {
 	const struct dstb_geometry *geo = &wi->set->map.geo;
+	u64 address;
 
-	for (; pieces; pieces &= pieces - 1)
-		dstb_dispute_end(wi, dstb_piece_address(geo, extent, __ffs(pieces)),
-				 dstb_pieces_sectors(geo, 1));
+	for (; pieces; pieces &= pieces - 1) {
+		address = dstb_piece_address(geo, extent, __ffs(pieces));
+		dstb_dispute_end(wi, address, dstb_pieces_sectors(geo, 1));
+		dstb_erasures_drop(wi, address, dstb_pieces_sectors(geo, 1));
+	}
 }
 
 static void switch_one(struct dstb_members *members, const struct dstb_switch *s,

@@ -22,6 +22,12 @@ struct meta_request {
 	struct dstb_chunk chunk;
 };
 
+/* Data has its own reserves, so that metadata never waits for a node that hangs. */
+static bool is_data(const struct dstb_meta_io *mio)
+{
+	return mio->bulk || mio->for_user;
+}
+
 static void end_request(struct dstb_leg *leg, blk_status_t status)
 {
 	struct meta_request *mr = container_of(leg, struct meta_request, leg);
@@ -30,6 +36,8 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 	struct dstb_meta_io *mio = mr->mio;
 
 	dstb_throttle_chunk_ended(leg->node->ep, &mr->chunk, !status);
+	if (mio->for_user && !status)
+		atomic64_inc(&leg->counts->done[op_is_write(mio->op)]);
 	dstb_node_leg_ended(leg, status);
 	if (status || !mio->bulk)
 		WRITE_ONCE(mio->status, status);
@@ -39,7 +47,7 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 		invalidate_kernel_vmap_range(mio->buf, mio->nr_sectors << SECTOR_SHIFT);
 	if (mr->req.data)
 		bio_put(mr->req.data);
-	mempool_free(mr, mio->bulk ? &set->bulk_pool : &set->meta_pool);
+	mempool_free(mr, is_data(mio) ? &set->bulk_pool : &set->meta_pool);
 	dstb_io_batch_put(batch); /* must be last: the waiter may then free @batch and @mio */
 }
 
@@ -49,7 +57,7 @@ static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io
 	struct bio *bio;
 
 	bio = bio_alloc_bioset(NULL, mio->buf ? PFN_UP(offset_in_page(mio->buf) + bytes) : 0,
-			       mio->op, GFP_NOIO, mio->bulk ? &set->bulk_bios : &set->meta_bios);
+			       mio->op, GFP_NOIO, is_data(mio) ? &set->bulk_bios : &set->meta_bios);
 	bio->bi_iter.bi_sector = mio->sector;
 	if (mio->buf)
 		dstb_bio_add_buffer(bio, mio->buf, bytes);
@@ -58,12 +66,22 @@ static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io
 	return bio;
 }
 
+/* The pace of a resync and the verdict on a slow node follow the I/O of users. */
+static void count_for_user(struct dstb_request *req, const struct dstb_node_set *set)
+{
+	req->bio = NULL;
+	req->opf = (req->opf & ~REQ_META) | REQ_IDLE;
+	req->nr_legs = set->map.geo.copies;
+	req->internal = false;
+	req->scratch = req->op == REQ_OP_READ;
+}
+
 /* Starts @mio, which is @whole or a chunk of it. */
 static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio,
 		       struct dstb_meta_io *whole, struct dstb_chunk chunk,
 		       struct dstb_io_batch *batch)
 {
-	struct meta_request *mr = mempool_alloc(mio->bulk ? &set->bulk_pool : &set->meta_pool,
+	struct meta_request *mr = mempool_alloc(is_data(mio) ? &set->bulk_pool : &set->meta_pool,
 						GFP_NOIO);
 	struct bio *bio = mio->op == REQ_OP_FLUSH ? NULL : meta_bio(set, mio);
 	struct dstb_leg *leg = &mr->leg;
@@ -80,6 +98,8 @@ static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio
 		.reach = mio->always ? DSTB_REACH_ANY :
 			 mio->joining ? DSTB_REACH_UP : DSTB_REACH_READY,
 	};
+	if (mio->for_user)
+		count_for_user(&mr->req, set);
 	memset(leg, 0, sizeof(*leg));
 	leg->req = &mr->req;
 	leg->node = mio->node;

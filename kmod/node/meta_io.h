@@ -19,6 +19,8 @@
  * @always:	send it in any state of the node. Only for the holder of life->lock
  * @joining:	send it also to a node that is up, but not ready
  * @unmapped:	its slot is free or unwritten. Whoever switches to it must flush it first
+ * @for_user:	it moves a shard for requests, and counts as their I/O. After BLK_STS_TRANSPORT, a
+ *		local disk may still read the buffer of a write
  * @order:	enum dstb_turn. Only for a node that keeps the order
  * @status:	gets the result
  * @nr_sectors:	length, at most DSTB_META_IO_SECTORS; without data, dstb_node_max_erase()
@@ -36,6 +38,7 @@ struct dstb_meta_io {
 	bool always;
 	bool joining;
 	bool unmapped;
+	bool for_user;
 	u8 order;
 	blk_status_t status;
 	u32 nr_sectors;

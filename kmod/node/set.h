@@ -63,8 +63,10 @@ struct dstb_shortage {
  * @started:	the volume runs, so nodes may come and go
  * @paused:	writes wait, for a quorum or a quiesce. Under @lock
  * @quiesced:	a quiesce begins or lasts, so work that leads to a commit waits. Likewise
+ * @replays:	any stripe may be torn, so reads and the resync wait for the journal
  * @shortage:	whether some extents lack copies
- * @write_through: each write of a user has FUA, so no cache can lose it. True for a shared volume
+ * @write_through: each write of a user has FUA, so no cache can lose it. True for a shared volume,
+ *		and with parity
  * @losses:	how often written data was lost, for example with the cache of the last copy
  * @losses_seen: what @losses was at the last dstb_volume_clear(). Flushes fail while they differ
  * @epoch:	counts the flushes that were sent to any node
@@ -77,7 +79,7 @@ struct dstb_shortage {
  * @mios:	one entry for each node; only works on @meta_wq use them
  * @meta_pool:	requests for the module's own I/O
  * @meta_bios:	bios for the module's own I/O
- * @bulk_pool:	likewise for bulk I/O, so that metadata never waits for a node that hangs
+ * @bulk_pool:	likewise for data, so that metadata never waits for a node that hangs
  * @bulk_bios:	likewise
  * @faults:	fault injection for tests
  */
@@ -98,6 +100,7 @@ struct dstb_node_set {
 	bool started;
 	bool paused;
 	bool quiesced;
+	bool replays;
 	struct dstb_shortage shortage;
 	bool write_through;
 	atomic_t losses;

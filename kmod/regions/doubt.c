@@ -9,7 +9,7 @@
  *
  * The functions run in any context, while the map is not replaced.
  */
-#include "regions/regions.h"
+#include "regions/erasures.h"
 
 static bool is_flagged(const struct dstb_write_intent *wi, u32 extent)
 {
@@ -30,6 +30,13 @@ void dstb_doubt_raise(struct dstb_write_intent *wi, u32 extent)
 {
 	if (!is_flagged(wi, extent) && !test_and_set_bit(extent, wi->gates.array.doubted))
 		WRITE_ONCE(wi->verify, true);
+}
+
+/* Verifies an extent that has got lost sectors. Their list says more exactly who must stay. */
+void dstb_doubt_review(struct dstb_write_intent *wi, u32 extent)
+{
+	set_bit(extent, wi->gates.array.doubted);
+	WRITE_ONCE(wi->verify, true);
 }
 
 static enum dst_disk_kept kept_at_loss(struct dstb_node_set *set, u32 slot, u32 region, u64 address)
@@ -77,9 +84,7 @@ bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, bool sure)
 	if (dstb_lost_prepare(&wi->lost) ||
 	    !dstb_lost_add(&wi->lost, address - at, block << at, &keepers, wi->set->nr_nodes))
 		return false;
-	/* The list says more exactly than the map who must stay. */
-	set_bit(extent, wi->gates.array.doubted);
-	WRITE_ONCE(wi->verify, true);
+	dstb_doubt_review(wi, extent);
 	return true;
 }
 
@@ -94,10 +99,14 @@ enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi, const struct dst
 bool dstb_doubt_needs(struct dstb_write_intent *wi, u32 extent, u32 node)
 {
 	const struct dstb_geometry *geo = &wi->set->map.geo;
+	u64 first = dstb_extent_sectors(geo, extent), nr = dstb_extent_sectors(geo, 1);
 
+	if (dstb_has_parity(geo)) {
+		first = dstb_erasure(first, 0);
+		nr = dstb_erasures_span(nr);
+	}
 	return is_unverified(wi, extent) || is_flagged(wi, extent) ||
-	       dstb_node_kept(wi, wi->set->nodes[node], dstb_extent_sectors(geo, extent),
-			      dstb_extent_sectors(geo, 1)) >= DST_DISK_KEPT_CURRENT;
+	       dstb_node_kept(wi, wi->set->nodes[node], first, nr) >= DST_DISK_KEPT_CURRENT;
 }
 
 /* Whether the holders of @to serve is a question for the switch. */

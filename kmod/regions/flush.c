@@ -27,6 +27,9 @@ void dstb_write_intent_all_unclean(struct dstb_write_intent *wi)
 	spin_lock_irqsave(&set->lock, flags);
 	WRITE_ONCE(wi->doubts, wi->doubts + 1);
 	spin_unlock_irqrestore(&set->lock, flags);
+	/* Shards are written with FUA, and there is no first copy to make the others equal to. */
+	if (dstb_has_parity(&set->map.geo))
+		return;
 	rcu_read_lock(); /* resize.c replaces the bitmaps */
 	for_each_set_bit(nr, wi->bits, wi->nr_regions)
 		set_bit(nr, wi->unclean);

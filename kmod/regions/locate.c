@@ -18,6 +18,7 @@ void dstb_locate(const struct dstb_map *map, u64 address, u32 nr_sectors,
 	out->nr_legs = entry.nr;
 	for (i = 0; i < entry.nr; i++) {
 		out->legs[i].node = dstb_slot_node(entry.slots[i]);
+		out->legs[i].shard = entry.shards[i];
 		out->legs[i].sector = dstb_slot_sector(&map->geo, entry.slots[i]) + offset;
 	}
 }

@@ -20,10 +20,12 @@
 /**
  * struct dstb_leg_addr - the location of one copy of a run of sectors
  * @node:	index of the node
+ * @shard:	that it has; 0 without parity
  * @sector:	first sector, from the start of its disk
  */
 struct dstb_leg_addr {
 	u32 node;
+	u32 shard;
 	u64 sector;
 };
 
@@ -78,11 +80,13 @@ struct dstb_write_intent_bucket {
  * struct dstb_intent - the state of one write in the write-intent bitmap
  * @list:	in the queue that it waits in
  * @region:	the region that counts the write; before that, a free slot that it waited for
+ * @sleeper:	only with parity: NULL for a request; else what its task waits for
  * @may_follow:	it can be sent before the nodes have confirmed its bit
  */
 struct dstb_intent {
 	struct list_head list;
 	struct dstb_region *region;
+	struct completion *sleeper;
 	bool may_follow;
 };
 
@@ -163,13 +167,14 @@ struct dstb_clean_pass {
  * @doubts:	counts the calls of dstb_write_intent_all_unclean(); written under set->lock
  * @unstamped:	a write has ended since the last era began
  * @sweep:	regions without a slot may have bits that can be cleared
+ * @keeps_bits:	stripes may be torn. If the journal is lost, only the bits say where
  * @wait:	the resync waits here for gates, and for the writes in the region that it locks
  * @gates:	the gates of the extents
  * @lost:	sectors that no copy can read
  * @verify:	gates.array.doubted has a new bit
  * @reverify:	the doubts that the map has may have ended
  * @verifying:	1 + the extent whose doubt is being verified, or 0
- * @failures:	where requests have failed, for READ and WRITE
+ * @failures:	where requests have failed, for READ and WRITE: dstb_failure_at()
  * @map:	state of bitmap.c
  */
 struct dstb_write_intent {
@@ -202,6 +207,7 @@ struct dstb_write_intent {
 	u32 doubts;
 	bool unstamped;
 	bool sweep;
+	bool keeps_bits;
 	wait_queue_head_t wait;
 	struct dstb_gates gates;
 	struct dstb_lost lost;
@@ -270,6 +276,18 @@ static inline void dstb_bitmap_set_regions(struct dstb_write_intent *wi, u32 nr_
 	WRITE_ONCE(wi->nr_regions, nr_regions);
 }
 
+/* Returns what wi->failures has for an address of a shard. With parity, that is a sector. */
+static inline u64 dstb_failure_at(const struct dstb_geometry *geo, u64 address, u32 shard)
+{
+	return dstb_has_parity(geo) ? dstb_sector_in(geo, address, shard) : address;
+}
+
+/* Returns the sector of the volume for a place in wi->failures. */
+static inline u64 dstb_failure_sector(const struct dstb_geometry *geo, u64 failure)
+{
+	return dstb_has_parity(geo) ? failure : dstb_sector_of(geo, failure);
+}
+
 static inline u64 dstb_node_id(const struct dstb_node *node)
 {
 	return dstb_disk_id(node->disk.uuid.b);
@@ -324,6 +342,7 @@ void dstb_dispute_exclude(struct dstb_write_intent *wi, const struct dstb_node *
 
 /* doubt.c */
 void dstb_doubt_raise(struct dstb_write_intent *wi, u32 extent);
+void dstb_doubt_review(struct dstb_write_intent *wi, u32 extent);
 bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, bool sure);
 enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi, const struct dstb_node *node,
 				  u64 address, u64 nr);

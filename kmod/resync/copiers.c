@@ -58,25 +58,42 @@ static void free_copier(struct dstb_copier *copier)
 		return;
 	flush_work(&copier->work);
 	vfree(copier->from);
+	vfree(copier->stripes);
 	kfree(copier);
+}
+
+static bool add_stripes(struct dstb_copier *copier, gfp_t gfp)
+{
+	const struct dstb_geometry *geo = &copier->sync->set->map.geo;
+	u32 own = PAGE_ALIGN(sizeof(struct dstb_stripes)), room = dstb_stripes_room(geo);
+	void *memory = __vmalloc(own + dstb_stripes_bytes(geo, room), gfp);
+
+	if (!memory)
+		return false;
+	copier->stripes = memset(memory, 0, own);
+	copier->stripes->bulk = &copier->bulk;
+	dstb_stripes_init(copier->stripes, copier->sync->path, memory + own, room);
+	return true;
 }
 
 static bool add_copier(struct dstb_sync *sync, gfp_t gfp)
 {
 	struct dstb_copier *copier = kzalloc(sizeof(*copier), gfp);
+	const struct dstb_geometry *geo = &sync->set->map.geo;
+	u32 bytes = dstb_copier_sectors(geo) << SECTOR_SHIFT;
 
 	if (!copier)
 		return false;
 	INIT_WORK(&copier->work, copier_work_fn);
 	copier->sync = sync;
 	copier->bulk.is_urgent = is_urgent;
-	copier->from = __vmalloc(2 * BUF_BYTES + PAGE_SIZE, gfp);
-	if (!copier->from) {
+	copier->from = __vmalloc(2 * bytes + PAGE_SIZE, gfp);
+	if (!copier->from || (dstb_has_parity(geo) && !add_stripes(copier, gfp))) {
 		free_copier(copier);
 		return false;
 	}
-	copier->to = copier->from + BUF_BYTES;
-	copier->part = copier->to + BUF_BYTES;
+	copier->to = copier->from + bytes;
+	copier->part = copier->to + bytes;
 	sync->nr_copiers++;
 	spin_lock_irq(&sync->lock);
 	list_add(&copier->list, &sync->idle_copiers);
@@ -84,7 +101,7 @@ static bool add_copier(struct dstb_sync *sync, gfp_t gfp)
 	return true;
 }
 
-/* All extra copiers together take at most an eighth of the memory. */
+/* All extra copiers together take about an eighth of the memory. */
 static void add_extra_copier(struct dstb_sync *sync)
 {
 	unsigned long most = min(totalram_pages() / 8 / PFN_UP(2 * BUF_BYTES), MAX_EXTRA);

@@ -10,10 +10,10 @@
 #include <linux/blkdev.h>
 #include <linux/jiffies.h>
 
+#include "regions/erasures.h"
 #include "resync/resync.h"
 
 #define MAX_LOCKED	(5 * HZ)	/* after this time, a repair yields to waiting writes */
-#define PATIENCE	60	/* seconds until sectors that no copy can read count as lost */
 #define JUMPS	4	/* tries that find_control() makes in any case */
 #define STRIDE	3209	/* a prime that is larger than the number of blocks in a run */
 
@@ -62,7 +62,8 @@ static bool has_lost(const struct damage *d, u32 at, u32 len)
 {
 	bool is_lost;
 
-	return dstb_lost_extent(&d->sync->wi->lost, d->sector + at, len, &is_lost) < len || is_lost;
+	return dstb_lost_run(d->sync->wi, d->sector + at, d->place->legs[d->leg].shard, len,
+			     &is_lost) < len || is_lost;
 }
 
 /* Reads another copy. Returns -EIO if all are unreadable, or -EAGAIN if one is disconnected. */
@@ -71,6 +72,8 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 	int err, result = -EIO;
 	u32 i;
 
+	if (d->copier->stripes)
+		return dstb_rebuild_leg(d->copier, d->leg, at, len, buf);
 	for (i = 0; i < d->place->nr_legs; i++) {
 		if (i == d->leg || !dstb_node_has_region(node_of(d, i), d->nr))
 			continue;
@@ -155,11 +158,23 @@ static int assemble_block(const struct damage *d, u32 at, void *buf)
 	if (err == -EIO && may_split_block(d))
 		for (i = 0, err = 0; i < block_sectors(d) && !err; i++)
 			err = read_any(d, at + i, 1, buf + (i << SECTOR_SHIFT));
-	if (err == -EIO)
-		pr_warn_ratelimited("volume %s: sector %llu can't be read from any copy\n",
-				    d->sync->set->client.name,
-				    dstb_sector_of(&d->sync->set->map.geo, d->sector + at));
 	return err;
+}
+
+/* Names a block that no holder can give. Parity is no data of the volume. */
+static void report_unreadable(const struct damage *d, u32 at)
+{
+	const struct dstb_geometry *geo = &d->sync->set->map.geo;
+	u32 shard = d->place->legs[d->leg].shard;
+	u64 failure = dstb_failure_at(geo, d->sector + at, shard);
+
+	if (shard >= dstb_holders_needed(geo))
+		return;
+	pr_warn_ratelimited("volume %s: sector %llu can't be read from any copy\n",
+			    d->sync->set->client.name, dstb_failure_sector(geo, failure));
+	/* A program may have met this block before the volume was last stopped. */
+	if (!ends_beyond(d, at, block_sectors(d)) && READ_ONCE(d->sync->wi->verifying))
+		dstb_failures_add(&d->sync->wi->failures[READ], failure, block_sectors(d));
 }
 
 /*
@@ -173,9 +188,8 @@ static int read_block(const struct damage *d, u32 at, void *buf)
 
 	if (!has_lost(d, at, len)) {
 		err = assemble_block(d, at, buf);
-		/* A program may have met this block before the volume was last stopped. */
-		if (err == -EIO && !ends_beyond(d, at, len) && READ_ONCE(d->sync->wi->verifying))
-			dstb_failures_add(&d->sync->wi->failures[READ], d->sector + at, len);
+		if (err == -EIO)
+			report_unreadable(d, at);
 		if (err != -EIO || !ends_beyond(d, at, len))
 			return err;
 	}
@@ -295,8 +309,8 @@ int dstb_run_read_plain(struct dstb_copier *copier, u32 leg, void *buf)
 	int err = 0;
 
 	for (at = 0; at < nr_sectors && !err; at += len, buf += len << SECTOR_SHIFT) {
-		len = dstb_lost_extent(&copier->sync->wi->lost, copier->address + at,
-				       nr_sectors - at, &is_lost);
+		len = dstb_lost_run(copier->sync->wi, copier->address + at,
+				    copier->place.legs[leg].shard, nr_sectors - at, &is_lost);
 		if (is_lost)
 			memset(buf, 0, len << SECTOR_SHIFT);
 		else
@@ -374,19 +388,6 @@ static bool time_is_up(const struct search *s)
 	return time_after(jiffies, s->end) || READ_ONCE(s->d.sync->stop);
 }
 
-/* A cache may have this block although its disk is dead. So it counts only if it can be written. */
-static bool may_use_test_block(const struct search *s)
-{
-	struct dstb_meta_io mio = {
-		.node = node_of(&s->d, s->d.leg), .op = REQ_OP_WRITE, .fua = true, .unmapped = true,
-		.sector = DST_DISK_UNUSED_SECTOR, .nr_sectors = DSTB_PART, .buf = s->d.copier->part,
-	};
-
-	memset(mio.buf, 0, DSTB_PART << SECTOR_SHIFT);
-	dstb_meta_io_run(mio.node->set, &mio, 1);
-	return !mio.status;
-}
-
 /*
  * Finds a block that the source can read: in the run; or else in its metadata, because all of the
  * run may be bad. Bad blocks are often neighbours, so it jumps around in the run.
@@ -398,7 +399,7 @@ static int find_control(struct search *s)
 	int spare, err = -EIO;
 
 	s->control = (struct dstb_leg_addr) { .node = run->node, .sector = DST_DISK_UNUSED_SECTOR };
-	spare = may_use_test_block(s) ? read_control(s) : -EIO;
+	spare = dstb_run_test_write(s->d.copier, s->d.leg) ? read_control(s) : -EIO;
 	for (i = 0; i < blocks && err == -EIO && !(i >= JUMPS && (!spare || time_is_up(s))); i++) {
 		s->control.sector = run->sector + i * STRIDE % blocks * len;
 		if (!has_lost(&s->d, s->control.sector - run->sector, len))
@@ -477,25 +478,6 @@ static bool lose_bad_blocks(struct dstb_copier *copier, u32 leg)
 	return !bitmap_empty(s.lost, copier->place.nr_sectors) && !time_is_up(&s);
 }
 
-/*
- * A disk may fail for a moment. So the first failure of a region or an extent only starts its
- * clock. Without memory, a later one does.
- */
-static bool has_failed_for_long(const struct dstb_copy *copy)
-{
-	unsigned long now = ktime_get_seconds();
-	void *since = xa_cmpxchg(&copy->sync->unreadable, copy->nr, NULL, xa_mk_value(now),
-				 GFP_NOWAIT | __GFP_NOWARN);
-
-	return xa_is_value(since) && now - xa_to_value(since) > PATIENCE;
-}
-
-/* Stops that clock, because all runs of a copy have succeeded. */
-void dstb_copy_was_readable(const struct dstb_copy *copy)
-{
-	xa_erase(&copy->sync->unreadable, copy->nr);
-}
-
 /* ---- the source ---- */
 
 /*
@@ -528,7 +510,8 @@ static int read_or_lose(struct dstb_copier *copier, u32 leg)
 {
 	int err = dstb_run_read_leg(copier, leg, copier->from);
 
-	if (err == -EIO && has_failed_for_long(copier->copy) && lose_bad_blocks(copier, leg))
+	if (err == -EIO && dstb_copy_has_failed_for_long(copier->copy) &&
+	    lose_bad_blocks(copier, leg))
 		err = dstb_run_read_leg(copier, leg, copier->from);
 	return err;
 }
@@ -570,11 +553,12 @@ static bool pass_lost(struct dstb_copier *copier)
 
 /**
  * dstb_run_read() - read a run from the best copy, for the nodes that lack it
- * @copier:	gets the data in its buffer "from". With a locked region, it has its baseline
+ * @copier:	gets the data: dstb_run_data(). With a locked region, it has its baseline
  * @first:	the copies may differ, so only the first one will do
  *
  * Context: the copier; sleeps.
- * Return: the leg of the source; -EIO if no copy can read some sectors; or -EAGAIN.
+ * Return: the leg of the source, or with parity the number of legs; -EIO if no copy can read some
+ * sectors; or -EAGAIN.
  */
 int dstb_run_read(struct dstb_copier *copier, bool first)
 {
@@ -582,6 +566,8 @@ int dstb_run_read(struct dstb_copier *copier, bool first)
 
 	if (leg < 0)
 		return -EAGAIN;
+	if (copier->stripes)
+		return dstb_rebuild_run(copier) ?: copier->place.nr_legs;
 	err = copier->locked ? read_or_lose(copier, leg) : read_beside_writes(copier, leg);
 	if (run_has_lost(copier) && !pass_lost(copier))
 		err = err ?: -EAGAIN;

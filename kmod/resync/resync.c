@@ -61,18 +61,20 @@ static bool gets_region(const struct dstb_node *node, const struct region *regio
 static int write_leg(struct dstb_copier *copier, struct region *region, u32 leg)
 {
 	struct dstb_node *node = dstb_run_node(copier, leg);
+	void *data = dstb_run_data(copier, copier->place.legs[leg].shard);
 	bool lacks = dstb_sync_lacks(node, copier->nr);
 	int err;
 
 	if (!gets_region(node, region))
 		return 0;
+	if (!data)
+		return -EAGAIN;
 	if (!lacks) {
 		err = dstb_run_read_leg(copier, leg, copier->to);
-		if (err ||
-		    !memcmp(copier->from, copier->to, copier->place.nr_sectors << SECTOR_SHIFT))
+		if (err || !memcmp(data, copier->to, copier->place.nr_sectors << SECTOR_SHIFT))
 			return err;
 	}
-	if (!dstb_run_write(copier, copier->place.legs[leg], copier->from, DSTB_WRITE_RESYNC))
+	if (!dstb_run_write(copier, copier->place.legs[leg], data, DSTB_WRITE_RESYNC))
 		return 0;
 	set_bit(node->index, region->missed);
 	return region->unclean ? -EAGAIN : 0;
@@ -406,19 +408,19 @@ static u32 next_seen(const struct dstb_sync *sync)
 	return total;
 }
 
-/* Returns how many holders have region @nr. Reads of an unclean one depend on the first alone. */
+/* Returns how many copies region @nr has. Reads of an unclean one depend on the first alone. */
 static u32 count_copies(const struct dstb_sync *sync, u32 nr)
 {
 	struct dstb_extent entry;
-	u32 copies = 0, i;
+	u32 holders = 0, i;
 
 	if (test_bit(nr, sync->wi->unclean))
 		return 1;
 	dstb_map_get(&sync->set->map, dstb_region_extent(sync->wi, nr), &entry);
 	for (i = 0; i < entry.nr; i++)
-		copies += dstb_node_has_region(sync->set->nodes[dstb_slot_node(entry.slots[i])],
-					       nr);
-	return copies;
+		if (dstb_node_has_region(sync->set->nodes[dstb_slot_node(entry.slots[i])], nr))
+			holders |= BIT(i);
+	return dstb_extent_copies(&sync->set->map.geo, &entry, holders);
 }
 
 /* Returns true if so many nodes are not in sync that an extent may have only one that is. */
@@ -429,7 +431,7 @@ static bool may_have_last_copies(struct dstb_node_set *set)
 	guard(spinlock_irq)(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
 		behind += set->map.used[i] && !dstb_node_in_sync(set->nodes[i]);
-	return behind + 1 >= dstb_map_fewest(&set->map);
+	return behind + 1 >= dstb_copies_of(&set->map.geo, dstb_map_fewest(&set->map));
 }
 
 /* Returns a region that is due and has one copy left, or nr_regions. One search for each round. */

@@ -16,6 +16,7 @@
 #include <linux/xarray.h>
 
 #include "node/meta_io.h"
+#include "parity/parity.h"
 #include "regions/regions.h"
 
 /**
@@ -133,6 +134,7 @@ struct dstb_baseline {
  * @from:	a run of the source
  * @to:		a run of another copy; also scratch memory for writes without FUA
  * @part:	a page to verify a repair
+ * @stripes:	with parity: all shards of the run; else NULL
  * @votes:	for each sector of a run that a scrub finds to differ
  */
 struct dstb_copier {
@@ -151,6 +153,7 @@ struct dstb_copier {
 	void *from;
 	void *to;
 	void *part;
+	struct dstb_stripes *stripes;
 	u8 votes[DSTB_META_IO_SECTORS];
 };
 
@@ -166,8 +169,8 @@ enum dstb_copy_pace {
  * @needs_two:	it leaves out extents with a single holder
  * @skips_lost:	no run has lost sectors
  * @run:	does one run, in a copier. The first error ends the copy
- * @exclusive:	calls @read while no write can reach the run. Only for dstb_run_read(), in a copy
- *		that locks no region
+ * @exclusive:	calls @read with a leg, or with shards, while no write can reach the run. Only for
+ *		dstb_run_read(), in a copy that locks no region
  * @begin:	optional: the region is locked now. An error ends the copy
  * @complete:	optional: all runs have succeeded, and the region is still locked
  * @end:	for dstb_copy_start(): takes the result, in the worker, and frees the copy
@@ -233,7 +236,7 @@ struct dstb_resync {
 struct dstb_scrub_order {
 	u32 id;				/* changes with each start */
 	bool repair;			/* overwrite differences */
-	uuid_t source;			/* the disk that is right; null: the majority */
+	uuid_t source;			/* the right disk; with parity, the wrong one. Or null */
 };
 
 /* Where a scrub is: scrub.c. */
@@ -259,6 +262,7 @@ struct dstb_scrub_copy {
 struct dstb_sync {
 	struct dstb_node_set *set;
 	struct dstb_write_intent *wi;
+	struct dstb_io_path *path;
 	const struct dstb_sync_ops *ops;
 	struct dstb_mover *mover;
 	struct workqueue_struct *wq;
@@ -297,10 +301,17 @@ struct dstb_sync {
 	struct dstb_scrub_status status;
 };
 
+/* Returns the sectors that a buffer of a copier has. */
+static inline u32 dstb_copier_sectors(const struct dstb_geometry *geo)
+{
+	return dstb_has_parity(geo) ? dstb_stripes_room(geo) * DST_DISK_STRIPE :
+				      DSTB_META_IO_SECTORS;
+}
+
 /* Returns the sectors of the longest run. A target may have granted less than a MiB. */
 static inline u32 dstb_sync_run_sectors(const struct dstb_sync *sync)
 {
-	return min_not_zero(sync->set->max_sectors, DSTB_META_IO_SECTORS);
+	return min_not_zero(sync->set->max_sectors, dstb_copier_sectors(&sync->set->map.geo));
 }
 
 /* Finds the next run before @end, in one region. Returns its sectors, or 0 if there is none. */
@@ -313,6 +324,16 @@ static inline u32 dstb_sync_next_run(const struct dstb_sync *sync, u64 *sector, 
 static inline struct dstb_node *dstb_run_node(const struct dstb_copier *copier, u32 leg)
 {
 	return copier->sync->set->nodes[copier->place.legs[leg].node];
+}
+
+/* Returns what dstb_run_read() has got for the holders of a shard; NULL if none lacked it then. */
+static inline void *dstb_run_data(const struct dstb_copier *copier, u32 shard)
+{
+	const struct dstb_stripes *s = copier->stripes;
+
+	if (!s)
+		return copier->from;
+	return s->all->want & BIT(shard) ? dstb_stripe_data(s, s->all, shard) : NULL;
 }
 
 /* Returns false if the worker's scrub was cancelled, or has ended. Needs sync->lock. */
@@ -334,6 +355,10 @@ void dstb_sync_begin(struct dstb_copier *copier);
 bool dstb_sync_is_valid(const struct dstb_copier *copier);
 bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr);
 bool dstb_sync_note_doubt(struct dstb_sync *sync, u32 extent, u8 flags);
+bool dstb_sync_knows_differences(struct dstb_sync *sync);
+bool dstb_run_test_write(struct dstb_copier *copier, u32 leg);
+bool dstb_copy_has_failed_for_long(const struct dstb_copy *copy);
+void dstb_copy_was_readable(const struct dstb_copy *copy);
 void dstb_resync_kick(struct dstb_sync *sync);
 
 /* copiers.c */
@@ -359,10 +384,17 @@ void dstb_copies_finish(struct dstb_sync *sync);
 int dstb_run_read_plain(struct dstb_copier *copier, u32 leg, void *buf);
 int dstb_run_read_leg(struct dstb_copier *copier, u32 leg, void *buf);
 int dstb_run_read(struct dstb_copier *copier, bool first);
-void dstb_copy_was_readable(const struct dstb_copy *copy);
 bool dstb_sync_should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,
 			     u32 nr_sectors);
 int dstb_run_repair(struct dstb_copier *copier, u32 leg);
+
+/* rebuild.c */
+struct dstb_stripes *dstb_run_stripes(struct dstb_copier *copier, u32 at, u32 nr_sectors, u32 want);
+int dstb_run_read_stripes(struct dstb_copier *copier);
+int dstb_rebuild_leg(struct dstb_copier *copier, u32 leg, u32 at, u32 nr_sectors, void *buf);
+int dstb_rebuild_run(struct dstb_copier *copier);
+int dstb_rebuild_write(struct dstb_copier *copier, const struct dstb_stripe *stripe, u32 leg);
+bool dstb_rebuild_erased(struct dstb_copier *copier);
 
 /* repair.c */
 extern const struct dstb_job dstb_repair_job;
@@ -384,6 +416,9 @@ extern const struct dstb_job dstb_revive_job;
 void dstb_revive_report(struct dstb_sync *sync);
 bool dstb_revive_next(struct dstb_sync *sync, u64 *next, u64 end, bool all);
 
+/* syndrome.c */
+int dstb_scrub_stripes(struct dstb_copier *copier);
+
 /* vote.c */
 int dstb_scrub_run(struct dstb_copier *copier);
 
@@ -404,7 +439,7 @@ bool dstb_resync_is_running(struct dstb_sync *sync);
 void dstb_resync_stop(struct dstb_sync *sync);
 int dstb_resync_pause(struct dstb_sync *sync, u32 ms);
 void dstb_resync_resume(struct dstb_sync *sync);
-int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
+int dstb_resync_init(struct dstb_sync **syncp, struct dstb_io_path *path,
 		     const struct dstb_sync_ops *ops, const struct dstb_scrub_result *last_scrub);
 void dstb_resync_exit(struct dstb_sync *sync);
 

@@ -9,6 +9,7 @@
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include "node/heirs.h"
+#include "regions/erasures.h"
 #include "resync/resync.h"
 
 #define SHARE	60			/* failed tries get this part of the time of a disk */
@@ -37,24 +38,39 @@ static bool has_data(struct dstb_sync *sync, const struct dstb_node *node, u64 s
 }
 
 /*
- * Returns true if a copy can be read. Each error may take seconds, and other work waits meanwhile.
- * So only a scrub (@all) tries each page. A disk that loses its link here waits for the next one.
+ * Each error may take seconds, and other work waits meanwhile. So only a scrub (@all) tries each
+ * page. A disk that loses its link here waits for the next one.
  */
-static bool try_holder(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
-		       bool all)
+static bool may_try(const struct dstb_node *node, u64 now, bool all)
 {
-	struct dstb_node *node = copier->sync->set->nodes[leg->node];
-	u64 began = ktime_get_ns(), busy = READ_ONCE(node->sync.revive_ns);
+	u64 busy = READ_ONCE(node->sync.revive_ns);
 
-	if (busy == U64_MAX || (!all && busy > began + BURST))
-		return false;
-	if (!dstb_sync_read(copier, leg, 0, nr_sectors, copier->from))
-		return true;
+	return busy != U64_MAX && (all || busy <= now + BURST);
+}
+
+static void note_failure(struct dstb_node *node, u64 began, bool all)
+{
+	u64 busy = READ_ONCE(node->sync.revive_ns);
+
 	if (READ_ONCE(node->disk.unanswered.collects))
 		WRITE_ONCE(node->sync.revive_ns, U64_MAX);
 	else if (!all)
 		WRITE_ONCE(node->sync.revive_ns,
 			   max(busy, began) + SHARE * (ktime_get_ns() - began));
+}
+
+/* Returns true if a copy can be read. */
+static bool try_holder(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
+		       bool all)
+{
+	struct dstb_node *node = copier->sync->set->nodes[leg->node];
+	u64 began = ktime_get_ns();
+
+	if (!may_try(node, began, all))
+		return false;
+	if (!dstb_sync_read(copier, leg, 0, nr_sectors, copier->from))
+		return true;
+	note_failure(node, began, all);
 	return false;
 }
 
@@ -126,6 +142,51 @@ static int revive_run(struct dstb_copier *copier)
 
 static const struct dstb_copy_kind revive_kind = { .pace = DSTB_COPY_AT_ONCE, .run = revive_run };
 
+static int revive_stripe(struct dstb_copier *copier)
+{
+	bool all = container_of(copier->copy, struct revival, copy)->all;
+	const struct dstb_stripe *stripe = copier->stripes->all;
+	u64 began = ktime_get_ns();
+	u32 i;
+
+	/* A stalled transaction may still need its erasures. */
+	if (dstb_journal_refusal(copier->sync->path->parity, WRITE))
+		return -EAGAIN;
+	for (i = 0; i < copier->place.nr_legs; i++)
+		if (!may_try(dstb_run_node(copier, i), began, all))
+			return -EAGAIN;
+	copier->sync->revived += dstb_rebuild_erased(copier);
+	for (i = 0; i < copier->place.nr_legs; i++)
+		if ((stripe->bad | stripe->away) & BIT(i))
+			note_failure(dstb_run_node(copier, i), began, all);
+	return 0;
+}
+
+static const struct dstb_copy_kind stripe_kind = {
+	.pace = DSTB_COPY_AT_ONCE, .run = revive_stripe,
+};
+
+/* Like dstb_revive_next(), for erasures. @next is a place in their list. */
+static bool revive_next_stripe(struct dstb_sync *sync, u64 *next, u64 end, bool all)
+{
+	struct revival r = { .copy = { .sync = sync, .kind = &stripe_kind }, .all = all };
+	u64 erasure = *next, address;
+
+	if (!dstb_lost_next(&sync->wi->lost, &erasure) || dstb_erasure_address(erasure) >= end)
+		return false;
+	dstb_copies_finish(sync);
+	address = round_down(dstb_erasure_address(erasure), DST_DISK_STRIPE);
+	*next = round_up(erasure + 1, DST_DISK_STRIPE);
+	r.copy.nr = dstb_write_intent_region(sync->wi, address);
+	/* A shrink or a rescue may have taken the stripe away. */
+	if (address < dstb_address_end(&sync->set->map.geo) &&
+	    dstb_map_has_data(&sync->set->map, address))
+		dstb_copy_locked(&r.copy, address, address + DST_DISK_STRIPE);
+	else
+		dstb_erasures_end(sync->wi, address, ~0U);
+	return true;
+}
+
 /* Reports the pages that have come back, and lets the list of lost sectors be committed. */
 void dstb_revive_report(struct dstb_sync *sync)
 {
@@ -153,6 +214,8 @@ bool dstb_revive_next(struct dstb_sync *sync, u64 *next, u64 end, bool all)
 	struct dstb_write_intent *wi = sync->wi;
 	u64 sector = *next, first;
 
+	if (dstb_has_parity(&sync->set->map.geo))
+		return revive_next_stripe(sync, next, end, all);
 	if (sector >= end || !dstb_lost_next(&wi->lost, &sector) || sector >= end) {
 		dstb_revive_report(sync);
 		return false;

@@ -6,6 +6,7 @@
 #include "resync/resync.h"
 
 #define PIECE		128U	/* sectors that count as zeroes only together */
+#define PATIENCE	60	/* seconds until sectors that no copy can read count as lost */
 
 /* Returns true if @node is syncing and still needs region @nr. */
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
@@ -191,6 +192,46 @@ bool dstb_sync_note_doubt(struct dstb_sync *sync, u32 extent, u8 flags)
 	before = dstb_map_flags(&sync->set->map, extent) & DSTB_DOUBT_FLAGS;
 	flags |= before | DST_DISK_EXTENT_DOUBT;
 	return flags == before || sync->ops->commit_doubt(sync->set, extent, flags);
+}
+
+/* Returns true if a scrub has found differences, and has left them. */
+bool dstb_sync_knows_differences(struct dstb_sync *sync)
+{
+	guard(spinlock_irq)(&sync->lock);
+	return sync->status.last.differing || sync->status.errors > sync->status.mended;
+}
+
+/* A cache may have the test block of a dead disk. So a read counts only if this write succeeds. */
+bool dstb_run_test_write(struct dstb_copier *copier, u32 leg)
+{
+	struct dstb_meta_io mio = {
+		.node = dstb_run_node(copier, leg), .op = REQ_OP_WRITE, .fua = true,
+		.unmapped = true,
+		.sector = DST_DISK_UNUSED_SECTOR, .nr_sectors = DSTB_PART, .buf = copier->part,
+	};
+
+	memset(mio.buf, 0, DSTB_PART << SECTOR_SHIFT);
+	dstb_meta_io_run(mio.node->set, &mio, 1);
+	return !mio.status;
+}
+
+/*
+ * A disk may fail for a moment. So the first failure of a region or an extent only starts its
+ * clock. Without memory, a later one does.
+ */
+bool dstb_copy_has_failed_for_long(const struct dstb_copy *copy)
+{
+	unsigned long now = ktime_get_seconds();
+	void *since = xa_cmpxchg(&copy->sync->unreadable, copy->nr, NULL, xa_mk_value(now),
+				 GFP_NOWAIT | __GFP_NOWARN);
+
+	return xa_is_value(since) && now - xa_to_value(since) > PATIENCE;
+}
+
+/* Stops that clock, because all runs of a copy have succeeded. */
+void dstb_copy_was_readable(const struct dstb_copy *copy)
+{
+	xa_erase(&copy->sync->unreadable, copy->nr);
 }
 
 /**

@@ -67,10 +67,15 @@ static int begin_region(struct dstb_copy *copy)
 	return dstb_resync_awaits(copy->sync, copy->nr) ? -EAGAIN : 0;
 }
 
+static int scrub_run(struct dstb_copier *copier)
+{
+	return copier->stripes ? dstb_scrub_stripes(copier) : dstb_scrub_run(copier);
+}
+
 static const struct dstb_copy_kind scrub_kind = {
 	.pace = DSTB_COPY_LIMITED,
 	.needs_two = true,
-	.run = dstb_scrub_run,
+	.run = scrub_run,
 	.begin = begin_region,
 	.end = end_region,
 };
@@ -211,7 +216,7 @@ static void forget_findings(const struct dstb_node_set *set)
  * dstb_resync_scrub() - start or cancel a scrub
  * @sync:	the worker
  * @repair:	overwrite wrong sectors
- * @source:	the disk that is right; null to let the majority decide
+ * @source:	the disk that is right, or with parity wrong; null to let the majority decide
  * @end:	cancel the running scrub
  *
  * Context: process.

@@ -136,18 +136,13 @@ static void verify_extent(struct dstb_sync *sync, u32 extent)
 	smp_store_release(&sync->wi->verifying, 0); /* pairs with is_unverified() */
 }
 
-static bool knows_differences(struct dstb_sync *sync)
-{
-	guard(spinlock_irq)(&sync->lock);
-	return sync->status.last.differing || sync->status.errors > sync->status.mended;
-}
-
 static bool is_due(struct dstb_sync *sync, u32 extent, bool all)
 {
 	unsigned long *doubted = sync->wi->gates.array.doubted;
 
 	if (dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT)
-		return (test_and_clear_bit(extent, doubted) && !knows_differences(sync)) || all;
+		return (test_and_clear_bit(extent, doubted) &&
+			!dstb_sync_knows_differences(sync)) || all;
 	return test_bit(extent, doubted);
 }
 
@@ -171,7 +166,8 @@ static void begin_verification(struct dstb_sync *sync)
 		return;
 	WRITE_ONCE(wi->reverify, false);
 	WRITE_ONCE(sync->verified, jiffies);
-	sync->all_doubts = READ_ONCE(sync->set->map.nr_doubted) && !knows_differences(sync);
+	sync->all_doubts = READ_ONCE(sync->set->map.nr_doubted) &&
+			   !dstb_sync_knows_differences(sync);
 }
 
 static enum dstb_step verify_step(struct dstb_sync *sync)

@@ -127,11 +127,12 @@ static bool run_jobs(struct dstb_sync *sync)
 	return false;
 }
 
-/* Returns the new state. The worker does not begin to run while it is to stop, or in a quiesce. */
+/* Returns the new state. The worker does not begin in a stop, a quiesce or a replay. */
 static bool set_running(struct dstb_sync *sync, bool running)
 {
 	guard(spinlock_irq)(&sync->lock);
-	sync->running = running && !READ_ONCE(sync->stop) && !READ_ONCE(sync->set->quiesced);
+	sync->running = running && !READ_ONCE(sync->stop) && !READ_ONCE(sync->set->quiesced) &&
+			!READ_ONCE(sync->set->replays);
 	return sync->running;
 }
 
@@ -231,23 +232,25 @@ void dstb_resync_resume(struct dstb_sync *sync)
 /**
  * dstb_resync_init() - create the worker of a volume
  * @syncp:	gets the worker
- * @wi:		the bitmap of the volume
+ * @path:	the I/O path of the volume
  * @ops:	callbacks to the owner
  * @last_scrub:	what the superblock says about earlier scrubs
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM. Call dstb_resync_exit() in both cases.
  */
-int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
+int dstb_resync_init(struct dstb_sync **syncp, struct dstb_io_path *path,
 		     const struct dstb_sync_ops *ops, const struct dstb_scrub_result *last_scrub)
 {
 	struct dstb_sync *sync = kvzalloc(sizeof(*sync), GFP_KERNEL);
+	struct dstb_write_intent *wi = path->wi;
 
 	if (!sync)
 		return -ENOMEM;
 	*syncp = sync;
 	sync->set = wi->set;
 	sync->wi = wi;
+	sync->path = path;
 	sync->ops = ops;
 	sync->status.last = *last_scrub;
 	sync->resync.ahead_from = jiffies;

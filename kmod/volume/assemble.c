@@ -308,6 +308,11 @@ static int report_no_copy(const struct assembly *as, struct dstb_errmsg *errmsg)
 		scnprintf(missing, sizeof(missing),
 			  "the disk of node %u is an old copy. Assemble with the current disk",
 			  number);
+	else if (dstb_has_parity(&as->best->super->geo))
+		scnprintf(missing, sizeof(missing),
+			  "some data has fewer than %u current shards without node %u%s%s",
+			  as->best->super->geo.data, number,
+			  error ? "; " : ". Assemble with the missing nodes", error ?: "");
 	else if (error)
 		scnprintf(missing, sizeof(missing), "node %u has the only copy; %s", number, error);
 	else
@@ -689,8 +694,12 @@ static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
 		return err;
 	core->map = as->map;
 	dstb_core_assemble(core, &as->election, as->labels, as->nr, as->vol->set.client.instance);
+	err = dstb_survey_read_bits(&cfg->rescue.survey, as->vol, core);
+	if (err)
+		return err;
 	dstb_survey_begin(&cfg->rescue.survey, as->vol, as->best->super);
 	dstb_rescue_forecast(&cfg->rescue, core);
+	dstb_survey_end(&cfg->rescue.survey);
 	report_old_copy(as, errmsg);
 	return -ECANCELED;
 }
@@ -831,7 +840,7 @@ static int read_bitmaps(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	int err = dstb_step_all(&vol->set, read_bitmap, false, errmsg);
 
 	/* Writes were under way: their regions may differ between copies (R3). */
-	if (!(vol->set.core->record.flags & DST_DISK_CLEAN))
+	if (!(vol->set.core->record.flags & DST_DISK_CLEAN) && !vol->path.parity)
 		bitmap_copy(wi->unclean, wi->bits, wi->nr_regions);
 	return err;
 }
@@ -846,9 +855,9 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
 
-		/* After a crash, a cache may hold writes of the last writer. */
+		/* After a crash, a cache may hold writes of the last writer. Shards have FUA. */
 		if (!(vol->set.core->record.flags & DST_DISK_CLEAN) &&
-		    node->ep->disk.volatile_cache)
+		    node->ep->disk.volatile_cache && !dstb_has_parity(&vol->set.map.geo))
 			dstb_endpoint_note_cached(node->ep);
 		if (!node->disk.super_seq)
 			dstb_events_post(&node->events, DSTB_ON_LOST,

@@ -60,6 +60,17 @@ static void set_erase_limits(struct queue_limits *lim)
 	dstb_limits_plain_zeroes(lim);
 }
 
+/* All writes of shards have FUA, so a flush has nothing to do. Whole rows need no reads. */
+static void set_parity_limits(struct queue_limits *lim, const struct dstb_geometry *geo)
+{
+	if (!dstb_has_parity(geo))
+		return;
+	lim->features &= ~(BLK_FEAT_WRITE_CACHE | BLK_FEAT_FUA | BLK_FEAT_STABLE_WRITES);
+	lim->physical_block_size = max(lim->physical_block_size, DSTB_STRIPE_BYTES);
+	lim->io_min = DST_DISK_CHUNK << SECTOR_SHIFT;
+	lim->io_opt = geo->data * lim->io_min;
+}
+
 /*
  * Fills in @lim, and the limits that the volume itself enforces. The nodes are open, and the layout
  * is known. Returns 0, -ELOOP or -EMEDIUMTYPE.
@@ -72,7 +83,7 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 	blk_set_stacking_limits(lim);
 	lim->logical_block_size = vol->set.map.geo.block_size;
 	lim->features |= BLK_FEAT_NOWAIT | BLK_FEAT_IO_STAT;
-	block = lim->logical_block_size >> SECTOR_SHIFT;
+	block = vol->path.parity ? DST_DISK_STRIPE : lim->logical_block_size >> SECTOR_SHIFT;
 	vol->set.max_sectors = DSTB_GRANULE;
 	vol->set.client.depth = 1;
 	for (i = 0; i < vol->set.nr_data; i++) {
@@ -101,6 +112,7 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 	lim->features |= BLK_FEAT_STABLE_WRITES;
 	set_erase_limits(lim);
 	limits_cap(lim);
+	set_parity_limits(lim, &vol->set.map.geo);
 	if (vol->set.map.geo.chunk && vol->set.map.geo.chunk <= MAX_IO_MIN >> 9)
 		lim->io_min = max_t(u32, lim->io_min, vol->set.map.geo.chunk << 9);
 	return limits_check(&vol->set, lim, block, errmsg);
@@ -158,5 +170,6 @@ int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queu
 	lim.features &= ~NOT_FOR_VOLUMES;
 	set_erase_limits(&lim);
 	limits_cap(&lim);
+	set_parity_limits(&lim, &vol->set.map.geo);
 	return dstb_limits_set(vol, &lim);
 }

@@ -42,6 +42,10 @@ static int check_copies(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 		return dstb_error(errmsg, -EAGAIN,
 				  "node %u has current data, but is away or not in sync. Try again when it is in sync, or was given up",
 				  set->nodes[i]->number);
+	if (dstb_journal_refusal(vol->path.parity, WRITE))
+		return dstb_error(errmsg, -EAGAIN,
+				  "the journal of volume '%s' has unfinished writes [status-of:%s]",
+				  set->client.name, set->client.name);
 	if (unclean)
 		return dstb_error(errmsg, -EAGAIN,
 				  "the copies of volume '%s' may differ, as after a crash. Try again when DST has compared them",
@@ -110,6 +114,7 @@ static void quiesce_fn(void *arg)
 	struct call *call = arg;
 	struct dstb_members *members = &call->vol->members;
 
+	dstb_description_note_tail(members); /* or its record would end the quiesce */
 	call->err = store_instant(call);
 	spin_lock_irq(&members->set->lock);
 	members->quiesce.begins = false;

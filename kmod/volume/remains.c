@@ -2,6 +2,8 @@
 /*
  * Tells a rescue what the stale copies of a volume really have, by their inventories. The functions
  * need the lock of the node set, unless the volume is being assembled.
+ *
+ * A shard is of use only where it is current. So with parity, the bitmap says what a holder has.
  */
 #include "members/inventory.h"
 #include "volume/volume.h"
@@ -11,6 +13,90 @@ static u32 find_pieces(const struct dstb_remains *remains, u32 i, u32 extent)
 	const struct dstb_survey *survey = container_of(remains, struct dstb_survey, remains);
 
 	return dstb_inventory_pieces(survey->vol->set.nodes[i], extent);
+}
+
+static bool has_missed(const struct dstb_survey *survey, u32 i, u32 region)
+{
+	const struct dstb_node *node = i == DSTB_ANY_NODE ? NULL : survey->vol->set.nodes[i];
+
+	if (!test_bit(region, survey->bits ?: survey->vol->wi.bits))
+		return false;
+	if (!node || !node->sync.missed)
+		return true;
+	return test_bit(region, node->sync.missed) &&
+	       !(dstb_node_is_ready(node) && dstb_node_has_region(node, region));
+}
+
+static u32 find_current(const struct dstb_remains *remains, u32 i, u32 extent)
+{
+	const struct dstb_survey *survey = container_of(remains, struct dstb_survey, remains);
+	const struct dstb_geometry *geo = &survey->vol->set.map.geo;
+	u32 shift = dstb_geometry_region_shift(geo), pieces = 0, piece;
+
+	for (piece = 0; piece < fls(dstb_all_pieces(geo)); piece++)
+		if (!has_missed(survey, i, dstb_piece_address(geo, extent, piece) >> shift))
+			pieces |= BIT(piece);
+	return pieces;
+}
+
+/* Adds the bitmap of a disk to @bits. A block that it can't read counts as marked. */
+static int read_bits(struct dstb_node *node, unsigned long *bits, struct dst_disk_bits *block)
+{
+	const struct dstb_geometry *geo = &node->set->map.geo;
+	u32 nr = dstb_disk_regions(geo), first, sector, i;
+	u64 words[DST_DISK_BITS_WORDS];
+	int err = 0;
+
+	for (sector = 0, first = 0; first < nr; sector++, first += DST_DISK_BITS) {
+		if (!(sector % DSTB_PART))
+			err = dstb_meta_io_disk(node->ep, REQ_OP_READ,
+						dstb_geometry_bitmap_sector(geo) + sector,
+						DSTB_PART, block);
+		if (err == -ENOLINK || err == -ENOMEM)
+			return err;
+		if (err || !dstb_disk_bits_decode(&block[sector % DSTB_PART], sector, words))
+			memset(words, 0xff, sizeof(words));
+		for (i = 0; i < min(nr - first, DST_DISK_BITS); i++)
+			if (words[i / 64] & BIT_ULL(i % 64))
+				__set_bit(first + i, bits);
+	}
+	return 0;
+}
+
+/**
+ * dstb_survey_read_bits() - read the bitmaps of a volume with parity that is being assembled
+ * @survey:	gets them, until dstb_survey_end()
+ * @vol:	the volume. Nothing happens if it has copies
+ * @core:	after dstb_core_assemble()
+ *
+ * Context: process; sleeps.
+ * Return: 0, -ENOLINK or -ENOMEM.
+ */
+int dstb_survey_read_bits(struct dstb_survey *survey, struct dstb_volume *vol,
+			  const struct dstb_core *core)
+{
+	void *block __free(kfree) = NULL;
+	int err;
+	u32 i;
+
+	if (!dstb_has_parity(&vol->set.map.geo))
+		return 0;
+	block = kmalloc(PAGE_SIZE, GFP_KERNEL);
+	survey->bits = dstb_bitmap_alloc(dstb_disk_regions(&vol->set.map.geo));
+	err = block && survey->bits ? 0 : -ENOMEM;
+	for (i = 0; i < vol->set.nr_data && !err; i++)
+		if (core->members[i].link && core->members[i].doubt != DSTB_DOUBT_INVALID)
+			err = read_bits(vol->set.nodes[i], survey->bits, block);
+	if (err)
+		dstb_survey_end(survey);
+	return err;
+}
+
+/* The reverse of dstb_survey_read_bits(). May sleep. */
+void dstb_survey_end(struct dstb_survey *survey)
+{
+	vfree(survey->bits);
+	survey->bits = NULL;
 }
 
 static u32 count_extents(const struct dstb_remains *remains, const struct dstb_node_sync *sync)
@@ -33,6 +119,14 @@ void dstb_survey_begin(struct dstb_survey *survey, struct dstb_volume *vol,
 	u32 i;
 
 	survey->vol = vol;
+	if (dstb_has_parity(&vol->set.map.geo)) {
+		survey->remains.pieces = find_current;
+		if (vol->path.parity)
+			survey->remains.replay = dstb_replay_need(vol->path.parity);
+		else
+			survey->remains.replay = super->journal.id ? DSTB_REPLAY_DUE : 0;
+		return;
+	}
 	survey->remains.pieces = find_pieces;
 	for (i = 0; i < vol->set.nr_data; i++) {
 		sync = &vol->set.nodes[i]->sync;

@@ -31,6 +31,7 @@ static u64 sectors_of(const struct dstb_geometry *geo, u32 extents)
 /* Finds out what dstb_core_rescue() would do to @core, after dstb_survey_begin(). */
 void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *core)
 {
+	const struct dstb_geometry *geo = &core->map->geo;
 	u32 i;
 
 	dstb_core_forecast_rescue(core, &rescue->survey.remains, &rescue->toll);
@@ -41,8 +42,11 @@ void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *co
 		rescue->absent[n / BITS_PER_BYTE] |= rescue->toll.absent[i] << n % BITS_PER_BYTE;
 	}
 	rescue->forks = core->forced;
-	rescue->old = sectors_of(&core->map->geo, rescue->toll.old);
-	rescue->lost = sectors_of(&core->map->geo, rescue->toll.lost);
+	rescue->old = sectors_of(geo, rescue->toll.old);
+	rescue->lost = sectors_of(geo, rescue->toll.lost);
+	if (dstb_has_parity(geo))
+		rescue->lost = min(rescue->toll.pieces * dstb_pieces_sectors(geo, 1) * geo->data,
+				   geo->capacity);
 }
 
 static void log_rescue(const struct dstb_rescue *rescue, const struct dstb_volume *vol)
@@ -51,22 +55,30 @@ static void log_rescue(const struct dstb_rescue *rescue, const struct dstb_volum
 		vol->set.client.name, dstb_mib(rescue->old), dstb_mib(rescue->lost));
 }
 
-/* Rescues a volume after dstb_core_assemble(), in memory. Returns 0 or -ENOMEM. Sleeps. */
+/* Rescues a volume after dstb_core_assemble(), in memory. Returns 0 or an errno. Sleeps. */
 int dstb_rescue_assembled(struct dstb_rescue *rescue, struct dstb_volume *vol)
 {
 	struct dstb_super *super = vol->members.super;
 	struct dstb_survey *survey = &rescue->survey;
 	struct dstb_node_set *set = &vol->set;
 	struct dstb_lost lost = {};
+	int err;
 
-	if (dstb_lost_init(&lost, super) || dstb_lost_prepare(&lost))
-		return -ENOMEM;
+	err = dstb_lost_init(&lost, super) ?: dstb_lost_prepare(&lost) ?:
+	      dstb_survey_read_bits(survey, vol, set->core);
+	if (err) {
+		kvfree(lost.entries);
+		return err;
+	}
 	dstb_survey_begin(survey, vol, super);
 	dstb_rescue_forecast(rescue, set->core);
 	scoped_guard(spinlock_irq, &set->lock) {
 		dstb_survey_keep_lost(survey, &lost);
 		dstb_core_rescue(set->core, &set->map, &survey->remains);
 	}
+	dstb_survey_end(survey);
+	if (rescue->toll.journal)
+		super->journal = (struct dstb_tail) {};
 	dstb_lost_store(&lost, super);
 	kvfree(lost.entries);
 	dstb_map_io_changed(&vol->members, true);
@@ -146,11 +158,16 @@ static int plan(struct job *job, unsigned long *dead)
 		return err;
 	if (rescue->has_absent && memcmp(announced, rescue->absent, sizeof(announced)))
 		return report_change(job);
+	if (!rescue->toll.left && job->vol->path.parity)
+		return dstb_error(job->errmsg, -ENODATA,
+				  "no data of volume '%s' has enough shards on the nodes that are there. Bring others back",
+				  name);
 	if (!rescue->toll.left)
 		return dstb_error(job->errmsg, -ENODATA,
 				  "no node that holds data of volume '%s' is there. Bring one back",
 				  name);
-	if (!rescue->forks && !memchr_inv(rescue->absent, 0, sizeof(rescue->absent)))
+	if (!rescue->forks && !rescue->toll.journal &&
+	    !memchr_inv(rescue->absent, 0, sizeof(rescue->absent)))
 		return dstb_error(job->errmsg, -EALREADY,
 				  "no node of volume '%s' is absent. To give up a disk that can still be read, suspend its node first",
 				  name);
@@ -213,10 +230,26 @@ static bool is_settled(const struct job *job)
 	const struct dstb_member *m = core->members;
 	u32 i;
 
-	for (i = 0; i < job->vol->set.nr_data; i++)
+	for (i = 0; i < job->vol->set.nr_data && !job->vol->path.parity; i++)
 		if (m[i].link ? m[i].marks & DSTB_MARK_TRAILING : m[i].data == DSTB_DATA_IN_SYNC)
 			return false;
 	return dstb_core_may_equalize(core) && !core->record.nr_before;
+}
+
+/* What a resync has brought may count as in sync from now on. Returns false unless it is durable. */
+static bool prepare_shards(struct job *job)
+{
+	struct dstb_volume *vol = job->vol;
+	u32 i;
+
+	if (!vol->path.parity)
+		return true;
+	job->rescue->survey.remains.replay = dstb_replay_need(vol->path.parity);
+	for (i = 0; i < vol->set.nr_data; i++)
+		if (dstb_node_takes_resync(vol->set.nodes[i]) &&
+		    !dstb_write_intent_flush_node(&vol->wi, vol->set.nodes[i]))
+			return false;
+	return true;
 }
 
 static int give_up(struct job *job)
@@ -227,7 +260,7 @@ static int give_up(struct job *job)
 
 	if (dstb_lost_prepare(&members->wi->lost))
 		return -ENOMEM;
-	if (!dstb_commit(members))
+	if (!dstb_commit(members) || !prepare_shards(job))
 		return report_no_commit(job);
 	scoped_guard(spinlock_irq, &set->lock) {
 		if (!is_as_planned(job))
@@ -241,6 +274,9 @@ static int give_up(struct job *job)
 		dstb_core_new_map(set->core);
 		dstb_nodes_publish(set);
 	}
+	if (job->rescue->toll.journal)
+		dstb_replay_forget(members->path->parity);
+	dstb_description_note_tail(members);
 	/* The other copies may differ from a stale source where they have missed nothing. */
 	for (i = 0; i < set->nr_data; i++)
 		if (set->nodes[i]->sync.missed && !dstb_node_in_sync(set->nodes[i]))

@@ -46,6 +46,10 @@ static int check_nodes(const struct resize *z, bool may_trail)
 		return dstb_error(errmsg, -EBUSY,
 				  "volume '%s' is quiesced. Try again when that has ended",
 				  vol->set.client.name);
+	if (dstb_journal_refusal(vol->path.parity, WRITE) && z->shrink)
+		return dstb_error(errmsg, -EAGAIN,
+				  "the journal of volume '%s' has unfinished writes [status-of:%s]",
+				  vol->set.client.name, vol->set.client.name);
 	for (i = 0; i < vol->set.nr_data && z->capacity != vol->set.map.geo.capacity; i++) {
 		const struct dstb_node *node = vol->set.nodes[i];
 
@@ -144,6 +148,18 @@ static bool has_lost_beyond(struct dstb_write_intent *wi, const struct dstb_geom
 	return dstb_lost_has(&wi->lost, end, dstb_address_end(&wi->set->map.geo) - end);
 }
 
+/* A later growth would have to zero a part of a stripe. So parity leaves no data beyond its end. */
+static int check_whole_extents(struct resize *z, const struct dstb_geometry *geo)
+{
+	u64 whole = dstb_geometry_capacity(geo, geo->nr_extents);
+
+	if (geo->capacity == whole)
+		return 0;
+	return dstb_error(z->c.errmsg, -EINVAL,
+			  "a volume with parity shrinks only to a multiple of %llu MiB. The next such size is %llu MiB",
+			  dstb_mib(dstb_extent_sectors(geo, geo->data)), dstb_mib(whole));
+}
+
 static int check_shrink(struct resize *z, const struct dstb_geometry *geo)
 {
 	if (!z->shrink)
@@ -153,6 +169,8 @@ static int check_shrink(struct resize *z, const struct dstb_geometry *geo)
 	/* Its users on other machines would learn of that too late. */
 	if (z->c.vol->members.super->shared)
 		return dstb_error(z->c.errmsg, -EOPNOTSUPP, "a shared volume can't shrink");
+	if (dstb_has_parity(geo))
+		return check_whole_extents(z, geo);
 	if (has_lost_beyond(&z->c.vol->wi, geo))
 		return dstb_error(z->c.errmsg, -EBUSY,
 				  "sectors beyond the new size are lost. Overwrite them first");
@@ -319,7 +337,7 @@ static int zero_new_space(struct resize *z)
 {
 	struct dstb_volume *vol = z->c.vol;
 
-	if (z->c.map->geo.capacity <= vol->set.map.geo.capacity)
+	if (z->c.map->geo.capacity <= vol->set.map.geo.capacity || vol->path.parity)
 		return 0;
 	if (dstb_erase_beyond_end(&vol->moves))
 		return check_nodes(z, false);
@@ -358,6 +376,7 @@ static void finish_size(struct dstb_change *c)
 	if (z->shrink) {
 		end = dstb_address_end(&vol->set.map.geo);
 		dstb_dispute_end(&vol->wi, end, DST_DISK_DISPUTED - end);
+		dstb_description_note_tail(&vol->members); /* no replay may bring that data back */
 		dstb_moves_discard(&vol->moves);
 	}
 }

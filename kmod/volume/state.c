@@ -117,6 +117,8 @@ static void node_reason(const struct dstb_node_set *set, char *reason)
 /* The first condition that applies decides the state. The caller holds path.lock. */
 static u32 derive_state(const struct dstb_volume *vol, char *reason)
 {
+	const char *journal = dstb_journal_trouble(vol->path.parity);
+
 	reason[0] = 0;
 	if (vol->members.fenced[0]) {
 		strscpy(reason, vol->members.fenced, DSTB_REASON_LEN);
@@ -129,8 +131,8 @@ static u32 derive_state(const struct dstb_volume *vol, char *reason)
 			  "I/O fails" : "I/O waits for nodes to come back");
 		return DST_VOLUME_STATE_NO_QUORUM;
 	}
-	if (READ_ONCE(vol->set.map.nr_lost)) {
-		strscpy(reason, "some extents are lost", DSTB_REASON_LEN);
+	if (journal || READ_ONCE(vol->set.map.nr_lost)) {
+		strscpy(reason, journal ?: "some extents are lost", DSTB_REASON_LEN);
 		return DST_VOLUME_STATE_DEGRADED;
 	}
 	if (lacks_node(&vol->set)) {

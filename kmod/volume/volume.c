@@ -134,7 +134,7 @@ static int open_disk(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	/* The device of a shared volume outlives this primary: attach/proxy.c. */
 	if (vol->members.super->shared)
 		disk->flags |= GENHD_FL_HIDDEN;
-	vol->set.write_through = vol->members.super->shared;
+	vol->set.write_through = vol->members.super->shared || vol->path.parity;
 	vol->path.disk = disk;
 	/* Dropped by volume_free_disk(), which runs only if the disk was added. */
 	kref_get(&vol->kref);
@@ -182,6 +182,7 @@ static void volume_destroy(struct dstb_volume *vol, bool has_run, bool release)
 
 	dstb_fault_remove(&vol->set.faults);
 	dstb_tick_stop(&vol->members);
+	dstb_parity_stop(vol->path.parity);
 	/* A write of the resync to a disk that hangs ends only when its grace time does. */
 	dstb_resync_stop(vol->members.sync);
 	disable_delayed_work_sync(&vol->layout_work);

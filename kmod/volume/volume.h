@@ -46,10 +46,12 @@ enum dstb_stop {
  * struct dstb_survey - what the stale copies of a volume have: remains.c
  * @remains:	for the recovery core
  * @vol:	the volume
+ * @bits:	with parity, in an assembly: the bitmap of its disks
  */
 struct dstb_survey {
 	struct dstb_remains remains;
 	struct dstb_volume *vol;
+	unsigned long *bits;
 };
 
 /**
@@ -486,6 +488,9 @@ int dstb_node_replace(struct dstb_volume *vol, u32 number,
 		      struct dstb_effect *effect, struct dstb_errmsg *errmsg);
 
 /* remains.c */
+int dstb_survey_read_bits(struct dstb_survey *survey, struct dstb_volume *vol,
+			  const struct dstb_core *core);
+void dstb_survey_end(struct dstb_survey *survey);
 void dstb_survey_begin(struct dstb_survey *survey, struct dstb_volume *vol,
 		       const struct dstb_super *super);
 void dstb_survey_keep_lost(const struct dstb_survey *survey, struct dstb_lost *lost);

@@ -392,7 +392,9 @@ static u32 make_map(void *buf, u8 nr_nodes)
 	memset(head->slots, nr_nodes, sizeof(head->slots));
 	dstb_map_init(&map, &geo, head + 1);
 	for (i = 0; i < nr_nodes; i++) {
-		struct dstb_extent entry = { i % 2, i % 4, 1, { dstb_slot(i, i) } };
+		struct dstb_extent entry = {
+			.written = i % 2, .flags = i % 4, .nr = 1, .slots = { dstb_slot(i, i) },
+		};
 
 		if (i != head->last_node)
 			dstb_extent_add(&entry, dstb_slot(head->last_node, i), 0);

@@ -1,0 +1,307 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What a coder does with a batch of requests, whose stripes are locked. For writes:
+ *
+ * 1. Read the shards of data that the requests do not cover.
+ * 2. Copy the data of the requests over them, because its pages may change.
+ * 3. Store the transaction in the journal.
+ * 4. Write the changed shards and the parity to their place.
+ */
+#include "node/heirs.h"
+#include "parity/parity.h"
+#include "regions/erasures.h"
+
+#define for_each_request(io, batch)	list_for_each_entry(io, batch, range_lock.wait)
+
+/**
+ * struct part - the sectors of a request in one shard of one stripe
+ * @first:	the first stripe of the request
+ * @sector:	of the volume
+ * @nr_sectors:	length
+ * @stripe:	that has them
+ * @shard:	likewise
+ */
+struct part {
+	struct dstb_stripe *first;
+	u64 sector;
+	u32 nr_sectors;
+	struct dstb_stripe *stripe;
+	u32 shard;
+};
+
+/* Advances @part, which is zero at first. Returns false at the end of the request. */
+static bool next_part(struct dstb_stripes *s, const struct dstb_io *io, struct part *part)
+{
+	u64 end = bio_end_sector(io->req.bio), address, run;
+
+	if (!part->first) {
+		dstb_request_stripes(io, &address);
+		part->first = dstb_stripes_find(s, address, 1);
+		part->sector = io->req.bio->bi_iter.bi_sector;
+	}
+	part->sector += part->nr_sectors;
+	if (part->sector == end)
+		return false;
+	address = dstb_address_of(s->word.geo, part->sector, &run);
+	part->nr_sectors = min(end, round_up(part->sector + 1, DST_DISK_STRIPE)) - part->sector;
+	part->stripe = part->first + (address - part->first->address) / DST_DISK_STRIPE;
+	part->shard = dstb_column_of(s->word.geo, part->sector);
+	return true;
+}
+
+/* Copies between a request and its stripes, in the direction of its operation. */
+static void copy_data(struct dstb_stripes *s, const struct dstb_io *io)
+{
+	const struct bio *bio = io->req.bio;
+	struct bvec_iter iter = bio->bi_iter;
+	struct part part = {};
+	struct bio_vec vec;
+	void *at, *end;
+
+	while (next_part(s, io, &part)) {
+		at = dstb_stripe_data(s, part.stripe, part.shard) +
+		     (part.sector % DST_DISK_STRIPE << SECTOR_SHIFT);
+		end = at + (part.nr_sectors << SECTOR_SHIFT);
+		if (io->req.op == REQ_OP_WRITE_ZEROES) {
+			memset(at, 0, end - at);
+			continue;
+		}
+		for (; at < end; at += vec.bv_len) {
+			vec = bio_iter_iovec(bio, iter);
+			vec.bv_len = min_t(u32, vec.bv_len, end - at);
+			if (io->req.op == REQ_OP_READ)
+				memcpy_to_bvec(&vec, at);
+			else
+				memcpy_from_bvec(at, &vec);
+			bio_advance_iter_single(bio, &iter, vec.bv_len);
+		}
+	}
+}
+
+/* ---- reads ---- */
+
+static int read_error(struct dstb_stripes *s, const struct dstb_io *io)
+{
+	struct dstb_write_intent *wi = s->path->wi;
+	struct part part = {};
+	int err;
+
+	while (next_part(s, io, &part)) {
+		if (part.stripe->valid & BIT(part.shard))
+			continue;
+		err = dstb_stripe_error(s, part.stripe);
+		if (err != -EIO || READ_ONCE(wi->set->client.dead))
+			return err;
+		if (dstb_erased_shards(wi, part.stripe->address) & BIT(part.shard))
+			return -ENODATA;
+		dstb_failures_add(&wi->failures[READ], round_down(part.sector, DST_DISK_STRIPE),
+				  DST_DISK_STRIPE);
+		return err;
+	}
+	return 0;
+}
+
+static void serve_reads(struct dstb_coder *coder, struct list_head *batch, u32 news)
+{
+	struct dstb_stripes *s = &coder->data;
+	struct dstb_io *io, *next;
+	struct part part;
+	int err;
+
+	for_each_request(io, batch) {
+		for (part = (struct part) {}; next_part(s, io, &part);) {
+			part.stripe->want |= BIT(part.shard);
+			part.stripe->suspect |= io->suspect;
+		}
+	}
+	dstb_stripes_read(s);
+	dstb_stripes_ask_repairs(s);
+	list_for_each_entry_safe(io, next, batch, range_lock.wait) {
+		err = read_error(s, io);
+		if (!err)
+			copy_data(s, io);
+		dstb_coders_end(io, err, news);
+	}
+	dstb_coder_put(coder);
+}
+
+/* ---- writes ---- */
+
+static bool is_in_doubt(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
+{
+	return dstb_map_flags(&s->path->set->map, dstb_stripe_extent(s, stripe)) &
+	       DST_DISK_EXTENT_DOUBT;
+}
+
+static void read_rest(struct dstb_stripes *s, struct list_head *batch)
+{
+	struct dstb_io *io;
+	struct part part;
+
+	for_each_request(io, batch) {
+		for (part = (struct part) {}; next_part(s, io, &part);) {
+			part.stripe->changed |= BIT(part.shard);
+			if (part.nr_sectors == DST_DISK_STRIPE)
+				part.stripe->covered |= BIT(part.shard);
+		}
+	}
+	dstb_for_each_stripe(stripe, s) {
+		stripe->want = dstb_data_shards(s->word.geo) & ~stripe->covered;
+		if (stripe->want && is_in_doubt(s, stripe))
+			stripe->want = dstb_all_shards(s->word.geo);
+	}
+	dstb_stripes_read(s);
+	dstb_stripes_ask_repairs(s);
+}
+
+static u32 unknown_shards(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
+{
+	return dstb_data_shards(s->word.geo) & ~(stripe->valid | stripe->covered);
+}
+
+/*
+ * A write beside sectors that can't be read costs their stripe its parity. That would lose the
+ * shard of a holder that is missing, although the error may pass.
+ */
+static int write_error(struct dstb_stripes *s, const struct dstb_io *io)
+{
+	struct part part = {};
+	u32 unknown;
+	int err;
+
+	while (next_part(s, io, &part)) {
+		unknown = unknown_shards(s, part.stripe);
+		if (!unknown)
+			continue;
+		err = dstb_stripe_error(s, part.stripe);
+		if (err != -EIO || unknown & BIT(part.shard) ||
+		    (unknown | BIT(part.shard)) & ~part.stripe->held)
+			return err;
+	}
+	return 0;
+}
+
+/* Ends the batch if some of its writes can't be done. The others get a new one. */
+static bool sort_out(struct dstb_stripes *s, struct list_head *batch, u32 news)
+{
+	struct dstb_io *io, *next;
+	int err = 0;
+
+	for_each_request(io, batch)
+		err = err ?: write_error(s, io);
+	if (!err)
+		return false;
+	list_for_each_entry_safe(io, next, batch, range_lock.wait) {
+		err = write_error(s, io);
+		if (err)
+			dstb_coders_end(io, err, news);
+		else
+			dstb_coders_again(io);
+	}
+	return true;
+}
+
+/*
+ * New parity would hide a wrong shard from the next scrub. So the write corrects it. If it can't
+ * tell which one that is, the extent keeps its doubt until the operator ends it.
+ */
+static int correct(struct dstb_coder *coder, struct dstb_stripe *stripe)
+{
+	struct dstb_stripes *s = &coder->data;
+	struct dstb_codeword word = dstb_stripe_word(s, stripe);
+	u32 extent = dstb_stripe_extent(s, stripe), left, shard;
+	u8 wrong[DST_DISK_MAX_SHARDS] = {};
+	struct dstb_extent entry;
+
+	dstb_map_get(&s->path->set->map, extent, &entry);
+	left = dstb_code_correct(&word, dstb_extent_shards(word.geo, &entry, stripe->done), 0,
+				 wrong);
+	for (shard = 0; shard < word.geo->data; shard++)
+		stripe->changed |= wrong[shard] ? BIT(shard) : 0;
+	if (!left || entry.flags & DST_DISK_EXTENT_COPIED)
+		return 0;
+	return coder->parity->ops->commit_doubt(s->path->set, extent, DST_DISK_EXTENT_DOUBT |
+						DST_DISK_EXTENT_COPIED) ? 0 : -EAGAIN;
+}
+
+/* Gives the stripes their new data, and chooses the shards that go to their place. */
+static int modify(struct dstb_coder *coder, struct list_head *batch)
+{
+	struct dstb_stripes *s = &coder->data;
+	const struct dstb_geometry *geo = s->word.geo;
+	struct dstb_io *io;
+	u32 unknown;
+
+	dstb_for_each_stripe(stripe, s) {
+		if ((stripe->want & stripe->valid) == dstb_all_shards(geo) &&
+		    correct(coder, stripe))
+			return -EAGAIN;
+		unknown = unknown_shards(s, stripe);
+		dstb_stripe_clear(s, stripe, unknown);
+		stripe->valid = unknown ? dstb_data_shards(geo) & ~unknown : dstb_all_shards(geo);
+		stripe->want = stripe->valid & (stripe->changed | dstb_parity_shards(geo) |
+						dstb_erased_shards(s->path->wi, stripe->address));
+	}
+	for_each_request(io, batch)
+		copy_data(s, io);
+	return 0;
+}
+
+/* Returns the result for the requests. The caller no longer has the coder then. */
+static int transact(struct dstb_coder *coder, struct list_head *batch)
+{
+	struct dstb_parity *parity = coder->parity;
+	int err = modify(coder, batch) ?: dstb_stripes_may_write(&coder->data) ?:
+		  dstb_transaction_erase_parity(coder) ?: dstb_journal_store(coder);
+
+	if (err) {
+		dstb_coder_put(coder);
+		return err;
+	}
+	err = dstb_stripes_write(&coder->data);
+	if (err) {
+		dstb_journal_stall(coder, err);
+		dstb_coders_refuse_writes(parity);
+		parity->path->set->ops->changed(parity->path->set);
+		return err;
+	}
+	dstb_journal_finish(coder);
+	dstb_coder_put(coder);
+	return 0;
+}
+
+static void serve_writes(struct dstb_coder *coder, struct list_head *batch, u32 news)
+{
+	struct dstb_node_set *set = coder->parity->path->set;
+	struct dstb_io *io, *next;
+	int err;
+
+	read_rest(&coder->data, batch);
+	if (sort_out(&coder->data, batch, news)) {
+		dstb_coder_put(coder);
+		return;
+	}
+	err = transact(coder, batch);
+	/* A holder may have been given up meanwhile, and min_copies may need it (R1). */
+	list_for_each_entry_safe(io, next, batch, range_lock.wait)
+		dstb_coders_end(io, err ?: dstb_nodes_access(set, io->extent, true) ? -EAGAIN : 0,
+			       news);
+}
+
+/* The work of a coder. */
+void dstb_coder_work_fn(struct work_struct *work)
+{
+	struct dstb_coder *coder = container_of(work, struct dstb_coder, work);
+	u32 news = dstb_coders_news(coder->parity);
+	unsigned int noio = memalloc_noio_save();
+	LIST_HEAD(batch);
+
+	dstb_coders_take(coder, &batch);
+	if (list_empty(&batch))
+		dstb_coder_put(coder);
+	else if (coder->rw == READ)
+		serve_reads(coder, &batch, news);
+	else
+		serve_writes(coder, &batch, news);
+	memalloc_noio_restore(noio);
+}

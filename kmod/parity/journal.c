@@ -1,0 +1,343 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The ring of the journal, and the order of its transactions. A transaction is open from when it
+ * gets its position until it is in its place. The tail is the oldest open one.
+ *
+ * A transaction that can't be stored is abandoned. It leaves a hole, at which a replay would stop.
+ * One that is stored must reach its place. If it can't do so now, it stalls.
+ *
+ * The functions may sleep, unless they say otherwise.
+ */
+#include "node/heirs.h"
+#include "parity/parity.h"
+
+#define POLL	(HZ / 10)
+
+static u32 ring_size(const struct dstb_parity *parity)
+{
+	return dstb_journal_sectors(&parity->path->set->map.geo) / DST_DISK_STRIPE;
+}
+
+static u64 oldest_open(const struct dstb_journal *journal)
+{
+	lockdep_assert_held(&journal->lock);
+	if (list_empty(&journal->open))
+		return journal->head;
+	return list_first_entry(&journal->open, struct dstb_coder, open)->position;
+}
+
+/**
+ * dstb_journal_refusal() - ask whether the journal lets requests begin
+ * @parity:	of the volume, or NULL
+ * @rw:		READ or WRITE
+ *
+ * Context: any.
+ * Return: 0; -EAGAIN if they wait; or the error with which they fail.
+ */
+int dstb_journal_refusal(const struct dstb_parity *parity, int rw)
+{
+	const struct dstb_node_set *set;
+	int err;
+
+	if (!parity)
+		return 0;
+	set = parity->path->set;
+	err = READ_ONCE(parity->journal.err);
+	if (smp_load_acquire(&set->replays)) /* pairs with dstb_journal_changed() */
+		return err && err != -EAGAIN && dstb_setting(set, DST_SET_NO_WAIT) ? -ENOLINK :
+										     -EAGAIN;
+	if (rw == READ)
+		return 0;
+	if (dstb_journal_is_stalled(parity))
+		return err ?: -EAGAIN;
+	return READ_ONCE(parity->journal.phase) == DSTB_JOURNAL_OPEN ? 0 : -EAGAIN;
+}
+
+/* Returns what the operator must know about the journal, or NULL. Any context. */
+const char *dstb_journal_trouble(const struct dstb_parity *parity)
+{
+	switch (parity ? READ_ONCE(parity->journal.err) : 0) {
+	case 0:
+		return NULL;
+	case -ENODATA:
+		return "the journal can't be read, so no request is served";
+	case -ENOSPC:
+		return "all writes fail until a full node has room for one that it has refused";
+	case -EIO:
+		return "all writes fail until a bad disk takes one, or is no longer needed";
+	default:
+		return "a write in the journal waits for a node, and holds up all others";
+	}
+}
+
+/* Publishes the state of the journal, whose lock the caller holds. */
+void dstb_journal_changed(struct dstb_parity *parity)
+{
+	struct dstb_journal *journal = &parity->journal;
+	struct dstb_node_set *set = parity->path->set;
+	bool stalled = dstb_journal_is_stalled(parity);
+
+	lockdep_assert_held(&journal->lock);
+	/* Until it is open, a torn transaction may still appear (R3). But a stall may last. */
+	if (journal->phase == DSTB_JOURNAL_OPEN ||
+	    (journal->phase == DSTB_JOURNAL_REPLAYED && stalled))
+		smp_store_release(&set->replays, false); /* pairs with dstb_journal_refusal() */
+	WRITE_ONCE(parity->path->wi->keeps_bits, set->replays || stalled);
+	WRITE_ONCE(journal->changes, journal->changes + 1);
+	wake_up_all(&journal->wait);
+}
+
+/* Waits a moment for a change, without the lock. Returns an error if the caller must not wait. */
+static int await_change(struct dstb_parity *parity)
+{
+	struct dstb_journal *journal = &parity->journal;
+	u32 seen = journal->changes;
+
+	mutex_unlock(&journal->lock);
+	wait_event_idle_timeout(journal->wait, READ_ONCE(journal->changes) != seen, POLL);
+	mutex_lock(&journal->lock);
+	return dstb_journal_refusal(parity, WRITE) ?:
+	       journal->changes == seen ? dstb_stripes_must_yield(parity->path) : 0;
+}
+
+/* ---- storing a transaction ---- */
+
+/* Makes coder->log stand for @nr stripes of the journal. Any context. */
+void dstb_journal_locate(struct dstb_coder *coder, u64 position, u32 nr, u32 want)
+{
+	u32 mask = ring_size(coder->parity) - 1;
+
+	for (coder->log.nr = 0; nr--; position++)
+		dstb_stripes_add(&coder->log, (position & mask) * DST_DISK_STRIPE, 1, want);
+}
+
+/* The journal begins unwritten, and a rescue may make it so again. All of it is zeroed at once. */
+static int want_pieces(struct dstb_parity *parity, u32 needed)
+{
+	struct dstb_gates *gates = &parity->path->wi->gates;
+	struct dstb_node_set *set = parity->path->set;
+	const struct dstb_geometry *geo = gates->geo;
+	u64 at;
+
+	if (dstb_nodes_access(set, needed, true))
+		return dstb_setting(set, DST_SET_NO_WAIT) ? -ENOLINK : -EAGAIN;
+	if (dstb_gate_take_failure(gates, needed))
+		return blk_status_to_errno(dstb_nodes_write_error(set));
+	for (at = 0; at < dstb_journal_sectors(geo); at += dstb_pieces_sectors(geo, 1))
+		if (!dstb_map_has_data(&set->map, at))
+			dstb_gate_want(gates, at >> geo->shift, DSTB_GATE_FILL,
+				       BIT(dstb_piece_of(geo, at)));
+	if (dstb_gate_closed(gates, needed) == DSTB_GATE_FILL)
+		dstb_gates_kick(gates);
+	return -EAGAIN;
+}
+
+/* Opens a transaction, and begins its visit. Needs the lock. */
+static int reserve(struct dstb_coder *coder)
+{
+	struct dstb_parity *parity = coder->parity;
+	struct dstb_journal *journal = &parity->journal;
+	int err = dstb_journal_refusal(parity, WRITE);
+	struct dstb_stripes *log = &coder->log;
+	u32 nr = coder->data.nr + 1;
+
+	/* A replay may begin at the committed tail, so only what lies before that is free. */
+	while (!err && journal->head + nr - journal->tail.position > ring_size(parity))
+		err = await_change(parity);
+	dstb_journal_locate(coder, journal->head, nr, dstb_all_shards(log->word.geo));
+	err = err ?: dstb_visit_begin(&coder->visit, log) ?: dstb_stripes_may_write(log);
+	if (err)
+		return err;
+	dstb_for_each_stripe(stripe, log)
+		if (!stripe->want)
+			return want_pieces(parity, dstb_stripe_extent(log, stripe));
+	coder->position = journal->head;
+	coder->barrier = journal->barrier;
+	coder->stored = false;
+	list_add_tail(&coder->open, &journal->open);
+	journal->head += nr;
+	return 0;
+}
+
+/* Returns true if a replay would get as far as a transaction. */
+static bool is_reachable(const struct dstb_coder *coder)
+{
+	const struct dstb_journal *journal = &coder->parity->journal;
+	const struct dstb_coder *earlier = coder;
+
+	list_for_each_entry_continue_reverse(earlier, &journal->open, open)
+		if (!earlier->stored)
+			return false;
+	return journal->tail.position >= coder->barrier;
+}
+
+/* Lets the tail pass a transaction. Needs the lock. */
+static void close_transaction(struct dstb_coder *coder)
+{
+	struct dstb_parity *parity = coder->parity;
+	struct dstb_journal *journal = &parity->journal;
+	u64 passed;
+
+	list_del_init(&coder->open);
+	dstb_journal_changed(parity);
+	if (journal->phase != DSTB_JOURNAL_OPEN)
+		return;
+	passed = oldest_open(journal) - journal->asked;
+	if (passed >= ring_size(parity) / 4 || (passed && journal->asked < journal->barrier))
+		dstb_nodes_kick_commit(parity->path->set);
+	queue_delayed_work(parity->wq, &journal->work, HZ);
+}
+
+static void abandon(struct dstb_coder *coder)
+{
+	struct dstb_journal *journal = &coder->parity->journal;
+	u64 end = coder->position + coder->log.nr;
+	struct dstb_coder *later = coder;
+
+	list_for_each_entry_continue(later, &journal->open, open)
+		later->barrier = max(later->barrier, end);
+	journal->barrier = max(journal->barrier, end);
+	close_transaction(coder);
+}
+
+/**
+ * dstb_journal_store() - write a transaction to the journal
+ * @coder:	has the new data of its stripes, and gets their parity
+ *
+ * Return: 0 if each replay would find it. It must then be finished, or stall. Otherwise an error of
+ * dstb_stripes_write(), and its stripes must stay as they are.
+ */
+int dstb_journal_store(struct dstb_coder *coder)
+{
+	struct dstb_journal *journal = &coder->parity->journal;
+	struct dstb_tail finished;
+	int err;
+
+	mutex_lock(&journal->lock);
+	err = reserve(coder);
+	finished = journal->tail;
+	/* A second replay may not get beyond a hole. So the first one must not begin there. */
+	if (finished.position >= journal->barrier)
+		finished.position = oldest_open(journal);
+	mutex_unlock(&journal->lock);
+	if (err) {
+		dstb_visit_end(&coder->visit, &coder->log);
+		return err;
+	}
+	dstb_transaction_seal(coder, finished.id, finished.position);
+	err = dstb_visit_write(&coder->visit, &coder->log);
+	dstb_visit_end(&coder->visit, &coder->log);
+
+	guard(mutex)(&journal->lock);
+	coder->stored = !err;
+	dstb_journal_changed(coder->parity);
+	while (!err && !is_reachable(coder))
+		err = await_change(coder->parity);
+	if (err)
+		abandon(coder);
+	return err;
+}
+
+/* Notes that a stored transaction is in its place. */
+void dstb_journal_finish(struct dstb_coder *coder)
+{
+	dstb_transaction_placed(coder);
+	guard(mutex)(&coder->parity->journal.lock);
+	list_del_init_careful(&coder->list);
+	close_transaction(coder);
+}
+
+/* Gives a stored transaction and its coder to the journal's work. Its stripes are still locked. */
+void dstb_journal_stall(struct dstb_coder *coder, int err)
+{
+	struct dstb_parity *parity = coder->parity;
+
+	guard(mutex)(&parity->journal.lock);
+	list_add_tail(&coder->list, &parity->journal.stalled);
+	dstb_journal_changed(parity);
+	if (!err)
+		return;
+	WRITE_ONCE(parity->journal.err, err);
+	mod_delayed_work(parity->wq, &parity->journal.work, POLL);
+}
+
+/* ---- the tail ---- */
+
+/* Waits up to a second until the open transactions are finished. Returns 0 or -EAGAIN. */
+int dstb_journal_settle(struct dstb_parity *parity)
+{
+	int err = dstb_journal_refusal(parity, WRITE);
+	unsigned long end = jiffies + HZ;
+	u64 head;
+
+	if (!parity)
+		return 0;
+	guard(mutex)(&parity->journal.lock);
+	for (head = parity->journal.head; !err && oldest_open(&parity->journal) < head;)
+		err = time_after(jiffies, end) ? -EAGAIN : await_change(parity);
+	return err ? -EAGAIN : 0;
+}
+
+/* Returns true if a replay could need the stripe at an @address of the journal. */
+bool dstb_journal_is_live(struct dstb_parity *parity, u64 address)
+{
+	struct dstb_journal *journal = &parity->journal;
+
+	guard(mutex)(&journal->lock);
+	return journal->phase != DSTB_JOURNAL_OPEN ||
+	       ((address / DST_DISK_STRIPE - journal->tail.position) & (ring_size(parity) - 1)) <
+	       journal->head - journal->tail.position;
+}
+
+/* Asks for a commit if the next record would have another tail. */
+void dstb_journal_ask_commit(struct dstb_parity *parity)
+{
+	struct dstb_journal *journal = &parity->journal;
+
+	guard(mutex)(&journal->lock);
+	if (journal->phase == DSTB_JOURNAL_OPENING ||
+	    (journal->phase == DSTB_JOURNAL_OPEN && oldest_open(journal) != journal->asked))
+		dstb_nodes_kick_commit(parity->path->set);
+}
+
+/**
+ * dstb_journal_note_tail() - get the tail for the next record
+ * @parity:	of the volume, or NULL
+ * @tail:	in the description of the volume
+ *
+ * The tail moves with each write. If each round of a commit took it, no commit would end.
+ *
+ * Context: that of dstb_commit().
+ */
+void dstb_journal_note_tail(struct dstb_parity *parity, struct dstb_tail *tail)
+{
+	if (!parity)
+		return;
+	guard(mutex)(&parity->journal.lock);
+	*tail = parity->journal.tail;
+	if (parity->journal.phase == DSTB_JOURNAL_OPEN)
+		tail->position = oldest_open(&parity->journal);
+	parity->journal.asked = tail->position;
+}
+
+/* Notes that a record with this @tail is committed. */
+void dstb_journal_committed(struct dstb_parity *parity, const struct dstb_tail *tail)
+{
+	bool opens;
+
+	if (!parity)
+		return;
+	scoped_guard(mutex, &parity->journal.lock) {
+		struct dstb_journal *journal = &parity->journal;
+
+		opens = journal->phase == DSTB_JOURNAL_OPENING;
+		if (journal->phase < DSTB_JOURNAL_OPENING || tail->id != journal->tail.id ||
+		    (!opens && tail->position == journal->tail.position))
+			return;
+		journal->tail = *tail;
+		WRITE_ONCE(journal->phase, DSTB_JOURNAL_OPEN);
+		dstb_journal_changed(parity);
+	}
+	if (opens)
+		parity->ops->replayed(parity->path->set);
+}

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The requests of a volume with parity. docs/dev/parity.md has the rules.
+ *
+ * A read of a healthy shard has one leg, and takes no lock. All other requests wait in a queue for
+ * a coder. That takes a batch of them, locks their stripes, and serves them with synchronous I/O.
+ * Its writes are one transaction: they go to the journal first, and then to their place.
+ */
+#ifndef _DSTB_PARITY_H
+#define _DSTB_PARITY_H
+
+#include "parity/stripes.h"
+
+#define DSTB_READ_CODERS	3
+#define DSTB_WRITE_CODERS	6
+
+/**
+ * struct dstb_coder - serves one batch of reads or of writes at a time. It has all its memory
+ * @parity:	of its volume
+ * @rw:		READ or WRITE
+ * @work:	takes a batch, and serves it
+ * @list:	among the idle coders, or the stalled ones
+ * @open:	among the open transactions. The journal's lock protects it, and the next three
+ * @position:	of its transaction in the journal
+ * @barrier:	that goes to its place only when the committed tail has got here
+ * @stored:	the journal has it
+ * @data:	the stripes of the batch
+ * @log:	the same memory after a header, with addresses in the journal
+ * @visit:	for the journal, and for stripes that have no requests any more
+ */
+struct dstb_coder {
+	struct dstb_parity *parity;
+	int rw;
+	struct work_struct work;
+	struct list_head list;
+	struct list_head open;
+	u64 position;
+	u64 barrier;
+	bool stored;
+	struct dstb_stripes data;
+	struct dstb_stripes log;
+	struct dstb_visit visit;
+};
+
+enum dstb_journal_phase {
+	DSTB_JOURNAL_SCANNING,	/* the replay looks for the unfinished transactions */
+	DSTB_JOURNAL_REPLAYING,
+	DSTB_JOURNAL_REPLAYED,	/* all of them are finished, or stalled */
+	DSTB_JOURNAL_OPENING,	/* it has a new id, which is not committed yet */
+	DSTB_JOURNAL_OPEN,
+};
+
+/**
+ * struct dstb_journal - the journal of a volume. Positions count stripes
+ * @lock:	protects the rest. Nobody waits for I/O with it
+ * @phase:	enum dstb_journal_phase. Read anywhere
+ * @tail:	the committed one, while it is open. Else the one that records are to have
+ * @asked:	the position of the last tail that was given to a commit
+ * @head:	of the next transaction, also in the replay
+ * @barrier:	the end of the last transaction that was abandoned
+ * @open:	coders whose transactions are not finished, the oldest first
+ * @stalled:	those of them that have no requests any more. @work tries them again
+ * @err:	why they have stalled, or why the replay does not go on; or 0. Read anywhere
+ * @loaded:	the coder with the transaction that the replay stores again, or NULL
+ * @changes:	counts the changes of all this. Read anywhere
+ * @wait:	is woken with each
+ * @work:	replay.c
+ */
+struct dstb_journal {
+	struct mutex lock; /* protects the state of the journal, and of its transactions */
+	u8 phase;
+	struct dstb_tail tail;
+	u64 asked;
+	u64 head;
+	u64 barrier;
+	struct list_head open;
+	struct list_head stalled;
+	int err;
+	struct dstb_coder *loaded;
+	u32 changes;
+	wait_queue_head_t wait;
+	struct delayed_work work;
+};
+
+/**
+ * struct dstb_coder_queue - the reads or the writes that wait for a coder
+ * @requests:	the oldest first
+ * @idle:	coders
+ * @starting:	a coder is about to take a batch
+ */
+struct dstb_coder_queue {
+	struct list_head requests;
+	struct list_head idle;
+	bool starting;
+};
+
+/**
+ * struct dstb_parity_ops - callbacks to the owner. They may sleep
+ * @commit_lost: commits the list of lost sectors; returns false if that is not possible now
+ * @commit_doubt: likewise, sets DSTB_DOUBT_FLAGS to @flags. The caller has passed the gate
+ * @replayed:	work that has waited for the journal may go on
+ */
+struct dstb_parity_ops {
+	bool (*commit_lost)(struct dstb_node_set *set);
+	bool (*commit_doubt)(struct dstb_node_set *set, u32 extent, u8 flags);
+	void (*replayed)(struct dstb_node_set *set);
+};
+
+/**
+ * struct dstb_parity - what a volume with parity has besides its I/O path
+ * @path:	that path
+ * @ops:	callbacks to the owner
+ * @wq:		runs the coders and the replay. None of them waits for one that has not begun
+ * @journal:	its journal
+ * @lock:	protects the next three; irq-safe. The range lock nests inside it
+ * @queues:	for READ and WRITE
+ * @admitted:	writes that count in their regions, or are about to
+ * @waiting:	the other writes
+ * @coders:	all of them
+ */
+struct dstb_parity {
+	struct dstb_io_path *path;
+	const struct dstb_parity_ops *ops;
+	struct workqueue_struct *wq;
+	struct dstb_journal journal;
+	spinlock_t lock; /* protects queues, admitted, waiting */
+	struct dstb_coder_queue queues[2];
+	u32 admitted;
+	struct list_head waiting;
+	struct dstb_coder *coders[DSTB_READ_CODERS + DSTB_WRITE_CODERS];
+};
+
+/* Returns true if some stripes are whole only in memory and in the journal. Any context. */
+static inline bool dstb_journal_is_stalled(const struct dstb_parity *parity)
+{
+	return !list_empty_careful(&parity->journal.stalled);
+}
+
+/* batch.c */
+void dstb_coder_work_fn(struct work_struct *work);
+
+/* journal.c */
+int dstb_journal_refusal(const struct dstb_parity *parity, int rw);
+const char *dstb_journal_trouble(const struct dstb_parity *parity);
+void dstb_journal_changed(struct dstb_parity *parity);
+void dstb_journal_locate(struct dstb_coder *coder, u64 position, u32 nr, u32 want);
+int dstb_journal_store(struct dstb_coder *coder);
+void dstb_journal_finish(struct dstb_coder *coder);
+void dstb_journal_stall(struct dstb_coder *coder, int err);
+int dstb_journal_settle(struct dstb_parity *parity);
+bool dstb_journal_is_live(struct dstb_parity *parity, u64 address);
+void dstb_journal_ask_commit(struct dstb_parity *parity);
+void dstb_journal_note_tail(struct dstb_parity *parity, struct dstb_tail *tail);
+void dstb_journal_committed(struct dstb_parity *parity, const struct dstb_tail *tail);
+
+/* parity.c */
+int dstb_parity_init(struct dstb_io_path *path, const struct dstb_parity_ops *ops,
+		     struct dstb_tail *tail);
+void dstb_parity_start(struct dstb_parity *parity);
+void dstb_parity_stop(struct dstb_parity *parity);
+void dstb_parity_exit(struct dstb_parity *parity);
+
+/* queue.c */
+u32 dstb_request_stripes(const struct dstb_io *io, u64 *address);
+u32 dstb_coders_news(const struct dstb_parity *parity);
+void dstb_coders_end(struct dstb_io *io, int err, u32 news);
+void dstb_coders_request(struct dstb_io *io);
+void dstb_coders_again(struct dstb_io *io);
+void dstb_coders_resume(struct dstb_intent *intent);
+void dstb_coders_refuse_writes(struct dstb_parity *parity);
+void dstb_coders_take(struct dstb_coder *coder, struct list_head *batch);
+struct dstb_coder *dstb_coder_get(struct dstb_parity *parity);
+void dstb_coder_put(struct dstb_coder *coder);
+
+/* replay.c */
+void dstb_replay_end(struct dstb_parity *parity);
+void dstb_replay_work_fn(struct work_struct *work);
+enum dstb_replay dstb_replay_need(const struct dstb_parity *parity);
+void dstb_replay_forget(struct dstb_parity *parity);
+
+/* request.c */
+extern const struct dstb_io_coding dstb_parity_coding;
+
+/* transaction.c */
+void dstb_transaction_seal(struct dstb_coder *coder, u64 id, u64 finished);
+const struct dst_disk_transaction *dstb_transaction_header(const struct dstb_coder *coder, u32 i,
+							   u64 id, u64 position);
+bool dstb_transaction_unpack(struct dstb_coder *coder, const struct dst_disk_transaction *header);
+int dstb_transaction_erase_parity(struct dstb_coder *coder);
+void dstb_transaction_placed(struct dstb_coder *coder);
+
+#endif /* _DSTB_PARITY_H */

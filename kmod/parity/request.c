@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Cuts the bios of a volume with parity into requests, and serves the reads of healthy shards.
+ */
+#include "node/account.h"
+#include "parity/parity.h"
+#include "regions/erasures.h"
+
+/*
+ * A row is one chunk of each shard of data. A write takes whole rows if it can, because these need
+ * no reads. Otherwise it stays in its row, and a short one in its chunk.
+ */
+static u32 cut(const struct dstb_io_path *path, const struct bio *bio, u64 address, u32 nr_sectors)
+{
+	const struct dstb_geometry *geo = &path->set->map.geo;
+	u32 in_chunk = DST_DISK_CHUNK - address % DST_DISK_CHUNK, row = geo->data * DST_DISK_CHUNK;
+	u32 in_row, most;
+
+	if (bio_op(bio) == REQ_OP_READ)
+		return min3(nr_sectors, in_chunk, READ_ONCE(path->set->max_sectors));
+	in_row = row - (dstb_column_of(geo, bio->bi_iter.bi_sector) + 1) * DST_DISK_CHUNK + in_chunk;
+	if (in_row < row || nr_sectors < row) {
+		nr_sectors = min(nr_sectors, in_row);
+		return nr_sectors > DST_DISK_CHUNK ? nr_sectors : min(nr_sectors, in_chunk);
+	}
+	most = min_t(u32, dstb_stripes_room(geo) * DST_DISK_STRIPE,
+		     DSTB_GRANULE - address % DSTB_GRANULE);
+	return min(rounddown(nr_sectors, row), most * geo->data);
+}
+
+static void read_ended(struct dstb_leg *leg, blk_status_t status)
+{
+	struct dstb_io *io = dstb_leg_io(leg);
+
+	dstb_node_leg_ended(leg, status);
+	if (likely(!status && dstb_node_gen(leg->node) == leg->sync_gen)) {
+		atomic64_inc(&leg->counts->done[READ]);
+		dstb_endpoint_read_ended(leg);
+		dstb_io_finish(io, BLK_STS_OK);
+		return;
+	}
+	/* A coder has pages that suit each disk, and may wait. */
+	if (!status || dstb_status_is_neutral(status))
+		io->suspect = 0;
+	else
+		atomic64_inc(&leg->node->ep->stats.errors);
+	dstb_coders_request(io);
+}
+
+/* Returns true if the holder in @slot has the data of a read, and is in service. */
+static bool may_read(struct dstb_io *io, u32 slot)
+{
+	const struct dstb_geometry *geo = &io->path->set->map.geo;
+	struct dstb_node *node = io->path->set->nodes[dstb_slot_node(slot)];
+	struct dstb_cond cond = dstb_node_cond_acquire(node);
+	struct dstb_leg *leg = io->legs;
+
+	leg->req = &io->req;
+	leg->node = node;
+	leg->sector = dstb_slot_sector(geo, slot) + (io->address & (BIT_ULL(geo->shift) - 1));
+	if (!dstb_cond_is(cond, DSTB_COND_READY) || !dstb_leg_may_read(leg, cond))
+		return false;
+	smp_rmb(); /* the region, then the list: a resync commits an erasure before it passes it */
+	return !dstb_erasures_near(io->path->wi, io->address, io->req.nr_sectors) &&
+	       !(unlikely(READ_ONCE(node->disk.unanswered.searched)) &&
+		 dstb_unanswered_check(&node->disk.unanswered, leg->sector, io->req.nr_sectors,
+				       true));
+}
+
+/* Returns false if a read needs a coder. */
+static bool read_shard(struct dstb_io *io)
+{
+	const struct dstb_map *map = &io->path->set->map;
+	u32 shard = dstb_column_of(&map->geo, io->req.bio->bi_iter.bi_sector), i;
+	struct dstb_extent entry;
+
+	if (dstb_journal_refusal(io->path->parity, READ) ||
+	    dstb_journal_is_stalled(io->path->parity))
+		return false;
+	dstb_map_get(map, io->extent, &entry);
+	for (i = 0; i < entry.nr; i++) {
+		if (entry.shards[i] != shard || !may_read(io, entry.slots[i]))
+			continue;
+		io->suspect = BIT(i);
+		io->req.nr_legs = entry.nr;
+		io->req.end = read_ended;
+		dstb_leg_start(io->legs, false);
+		return true;
+	}
+	return false;
+}
+
+static void start(struct dstb_io *io)
+{
+	io->suspect = 0;
+	if (io->req.op != REQ_OP_READ || !read_shard(io))
+		dstb_coders_request(io);
+}
+
+const struct dstb_io_coding dstb_parity_coding = { .cut = cut, .start = start };

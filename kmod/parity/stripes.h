@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Some stripes in memory, and their I/O. A stripe is 4 KiB of each shard, at one address. Requests,
+ * the journal and the copiers all use this, so there is one way to rebuild a shard.
+ *
+ * All functions may sleep. The caller keeps the holders of the stripes from changing.
+ */
+#ifndef _DSTB_STRIPES_H
+#define _DSTB_STRIPES_H
+
+#include "io/io.h"
+#include "parity/code.h"
+
+#define DSTB_MAX_STRIPES	(DST_DISK_MAX_STRIPES + 1)	/* with a header */
+#define DSTB_STRIPE_LEGS	192U				/* at a time */
+
+/**
+ * struct dstb_stripe - the state of one stripe. The first masks are of shards, the others of holders
+ * @address:	a multiple of DST_DISK_STRIPE
+ * @want:	to be read, or written
+ * @valid:	are in memory
+ * @changed:	get data of requests
+ * @covered:	get all their data from requests
+ * @held:	have a holder in service that has the region
+ * @send:	get a leg in this round
+ * @done:	were read, or written
+ * @suspect:	have failed a read that had other stripes, too
+ * @bad:	have failed a read of this stripe alone
+ * @away:	could not be reached
+ */
+struct dstb_stripe {
+	u64 address;
+	u16 want;
+	u16 valid;
+	u16 changed;
+	u16 covered;
+	u16 held;
+	u32 send;
+	u32 done;
+	u32 suspect;
+	u32 bad;
+	u32 away;
+};
+
+/**
+ * struct dstb_stripe_leg - what an I/O is for
+ * @gen:	dstb_node_gen() when its holder was chosen
+ * @first:	index of its first stripe
+ * @holder:	in the entry of the map
+ * @shard:	of that holder
+ */
+struct dstb_stripe_leg {
+	u32 gen;
+	u8 first;
+	u8 holder;
+	u8 shard;
+};
+
+/**
+ * struct dstb_stripes - stripes at any addresses. Those that follow each other share their legs
+ * @path:	the I/O path of the volume
+ * @bulk:	the copier whose I/O this is; NULL for requests
+ * @word:	the memory of the first stripe. In each shard, the others follow it
+ * @prefer:	of two holders with the same shard, one in this mask is read
+ * @err:	the last error that more rounds can't mend
+ * @awaited:	a node for which a write must wait, or NULL
+ * @seen:	its condition then
+ * @nr:		length of @all
+ * @nr_legs:	length of @mios and @legs
+ * @all:	the stripes
+ * @mios:	the I/O of this round
+ * @legs:	describes it
+ */
+struct dstb_stripes {
+	struct dstb_io_path *path;
+	const struct dstb_bulk *bulk;
+	struct dstb_codeword word;
+	u32 prefer;
+	int err;
+	struct dstb_node *awaited;
+	struct dstb_cond seen;
+	u32 nr;
+	u32 nr_legs;
+	struct dstb_stripe all[DSTB_MAX_STRIPES];
+	struct dstb_meta_io mios[DSTB_STRIPE_LEGS];
+	struct dstb_stripe_leg legs[DSTB_STRIPE_LEGS];
+};
+
+/**
+ * struct dstb_holders - the holders of a region, at one moment
+ * @region:	its number
+ * @entry:	of its extent
+ * @nodes:	the holders
+ * @conds:	their conditions
+ */
+struct dstb_holders {
+	u32 region;
+	struct dstb_extent entry;
+	struct dstb_node *nodes[DST_DISK_MAX_WIDTH];
+	struct dstb_cond conds[DST_DISK_MAX_WIDTH];
+};
+
+/**
+ * struct dstb_visit - the regions that stripes use without a request: visit.c
+ * @nr:		length of the arrays
+ * @regions:	each has passed the gate of its extent
+ * @intents:	for a write
+ */
+struct dstb_visit {
+	u32 nr;
+	u32 regions[DSTB_MAX_STRIPES];
+	struct dstb_intent intents[DSTB_MAX_STRIPES];
+};
+
+#define dstb_for_each_stripe(stripe, s) \
+	for (struct dstb_stripe *stripe = (s)->all; stripe < (s)->all + (s)->nr; stripe++)
+
+/* Returns the stripes of a transaction or a run. With all shards, they have at most 2 MiB. */
+static inline u32 dstb_stripes_room(const struct dstb_geometry *geo)
+{
+	return rounddown_pow_of_two(SZ_2M / DSTB_STRIPE_BYTES / geo->copies);
+}
+
+static inline void *dstb_stripe_data(const struct dstb_stripes *s, const struct dstb_stripe *stripe,
+				     u32 shard)
+{
+	return s->word.first + shard * s->word.pitch + (stripe - s->all) * DSTB_STRIPE_BYTES;
+}
+
+static inline struct dstb_codeword dstb_stripe_word(const struct dstb_stripes *s,
+						    const struct dstb_stripe *stripe)
+{
+	struct dstb_codeword word = s->word;
+
+	word.first = dstb_stripe_data(s, stripe, 0);
+	return word;
+}
+
+static inline u32 dstb_stripe_extent(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
+{
+	return stripe->address >> s->word.geo->shift;
+}
+
+/* stripes.c */
+void dstb_stripes_init(struct dstb_stripes *s, struct dstb_io_path *path, void *buf, u32 room);
+size_t dstb_stripes_bytes(const struct dstb_geometry *geo, u32 room);
+void dstb_stripes_add(struct dstb_stripes *s, u64 address, u32 nr, u32 want);
+struct dstb_stripe *dstb_stripes_find(struct dstb_stripes *s, u64 address, u32 nr);
+void dstb_stripe_clear(struct dstb_stripes *s, struct dstb_stripe *stripe, unsigned long shards);
+void dstb_holders_find(struct dstb_holders *h, const struct dstb_write_intent *wi, u64 address);
+bool dstb_stripes_round(struct dstb_stripes *s, enum req_op op,
+			u32 (*choose)(struct dstb_stripes *s, struct dstb_stripe *stripe,
+				      const struct dstb_holders *h));
+
+/* read.c */
+int dstb_stripe_error(const struct dstb_stripes *s, const struct dstb_stripe *stripe);
+int dstb_stripes_read(struct dstb_stripes *s);
+void dstb_stripes_ask_repairs(struct dstb_stripes *s);
+
+/* write.c */
+int dstb_stripes_must_yield(const struct dstb_io_path *path);
+int dstb_stripes_may_write(struct dstb_stripes *s);
+int dstb_stripes_write(struct dstb_stripes *s);
+
+/* visit.c */
+int dstb_visit_begin(struct dstb_visit *visit, struct dstb_stripes *s);
+int dstb_visit_write(struct dstb_visit *visit, struct dstb_stripes *s);
+void dstb_visit_end(struct dstb_visit *visit, struct dstb_stripes *s);
+
+#endif /* _DSTB_STRIPES_H */

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A transaction has all shards of data of some stripes, after a header. The journal is coded like
+ * any extent, so the same parity serves there and in place.
+ *
+ * A stripe with lost sectors lacks some shards of data. It can't have parity in its place.
+ */
+#include <linux/crc32c.h>
+
+#include "parity/parity.h"
+#include "regions/erasures.h"
+
+static_assert(sizeof(struct dst_disk_transaction) <= DSTB_STRIPE_BYTES);
+
+static __le32 header_crc(const struct dst_disk_transaction *header)
+{
+	return cpu_to_le32(~crc32c(~0U, (const void *)header + sizeof(header->crc),
+				   sizeof(*header) - sizeof(header->crc)));
+}
+
+static __le32 data_crc(const struct dstb_stripes *data)
+{
+	u32 crc = ~0U, shard;
+
+	for (shard = 0; shard < data->word.geo->data; shard++)
+		crc = crc32c(crc, dstb_stripe_data(data, data->all, shard),
+			     data->nr * DSTB_STRIPE_BYTES);
+	return cpu_to_le32(~crc);
+}
+
+/* Gives each shard of data the header, and computes all parity. */
+static void encode(struct dstb_stripes *log, const void *header)
+{
+	const struct dstb_geometry *geo = log->word.geo;
+	struct dstb_codeword word;
+	u32 shard;
+
+	for (shard = 0; shard < geo->data; shard++)
+		memmove(dstb_stripe_data(log, log->all, shard), header, DSTB_STRIPE_BYTES);
+	dstb_for_each_stripe(stripe, log) {
+		word = dstb_stripe_word(log, stripe);
+		dstb_code_complete(&word, dstb_data_shards(geo));
+	}
+}
+
+/**
+ * dstb_transaction_seal() - make the header and the parity of a transaction
+ * @coder:	has the new data, and a position
+ * @id:		of the journal
+ * @finished:	see struct dst_disk_transaction
+ */
+void dstb_transaction_seal(struct dstb_coder *coder, u64 id, u64 finished)
+{
+	struct dst_disk_transaction *header = coder->log.word.first;
+	u32 i;
+
+	memset(coder->log.word.first, 0, DSTB_STRIPE_BYTES);
+	header->journal = cpu_to_le64(id);
+	header->position = cpu_to_le64(coder->position);
+	header->finished = cpu_to_le64(finished);
+	header->nr = cpu_to_le64(coder->data.nr);
+	for (i = 0; i < coder->data.nr; i++) {
+		header->stripes[i].address = cpu_to_le64(coder->data.all[i].address);
+		header->stripes[i].shards = cpu_to_le64(coder->data.all[i].valid);
+	}
+	header->data_crc = data_crc(&coder->data);
+	header->crc = header_crc(header);
+	encode(&coder->log, header);
+}
+
+static bool is_valid(const struct dst_disk_transaction *header, const struct dstb_geometry *geo)
+{
+	u64 nr = le64_to_cpu(header->nr), address;
+
+	if (header->crc != header_crc(header) || !nr || nr > dstb_stripes_room(geo) ||
+	    le64_to_cpu(header->finished) > le64_to_cpu(header->position))
+		return false;
+	while (nr--) {
+		address = le64_to_cpu(header->stripes[nr].address);
+		if (address % DST_DISK_STRIPE || address < dstb_journal_sectors(geo) ||
+		    le64_to_cpu(header->stripes[nr].shards) > dstb_all_shards(geo))
+			return false;
+	}
+	return true;
+}
+
+/**
+ * dstb_transaction_header() - look for a header in a stripe that was read from the journal
+ * @coder:	has read it
+ * @i:		the index of the stripe
+ * @id:		of the journal
+ * @position:	of the stripe
+ *
+ * Return: the header, if any shard has a valid one; else NULL.
+ */
+const struct dst_disk_transaction *dstb_transaction_header(const struct dstb_coder *coder, u32 i,
+							   u64 id, u64 position)
+{
+	const struct dstb_stripes *log = &coder->log;
+	const struct dst_disk_transaction *header;
+	unsigned long valid = log->all[i].valid;
+	u32 shard;
+
+	for_each_set_bit(shard, &valid, log->word.geo->data) {
+		header = dstb_stripe_data(log, &log->all[i], shard);
+		if (le64_to_cpu(header->journal) == id &&
+		    le64_to_cpu(header->position) == position && is_valid(header, log->word.geo))
+			return header;
+	}
+	return NULL;
+}
+
+/* Prepares a transaction that was read to be written again. Returns false if it is torn. */
+bool dstb_transaction_unpack(struct dstb_coder *coder, const struct dst_disk_transaction *header)
+{
+	struct dstb_stripes *data = &coder->data;
+	u32 i;
+
+	for (i = 0, data->nr = 0; i < le64_to_cpu(header->nr); i++) {
+		dstb_stripes_add(data, le64_to_cpu(header->stripes[i].address), 1,
+				 le64_to_cpu(header->stripes[i].shards));
+		data->all[i].valid = data->all[i].want;
+	}
+	if (coder->log.nr != data->nr + 1 || header->data_crc != data_crc(data))
+		return false;
+	encode(&coder->log, header);
+	return true;
+}
+
+/**
+ * dstb_transaction_erase_parity() - commit that the stripes with lost sectors have no parity
+ * @coder:	has a transaction, which has passed its gates
+ *
+ * Return: 0; -EAGAIN; or -EIO if the list of lost sectors is full.
+ */
+int dstb_transaction_erase_parity(struct dstb_coder *coder)
+{
+	struct dstb_write_intent *wi = coder->parity->path->wi;
+	u32 parity = dstb_parity_shards(&wi->set->map.geo);
+	bool any = false;
+
+	dstb_for_each_stripe(stripe, &coder->data) {
+		if (!stripe->want || stripe->valid & parity)
+			continue;
+		if (!dstb_erasures_add(wi, stripe->address, parity, 0))
+			return -EIO;
+		any = true;
+	}
+	return !any || coder->parity->ops->commit_lost(wi->set) ? 0 : -EAGAIN;
+}
+
+/* Ends the erasures of what a transaction has written. A replay would do so again. */
+void dstb_transaction_placed(struct dstb_coder *coder)
+{
+	dstb_for_each_stripe(stripe, &coder->data)
+		dstb_erasures_end(coder->parity->path->wi, stripe->address, stripe->want);
+}

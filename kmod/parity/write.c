@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Writes the shards that stripes want, to the journal or to their place. Such a write ends when
+ * each holder has it durably, or is outdated in a committed record (R1).
+ *
+ * It waits for the grace time of a holder, but not for one that can't be given up.
+ */
+#include "parity/stripes.h"
+
+#define POLL	(HZ / 20)
+
+/* Returns why nobody may wait while it keeps requests: -EAGAIN, or -EIO in a dead volume; or 0. */
+int dstb_stripes_must_yield(const struct dstb_io_path *path)
+{
+	if (READ_ONCE(path->set->client.dead))
+		return -EIO;
+	return READ_ONCE(path->quorum) && READ_ONCE(path->entry) == DSTB_ENTRY_OPEN ? 0 : -EAGAIN;
+}
+
+static bool lacks(const struct dstb_stripe *stripe, const struct dstb_holders *h, u32 i)
+{
+	return stripe->want & BIT(h->entry.shards[i]) && !(stripe->done & BIT(i));
+}
+
+static void await(struct dstb_stripes *s, const struct dstb_holders *h, u32 i)
+{
+	s->awaited = h->nodes[i];
+	s->seen = h->conds[i];
+	if (dstb_cond_is(s->seen, DSTB_COND_FAILS_FAST))
+		s->err = -ENOLINK;
+	else if (dstb_cond_is(s->seen, DSTB_COND_NEEDED))
+		s->err = s->err ?: -EAGAIN;
+}
+
+static u32 choose(struct dstb_stripes *s, struct dstb_stripe *stripe, const struct dstb_holders *h)
+{
+	u32 holders = 0, i;
+
+	for (i = 0; i < h->entry.nr; i++) {
+		if (!lacks(stripe, h, i))
+			continue;
+		/* A node whose link has just broken is still ready for a moment. */
+		if (dstb_cond_is(h->conds[i], DSTB_COND_READY) && !(stripe->away & BIT(i)))
+			holders |= BIT(i);
+		else if (dstb_cond_is_awaited(h->conds[i]) ||
+			 dstb_cond_is(h->conds[i], DSTB_MARK_RECORDED))
+			await(s, h, i);
+	}
+	stripe->away = 0;
+	return holders;
+}
+
+static u32 look_only(struct dstb_stripes *s, struct dstb_stripe *stripe,
+		     const struct dstb_holders *h)
+{
+	choose(s, stripe, h);
+	return 0;
+}
+
+/* This comes last, because a holder that has missed nothing may return in sync until then. */
+static u32 skip_outdated(struct dstb_stripes *s, struct dstb_stripe *stripe,
+			 const struct dstb_holders *h)
+{
+	u32 i;
+
+	for (i = 0; i < h->entry.nr; i++)
+		if (lacks(stripe, h, i) && (!dstb_node_skip(h->nodes[i]) ||
+					    dstb_node_has_mark(h->nodes[i], DSTB_MARK_RECORDED)))
+			await(s, h, i);
+	return 0;
+}
+
+static void begin(struct dstb_stripes *s)
+{
+	s->err = 0;
+	dstb_for_each_stripe(stripe, s) {
+		stripe->done = 0;
+		stripe->suspect = 0;
+		stripe->away = 0;
+	}
+}
+
+/* Returns the error with which dstb_stripes_write() would end at once, or 0. Does no I/O. */
+int dstb_stripes_may_write(struct dstb_stripes *s)
+{
+	begin(s);
+	dstb_stripes_round(s, REQ_OP_WRITE, look_only);
+	return s->err;
+}
+
+static int write_all(struct dstb_stripes *s)
+{
+	while (!s->err) {
+		s->awaited = NULL;
+		if (dstb_stripes_round(s, REQ_OP_WRITE, choose))
+			continue;
+		if (!s->awaited)
+			dstb_stripes_round(s, REQ_OP_WRITE, skip_outdated);
+		if (!s->awaited)
+			break;
+		s->err = s->err ?: dstb_stripes_must_yield(s->path);
+		wait_var_event_timeout(s->path->set,
+				       s->err || dstb_node_cond(s->awaited).word != s->seen.word,
+				       POLL);
+	}
+	return s->err;
+}
+
+/**
+ * dstb_stripes_write() - write the shards that stripes want
+ * @s:		the stripes. The caller counts as a write in their regions
+ *
+ * Return: 0; -EIO or -ENOSPC from a disk that can't be given up; -EAGAIN if such a holder is away,
+ * or -ENOLINK if no request may wait for it; or the error of dstb_stripes_must_yield(). Any of the
+ * holders may have the new shards then.
+ */
+int dstb_stripes_write(struct dstb_stripes *s)
+{
+	struct dstb_gates *gates = &s->path->wi->gates;
+	int err;
+
+	begin(s);
+	smp_mb(); /* set the bits, then read the conditions: pairs with begin_resync() */
+	err = write_all(s);
+	smp_mb(); /* end the legs, then look: pairs with dstb_gate_begin_copy() */
+	dstb_for_each_stripe(stripe, s)
+		if (stripe->want &&
+		    dstb_gate_state(gates, dstb_stripe_extent(s, stripe)) & DSTB_GATE_COPYING)
+			dstb_gate_mark_stale(gates, stripe->address, DST_DISK_STRIPE);
+	return err;
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Keeps erasures in the list of lost sectors. Each is for a whole stripe. All functions need
+ * process context.
+ */
+#include "regions/erasures.h"
+
+static bool is_listed(struct dstb_write_intent *wi, u64 address, u32 shard)
+{
+	bool listed = false;
+
+	if (READ_ONCE(wi->lost.nr))
+		dstb_lost_extent(&wi->lost, dstb_erasure(address, shard), 1, &listed);
+	return listed;
+}
+
+/* Returns a bit for each shard that has an erasure at @address. */
+u32 dstb_erased_shards(struct dstb_write_intent *wi, u64 address)
+{
+	u32 shards = 0, i;
+
+	if (!dstb_erasures_near(wi, address, 1))
+		return 0;
+	for (i = 0; i < wi->set->map.geo.copies; i++)
+		shards |= is_listed(wi, address, i) << i;
+	return shards;
+}
+
+/* Returns true if what a holder of @shard has at @address is of no use. */
+bool dstb_erased_on(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
+		    u32 shard)
+{
+	enum dst_disk_kept kept;
+
+	if (!is_listed(wi, address, shard))
+		return false;
+	kept = dstb_node_kept(wi, node, dstb_erasure(address, shard), 1);
+	return kept != DST_DISK_KEPT_UNREADABLE && kept != DST_DISK_KEPT_CURRENT;
+}
+
+static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, u32 keep)
+{
+	u64 erasure = dstb_erasure(address, shard);
+	u32 low = address % DST_DISK_LOST_SECTORS, i;
+	struct dstb_keepers keepers = {};
+	const struct dstb_node *node;
+	struct dstb_extent entry;
+	enum dst_disk_kept kept;
+
+	dstb_map_get(&wi->set->map, address >> wi->set->map.geo.shift, &entry);
+	for (i = 0; i < entry.nr; i++) {
+		node = wi->set->nodes[dstb_slot_node(entry.slots[i])];
+		kept = dstb_node_is_ready(node) ? DST_DISK_KEPT_UNREADABLE : DST_DISK_KEPT_CURRENT;
+		if (entry.shards[i] == shard && keep & BIT(i) &&
+		    !dstb_erased_on(wi, node, address, shard))
+			keepers.all[keepers.nr++] = dstb_keeper(dstb_node_id(node), kept);
+	}
+	if (!dstb_lost_add(&wi->lost, erasure - low, (BIT_ULL(DST_DISK_STRIPE) - 1) << low,
+			   &keepers, wi->set->nr_nodes))
+		return false;
+	/* The stripes of an entry share its keepers. So only those of all of them stay. */
+	for (i = 0; i < keepers.nr; i++)
+		keepers.all[i] = dstb_keeper(keepers.all[i], DST_DISK_KEPT_NOTHING);
+	dstb_lost_set_holders(&wi->lost, erasure, &keepers);
+	return true;
+}
+
+/**
+ * dstb_erasures_add() - note that some shards of a stripe are invalid
+ * @wi:		the bitmap of the volume
+ * @address:	of the stripe. No write reaches it now
+ * @shards:	a bit for each of them
+ * @keepers:	a bit for each holder whose slot stays as valid as it is
+ *
+ * The list must be committed before the other holders, or new ones, count as having the stripe.
+ *
+ * Return: false if the list has no room.
+ */
+bool dstb_erasures_add(struct dstb_write_intent *wi, u64 address, unsigned long shards, u32 keepers)
+{
+	u32 shard;
+
+	for_each_set_bit(shard, &shards, DST_DISK_MAX_SHARDS)
+		if (dstb_lost_prepare(&wi->lost) || !add_one(wi, address, shard, keepers))
+			return false;
+	return true;
+}
+
+/* Notes that each holder of some @shards has a stripe durably, or lacks its region. */
+void dstb_erasures_end(struct dstb_write_intent *wi, u64 address, unsigned long shards)
+{
+	u32 shard;
+
+	shards &= dstb_erased_shards(wi, address);
+	for_each_set_bit(shard, &shards, DST_DISK_MAX_SHARDS)
+		dstb_lost_drop(&wi->lost, dstb_erasure(address, shard), DST_DISK_STRIPE);
+	if (shards)
+		dstb_nodes_kick_commit(wi->set);
+}
+
+/**
+ * dstb_erasures_next() - visit the blocks of the volume that have an erasure, in no order
+ * @wi:		the bitmap of the volume
+ * @cursor:	0 to begin
+ * @sector:	gets the first of DST_DISK_STRIPE sectors of the volume
+ *
+ * Return: false at the end.
+ */
+bool dstb_erasures_next(struct dstb_write_intent *wi, u64 *cursor, u64 *sector)
+{
+	const struct dstb_geometry *geo = &wi->set->map.geo;
+	u32 shard;
+
+	while (READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, cursor)) {
+		shard = dstb_erasure_shard(*cursor);
+		*sector = dstb_sector_in(geo, dstb_erasure_address(*cursor), shard);
+		*cursor += DST_DISK_STRIPE;
+		if (shard < geo->data && *sector < geo->capacity)
+			return true;
+	}
+	return false;
+}
+
+/* Like dstb_lost_summarize(), but all in sectors of the volume. */
+struct dstb_lost_summary dstb_erasures_summarize(struct dstb_write_intent *wi)
+{
+	struct dstb_lost_summary summary = {};
+	u64 cursor = 0, sector;
+
+	for (; dstb_erasures_next(wi, &cursor, &sector); summary.total += DST_DISK_STRIPE) {
+		if (!summary.total || sector < summary.first) {
+			summary.first = sector;
+			summary.length = 0;
+		}
+		if (sector == summary.first + summary.length)
+			summary.length += DST_DISK_STRIPE;
+	}
+	return summary;
+}

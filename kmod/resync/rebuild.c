@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The source of a copier in a volume with parity. It reads the shards that the run needs, or
+ * rebuilds them. Those that can't be rebuilt for a minute get an erasure, so that the run can end.
+ *
+ * All functions run in the copier, and sleep.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+#include "regions/erasures.h"
+#include "resync/resync.h"
+
+/* Lets the stripes of a copier stand for @nr_sectors of its run, from @at on. */
+struct dstb_stripes *dstb_run_stripes(struct dstb_copier *copier, u32 at, u32 nr_sectors, u32 want)
+{
+	u64 address = copier->address + at, first = round_down(address, DST_DISK_STRIPE);
+	struct dstb_stripes *s = copier->stripes;
+
+	s->nr = 0;
+	s->prefer = 0;
+	dstb_stripes_add(s, first, DIV_ROUND_UP_ULL(address + nr_sectors - first, DST_DISK_STRIPE),
+			 want);
+	return s;
+}
+
+/* No replay needs most of the journal. So any data will do there. */
+static int fill_journal(struct dstb_stripes *s)
+{
+	dstb_for_each_stripe(stripe, s) {
+		if (!dstb_stripe_error(s, stripe))
+			continue;
+		if (dstb_journal_is_live(s->path->parity, stripe->address))
+			return -EAGAIN;
+		dstb_stripe_clear(s, stripe, ~stripe->valid);
+		stripe->valid = dstb_all_shards(s->word.geo);
+	}
+	return 0;
+}
+
+/* Like dstb_stripes_read() for the stripes of a copier. Returns 0, -EAGAIN or -EIO. */
+int dstb_run_read_stripes(struct dstb_copier *copier)
+{
+	struct dstb_stripes *s = copier->stripes;
+	int err = dstb_stripes_read(s);
+
+	if (err == -EIO && copier->address < dstb_journal_sectors(s->word.geo))
+		return fill_journal(s);
+	return err == -ENOLINK ? -EAGAIN : err;
+}
+
+/* What was rebuilt from a wrong shard agrees with it. No scrub may take that for a proof. */
+static int rebuild(struct dstb_copier *copier)
+{
+	struct dstb_sync *sync = copier->sync;
+	u32 extent = dstb_region_extent(sync->wi, copier->nr);
+	int err = dstb_run_read_stripes(copier);
+
+	if (err == -EAGAIN || !(dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT) ||
+	    !dstb_sync_knows_differences(sync))
+		return err;
+	dstb_for_each_stripe(stripe, copier->stripes)
+		if (stripe->valid == dstb_all_shards(&sync->set->map.geo))
+			return dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_COPIED) ? err :
+											    -EAGAIN;
+	return err;
+}
+
+/**
+ * dstb_rebuild_leg() - get a part of the shard of one holder from the other ones
+ * @copier:	no write can reach its run
+ * @leg:	that holder
+ * @at:		sectors into the run
+ * @nr_sectors:	the length
+ * @buf:	gets the data
+ *
+ * Return: 0; -EIO if too few shards can be read; or -EAGAIN.
+ */
+int dstb_rebuild_leg(struct dstb_copier *copier, u32 leg, u32 at, u32 nr_sectors, void *buf)
+{
+	u32 shard = copier->place.legs[leg].shard, low = (copier->address + at) % DST_DISK_STRIPE;
+	struct dstb_stripes *s = dstb_run_stripes(copier, at, nr_sectors, BIT(shard));
+	int err;
+
+	dstb_for_each_stripe(stripe, s)
+		stripe->bad = BIT(leg);
+	err = rebuild(copier);
+	if (!err)
+		memcpy(buf, dstb_stripe_data(s, s->all, shard) + (low << SECTOR_SHIFT),
+		       nr_sectors << SECTOR_SHIFT);
+	return err;
+}
+
+/* Returns the holders of @entry that get the run. */
+static u32 find_filled(const struct dstb_copier *copier, const struct dstb_extent *entry)
+{
+	struct dstb_node **nodes = copier->sync->set->nodes;
+	u32 holders = 0, i;
+
+	for (i = 0; i < entry->nr; i++)
+		if (dstb_copy_fills(copier->copy, nodes[dstb_slot_node(entry->slots[i])]))
+			holders |= BIT(i);
+	return holders;
+}
+
+/* A disk that fails everything may have failed as a whole, and may return. */
+static bool disks_work(struct dstb_copier *copier)
+{
+	struct dstb_leg_addr control = { .sector = DST_DISK_UNUSED_SECTOR };
+	unsigned long bad = 0;
+	u32 i;
+
+	dstb_for_each_stripe(stripe, copier->stripes)
+		bad |= dstb_stripe_error(copier->stripes, stripe) ? stripe->bad : 0;
+	for_each_set_bit(i, &bad, copier->place.nr_legs) {
+		control.node = copier->place.legs[i].node;
+		if (!dstb_run_test_write(copier, i) ||
+		    dstb_sync_read(copier, &control, 0, DSTB_PART, copier->part))
+			return false;
+	}
+	return true;
+}
+
+static bool all_are_listed(struct dstb_stripes *s)
+{
+	dstb_for_each_stripe(stripe, s)
+		if (dstb_stripe_error(s, stripe) &&
+		    !dstb_erased_shards(s->path->wi, stripe->address))
+			return false;
+	return true;
+}
+
+/* Lists what the run lacks, and the other data that can't be read there. */
+static int erase(struct dstb_copier *copier)
+{
+	struct dstb_stripes *s = copier->stripes;
+	const struct dstb_geometry *geo = s->word.geo;
+	struct dstb_sync *sync = copier->sync;
+	struct dstb_extent entry;
+	u32 shards;
+
+	dstb_map_get(&sync->set->map, dstb_stripe_extent(s, s->all), &entry);
+	dstb_for_each_stripe(stripe, s) {
+		if (!dstb_stripe_error(s, stripe))
+			continue;
+		shards = (stripe->want | dstb_data_shards(geo)) & ~stripe->valid;
+		if (!dstb_erased_shards(sync->wi, stripe->address))
+			pr_err_ratelimited("volume %s: 4 KiB at sector %llu are lost, and perhaps more in that stripe: reads fail until they are written\n",
+					   sync->set->client.name,
+					   dstb_sector_in(geo, stripe->address, __ffs(shards)));
+		if (!dstb_erasures_add(sync->wi, stripe->address, shards,
+				       ~find_filled(copier, &entry)))
+			return -EIO;
+		dstb_stripe_clear(s, stripe, shards);
+	}
+	return sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
+}
+
+static int read_shards(struct dstb_copier *copier, u32 want)
+{
+	dstb_run_stripes(copier, 0, copier->place.nr_sectors, want);
+	return rebuild(copier);
+}
+
+static int read_or_erase(struct dstb_copier *copier, u32 want)
+{
+	struct dstb_write_intent *wi = copier->sync->wi;
+	u32 extent = dstb_region_extent(wi, copier->nr);
+	int err = read_shards(copier, want);
+	bool known;
+
+	if (err != -EIO)
+		return err;
+	known = all_are_listed(copier->stripes);
+	if (!known)
+		dstb_doubt_raise(wi, extent);
+	if (!(known || dstb_copy_has_failed_for_long(copier->copy)) || !disks_work(copier))
+		return err;
+	/* The disks may only just have come back. */
+	err = read_shards(copier, want);
+	if (err != -EIO || !disks_work(copier))
+		return err;
+	err = dstb_sync_is_valid(copier) ? erase(copier) : -EAGAIN;
+	if (!known)
+		dstb_doubt_review(wi, extent);
+	return err;
+}
+
+/**
+ * dstb_rebuild_run() - get the shards of the nodes that lack a run
+ * @copier:	as for dstb_run_read()
+ *
+ * A move takes no lock. A write to any shard makes it copy these stripes again.
+ *
+ * Return: 0; -EIO if some stripes have too few shards; or -EAGAIN.
+ */
+int dstb_rebuild_run(struct dstb_copier *copier)
+{
+	const struct dstb_map *map = &copier->sync->set->map;
+	const struct dstb_extent *to = copier->copy->to;
+	struct dstb_extent entry;
+	u32 want;
+	int err;
+
+	dstb_map_get(map, copier->address >> map->geo.shift, &entry);
+	want = dstb_extent_shards(&map->geo, to ?: &entry, find_filled(copier, to ?: &entry));
+	err = copier->locked ? read_or_erase(copier, want) : read_shards(copier, want);
+	if (err == -EIO && !copier->locked) {
+		guard(mutex)(&copier->sync->damage_lock);
+		return copier->copy->kind->exclusive(copier, want, read_or_erase);
+	}
+	if (!err && copier->locked && !dstb_erasures_near(copier->sync->wi, copier->address,
+							  copier->place.nr_sectors))
+		dstb_stripes_ask_repairs(copier->stripes);
+	return err;
+}
+
+/* Writes a shard of one stripe durably to holder @leg. Returns 0 or -EAGAIN. */
+int dstb_rebuild_write(struct dstb_copier *copier, const struct dstb_stripe *stripe, u32 leg)
+{
+	const struct dstb_leg_addr *to = &copier->place.legs[leg];
+	struct dstb_node *node = dstb_run_node(copier, leg);
+	int err;
+
+	err = dstb_meta_io_one(node, REQ_OP_WRITE, to->sector + stripe->address - copier->address,
+			       DST_DISK_STRIPE,
+			       dstb_stripe_data(copier->stripes, stripe, to->shard));
+	if (err)
+		dstb_node_data_error(node, DSTB_NO_EXTENT, errno_to_blk_status(err), "a repair");
+	return err ? -EAGAIN : 0;
+}
+
+/**
+ * dstb_rebuild_erased() - end the erasures of a stripe, as far as its shards can be read now
+ * @copier:	its run is that stripe, and is locked
+ *
+ * Return: true if any has ended. The stripe of the copier says which holders have failed.
+ */
+bool dstb_rebuild_erased(struct dstb_copier *copier)
+{
+	struct dstb_write_intent *wi = copier->sync->wi;
+	u32 shards = dstb_erased_shards(wi, copier->address), shard, i;
+	const struct dstb_stripe *stripe = copier->stripes->all;
+	struct dstb_node *node;
+
+	if (read_shards(copier, shards) == -EAGAIN)
+		return false;
+	shards &= stripe->valid;
+	for (i = 0; i < copier->place.nr_legs; i++) {
+		node = dstb_run_node(copier, i);
+		shard = copier->place.legs[i].shard;
+		if (!(shards & BIT(shard)) || stripe->done & BIT(i))
+			continue;
+		/* A holder that is away would miss the write, and no bit would say so. */
+		if (dstb_node_is_ready(node) ? dstb_rebuild_write(copier, stripe, i) :
+					       dstb_erased_on(wi, node, copier->address, shard))
+			shards &= ~BIT(shard);
+	}
+	dstb_erasures_end(wi, copier->address, shards);
+	return shards;
+}
