@@ -116,6 +116,26 @@ static __always_inline int dstb_set_copies(struct dstb_layout_args *args, __u64 
 	return 0;
 }
 
+/* For layout(): like dstb_set_copies(), for so many shards of @data and of @parity. May refuse. */
+static __always_inline int dstb_set_shards(struct dstb_layout_args *args, __u64 data, __u64 parity)
+{
+	__u64 min_copies = dstb_layout_param(args, "min_copies", 1);
+
+	if (data < 2 || data > DSTB_MAX_LEGS - 2)
+		return dstb_layout_refuse(args, "data must be from 2 to 14");
+	if (parity < 1 || parity > 2)
+		return dstb_layout_refuse(args, "parity must be 1 or 2");
+	if (data + parity > args->nr_nodes - args->nr_leaving)
+		return dstb_layout_refuse(args,
+					  "there are fewer nodes than shards of data and parity. Add a node");
+	if (!min_copies || min_copies > parity + 1)
+		return dstb_layout_refuse(args, "min_copies must be from 1 to parity + 1");
+	args->data = data;
+	args->copies = data + parity;
+	args->min_copies = min_copies;
+	return 0;
+}
+
 /* For place(): returns true if node @i holds the extent now. */
 static __always_inline bool dstb_holds(struct dstb_place *where, __u32 i)
 {
