@@ -198,6 +198,9 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_SUCCESSOR, "successor", NULL },
 	{ DST_A_VOLUME_QUIESCE_MS, "quiesce-ms", NULL },
 	{ DST_A_VOLUME_INSTANT, "instant", NULL },
+	{ DST_A_VOLUME_DATA_SHARDS, "data-shards", NULL },
+	{ DST_A_VOLUME_JOURNAL_EXTENTS, "journal-extents", NULL },
+	{ DST_A_VOLUME_WRONG, "wrong", NULL },
 	{ 0 },
 };
 
@@ -256,6 +259,7 @@ static const struct dsti_attr_name leg_names[] = {
 	{ DST_A_LEG_NODE, "node", NULL },
 	{ DST_A_LEG_SECTOR, "sector", NULL },
 	{ DST_A_LEG_IN_SYNC, "in-sync", NULL },
+	{ DST_A_LEG_SHARD, "shard", NULL },
 	{ 0 },
 };
 
@@ -267,6 +271,7 @@ static const struct dsti_attr_name map_names[] = {
 	{ DST_A_MAP_EXTENT, "extent", NULL },
 	{ DST_A_MAP_UNWRITTEN, "unwritten", NULL },
 	{ DST_A_MAP_LOST, "lost", NULL },
+	{ DST_A_MAP_SHARD, "shard", NULL },
 	{ 0 },
 };
 
@@ -296,6 +301,7 @@ static const struct dsti_attr_name trial_node_names[] = {
 	{ DST_A_TRIAL_NODE_REMOVED, "removed", NULL },
 	{ DST_A_TRIAL_NODE_USED_BEFORE, "used-before", NULL },
 	{ DST_A_TRIAL_NODE_USED_AFTER, "used-after", NULL },
+	{ DST_A_TRIAL_NODE_MACHINE, "machine", NULL },
 	{ 0 },
 };
 
@@ -312,6 +318,8 @@ static const struct dsti_attr_name trial_names[] = {
 	{ DST_A_TRIAL_TO_COPY, "to-copy", NULL },
 	{ DST_A_TRIAL_NO_ROOM, "no-room", NULL },
 	{ DST_A_TRIAL_REASON, "reason", NULL },
+	{ DST_A_TRIAL_DATA_SHARDS, "data-shards", NULL },
+	{ DST_A_TRIAL_SINGLE_MACHINE, "single-machine", NULL },
 	{ 0 },
 };
 
@@ -831,6 +839,12 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_QUIESCE_MS:
 			info->quiesce_ms = dsti_u32(attr);
 			break;
+		case DST_A_VOLUME_DATA_SHARDS:
+			info->data_shards = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_JOURNAL_EXTENTS:
+			info->journal_extents = dsti_u32(attr);
+			break;
 		}
 	}
 }
@@ -1033,6 +1047,9 @@ void dsti_decode_leg(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst
 		case DST_A_LEG_IN_SYNC:
 			info->in_sync = true;
 			break;
+		case DST_A_LEG_SHARD:
+			info->shard = dsti_u32(attr);
+			break;
 		}
 	}
 }
@@ -1075,6 +1092,9 @@ void dsti_decode_map(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst
 			break;
 		case DST_A_MAP_LOST:
 			info->lost = true;
+			break;
+		case DST_A_MAP_SHARD:
+			info->shard = dsti_u32(attr);
 			break;
 		}
 	}
@@ -1347,6 +1367,9 @@ void dsti_decode_trial_node(struct dsti_pool *pool, struct dsti_attrs attrs, str
 		case DST_A_TRIAL_NODE_USED_AFTER:
 			info->used_after = dsti_u64(attr);
 			break;
+		case DST_A_TRIAL_NODE_MACHINE:
+			info->machine = dsti_u32(attr);
+			break;
 		}
 	}
 }
@@ -1398,6 +1421,12 @@ void dsti_decode_trial(struct dsti_pool *pool, struct dsti_attrs attrs, struct d
 			break;
 		case DST_A_TRIAL_REASON:
 			info->reason = dsti_str(attr);
+			break;
+		case DST_A_TRIAL_DATA_SHARDS:
+			info->data_shards = dsti_u32(attr);
+			break;
+		case DST_A_TRIAL_SINGLE_MACHINE:
+			info->single_machine = dsti_u64(attr);
 			break;
 		}
 	}

@@ -67,6 +67,8 @@ static void put_node(struct nlmsghdr *nlh, const struct dst_trial_node_opts *nod
 	if (node->weight)
 		mnl_attr_put_u32(nlh, DST_A_TRIAL_NODE_WEIGHT, node->weight);
 	mnl_attr_put_u32(nlh, DST_A_TRIAL_NODE_ZONE, node->zone);
+	if (node->machine)
+		mnl_attr_put_u32(nlh, DST_A_TRIAL_NODE_MACHINE, node->machine);
 	if (node->added)
 		mnl_attr_put(nlh, DST_A_TRIAL_NODE_ADDED, 0, NULL);
 	if (node->removed)
@@ -88,7 +90,7 @@ static int visit_trial(struct dsti_pool *pool, const struct nlmsghdr *nlh, void 
 	return pool->err ? pool->err : call->fn(&info, call->arg);
 }
 
-/* The largest request has 12 KiB, which fits into the buffer. */
+/* The largest request has 14 KiB, which fits into the buffer. */
 int dst_trial__run(struct dst_trial *trial, uint64_t size,
 		   int (*fn)(const struct dst_trial_info *info, void *arg), void *arg)
 {

@@ -657,6 +657,8 @@ int dst_volume__scrub(struct dst_handle *handle, const char *name,
 		return dsti_error(handle, -EINVAL, "scrub: repair and end can't be combined");
 	if (known.has_source && !known.repair)
 		return dsti_error(handle, -EINVAL, "scrub: a source is only for a repair");
+	if (known.has_wrong && !known.repair)
+		return dsti_error(handle, -EINVAL, "scrub: a wrong node is only for a repair");
 	err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
 	if (!err)
 		err = dsti_connect(handle);
@@ -670,6 +672,8 @@ int dst_volume__scrub(struct dst_handle *handle, const char *name,
 	put_flag(nlh, DST_A_VOLUME_END, known.end);
 	if (known.has_source)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_SOURCE, known.source);
+	if (known.has_wrong)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_WRONG, known.wrong);
 	return dsti_talk(handle, nlh, NULL);
 }
 

@@ -225,7 +225,7 @@ static bool reaches_copies(struct dstb_attachment *att, bool without, u32 copies
 	if (needed && without)
 		return false;
 	return !missing || (!elsewhere && !needed) ||
-	       missing + stale + copies <= att->super->geo.copies;
+	       missing + stale + copies <= dstb_full_copies(&att->super->geo);
 }
 
 /* Returns the DST_WIRE_NOTE_* for what keeps this machine from taking over, or 0. */

@@ -17,6 +17,7 @@ struct dstb_attachment;
 struct dstb_location;
 struct dstb_options;
 struct dstb_effect;
+struct dstb_geometry;
 struct dstb_node;
 struct dstb_param;
 struct dstb_volume;
@@ -100,6 +101,7 @@ int dstb_netlink_params(struct genl_info *info, int type, struct dstb_param *par
 int dstb_netlink_sectors(const struct nlattr *attr, u64 *sectors, struct dstb_errmsg *errmsg);
 
 /* netlink_map.c */
+int dstb_netlink_put_data(struct sk_buff *skb, int type, const struct dstb_geometry *geo, u32 nr);
 int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol);
 int dstb_netlink_put_slots(struct sk_buff *skb, struct dstb_node *node);
 

@@ -191,6 +191,7 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, super->geo.capacity) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, super->geo.block_size) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_COPIES, super->geo.copies) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_DATA_SHARDS, super->geo.data) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, super->geo.min_copies) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_NR_NODES, super->label.record.nr) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, super->label.record.nr) ?:

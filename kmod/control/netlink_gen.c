@@ -120,7 +120,7 @@ const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAME + 1] = {
 	[DST_A_RULE_NAME] = { .type = NLA_NUL_STRING, .len = 71, },
 };
 
-const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_USED_AFTER + 1] = {
+const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_MACHINE + 1] = {
 	[DST_A_TRIAL_NODE_SIZE] = { .type = NLA_U64, },
 	[DST_A_TRIAL_NODE_WEIGHT] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_trial_node_weight_range),
 	[DST_A_TRIAL_NODE_ZONE] = { .type = NLA_U32, },
@@ -128,6 +128,7 @@ const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_USED_AFTER + 
 	[DST_A_TRIAL_NODE_REMOVED] = { .type = NLA_FLAG, },
 	[DST_A_TRIAL_NODE_USED_BEFORE] = { .type = NLA_U64, },
 	[DST_A_TRIAL_NODE_USED_AFTER] = { .type = NLA_U64, },
+	[DST_A_TRIAL_NODE_MACHINE] = NLA_POLICY_MAX(NLA_U32, 256),
 };
 
 /* DST_CMD_VOLUME_CREATE - do */
@@ -189,11 +190,12 @@ static const struct nla_policy dstb_volume_resume_nl_policy[DST_A_VOLUME_GENERAT
 };
 
 /* DST_CMD_VOLUME_SCRUB - do */
-static const struct nla_policy dstb_volume_scrub_nl_policy[DST_A_VOLUME_SOURCE + 1] = {
+static const struct nla_policy dstb_volume_scrub_nl_policy[DST_A_VOLUME_WRONG + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_REPAIR] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_END] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_SOURCE] = NLA_POLICY_MAX(NLA_U32, 255),
+	[DST_A_VOLUME_WRONG] = NLA_POLICY_MAX(NLA_U32, 255),
 };
 
 /* DST_CMD_NODE_SUSPEND - do */
@@ -442,7 +444,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_scrub_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_scrub_nl_policy,
-		.maxattr	= DST_A_VOLUME_SOURCE,
+		.maxattr	= DST_A_VOLUME_WRONG,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

@@ -17,7 +17,7 @@ extern const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1];
 extern const struct nla_policy dstb_node_nl_policy[DST_A_NODE_CREDIBLE + 1];
 extern const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1];
 extern const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAME + 1];
-extern const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_USED_AFTER + 1];
+extern const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_MACHINE + 1];
 
 int dstb_nl_do_admin(const struct genl_split_ops *ops, struct sk_buff *skb,
 		     struct genl_info *info);

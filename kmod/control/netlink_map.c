@@ -9,24 +9,24 @@
 
 static u32 count_serving(const struct dstb_core *core, const struct dstb_extent *entry)
 {
-	u32 nr = 0, k;
+	u32 holders = 0, k;
 
 	for (k = 0; k < entry->nr; k++)
-		nr += dstb_core_serves(core, entry, dstb_slot_node(entry->slots[k]));
-	return nr;
+		holders |= dstb_core_serves(core, entry, dstb_slot_node(entry->slots[k])) << k;
+	return dstb_extent_copies(&core->map->geo, entry, holders);
 }
 
 /* An heir serves only extents that have no holder in sync. Lost extents need no copy. */
 static u32 count_least_copies(const struct dstb_node_set *set)
 {
-	u32 copies = dstb_map_fewest(&set->map), cursor = 0;
+	u32 copies = dstb_copies_of(&set->map.geo, dstb_map_fewest(&set->map)), cursor = 0;
 	struct dstb_extent entry;
 
 	while (copies && !dstb_nodes_have_data(set, DSTB_ANY_NODE, DSTB_LINK_READY, copies))
 		copies--;
 	if (copies && !set->map.nr_lost)
 		return copies;
-	copies = dstb_map_most(&set->map);
+	copies = dstb_copies_of(&set->map.geo, dstb_map_most(&set->map));
 	while (copies && dstb_map_next_group(&set->map, &cursor, &entry))
 		if (!(entry.flags & DST_DISK_EXTENT_LOST))
 			copies = min(copies, count_serving(set->core, &entry));
@@ -46,9 +46,24 @@ static u32 count_unplaced(const struct dstb_node_set *set)
 	return nr;
 }
 
-static int put_extent_bytes(struct sk_buff *skb, int type, const struct dstb_geometry *geo, u32 nr)
+/* Puts the bytes of the volume that @nr extents hold. */
+int dstb_netlink_put_data(struct sk_buff *skb, int type, const struct dstb_geometry *geo, u32 nr)
 {
-	return dstb_netlink_put_bytes(skb, type, min(dstb_extent_sectors(geo, nr), geo->capacity));
+	u64 sectors = dstb_extent_sectors(geo, nr) * dstb_holders_needed(geo);
+
+	return dstb_netlink_put_bytes(skb, type, min(sectors, geo->capacity));
+}
+
+/* Returns the sectors of the volume that are in written pieces. */
+static u64 count_written(const struct dstb_map *map)
+{
+	const struct dstb_geometry *geo = &map->geo;
+	u64 pieces = map->nr_pieces;
+	u32 extent;
+
+	for (extent = 0; extent < dstb_journal_extents(geo); extent++)
+		pieces -= dstb_count_pieces(dstb_map_written(map, extent));
+	return min(pieces * dstb_holders_needed(geo) << dstb_piece_shift(geo), geo->capacity);
 }
 
 static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
@@ -60,25 +75,23 @@ static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
 	err = dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, geo->capacity) ?:
 	      nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, geo->block_size) ?:
 	      nla_put_u32(skb, DST_A_VOLUME_COPIES, geo->copies) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_DATA_SHARDS, geo->data) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_JOURNAL_EXTENTS, dstb_journal_extents(geo)) ?:
 	      nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, geo->min_copies) ?:
 	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_MAX_SIZE,
-				     dstb_extent_sectors(geo, dstb_geometry_max_extents(geo))) ?:
+				     dstb_geometry_capacity(geo, dstb_geometry_max_extents(geo))) ?:
 	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_EXTENT_SIZE, dstb_extent_sectors(geo, 1)) ?:
 	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_DATA_OFFSET, geo->data_offset) ?:
 	      nla_put_u32(skb, DST_A_VOLUME_COLUMNS, geo->columns) ?:
 	      nla_put_u32(skb, DST_A_VOLUME_CHUNK, geo->chunk << SECTOR_SHIFT) ?:
-	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_WRITTEN,
-				     min((u64)set->map.nr_pieces << dstb_piece_shift(geo),
-					 geo->capacity)) ?:
-	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_DOUBTFUL,
-				     dstb_extent_sectors(geo, set->map.nr_doubted)) ?:
-	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_COPIED_IN_DOUBT,
-				     dstb_extent_sectors(geo, set->map.nr_copied)) ?:
-	      put_extent_bytes(skb, DST_A_VOLUME_UNLISTED, geo, set->map.nr_unlisted) ?:
-	      put_extent_bytes(skb, DST_A_VOLUME_UNAVAILABLE, geo,
-			       dstb_core_count_unavailable(set->core)) ?:
-	      put_extent_bytes(skb, DST_A_VOLUME_LOST_EXTENTS, geo, set->map.nr_lost) ?:
-	      put_extent_bytes(skb, DST_A_VOLUME_LOST_UNPLACED, geo, count_unplaced(set)) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_WRITTEN, count_written(&set->map)) ?:
+	      dstb_netlink_put_data(skb, DST_A_VOLUME_DOUBTFUL, geo, set->map.nr_doubted) ?:
+	      dstb_netlink_put_data(skb, DST_A_VOLUME_COPIED_IN_DOUBT, geo, set->map.nr_copied) ?:
+	      dstb_netlink_put_data(skb, DST_A_VOLUME_UNLISTED, geo, set->map.nr_unlisted) ?:
+	      dstb_netlink_put_data(skb, DST_A_VOLUME_UNAVAILABLE, geo,
+				    dstb_core_count_unavailable(set->core)) ?:
+	      dstb_netlink_put_data(skb, DST_A_VOLUME_LOST_EXTENTS, geo, set->map.nr_lost) ?:
+	      dstb_netlink_put_data(skb, DST_A_VOLUME_LOST_UNPLACED, geo, count_unplaced(set)) ?:
 	      nla_put_u32(skb, DST_A_VOLUME_LEAST_COPIES, count_least_copies(set)) ?:
 	      dstb_netlink_put_survival(skb, set);
 	spin_unlock_irq(&set->lock);
@@ -165,25 +178,29 @@ static int put_legs(struct sk_buff *skb, struct dstb_node_set *set, u64 sector, 
 	const struct dstb_geometry *geo = &set->map.geo;
 	u64 run, address = dstb_address_of(geo, sector, &run);
 	bool lost = dstb_map_flags(&set->map, address >> geo->shift) & DST_DISK_EXTENT_LOST;
-	struct dstb_placement place;
+	struct dstb_extent entry;
 	u32 i;
 
 	run = min(run, dstb_map_alike(&set->map, address));
-	dstb_locate(&set->map, address, min_t(u64, nr, run), &place);
+	dstb_map_get(&set->map, address >> geo->shift, &entry);
 	if (nla_put_string(skb, DST_A_MAP_VOLUME, set->client.name) ||
 	    nla_put_u64_64bit(skb, DST_A_MAP_SECTOR, sector, 0) ||
-	    nla_put_u32(skb, DST_A_MAP_NR_SECTORS, place.nr_sectors) ||
+	    nla_put_u32(skb, DST_A_MAP_NR_SECTORS, min_t(u64, nr, run)) ||
+	    nla_put_u32(skb, DST_A_MAP_SHARD, dstb_column_of(geo, sector)) ||
 	    nla_put_u32(skb, DST_A_MAP_EXTENT, address >> geo->shift) ||
 	    put_flag(skb, DST_A_MAP_LOST, lost) ||
 	    put_flag(skb, DST_A_MAP_UNWRITTEN, !lost && !dstb_map_has_data(&set->map, address)))
 		return -EMSGSIZE;
-	for (i = 0; i < place.nr_legs; i++) {
-		const struct dstb_leg_addr *leg = &place.legs[i];
+	for (i = 0; i < entry.nr; i++) {
+		const struct dstb_node *node = set->nodes[dstb_slot_node(entry.slots[i])];
+		u64 at = dstb_extent_sectors(geo, dstb_slot_index(entry.slots[i])) +
+			 (address & (dstb_extent_sectors(geo, 1) - 1));
 		struct nlattr *nest = nla_nest_start(skb, DST_A_MAP_LEG);
 
-		if (!nest || nla_put_u32(skb, DST_A_LEG_NODE, set->nodes[leg->node]->number) ||
-		    nla_put_u64_64bit(skb, DST_A_LEG_SECTOR, leg->sector - geo->data_offset, 0) ||
-		    put_flag(skb, DST_A_LEG_IN_SYNC, dstb_node_in_sync(set->nodes[leg->node])))
+		if (!nest || nla_put_u32(skb, DST_A_LEG_NODE, node->number) ||
+		    nla_put_u32(skb, DST_A_LEG_SHARD, entry.shards[i]) ||
+		    nla_put_u64_64bit(skb, DST_A_LEG_SECTOR, at, 0) ||
+		    put_flag(skb, DST_A_LEG_IN_SYNC, dstb_node_in_sync(node)))
 			return -EMSGSIZE;
 		nla_nest_end(skb, nest);
 	}
@@ -196,6 +213,7 @@ static int find_lost(struct genl_info *info, const struct dstb_map *map, u64 *se
 	u32 extent = dstb_netlink_u32(info->attrs[DST_A_MAP_EXTENT], 0);
 	const struct dstb_geometry *geo = &map->geo;
 
+	extent = max(extent, dstb_journal_extents(geo));
 	for (; map->nr_lost && extent < geo->nr_extents; extent++) {
 		if (!(dstb_map_flags(map, extent) & DST_DISK_EXTENT_LOST))
 			continue;

@@ -7,9 +7,20 @@
 #include "control/netlink.h"
 #include "volume/volume.h"
 
-static bool takes_extents(const struct dstb_node *node)
+/* Returns how many extents a node could hold. */
+static u32 room_of(const struct dstb_node *node)
 {
-	return dstb_node_is_awaited(node) && !node->config.leaving;
+	const struct dstb_geometry *geo = &node->set->map.geo;
+
+	if (!dstb_node_is_awaited(node) || node->config.leaving)
+		return 0;
+	return min(dstb_geometry_slots(geo, node->data_sectors), geo->nr_extents);
+}
+
+/* Returns how many holders of an extent may share a machine or a zone. */
+static u32 most_together(const struct dstb_geometry *geo)
+{
+	return dstb_has_parity(geo) ? geo->copies - geo->data : 1;
 }
 
 /* Returns the slots of node @i. With @machine, those of the machine whose first node it is. */
@@ -23,8 +34,7 @@ static u64 usable_slots(const struct dstb_node_set *set, u32 i, bool machine)
 			continue;
 		if (k < i)
 			return 0;
-		if (takes_extents(set->nodes[k]))
-			slots += dstb_geometry_slots(&set->map.geo, set->nodes[k]->data_sectors);
+		slots += room_of(set->nodes[k]);
 	}
 	return slots;
 }
@@ -40,35 +50,48 @@ static u64 zone_slots(const struct dstb_node_set *set, u32 i, bool *first)
 		if (set->nodes[k]->config.zone != set->nodes[i]->config.zone)
 			continue;
 		*first &= k >= i;
-		if (takes_extents(set->nodes[k]))
-			slots += dstb_geometry_slots(&set->map.geo, set->nodes[k]->data_sectors);
+		slots += room_of(set->nodes[k]);
 	}
 	return slots;
 }
 
-/* A node, a zone, and with @machine a machine, each take at most one copy of an extent. */
+/* A zone, and with @machine a machine, each take only most_together() holders of an extent. */
 static bool has_room_to_heal(const struct dstb_node_set *set, bool machine)
 {
 	u64 extents = set->map.geo.nr_extents, total = 0, largest = 0, own, zone;
+	u64 most = extents * most_together(&set->map.geo);
 	bool first;
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++) {
 		own = usable_slots(set, i, machine);
 		if (!set->nodes[i]->config.zone) {
-			total += min(own, extents);
-			largest = max(largest, min(own, extents));
+			total += min(own, most);
+			largest = max(largest, min(own, most));
 			continue;
 		}
 		zone = zone_slots(set, i, &first);
-		total += first ? min(zone, extents) : 0;
-		largest = max(largest, min(zone, extents) - min(zone - min(own, zone), extents));
+		total += first ? min(zone, most) : 0;
+		largest = max(largest, min(zone, most) - min(zone - min(own, zone), most));
 	}
 	return total - largest >= extents * set->map.geo.copies;
 }
 
-/* Returns the sectors that have two copies on one machine, although another machine has none. */
-static u64 count_crowded(const struct dstb_node_set *set)
+/* Returns how many shards of an extent the machines could take, so that each may fail. */
+static u32 count_places(const struct dstb_node_set *set, const u16 *machines)
+{
+	u32 places = 0, before, i, k;
+
+	for (i = 0; i < set->nr_data; i++) {
+		for (k = 0, before = 0; k < i; k++)
+			before += machines[k] == machines[i] && room_of(set->nodes[k]);
+		places += room_of(set->nodes[i]) && before < most_together(&set->map.geo);
+	}
+	return places;
+}
+
+/* Returns the extents that have too many holders on one machine, although another could help. */
+static u32 count_crowded(const struct dstb_node_set *set)
 {
 	const struct dstb_geometry *geo = &set->map.geo;
 	u16 machines[DSTB_MAX_NODES];
@@ -80,8 +103,11 @@ static u64 count_crowded(const struct dstb_node_set *set)
 	}
 	if (nr < 2 || nr == set->nr_data)
 		return 0;
-	nr = dstb_map_count_crowded(&set->map, machines, min_t(u32, nr, geo->copies));
-	return min(dstb_extent_sectors(geo, nr), geo->capacity);
+	if (!dstb_has_parity(geo))
+		return dstb_map_count_crowded(&set->map, machines, min_t(u32, nr, geo->copies));
+	if (count_places(set, machines) < geo->copies)
+		return 0;
+	return dstb_map_count_exposed(&set->map, machines);
 }
 
 int dstb_netlink_put_survival(struct sk_buff *skb, const struct dstb_node_set *set)
@@ -90,7 +116,8 @@ int dstb_netlink_put_survival(struct sk_buff *skb, const struct dstb_node_set *s
 
 	return put_flag(skb, DST_A_VOLUME_ROOM_TO_HEAL, has_room_to_heal(set, false)) ?:
 	       put_flag(skb, DST_A_VOLUME_ROOM_FOR_MACHINE, has_room_to_heal(set, true)) ?:
-	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_CROWDED, count_crowded(set)) ?:
+	       dstb_netlink_put_data(skb, DST_A_VOLUME_CROWDED, &set->map.geo,
+				     count_crowded(set)) ?:
 	       put_flag(skb, DST_A_VOLUME_HAS_VOTES, has_votes) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_SPARE_VOTES, dstb_core_spare_votes(set->core));
 }

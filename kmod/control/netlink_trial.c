@@ -17,6 +17,7 @@
  * @nr_nodes:	including those that are added
  * @nr_first:	without them
  * @removed:	the nodes that leave
+ * @machines:	of the nodes, as they were given
  * @before:	the map of the new volume
  * @after:	the map after the pass
  * @forecast:	of that pass
@@ -27,6 +28,7 @@ struct trial {
 	u32 nr_nodes;
 	u32 nr_first;
 	DECLARE_BITMAP(removed, DSTB_MAX_NODES);
+	u16 machines[DSTB_MAX_NODES];
 	struct dstb_map before;
 	struct dstb_map after;
 	struct dstb_forecast forecast;
@@ -35,7 +37,7 @@ struct trial {
 static int parse_node(struct trial *t, const struct nlattr *nest, struct dstb_errmsg *errmsg)
 {
 	struct nlattr *tb[DST_A_TRIAL_NODE_MAX + 1];
-	u32 i = t->nr_nodes++;
+	u32 i = t->nr_nodes++, k = 0;
 	int err;
 
 	if (i == DSTB_MAX_NODES)
@@ -47,7 +49,10 @@ static int parse_node(struct trial *t, const struct nlattr *nest, struct dstb_er
 		return err;
 	t->draft.nodes[i].weight = dstb_netlink_u32(tb[DST_A_TRIAL_NODE_WEIGHT], 100);
 	t->draft.nodes[i].zone = dstb_netlink_u32(tb[DST_A_TRIAL_NODE_ZONE], 0);
-	t->draft.nodes[i].machine = i + 1;
+	t->machines[i] = dstb_netlink_u32(tb[DST_A_TRIAL_NODE_MACHINE], 0);
+	while (t->machines[k] != t->machines[i])
+		k++;
+	t->draft.nodes[i].machine = (t->machines[i] ? k : i) + 1;
 	__assign_bit(i, t->removed, tb[DST_A_TRIAL_NODE_REMOVED]);
 	if (!tb[DST_A_TRIAL_NODE_ADDED] && t->draft.layout.nr_nodes++ != i)
 		return dstb_attr_error(errmsg, nest, -EINVAL, "nodes that are added come last");
@@ -133,10 +138,27 @@ static int change_nodes(struct trial *t, struct dstb_errmsg *errmsg)
 	return err ?: dstb_forecast_check(&t->forecast, draft, &geo, errmsg);
 }
 
-/* Reports the extents of the new volume that have two copies in one zone, or all of them. */
+/* Reports the extents of the new volume that the loss of a zone, or of a machine, can destroy. */
+static int put_exposed(struct sk_buff *skb, const struct trial *t, int type, bool zones)
+{
+	const struct dstb_layout_node *nodes = t->draft.nodes;
+	u16 domains[DSTB_MAX_NODES];
+	u32 i, k;
+
+	for (i = 0; i < t->nr_nodes; i++) {
+		for (k = 0; nodes[k].zone != nodes[i].zone;)
+			k++;
+		domains[i] = !zones ? nodes[i].machine : nodes[i].zone ? k + 1 : 0;
+	}
+	cond_resched();
+	return dstb_netlink_put_data(skb, type, &t->before.geo,
+				     dstb_map_count_exposed(&t->before, domains));
+}
+
+/* Reports the extents of the new volume that have two holders in one zone. */
 static int put_zones(struct sk_buff *skb, const struct trial *t)
 {
-	u32 shared = 0, single = 0, extent, pairs, zone, i, k;
+	u32 shared = 0, extent, pairs, zone, i, k;
 	const struct dstb_layout_node *nodes = t->draft.nodes;
 	struct dstb_extent entry;
 
@@ -148,14 +170,9 @@ static int put_zones(struct sk_buff *skb, const struct trial *t)
 				pairs += nodes[dstb_slot_node(entry.slots[k])].zone == zone;
 		}
 		shared += !!pairs;
-		single += nodes[dstb_slot_node(entry.slots[0])].zone &&
-			  pairs == entry.nr * (entry.nr - 1) / 2;
 		cond_resched();
 	}
-	return dstb_netlink_put_bytes(skb, DST_A_TRIAL_SHARED_ZONE,
-				      dstb_extent_sectors(&t->before.geo, shared)) ?:
-	       dstb_netlink_put_bytes(skb, DST_A_TRIAL_SINGLE_ZONE,
-				      dstb_extent_sectors(&t->before.geo, single));
+	return dstb_netlink_put_data(skb, DST_A_TRIAL_SHARED_ZONE, &t->before.geo, shared);
 }
 
 static int put_trial(struct sk_buff *skb, const struct trial *t, const char *reason)
@@ -172,6 +189,7 @@ static int put_trial(struct sk_buff *skb, const struct trial *t, const char *rea
 					   dstb_extent_sectors(geo, t->draft.nodes[i].slots)) ||
 		    nla_put_u32(skb, DST_A_TRIAL_NODE_WEIGHT, t->draft.nodes[i].weight) ||
 		    nla_put_u32(skb, DST_A_TRIAL_NODE_ZONE, t->draft.nodes[i].zone) ||
+		    nla_put_u32(skb, DST_A_TRIAL_NODE_MACHINE, t->machines[i]) ||
 		    (i >= t->nr_first && nla_put_flag(skb, DST_A_TRIAL_NODE_ADDED)) ||
 		    (test_bit(i, t->removed) && nla_put_flag(skb, DST_A_TRIAL_NODE_REMOVED)) ||
 		    dstb_netlink_put_bytes(skb, DST_A_TRIAL_NODE_USED_BEFORE,
@@ -185,6 +203,9 @@ static int put_trial(struct sk_buff *skb, const struct trial *t, const char *rea
 	       dstb_netlink_put_bytes(skb, DST_A_TRIAL_EXTENT_SIZE, dstb_extent_sectors(geo, 1)) ?:
 	       nla_put_u32(skb, DST_A_TRIAL_COPIES, geo->copies) ?:
 	       nla_put_u32(skb, DST_A_TRIAL_COLUMNS, geo->columns) ?: put_zones(skb, t) ?:
+	       nla_put_u32(skb, DST_A_TRIAL_DATA_SHARDS, geo->data) ?:
+	       put_exposed(skb, t, DST_A_TRIAL_SINGLE_ZONE, true) ?:
+	       put_exposed(skb, t, DST_A_TRIAL_SINGLE_MACHINE, false) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_TRIAL_TO_COPY, t->forecast.to_copy) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_TRIAL_NO_ROOM,
 				      dstb_extent_sectors(geo, t->forecast.no_room)) ?:
@@ -204,7 +225,7 @@ static int run_trial(struct trial *t, struct genl_info *info)
 	err = change_nodes(t, &refusal);
 	if (err && !refusal.text[0])
 		return err;
-	reply = genlmsg_new(NLMSG_GOODSIZE + t->nr_nodes * 80, GFP_KERNEL);
+	reply = genlmsg_new(NLMSG_GOODSIZE + t->nr_nodes * 88, GFP_KERNEL);
 	if (!reply)
 		return -ENOMEM;
 	err = genlmsg_iput(reply, info) ? put_trial(reply, t, refusal.text) : -EMSGSIZE;

@@ -483,12 +483,30 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 	return err ?: dstb_netlink_reply_effect(info, &effect);
 }
 
+/* With copies the operator names the right node, and with parity the wrong one. */
+static int parse_scrub_node(struct genl_info *info, const struct dstb_volume *vol, u32 *node)
+{
+	const struct nlattr *source = info->attrs[DST_A_VOLUME_SOURCE];
+	const struct nlattr *wrong = info->attrs[DST_A_VOLUME_WRONG];
+
+	*node = dstb_netlink_u32(source ?: wrong, DSTB_MAJORITY);
+	if (source && dstb_has_parity(&vol->set.map.geo))
+		return dstb_error(msg_of(info), -EINVAL,
+				  "volume '%s' has parity, so no node alone is a source [name-wrong]",
+				  vol->set.client.name);
+	if (wrong && !dstb_has_parity(&vol->set.map.geo))
+		return dstb_error(msg_of(info), -EINVAL,
+				  "volume '%s' has no parity to rebuild a node from [no-majority]",
+				  vol->set.client.name);
+	return 0;
+}
+
 int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	bool repair = nla_get_flag(info->attrs[DST_A_VOLUME_REPAIR]);
-	u32 source = dstb_netlink_u32(info->attrs[DST_A_VOLUME_SOURCE], DSTB_MAJORITY);
 	bool end = nla_get_flag(info->attrs[DST_A_VOLUME_END]);
 	struct dstb_volume *vol;
+	u32 node;
 	int err;
 
 	if (repair && end)
@@ -497,7 +515,8 @@ int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	err = dstb_volume_scrub(vol, repair, source, end, msg_of(info));
+	err = parse_scrub_node(info, vol, &node) ?:
+	      dstb_volume_scrub(vol, repair, node, end, msg_of(info));
 	dstb_netlink_put_volume(vol);
 	return err;
 }

@@ -449,6 +449,40 @@ u32 dstb_map_count_crowded(const struct dstb_map *map, const u16 *domains, u32 w
 	return crowded;
 }
 
+/* Returns a bit for each holder of an extent that is in @domain. */
+static u32 holders_in(const struct dstb_extent *entry, const u16 *domains, u32 domain)
+{
+	u32 holders = 0, i;
+
+	for (i = 0; domain && i < entry->nr; i++)
+		holders |= (u32)(domains[dstb_slot_node(entry->slots[i])] == domain) << i;
+	return holders;
+}
+
+/**
+ * dstb_map_count_exposed() - count the extents that the loss of one failure domain can destroy
+ * @map:	the map
+ * @domains:	for each node, a number for its machine or zone; 0 for none
+ *
+ * Return: their number. Extents that lack holders do not count.
+ */
+u32 dstb_map_count_exposed(const struct dstb_map *map, const u16 *domains)
+{
+	u32 exposed = 0, cursor, lost, nr, i;
+	struct dstb_extent entry;
+
+	for (cursor = 0; (nr = dstb_map_next_group(map, &cursor, &entry));) {
+		for (i = 0; i < entry.nr; i++) {
+			lost = holders_in(&entry, domains, domains[dstb_slot_node(entry.slots[i])]);
+			if (!dstb_extent_copies(&map->geo, &entry, ~lost))
+				break;
+		}
+		if (i < entry.nr && entry.nr >= map->geo.copies)
+			exposed += nr;
+	}
+	return exposed;
+}
+
 /* Returns true if each extent that node @of holds has a copy among @nodes. */
 bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of)
 {

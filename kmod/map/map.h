@@ -412,6 +412,7 @@ u32 dstb_map_most(const struct dstb_map *map);
 u32 dstb_map_next_group(const struct dstb_map *map, u32 *cursor, struct dstb_extent *out);
 bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of, u32 copies);
 u32 dstb_map_count_crowded(const struct dstb_map *map, const u16 *domains, u32 wanted);
+u32 dstb_map_count_exposed(const struct dstb_map *map, const u16 *domains);
 bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of);
 bool dstb_map_is_plain(const struct dstb_map *map, u32 node);
 u32 dstb_map_crc(const struct dstb_map *map);

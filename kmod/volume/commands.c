@@ -219,14 +219,17 @@ void dstb_volume_thaw(struct dstb_volume *vol)
 	dstb_resync_resume(vol->members.sync);
 }
 
-/* Gets the uuid of the disk from which a scrub repairs, unless the majority decides. */
+/* Gets the uuid of the disk that the operator has named for a repair, unless the majority decides. */
 static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
 		       struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node *node;
 
-	if (source == DSTB_MAJORITY && vol->set.map.geo.copies > 2)
+	if (source == DSTB_MAJORITY && dstb_full_copies(&vol->set.map.geo) > 2)
 		return 0;
+	if (source == DSTB_MAJORITY && dstb_has_parity(&vol->set.map.geo))
+		return dstb_error(errmsg, -EINVAL,
+				  "one parity can't tell which shard is wrong [name-wrong]");
 	if (source == DSTB_MAJORITY)
 		return dstb_error(errmsg, -EINVAL,
 				  "two copies have no majority [no-majority]");
@@ -255,7 +258,8 @@ static bool has_findings(struct dstb_volume *vol)
  * dstb_volume_scrub() - start or stop a background comparison of all copies
  * @vol:	the volume
  * @repair:	overwrite wrong sectors
- * @source:	number of the node that is right; DSTB_MAJORITY to let the copies vote
+ * @source:	number of the node that is right, but with parity of the one that is wrong;
+ *		DSTB_MAJORITY to let the copies vote, or two parities decide
  * @end:	stop the running scrub
  * @errmsg:	gets the error message
  *

@@ -212,10 +212,13 @@ static const struct option_def volume_wait_options[] = {
 
 static const struct option_def volume_scrub_options[] = {
 	{ .name = "repair",
-	  .help = "overwrite sectors that differ from the majority" },
+	  .help = "overwrite sectors that differ from the majority, or from two parities" },
 	{ .name = "source",
 	  .arg = "NUMBER",
 	  .help = "with --repair: this node is right. Needed if there are only two copies" },
+	{ .name = "wrong",
+	  .arg = "NUMBER",
+	  .help = "with --repair and parity: this node is wrong. Needed with one parity" },
 	{ .name = "wait", .help = "wait until it has ended; status 1 if copies still differ" },
 	{ .name = "all", .help = "in place of VOL: each volume that has copies to compare" },
 	{ .name = "stop", .help = "end the scrub that runs" },

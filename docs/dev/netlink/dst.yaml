@@ -187,7 +187,7 @@ attribute-sets:
       - { name: reason, type: string }
       - { name: size, type: u64, doc: "bytes" }
       - { name: block-size, type: u32, doc: "bytes" }
-      - { name: copies, type: u32, doc: "that the policy wants of each extent" }
+      - { name: copies, type: u32, doc: "holders that the policy wants of each extent; with parity, its shards" }
       - { name: policy-faults, type: u64, doc: "wrong answers of the policy so far" }
       - { name: open, type: u32, doc: "open count of the block device" }
       - { name: held, type: u32, doc: "requests that wait: for a quorum, an extent that changes, or the end of a quiesce" }
@@ -250,12 +250,12 @@ attribute-sets:
       - { name: dry-run, type: flag, doc: "only check the command, and report what it would copy" }
       - { name: shrink, type: flag, doc: "resize: allow a smaller size. The data beyond it is lost" }
       - { name: to-copy, type: u64, doc: "bytes that the command makes DST write to other nodes" }
-      - { name: extent-size, type: u64, doc: "bytes" }
+      - { name: extent-size, type: u64, doc: "bytes of a slot. With parity, an extent has data-shards times as much data" }
       - { name: data-offset, type: u64, doc: "where the first slot is on each disk, in bytes" }
       - { name: columns, type: u32, doc: "extents that get the chunks of the volume in turn; 1 without stripes" }
       - { name: chunk, type: u32, doc: "bytes; 0 without stripes" }
       - { name: written, type: u64, doc: "bytes of the extents that were written. The others read as zeroes, and are never copied" }
-      - { name: least-copies, type: u32, doc: "the fewest current copies in service that any extent has, unless it is lost" }
+      - { name: least-copies, type: u32, doc: "the fewest current copies in service that any extent has, unless it is lost. With parity, data-shards shards count as one copy, and each further shard as another" }
       - { name: policy-missing, type: flag, doc: "the policy is not loaded, or has refused the volume. No data moves" }
       - { name: room-to-heal, type: flag, doc: "whichever node is lost, the others have enough free slots for its extents" }
       - { name: moving, type: flag, doc: "a pass is under way, or paused" }
@@ -283,7 +283,7 @@ attribute-sets:
       - { name: has-votes, type: flag, doc: "the nodes that can be reached have enough votes for a commit" }
       - { name: spare-votes, type: u32, doc: "how many of them may fail, whichever they are, before that ends" }
       - { name: room-for-machine, type: flag, doc: "like room-to-heal, for all nodes of a machine, and with copies on different machines" }
-      - { name: crowded, type: u64, doc: "bytes that have two copies on one machine, although another machine has none" }
+      - { name: crowded, type: u64, doc: "bytes that have two copies on one machine, although another machine has none. With parity: more shards than parities, although there are enough machines and disks" }
       - { name: no-failover, type: string, doc: "why no standby could take over; on a standby, why this one could not. Empty if one could" }
       - { name: has-standby, type: flag, doc: "on the primary: a machine stands by, ready or not" }
       - { name: no-route, type: flag, doc: "the requests of a standby of a shared volume do not reach the primary" }
@@ -295,6 +295,9 @@ attribute-sets:
       - { name: successor, type: string, checks: { max-len: 64 }, doc: "demote: the host name or address of the standby that is to take over" }
       - { name: quiesce-ms, type: u32, checks: { min: 1000, max: 60000 }, doc: "the time that its quiesce has left; 0 if it is not quiesced" }
       - { name: instant, type: binary, checks: { exact-len: 32 }, doc: "quiesce: bit n % 8 of byte n / 8 says that node n has its data" }
+      - { name: data-shards, type: u32, doc: "so many shards of an extent are data, and the others of copies are parity; 0 without parity" }
+      - { name: journal-extents, type: u32, doc: "with parity: so many extents are the journal. Those of the data follow" }
+      - { name: wrong, type: u32, checks: { max: 255 }, doc: "scrub: with repair and parity, the number of the node that is wrong" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -340,11 +343,12 @@ attribute-sets:
       - { name: parameters, type: string, doc: "a line NAME: MEANING for each parameter" }
   -
     name: leg
-    doc: One copy of some sectors.
+    doc: One copy of some sectors, or one shard of their stripes.
     attributes:
       - { name: node, type: u32 }
       - { name: sector, type: u64, doc: "in the data area of the node" }
       - { name: in-sync, type: flag }
+      - { name: shard, type: u32, doc: "with parity: from 0 on the data, then P and Q" }
   -
     name: map
     doc: Where sectors of a volume are stored.
@@ -356,6 +360,7 @@ attribute-sets:
       - { name: extent, type: u32 }
       - { name: unwritten, type: flag, doc: "these sectors are unwritten, and read as zeroes" }
       - { name: lost, type: flag, doc: "no copy of the extent is left, so requests for it fail" }
+      - { name: shard, type: u32, doc: "with parity: the shard that has these sectors" }
   -
     name: trial-node
     doc: A node that need not exist.
@@ -367,6 +372,7 @@ attribute-sets:
       - { name: removed, type: flag, doc: "it leaves after the volume is made" }
       - { name: used-before, type: u64, doc: "bytes that it holds when the volume is made" }
       - { name: used-after, type: u64, doc: "bytes that it holds after the pass" }
+      - { name: machine, type: u32, checks: { max: 256 }, doc: "the same for all nodes of one machine; 0 for a machine of its own" }
   -
     name: trial
     doc: What a policy does with a volume that need not exist.
@@ -379,10 +385,12 @@ attribute-sets:
       - { name: copies, type: u32, doc: "of the new volume" }
       - { name: columns, type: u32 }
       - { name: shared-zone, type: u64, doc: "bytes of the new volume that have two copies in one zone other than 0" }
-      - { name: single-zone, type: u64, doc: "bytes of the new volume that have all copies in one zone other than 0" }
+      - { name: single-zone, type: u64, doc: "bytes of the new volume that the loss of one zone other than 0 can destroy" }
       - { name: to-copy, type: u64, doc: "bytes that the pass writes" }
       - { name: no-room, type: u64, doc: "bytes of the extents that find no room in the pass" }
       - { name: reason, type: string, doc: "why the change of the nodes would be refused; else empty" }
+      - { name: data-shards, type: u32, doc: "as for a volume" }
+      - { name: single-machine, type: u64, doc: "bytes of the new volume that the loss of one machine can destroy" }
   -
     name: event
     doc: A change of state.
@@ -489,7 +497,7 @@ operations:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name, repair, end, source]
+          attributes: [name, repair, end, source, wrong]
     -
       name: node-suspend
       doc: Stop using a node. After node-resume, DST copies the writes that it missed.
@@ -564,7 +572,8 @@ operations:
                        no-room, resync-limit, resync-paused, resync-deferred, doubtful, copied-in-doubt, unlisted, lost-full,
                        failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
-                       standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms]
+                       standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
+                       data-shards, journal-extents]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -667,7 +676,7 @@ operations:
         request:
           attributes: [volume, sector, nr-sectors, extent, lost]
         reply:
-          attributes: [volume, sector, nr-sectors, leg, extent, unwritten, lost]
+          attributes: [volume, sector, nr-sectors, leg, extent, unwritten, lost, shard]
     -
       name: event
       doc: A change of state.
@@ -815,7 +824,8 @@ operations:
         request:
           attributes: [policy, param, node, size]
         reply:
-          attributes: [node, size, extent-size, copies, columns, shared-zone, single-zone, to-copy, no-room, reason]
+          attributes: [node, size, extent-size, copies, columns, shared-zone, single-zone, to-copy, no-room, reason, data-shards,
+                       single-machine]
     -
       name: node-set
       doc: Change the zone or the weight of a node with data. What is not given stays. A pass follows.

@@ -672,7 +672,9 @@ struct dst_volume_scrub_opts {
 	bool end;	/* end the scrub that runs */
 	bool has_source; /* with repair: one node is right, whatever the others have */
 	uint8_t source;	/* its number */
-	bool reserved[4];
+	bool has_wrong;	/* with repair and parity: one node is wrong, and the others are right */
+	uint8_t wrong;	/* its number */
+	bool reserved[2];
 };
 
 /**

@@ -26,7 +26,7 @@ struct dst_volume_info {
 	const char *reason;
 	uint64_t size; /* bytes */
 	uint32_t block_size; /* bytes */
-	uint32_t copies; /* that the policy wants of each extent */
+	uint32_t copies; /* holders that the policy wants of each extent; with parity, its shards */
 	uint64_t policy_faults; /* wrong answers of the policy so far */
 	uint32_t open; /* open count of the block device */
 	/*
@@ -121,7 +121,10 @@ struct dst_volume_info {
 	bool has_primary; /* some machine is the primary now */
 	const char *primary; /* host name of the current or last primary; may be empty */
 	uint64_t max_size; /* bytes to which it can grow */
-	uint64_t extent_size; /* bytes */
+	/*
+	 * bytes of a slot. With parity, an extent has data-shards times as much data
+	 */
+	uint64_t extent_size;
 	uint64_t data_offset; /* where the first slot is on each disk, in bytes */
 	uint32_t columns; /* extents that get the chunks of the volume in turn; 1 without stripes */
 	uint32_t chunk; /* bytes; 0 without stripes */
@@ -130,7 +133,8 @@ struct dst_volume_info {
 	 */
 	uint64_t written;
 	/*
-	 * the fewest current copies in service that any extent has, unless it is lost
+	 * the fewest current copies in service that any extent has, unless it is lost. With
+	 * parity, data-shards shards count as one copy, and each further shard as another
 	 */
 	uint32_t least_copies;
 	/*
@@ -206,7 +210,8 @@ struct dst_volume_info {
 	 */
 	bool room_for_machine;
 	/*
-	 * bytes that have two copies on one machine, although another machine has none
+	 * bytes that have two copies on one machine, although another machine has none. With
+	 * parity: more shards than parities, although there are enough machines and disks
 	 */
 	uint64_t crowded;
 	/*
@@ -227,6 +232,15 @@ struct dst_volume_info {
 	bool users_outdated;
 	bool pass_due; /* a pass has done without a node. Another one follows when that is back */
 	uint32_t quiesce_ms; /* the time that its quiesce has left; 0 if it is not quiesced */
+	/*
+	 * so many shards of an extent are data, and the others of copies are parity; 0 without
+	 * parity
+	 */
+	uint32_t data_shards;
+	/*
+	 * with parity: so many extents are the journal. Those of the data follow
+	 */
+	uint32_t journal_extents;
 };
 
 /* A node of a volume. */
@@ -320,12 +334,13 @@ struct dst_node_info {
 	bool zone_needed; /* the volume would stop without the nodes of its zone, which is not 0 */
 };
 
-/* One copy of some sectors. */
+/* One copy of some sectors, or one shard of their stripes. */
 struct dst_leg_info {
 	size_t sz;
 	uint32_t node;
 	uint64_t sector; /* in the data area of the node */
 	bool in_sync;
+	uint32_t shard; /* with parity: from 0 on the data, then P and Q */
 };
 
 /* Where sectors of a volume are stored. */
@@ -339,6 +354,7 @@ struct dst_map_info {
 	uint32_t extent;
 	bool unwritten; /* these sectors are unwritten, and read as zeroes */
 	bool lost; /* no copy of the extent is left, so requests for it fail */
+	uint32_t shard; /* with parity: the shard that has these sectors */
 };
 
 /* A block device that is offered to other machines. */
@@ -440,6 +456,7 @@ struct dst_trial_node_info {
 	bool removed; /* it leaves after the volume is made */
 	uint64_t used_before; /* bytes that it holds when the volume is made */
 	uint64_t used_after; /* bytes that it holds after the pass */
+	uint32_t machine; /* the same for all nodes of one machine; 0 for a machine of its own */
 };
 
 /* What a policy does with a volume that need not exist. */
@@ -456,12 +473,17 @@ struct dst_trial_info {
 	 */
 	uint64_t shared_zone;
 	/*
-	 * bytes of the new volume that have all copies in one zone other than 0
+	 * bytes of the new volume that the loss of one zone other than 0 can destroy
 	 */
 	uint64_t single_zone;
 	uint64_t to_copy; /* bytes that the pass writes */
 	uint64_t no_room; /* bytes of the extents that find no room in the pass */
 	const char *reason; /* why the change of the nodes would be refused; else empty */
+	uint32_t data_shards; /* as for a volume */
+	/*
+	 * bytes of the new volume that the loss of one machine can destroy
+	 */
+	uint64_t single_machine;
 };
 
 #endif /* DST_INFO_H */

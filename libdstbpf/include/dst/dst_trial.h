@@ -37,7 +37,8 @@ struct dst_trial_node_opts {
 	uint32_t zone;		/* 0: none */
 	bool added;		/* it joins after the volume is made. Such nodes come last */
 	bool removed;		/* it leaves after the volume is made */
-	bool reserved[6];
+	uint16_t machine;	/* 1 to 256, the same for all nodes of a machine; 0: its own */
+	bool reserved[4];
 };
 
 /**

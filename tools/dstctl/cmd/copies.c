@@ -32,7 +32,7 @@ static bool is_last_copy(const struct glance *glance)
 	for (i = 0; i < record->nr; i++)
 		missing += !dstb_record_is_witness(record, i) && !dstb_record_in_sync(record, i);
 	/* A pass may still have to make the copies that the policy wants. */
-	return missing >= super->geo.copies || super->mode & DST_DISK_MOVING;
+	return missing >= dstb_full_copies(&super->geo) || super->mode & DST_DISK_MOVING;
 }
 
 static void add_copy(json_t *export, const struct glance *glance)
@@ -52,6 +52,7 @@ static void add_copy(json_t *export, const struct glance *glance)
 	json_object_set_new(export, "async", json_boolean(disk_is_async(super)));
 	json_object_set_new(export, "whole", json_boolean(!disk_why_no_instant(super)));
 	json_object_set_new(export, "last_copy", json_boolean(is_last_copy(glance)));
+	json_object_set_new(export, "data_shards", number_json(super->geo.data));
 	json_object_set_new(export, "primary", json_string(super->primary_host));
 }
 
@@ -141,6 +142,7 @@ static int judge_departure(const json_t *export, bool force)
 {
 	const char *name = json_text(export, "name"), *volume = json_text(export, "volume");
 	bool last = json_flag(export, "last_copy"), used = json_flag(export, "primary_connected");
+	const char *what = has_parity(export) ? "indispensable shards" : "the last copy in sync";
 	char primary[MESSAGE_SIZE];
 
 	if (used && !json_flag(export, "answers") && !force)
@@ -148,16 +150,16 @@ static int judge_departure(const json_t *export, bool force)
 			      "it may have the last copy in sync of a volume",
 			      "--force goes on anyway");
 	if (used && last && !force)
-		return refuse("export %s has the last copy in sync of volume %s, %s %s. %s. %s",
-			      name, volume, "which runs on", primary_text(export, primary),
+		return refuse("export %s has %s of volume %s, %s %s. %s. %s",
+			      name, what, volume, "which runs on", primary_text(export, primary),
 			      "Stop the volume, or wait until another copy is in sync",
 			      "With --force, its requests wait until the export is back");
 	if (used && last)
-		warn("warning: export %s has the last copy in sync of volume %s. Requests on %s %s",
-		     name, volume, primary_text(export, primary), "wait until the export is back");
+		warn("warning: export %s has %s of volume %s. Requests on %s %s", name, what,
+		     volume, primary_text(export, primary), "wait until the export is back");
 	/* The command that has suspended it has warned already. */
 	else if (last && !json_flag(export, "volume_clean") && !json_flag(export, "suspended"))
-		warn("warning: export %s has the last copy in sync of volume %s. %s", name, volume,
+		warn("warning: export %s has %s of volume %s. %s", name, what, volume,
 		     "No primary is connected, but one may be waiting for it");
 	return 0;
 }

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cmd/cmd.h"
 
@@ -34,7 +35,7 @@ static bool extend_range(json_t *range, const struct dst_map_info *info, uint64_
 }
 
 /* An extent of a stripe has "count" runs, one every "stride" sectors. */
-static int add_lost(const struct dst_map_info *info, void *volume)
+static int add_runs(const struct dst_map_info *info, json_t *volume)
 {
 	uint64_t columns = json_number(volume, "columns");
 	uint64_t chunk = json_number(volume, "chunk") >> 9;
@@ -54,6 +55,22 @@ static int add_lost(const struct dst_map_info *info, void *volume)
 			  number_json(info->nr_sectors), "count", number_json(count), "stride",
 			  number_json(stride));
 	return json_array_append_new(ranges, range) ? -ENOMEM : 0;
+}
+
+/* With parity, the run in one slot is only a chunk. But all chunks of the extent are lost. */
+static int add_lost(const struct dst_map_info *info, void *volume)
+{
+	struct dst_map_info run = { .sector = info->sector };
+	uint64_t end = MIN((info->sector << 9) + extent_data(volume), json_number(volume, "size"));
+	int err = 0;
+
+	if (!has_parity(volume))
+		return add_runs(info, volume);
+	for (end >>= 9; !err && run.sector < end; run.sector += run.nr_sectors) {
+		run.nr_sectors = (uint32_t)MIN(end - run.sector, UINT32_MAX);
+		err = add_runs(&run, volume);
+	}
+	return err;
 }
 
 static void print_lost(const json_t *volume)
@@ -93,13 +110,14 @@ static json_t *draw_parts(const json_t *volume, const json_t *samples, const jso
 {
 	uint64_t columns = json_number(volume, "columns"), rows = count_extents(volume) / columns;
 	uint64_t parts = rows < MAX_PARTS ? rows : MAX_PARTS;
+	uint64_t first = json_number(volume, "journal_extents");
 	char picture[MAX_PARTS + 1] = "", *part, mark;
 	const json_t *sample;
 	size_t i;
 
 	memset(picture, ' ', parts);
 	for (i = 0; (sample = json_array_get(samples, i)); i++) {
-		part = picture + json_number(sample, "extent") / columns * parts / rows;
+		part = picture + (json_number(sample, "extent") - first) / columns * parts / rows;
 		mark = counts_for(sample, node) ? '#' : '.';
 		*part = *part == ' ' || *part == mark ? mark : '+';
 	}
@@ -129,6 +147,16 @@ static void print_node(const json_t *volume, const json_t *node)
 	putchar('\n');
 }
 
+static void print_parity(const json_t *volume)
+{
+	uint64_t journal = node_share(volume, 0) * json_number(volume, "copies");
+	char text[64], size[32];
+
+	printf("Its shards take %s. Its journal takes %s\n", space_text(volume, text),
+	       size_text(journal, size));
+	printf("It is %s: %s\n", json_text(volume, "health"), json_text(volume, "summary"));
+}
+
 static void print_picture(const json_t *volume)
 {
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
@@ -138,13 +166,15 @@ static void print_picture(const json_t *volume)
 
 	printf("%s  %s  %s: %s, %ju extents of %s\n", json_text(volume, "name"),
 	       size_text(size, text[0]), kind_of(volume), json_text(volume, "layout"),
-	       (uintmax_t)nr, size_text(json_number(volume, "extent_size"), text[1]));
+	       (uintmax_t)nr, size_text(extent_data(volume), text[1]));
 	for (i = 0; (node = json_array_get(nodes, i)) && !json_flag(node, "witness"); i++)
 		print_node(volume, node);
 	printf("written  %s  %3u %% of %s\n", json_text(volume, "picture"),
 	       percent(json_number(volume, "written"), size), text[0]);
 	printf("The volume runs from left to right. # all of a part, + some, . none%s\n",
 	       nr > MAX_SAMPLES ? " (sampled)" : "");
+	if (has_parity(volume))
+		print_parity(volume);
 	print_lost(volume);
 }
 
@@ -192,16 +222,17 @@ static int print_sector_json(const struct dst_map_info *info, void *arg)
 	uint32_t i;
 
 	for (i = 0; i < info->nr_legs; i++)
-		json_array_append_new(legs, json_pack("{s:i, s:s, s:I, s:b}", "node",
+		json_array_append_new(legs, json_pack("{s:i, s:s, s:I, s:b, s:i}", "node",
 						      (int)info->legs[i]->node, "where",
 						      where(mapping, info->legs[i]->node), "sector",
 						      (json_int_t)info->legs[i]->sector, "in_sync",
-						      info->legs[i]->in_sync));
-	return print_json(json_pack("{s:s, s:I, s:I, s:I, s:b, s:b, s:O, s:o}", "volume",
+						      info->legs[i]->in_sync, "shard",
+						      (int)info->legs[i]->shard));
+	return print_json(json_pack("{s:s, s:I, s:I, s:I, s:b, s:b, s:i, s:O, s:o}", "volume",
 				    info->volume, "sector", (json_int_t)info->sector, "nr_sectors",
 				    (json_int_t)info->nr_sectors, "extent",
 				    (json_int_t)info->extent, "unwritten", info->unwritten,
-				    "lost", info->lost,
+				    "lost", info->lost, "shard", (int)info->shard,
 				    "data_offset", json_object_get(mapping->volume, "data_offset"),
 				    "legs", legs));
 }
@@ -210,18 +241,25 @@ static int print_sector(const struct dst_map_info *info, void *arg)
 {
 	const struct mapping *mapping = arg;
 	uint64_t offset = json_number(mapping->volume, "data_offset");
+	char name[32];
 	uint32_t i;
 
 	printf("volume %s, sectors %ju to %ju%s:\n", info->volume, (uintmax_t)info->sector,
 	       (uintmax_t)info->sector + info->nr_sectors - 1,
 	       info->lost ? ", which are lost" :
 	       info->unwritten ? ", which are unwritten and read as zeroes" : "");
-	for (i = 0; i < info->nr_legs; i++)
-		printf("  node %u (%s), sector %ju of its data, %ju of its disk%s\n",
+	for (i = 0; i < info->nr_legs; i++) {
+		printf("  node %u (%s), sector %ju of its data, %ju of its disk%s",
 		       info->legs[i]->node, where(mapping, info->legs[i]->node),
 		       (uintmax_t)info->legs[i]->sector,
 		       (uintmax_t)(info->legs[i]->sector + (offset >> 9)),
 		       info->legs[i]->in_sync ? "" : ", not in sync");
+		if (has_parity(mapping->volume))
+			printf(": shard %s%s",
+			       shard_name(mapping->volume, info->legs[i]->shard, name),
+			       info->legs[i]->shard == info->shard ? ", which has them" : "");
+		putchar('\n');
+	}
 	return 0;
 }
 

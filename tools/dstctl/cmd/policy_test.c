@@ -5,9 +5,11 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/cmd.h"
+#include "dst_disk.h"
 #include "dst_policy.h"
 
 /**
@@ -28,14 +30,32 @@ struct test {
 	json_t *report;
 };
 
-/* Takes [COUNTx]SIZE[,zone=N][,weight=N]. */
+/* Cuts ",machine=N" out of @text. Only a node that does not exist has that option. */
+static int take_machine(const struct context *ctx, char *text, uint16_t *machine)
+{
+	char *start = strstr(text, ",machine="), *end;
+	unsigned long number;
+
+	if (!start)
+		return 0;
+	number = strtoul(strchr(start, '=') + 1, &end, 10);
+	if (!number || number > DSTB_MAX_NODES || (*end && *end != ','))
+		return usage_error(ctx, "node '%s': the machine is not a number from 1 to %d", text,
+				   DSTB_MAX_NODES);
+	*machine = (uint16_t)number;
+	memmove(start, end, strlen(end) + 1);
+	return 0;
+}
+
+/* Takes [COUNTx]SIZE[,zone=N][,weight=N][,machine=N]. */
 static int take_nodes(struct test *test, const char *given)
 {
 	DST_OPTS(dst_trial_node_opts, node, .weight = DEFAULT_WEIGHT);
 	char *text = strdupa(given), *times;
 	uint64_t count = 1;
 
-	if (!take_node_options(test->ctx, text, &node.weight, &node.zone))
+	if (take_machine(test->ctx, text, &node.machine) ||
+	    !take_node_options(test->ctx, text, &node.weight, &node.zone))
 		return EXIT_USAGE;
 	times = strchr(text, 'x');
 	if (times)
@@ -70,18 +90,51 @@ static int take_params(struct test *test)
 	return 0;
 }
 
-/* Returns the most nodes that a zone other than 0 has, or 0. */
+/* Counts the nodes on the machine of node @i. */
+static uint32_t count_neighbours(const struct test *test, uint32_t i)
+{
+	uint32_t same = 0, j;
+
+	for (j = 0; j < test->nr_nodes; j++)
+		same += test->nodes[i].machine && test->nodes[j].machine == test->nodes[i].machine;
+	return same ?: 1;
+}
+
+/* The nodes of a machine share one vote. */
+static uint32_t votes_of(const struct test *test, uint32_t i)
+{
+	return DST_DISK_VOTE / count_neighbours(test, i);
+}
+
+/* Returns the most votes that a zone other than 0 has, or 0. */
 static uint32_t largest_zone(const struct test *test)
 {
 	uint32_t largest = 0, same, i, j;
 
 	for (i = 0; i < test->nr_nodes; i++) {
 		for (j = 0, same = 0; j < test->nr_nodes; j++)
-			same += test->nodes[i].zone && test->nodes[j].zone == test->nodes[i].zone;
+			if (test->nodes[i].zone && test->nodes[j].zone == test->nodes[i].zone)
+				same += votes_of(test, j);
 		if (same > largest)
 			largest = same;
 	}
 	return largest;
+}
+
+/* Returns how many nodes may fail, whichever they are, before more than @spare votes are gone. */
+static uint32_t count_spare_nodes(const struct test *test, uint32_t spare)
+{
+	uint32_t nr = 0, gone = 0, neighbours, i;
+
+	for (neighbours = 1; gone <= spare && neighbours <= test->nr_nodes; neighbours++) {
+		for (i = 0; i < test->nr_nodes; i++) {
+			if (count_neighbours(test, i) != neighbours)
+				continue;
+			gone += votes_of(test, i);
+			nr += gone <= spare;
+		}
+	}
+	return nr;
 }
 
 /* Returns how full the fullest node is, relative to all nodes together. */
@@ -107,22 +160,29 @@ static double fullest(const struct dst_trial_info *info, bool after)
 static json_t *node_report(const struct dst_trial_node_opts *given,
 			   const struct dst_trial_node_info *node)
 {
-	return json_pack("{s:o, s:o, s:o, s:o}", "size", number_json(node->size), "weight",
+	return json_pack("{s:o, s:o, s:o, s:o, s:o}", "size", number_json(node->size), "weight",
 			 number_json(given->weight), "zone", number_json(given->zone), "used",
-			 number_json(node->used_before));
+			 number_json(node->used_before), "machine", number_json(given->machine));
 }
 
-/* A volume serves while half of its nodes are there. */
+/* A volume serves while half of its votes are there. */
 static json_t *survival_report(const struct test *test, const struct dst_trial_info *info)
 {
-	uint32_t zone = largest_zone(test), spare_votes = test->nr_nodes / 2;
-	uint32_t lost = info->copies - 1;
+	uint32_t lost = info->copies - (info->data_shards ?: 1);
+	uint32_t zone = largest_zone(test), votes = 0, spare, i;
+	bool machines = false;
 
-	return json_pack("{s:o, s:o, s:o, s:o}", "data_nodes", number_json(lost), "service_nodes",
-			 number_json(lost < spare_votes ? lost : spare_votes), "data_zone",
+	for (i = 0; i < test->nr_nodes; i++) {
+		votes += votes_of(test, i);
+		machines |= test->nodes[i].machine;
+	}
+	spare = count_spare_nodes(test, votes / 2);
+	return json_pack("{s:o, s:o, s:o, s:o, s:o}", "data_nodes", number_json(lost),
+			 "service_nodes", number_json(lost < spare ? lost : spare), "data_machine",
+			 machines ? json_boolean(!info->single_machine) : json_null(), "data_zone",
 			 zone ? json_boolean(lost && !info->single_zone) : json_null(),
 			 "service_zone",
-			 zone ? json_boolean(lost && !info->single_zone && zone <= spare_votes) :
+			 zone ? json_boolean(lost && !info->single_zone && zone <= votes / 2) :
 				json_null());
 }
 
@@ -142,6 +202,8 @@ static int report_volume(const struct dst_trial_info *info, void *arg)
 				 "columns", number_json(info->columns),
 				 "shared_zone", number_json(info->shared_zone),
 				 "single_zone", number_json(info->single_zone));
+	json_object_set_new(test->report, "data_shards", number_json(info->data_shards));
+	json_object_set_new(test->report, "single_machine", number_json(info->single_machine));
 	json_object_set_new(test->report, "nodes", nodes);
 	json_object_set_new(test->report, "fullest", json_real(fullest(info, false)));
 	json_object_set_new(test->report, "survives", survival_report(test, info));
@@ -201,7 +263,7 @@ static bool is_first_of_kind(const struct test *test, uint32_t index)
 
 	for (other = test->nodes; other < node; other++)
 		if (other->size == node->size && other->weight == node->weight &&
-		    other->zone == node->zone)
+		    other->zone == node->zone && other->machine == node->machine)
 			return false;
 	return true;
 }

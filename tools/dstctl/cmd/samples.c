@@ -37,7 +37,8 @@ json_t *sample_extents(const struct context *ctx, const json_t *volume, uint64_t
 		/* Equal steps could hit the same nodes of a regular layout each time. */
 		first += (i * 0x9e3779b97f4a7c15 >> 40) % span;
 		geo.shift = (u8)__builtin_ctzll(json_number(volume, "extent_size") >> 9);
-		sector = dstb_sector_of(&geo, dstb_extent_sectors(&geo, first));
+		sector = dstb_sector_of(&geo, dstb_extent_sectors(&geo, first)) *
+			 holders_needed(volume);
 		if (sector < json_number(volume, "size") >> 9 &&
 		    dst_volume__map(ctx->dst, json_text(volume, "name"), sector, add_sample,
 				    samples)) {

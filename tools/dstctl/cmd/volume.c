@@ -92,14 +92,21 @@ static void show_extents(const struct dst_volume_info *info)
 
 	if (!info->metadata || info->state == DST_VOLUME_STATE_STANDBY)
 		return;
-	print_field("least copies", "%u in sync", info->least_copies);
+	if (!info->data_shards)
+		print_field("least copies", "%u in sync", info->least_copies);
+	else if (info->least_copies)
+		print_field("least shards", "%u in sync",
+			    info->least_copies + info->data_shards - 1);
+	else
+		print_field("least shards", "fewer than %u in sync", info->data_shards);
 	if (info->unavailable)
 		print_field("unavailable", "%s", size_text(info->unavailable, size));
 	if (info->lost_extents)
 		print_field("lost extents", "%s", size_text(info->lost_extents, size));
 	print_field("written", "%s", size_text(info->written, size));
 	print_field("max size", "%s", size_text(info->max_size, size));
-	print_field("extent size", "%s", size_text(info->extent_size, size));
+	print_field("extent size", "%s%s", size_text(info->extent_size, size),
+		    info->data_shards ? " in each shard" : "");
 	print_field("data offset", "%s", size_text(info->data_offset, size));
 	if (info->columns > 1)
 		print_field("stripes", "%u columns, chunks of %s", info->columns,
@@ -152,7 +159,11 @@ static int show_text(const struct dst_volume_info *info)
 	for (i = 0; i < info->nr_params; i++)
 		print_field("parameter", "%s=%ju", info->params[i]->name,
 			    (uintmax_t)info->params[i]->value);
-	print_field("copies", "%u", info->copies);
+	if (info->data_shards)
+		print_field("shards", "%u of data, %u of parity", info->data_shards,
+			    info->copies - info->data_shards);
+	else
+		print_field("copies", "%u", info->copies);
 	if (info->writes_lost)
 		print_field("writes", "may be lost, so all flushes fail: see dstctl status");
 	if (info->policy_faults)

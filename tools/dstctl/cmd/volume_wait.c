@@ -246,13 +246,16 @@ int volume_scrub(struct context *ctx)
 {
 	bool repair = option(ctx, "repair"), end = option(ctx, "stop");
 	struct scrub scrub = { .ctx = ctx };
-	uint64_t source = 0;
+	uint64_t source = 0, wrong = 0;
 
 	DST_OPTS(dst_volume_scrub_opts, opts, .repair = repair, .end = end);
-	if (!option_number(ctx, "source", 0, 255, &source))
+	if (!option_number(ctx, "source", 0, 255, &source) ||
+	    !option_number(ctx, "wrong", 0, 255, &wrong))
 		return EXIT_USAGE;
 	if (option(ctx, "source") && !repair)
 		return usage_error(ctx, "--source needs --repair");
+	if (option(ctx, "wrong") && !repair)
+		return usage_error(ctx, "--wrong needs --repair");
 	if (!ctx->nargs == !option(ctx, "all"))
 		return usage_error(ctx, "give either VOL or --all");
 	if (!ctx->nargs && (end || repair || option(ctx, "wait")))
@@ -263,6 +266,8 @@ int volume_scrub(struct context *ctx)
 		return usage_error(ctx, "--stop can't be combined with other options");
 	opts.has_source = option(ctx, "source");
 	opts.source = (uint8_t)source;
+	opts.has_wrong = option(ctx, "wrong");
+	opts.wrong = (uint8_t)wrong;
 	if (dst_volume__scrub(ctx->dst, ctx->args[0], &opts))
 		return refused(ctx);
 	if (!end && is_paused(ctx, ctx->args[0]))

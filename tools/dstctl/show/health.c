@@ -105,7 +105,8 @@ static bool lacks_copies(const json_t *volume, const struct tally *tally)
 
 	if (json_flag(volume, "raw"))
 		return tally->missing;
-	return json_number(volume, "least_copies") < wanted || (uint64_t)tally->working < wanted;
+	return json_number(volume, "least_copies") < wanted ||
+	       (uint64_t)tally->working + 1 < wanted + holders_needed(volume);
 }
 
 /*
@@ -182,10 +183,11 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 	if (json_flag(volume, "writes_lost"))
 		return json_string("writes may be lost");
 	if (has_problem(volume, "too-few-copies"))
-		return json_string("too few copies for writes");
+		return json_sprintf("too few %s for writes", holders_word(volume));
 	if (health == DOWN &&
 	    (json_is(volume, "state", "degraded") || json_is(volume, "state", "active")))
-		return json_string("some data has no copy that works");
+		return json_string(has_parity(volume) ? "some data has too few shards that work" :
+							"some data has no copy that works");
 	if (health == DOWN)
 		return json_string(json_text(volume, "state"));
 	if (json_number(volume, "lost_extents"))
@@ -197,7 +199,8 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 	if (json_number(volume, "failed_writes"))
 		return json_string("some data can't be written");
 	if (json_number(volume, "differing") && json_is(volume, "state", "active"))
-		return json_string("the copies differ");
+		return json_string(has_parity(volume) ? "the parity does not match the data" :
+							"the copies differ");
 	if (has_problem(volume, "no-failover") && json_is(volume, "state", "active"))
 		return json_string("no failover is possible");
 	if (has_problem(volume, "no-route"))
@@ -215,14 +218,14 @@ static json_t *describe_layout(const json_t *volume, const struct tally *tally)
 {
 	int copies = (int)json_number(volume, "copies"), witnesses = (int)tally->witnesses;
 	int nodes = (int)json_number(volume, "nr_nodes") - witnesses;
-	char spread[32] = "", votes[32] = "";
+	char spread[32] = "", votes[32] = "", text[64];
 
 	if (nodes != copies)
 		snprintf(spread, sizeof(spread), " on %d nodes", nodes);
 	if (witnesses)
 		snprintf(votes, sizeof(votes),
 			 witnesses > 1 ? " and %d witnesses" : " and a witness", witnesses);
-	return json_sprintf("%d %s%s%s", copies, copies > 1 ? "copies" : "copy", spread, votes);
+	return json_sprintf("%s%s%s", redundancy_text(volume, text), spread, votes);
 }
 
 /* Returns the policy of a volume, or "raw". */

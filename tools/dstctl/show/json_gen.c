@@ -113,6 +113,8 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "users_outdated", json_boolean(info->users_outdated));
 	json_object_set_new(json, "pass_due", json_boolean(info->pass_due));
 	json_object_set_new(json, "quiesce_ms", number_json(info->quiesce_ms));
+	json_object_set_new(json, "data_shards", number_json(info->data_shards));
+	json_object_set_new(json, "journal_extents", number_json(info->journal_extents));
 	return json;
 }
 
@@ -187,6 +189,7 @@ json_t *leg_fields(const struct dst_leg_info *info)
 	json_object_set_new(json, "node", number_json(info->node));
 	json_object_set_new(json, "sector", number_json(info->sector));
 	json_object_set_new(json, "in_sync", json_boolean(info->in_sync));
+	json_object_set_new(json, "shard", number_json(info->shard));
 	return json;
 }
 
@@ -203,6 +206,7 @@ json_t *map_fields(const struct dst_map_info *info)
 	json_object_set_new(json, "extent", number_json(info->extent));
 	json_object_set_new(json, "unwritten", json_boolean(info->unwritten));
 	json_object_set_new(json, "lost", json_boolean(info->lost));
+	json_object_set_new(json, "shard", number_json(info->shard));
 	return json;
 }
 
@@ -316,6 +320,7 @@ json_t *trial_node_fields(const struct dst_trial_node_info *info)
 	json_object_set_new(json, "removed", json_boolean(info->removed));
 	json_object_set_new(json, "used_before", number_json(info->used_before));
 	json_object_set_new(json, "used_after", number_json(info->used_after));
+	json_object_set_new(json, "machine", number_json(info->machine));
 	return json;
 }
 
@@ -335,5 +340,7 @@ json_t *trial_fields(const struct dst_trial_info *info)
 	json_object_set_new(json, "to_copy", number_json(info->to_copy));
 	json_object_set_new(json, "no_room", number_json(info->no_room));
 	json_object_set_new(json, "reason", text_json(info->reason));
+	json_object_set_new(json, "data_shards", number_json(info->data_shards));
+	json_object_set_new(json, "single_machine", number_json(info->single_machine));
 	return json;
 }

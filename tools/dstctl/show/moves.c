@@ -4,6 +4,7 @@
  * volume_json(), with its "nodes".
  */
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "show/show.h"
 
@@ -11,7 +12,7 @@
 uint64_t count_extents(const json_t *volume)
 {
 	uint64_t columns = json_number(volume, "columns");
-	uint64_t row = json_number(volume, "extent_size") * columns;
+	uint64_t row = extent_data(volume) * columns;
 
 	return row ? (json_number(volume, "size") + row - 1) / row * columns : 0;
 }
@@ -77,7 +78,7 @@ static bool needs_healing(const json_t *volume)
 }
 
 /* Returns the slots of a node that is not lost; for the first one of a zone, those of all. */
-static uint64_t working_slots(const json_t *volume, const json_t *node)
+static uint64_t working_slots(const json_t *volume, const json_t *node, uint64_t extents)
 {
 	uint64_t zone = json_number(node, "zone"), slots = 0;
 	const json_t *other;
@@ -88,21 +89,20 @@ static uint64_t working_slots(const json_t *volume, const json_t *node)
 	for_each_node(volume, i, other)
 		if ((other == node || (zone && json_number(other, "zone") == zone)) &&
 		    !is_lost(other) && !json_flag(other, "witness"))
-			slots += json_number(other, "size") / json_number(volume, "extent_size");
-	return slots;
+			slots += MIN(extents, json_number(other, "size") /
+					      json_number(volume, "extent_size"));
+	return MIN(slots, extents * most_together(volume));
 }
 
 /* Returns true if the nodes that are not lost have slots for all copies, in different zones. */
 static bool others_have_room(const json_t *volume)
 {
-	uint64_t extents = count_extents(volume), room = 0, slots;
+	uint64_t extents = count_extents(volume) + json_number(volume, "journal_extents"), room = 0;
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
 	size_t i;
 
-	for (i = 0; extents && (node = json_array_get(nodes, i)); i++) {
-		slots = working_slots(volume, node);
-		room += slots < extents ? slots : extents;
-	}
+	for (i = 0; extents && (node = json_array_get(nodes, i)); i++)
+		room += working_slots(volume, node, extents);
 	return room >= extents * json_number(volume, "copies");
 }
 
@@ -139,7 +139,7 @@ static void add_policy_problem(json_t *problems, const json_t *volume)
 
 static bool lacks_copies(const json_t *volume)
 {
-	return json_number(volume, "least_copies") < json_number(volume, "copies");
+	return json_number(volume, "least_copies") < full_copies(volume);
 }
 
 static void add_room_problem(json_t *problems, const json_t *volume)
@@ -221,9 +221,11 @@ void add_move_problems(json_t *volume)
 	} else if (json_is(volume, "state", "degraded") && lacks_copies(volume) &&
 		   !is_moving(volume) && !missing_copies(volume)) {
 		add_command(add_problem(problems, "copies-missing",
-					"some data has only %ju of %ju copies. To add the others",
-					(uintmax_t)json_number(volume, "least_copies"),
-					(uintmax_t)json_number(volume, "copies")),
+					"some data has only %ju of %ju %s. To add the others",
+					(uintmax_t)json_number(volume, "least_copies") +
+					holders_needed(volume) - 1,
+					(uintmax_t)json_number(volume, "copies"),
+					holders_word(volume)),
 			    "dstctl volume rebalance %s", name);
 		stuck = true;
 	}

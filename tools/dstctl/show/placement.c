@@ -4,6 +4,7 @@
  * volume from volume_json(), with its "nodes".
  */
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "show/show.h"
 
@@ -14,6 +15,11 @@ static bool waives_machines(const json_t *volume)
 	return value && !json_integer_value(value);
 }
 
+static const char *crowd_of(const json_t *volume)
+{
+	return has_parity(volume) ? "more shards than parities" : "two copies";
+}
+
 void add_placement_problem(json_t *volume)
 {
 	char size[32];
@@ -22,13 +28,13 @@ void add_placement_problem(json_t *volume)
 		return;
 	if (is_moving(volume) || json_flag(volume, "pass_due")) {
 		add_problem(json_object_get(volume, "problems"), "copies-moving-apart",
-			    "%s have two copies on the same machine, until the data has moved",
-			    size_text(json_number(volume, "crowded"), size));
+			    "%s have %s on the same machine, until the data has moved",
+			    size_text(json_number(volume, "crowded"), size), crowd_of(volume));
 		return;
 	}
 	add_command(add_problem(json_object_get(volume, "problems"), "copies-together",
-				"%s have two copies on the same machine. %s. Then run",
-				size_text(json_number(volume, "crowded"), size),
+				"%s have %s on the same machine. %s. Then run",
+				size_text(json_number(volume, "crowded"), size), crowd_of(volume),
 				"If the other machines have too few disks for them, add one"),
 		    "dstctl volume rebalance %s", json_text(volume, "name"));
 }
@@ -39,12 +45,14 @@ bool explain_crowded(const json_t *volume, char buf[static MESSAGE_SIZE])
 	char size[32];
 
 	snprintf(buf, MESSAGE_SIZE,
-		 "%s keep two copies on one machine: policy %s finds no better place on these nodes, or no room to swap them. Add disks to the other machines, or choose another policy. --param machines=0 accepts it",
-		 size_text(json_number(volume, "crowded"), size), json_text(volume, "policy"));
+		 "%s keep %s on one machine: policy %s finds no better place on these nodes, or no room to swap them. Add disks to the other machines, or choose another policy. --param machines=0 accepts it",
+		 size_text(json_number(volume, "crowded"), size), crowd_of(volume),
+		 json_text(volume, "policy"));
 	return json_number(volume, "crowded") && !waives_machines(volume) && !is_moving(volume);
 }
 
-static uint64_t room_of(const json_t *volume, const json_t *node, const char *domain)
+/* Returns the room of the machine of @node, if no node gets more than @most. */
+static uint64_t room_of(const json_t *volume, const json_t *node, uint64_t most)
 {
 	const json_t *other;
 	uint64_t room = 0;
@@ -52,37 +60,35 @@ static uint64_t room_of(const json_t *volume, const json_t *node, const char *do
 
 	for_each_node(volume, i, other)
 		if (!json_flag(other, "witness") &&
-		    json_number(other, domain) == json_number(node, domain))
-			room += json_number(other, "size");
+		    json_number(other, "machine") == json_number(node, "machine"))
+			room += MIN(json_number(other, "size"), most);
 	return room;
 }
 
-/* Returns the largest size of which no machine needs two copies; without @apart, no node. */
-static uint64_t capacity(const json_t *volume, bool apart)
+/* Returns the largest size at which a machine has at most so many holders of an extent. */
+static uint64_t capacity(const json_t *volume, uint64_t together)
 {
-	uint64_t size = 0, bit, total, room;
+	uint64_t size = 0, bit, total;
 	const json_t *node;
 	size_t i;
 
-	for (bit = 1ULL << 58; bit >= json_number(volume, "extent_size") && bit; bit /= 2) {
+	for (bit = 1ULL << 56; bit >= json_number(volume, "extent_size") && bit; bit /= 2) {
 		total = 0;
-		for_each_node(volume, i, node) {
-			if (json_flag(node, "witness") ||
-			    (apart && !is_first_of(volume, node, "machine")))
-				continue;
-			room = apart ? room_of(volume, node, "machine") : json_number(node, "size");
-			total += room < size + bit ? room : size + bit;
-		}
+		for_each_node(volume, i, node)
+			if (is_first_of(volume, node, "machine"))
+				total += MIN(room_of(volume, node, size + bit),
+					     (size + bit) * together);
 		if (total / json_number(volume, "copies") >= size + bit)
 			size += bit;
 	}
-	return size;
+	return done_of(size, node_share(volume, 0)) * holders_needed(volume);
 }
 
 /* With zones or weights, other things than machines and the spare limit the size. */
 static void print_costs(const json_t *volume)
 {
-	uint64_t all = capacity(volume, false), size = json_number(volume, "size"), apart;
+	uint64_t all = capacity(volume, json_number(volume, "copies"));
+	uint64_t size = json_number(volume, "size"), apart;
 	const json_t *node;
 	char text[32], whole[32];
 	size_t i;
@@ -90,10 +96,11 @@ static void print_costs(const json_t *volume)
 	for_each_node(volume, i, node)
 		if (json_number(node, "zone") || json_number(node, "weight") != 100)
 			return;
-	apart = waives_machines(volume) ? 0 : capacity(volume, true);
+	apart = waives_machines(volume) ? 0 :
+		capacity(volume, 1) ?: capacity(volume, most_together(volume));
 	if (apart && apart < all)
-		printf("Copies on different machines cost %s. --param machines=0 waives that.\n",
-		       size_text(all - apart, text));
+		printf("%s on different machines cost %s. --param machines=0 waives that.\n",
+		       has_parity(volume) ? "Shards" : "Copies", size_text(all - apart, text));
 	apart = apart ? apart : all;
 	if (json_flag(volume, "room_to_heal") && size < apart)
 		printf("Room to heal a %s costs %s. --param spare=0 waives that, and gives %s.\n",
@@ -115,6 +122,22 @@ static bool has_witness_without_zone(const json_t *volume)
 	return zones && lacks;
 }
 
+static void print_shards(const json_t *volume)
+{
+	uint64_t places = 0, most = most_together(volume);
+	const json_t *node;
+	char text[64];
+	size_t i;
+
+	for_each_node(volume, i, node)
+		if (is_first_of(volume, node, "machine"))
+			places += MIN(room_of(volume, node, 1), most);
+	printf("Its shards take %s.\n", space_text(volume, text));
+	if (places < json_number(volume, "copies") || json_number(volume, "crowded"))
+		printf("It does not survive a machine. For that, none may have more than %ju %s.\n",
+		       (uintmax_t)most, "of the shards of an extent");
+}
+
 /* Tells the creator of a volume on several machines what follows from their number. */
 void print_machine_advice(const json_t *volume, bool has_full_size)
 {
@@ -125,10 +148,14 @@ void print_machine_advice(const json_t *volume, bool has_full_size)
 		printf("Failover needs nodes on three machines. Add a witness on a third one.\n");
 	if (has_witness_without_zone(volume))
 		printf("A witness without a zone may fail with any. 'dstctl node set' sets one.\n");
-	if (data_nodes(volume) > copies && (machines < copies || json_number(volume, "crowded")))
+	if (has_parity(volume))
+		print_shards(volume);
+	else if (data_nodes(volume) > copies &&
+		 (machines < copies || json_number(volume, "crowded")))
 		printf("Some copies are on the same machine, on different disks.\n");
 	if (spread && has_full_size)
 		print_costs(volume);
 	if (spread && machines > 1 && !json_flag(volume, "room_for_machine"))
-		printf("If a machine is lost, the others have no room to keep its copies apart.\n");
+		printf("If a machine is lost, the others have no room to keep its %s apart.\n",
+		       holders_word(volume));
 }

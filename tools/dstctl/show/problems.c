@@ -367,7 +367,9 @@ static void add_slow_node(json_t *problems, const struct dst_volume_info *volume
 	add_advice(problem, "It returns by itself when it has been fast for a while");
 	announce_healing(problem, volume, node);
 	add_advice(problem, "Check its disk and its link");
-	add_advice(problem, "If it is far away, use the policy sites, and give it another zone");
+	if (!volume->data_shards)
+		add_advice(problem,
+			   "If it is far away, use the policy sites, and give it another zone");
 	if (!advise_irreplaceable(problem, volume, node))
 		advise_replace(problem, node, "Or replace it");
 }
@@ -439,14 +441,21 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 
 /* ---- volumes ---- */
 
+static const char *unreadable(const struct dst_volume_info *volume)
+{
+	return volume->data_shards ? "can't be read or rebuilt" : "no copy can read";
+}
+
 static void add_too_few_copies(json_t *problems, const struct dst_volume_info *volume)
 {
 	json_t *problem;
 
 	if (!volume->too_few_copies)
 		return;
-	problem = add_problem(problems, "too-few-copies", "writes %s until %u copies are in sync",
-			      wait_or_fail(volume), volume->min_copies);
+	problem = add_problem(problems, "too-few-copies", "writes %s until %u %s are in sync",
+			      wait_or_fail(volume),
+			      volume->min_copies + (volume->data_shards ?: 1) - 1,
+			      volume->data_shards ? "shards" : "copies");
 	add_advice(problem, "Or accept that new data has less redundancy");
 	add_command(problem, "dstctl volume set %s --param min_copies=%u", volume->name,
 		    volume->min_copies - 1);
@@ -521,7 +530,8 @@ void advise_no_quorum(json_t *volume)
 		len += (size_t)snprintf(places + len, sizeof(places) - len, " %s%s%s",
 					shell_quote(where), where, shell_quote(where));
 	}
-	whole = held >= json_number(volume, "size") && !json_number(volume, "unavailable");
+	whole = held >= json_number(volume, "size") && !json_number(volume, "unavailable") &&
+		(!has_parity(volume) || working_copies(volume) > 0);
 	if (held && !whole)
 		advise_dry_run(problem, volume);
 	if (!whole || !len || len >= sizeof(places))
@@ -550,7 +560,7 @@ void advise_rescue(json_t *volume)
 			 json_number(node, "used") >= json_number(volume, "size"))
 			other = true;
 	}
-	if (broken != 1 || !other)
+	if (broken != 1 || !other || has_parity(volume))
 		return;
 	/* A node that is replaced now could not be rescued any more. */
 	for (i = 0; (problem = json_array_get(json_object_get(volume, "problems"), i)); i++)
@@ -590,8 +600,9 @@ static void add_rescue_problem(json_t *volume)
 	size_text(unavailable, size);
 	if (unavailable && misses_holder(nodes, false))
 		advise_dry_run(add_problem(problems, "no-copy-in-sync",
-					   "%s have no copy in sync, so requests for them %s. Bring their nodes back",
-					   size, fate), volume);
+					   "%s have %s in sync, so requests for them %s. Bring their nodes back",
+					   size, has_parity(volume) ? "too few shards" : "no copy",
+					   fate), volume);
 	else if (unavailable)
 		add_problem(problems, "no-holder",
 			    "%s are unwritten, and have no node in service. Writes to them %s until they have one",
@@ -603,8 +614,10 @@ static void add_rescue_problem(json_t *volume)
 }
 
 /* A write would end the chance to get the data back. */
-static void advise_against_writing(json_t *problem, const json_t *node)
+static void advise_against_writing(json_t *volume, const char *code, const json_t *node)
 {
+	json_t *problem = json_find(json_object_get(volume, "problems"), "code", code);
+
 	if (!problem)
 		return;
 	json_array_clear(json_object_get(problem, "commands"));
@@ -612,7 +625,10 @@ static void advise_against_writing(json_t *problem, const json_t *node)
 			    json_sprintf("%s. But node %ju may still have them",
 					 json_text(problem, "text"),
 					 (uintmax_t)json_number(node, "index")));
-	if (json_is(node, "state", "in-sync"))
+	if (json_is(node, "state", "in-sync") && has_parity(volume))
+		add_advice(problem,
+			   "A scrub tries its disk again; a slow one needs a longer --io-timeout");
+	else if (json_is(node, "state", "in-sync"))
 		add_advice(problem,
 			   "A scrub tries its disk again; a slow one needs a longer --io-timeout. If it has missed writes, its version MAY BE OLD. To take that, run a repair with it as --source");
 	else
@@ -636,7 +652,6 @@ static void add_kept_problem(json_t *volume, const json_t *node)
 void advise_last_copies(json_t *volume)
 {
 	const json_t *nodes = json_object_get(volume, "nodes"), *node, *keeper = NULL, *away = NULL;
-	json_t *problems = json_object_get(volume, "problems");
 	bool served = json_number(volume, "least_copies");
 	size_t i;
 
@@ -656,9 +671,9 @@ void advise_last_copies(json_t *volume)
 			add_kept_problem(volume, node);
 	}
 	if (keeper)
-		advise_against_writing(json_find(problems, "code", "sectors-lost"), keeper);
+		advise_against_writing(volume, "sectors-lost", keeper);
 	if (away)
-		advise_against_writing(json_find(problems, "code", "data-unreadable"), away);
+		advise_against_writing(volume, "data-unreadable", away);
 }
 
 static void add_lost_extents(json_t *problems, const struct dst_volume_info *volume)
@@ -691,8 +706,11 @@ static void add_lost_sectors(json_t *problems, const struct dst_volume_info *vol
 	if (!volume->lost)
 		return;
 	problem = add_problem(problems, "sectors-lost",
-			      "%s are lost, because no copy could read them. The first %ju bytes of them begin at sector %ju",
-			      size_text(volume->lost, size), (uintmax_t)volume->lost_length,
+			      "%s are lost, because %s. The first %ju bytes of them begin at sector %ju",
+			      size_text(volume->lost, size),
+			      volume->data_shards ? "too few shards could be read" :
+						    "no copy could read them",
+			      (uintmax_t)volume->lost_length,
 			      (uintmax_t)volume->lost_offset / 512);
 	if (volume->lost > volume->lost_length)
 		add_advice(problem, SECTOR_LIST " lists all of them");
@@ -733,8 +751,8 @@ static void add_failed_requests(json_t *problems, const struct dst_volume_info *
 	}
 	if (volume->failed_reads) {
 		problem = add_problem(problems, "reads-fail",
-				      "reads have failed in %s that no copy can read, the first at sector %ju",
-				      size_text(volume->failed_reads, size),
+				      "reads have failed in %s that %s, the first at sector %ju",
+				      size_text(volume->failed_reads, size), unreadable(volume),
 				      (uintmax_t)volume->failed_read_offset / 512);
 		add_advice(problem, "Check the disks. Restore the files that use these sectors");
 		add_advice(problem, "DST tries them again by itself. To look for more");
@@ -750,6 +768,22 @@ static void add_failed_requests(json_t *problems, const struct dst_volume_info *
 	add_command(problem, "dstctl node show %s", volume->name);
 }
 
+static void advise_parity_repair(json_t *problem, const struct dst_volume_info *volume)
+{
+	if (volume->copied_in_doubt)
+		add_advice(problem, "Shards were rebuilt from them, so THE DATA MAY BE WRONG");
+	if (volume->copies - volume->data_shards > 1) {
+		add_advice(problem, "If more than one shard is wrong, restore the sectors");
+		add_advice(problem, "Otherwise two parities find and repair it");
+		add_command(problem, "dstctl volume scrub %s --repair", volume->name);
+		return;
+	}
+	add_advice(problem, "One parity can't tell which shard is wrong");
+	add_advice(problem, "Restore the sectors that the kernel's log names");
+	add_advice(problem, "Or name the bad disk, if you know it. ANY OTHER ONE GETS WRONG DATA");
+	add_command(problem, "dstctl volume scrub %s --repair --wrong NUMBER", volume->name);
+}
+
 static void add_differences(json_t *problems, const struct dst_volume_info *volume)
 {
 	json_t *problem;
@@ -761,6 +795,10 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 			      size_text(volume->differing, size));
 	if (volume->last_scrub_skipped)
 		add_advice(problem, "Only a scrub with all nodes in sync can end this warning");
+	if (volume->data_shards) {
+		advise_parity_repair(problem, volume);
+		return;
+	}
 	if (volume->copied_in_doubt) {
 		add_advice(problem,
 			   "They were copied since, so THE DATA MAY BE WRONG also where copies agree");
@@ -807,15 +845,16 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 			    volume->policy, (uintmax_t)volume->policy_faults);
 	if (volume->repaired)
 		add_problem(problems, "reads-repaired",
-			    "%ju %s repaired from another copy", (uintmax_t)volume->repaired,
-			    volume->repaired > 1 ? "reads failed and were" : "read failed and was");
+			    "%ju %s repaired from %s", (uintmax_t)volume->repaired,
+			    volume->repaired > 1 ? "reads failed and were" : "read failed and was",
+			    volume->data_shards ? "the other shards" : "another copy");
 	add_lost_extents(problems, volume);
 	add_lost_sectors(problems, volume);
 	add_failed_requests(problems, volume);
 	if (volume->unreadable > volume->lost + volume->failed_reads) {
 		problem = add_problem(problems, "data-unreadable",
-				      "%s have sectors that no copy can read. The kernel's log names them",
-				      size_text(volume->unreadable, size));
+				      "%s have sectors that %s. The kernel's log names them",
+				      size_text(volume->unreadable, size), unreadable(volume));
 		add_advice(problem, "Write them again, for example from a backup. Then check");
 		add_command(problem, "dstctl volume scrub %s", volume->name);
 	}

@@ -78,6 +78,18 @@ const char *why_no_progress(const json_t *volume, const json_t *node);
 const char *room_text(const json_t *volume);
 void add_move_problems(json_t *volume);
 
+/* parity.c */
+bool has_parity(const json_t *volume);
+uint64_t holders_needed(const json_t *volume);
+uint64_t full_copies(const json_t *volume);
+uint64_t most_together(const json_t *volume);
+uint64_t extent_data(const json_t *volume);
+uint64_t node_share(const json_t *volume, uint64_t size);
+const char *holders_word(const json_t *volume);
+const char *redundancy_text(const json_t *volume, char buf[static 64]);
+const char *space_text(const json_t *volume, char buf[static 64]);
+const char *shard_name(const json_t *volume, uint32_t shard, char buf[static 32]);
+
 /* pool_health.c */
 void judge_pool(json_t *pool);
 void advise_for_pools(json_t *volume);

@@ -163,6 +163,10 @@ static void print_upkeep(FILE *out, const json_t *volume, int columns)
 {
 	char text[MESSAGE_SIZE + 16], last[MESSAGE_SIZE];
 
+	if (has_parity(volume)) {
+		snprintf(text, sizeof(text), "space: %s", space_text(volume, last));
+		print_wrapped(out, text, columns);
+	}
 	if (room_text(volume)) {
 		snprintf(text, sizeof(text), "free room: %s", room_text(volume));
 		print_wrapped(out, text, columns);

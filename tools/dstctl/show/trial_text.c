@@ -24,7 +24,12 @@ static void print_zones(const json_t *report)
 	    json_number(report, "copies") == 1)
 		return;
 	if (!json_number(report, "shared_zone"))
-		print_field("zones", "the copies of each extent are in different zones");
+		print_field("zones", "the %s of each extent are in different zones",
+			    holders_word(report));
+	else if (has_parity(report))
+		print_field("zones", "%s have two shards in one zone, %s have too many there",
+			    size_of(report, "shared_zone", shared),
+			    size_of(report, "single_zone", single));
 	else
 		print_field("zones", "%s have two copies in one zone, %s have all copies there",
 			    size_of(report, "shared_zone", shared),
@@ -44,6 +49,9 @@ static void print_survival(const json_t *survives)
 	if (service < data)
 		print_field("", "but without witnesses, it has no quorum after more than %ju",
 			    service);
+	if (!json_is_null(json_object_get(survives, "data_machine")))
+		print_field("", json_flag(survives, "data_machine") ? "the loss of any machine" :
+				"but not the loss of a machine");
 	if (json_is_null(json_object_get(survives, "data_zone")))
 		return;
 	print_field("", json_flag(survives, "data_zone") ? "the loss of any zone" :
@@ -56,6 +64,7 @@ static bool same_kind(const json_t *a, const json_t *b)
 {
 	return b && json_number(a, "size") == json_number(b, "size") &&
 	       json_number(a, "zone") == json_number(b, "zone") &&
+	       json_number(a, "machine") == json_number(b, "machine") &&
 	       json_number(a, "weight") == json_number(b, "weight");
 }
 
@@ -100,14 +109,19 @@ void print_trial(const json_t *report)
 {
 	const json_t *nodes = json_object_get(report, "nodes");
 	const json_t *changes = json_object_get(report, "changes");
-	char size[32], extent[32];
+	char size[32], extent[32], text[64];
 	struct table *table;
 	size_t i;
 
 	print_field("policy", "%s", json_text(report, "policy"));
 	print_field("size", "%s, in extents of %s", size_of(report, "size", size),
-		    size_of(report, "extent_size", extent));
-	print_field("copies", "%ju", (uintmax_t)json_number(report, "copies"));
+		    size_text(extent_data(report), extent));
+	if (has_parity(report)) {
+		print_field("parity", "%s", redundancy_text(report, text));
+		print_field("space", "%s", space_text(report, text));
+	} else {
+		print_field("copies", "%ju", (uintmax_t)json_number(report, "copies"));
+	}
 	if (json_number(report, "columns") > 1)
 		print_field("columns", "%ju", (uintmax_t)json_number(report, "columns"));
 	print_field("balance", "the fullest node is %.2f times as full as the mean",
