@@ -407,6 +407,23 @@ static void watch_unseen(const struct status *status, unsigned int stores)
 		!strcmp(status->policy, "random") || operator_runs(REBALANCE);
 }
 
+/*
+ * A copy that has missed nothing becomes an heir together with the last one in sync. Whichever of
+ * them returns first serves, even if its disk can only be read.
+ */
+static unsigned int joint_heirs(unsigned int e)
+{
+	unsigned int heirs = volume.status.heirs & map.extents[e].holders, disk;
+
+	if (!(heirs & set.keepers[e]))
+		return 0;
+	for (disk = 0; disk < SHARED; disk++)
+		if (disk_has(disk, FAIL_READS) || disk_has(disk, HANG_READS) ||
+		    is_cut((unsigned int)volume.home, machine_of(disk)))
+			heirs &= ~BIT(disk);
+	return heirs;
+}
+
 static void watch_keepers(unsigned int stores)
 {
 	static unsigned int changes;
@@ -418,7 +435,7 @@ static void watch_keepers(unsigned int stores)
 			set.keepers[e] = set.sure & holders;
 		/* A new extent, or one that has moved to a disk that has failed since. */
 		set.keepers[e] |= (stores | set.stored) & holders & ~set.held[e];
-		set.keepers[e] |= stores & holders;
+		set.keepers[e] |= (stores & holders) | joint_heirs(e);
 		set.keepers[e] = set.keepers[e] ?: holders;
 		set.held[e] = holders;
 	}
