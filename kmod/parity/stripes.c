@@ -63,6 +63,11 @@ void dstb_holders_find(struct dstb_holders *h, const struct dstb_write_intent *w
 	}
 }
 
+static bool is_retry(const struct dstb_stripes *s, const struct dstb_stripe_leg *leg)
+{
+	return s->all[leg->first].suspect & BIT(leg->holder);
+}
+
 /* Returns 0; -EAGAIN if the node has left, or may have; or the error of its disk. */
 static int judge_leg(struct dstb_stripes *s, const struct dstb_meta_io *mio,
 		     const struct dstb_stripe_leg *leg)
@@ -73,7 +78,7 @@ static int judge_leg(struct dstb_stripes *s, const struct dstb_meta_io *mio,
 		return 0;
 	if (mio->op == REQ_OP_WRITE)
 		dstb_node_data_error(mio->node, DSTB_NO_EXTENT, mio->status, "a write");
-	else if (mio->status && !(s->all[leg->first].suspect & BIT(leg->holder)))
+	else if (mio->status && !is_retry(s, leg))
 		atomic64_inc(&mio->node->ep->stats.errors);
 	/* It may have returned without the data, before it served the read (R2). */
 	if (dstb_node_gen(mio->node) != leg->gen)
@@ -96,7 +101,7 @@ static void end_leg(struct dstb_stripes *s, const struct dstb_meta_io *mio,
 			stripe->away |= holder;
 		} else if (mio->op == REQ_OP_WRITE) {
 			s->err = err;
-		} else if (nr > 1) {
+		} else if (!is_retry(s, leg)) {
 			stripe->suspect |= holder;
 		} else {
 			stripe->bad |= holder;
@@ -118,7 +123,10 @@ static void run_legs(struct dstb_stripes *s)
 	s->nr_legs = 0;
 }
 
-/* Adds the legs of one holder. After an error, it reads each stripe alone. */
+/*
+ * Adds the legs of one holder. After an error, it reads one stripe at a time. The block layer would
+ * merge neighbours, and fail them together.
+ */
 static void add_legs(struct dstb_stripes *s, enum req_op op, const struct dstb_holders *h,
 		     u32 holder, u32 first, u32 end)
 {
@@ -134,7 +142,8 @@ static void add_legs(struct dstb_stripes *s, enum req_op op, const struct dstb_h
 		while (first + nr < end && nr < most &&
 		       stripe[nr].send & ~(stripe->suspect | stripe[nr].suspect) & BIT(holder))
 			nr++;
-		if (s->nr_legs == DSTB_STRIPE_LEGS)
+		if (s->nr_legs == DSTB_STRIPE_LEGS || stripe->suspect & BIT(holder) ||
+		    (s->nr_legs && is_retry(s, s->legs)))
 			run_legs(s);
 		s->legs[s->nr_legs] = (struct dstb_stripe_leg) {
 			dstb_cond_gen(h->conds[holder]), first, holder, h->entry.shards[holder],
