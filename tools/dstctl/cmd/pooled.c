@@ -216,7 +216,7 @@ int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t
 			  disk_size - json_number(copy, "size"));
 }
 
-/* Returns the bytes of a disk for @size bytes of the running volume. */
+/* Returns the bytes of a disk for @size bytes of slots of the running volume. */
 uint64_t disk_size_of(const struct pooled *vol, uint64_t size)
 {
 	return disk_size_for(size, json_number(vol->volume, "data_offset"),

@@ -82,6 +82,17 @@ static int choose_machines(struct cloning *c, const struct context *ctx, const j
 	return 0;
 }
 
+/* A clone with parity starts from its shards. Later, other machines can replace missing ones. */
+static int check_shards(struct cloning *c)
+{
+	uintmax_t data = lvm_number(c->snapshot, "data_shards");
+
+	if (!data || (json_array_size(c->nodes) == c->nr_data && c->nr_data >= data))
+		return 0;
+	return refuse("the snapshot has parity. A clone needs %ju or more machines that %s", data,
+		      "have it, and no others. See 'dstctl snapshot list'");
+}
+
 static int choose_sources(struct cloning *c)
 {
 	size_t i, k;
@@ -95,7 +106,7 @@ static int choose_sources(struct cloning *c)
 		c->sources[i] = i < c->nr_data ? ready_on(machine_at(c, i), c->snapshot) : NULL;
 		json_array_append(c->nodes, json_object_get(c->sources[i], "node"));
 	}
-	return 0;
+	return check_shards(c);
 }
 
 /* A snapshot may be all that is left of a volume, so it also starts in a pool that it fills. */

@@ -18,6 +18,7 @@
  * @nr_near:	the number of the first ones, whose copies are synchronous
  * @size:	in bytes
  * @max_size:	in bytes, or 0
+ * @data:	its shards of data; 0 without parity
  */
 struct creation {
 	struct pooled vol;
@@ -27,6 +28,7 @@ struct creation {
 	size_t nr_near;
 	uint64_t size;
 	uint64_t max_size;
+	uint8_t data;
 };
 
 static struct machine *machine_at(struct creation *c, size_t i)
@@ -36,7 +38,36 @@ static struct machine *machine_at(struct creation *c, size_t i)
 
 static uint64_t disk_size(const struct creation *c, size_t i)
 {
-	return new_disk_size(c->size, c->max_size, i >= c->nr_data);
+	return new_disk_size(c->size, c->max_size, c->data, i >= c->nr_data);
+}
+
+/* The size of the disks depends on these parameters, before a policy can be asked. */
+static int take_shards(const struct context *ctx, struct creation *c)
+{
+	uint64_t data = 0, parity = 0, value;
+	char name[DST_PARAM_NAME_MAX + 2];
+	int i;
+
+	for (i = 0; i < ctx->nopts; i++) {
+		if (strcmp(ctx->opts[i].def->name, "param"))
+			continue;
+		if (!parse_param(ctx, ctx->opts[i].value, name, &value))
+			return EXIT_USAGE;
+		data = strcmp(name, "data") ? data : value;
+		parity = strcmp(name, "parity") ? parity : value;
+	}
+	if ((!data && !parity) || strcmp(option(ctx, "policy") ?: "spread", "spread"))
+		return 0;
+	if (option(ctx, "async-on"))
+		return usage_error(ctx, "--async-on can't be combined with parity: %s",
+				   "a shard that lags is useless");
+	if (data < 2 || data > DST_DISK_MAX_DATA || !parity || parity > DST_DISK_MAX_PARITY)
+		return usage_error(ctx, "data must be from 2 to 14, and parity 1 or 2");
+	if (data + parity > c->nr_data)
+		return usage_error(ctx, "each shard needs a machine. Give %ju or more to --on",
+				   (uintmax_t)(data + parity));
+	c->data = (uint8_t)data;
+	return 0;
 }
 
 static int take_options(const struct context *ctx, struct creation *c)
@@ -61,6 +92,8 @@ static int take_options(const struct context *ctx, struct creation *c)
 		return EXIT_USAGE;
 	if (!c->size || c->size % 4096 || c->size >> 62)
 		return usage_error(ctx, "--on needs --size SIZE, a multiple of 4k such as 100G");
+	if (take_shards(ctx, c))
+		return EXIT_USAGE;
 	if (option(ctx, "async-on") && strcmp(option(ctx, "policy") ?: "sites", "sites"))
 		return usage_error(ctx, "--async-on needs the policy sites. Leave --policy out");
 	if (2 * (c->nr_data - c->nr_near) > c->nr)
@@ -155,6 +188,8 @@ static const char *default_policy(const struct creation *c)
 {
 	if (c->nr_near < c->nr_data)
 		return "sites";
+	if (c->data)
+		return "spread";
 	return c->nr_data > 1 ? "mirror" : "linear";
 }
 

@@ -79,6 +79,9 @@ static int check_may_trail(struct pooled *vol)
 	const json_t *node;
 	size_t i;
 
+	if (option(vol->ctx, "async") && has_parity(vol->volume))
+		return refuse("volume %s has parity, and a shard that lags is useless. %s",
+			      vol->name, "Leave --async out");
 	for_each_node(vol->volume, i, node)
 		far += !json_flag(node, "witness") && json_number(node, "zone") != home;
 	if (!option(vol->ctx, "async") || 2 * far <= json_number(vol->volume, "nr_nodes") + 1)
@@ -134,7 +137,7 @@ static int begin(struct pooled *vol, struct machine *to, const json_t *node)
 
 	/* After a shrink, the slots that the new disk inherits can lie anywhere in the old one. */
 	size = node ? json_number(node, "size") / extent * extent :
-		      json_number(vol->volume, "size");
+		      node_share(vol->volume, json_number(vol->volume, "size"));
 	size = disk_size_of(vol, witness ? 0 : size);
 	if (check_target(vol, to, node) || check_may_trail(vol) || check_fits(vol, to, size) ||
 	    check_same_key(vol->primary, to) ||

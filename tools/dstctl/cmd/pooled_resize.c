@@ -41,7 +41,7 @@ int pooled_resize(struct context *ctx)
 	json_t *command = pass_options(ctx, WORDS("volume", "resize", ctx->args[0], "--local"), "");
 	bool dry_run = option(ctx, "dry-run");
 	static struct pooled vol;
-	uint64_t size = 0, now;
+	uint64_t size = 0, now, disk;
 
 	if (!option_size(ctx, "size", &size))
 		return EXIT_USAGE;
@@ -53,8 +53,8 @@ int pooled_resize(struct context *ctx)
 	if (size > json_number(vol.volume, "max_size"))
 		return refuse("volume %s can't grow beyond %s, its --max-size", vol.name,
 			      sized(json_number(vol.volume, "max_size")));
-	if (check_machines(&vol, disk_size_of(&vol, size)) ||
-	    (!dry_run && grow_copies(&vol, disk_size_of(&vol, size))))
+	disk = disk_size_of(&vol, node_share(vol.volume, size));
+	if (check_machines(&vol, disk) || (!dry_run && grow_copies(&vol, disk)))
 		return EXIT_REFUSED;
 	if ((size < now || (size > now && !dry_run)) &&
 	    machine_run(&vol.cluster, vol.primary, command))

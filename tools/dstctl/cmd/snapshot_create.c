@@ -67,13 +67,27 @@ static int await_resume(struct pooled *vol)
 	return 0;
 }
 
-static bool has_all_data(const struct pooled *vol, const struct machine *machine)
+/* Returns true if a machine has all data in sync, or shards. */
+static bool is_holder(const struct pooled *vol, const struct machine *machine)
 {
 	const json_t *node = node_on(vol, machine);
 
 	return json_is(copy_on(vol, machine), "role", "data") &&
 	       json_is(node, "state", "in-sync") && json_number(vol->volume, "columns") <= 1 &&
-	       json_number(node, "used") >= json_number(vol->volume, "size");
+	       (has_parity(vol->volume) ||
+		json_number(node, "used") >= json_number(vol->volume, "size"));
+}
+
+/* Each node in sync whose pool does not answer may cost an extent one more shard. */
+static bool has_enough_shards(const struct taking *t)
+{
+	uint64_t in_sync = 0;
+	const json_t *node;
+	size_t i;
+
+	for_each_node(t->vol.volume, i, node)
+		in_sync += !json_flag(node, "witness") && json_is(node, "state", "in-sync");
+	return json_array_size(t->holders) + json_number(t->vol.volume, "least_copies") > in_sync;
 }
 
 static int check_not_full(const struct machine *machine)
@@ -88,12 +102,15 @@ static int choose_holders(struct taking *t)
 
 	t->holders = kept(json_array());
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
-		if (!has_all_data(&t->vol, m))
+		if (!is_holder(&t->vol, m))
 			continue;
 		if (check_not_full(m))
 			return EXIT_REFUSED;
 		json_array_extend(t->holders, WORDS(name_in(cluster, m, copy_on(&t->vol, m))));
 	}
+	if (has_parity(t->vol.volume) && !has_enough_shards(t))
+		return refuse("the pools that answer have too few shards of volume %s. %s %s",
+			      t->vol.name, "See 'dstctl status' on", t->vol.primary->name);
 	if (json_array_size(t->holders))
 		return 0;
 	if (check_not_full(t->vol.primary))

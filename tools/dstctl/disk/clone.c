@@ -3,6 +3,9 @@
  * Makes the snapshot of a node a node of a new volume. That volume has only the nodes whose
  * snapshots take part, so it starts with a quorum. It keeps no id and no address of its origin.
  *
+ * With parity, the number of shards can't fall. So the other nodes stay as members without a disk
+ * or a vote, until the operator replaces them.
+ *
  * Each machine computes the same record, without asking another one. The new map goes to the side
  * that is not in use. So the first superblock changes everything at once.
  */
@@ -66,6 +69,9 @@ static int choose_nodes(struct cloning *c)
 	unsigned long number;
 	char *end;
 
+	if (dstb_has_parity(&c->old.geo) && (!next || !dstb_label_is_quiesced(&c->old.label)))
+		return refuse("volume %s has parity, so a clone needs %u or more %s", c->old.name,
+			      c->old.geo.data, "--nodes, all from one 'volume quiesce'");
 	c->stays[c->old.index] = !next;
 	for (; next; next = *end ? end + 1 : NULL) {
 		number = strtoul(next, &end, 10);
@@ -125,6 +131,10 @@ static void add_node(struct cloning *c, u32 i)
 		.gen = record->gen, .flags = DST_DISK_NODE_IN_SYNC, .votes = DST_DISK_VOTE,
 		.machine = c->old.label.record.entries[i].machine,
 	};
+	if (c->stays[i])
+		return;
+	record->entries[n].flags = DST_DISK_NODE_INVALID | DST_DISK_NODE_INCONSISTENT;
+	record->entries[n].votes = 0;
 }
 
 static void make_record(struct cloning *c)
@@ -135,8 +145,9 @@ static void make_record(struct cloning *c)
 	c->new.label.promised = FIRST_TERM;
 	record->gen = (struct dstb_gen) { FIRST_TERM, c->old.label.record.gen.index };
 	record->map_gen = record->gen;
-	for (i = 0; i < c->old.label.record.nr; i++)
-		if (c->stays[i])
+	for (i = 0; i < c->old.label.record.nr && !dstb_record_is_witness(&c->old.label.record, i);
+	     i++)
+		if (c->stays[i] || dstb_has_parity(&c->old.geo))
 			add_node(c, i);
 	/* Several copies may differ where the bitmap says so, for example after a failed write. */
 	record->flags = record->nr == 1 ? DST_DISK_CLEAN : 0;
@@ -173,11 +184,19 @@ static void lower_copies(struct dstb_super *super, u32 copies)
 	if (param)
 		param->value = copies;
 	super->geo.copies = (u8)copies;
-	if (super->geo.min_copies > copies)
-		super->geo.min_copies = (u8)copies;
-	param = find_param(super, "min_copies");
-	if (param && param->value > copies)
-		param->value = copies;
+}
+
+/* Writes must not wait for the nodes that the clone lacks. */
+static void lower_min_copies(struct cloning *c)
+{
+	struct dstb_super_param *param = find_param(&c->new, "min_copies");
+	struct dstb_geometry *geo = &c->new.geo;
+
+	while (!dstb_map_has_copies(&c->map, c->stays, c->old.label.record.nr, DSTB_ANY_NODE,
+				    geo->min_copies))
+		geo->min_copies--;
+	if (param && param->value > geo->min_copies)
+		param->value = geo->min_copies;
 }
 
 static void make_map(struct cloning *c)
@@ -197,7 +216,6 @@ static void make_map(struct cloning *c)
 		}
 		dstb_map_set(&c->map, extent, &to);
 	}
-	c->new.map_crc = dstb_map_crc(&c->map);
 	lower_copies(&c->new, dstb_map_fewest(&c->map));
 }
 
@@ -225,12 +243,16 @@ static void make_super(struct cloning *c)
 	snprintf(new->name, sizeof(new->name), "%s", c->request->name);
 	new->sequence = old->sequence;
 	new->geo = old->geo;
+	new->journal = old->journal;
 	new->settings = old->settings;
 	new->nr_params = old->nr_params;
 	memcpy(new->params, old->params, sizeof(new->params));
 	memcpy(new->policy, old->policy, sizeof(new->policy));
 	make_record(c);
-	make_map(c);
+	lower_min_copies(c);
+	if (!dstb_has_parity(&old->geo))
+		make_map(c);
+	new->map_crc = dstb_map_crc(&c->map);
 	/* A single copy differs from no other. */
 	if (new->label.record.nr > 1)
 		new->scrub = old->scrub;

@@ -44,6 +44,8 @@ const char *disk_why_not_whole(const char *path, const struct dstb_super *super)
 
 	if (why)
 		return why;
+	if (dstb_has_parity(&super->geo))
+		return "the volume has parity, so a disk has only shards of it";
 	if (disk_read_map(path, super, &map) < 0)
 		why = "its extent map can't be read";
 	else if (map.used[super->index] < map.geo.nr_extents)

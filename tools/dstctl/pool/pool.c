@@ -390,12 +390,13 @@ uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size
 	return size + (size / 999 / MIB + 1) * MIB;
 }
 
-/* Likewise for a volume that does not exist yet. @max_size is 0 for the default. */
-uint64_t new_disk_size(uint64_t size, uint64_t max_size, bool witness)
+/* Likewise for a volume that does not exist yet, with @data shards or 0. @max_size may be 0. */
+uint64_t new_disk_size(uint64_t size, uint64_t max_size, uint8_t data, bool witness)
 {
-	struct dstb_geometry geo = { 0 };
+	struct dstb_geometry geo = { .columns = 1, .data = data };
 
 	dstb_geometry_choose(&geo, max_size >> 9 ?: dstb_geometry_default_limit(size >> 9));
+	size = dstb_extent_sectors(&geo, dstb_geometry_extents(&geo, size >> 9)) << 9;
 	return disk_size_for(witness ? 0 : size, (uint64_t)geo.data_offset << 9,
 			     512ULL << geo.shift);
 }

@@ -96,7 +96,7 @@ json_t *tag_options(const json_t *copy, json_t *tags);
 int set_tags(const struct pool *pool, const json_t *copy, json_t *tags);
 const char *half_deleted_text(const json_t *copy);
 uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size);
-uint64_t new_disk_size(uint64_t size, uint64_t max_size, bool witness);
+uint64_t new_disk_size(uint64_t size, uint64_t max_size, uint8_t data, bool witness);
 
 /* watch.c */
 json_t *pool_watch(void);

@@ -132,6 +132,8 @@ static const char *judge(const json_t *snapshot, const struct dstb_super *super,
 	json_object_set_new(tags, "lineage", json_string(lineage_text(super, lineage)));
 	json_object_set_new(tags, "copies", json_sprintf("%u", super->geo.copies));
 	json_object_set_new(tags, "min_copies", json_sprintf("%u", super->geo.min_copies));
+	if (dstb_has_parity(&super->geo))
+		json_object_set_new(tags, "data_shards", json_sprintf("%u", super->geo.data));
 	json_object_set_new(tags, "state", json_string("ready"));
 	json_object_set_new(tags, "generation", json_sprintf("%ju", generation));
 	json_object_set_new(tags, "node", json_sprintf("%u", dstb_super_number(super)));
@@ -139,11 +141,20 @@ static const char *judge(const json_t *snapshot, const struct dstb_super *super,
 			    json_sprintf("%ju", (uintmax_t)super->geo.capacity << 9));
 	json_object_set_new(tags, "data_offset",
 			    json_sprintf("%ju", (uintmax_t)super->geo.data_offset << 9));
-	if (!whole && strcmp(disk_state(super), "quiesced"))
+	if ((!whole || dstb_has_parity(&super->geo)) && strcmp(disk_state(super), "quiesced"))
 		return "the volume was not quiesced, or this copy was not in sync";
 	if (*json_text(snapshot, "generation") && lvm_number(snapshot, "generation") != generation)
 		return "it is from another instant";
-	return disk_why_not_whole(json_text(snapshot, "device"), super);
+	return disk_why_no_instant(super);
+}
+
+/* Returns NULL, or what is wrong. A disk with shards is of use, although it is no image. */
+static const char *read_new(const char *path, struct image *image)
+{
+	if (disk_read_super(path, &image->super) != DSTB_DISK_VALID ||
+	    !dstb_has_parity(&image->super.geo))
+		return image_read(image, path);
+	return disk_read_holdings(path, &image->super).known ? NULL : "its metadata can't be read";
 }
 
 /* Makes a snapshot ready if its own superblock says that it is quiesced, or at least @whole. */
@@ -157,7 +168,7 @@ int snapshot_accept(const struct pool *pool, const json_t *snapshot, bool whole)
 		return 0;
 	if (activate(pool, snapshot))
 		return EXIT_REFUSED;
-	why = image_read(&image, json_text(snapshot, "device"));
+	why = read_new(json_text(snapshot, "device"), &image);
 	why = why ?: judge(snapshot, &image.super, whole, tags);
 	image_free(&image);
 	if (deactivate(pool, snapshot))
