@@ -21,13 +21,17 @@ struct shape {
 	u64 sector;
 };
 
-/* Node n has slots[n % 8] slots. The nodes in @set are asked whether they have @copies. */
+/*
+ * Node n has slots[n % 8] slots. The nodes in @set are asked whether they have @copies. The map has
+ * so many shards of @parity, if it is wide enough.
+ */
 struct map_head {
 	u8 width;
 	u8 last_node;
 	u8 set;
 	u8 copies;
 	u8 slots[8];
+	u32 parity;
 };
 
 static struct dstb_super super, other;
@@ -44,11 +48,27 @@ static u64 wanted_address(const struct dstb_geometry *geo, u64 sector)
 	       sector % chunk;
 }
 
+/* With parity, chunks go to the shards of data in turn, behind the journal. */
+static void check_shard_address(const struct dstb_geometry *geo, u64 sector)
+{
+	u64 start = dstb_extent_sectors(geo, dstb_journal_extents(geo)), chunk = sector / 128;
+	u64 run, address = dstb_address_of(geo, sector, &run);
+
+	MUST(start >= dstb_journal_sectors(geo) && address + run <= dstb_address_end(geo));
+	MUST(address == start + chunk / geo->data * 128 + sector % 128);
+	MUST(sector + run == (chunk + 1) * 128 && dstb_column_of(geo, sector) == chunk % geo->data);
+	MUST(dstb_sector_in(geo, address, chunk % geo->data) == sector);
+	MUST(dstb_erasure_address(dstb_erasure(address, geo->copies - 1)) == address);
+	MUST(dstb_erasure_shard(dstb_erasure(address, geo->copies - 1)) == geo->copies - 1U);
+}
+
 /* Each function undoes the other within the extents, so both are permutations. */
 static void check_address(const struct dstb_geometry *geo, u64 sector)
 {
 	u64 end = dstb_address_end(geo), run, rest, address = dstb_address_of(geo, sector, &run);
 
+	if (geo->data)
+		return check_shard_address(geo, sector);
 	MUST(address == wanted_address(geo, sector) && address < end);
 	MUST(dstb_sector_of(geo, address) == sector);
 	MUST(dstb_sector_of(geo, sector) < end);
@@ -64,15 +84,18 @@ static void check_address(const struct dstb_geometry *geo, u64 sector)
 static void check_shape(const struct dstb_geometry *geo, u64 sector)
 {
 	u32 regions = dstb_disk_regions(geo), shift = dstb_geometry_region_shift(geo);
-	u64 end = dstb_address_end(geo);
+	u64 end = dstb_geometry_capacity(geo, geo->nr_extents);
 	struct dstb_geometry grown = *geo;
 	u32 bitmap, bitmap_end, map_end, inventory, inventory_end;
 
 	MUST(geo->block_size >= 512 && geo->block_size <= 65536);
 	MUST(geo->min_copies && geo->min_copies <= geo->copies && geo->copies < geo->width);
 	MUST(geo->width <= DST_DISK_MAX_WIDTH && !(geo->nr_extents % geo->columns));
-	MUST(end >= geo->capacity && end - geo->capacity < dstb_extent_sectors(geo, geo->columns));
-	MUST(regions && shift <= geo->shift && (u64)regions << shift == end);
+	MUST(!geo->data || (geo->data >= 2 && geo->data <= 14 && geo->block_size <= 4096));
+	MUST(!geo->data || (geo->copies - geo->data - 1U < 2 && geo->columns == 1));
+	MUST(geo->min_copies <= dstb_full_copies(geo) && end >= geo->capacity);
+	MUST(end - geo->capacity < dstb_extent_sectors(geo, geo->data ?: geo->columns));
+	MUST(regions && shift <= geo->shift && (u64)regions << shift == dstb_address_end(geo));
 	grown.nr_extents = dstb_geometry_max_extents(geo);
 	MUST(grown.nr_extents >= geo->nr_extents && grown.nr_extents <= DST_DISK_MAX_EXTENTS);
 	bitmap = dstb_geometry_bitmap_sector(geo);
@@ -118,6 +141,16 @@ static u32 word_of(const struct dstb_map *map, u32 n)
 	return le32_to_cpu(((const __le32 *)map->entries)[n]);
 }
 
+/* Checks the @shards of the holders from @i on, in the entry that has word @n. */
+static bool are_valid_shards(const struct dstb_map *map, u32 n, u32 i, u32 shards)
+{
+	for (n -= n % words_of(map); shards; shards >>= 4, i++)
+		if (shards & 15 && ((shards & 15) >= map->geo.copies || i >= map->geo.width ||
+				    word_of(map, n + 2 + i) == DST_DISK_NO_SLOT))
+			return false;
+	return true;
+}
+
 static bool is_valid_word(const struct dstb_map *map, u32 n, const u32 *slots, u32 nr)
 {
 	u32 words = words_of(map), word = word_of(map, n), node = word >> 24, k;
@@ -125,9 +158,10 @@ static bool is_valid_word(const struct dstb_map *map, u32 n, const u32 *slots, u
 	if (!(n % words))
 		return word < 1U << PIECES;
 	if (n % words == 1)
-		return word <= (DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_DOUBT);
+		return !(word & 255 & ~(DST_DISK_EXTENT_LOST | DSTB_DOUBT_FLAGS)) &&
+		       are_valid_shards(map, n, 0, word >> 8);
 	if (n % words >= 2U + map->geo.width)
-		return !word;
+		return are_valid_shards(map, n, 6 + 8 * (n % words - 2 - map->geo.width), word);
 	if (word == DST_DISK_NO_SLOT)
 		return n % words > 2;
 	if (node >= nr || (word & 0xffffff) >= slots[node])
@@ -160,6 +194,7 @@ static void check_counts(const struct dstb_map *map)
 	MUST(!memcmp(again.entries, map->entries, bytes));
 	MUST(!memcmp(again.used, map->used, sizeof(map->used)));
 	MUST(!memcmp(again.nr_with, map->nr_with, sizeof(map->nr_with)));
+	MUST(!memcmp(again.nr_distinct, map->nr_distinct, sizeof(map->nr_distinct)));
 	free(again.entries);
 }
 
@@ -168,6 +203,7 @@ static void check_copies(const struct dstb_map *map, const struct map_head *head
 {
 	u32 nr = head->last_node + 1, extent, found, i;
 	bool nodes[DST_DISK_MAX_NODES], wanted = true;
+	int needed = map->geo.data ?: 1;
 	struct dstb_extent entry;
 
 	for (i = 0; i < nr; i++)
@@ -175,9 +211,11 @@ static void check_copies(const struct dstb_map *map, const struct map_head *head
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
 		dstb_map_get(map, extent, &entry);
 		for (i = 0, found = 0; i < entry.nr; i++)
-			found += nodes[dstb_slot_node(entry.slots[i])];
+			if (nodes[dstb_slot_node(entry.slots[i])])
+				found |= 1U << (map->geo.data ? entry.shards[i] : i);
 		if (of == DSTB_ANY_NODE || dstb_map_holds(map, extent, of))
-			wanted &= found >= head->copies;
+			wanted &= !head->copies ||
+				  __builtin_popcount(found) + 1 >= head->copies + needed;
 	}
 	MUST(dstb_map_has_copies(map, nodes, nr, of, head->copies) == wanted);
 }
@@ -196,6 +234,10 @@ static void decode_map(const u8 *data, size_t len)
 	memset(&map, 0xee, sizeof(map));
 	map.geo = (struct dstb_geometry) { .width = head.width % DST_DISK_MAX_WIDTH + 1 };
 	map.geo.shift = DST_DISK_MIN_PIECE + __builtin_ctz(PIECES);
+	if (head.parity % 3 && map.geo.width > head.parity % 3 + 2) {
+		map.geo.copies = map.geo.width - 1;
+		map.geo.data = map.geo.copies - head.parity % 3;
+	}
 	nr = (len - sizeof(head)) / dstb_entries_bytes(&map.geo, 1);
 	if (!nr || nr > MOST_ENTRIES)
 		return;
@@ -259,7 +301,10 @@ static void check_taken(void)
 	MUST(super.geo.copies <= record->nr && !dstb_record_is_witness(record, 0));
 	MUST(super.map_side <= 1);
 	MUST(record->map_gen.term && !dstb_gen_before(record->gen, record->map_gen));
-	for (i = 0; i < super.nr_lost; i++)
+	for (i = 0; super.geo.data && i < super.nr_lost; i++)
+		MUST(super.lost[i].first - DST_DISK_ERASED < DST_DISK_ERASED &&
+		     dstb_erasure_shard(super.lost[i].first) < super.geo.copies);
+	for (i = 0; !super.geo.data && i < super.nr_lost; i++)
 		MUST(super.lost[i].first < dstb_address_end(&super.geo) ||
 		     super.lost[i].first - DST_DISK_DISPUTED < DST_DISK_DISPUTED);
 	MUST(memchr(super.name, 0, sizeof(super.name)) && super.name[0]);
@@ -367,6 +412,12 @@ int fuzz_one(const uint8_t *data, size_t len)
 }
 
 #ifdef FUZZ_SEEDS
+/* The seeds with 6 or 15 nodes have parity. */
+static bool has_shards(u32 nr_nodes)
+{
+	return nr_nodes == 6 || nr_nodes == 15;
+}
+
 static struct dstb_geometry make_shape(u32 nr_nodes)
 {
 	struct dstb_geometry geo = {
@@ -375,6 +426,11 @@ static struct dstb_geometry make_shape(u32 nr_nodes)
 		.copies = 1, .min_copies = 1,
 	};
 
+	if (has_shards(nr_nodes))
+		geo = (struct dstb_geometry) {
+			.capacity = geo.capacity, .block_size = 512, .columns = 1, .min_copies = 1,
+			.width = nr_nodes + 1, .copies = nr_nodes, .data = (nr_nodes - 1) & ~1,
+		};
 	dstb_geometry_choose(&geo, dstb_geometry_default_limit(geo.capacity));
 	geo.nr_extents = dstb_geometry_extents(&geo, geo.capacity);
 	return geo;
@@ -388,13 +444,15 @@ static u32 make_map(void *buf, u8 nr_nodes)
 	struct dstb_map map;
 	u32 i;
 
-	*head = (struct map_head) { geo.width - 1, nr_nodes - 1, 1, 1, {} };
+	if (has_shards(nr_nodes)) {
+		geo.width = nr_nodes + 1;
+		geo.data = nr_nodes - 2;
+	}
+	*head = (struct map_head) { geo.width - 1, nr_nodes - 1, 1, 1, {}, geo.data ? 2 : 0 };
 	memset(head->slots, nr_nodes, sizeof(head->slots));
 	dstb_map_init(&map, &geo, head + 1);
 	for (i = 0; i < nr_nodes; i++) {
-		struct dstb_extent entry = {
-			.written = i % 2, .flags = i % 4, .nr = 1, .slots = { dstb_slot(i, i) },
-		};
+		struct dstb_extent entry = { i % 2, i % 4, { i }, 1, { dstb_slot(i, i) } };
 
 		if (i != head->last_node)
 			dstb_extent_add(&entry, dstb_slot(head->last_node, i), 0);
@@ -442,7 +500,7 @@ static u32 make(void *buf, u32 nr_nodes, u64 sequence)
 
 int main(int argc, char **argv)
 {
-	static const u8 counts[] = { 1, 2, 3, 5, 16 };
+	static const u8 counts[] = { 1, 2, 3, 5, 6, 15, 16 };
 	static u64 aligned[2 * AREA_BYTES / sizeof(u64)];
 	u8 *buf = (u8 *)aligned;
 	char name[32];

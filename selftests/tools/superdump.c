@@ -164,6 +164,8 @@ static void add_geometry(json_t *json, const struct dstb_geometry *geo)
 {
 	json_object_set_new(json, "block_size", number(geo->block_size));
 	json_object_set_new(json, "copies", number(geo->copies));
+	json_object_set_new(json, "data", number(geo->data));
+	json_object_set_new(json, "journal_extents", number(dstb_journal_extents(geo)));
 	json_object_set_new(json, "min_copies", number(geo->min_copies));
 	json_object_set_new(json, "capacity", number(geo->capacity));
 	json_object_set_new(json, "data_offset", number(geo->data_offset));
@@ -200,6 +202,8 @@ static json_t *super_json(const struct dstb_super *super)
 	json_object_set_new(json, "name", json_string(super->name));
 	json_object_set_new(json, "index", number(super->index));
 	add_geometry(json, &super->geo);
+	json_object_set_new(json, "journal", hex_number(super->journal.id));
+	json_object_set_new(json, "tail", number(super->journal.position));
 	json_object_set_new(json, "map_gen", gen_json(super->label.record.map_gen));
 	json_object_set_new(json, "map_crc", number(super->map_crc));
 	json_object_set_new(json, "map_side", number(super->map_side));
@@ -280,7 +284,7 @@ static const char *read_side(int fd, const struct dstb_super *super, u32 side, s
 
 static json_t *extents_json(const struct dstb_map *map)
 {
-	json_t *extents = json_array(), *nodes, *slots;
+	json_t *extents = json_array(), *nodes, *slots, *shards;
 	struct dstb_extent entry;
 	u32 extent, i;
 
@@ -288,17 +292,19 @@ static json_t *extents_json(const struct dstb_map *map)
 		dstb_map_get(map, extent, &entry);
 		nodes = json_array();
 		slots = json_array();
+		shards = dstb_has_parity(&map->geo) ? json_array() : NULL;
 		for (i = 0; i < entry.nr; i++) {
 			json_array_append_new(nodes, number(dstb_slot_node(entry.slots[i])));
 			json_array_append_new(slots, number(dstb_slot_index(entry.slots[i])));
+			json_array_append_new(shards, number(entry.shards[i]));
 		}
-		json_array_append_new(extents, json_pack("{s:b, s:o, s:b, s:b, s:o, s:o}",
+		json_array_append_new(extents, json_pack("{s:b, s:o, s:b, s:b, s:o, s:o, s:o*}",
 							 "unwritten", !entry.written,
 							 "pieces", number(entry.written),
 							 "lost", entry.flags & DST_DISK_EXTENT_LOST,
 							 "doubt",
 							 entry.flags & DST_DISK_EXTENT_DOUBT,
-							 "nodes", nodes, "slots", slots));
+							 "nodes", nodes, "slots", slots, "shards", shards));
 	}
 	return extents;
 }
