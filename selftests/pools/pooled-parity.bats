@@ -1,0 +1,34 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# A volume with parity in pools.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/machines
+load ../lib/pools
+
+export BATS_TEST_TIMEOUT=600
+
+@test "each pool gets only its shards; the volume grows, and a snapshot on two of three machines becomes a clone" {
+	local create=(volume create v --size 40M --param data=2 --param parity=1)
+	pools a b c
+	run -2 on a "${create[@]}" --on a,b
+	run -2 on a "${create[@]}" --on a,b --async-on c
+	[[ $output == *"a shard that lags"* ]]
+	run -0 on a "${create[@]}" --on a,b,c
+	[[ $output == *"spread: 2+1 shards, healthy" ]]
+	fill a
+	on a volume resize v --size 60M
+	equal disk "$(on b pool show v --json | jq '.copies[0].size / 1048576')" 36
+	on a snapshot create v one
+	dd if=/dev/zero of="$(device a)" bs=1M count=2 oflag=direct status=none
+	refused 'no disk can be read alone' on a snapshot open v one
+	refused 'no disk can be read alone' on a snapshot diff v one
+	refused 'needs 2 or more machines' on b volume clone v@one copy --on b
+	on b volume clone v@one copy --on b,c
+	has_filling "$(device_of b copy)"
+	refused 'a shard that lags' on b node add copy --on a --async
+	on b node replace copy 0 --on a
+	all_well a b c
+	on b volume scrub copy --wait
+}
