@@ -201,6 +201,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_DATA_SHARDS, "data-shards", NULL },
 	{ DST_A_VOLUME_JOURNAL_EXTENTS, "journal-extents", NULL },
 	{ DST_A_VOLUME_WRONG, "wrong", NULL },
+	{ DST_A_VOLUME_JOURNAL_TROUBLE, "journal-trouble", NULL },
 	{ 0 },
 };
 
@@ -549,6 +550,7 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 	info->primary = "";
 	info->move_reason = "";
 	info->no_failover = "";
+	info->journal_trouble = "";
 	mnl_attr_for_each_payload(attrs.first, attrs.len) {
 		switch (mnl_attr_get_type(attr)) {
 		case DST_A_VOLUME_NAME:
@@ -844,6 +846,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_JOURNAL_EXTENTS:
 			info->journal_extents = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_JOURNAL_TROUBLE:
+			info->journal_trouble = dsti_str(attr);
 			break;
 		}
 	}

@@ -524,6 +524,7 @@ int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 static int put_volume_state(struct sk_buff *skb, struct dstb_volume *vol)
 {
 	u32 quiesce_ms = jiffies_to_msecs(dstb_quiesce_left(&vol->members));
+	const char *trouble = dstb_journal_trouble(vol->path.parity);
 	char reason[DSTB_REASON_LEN];
 	unsigned long flags;
 	u32 state, held;
@@ -535,6 +536,7 @@ static int put_volume_state(struct sk_buff *skb, struct dstb_volume *vol)
 	spin_unlock_irqrestore(&vol->path.lock, flags);
 	if (nla_put_u32(skb, DST_A_VOLUME_STATE, state) ||
 	    nla_put_string(skb, DST_A_VOLUME_REASON, reason) ||
+	    (trouble && nla_put_string(skb, DST_A_VOLUME_JOURNAL_TROUBLE, trouble)) ||
 	    nla_put_u32(skb, DST_A_VOLUME_QUIESCE_MS, quiesce_ms) ||
 	    nla_put_u32(skb, DST_A_VOLUME_HELD, held))
 		return -EMSGSIZE;

@@ -130,9 +130,9 @@ rack() {
 	status_says 'DEGRADED: survives any 1 more disk'
 	dstctl node suspend v 1
 	status_says 'one more failure can stop it'
-	run -1 dstctl node suspend v 2
 	dstctl volume set v --param min_copies=2
 	status_says 'writes wait until 5 shards are in sync'
+	prints 'is down until.*too few shards' dstctl node suspend v 2
 }
 
 @test "with one parity, a repair needs the wrong node" {
@@ -239,4 +239,19 @@ rack() {
 	got "$old" /dev/dst/c
 	got "$new" /dev/dst/c 4
 	got "$new" /dev/dst/v
+}
+
+@test "a volume whose journal is stalled is down, and the status says why" {
+	local name
+	blank 12 a b c
+	for name in a b c; do dm_linear $name /dev/$name; done
+	coded 2 1 /dev/mapper/{a,b,c}
+	locate 0
+	dstctl node suspend v $(((node + 1) % 3))
+	dm_hole "${path##*/}" "/dev/${path##*/}" $((offset / 512)) 8
+	eio writes 0 32
+	prints 'DOWN: its journal is stalled.*all writes fail until a bad disk' dstctl status v
+	dm_heal "${path##*/}" "/dev/${path##*/}"
+	dstctl node resume v $(((node + 1) % 3))
+	retry 120 dstctl status v
 }

@@ -11,6 +11,7 @@ export BATS_TEST_TIMEOUT=600
 
 @test "each pool gets only its shards; the volume grows, and a snapshot on two of three machines becomes a clone" {
 	local create=(volume create v --size 40M --param data=2 --param parity=1)
+	policies spread
 	pools a b c
 	run -2 on a "${create[@]}" --on a,b
 	run -2 on a "${create[@]}" --on a,b --async-on c

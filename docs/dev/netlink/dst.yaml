@@ -298,6 +298,7 @@ attribute-sets:
       - { name: data-shards, type: u32, doc: "so many shards of an extent are data, and the others of copies are parity; 0 without parity" }
       - { name: journal-extents, type: u32, doc: "with parity: so many extents are the journal. Those of the data follow" }
       - { name: wrong, type: u32, checks: { max: 255 }, doc: "scrub: with repair and parity, the number of the node that is wrong" }
+      - { name: journal-trouble, type: string, doc: "with parity: why the journal holds up all writes, or all requests; else empty" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -573,7 +574,7 @@ operations:
                        failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
-                       data-shards, journal-extents]
+                       data-shards, journal-extents, journal-trouble]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply

@@ -241,6 +241,10 @@ struct dst_volume_info {
 	 * with parity: so many extents are the journal. Those of the data follow
 	 */
 	uint32_t journal_extents;
+	/*
+	 * with parity: why the journal holds up all writes, or all requests; else empty
+	 */
+	const char *journal_trouble;
 };
 
 /* A node of a volume. */

@@ -151,7 +151,7 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 	/* A degraded volume may have a quorum, but no copy of some sectors. */
 	if ((!degraded && !json_is(volume, "state", "active")) || tally->lacks_one ||
 	    lacks_copies(volume, tally) || json_flag(volume, "writes_lost") ||
-	    json_number(volume, "unavailable"))
+	    json_number(volume, "unavailable") || *json_text(volume, "journal_trouble"))
 		return DOWN;
 	if (json_number(volume, "differing") || json_number(volume, "unreadable") ||
 	    json_number(volume, "failed_writes") || tally->full ||
@@ -184,6 +184,8 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string("writes may be lost");
 	if (has_problem(volume, "too-few-copies"))
 		return json_sprintf("too few %s for writes", holders_word(volume));
+	if (has_problem(volume, "journal-stalled"))
+		return json_string("its journal is stalled");
 	if (health == DOWN &&
 	    (json_is(volume, "state", "degraded") || json_is(volume, "state", "active")))
 		return json_string(has_parity(volume) ? "some data has too few shards that work" :

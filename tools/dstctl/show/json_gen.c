@@ -115,6 +115,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "quiesce_ms", number_json(info->quiesce_ms));
 	json_object_set_new(json, "data_shards", number_json(info->data_shards));
 	json_object_set_new(json, "journal_extents", number_json(info->journal_extents));
+	json_object_set_new(json, "journal_trouble", text_json(info->journal_trouble));
 	return json;
 }
 

@@ -613,6 +613,20 @@ static void add_rescue_problem(json_t *volume)
 					   "Repair them"), volume);
 }
 
+static void add_journal_problem(json_t *volume)
+{
+	json_t *problems = json_object_get(volume, "problems"), *problem;
+	const char *why = json_text(volume, "journal_trouble");
+
+	if (!*why)
+		return;
+	problem = add_problem(problems, "journal-stalled", "%s", why);
+	add_advice(problem, "DST keeps trying. Repair the nodes that fail or are missing");
+	if (!json_find(problems, "code", "node-full") &&
+	    !json_find(problems, "code", "no-copy-in-sync"))
+		advise_dry_run(problem, volume);
+}
+
 /* A write would end the chance to get the data back. */
 static void advise_against_writing(json_t *volume, const char *code, const json_t *node)
 {
@@ -659,6 +673,7 @@ void advise_last_copies(json_t *volume)
 		return;
 	if (json_flag(volume, "metadata"))
 		add_rescue_problem(volume);
+	add_journal_problem(volume);
 	for (i = 0; (node = json_array_get(nodes, i)); i++) {
 		if (json_flag(node, "keeps_lost"))
 			keeper = node;
