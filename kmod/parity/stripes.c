@@ -101,7 +101,7 @@ static void end_leg(struct dstb_stripes *s, const struct dstb_meta_io *mio,
 			stripe->away |= holder;
 		} else if (mio->op == REQ_OP_WRITE) {
 			s->err = err;
-		} else if (!is_retry(s, leg)) {
+		} else if (!(stripe->suspect & holder)) {
 			stripe->suspect |= holder;
 		} else {
 			stripe->bad |= holder;
