@@ -68,10 +68,29 @@ static void enqueue(struct dstb_io *io)
 		dstb_coders_end(io, err, news);
 }
 
+/* Returns as dstb_journal_refusal(). It also knows if the extent of a write has too few shards. */
+static int write_refusal(const struct dstb_io *io)
+{
+	struct dstb_holders h;
+	int err = -EAGAIN;
+	u32 there = 0, i;
+
+	dstb_holders_find(&h, io->path->wi, io->address);
+	for (i = 0; i < h.entry.nr; i++) {
+		if (dstb_cond_is(h.conds[i], DSTB_COND_FAILS_FAST))
+			err = -ENOLINK;
+		else if (!dstb_cond_is(h.conds[i], DSTB_COND_NEEDED))
+			there |= dstb_cond_has_region(h.conds[i], h.nodes[i], h.region) << i;
+	}
+	if (!dstb_extent_copies(&io->path->set->map.geo, &h.entry, there))
+		return err;
+	return dstb_journal_refusal(io->path->parity, WRITE);
+}
+
 static void enter_region(struct dstb_io *io)
 {
 	u32 news = dstb_coders_news(io->path->parity);
-	int err = io->intent.region ? 0 : dstb_journal_refusal(io->path->parity, WRITE);
+	int err = io->intent.region ? 0 : write_refusal(io);
 
 	/* A rescue takes each bit for a write. So one that can't begin sets none. */
 	if (err) {
