@@ -126,7 +126,13 @@ void dstb_shards_forecast_rescue(const struct dstb_core *core, const struct dstb
 static bool may_stay(const struct dstb_core *core, const struct dstb_remains *remains,
 		     const bool *takes, u32 extent, const struct fate *f, u32 k)
 {
-	if (f->torn && f->entry.shards[k] >= core->map->geo.data)
+	const struct dstb_geometry *geo = &core->map->geo;
+	u32 earlier = dstb_extent_shards(geo, &f->entry, f->holders & ((1U << k) - 1));
+
+	if (f->torn && f->entry.shards[k] >= geo->data)
+		return false;
+	/* In a torn stripe, two holders of one shard may differ. */
+	if (f->torn && earlier & 1U << f->entry.shards[k])
 		return false;
 	return !takes[dstb_slot_node(f->entry.slots[k])] ||
 	       !(f->kept & ~current_pieces(core, remains, extent, &f->entry, k));
