@@ -94,8 +94,8 @@ static const struct dst_disk_transaction *header_at(struct dstb_coder *coder, u3
 	return dstb_transaction_header(coder, i, coder->parity->journal.tail.id, position);
 }
 
-/* Advances *@start over the transactions that later ones call finished. */
-static int skip_finished(struct dstb_coder *coder, u64 *start)
+/* Advances *@start over the transactions that later ones call finished. *@last: where it ends. */
+static int skip_finished(struct dstb_coder *coder, u64 *start, u64 *last)
 {
 	u64 position = *start, first = position, end = position;
 	const struct dst_disk_transaction *header;
@@ -110,6 +110,7 @@ static int skip_finished(struct dstb_coder *coder, u64 *start)
 			if (err)
 				return err;
 		}
+		*last = position;
 		header = header_at(coder, position - first, position);
 		if (IS_ERR_OR_NULL(header))
 			return PTR_ERR_OR_ZERO(header);
@@ -145,28 +146,6 @@ static void set_phase(struct dstb_parity *parity, enum dstb_journal_phase phase,
 	dstb_journal_changed(parity);
 }
 
-/* A replay that stops halfway may take acknowledged writes back. So it first reads all. */
-static int scan(struct dstb_parity *parity)
-{
-	struct dstb_coder *coder = dstb_coder_get(parity);
-	u64 start = parity->journal.tail.position, position;
-	int found = skip_finished(coder, &start) ?: load(coder, start);
-	u32 nr = 0;
-
-	for (position = start; found > 0; nr++) {
-		position += coder->log.nr;
-		found = load(coder, position);
-	}
-	dstb_coder_put(coder);
-	if (found)
-		return found;
-	if (nr)
-		pr_info("volume %s: replays %u transactions of its journal\n",
-			parity->path->set->client.name, nr);
-	set_phase(parity, nr ? DSTB_JOURNAL_REPLAYING : DSTB_JOURNAL_REPLAYED, start);
-	return 0;
-}
-
 /* A disk that fails this write may fail it for ever. Its stripes are safest when they are whole. */
 static int store_again(struct dstb_coder *coder, u64 position)
 {
@@ -177,6 +156,46 @@ static int store_again(struct dstb_coder *coder, u64 position)
 	err = dstb_visit_begin(&coder->visit, log) ?: dstb_visit_write(&coder->visit, log);
 	dstb_visit_end(&coder->visit, log);
 	return err == -EIO || err == -ENOSPC ? dstb_stripes_must_yield(log->path) : err;
+}
+
+/*
+ * Only some holders may have a header where the scan has ended. A later replay could find it, and
+ * skip the transactions that this one has begun to repeat. So that stripe gets zeroes.
+ */
+static int seal_end(struct dstb_coder *coder, u64 end)
+{
+	const struct dstb_geometry *geo = coder->log.word.geo;
+	u64 used = end - coder->parity->journal.tail.position;
+
+	if (used >= dstb_journal_sectors(geo) / DST_DISK_STRIPE)
+		return 0;
+	coder->log.nr = 1;
+	dstb_stripe_clear(&coder->log, coder->log.all, dstb_all_shards(geo));
+	return store_again(coder, end);
+}
+
+/* A replay that stops halfway may take acknowledged writes back. So it first reads all. */
+static int scan(struct dstb_parity *parity)
+{
+	struct dstb_coder *coder = dstb_coder_get(parity);
+	u64 start = parity->journal.tail.position, end = start, position;
+	int found = skip_finished(coder, &start, &end) ?: load(coder, start);
+	u32 nr = 0;
+
+	for (position = start; found > 0; nr++) {
+		position += coder->log.nr;
+		found = load(coder, position);
+	}
+	if (!found && nr)
+		found = seal_end(coder, end);
+	dstb_coder_put(coder);
+	if (found)
+		return found;
+	if (nr)
+		pr_info("volume %s: replays %u transactions of its journal\n",
+			parity->path->set->client.name, nr);
+	set_phase(parity, nr ? DSTB_JOURNAL_REPLAYING : DSTB_JOURNAL_REPLAYED, start);
+	return 0;
 }
 
 static int replay_next(struct dstb_parity *parity)
