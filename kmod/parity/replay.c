@@ -13,6 +13,7 @@
 #define RETRY		(HZ / 4)
 #define RETRY_DISK	(2 * HZ)	/* after an error of a disk */
 #define SHORT		8		/* stripes of a transaction after which the scan reads ahead */
+#define LOST_ID		2		/* a needed journal is gone. Real ids are odd */
 
 /* ---- stalled transactions ---- */
 
@@ -240,8 +241,10 @@ void dstb_replay_end(struct dstb_parity *parity)
 static int catch_up(struct dstb_parity *parity)
 {
 	struct dstb_journal *journal = &parity->journal;
-	int err = READ_ONCE(journal->phase) == DSTB_JOURNAL_SCANNING ? scan(parity) : 0;
+	int err = 0;
 
+	if (READ_ONCE(journal->phase) == DSTB_JOURNAL_SCANNING)
+		err = journal->tail.id == LOST_ID ? -ENODATA : scan(parity);
 	while (!err && READ_ONCE(journal->phase) == DSTB_JOURNAL_REPLAYING)
 		err = dstb_stripes_must_yield(parity->path) ?: replay_next(parity);
 	err = err ?: place_stalled(parity);
@@ -301,11 +304,13 @@ enum dstb_replay dstb_replay_need(const struct dstb_parity *parity)
 void dstb_replay_forget(struct dstb_parity *parity)
 {
 	struct dstb_journal *journal = &parity->journal;
+	/* After a crash, nothing else would say that a stalled transaction is missing. */
+	u64 id = dstb_journal_is_stalled(parity) ? LOST_ID : 0;
 
 	if (journal->loaded)
 		dstb_coder_put(no_free_ptr(journal->loaded));
 	scoped_guard(mutex, &journal->lock)
-		journal->tail = (struct dstb_tail) {};
+		journal->tail = (struct dstb_tail) { .id = id };
 	set_phase(parity, DSTB_JOURNAL_REPLAYED, 0);
 	mod_delayed_work(parity->wq, &journal->work, 0);
 }
