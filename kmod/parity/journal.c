@@ -10,6 +10,7 @@
  */
 #include "node/heirs.h"
 #include "parity/parity.h"
+#include "regions/erasures.h"
 
 #define POLL	(HZ / 10)
 
@@ -238,11 +239,25 @@ int dstb_journal_store(struct dstb_coder *coder)
 	return err;
 }
 
+static bool ends_erasures(struct dstb_coder *coder)
+{
+	dstb_for_each_stripe(stripe, &coder->data)
+		if (stripe->want & dstb_erased_shards(coder->parity->path->wi, stripe->address))
+			return true;
+	return false;
+}
+
 /* Notes that a stored transaction is in its place. */
 void dstb_journal_finish(struct dstb_coder *coder)
 {
+	struct dstb_journal *journal = &coder->parity->journal;
+	bool needs_commit = ends_erasures(coder);
+
 	dstb_transaction_placed(coder);
-	guard(mutex)(&coder->parity->journal.lock);
+	guard(mutex)(&journal->lock);
+	/* Until the list is committed, a replay must end them again. So no header may skip it. */
+	if (needs_commit)
+		journal->barrier = max(journal->barrier, coder->position + coder->log.nr);
 	list_del_init_careful(&coder->list);
 	close_transaction(coder);
 }
