@@ -61,15 +61,18 @@ static u8 current_holders(const struct host *h, u32 e)
 }
 
 /* Only the extents without a current copy may change, and only those without any copy be lost. */
-static void give_up_absent(struct world *w, struct host *h, bool accepts_any)
+static bool give_up_absent(struct world *w, struct host *h, bool accepts_any)
 {
+	static const struct dstb_remains equally_old;
 	u8 current[EXTENTS] = {}, there[EXTENTS] = {};
 
+	if (PARITY)
+		return give_up_shards(w, h);
 	for_each_extent() {
 		current[e] = current_holders(h, e);
 		there[e] = holders(h, e) & LINKED_COPIES(h);
 	}
-	layout_rescue(&h->core, layout_of(h));
+	layout_rescue(&h->core, layout_of(h), &equally_old);
 	for_each_extent() {
 		if (there[e] && !current_holders(h, e))
 			broken("--rescue leaves an extent without a copy, although one is there");
@@ -83,6 +86,7 @@ static void give_up_absent(struct world *w, struct host *h, bool accepts_any)
 			accept_data(w, h, e, __builtin_ctz(current_holders(h, e)));
 	}
 	w->excuses |= h->core.forced ? FORKED : DESTROYED;
+	return true;
 }
 
 /* The first step of --rescue on a volume that runs. */
@@ -99,15 +103,14 @@ bool strand(struct world *w, struct host *h, u32 unused)
 /* The second one. It is refused if other nodes are absent by now. */
 bool rescue_running(struct world *w, struct host *h, u32 unused)
 {
-	bool refused = h->rescuing != (ALL(h) & ~LINKED_COPIES(h)) || IN_SYNC(h) & h->rescuing;
+	bool refused = (h->rescuing ^ ~LINKED_COPIES(h)) & ALL(h) ||
+		       (!PARITY && IN_SYNC(h) & h->rescuing);
 
 	if (!h->rescuing || h->write || is_changing(h) || !dstb_core_may_equalize(&h->core))
 		return false;
 	h->rescuing = 0;
-	if (refused)
-		return true;
-	give_up_absent(w, h, true);
-	dstb_core_new_map(&h->core);
+	if (!refused && give_up_absent(w, h, true))
+		dstb_core_new_map(&h->core);
 	return true;
 }
 
@@ -162,14 +165,16 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 	dstb_core_assemble(&h->core, &election, labels, DISKS, ++w->assemblies);
 	find_disks(w, h);
 	memset(h->terms, h->core.committed, sizeof(h->terms));
+	if (PARITY)
+		open_journal(h, &w->disks[election.winner]);
 	if (election.salvaged)
 		give_up_absent(w, h, risk == DSTB_RISK_RESCUE);
 	for_each_member(h)
 		if (IN_SYNC(h) & BIT(i))
 			take_copy(w, h, i);
-	h->unclean = h->core.record.flags & DST_DISK_CLEAN ? 0 : h->bits;
+	h->unclean = PARITY || h->core.record.flags & DST_DISK_CLEAN ? 0 : h->bits;
 	h->unflushed = h->core.record.flags & DST_DISK_CLEAN ? 0 : BIT(DISKS) - 1;
-	h->cached = h->unflushed && !config.mirror ? BIT(EXTENTS) - 1 : 0;
+	h->cached = h->unflushed && !config.mirror && !PARITY ? BIT(EXTENTS) - 1 : 0;
 	w->excuses |= risk && election.forced ? FORKED : 0;
 	return true;
 }

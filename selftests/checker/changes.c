@@ -12,7 +12,7 @@ static void end_change(struct change *change)
 
 static void begin_change(struct host *h, struct change *change, u32 e, struct entry to)
 {
-	*change = (struct change) { FILLING, e, to, holders(h, e) };
+	*change = (struct change) { FILLING, e, to, holders(h, e), entry_of(h, e).shards };
 }
 
 static bool may_switch(const struct host *h, const struct change *change)
@@ -33,7 +33,7 @@ static bool prepare(struct world *w, struct host *h, struct change *change)
 {
 	struct dstb_extent from = extent_of(entry_of(h, change->extent));
 	struct dstb_extent to = extent_of(change->to);
-	u8 bits = dstb_core_switch_needs_bits(&h->core, &from, &to) << change->extent;
+	u8 bits = !!dstb_core_switch_needs_bits(&h->core, &from, &to) << change->extent;
 	u8 keepers = change->to.holders & WRITTEN(h) &
 		     (~change->from | receivers(h, change->extent));
 
@@ -55,7 +55,7 @@ static bool prepare(struct world *w, struct host *h, struct change *change)
 /* Returns a bit for the value that a read of extent @e gets from a disk, or 0. */
 u8 first_value(const struct world *w, const struct host *h, u32 e)
 {
-	if (!sources(h, e) || entry_of(h, e).unwritten)
+	if (PARITY || !sources(h, e) || entry_of(h, e).unwritten)
 		return 0;
 	return BIT(value_on(w, h, e, __builtin_ctz(sources(h, e))));
 }
@@ -80,7 +80,7 @@ bool switch_map(struct world *w, struct host *h, u32 unused)
 	from = extent_of(map[change->extent]);
 	to = extent_of(change->to);
 	/* The bit may have been cleared while the holders stored their stamps. */
-	bits = dstb_core_switch_needs_bits(&h->core, &from, &to) << change->extent;
+	bits = !!dstb_core_switch_needs_bits(&h->core, &from, &to) << change->extent;
 	if (bits)
 		h->has[change->extent] = 0;
 	change->remarks = !!(bits & ~h->bits);
@@ -132,6 +132,8 @@ bool begin_move(struct world *w, struct host *h, u32 which)
 	fresh = wanted & ~to.holders;
 	to.holders = wanted;
 	to.upper = (to.upper & wanted) | (fresh & other.holders & ~other.upper);
+	if (PARITY && (is_replaying(h) || !deal_shards(entry_of(h, e), &to)))
+		return false;
 	for_each_member(h) {
 		if (!(fresh & BIT(i)))
 			continue;
@@ -141,7 +143,8 @@ bool begin_move(struct world *w, struct host *h, u32 which)
 	}
 	w->moves++;
 	begin_change(h, &h->move, e, to);
-	return true;
+	/* Parity refuses most sets of holders. To begin such moves would only add states. */
+	return !PARITY || may_switch(h, &h->move);
 }
 
 bool copy_extent(struct world *w, struct host *h, u32 unused)
@@ -154,6 +157,8 @@ bool copy_extent(struct world *w, struct host *h, u32 unused)
 	    (!from && !entry_of(h, move->extent).unwritten))
 		return false;
 	move->filled = to;
+	if (PARITY && !entry_of(h, move->extent).unwritten)
+		return rebuild(w, h, move->extent, move->to, to);
 	source = *slot_of(w, h, entry_of(h, move->extent), __builtin_ctz(from ?: move->from));
 	for_each_member(h) {
 		if (!(to & BIT(i)))
@@ -195,6 +200,8 @@ static bool begin_flip(struct world *w, struct host *h, u32 e, bool unwritten)
 	    to.unwritten == unwritten || to.lost || !dstb_core_has_quorum(&h->core) ||
 	    !may_access(h, e, true) || holds_writes(h))
 		return false;
+	if (PARITY && (!is_journal_idle(h) || (unwritten && e == JOURNAL)))
+		return false;
 	to.unwritten = unwritten;
 	begin_change(h, &h->flip, e, to);
 	return true;
@@ -208,7 +215,7 @@ bool zero_extent(struct world *w, struct host *h, u32 e)
 	h->flip.filled = receivers(h, e);
 	for_each_member(h)
 		if (h->flip.filled & BIT(i))
-			store_data(w, h, h->flip.to, i, data_of(e, ZEROES));
+			store_data(w, h, h->flip.to, i, filling(h->flip.to, e, i, ZEROES));
 	return can_reach(w, h, h->flip.filled);
 }
 
@@ -234,7 +241,10 @@ static void end_discard(struct world *w, struct host *h, u32 e)
 		if (holders(h, e) & BIT(i) && dstb_core_may_discard(&h->core, i))
 			spoil(slot_of(w, h, entry_of(h, e), i));
 	w->readable[e] &= -BIT(h->flip.number);
-	add_overlapping(w, h, e);
+	if (PARITY)
+		w->readable[!e] &= -BIT(h->flip.number);
+	else
+		add_overlapping(w, h, e);
 }
 
 /* ---- all of them ---- */

@@ -17,6 +17,8 @@ enum dstb_write store_label(struct world *w, struct host *h, u32 i)
 		disk_of(w, h, i)->stuck = false;
 		disk_of(w, h, i)->instant =
 			label->record.flags & DST_DISK_QUIESCED ? h->instant : 0;
+		if (PARITY)
+			store_tail(disk_of(w, h, i), h);
 	}
 	return what;
 }
@@ -71,8 +73,11 @@ bool begin_round(struct world *w, struct host *h, u32 unused)
 {
 	u8 phase = h->core.phase;
 
-	if (dstb_core_propose(&h->core))
+	if (dstb_core_propose(&h->core)) {
 		h->instant = 0;
+		if (PARITY)
+			note_tail(h);
+	}
 	for_each_member(h)
 		if (dstb_core_begin_write(&h->core, i))
 			h->round |= BIT(i);

@@ -11,12 +11,14 @@ static u16 ids[BIT(EXTENTS * ENTRY_BITS)], last_id;
 struct dstb_extent extent_of(struct entry entry)
 {
 	struct dstb_extent extent = {
-		.written = !entry.unwritten, .flags = entry.lost ? DST_DISK_EXTENT_LOST : 0,
+		.written = entry.unwritten ? 0 : PARITY ? ~0U : 1,
+		.flags = entry.lost ? DST_DISK_EXTENT_LOST : 0,
 	};
 
 	for (u32 i = 0; i < DISKS; i++)
 		if (entry.holders & BIT(i))
-			dstb_extent_add(&extent, dstb_slot(i, slot_index(entry, i)), 0);
+			dstb_extent_add(&extent, dstb_slot(i, slot_index(entry, i)),
+					shard_of(entry, i));
 	return extent;
 }
 
@@ -26,6 +28,12 @@ static u16 make_layout(const struct entry *entries)
 	struct dstb_geometry geo = { .nr_extents = config.extents, .width = DISKS, .copies = 1 };
 	struct layout *layout = &layouts[++last_id];
 
+	geo.min_copies = config.min_copies;
+	if (PARITY) {
+		geo.data = COLUMNS;
+		geo.copies = config.shards;
+		geo.shift = __builtin_ctz(dstb_journal_sectors(&geo));
+	}
 	layout->id = last_id;
 	dstb_map_init(&layout->map, &geo, layout->encoded);
 	for_each_extent() {
@@ -48,29 +56,36 @@ const struct layout *layout_with(const struct entry *entries)
 	for_each_extent()
 		key = key << ENTRY_BITS | (entries[e].unwritten + entries[e].lost) << 2 * DISKS |
 		      entries[e].upper << DISKS | entries[e].holders;
+	/* Maps that differ only in their shards have the same key. */
+	while (PARITY && ids[key] &&
+	       memcmp(layouts[ids[key]].entries, entries, EXTENTS * sizeof(*entries)))
+		key = (key + 1) % ARRAY_SIZE(ids);
 	if (!ids[key])
 		ids[key] = make_layout(entries);
 	return &layouts[ids[key]];
 }
 
-/* Gives the absent members of a core up. All stale copies count as equally old. */
-void layout_rescue(struct dstb_core *core, const struct layout *layout)
+/* Gives the absent members of a core up. */
+void layout_rescue(struct dstb_core *core, const struct layout *layout,
+		   const struct dstb_remains *remains)
 {
-	static const struct dstb_remains remains;
 	struct entry entries[EXTENTS] = {};
 	struct layout copy = *layout;
 	struct dstb_extent extent;
 
 	copy.map.entries = copy.encoded;
 	core->map = &copy.map;
-	dstb_core_rescue(core, &copy.map, &remains);
+	dstb_core_rescue(core, &copy.map, remains);
 	for_each_extent() {
 		dstb_map_get(&copy.map, e, &extent);
 		entries[e].unwritten = !extent.written;
 		entries[e].lost = extent.flags & DST_DISK_EXTENT_LOST;
-		for (const u32 *slot = extent.slots; slot < extent.slots + extent.nr; slot++) {
-			entries[e].holders |= BIT(dstb_slot_node(*slot));
-			entries[e].upper |= dstb_slot_index(*slot) << dstb_slot_node(*slot);
+		for (u32 k = 0; k < extent.nr; k++) {
+			u32 i = dstb_slot_node(extent.slots[k]);
+
+			entries[e].holders |= BIT(i);
+			entries[e].upper |= dstb_slot_index(extent.slots[k]) << i;
+			entries[e].shards |= extent.shards[k] << 2 * i;
 		}
 	}
 	core->map = &layout_with(entries)->map;

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * checker NODES[:MAP] WITNESSES WRITES FAULTS KIND...
- *
- * MAP lists the holders of one or two extents, and "u" makes one unwritten: 3:01,12u. Without it,
- * the volume is a mirror of one extent. Each KIND "move" allows one move, and each "quiesce" one
- * quiesce. A KIND such as @aabb names the machine of each disk.
+ * Visits every state of a world. Its header, world.h or ring/ring.h, is included before this file.
  *
  * Searches breadth first, so the way to a broken promise is a shortest one. Of a visited state it
  * keeps a hash of 64 bits, as TLC does. With 10^7 states, the chance to miss one is below 10^-5.
@@ -15,7 +11,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "world.h"
+#include "search.h"
 
 struct step {
 	const char *what;
@@ -32,8 +28,6 @@ struct arrival {
 };
 
 #define ARRIVALS	8
-
-struct config config;
 
 static struct arrival arrivals[ARRIVALS];
 static u32 oldest;
@@ -155,74 +149,12 @@ void broken(const char *promise)
 	exit(1);
 }
 
-static void parse_map(const char *text)
-{
-	struct entry *entry = config.map;
-
-	config.nodes = *text++ - '0';
-	config.mirror = !*text;
-	if (config.nodes < 1 || config.nodes > DISKS || (*text && *text++ != ':'))
-		errx(2, "a map begins with 1 to %d nodes, and a colon", DISKS);
-	entry->holders = config.mirror ? BIT(config.nodes) - 1 : 0;
-	for (; *text; text++) {
-		if (*text == ',' && entry == config.map)
-			entry++;
-		else if (*text == 'u')
-			entry->unwritten = true;
-		else if (*text >= '0' && *text < '0' + config.nodes)
-			entry->holders |= BIT(*text - '0');
-		else
-			errx(2, "invalid map at '%s'", text);
-	}
-	if (!entry->holders || !config.map[0].holders)
-		errx(2, "an extent has no holder");
-	config.extents = entry + 1 - config.map;
-	config.map[1].upper = config.map[0].holders & config.map[1].holders;
-}
-
-static void parse(int argc, char **argv)
-{
-	static const char *const names[FAULTS] = {
-		"cut", "crash", "stop", "takeover", "power", "error", "swap", "rollback", "table",
-		"degraded", "amend", "death", "rot", "failover", "release", "rescue", "force",
-		"forward", "discard", "peek", "trail", "recent", "late",
-	};
-	int i, kind;
-
-	if (argc < 6)
-		errx(2, "usage: checker NODES[:MAP] WITNESSES WRITES FAULTS KIND...");
-	parse_map(argv[1]);
-	config.witnesses = atoi(argv[2]);
-	config.writes = atoi(argv[3]);
-	config.faults = atoi(argv[4]);
-	if (config.nodes + config.witnesses > DISKS || config.writes >= ZEROES || config.faults > 4)
-		errx(2, "the limits are %d nodes, %d writes and 4 faults", DISKS, ZEROES - 1);
-	for (i = 5; i < argc; i++) {
-		if (*argv[i] == '@') {
-			memcpy(config.machines, argv[i] + 1, strnlen(argv[i] + 1, DISKS));
-			continue;
-		}
-		if (!strcmp(argv[i], "move")) {
-			config.moves++;
-			continue;
-		}
-		if (!strcmp(argv[i], "quiesce") && config.quiesces < QUIESCES) {
-			config.quiesces++;
-			continue;
-		}
-		for (kind = 0; strcmp(names[kind], argv[i]); kind++)
-			if (kind == FAULTS - 1)
-				errx(2, "unknown kind of fault: %s", argv[i]);
-		config.kinds |= BIT(kind);
-	}
-}
-
 int main(int argc, char **argv)
 {
 	struct world first, *worlds = NULL, *spare;
 	size_t nr, worlds_room = 0, i;
 
-	parse(argc, argv);
+	world_parse(argc, argv);
 	world_init(&first);
 	reach(&first, "", 0, 0);
 	while ((nr = end_level())) {

@@ -4,6 +4,7 @@
 #define _MODEL_H
 
 #include "world.h"
+#include "parity/parity.h"
 
 #define ARRAY_SIZE(a)		(sizeof(a) / sizeof((a)[0]))
 /* Loops over i. */
@@ -58,7 +59,13 @@ static inline u8 data_of(u32 e, u8 value)
 	return e << 3 | value;
 }
 
-/* The reverse. The data of another extent is garbage. */
+/* Returns what holder @i has if all of extent @e has this value. */
+static inline SLOT_DATA filling(struct entry entry, u32 e, u32 i, u8 value)
+{
+	return PARITY ? uniform_shard(entry, e, i, value) : data_of(e, value);
+}
+
+/* The reverse of data_of(). The data of another extent is garbage. */
 static inline u8 value_of(u32 e, u8 data)
 {
 	return data >> 3 == e ? data & 7 : GARBAGE;
@@ -163,7 +170,7 @@ static inline u8 lacking(const struct host *h)
 
 static inline bool is_writing(const struct host *h, u32 e)
 {
-	return h->write && h->extent == e;
+	return h->write && (h->extent == e || (PARITY && e == STRIPE));
 }
 
 static inline bool is_discarding(const struct host *h, u32 e)
@@ -291,7 +298,7 @@ bool wait_for_lease(struct world *w, struct host *h, u32 unused);
 
 /* requests.c */
 void flush(struct world *w, struct host *h, u8 set);
-void store_data(struct world *w, struct host *h, struct entry entry, u32 i, u8 data);
+void store_data(struct world *w, struct host *h, struct entry entry, u32 i, SLOT_DATA data);
 void store_bits(struct world *w, struct host *h, u8 set);
 void begin_marking(struct host *h, u8 bits, u8 set);
 void begin_request(struct world *w, u32 e, u8 value);
@@ -334,6 +341,7 @@ void check_end(const struct world *w);
 void check_way_out(const struct world *w);
 
 /* reduce.c */
+bool is_last_writer(struct world *w, struct host *h);
 void reduce(struct world *w);
 
 #endif /* _MODEL_H */

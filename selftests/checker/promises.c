@@ -23,6 +23,10 @@ void check_reads(const struct world *w, const struct host *h)
 {
 	if (!h->lease || is_stopping(h))
 		return;
+	if (PARITY) {
+		check_stripe(w, h);
+		return;
+	}
 	for_each_extent()
 		if (!is_gated(h, e) && !entry_of(h, e).lost)
 			check_extent(w, h, e);
@@ -67,7 +71,7 @@ void check_degraded(const struct world *w)
 static bool is_healthy(const struct host *h)
 {
 	return h->core.phase == DSTB_COMMITTED && MARKED(h, COMMITTED) == ALL(h) && !h->bits &&
-	       !is_changing(h) && !holds_writes(h);
+	       !is_changing(h) && !holds_writes(h) && (!PARITY || is_journal_idle(h));
 }
 
 static bool serves(const struct host *h)
@@ -76,9 +80,9 @@ static bool serves(const struct host *h)
 	    is_changing(h) || WRITTEN(h) & ~READY(h) || holds_writes(h))
 		return false;
 	for_each_extent()
-		if (!sources(h, e))
+		if (!are_enough(entry_of(h, e), sources(h, e)))
 			return false;
-	return true;
+	return !PARITY || is_journal_idle(h);
 }
 
 /* Returns true if the living disks have enough votes, by each list of members that exists. */
@@ -119,12 +123,27 @@ static void check_survivors(const struct world *w, const struct host *h)
 	}
 }
 
+/* A rescue that leaves enough holders must leave a volume that serves. */
+static void check_rescued(const struct world *w, const struct host *h)
+{
+	if (!MARKED(h, ABANDONED) || (ALL(h) & ~MARKED(h, ABANDONED) & ~LINKED_COPIES(h)) ||
+	    w->hosts[1].core.term || !dstb_core_has_quorum(&h->core) || needs_rescue(h))
+		return;
+	for_each_extent()
+		if (!are_enough(entry_of(h, e), LINKED_COPIES(h)))
+			return;
+	if (!serves(h))
+		broken("R9: a rescue has left enough holders, and the volume does not serve");
+}
+
 /* Nothing but a fault or a request can change this state any more. */
 void check_end(const struct world *w)
 {
-	if (w->dead && !config.mirror && !w->hosts[1].core.term &&
+	if (w->dead && !config.mirror && !PARITY && !w->hosts[1].core.term &&
 	    !(w->excuses & (FORKED | DESTROYED)))
 		check_survivors(w, w->hosts);
+	if (PARITY && w->hosts[0].started)
+		check_rescued(w, w->hosts);
 	if (w->excuses == FORKED && !w->dead && serves(w->hosts) && serves(w->hosts + 1) &&
 	    !(config.kinds & BIT(TABLE)))
 		broken("two machines that see each other both keep the volume");
@@ -147,7 +166,8 @@ static bool has_all_extents(const struct disk *disk)
 
 /*
  * Whatever has happened, some command starts the volume from each disk that has all extents. It
- * also starts from all disks together, unless they have no extent or have diverged.
+ * also starts from all disks together, unless they have no extent or have diverged. With parity,
+ * one disk is never enough.
  */
 void check_way_out(const struct world *w)
 {
@@ -159,12 +179,14 @@ void check_way_out(const struct world *w)
 		const struct dstb_label *label = &disk->label;
 
 		labelled |= label->id ? BIT(d) & ~w->dead : 0;
-		if (!label->id || !has_all_extents(disk))
+		if (PARITY || !label->id || !has_all_extents(disk))
 			continue;
 		if (dstb_elect(&election, &label, 1, DSTB_RISK_RESCUE,
 			       &layout_by_id(disk->layout)->map))
 			broken("a disk with data can't be brought back into a volume");
 	}
+	if (PARITY && !are_several(labelled))
+		return;
 	if (elect(w, labelled, DSTB_RISK_RESCUE, &election) != DSTB_NO_COPY)
 		return;
 	for (u32 i = 0; i < DISKS; i++)

@@ -3,7 +3,7 @@
 #include "model.h"
 
 /* Returns true if the machine keeps the volume for ever, in its current term. */
-static bool is_last_writer(struct world *w, struct host *h)
+bool is_last_writer(struct world *w, struct host *h)
 {
 	if (may_elect(w) || other_host(w, h)->core.term || is_stopping(h) ||
 	    h->core.phase < DSTB_COMMITTING || w->dead || w->backlog.wanted || h->late ||
@@ -150,7 +150,7 @@ static void forget_history(struct world *w)
 		memset(w->flushed, 0, sizeof(w->flushed));
 	}
 	/* Only the check of R8 reads these bits. */
-	if (w->excuses & ~FORKED || !(w->excuses || more_faults) ||
+	if (PARITY || w->excuses & ~FORKED || !(w->excuses || more_faults) ||
 	    !(config.kinds & (BIT(DEGRADED) | BIT(FORCE)))) {
 		for (u32 d = 0; d < DISKS; d++) {
 			for_each_extent()
@@ -216,6 +216,8 @@ void reduce(struct world *w)
 		w->hosts[0] = w->hosts[1];
 		memset(&w->hosts[1], 0, sizeof(w->hosts[1]));
 	}
+	if (PARITY)
+		renumber_places(w, !is_last_writer(w, w->hosts));
 	if (is_last_writer(w, w->hosts))
 		forget_labels(w, w->hosts);
 	else

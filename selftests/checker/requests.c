@@ -13,7 +13,7 @@ void flush(struct world *w, struct host *h, u8 set)
 	}
 }
 
-void store_data(struct world *w, struct host *h, struct entry entry, u32 i, u8 data)
+void store_data(struct world *w, struct host *h, struct entry entry, u32 i, SLOT_DATA data)
 {
 	slot_of(w, h, entry, i)->data = data;
 	h->unflushed |= BIT(h->disks[i]);
@@ -69,6 +69,8 @@ bool clear_bit(struct world *w, struct host *h, u32 e)
 {
 	DSTB_COUNTER era = h->core.era;
 
+	if (PARITY && keeps_bit(h, e))
+		return false;
 	if (!(h->bits & ~h->unclean & BIT(e)) || is_writing(h, e) || h->lacks[e] || h->marking ||
 	    holders(h, e) & ~READY(h) || READY(h) & dead_members(w, h) || !is_settled(w, h, e) ||
 	    !dstb_core_may_clear_bits(&h->core, &layout_of(h)->extents[e]))
@@ -114,6 +116,8 @@ static bool copy_region(struct world *w, struct host *h, u32 e, u8 to)
 	struct entry entry = entry_of(h, e);
 	struct slot source;
 
+	if (PARITY)
+		return rebuild(w, h, e, entry, to);
 	if (!from || to & ~READY(h) || (from | to) & dead_members(w, h) ||
 	    !may_access(h, e, false) ||
 	    (h->unclean & BIT(e) && !dstb_core_may_equalize(&h->core)))
@@ -162,6 +166,11 @@ bool end_resync(struct world *w, struct host *h, u32 i)
 /* From now on, a read may return @value. */
 void begin_request(struct world *w, u32 e, u8 value)
 {
+	if (PARITY) {
+		if (e == STRIPE)
+			allow_value(w, value);
+		return;
+	}
 	w->readable[e] |= BIT(value);
 	w->flushed[e] |= BIT(value);
 }

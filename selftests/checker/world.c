@@ -151,6 +151,10 @@ static void report_loss(struct world *w, struct host *h, u32 i)
 	bool reports = !h->core.members[i].rank;
 
 	h->unflushed &= ~BIT(h->disks[i]);
+	cancel_changes(h);
+	/* Transactions are written with FUA. */
+	if (PARITY)
+		return;
 	/* Other copies have the rest of what an heir has lost. */
 	for_each_extent()
 		reports |= h->cached & BIT(e) && heirs(h, e) & BIT(i);
@@ -159,7 +163,6 @@ static void report_loss(struct world *w, struct host *h, u32 i)
 	h->unclean = h->bits;
 	h->failed = h->done != 0;
 	other_host(w, h)->failed = other_host(w, h)->done != 0;
-	cancel_changes(h);
 }
 
 static void begin_resync(struct world *w, struct host *h, u32 i, enum dstb_join how)
@@ -247,6 +250,13 @@ static bool cut_after_data(struct world *w, struct host *h, u32 i)
 {
 	if (!(h->todo & READY(h) & BIT(i)))
 		return false;
+	if (PARITY) {
+		u8 done = h->done;
+		bool stored = store_shard(w, h, i);
+
+		h->done = done;
+		return stored && cut(w, h, i);
+	}
 	/* The data has followed its bit, and neither got a reply. */
 	if (h->setting & BIT(h->extent) && h->marking & BIT(i)) {
 		disk_of(w, h, i)->bits = h->bits;
@@ -258,6 +268,8 @@ static bool cut_after_data(struct world *w, struct host *h, u32 i)
 
 static bool stop(struct world *w, struct host *h, u32 unused)
 {
+	if (PARITY && !close_journal(h))
+		return false;
 	flush(w, h, READY(h));
 	return !h->write && !h->unclean && !is_changing(h) && !TRAILING(h) && !h->marking &&
 	       dstb_core_stop(&h->core);
@@ -331,20 +343,21 @@ static bool rot(struct world *w, struct host *h, u32 i)
 	return ALL(h) & BIT(i) && disk_of(w, h, i)->label.id && !(w->excuses & ROLLED_BACK);
 }
 
-/* Returns the holders of extent @e by the map before, or @after, the change that is being made. */
-static u8 holders_around(const struct host *h, u32 e, bool after)
+/* Returns the entry of extent @e in the map before, or @after, the change that is being made. */
+static struct entry entry_around(const struct host *h, u32 e, bool after)
 {
 	const struct change *move = h->move.stage == PREPARED ? &h->move : &h->moved;
 
 	if (!move->stage || move->extent != e)
-		return holders(h, e);
-	return after ? move->to.holders : move->from;
+		return entry_of(h, e);
+	return after ? move->to : (struct entry) { .holders = move->from, .shards = move->shards };
 }
 
 static bool have_all_data(const struct host *h, u8 set)
 {
 	for_each_extent()
-		if (!(holders_around(h, e, false) & set) || !(holders_around(h, e, true) & set))
+		if (!are_enough(entry_around(h, e, false), set) ||
+		    !are_enough(entry_around(h, e, true), set))
 			return false;
 	return true;
 }
@@ -431,13 +444,24 @@ static u8 without_member(u8 set, u32 i)
 	return (set & (BIT(i) - 1)) | (set >> 1 & -BIT(i));
 }
 
+/* Likewise for the shards of an entry. */
+static u8 with_shard(u8 shards, u32 i, u32 shard)
+{
+	return with_member(with_member(shards, 2 * i, shard & 2), 2 * i, shard & 1);
+}
+
+static u8 without_shard(u8 shards, u32 i)
+{
+	return without_member(without_member(shards, 2 * i), 2 * i);
+}
+
 /* The new member @i gets the same slots as the one before it, if @holds. */
 static bool add(struct world *w, struct host *h, u32 i, bool witness, bool holds)
 {
 	struct entry map[EXTENTS] = {};
 
-	/* At most three nodes with data, and a witness only for a pair. */
-	if (h->nodes > 2 || (witness && h->core.record.nr > 2))
+	/* At most three nodes with copies, and a witness only for a pair. */
+	if (h->nodes > 2 + PARITY || (witness && h->core.record.nr > 2))
 		return false;
 	if (!is_still(h) || !spare_is_unused(w) ||
 	    !dstb_core_may_change(&h->core, h->core.record.nr))
@@ -453,6 +477,7 @@ static bool add(struct world *w, struct host *h, u32 i, bool witness, bool holds
 		map[e].holders = with_member(map[e].holders, i,
 					     holds && map[e].holders & BIT(i - 1));
 		map[e].upper = with_member(map[e].upper, i, holds && map[e].upper & BIT(i - 1));
+		map[e].shards = with_shard(map[e].shards, i, holds ? shard_of(map[e], i - 1) : 0);
 	}
 	h->core.map = &layout_with(map)->map;
 	w->places[++w->ids] = DISKS - 1;
@@ -508,6 +533,7 @@ static bool remove_member(struct world *w, struct host *h, u32 i)
 		map[e] = entry_of(h, e);
 		map[e].holders = without_member(map[e].holders, i);
 		map[e].upper = without_member(map[e].upper, i);
+		map[e].shards = without_shard(map[e].shards, i);
 	}
 	h->core.map = &layout_with(map)->map;
 	dstb_core_remove(&h->core, i);
@@ -541,6 +567,7 @@ enum {
 	BACKLOG = 2048,	/* only in worlds with TRAIL */
 	STANDBY = 4096,	/* for each disk, in worlds with FAILOVER */
 	INSTANT = 8192,	/* only in worlds with a quiesce */
+	SCAN = 16384,	/* for each set of members, before the replay has ended */
 };
 
 static const struct rule {
@@ -565,14 +592,26 @@ static const struct rule {
 	{ join_partly, LINKED | META, FAULTS, "member %u joins only as an heir" },
 	{ resync, EXTENT, FAULTS, "resyncs extent %u" },
 	{ end_resync, LINKED, FAULTS, "member %u is in sync" },
-	{ begin_write, EXTENT | OPTIONAL, FAULTS, "begins a write to extent %u" },
 	{ mark_member, LINKED, FAULTS, "member %u stores the bitmap" },
+#if PARITY
+	{ begin_transaction, EXTENT | OPTIONAL, FAULTS, "begins a write to column %u" },
+	{ store_shard, LINKED, FAULTS, "member %u stores its shard" },
+	{ end_legs, 0, FAULTS, "has stored the transaction, or placed it" },
+	{ yield, 0, FAULTS, "abandons the transaction, or lets it stall" },
+	{ replay, SCAN, FAULTS, "reads the journal from members %#x" },
+	{ retry, 0, FAULTS, "writes the transaction again" },
+	{ commit_tail, META, FAULTS, "makes a record with the new tail" },
+	{ refuse_shard, LINKED, ERROR, "member %u fails to store its shard, and stays" },
+	{ spoil_journal, META, SPOIL, "can't read the journal, and begins a rescue" },
+#else
+	{ begin_write, EXTENT | OPTIONAL, FAULTS, "begins a write to extent %u" },
 	{ write_leg, LINKED, FAULTS, "member %u stores the data" },
 	{ end_write, 0, FAULTS, "ends the write" },
 	{ flush_volume, OPTIONAL, FAULTS, "flushes" },
-	{ clear_bit, EXTENT | META, FAULTS, "clears the bit of extent %u" },
 	{ forget, EXTENT | META | OPTIONAL, FAULTS,
 	  "forgets extent %u for the nodes that have it" },
+#endif
+	{ clear_bit, EXTENT | META, FAULTS, "clears the bit of extent %u" },
 	{ begin_move, PLACES | OPTIONAL, FAULTS, "begins a move: %#04x (extent, holders)" },
 	{ copy_extent, CHANGE, FAULTS, "copies the extent" },
 	{ prepare_move, CHANGE | META, FAULTS, "closes the gate, flushes and stamps" },
@@ -649,6 +688,8 @@ static u32 arguments(const struct world *w, const struct host *h, const struct r
 		return config.kinds & BIT(FAILOVER) ? BIT(DISKS) - 1 : 0;
 	if (rule->flags & PLACES)
 		return w->moves < config.moves && !h->move.stage ? ~0U : 0;
+	if (PARITY && rule->flags & SCAN)
+		return is_replaying(h) ? BIT(BIT(h->nodes)) - 1 : 0;
 	if (rule->flags & CHANGE)
 		return is_changing(h);
 	if (rule->flags & EXTENT)
@@ -671,8 +712,10 @@ void world_steps(const struct world *w)
 		const struct host *h = &w->hosts[n];
 
 		check_reads(w, h);
-		/* Unrolled, the loop knows each rule at compile time. */
+		/* Unrolled, the loop knows each rule at compile time. But it compiles slowly. */
+#if !PARITY
 #pragma GCC unroll 80
+#endif
 		for (rule = rules; rule < end; rule++) {
 			for (u32 set = arguments(w, h, rule); set; set &= set - 1) {
 				nr = __builtin_ctz(set);
@@ -688,7 +731,9 @@ void world_steps(const struct world *w)
 			}
 		}
 	}
-	if (config.kinds & BIT(PEEK))
+	if (PARITY && config.kinds & BIT(PEEK))
+		check_elections(w);
+	else if (config.kinds & BIT(PEEK))
 		check_degraded(w);
 	if (config.quiesces)
 		check_snapshots(w);
@@ -721,7 +766,7 @@ static void settle(struct world *w, struct host *h)
 			h->terms[h->disks[i]] = 0;
 		}
 		/* Only a fault could show in which order the disks store metadata. */
-		if (!may_elect(w) && !write_label(w, h, i))
+		if ((!may_elect(w) || config.kinds & BIT(BRISK)) && !write_label(w, h, i))
 			mark_member(w, h, i);
 	}
 	if (!h->late)
@@ -733,7 +778,7 @@ static void settle(struct world *w, struct host *h)
 		if (is_heartbeat_urgent(h, i))
 			send_heartbeat(w, h, i);
 	/* A new writer need not find what was never flushed. */
-	if (!h->started && w->excuses & CACHE_LOST) {
+	if (!PARITY && !h->started && w->excuses & CACHE_LOST) {
 		for_each_extent()
 			w->readable[e] |= w->flushed[e];
 		other_host(w, h)->failed = other_host(w, h)->done != 0;
@@ -742,6 +787,8 @@ static void settle(struct world *w, struct host *h)
 	h->conditional &= !h->started;
 	renew_lease(h, up);
 	settle_requests(h);
+	if (PARITY)
+		settle_journal(w, h);
 	settle_changes(w, h);
 }
 
@@ -751,9 +798,12 @@ void world_settle(struct world *w)
 		if (h->core.term)
 			settle(w, h);
 	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
-		for_each_extent()
-			read_block(w, h, e);
-	for (u32 v = 0; config.kinds & BIT(PEEK) && v < GARBAGE; v++)
+		if (PARITY)
+			read_stripe(w, h);
+		else
+			for_each_extent()
+				read_block(w, h, e);
+	for (u32 v = 0; !PARITY && config.kinds & BIT(PEEK) && v < GARBAGE; v++)
 		w->moments[v] |= w->readable[0] & BIT(v) ? w->readable[1] : 0;
 	settle_backlog(w);
 	if (config.quiesces)
@@ -769,14 +819,19 @@ static void commit(struct world *w, struct host *h)
 	settle(w, h);
 }
 
-/* Member @i leaves as if it were lost, and returns with a backlog. Its copy is whole then. */
-static void begin_trailing(struct world *w, struct host *h, u32 i)
+static void lose_member(struct world *w, struct host *h, u32 i)
 {
-	w->backlog.wanted = BIT(i);
 	cut(w, h, i);
 	give_up(w, h, i);
 	settle(w, h);
 	commit(w, h);
+}
+
+/* Member @i leaves as if it were lost, and returns with a backlog. Its copy is whole then. */
+static void begin_trailing(struct world *w, struct host *h, u32 i)
+{
+	w->backlog.wanted = BIT(i);
+	lose_member(w, h, i);
 	connect(w, h, i);
 	join(w, h, i);
 	commit(w, h);
@@ -806,13 +861,18 @@ void world_init(struct world *w)
 		begin_request(w, e, config.map[e].unwritten ? ZEROES : 0);
 		for_each_member(h)
 			if (holders(h, e) & BIT(i) && !config.map[e].unwritten)
-				store_data(w, h, config.map[e], i, data_of(e, 0));
+				store_data(w, h, config.map[e], i, filling(config.map[e], e, i, 0));
 	}
 	flush(w, h, ALL(h));
 	dstb_core_create(&h->core, 0);
+	if (PARITY)
+		open_journal(h, NULL);
 	commit(w, h);
 	for_each_member(h)
 		join(w, h, i);
 	if (config.kinds & BIT(TRAIL))
 		begin_trailing(w, h, config.nodes - 1);
+	if (config.kinds & (BIT(AWAY) | BIT(GONE)))
+		lose_member(w, h, 0);
+	w->dead = config.kinds & BIT(GONE) ? BIT(0) : 0;
 }

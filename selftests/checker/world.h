@@ -16,6 +16,15 @@
 #define DSTB_MAX_LEAD		255
 
 #include "recovery/core.h"
+#include "search.h"
+
+/* The worlds with parity are a program of their own, so that the others keep their speed. */
+#ifdef PARITY
+#define SLOT_DATA	u16
+#else
+#define PARITY		0
+#define SLOT_DATA	u8
+#endif
 
 #define DISKS	DSTB_MAX_MEMBERS
 #define HOSTS	2
@@ -35,13 +44,17 @@ enum fault {
 	ROT, FAILOVER, RELEASE,
 	RESCUE,		/* of a running volume */
 	FORCE,		/* like DEGRADED, but only while no machine has the volume */
+	SPOIL,		/* the replay can't read the journal, and a rescue follows */
 	/* These are no faults. */
+	AWAY,		/* member 0 was given up before the first step. It may return */
+	GONE,		/* likewise, but its disk is dead */
 	FORWARD,	/* is_forwarding() */
 	DISCARD,	/* a request may be a discard of an extent */
 	PEEK,		/* check_degraded() */
 	TRAIL,		/* the last copy trails, also after each loss, until it catches up */
 	RECENT,		/* an era has begun just before the first step, and the snapshot */
 	LATE,		/* rounds of the bitmap, and records of bystanders, overlap other work */
+	BRISK,		/* all disks store a record or the bitmap in one step: far fewer states */
 	FAULTS
 };
 
@@ -51,6 +64,7 @@ struct entry {
 	u8 upper;	/* the holders that have it in slot 1 */
 	u8 unwritten;
 	u8 lost;
+	u8 shards;	/* with parity: two bits for each holder */
 };
 
 /* An extent map. Each exists only once, and never changes. So a state just refers to it. */
@@ -68,6 +82,8 @@ struct config {
 	unsigned int extents;
 	struct entry map[EXTENTS]; /* at the start */
 	bool mirror;		/* the map was not given, so all nodes hold the only extent */
+	unsigned int shards;	/* of data and of parity; 0 without parity */
+	unsigned int min_copies;
 	unsigned int witnesses;
 	u8 machines[DISKS];	/* of each disk; 0: one of its own */
 	unsigned int writes;	/* and discards */
@@ -78,8 +94,8 @@ struct config {
 };
 
 struct slot {
-	u8 data;	/* what a read returns, from data_of() */
-	u8 stable;	/* what is left after a power loss */
+	SLOT_DATA data;	/* what a read returns, from data_of() or encode() */
+	SLOT_DATA stable; /* what is left after a power loss */
 	u8 acked;	/* a bit for each acknowledged write that the data includes */
 };
 
@@ -91,6 +107,9 @@ struct disk {
 	u8 mixed;	/* a resync has begun to write to it: a real disk is inconsistent then */
 	u8 stuck;	/* it has failed to store a new map, and stays in use as the last copy */
 	u8 instant;	/* the quiesce of its record, from 1 on; or 0 */
+#if PARITY
+	u8 tail;	/* of the journal, in its record */
+#endif
 };
 
 /* What the volume had at a quiesce. */
@@ -112,10 +131,33 @@ struct change {
 	u8 extent;
 	struct entry to;
 	u8 from;	/* the holders before */
+	u8 shards;	/* and their shards */
 	u8 number;	/* of a discard, among the writes */
 	u8 linked;	/* the old and new holders whose links have been up since it began */
 	u8 filled;	/* the holders that have got the present data, or the zeroes */
 	u8 remarks;	/* it writes its bit again, and keeps the queue for metadata meanwhile */
+};
+
+/* A place stands for an id of the journal and a position in it. 0 is none. */
+#define LOST_PLACE	14	/* LOST_ID of kmod/parity/replay.c */
+#define NEW_PLACE	15	/* an unused one, until the end of the step */
+
+struct stripe {
+	u8 values[2];	/* of its columns */
+	u8 place;	/* if it is a transaction */
+};
+
+enum phase { SCANNING, UNREADABLE, REPLAYING, REPLAYED, OPENING, OPEN };
+
+struct journal {
+	u8 phase;	/* enum phase */
+	u8 serves;	/* reads no longer wait for the replay */
+	u8 tail;	/* the place in the last committed record */
+	u8 recorded;	/* in the latest record */
+	u8 next;	/* for the next record */
+	struct stripe stripe; /* the open transaction */
+	u8 want;	/* a bit for each of its shards that goes to the stripe */
+	u8 stalled;
 };
 
 struct host {
@@ -156,6 +198,9 @@ struct host {
 	struct change move;
 	struct change moved; /* the move before, until its commit */
 	struct change flip; /* a first write, or a discard */
+#if PARITY
+	struct journal journal;
+#endif
 };
 
 /* The one member that may trail: backlog.c. */
@@ -203,20 +248,11 @@ enum excuse {
 
 extern struct config config;
 
-/* main.c. A step has led from the current state to @next. */
-void reach(struct world *next, const char *what, unsigned int host, unsigned int which);
-/* The current state, or a step from it, breaks a promise. */
-void broken(const char *promise);
-
 /* layout.c */
 const struct layout *layout_with(const struct entry *entries);
-void layout_rescue(struct dstb_core *core, const struct layout *layout);
+void layout_rescue(struct dstb_core *core, const struct layout *layout,
+		   const struct dstb_remains *remains);
 const struct layout *layout_by_id(u16 id);
 struct dstb_extent extent_of(struct entry entry);
-
-/* world.c */
-void world_init(struct world *w);
-void world_settle(struct world *w);
-void world_steps(const struct world *w);
 
 #endif /* _WORLD_H */

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: GPL-2.0
+/* What the worlds with parity promise about their stripe. world.readable is by column here. */
+#include "model.h"
+
+/* From now on, each column may have @value. */
+void allow_value(struct world *w, u8 value)
+{
+	for_each_column()
+		w->readable[c] |= BIT(value);
+}
+
+static void add_values(u8 *values, struct stripe stripe, u8 columns)
+{
+	for_each_column()
+		values[c] |= columns & BIT(c) ? BIT(stripe.values[c]) : 0;
+}
+
+/* Reads each column from each of its holders, and if @rebuilds, from each pair. */
+static void read_all(const struct view *view, bool rebuilds, u8 *values)
+{
+	for (u32 set = view->sources; set; set = (set - 1) & view->sources)
+		if (!are_several(set))
+			add_values(values, decode(view, set), shards_in(view->entry, set));
+		else if (rebuilds && is_pair(view, set))
+			add_values(values, decode(view, set), DATA_SHARDS);
+}
+
+/* For each column, @values gets a bit for each value that a request could read now. */
+static void find_values(const struct world *w, const struct host *h, u8 *values)
+{
+	struct view view;
+
+	if (!h->lease || is_stopping(h) || is_gated(h, STRIPE) || entry_of(h, STRIPE).lost)
+		return;
+	view = view_of(w, h, STRIPE);
+	if (view.entry.unwritten)
+		memset(values, BIT(ZEROES), COLUMNS);
+	else if (is_stalled(h))
+		add_values(values, h->journal.stripe, DATA_SHARDS);
+	else if (!is_replaying(h))
+		read_all(&view, !is_writing(h, STRIPE), values);
+}
+
+/* As read_block(). A write that has failed may still appear until the tail has passed it. */
+void read_stripe(struct world *w, struct host *h)
+{
+	u8 values[COLUMNS] = {};
+
+	if (!is_journal_idle(h) || h->given_up || is_discarding(other_host(w, h), STRIPE))
+		return;
+	find_values(w, h, values);
+	for_each_column()
+		w->readable[c] &= values[c] ?: ~0;
+}
+
+void check_stripe(const struct world *w, const struct host *h)
+{
+	u8 values[COLUMNS] = {};
+
+	/* A shard that was rolled back unnoticed fits no other one. */
+	if (w->excuses & SET_BACK)
+		return;
+	find_values(w, h, values);
+	for_each_column() {
+		if (values[c] & BIT(GARBAGE))
+			broken("R4: a read returns garbage, from shards that do not fit together");
+		if (values[c] & ~w->readable[c] && !(w->excuses & FORKED))
+			broken("R1, R2, R5 or R7: a read returns an old value");
+		if (!h->write && are_several(values[c]))
+			broken("R3: two ways to read a column give different values");
+	}
+}
+
+static struct view elected_view(const struct world *w, const struct dstb_election *election, u32 e)
+{
+	const struct disk *winner = &w->disks[election->winner];
+	struct view view = { layout_by_id(winner->layout)->entries[e], e };
+
+	for (u32 i = 0; i < winner->label.record.nr; i++) {
+		const struct disk *disk = &w->disks[w->places[winner->label.record.entries[i].id]];
+
+		view.data[i] = disk->slots[slot_index(view.entry, i)].data;
+		if (election->found[i] >= DSTB_FOUND_BEHIND)
+			view.sources |= view.entry.holders & BIT(i);
+	}
+	if (!view.entry.unwritten && !first_pair(&view))
+		broken("a record is elected without enough shards in sync");
+	return view;
+}
+
+/* Whichever shards its replay reads, it must find the transaction, or the stripe must be whole. */
+static void check_election(const struct world *w, const struct dstb_election *election)
+{
+	struct view journal = elected_view(w, election, JOURNAL);
+	struct view stripe = elected_view(w, election, STRIPE);
+	u8 tail = w->disks[election->winner].tail, values[COLUMNS] = {};
+	bool empty = !tail || journal.entry.unwritten, may_miss = empty;
+
+	if (stripe.entry.unwritten || tail == LOST_PLACE)
+		return;
+	for (u32 set = 0; !empty && set <= journal.sources; set++) {
+		if (!is_pair(&journal, set))
+			continue;
+		if (decode(&journal, set).place == tail)
+			add_values(values, decode(&journal, set), DATA_SHARDS);
+		else
+			may_miss = true;
+	}
+	if (may_miss)
+		read_all(&stripe, true, values);
+	for_each_column() {
+		if (values[c] & BIT(GARBAGE))
+			broken("R4: an assembly would find a torn stripe, and no transaction");
+		if (values[c] & ~w->readable[c] && !election->forced && !(w->excuses & FORKED))
+			broken("R1: an assembly would find an old value");
+	}
+}
+
+/* Checks what an assembly would find now, on any disks. With --degraded it may be old. */
+void check_elections(const struct world *w)
+{
+	struct dstb_election election;
+
+	for (u32 set = 1; set < BIT(DISKS) && !(w->excuses & ROLLED_BACK); set++)
+		if (!elect(w, set, DSTB_RISK_DEGRADED, &election))
+			check_election(w, &election);
+}

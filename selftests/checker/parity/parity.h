@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The worlds with parity have two shards of data. Extent 0 is the journal, and has room for one
+ * transaction. Extent 1 is one stripe. The other files call this folder only if PARITY is 1.
+ */
+#ifndef _CHECKER_PARITY_H
+#define _CHECKER_PARITY_H
+
+#define JOURNAL		0
+#define STRIPE		1
+#define COLUMNS		2
+#define DATA_SHARDS	(BIT(COLUMNS) - 1)
+
+/* Loops over c. */
+#define for_each_column()	for (u32 c = 0; c < COLUMNS; c++)
+
+static inline u32 shard_of(struct entry entry, u32 i)
+{
+	return entry.shards >> 2 * i & 3;
+}
+
+/* Returns a bit for each shard that the members in @set hold. */
+static inline u8 shards_in(struct entry entry, u8 set)
+{
+	u8 shards = 0;
+
+	for (u32 i = 0; i < DISKS; i++)
+		shards |= ((set & entry.holders) >> i & 1) << shard_of(entry, i);
+	return shards;
+}
+
+/* Returns true if the members in @set are enough to read an extent. This does not ask the core. */
+static inline bool are_enough(struct entry entry, u8 set)
+{
+	return PARITY ? __builtin_popcount(shards_in(entry, set)) >= COLUMNS : entry.holders & set;
+}
+
+/* The slots of one extent, as some record names them. */
+struct view {
+	struct entry entry;
+	u8 extent;
+	u8 sources;
+	SLOT_DATA data[DISKS];
+};
+
+/* shards.c */
+SLOT_DATA encode(u32 e, u32 shard, struct stripe stripe);
+SLOT_DATA uniform_shard(struct entry entry, u32 e, u32 i, u8 value);
+struct view view_of(const struct world *w, const struct host *h, u32 e);
+bool is_pair(const struct view *view, u8 set);
+u8 first_pair(const struct view *view);
+struct stripe decode(const struct view *view, u8 set);
+bool rebuild(struct world *w, struct host *h, u32 e, struct entry place, u8 to);
+bool deal_shards(struct entry from, struct entry *to);
+void renumber_places(struct world *w, bool elects);
+
+/* transactions.c */
+bool is_replaying(const struct host *h);
+bool is_stalled(const struct host *h);
+bool needs_rescue(const struct host *h);
+bool is_journal_idle(const struct host *h);
+bool keeps_bit(const struct host *h, u32 e);
+void open_journal(struct host *h, const struct disk *winner);
+bool close_journal(struct host *h);
+void note_tail(struct host *h);
+void store_tail(struct disk *disk, const struct host *h);
+bool commit_tail(struct world *w, struct host *h, u32 unused);
+bool begin_transaction(struct world *w, struct host *h, u32 c);
+bool store_shard(struct world *w, struct host *h, u32 i);
+bool end_legs(struct world *w, struct host *h, u32 unused);
+bool yield(struct world *w, struct host *h, u32 unused);
+bool refuse_shard(struct world *w, struct host *h, u32 i);
+bool retry(struct world *w, struct host *h, u32 unused);
+bool replay(struct world *w, struct host *h, u32 set);
+void settle_journal(struct world *w, struct host *h);
+
+/* salvage.c */
+bool spoil_journal(struct world *w, struct host *h, u32 unused);
+bool give_up_shards(struct world *w, struct host *h);
+
+/* oracle.c */
+void allow_value(struct world *w, u8 value);
+void read_stripe(struct world *w, struct host *h);
+void check_stripe(const struct world *w, const struct host *h);
+void check_elections(const struct world *w);
+
+#endif /* _CHECKER_PARITY_H */
