@@ -10,6 +10,11 @@
 #include "parity/parity.h"
 #include "regions/erasures.h"
 
+#define XXH_PRIME_1	0x9e3779b185ebca87ULL
+#define XXH_PRIME_2	0xc2b2ae3d27d4eb4fULL
+#define XXH_PRIME_3	0x165667b19e3779f9ULL
+#define XXH_PRIME_4	0x85ebca77c2b2ae63ULL
+
 static_assert(sizeof(struct dst_disk_transaction) <= DSTB_STRIPE_BYTES);
 
 static __le32 header_crc(const struct dst_disk_transaction *header)
@@ -18,14 +23,47 @@ static __le32 header_crc(const struct dst_disk_transaction *header)
 				   sizeof(*header) - sizeof(header->crc)));
 }
 
-static __le32 data_crc(const struct dstb_stripes *data)
+static u64 xxh_round(u64 sum, u64 word)
 {
-	u32 crc = ~0U, shard;
+	return rol64(sum + word * XXH_PRIME_2, 31) * XXH_PRIME_1;
+}
+
+/* XXH64 of a multiple of 32 bytes. Not each kernel has lib/xxhash.c. */
+static u64 xxh_blocks(const __le64 *words, u32 bytes, u64 seed)
+{
+	u64 a = seed + XXH_PRIME_1 + XXH_PRIME_2, b = seed + XXH_PRIME_2, c = seed;
+	const __le64 *end = words + bytes / sizeof(*words);
+	u64 d = seed - XXH_PRIME_1, hash;
+
+	for (; words < end; words += 4) {
+		a = xxh_round(a, le64_to_cpu(words[0]));
+		b = xxh_round(b, le64_to_cpu(words[1]));
+		c = xxh_round(c, le64_to_cpu(words[2]));
+		d = xxh_round(d, le64_to_cpu(words[3]));
+	}
+	hash = rol64(a, 1) + rol64(b, 7) + rol64(c, 12) + rol64(d, 18);
+	hash = (hash ^ xxh_round(0, a)) * XXH_PRIME_1 + XXH_PRIME_4;
+	hash = (hash ^ xxh_round(0, b)) * XXH_PRIME_1 + XXH_PRIME_4;
+	hash = (hash ^ xxh_round(0, c)) * XXH_PRIME_1 + XXH_PRIME_4;
+	hash = (hash ^ xxh_round(0, d)) * XXH_PRIME_1 + XXH_PRIME_4 + bytes;
+	hash = (hash ^ hash >> 33) * XXH_PRIME_2;
+	hash = (hash ^ hash >> 29) * XXH_PRIME_3;
+	return hash ^ hash >> 32;
+}
+
+/*
+ * A CRC would not do. It is the same for all blocks that end in their own CRC, as some metadata
+ * does. A torn transaction with such a block of an older one would look whole.
+ */
+static __le32 data_hash(const struct dstb_stripes *data, const struct dst_disk_transaction *header)
+{
+	u64 hash = le64_to_cpu(header->journal);
+	u32 shard;
 
 	for (shard = 0; shard < data->word.geo->data; shard++)
-		crc = crc32c(crc, dstb_stripe_data(data, data->all, shard),
-			     data->nr * DSTB_STRIPE_BYTES);
-	return cpu_to_le32(~crc);
+		hash = xxh_blocks(dstb_stripe_data(data, data->all, shard),
+				  data->nr * DSTB_STRIPE_BYTES, hash);
+	return cpu_to_le32(lower_32_bits(hash));
 }
 
 /* Gives each shard of data the header, and computes all parity. */
@@ -63,7 +101,7 @@ void dstb_transaction_seal(struct dstb_coder *coder, u64 id, u64 finished)
 		header->stripes[i].address = cpu_to_le64(coder->data.all[i].address);
 		header->stripes[i].shards = cpu_to_le64(coder->data.all[i].valid);
 	}
-	header->data_crc = data_crc(&coder->data);
+	header->data_crc = data_hash(&coder->data, header);
 	header->crc = header_crc(header);
 	encode(&coder->log, header);
 }
@@ -121,7 +159,7 @@ bool dstb_transaction_unpack(struct dstb_coder *coder, const struct dst_disk_tra
 				 le64_to_cpu(header->stripes[i].shards));
 		data->all[i].valid = data->all[i].want;
 	}
-	if (coder->log.nr != data->nr + 1 || header->data_crc != data_crc(data))
+	if (coder->log.nr != data->nr + 1 || header->data_crc != data_hash(data, header))
 		return false;
 	encode(&coder->log, header);
 	return true;
