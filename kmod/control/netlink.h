@@ -101,7 +101,6 @@ int dstb_netlink_params(struct genl_info *info, int type, struct dstb_param *par
 int dstb_netlink_sectors(const struct nlattr *attr, u64 *sectors, struct dstb_errmsg *errmsg);
 
 /* netlink_map.c */
-int dstb_netlink_put_data(struct sk_buff *skb, int type, const struct dstb_geometry *geo, u32 nr);
 int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol);
 int dstb_netlink_put_slots(struct sk_buff *skb, struct dstb_node *node);
 
@@ -121,6 +120,7 @@ bool dstb_netlink_raw(struct genl_info *info,
 
 /* netlink_survival.c */
 struct dstb_node_set;
+int dstb_netlink_put_data(struct sk_buff *skb, int type, const struct dstb_geometry *geo, u32 nr);
 int dstb_netlink_put_survival(struct sk_buff *skb, const struct dstb_node_set *set);
 int dstb_netlink_put_domains(struct sk_buff *skb, const struct dstb_node *node);
 

@@ -46,14 +46,6 @@ static u32 count_unplaced(const struct dstb_node_set *set)
 	return nr;
 }
 
-/* Puts the bytes of the volume that @nr extents hold. */
-int dstb_netlink_put_data(struct sk_buff *skb, int type, const struct dstb_geometry *geo, u32 nr)
-{
-	u64 sectors = dstb_extent_sectors(geo, nr) * dstb_holders_needed(geo);
-
-	return dstb_netlink_put_bytes(skb, type, min(sectors, geo->capacity));
-}
-
 /* Returns the sectors of the volume that are in written pieces. */
 static u64 count_written(const struct dstb_map *map)
 {

@@ -7,6 +7,14 @@
 #include "control/netlink.h"
 #include "volume/volume.h"
 
+/* Puts the bytes of the volume that @nr extents hold. */
+int dstb_netlink_put_data(struct sk_buff *skb, int type, const struct dstb_geometry *geo, u32 nr)
+{
+	u64 sectors = dstb_extent_sectors(geo, nr) * dstb_holders_needed(geo);
+
+	return dstb_netlink_put_bytes(skb, type, min(sectors, geo->capacity));
+}
+
 /* Returns how many extents a node could hold. */
 static u32 room_of(const struct dstb_node *node)
 {
