@@ -578,6 +578,17 @@ static struct dstb_lost_summary summarize_lost(struct dstb_volume *vol)
 	return lost;
 }
 
+/* A scrub counts addresses. With parity, each has several sectors, and the journal comes first. */
+static void count_as_sectors(const struct dstb_geometry *geo, struct dstb_scrub_status *scrub)
+{
+	if (!dstb_has_parity(geo))
+		return;
+	scrub->done = dstb_sector_of(geo, scrub->done);
+	scrub->total = dstb_sector_of(geo, scrub->total);
+	scrub->skipped = min(scrub->skipped * geo->data, scrub->done);
+	scrub->last.skipped = min(scrub->last.skipped * geo->data, geo->capacity);
+}
+
 static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 {
 	struct dstb_lost_summary lost = summarize_lost(vol);
@@ -585,6 +596,7 @@ static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 	u64 first, known = lost.total + dstb_failures_count(&vol->wi.failures[READ], &first);
 
 	dstb_resync_status(vol->members.sync, &scrub);
+	count_as_sectors(&vol->set.map.geo, &scrub);
 	known = max(known, count_unverified(vol, &scrub));
 	if (READ_ONCE(vol->wi.lost.nr) >= dstb_disk_max_lost(READ_ONCE(vol->set.nr_nodes)) &&
 	    nla_put_flag(skb, DST_A_VOLUME_LOST_FULL))

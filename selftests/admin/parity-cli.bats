@@ -160,7 +160,7 @@ rack() {
 	refused differ dstctl volume scrub v --wait
 	status_says "node $node .*wrong data"
 	status_says 'dstctl volume scrub v --repair$'
-	dstctl volume scrub v --repair --wait
+	prints '14M compared, .* were repaired' dstctl volume scrub v --repair --wait
 	got "$old" /dev/dst/v
 }
 
