@@ -98,7 +98,7 @@ static __always_inline bool zones_hold(struct dstb_layout_args *args, __u64 size
 	return room - worst >= size * args->copies;
 }
 
-/* A node takes one shard of each extent, even if its zone takes two. So the sums depend on @size. */
+/* A node takes one shard of an extent, even if its zone takes two. So the sums depend on @size. */
 static __always_inline void update_sums(struct dstb_layout_args *args, __u64 size, enum spare spare)
 {
 	__u64 limit = args->priv[PAIRS] ? dstb_min(size, args->priv[BIGGEST]) : ~0ULL;

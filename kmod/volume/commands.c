@@ -219,7 +219,7 @@ void dstb_volume_thaw(struct dstb_volume *vol)
 	dstb_resync_resume(vol->members.sync);
 }
 
-/* Gets the uuid of the disk that the operator has named for a repair, unless the majority decides. */
+/* Gets the uuid of the disk that the operator names for a repair, unless the majority decides. */
 static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
 		       struct dstb_errmsg *errmsg)
 {

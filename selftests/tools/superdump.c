@@ -304,7 +304,8 @@ static json_t *extents_json(const struct dstb_map *map)
 							 "lost", entry.flags & DST_DISK_EXTENT_LOST,
 							 "doubt",
 							 entry.flags & DST_DISK_EXTENT_DOUBT,
-							 "nodes", nodes, "slots", slots, "shards", shards));
+							 "nodes", nodes, "slots", slots,
+							 "shards", shards));
 	}
 	return extents;
 }

@@ -39,7 +39,7 @@ const char *image_read(struct image *image, const char *path)
 	    !disk_read_own_losses(path, &image->super))
 		return "its metadata can't be read";
 	if (dstb_has_parity(geo))
-		return "it has parity, so no disk can be read alone. 'dstctl volume clone' makes a volume of it";
+		return "with parity, no disk can be read alone. Use 'dstctl volume clone'";
 	if (geo->columns > 1 || image->map.used[image->super.index] < geo->nr_extents)
 		return "it has stripes, or only a part of the volume";
 	return NULL;
