@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * /sys/kernel/debug/dst/volumes shows the requests and commands in flight, and the lost sectors.
+ * "journals" shows the journals of the reader's network namespace, and where their shards are.
  * "meters" shows whether requests are being counted. The fault points are in lib/fault.c.
  */
 #include <linux/debugfs.h>
+#include <linux/nsproxy.h>
 #include <linux/seq_file.h>
 #include <net/net_namespace.h>
 
 #include "control/debugfs.h"
+#include "parity/parity.h"
 #include "regions/erasures.h"
 #include "volume/volume.h"
 
@@ -104,6 +107,43 @@ static int volumes_show(struct seq_file *m, void *unused)
 }
 DEFINE_SHOW_ATTRIBUTE(volumes);
 
+static void show_journal(struct seq_file *m, struct dstb_volume *vol)
+{
+	static const char * const phases[] = {
+		[DSTB_JOURNAL_SCANNING] = "scanning", [DSTB_JOURNAL_REPLAYING] = "replaying",
+		[DSTB_JOURNAL_REPLAYED] = "replayed", [DSTB_JOURNAL_OPENING] = "opening",
+		[DSTB_JOURNAL_OPEN] = "open",
+	};
+	struct dstb_node_set *set = &vol->set;
+	struct dstb_extent entry;
+	u32 extent, i;
+
+	if (!net_eq(set->client.net, current->nsproxy->net_ns) ||
+	    !percpu_ref_tryget_live(&vol->users))
+		return;
+	spin_lock_irq(&set->lock);
+	if (vol->path.parity)
+		seq_printf(m, "%s: %s\n", set->client.name,
+			   phases[READ_ONCE(vol->path.parity->journal.phase)]);
+	for (extent = 0; extent < dstb_journal_extents(&set->map.geo); extent++) {
+		dstb_map_get(&set->map, extent, &entry);
+		for (i = 0; i < entry.nr; i++)
+			seq_printf(m, "  extent %u shard %u node %u slot %u\n", extent,
+				   entry.shards[i],
+				   set->nodes[dstb_slot_node(entry.slots[i])]->number,
+				   dstb_slot_index(entry.slots[i]));
+	}
+	spin_unlock_irq(&set->lock);
+	percpu_ref_put(&vol->users);
+}
+
+static int journals_show(struct seq_file *m, void *unused)
+{
+	dstb_volume_for_each(m, show_journal);
+	return 0;
+}
+DEFINE_SHOW_ATTRIBUTE(journals);
+
 static int meters_show(struct seq_file *m, void *unused)
 {
 	seq_puts(m, static_key_enabled(&dstb_metering) ? "on\n" : "off\n");
@@ -120,6 +160,7 @@ void dstb_debugfs_init(void)
 {
 	root = debugfs_create_dir("dst", NULL);
 	debugfs_create_file("volumes", 0400, root, NULL, &volumes_fops);
+	debugfs_create_file("journals", 0400, root, NULL, &journals_fops);
 	debugfs_create_file("meters", 0400, root, NULL, &meters_fops);
 	dstb_fault_module_init(root);
 }
