@@ -6,9 +6,9 @@
 
 #include "sim.h"
 
-#define DATA_DISKS 5 /* all before SHARED, except that of the witness */
+#define DATA_DISKS (SHARED - 1) /* all before SHARED, except that of the witness */
 #define FIRST_SIZE 8 /* MiB, and so extents */
-#define LARGEST 24 /* the volume does not grow beyond so many extents */
+#define LARGEST 24 /* the volume does not grow beyond so many MiB */
 
 bool pass_cancelled;
 
@@ -269,7 +269,7 @@ int volume_resize(struct dst_handle *dst, unsigned int mebibytes, unsigned int u
 bool disks_grow(struct event *e)
 {
 	const struct dst_volume_info *info = &volume.status.info;
-	unsigned int size = (unsigned int)(info->size >> 20) + info->columns;
+	unsigned int size = (unsigned int)((info->size + volume_row(info)) >> 20);
 
 	if (!volume.moves) {
 		say("%u: all disks grow, and the volume is resized", e->id);
@@ -310,6 +310,22 @@ static int set_policy(struct dst_handle *dst, unsigned int i, unsigned int min_c
 	return dst_volume__set(dst, VOLUME, &settings);
 }
 
+/* The numbers of shards stay. */
+static int set_parity_policy(struct dst_handle *dst, unsigned int random, unsigned int min_copies)
+{
+	char texts[4][32];
+	const char *const params[] = { texts[0], texts[1], texts[2], texts[3] };
+
+	DST_OPTS(dst_volume_settings, settings, .policy = random ? "random" : "spread",
+		 .params = params, .nr_params = random ? 3 : 4);
+
+	sprintf(texts[0], "data=%u", parity.data);
+	sprintf(texts[1], "parity=%u", parity.spare);
+	sprintf(texts[2], "min_copies=%u", min_copies);
+	sprintf(texts[3], "heal=%u", volume.heal);
+	return dst_volume__set(dst, VOLUME, &settings);
+}
+
 bool policy_changes(struct event *e)
 {
 	u64 random = random_start(e->a, 0);
@@ -317,6 +333,12 @@ bool policy_changes(struct event *e)
 
 	if (!may_change())
 		return false;
+	if (parity.data) {
+		min_copies = map_has(volume_copies(), 2) && !(e->b % 5) ? 2 : 1;
+		say("%u: the policy becomes %s, min_copies %u", e->id,
+		    e->a % 2 ? "random" : "spread", min_copies);
+		return change(set_parity_policy, e->a % 2, min_copies);
+	}
 	i = draw_plan(&random, staying_nodes());
 	copies = copies_of(&plans[i], staying_nodes());
 	min_copies = copies > 1 && map_has(volume_copies(), 2) && !(e->b % 5) ? 2 : 1;

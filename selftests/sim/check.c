@@ -54,7 +54,7 @@ static bool has_all_extents(void)
 	unsigned int e;
 
 	for (e = 0; e < map.nr && volume.moves; e++)
-		if (!(map.extents[e].holders & volume.status.in_sync))
+		if (!extent_copies(&map.extents[e], volume.status.in_sync))
 			return false;
 	return true;
 }
@@ -314,6 +314,15 @@ static int erase_all(void)
 	       fdatasync(fd);
 }
 
+static int check_readable(void)
+{
+	static const char *log = HISTORY_LOG;
+
+	opt = (struct options){ .device = opt.device, .logs = &log, .nr_logs = 1, .show = 20,
+				.holes = true };
+	return log_has('A') && command_check();
+}
+
 /* Returns true if data is lost for a reason. The history then begins again. */
 static bool accept_loss(void)
 {
@@ -323,6 +332,8 @@ static bool accept_loss(void)
 		why = "a sector had no readable copy";
 	if (!why)
 		return false;
+	if (parity.data && !oracle_excuse() && history(check_readable))
+		finding("beside its lost sectors, the volume does not hold what was written");
 	say("the data is not checked: %s", why);
 	if (history(erase_all))
 		finding("the volume can't be overwritten");
@@ -399,16 +410,6 @@ static int count_stalls(void)
 	return stalls > STALLS;
 }
 
-static void read_slot(const struct extent *extent, unsigned int disk, void *buf)
-{
-	const char *device = stack_device(disk);
-	int fd = device_open(device, O_RDONLY);
-
-	device_read(fd, device, buf, DATA_START + extent->sectors[disk],
-		    (u32)(volume.status.info.extent_size >> SECTOR_SHIFT));
-	close(fd);
-}
-
 /* Returns the sectors of an extent that differ between two of its holders. */
 static unsigned int compare_slots(unsigned int e, const unsigned int disks[2], char *const buf[2])
 {
@@ -442,10 +443,10 @@ static int compare_copies(void)
 		if (extent->unwritten || count(extent->holders) < 2)
 			continue;
 		disks[0] = (unsigned int)__builtin_ctz(extent->holders);
-		read_slot(extent, disks[0], buf[0]);
+		extent_read(extent, disks[0], buf[0]);
 		for (others = extent->holders; others &= others - 1; compared++) {
 			disks[1] = (unsigned int)__builtin_ctz(others);
-			read_slot(extent, disks[1], buf[1]);
+			extent_read(extent, disks[1], buf[1]);
 			differ += compare_slots(e, disks, buf);
 		}
 	}
@@ -456,12 +457,13 @@ static int compare_copies(void)
 /* No two extents may share a slot, and each has as many copies as the policy wants. */
 static void check_map(void)
 {
+	unsigned int copies = parity.data ? parity.spare + 1 : volume.status.info.copies;
 	unsigned int e, other, disk;
 
 	for (e = 0; e < map.nr; e++) {
 		const struct extent *a = &map.extents[e];
 
-		if (count(a->holders) < volume.status.info.copies)
+		if (extent_copies(a, ~0U) < copies)
 			finding("extent %u has too few holders, and the volume is active", e);
 		for (other = 0; other < e; other++)
 			for (disk = 0; disk < DISKS; disk++)
@@ -481,10 +483,11 @@ static void check_copies(void)
 		wait_until_in_sync();
 		check_map();
 		changes = map.changes;
-		differ = history(compare_copies);
+		differ = history(parity.data ? parity_compare : compare_copies);
 	} while (differ && changes != map.changes);
 	if (differ)
-		finding("the copies of an extent differ, or can't be read");
+		finding("the %s of an extent disagree, or can't be read",
+			parity.data ? "shards" : "copies");
 }
 
 static regex_t complaints;
@@ -553,7 +556,7 @@ static bool check_with_faults(void)
 	if (!wait_for_service(10, false) || oracle_may_refuse())
 		return false;
 	say("the volume serves with the healthy disks %#x", oracle_healthy());
-	if (only_flaps_stall() && history(count_stalls))
+	if (!parity.data && only_flaps_stall() && history(count_stalls))
 		finding("a link that flaps stalls writes again and again");
 	wait_for_healthy_nodes();
 	if (oracle_may_refuse())

@@ -11,7 +11,7 @@
 
 unsigned int cloned;
 
-static int faults[RESTORED(SHARED)][NR_FAULTS];
+static int faults[2 * MAX_DISKS][NR_FAULTS];
 static int *nr_faults; /* of each disk; shared with the processes of commands */
 
 /* For each disk: since when it hangs, and the last long hang that has ended. */
@@ -19,7 +19,7 @@ static struct {
 	double since;
 	double long_from;
 	double long_until;
-} hangs[DISKS];
+} hangs[MAX_DISKS];
 
 void disk_init(void)
 {

@@ -16,12 +16,13 @@ static bool is_on(unsigned int m)
 
 /*
  * After a restart of machine @m, DST assumes that a cache is lost. A volume and dst-serve always
- * announce a cache.
+ * announce a cache. With parity, no write stays in a cache.
  */
 static void expect_lost_cache(unsigned int m)
 {
-	volume.errors |= volume.cache || stacked ||
-			 volume_copies() & served_disks() & (BIT(m) | BIT(m + MACHINES));
+	volume.errors |= stacked;
+	if (!parity.data)
+		volume.errors |= volume.cache || volume_copies() & served_disks() & disks_of(m);
 }
 
 /* Returns a machine other than @m. */
@@ -30,8 +31,7 @@ static unsigned int other_machine(unsigned int m, unsigned int random)
 	return (m + 1 + random % (MACHINES - 1)) % MACHINES;
 }
 
-/* Returns a machine other than @m that can run a volume. */
-static unsigned int other_host(unsigned int m, unsigned int random)
+unsigned int other_host(unsigned int m, unsigned int random)
 {
 	while (is_server(other_machine(m, random)))
 		random++;
@@ -223,6 +223,8 @@ static bool requests_fail(struct event *e)
 /* The loss of an only copy ends the scenario. So that is rare. */
 static bool may_destroy(const struct event *e)
 {
+	if (parity.data)
+		return oracle_can_spare(BIT(some_member(e))) || !(e->c / 128 % 8);
 	return !volume.moves || map_has(volume_members() & ~BIT(some_member(e)), 1) ||
 	       !(e->c / 128 % 8);
 }
@@ -235,8 +237,7 @@ static bool disk_dies(struct event *e)
 	return begin_fault(e, 3U << (e->b % 2 ? HANG_READS : FAIL_READS));
 }
 
-/* Removes the power of a machine. Returns false if it has none. */
-static bool switch_off(unsigned int m)
+bool cut_power(unsigned int m)
 {
 	unsigned int disk;
 
@@ -254,7 +255,7 @@ static bool switch_off(unsigned int m)
 
 static void dead_disk_replaced(struct event *e)
 {
-	bool was_on = switch_off(machine_of(e->a));
+	bool was_on = cut_power(machine_of(e->a));
 
 	oracle_ruin(e->a);
 	disk_command(e->a, "blank");
@@ -298,7 +299,7 @@ static bool power_cut(struct event *e)
 	if (!is_on(m))
 		return false;
 	say("%u: machine %u loses power", e->id, m);
-	switch_off(m);
+	cut_power(m);
 	if (volume.home == (int)m && (e->c % 2 || e->stays) && home_is_possible(next) &&
 	    !volume.failover_ms)
 		home_move(next, false);
@@ -321,7 +322,7 @@ static bool comes_back(struct event *e, const char *what, const char *verb,
 		return false;
 	say("%u: disk %u is %s", e->id, disk, what);
 	e->a = machine_of(disk);
-	was_on = switch_off(e->a);
+	was_on = cut_power(e->a);
 	disk_command(disk, "%s", verb);
 	report(disk);
 	return was_on;
@@ -724,6 +725,7 @@ const struct event_kind kinds[] = {
 	{ "more resize", 2, MOVES, 1, disks_grow, NULL },
 	{ "limp", 8, TRAILS | STAYS | OFTEN | CREEPS, 120, disk_limps, disk_works },
 	{ "burst", 3, TRAILS, 1, load_bursts, NULL },
+	{ "crash", 3, PARITY | FOR_GOOD, 1, primary_crashes, crash_ends },
 };
 
 const unsigned int nr_kinds = ARRAY_SIZE(kinds);

@@ -196,6 +196,20 @@ static void read_trailing(struct status *status, const struct status *old)
 	}
 }
 
+/* A journal needs commits all the time. Only the first two after a change can belong to that. */
+static bool has_news(const struct status *status, const struct status *old)
+{
+	static unsigned int commits, changes;
+	bool differs = status->recorded != old->recorded || status->steady != old->steady;
+
+	if (differs || changes != map.changes ||
+	    memcmp(status->votes, old->votes, sizeof(old->votes)))
+		commits = 0;
+	changes = map.changes;
+	return differs ||
+	       (status->info.generation != old->info.generation && (!parity.data || commits++ < 2));
+}
+
 static void read_status(void)
 {
 	unsigned int m = (unsigned int)volume.home;
@@ -203,8 +217,7 @@ static void read_status(void)
 
 	if (claims[m].has_volume && !volume.wanted)
 		status = volume_status(m);
-	if (status.recorded != old->recorded || status.steady != old->steady ||
-	    status.info.generation != old->info.generation)
+	if (has_news(&status, old))
 		volume.changed = now();
 	read_trailing(&status, old);
 	*old = status;

@@ -29,6 +29,11 @@ unsigned int machine_of(unsigned int disk)
 	return disk % MACHINES;
 }
 
+unsigned int disks_of(unsigned int m)
+{
+	return (BIT(m) | BIT(m + MACHINES) | BIT(m + 2 * MACHINES)) & (BIT(DISKS) - 1);
+}
+
 unsigned int machine_here(void)
 {
 	return here;
@@ -255,7 +260,12 @@ bool machine_exports(unsigned int m)
 
 bool machine_has_hung_disk(unsigned int m)
 {
-	return disk_hangs(m) || (m + MACHINES < DISKS && disk_hangs(m + MACHINES));
+	unsigned int disk;
+
+	for (disk = m; disk < DISKS; disk += MACHINES)
+		if (disk_hangs(disk))
+			return true;
+	return false;
 }
 
 bool machines_are_good(void)

@@ -22,10 +22,12 @@ static void prepare(void)
 {
 	unsigned int m;
 
-	if (shell("modprobe -a dstblk simdisk") || shell("dstctl policy load mirror") ||
-	    shell("dstctl policy load linear") || shell("dstctl policy load stripe") ||
-	    put("/sys/kernel/debug/dst/machines", "1"))
+	if (shell("modprobe -a dstblk simdisk") || put("/sys/kernel/debug/dst/machines", "1"))
 		fail("no DST here");
+	if (!parity.data && (shell("dstctl policy load mirror") ||
+			     shell("dstctl policy load linear") ||
+			     shell("dstctl policy load stripe")))
+		fail("a policy is missing");
 	for (m = 0; m < MACHINES; m++)
 		machines[m].on = true;
 	disk_init();
@@ -40,6 +42,8 @@ static void run(u64 seed, unsigned int rounds, const char *without)
 	servers_draw(seed);
 	if (volume.trails && shell("dstctl policy load sites"))
 		fail("the policy sites is missing");
+	if (parity.data && stacked && shell("dstctl policy load linear"))
+		fail("the policy linear is missing");
 	if (volume.moves &&
 	    shell("dstctl policy load spread && dstctl policy load /x/sim/random.bpf.o"))
 		fail("a policy is missing");
@@ -52,12 +56,14 @@ static void run(u64 seed, unsigned int rounds, const char *without)
 	volume_create();
 	wait_until_in_sync();
 	repair_distant(false);
+	if (parity.data)
+		parity_warm_up();
 	for (round = 1; round <= rounds; round++) {
 		u64 random = random_start(seed, 3000 + round);
-		double begin = now();
+		double lasts = !parity.data ? EVENTFUL : round == 1 ? 10 : 30, begin = now();
 
-		events_draw(seed, round, begin, EVENTFUL);
-		events_run(begin + EVENTFUL, without);
+		events_draw(seed, round, begin, lasts);
+		events_run(begin + lasts, without);
 		check_all(round, round == rounds || random_next(&random) % 2);
 	}
 	if (!listed(without, round * 100) && events_lose_source(seed, round))
@@ -90,10 +96,13 @@ int main(int argc, char **argv)
 		}
 	}
 	kernel_listen(complaints);
+	parity_init(seed);
 	prepare();
 	say("seed %llu", seed);
+	if (parity.data)
+		run(seed, (rounds + 3) / 4, without);
 	/* A hundred racks and a hundred other scenarios take turns. */
-	if (seed >= FIRST_RACK_SEED && !(seed / 100 % 2))
+	else if (seed >= FIRST_RACK_SEED && !(seed / 100 % 2))
 		rack_run(seed, rounds, without);
 	else
 		run(seed, rounds, without);

@@ -5,7 +5,7 @@
  * Its main question is which copy of an extent has all data. A copy may be given up only for one
  * that can store a write. So the last copy in sync is always among the "keepers" of the extent: its
  * holders that were surely in sync, and all that could store something since. map.c knows the
- * holders, in each map that an assembly could find.
+ * holders, in each map that an assembly could find. With parity, a copy is any k shards.
  *
  * The oracle believes DST in two things. A copy is sure if DST has called it in sync for some
  * seconds without a fault. A copy that DST does not call in sync is not sure, but remains a keeper.
@@ -35,7 +35,7 @@ static struct {
 static struct {
 	unsigned int parts; /* ROT_* */
 	u64 generation; /* of the volume at that time */
-} rot[DISKS];
+} rot[MAX_DISKS];
 
 static double calm_since;
 static bool doubtful; /* the last copy in sync may have been ruined */
@@ -92,41 +92,38 @@ static unsigned int without_superblock(void)
 
 /* The oracle believes DST about the votes. Each dealing since the last calm time may count. */
 static struct {
-	u64 half; /* bit n: the set n of disks has half of the votes in each of them */
-	u64 most; /* more than half */
-	u64 maybe_half; /* in some of them */
-	u64 maybe_most;
-	u64 half_now; /* in the last one */
+	bool half[SETS]; /* this set of disks has half of the votes in each of them */
+	bool most[SETS]; /* more than half */
+	bool maybe_half[SETS]; /* in some of them */
+	bool maybe_most[SETS];
+	bool half_now[SETS]; /* in the last one */
 } quorums;
 
 static void watch_votes(const struct status *status, bool anew)
 {
 	unsigned int disks, i;
-	u64 half = 0, most = 0;
 	int lead;
 
 	if (!status->there || status->nr_nodes != count(volume_members()))
 		return;
+	anew |= !quorums.maybe_half[BIT(SHARED) - 1];
 	for (disks = 0; disks < BIT(SHARED); disks++) {
 		for (i = 0, lead = 0; i < status->nr_nodes; i++)
 			if (disks & BIT(i < volume.nr_disks ? volume.disks[i] : WITNESS))
 				lead += (int)status->votes[i];
 			else
 				lead -= (int)status->votes[i];
-		half |= (u64)(lead >= 0) << disks;
-		most |= (u64)(lead > 0) << disks;
+		quorums.half[disks] = lead >= 0 && (anew || quorums.half[disks]);
+		quorums.most[disks] = lead > 0 && (anew || quorums.most[disks]);
+		quorums.maybe_half[disks] = lead >= 0 || (!anew && quorums.maybe_half[disks]);
+		quorums.maybe_most[disks] = lead > 0 || (!anew && quorums.maybe_most[disks]);
+		quorums.half_now[disks] = lead >= 0;
 	}
-	anew |= !quorums.maybe_half;
-	quorums.half = anew ? half : quorums.half & half;
-	quorums.most = anew ? most : quorums.most & most;
-	quorums.maybe_half = anew ? half : quorums.maybe_half | half;
-	quorums.maybe_most = anew ? most : quorums.maybe_most | most;
-	quorums.half_now = half;
 }
 
-static bool is_among(u64 sets, unsigned int disks)
+static bool is_among(const bool *sets, unsigned int disks)
 {
-	return sets >> disks % BIT(SHARED) & 1;
+	return sets[disks % BIT(SHARED)];
 }
 
 /* Returns the keepers of the extents that may have no holder among @disks. */
@@ -204,6 +201,12 @@ void oracle_rot(unsigned int disk, unsigned int parts)
 
 void oracle_power_cut(unsigned int disk)
 {
+	unsigned int off = disks_of(machine_of(disk)), e;
+
+	/* A primary that dies has no time to give the others up for its own disks. */
+	for (e = 0; e < map.nr && parity.data; e++)
+		if (map_extent_has(e, set.sure & set.keepers[e] & ~off, 1))
+			set.keepers[e] &= ~off;
 	set.intact &= ~BIT(disk);
 	/* The power may have gone while the other superblock was written. */
 	if (rot[disk].parts & BOTH_SUPERBLOCKS)
@@ -379,7 +382,7 @@ static void check_keepers(const struct status *status)
 	    volume.unplaced)
 		return;
 	for (e = 0; e < map.nr; e++)
-		if (!(set.keepers[e] & map.extents[e].holders & kept))
+		if (!extent_copies(&map.extents[e], set.keepers[e] & kept))
 			finding("DST gave up disks %#x, the last writable copies of extent %u",
 				set.keepers[e], e);
 }
@@ -517,7 +520,7 @@ static bool lacks_own_copy(void)
 	for (disk = 0; disk < SHARED; disk++)
 		if (disk_has(disk, FAIL_READS) || disk_has(disk, HANG_READS))
 			left &= ~BIT(disk);
-	return !(left & (BIT(volume.home) | BIT(volume.home + MACHINES)));
+	return !(left & disks_of((unsigned int)volume.home));
 }
 
 const char *oracle_may_refuse(void)
@@ -566,10 +569,20 @@ bool oracle_has_data(void)
 
 	if (volume_is_mirror())
 		return left;
-	for (e = 0; e < map.nr; e++)
+	for (e = map.journal; e < map.nr; e++)
 		if (map_extent_has(e, left, 1))
 			return true;
 	return false;
+}
+
+bool oracle_can_spare(unsigned int disks)
+{
+	return map_has(set.sure & ~disks, 1);
+}
+
+bool oracle_is_majority(unsigned int disks)
+{
+	return is_among(quorums.most, disks);
 }
 
 const char *oracle_excuse(void)

@@ -16,6 +16,8 @@ static unsigned int nr_events, nr_staying;
 
 static bool suits_volume(const struct event_kind *kind)
 {
+	if (kind->flags & PARITY)
+		return parity.data;
 	if (kind->flags & TRAILS)
 		return volume.trails;
 	return volume.moves || (!(kind->flags & MOVES) &&
@@ -101,10 +103,13 @@ static void draw_quiesce(u64 seed, unsigned int round, double from, double lasts
 /*
  * Requests and commits soon reveal a dead disk, and many faults soon leave no quorum. So each third
  * round is quiet: it has one fault that stays, few others, and often no load.
+ *
+ * With parity, the first round begins with a crash, and has few other events.
  */
 void events_draw(u64 seed, unsigned int round, double from, double lasts)
 {
 	u64 random = random_start(seed, 2000), kinds_drawn = random_next(&random) >> 8;
+	bool quiet = (parity.data ? seed / 4 + round : round) % 3 == 1;
 	unsigned int nr;
 
 	/*
@@ -112,11 +117,14 @@ void events_draw(u64 seed, unsigned int round, double from, double lasts)
 	 * between: Groce et al., "Swarm Testing", 2012. Most of them need a node that is lost.
 	 */
 	kinds_drawn |= find_kinds(random_next(&random) % 2 ? "cut" : "power", 0);
-	kinds_drawn |= find_kinds("policy", TRAILS);
+	kinds_drawn |= find_kinds(parity.data ? "crash" : "policy", TRAILS);
 	random = random_start(seed, 2000 + round);
 	nr = 3 + (unsigned int)(random_next(&random) % (EVENTS - 2));
 	nr_events = 0;
-	if (round % 3 == 1) {
+	if (parity.data && round == 1) {
+		draw_event(seed, round, find_kinds("crash", 0), from, lasts)->at = from;
+		nr = 1 + nr % 4;
+	} else if (quiet) {
 		draw_event(seed, round, find_kinds("", CREEPS), from, lasts)->stays = true;
 		if (random_next(&random) % 3) {
 			struct event *e =
@@ -129,7 +137,7 @@ void events_draw(u64 seed, unsigned int round, double from, double lasts)
 	}
 	while (nr_events < nr)
 		draw_event(seed, round, kinds_drawn, from, lasts);
-	if (round % 3 != 1)
+	if (!quiet && (!parity.data || !(random_next(&random) % 6)))
 		draw_quiesce(seed, round, from, lasts);
 }
 
@@ -243,7 +251,7 @@ static double let_happen(struct event *e)
  */
 static void hasten(void)
 {
-	static unsigned int before[DISKS], moved;
+	static unsigned int before[MAX_DISKS], moved;
 	struct status status = volume.status;
 	struct event *next = NULL, *e;
 	static bool copied;
@@ -274,7 +282,7 @@ void events_run(double until, const char *without)
 {
 	struct event *e;
 	unsigned int i;
-	double when;
+	double step = parity.data ? 0.4 : 0.2, when;
 
 	for (i = 0; i < nr_events; i++)
 		if (listed(without, events[i].id))
@@ -282,7 +290,7 @@ void events_run(double until, const char *without)
 	do {
 		e = next_event(until, &when);
 		while (now() < when) {
-			pass_time(now() + 0.2 < when ? 0.2 : when - now());
+			pass_time(now() + step < when ? step : when - now());
 			hasten();
 			e = next_event(until, &when);
 		}

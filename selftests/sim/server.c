@@ -58,7 +58,7 @@ bool is_server(unsigned int m)
 
 unsigned int served_disks(void)
 {
-	return (chosen | chosen << MACHINES) & (BIT(DISKS) - 1);
+	return (chosen | chosen << MACHINES | chosen << 2 * MACHINES) & (BIT(DISKS) - 1);
 }
 
 /* ---- the control socket ---- */

@@ -17,19 +17,23 @@
 #define ARRAY_SIZE(a) (sizeof(a) / sizeof((a)[0]))
 #define BIT(n) (1U << (n))
 #define MACHINES 4
-#define DISKS 7 /* disk d is in machine d % MACHINES */
-#define WITNESS 3 /* the disk of the witness */
-#define SHARED 6 /* the disk of shared.c; the volume uses only the disks before it */
+#define MAX_DISKS 10
+#define SETS BIT(MAX_DISKS - 1) /* of the disks that a volume may use */
+#define WITNESS (parity.data ? 8U : 3U) /* the disk of the witness */
+#define SHARED (parity.data ? 9U : 6U) /* that of shared.c; the volume uses only those before it */
+#define DISKS (SHARED + 1) /* disk d is in machine d % MACHINES */
 #define NO_DISK DISKS
 #define CLONE DISKS /* the disk of behind.c; it is in no machine */
 #define RESTORED(disk) (CLONE + 1 + (disk)) /* those of snapshot.c */
 #define SNAPSHOT(disk) RESTORED(SHARED + (disk))
 #define VOLUME "v"
 #define DATA_START 2048U /* first sector of the data on a disk */
+#define SLOT (1U << 20) /* bytes that a holder has of an extent */
 #define MAX_EXTENTS 256
 #define FIRST_MOVING_SEED 10000 /* earlier seeds keep the scenarios that they always had */
 #define FIRST_TRAILING_SEED 20000
 #define FIRST_RACK_SEED 30000 /* from here on, disks are of all models */
+#define PARITY_SEEDS 100000 /* of each four ranges of this length, the second has parity */
 #define BACKLOG (8 << 20) /* bytes: the least that DST allows */
 #define HISTORY_LOG "/tmp/history"
 
@@ -46,6 +50,14 @@
 #define ATTACH "volume attach"
 #define ROLE "volume promote or demote"
 #define PAUSE "export suspend and resume"
+
+/* The shards of each extent. Both are 0 in a scenario without parity. */
+struct parity {
+	unsigned int data;
+	unsigned int spare; /* P, or P and Q */
+};
+
+extern struct parity parity;
 
 /* Returns the size of a set of disks. Such a set has BIT(disk) for each of them. */
 static inline unsigned int count(unsigned int disks)
@@ -116,12 +128,12 @@ struct status {
 	bool has_move_reason;
 	bool pass_needs_sync;
 	unsigned int nr_nodes;
-	unsigned int numbers[DISKS];
-	unsigned int states[DISKS];
-	unsigned int rejections[DISKS];
-	unsigned int disks[DISKS]; /* of each node, or NO_DISK */
-	unsigned int lag_ms[DISKS]; /* of each disk */
-	unsigned int votes[DISKS]; /* of each node */
+	unsigned int numbers[MAX_DISKS];
+	unsigned int states[MAX_DISKS];
+	unsigned int rejections[MAX_DISKS];
+	unsigned int disks[MAX_DISKS]; /* of each node, or NO_DISK */
+	unsigned int lag_ms[MAX_DISKS]; /* of each disk */
+	unsigned int votes[MAX_DISKS]; /* of each node */
 	/* Sets of disks: */
 	unsigned int located; /* those in @disks */
 	unsigned int recorded; /* a superblock may call them copies in sync */
@@ -224,6 +236,8 @@ void machine_init(u64 seed);
 void machine_off(unsigned int m);
 void machine_on(unsigned int m);
 unsigned int machine_of(unsigned int disk);
+/* Returns the set of its disks. */
+unsigned int disks_of(unsigned int m);
 /* Returns true if no command works on the exports of the machine, and none is due. */
 bool machine_exports(unsigned int m);
 bool machine_has_hung_disk(unsigned int m);
@@ -293,9 +307,9 @@ struct volume {
 	unsigned int copies; /* the parameter at first; 0: none */
 	unsigned int heal; /* seconds: the parameter of spread */
 	unsigned int size; /* MiB at first; 0: as large as the disks allow */
-	unsigned int extra[DISKS]; /* MiB that each disk has beyond @mebibytes */
+	unsigned int extra[MAX_DISKS]; /* MiB that each disk has beyond @mebibytes */
 	unsigned int nr_disks;
-	unsigned int disks[DISKS]; /* of node 0, 1, ... */
+	unsigned int disks[MAX_DISKS]; /* of node 0, 1, ... */
 	bool witness;
 	unsigned int min_copies;
 	bool data_digest;
@@ -316,6 +330,7 @@ struct volume {
 	bool wanted; /* it has to be assembled on its home */
 	bool by_hand; /* home_watch() must not assemble it */
 	bool bursts; /* the next load is short, and has large writes */
+	bool rushes; /* the next load is short, and has hardly any pauses */
 	bool probed; /* the check may write to it */
 	unsigned int idle; /* no load starts while this is not 0 */
 	unsigned int unplaced; /* members whose location the volume does not know */
@@ -346,6 +361,8 @@ int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, 
 void volume_create(void);
 /* Returns the seconds in which the volume must get over any fault of a minority. */
 double volume_patience(void);
+/* Returns the bytes of a row of extents. */
+u64 volume_row(const struct dst_volume_info *info);
 /* Returns the bytes that the load uses. The volume must not get smaller. */
 u64 volume_used(void);
 /* From now on the load uses the whole volume. Its size must be committed. */
@@ -387,20 +404,27 @@ void load_leave(void);
 struct extent {
 	bool unwritten;
 	unsigned int holders; /* a set of disks */
-	u64 sectors[DISKS]; /* where it begins in the data area of each holder */
-	/* Bit n is set if an assembly could find a map in which the holders are the set n. */
-	u64 possible;
+	u64 sectors[MAX_DISKS]; /* where it begins in the data area of each holder */
+	u8 shards[MAX_DISKS]; /* of each holder */
+	/* Of all maps that an assembly could find: */
+	unsigned int may_hold; /* the holders in any of them */
+	u8 fewest[SETS]; /* the copies that each set of disks has in all of them */
 };
 
 /* The map that the home had when it was last seen. */
 struct map {
 	unsigned int nr;
+	unsigned int journal; /* so many of them come before those with data */
 	unsigned int changes; /* counts how often it has changed */
 	struct extent extents[MAX_EXTENTS];
 };
 
 extern struct map map;
 
+/* Returns its copies among @disks. With parity, k shards are one, and each further one is one. */
+unsigned int extent_copies(const struct extent *extent, unsigned int disks);
+/* Returns what debugfs says about the journal on a machine. The caller moves there. */
+const char *journal_text(unsigned int m);
 /* Reads the map again, if that may have changed. Call this after volume.status is read. */
 void map_watch(void);
 /* The map is committed, so no earlier one can return. */
@@ -409,10 +433,12 @@ void map_settle(void);
 void map_guess(unsigned int disks, unsigned int copies);
 /* Returns the disks that hold extent @e in any map that is possible. */
 unsigned int map_may_hold(unsigned int e);
-/* Returns true if in each such map, the extent has so many holders among @disks. */
+/* Returns true if in each such map, the extent has so many copies among @disks. */
 bool map_extent_has(unsigned int e, unsigned int disks, unsigned int copies);
 /* The same for all extents. */
 bool map_has(unsigned int disks, unsigned int copies);
+/* Reads what a holder has of an extent, from its disk. */
+void extent_read(const struct extent *extent, unsigned int disk, void *buf);
 /* Returns the disks that hold all extents in each such map. */
 unsigned int map_whole(void);
 
@@ -487,6 +513,9 @@ const char *oracle_excuse(void);
 bool oracle_is_perfect(void);
 /* Returns true if the data is surely complete, so that some command must start the volume. */
 bool oracle_has_data(void);
+/* Returns true if the other disks surely have all data. */
+bool oracle_can_spare(unsigned int disks);
+bool oracle_is_majority(unsigned int disks);
 bool oracle_may_be_fenced(void);
 bool oracle_may_lose_sectors(void);
 bool oracle_has_spots(void);
@@ -541,7 +570,7 @@ struct event {
  * struct event_kind - a kind of event
  * @name:	for the reader of the table
  * @weight:	how often it is drawn, compared with the others
- * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD, CREEPS, MOVES, TRAILS
+ * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD, CREEPS, MOVES, TRAILS, PARITY
  * @longest:	how long it lasts at most, in seconds
  * @begin:	starts it; returns false if it is impossible in the current state
  * @end:	undoes it; NULL if there is nothing to undo
@@ -563,6 +592,7 @@ enum {
 	CREEPS = 16, /* DST has to find it: the fault of a quiet round */
 	MOVES = 32, /* only with volume.moves */
 	TRAILS = 64, /* only with volume.trails */
+	PARITY = 128, /* only with parity */
 };
 
 extern const struct event_kind kinds[];
@@ -571,6 +601,10 @@ extern const unsigned int nr_kinds;
 /* A last round: the source of a resync loses its cache. Returns false if the volume has none. */
 bool events_lose_source(u64 seed, unsigned int round);
 
+/* Returns a machine other than @m that can run a volume. */
+unsigned int other_host(unsigned int m, unsigned int random);
+/* Removes the power of a machine. Returns false if it has none. */
+bool cut_power(unsigned int m);
 /* Runs a command on the home. Returns false if that has no power. */
 bool on_home(const char *what, command_fn *fn, unsigned int a);
 
@@ -594,6 +628,19 @@ command_fn volume_pause;
 bool pass_pauses(struct event *e);
 void pass_goes_on(struct event *e);
 bool pass_is_cancelled(struct event *e);
+
+/* ---- parity.c: what only scenarios with parity have ---- */
+
+/* Sets "parity". Call this first, because the number of disks depends on it. */
+void parity_init(u64 seed);
+/* Draws the nodes and the policy. */
+void parity_draw(u64 seed);
+/* Writes some data, and waits until the oracle is sure of all nodes. */
+void parity_warm_up(void);
+bool primary_crashes(struct event *e);
+void crash_ends(struct event *e);
+/* Computes the parity of all data on the disks. Returns 1 if a disk has another one. */
+int parity_compare(void);
 
 /* ---- snapshot.c: the promise of a quiesce ---- */
 

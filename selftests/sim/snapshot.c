@@ -94,7 +94,7 @@ void quiesce_ends(struct event *e)
 
 /* ---- the check, in a process of its own ---- */
 
-static char devices[SHARED][32];
+static char devices[MAX_DISKS][32];
 
 /* Gives a snapshot a device that can be written. Returns true if it belongs to the instant. */
 static bool restore(struct dst_handle *dst, unsigned int disk, u64 generation)
@@ -170,7 +170,7 @@ static void check_snapshots(typeof(*last) known, unsigned int fresh)
 	struct dst_handle *dst = side_machine();
 	char path[64];
 	const char *log = path;
-	bool together = false;
+	bool together = parity.data;
 	unsigned int disk;
 
 	snprintf(path, sizeof(path), LOG ".%llu", (u64)known.instant.generation);
@@ -231,7 +231,8 @@ void snapshots_watch(void)
 	last->next = now() + last->pause * (double)(random_next(&random_state) % 100) / 100;
 	last->pause *= 3;
 	for (disk = 0; disk < SHARED; disk++) {
-		if (random_next(&random_state) % 2 || disk == WITNESS ||
+		/* With parity, a clone needs many disks. */
+		if (random_next(&random_state) % (parity.data ? 8 : 2) == 1 || disk == WITNESS ||
 		    !has_generation(disk, last->instant.generation))
 			continue;
 		/* A snapshot need not have what is in the cache. */

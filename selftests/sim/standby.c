@@ -63,7 +63,7 @@ bool standby_may_have_stepped_down(void)
 
 static unsigned int own_copies(unsigned int m)
 {
-	return volume_copies() & (BIT(m) | BIT(m + MACHINES));
+	return volume_copies() & disks_of(m);
 }
 
 bool standby_may_be_primary(unsigned int m)
@@ -79,6 +79,8 @@ static bool is_secure(void)
 
 	/* DST removes a leaving node by itself. */
 	if (volume.shared && !(own_copies((unsigned int)volume.home) & ~volume.status.leaving))
+		return false;
+	if (parity.data && !oracle_is_majority(works))
 		return false;
 	return volume.status.there && map_has(works, 1) &&
 	       2 * count(works) > count(volume_members()) && !operator_runs(ROLE) &&

@@ -60,12 +60,18 @@ static void draw_delays(u64 random)
 
 static void set_delays(void)
 {
-	unsigned int i;
+	char path[PATH_MAX];
+	glob_t folders;
+	size_t i, k;
 
-	for (i = 0; i < ARRAY_SIZE(delays); i++)
-		if (delays[i].ms)
-			shell("for f in " FAULTS "/*/%s; do echo %u > $f; done", delays[i].name,
-			      delays[i].ms);
+	glob(FAULTS "/*", 0, NULL, &folders);
+	for (i = 0; i < ARRAY_SIZE(delays); i++) {
+		for (k = 0; delays[i].ms && k < folders.gl_pathc; k++) {
+			snprintf(path, sizeof(path), "%s/%s", folders.gl_pathv[k], delays[i].name);
+			put(path, "%u\n", delays[i].ms);
+		}
+	}
+	globfree(&folders);
 }
 
 bool volume_has_delays(void)
@@ -165,7 +171,10 @@ void volume_draw(u64 seed)
 		volume.min_copies = 1;
 		volume.nr_disks -= seed % 2;
 	}
-	change_draw(seed);
+	if (parity.data)
+		parity_draw(seed);
+	else
+		change_draw(seed);
 	say("%s of %u disks%s%s, min_copies %u, %u connections, grace %u ms, timeout %u ms on %d",
 	    volume.policy, volume.nr_disks, volume.witness ? " and a witness" : "",
 	    volume.cache ? " with caches" : "",
@@ -176,10 +185,10 @@ void volume_draw(u64 seed)
 	volume.discards = random_next(&random) % 4 < (volume.moves ? 3 : volume_is_mirror());
 	if (volume.discards)
 		say("the load includes discards");
-	stacked = !(random_next(&random) % 6);
+	stacked = !(random_next(&random) % (parity.data ? 24 : 6));
 	if (stacked)
 		say("each export serves a linear volume on its disk");
-	volume.data_digest = !(random_next(&random) % 4);
+	volume.data_digest = !(random_next(&random) % (parity.data ? 16 : 4));
 	if (!volume.moves)
 		volume.mebibytes = random_next(&random) % 6 ? 4 : 16;
 	draw_failover(seed);
@@ -193,7 +202,7 @@ bool volume_is_mirror(void)
 
 bool volume_has_cache(void)
 {
-	return volume.cache || volume.paged;
+	return !parity.data && (volume.cache || volume.paged);
 }
 
 unsigned int volume_copies(void)
@@ -267,6 +276,9 @@ int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, 
 		err = dst_volume_spec__add_node(*spec, where(m, WITNESS), &witness);
 	if (!err && create && volume.min_copies > 1)
 		err = dst_volume_spec__add_param(*spec, "min_copies", volume.min_copies);
+	if (!err && create && parity.data)
+		err = dst_volume_spec__add_param(*spec, "data", parity.data) ?:
+		      dst_volume_spec__add_param(*spec, "parity", parity.spare);
 	if (!err && create && volume.copies)
 		err = dst_volume_spec__add_param(*spec, "copies", volume.copies);
 	if (!err && create && !strcmp(volume.policy, "spread"))
@@ -322,6 +334,11 @@ void volume_create(void)
 		finding("there is no volume");
 	claims[m].has_volume = true;
 	used_size = volume_status(m).info.size;
+}
+
+u64 volume_row(const struct dst_volume_info *info)
+{
+	return (u64)(parity.data ?: info->columns) * SLOT;
 }
 
 u64 volume_used(void)
@@ -393,39 +410,51 @@ static void *write_and_discard(void *unused)
 	return unused;
 }
 
-static void load_start(struct load *l, int m, const struct status *status, bool join)
+static void choose_requests(void)
 {
-	const char *device = volume_device(status), *log = HISTORY_LOG;
-	static uint64_t runs;
-	bool burst = volume.bursts;
-	pthread_t thread;
-
-	set_delays();
-	volume.bursts = false;
-	l->m = m;
-	l->life = machines[m].lives;
-	l->died = false;
-	runs++;
-	l->pid = fork();
-	if (l->pid)
-		return;
-	opt.device = device;
-	opt.logs = &log;
-	opt.nr_logs = 1;
-	opt.seed = runs;
 	opt.writers = volume.writers;
 	opt.readers = 1;
 	opt.fua = 10;
 	opt.flush_every = volume.flush_every;
-	opt.pause = 150 * volume.writers;
-	opt.max = 64;
-	if (burst) {
+	opt.pause = (parity.data ? 600 : 150) * volume.writers;
+	/* With parity, some loads have writes that cover all columns. */
+	opt.max = parity.data && !((opt.seed + volume.writers) % 6) ? 192 * parity.data : 64;
+	if (volume.bursts) {
 		/* This is half as much again as a backlog takes. */
 		opt.min = 1024;
 		opt.max = 1024;
 		opt.writes = 3 * BACKLOG / 2 / (opt.max << SECTOR_SHIFT) / volume.writers;
 		opt.pause = 10;
 	}
+	if (volume.rushes) {
+		opt.writers += 4;
+		opt.writes = 12;
+		opt.pause = 20;
+	}
+}
+
+static void load_start(struct load *l, int m, const struct status *status, bool join)
+{
+	const char *device = volume_device(status), *log = HISTORY_LOG;
+	static uint64_t runs;
+	pthread_t thread;
+
+	set_delays();
+	l->m = m;
+	l->life = machines[m].lives;
+	l->died = false;
+	runs++;
+	l->pid = fork();
+	if (l->pid) {
+		volume.bursts = false;
+		volume.rushes = false;
+		return;
+	}
+	opt.device = device;
+	opt.logs = &log;
+	opt.nr_logs = 1;
+	opt.seed = runs;
+	choose_requests();
 	opt.join = join;
 	/* What it writes after an error must be there, too. One that nothing explains ends it. */
 	opt.errors = volume.errors ? 3 : 0;
@@ -434,8 +463,7 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 		opt.offset = 4096 >> SECTOR_SHIFT;
 		opt.size = (used_size >> SECTOR_SHIFT) - opt.offset;
 		if (volume.discards)
-			opt.discard = status->info.columns * status->info.extent_size >>
-				      SECTOR_SHIFT;
+			opt.discard = volume_row(&status->info) >> SECTOR_SHIFT;
 	} else if (volume.discards) {
 		opt.size = DISCARD_START >> SECTOR_SHIFT;
 		if (pthread_create(&thread, NULL, write_and_discard, NULL))
@@ -519,7 +547,7 @@ static bool ended(struct load *l)
 static void judge_loss(void)
 {
 	say("the volume reports lost writes");
-	if (!volume.errors)
+	if (!volume.errors || parity.data)
 		finding("a loss that nothing explains");
 	log_loss();
 }

@@ -2,8 +2,8 @@
 /*
  * random: place() names valid holders at random, and tick() asks for a pass each minute. So data
  * moves all the time, if the nodes have free slots. Parameters: copies (2, or 1 on a single node),
- * min_copies. The capacity is what fits with any luck. With trail=1, nodes also trail or count as
- * slow at random. With slow=0, none counts as slow.
+ * or data and parity; min_copies. The capacity is what fits with any luck. With trail=1, nodes also
+ * trail or count as slow at random. With slow=0, none counts as slow.
  */
 #include "hostile.h"
 
@@ -12,7 +12,9 @@
 int DSTB_PROG(layout, random_layout, struct dstb_layout_args *args)
 {
 	__u32 n = args->nr_nodes - args->nr_leaving, copies, full;
-	int err = dstb_set_copies(args, dstb_layout_param(args, "copies", n > 1 ? 2 : 1));
+	__u64 data = dstb_layout_param(args, "data", 0);
+	int err = data ? dstb_set_shards(args, data, dstb_layout_param(args, "parity", 1)) :
+			 dstb_set_copies(args, dstb_layout_param(args, "copies", n > 1 ? 2 : 1));
 
 	if (err)
 		return err;

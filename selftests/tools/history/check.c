@@ -258,6 +258,24 @@ static void check_sector(u64 sector, const struct content *content)
 		violation(verdict, sector, content, wanted, NULL);
 }
 
+/* Reads what can be read of some sectors, in parts that are multiples of 4 KiB. */
+static void check_readable(int fd, void *buf, u64 sector, u64 count)
+{
+	ssize_t bytes = (ssize_t)count << SECTOR_SHIFT;
+	u64 part = count > 128 ? 128 : 8, i;
+	struct content content;
+
+	if (pread(fd, buf, (size_t)bytes, (off_t)sector << SECTOR_SHIFT) != bytes) {
+		for (i = 0; count > part && i < count; i += part)
+			check_readable(fd, buf, sector + i, count - i < part ? count - i : part);
+		return;
+	}
+	for (i = 0; i < count; i++) {
+		sector_read((char *)buf + (i << SECTOR_SHIFT), &content);
+		check_sector(sector + i, &content);
+	}
+}
+
 static void visit_device(void (*visit)(u64 sector, const struct content *content), FILE *settled)
 {
 	int fd = device_open(opt.device, O_RDONLY);
@@ -276,6 +294,10 @@ static void visit_device(void (*visit)(u64 sector, const struct content *content
 
 		if (count > CHUNK_SECTORS)
 			count = CHUNK_SECTORS;
+		if (opt.holes) {
+			check_readable(fd, buf, sector, count);
+			continue;
+		}
 		device_read(fd, opt.device, buf, sector, (u32)count);
 		for (i = 0; i < count; i++) {
 			sector_read((char *)buf + (i << SECTOR_SHIFT),

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -53,6 +54,8 @@ void *device_buffer(size_t bytes)
 
 	if (posix_memalign(&buf, 4096, bytes))
 		fail("no memory");
+	/* Page faults are slow under emulation. */
+	madvise(buf, bytes, MADV_POPULATE_WRITE);
 	return buf;
 }
 

@@ -79,6 +79,7 @@ struct options {
 	bool join; /* write: another run goes on, on another machine */
 	bool flushed; /* check: writes are durable when flushed, not when acknowledged */
 	bool behind; /* check: the device is a copy that may have stopped at any time */
+	bool holes; /* check: leave out what can't be read. Not together with settle */
 	bool any_base; /* check: the device may have had any content at first */
 };
 
