@@ -157,6 +157,15 @@ static void state(struct dst_volume_info info, uint32_t which, const char *want)
 	check_first(problems, want);
 }
 
+static void rebuilt_from_wrong_shards(void)
+{
+	struct dst_volume_info info = { .data_shards = 2, .differing = MB, .copied_in_doubt = MB };
+
+	for (info.copies = 3; info.copies <= 4; info.copies++)
+		state(info, DST_VOLUME_STATE_ACTIVE,
+		      "a scrub has found that 1M differ. Shards were rebuilt from them, so THE DATA MAY BE WRONG. NO REPAIR CAN MEND THAT. Restore all data of the stripes that the kernel's log names. Only then end this warning, with any node of these stripes; dstctl volume scrub v --repair --wrong NUMBER");
+}
+
 static void states(void)
 {
 	struct dst_volume_info info = { .votes = 1, .nr_votes = 3 };
@@ -289,6 +298,7 @@ int main(void)
 	syncing_nodes();
 	unusable_nodes();
 	states();
+	rebuilt_from_wrong_shards();
 	healths();
 	move_problems();
 	texts();

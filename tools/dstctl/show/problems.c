@@ -785,8 +785,15 @@ static void add_failed_requests(json_t *problems, const struct dst_volume_info *
 
 static void advise_parity_repair(json_t *problem, const struct dst_volume_info *volume)
 {
-	if (volume->copied_in_doubt)
+	if (volume->copied_in_doubt) {
 		add_advice(problem, "Shards were rebuilt from them, so THE DATA MAY BE WRONG");
+		add_advice(problem, "NO REPAIR CAN MEND THAT");
+		add_advice(problem, "Restore all data of the stripes that the kernel's log names");
+		add_advice(problem, "Only then end this warning, with any node of these stripes");
+		add_command(problem, "dstctl volume scrub %s --repair --wrong NUMBER",
+			    volume->name);
+		return;
+	}
 	if (volume->copies - volume->data_shards > 1) {
 		add_advice(problem, "If more than one shard is wrong, restore the sectors");
 		add_advice(problem, "Otherwise two parities find and repair it");
