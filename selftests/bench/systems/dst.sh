@@ -47,4 +47,20 @@ distant() {
 	poll=5 eventually is_trailing
 }
 is_trailing() { dstctl node show v --json | jq -e '.[1].state == "trailing"' > /dev/null; }
+# With this limit a small volume has the layout of a large one, and so its journal.
+array() {
+	local nodes=() name policy=(spread --param data="$2" --param parity=2)
+	for name in "${@:3}"; do
+		if [ "$name" = "${near-}" ]; then url=$name; else exported "$name"; fi
+		nodes+=("$url")
+	done
+	[ "$2" != 1 ] || policy=(mirror)
+	create_unwritten "${policy[@]}" --size "$1M" --max-size 1T "${nodes[@]}"
+	last=$((${#nodes[@]} - 1))
+}
+lose_last() { dstctl node suspend v $last > /dev/null; }
+replace_last() {
+	exported "$1"
+	dstctl node replace v $last "$url" --overwrite > /dev/null
+}
 down() { dstctl volume stop v --force > /dev/null; }
