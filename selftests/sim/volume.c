@@ -54,6 +54,9 @@ static void draw_delays(u64 random)
 		/* In five seconds a node can be lost and return: while a region is copied, say. */
 		delays[i].ms = i == REGION ? 320U << random_next(&random) % 5 :
 					     20U << random_next(&random) % 7;
+		/* A move waits after each run, and a pass of "random" must end within a minute. */
+		if (i == REGION && parity.data)
+			delays[i].ms /= 2 * parity.data;
 		say("%s is %u", delays[i].name, delays[i].ms);
 	}
 }
