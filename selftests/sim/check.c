@@ -314,13 +314,26 @@ static int erase_all(void)
 	       fdatasync(fd);
 }
 
+/* With parity, what an earlier check has seen is checked again: it may have been rebuilt. */
+static bool has_writes(void)
+{
+	return log_has('A') || (parity.data && log_has('S'));
+}
+
 static int check_readable(void)
 {
 	static const char *log = HISTORY_LOG;
 
-	opt = (struct options){ .device = opt.device, .logs = &log, .nr_logs = 1, .show = 20,
-				.holes = true };
-	return log_has('A') && command_check();
+	opt = (struct options){ .device = volume_device(&volume.status), .logs = &log, .nr_logs = 1,
+				.show = 20, .holes = true };
+	return has_writes() && command_check();
+}
+
+void check_remains(void)
+{
+	pass_time(0);
+	if (history(check_readable))
+		finding("beside its lost sectors, the volume does not hold what was written");
 }
 
 /* Returns true if data is lost for a reason. The history then begins again. */
@@ -332,8 +345,8 @@ static bool accept_loss(void)
 		why = "a sector had no readable copy";
 	if (!why)
 		return false;
-	if (parity.data && !oracle_excuse() && history(check_readable))
-		finding("beside its lost sectors, the volume does not hold what was written");
+	if (parity.data && !oracle_excuse())
+		check_remains();
 	say("the data is not checked: %s", why);
 	if (history(erase_all))
 		finding("the volume can't be overwritten");
@@ -356,7 +369,7 @@ static void check_history(void)
 	if (accept_loss())
 		return;
 	opt.flushed = history_is_flushed_only();
-	if (!log_has('A') || (opt.flushed && !log_has('G'))) {
+	if (!has_writes() || (opt.flushed && !log_has('G'))) {
 		say("nothing was written");
 		return;
 	}
@@ -583,7 +596,9 @@ static void repair_spots(void)
 
 static void bring_into_service(void)
 {
-	if (!wait_for_service(volume_patience() + NOTICE * oracle_has_spots(), true)) {
+	double seconds = volume_patience() + NOTICE * oracle_has_spots();
+
+	if (!wait_for_service(parity.checks_rescue ? 5 : seconds, true)) {
 		repair_volume();
 		if (!wait_for_service(300, true))
 			finding("the volume does not serve after the operator has forced it");

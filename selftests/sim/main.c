@@ -66,7 +66,8 @@ static void run(u64 seed, unsigned int rounds, const char *without)
 		events_run(begin + lasts, without);
 		check_all(round, round == rounds || random_next(&random) % 2);
 	}
-	if (!listed(without, round * 100) && events_lose_source(seed, round))
+	if (!listed(without, round * 100) &&
+	    (parity.data ? parity_lose_too_much : events_lose_source)(seed, round))
 		check_all(round, true);
 }
 

@@ -16,8 +16,10 @@ struct parity parity;
 /* Odd seeds have late work, so the shape depends on the next bit. */
 void parity_init(u64 seed)
 {
-	if (seed / PARITY_SEEDS % 4 == 1)
-		parity = seed & 2 ? (struct parity){ 4, 2 } : (struct parity){ 2, 1 };
+	if (seed / PARITY_SEEDS % 4 != 1)
+		return;
+	parity.spare = seed & 2 ? 2 : 1;
+	parity.data = 2 * parity.spare;
 }
 
 void parity_draw(u64 seed)
@@ -86,8 +88,19 @@ static void fall(unsigned int m, u64 *random)
 		block(m, i, -1U);
 }
 
-/* All machines lose power at once, so each disk tears its writes. All but @m boot again. */
-static void black_out(unsigned int m)
+static void blank(unsigned int disks)
+{
+	for (; disks; disks &= disks - 1) {
+		oracle_ruin((unsigned int)__builtin_ctz(disks));
+		disk_command((unsigned int)__builtin_ctz(disks), "blank");
+	}
+}
+
+/*
+ * All machines lose power at once, so each disk tears its writes. Blank disks replace the @dead
+ * ones. All machines but @m boot again.
+ */
+static void black_out(unsigned int m, unsigned int dead)
 {
 	unsigned int was_on = 0, i;
 
@@ -101,6 +114,7 @@ static void black_out(unsigned int m)
 	cut_power(m);
 	for (i = 0; i < MACHINES; i++)
 		was_on |= cut_power(i) ? BIT(i) : 0;
+	blank(dead);
 	for (i = 0; i < MACHINES * MACHINES; i++)
 		block(i / MACHINES, i % MACHINES, -1U);
 	for (i = 0; i < MACHINES; i++)
@@ -144,7 +158,7 @@ static void crash_in_replay(unsigned int id, u64 *random)
 	if (random_next(random) % 4)
 		fall(m, random);
 	else
-		black_out(m);
+		black_out(m, 0);
 	machine_on(m);
 }
 
@@ -192,7 +206,7 @@ bool primary_crashes(struct event *e)
 	say("%u: %s; machine %u stays off, and disks %#x die", e->id,
 	    all ? "all machines lose power" : "the primary crashes", e->a, e->b);
 	if (all)
-		black_out(e->a);
+		black_out(e->a, 0);
 	else
 		fall(e->a, &random);
 	change_disks(e->b, 1);
@@ -206,16 +220,55 @@ bool primary_crashes(struct event *e)
 
 void crash_ends(struct event *e)
 {
-	unsigned int disk;
-
-	for (disk = 0; disk < DISKS; disk++) {
-		if (!(e->b & BIT(disk)))
-			continue;
-		oracle_ruin(disk);
-		disk_command(disk, "blank");
-	}
+	blank(e->b);
 	change_disks(e->b, -1);
 	machine_on(e->a);
+}
+
+/* ---- one failure too many ---- */
+
+/* Returns one of @disks, as a set. */
+static unsigned int draw_one(u64 *random, unsigned int disks)
+{
+	for (u64 n = random_next(random) % count(disks); n; n--)
+		disks &= disks - 1;
+	return disks & -disks;
+}
+
+/* A disk in sync is left, so a rescue has the latest record and bitmap. It owes right data then. */
+bool parity_lose_too_much(u64 seed, unsigned int round)
+{
+	u64 random = random_start(seed, 2000 + round);
+	unsigned int dead = 0, old = 0, m;
+
+	if (random_next(&random) % 8)
+		return false;
+	parity_warm_up();
+	if (!oracle_is_perfect())
+		return false;
+	if (random_next(&random) % 2 || volume.nr_disks == parity.data + parity.spare)
+		old = draw_one(&random, volume_copies());
+	while (count(dead | old) <= parity.spare)
+		dead |= draw_one(&random, volume_copies() & ~dead & ~old);
+	say("%u: disks %#x fail for a while; then disks %#x die in a blackout", round * 100, old,
+	    dead);
+	change_disks(old, 1);
+	if (random_next(&random) % 2) {
+		rush(&random);
+	} else {
+		pass_time(2);
+		volume.idle++;
+		load_leave();
+		pass_time(3);
+		volume.idle--;
+	}
+	m = (unsigned int)volume.home;
+	oracle_disturb();
+	black_out(m, dead);
+	change_disks(old, -1);
+	machine_on(m);
+	parity.checks_rescue = true;
+	return true;
 }
 
 /* ---- the parity on the disks. This shares no code with the kernel ---- */

@@ -206,6 +206,8 @@ static bool try_disks(unsigned int disks, enum risk risk)
 	oracle_forced(disks);
 	claims[volume.home] = (struct claim){ .has_volume = true, .since = now() };
 	volume.wanted = false;
+	if (parity.checks_rescue)
+		check_remains();
 	if (!volume_status((unsigned int)volume.home).info.lost_extents)
 		return true;
 	if (!oracle_excuse())

@@ -51,10 +51,11 @@
 #define ROLE "volume promote or demote"
 #define PAUSE "export suspend and resume"
 
-/* The shards of each extent. Both are 0 in a scenario without parity. */
+/* All is 0 in a scenario without parity. */
 struct parity {
-	unsigned int data;
+	unsigned int data; /* shards of each extent */
 	unsigned int spare; /* P, or P and Q */
+	bool checks_rescue; /* what can be read after it must be right */
 };
 
 extern struct parity parity;
@@ -639,6 +640,8 @@ void parity_draw(u64 seed);
 void parity_warm_up(void);
 bool primary_crashes(struct event *e);
 void crash_ends(struct event *e);
+/* A last round: more disks fail than there are parities. Returns false if there is none. */
+bool parity_lose_too_much(u64 seed, unsigned int round);
 /* Computes the parity of all data on the disks. Returns 1 if a disk has another one. */
 int parity_compare(void);
 
@@ -668,6 +671,8 @@ void pass_time(double seconds);
 /* Waits until all nodes are in sync and no region is dirty. Taking too long is a finding. */
 void wait_until_in_sync(void);
 
+/* Checks the sectors that the home can read. */
+void check_remains(void);
 /* Checks the service and the data while faults stay. With @repair, ends them and checks again. */
 void check_all(unsigned int round, bool repair);
 /* A line of the kernel's log that matches is a finding from now on. */
