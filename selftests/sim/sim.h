@@ -28,7 +28,7 @@
 #define SNAPSHOT(disk) RESTORED(SHARED + (disk))
 #define VOLUME "v"
 #define DATA_START 2048U /* first sector of the data on a disk */
-#define SLOT (1U << 20) /* bytes that a holder has of an extent */
+#define SLOT 1048576U /* bytes that a holder has of an extent */
 #define MAX_EXTENTS 256
 #define FIRST_MOVING_SEED 10000 /* earlier seeds keep the scenarios that they always had */
 #define FIRST_TRAILING_SEED 20000
