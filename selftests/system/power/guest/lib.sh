@@ -9,9 +9,9 @@ failed() { echo "@@failed $*"; exit 1; }
 # leg NAME: prints where disk NAME is: the path of a local disk, or the address of the target's export
 leg() {
 	case $targets-$1 in
-	none-* | mixed-[ac]) echo "/dev/disk/by-id/virtio-$1" ;;
+	none-* | mixed-[!bd]) echo "/dev/disk/by-id/virtio-$1" ;;
 	*)
-		if [ "$on" = dst ]; then echo "dst://10.9.0.2/$1"; else remote_disk "$1"; fi ;;
+		if [[ $on == @(dst|parity) ]]; then echo "dst://10.9.0.2/$1"; else remote_disk "$1"; fi ;;
 	esac
 }
 # remote_disk NAME: makes a linear DST volume on the target's disk NAME, for mirrors other than DST's. Prints its path.
@@ -69,8 +69,10 @@ check_files() {
 }
 
 # check_legs ROUND: asks the host to compare the copies, which are files there. Nothing may write meanwhile.
+# Shards are not equal, so a scrub checks them.
 check_legs() {
 	local n
+	[ "$on" != parity ] || { storage_scrub hist && storage_scrub files; return; }
 	[ "$storage_legs" != 1 ] || return 0
 	sync
 	echo "@@legs $1 $(blockdev --getsize64 "$(storage_device hist)") $(blockdev --getsize64 "$(storage_device files)")"
