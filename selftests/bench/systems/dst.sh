@@ -58,9 +58,9 @@ array() {
 	create_unwritten "${policy[@]}" --size "$1M" --max-size 1T "${nodes[@]}"
 	last=$((${#nodes[@]} - 1))
 }
-lose_last() { dstctl node suspend v $last > /dev/null; }
+lose_last() { dstctl node suspend v "$last" > /dev/null; }
 replace_last() {
 	exported "$1"
-	dstctl node replace v $last "$url" --overwrite > /dev/null
+	dstctl node replace v "$last" "$url" --overwrite > /dev/null
 }
 down() { dstctl volume stop v --force > /dev/null; }
