@@ -43,6 +43,13 @@ struct dstb_shortage {
 	bool some_wait;
 };
 
+/* Which stripes of a volume with parity may be torn, although no request writes them. */
+enum dstb_torn {
+	DSTB_TORN_NONE,
+	DSTB_TORN_KNOWN,	/* those of stalled transactions */
+	DSTB_TORN_ANY,		/* so reads and the resync wait for the replay */
+};
+
 /**
  * struct dstb_node_set - the nodes of a volume
  * @client:	identifies the volume to the lower layers
@@ -63,7 +70,7 @@ struct dstb_shortage {
  * @started:	the volume runs, so nodes may come and go
  * @paused:	writes wait, for a quorum or a quiesce. Under @lock
  * @quiesced:	a quiesce begins or lasts, so work that leads to a commit waits. Likewise
- * @replays:	any stripe may be torn, so reads and the resync wait for the journal
+ * @torn:	enum dstb_torn
  * @shortage:	whether some extents lack copies
  * @write_through: each write of a user has FUA, so no cache can lose it. True for a shared volume,
  *		and with parity
@@ -100,7 +107,7 @@ struct dstb_node_set {
 	bool started;
 	bool paused;
 	bool quiesced;
-	bool replays;
+	u8 torn;
 	struct dstb_shortage shortage;
 	bool write_through;
 	atomic_t losses;

@@ -44,7 +44,7 @@ int dstb_journal_refusal(const struct dstb_parity *parity, int rw)
 		return 0;
 	set = parity->path->set;
 	err = READ_ONCE(parity->journal.err);
-	if (smp_load_acquire(&set->replays)) /* pairs with dstb_journal_changed() */
+	if (smp_load_acquire(&set->torn) == DSTB_TORN_ANY) /* pairs with dstb_journal_changed() */
 		return err && err != -EAGAIN && dstb_setting(set, DST_SET_NO_WAIT) ? -ENOLINK :
 										     -EAGAIN;
 	if (rw == READ)
@@ -76,14 +76,13 @@ void dstb_journal_changed(struct dstb_parity *parity)
 {
 	struct dstb_journal *journal = &parity->journal;
 	struct dstb_node_set *set = parity->path->set;
-	bool stalled = dstb_journal_is_stalled(parity);
+	u8 torn = dstb_journal_is_stalled(parity) ? DSTB_TORN_KNOWN : DSTB_TORN_NONE;
 
 	lockdep_assert_held(&journal->lock);
 	/* Until it is open, a torn transaction may still appear (R3). But a stall may last. */
 	if (journal->phase == DSTB_JOURNAL_OPEN ||
-	    (journal->phase == DSTB_JOURNAL_REPLAYED && stalled))
-		smp_store_release(&set->replays, false); /* pairs with dstb_journal_refusal() */
-	WRITE_ONCE(parity->path->wi->keeps_bits, set->replays || stalled);
+	    (journal->phase == DSTB_JOURNAL_REPLAYED && torn))
+		smp_store_release(&set->torn, torn); /* pairs with dstb_journal_refusal() */
 	WRITE_ONCE(journal->changes, journal->changes + 1);
 	wake_up_all(&journal->wait);
 }
@@ -120,8 +119,6 @@ static int want_pieces(struct dstb_parity *parity, u32 needed)
 	const struct dstb_geometry *geo = gates->geo;
 	u64 at;
 
-	if (dstb_nodes_access(set, needed, true))
-		return dstb_setting(set, DST_SET_NO_WAIT) ? -ENOLINK : -EAGAIN;
 	if (dstb_gate_take_failure(gates, needed))
 		return blk_status_to_errno(dstb_nodes_write_error(set));
 	for (at = 0; at < dstb_journal_sectors(geo); at += dstb_pieces_sectors(geo, 1))
@@ -131,6 +128,17 @@ static int want_pieces(struct dstb_parity *parity, u32 needed)
 	if (dstb_gate_closed(gates, needed) == DSTB_GATE_FILL)
 		dstb_gates_kick(gates);
 	return -EAGAIN;
+}
+
+/* Stripes are only as safe as their journal. So min_copies holds for that, too. */
+static int check_copies(const struct dstb_stripes *log)
+{
+	struct dstb_node_set *set = log->path->set;
+
+	if (dstb_nodes_access(set, dstb_stripe_extent(log, log->all), true) ||
+	    dstb_nodes_access(set, dstb_stripe_extent(log, &log->all[log->nr - 1]), true))
+		return dstb_setting(set, DST_SET_NO_WAIT) ? -ENOLINK : -EAGAIN;
+	return 0;
 }
 
 /* Opens a transaction, and begins its visit. Needs the lock. */
@@ -146,7 +154,8 @@ static int reserve(struct dstb_coder *coder)
 	while (!err && journal->head + nr - journal->tail.position > ring_size(parity))
 		err = await_change(parity);
 	dstb_journal_locate(coder, journal->head, nr, dstb_all_shards(log->word.geo));
-	err = err ?: dstb_visit_begin(&coder->visit, log) ?: dstb_stripes_may_write(log);
+	err = err ?: dstb_visit_begin(&coder->visit, log) ?: check_copies(log) ?:
+	      dstb_stripes_may_write(log);
 	if (err)
 		return err;
 	dstb_for_each_stripe(stripe, log)
@@ -226,7 +235,7 @@ int dstb_journal_store(struct dstb_coder *coder)
 		return err;
 	}
 	dstb_transaction_seal(coder, finished.id, finished.position);
-	err = dstb_visit_write(&coder->visit, &coder->log);
+	err = dstb_visit_write(&coder->visit, &coder->log) ?: check_copies(&coder->log);
 	dstb_visit_end(&coder->visit, &coder->log);
 
 	guard(mutex)(&journal->lock);

@@ -35,11 +35,11 @@ static void init_journal(struct dstb_parity *parity, struct dstb_tail *tail)
 	mutex_init(&journal->lock);
 	INIT_LIST_HEAD(&journal->open);
 	INIT_LIST_HEAD(&journal->stalled);
+	xa_init(&journal->latest);
 	init_waitqueue_head(&journal->wait);
 	INIT_DELAYED_WORK(&journal->work, dstb_replay_work_fn);
 	journal->tail = *tail;
-	parity->path->set->replays = true;
-	parity->path->wi->keeps_bits = true;
+	parity->path->set->torn = DSTB_TORN_ANY;
 	if (!tail->id)
 		dstb_replay_end(parity);
 	dstb_journal_note_tail(parity, tail);
@@ -113,5 +113,6 @@ void dstb_parity_exit(struct dstb_parity *parity)
 		destroy_workqueue(parity->wq);
 	for (i = 0; i < ARRAY_SIZE(parity->coders); i++)
 		vfree(parity->coders[i]);
+	xa_destroy(&parity->journal.latest);
 	kfree(parity);
 }

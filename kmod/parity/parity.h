@@ -57,10 +57,12 @@ enum dstb_journal_phase {
  * @tail:	the committed one, while it is open. Else the one that records are to have
  * @asked:	the position of the last tail that was given to a commit
  * @head:	of the next transaction, also in the replay
- * @barrier:	the end of the last transaction that was abandoned
+ * @barrier:	the end of the last transaction that was abandoned, or has ended erasures
  * @open:	coders whose transactions are not finished, the oldest first
  * @stalled:	those of them that have no requests any more. @work tries them again
  * @err:	why they have stalled, or why the replay does not go on; or 0. Read anywhere
+ * @end:	of the transactions that the replay repeats. Only @work uses this, and the next two
+ * @latest:	for each of their stripes, the position of the last one that has it
  * @loaded:	the coder with the transaction that the replay stores again, or NULL
  * @changes:	counts the changes of all this. Read anywhere
  * @wait:	is woken with each
@@ -76,6 +78,8 @@ struct dstb_journal {
 	struct list_head open;
 	struct list_head stalled;
 	int err;
+	u64 end;
+	struct xarray latest;
 	struct dstb_coder *loaded;
 	u32 changes;
 	wait_queue_head_t wait;

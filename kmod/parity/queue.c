@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The way of a request to a coder, and its end. It takes these in order: the gate of its extent; for
- * a write, its region; a coder; the lock of its stripes. So a coder waits for no other request, and
- * a resync that has locked a region finds only whole stripes.
+ * The way of a request to a coder, and its end. It takes these in order: the gate of its extent;
+ * for a write, its region; a coder; the lock of its stripes. So a coder waits for no other request,
+ * and a resync that has locked a region finds only whole stripes.
  *
  * The functions run in any context, unless they say otherwise.
  */

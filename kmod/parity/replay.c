@@ -12,8 +12,7 @@
 
 #define RETRY		(HZ / 4)
 #define RETRY_DISK	(2 * HZ)	/* after an error of a disk */
-#define SHORT		8		/* stripes of a transaction after which the scan reads ahead */
-#define LOST_ID		2		/* a needed journal is gone. Real ids are odd */
+#define SHORT		8		/* the scan reads ahead after so few stripes */
 
 /* ---- stalled transactions ---- */
 
@@ -45,36 +44,32 @@ static int place_stalled(struct dstb_parity *parity)
 	return err;
 }
 
-/* A stalled transaction must not overwrite a later one. Only the replay lets them overlap. */
-static void supersede(struct dstb_coder *later)
-{
-	struct dstb_journal *journal = &later->parity->journal;
-	struct dstb_stripe *old;
-	struct dstb_coder *coder;
+/* ---- reading the journal ---- */
 
-	guard(mutex)(&journal->lock);
-	list_for_each_entry(coder, &journal->stalled, list) {
-		dstb_for_each_stripe(stripe, &later->data) {
-			old = dstb_stripes_find(&coder->data, stripe->address, 1);
-			if (!old)
-				continue;
-			old->valid &= dstb_data_shards(later->data.word.geo) & ~stripe->valid;
-			old->want = old->valid;
-		}
+/* Makes a read rebuild some @shards, as if their holders had failed. */
+static void distrust(struct dstb_stripes *log, u32 shards)
+{
+	struct dstb_extent entry;
+	u32 i;
+
+	dstb_for_each_stripe(stripe, log) {
+		dstb_map_get(&log->path->set->map, dstb_stripe_extent(log, stripe), &entry);
+		for (i = 0; i < entry.nr; i++)
+			stripe->bad |= shards & BIT(entry.shards[i]) ? BIT(i) : 0;
 	}
 }
 
-/* ---- reading the journal ---- */
-
 /* The stripes get their own results. Those that are unwritten have no valid shard, and no error. */
-static int read_log(struct dstb_coder *coder, u64 position, u32 nr)
+static int read_log(struct dstb_coder *coder, u64 position, u32 nr, u32 distrusted)
 {
 	int err;
 
 	dstb_journal_locate(coder, position, nr, dstb_data_shards(coder->log.word.geo));
 	err = dstb_visit_begin(&coder->visit, &coder->log);
-	if (!err)
+	if (!err) {
+		distrust(&coder->log, distrusted);
 		dstb_stripes_read(&coder->log);
+	}
 	dstb_visit_end(&coder->visit, &coder->log);
 	return err;
 }
@@ -107,7 +102,7 @@ static int skip_finished(struct dstb_coder *coder, u64 *start, u64 *last)
 		if (position >= end) {
 			first = position;
 			end = first + (nr > SHORT ? 1 : dstb_stripes_room(coder->log.word.geo));
-			err = read_log(coder, first, end - first);
+			err = read_log(coder, first, end - first, 0);
 			if (err)
 				return err;
 		}
@@ -120,23 +115,59 @@ static int skip_finished(struct dstb_coder *coder, u64 *start, u64 *last)
 	}
 }
 
+/* Reads @nr stripes as one transaction. Returns as load(). */
+static int try_load(struct dstb_coder *coder, u64 position, u32 nr, u32 distrusted)
+{
+	int err = read_log(coder, position, nr, distrusted);
+	const struct dst_disk_transaction *header;
+	u32 i;
+
+	for (i = 1; i < nr && !err; i++)
+		err = error_at(coder, i);
+	header = err ? ERR_PTR(err) : header_at(coder, 0, position);
+	return IS_ERR_OR_NULL(header) ? PTR_ERR_OR_ZERO(header) :
+					dstb_transaction_unpack(coder, header);
+}
+
 /* Reads a transaction. Returns 1; 0 if it is torn, or there is none; or an error. */
 static int load(struct dstb_coder *coder, u64 position)
 {
+	int found = read_log(coder, position, 1, 0);
 	const struct dst_disk_transaction *header;
-	u32 nr = 1, i;
-	int err;
+	u32 nr, shard;
 
-	for (i = 0; i < 2; i++) {
-		err = read_log(coder, position, nr);
-		header = err ? ERR_PTR(err) : header_at(coder, 0, position);
-		if (IS_ERR_OR_NULL(header))
-			return PTR_ERR_OR_ZERO(header);
-		nr = le64_to_cpu(header->nr) + 1;
+	header = found ? ERR_PTR(found) : header_at(coder, 0, position);
+	if (IS_ERR_OR_NULL(header))
+		return PTR_ERR_OR_ZERO(header);
+	nr = le64_to_cpu(header->nr) + 1;
+	found = try_load(coder, position, nr, 0);
+	/* A shard that has changed silently looks like a torn transaction. */
+	for (shard = 0; !found && shard < coder->log.word.geo->data; shard++)
+		found = try_load(coder, position, nr, BIT(shard)) > 0;
+	return found;
+}
+
+/* Notes the stripes of a transaction that the scan has read. Returns 0 or -ENOMEM. */
+static int note_stripes(struct dstb_coder *coder, u64 position)
+{
+	dstb_for_each_stripe(stripe, &coder->data)
+		if (xa_is_err(xa_store(&coder->parity->journal.latest,
+				       stripe->address / DST_DISK_STRIPE,
+				       xa_mk_value(position & LONG_MAX), GFP_NOIO)))
+			return -ENOMEM;
+	return 0;
+}
+
+/* A stripe was whole before its next transaction began. So no stripe ever gets older data. */
+static void keep_latest(struct dstb_coder *coder, u64 position)
+{
+	dstb_for_each_stripe(stripe, &coder->data) {
+		if (xa_load(&coder->parity->journal.latest, stripe->address / DST_DISK_STRIPE) ==
+		    xa_mk_value(position & LONG_MAX))
+			continue;
+		stripe->want = 0;
+		stripe->valid = 0;
 	}
-	for (i = 1; i < coder->log.nr && !err; i++)
-		err = error_at(coder, i);
-	return err ?: dstb_transaction_unpack(coder, header);
 }
 
 static void set_phase(struct dstb_parity *parity, enum dstb_journal_phase phase, u64 head)
@@ -175,7 +206,7 @@ static int seal_end(struct dstb_coder *coder, u64 end)
 	return store_again(coder, end);
 }
 
-/* A replay that stops halfway may take acknowledged writes back. So it first reads all. */
+/* Finds the transactions to repeat, and reads each once. */
 static int scan(struct dstb_parity *parity)
 {
 	struct dstb_coder *coder = dstb_coder_get(parity);
@@ -184,9 +215,11 @@ static int scan(struct dstb_parity *parity)
 	u32 nr = 0;
 
 	for (position = start; found > 0; nr++) {
+		found = note_stripes(coder, position);
 		position += coder->log.nr;
-		found = load(coder, position);
+		found = found ?: load(coder, position);
 	}
+	parity->journal.end = position;
 	if (!found && nr)
 		found = seal_end(coder, end);
 	dstb_coder_put(coder);
@@ -207,8 +240,8 @@ static int replay_next(struct dstb_parity *parity)
 
 	if (!coder)
 		return place_stalled(parity);
-	/* A disk that hangs may still read the memory of an earlier try. So that must not change. */
-	found = journal->loaded ? 1 : load(coder, journal->head);
+	/* A disk that hangs may still read the memory of an earlier try. That must not change. */
+	found = journal->loaded ? 1 : journal->head < journal->end ? load(coder, journal->head) : 0;
 	if (found <= 0) {
 		dstb_coder_put(coder);
 		if (!found)
@@ -219,8 +252,8 @@ static int replay_next(struct dstb_parity *parity)
 	journal->loaded = err ? coder : NULL;
 	if (err)
 		return err;
+	keep_latest(coder, journal->head);
 	set_phase(parity, DSTB_JOURNAL_REPLAYING, journal->head + coder->log.nr);
-	supersede(coder);
 	if (place(coder))
 		dstb_journal_stall(coder, 0);
 	return 0;
@@ -235,6 +268,7 @@ void dstb_replay_end(struct dstb_parity *parity)
 	journal->tail = (struct dstb_tail) { .id = get_random_u64() | 1 };
 	journal->head = 0;
 	journal->barrier = 0;
+	xa_destroy(&journal->latest);
 	WRITE_ONCE(journal->phase, DSTB_JOURNAL_OPENING);
 }
 
@@ -244,7 +278,7 @@ static int catch_up(struct dstb_parity *parity)
 	int err = 0;
 
 	if (READ_ONCE(journal->phase) == DSTB_JOURNAL_SCANNING)
-		err = journal->tail.id == LOST_ID ? -ENODATA : scan(parity);
+		err = journal->tail.id == DST_DISK_JOURNAL_LOST ? -ENODATA : scan(parity);
 	while (!err && READ_ONCE(journal->phase) == DSTB_JOURNAL_REPLAYING)
 		err = dstb_stripes_must_yield(parity->path) ?: replay_next(parity);
 	err = err ?: place_stalled(parity);
@@ -272,14 +306,14 @@ void dstb_replay_work_fn(struct work_struct *work)
 	struct dstb_parity *parity = container_of(work, struct dstb_parity, journal.work.work);
 	struct dstb_io_path *path = parity->path;
 	unsigned int noio = memalloc_noio_save();
-	bool replays = READ_ONCE(path->set->replays);
+	u8 torn = READ_ONCE(path->set->torn);
 	int err = dstb_stripes_must_yield(path);
 
 	if (!err && !percpu_ref_tryget_live(&path->inflight))
 		err = -EAGAIN;
 	if (!err) {
 		err = catch_up(parity);
-		if (note_result(parity, err) || replays != READ_ONCE(path->set->replays))
+		if (note_result(parity, err) || torn != READ_ONCE(path->set->torn))
 			parity->ops->replayed(path->set);
 		dstb_journal_ask_commit(parity);
 		percpu_ref_put(&path->inflight);
@@ -305,7 +339,7 @@ void dstb_replay_forget(struct dstb_parity *parity)
 {
 	struct dstb_journal *journal = &parity->journal;
 	/* After a crash, nothing else would say that a stalled transaction is missing. */
-	u64 id = dstb_journal_is_stalled(parity) ? LOST_ID : 0;
+	u64 id = dstb_journal_is_stalled(parity) ? DST_DISK_JOURNAL_LOST : 0;
 
 	if (journal->loaded)
 		dstb_coder_put(no_free_ptr(journal->loaded));

@@ -18,7 +18,8 @@ static u32 cut(const struct dstb_io_path *path, const struct bio *bio, u64 addre
 
 	if (bio_op(bio) == REQ_OP_READ)
 		return min3(nr_sectors, in_chunk, READ_ONCE(path->set->max_sectors));
-	in_row = row - (dstb_column_of(geo, bio->bi_iter.bi_sector) + 1) * DST_DISK_CHUNK + in_chunk;
+	in_row = row - dstb_column_of(geo, bio->bi_iter.bi_sector) * DST_DISK_CHUNK -
+		 address % DST_DISK_CHUNK;
 	if (in_row < row || nr_sectors < row) {
 		nr_sectors = min(nr_sectors, in_row);
 		return nr_sectors > DST_DISK_CHUNK ? nr_sectors : min(nr_sectors, in_chunk);

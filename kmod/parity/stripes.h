@@ -15,7 +15,7 @@
 #define DSTB_STRIPE_LEGS	192U				/* at a time */
 
 /**
- * struct dstb_stripe - the state of one stripe. The first masks are of shards, the others of holders
+ * struct dstb_stripe - one stripe. The masks up to @held are of shards, the others of holders
  * @address:	a multiple of DST_DISK_STRIPE
  * @want:	to be read, or written
  * @valid:	are in memory
@@ -24,8 +24,8 @@
  * @held:	have a holder in service that has the region
  * @send:	get a leg in this round
  * @done:	were read, or written
- * @suspect:	have failed a read that had other stripes, too
- * @bad:	have failed a read of this stripe alone
+ * @suspect:	have failed a read
+ * @bad:	have failed again, for this stripe alone
  * @away:	could not be reached
  */
 struct dstb_stripe {

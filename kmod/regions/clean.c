@@ -18,7 +18,8 @@ static bool may_clean(const struct dstb_write_intent *wi, u32 nr, const unsigned
 	u32 i;
 
 	dstb_map_get(&wi->set->map, dstb_region_extent(wi, nr), &entry);
-	if (test_bit(nr, wi->unclean) || READ_ONCE(wi->keeps_bits) ||
+	/* If a journal is lost, only the bits say where stripes are torn. */
+	if (test_bit(nr, wi->unclean) || READ_ONCE(wi->set->torn) ||
 	    !dstb_core_may_clear_bits(wi->set->core, &entry))
 		return false;
 	for (i = 0; i < entry.nr; i++) {

@@ -34,7 +34,7 @@ bool dstb_erased_on(struct dstb_write_intent *wi, const struct dstb_node *node, 
 
 	if (!is_listed(wi, address, shard))
 		return false;
-	kept = dstb_node_kept(wi, node, dstb_erasure(address, shard), 1);
+	kept = dstb_lost_kept(&wi->lost, dstb_erasure(address, shard), 1, dstb_node_id(node));
 	return kept != DST_DISK_KEPT_UNREADABLE && kept != DST_DISK_KEPT_CURRENT;
 }
 

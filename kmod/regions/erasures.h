@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The lost sectors of a volume with parity. An erasure says that a shard of one stripe is invalid on
- * its holders, except on the keepers. It counts like a sector that can't be read. So the data is
+ * The lost sectors of a volume with parity. An erasure says that a shard of one stripe is invalid
+ * on its holders, except on the keepers. It counts like a sector that can't be read. So the data is
  * back as soon as k other shards can be read.
  */
 #ifndef _DSTB_ERASURES_H

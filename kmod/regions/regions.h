@@ -167,7 +167,6 @@ struct dstb_clean_pass {
  * @doubts:	counts the calls of dstb_write_intent_all_unclean(); written under set->lock
  * @unstamped:	a write has ended since the last era began
  * @sweep:	regions without a slot may have bits that can be cleared
- * @keeps_bits:	stripes may be torn. If the journal is lost, only the bits say where
  * @wait:	the resync waits here for gates, and for the writes in the region that it locks
  * @gates:	the gates of the extents
  * @lost:	sectors that no copy can read
@@ -207,7 +206,6 @@ struct dstb_write_intent {
 	u32 doubts;
 	bool unstamped;
 	bool sweep;
-	bool keeps_bits;
 	wait_queue_head_t wait;
 	struct dstb_gates gates;
 	struct dstb_lost lost;

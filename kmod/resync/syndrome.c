@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Compares data and parity of one run for a scrub, as vote.c does for copies. With P and Q, it finds
- * the wrong shard of each sector. With one of them, only the operator can name that.
+ * Compares data and parity of one run for a scrub, as vote.c does for copies. With P and Q, it
+ * finds the wrong shard of each sector. With one of them, only the operator can name that.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 #include "regions/erasures.h"

@@ -132,7 +132,7 @@ static bool set_running(struct dstb_sync *sync, bool running)
 {
 	guard(spinlock_irq)(&sync->lock);
 	sync->running = running && !READ_ONCE(sync->stop) && !READ_ONCE(sync->set->quiesced) &&
-			!READ_ONCE(sync->set->replays);
+			READ_ONCE(sync->set->torn) != DSTB_TORN_ANY;
 	return sync->running;
 }
 

@@ -326,11 +326,12 @@ struct dst_disk_map {
 #define DST_DISK_CHUNK		128U	/* sectors that go to the shards of data in turn */
 #define DST_DISK_STRIPE		8U	/* sectors of each shard that are coded together */
 #define DST_DISK_MAX_STRIPES	128U	/* of a transaction */
+#define DST_DISK_JOURNAL_LOST	2	/* as its id: a replay is due, and is not possible */
 
 /**
  * struct dst_disk_parity - all zero without DST_DISK_INCOMPAT_PARITY
  * @data:	shards of data in an extent: 2..DST_DISK_MAX_DATA. P follows them, and perhaps Q
- * @journal:	the id that valid transactions have, random; 0 if none needs a replay
+ * @journal:	the id that valid transactions have, random and odd; 0 if none needs a replay
  * @tail:	the position of the oldest transaction that may be unfinished
  *
  * The journal is a ring in the first extents. A position counts its stripes, and never wraps.

@@ -123,6 +123,8 @@ void dstb_survey_begin(struct dstb_survey *survey, struct dstb_volume *vol,
 		survey->remains.pieces = find_current;
 		if (vol->path.parity)
 			survey->remains.replay = dstb_replay_need(vol->path.parity);
+		else if (super->journal.id == DST_DISK_JOURNAL_LOST)
+			survey->remains.replay = DSTB_REPLAY_FAILED;
 		else
 			survey->remains.replay = super->journal.id ? DSTB_REPLAY_DUE : 0;
 		return;

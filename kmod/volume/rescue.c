@@ -236,7 +236,7 @@ static bool is_settled(const struct job *job)
 	return dstb_core_may_equalize(core) && !core->record.nr_before;
 }
 
-/* What a resync has brought may count as in sync from now on. Returns false unless it is durable. */
+/* What a resync has brought may count as in sync soon. Returns false unless it is durable. */
 static bool prepare_shards(struct job *job)
 {
 	struct dstb_volume *vol = job->vol;

@@ -34,7 +34,7 @@ static bool volume_is_blocked(const struct dstb_client *client)
 {
 	const struct dstb_volume *vol = dstb_volume_of(client);
 	bool blocked = !READ_ONCE(vol->path.quorum) || !dstb_io_may_read(&vol->path) ||
-		       dstb_io_lacks_copies(&vol->path);
+		       dstb_io_lacks_copies(&vol->path) || READ_ONCE(vol->set.torn);
 	const struct dstb_node *node;
 	u32 i;
 

@@ -34,6 +34,19 @@ torn() {
 	dmesg_since | grep "replays 1 transactions"
 }
 
+@test "the replay mends a shard of the journal that has changed silently" {
+	coded 2 1 3
+	torn
+	for n in 0 1 2; do
+		at=$(python3 -Sc "print(open('/dev/sim$n', 'rb').read(5 << 20).find(open('$new', 'rb').read(4096)) // 512)")
+		((at < 0)) || { sim $n garble "$at" && garbled=$n; }
+	done
+	[ "$garbled" ]
+	again v "${disks[@]}"
+	consistent
+	got "$old" /dev/dst/v
+}
+
 @test "a journal that can't be read serves nothing, and a rescue loses only what may be torn" {
 	coded 2 1 3 --no-wait
 	torn

@@ -120,6 +120,17 @@ any_size() {
 	retry 10 writes $((8 << 20))
 }
 
+@test "min_copies holds for the journal, too" {
+	size=24M coded 2 1 4 --param min_copies=2 --param spare=0 --no-wait
+	for ((mb = 0; ; mb += 2)); do
+		dstctl map v $((mb << 11)) --json | jq -e 'any(.legs[]; .node == 0)' > /dev/null || break
+	done
+	writes $((mb << 20))
+	dstctl node suspend v 0
+	# Ten such writes pass all extents of the journal.
+	eio eval "(for n in {1..10}; do dd if=$new of=/dev/dst/v bs=1M seek=$mb count=1 oflag=direct || exit; done)"
+}
+
 @test "a local disk that hangs is given up" {
 	coded 2 1 3
 	defer sim 1 hang 0
