@@ -370,6 +370,7 @@ static bool await_commit(struct dstb_node_set *set, unsigned long end)
 {
 	long left = end - jiffies;
 
+	/* The caller asks again under the lock. */
 	return left > 0 &&
 	       wait_var_event_timeout(set, data_race(set->core->phase) == DSTB_COMMITTED, left);
 }

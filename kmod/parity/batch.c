@@ -145,7 +145,7 @@ static void read_rest(struct dstb_stripes *s, struct list_head *batch)
 				part.stripe->covered |= BIT(part.shard);
 		}
 	}
-	dstb_for_each_stripe(stripe, s) {
+	dstb_for_each_stripe(s) {
 		stripe->want = dstb_data_shards(s->word.geo) & ~stripe->covered;
 		if (stripe->want && is_in_doubt(s, stripe))
 			stripe->want = dstb_all_shards(s->word.geo);
@@ -232,7 +232,7 @@ static int modify(struct dstb_coder *coder, struct list_head *batch)
 	struct dstb_io *io;
 	u32 unknown;
 
-	dstb_for_each_stripe(stripe, s) {
+	dstb_for_each_stripe(s) {
 		if ((stripe->want & stripe->valid) == dstb_all_shards(geo) &&
 		    correct(coder, stripe))
 			return -EAGAIN;
@@ -285,7 +285,7 @@ static void serve_writes(struct dstb_coder *coder, struct list_head *batch, u32 
 	/* A holder may have been given up meanwhile, and min_copies may need it (R1). */
 	list_for_each_entry_safe(io, next, batch, range_lock.wait)
 		dstb_coders_end(io, err ?: dstb_nodes_access(set, io->extent, true) ? -EAGAIN : 0,
-			       news);
+				news);
 }
 
 /* The work of a coder. */

@@ -158,7 +158,7 @@ static int reserve(struct dstb_coder *coder)
 	      dstb_stripes_may_write(log);
 	if (err)
 		return err;
-	dstb_for_each_stripe(stripe, log)
+	dstb_for_each_stripe(log)
 		if (!stripe->want)
 			return want_pieces(parity, dstb_stripe_extent(log, stripe));
 	coder->position = journal->head;
@@ -250,7 +250,7 @@ int dstb_journal_store(struct dstb_coder *coder)
 
 static bool ends_erasures(struct dstb_coder *coder)
 {
-	dstb_for_each_stripe(stripe, &coder->data)
+	dstb_for_each_stripe(&coder->data)
 		if (stripe->want & dstb_erased_shards(coder->parity->path->wi, stripe->address))
 			return true;
 	return false;

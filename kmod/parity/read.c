@@ -109,7 +109,7 @@ static void take_stalled(struct dstb_stripes *s)
 
 	guard(mutex)(&journal->lock);
 	list_for_each_entry(coder, &journal->stalled, list) {
-		dstb_for_each_stripe(stripe, s) {
+		dstb_for_each_stripe(s) {
 			theirs = dstb_stripes_find(&coder->data, stripe->address, 1);
 			shards = theirs ? READ_ONCE(theirs->valid) : 0;
 			for_each_set_bit(shard, &shards, DST_DISK_MAX_SHARDS)
@@ -149,7 +149,7 @@ int dstb_stripes_read(struct dstb_stripes *s)
 		take_stalled(s);
 	while (dstb_stripes_round(s, REQ_OP_READ, choose))
 		;
-	dstb_for_each_stripe(stripe, s) {
+	dstb_for_each_stripe(s) {
 		if (stripe->want & ~stripe->valid && hweight16(stripe->valid) >= geo->data) {
 			word = dstb_stripe_word(s, stripe);
 			dstb_code_complete(&word, stripe->valid);

@@ -52,7 +52,7 @@ static void distrust(struct dstb_stripes *log, u32 shards)
 	struct dstb_extent entry;
 	u32 i;
 
-	dstb_for_each_stripe(stripe, log) {
+	dstb_for_each_stripe(log) {
 		dstb_map_get(&log->path->set->map, dstb_stripe_extent(log, stripe), &entry);
 		for (i = 0; i < entry.nr; i++)
 			stripe->bad |= shards & BIT(entry.shards[i]) ? BIT(i) : 0;
@@ -150,7 +150,7 @@ static int load(struct dstb_coder *coder, u64 position)
 /* Notes the stripes of a transaction that the scan has read. Returns 0 or -ENOMEM. */
 static int note_stripes(struct dstb_coder *coder, u64 position)
 {
-	dstb_for_each_stripe(stripe, &coder->data)
+	dstb_for_each_stripe(&coder->data)
 		if (xa_is_err(xa_store(&coder->parity->journal.latest,
 				       stripe->address / DST_DISK_STRIPE,
 				       xa_mk_value(position & LONG_MAX), GFP_NOIO)))
@@ -161,7 +161,7 @@ static int note_stripes(struct dstb_coder *coder, u64 position)
 /* A stripe was whole before its next transaction began. So no stripe ever gets older data. */
 static void keep_latest(struct dstb_coder *coder, u64 position)
 {
-	dstb_for_each_stripe(stripe, &coder->data) {
+	dstb_for_each_stripe(&coder->data) {
 		if (xa_load(&coder->parity->journal.latest, stripe->address / DST_DISK_STRIPE) ==
 		    xa_mk_value(position & LONG_MAX))
 			continue;

@@ -33,7 +33,7 @@ struct dstb_stripe *dstb_stripes_find(struct dstb_stripes *s, u64 address, u32 n
 {
 	u32 found = 0;
 
-	dstb_for_each_stripe(stripe, s) {
+	dstb_for_each_stripe(s) {
 		found = stripe->address == address + found * DST_DISK_STRIPE ? found + 1 : 0;
 		if (found == nr)
 			return stripe + 1 - nr;

@@ -112,8 +112,17 @@ struct dstb_visit {
 	struct dstb_intent intents[DSTB_MAX_STRIPES];
 };
 
-#define dstb_for_each_stripe(stripe, s) \
-	for (struct dstb_stripe *stripe = (s)->all; stripe < (s)->all + (s)->nr; stripe++)
+/* Loops over the variable "stripe". The list must not grow meanwhile. */
+#define dstb_for_each_stripe(s) \
+	for (struct dstb_stripe *stripe, *__end = dstb_stripes_range(s, &stripe); \
+	     stripe < __end; stripe++)
+
+static inline struct dstb_stripe *dstb_stripes_range(struct dstb_stripes *s,
+						     struct dstb_stripe **first)
+{
+	*first = s->all;
+	return s->all + s->nr;
+}
 
 /* Returns the stripes of a transaction or a run. With all shards, they have at most 2 MiB. */
 static inline u32 dstb_stripes_room(const struct dstb_geometry *geo)

@@ -75,7 +75,7 @@ static void encode(struct dstb_stripes *log, const void *header)
 
 	for (shard = 0; shard < geo->data; shard++)
 		memmove(dstb_stripe_data(log, log->all, shard), header, DSTB_STRIPE_BYTES);
-	dstb_for_each_stripe(stripe, log) {
+	dstb_for_each_stripe(log) {
 		word = dstb_stripe_word(log, stripe);
 		dstb_code_complete(&word, dstb_data_shards(geo));
 	}
@@ -177,7 +177,7 @@ int dstb_transaction_erase_parity(struct dstb_coder *coder)
 	u32 parity = dstb_parity_shards(&wi->set->map.geo);
 	bool any = false;
 
-	dstb_for_each_stripe(stripe, &coder->data) {
+	dstb_for_each_stripe(&coder->data) {
 		if (!stripe->want || stripe->valid & parity)
 			continue;
 		if (!dstb_erasures_add(wi, stripe->address, parity, 0))
@@ -190,6 +190,6 @@ int dstb_transaction_erase_parity(struct dstb_coder *coder)
 /* Ends the erasures of what a transaction has written. A replay would do so again. */
 void dstb_transaction_placed(struct dstb_coder *coder)
 {
-	dstb_for_each_stripe(stripe, &coder->data)
+	dstb_for_each_stripe(&coder->data)
 		dstb_erasures_end(coder->parity->path->wi, stripe->address, stripe->want);
 }

@@ -31,7 +31,7 @@ int dstb_visit_begin(struct dstb_visit *visit, struct dstb_stripes *s)
 {
 	struct dstb_write_intent *wi = s->path->wi;
 
-	dstb_for_each_stripe(stripe, s) {
+	dstb_for_each_stripe(s) {
 		if (stripe->address >= dstb_address_end(s->word.geo))
 			stripe->want = 0;
 		else if (!enter(visit, wi, dstb_write_intent_region(wi, stripe->address)))

@@ -73,7 +73,7 @@ static u32 skip_outdated(struct dstb_stripes *s, struct dstb_stripe *stripe,
 static void begin(struct dstb_stripes *s)
 {
 	s->err = 0;
-	dstb_for_each_stripe(stripe, s) {
+	dstb_for_each_stripe(s) {
 		stripe->done = 0;
 		stripe->suspect = 0;
 		stripe->away = 0;
@@ -123,7 +123,7 @@ int dstb_stripes_write(struct dstb_stripes *s)
 	smp_mb(); /* set the bits, then read the conditions: pairs with begin_resync() */
 	err = write_all(s);
 	smp_mb(); /* end the legs, then look: pairs with dstb_gate_begin_copy() */
-	dstb_for_each_stripe(stripe, s)
+	dstb_for_each_stripe(s)
 		if (stripe->want &&
 		    dstb_gate_state(gates, dstb_stripe_extent(s, stripe)) & DSTB_GATE_COPYING)
 			dstb_gate_mark_stale(gates, stripe->address, DST_DISK_STRIPE);

@@ -25,7 +25,7 @@ struct dstb_stripes *dstb_run_stripes(struct dstb_copier *copier, u32 at, u32 nr
 /* No replay needs most of the journal. So any data will do there. */
 static int fill_journal(struct dstb_stripes *s)
 {
-	dstb_for_each_stripe(stripe, s) {
+	dstb_for_each_stripe(s) {
 		if (!dstb_stripe_error(s, stripe))
 			continue;
 		if (dstb_journal_is_live(s->path->parity, stripe->address))
@@ -57,7 +57,7 @@ static int rebuild(struct dstb_copier *copier)
 	if (err == -EAGAIN || !(dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT) ||
 	    !dstb_sync_knows_differences(sync))
 		return err;
-	dstb_for_each_stripe(stripe, copier->stripes)
+	dstb_for_each_stripe(copier->stripes)
 		if (stripe->valid == dstb_all_shards(&sync->set->map.geo))
 			return dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_COPIED) ? err :
 											    -EAGAIN;
@@ -80,7 +80,7 @@ int dstb_rebuild_leg(struct dstb_copier *copier, u32 leg, u32 at, u32 nr_sectors
 	struct dstb_stripes *s = dstb_run_stripes(copier, at, nr_sectors, BIT(shard));
 	int err;
 
-	dstb_for_each_stripe(stripe, s)
+	dstb_for_each_stripe(s)
 		stripe->bad = BIT(leg);
 	err = rebuild(copier);
 	if (!err)
@@ -108,7 +108,7 @@ static bool disks_work(struct dstb_copier *copier)
 	unsigned long bad = 0;
 	u32 i;
 
-	dstb_for_each_stripe(stripe, copier->stripes)
+	dstb_for_each_stripe(copier->stripes)
 		bad |= dstb_stripe_error(copier->stripes, stripe) ? stripe->bad : 0;
 	for_each_set_bit(i, &bad, copier->place.nr_legs) {
 		control.node = copier->place.legs[i].node;
@@ -121,7 +121,7 @@ static bool disks_work(struct dstb_copier *copier)
 
 static bool all_are_listed(struct dstb_stripes *s)
 {
-	dstb_for_each_stripe(stripe, s)
+	dstb_for_each_stripe(s)
 		if (dstb_stripe_error(s, stripe) &&
 		    !dstb_erased_shards(s->path->wi, stripe->address))
 			return false;
@@ -138,7 +138,7 @@ static int erase(struct dstb_copier *copier)
 	u32 shards;
 
 	dstb_map_get(&sync->set->map, dstb_stripe_extent(s, s->all), &entry);
-	dstb_for_each_stripe(stripe, s) {
+	dstb_for_each_stripe(s) {
 		if (!dstb_stripe_error(s, stripe))
 			continue;
 		shards = (stripe->want | dstb_data_shards(geo)) & ~stripe->valid;

@@ -47,7 +47,8 @@ static int blame(struct findings *f, const struct dstb_stripe *stripe, u32 leg, 
 		return -EAGAIN;
 	*(repair ? &f->mended : &f->differing) += nr;
 	pr_warn_ratelimited("volume %s: scrub: %u sectors of the %s sector %llu %s wrong on node %u\n",
-			    sync->set->client.name, nr, shard < geo->data ? "block at" : "parity for",
+			    sync->set->client.name, nr,
+			    shard < geo->data ? "block at" : "parity for",
 			    dstb_sector_in(geo, stripe->address, shard < geo->data ? shard : 0),
 			    repair ? "were" : "are", node->number);
 	return 0;
@@ -86,7 +87,7 @@ static int scrub_with(struct findings *f, u32 holders)
 	s = dstb_run_stripes(copier, 0, copier->place.nr_sectors, dstb_all_shards(geo));
 	s->prefer = holders;
 	err = dstb_run_read_stripes(copier) == -EAGAIN ? -EAGAIN : 0;
-	dstb_for_each_stripe(stripe, s) {
+	dstb_for_each_stripe(s) {
 		if (err || dstb_stripe_error(s, stripe)) {
 			f->unreadable |= !dstb_erased_shards(copier->sync->wi, stripe->address);
 			continue;

@@ -5,6 +5,8 @@
  *
  * A shard is of use only where it is current. So with parity, the bitmap says what a holder has.
  */
+#include <linux/vmalloc.h>
+
 #include "members/inventory.h"
 #include "volume/volume.h"
 

@@ -192,7 +192,7 @@ load ../lib/volumes
 	a=$(disk a 16)
 	b=$(disk b 16)
 	volume v --policy linear "$a" "$b"
-	dstctl map v 0 --json | jq -e '.legs == [{node: 0, where: "/dev/a", sector: 0, in_sync: true}]'
+	dstctl map v 0 --json | jq -e '.legs == [{node: 0, where: "/dev/a", sector: 0, in_sync: true, shard: 0}]'
 	dstctl map v $((15 * 2048 + 5)) --json | jq -e '.legs | length == 1 and .[0].node == 1 and .[0].sector == 5'
 	refused "" dstctl map v $((30 * 2048))
 	stop v

@@ -569,7 +569,9 @@ static void short_cuts(void)
 	dstb_map_init(&map, &geo, entries);
 	dstb_map_group(&map, groups);
 	for (i = 0, crc = dstb_map_crc(&map); i < 3100; i++) {
-		struct dstb_extent entry = { .written = i, .nr = 2, .slots = { dstb_slot(i % 3, i) } };
+		struct dstb_extent entry = {
+			.written = i, .nr = 2, .slots = { dstb_slot(i % 3, i) },
+		};
 
 		entry.slots[1] = dstb_slot(i < 3000 ? 3 + i % 3 : 6, i);
 		entry.written *= !!(i % 5);

@@ -12,7 +12,7 @@
 
 /* Loops over c, in the memory m. */
 #define for_each_coder() \
-	for (typeof(&m->coders[0]) c = m->coders; c < m->coders + CODERS && c->stage; c++)
+	for (typeof(m->coders + 0) c = m->coders; c < m->coders + CODERS && c->stage; c++)
 
 static u32 most_writes, most_faults;
 
