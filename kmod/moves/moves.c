@@ -61,6 +61,9 @@ static bool needs_healing(struct dstb_node_set *set)
 
 	spin_lock_irq(&set->lock);
 	needs = dstb_map_most(&set->map) > set->map.geo.copies;
+	/* No operator wants fewer shards. A rescue drops those that do not fit the others. */
+	if (dstb_has_parity(&set->map.geo) && dstb_map_fewest(&set->map) < set->map.geo.copies)
+		needs = true;
 	for (i = 0; i < set->nr_data; i++)
 		if (set->map.used[i] &&
 		    (!dstb_node_keeps_up(set->nodes[i]) || set->nodes[i]->config.leaving ||
