@@ -26,9 +26,11 @@
 #define PATIENT		(600 * HZ)	/* in which a copier can get a block that is only slow */
 #define SETTLE_MS	1000	/* for the requests that have waited for the node */
 
-/* The logical blocks of a physical one fail together. */
+/* The logical blocks of a physical one fail together. Shards are only read in whole stripes. */
 static u32 block_sectors(const struct dstb_node *node)
 {
+	if (dstb_has_parity(&node->set->map.geo))
+		return PART;
 	return clamp(node->ep->disk.lim.physical_block_size >> SECTOR_SHIFT,
 		     node->set->map.geo.block_size >> SECTOR_SHIFT, PART);
 }
