@@ -29,6 +29,30 @@ static void show_queue(struct seq_file *m, struct dstb_queue *queue)
 		   READ_ONCE(queue->pace.lanes[DSTB_LANE_WRITE].limit));
 }
 
+static void show_block(struct seq_file *m, const struct dstb_geometry *geo, u64 first,
+		       const char *what)
+{
+	if (first < geo->capacity)
+		seq_printf(m, "  %s: sectors %llu to %llu\n", what, first,
+			   min(first + DST_DISK_STRIPE, geo->capacity) - 1);
+}
+
+/* As show_listed(), with parity. Any block of a disputed stripe may be the wrong one. */
+static void show_blocks(struct seq_file *m, struct dstb_write_intent *wi, u64 base,
+			const char *what)
+{
+	const struct dstb_geometry *geo = &wi->set->map.geo;
+	u64 first, at = base;
+	u32 i;
+
+	while (!base && dstb_erasures_next(wi, &at, &first))
+		show_block(m, geo, first, what);
+	for (; base && READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at);
+	     at += DST_DISK_STRIPE)
+		for (i = 0; i < geo->data; i++)
+			show_block(m, geo, dstb_sector_in(geo, at - base, i), what);
+}
+
 /* Lists the lost sectors, or with a @base of DST_DISK_DISPUTED the disputed ones. */
 static void show_listed(struct seq_file *m, struct dstb_write_intent *wi, u64 base,
 			const char *what)
@@ -37,9 +61,7 @@ static void show_listed(struct seq_file *m, struct dstb_write_intent *wi, u64 ba
 	u64 first, nr, at = base;
 
 	if (dstb_has_parity(geo)) {
-		while (dstb_erasures_next(wi, &at, &first))
-			seq_printf(m, "  %s: sectors %llu to %llu\n", what, first,
-				   first + DST_DISK_STRIPE - 1);
+		show_blocks(m, wi, base, what);
 		return;
 	}
 	while (READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at)) {

@@ -483,30 +483,11 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 	return err ?: dstb_netlink_reply_effect(info, &effect);
 }
 
-/* With copies the operator names the right node, and with parity the wrong one. */
-static int parse_scrub_node(struct genl_info *info, const struct dstb_volume *vol, u32 *node)
-{
-	const struct nlattr *source = info->attrs[DST_A_VOLUME_SOURCE];
-	const struct nlattr *wrong = info->attrs[DST_A_VOLUME_WRONG];
-
-	*node = dstb_netlink_u32(source ?: wrong, DSTB_MAJORITY);
-	if (source && dstb_has_parity(&vol->set.map.geo))
-		return dstb_error(msg_of(info), -EINVAL,
-				  "volume '%s' has parity, so no node alone is a source [name-wrong]",
-				  vol->set.client.name);
-	if (wrong && !dstb_has_parity(&vol->set.map.geo))
-		return dstb_error(msg_of(info), -EINVAL,
-				  "volume '%s' has no parity to rebuild a node from [no-majority]",
-				  vol->set.client.name);
-	return 0;
-}
-
 int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	bool repair = nla_get_flag(info->attrs[DST_A_VOLUME_REPAIR]);
 	bool end = nla_get_flag(info->attrs[DST_A_VOLUME_END]);
 	struct dstb_volume *vol;
-	u32 node;
 	int err;
 
 	if (repair && end)
@@ -515,8 +496,10 @@ int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	err = parse_scrub_node(info, vol, &node) ?:
-	      dstb_volume_scrub(vol, repair, node, end, msg_of(info));
+	err = dstb_volume_scrub(vol, repair,
+				dstb_netlink_u32(info->attrs[DST_A_VOLUME_SOURCE], DSTB_MAJORITY),
+				dstb_netlink_u32(info->attrs[DST_A_VOLUME_WRONG], DSTB_MAJORITY),
+				end, msg_of(info));
 	dstb_netlink_put_volume(vol);
 	return err;
 }
@@ -598,8 +581,7 @@ static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 	dstb_resync_status(vol->members.sync, &scrub);
 	count_as_sectors(&vol->set.map.geo, &scrub);
 	known = max(known, count_unverified(vol, &scrub));
-	if (READ_ONCE(vol->wi.lost.nr) >= dstb_disk_max_lost(READ_ONCE(vol->set.nr_nodes)) &&
-	    nla_put_flag(skb, DST_A_VOLUME_LOST_FULL))
+	if (dstb_lost_is_full(&vol->wi) && nla_put_flag(skb, DST_A_VOLUME_LOST_FULL))
 		return -EMSGSIZE;
 	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_DONE, scrub.done) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_TOTAL, scrub.total) ?:

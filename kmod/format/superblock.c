@@ -532,9 +532,11 @@ static const char *check_names(const struct dstb_super *super)
 /* Disputed sectors may lie beyond the end of a volume that has shrunk. */
 static bool is_in_list(const struct dstb_geometry *geo, u64 first)
 {
+	if (first / DST_DISK_DISPUTED == 1)
+		return true;
 	if (dstb_has_parity(geo))
 		return first / DST_DISK_ERASED == 1 && dstb_erasure_shard(first) < geo->copies;
-	return first < dstb_address_end(geo) || first / DST_DISK_DISPUTED == 1;
+	return first < dstb_address_end(geo);
 }
 
 static const char *check_lost(const struct dstb_super *super)

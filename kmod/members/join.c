@@ -7,6 +7,7 @@
 
 #include "members/members.h"
 #include "node/heirs.h"
+#include "regions/erasures.h"
 
 #define HUNG_MS		3000	/* a source that is silent for so long may never answer */
 #define TEST_SECTORS	(4096U >> SECTOR_SHIFT)
@@ -64,7 +65,9 @@ static int begin_resync(struct dstb_node *node, bool full)
 	smp_mb();
 	if (full) {
 		WRITE_ONCE(node->sync.wrong, 0);
+		WRITE_ONCE(node->sync.untracked, true);
 		dstb_dispute_exclude(wi, node);
+		dstb_erasures_exclude(wi, node);
 		dstb_bitmap_fill(wi, node);
 	} else if (!dstb_node_is_ready(node) && (!dstb_node_trails(node) || !node->sync.missed)) {
 		err = dstb_bitmap_merge(wi, node);
@@ -380,8 +383,10 @@ void dstb_member_synced(struct dstb_node *node)
 	ok = bitmap_empty(node->sync.lacks, members->wi->nr_regions) &&
 	     dstb_core_synced(members->set->core, node->index);
 	dstb_nodes_publish(members->set);
-	if (ok)
+	if (ok) {
+		dstb_skipped_node_synced(members->wi, node);
 		dstb_events_post(&node->events, DSTB_ON_NOTE, "");
+	}
 	spin_unlock_irq(&members->set->lock);
 	if (!ok && !news)
 		return;

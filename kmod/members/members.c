@@ -79,9 +79,23 @@ static void replayed(struct dstb_node_set *set)
 	dstb_resync_kick(members->sync);
 }
 
+static bool commit_hidden(struct dstb_node_set *set, u32 extent)
+{
+	struct dstb_sync *sync = dstb_members_of(set)->sync;
+
+	dstb_sync_note_differences(sync, DST_DISK_STRIPE);
+	return dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_COPIED);
+}
+
+static void check(struct dstb_node_set *set, u64 address)
+{
+	dstb_check_later(dstb_members_of(set)->sync, address);
+}
+
 static const struct dstb_parity_ops parity_ops = {
 	.commit_lost = commit_lost,
-	.commit_doubt = dstb_member_commit_doubt,
+	.commit_hidden = commit_hidden,
+	.check = check,
 	.replayed = replayed,
 };
 

@@ -22,10 +22,15 @@ static struct dstb_gates *gates_of(const struct dstb_fill *fill)
 	return &fill->members->wi->gates;
 }
 
-/* Returns 0 if an extent could be switched now; -EAGAIN; or -EIO if requests do not wait. */
-static int check_holders(struct dstb_node_set *set, const struct dstb_extent *entry)
+/*
+ * Returns 0 if an extent could be switched now; -EAGAIN; or -EIO if requests do not wait. A discard
+ * needs no transaction, and may make the room for one that has stalled.
+ */
+static int check_holders(struct dstb_node_set *set, const struct dstb_extent *entry,
+			 enum dstb_closed why)
 {
-	int err = dstb_journal_refusal(dstb_members_of(set)->path->parity, WRITE);
+	int err = dstb_journal_refusal(dstb_members_of(set)->path->parity,
+				       why == DSTB_GATE_TRIM ? READ : WRITE);
 	const struct dstb_node *node;
 	u32 i;
 
@@ -114,7 +119,7 @@ static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_closed why)
 	int err;
 
 	dstb_map_get(&set->map, extent, &entry);
-	err = check_holders(set, &entry);
+	err = check_holders(set, &entry, why);
 	if (!err && (is_full(fill) || !dstb_gate_is_idle(gates, extent)))
 		return false;
 	/* The extent may have changed since the requests have looked at it. */
@@ -166,8 +171,8 @@ static void add_ahead(struct dstb_fill *fill, u32 extent, u32 pieces)
 	if (i == fill->nr) {
 		dstb_map_get(&set->map, extent, &entry);
 		if (!(pieces & ~entry.written) || entry.flags & DST_DISK_EXTENT_LOST ||
-		    is_full(fill) || zeroes_slowly(set, &entry) || check_holders(set, &entry) ||
-		    !dstb_fill_suits(fill, extent) ||
+		    is_full(fill) || zeroes_slowly(set, &entry) ||
+		    check_holders(set, &entry, DSTB_GATE_FILL) || !dstb_fill_suits(fill, extent) ||
 		    !dstb_gate_close(gates, extent, DSTB_GATE_FILL))
 			return;
 		if (!dstb_gate_is_idle(gates, extent)) {
@@ -344,12 +349,15 @@ static void deadline_missed(struct dstb_deadline *deadline, const unsigned long 
 static void switch_fn(void *arg)
 {
 	struct dstb_fill *fill = arg;
+	struct dstb_parity *parity = fill->members->path->parity;
 	struct dstb_switch *s;
 	u32 i;
 
 	for (s = fill->switches; s < fill->switches + fill->nr; s++)
 		s->to.flags = dstb_map_flags(&fill->members->set->map, s->extent);
 	if (fill->why == DSTB_GATE_TRIM)
+		dstb_journal_note_discard(parity);
+	else if (dstb_journal_has_discarded(parity))
 		dstb_description_note_tail(fill->members);
 	fill->committed = dstb_switch_all(&fill->switching);
 	if (fill->why == DSTB_GATE_TRIM)
@@ -432,9 +440,13 @@ static void blame(struct dstb_fill *fill, bool alone)
 
 static void fill_batch(struct dstb_fill *fill)
 {
+	int err = dstb_journal_settle(fill->members->path->parity);
 	u64 began, zeroed;
 	bool all;
+	u32 i;
 
+	for (i = 0; i < fill->nr; i++)
+		fill->switches[i].err = err;
 	fill->cargo = fill->slow && !fill->members->path->coding ? dstb_cargo_load(fill) : NULL;
 	began = ktime_get_ns();
 	WRITE_ONCE(fill->zeroing, jiffies ?: 1);
@@ -454,14 +466,10 @@ static void fill_batch(struct dstb_fill *fill)
 /* The gates open with the commit. But no move may give the slots away before their discards end. */
 static void trim_batch(struct dstb_fill *fill)
 {
-	/* A replay must not bring their data back. So the tail of a journal passes that first. */
-	int err = dstb_journal_settle(fill->members->path->parity);
 	u32 i;
 
-	for (i = 0; i < fill->nr; i++) {
+	for (i = 0; i < fill->nr; i++)
 		dstb_gate_stay(gates_of(fill), fill->switches[i].extent);
-		fill->switches[i].err = err;
-	}
 	switch_batch(fill);
 	if (fill->committed)
 		dstb_erase_batch(fill, REQ_OP_DISCARD);
@@ -498,7 +506,7 @@ void dstb_fill_resume_postponed(struct dstb_fill *fill)
 		/* A move may change the entry, because the gate is open. */
 		scoped_guard(spinlock_irq, &set->lock)
 			dstb_map_get(&set->map, extent, &entry);
-		if (check_holders(set, &entry) == -EAGAIN)
+		if (check_holders(set, &entry, DSTB_GATE_FILL) == -EAGAIN)
 			continue;
 		dstb_gate_resume(gates, extent);
 		any = true;

@@ -168,7 +168,7 @@ static void finish_copy(const struct dstb_move *m, unsigned long end)
 		return;
 	s->to.written = dstb_map_written(&m->sync->set->map, s->extent);
 	s->to.flags = dstb_map_flags(&m->sync->set->map, s->extent);
-	if (dstb_count_new(m->from, &s->to) &&
+	if (dstb_count_new(m->from, &s->to) && !dstb_has_parity(geo) &&
 	    dstb_dispute_has(m->sync->wi, dstb_extent_sectors(geo, s->extent),
 			     dstb_extent_sectors(geo, 1)))
 		s->to.flags |= dstb_dispute_new_copy_flags(&s->to);

@@ -226,8 +226,8 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 	return 0;
 }
 
-/* A piece that is discarded or zeroed has new contents on all holders. */
-static void end_disputes(struct dstb_write_intent *wi, u32 extent, u32 pieces)
+/* A piece that is discarded or zeroed has new contents on all holders in service. */
+static void forget_pieces(struct dstb_write_intent *wi, u32 extent, u32 pieces)
 {
 	const struct dstb_geometry *geo = &wi->set->map.geo;
 	u64 address;
@@ -236,6 +236,7 @@ static void end_disputes(struct dstb_write_intent *wi, u32 extent, u32 pieces)
 		address = dstb_piece_address(geo, extent, __ffs(pieces));
 		dstb_dispute_end(wi, address, dstb_pieces_sectors(geo, 1));
 		dstb_erasures_drop(wi, address, dstb_pieces_sectors(geo, 1));
+		dstb_skipped_add_piece(wi, address);
 	}
 }
 
@@ -249,7 +250,7 @@ static void switch_one(struct dstb_members *members, const struct dstb_switch *s
 	if (!left)
 		dstb_gate_set(gates, s->extent, DSTB_GATE_SWITCHED, false);
 	dstb_core_switch_extent(set->core, from, &s->to, holders);
-	end_disputes(members->wi, s->extent, s->to.written ^ from->written);
+	forget_pieces(members->wi, s->extent, s->to.written ^ from->written);
 	dstb_map_io_touch(members, s->extent);
 	dstb_map_set(&set->map, s->extent, &s->to);
 	/* A move may have passed the new pieces. Mask first: pairs with copy_stale(). */

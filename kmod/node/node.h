@@ -191,6 +191,7 @@ enum dstb_put_off {
  * @stamp:	jiffies when its resync began
  * @inventory:	NULL, or what its disk has while it is not whole: members/inventory.c
  * @blank:	DST_DISK_NODE_BLANK
+ * @untracked:	it may lack data that regions/skipped.c does not know of. Read anywhere
  * @newcomer:	it was just added, and has only been connecting or syncing so far. Read anywhere
  * @put_off:	enum dstb_put_off, as of its last try to join with this link. Read anywhere
  * @shunned:	jiffies at which it has last failed a write to a free slot, or 0
@@ -209,6 +210,7 @@ struct dstb_node_sync {
 	unsigned long stamp;
 	struct dstb_inventory *inventory;
 	bool blank;
+	bool untracked;
 	bool newcomer;
 	u8 put_off;
 	unsigned long shunned;

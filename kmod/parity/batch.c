@@ -2,7 +2,8 @@
 /*
  * What a coder does with a batch of requests, whose stripes are locked. For writes:
  *
- * 1. Read the shards of data that the requests do not cover.
+ * 1. Read the stripes that the requests do not cover. New parity would hide a wrong shard, so all
+ *    shards are read, and compared.
  * 2. Copy the data of the requests over them, because its pages may change.
  * 3. Store the transaction in the journal.
  * 4. Write the changed shards and the parity to their place.
@@ -112,6 +113,8 @@ static void serve_reads(struct dstb_coder *coder, struct list_head *batch, u32 n
 		for (part = (struct part) {}; next_part(s, io, &part);) {
 			part.stripe->want |= BIT(part.shard);
 			part.stripe->suspect |= io->suspect;
+			if (dstb_dispute_has(s->path->wi, part.stripe->address, DST_DISK_STRIPE))
+				part.stripe->agreement = DSTB_SHARDS_COMPARED;
 		}
 	}
 	dstb_stripes_read(s);
@@ -127,10 +130,12 @@ static void serve_reads(struct dstb_coder *coder, struct list_head *batch, u32 n
 
 /* ---- writes ---- */
 
-static bool is_in_doubt(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
+/* The last block of the volume may be short. Its rest has zeroes. */
+static bool covers_block(const struct dstb_geometry *geo, const struct part *part)
 {
-	return dstb_map_flags(&s->path->set->map, dstb_stripe_extent(s, stripe)) &
-	       DST_DISK_EXTENT_DOUBT;
+	return !(part->sector % DST_DISK_STRIPE) &&
+	       (part->nr_sectors == DST_DISK_STRIPE ||
+		part->sector + part->nr_sectors == geo->capacity);
 }
 
 static void read_rest(struct dstb_stripes *s, struct list_head *batch)
@@ -141,58 +146,47 @@ static void read_rest(struct dstb_stripes *s, struct list_head *batch)
 	for_each_request(io, batch) {
 		for (part = (struct part) {}; next_part(s, io, &part);) {
 			part.stripe->changed |= BIT(part.shard);
-			if (part.nr_sectors == DST_DISK_STRIPE)
-				part.stripe->covered |= BIT(part.shard);
+			if (!covers_block(s->word.geo, &part))
+				continue;
+			part.stripe->covered |= BIT(part.shard);
+			if (part.nr_sectors < DST_DISK_STRIPE)
+				dstb_stripe_clear(s, part.stripe, BIT(part.shard));
 		}
 	}
 	dstb_for_each_stripe(s) {
 		stripe->want = dstb_data_shards(s->word.geo) & ~stripe->covered;
-		if (stripe->want && is_in_doubt(s, stripe))
-			stripe->want = dstb_all_shards(s->word.geo);
+		stripe->agreement = DSTB_SHARDS_COMPARED;
 	}
 	dstb_stripes_read(s);
 	dstb_stripes_ask_repairs(s);
 }
 
-static u32 unknown_shards(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
-{
-	return dstb_data_shards(s->word.geo) & ~(stripe->valid | stripe->covered);
-}
-
-/*
- * A write beside sectors that can't be read costs their stripe its parity. That would lose the
- * shard of a holder that is missing, although the error may pass.
- */
-static int write_error(struct dstb_stripes *s, const struct dstb_io *io)
+static int write_error(struct dstb_stripes *s, const struct dstb_io *io, const s16 *refusals)
 {
 	struct part part = {};
-	u32 unknown;
-	int err;
 
-	while (next_part(s, io, &part)) {
-		unknown = unknown_shards(s, part.stripe);
-		if (!unknown)
-			continue;
-		err = dstb_stripe_error(s, part.stripe);
-		if (err != -EIO || unknown & BIT(part.shard) ||
-		    (unknown | BIT(part.shard)) & ~part.stripe->held)
-			return err;
-	}
+	while (next_part(s, io, &part))
+		if (refusals[part.stripe - s->all])
+			return refusals[part.stripe - s->all];
 	return 0;
 }
 
 /* Ends the batch if some of its writes can't be done. The others get a new one. */
 static bool sort_out(struct dstb_stripes *s, struct list_head *batch, u32 news)
 {
+	s16 refusals[DSTB_MAX_STRIPES];
 	struct dstb_io *io, *next;
-	int err = 0;
+	bool any = false;
+	int err;
 
-	for_each_request(io, batch)
-		err = err ?: write_error(s, io);
-	if (!err)
+	dstb_for_each_stripe(s) {
+		refusals[stripe - s->all] = dstb_modify_refusal(s, stripe);
+		any |= refusals[stripe - s->all];
+	}
+	if (!any)
 		return false;
 	list_for_each_entry_safe(io, next, batch, range_lock.wait) {
-		err = write_error(s, io);
+		err = write_error(s, io, refusals);
 		if (err)
 			dstb_coders_end(io, err, news);
 		else
@@ -201,49 +195,15 @@ static bool sort_out(struct dstb_stripes *s, struct list_head *batch, u32 news)
 	return true;
 }
 
-/*
- * New parity would hide a wrong shard from the next scrub. So the write corrects it. If it can't
- * tell which one that is, the extent keeps its doubt until the operator ends it.
- */
-static int correct(struct dstb_coder *coder, struct dstb_stripe *stripe)
-{
-	struct dstb_stripes *s = &coder->data;
-	struct dstb_codeword word = dstb_stripe_word(s, stripe);
-	u32 extent = dstb_stripe_extent(s, stripe), left, shard;
-	u8 wrong[DST_DISK_MAX_SHARDS] = {};
-	struct dstb_extent entry;
-
-	dstb_map_get(&s->path->set->map, extent, &entry);
-	left = dstb_code_correct(&word, dstb_extent_shards(word.geo, &entry, stripe->done), 0,
-				 wrong);
-	for (shard = 0; shard < word.geo->data; shard++)
-		stripe->changed |= wrong[shard] ? BIT(shard) : 0;
-	if (!left || entry.flags & DST_DISK_EXTENT_COPIED)
-		return 0;
-	return coder->parity->ops->commit_doubt(s->path->set, extent, DST_DISK_EXTENT_DOUBT |
-						DST_DISK_EXTENT_COPIED) ? 0 : -EAGAIN;
-}
-
-/* Gives the stripes their new data, and chooses the shards that go to their place. */
 static int modify(struct dstb_coder *coder, struct list_head *batch)
 {
-	struct dstb_stripes *s = &coder->data;
-	const struct dstb_geometry *geo = s->word.geo;
+	int err = dstb_modify_begin(coder);
 	struct dstb_io *io;
-	u32 unknown;
 
-	dstb_for_each_stripe(s) {
-		if ((stripe->want & stripe->valid) == dstb_all_shards(geo) &&
-		    correct(coder, stripe))
-			return -EAGAIN;
-		unknown = unknown_shards(s, stripe);
-		dstb_stripe_clear(s, stripe, unknown);
-		stripe->valid = unknown ? dstb_data_shards(geo) & ~unknown : dstb_all_shards(geo);
-		stripe->want = stripe->valid & (stripe->changed | dstb_parity_shards(geo) |
-						dstb_erased_shards(s->path->wi, stripe->address));
-	}
+	if (err)
+		return err;
 	for_each_request(io, batch)
-		copy_data(s, io);
+		copy_data(&coder->data, io);
 	return 0;
 }
 

@@ -287,19 +287,44 @@ void dstb_journal_stall(struct dstb_coder *coder, int err)
 
 /* ---- the tail ---- */
 
-/* Waits up to a second until the open transactions are finished. Returns 0 or -EAGAIN. */
+/* Notes that pieces have become unwritten. @parity may be NULL. */
+void dstb_journal_note_discard(struct dstb_parity *parity)
+{
+	if (!parity)
+		return;
+	guard(mutex)(&parity->journal.lock);
+	parity->journal.discarded = parity->journal.head;
+}
+
+/**
+ * dstb_journal_settle() - wait until the tail could pass the transactions from before a discard
+ * @parity:	of the volume, or NULL
+ *
+ * A replay skips unwritten pieces. But it would bring their old data back after a first write.
+ *
+ * Return: 0, or -EAGAIN after a second.
+ */
 int dstb_journal_settle(struct dstb_parity *parity)
 {
 	int err = dstb_journal_refusal(parity, WRITE);
 	unsigned long end = jiffies + HZ;
-	u64 head;
+	u64 target;
 
 	if (!parity)
 		return 0;
 	guard(mutex)(&parity->journal.lock);
-	for (head = parity->journal.head; !err && oldest_open(&parity->journal) < head;)
+	for (target = parity->journal.discarded; !err && oldest_open(&parity->journal) < target;)
 		err = time_after(jiffies, end) ? -EAGAIN : await_change(parity);
 	return err ? -EAGAIN : 0;
+}
+
+/* Returns true if the record of a first write needs a new tail for that. @parity may be NULL. */
+bool dstb_journal_has_discarded(struct dstb_parity *parity)
+{
+	if (!parity)
+		return false;
+	guard(mutex)(&parity->journal.lock);
+	return parity->journal.asked < parity->journal.discarded;
 }
 
 /* Returns true if a replay could need the stripe at an @address of the journal. */

@@ -7,15 +7,21 @@
 
 #include "parity/parity.h"
 
-static struct dstb_coder *new_coder(struct dstb_parity *parity, int rw)
+/* Makes an idle coder for READ or WRITE. Returns false if there are too many, or no memory. */
+bool dstb_parity_add_coder(struct dstb_parity *parity, int rw)
 {
 	const struct dstb_geometry *geo = &parity->path->set->map.geo;
 	u32 room = dstb_stripes_room(geo) + 1, own = PAGE_ALIGN(sizeof(struct dstb_coder));
-	void *memory = vmalloc(own + dstb_stripes_bytes(geo, room));
-	struct dstb_coder *coder = memory;
+	struct dstb_coder *coder;
+	void *memory;
 
-	if (!coder)
-		return NULL;
+	if (parity->nr_coders == DSTB_MAX_CODERS)
+		return false;
+	memory = vmalloc(own + dstb_stripes_bytes(geo, room));
+	if (!memory)
+		return false;
+	coder = memory;
+	parity->coders[parity->nr_coders++] = coder;
 	memset(coder, 0, sizeof(*coder));
 	coder->parity = parity;
 	coder->rw = rw;
@@ -25,7 +31,7 @@ static struct dstb_coder *new_coder(struct dstb_parity *parity, int rw)
 	dstb_stripes_init(&coder->data, parity->path, memory + own, room);
 	coder->data.word.first += DSTB_STRIPE_BYTES;
 	dstb_coder_put(coder);
-	return coder;
+	return true;
 }
 
 static void init_journal(struct dstb_parity *parity, struct dstb_tail *tail)
@@ -75,11 +81,9 @@ int dstb_parity_init(struct dstb_io_path *path, const struct dstb_parity_ops *op
 	init_journal(parity, tail);
 	path->parity = parity;
 	path->coding = &dstb_parity_coding;
-	for (i = 0; i < ARRAY_SIZE(parity->coders); i++) {
-		parity->coders[i] = new_coder(parity, i < DSTB_READ_CODERS ? READ : WRITE);
-		if (!parity->coders[i])
+	for (i = 0; i < DSTB_READ_CODERS + DSTB_WRITE_CODERS; i++)
+		if (!dstb_parity_add_coder(parity, i < DSTB_READ_CODERS ? READ : WRITE))
 			return -ENOMEM;
-	}
 	parity->wq = alloc_workqueue("dstb-parity", WQ_MEM_RECLAIM | WQ_UNBOUND, 0);
 	return parity->wq ? 0 : -ENOMEM;
 }
@@ -111,7 +115,7 @@ void dstb_parity_exit(struct dstb_parity *parity)
 		parity->path->parity = NULL;
 	if (parity->wq)
 		destroy_workqueue(parity->wq);
-	for (i = 0; i < ARRAY_SIZE(parity->coders); i++)
+	for (i = 0; i < parity->nr_coders; i++)
 		vfree(parity->coders[i]);
 	xa_destroy(&parity->journal.latest);
 	kfree(parity);

@@ -13,6 +13,7 @@
 
 #define DSTB_READ_CODERS	3
 #define DSTB_WRITE_CODERS	6
+#define DSTB_MAX_CODERS		64	/* a replay makes more if all have stalled */
 
 /**
  * struct dstb_coder - serves one batch of reads or of writes at a time. It has all its memory
@@ -23,7 +24,7 @@
  * @open:	among the open transactions. The journal's lock protects it, and the next three
  * @position:	of its transaction in the journal
  * @barrier:	that goes to its place only when the committed tail has got here
- * @stored:	the journal has it
+ * @stored:	the journal has it. In the replay: it could be read
  * @data:	the stripes of the batch
  * @log:	the same memory after a header, with addresses in the journal
  * @visit:	for the journal, and for stripes that have no requests any more
@@ -58,10 +59,12 @@ enum dstb_journal_phase {
  * @asked:	the position of the last tail that was given to a commit
  * @head:	of the next transaction, also in the replay
  * @barrier:	the end of the last transaction that was abandoned, or has ended erasures
+ * @discarded:	@head when pieces last became unwritten
  * @open:	coders whose transactions are not finished, the oldest first
  * @stalled:	those of them that have no requests any more. @work tries them again
  * @err:	why they have stalled, or why the replay does not go on; or 0. Read anywhere
- * @end:	of the transactions that the replay repeats. Only @work uses this, and the next two
+ * @end:	of the transactions that the replay repeats. Only @work uses this, and the next three
+ * @unreadable:	jiffies since which the replay can't read a transaction, or 0
  * @latest:	for each of their stripes, the position of the last one that has it
  * @loaded:	the coder with the transaction that the replay stores again, or NULL
  * @changes:	counts the changes of all this. Read anywhere
@@ -75,10 +78,12 @@ struct dstb_journal {
 	u64 asked;
 	u64 head;
 	u64 barrier;
+	u64 discarded;
 	struct list_head open;
 	struct list_head stalled;
 	int err;
 	u64 end;
+	unsigned long unreadable;
 	struct xarray latest;
 	struct dstb_coder *loaded;
 	u32 changes;
@@ -101,12 +106,14 @@ struct dstb_coder_queue {
 /**
  * struct dstb_parity_ops - callbacks to the owner. They may sleep
  * @commit_lost: commits the list of lost sectors; returns false if that is not possible now
- * @commit_doubt: likewise, sets DSTB_DOUBT_FLAGS to @flags. The caller has passed the gate
+ * @commit_hidden: likewise, that new parity hides a difference. The caller has passed the gate
+ * @check:	lets the worker compare the shards of the region that has @address
  * @replayed:	work that has waited for the journal may go on
  */
 struct dstb_parity_ops {
 	bool (*commit_lost)(struct dstb_node_set *set);
-	bool (*commit_doubt)(struct dstb_node_set *set, u32 extent, u8 flags);
+	bool (*commit_hidden)(struct dstb_node_set *set, u32 extent);
+	void (*check)(struct dstb_node_set *set, u64 address);
 	void (*replayed)(struct dstb_node_set *set);
 };
 
@@ -120,6 +127,7 @@ struct dstb_parity_ops {
  * @queues:	for READ and WRITE
  * @admitted:	writes that count in their regions, or are about to
  * @waiting:	the other writes
+ * @nr_coders:	length of @coders. Only the journal's work changes it
  * @coders:	all of them
  */
 struct dstb_parity {
@@ -131,7 +139,8 @@ struct dstb_parity {
 	struct dstb_coder_queue queues[2];
 	u32 admitted;
 	struct list_head waiting;
-	struct dstb_coder *coders[DSTB_READ_CODERS + DSTB_WRITE_CODERS];
+	u32 nr_coders;
+	struct dstb_coder *coders[DSTB_MAX_CODERS];
 };
 
 /* Returns true if some stripes are whole only in memory and in the journal. Any context. */
@@ -151,13 +160,20 @@ void dstb_journal_locate(struct dstb_coder *coder, u64 position, u32 nr, u32 wan
 int dstb_journal_store(struct dstb_coder *coder);
 void dstb_journal_finish(struct dstb_coder *coder);
 void dstb_journal_stall(struct dstb_coder *coder, int err);
+void dstb_journal_note_discard(struct dstb_parity *parity);
 int dstb_journal_settle(struct dstb_parity *parity);
+bool dstb_journal_has_discarded(struct dstb_parity *parity);
 bool dstb_journal_is_live(struct dstb_parity *parity, u64 address);
 void dstb_journal_ask_commit(struct dstb_parity *parity);
 void dstb_journal_note_tail(struct dstb_parity *parity, struct dstb_tail *tail);
 void dstb_journal_committed(struct dstb_parity *parity, const struct dstb_tail *tail);
 
+/* modify.c */
+int dstb_modify_refusal(struct dstb_stripes *s, const struct dstb_stripe *stripe);
+int dstb_modify_begin(struct dstb_coder *coder);
+
 /* parity.c */
+bool dstb_parity_add_coder(struct dstb_parity *parity, int rw);
 int dstb_parity_init(struct dstb_io_path *path, const struct dstb_parity_ops *ops,
 		     struct dstb_tail *tail);
 void dstb_parity_start(struct dstb_parity *parity);
@@ -185,10 +201,15 @@ void dstb_replay_forget(struct dstb_parity *parity);
 /* request.c */
 extern const struct dstb_io_coding dstb_parity_coding;
 
+/* scan.c */
+int dstb_scan_headers(struct dstb_coder *coder, u64 *start, u64 *last);
+int dstb_scan_load(struct dstb_coder *coder, u64 position);
+
 /* transaction.c */
 void dstb_transaction_seal(struct dstb_coder *coder, u64 id, u64 finished);
 const struct dst_disk_transaction *dstb_transaction_header(const struct dstb_coder *coder, u32 i,
 							   u64 id, u64 position);
+void dstb_transaction_list(struct dstb_coder *coder, const struct dst_disk_transaction *header);
 bool dstb_transaction_unpack(struct dstb_coder *coder, const struct dst_disk_transaction *header);
 int dstb_transaction_erase_parity(struct dstb_coder *coder);
 void dstb_transaction_placed(struct dstb_coder *coder);

@@ -1,50 +1,99 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Fills stripes with the shards that they want. A shard comes from its holder, or else is rebuilt
- * from any k others. Each stripe may have other bad shards.
+ * Fills stripes with the shards that they want. A shard comes from its holder. Otherwise all other
+ * shards are read, and decode.c rebuilds it. Each stripe may have other bad shards.
  */
 #include "parity/parity.h"
 #include "regions/erasures.h"
 
-/* Returns true if a read of a holder may well fail, or take long. */
-static bool is_last_resort(const struct dstb_stripes *s, const struct dstb_stripe *stripe,
-			   const struct dstb_holders *h, u32 i)
+/* Returns as dstb_unanswered_check(). The search needs the resync's worker, and so the replay. */
+static blk_status_t ask_search(const struct dstb_stripes *s, const struct dstb_stripe *stripe,
+			       const struct dstb_holders *h, u32 i)
 {
 	struct dstb_unanswered *unanswered = &h->nodes[i]->disk.unanswered;
 	u64 sector = dstb_slot_sector(s->word.geo, h->entry.slots[i]) +
 		     (stripe->address & (dstb_extent_sectors(s->word.geo, 1) - 1));
 
-	if (s->prefer & BIT(i))
-		return false;
-	return stripe->suspect & BIT(i) ||
-	       (READ_ONCE(unanswered->searched) &&
-		dstb_unanswered_check(unanswered, sector, DST_DISK_STRIPE, true));
+	if (!READ_ONCE(unanswered->searched))
+		return BLK_STS_OK;
+	return dstb_unanswered_check(unanswered, sector, DST_DISK_STRIPE, true);
 }
 
-/* Returns the holders that can be asked for a stripe. @good gets those that come first. */
+/* A read that has cost a link would do so again. The replay can't wait: it holds the search up. */
+static bool may_wait_for_search(const struct dstb_stripes *s)
+{
+	const struct dstb_node_set *set = s->path->set;
+
+	return !dstb_setting(set, DST_SET_NO_WAIT) && READ_ONCE(set->torn) != DSTB_TORN_ANY;
+}
+
+/* A write ends a dispute first. So its keepers have the stripe, although they lack its region. */
+static bool has_stripe(const struct dstb_stripes *s, const struct dstb_stripe *stripe,
+		       const struct dstb_holders *h, u32 i)
+{
+	return dstb_cond_has_region(h->conds[i], h->nodes[i], h->region) ||
+	       (dstb_cond_is(h->conds[i], DSTB_COND_READY) &&
+		dstb_stripe_is_kept(s->path->wi, h->nodes[i], stripe->address));
+}
+
+static bool is_erased(const struct dstb_stripes *s, const struct dstb_stripe *stripe,
+		      const struct dstb_holders *h, u32 i)
+{
+	struct dstb_write_intent *wi = s->path->wi;
+	u32 shard = h->entry.shards[i];
+
+	return dstb_erased_on(wi, h->nodes[i], stripe->address, shard) &&
+	       !(uuid_equal(&h->nodes[i]->disk.uuid, &s->trusted) &&
+		 dstb_node_kept(wi, h->nodes[i], dstb_erasure(stripe->address, shard), 1));
+}
+
+/* Returns the holders that can be asked for a stripe. @good gets those that will probably answer. */
 static u32 find_sources(struct dstb_stripes *s, struct dstb_stripe *stripe,
 			const struct dstb_holders *h, u32 *good)
 {
+	blk_status_t search;
 	u32 sources = 0, i;
 
 	stripe->held = 0;
 	for (i = 0, *good = 0; i < h->entry.nr; i++) {
-		if (!dstb_cond_has_region(h->conds[i], h->nodes[i], h->region))
+		if (!has_stripe(s, stripe, h, i))
 			continue;
 		if (dstb_cond_is(h->conds[i], DSTB_COND_FAILS_FAST))
 			s->err = -ENOLINK;
-		if (!dstb_cond_is(h->conds[i], DSTB_COND_READY))
+		search = ask_search(s, stripe, h, i);
+		if (!dstb_cond_is(h->conds[i], DSTB_COND_READY) ||
+		    (search == BLK_STS_TRANSPORT && may_wait_for_search(s)))
 			stripe->away |= BIT(i);
 		if (stripe->away & BIT(i))
 			continue;
 		stripe->held |= BIT(h->entry.shards[i]);
-		if (stripe->bad & BIT(i) ||
-		    dstb_erased_on(s->path->wi, h->nodes[i], stripe->address, h->entry.shards[i]))
+		if (stripe->bad & BIT(i) || is_erased(s, stripe, h, i))
 			continue;
 		sources |= BIT(i);
-		*good |= is_last_resort(s, stripe, h, i) ? 0 : BIT(i);
+		if (s->prefer & BIT(i) || !(search || stripe->suspect & BIT(i)))
+			*good |= BIT(i);
 	}
 	return sources;
+}
+
+/* A disk may have been set back unnoticed. So holders that lack the region are the last resort. */
+static u32 find_untouched(const struct dstb_stripes *s, struct dstb_stripe *stripe,
+			  const struct dstb_holders *h)
+{
+	u32 holders = 0, i;
+
+	for (i = 0; i < h->entry.nr; i++) {
+		if (!dstb_cond_is(h->conds[i], DSTB_COND_READY) || stripe->bad & BIT(i) ||
+		    is_erased(s, stripe, h, i) ||
+		    !dstb_shard_is_untouched(s->path->wi, h->nodes[i], stripe->address,
+					     h->entry.shards[i]))
+			continue;
+		if (ask_search(s, stripe, h, i) == BLK_STS_TRANSPORT && may_wait_for_search(s))
+			stripe->away |= BIT(i);
+		else
+			holders |= BIT(i);
+	}
+	return holders;
 }
 
 /* The holders that a round reads, and the shards that a stripe will then have. */
@@ -68,34 +117,68 @@ static void pick_from(struct pick *pick, const struct dstb_holders *h, unsigned 
 	}
 }
 
-static u32 find_blamed(const struct dstb_holders *h)
-{
-	u32 blamed = 0, i;
-
-	for (i = 0; i < h->entry.nr; i++)
-		blamed |= READ_ONCE(h->nodes[i]->sync.wrong) ? BIT(i) : 0;
-	return blamed;
-}
-
 static u32 choose(struct dstb_stripes *s, struct dstb_stripe *stripe, const struct dstb_holders *h)
 {
 	const struct dstb_geometry *geo = s->word.geo;
 	struct pick pick = { .shards = stripe->valid };
 	u32 sources, good;
 
-	if (!(stripe->want & ~stripe->valid))
+	if (!stripe->agreement && !(stripe->want & ~stripe->valid))
 		return 0;
 	sources = find_sources(s, stripe, h, &good);
 	pick_from(&pick, h, good & s->prefer, stripe->want, geo->copies);
 	pick_from(&pick, h, good, stripe->want, geo->copies);
-	if (!(stripe->want & ~pick.shards))
+	if (stripe->want & ~pick.shards)
+		stripe->agreement = DSTB_SHARDS_COMPARED;
+	if (!stripe->agreement)
 		return pick.holders;
-	/* Without Q, a rebuild is only an exclusive or. */
-	good &= ~find_blamed(h);
-	pick_from(&pick, h, good, GENMASK(geo->data, 0), geo->data);
-	pick_from(&pick, h, good, ~0U, geo->data);
+	pick_from(&pick, h, good, ~0U, geo->copies);
 	pick_from(&pick, h, sources, ~0U, geo->data);
+	if (hweight32(pick.shards) < geo->data && !stripe->away)
+		pick_from(&pick, h, find_untouched(s, stripe, h), ~0U, geo->data);
 	return pick.holders;
+}
+
+/* With one more shard, the code would find the wrong one. */
+static bool needs_witness(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
+{
+	return stripe->differing && hweight16(stripe->valid) + 1 == s->word.geo->copies;
+}
+
+/*
+ * A holder that lacks the region has missed a write somewhere in it, and probably not here. Its old
+ * shard is right if k current ones agree with it.
+ */
+static u32 choose_witness(struct dstb_stripes *s, struct dstb_stripe *stripe,
+			  const struct dstb_holders *h)
+{
+	u32 tried = stripe->suspect | stripe->bad | stripe->away, i;
+
+	for (i = 0; needs_witness(s, stripe) && i < h->entry.nr; i++)
+		if (!(stripe->valid & BIT(h->entry.shards[i])) && !(tried & BIT(i)) &&
+		    dstb_cond_is(h->conds[i], DSTB_COND_READY) && !ask_search(s, stripe, h, i))
+			return BIT(i);
+	return 0;
+}
+
+static void hear_witnesses(struct dstb_stripes *s)
+{
+	u32 heard;
+
+	if (!dstb_stripes_round(s, REQ_OP_READ, choose_witness))
+		return;
+	dstb_for_each_stripe(s) {
+		struct dstb_extent entry;
+
+		heard = stripe->want ? stripe->send & stripe->done : 0;
+		if (!heard)
+			continue;
+		dstb_map_get(&s->path->set->map, dstb_stripe_extent(s, stripe), &entry);
+		dstb_stripe_decode(s, stripe);
+		stripe->done &= ~heard;
+		if (stripe->differing)
+			stripe->valid &= ~dstb_extent_shards(s->word.geo, &entry, heard);
+	}
 }
 
 /* The disks have only a part of a stalled transaction. So its stripes come from its memory. */
@@ -133,37 +216,107 @@ int dstb_stripe_error(const struct dstb_stripes *s, const struct dstb_stripe *st
  * dstb_stripes_read() - read or rebuild the shards that stripes want
  * @s:		the stripes. No write may reach them meanwhile, or the result is of no use
  *
- * A stripe that fails has all shards that can be read.
+ * A stripe that fails has all shards that can be read. If shards differ, the worker checks their
+ * region later, and tells the operator.
  *
  * Return: 0; -EAGAIN if a stripe needs a holder that is away, or -ENOLINK if no request may wait
- * for that; else -EIO if a stripe has too few shards.
+ * for that; else -EIO if a stripe has too few shards, or they differ.
  */
 int dstb_stripes_read(struct dstb_stripes *s)
 {
-	const struct dstb_geometry *geo = s->word.geo;
-	struct dstb_codeword word;
+	struct dstb_parity *parity = s->path->parity;
+	bool differ = false;
 	int result = 0;
 
 	s->err = 0;
-	if (dstb_journal_is_stalled(s->path->parity))
+	if (dstb_journal_is_stalled(parity))
 		take_stalled(s);
 	while (dstb_stripes_round(s, REQ_OP_READ, choose))
 		;
 	dstb_for_each_stripe(s) {
-		if (stripe->want & ~stripe->valid && hweight16(stripe->valid) >= geo->data) {
-			word = dstb_stripe_word(s, stripe);
-			dstb_code_complete(&word, stripe->valid);
-			stripe->valid = dstb_all_shards(geo);
-		}
+		if (stripe->want && stripe->agreement)
+			dstb_stripe_decode(s, stripe);
+		differ |= needs_witness(s, stripe);
+	}
+	if (differ)
+		hear_witnesses(s);
+	dstb_for_each_stripe(s) {
+		if (dstb_stripe_has_differed(stripe) &&
+		    !dstb_dispute_has(s->path->wi, stripe->address, DST_DISK_STRIPE))
+			parity->ops->check(s->path->set, stripe->address);
 		if (!result || result == -EIO)
 			result = dstb_stripe_error(s, stripe) ?: result;
 	}
 	return result;
 }
 
-static u32 failed_holders(const struct dstb_stripe *stripe)
+static u32 choose_one(struct dstb_stripes *s, struct dstb_stripe *stripe,
+		      const struct dstb_holders *h)
 {
-	return (stripe->suspect | stripe->bad) & ~stripe->done;
+	u32 good;
+
+	find_sources(s, stripe, h, &good);
+	return good & -good;
+}
+
+/* Tries once to read any one shard of each stripe. It rebuilds nothing. */
+void dstb_stripes_peek(struct dstb_stripes *s)
+{
+	dstb_stripes_round(s, REQ_OP_READ, choose_one);
+}
+
+/* A cache may have the test block of a dead disk. So the read counts only after a write. */
+static bool disk_works(struct dstb_node *node, void *block)
+{
+	struct dstb_meta_io mio = {
+		.node = node, .op = REQ_OP_WRITE, .fua = true, .unmapped = true,
+		.sector = DST_DISK_UNUSED_SECTOR, .nr_sectors = DST_DISK_STRIPE, .buf = block,
+	};
+
+	memset(block, 0, DSTB_STRIPE_BYTES);
+	dstb_meta_io_run(node->set, &mio, 1);
+	return !mio.status &&
+	       !dstb_meta_io_one(node, REQ_OP_READ, DST_DISK_UNUSED_SECTOR, DST_DISK_STRIPE, block);
+}
+
+/**
+ * dstb_stripe_disks_work() - tell bad sectors from a disk that has failed as a whole
+ * @s:		the stripes, after dstb_stripes_read()
+ * @stripe:	one of them
+ * @tested:	the holders of its extent that need no test. Gets those that have passed one
+ *
+ * Return: true if each disk that can't read the stripe can write and read another block.
+ */
+bool dstb_stripe_disks_work(struct dstb_stripes *s, const struct dstb_stripe *stripe, u32 *tested)
+{
+	unsigned long bad = stripe->bad & ~*tested;
+	struct dstb_holders h;
+	u32 i;
+
+	if (!bad)
+		return true;
+	dstb_holders_find(&h, s->path->wi, stripe->address);
+	for_each_set_bit(i, &bad, h.entry.nr) {
+		if (!disk_works(h.nodes[i], s->word.scratch))
+			return false;
+		*tested |= BIT(i);
+	}
+	return true;
+}
+
+/* Likewise for all stripes that have failed. */
+bool dstb_stripes_disks_work(struct dstb_stripes *s)
+{
+	u32 extent = DSTB_NO_EXTENT, tested = 0;
+
+	dstb_for_each_stripe(s) {
+		if (extent != dstb_stripe_extent(s, stripe))
+			tested = 0;
+		extent = dstb_stripe_extent(s, stripe);
+		if (dstb_stripe_error(s, stripe) && !dstb_stripe_disks_work(s, stripe, &tested))
+			return false;
+	}
+	return true;
 }
 
 /* Asks for repairs of what dstb_stripes_read() could not read. A disk that needs too many fails. */
@@ -175,9 +328,10 @@ void dstb_stripes_ask_repairs(struct dstb_stripes *s)
 	u32 i;
 
 	for (first = s->all; first < end; first = next) {
-		failed = failed_holders(first);
+		failed = dstb_stripe_failed_holders(first);
 		for (next = first + 1; failed && next < end; next++)
-			if (failed_holders(next) != failed || !(next->address % DSTB_GRANULE) ||
+			if (dstb_stripe_failed_holders(next) != failed ||
+			    !(next->address % DSTB_GRANULE) ||
 			    next->address != next[-1].address + DST_DISK_STRIPE)
 				break;
 		if (failed)
@@ -185,7 +339,7 @@ void dstb_stripes_ask_repairs(struct dstb_stripes *s)
 		for_each_set_bit(i, &failed, DST_DISK_MAX_WIDTH)
 			if (!s->path->repair(h.nodes[i], first->address,
 					     (next - first) * DST_DISK_STRIPE) &&
-			    !s->bulk && !dstb_stripe_error(s, first) &&
+			    !dstb_stripe_error(s, first) &&
 			    dstb_node_is_spare(h.nodes[i], DSTB_OTHERS_READY))
 				dstb_node_failed(h.nodes[i], DSTB_NO_EXTENT, "many reads failed");
 	}

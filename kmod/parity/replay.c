@@ -12,7 +12,6 @@
 
 #define RETRY		(HZ / 4)
 #define RETRY_DISK	(2 * HZ)	/* after an error of a disk */
-#define SHORT		8		/* the scan reads ahead after so few stripes */
 
 /* ---- stalled transactions ---- */
 
@@ -32,7 +31,7 @@ static int place(struct dstb_coder *coder)
 
 static int place_stalled(struct dstb_parity *parity)
 {
-	struct dstb_coder *stalled[DSTB_WRITE_CODERS], *coder;
+	struct dstb_coder *stalled[DSTB_MAX_CODERS], *coder;
 	u32 nr = 0, i;
 	int err = 0;
 
@@ -44,108 +43,7 @@ static int place_stalled(struct dstb_parity *parity)
 	return err;
 }
 
-/* ---- reading the journal ---- */
-
-/* Makes a read rebuild some @shards, as if their holders had failed. */
-static void distrust(struct dstb_stripes *log, u32 shards)
-{
-	struct dstb_extent entry;
-	u32 i;
-
-	dstb_for_each_stripe(log) {
-		dstb_map_get(&log->path->set->map, dstb_stripe_extent(log, stripe), &entry);
-		for (i = 0; i < entry.nr; i++)
-			stripe->bad |= shards & BIT(entry.shards[i]) ? BIT(i) : 0;
-	}
-}
-
-/* The stripes get their own results. Those that are unwritten have no valid shard, and no error. */
-static int read_log(struct dstb_coder *coder, u64 position, u32 nr, u32 distrusted)
-{
-	int err;
-
-	dstb_journal_locate(coder, position, nr, dstb_data_shards(coder->log.word.geo));
-	err = dstb_visit_begin(&coder->visit, &coder->log);
-	if (!err) {
-		distrust(&coder->log, distrusted);
-		dstb_stripes_read(&coder->log);
-	}
-	dstb_visit_end(&coder->visit, &coder->log);
-	return err;
-}
-
-static int error_at(const struct dstb_coder *coder, u32 i)
-{
-	int err = dstb_stripe_error(&coder->log, &coder->log.all[i]);
-
-	return err == -EIO ? -ENODATA : err;
-}
-
-/* Returns the header in stripe @i; NULL at the end of the journal; or an ERR_PTR. */
-static const struct dst_disk_transaction *header_at(struct dstb_coder *coder, u32 i, u64 position)
-{
-	/* If one holder in sync lacks a header, nothing of its transaction is in its place. */
-	if (!(coder->log.all[i].valid & dstb_data_shards(coder->log.word.geo)))
-		return error_at(coder, i) ? ERR_PTR(error_at(coder, i)) : NULL;
-	return dstb_transaction_header(coder, i, coder->parity->journal.tail.id, position);
-}
-
-/* Advances *@start over the transactions that later ones call finished. *@last: where it ends. */
-static int skip_finished(struct dstb_coder *coder, u64 *start, u64 *last)
-{
-	u64 position = *start, first = position, end = position;
-	const struct dst_disk_transaction *header;
-	u32 nr = 0;
-	int err;
-
-	for (;; position += nr + 1) {
-		if (position >= end) {
-			first = position;
-			end = first + (nr > SHORT ? 1 : dstb_stripes_room(coder->log.word.geo));
-			err = read_log(coder, first, end - first, 0);
-			if (err)
-				return err;
-		}
-		*last = position;
-		header = header_at(coder, position - first, position);
-		if (IS_ERR_OR_NULL(header))
-			return PTR_ERR_OR_ZERO(header);
-		*start = max(*start, le64_to_cpu(header->finished));
-		nr = le64_to_cpu(header->nr);
-	}
-}
-
-/* Reads @nr stripes as one transaction. Returns as load(). */
-static int try_load(struct dstb_coder *coder, u64 position, u32 nr, u32 distrusted)
-{
-	int err = read_log(coder, position, nr, distrusted);
-	const struct dst_disk_transaction *header;
-	u32 i;
-
-	for (i = 1; i < nr && !err; i++)
-		err = error_at(coder, i);
-	header = err ? ERR_PTR(err) : header_at(coder, 0, position);
-	return IS_ERR_OR_NULL(header) ? PTR_ERR_OR_ZERO(header) :
-					dstb_transaction_unpack(coder, header);
-}
-
-/* Reads a transaction. Returns 1; 0 if it is torn, or there is none; or an error. */
-static int load(struct dstb_coder *coder, u64 position)
-{
-	int found = read_log(coder, position, 1, 0);
-	const struct dst_disk_transaction *header;
-	u32 nr, shard;
-
-	header = found ? ERR_PTR(found) : header_at(coder, 0, position);
-	if (IS_ERR_OR_NULL(header))
-		return PTR_ERR_OR_ZERO(header);
-	nr = le64_to_cpu(header->nr) + 1;
-	found = try_load(coder, position, nr, 0);
-	/* A shard that has changed silently looks like a torn transaction. */
-	for (shard = 0; !found && shard < coder->log.word.geo->data; shard++)
-		found = try_load(coder, position, nr, BIT(shard)) > 0;
-	return found;
-}
+/* ---- the replay ---- */
 
 /* Notes the stripes of a transaction that the scan has read. Returns 0 or -ENOMEM. */
 static int note_stripes(struct dstb_coder *coder, u64 position)
@@ -211,13 +109,13 @@ static int scan(struct dstb_parity *parity)
 {
 	struct dstb_coder *coder = dstb_coder_get(parity);
 	u64 start = parity->journal.tail.position, end = start, position;
-	int found = skip_finished(coder, &start, &end) ?: load(coder, start);
+	int found = dstb_scan_headers(coder, &start, &end) ?: dstb_scan_load(coder, start);
 	u32 nr = 0;
 
 	for (position = start; found > 0; nr++) {
 		found = note_stripes(coder, position);
 		position += coder->log.nr;
-		found = found ?: load(coder, position);
+		found = found ?: dstb_scan_load(coder, position);
 	}
 	parity->journal.end = position;
 	if (!found && nr)
@@ -232,23 +130,36 @@ static int scan(struct dstb_parity *parity)
 	return 0;
 }
 
+/* Reads wait for the end of the replay. So stalled transactions must not use up its coders. */
+static struct dstb_coder *get_coder(struct dstb_parity *parity)
+{
+	struct dstb_coder *coder = dstb_coder_get(parity);
+
+	return coder || !dstb_parity_add_coder(parity, WRITE) ? coder : dstb_coder_get(parity);
+}
+
 static int replay_next(struct dstb_parity *parity)
 {
 	struct dstb_journal *journal = &parity->journal;
-	struct dstb_coder *coder = journal->loaded ?: dstb_coder_get(parity);
+	struct dstb_coder *coder;
 	int found, err;
 
+	if (journal->head >= journal->end) {
+		set_phase(parity, DSTB_JOURNAL_REPLAYED, journal->head);
+		return 0;
+	}
+	coder = journal->loaded ?: get_coder(parity);
 	if (!coder)
 		return place_stalled(parity);
 	/* A disk that hangs may still read the memory of an earlier try. That must not change. */
-	found = journal->loaded ? 1 : journal->head < journal->end ? load(coder, journal->head) : 0;
+	found = journal->loaded ? 1 : dstb_scan_load(coder, journal->head);
 	if (found <= 0) {
 		dstb_coder_put(coder);
 		if (!found)
-			set_phase(parity, DSTB_JOURNAL_REPLAYED, journal->head);
+			journal->end = journal->head;
 		return found;
 	}
-	err = store_again(coder, journal->head);
+	err = coder->stored ? store_again(coder, journal->head) : 0;
 	journal->loaded = err ? coder : NULL;
 	if (err)
 		return err;
@@ -268,6 +179,7 @@ void dstb_replay_end(struct dstb_parity *parity)
 	journal->tail = (struct dstb_tail) { .id = get_random_u64() | 1 };
 	journal->head = 0;
 	journal->barrier = 0;
+	journal->discarded = 0;
 	xa_destroy(&journal->latest);
 	WRITE_ONCE(journal->phase, DSTB_JOURNAL_OPENING);
 }

@@ -48,6 +48,20 @@ static void read_ended(struct dstb_leg *leg, blk_status_t status)
 	dstb_coders_request(io);
 }
 
+/* A local disk that hangs keeps the pages of a read. Those of a coder can be left behind. */
+static bool is_hedged(const struct dstb_io *io, const struct dstb_node *node)
+{
+	struct dstb_pick_leg leg;
+	u32 hedge_us;
+
+	if (!node->ep->at.path[0])
+		return false;
+	leg = dstb_node_pick_leg(node);
+	dstb_pick_read(&io->path->set->binding, io->req.bio->bi_iter.bi_sector, io->req.nr_sectors,
+		       &leg, 1, &hedge_us);
+	return hedge_us != DSTB_HEDGE_DEFAULT && hedge_us != DSTB_HEDGE_NEVER;
+}
+
 /* Returns true if the holder in @slot has the data of a read, and is in service. */
 static bool may_read(struct dstb_io *io, u32 slot)
 {
@@ -63,9 +77,11 @@ static bool may_read(struct dstb_io *io, u32 slot)
 		return false;
 	smp_rmb(); /* the region, then the list: a resync commits an erasure before it passes it */
 	return !dstb_erasures_near(io->path->wi, io->address, io->req.nr_sectors) &&
+	       !dstb_dispute_has(io->path->wi, io->address, io->req.nr_sectors) &&
 	       !(unlikely(READ_ONCE(node->disk.unanswered.searched)) &&
 		 dstb_unanswered_check(&node->disk.unanswered, leg->sector, io->req.nr_sectors,
-				       true));
+				       true)) &&
+	       !is_hedged(io, node);
 }
 
 /* Returns false if a read needs a coder. */

@@ -14,6 +14,14 @@
 #define DSTB_MAX_STRIPES	(DST_DISK_MAX_STRIPES + 1)	/* with a header */
 #define DSTB_STRIPE_LEGS	192U				/* at a time */
 
+/* What a read knows about the shards of a stripe. */
+enum dstb_agreement {
+	DSTB_SHARDS_UNASKED,	/* only the wanted ones are read, if that is possible */
+	DSTB_SHARDS_COMPARED,	/* all are read. They agree, if need be after a correction */
+	DSTB_SHARDS_SUSPECT,	/* only k were read, in an extent with unlisted differences */
+	DSTB_SHARDS_DIFFER,	/* any of them may be wrong, so none is rebuilt */
+};
+
 /**
  * struct dstb_stripe - one stripe. The masks up to @held are of shards, the others of holders
  * @address:	a multiple of DST_DISK_STRIPE
@@ -27,6 +35,9 @@
  * @suspect:	have failed a read
  * @bad:	have failed again, for this stripe alone
  * @away:	could not be reached
+ * @agreement:	enum dstb_agreement. The caller of a read may set DSTB_SHARDS_COMPARED
+ * @differing:	sectors in which that read has found a difference, and could not correct it
+ * @wrong:	for each shard, the sectors that it has corrected in memory
  */
 struct dstb_stripe {
 	u64 address;
@@ -40,6 +51,9 @@ struct dstb_stripe {
 	u32 suspect;
 	u32 bad;
 	u32 away;
+	u8 agreement;
+	u8 differing;
+	u8 wrong[DST_DISK_MAX_SHARDS];
 };
 
 /**
@@ -62,6 +76,8 @@ struct dstb_stripe_leg {
  * @bulk:	the copier whose I/O this is; NULL for requests
  * @word:	the memory of the first stripe. In each shard, the others follow it
  * @prefer:	of two holders with the same shard, one in this mask is read
+ * @blamed:	the disk that the operator calls wrong, or null
+ * @trusted:	the disk whose old versions of erased shards the operator accepts, or null
  * @err:	the last error that more rounds can't mend
  * @awaited:	a node for which a write must wait, or NULL
  * @seen:	its condition then
@@ -76,6 +92,8 @@ struct dstb_stripes {
 	const struct dstb_bulk *bulk;
 	struct dstb_codeword word;
 	u32 prefer;
+	uuid_t blamed;
+	uuid_t trusted;
 	int err;
 	struct dstb_node *awaited;
 	struct dstb_cond seen;
@@ -150,6 +168,17 @@ static inline u32 dstb_stripe_extent(const struct dstb_stripes *s, const struct 
 	return stripe->address >> s->word.geo->shift;
 }
 
+static inline u32 dstb_stripe_failed_holders(const struct dstb_stripe *stripe)
+{
+	return (stripe->suspect | stripe->bad) & ~stripe->done;
+}
+
+/* Returns true if the shards of a stripe, as they are on the disks, were found to differ. */
+static inline bool dstb_stripe_has_differed(const struct dstb_stripe *stripe)
+{
+	return stripe->differing || memchr_inv(stripe->wrong, 0, sizeof(stripe->wrong));
+}
+
 /* stripes.c */
 void dstb_stripes_init(struct dstb_stripes *s, struct dstb_io_path *path, void *buf, u32 room);
 size_t dstb_stripes_bytes(const struct dstb_geometry *geo, u32 room);
@@ -161,9 +190,17 @@ bool dstb_stripes_round(struct dstb_stripes *s, enum req_op op,
 			u32 (*choose)(struct dstb_stripes *s, struct dstb_stripe *stripe,
 				      const struct dstb_holders *h));
 
+/* decode.c */
+u32 dstb_stripe_beyond_end(const struct dstb_stripes *s, const struct dstb_stripe *stripe);
+void dstb_stripe_decode(struct dstb_stripes *s, struct dstb_stripe *stripe);
+u32 dstb_stripe_stand_in(struct dstb_stripes *s, struct dstb_stripe *stripe);
+
 /* read.c */
 int dstb_stripe_error(const struct dstb_stripes *s, const struct dstb_stripe *stripe);
 int dstb_stripes_read(struct dstb_stripes *s);
+void dstb_stripes_peek(struct dstb_stripes *s);
+bool dstb_stripe_disks_work(struct dstb_stripes *s, const struct dstb_stripe *stripe, u32 *tested);
+bool dstb_stripes_disks_work(struct dstb_stripes *s);
 void dstb_stripes_ask_repairs(struct dstb_stripes *s);
 
 /* write.c */

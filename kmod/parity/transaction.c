@@ -3,7 +3,7 @@
  * A transaction has all shards of data of some stripes, after a header. The journal is coded like
  * any extent, so the same parity serves there and in place.
  *
- * A stripe with lost sectors lacks some shards of data. It can't have parity in its place.
+ * A stripe with lost sectors has invented data in their place, which is never written there.
  */
 #include <linux/crc32c.h>
 
@@ -15,7 +15,7 @@
 #define XXH_PRIME_3	0x165667b19e3779f9ULL
 #define XXH_PRIME_4	0x85ebca77c2b2ae63ULL
 
-static_assert(sizeof(struct dst_disk_transaction) <= DSTB_STRIPE_BYTES);
+static_assert(sizeof(struct dst_disk_transaction) <= DST_DISK_HEADER_AGAIN);
 
 static __le32 header_crc(const struct dst_disk_transaction *header)
 {
@@ -66,15 +66,19 @@ static __le32 data_hash(const struct dstb_stripes *data, const struct dst_disk_t
 	return cpu_to_le32(lower_32_bits(hash));
 }
 
-/* Gives each shard of data the header, and computes all parity. */
+/* Gives each shard the header, so that any one of them says which stripes may be torn. */
 static void encode(struct dstb_stripes *log, const void *header)
 {
 	const struct dstb_geometry *geo = log->word.geo;
+	u32 bytes = sizeof(struct dst_disk_transaction), shard;
+	void *first = log->word.first;
 	struct dstb_codeword word;
-	u32 shard;
 
-	for (shard = 0; shard < geo->data; shard++)
-		memmove(dstb_stripe_data(log, log->all, shard), header, DSTB_STRIPE_BYTES);
+	memmove(first, header, bytes);
+	memset(first + bytes, 0, DSTB_STRIPE_BYTES - bytes);
+	for (shard = 1; shard < geo->data; shard++)
+		memcpy(dstb_stripe_data(log, log->all, shard), first, DSTB_STRIPE_BYTES);
+	memcpy(first + DST_DISK_HEADER_AGAIN, first, bytes);
 	dstb_for_each_stripe(log) {
 		word = dstb_stripe_word(log, stripe);
 		dstb_code_complete(&word, dstb_data_shards(geo));
@@ -92,16 +96,16 @@ void dstb_transaction_seal(struct dstb_coder *coder, u64 id, u64 finished)
 	struct dst_disk_transaction *header = coder->log.word.first;
 	u32 i;
 
-	memset(coder->log.word.first, 0, DSTB_STRIPE_BYTES);
+	memset(header, 0, sizeof(*header));
 	header->journal = cpu_to_le64(id);
 	header->position = cpu_to_le64(coder->position);
 	header->finished = cpu_to_le64(finished);
 	header->nr = cpu_to_le64(coder->data.nr);
 	for (i = 0; i < coder->data.nr; i++) {
-		header->stripes[i].address = cpu_to_le64(coder->data.all[i].address);
-		header->stripes[i].shards = cpu_to_le64(coder->data.all[i].valid);
+		header->addresses[i] = cpu_to_le64(coder->data.all[i].address);
+		header->shards[i] = cpu_to_le16(coder->data.all[i].valid);
 	}
-	header->data_crc = data_hash(&coder->data, header);
+	header->data_hash = data_hash(&coder->data, header);
 	header->crc = header_crc(header);
 	encode(&coder->log, header);
 }
@@ -114,9 +118,9 @@ static bool is_valid(const struct dst_disk_transaction *header, const struct dst
 	    le64_to_cpu(header->finished) > le64_to_cpu(header->position))
 		return false;
 	while (nr--) {
-		address = le64_to_cpu(header->stripes[nr].address);
+		address = le64_to_cpu(header->addresses[nr]);
 		if (address % DST_DISK_STRIPE || address < dstb_journal_sectors(geo) ||
-		    le64_to_cpu(header->stripes[nr].shards) > dstb_all_shards(geo))
+		    le16_to_cpu(header->shards[nr]) > dstb_all_shards(geo))
 			return false;
 	}
 	return true;
@@ -139,8 +143,9 @@ const struct dst_disk_transaction *dstb_transaction_header(const struct dstb_cod
 	unsigned long valid = log->all[i].valid;
 	u32 shard;
 
-	for_each_set_bit(shard, &valid, log->word.geo->data) {
-		header = dstb_stripe_data(log, &log->all[i], shard);
+	for_each_set_bit(shard, &valid, log->word.geo->copies) {
+		header = dstb_stripe_data(log, &log->all[i], shard) +
+			 (shard < log->word.geo->data ? 0 : DST_DISK_HEADER_AGAIN);
 		if (le64_to_cpu(header->journal) == id &&
 		    le64_to_cpu(header->position) == position && is_valid(header, log->word.geo))
 			return header;
@@ -148,40 +153,50 @@ const struct dst_disk_transaction *dstb_transaction_header(const struct dstb_cod
 	return NULL;
 }
 
-/* Prepares a transaction that was read to be written again. Returns false if it is torn. */
-bool dstb_transaction_unpack(struct dstb_coder *coder, const struct dst_disk_transaction *header)
+/* Gives coder->data the stripes that a header names, with their shards. */
+void dstb_transaction_list(struct dstb_coder *coder, const struct dst_disk_transaction *header)
 {
 	struct dstb_stripes *data = &coder->data;
 	u32 i;
 
 	for (i = 0, data->nr = 0; i < le64_to_cpu(header->nr); i++) {
-		dstb_stripes_add(data, le64_to_cpu(header->stripes[i].address), 1,
-				 le64_to_cpu(header->stripes[i].shards));
+		dstb_stripes_add(data, le64_to_cpu(header->addresses[i]), 1,
+				 le16_to_cpu(header->shards[i]));
 		data->all[i].valid = data->all[i].want;
 	}
-	if (coder->log.nr != data->nr + 1 || header->data_crc != data_hash(data, header))
+}
+
+/* Prepares a transaction that was read to be written again. Returns false if it is torn. */
+bool dstb_transaction_unpack(struct dstb_coder *coder, const struct dst_disk_transaction *header)
+{
+	dstb_transaction_list(coder, header);
+	if (coder->log.nr != coder->data.nr + 1 ||
+	    header->data_hash != data_hash(&coder->data, header))
 		return false;
 	encode(&coder->log, header);
 	return true;
 }
 
 /**
- * dstb_transaction_erase_parity() - commit that the stripes with lost sectors have no parity
+ * dstb_transaction_erase_parity() - commit that the parity which is not valid is of no use
  * @coder:	has a transaction, which has passed its gates
+ *
+ * Data that is not valid then has no redundancy, so the operator learns that it is lost.
  *
  * Return: 0; -EAGAIN; or -EIO if the list of lost sectors is full.
  */
 int dstb_transaction_erase_parity(struct dstb_coder *coder)
 {
 	struct dstb_write_intent *wi = coder->parity->path->wi;
-	u32 parity = dstb_parity_shards(&wi->set->map.geo);
+	const struct dstb_geometry *geo = &wi->set->map.geo;
 	bool any = false;
 
 	dstb_for_each_stripe(&coder->data) {
-		if (!stripe->want || stripe->valid & parity)
+		if (!stripe->want || !(dstb_parity_shards(geo) & ~stripe->valid))
 			continue;
-		if (!dstb_erasures_add(wi, stripe->address, parity, 0))
+		if (!dstb_erasures_void(wi, stripe->address, dstb_parity_shards(geo) & ~stripe->valid))
 			return -EIO;
+		dstb_erasures_add(wi, stripe->address, dstb_data_shards(geo) & ~stripe->valid);
 		any = true;
 	}
 	return !any || coder->parity->ops->commit_lost(wi->set) ? 0 : -EAGAIN;

@@ -6,6 +6,7 @@
  * It waits for the grace time of a holder, but not for one that can't be given up.
  */
 #include "parity/stripes.h"
+#include "regions/erasures.h"
 
 #define POLL	(HZ / 20)
 
@@ -63,10 +64,14 @@ static u32 skip_outdated(struct dstb_stripes *s, struct dstb_stripe *stripe,
 {
 	u32 i;
 
-	for (i = 0; i < h->entry.nr; i++)
-		if (lacks(stripe, h, i) && (!dstb_node_skip(h->nodes[i]) ||
-					    dstb_node_has_mark(h->nodes[i], DSTB_MARK_RECORDED)))
+	for (i = 0; i < h->entry.nr; i++) {
+		if (!lacks(stripe, h, i))
+			continue;
+		dstb_skipped_add(s->path->wi, stripe->address, h->entry.shards[i]);
+		if (!dstb_node_skip(h->nodes[i]) ||
+		    dstb_node_has_mark(h->nodes[i], DSTB_MARK_RECORDED))
 			await(s, h, i);
+	}
 	return 0;
 }
 

@@ -36,7 +36,7 @@ static u32 check_hedge(struct dstb_binding *binding, u32 hedge_us, bool named)
  * @sector:	first sector, in the volume
  * @nr_sectors:	length
  * @legs:	the legs to choose from, all in sync
- * @nr_legs:	number of @legs, at least 2
+ * @nr_legs:	number of @legs: at least 2, or 1 with parity
  * @hedge_us:	gets microseconds, DSTB_HEDGE_DEFAULT or DSTB_HEDGE_NEVER
  *
  * A wrong answer of the policy is counted, and replaced by the default.

@@ -6,6 +6,9 @@
  * That is safe only while these copies have missed no write to it. So disputed sectors are in the
  * list of lost ones, at their address plus DST_DISK_DISPUTED: a write takes them out of the record
  * before it is acknowledged. Reads of them succeed.
+ *
+ * With parity, whole stripes are disputed. No shard is rebuilt from them (parity/decode.c), so
+ * no wrong version spreads, and a holder that is no keeper is not overwritten either.
  */
 #include "regions/regions.h"
 
@@ -20,7 +23,8 @@ u32 dstb_dispute_extent(struct dstb_write_intent *wi, const struct dstb_node *no
 	return nr;
 }
 
-static bool is_unlisted(const struct dstb_write_intent *wi, u64 address)
+/* Returns true if the list lacks disputed sectors in the extent of an address. Any context. */
+bool dstb_dispute_is_unlisted(const struct dstb_write_intent *wi, u64 address)
 {
 	const struct dstb_map *map = &wi->set->map;
 
@@ -30,7 +34,7 @@ static bool is_unlisted(const struct dstb_write_intent *wi, u64 address)
 /* Returns true if the copies may be known to differ in @nr sectors of one extent. Any context. */
 bool dstb_dispute_has(struct dstb_write_intent *wi, u64 address, u64 nr)
 {
-	return is_unlisted(wi, address) ||
+	return dstb_dispute_is_unlisted(wi, address) ||
 	       dstb_lost_has(&wi->lost, DST_DISK_DISPUTED + address, nr);
 }
 
@@ -41,7 +45,9 @@ bool dstb_dispute_spreads(struct dstb_write_intent *wi, const struct dstb_node *
 	bool disputed;
 	u32 len;
 
-	if (is_unlisted(wi, address))
+	if (dstb_has_parity(&wi->set->map.geo))
+		return false;
+	if (dstb_dispute_is_unlisted(wi, address))
 		return true;
 	for (; READ_ONCE(wi->lost.nr) && address < end; address += len) {
 		len = dstb_lost_extent(&wi->lost, DST_DISK_DISPUTED + address,
@@ -53,7 +59,7 @@ bool dstb_dispute_spreads(struct dstb_write_intent *wi, const struct dstb_node *
 }
 
 /**
- * dstb_dispute_add() - note that the copies differ in a block
+ * dstb_dispute_add() - note that the copies differ in a block, or the shards in a stripe
  * @wi:		the bitmap of the volume
  * @place:	the holders of the block
  * @legs:	a bit for each of them that has missed no write to it
@@ -65,7 +71,8 @@ bool dstb_dispute_spreads(struct dstb_write_intent *wi, const struct dstb_node *
 bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement *place,
 		      unsigned long legs, u64 address)
 {
-	u64 block = BIT_ULL(wi->set->map.geo.block_size >> SECTOR_SHIFT) - 1;
+	const struct dstb_geometry *geo = &wi->set->map.geo;
+	u32 nr = dstb_has_parity(geo) ? DST_DISK_STRIPE : geo->block_size >> SECTOR_SHIFT;
 	u64 first = DST_DISK_DISPUTED + round_down(address, SPAN);
 	struct dstb_keepers keepers = {};
 	const struct dstb_node *node;
@@ -86,9 +93,9 @@ bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement 
 				dstb_keeper(dstb_node_id(node), DST_DISK_KEPT_CURRENT);
 	}
 	return !dstb_lost_prepare(&wi->lost) &&
-	       dstb_lost_add(&wi->lost, first, block << address % SPAN, &keepers,
+	       dstb_lost_add(&wi->lost, first, (BIT_ULL(nr) - 1) << address % SPAN, &keepers,
 			     wi->set->nr_nodes) &&
-	       keepers.nr <= DST_DISK_KEEPERS;
+	       (keepers.nr <= DST_DISK_KEEPERS || dstb_has_parity(geo));
 }
 
 /* Returns the flags for an extent whose new holder, which @entry has, gets a disputed version. */

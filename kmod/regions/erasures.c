@@ -38,24 +38,55 @@ bool dstb_erased_on(struct dstb_write_intent *wi, const struct dstb_node *node, 
 	return kept != DST_DISK_KEPT_UNREADABLE && kept != DST_DISK_KEPT_CURRENT;
 }
 
-static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, u32 keep)
+/* Returns true if the list says that the shards of a stripe differ. */
+bool dstb_stripe_is_disputed(struct dstb_write_intent *wi, u64 address)
+{
+	bool listed = false;
+
+	if (READ_ONCE(wi->lost.nr))
+		dstb_lost_extent(&wi->lost, DST_DISK_DISPUTED + address, 1, &listed);
+	return listed;
+}
+
+/* Returns true if a stripe is disputed, and a node has missed no write to it. */
+bool dstb_stripe_is_kept(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address)
+{
+	bool keeps = false;
+
+	if (READ_ONCE(wi->lost.nr))
+		dstb_dispute_extent(wi, node, address, 1, &keeps);
+	return keeps;
+}
+
+/* No write and no resync changes an erased shard. So its keepers stay what they are. */
+static enum dst_disk_kept find_kept(struct dstb_write_intent *wi, const struct dstb_node *node,
+				    u64 address, u32 shard)
+{
+	if (is_listed(wi, address, shard))
+		return dstb_node_kept(wi, node, dstb_erasure(address, shard), 1);
+	if (dstb_node_has_region(node, dstb_write_intent_region(wi, address)) ||
+	    dstb_shard_is_untouched(wi, node, address, shard))
+		return dstb_node_is_ready(node) ? DST_DISK_KEPT_UNREADABLE : DST_DISK_KEPT_CURRENT;
+	return READ_ONCE(node->sync.blank) ? DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD;
+}
+
+static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool keep)
 {
 	u64 erasure = dstb_erasure(address, shard);
 	u32 low = address % DST_DISK_LOST_SECTORS, i;
 	struct dstb_keepers keepers = {};
 	const struct dstb_node *node;
 	struct dstb_extent entry;
-	enum dst_disk_kept kept;
 
 	dstb_map_get(&wi->set->map, address >> wi->set->map.geo.shift, &entry);
-	for (i = 0; i < entry.nr; i++) {
+	for (i = 0; keep && i < entry.nr; i++) {
 		node = wi->set->nodes[dstb_slot_node(entry.slots[i])];
-		kept = dstb_node_is_ready(node) ? DST_DISK_KEPT_UNREADABLE : DST_DISK_KEPT_CURRENT;
-		if (entry.shards[i] == shard && keep & BIT(i) &&
-		    !dstb_erased_on(wi, node, address, shard))
-			keepers.all[keepers.nr++] = dstb_keeper(dstb_node_id(node), kept);
+		if (entry.shards[i] == shard)
+			keepers.all[keepers.nr++] =
+				dstb_keeper(dstb_node_id(node), find_kept(wi, node, address, shard));
 	}
-	if (!dstb_lost_add(&wi->lost, erasure - low, (BIT_ULL(DST_DISK_STRIPE) - 1) << low,
+	if (dstb_lost_prepare(&wi->lost) ||
+	    !dstb_lost_add(&wi->lost, erasure - low, (BIT_ULL(DST_DISK_STRIPE) - 1) << low,
 			   &keepers, wi->set->nr_nodes))
 		return false;
 	/* The stripes of an entry share its keepers. So only those of all of them stay. */
@@ -66,22 +97,33 @@ static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, u32 ke
 }
 
 /**
- * dstb_erasures_add() - note that some shards of a stripe are invalid
+ * dstb_erasures_add() - note that some shards of a stripe can't be read or rebuilt
  * @wi:		the bitmap of the volume
  * @address:	of the stripe. No write reaches it now
- * @shards:	a bit for each of them
- * @keepers:	a bit for each holder whose slot stays as valid as it is
+ * @shards:	a bit for each of them. Their holders become keepers
  *
- * The list must be committed before the other holders, or new ones, count as having the stripe.
+ * The list must be committed before a holder that lacks the stripe counts as having it.
  *
  * Return: false if the list has no room.
  */
-bool dstb_erasures_add(struct dstb_write_intent *wi, u64 address, unsigned long shards, u32 keepers)
+bool dstb_erasures_add(struct dstb_write_intent *wi, u64 address, unsigned long shards)
 {
 	u32 shard;
 
 	for_each_set_bit(shard, &shards, DST_DISK_MAX_SHARDS)
-		if (dstb_lost_prepare(&wi->lost) || !add_one(wi, address, shard, keepers))
+		if ((!is_listed(wi, address, shard) && dstb_lost_is_full(wi)) ||
+		    !add_one(wi, address, shard, true))
+			return false;
+	return true;
+}
+
+/* Likewise for parity that does not fit the data any more. It has no keepers, and a reserve. */
+bool dstb_erasures_void(struct dstb_write_intent *wi, u64 address, unsigned long shards)
+{
+	u32 shard;
+
+	for_each_set_bit(shard, &shards, DST_DISK_MAX_SHARDS)
+		if (!add_one(wi, address, shard, false))
 			return false;
 	return true;
 }
@@ -121,19 +163,43 @@ bool dstb_erasures_next(struct dstb_write_intent *wi, u64 *cursor, u64 *sector)
 	return false;
 }
 
-/* Like dstb_lost_summarize(), but all in sectors of the volume. */
+/* A block can't be written while the resync has yet to bring its region to its holder. */
+static bool can_be_written(struct dstb_write_intent *wi, u64 erasure)
+{
+	u64 address = dstb_erasure_address(erasure);
+	struct dstb_node_set *set = wi->set;
+	struct dstb_extent entry = {};
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	if (address < dstb_address_end(&set->map.geo))
+		dstb_map_get(&set->map, address >> set->map.geo.shift, &entry);
+	for (i = 0; i < entry.nr; i++)
+		if (entry.shards[i] == dstb_erasure_shard(erasure) &&
+		    dstb_node_has_region(set->nodes[dstb_slot_node(entry.slots[i])],
+					 dstb_write_intent_region(wi, address)))
+			return true;
+	return false;
+}
+
+/* Like dstb_lost_summarize(), in sectors of the volume. Blocks that can be written come first. */
 struct dstb_lost_summary dstb_erasures_summarize(struct dstb_write_intent *wi)
 {
-	struct dstb_lost_summary summary = {};
+	struct dstb_lost_summary summaries[2] = {}, *summary;
 	u64 cursor = 0, sector;
+	u32 len;
 
-	for (; dstb_erasures_next(wi, &cursor, &sector); summary.total += DST_DISK_STRIPE) {
-		if (!summary.total || sector < summary.first) {
-			summary.first = sector;
-			summary.length = 0;
+	for (; dstb_erasures_next(wi, &cursor, &sector); summary->total += len) {
+		len = min_t(u64, DST_DISK_STRIPE, wi->set->map.geo.capacity - sector);
+		summary = &summaries[!can_be_written(wi, cursor - DST_DISK_STRIPE)];
+		if (!summary->total || sector < summary->first) {
+			summary->first = sector;
+			summary->length = 0;
 		}
-		if (sector == summary.first + summary.length)
-			summary.length += DST_DISK_STRIPE;
+		if (sector == summary->first + summary->length)
+			summary->length += len;
 	}
-	return summary;
+	summary = &summaries[!summaries[0].total];
+	summary->total = summaries[0].total + summaries[1].total;
+	return *summary;
 }

@@ -15,6 +15,23 @@ static inline u64 dstb_erasures_span(u64 nr)
 	return round_up(nr, DST_DISK_LOST_SECTORS) * DST_DISK_MAX_SHARDS;
 }
 
+/*
+ * Returns true if the list takes no more lost sectors. With parity, the write that ends one erasure
+ * may need two others. So a quarter is reserved for these. Any context.
+ */
+static inline bool dstb_lost_is_full(const struct dstb_write_intent *wi)
+{
+	u32 most = dstb_disk_max_lost(READ_ONCE(wi->set->nr_nodes));
+
+	return READ_ONCE(wi->lost.nr) >= most - (dstb_has_parity(&wi->set->map.geo) ? most / 4 : 0);
+}
+
+/* Returns true if any shard has an erasure. Any context. */
+static inline bool dstb_erasures_any(struct dstb_write_intent *wi)
+{
+	return dstb_lost_has(&wi->lost, DST_DISK_ERASED, DST_DISK_ERASED);
+}
+
 /* Returns false if no shard has an erasure in @nr addresses. Any context. */
 static inline bool dstb_erasures_near(struct dstb_write_intent *wi, u64 address, u32 nr)
 {
@@ -40,11 +57,35 @@ static inline void dstb_erasures_drop(struct dstb_write_intent *wi, u64 address,
 	dstb_lost_drop(&wi->lost, dstb_erasure(address, 0), dstb_erasures_span(nr));
 }
 
+/* Likewise for all stripes from @address on. */
+static inline void dstb_erasures_drop_from(struct dstb_write_intent *wi, u64 address)
+{
+	u64 first = dstb_erasure(address, 0);
+
+	dstb_lost_drop(&wi->lost, first, DST_DISK_DISPUTED - first);
+}
+
+/* A node whose disk was rolled back, or has diverged, is no keeper. Process context. */
+static inline void dstb_erasures_exclude(struct dstb_write_intent *wi, const struct dstb_node *node)
+{
+	dstb_lost_pass(&wi->lost, DST_DISK_ERASED, DST_DISK_ERASED, dstb_node_id(node), true);
+}
+
+/* skipped.c */
+void dstb_skipped_add(struct dstb_write_intent *wi, u64 address, u32 shard);
+void dstb_skipped_add_piece(struct dstb_write_intent *wi, u64 address);
+bool dstb_shard_is_untouched(const struct dstb_write_intent *wi, const struct dstb_node *node,
+			     u64 address, u32 shard);
+void dstb_skipped_node_synced(struct dstb_write_intent *wi, struct dstb_node *node);
+
+/* erasures.c */
+bool dstb_stripe_is_disputed(struct dstb_write_intent *wi, u64 address);
+bool dstb_stripe_is_kept(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address);
 u32 dstb_erased_shards(struct dstb_write_intent *wi, u64 address);
 bool dstb_erased_on(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
 		    u32 shard);
-bool dstb_erasures_add(struct dstb_write_intent *wi, u64 address, unsigned long shards,
-		       u32 keepers);
+bool dstb_erasures_add(struct dstb_write_intent *wi, u64 address, unsigned long shards);
+bool dstb_erasures_void(struct dstb_write_intent *wi, u64 address, unsigned long shards);
 void dstb_erasures_end(struct dstb_write_intent *wi, u64 address, unsigned long shards);
 bool dstb_erasures_next(struct dstb_write_intent *wi, u64 *cursor, u64 *sector);
 struct dstb_lost_summary dstb_erasures_summarize(struct dstb_write_intent *wi);

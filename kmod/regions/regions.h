@@ -136,6 +136,8 @@ struct dstb_clean_pass {
 	bool more;
 };
 
+#define DSTB_SKIPPED_SHIFT	22	/* log2 of the bits in dstb_write_intent.skipped */
+
 /**
  * struct dstb_write_intent - the write-intent bitmap of a volume
  * @set:	the nodes that store it
@@ -145,6 +147,8 @@ struct dstb_clean_pass {
  * @shift:	log2 of a region's sectors
  * @unclean:	regions whose copies may differ although no node lacks them
  * @seen:	unclean regions that were read; the resync takes them first
+ * @unchecked:	regions whose shards the worker is to compare: resync/check.c
+ * @skipped:	with parity, the filter of skipped.c; else NULL
  * @idle:	regions that have had no write and no lock since @pass began
  * @buckets:	hash table of the slots in use
  * @hash_bits:	log2 of the number of buckets
@@ -184,6 +188,8 @@ struct dstb_write_intent {
 	u32 shift;
 	unsigned long *unclean;
 	unsigned long *seen;
+	unsigned long *unchecked;
+	unsigned long *skipped;
 	unsigned long *idle;
 	struct dstb_write_intent_bucket *buckets;
 	u32 hash_bits;
@@ -329,6 +335,7 @@ void dstb_clean_init(struct dstb_write_intent *wi);
 /* dispute.c */
 u32 dstb_dispute_extent(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
 			u32 nr, bool *keeps);
+bool dstb_dispute_is_unlisted(const struct dstb_write_intent *wi, u64 address);
 bool dstb_dispute_has(struct dstb_write_intent *wi, u64 address, u64 nr);
 bool dstb_dispute_spreads(struct dstb_write_intent *wi, const struct dstb_node *node, u32 nr);
 bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement *place,

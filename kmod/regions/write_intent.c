@@ -588,11 +588,18 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 	wi->bits = dstb_bitmap_alloc(wi->nr_regions);
 	wi->unclean = dstb_bitmap_alloc(wi->nr_regions);
 	wi->seen = dstb_bitmap_alloc(wi->nr_regions);
+	wi->unchecked = dstb_bitmap_alloc(wi->nr_regions);
 	wi->idle = dstb_bitmap_alloc(wi->nr_regions);
 	wi->buckets = kvcalloc(BIT(wi->hash_bits), sizeof(*wi->buckets), GFP_KERNEL);
 	wi->slots = vcalloc(wi->nr_slots, sizeof(*wi->slots));
-	if (!wi->bits || !wi->unclean || !wi->seen || !wi->idle || !wi->buckets || !wi->slots)
+	if (!wi->bits || !wi->unclean || !wi->seen || !wi->unchecked || !wi->idle ||
+	    !wi->buckets || !wi->slots)
 		return -ENOMEM;
+	if (dstb_has_parity(&wi->set->map.geo)) {
+		wi->skipped = dstb_bitmap_alloc(BIT(DSTB_SKIPPED_SHIFT));
+		if (!wi->skipped)
+			return -ENOMEM;
+	}
 	for (i = 0; i < BIT(wi->hash_bits); i++)
 		spin_lock_init(&wi->buckets[i].lock);
 	for (i = 0; i < wi->nr_slots; i++)
@@ -655,6 +662,8 @@ void dstb_write_intent_exit(struct dstb_write_intent *wi)
 	kvfree(wi->slots);
 	kvfree(wi->buckets);
 	vfree(wi->idle);
+	vfree(wi->skipped);
+	vfree(wi->unchecked);
 	vfree(wi->seen);
 	vfree(wi->unclean);
 	vfree(wi->bits);

@@ -45,7 +45,8 @@ static struct dstb_node *node_of(const struct damage *d, u32 leg)
 
 static u32 block_sectors(const struct damage *d)
 {
-	return d->sync->set->map.geo.block_size >> SECTOR_SHIFT;
+	return d->copier->stripes ? DST_DISK_STRIPE :
+				    d->sync->set->map.geo.block_size >> SECTOR_SHIFT;
 }
 
 static int read_part(const struct damage *d, u32 leg, u32 at, u32 len, void *buf)
@@ -97,7 +98,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	void *again = len > DSTB_PART ? d->copier->to : d->copier->part;
 	int err;
 
-	if (dstb_dispute_has(d->sync->wi, d->sector + at, len) &&
+	if (!d->copier->stripes && dstb_dispute_has(d->sync->wi, d->sector + at, len) &&
 	    !dstb_sync_note_doubt(d->sync, dstb_region_extent(d->sync->wi, d->nr),
 				  DST_DISK_EXTENT_COPIED))
 		return -EAGAIN;
@@ -139,7 +140,7 @@ static bool may_split_block(const struct damage *d)
 			return false;
 		others += i != d->leg;
 	}
-	return others && block_sectors(d) > 1;
+	return others && block_sectors(d) > 1 && !d->copier->stripes;
 }
 
 static int read_any(const struct damage *d, u32 at, u32 len, void *buf)
@@ -215,7 +216,7 @@ static int assemble_part(const struct damage *d, u32 at, u32 len, void *buf, boo
 {
 	int err = -EIO;
 
-	if (other ||
+	if (other || d->copier->stripes ||
 	    node_of(d, d->leg)->ep->disk.lim.physical_block_size >= DSTB_PART << SECTOR_SHIFT)
 		err = read_other(d, at, len, buf);
 	return err == -EIO ? read_blocks(d, at, len, buf) : err;

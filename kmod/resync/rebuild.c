@@ -14,9 +14,13 @@ struct dstb_stripes *dstb_run_stripes(struct dstb_copier *copier, u32 at, u32 nr
 {
 	u64 address = copier->address + at, first = round_down(address, DST_DISK_STRIPE);
 	struct dstb_stripes *s = copier->stripes;
+	struct dstb_sync *sync = copier->sync;
 
 	s->nr = 0;
 	s->prefer = 0;
+	s->trusted = uuid_null;
+	scoped_guard(spinlock_irq, &sync->lock)
+		s->blamed = dstb_scrub_is_wanted(sync) ? sync->scrub.order.wrong : uuid_null;
 	dstb_stripes_add(s, first, DIV_ROUND_UP_ULL(address + nr_sectors - first, DST_DISK_STRIPE),
 			 want);
 	return s;
@@ -54,11 +58,8 @@ static int rebuild(struct dstb_copier *copier)
 	u32 extent = dstb_region_extent(sync->wi, copier->nr);
 	int err = dstb_run_read_stripes(copier);
 
-	if (err == -EAGAIN || !(dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT) ||
-	    !dstb_sync_knows_differences(sync))
-		return err;
 	dstb_for_each_stripe(copier->stripes)
-		if (stripe->valid == dstb_all_shards(&sync->set->map.geo))
+		if (err != -EAGAIN && stripe->agreement == DSTB_SHARDS_SUSPECT)
 			return dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_COPIED) ? err :
 											    -EAGAIN;
 	return err;
@@ -101,24 +102,6 @@ static u32 find_filled(const struct dstb_copier *copier, const struct dstb_exten
 	return holders;
 }
 
-/* A disk that fails everything may have failed as a whole, and may return. */
-static bool disks_work(struct dstb_copier *copier)
-{
-	struct dstb_leg_addr control = { .sector = DST_DISK_UNUSED_SECTOR };
-	unsigned long bad = 0;
-	u32 i;
-
-	dstb_for_each_stripe(copier->stripes)
-		bad |= dstb_stripe_error(copier->stripes, stripe) ? stripe->bad : 0;
-	for_each_set_bit(i, &bad, copier->place.nr_legs) {
-		control.node = copier->place.legs[i].node;
-		if (!dstb_run_test_write(copier, i) ||
-		    dstb_sync_read(copier, &control, 0, DSTB_PART, copier->part))
-			return false;
-	}
-	return true;
-}
-
 static bool all_are_listed(struct dstb_stripes *s)
 {
 	dstb_for_each_stripe(s)
@@ -134,10 +117,8 @@ static int erase(struct dstb_copier *copier)
 	struct dstb_stripes *s = copier->stripes;
 	const struct dstb_geometry *geo = s->word.geo;
 	struct dstb_sync *sync = copier->sync;
-	struct dstb_extent entry;
 	u32 shards;
 
-	dstb_map_get(&sync->set->map, dstb_stripe_extent(s, s->all), &entry);
 	dstb_for_each_stripe(s) {
 		if (!dstb_stripe_error(s, stripe))
 			continue;
@@ -146,8 +127,7 @@ static int erase(struct dstb_copier *copier)
 			pr_err_ratelimited("volume %s: 4 KiB at sector %llu are lost, and perhaps more in that stripe: reads fail until they are written\n",
 					   sync->set->client.name,
 					   dstb_sector_in(geo, stripe->address, __ffs(shards)));
-		if (!dstb_erasures_add(sync->wi, stripe->address, shards,
-				       ~find_filled(copier, &entry)))
+		if (!dstb_erasures_add(sync->wi, stripe->address, shards))
 			return -EIO;
 		dstb_stripe_clear(s, stripe, shards);
 	}
@@ -172,16 +152,34 @@ static int read_or_erase(struct dstb_copier *copier, u32 want)
 	known = all_are_listed(copier->stripes);
 	if (!known)
 		dstb_doubt_raise(wi, extent);
-	if (!(known || dstb_copy_has_failed_for_long(copier->copy)) || !disks_work(copier))
+	if (!(known || dstb_copy_has_failed_for_long(copier->copy)) ||
+	    !dstb_stripes_disks_work(copier->stripes))
 		return err;
 	/* The disks may only just have come back. */
 	err = read_shards(copier, want);
-	if (err != -EIO || !disks_work(copier))
+	if (err != -EIO || !dstb_stripes_disks_work(copier->stripes))
 		return err;
 	err = dstb_sync_is_valid(copier) ? erase(copier) : -EAGAIN;
 	if (!known)
 		dstb_doubt_review(wi, extent);
 	return err;
+}
+
+/*
+ * Repairs the holders that have failed, if the run could do without them. Returns true if it has
+ * tried. That takes the stripes of the copier.
+ */
+static bool repair_sources(struct dstb_copier *copier)
+{
+	unsigned long failed = 0;
+	u32 i;
+
+	dstb_for_each_stripe(copier->stripes)
+		failed |= stripe->valid == dstb_all_shards(copier->stripes->word.geo) ?
+			  dstb_stripe_failed_holders(stripe) : 0;
+	for_each_set_bit(i, &failed, copier->place.nr_legs)
+		dstb_run_read_leg(copier, i, copier->to);
+	return failed;
 }
 
 /**
@@ -207,10 +205,7 @@ int dstb_rebuild_run(struct dstb_copier *copier)
 		guard(mutex)(&copier->sync->damage_lock);
 		return copier->copy->kind->exclusive(copier, want, read_or_erase);
 	}
-	if (!err && copier->locked && !dstb_erasures_near(copier->sync->wi, copier->address,
-							  copier->place.nr_sectors))
-		dstb_stripes_ask_repairs(copier->stripes);
-	return err;
+	return !err && copier->locked && repair_sources(copier) ? read_or_erase(copier, want) : err;
 }
 
 /* Writes a shard of one stripe durably to holder @leg. Returns 0 or -EAGAIN. */
@@ -228,6 +223,22 @@ int dstb_rebuild_write(struct dstb_copier *copier, const struct dstb_stripe *str
 	return err ? -EAGAIN : 0;
 }
 
+/* An old shard may fit no other one. So it counts only if nothing else helps, and if it is named. */
+static int read_erased(struct dstb_copier *copier, u32 shards)
+{
+	struct dstb_sync *sync = copier->sync;
+	int err = read_shards(copier, shards);
+	uuid_t source = uuid_null;
+
+	scoped_guard(spinlock_irq, &sync->lock)
+		if (dstb_scrub_is_wanted(sync))
+			source = sync->scrub.order.source;
+	if (err != -EIO || uuid_is_null(&source))
+		return err;
+	dstb_run_stripes(copier, 0, copier->place.nr_sectors, shards)->trusted = source;
+	return rebuild(copier);
+}
+
 /**
  * dstb_rebuild_erased() - end the erasures of a stripe, as far as its shards can be read now
  * @copier:	its run is that stripe, and is locked
@@ -241,7 +252,14 @@ bool dstb_rebuild_erased(struct dstb_copier *copier)
 	const struct dstb_stripe *stripe = copier->stripes->all;
 	struct dstb_node *node;
 
-	if (read_shards(copier, shards) == -EAGAIN)
+	if (read_erased(copier, shards) == -EAGAIN)
+		return false;
+	/* Without parity, the data that is missing must show as lost. */
+	shard = dstb_data_shards(&wi->set->map.geo) & ~stripe->valid & ~shards;
+	if (shard && shards & ~stripe->valid && dstb_erasures_add(wi, copier->address, shard))
+		dstb_nodes_kick_commit(wi->set);
+	/* An old shard is of use only if it completes the stripe. */
+	if (shards & ~stripe->valid && !uuid_is_null(&copier->stripes->trusted))
 		return false;
 	shards &= stripe->valid;
 	for (i = 0; i < copier->place.nr_legs; i++) {

@@ -409,7 +409,7 @@ static u32 next_seen(const struct dstb_sync *sync)
 }
 
 /* Returns how many copies region @nr has. Reads of an unclean one depend on the first alone. */
-static u32 count_copies(const struct dstb_sync *sync, u32 nr)
+u32 dstb_resync_count_copies(const struct dstb_sync *sync, u32 nr)
 {
 	struct dstb_extent entry;
 	u32 holders = 0, i;
@@ -442,7 +442,7 @@ static u32 next_last_copy(struct dstb_sync *sync)
 	if (*nr >= total || !may_have_last_copies(sync->set))
 		return total;
 	for (; *nr < total; ++*nr) {
-		if (count_copies(sync, *nr) == 1 && is_lacked(sync, *nr) &&
+		if (dstb_resync_count_copies(sync, *nr) == 1 && is_lacked(sync, *nr) &&
 		    !is_under_way(sync, *nr))
 			break;
 		cond_resched();
@@ -458,7 +458,7 @@ static u32 choose_region(struct dstb_sync *sync, enum choice *choice)
 	if (time_after_eq(jiffies, sync->resync.ahead_from)) {
 		*choice = WAS_READ;
 		ahead = next_seen(sync);
-		if (ahead >= total && next < total && count_copies(sync, next) > 1) {
+		if (ahead >= total && next < total && dstb_resync_count_copies(sync, next) > 1) {
 			*choice = ONE_COPY;
 			ahead = next_last_copy(sync);
 		}
@@ -534,7 +534,7 @@ static enum dstb_urgency resync_urgency(struct dstb_sync *sync)
 
 	if (next >= sync->wi->nr_regions || READ_ONCE(sync->resync.node_complete))
 		return DSTB_URGENCY_COPIES;
-	return DSTB_URGENCY_COPIES + count_copies(sync, next);
+	return DSTB_URGENCY_COPIES + dstb_resync_count_copies(sync, next);
 }
 
 static enum dstb_step resync_step(struct dstb_sync *sync)

@@ -77,6 +77,7 @@ enum dstb_urgency {
 	DSTB_URGENCY_REVIVE,
 	DSTB_URGENCY_COPIES,	/* data that lacks a copy; add the copies that it has left */
 	DSTB_URGENCY_MOVE = DSTB_URGENCY_COPIES + DST_DISK_MAX_WIDTH + 1,
+	DSTB_URGENCY_CHECK,
 	DSTB_URGENCY_SCRUB,
 	DSTB_URGENCY_NONE,	/* nothing to do */
 };
@@ -236,7 +237,8 @@ struct dstb_resync {
 struct dstb_scrub_order {
 	u32 id;				/* changes with each start */
 	bool repair;			/* overwrite differences */
-	uuid_t source;			/* the right disk; with parity, the wrong one. Or null */
+	uuid_t source;			/* the right disk, or null */
+	uuid_t wrong;			/* with parity: the wrong disk, or null */
 };
 
 /* Where a scrub is: scrub.c. */
@@ -282,6 +284,8 @@ struct dstb_sync {
 	struct dstb_resync resync;
 	struct dstb_scrub scrub;
 	u64 next_lost;			/* this round has tried the lost sectors before it */
+	u32 next_check;			/* check.c goes on at this region */
+	bool check_failed;		/* it has put a region off since it last began */
 	u32 revived;			/* pages that are not reported yet */
 	u32 next_doubt;			/* the next extent of the verification under way */
 	bool all_doubts;		/* it includes the doubts of the map */
@@ -355,11 +359,16 @@ void dstb_sync_begin(struct dstb_copier *copier);
 bool dstb_sync_is_valid(const struct dstb_copier *copier);
 bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr);
 bool dstb_sync_note_doubt(struct dstb_sync *sync, u32 extent, u8 flags);
+void dstb_sync_note_differences(struct dstb_sync *sync, u64 nr_sectors);
 bool dstb_sync_knows_differences(struct dstb_sync *sync);
 bool dstb_run_test_write(struct dstb_copier *copier, u32 leg);
 bool dstb_copy_has_failed_for_long(const struct dstb_copy *copy);
 void dstb_copy_was_readable(const struct dstb_copy *copy);
 void dstb_resync_kick(struct dstb_sync *sync);
+
+/* check.c */
+extern const struct dstb_job dstb_check_job;
+void dstb_check_later(struct dstb_sync *sync, u64 address);
 
 /* copiers.c */
 bool dstb_copiers_init(struct dstb_sync *sync);
@@ -404,6 +413,7 @@ void dstb_resync_drop_repairs(struct dstb_sync *sync, const struct dstb_node *go
 
 /* resync.c */
 extern const struct dstb_job dstb_resync_job;
+u32 dstb_resync_count_copies(const struct dstb_sync *sync, u32 nr);
 bool dstb_resync_must_wait(const struct dstb_sync *sync, const struct dstb_node *node);
 enum dstb_put_off dstb_resync_put_off(struct dstb_sync *sync, const struct dstb_node *node);
 bool dstb_resync_is_deferred(const struct dstb_sync *sync);
@@ -418,13 +428,14 @@ bool dstb_revive_next(struct dstb_sync *sync, u64 *next, u64 end, bool all);
 
 /* syndrome.c */
 int dstb_scrub_stripes(struct dstb_copier *copier);
+int dstb_check_stripes(struct dstb_copier *copier);
 
 /* vote.c */
 int dstb_scrub_run(struct dstb_copier *copier);
 
 /* scrub.c */
 extern const struct dstb_job dstb_scrub_job;
-int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source, bool end);
+int dstb_resync_scrub(struct dstb_sync *sync, const struct dstb_scrub_order *order);
 void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status);
 
 /* verify.c */

@@ -3,6 +3,7 @@
  * The I/O of a copier, and the questions that all kinds of copies share. The limits of
  * dstb_meta_io_one() apply to lengths and buffers.
  */
+#include "regions/erasures.h"
 #include "resync/resync.h"
 
 #define PIECE		128U	/* sectors that count as zeroes only together */
@@ -111,7 +112,7 @@ int dstb_run_write(struct dstb_copier *copier, struct dstb_leg_addr to, void *bu
 	if (how == DSTB_WRITE_REVIVE || how == DSTB_WRITE_FILL)
 		return write_pieces(copier, &mio, &to, nr_sectors, buf);
 	for (at = 0; at < nr_sectors && !err; at += len, to.sector += len) {
-		len = dstb_lost_extent(&wi->lost, sector + at, nr_sectors - at, &keeps);
+		len = dstb_lost_run(wi, sector + at, to.shard, nr_sectors - at, &keeps);
 		if (!keeps && how == DSTB_WRITE_RESYNC)
 			len = dstb_dispute_extent(wi, wi->set->nodes[to.node], sector + at, len,
 						  &keeps);
@@ -192,6 +193,13 @@ bool dstb_sync_note_doubt(struct dstb_sync *sync, u32 extent, u8 flags)
 	before = dstb_map_flags(&sync->set->map, extent) & DSTB_DOUBT_FLAGS;
 	flags |= before | DST_DISK_EXTENT_DOUBT;
 	return flags == before || sync->ops->commit_doubt(sync->set, extent, flags);
+}
+
+/* Tells the operator that @nr_sectors differ, with the next record. Process context. */
+void dstb_sync_note_differences(struct dstb_sync *sync, u64 nr_sectors)
+{
+	guard(spinlock_irq)(&sync->lock);
+	sync->status.last.differing = max(sync->status.last.differing, nr_sectors);
 }
 
 /* Returns true if a scrub has found differences, and has left them. */

@@ -92,7 +92,8 @@ static bool settles_differences(struct dstb_sync *sync)
 	scoped_guard(spinlock_irq, &sync->lock) {
 		if (!dstb_scrub_is_wanted(sync))
 			return false;
-		source = sync->scrub.source_missed ? uuid_null : sync->order.source;
+		source = sync->scrub.source_missed ? uuid_null :
+			 sync->path->parity ? sync->order.wrong : sync->order.source;
 		complete = !sync->status.skipped;
 		equal = complete && sync->status.errors == sync->status.mended;
 	}
@@ -215,19 +216,17 @@ static void forget_findings(const struct dstb_node_set *set)
 /**
  * dstb_resync_scrub() - start or cancel a scrub
  * @sync:	the worker
- * @repair:	overwrite wrong sectors
- * @source:	the disk that is right, or with parity wrong; null to let the majority decide
- * @end:	cancel the running scrub
+ * @order:	what to do, without an id; NULL to cancel the running scrub
  *
  * Context: process.
  * Return: 0, -EALREADY if a scrub is running, or -ENOENT if there is none to cancel.
  */
-int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source, bool end)
+int dstb_resync_scrub(struct dstb_sync *sync, const struct dstb_scrub_order *order)
 {
 	int err = 0;
 
 	spin_lock_irq(&sync->lock);
-	if (end) {
+	if (!order) {
 		err = sync->scrubbing ? 0 : -ENOENT;
 		WRITE_ONCE(sync->scrubbing, false);
 		sync->status.skipped += sync->status.total - sync->status.done;
@@ -235,8 +234,9 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source,
 	} else if (sync->scrubbing) {
 		err = -EALREADY;
 	} else {
-		sync->order.repair = repair;
-		sync->order.source = *source;
+		sync->order.repair = order->repair;
+		sync->order.source = order->source;
+		sync->order.wrong = order->wrong;
 		WRITE_ONCE(sync->order.id, sync->order.id + 1);
 		sync->status.mended = 0;
 		forget_findings(sync->set);
@@ -248,7 +248,7 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source,
 		WRITE_ONCE(sync->scrubbing, true);
 	}
 	spin_unlock_irq(&sync->lock);
-	if (!err && end)
+	if (!err && !order)
 		dstb_nodes_kick_commit(sync->set);
 	if (err)
 		return err;

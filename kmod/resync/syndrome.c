@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Compares data and parity of one run for a scrub, as vote.c does for copies. With P and Q, it
- * finds the wrong shard of each sector. With one of them, only the operator can name that.
+ * Scrubs one run of a volume with parity, as vote.c does for copies. parity/decode.c compares the
+ * shards. This file reports the result, repairs, and keeps the list of disputed stripes.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 #include "regions/erasures.h"
@@ -10,23 +10,27 @@
 /**
  * struct findings - the scrub of one run
  * @copier:	does it
+ * @order:	of the operator; NULL for a check, which reports only news
  * @h:		its holders
- * @named:	the one that the operator calls wrong, as a mask; or 0
  * @bad:	those with sectors that they can't read
  * @differing:	sectors in which the shards still disagree
  * @mended:	those that were overwritten
  * @missed:	a stripe was not compared on all holders
  * @unreadable:	a stripe has too few shards, and that is news
+ * @compared:	a bit for each stripe that had a spare shard
+ * @disputed:	a bit for each one whose shards still disagree
  */
 struct findings {
 	struct dstb_copier *copier;
+	const struct dstb_scrub_order *order;
 	struct dstb_holders h;
-	u32 named;
 	unsigned long bad;
 	u32 differing;
 	u32 mended;
 	bool missed;
 	bool unreadable;
+	DECLARE_BITMAP(compared, DSTB_MAX_STRIPES);
+	DECLARE_BITMAP(disputed, DSTB_MAX_STRIPES);
 };
 
 /* Blames a holder for @nr sectors of a stripe, and repairs them if asked to. */
@@ -34,12 +38,12 @@ static int blame(struct findings *f, const struct dstb_stripe *stripe, u32 leg, 
 {
 	struct dstb_sync *sync = f->copier->sync;
 	const struct dstb_geometry *geo = &sync->set->map.geo;
+	bool repair = f->order && f->order->repair;
 	struct dstb_node *node = f->h.nodes[leg];
-	bool repair = sync->scrub.order.repair;
 	u32 shard = f->h.entry.shards[leg];
 
 	scoped_guard(spinlock_irq, &sync->lock) {
-		if (!dstb_scrub_is_wanted(sync) || !dstb_sync_is_valid(f->copier))
+		if ((f->order && !dstb_scrub_is_wanted(sync)) || !dstb_sync_is_valid(f->copier))
 			return -EAGAIN;
 		WRITE_ONCE(node->sync.wrong, node->sync.wrong + nr);
 	}
@@ -54,25 +58,28 @@ static int blame(struct findings *f, const struct dstb_stripe *stripe, u32 leg, 
 	return 0;
 }
 
-static int compare(struct findings *f, const struct dstb_stripe *stripe)
+static int judge(struct findings *f, const struct dstb_stripe *stripe)
 {
-	struct dstb_codeword word = dstb_stripe_word(f->copier->stripes, stripe);
+	const struct dstb_stripes *s = f->copier->stripes;
 	const struct dstb_extent *entry = &f->h.entry;
+	u32 before = f->differing, leg;
 	unsigned long read = stripe->done;
-	u8 wrong[DST_DISK_MAX_SHARDS] = {};
-	u32 left, leg;
 	int err = 0;
 
-	left = dstb_code_correct(&word, dstb_extent_shards(word.geo, entry, read),
-				 dstb_extent_shards(word.geo, entry, read & f->named), wrong);
-	f->differing += left;
-	if (left)
+	if (!f->order && dstb_dispute_has(s->path->wi, stripe->address, DST_DISK_STRIPE))
+		return 0;
+	f->differing += stripe->differing;
+	if (stripe->differing)
 		pr_warn_ratelimited("volume %s: scrub: data and parity disagree in the stripe of sector %llu, and any shard may be wrong\n",
-				    f->copier->sync->set->client.name,
-				    dstb_sector_of(word.geo, stripe->address));
+				    s->path->set->client.name,
+				    dstb_sector_of(s->word.geo, stripe->address));
 	for_each_set_bit(leg, &read, entry->nr)
-		if (!err && wrong[entry->shards[leg]])
-			err = blame(f, stripe, leg, wrong[entry->shards[leg]]);
+		if (!err && stripe->wrong[entry->shards[leg]])
+			err = blame(f, stripe, leg, stripe->wrong[entry->shards[leg]]);
+	if (dstb_extent_copies(s->word.geo, entry, read) > 1)
+		__set_bit(stripe - s->all, f->compared);
+	if (f->differing != before)
+		__set_bit(stripe - s->all, f->disputed);
 	return err;
 }
 
@@ -86,17 +93,19 @@ static int scrub_with(struct findings *f, u32 holders)
 
 	s = dstb_run_stripes(copier, 0, copier->place.nr_sectors, dstb_all_shards(geo));
 	s->prefer = holders;
+	dstb_for_each_stripe(s)
+		stripe->agreement = DSTB_SHARDS_COMPARED;
 	err = dstb_run_read_stripes(copier) == -EAGAIN ? -EAGAIN : 0;
 	dstb_for_each_stripe(s) {
-		if (err || dstb_stripe_error(s, stripe)) {
+		if (err)
+			break;
+		if (dstb_stripe_error(s, stripe) && stripe->agreement != DSTB_SHARDS_DIFFER) {
 			f->unreadable |= !dstb_erased_shards(copier->sync->wi, stripe->address);
 			continue;
 		}
-		f->bad |= stripe->bad;
-		f->missed |= holders & ~(stripe->done | stripe->bad);
-		/* The journal has torn transactions, and their checksums find them. */
-		if (stripe->address >= dstb_journal_sectors(geo))
-			err = compare(f, stripe);
+		f->bad |= dstb_stripe_error(s, stripe) ? 0 : stripe->bad;
+		f->missed |= holders & ~(stripe->done | stripe->bad) || dstb_stripe_error(s, stripe);
+		err = judge(f, stripe);
 	}
 	return err;
 }
@@ -114,28 +123,42 @@ static u32 take_holders(const struct dstb_extent *entry, unsigned long *left)
 	return holders;
 }
 
-static int report(const struct findings *f, int err)
+/* Lists the stripes that differ, and ends the disputes about those that agree. */
+static int note_disputes(const struct findings *f)
 {
-	struct dstb_scrub_copy *region = container_of(f->copier->copy, typeof(*region), copy);
-	struct dstb_sync *sync = f->copier->sync;
-	u32 extent = dstb_region_extent(sync->wi, f->copier->nr);
+	struct dstb_copier *copier = f->copier;
+	struct dstb_sync *sync = copier->sync;
+	u32 extent = dstb_region_extent(sync->wi, copier->nr), current_legs = 0, i;
+	bool listed = true;
 
-	scoped_guard(spinlock_irq, &sync->lock) {
-		region->differing += f->differing;
-		region->mended += f->mended;
-		region->missed |= f->missed;
-		region->unreadable |= f->unreadable;
-		sync->status.last.differing = max_t(u64, sync->status.last.differing, f->differing);
-	}
-	if (!err && f->unreadable)
-		dstb_doubt_raise(sync->wi, extent);
-	return f->differing && !dstb_sync_note_doubt(sync, extent, 0) ? -EAGAIN : err;
+	for_each_andnot_bit(i, f->compared, f->disputed, DSTB_MAX_STRIPES)
+		dstb_dispute_end(sync->wi, copier->address + i * DST_DISK_STRIPE, DST_DISK_STRIPE);
+	if (!f->differing)
+		return 0;
+	dstb_sync_note_differences(sync, f->differing);
+	for (i = 0; i < f->h.entry.nr; i++)
+		current_legs |= dstb_node_has_region(f->h.nodes[i], copier->nr) << i;
+	for_each_set_bit(i, f->disputed, DSTB_MAX_STRIPES)
+		listed &= dstb_dispute_add(sync->wi, &copier->place, current_legs,
+					   copier->address + i * DST_DISK_STRIPE);
+	return dstb_sync_note_doubt(sync, extent, listed ? 0 : DST_DISK_EXTENT_UNLISTED) &&
+	       sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
 }
 
-/* Like dstb_scrub_run(), for a volume with parity. */
-int dstb_scrub_stripes(struct dstb_copier *copier)
+static void report(const struct findings *f)
 {
-	struct findings f = { .copier = copier };
+	struct dstb_scrub_copy *region = container_of(f->copier->copy, typeof(*region), copy);
+
+	guard(spinlock_irq)(&f->copier->sync->lock);
+	region->differing += f->differing;
+	region->mended += f->mended;
+	region->missed |= f->missed;
+	region->unreadable |= f->unreadable;
+}
+
+static int scrub(struct dstb_copier *copier, const struct dstb_scrub_order *order)
+{
+	struct findings f = { .copier = copier, .order = order };
 	struct dstb_sync *sync = copier->sync;
 	unsigned long left;
 	int err = 0;
@@ -145,16 +168,30 @@ int dstb_scrub_stripes(struct dstb_copier *copier)
 		return -EAGAIN;
 	dstb_sync_begin(copier);
 	dstb_holders_find(&f.h, sync->wi, copier->address);
-	for (i = 0; i < f.h.entry.nr; i++)
-		if (uuid_equal(&f.h.nodes[i]->disk.uuid, &sync->scrub.order.source))
-			f.named = BIT(i);
 	f.missed = dstb_extent_shards(&sync->set->map.geo, &f.h.entry, ~0U) !=
 		   dstb_all_shards(&sync->set->map.geo);
 	for (left = BIT(f.h.entry.nr) - 1; left && !err;)
 		err = scrub_with(&f, take_holders(&f.h.entry, &left));
-	/* Repair only from shards that agree. */
+	if (err)
+		bitmap_zero(f.compared, DSTB_MAX_STRIPES);
+	err = note_disputes(&f) ?: err;
 	for_each_set_bit(i, &f.bad, f.h.entry.nr)
-		if (!err && !f.differing && dstb_run_read_leg(copier, i, copier->to) == -EAGAIN)
+		if (!err && dstb_run_read_leg(copier, i, copier->to) == -EAGAIN)
 			err = -EAGAIN;
-	return report(&f, err);
+	if (!err && f.unreadable)
+		dstb_doubt_raise(sync->wi, dstb_region_extent(sync->wi, copier->nr));
+	report(&f);
+	return err;
+}
+
+/* Like dstb_scrub_run(), for a volume with parity. */
+int dstb_scrub_stripes(struct dstb_copier *copier)
+{
+	return scrub(copier, &copier->sync->scrub.order);
+}
+
+/* Likewise for check.c. */
+int dstb_check_stripes(struct dstb_copier *copier)
+{
+	return scrub(copier, NULL);
 }

@@ -209,8 +209,7 @@ static int note_disputes(const struct run *run, u32 quorum, bool repair)
 			continue;
 		}
 		found += block;
-		scoped_guard(spinlock_irq, &sync->lock)
-			sync->status.last.differing = max(sync->status.last.differing, found);
+		dstb_sync_note_differences(sync, found);
 		if (!dstb_sync_note_doubt(sync, extent, 0))
 			return -EAGAIN;
 		if (lists &&

@@ -104,7 +104,7 @@ static bool run_jobs(struct dstb_sync *sync)
 	struct entry entries[] = {
 		{ &dstb_repair_job }, { &dstb_verify_job }, { sync->mover->recheck },
 		{ &dstb_revive_job }, { &dstb_resync_job }, { sync->mover->move },
-		{ &dstb_scrub_job }, {}
+		{ &dstb_check_job }, { &dstb_scrub_job }, {}
 	};
 	struct schedule s = { .sync = sync, .entries = entries };
 	struct entry *next;

@@ -237,7 +237,7 @@ enum dst_disk_kept {
 #define DST_DISK_DISPUTED	(1ULL << 62)
 /*
  * Likewise: only the keepers have these sectors of one shard. The other bits are the address times
- * DST_DISK_MAX_SHARDS, plus the shard times DST_DISK_LOST_SECTORS. Parity has no other entries.
+ * DST_DISK_MAX_SHARDS, plus the shard times DST_DISK_LOST_SECTORS. Parity has no plain entries.
  */
 #define DST_DISK_ERASED		(1ULL << 61)
 
@@ -342,34 +342,30 @@ struct dst_disk_parity {
 	__le64 tail;
 } __attribute__((packed));
 
-/**
- * struct dst_disk_logged - a stripe of a transaction
- * @address:	where it belongs
- * @shards:	a bit for each shard to write there. Without the parity, that is to be erased
- */
-struct dst_disk_logged {
-	__le64 address;
-	__le64 shards;
-};
+/* Shard 0 has the header of a transaction again at this byte. So P and Q have it there, too. */
+#define DST_DISK_HEADER_AGAIN	2048
 
 /**
  * struct dst_disk_transaction - each shard of data has this header, in the stripe before the data
  * @crc:	crc32c of the rest of the header
- * @data_crc:	crc32c of the stripes that follow, one shard of data after the other
+ * @data_hash:	the low half of an XXH64 of the stripes that follow, one shard of data after the
+ *		other. The seed of the first is @journal, and that of each next one is the result
  * @journal:	as in struct dst_disk_parity
  * @position:	of the header
  * @finished:	the transactions before this position need no replay
  * @nr:		stripes that follow: 1..DST_DISK_MAX_STRIPES
- * @stripes:	describes them; the rest is 0
+ * @addresses:	where each of them belongs; the rest is 0
+ * @shards:	for each of them, a bit for each shard to write there. Other parity is to be erased
  */
 struct dst_disk_transaction {
 	__le32 crc;
-	__le32 data_crc;
+	__le32 data_hash;
 	__le64 journal;
 	__le64 position;
 	__le64 finished;
 	__le64 nr;
-	struct dst_disk_logged stripes[DST_DISK_MAX_STRIPES];
+	__le64 addresses[DST_DISK_MAX_STRIPES];
+	__le16 shards[DST_DISK_MAX_STRIPES];
 };
 
 /* Each attached machine has the block device. Needs failover. */

@@ -162,7 +162,7 @@ struct dstb_place {
  * struct dstb_pick - the argument of pick_read(): a read that needs a leg
  * @sector:	in: first sector, in the volume
  * @nr_sectors:	in: length
- * @nr_legs:	in: legs to choose from, all of them in sync
+ * @nr_legs:	in: legs to choose from, all of them in sync. With parity 1, which is a local disk
  * @hedge_us:	out: without an answer after so long, the read also goes to the fastest other leg:
  *		1..DSTB_HEDGE_MAX, DSTB_HEDGE_NEVER, or DSTB_HEDGE_DEFAULT (preset)
  * @reserved:	0

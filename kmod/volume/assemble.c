@@ -326,6 +326,50 @@ static int report_no_copy(const struct assembly *as, struct dstb_errmsg *errmsg)
 			  as->best->super->nodes[whole].number, &since);
 }
 
+/*
+ * Old shards fit no current one, so a rescue would overwrite them. Returns -EMEDIUMTYPE if the
+ * disks that were set back have enough shards of each extent, and so may have all data of a time.
+ */
+static int check_old_shards(const struct assembly *as, struct dstb_errmsg *errmsg)
+{
+	const struct dstb_super *super = as->best->super;
+	const struct dstb_record *record = &super->label.record;
+	DECLARE_BITMAP(numbers, DSTB_MAX_NODES) = {};
+	bool old[DSTB_MAX_MEMBERS] = {};
+	u32 index, i;
+
+	if (!as->map || !dstb_has_parity(&super->geo))
+		return 0;
+	for (i = 0; i < as->nr; i++) {
+		index = as->labels[i] ? dstb_record_find(record, as->labels[i]->id) : record->nr;
+		if (index == record->nr || as->election.found[index] != DSTB_FOUND_INVALID ||
+		    !dstb_label_is_whole(as->labels[i]))
+			continue;
+		old[index] = true;
+		__set_bit(super->nodes[index].number, numbers);
+	}
+	if (!dstb_map_covers(as->map, old, record->nr, DSTB_ANY_NODE))
+		return 0;
+	return dstb_error(errmsg, -EMEDIUMTYPE,
+			  "the disks of the nodes %*pbl are old copies, and fit no newer one [old-shards]",
+			  DSTB_MAX_NODES, numbers);
+}
+
+/* Returns -EMEDIUMTYPE if not even a rescue can start a volume with parity. */
+static int check_enough_disks(const struct assembly *as, enum dstb_risk risk,
+			      struct dstb_errmsg *errmsg)
+{
+	u32 given = 0, i;
+
+	for (i = 0; i < as->nr; i++)
+		given += !!as->labels[i];
+	if (risk != DSTB_RISK_RESCUE || given >= as->best->super->geo.data || first_error(as))
+		return 0;
+	return dstb_error(errmsg, -EMEDIUMTYPE,
+			  "no data has its %u shards on %u disks, so the volume can't start from these [salvage]",
+			  as->best->super->geo.data, given);
+}
+
 static bool has_same_map(const struct dstb_super *a, const struct dstb_super *b)
 {
 	return !memcmp(&a->label.record.map_gen, &b->label.record.map_gen,
@@ -384,7 +428,7 @@ static int elect(struct assembly *as, enum dstb_risk risk, struct dstb_errmsg *e
 			return dstb_error(errmsg, -EHOSTDOWN, "%s", error);
 		if (as->election.salvaged && error)
 			return report_no_copy(as, errmsg);
-		break;
+		return as->election.salvaged ? check_old_shards(as, errmsg) : 0;
 	case DSTB_NO_LABEL:
 		if (error)
 			dstb_set_error_msg(errmsg, "no node is available; %s", error);
@@ -397,7 +441,8 @@ static int elect(struct assembly *as, enum dstb_risk risk, struct dstb_errmsg *e
 		return dstb_error(errmsg, -ENOTUNIQ,
 				  "split brain: the nodes were written independently [split-brain]");
 	case DSTB_NO_COPY:
-		return report_no_copy(as, errmsg);
+		return check_old_shards(as, errmsg) ?: check_enough_disks(as, risk, errmsg) ?:
+		       report_no_copy(as, errmsg);
 	}
 	return 0;
 }
@@ -701,6 +746,7 @@ static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
 	dstb_rescue_forecast(&cfg->rescue, core);
 	dstb_survey_end(&cfg->rescue.survey);
 	report_old_copy(as, errmsg);
+	dstb_rescue_warn(&cfg->rescue, errmsg);
 	return -ECANCELED;
 }
 
@@ -742,8 +788,10 @@ static int start_core(struct assembly *as, struct dstb_volume_config *cfg)
 
 	spin_lock_irq(&vol->set.lock);
 	dstb_core_assemble(core, &as->election, as->labels, as->nr, vol->set.client.instance);
-	for (i = 0; i < vol->set.nr_nodes; i++)
+	for (i = 0; i < vol->set.nr_nodes; i++) {
 		dstb_member_enlist(vol->set.nodes[i]);
+		vol->set.nodes[i]->sync.untracked = as->election.found[i] < DSTB_FOUND_BEHIND;
+	}
 	spin_unlock_irq(&vol->set.lock);
 	err = as->election.salvaged ? dstb_rescue_assembled(&cfg->rescue, vol) : 0;
 	guard(spinlock_irq)(&vol->set.lock);
@@ -840,8 +888,9 @@ static int read_bitmaps(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	int err = dstb_step_all(&vol->set, read_bitmap, false, errmsg);
 
 	/* Writes were under way: their regions may differ between copies (R3). */
-	if (!(vol->set.core->record.flags & DST_DISK_CLEAN) && !vol->path.parity)
-		bitmap_copy(wi->unclean, wi->bits, wi->nr_regions);
+	if (!(vol->set.core->record.flags & DST_DISK_CLEAN))
+		bitmap_copy(vol->path.parity ? wi->unchecked : wi->unclean, wi->bits,
+			    wi->nr_regions);
 	return err;
 }
 

@@ -6,6 +6,7 @@
 #include <linux/wait_bit.h>
 
 #include "lib/compat.h"
+#include "regions/erasures.h"
 #include "volume/volume.h"
 
 /* ---- nodes ---- */
@@ -219,29 +220,46 @@ void dstb_volume_thaw(struct dstb_volume *vol)
 	dstb_resync_resume(vol->members.sync);
 }
 
-/* Gets the uuid of the disk that the operator names for a repair, unless the majority decides. */
-static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
-		       struct dstb_errmsg *errmsg)
+/* Gets the uuid of the disk that the operator names for a repair, if there is one. */
+static int find_named(struct dstb_volume *vol, u32 number, uuid_t *disk, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node *node;
 
-	if (source == DSTB_MAJORITY && dstb_full_copies(&vol->set.map.geo) > 2)
+	if (number == DSTB_MAJORITY)
 		return 0;
-	if (source == DSTB_MAJORITY && dstb_has_parity(&vol->set.map.geo))
-		return dstb_error(errmsg, -EINVAL,
-				  "one parity can't tell which shard is wrong [name-wrong]");
-	if (source == DSTB_MAJORITY)
-		return dstb_error(errmsg, -EINVAL,
-				  "two copies have no majority [no-majority]");
 	guard(rcu)();
-	node = dstb_nodes_find(&vol->set, source);
+	node = dstb_nodes_find(&vol->set, number);
 	/* A resync may wait for this repair. Its node counts in the regions that it has. */
 	if (!node || node->config.witness || READ_ONCE(node->sync.blank) ||
 	    !(READ_ONCE(vol->set.map.nr_unlisted) ? dstb_node_keeps_up(node) :
 	      dstb_node_in_sync(node) || dstb_node_is_async_copy(node)))
-		return dstb_error(errmsg, -EINVAL, "node %u is no copy that is in sync", source);
+		return dstb_error(errmsg, -EINVAL, "node %u is no copy that is in sync", number);
 	*disk = node->disk.uuid;
 	return 0;
+}
+
+/* Completes the @order of a repair. With parity, a source only has old versions of lost shards. */
+static int plan_repair(struct dstb_volume *vol, u32 source, u32 wrong,
+		       struct dstb_scrub_order *order, struct dstb_errmsg *errmsg)
+{
+	const struct dstb_geometry *geo = &vol->set.map.geo;
+	const char *name = vol->set.client.name;
+
+	if (wrong != DSTB_MAJORITY && !dstb_has_parity(geo))
+		return dstb_error(errmsg, -EINVAL,
+				  "volume '%s' has no parity to rebuild a node from [no-majority]",
+				  name);
+	if (source != DSTB_MAJORITY && dstb_has_parity(geo) && !dstb_erasures_any(&vol->wi))
+		return dstb_error(errmsg, -EINVAL,
+				  "volume '%s' has parity and no lost sectors, so no node is a source [name-wrong]",
+				  name);
+	if (source == DSTB_MAJORITY && wrong == DSTB_MAJORITY && dstb_full_copies(geo) <= 2)
+		return dstb_has_parity(geo) ?
+		       dstb_error(errmsg, -EINVAL,
+				  "one parity can't tell which shard is wrong [name-wrong]") :
+		       dstb_error(errmsg, -EINVAL, "two copies have no majority [no-majority]");
+	return find_named(vol, source, &order->source, errmsg) ?:
+	       find_named(vol, wrong, &order->wrong, errmsg);
 }
 
 /* A scrub takes findings back, and tries bad sectors again. A single copy needs that, too. */
@@ -258,18 +276,18 @@ static bool has_findings(struct dstb_volume *vol)
  * dstb_volume_scrub() - start or stop a background comparison of all copies
  * @vol:	the volume
  * @repair:	overwrite wrong sectors
- * @source:	number of the node that is right, but with parity of the one that is wrong;
- *		DSTB_MAJORITY to let the copies vote, or two parities decide
+ * @source:	number of the node that is right; DSTB_MAJORITY to let the copies vote
+ * @wrong:	with parity, number of the node that is wrong; DSTB_MAJORITY to let two decide
  * @end:	stop the running scrub
  * @errmsg:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end,
+int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, u32 wrong, bool end,
 		      struct dstb_errmsg *errmsg)
 {
-	uuid_t disk = uuid_null;
+	struct dstb_scrub_order order = { .repair = repair };
 	int err = 0;
 
 	if (!end && dstb_map_most(&vol->set.map) == 1 && !has_findings(vol))
@@ -277,10 +295,10 @@ int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end
 				  "volume '%s' has no redundant copies to compare",
 				  vol->set.client.name);
 	if (repair)
-		err = find_source(vol, source, &disk, errmsg);
+		err = plan_repair(vol, source, wrong, &order, errmsg);
 	if (err)
 		return err;
-	err = dstb_resync_scrub(vol->members.sync, repair, &disk, end);
+	err = dstb_resync_scrub(vol->members.sync, end ? NULL : &order);
 	switch (err) {
 	case -EALREADY:
 		return dstb_error(errmsg, err, "a scrub of volume '%s' is under way",

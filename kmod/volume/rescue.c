@@ -49,6 +49,14 @@ void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *co
 				   geo->capacity);
 }
 
+/* The command succeeds, so its message is a warning. */
+void dstb_rescue_warn(const struct dstb_rescue *rescue, struct dstb_errmsg *errmsg)
+{
+	if (rescue->dry_run && rescue->toll.pieces)
+		dstb_set_error_msg(errmsg,
+				   "the disks that are left may still have chunks of the data that a rescue loses [salvage]");
+}
+
 static void log_rescue(const struct dstb_rescue *rescue, const struct dstb_volume *vol)
 {
 	pr_warn("volume %s: its absent nodes are given up. Up to %llu MiB are old, and up to %llu MiB are lost\n",
@@ -276,6 +284,7 @@ static int give_up(struct job *job)
 	}
 	if (job->rescue->toll.journal)
 		dstb_replay_forget(members->path->parity);
+	dstb_journal_note_discard(members->path->parity);
 	dstb_description_note_tail(members);
 	/* The other copies may differ from a stale source where they have missed nothing. */
 	for (i = 0; i < set->nr_data; i++)
@@ -346,6 +355,8 @@ int dstb_volume_rescue(struct dstb_volume *vol, struct dstb_rescue *rescue,
 	if (err)
 		return err;
 	err = plan(&job, dead);
+	if (!err)
+		dstb_rescue_warn(rescue, errmsg);
 	if (!err && !rescue->dry_run) {
 		dstb_trail_ban(&vol->members);
 		dstb_trail_wait(&vol->members);

@@ -17,9 +17,10 @@
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
+#include "regions/erasures.h"
 #include "volume/volume.h"
 
-#define NR_BITMAPS	4	/* bits, unclean, seen and idle of struct dstb_write_intent */
+#define NR_BITMAPS	5	/* those of struct dstb_write_intent: swap_bitmaps() */
 
 struct resize {
 	struct dstb_change c;
@@ -239,7 +240,9 @@ static void swap_bitmaps(struct resize *z)
 {
 	struct dstb_volume *vol = z->c.vol;
 	struct dstb_write_intent *wi = &vol->wi;
-	unsigned long **live[NR_BITMAPS] = { &wi->bits, &wi->unclean, &wi->seen, &wi->idle };
+	unsigned long **live[NR_BITMAPS] = {
+		&wi->bits, &wi->unclean, &wi->seen, &wi->unchecked, &wi->idle,
+	};
 	unsigned long *old_unclean = wi->unclean;
 	u32 i;
 
@@ -376,7 +379,8 @@ static void finish_size(struct dstb_change *c)
 	if (z->shrink) {
 		end = dstb_address_end(&vol->set.map.geo);
 		dstb_dispute_end(&vol->wi, end, DST_DISK_DISPUTED - end);
-		dstb_description_note_tail(&vol->members); /* no replay may bring that data back */
+		dstb_erasures_drop_from(&vol->wi, end);
+		dstb_journal_note_discard(vol->path.parity);
 		dstb_moves_discard(&vol->moves);
 	}
 }

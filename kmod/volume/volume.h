@@ -363,7 +363,7 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 int dstb_volume_lock(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 int dstb_volume_freeze(struct dstb_volume *vol, const char **what);
 void dstb_volume_thaw(struct dstb_volume *vol);
-int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end,
+int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, u32 wrong, bool end,
 		      struct dstb_errmsg *errmsg);
 
 /* create.c */
@@ -497,6 +497,7 @@ void dstb_survey_keep_lost(const struct dstb_survey *survey, struct dstb_lost *l
 
 /* rescue.c */
 void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *core);
+void dstb_rescue_warn(const struct dstb_rescue *rescue, struct dstb_errmsg *errmsg);
 int dstb_rescue_assembled(struct dstb_rescue *rescue, struct dstb_volume *vol);
 int dstb_volume_rescue(struct dstb_volume *vol, struct dstb_rescue *rescue,
 		       struct dstb_errmsg *errmsg);

@@ -56,6 +56,9 @@ static const struct {
 	{ "old-copy",
 	  ". 'dstctl node clone' makes it a new volume. To overwrite it, also give a current copy"
 	},
+	{ "old-shards",
+	  ". Assemble with the current disks. If these are lost for good, give ONLY the old ones. The volume then LACKS ALL LATER WRITES"
+	},
 	{ "only-copy", ". See 'dstctl status @'. --discard gives its copy up" },
 	{ "only-version", ". See 'dstctl status @'. --discard gives that version up" },
 	{ "open-to-all", ". Use --tls, or --allow ADDRESS. '--allow any' accepts the risk" },
@@ -72,6 +75,9 @@ static const struct {
 	{ "raw-read-only", ": use it with --raw --read-only" },
 	{ "rescue-waits",
 	  ". Try again, or stop the volume with --force and name the nodes that stay" },
+	{ "salvage",
+	  ". To keep what they have, first run 'dstctl node salvage' for each disk, while the volume is stopped"
+	},
 	{ "shrink", ". --shrink destroys all data beyond the new size" },
 	{ "slow-connect", ": try fewer --connections" },
 	{ "slow-copy", ". Replace it, or let writes wait: 'dstctl volume set @ --param slow=0'" },

@@ -58,7 +58,8 @@ static bool reserve(struct world *w, struct memory *m, u32 stripe)
 	struct transaction new = { { w->tail.id, m->head }, w->tail.position, stripe, ++w->writes };
 
 	if (m->phase != OPEN || w->writes > most_writes || !count(m, IDLE) ||
-	    count(m, STALLED) || is_locked(m, stripe) || m->head - w->tail.position >= LINES)
+	    count(m, STALLED) || is_locked(m, stripe) || w->unwritten & 1 << stripe ||
+	    m->head - w->tail.position >= LINES)
 		return false;
 	if (new.finished >= m->barrier)
 		new.finished = oldest_open(m);
@@ -86,7 +87,8 @@ static bool begin_placing(struct world *w, struct memory *m, u32 i)
 			return false;
 	if (coder->stage != STORED || w->tail.position < coder->barrier)
 		return false;
-	if (w->stripes[coder->transaction.stripe] != coder->transaction.value)
+	if (w->stripes[coder->transaction.stripe] != coder->transaction.value &&
+	    !(w->unwritten & 1 << coder->transaction.stripe))
 		w->stripes[coder->transaction.stripe] = TORN;
 	coder->stage = PLACING;
 	return true;
@@ -98,7 +100,8 @@ static bool finish(struct world *w, struct memory *m, u32 i)
 
 	if (m->coders[i].stage < PLACING)
 		return false;
-	w->stripes[placed->stripe] = placed->value;
+	if (!(w->unwritten & 1 << placed->stripe))
+		w->stripes[placed->stripe] = placed->value;
 	if (m->coders[i].stage == PLACING && m->phase == OPEN)
 		w->readable[placed->stripe] = 1 << placed->value;
 	return close_transaction(m, i);
@@ -110,12 +113,27 @@ static bool commit_tail(struct world *w, struct memory *m, u32 steps)
 	return m->phase == OPEN && w->tail.position <= oldest_open(m);
 }
 
-/* The piece becomes unwritten, and is zeroed again. The first commit of these has the tail. */
 static bool discard(struct world *w, struct memory *m, u32 stripe)
 {
-	if (m->phase != OPEN || ++w->writes > most_writes || count(m, IDLE) < CODERS)
+	if (w->unwritten & 1 << stripe || w->writes == most_writes || is_locked(m, stripe) ||
+	    m->phase < (count(m, STALLED) ? REPLAYED : OPEN))
 		return false;
-	w->tail.position = m->head;
+	w->unwritten |= 1 << stripe;
+	w->stripes[stripe] = 0;
+	w->readable[stripe] = 0;
+	m->discarded = m->head;
+	return true;
+}
+
+/* The piece of a first write is zeroed. The zeroes count as a write, so that old data shows. */
+static bool zero(struct world *w, struct memory *m, u32 stripe)
+{
+	if (!(w->unwritten & 1 << stripe) || m->phase != OPEN || count(m, STALLED) ||
+	    ++w->writes > most_writes || oldest_open(m) < m->discarded)
+		return false;
+	if (w->tail.position < m->discarded)
+		w->tail.position = oldest_open(m);
+	w->unwritten &= ~(1 << stripe);
 	w->stripes[stripe] = w->writes;
 	w->readable[stripe] = 1 << w->writes;
 	return true;
@@ -229,6 +247,7 @@ static const struct rule {
 } rules[] = {
 	{ reserve, STRIPES, REQUEST, "begins a transaction for stripe %u" },
 	{ discard, STRIPES, REQUEST, "discards stripe %u" },
+	{ zero, STRIPES, REQUEST, "zeroes stripe %u for a first write" },
 	{ store, CODERS, WORK, "has stored open transaction %u" },
 	{ begin_placing, CODERS, WORK, "begins to place open transaction %u" },
 	{ finish, CODERS, WORK, "has placed open transaction %u" },
@@ -253,7 +272,7 @@ static void check_read(const struct world *w, u32 stripe)
 	const struct memory *m = &w->memory;
 	u8 value = w->stripes[stripe];
 
-	if (m->phase < REPLAYED || is_locked(m, stripe))
+	if (m->phase < REPLAYED || is_locked(m, stripe) || w->unwritten & 1 << stripe)
 		return;
 	for_each_coder()
 		if (c->transaction.stripe == stripe)
@@ -290,6 +309,8 @@ void world_settle(struct world *w)
 	/* What a read returns now must stay. */
 	for (u32 stripe = 0; stripe < STRIPES && is_idle(w); stripe++)
 		w->readable[stripe] &= 1 << w->stripes[stripe];
+	if (w->memory.phase == OPEN && w->tail.position >= w->memory.discarded)
+		w->memory.discarded = 0;
 	/* An id never returns. */
 	for (struct line *line = w->lines; line < w->lines + LINES; line++)
 		if (line->transaction.at.id != w->tail.id)

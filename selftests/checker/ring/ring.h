@@ -45,6 +45,7 @@ struct memory {
 	u8 head;
 	u8 start;	/* where the replay will begin */
 	u8 barrier;
+	u8 discarded;	/* the head at the last discard */
 };
 
 struct world {
@@ -53,6 +54,7 @@ struct world {
 	struct line lines[LINES];
 	u8 stripes[STRIPES];
 	u8 readable[STRIPES];	/* a bit for each value that a read may return */
+	u8 unwritten;	/* a bit for each stripe whose piece is */
 	u8 writes;
 	u8 faults;
 };

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * With parity, the worker scrubs some regions by itself, and only reports what it finds:
+ *
+ * - A read has met shards that differ.
+ * - The region was being written in a crash. A disk may have lost its last writes unnoticed. Its
+ *   shards would then fit no others, and a later rebuild would return garbage.
+ *
+ * Only memory has these regions. What a stop forgets is left to the next scrub.
+ */
+#include "resync/resync.h"
+
+/* Asks for a check of the region that has @address. The caller keeps the size from changing. */
+void dstb_check_later(struct dstb_sync *sync, u64 address)
+{
+	if (!test_and_set_bit(dstb_write_intent_region(sync->wi, address), sync->wi->unchecked))
+		dstb_resync_kick(sync);
+}
+
+static void end_region(struct dstb_copy *copy)
+{
+	struct dstb_sync *sync = copy->sync;
+
+	if (copy->err) {
+		set_bit(copy->nr, sync->wi->unchecked);
+		sync->check_failed = true;
+	}
+	kfree(container_of(copy, struct dstb_scrub_copy, copy));
+}
+
+static const struct dstb_copy_kind check_kind = {
+	.pace = DSTB_COPY_LIMITED,
+	.needs_two = true,
+	.run = dstb_check_stripes,
+	.end = end_region,
+};
+
+static u32 next_region(const struct dstb_sync *sync)
+{
+	const struct dstb_write_intent *wi = sync->wi;
+
+	return find_next_bit(wi->unchecked, wi->nr_regions,
+			     max(sync->next_check,
+				 dstb_extent_region(wi, dstb_journal_extents(&wi->set->map.geo))));
+}
+
+static enum dstb_urgency check_urgency(struct dstb_sync *sync)
+{
+	return sync->path->parity && !dstb_setting(sync->set, DST_SET_PAUSED) ? DSTB_URGENCY_CHECK :
+										DSTB_URGENCY_NONE;
+}
+
+/* Returns true if region @nr has a shard to compare the others with. */
+static bool has_spare_shard(const struct dstb_sync *sync, u32 nr)
+{
+	return dstb_resync_count_copies(sync, nr) > 1;
+}
+
+static enum dstb_step check_step(struct dstb_sync *sync)
+{
+	struct dstb_scrub_copy *region;
+	u32 nr = next_region(sync);
+	bool again;
+
+	if (nr < sync->wi->nr_regions && dstb_journal_refusal(sync->path->parity, WRITE))
+		return DSTB_STEP_LATER;
+	if (nr >= sync->wi->nr_regions) {
+		dstb_copies_finish(sync);
+		sync->next_check = 0;
+		again = sync->check_failed;
+		sync->check_failed = false;
+		if (again)
+			return DSTB_STEP_LATER;
+		return next_region(sync) < sync->wi->nr_regions ? DSTB_STEP_MORE : DSTB_STEP_DONE;
+	}
+	region = kzalloc(sizeof(*region), GFP_KERNEL | __GFP_NOWARN);
+	if (!region)
+		return DSTB_STEP_LATER;
+	region->copy = (struct dstb_copy) { .sync = sync, .kind = &check_kind, .nr = nr };
+	sync->next_check = nr + 1;
+	clear_bit(nr, sync->wi->unchecked);
+	if (has_spare_shard(sync, nr))
+		dstb_copy_start(&region->copy);
+	else
+		kfree(region);
+	return DSTB_STEP_MORE;
+}
+
+const struct dstb_job dstb_check_job = { .urgency = check_urgency, .step = check_step };
