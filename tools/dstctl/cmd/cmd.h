@@ -47,6 +47,7 @@ int node_set(struct context *ctx);
 int node_remove(struct context *ctx);
 int node_resolve(struct context *ctx);
 int node_probe(struct context *ctx);
+int node_salvage(struct context *ctx);
 int node_clone(struct context *ctx);
 int node_wipe(struct context *ctx);
 int export_add(struct context *ctx);

@@ -175,6 +175,8 @@ int rescue_running(const struct context *ctx)
 					   name);
 	}
 	err = dst_volume__rescue(ctx->dst, ctx->args[0], &opts);
+	if (!err && option(ctx, "dry-run") && *dst_handle__warning(ctx->dst))
+		warn("warning: %s", dst_handle__warning(ctx->dst));
 	if (!err && !option(ctx, "dry-run")) {
 		announce_toll(ctx, &toll);
 		opts.dry_run = false;

@@ -589,12 +589,25 @@ static bool misses_holder(const json_t *nodes, bool needed)
 	return false;
 }
 
+/* A holder of shards stays in sync if it is needed. Requests always wait for a suspended one. */
+static bool fails_fast(const json_t *volume)
+{
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach(json_object_get(volume, "nodes"), i, node)
+		if (has_parity(volume) && json_flag(node, "needed") &&
+		    json_is(node, "state", "suspended"))
+			return false;
+	return json_flag(volume, "no_wait");
+}
+
 static void add_rescue_problem(json_t *volume)
 {
 	json_t *problems = json_object_get(volume, "problems");
 	const json_t *nodes = json_object_get(volume, "nodes");
 	uint64_t unavailable = json_number(volume, "unavailable");
-	const char *fate = json_flag(volume, "no_wait") ? "fail" : "wait";
+	const char *fate = fails_fast(volume) ? "fail" : "wait";
 	char size[32];
 
 	size_text(unavailable, size);
@@ -632,16 +645,17 @@ static void advise_against_writing(json_t *volume, const char *code, const json_
 {
 	json_t *problem = json_find(json_object_get(volume, "problems"), "code", code);
 
-	if (!problem)
+	/* A keeper of old shards takes no repair before its resync ends. That may wait for writes. */
+	if (!problem || (has_parity(volume) && json_is(node, "state", "syncing")))
 		return;
 	json_array_clear(json_object_get(problem, "commands"));
 	json_object_set_new(problem, "text",
 			    json_sprintf("%s. But node %ju may still have them",
 					 json_text(problem, "text"),
 					 (uintmax_t)json_number(node, "index")));
-	if (json_is(node, "state", "in-sync") && has_parity(volume))
+	if (has_parity(volume) && json_is(node, "state", "in-sync"))
 		add_advice(problem,
-			   "A scrub tries its disk again; a slow one needs a longer --io-timeout");
+			   "A scrub tries the disks again; a slow one needs a longer --io-timeout. Else a repair with that node as --source rebuilds them from its old shards. If it has missed a write to them, THEY GET OLD OR WRONG DATA");
 	else if (json_is(node, "state", "in-sync"))
 		add_advice(problem,
 			   "A scrub tries its disk again; a slow one needs a longer --io-timeout. If it has missed writes, its version MAY BE OLD. To take that, run a repair with it as --source");
@@ -786,7 +800,7 @@ static void add_failed_requests(json_t *problems, const struct dst_volume_info *
 static void advise_parity_repair(json_t *problem, const struct dst_volume_info *volume)
 {
 	if (volume->copied_in_doubt) {
-		add_advice(problem, "Shards were rebuilt from them, so THE DATA MAY BE WRONG");
+		add_advice(problem, "Shards were computed from them, so THE DATA MAY BE WRONG");
 		add_advice(problem, "NO REPAIR CAN MEND THAT");
 		add_advice(problem, "Restore all data of the stripes that the kernel's log names");
 		add_advice(problem, "Only then end this warning, with any node of these stripes");
@@ -796,12 +810,13 @@ static void advise_parity_repair(json_t *problem, const struct dst_volume_info *
 	}
 	if (volume->copies - volume->data_shards > 1) {
 		add_advice(problem, "If more than one shard is wrong, restore the sectors");
+		add_advice(problem, "If a shard is missing or lost, also name the bad disk with --wrong");
 		add_advice(problem, "Otherwise two parities find and repair it");
 		add_command(problem, "dstctl volume scrub %s --repair", volume->name);
 		return;
 	}
 	add_advice(problem, "One parity can't tell which shard is wrong");
-	add_advice(problem, "Restore the sectors that the kernel's log names");
+	add_advice(problem, "Restore the sectors that " SECTOR_LIST " lists");
 	add_advice(problem, "Or name the bad disk, if you know it. ANY OTHER ONE GETS WRONG DATA");
 	add_command(problem, "dstctl volume scrub %s --repair --wrong NUMBER", volume->name);
 }
