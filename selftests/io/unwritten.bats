@@ -396,8 +396,11 @@ scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); don
 	volume v --policy spread --param copies=5 --size 14M "${nodes[@]}"
 	quiet v
 	flushes() { local stat; read -ra stat < "/sys/block/${nodes[$1]#/dev/}/stat"; echo "${stat[15]}"; }
+	# Requests do not wait until each node has stored the record.
+	sleep 3
 	for i in "${!nodes[@]}"; do before[i]=$(flushes "$i"); done
 	blkdiscard --force --zeroout /dev/dst/v
+	sleep 0.5
 	# Each disk has one extent, so all get the same requests.
 	for i in "${!nodes[@]}"; do equal "flushes of node $i" $(($(flushes "$i") - before[i])) $(($(flushes 0) - before[0])); done
 	[ "$(flushes 0)" -gt "${before[0]}" ]

@@ -223,7 +223,8 @@ crash() {
 
 @test "figures: the map of a large volume takes little memory" {
 	policies mirror
-	vmalloced() { awk -v before="${before:-0}" '{ sum += $2 } END { print int(sum / 1024) - before }' /proc/vmallocinfo; }
+	# The kernel lists what an earlier test has freed, until it purges that.
+	vmalloced() { awk -v before="${before:-0}" '!/unpurged/ { sum += $2 } END { print int(sum / 1024) - before }' /proc/vmallocinfo; }
 	local before
 	before=$(vmalloced)
 	volume v --policy mirror --size 15T --max-size 16T "$(loop_disk a 16000G)" "$(loop_disk b 16000G)" "$(loop_disk c 16000G)"
