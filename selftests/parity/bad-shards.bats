@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Shards that are wrong or can't be read: repairs, the scrub, and lost sectors.
+# Shards that can't be read: repairs, and lost sectors.
 # shellcheck disable=SC2046,SC2154 # except prints several words; the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes
@@ -8,10 +8,7 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/parity
 
-export BATS_TEST_TIMEOUT=900
-
-# spoil_shard SECTOR SHARD bad|garble
-spoil_shard() { shard "$1" "$2" && if [ "$3" = bad ]; then sim "$node" bad "$at" 8; else sim "$node" garble "$at"; fi; }
+export BATS_TEST_TIMEOUT=3000
 
 @test "reads and writes rebuild bad sectors of different shards, and repair them" {
 	coded 2 1 3
@@ -19,68 +16,20 @@ spoil_shard() { shard "$1" "$2" && if [ "$3" = bad ]; then sim "$node" bad "$at"
 	spoil_shard 8 1 bad
 	spoil_shard 16 2 bad
 	spoil_shard 4096 1 bad
-	for to in /dev/dst/v "$old"; do set_block 512 "$to"; done
+	both 512
 	got "$old" /dev/dst/v
 	sleep 2
 	for n in 0 1 2; do cat "/sys/kernel/debug/simdisk/$n/contents" > /dev/null; done
 	consistent
 }
 
-@test "with two parities, a scrub finds each wrong shard, and repairs it" {
-	dmesg_allow 'volume v: scrub: '
-	coded 4 2 6
-	for n in 0 1 2 3 4 5; do spoil_shard $n $n garble; done
-	not dstctl volume scrub v --wait
-	equal differed "$(volume_field v scrub_errors)" $((6 * 512))
-	not dstctl status v
-	dstctl volume scrub v --repair --wait
-	got "$old" /dev/dst/v
-	consistent
-}
-
-@test "a write beside a shard that a scrub has found to be wrong corrects it" {
-	dmesg_allow 'volume v: scrub: '
-	coded 4 2 6
-	spoil_shard 0 1 garble
-	not dstctl volume scrub v --wait
-	for to in /dev/dst/v "$old"; do set_block 0 "$to"; done
-	got "$old" /dev/dst/v
-	consistent
-}
-
-@test "with one parity, a scrub repairs only the node that the operator names" {
-	dmesg_allow 'volume v: scrub: '
-	coded 2 1 3
-	spoil_shard 3 1 garble
-	not dstctl volume scrub v --wait
-	not dstctl volume scrub v --repair --wait
-	dstctl volume scrub v --repair --wrong "$node" --wait
-	got "$old" /dev/dst/v
-	consistent
-}
-
-@test "new parity does not hide a difference that one parity can't settle" {
-	dmesg_allow 'volume v: scrub: '
-	coded 2 1 3
-	spoil_shard 3 1 garble
-	not dstctl volume scrub v --wait
-	set_block 0
-	run dstctl volume scrub v --wait
-	sleep 70
-	not dstctl status v
-}
-
-# lose: the blocks 1 and 17 are lost, because node $node could not read the second in a resync
+# lose [K NODES OPTION...]: the blocks 1 and 17 are lost, because node $node could not read the second in a resync
 lose() {
-	coded 2 1 3
-	shard 8 0
-	other=$node
-	dstctl node suspend v "$other"
-	for to in /dev/dst/v "$old"; do set_block 0 "$to"; done
+	coded "${1:-2}" 1 "${2:-3}" "${@:3}"
+	misses 8 0 0
 	spoil_shard 8 1 bad
 	eio block 1
-	dstctl node resume v "$other"
-	in_sync v 100
+	restarts
 	volume_is v lost 8192
 	status_says "begin at sector 8"
 }
@@ -91,13 +40,13 @@ lose() {
 	again v "${disks[@]}"
 	for n in 1 17; do not block $n; done
 	for n in 0 2 16 18; do cmp <(block $n) <(block $n "$old"); done
-	for to in /dev/dst/v "$old"; do set_block 1 "$to"; done
+	both 1
 	power_cut
 	again v "${disks[@]}"
 	cmp <(block 1) <(block 1 "$new")
 	not block 17
 	volume_is v lost 4096
-	for to in /dev/dst/v "$old"; do set_block 17 "$to"; done
+	both 17
 	volume_is v lost 0
 	consistent
 	dstctl node suspend v "$node"
@@ -117,4 +66,185 @@ lose() {
 	blkdiscard -l 2M /dev/dst/v
 	volume_is v lost 0
 	consistent
+}
+
+@test "the resync leaves the old version of a lost block, and a repair can take it" {
+	lose
+	status_says "node $other may still have them.*--source"
+	stop v
+	again v "${disks[@]}"
+	dstctl volume scrub v --repair --source "$other" --wait
+	got "$old" /dev/dst/v
+	consistent
+}
+
+@test "a node that returns saves a stripe in which it has missed nothing" {
+	coded 2 1 3
+	misses 8 0 0
+	both 17
+	both 2
+	for n in 8 16; do spoil_shard $n 1 bad; done
+	returns
+	no_wrong "$old"
+	equal failing "$failing" 2
+	for n in 1 17; do cmp <(block $n) <(block $n "$old"); done
+}
+
+@test "but not with what its slot had before a first write that it has missed" {
+	coded 2 1 3
+	misses 8 0 600
+	blkdiscard -l 2M /dev/dst/v
+	dd if=/dev/zero of="$old" bs=2M count=1 conv=notrunc status=none
+	both 0
+	spoil_shard 8 1 bad
+	returns
+	no_wrong "$old"
+}
+
+@test "a disk that was set back keeps no lost block" {
+	coded 2 1 3
+	quiet v
+	shard 8 1
+	sim "$node" save
+	both 17
+	quiet v
+	misses 8 0 0
+	spoil_shard 8 1 bad
+	restarts
+	dstctl node suspend v "$node"
+	set_back "$node"
+	sim "$node" mend 0
+	other=$node
+	returns
+	run dstctl volume scrub v --wait
+	no_wrong "$old"
+}
+
+@test "a write beside lost blocks keeps their chance" {
+	lose 3 4
+	both 33
+	power_cut
+	again v "${disks[@]}"
+	in_sync v
+	both 33
+	sim "$node" mend 0
+	got "$old" /dev/dst/v
+	consistent
+}
+
+@test "so does a write beside a dead disk and a short error, also with two parities" {
+	coded 3 2 5
+	for n in 1 3; do shard 0 $n && sim "$node" fail 3; done
+	sleep 40
+	spoil_shard 0 2 bad
+	both 0
+	sim "$node" mend 0
+	got "$old" /dev/dst/v
+}
+
+@test "a write fails if it would destroy the shard of a dead disk" {
+	coded 3 1 4
+	shard 0 1
+	sim "$node" fail 3
+	spoil_shard 0 2 bad
+	eio set_block 32
+	sim "$node" mend 0
+	got "$old" /dev/dst/v
+}
+
+@test "a stripe that loses its parity shows in the status, and gets it back" {
+	coded 2 1 3
+	spoil_shard 0 1 bad
+	spoil_shard 0 2 bad
+	both 0
+	volume_is v lost 4096
+	for n in 0 1 2; do sim $n mend 0; done
+	gets_healthy 300
+	shard 0 0
+	sim "$node" off 0
+	got "$old" /dev/dst/v
+}
+
+@test "a bad sector beyond the end of the volume costs nothing" {
+	size=4M coded 3 1 4
+	misses 8184 0 1022
+	spoil_shard 8184 1 bad
+	restarts
+	volume_is v lost 0
+	both 1023
+	consistent
+	sim "$other" off 0
+	got "$old" /dev/dst/v
+}
+
+@test "a lost block can be written although the volume ends in it" {
+	size=$(((4 << 20) + 512)) coded 2 1 3
+	dd if="$new" of=/dev/dst/v seek=8192 count=1 oflag=direct status=none
+	shard 8192 2
+	other=$node
+	dstctl node suspend v "$other"
+	dd if="$new" of=/dev/dst/v seek=8192 count=1 oflag=direct status=none
+	spoil_shard 8192 0 bad
+	restarts
+	volume_is v lost 512
+	dd if="$old" of=/dev/dst/v seek=8192 count=1 oflag=direct status=none
+	volume_is v lost 0
+	consistent
+}
+
+@test "lost blocks outlive their bad disk, and healing, until they are written" {
+	lose 2 5 --param heal=5
+	sim "$node" off 0
+	sleep 300
+	no_wrong "$old"
+	equal failing "$failing" 2
+	both 1
+	both 17
+	retry 200 node_is v "$node" used 0
+	dstctl node remove v "$node"
+	consistent
+	got "$old" /dev/dst/v
+}
+
+@test "a shrink ends the lost blocks that it cuts off" {
+	coded 2 1 3
+	misses 4104 0 512
+	spoil_shard 4104 1 bad
+	restarts
+	dstctl volume resize v --size 2M --shrink
+	dstctl volume resize v --size 4M
+	volume_is v lost 0
+	both 512
+	reads $((513 << 12))
+}
+
+@test "the advice for a full list of lost sectors works" {
+	mib=40 size=60M coded 2 1 3
+	dstctl node suspend v 0
+	for ((n = 0; n < 60; n += 2)); do writes $((n << 20)); done
+	for ((n = 0; n < 25 * 32; n++)); do sim 1 bad $((5 * 2048 + n * 64)) 8; done
+	stop v
+	again v "${disks[@]}"
+	retry 100 status_says "list is full"
+	for ((n = 0; n < 20; n++)); do $(dstctl status v | grep blkdiscard); done
+}
+
+@test "two disks that retry for long have a bad sector each, and no data is lost" {
+	coded 2 1 3
+	spoil_shard 8 0 bad
+	spoil_shard 64 1 bad
+	for n in 0 1 2; do sim $n retry 30000 && defer sim $n mend 0; done
+	soon 600 no_wrong "$old"
+	gets_healthy 1500
+	got "$old" /dev/dst/v
+}
+
+@test "a sector that retries for long and has no redundancy ends a read, and a resync" {
+	coded 2 1 3
+	misses 8 0 1
+	spoil_shard 8 1 bad
+	sim "$node" retry 30000
+	defer sim "$node" mend 0
+	soon 300 not reads 4096
+	returns 600
 }

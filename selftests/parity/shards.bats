@@ -140,3 +140,10 @@ any_size() {
 	sim 1 hang 0
 	consistent
 }
+
+@test "with the parameter hedge, no read stays at such a disk" {
+	coded 2 2 4 --param hedge=5000
+	defer sim 1 hang 0
+	sim 1 hang 1
+	soon 20 got "$old" /dev/dst/v
+}

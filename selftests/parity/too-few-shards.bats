@@ -1,0 +1,180 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# More failures than parities: --rescue, and "node salvage".
+# shellcheck disable=SC2046,SC2154 # except prints several words; the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+load ../lib/parity
+
+export BATS_TEST_TIMEOUT=3000
+
+# second_failure: node 0 has missed a write to the first extent, and node 1 dies before its resync
+second_failure() {
+	coded 2 1 3
+	quiet v
+	dstctl node suspend v 0
+	set_block 0
+	sim 1 off 0
+}
+only_first_is_lost() {
+	eio block 16
+	cmp -i 2M -n 2M "$old" /dev/dst/v
+	dstctl volume clear v
+	put "$new" /dev/dst/v
+	sim_disk 3
+	defer stop v
+	dstctl node replace v 1 /dev/sim3
+	consistent
+	got "$new" /dev/dst/v
+}
+
+@test "a rescue uses an outdated shard wherever it has missed nothing" {
+	second_failure
+	dstctl node resume v 0
+	sleep 40
+	equal lost "$(dstctl volume assemble v --rescue --json | jq .lost)" $((2 << 20))
+	only_first_is_lost
+}
+
+@test "so does the rescue of a stopped volume, and --degraded is refused" {
+	second_failure
+	dstctl volume stop v --force
+	refused "fewer than 2 current shards" dstctl volume assemble v --degraded /dev/sim0 /dev/sim2
+	equal lost "$(dstctl volume assemble v --rescue --dry-run --json /dev/sim0 /dev/sim2 | jq .lost)" $((2 << 20))
+	again v --rescue /dev/sim0 /dev/sim2
+	only_first_is_lost
+}
+
+# half_new: node 1 has died during the resync of a new disk
+half_new() {
+	coded 2 1 3
+	spare 3
+	quiet v
+	dstctl node suspend v 0
+	sim 3 slow 2048 30000 400
+	dstctl node replace v 0 /dev/sim3
+	sleep 0.5
+	sim 1 off 0
+	sleep 30
+	sim 3 slow 0 0 0
+}
+@test "a rescue with a new disk in its resync returns no wrong data" {
+	half_new
+	dstctl volume assemble v --rescue
+	no_wrong "$old"
+}
+@test "nor does that of the stopped volume" {
+	half_new
+	dstctl volume stop v --force
+	again v --rescue /dev/sim{2,3}
+	no_wrong "$old"
+}
+
+@test "a rescue mixes no disk that was set back with a newer one" {
+	coded 2 1 3
+	quiet v
+	sim 1 save
+	put "$new" /dev/dst/v
+	quiet v
+	stop v
+	set_back 1
+	again v --rescue /dev/sim{1,2}
+	no_wrong "$new"
+}
+
+@test "a rescue does not overwrite old disks that have all data of their time" {
+	coded 2 1 3
+	quiet v
+	for n in 0 1; do sim $n save; done
+	set_block 0
+	sleep 3
+	power_cut
+	set_back 0 1
+	refused "nodes 0-1 are old copies.*ONLY the old ones" dstctl volume assemble v "${disks[@]}"
+	refused "ONLY the old ones" dstctl volume assemble v --rescue "${disks[@]}"
+	again v /dev/sim{0,1}
+	got "$old" /dev/dst/v
+}
+
+@test "new parity follows a rescue also after a power cut" {
+	coded 2 2 4
+	both 0
+	power_cut
+	for n in 0 1 2 3; do sim $n bad 2048 8192; done
+	again v "${disks[@]}"
+	sleep 5
+	dstctl volume assemble v --rescue
+	power_cut
+	again v "${disks[@]}"
+	gets_healthy
+	consistent
+	got "$old" /dev/dst/v
+}
+
+@test "a wide volume heals after a rescue" {
+	coded 2 1 5
+	spare 5
+	for n in 4 8; do put "$old" /dev/dst/v $n; done
+	for n in 0 1; do sim $n off 0; done
+	sleep 40
+	dstctl volume assemble v --rescue
+	no_wrong "$old"
+	dstctl node replace v 0 /dev/sim5
+	sleep 20
+	dstctl node remove v 1
+	sleep 20
+	dstctl volume clear v
+	soon 100 put "$new" /dev/dst/v
+	gets_healthy
+	consistent
+	got "$new" /dev/dst/v
+}
+
+@test "node salvage copies the chunks that too few disks have" {
+	image=$BATS_TEST_TMPDIR/image
+	size=4M coded 4 1 5 --no-wait
+	sim 0 off 0
+	both 0
+	sim 1 off 0
+	sleep 60
+	no_wrong "$old"
+	refused "in use" dstctl node salvage /dev/sim2 "$image"
+	dstctl volume stop v --force
+	refused "can't start from these.*node salvage" dstctl volume assemble v --rescue /dev/sim{2,3,4}
+	echo text > "$BATS_TEST_TMPDIR/other"
+	refused "no image of volume v" dstctl node salvage /dev/sim2 "$BATS_TEST_TMPDIR/other"
+	for n in 2 3 4; do dstctl node salvage /dev/sim$n "$image" --json; done | jq -se 'map(.unreadable) | add == 0'
+	equal missing "$(python3 -Sc "
+image, old = open('$image', 'rb').read(), open('$old', 'rb').read()
+differ = [at for at in range(0, len(old), 4096) if image[at:at + 4096] != old[at:at + 4096]]
+print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) else 'garbage')")" "$failing"
+}
+
+@test "it leaves out lost blocks and bad sectors, and the dry run of a rescue names it" {
+	coded 2 1 3
+	misses 8 0 0
+	spoil_shard 8 1 bad
+	restarts
+	quiet v
+	bad=$node
+	misses 8 2 600
+	sim "$bad" off 0
+	dstctl node resume v "$other"
+	sleep 40
+	dstctl volume assemble v --rescue --dry-run 2>&1 | grep "node salvage"
+	shard 8 0
+	dstctl volume stop v --force
+	sim "$node" bad $((at + 8)) 8
+	equal unreadable "$(dstctl node salvage "/dev/sim$node" "$BATS_TEST_TMPDIR/image" --json | jq .unreadable)" 8192
+}
+
+@test "with --no-wait, the status says that requests wait for a suspended node" {
+	coded 4 1 5 --no-wait
+	dstctl node suspend v 0
+	both 0
+	dstctl node suspend v 1
+	retry 10 status_says "requests for them wait"
+	dstctl node resume v 1
+}

@@ -1,0 +1,183 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Shards that have changed silently. DST must find them, and must not spread them.
+# shellcheck disable=SC2046,SC2154 # except prints several words; the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+load ../lib/parity
+
+export BATS_TEST_TIMEOUT=3000
+
+@test "with two parities, a scrub finds each wrong shard, and repairs it" {
+	dmesg_allow 'volume v: scrub: '
+	coded 4 2 6
+	for n in 0 1 2 3 4 5; do spoil_shard $n $n garble; done
+	not dstctl volume scrub v --wait
+	equal differed "$(volume_field v scrub_errors)" $((6 * 512))
+	not dstctl status v
+	dstctl volume scrub v --repair --wait
+	got "$old" /dev/dst/v
+	consistent
+}
+
+@test "a write beside a shard that a scrub has found to be wrong corrects it" {
+	dmesg_allow 'volume v: scrub: '
+	coded 4 2 6
+	spoil_shard 0 1 garble
+	not dstctl volume scrub v --wait
+	both 0
+	got "$old" /dev/dst/v
+	consistent
+}
+
+@test "with one parity, a scrub repairs only the node that the operator names" {
+	dmesg_allow 'volume v: scrub: '
+	coded 2 1 3
+	spoil_shard 3 1 garble
+	not dstctl volume scrub v --wait
+	not dstctl volume scrub v --repair --wait
+	dstctl volume scrub v --repair --wrong "$node" --wait
+	got "$old" /dev/dst/v
+	consistent
+}
+
+@test "new parity does not hide a difference that one parity can't settle" {
+	dmesg_allow 'volume v: scrub: '
+	coded 2 1 3
+	spoil_shard 3 1 garble
+	not dstctl volume scrub v --wait
+	set_block 0
+	run dstctl volume scrub v --wait
+	sleep 70
+	not dstctl status v
+}
+
+# garbled K M [NODES]: block 16 is wrong on node $wrong
+garbled() {
+	dmesg_allow 'volume v: scrub: '
+	coded "$1" "$2" "${3:-$(($1 + $2))}"
+	spoil_shard 0 1 garble
+	wrong=$node
+}
+repaired() { dstctl volume scrub v --repair "$@" --wait && got "$old" /dev/dst/v && consistent; }
+
+@test "with two parities, a write corrects a wrong shard that nobody knows of" {
+	garbled 2 2
+	both 0
+	got "$old" /dev/dst/v
+	consistent
+}
+
+@test "with one parity, that write reports it" {
+	garbled 2 1
+	both 0
+	status_says "THE DATA MAY BE WRONG"
+	run dstctl volume scrub v --wait
+	sleep 70
+	not dstctl status v
+}
+
+@test "a resync does not spread a wrong shard that nobody knows of" {
+	garbled 2 2
+	misses 0 0 5
+	returns
+	retry 5 status_says "node $wrong .*wrong data"
+	got "$old" /dev/dst/v
+	repaired
+}
+
+@test "nor does a read, or the rebuild of a dead disk" {
+	garbled 4 2
+	spare 6
+	shard 0 0
+	sim "$node" off 0
+	sleep 10
+	eio block 0
+	retry 5 status_says "differ.*--wrong"
+	dstctl node replace v "$node" /dev/sim6 --discard
+	in_sync v 100
+	not block 0
+	repaired --wrong "$wrong"
+}
+
+@test "nor does the repair of a bad sector" {
+	garbled 2 2
+	spoil_shard 0 0 bad
+	eio block 0
+	not dstctl volume scrub v --repair --wait
+	eio block 0
+	run dstctl volume scrub v --repair --wrong "$wrong" --wait
+	got "$old" /dev/dst/v
+	consistent
+}
+
+# known K M: a scrub has found the difference. Then the volume restarts, and another node misses a write nearby
+known() {
+	garbled "$1" "$2"
+	not dstctl volume scrub v --wait
+	stop v
+	again v "${disks[@]}"
+	misses 0 0 5
+}
+@test "one parity: a known difference outlives a restart and a resync" {
+	known 2 1
+	eio block 0
+	eio set_block 16
+	returns
+	repaired --wrong "$wrong"
+}
+@test "two parities: so does one in a wide volume" {
+	known 9 2
+	returns
+	got "$old" /dev/dst/v
+	repaired
+}
+
+@test "one parity: the successor of the wrong disk gets the right data when it is named" {
+	garbled 2 1
+	spare 3
+	not dstctl volume scrub v --wait
+	sim "$wrong" off 0
+	sleep 40
+	dstctl node replace v "$wrong" /dev/sim3 --discard
+	in_sync v 100
+	not block 16
+	repaired --wrong "$wrong"
+}
+
+@test "a write to a disputed stripe reaches a keeper that was away" {
+	garbled 2 2
+	not dstctl volume scrub v --wait
+	dstctl node suspend v "$wrong"
+	both 16
+	power_cut
+	again v "${disks[@]}"
+	other=$wrong
+	run dstctl node resume v "$wrong"
+	in_sync v
+	got "$old" /dev/dst/v
+	consistent
+}
+
+@test "a disk that has lost its last writes in a crash is found before it spoils a rebuild" {
+	dmesg_allow 'volume v: scrub: '
+	coded 2 1 3
+	sleep 1.5
+	shard 0 2
+	wrong=$node
+	both 7
+	sim "$wrong" save
+	for n in 0 1 2; do both $n; done
+	power_cut
+	set_back "$wrong"
+	again v "${disks[@]}"
+	retry 10 status_says differ
+	shard 0 1
+	other=$node
+	dstctl node suspend v "$other"
+	no_wrong "$old"
+	returns
+	repaired --wrong "$wrong"
+}
