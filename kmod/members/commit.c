@@ -342,6 +342,15 @@ static void end_trailing(struct dstb_members *members)
 		dstb_commit(members);
 }
 
+/* The next assembly may be unable to read the journal. So it must know if that has nothing. */
+static void close_journal(struct dstb_members *members)
+{
+	if (!members->path->parity || dstb_journal_refusal(members->path->parity, WRITE))
+		return;
+	members->super->journal = (struct dstb_tail) {};
+	dstb_commit(members);
+}
+
 /* Records a clean stop, if the copies of the stopped volume are equal and flushed. Sleeps. */
 void dstb_commit_clean(struct dstb_members *members)
 {
@@ -354,6 +363,7 @@ void dstb_commit_clean(struct dstb_members *members)
 	end_trailing(members);
 	dstb_inventory_work_fn(members);
 	dstb_store_refresh(members);
+	close_journal(members);
 	if (!dstb_write_intent_flush(wi, NULL))
 		return;
 	dstb_write_intent_clean_now(wi);
@@ -365,7 +375,6 @@ void dstb_commit_clean(struct dstb_members *members)
 	spin_unlock_irq(&members->set->lock);
 	if (!clean)
 		return;
-	members->super->journal = (struct dstb_tail) {};
 	/* The votes may change for the time in which it is stopped. */
 	do {
 		propose(members);
