@@ -12,7 +12,6 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
-#include <linux/ctype.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
@@ -39,88 +38,6 @@ static void leave_out(struct assembly *as, struct dstb_candidate *c, const char 
 	c->valid = false;
 	as->labels[c - as->all] = NULL;
 	dstb_endpoint_close(c->ep);
-}
-
-static bool is_numbered_by_place(const struct dstb_super *super, u32 place)
-{
-	u32 i;
-
-	for (i = 0; i < super->label.record.nr; i++)
-		if (super->nodes[i].number != i)
-			return false;
-	return super->index == place;
-}
-
-/* Returns true if each disk that was read has its place in the command as its number. */
-static bool is_in_order(const struct assembly *as)
-{
-	u32 i;
-
-	for (i = 0; i < as->nr; i++)
-		if (as->labels[i] && !is_numbered_by_place(as->all[i].super, i))
-			return false;
-	return true;
-}
-
-struct disk_name {
-	char text[DSTB_ADDR_TEXT + DSTB_EXPORT_NAME_LEN];
-};
-
-/* Names a disk of the command. Its place there may be the number of another node. */
-static const char *name_of(const struct assembly *as, u32 i, struct disk_name *name)
-{
-	const struct dstb_location *place = &as->nodes[i].at;
-	char addr[DSTB_ADDR_TEXT];
-
-	if (place->path[0])
-		return place->path;
-	scnprintf(name->text, sizeof(name->text), "%s/%s",
-		  dstb_addr_text(&place->addr, addr, sizeof(addr)), place->export);
-	return name->text;
-}
-
-/*
- * The error of a node that shows no superblock names it by its place in the command. If that may be
- * the number of another node, this names its disk instead. The result lasts until the next call.
- */
-static const char *error_of(const struct assembly *as, u32 i)
-{
-	const struct dstb_location *place = &as->nodes[i].at;
-	const char *why = as->left_out[i].why, *at, *rest;
-	char number[16];
-	int len = scnprintf(number, sizeof(number), "node %u", i);
-
-	at = strstr(why, number);
-	if (!at || isdigit(at[len]) || is_in_order(as))
-		return why;
-	rest = at + len;
-	if (at == why && str_has_prefix(rest, ": /"))
-		return rest + 2;
-	scnprintf(as->error, DSTB_MSG_LEN, "%.*s%s%s", (int)(at - why), why,
-		  place->path[0] ? place->path : place->export, rest);
-	return as->error;
-}
-
-static const char *first_error(const struct assembly *as)
-{
-	u32 i;
-
-	for (i = 0; i < as->nr; i++)
-		if (as->left_out[i].why[0] && !as->left_out[i].unnamed)
-			return error_of(as, i);
-	return NULL;
-}
-
-/* The operator can often repair a node that has answered. So its error goes before the others. */
-static const char *most_useful_error(const struct assembly *as)
-{
-	u32 i;
-
-	for (i = 0; i < as->nr; i++)
-		if (as->left_out[i].why[0] && !as->left_out[i].unreachable &&
-		    !as->left_out[i].unnamed)
-			return error_of(as, i);
-	return first_error(as);
 }
 
 static bool is_unreachable(int err)
@@ -231,145 +148,6 @@ static int discover(struct assembly *as, struct dstb_volume_config *cfg)
 		       -ERESTART : 0;
 }
 
-static int check_same_volume(const struct assembly *as, struct dstb_errmsg *errmsg)
-{
-	struct disk_name x, y;
-	u32 i, j;
-
-	for (i = 0; i < as->nr; i++) {
-		for (j = 0; j < i; j++) {
-			const struct dstb_candidate *a = &as->all[i], *b = &as->all[j];
-
-			if (!a->valid || !b->valid)
-				continue;
-			if (memcmp(a->super->volume, b->super->volume, sizeof(a->super->volume)))
-				return dstb_error(errmsg, -EMEDIUMTYPE,
-						  "nodes %s and %s belong to different volumes with the same name",
-						  name_of(as, j, &x), name_of(as, i, &y));
-			if (a->super->label.id == b->super->label.id)
-				return dstb_error(errmsg, -EEXIST,
-						  "nodes %s and %s are the same disk, or one is a clone. Give only one of them",
-						  name_of(as, j, &x), name_of(as, i, &y));
-		}
-	}
-	return 0;
-}
-
-static int report_no_quorum(const struct assembly *as, struct dstb_errmsg *errmsg)
-{
-	const struct dstb_record *record = &as->best->super->label.record;
-	const char *error = most_useful_error(as);
-	struct disk_name name;
-	u32 i;
-
-	for (i = 0; i < as->nr; i++) {
-		if (!as->labels[i] ||
-		    dstb_record_find(record, as->labels[i]->id) < record->nr)
-			continue;
-		return dstb_error(errmsg, -EMEDIUMTYPE,
-				  "%s is no longer part of the volume. Assemble without it",
-				  name_of(as, i, &name));
-	}
-	return dstb_error(errmsg, -EAGAIN, "only %u of %u nodes are available%s%s",
-			  as->election.votes, record->nr,
-			  error ? "; " : ", and more than half are needed", error ?: "");
-}
-
-/* Returns the index of the copy that is there, is whole, and was outdated last; or record.nr. */
-static u32 find_whole_copy(const struct assembly *as)
-{
-	const struct dstb_super *super = as->best->super;
-	u32 nr = super->label.record.nr, found = nr, i, index;
-
-	if (dstb_has_parity(&super->geo))
-		return nr;
-	for (i = 0; i < as->nr && as->map && dstb_map_most(as->map) > 1; i++) {
-		index = as->labels[i] ? dstb_record_find(&super->label.record, as->labels[i]->id) :
-					nr;
-		if (index < nr && as->election.found[index] != DSTB_FOUND_INVALID &&
-		    dstb_label_is_whole(as->labels[i]) &&
-		    as->map->used[index] == super->geo.nr_extents &&
-		    (found == nr || super->nodes[index].outdated > super->nodes[found].outdated))
-			found = index;
-	}
-	return found;
-}
-
-/* Returns -ESTALE if --degraded is a way out, and -ENODATA if only --rescue may be one. */
-static int report_no_copy(const struct assembly *as, struct dstb_errmsg *errmsg)
-{
-	u32 index = as->election.culprit, whole = find_whole_copy(as);
-	u32 number = as->best->super->nodes[index].number;
-	const char *error = first_error(as);
-	char missing[DSTB_MSG_LEN];
-	time64_t since;
-
-	if (as->election.found[index] == DSTB_FOUND_INVALID)
-		scnprintf(missing, sizeof(missing),
-			  "the disk of node %u is an old copy. Assemble with the current disk",
-			  number);
-	else if (dstb_has_parity(&as->best->super->geo))
-		scnprintf(missing, sizeof(missing),
-			  "some data has fewer than %u current shards without node %u%s%s",
-			  as->best->super->geo.data, number,
-			  error ? "; " : ". Assemble with the missing nodes", error ?: "");
-	else if (error)
-		scnprintf(missing, sizeof(missing), "node %u has the only copy; %s", number, error);
-	else
-		scnprintf(missing, sizeof(missing),
-			  "node %u is missing, and no other node has its data. Assemble with that node",
-			  number);
-	if (whole == as->best->super->label.record.nr)
-		return dstb_error(errmsg, -ENODATA, "%s", missing);
-	since = as->best->super->nodes[whole].outdated;
-	return dstb_error(errmsg, -ESTALE, "%.190s. Node %u is outdated since %ptTs UTC", missing,
-			  as->best->super->nodes[whole].number, &since);
-}
-
-/*
- * Old shards fit no current one, so a rescue would overwrite them. Returns -EMEDIUMTYPE if the
- * disks that were set back have enough shards of each extent, and so may have all data of a time.
- */
-static int check_old_shards(const struct assembly *as, struct dstb_errmsg *errmsg)
-{
-	const struct dstb_super *super = as->best->super;
-	const struct dstb_record *record = &super->label.record;
-	DECLARE_BITMAP(numbers, DSTB_MAX_NODES) = {};
-	bool old[DSTB_MAX_MEMBERS] = {};
-	u32 index, i;
-
-	if (!as->map || !dstb_has_parity(&super->geo))
-		return 0;
-	for (i = 0; i < as->nr; i++) {
-		index = as->labels[i] ? dstb_record_find(record, as->labels[i]->id) : record->nr;
-		if (index == record->nr || as->election.found[index] != DSTB_FOUND_INVALID ||
-		    !dstb_label_is_whole(as->labels[i]))
-			continue;
-		old[index] = true;
-		__set_bit(super->nodes[index].number, numbers);
-	}
-	if (!dstb_map_covers(as->map, old, record->nr, DSTB_ANY_NODE))
-		return 0;
-	return dstb_error(errmsg, -EMEDIUMTYPE,
-			  "the disks of the nodes %*pbl are old copies, and fit no newer one [old-shards]",
-			  DSTB_MAX_NODES, numbers);
-}
-
-/* Returns -EMEDIUMTYPE if not even a rescue can start a volume with parity. */
-static int check_enough_disks(const struct assembly *as, enum dstb_risk risk,
-			      struct dstb_errmsg *errmsg)
-{
-	u32 given = 0, i;
-
-	for (i = 0; i < as->nr; i++)
-		given += !!as->labels[i];
-	if (risk != DSTB_RISK_RESCUE || given >= as->best->super->geo.data || first_error(as))
-		return 0;
-	return dstb_error(errmsg, -EMEDIUMTYPE,
-			  "no data has its %u shards on %u disks, so the volume can't start from these [salvage]",
-			  as->best->super->geo.data, given);
-}
-
 static bool has_same_map(const struct dstb_super *a, const struct dstb_super *b)
 {
 	return !memcmp(&a->label.record.map_gen, &b->label.record.map_gen,
@@ -413,38 +191,6 @@ static int read_map(struct assembly *as, bool owned)
 			leave_out(as, c, "the extent map of node %u is damaged: %s",
 				  c->node->number, why);
 	return -ERESTART;
-}
-
-static int elect(struct assembly *as, enum dstb_risk risk, struct dstb_errmsg *errmsg)
-{
-	enum dstb_outcome outcome = dstb_elect(&as->election, as->labels, as->nr, risk, as->map);
-	const char *error = most_useful_error(as);
-
-	as->best = &as->all[as->election.winner];
-	switch (outcome) {
-	case DSTB_ELECTED:
-		/* Another node that was given may have newer data, and be only unreachable. */
-		if (as->election.salvaged && error && risk == DSTB_RISK_RESCUE)
-			return dstb_error(errmsg, -EHOSTDOWN, "%s", error);
-		if (as->election.salvaged && error)
-			return report_no_copy(as, errmsg);
-		return as->election.salvaged ? check_old_shards(as, errmsg) : 0;
-	case DSTB_NO_LABEL:
-		if (error)
-			dstb_set_error_msg(errmsg, "no node is available; %s", error);
-		else
-			dstb_set_error_msg(errmsg, "no node has a superblock of this volume");
-		return -ENODEV;
-	case DSTB_NO_QUORUM:
-		return report_no_quorum(as, errmsg);
-	case DSTB_SPLIT_BRAIN:
-		return dstb_error(errmsg, -ENOTUNIQ,
-				  "split brain: the nodes were written independently [split-brain]");
-	case DSTB_NO_COPY:
-		return check_old_shards(as, errmsg) ?: check_enough_disks(as, risk, errmsg) ?:
-		       report_no_copy(as, errmsg);
-	}
-	return 0;
 }
 
 /* Returns the index of the member expected at a node without a superblock, if it is free. */
@@ -503,7 +249,7 @@ static int assign_indices(struct assembly *as, const struct dstb_volume_config *
 		if (!c->valid && c->index == record->nr)
 			return dstb_error(errmsg, -E2BIG,
 					  "%u nodes were given, the volume has %u. %s shows no superblock of it, and may have been removed. Assemble without that node",
-					  given, record->nr, name_of(as, c - as->all, &name));
+					  given, record->nr, dstb_name_of(as, c - as->all, &name));
 	return 0;
 }
 
@@ -734,7 +480,8 @@ static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->valid && !c->excluded && dstb_super_read_stamp(c->node, c->super))
 			leave_out(as, c, "node %u can't be read any more", c->node->number);
-	err = read_map(as, true) ?: elect(as, cfg->risk, errmsg) ?: read_inventories(as);
+	err = read_map(as, true) ?: dstb_assembly_elect(as, cfg->risk, errmsg) ?:
+	      read_inventories(as);
 	if (err)
 		return err;
 	core->map = as->map;
@@ -813,8 +560,8 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 		return err;
 	leave_out_others(as, &cfg->uuid);
 	leave_out_far_ahead(as);
-	err = check_same_volume(as, errmsg) ?: discover(as, cfg) ?: read_map(as, false) ?:
-	      elect(as, cfg->risk, errmsg) ?: assign_indices(as, cfg, errmsg) ?:
+	err = dstb_check_same_volume(as, errmsg) ?: discover(as, cfg) ?: read_map(as, false) ?:
+	      dstb_assembly_elect(as, cfg->risk, errmsg) ?: assign_indices(as, cfg, errmsg) ?:
 	      dstb_volume_take_uuid(vol, as->best->super->volume, errmsg) ?: build_table(as) ?:
 	      take_settings(vol, cfg, errmsg) ?: leave_out_unfit(as) ?:
 	      dstb_check_lineages(as, cfg, errmsg);
@@ -824,8 +571,8 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 		return forecast(as, cfg, errmsg);
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
 	err = bind_policy(vol, cfg, errmsg) ?: acquire_all(as, cfg, errmsg) ?: read_map(as, true) ?:
-	      elect(as, cfg->risk, errmsg) ?: dstb_check_succession(as, cfg, errmsg) ?:
-	      read_inventories(as) ?: start_core(as, cfg);
+	      dstb_assembly_elect(as, cfg->risk, errmsg) ?:
+	      dstb_check_succession(as, cfg, errmsg) ?: read_inventories(as) ?: start_core(as, cfg);
 	if (err)
 		return err;
 	if (as->election.salvaged)

@@ -20,10 +20,19 @@ struct assembly {
 	const struct dstb_map *map;		/* of the elected record; NULL until it is read */
 };
 
+struct disk_name {
+	char text[DSTB_ADDR_TEXT + DSTB_EXPORT_NAME_LEN];
+};
+
 static inline bool is_other_writer(u64 term, u64 other)
 {
 	return dstb_term_above(0, term) != dstb_term_above(0, other);
 }
+
+/* refusal.c */
+const char *dstb_name_of(const struct assembly *as, u32 i, struct disk_name *name);
+int dstb_check_same_volume(const struct assembly *as, struct dstb_errmsg *errmsg);
+int dstb_assembly_elect(struct assembly *as, enum dstb_risk risk, struct dstb_errmsg *errmsg);
 
 /* succession.c */
 int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_config *cfg,
