@@ -370,9 +370,10 @@ static bool await_commit(struct dstb_node_set *set, unsigned long end)
 {
 	long left = end - jiffies;
 
+	if (left <= 0)
+		return false;
 	/* The caller asks again under the lock. */
-	return left > 0 &&
-	       wait_var_event_timeout(set, data_race(set->core->phase) == DSTB_COMMITTED, left);
+	return wait_var_event_timeout(set, data_race(set->core->phase) == DSTB_COMMITTED, left);
 }
 
 /* Moves the next extents of this sweep. Returns as next_move(). */

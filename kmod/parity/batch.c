@@ -8,6 +8,8 @@
  * 3. Store the transaction in the journal.
  * 4. Write the changed shards and the parity to their place.
  */
+#include <linux/vmalloc.h>
+
 #include "node/heirs.h"
 #include "parity/parity.h"
 #include "regions/erasures.h"
@@ -249,7 +251,7 @@ static void serve_writes(struct dstb_coder *coder, struct list_head *batch, u32 
 }
 
 /* The work of a coder. */
-void dstb_coder_work_fn(struct work_struct *work)
+static void coder_work_fn(struct work_struct *work)
 {
 	struct dstb_coder *coder = container_of(work, struct dstb_coder, work);
 	u32 news = dstb_coders_news(coder->parity);
@@ -264,4 +266,31 @@ void dstb_coder_work_fn(struct work_struct *work)
 	else
 		serve_writes(coder, &batch, news);
 	memalloc_noio_restore(noio);
+}
+
+/* Makes an idle coder for READ or WRITE. Returns false if there are too many, or no memory. */
+bool dstb_parity_add_coder(struct dstb_parity *parity, int rw)
+{
+	const struct dstb_geometry *geo = &parity->path->set->map.geo;
+	u32 room = dstb_stripes_room(geo) + 1, own = PAGE_ALIGN(sizeof(struct dstb_coder));
+	struct dstb_coder *coder;
+	void *memory;
+
+	if (parity->nr_coders == DSTB_MAX_CODERS)
+		return false;
+	memory = vmalloc(own + dstb_stripes_bytes(geo, room));
+	if (!memory)
+		return false;
+	coder = memory;
+	parity->coders[parity->nr_coders++] = coder;
+	memset(coder, 0, sizeof(*coder));
+	coder->parity = parity;
+	coder->rw = rw;
+	INIT_WORK(&coder->work, coder_work_fn);
+	INIT_LIST_HEAD(&coder->open);
+	dstb_stripes_init(&coder->log, parity->path, memory + own, room);
+	dstb_stripes_init(&coder->data, parity->path, memory + own, room);
+	coder->data.word.first += DSTB_STRIPE_BYTES;
+	dstb_coder_put(coder);
+	return true;
 }

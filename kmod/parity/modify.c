@@ -68,12 +68,13 @@ static u32 report_wrong(const struct dstb_stripes *s, const struct dstb_stripe *
 	return shards & dstb_data_shards(geo);
 }
 
-/* New parity agrees with a wrong shard. So the extent keeps its doubt until the operator ends it. */
+/* New parity agrees with a wrong shard. So the extent has a doubt until the operator ends it. */
 static bool commit_hidden(struct dstb_parity *parity, const struct dstb_stripes *s,
 			  const struct dstb_stripe *stripe)
 {
 	pr_warn_ratelimited("volume %s: a write hides a difference in the stripe of sector %llu, and any other block there may be wrong\n",
-			    s->path->set->client.name, dstb_sector_of(s->word.geo, stripe->address));
+			    s->path->set->client.name,
+			    dstb_sector_of(s->word.geo, stripe->address));
 	return parity->ops->commit_hidden(s->path->set, dstb_stripe_extent(s, stripe));
 }
 

@@ -7,33 +7,6 @@
 
 #include "parity/parity.h"
 
-/* Makes an idle coder for READ or WRITE. Returns false if there are too many, or no memory. */
-bool dstb_parity_add_coder(struct dstb_parity *parity, int rw)
-{
-	const struct dstb_geometry *geo = &parity->path->set->map.geo;
-	u32 room = dstb_stripes_room(geo) + 1, own = PAGE_ALIGN(sizeof(struct dstb_coder));
-	struct dstb_coder *coder;
-	void *memory;
-
-	if (parity->nr_coders == DSTB_MAX_CODERS)
-		return false;
-	memory = vmalloc(own + dstb_stripes_bytes(geo, room));
-	if (!memory)
-		return false;
-	coder = memory;
-	parity->coders[parity->nr_coders++] = coder;
-	memset(coder, 0, sizeof(*coder));
-	coder->parity = parity;
-	coder->rw = rw;
-	INIT_WORK(&coder->work, dstb_coder_work_fn);
-	INIT_LIST_HEAD(&coder->open);
-	dstb_stripes_init(&coder->log, parity->path, memory + own, room);
-	dstb_stripes_init(&coder->data, parity->path, memory + own, room);
-	coder->data.word.first += DSTB_STRIPE_BYTES;
-	dstb_coder_put(coder);
-	return true;
-}
-
 static void init_journal(struct dstb_parity *parity, struct dstb_tail *tail)
 {
 	struct dstb_journal *journal = &parity->journal;

@@ -63,7 +63,7 @@ enum dstb_journal_phase {
  * @open:	coders whose transactions are not finished, the oldest first
  * @stalled:	those of them that have no requests any more. @work tries them again
  * @err:	why they have stalled, or why the replay does not go on; or 0. Read anywhere
- * @end:	of the transactions that the replay repeats. Only @work uses this, and the next three
+ * @end:	of the transactions that the replay repeats. Only @work uses it and the next three
  * @unreadable:	jiffies since which the replay can't read a transaction, or 0
  * @latest:	for each of their stripes, the position of the last one that has it
  * @loaded:	the coder with the transaction that the replay stores again, or NULL
@@ -150,7 +150,7 @@ static inline bool dstb_journal_is_stalled(const struct dstb_parity *parity)
 }
 
 /* batch.c */
-void dstb_coder_work_fn(struct work_struct *work);
+bool dstb_parity_add_coder(struct dstb_parity *parity, int rw);
 
 /* journal.c */
 int dstb_journal_refusal(const struct dstb_parity *parity, int rw);
@@ -173,7 +173,6 @@ int dstb_modify_refusal(struct dstb_stripes *s, const struct dstb_stripe *stripe
 int dstb_modify_begin(struct dstb_coder *coder);
 
 /* parity.c */
-bool dstb_parity_add_coder(struct dstb_parity *parity, int rw);
 int dstb_parity_init(struct dstb_io_path *path, const struct dstb_parity_ops *ops,
 		     struct dstb_tail *tail);
 void dstb_parity_start(struct dstb_parity *parity);

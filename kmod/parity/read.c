@@ -47,7 +47,7 @@ static bool is_erased(const struct dstb_stripes *s, const struct dstb_stripe *st
 		 dstb_node_kept(wi, h->nodes[i], dstb_erasure(stripe->address, shard), 1));
 }
 
-/* Returns the holders that can be asked for a stripe. @good gets those that will probably answer. */
+/* Returns the holders that can be asked for a stripe. @good gets those that are likely to work. */
 static u32 find_sources(struct dstb_stripes *s, struct dstb_stripe *stripe,
 			const struct dstb_holders *h, u32 *good)
 {

@@ -194,7 +194,8 @@ int dstb_transaction_erase_parity(struct dstb_coder *coder)
 	dstb_for_each_stripe(&coder->data) {
 		if (!stripe->want || !(dstb_parity_shards(geo) & ~stripe->valid))
 			continue;
-		if (!dstb_erasures_void(wi, stripe->address, dstb_parity_shards(geo) & ~stripe->valid))
+		if (!dstb_erasures_void(wi, stripe->address,
+					dstb_parity_shards(geo) & ~stripe->valid))
 			return -EIO;
 		dstb_erasures_add(wi, stripe->address, dstb_data_shards(geo) & ~stripe->valid);
 		any = true;

@@ -88,13 +88,6 @@ bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, bool sure)
 	return true;
 }
 
-/* Returns the most that a node has of the lost ones among @nr sectors. */
-enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi, const struct dstb_node *node,
-				  u64 address, u64 nr)
-{
-	return dstb_lost_kept(&wi->lost, address, nr, dstb_node_id(node));
-}
-
 /* Returns true if holder @node may have better data of an extent than the other holders. */
 bool dstb_doubt_needs(struct dstb_write_intent *wi, u32 extent, u32 node)
 {

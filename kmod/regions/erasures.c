@@ -83,7 +83,8 @@ static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool k
 		node = wi->set->nodes[dstb_slot_node(entry.slots[i])];
 		if (entry.shards[i] == shard)
 			keepers.all[keepers.nr++] =
-				dstb_keeper(dstb_node_id(node), find_kept(wi, node, address, shard));
+				dstb_keeper(dstb_node_id(node),
+					    find_kept(wi, node, address, shard));
 	}
 	if (dstb_lost_prepare(&wi->lost) ||
 	    !dstb_lost_add(&wi->lost, erasure - low, (BIT_ULL(DST_DISK_STRIPE) - 1) << low,

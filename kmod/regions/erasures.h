@@ -71,14 +71,6 @@ static inline void dstb_erasures_exclude(struct dstb_write_intent *wi, const str
 	dstb_lost_pass(&wi->lost, DST_DISK_ERASED, DST_DISK_ERASED, dstb_node_id(node), true);
 }
 
-/* skipped.c */
-void dstb_skipped_add(struct dstb_write_intent *wi, u64 address, u32 shard);
-void dstb_skipped_add_piece(struct dstb_write_intent *wi, u64 address);
-bool dstb_shard_is_untouched(const struct dstb_write_intent *wi, const struct dstb_node *node,
-			     u64 address, u32 shard);
-void dstb_skipped_node_synced(struct dstb_write_intent *wi, struct dstb_node *node);
-
-/* erasures.c */
 bool dstb_stripe_is_disputed(struct dstb_write_intent *wi, u64 address);
 bool dstb_stripe_is_kept(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address);
 u32 dstb_erased_shards(struct dstb_write_intent *wi, u64 address);

@@ -345,12 +345,17 @@ bool dstb_dispute_update_keepers(struct dstb_write_intent *wi);
 void dstb_dispute_end(struct dstb_write_intent *wi, u64 address, u64 nr);
 void dstb_dispute_exclude(struct dstb_write_intent *wi, const struct dstb_node *node);
 
+/* Returns the most that a node has of the lost ones among @nr sectors. */
+static inline enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi,
+						const struct dstb_node *node, u64 address, u64 nr)
+{
+	return dstb_lost_kept(&wi->lost, address, nr, dstb_node_id(node));
+}
+
 /* doubt.c */
 void dstb_doubt_raise(struct dstb_write_intent *wi, u32 extent);
 void dstb_doubt_review(struct dstb_write_intent *wi, u32 extent);
 bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, bool sure);
-enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi, const struct dstb_node *node,
-				  u64 address, u64 nr);
 bool dstb_doubt_needs(struct dstb_write_intent *wi, u32 extent, u32 node);
 bool dstb_doubt_forbids(struct dstb_write_intent *wi, u32 extent, const struct dstb_extent *from,
 			const struct dstb_extent *to);
@@ -413,5 +418,12 @@ bool dstb_slots_expire(struct dstb_write_intent *wi, unsigned long idle,
 int dstb_write_intent_init(struct dstb_write_intent *wi);
 void dstb_write_intent_stop(struct dstb_write_intent *wi);
 void dstb_write_intent_exit(struct dstb_write_intent *wi);
+
+/* skipped.c */
+void dstb_skipped_add(struct dstb_write_intent *wi, u64 address, u32 shard);
+void dstb_skipped_add_piece(struct dstb_write_intent *wi, u64 address);
+bool dstb_shard_is_untouched(const struct dstb_write_intent *wi, const struct dstb_node *node,
+			     u64 address, u32 shard);
+void dstb_skipped_node_synced(struct dstb_write_intent *wi, struct dstb_node *node);
 
 #endif /* _DSTB_REGIONS_H */

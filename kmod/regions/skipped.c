@@ -9,7 +9,7 @@
  */
 #include <linux/hash.h>
 
-#include "regions/erasures.h"
+#include "regions/regions.h"
 
 #define WHOLE_PIECE	DST_DISK_MAX_SHARDS	/* in place of a shard */
 
@@ -18,7 +18,7 @@ static u32 bit_of(u64 address, u32 shard)
 	return hash_64(address / DST_DISK_STRIPE * (WHOLE_PIECE + 1) + shard, DSTB_SKIPPED_SHIFT);
 }
 
-/* Notes that a write to a stripe ends without a holder of @shard. The write counts in its region. */
+/* Notes that a write to a stripe, which counts in its region, ends without a holder of @shard. */
 void dstb_skipped_add(struct dstb_write_intent *wi, u64 address, u32 shard)
 {
 	if (address >= dstb_journal_sectors(&wi->set->map.geo))

@@ -165,23 +165,6 @@ static int read_or_erase(struct dstb_copier *copier, u32 want)
 	return err;
 }
 
-/*
- * Repairs the holders that have failed, if the run could do without them. Returns true if it has
- * tried. That takes the stripes of the copier.
- */
-static bool repair_sources(struct dstb_copier *copier)
-{
-	unsigned long failed = 0;
-	u32 i;
-
-	dstb_for_each_stripe(copier->stripes)
-		failed |= stripe->valid == dstb_all_shards(copier->stripes->word.geo) ?
-			  dstb_stripe_failed_holders(stripe) : 0;
-	for_each_set_bit(i, &failed, copier->place.nr_legs)
-		dstb_run_read_leg(copier, i, copier->to);
-	return failed;
-}
-
 /**
  * dstb_rebuild_run() - get the shards of the nodes that lack a run
  * @copier:	as for dstb_run_read()
@@ -205,7 +188,7 @@ int dstb_rebuild_run(struct dstb_copier *copier)
 		guard(mutex)(&copier->sync->damage_lock);
 		return copier->copy->kind->exclusive(copier, want, read_or_erase);
 	}
-	return !err && copier->locked && repair_sources(copier) ? read_or_erase(copier, want) : err;
+	return err;
 }
 
 /* Writes a shard of one stripe durably to holder @leg. Returns 0 or -EAGAIN. */
@@ -223,7 +206,7 @@ int dstb_rebuild_write(struct dstb_copier *copier, const struct dstb_stripe *str
 	return err ? -EAGAIN : 0;
 }
 
-/* An old shard may fit no other one. So it counts only if nothing else helps, and if it is named. */
+/* An old shard may fit no other one. So it counts only if it is named, and nothing else helps. */
 static int read_erased(struct dstb_copier *copier, u32 shards)
 {
 	struct dstb_sync *sync = copier->sync;

@@ -104,7 +104,8 @@ static int scrub_with(struct findings *f, u32 holders)
 			continue;
 		}
 		f->bad |= dstb_stripe_error(s, stripe) ? 0 : stripe->bad;
-		f->missed |= holders & ~(stripe->done | stripe->bad) || dstb_stripe_error(s, stripe);
+		f->missed |= holders & ~(stripe->done | stripe->bad) ||
+			     dstb_stripe_error(s, stripe);
 		err = judge(f, stripe);
 	}
 	return err;

@@ -168,7 +168,7 @@ static int plan(struct job *job, unsigned long *dead)
 		return report_change(job);
 	if (!rescue->toll.left && job->vol->path.parity)
 		return dstb_error(job->errmsg, -ENODATA,
-				  "no data of volume '%s' has enough shards on the nodes that are there. Bring others back",
+				  "no data of volume '%s' has enough shards on the nodes that are there. Bring others back. Otherwise no rescue is possible [salvage]",
 				  name);
 	if (!rescue->toll.left)
 		return dstb_error(job->errmsg, -ENODATA,
