@@ -226,7 +226,7 @@ lose() {
 	stop v
 	again v "${disks[@]}"
 	retry 100 status_says "list is full"
-	for ((n = 0; n < 20; n++)); do $(dstctl status v | grep blkdiscard); done
+	for ((n = 0; n < 20; n++)); do dstctl status v | grep blkdiscard | sh; done
 }
 
 @test "two disks that retry for long have a bad sector each, and no data is lost" {

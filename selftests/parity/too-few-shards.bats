@@ -140,16 +140,53 @@ half_new() {
 	sim 1 off 0
 	sleep 60
 	no_wrong "$old"
-	refused "in use" dstctl node salvage /dev/sim2 "$image"
+	refused "no rescue is possible.*node salvage" dstctl volume assemble v --rescue --dry-run
+	for n in 2 3 4; do dstctl node salvage /dev/sim$n "$image.running"; done
 	dstctl volume stop v --force
 	refused "can't start from these.*node salvage" dstctl volume assemble v --rescue /dev/sim{2,3,4}
 	echo text > "$BATS_TEST_TMPDIR/other"
 	refused "no image of volume v" dstctl node salvage /dev/sim2 "$BATS_TEST_TMPDIR/other"
 	for n in 2 3 4; do dstctl node salvage /dev/sim$n "$image" --json; done | jq -se 'map(.unreadable) | add == 0'
+	cmp "$image" "$image.running"
 	equal missing "$(python3 -Sc "
 image, old = open('$image', 'rb').read(), open('$old', 'rb').read()
 differ = [at for at in range(0, len(old), 4096) if image[at:at + 4096] != old[at:at + 4096]]
 print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) else 'garbage')")" "$failing"
+}
+
+@test "a stop does not raise the cost of a rescue, although the journal can't be read" {
+	size=20M coded 2 1 6
+	patterns 20
+	put "$old" /dev/dst/v
+	shard 0 0
+	gone=("$node")
+	shard 0 1
+	for n in "${gone[0]}" "$node"; do sim "$n" off 0; done
+	sleep 90
+	cost=$(dstctl volume assemble v --rescue --dry-run --json | jq .lost)
+	stop v
+	# shellcheck disable=SC2046 # one word for each disk
+	again v $(except "${gone[0]}" "$node") --rescue
+	no_wrong "$old"
+	equal lost $((failing * 4096)) "$cost"
+}
+
+@test "without a quorum of disks that can be written, a copy of the bad one brings all back" {
+	coded 2 1 3
+	spare 3 4
+	sim 0 off 0
+	both 0
+	sleep 40
+	sim 1 fail 2
+	set_block 1 3>&- 4>&- &
+	retry 100 status_says "copy the disk"
+	dstctl volume stop v --force
+	dd if=/dev/sim1 of=/dev/sim3 bs=1M iflag=direct oflag=direct status=none
+	again v /dev/sim{2,3}
+	dstctl node replace v 0 /dev/sim4
+	consistent
+	no_wrong "$old" "$new"
+	equal failing "$failing" 0
 }
 
 @test "it leaves out lost blocks and bad sectors, and the dry run of a rescue names it" {

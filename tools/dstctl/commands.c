@@ -215,7 +215,8 @@ static const struct option_def volume_scrub_options[] = {
 	  .help = "overwrite sectors that differ from the majority, or from two parities" },
 	{ .name = "source",
 	  .arg = "NUMBER",
-	  .help = "with --repair: this node is right. Needed with two copies. With parity: rebuild lost sectors from its old shards" },
+	  .help = "with --repair: this node is right. Needed with two copies. With parity: use its old shards"
+	},
 	{ .name = "wrong",
 	  .arg = "NUMBER",
 	  .help = "with --repair and parity: this node is wrong. Needed with one parity" },

@@ -2,7 +2,9 @@
 /*
  * dstctl node salvage: with too few shards, a volume can't start, and a rescue gives its extents
  * up. But each disk still has its own chunks of data. This copies them into an image of the volume.
- * It only reads the disk, and works without the kernel module.
+ *
+ * It only reads the disk, and works without the kernel module. The volume may run: a stop would
+ * lose the writes that wait in its memory, and with them the parity of their stripes.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -123,13 +125,12 @@ static int open_disk(struct salvage *s, const char *path)
 		why = "its extent map can't be read";
 	if (why)
 		return refuse("can't salvage '%s': %s", path, why);
-	if (disk_is_busy(path))
-		return refuse("'%s' is in use. Stop its volume, and remove its export", path);
 	s->disk = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
 	if (s->disk < 0)
 		return refuse("can't open '%s': %s", path, strerror(errno));
 	if (!dstb_record_in_sync(&super->label.record, super->index))
-		warn("warning: node %u is outdated, so its data may be old", dstb_super_number(super));
+		warn("warning: node %u is outdated, so its data may be old",
+		     dstb_super_number(super));
 	return 0;
 }
 
@@ -150,6 +151,35 @@ static int open_image(struct salvage *s, const char *path)
 	return 0;
 }
 
+/* Returns the slot of the disk in an extent, or UINT32_MAX. */
+static u32 find_slot(const struct image *image, u32 extent)
+{
+	struct dstb_extent entry = { 0 };
+	u32 i;
+
+	if (extent < image->map.geo.nr_extents)
+		dstb_map_get(&image->map, extent, &entry);
+	i = dstb_extent_find(&entry, image->super.index);
+	return i < entry.nr ? dstb_slot_index(entry.slots[i]) : UINT32_MAX;
+}
+
+/* A volume that runs may move an extent away, and give its slot to another one. */
+static bool has_same_slots(const struct salvage *s, const char *path)
+{
+	struct image *now = calloc(1, sizeof(*now));
+	bool same = now && disk_read_super(path, &now->super) == DSTB_DISK_VALID &&
+		    disk_read_map(path, &now->super, &now->map) >= 0;
+	u32 extent;
+
+	for (extent = 0; same && extent < s->image.map.geo.nr_extents; extent++)
+		same = find_slot(&s->image, extent) == UINT32_MAX ||
+		       find_slot(&s->image, extent) == find_slot(now, extent);
+	if (now)
+		image_free(now);
+	free(now);
+	return same;
+}
+
 static int copy_all(const struct context *ctx, struct salvage *s)
 {
 	const struct dstb_geometry *geo = &s->image.map.geo;
@@ -159,11 +189,14 @@ static int copy_all(const struct context *ctx, struct salvage *s)
 
 	for (extent = dstb_journal_extents(geo); ok && extent < geo->nr_extents; extent++) {
 		if (shows && !(extent % 16))
-			fprintf(stderr, "%3u %%\r", (unsigned int)(100ULL * extent / geo->nr_extents));
+			fprintf(stderr, "%3llu %%\r", 100ULL * extent / geo->nr_extents);
 		ok = copy_extent(s, extent);
 	}
 	if (!ok || fsync(s->file))
 		return refuse("can't write '%s': %s", ctx->args[1], strerror(errno));
+	if (!has_same_slots(s, ctx->args[0]))
+		return refuse("data of '%s' was moved meanwhile, so '%s' may have wrong chunks. %s",
+			      ctx->args[0], ctx->args[1], "Begin again with a new file");
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:s, s:o, s:o}", "volume", s->image.super.name,
 					    "file", ctx->args[1], "copied", number_json(s->copied),
@@ -171,7 +204,7 @@ static int copy_all(const struct context *ctx, struct salvage *s)
 	printf("%s: %s of volume %s were copied, and %s could not be read\n", ctx->args[1],
 	       size_text(s->copied, copied), s->image.super.name,
 	       size_text(s->unreadable, unreadable));
-	puts("Repeat this for each other disk. Holes in the file are missing, or were never written");
+	puts("Repeat this for each other disk. Holes in the file are missing, or unwritten");
 	return 0;
 }
 

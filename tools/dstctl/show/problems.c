@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Describes each problem of a volume or a node: what is wrong, what happens next, and the commands
- * that help. A problem is a JSON object with "code", "text", "commands", and perhaps "node". The
- * code stays the same in later versions.
+ * Describes each problem of a volume: what is wrong, what happens next, and the commands that help.
+ * A problem is a JSON object with "code", "text", "commands", and perhaps "node". The code stays
+ * the same in later versions.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -43,403 +43,10 @@ void add_command(json_t *problem, const char *format, ...)
 	va_end(args);
 }
 
-static const char *wait_or_fail(const struct dst_volume_info *volume)
+const char *wait_or_fail(const struct dst_volume_info *volume)
 {
 	return volume->no_wait ? "fail" : "wait";
 }
-
-/* ---- nodes ---- */
-
-static void describe_reconnecting(const struct dst_volume_info *volume,
-				  const struct dst_node_info *node, FILE *out)
-{
-	char left[32];
-
-	if (!node->used && !volume->raw)
-		fputs(". Its vote is missing until it is back", out);
-	else if (node->left_ms && !node->needed && !volume->raw)
-		fprintf(out, ". %s %s for %s, then the volume goes on without it",
-			volume->no_wait ? "Requests for it" : "Writes", wait_or_fail(volume),
-			duration_text(node->left_ms, left));
-	else
-		fprintf(out, ". Requests for it %s until it is back", wait_or_fail(volume));
-}
-
-/* Describes a node that gets no writes: until when, and what DST copies to it then. */
-static void describe_absent(const struct dst_node_info *node, const char *until, FILE *out)
-{
-	char bytes[32];
-
-	if (!*node->where || node->abandoned)
-		return;
-	fprintf(out, ", until %s", until);
-	if (node->dirty)
-		fprintf(out, ". Then %s are copied to it", size_text(node->dirty, bytes));
-}
-
-static void describe_node(const struct dst_volume_info *volume, const struct dst_node_info *node,
-			  FILE *out)
-{
-	const char *state = dst_node_state__name(node->state);
-	char text[64], since[32];
-
-	fprintf(out, "node %u (%s): ", node->index, *node->where ? node->where : "not given");
-	switch (node->state) {
-	case DST_NODE_STATE_IN_SYNC:
-		fputs(*node->reason ? node->reason : "its disk reports errors", out);
-		if (node->needed)
-			fputs(". No other node has its data, so DST goes on using it", out);
-		break;
-	case DST_NODE_STATE_SYNCING:
-		fprintf(out, "syncing, %s",
-			progress_text(done_of(node->sync_total, node->dirty), node->sync_total,
-				      node->sync_rate, text));
-		break;
-	case DST_NODE_STATE_TRAILING:
-		fputs("it catches up, and is then no asynchronous copy", out);
-		break;
-	case DST_NODE_STATE_RECONNECTING:
-	case DST_NODE_STATE_OUTDATED:
-	case DST_NODE_STATE_SUSPENDED:
-		fprintf(out, "%s for %s", state, duration_text(node->since_ms, since));
-		if (*node->reason && !node->abandoned)
-			fprintf(out, " (%s)", node->reason);
-		if (node->state == DST_NODE_STATE_RECONNECTING)
-			describe_reconnecting(volume, node, out);
-		else if ((node->connections || node->resync_put_off) &&
-			 node->state == DST_NODE_STATE_OUTDATED)
-			describe_absent(node, "its resync can begin", out);
-		else
-			describe_absent(node, node->state == DST_NODE_STATE_OUTDATED ?
-					"it can be reached" : "it is resumed", out);
-		break;
-	default:
-		fprintf(out, "%s%s%s", state, *node->reason ? ": " : "", node->reason);
-	}
-}
-
-static void advise_replace(json_t *problem, const struct dst_node_info *node, const char *advice)
-{
-	add_advice(problem, advice);
-	add_command(problem, "dstctl node replace %s %u NEW-DISK", node->volume, node->index);
-}
-
-static void advise_resume(json_t *problem, const struct dst_node_info *node)
-{
-	add_command(problem, "dstctl node resume %s %u", node->volume, node->index);
-}
-
-/* An address is "export:NAME", or a URL that ends with "/NAME" or "/NAME?OPTIONS". */
-static void advise_remove_export(json_t *problem, const char *where)
-{
-	const char *end = where + strcspn(where, "?"), *name = end;
-	char advice[MESSAGE_SIZE];
-
-	while (name > where && !strchr("/:", name[-1]))
-		name--;
-	snprintf(advice, sizeof(advice), "On its machine, run 'dstctl export remove %.*s --force'",
-		 (int)(end - name), name);
-	add_advice(problem, advice);
-}
-
-/* Returns true for the address of a copy in any pool. Its name ends with the start of @uuid. */
-bool is_pool_address(const char *where, const char *uuid)
-{
-	size_t len = strcspn(where, "?");
-
-	return *where != '/' && len > 9 && where[len - 9] == '-' &&
-	       !strncmp(where + len - 8, uuid, 8);
-}
-
-static void advise_failed(json_t *problem, const struct dst_volume_info *volume,
-			  const struct dst_node_info *node)
-{
-	char uuid[37];
-
-	uuid_text(volume->uuid, uuid);
-	if (node->needed) {
-		add_advice(problem, "No other node has its data. Resume it when its disk works");
-	} else if (*node->where == '/' || is_pool_address(node->where, uuid)) {
-		advise_replace(problem, node, "Replace it, or resume it if its disk works again");
-	} else {
-		advise_remove_export(problem, node->where);
-		add_advice(problem, "Add the export again with a blank disk, and DST resyncs it");
-		advise_replace(problem, node,
-			       "Or replace it with another export, or resume it if its disk works");
-	}
-	advise_resume(problem, node);
-}
-
-static void advise_rejected(json_t *problem, const struct dst_node_info *node, bool replaceable)
-{
-	if (node->rejection == DST_REJECTION_FENCED) {
-		add_advice(problem, "Find out whether another machine uses the volume");
-	} else if (!replaceable) {
-		add_advice(problem, "No other node has its data. Attach the right disk");
-	} else if (node->rejection == DST_REJECTION_SPLIT_BRAIN) {
-		add_advice(problem,
-			   "You can overwrite it. WRITES THAT ONLY THIS NODE HAS ARE LOST");
-		add_command(problem, "dstctl node resolve %s %u --discard", node->volume,
-			    node->index);
-	} else if (node->rejection == DST_REJECTION_NOT_BLANK) {
-		add_advice(problem,
-			   "If it is the right disk, you can copy the volume to it. ALL DATA ON IT IS LOST");
-		add_command(problem, "dstctl node replace %s %u %s%s%s --overwrite", node->volume,
-			    node->index, shell_quote(node->where), node->where,
-			    shell_quote(node->where));
-	} else {
-		advise_replace(problem, node, "Attach the right disk, or replace the node");
-	}
-}
-
-static void advise_outdated(json_t *problem, const struct dst_node_info *node)
-{
-	if (node->needed)
-		return;
-	if (!*node->where) {
-		add_advice(problem, "If its disk works, give its path or address");
-		add_command(problem, "dstctl node replace %s %u ITS-DISK", node->volume,
-			    node->index);
-		advise_replace(problem, node, "Otherwise replace it");
-	} else if (node->digest_errors) {
-		add_advice(problem, "Check the network cards, cables and switches on the way");
-		advise_replace(problem, node, "If it is lost for good, replace it");
-	} else if (node->flapping && node->connections) {
-		add_advice(problem, "Check its link and its disk. After a repair, end the wait");
-		advise_resume(problem, node);
-	} else if (!node->resync_put_off) { /* else add_resync_problem() has the advice */
-		advise_replace(problem, node, "If it is lost for good, replace it");
-	}
-}
-
-/* After healing, a lost node has neither data nor a vote. Returns true if this is such a node. */
-static bool advise_empty(json_t *problem, const struct dst_volume_info *volume,
-			 const struct dst_node_info *node)
-{
-	if (node->used || node->witness || node->resync_put_off ||
-	    (node->state != DST_NODE_STATE_OUTDATED && node->state != DST_NODE_STATE_FAILED))
-		return false;
-	/* Failover may need its vote, and then it can't be removed. */
-	if (volume->failover_ms) {
-		advise_replace(problem, node,
-			       "It holds no data. If it is lost for good, replace it");
-	} else {
-		add_advice(problem, "It holds no data. If it is lost for good, remove it");
-		add_command(problem, "dstctl node remove %s %u", node->volume, node->index);
-	}
-	if (node->state == DST_NODE_STATE_FAILED) {
-		add_advice(problem, "Otherwise resume it");
-		advise_resume(problem, node);
-	}
-	return true;
-}
-
-/* Only a rescue gives an heir up: add_rescue_problem(). Returns true if it is one. */
-static bool advise_heir(json_t *problem, const struct dst_node_info *node)
-{
-	if (!node->heir)
-		return false;
-	add_advice(problem, "It has the last current copy of some data, so keep its disk");
-	if (node->state == DST_NODE_STATE_FAILED || node->state == DST_NODE_STATE_SUSPENDED)
-		advise_resume(problem, node);
-	return true;
-}
-
-/* Returns true if a node was given up for good, and its disk has not returned. */
-static bool advise_abandoned(json_t *problem, const struct dst_node_info *node)
-{
-	if (!node->abandoned || node->state == DST_NODE_STATE_REJECTED)
-		return false;
-	advise_replace(problem, node,
-		       "It was given up for good. If the others have room, you can remove it. Or replace it");
-	return true;
-}
-
-/* No command may be advised that forgets such a node. Returns true if it is one. */
-static bool advise_irreplaceable(json_t *problem, const struct dst_volume_info *volume,
-				 const struct dst_node_info *node)
-{
-	if (!node->irreplaceable || node->needed || node->state == DST_NODE_STATE_SYNCING ||
-	    node->state == DST_NODE_STATE_IN_SYNC)
-		return false;
-	add_advice(problem, "It may have data that no working node has, so keep its disk");
-	if (volume->least_copies)
-		add_advice(problem,
-			   "Only if that is lost for good, replace or remove it with --discard");
-	if (node->state == DST_NODE_STATE_FAILED || node->state == DST_NODE_STATE_SUSPENDED)
-		advise_resume(problem, node);
-	return true;
-}
-
-/* Other problems say why nothing heals: add_move_problems(). */
-static void announce_healing(json_t *problem, const struct dst_volume_info *volume,
-			     const struct dst_node_info *node)
-{
-	char text[128], left[32];
-
-	if (!node->heals || volume->state != DST_VOLUME_STATE_DEGRADED || volume->resync_paused ||
-	    volume->policy_missing || node->heir)
-		return;
-	if (node->heal_left_ms) {
-		snprintf(text, sizeof(text), "In %s, %s%s",
-			 duration_text(node->heal_left_ms + 999, left),
-			 "DST begins to rebuild its data on other nodes",
-			 volume->room_to_heal ? "" : ", as far as they have room");
-		add_advice(problem, text);
-	} else if (!volume->no_room) {
-		add_advice(problem, volume->moving ? "DST is rebuilding its data on other nodes" :
-			   "Within a minute, DST begins to rebuild its data on other nodes");
-	}
-}
-
-static void advise_node(json_t *problem, const struct dst_volume_info *volume,
-			const struct dst_node_info *node)
-{
-	bool replaceable = !node->needed;
-
-	if (volume->raw)
-		return;
-	/* A change of the members needs a quorum: advise_no_quorum(). */
-	if (volume->state == DST_VOLUME_STATE_NO_QUORUM &&
-	    node->state != DST_NODE_STATE_SUSPENDED) {
-		if (node->state == DST_NODE_STATE_FAILED) {
-			add_advice(problem, "Resume it if its disk works again");
-			advise_resume(problem, node);
-		}
-		return;
-	}
-	if (advise_heir(problem, node) || advise_empty(problem, volume, node) ||
-	    advise_irreplaceable(problem, volume, node) || advise_abandoned(problem, node))
-		return;
-	switch (node->state) {
-	case DST_NODE_STATE_FAILED:
-		advise_failed(problem, volume, node);
-		break;
-	case DST_NODE_STATE_REJECTED:
-		advise_rejected(problem, node, replaceable);
-		break;
-	case DST_NODE_STATE_OUTDATED:
-		advise_outdated(problem, node);
-		break;
-	case DST_NODE_STATE_CONNECTING:
-		/* A failed replacement leaves this state, also without an address. */
-		if (!*node->where)
-			advise_outdated(problem, node);
-		break;
-	case DST_NODE_STATE_SUSPENDED:
-		if (*node->where != '/')
-			add_advice(problem, "If its export is suspended, resume that. Otherwise");
-		advise_resume(problem, node);
-		break;
-	}
-}
-
-/* A full disk has no defect, and another blank one of its pool would be as full. */
-static void add_full_node(json_t *problems, const struct dst_volume_info *volume,
-			  const struct dst_node_info *node)
-{
-	bool serves = node->state == DST_NODE_STATE_IN_SYNC;
-	json_t *problem;
-
-	problem = add_problem(problems, "node-full",
-			      "node %u (%s): no space is left on its disk. %s",
-			      node->index, node->where,
-			      !serves ? "The volume goes on without it" :
-			      node->needed ? "Writes that need more space fail" :
-					     "It stays in use while it can store the writes");
-	json_object_set_new(problem, "node", json_integer(node->index));
-	announce_healing(problem, volume, node);
-	add_advice(problem, "Free space in its pool or its file system, or enlarge that");
-	add_advice(problem, "DST notices that within three minutes");
-}
-
-static void add_slow_node(json_t *problems, const struct dst_volume_info *volume,
-			  const struct dst_node_info *node)
-{
-	char since[32], size[32];
-	json_t *problem;
-
-	problem = add_problem(problems, "node-slow",
-			      "node %u (%s): outdated for %s, because it was slow. Its copy gets older, and lacks %s. A write takes it %.0f ms now",
-			      node->index, node->where, duration_text(node->since_ms, since),
-			      size_text(node->dirty, size), (double)node->write_latency_ns / 1e6);
-	json_object_set_new(problem, "node", json_integer(node->index));
-	add_advice(problem, "It returns by itself when it has been fast for a while");
-	announce_healing(problem, volume, node);
-	add_advice(problem, "Check its disk and its link");
-	if (!volume->data_shards)
-		add_advice(problem,
-			   "If it is far away, use the policy sites, and give it another zone");
-	if (!advise_irreplaceable(problem, volume, node))
-		advise_replace(problem, node, "Or replace it");
-}
-
-static void add_retired_node(json_t *problems, const struct dst_node_info *node)
-{
-	json_t *problem = add_problem(problems, "node-retired",
-				      "node %u (%s): the policy expects its disk to die. %s",
-				      node->index, node->where,
-				      node->used ? "It still holds data" : "It holds no data now");
-
-	json_object_set_new(problem, "node", json_integer(node->index));
-	advise_replace(problem, node, "Replace it, or resume it if its disk is good");
-	advise_resume(problem, node);
-}
-
-/* Returns true if its lack of space explains the state of a node. */
-static bool is_only_full(const struct dst_node_info *node)
-{
-	return node->full && node->silent_ms < SILENT_MS &&
-	       (node->state == DST_NODE_STATE_IN_SYNC ? !node->failing : node->waits_for_room);
-}
-
-/* Appends the problem of a node to an array, if it has one. */
-void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
-		      const struct dst_node_info *node)
-{
-	char code[32], size[32], *text = NULL;
-	json_t *problem;
-	size_t len;
-	FILE *out;
-
-	if (node->wrong) {
-		problem = add_problem(problems, "node-wrong-data",
-				      "node %u (%s): the last scrub has found %s of wrong data on it",
-				      node->index, node->where, size_text(node->wrong, size));
-		if (!volume->differing)
-			add_advice(problem, "That was repaired, but its disk may be bad");
-		json_object_set_new(problem, "node", json_integer(node->index));
-	}
-	if (node->retired && node->state == DST_NODE_STATE_IN_SYNC)
-		add_retired_node(problems, node);
-	if (is_only_full(node)) {
-		add_full_node(problems, volume, node);
-		return;
-	}
-	if (node->slow && node->state == DST_NODE_STATE_OUTDATED) {
-		add_slow_node(problems, volume, node);
-		return;
-	}
-	/* The nodes of a fenced volume are healthy. Another machine uses them. */
-	if ((node->state == DST_NODE_STATE_IN_SYNC && !*node->reason &&
-	     !(node->needed && node->failing)) ||
-	    (node->state == DST_NODE_STATE_TRAILING && node->asynchronous) ||
-	    volume->state == DST_VOLUME_STATE_FENCED)
-		return;
-	out = open_memstream(&text, &len);
-	if (!out)
-		return;
-	describe_node(volume, node, out);
-	fclose(out);
-	snprintf(code, sizeof(code), "node-%s", dst_node_state__name(node->state));
-	problem = add_problem(problems, code, "%s", text);
-	free(text);
-	json_object_set_new(problem, "node", json_integer(node->index));
-	announce_healing(problem, volume, node);
-	advise_node(problem, volume, node);
-}
-
-/* ---- volumes ---- */
 
 static const char *unreadable(const struct dst_volume_info *volume)
 {
@@ -532,6 +139,9 @@ void advise_no_quorum(json_t *volume)
 	}
 	whole = held >= json_number(volume, "size") && !json_number(volume, "unavailable") &&
 		(!has_parity(volume) || working_copies(volume) > 0);
+	if (problem && has_parity(volume) && json_is(problem, "code", "no-commit"))
+		add_advice(problem,
+			   "If that disk can still be read, stop the volume, copy the disk, and assemble with the copy");
 	if (held && !whole)
 		advise_dry_run(problem, volume);
 	if (!whole || !len || len >= sizeof(places))
@@ -602,6 +212,18 @@ static bool fails_fast(const json_t *volume)
 	return json_flag(volume, "no_wait");
 }
 
+static void add_bad_disks_problem(json_t *volume)
+{
+	json_t *problem = add_problem(json_object_get(volume, "problems"), "no-copy-in-sync",
+				      "some data %s disks that do not work. Repair them",
+				      has_parity(volume) ? "needs" : "is only on");
+
+	if (has_parity(volume))
+		add_advice(problem,
+			   "If they only fail writes, nothing is lost: first bring back or replace the missing nodes");
+	advise_dry_run(problem, volume);
+}
+
 static void add_rescue_problem(json_t *volume)
 {
 	json_t *problems = json_object_get(volume, "problems");
@@ -621,9 +243,7 @@ static void add_rescue_problem(json_t *volume)
 			    "%s are unwritten, and have no node in service. Writes to them %s until they have one",
 			    size, fate);
 	else if (misses_holder(nodes, true) && !json_find(problems, "code", "no-copy-left"))
-		advise_dry_run(add_problem(problems, "no-copy-in-sync",
-					   "some data is only on disks that do not work. %s",
-					   "Repair them"), volume);
+		add_bad_disks_problem(volume);
 }
 
 static void add_journal_problem(json_t *volume)
@@ -645,7 +265,7 @@ static void advise_against_writing(json_t *volume, const char *code, const json_
 {
 	json_t *problem = json_find(json_object_get(volume, "problems"), "code", code);
 
-	/* A keeper of old shards takes no repair before its resync ends. That may wait for writes. */
+	/* A keeper of old shards takes no repair during its resync, which may wait for writes. */
 	if (!problem || (has_parity(volume) && json_is(node, "state", "syncing")))
 		return;
 	json_array_clear(json_object_get(problem, "commands"));
@@ -746,6 +366,8 @@ static void add_lost_sectors(json_t *problems, const struct dst_volume_info *vol
 	if (volume->lost_full)
 		add_advice(problem,
 			   "That list is full, so resyncs and moves wait at further bad sectors until you write these");
+	if (volume->data_shards && volume->least_copies < volume->copies - volume->data_shards + 1)
+		add_advice(problem, "While a node is missing, a write to them may fail");
 	add_advice(problem, "Reads of them fail. Restore the files that use them, or write zeroes");
 	add_command(problem, "blkdiscard --zeroout --force --offset %ju --length %ju /dev/dst/%s",
 		    (uintmax_t)volume->lost_offset, (uintmax_t)volume->lost_length, volume->name);
@@ -810,13 +432,13 @@ static void advise_parity_repair(json_t *problem, const struct dst_volume_info *
 	}
 	if (volume->copies - volume->data_shards > 1) {
 		add_advice(problem, "If more than one shard is wrong, restore the sectors");
-		add_advice(problem, "If a shard is missing or lost, also name the bad disk with --wrong");
+		add_advice(problem, "If a shard is missing, also name the bad disk with --wrong");
 		add_advice(problem, "Otherwise two parities find and repair it");
 		add_command(problem, "dstctl volume scrub %s --repair", volume->name);
 		return;
 	}
 	add_advice(problem, "One parity can't tell which shard is wrong");
-	add_advice(problem, "Restore the sectors that " SECTOR_LIST " lists");
+	add_advice(problem, "Restore the sectors that " SECTOR_LIST " lists, and scrub again");
 	add_advice(problem, "Or name the bad disk, if you know it. ANY OTHER ONE GETS WRONG DATA");
 	add_command(problem, "dstctl volume scrub %s --repair --wrong NUMBER", volume->name);
 }

@@ -44,10 +44,12 @@ static void add_common_problems(json_t *volume, const char *who)
 	json_t *problems = json_object_get(volume, "problems");
 	const char *name = json_text(volume, "name");
 
+	/* A witness has no shards, and two machines seldom have enough of them each. */
 	if (*json_text(volume, "no_failover") && count_machines(volume, true) < 3)
 		add_command(add_problem(problems, "no-witness", "%s. On the primary, run",
 					"failover needs nodes on three machines"),
-			    "dstctl node add %s --witness dst://HOST/EXPORT", name);
+			    "dstctl node add %s %sdst://HOST/EXPORT", name,
+			    has_parity(volume) ? "" : "--witness ");
 	if (json_flag(volume, "no_route") && !json_flag(volume, "split_brain"))
 		add_command(add_problem(problems, "no-route",
 					"%s can't reach the primary, so its requests wait. %s. %s",

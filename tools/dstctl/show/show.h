@@ -94,13 +94,16 @@ const char *shard_name(const json_t *volume, uint32_t shard, char buf[static 32]
 void judge_pool(json_t *pool);
 void advise_for_pools(json_t *volume);
 
+/* node_problems.c */
+void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
+		      const struct dst_node_info *node);
+bool is_pool_address(const char *where, const char *uuid);
+
 /* problems.c */
 __printf(3, 4) json_t *add_problem(json_t *problems, const char *code, const char *format, ...);
 void add_advice(json_t *problem, const char *advice);
 __printf(2, 3) void add_command(json_t *problem, const char *format, ...);
-void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
-		      const struct dst_node_info *node);
-bool is_pool_address(const char *where, const char *uuid);
+const char *wait_or_fail(const struct dst_volume_info *volume);
 void advise_no_quorum(json_t *volume);
 void advise_rescue(json_t *volume);
 void advise_last_copies(json_t *volume);
