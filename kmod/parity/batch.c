@@ -90,9 +90,10 @@ static int read_error(struct dstb_stripes *s, const struct dstb_io *io)
 	int err;
 
 	while (next_part(s, io, &part)) {
-		if (part.stripe->valid & BIT(part.shard))
+		if (part.stripe->valid & BIT(part.shard) &&
+		    !dstb_stripe_is_undecided(s, part.stripe))
 			continue;
-		err = dstb_stripe_error(s, part.stripe);
+		err = dstb_stripe_lack(s, part.stripe);
 		if (err != -EIO || READ_ONCE(wi->set->client.dead))
 			return err;
 		if (dstb_erased_shards(wi, part.stripe->address) & BIT(part.shard))
@@ -220,7 +221,7 @@ static int transact(struct dstb_coder *coder, struct list_head *batch)
 		dstb_coder_put(coder);
 		return err;
 	}
-	err = dstb_stripes_write(&coder->data);
+	err = dstb_transaction_end_disputes(coder) ?: dstb_stripes_write(&coder->data);
 	if (err) {
 		dstb_journal_stall(coder, err);
 		dstb_coders_refuse_writes(parity);

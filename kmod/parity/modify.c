@@ -21,8 +21,7 @@ static u32 unknown_data(const struct dstb_stripes *s, const struct dstb_stripe *
 /* Without all data, parity can only follow changes whose old data is known. */
 static bool can_follow(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
 {
-	return stripe->agreement != DSTB_SHARDS_DIFFER &&
-	       !(stripe->changed & missing_data(s, stripe));
+	return !(stripe->changed & missing_data(s, stripe));
 }
 
 /**
@@ -40,6 +39,10 @@ int dstb_modify_refusal(struct dstb_stripes *s, const struct dstb_stripe *stripe
 	u32 unknown = unknown_data(s, stripe), erased, spoiled, tested = 0;
 	int err = dstb_stripe_error(s, stripe);
 
+	/* The operator can still name the wrong shard. The write would destroy what that needs. */
+	if (dstb_stripe_is_undecided(s, stripe) ||
+	    (unknown && stripe->agreement == DSTB_SHARDS_DIFFER))
+		return dstb_stripe_lack(s, stripe);
 	if (!unknown)
 		return 0;
 	if (err != -EIO || stripe->changed & (unknown | ~stripe->held))
@@ -96,30 +99,16 @@ static void prepare(struct dstb_stripes *s, struct dstb_stripe *stripe)
 					dstb_erased_shards(s->path->wi, stripe->address));
 }
 
-/**
- * dstb_modify_begin() - prepare the stripes of a coder for the data of its requests
- * @coder:	none of its stripes is refused
- *
- * A resync leaves a disputed stripe as it is on its keepers. So the end of a dispute is committed
- * before the stripe changes.
- *
- * Return: 0 or -EAGAIN.
- */
+/* Prepares the stripes of a coder for its requests. None is refused. Returns 0 or -EAGAIN. */
 int dstb_modify_begin(struct dstb_coder *coder)
 {
-	struct dstb_parity *parity = coder->parity;
-	struct dstb_write_intent *wi = parity->path->wi;
 	struct dstb_stripes *s = &coder->data;
-	bool disputes = false;
 
 	dstb_for_each_stripe(s) {
-		if (stripe->agreement >= DSTB_SHARDS_SUSPECT && !commit_hidden(parity, s, stripe))
+		if (stripe->agreement >= DSTB_SHARDS_SUSPECT &&
+		    !commit_hidden(coder->parity, s, stripe))
 			return -EAGAIN;
 		prepare(s, stripe);
-		if (!dstb_lost_has(&wi->lost, DST_DISK_DISPUTED + stripe->address, DST_DISK_STRIPE))
-			continue;
-		dstb_dispute_end(wi, stripe->address, DST_DISK_STRIPE);
-		disputes = true;
 	}
-	return !disputes || parity->ops->commit_lost(wi->set) ? 0 : -EAGAIN;
+	return 0;
 }

@@ -145,20 +145,16 @@ static bool needs_witness(const struct dstb_stripes *s, const struct dstb_stripe
 	return stripe->differing && hweight16(stripe->valid) + 1 == s->word.geo->copies;
 }
 
-/*
- * A holder that lacks the region has missed a write somewhere in it, and probably not here. Its old
- * shard is right if k current ones agree with it.
- */
+/* An old shard would side with one that has lost the same write. So it must be untouched. */
 static u32 choose_witness(struct dstb_stripes *s, struct dstb_stripe *stripe,
 			  const struct dstb_holders *h)
 {
-	u32 tried = stripe->suspect | stripe->bad | stripe->away, i;
+	struct pick pick = { .shards = stripe->valid };
 
-	for (i = 0; needs_witness(s, stripe) && i < h->entry.nr; i++)
-		if (!(stripe->valid & BIT(h->entry.shards[i])) && !(tried & BIT(i)) &&
-		    dstb_cond_is(h->conds[i], DSTB_COND_READY) && !ask_search(s, stripe, h, i))
-			return BIT(i);
-	return 0;
+	if (needs_witness(s, stripe))
+		pick_from(&pick, h, find_untouched(s, stripe, h) & ~stripe->suspect, ~0U,
+			  s->word.geo->copies);
+	return pick.holders;
 }
 
 static void hear_witnesses(struct dstb_stripes *s)
@@ -207,9 +203,7 @@ static void take_stalled(struct dstb_stripes *s)
 /* Returns the result of dstb_stripes_read() for one stripe. */
 int dstb_stripe_error(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
 {
-	if (!(stripe->want & ~stripe->valid))
-		return 0;
-	return stripe->away ? s->err ?: -EAGAIN : -EIO;
+	return stripe->want & ~stripe->valid ? dstb_stripe_lack(s, stripe) : 0;
 }
 
 /**

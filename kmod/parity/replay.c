@@ -19,7 +19,8 @@ static int place(struct dstb_coder *coder)
 {
 	struct dstb_stripes *data = &coder->data;
 	int err = dstb_visit_begin(&coder->visit, data) ?: dstb_stripes_may_write(data) ?:
-		  dstb_transaction_erase_parity(coder) ?: dstb_visit_write(&coder->visit, data);
+		  dstb_transaction_erase_parity(coder) ?: dstb_transaction_end_disputes(coder) ?:
+		  dstb_visit_write(&coder->visit, data);
 
 	if (!err)
 		dstb_journal_finish(coder);

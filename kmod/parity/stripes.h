@@ -179,6 +179,23 @@ static inline bool dstb_stripe_has_differed(const struct dstb_stripe *stripe)
 	return stripe->differing || memchr_inv(stripe->wrong, 0, sizeof(stripe->wrong));
 }
 
+/*
+ * Returns true if the shards differ, and two parities would tell which is wrong, but one shard is
+ * missing. A scrub may have named the wrong one before, so no request may trust any of them.
+ */
+static inline bool dstb_stripe_is_undecided(const struct dstb_stripes *s,
+					    const struct dstb_stripe *stripe)
+{
+	return stripe->agreement == DSTB_SHARDS_DIFFER && dstb_full_copies(s->word.geo) > 2 &&
+	       stripe->valid != dstb_all_shards(s->word.geo);
+}
+
+/* Returns the error for a stripe whose read has left too few shards: see dstb_stripes_read(). */
+static inline int dstb_stripe_lack(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
+{
+	return stripe->away ? s->err ?: -EAGAIN : -EIO;
+}
+
 /* stripes.c */
 void dstb_stripes_init(struct dstb_stripes *s, struct dstb_io_path *path, void *buf, u32 room);
 size_t dstb_stripes_bytes(const struct dstb_geometry *geo, u32 room);

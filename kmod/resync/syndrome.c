@@ -18,6 +18,7 @@
  * @missed:	a stripe was not compared on all holders
  * @unreadable:	a stripe has too few shards, and that is news
  * @compared:	a bit for each stripe that had a spare shard
+ * @unheard:	a bit for each one whose wrong shard may be on a keeper that was not read
  * @disputed:	a bit for each one whose shards still disagree
  */
 struct findings {
@@ -30,6 +31,7 @@ struct findings {
 	bool missed;
 	bool unreadable;
 	DECLARE_BITMAP(compared, DSTB_MAX_STRIPES);
+	DECLARE_BITMAP(unheard, DSTB_MAX_STRIPES);
 	DECLARE_BITMAP(disputed, DSTB_MAX_STRIPES);
 };
 
@@ -56,6 +58,17 @@ static int blame(struct findings *f, const struct dstb_stripe *stripe, u32 leg, 
 			    dstb_sector_in(geo, stripe->address, shard < geo->data ? shard : 0),
 			    repair ? "were" : "are", node->number);
 	return 0;
+}
+
+static bool has_keeper(const struct findings *f, const struct dstb_stripe *stripe,
+		       unsigned long holders)
+{
+	u32 i;
+
+	for_each_set_bit(i, &holders, f->h.entry.nr)
+		if (dstb_stripe_is_kept(f->copier->sync->wi, f->h.nodes[i], stripe->address))
+			return true;
+	return false;
 }
 
 static int judge(struct findings *f, const struct dstb_stripe *stripe)
@@ -106,6 +119,9 @@ static int scrub_with(struct findings *f, u32 holders)
 		f->bad |= dstb_stripe_error(s, stripe) ? 0 : stripe->bad;
 		f->missed |= holders & ~(stripe->done | stripe->bad) ||
 			     dstb_stripe_error(s, stripe);
+		if (!dstb_stripe_has_differed(stripe) &&
+		    has_keeper(f, stripe, holders & ~(stripe->done | stripe->bad)))
+			__set_bit(stripe - s->all, f->unheard);
 		err = judge(f, stripe);
 	}
 	return err;
@@ -133,7 +149,9 @@ static int note_disputes(const struct findings *f)
 	bool listed = true;
 
 	for_each_andnot_bit(i, f->compared, f->disputed, DSTB_MAX_STRIPES)
-		dstb_dispute_end(sync->wi, copier->address + i * DST_DISK_STRIPE, DST_DISK_STRIPE);
+		if (!test_bit(i, f->unheard))
+			dstb_dispute_end(sync->wi, copier->address + i * DST_DISK_STRIPE,
+					 DST_DISK_STRIPE);
 	if (!f->differing)
 		return 0;
 	dstb_sync_note_differences(sync, f->differing);

@@ -220,8 +220,18 @@ void dstb_volume_thaw(struct dstb_volume *vol)
 	dstb_resync_resume(vol->members.sync);
 }
 
-/* Gets the uuid of the disk that the operator names for a repair, if there is one. */
-static int find_named(struct dstb_volume *vol, u32 number, uuid_t *disk, struct dstb_errmsg *errmsg)
+/* A resync may wait for the repair. Its node counts in the regions that it has. */
+static bool may_be_source(const struct dstb_node *node)
+{
+	if (READ_ONCE(node->sync.blank))
+		return false;
+	return READ_ONCE(node->set->map.nr_unlisted) ? dstb_node_keeps_up(node) :
+	       dstb_node_in_sync(node) || dstb_node_is_async_copy(node);
+}
+
+/* Gets the uuid of the disk that the operator names for a repair. A wrong one may be dead. */
+static int find_named(struct dstb_volume *vol, u32 number, bool source, uuid_t *disk,
+		      struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node *node;
 
@@ -229,10 +239,7 @@ static int find_named(struct dstb_volume *vol, u32 number, uuid_t *disk, struct 
 		return 0;
 	guard(rcu)();
 	node = dstb_nodes_find(&vol->set, number);
-	/* A resync may wait for this repair. Its node counts in the regions that it has. */
-	if (!node || node->config.witness || READ_ONCE(node->sync.blank) ||
-	    !(READ_ONCE(vol->set.map.nr_unlisted) ? dstb_node_keeps_up(node) :
-	      dstb_node_in_sync(node) || dstb_node_is_async_copy(node)))
+	if (!node || node->config.witness || (source && !may_be_source(node)))
 		return dstb_error(errmsg, -EINVAL, "node %u is no copy that is in sync", number);
 	*disk = node->disk.uuid;
 	return 0;
@@ -258,8 +265,8 @@ static int plan_repair(struct dstb_volume *vol, u32 source, u32 wrong,
 		       dstb_error(errmsg, -EINVAL,
 				  "one parity can't tell which shard is wrong [name-wrong]") :
 		       dstb_error(errmsg, -EINVAL, "two copies have no majority [no-majority]");
-	return find_named(vol, source, &order->source, errmsg) ?:
-	       find_named(vol, wrong, &order->wrong, errmsg);
+	return find_named(vol, source, true, &order->source, errmsg) ?:
+	       find_named(vol, wrong, false, &order->wrong, errmsg);
 }
 
 /* A scrub takes findings back, and tries bad sectors again. A single copy needs that, too. */

@@ -57,10 +57,11 @@ export BATS_TEST_TIMEOUT=3000
 # garbled K M [NODES]: block 16 is wrong on node $wrong
 garbled() {
 	dmesg_allow 'volume v: scrub: '
-	coded "$1" "$2" "${3:-$(($1 + $2))}"
+	coded "$1" "$2" "${3:-$(($1 + $2))}" "${@:4}"
 	spoil_shard 0 1 garble
 	wrong=$node
 }
+named() { garbled "$@" && not dstctl volume scrub v --wait && got "$old" /dev/dst/v; }
 repaired() { dstctl volume scrub v --repair "$@" --wait && got "$old" /dev/dst/v && consistent; }
 
 @test "with two parities, a write corrects a wrong shard that nobody knows of" {
@@ -180,4 +181,111 @@ known() {
 	no_wrong "$old"
 	returns
 	repaired --wrong "$wrong"
+}
+
+@test "a write that fails keeps the dispute" {
+	dmesg_allow 'volume v: scrub: '
+	thin=1 coded 2 2 4
+	spoil_shard 0 2 garble
+	not dstctl volume scrub v --wait
+	sleep 3
+	fill_up 0 1 2 3
+	not soon 100 set_block 0
+	for n in 0 1 2 3; do sim $n pool 0; done
+	in_sync v 400
+	run dstctl volume scrub v --repair --wait
+	sleep 70
+	no_wrong "$old"
+}
+
+@test "so does one that covers the stripe" {
+	dmesg_allow 'volume v: scrub: '
+	thin=1 coded 2 1 3
+	spoil_shard 0 2 garble
+	not dstctl volume scrub v --wait
+	sleep 3
+	shard 0 0
+	other=$node
+	dstctl node suspend v "$other"
+	fill_up 0 1 2
+	not soon 100 dd if="$old" of=/dev/dst/v bs=128k count=1 oflag=direct
+	for n in 0 1 2; do sim $n pool 0; done
+	returns 400
+	run dstctl volume scrub v --wait
+	sleep 70
+	no_wrong "$old"
+}
+
+@test "a stale witness does not outvote an acknowledged write" {
+	dmesg_allow 'volume v: scrub: '
+	coded 2 2 4
+	sleep 1.5
+	misses 0 0 7
+	shard 0 2
+	wrong=$node
+	sim "$wrong" save
+	both 0
+	both 1
+	both 2
+	power_cut
+	set_back "$wrong"
+	again v "${disks[@]}"
+	run dstctl node resume v "$other"
+	in_sync v 200
+	sleep 100
+	run dstctl volume scrub v --wait
+	no_wrong "$old"
+}
+
+@test "a scrub while the wrong node is away keeps its dispute" {
+	named 2 2
+	quiet v
+	dstctl node suspend v "$wrong"
+	run dstctl volume scrub v --wait
+	other=$wrong
+	returns
+	no_wrong "$old"
+}
+
+@test "a shard that a scrub has named is not read while another node is away" {
+	named 2 2
+	shard 0 3
+	dstctl node suspend v "$node"
+	no_wrong "$old"
+}
+
+@test "nor does a write then make parity from it" {
+	named 2 2
+	shard 0 3
+	other=$node
+	dstctl node suspend v "$other"
+	not set_block 0
+	returns
+	dstctl volume scrub v --repair --wait
+	got "$old" /dev/dst/v
+	consistent
+}
+
+@test "a write beside the lost block of a disputed stripe keeps its chance" {
+	garbled 2 1
+	spare 3
+	not dstctl volume scrub v --wait
+	sim "$wrong" off 0
+	sleep 40
+	dstctl node replace v "$wrong" /dev/sim3 --discard
+	in_sync v 100
+	not set_block 0
+	dstctl volume scrub v --repair --wrong "$wrong" --wait
+	got "$old" /dev/dst/v
+}
+
+@test "the wrong disk can be named after it has died and was healed" {
+	garbled 2 1 4 --param heal=5
+	not dstctl volume scrub v --wait
+	sim "$wrong" off 0
+	sleep 400
+	run dstctl volume scrub v --repair --wrong "$wrong" --wait
+	got "$old" /dev/dst/v
+	dstctl node remove v "$wrong" --discard --wait
+	consistent
 }
