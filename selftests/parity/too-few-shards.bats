@@ -141,17 +141,50 @@ half_new() {
 	sleep 60
 	no_wrong "$old"
 	refused "no rescue is possible.*node salvage" dstctl volume assemble v --rescue --dry-run
-	for n in 2 3 4; do dstctl node salvage /dev/sim$n "$image.running"; done
+	dstctl node salvage /dev/sim{2,3,4} "$image.running"
 	dstctl volume stop v --force
 	refused "can't start from these.*node salvage" dstctl volume assemble v --rescue /dev/sim{2,3,4}
 	echo text > "$BATS_TEST_TMPDIR/other"
-	refused "no image of volume v" dstctl node salvage /dev/sim2 "$BATS_TEST_TMPDIR/other"
-	for n in 2 3 4; do dstctl node salvage /dev/sim$n "$image" --json; done | jq -se 'map(.unreadable) | add == 0'
+	refused "must name a new file" dstctl node salvage /dev/sim2 "$BATS_TEST_TMPDIR/other"
+	exported four /dev/sim4
+	volume four --raw --read-only dst://127.0.0.1/four
+	dstctl node salvage /dev/sim{2,3} /dev/dst/four "$image" --json | jq -e '.unreadable == 0'
 	cmp "$image" "$image.running"
 	equal missing "$(python3 -Sc "
 image, old = open('$image', 'rb').read(), open('$old', 'rb').read()
 differ = [at for at in range(0, len(old), 4096) if image[at:at + 4096] != old[at:at + 4096]]
 print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) else 'garbage')")" "$failing"
+}
+
+@test "it names a disk that has dropped out, and prefers the chunks of its successor" {
+	image=$BATS_TEST_TMPDIR/image
+	size=4M coded 2 1 4 --param heal=5
+	quiet v
+	shard 0 0
+	first=$node
+	sim "$first" off 0
+	retry 400 node_is v "$first" used 0
+	put "$new" /dev/dst/v
+	stop v
+	sim "$first" on
+	# shellcheck disable=SC2046 # one word for each disk
+	dstctl node salvage $(except "$first") "/dev/sim$first" "$image" 2>&1 | grep "sim$first' is not in sync"
+	cmp "$new" "$image"
+}
+
+@test "it takes a disk whose resync was cut short" {
+	coded 2 1 3
+	quiet v
+	misses 0 0 600
+	sim "$other" slow 2048 30000 2000
+	dstctl node resume v "$other"
+	sleep 1
+	for n in 0 1 2; do [ $n = "$other" ] || sim $n off 0; done
+	sleep 5
+	sim "$other" slow 0 0 0
+	dstctl volume stop v --force
+	dstctl node salvage "/dev/sim$other" "$BATS_TEST_TMPDIR/image" 2>&1 | grep "may be old"
+	cmp -n 4096 "$old" "$BATS_TEST_TMPDIR/image"
 }
 
 @test "a stop does not raise the cost of a rescue, although the journal can't be read" {

@@ -3,7 +3,7 @@
  * dstctl node salvage: with too few shards, a volume can't start, and a rescue gives its extents
  * up. But each disk still has its own chunks of data. This copies them into an image of the volume.
  *
- * It only reads the disk, and works without the kernel module. The volume may run: a stop would
+ * It only reads the disks, and works without the kernel module. The volume may run: a stop would
  * lose the writes that wait in its memory, and with them the parity of their stripes.
  */
 #include <errno.h>
@@ -11,17 +11,19 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cmd/cmd.h"
 #include "disk/image.h"
+#include "recovery/election.h"
 
 #define SECTOR	512L
 
 /**
  * struct salvage - the copy of one disk
+ * @path:	its name
  * @image:	its metadata
+ * @current:	it is in sync
  * @chunk:	memory for DST_DISK_CHUNK sectors
  * @disk:	its descriptor
  * @file:	that of the image
@@ -29,7 +31,9 @@
  * @unreadable:	bytes that are lost, or that the disk can't read
  */
 struct salvage {
+	const char *path;
 	struct image image;
+	bool current;
 	void *chunk;
 	int disk;
 	int file;
@@ -112,42 +116,65 @@ static bool copy_extent(struct salvage *s, u32 extent)
 static int open_disk(struct salvage *s, const char *path)
 {
 	struct dstb_super *super = &s->image.super;
-	const char *why;
 
+	s->path = path;
 	if (disk_read_super(path, super) != DSTB_DISK_VALID)
 		return refuse("'%s' is not a node, or its superblock can't be read", path);
 	if (!dstb_has_parity(&super->geo))
 		return refuse("volume %s has copies. 'dstctl volume assemble' with --rescue %s",
 			      super->name, "keeps all that its disks have");
-	why = disk_why_no_instant(super);
-	if (!why && (disk_read_map(path, super, &s->image.map) < 0 ||
-		     !disk_read_own_losses(path, super)))
-		why = "its extent map can't be read";
-	if (why)
-		return refuse("can't salvage '%s': %s", path, why);
+	if (dstb_record_is_witness(&super->label.record, super->index))
+		return refuse("'%s' is a witness, and has no data. Leave it out", path);
+	if (disk_read_map(path, super, &s->image.map) < 0 || !disk_read_own_losses(path, super))
+		return refuse("the extent map of '%s' can't be read. Leave it out", path);
 	s->disk = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
-	if (s->disk < 0)
-		return refuse("can't open '%s': %s", path, strerror(errno));
-	if (!dstb_record_in_sync(&super->label.record, super->index))
-		warn("warning: node %u is outdated, so its data may be old",
-		     dstb_super_number(super));
-	return 0;
+	return s->disk < 0 ? refuse("can't open '%s': %s", path, strerror(errno)) : 0;
 }
 
-/* A file of another size is no image of this volume, and must not be overwritten. */
-static int open_image(struct salvage *s, const char *path)
+/* A disk that has dropped out calls itself in sync. Only the @latest record knows better. */
+static void judge_disk(struct salvage *s, const struct dstb_record *latest)
 {
-	off_t size = (off_t)s->image.map.geo.capacity * SECTOR;
-	struct stat st;
+	const struct dstb_label *label = &s->image.super.label;
+	u32 i = dstb_record_find(latest, label->id);
 
-	s->file = open(path, O_WRONLY | O_CREAT | O_NONBLOCK | O_CLOEXEC, 0600);
-	if (s->file < 0 || fstat(s->file, &st))
-		return refuse("can't open '%s': %s", path, strerror(errno));
-	if (!S_ISREG(st.st_mode) || (st.st_size && st.st_size != size))
-		return refuse("'%s' is no image of volume %s. Give the name of a new file", path,
-			      s->image.super.name);
-	if (ftruncate(s->file, size))
-		return refuse("can't give '%s' the size of the volume: %s", path, strerror(errno));
+	s->current = i < latest->nr && dstb_record_in_sync(latest, i) && dstb_label_is_whole(label);
+	if (!s->current)
+		warn("warning: '%s' is not in sync, so its chunks may be %s. %s", s->path,
+		     dstb_label_is_whole(label) ? "old" : "old, or garbage",
+		     "They count only where no other disk has any");
+}
+
+/* A later disk overwrites the chunks of an earlier one. So the most trusted one comes last. */
+static int compare_trust(const void *x, const void *y)
+{
+	const struct salvage *a = x, *b = y;
+	const struct dstb_label *p = &a->image.super.label, *q = &b->image.super.label;
+
+	return a->current - b->current ?: dstb_label_is_whole(p) - dstb_label_is_whole(q) ?:
+	       dstb_gen_before(q->record.gen, p->record.gen) -
+	       dstb_gen_before(p->record.gen, q->record.gen);
+}
+
+static int open_disks(struct salvage *all, int nr, char *const *paths)
+{
+	const struct dstb_record *latest = &all->image.super.label.record;
+	const struct dstb_super *super;
+	int status, i;
+
+	for (i = 0; i < nr; i++) {
+		super = &all[i].image.super;
+		status = open_disk(&all[i], paths[i]);
+		if (status)
+			return status;
+		if (memcmp(super->volume, all->image.super.volume, sizeof(super->volume)))
+			return refuse("'%s' and '%s' belong to different volumes", paths[0],
+				      paths[i]);
+		if (dstb_gen_before(latest->gen, super->label.record.gen))
+			latest = &super->label.record;
+	}
+	for (i = 0; i < nr; i++)
+		judge_disk(&all[i], latest);
+	qsort(all, (size_t)nr, sizeof(*all), compare_trust);
 	return 0;
 }
 
@@ -164,11 +191,11 @@ static u32 find_slot(const struct image *image, u32 extent)
 }
 
 /* A volume that runs may move an extent away, and give its slot to another one. */
-static bool has_same_slots(const struct salvage *s, const char *path)
+static bool has_same_slots(const struct salvage *s)
 {
 	struct image *now = calloc(1, sizeof(*now));
-	bool same = now && disk_read_super(path, &now->super) == DSTB_DISK_VALID &&
-		    disk_read_map(path, &now->super, &now->map) >= 0;
+	bool same = now && disk_read_super(s->path, &now->super) == DSTB_DISK_VALID &&
+		    disk_read_map(s->path, &now->super, &now->map) >= 0;
 	u32 extent;
 
 	for (extent = 0; same && extent < s->image.map.geo.nr_extents; extent++)
@@ -180,52 +207,81 @@ static bool has_same_slots(const struct salvage *s, const char *path)
 	return same;
 }
 
-static int copy_all(const struct context *ctx, struct salvage *s)
+static int copy_disk(struct salvage *s, const char *file)
 {
 	const struct dstb_geometry *geo = &s->image.map.geo;
-	bool shows = isatty(STDERR_FILENO), ok = true;
-	char copied[32], unreadable[32];
+	bool shows = isatty(STDERR_FILENO);
 	u32 extent;
 
-	for (extent = dstb_journal_extents(geo); ok && extent < geo->nr_extents; extent++) {
+	for (extent = dstb_journal_extents(geo); extent < geo->nr_extents; extent++) {
 		if (shows && !(extent % 16))
-			fprintf(stderr, "%3llu %%\r", 100ULL * extent / geo->nr_extents);
-		ok = copy_extent(s, extent);
+			fprintf(stderr, "%s: %3llu %%\r", s->path,
+				100ULL * extent / geo->nr_extents);
+		if (!copy_extent(s, extent))
+			return refuse("can't write '%s': %s", file, strerror(errno));
 	}
-	if (!ok || fsync(s->file))
-		return refuse("can't write '%s': %s", ctx->args[1], strerror(errno));
-	if (!has_same_slots(s, ctx->args[0]))
+	if (!has_same_slots(s))
 		return refuse("data of '%s' was moved meanwhile, so '%s' may have wrong chunks. %s",
-			      ctx->args[0], ctx->args[1], "Begin again with a new file");
-	if (ctx->json)
-		return print_json(json_pack("{s:s, s:s, s:o, s:o}", "volume", s->image.super.name,
-					    "file", ctx->args[1], "copied", number_json(s->copied),
-					    "unreadable", number_json(s->unreadable)));
-	printf("%s: %s of volume %s were copied, and %s could not be read\n", ctx->args[1],
-	       size_text(s->copied, copied), s->image.super.name,
-	       size_text(s->unreadable, unreadable));
-	puts("Repeat this for each other disk. Holes in the file are missing, or unwritten");
+			      s->path, file, "Begin again with a new file");
 	return 0;
+}
+
+static int report(const struct context *ctx, const struct salvage *all, int nr, const char *file)
+{
+	uint64_t copied = 0, unreadable = 0;
+	char text[2][32];
+
+	while (nr--) {
+		copied += all[nr].copied;
+		unreadable += all[nr].unreadable;
+	}
+	if (ctx->json)
+		return print_json(json_pack("{s:s, s:s, s:o, s:o}", "volume", all->image.super.name,
+					    "file", file, "copied", number_json(copied),
+					    "unreadable", number_json(unreadable)));
+	printf("%s: %s of volume %s were copied, and %s could not be read\n", file,
+	       size_text(copied, text[0]), all->image.super.name, size_text(unreadable, text[1]));
+	puts("Holes in the file are missing, or were never written");
+	return 0;
+}
+
+static int copy_disks(struct salvage *all, int nr, const char *path)
+{
+	int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600), status = 0, i;
+	off_t size = (off_t)all[nr - 1].image.map.geo.capacity * SECTOR;
+
+	if (file < 0)
+		return refuse("can't make '%s': %s. The last argument must name a new file", path,
+			      strerror(errno));
+	for (i = 0; i < nr && !status; i++) {
+		all[i].file = file;
+		status = copy_disk(&all[i], path);
+	}
+	if (!status && (ftruncate(file, size) || fsync(file)))
+		status = refuse("can't write '%s': %s", path, strerror(errno));
+	close(file);
+	return status;
 }
 
 int node_salvage(struct context *ctx)
 {
-	struct salvage *s = calloc(1, sizeof(*s));
-	int status;
+	void *chunk = aligned_alloc(4096, DST_DISK_CHUNK * SECTOR);
+	int nr = ctx->nargs - 1, status, i;
+	struct salvage *all = calloc((size_t)nr, sizeof(*all));
 
-	if (!s)
-		return refuse("out of memory");
-	s->disk = -1;
-	s->file = -1;
-	s->chunk = aligned_alloc(4096, DST_DISK_CHUNK * SECTOR);
-	status = !s->chunk ? refuse("out of memory") :
-		 open_disk(s, ctx->args[0]) ?: open_image(s, ctx->args[1]) ?: copy_all(ctx, s);
-	if (s->disk >= 0)
-		close(s->disk);
-	if (s->file >= 0)
-		close(s->file);
-	image_free(&s->image);
-	free(s->chunk);
-	free(s);
+	for (i = 0; all && i < nr; i++) {
+		all[i].disk = -1;
+		all[i].chunk = chunk;
+	}
+	status = !all || !chunk ? refuse("out of memory") :
+		 open_disks(all, nr, ctx->args) ?: copy_disks(all, nr, ctx->args[nr]) ?:
+		 report(ctx, all, nr, ctx->args[nr]);
+	for (i = 0; all && i < nr; i++) {
+		if (all[i].disk >= 0)
+			close(all[i].disk);
+		image_free(&all[i].image);
+	}
+	free(chunk);
+	free(all);
 	return status;
 }
