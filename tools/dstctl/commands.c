@@ -215,8 +215,7 @@ static const struct option_def volume_scrub_options[] = {
 	  .help = "overwrite sectors that differ from the majority, or from two parities" },
 	{ .name = "source",
 	  .arg = "NUMBER",
-	  .help = "with --repair: this node is right. Needed with two copies. With parity: use its old shards"
-	},
+	  .help = "with --repair: this node is right, or its old shards. Needed with two copies" },
 	{ .name = "wrong",
 	  .arg = "NUMBER",
 	  .help = "with --repair and parity: this node is wrong. Needed with one parity" },
