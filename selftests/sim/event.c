@@ -131,7 +131,6 @@ static void change_machine(struct event *e, unsigned int cut)
 		link_update(i, j);
 		link_update(j, i);
 	}
-	standby_note_outage(i);
 }
 
 static bool machine_cut(struct event *e)

@@ -482,8 +482,6 @@ command_fn standby_promote;
 command_fn standby_demote;
 /* A command may have changed the members, and no watch has seen it run. */
 void standby_disturb(void);
-/* Notes that all links of a machine fail, or have failed until now. */
-void standby_note_outage(unsigned int m);
 /* Returns true if faults or commands may have made the primary step down lately. */
 bool standby_may_have_stepped_down(void);
 bool standby_may_be_primary(unsigned int m);

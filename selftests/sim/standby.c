@@ -8,12 +8,10 @@
 
 #include "sim.h"
 
-#define SUSPECT 32 /* seconds for which DST remembers that a link has lost packets */
 #define SECURE 3 /* seconds after which a healthy majority must keep a primary in its role */
 #define AFTERMATH 20 /* so long after that has ended, the primary may still step down */
 
 static double insecure_at = -AFTERMATH;
-static double suspect_until[MACHINES];
 
 static int attach(struct dst_handle *dst, unsigned int m, unsigned int unused)
 {
@@ -58,11 +56,6 @@ void standby_disturb(void)
 		insecure_at = now();
 }
 
-void standby_note_outage(unsigned int m)
-{
-	suspect_until[m] = now() + SUSPECT;
-}
-
 bool standby_may_have_stepped_down(void)
 {
 	return volume.failover_ms && now() < insecure_at + AFTERMATH;
@@ -86,9 +79,6 @@ static bool is_secure(void)
 
 	/* DST removes a leaving node by itself. */
 	if (volume.shared && !(own_copies((unsigned int)volume.home) & ~volume.status.leaving))
-		return false;
-	/* If all its links have failed, and a copy stays away, it steps down: failover.md. */
-	if (now() < suspect_until[volume.home] && volume.status.recorded & ~volume.status.steady)
 		return false;
 	if (parity.data && !oracle_is_majority(works))
 		return false;
