@@ -145,6 +145,8 @@ known() {
 	dstctl node replace v "$wrong" /dev/sim3 --discard
 	in_sync v 100
 	not block 16
+	# A write beside the lost block would end its chance.
+	not set_block 0
 	repaired --wrong "$wrong"
 }
 
@@ -264,19 +266,6 @@ known() {
 	dstctl volume scrub v --repair --wait
 	got "$old" /dev/dst/v
 	consistent
-}
-
-@test "a write beside the lost block of a disputed stripe keeps its chance" {
-	garbled 2 1
-	spare 3
-	not dstctl volume scrub v --wait
-	sim "$wrong" off 0
-	sleep 40
-	dstctl node replace v "$wrong" /dev/sim3 --discard
-	in_sync v 100
-	not set_block 0
-	dstctl volume scrub v --repair --wrong "$wrong" --wait
-	got "$old" /dev/dst/v
 }
 
 @test "the wrong disk can be named after it has died and was healed" {

@@ -75,7 +75,7 @@ static const struct {
 	{ "raw-read-only", ": use it with --raw --read-only" },
 	{ "rescue-waits",
 	  ". Try again, or stop the volume with --force and name the nodes that stay" },
-	{ "salvage", ". To keep what the disks have, first run 'dstctl node salvage' with all" },
+	{ "salvage", ". First copy what the disks have with 'dstctl node salvage DEV... FILE'" },
 	{ "shrink", ". --shrink destroys all data beyond the new size" },
 	{ "slow-connect", ": try fewer --connections" },
 	{ "slow-copy", ". Replace it, or let writes wait: 'dstctl volume set @ --param slow=0'" },
