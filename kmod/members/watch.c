@@ -123,6 +123,17 @@ static bool is_refused(const struct dstb_node *node)
 	return err == -ECONNREFUSED || err == -ENOENT;
 }
 
+/* A bad link loses packets again and again. One outage of some seconds that is over is no sign. */
+static bool is_steady(const struct dstb_node *node)
+{
+	u32 losses = READ_ONCE(node->health.losses), run;
+
+	if (!losses)
+		return true;
+	run = losses >> __ffs(losses);
+	return !(losses & 3) && is_power_of_2(run + 1) && (run >= 7 || losses & BIT(31));
+}
+
 /**
  * dstb_watch_spares() - decide whether the loss of a copy may be the fault of this machine
  * @node:	the copy, which is away
@@ -151,8 +162,7 @@ bool dstb_watch_spares(const struct dstb_node *node)
 		if (!set->nodes[i]->ep->at.path[0] && report.time && !report.standbys &&
 		    !(report.notes & DST_WIRE_NOTE_CUT_OFF))
 			return false;
-		steady[i] = dstb_node_is_up(set->nodes[i]) &&
-			    !READ_ONCE(set->nodes[i]->health.losses);
+		steady[i] = dstb_node_is_up(set->nodes[i]) && is_steady(set->nodes[i]);
 	}
 	return !dstb_core_has_lease(set->core, steady);
 }

@@ -78,6 +78,19 @@ load ../lib/promise
 	history_check "$(device b)"
 }
 
+@test "after one short outage, a primary stays although its link to the standby does not return" {
+	cluster
+	on a volume set v --failover 20
+	all_well a b
+	history_start "$(device a)" --size 8M --pause 20
+	isolate a
+	sleep 4
+	restore_link a w
+	sleep 40
+	has_role a primary
+	history_check "$(device a)"
+}
+
 @test "a primary with a bad link gives up a copy whose export is gone, although a standby still counts as ready" {
 	cluster --grace 2 --io-timeout 20
 	on a volume set v --failover 30
