@@ -244,6 +244,46 @@ int dstb_stripes_read(struct dstb_stripes *s)
 	return result;
 }
 
+static u32 choose_spare(struct dstb_stripes *s, struct dstb_stripe *stripe,
+			const struct dstb_holders *h)
+{
+	const struct dstb_geometry *geo = s->word.geo;
+	struct pick pick = { .shards = dstb_extent_shards(geo, &h->entry, stripe->done) };
+
+	if (stripe->agreement == DSTB_SHARDS_COMPARED && stripe->valid == dstb_all_shards(geo) &&
+	    hweight32(pick.shards) == geo->data)
+		pick_from(&pick, h, find_untouched(s, stripe, h) & ~stripe->suspect, ~0U,
+			  geo->data + 1);
+	return pick.holders;
+}
+
+/**
+ * dstb_stripes_cross_check() - compare what exactly k shards give with an untouched holder
+ * @s:		the stripes, after dstb_stripes_read(). No write reaches them
+ *
+ * If they differ, one of the k shards may be wrong. But that holder may also have been set back
+ * unnoticed, which a resync must mend. So the k shards win, and the stripe becomes suspect.
+ */
+void dstb_stripes_cross_check(struct dstb_stripes *s)
+{
+	const struct dstb_geometry *geo = s->word.geo;
+	struct dstb_codeword word;
+	struct dstb_extent entry;
+
+	if (!dstb_stripes_round(s, REQ_OP_READ, choose_spare))
+		return;
+	dstb_for_each_stripe(s) {
+		if (!stripe->want || !stripe->send)
+			continue;
+		word = dstb_stripe_word(s, stripe);
+		if (stripe->done & stripe->send && dstb_code_correct(&word, 0, 0, stripe->wrong))
+			stripe->agreement = DSTB_SHARDS_SUSPECT;
+		stripe->done &= ~stripe->send;
+		dstb_map_get(&s->path->set->map, dstb_stripe_extent(s, stripe), &entry);
+		dstb_code_complete(&word, dstb_extent_shards(geo, &entry, stripe->done));
+	}
+}
+
 static u32 choose_one(struct dstb_stripes *s, struct dstb_stripe *stripe,
 		      const struct dstb_holders *h)
 {

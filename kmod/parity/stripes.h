@@ -18,7 +18,7 @@
 enum dstb_agreement {
 	DSTB_SHARDS_UNASKED,	/* only the wanted ones are read, if that is possible */
 	DSTB_SHARDS_COMPARED,	/* all are read. They agree, if need be after a correction */
-	DSTB_SHARDS_SUSPECT,	/* only k were read, in an extent with unlisted differences */
+	DSTB_SHARDS_SUSPECT,	/* only k count, and there is a reason to doubt them */
 	DSTB_SHARDS_DIFFER,	/* any of them may be wrong, so none is rebuilt */
 };
 
@@ -215,6 +215,7 @@ u32 dstb_stripe_stand_in(struct dstb_stripes *s, struct dstb_stripe *stripe);
 /* read.c */
 int dstb_stripe_error(const struct dstb_stripes *s, const struct dstb_stripe *stripe);
 int dstb_stripes_read(struct dstb_stripes *s);
+void dstb_stripes_cross_check(struct dstb_stripes *s);
 void dstb_stripes_peek(struct dstb_stripes *s);
 bool dstb_stripe_disks_work(struct dstb_stripes *s, const struct dstb_stripe *stripe, u32 *tested);
 bool dstb_stripes_disks_work(struct dstb_stripes *s);

@@ -52,17 +52,34 @@ int dstb_run_read_stripes(struct dstb_copier *copier)
 }
 
 /* What was rebuilt from a wrong shard agrees with it. No scrub may take that for a proof. */
+static int report_suspects(struct dstb_copier *copier, int err)
+{
+	struct dstb_stripes *s = copier->stripes;
+	struct dstb_sync *sync = copier->sync;
+	u32 sectors = 0;
+
+	dstb_for_each_stripe(s) {
+		if (err == -EAGAIN || stripe->agreement != DSTB_SHARDS_SUSPECT)
+			continue;
+		sectors += DST_DISK_STRIPE;
+		pr_warn_ratelimited("volume %s: the stripe of sector %llu is rebuilt from shards that may be wrong\n",
+				    sync->set->client.name,
+				    dstb_sector_of(s->word.geo, stripe->address));
+	}
+	if (!sectors)
+		return err;
+	dstb_sync_note_differences(sync, sectors);
+	return dstb_sync_note_doubt(sync, dstb_region_extent(sync->wi, copier->nr),
+				    DST_DISK_EXTENT_COPIED) ? err : -EAGAIN;
+}
+
 static int rebuild(struct dstb_copier *copier)
 {
-	struct dstb_sync *sync = copier->sync;
-	u32 extent = dstb_region_extent(sync->wi, copier->nr);
 	int err = dstb_run_read_stripes(copier);
 
-	dstb_for_each_stripe(copier->stripes)
-		if (err != -EAGAIN && stripe->agreement == DSTB_SHARDS_SUSPECT)
-			return dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_COPIED) ? err :
-											    -EAGAIN;
-	return err;
+	if (err != -EAGAIN && copier->locked)
+		dstb_stripes_cross_check(copier->stripes);
+	return report_suspects(copier, err);
 }
 
 /**
@@ -206,7 +223,10 @@ int dstb_rebuild_write(struct dstb_copier *copier, const struct dstb_stripe *str
 	return err ? -EAGAIN : 0;
 }
 
-/* An old shard may fit no other one. So it counts only if it is named, and nothing else helps. */
+/*
+ * An old shard may fit no other one. So it counts only if it is named, and nothing else helps. No
+ * shard is left that could confirm the result.
+ */
 static int read_erased(struct dstb_copier *copier, u32 shards)
 {
 	struct dstb_sync *sync = copier->sync;
@@ -219,7 +239,10 @@ static int read_erased(struct dstb_copier *copier, u32 shards)
 	if (err != -EIO || uuid_is_null(&source))
 		return err;
 	dstb_run_stripes(copier, 0, copier->place.nr_sectors, shards)->trusted = source;
-	return rebuild(copier);
+	err = dstb_run_read_stripes(copier);
+	if (!err)
+		copier->stripes->all->agreement = DSTB_SHARDS_SUSPECT;
+	return report_suspects(copier, err);
 }
 
 /**

@@ -73,9 +73,34 @@ lose() {
 	status_says "node $other may still have them.*--source"
 	stop v
 	again v "${disks[@]}"
-	dstctl volume scrub v --repair --source "$other" --wait
+	run dstctl volume scrub v --repair --source "$other" --wait
 	got "$old" /dev/dst/v
+	status_says "DATA MAY BE WRONG"
+	dstctl volume scrub v --repair --wrong "$other" --wait
 	consistent
+}
+
+@test "a repair from a shard that has missed a write does not end in HEALTHY" {
+	coded 2 1 3
+	misses 8 0 1
+	spoil_shard 8 1 bad
+	returns
+	run dstctl volume scrub v --repair --source "$other" --wait
+	restarts
+	run dstctl volume scrub v --repair --wait
+	status_says "DATA MAY BE WRONG"
+}
+
+@test "a resync reports that the shards which it reads do not fit the one that it overwrites" {
+	coded 2 1 3
+	spoil_shard 0 2 garble
+	misses 0 0 5
+	returns
+	status_says "DATA MAY BE WRONG"
+	dmesg | grep "stripe of sector 0 is rebuilt from shards that may be wrong"
+	restarts
+	run dstctl volume scrub v --repair --wait
+	status_says "DATA MAY BE WRONG"
 }
 
 @test "a node that returns saves a stripe in which it has missed nothing" {
