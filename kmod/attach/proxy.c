@@ -126,7 +126,7 @@ static void end_clone(struct bio *clone)
 	blk_status_t status = clone->bi_status;
 
 	bio_uninit(clone);
-	if (io->req.op == REQ_OP_WRITE)
+	if (op_is_write(io->req.op))
 		dstb_arrival_end(&io->proxy->arrivals, &io->turn);
 	if (status && READ_ONCE(dstb_client_of(io->proxy->bdev)->dead))
 		status = BLK_STS_TRANSPORT;
@@ -170,7 +170,7 @@ static void start(struct dstb_proxy *proxy, struct bio *bio)
 		.nr_sectors = flush ? 0 : bio_sectors(bio),
 	};
 	if (proxy->bdev) {
-		if (io->req.op != REQ_OP_WRITE ||
+		if (!op_is_write(io->req.op) ||
 		    dstb_arrival_add(&proxy->arrivals, &io->turn, bio->bi_iter.bi_sector,
 				     bio_sectors(bio), start_clone))
 			start_clone(&io->turn);

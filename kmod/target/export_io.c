@@ -441,9 +441,12 @@ static void start_forwarded(struct dstb_arrival *turn)
 /* Its machine may die now. No later write of another one may pass it. Returns true if it waits. */
 static noinline bool waits_for_turn(struct dstb_cmd *cmd)
 {
-	return cmd->op == DST_WIRE_WRITE && !(cmd->flags & DST_WIRE_F_ORDERED) &&
+	u32 nr = cmd->op == DST_WIRE_WRITE ? cmd->length >> SECTOR_SHIFT : cmd->length;
+
+	return (cmd->op == DST_WIRE_WRITE || cmd->op == DST_WIRE_DISCARD) &&
+	       !(cmd->flags & DST_WIRE_F_ORDERED) &&
 	       !dstb_arrival_add(cmd->tc->session->forward->arrivals, &cmd->arrival, cmd->sector,
-				 cmd->length >> SECTOR_SHIFT, start_forwarded);
+				 nr, start_forwarded);
 }
 
 /* Queues a command that has arrived completely. */

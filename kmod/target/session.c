@@ -154,11 +154,12 @@ static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_expo
 	if (!sess->forward)
 		dstb_arbiter_grow(&exp->arb, bdev_nr_sectors(exp->bdev));
 	device = exp->arb.limits;
-	/* Each write of a shared volume must be durable, which a discard or zeroes can't be. */
+	/* Each write of a shared volume must be durable, which zeroes can't be. */
 	if (sess->forward)
 		device = (struct dstb_wire_limits) {
 			.size = bdev_nr_sectors(sess->bdev),
 			.block_size = bdev_logical_block_size(sess->bdev),
+			.max_discard = DSTB_TARGET_RANGE,
 		};
 	/* One connection for each CPU, but two on one CPU, so that tests can break one of them. */
 	dstb_grant_negotiate(&sess->grant, &device, &tc->login.hello,

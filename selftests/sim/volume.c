@@ -129,10 +129,8 @@ static void draw_failover(u64 seed)
 		return;
 	volume.failover_ms = random_next(&random) % 2 ? 10000 : 15000;
 	volume.shared = random_next(&random) % 2;
-	if (volume.shared) {
+	if (volume.shared)
 		volume.home %= volume.nr_disks < 3 ? (int)volume.nr_disks : 3;
-		volume.discards = false;
-	}
 	say("failover after %u ms%s", volume.failover_ms, volume.shared ? ", shared" : "");
 }
 
