@@ -69,6 +69,18 @@ static bool take_tags(const struct context *ctx, json_t *tags)
 	return true;
 }
 
+/* Reads the size of the logical volume. Returns false after an error. */
+static bool take_size(const struct context *ctx, uint64_t *size)
+{
+	uint64_t max_size = 0;
+
+	if (!option_size(ctx, "size", size) || !option_size(ctx, "max-size", &max_size))
+		return false;
+	if (max_size)
+		*size = new_disk_size(*size, max_size, 0, option(ctx, "witness"));
+	return true;
+}
+
 static int grow_lv(const struct pool *pool, const json_t *copy, uint64_t size)
 {
 	if (size <= json_number(copy, "size"))
@@ -131,7 +143,7 @@ int copy_create(struct context *ctx)
 	tags = kept(json_pack("{s:s, s:o, s:s, s:s, s:s}", "volume", volume, "uuid",
 			      uuid_json(uuid), "role", option(ctx, "witness") ? "witness" : "data",
 			      "owner", HOST_OWNER, "state", "new"));
-	if (!option_size(ctx, "size", &size) || !take_tags(ctx, tags))
+	if (!take_size(ctx, &size) || !take_tags(ctx, tags))
 		return EXIT_USAGE;
 	export.name = copy_name(volume, json_text(tags, "uuid"));
 	if (pool_open(&pool) || (ctx->nargs > 1 ? clone_lv(ctx, &pool, export.name, tags) :
@@ -151,7 +163,7 @@ int copy_grow(struct context *ctx)
 	uint64_t size = 0;
 	struct pool pool;
 
-	if (!option_size(ctx, "size", &size))
+	if (!take_size(ctx, &size))
 		return EXIT_USAGE;
 	copy = open_copy(ctx, &pool);
 	if (!copy || grow_lv(&pool, copy, size))
