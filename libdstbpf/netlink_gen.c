@@ -202,6 +202,9 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_JOURNAL_EXTENTS, "journal-extents", NULL },
 	{ DST_A_VOLUME_WRONG, "wrong", NULL },
 	{ DST_A_VOLUME_JOURNAL_TROUBLE, "journal-trouble", NULL },
+	{ DST_A_VOLUME_ACCEPT, "accept", NULL },
+	{ DST_A_VOLUME_IF_SILENT_MS, "if-silent-ms", NULL },
+	{ DST_A_VOLUME_CLIENT, "client", NULL },
 	{ 0 },
 };
 
@@ -243,6 +246,8 @@ static const struct dsti_attr_name export_names[] = {
 	{ DST_A_EXPORT_DENIED, "denied", NULL },
 	{ DST_A_EXPORT_LAST_DENIED, "last-denied", NULL },
 	{ DST_A_EXPORT_FORCE, "force", NULL },
+	{ DST_A_EXPORT_SILENCE_MS, "silence-ms", NULL },
+	{ DST_A_EXPORT_RELEASED, "released", NULL },
 	{ 0 },
 };
 
@@ -850,6 +855,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_JOURNAL_TROUBLE:
 			info->journal_trouble = dsti_str(attr);
 			break;
+		case DST_A_VOLUME_CLIENT:
+			info->client = true;
+			break;
 		}
 	}
 }
@@ -1160,6 +1168,12 @@ void dsti_decode_export(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_EXPORT_LAST_DENIED:
 			info->last_denied = dsti_str(attr);
+			break;
+		case DST_A_EXPORT_SILENCE_MS:
+			info->silence_ms = dsti_u32(attr);
+			break;
+		case DST_A_EXPORT_RELEASED:
+			info->released = true;
 			break;
 		}
 	}

@@ -184,6 +184,7 @@ static void put_opts(struct nlmsghdr *nlh, const struct dst_volume_opts *opts)
 	if (opts->block_size)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_BLOCK_SIZE, opts->block_size);
 	put_flag(nlh, DST_A_VOLUME_PREFER, opts->prefer);
+	put_flag(nlh, DST_A_VOLUME_CLIENT, opts->client);
 	put_flag(nlh, DST_A_VOLUME_OVERWRITE, opts->overwrite);
 	if (opts->no_wait)
 		mnl_attr_put_u8(nlh, DST_A_VOLUME_NO_WAIT, 1);
@@ -232,6 +233,8 @@ static int make(struct dst_handle *handle, uint8_t cmd, const struct dst_volume_
 	put_flag(nlh, DST_A_VOLUME_DRY_RUN, opts->dry_run);
 	put_flag(nlh, DST_A_VOLUME_TAKEOVER, opts->takeover);
 	put_flag(nlh, DST_A_VOLUME_UNATTENDED, opts->unattended);
+	if (opts->if_silent_ms)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_IF_SILENT_MS, opts->if_silent_ms);
 	if (!put_spec(nlh, size, spec)) {
 		free(nlh);
 		return dsti_error(handle, -E2BIG, "the description of the volume is too long");
@@ -669,6 +672,7 @@ int dst_volume__scrub(struct dst_handle *handle, const char *name,
 		return -ENOMEM;
 	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
 	put_flag(nlh, DST_A_VOLUME_REPAIR, known.repair);
+	put_flag(nlh, DST_A_VOLUME_ACCEPT, known.accept);
 	put_flag(nlh, DST_A_VOLUME_END, known.end);
 	if (known.has_source)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_SOURCE, known.source);

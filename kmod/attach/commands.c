@@ -171,16 +171,29 @@ static void add_nodes(struct dstb_attachment *att, const struct dstb_volume_conf
 	}
 }
 
+static int check_client(const struct dstb_attachment *att, const struct dstb_volume_config *cfg,
+			struct dstb_errmsg *errmsg)
+{
+	if (cfg->client && !att->super->shared)
+		return dstb_error(errmsg, -EINVAL,
+				  "volume '%s' is not shared, so a client would have no device",
+				  cfg->name);
+	return 0;
+}
+
 static int attach_again(struct dstb_attachment *att, const struct dstb_volume_config *cfg,
 			struct dstb_errmsg *errmsg)
 {
 	if (!att->super ||
 	    (!uuid_is_null(&cfg->uuid) && !uuid_equal(&cfg->uuid, &att->client.uuid)))
 		return dstb_error(errmsg, -EEXIST, "volume name '%s' is taken", cfg->name);
+	if (check_client(att, cfg, errmsg))
+		return -EINVAL;
 	if (mutex_lock_killable(&att->step_lock))
 		return interrupted(errmsg);
 	mutex_lock(&att->lock);
 	att->cfg->prefer = cfg->prefer;
+	att->cfg->client = cfg->client;
 	if (cfg->key[0])
 		strscpy(att->cfg->key, cfg->key);
 	mutex_unlock(&att->lock);
@@ -219,7 +232,8 @@ int dstb_attach_standby(struct net *net, struct dstb_volume_config *cfg,
 	if (!att)
 		return -ENOMEM;
 	strscpy(att->reason, "it has not heard from the nodes yet");
-	err = dstb_sight_first(att, errmsg) ?: dstb_holder_add(&att->holder, NULL, errmsg);
+	err = dstb_sight_first(att, errmsg) ?: check_client(att, cfg, errmsg) ?:
+	      dstb_holder_add(&att->holder, NULL, errmsg);
 	strscpy(cfg->policy, att->super->policy);
 	if (!err)
 		dstb_event_volume(&att->client, "", "standby", "");

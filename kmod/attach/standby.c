@@ -61,6 +61,7 @@ static void claim(struct dstb_attachment *att, const struct dstb_poll *s)
 	cfg->settings = (struct dstb_given_settings) { att->super->settings };
 	cfg->risk = DSTB_RISK_NONE;
 	cfg->unattended = false;
+	cfg->silence_ms = 0;
 	err = dstb_volume_make(att->client.net, cfg, true, &vol, &errmsg);
 	if (!err) {
 		pr_info("volume %s: this machine has taken over\n", att->client.name);

@@ -183,6 +183,8 @@ const char *dstb_verdict_abstains(struct dstb_attachment *att)
 		return "failover is turned off";
 	if (test_bit(DSTB_ASK_STAY, &att->requests))
 		return "it is being stopped";
+	if (att->cfg->client)
+		return "it is attached as a client";
 	if (standby->yields_to)
 		return "it was demoted [demoted]";
 	if (is_penalized(standby))

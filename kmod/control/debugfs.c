@@ -95,6 +95,28 @@ static void show_waiting(struct seq_file *m, struct dstb_volume *vol)
 	}
 }
 
+/* Lists the extents that were copied in doubt. The log has only the first of their sectors. */
+static void show_suspect(struct seq_file *m, struct dstb_node_set *set)
+{
+	const struct dstb_geometry *geo = &set->map.geo;
+	u32 extent;
+	u64 last;
+
+	for (extent = 0; READ_ONCE(set->map.nr_copied); extent++) {
+		guard(spinlock_irq)(&set->lock);
+		if (!set->started || extent >= geo->nr_extents)
+			return;
+		if (!(dstb_map_flags(&set->map, extent) & DST_DISK_EXTENT_COPIED))
+			continue;
+		last = dstb_extent_sectors(geo, extent + 1) - 1;
+		last = dstb_has_parity(geo) ? dstb_sector_in(geo, last, geo->data - 1) :
+					      dstb_sector_of(geo, last);
+		seq_printf(m, "  suspect: sectors %llu to %llu\n",
+			   dstb_sector_of(geo, dstb_extent_sectors(geo, extent)),
+			   min(last, geo->capacity - 1));
+	}
+}
+
 static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 {
 	struct dstb_session *session;
@@ -119,6 +141,7 @@ static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 	if (!percpu_ref_tryget_live(&vol->users))
 		return;
 	show_waiting(m, vol);
+	show_suspect(m, &vol->set);
 	percpu_ref_put(&vol->users);
 }
 

@@ -109,6 +109,7 @@ static int put_attached(struct sk_buff *skb, const struct dstb_attachment *att)
 			att->super && proxy && READ_ONCE(proxy->mode) == DSTB_PROXY_FAILS) ?:
 	       put_flag(skb, DST_A_VOLUME_ATTACHED, att->super) ?:
 	       put_flag(skb, DST_A_VOLUME_PREFER, att->cfg->prefer) ?:
+	       put_flag(skb, DST_A_VOLUME_CLIENT, att->cfg->client) ?:
 	       nla_put_string(skb, DST_A_VOLUME_KEY, att->cfg->key);
 }
 

@@ -171,6 +171,12 @@ static int put_access(struct sk_buff *skb, const struct dstb_access *access)
 	return access->tls ? nla_put_flag(skb, DST_A_EXPORT_TLS) : 0;
 }
 
+static int put_silence(struct sk_buff *skb, u32 ms)
+{
+	return ms == DST_WIRE_RELEASED ? nla_put_flag(skb, DST_A_EXPORT_RELEASED) :
+					 nla_put_u32(skb, DST_A_EXPORT_SILENCE_MS, ms);
+}
+
 static int put_export(struct sk_buff *skb, struct dstb_export *exp)
 {
 	const struct dstb_export_config *cfg = &exp->arb.config;
@@ -189,6 +195,7 @@ static int put_export(struct sk_buff *skb, struct dstb_export *exp)
 	    (cfg->read_only && nla_put_flag(skb, DST_A_EXPORT_READ_ONLY)) ||
 	    (cfg->shared && nla_put_flag(skb, DST_A_EXPORT_SHARED)) ||
 	    (exp->arb.suspended && nla_put_flag(skb, DST_A_EXPORT_SUSPENDED)) ||
+	    put_silence(skb, dstb_arbiter_silence(&exp->arb)) ||
 	    dstb_netlink_put_bytes(skb, DST_A_EXPORT_SIZE, exp->arb.limits.size) ||
 	    nla_put_u32(skb, DST_A_EXPORT_BLOCK_SIZE, exp->arb.limits.block_size) ||
 	    nla_put_u64_64bit(skb, DST_A_EXPORT_REJECTED, rejected, 0) ||

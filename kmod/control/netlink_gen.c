@@ -27,6 +27,11 @@ static const struct netlink_range_validation dstb_a_volume_quiesce_ms_range = {
 	.max	= 60000ULL,
 };
 
+static const struct netlink_range_validation dstb_a_volume_if_silent_ms_range = {
+	.min	= 10000ULL,
+	.max	= 3600000ULL,
+};
+
 static const struct netlink_range_validation dstb_a_trial_node_weight_range = {
 	.min	= 1ULL,
 	.max	= 1000000ULL,
@@ -158,7 +163,7 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_RESYNC_
 };
 
 /* DST_CMD_VOLUME_ASSEMBLE - do */
-static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_RESYNC_LIMIT + 1] = {
+static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_IF_SILENT_MS + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
@@ -175,6 +180,7 @@ static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_RESYN
 	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
 	[DST_A_VOLUME_PREFER] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_IF_SILENT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_if_silent_ms_range),
 };
 
 /* DST_CMD_VOLUME_QUIESCE - do */
@@ -190,12 +196,13 @@ static const struct nla_policy dstb_volume_resume_nl_policy[DST_A_VOLUME_GENERAT
 };
 
 /* DST_CMD_VOLUME_SCRUB - do */
-static const struct nla_policy dstb_volume_scrub_nl_policy[DST_A_VOLUME_WRONG + 1] = {
+static const struct nla_policy dstb_volume_scrub_nl_policy[DST_A_VOLUME_ACCEPT + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_REPAIR] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_END] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_SOURCE] = NLA_POLICY_MAX(NLA_U32, 255),
 	[DST_A_VOLUME_WRONG] = NLA_POLICY_MAX(NLA_U32, 255),
+	[DST_A_VOLUME_ACCEPT] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_NODE_SUSPEND - do */
@@ -348,7 +355,7 @@ static const struct nla_policy dstb_volume_clear_nl_policy[DST_A_VOLUME_NAME + 1
 };
 
 /* DST_CMD_VOLUME_ATTACH - do */
-static const struct nla_policy dstb_volume_attach_nl_policy[DST_A_VOLUME_PREFER + 1] = {
+static const struct nla_policy dstb_volume_attach_nl_policy[DST_A_VOLUME_CLIENT + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
@@ -356,6 +363,7 @@ static const struct nla_policy dstb_volume_attach_nl_policy[DST_A_VOLUME_PREFER 
 	[DST_A_VOLUME_UNATTENDED] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
 	[DST_A_VOLUME_PREFER] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_CLIENT] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_VOLUME_PROMOTE - do */
@@ -417,7 +425,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_assemble_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_assemble_nl_policy,
-		.maxattr	= DST_A_VOLUME_RESYNC_LIMIT,
+		.maxattr	= DST_A_VOLUME_IF_SILENT_MS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -444,7 +452,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_scrub_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_scrub_nl_policy,
-		.maxattr	= DST_A_VOLUME_WRONG,
+		.maxattr	= DST_A_VOLUME_ACCEPT,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -657,7 +665,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_attach_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_attach_nl_policy,
-		.maxattr	= DST_A_VOLUME_PREFER,
+		.maxattr	= DST_A_VOLUME_CLIENT,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

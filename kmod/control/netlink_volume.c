@@ -115,6 +115,7 @@ static int parse_common(struct genl_info *info, bool exists, struct dstb_volume_
 		return dstb_error(msg_of(info), -EINVAL, "a volume needs at least one node");
 	get_host(cfg->host);
 	cfg->prefer = nla_get_flag(attrs[DST_A_VOLUME_PREFER]);
+	cfg->client = nla_get_flag(attrs[DST_A_VOLUME_CLIENT]);
 	cfg->unattended = nla_get_flag(attrs[DST_A_VOLUME_UNATTENDED]);
 	cfg->opts.open_mode = attrs[DST_A_VOLUME_TAKEOVER] ? DSTB_OPEN_TAKEOVER : DSTB_OPEN_IF_FREE;
 	cfg->opts.connections = dstb_netlink_u32(attrs[DST_A_VOLUME_CONNECTIONS], 0);
@@ -181,6 +182,25 @@ static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 	       dstb_netlink_params(info, DST_A_VOLUME_PARAM, cfg->params, &cfg->nr_params, NULL);
 }
 
+static int parse_if_silent(struct genl_info *info, struct dstb_volume_config *cfg)
+{
+	u32 i;
+
+	cfg->silence_ms = dstb_netlink_u32(info->attrs[DST_A_VOLUME_IF_SILENT_MS], 0);
+	if (!cfg->silence_ms)
+		return 0;
+	if (cfg->risk || cfg->opts.open_mode == DSTB_OPEN_TAKEOVER)
+		return dstb_error(msg_of(info), -EINVAL,
+				  "if-silent can't be combined with takeover, degraded or rescue");
+	for (i = 0; i < cfg->nr_nodes; i++)
+		if (!dstb_location_export(&cfg->nodes[i].at))
+			return dstb_error(msg_of(info), -EINVAL,
+					  "only an export knows its silence. Export %s first",
+					  cfg->nodes[i].at.path);
+	cfg->opts.open_mode = DSTB_OPEN_IF_SILENT;
+	return 0;
+}
+
 static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg)
 {
 	if (info->attrs[DST_A_VOLUME_RESCUE])
@@ -188,9 +208,11 @@ static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg
 	else if (info->attrs[DST_A_VOLUME_DEGRADED])
 		cfg->risk = DSTB_RISK_DEGRADED;
 	cfg->rescue.dry_run = info->attrs[DST_A_VOLUME_DRY_RUN];
-	if (cfg->rescue.dry_run && cfg->risk != DSTB_RISK_RESCUE)
-		return dstb_error(msg_of(info), -EINVAL, "assemble: a dry run needs rescue");
-	return parse_common(info, true, cfg);
+	if (cfg->rescue.dry_run && cfg->risk != DSTB_RISK_RESCUE &&
+	    !info->attrs[DST_A_VOLUME_IF_SILENT_MS])
+		return dstb_error(msg_of(info), -EINVAL,
+				  "assemble: a dry run needs rescue or if-silent");
+	return parse_common(info, true, cfg) ?: parse_if_silent(info, cfg);
 }
 
 static int put_rescue(struct sk_buff *skb, const struct dstb_rescue *rescue)
@@ -485,21 +507,24 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 
 int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	bool repair = nla_get_flag(info->attrs[DST_A_VOLUME_REPAIR]);
+	struct dstb_scrub_order order = {
+		.repair = nla_get_flag(info->attrs[DST_A_VOLUME_REPAIR]),
+		.accept = nla_get_flag(info->attrs[DST_A_VOLUME_ACCEPT]),
+	};
 	bool end = nla_get_flag(info->attrs[DST_A_VOLUME_END]);
 	struct dstb_volume *vol;
 	int err;
 
-	if (repair && end)
+	if (order.repair && end)
 		return dstb_attr_error(msg_of(info), info->attrs[DST_A_VOLUME_END], -EINVAL,
 				       "scrub: repair and end can't be combined");
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	err = dstb_volume_scrub(vol, repair,
+	err = dstb_volume_scrub(vol, end ? NULL : &order,
 				dstb_netlink_u32(info->attrs[DST_A_VOLUME_SOURCE], DSTB_MAJORITY),
 				dstb_netlink_u32(info->attrs[DST_A_VOLUME_WRONG], DSTB_MAJORITY),
-				end, msg_of(info));
+				msg_of(info));
 	dstb_netlink_put_volume(vol);
 	return err;
 }

@@ -325,6 +325,7 @@ struct dstb_endpoint_timing {
  * @session:	of a remote one; RCU-protected
  * @in_service:	the owner lets all legs start, and does not wait for it to be idle. Read anywhere
  * @recalled:	its target has asked for the end of this session. The owner notes that
+ * @hurry:	see struct dstb_session_config
  * @number:	messages call it the node with this number
  * @mode:	how it was last opened
  * @lock:	protects @parked and local.unzeroed; irq-safe, nests inside the locks of the owner
@@ -345,6 +346,7 @@ struct dstb_endpoint {
 	struct dstb_session __rcu *session;
 	bool in_service;
 	bool recalled;
+	bool hurry;
 	u32 number;
 	enum dstb_open_mode mode;
 	spinlock_t lock; /* protects parked, local.unzeroed */

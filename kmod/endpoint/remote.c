@@ -25,7 +25,7 @@ static struct dstb_session *open_session(struct dstb_endpoint *ep, u32 depth,
 		.flags = dstb_endpoint_hello_flags(ep),
 		.lease = group->opts->use == DSTB_USE_VOLUME, .faults = group->faults,
 		.data_digest = READ_ONCE(group->settings->of[DST_SET_DATA_DIGEST]),
-		.digest_errors = &ep->stats.digest_errors,
+		.digest_errors = &ep->stats.digest_errors, .hurry = ep->hurry,
 	};
 	struct dstb_session *session = dstb_session_open(&cfg, errmsg);
 

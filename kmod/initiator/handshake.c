@@ -67,7 +67,7 @@ static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cf
 	h->features = cpu_to_le32(wanted_features(cfg));
 	h->hello_flags = conn ? 0 : cfg->flags;
 	h->term = cpu_to_le64(READ_ONCE(cfg->client->term));
-	h->failover_ms = cpu_to_le32(READ_ONCE(cfg->client->failover_ms));
+	h->failover_ms = cpu_to_le32(cfg->client->silence_ms);
 	if (cfg->probe)
 		h->hello_flags = DST_WIRE_HELLO_PROBE;
 	/* A probe has a random instance, so a target can't mistake it for a node of the volume. */
@@ -266,11 +266,12 @@ static int attempt(struct handshake *hs, struct hello_msg *hello, struct dst_wir
 		.deadline = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS),
 	};
 	dstb_addr_text(cfg->addr, hs->target, sizeof(hs->target));
-	err = dstb_transport_connect(cfg->client->net, cfg->addr, DST_WIRE_HANDSHAKE_MS,
+	err = dstb_transport_connect(cfg->client->net, cfg->addr,
+				     cfg->hurry ? DSTB_HURRY_MS : DST_WIRE_HANDSHAKE_MS,
 				     &cfg->client->dead, &hs->sock);
 	if (err) {
 		dstb_set_error_msg(hs->errmsg, "%s: %s", hs->target, connect_error(err));
-		return err;
+		return cfg->hurry && err == -ETIMEDOUT ? -ETIME : err;
 	}
 	if (cfg->addr->transport == DST_TRANSPORT_TLS)
 		err = start_tls(hs);

@@ -21,6 +21,7 @@
  * @instance:	random, not 0: tells targets that the volume was started again
  * @term:	for its sessions: see struct dstb_reservation
  * @failover_ms: the silence after which a standby takes over; 0: never
+ * @silence_ms:	for a HELLO with IF_SILENT: for how long the target must have heard no writer
  * @ping_flags:	DST_WIRE_F_* for its PINGs
  * @notes:	DST_WIRE_NOTE_* for its PINGs
  * @bye_flags:	DST_WIRE_F_* for the sessions that it closes
@@ -38,6 +39,7 @@ struct dstb_client {
 	u64 instance;
 	u64 term;
 	u32 failover_ms;
+	u32 silence_ms;
 	u16 ping_flags;
 	u16 notes;
 	u16 bye_flags;

@@ -237,6 +237,7 @@ struct dstb_resync {
 struct dstb_scrub_order {
 	u32 id;				/* changes with each start */
 	bool repair;			/* overwrite differences */
+	bool accept;			/* the data that was copied in doubt has been checked */
 	uuid_t source;			/* the right disk, or null */
 	uuid_t wrong;			/* with parity: the wrong disk, or null */
 };

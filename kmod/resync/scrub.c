@@ -86,7 +86,7 @@ static const struct dstb_copy_kind scrub_kind = {
  */
 static bool settles_differences(struct dstb_sync *sync)
 {
-	bool complete, equal;
+	bool complete, equal, accept;
 	uuid_t source;
 
 	scoped_guard(spinlock_irq, &sync->lock) {
@@ -94,6 +94,7 @@ static bool settles_differences(struct dstb_sync *sync)
 			return false;
 		source = sync->scrub.source_missed ? uuid_null :
 			 sync->path->parity ? sync->order.wrong : sync->order.source;
+		accept = sync->order.accept;
 		complete = !sync->status.skipped;
 		equal = complete && sync->status.errors == sync->status.mended;
 	}
@@ -101,7 +102,11 @@ static bool settles_differences(struct dstb_sync *sync)
 		dstb_dispute_end(sync->wi, 0, DST_DISK_DISPUTED);
 	if (!dstb_verify_accept(sync, equal ? NULL : &source, DST_DISK_EXTENT_UNLISTED) && equal)
 		return false;
-	return complete && dstb_verify_accept(sync, &source, DST_DISK_EXTENT_COPIED);
+	/* To call one shard wrong does not mend what was computed from it. */
+	if (sync->path->parity)
+		source = uuid_null;
+	return complete &&
+	       dstb_verify_accept(sync, accept ? NULL : &source, DST_DISK_EXTENT_COPIED);
 }
 
 static void finish_scrub(struct dstb_sync *sync)
@@ -235,6 +240,7 @@ int dstb_resync_scrub(struct dstb_sync *sync, const struct dstb_scrub_order *ord
 		err = -EALREADY;
 	} else {
 		sync->order.repair = order->repair;
+		sync->order.accept = order->accept;
 		sync->order.source = order->source;
 		sync->order.wrong = order->wrong;
 		WRITE_ONCE(sync->order.id, sync->order.id + 1);

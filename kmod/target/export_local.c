@@ -126,7 +126,7 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client,
 		return ERR_PTR(-ENOMEM);
 	claim_fill(&ls->claim, client, role, flags);
 	client->fill_stacking(client, hello);
-	hello->failover_ms = cpu_to_le32(READ_ONCE(client->failover_ms));
+	hello->failover_ms = cpu_to_le32(client->silence_ms);
 	init_completion(&ls->kicked);
 	ls->leave = leave;
 	ls->arg = arg;

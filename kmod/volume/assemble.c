@@ -22,28 +22,10 @@
 
 /* ---- reading ---- */
 
-/*
- * Goes on without a node. The others may be enough. If they are not, the error message says why
- * this one is missing. If they are, admission judges the node when the volume runs.
- */
-__printf(3, 4)
-static void leave_out(struct assembly *as, struct dstb_candidate *c, const char *format, ...)
-{
-	va_list args;
-
-	va_start(args, format);
-	vscnprintf(c->why, DSTB_MSG_LEN, format, args);
-	va_end(args);
-	pr_warn("volume %s: %s\n", as->vol->set.client.name, c->why);
-	c->valid = false;
-	as->labels[c - as->all] = NULL;
-	dstb_endpoint_close(c->ep);
-}
-
 static bool is_unreachable(int err)
 {
-	return err == -ETIMEDOUT || err == -ENOLINK || err == -ECONNREFUSED ||
-	       err == -EHOSTUNREACH || err == -ENETUNREACH;
+	return err == -ETIME || err == -ETIMEDOUT || err == -ENOLINK ||
+	       err == -ECONNREFUSED || err == -EHOSTUNREACH || err == -ENETUNREACH;
 }
 
 static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
@@ -58,16 +40,19 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 		c->ep = dstb_endpoint_alloc(&as->vol->set.endpoints, &cfg->nodes[i].at, i);
 		if (!c->super || !c->ep)
 			return -ENOMEM;
+		c->ep->hurry = !cfg->patient;
 	}
 	dstb_inspect_all(as->all, as->nr);
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
+		c->ep->hurry = false;
+		as->left_out[i].late |= c->err == -ETIME;
 		/* -EBUSY would mean that another machine has the volume, so a takeover helps. */
 		if (c->err == -EBUSY && cfg->nodes[i].at.path[0])
 			return dstb_error(errmsg, -ETXTBSY, "%s", c->message);
 		if (c->err == -EEXIST || c->err == -ENOMEM)
 			return dstb_error(errmsg, c->err, "%s", c->message);
 		if (c->err)
-			leave_out(as, c, "%s", c->message);
+			dstb_leave_out(as, c, "%s", c->message);
 		as->left_out[i].unreachable |= is_unreachable(c->err);
 		as->labels[i] = c->valid ? &c->super->label : NULL;
 	}
@@ -100,10 +85,10 @@ static void leave_out_others(struct assembly *as, const uuid_t *uuid)
 						       !memcmp(c->super->volume, uuid, UUID_SIZE)))
 			continue;
 		if (strcmp(c->super->name, name))
-			leave_out(as, c, "node %u belongs to volume '%s', not to '%s'", i,
-				  c->super->name, name);
+			dstb_leave_out(as, c, "node %u belongs to volume '%s', not to '%s'", i,
+				       c->super->name, name);
 		else
-			leave_out(as, c, "node %u belongs to another volume with this name", i);
+			dstb_leave_out(as, c, "node %u belongs to another volume with this name", i);
 	}
 }
 
@@ -121,8 +106,8 @@ static void leave_out_far_ahead(struct assembly *as)
 		if (as->labels[i] && i != top)
 			others = max(others, as->labels[i]->promised);
 	if (others && dstb_term_is_far_ahead(as->labels[top]->promised, others))
-		leave_out(as, &as->all[top], "the superblock of node %u is damaged: term too high",
-			  top);
+		dstb_leave_out(as, &as->all[top], "the superblock of node %u is damaged: term too high",
+			       top);
 }
 
 /* Returns -ERESTART if there are more nodes to ask. Who accepts a risk must name each node. */
@@ -135,7 +120,7 @@ static int discover(struct assembly *as, struct dstb_volume_config *cfg)
 	if (!supers)
 		return -ENOMEM;
 	/* A standby has done this already, and has no time for nodes that may be dead. */
-	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT)
+	if (dstb_is_standby_claim(cfg))
 		return 0;
 	if (dstb_elect(&as->election, as->labels, as->nr, 0, NULL) == DSTB_NO_LABEL)
 		return 0;
@@ -188,8 +173,8 @@ static int read_map(struct assembly *as, bool owned)
 		return 0;
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->valid && !c->excluded && has_same_map(c->super, super))
-			leave_out(as, c, "the extent map of node %u is damaged: %s",
-				  c->node->number, why);
+			dstb_leave_out(as, c, "the extent map of node %u is damaged: %s",
+				       c->node->number, why);
 	return -ERESTART;
 }
 
@@ -339,14 +324,14 @@ static int leave_out_unfit(struct assembly *as)
 		if (!node || !c->valid)
 			continue;
 		if (node->ep->disk.size < dstb_node_min_size(node))
-			leave_out(as, c,
-				  "node %u is too small: %llu bytes, at least %llu are needed",
-				  c->node->number, (u64)node->ep->disk.size << 9,
-				  dstb_node_min_size(node) << 9);
+			dstb_leave_out(as, c,
+				       "node %u is too small: %llu bytes, at least %llu are needed",
+				       c->node->number, (u64)node->ep->disk.size << 9,
+				       dstb_node_min_size(node) << 9);
 		else if (!node->config.witness &&
 			 node->ep->disk.lim.logical_block_size > block_size)
-			leave_out(as, c, "node %u has larger blocks than the volume",
-				  c->node->number);
+			dstb_leave_out(as, c, "node %u has larger blocks than the volume",
+				       c->node->number);
 		if (!c->valid)
 			result = -ERESTART;
 	}
@@ -369,7 +354,7 @@ static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
 	struct dstb_candidate *c;
 	int result = 0;
 
-	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT && !client->failover_ms)
+	if (dstb_is_standby_claim(cfg) && !client->failover_ms)
 		return dstb_error(errmsg, -EPERM, "failover was turned off");
 	client->term = dstb_term_above(as->election.promised, client->instance);
 	for (c = as->all; c < as->all + as->nr; c++)
@@ -387,7 +372,7 @@ static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
 			return dstb_error(errmsg, -EBUSY, "%s", c->message);
 		if (c->err == -ENOMEM || c->err == -ELOOP)
 			return dstb_error(errmsg, c->err, "%s", c->message);
-		leave_out(as, c, "%s", c->message);
+		dstb_leave_out(as, c, "%s", c->message);
 		result = -ERESTART;
 	}
 	return fatal_signal_pending(current) ? -EINTR : result;
@@ -459,7 +444,7 @@ static int read_inventories(struct assembly *as)
 			continue;
 		err = dstb_inventory_read(c->node, c->super, &inventory);
 		if (err == -ENOLINK)
-			leave_out(as, c, "node %u can't be read any more", c->node->number);
+			dstb_leave_out(as, c, "node %u can't be read any more", c->node->number);
 		if (err)
 			return err == -ENOLINK ? -ERESTART : err;
 		dstb_inventory_set(c->node, inventory);
@@ -479,7 +464,7 @@ static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
 		return -ENOMEM;
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->valid && !c->excluded && dstb_super_read_stamp(c->node, c->super))
-			leave_out(as, c, "node %u can't be read any more", c->node->number);
+			dstb_leave_out(as, c, "node %u can't be read any more", c->node->number);
 	err = read_map(as, true) ?: dstb_assembly_elect(as, cfg->risk, errmsg) ?:
 	      read_inventories(as);
 	if (err)
@@ -561,14 +546,18 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	leave_out_others(as, &cfg->uuid);
 	leave_out_far_ahead(as);
 	err = dstb_check_same_volume(as, errmsg) ?: discover(as, cfg) ?: read_map(as, false) ?:
-	      dstb_assembly_elect(as, cfg->risk, errmsg) ?: assign_indices(as, cfg, errmsg) ?:
+	      dstb_assembly_elect(as, cfg->risk, errmsg) ?: dstb_check_late(as, cfg) ?:
+	      assign_indices(as, cfg, errmsg) ?:
 	      dstb_volume_take_uuid(vol, as->best->super->volume, errmsg) ?: build_table(as) ?:
 	      take_settings(vol, cfg, errmsg) ?: leave_out_unfit(as) ?:
 	      dstb_check_lineages(as, cfg, errmsg);
 	if (err)
 		return err;
+	vol->set.client.silence_ms = max(cfg->silence_ms, vol->set.client.failover_ms);
+	if (cfg->silence_ms && dstb_leave_out_heard(as, vol->set.client.silence_ms))
+		return -ERESTART;
 	if (cfg->rescue.dry_run)
-		return forecast(as, cfg, errmsg);
+		return cfg->silence_ms ? -ECANCELED : forecast(as, cfg, errmsg);
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
 	err = bind_policy(vol, cfg, errmsg) ?: acquire_all(as, cfg, errmsg) ?: read_map(as, true) ?:
 	      dstb_assembly_elect(as, cfg->risk, errmsg) ?:
@@ -601,6 +590,8 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 		return -ENOMEM;
 	as.labels = kcalloc(as.nr, sizeof(*as.labels), GFP_KERNEL);
 	err = as.labels && error ? assemble(&as, cfg, errmsg) : -ENOMEM;
+	if (err)
+		err = dstb_judge_refusal(&as, cfg, err, errmsg);
 	if (err && as.best && !cfg->rescue.dry_run)
 		dstb_store_later_forks(&as);
 	kfree(as.labels);

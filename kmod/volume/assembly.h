@@ -29,6 +29,14 @@ static inline bool is_other_writer(u64 term, u64 other)
 	return dstb_term_above(0, term) != dstb_term_above(0, other);
 }
 
+/* absent.c */
+__printf(3, 4)
+void dstb_leave_out(struct assembly *as, struct dstb_candidate *c, const char *format, ...);
+int dstb_check_late(const struct assembly *as, struct dstb_volume_config *cfg);
+bool dstb_leave_out_heard(struct assembly *as, u32 ms);
+int dstb_judge_refusal(const struct assembly *as, struct dstb_volume_config *cfg, int err,
+		       struct dstb_errmsg *errmsg);
+
 /* refusal.c */
 const char *dstb_name_of(const struct assembly *as, u32 i, struct disk_name *name);
 int dstb_check_same_volume(const struct assembly *as, struct dstb_errmsg *errmsg);

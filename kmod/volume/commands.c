@@ -282,30 +282,28 @@ static bool has_findings(struct dstb_volume *vol)
 /**
  * dstb_volume_scrub() - start or stop a background comparison of all copies
  * @vol:	the volume
- * @repair:	overwrite wrong sectors
+ * @order:	what to do; gets the disks of the named nodes. NULL stops the running scrub
  * @source:	number of the node that is right; DSTB_MAJORITY to let the copies vote
  * @wrong:	with parity, number of the node that is wrong; DSTB_MAJORITY to let two decide
- * @end:	stop the running scrub
  * @errmsg:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, u32 wrong, bool end,
-		      struct dstb_errmsg *errmsg)
+int dstb_volume_scrub(struct dstb_volume *vol, struct dstb_scrub_order *order, u32 source,
+		      u32 wrong, struct dstb_errmsg *errmsg)
 {
-	struct dstb_scrub_order order = { .repair = repair };
 	int err = 0;
 
-	if (!end && dstb_map_most(&vol->set.map) == 1 && !has_findings(vol))
+	if (order && dstb_map_most(&vol->set.map) == 1 && !has_findings(vol))
 		return dstb_error(errmsg, -EOPNOTSUPP,
 				  "volume '%s' has no redundant copies to compare",
 				  vol->set.client.name);
-	if (repair)
-		err = plan_repair(vol, source, wrong, &order, errmsg);
+	if (order && order->repair)
+		err = plan_repair(vol, source, wrong, order, errmsg);
 	if (err)
 		return err;
-	err = dstb_resync_scrub(vol->members.sync, end ? NULL : &order);
+	err = dstb_resync_scrub(vol->members.sync, order);
 	switch (err) {
 	case -EALREADY:
 		return dstb_error(errmsg, err, "a scrub of volume '%s' is under way",

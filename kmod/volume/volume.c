@@ -158,7 +158,7 @@ static void stop_work(struct dstb_volume *vol)
 		disable_work_sync(&vol->set.nodes[i]->pending.work);
 }
 
-/* Lets a standby take over at once: recovery/silence.c. No request is left. */
+/* Lets another machine take over at once: recovery/silence.c. No request is left. */
 static void prepare_release(struct dstb_node_set *set)
 {
 	unsigned long end = jiffies + HZ / 5;
@@ -494,6 +494,8 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 			  "node %u can't be reached, or has heard a primary lately", i);
 		cfg->left_out[i].unnamed = cfg->risk;
 	}
+	/* Who accepts a risk needs each node, and a standby names only those that answer. */
+	cfg->patient = cfg->risk || dstb_is_standby_claim(cfg);
 	/* A node that fails a step counts as missing, and the election runs again. */
 	do {
 		err = make_once(net, cfg, assemble, volp, errmsg);
@@ -560,7 +562,7 @@ static void volume_stop(struct dstb_volume *vol)
 	mutex_lock(&vol->control_lock);
 	vol->drained_once = true;
 	mutex_unlock(&vol->control_lock);
-	release = !READ_ONCE(vol->set.client.dead) && vol->set.client.failover_ms;
+	release = !READ_ONCE(vol->set.client.dead);
 	if (vol->stop == DSTB_STOP_QUICK)
 		WRITE_ONCE(vol->set.client.dead, true);
 	dstb_volume_set_stopped(vol, force ? "stopped by force" : "");

@@ -18,11 +18,15 @@ struct seq_file;
  * struct dstb_left_out - why an assembly goes on without a node. It outlasts each attempt
  * @why:	the reason; empty if the node is not left out
  * @unreachable: no export has answered at its address
+ * @late:	it has not answered in a hurry
+ * @heard:	it has heard a writer lately
  * @unnamed:	the operator has left it out of a forced assembly, so @why is no error
  */
 struct dstb_left_out {
 	char why[DSTB_MSG_LEN];
 	bool unreachable;
+	bool late;
+	bool heard;
 	bool unnamed;
 };
 
@@ -88,6 +92,7 @@ struct dstb_rescue {
  * @risk:	what an assembly may lose
  * @rescue:	what it does lose
  * @unattended:	no person has asked for it, so this machine must have been the last primary
+ * @silence_ms:	with DSTB_OPEN_IF_SILENT: as the operator has given it; 0 for a standby
  * @host:	the name of this machine; valid or empty
  * @key:	for nodes with TLS that the superblocks name: the pre-shared key, or empty
  * @capacity:	for a creation: see struct dstb_shape
@@ -96,6 +101,7 @@ struct dstb_rescue {
  * @failover_ms: for a creation: see struct dst_disk_super
  * @shared:	for a creation: each attached machine has the block device
  * @prefer:	as a standby, this machine claims the volume before the others
+ * @client:	as a standby, it never claims the volume
  * @holder:	has reserved @name for this volume, or NULL
  * @absent:	a bit for each of @nodes that the assembly does not ask
  * @nr_params:	length of @params
@@ -105,6 +111,7 @@ struct dstb_rescue {
  *		this. Has room for DSTB_MAX_NODES: an assembly adds those that the superblocks name
  * @left_out:	for each of @nodes, why the assembly goes on without it
  * @changes:	how often the assembly has begun again, because a superblock had changed
+ * @patient:	the assembly waits for nodes that do not answer at once
  */
 struct dstb_volume_config {
 	char name[DSTB_VOLUME_NAME_LEN];
@@ -116,6 +123,7 @@ struct dstb_volume_config {
 	enum dstb_risk risk;
 	struct dstb_rescue rescue;
 	bool unattended;
+	u32 silence_ms;
 	char host[DSTB_HOST_LEN];
 	char key[DSTB_KEY_LEN];
 	u64 capacity;
@@ -124,6 +132,7 @@ struct dstb_volume_config {
 	u32 failover_ms;
 	bool shared;
 	bool prefer;
+	bool client;
 	const struct dstb_holder *holder;
 	DECLARE_BITMAP(absent, DSTB_MAX_NODES);
 	u32 nr_params;
@@ -132,7 +141,13 @@ struct dstb_volume_config {
 	struct dstb_node_config *nodes;
 	struct dstb_left_out *left_out;
 	u32 changes;
+	bool patient;
 };
+
+static inline bool dstb_is_standby_claim(const struct dstb_volume_config *cfg)
+{
+	return cfg->opts.open_mode == DSTB_OPEN_IF_SILENT && !cfg->silence_ms;
+}
 
 /**
  * struct dstb_volume - a volume: one object of each layer, and what the operator sees
@@ -363,8 +378,8 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 int dstb_volume_lock(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 int dstb_volume_freeze(struct dstb_volume *vol, const char **what);
 void dstb_volume_thaw(struct dstb_volume *vol);
-int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, u32 wrong, bool end,
-		      struct dstb_errmsg *errmsg);
+int dstb_volume_scrub(struct dstb_volume *vol, struct dstb_scrub_order *order, u32 source,
+		      u32 wrong, struct dstb_errmsg *errmsg);
 
 /* create.c */
 void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node *node);

@@ -76,7 +76,7 @@ lose() {
 	run dstctl volume scrub v --repair --source "$other" --wait
 	got "$old" /dev/dst/v
 	status_says "DATA MAY BE WRONG"
-	dstctl volume scrub v --repair --wrong "$other" --wait
+	dstctl volume scrub v --accept --wait
 	consistent
 }
 
@@ -87,20 +87,27 @@ lose() {
 	returns
 	run dstctl volume scrub v --repair --source "$other" --wait
 	restarts
-	run dstctl volume scrub v --repair --wait
+	run dstctl volume scrub v --wait
 	status_says "DATA MAY BE WRONG"
 }
 
 @test "a resync reports that the shards which it reads do not fit the one that it overwrites" {
 	coded 2 1 3
-	spoil_shard 0 2 garble
-	misses 0 0 5
+	for n in {0..15}; do spoil_shard $((n * 8)) 2 garble; done
+	misses 0 0 40
 	returns
 	status_says "DATA MAY BE WRONG"
-	dmesg | grep "stripe of sector 0 is rebuilt from shards that may be wrong"
 	restarts
-	run dstctl volume scrub v --repair --wait
-	status_says "DATA MAY BE WRONG"
+	run dstctl volume scrub v --repair --wrong "$other" --wait
+	status_says "DATA MAY BE WRONG.*calls suspect"
+	while read -r _ _ first _ last; do
+		dd if="$old" of=/dev/dst/v bs=512 skip="$first" seek="$first" count=$((last - first + 1)) conv=fsync status=none
+	done < <(grep suspect: /sys/kernel/debug/dst/volumes)
+	# The end of the warning must not decide about another difference.
+	spoil_shard 4096 2 garble
+	run dstctl volume scrub v --accept --wait
+	status_says "One parity can't tell"
+	got "$old" /dev/dst/v
 }
 
 @test "a node that returns saves a stripe in which it has missed nothing" {

@@ -56,15 +56,20 @@ int assemble_disks(struct dst_handle *dst, unsigned int m, unsigned int disks,
 	return err;
 }
 
+#define SILENT_ATTEMPTS 7
+
 /* Retries like dst.service: nodes may not be reachable yet. */
 static int assemble(struct dst_handle *dst, unsigned int m, unsigned int takeover)
 {
-	DST_OPTS(dst_volume_assemble_opts, opts, .takeover = takeover);
+	DST_OPTS(dst_volume_assemble_opts, opts);
 	int err = volume_kill(dst, 0, 0);
+	/* With every other seed, the first attempts are those of the CSI driver. */
+	unsigned int silent = opt.seed % 2 ? SILENT_ATTEMPTS : 0, n;
 	char said[512] = "";
-	unsigned int n;
 
-	for (n = 0; n < ATTEMPTS; n++) {
+	for (n = 0; n < silent + ATTEMPTS; n++) {
+		opts.if_silent_ms = n < silent ? 10000 : 0;
+		opts.takeover = takeover && !opts.if_silent_ms;
 		err = assemble_disks(dst, m, volume_members(), &opts);
 		if (!err)
 			break;

@@ -69,7 +69,7 @@ static json_t *state_json(const struct export *exp)
 	const struct listener *listener;
 	u64 rejected = exp->rejected;
 	const struct session *sess;
-	u32 i;
+	u32 silence = dstb_arbiter_silence(&exp->arb), i;
 
 	for (i = 0; i < exp->spec.config.nr_listen; i++) {
 		listener = listener_find(&exp->spec.config.listen[i]);
@@ -77,8 +77,9 @@ static json_t *state_json(const struct export *exp)
 	}
 	for_each_session(sess, exp)
 		json_array_append_new(sessions, session_json(sess));
-	return json_pack("{s:i, s:o, s:b, s:I, s:i, s:I, s:I, s:s, s:I, s:I, s:s, s:i, s:o}",
-			 "pid", getpid(),
+	return json_pack("{s:I, s:b, s:i, s:o, s:b, s:I, s:i, s:I, s:I, s:s, s:I, s:I, s:s, s:i, s:o}",
+			 "silence_ms", (json_int_t)(silence == DST_WIRE_RELEASED ? 0 : silence),
+			 "released", silence == DST_WIRE_RELEASED, "pid", getpid(),
 			 "error", text_json(export_error(exp)),
 			 "suspended", exp->goal != GOAL_SERVE,
 			 "size", (json_int_t)(exp->arb.limits.size << 9),

@@ -95,11 +95,14 @@ static const struct option_def volume_assemble_options[] = {
 	{ .name = "scan", .help = "search the disks of this machine for nodes of the volume" },
 	{ .name = "rescue",
 	  .help = "give up the absent nodes, also of a running volume. DATA MAY BE OLD OR LOST" },
-	{ .name = "dry-run", .help = "with --rescue: only say how much would be old or lost" },
+	{ .name = "dry-run",
+	  .help = "with --rescue: only say what would be lost. With --if-silent: only check" },
 	{ .name = "degraded",
 	  .help = "assemble it without a quorum, or from one outdated copy. NEW DATA MAY BE LOST" },
 	{ .name = "key", .arg = "NAME", .help = key_help },
 	{ .name = "takeover", .help = "end the access of the machine that has the volume now" },
+	{ .name = "if-silent", .arg = "SECONDS",
+	  .help = "take it only if most nodes have heard no writer for so long, 10 to 3600" },
 	{ .name = "connections", .arg = "NUMBER", .help = connections_help },
 	{ .name = "io-timeout", .arg = "SECONDS", .help = io_timeout_help },
 	{ .name = "no-wait", .help = no_wait_help },
@@ -109,6 +112,7 @@ static const struct option_def volume_assemble_options[] = {
 };
 
 static const struct option_def volume_attach_options[] = {
+	{ .name = "client", .help = "only use a shared volume, and never take over" },
 	{ .name = "prefer", .help = prefer_help },
 	{ .name = "key", .arg = "NAME", .help = key_help },
 	{ .name = "connections", .arg = "NUMBER", .help = connections_help },
@@ -219,6 +223,7 @@ static const struct option_def volume_scrub_options[] = {
 	{ .name = "wrong",
 	  .arg = "NUMBER",
 	  .help = "with --repair and parity: this node is wrong. Needed with one parity" },
+	{ .name = "accept", .help = "end the warning that data may be wrong: you have checked it" },
 	{ .name = "wait", .help = "wait until it has ended; status 1 if copies still differ" },
 	{ .name = "all", .help = "in place of VOL: each volume that has copies to compare" },
 	{ .name = "stop", .help = "end the scrub that runs" },
@@ -415,11 +420,13 @@ static const struct option_def pool_create_options[] = {
 };
 
 static const char copy_size_help[] = "of the logical volume, with DST's metadata";
+static const char copy_max_help[] = "of its volume. Then --size is that of the volume, too";
 static const char tag_help[] = "a tag, such as state=ready, owner=NAME or prefer=yes";
 
 static const struct option_def copy_create_options[] = {
 	{ .name = "uuid", .arg = "UUID", .needed = true, .help = "of the volume" },
 	{ .name = "size", .arg = "SIZE", .needed = true, .help = copy_size_help },
+	{ .name = "max-size", .arg = "SIZE", .help = copy_max_help },
 	{ .name = "witness", .help = "it is for a witness" },
 	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .help = tag_help },
 	{ 0 },
@@ -427,6 +434,7 @@ static const struct option_def copy_create_options[] = {
 
 static const struct option_def copy_grow_options[] = {
 	{ .name = "size", .arg = "SIZE", .needed = true, .help = copy_size_help },
+	{ .name = "max-size", .arg = "SIZE", .help = copy_max_help },
 	{ 0 },
 };
 

@@ -163,7 +163,7 @@ static void rebuilt_from_wrong_shards(void)
 
 	for (info.copies = 3; info.copies <= 4; info.copies++)
 		state(info, DST_VOLUME_STATE_ACTIVE,
-		      "a scrub has found that 1M differ. Shards were computed from them, so THE DATA MAY BE WRONG. NO REPAIR CAN MEND THAT. Restore all data of the stripes that the kernel's log names. Only then end this warning, with any node of these stripes; dstctl volume scrub v --repair --wrong NUMBER");
+		      "a scrub has found that 1M differ. Shards were computed from them, so THE DATA MAY BE WRONG. NO REPAIR CAN MEND THAT. Check or restore the sectors that /sys/kernel/debug/dst/volumes calls suspect. Only then end this warning; dstctl volume scrub v --accept");
 }
 
 static void states(void)

@@ -299,6 +299,9 @@ attribute-sets:
       - { name: journal-extents, type: u32, doc: "with parity: so many extents are the journal. Those of the data follow" }
       - { name: wrong, type: u32, checks: { max: 255 }, doc: "scrub: with repair and parity, the number of the node that is wrong" }
       - { name: journal-trouble, type: string, doc: "with parity: why the journal holds up all writes, or all requests; else empty" }
+      - { name: accept, type: flag, doc: "scrub: end the warning about data that was copied in doubt" }
+      - { name: if-silent-ms, type: u32, checks: { min: 10000, max: 3600000 }, doc: "assemble only from exports that have heard no writer for so long" }
+      - { name: client, type: flag, doc: "this machine uses a shared volume, and never takes over" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -320,6 +323,8 @@ attribute-sets:
       - { name: denied, type: u64, doc: "connections that TLS or the allow-list did not let in" }
       - { name: last-denied, type: string, doc: "the address of the last one, and why" }
       - { name: force, type: flag, doc: "end the sessions that the new allow-list does not allow" }
+      - { name: silence-ms, type: u32, doc: "for how long it has heard no writer; 0 if it is released" }
+      - { name: released, type: flag, doc: "its last writer has stopped cleanly, so the next one need not wait" }
   -
     name: session
     doc: The connections of one initiator to an export.
@@ -458,7 +463,7 @@ operations:
         request:
           attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, rescue, data-digest,
                        resync-limit,
-                       unattended, key, prefer, dry-run]
+                       unattended, key, prefer, dry-run, if-silent-ms]
         reply:
           attributes: [name, uuid, major, minor, size, policy, old-extents, lost-extents, absent, degraded]
     -
@@ -498,7 +503,7 @@ operations:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name, repair, end, source, wrong]
+          attributes: [name, repair, end, source, wrong, accept]
     -
       name: node-suspend
       doc: Stop using a node. After node-resume, DST copies the writes that it missed.
@@ -574,7 +579,7 @@ operations:
                        failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
-                       data-shards, journal-extents, journal-trouble]
+                       data-shards, journal-extents, journal-trouble, client]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -640,7 +645,8 @@ operations:
         request:
           attributes: [name]
         reply: &export-reply
-          attributes: [name, path, listen, read-only, shared, size, block-size, rejected, max-sessions, nr-sessions, suspended, tls, allow, denied, last-denied]
+          attributes: [name, path, listen, read-only, shared, size, block-size, rejected, max-sessions, nr-sessions, suspended, tls, allow, denied, last-denied,
+                       silence-ms, released]
       dump:
         pre: dst-nl-dump-admin
         reply: *export-reply
@@ -770,7 +776,7 @@ operations:
     -
       name: volume-attach
       doc: |
-        Make this machine a standby of a volume with failover. If it is attached already, prefer and key change, and it also watches the given nodes.
+        Make this machine a standby of a volume with failover. If it is attached already, prefer, client and key change, and it also watches the given nodes.
         The reply names the policy, which should be loaded before a takeover. With unattended, a clone gets EREMCHG.
       attribute-set: volume
       flags: [admin-perm]
@@ -778,7 +784,7 @@ operations:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name, uuid, node, connections, unattended, key, prefer]
+          attributes: [name, uuid, node, connections, unattended, key, prefer, client]
         reply:
           attributes: [policy]
     -

@@ -305,6 +305,7 @@ struct dst_volume_opts {
 	bool data_digest;	/* the data to and from remote nodes has a checksum */
 	bool raw;		/* show one export from its first sector, without a policy */
 	bool prefer;		/* as a standby, this machine takes over before the others */
+	bool client;		/* as a standby of a shared volume, it never takes over */
 	uint64_t size;		/* of a new volume, in bytes; 0: as large as the nodes allow */
 	uint64_t max_size;	/* of a new volume: it can grow to so many bytes; 0: the default */
 	uint64_t resync_limit;	/* as in struct dst_volume_settings */
@@ -394,12 +395,13 @@ struct dst_toll {
 struct dst_volume_assemble_opts {
 	size_t sz;
 	struct dst_toll *toll; /* with @rescue: gets the costs; may be NULL */
+	uint32_t if_silent_ms; /* use only exports that have heard no writer for so long; or 0 */
 	bool degraded;	/* without a quorum, or from one outdated copy: new data may be lost */
 	bool takeover;	/* end the access of the machine that has the volume now */
 	bool rescue;	/* give all other nodes up for good: see dst_volume__rescue() */
 	bool unattended; /* only if this machine was the last primary, as at boot */
-	bool dry_run;	/* with @rescue: only find the costs out */
-	bool reserved[sizeof(size_t) - 5];
+	bool dry_run;	/* with @rescue: only find the costs out. With @if_silent_ms: only check */
+	bool reserved[7];
 };
 
 /**
@@ -674,7 +676,8 @@ struct dst_volume_scrub_opts {
 	uint8_t source;	/* its number */
 	bool has_wrong;	/* with repair and parity: one node is wrong, and the others are right */
 	uint8_t wrong;	/* its number */
-	bool reserved[2];
+	bool accept;	/* end the warning about data that was copied in doubt */
+	bool reserved[1];
 };
 
 /**

@@ -245,6 +245,7 @@ struct dst_volume_info {
 	 * with parity: why the journal holds up all writes, or all requests; else empty
 	 */
 	const char *journal_trouble;
+	bool client; /* this machine uses a shared volume, and never takes over */
 };
 
 /* A node of a volume. */
@@ -381,6 +382,8 @@ struct dst_export_info {
 	uint32_t nr_allow;
 	uint64_t denied; /* connections that TLS or the allow-list did not let in */
 	const char *last_denied; /* the address of the last one, and why */
+	uint32_t silence_ms; /* for how long it has heard no writer; 0 if it is released */
+	bool released; /* its last writer has stopped cleanly, so the next one need not wait */
 };
 
 /* The connections of one initiator to an export. */

@@ -159,6 +159,8 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 	/* The machines find out at boot which of them is the primary. */
 	json_object_set_new(json, "attached", json_boolean(info->failover_ms));
 	json_object_set_new(json, "prefer", json_boolean(info->prefer));
+	if (info->client)
+		json_object_set_new(json, "client", json_true());
 	json_object_set_new(json, "key", json_string(info->key));
 	json_object_set_new(json, "connections", json_integer(info->connections));
 	/* Other volumes have their settings on their nodes. */

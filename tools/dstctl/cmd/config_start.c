@@ -445,6 +445,7 @@ int start_volume(const struct context *ctx, struct saved *item, const struct sur
 		return create_raw(ctx, item, &opts);
 	}
 	opts.prefer = json_flag(item->json, "prefer");
+	opts.client = json_flag(item->json, "client");
 	opts.key = *json_text(item->json, "key") ? json_text(item->json, "key") : NULL;
 	return json_flag(item->json, "attached") ? attach(ctx, item, &opts) :
 						   assemble(ctx, item, survey, &opts);

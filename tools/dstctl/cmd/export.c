@@ -145,6 +145,11 @@ static void print_export(const json_t *export)
 		    json_text(export, "last_denied"));
 	if (json_flag(export, "suspended"))
 		print_field("suspended", "other machines can't use it until it is resumed");
+	if (json_flag(export, "released"))
+		print_field("silence", "released by its last writer");
+	else
+		print_field("silence", "no writer heard for %ju s",
+			    (uintmax_t)json_number(export, "silence_ms") / 1000);
 	print_field("rejected", "%ju", (uintmax_t)json_number(export, "rejected"));
 	print_field("sessions", "%ju, at most %ju", (uintmax_t)json_number(export, "nr_sessions"),
 		    (uintmax_t)json_number(export, "max_sessions"));

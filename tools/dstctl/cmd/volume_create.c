@@ -64,6 +64,7 @@ bool volume_options(const struct context *ctx, struct dst_volume_opts *opts)
 	opts->no_wait = option(ctx, "no-wait");
 	opts->data_digest = option(ctx, "data-digest");
 	opts->prefer = option(ctx, "prefer");
+	opts->client = option(ctx, "client");
 	opts->key = option(ctx, "key") ?: pool_key_for(ctx, ctx->args[0]);
 	opts->has_grace = option(ctx, "grace");
 	opts->grace_ms = (uint32_t)grace * 1000;
@@ -243,39 +244,36 @@ static int add_nodes(const struct context *ctx, const char *name, struct dst_vol
  */
 static int not_assembled(const struct context *ctx, int err)
 {
-	char own[MESSAGE_SIZE], why[MESSAGE_SIZE];
 	const char *advice = err == -ENODATA ? auto_snapshot_advice(ctx->args[0]) : NULL;
+	const char *why = textf("%s", dst_handle__error(ctx->dst));
+	char own[MESSAGE_SIZE];
 
-	if (err == -EAGAIN && !option(ctx, "degraded")) {
-		snprintf(why, sizeof(why), "%s", dst_handle__error(ctx->dst));
-		return refuse_with(EAGAIN, "%s. If no other machine uses the missing nodes, %s%s",
+	/* A program asks, and must not pass a risk on to its users. */
+	if (option(ctx, "if-silent"))
+		return refuse_with(-err, "%s", why);
+	if (err == -EAGAIN && !option(ctx, "degraded"))
+		return refuse_with(-err, "%s. If no other machine uses the missing nodes, %s%s",
 				   why,
 				   "--degraded starts from the nodes that you name. Writes that only the others have are lost",
 				   own_exports_text(ctx, ctx->args[0], own));
-	}
 	if (advice)
-		return refuse("%s. If that is lost for good, %s", dst_handle__error(ctx->dst),
-			      advice);
+		return refuse_with(-err, "%s. If that is lost for good, %s", why, advice);
 	if (err == -ESTALE)
-		return refuse("%s. If the newer copies are lost for good, %s",
-			      dst_handle__error(ctx->dst),
-			      "assemble that node alone with --degraded. All later writes are lost then");
+		return refuse_with(-err, "%s. If the newer copies are lost for good, %s", why,
+				   "assemble that node alone with --degraded. All later writes are lost then");
 	if (err == -ENODATA && !option(ctx, "rescue"))
-		return refuse("%s. If that is lost for good, %s %s",
-			      dst_handle__error(ctx->dst),
-			      "repeat the command with --rescue --dry-run, and all nodes that are left.",
-			      "It says how much data is old or lost");
+		return refuse_with(-err, "%s. If that is lost for good, %s %s", why,
+				   "repeat the command with --rescue --dry-run, and all nodes that are left.",
+				   "It says how much data is old or lost");
 	if (err == -EHOSTDOWN && option(ctx, "rescue"))
-		return refuse("%s. Repair that node. To give it up, do not name it",
-			      dst_handle__error(ctx->dst));
+		return refuse_with(-err, "%s. Repair that node. To give it up, do not name it",
+				   why);
 	if (err == -EEXIST && option(ctx, "rescue"))
-		return refuse("%s. To rescue a volume that runs, name no nodes",
-			      dst_handle__error(ctx->dst));
+		return refuse_with(-err, "%s. To rescue a volume that runs, name no nodes", why);
 	if (err != -EBUSY || option(ctx, "takeover"))
-		return refused(ctx);
-	return refuse("%s. If it has failover, 'dstctl volume attach' joins it. %s",
-		      dst_handle__error(ctx->dst),
-		      "--takeover fences the other machine: all its requests then fail");
+		return refuse_with(-err, "%s", why);
+	return refuse_with(-err, "%s. If it has failover, 'dstctl volume attach' joins it. %s", why,
+			   "--takeover fences the other machine: all its requests then fail");
 }
 
 static int assemble_spec(struct context *ctx, const char *name, const struct dst_volume_spec *spec)
@@ -283,9 +281,14 @@ static int assemble_spec(struct context *ctx, const char *name, const struct dst
 	DST_OPTS(dst_toll, toll);
 	DST_OPTS(dst_volume_assemble_opts, how, .degraded = option(ctx, "degraded"),
 		 .takeover = option(ctx, "takeover"), .rescue = option(ctx, "rescue"),
-		 .dry_run = option(ctx, "rescue"), .toll = &toll);
-	int err = dst_volume__assemble(ctx->dst, spec, &how);
+		 .dry_run = option(ctx, "rescue") || option(ctx, "dry-run"), .toll = &toll);
+	uint64_t silence = 0;
+	int err;
 
+	if (!option_number(ctx, "if-silent", 10, 3600, &silence))
+		return EXIT_USAGE;
+	how.if_silent_ms = (uint32_t)silence * 1000;
+	err = dst_volume__assemble(ctx->dst, spec, &how);
 	if (!err && how.rescue)
 		warn_of_other_disks(ctx);
 	if (!err && how.rescue && !option(ctx, "dry-run")) {
@@ -297,6 +300,9 @@ static int assemble_spec(struct context *ctx, const char *name, const struct dst
 		return not_assembled(ctx, err);
 	if (*dst_handle__warning(ctx->dst))
 		warn("warning: %s", dst_handle__warning(ctx->dst));
+	if (!how.rescue && how.dry_run)
+		return ctx->json ? print_json(json_pack("{s:s}", "silent", name)) :
+				   printf("%s: enough nodes are silent\n", name) < 0;
 	if (!how.rescue)
 		return report_started(ctx, name);
 	return !how.dry_run && wait_for_link(name) ? EXIT_REFUSED : report_toll(ctx, &toll);
@@ -329,8 +335,11 @@ int volume_assemble(struct context *ctx)
 	struct scan scan = { 0 };
 	int status = 0;
 
-	if (option(ctx, "dry-run") && !option(ctx, "rescue"))
-		return usage_error(ctx, "--dry-run needs --rescue");
+	if (option(ctx, "dry-run") && !option(ctx, "rescue") && !option(ctx, "if-silent"))
+		return usage_error(ctx, "--dry-run needs --rescue or --if-silent");
+	if (option(ctx, "if-silent") &&
+	    (option(ctx, "takeover") || option(ctx, "degraded") || option(ctx, "rescue")))
+		return usage_error(ctx, "--if-silent excludes --takeover, --degraded and --rescue");
 	if (option(ctx, "rescue") && option(ctx, "scan"))
 		return usage_error(ctx, "--rescue does not scan. Name the disks");
 	if (option(ctx, "rescue") && ctx->nargs < 2)

@@ -248,7 +248,8 @@ int volume_scrub(struct context *ctx)
 	struct scrub scrub = { .ctx = ctx };
 	uint64_t source = 0, wrong = 0;
 
-	DST_OPTS(dst_volume_scrub_opts, opts, .repair = repair, .end = end);
+	DST_OPTS(dst_volume_scrub_opts, opts, .repair = repair, .end = end,
+		 .accept = option(ctx, "accept"));
 	if (!option_number(ctx, "source", 0, 255, &source) ||
 	    !option_number(ctx, "wrong", 0, 255, &wrong))
 		return EXIT_USAGE;
@@ -258,11 +259,11 @@ int volume_scrub(struct context *ctx)
 		return usage_error(ctx, "--wrong needs --repair");
 	if (!ctx->nargs == !option(ctx, "all"))
 		return usage_error(ctx, "give either VOL or --all");
-	if (!ctx->nargs && (end || repair || option(ctx, "wait")))
+	if (!ctx->nargs && (end || repair || opts.accept || option(ctx, "wait")))
 		return usage_error(ctx, "--all can't be combined with other options");
 	if (!ctx->nargs)
 		return scrub_all(ctx);
-	if (end && (repair || option(ctx, "wait")))
+	if (end && (repair || opts.accept || option(ctx, "wait")))
 		return usage_error(ctx, "--stop can't be combined with other options");
 	opts.has_source = option(ctx, "source");
 	opts.source = (uint8_t)source;

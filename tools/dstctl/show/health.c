@@ -173,6 +173,7 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string(has_problem(volume, "split-brain") ? "split brain" :
 				   has_problem(volume, "no-route") ? "can't reach the primary" :
 				   health == DOWN ? "no primary" :
+				   json_flag(volume, "client") ? "a client" :
 				   has_problem(volume, "no-failover") ? "can't take over" :
 				   has_problem(volume, "standby-lacks-copies") ? NO_WRITES :
 				   "ready to take over");

@@ -116,6 +116,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "data_shards", number_json(info->data_shards));
 	json_object_set_new(json, "journal_extents", number_json(info->journal_extents));
 	json_object_set_new(json, "journal_trouble", text_json(info->journal_trouble));
+	json_object_set_new(json, "client", json_boolean(info->client));
 	return json;
 }
 
@@ -234,6 +235,8 @@ json_t *export_fields(const struct dst_export_info *info)
 		json_array_append_new(json_object_get(json, "allow"), text_json(info->allow[i]));
 	json_object_set_new(json, "denied", number_json(info->denied));
 	json_object_set_new(json, "last_denied", text_json(info->last_denied));
+	json_object_set_new(json, "silence_ms", number_json(info->silence_ms));
+	json_object_set_new(json, "released", json_boolean(info->released));
 	return json;
 }
 

@@ -419,15 +419,16 @@ static void add_failed_requests(json_t *problems, const struct dst_volume_info *
 	add_command(problem, "dstctl node show %s", volume->name);
 }
 
+#define SUSPECT_ADVICE "Check or restore the sectors that " SECTOR_LIST " calls suspect"
+
 static void advise_parity_repair(json_t *problem, const struct dst_volume_info *volume)
 {
 	if (volume->copied_in_doubt) {
 		add_advice(problem, "Shards were computed from them, so THE DATA MAY BE WRONG");
 		add_advice(problem, "NO REPAIR CAN MEND THAT");
-		add_advice(problem, "Restore all data of the stripes that the kernel's log names");
-		add_advice(problem, "Only then end this warning, with any node of these stripes");
-		add_command(problem, "dstctl volume scrub %s --repair --wrong NUMBER",
-			    volume->name);
+		add_advice(problem, SUSPECT_ADVICE);
+		add_advice(problem, "Only then end this warning");
+		add_command(problem, "dstctl volume scrub %s --accept", volume->name);
 		return;
 	}
 	if (volume->copies - volume->data_shards > 1) {
@@ -461,7 +462,7 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 	if (volume->copied_in_doubt) {
 		add_advice(problem,
 			   "They were copied since, so THE DATA MAY BE WRONG also where copies agree");
-		add_advice(problem, "Check or restore the sectors that the kernel's log names");
+		add_advice(problem, SUSPECT_ADVICE);
 	} else {
 		if (volume->copies > 2) {
 			add_advice(problem, "Repair them from the majority");

@@ -101,14 +101,14 @@ void add_standby_problems(json_t *volume)
 	const char *why = json_text(volume, "reason");
 	size_t i;
 
-	if (!json_flag(volume, "has_primary") && *why)
+	if (!json_flag(volume, "has_primary") && *why && !json_flag(volume, "client"))
 		add_problem(problems, "no-primary", "no primary is known here. %s. %s",
 			    "One may run where this machine can't reach it",
 			    "If the other machines are lost for good, 'dstctl volume assemble' says how to go on");
 	else if (!json_flag(volume, "has_primary"))
 		add_problem(problems, "no-primary", "no primary is known here. %s",
 			    "A standby takes over when the failover time has passed");
-	if (*why)
+	if (*why && !json_flag(volume, "client"))
 		add_problem(problems, "no-failover", "this machine can't take over: %s", why);
 	if (json_flag(volume, "split_brain"))
 		add_problem(problems, "split-brain", "%s. %s. %s",
