@@ -123,15 +123,22 @@ static bool is_refused(const struct dstb_node *node)
 	return err == -ECONNREFUSED || err == -ENOENT;
 }
 
-/* A bad link loses packets again and again. One outage of some seconds that is over is no sign. */
-static bool is_steady(const struct dstb_node *node)
+/* Returns true if the seconds in @losses follow each other without a break. */
+static bool is_one_run(u32 losses)
 {
-	u32 losses = READ_ONCE(node->health.losses), run;
+	return !(losses & (losses + (losses & -losses)));
+}
 
-	if (!losses)
-		return true;
-	run = losses >> __ffs(losses);
-	return !(losses & 3) && is_power_of_2(run + 1) && (run >= 7 || losses & BIT(31));
+/*
+ * A bad card loses packets again and again. So one outage of some seconds that is over is no sign
+ * of it, if the link of the @lost node has also worked well until it failed.
+ */
+static bool is_steady(const struct dstb_node *node, const struct dstb_node *lost)
+{
+	u32 losses = READ_ONCE(node->health.losses);
+
+	return !losses || (!(losses & 3) && hweight32(losses) >= 3 && is_one_run(losses) &&
+			   is_one_run(READ_ONCE(lost->health.losses)));
 }
 
 /**
@@ -162,7 +169,7 @@ bool dstb_watch_spares(const struct dstb_node *node)
 		if (!set->nodes[i]->ep->at.path[0] && report.time && !report.standbys &&
 		    !(report.notes & DST_WIRE_NOTE_CUT_OFF))
 			return false;
-		steady[i] = dstb_node_is_up(set->nodes[i]) && is_steady(set->nodes[i]);
+		steady[i] = dstb_node_is_up(set->nodes[i]) && is_steady(set->nodes[i], node);
 	}
 	return !dstb_core_has_lease(set->core, steady);
 }

@@ -88,6 +88,7 @@ load ../lib/promise
 	restore_link a w
 	sleep 40
 	has_role a primary
+	history_stop
 	history_check "$(device a)"
 }
 
