@@ -96,7 +96,7 @@ static int transfer(const struct handshake *hs, void *buf, size_t len, bool send
 		if (ret < 0 && ret != -EAGAIN)
 			return ret;
 		done += max(ret, 0);
-		if (done < len && READ_ONCE(hs->cfg->client->dead))
+		if (done < len && dstb_client_gives_up(hs->cfg->client))
 			return -ECANCELED;
 		if (done < len && time_after(jiffies, hs->deadline))
 			return -ETIMEDOUT;
@@ -202,7 +202,7 @@ static int run_tls(struct handshake *hs)
 	unsigned long end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
 	int err = dstb_tls_begin(&hs->tls, &hs->sock, hs->cfg->addr);
 
-	while (!err && time_before(jiffies, end) && !READ_ONCE(hs->cfg->client->dead))
+	while (!err && time_before(jiffies, end) && !dstb_client_gives_up(hs->cfg->client))
 		if (wait_for_completion_killable_timeout(&hs->tls.done, HZ / 5))
 			break;
 	err = err ?: dstb_tls_end(&hs->tls);
@@ -268,7 +268,7 @@ static int attempt(struct handshake *hs, struct hello_msg *hello, struct dst_wir
 	dstb_addr_text(cfg->addr, hs->target, sizeof(hs->target));
 	err = dstb_transport_connect(cfg->client->net, cfg->addr,
 				     cfg->hurry ? DSTB_HURRY_MS : DST_WIRE_HANDSHAKE_MS,
-				     &cfg->client->dead, &hs->sock);
+				     cfg->client, &hs->sock);
 	if (err) {
 		dstb_set_error_msg(hs->errmsg, "%s: %s", hs->target, connect_error(err));
 		return cfg->hurry && err == -ETIMEDOUT ? -ETIME : err;
@@ -302,7 +302,7 @@ static int attempt_until_room(struct handshake *hs, struct hello_msg *hello,
 		if (!hs->crowded || !others || time_after(jiffies, end))
 			break;
 		msleep(get_random_u32_inclusive(20, CROWDED_PAUSE_MS));
-		if (READ_ONCE(hs->cfg->client->dead) || fatal_signal_pending(current))
+		if (dstb_client_gives_up(hs->cfg->client) || fatal_signal_pending(current))
 			break;
 		if (hs->errmsg)
 			hs->errmsg->text[0] = 0;

@@ -27,6 +27,7 @@
  * @bye_flags:	DST_WIRE_F_* for the sessions that it closes
  * @depth:	height of the stack of local volumes that has this one on top
  * @dead:	it was stopped by force, or fenced: requests and handshakes fail
+ * @halted:	it is being stopped, and opens no more sessions
  * @emulates_zeroes: one of its nodes does, so a volume on top of it must not send zeroes lightly
  * @fill_stacking: lists the volume, and the volumes stacked on it, in a HELLO. May sleep
  * @is_blocked:	returns true if a request to its block device may have to wait. Any context
@@ -45,10 +46,17 @@ struct dstb_client {
 	u16 bye_flags;
 	u32 depth;
 	bool dead;
+	bool halted;
 	bool emulates_zeroes;
 	void (*fill_stacking)(const struct dstb_client *client, struct dst_wire_hello *hello);
 	bool (*is_blocked)(const struct dstb_client *client);
 };
+
+/* Returns true if a handshake is of no use any more. Any context. */
+static inline bool dstb_client_gives_up(const struct dstb_client *client)
+{
+	return READ_ONCE(client->dead) || READ_ONCE(client->halted);
+}
 
 /* Callers for one volume must exclude each other. */
 static inline void dstb_client_set_name(struct dstb_client *client, const char *name)

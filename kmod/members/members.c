@@ -148,6 +148,8 @@ void dstb_member_halt(struct dstb_node_set *set)
 {
 	u32 i;
 
+	/* A worker may be waiting for a dead machine. */
+	WRITE_ONCE(set->client.halted, true);
 	for (i = 0; set->nodes && i < set->nr_nodes; i++)
 		if (set->nodes[i])
 			dstb_life_stop(set->nodes[i]);

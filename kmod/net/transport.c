@@ -24,6 +24,7 @@
 #include "lib/compat.h"
 #include "lib/message.h"
 #include "lib/name.h"
+#include "lib/client.h"
 #include "net/access.h"
 #include "net/transport.h"
 #include "uapi/dst_netlink.h"
@@ -376,15 +377,15 @@ static int create_socket(struct net *net, const struct dstb_addr *addr, struct s
  * @net:	the network namespace
  * @addr:	a valid address
  * @timeout_ms:	the longest time to wait
- * @give_up:	cancels the attempt when it becomes true
+ * @client:	who connects. It may give up meanwhile
  * @sockp:	gets the socket. Its blocking calls return -EAGAIN after POLL_MS, so that the caller
- *		can also check @give_up
+ *		can also ask @client
  *
  * Context: process; sleeps, can be interrupted by signals.
- * Return: 0, -ETIMEDOUT without an answer, -ECANCELED for @give_up, or another negative errno.
+ * Return: 0, -ETIMEDOUT without an answer, -ECANCELED if it gave up, or another negative errno.
  */
 int dstb_transport_connect(struct net *net, const struct dstb_addr *addr, unsigned int timeout_ms,
-			   const bool *give_up, struct socket **sockp)
+			   const struct dstb_client *client, struct socket **sockp)
 {
 	unsigned long end = jiffies + msecs_to_jiffies(timeout_ms);
 	bool holds = transports[addr->transport].holds_net;
@@ -406,7 +407,7 @@ int dstb_transport_connect(struct net *net, const struct dstb_addr *addr, unsign
 		/* The next call continues the same attempt. */
 		if (err != -EINPROGRESS && err != -EALREADY && err != -EAGAIN)
 			break;
-		err = READ_ONCE(*give_up) ? -ECANCELED : -ETIMEDOUT;
+		err = dstb_client_gives_up(client) ? -ECANCELED : -ETIMEDOUT;
 	} while (err != -ECANCELED && time_before(jiffies, end));
 	if (err)
 		sock_release(*sockp);

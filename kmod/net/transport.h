@@ -9,13 +9,14 @@
 
 #include "net/addr.h"
 
+struct dstb_client;
 struct dstb_peer;
 struct in6_addr;
 struct net;
 struct socket;
 
 int dstb_transport_connect(struct net *net, const struct dstb_addr *addr, unsigned int timeout_ms,
-			   const bool *give_up, struct socket **sockp);
+			   const struct dstb_client *client, struct socket **sockp);
 int dstb_transport_listen(struct net *net, const struct dstb_addr *addr, struct socket **sockp);
 int dstb_transport_accept(struct socket *listener, struct socket **sockp);
 void dstb_transport_unlisten(const struct dstb_addr *addr, struct socket *sock);

@@ -55,6 +55,7 @@ takes() {
 	local writer=$!
 	moves() {
 		until claims b; do pause 0.2; done
+		pause 0.5
 		on b volume stop v
 		on w volume assemble v export:w --if-silent 10
 		got "$old" "$(device w)"
