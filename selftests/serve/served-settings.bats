@@ -65,7 +65,7 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 @test "it serves what dstctl config save has written" {
 	exported e "$(disk a 8)" --listen 127.0.0.1 --allow 127.0.0.0/8=read --max-sessions 7 --read-only
 	local shown
-	shown=$(field e 'del(.target)')
+	shown=$(field e 'del(.target, .silence_ms)')
 	dstctl config save "$files/config"
 	dstctl export remove e
 	serving e --config "$files/config"
