@@ -28,7 +28,7 @@ dir-lib := libdstbpf
 dir-tools := tools
 dir-serve := tools/dst-serve
 
-.PHONY: all $(users) modules tests install install-modules install-user install-serve install-dkms uninstall deb check check-debug check-native \
+.PHONY: all $(users) modules tests install install-modules install-user install-serve install-dkms uninstall deb csi image check check-debug check-native \
 	check-power check-pressure check-long sim shell demo demo-native bench lint fuzz clean version help
 
 all: modules $(users)
@@ -108,6 +108,12 @@ uninstall:
 deb:
 	$(Q)selftests/vm/deb build
 
+csi:
+	$(Q)tools/dst-csi/build program build/dst-csi
+
+image:
+	$(Q)tools/dst-csi/build image build/dst-csi.tar
+
 check:
 	$(Q)selftests/check
 
@@ -145,6 +151,7 @@ demo-native: modules bpf lib tools
 bench:
 	$(Q)selftests/bench/speed $(SITUATIONS)
 	$(Q)$(if $(SITUATIONS),:,selftests/bench/run)
+	$(Q)$(if $(SITUATIONS),:,selftests/kubernetes/cluster selftests/kubernetes/scenario install claim power_loss)
 
 lint:
 	$(Q)selftests/lint
@@ -178,6 +185,8 @@ help:
 	@echo '  install-dkms     installs the sources of the module in /usr/src, for DKMS'
 	@echo '  uninstall        removes all installed files, for every kernel; keeps /etc/dst and DKMS builds'
 	@echo '  deb              packages for Debian 13, in build/; needs only root on Debian 12 or 13, and installs the rest'
+	@echo '  csi              build/dst-csi, the driver for Kubernetes; installs Go if it is missing'
+	@echo '  image            build/dst-csi.tar, its image; needs root on Debian 12 or 13'
 	@echo '  clean            removes what was built (not DST_CACHE)'
 	@echo '  version          prints the version, from kmod/version.h'
 	@echo

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dst.internal/csi/api"
+	"dst.internal/csi/dstctl"
+)
+
+// An assembly is the lock of a volume, and the only fence. The driver never gives --takeover,
+// --degraded, --rescue or --overwrite.
+
+const (
+	silence = "10" // seconds for which most nodes must have heard no writer
+	// After an outage of the network, all nodes are silent. A primary that lives is back within
+	// a second or two. So a claim that would fence it must first have reached the nodes for longer.
+	steadyTime = 6 * time.Second
+)
+
+var errNotSteady = &dstctl.Error{Code: dstctl.Busy, Text: "its last user may still return"}
+
+// place returns how this machine names a node of the volume; empty if it has no export.
+func (a *Agent) place(v *api.DstVolume, machine string) string {
+	c := v.Status.Copies[machine]
+	if c.Address == "" || c.Gone {
+		return ""
+	}
+	if machine == a.Machine {
+		return "export:" + api.CopyName(v.Name, v.Spec.UUID)
+	}
+	return c.Address
+}
+
+// seeds returns the nodes, the likeliest to answer first. One is enough: it names the others.
+func (a *Agent) seeds(vol *volume, v *api.DstVolume) (places []string) {
+	rank := func(n api.Node) int {
+		_, used := v.Status.Users[n.Machine]
+		switch {
+		case a.place(v, n.Machine) == vol.seed:
+			return 0
+		case n.Machine == a.Machine:
+			return 1
+		case !used && v.Status.Report.IsInSync(n.Machine):
+			return 2
+		}
+		return 3
+	}
+	for _, n := range slices.SortedStableFunc(slices.Values(v.Spec.Nodes), func(x, y api.Node) int { return rank(x) - rank(y) }) {
+		if place := a.place(v, n.Machine); place != "" && n.Phase != api.Removed {
+			places = append(places, place)
+		}
+	}
+	return places
+}
+
+// withSeed runs a command of dstctl that needs a node of the volume, with each until one leads there.
+func (a *Agent) withSeed(vol *volume, v *api.DstVolume, run func(seed string) error) error {
+	var first error = &dstctl.Error{Code: dstctl.NoNode, Text: "no agent has reported a node"}
+	for _, seed := range a.seeds(vol, v) {
+		err := run(seed)
+		if err == nil || dstctl.Code(err) == dstctl.Busy {
+			vol.seed = seed
+			return err
+		}
+		// A blank node or a former member says nothing about the volume.
+		if dstctl.Code(first) == dstctl.NoNode {
+			first = err
+		}
+	}
+	return first
+}
+
+// isSteady notes the result of a dry run, and returns true if they have reached a quorum for long.
+func (vol *volume) isSteady(err error, now time.Time, span time.Duration) bool {
+	if err != nil && dstctl.Code(err) != dstctl.Busy {
+		vol.reachedLast = time.Time{}
+		return false
+	}
+	if now.Sub(vol.reachedLast) > steadyTime {
+		vol.reachedSince = now
+	}
+	vol.reachedLast = now
+	return now.Sub(vol.reachedSince) >= span
+}
+
+// rivals returns the tokens of the other machines that have got a volume which is not shared.
+func (a *Agent) rivals(v *api.DstVolume) api.Fields {
+	tokens := api.Fields{}
+	for _, machine := range v.Writers() {
+		if machine != a.Machine && !v.Spec.Shared {
+			tokens[machine] = v.Status.Users[machine].Token
+		}
+	}
+	return tokens
+}
+
+// claim tries once to assemble a volume here. If that would fence a machine, it first waits for
+// steadyTime and delay, across calls. It returns the tokens that are fenced now, for the status.
+func (a *Agent) claim(vol *volume, v *api.DstVolume, delay time.Duration) (api.Fields, error) {
+	fenced := a.rivals(v)
+	if len(fenced) > 0 {
+		err := a.withSeed(vol, v, func(seed string) error {
+			return a.Host.Query(nil, "volume", "assemble", v.Name, seed, "--if-silent", silence, "--dry-run")
+		})
+		if !vol.isSteady(err, time.Now(), steadyTime+delay) && err == nil {
+			err = errNotSteady
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	vol.servedLast, vol.seen = time.Now(), ""
+	return fenced, a.withSeed(vol, v, func(seed string) error {
+		return a.Host.Run("volume", "assemble", v.Name, seed, "--if-silent", silence)
+	})
+}
+
+// explain returns the refusal of a claim in the words of the driver's guide.
+func (a *Agent) explain(v *api.DstVolume, err error) error {
+	others := slices.DeleteFunc(v.Writers(), func(m string) bool { return m == a.Machine })
+	var machines []string
+	for _, n := range v.Spec.Nodes {
+		machines = append(machines, n.Machine)
+	}
+	where := strings.Join(machines, ", ")
+	switch dstctl.Code(err) {
+	case dstctl.Busy:
+		if len(others) > 0 {
+			return fmt.Errorf("it is in use on %s", strings.Join(others, ", "))
+		}
+		if r := v.Status.Report; r != nil {
+			return fmt.Errorf("another machine has it, or had it less than 10 s ago. The last one to report was %s", r.Primary)
+		}
+		return errors.New("another machine has it, or had it less than 10 s ago")
+	case dstctl.NoQuorum, dstctl.NoNode:
+		return fmt.Errorf("%s reaches too few of its machines. Bring back more than half of %s", a.Machine, where)
+	case dstctl.OldCopy, dstctl.NoCopy:
+		return fmt.Errorf("%s reaches no copy with the latest data. Bring back the others of %s", a.Machine, where)
+	case dstctl.SplitBrain:
+		return errors.New("split brain: a person has started it without a quorum. See 'Repairs' in DST's manual")
+	}
+	return err
+}
+
+// create makes the volume from copies that are all new. Without --overwrite, it can't harm one that
+// exists by now, however old the object is that this agent has read.
+func (a *Agent) create(v *api.DstVolume) error {
+	var copies, all []string
+	for _, n := range v.Spec.Nodes {
+		place := a.place(v, n.Machine)
+		switch {
+		case v.Spec.Source != nil && !n.Cloned:
+		case place == "":
+			return errWaiting
+		case n.Witness:
+			copies, all = append(copies, "--witness="+place), append(all, place)
+		default:
+			copies, all = append(copies, place), append(all, place)
+		}
+	}
+	var err error
+	if v.Spec.Source == nil {
+		args := []string{"volume", "create", v.Name, "--uuid", v.Spec.UUID, "--policy", "mirror",
+			"--size", number(v.Spec.Size), "--max-size", number(v.Spec.MaxSize)}
+		if v.Spec.Shared {
+			args = append(args, "--shared", "--failover", silence)
+		}
+		if err = a.Host.Run(append(args, copies...)...); err == nil {
+			return nil
+		}
+	}
+	// Cloned nodes know no addresses yet. And an earlier try may have come far enough.
+	if second := a.Host.Run(append([]string{"volume", "assemble", v.Name}, all...)...); second == nil || err == nil {
+		return second
+	}
+	return err
+}

@@ -1,0 +1,292 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package agent
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/container-storage-interface/spec/lib/go/csi"
+	"golang.org/x/sys/unix"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	mount "k8s.io/mount-utils"
+	utilexec "k8s.io/utils/exec"
+
+	"dst.internal/csi/api"
+	"dst.internal/csi/dstctl"
+	"dst.internal/csi/rpc"
+)
+
+// nodeServer serves CSI's Node calls.
+type nodeServer struct {
+	csi.UnimplementedNodeServer
+	*Agent
+	mounter mount.Interface
+}
+
+func newNodeServer(a *Agent) *nodeServer {
+	return &nodeServer{Agent: a, mounter: mount.NewWithoutSystemd("")}
+}
+
+func (n *nodeServer) NodeGetInfo(context.Context, *csi.NodeGetInfoRequest) (*csi.NodeGetInfoResponse, error) {
+	return &csi.NodeGetInfoResponse{NodeId: n.Machine,
+		AccessibleTopology: &csi.Topology{Segments: map[string]string{api.MachineKey: api.MachineLabel(n.Machine)}}}, nil
+}
+
+func (n *nodeServer) NodeGetCapabilities(context.Context, *csi.NodeGetCapabilitiesRequest) (*csi.NodeGetCapabilitiesResponse, error) {
+	reply := new(csi.NodeGetCapabilitiesResponse)
+	for _, t := range []csi.NodeServiceCapability_RPC_Type{
+		csi.NodeServiceCapability_RPC_STAGE_UNSTAGE_VOLUME,
+		csi.NodeServiceCapability_RPC_GET_VOLUME_STATS,
+		csi.NodeServiceCapability_RPC_EXPAND_VOLUME,
+	} {
+		reply.Capabilities = append(reply.Capabilities,
+			&csi.NodeServiceCapability{Type: &csi.NodeServiceCapability_Rpc{Rpc: &csi.NodeServiceCapability_RPC{Type: t}}})
+	}
+	return reply, nil
+}
+
+// begin checks the fields that all calls have, and locks the volume.
+func (n *nodeServer) begin(ctx context.Context, name, path string) (*volume, error) {
+	if name == "" || path == "" {
+		return nil, rpc.Missing("volume ID, or no path")
+	}
+	return n.lock(ctx, name)
+}
+
+// isMounted does not touch the file system, which may be dead, or wait for a quorum.
+func (n *nodeServer) isMounted(path string) (bool, error) {
+	var stat unix.Statx_t
+	err := unix.Statx(unix.AT_FDCWD, path, unix.AT_STATX_DONT_SYNC, 0, &stat)
+	if errors.Is(err, unix.ENOENT) {
+		return false, nil
+	}
+	if errors.Is(err, unix.EIO) {
+		return true, nil
+	}
+	return stat.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0, err
+}
+
+func (n *nodeServer) unmount(path string) error {
+	for {
+		if mounted, err := n.isMounted(path); err != nil || !mounted {
+			return err
+		}
+		if err := unix.Unmount(path, 0); err != nil {
+			return &fs.PathError{Op: "unmount", Path: path, Err: err}
+		}
+	}
+}
+
+// running returns a volume that is staged here, and its device.
+func (n *nodeServer) running(name string) (*dstctl.Volume, string, error) {
+	if use := n.use(name); use == nil || !use.Running {
+		return nil, "", status.Errorf(codes.NotFound, "volume %s is not staged on %s", name, n.Machine)
+	}
+	live, err := n.Host.Show(name)
+	if err != nil {
+		return nil, "", err
+	}
+	if live == nil || live.State == "fenced" {
+		return nil, "", lost(name)
+	}
+	device, err := live.Device()
+	return live, device, err
+}
+
+func (n *nodeServer) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolumeRequest) (*csi.NodeStageVolumeResponse, error) {
+	if r.GetVolumeCapability() == nil {
+		return nil, rpc.Missing("volume capability")
+	}
+	vol, err := n.begin(ctx, r.GetVolumeId(), r.GetStagingTargetPath())
+	if err != nil {
+		return nil, err
+	}
+	defer vol.unlock()
+	defer n.look(vol.name)
+	mounted, err := n.isMounted(r.GetStagingTargetPath())
+	if err == nil && mounted {
+		_, _, err = n.running(vol.name)
+	}
+	if err != nil || mounted {
+		return &csi.NodeStageVolumeResponse{}, err
+	}
+	use := n.use(vol.name)
+	// After a final error the kubelet does not unstage. But pods may use an earlier stage.
+	if err = n.stage(ctx, vol, r); err != nil && (use == nil || !use.Running) {
+		path := r.GetStagingTargetPath()
+		if n.unmount(path) != nil || n.release(context.WithoutCancel(ctx), vol) != nil {
+			err = status.Error(codes.Aborted, err.Error())
+		}
+	}
+	return &csi.NodeStageVolumeResponse{}, err
+}
+
+func (n *nodeServer) stage(ctx context.Context, vol *volume, r *csi.NodeStageVolumeRequest) error {
+	v, err := n.getVolume(ctx, vol.name)
+	if err != nil {
+		return err
+	}
+	if err := rpc.CheckCapability(r.GetVolumeCapability(), v.Spec.Shared); err != nil {
+		return err
+	}
+	live, err := n.acquire(ctx, vol, v)
+	if err != nil {
+		return err
+	}
+	device, err := live.Device()
+	if err != nil {
+		return err
+	}
+	fsType, path := rpc.FSType(r.GetVolumeCapability()), r.GetStagingTargetPath()
+	if err := n.prepare(ctx, v, live, device, fsType); err != nil || fsType == "" {
+		return err
+	}
+	options := r.GetVolumeCapability().GetMount().GetMountFlags()
+	if fsType == "xfs" {
+		options = append(options, "nouuid") // a clone has that of its origin
+	}
+	if err := errors.Join(os.MkdirAll(path, 0o750), n.mounter.Mount(device, path, fsType, options)); err != nil {
+		return err
+	}
+	// A clone may be larger than its origin. Kubernetes asks for no expansion then.
+	if v.Spec.Source == nil || slices.Contains(options, "ro") {
+		return nil
+	}
+	_, err = mount.NewResizeFs(utilexec.New()).Resize(device, path)
+	return err
+}
+
+func (n *nodeServer) NodeUnstageVolume(ctx context.Context, r *csi.NodeUnstageVolumeRequest) (*csi.NodeUnstageVolumeResponse, error) {
+	if r.GetVolumeId() == "" || r.GetStagingTargetPath() == "" {
+		return nil, rpc.Missing("volume ID, or no path")
+	}
+	// This may wait for a quorum. Meanwhile the agent must be free to ask for a fence, and to obey it.
+	if err := n.unmount(r.GetStagingTargetPath()); err != nil {
+		return nil, err
+	}
+	vol, err := n.lock(ctx, r.GetVolumeId())
+	if err != nil {
+		return nil, err
+	}
+	defer vol.unlock()
+	return &csi.NodeUnstageVolumeResponse{}, n.release(ctx, vol)
+}
+
+func (n *nodeServer) NodePublishVolume(ctx context.Context, r *csi.NodePublishVolumeRequest) (*csi.NodePublishVolumeResponse, error) {
+	if r.GetVolumeCapability() == nil || r.GetStagingTargetPath() == "" {
+		return nil, rpc.Missing("volume capability, or no staging path")
+	}
+	vol, err := n.begin(ctx, r.GetVolumeId(), r.GetTargetPath())
+	if err != nil {
+		return nil, err
+	}
+	defer vol.unlock()
+	_, device, err := n.running(vol.name)
+	if err != nil {
+		return nil, err
+	}
+	if mounted, err := n.isMounted(r.GetTargetPath()); err != nil || mounted {
+		return &csi.NodePublishVolumeResponse{}, err
+	}
+	readOnly := r.GetReadonly() ||
+		r.GetVolumeCapability().GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_SINGLE_NODE_READER_ONLY
+	if r.GetVolumeCapability().GetBlock() != nil {
+		return &csi.NodePublishVolumeResponse{}, n.publishDevice(device, r.GetTargetPath(), readOnly)
+	}
+	// Otherwise the pod would write to the disk of the machine.
+	if mounted, err := n.isMounted(r.GetStagingTargetPath()); err != nil || !mounted {
+		return nil, errors.Join(err, status.Errorf(codes.FailedPrecondition, "volume %s is not mounted at its staging path", vol.name))
+	}
+	options := []string{"bind"}
+	if readOnly {
+		options = append(options, "ro")
+	}
+	if err := os.MkdirAll(r.GetTargetPath(), 0o750); err != nil {
+		return nil, err
+	}
+	return &csi.NodePublishVolumeResponse{}, n.mounter.Mount(r.GetStagingTargetPath(), r.GetTargetPath(), "", options)
+}
+
+// A read-only mount would not protect a device. The container's cgroup does, which the kubelet sets.
+func (n *nodeServer) publishDevice(device, path string, readOnly bool) error {
+	file, err := os.OpenFile(path, os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	options := []string{"bind"}
+	if readOnly {
+		options = append(options, "ro")
+	}
+	return errors.Join(file.Close(), n.mounter.Mount(device, path, "", options))
+}
+
+func (n *nodeServer) NodeUnpublishVolume(_ context.Context, r *csi.NodeUnpublishVolumeRequest) (*csi.NodeUnpublishVolumeResponse, error) {
+	if r.GetVolumeId() == "" || r.GetTargetPath() == "" {
+		return nil, rpc.Missing("volume ID, or no path")
+	}
+	if err := n.unmount(r.GetTargetPath()); err != nil {
+		return nil, err
+	}
+	if err := os.Remove(r.GetTargetPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	return &csi.NodeUnpublishVolumeResponse{}, nil
+}
+
+// published returns a volume that is mounted at path, its device, and whether path is that device.
+func (n *nodeServer) published(name, path string) (live *dstctl.Volume, device string, block bool, err error) {
+	if name == "" || path == "" {
+		return nil, "", false, rpc.Missing("volume ID, or no path")
+	}
+	if mounted, err := n.isMounted(path); err != nil || !mounted {
+		return nil, "", false, status.Errorf(codes.NotFound, "nothing is mounted at %s", path)
+	}
+	if live, device, err = n.running(name); err != nil {
+		return nil, "", false, err
+	}
+	info, err := os.Stat(path)
+	return live, device, err == nil && !info.IsDir(), err
+}
+
+func (n *nodeServer) NodeGetVolumeStats(_ context.Context, r *csi.NodeGetVolumeStatsRequest) (*csi.NodeGetVolumeStatsResponse, error) {
+	live, _, block, err := n.published(r.GetVolumeId(), r.GetVolumePath())
+	if err != nil {
+		return nil, err
+	}
+	if block {
+		return &csi.NodeGetVolumeStatsResponse{Usage: []*csi.VolumeUsage{{Unit: csi.VolumeUsage_BYTES, Total: live.Size}}}, nil
+	}
+	var s unix.Statfs_t
+	if err := unix.Statfs(r.GetVolumePath(), &s); err != nil {
+		return nil, err
+	}
+	return &csi.NodeGetVolumeStatsResponse{Usage: []*csi.VolumeUsage{
+		{Unit: csi.VolumeUsage_BYTES, Total: int64(s.Blocks) * s.Bsize, Available: int64(s.Bavail) * s.Bsize,
+			Used: int64(s.Blocks-s.Bfree) * s.Bsize},
+		{Unit: csi.VolumeUsage_INODES, Total: int64(s.Files), Available: int64(s.Ffree), Used: int64(s.Files - s.Ffree)},
+	}}, nil
+}
+
+func (n *nodeServer) NodeExpandVolume(_ context.Context, r *csi.NodeExpandVolumeRequest) (*csi.NodeExpandVolumeResponse, error) {
+	live, device, block, err := n.published(r.GetVolumeId(), r.GetVolumePath())
+	if err != nil {
+		return nil, err
+	}
+	if live.Size < r.GetCapacityRange().GetRequiredBytes() {
+		return nil, status.Errorf(codes.Aborted, "volume %s does not have its new size here yet", r.GetVolumeId())
+	}
+	// The mount of a pod may be read-only.
+	path := r.GetVolumePath()
+	if r.GetStagingTargetPath() != "" {
+		path = r.GetStagingTargetPath()
+	}
+	if !block {
+		_, err = mount.NewResizeFs(utilexec.New()).Resize(device, path)
+	}
+	return &csi.NodeExpandVolumeResponse{CapacityBytes: live.Size}, err
+}

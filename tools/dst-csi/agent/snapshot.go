@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"dst.internal/csi/api"
+	"dst.internal/csi/dstctl"
+	"dst.internal/csi/rpc"
+)
+
+// The primary quiesces the volume, and each machine with a copy in sync takes a thin snapshot. That
+// counts only if its own superblock is from this quiesce. So no delay can make a wrong one.
+
+const (
+	holdersWait = 5 * time.Second  // writes wait at most so long for the agent of a copy
+	attemptTime = 30 * time.Second // between two quiesces for one snapshot
+	partPeriod  = 10 * time.Minute // between two looks at a snapshot that is ready
+)
+
+func (a *Agent) reconcileSnapshot(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
+	s := new(api.DstSnapshot)
+	if err := a.client.Get(ctx, request.NamespacedName, s); err != nil {
+		a.snapshots.Delete(request.Name)
+		return reconcile.Result{}, client.IgnoreNotFound(err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	if err := a.tendPart(ctx, s); err != nil {
+		return reconcile.Result{}, err
+	}
+	if !s.IsPending() {
+		return reconcile.Result{RequeueAfter: partPeriod}, nil
+	}
+	if err := a.takeSnapshot(ctx, s); err != nil {
+		return reconcile.Result{}, err
+	}
+	return reconcile.Result{RequeueAfter: time.Second / 2}, nil
+}
+
+// takeSnapshot makes an attempt if this machine is the primary, and none is under way.
+func (a *Agent) takeSnapshot(ctx context.Context, s *api.DstSnapshot) error {
+	v := new(api.DstVolume)
+	if err := a.client.Get(ctx, client.ObjectKey{Name: s.Spec.Volume}, v); err != nil {
+		return client.IgnoreNotFound(err)
+	}
+	if last, ok := a.snapshots.Load(s.Name); v.Status.Report == nil || v.Status.Report.Primary != a.Machine ||
+		v.Spec.UUID != s.Spec.UUID || (ok && time.Since(last.(time.Time)) < attemptTime) {
+		return nil
+	}
+	live, err := a.Host.Show(v.Name)
+	if err != nil || !live.Serves() || live.QuiesceMS > 0 {
+		return err
+	}
+	if err := a.fresh.Get(ctx, client.ObjectKeyFromObject(s), s); err != nil || !s.IsPending() {
+		return client.IgnoreNotFound(err)
+	}
+	attempt := api.Attempt{ID: fmt.Sprintf("%08x", rand.Uint32()), Size: live.Size, Time: time.Now().Unix(), Holders: []string{}}
+	for _, m := range a.members(v, live) {
+		if !m.Witness && m.State == api.InSync && m.Machine != "" {
+			attempt.Holders = append(attempt.Holders, m.Machine)
+		}
+	}
+	var quiesce struct{ Generation int64 }
+	if err := a.Host.Query(&quiesce, "volume", "quiesce", v.Name); err != nil {
+		return err
+	}
+	attempt.Generation = quiesce.Generation
+	a.snapshots.Store(s.Name, time.Now())
+	takers, err := a.awaitHolders(ctx, s, attempt)
+	_ = a.Host.Run("volume", "resume", v.Name, "--generation", number(attempt.Generation))
+	if err != nil {
+		return err
+	}
+	return api.PatchStatus(ctx, a.client, s, api.Fields{"attempt": api.Fields{"holders": takers, "closed": true}})
+}
+
+// awaitHolders announces an attempt, and returns the machines that take it in time.
+func (a *Agent) awaitHolders(ctx context.Context, s *api.DstSnapshot, attempt api.Attempt) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, holdersWait+2*time.Second)
+	defer cancel()
+	// The last attempt may have become ready just now, and someone may rely on its instant.
+	if err := api.PatchStatusOnce(ctx, a.client, s, api.Fields{"attempt": attempt}); err != nil {
+		return nil, err
+	}
+	if slices.Contains(attempt.Holders, a.Machine) {
+		if err := a.takePart(ctx, s); err != nil {
+			return nil, err
+		}
+	}
+	var takers []string
+	err := rpc.Poll(ctx, holdersWait, time.Second/50, func() (bool, error) {
+		seen := new(api.DstSnapshot)
+		err := a.client.Get(ctx, client.ObjectKeyFromObject(s), seen)
+		answers := 0
+		takers = []string{}
+		for _, machine := range attempt.Holders {
+			if part := seen.Status.Parts[machine]; part.ID == attempt.ID {
+				answers++
+				if part.State != api.PartFailed {
+					takers = append(takers, machine)
+				}
+			}
+		}
+		return err != nil || answers == len(attempt.Holders), err
+	})
+	return takers, err
+}
+
+func (a *Agent) sendPart(ctx context.Context, s *api.DstSnapshot, state api.PartState, node string, err error) error {
+	part := api.Part{ID: s.Status.Attempt.ID, State: state, Node: node}
+	if err != nil {
+		part.State, part.Error = api.PartFailed, err.Error()
+	}
+	if s.Status.Parts[a.Machine] == part {
+		return nil
+	}
+	return api.PatchStatus(ctx, a.client, s, api.Fields{"parts": api.Fields{a.Machine: part}})
+}
+
+func (a *Agent) takePart(ctx context.Context, s *api.DstSnapshot) error {
+	args := []string{"copy", "snapshot", api.CopyName(s.Spec.Volume, s.Spec.UUID), s.Name, "--id", s.Status.Attempt.ID}
+	return a.sendPart(ctx, s, api.PartTaken, "", a.Host.Run(append(args, tagOptions(snapshotTags(s), nil)...)...))
+}
+
+// tendPart takes, checks or erases the snapshot of this machine's copy.
+func (a *Agent) tendPart(ctx context.Context, s *api.DstSnapshot) error {
+	attempt := s.Status.Attempt
+	_, listed := s.Status.Parts[a.Machine]
+	holds := attempt != nil && slices.Contains(attempt.Holders, a.Machine)
+	if (!holds && !listed) || attempt == nil || s.StateOn(a.Machine) == api.PartGone {
+		return nil
+	}
+	holds = holds && !s.Spec.Destroy
+	if holds && !attempt.Closed && s.StateOn(a.Machine) == "" {
+		if err := a.takePart(ctx, s); err != nil {
+			return err
+		}
+	}
+	pool, err := a.readPool(ctx)
+	if err == errNoPool {
+		pool, err = new(dstctl.Pool), nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, lv := range pool.Snapshots {
+		if lv.Text("owner") == owner && lv.Text("snapshot") == s.Name && (!holds || lv.Text("id") != attempt.ID) {
+			err = errors.Join(err, a.Host.Run("copy", "remove", lv.Text("name"), "--discard"))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if !holds {
+		return a.sendPart(ctx, s, api.PartGone, "", nil)
+	}
+	return a.checkPart(ctx, s, dstctl.Find(pool.Snapshots, s.CopyName()))
+}
+
+func (a *Agent) checkPart(ctx context.Context, s *api.DstSnapshot, lv dstctl.Copy) error {
+	switch state := s.StateOn(a.Machine); {
+	case state == api.PartFailed || (lv == nil && state == api.PartLost):
+		return nil
+	case lv == nil && state == api.PartReady:
+		return a.sendPart(ctx, s, api.PartLost, "", nil)
+	case lv == nil:
+		return a.sendPart(ctx, s, "", "", errors.New("the pool does not have it"))
+	case lv.Text("state") == "ready":
+		return a.sendPart(ctx, s, api.PartReady, lv.Text("node"), nil)
+	}
+	if err := a.Host.Run("copy", "accept", s.CopyName()); err != nil {
+		return a.sendPart(ctx, s, "", "", err)
+	}
+	pool, err := a.readPool(ctx)
+	if err != nil {
+		return err
+	}
+	return a.sendPart(ctx, s, api.PartReady, dstctl.Find(pool.Snapshots, s.CopyName()).Text("node"), nil)
+}

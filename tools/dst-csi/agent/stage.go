@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package agent
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io/fs"
+	"os"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"dst.internal/csi/api"
+	"dst.internal/csi/dstctl"
+	"dst.internal/csi/rpc"
+)
+
+// The kubelet waits longer after each failure. So one call outlasts the silence of a dead machine.
+const stageTime = 20 * time.Second
+
+func (a *Agent) getVolume(ctx context.Context, name string) (*api.DstVolume, error) {
+	v := new(api.DstVolume)
+	err := a.fresh.Get(ctx, client.ObjectKey{Name: name}, v)
+	if apierrors.IsNotFound(err) || (err == nil && (v.Spec.Destroy || !v.Created())) {
+		return nil, status.Errorf(codes.NotFound, "there is no DstVolume %s. After a loss of etcd, run 'dst-csi recover'", name)
+	}
+	return v, err
+}
+
+func lost(name string) error {
+	return status.Errorf(codes.FailedPrecondition,
+		"this machine has lost volume %s. Delete all its pods here, so that it is staged again", name)
+}
+
+// acquire makes the volume run or stand by here, and returns it. The status names this machine as a
+// user before it returns, so that the controller knows whom to fence.
+func (a *Agent) acquire(ctx context.Context, vol *volume, v *api.DstVolume) (*dstctl.Volume, error) {
+	if use := a.use(v.Name); use != nil && use.Running {
+		live, err := a.Host.Show(v.Name)
+		if err == nil && (live == nil || live.State == "fenced") {
+			err = lost(v.Name)
+		}
+		return live, err
+	}
+	if err := os.WriteFile(a.stageFile(v.Name), nil, 0o600); err != nil {
+		return nil, err
+	}
+	// A keeper gives the volume up when it sees this.
+	if err := api.PatchStatus(ctx, a.client, v, api.Fields{"users": api.Fields{a.Machine: api.Use{}}}); err != nil {
+		return nil, err
+	}
+	var live *dstctl.Volume
+	fenced := api.Fields{}
+	err := rpc.Poll(ctx, stageTime, claimPeriod/2, func() (done bool, err error) {
+		if live, err = a.Host.Show(v.Name); err != nil || (live != nil && live.State == "fenced") {
+			return err != nil, errors.Join(err, a.stop(ctx, vol, nil, live), lost(v.Name))
+		}
+		// It runs here already: for its upkeep, or because an agent was killed after its claim.
+		if live.Serves() {
+			fenced = a.rivals(v)
+		}
+		if live == nil {
+			if fenced, err = a.obtain(ctx, vol, v); err != nil {
+				return false, status.Errorf(codes.FailedPrecondition, "can't get volume %s: %v", v.Name, err)
+			}
+			if live, err = a.Host.Show(v.Name); err != nil || live == nil {
+				return false, errors.Join(err, lost(v.Name))
+			}
+		}
+		_, err = live.Device()
+		return err == nil, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	use := api.Use{Token: rand.Text(), Running: true}
+	err = api.PatchStatus(ctx, a.client, v, api.Fields{"users": api.Fields{a.Machine: use}, "fenced": fenced})
+	if err != nil {
+		return nil, err
+	}
+	return live, os.WriteFile(a.stageFile(v.Name), []byte(use.Token), 0o600)
+}
+
+// obtain is one try of acquire, with the latest news of the other machines.
+func (a *Agent) obtain(ctx context.Context, vol *volume, v *api.DstVolume) (api.Fields, error) {
+	latest, err := a.getVolume(ctx, v.Name)
+	if err != nil {
+		return nil, err
+	}
+	*v = *latest
+	// A reboot has ended the last stage of this machine, and its export may be gone.
+	_ = a.tendCopy(ctx, vol, v)
+	if v.Spec.Shared {
+		return api.Fields{}, a.attach(vol, v)
+	}
+	fenced, err := a.claim(vol, v, 0)
+	return fenced, a.explain(v, err)
+}
+
+// release undoes acquire. Nothing may be mounted. It needs no API server.
+func (a *Agent) release(ctx context.Context, vol *volume) error {
+	defer a.look(vol.name)
+	if a.use(vol.name) == nil {
+		return nil
+	}
+	live, err := a.Host.Show(vol.name)
+	if err != nil {
+		return err
+	}
+	soon, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	v := new(api.DstVolume)
+	if a.client.Get(soon, client.ObjectKey{Name: vol.name}, v) != nil {
+		v = nil
+	}
+	// A machine with a copy of a shared volume stays attached.
+	if live != nil && (!live.Shared || live.Client) {
+		if err := a.stop(ctx, vol, v, live); err != nil {
+			return err
+		}
+	}
+	if err := os.Remove(a.stageFile(vol.name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if v != nil {
+		soon, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		_ = api.PatchStatus(soon, a.client, v, api.Fields{"users": api.Fields{a.Machine: nil}}) // else later
+	}
+	return nil
+}

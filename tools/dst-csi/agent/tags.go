@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package agent
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"dst.internal/csi/api"
+	"dst.internal/csi/dstctl"
+)
+
+// The tags of the logical volumes have all that it takes to make their objects again.
+
+// LVM takes only these characters. All names of Kubernetes' objects and labels fit.
+var isTag = regexp.MustCompile(`^[A-Za-z0-9_.+/-]{1,512}$`)
+
+func number(n int64) string { return strconv.FormatInt(n, 10) }
+
+func tagsOf(i *api.Identity) map[string]string {
+	tags := map[string]string{
+		"owner": owner, "pv": i.Request, "bytes": number(i.Size), "max_size": number(i.MaxSize),
+		"copies": strconv.Itoa(i.Copies), "shared": strconv.FormatBool(i.Shared), "pool": i.Pool,
+		"zone_key": i.ZoneKey, "made": number(i.Time), "namespace": i.Claim.Namespace,
+		"claim": i.Claim.Name, "class": i.Claim.Class, "fs": i.Claim.FSType, "access": i.Claim.Access,
+	}
+	maps.DeleteFunc(tags, func(_, value string) bool { return !isTag.MatchString(value) })
+	return tags
+}
+
+func identityOf(lv dstctl.Copy) api.Identity {
+	return api.Identity{
+		Request: lv.Text("pv"), UUID: lv.Text("uuid"), Size: lv.Number("bytes"), MaxSize: lv.Number("max_size"),
+		Copies: int(min(max(lv.Number("copies"), 1), 3)), Shared: lv.Text("shared") == "true",
+		Pool: lv.Text("pool"), ZoneKey: lv.Text("zone_key"), Time: lv.Number("made"),
+		Claim: api.Claim{Namespace: lv.Text("namespace"), Name: lv.Text("claim"), Class: lv.Text("class"),
+			FSType: lv.Text("fs"), Access: lv.Text("access")},
+	}
+}
+
+// tagOptions returns the options of dstctl for those tags that lv lacks. It may be nil.
+func tagOptions(tags map[string]string, lv dstctl.Copy) (options []string) {
+	for _, key := range slices.Sorted(maps.Keys(tags)) {
+		if tags[key] != "" && lv.Text(key) != tags[key] {
+			options = append(options, "--tag="+key+"="+tags[key])
+		}
+	}
+	return options
+}
+
+func snapshotTags(s *api.DstSnapshot) map[string]string {
+	return map[string]string{"generation": number(s.Status.Attempt.Generation), "time": number(s.Status.Attempt.Time),
+		"max_size": number(s.Spec.MaxSize), "for_clone": s.Spec.Clone}
+}
+
+func orphanSnapshot(lv dstctl.Copy, machine string) api.OrphanSnapshot {
+	return api.OrphanSnapshot{
+		Name: lv.Text("snapshot"),
+		Spec: api.SnapshotSpec{Volume: lv.Text("volume"), UUID: lv.Text("uuid"), MaxSize: lv.Number("max_size"),
+			Clone: lv.Text("for_clone"), Recovered: true},
+		Attempt: api.Attempt{ID: lv.Text("id"), Generation: lv.Number("generation"), Size: lv.Number("volume_size"),
+			Time: lv.Number("time"), Holders: []string{machine}, Closed: true},
+	}
+}

@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package agent
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"dst.internal/csi/api"
+	"dst.internal/csi/dstctl"
+)
+
+const (
+	watchPeriod = 5 * time.Second // between two looks at a volume that runs here
+	claimPeriod = time.Second / 2
+	stallTime   = time.Minute // without a quorum; then other machines may fence this one
+)
+
+// errWaiting says that another agent has the next step. Its report wakes this one.
+var errWaiting = errors.New("waiting for another machine")
+
+// reconcileVolume takes the next step for a volume. Without its object, all stays as it is.
+func (a *Agent) reconcileVolume(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
+	soon, cancel := context.WithTimeout(ctx, claimPeriod)
+	defer cancel()
+	vol, err := a.lock(soon, request.Name)
+	if err != nil {
+		return reconcile.Result{RequeueAfter: claimPeriod}, nil
+	}
+	defer vol.unlock()
+	v := new(api.DstVolume)
+	if err := a.client.Get(ctx, request.NamespacedName, v); apierrors.IsNotFound(err) {
+		vol.exported, vol.report, vol.seen = false, nil, ""
+		return reconcile.Result{}, nil
+	} else if err != nil {
+		return reconcile.Result{}, err
+	}
+	_, listed := v.Status.Users[a.Machine]
+	if v.NodeOn(a.Machine) == nil && !listed && a.use(v.Name) == nil && vol.seen == "" {
+		return reconcile.Result{}, nil
+	}
+	// Without the API server, a fenced volume must still be stopped in time.
+	ctx, cancel = context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	var copyErr error
+	if !v.Spec.Destroy {
+		copyErr = a.tendCopy(ctx, vol, v)
+	}
+	next, err := a.tendRole(ctx, vol, v)
+	if v.Spec.Destroy && err == nil {
+		copyErr = a.tendCopy(ctx, vol, v)
+	}
+	// A bad pool must not slow a fence down.
+	if err == nil && next == 0 {
+		err = copyErr
+	}
+	if err != nil {
+		return reconcile.Result{}, err
+	}
+	return reconcile.Result{RequeueAfter: next}, nil
+}
+
+// tendRole starts or stops the volume on this machine. It returns when to look again; 0 for never.
+func (a *Agent) tendRole(ctx context.Context, vol *volume, v *api.DstVolume) (time.Duration, error) {
+	live, err := a.Host.Show(v.Name)
+	if err != nil {
+		return 0, err
+	}
+	if live != nil && live.UUID != v.Spec.UUID {
+		return 0, errors.New("another volume of this machine has that name")
+	}
+	if live, err = a.tendUse(ctx, vol, v, live); err != nil {
+		return 0, err
+	}
+	use := a.use(v.Name)
+	switch {
+	case v.Spec.Shared && v.Created() && !v.Spec.Destroy:
+		err = a.tendShared(vol, v, live, use != nil)
+	case use != nil && !v.IsFenced(a.Machine):
+	case live == nil && v.Status.Suspect && !v.Spec.Destroy && a.place(v, a.Machine) != "":
+		return claimPeriod, a.fence(ctx, vol, v)
+	case !a.keeps(v):
+		if live != nil && use == nil {
+			return 0, a.stop(ctx, vol, v, live)
+		}
+	case live == nil:
+		return claimPeriod, a.noteError(ctx, v, a.start(vol, v))
+	}
+	if err == nil && live.IsPrimary() {
+		return a.lead(ctx, vol, v, live)
+	}
+	if live == nil && !(v.Spec.Shared && a.standsBy(v)) {
+		return 0, err
+	}
+	return watchPeriod, err
+}
+
+// keeps returns true if this machine is to run the volume for its upkeep. Any user goes first,
+// and an agent without the API server would not hear of one.
+func (a *Agent) keeps(v *api.DstVolume) bool {
+	return v.Status.Keeper == a.Machine && len(v.Users()) == 0 && !v.Spec.Destroy &&
+		time.Since(*a.renewed.Load()) < 5*leasePeriod
+}
+
+func (a *Agent) start(vol *volume, v *api.DstVolume) error {
+	if !v.Created() {
+		return a.create(v)
+	}
+	_, err := a.claim(vol, v, 0)
+	// Another keeper is about to stop, or an export has just started.
+	if dstctl.Code(err) == dstctl.Busy && !vol.isSteady(err, time.Now(), 3*steadyTime) {
+		return errWaiting
+	}
+	return a.explain(v, err)
+}
+
+// stop ends the volume here. The controller first gets its last report, if that is possible.
+func (a *Agent) stop(ctx context.Context, vol *volume, v *api.DstVolume, live *dstctl.Volume) error {
+	if live == nil {
+		return nil
+	}
+	if v != nil && live.Serves() && !v.Spec.Destroy {
+		soon, cancel := context.WithTimeout(ctx, 2*time.Second)
+		_ = a.sendReport(soon, vol, v, live)
+		cancel()
+	}
+	vol.seen = ""
+	// Without a quorum it can't store that it is clean. Its users are gone, so nothing is lost.
+	if live.State == "fenced" || (live.IsPrimary() && !live.Serves()) {
+		return a.Host.Run("volume", "stop", vol.name, "--force")
+	}
+	return a.Host.Run("volume", "stop", vol.name)
+}
+
+// noteError tells the users why the upkeep of a volume does not go on.
+func (a *Agent) noteError(ctx context.Context, v *api.DstVolume, err error) error {
+	text := ""
+	if err == errWaiting {
+		err = nil
+	} else if err != nil {
+		text = a.Machine + ": " + err.Error()
+	}
+	if v.Status.Error == text {
+		return err
+	}
+	return errors.Join(err, api.PatchStatus(ctx, a.client, v, api.Fields{"error": text}))
+}
+
+// fence takes the volume from its user for a moment, if the kernel agrees. Each machine with a node
+// tries that, since any of them may be cut off, too. They take turns, so that they do not collide.
+func (a *Agent) fence(ctx context.Context, vol *volume, v *api.DstVolume) error {
+	writers := v.Writers()
+	if len(writers) == 0 || slices.Contains(writers, a.Machine) {
+		return nil
+	}
+	others := slices.DeleteFunc(slices.Clone(v.Spec.Nodes), func(n api.Node) bool { return slices.Contains(writers, n.Machine) })
+	turn := slices.IndexFunc(others, func(n api.Node) bool { return n.Machine == a.Machine })
+	fenced, err := a.claim(vol, v, time.Duration(turn)*2*time.Second)
+	if err != nil {
+		return nil // it is still in use, or has no quorum. The controller's summary says so
+	}
+	err = api.PatchStatus(ctx, a.client, v, api.Fields{"fenced": fenced})
+	live, showErr := a.Host.Show(v.Name)
+	if showErr != nil {
+		return showErr
+	}
+	return errors.Join(err, a.stop(ctx, vol, v, live))
+}
+
+// tendUse ends a volume that this machine has lost, and reports its stage. It returns what runs then.
+func (a *Agent) tendUse(ctx context.Context, vol *volume, v *api.DstVolume, live *dstctl.Volume) (*dstctl.Volume, error) {
+	use := a.use(v.Name)
+	old, listed := v.Status.Users[a.Machine]
+	if live.Serves() || vol.servedLast.IsZero() {
+		vol.servedLast = time.Now()
+	}
+	exclusive := use != nil && use.Running && !v.Spec.Shared
+	// Its requests fail then, so that the pod can end. The dead mount stays until it is unstaged.
+	if live != nil && !v.Spec.Shared && (live.State == "fenced" ||
+		(exclusive && v.Status.Fenced[a.Machine] == use.Token && !live.Serves())) {
+		if err := a.stop(ctx, vol, nil, live); err != nil {
+			return nil, err
+		}
+		live = nil
+	}
+	patch := api.Fields{}
+	if exclusive {
+		use.Stalled = live != nil && time.Since(vol.servedLast) > stallTime
+		if live == nil && v.Status.Fenced[a.Machine] != use.Token {
+			patch["fenced"] = api.Fields{a.Machine: use.Token}
+		}
+	}
+	if (use != nil) != listed || (listed && *use != old) {
+		patch["users"] = api.Fields{a.Machine: use}
+	}
+	if len(patch) == 0 {
+		return live, nil
+	}
+	return live, api.PatchStatus(ctx, a.client, v, patch)
+}
+
+// standsBy returns true if this machine has a copy of a shared volume, and so may be its primary.
+func (a *Agent) standsBy(v *api.DstVolume) bool {
+	node := v.NodeOn(a.Machine)
+	return node != nil && !node.Witness && node.Phase != api.Removed && a.place(v, a.Machine) != "" &&
+		v.Created() && !v.Spec.Destroy && (v.Status.Report == nil || v.Status.Report.Member(a.Machine) != nil)
+}
+
+func (a *Agent) attach(vol *volume, v *api.DstVolume) error {
+	vol.seen = "attached"
+	return a.withSeed(vol, v, func(seed string) error {
+		if a.standsBy(v) {
+			return a.Host.Run("volume", "attach", v.Name, seed)
+		}
+		return a.Host.Run("volume", "attach", v.Name, seed, "--client")
+	})
+}
+
+// tendShared keeps the machines with copies attached. DST itself chooses the primary among them.
+func (a *Agent) tendShared(vol *volume, v *api.DstVolume, live *dstctl.Volume, staged bool) error {
+	standsBy := a.standsBy(v)
+	switch {
+	case live != nil && !standsBy && !staged:
+		vol.seen = ""
+		return a.Host.Run("volume", "stop", v.Name)
+	case (live == nil && standsBy) || (live != nil && live.Client == standsBy):
+		return a.attach(vol, v)
+	case live != nil && !live.IsPrimary() && standsBy && v.Wants(a.Machine) &&
+		v.Status.Report.IsInSync(a.Machine) && slices.Equal(v.Writers(), []string{a.Machine}):
+		return a.Host.Run("volume", "promote", v.Name)
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package api
+
+import (
+	"crypto/sha256"
+	"fmt"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// DstMachine is what an agent says about its machine. It has the name of the Node.
+// +kubebuilder:object:root=true
+// +kubebuilder:resource:scope=Cluster
+// +kubebuilder:printcolumn:name=Pool,type=string,JSONPath=`.status.pool`
+// +kubebuilder:printcolumn:name=Address,type=string,JSONPath=`.status.address`
+// +kubebuilder:printcolumn:name=Free,type=string,JSONPath=`.status.shownFree`
+// +kubebuilder:printcolumn:name=Problem,type=string,JSONPath=`.status.problem`
+type DstMachine struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	Status MachineStatus `json:"status,omitzero"`
+}
+
+// DstMachineList is a list of DstMachines.
+// +kubebuilder:object:root=true
+type DstMachineList struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata,omitempty"`
+
+	Items []DstMachine `json:"items"`
+}
+
+// MachineStatus describes the pool of a machine.
+type MachineStatus struct {
+	// Pool is the name of the thin pool, without its group; empty if there is none.
+	Pool string `json:"pool,omitempty"`
+	// Address is where its exports listen.
+	Address string `json:"address,omitempty"`
+	// Free is what it can still promise, in bytes.
+	Free int64 `json:"free,omitempty"`
+	// ShownFree is the same, for people.
+	ShownFree string `json:"shownFree,omitempty"`
+	// Problem is why it gets no new nodes.
+	Problem string `json:"problem,omitempty"`
+	// Orphans are its copies that no DstVolume names. They stay until a person removes them.
+	Orphans []Orphan `json:"orphans,omitempty"`
+	// OrphanSnapshots are likewise.
+	OrphanSnapshots []OrphanSnapshot `json:"orphanSnapshots,omitempty"`
+}
+
+// Orphan is a copy, as its tags describe it.
+type Orphan struct {
+	Volume   string   `json:"volume"`
+	Witness  bool     `json:"witness,omitempty"`
+	Identity Identity `json:"identity"`
+}
+
+// OrphanSnapshot is the snapshot of a copy, as its tags describe it.
+type OrphanSnapshot struct {
+	Name    string       `json:"name"`
+	Spec    SnapshotSpec `json:"spec"`
+	Attempt Attempt      `json:"attempt"`
+}
+
+// MachineLabel returns the value of MachineKey. The name of a Node may be too long for a label.
+func MachineLabel(machine string) string {
+	if len(machine) <= 63 {
+		return machine
+	}
+	return fmt.Sprintf("%.40s-%.8x", machine, sha256.Sum256([]byte(machine)))
+}

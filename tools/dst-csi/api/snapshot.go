@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package api
+
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// DstSnapshot is a thin snapshot of each copy in sync. To delete this object destroys no data.
+// +kubebuilder:object:root=true
+// +kubebuilder:resource:scope=Cluster
+// +kubebuilder:subresource:status
+// +kubebuilder:printcolumn:name=Volume,type=string,JSONPath=`.spec.volume`
+// +kubebuilder:printcolumn:name=Copies,type=integer,JSONPath=`.status.copies`
+// +kubebuilder:printcolumn:name=Age,type=date,JSONPath=`.metadata.creationTimestamp`
+type DstSnapshot struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	Spec   SnapshotSpec   `json:"spec"`
+	Status SnapshotStatus `json:"status,omitzero"`
+}
+
+// DstSnapshotList is a list of DstSnapshots.
+// +kubebuilder:object:root=true
+type DstSnapshotList struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata,omitempty"`
+
+	Items []DstSnapshot `json:"items"`
+}
+
+// SnapshotSpec says of what a snapshot is.
+type SnapshotSpec struct {
+	// Volume is the name of the DstVolume, which may be deleted.
+	Volume string `json:"volume"`
+	// UUID is that of the volume.
+	UUID string `json:"uuid"`
+	// MaxSize is that of the volume, and so of each clone.
+	MaxSize int64 `json:"maxSize"`
+	// Clone is the DstVolume for which alone it is taken. It is destroyed when that exists.
+	Clone string `json:"clone,omitempty"`
+	// Recovered says that the object was made from the disks. It is never taken again.
+	Recovered bool `json:"recovered,omitempty"`
+	// Destroy erases the snapshot.
+	Destroy bool `json:"destroy,omitempty"`
+}
+
+// SnapshotStatus says how far a snapshot is.
+type SnapshotStatus struct {
+	// Attempt is the last one of a primary.
+	Attempt *Attempt `json:"attempt,omitempty"`
+	// Parts has an entry from each agent that takes part.
+	Parts map[string]Part `json:"parts,omitempty"`
+	// Copies is the controller's count of the machines that have it, and are not away.
+	Copies int `json:"copies,omitempty"`
+}
+
+// Attempt is one quiesce of the volume.
+type Attempt struct {
+	// ID has 8 hexadecimal digits. It is a part of the names in the pools.
+	ID string `json:"id"`
+	// Generation is that of the quiesce.
+	Generation int64 `json:"generation"`
+	// Size is that of the volume, in bytes.
+	Size int64 `json:"size"`
+	// Time is in seconds since 1970.
+	Time int64 `json:"time"`
+	// Holders are the machines that are to take it; once it is closed, those that have.
+	Holders []string `json:"holders"`
+	// Closed says that the quiesce has ended.
+	Closed bool `json:"closed"`
+}
+
+// PartState is the state of a Part.
+type PartState string
+
+// The states of a Part.
+const (
+	PartTaken  PartState = "taken"
+	PartReady  PartState = "ready"  // its superblock is from the quiesce
+	PartFailed PartState = "failed" // see its Error
+	PartLost   PartState = "lost"   // it was ready, but the pool no longer has it
+	PartGone   PartState = "gone"   // it was erased, as the spec asks
+)
+
+// Part is the snapshot of one copy.
+type Part struct {
+	// ID is that of its attempt.
+	ID    string    `json:"id"`
+	State PartState `json:"state"`
+	// Node is the number of that copy in the volume.
+	Node  string `json:"node"`
+	Error string `json:"error"`
+}
+
+// StateOn returns the state of the last attempt on a machine; empty if that has not begun it.
+func (s *DstSnapshot) StateOn(machine string) PartState {
+	if part := s.Status.Parts[machine]; s.Status.Attempt != nil && part.ID == s.Status.Attempt.ID {
+		return part.State
+	}
+	return ""
+}
+
+// IsReady returns true if the snapshot has its instant. That never changes again.
+func (s *DstSnapshot) IsReady() bool {
+	a := s.Status.Attempt
+	return a != nil && a.Closed && len(a.Holders) > 0 &&
+		!slices.ContainsFunc(a.Holders, func(m string) bool {
+			return s.StateOn(m) != PartReady && s.StateOn(m) != PartLost
+		})
+}
+
+// IsPending returns true if a primary is still to take the snapshot.
+func (s *DstSnapshot) IsPending() bool { return !s.IsReady() && !s.Spec.Destroy && !s.Spec.Recovered }
+
+// CopyName returns the name of the last attempt in the pools.
+func (s *DstSnapshot) CopyName() string {
+	return CopyName(s.Spec.Volume, s.Spec.UUID) + "+" + s.Status.Attempt.ID
+}

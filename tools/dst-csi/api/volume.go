@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package api
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// DstVolume is a volume of DST. To delete this object destroys no data.
+// +kubebuilder:object:root=true
+// +kubebuilder:resource:scope=Cluster
+// +kubebuilder:subresource:status
+// +kubebuilder:printcolumn:name=Namespace,type=string,JSONPath=`.spec.claim.namespace`
+// +kubebuilder:printcolumn:name=Claim,type=string,JSONPath=`.spec.claim.name`
+// +kubebuilder:printcolumn:name=Size,type=string,JSONPath=`.status.shown.size`
+// +kubebuilder:printcolumn:name=Health,type=string,JSONPath=`.status.shown.health`
+// +kubebuilder:printcolumn:name=Used on,type=string,JSONPath=`.status.shown.users`
+// +kubebuilder:printcolumn:name=Nodes,type=string,JSONPath=`.status.shown.nodes`
+// +kubebuilder:printcolumn:name=Problem,type=string,JSONPath=`.status.shown.problem`
+type DstVolume struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	Spec   VolumeSpec   `json:"spec"`
+	Status VolumeStatus `json:"status,omitzero"`
+}
+
+// DstVolumeList is a list of DstVolumes.
+// +kubebuilder:object:root=true
+type DstVolumeList struct {
+	metav1.TypeMeta `json:",inline"`
+	metav1.ListMeta `json:"metadata,omitempty"`
+
+	Items []DstVolume `json:"items"`
+}
+
+// VolumeSpec says what a volume is to be.
+type VolumeSpec struct {
+	Identity `json:",inline"`
+
+	// Nodes are the machines with a copy or a witness.
+	Nodes []Node `json:"nodes"`
+	// Source is the snapshot that a clone begins with.
+	Source *Source `json:"source,omitempty"`
+	// Recovered says that the object was made from the disks, which may have data.
+	Recovered bool `json:"recovered,omitempty"`
+	// Destroy erases all data. Only DeleteVolume sets it, or a creation that gives up.
+	Destroy bool `json:"destroy,omitempty"`
+}
+
+// Identity is the part of a spec that each copy has in its tags.
+type Identity struct {
+	// Request is the name that CreateVolume was given: that of the PersistentVolume.
+	Request string `json:"request"`
+	// UUID is that in the superblocks.
+	UUID string `json:"uuid"`
+	// Size is in bytes.
+	Size int64 `json:"size"`
+	// MaxSize is the size to which it can grow, in bytes.
+	MaxSize int64 `json:"maxSize"`
+	// Copies is the number of copies. Two get a witness.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=3
+	Copies int `json:"copies"`
+	// Shared says that several machines may use it at once.
+	Shared bool `json:"shared,omitempty"`
+	// Pool is the name of the thin pools that may have its nodes; empty for any.
+	Pool string `json:"pool,omitempty"`
+	// ZoneKey is the label of a Node that names its zone.
+	ZoneKey string `json:"zoneKey,omitempty"`
+	// Claim is the one for which it was made.
+	Claim Claim `json:"claim,omitzero"`
+	// Time is when it was made, in seconds since 1970.
+	Time int64 `json:"time"`
+}
+
+// Claim has what it takes to make a PersistentVolumeClaim again.
+type Claim struct {
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name,omitempty"`
+	// Class is the name of the StorageClass.
+	Class string `json:"class,omitempty"`
+	// FSType is the file system; empty for raw block.
+	FSType string `json:"fsType,omitempty"`
+	// Access is the access mode.
+	Access string `json:"access,omitempty"`
+}
+
+// Phase says how far a node is on its way out of a volume.
+// +kubebuilder:validation:Enum=Leaving;Removed
+type Phase string
+
+// The phases of a node, in their order.
+const (
+	Wanted  Phase = ""
+	Leaving Phase = "Leaving" // another node replaces it
+	Removed Phase = "Removed" // it is no member, and the others are in sync. Its agent erases it
+)
+
+// Node is a copy or a witness.
+type Node struct {
+	Machine string `json:"machine"`
+	Witness bool   `json:"witness,omitempty"`
+	// Cloned says that it begins with the snapshot on that machine.
+	Cloned bool  `json:"cloned,omitempty"`
+	Phase  Phase `json:"phase,omitempty"`
+}
+
+// Source is the snapshot of a clone.
+type Source struct {
+	// Snapshot is the name of the DstSnapshot.
+	Snapshot string `json:"snapshot"`
+	// Copy is its name in the pools.
+	Copy string `json:"copy"`
+	// Numbers are those of the cloned nodes in the origin, such as "0,1".
+	Numbers string `json:"numbers"`
+	// Origin is what the request has named: a snapshot or a volume.
+	Origin string `json:"origin"`
+}
+
+// VolumeStatus says what is known of a volume.
+type VolumeStatus struct {
+	// Report is the last one of a primary. The first one says that the volume exists.
+	Report *Report `json:"report,omitempty"`
+	// Error is why the primary or the keeper can't do its work.
+	Error string `json:"error,omitempty"`
+	// Formatted is set by an agent before the first use.
+	Formatted bool `json:"formatted,omitempty"`
+	// Copies has an entry from the agent of each node.
+	Copies map[string]Copy `json:"copies,omitempty"`
+	// Users has an entry from each agent that stages the volume.
+	Users map[string]Use `json:"users,omitempty"`
+	// Fenced has the token of each machine that has lost the volume, from the agent that knows.
+	Fenced map[string]string `json:"fenced,omitempty"`
+	// Suspect is set by the controller while the agents are to fence the user.
+	Suspect bool `json:"suspect,omitempty"`
+	// Keeper is the machine that the controller has chosen to run an unused volume.
+	Keeper string `json:"keeper,omitempty"`
+	// Shown is the controller's summary for people.
+	Shown Shown `json:"shown,omitzero"`
+}
+
+// Copy is the logical volume of a node.
+type Copy struct {
+	// Address is that of its export; empty if it has none.
+	Address string `json:"address"`
+	// Size is that of the largest volume that it can hold, in bytes.
+	Size int64 `json:"size"`
+	// Gone says that it was erased, as the spec asks.
+	Gone bool `json:"gone"`
+	// Error is why it is not as the spec asks.
+	Error string `json:"error"`
+}
+
+// Use is one stage of a volume on a machine.
+type Use struct {
+	// Token is random, and new for each stage.
+	Token string `json:"token"`
+	// Running says that the machine has got the volume. Otherwise it still waits for it.
+	Running bool `json:"running"`
+	// Stalled says that it has had no quorum for a minute.
+	Stalled bool `json:"stalled"`
+}
+
+// Report is what "dstctl status" says on the primary.
+type Report struct {
+	Primary string `json:"primary"`
+	// Generation is that of the record. It orders the reports of different primaries.
+	Generation int64 `json:"generation"`
+	// Size is in bytes.
+	Size int64 `json:"size"`
+	// Health is healthy, degraded or down.
+	Health string `json:"health"`
+	// Problem is the first one, without its advice.
+	Problem string   `json:"problem"`
+	Members []Member `json:"members"`
+	// Busy says that it moves data, or scrubs.
+	Busy bool `json:"busy"`
+	// Scrubbed is when the last scrub has ended, in seconds since 1970; or 0.
+	Scrubbed int64 `json:"scrubbed"`
+}
+
+// Member is a node that the superblocks name.
+type Member struct {
+	// Machine is empty if no agent has reported its address.
+	Machine string `json:"machine"`
+	Witness bool   `json:"witness"`
+	// State is as in "dstctl node show".
+	State string `json:"state"`
+}
+
+// InSync is the State of a member that works, and has all its data.
+const InSync = "in-sync"
+
+// Shown has the columns of "kubectl get".
+type Shown struct {
+	Size    string `json:"size"`
+	Health  string `json:"health"`
+	Users   string `json:"users"`
+	Nodes   string `json:"nodes"`
+	Problem string `json:"problem"`
+}
+
+// CopyName returns the name of each copy of a volume, in its pool and as an export.
+func CopyName(volume, uuid string) string { return volume + "-" + uuid[:min(8, len(uuid))] }
+
+// Created returns true if the volume exists on its disks, and so may have data.
+func (v *DstVolume) Created() bool { return v.Status.Report != nil || v.Spec.Recovered }
+
+// NodeOn returns the node of a machine, or nil.
+func (v *DstVolume) NodeOn(machine string) *Node {
+	i := slices.IndexFunc(v.Spec.Nodes, func(n Node) bool { return n.Machine == machine })
+	if i < 0 {
+		return nil
+	}
+	return &v.Spec.Nodes[i]
+}
+
+// Wants returns true if a machine has a node that is to stay.
+func (v *DstVolume) Wants(machine string) bool {
+	n := v.NodeOn(machine)
+	return n != nil && n.Phase == Wanted
+}
+
+// Count returns the number of witnesses, or of copies, that the volume is to have.
+func (i *Identity) Count(witness bool) int {
+	if witness {
+		return 1 - i.Copies%2
+	}
+	return i.Copies
+}
+
+// Member returns the member on a machine as of this report, which may be nil; or nil.
+func (r *Report) Member(machine string) *Member {
+	for i := 0; r != nil && i < len(r.Members); i++ {
+		if r.Members[i].Machine == machine {
+			return &r.Members[i]
+		}
+	}
+	return nil
+}
+
+// IsInSync returns true if the member on a machine is in sync as of this report, which may be nil.
+func (r *Report) IsInSync(machine string) bool {
+	m := r.Member(machine)
+	return m != nil && m.State == InSync
+}
+
+// IsComplete returns true if the volume has all the nodes that it is to have, each in sync.
+func (v *DstVolume) IsComplete(r *Report) bool {
+	found := map[bool]int{}
+	for _, n := range v.Spec.Nodes {
+		if n.Phase == Wanted && r.IsInSync(n.Machine) {
+			found[n.Witness]++
+		}
+	}
+	return found[false] >= v.Spec.Count(false) && found[true] >= v.Spec.Count(true)
+}
+
+// IsFenced returns true if a machine has staged the volume, and has lost it.
+func (v *DstVolume) IsFenced(machine string) bool {
+	use := v.Status.Users[machine]
+	return use.Running && v.Status.Fenced[machine] == use.Token
+}
+
+// Users returns the machines that have the volume or wait for it, in order.
+func (v *DstVolume) Users() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Status.Users)), v.IsFenced)
+}
+
+// Writers returns those users that have got the volume.
+func (v *DstVolume) Writers() []string {
+	return slices.DeleteFunc(v.Users(), func(m string) bool { return !v.Status.Users[m].Running })
+}
+
+const scrubPeriod = 30 * 24 * time.Hour
+
+// ScrubIsDue returns true if the copies were not compared for a month, and can be.
+func (v *DstVolume) ScrubIsDue(r *Report, now time.Time) bool {
+	return v.Spec.Copies > 1 && v.IsComplete(r) &&
+		now.Sub(time.Unix(max(r.Scrubbed, v.Spec.Time), 0)) > scrubPeriod
+}

@@ -1,0 +1,7 @@
+# SPDX-License-Identifier: GPL-2.0
+apiVersion: v2
+name: dst
+description: Replicated volumes from the machines' own disks, with DST
+version: 0.1.0
+appVersion: 0.1.0
+kubeVersion: ">=1.30.0-0"

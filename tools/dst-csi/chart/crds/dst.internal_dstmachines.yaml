@@ -1,0 +1,241 @@
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    controller-gen.kubebuilder.io/version: v0.23.0
+  name: dstmachines.dst.internal
+spec:
+  group: dst.internal
+  names:
+    kind: DstMachine
+    listKind: DstMachineList
+    plural: dstmachines
+    singular: dstmachine
+  scope: Cluster
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .status.pool
+      name: Pool
+      type: string
+    - jsonPath: .status.address
+      name: Address
+      type: string
+    - jsonPath: .status.shownFree
+      name: Free
+      type: string
+    - jsonPath: .status.problem
+      name: Problem
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: DstMachine is what an agent says about its machine. It has the
+          name of the Node.
+        properties:
+          apiVersion:
+            description: |-
+              APIVersion defines the versioned schema of this representation of an object.
+              Servers should convert recognized schemas to the latest internal value, and
+              may reject unrecognized values.
+              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
+            type: string
+          kind:
+            description: |-
+              Kind is a string value representing the REST resource this object represents.
+              Servers may infer this from the endpoint the client submits requests to.
+              Cannot be updated.
+              In CamelCase.
+              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+            type: string
+          metadata:
+            type: object
+          status:
+            description: MachineStatus describes the pool of a machine.
+            properties:
+              address:
+                description: Address is where its exports listen.
+                type: string
+              free:
+                description: Free is what it can still promise, in bytes.
+                format: int64
+                type: integer
+              orphanSnapshots:
+                description: OrphanSnapshots are likewise.
+                items:
+                  description: OrphanSnapshot is the snapshot of a copy, as its tags
+                    describe it.
+                  properties:
+                    attempt:
+                      description: Attempt is one quiesce of the volume.
+                      properties:
+                        closed:
+                          description: Closed says that the quiesce has ended.
+                          type: boolean
+                        generation:
+                          description: Generation is that of the quiesce.
+                          format: int64
+                          type: integer
+                        holders:
+                          description: Holders are the machines that are to take it;
+                            once it is closed, those that have.
+                          items:
+                            type: string
+                          type: array
+                        id:
+                          description: ID has 8 hexadecimal digits. It is a part of
+                            the names in the pools.
+                          type: string
+                        size:
+                          description: Size is that of the volume, in bytes.
+                          format: int64
+                          type: integer
+                        time:
+                          description: Time is in seconds since 1970.
+                          format: int64
+                          type: integer
+                      required:
+                      - closed
+                      - generation
+                      - holders
+                      - id
+                      - size
+                      - time
+                      type: object
+                    name:
+                      type: string
+                    spec:
+                      description: SnapshotSpec says of what a snapshot is.
+                      properties:
+                        clone:
+                          description: Clone is the DstVolume for which alone it is
+                            taken. It is destroyed when that exists.
+                          type: string
+                        destroy:
+                          description: Destroy erases the snapshot.
+                          type: boolean
+                        maxSize:
+                          description: MaxSize is that of the volume, and so of each
+                            clone.
+                          format: int64
+                          type: integer
+                        recovered:
+                          description: Recovered says that the object was made from
+                            the disks. It is never taken again.
+                          type: boolean
+                        uuid:
+                          description: UUID is that of the volume.
+                          type: string
+                        volume:
+                          description: Volume is the name of the DstVolume, which
+                            may be deleted.
+                          type: string
+                      required:
+                      - maxSize
+                      - uuid
+                      - volume
+                      type: object
+                  required:
+                  - attempt
+                  - name
+                  - spec
+                  type: object
+                type: array
+              orphans:
+                description: Orphans are its copies that no DstVolume names. They
+                  stay until a person removes them.
+                items:
+                  description: Orphan is a copy, as its tags describe it.
+                  properties:
+                    identity:
+                      description: Identity is the part of a spec that each copy has
+                        in its tags.
+                      properties:
+                        claim:
+                          description: Claim is the one for which it was made.
+                          properties:
+                            access:
+                              description: Access is the access mode.
+                              type: string
+                            class:
+                              description: Class is the name of the StorageClass.
+                              type: string
+                            fsType:
+                              description: FSType is the file system; empty for raw
+                                block.
+                              type: string
+                            name:
+                              type: string
+                            namespace:
+                              type: string
+                          type: object
+                        copies:
+                          description: Copies is the number of copies. Two get a witness.
+                          maximum: 3
+                          minimum: 1
+                          type: integer
+                        maxSize:
+                          description: MaxSize is the size to which it can grow, in
+                            bytes.
+                          format: int64
+                          type: integer
+                        pool:
+                          description: Pool is the name of the thin pools that may
+                            have its nodes; empty for any.
+                          type: string
+                        request:
+                          description: 'Request is the name that CreateVolume was
+                            given: that of the PersistentVolume.'
+                          type: string
+                        shared:
+                          description: Shared says that several machines may use it
+                            at once.
+                          type: boolean
+                        size:
+                          description: Size is in bytes.
+                          format: int64
+                          type: integer
+                        time:
+                          description: Time is when it was made, in seconds since
+                            1970.
+                          format: int64
+                          type: integer
+                        uuid:
+                          description: UUID is that in the superblocks.
+                          type: string
+                        zoneKey:
+                          description: ZoneKey is the label of a Node that names its
+                            zone.
+                          type: string
+                      required:
+                      - copies
+                      - maxSize
+                      - request
+                      - size
+                      - time
+                      - uuid
+                      type: object
+                    volume:
+                      type: string
+                    witness:
+                      type: boolean
+                  required:
+                  - identity
+                  - volume
+                  type: object
+                type: array
+              pool:
+                description: Pool is the name of the thin pool, without its group;
+                  empty if there is none.
+                type: string
+              problem:
+                description: Problem is why it gets no new nodes.
+                type: string
+              shownFree:
+                description: ShownFree is the same, for people.
+                type: string
+            type: object
+        type: object
+    served: true
+    storage: true
+    subresources: {}

@@ -1,0 +1,336 @@
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    controller-gen.kubebuilder.io/version: v0.23.0
+  name: dstvolumes.dst.internal
+spec:
+  group: dst.internal
+  names:
+    kind: DstVolume
+    listKind: DstVolumeList
+    plural: dstvolumes
+    singular: dstvolume
+  scope: Cluster
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.claim.namespace
+      name: Namespace
+      type: string
+    - jsonPath: .spec.claim.name
+      name: Claim
+      type: string
+    - jsonPath: .status.shown.size
+      name: Size
+      type: string
+    - jsonPath: .status.shown.health
+      name: Health
+      type: string
+    - jsonPath: .status.shown.users
+      name: Used on
+      type: string
+    - jsonPath: .status.shown.nodes
+      name: Nodes
+      type: string
+    - jsonPath: .status.shown.problem
+      name: Problem
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: DstVolume is a volume of DST. To delete this object destroys
+          no data.
+        properties:
+          apiVersion:
+            description: |-
+              APIVersion defines the versioned schema of this representation of an object.
+              Servers should convert recognized schemas to the latest internal value, and
+              may reject unrecognized values.
+              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
+            type: string
+          kind:
+            description: |-
+              Kind is a string value representing the REST resource this object represents.
+              Servers may infer this from the endpoint the client submits requests to.
+              Cannot be updated.
+              In CamelCase.
+              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: VolumeSpec says what a volume is to be.
+            properties:
+              claim:
+                description: Claim is the one for which it was made.
+                properties:
+                  access:
+                    description: Access is the access mode.
+                    type: string
+                  class:
+                    description: Class is the name of the StorageClass.
+                    type: string
+                  fsType:
+                    description: FSType is the file system; empty for raw block.
+                    type: string
+                  name:
+                    type: string
+                  namespace:
+                    type: string
+                type: object
+              copies:
+                description: Copies is the number of copies. Two get a witness.
+                maximum: 3
+                minimum: 1
+                type: integer
+              destroy:
+                description: Destroy erases all data. Only DeleteVolume sets it, or
+                  a creation that gives up.
+                type: boolean
+              maxSize:
+                description: MaxSize is the size to which it can grow, in bytes.
+                format: int64
+                type: integer
+              nodes:
+                description: Nodes are the machines with a copy or a witness.
+                items:
+                  description: Node is a copy or a witness.
+                  properties:
+                    cloned:
+                      description: Cloned says that it begins with the snapshot on
+                        that machine.
+                      type: boolean
+                    machine:
+                      type: string
+                    phase:
+                      description: Phase says how far a node is on its way out of
+                        a volume.
+                      enum:
+                      - Leaving
+                      - Removed
+                      type: string
+                    witness:
+                      type: boolean
+                  required:
+                  - machine
+                  type: object
+                type: array
+              pool:
+                description: Pool is the name of the thin pools that may have its
+                  nodes; empty for any.
+                type: string
+              recovered:
+                description: Recovered says that the object was made from the disks,
+                  which may have data.
+                type: boolean
+              request:
+                description: 'Request is the name that CreateVolume was given: that
+                  of the PersistentVolume.'
+                type: string
+              shared:
+                description: Shared says that several machines may use it at once.
+                type: boolean
+              size:
+                description: Size is in bytes.
+                format: int64
+                type: integer
+              source:
+                description: Source is the snapshot that a clone begins with.
+                properties:
+                  copy:
+                    description: Copy is its name in the pools.
+                    type: string
+                  numbers:
+                    description: Numbers are those of the cloned nodes in the origin,
+                      such as "0,1".
+                    type: string
+                  origin:
+                    description: 'Origin is what the request has named: a snapshot
+                      or a volume.'
+                    type: string
+                  snapshot:
+                    description: Snapshot is the name of the DstSnapshot.
+                    type: string
+                required:
+                - copy
+                - numbers
+                - origin
+                - snapshot
+                type: object
+              time:
+                description: Time is when it was made, in seconds since 1970.
+                format: int64
+                type: integer
+              uuid:
+                description: UUID is that in the superblocks.
+                type: string
+              zoneKey:
+                description: ZoneKey is the label of a Node that names its zone.
+                type: string
+            required:
+            - copies
+            - maxSize
+            - nodes
+            - request
+            - size
+            - time
+            - uuid
+            type: object
+          status:
+            description: VolumeStatus says what is known of a volume.
+            properties:
+              copies:
+                additionalProperties:
+                  description: Copy is the logical volume of a node.
+                  properties:
+                    address:
+                      description: Address is that of its export; empty if it has
+                        none.
+                      type: string
+                    error:
+                      description: Error is why it is not as the spec asks.
+                      type: string
+                    gone:
+                      description: Gone says that it was erased, as the spec asks.
+                      type: boolean
+                    size:
+                      description: Size is that of the largest volume that it can
+                        hold, in bytes.
+                      format: int64
+                      type: integer
+                  required:
+                  - address
+                  - error
+                  - gone
+                  - size
+                  type: object
+                description: Copies has an entry from the agent of each node.
+                type: object
+              error:
+                description: Error is why the primary or the keeper can't do its work.
+                type: string
+              fenced:
+                additionalProperties:
+                  type: string
+                description: Fenced has the token of each machine that has lost the
+                  volume, from the agent that knows.
+                type: object
+              formatted:
+                description: Formatted is set by an agent before the first use.
+                type: boolean
+              keeper:
+                description: Keeper is the machine that the controller has chosen
+                  to run an unused volume.
+                type: string
+              report:
+                description: Report is the last one of a primary. The first one says
+                  that the volume exists.
+                properties:
+                  busy:
+                    description: Busy says that it moves data, or scrubs.
+                    type: boolean
+                  generation:
+                    description: Generation is that of the record. It orders the reports
+                      of different primaries.
+                    format: int64
+                    type: integer
+                  health:
+                    description: Health is healthy, degraded or down.
+                    type: string
+                  members:
+                    items:
+                      description: Member is a node that the superblocks name.
+                      properties:
+                        machine:
+                          description: Machine is empty if no agent has reported its
+                            address.
+                          type: string
+                        state:
+                          description: State is as in "dstctl node show".
+                          type: string
+                        witness:
+                          type: boolean
+                      required:
+                      - machine
+                      - state
+                      - witness
+                      type: object
+                    type: array
+                  primary:
+                    type: string
+                  problem:
+                    description: Problem is the first one, without its advice.
+                    type: string
+                  scrubbed:
+                    description: Scrubbed is when the last scrub has ended, in seconds
+                      since 1970; or 0.
+                    format: int64
+                    type: integer
+                  size:
+                    description: Size is in bytes.
+                    format: int64
+                    type: integer
+                required:
+                - busy
+                - generation
+                - health
+                - members
+                - primary
+                - problem
+                - scrubbed
+                - size
+                type: object
+              shown:
+                description: Shown is the controller's summary for people.
+                properties:
+                  health:
+                    type: string
+                  nodes:
+                    type: string
+                  problem:
+                    type: string
+                  size:
+                    type: string
+                  users:
+                    type: string
+                required:
+                - health
+                - nodes
+                - problem
+                - size
+                - users
+                type: object
+              suspect:
+                description: Suspect is set by the controller while the agents are
+                  to fence the user.
+                type: boolean
+              users:
+                additionalProperties:
+                  description: Use is one stage of a volume on a machine.
+                  properties:
+                    running:
+                      description: Running says that the machine has got the volume.
+                        Otherwise it still waits for it.
+                      type: boolean
+                    stalled:
+                      description: Stalled says that it has had no quorum for a minute.
+                      type: boolean
+                    token:
+                      description: Token is random, and new for each stage.
+                      type: string
+                  required:
+                  - running
+                  - stalled
+                  - token
+                  type: object
+                description: Users has an entry from each agent that stages the volume.
+                type: object
+            type: object
+        required:
+        - spec
+        type: object
+    served: true
+    storage: true
+    subresources:
+      status: {}

@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: GPL-2.0
+# The settings of the chart. docs/user/kubernetes.md explains them.
+
+# The image from "make image", in a registry of yours or on each machine. Default: localhost/dst-csi:VERSION.
+image: ""
+imagePullSecrets: []
+sidecars:
+  provisioner: registry.k8s.io/sig-storage/csi-provisioner:v6.4.1
+  resizer: registry.k8s.io/sig-storage/csi-resizer:v2.3.1
+  snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.7.1
+  registrar: registry.k8s.io/sig-storage/csi-node-driver-registrar:v2.18.1
+  livenessProbe: registry.k8s.io/sig-storage/livenessprobe:v2.20.1
+
+tls:
+  # Without TLS, each pod that is masqueraded as its machine can read and write all volumes.
+  enabled: true
+  # 64 hexadecimal digits. Default: the key of the last installation, or a random one.
+  key: ""
+
+storageClass:
+  # An empty name makes no class.
+  name: dst
+  copies: 2
+  fsType: ext4
+  reclaimPolicy: Delete
+  isDefault: false
+
+controller:
+  replicas: 2
+  # The copies of a machine that is away for so long are rebuilt elsewhere.
+  rebuildAfter: 10m
+  hostNetwork: false
+  metricsPort: 9475
+
+agent:
+  # All machines with a pool, or with pods that use DST, need an agent.
+  nodeSelector: {}
+  kubeletDir: /var/lib/kubelet
+  metricsPort: 9473
+  healthPort: 9474
+
+# Makes a PodMonitor and a PrometheusRule for the Prometheus Operator.
+monitoring: false

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package control
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"dst.internal/csi/api"
+)
+
+// The rules of the controller are functions of a cluster. They do no I/O.
+
+// machine is what the controller knows of one.
+type machine struct {
+	api.MachineStatus
+	name     string
+	labels   map[string]string
+	silence  time.Duration
+	deleted  bool // it has no Node
+	cordoned bool
+	evacuate bool
+}
+
+func (m *machine) isAway() bool { return m.silence >= lateTime }
+
+// cluster is the state of all machines and volumes at one moment.
+type cluster struct {
+	machines  map[string]*machine
+	volumes   []api.DstVolume
+	snapshots []api.DstSnapshot
+	now       time.Time
+}
+
+// machine never returns nil.
+func (c *cluster) machine(name string) *machine {
+	if m := c.machines[name]; m != nil {
+		return m
+	}
+	return &machine{name: name, deleted: true, silence: lateTime}
+}
+
+// footprint returns at least the bytes that a node takes from its pool. The pool has the last word.
+func footprint(size int64, witness bool) int64 {
+	metadata := 72<<20 + size/512
+	if witness {
+		return metadata
+	}
+	return size + metadata
+}
+
+// room returns what each machine can still promise, beside the nodes that it has yet to make.
+func (c *cluster) room() map[string]int64 {
+	room := map[string]int64{}
+	for name, m := range c.machines {
+		room[name] = m.Free
+	}
+	for _, v := range c.volumes {
+		for _, n := range v.Spec.Nodes {
+			switch has := v.Status.Copies[n.Machine]; {
+			case v.Spec.Destroy || n.Phase != api.Wanted:
+			case has.Address == "":
+				room[n.Machine] -= footprint(v.Spec.Size, n.Witness)
+			case !n.Witness:
+				room[n.Machine] -= max(v.Spec.Size-has.Size, 0)
+			}
+		}
+	}
+	return room
+}
+
+// hosts returns the machines that take new nodes in a pool, or in any. They are in order.
+func (c *cluster) hosts(pool string) (hosts []*machine) {
+	for _, name := range slices.Sorted(maps.Keys(c.machines)) {
+		m := c.machines[name]
+		if m.Address != "" && m.Problem == "" && !m.isAway() && !m.deleted && !m.evacuate && (pool == "" || m.Pool == pool) {
+			hosts = append(hosts, m)
+		}
+	}
+	return hosts
+}
+
+func rank(worse bool) int {
+	if worse {
+		return 1
+	}
+	return 0
+}
+
+// choose returns the best machine for one more node of a volume, or "". The machine of its pod goes
+// first, if there is one. Then come new zones, and then the emptiest pools.
+func (c *cluster) choose(spec *api.VolumeSpec, witness bool, preferred string, allowed func(string) bool) string {
+	room, zones, used := c.room(), map[string]int{}, map[string]bool{}
+	for _, n := range spec.Nodes {
+		used[n.Machine] = true
+		zones[c.machine(n.Machine).labels[spec.ZoneKey]] += rank(n.Phase == api.Wanted)
+	}
+	hosts := slices.DeleteFunc(c.hosts(spec.Pool), func(m *machine) bool {
+		return used[m.name] || room[m.name] < footprint(spec.Size, witness) || (allowed != nil && !allowed(m.name))
+	})
+	if len(hosts) == 0 {
+		return ""
+	}
+	return slices.MinFunc(hosts, func(x, y *machine) int {
+		return cmp.Or(
+			rank(api.MachineLabel(x.name) != preferred)-rank(api.MachineLabel(y.name) != preferred),
+			zones[x.labels[spec.ZoneKey]]-zones[y.labels[spec.ZoneKey]],
+			rank(x.cordoned)-rank(y.cordoned),
+			cmp.Compare(room[y.name], room[x.name]))
+	}).name
+}
+
+func count(nodes []api.Node, witness bool) (n int) {
+	for _, node := range nodes {
+		n += rank(node.Witness == witness && node.Phase == api.Wanted)
+	}
+	return n
+}
+
+// place gives a new volume the nodes that it lacks. It returns false if there is no room.
+func (c *cluster) place(spec *api.VolumeSpec, preferred string) bool {
+	for _, witness := range []bool{false, true} {
+		for count(spec.Nodes, witness) < spec.Count(witness) {
+			name := c.choose(spec, witness, preferred, nil)
+			if name == "" {
+				return false
+			}
+			spec.Nodes = append(spec.Nodes, api.Node{Machine: name, Witness: witness})
+		}
+	}
+	return true
+}
+
+// capacity returns the size of the largest volume that can be placed.
+func (c *cluster) capacity(class api.Identity) int64 {
+	room, free := c.room(), []int64{}
+	for _, m := range c.hosts(class.Pool) {
+		free = append(free, room[m.name])
+	}
+	slices.SortFunc(free, func(x, y int64) int { return cmp.Compare(y, x) })
+	if len(free) < class.Count(false)+class.Count(true) {
+		return 0
+	}
+	size := free[class.Copies-1] - footprint(free[class.Copies-1], true)
+	if class.Count(true) > 0 {
+		size = min(size, (free[class.Copies]-footprint(0, true))*512)
+	}
+	return max(size, 0) >> 20 << 20
+}

@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package control
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/container-storage-interface/spec/lib/go/csi"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	core "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/uuid"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"dst.internal/csi/api"
+	"dst.internal/csi/rpc"
+)
+
+const (
+	// requestKey is a label of a DstVolume. A creation that gives up leaves its object for the
+	// machines that are away. So the next one for the same request needs another name.
+	requestKey   = api.Group + "/request"
+	creationTime = 3 * time.Minute
+	defaultSize  = 1 << 30
+	leastMaxSize = 4 << 40
+)
+
+func (s *server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (*csi.CreateVolumeResponse, error) {
+	spec, err := s.specFor(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	var v *api.DstVolume
+	err = rpc.Poll(ctx, callTime, pollPeriod, func() (done bool, err error) {
+		if v, err = s.findOrPlace(ctx, r, spec.DeepCopy()); err == nil {
+			err = s.checkCreated(ctx, v)
+		}
+		return status.Code(err) != codes.Aborted, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &csi.CreateVolumeResponse{Volume: &csi.Volume{VolumeId: v.Name, CapacityBytes: v.Spec.Size,
+		ContentSource: r.GetVolumeContentSource()}}, nil
+}
+
+// specFor checks a request, and returns the spec that it asks for, without nodes and sizes.
+func (s *server) specFor(ctx context.Context, r *csi.CreateVolumeRequest) (*api.VolumeSpec, error) {
+	capabilities := r.GetVolumeCapabilities()
+	if r.GetName() == "" || len(capabilities) == 0 {
+		return nil, rpc.Missing("name, or no volume capabilities")
+	}
+	class, err := parseClass(r.GetParameters())
+	if err != nil {
+		return nil, err
+	}
+	class.Request, class.Shared = r.GetName(), slices.ContainsFunc(capabilities, rpc.IsShared)
+	class.Claim.FSType = rpc.FSType(capabilities[0])
+	for _, capability := range capabilities {
+		if err := rpc.CheckCapability(capability, class.Shared); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case len(r.GetMutableParameters()) > 0:
+		return nil, status.Error(codes.InvalidArgument, "the driver has no VolumeAttributesClasses")
+	case class.Shared && class.Copies < 2:
+		return nil, status.Error(codes.InvalidArgument, "ReadWriteMany needs a class with 2 or 3 copies")
+	case class.Shared && r.GetVolumeContentSource() != nil:
+		return nil, status.Error(codes.InvalidArgument, "a clone can't be ReadWriteMany. Clone it as ReadWriteOnce, and copy that")
+	}
+	if claim := new(core.PersistentVolumeClaim); class.Claim.Name != "" {
+		if err := s.fresh.Get(ctx, client.ObjectKey{Namespace: class.Claim.Namespace, Name: class.Claim.Name}, claim); client.IgnoreNotFound(err) != nil {
+			return nil, err
+		}
+		if claim.Spec.StorageClassName != nil && len(claim.Spec.AccessModes) > 0 {
+			class.Claim.Class, class.Claim.Access = *claim.Spec.StorageClassName, string(claim.Spec.AccessModes[0])
+		}
+	}
+	return &api.VolumeSpec{Identity: class}, nil
+}
+
+func originOf(r *csi.CreateVolumeRequest) string {
+	source := r.GetVolumeContentSource()
+	return cmp.Or(source.GetSnapshot().GetSnapshotId(), source.GetVolume().GetVolumeId())
+}
+
+// fits returns true if a volume that exists is what a request asks for.
+func fits(v *api.DstVolume, r *csi.CreateVolumeRequest, spec *api.VolumeSpec) bool {
+	size := r.GetCapacityRange()
+	return v.Spec.Copies == spec.Copies && v.Spec.Shared == spec.Shared && v.Spec.Pool == spec.Pool &&
+		v.Spec.Size >= size.GetRequiredBytes() && (size.GetLimitBytes() == 0 || v.Spec.Size <= size.GetLimitBytes()) &&
+		(v.Spec.Recovered || originOf(r) == cmp.Or(v.Spec.Source, &api.Source{}).Origin)
+}
+
+// findOrPlace returns the volume of a request. It makes the object if there is none.
+func (s *server) findOrPlace(ctx context.Context, r *csi.CreateVolumeRequest, spec *api.VolumeSpec) (*api.DstVolume, error) {
+	hash := nameFor("k", r.GetName())
+	var earlier api.DstVolumeList
+	if err := s.fresh.List(ctx, &earlier, client.MatchingLabels{requestKey: hash}); err != nil {
+		return nil, err
+	}
+	v := new(api.DstVolume)
+	v.Name, v.Labels = hash, map[string]string{requestKey: hash}
+	for n := 1; slices.ContainsFunc(earlier.Items, func(old api.DstVolume) bool { return old.Name == v.Name }); n++ {
+		v.Name = fmt.Sprintf("%s%d", hash, n)
+	}
+	for i := range earlier.Items {
+		if old := &earlier.Items[i]; !old.Spec.Destroy && fits(old, r, spec) {
+			return old, nil
+		} else if !old.Spec.Destroy {
+			return nil, status.Errorf(codes.AlreadyExists, "volume %s exists for this name, with other settings", old.Name)
+		}
+	}
+	source, err := s.sourceOf(ctx, r, hash)
+	if err != nil {
+		return nil, err
+	}
+	s.placing.Lock()
+	defer s.placing.Unlock()
+	state, err := s.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := state.complete(spec, r, source); err != nil {
+		return nil, err
+	}
+	v.Spec = *spec
+	if err := s.client.Create(ctx, v); err != nil {
+		return nil, waiting("can't make the DstVolume: %v", err)
+	}
+	return v, s.awaitCache(ctx, v)
+}
+
+// sourceOf returns the snapshot that a volume begins with, or nil. A clone of a volume takes its own.
+func (s *server) sourceOf(ctx context.Context, r *csi.CreateVolumeRequest, hash string) (*api.DstSnapshot, error) {
+	source := r.GetVolumeContentSource()
+	if source == nil {
+		return nil, nil
+	}
+	if source.GetVolume() != nil {
+		return s.snapshot(ctx, "c"+hash[1:], source.GetVolume().GetVolumeId(), hash)
+	}
+	snapshot := new(api.DstSnapshot)
+	if err := s.get(ctx, source.GetSnapshot().GetSnapshotId(), snapshot); err != nil {
+		return nil, err
+	}
+	if !snapshot.IsReady() || snapshot.Spec.Destroy {
+		return nil, status.Errorf(codes.NotFound, "snapshot %s is not ready, or is being deleted", snapshot.Name)
+	}
+	return snapshot, nil
+}
+
+// complete gives the spec of a new volume its identity, its sizes and its nodes.
+func (c *cluster) complete(spec *api.VolumeSpec, r *csi.CreateVolumeRequest, source *api.DstSnapshot) (err error) {
+	var least int64
+	preferred := ""
+	if topologies := r.GetAccessibilityRequirements().GetPreferred(); len(topologies) > 0 {
+		preferred = topologies[0].GetSegments()[api.MachineKey]
+	}
+	if source != nil {
+		least = source.Status.Attempt.Size
+	} else if size := r.GetCapacityRange(); size.GetRequiredBytes() == 0 {
+		least = min(defaultSize, cmp.Or(size.GetLimitBytes(), defaultSize)/mebibyte*mebibyte)
+	}
+	if spec.Claim.FSType == "xfs" {
+		least = max(least, minXFSSize)
+	}
+	if err := c.checkClass(&spec.Identity); err != nil {
+		return err
+	}
+	if spec.Size, err = sizeFor(r.GetCapacityRange(), least); err != nil {
+		return err
+	}
+	spec.UUID, spec.Time = string(uuid.NewUUID()), c.now.Unix()
+	spec.MaxSize = max(leastMaxSize, 8*min(spec.Size, 1<<50))
+	if source != nil {
+		if err := c.placeCloned(spec, source, preferred); err != nil {
+			return err
+		}
+		spec.Source.Origin = originOf(r)
+	}
+	if !c.place(spec, preferred) {
+		return status.Errorf(codes.ResourceExhausted,
+			"%d machines need a pool, and %d of them room for %s. The largest volume that fits has %s. See 'kubectl get dstmachines'",
+			spec.Count(false)+spec.Count(true), spec.Copies, quantity(spec.Size), quantity(c.capacity(spec.Identity)))
+	}
+	return nil
+}
+
+// checkClass returns an error if a parameter names what no storage machine has. It is likely a typo.
+func (c *cluster) checkClass(class *api.Identity) error {
+	hosts := c.hosts("")
+	if len(hosts) > 0 && len(c.hosts(class.Pool)) == 0 {
+		return status.Errorf(codes.InvalidArgument, "the class asks for the pool %q, which no machine has. See 'kubectl get dstmachines'", class.Pool)
+	}
+	if len(hosts) > 0 && class.ZoneKey != core.LabelTopologyZone &&
+		!slices.ContainsFunc(hosts, func(m *machine) bool { return m.labels[class.ZoneKey] != "" }) {
+		return status.Errorf(codes.InvalidArgument, "the zoneKey of the class is %q, but no machine with a pool has that label", class.ZoneKey)
+	}
+	return nil
+}
+
+// placeCloned puts copies where the snapshot is. One is enough: the others are filled from it.
+func (c *cluster) placeCloned(spec *api.VolumeSpec, source *api.DstSnapshot, preferred string) error {
+	if spec.MaxSize = source.Spec.MaxSize; spec.Size > spec.MaxSize {
+		return status.Errorf(codes.OutOfRange, "a clone of this snapshot can't be larger than %s", quantity(spec.MaxSize))
+	}
+	var numbers []string
+	for len(spec.Nodes) < spec.Copies {
+		name := c.choose(spec, false, preferred, func(name string) bool {
+			return slices.Contains(source.Status.Attempt.Holders, name) && source.StateOn(name) == api.PartReady
+		})
+		if name == "" {
+			break
+		}
+		spec.Nodes = append(spec.Nodes, api.Node{Machine: name, Cloned: true})
+		numbers = append(numbers, source.Status.Parts[name].Node)
+	}
+	if len(numbers) == 0 {
+		return status.Errorf(codes.ResourceExhausted, "the snapshot is on %s. None of them answers, and has room for %s",
+			strings.Join(source.Status.Attempt.Holders, ", "), quantity(spec.Size))
+	}
+	slices.Sort(numbers)
+	spec.Source = &api.Source{Snapshot: source.Name, Copy: source.CopyName(), Numbers: strings.Join(numbers, ",")}
+	return nil
+}
+
+// checkCreated returns nil if a volume can be used. It gives up one that never had data, and is stuck.
+func (s *server) checkCreated(ctx context.Context, v *api.DstVolume) error {
+	if r := v.Status.Report; r != nil {
+		// A clone gets its other nodes afterwards. Their resync need not be over.
+		if r.Size < v.Spec.Size || len(r.Members) < v.Spec.Count(false)+v.Spec.Count(true) {
+			return waiting("volume %s gets its size and its other nodes. %s", v.Name, v.Status.Shown.Problem)
+		}
+		return nil
+	}
+	why := ""
+	if time.Since(time.Unix(v.Spec.Time, 0)) > creationTime {
+		why = "it was not made in time. " + v.Status.Error
+	}
+	for _, n := range v.Spec.Nodes {
+		if text := v.Status.Copies[n.Machine].Error; text != "" {
+			why = n.Machine + ": " + text
+		} else if s.liveness.silence(n.Machine) > 4*lateTime {
+			why = "no word from " + n.Machine
+		}
+	}
+	if why == "" || v.Created() {
+		return waiting("the agents make volume %s. %s", v.Name, v.Status.Error)
+	}
+	// This fails if the volume was reported meanwhile.
+	v.Spec.Destroy = true
+	if err := s.client.Update(ctx, v); err != nil {
+		return waiting("volume %s has changed: %v", v.Name, err)
+	}
+	_ = s.awaitErased(ctx, v.Name)
+	return status.Errorf(codes.ResourceExhausted, "the volume is given up, and will be placed again: %s", why)
+}

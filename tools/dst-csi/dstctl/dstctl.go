@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: GPL-2.0
+
+// Package dstctl runs the dstctl of the host, which fits its module and its LVM.
+package dstctl
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+// The codes of refusals that the driver acts on. See "Let a program move a volume" in the manual.
+const (
+	Busy       = "EBUSY"
+	NoQuorum   = "EAGAIN"
+	NoNode     = "ENODEV"
+	OldCopy    = "ESTALE"
+	NoCopy     = "ENODATA"
+	SplitBrain = "ENOTUNIQ"
+	NotFound   = "ENOENT"
+)
+
+// Error is a refusal of dstctl.
+type Error struct {
+	Code string `json:"code"`
+	// Text may advise commands that are not for the users of the driver.
+	Text string `json:"error"`
+}
+
+// Error returns what is wrong, without the advice that follows it.
+func (e *Error) Error() string { return FirstSentence(e.Text) }
+
+// FirstSentence returns a message of dstctl without its advice.
+func FirstSentence(text string) string {
+	first, _, _ := strings.Cut(text, ". ")
+	return first
+}
+
+// Code returns the code of a refusal; empty for nil and for other errors.
+func Code(err error) string {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Code
+	}
+	return ""
+}
+
+// Host is the machine of this agent.
+type Host struct {
+	// Root is where its file system is mounted.
+	Root string
+	// Cgroup is a folder below Root in which its programs run; empty for that of the agent. If the
+	// end of a pod killed LVM, a copy could stay suspended.
+	Cgroup string
+}
+
+// Path returns the name that a file of the host has for the agent.
+func (h *Host) Path(name string) string { return filepath.Join(h.Root, name) }
+
+// Exec runs a program of the host, and returns its output. Nothing interrupts it.
+func (h *Host) Exec(program string, args ...string) (stdout, stderr []byte, err error) {
+	var out, errs bytes.Buffer
+	cmd := exec.Command("/usr/bin/env", append([]string{program}, args...)...)
+	cmd.Env = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"}
+	cmd.Dir, cmd.Stdout, cmd.Stderr = "/", &out, &errs
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	if h.Root != "/" {
+		cmd.SysProcAttr.Chroot = h.Root
+	}
+	if h.Cgroup != "" {
+		if err := os.MkdirAll(h.Path(h.Cgroup), 0o755); err != nil {
+			return nil, nil, err
+		}
+		folder, err := os.Open(h.Path(h.Cgroup))
+		if err != nil {
+			return nil, nil, err
+		}
+		defer folder.Close()
+		cmd.SysProcAttr.UseCgroupFD, cmd.SysProcAttr.CgroupFD = true, int(folder.Fd())
+	}
+	err = cmd.Run()
+	return out.Bytes(), errs.Bytes(), err
+}
+
+// Query runs dstctl with --json, and decodes its output into result, unless that is nil.
+func (h *Host) Query(result any, args ...string) error {
+	stdout, stderr, err := h.Exec("dstctl", append(args, "--json")...)
+	for line := range bytes.Lines(stderr) {
+		if refusal := new(Error); err != nil && json.Unmarshal(line, refusal) == nil &&
+			refusal.Code != "warning" {
+			return refusal
+		}
+	}
+	// The exit status of "status" is the health.
+	if err != nil && (args[0] != "status" || len(stdout) == 0) {
+		return fmt.Errorf("dstctl %s: %w: %s", args[0], err, bytes.TrimSpace(stderr))
+	}
+	if result == nil {
+		return nil
+	}
+	return json.Unmarshal(stdout, result)
+}
+
+// Run runs a command of dstctl that changes something, and logs it with the whole of its error.
+func (h *Host) Run(args ...string) error {
+	err := h.Query(nil, args...)
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		slog.Info("dstctl has refused", "args", strings.Join(args, " "), "code", refusal.Code, "text", refusal.Text)
+	} else {
+		slog.Info("dstctl", "args", strings.Join(args, " "), "error", err)
+	}
+	return err
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package dstctl
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+)
+
+// Volume is a volume that runs or stands by on this machine. Sizes are in bytes.
+type Volume struct {
+	UUID         string
+	State        string
+	Reason       string
+	Size         int64
+	Written      int64
+	Major, Minor int
+	Generation   int64
+	Shared       bool
+	Client       bool
+	Standbys     int
+	Moving       bool
+	HasVotes     bool  `json:"has_votes"`
+	LeastCopies  int   `json:"least_copies"`
+	QuiesceMS    int   `json:"quiesce_ms"`
+	ScrubDone    int64 `json:"scrub_done"`
+	ScrubTotal   int64 `json:"scrub_total"`
+	LastScrub    int64 `json:"last_scrub_time"`
+	Nodes        []Node
+	// Only Status sets these.
+	Health   string
+	Problems []struct{ Text string }
+}
+
+// Node is a member of a Volume.
+type Node struct {
+	Index   int
+	Where   string
+	State   string
+	Witness bool
+	Leaving bool
+}
+
+// IsPrimary returns true if the volume, which may be nil, runs here.
+func (v *Volume) IsPrimary() bool { return v != nil && v.State != "standby" && v.State != "fenced" }
+
+// Serves returns true if this machine is the primary, with a quorum and a copy in sync.
+func (v *Volume) Serves() bool { return v.IsPrimary() && v.HasVotes && v.LeastCopies > 0 }
+
+// Device returns the path of the block device.
+func (v *Volume) Device() (string, error) {
+	link, err := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", v.Major, v.Minor))
+	if err != nil {
+		return "", fmt.Errorf("the volume has no device yet: %w", err)
+	}
+	return "/dev/" + filepath.Base(link), nil
+}
+
+// Show returns a volume of this machine, or nil if it has none of that name. It reads no disk.
+func (h *Host) Show(name string) (*Volume, error) {
+	v := new(Volume)
+	err := h.Query(v, "volume", "show", name)
+	if Code(err) == NotFound {
+		return nil, nil
+	}
+	return v, err
+}
+
+// Status is like Show for a volume that runs here, with its health. It reads all exports.
+func (h *Host) Status(name string) (*Volume, error) {
+	var all []*Volume
+	if err := h.Query(&all, "status", name); err != nil {
+		return nil, err
+	}
+	if len(all) != 1 {
+		return nil, fmt.Errorf("dstctl status knows %d volumes called %s", len(all), name)
+	}
+	return all[0], nil
+}
+
+// Pool is the pool of this machine, with its logical volumes.
+type Pool struct {
+	Pool struct {
+		Thin, Listen, Key, Fault string
+		Free                     int64
+		DataPercent              int `json:"data_percent"`
+		MetadataPercent          int `json:"metadata_percent"`
+	}
+	Copies, Snapshots []Copy
+}
+
+// AddressOf returns the address at which other machines reach a copy.
+func (p *Pool) AddressOf(name string) string {
+	if p.Pool.Key == "" {
+		return p.Pool.Listen + "/" + name
+	}
+	return "dst+tls" + strings.TrimPrefix(p.Pool.Listen, "dst") + "/" + name + "?key=" + p.Pool.Key
+}
+
+// Copy is a copy or a snapshot in a pool: its "name", its "size" and its tags.
+type Copy map[string]any
+
+// Text returns a tag; empty if there is none.
+func (c Copy) Text(key string) string {
+	text, _ := c[key].(string)
+	return text
+}
+
+// Number returns a tag or the size; 0 if there is none.
+func (c Copy) Number(key string) int64 {
+	if number, ok := c[key].(float64); ok {
+		return int64(number)
+	}
+	number, _ := strconv.ParseInt(c.Text(key), 10, 64)
+	return number
+}
+
+// Find returns the entry with this name, or nil.
+func Find(all []Copy, name string) Copy {
+	for _, c := range all {
+		if c.Text("name") == name {
+			return c
+		}
+	}
+	return nil
+}
