@@ -123,10 +123,10 @@ static bool is_refused(const struct dstb_node *node)
 	return err == -ECONNREFUSED || err == -ENOENT;
 }
 
-/* Returns true if the seconds in @losses follow each other without a break. */
+/* Returns true if @losses has some seconds, and they follow each other without a break. */
 static bool is_one_run(u32 losses)
 {
-	return !(losses & (losses + (losses & -losses)));
+	return losses && !(losses & (losses + (losses & -losses)));
 }
 
 /*
