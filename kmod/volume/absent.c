@@ -29,14 +29,13 @@ void dstb_leave_out(struct assembly *as, struct dstb_candidate *c, const char *f
 }
 
 /* The next attempt asks the late nodes again, and gives them the usual time. */
-static int be_patient(const struct assembly *as, struct dstb_volume_config *cfg)
+static int be_patient(const struct assembly *as)
 {
 	u32 i;
 
-	cfg->patient = true;
 	for (i = 0; i < as->nr; i++)
 		if (as->left_out[i].late)
-			as->left_out[i] = (struct dstb_left_out) {};
+			as->left_out[i] = (struct dstb_left_out) { .awaited = true };
 	return -ERESTART;
 }
 
@@ -44,7 +43,7 @@ static int be_patient(const struct assembly *as, struct dstb_volume_config *cfg)
  * A copy in sync that is left out misses writes, so it is worth waiting for. But a claim on silent
  * nodes expects a dead machine. Returns 0 or -ERESTART, after an election.
  */
-int dstb_check_late(const struct assembly *as, struct dstb_volume_config *cfg)
+int dstb_check_late(const struct assembly *as, const struct dstb_volume_config *cfg)
 {
 	const struct dstb_record *record = &as->best->super->label.record;
 	u32 index, i;
@@ -55,7 +54,7 @@ int dstb_check_late(const struct assembly *as, struct dstb_volume_config *cfg)
 		index = dstb_record_find(record, cfg->nodes[i].id);
 		if (index == record->nr ||
 		    (!dstb_record_is_witness(record, index) && dstb_record_in_sync(record, index)))
-			return be_patient(as, cfg);
+			return be_patient(as);
 	}
 	return 0;
 }
@@ -110,8 +109,7 @@ bool dstb_leave_out_heard(struct assembly *as, u32 ms)
 }
 
 /* Returns the error of an attempt that has failed with @err, given the nodes that it left out. */
-int dstb_judge_refusal(const struct assembly *as, struct dstb_volume_config *cfg, int err,
-		       struct dstb_errmsg *errmsg)
+int dstb_judge_refusal(const struct assembly *as, int err, struct dstb_errmsg *errmsg)
 {
 	u32 i;
 
@@ -126,6 +124,6 @@ int dstb_judge_refusal(const struct assembly *as, struct dstb_volume_config *cfg
 	}
 	for (i = 0; i < as->nr; i++)
 		if (as->left_out[i].late)
-			return be_patient(as, cfg);
+			return be_patient(as);
 	return err;
 }

@@ -40,7 +40,9 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 		c->ep = dstb_endpoint_alloc(&as->vol->set.endpoints, &cfg->nodes[i].at, i);
 		if (!c->super || !c->ep)
 			return -ENOMEM;
-		c->ep->hurry = !cfg->patient;
+		/* Who accepts a risk needs each node. A standby names only those that answer. */
+		c->ep->hurry = !cfg->left_out[i].awaited && !cfg->risk &&
+			       !dstb_is_standby_claim(cfg);
 	}
 	dstb_inspect_all(as->all, as->nr);
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
@@ -88,7 +90,8 @@ static void leave_out_others(struct assembly *as, const uuid_t *uuid)
 			dstb_leave_out(as, c, "node %u belongs to volume '%s', not to '%s'", i,
 				       c->super->name, name);
 		else
-			dstb_leave_out(as, c, "node %u belongs to another volume with this name", i);
+			dstb_leave_out(as, c, "node %u belongs to another volume with this name",
+				       i);
 	}
 }
 
@@ -106,8 +109,8 @@ static void leave_out_far_ahead(struct assembly *as)
 		if (as->labels[i] && i != top)
 			others = max(others, as->labels[i]->promised);
 	if (others && dstb_term_is_far_ahead(as->labels[top]->promised, others))
-		dstb_leave_out(as, &as->all[top], "the superblock of node %u is damaged: term too high",
-			       top);
+		dstb_leave_out(as, &as->all[top],
+			       "the superblock of node %u is damaged: term too high", top);
 }
 
 /* Returns -ERESTART if there are more nodes to ask. Who accepts a risk must name each node. */
@@ -591,7 +594,7 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 	as.labels = kcalloc(as.nr, sizeof(*as.labels), GFP_KERNEL);
 	err = as.labels && error ? assemble(&as, cfg, errmsg) : -ENOMEM;
 	if (err)
-		err = dstb_judge_refusal(&as, cfg, err, errmsg);
+		err = dstb_judge_refusal(&as, err, errmsg);
 	if (err && as.best && !cfg->rescue.dry_run)
 		dstb_store_later_forks(&as);
 	kfree(as.labels);

@@ -494,8 +494,6 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 			  "node %u can't be reached, or has heard a primary lately", i);
 		cfg->left_out[i].unnamed = cfg->risk;
 	}
-	/* Who accepts a risk needs each node, and a standby names only those that answer. */
-	cfg->patient = cfg->risk || dstb_is_standby_claim(cfg);
 	/* A node that fails a step counts as missing, and the election runs again. */
 	do {
 		err = make_once(net, cfg, assemble, volp, errmsg);

@@ -19,6 +19,7 @@ struct seq_file;
  * @why:	the reason; empty if the node is not left out
  * @unreachable: no export has answered at its address
  * @late:	it has not answered in a hurry
+ * @awaited:	it was late, and is needed, so it gets the usual time
  * @heard:	it has heard a writer lately
  * @unnamed:	the operator has left it out of a forced assembly, so @why is no error
  */
@@ -26,6 +27,7 @@ struct dstb_left_out {
 	char why[DSTB_MSG_LEN];
 	bool unreachable;
 	bool late;
+	bool awaited;
 	bool heard;
 	bool unnamed;
 };
@@ -111,7 +113,6 @@ struct dstb_rescue {
  *		this. Has room for DSTB_MAX_NODES: an assembly adds those that the superblocks name
  * @left_out:	for each of @nodes, why the assembly goes on without it
  * @changes:	how often the assembly has begun again, because a superblock had changed
- * @patient:	the assembly waits for nodes that do not answer at once
  */
 struct dstb_volume_config {
 	char name[DSTB_VOLUME_NAME_LEN];
@@ -141,7 +142,6 @@ struct dstb_volume_config {
 	struct dstb_node_config *nodes;
 	struct dstb_left_out *left_out;
 	u32 changes;
-	bool patient;
 };
 
 static inline bool dstb_is_standby_claim(const struct dstb_volume_config *cfg)

@@ -677,7 +677,7 @@ struct dst_volume_scrub_opts {
 	bool has_wrong;	/* with repair and parity: one node is wrong, and the others are right */
 	uint8_t wrong;	/* its number */
 	bool accept;	/* end the warning about data that was copied in doubt */
-	bool reserved[1];
+	bool reserved;
 };
 
 /**
