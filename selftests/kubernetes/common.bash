@@ -19,5 +19,5 @@ needs_kubernetes() {
 	touch "$conda/done"
 }
 
-# build_tools [PACKAGE...]: builds these programs of sidecars/go.mod, or all, into $bin
-build_tools() { GOBIN=$bin "$driver/go" -C "$project/selftests/kubernetes/sidecars" install -ldflags=-s "${@:-tool}"; }
+# build_tools PACKAGE...: builds these programs of sidecars/go.mod into $bin. "tool" stands for all
+build_tools() { GOBIN=$bin "$driver/go" -C "$project/selftests/kubernetes/sidecars" install -ldflags=-s "$@"; }
