@@ -286,10 +286,6 @@ static bool metadata_rots(struct event *e)
 	disk_command(disk, "%s %u 1", e->c % 2 ? "garble" : "bad",
 		     data_start() - DATA_START + sectors[part]);
 	oracle_rot(disk, BIT(part));
-	if (part < 2 && superblock_is_torn(disk, !part)) {
-		say("    its other superblock is torn");
-		oracle_rot(disk, BIT(!part));
-	}
 	return true;
 }
 

@@ -651,7 +651,6 @@ void snapshots_init(u64 seed);
 bool quiesce_begins(struct event *e);
 void quiesce_ends(struct event *e);
 /* Now and then, takes snapshots of some disks and checks them. Call this often. */
-bool superblock_is_torn(unsigned int disk, unsigned int copy);
 void snapshots_watch(void);
 
 /* ---- schedule.c ---- */

@@ -195,58 +195,27 @@ static void check_snapshots(typeof(*last) known, unsigned int fresh)
 
 /* ---- the watch ---- */
 
-/* Returns what a disk has in one of its superblocks, until the next call; or NULL. */
-static struct dst_disk_super *peek_superblock(unsigned int disk, unsigned int copy, size_t bytes)
+/* A snapshot without this generation in either superblock is not worth its time. */
+static bool has_generation(unsigned int disk, u64 generation)
 {
-	static u64 buf[(DST_DISK_SUPER_SECTORS << SECTOR_SHIFT) / sizeof(u64)];
-	off_t sector = data_start() - DATA_START + copy * DST_DISK_SUPER_SECTORS;
+	union {
+		struct dst_disk_super super;
+		char sectors[4096];
+	} buf;
+	off_t sector = data_start() - DATA_START;
+	bool has = false;
 	char path[64];
-	bool got;
-	int fd;
+	int fd, copy;
 
 	snprintf(path, sizeof(path), "/sys/kernel/debug/simdisk/%u/contents", disk);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		fail("%s: %s", path, strerror(errno));
-	got = bytes <= sizeof(buf) &&
-	      pread(fd, buf, bytes, sector << SECTOR_SHIFT) == (ssize_t)bytes;
+	for (copy = 0; copy < DST_DISK_COPIES; copy++, sector += DST_DISK_SUPER_SECTORS)
+		has |= pread(fd, &buf, sizeof(buf), sector << SECTOR_SHIFT) == sizeof(buf) &&
+		       le64toh(buf.super.gen.index) == generation;
 	close(fd);
-	return got ? (void *)buf : NULL;
-}
-
-/* Returns true if a power cut has left only a part of a write in that superblock. */
-bool superblock_is_torn(unsigned int disk, unsigned int copy)
-{
-	struct dst_disk_super *super = peek_superblock(disk, copy, 4096);
-	size_t bytes = super ? le32toh(super->bytes) : 0, i;
-	uint32_t stored, crc = ~0U;
-
-	if (bytes < sizeof(*super))
-		return false;
-	super = peek_superblock(disk, copy, (bytes + 4095) & ~4095UL);
-	if (!super)
-		return false;
-	stored = le32toh(super->crc);
-	super->crc = 0;
-	for (i = 0; i < 8 * bytes; i++) {
-		crc ^= ((unsigned char *)super)[i / 8] >> i % 8 & 1;
-		crc = crc >> 1 ^ (crc & 1 ? 0x82f63b78 : 0);
-	}
-	return ~crc != stored;
-}
-
-/* A snapshot without this generation in either superblock is not worth its time. */
-static bool has_generation(unsigned int disk, u64 generation)
-{
-	const struct dst_disk_super *super;
-	unsigned int copy;
-
-	for (copy = 0; copy < DST_DISK_COPIES; copy++) {
-		super = peek_superblock(disk, copy, 4096);
-		if (super && le64toh(super->gen.index) == generation)
-			return true;
-	}
-	return false;
+	return has;
 }
 
 void snapshots_watch(void)
