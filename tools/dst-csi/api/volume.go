@@ -146,7 +146,7 @@ type VolumeStatus struct {
 
 // Copy is the logical volume of a node.
 type Copy struct {
-	// Address is that of its export; empty if it has none.
+	// Address is that of its export; empty until it has had one.
 	Address string `json:"address"`
 	// Size is that of the largest volume that it can hold, in bytes.
 	Size int64 `json:"size"`

@@ -19,12 +19,16 @@ type machine struct {
 	name     string
 	labels   map[string]string
 	silence  time.Duration
+	quiet    bool // see liveness.isQuiet
 	deleted  bool // it has no Node
 	cordoned bool
 	evacuate bool
 }
 
 func (m *machine) isAway() bool { return m.silence >= lateTime }
+
+// mayBeAway is also true while so many machines are silent that none of them counts as away.
+func (m *machine) mayBeAway() bool { return m.isAway() || m.quiet }
 
 // cluster is the state of all machines and volumes at one moment.
 type cluster struct {

@@ -138,7 +138,7 @@ func (c *Controller) read(ctx context.Context) (*cluster, error) {
 	state := &cluster{machines: map[string]*machine{}, volumes: volumes.Items, snapshots: snapshots.Items, now: time.Now()}
 	known := func(name string) *machine {
 		if state.machines[name] == nil {
-			state.machines[name] = &machine{name: name, deleted: true, silence: c.liveness.silence(name)}
+			state.machines[name] = &machine{name: name, deleted: true, silence: c.liveness.silence(name), quiet: c.liveness.isQuiet(name)}
 		}
 		return state.machines[name]
 	}

@@ -28,6 +28,7 @@ type pulse struct {
 	renewal time.Time     // as its Lease says
 	heard   time.Time     // when that has changed
 	silence time.Duration // that counts
+	quiet   time.Duration // since then, whether the other agents were heard or not
 }
 
 // observe takes the time of renewal of each machine's Lease; zero if it has none. Call it
@@ -64,12 +65,22 @@ func (l *liveness) observe(now time.Time, renewals map[string]time.Time) {
 		}
 	}
 	for _, p := range l.machines {
+		p.quiet += passed
 		if now.Sub(p.heard) < heardTime {
 			p.silence = now.Sub(p.heard)
 		} else if heard > 0 && 2*heard >= others-1 {
 			p.silence += passed
 		}
 	}
+}
+
+// isQuiet returns true if a Lease is old, also in an outage. That is no reason to act against its
+// machine. But nothing may be called healthy that depends on it.
+func (l *liveness) isQuiet(machine string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := l.machines[machine]
+	return p != nil && p.quiet >= 2*lateTime
 }
 
 // silence returns for how long a machine is known to be silent.

@@ -18,7 +18,7 @@ func (c *Controller) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	family := func(name, help string) { fmt.Fprintf(w, "# HELP %s %s\n# TYPE %[1]s gauge\n", name, help) }
 	family("dst_csi_machine_away", "1 if its agent does not renew its Lease")
 	for name, m := range state.machines {
-		fmt.Fprintf(w, "dst_csi_machine_away{machine=%q} %d\n", name, rank(m.isAway()))
+		fmt.Fprintf(w, "dst_csi_machine_away{machine=%q} %d\n", name, rank(m.mayBeAway()))
 	}
 	family("dst_csi_volume_health", "1 for the health that 'kubectl get dstvolumes' shows")
 	for i := range state.volumes {

@@ -176,7 +176,7 @@ func (c *cluster) recall(v *api.DstVolume, lost int, patience time.Duration) str
 // fails returns true if the node on a machine may not work, whatever the last report says.
 func (c *cluster) fails(v *api.DstVolume, name string) bool {
 	m := c.machine(name)
-	return m.isAway() || m.Address == "" || m.Problem != "" || v.Status.Copies[name].Error != ""
+	return m.mayBeAway() || m.Address == "" || m.Problem != "" || v.Status.Copies[name].Error != ""
 }
 
 func (c *cluster) addNode(v *api.DstVolume, witness bool) string {
@@ -232,7 +232,7 @@ func (c *cluster) judge(v *api.DstVolume) (health, problem string) {
 		if text := v.Status.Copies[n.Machine].Error; text != "" && n.Phase == api.Wanted {
 			problem = n.Machine + ": " + text
 		}
-		if m := c.machine(n.Machine); r.Member(n.Machine) != nil && (m.isAway() || m.Address == "") {
+		if m := c.machine(n.Machine); r.Member(n.Machine) != nil && (m.mayBeAway() || m.Address == "") {
 			away = append(away, n.Machine)
 		} else if r.Member(n.Machine) != nil && m.Problem != "" {
 			problem = n.Machine + ": " + m.Problem

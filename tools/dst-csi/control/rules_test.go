@@ -172,6 +172,26 @@ func TestDrainsLeaveEachVolumeEnough(t *testing.T) {
 	}
 }
 
+// No machine counts as away if most of them fail at once. Their volumes are down all the same.
+func TestOutageOfMostMachinesIsNotHealthy(t *testing.T) {
+	var l liveness
+	c := clusterOf(1, 1, 1, 1)
+	v := c.add("n0", "n1", "n2")
+	renewals := map[string]time.Time{"n0": c.now, "n1": c.now, "n2": c.now, "n3": c.now}
+	for _, phase := range []struct {
+		renews func(string) bool
+		health string
+	}{{func(string) bool { return true }, "healthy"}, {func(name string) bool { return name == "n3" }, "down"}} {
+		play(&l, &c.now, 10*time.Second, renewals, phase.renews)
+		for name, m := range c.machines {
+			m.silence, m.quiet = l.silence(name), l.isQuiet(name)
+		}
+		if health, _ := c.judge(v); health != phase.health {
+			t.Fatalf("it is %s, not %s", health, phase.health)
+		}
+	}
+}
+
 func TestOldReportDoesNotMakeHealthy(t *testing.T) {
 	c := clusterOf(1, 1, 1)
 	v := c.add("n0", "n1", "n2")
