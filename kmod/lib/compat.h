@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Every difference between the kernels that DST supports (6.12 and newer), and nothing else.
+ * Every difference between the kernels that DST supports (6.12 and newer), and nothing else. A
+ * difference shows by a macro of the kernel, or by a probe in probes.c.
  */
 #ifndef _DSTB_COMPAT_H
 #define _DSTB_COMPAT_H
 
 #include <linux/bio.h>
 #include <linux/blkdev.h>
-#include <linux/fs_struct.h>
 #include <linux/btf.h>
 #include <linux/dcache.h>
 #include <linux/fs.h>
@@ -18,10 +18,11 @@
 #include <linux/raid/pq.h>
 #include <linux/raid/xor.h>
 #include <linux/socket.h>
-#include <linux/version.h>
 #include <linux/workqueue.h>
 #include <net/net_namespace.h>
 #include <net/netlink.h>
+
+#include "probes.h"
 
 /*
  * Debian's kernels zero all stack variables. This exempts a large variable on the path of each
@@ -42,17 +43,16 @@
 #define NLA_POLICY_MAX_LEN(_len) NLA_POLICY_MAX(NLA_BINARY, _len)
 #endif
 
-/* Addresses of no fixed size got a type of their own in 6.19. */
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 19, 0)
-typedef struct sockaddr_unsized dstb_sockaddr;
-#else
-typedef struct sockaddr dstb_sockaddr;
-#endif
+/* Addresses of no fixed size got a type of their own in 6.19. The result suits both types. */
+static inline void *dstb_sockaddr(struct sockaddr_storage *ss)
+{
+	return ss;
+}
 
 /* 6.17 added a limit for zeroes that unmap. It must be 0 or equal max_write_zeroes_sectors. */
 static inline void dstb_limits_plain_zeroes(struct queue_limits *lim)
 {
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 17, 0)
+#ifdef DSTB_HAS_UNMAP_ZEROES
 	lim->max_hw_wzeroes_unmap_sectors = 0;
 #endif
 }
@@ -79,7 +79,7 @@ static inline void dstb_xor(void *to, void **sources, u32 nr, u32 bytes)
 static inline void dstb_hrtimer_setup(struct hrtimer *timer,
 				      enum hrtimer_restart (*fn)(struct hrtimer *timer))
 {
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 13, 0)
+#ifdef DSTB_HAS_HRTIMER_SETUP
 	hrtimer_setup(timer, fn, CLOCK_MONOTONIC, HRTIMER_MODE_REL);
 #else
 	hrtimer_init(timer, CLOCK_MONOTONIC, HRTIMER_MODE_REL);
@@ -133,7 +133,7 @@ static inline void dstb_paths_end(struct fs_struct *own)
  */
 static inline struct dentry *dstb_start_removing(struct dentry *parent, struct dentry *child)
 {
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 19, 0)
+#ifdef DSTB_HAS_START_REMOVING
 	return start_removing_dentry(parent, child);
 #else
 	inode_lock_nested(d_inode(parent), I_MUTEX_PARENT);
@@ -151,7 +151,7 @@ static inline struct dentry *dstb_start_removing(struct dentry *parent, struct d
  */
 static inline void dstb_end_removing(struct dentry *parent, struct dentry *child)
 {
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 19, 0)
+#ifdef DSTB_HAS_START_REMOVING
 	end_removing(child);
 #else
 	inode_unlock(d_inode(parent));

@@ -402,7 +402,7 @@ int dstb_transport_connect(struct net *net, const struct dstb_addr *addr, unsign
 	(*sockp)->sk->sk_rcvtimeo = msecs_to_jiffies(POLL_MS);
 	do {
 		own = dstb_paths_begin(); /* the address of a UNIX socket is a path */
-		err = kernel_connect(*sockp, (dstb_sockaddr *)&ss, addr->len, 0);
+		err = kernel_connect(*sockp, dstb_sockaddr(&ss), addr->len, 0);
 		dstb_paths_end(own);
 		/* The next call continues the same attempt. */
 		if (err != -EINPROGRESS && err != -EALREADY && err != -EAGAIN)
@@ -440,7 +440,7 @@ int dstb_transport_listen(struct net *net, const struct dstb_addr *addr, struct 
 	if (transports[addr->transport].listen)
 		err = transports[addr->transport].listen(*sockp, addr);
 	if (!err)
-		err = kernel_bind(*sockp, (dstb_sockaddr *)&ss, addr->len);
+		err = kernel_bind(*sockp, dstb_sockaddr(&ss), addr->len);
 	if (err) {
 		sock_release(*sockp);
 		return err;
