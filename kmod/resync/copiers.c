@@ -242,6 +242,6 @@ void dstb_sync_obey_limit(struct dstb_sync *sync)
 	}
 	/* Sleeps take too long, so a little time may be made up. */
 	now = ktime_get_ns();
-	sync->paid_ns = clamp(due, now - SLEEP_MS * NSEC_PER_MSEC, now);
+	sync->paid_ns = clamp(due, now - min_t(u64, now, SLEEP_MS * NSEC_PER_MSEC), now);
 	sync->owed = 0;
 }
