@@ -50,11 +50,11 @@ modules:
 	$(Q)btf=$$(kmod/find-btf "$(KDIR)" "$(CURDIR)/kmod/.tmp_btf") && \
 	if [ "$$btf" != "$(KDIR)/vmlinux" ]; then set -- DST_BTF="$$btf" 'cmd_btf_ko=$(btf_command)'; fi && \
 	$(kbuild) "$$@" modules
-	$(Q)for section in .BTF .BTF.base .BTF_ids; do \
+	$(Q)for section in .BTF .BTF_ids; do \
 		readelf -SW kmod/dstblk.ko | grep -qF " $$section " && continue; \
 		rm -f kmod/dstblk.ko; \
 		echo "make: dstblk.ko got no $$section section, so no policy could ever register: the kernel needs" \
-			"CONFIG_DEBUG_INFO_BTF_MODULES, and this machine needs pahole 1.26 or newer" >&2; \
+			"CONFIG_DEBUG_INFO_BTF_MODULES, and this machine needs pahole" >&2; \
 		exit 1; \
 	done
 
@@ -92,7 +92,7 @@ install-dkms:
 	install -m 644 Makefile "$$folder/" && \
 	install -D -m 755 kmod/find-btf "$$folder/kmod/find-btf" && \
 	sed 's/@VERSION@/$(version)/' dkms.conf.in > "$$folder/dkms.conf" && \
-	find kmod \( -name Kbuild -o -name '*.[ch]' ! -name '*.mod.c' \) -exec install -D -m 644 {} "$$folder/{}" \;
+	find kmod \( -name Kbuild -o -name '*.[ch]' ! -name '*.mod.c' ! -name probes.h \) -exec install -D -m 644 {} "$$folder/{}" \;
 
 # Removes the module of every kernel. Keeps modules that DKMS installed, and the configuration in /etc/dst.
 uninstall:
@@ -106,7 +106,7 @@ uninstall:
 	done
 
 deb:
-	$(Q)selftests/vm/deb build
+	$(Q)selftests/vm/deb build $(DEB_ARCH)
 
 csi:
 	$(Q)tools/dst-csi/build program build/dst-csi
@@ -158,11 +158,12 @@ lint:
 
 fuzz:
 	$(Q)selftests/fuzz/run $(FUZZ_SECONDS)
+	$(Q)selftests/fuzz/kernel/run $(FUZZ_SECONDS)
 
 clean:
 	$(Q)if [ -e "$(KDIR)/Makefile" ]; then $(kbuild) clean; else \
 		find kmod \( -name '*.o' -o -name '*.ko' -o -name '*.mod' -o -name '*.mod.c' -o -name '.*.cmd' -o -name '.*.d' \
-			-o -name Module.symvers -o -name modules.order -o -name .tmp_btf \) -delete; fi
+			-o -name Module.symvers -o -name modules.order -o -name .tmp_btf -o -name probes.h \) -delete; fi
 	$(Q)for folder in $(foreach user,$(users),$(dir-$(user))) selftests; do \
 		[ ! -e $$folder/Makefile ] || $(sub) -C $$folder clean || exit; done
 
@@ -203,7 +204,7 @@ help:
 	@echo '  demo-native      the same on this machine, without a VM; needs the packages for the build'
 	@echo '  bench            waiting times, rates and instructions of DST and its peers; SITUATIONS=NAME... selects'
 	@echo '  lint             checkpatch, sparse, kernel-doc, shellcheck, codespell, mandoc, gcc -fanalyzer, unit tests, install'
-	@echo '  fuzz             fuzzes the superblock and protocol parsers (libFuzzer, ASan, UBSan)'
+	@echo '  fuzz             fuzzes the parsers, dst-serve, and the target, initiator and netlink of the module (libFuzzer)'
 	@echo
 	@echo 'Variables:'
 	@echo '  KDIR=$(KDIR)'
@@ -211,6 +212,7 @@ help:
 	@echo '  RESOLVE_BTFIDS=  full path of this program of the kernel, if KDIR lacks it'
 	@echo '  PREFIX=/usr      where to install'
 	@echo '  DESTDIR=         root of the installation, for packages'
+	@echo '  DEB_ARCH=arm64   deb: packages for that architecture'
 	@echo '  V=1              print the commands'
 	@echo '  WERROR=1         warnings are errors (the tests use this)'
 	@echo '  FAULT_POINTS=1   a module in which root can inject faults; only for tests'

@@ -13,7 +13,7 @@ else
 endif
 
 VERSION := $(shell sed -n 's/^.define DST_VERSION "\(.*\)"/\1/p' ../kmod/version.h)
-SONAME := libdstbpf.so.0
+SONAME := libdstbpf.so.1
 ifeq ($(origin CC),default)
   CC := gcc
 endif
@@ -29,7 +29,7 @@ ifeq ($(WERROR),1)
   override CFLAGS += -Werror
 endif
 
-sources := handle.c error.c netlink.c netlink_addr.c netlink_gen.c decode.c addr.c policy.c trial.c volume.c node.c export.c rule.c event.c stats.c
+sources := handle.c error.c netlink.c netlink_addr.c netlink_gen.c decode.c addr.c policy.c policy_log.c trial.c volume.c node.c export.c rule.c event.c stats.c
 headers := include/dst/dst.h include/dst/dst_events.h include/dst/dst_export.h include/dst/dst_node.h include/dst/dst_trial.h include/dst/dst_info.h ../kmod/uapi/dst_netlink.h ../kmod/uapi/dst_policy.h
 shared := $(sources:%.c=build/%.pic.o)
 static := $(sources:%.c=build/%.o)

@@ -3,6 +3,7 @@
  * Handles and options.
  */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +12,17 @@
 const char *dst_version(void)
 {
 	return DST_VERSION;
+}
+
+const char *dst_module_version(struct dst_handle *handle)
+{
+	FILE *file = fopen("/sys/module/dstblk/version", "re");
+
+	if (!file || fscanf(file, "%31s", handle->module) != 1)
+		*handle->module = '\0';
+	if (file)
+		fclose(file);
+	return handle->module;
 }
 
 struct dst_handle *dst_handle__new(void)

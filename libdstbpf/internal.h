@@ -69,6 +69,7 @@ typedef int (*dsti_visit_fn)(struct dsti_pool *pool, const struct nlmsghdr *nlh,
 
 /* netlink.c */
 int dsti_connect(struct dst_handle *handle);
+int dsti_module_lacks(struct dst_handle *handle, const char *what);
 int dsti_find_family(struct dst_handle *handle);
 struct nlmsghdr *dsti_request(struct dst_handle *handle, uint8_t cmd, uint16_t flags, size_t *size);
 int dsti_talk(struct dst_handle *handle, struct nlmsghdr *request, struct dsti_answer *answer);
@@ -142,6 +143,9 @@ int dsti_borrow_policy(struct dst_handle *handle, const char *what,
 		       char name[static DST_POLICY_NAME_MAX + 1], struct bpf_link **link);
 void dsti_return_policy(struct dst_handle *handle, const char *name, struct bpf_link *link);
 int dsti_require_policy(struct dst_handle *handle, const char *name);
+
+/* policy_log.c */
+int dsti_explain_load(struct dst_handle *handle, const char *path, int err);
 
 /* netlink_addr.c */
 bool dsti_put_addr(struct nlmsghdr *nlh, size_t size, uint16_t type, const struct dst_addr *addr);

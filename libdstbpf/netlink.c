@@ -66,6 +66,22 @@ static bool take_message(struct dst_handle *handle, const struct nlmsghdr *nlh)
 	return true;
 }
 
+/* Returns true if netlink itself has refused a command or an attribute that the module lacks. */
+static bool is_unknown(const struct dst_handle *handle, int err, const struct nlattr **tb)
+{
+	if (err == -EOPNOTSUPP)
+		return !tb[NLMSGERR_ATTR_MSG];
+	return err == -EINVAL && tb[NLMSGERR_ATTR_OFFS] && !tb[NLMSGERR_ATTR_POLICY] &&
+	       !*handle->message;
+}
+
+int dsti_module_lacks(struct dst_handle *handle, const char *what)
+{
+	return dsti_error(handle, -EOPNOTSUPP,
+			  "%s needs a newer module: the one that runs has version %s, and this program has %s. An upgraded module runs after the next reboot",
+			  what, dst_module_version(handle), DST_VERSION);
+}
+
 /*
  * @tb has the details of the error. The kernel's generic checks of a value add its policy. Their
  * message does not name the attribute, unlike the messages of the module.
@@ -76,9 +92,11 @@ static int refusal(struct dst_handle *handle, int err, const struct nlmsghdr *re
 	const char *message = message_of(handle, tb);
 	char path[64] = "";
 
-	if (tb[NLMSGERR_ATTR_POLICY] && tb[NLMSGERR_ATTR_OFFS])
+	if (tb[NLMSGERR_ATTR_OFFS])
 		attr_path(request, dsti_u32(tb[NLMSGERR_ATTR_OFFS]), path, sizeof(path));
-	if (*path)
+	if (request->nlmsg_type != GENL_ID_CTRL && is_unknown(handle, err, tb))
+		return dsti_module_lacks(handle, *path ? path : "this command");
+	if (*path && tb[NLMSGERR_ATTR_POLICY])
 		return dsti_error(handle, err, "%s: the kernel refuses its value (%s)", path,
 				  message);
 	if (*message)

@@ -77,6 +77,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_MACHINE_NEEDED, "machine-needed", NULL },
 	{ DST_A_NODE_ZONE_NEEDED, "zone-needed", NULL },
 	{ DST_A_NODE_CREDIBLE, "credible", NULL },
+	{ DST_A_NODE_RELEASE, "release", NULL },
 	{ 0 },
 };
 
@@ -205,6 +206,12 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_ACCEPT, "accept", NULL },
 	{ DST_A_VOLUME_IF_SILENT_MS, "if-silent-ms", NULL },
 	{ DST_A_VOLUME_CLIENT, "client", NULL },
+	{ DST_A_VOLUME_COMPATIBLE, "compatible", NULL },
+	{ DST_A_VOLUME_FORMAT, "format", NULL },
+	{ DST_A_VOLUME_UPGRADABLE, "upgradable", NULL },
+	{ DST_A_VOLUME_RELEASE, "release", NULL },
+	{ DST_A_VOLUME_PRIMARY_RELEASE, "primary-release", NULL },
+	{ DST_A_VOLUME_STANDBY_RELEASE, "standby-release", NULL },
 	{ 0 },
 };
 
@@ -217,6 +224,7 @@ static const struct dsti_attr_name session_names[] = {
 	{ DST_A_SESSION_IN_FLIGHT, "in-flight", NULL },
 	{ DST_A_SESSION_PEER, "peer", NULL },
 	{ DST_A_SESSION_PEER_NAME, "peer-name", NULL },
+	{ DST_A_SESSION_RELEASE, "release", NULL },
 	{ 0 },
 };
 
@@ -258,6 +266,7 @@ static const struct dsti_attr_name policy_names[] = {
 	{ DST_A_POLICY_VOLUMES, "volumes", NULL },
 	{ DST_A_POLICY_DESCRIPTION, "description", NULL },
 	{ DST_A_POLICY_PARAMETERS, "parameters", NULL },
+	{ DST_A_POLICY_REFUSAL, "refusal", NULL },
 	{ 0 },
 };
 
@@ -400,6 +409,8 @@ const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 		return volume_names;
 	case DST_CMD_VOLUME_RESCUE:
 		return volume_names;
+	case DST_CMD_VOLUME_UPGRADE:
+		return volume_names;
 	}
 	return NULL;
 }
@@ -463,6 +474,8 @@ const char *dst_rejection__name(uint32_t value)
 		return "split-brain";
 	case DST_REJECTION_FENCED:
 		return "fenced";
+	case DST_REJECTION_NEWER:
+		return "newer";
 	}
 	return "unknown";
 }
@@ -556,6 +569,10 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 	info->move_reason = "";
 	info->no_failover = "";
 	info->journal_trouble = "";
+	info->format = "";
+	info->release = "";
+	info->primary_release = "";
+	info->standby_release = "";
 	mnl_attr_for_each_payload(attrs.first, attrs.len) {
 		switch (mnl_attr_get_type(attr)) {
 		case DST_A_VOLUME_NAME:
@@ -858,6 +875,21 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_CLIENT:
 			info->client = true;
 			break;
+		case DST_A_VOLUME_FORMAT:
+			info->format = dsti_str(attr);
+			break;
+		case DST_A_VOLUME_UPGRADABLE:
+			info->upgradable = true;
+			break;
+		case DST_A_VOLUME_RELEASE:
+			info->release = dsti_str(attr);
+			break;
+		case DST_A_VOLUME_PRIMARY_RELEASE:
+			info->primary_release = dsti_str(attr);
+			break;
+		case DST_A_VOLUME_STANDBY_RELEASE:
+			info->standby_release = dsti_str(attr);
+			break;
 		}
 	}
 }
@@ -871,6 +903,7 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 	info->where = "";
 	info->reason = "";
 	info->volume = "";
+	info->release = "";
 	mnl_attr_for_each_payload(attrs.first, attrs.len) {
 		switch (mnl_attr_get_type(attr)) {
 		case DST_A_NODE_INDEX:
@@ -1039,6 +1072,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 		case DST_A_NODE_ZONE_NEEDED:
 			info->zone_needed = true;
 			break;
+		case DST_A_NODE_RELEASE:
+			info->release = dsti_str(attr);
+			break;
 		}
 	}
 }
@@ -1189,6 +1225,7 @@ void dsti_decode_session(struct dsti_pool *pool, struct dsti_attrs attrs, struct
 	info->volume = "";
 	info->peer = "";
 	info->peer_name = "";
+	info->release = "";
 	mnl_attr_for_each_payload(attrs.first, attrs.len) {
 		switch (mnl_attr_get_type(attr)) {
 		case DST_A_SESSION_ID:
@@ -1215,6 +1252,9 @@ void dsti_decode_session(struct dsti_pool *pool, struct dsti_attrs attrs, struct
 		case DST_A_SESSION_PEER_NAME:
 			info->peer_name = dsti_str(attr);
 			break;
+		case DST_A_SESSION_RELEASE:
+			info->release = dsti_str(attr);
+			break;
 		}
 	}
 }
@@ -1229,6 +1269,7 @@ void dsti_decode_policy(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 	info->name = "";
 	info->description = "";
 	info->parameters = "";
+	info->refusal = "";
 	mnl_attr_for_each_payload(attrs.first, attrs.len) {
 		switch (mnl_attr_get_type(attr)) {
 		case DST_A_POLICY_NAME:
@@ -1248,6 +1289,9 @@ void dsti_decode_policy(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_POLICY_PARAMETERS:
 			info->parameters = dsti_str(attr);
+			break;
+		case DST_A_POLICY_REFUSAL:
+			info->refusal = dsti_str(attr);
 			break;
 		}
 	}

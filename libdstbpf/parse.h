@@ -24,6 +24,7 @@
  * @family:	number of the netlink family "dst"
  * @group:	number of its multicast group "events"
  * @seq:	sequence number of the last request
+ * @module:	the result of dst_module_version()
  */
 struct dst_handle {
 	char error[512];
@@ -35,6 +36,7 @@ struct dst_handle {
 	uint16_t family;
 	uint32_t group;
 	uint32_t seq;
+	char module[32];
 };
 
 struct dst_addr {

@@ -22,6 +22,7 @@
 #define LOG_SIZE	(1024 * 1024)
 #define TEXT_LEN	1024	/* DSTB_POLICY_TEXT_LEN */
 #define OPS_TYPE	"dstb_policy_ops"
+#define TRIAL		".test"
 
 /* ---- messages of libbpf ---- */
 
@@ -62,25 +63,6 @@ static void capture_end(void)
 	pthread_mutex_unlock(&capture_lock);
 }
 
-/*
- * Gets the line in which the verifier reports the error. It is the last line before the statistics.
- */
-static void verdict(const char *log, char *line, size_t size)
-{
-	const char *end = strstr(log, "\nprocessed "), *begin;
-
-	*line = '\0';
-	while (end && strstr(end + 1, "\nprocessed "))
-		end = strstr(end + 1, "\nprocessed ");
-	if (!end)
-		return;
-	while (end > log && end[-1] == '\n')
-		end--;
-	for (begin = end; begin > log && begin[-1] != '\n'; begin--)
-		;
-	snprintf(line, size, ": %.*s", (int)(end - begin), begin);
-}
-
 /* ---- finding the policy in an object file ---- */
 
 /**
@@ -88,6 +70,7 @@ static void verdict(const char *log, char *line, size_t size)
  * @handle:	gets the errors
  * @path:	path of the object file
  * @pin_dir:	directory for the pin; NULL: keep @link, and pin nothing
+ * @replace:	a loaded policy with its name gets its program
  * @link:	its link, if it is not pinned
  * @obj:	the open object
  * @map:	its struct_ops map
@@ -97,6 +80,7 @@ struct loading {
 	struct dst_handle *handle;
 	char path[PATH_MAX];
 	const char *pin_dir;
+	bool replace;
 	struct bpf_link *link;
 	struct bpf_object *obj;
 	struct bpf_map *map;
@@ -175,25 +159,31 @@ static int find_map(struct loading *load)
 	return 0;
 }
 
-/* Reads a text of the policy into @text. It stays empty if the policy has no such member. */
-static void read_member(const struct loading *load, const char *name, char *text, size_t len)
+/* Returns the value of a member of the policy that has @len bytes, or NULL. */
+static void *find_member(const struct loading *load, const char *name, size_t len)
 {
 	const struct btf *btf = bpf_object__btf(load->obj);
 	const struct btf_type *type = btf__type_by_id(btf, bpf_map__btf_value_type_id(load->map));
-	const char *value;
+	size_t size, offset;
+	char *value = bpf_map__initial_value(load->map, &size);
 	unsigned int i;
-	size_t size;
 
-	value = bpf_map__initial_value(load->map, &size);
 	for (i = 0; value && i < btf_vlen(type); i++) {
-		const struct btf_member *member = &btf_members(type)[i];
-		size_t offset = btf_member_bit_offset(type, i) / 8;
-
-		if (strcmp(btf__name_by_offset(btf, member->name_off), name) || offset + len > size)
-			continue;
-		memcpy(text, value + offset, len);
-		text[len - 1] = '\0';
+		offset = btf_member_bit_offset(type, i) / 8;
+		if (!strcmp(btf__name_by_offset(btf, btf_members(type)[i].name_off), name) &&
+		    offset + len <= size)
+			return value + offset;
 	}
+	return NULL;
+}
+
+/* Reads a text of the policy into @text. It stays empty if the policy has no such member. */
+static void read_member(const struct loading *load, const char *name, char *text, size_t len)
+{
+	const char *value = find_member(load, name, len);
+
+	if (value)
+		snprintf(text, len, "%.*s", (int)len - 1, value);
 }
 
 static int open_policy(struct loading *load)
@@ -211,118 +201,7 @@ static int open_policy(struct loading *load)
 	return err;
 }
 
-/* ---- registering and pinning ---- */
-
-static int name_taken(const struct dst_policy_info *info, void *arg)
-{
-	const char *name = arg;
-
-	return strcmp(info->name, name) ? 0 : 1;
-}
-
-static int check_taken(struct loading *load, const char *pin)
-{
-	int taken = dst_policy__for_each(load->handle, NULL, name_taken, load->name);
-
-	if (taken < 0)
-		return taken;
-	if (taken)
-		return dsti_error(load->handle, -EEXIST, "policy %s is already loaded",
-				  load->name);
-	if (load->pin_dir && !access(pin, F_OK))
-		return dsti_error(load->handle, -EBUSY,
-				  "%s exists, but policy %s is not loaded. Remove that file", pin,
-				  load->name);
-	return 0;
-}
-
-static int pin_policy(struct loading *load, struct bpf_link *link, const char *pin)
-{
-	int err;
-
-	if (mkdir(load->pin_dir, 0700) && errno != EEXIST)
-		return dsti_error(load->handle, -errno,
-				  "can't make %s: %m (is a bpf file system mounted there?)",
-				  load->pin_dir);
-	err = bpf_link__pin(link, pin);
-	if (!err)
-		return 0;
-	return dsti_error(load->handle, err, "can't pin policy %s at %s: %s", load->name, pin,
-			  strerror(-err));
-}
-
-static int register_policy(struct loading *load, const char *pin)
-{
-	struct bpf_link *link;
-	char line[200];
-	int err;
-
-	err = bpf_object__load(load->obj);
-	if (err == -E2BIG)
-		return dsti_error(load->handle, err,
-				  "the kernel refuses '%s': it is too complex for the verifier",
-				  load->path);
-	if (err) {
-		verdict(load->handle->log, line, sizeof(line));
-		return dsti_error(load->handle, err, "the kernel refuses '%s': %s%s",
-				  load->path, strerror(-err), line);
-	}
-	link = bpf_map__attach_struct_ops(load->map);
-	if (!link) {
-		err = -errno;
-		if (err == -EEXIST || err == -EBUSY)
-			return dsti_error(load->handle, -EEXIST, "policy %s is already loaded",
-					  load->name);
-		return dsti_error(load->handle, err,
-				  "DST refuses policy %s of '%s': %s (see the kernel's log)",
-				  load->name, load->path, strerror(-err));
-	}
-	if (!load->pin_dir) {
-		load->link = link;
-		return 0;
-	}
-	err = pin_policy(load, link, pin);
-	bpf_link__destroy(link);
-	return err;
-}
-
-static int load_policy(struct loading *load, const char *what, const char *policy_dir)
-{
-	int err = find_file(load, what, policy_dir);
-	char pin[PATH_MAX] = "";
-
-	if (!err)
-		err = dsti_connect(load->handle);
-	if (!err)
-		err = capture_begin(load->handle);
-	if (err)
-		return err;
-	err = open_policy(load);
-	if (!err && load->pin_dir)
-		snprintf(pin, sizeof(pin), "%s/%s", load->pin_dir, bpf_map__name(load->map));
-	if (!err)
-		err = check_taken(load, pin);
-	if (!err)
-		err = register_policy(load, pin);
-	bpf_object__close(load->obj);
-	capture_end();
-	return err;
-}
-
-int dst_policy__load(struct dst_handle *handle, const char *what,
-		     const struct dst_policy_load_opts *opts)
-{
-	struct loading load = { .handle = handle };
-	struct dst_policy_load_opts known;
-	int err = dsti_opts(handle, opts, &known, sizeof(known));
-
-	if (err)
-		return err;
-	load.pin_dir = known.pin_dir ? known.pin_dir : DST_PIN_DIR;
-	return load_policy(&load, what, known.policy_dir);
-}
-
-/* ---- listing and unloading ---- */
+/* ---- pins ---- */
 
 /**
  * struct pins - the links that are pinned in a directory
@@ -387,6 +266,180 @@ static const char *find_pin(const struct pins *pins, uint32_t link_id)
 	return "";
 }
 
+static bool is_pinned(const char *dir, uint32_t link_id)
+{
+	struct pins pins;
+	bool found;
+
+	read_pins(&pins, dir);
+	found = *find_pin(&pins, link_id);
+	free(pins.pins);
+	return found;
+}
+
+/* ---- registering and pinning ---- */
+
+static int name_taken(const struct dst_policy_info *info, void *arg)
+{
+	const char *name = arg;
+
+	return strcmp(info->name, name) ? 0 : 1;
+}
+
+static int copy_link_id(const struct dst_policy_info *info, void *id)
+{
+	*(uint32_t *)id = info->link_id;
+	return 0;
+}
+
+static int report_refusal(const struct dst_policy_info *info, void *arg)
+{
+	const struct loading *load = arg;
+
+	if (!*info->refusal)
+		return 0;
+	return dsti_error(load->handle, -EINVAL,
+			  "policy %s keeps its program, because '%s' refuses %s", load->name,
+			  load->path, info->refusal);
+}
+
+/* A trial must not disturb the volumes of a loaded policy with that name, so it takes another. */
+static void rename_for_trial(struct loading *load)
+{
+	char *name = find_member(load, "name", sizeof(load->name));
+
+	strcpy(load->name + strnlen(load->name, sizeof(load->name) - sizeof(TRIAL)), TRIAL);
+	if (name)
+		strcpy(name, load->name);
+}
+
+static int check_taken(struct loading *load, const char *pin)
+{
+	int taken = dst_policy__for_each(load->handle, NULL, name_taken, load->name);
+
+	if (taken < 0)
+		return taken;
+	if (taken && !load->pin_dir)
+		rename_for_trial(load);
+	else if (taken && !load->replace)
+		return dsti_error(load->handle, -EEXIST, "policy %s is already loaded",
+				  load->name);
+	else if (!taken && load->pin_dir && !access(pin, F_OK))
+		return dsti_error(load->handle, -EBUSY,
+				  "%s exists, but policy %s is not loaded. Remove that file", pin,
+				  load->name);
+	return 0;
+}
+
+static int pin_policy(struct loading *load, int link, const char *pin)
+{
+	if (mkdir(load->pin_dir, 0700) && errno != EEXIST)
+		return dsti_error(load->handle, -errno,
+				  "can't make %s: %m (is a bpf file system mounted there?)",
+				  load->pin_dir);
+	if (!bpf_obj_pin(link, pin))
+		return 0;
+	return dsti_error(load->handle, -errno, "can't pin policy %s at %s: %m", load->name, pin);
+}
+
+/* An attach that has failed for its name has filled the map. So the old link can take it. */
+static int replace_program(struct loading *load, const char *pin)
+{
+	uint32_t id = 0;
+	int link, err = dst_policy__for_each(load->handle, load->name, copy_link_id, &id);
+
+	if (err)
+		return err;
+	link = id ? bpf_link_get_fd_by_id(id) : -1;
+	if (link < 0)
+		return dsti_error(load->handle, -EBUSY,
+				  "policy %s has no BPF link, so its program can't be replaced. Unregister it with bpftool",
+				  load->name);
+	err = bpf_link_update(link, bpf_map__fd(load->map), NULL);
+	if (err)
+		err = dst_policy__for_each(load->handle, load->name, report_refusal, load) ?:
+		      dsti_error(load->handle, err, "can't replace policy %s: %s", load->name,
+				 strerror(-err));
+	else if (!is_pinned(load->pin_dir, id))
+		err = pin_policy(load, link, pin);
+	close(link);
+	return err;
+}
+
+static int explain_attach(const struct loading *load, int err)
+{
+	const uint32_t *abi = find_member(load, "abi", sizeof(*abi));
+
+	if (err == -EEXIST || err == -EBUSY)
+		return dsti_error(load->handle, -EEXIST, "policy %s is already loaded", load->name);
+	if (err == -EPROTONOSUPPORT && abi)
+		return dsti_error(load->handle, err,
+				  "DST refuses policy %s of '%s': it was built for ABI %u, which the module does not have. Build it again with the headers of this DST",
+				  load->name, load->path, *abi);
+	return dsti_error(load->handle, err,
+			  "DST refuses policy %s of '%s': %s (see the kernel's log)", load->name,
+			  load->path, strerror(-err));
+}
+
+static int register_policy(struct loading *load, const char *pin)
+{
+	int err = bpf_object__load(load->obj);
+	struct bpf_link *link;
+
+	if (err)
+		return dsti_explain_load(load->handle, load->path, err);
+	link = bpf_map__attach_struct_ops(load->map);
+	if (!link)
+		return errno == EEXIST && load->replace ? replace_program(load, pin) :
+							  explain_attach(load, -errno);
+	if (!load->pin_dir) {
+		load->link = link;
+		return 0;
+	}
+	err = pin_policy(load, bpf_link__fd(link), pin);
+	bpf_link__destroy(link);
+	return err;
+}
+
+static int load_policy(struct loading *load, const char *what, const char *policy_dir)
+{
+	int err = find_file(load, what, policy_dir);
+	char pin[PATH_MAX] = "";
+
+	if (!err)
+		err = dsti_connect(load->handle);
+	if (!err)
+		err = capture_begin(load->handle);
+	if (err)
+		return err;
+	err = open_policy(load);
+	if (!err && load->pin_dir)
+		snprintf(pin, sizeof(pin), "%s/%s", load->pin_dir, bpf_map__name(load->map));
+	if (!err)
+		err = check_taken(load, pin);
+	if (!err)
+		err = register_policy(load, pin);
+	bpf_object__close(load->obj);
+	capture_end();
+	return err;
+}
+
+int dst_policy__load(struct dst_handle *handle, const char *what,
+		     const struct dst_policy_load_opts *opts)
+{
+	struct loading load = { .handle = handle };
+	struct dst_policy_load_opts known;
+	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_policy_load_opts));
+
+	if (err)
+		return err;
+	load.pin_dir = known.pin_dir ? known.pin_dir : DST_PIN_DIR;
+	load.replace = known.replace;
+	return load_policy(&load, what, known.policy_dir);
+}
+
+/* ---- listing and unloading ---- */
+
 struct policy_call {
 	const char *name;	/* of the wanted policy; NULL: all */
 	int (*fn)(const struct dst_policy_info *info, void *arg);
@@ -439,7 +492,7 @@ static int show_shipped(struct dst_handle *handle, const char *path,
 	struct loading load = { .handle = handle };
 	const struct dst_policy_info info = {
 		.sz = sizeof(info), .pin = "", .name = load.name, .description = description,
-		.parameters = parameters,
+		.parameters = parameters, .refusal = "",
 	};
 	int err = capture_begin(handle);
 
@@ -535,10 +588,6 @@ int dsti_borrow_policy(struct dst_handle *handle, const char *what,
 		return err ? err : dsti_require_policy(handle, what);
 	}
 	err = load_policy(&load, what, NULL);
-	if (err == -EEXIST)
-		return dsti_error(handle, err,
-				  "policy %s is already loaded. Unload it, or give '%s' another name",
-				  load.name, what);
 	strcpy(name, load.name);
 	*link = load.link;
 	return err;

@@ -19,7 +19,7 @@ endif
 # The tests of power cuts build only build/history, from a copy of this folder.
 -include ../bpf/flags.mk
 hostile := $(patsubst policy/%.c,build/%.o,$(wildcard policy/hostile/*.bpf.c))
-disk := ../kmod/recovery/record.h ../kmod/format/superblock.c ../kmod/format/superblock.h ../kmod/format/settings.h ../kmod/lib/user.h ../kmod/uapi/dst_disk.h \
+disk := ../kmod/recovery/record.h ../kmod/format/superblock.c ../kmod/format/superblock.h ../kmod/format/settings.h ../kmod/format/release.h ../kmod/version.h ../kmod/lib/user.h ../kmod/uapi/dst_disk.h \
 	../kmod/map/geometry.c ../kmod/map/map.c ../kmod/map/map.h
 peer := $(sort $(wildcard tools/wirepeer*.c)) ../kmod/format/wire.c
 history := $(sort $(wildcard tools/history/*.c)) tools/history/history.h
@@ -38,7 +38,7 @@ build/disktest: tools/disktest.c tools/damages.h $(disk) | build
 build/superdump: tools/superdump.c $(disk) | build
 	$(say) CC $@
 	$(Q)$(CC) $(CFLAGS) -D__noreturn=_Noreturn -o $@ $(filter %.c,$^) -ljansson
-build/wirepeer: $(peer) tools/wirepeer.h ../kmod/format/wire.h ../kmod/lib/user.h ../kmod/uapi/dst_wire.h | build
+build/wirepeer: $(peer) tools/wirepeer.h ../kmod/format/wire.h ../kmod/version.h ../kmod/lib/user.h ../kmod/uapi/dst_wire.h | build
 	$(say) CC $@
 	$(Q)$(CC) $(CFLAGS) $(attributes) -Itools -o $@ $(peer)
 build/hostile/%.bpf.o: policy/hostile/%.bpf.c policy/hostile/hostile.h ../bpf/dst_policy.bpf.h ../kmod/uapi/dst_policy.h | build/hostile

@@ -39,8 +39,11 @@ drop_in := lib/systemd/system/tlshd.service.d/dst.conf
 scripts := load-policies leave watch-shutdown notify-mail services
 scripts += lvm backup
 agent := lib/ocf/resource.d/dst/volume
+# The package of a kernel looks only in /etc. If DKMS fails, it runs no later hook, so one must come before.
+hooks := /etc/kernel/preinst.d/dst /etc/kernel/postinst.d/zz-dst
 man7 := $(wildcard ../docs/man/*.7)
-run := LD_LIBRARY_PATH=$(LIB)/build build/dstctl
+# In a build for another architecture, EMULATOR runs its programs.
+run := LD_LIBRARY_PATH=$(LIB)/build $(EMULATOR) build/dstctl
 
 .PHONY: all install uninstall clean check lib always
 all: build/dstctl build/dstctl.bash $(man8) $(units:%=build/%) $(scripts:%=build/%) build/$(rules)
@@ -136,6 +139,7 @@ install: all
 	$(Q)ln -sf ../dst-shutdown.service $(DESTDIR)$(PREFIX)/$(shutdown_link)
 	$(Q)install -m 755 $(scripts:%=build/%) $(DESTDIR)$(PREFIX)/lib/dst/
 	$(Q)install -D -m 755 build/ocf-volume $(DESTDIR)$(PREFIX)/$(agent)
+	$(Q)for hook in $(hooks); do install -D -m 755 system/kernel-hook $(DESTDIR)$$hook || exit; done
 	$(Q)install -m 644 $(man8) $(DESTDIR)$(PREFIX)/share/man/man8/
 	$(Q)[ -z "$(man7)" ] || install -m 644 $(man7) $(DESTDIR)$(PREFIX)/share/man/man7/
 
@@ -146,6 +150,7 @@ uninstall:
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man8/,$(notdir $(man8))) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man7/,$(notdir $(man7)))
 	$(Q)rm -f $(DESTDIR)$(PREFIX)/$(agent) $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(snapshot_rules) $(DESTDIR)$(PREFIX)/share/dst/dashboard.json
+	$(Q)rm -f $(hooks:%=$(DESTDIR)%)
 	$(Q)for folder in $(addprefix $(DESTDIR)$(PREFIX)/,lib/dst share/dst $(dir $(agent))); do \
 		[ ! -d $$folder ] || rmdir --ignore-fail-on-non-empty $$folder || exit; done
 

@@ -15,7 +15,7 @@ test: skeleton.bpf.o
 	dstctl policy test $< $(OPTIONS) $(NODES)
 
 load: skeleton.bpf.o
-	dstctl policy load $<
+	dstctl policy load --replace $<
 
 clean:
 	rm -f skeleton.bpf.o

@@ -61,6 +61,7 @@ struct dstb_claim {
 	struct dstb_peer peer;
 	u32 right;			/* enum dst_right, from the allow-list */
 	const char *volume;		/* name of the volume; outlives the claim */
+	u32 release;			/* of the initiator, or 0 */
 	struct dstb_reservation wanted;
 	bool replaced;			/* by a newer claim of the same initiator */
 	bool has_stored;		/* store_writer() was called for it */
@@ -75,6 +76,7 @@ struct dstb_grant {
 	u64 id;				/* number of the session; random, not 0 */
 	struct dstb_identity ident;
 	char volume[32];		/* name of the initiator's volume */
+	u32 release;			/* of the initiator, or 0 */
 	struct dstb_peer peer;
 	u32 right;			/* enum dst_right, from the allow-list */
 	struct dstb_reservation held;
@@ -136,6 +138,7 @@ struct dstb_arbiter {
 	char last_denied[DSTB_WHY_LEN];	/* the address of the last one, and the reason */
 	struct dstb_silence silence;	/* in jiffies */
 	atomic_t standbys;		/* sessions that are ready */
+	u32 oldest_standby;		/* its release, or 0. Read it in any context */
 	atomic_t notes[DST_WIRE_NOTES];	/* sessions with each note */
 	struct dstb_last_writer writer;
 };
@@ -238,7 +241,7 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 void dstb_grant_welcome(const struct dstb_grant *grant, struct dst_wire_welcome *w);
 void dstb_grant_open(struct dstb_grant *grant);
 u16 dstb_arbiter_notes(const struct dstb_arbiter *arb);
-u64 dstb_grant_ping(struct dstb_grant *grant, const struct dstb_wire_msg *ping);
+struct dstb_wire_msg dstb_grant_ping(struct dstb_grant *grant, const struct dstb_wire_msg *ping);
 void dstb_grant_bye(struct dstb_grant *grant, u16 flags);
 void dstb_grant_break(struct dstb_grant *grant, const char *why);
 void dstb_grant_end(struct dstb_grant *grant, u32 status, const char *why);

@@ -35,6 +35,7 @@ void dstb_grant_init(struct dstb_grant *grant, struct dstb_arbiter *arb,
 	grant->id = dstb_target_random_id();
 	grant->ident = claim->ident;
 	strscpy(grant->volume, claim->volume, sizeof(grant->volume));
+	grant->release = claim->release;
 	grant->peer = claim->peer;
 	grant->right = claim->right;
 	grant->held = claim->wanted;
@@ -88,7 +89,19 @@ void dstb_grant_welcome(const struct dstb_grant *grant, struct dst_wire_welcome 
 		.size = cpu_to_le64(lim->size),
 		.max_discard = cpu_to_le32(lim->max_discard),
 		.max_write_zeroes = cpu_to_le32(lim->max_write_zeroes),
+		.release = cpu_to_le32(dstb_release()),
 	};
+}
+
+static void find_oldest_standby(struct dstb_arbiter *arb)
+{
+	const struct dstb_grant *grant;
+	u32 oldest = 0;
+
+	list_for_each_entry(grant, &arb->grants, list)
+		if (grant->held.flags & DST_WIRE_HELLO_STANDBY)
+			oldest = dstb_older_release(oldest, grant->release);
+	WRITE_ONCE(arb->oldest_standby, oldest);
 }
 
 /* Adds a grant to its arbiter. */
@@ -97,6 +110,7 @@ void dstb_grant_open(struct dstb_grant *grant)
 	struct dstb_arbiter *arb = grant->arbiter;
 
 	list_add_tail(&grant->list, &arb->grants);
+	find_oldest_standby(arb);
 	if (!dstb_role_writes(grant->held.role))
 		return;
 	dstb_silence_begin(&arb->silence, jiffies, !grant->nr_conns);
@@ -127,9 +141,9 @@ u16 dstb_arbiter_notes(const struct dstb_arbiter *arb)
  * @ping:	its header
  *
  * Context: any.
- * Return: the field "sector" of the reply.
+ * Return: the reply.
  */
-u64 dstb_grant_ping(struct dstb_grant *grant, const struct dstb_wire_msg *ping)
+struct dstb_wire_msg dstb_grant_ping(struct dstb_grant *grant, const struct dstb_wire_msg *ping)
 {
 	struct dstb_arbiter *arb = grant->arbiter;
 	int ready = !!(ping->flags & DST_WIRE_F_READY);
@@ -140,8 +154,12 @@ u64 dstb_grant_ping(struct dstb_grant *grant, const struct dstb_wire_msg *ping)
 	if (grant->held.flags & DST_WIRE_HELLO_STANDBY || grant->held.role == DST_WIRE_WRITER)
 		set_notes(grant, (int)ping->sector);
 	dstb_grant_heard(grant);
-	return (u64)dstb_arbiter_notes(arb) << 48 | (u64)(u16)atomic_read(&arb->standbys) << 32 |
-	       dstb_arbiter_silence(arb);
+	return (struct dstb_wire_msg) {
+		.op = DST_WIRE_PING, .flags = DST_WIRE_F_REPLY, .epoch = grant->limits.epoch,
+		.tag = READ_ONCE(arb->oldest_standby),
+		.sector = (u64)dstb_arbiter_notes(arb) << 48 |
+			  (u64)(u16)atomic_read(&arb->standbys) << 32 | dstb_arbiter_silence(arb),
+	};
 }
 
 /* Reports the initiator's BYE, with the flags of its header. Any context. */
@@ -176,6 +194,7 @@ void dstb_grant_close(struct dstb_grant *grant)
 	struct dstb_arbiter *arb = grant->arbiter;
 
 	list_del(&grant->list);
+	find_oldest_standby(arb);
 	if (dstb_role_writes(grant->held.role))
 		dstb_silence_end(&arb->silence, jiffies,
 				 grant->held.role == DST_WIRE_WRITER &&

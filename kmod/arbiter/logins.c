@@ -160,6 +160,7 @@ static void fill_claim(struct dstb_login *login)
 	claim->ident.instance = le64_to_cpu(h->instance);
 	claim->peer = login->peer;
 	claim->volume = h->volume;
+	claim->release = le32_to_cpu(h->release);
 	claim->wanted.role = h->role;
 	claim->wanted.flags = h->hello_flags;
 	claim->wanted.term = le64_to_cpu(h->term);

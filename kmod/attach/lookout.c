@@ -106,18 +106,23 @@ static void publish(struct dstb_watched *w, struct dstb_super *super, const char
 static void read_super(struct dstb_watched *w)
 {
 	struct dstb_super *super = kvmalloc(sizeof(*super), GFP_KERNEL);
+	char text[sizeof(struct dstb_newer_text) + 4] = "it has no valid superblock";
+	struct dstb_newer_text newer;
 	enum dstb_disk_state state;
 	const char *why;
 	int err = super ? dstb_super_read(w->ep, super, &state, &why) : -ENOMEM;
 
 	w->read_time = jiffies;
 	WRITE_ONCE(w->answered, jiffies);
+	WRITE_ONCE(w->newer, !err && state == DSTB_DISK_NEWER);
 	if (!err && state == DSTB_DISK_VALID) {
 		publish(w, super, "");
 		return;
 	}
+	if (w->newer)
+		scnprintf(text, sizeof(text), "it %s", dstb_disk_newer_text(super, &newer));
 	kvfree(super);
-	publish(w, NULL, err ? "its disk can't be read" : "it has no valid superblock");
+	publish(w, NULL, err ? "its disk can't be read" : text);
 }
 
 /*

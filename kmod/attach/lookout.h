@@ -15,6 +15,7 @@
  * @answered:	jiffies at which its disk has last ended a read
  * @read_time:	jiffies at which the superblock was read
  * @was_silent:	its writers were silent then
+ * @newer:	only a later release can read its superblock
  * @store_time:	jiffies of the last attempt to store a fork on it, or 0
  * @super:	its superblock; NULL if it has no valid one, or is not connected
  * @why:	why @super is NULL; empty before the first attempt has ended
@@ -26,6 +27,7 @@ struct dstb_watched {
 	unsigned long answered;
 	unsigned long read_time;
 	bool was_silent;
+	bool newer;
 	unsigned long store_time;
 	struct dstb_super *super;
 	char why[DSTB_MSG_LEN];

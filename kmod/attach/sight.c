@@ -215,7 +215,7 @@ static int identify(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_super *super, *found = NULL;
 	const char *why = "";
-	bool waits = false;
+	bool waits = false, newer = false;
 	u32 i;
 
 	for (i = 0; i < att->lookout->nr; i++) {
@@ -227,14 +227,18 @@ static int identify(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 		super = dstb_sight_super(att, i);
 		if (super && check_not_clone(att, super, i, errmsg))
 			return -EREMCHG;
-		if (!super)
+		if (!super && !newer)
 			why = w->super ? "a node belongs to another volume" : w->why;
-		else if (!found ||
-			 dstb_gen_before(found->label.record.gen, super->label.record.gen))
+		newer |= READ_ONCE(w->newer);
+		if (!super)
+			continue;
+		if (!found || dstb_gen_before(found->label.record.gen, super->label.record.gen))
 			found = super;
 	}
 	if (waits && (!found || !found->failover_ms))
 		return -EAGAIN;
+	if (!found && newer)
+		return dstb_error(errmsg, -ENOEXEC, "no node is available; %s [newer]", why);
 	if (!found)
 		return dstb_error(errmsg, -ENODEV, "no node is available; %s", why);
 	if (!found->failover_ms)

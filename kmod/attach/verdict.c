@@ -256,6 +256,16 @@ static u16 find_obstacle(struct dstb_attachment *att, const struct dstb_poll *s,
 	}
 }
 
+static bool sees_newer_disk(const struct dstb_lookout *lookout)
+{
+	u32 i;
+
+	for (i = 0; i < lookout->nr; i++)
+		if (READ_ONCE(lookout->nodes[i].newer))
+			return true;
+	return false;
+}
+
 /* The silent nodes may be of the old lineage, and win. Then the claim would be refused. */
 static bool sees_two_lineages(struct dstb_attachment *att)
 {
@@ -349,6 +359,8 @@ bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s)
 		text = "it reaches only some nodes, and one of them still hears a primary";
 		obstacle = obstacle ?: DST_WIRE_NOTE_CUT_OFF;
 	}
+	if (text && sees_newer_disk(att->lookout))
+		text = "the volume needs a newer DST [newer]";
 	notes = describe(att, obstacle, hearing.members, has_primary);
 	tell(att->lookout, obstacle ? 0 : DST_WIRE_F_READY, notes);
 	guard(mutex)(&att->lock);
@@ -393,6 +405,9 @@ const char *dstb_verdict_heard(struct dstb_node_set *set)
 		return "some data has no copy in sync on another machine";
 	if (heard.standbys)
 		return NULL;
+	if (heard.oldest &&
+	    dstb_format_of(heard.oldest) < READ_ONCE(dstb_members_of(set)->super->format))
+		return "the standby needs a newer DST for the format of the volume";
 	if (heard.notes & DST_WIRE_NOTE_FOREIGN)
 		return "the standby has found a split brain";
 	if (heard.notes & DST_WIRE_NOTE_NO_QUORUM)

@@ -65,7 +65,8 @@ void dstb_nl_do_end(const struct genl_split_ops *ops, struct sk_buff *skb, struc
 
 	if (*text)
 		NL_SET_ERR_MSG_FMT(info->extack, "%.*s", NETLINK_MAX_FMTMSG_LEN - 1, text);
-	if (strlen(text) >= NETLINK_MAX_FMTMSG_LEN)
+	/* Netlink refuses an unknown attribute in the same way, but sends no such message. */
+	if (strlen(text) >= NETLINK_MAX_FMTMSG_LEN || (*text && info->extack->bad_attr))
 		send_whole_text(info, text);
 	kfree(msg_of(info));
 }
@@ -234,6 +235,7 @@ static int put_policy(struct sk_buff *skb, const struct dstb_policy *policy)
 	       nla_put_u32(skb, DST_A_POLICY_CALLBACKS, dstb_policy_callbacks(policy->ops)) ?:
 	       nla_put_string(skb, DST_A_POLICY_DESCRIPTION, policy->ops->description) ?:
 	       nla_put_string(skb, DST_A_POLICY_PARAMETERS, policy->ops->parameters) ?:
+	       nla_put_string(skb, DST_A_POLICY_REFUSAL, policy->refusal) ?:
 	       nla_put_u32(skb, DST_A_POLICY_VOLUMES, policy->nr_volumes);
 }
 

@@ -9,6 +9,7 @@
 #include <net/genetlink.h>
 
 #include "control/netlink_gen.h"
+#include "format/release.h"
 #include "format/settings.h"
 #include "lib/message.h"
 
@@ -67,6 +68,13 @@ static inline int dstb_netlink_put_bytes(struct sk_buff *skb, int type, u64 sect
 static inline int put_flag(struct sk_buff *skb, int type, bool set)
 {
 	return set ? nla_put_flag(skb, type) : 0;
+}
+
+static inline int dstb_netlink_put_release(struct sk_buff *skb, int type, u32 release)
+{
+	struct dstb_release_text text;
+
+	return nla_put_string(skb, type, dstb_release_text(release, &text));
 }
 
 /* netlink.c */

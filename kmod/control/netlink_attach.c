@@ -122,6 +122,14 @@ static int put_verdict(struct sk_buff *skb, const char *why, u16 notes)
 	       put_flag(skb, DST_A_VOLUME_STANDBY_LACKS_POLICY, notes & DST_WIRE_NOTE_NO_POLICY);
 }
 
+static int put_format(struct sk_buff *skb, u32 format)
+{
+	struct dstb_release_text text;
+
+	return nla_put_string(skb, DST_A_VOLUME_FORMAT, dstb_format_text(format, &text)) ?:
+	       put_flag(skb, DST_A_VOLUME_UPGRADABLE, format < dstb_format_of(dstb_release()));
+}
+
 static int put_standbys(struct sk_buff *skb, struct dstb_node_set *set)
 {
 	struct dstb_report heard = dstb_watch_standbys(set);
@@ -130,10 +138,11 @@ static int put_standbys(struct sk_buff *skb, struct dstb_node_set *set)
 		return 0;
 	return nla_put_u32(skb, DST_A_VOLUME_STANDBYS, heard.standbys) ?:
 	       put_flag(skb, DST_A_VOLUME_HAS_STANDBY, heard.notes & ~DSTB_PRIMARY_NOTES) ?:
+	       dstb_netlink_put_release(skb, DST_A_VOLUME_STANDBY_RELEASE, heard.oldest) ?:
 	       put_verdict(skb, dstb_verdict_heard(set), heard.notes);
 }
 
-/* Puts the block device that users see, and all about failover. The volume is held. */
+/* Puts the device that users see, the releases, and all about failover. The volume is held. */
 int dstb_netlink_put_role(struct sk_buff *skb, struct dstb_volume *vol)
 {
 	struct dstb_attachment *att = dstb_attach_get(vol->set.client.net, vol->set.client.name);
@@ -148,7 +157,8 @@ int dstb_netlink_put_role(struct sk_buff *skb, struct dstb_volume *vol)
 	dstb_attach_put(att);
 	return err ?: put_flag(skb, DST_A_VOLUME_SHARED, super->shared) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_FAILOVER_MS, READ_ONCE(vol->set.client.failover_ms)) ?:
-	       put_standbys(skb, &vol->set) ?:
+	       put_standbys(skb, &vol->set) ?: put_format(skb, READ_ONCE(super->format)) ?:
+	       dstb_netlink_put_release(skb, DST_A_VOLUME_RELEASE, dstb_release()) ?:
 	       put_flag(skb, DST_A_VOLUME_HAS_PRIMARY, !READ_ONCE(vol->set.client.dead)) ?:
 	       nla_put_string(skb, DST_A_VOLUME_PRIMARY, super->primary_host);
 }
@@ -197,7 +207,8 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 	       nla_put_u32(skb, DST_A_VOLUME_NR_NODES, super->label.record.nr) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, super->label.record.nr) ?:
 	       nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, super->label.record.gen.index, 0) ?:
-	       nla_put_flag(skb, DST_A_VOLUME_METADATA) ?:
+	       nla_put_flag(skb, DST_A_VOLUME_METADATA) ?: put_format(skb, super->format) ?:
+	       dstb_netlink_put_release(skb, DST_A_VOLUME_PRIMARY_RELEASE, super->writer) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_FAILOVER_MS, super->failover_ms) ?:
 	       put_flag(skb, DST_A_VOLUME_SHARED, super->shared) ?:
 	       put_flag(skb, DST_A_VOLUME_HAS_PRIMARY, att->standby.has_primary && served) ?:
@@ -225,6 +236,7 @@ static int put_attachment(struct sk_buff *skb, struct dstb_attachment *att)
 	       nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &att->client.uuid) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_HELD,
 			   att->proxy ? READ_ONCE(att->proxy->nr_held) : 0) ?:
+	       dstb_netlink_put_release(skb, DST_A_VOLUME_RELEASE, dstb_release()) ?:
 	       dstb_netlink_put_options(skb, &att->cfg->opts) ?: put_attached(skb, att) ?:
 	       (att->proxy ? put_failures(skb, att->proxy) : 0) ?:
 	       (att->super ? put_standby : put_raw)(skb, att);
@@ -322,6 +334,7 @@ static int put_raw_node(struct sk_buff *skb, const struct dstb_attachment *att)
 	       nla_put_u64_64bit(skb, DST_A_NODE_DIGEST_ERRORS,
 				 atomic64_read(&ep->stats.digest_errors), 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_endpoint_connections(ep)) ?:
+	       dstb_netlink_put_release(skb, DST_A_NODE_RELEASE, dstb_endpoint_release(ep)) ?:
 	       nla_put_u32(skb, DST_A_NODE_OUTAGES, READ_ONCE(proxy->outages)) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_SINCE_MS, jiffies64_to_msecs(jiffies - att->since),
 				 0);
@@ -359,13 +372,14 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 {
 	const struct dstb_record *record = &att->super->label.record;
 	const struct dstb_volume_config *cfg = att->cfg;
-	u32 found = cfg->nr_nodes, state, k;
+	u32 found = cfg->nr_nodes, release = 0, state, k;
 	const char *why = "its address is not known";
 
 	for (k = 0; k < cfg->nr_nodes && why; k++) {
 		if (cfg->nodes[k].id != record->entries[i].id)
 			continue;
 		found = k;
+		release = att->lookout ? dstb_endpoint_release(att->lookout->nodes[k].ep) : 0;
 		why = att->lookout ? att->lookout->nodes[k].why : "";
 		if (att->lookout && dstb_sight_super(att, k))
 			why = dstb_lookout_silence(att->lookout, k) == DSTB_NO_ANSWER ?
@@ -379,6 +393,7 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 	}
 	return (found < cfg->nr_nodes ? dstb_netlink_put_place(skb, &cfg->nodes[found].at) : 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_STATE, state) ?:
+	       dstb_netlink_put_release(skb, DST_A_NODE_RELEASE, release) ?:
 	       put_flag(skb, DST_A_NODE_ASYNCHRONOUS, state == DST_NODE_STATE_TRAILING) ?:
 	       nla_put_string(skb, DST_A_NODE_REASON, why ?: "");
 }

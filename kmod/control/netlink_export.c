@@ -264,6 +264,7 @@ static int put_session(struct sk_buff *skb, const struct dstb_tsession *sess)
 	    nla_put_u32(skb, DST_A_SESSION_CONNECTIONS, connections) ||
 	    nla_put_u32(skb, DST_A_SESSION_IN_FLIGHT, in_flight) ||
 	    nla_put_string(skb, DST_A_SESSION_PEER_NAME, grant->peer.name) ||
+	    dstb_netlink_put_release(skb, DST_A_SESSION_RELEASE, grant->release) ||
 	    nla_put_string(skb, DST_A_SESSION_PEER, sess->address))
 		return -EMSGSIZE;
 	nla_nest_end(skb, nest);

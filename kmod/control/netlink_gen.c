@@ -51,7 +51,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1] = {
 	[DST_A_ADDR_RESOLVE] = { .type = NLA_FLAG, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_CREDIBLE + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_RELEASE + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -77,7 +77,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_CREDIBLE + 1] = {
 	[DST_A_NODE_SINCE_MS] = { .type = NLA_U64, },
 	[DST_A_NODE_LEFT_MS] = { .type = NLA_U64, },
 	[DST_A_NODE_DISK_SIZE] = { .type = NLA_U64, },
-	[DST_A_NODE_REJECTION] = NLA_POLICY_MAX(NLA_U32, 4),
+	[DST_A_NODE_REJECTION] = NLA_POLICY_MAX(NLA_U32, 5),
 	[DST_A_NODE_NEEDED] = { .type = NLA_FLAG, },
 	[DST_A_NODE_SILENT_MS] = { .type = NLA_U32, },
 	[DST_A_NODE_FAILING] = { .type = NLA_FLAG, },
@@ -111,6 +111,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_CREDIBLE + 1] = {
 	[DST_A_NODE_MACHINE_NEEDED] = { .type = NLA_FLAG, },
 	[DST_A_NODE_ZONE_NEEDED] = { .type = NLA_FLAG, },
 	[DST_A_NODE_CREDIBLE] = { .type = NLA_FLAG, },
+	[DST_A_NODE_RELEASE] = { .type = NLA_NUL_STRING, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
@@ -137,7 +138,7 @@ const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_MACHINE + 1] 
 };
 
 /* DST_CMD_VOLUME_CREATE - do */
-static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_RESYNC_LIMIT + 1] = {
+static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_COMPATIBLE + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_POLICY] = { .type = NLA_NUL_STRING, .len = 15, },
@@ -160,6 +161,7 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_RESYNC_
 	[DST_A_VOLUME_BLOCK_SIZE] = { .type = NLA_U32, },
 	[DST_A_VOLUME_MAX_SIZE] = { .type = NLA_U64, },
 	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
+	[DST_A_VOLUME_COMPATIBLE] = { .type = NLA_U32, },
 };
 
 /* DST_CMD_VOLUME_ASSEMBLE - do */
@@ -408,6 +410,12 @@ static const struct nla_policy dstb_volume_rescue_nl_policy[DST_A_VOLUME_ABSENT 
 	[DST_A_VOLUME_ABSENT] = NLA_POLICY_EXACT_LEN(32),
 };
 
+/* DST_CMD_VOLUME_UPGRADE - do */
+static const struct nla_policy dstb_volume_upgrade_nl_policy[DST_A_VOLUME_DRY_RUN + 1] = {
+	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
+};
+
 /* Ops table for dst */
 static const struct genl_split_ops dstb_nl_ops[] = {
 	{
@@ -416,7 +424,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_create_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_create_nl_policy,
-		.maxattr	= DST_A_VOLUME_RESYNC_LIMIT,
+		.maxattr	= DST_A_VOLUME_COMPATIBLE,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -720,6 +728,15 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_rescue_nl_policy,
 		.maxattr	= DST_A_VOLUME_ABSENT,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_VOLUME_UPGRADE,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_volume_upgrade_doit,
+		.post_doit	= dstb_nl_do_end,
+		.policy		= dstb_volume_upgrade_nl_policy,
+		.maxattr	= DST_A_VOLUME_DRY_RUN,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 };

@@ -14,7 +14,7 @@
 
 /* Common nested types */
 extern const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1];
-extern const struct nla_policy dstb_node_nl_policy[DST_A_NODE_CREDIBLE + 1];
+extern const struct nla_policy dstb_node_nl_policy[DST_A_NODE_RELEASE + 1];
 extern const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1];
 extern const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAME + 1];
 extern const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_MACHINE + 1];
@@ -62,6 +62,7 @@ int dstb_nl_volume_rebalance_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_policy_try_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_node_set_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_volume_rescue_doit(struct sk_buff *skb, struct genl_info *info);
+int dstb_nl_volume_upgrade_doit(struct sk_buff *skb, struct genl_info *info);
 
 enum {
 	DST_NLGRP_EVENTS,

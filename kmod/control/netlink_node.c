@@ -479,6 +479,7 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 	    nla_put_u64_64bit(skb, DST_A_NODE_LATENCY_NS, READ_ONCE(node->ep->stats.latency_ns),
 			      0) ||
 	    nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_endpoint_connections(node->ep)) ||
+	    dstb_netlink_put_release(skb, DST_A_NODE_RELEASE, dstb_endpoint_release(node->ep)) ||
 	    put_member(skb, node) || put_trouble(skb, node) || put_lag(skb, node))
 		return -EMSGSIZE;
 	nla_nest_end(skb, nest);

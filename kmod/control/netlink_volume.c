@@ -167,6 +167,7 @@ static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 	if (err)
 		return err;
 	cfg->overwrite = nla_get_flag(attrs[DST_A_VOLUME_OVERWRITE]);
+	cfg->compatible = dstb_netlink_u32(attrs[DST_A_VOLUME_COMPATIBLE], 0);
 	cfg->failover_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_FAILOVER_MS], 0);
 	cfg->opts.role = attrs[DST_A_VOLUME_READ_ONLY] ? DST_ROLE_READER :
 			 dstb_netlink_u32(attrs[DST_A_VOLUME_ROLE], DST_ROLE_WRITER);
@@ -451,6 +452,19 @@ int dstb_nl_volume_rebalance_doit(struct sk_buff *skb, struct genl_info *info)
 	err = dstb_volume_rebalance(vol, end, &effect, msg_of(info));
 	dstb_netlink_put_volume(vol);
 	return err ?: dstb_netlink_reply_effect(info, &effect);
+}
+
+int dstb_nl_volume_upgrade_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	struct dstb_volume *vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
+	struct dstb_effect effect = { .dry_run = info->attrs[DST_A_VOLUME_DRY_RUN] };
+	int err;
+
+	if (IS_ERR(vol))
+		return PTR_ERR(vol);
+	err = dstb_volume_upgrade(vol, &effect, msg_of(info));
+	dstb_netlink_put_volume(vol);
+	return err;
 }
 
 /* Attaches a volume that has got a failover time. */

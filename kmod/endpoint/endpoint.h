@@ -176,10 +176,12 @@ struct dstb_endpoint_ops {
 /**
  * struct dstb_endpoint_target - what the target of an endpoint has said
  * @machine_id:	identifies its machine; 0 for a local endpoint
+ * @release:	of its DST; 0 if it is another program, or has never answered
  * @has_rival:	another initiator was writing to the export
  */
 struct dstb_endpoint_target {
 	u64 machine_id;
+	u32 release;
 	bool has_rival;
 };
 
@@ -369,6 +371,12 @@ extern const struct dstb_endpoint_ops dstb_endpoint_remote_ops;
 static inline bool dstb_endpoint_is_remote(const struct dstb_endpoint *ep)
 {
 	return !READ_ONCE(ep->at.path[0]);
+}
+
+/* Returns the release of DST on the machine of a disk, when that was last asked; or 0. */
+static inline u32 dstb_endpoint_release(const struct dstb_endpoint *ep)
+{
+	return READ_ONCE(ep->at.path[0]) ? dstb_release() : READ_ONCE(ep->disk.target.release);
 }
 
 static inline void dstb_endpoint_abort(struct dstb_endpoint *ep, const char *why, bool outdated)

@@ -140,6 +140,7 @@ static void export_report(const struct dstb_endpoint *ep, bool ask, struct dstb_
 	report->time = jiffies ?: 1;
 	report->silence_ms = dstb_arbiter_silence(attached->sess.grant.arbiter);
 	report->standbys = atomic_read(&attached->sess.grant.arbiter->standbys);
+	report->oldest = READ_ONCE(attached->sess.grant.arbiter->oldest_standby);
 	report->notes = dstb_arbiter_notes(attached->sess.grant.arbiter);
 }
 

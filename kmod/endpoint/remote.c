@@ -85,6 +85,7 @@ static void install_session(struct dstb_endpoint *ep, struct dstb_session *sessi
 		   min_not_zero(ep->timing.best_trip_ns, session->first_trip_ns));
 	ep->disk.target.has_rival = session->device & DST_WIRE_DEV_HAS_WRITER;
 	WRITE_ONCE(ep->disk.target.machine_id, session->machine_id);
+	WRITE_ONCE(ep->disk.target.release, session->release);
 	WRITE_ONCE(ep->disk.emulates_zeroes, session->device & DST_WIRE_DEV_SLOW_ZEROES);
 	rcu_assign_pointer(ep->session, session);
 }

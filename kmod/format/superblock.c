@@ -12,6 +12,7 @@
 #endif
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS << 9)
+#define HEAD_BYTES	offsetof(struct dst_disk_super, index)
 #define MAX_SECTORS	(8ULL << (60 - 9)) /* 8 EiB: no block device has more */
 #define RECORD_FLAGS	(DST_DISK_CLEAN | DST_DISK_QUIESCED)
 #define MODES		DST_DISK_MOVING
@@ -73,7 +74,7 @@ static void put_name(char *to, const char *from, size_t size)
 }
 
 /**
- * dstb_disk_bytes() - length of an encoded superblock
+ * dstb_disk_bytes() - length of an encoded superblock, without its extensions
  * @nr_nodes:	nodes of the layout
  * @nr_lost:	its entries for lost sectors
  *
@@ -86,6 +87,12 @@ u32 dstb_disk_bytes(u32 nr_nodes, u32 nr_lost)
 	       nr_lost * sizeof(struct dst_disk_lost);
 }
 
+/* Returns the length of @super when it is encoded. */
+u32 dstb_super_bytes(const struct dstb_super *super)
+{
+	return dstb_disk_bytes(super->label.record.nr, super->nr_lost) + super->extension_bytes;
+}
+
 /**
  * dstb_disk_max_lost() - measure the room that a superblock has for lost sectors
  * @nr_nodes:	nodes of the layout
@@ -95,7 +102,7 @@ u32 dstb_disk_bytes(u32 nr_nodes, u32 nr_lost)
  */
 u32 dstb_disk_max_lost(u32 nr_nodes)
 {
-	u32 left = DST_DISK_SUPER_SECTORS * 512 - dstb_disk_bytes(nr_nodes, 0);
+	u32 left = COPY_BYTES - DST_DISK_EXTENSION_BYTES - dstb_disk_bytes(nr_nodes, 0);
 	u32 fit = left / sizeof(struct dst_disk_lost);
 
 	return fit < DST_DISK_MAX_LOST ? fit : DST_DISK_MAX_LOST;
@@ -146,7 +153,6 @@ static void put_map(struct dst_disk_super *disk, const struct dstb_super *super)
 	disk->map.columns = cpu_to_le32(geo->columns);
 	disk->map.chunk = cpu_to_le32(geo->chunk);
 	disk->map.min_copies = cpu_to_le32(geo->min_copies);
-	disk->incompat |= cpu_to_le64(dstb_has_parity(geo) ? DST_DISK_INCOMPAT_PARITY : 0);
 	disk->parity.data = cpu_to_le64(geo->data);
 	disk->parity.journal = cpu_to_le64(super->journal.id);
 	disk->parity.tail = cpu_to_le64(super->journal.position);
@@ -197,14 +203,14 @@ static void put_lost(struct dst_disk_super *disk, const struct dstb_super *super
 /**
  * dstb_disk_encode() - encode a superblock
  * @super:	the contents; not checked here, but dstb_disk_decode() must accept them
- * @buf:	gets the superblock; has room for dstb_disk_bytes(), and is aligned to 8 bytes
+ * @buf:	gets the superblock; has room for dstb_super_bytes(), and is aligned to 8 bytes
  *
  * Context: any.
  * Return: bytes that were written to @buf.
  */
 u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 {
-	u32 bytes = dstb_disk_bytes(super->label.record.nr, super->nr_lost), i;
+	u32 bytes = dstb_super_bytes(super), i;
 	struct dst_disk_super *disk = buf;
 
 	memset(disk, 0, bytes);
@@ -212,9 +218,8 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	disk->version = cpu_to_le32(DST_DISK_VERSION);
 	disk->bytes = cpu_to_le32(bytes);
 	disk->sequence = cpu_to_le64(super->sequence);
-	disk->compat = cpu_to_le64(super->compat);
-	disk->ro_compat = cpu_to_le64(super->ro_compat);
-	disk->incompat = cpu_to_le64(super->incompat);
+	disk->writer = cpu_to_le64(dstb_release());
+	disk->format = cpu_to_le64(super->format);
 	memcpy(disk->volume, super->volume, sizeof(disk->volume));
 	memcpy(disk->node, super->node, sizeof(disk->node));
 	put_name(disk->name, super->name, sizeof(disk->name));
@@ -239,6 +244,8 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	put_map(disk, super);
 	put_roles(disk, super);
 	put_lost(disk, super);
+	memcpy((u8 *)buf + bytes - super->extension_bytes, super->extensions,
+	       super->extension_bytes);
 	disk->crc = cpu_to_le32(crc_of(disk, bytes));
 	return bytes;
 }
@@ -258,10 +265,10 @@ void dstb_disk_set_sequence(void *buf, u64 sequence)
 	disk->crc = cpu_to_le32(crc_of(disk, le32_to_cpu(disk->bytes)));
 }
 
-/* Checks that the superblock is intact, has a known version, and that its counts are in bounds. */
-static const char *check_frame(const struct dst_disk_super *disk, u32 len)
+/* Checks that the superblock is as its writer has left it. */
+static const char *check_intact(const struct dst_disk_super *disk, u32 len)
 {
-	u32 bytes, nr_nodes;
+	u32 bytes;
 
 	if (len < sizeof(*disk))
 		return "truncated";
@@ -270,25 +277,33 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 	if (dstb_disk_is_adopting(disk))
 		return "its adoption was interrupted, and must be repeated";
 	bytes = le32_to_cpu(disk->bytes);
-	if (bytes < sizeof(*disk) || bytes > len)
+	if (bytes < HEAD_BYTES || bytes > len)
 		return "length out of bounds";
-	if (le32_to_cpu(disk->crc) != crc_of(disk, bytes))
-		return "bad crc";
-	if (le32_to_cpu(disk->version) > DST_DISK_VERSION ||
-	    le64_to_cpu(disk->incompat) & ~DST_DISK_INCOMPAT_PARITY)
+	return le32_to_cpu(disk->crc) == crc_of(disk, bytes) ? NULL : "bad crc";
+}
+
+/* Checks that the superblock has a known format, and that its counts are in bounds. */
+static const char *check_frame(const struct dst_disk_super *disk)
+{
+	u32 bytes = le32_to_cpu(disk->bytes), nr_nodes;
+
+	if (le32_to_cpu(disk->version) > DST_DISK_VERSION || disk->reserved ||
+	    le64_to_cpu(disk->format) > dstb_format_of(dstb_release()))
 		return needs_newer;
 	if (le32_to_cpu(disk->version) != DST_DISK_VERSION)
-		return "written by an older DST, in a format that is no longer supported";
+		return "written by a DST before 1.0, whose format is not supported";
+	if (bytes < sizeof(*disk))
+		return "length out of bounds";
 	nr_nodes = le32_to_cpu(disk->nr_nodes);
 	if (!nr_nodes || nr_nodes > DST_DISK_MAX_NODES ||
 	    le32_to_cpu(disk->nr_before) > DST_DISK_MAX_NODES)
 		return "number of nodes out of bounds";
-	if (le64_to_cpu(disk->parity.data) > DST_DISK_MAX_DATA ||
-	    !disk->parity.data != !disk->incompat)
+	if (le64_to_cpu(disk->parity.data) > DST_DISK_MAX_DATA)
 		return "number of shards out of bounds";
 	if (le32_to_cpu(disk->nr_lost) > dstb_disk_max_lost(nr_nodes))
 		return "number of lost sectors out of bounds";
-	if (bytes != dstb_disk_bytes(nr_nodes, le32_to_cpu(disk->nr_lost)))
+	if (bytes - dstb_disk_bytes(nr_nodes, le32_to_cpu(disk->nr_lost)) >
+	    DST_DISK_EXTENSION_BYTES)
 		return "length does not fit the number of nodes";
 	if (le32_to_cpu(disk->nr_params) > DST_DISK_MAX_PARAMS)
 		return "number of parameters out of bounds";
@@ -439,18 +454,43 @@ static void get_lost(struct dstb_super *super, const struct dst_disk_super *disk
 	}
 }
 
+/* Takes the extensions that are to be kept. Fewer bytes than a header are padding. */
+static const char *get_extensions(struct dstb_super *super, const struct dst_disk_super *disk)
+{
+	u32 at = dstb_disk_bytes(super->label.record.nr, super->nr_lost), size;
+	const struct dst_disk_extension *next;
+
+	for (; le32_to_cpu(disk->bytes) - at >= sizeof(*next); at += size) {
+		next = (const void *)((const u8 *)disk + at);
+		size = sizeof(*next) + ((le32_to_cpu(next->bytes) + 7) & ~7U);
+		if (le32_to_cpu(next->bytes) > COPY_BYTES || size > le32_to_cpu(disk->bytes) - at)
+			return "length of an extension out of bounds";
+		if (!(le16_to_cpu(next->flags) & DST_DISK_EXTENSION_KEEP))
+			continue;
+		memcpy(super->extensions + super->extension_bytes, next, size);
+		super->extension_bytes += size;
+	}
+	return NULL;
+}
+
+static void get_head(struct dstb_super *super, const struct dst_disk_super *disk)
+{
+	u64 writer = le64_to_cpu(disk->writer), format = le64_to_cpu(disk->format);
+
+	memset(super, 0, sizeof(*super));
+	super->sequence = le64_to_cpu(disk->sequence);
+	super->writer = writer >> 32 ? 0 : writer;
+	super->format = format > DSTB_MAX_FORMAT ? 0 : format;
+	memcpy(super->volume, disk->volume, sizeof(super->volume));
+	memcpy(super->node, disk->node, sizeof(super->node));
+	memcpy(super->name, disk->name, sizeof(super->name));
+}
+
 static void get_super(struct dstb_super *super, const struct dst_disk_super *disk)
 {
 	u32 i;
 
-	memset(super, 0, sizeof(*super));
-	super->sequence = le64_to_cpu(disk->sequence);
-	super->compat = le64_to_cpu(disk->compat);
-	super->ro_compat = le64_to_cpu(disk->ro_compat);
-	super->incompat = le64_to_cpu(disk->incompat);
-	memcpy(super->volume, disk->volume, sizeof(super->volume));
-	memcpy(super->node, disk->node, sizeof(super->node));
-	memcpy(super->name, disk->name, sizeof(super->name));
+	get_head(super, disk);
 	super->index = le32_to_cpu(disk->index);
 	super->next_number = le64_to_cpu(disk->next_number);
 	super->nr_params = le32_to_cpu(disk->nr_params);
@@ -631,24 +671,10 @@ static const char *check_nodes(const struct dstb_super *super)
 	return NULL;
 }
 
-/**
- * dstb_disk_decode() - decode a superblock, and make all checks that don't need the volume
- * @buf:	the bytes from the disk, aligned to 8 bytes
- * @len:	bytes in @buf; may be more than the superblock has
- * @super:	gets the contents; undefined after an error
- *
- * An accepted superblock encodes to the same bytes again. Unknown bits of compat and ro_compat are
- * accepted, so the caller must check them.
- *
- * Context: any.
- * Return: NULL, or a short description of the error.
- */
-const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
+static const char *decode_intact(const struct dst_disk_super *disk, struct dstb_super *super)
 {
-	const struct dst_disk_super *disk = buf;
-	const char *why;
+	const char *why = check_frame(disk) ?: check_unused(disk);
 
-	why = check_frame(disk, len) ?: check_unused(disk);
 	if (why)
 		return why;
 	get_super(super, disk);
@@ -656,7 +682,57 @@ const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 		return "no volume uuid";
 	why = check_names(super) ?: dstb_disk_check_label(&super->label) ?: check_map(super, disk);
 	return why ?: check_lost(super) ?: check_roles(super) ?: check_nodes(super) ?:
-	       dstb_settings_check(&super->settings, super->shared);
+	       dstb_settings_check(&super->settings, super->shared) ?: get_extensions(super, disk);
+}
+
+/**
+ * dstb_disk_decode() - decode a superblock, and make all checks that don't need the volume
+ * @buf:	the bytes from the disk, aligned to 8 bytes
+ * @len:	bytes in @buf; may be more than the superblock has
+ * @super:	gets the contents; undefined after an error
+ *
+ * An accepted superblock encodes to the same bytes again, except for its writer, and for the
+ * extensions that are not to be kept.
+ *
+ * Context: any.
+ * Return: NULL, or a short description of the error.
+ */
+const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
+{
+	const struct dst_disk_super *disk = buf;
+	const char *why = check_intact(disk, len);
+
+	if (why)
+		return why;
+	why = decode_intact(disk, super);
+	if (!why)
+		return NULL;
+	/* What a later release has written on purpose is no damage, whatever it means. */
+	get_head(super, disk);
+	if (!is_name(super->name, sizeof(super->name)))
+		memcpy(super->name, "?", sizeof("?"));
+	return super->writer > dstb_release() ? needs_newer : why;
+}
+
+/**
+ * dstb_disk_newer_text() - say which release a disk needs
+ * @head:	from dstb_disk_pick(), with the result DSTB_DISK_NEWER
+ * @buf:	room for the result
+ *
+ * Context: any.
+ * Return: a text that begins with "needs a newer DST".
+ */
+const char *dstb_disk_newer_text(const struct dstb_super *head, struct dstb_newer_text *buf)
+{
+	u32 own = dstb_release();
+	u32 needed = head->format > dstb_format_of(own) ? DSTB_RELEASE(1, head->format) :
+							  head->writer;
+	struct dstb_release_text a, b;
+
+	snprintf(buf->text, sizeof(buf->text), "%s than %s%s%s", needs_newer,
+		 dstb_release_text(own, &a), needed > own ? ", such as " : "",
+		 needed > own ? dstb_release_text(needed, &b) : "");
+	return buf->text;
 }
 
 static const struct dst_disk_super *copy_of(const void *area, u32 n)
@@ -682,11 +758,11 @@ static const char *decode_copy(const void *area, u32 n, struct dstb_super *super
 /**
  * dstb_disk_pick() - decode the latest valid copy of a disk's superblock
  * @area:	both copies, of DST_DISK_SUPER_SECTORS each; aligned to 8 bytes
- * @super:	gets the valid copy with the higher sequence number; undefined if there is none
- * @why:	gets a description of the error with DSTB_DISK_CORRUPT, else NULL
+ * @super:	gets the valid copy with the higher sequence number. With DSTB_DISK_NEWER it gets
+ *		only the writer, the format, the uuids and the name. Otherwise it is undefined
+ * @why:	gets a description of the error with DSTB_DISK_CORRUPT or DSTB_DISK_NEWER, else NULL
  *
- * If the latest copy needs a newer DST, the result is DSTB_DISK_CORRUPT. That copy is not damaged,
- * so the other copy is obsolete and must not be used.
+ * If the latest copy needs a newer DST, the other copy is obsolete and must not be used.
  *
  * Context: any.
  * Return: the state of the disk.
@@ -713,7 +789,7 @@ enum dstb_disk_state dstb_disk_pick(const void *area, struct dstb_super *super, 
 		if (!second || second == needs_newer)
 			*why = second;
 	}
-	return *why ? DSTB_DISK_CORRUPT : DSTB_DISK_VALID;
+	return !*why ? DSTB_DISK_VALID : *why == needs_newer ? DSTB_DISK_NEWER : DSTB_DISK_CORRUPT;
 }
 
 /**

@@ -5,6 +5,7 @@
 #ifndef _DSTB_DISK_H
 #define _DSTB_DISK_H
 
+#include "format/release.h"
 #include "format/settings.h"
 
 /* A node of the layout, as the superblock lists it. */
@@ -54,9 +55,7 @@ struct dstb_tail {
 /* A struct dst_disk_super in the CPU's byte order. With over 100 KiB, it is not for the stack. */
 struct dstb_super {
 	u64 sequence;
-	u64 compat;
-	u64 ro_compat;
-	u64 incompat;
+	u32 writer;			/* of a decoded one. The encoder names this release */
 	u8 volume[16];
 	u8 node[16];
 	u32 index;
@@ -67,6 +66,9 @@ struct dstb_super {
 	struct dstb_label label;
 	/* The description, from here on. Each change of it makes a record. */
 	char name[32];
+	u32 format;
+	u32 extension_bytes;
+	u8 extensions[DST_DISK_EXTENSION_BYTES]; /* those to keep, as they are on the disk */
 	char policy[16];
 	u32 nr_params;
 	struct dstb_settings settings;
@@ -103,15 +105,34 @@ enum dstb_disk_state {
 	DSTB_DISK_BLANK,	/* both copies are all zeros */
 	DSTB_DISK_CORRUPT,	/* the magic is there, but no copy can be used */
 	DSTB_DISK_FOREIGN,	/* the disk holds other data */
+	DSTB_DISK_NEWER,	/* it is intact, but only a later release can use it */
+};
+
+/* Returns true if a disk is a node, or was one. */
+static inline bool dstb_disk_has_magic(enum dstb_disk_state state)
+{
+	return state != DSTB_DISK_BLANK && state != DSTB_DISK_FOREIGN;
+}
+
+/* Returns true if dstb_disk_pick() has found the name and the uuids of a disk. */
+static inline bool dstb_disk_has_head(enum dstb_disk_state state)
+{
+	return state == DSTB_DISK_VALID || state == DSTB_DISK_NEWER;
+}
+
+struct dstb_newer_text {
+	char text[80];
 };
 
 u32 dstb_disk_bytes(u32 nr_nodes, u32 nr_lost);
+u32 dstb_super_bytes(const struct dstb_super *super);
 u32 dstb_disk_max_lost(u32 nr_nodes);
 u32 dstb_disk_encode(const struct dstb_super *super, void *buf);
 void dstb_disk_set_sequence(void *buf, u64 sequence);
 const char *dstb_disk_check_label(const struct dstb_label *label);
 const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super);
 enum dstb_disk_state dstb_disk_pick(const void *area, struct dstb_super *super, const char **why);
+const char *dstb_disk_newer_text(const struct dstb_super *head, struct dstb_newer_text *buf);
 u64 dstb_disk_id(const u8 *uuid);
 
 u32 dstb_disk_regions(const struct dstb_geometry *geo);

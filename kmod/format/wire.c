@@ -314,8 +314,6 @@ const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 	if (msg->flags || msg->tag || msg->status || msg->sector || msg->payload_crc ||
 	    msg->epoch || msg->length != sizeof(*hello))
 		return "malformed HELLO";
-	if (hello->reserved)
-		return "reserved field not zero";
 	if (!hello->version_min || hello->version_min > hello->version_max)
 		return "no version";
 	if (why)

@@ -11,6 +11,7 @@
 #include "lib/user.h"
 #endif
 
+#include "format/release.h"
 #include "uapi/dst_wire.h"
 
 /* The optional features that this module supports, as initiator and as target. */

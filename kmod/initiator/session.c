@@ -116,6 +116,7 @@ static void apply_grant(struct dstb_session *session, const struct dst_wire_welc
 	session->device = device;
 	session->instance = le64_to_cpu(w->instance);
 	session->machine_id = le64_to_cpu(w->machine);
+	session->release = le32_to_cpu(w->release);
 	lim->size = le64_to_cpu(w->size);
 	lim->depth = granted_depth(session, w);
 	lim->features = le32_to_cpu(w->features);

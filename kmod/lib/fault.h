@@ -66,6 +66,9 @@ extern struct dstb_faults dstb_target_faults;
  */
 extern bool dstb_fault_machines;
 
+/* See dstb_release(). */
+extern u8 dstb_fault_releases;
+
 /* The pools of the target can't grow, as if there were no free memory. */
 extern bool dstb_target_no_pages;
 #define dstb_fault_no_pages()	READ_ONCE(dstb_target_no_pages)

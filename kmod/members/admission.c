@@ -371,6 +371,7 @@ static enum dstb_open_mode inspect(struct dstb_node *node)
 {
 	struct admission a = { .node = node, .next = DSTB_OPEN_INSPECT };
 	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_KERNEL);
+	struct dstb_newer_text newer;
 	enum dstb_disk_state state;
 	const char *why = NULL;
 	int err;
@@ -380,6 +381,9 @@ static enum dstb_open_mode inspect(struct dstb_node *node)
 		dstb_join_failed(node, err);
 	else if (state == DSTB_DISK_VALID)
 		admit_valid(&a, theirs);
+	else if (state == DSTB_DISK_NEWER)
+		reject(node, DST_REJECTION_NEWER, "the disk is a node of volume %s, and %s",
+		       theirs->name, dstb_disk_newer_text(theirs, &newer));
 	else if (state == DSTB_DISK_CORRUPT)
 		reject(node, DST_REJECTION_NOT_BLANK, "its superblock is damaged (%s)", why);
 	else

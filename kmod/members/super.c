@@ -69,16 +69,12 @@ static int read_super(struct dstb_endpoint *ep, struct dstb_meta_io mio, struct 
 		if (read_blocks(ep, mio, copy) == BLK_STS_TRANSPORT)
 			return -ENOLINK;
 	*state = dstb_disk_pick(area, super, why);
-	if (*state != DSTB_DISK_VALID && mio.status) {
+	if (!dstb_disk_has_head(*state) && mio.status) {
 		if (!takes_reads(ep, mio))
 			return blk_status_to_errno(mio.status);
 		/* The bad sector may hide a superblock, so the disk does not count as blank. */
 		*state = DSTB_DISK_CORRUPT;
 		*why = "unreadable sector";
-	} else if (*state == DSTB_DISK_VALID && super->ro_compat) {
-		/* A volume with metadata writes to its disks. */
-		*state = DSTB_DISK_CORRUPT;
-		*why = "needs a newer DST";
 	}
 	return 0;
 }
@@ -87,7 +83,7 @@ static int read_super(struct dstb_endpoint *ep, struct dstb_meta_io mio, struct 
  * dstb_super_read() - read the superblock of a node
  * @ep:		the disk, open
  * @super:	gets it, if it is valid
- * @state:	gets whether the disk has a valid superblock, a damaged one, or none
+ * @state:	gets whether the disk has a valid superblock, a newer or damaged one, or none
  * @why:	gets a description of the damage
  *
  * Context: process, may sleep.
@@ -173,7 +169,7 @@ static u64 store_both(struct dstb_endpoint *ep, struct dstb_meta_io *mio, u64 se
 
 static u32 bytes_of(const struct dstb_super *super)
 {
-	return round_up(dstb_disk_bytes(super->label.record.nr, super->nr_lost), BLOCK);
+	return round_up(dstb_super_bytes(super), BLOCK);
 }
 
 /* Prepares a write of @super. It fails if no disk could be read with that superblock. */

@@ -99,7 +99,7 @@ static struct dstb_report report_of(const struct dstb_node *node)
 	return report;
 }
 
-/* Returns what the standbys say: the most that are ready, and all notes. Any context. */
+/* Returns what the standbys say: the most that are ready, all notes, the oldest release. */
 struct dstb_report dstb_watch_standbys(const struct dstb_node_set *set)
 {
 	struct dstb_report all = {}, report;
@@ -111,6 +111,7 @@ struct dstb_report dstb_watch_standbys(const struct dstb_node_set *set)
 		report = report_of(node);
 		all.standbys = max(all.standbys, report.standbys);
 		all.notes |= report.notes;
+		all.oldest = dstb_older_release(all.oldest, report.oldest);
 	}
 	return all;
 }

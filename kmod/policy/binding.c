@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Binds a volume to its policy. Also handles a policy that is detached while volumes use it, and
- * is loaded again later.
+ * is loaded again later, and one whose program is replaced.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -25,6 +25,7 @@ static void set_draft(struct dstb_binding *binding, const struct dstb_draft *dra
 	lockdep_assert_held(&dstb_policy_lock);
 	*binding->draft = *draft;
 	binding->draft->binding = binding;
+	binding->draft->ops = binding->policy ? binding->policy->ops : NULL;
 	WRITE_ONCE(binding->heal_ms, draft->layout.heal_ms);
 }
 
@@ -46,7 +47,8 @@ static void attach(struct dstb_binding *binding, const struct dstb_draft *draft,
 		binding->policy = policy;
 		policy->nr_volumes++;
 		swap(binding->link, use->link);
-		rcu_assign_pointer(binding->ops, policy->ops);
+		binding->draft->ops = policy->ops;
+		rcu_assign_pointer(binding->live, binding->draft);
 	}
 	mutex_unlock(&dstb_policy_lock);
 }
@@ -104,7 +106,7 @@ static void unbind(struct dstb_binding *binding)
 	lock_unpinned(binding);
 	list_del_init(&binding->list);
 	binding->retry = false;
-	RCU_INIT_POINTER(binding->ops, NULL);
+	RCU_INIT_POINTER(binding->live, NULL);
 	swap(policy, binding->policy);
 	swap(link, binding->link);
 	if (policy)
@@ -205,7 +207,7 @@ static u32 unpublish(struct dstb_policy *policy)
 	list_for_each_entry(binding, &bindings, list) {
 		if (binding->policy != policy)
 			continue;
-		rcu_assign_pointer(binding->ops, NULL);
+		rcu_assign_pointer(binding->live, NULL);
 		pin(binding);
 		nr++;
 	}
@@ -311,6 +313,132 @@ void dstb_binding_policy_registered(const struct dstb_policy *policy)
 		binding->retry = true;
 		queue_work(reattach_wq, &reattach_work);
 	}
+}
+
+/* ---- another program ---- */
+
+/* Returns the first binding of @policy that has a successor, or that has none. */
+static struct dstb_binding *find_bound(const struct dstb_policy *policy, bool has_successor)
+{
+	struct dstb_binding *binding;
+
+	lockdep_assert_held(&dstb_policy_lock);
+	list_for_each_entry(binding, &bindings, list)
+		if (binding->policy == policy && !!binding->successor == has_successor)
+			return binding;
+	return NULL;
+}
+
+/* A new program must not take copies away, or make writes wait, without the operator. */
+static int lay_out_successor(struct dstb_draft *draft, char *why)
+{
+	u32 copies = draft->layout.copies, min_copies = draft->layout.min_copies;
+	int err = dstb_draft_ask_layout(draft, draft->ops, why);
+
+	if (err || (draft->layout.copies == copies && draft->layout.min_copies == min_copies))
+		return err;
+	scnprintf(why, DSTB_REASON_LEN, "it wants copies=%u and min_copies=%u, not %u and %u",
+		  draft->layout.copies, draft->layout.min_copies, copies, min_copies);
+	return -EINVAL;
+}
+
+/* Pins the next binding, and gives it a successor. Returns 1 if none is left, or an error. */
+static int prepare_next(struct dstb_policy *policy, const struct dstb_policy_ops *ops)
+{
+	struct dstb_draft *draft = kvmalloc(sizeof(*draft), GFP_KERNEL);
+	char why[DSTB_REASON_LEN];
+	int err;
+
+	if (!draft)
+		return -ENOMEM;
+	scoped_guard(mutex, &dstb_policy_lock) {
+		struct dstb_binding *binding = find_bound(policy, false);
+
+		if (!binding) {
+			kvfree(draft);
+			return 1;
+		}
+		*draft = *binding->draft;
+		draft->ops = ops;
+		binding->successor = draft;
+		pin(binding);
+	}
+	err = lay_out_successor(draft, why);
+	guard(mutex)(&dstb_policy_lock);
+	if (err)
+		scnprintf(policy->refusal, sizeof(policy->refusal), "volume %s: %s",
+			  draft->binding->volume, why);
+	return err;
+}
+
+/* Callbacks use the successors meanwhile, so each call has a program and its own layout. */
+static void take_successors(struct dstb_policy *policy, struct dstb_policy_ops *ops)
+{
+	struct dstb_binding *binding;
+
+	scoped_guard(mutex, &dstb_policy_lock)
+		list_for_each_entry(binding, &bindings, list)
+			if (binding->policy == policy)
+				rcu_assign_pointer(binding->live, binding->successor);
+	synchronize_rcu();
+	scoped_guard(mutex, &dstb_policy_lock) {
+		policy->ops = ops;
+		list_for_each_entry(binding, &bindings, list) {
+			if (binding->policy != policy)
+				continue;
+			set_draft(binding, binding->successor);
+			rcu_assign_pointer(binding->live, binding->draft);
+		}
+	}
+	synchronize_rcu();
+}
+
+static struct dstb_binding *drop_successor(struct dstb_policy *policy)
+{
+	struct dstb_binding *binding;
+
+	guard(mutex)(&dstb_policy_lock);
+	policy->dead = false;
+	binding = find_bound(policy, true);
+	if (binding) {
+		kvfree(binding->successor);
+		binding->successor = NULL;
+	}
+	return binding;
+}
+
+/**
+ * dstb_binding_policy_replace() - give a policy another program, if that accepts all its volumes
+ * @policy:	the policy; its member refusal gets the reason for an error
+ * @ops:	the new program
+ *
+ * The callbacks of the volumes go on without a gap. Passes and commands find no policy meanwhile.
+ *
+ * Context: process, under BPF's update_mutex. Waits for callbacks, but never for I/O.
+ * Return: 0; or a negative errno, and the old program stays.
+ */
+int dstb_binding_policy_replace(struct dstb_policy *policy, struct dstb_policy_ops *ops)
+{
+	struct dstb_binding *binding;
+	int result;
+
+	scoped_guard(mutex, &dstb_policy_lock) {
+		policy->dead = true;
+		policy->refusal[0] = 0;
+	}
+	synchronize_srcu(&policy->srcu);
+	do {
+		result = prepare_next(policy, ops);
+	} while (!result);
+	if (result > 0)
+		take_successors(policy, ops);
+	while ((binding = drop_successor(policy))) {
+		binding->owner_ops->changed(binding);
+		unpin(binding);
+	}
+	dstb_binding_policy_registered(policy);
+	flush_work(&reattach_work);
+	return min(result, 0);
 }
 
 int dstb_binding_module_init(void)

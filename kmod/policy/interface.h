@@ -41,6 +41,7 @@ struct dstb_param {
  * struct dstb_draft - the inputs and outputs of layout(): those of a volume, or some to try
  * @layout:	what the callbacks see
  * @binding:	the binding whose layout this is; NULL if it is only tried
+ * @ops:	the callbacks that get it, while it is the live one of its binding
  * @policy:	the name of the policy
  * @capacity:	how many extents fit, by layout()
  * @nr_params:	length of @params
@@ -50,6 +51,7 @@ struct dstb_param {
 struct dstb_draft {
 	struct dstb_layout layout;
 	struct dstb_binding *binding;
+	const struct dstb_policy_ops *ops;
 	char policy[DSTB_POLICY_NAME_LEN];
 	u64 capacity;
 	u32 nr_params;
@@ -73,7 +75,7 @@ struct dstb_binding_ops {
 
 /**
  * struct dstb_binding - the connection of one volume to its policy
- * @ops:	the policy's callbacks, under RCU; NULL while the policy is lost
+ * @live:	for callbacks, under RCU: @draft or @successor. NULL while the policy is lost
  * @draft:	the layout. It changes under dstb_policy_lock, while no callback runs
  * @owner_ops:	the callbacks of the volume
  * @faults:	counts the wrong answers of the policy
@@ -81,13 +83,14 @@ struct dstb_binding_ops {
  * @list:	entry in the list of all bindings
  * @policy:	the policy; NULL while it is lost
  * @link:	a reference to the BPF link, which keeps the policy when its bpffs file is removed
- * @pins:	detaches and reattaches in progress
+ * @successor:	the layout of a program that is about to replace that of the policy, or NULL
+ * @pins:	detaches, reattaches and replacements in progress
  * @retry:	the lost policy was loaded again, and has not been tried yet
  * @refusal:	why the loaded policy of that name is not used; or empty
  * @volume:	name of the volume when it was started
  */
 struct dstb_binding {
-	struct dstb_policy_ops __rcu *ops;
+	struct dstb_draft __rcu *live;
 	struct dstb_draft *draft;
 	const struct dstb_binding_ops *owner_ops;
 	atomic64_t faults;
@@ -97,6 +100,7 @@ struct dstb_binding {
 	struct list_head list;
 	struct dstb_policy *policy;
 	struct bpf_link *link;
+	struct dstb_draft *successor;
 	u32 pins;
 	bool retry;
 	char refusal[DSTB_REASON_LEN];
@@ -131,7 +135,7 @@ static inline void dstb_leg_view(const struct dstb_pick_leg *leg, struct dstb_no
 /* Returns true if the volume runs without its policy. Any context. */
 static inline bool dstb_binding_lost(const struct dstb_binding *binding)
 {
-	return !rcu_access_pointer(binding->ops);
+	return !rcu_access_pointer(binding->live);
 }
 
 /* binding.c */

@@ -47,22 +47,22 @@ static u32 check_hedge(struct dstb_binding *binding, u32 hedge_us, bool named)
 u32 dstb_pick_read(struct dstb_binding *binding, u64 sector, u32 nr_sectors,
 		   const struct dstb_pick_leg *legs, u32 nr_legs, u32 *hedge_us)
 {
-	const struct dstb_policy_ops *ops;
+	struct dstb_draft *live;
 	struct dstb_pick_ctx ctx DSTB_UNINITIALIZED;
 	int leg = -1;
 
 	*hedge_us = DSTB_HEDGE_DEFAULT;
 	rcu_read_lock();
-	ops = rcu_dereference(binding->ops);
-	if (ops && ops->pick_read) {
+	live = rcu_dereference(binding->live);
+	if (live && live->ops->pick_read) {
 		ctx.pick.sector = sector;
 		ctx.pick.nr_sectors = nr_sectors;
 		ctx.pick.nr_legs = nr_legs;
 		ctx.pick.hedge_us = DSTB_HEDGE_DEFAULT;
 		ctx.pick.reserved = 0;
 		ctx.legs = legs;
-		ctx.draft = binding->draft;
-		leg = ops->pick_read(&binding->draft->layout, &ctx.pick);
+		ctx.draft = live;
+		leg = live->ops->pick_read(&live->layout, &ctx.pick);
 		*hedge_us = check_hedge(binding, ctx.pick.hedge_us, leg >= 0);
 	}
 	rcu_read_unlock();

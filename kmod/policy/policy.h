@@ -23,8 +23,9 @@ struct dstb_policy {
 	struct dstb_policy_ops *ops;	/* in BPF's memory */
 	struct bpf_link *link;		/* valid while listed; NULL if registered without a link */
 	struct srcu_struct srcu;	/* held around layout() */
-	bool dead;			/* being detached: no new users, but the name is taken */
+	bool dead;			/* detached or replaced: no new users */
 	u32 nr_volumes;			/* bindings that are bound to it */
+	char refusal[DSTB_REASON_LEN];	/* why the last replacement has failed, or empty */
 };
 
 /* Keeps a policy alive, so that its sleepable callbacks can be called. */
@@ -100,6 +101,7 @@ static inline int dstb_policy_errno(int result)
 /* binding.c */
 void dstb_binding_policy_detached(struct dstb_policy *policy);
 void dstb_binding_policy_registered(const struct dstb_policy *policy);
+int dstb_binding_policy_replace(struct dstb_policy *policy, struct dstb_policy_ops *ops);
 int dstb_binding_module_init(void);
 void dstb_binding_module_exit(void);
 

@@ -40,12 +40,12 @@ void dstb_recovery_fault(struct dstb_binding *binding, const char *callback, s64
  */
 bool dstb_has_callback(struct dstb_binding *binding, size_t offset)
 {
-	const struct dstb_policy_ops *ops;
+	struct dstb_draft *live;
 	bool has;
 
 	rcu_read_lock();
-	ops = rcu_dereference(binding->ops);
-	has = ops && *(void *const *)((const void *)ops + offset);
+	live = rcu_dereference(binding->live);
+	has = live && *(void *const *)((const void *)live->ops + offset);
 	rcu_read_unlock();
 	return has;
 }
@@ -62,13 +62,13 @@ bool dstb_has_callback(struct dstb_binding *binding, size_t offset)
  */
 int dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *next)
 {
-	const struct dstb_policy_ops *ops;
+	struct dstb_draft *live;
 	int answer = -1;
 
 	rcu_read_lock();
-	ops = rcu_dereference(binding->ops);
-	if (ops && ops->resync_next)
-		answer = ops->resync_next(&binding->draft->layout, next);
+	live = rcu_dereference(binding->live);
+	if (live && live->ops->resync_next)
+		answer = live->ops->resync_next(&live->layout, next);
 	rcu_read_unlock();
 	if (answer < 0 || answer == DSTB_RESYNC_LATER)
 		return max(answer, -1);
@@ -96,13 +96,13 @@ int dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *
 enum dstb_judge_verdict dstb_ask_judge(struct dstb_binding *binding, struct dstb_judge *question)
 {
 	const struct dstb_judge preset = *question;
-	const struct dstb_policy_ops *ops;
+	struct dstb_draft *live;
 	int answer = -1;
 
 	rcu_read_lock();
-	ops = rcu_dereference(binding->ops);
-	if (ops && ops->judge)
-		answer = ops->judge(&binding->draft->layout, question);
+	live = rcu_dereference(binding->live);
+	if (live && live->ops->judge)
+		answer = live->ops->judge(&live->layout, question);
 	rcu_read_unlock();
 	if (answer > DSTB_JUDGE_SLOW)
 		dstb_recovery_fault(binding, "judge", answer, "no verdict");
@@ -128,13 +128,13 @@ enum dstb_judge_verdict dstb_ask_judge(struct dstb_binding *binding, struct dstb
 int dstb_ask_io_error(struct dstb_binding *binding, struct dstb_io_error *error)
 {
 	bool read = error->error == DSTB_ERROR_READ;
-	const struct dstb_policy_ops *ops;
+	struct dstb_draft *live;
 	int answer = -1;
 
 	rcu_read_lock();
-	ops = rcu_dereference(binding->ops);
-	if (ops && ops->io_error)
-		answer = ops->io_error(&binding->draft->layout, error);
+	live = rcu_dereference(binding->live);
+	if (live && live->ops->io_error)
+		answer = live->ops->io_error(&live->layout, error);
 	rcu_read_unlock();
 	if (answer < 0)
 		return -1;
@@ -160,13 +160,13 @@ int dstb_ask_io_error(struct dstb_binding *binding, struct dstb_io_error *error)
  */
 bool dstb_ask_arbitrate(struct dstb_binding *binding, struct dstb_arbitrate *question)
 {
-	const struct dstb_policy_ops *ops;
+	struct dstb_draft *live;
 	int answer = -1;
 
 	rcu_read_lock();
-	ops = rcu_dereference(binding->ops);
-	if (ops && ops->arbitrate)
-		answer = ops->arbitrate(&binding->draft->layout, question);
+	live = rcu_dereference(binding->live);
+	if (live && live->ops->arbitrate)
+		answer = live->ops->arbitrate(&live->layout, question);
 	rcu_read_unlock();
 	if (answer > 1)
 		dstb_recovery_fault(binding, "arbitrate", answer, "neither yes nor no");
@@ -184,13 +184,13 @@ bool dstb_ask_arbitrate(struct dstb_binding *binding, struct dstb_arbitrate *que
 enum dstb_trail_verdict dstb_ask_trail(struct dstb_binding *binding, struct dstb_trail *question)
 {
 	const struct dstb_trail preset = *question;
-	const struct dstb_policy_ops *ops;
+	struct dstb_draft *live;
 	int answer = -1;
 
 	rcu_read_lock();
-	ops = rcu_dereference(binding->ops);
-	if (ops && ops->trail)
-		answer = ops->trail(&binding->draft->layout, question);
+	live = rcu_dereference(binding->live);
+	if (live && live->ops->trail)
+		answer = live->ops->trail(&live->layout, question);
 	rcu_read_unlock();
 	if (answer > DSTB_TRAIL_ASYNC)
 		dstb_recovery_fault(binding, "trail", answer, "no verdict");
@@ -216,14 +216,14 @@ enum dstb_trail_verdict dstb_ask_trail(struct dstb_binding *binding, struct dstb
  */
 bool dstb_call_tick(struct dstb_binding *binding, struct dstb_tick *tick)
 {
-	const struct dstb_policy_ops *ops;
+	struct dstb_draft *live;
 	bool has;
 
 	rcu_read_lock();
-	ops = rcu_dereference(binding->ops);
-	has = ops && ops->tick;
+	live = rcu_dereference(binding->live);
+	has = live && live->ops->tick;
 	if (has)
-		ops->tick(&binding->draft->layout, tick);
+		live->ops->tick(&live->layout, tick);
 	rcu_read_unlock();
 	return has;
 }

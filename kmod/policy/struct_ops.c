@@ -546,11 +546,27 @@ static void ops_unreg(void *kdata, struct bpf_link *link)
 
 static int ops_update(void *kdata, void *old_kdata, struct bpf_link *link)
 {
-	struct dstb_policy_ops *ops = kdata;
+	struct dstb_policy_ops *ops = kdata, *old = old_kdata;
+	struct dstb_policy *policy;
+	int err;
 
-	pr_info("policy '%s' can't be replaced in place: unload it, then load the new one\n",
-		ops->name);
-	return -EOPNOTSUPP;
+	if (!capable(CAP_SYS_ADMIN))
+		return -EPERM;
+	scoped_guard(mutex, &dstb_policy_lock)
+		policy = dstb_policy_find(ops->name);
+	if (!policy || policy->ops != old) {
+		pr_info("policy '%s' can't replace '%s': its name differs\n", ops->name, old->name);
+		return -EINVAL;
+	}
+	err = dstb_binding_policy_replace(policy, ops);
+	if (err) {
+		pr_info("policy '%s' keeps its program: %s\n", ops->name, policy->refusal);
+		return err;
+	}
+	if (__is_defined(DSTB_OUT_OF_TREE))
+		dstb_bpftool_workaround(ops, own_btf, READ_ONCE(ops_type));
+	dstb_event_policy(ops->name, "registered", "registered", "its program was replaced");
+	return 0;
 }
 
 /* CFI stubs, never called. BPF finds the arguments of each callback by these names. */

@@ -90,11 +90,7 @@ static void tconn_piece(struct dstb_conn *conn)
 
 static void tconn_pong(struct dstb_tconn *tc, const struct dstb_wire_msg *ping)
 {
-	struct dstb_grant *grant = &tc->session->grant;
-	struct dstb_wire_msg msg = {
-		.op = DST_WIRE_PING, .flags = DST_WIRE_F_REPLY, .epoch = grant->limits.epoch,
-		.sector = dstb_grant_ping(grant, ping),
-	};
+	struct dstb_wire_msg msg = dstb_grant_ping(&tc->session->grant, ping);
 
 	dstb_conn_queue(&tc->conn, &tc->pong, &msg);
 	dstb_conn_send_later(&tc->conn);

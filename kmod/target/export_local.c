@@ -83,6 +83,7 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_client *clien
 	claim->ident.instance = client->instance;
 	claim->right = DST_RIGHT_TAKEOVER;
 	claim->volume = client->name;
+	claim->release = dstb_release();
 	claim->wanted.role = role;
 	claim->wanted.flags = flags;
 	claim->wanted.term = READ_ONCE(client->term);

@@ -15,7 +15,7 @@
 #define DST_WRITERS_FOLDER	"/etc/dst/writers"
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	12
+#define DST_DISK_VERSION	13		/* of all releases 1.x */
 #define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */
 /*
  * That of a volume that can grow beyond 4 GiB. It has room for DST_DISK_LARGE_EXTENTS. For more of
@@ -319,7 +319,6 @@ struct dst_disk_map {
 	__le32 min_copies;
 } __attribute__((packed));
 
-#define DST_DISK_INCOMPAT_PARITY (1ULL << 8)
 #define DST_DISK_MAX_DATA	14
 #define DST_DISK_MAX_PARITY	2
 #define DST_DISK_MAX_SHARDS	(DST_DISK_MAX_DATA + DST_DISK_MAX_PARITY)
@@ -329,7 +328,7 @@ struct dst_disk_map {
 #define DST_DISK_JOURNAL_LOST	2	/* as its id: a replay is due, and is not possible */
 
 /**
- * struct dst_disk_parity - all zero without DST_DISK_INCOMPAT_PARITY
+ * struct dst_disk_parity - all zero for a volume with copies
  * @data:	shards of data in an extent: 2..DST_DISK_MAX_DATA. P follows them, and perhaps Q
  * @journal:	the id that valid transactions have, random and odd; 0 if none needs a replay
  * @tail:	the position of the oldest transaction that may be unfinished
@@ -393,17 +392,36 @@ enum dst_setting {
 /* The copies in sync were flushed, and get no write while they have this record. */
 #define DST_DISK_QUIESCED	(1U << 2)
 
+/* The superblock has at least so much room behind the lost sectors, and uses no more. */
+#define DST_DISK_EXTENSION_BYTES 2048U
+/* A release that does not know the extension writes it again. Without this flag, it drops it. */
+#define DST_DISK_EXTENSION_KEEP	(1U << 0)
+
+/**
+ * struct dst_disk_extension - data of a later release that earlier ones can do without
+ * @type:	0 is padding; no other one is defined yet
+ * @flags:	DST_DISK_EXTENSION_KEEP. A reader ignores other bits
+ * @bytes:	of @data. The next extension begins at the next multiple of 8
+ * @data:	names a node by its id, because an earlier release may change the table of nodes
+ */
+struct dst_disk_extension {
+	__le16 type;
+	__le16 flags;
+	__le32 bytes;
+	__u8 data[];
+} __attribute__((packed));
+
 /**
  * struct dst_disk_super - a superblock
  * @magic:	DST_DISK_MAGIC
  * @version:	DST_DISK_VERSION
- * @bytes:	total length, up to the end of the lost sectors
+ * @bytes:	total length: the nodes, the lost sectors, and then any struct dst_disk_extension
  * @crc:	crc32c of @bytes bytes, computed with this member set to 0
  * @flags:	DST_DISK_CLEAN, DST_DISK_INVENTORY, DST_DISK_QUIESCED
  * @sequence:	counts the superblock writes to this disk. A write goes to copy (sequence mod 2)
- * @compat:	features that older versions may ignore; none yet
- * @ro_compat:	features that limit older versions to reading; none yet
- * @incompat:	features that make older versions refuse the disk: DST_DISK_INCOMPAT_*
+ * @writer:	the release that has written this copy: major << 16 | minor << 8 | patch
+ * @reserved:	0. Any other value makes all releases 1.x refuse the disk
+ * @format:	N: the volume may use what release 1.N has added, so earlier ones refuse the disk
  * @volume:	uuid of the volume
  * @node:	uuid of this disk
  * @name:	of the volume, with a terminating zero
@@ -434,6 +452,9 @@ enum dst_setting {
  * @settings:	by enum dst_setting; the rest is 0
  * @parity:	the shards and the journal
  * @nodes:	the nodes of the layout, then the witnesses
+ *
+ * The head, up to the end of @name, stays the same in each later @version. So each release can tell
+ * a newer disk from a damaged one, and can name its volume.
  */
 struct dst_disk_super {
 	char magic[8];
@@ -442,9 +463,9 @@ struct dst_disk_super {
 	__le32 crc;
 	__le32 flags;
 	__le64 sequence;
-	__le64 compat;
-	__le64 ro_compat;
-	__le64 incompat;
+	__le64 writer;
+	__le64 reserved;
+	__le64 format;
 	__u8 volume[16];
 	__u8 node[16];
 	char name[32];

@@ -21,6 +21,7 @@
 #define DST_WIRE_MAX_CONNS	64		/* connections of one session, at most */
 #define DST_WIRE_MAX_CHAIN	16		/* depth of stacked volumes, at most */
 #define DST_WIRE_NAME		64		/* of an export, with the terminating zero */
+#define DST_WIRE_SPARE		64		/* bytes of HELLO and WELCOME for later releases */
 #define DST_WIRE_TEXT		200		/* of a REJECT, no terminating zero needed */
 /* timeout from accept to HELLO, and from connect to WELCOME */
 #define DST_WIRE_HANDSHAKE_MS	5000
@@ -49,7 +50,8 @@ enum dst_wire_op {
 	/*
 	 * Its sector has DST_WIRE_NOTE_*. The low half of the reply's sector is the silence of the
 	 * export, in milliseconds. The next 16 bits count the standbys whose last PING had
-	 * DST_WIRE_F_READY. The last 16 bits have the notes of all standbys and writers
+	 * DST_WIRE_F_READY. The last 16 bits have the notes of all standbys and writers. Its tag is
+	 * the oldest release that a standby has named in its HELLO, or 0
 	 */
 	DST_WIRE_PING = 9,
 	DST_WIRE_BYE = 10, /* no reply: the session ends in an orderly way; status as in REJECT */
@@ -205,7 +207,8 @@ enum dst_wire_role {
  * @chain:	@client, then the uuids of the volumes that are stacked on it
  * @term:	orders the writers of one volume; 0 if the initiator has none
  * @failover_ms: with DST_WIRE_HELLO_IF_SILENT, at least DST_WIRE_LEASE_MS; else ignored
- * @reserved:	0
+ * @release:	of DST: major << 16 | minor << 8 | patch. 0 for another program
+ * @spare:	sent as 0, and ignored
  */
 struct dst_wire_hello {
 	__u8 version_min;
@@ -227,7 +230,8 @@ struct dst_wire_hello {
 	__u8 chain[DST_WIRE_MAX_CHAIN][16];
 	__le64 term;
 	__le32 failover_ms;
-	__le32 reserved;
+	__le32 release;
+	__u8 spare[DST_WIRE_SPARE];
 } __attribute__((packed, aligned(8)));
 
 /* the device has a volatile write cache, so it needs FLUSH and FUA */
@@ -263,6 +267,8 @@ struct dst_wire_hello {
  *		have lost its volatile cache. With DST_WIRE_FORWARD: the volume's lineage plus 1
  * @volume:	uuid of the exported volume with DST_WIRE_DEV_VOLUME
  * @machine:	the same for exports that fail together, until the next boot; 0: not known
+ * @release:	as in struct dst_wire_hello
+ * @spare:	sent as 0, and ignored
  */
 struct dst_wire_welcome {
 	__u8 version;
@@ -286,6 +292,8 @@ struct dst_wire_welcome {
 	__le64 instance;
 	__u8 volume[16];
 	__le64 machine;
+	__le32 release;
+	__u8 spare[DST_WIRE_SPARE + 4];
 } __attribute__((packed, aligned(8)));
 
 #endif /* _UAPI_DST_WIRE_H */

@@ -114,7 +114,7 @@ int dstb_judge_refusal(const struct assembly *as, int err, struct dstb_errmsg *e
 	u32 i;
 
 	if (err == -ERESTART || err == -EINTR || err == -ENOMEM || err == -EBUSY ||
-	    err == -ECANCELED)
+	    err == -ECANCELED || err == -ENOEXEC)
 		return err;
 	for (i = 0; i < as->nr; i++) {
 		if (!as->left_out[i].heard)

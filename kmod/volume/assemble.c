@@ -76,6 +76,27 @@ static bool has_name(const struct assembly *as, const struct dstb_candidate *c)
 }
 
 /* A node that has missed a rename has the old name. Either name starts the volume, and stays. */
+static bool is_wanted(const struct assembly *as, const struct dstb_candidate *c, const uuid_t *uuid)
+{
+	if (!uuid_is_null(uuid))
+		return !memcmp(c->super->volume, uuid, UUID_SIZE);
+	return !strcmp(c->super->name, as->vol->set.client.name) || has_name(as, c);
+}
+
+/* A disk of a later release may have the latest data. So the others must not go on without it. */
+static int check_not_newer(const struct assembly *as, const uuid_t *uuid,
+			   struct dstb_errmsg *errmsg)
+{
+	struct disk_name name;
+	u32 i;
+
+	for (i = 0; i < as->nr; i++)
+		if (as->all[i].err == -ENOEXEC && is_wanted(as, &as->all[i], uuid))
+			return dstb_refuse_newer(dstb_name_of(as, i, &name), as->all[i].super,
+						 errmsg);
+	return 0;
+}
+
 static void leave_out_others(struct assembly *as, const uuid_t *uuid)
 {
 	const char *name = as->vol->set.client.name;
@@ -83,8 +104,7 @@ static void leave_out_others(struct assembly *as, const uuid_t *uuid)
 	u32 i;
 
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
-		if (!c->valid || (uuid_is_null(uuid) ? has_name(as, c) :
-						       !memcmp(c->super->volume, uuid, UUID_SIZE)))
+		if (!c->valid || is_wanted(as, c, uuid))
 			continue;
 		if (strcmp(c->super->name, name))
 			dstb_leave_out(as, c, "node %u belongs to volume '%s', not to '%s'", i,
@@ -373,7 +393,7 @@ static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
 		/* Without --takeover, an assembly yields to a writer that it can see. */
 		if (c->err == -ESTALE || (c->err == -EBUSY && !has_old_writer(as, c)))
 			return dstb_error(errmsg, -EBUSY, "%s", c->message);
-		if (c->err == -ENOMEM || c->err == -ELOOP)
+		if (c->err == -ENOMEM || c->err == -ELOOP || c->err == -ENOEXEC)
 			return dstb_error(errmsg, c->err, "%s", c->message);
 		dstb_leave_out(as, c, "%s", c->message);
 		result = -ERESTART;
@@ -543,7 +563,7 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	struct dstb_volume *vol = as->vol;
 	int err;
 
-	err = read_all(as, cfg, errmsg);
+	err = read_all(as, cfg, errmsg) ?: check_not_newer(as, &cfg->uuid, errmsg);
 	if (err)
 		return err;
 	leave_out_others(as, &cfg->uuid);

@@ -31,7 +31,7 @@ static bool changes_table(const struct dstb_change *c)
 static bool needs_quorum(const struct dstb_change *c)
 {
 	return renames(c) || c->failover_ms != c->vol->set.client.failover_ms || c->witness ||
-	       c->draft || changes_table(c);
+	       c->format != c->vol->members.super->format || c->draft || changes_table(c);
 }
 
 static int report_busy(struct dstb_errmsg *errmsg, int err, const char *what)
@@ -72,6 +72,7 @@ void dstb_change_begin(struct dstb_change *c, struct dstb_volume *vol, struct ds
 	lockdep_assert_held(&vol->control_lock);
 	*c = (struct dstb_change) {
 		.vol = vol, .effect = effect, .errmsg = errmsg,
+		.format = vol->members.super->format,
 		.failover_ms = vol->set.client.failover_ms, .settings = vol->set.settings,
 	};
 	strscpy(c->name, vol->set.client.name);
@@ -188,6 +189,7 @@ static int make(struct dstb_change *c)
 	if (err)
 		return err;
 	strscpy(super->name, c->name);
+	WRITE_ONCE(super->format, c->format);
 	super->failover_ms = c->failover_ms;
 	WRITE_ONCE(c->vol->set.client.failover_ms, c->failover_ms);
 	if (c->witness) {

@@ -25,6 +25,15 @@ static void run_own_step(void *all, u32 i)
 		run_step(c, c->step);
 }
 
+/* Reports that the @disk with this @head is DSTB_DISK_NEWER. Returns -ENOEXEC. */
+int dstb_refuse_newer(const char *disk, const struct dstb_super *head, struct dstb_errmsg *errmsg)
+{
+	struct dstb_newer_text newer;
+
+	return dstb_error(errmsg, -ENOEXEC, "%s is a node of volume '%s', and %s [newer]", disk,
+			  head->name, dstb_disk_newer_text(head, &newer));
+}
+
 static int read_super(struct dstb_candidate *c, struct dstb_super *super,
 		      enum dstb_disk_state *state, struct dstb_errmsg *errmsg)
 {
@@ -36,6 +45,8 @@ static int read_super(struct dstb_candidate *c, struct dstb_super *super,
 		return dstb_error(errmsg, err, "%s does not answer", name);
 	if (err)
 		return dstb_error(errmsg, err, "%s can't be read (error %d)", name, -err);
+	if (*state == DSTB_DISK_NEWER)
+		return dstb_refuse_newer(name, super, errmsg);
 	if (*state == DSTB_DISK_CORRUPT)
 		return dstb_error(errmsg, -EIO, "the superblock of node %u is damaged: %s",
 				  c->ep->number, why);

@@ -4,12 +4,12 @@
  * must be blank unless the operator lets DST overwrite it.
  */
 #include "target/export.h"
-#include "volume/volume.h"
+#include "volume/inspect.h"
 
 /*
  * Refuses the disk of another member that is given under a different name. Opening it succeeds if
  * that member is suspended or outdated, so only the superblock reveals it. Only with @overwrite
- * may a node get its own disk again.
+ * may a node get its own disk again, or one of a later release.
  */
 static int check_not_member(struct dstb_node *node, bool overwrite, struct dstb_errmsg *errmsg)
 {
@@ -26,7 +26,9 @@ static int check_not_member(struct dstb_node *node, bool overwrite, struct dstb_
 		return 0;
 	if (err)
 		return dstb_error(errmsg, err, "the new disk can't be read (error %d)", -err);
-	for (i = 0; state == DSTB_DISK_VALID && i < node->set->nr_nodes; i++)
+	if (state == DSTB_DISK_NEWER && !overwrite)
+		return dstb_refuse_newer("the new disk", theirs, errmsg);
+	for (i = 0; dstb_disk_has_head(state) && i < node->set->nr_nodes; i++)
 		if ((node->set->nodes[i] != node || !overwrite) &&
 		    !memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
 			return dstb_error(errmsg, -EEXIST,
@@ -38,8 +40,8 @@ static int check_not_member(struct dstb_node *node, bool overwrite, struct dstb_
 /* Checks the open disk of 'node add' or 'node replace'. No worker may use it meanwhile. */
 int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg *errmsg)
 {
+	int err, known;
 	u64 sector;
-	int err;
 
 	if (node->ep->disk.lim.logical_block_size > DSTB_MAX_BLOCK)
 		return dstb_error(errmsg, -EMEDIUMTYPE,
@@ -48,8 +50,9 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errm
 	if (overwrite)
 		return check_not_member(node, true, errmsg);
 	err = dstb_super_check_blank(node->ep, &sector);
-	if (err == -EEXIST && check_not_member(node, false, errmsg) == -EEXIST)
-		return err;
+	known = err && err != -ENOLINK ? check_not_member(node, false, errmsg) : 0;
+	if (known == -EEXIST || known == -ENOEXEC)
+		return known;
 	if (err == -EEXIST)
 		return dstb_error(errmsg, err,
 				  "the new disk is not blank (sector %llu) [not-blank]",

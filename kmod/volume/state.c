@@ -185,7 +185,7 @@ static void policy_changed(struct dstb_binding *binding)
 	dstb_recovery_policy_changed(&vol->members);
 	dstb_moves_want(&vol->moves, DSTB_PASS_NONE);
 	dstb_event_volume(&vol->set.client, state, state,
-			  !dstb_binding_lost(binding) ? "its policy is back" :
+			  !dstb_binding_lost(binding) ? "it runs with its policy" :
 			  *binding->refusal ? binding->refusal : "it runs without its policy");
 }
 

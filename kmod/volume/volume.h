@@ -100,6 +100,7 @@ struct dstb_rescue {
  * @capacity:	for a creation: see struct dstb_shape
  * @limit:	likewise
  * @block_size:	for a creation: in bytes; 0 for the largest of the nodes
+ * @compatible:	for a creation: a release that must be able to run the volume, or 0
  * @failover_ms: for a creation: see struct dst_disk_super
  * @shared:	for a creation: each attached machine has the block device
  * @prefer:	as a standby, this machine claims the volume before the others
@@ -130,6 +131,7 @@ struct dstb_volume_config {
 	u64 capacity;
 	u64 limit;
 	u32 block_size;
+	u32 compatible;
 	u32 failover_ms;
 	bool shared;
 	bool prefer;
@@ -247,6 +249,7 @@ struct dstb_effect {
  * @effect:	of the command
  * @errmsg:	gets the error message
  * @name:	its name
+ * @format:	its format
  * @failover_ms: its failover time
  * @settings:	its settings
  * @joins:	a node that enters the table at its index, or NULL
@@ -271,6 +274,7 @@ struct dstb_change {
 	struct dstb_effect *effect;
 	struct dstb_errmsg *errmsg;
 	char name[DSTB_VOLUME_NAME_LEN];
+	u32 format;
 	u32 failover_ms;
 	struct dstb_settings settings;
 	struct dstb_node *joins;
@@ -545,5 +549,9 @@ int dstb_table_check(const struct dstb_change *c);
 int dstb_table_settle(struct dstb_change *c);
 void dstb_table_add(struct dstb_change *c);
 void dstb_table_remove(struct dstb_change *c);
+
+/* upgrade.c */
+int dstb_volume_upgrade(struct dstb_volume *vol, struct dstb_effect *effect,
+			struct dstb_errmsg *errmsg);
 
 #endif /* _DSTB_VOLUME_H */

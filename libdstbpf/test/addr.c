@@ -171,10 +171,11 @@ static void sizes(void)
 
 static void check_padding(void)
 {
-	ENDS_WITH(dst_policy_load_opts, policy_dir, sizeof(char *));
+	ENDS_WITH(dst_policy_load_opts, reserved, 7);
 	ENDS_WITH(dst_policy_unload_opts, pin_dir, sizeof(char *));
 	ENDS_WITH(dst_trial_node_opts, reserved, 4);
-	ENDS_WITH(dst_volume_opts, reserved, 4);
+	ENDS_WITH(dst_volume_opts, compatible, 4);
+	ENDS_WITH(dst_volume_upgrade_opts, reserved, 7);
 	ENDS_WITH(dst_node_opts, reserved, sizeof(size_t) - 3);
 	ENDS_WITH(dst_volume_assemble_opts, reserved, 7);
 	ENDS_WITH(dst_volume_rescue_opts, reserved, sizeof(size_t) - 1);
@@ -199,6 +200,7 @@ struct newer_opts {
 
 static void check_opts(void)
 {
+	DST_OPTS(dst_volume_upgrade_opts, upgrade, .reserved[0] = true);
 	struct newer_opts newer = { .known.sz = sizeof(newer) };
 	struct dst_volume_spec *spec = NULL;
 	struct dst_volume_opts opts = { .sz = 0 };
@@ -220,9 +222,7 @@ static void check_opts(void)
 	newer.future = 1;
 	CHECK(dst_volume_spec__new(handle, "v", "p", &newer.known, &spec) == -E2BIG,
 	      "an unknown option");
-	newer.future = 0;
-	newer.known.reserved[0] = true;
-	CHECK(dst_volume_spec__new(handle, "v", "p", &newer.known, &spec) == -E2BIG,
+	CHECK(dst_volume__upgrade(handle, "v", &upgrade) == -E2BIG,
 	      "an unknown option that fits behind the known ones");
 	CHECK(dst_volume_spec__new(handle, "v", "p", &opts, &spec) == -EINVAL,
 	      "options without a size");

@@ -29,7 +29,7 @@ teardown() { common_teardown && no_policies; }
 
 @test "every function of the library has a man page, and every exported symbol is declared" {
 	local name exported
-	exported=$(nm -D --defined-only "/usr/lib/$(gcc -print-multiarch)/libdstbpf.so.0")
+	exported=$(nm -D --defined-only "/usr/lib/$(gcc -print-multiarch)/libdstbpf.so.1")
 	for name in $(grep -hv '^ \*' /usr/include/dst/dst{,_export}.h | grep -o '\bdst_[a-z0-9_]*(' | tr -d '(' | sort -u); do
 		[ -e "/usr/share/man/man3/$name.3" ] || { echo "no page for $name"; return 1; }
 		[[ $exported == *" T $name@@DST_"* ]] || { echo "$name is not exported"; return 1; }

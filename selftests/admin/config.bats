@@ -319,3 +319,28 @@ leaves() { in_ns "$1" /usr/lib/dst/leave; }
 	# Each volume is tried once before its export ends, and once after.
 	equal stops "$(grep -c 'volume stop' "$BATS_TEST_TMPDIR/trace")" 16
 }
+
+@test "an unknown key, or a wrong type, keeps its object from starting, and no other one" {
+	local config=$BATS_TEST_TMPDIR/config change
+	filled_mirror
+	exported e "$(disk e 8)" --read-only
+	dstctl config save "$config"
+	stop v
+	dstctl export remove e
+	for change in '.exports[0] |= (.readonly = true | del(.read_only))' '.exports[0].read_only = "yes"'; do
+		jq "$change" "$config" > "$config.new"
+		refused "export e: (unknown key: readonly|a key is missing, or has the wrong type)" dstctl config restore "$config.new"
+		not dstctl export show e
+		intact
+		stop v
+	done
+	for change in '.volumes[0].later = 1' '.volumes[0].nodes[1].later = 1'; do
+		jq "$change" "$config" > "$config.new"
+		refused "volume v: unknown key: later" dstctl config restore "$config.new"
+		not dstctl volume show v
+		dstctl export remove e
+	done
+	jq '.later = []' "$config" > "$config.new"
+	refused "the configuration: unknown key: later" dstctl config restore "$config.new"
+	intact
+}

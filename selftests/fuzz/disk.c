@@ -276,15 +276,28 @@ static void mend(void *buf, size_t len)
 	disk->crc = cpu_to_le32(~crc32c(~0U, disk, bytes));
 }
 
-/* @super must encode to exactly the bytes that it was decoded from. */
-static void check_same(const void *from)
+/* @super must encode to the bytes that it was decoded from, less what a writer must drop. */
+static void check_same(const u8 *from)
 {
-	u32 bytes = dstb_disk_bytes(super.label.record.nr, super.nr_lost);
-	void *again = malloc(bytes);
+	u32 end = le32_to_cpu(((const struct dst_disk_super *)from)->bytes), size;
+	u32 at = dstb_disk_bytes(super.label.record.nr, super.nr_lost), bytes = at;
+	struct dst_disk_super *wanted = fuzz_copy(from, end);
+	void *again = malloc(dstb_super_bytes(&super));
+	struct dst_disk_extension next;
 
+	for (; at + sizeof(next) <= end; at += size) {
+		memcpy(&next, from + at, sizeof(next));
+		size = sizeof(next) + (le32_to_cpu(next.bytes) + 7) / 8 * 8;
+		memcpy((u8 *)wanted + bytes, from + at, size);
+		bytes += le16_to_cpu(next.flags) & DST_DISK_EXTENSION_KEEP ? size : 0;
+	}
+	wanted->bytes = cpu_to_le32(bytes);
+	wanted->writer = cpu_to_le64(dstb_release());
+	mend(wanted, bytes);
 	MUST(again);
 	MUST(dstb_disk_encode(&super, again) == bytes);
-	MUST(!memcmp(from, again, bytes));
+	MUST(!memcmp(wanted, again, bytes));
+	free(wanted);
 	free(again);
 }
 
@@ -351,7 +364,7 @@ static void check_pick(const u8 *area)
 	bool valids[2] = { valid(area, 0, &sequences[0]), valid(area, 1, &sequences[1]) };
 	u32 n;
 
-	MUST((state == DSTB_DISK_CORRUPT) == fuzz_refused(why));
+	MUST((state == DSTB_DISK_CORRUPT || state == DSTB_DISK_NEWER) == fuzz_refused(why));
 	switch (state) {
 	case DSTB_DISK_VALID:
 		n = super.sequence % 2;
@@ -363,8 +376,10 @@ static void check_pick(const u8 *area)
 		MUST(all_zero(area, AREA_BYTES));
 		break;
 	case DSTB_DISK_CORRUPT:
-		/* One copy may be valid, if the latest copy needs a newer DST. */
-		MUST((!valids[0] && !valids[1]) || !strcmp(why, "needs a newer DST"));
+		MUST(!valids[0] && !valids[1] && !strstr(why, "newer DST"));
+		break;
+	case DSTB_DISK_NEWER:
+		MUST(!(valids[0] && valids[1]) && memchr(super.name, 0, sizeof(super.name)));
 		break;
 	case DSTB_DISK_FOREIGN:
 		MUST(!valids[0] && !valids[1] && !all_zero(area, AREA_BYTES));
@@ -493,6 +508,9 @@ static u32 make(void *buf, u32 nr_nodes, u64 sequence)
 		super.label.record.entries[i].gen = super.label.record.gen;
 	}
 	memcpy(super.node, super.nodes[0].uuid, sizeof(super.node));
+	/* One extension of 5 bytes that is to be kept. */
+	memcpy(super.extensions, "\1\0\1\0\5\0\0\0later", 13);
+	super.extension_bytes = nr_nodes % 2 * 16;
 	i = dstb_disk_encode(&super, buf);
 	MUST(!dstb_disk_decode(buf, i, &other));
 	return i;

@@ -296,3 +296,11 @@ while True:
 	retry 10 node_is v 0 state in-sync
 	zeroes /dev/dst/v 0 4096
 }
+
+# Protocol: I26
+@test "a target of a later release is used, whatever it has in the spare bytes of its WELCOME" {
+	target good --bad later
+	volume v --raw "dst+unix:///e?socket=$sock"
+	dd if=/dev/dst/v of=/dev/null bs=4k count=1 iflag=direct status=none
+	node_is v 0 release 1.200.0
+}

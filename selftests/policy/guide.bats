@@ -43,6 +43,11 @@ follow() {
 	refused "is source code" dstctl policy test own/own.bpf.c 1G
 	defer policy_gone own
 	make -s -C own load
-	refused "policy own is already loaded. Unload it" dstctl policy test own/own.bpf.o 2x1G
+	# An author goes on with the file while the policy is loaded.
+	sed -i 's/"copies", 2/"copies", 1/' own/own.bpf.c
+	make -s -C own test NODES=2x1G OPTIONS=--json | jq -e '.copies == 1'
+	equal loaded "$(dstctl policy list --json | jq -c 'map(select(.loaded).name)')" '["own"]'
 	dstctl policy test own 2x100M | grep -E '^survives +the loss of any 1 node$'
+	make -s -C own load
+	dstctl policy test own 2x100M --json | jq -e '.copies == 1'
 }

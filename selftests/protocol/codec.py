@@ -60,10 +60,10 @@ class Layout:
 HEADER = Layout("magic:I version:B op:B flags:H tag:I status:I sector:Q length:I payload_crc:I epoch:Q reserved:I")
 HELLO_BODY = Layout("version_min:B version_max:B role:B hello_flags:B conn:H nr_conns:H depth:H chain_len:H max_request:I "
                     "window:I features:I instance:Q session:Q client:16s volume:32s export:64s chain:256s term:Q "
-                    "failover_ms:I reserved:I")
+                    "failover_ms:I release:I spare:64s")
 WELCOME_BODY = Layout("version:B reserved:B nr_conns:H depth:H device:H max_request:I window:I features:I block_size:I "
                       "session:Q epoch:Q size:Q physical_block_size:I io_min:I io_opt:I discard_granularity:I "
-                      "max_discard:I max_write_zeroes:I instance:Q volume:16s machine:Q")
+                      "max_discard:I max_write_zeroes:I instance:Q volume:16s machine:Q release:I spare:68s")
 
 
 def encode(op, payload=b"", **fields):

@@ -67,7 +67,7 @@ class Connection:
     def _check(self, msg):
         """Checks a header against the table of fields."""
         if self.welcome:
-            used = {READ: "tag status length", PING: "sector", BYE: "status", SUSPENDING: "",
+            used = {READ: "tag status length", PING: "sector tag", BYE: "status", SUSPENDING: "",
                     **dict.fromkeys((WRITE, FLUSH, DISCARD, WRITE_ZEROES), "tag status")}
         else:
             used = {WELCOME: "length", REJECT: "status length", STARTTLS: ""}
@@ -123,7 +123,7 @@ class Connection:
     def call(self, op, payload=b"", **fields):
         self.submit(op, payload, **fields)
         msg = self.gets(op)
-        expect(msg.tag == fields.get("tag", 0), f"wrong tag in a reply: {msg.tag}")
+        expect(op == PING or msg.tag == fields.get("tag", 0), f"wrong tag in a reply: {msg.tag}")
         return msg
 
     def read(self, sector=0, length=BLOCK):

@@ -41,14 +41,14 @@ def example(op):
 # This comes first. After a device has refused WRITE_ZEROES, its WELCOME has another bit.
 @rule("T1")
 def example_bytes(t):
-    """the example HELLO gets the example WELCOME, except for its random numbers"""
+    """the example HELLO gets the example WELCOME, except for its random numbers and its release"""
     t.needs("example")
     conn = t.dial()
     conn.send(example(HELLO))
     got, wanted = conn.gets(WELCOME).bytes, example(WELCOME)
     ours = WELCOME_BODY.unpack(wanted[HEADER_BYTES:])
     theirs = {**vars(WELCOME_BODY.unpack(got[HEADER_BYTES:])), "session": ours.session, "epoch": ours.epoch, "instance": ours.instance,
-              "machine": ours.machine}
+              "machine": ours.machine, "release": 0}
     expect(got[:HEADER_BYTES] + WELCOME_BODY.pack(**theirs) == wanted, f"got {got.hex()}")
 
 
@@ -61,7 +61,7 @@ def replies(t):
     data = conn.write(last, w.max_request, tag=tag, flags=FUA)
     expect(conn.read(last, w.max_request) == data, "READ does not return what was written")
     conn.call(FLUSH, tag=tag)
-    conn.call(PING)
+    expect(not conn.call(PING).tag, "the reply to PING has a tag, without a standby")
     for op, flags, limit in (WRITE_ZEROES, 0, w.max_write_zeroes), (WRITE_ZEROES, NOUNMAP, w.max_write_zeroes), (DISCARD, 0, w.max_discard):
         if limit < SECTORS:
             continue
@@ -98,9 +98,15 @@ def invalid_hello(t):
              {"hello_flags": IF_SILENT, "failover_ms": FAILOVER_MS - 1}, {"conn": 1, "session": 1}, {"session": 1},
              {"conn": 1, "nr_conns": 2}, {"conn": 1, "nr_conns": 2, "session": 1, "hello_flags": PROBE}, {"nr_conns": 0},
              {"nr_conns": 65}, {"depth": 0}, {"chain_len": 0}, {"chain_len": 17}, {"max_request": 4095}, {"window": 4095},
-             {"instance": 0}, {"volume": b""}, {"volume": b"v" * 32}, {"export": b"a/b"}, {"reserved": 1}, {"more": bytes(8)}]
+             {"instance": 0}, {"volume": b""}, {"volume": b"v" * 32}, {"export": b"a/b"}, {"more": bytes(8)}]
     cases += [{"header": {name: 2}} for name in ("magic", "version", "flags", "tag", "status", "sector", "payload_crc", "epoch", "reserved")]
     each({"PING first": encode(PING), **{str(case): hello(**case) for case in cases}}, check)
+
+
+@rule("T57")
+def spare(t):
+    """a HELLO of a later release is welcome, whatever it has in its spare bytes"""
+    t.open(release=0xFFFFFFFF, spare=b"\xff" * 64).write()
 
 
 @rule("T4")
@@ -697,6 +703,18 @@ def silence(t):
         expect((standby.silence() == RELEASED) == bool(flags), f"wrong silence after BYE with flags {flags}")
         writer = t.open()
         expect(standby.silence() < QUIET * 1000, "the silence goes on with a new writer")
+
+
+@rule("T56")
+def oldest_standby(t):
+    """the reply to PING has the release of the oldest standby"""
+    writer = t.open(release=0x10000)
+    t.open(role=READER, release=0x10001)
+    standbys = [t.open(role=READER, hello_flags=STANDBY, release=release) for release in (0, 0x20000, 0x10203)]
+    for wanted in 0x10203, 0x20000, 0:
+        expect(writer.call(PING).tag == wanted, f"the oldest standby is not {wanted:#x}")
+        standbys.pop().leave()
+        time.sleep(QUIET)
 
 
 def claim(t, old):

@@ -67,8 +67,8 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 	memset(super, 0, sizeof(*super));
 	super->label.record.flags = DST_DISK_CLEAN;
 	super->sequence = sequence;
-	super->compat = 1ULL << 63;
-	super->ro_compat = 1;
+	super->writer = dstb_release();
+	super->format = dstb_format_of(dstb_release());
 	memset(super->volume, 0x55, sizeof(super->volume));
 	strcpy(super->name, "a_volume-1.x");
 	super->index = nr_nodes - 1;
@@ -139,14 +139,15 @@ static void format(void)
 	CHECK(offsetof(struct dst_disk_super, params) == 576, "params");
 	CHECK(offsetof(struct dst_disk_super, map) == 1216, "map");
 	for (nr = 1; nr <= DST_DISK_MAX_NODES; nr++)
-		CHECK(dstb_disk_bytes(nr, dstb_disk_max_lost(nr)) <= COPY_BYTES, "no room");
-	CHECK(dstb_disk_max_lost(65) == DST_DISK_MAX_LOST, "%u", dstb_disk_max_lost(65));
-	CHECK(dstb_disk_max_lost(256) == 135, "%u", dstb_disk_max_lost(256));
+		CHECK(dstb_disk_bytes(nr, dstb_disk_max_lost(nr)) + DST_DISK_EXTENSION_BYTES <=
+		      COPY_BYTES, "no room");
+	CHECK(dstb_disk_max_lost(56) == DST_DISK_MAX_LOST, "%u", dstb_disk_max_lost(56));
+	CHECK(dstb_disk_max_lost(256) == 92, "%u", dstb_disk_max_lost(256));
 
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
 	CHECK(bytes == HEAD_BYTES + 2 * NODE_BYTES, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\14\0\0\0\160\10\0\0", 16), "head");
+	CHECK(!memcmp(image.bytes, "DSTSUPER\15\0\0\0\160\10\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	mend(image.bytes);
@@ -237,7 +238,7 @@ static void damaged_fields(void)
 
 /*
  * Each single wrong bit must be detected. If the crc is corrected, and the superblock is accepted,
- * it must encode to the same bytes.
+ * it must encode to the same bytes, with this release as its writer.
  */
 static void damaged_bits(void)
 {
@@ -261,6 +262,8 @@ static void damaged_bits(void)
 		if (dstb_disk_decode(image.bytes, bytes, &seen))
 			continue;
 		taken++;
+		((struct dst_disk_super *)image.bytes)->writer = cpu_to_le64(dstb_release());
+		mend(image.bytes);
 		dstb_disk_encode(&seen, image.bytes + COPY_BYTES);
 		CHECK(!memcmp(image.bytes, image.bytes + COPY_BYTES, bytes),
 		      "bit %u of byte %u does not round trip", bit % 8, bit / 8);
@@ -432,22 +435,74 @@ static void choices(void)
 /* If a newer DST wrote the latest copy, the older copy must not be used instead. */
 static void needs_newer(void)
 {
+	u32 next = dstb_format_of(dstb_release()) + 1;
+
 	two(6, 5);
-	copy(0)->incompat = cpu_to_le64(4);
+	copy(0)->format = cpu_to_le64(next);
 	mend(copy(0));
-	picks(DSTB_DISK_CORRUPT, "needs a newer DST", 0, "the latest is newer");
-	copy(0)->incompat = 0;
+	picks(DSTB_DISK_NEWER, "needs a newer DST", 0, "the latest is newer");
+	CHECK(!strcmp(seen.name, good.name) && !memcmp(seen.volume, good.volume, 16) &&
+	      !memcmp(seen.node, good.node, 16) && seen.format == next, "its head");
+	copy(0)->format = 0;
+	copy(0)->flags = cpu_to_le32(1U << 20);
+	copy(0)->writer = cpu_to_le64(dstb_release() + 1);
+	strcpy(copy(0)->name, "\033[2J");
+	mend(copy(0));
+	picks(DSTB_DISK_NEWER, "needs a newer DST", 0, "a later release has set a new flag");
+	CHECK(!strcmp(seen.name, "?"), "its name is not fit for a terminal");
+	two(6, 5);
 	copy(0)->version = cpu_to_le32(DST_DISK_VERSION + 1);
 	mend(copy(0));
-	picks(DSTB_DISK_CORRUPT, "needs a newer DST", 0, "the latest is of the next version");
-	copy(0)->capacity ^= 1;
+	picks(DSTB_DISK_NEWER, "needs a newer DST", 0, "the latest is of the next version");
+	copy(0)->bytes = cpu_to_le32(offsetof(struct dst_disk_super, index));
+	mend(copy(0));
+	picks(DSTB_DISK_NEWER, "needs a newer DST", 0, "the next version has only the head");
+	copy(0)->sequence ^= cpu_to_le64(8);
 	picks(DSTB_DISK_VALID, NULL, 5, "the latest is newer, and torn");
 	two(6, 5);
-	copy(1)->incompat = cpu_to_le64(4);
+	copy(1)->format = cpu_to_le64(next);
 	mend(copy(1));
 	picks(DSTB_DISK_VALID, NULL, 6, "the one before is newer");
 	copy(0)->capacity ^= 1;
-	picks(DSTB_DISK_CORRUPT, "needs a newer DST", 0, "one newer, one torn");
+	picks(DSTB_DISK_NEWER, "needs a newer DST", 0, "one newer, one torn");
+}
+
+/* Appends an extension to copy 0, and returns it. Each byte of its data is its type. */
+static struct dst_disk_extension *extend(u16 type, u16 flags, u32 bytes)
+{
+	u32 at = le32_to_cpu(copy(0)->bytes);
+	struct dst_disk_extension *new = (void *)(area.bytes + at);
+
+	*new = (struct dst_disk_extension) { cpu_to_le16(type), cpu_to_le16(flags),
+					     cpu_to_le32(bytes) };
+	memset(new->data, type, (bytes + 7) / 8 * 8);
+	copy(0)->bytes = cpu_to_le32(at + sizeof(*new) + (bytes + 7) / 8 * 8);
+	mend(copy(0));
+	return new;
+}
+
+static void extensions(void)
+{
+	struct dst_disk_extension *last;
+	const char *why;
+
+	two(6, 5);
+	extend(1, DST_DISK_EXTENSION_KEEP, 3);
+	extend(2, 0, 100);
+	extend(3, 0xfffe, 0);
+	extend(4, 0xffff, 1900);
+	picks(DSTB_DISK_VALID, NULL, 6, "extensions");
+	dstb_disk_encode(&seen, image.bytes);
+	two(6, 5);
+	extend(1, DST_DISK_EXTENSION_KEEP, 3);
+	last = extend(4, 0xffff, 1900);
+	CHECK(!memcmp(image.bytes, area.bytes, le32_to_cpu(copy(0)->bytes)), "kept and dropped");
+	for (u32 bytes = 1905; bytes; bytes = bytes == 1905 ? ~0U - 8 : bytes + 1) {
+		last->bytes = cpu_to_le32(bytes);
+		mend(copy(0));
+		why = dstb_disk_decode(area.bytes, COPY_BYTES, &seen);
+		CHECK(why && strstr(why, "extension"), "%u bytes: %s", bytes, or_none(why));
+	}
 }
 
 /* Checks the extents and regions of a volume that has grown to its limit. */
@@ -693,6 +748,7 @@ int main(int argc, char **argv)
 	nothing_of_ours();
 	choices();
 	needs_newer();
+	extensions();
 	regions();
 	short_cuts();
 	spans(1, 11);

@@ -194,9 +194,9 @@ static json_t *super_json(const struct dstb_super *super)
 
 	json = json_pack("{s:o, s:b, s:o, s:o, s:o, s:o, s:o}", "sequence",
 			 number(super->sequence), "clean", !!(flags & DST_DISK_CLEAN),
-			 "compat",
-			 hex_number(super->compat), "ro_compat", hex_number(super->ro_compat),
-			 "incompat", hex_number(super->incompat), "volume", uuid(super->volume),
+			 "writer", hex_number(super->writer), "format", number(super->format),
+			 "extension_bytes", number(super->extension_bytes),
+			 "volume", uuid(super->volume),
 			 "node", uuid(super->node));
 	json_object_set_new(json, "quiesced", json_boolean(flags & DST_DISK_QUIESCED));
 	json_object_set_new(json, "name", json_string(super->name));
@@ -241,6 +241,7 @@ static json_t *all_json(const u8 *area)
 		[DSTB_DISK_BLANK] = "blank",
 		[DSTB_DISK_CORRUPT] = "corrupt",
 		[DSTB_DISK_FOREIGN] = "foreign",
+		[DSTB_DISK_NEWER] = "newer",
 	};
 	static struct dstb_super super;
 	json_t *copies = json_array();

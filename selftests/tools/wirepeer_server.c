@@ -198,6 +198,11 @@ static bool send_welcome(int fd)
 		msg.flags = DST_WIRE_F_REPLY;
 	if (is_bad("reserved"))
 		w.reserved = 1;
+	/* This is valid, for a later release. */
+	if (is_bad("later")) {
+		w.release = cpu_to_le32(DSTB_RELEASE(1, 200));
+		memset(w.spare, 0xff, sizeof(w.spare));
+	}
 	if (is_bad("op"))
 		msg.op = DST_WIRE_PING;
 	if (is_bad("half"))

@@ -37,6 +37,7 @@ static const struct {
 	{ "max-size", ". Only 'volume create --max-size' sets that limit" },
 	{ "name-in-use", ". Set --failover 0, stop it on all machines, and assemble it first" },
 	{ "name-wrong", ". Name the node that is wrong with --wrong" },
+	{ "newer", ". Upgrade DST on this machine. The disk is intact, so keep it" },
 	{ "no-digests", ": update it, or omit --data-digest" },
 	{ "no-failover", ". 'dstctl volume set' with --failover turns it on" },
 	{ "no-failover-there", ". On its primary, run 'dstctl volume set @ --failover 15'" },

@@ -27,11 +27,7 @@ static void pong_sent(struct message *pong)
 
 static void take_ping(struct conn *conn)
 {
-	struct dstb_grant *grant = &conn->session->grant;
-	struct dstb_wire_msg reply = {
-		.op = DST_WIRE_PING, .flags = DST_WIRE_F_REPLY, .epoch = grant->limits.epoch,
-		.sector = dstb_grant_ping(grant, &conn->input.msg),
-	};
+	struct dstb_wire_msg reply = dstb_grant_ping(&conn->session->grant, &conn->input.msg);
 
 	conn->pong.sent = pong_sent;
 	conn_queue(conn, &conn->pong, &reply);

@@ -17,18 +17,20 @@ static json_t *session_json(const struct session *sess)
 {
 	const struct dstb_grant *grant = &sess->grant;
 	char id[17], client[37], *at = client;
+	struct dstb_release_text release;
 	size_t i;
 
 	snprintf(id, sizeof(id), "%016jx", (uintmax_t)grant->id);
 	for (i = 0; i < sizeof(grant->ident.client); i++)
 		at += sprintf(at, i >= 4 && i <= 10 && i % 2 == 0 ? "-%02x" : "%02x",
 			      grant->ident.client[i]);
-	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:i, s:s, s:s}",
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:s}",
 			 "export", grant->arbiter->config.name, "id", id, "client", client,
 			 "volume", grant->volume, "role", dstb_role_name(grant->held.role),
 			 "connections", (int)list_count_nodes(&sess->conns),
 			 "in_flight", (int)session_running(sess),
-			 "peer", sess->address, "peer_name", grant->peer.name);
+			 "peer", sess->address, "peer_name", grant->peer.name,
+			 "release", dstb_release_text(grant->release, &release));
 }
 
 static json_t *allow_json(const struct dstb_access *access)

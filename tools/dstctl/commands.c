@@ -9,6 +9,7 @@ static const struct option_def no_options[] = { { 0 } };
 
 static const struct option_def policy_load_options[] = {
 	{ .name = "if-needed", .help = "do nothing if a policy with this name is loaded" },
+	{ .name = "replace", .help = "give that policy the new program, while its volumes run" },
 	{ .name = "verbose", .help = "if the kernel refuses it, print all that the verifier says" },
 	{ 0 },
 };
@@ -62,6 +63,8 @@ static const struct option_def volume_create_options[] = {
 	  .help = "limit of growth (default: 16 times its size, at least 4T; 4G if below 1G)" },
 	{ .name = "block-size", .arg = "SIZE",
 	  .help = "logical block size (default: the largest one of its disks)" },
+	{ .name = "compatible", .arg = "VERSION",
+	  .help = "the oldest DST that can run it, such as 1.0 (default: that of its machines)" },
 	{ .name = "failover", .arg = "SECONDS",
 	  .help = "a standby takes over when the primary is silent for so long, 10 to 3600" },
 	{ .name = "shared",
@@ -192,6 +195,11 @@ static const struct option_def volume_resize_options[] = {
 	{ .name = "local", .help = "do not enlarge its copies in pools" },
 	{ .name = "shrink", .help = "allow a smaller --size. ALL DATA BEYOND IT IS LOST" },
 	{ .name = "dry-run", .help = "only say which size it would have, or why it is refused" },
+	{ 0 },
+};
+
+static const struct option_def volume_upgrade_options[] = {
+	{ .name = "dry-run", .help = "only say which format it would have, or why it is refused" },
 	{ 0 },
 };
 
@@ -537,6 +545,9 @@ const struct command all_commands[] = {
 	{ "volume", "clear", "VOL", 1, 1,
 	  "confirm a loss: flushes succeed again, and lost extents read as zeroes", clear_options,
 	  volume_clear },
+	{ "volume", "upgrade", "VOL", 1, 1,
+	  "give a volume the format of this DST. OLDER VERSIONS CAN'T USE IT ANY MORE",
+	  volume_upgrade_options, volume_upgrade },
 	{ "volume", "links", "", 0, 0, "update the links in /dev/dst on a machine without udev",
 	  no_options, volume_links },
 	{ "node", "show", "VOL", 1, 1, "show the nodes of a volume", no_options, node_show },
@@ -663,6 +674,8 @@ const struct command all_commands[] = {
 	  no_options, config_save },
 	{ "config", "restore", "[FILE]", 0, 1, "start everything that was saved, and the pool",
 	  no_options, config_restore },
+	{ "version", NULL, "", 0, 0, "show the versions of dstctl and of the module", no_options,
+	  show_version },
 	{ "help", NULL, "[COMMAND...]", 0, 2, "list all commands, or explain one", no_options,
 	  show_help },
 	{ 0 },

@@ -78,7 +78,7 @@ static bool is_help(const char *word)
 
 static bool is_version(const char *word)
 {
-	return !strcmp(word, "version") || !strcmp(word, "--version") || !strcmp(word, "-V");
+	return !strcmp(word, "--version") || !strcmp(word, "-V");
 }
 
 /* Many tools take --json before the command. Moves it behind the words of the command. */

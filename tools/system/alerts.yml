@@ -113,6 +113,15 @@ groups:
           summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} lacks its policy"
           description: "No data moves, and nothing heals. Run 'dstctl status {{ $labels.volume }}' there."
 
+      # DKMS needs some minutes for a new kernel. If the running kernel lacks the module, DstVolumeDown tells it.
+      - alert: DstModuleMissing
+        expr: dst_volume_module_missing == 1 unless dst_volume_down == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "After its next reboot, {{ $labels.instance }} would lack the module of DST"
+          description: "No volume or export would start. Run 'dstctl status' there before you reboot it."
+
       - alert: DstNoRoom
         expr: dst_volume_no_room_bytes > 0
         for: 5m

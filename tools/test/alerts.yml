@@ -118,6 +118,20 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 18m
         exp_samples: [{labels: '{alertname="DstNoRoom"}', value: 1}]
+  - name: a new kernel without the module
+    interval: 1m
+    input_series:
+      - {series: 'dst_volume_module_missing{volume="module:dstblk"}', values: 1x30}
+      - {series: 'dst_volume_down{volume="module:dstblk"}', values: 0x20 1x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples: [{labels: '{alertname="DstModuleMissing"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{labels: '{alertname="DstVolumeDown"}', value: 1}]
   - name: copies that differ
     interval: 1m
     input_series:

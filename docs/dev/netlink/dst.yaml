@@ -61,6 +61,8 @@ definitions:
         doc: the disk was written independently of the volume
       - name: fenced
         doc: another machine has claimed the node
+      - name: newer
+        doc: the disk is intact, but only a later release of DST can use it
   -
     name: role
     type: enum
@@ -174,6 +176,7 @@ attribute-sets:
       - { name: machine-needed, type: flag, doc: "the volume would stop without the nodes of its machine" }
       - { name: zone-needed, type: flag, doc: "the volume would stop without the nodes of its zone, which is not 0" }
       - { name: credible, type: flag, doc: "assemble, attach: it was a copy, so its word on where the others are is enough" }
+      - { name: release, type: string, doc: "of DST on its machine, when it last answered; empty if that is not known" }
   -
     name: volume
     doc: A volume.
@@ -302,6 +305,12 @@ attribute-sets:
       - { name: accept, type: flag, doc: "scrub: end the warning about data that was copied in doubt" }
       - { name: if-silent-ms, type: u32, checks: { min: 10000, max: 3600000 }, doc: "assemble only from exports that have heard no writer for so long" }
       - { name: client, type: flag, doc: "this machine uses a shared volume, and never takes over" }
+      - { name: compatible, type: u32, doc: "create: a release that must be able to run the volume, as major * 65536 + minor * 256" }
+      - { name: format, type: string, doc: "the oldest release that can run the volume, such as 1.0" }
+      - { name: upgradable, type: flag, doc: "the module of this machine knows a newer format" }
+      - { name: release, type: string, doc: "of the module of this machine, such as 1.0.2" }
+      - { name: primary-release, type: string, doc: "on a standby: that of the current or last primary" }
+      - { name: standby-release, type: string, doc: "on the primary: the oldest one among the standbys; empty without any" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -337,6 +346,7 @@ attribute-sets:
       - { name: in-flight, type: u32 }
       - { name: peer, type: string, doc: "address of its first connection" }
       - { name: peer-name, type: string, doc: "what TLS has proven: key:NAME or cert:NAME" }
+      - { name: release, type: string, doc: "of the initiator's DST; empty if that is not known" }
   -
     name: policy
     doc: A policy.
@@ -347,6 +357,7 @@ attribute-sets:
       - { name: volumes, type: u32, doc: "number of volumes that use the policy" }
       - { name: description, type: string, doc: "one line; may be empty" }
       - { name: parameters, type: string, doc: "a line NAME: MEANING for each parameter" }
+      - { name: refusal, type: string, doc: "why the last attempt to replace its program has failed; else empty" }
   -
     name: leg
     doc: One copy of some sectors, or one shard of their stripes.
@@ -442,7 +453,7 @@ operations:
         request:
           attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms,
                        data-digest, failover-ms, shared, raw, prefer, key, size, block-size, max-size,
-                       resync-limit]
+                       resync-limit, compatible]
         reply:
           attributes: [name, uuid, major, minor, size]
     -
@@ -450,7 +461,7 @@ operations:
       doc: |
         Start an existing volume from the superblocks of its nodes. EBUSY means that another machine uses it, ETXTBSY that a local
         disk is in use, ENODATA that no copy in sync is there, EREMCHG that unattended was refused,
-        EUCLEAN that each given disk was rolled back.
+        EUCLEAN that each given disk was rolled back, ENOEXEC that a disk needs a newer DST.
         Without degraded and rescue, the nodes that the superblocks name are used, too.
         With rescue, the reply also has what volume-rescue has, dry-run is allowed, and EHOSTDOWN means that a given node is unusable.
         The reply names the policy, which need not be loaded. With uuid,
@@ -579,7 +590,8 @@ operations:
                        failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
-                       data-shards, journal-extents, journal-trouble, client]
+                       data-shards, journal-extents, journal-trouble, client, format, upgradable, release, primary-release,
+                       standby-release]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -669,7 +681,7 @@ operations:
       dump:
         pre: dst-nl-dump-admin
         reply:
-          attributes: [name, link-id, callbacks, volumes, description, parameters]
+          attributes: [name, link-id, callbacks, volumes, description, parameters, refusal]
     -
       name: map-get
       doc: |
@@ -865,6 +877,18 @@ operations:
       attribute-set: event
       event:
         attributes: [reason]
+    -
+      name: volume-upgrade
+      doc: |
+        Give a running volume the format of this release, so that older ones refuse it. EAGAIN means that a node is away,
+        ENOEXEC that the machine of a node or a standby has an older release.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        post: dst-nl-do-end
+        request:
+          attributes: [name, dry-run]
 
 mcast-groups:
   list:

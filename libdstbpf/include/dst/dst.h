@@ -58,6 +58,19 @@ struct dst_volume_spec;
  */
 const char *dst_version(void);
 
+/**
+ * dst_module_version() - get the version of the kernel module that runs
+ * @handle:	the handle
+ *
+ * After an upgrade it is older than dst_version(), until the module is loaded again.
+ *
+ * Return: text that is valid until the next call with @handle; empty if the module is not loaded.
+ */
+const char *dst_module_version(struct dst_handle *handle);
+
+/* A release as a number, for dst_volume_opts.compatible. */
+#define DST_RELEASE(major, minor)	((uint32_t)(major) << 16 | (uint32_t)(minor) << 8)
+
 /* Handles */
 
 /**
@@ -209,6 +222,8 @@ struct dst_policy_load_opts {
 	size_t sz;
 	const char *pin_dir;	/* NULL: DST_PIN_DIR */
 	const char *policy_dir;	/* policies of DST; NULL: $DST_POLICY_DIR or as installed */
+	bool replace;		/* a loaded policy with this name gets the new program */
+	bool reserved[7];
 };
 
 /**
@@ -219,6 +234,8 @@ struct dst_policy_load_opts {
  * @opts:	options, or NULL
  *
  * The policy stays loaded after the program has ended, because it is pinned in @opts->pin_dir.
+ * With @opts->replace, volumes go on without a pause. If the new program refuses one of them, all
+ * keep the old one.
  *
  * Return: 0 or a negative errno: -EEXIST if the name is in use, -EBUSY if the pin exists already,
  * -ENOPKG if DST has no policy with this name.
@@ -310,7 +327,9 @@ struct dst_volume_opts {
 	uint64_t max_size;	/* of a new volume: it can grow to so many bytes; 0: the default */
 	uint64_t resync_limit;	/* as in struct dst_volume_settings */
 	uint32_t block_size;	/* of a new volume, in bytes; 0: the largest one of its disks */
-	bool reserved[4];
+	uint32_t compatible;	/* of a new volume: DST_RELEASE() of the oldest release that must
+				 * be able to run it; 0: that of the oldest machine of its nodes
+				 */
 };
 
 /**
@@ -567,6 +586,27 @@ int dst_volume__resume(struct dst_handle *handle, const char *name, uint64_t gen
  * Return: 0, -EALREADY if the volume has lost neither, or another negative errno.
  */
 int dst_volume__clear(struct dst_handle *handle, const char *name);
+
+/** struct dst_volume_upgrade_opts - options of dst_volume__upgrade() */
+struct dst_volume_upgrade_opts {
+	size_t sz;
+	bool dry_run;		/* only check that it is possible */
+	bool reserved[7];
+};
+
+/**
+ * dst_volume__upgrade() - give a running volume the format of the running module
+ * @handle:	the handle
+ * @name:	the volume
+ * @opts:	options, or NULL
+ *
+ * Older releases can't use its disks afterwards, and that can't be undone.
+ *
+ * Return: 0, also if it has that format already. -EAGAIN if a node is away, -ENOEXEC if the machine
+ * of a node or a standby has an older release, or another negative errno.
+ */
+int dst_volume__upgrade(struct dst_handle *handle, const char *name,
+			const struct dst_volume_upgrade_opts *opts);
 
 /** struct dst_plan - what a change of a volume leads to. Define it with DST_OPTS() */
 struct dst_plan {

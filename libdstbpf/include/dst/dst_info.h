@@ -246,6 +246,14 @@ struct dst_volume_info {
 	 */
 	const char *journal_trouble;
 	bool client; /* this machine uses a shared volume, and never takes over */
+	const char *format; /* the oldest release that can run the volume, such as 1.0 */
+	bool upgradable; /* the module of this machine knows a newer format */
+	const char *release; /* of the module of this machine, such as 1.0.2 */
+	const char *primary_release; /* on a standby: that of the current or last primary */
+	/*
+	 * on the primary: the oldest one among the standbys; empty without any
+	 */
+	const char *standby_release;
 };
 
 /* A node of a volume. */
@@ -337,6 +345,10 @@ struct dst_node_info {
 	uint32_t votes; /* its parts of a vote. A whole one has 55440 */
 	bool machine_needed; /* the volume would stop without the nodes of its machine */
 	bool zone_needed; /* the volume would stop without the nodes of its zone, which is not 0 */
+	/*
+	 * of DST on its machine, when it last answered; empty if that is not known
+	 */
+	const char *release;
 };
 
 /* One copy of some sectors, or one shard of their stripes. */
@@ -398,6 +410,7 @@ struct dst_session_info {
 	uint32_t in_flight;
 	const char *peer; /* address of its first connection */
 	const char *peer_name; /* what TLS has proven: key:NAME or cert:NAME */
+	const char *release; /* of the initiator's DST; empty if that is not known */
 };
 
 /* A policy. */
@@ -411,6 +424,10 @@ struct dst_policy_info {
 	uint32_t volumes; /* number of volumes that use the policy */
 	const char *description; /* one line; may be empty */
 	const char *parameters; /* a line NAME: MEANING for each parameter */
+	/*
+	 * why the last attempt to replace its program has failed; else empty
+	 */
+	const char *refusal;
 };
 
 /* A change of state. */

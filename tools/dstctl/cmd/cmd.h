@@ -30,6 +30,7 @@ int volume_rebalance(struct context *ctx);
 int volume_resize(struct context *ctx);
 int volume_resume(struct context *ctx);
 int volume_clear(struct context *ctx);
+int volume_upgrade(struct context *ctx);
 int volume_wait(struct context *ctx);
 int volume_scrub(struct context *ctx);
 int volume_list(struct context *ctx);
@@ -66,6 +67,7 @@ int show_metrics(struct context *ctx);
 int run_monitor(struct context *ctx);
 int show_top(struct context *ctx);
 int show_tree(struct context *ctx);
+int show_version(struct context *ctx);
 int show_events(struct context *ctx);
 
 /* all_exports.c */
@@ -82,6 +84,11 @@ int check_last_copy(const struct context *ctx, const char *name);
 
 /* key.c */
 int load_keys(json_t *loaded);
+
+/* module.c */
+bool module_is_loaded(void);
+json_t *module_problems(void);
+void print_pending_reboot(const struct context *ctx, FILE *out);
 
 /* moves.c */
 #define NO_NODE	(-1)
@@ -140,7 +147,6 @@ int wait_until(const struct context *ctx, int64_t end, int (*check)(void *arg), 
 json_t *running_status(const struct context *ctx, const char *name);
 json_t *full_status(const struct context *ctx, const char *name);
 json_t *stopped_status(const char *name, const json_t *saved, const char *summary);
-bool module_is_loaded(void);
 int await_change(struct dst_events *events, int ms);
 
 #endif /* DSTCTL_CMD_H */

@@ -28,6 +28,12 @@ struct saved {
 	char *why;
 };
 
+/* config_check.c */
+const char *config_check_top(const json_t *json);
+const char *config_check_policy(const json_t *json);
+const char *config_check_export(const json_t *json);
+const char *config_check_volume(const json_t *json);
+
 /* config_start.c. Each start_*() returns 0, or -1 after an error. */
 int start_policy(const struct context *ctx, struct saved *item);
 int start_export(const struct context *ctx, struct saved *item);

@@ -301,6 +301,15 @@ static bool run_round(struct plan *plan)
 
 /* ---- all of it ---- */
 
+/* Returns false after an error message. */
+static bool is_valid(const json_t *json, enum kind kind)
+{
+	const char *why = kind == POLICY ? config_check_policy(json) :
+			  kind == EXPORT ? config_check_export(json) : config_check_volume(json);
+
+	return !why || !refuse("%s %s: %s", kind_names[kind], json_text(json, "name"), why);
+}
+
 static int plan_array(struct plan *plan, const json_t *all, const char *key, enum kind kind)
 {
 	const json_t *array = json_object_get(all, key), *json;
@@ -319,6 +328,7 @@ static int plan_array(struct plan *plan, const json_t *all, const char *key, enu
 			return refuse("\"%s\": an entry has no name", key);
 		items[plan->nr++] = (struct item){
 			.saved = { .name = json_text(json, "name"), .json = json }, .kind = kind,
+			.state = is_valid(json, kind) ? WAITING : GIVEN_UP,
 		};
 	}
 	return 0;
@@ -329,9 +339,12 @@ static int make_plan(struct plan *plan, const json_t *all)
 	if (json_integer_value(json_object_get(all, "version")) != CONFIG_VERSION)
 		return refuse("unsupported configuration format: \"version\" is not %d",
 			      CONFIG_VERSION);
-	return plan_array(plan, all, "policies", POLICY) ||
-	       plan_array(plan, all, "exports", EXPORT) ||
-	       plan_array(plan, all, "volumes", VOLUME);
+	if (plan_array(plan, all, "policies", POLICY) || plan_array(plan, all, "exports", EXPORT) ||
+	    plan_array(plan, all, "volumes", VOLUME))
+		return EXIT_REFUSED;
+	if (config_check_top(all))
+		plan->status = refuse("the configuration: %s", config_check_top(all));
+	return 0;
 }
 
 /* Prints the messages of the last attempt. */

@@ -125,6 +125,7 @@ static bool probe_place(const char *where, void *arg)
 		place->may_be = !holds;
 		break;
 	case DSTB_DISK_VALID:
+	case DSTB_DISK_NEWER:
 		place->may_be = !memcmp(super->volume, place->volume, sizeof(place->volume));
 		break;
 	default:

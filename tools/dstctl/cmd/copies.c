@@ -56,15 +56,26 @@ static void add_copy(json_t *export, const struct glance *glance)
 	json_object_set_new(export, "primary", json_string(super->primary_host));
 }
 
+static void add_newer(json_t *export, const struct dstb_super *head)
+{
+	struct dstb_newer_text text;
+
+	json_object_set_new(export, "newer", json_sprintf("its disk is a node of volume %s, and %s",
+							  head->name,
+							  dstb_disk_newer_text(head, &text)));
+}
+
 /* @glance is NULL if the device has not answered. */
 static void add_role(json_t *export, const struct glance *glance)
 {
 	const json_t *writer = json_find(json_object_get(export, "sessions"), "role", "writer");
 
 	json_object_set_new(export, "answers", json_boolean(glance));
-	if (glance && !glance->is_node)
+	if (glance && glance->is_newer)
+		add_newer(export, &glance->super);
+	else if (glance && !glance->is_node)
 		return;
-	if (glance)
+	else if (glance)
 		add_copy(export, glance);
 	json_object_set_new(export, "primary_connected", json_boolean(writer));
 	json_object_set_new(export, "primary_peer", json_string(json_text(writer, "peer")));
@@ -143,10 +154,12 @@ static int judge_departure(const json_t *export, bool force)
 	const char *name = json_text(export, "name"), *volume = json_text(export, "volume");
 	bool last = json_flag(export, "last_copy"), used = json_flag(export, "primary_connected");
 	const char *what = has_parity(export) ? "indispensable shards" : "the last copy in sync";
+	bool newer = json_object_get(export, "newer");
 	char primary[MESSAGE_SIZE];
 
-	if (used && !json_flag(export, "answers") && !force)
-		return refuse("the disk of export %s does not answer, so %s. %s", name,
+	if (used && (newer || !json_flag(export, "answers")) && !force)
+		return refuse("the disk of export %s %s, so %s. %s", name,
+			      newer ? "needs a newer dstctl" : "does not answer",
 			      "it may have the last copy in sync of a volume",
 			      "--force goes on anyway");
 	if (used && last && !force)

@@ -83,6 +83,12 @@ static bool report(const struct context *ctx, const char *event, const char *vol
 	return !option(ctx, "run") || run_command(option(ctx, "run"), text);
 }
 
+/* The status also has the pool, the module, the configuration, and exports that do not run. */
+static bool is_volume(const json_t *entry)
+{
+	return *json_text(entry, "uuid") && !json_is(entry, "state", "pool");
+}
+
 static bool report_volume(const struct context *ctx, const char *event, const json_t *volume)
 {
 	char summary[MESSAGE_SIZE], *text = NULL;
@@ -94,9 +100,10 @@ static bool report_volume(const struct context *ctx, const char *event, const js
 		return false;
 	print_status(out, volume, &(struct terminal){ .columns = 78 });
 	fclose(out);
-	snprintf(summary, sizeof(summary), "%s %s is %s: %s",
-		 json_is(volume, "state", "pool") ? "pool" : "volume", json_text(volume, "name"),
-		 json_text(volume, "health"), json_text(volume, "summary"));
+	snprintf(summary, sizeof(summary), "%s%s is %s: %s",
+		 is_volume(volume) ? "volume " : json_is(volume, "state", "pool") ? "pool " : "",
+		 json_text(volume, "name"), json_text(volume, "health"),
+		 json_text(volume, "summary"));
 	if (!strcmp(event, "node-flapping"))
 		snprintf(summary, sizeof(summary), "volume %s loses a node again and again",
 			 json_text(volume, "name"));
@@ -251,6 +258,8 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 		add_error_alerts(volume, before, alerts);
 	else if (!json_is(volume, "state", "fenced"))
 		add_node_alerts(monitor, volume, state, alerts);
+	if (json_flag(volume, "module_missing") && health_of(volume) != DOWN)
+		add_alert(alerts, before, "module-missing", "", monitor->delay_ms);
 	if (json_flag(volume, "policy_missing"))
 		add_alert(alerts, before, "policy-missing", "", monitor->delay_ms);
 	/* Each progress makes it a new alert, whose delay begins again. */
@@ -319,7 +328,7 @@ static int check_volumes(struct monitor *monitor)
 	json_array_append_new(volumes, pool_status(monitor->ctx, volumes, NULL));
 	states = json_object();
 	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
-		key = json_text(volume, json_is(volume, "state", "pool") ? "name" : "uuid");
+		key = json_text(volume, is_volume(volume) ? "uuid" : "name");
 		state = json_incref(json_object_get(monitor->volumes, key));
 		state = state ? state : json_pack("{s:{}}", "links");
 		/* The primary has got another policy. If this fails, the alert follows. */

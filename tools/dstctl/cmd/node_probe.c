@@ -71,6 +71,23 @@ static int print_damaged(const struct context *ctx)
 	return 0;
 }
 
+static int print_newer(const struct context *ctx, const struct dstb_super *head)
+{
+	char volume[37], node[37];
+
+	if (option(ctx, "offset") || option(ctx, "whole"))
+		return refuse_newer(ctx->args[0], head);
+	uuid_text(head->volume, volume);
+	uuid_text(head->node, node);
+	if (ctx->json)
+		return print_json(json_pack("{s:b, s:b, s:s, s:s, s:s}", "damaged", 0, "newer", 1,
+					    "node_uuid", node, "volume", head->name, "volume_uuid",
+					    volume));
+	printf("DST_NODE=newer\nDST_NODE_UUID=%s\nDST_VOLUME=%s\nDST_VOLUME_UUID=%s\n", node,
+	       head->name, volume);
+	return 0;
+}
+
 int node_probe(struct context *ctx)
 {
 	const char *path = ctx->args[0];
@@ -86,6 +103,9 @@ int node_probe(struct context *ctx)
 	switch (disk_read_super(path, super)) {
 	case DSTB_DISK_VALID:
 		status = print_valid(ctx, super);
+		break;
+	case DSTB_DISK_NEWER:
+		status = print_newer(ctx, super);
 		break;
 	case DSTB_DISK_CORRUPT:
 		status = print_damaged(ctx);

@@ -67,7 +67,8 @@ static bool has_left(const struct member *member)
 	glance_start(&probe, member->where);
 	glance = glance_wait(&probe);
 	left = glance && glance->readable &&
-	       (!glance->is_node || memcmp(glance->super.node, member->uuid, 16));
+	       (!(glance->is_node || glance->is_newer) ||
+		memcmp(glance->super.node, member->uuid, 16));
 	child_free(&probe.child);
 	return left;
 }

@@ -119,7 +119,8 @@ static int open_disk(struct salvage *s, const char *path)
 
 	s->path = path;
 	if (disk_read_super(path, super) != DSTB_DISK_VALID)
-		return refuse("'%s' is not a node, or its superblock can't be read", path);
+		return check_not_newer(path) ?:
+		       refuse("'%s' is not a node, or its superblock can't be read", path);
 	if (!dstb_has_parity(&super->geo))
 		return refuse("volume %s has copies. 'dstctl volume assemble' with --rescue %s",
 			      super->name, "keeps all that its disks have");

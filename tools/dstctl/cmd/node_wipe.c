@@ -61,7 +61,7 @@ int node_wipe(struct context *ctx)
 		return refuse("out of memory");
 	}
 	state = disk_read_super(path, super);
-	if (state == DSTB_DISK_VALID || state == DSTB_DISK_CORRUPT)
+	if (dstb_disk_has_magic(state))
 		status = (!option(ctx, "discard") && check_not_half_adopted(path)) ||
 			 zero_supers(path, fd, super);
 	else if (is_block(path) && !disk_is_readable(path))

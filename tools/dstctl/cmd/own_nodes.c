@@ -23,7 +23,7 @@ struct identity {
 static bool read_identity(const char *path, void *arg)
 {
 	struct dstb_super *super = malloc(sizeof(*super));
-	bool valid = super && disk_read_super(path, super) == DSTB_DISK_VALID;
+	bool valid = super && dstb_disk_has_head(disk_read_super(path, super));
 	struct identity *disk = arg;
 
 	if (valid) {

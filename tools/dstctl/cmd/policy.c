@@ -26,18 +26,24 @@ int check_not_source(const char *what)
 
 int policy_load(struct context *ctx)
 {
+	DST_OPTS(dst_policy_load_opts, opts, .replace = option(ctx, "replace"));
 	int err = check_not_source(ctx->args[0]);
 
 	if (err)
 		return err;
-	err = dst_policy__load(ctx->dst, ctx->args[0], NULL);
+	if (opts.replace && option(ctx, "if-needed"))
+		return usage_error(ctx, "--replace and --if-needed can't be combined");
+	err = dst_policy__load(ctx->dst, ctx->args[0], &opts);
+	if (err == -EEXIST && !option(ctx, "if-needed"))
+		return refuse_with(EEXIST, "%s. --replace gives it the new program",
+				   dst_handle__error(ctx->dst));
 	if (err == -EEXIST && option(ctx, "if-needed") &&
 	    dst_policy__for_each(ctx->dst, ctx->args[0], is_unloaded, NULL) > 0) {
 		warn("warning: policy %s was unloaded, and stays only while volumes use it",
 		     ctx->args[0]);
 		err = 0;
 	}
-	if (err && !(err == -EEXIST && option(ctx, "if-needed"))) {
+	if (err && err != -EEXIST) {
 		if (option(ctx, "verbose"))
 			fputs(dst_handle__log(ctx->dst), stderr);
 		return refused(ctx);

@@ -66,7 +66,7 @@ static int take_disks(const struct context *ctx, struct pool *pool, json_t *fres
 		}
 		if (disk_is_busy(path))
 			return refuse_with(EBUSY, "%s is in use", path);
-		if (check_not_half_adopted(path))
+		if (check_not_half_adopted(path) || check_not_newer(path))
 			return EXIT_REFUSED;
 		holds = row ? NULL : disk_describe(path, &is_node);
 		if (holds) {

@@ -37,6 +37,8 @@ static bool volume_of_copy(const char *copy, const char *device, json_t **volume
 	probe.end_ms = now_ms() + BOOT_READ_MS;
 	glance = glance_wait(&probe);
 	readable = glance && glance->readable;
+	if (readable && glance->is_newer)
+		warn("warning: the copy %s needs a newer DST, and starts no volume", copy);
 	if (readable && glance->is_node && runs_here(&glance->super))
 		*volume = json_pack("{s:s, s:o, s:s, s:b, s:[{s:o, s:o}]}",
 				    "name", glance->super.name,

@@ -33,11 +33,15 @@ static json_t *add_unfinished(json_t *problems, const json_t *copy)
 static json_t *add_idle(json_t *problems, const json_t *copy, const struct glance *glance)
 {
 	const char *name = json_text(copy, "name");
+	struct dstb_newer_text newer;
 	json_t *problem;
 
 	if (!json_flag(copy, "active"))
 		problem = add_problem(problems, "copy-inactive",
 				      "the copy %s is not active. To start it", name);
+	else if (glance && glance->is_newer)
+		return add_problem(problems, "copy-newer", "the copy %s %s [newer]", name,
+				   dstb_disk_newer_text(&glance->super, &newer));
 	else if (!glance || !glance->is_node)
 		return add_problem(problems, "copy-unreadable", "the copy %s %s. %s", name,
 				   !glance ? "does not answer" :

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cmd/config.h"
+#include "pool/pool.h"
 
 struct report {
 	const struct context *ctx;
@@ -22,6 +23,16 @@ static int check_node(const struct dst_node_info *info, void *arg)
 	if (report->volume->state != DST_VOLUME_STATE_STANDBY)
 		add_node_problem(json_object_get(report->json, "problems"), report->volume, info);
 	return append_node_json(info, json_object_get(report->json, "nodes"));
+}
+
+/* A disk of a later release is not lost, so nothing may advise to go on without it. */
+static void advise_last_resorts(json_t *volume)
+{
+	if (json_find(json_object_get(volume, "nodes"), "rejection", "newer"))
+		return;
+	advise_no_quorum(volume);
+	advise_rescue(volume);
+	advise_last_copies(volume);
 }
 
 static int check_volume(const struct dst_volume_info *info, void *arg)
@@ -49,9 +60,7 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 	if (standby) {
 		add_standby_problems(report->json);
 	} else {
-		advise_no_quorum(report->json);
-		advise_rescue(report->json);
-		advise_last_copies(report->json);
+		advise_last_resorts(report->json);
 		add_primary_problems(report->json);
 		add_placement_problem(report->json);
 	}
@@ -72,12 +81,6 @@ json_t *running_status(const struct context *ctx, const char *name)
 	return NULL;
 }
 
-/* A request would load the module. A command that only watches must not undo an rmmod. */
-bool module_is_loaded(void)
-{
-	return path_exists("/sys/module/dstblk");
-}
-
 /* Returns the status of something that should run, and does not. */
 json_t *stopped_status(const char *name, const json_t *saved, const char *summary)
 {
@@ -87,9 +90,9 @@ json_t *stopped_status(const char *name, const json_t *saved, const char *summar
 			 "nodes", "problems");
 }
 
-static json_t *missing_volume(const json_t *saved)
+static json_t *not_running(const char *name, const json_t *saved)
 {
-	json_t *volume = stopped_status(json_text(saved, "name"), saved, "not running"), *problem;
+	json_t *volume = stopped_status(name, saved, "not running"), *problem;
 
 	problem = add_problem(json_object_get(volume, "problems"), "not-running",
 			      "it is in %s, but does not run%s. %s", CONFIG_FILE,
@@ -97,6 +100,50 @@ static json_t *missing_volume(const json_t *saved)
 			      "If you stopped it on purpose, run 'dstctl config save'. Otherwise");
 	add_command(problem, "dstctl config restore");
 	return volume;
+}
+
+static int ignore_export(const struct dst_export_info *info, void *arg)
+{
+	(void)info;
+	(void)arg;
+	return 0;
+}
+
+/* An export that should run takes the place of a volume in the status, the metrics and alerts. */
+static void add_missing_exports(const struct context *ctx, json_t *volumes, const json_t *config)
+{
+	char name[DST_EXPORT_NAME_MAX + sizeof("export:")];
+	const json_t *saved;
+	size_t i;
+
+	json_array_foreach(json_object_get(config, "exports"), i, saved) {
+		snprintf(name, sizeof(name), "export:%s", json_text(saved, "name"));
+		if (!module_is_loaded() ||
+		    dst_export__for_each(ctx->dst, json_text(saved, "name"), ignore_export,
+					 NULL) == -ENOENT)
+			json_array_append_new(volumes, not_running(name, NULL));
+	}
+}
+
+static void add_module_status(json_t *volumes)
+{
+	bool loaded = module_is_loaded();
+	json_t *module = stopped_status("module:dstblk", NULL,
+					loaded ? "missing at the next boot" : "not loaded");
+
+	json_object_set_new(module, "problems", module_problems());
+	json_object_set_new(module, "module_missing", json_true());
+	if (loaded)
+		json_object_set_new(module, "health", json_string("degraded"));
+	if (json_array_size(json_object_get(module, "problems")))
+		json_array_append(volumes, module);
+	json_decref(module);
+}
+
+static bool needs_module(const json_t *config)
+{
+	return json_array_size(json_object_get(config, "volumes")) ||
+	       json_array_size(json_object_get(config, "exports")) || path_exists(POOL_FILE);
 }
 
 /* Its volumes are not known, so the file takes their place in the status and in alerts. */
@@ -110,8 +157,8 @@ static json_t *broken_config(const json_error_t *error)
 	return volume;
 }
 
-/* Appends the saved volumes that are not in @volumes: all of them, or the one with @name. */
-static void add_missing(json_t *volumes, const char *name)
+/* Appends what is saved and not in @volumes: all of it, or the volume with @name. */
+static void add_missing(const struct context *ctx, json_t *volumes, const char *name)
 {
 	json_error_t error;
 	json_t *config = json_load_file(CONFIG_FILE, JSON_REJECT_DUPLICATES, &error);
@@ -124,7 +171,12 @@ static void add_missing(json_t *volumes, const char *name)
 		if ((!name || json_is(saved, "name", name)) &&
 		    !json_find(volumes, "uuid", json_text(saved, "uuid")) &&
 		    !json_find(volumes, "name", json_text(saved, "name")))
-			json_array_append_new(volumes, missing_volume(saved));
+			json_array_append_new(volumes,
+					      not_running(json_text(saved, "name"), saved));
+	if (!name)
+		add_missing_exports(ctx, volumes, config);
+	if (!name && needs_module(config))
+		add_module_status(volumes);
 	json_decref(config);
 }
 
@@ -139,7 +191,7 @@ json_t *full_status(const struct context *ctx, const char *name)
 		return NULL;
 	if (err)
 		volumes = json_array();
-	add_missing(volumes, name);
+	add_missing(ctx, volumes, name);
 	if (!err || !name || json_array_size(volumes))
 		return volumes;
 	json_decref(volumes);

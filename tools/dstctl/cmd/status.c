@@ -88,6 +88,7 @@ static char *render_status(const struct context *ctx, int *status)
 		print_page(ctx, volumes, exports, out);
 		if (pool)
 			print_status(out, pool, &terminal);
+		print_pending_reboot(ctx, out);
 	}
 	if (out)
 		fclose(out);

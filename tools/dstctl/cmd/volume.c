@@ -9,8 +9,7 @@
 #include <unistd.h>
 
 #include "common/advice.h"
-#include "cmd/cmd.h"
-#include "cmd/config.h"
+#include "cmd/pooled.h"
 #include "disk/disk.h"
 
 #define UDEV_READ_MS	3000
@@ -154,6 +153,8 @@ static int show_text(const struct dst_volume_info *info)
 		    *info->reason ? ": " : "", advised(info->reason));
 	print_field("size", "%s (%ju bytes)", size_text(info->size, size), (uintmax_t)info->size);
 	print_field("block size", "%u", info->block_size);
+	if (*info->format)
+		print_field("format", "%s", info->format);
 	print_field("policy", "%s%s", info->raw ? "none: it is raw" : info->policy,
 		    info->policy_missing ? " (missing)" : "");
 	for (i = 0; i < info->nr_params; i++)
@@ -276,6 +277,37 @@ int volume_clear(struct context *ctx)
 	if (dst_volume__clear(ctx->dst, ctx->args[0]))
 		return refused(ctx);
 	return ctx->json ? print_json(json_pack("{s:s}", "cleared", ctx->args[0])) : 0;
+}
+
+static int copy_json(const struct dst_volume_info *info, void *json)
+{
+	*(json_t **)json = kept(volume_json(info));
+	return 0;
+}
+
+int volume_upgrade(struct context *ctx)
+{
+	DST_OPTS(dst_volume_upgrade_opts, opts, .dry_run = option(ctx, "dry-run"));
+	const char *name = ctx->args[0], *release, *format;
+	json_t *before = NULL;
+	bool changes;
+
+	if (dst_volume__for_each(ctx->dst, name, copy_json, &before) ||
+	    dst_volume__upgrade(ctx->dst, name, &opts))
+		return refused(ctx);
+	changes = json_flag(before, "upgradable");
+	release = json_text(before, "release");
+	format = textf("%.*s", (int)((strrchr(release, '.') ?: release) - release), release);
+	if (ctx->json)
+		return print_json(json_pack("{s:s, s:s, s:b, s:b}", "volume", name, "format",
+					    format, "upgraded", changes, "dry_run", opts.dry_run));
+	if (changes)
+		printf("%s %s format %s, and need%s DST %s or later\n", name,
+		       opts.dry_run ? "would have" : "now has", format, opts.dry_run ? "" : "s",
+		       format);
+	else
+		printf("%s has format %s, the newest one of this DST\n", name, format);
+	return 0;
 }
 
 int volume_links(struct context *ctx)

@@ -198,7 +198,9 @@ static int convert(const struct request *r, struct dstb_super *super)
 		state = disk_read_super(r->path, super);
 		if (dstb_disk_is_adopting(&a.mark))
 			status = resume(r, &a);
-		else if (state == DSTB_DISK_VALID || state == DSTB_DISK_CORRUPT)
+		else if (state == DSTB_DISK_NEWER)
+			status = refuse_newer(r->path, super);
+		else if (dstb_disk_has_magic(state))
 			status = check_adopted(r, &a, state == DSTB_DISK_VALID ? super : NULL);
 		else
 			status = begin(r, &a);

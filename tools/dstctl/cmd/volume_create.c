@@ -122,7 +122,7 @@ static int check_raw(const struct context *ctx)
 {
 	static const char *const others[] = {
 		"policy", "param", "witness", "overwrite", "failover", "prefer", "grace",
-		"size", "max-size", "block-size", NULL,
+		"size", "max-size", "block-size", "compatible", NULL,
 	};
 	const char *const *name;
 
@@ -175,6 +175,21 @@ static bool size_options(const struct context *ctx, struct dst_volume_opts *opts
 	return true;
 }
 
+static bool compatible_option(const struct context *ctx, uint32_t *release)
+{
+	const char *text = option(ctx, "compatible");
+	uint64_t minor;
+
+	if (!text)
+		return true;
+	if (strncmp(text, "1.", 2) || !parse_number(text + 2, &minor) || minor > DSTB_MAX_FORMAT) {
+		usage_error(ctx, "--compatible: '%s' is not a version such as 1.0", text);
+		return false;
+	}
+	*release = DST_RELEASE(1, minor);
+	return true;
+}
+
 int volume_create(struct context *ctx)
 {
 	const char *policy = option(ctx, "policy"), *name = ctx->args[0];
@@ -187,7 +202,8 @@ int volume_create(struct context *ctx)
 		 .shared = option(ctx, "shared"), .raw = option(ctx, "raw"),
 		 .overwrite = option(ctx, "overwrite"));
 	if (!volume_options(ctx, &opts) || !option_number(ctx, "failover", 10, 3600, &failover) ||
-	    !size_options(ctx, &opts) || check_kind(ctx))
+	    !size_options(ctx, &opts) || !compatible_option(ctx, &opts.compatible) ||
+	    check_kind(ctx))
 		return EXIT_USAGE;
 	if (option(ctx, "on"))
 		return pooled_create(ctx);

@@ -242,6 +242,7 @@ static void make_super(struct cloning *c)
 	uuid_copy(new->volume, c->uuid);
 	snprintf(new->name, sizeof(new->name), "%s", c->request->name);
 	new->sequence = old->sequence;
+	new->format = old->format;
 	new->geo = old->geo;
 	new->journal = old->journal;
 	new->settings = old->settings;
@@ -276,8 +277,8 @@ static int rewrite(struct cloning *c, int fd)
 	const char *why = disk_why_no_instant(&c->old);
 	int side;
 
-	if (why || c->old.ro_compat)
-		return refuse("can't clone '%s': %s", c->path, why ?: "it needs a newer DST");
+	if (why)
+		return refuse("can't clone '%s': %s", c->path, why);
 	if (!uuid_compare(c->uuid, c->old.volume))
 		return refuse("--uuid: volume %s has this uuid. Give a new one", c->old.name);
 	side = disk_read_map(c->path, &c->old, &c->map);
@@ -298,7 +299,8 @@ static int take_steps(struct cloning *c, int fd)
 	bool unused;
 
 	if (disk_read_super(c->path, &c->old) != DSTB_DISK_VALID)
-		return refuse("can't clone '%s': it has no valid DST superblock", c->path);
+		return check_not_newer(c->path) ?:
+		       refuse("can't clone '%s': it has no valid DST superblock", c->path);
 	unused = c->old.label.promised == FIRST_TERM;
 	/* After an interruption, the other superblock may still be that of the origin. */
 	if (!strcmp(c->old.name, c->request->name) && (unused || fd < 0) &&

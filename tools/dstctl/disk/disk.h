@@ -28,6 +28,8 @@ bool disk_is_snapshot(const char *path);
 bool disk_is_md_member(const char *path);
 bool disk_is_inside_node(const char *path, char disk[static PATH_MAX]);
 enum dstb_disk_state disk_read_super(const char *path, struct dstb_super *super);
+int refuse_newer(const char *path, const struct dstb_super *head);
+int check_not_newer(const char *path);
 char *disk_describe(const char *path, bool *is_node);
 bool is_device_path(const char *where);
 int check_not_half_adopted(const char *path);
@@ -134,17 +136,20 @@ bool probe_with_timeout(const char *path, probe_fn fn, void *reply, size_t size)
  * struct glance - the start of a block device
  * @readable:	it can be read
  * @is_node:	@super is valid
+ * @is_newer:	it has the head of a disk that needs a later release
  * @holdings:	from its map, which dst-serve does not tell
  * @super:	its superblock
  */
 struct glance {
 	bool readable;
 	bool is_node;
+	bool is_newer;
 	struct holdings holdings;
 	struct dstb_super super;
 };
 
 /* glance.c */
+void glance_set_state(struct glance *glance, enum dstb_disk_state state);
 void glance_start(struct probe *probe, const char *path);
 const struct glance *glance_wait(struct probe *probe);
 

@@ -26,12 +26,19 @@ static void wait_for_turn(const char *path)
 	fcntl(fd, F_SETLKW, &lock);
 }
 
+/* Notes the result of dstb_disk_pick(). */
+void glance_set_state(struct glance *glance, enum dstb_disk_state state)
+{
+	glance->is_node = state == DSTB_DISK_VALID;
+	glance->is_newer = state == DSTB_DISK_NEWER;
+}
+
 static bool read_super(const char *path, void *reply)
 {
 	struct glance *glance = reply;
 
 	wait_for_turn(path);
-	glance->is_node = disk_read_super(path, &glance->super) == DSTB_DISK_VALID;
+	glance_set_state(glance, disk_read_super(path, &glance->super));
 	glance->readable = glance->is_node || disk_is_readable(path);
 	if (glance->is_node &&
 	    !dstb_record_is_witness(&glance->super.label.record, glance->super.index))

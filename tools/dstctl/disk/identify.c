@@ -211,7 +211,7 @@ bool disk_is_inside_node(const char *path, char disk[static PATH_MAX])
 	if (super)
 		state = disk_read_super(disk, super);
 	free(super);
-	return state == DSTB_DISK_VALID || state == DSTB_DISK_CORRUPT;
+	return dstb_disk_has_magic(state);
 }
 
 /* Returns true if the device is in use, for example by a file system, an export or a volume. */
@@ -237,6 +237,9 @@ static char *describe_super(int fd, uint64_t size, bool *is_node)
 		*is_node = true;
 		len = asprintf(&text, "node %u of the DST volume %s (%s)", dstb_super_number(super),
 			       super->name, uuid_text(super->volume, uuid));
+		break;
+	case DSTB_DISK_NEWER:
+		len = asprintf(&text, "a node of the DST volume %s", super->name);
 		break;
 	case DSTB_DISK_CORRUPT:
 		len = asprintf(&text, "a damaged DST superblock");
@@ -353,6 +356,23 @@ int check_not_half_adopted(const char *path)
 		      "'dstctl node wipe --discard' DESTROYS that");
 }
 
+/* Reports a disk that is DSTB_DISK_NEWER. Returns an exit status. */
+int refuse_newer(const char *path, const struct dstb_super *head)
+{
+	struct dstb_newer_text text;
+
+	return refuse_with(ENOEXEC, "%s is a node of volume '%s', and %s [newer]", path, head->name,
+			   dstb_disk_newer_text(head, &text));
+}
+
+/* Refuses a disk of a later release. A command does so before it advises anything else. */
+int check_not_newer(const char *path)
+{
+	static struct dstb_super head;
+
+	return disk_read_super(path, &head) == DSTB_DISK_NEWER ? refuse_newer(path, &head) : 0;
+}
+
 /* Refuses a device that is not blank. Only local devices can be checked here. */
 int check_blank(const char *where)
 {
@@ -365,7 +385,7 @@ int check_blank(const char *where)
 	holds = disk_describe(where, &is_node);
 	if (!holds)
 		return 0;
-	status = check_not_half_adopted(where) ?:
+	status = check_not_half_adopted(where) ?: check_not_newer(where) ?:
 		 refuse("%s holds %s%s. --overwrite destroys its data", where, holds,
 			is_node ? ". 'dstctl volume assemble' starts that volume" : "");
 	free(holds);

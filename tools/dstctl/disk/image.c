@@ -31,11 +31,13 @@ void ranges_add(struct ranges *ranges, uint64_t start, uint64_t end, bool zero)
 /* Returns NULL, or what is wrong with the disk. The caller calls image_free() in any case. */
 const char *image_read(struct image *image, const char *path)
 {
+	enum dstb_disk_state state = disk_read_super(path, &image->super);
 	const struct dstb_geometry *geo = &image->super.geo;
 
 	image->map.entries = NULL;
-	if (disk_read_super(path, &image->super) != DSTB_DISK_VALID ||
-	    disk_read_map(path, &image->super, &image->map) < 0 ||
+	if (state == DSTB_DISK_NEWER)
+		return "it needs a newer DST";
+	if (state != DSTB_DISK_VALID || disk_read_map(path, &image->super, &image->map) < 0 ||
 	    !disk_read_own_losses(path, &image->super))
 		return "its metadata can't be read";
 	if (dstb_has_parity(geo))

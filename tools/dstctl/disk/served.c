@@ -311,8 +311,8 @@ static bool read_head(const char *where, void *reply)
 		return false;
 	head = ask(socket_name, "head", name, &len);
 	glance->readable = head && len;
-	glance->is_node = head && len == CONTROL_HEAD_BYTES &&
-			  dstb_disk_pick(head, &glance->super, &why) == DSTB_DISK_VALID;
+	if (head && len == CONTROL_HEAD_BYTES)
+		glance_set_state(glance, dstb_disk_pick(head, &glance->super, &why));
 	free(head);
 	return true;
 }

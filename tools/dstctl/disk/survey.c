@@ -29,12 +29,14 @@ struct surveyed {
 /**
  * struct unused_node - a block device with a superblock
  * @super:	the superblock
+ * @is_newer:	it is only the head of one that needs a later release
  * @is_inside:	the device is a partition on a node. A write to this partition would bypass the
  *		volume that uses the disk
  * @disk:	the disk of this partition
  */
 struct unused_node {
 	struct dstb_super super;
+	bool is_newer;
 	bool is_inside;
 	char disk[PATH_MAX];
 };
@@ -99,10 +101,11 @@ static bool matches(const struct dstb_super *super, const char *volume)
 static bool read_node(const char *path, void *reply)
 {
 	struct unused_node *node = reply;
+	enum dstb_disk_state state = disk_read_super(path, &node->super);
 
-	if (disk_read_super(path, &node->super) != DSTB_DISK_VALID || disk_is_busy(path) ||
-	    disk_is_md_member(path))
+	if (!dstb_disk_has_head(state) || disk_is_busy(path) || disk_is_md_member(path))
 		return false;
+	node->is_newer = state == DSTB_DISK_NEWER;
 	node->is_inside = disk_is_inside_node(path, node->disk);
 	return true;
 }
@@ -241,6 +244,8 @@ static int add_found(struct scan *scan, const char *path, const struct unused_no
 		     node->disk);
 		return 0;
 	}
+	if (node->is_newer)
+		return refuse_newer(path, &node->super);
 	found = reallocarray(scan->found, scan->nr + 1, sizeof(*found));
 	if (!found)
 		return refuse("out of memory");

@@ -116,6 +116,11 @@ bool pool_load(struct pool *pool)
 		pool->error = "there is no pool. 'dstctl pool create' makes one";
 	else if (!pool->config)
 		pool->error = textf("can't read %s: %s", POOL_FILE, error.text);
+	else if (json_unpack_ex(pool->config, &error, JSON_VALIDATE_ONLY | JSON_STRICT,
+				"{s?s, s?s, s?o, s?s, s?o, s?s, s?o}", "group", "thin", "disks",
+				"listen", "allow", "key", "overcommit"))
+		pool->error = textf("%s has an unknown key, or a wrong type: %s", POOL_FILE,
+				    error.text);
 	else if (geteuid())
 		pool->error = "only root can read the pool";
 	return !pool->error && (pool_read(pool) || (lvm_find_disks(pool) && pool_read(pool)));

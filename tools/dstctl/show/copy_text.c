@@ -72,6 +72,7 @@ void copy_cells(struct table *table, const json_t *export)
 
 	table_cell(table, "%s", is_node ? json_text(export, "volume") : "-");
 	table_cell(table, "%s", is_node ? copy_text(export) :
+				*json_text(export, "newer") ? "newer" :
 				json_flag(export, "answers") ? "-" : "unknown");
 }
 
@@ -82,6 +83,8 @@ void print_copy_fields(const json_t *export)
 
 	if (!json_flag(export, "answers"))
 		print_field("copy", "unknown: the disk does not answer");
+	if (*json_text(export, "newer"))
+		print_field("copy", "unknown: %s", json_text(export, "newer"));
 	if (!*json_text(export, "volume"))
 		return;
 	print_field("volume", "%s (%s), node %ju", json_text(export, "volume"),
@@ -112,6 +115,8 @@ void print_export_status(FILE *out, const json_t *export, int columns)
 		print_wrapped(out, text, columns);
 	if (!json_flag(export, "answers"))
 		print_wrapped(out, "its disk does not answer", columns);
+	if (*json_text(export, "newer"))
+		print_wrapped(out, json_text(export, "newer"), columns);
 	if (*json_text(export, "volume")) {
 		snprintf(text, sizeof(text), "volume %s, node %ju: %s", json_text(export, "volume"),
 			 (uintmax_t)json_number(export, "node"), copy_text(export));

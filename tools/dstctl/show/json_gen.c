@@ -117,6 +117,11 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "journal_extents", number_json(info->journal_extents));
 	json_object_set_new(json, "journal_trouble", text_json(info->journal_trouble));
 	json_object_set_new(json, "client", json_boolean(info->client));
+	json_object_set_new(json, "format", text_json(info->format));
+	json_object_set_new(json, "upgradable", json_boolean(info->upgradable));
+	json_object_set_new(json, "release", text_json(info->release));
+	json_object_set_new(json, "primary_release", text_json(info->primary_release));
+	json_object_set_new(json, "standby_release", text_json(info->standby_release));
 	return json;
 }
 
@@ -181,6 +186,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "votes", number_json(info->votes));
 	json_object_set_new(json, "machine_needed", json_boolean(info->machine_needed));
 	json_object_set_new(json, "zone_needed", json_boolean(info->zone_needed));
+	json_object_set_new(json, "release", text_json(info->release));
 	return json;
 }
 
@@ -253,6 +259,7 @@ json_t *session_fields(const struct dst_session_info *info)
 	json_object_set_new(json, "in_flight", number_json(info->in_flight));
 	json_object_set_new(json, "peer", text_json(info->peer));
 	json_object_set_new(json, "peer_name", text_json(info->peer_name));
+	json_object_set_new(json, "release", text_json(info->release));
 	return json;
 }
 
@@ -268,6 +275,7 @@ json_t *policy_fields(const struct dst_policy_info *info)
 	json_object_set_new(json, "volumes", number_json(info->volumes));
 	json_object_set_new(json, "description", text_json(info->description));
 	json_object_set_new(json, "parameters", text_json(info->parameters));
+	json_object_set_new(json, "refusal", text_json(info->refusal));
 	return json;
 }
 

@@ -130,11 +130,19 @@ const char *room_text(const json_t *volume)
 static void add_policy_problem(json_t *problems, const json_t *volume)
 {
 	const char *why = json_text(volume, "move_reason"), *policy = json_text(volume, "policy");
+	json_t *problem = add_problem(problems, "policy-missing",
+				      "policy %s %s%s%s%s. No data moves, and nothing heals",
+				      policy, *why ? "refuses the volume" : "is missing",
+				      *why ? " (" : "", why, *why ? ")" : "");
 
-	add_command(add_problem(problems, "policy-missing",
-				"policy %s is missing%s%s%s. No data moves, and nothing heals",
-				policy, *why ? " (" : "", why, *why ? ")" : ""),
-		    "dstctl policy load %s", policy);
+	if (!*why) {
+		add_command(problem, "dstctl policy load %s", policy);
+		return;
+	}
+	add_advice(problem, "Load a program that accepts it, or change its parameters");
+	add_command(problem, "dstctl policy load --replace ITS-PROGRAM");
+	add_command(problem, "dstctl volume set %s --unset-param ITS-NAME",
+		    json_text(volume, "name"));
 }
 
 static bool lacks_copies(const json_t *volume)

@@ -257,6 +257,10 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 
 	if (volume->raw)
 		return;
+	if (node->rejection == DST_REJECTION_NEWER) {
+		add_advice(problem, "Upgrade DST on this machine. The disk is intact, so keep it");
+		return;
+	}
 	/* A change of the members needs a quorum: advise_no_quorum(). */
 	if (volume->state == DST_VOLUME_STATE_NO_QUORUM &&
 	    node->state != DST_NODE_STATE_SUSPENDED) {

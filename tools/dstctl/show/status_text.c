@@ -3,6 +3,7 @@
  * Prints the status of a volume as text: the verdict, a line for each node, then the problems.
  */
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -192,6 +193,38 @@ static void print_role(FILE *out, const json_t *volume, int columns)
 		print_wrapped(out, text, columns);
 }
 
+static void add_release(FILE *out, const json_t *volume, const char *release, const char *where)
+{
+	if (*release && !json_is(volume, "release", release))
+		fprintf(out, "; %s on %s", release, where);
+}
+
+/* Only an upgrade that is under way is worth a line. */
+static void print_releases(FILE *out, const json_t *volume, int columns)
+{
+	char *text = NULL, where[32];
+	size_t len, own, i;
+	const json_t *node;
+	FILE *line = open_memstream(&text, &len);
+
+	if (!line)
+		return;
+	own = (size_t)fprintf(line, "versions: %s here", json_text(volume, "release"));
+	add_release(line, volume, json_text(volume, "primary_release"), "the primary");
+	add_release(line, volume, json_text(volume, "standby_release"), "a standby");
+	for_each_node(volume, i, node) {
+		snprintf(where, sizeof(where), "node %ju", (uintmax_t)json_number(node, "index"));
+		add_release(line, volume, json_text(node, "release"), where);
+	}
+	if (json_flag(volume, "upgradable"))
+		fprintf(line, ". The volume keeps format %s until 'dstctl volume upgrade %s'",
+			json_text(volume, "format"), json_text(volume, "name"));
+	fclose(line);
+	if (len > own)
+		print_wrapped(out, text, columns);
+	free(text);
+}
+
 static void print_problem(FILE *out, const json_t *problem, int columns)
 {
 	const json_t *commands = json_object_get(problem, "commands");
@@ -219,6 +252,7 @@ void print_status(FILE *out, const json_t *volume, const struct terminal *termin
 	print_nodes(out, volume, terminal->columns);
 	print_bars(out, volume);
 	print_upkeep(out, volume, terminal->columns);
+	print_releases(out, volume, terminal->columns);
 	for (i = 0; i < json_array_size(problems); i++)
 		print_problem(out, json_array_get(problems, i), terminal->columns);
 }

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Raises the format of a volume. Each machine of the volume must know it: a standby to take over,
+ * and any other one to read its own disk, or to assemble the volume.
+ */
+#include "volume/volume.h"
+
+static bool lacks(u32 release, u32 format)
+{
+	return release && dstb_format_of(release) < format;
+}
+
+static int check_machines(const struct dstb_change *c)
+{
+	const struct dstb_node_set *set = &c->vol->set;
+	struct dstb_release_text text;
+	u32 release, i;
+
+	for (i = 0; i < set->nr_nodes; i++) {
+		release = dstb_endpoint_release(set->nodes[i]->ep);
+		if (!dstb_node_is_up(set->nodes[i]))
+			return dstb_error(c->errmsg, -EAGAIN,
+					  "node %u is away, and its machine may have an older DST. Bring it back, replace it or remove it first",
+					  set->nodes[i]->number);
+		if (lacks(release, c->format))
+			return dstb_error(c->errmsg, -ENOEXEC,
+					  "the machine of node %u runs DST %s. Upgrade it first",
+					  set->nodes[i]->number, dstb_release_text(release, &text));
+	}
+	release = dstb_watch_standbys(set).oldest;
+	if (lacks(release, c->format))
+		return dstb_error(c->errmsg, -ENOEXEC, "a standby runs DST %s. Upgrade it first",
+				  dstb_release_text(release, &text));
+	return 0;
+}
+
+/**
+ * dstb_volume_upgrade() - give a running volume the format of this release
+ * @vol:	the volume
+ * @effect:	of the command
+ * @errmsg:	gets the error message
+ *
+ * That is one record. Older releases refuse each disk that has it.
+ *
+ * Context: process; sleeps. The caller holds a reference of vol->users.
+ * Return: as dstb_change_end(). -EAGAIN if a node is away, -ENOEXEC if a machine is too old.
+ */
+int dstb_volume_upgrade(struct dstb_volume *vol, struct dstb_effect *effect,
+			struct dstb_errmsg *errmsg)
+{
+	int err = dstb_volume_lock(vol, errmsg);
+	struct dstb_change c;
+
+	if (err)
+		return err;
+	dstb_change_begin(&c, vol, effect, errmsg);
+	if (c.format < dstb_format_of(dstb_release())) {
+		c.format = dstb_format_of(dstb_release());
+		err = check_machines(&c) ?: dstb_change_commit(&c);
+	}
+	err = dstb_change_end(&c, err);
+	mutex_unlock(&vol->control_lock);
+	return err;
+}
