@@ -31,19 +31,34 @@ static int check_admin(struct sk_buff *request, struct netlink_ext_ack *extack)
 	return -EPERM;
 }
 
+/**
+ * struct request_data - what a doit handler gets
+ * @errmsg:	for its error message
+ * @attrs:	replaces the array of netlink, which ends with the last attribute that this command
+ *		takes. So code that several commands share can ask for any attribute
+ */
+struct request_data {
+	struct dstb_errmsg errmsg;
+	struct nlattr *attrs[DST_A_VOLUME_MAX + 1];
+};
+
+static_assert(DST_A_VOLUME_MAX >= (int)DST_A_EXPORT_MAX && DST_A_VOLUME_MAX >= (int)DST_A_MAP_MAX &&
+	      DST_A_VOLUME_MAX >= (int)DST_A_TRIAL_MAX);
+
 /* Runs before each doit handler. */
 int dstb_nl_do_admin(const struct genl_split_ops *ops, struct sk_buff *skb, struct genl_info *info)
 {
 	int err = check_admin(skb, info->extack);
-	struct dstb_errmsg *errmsg;
+	struct request_data *data;
 
 	if (err)
 		return err;
-	errmsg = kzalloc(sizeof(*errmsg), GFP_KERNEL);
-	if (!errmsg)
+	data = kzalloc(sizeof(*data), GFP_KERNEL);
+	if (!data)
 		return -ENOMEM;
-	errmsg->extack = info->extack;
-	info->user_ptr[0] = errmsg;
+	data->errmsg.extack = info->extack;
+	info->user_ptr[0] = &data->errmsg;
+	info->attrs = memcpy(data->attrs, info->attrs, (ops->maxattr + 1) * sizeof(*info->attrs));
 	return 0;
 }
 
@@ -68,7 +83,7 @@ void dstb_nl_do_end(const struct genl_split_ops *ops, struct sk_buff *skb, struc
 	/* Netlink refuses an unknown attribute in the same way, but sends no such message. */
 	if (strlen(text) >= NETLINK_MAX_FMTMSG_LEN || (*text && info->extack->bad_attr))
 		send_whole_text(info, text);
-	kfree(msg_of(info));
+	kfree(container_of(msg_of(info), struct request_data, errmsg));
 }
 
 /* Runs before each dump. */
