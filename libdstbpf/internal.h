@@ -145,6 +145,7 @@ void dsti_return_policy(struct dst_handle *handle, const char *name, struct bpf_
 int dsti_require_policy(struct dst_handle *handle, const char *name);
 
 /* policy_log.c */
+int dsti_explain_open(struct dst_handle *handle, const char *path, int err);
 int dsti_explain_load(struct dst_handle *handle, const char *path, int err);
 
 /* netlink_addr.c */

@@ -193,8 +193,7 @@ static int open_policy(struct loading *load)
 
 	load->obj = bpf_object__open_file(load->path, &opts);
 	if (!load->obj)
-		return dsti_error(load->handle, -errno, "'%s' is not a BPF object file: %m",
-				  load->path);
+		return dsti_explain_open(load->handle, load->path, -errno);
 	err = find_map(load);
 	if (!err)
 		read_member(load, "name", load->name, sizeof(load->name));

@@ -72,6 +72,8 @@ static int explain_verdict(struct dst_handle *handle, const char *path, int err,
 	size_t i;
 
 	end = find_last(handle->log, end, "\nVerification failed:") ?: end;
+	/* The states at both ends of a loop follow that verdict. */
+	end = find_last(handle->log, end, "\ncur state:") ?: end;
 	copy_line(handle->log, end, verdict);
 	find_source(handle->log, end, source, sizeof(source));
 	for (i = 0; i < ARRAY_SIZE(hints) && !hint; i++)
@@ -87,6 +89,20 @@ static bool word_after(const char *log, const char *text, char word[static 64])
 	const char *at = strstr(log, text);
 
 	return at && sscanf(at + strlen(text), "%63[A-Za-z0-9_]", word) == 1;
+}
+
+/* Sets the error message after bpf_object__open_file() has failed with @err. */
+int dsti_explain_open(struct dst_handle *handle, const char *path, int err)
+{
+	const char *log = handle->log;
+	char line[LINE_SIZE];
+
+	if (!strstr(log, "struct_ops"))
+		return dsti_error(handle, err, "'%s' is not a BPF object file: %s", path,
+				  strerror(-err));
+	copy_line(log, strchrnul(strstr(log, "struct_ops"), '\n'), line);
+	return dsti_error(handle, err, "'%s' is no valid policy (%s). %s", path, line,
+			  "Begin each callback with DSTB_PROG()");
 }
 
 /* Sets the error message after bpf_object__load() has returned @err. */

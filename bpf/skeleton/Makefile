@@ -14,7 +14,9 @@ skeleton.bpf.o: skeleton.bpf.c
 test: skeleton.bpf.o
 	dstctl policy test $< $(OPTIONS) $(NODES)
 
+# Running volumes get the new program at once, so it must pass the test first.
 load: skeleton.bpf.o
+	dstctl policy test $< $(OPTIONS) $(NODES) > /dev/null
 	dstctl policy load --replace $<
 
 clean:

@@ -9,9 +9,12 @@
 int DSTB_PROG(layout, skeleton_layout, struct dstb_layout_args *args)
 {
 	__u64 copies = dstb_layout_param(args, "copies", 2);
+	int err = dstb_set_copies(args, copies);
 
+	if (err)
+		return err;
 	args->capacity = dstb_fewest_slots(args) * (args->nr_nodes - args->nr_leaving) / copies;
-	return dstb_set_copies(args, copies);
+	return 0;
 }
 
 /* Called for each new extent, and for each extent in a pass. Names layout->copies nodes. */

@@ -486,17 +486,6 @@ static bool is_healing(struct dstb_moves *moves)
 	       (has_lost_holder(set) && moves->pass->level < set->map.geo.copies);
 }
 
-/* A policy that was loaded again may want other copies. Only a command can reshape the map. */
-static bool fits_map(struct dstb_moves *moves, const struct dstb_draft *draft)
-{
-	if (draft->layout.copies == moves->members->set->map.geo.copies)
-		return true;
-	dstb_moves_explain(moves,
-			   "the policy wants %u copies now [other-copies]",
-			   draft->layout.copies);
-	return false;
-}
-
 /* ---- the job ---- */
 
 /* Begins the wanted pass. A plan scans the map, so it serves all batches of a turn. */
@@ -507,7 +496,7 @@ static bool begin_turn(struct dstb_moves *moves)
 	struct dstb_draft *draft __free(kvfree) = dstb_draft_of(&set->binding);
 	u8 kind = DSTB_PASS_NONE;
 
-	if (!batch || !draft || !fits_map(moves, draft))
+	if (!batch || !draft)
 		return false;
 	scoped_guard(spinlock_irq, &moves->lock)
 		swap(kind, moves->wanted);

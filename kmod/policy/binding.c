@@ -26,6 +26,7 @@ static void set_draft(struct dstb_binding *binding, const struct dstb_draft *dra
 	*binding->draft = *draft;
 	binding->draft->binding = binding;
 	binding->draft->ops = binding->policy ? binding->policy->ops : NULL;
+	binding->draft->program = binding->policy ? binding->policy->program : 0;
 	WRITE_ONCE(binding->heal_ms, draft->layout.heal_ms);
 }
 
@@ -39,18 +40,34 @@ static void attach(struct dstb_binding *binding, const struct dstb_draft *draft,
 	struct dstb_policy *policy = use->policy;
 
 	mutex_lock(&dstb_policy_lock);
+	binding->policy = policy->dead ? NULL : policy;
 	set_draft(binding, draft);
 	binding->refusal[0] = 0;
 	if (list_empty(&binding->list))
 		list_add_tail(&binding->list, &bindings);
-	if (!policy->dead) {
-		binding->policy = policy;
+	if (binding->policy) {
 		policy->nr_volumes++;
 		swap(binding->link, use->link);
-		binding->draft->ops = policy->ops;
 		rcu_assign_pointer(binding->live, binding->draft);
 	}
 	mutex_unlock(&dstb_policy_lock);
+}
+
+/*
+ * Asks another program about a volume. It must not take copies away, or make writes wait, without
+ * the operator. The reason for that refusal ends with @advice.
+ */
+static int ask_other_program(struct dstb_draft *draft, const struct dstb_policy_ops *ops,
+			     char *why, const char *advice)
+{
+	u32 copies = draft->layout.copies, min_copies = draft->layout.min_copies;
+	int err = dstb_draft_ask_layout(draft, ops, why);
+
+	if (err || (draft->layout.copies == copies && draft->layout.min_copies == min_copies))
+		return err;
+	scnprintf(why, DSTB_REASON_LEN, "it wants %u copies and min_copies=%u, not %u and %u%s",
+		  draft->layout.copies, draft->layout.min_copies, copies, min_copies, advice);
+	return -EINVAL;
 }
 
 /* Offers the volume to the policy of @use. After a refusal, the binding waits for another one. */
@@ -61,7 +78,7 @@ static int offer(struct dstb_binding *binding, struct dstb_policy_use *use)
 	char why[DSTB_REASON_LEN] = "out of memory";
 	int err;
 
-	err = draft ? dstb_draft_ask_layout(draft, ops, why) : -ENOMEM;
+	err = draft ? ask_other_program(draft, ops, why, " [other-copies]") : -ENOMEM;
 	if (!err) {
 		attach(binding, draft, use);
 		return 0;
@@ -159,7 +176,8 @@ int dstb_binding_init(struct dstb_binding *binding, const struct dstb_draft *dra
  * @errmsg:	gets the error message
  *
  * Context: process, may sleep. Takes dstb_policy_lock.
- * Return: 0 or -ENOPKG. After an error nothing has changed.
+ * Return: 0, or -ENOPKG if the program that has made @draft is gone. After an error nothing
+ * has changed.
  */
 int dstb_binding_switch(struct dstb_binding *binding, const struct dstb_draft *draft,
 			struct dstb_errmsg *errmsg)
@@ -169,7 +187,8 @@ int dstb_binding_switch(struct dstb_binding *binding, const struct dstb_draft *d
 	int err;
 
 	lock_unpinned(binding);
-	same = binding->policy && !strcmp(binding->draft->policy, draft->policy);
+	same = binding->policy && binding->policy->program == draft->program &&
+	       !binding->policy->replacing;
 	if (same)
 		set_draft(binding, draft);
 	mutex_unlock(&dstb_policy_lock);
@@ -329,19 +348,6 @@ static struct dstb_binding *find_bound(const struct dstb_policy *policy, bool ha
 	return NULL;
 }
 
-/* A new program must not take copies away, or make writes wait, without the operator. */
-static int lay_out_successor(struct dstb_draft *draft, char *why)
-{
-	u32 copies = draft->layout.copies, min_copies = draft->layout.min_copies;
-	int err = dstb_draft_ask_layout(draft, draft->ops, why);
-
-	if (err || (draft->layout.copies == copies && draft->layout.min_copies == min_copies))
-		return err;
-	scnprintf(why, DSTB_REASON_LEN, "it wants copies=%u and min_copies=%u, not %u and %u",
-		  draft->layout.copies, draft->layout.min_copies, copies, min_copies);
-	return -EINVAL;
-}
-
 /* Pins the next binding, and gives it a successor. Returns 1 if none is left, or an error. */
 static int prepare_next(struct dstb_policy *policy, const struct dstb_policy_ops *ops)
 {
@@ -363,7 +369,7 @@ static int prepare_next(struct dstb_policy *policy, const struct dstb_policy_ops
 		binding->successor = draft;
 		pin(binding);
 	}
-	err = lay_out_successor(draft, why);
+	err = ask_other_program(draft, ops, why, "");
 	guard(mutex)(&dstb_policy_lock);
 	if (err)
 		scnprintf(policy->refusal, sizeof(policy->refusal), "volume %s: %s",
@@ -383,6 +389,7 @@ static void take_successors(struct dstb_policy *policy, struct dstb_policy_ops *
 	synchronize_rcu();
 	scoped_guard(mutex, &dstb_policy_lock) {
 		policy->ops = ops;
+		policy->program = dstb_policy_new_program();
 		list_for_each_entry(binding, &bindings, list) {
 			if (binding->policy != policy)
 				continue;
@@ -398,7 +405,7 @@ static struct dstb_binding *drop_successor(struct dstb_policy *policy)
 	struct dstb_binding *binding;
 
 	guard(mutex)(&dstb_policy_lock);
-	policy->dead = false;
+	policy->replacing = false;
 	binding = find_bound(policy, true);
 	if (binding) {
 		kvfree(binding->successor);
@@ -412,7 +419,7 @@ static struct dstb_binding *drop_successor(struct dstb_policy *policy)
  * @policy:	the policy; its member refusal gets the reason for an error
  * @ops:	the new program
  *
- * The callbacks of the volumes go on without a gap. Passes and commands find no policy meanwhile.
+ * The callbacks of the volumes go on without a gap. Commands that ask the policy meanwhile fail.
  *
  * Context: process, under BPF's update_mutex. Waits for callbacks, but never for I/O.
  * Return: 0; or a negative errno, and the old program stays.
@@ -423,7 +430,7 @@ int dstb_binding_policy_replace(struct dstb_policy *policy, struct dstb_policy_o
 	int result;
 
 	scoped_guard(mutex, &dstb_policy_lock) {
-		policy->dead = true;
+		policy->replacing = true;
 		policy->refusal[0] = 0;
 	}
 	synchronize_srcu(&policy->srcu);

@@ -30,20 +30,40 @@ struct dstb_draft *dstb_draft_of(const struct dstb_binding *binding)
 	return draft;
 }
 
-/* Reports that the policy of @draft is not loaded. */
+/* Reports why the policy of @draft can't be used. Takes dstb_policy_lock. Returns -ENOPKG. */
 int dstb_draft_missing(const struct dstb_draft *draft, struct dstb_errmsg *errmsg)
 {
-	return dstb_error(errmsg, -ENOPKG,
-			  "policy '%s' is not loaded [no-policy]",
-			  draft->policy);
+	const struct dstb_policy *policy;
+
+	guard(mutex)(&dstb_policy_lock);
+	policy = dstb_policy_find(draft->policy);
+	if (policy && !policy->dead)
+		return dstb_error(errmsg, -ENOPKG,
+				  "policy '%s' has just got another program. Repeat the command",
+				  draft->policy);
+	return dstb_error(errmsg, -ENOPKG, "policy '%s' is not loaded [no-policy]", draft->policy);
 }
 
-/* Keeps the policy of @draft until dstb_policy_unuse(). Returns 0 or -ENOPKG. Sleeps. */
+/* With @program 0, any one will do. */
+static int use_program(const struct dstb_draft *draft, u64 program, struct dstb_policy_use *use,
+		       struct dstb_errmsg *errmsg)
+{
+	const struct dstb_policy *policy;
+
+	scoped_guard(mutex, &dstb_policy_lock) {
+		policy = dstb_policy_find(draft->policy);
+		if (policy && (!program || program == policy->program) &&
+		    dstb_policy_use(draft->policy, use))
+			return 0;
+	}
+	return dstb_draft_missing(draft, errmsg);
+}
+
+/* Keeps the program that has made @draft until dstb_policy_unuse(). 0 or -ENOPKG. Sleeps. */
 int dstb_draft_use(const struct dstb_draft *draft, struct dstb_policy_use *use,
 		   struct dstb_errmsg *errmsg)
 {
-	guard(mutex)(&dstb_policy_lock);
-	return dstb_policy_use(draft->policy, use) ? 0 : dstb_draft_missing(draft, errmsg);
+	return use_program(draft, draft->program ?: U64_MAX, use, errmsg);
 }
 
 static int check_stripes(const struct dstb_layout *layout, const struct dstb_layout_args *args,
@@ -176,10 +196,11 @@ int dstb_draft_lay_out(struct dstb_draft *draft, struct dstb_errmsg *errmsg)
 {
 	struct dstb_policy_use use;
 	char why[DSTB_REASON_LEN];
-	int err = dstb_draft_use(draft, &use, errmsg);
+	int err = use_program(draft, 0, &use, errmsg);
 
 	if (err)
 		return err;
+	draft->program = use.policy->program;
 	err = dstb_draft_ask_layout(draft, use.policy->ops, why);
 	dstb_policy_unuse(&use);
 	return err ? dstb_error(errmsg, err, "%s", why) : 0;

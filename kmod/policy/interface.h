@@ -42,6 +42,7 @@ struct dstb_param {
  * @layout:	what the callbacks see
  * @binding:	the binding whose layout this is; NULL if it is only tried
  * @ops:	the callbacks that get it, while it is the live one of its binding
+ * @program:	of the policy whose layout() has made it, or 0. No other one may get it
  * @policy:	the name of the policy
  * @capacity:	how many extents fit, by layout()
  * @nr_params:	length of @params
@@ -52,6 +53,7 @@ struct dstb_draft {
 	struct dstb_layout layout;
 	struct dstb_binding *binding;
 	const struct dstb_policy_ops *ops;
+	u64 program;
 	char policy[DSTB_POLICY_NAME_LEN];
 	u64 capacity;
 	u32 nr_params;

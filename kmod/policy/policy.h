@@ -23,7 +23,9 @@ struct dstb_policy {
 	struct dstb_policy_ops *ops;	/* in BPF's memory */
 	struct bpf_link *link;		/* valid while listed; NULL if registered without a link */
 	struct srcu_struct srcu;	/* held around layout() */
-	bool dead;			/* detached or replaced: no new users */
+	u64 program;			/* identifies @ops, among those of all times */
+	bool dead;			/* being detached: no new users, but the name is taken */
+	bool replacing;			/* no new users either */
 	u32 nr_volumes;			/* bindings that are bound to it */
 	char refusal[DSTB_REASON_LEN];	/* why the last replacement has failed, or empty */
 };
@@ -126,6 +128,7 @@ int dstb_draft_ask_place(struct dstb_draft *draft, const struct dstb_policy_ops 
 /* registry.c */
 struct dstb_policy *dstb_policy_find(const char *name);
 int dstb_policy_publish(struct dstb_policy *policy);
+u64 dstb_policy_new_program(void);
 bool dstb_policy_use(const char *name, struct dstb_policy_use *use);
 void dstb_policy_unuse(struct dstb_policy_use *use);
 

@@ -22,11 +22,20 @@ struct dstb_policy *dstb_policy_find(const char *name)
 	return NULL;
 }
 
+u64 dstb_policy_new_program(void)
+{
+	static u64 last;
+
+	lockdep_assert_held(&dstb_policy_lock);
+	return ++last;
+}
+
 int dstb_policy_publish(struct dstb_policy *policy)
 {
 	guard(mutex)(&dstb_policy_lock);
 	if (dstb_policy_find(policy->ops->name))
 		return -EEXIST;
+	policy->program = dstb_policy_new_program();
 	list_add_tail(&policy->list, &dstb_policies);
 	return 0;
 }
@@ -34,13 +43,13 @@ int dstb_policy_publish(struct dstb_policy *policy)
 /*
  * Takes the SRCU lock of a policy and a reference to its link, until dstb_policy_unuse(). The
  * caller holds dstb_policy_lock, and may release it afterwards. Returns false if the policy is not
- * loaded, or is being detached.
+ * loaded, or is being detached or replaced.
  */
 bool dstb_policy_use(const char *name, struct dstb_policy_use *use)
 {
 	struct dstb_policy *policy = dstb_policy_find(name);
 
-	if (!policy || policy->dead)
+	if (!policy || policy->dead || policy->replacing)
 		return false;
 	use->link = NULL;
 	if (policy->link) {

@@ -220,7 +220,7 @@ struct dstb_draft *dstb_volume_draft(const struct dstb_volume *vol,
 		.nr_nodes = vol->set.nr_data, .block_size = geo->block_size,
 		.nr_extents = geo->nr_extents, .extent_sectors = dstb_extent_sectors(geo, 1),
 		.columns = geo->columns, .chunk = geo->chunk,
-		.copies = geo->copies, .data = geo->data,
+		.copies = geo->copies, .min_copies = geo->min_copies, .data = geo->data,
 	};
 	export_uuid(draft->layout.uuid, &vol->set.client.uuid);
 	strscpy(draft->policy, cfg->policy);

@@ -209,7 +209,7 @@ verifier_says() {
 	got "$data" /dev/dst/v
 }
 
-@test "a new version of a policy may place data in another way, and the data moves in the next pass" {
+@test "a new version of a policy that wants fewer copies gets its volume only by a rebalance" {
 	local a b data=$BATS_TEST_TMPDIR/data
 	a=$(disk a 8) b=$(disk b 8)
 	policies mirror
@@ -219,10 +219,12 @@ verifier_says() {
 	detach mirror
 	missing true
 	loaded linear_mirror
-	missing false
+	retry 5 volume_is v move_reason "it wants 1 copies and min_copies=1, not 2 and 1. 'dstctl volume rebalance' accepts that"
+	missing true
 	got "$data" /dev/dst/v
 	equal "before the pass" "$(used)" "7 7"
 	dstctl volume rebalance v
+	missing false
 	settled
 	equal "after the pass" "$(used)" "7 0"
 	got "$data" /dev/dst/v

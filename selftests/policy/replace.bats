@@ -56,7 +56,7 @@ with_own() { local name; for name; do volume "$name" --policy own "$(disk "${nam
 	dstctl policy load first.o
 	with_own v
 	volume w --policy own --param copies=2 "$(disk a 8)" "$(disk b 8)"
-	refused "policy own keeps its program, because 'fewer.o' refuses volume v: it wants copies=1 and min_copies=1, not 2 and 1" \
+	refused "policy own keeps its program, because 'fewer.o' refuses volume v: it wants 1 copies and min_copies=1, not 2 and 1" \
 		dstctl policy load --replace fewer.o
 	refused "refuses volume w: .*has no parameter 'copies'" dstctl policy load --replace forgets.o
 	runs first
@@ -86,6 +86,36 @@ with_own() { local name; for name; do volume "$name" --policy own "$(disk "${nam
 	dstctl status v
 }
 
+@test "a command that has asked the old program changes nothing" {
+	built first
+	built forgets 's/dstb_layout_param(args, "copies", 2)/2/'
+	dstctl policy load first.o
+	volume v --policy own --size 4M "$(disk a 8)" "$(disk b 8)" "$(disk c 8)"
+	writes
+	defer let_go
+	fault hold_legs 7
+	background writes
+	sleep 0.2
+	(sleep 1 && dstctl policy load --replace forgets.o && let_go) 3>&- 4>&- &
+	refused "has just got another program. Repeat the command" dstctl volume set v --param copies=3
+	wait $!
+	runs forgets
+	dstctl status v
+}
+
+@test "a program that wants fewer copies does not get a volume at its assembly either" {
+	built first
+	built fewer 's/"copies", 2/"copies", 1/'
+	dstctl policy load first.o
+	with_own v
+	stop v
+	dstctl policy load --replace fewer.o
+	again v /dev/v0 /dev/v1
+	status_says "refuses the volume .it wants 1 copies"
+	dstctl policy load --replace first.o
+	volume_is v policy_missing false
+}
+
 @test "a policy whose pin was removed is replaced, and pinned again" {
 	built first
 	built second
@@ -100,6 +130,10 @@ with_own() { local name; for name; do volume "$name" --policy own "$(disk "${nam
 @test "an author gets the cause and the source line" {
 	built null '/if (!nodes)/,+1d'
 	refused "null.o': .*_or_null.*, at null.c:[0-9]+: .*dstb_fits.* -- Check the pointer for NULL first" dstctl policy load null.o
+	built loop 's/if (!nodes)$/while (!nodes);\n&/'
+	refused "infinite loop detected.*, at loop.c:[0-9]+: .* -- Use bpf_for" dstctl policy load loop.o
+	built section 's/^int DSTB_PROG(place.*/SEC("xdp") int own_place(struct dstb_layout *layout, struct dstb_place *where)/'
+	refused "is no valid policy .*own_place.*DSTB_PROG" dstctl policy load section.o
 	built unused '/\.place =/d; s/own_layout,$/own_layout);/'
 	refused "no callback of DSTB_POLICY\(\) is the function own_place" dstctl policy load unused.o
 	built kfunc 's/^int DSTB_PROG(place/extern int dstb_later(void) __ksym;\n&/; s/if (!nodes)/if (!nodes || dstb_later())/'

@@ -276,7 +276,7 @@ static void move_problems(void)
 	move(1, "resync_paused", "", false,
 	     "resyncs, moves and scrubs are paused, so nothing heals. To go on; dstctl volume set v --resync resume");
 	move(2, "policy_missing", "", false,
-	     "policy p is missing. No data moves, and nothing heals; dstctl policy load p");
+	     "policy p is missing. No data moves, and nothing heals. For one of your own, give its file, and list that in /etc/dst/policies; dstctl policy load p");
 }
 
 static void texts(void)

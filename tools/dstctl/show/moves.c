@@ -136,6 +136,8 @@ static void add_policy_problem(json_t *problems, const json_t *volume)
 				      *why ? " (" : "", why, *why ? ")" : "");
 
 	if (!*why) {
+		add_advice(problem,
+			   "For one of your own, give its file, and list that in /etc/dst/policies");
 		add_command(problem, "dstctl policy load %s", policy);
 		return;
 	}
