@@ -405,8 +405,7 @@ const char *dstb_verdict_heard(struct dstb_node_set *set)
 		return "some data has no copy in sync on another machine";
 	if (heard.standbys)
 		return NULL;
-	if (heard.oldest &&
-	    dstb_format_of(heard.oldest) < READ_ONCE(dstb_members_of(set)->super->format))
+	if (dstb_release_lacks(heard.oldest, READ_ONCE(dstb_members_of(set)->super->format)))
 		return "the standby needs a newer DST for the format of the volume";
 	if (heard.notes & DST_WIRE_NOTE_FOREIGN)
 		return "the standby has found a split brain";

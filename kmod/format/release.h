@@ -50,6 +50,12 @@ static inline u32 dstb_format_of(u32 release)
 	return release < DSTB_RELEASE(1, 0) ? 0 : release >> 8 & 0xff;
 }
 
+/* Returns true if a release is known, and too old for a format. */
+static inline bool dstb_release_lacks(u32 release, u32 format)
+{
+	return release && dstb_format_of(release) < format;
+}
+
 /* Returns the older one of two releases. 0 stands for none, or for a program that is not DST. */
 static inline u32 dstb_older_release(u32 a, u32 b)
 {

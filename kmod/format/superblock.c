@@ -282,6 +282,12 @@ static const char *check_intact(const struct dst_disk_super *disk, u32 len)
 	return le32_to_cpu(disk->crc) == crc_of(disk, bytes) ? NULL : "bad crc";
 }
 
+/* Returns true if the @len bytes of a copy begin with a superblock of any release. */
+bool dstb_disk_is_intact(const void *buf, u32 len)
+{
+	return !check_intact(buf, len);
+}
+
 /* Checks that the superblock has a known format, and that its counts are in bounds. */
 static const char *check_frame(const struct dst_disk_super *disk)
 {

@@ -130,6 +130,7 @@ u32 dstb_disk_max_lost(u32 nr_nodes);
 u32 dstb_disk_encode(const struct dstb_super *super, void *buf);
 void dstb_disk_set_sequence(void *buf, u64 sequence);
 const char *dstb_disk_check_label(const struct dstb_label *label);
+bool dstb_disk_is_intact(const void *buf, u32 len);
 const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super);
 enum dstb_disk_state dstb_disk_pick(const void *area, struct dstb_super *super, const char **why);
 const char *dstb_disk_newer_text(const struct dstb_super *head, struct dstb_newer_text *buf);

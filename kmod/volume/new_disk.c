@@ -40,6 +40,8 @@ static int check_not_member(struct dstb_node *node, bool overwrite, struct dstb_
 /* Checks the open disk of 'node add' or 'node replace'. No worker may use it meanwhile. */
 int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errmsg *errmsg)
 {
+	u32 release = dstb_endpoint_release(node->ep);
+	struct dstb_release_text text;
 	int err, known;
 	u64 sector;
 
@@ -47,6 +49,10 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errm
 		return dstb_error(errmsg, -EMEDIUMTYPE,
 				  "the new disk has blocks of %u bytes, the maximum is %u",
 				  node->ep->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
+	if (dstb_release_lacks(release, dstb_members_of(node->set)->super->format))
+		return dstb_error(errmsg, -ENOEXEC,
+				  "the machine of the new disk runs DST %s, which is older than the format of the volume. Upgrade it first",
+				  dstb_release_text(release, &text));
 	if (overwrite)
 		return check_not_member(node, true, errmsg);
 	err = dstb_super_check_blank(node->ep, &sector);

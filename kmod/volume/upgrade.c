@@ -5,11 +5,6 @@
  */
 #include "volume/volume.h"
 
-static bool lacks(u32 release, u32 format)
-{
-	return release && dstb_format_of(release) < format;
-}
-
 static int check_machines(const struct dstb_change *c)
 {
 	const struct dstb_node_set *set = &c->vol->set;
@@ -22,13 +17,13 @@ static int check_machines(const struct dstb_change *c)
 			return dstb_error(c->errmsg, -EAGAIN,
 					  "node %u is away, and its machine may have an older DST. Bring it back, replace it or remove it first",
 					  set->nodes[i]->number);
-		if (lacks(release, c->format))
+		if (dstb_release_lacks(release, c->format))
 			return dstb_error(c->errmsg, -ENOEXEC,
 					  "the machine of node %u runs DST %s. Upgrade it first",
 					  set->nodes[i]->number, dstb_release_text(release, &text));
 	}
 	release = dstb_watch_standbys(set).oldest;
-	if (lacks(release, c->format))
+	if (dstb_release_lacks(release, c->format))
 		return dstb_error(c->errmsg, -ENOEXEC, "a standby runs DST %s. Upgrade it first",
 				  dstb_release_text(release, &text));
 	return 0;

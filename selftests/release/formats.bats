@@ -88,10 +88,12 @@ upgraded() {
 	refused "the machine of node 1 runs DST $this_release" dstctl volume upgrade v
 	volume w --policy mirror "$(disk c 8)"
 	volume_is w format "$next_format"
-	volume x --policy mirror "$(disk d 8)" --compatible "$this_format"
+	target=serve exported e "$(disk e 8)" --listen dst://127.0.0.1:7701
+	refused "the machine of the new disk runs DST $this_release" dstctl node add w dst://127.0.0.1:7701/e --same-machine
+	volume x --policy mirror "$(disk d 8)" --compatible "$this_release"
 	volume_is x format "$this_format"
 	run -2 dstctl volume create y --policy mirror /dev/null --compatible 2
-	[[ $output == *"'2' is not a version such as 1.0"* ]]
+	[[ $output == *"'2' is not a version of 1.x"* ]]
 }
 
 @test "a standby that is too old for the volume does not count, and both machines say why" {

@@ -38,6 +38,7 @@ from_later() {
 	harmless dstctl node clone /dev/a --name x --uuid 0f0e0d0c-0b0a-4908-8706-050403020100
 	harmless dstctl node salvage /dev/a "$BATS_TEST_TMPDIR/salvaged"
 	harmless dstctl node probe /dev/a
+	harmless dstctl node wipe /dev/a
 	harmless dstctl pool create /dev/a --listen 127.0.0.1 --allow any
 	exported a /dev/a
 	harmless dstctl export show a
@@ -102,9 +103,9 @@ from_later() {
 	harmless dstctl status v
 }
 
-@test "--overwrite and node wipe still free such a disk" {
+@test "--overwrite and --discard still free such a disk" {
 	from_later a b
 	volume x --policy mirror /dev/a --overwrite
-	dstctl node wipe /dev/b
-	not dstctl node probe /dev/b
+	dstctl node wipe /dev/b --discard
+	cmp -n 128K /dev/b /dev/zero
 }

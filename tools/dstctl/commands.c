@@ -295,7 +295,8 @@ static const struct option_def node_clone_options[] = {
 };
 
 static const struct option_def node_wipe_options[] = {
-	{ .name = "discard", .help = "also give up an adoption. THE START OF ITS DATA IS LOST" },
+	{ .name = "discard",
+	  .help = "also half an adoption, or a disk of a newer DST. DATA IS LOST" },
 	{ 0 },
 };
 

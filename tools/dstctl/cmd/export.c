@@ -87,7 +87,7 @@ int export_list(struct context *ctx)
 static void print_sessions(const json_t *sessions)
 {
 	struct table *table = table_new("SESSION", "VOLUME", "ROLE", "CONNECTIONS", "IN FLIGHT",
-					"PEER", "CLIENT", NULL);
+					"PEER", "VERSION", "CLIENT", NULL);
 	const json_t *session;
 	size_t i;
 
@@ -99,6 +99,8 @@ static void print_sessions(const json_t *sessions)
 		table_cell(table, "%ju", (uintmax_t)json_number(session, "in_flight"));
 		table_cell(table, "%s%s%s", json_text(session, "peer_name"),
 			   *json_text(session, "peer_name") ? " " : "", json_text(session, "peer"));
+		table_cell(table, "%s", *json_text(session, "release") ?
+					json_text(session, "release") : "-");
 		table_cell(table, "%s", json_text(session, "client"));
 	}
 	table_print(table);

@@ -16,7 +16,7 @@
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512UL)
 
 /* Zeroes one copy of the superblock. The space around it may have other data. */
-static bool zero_copy(int fd, off_t at, struct dstb_super *super)
+static bool zero_copy(int fd, off_t at)
 {
 	struct dst_disk_super *copy = calloc(2, COPY_BYTES);
 	const char *zeroes = (const char *)copy + COPY_BYTES;
@@ -26,7 +26,7 @@ static bool zero_copy(int fd, off_t at, struct dstb_super *super)
 	if (ok && !memcmp(copy->magic, DST_DISK_MAGIC, sizeof(copy->magic))) {
 		bytes = le32toh(copy->bytes);
 		/* The damage may be a new partition table. Then zero only the magic. */
-		if (dstb_disk_decode(copy, COPY_BYTES, super))
+		if (!dstb_disk_is_intact(copy, COPY_BYTES))
 			bytes = sizeof(copy->magic);
 		ok = pwrite(fd, zeroes, bytes, at) == (ssize_t)bytes;
 	}
@@ -34,13 +34,13 @@ static bool zero_copy(int fd, off_t at, struct dstb_super *super)
 	return ok;
 }
 
-static int zero_supers(const char *path, int fd, struct dstb_super *super)
+static int zero_supers(const char *path, int fd)
 {
 	bool ok = true;
 	int i;
 
 	for (i = 0; ok && i < DST_DISK_COPIES; i++)
-		ok = zero_copy(fd, (off_t)(i * COPY_BYTES), super);
+		ok = zero_copy(fd, (off_t)(i * COPY_BYTES));
 	return ok && !fsync(fd) ? 0 : refuse("can't wipe '%s': %s", path, strerror(errno));
 }
 
@@ -62,8 +62,9 @@ int node_wipe(struct context *ctx)
 	}
 	state = disk_read_super(path, super);
 	if (dstb_disk_has_magic(state))
-		status = (!option(ctx, "discard") && check_not_half_adopted(path)) ||
-			 zero_supers(path, fd, super);
+		status = (!option(ctx, "discard") &&
+			  (check_not_half_adopted(path) || check_not_newer(path))) ||
+			 zero_supers(path, fd);
 	else if (is_block(path) && !disk_is_readable(path))
 		status = refuse("can't wipe '%s': it can't be read. See the kernel's log", path);
 	else

@@ -104,12 +104,22 @@ int report_started(const struct context *ctx, const char *name)
 	return print_started(ctx, name);
 }
 
+static int is_there(const struct dst_policy_info *info, void *arg)
+{
+	(void)info;
+	(void)arg;
+	return 0;
+}
+
 int no_such_policy(const struct context *ctx, const char *policy)
 {
 	const char *meant = !strcmp(policy, "raid1") ? "mirror" :
 			    !strcmp(policy, "raid0") ? "stripe" : NULL;
 	char choices[MESSAGE_SIZE];
 
+	if (!dst_policy__for_each(ctx->dst, policy, is_there, NULL))
+		return refuse_with(EAGAIN, "policy %s has just got a program. Repeat the command",
+				   policy);
 	if (meant)
 		return refuse_with(ENOPKG, "there is no policy '%s'. Did you mean '%s'?", policy,
 				   meant);
@@ -178,12 +188,14 @@ static bool size_options(const struct context *ctx, struct dst_volume_opts *opts
 static bool compatible_option(const struct context *ctx, uint32_t *release)
 {
 	const char *text = option(ctx, "compatible");
-	uint64_t minor;
+	unsigned int minor;
+	int len = 0;
 
 	if (!text)
 		return true;
-	if (strncmp(text, "1.", 2) || !parse_number(text + 2, &minor) || minor > DSTB_MAX_FORMAT) {
-		usage_error(ctx, "--compatible: '%s' is not a version such as 1.0", text);
+	if (sscanf(text, "1.%3u%n.%*u%n", &minor, &len, &len) != 1 || text[len] ||
+	    minor > DSTB_MAX_FORMAT) {
+		usage_error(ctx, "--compatible: '%s' is not a version of 1.x, such as 1.0", text);
 		return false;
 	}
 	*release = DST_RELEASE(1, minor);
