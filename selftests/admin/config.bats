@@ -329,18 +329,34 @@ leaves() { in_ns "$1" /usr/lib/dst/leave; }
 	dstctl export remove e
 	for change in '.exports[0] |= (.readonly = true | del(.read_only))' '.exports[0].read_only = "yes"'; do
 		jq "$change" "$config" > "$config.new"
-		refused "export e: (unknown key: readonly|a key is missing, or has the wrong type)" dstctl config restore "$config.new"
+		refused "export e: (unknown key .readonly|.read_only. is not true or false)" dstctl config restore "$config.new"
 		not dstctl export show e
 		intact
 		stop v
 	done
 	for change in '.volumes[0].later = 1' '.volumes[0].nodes[1].later = 1'; do
 		jq "$change" "$config" > "$config.new"
-		refused "volume v: unknown key: later" dstctl config restore "$config.new"
+		refused "volume v: unknown key .later" dstctl config restore "$config.new"
 		not dstctl volume show v
 		dstctl export remove e
 	done
 	jq '.later = []' "$config" > "$config.new"
-	refused "the configuration: unknown key: later" dstctl config restore "$config.new"
+	refused "the configuration: unknown key .later" dstctl config restore "$config.new"
 	intact
+}
+
+@test "the status names an error in the configuration, and a save keeps that file" {
+	local change
+	filled_mirror
+	defer rm /etc/dst/config.json{,.old}
+	dstctl config save
+	for change in s/volumes/volums/ s/prefer/perfer/ 's/"version": 1/&1/'; do
+		sed -i "$change" /etc/dst/config.json
+		cp /etc/dst/config.json "$BATS_TEST_TMPDIR/wrong"
+		run -4 dstctl status
+		[[ $output =~ config.json.*(volums|perfer|version) ]]
+		dstctl config save
+		cmp /etc/dst/config.json.old "$BATS_TEST_TMPDIR/wrong"
+		dstctl status
+	done
 }

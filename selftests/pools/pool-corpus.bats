@@ -26,6 +26,14 @@ old_pool() {
 }
 @test "a pool with a volume and a snapshot" { each_release old_pool; }
 
+@test "a pool whose file has an unknown key is not taken for lost" {
+	pools a
+	inside a sed -i '1a "later": 1,' /etc/dst/pool.json
+	refused "unknown key.*upgrade DST$" pool a
+	refused "unknown key.*upgrade DST$" on a pool remove
+	not healthy a
+}
+
 @test "no option, key of JSON or metric has gone" {
 	names_for_scripts > "$BATS_TEST_TMPDIR/names"
 	equal missing "$(LC_ALL=C sort -u "$BATS_TEST_DIRNAME"/../corpus/*/names.txt | LC_ALL=C comm -23 - "$BATS_TEST_TMPDIR/names")" ""

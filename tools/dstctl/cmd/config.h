@@ -29,10 +29,10 @@ struct saved {
 };
 
 /* config_check.c */
-const char *config_check_top(const json_t *json);
-const char *config_check_policy(const json_t *json);
-const char *config_check_export(const json_t *json);
-const char *config_check_volume(const json_t *json);
+const char *config_check_frame(const json_t *all);
+const char *config_check_top(const json_t *all);
+const char *config_check_entry(const char *array, const json_t *json);
+const char *config_check(const json_t *all);
 
 /* config_start.c. Each start_*() returns 0, or -1 after an error. */
 int start_policy(const struct context *ctx, struct saved *item);

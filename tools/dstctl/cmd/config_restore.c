@@ -301,34 +301,25 @@ static bool run_round(struct plan *plan)
 
 /* ---- all of it ---- */
 
-/* Returns false after an error message. */
-static bool is_valid(const json_t *json, enum kind kind)
-{
-	const char *why = kind == POLICY ? config_check_policy(json) :
-			  kind == EXPORT ? config_check_export(json) : config_check_volume(json);
-
-	return !why || !refuse("%s %s: %s", kind_names[kind], json_text(json, "name"), why);
-}
-
 static int plan_array(struct plan *plan, const json_t *all, const char *key, enum kind kind)
 {
 	const json_t *array = json_object_get(all, key), *json;
 	struct item *items;
+	const char *why;
 	size_t i;
 
-	if (!json_is_array(array))
-		return refuse("\"%s\" is not an array", key);
 	items = realloc(plan->items, (plan->nr + json_array_size(array) + 1) * sizeof(*items));
 	if (!items)
 		return refuse("out of memory");
 	plan->items = items;
 	for (i = 0; i < json_array_size(array); i++) {
 		json = json_array_get(array, i);
-		if (!*json_text(json, "name"))
-			return refuse("\"%s\": an entry has no name", key);
+		why = config_check_entry(key, json);
+		if (why)
+			refuse("%s", why);
 		items[plan->nr++] = (struct item){
 			.saved = { .name = json_text(json, "name"), .json = json }, .kind = kind,
-			.state = is_valid(json, kind) ? WAITING : GIVEN_UP,
+			.state = why ? GIVEN_UP : WAITING,
 		};
 	}
 	return 0;
@@ -336,9 +327,8 @@ static int plan_array(struct plan *plan, const json_t *all, const char *key, enu
 
 static int make_plan(struct plan *plan, const json_t *all)
 {
-	if (json_integer_value(json_object_get(all, "version")) != CONFIG_VERSION)
-		return refuse("unsupported configuration format: \"version\" is not %d",
-			      CONFIG_VERSION);
+	if (config_check_frame(all))
+		return refuse("the configuration: %s", config_check_frame(all));
 	if (plan_array(plan, all, "policies", POLICY) || plan_array(plan, all, "exports", EXPORT) ||
 	    plan_array(plan, all, "volumes", VOLUME))
 		return EXIT_REFUSED;

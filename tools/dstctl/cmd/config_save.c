@@ -292,11 +292,12 @@ static size_t warn_dropped(const json_t *all, const json_t *before, const char *
 }
 
 /*
- * Keeps the former file as PATH.old if it has objects that the new one lacks, or if it can't be
- * parsed. Otherwise a save would lose a volume that did not start. Only the last such file is kept.
+ * Keeps the former file as PATH.old if it has objects that the new one lacks, or if it has an
+ * error. Otherwise a save would lose a volume that did not start. Only the last such file is kept.
  */
 static int keep_former(const json_t *all, const json_t *before, const char *path)
 {
+	const char *why = before ? config_check(before) : NULL;
 	char *kept = NULL;
 	int err = 0;
 
@@ -305,8 +306,10 @@ static int keep_former(const json_t *all, const json_t *before, const char *path
 		err = -1;
 	} else if (!before) {
 		warn("warning: %s could not be parsed: it is kept as %s", path, kept);
+	} else if (why) {
+		warn("warning: %s had an error, and is kept as %s: %s", path, kept, why);
 	}
-	if (!err && (!before || warn_dropped(all, before, path, kept))) {
+	if (!err && (!before || warn_dropped(all, before, path, kept) || why)) {
 		unlink(kept);
 		/* With a hard link, @path exists at any time. Some file systems have no links. */
 		err = link(path, kept) && rename(path, kept);

@@ -214,7 +214,8 @@ int pool_create(struct context *ctx)
 	if (pool_lock())
 		return EXIT_REFUSED;
 	if (!pool_load(&pool) && pool.config)
-		return refuse("%s. If it is lost, run 'dstctl pool remove' first", pool.error);
+		return refuse("%s%s", pool.error, pool_check_config(&pool) ? "" :
+			      ". If it is lost, run 'dstctl pool remove' first");
 	if (!pool.config)
 		pool.config = kept(json_pack("{s:s, s:[]}", "thin", "pool", "disks"));
 	if (option(ctx, "overcommit"))
@@ -305,6 +306,8 @@ int pool_remove(struct context *ctx)
 		return EXIT_REFUSED;
 	if (pool_load(&pool) && json_array_size(pool.copies))
 		return refuse_with(EBUSY, "the pool still has copies. See 'dstctl pool show'");
+	if (pool_check_config(&pool))
+		return refuse("%s", pool.error);
 	if (!pool.error && json_array_size(pool.snapshots))
 		return refuse_with(EBUSY, "the pool still has snapshots. %s. %s",
 				   "See 'dstctl pool show'",

@@ -146,14 +146,14 @@ static bool needs_module(const json_t *config)
 	       json_array_size(json_object_get(config, "exports")) || path_exists(POOL_FILE);
 }
 
-/* Its volumes are not known, so the file takes their place in the status and in alerts. */
-static json_t *broken_config(const json_error_t *error)
+/* The file takes the place of its volumes in the status and in alerts. */
+static json_t *broken_config(const char *summary, const char *why)
 {
-	json_t *volume = stopped_status(CONFIG_FILE, NULL, "nothing starts at boot");
+	json_t *volume = stopped_status(CONFIG_FILE, NULL, summary);
 
 	add_problem(json_object_get(volume, "problems"), "config-broken",
-		    "it can't be read: %s. Repair it, or start all volumes and exports, and %s",
-		    error->text, "run 'dstctl config save'");
+		    "%s. Repair it, or start all volumes and exports, and %s", why,
+		    "run 'dstctl config save'");
 	return volume;
 }
 
@@ -166,7 +166,12 @@ static void add_missing(const struct context *ctx, json_t *volumes, const char *
 	size_t i;
 
 	if (!config && !name && path_exists(CONFIG_FILE))
-		json_array_append_new(volumes, broken_config(&error));
+		json_array_append_new(volumes,
+				      broken_config("nothing starts at boot",
+						    textf("it can't be read: %s", error.text)));
+	if (config && !name && config_check(config))
+		json_array_append_new(volumes, broken_config("not all starts at boot",
+							     config_check(config)));
 	for (i = 0; (saved = json_array_get(all, i)); i++)
 		if ((!name || json_is(saved, "name", name)) &&
 		    !json_find(volumes, "uuid", json_text(saved, "uuid")) &&

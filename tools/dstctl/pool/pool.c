@@ -106,6 +106,19 @@ bool pool_read(struct pool *pool)
 	return !pool->error;
 }
 
+/* Returns NULL, or what is wrong with the keys of POOL_FILE. Such a pool is not lost. */
+const char *pool_check_config(const struct pool *pool)
+{
+	json_error_t error;
+
+	if (!pool->config || !json_unpack_ex(pool->config, &error, JSON_VALIDATE_ONLY | JSON_STRICT,
+					     "{s?s, s?s, s?o, s?s, s?o, s?s, s?o}", "group", "thin",
+					     "disks", "listen", "allow", "key", "overcommit"))
+		return NULL;
+	return textf("%s has an unknown key, or a wrong type (%s). Correct it, or upgrade DST",
+		     POOL_FILE, error.text);
+}
+
 /* Reads POOL_FILE, and the pool. Its disks may have other names now. Returns as pool_read(). */
 bool pool_load(struct pool *pool)
 {
@@ -116,11 +129,8 @@ bool pool_load(struct pool *pool)
 		pool->error = "there is no pool. 'dstctl pool create' makes one";
 	else if (!pool->config)
 		pool->error = textf("can't read %s: %s", POOL_FILE, error.text);
-	else if (json_unpack_ex(pool->config, &error, JSON_VALIDATE_ONLY | JSON_STRICT,
-				"{s?s, s?s, s?o, s?s, s?o, s?s, s?o}", "group", "thin", "disks",
-				"listen", "allow", "key", "overcommit"))
-		pool->error = textf("%s has an unknown key, or a wrong type: %s", POOL_FILE,
-				    error.text);
+	else if (pool_check_config(pool))
+		pool->error = pool_check_config(pool);
 	else if (geteuid())
 		pool->error = "only root can read the pool";
 	return !pool->error && (pool_read(pool) || (lvm_find_disks(pool) && pool_read(pool)));
