@@ -350,11 +350,11 @@ leaves() { in_ns "$1" /usr/lib/dst/leave; }
 	filled_mirror
 	defer rm /etc/dst/config.json{,.old}
 	dstctl config save
-	for change in s/volumes/volums/ s/prefer/perfer/ 's/"version": 1/&1/'; do
+	for change in s/volumes/volume/ s/prefer/preferred/ 's/"version": 1/&1/'; do
 		sed -i "$change" /etc/dst/config.json
 		cp /etc/dst/config.json "$BATS_TEST_TMPDIR/wrong"
 		run -4 dstctl status
-		[[ $output =~ config.json.*(volums|perfer|version) ]]
+		[[ $output =~ config.json.*\"(volume|preferred|version)\" ]]
 		dstctl config save
 		cmp /etc/dst/config.json.old "$BATS_TEST_TMPDIR/wrong"
 		dstctl status

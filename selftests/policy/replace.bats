@@ -96,7 +96,7 @@ with_own() { local name; for name; do volume "$name" --policy own "$(disk "${nam
 	fault hold_legs 7
 	background writes
 	sleep 0.2
-	(sleep 1 && dstctl policy load --replace forgets.o && let_go) 3>&- 4>&- &
+	(sleep 1; dstctl policy load --replace forgets.o; let_go) 3>&- 4>&- &
 	refused "has just got another program. Repeat the command" dstctl volume set v --param copies=3
 	wait $!
 	runs forgets
