@@ -202,7 +202,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	dstctl policy load "$BATS_TEST_DIRNAME/../build/hostile/linear_mirror.bpf.o"
 	defer rm /sys/fs/bpf/dst/linear_mirror
 	again v /dev/a /dev/b
-	volume_is v policy_missing false
+	status_says "refuses the volume .it wants 1 copies"
 	sleep 90
 	got "$old" /dev/dst/v
 	put "$new" /dev/dst/v
