@@ -27,7 +27,9 @@ begins_local() {
 	on b volume attach v
 	history_goes_on
 	history_stop
-	all_well a b
+	# The machines share /etc/dst, so b would miss the saved export of a.
+	all_well a
+	retry 30 on b status v
 	ns=a node_is v 0 outages 0
 	# An idle writer without a socket is not silent.
 	sleep 30
@@ -37,7 +39,8 @@ begins_local() {
 	history_check "$(device b)"
 	reconnect a
 	on a config restore
-	all_well a b
+	all_well a
+	retry 30 on b status v
 	has_role a standby
 	copies_equal
 }

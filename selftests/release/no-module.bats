@@ -24,7 +24,7 @@ alerts() { timeout "$1" dstctl monitor --delay 20 --run 'echo $DST_VOLUME:$DST_E
 	[[ $output == *"WARNING: Linux 99 has no module dstblk"* ]]
 	run -3 dstctl status
 	[[ $output == *"dkms autoinstall -k 99"* ]]
-	dstctl metrics | grep -x 'dst_volume_module_missing{volume="module:dstblk"} 1'
+	dstctl metrics | grep -x 'dst_module_missing 1'
 	equal alerts "$(alerts 100)" module:dstblk:module-missing
 	cp -a "/lib/modules/$(uname -r)" /lib/modules/99
 	dstctl status

@@ -115,7 +115,7 @@ groups:
 
       # DKMS needs some minutes for a new kernel. If the running kernel lacks the module, DstVolumeDown tells it.
       - alert: DstModuleMissing
-        expr: dst_volume_module_missing == 1 unless dst_volume_down == 1
+        expr: dst_module_missing == 1 unless on (instance) dst_volume_down{volume="module:dstblk"} == 1
         for: 15m
         labels: {severity: warning}
         annotations:

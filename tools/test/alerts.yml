@@ -121,7 +121,7 @@ tests:
   - name: a new kernel without the module
     interval: 1m
     input_series:
-      - {series: 'dst_volume_module_missing{volume="module:dstblk"}', values: 1x30}
+      - {series: 'dst_module_missing', values: 1x30}
       - {series: 'dst_volume_down{volume="module:dstblk"}', values: 0x20 1x10}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})

@@ -86,6 +86,7 @@ int check_last_copy(const struct context *ctx, const char *name);
 int load_keys(json_t *loaded);
 
 /* module.c */
+#define MODULE_ENTRY	"module:dstblk"	/* its name among the volumes of the status */
 bool module_is_loaded(void);
 json_t *module_problems(void);
 void print_pending_reboot(const struct context *ctx, FILE *out);

@@ -50,8 +50,6 @@ static const struct metric volume_metrics[] = {
 	METRIC("room_to_heal", "room_to_heal",
 	       "1 if the free slots of the other nodes suffice for the data of any node"),
 	METRIC("policy_missing", "policy_missing", "1 if no data can move for lack of its policy"),
-	METRIC("module_missing", "module_missing",
-	       "1 if the running kernel, or a new one, can't load the module"),
 	METRIC("upgradable", "upgradable", "1 if the module knows a newer format than it has"),
 	METRIC("moving", "moving", "1 if a pass is under way, or paused"),
 	METRIC("resync_limit_bytes_per_second", "resync_limit", "The operator's limit, or 0"),
@@ -314,6 +312,8 @@ static int print_metrics(const struct context *ctx, FILE *out)
 	print_label(out, "dst_version_info{", "dstctl", dst_version());
 	print_label(out, ",", "module", dst_module_version(ctx->dst));
 	fputs("} 1\n", out);
+	print_head(out, "module", "missing", "1 if this kernel, or a new one, can't load it");
+	fprintf(out, "dst_module_missing %d\n", !!json_find(volumes, "name", MODULE_ENTRY));
 	for (i = 0; i < json_array_size(volumes); i++)
 		json_array_extend(nodes, json_object_get(json_array_get(volumes, i), "nodes"));
 	if (!status) {

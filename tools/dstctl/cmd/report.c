@@ -128,7 +128,7 @@ static void add_missing_exports(const struct context *ctx, json_t *volumes, cons
 static void add_module_status(json_t *volumes)
 {
 	bool loaded = module_is_loaded();
-	json_t *module = stopped_status("module:dstblk", NULL,
+	json_t *module = stopped_status(MODULE_ENTRY, NULL,
 					loaded ? "missing at the next boot" : "not loaded");
 
 	json_object_set_new(module, "problems", module_problems());
