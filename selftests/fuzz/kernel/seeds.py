@@ -95,11 +95,12 @@ VALUES = {
     "param.name": "copies data parity min_copies", "param.value": [1, 2, 3], "export": "e g", "index": [0, 1, 2, 3], "transport": [0],
     "path": "/dev/sim8 /dev/sim10 /dev/sim8 /dev/sim10 /dev/sim7 /dev/sim9 /dev/dst0", "size": [2 << 20, 4 << 20, 1 << 30, 1 << 62],
     "sockaddr": [struct.pack("<H", socket.AF_INET) + struct.pack(">HI8x", port, 0x7F000001) for port in (7700, 7700, 7702)],
+    "prefix": [bytes(10) + b"\xff\xff\x7f\0\0\1"], "prefix-len": [128], "right": [1, 2],
     "block-size": [512, 4096], "sector": [0, 8, 4095], "nr-sectors": [8], "compatible": [0x10000], "absent": [bytes([n]).ljust(32, b"\0") for n in (1, 2)],
 }
 # A nest has the attributes of one of these lines, and perhaps others.
 NESTS = {"node": ["index", "index", "path", "path", "index path", "addr export", "export"], "addr": ["transport sockaddr"], "param": ["name value"],
-         "rule": ["right prefix prefix-len", "right name"], "trial-node": ["size weight"]}
+         "rule": ["right prefix prefix-len", "right prefix prefix-len", "right name"], "trial-node": ["size weight"]}
 
 
 def value(group, attr):
@@ -144,6 +145,8 @@ STORIES = [
     "create mirror 13 14, write, node-suspend 1, node-replace 1:15",
     "create mirror 13, write, node-add 14 overwrite",
     "create mirror 13 14, stop, assemble degraded 14, write, stop, assemble degraded 13, write, node-replace 1:14 same-disk, node-resolve 1",
+    "create mirror 13 14 15, write, node-suspend 2, rescue dry-run, rescue",
+    "create mirror 13 14, quiesce, resume, scrub, rebalance, upgrade, node-set zoned",
     "create spread 13 14 15, write, stop, assemble rescue 13, clear",
 ]
 
@@ -152,6 +155,8 @@ def word_attribute(word):
     volume, node = SETS["volume"], SETS["node"]
     if word in volume:
         return attribute(volume[word], b"")
+    if word == "zoned":
+        return attribute(volume["node"], attribute(node["index"], bytes(4)) + attribute(node["zone"], struct.pack("<I", 1)))
     if word.isalpha():
         return attribute(volume["policy"], word.encode() + b"\0") + attribute(volume["overwrite"], b"")
     return attribute(volume["node"], b"".join(attribute(node["path"], b"/dev/sim%d\0" % n) if n >= 13 else
