@@ -75,19 +75,6 @@ static void begin(void)
 	MUST(talk(nlh, take_family));
 }
 
-/* A trial of a petabyte computes for a minute here. So its nodes have less than 256 GiB. */
-static void shrink_nodes(const struct nlmsghdr *nlh)
-{
-	struct nlattr *node, *attr;
-
-	mnl_attr_for_each(node, nlh, sizeof(struct genlmsghdr))
-		if (mnl_attr_get_type(node) == DST_A_TRIAL_NODE)
-			mnl_attr_for_each_nested(attr, node)
-				if (mnl_attr_get_type(attr) == DST_A_TRIAL_NODE_SIZE &&
-				    mnl_attr_get_payload_len(attr) >= 8)
-					((uint32_t *)mnl_attr_get_payload(attr))[1] &= 63;
-}
-
 /* This may wait until the volume is stopped. */
 static void *write_all(void *arg)
 {
@@ -114,8 +101,6 @@ static void take_step(const struct step *step)
 	pthread_t writer;
 
 	memcpy(mnl_nlmsg_put_extra_header(nlh, step->len), step->data, step->len);
-	if (step->verb == DST_CMD_POLICY_TRY)
-		shrink_nodes(nlh);
 	if (!step->verb)
 		MUST(!pthread_create(&writer, NULL, write_all, NULL) && !pthread_detach(writer));
 	else if (talk(nlh, NULL) && !obeyed[step->verb]++)
