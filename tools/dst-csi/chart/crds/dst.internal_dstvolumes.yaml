@@ -185,8 +185,8 @@ spec:
                   description: Copy is the logical volume of a node.
                   properties:
                     address:
-                      description: Address is that of its export; empty if it has
-                        none.
+                      description: Address is that of its export; empty until it has
+                        had one.
                       type: string
                     error:
                       description: Error is why it is not as the spec asks.
