@@ -54,7 +54,11 @@ within() {
 		sleep 0.5
 	done
 }
-healthy() { dstctl status > /dev/null && on beta dstctl status > /dev/null; }
+# What is saved in /etc/dst is alpha's. The status of beta would miss alpha's export, so it gets an empty folder.
+healthy() {
+	mkdir -p /etc/dst
+	dstctl status > /dev/null && on beta unshare --mount sh -c 'mount -t tmpfs beta /etc/dst && dstctl status' > /dev/null
+}
 
 # run_steps FUNCTION...: runs each in a shell of its own, until one fails. Then shuts the machine down.
 run_steps() {
