@@ -6,6 +6,7 @@
  * keeps a hash of 64 bits, as TLC does. With 10^7 states, the chance to miss one is below 10^-5.
  * Status: 0 all promises are kept, 1 one is broken, 2 trouble.
  */
+#include <assert.h>
 #include <err.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +29,25 @@ struct arrival {
 };
 
 #define ARRIVALS	8
+#define WORDS		((sizeof(struct world) + 7) / 8)
+#define LAST_WORD	0xff
+
+union words {
+	struct world world;
+	u64 words[WORDS];
+};
+
+/*
+ * The states that are equally far from the start. Neighbours are alike, so @bytes has only the
+ * words in which each differs from the one before: index and value, and at the end LAST_WORD.
+ */
+struct level {
+	union words last;
+	u8 *bytes;
+	size_t used, room, nr;
+};
+
+static_assert(WORDS <= LAST_WORD, "an index must fit into a byte");
 
 static struct arrival arrivals[ARRIVALS];
 static u32 oldest;
@@ -35,8 +55,7 @@ static struct step *steps;
 static u32 nr_states, current;
 static u64 *hashes;
 static size_t room; /* of hashes; steps has half of it */
-static struct world *level;
-static size_t level_size, level_room;
+static struct level next_level;
 
 static void *checked(void *memory)
 {
@@ -93,6 +112,42 @@ static void grow(void)
 	free(old);
 }
 
+static void append(struct level *level, const struct world *w)
+{
+	union words new = { .words = {} };
+	u8 *at;
+
+	if (level->used + 9 * WORDS + 1 > level->room) {
+		level->room = 2 * level->room + 9 * WORDS + 1;
+		level->bytes = checked(realloc(level->bytes, level->room));
+	}
+	memcpy(&new, w, sizeof(*w));
+	at = level->bytes + level->used;
+	for (u32 i = 0; i < WORDS; i++) {
+		if (new.words[i] == level->last.words[i])
+			continue;
+		*at++ = i;
+		memcpy(at, &new.words[i], 8);
+		at += 8;
+	}
+	*at++ = LAST_WORD;
+	level->last = new;
+	level->used = at - level->bytes;
+	level->nr++;
+}
+
+static void visit(const struct level *level)
+{
+	union words state = { .words = {} };
+	const u8 *at = level->bytes;
+
+	for (size_t n = 0; n < level->nr; n++, at++, current++) {
+		for (; *at != LAST_WORD; at += 9)
+			memcpy(&state.words[*at], at + 1, 8);
+		world_steps(&state.world);
+	}
+}
+
 /* Adds the oldest arrival to the level, if it is new. Returns its place, which is free now. */
 static struct arrival *look_up_oldest(void)
 {
@@ -100,13 +155,9 @@ static struct arrival *look_up_oldest(void)
 
 	if (nr_states == room / 2)
 		grow();
-	if (level_size == level_room) {
-		level_room = 2 * level_room + 1;
-		level = checked(reallocarray(level, level_room, sizeof(*level)));
-	}
 	if (arrival->hash && insert(arrival->hash)) {
 		steps[nr_states++] = arrival->step;
-		level[level_size++] = arrival->world;
+		append(&next_level, &arrival->world);
 	}
 	arrival->hash = 0;
 	return arrival;
@@ -117,7 +168,7 @@ static size_t end_level(void)
 {
 	for (u32 i = 0; i < ARRIVALS; i++)
 		look_up_oldest();
-	return level_size;
+	return next_level.nr;
 }
 
 void reach(struct world *next, const char *what, unsigned int host, unsigned int which)
@@ -151,24 +202,18 @@ void broken(const char *promise)
 
 int main(int argc, char **argv)
 {
-	struct world first, *worlds = NULL, *spare;
-	size_t nr, worlds_room = 0, i;
+	struct world first;
 
 	world_parse(argc, argv);
 	world_init(&first);
 	reach(&first, "", 0, 0);
-	while ((nr = end_level())) {
-		spare = worlds;
-		worlds = level;
-		level = spare;
-		i = worlds_room;
-		worlds_room = level_room;
-		level_room = i;
-		level_size = 0;
-		for (i = 0; i < nr; i++, current++)
-			world_steps(&worlds[i]);
+	while (end_level()) {
+		struct level level = next_level;
+
+		memset(&next_level, 0, sizeof(next_level));
+		visit(&level);
+		free(level.bytes);
 	}
 	printf("%u states, %.1f s\n", nr_states, (double)clock() / CLOCKS_PER_SEC);
-	free(worlds);
 	return 0;
 }
