@@ -224,15 +224,20 @@ int dstb_commit_before_change(struct dstb_members *members, const struct dstb_no
 			      struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_set *set = members->set;
-	bool may = dstb_commit(members);
+	u32 index = leaving ? leaving->index : set->nr_nodes;
+	bool may = dstb_commit(members), is_needed;
 
 	dstb_rounds_drain_all(members->wi);
 	dstb_store_drain_all(set);
 	spin_lock_irq(&set->lock);
-	may = may && dstb_core_may_change(set->core, leaving ? leaving->index : set->nr_nodes);
+	is_needed = may && dstb_core_needs_vote_of(set->core, index);
+	may = may && dstb_core_may_change(set->core, index);
 	spin_unlock_irq(&set->lock);
 	if (may)
 		return 0;
+	if (is_needed)
+		return dstb_error(errmsg, -EAGAIN,
+				  "this node has half of the votes, and the others can't take them over. First bring back or remove each other node that is away or slow");
 	return dstb_commit_check_votes(set, leaving, errmsg) ?: dstb_commit_refuse(set, errmsg);
 }
 

@@ -416,6 +416,7 @@ void dstb_core_caught_up(struct dstb_core *core, u32 i);
 /* ---- table.c ---- */
 
 u32 dstb_core_votes_missing(const struct dstb_core *core, u32 leaving);
+bool dstb_core_needs_vote_of(const struct dstb_core *core, u32 leaving);
 bool dstb_core_may_change(const struct dstb_core *core, u32 leaving);
 void dstb_core_add(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness);
 void dstb_core_remove(struct dstb_core *core, u32 i);

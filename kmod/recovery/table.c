@@ -35,6 +35,24 @@ u32 dstb_core_votes_missing(const struct dstb_core *core, u32 leaving)
 }
 
 /**
+ * dstb_core_needs_vote_of() - decide whether a member has too many votes to leave
+ * @core:	the core
+ * @leaving:	as for dstb_core_votes_missing()
+ *
+ * After a crash between the two commits, an election needs most of the old votes. A member that has
+ * left can't give its own. So dstb_core_revote() must first take some from it.
+ *
+ * Return: true if it has half of the votes, and is not one of a pair.
+ */
+bool dstb_core_needs_vote_of(const struct dstb_core *core, u32 leaving)
+{
+	const struct dstb_record *record = &core->record;
+
+	return leaving < record->nr && record->nr > 2 && !core->forced &&
+	       2 * record->entries[leaving].votes >= dstb_votes_total(record).all;
+}
+
+/**
  * dstb_core_may_change() - decide whether the table may change now
  * @core:	the core
  * @leaving:	as for dstb_core_votes_missing()
@@ -46,7 +64,8 @@ bool dstb_core_may_change(const struct dstb_core *core, u32 leaving)
 	if (leaving < core->record.nr && dstb_record_standing(&core->record, leaving))
 		return false;
 	return core->phase == DSTB_COMMITTED && !core->record.nr_before &&
-	       !dstb_core_sync_changed(core) && !dstb_core_votes_missing(core, leaving);
+	       !dstb_core_sync_changed(core) && !dstb_core_votes_missing(core, leaving) &&
+	       !dstb_core_needs_vote_of(core, leaving);
 }
 
 static void set_new(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness)
