@@ -111,6 +111,7 @@ load ../lib/peers
 	dm_disk flaw "0 $size snapshot /dev/mapper/hole /dev/c N 8" > /dev/null
 	again v --degraded /dev/mapper/flaw
 	dstctl node replace v 1 /dev/b --overwrite
+	retry 20 state_is 1 syncing
 	retry 20 node_is v 1 dirty $((1 << 20))
 	at_most 60 dstctl volume scrub v --wait > "$BATS_TEST_TMPDIR/said" || :
 	cat "$BATS_TEST_TMPDIR/said"
