@@ -8,8 +8,10 @@
 #include <libmnl/libmnl.h>
 #include <linux/genetlink.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "dst_netlink.h"
@@ -17,6 +19,7 @@
 
 /* The options. */
 #define DUMP	0x01
+#define PATIENT	0x0e	/* with all of these bits, the request may compute to its end */
 #define WAIT	0xf0	/* with all of these bits, the volume gets time to act */
 
 static alignas(8) char buf[1 << 17];
@@ -35,18 +38,42 @@ static struct nlmsghdr *request(uint16_t type, uint8_t cmd, uint16_t flags)
 	return nlh;
 }
 
-/* Returns true if the request has succeeded. Each request must get an answer. */
-static bool talk(const struct nlmsghdr *nlh, mnl_cb_t reply)
+static bool send_request(const struct nlmsghdr *nlh)
 {
-	ssize_t len;
-	int result;
+	return mnl_socket_sendto(sock, nlh, nlh->nlmsg_len) > 0;
+}
 
-	MUST(mnl_socket_sendto(sock, nlh, nlh->nlmsg_len) > 0);
-	do {
+/*
+ * A trial of a petabyte would take the time of a thousand inputs. cover.c kills such a child, and
+ * this returns false.
+ */
+static bool send_from_child(const struct nlmsghdr *nlh)
+{
+	pid_t child = vfork();
+	int status = 0;
+
+	if (!child)
+		_exit(!send_request(nlh));
+	MUST(child > 0 && waitpid(child, &status, 0) == child);
+	MUST(!status || (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL));
+	return !status;
+}
+
+/* Returns true if the request has succeeded. Each sender that is not killed must get an answer. */
+static bool talk(const struct nlmsghdr *nlh, bool patient, mnl_cb_t reply)
+{
+	int result = MNL_CB_OK;
+	ssize_t len;
+
+	if (patient)
+		MUST(send_request(nlh));
+	else if (!send_from_child(nlh))
+		result = MNL_CB_ERROR;
+	while (result > 0) {
 		len = recv(mnl_socket_get_fd(sock), buf, sizeof(buf), MSG_DONTWAIT);
 		MUST(len > 0);
 		result = mnl_cb_run(buf, (size_t)len, 0, 0, reply, NULL);
-	} while (result > 0);
+	}
 	while (recv(mnl_socket_get_fd(sock), buf, sizeof(buf), MSG_DONTWAIT) > 0)
 		;
 	return !result;
@@ -72,7 +99,7 @@ static void begin(void)
 	MUST(sock && !mnl_socket_bind(sock, 0, MNL_SOCKET_AUTOPID));
 	nlh = request(GENL_ID_CTRL, CTRL_CMD_GETFAMILY, NLM_F_ACK);
 	mnl_attr_put_strz(nlh, CTRL_ATTR_FAMILY_NAME, DST_FAMILY_NAME);
-	MUST(talk(nlh, take_family));
+	MUST(talk(nlh, true, take_family));
 }
 
 /* This may wait until the volume is stopped. */
@@ -103,7 +130,7 @@ static void take_step(const struct step *step)
 	memcpy(mnl_nlmsg_put_extra_header(nlh, step->len), step->data, step->len);
 	if (!step->verb)
 		MUST(!pthread_create(&writer, NULL, write_all, NULL) && !pthread_detach(writer));
-	else if (talk(nlh, NULL) && !obeyed[step->verb]++)
+	else if (talk(nlh, (step->options & PATIENT) == PATIENT, NULL) && !obeyed[step->verb]++)
 		fprintf(stderr, "obeyed: %u\n", step->verb);
 	usleep((step->options & WAIT) == WAIT ? 6000000 : 1000);
 }

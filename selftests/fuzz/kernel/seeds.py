@@ -89,6 +89,8 @@ SPEC = yaml.safe_load((root / "docs/dev/netlink/dst.yaml").read_text())
 SETS = {each["name"]: {attr["name"]: {"number": number, **attr} for number, attr in enumerate(each["attributes"], 1)}
         for each in SPEC["attribute-sets"]}
 COMMANDS = [(number, mode, each) for number, each in enumerate(SPEC["operations"]["list"], 1) for mode in ("do", "dump") if mode in each]
+NUMBERS = {command["name"].removeprefix("volume-"): number for number, _, command in COMMANDS} | {"write": 0}
+PATIENT, WAIT = 0x0E, 0xF0
 # What the script "fixture" has, and a little that it lacks.
 VALUES = {
     "volume.name": "v v v p w w s new", "export.name": "e g new", "volume": "v p w", "new-name": "new v", "policy": "mirror mirror spread",
@@ -163,10 +165,17 @@ def word_attribute(word):
                                               attribute(node["index"], struct.pack("<I", n)) for n in map(int, word.split(":"))))
 
 
-def story(text):
-    numbers = {command["name"].removeprefix("volume-"): number for number, _, command in COMMANDS} | {"write": 0}
-    return b"".join(step(numbers[verb], 0xF0, attribute(SETS["volume"]["name"], b"story\0") + b"".join(map(word_attribute, words)))
-                    for verb, *words in map(str.split, f"stop force, {text}".split(",")))
+def story(text, name=b"story"):
+    return b"".join(step(NUMBERS[verb], WAIT, attribute(SETS["volume"]["name"], name + b"\0") + b"".join(map(word_attribute, words)))
+                    for verb, *words in map(str.split, text.split(",")))
+
+
+def opening():
+    """What needs the fixture as it was made, and the largest trial. That is too slow for the corpus."""
+    trial, node = SETS["trial"], SETS["trial-node"]
+    disk = attribute(trial["node"], attribute(node["size"], struct.pack("<Q", 1 << 62)))
+    return (story("quiesce, resume, demote force, promote", b"v") +
+            step(NUMBERS["policy-try"], PATIENT, attribute(trial["policy"], b"mirror\0") + 2 * disk))
 
 
 def netlink():
@@ -178,5 +187,6 @@ for seed in range(800 if subject == "netlink" else 400):
     Path(folder, str(seed)).write_bytes(globals()[subject]())
 if subject == "netlink":
     for number, text in enumerate(STORIES):
-        Path(folder, f"story{number}").write_bytes(story(text))
+        Path(folder, f"story{number}").write_bytes(story(f"stop force, {text}"))
+    Path(f"{folder}.opening").write_bytes(opening())
     print(*sorted({f"{number} {command['name']}" for number, _, command in COMMANDS}), sep="\n")

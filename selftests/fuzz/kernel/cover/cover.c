@@ -4,14 +4,19 @@
  * would see only the calling task, but a target runs in work items.
  *
  * A read of /sys/kernel/debug/cover returns the counters, and clears them.
+ *
+ * A child of vfork() is killed if it computes for long in that module, as by an impatient user.
  */
 #include <linux/debugfs.h>
 #include <linux/hash.h>
 #include <linux/module.h>
+#include <linux/sched/signal.h>
 
-#define BITS	17
+#define BITS		17
+#define PATIENCE	BIT(23)	/* basic blocks */
 
 static u8 counters[1 << BITS];
+static unsigned long blocks;
 static struct dentry *file;
 
 void __sanitizer_cov_trace_pc(void);
@@ -20,6 +25,10 @@ void notrace __sanitizer_cov_trace_pc(void)
 	u8 *counter = &counters[hash_long(_RET_IP_, BITS)];
 
 	*counter += *counter != U8_MAX;
+	if (!preemptible() || !current->vfork_done || current->flags & PF_KTHREAD)
+		return;
+	if (++blocks % PATIENCE == 0)
+		send_sig(SIGKILL, current, 1);
 }
 EXPORT_SYMBOL(__sanitizer_cov_trace_pc);
 
@@ -28,6 +37,7 @@ static ssize_t cover_read(struct file *open, char __user *to, size_t len, loff_t
 	ssize_t done = simple_read_from_buffer(to, len, pos, counters, sizeof(counters));
 
 	memset(counters, 0, sizeof(counters));
+	blocks = 0;
 	return done;
 }
 
