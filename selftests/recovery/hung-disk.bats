@@ -22,7 +22,8 @@ hung_disk() {
 	background write_within 15 3
 	write_within 15 5
 	wait "$background"
-	because 0 outdated "no answer for [0-9]+ s"
+	# With late work, it may count as slow first.
+	retry 15 because 0 outdated "no answer for [0-9]+ s"
 	put "$new" /dev/dst/v 3
 }
 
