@@ -171,6 +171,7 @@ static int take(struct dst_handle *handle, const struct nlmsghdr *request,
 	return 1;
 }
 
+/* The kernel answers a request while it is sent, or never: that is so after a signal. */
 static int talk_once(struct dst_handle *handle, struct nlmsghdr *request,
 		     struct dsti_answer *answer)
 {
@@ -192,7 +193,10 @@ static int talk_once(struct dst_handle *handle, struct nlmsghdr *request,
 
 		if (len >= 0)
 			err = take(handle, request, answer, buf, (int)len);
-		else if (errno != EINTR)
+		else if (errno == EAGAIN)
+			err = dsti_error(handle, -EINTR,
+					 "a signal has interrupted the command, which may be half done. Look at the status, and repeat it");
+		else
 			err = dsti_error(handle, -errno, "can't receive over netlink: %m");
 	}
 	free(buf);
@@ -302,7 +306,7 @@ int dsti_connect(struct dst_handle *handle)
 
 	if (handle->nl)
 		return 0;
-	nl = mnl_socket_open2(NETLINK_GENERIC, SOCK_CLOEXEC);
+	nl = mnl_socket_open2(NETLINK_GENERIC, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	if (!nl)
 		return dsti_error(handle, -errno, "can't open a netlink socket: %m");
 	if (mnl_socket_bind(nl, 0, MNL_SOCKET_AUTOPID) < 0) {

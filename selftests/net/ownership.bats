@@ -373,6 +373,20 @@ suspending() {
 	says '^welcome' 0 --client $other hello "$tcp" e
 }
 
+# Guards against: netlink sends no answer after a signal, and the library waits for one for ever.
+# bats test_tags=kernel
+@test "a command that is stopped and continued in a wait says that it was interrupted" {
+	held
+	wait=submitted start old submit "$tcp" e
+	suspending
+	kill -STOP "$background"
+	retry 5 said old closed
+	kill -CONT "$background"
+	retry 5 not kill -0 "$background"
+	grep -q "a signal has interrupted the command" "$BATS_TEST_TMPDIR/suspend"
+	release
+}
+
 @test "an export can be resumed or removed while it is being suspended" {
 	held
 	wait=submitted start old submit "$tcp" e

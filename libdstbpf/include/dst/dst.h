@@ -4,6 +4,7 @@
  *
  * Rules of this interface:
  * - Functions return 0 or a negative errno. After an error, dst_handle__error() returns a message.
+ * - A signal can end a function that waits, even with SA_RESTART. It then returns -EINTR.
  * - Only one thread at a time may use a handle and the objects that were made from it.
  * - A struct of options begins with its size, which DST_OPTS() sets. NULL means all defaults. New
  *   members replace bytes of "reserved", or follow it. Members unknown to the library must be zero.
