@@ -66,7 +66,6 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 	equal hedged "$(hedged)" 0
 }
 
-# bats test_tags=latency
 @test "by default reads are hedged after a late one, and not for ever" {
 	three mirror
 	late 5
@@ -107,7 +106,6 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 	at_most 10 dstctl volume stop v
 }
 
-# bats test_tags=latency
 @test "hedge: a read that fails goes to another copy at once, and fails if no copy has the sector" {
 	three mirror --param hedge=1000000
 	dm_hole a /dev/raw-a 0 8

@@ -216,9 +216,8 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	discarded /dev/dst/v
 	cmp -n 1536k /dev/dst/v "$old"
 	cmp -i 9728k /dev/dst/v "$old"
-	# The disks get their discards in the background, after the commit.
-	has_space_back() { [ "$(space a)" -le 10 ] && [ "$(space b)" -le 10 ]; }
-	retry 2 has_space_back
+	[ "$(space a)" -le 10 ]
+	[ "$(space b)" -le 10 ]
 	blkdiscard --force /dev/dst/v
 	stop v
 	again v "$a" /dev/mapper/slow
@@ -390,8 +389,6 @@ scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); don
 	[ $((tenth * 100 / took)) -lt 20 ]
 }
 
-# With late work the extents switch in several records, and a bystander may skip one.
-# bats test_tags=latency
 @test "a first write flushes its zeroes on all holders, although they are more than one round takes" {
 	local nodes=() before=() i
 	policies spread

@@ -50,7 +50,6 @@ at_least() { echo "$1: $2, at least $3"; [ "$2" -ge "$3" ]; }
 	done
 }
 
-# bats test_tags=latency
 @test "a slow disk behind a fast link gets four large requests at a time" {
 	distant 0.1 10gbit irqmode=2 completion_nsec=50000000
 	at_least "MB/s" "$(rate read --ramp_time=0)" 75

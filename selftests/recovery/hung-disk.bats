@@ -22,8 +22,7 @@ hung_disk() {
 	background write_within 15 3
 	write_within 15 5
 	wait "$background"
-	# With late work, it may count as slow first.
-	retry 15 because 0 outdated "no answer for [0-9]+ s"
+	because 0 outdated "no answer for [0-9]+ s"
 	put "$new" /dev/dst/v 3
 }
 

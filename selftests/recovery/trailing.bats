@@ -500,8 +500,6 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	in_sync v 5
 }
 
-# The near copy must return within a second. Later, the far one trails again.
-# bats test_tags=latency
 @test "an asynchronous copy that is in sync stays so until the resync of a near copy has ended" {
 	two_sites 16
 	patterns 8

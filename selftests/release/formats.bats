@@ -101,7 +101,7 @@ upgraded() {
 	earlier
 	on b volume stop v
 	harmless on b volume attach v
-	retry 5 not healthy a
+	not healthy a
 }
 
 @test "a standby that goes back while it is attached stops counting" {
