@@ -153,6 +153,20 @@ history_ends() { retry 20 not kill -0 "$history_pid" 2> /dev/null; }
 	refused "no volume" on a volume show v
 }
 
+# Guards against: a script stops the standby, finds the primary HEALTHY, and restarts it.
+@test "when the stop of a standby ends, the primary knows that it has none" {
+	local phase
+	cluster
+	for phase in 0.0 0.25 0.5 0.75; do
+		sleep $phase
+		on b volume stop v
+		run -3 on a status v
+		[[ $output == *"no failover is possible"* ]]
+		on b volume attach v
+		all_well a b
+	done
+}
+
 @test "after a service has failed on both machines, they try again after a pause" {
 	cluster
 	on a volume demote v --failed

@@ -100,6 +100,7 @@ upgraded() {
 	upgraded
 	earlier
 	on b volume stop v
+	not healthy a
 	harmless on b volume attach v
 	not healthy a
 }

@@ -13,6 +13,7 @@
 #include "disk/disk.h"
 
 #define UDEV_READ_MS	3000
+#define NOTICE_MS	1500	/* a primary asks its nodes for standbys once a second */
 #define PLACE_MS	20000	/* in which healing gives lost extents nodes, if there is room */
 
 static int list_row(const struct dst_volume_info *info, void *arg)
@@ -219,15 +220,25 @@ int volume_show(struct context *ctx)
 	return dst_volume__for_each(ctx->dst, ctx->args[0], show, ctx) ? refused(ctx) : 0;
 }
 
+static int note_standby(const struct dst_volume_info *info, void *stands_by)
+{
+	*(bool *)stands_by = info->state == DST_VOLUME_STATE_STANDBY && info->has_primary &&
+			     !info->client;
+	return 0;
+}
+
 int volume_stop(struct context *ctx)
 {
 	DST_OPTS(dst_volume_stop_opts, opts, .force = option(ctx, "force"));
+	bool stands_by = false;
 	int64_t end = 0;
 	char path[64];
 	int err;
 
-	if (!opts.force)
+	if (!opts.force) {
 		refresh_current_disks(ctx, ctx->args[0]);
+		dst_volume__for_each(ctx->dst, ctx->args[0], note_standby, &stands_by);
+	}
 	err = dst_volume__stop(ctx->dst, ctx->args[0], &opts);
 	/* udev opens the device for a moment after each write to it, but not exclusively. */
 	snprintf(path, sizeof(path), LINK_FOLDER "%s", ctx->args[0]);
@@ -244,6 +255,9 @@ int volume_stop(struct context *ctx)
 		return refused(ctx);
 	if (update_links())
 		return EXIT_REFUSED;
+	/* The next step may ask the primary whether it is healthy, so it must know by then. */
+	if (stands_by)
+		usleep(NOTICE_MS * 1000);
 	return ctx->json ? print_json(json_pack("{s:s}", "stopped", ctx->args[0])) : 0;
 }
 
