@@ -216,6 +216,8 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	discarded /dev/dst/v
 	cmp -n 1536k /dev/dst/v "$old"
 	cmp -i 9728k /dev/dst/v "$old"
+	# A discard ends with its commit. Only then may the disks get theirs.
+	sleep 1
 	[ "$(space a)" -le 10 ]
 	[ "$(space b)" -le 10 ]
 	blkdiscard --force /dev/dst/v
@@ -390,20 +392,23 @@ scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); don
 }
 
 @test "a first write flushes its zeroes on all holders, although they are more than one round takes" {
-	local nodes=() before=() i
+	local trace=/sys/kernel/tracing nodes=() i
 	policies spread
 	for ((i = 0; i < 70; i++)); do nodes+=("$(loop_disk "d$i" 6M)"); done
 	volume v --policy spread --param copies=5 --size 14M "${nodes[@]}"
 	quiet v
-	flushes() { local stat; read -ra stat < "/sys/block/${nodes[$1]#/dev/}/stat"; echo "${stat[15]}"; }
-	# Requests do not wait until each node has stored the record.
-	sleep 3
-	for i in "${!nodes[@]}"; do before[i]=$(flushes "$i"); done
+	echo > $trace/trace
+	echo 1 > $trace/events/block/block_rq_complete/enable
 	blkdiscard --force --zeroout /dev/dst/v
-	sleep 0.5
-	# Each disk has one extent, so all get the same requests.
-	for i in "${!nodes[@]}"; do equal "flushes of node $i" $(($(flushes "$i") - before[i])) $(($(flushes 0) - before[0])); done
-	[ "$(flushes 0)" -gt "${before[0]}" ]
+	echo 0 > $trace/events/block/block_rq_complete/enable
+	# Each disk has one extent, at sector 2048. The flushes of the superblocks do not count: they are parts of writes with M.
+	# A batch that meets late disks is repeated, so the last zeroes count.
+	for i in "${!nodes[@]}"; do
+		[[ $(grep -o " 7,${nodes[i]#/dev/loop} .*" $trace/trace | awk '
+			$4 == 2048 && $6 { printf $2 ~ /M/ ? "zeroes " : "data " }
+			$2 == "WS" && $4 == 0 && $6 == 0 { printf "flush " }') =~ ^(zeroes\ |flush\ )*zeroes\ (flush\ )+data\ (data\ |flush\ )*$ ]] ||
+			{ grep " 7,${nodes[i]#/dev/loop} " $trace/trace; return 1; }
+	done
 }
 
 @test "thousands of waiting first writes do not each cause a search of the gates" {
