@@ -144,8 +144,11 @@ static void replace_disk(void *arg)
 	struct dstb_members *members = dstb_members_of(node->set);
 	u8 *uuid = members->super->nodes[node->index].uuid;
 	bool may = dstb_commit(members);
+	const char *why = "";
 
 	spin_lock_irq(&members->set->lock);
+	if (may && dstb_core_needs_vote_of(members->set->core, node->index))
+		why = "the disk is blank. It joins when each other node is back or removed";
 	may = may && dstb_core_may_change(members->set->core, node->index);
 	if (may) {
 		node->health.behind_ms = 0;
@@ -160,7 +163,7 @@ static void replace_disk(void *arg)
 	if (may && dstb_commit(members))
 		dstb_admit_added(node);
 	else
-		dstb_events_post(&node->events, DSTB_ON_BUSY, "");
+		dstb_events_post(&node->events, DSTB_ON_BUSY, why);
 }
 
 /**

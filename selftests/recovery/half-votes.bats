@@ -1,0 +1,84 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# A node with half of the votes can't leave until the others have taken some over (dstb_core_needs_vote_of()).
+# shellcheck disable=SC2154 # the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+half="half of the votes"
+
+# half_and_away ARGUMENT...: v is a pair on h0 and h1. This command of dstctl adds h2. h1 and h2 are lost before h2 has a vote.
+half_and_away() {
+	policies mirror
+	hosts 4 16
+	volume v --policy mirror --grace 1 "${where[@]:0:2}"
+	in_sync v
+	patterns
+	put "$old" /dev/dst/v
+	quiet v
+	window commit_after_ms
+	defer let_go
+	background dstctl "$@" "${where[2]}"
+	in_window
+	cut_host 1
+	cut_host 2
+	let_go
+	wait "$background" || :
+	retry 40 state_is 1 outdated
+	sleep 10
+}
+
+@test "a node with half of the votes is removed only after the other node that is away" {
+	half_and_away node add v
+	run -1 dstctl node remove v 1
+	[[ $output == *"$half"* ]]
+	refused "$half" dstctl node replace v 1 "${where[3]}"
+	dstctl node remove v 2
+	dstctl node remove v 1
+	stop v
+	again v "${where[0]}"
+	got "$old" /dev/dst/v
+}
+
+@test "a node with half of the votes is replaced when the other node has returned" {
+	half_and_away node add v
+	refused "$half" dstctl node replace v 1 "${where[3]}"
+	heal_host 2
+	retry 60 works 2
+	dstctl node replace v 1 "${where[3]}"
+	in_sync v
+	got "$old" /dev/dst/v
+}
+
+@test "a node with half of the votes can return after that refusal" {
+	half_and_away node add v
+	refused "$half" dstctl node replace v 1 "${where[3]}"
+	heal_host 1
+	retry 60 works 1
+	got "$old" /dev/dst/v
+}
+
+@test "the refusals lead out, if the other node that is away is its successor" {
+	half_and_away node replace v 1
+	refused "$half" dstctl node remove v 1
+	refused "rebalance v --cancel" dstctl node remove v 2
+	dstctl volume rebalance v --cancel
+	dstctl node remove v 2
+	dstctl node remove v 1
+	got "$old" /dev/dst/v
+}
+
+@test "a blank disk in the place of a node with half of the votes says what it waits for" {
+	half_and_away node add v
+	unexport_host 1
+	dd if=/dev/zero of=/dev/d1 bs=1M count=17 oflag=direct status=none
+	export_host 1
+	heal_host 1
+	sleep 60
+	dstctl status v | grep "It joins when each other node is back or removed"
+	dstctl node remove v 2
+	retry 60 works 1
+	got "$old" /dev/dst/v
+}
