@@ -18,8 +18,7 @@ DEFINE_FREE(attachment, struct dstb_attachment *, dstb_attach_put(_T))
 
 static int interrupted(struct dstb_errmsg *errmsg)
 {
-	return dstb_error(errmsg, -EINTR,
-			  "the command was killed [killed]");
+	return dstb_error(errmsg, -EINTR, "the command was interrupted [killed]");
 }
 
 /* ---- beginning ---- */
@@ -388,6 +387,8 @@ static int find_successor(struct dstb_attachment *att, const char *to, bool forc
 	while ((why = offer(att, to, force)))
 		if (time_after(jiffies, end) || msleep_interruptible(50))
 			break;
+	if (why && signal_pending(current))
+		return interrupted(errmsg);
 	if (why == no_such_standby)
 		return dstb_error(errmsg, -ENOLINK,
 				  "%s [no-such-standby:%s]",
@@ -439,7 +440,8 @@ static int demote(struct dstb_attachment *att, bool force, bool failed,
 		err = dstb_volume_stop(att->client.net, att->client.name, force && in_use, errmsg);
 	complete(&att->news);
 	if (!err && !wait_for_role(att, false, shared ? DSTB_ASK_HAND_OVER : -1))
-		err = dstb_error(errmsg, -ETIMEDOUT, "requests of volume '%s' do not end in time",
+		err = signal_pending(current) ? interrupted(errmsg) :
+		      dstb_error(errmsg, -ETIMEDOUT, "requests of volume '%s' do not end in time",
 				 att->client.name);
 	if (err && err != -EINTR && !mutex_lock_killable(&att->step_lock)) {
 		if (att->vol)
@@ -481,6 +483,8 @@ static int report_not_promoted(struct dstb_attachment *att, struct dstb_errmsg *
 	guard(mutex)(&att->lock);
 	if (att->vol)
 		return 0;
+	if (signal_pending(current))
+		return interrupted(errmsg);
 	if (att->standby.has_primary && !att->super->shared)
 		return dstb_error(errmsg, -EBUSY,
 				  "%s is the primary [demote-there:%s]",

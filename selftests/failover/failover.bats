@@ -167,6 +167,22 @@ history_ends() { retry 20 not kill -0 "$history_pid" 2> /dev/null; }
 	done
 }
 
+@test "a promote that Ctrl-Z has interrupted says so, and does not blame the primary" {
+	local log=$BATS_TEST_TMPDIR/log
+	cluster
+	power_off a
+	sleep 4
+	background nsenter --net=/run/netns/b dstctl volume promote v > "$log" 2>&1
+	sleep 1
+	kill -STOP "$background"
+	sleep 0.2
+	kill -CONT "$background"
+	not wait "$background"
+	cat "$log"
+	grep -q "a signal has interrupted" "$log"
+	becomes b primary
+}
+
 @test "after a service has failed on both machines, they try again after a pause" {
 	cluster
 	on a volume demote v --failed
