@@ -155,11 +155,12 @@ history_ends() { retry 20 not kill -0 "$history_pid" 2> /dev/null; }
 
 # Guards against: a script stops the standby, finds the primary HEALTHY, and restarts it.
 @test "when the stop of a standby ends, the primary knows that it has none" {
-	local phase
+	local try force
 	cluster
-	for phase in 0.0 0.25 0.5 0.75; do
-		sleep $phase
-		on b volume stop v
+	for try in {0,0.25,0.5,0.75}/{,--force}; do
+		sleep "${try%/*}"
+		force=${try#*/}
+		on b volume stop v ${force:+"$force"}
 		run -3 on a status v
 		[[ $output == *"no failover is possible"* ]]
 		on b volume attach v

@@ -235,10 +235,9 @@ int volume_stop(struct context *ctx)
 	char path[64];
 	int err;
 
-	if (!opts.force) {
+	if (!opts.force)
 		refresh_current_disks(ctx, ctx->args[0]);
-		dst_volume__for_each(ctx->dst, ctx->args[0], note_standby, &stands_by);
-	}
+	dst_volume__for_each(ctx->dst, ctx->args[0], note_standby, &stands_by);
 	err = dst_volume__stop(ctx->dst, ctx->args[0], &opts);
 	/* udev opens the device for a moment after each write to it, but not exclusively. */
 	snprintf(path, sizeof(path), LINK_FOLDER "%s", ctx->args[0]);
