@@ -18,16 +18,20 @@
 
 #define UDEV_WAIT_MS	5000
 
-/* The socket file alone says nothing: it stays when udev has ended. */
+/*
+ * The socket file alone says nothing: it stays when udev has ended. And udev logs a warning for
+ * each connection without a message. So this asks for the wrong type: only a live socket objects.
+ */
 bool udev_runs(void)
 {
 	const struct sockaddr_un control = { AF_UNIX, "/run/udev/control" };
-	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	bool runs;
 
 	if (fd < 0)
 		return false;
-	runs = !connect(fd, (const struct sockaddr *)&control, sizeof(control));
+	runs = connect(fd, (const struct sockaddr *)&control, sizeof(control)) &&
+	       errno == EPROTOTYPE;
 	close(fd);
 	return runs;
 }
