@@ -30,6 +30,7 @@ common_setup() {
 }
 
 # The sum of all delays that LATE has added, in microseconds. The kernel's timers make each up to a quarter longer.
+# shellcheck disable=SC2034 # for the tests
 late_us=/sys/module/kernel/parameters/late_us
 # vary_timing: applies SEED and LATE of selftests/vm/run. Without them, a test would only ever meet one order of events.
 vary_timing() {
