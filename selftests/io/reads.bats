@@ -25,18 +25,17 @@ three() {
 }
 # pace DISK MS: reads of that disk take so long
 pace() { dm_table "$1" "0 12288 delay /dev/raw-$1 0 $2 /dev/raw-$1 0 0"; }
-# late COUNT [KIB [PAUSE]]: reads v so often, PAUSE ms apart, and prints how many reads took more than 10 ms, beside the delays that
-# LATE has added. Each must have the data $old, and nothing may write to its buffer afterwards.
+# late COUNT [KIB [PAUSE]]: reads v so often, PAUSE ms apart, and prints how many reads took more than 10 ms. Each must have the
+# data $old, and nothing may write to its buffer afterwards.
 late() {
-	python3 -S - "$old" "$late_us" "$1" "${2:-4}" "${3:-1}" <<-'P'
+	python3 -S - "$old" "$1" "${2:-4}" "${3:-1}" <<-'P'
 	import mmap, os, sys, time
-	data, (count, size, pause) = open(sys.argv[1], 'rb').read(), map(int, sys.argv[3:])
-	def now(): return time.monotonic() - int(open(sys.argv[2]).read()) * 1.25e-6
+	data, (count, size, pause) = open(sys.argv[1], 'rb').read(), map(int, sys.argv[2:])
 	fd, size, buffers, late = os.open('/dev/dst/v', os.O_RDONLY | os.O_DIRECT), size << 10, [], 0
 	for n in range(count):
-	    at, buffer, began = n * size % len(data), mmap.mmap(-1, size), now()
+	    at, buffer, began = n * size % len(data), mmap.mmap(-1, size), time.monotonic()
 	    os.preadv(fd, [buffer], at)
-	    late += now() - began > 0.01
+	    late += time.monotonic() - began > 0.01
 	    assert buffer[:] == data[at:at + size], 'wrong data'
 	    buffer[:] = bytes(size)
 	    buffers.append(buffer)

@@ -29,9 +29,6 @@ common_setup() {
 	[ "${DST_KERNEL-}" != uml ] || vary_timing
 }
 
-# The sum of all delays that LATE has added, in microseconds. The kernel's timers make each up to a quarter longer.
-# shellcheck disable=SC2034 # for the tests
-late_us=/sys/module/kernel/parameters/late_us
 # vary_timing: applies SEED and LATE of selftests/vm/run. Without them, a test would only ever meet one order of events.
 vary_timing() {
 	local late=${LATE:-0} ms=$(((${SEED:-0} * 7919 + BATS_TEST_NUMBER * 613) % 1000))

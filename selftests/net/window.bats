@@ -51,12 +51,8 @@ at_least() { echo "$1: $2, at least $3"; [ "$2" -ge "$3" ]; }
 }
 
 @test "a slow disk behind a fast link gets four large requests at a time" {
-	local before got added
 	distant 0.1 10gbit irqmode=2 completion_nsec=50000000
-	before=$(< "$late_us")
-	got=$(rate read --ramp_time=0)
-	added=$(($(< "$late_us") - before))
-	at_least "MB/s, with $added us of delays from LATE" "$got" $((75 * 1000000 / (1000000 + added)))
+	at_least "MB/s" "$(rate read --ramp_time=0)" 75
 }
 
 @test "without free memory the target serves all connections of a session from its reserve" {

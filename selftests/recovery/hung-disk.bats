@@ -22,11 +22,8 @@ hung_disk() {
 	background write_within 15 3
 	write_within 15 5
 	wait "$background"
-	state_is 0 outdated
-	put "$new" /dev/dst/v 3
-	# One of three copies is given up after half a second, as slow. The first try to open it again shows that it hangs.
-	sleep 1
 	because 0 outdated "no answer for [0-9]+ s"
+	put "$new" /dev/dst/v 3
 }
 
 @test "a mirror goes on without a local disk that hangs, and resyncs it when it answers" {

@@ -505,14 +505,9 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	patterns 8
 	dstctl node suspend v 1
 	retry 30 node_is v 2 state in-sync
-	# It has only caught up for its vote, and would soon trail again.
-	dstctl volume policy v sites --param sync=1
 	put "$new" /dev/dst/v
 	dstctl volume set v --resync-limit 256K
-	retry 30 node_is v 2 state in-sync
 	dstctl node resume v 1
-	retry 5 node_is v 1 state syncing
-	dstctl volume policy v sites --param sync=0
 	sleep 15
 	node_is v 1 state syncing
 	node_is v 2 state in-sync

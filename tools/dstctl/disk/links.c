@@ -20,7 +20,8 @@
 
 /*
  * The socket file alone says nothing: it stays when udev has ended. And udev logs a warning for
- * each connection without a message. So this asks for the wrong type: only a live socket objects.
+ * each connection without a message. So this connects with the wrong type of socket, which
+ * fails with EPROTOTYPE only if udev is there.
  */
 bool udev_runs(void)
 {
