@@ -216,8 +216,6 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	discarded /dev/dst/v
 	cmp -n 1536k /dev/dst/v "$old"
 	cmp -i 9728k /dev/dst/v "$old"
-	# A discard ends with its commit. Only then may the disks get theirs.
-	sleep 1
 	[ "$(space a)" -le 10 ]
 	[ "$(space b)" -le 10 ]
 	blkdiscard --force /dev/dst/v
