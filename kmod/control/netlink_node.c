@@ -356,6 +356,14 @@ static bool waits_for_room(const struct dstb_node *node)
 		node->state == DST_NODE_STATE_RECONNECTING);
 }
 
+/* A copy that has missed nothing is in sync again before its worker hears of the join. */
+static enum dst_node_state state_of(const struct dstb_node *node)
+{
+	if (node->state == DST_NODE_STATE_OUTDATED && dstb_node_in_sync(node))
+		return DST_NODE_STATE_RECONNECTING;
+	return node->state;
+}
+
 /* The lock also covers the location, which "node replace" changes. */
 static int put_state(struct sk_buff *skb, struct dstb_node *node)
 {
@@ -364,7 +372,7 @@ static int put_state(struct sk_buff *skb, struct dstb_node *node)
 
 	spin_lock_irqsave(&node->lock, flags);
 	err = dstb_netlink_put_place(skb, &node->ep->at) ?:
-	      nla_put_u32(skb, DST_A_NODE_STATE, node->state) ?:
+	      nla_put_u32(skb, DST_A_NODE_STATE, state_of(node)) ?:
 	      nla_put_u32(skb, DST_A_NODE_REJECTION, rejection_of(node)) ?:
 	      (waits_for_room(node) ? nla_put_flag(skb, DST_A_NODE_WAITS_FOR_ROOM) : 0) ?:
 	      nla_put_string(skb, DST_A_NODE_REASON, node->reason);
