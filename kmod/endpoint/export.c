@@ -8,6 +8,9 @@
 #include "endpoint/endpoint.h"
 #include "target/target.h"
 
+/* A PING that came after the end of its session would count that standby for ever. */
+static DEFINE_SPINLOCK(ping_lock);
+
 static const char *export_name(const struct dstb_endpoint *ep)
 {
 	return ep->at.path + strlen(DSTB_PATH_EXPORT);
@@ -38,7 +41,8 @@ static void export_close(struct dstb_endpoint *ep)
 	if (!attached)
 		return;
 	dstb_bdev_drain(ep);
-	WRITE_ONCE(ep->local.attached, NULL);
+	scoped_guard(spinlock_irq, &ping_lock)
+		WRITE_ONCE(ep->local.attached, NULL);
 	dstb_export_leave(attached, READ_ONCE(ep->group->client->bye_flags));
 	dstb_tracker_close(xchg(&ep->local.tracker, NULL), release_session, attached);
 }
@@ -130,11 +134,28 @@ static u32 export_connections(const struct dstb_endpoint *ep)
 	return READ_ONCE(ep->local.attached) && !READ_ONCE(ep->local.ended);
 }
 
+/* Tells the export what a remote one learns from a PING: whether this machine could take over. */
+static void ping(const struct dstb_endpoint *ep)
+{
+	const struct dstb_client *client = ep->group->client;
+	struct dstb_local_session *attached;
+	struct dstb_wire_msg msg = {};
+
+	guard(spinlock_irqsave)(&ping_lock);
+	attached = smp_load_acquire(&ep->local.attached); /* pairs with attach() */
+	msg.flags = READ_ONCE(client->ping_flags);
+	msg.sector = READ_ONCE(client->notes);
+	if (attached)
+		dstb_grant_ping(&attached->sess.grant, &msg);
+}
+
 static void export_report(const struct dstb_endpoint *ep, bool ask, struct dstb_report *report)
 {
 	/* Pairs with export_open() */
 	const struct dstb_local_session *attached = smp_load_acquire(&ep->local.attached);
 
+	if (ask)
+		ping(ep);
 	if (!attached || READ_ONCE(ep->local.ended))
 		return;
 	report->time = jiffies ?: 1;

@@ -167,10 +167,8 @@ bool dstb_watch_spares(const struct dstb_node *node)
 	guard(spinlock_irq)(&set->lock);
 	for (i = 0; i < set->nr_nodes; i++) {
 		report = report_of(set->nodes[i]);
-		/* An export never hears the standby of its own machine, which sends it no PING. */
 		if (!set->nodes[i]->ep->at.path[0] && report.time && !report.standbys &&
-		    !(report.notes & DST_WIRE_NOTE_CUT_OFF) &&
-		    !dstb_record_same_machine(&set->core->record, i, node->index))
+		    !(report.notes & DST_WIRE_NOTE_CUT_OFF))
 			return false;
 		steady[i] = dstb_node_is_up(set->nodes[i]) && is_steady(set->nodes[i], node);
 	}

@@ -167,6 +167,21 @@ after_change() {
 	tells b "can't take over"
 }
 
+@test "a primary with a bad link keeps the copy of a third machine for a standby at the witness" {
+	machines a b w
+	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 10
+	on w volume attach v
+	all_well a w
+	history_start "$(device a)" --size 8M --pause 20
+	slow_link a w loss 20%
+	sleep 20
+	cut_link a b
+	sleep 120
+	isolate a
+	becomes w primary 60
+	history_check "$(device w)"
+}
+
 @test "a primary with two disks whose links all lose packets keeps a copy on the standby" {
 	machines a b w
 	more a2 b2
