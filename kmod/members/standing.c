@@ -70,11 +70,15 @@ static bool has_just_left(const struct dstb_node *node)
 	       time_after_eq(node->health.absent_since, node->health.standing.judged);
 }
 
+static u32 silence_of(const struct dstb_node *node)
+{
+	return max(READ_ONCE(node->ep->progress.silent_ms), dstb_endpoint_quiet_ms(node->ep));
+}
+
 static struct dstb_judge measure(const struct dstb_node *node)
 {
 	const struct dstb_node_set *set = node->set;
-	u32 silent_ms =
-		max(READ_ONCE(node->ep->progress.silent_ms), dstb_endpoint_quiet_ms(node->ep));
+	u32 silent_ms = silence_of(node);
 	struct dstb_judge figures = {
 		.node = node->index, .nr_nodes = set->nr_nodes,
 		.verdict = node->health.standing.verdict,
@@ -200,6 +204,17 @@ static void acquit(struct dstb_node *node)
 	standing->judged = jiffies ?: 1;
 }
 
+/* A disk that hangs may be judged before its timeout. The operator must not take it for slow. */
+static void leave_behind(struct dstb_node *node)
+{
+	char reason[64] = "it is slow, so writes do not wait for it";
+	u32 silent_ms = silence_of(node);
+
+	if (silent_ms >= DSTB_SILENT_MS)
+		scnprintf(reason, sizeof(reason), "no answer for %u s", silent_ms / 1000);
+	dstb_member_set_aside(node, reason);
+}
+
 /**
  * dstb_standing_watch() - judge the nodes with data, and give the slow ones up
  * @members:	the membership of the volume
@@ -223,7 +238,7 @@ void dstb_standing_watch(struct dstb_members *members)
 		else
 			judge(node);
 		if (dstb_node_is_slow(node) && dstb_node_is_awaited(node))
-			dstb_member_set_aside(node, "it is slow, so writes do not wait for it");
+			leave_behind(node);
 	}
 }
 
