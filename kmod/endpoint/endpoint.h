@@ -305,6 +305,7 @@ struct dstb_distance {
  * struct dstb_endpoint_timing - how long the requests of an endpoint take: timing.c
  * @stopwatches: by REQ_OP_READ, REQ_OP_WRITE and REQ_OP_FLUSH
  * @sectors:	length of the last write of the volume that was timed
+ * @written:	jiffies at which that write began
  * @streamed:	jiffies at which it last took a stream of writes
  * @reads:	the samples of its reads
  * @best_trip_ns: its shortest round trip, which slowly forgets; or 0. Also set by a new session
@@ -313,6 +314,7 @@ struct dstb_distance {
 struct dstb_endpoint_timing {
 	struct dstb_stopwatch stopwatches[DSTB_TIMES_FLUSH + 1];
 	u32 sectors;
+	unsigned long written;
 	unsigned long streamed;
 	struct dstb_read_timing reads;
 	u64 best_trip_ns;

@@ -30,8 +30,10 @@ void dstb_stopwatch_start(const struct dstb_leg *leg, bool queued)
 	if (!counts && !throttles)
 		return;
 	WRITE_ONCE(watch->jiffy, jiffies);
-	if (counts && !req->internal && req->op == REQ_OP_WRITE)
+	if (counts && !req->internal && req->op == REQ_OP_WRITE) {
 		WRITE_ONCE(leg->ep->timing.sectors, req->nr_sectors);
+		WRITE_ONCE(leg->ep->timing.written, jiffies);
+	}
 	if (READ_ONCE(watch->leg) || cmpxchg(&watch->leg, NULL, leg))
 		return;
 	watch->began_ns = ktime_get_ns();

@@ -33,8 +33,15 @@ static u64 waiting_ns(const struct dstb_node *node)
 	return ms > jiffies_to_msecs(1) ? ms * NSEC_PER_MSEC : 0;
 }
 
-/* Returns the delay of the second fastest other copy, or of the only one. */
-static u64 others_delay(const struct dstb_node *node)
+/* Returns true if @other was written later than the node, or at most a second earlier. */
+static bool shares_load(const struct dstb_node *node, const struct dstb_node *other)
+{
+	return time_after_eq(READ_ONCE(other->ep->timing.written) + HZ,
+			     READ_ONCE(node->ep->timing.written));
+}
+
+/* Returns the delay of the second fastest other copy, or of the only one. @busy: skip idle ones. */
+static u64 second_fastest(const struct dstb_node *node, bool busy)
 {
 	u64 least = U64_MAX, second = U64_MAX, delay;
 	const struct dstb_node *other;
@@ -42,13 +49,20 @@ static u64 others_delay(const struct dstb_node *node)
 
 	for (i = 0; i < node->set->nr_data; i++) {
 		other = node->set->nodes[i];
-		if (other == node || !dstb_node_serves_all(other))
+		if (other == node || !dstb_node_serves_all(other) ||
+		    (busy && !shares_load(node, other)))
 			continue;
 		delay = max(dstb_endpoint_write_latency(other->ep), waiting_ns(other));
 		second = min(second, max(least, delay));
 		least = min(least, delay);
 	}
 	return second != U64_MAX ? second : least != U64_MAX ? least : 0;
+}
+
+/* An idle disk looks fast, whatever it would do under load. Its figure may also be old. */
+static u64 others_delay(const struct dstb_node *node)
+{
+	return max(second_fastest(node, false), second_fastest(node, true));
 }
 
 /* Returns true if writes wait for seconds, only because of this node. */

@@ -266,7 +266,8 @@ enum dstb_judge_verdict {
  * @nr_nodes:	in: nodes of the volume, witnesses included
  * @write_ns:	in: moving average of the time that its writes take, or its flushes if that is more
  * @waiting_ns:	in: for how long it has now kept a request waiting without progress, or 0
- * @others_ns:	in: the larger of these two for the second fastest other copy in sync
+ * @others_ns:	in: the larger of these two for the second fastest other copy in sync; or, if that
+ *		is more, for the second fastest of those that have got writes as lately as this node
  * @flags:	in: DSTB_JUDGE_CONNECTED and those after it
  * @strikes:	in: how often it has lately stalled writes, or has become slow
  * @errors:	in: errors of its disk since the volume has started, or the node was last resumed

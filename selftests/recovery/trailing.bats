@@ -101,6 +101,20 @@ slow_down() {
 	state_is 2 in-sync
 }
 
+@test "a copy that is as slow as the others of its extent does not count as slow beside idle disks" {
+	local name
+	policies spread
+	for name in a b c d e; do dm_delay $name "$(disk raw-$name 16)" 0 > /dev/null; done
+	volume v --policy spread --param copies=3 --size 10M /dev/mapper/{a,b,c,d,e}
+	writes 0
+	quiet v
+	for name in a b c d e; do pace $name 30; done
+	for _ in {1..20}; do
+		fio --name=hot --filename=/dev/dst/v --direct=1 --rw=write --size=64k > /dev/null
+		equal "slow nodes" "$(dstctl node show v --json | jq 'map(select(.slow)) | length')" 0
+	done
+}
+
 @test "a volume stops while a slow disk hangs, and cleanly while it is only slow" {
 	three 16
 	slow_down a 0
