@@ -86,8 +86,13 @@ void dstb_lookout_ask(struct dstb_lookout *lookout, unsigned long age)
 static int reopen(struct dstb_watched *w, enum dstb_open_mode mode, struct dstb_errmsg *errmsg)
 {
 	static const struct dstb_needs needs = { .size = DSTB_MIN_SECTORS };
+	int err = dstb_endpoint_reopen(w->ep, mode, &needs, errmsg);
+	struct dstb_report report;
 
-	return dstb_endpoint_reopen(w->ep, mode, &needs, errmsg);
+	/* A new session has not yet said whether this machine could take over. */
+	if (!err && mode == DSTB_OPEN_INSPECT)
+		get_report(w->ep, true, &report);
+	return err;
 }
 
 /* Takes @super, which may be NULL. */
@@ -153,7 +158,6 @@ static void store_fork(struct dstb_watched *w, s64 silence)
 static bool stay_connected(struct dstb_watched *w)
 {
 	struct dstb_errmsg errmsg = {};
-	struct dstb_report report;
 
 	if (!READ_ONCE(w->lost) && dstb_endpoint_connections(w->ep))
 		return true;
@@ -164,7 +168,6 @@ static bool stay_connected(struct dstb_watched *w)
 		publish(w, NULL, dstb_errmsg_or(&errmsg, "can't connect"));
 		return false;
 	}
-	get_report(w->ep, true, &report);
 	w->read_time = jiffies - DSTB_READ_AGAIN;
 	return true;
 }
@@ -216,6 +219,18 @@ static const struct dstb_owner_ops lookout_ops = {
 	.tracker.requeue = dstb_leg_unreachable,
 };
 
+/* A local disk that hangs keeps sessions open for long. No primary may count on them meanwhile. */
+static void withdraw(struct dstb_lookout *lookout)
+{
+	struct dstb_report report;
+	u32 i;
+
+	WRITE_ONCE(lookout->client.ping_flags, 0);
+	WRITE_ONCE(lookout->client.notes, 0);
+	for (i = 0; i < lookout->nr && lookout->nodes[i].ep; i++)
+		get_report(lookout->nodes[i].ep, true, &report);
+}
+
 /**
  * dstb_lookout_stop() - close the sessions, and free a lookout
  * @lookout:	the lookout, or NULL
@@ -228,6 +243,7 @@ void dstb_lookout_stop(struct dstb_lookout *lookout)
 
 	if (!lookout)
 		return;
+	withdraw(lookout);
 	WRITE_ONCE(lookout->client.dead, true);
 	for (w = lookout->nodes; w < lookout->nodes + lookout->nr && w->ep; w++)
 		if (dstb_endpoint_is_remote(w->ep) && dstb_endpoint_busy(w->ep))

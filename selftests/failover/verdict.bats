@@ -182,6 +182,18 @@ after_change() {
 	history_check "$(device w)"
 }
 
+@test "a standby does not count while its stop waits for its own disk" {
+	modprobe dm_delay
+	dm=1 cluster
+	dm_table b "0 $(sectors /dev/b) delay /dev/b 0 60000 /dev/b 0 0"
+	until [ "$(dmsetup status b | cut -d ' ' -f 4)" != 0 ]; do sleep 0.2; done
+	background on b volume stop v
+	sleep 5
+	not healthy a
+	dm_heal b /dev/b
+	wait "$background"
+}
+
 @test "a primary with two disks whose links all lose packets keeps a copy on the standby" {
 	machines a b w
 	more a2 b2
