@@ -253,6 +253,7 @@ void dstb_bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t stat
 void dstb_io_hold(struct dstb_io_path *path, struct bio *bio, u32 extent, bool copies);
 void dstb_io_hold_flush(struct dstb_io *io);
 void dstb_io_hold_request(struct dstb_io *io);
+bool dstb_io_is_idle(const struct dstb_io_path *path);
 
 /* leg.c */
 void dstb_io_leg_end(struct dstb_leg *leg, blk_status_t status);

@@ -11,6 +11,7 @@
 #include "policy/recovery.h"
 
 #define STALL_MS	2000	/* a node that is lost for so long has stalled writes */
+#define LATELY		(2 * HZ)	/* the next verdict comes sooner than this */
 
 /* ---- the figures ---- */
 
@@ -151,6 +152,20 @@ static bool failover_needs(const struct dstb_node *node, enum dstb_others others
 	return !dstb_core_keeps_data(set->core, lost, others, 1);
 }
 
+/*
+ * While no request comes, a scrub fills the links and the disks. A node may then look slow, but
+ * nobody waits for it. If it were given up, no scrub would ever compare it.
+ */
+static bool scrub_needs(const struct dstb_node *node)
+{
+	const struct dstb_members *members = dstb_members_of(node->set);
+
+	/* A flush waits only for a node with writes in its cache. */
+	return members->sync && READ_ONCE(members->sync->scrubbing) && dstb_node_in_sync(node) &&
+	       time_is_before_jiffies(READ_ONCE(node->ep->timing.written) + LATELY) &&
+	       !dstb_endpoint_is_unflushed(node->ep) && dstb_io_is_idle(members->path);
+}
+
 /* A slow resync is costly. So a node that is away does not return while another one reconnects. */
 static bool is_needed(const struct dstb_node *node, const struct dstb_judge *figures)
 {
@@ -164,7 +179,7 @@ static bool is_needed(const struct dstb_node *node, const struct dstb_judge *fig
 			return true;
 		others = DSTB_OTHERS_READY;
 	}
-	return !figures->copies || failover_needs(node, others) ||
+	return !figures->copies || failover_needs(node, others) || scrub_needs(node) ||
 	       !dstb_core_has_other_copies(set->core, node->index, figures->copies, others) ||
 	       (change_needs(node) && !dstb_judge_hangs(figures));
 }

@@ -115,6 +115,41 @@ slow_down() {
 	done
 }
 
+@test "a scrub of an idle volume makes no copy count as slow, and still no write waits for a dead one" {
+	policies mirror
+	far
+	remote c "$(disk c 32)"
+	volume v --policy mirror "$(disk a 32)" "$(disk b 32)" "dst://$far/c"
+	patterns 30
+	put "$old" /dev/dst/v
+	quiet v
+	slow_link far init rate 8mbit limit 100000
+	for _ in 1 2; do
+		reads 0
+		equal skipped "$(dstctl volume scrub v --wait --json | jq .skipped)" 0
+	done
+	state_is 2 in-sync
+	dstctl volume scrub v
+	sleep 5
+	cut_link far init
+	# The link still delivers its queue, for about three seconds. A silent copy then costs two more.
+	write_within 6 0
+}
+
+@test "a scrub does not prolong the wait of an older write for a copy that hangs" {
+	local began name
+	three 16 --grace 30
+	for name in a c; do dm_hang_in 0 $name; done
+	defer dmsetup resume --noudevsync c
+	background writes 0
+	sleep 2.5
+	dstctl volume scrub v
+	dmsetup resume --noudevsync a
+	began=$SECONDS
+	wait "$background"
+	at_most "the rest of its wait in s" $((SECONDS - began)) 2
+}
+
 @test "a volume stops while a slow disk hangs, and cleanly while it is only slow" {
 	three 16
 	slow_down a 0
