@@ -18,10 +18,4 @@ storage_up() {
 }
 storage_device() { echo "/dev/dst/$1"; }
 storage_in_sync() { dstctl volume wait "$1" --until in-sync --timeout 120 || { dstctl status "$1"; return 1; }; }
-# volumes_forgive: clears the strikes of the target's nodes, as an operator would after a repair
-volumes_forgive() {
-	local volume
-	for volume in hist files; do dstctl node suspend $volume 1 && dstctl node resume $volume 1 || return; done
-	volumes_in_sync
-}
 storage_down() { dstctl volume stop "$1"; }
