@@ -124,7 +124,7 @@ slow_down() {
 	put "$old" /dev/dst/v
 	quiet v
 	slow_link far init rate 8mbit limit 100000
-	for _ in 1 2; do
+	for _ in 1 2 3; do
 		reads 0
 		equal skipped "$(dstctl volume scrub v --wait --json | jq .skipped)" 0
 	done
@@ -132,8 +132,7 @@ slow_down() {
 	dstctl volume scrub v
 	sleep 5
 	cut_link far init
-	# The link still delivers its queue, for about three seconds. A silent copy then costs two more.
-	write_within 6 0
+	write_within 3 0
 }
 
 @test "a scrub does not prolong the wait of an older write for a copy that hangs" {
