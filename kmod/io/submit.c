@@ -172,6 +172,10 @@ static void limit(const struct dstb_io_path *path, enum req_op op, struct piece 
 	if (piece->nr_legs > 1)
 		max = min_t(u32, max, DSTB_GRANULE - (piece->address & (DSTB_GRANULE - 1)));
 	piece->nr_sectors = min(piece->nr_sectors, max);
+	/* Zeroes have no FUA, and no user flushes a shared volume. A power loss would undo them. */
+	if (unlikely(op == REQ_OP_DISCARD) && path->set->write_through &&
+	    !dstb_lost_awaits_write(&path->wi->lost, piece->address, piece->nr_sectors))
+		piece->entry = NULL;
 }
 
 /* Returns true if a bio can't leave a piece unwritten. */

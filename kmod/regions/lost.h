@@ -96,6 +96,13 @@ static inline bool dstb_lost_has(struct dstb_lost *lost, u64 sector, u64 nr)
 	return unlikely(READ_ONCE(lost->nr)) && dstb_lost_search(lost, sector, nr, false);
 }
 
+/* Returns true if a write to @nr sectors would end only after a flush. Any context. */
+static inline bool dstb_lost_awaits_write(struct dstb_lost *lost, u64 sector, u32 nr)
+{
+	return dstb_lost_has(lost, sector, nr) ||
+	       dstb_lost_has(lost, DST_DISK_DISPUTED + sector, nr);
+}
+
 /* Notes that all copies have a write. Returns true if it must wait for a commit. Any context. */
 static inline bool dstb_lost_written(struct dstb_lost *lost, u64 sector, u32 nr)
 {

@@ -5,6 +5,7 @@ load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
+load ../lib/parity
 
 # One test waits for ten minutes.
 export BATS_TEST_TIMEOUT=900
@@ -225,4 +226,57 @@ slowest() {
 	ns=a in_sync v
 	refused "has lost no writes" on a volume clear v
 	writes_on a
+}
+
+sim_export() { on "$1" export add "s$1" "/dev/sim$2" --listen "dst://${ip[$1]}" --allow 10.9.0.0/24; }
+# on_sim_disks: as "cluster --shared", without a standby. The disks have caches, and a command for zeroes.
+on_sim_disks() {
+	requires module simdisk
+	modprobe simdisk
+	sim_disk 0
+	sim_disk 1
+	machines a b w
+	sim_export a 0
+	defer _export_gone a sa
+	sim_export b 1
+	defer _export_gone b sb
+	defer _all_stopped
+	on a volume create v --policy mirror export:sa "dst://${ip[b]}/sb" --witness "$(at w)" --failover 10 --shared
+	ns=a in_sync v
+}
+# survives_blackout: v has the same contents after both disks have lost their caches
+survives_blackout() {
+	local before=$BATS_TEST_TMPDIR/before
+	dd if="$(device a)" of="$before" bs=1M iflag=direct status=none
+	sim 0 off 100
+	sim 1 off 100
+	_all_stopped
+	on a export remove sa
+	on b export remove sb
+	sim 0 on
+	sim 1 on
+	sim_export a 0
+	sim_export b 1
+	on a volume assemble v export:sa "dst://${ip[b]}/sb" "$(at w)"
+	cmp "$before" <(dd if="$(device a)" bs=1M iflag=direct status=none)
+}
+
+@test "a power loss does not undo a small discard on a shared volume" {
+	on_sim_disks
+	dd if=/dev/urandom of="$(device a)" bs=1M count=2 oflag=direct status=none
+	blkdiscard -f -o 256K -l 1M "$(device a)"
+	survives_blackout
+}
+
+@test "a discard mends the lost sectors of a shared volume for good" {
+	on_sim_disks
+	on a node suspend v 1
+	dd if=/dev/urandom of="$(device a)" bs=1M count=4 oflag=direct status=none
+	sim 0 bad $((2048 + 800)) 8
+	on a node resume v 1
+	ns=a in_sync v 200
+	ns=a volume_is v lost 4096
+	blkdiscard -f "$(device a)"
+	ns=a volume_is v lost 0
+	survives_blackout
 }
