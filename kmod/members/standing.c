@@ -197,6 +197,7 @@ static void judge(struct dstb_node *node)
 
 	spin_lock_irq(&set->lock);
 	figures = measure(node);
+	dstb_judge_note_machine(&standing->conduct, READ_ONCE(node->ep->disk.target.machine_id));
 	dstb_judge_propose(&standing->conduct, &figures,
 			   standing->judged ? jiffies_to_msecs(now - standing->judged) : 0);
 	spin_unlock_irq(&set->lock);

@@ -18,6 +18,7 @@
 #define FLAPPING	3U			/* strikes */
 #define PROBATION_MS	3750U			/* after the first strike; 15 s after the third */
 #define DOUBLINGS	7U
+#define REBOOTED_MS	30000U			/* so at most five crashes stall writes in 150 s */
 #define FORGIVEN_MS	120000			/* of steady service after the probation */
 #define RESPITE		4U			/* writes get so much more fast than slow time */
 
@@ -81,13 +82,32 @@ static void observe(struct dstb_conduct *conduct, const struct dstb_judge *figur
 	if (stalls && !conduct->stalls && !away)
 		strike(conduct);
 	if (serves && conduct->steady_ms > conduct->probation_ms + FORGIVEN_MS)
-		*conduct = (struct dstb_conduct) { .steady_ms = conduct->steady_ms };
+		*conduct = (struct dstb_conduct) {
+			.machine = conduct->machine, .steady_ms = conduct->steady_ms,
+		};
 	conduct->stalls = stalls;
 }
 
 static enum dstb_judge_verdict by_strikes(const struct dstb_conduct *conduct)
 {
 	return conduct->strikes >= FLAPPING ? DSTB_JUDGE_FLAPS : DSTB_JUDGE_WAIT;
+}
+
+/**
+ * dstb_judge_note_machine() - shorten the probation of a node if its machine has rebooted
+ * @conduct:	its history
+ * @machine:	identifies the machine and its boot; constant if that is not known
+ *
+ * A crash explains a stall, and a reboot is how a machine gets mended. A long probation would then
+ * only cost redundancy. The strikes stay, so the next loss of a flapping node has no grace time.
+ * The respite stays too, because a disk that was slow may still be so.
+ */
+void dstb_judge_note_machine(struct dstb_conduct *conduct, u64 machine)
+{
+	if (conduct->machine && conduct->machine != machine)
+		conduct->probation_ms = min(conduct->probation_ms,
+					    max(conduct->respite_ms, REBOOTED_MS));
+	conduct->machine = machine;
 }
 
 /**
@@ -140,8 +160,9 @@ enum dstb_judge_verdict dstb_judge_settle(struct dstb_conduct *conduct, struct d
 		return by_strikes(conduct);
 	if (!away && figures->proposed == DSTB_JUDGE_SLOW) {
 		strike(conduct);
-		conduct->probation_ms = clamp_t(u64, (u64)RESPITE * conduct->slowed_ms,
-						conduct->probation_ms, DSTB_PROBATION_MAX);
+		conduct->respite_ms = min_t(u64, (u64)RESPITE * conduct->slowed_ms,
+					    DSTB_PROBATION_MAX);
+		conduct->probation_ms = max(conduct->probation_ms, conduct->respite_ms);
 		conduct->slowed_ms = 0;
 		conduct->steady_ms = 0;
 	}
