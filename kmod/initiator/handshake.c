@@ -148,6 +148,12 @@ static int protocol_error(const struct handshake *hs, const char *why)
 			  hs->target, why);
 }
 
+/* A target without room closes a new connection at once, maybe before connect() has returned. */
+static bool is_reset(int err)
+{
+	return err == -ECONNRESET || err == -EPIPE;
+}
+
 /* Sends a message, and receives the header of the answer. A REJECT is an error. */
 static int exchange(struct handshake *hs, void *request, size_t len,
 		    struct dstb_wire_msg *answer)
@@ -157,8 +163,7 @@ static int exchange(struct handshake *hs, void *request, size_t len,
 	int err;
 
 	err = transfer(hs, request, len, true) ?: transfer(hs, &hdr, sizeof(hdr), false);
-	/* A target without room closes a new connection at once. */
-	hs->crowded = !hs->answered && (err == -ECONNRESET || err == -EPIPE);
+	hs->crowded = !hs->answered && is_reset(err);
 	if (err)
 		return io_failed(hs, err);
 	hs->answered = true;
@@ -235,6 +240,9 @@ static const char *connect_error(int err)
 	switch (err) {
 	case -ECONNREFUSED:
 		return "connection refused: no export listens on this address";
+	case -ECONNRESET:
+	case -EPIPE:
+		return "the target has closed the connection";
 	case -ETIMEDOUT:
 		return "no answer";
 	case -ENETUNREACH:
@@ -271,6 +279,7 @@ static int attempt(struct handshake *hs, struct hello_msg *hello, struct dst_wir
 				     cfg->hurry ? DSTB_HURRY_MS : DST_WIRE_HANDSHAKE_MS,
 				     cfg->client, &hs->sock);
 	if (err) {
+		hs->crowded = is_reset(err);
 		dstb_set_error_msg(hs->errmsg, "%s: %s", hs->target, connect_error(err));
 		return cfg->hurry && err == -ETIMEDOUT ? -ETIME : err;
 	}
