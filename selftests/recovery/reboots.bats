@@ -62,23 +62,27 @@ timed() {
 	done
 }
 
-@test "a reboot does not shorten the probation that slow resyncs have earned" {
-	local end slow=0
+@test "a reboot does not shorten the probation that a slow resync has earned" {
+	local begin
+	fill() { dd if=/dev/urandom of=/dev/dst/v bs=4M count=30 oflag=direct status=none; }
 	policies mirror
 	far
-	remote b "$(dm_delay slow "$(disk b 64)" 0)"
-	volume v --policy mirror "$(disk a 64)" "$(disk c 64)" "dst://$far/b"
-	writes 0 15360
+	remote b "$(dm_delay slow "$(disk b 128)" 0)"
+	volume v --policy mirror "$(disk a 128)" "$(disk c 128)" "dst://$far/b"
+	fill
 	in_sync v
 	# Test writes go to the first MiB, so the disk is slow only under load.
-	dm_table slow "0 2048 linear /dev/b 0"$'\n'"2048 $(($(sectors /dev/b) - 2048)) delay /dev/b 2048 600"
-	for _ in {1..6}; do
-		for ((end = SECONDS + 60; SECONDS < end; )); do
-			timed dd if=/dev/urandom of=/dev/dst/v bs=256k count=1 seek=$((RANDOM % 60 * 4)) oflag=direct status=none
-			if ((took > 100)); then slow=$((slow + took)); else sleep 0.5; fi
-		done
-		reboot_far /dev/mapper/slow
-	done
-	echo "writes were slow for $slow ms of 360 s"
-	((slow <= 360000 / 5))
+	dm_table slow "0 2048 linear /dev/b 0"$'\n'"2048 $(($(sectors /dev/b) - 2048)) delay /dev/b 2048 300"
+	background eval 'while writes 0; do sleep 0.2; done'
+	because 2 outdated slow
+	fill
+	retry 20 state_is 2 syncing
+	begin=$SECONDS
+	retry 120 state_is 2 outdated
+	took=$((SECONDS - begin))
+	echo "the resync has slowed the writes for $took s"
+	((took >= 15))
+	reboot_far /dev/mapper/slow
+	not retry $((3 * took)) state_is 2 syncing
+	retry $((2 * took)) state_is 2 syncing
 }
