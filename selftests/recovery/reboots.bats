@@ -5,28 +5,10 @@ load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
+load ../lib/reboots
 
 # Each test sits out several probations.
 export BATS_TEST_TIMEOUT=600
-
-# reboot_far [DEVICE]: the new namespace has the same address and the same export, but is another machine to DST
-reboot_far() {
-	unexport b
-	ip link delete to-far
-	ip netns delete far
-	ip netns add far
-	ip link add to-far type veth peer name to-init netns far
-	printf '%s\n' "address add ${far%.*}.1/24 dev to-far" "link set to-far up" | ip -batch -
-	printf '%s\n' "address add $far/24 dev to-init" "link set to-init up" "link set lo up" | ip -n far -batch -
-	ns=far dst export add b "${1:-/dev/b}" --listen "dst://$far" --allow any
-}
-
-# timed COMMAND...: sets $took to its milliseconds
-timed() {
-	local begin=${EPOCHREALTIME/./}
-	"$@"
-	took=$(((${EPOCHREALTIME/./} - begin) / 1000))
-}
 
 @test "a machine that crashes after each return gets back within a minute, and stalls writes seldom" {
 	local n begin
