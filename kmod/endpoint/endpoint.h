@@ -258,12 +258,13 @@ struct dstb_progress {
 #define DSTB_TIMES_FLUSH	((__force u32)REQ_OP_FLUSH)
 
 /**
- * struct dstb_stopwatch - times one leg of an endpoint at a time, and at most one in a jiffy
+ * struct dstb_stopwatch - times one leg of an endpoint at a time, and about one in a jiffy
  * @leg:	the leg that is being timed, or NULL. Its submitter owns the other members
  * @jiffy:	in which it began
  * @began_ns:	when it began
- * @counts:	it counts for the next two members. A read never does: see struct dstb_read_timing
+ * @counts:	it counts for the next members. A read never does: see struct dstb_read_timing
  * @last_ns:	the last time that was measured
+ * @last_data_ns: the last one of a leg that was not internal
  * @mean_ns:	the moving average. A single slow leg does not count
  */
 struct dstb_stopwatch {
@@ -272,6 +273,7 @@ struct dstb_stopwatch {
 	u64 began_ns;
 	bool counts;
 	u64 last_ns;
+	u64 last_data_ns;
 	u64 mean_ns;
 };
 

@@ -29,7 +29,9 @@ void dstb_stopwatch_start(const struct dstb_leg *leg, bool queued)
 
 	if (!counts && !throttles)
 		return;
-	WRITE_ONCE(watch->jiffy, jiffies);
+	/* Data follows its bit, often in the same jiffy, and must be timed too. */
+	if (queued || !req->internal || !(req->opf & REQ_FUA))
+		WRITE_ONCE(watch->jiffy, jiffies);
 	if (counts && !req->internal && req->op == REQ_OP_WRITE) {
 		WRITE_ONCE(leg->ep->timing.sectors, req->nr_sectors);
 		WRITE_ONCE(leg->ep->timing.written, jiffies);
@@ -63,6 +65,20 @@ void dstb_endpoint_set_write_latency(struct dstb_endpoint *ep, u64 ns)
 	WRITE_ONCE(ep->timing.stopwatches[DSTB_TIMES_FLUSH].mean_ns, ns);
 }
 
+/*
+ * Returns the shorter of @took and the sample before it, so that a single slow leg does not count.
+ * A disk may be fast only for metadata. So that does not excuse the writes of data around it.
+ */
+static u64 without_outlier(struct dstb_stopwatch *watch, bool internal, u64 took)
+{
+	u64 before = internal ? watch->last_ns : max(watch->last_ns, watch->last_data_ns);
+
+	watch->last_ns = took;
+	if (!internal)
+		watch->last_data_ns = took;
+	return min(took, before);
+}
+
 /* The leg that is being timed has ended. Any context. */
 void dstb_stopwatch_stop(const struct dstb_leg *leg, blk_status_t status)
 {
@@ -73,10 +89,11 @@ void dstb_stopwatch_stop(const struct dstb_leg *leg, blk_status_t status)
 	if (READ_ONCE(leg->ep->throttle.sample) == watch)
 		dstb_throttle_sample_ended(leg, status, took, rating & DSTB_SAMPLE_FLATTERS);
 	if (watch->counts && !status && !is_behind_stream(leg, took)) {
-		WRITE_ONCE(watch->mean_ns, mean - (mean >> 2) + (min(took, watch->last_ns) >> 2));
+		u64 sample = without_outlier(watch, leg->req->internal, took);
+
+		WRITE_ONCE(watch->mean_ns, mean - (mean >> 2) + (sample >> 2));
 		if (rating & DSTB_SAMPLE_ALONE)
-			dstb_endpoint_set_write_latency(leg->ep, min(took, watch->last_ns));
-		watch->last_ns = took;
+			dstb_endpoint_set_write_latency(leg->ep, sample);
 		dstb_distance_note(leg, took, mean);
 	}
 	smp_store_release(&watch->leg, NULL); /* pairs with dstb_stopwatch_start() */

@@ -45,7 +45,10 @@ export BATS_TEST_TIMEOUT=600
 }
 
 @test "a reboot does not shorten the probation that a slow resync has earned" {
-	local begin
+	local begin resyncs
+	# The second resync is so short that a poll of the state could miss it.
+	count_resyncs() { dmesg_since | grep -c 'node 2 syncing'; }
+	resyncs_again() { (($(count_resyncs) > resyncs)); }
 	fill() { dd if=/dev/urandom of=/dev/dst/v bs=4M count=30 oflag=direct status=none; }
 	policies mirror
 	far
@@ -64,7 +67,8 @@ export BATS_TEST_TIMEOUT=600
 	took=$((SECONDS - begin))
 	echo "the resync has slowed the writes for $took s"
 	((took >= 15))
+	resyncs=$(count_resyncs)
 	reboot_far /dev/mapper/slow
-	not retry $((3 * took)) state_is 2 syncing
-	retry $((2 * took)) state_is 2 syncing
+	not retry $((3 * took)) resyncs_again
+	retry $((2 * took)) resyncs_again
 }

@@ -357,6 +357,20 @@ samples() {
 	not is_inconsistent raw-c
 }
 
+@test "fast writes of the bitmap do not hide that a disk is slow for data" {
+	local region
+	three 64
+	yes | dd of=/dev/dst/v bs=1M count=60 iflag=fullblock oflag=direct,sync status=none
+	sleep 60    # until the bits are cleared, so that each write below sets one
+	dm_table c "0 2048 linear /dev/raw-c 0
+2048 $(($(sectors /dev/raw-c) - 2048)) delay /dev/raw-c 2048 0 /dev/raw-c 2048 300 /dev/raw-c 2048 0"
+	for ((region = 0; region < 8; region++)); do
+		dd if=/dev/zero of=/dev/dst/v bs=4k count=1 seek=$((region * 7 * 256)) oflag=direct status=none
+		sleep 0.3
+	done
+	dmesg_since | grep 'node 2 outdated.*slow'
+}
+
 @test "with prefer_resync, a copy that has overrun its backlog gets a resync" {
 	two_sites 48 --param backlog=8M --param prefer_resync=1
 	slow_link init far delay 25ms rate 20mbit limit 100000
