@@ -1,7 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# For how long a slow disk slows the writes, if its machine reboots each minute. Part of make check-long.
-# This test can fail: DST has taken 31 s to notice such a disk.
+# For how long a slow disk slows the writes, if its machine reboots each minute.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
