@@ -175,6 +175,25 @@ static void report(const struct findings *f)
 	region->unreadable |= f->unreadable;
 }
 
+/*
+ * Returns true if a holder in sync lacks its link, or has lost it since the run began. Reads do
+ * without it. But it soon returns or is given up, so a scrub waits for that, as writes do.
+ */
+static bool has_broken_link(const struct dstb_holders *h)
+{
+	struct dstb_cond now;
+	u32 i;
+
+	for (i = 0; i < h->entry.nr; i++) {
+		now = dstb_node_cond(h->nodes[i]);
+		if (dstb_cond_holds_writes(now) &&
+		    (!dstb_cond_is(now, DSTB_COND_READY) ||
+		     dstb_cond_gen(now) != dstb_cond_gen(h->conds[i])))
+			return true;
+	}
+	return false;
+}
+
 static int scrub(struct dstb_copier *copier, const struct dstb_scrub_order *order)
 {
 	struct findings f = { .copier = copier, .order = order };
@@ -187,6 +206,8 @@ static int scrub(struct dstb_copier *copier, const struct dstb_scrub_order *orde
 		return -EAGAIN;
 	dstb_sync_begin(copier);
 	dstb_holders_find(&f.h, sync->wi, copier->address);
+	if (has_broken_link(&f.h))
+		return -EAGAIN;
 	f.missed = dstb_extent_shards(&sync->set->map.geo, &f.h.entry, ~0U) !=
 		   dstb_all_shards(&sync->set->map.geo);
 	for (left = BIT(f.h.entry.nr) - 1; left && !err;)
@@ -200,7 +221,7 @@ static int scrub(struct dstb_copier *copier, const struct dstb_scrub_order *orde
 	if (!err && f.unreadable)
 		dstb_doubt_raise(sync->wi, dstb_region_extent(sync->wi, copier->nr));
 	report(&f);
-	return err;
+	return !err && f.missed && has_broken_link(&f.h) ? -EAGAIN : err;
 }
 
 /* Like dstb_scrub_run(), for a volume with parity. */

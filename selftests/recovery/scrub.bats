@@ -83,6 +83,46 @@ load ../lib/members
 	status_says "last scrub: .* ago, no differences$"
 }
 
+# remote_three POLICY [OPTION...]: creates v over the local disks a and c, and the remote one b, and fills it
+remote_three() {
+	policies "$1"
+	far
+	remote b "$(disk b 32 irqmode=2 completion_nsec=2000000)"
+	volume v --policy "$@" "$(disk a 32 irqmode=2 completion_nsec=20000000)" "dst://$far/b" "$(disk c 32)"
+	patterns 24
+	put "$old" /dev/dst/v
+	quiet v
+}
+# scrubs_through_breaks: a scrub compares all of v, although node 1 is away for a while, and then loses connections
+scrubs_through_breaks() {
+	cut
+	retry 20 state_is 1 reconnecting
+	background eval 'sleep 3; heal'
+	dstctl volume scrub v --wait --json | jq -e '.differed == 0 and .skipped == 0'
+	background eval 'for _ in {1..12}; do sleep 0.07; kill_connections far 7700; done'
+	dstctl volume scrub v --wait --json | jq -e '.differed == 0 and .skipped == 0'
+	wait "$background"
+	not grep 'node 1 outdated' <(dmesg_since)
+}
+
+@test "a scrub waits for a copy that reconnects" {
+	remote_three mirror --grace 60 --param slow=0
+	scrubs_through_breaks
+}
+
+@test "a scrub waits for a shard that reconnects" {
+	remote_three spread --grace 60 --param data=2 --param parity=1 --size 24M
+	scrubs_through_breaks
+}
+
+@test "a scrub goes on without a copy that does not return" {
+	pair 16 --grace 5
+	quiet v
+	cut
+	retry 20 state_is 1 reconnecting
+	refused "not compared on every copy" timeout 20 dstctl volume scrub v --wait
+}
+
 # unreadable SECTOR: creates "flaw", which is disk a with 8 sectors from SECTOR on that can't be read until they are written. It
 # is a dm snapshot of a device with a hole.
 unreadable() {
