@@ -262,9 +262,8 @@ struct dstb_progress {
  * @leg:	the leg that is being timed, or NULL. Its submitter owns the other members
  * @jiffy:	in which it began
  * @began_ns:	when it began
- * @counts:	it counts for the next members. A read never does: see struct dstb_read_timing
- * @last_ns:	the last time that was measured
- * @last_data_ns: the last one of a leg that was not internal
+ * @counts:	it counts for the next two members. A read never does: see struct dstb_read_timing
+ * @last_ns:	the time that limits the next sample: without_outlier()
  * @mean_ns:	the moving average. A single slow leg does not count
  */
 struct dstb_stopwatch {
@@ -273,7 +272,6 @@ struct dstb_stopwatch {
 	u64 began_ns;
 	bool counts;
 	u64 last_ns;
-	u64 last_data_ns;
 	u64 mean_ns;
 };
 

@@ -8,6 +8,7 @@
 #define LATE_NS		(4 * NSEC_PER_MSEC)	/* a read that takes less is never late */
 #define LATER		8			/* nor is one within this factor of the usual */
 #define STREAM_NS	32			/* a stream takes less for each byte */
+#define WRITING		(10 * HZ)		/* data is being written, if it was so recently */
 
 /* Only this disk gets the long writes of its resync. And a backlog takes no time. */
 static bool shows_write_latency(const struct dstb_request *req, bool queued)
@@ -67,15 +68,16 @@ void dstb_endpoint_set_write_latency(struct dstb_endpoint *ep, u64 ns)
 
 /*
  * Returns the shorter of @took and the sample before it, so that a single slow leg does not count.
- * A disk may be fast only for metadata. So that does not excuse the writes of data around it.
+ * A disk may be fast only for metadata. So that excuses no write while data is being written.
  */
-static u64 without_outlier(struct dstb_stopwatch *watch, bool internal, u64 took)
+static u64 without_outlier(const struct dstb_leg *leg, u64 took)
 {
-	u64 before = internal ? watch->last_ns : max(watch->last_ns, watch->last_data_ns);
+	struct dstb_stopwatch *watch = dstb_leg_stopwatch(leg);
+	u64 before = watch->last_ns;
 
-	watch->last_ns = took;
-	if (!internal)
-		watch->last_data_ns = took;
+	if (!leg->req->internal || took > before ||
+	    jiffies - READ_ONCE(leg->ep->timing.written) > WRITING)
+		watch->last_ns = took;
 	return min(took, before);
 }
 
@@ -89,7 +91,7 @@ void dstb_stopwatch_stop(const struct dstb_leg *leg, blk_status_t status)
 	if (READ_ONCE(leg->ep->throttle.sample) == watch)
 		dstb_throttle_sample_ended(leg, status, took, rating & DSTB_SAMPLE_FLATTERS);
 	if (watch->counts && !status && !is_behind_stream(leg, took)) {
-		u64 sample = without_outlier(watch, leg->req->internal, took);
+		u64 sample = without_outlier(leg, took);
 
 		WRITE_ONCE(watch->mean_ns, mean - (mean >> 2) + (sample >> 2));
 		if (rating & DSTB_SAMPLE_ALONE)
