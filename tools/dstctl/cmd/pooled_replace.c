@@ -193,6 +193,19 @@ static int await_data(struct pooled *vol, const struct machine *to)
 	return EXIT_REFUSED;
 }
 
+/*
+ * Waits until the new node has all data while the name is locked. One look is not enough, because
+ * an asynchronous copy is outdated for a moment when it begins to trail.
+ */
+static int lock_when_complete(struct pooled *vol, const struct machine *to)
+{
+	do {
+		if (await_data(vol, to) || pooled_open(vol, vol->ctx, NULL) || check_runs(vol))
+			return EXIT_REFUSED;
+	} while (!is_complete(vol, to));
+	return 0;
+}
+
 /* Returns true if each node is on a machine that answers. Then those that are away have none. */
 static bool knows_all_nodes(struct pooled *vol)
 {
@@ -247,8 +260,6 @@ static int finish(struct pooled *vol, struct machine *to)
 {
 	uint64_t number = json_number(node_on(vol, to), "index");
 
-	if (!is_complete(vol, to))
-		return refuse("volume %s has changed meanwhile. Repeat the command", vol->name);
 	if (stand_by(vol, to) || take_first_snapshot(vol, to) ||
 	    (vol->ctx->args[1] && clean_up(vol)))
 		return EXIT_REFUSED;
@@ -297,8 +308,7 @@ int pooled_replace(struct context *ctx)
 	    ((ctx->args[1] && check_may_leave(&vol, to, node)) || begin(&vol, to, node)))
 		return EXIT_REFUSED;
 	return machine_run(&vol.cluster, to, WORDS("copy", "set", vol.copy, "--tag=state=ready")) ||
-	       await_data(&vol, to) || pooled_open(&vol, ctx, NULL) || check_runs(&vol) ||
-	       finish(&vol, to);
+	       lock_when_complete(&vol, to) || finish(&vol, to);
 }
 
 /* For a node that is gone: returns true if a command has left a copy or tags to remove. */
