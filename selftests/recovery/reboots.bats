@@ -5,10 +5,28 @@ load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
-load ../lib/reboots
 
 # Each test sits out several probations.
 export BATS_TEST_TIMEOUT=600
+
+# reboot_far [DEVICE]: the new namespace has the same address and the same export, but is another machine to DST
+reboot_far() {
+	unexport b
+	ip link delete to-far
+	ip netns delete far
+	ip netns add far
+	ip link add to-far type veth peer name to-init netns far
+	printf '%s\n' "address add ${far%.*}.1/24 dev to-far" "link set to-far up" | ip -batch -
+	printf '%s\n' "address add $far/24 dev to-init" "link set to-init up" "link set lo up" | ip -n far -batch -
+	ns=far dst export add b "${1:-/dev/b}" --listen "dst://$far" --allow any
+}
+
+# timed COMMAND...: sets $took to its milliseconds
+timed() {
+	local begin=${EPOCHREALTIME/./}
+	"$@"
+	took=$(((${EPOCHREALTIME/./} - begin) / 1000))
+}
 
 @test "a machine that crashes after each return gets back within a minute, and stalls writes seldom" {
 	local n begin
@@ -71,4 +89,25 @@ export BATS_TEST_TIMEOUT=600
 	reboot_far /dev/mapper/slow
 	not retry $((3 * took)) resyncs_again
 	retry $((2 * took)) resyncs_again
+}
+
+@test "a slow disk whose machine reboots each minute slows the writes for at most a fifth of the time" {
+	local end slow=0
+	policies mirror
+	far
+	remote b "$(dm_delay slow "$(disk b 64)" 0)"
+	volume v --policy mirror "$(disk a 64)" "$(disk c 64)" "dst://$far/b"
+	writes 0 15360
+	in_sync v
+	# Test writes go to the first MiB, so the disk is slow only under load.
+	dm_table slow "0 2048 linear /dev/b 0"$'\n'"2048 $(($(sectors /dev/b) - 2048)) delay /dev/b 2048 600"
+	for _ in {1..6}; do
+		for ((end = SECONDS + 60; SECONDS < end; )); do
+			timed dd if=/dev/urandom of=/dev/dst/v bs=256k count=1 seek=$((RANDOM % 60 * 4)) oflag=direct status=none
+			if ((took > 100)); then slow=$((slow + took)); else sleep 0.5; fi
+		done
+		reboot_far /dev/mapper/slow
+	done
+	echo "writes were slow for $slow ms of 360 s"
+	((slow <= 360000 / 5))
 }
