@@ -194,8 +194,8 @@ static int await_data(struct pooled *vol, const struct machine *to)
 }
 
 /*
- * Waits until the new node has all data while the name is locked. One look is not enough, because
- * an asynchronous copy is outdated for a moment when it begins to trail.
+ * Waits until the new node has all data, locks the name, and looks again. An asynchronous copy is
+ * outdated for a moment when it begins to trail. If that is just then, the wait goes on.
  */
 static int lock_when_complete(struct pooled *vol, const struct machine *to)
 {
