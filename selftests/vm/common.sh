@@ -19,7 +19,7 @@ debug_tests="churn"
 parallel_tests="parallel"
 # Test files that are too slow for CI. They run only in the same way.
 # shellcheck disable=SC2034 # likewise
-long_tests="pooled-killed snapshots-killed random-operator"
+long_tests="idle-volume pooled-killed snapshots-killed random-operator"
 
 # The outermost script of this run, or the make that has started it.
 if [ -z "${DST_RUN-}" ]; then
