@@ -212,6 +212,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_RELEASE, "release", NULL },
 	{ DST_A_VOLUME_PRIMARY_RELEASE, "primary-release", NULL },
 	{ DST_A_VOLUME_STANDBY_RELEASE, "standby-release", NULL },
+	{ DST_A_VOLUME_REMOVING, "removing", NULL },
 	{ 0 },
 };
 
@@ -889,6 +890,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_STANDBY_RELEASE:
 			info->standby_release = dsti_str(attr);
+			break;
+		case DST_A_VOLUME_REMOVING:
+			info->removing = true;
 			break;
 		}
 	}

@@ -280,6 +280,7 @@ static void release_node(struct dstb_change *c)
 	if (!err)
 		err = erase_super(c);
 	dstb_endpoint_close(node->ep);
+	WRITE_ONCE(c->vol->releasing, false);
 	if (err)
 		pr_warn("volume %s: can't erase the superblock of removed node %u (error %d)\n",
 			c->vol->set.client.name, c->leaves->number, -err);
@@ -414,13 +415,27 @@ static int remove_node(struct dstb_change *c, bool unread)
 		return dstb_change_commit(c);
 	}
 	dstb_node_remember(c->leaves, &memo);
+	WRITE_ONCE(c->vol->releasing, true);
 	err = dstb_life_dismiss(c->leaves, c->errmsg) ?: dstb_change_commit(c);
 	if (err) {
+		WRITE_ONCE(c->vol->releasing, false);
 		dstb_node_restore(c->leaves, &memo);
 		return err;
 	}
 	release_node(c);
 	return 0;
+}
+
+/* Returns true if a node is leaving, or has left and its disk is not yet free. Process context. */
+bool dstb_volume_is_removing(struct dstb_volume *vol)
+{
+	u32 i;
+
+	guard(spinlock_irq)(&vol->set.lock);
+	for (i = 0; i < vol->set.nr_data; i++)
+		if (vol->set.nodes[i]->config.leaving)
+			return true;
+	return READ_ONCE(vol->releasing);
 }
 
 /* Returns true if a pass takes the extents from a leaving node that could still repair them. */

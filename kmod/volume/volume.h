@@ -169,6 +169,7 @@ static inline bool dstb_is_standby_claim(const struct dstb_volume_config *cfg)
  * @state:	enum dst_volume_state. Changes under the lock of @path, as @reason does
  * @reason:	explains @state to the user
  * @control_lock: one change by the operator at a time
+ * @releasing:	a node is being removed, and its disk is still open. Written under @control_lock
  * @wrote:	a creation has begun to write metadata, and must erase it if it fails
  * @stop:	the kind of the stop under way
  * @drained_once: a stop has drained all requests, and starts the teardown. Under @control_lock
@@ -190,6 +191,7 @@ struct dstb_volume {
 	u32 state;
 	char reason[DSTB_REASON_LEN];
 	struct mutex control_lock; /* changes by the operator */
+	bool releasing;
 	bool wrote;
 	enum dstb_stop stop;
 	bool drained_once;
@@ -349,6 +351,7 @@ int dstb_node_add_successor(struct dstb_node *old, const struct dstb_location *c
 			    struct dstb_errmsg *errmsg);
 int dstb_node_remove(struct dstb_volume *vol, u32 number, struct dstb_effect *effect,
 		     struct dstb_errmsg *errmsg);
+bool dstb_volume_is_removing(struct dstb_volume *vol);
 void dstb_layout_work_fn(struct work_struct *work);
 
 /* assemble.c */

@@ -56,6 +56,23 @@ load ../lib/volumes
 	equal holders "$(find /sys/block/{a,b,c}/holders -type l)" ""
 }
 
+@test "a wait for a replacement ends only when the old disk is erased and free" {
+	local how
+	policies mirror
+	disk b 8 > /dev/null
+	disk c 8 > /dev/null
+	dm_delay slow "$(disk a 8)" 5 > /dev/null
+	for how in --wait ""; do
+		volume v --policy mirror --overwrite /dev/mapper/slow /dev/b
+		quiet v
+		dstctl node replace v 0 /dev/c --overwrite $how
+		[ "$how" ] || dstctl volume wait v --until in-sync
+		not dstctl node probe /dev/a
+		wipefs -a /dev/mapper/slow
+		stop v
+	done
+}
+
 @test "sizes: data skips both ends of each node, a mirror has its smallest node's size, a stripe whole rows" {
 	policies linear mirror stripe
 	local a b

@@ -311,6 +311,7 @@ attribute-sets:
       - { name: release, type: string, doc: "of the module of this machine, such as 1.0.2" }
       - { name: primary-release, type: string, doc: "on a standby: that of the current or last primary" }
       - { name: standby-release, type: string, doc: "on the primary: the oldest one among the standbys; empty without any" }
+      - { name: removing, type: flag, doc: "a node is leaving, or has left and its disk is not yet free" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -591,7 +592,7 @@ operations:
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
                        data-shards, journal-extents, journal-trouble, client, format, upgradable, release, primary-release,
-                       standby-release]
+                       standby-release, removing]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply

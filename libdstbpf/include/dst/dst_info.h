@@ -254,6 +254,7 @@ struct dst_volume_info {
 	 * on the primary: the oldest one among the standbys; empty without any
 	 */
 	const char *standby_release;
+	bool removing; /* a node is leaving, or has left and its disk is not yet free */
 };
 
 /* A node of a volume. */

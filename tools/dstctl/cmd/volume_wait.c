@@ -99,7 +99,7 @@ static const char *current_state(const json_t *volume)
 		return "waiting for its policy to allow the resync";
 	if (json_flag(volume, "moving"))
 		return "moving data";
-	if (leaving_node(volume))
+	if (is_moving(volume))
 		return "waiting for a node to leave";
 	if (json_is(volume, "state", "active") && json_number(volume, "unverified"))
 		return "comparing its copies";

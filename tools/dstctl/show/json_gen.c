@@ -122,6 +122,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "release", text_json(info->release));
 	json_object_set_new(json, "primary_release", text_json(info->primary_release));
 	json_object_set_new(json, "standby_release", text_json(info->standby_release));
+	json_object_set_new(json, "removing", json_boolean(info->removing));
 	return json;
 }
 

@@ -32,7 +32,7 @@ const json_t *leaving_node(const json_t *volume)
 /* Returns true if a pass is under way or paused, or a node has still to leave. */
 bool is_moving(const json_t *volume)
 {
-	return json_flag(volume, "moving") || leaving_node(volume);
+	return json_flag(volume, "moving") || json_flag(volume, "removing") || leaving_node(volume);
 }
 
 /* Describes the progress of the pass, or else of a resync. Returns "" if there is neither. */
