@@ -91,6 +91,7 @@ struct dstb_needs {
 /* What only the owner knows about the time that one of its own legs has taken. */
 #define DSTB_SAMPLE_ALONE	BIT(0)	/* all earlier samples are old */
 #define DSTB_SAMPLE_FLATTERS	BIT(1)	/* the disk is much slower for data */
+#define DSTB_SAMPLE_FELT	BIT(2)	/* a request of a user may have waited for it */
 
 /**
  * struct dstb_owner_ops - what an endpoint tells and asks its owner
@@ -261,10 +262,11 @@ struct dstb_progress {
  * struct dstb_stopwatch - times one leg of an endpoint at a time, and about one in a jiffy
  * @leg:	the leg that is being timed, or NULL. Its submitter owns the other members
  * @jiffy:	in which it began
- * @began_ns:	when it began
- * @counts:	it counts for the next two members. A read never does: see struct dstb_read_timing
+ * @began_ns:	when it began, or 0. Read anywhere
+ * @counts:	it counts for the next members. A read never does: see struct dstb_read_timing
  * @last_ns:	the time that limits the next sample: without_outlier()
  * @mean_ns:	the moving average. A single slow leg does not count
+ * @felt_ns:	the longest sample that a user has waited for. dstb_endpoint_take_delay() clears it
  */
 struct dstb_stopwatch {
 	const struct dstb_leg *leg;
@@ -273,6 +275,7 @@ struct dstb_stopwatch {
 	bool counts;
 	u64 last_ns;
 	u64 mean_ns;
+	u64 felt_ns;
 };
 
 /**

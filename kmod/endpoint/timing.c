@@ -39,10 +39,15 @@ void dstb_stopwatch_start(const struct dstb_leg *leg, bool queued)
 	}
 	if (READ_ONCE(watch->leg) || cmpxchg(&watch->leg, NULL, leg))
 		return;
-	watch->began_ns = ktime_get_ns();
+	WRITE_ONCE(watch->began_ns, ktime_get_ns());
 	watch->counts = counts;
 	if (throttles)
 		dstb_throttle_sample_begins(leg, watch);
+}
+
+static bool takes_stream(const struct dstb_endpoint *ep)
+{
+	return jiffies - READ_ONCE(ep->timing.streamed) < HZ;
 }
 
 /* A disk that takes much data is busy, not slow. What waits in its queue says nothing about it. */
@@ -56,7 +61,7 @@ static bool is_behind_stream(const struct dstb_leg *leg, u64 took)
 	/* Little's law, as if the other legs were like this one. */
 	if (bytes * dstb_counts_in_flight(ep->stats.counts) * STREAM_NS >= took)
 		WRITE_ONCE(ep->timing.streamed, jiffies);
-	return jiffies - READ_ONCE(ep->timing.streamed) < HZ;
+	return takes_stream(ep);
 }
 
 /* Replaces what is known about the writes and the flushes of an endpoint. Any context. */
@@ -94,10 +99,14 @@ void dstb_stopwatch_stop(const struct dstb_leg *leg, blk_status_t status)
 		u64 sample = without_outlier(leg, took);
 
 		WRITE_ONCE(watch->mean_ns, mean - (mean >> 2) + (sample >> 2));
+		if ((!leg->req->internal || rating & DSTB_SAMPLE_FELT) &&
+		    sample > READ_ONCE(watch->felt_ns))
+			WRITE_ONCE(watch->felt_ns, sample);
 		if (rating & DSTB_SAMPLE_ALONE)
 			dstb_endpoint_set_write_latency(leg->ep, sample);
 		dstb_distance_note(leg, took, mean);
 	}
+	WRITE_ONCE(watch->began_ns, 0);
 	smp_store_release(&watch->leg, NULL); /* pairs with dstb_stopwatch_start() */
 }
 
@@ -106,6 +115,35 @@ u64 dstb_endpoint_write_latency(const struct dstb_endpoint *ep)
 {
 	return max(READ_ONCE(ep->timing.stopwatches[DSTB_TIMES_WRITE].mean_ns),
 		   READ_ONCE(ep->timing.stopwatches[DSTB_TIMES_FLUSH].mean_ns));
+}
+
+static u64 take_delay(struct dstb_stopwatch *watch, bool running)
+{
+	u64 felt = READ_ONCE(watch->felt_ns), began = READ_ONCE(watch->began_ns);
+
+	if (running && began)
+		felt = max_t(s64, felt, ktime_get_ns() - began);
+	WRITE_ONCE(watch->felt_ns, 0);
+	return min(felt, READ_ONCE(watch->mean_ns));
+}
+
+/**
+ * dstb_endpoint_take_delay() - ask how much of its latency writes have felt since the last call
+ * @ep:		the endpoint
+ * @waits:	a request waits for it now. So the legs that are still being timed count, too
+ *
+ * The latency also has heartbeats and commits from a time when nobody wrote, and when a scrub may
+ * have filled the link. So it counts only as far as new samples confirm it.
+ *
+ * Context: any; one caller at a time.
+ * Return: nanoseconds, at most dstb_endpoint_write_latency().
+ */
+u64 dstb_endpoint_take_delay(struct dstb_endpoint *ep, bool waits)
+{
+	bool running = waits && !takes_stream(ep);
+	u64 writes = take_delay(&ep->timing.stopwatches[DSTB_TIMES_WRITE], running);
+
+	return max(writes, take_delay(&ep->timing.stopwatches[DSTB_TIMES_FLUSH], running));
 }
 
 /* A single slow read does not count, or each hiccup would drive the reads away for a second. */

@@ -13,6 +13,7 @@ void dstb_stopwatch_start(const struct dstb_leg *leg, bool queued);
 void dstb_endpoint_set_write_latency(struct dstb_endpoint *ep, u64 ns);
 void dstb_stopwatch_stop(const struct dstb_leg *leg, blk_status_t status);
 u64 dstb_endpoint_write_latency(const struct dstb_endpoint *ep);
+u64 dstb_endpoint_take_delay(struct dstb_endpoint *ep, bool waits);
 bool dstb_endpoint_read_ended(const struct dstb_leg *leg);
 void dstb_endpoint_sampled(const struct dstb_leg *leg);
 
@@ -48,7 +49,7 @@ static __always_inline void dstb_endpoint_leg_begins(struct dstb_endpoint *ep, s
 		leg->unflushed = dstb_endpoint_is_unflushed(ep);
 	}
 	leg->counts = dstb_counts_own(ep->stats.counts);
-	atomic_inc(&leg->counts->in_flight);
+	atomic_inc(&leg->counts->in_flight[dstb_request_is_background(leg->req)]);
 	smp_mb__after_atomic(); /* count, then check the owner: pairs with dstb_endpoint_busy() */
 }
 
@@ -93,7 +94,7 @@ static __always_inline void dstb_endpoint_leg_ended(const struct dstb_leg *leg, 
 	if (unlikely(jiffies - READ_ONCE(ep->progress.answered)) && status != BLK_STS_TRANSPORT)
 		WRITE_ONCE(ep->progress.answered, jiffies);
 	smp_mb__before_atomic(); /* note the write, then count: pairs with dstb_endpoint_busy() */
-	atomic_dec(&leg->counts->in_flight);
+	atomic_dec(&leg->counts->in_flight[dstb_request_is_background(leg->req)]);
 	smp_mb__after_atomic(); /* count, then check the owner: pairs with dstb_endpoint_busy() */
 	if (unlikely(!READ_ONCE(ep->in_service)))
 		wake_up_var(ep);

@@ -3,8 +3,6 @@
  * A bio that can't start now is held, or fails if it may not wait. It has no request meanwhile.
  * submit.c starts the held bios again.
  */
-#include <linux/part_stat.h>
-
 #include "io/io.h"
 #include "node/heirs.h"
 
@@ -97,29 +95,4 @@ void dstb_io_hold_request(struct dstb_io *io)
 	dstb_io_free(io);
 	if (try_hold(path, bio, DSTB_ACCESS_GOES))
 		percpu_ref_put(&path->inflight);
-}
-
-/**
- * dstb_io_is_idle() - ask whether no read, write or discard is held or under way
- * @path:	the I/O path of a volume that has its block device
- *
- * The answer comes from the statistics of the block layer, which do not count flushes. It may be
- * wrong while requests begin and end.
- *
- * Context: any.
- * Return: true if none is. False if the statistics are turned off.
- */
-bool dstb_io_is_idle(const struct dstb_io_path *path)
-{
-	struct block_device *part;
-	unsigned long i;
-	long nr = 0;
-	int cpu;
-
-	guard(rcu)();
-	xa_for_each(&path->disk->part_tbl, i, part)
-		for_each_possible_cpu(cpu)
-			nr += part_stat_local_read_cpu(part, in_flight[READ], cpu) +
-			      part_stat_local_read_cpu(part, in_flight[WRITE], cpu);
-	return nr <= 0 && !READ_ONCE(path->nr_held) && blk_queue_io_stat(path->disk->queue);
 }

@@ -79,6 +79,8 @@ struct dstb_io_coding {
  * @parked:	writes and flushes that wait for a commit. Under @lock
  * @park_fails:	parked and held requests fail: no quorum, and --no-wait. Under @lock
  * @hedge_credit: how many more reads are hedged, because one was late
+ * @nr_queued:	requests that wait for their region, or that the coders have. May be below 0 for a
+ *		moment
  */
 struct dstb_io_path {
 	struct dstb_node_set *set;
@@ -110,6 +112,7 @@ struct dstb_io_path {
 	struct list_head parked;
 	bool park_fails;
 	int hedge_credit;
+	atomic_t nr_queued;
 };
 
 enum dstb_leg_state {
@@ -219,6 +222,16 @@ static inline bool dstb_io_lacks_copies(const struct dstb_io_path *path)
 	return unlikely(READ_ONCE(path->set->shortage.below_min));
 }
 
+/*
+ * Returns true if a request waits for work of the module, such as a bit, a commit or a scrub. That
+ * may need any node. Any context.
+ */
+static inline bool dstb_io_has_waiters(const struct dstb_io_path *path)
+{
+	return atomic_read(&path->nr_queued) > 0 || READ_ONCE(path->nr_held) ||
+	       !list_empty(&path->parked);
+}
+
 /* Resubmits the held bios in a worker, because their reason to wait may have ended. Any context. */
 static inline void dstb_io_kick_held(struct dstb_io_path *path)
 {
@@ -253,7 +266,6 @@ void dstb_bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t stat
 void dstb_io_hold(struct dstb_io_path *path, struct bio *bio, u32 extent, bool copies);
 void dstb_io_hold_flush(struct dstb_io *io);
 void dstb_io_hold_request(struct dstb_io *io);
-bool dstb_io_is_idle(const struct dstb_io_path *path);
 
 /* leg.c */
 void dstb_io_leg_end(struct dstb_leg *leg, blk_status_t status);

@@ -627,7 +627,6 @@ int dstb_io_init(struct dstb_io_path *path)
 	bio_list_init(&path->erases);
 	INIT_WORK(&path->erase_work, erase_work_fn);
 	INIT_WORK(&path->flushed_work, flushed_work_fn);
-	INIT_LIST_HEAD(&path->parked);
 	path->wq = alloc_workqueue("dstb-request", WQ_MEM_RECLAIM | WQ_UNBOUND, MAX_WORKERS);
 	if (!path->wq)
 		return -ENOMEM;

@@ -211,16 +211,20 @@ static bool went_well(const struct dstb_io *io)
 /* Goes on with a write that has followed its bit, when that is on the disks. */
 static noinline void confirm_bit(struct dstb_io *io)
 {
-	switch (dstb_follow_confirm(io->path->wi, &io->intent)) {
-	case DSTB_INTENT_WAITS:
+	enum dstb_write_intent_verdict verdict;
+
+	/* Count it first: once it waits, it may end and the volume be freed. */
+	atomic_inc(&io->path->nr_queued);
+	verdict = dstb_follow_confirm(io->path->wi, &io->intent);
+	if (verdict == DSTB_INTENT_WAITS)
 		return; /* dstb_write_resume() goes on */
-	case DSTB_INTENT_FAILS:
+	atomic_dec(&io->path->nr_queued);
+	if (verdict == DSTB_INTENT_FAILS) {
 		dstb_write_intent_unclean(io->path->wi, &io->intent);
 		write_end(io, blame_bitmap(io));
 		return;
-	default:
-		io->req.order = DSTB_TURN_ANY;
 	}
+	io->req.order = DSTB_TURN_ANY;
 	/* Its legs have not waited for lost nodes. */
 	if (io->status)
 		dstb_io_later(io, send_again);
@@ -335,6 +339,7 @@ void dstb_write_go(struct dstb_io *io)
 		write_start(io);
 		break;
 	case DSTB_INTENT_WAITS:
+		atomic_inc(&path->nr_queued);
 		break; /* dstb_write_resume() goes on */
 	case DSTB_INTENT_AGAIN:
 		write_end(io, BLK_STS_AGAIN);
@@ -355,5 +360,6 @@ void dstb_write_resume(struct dstb_intent *intent)
 {
 	struct dstb_io *io = container_of(intent, struct dstb_io, intent);
 
+	atomic_dec(&io->path->nr_queued);
 	dstb_io_later(io, io->req.order ? dstb_write_done : dstb_write_go);
 }

@@ -12,7 +12,7 @@ static u32 in_flight_without(const struct dstb_leg_counts *all, const struct dst
 
 	for_each_possible_cpu(cpu)
 		if (&all[cpu] != own)
-			sum += atomic_read(&all[cpu].in_flight);
+			sum += dstb_counts_of_cpu(&all[cpu]);
 	return sum;
 }
 
@@ -20,6 +20,17 @@ static u32 in_flight_without(const struct dstb_leg_counts *all, const struct dst
 u32 dstb_counts_in_flight(const struct dstb_leg_counts *all)
 {
 	return in_flight_without(all, NULL);
+}
+
+/* Returns true if a user waits for one of the legs in flight. */
+bool dstb_counts_have_foreground(const struct dstb_leg_counts *all)
+{
+	u32 cpu;
+
+	for_each_possible_cpu(cpu)
+		if (atomic_read(&all[cpu].in_flight[false]))
+			return true;
+	return false;
 }
 
 /* Returns the legs that have succeeded in a @direction, READ or WRITE. */

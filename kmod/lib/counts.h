@@ -16,13 +16,13 @@
 
 /**
  * struct dstb_leg_counts - the legs that one CPU has sent to a node
- * @in_flight:	those under way
+ * @in_flight:	those under way, by dstb_request_is_background()
  * @others:	the legs in flight of the other CPUs, when this one has last looked
  * @looked:	the jiffy of that
  * @done:	those that have succeeded: [READ] reads, [WRITE] all others
  */
 struct dstb_leg_counts {
-	atomic_t in_flight;
+	atomic_t in_flight[2];
 	u32 others;
 	unsigned long looked;
 	atomic64_t done[2];
@@ -30,8 +30,14 @@ struct dstb_leg_counts {
 
 /* counts.c */
 u32 dstb_counts_in_flight(const struct dstb_leg_counts *all);
+bool dstb_counts_have_foreground(const struct dstb_leg_counts *all);
 u64 dstb_counts_done(const struct dstb_leg_counts *all, int direction);
 void dstb_counts_look(const struct dstb_leg_counts *all, struct dstb_leg_counts *own);
+
+static inline u32 dstb_counts_of_cpu(const struct dstb_leg_counts *counts)
+{
+	return atomic_read(&counts->in_flight[false]) + atomic_read(&counts->in_flight[true]);
+}
 
 static inline struct dstb_leg_counts *dstb_counts_own(struct dstb_leg_counts *all)
 {
@@ -48,7 +54,7 @@ static inline u32 dstb_counts_load(struct dstb_leg_counts *all)
 
 	if (unlikely(jiffies - READ_ONCE(own->looked)))
 		dstb_counts_look(all, own);
-	return atomic_read(&own->in_flight) + READ_ONCE(own->others);
+	return dstb_counts_of_cpu(own) + READ_ONCE(own->others);
 }
 
 #endif /* _DSTB_COUNTS_H */

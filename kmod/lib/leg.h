@@ -66,6 +66,12 @@ struct dstb_request {
 	u8 order;
 };
 
+/* Returns true for the module's own I/O, and for a read that other copies may answer instead. */
+static inline bool dstb_request_is_background(const struct dstb_request *req)
+{
+	return req->internal || req->scratch;
+}
+
 /**
  * struct dstb_leg - one node's share of one request
  * @req:	the request

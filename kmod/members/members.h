@@ -384,6 +384,7 @@ void dstb_relocate(struct dstb_node *node, const struct dstb_location *to);
 bool dstb_relocate_if_own(struct dstb_node *node, const struct dstb_location *to);
 
 /* standing.c */
+u32 dstb_standing_rate_sample(const struct dstb_leg *leg);
 void dstb_standing_watch(struct dstb_members *members);
 bool dstb_standing_delays_resync(const struct dstb_node *node);
 void dstb_standing_new_policy(struct dstb_node_set *set);

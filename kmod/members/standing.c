@@ -11,7 +11,6 @@
 #include "policy/recovery.h"
 
 #define STALL_MS	2000	/* a node that is lost for so long has stalled writes */
-#define LATELY		(2 * HZ)	/* the next verdict comes sooner than this */
 
 /* ---- the figures ---- */
 
@@ -66,6 +65,18 @@ static u64 others_delay(const struct dstb_node *node)
 	return max(second_fastest(node, false), second_fastest(node, true));
 }
 
+static bool holds_up_requests(const struct dstb_node *node)
+{
+	return dstb_counts_have_foreground(node->ep->stats.counts) ||
+	       dstb_io_has_waiters(dstb_members_of(node->set)->path);
+}
+
+/* The rate() of the endpoints of a volume. */
+u32 dstb_standing_rate_sample(const struct dstb_leg *leg)
+{
+	return dstb_node_rate_sample(leg) | (holds_up_requests(leg->node) ? DSTB_SAMPLE_FELT : 0);
+}
+
 /* Returns true if writes wait for seconds, only because of this node. */
 static bool stalls(const struct dstb_node *node, u32 silent_ms)
 {
@@ -90,14 +101,22 @@ static u32 silence_of(const struct dstb_node *node)
 	return max(READ_ONCE(node->ep->progress.silent_ms), dstb_endpoint_quiet_ms(node->ep));
 }
 
+/*
+ * A node in service is blamed only for what requests wait for. Otherwise a scrub of any volume
+ * would make it slow, by filling its link. A node that gets no writes is judged by its tests.
+ */
 static struct dstb_judge measure(const struct dstb_node *node)
 {
+	bool tested = !dstb_node_is_awaited(node), waits = tested || holds_up_requests(node);
+	u64 write_ns = dstb_endpoint_write_latency(node->ep);
+	u64 felt_ns = dstb_endpoint_take_delay(node->ep, waits);
 	const struct dstb_node_set *set = node->set;
 	u32 silent_ms = silence_of(node);
 	struct dstb_judge figures = {
 		.node = node->index, .nr_nodes = set->nr_nodes,
 		.verdict = node->health.standing.verdict,
-		.write_ns = dstb_endpoint_write_latency(node->ep), .waiting_ns = waiting_ns(node),
+		.write_ns = write_ns, .delay_ns = tested ? write_ns : felt_ns,
+		.waiting_ns = waits ? waiting_ns(node) : 0,
 		.others_ns = others_delay(node), .retired = node->health.standing.retired,
 		.errors = atomic64_read(&node->ep->stats.errors) - node->health.standing.forgiven,
 	};
@@ -112,7 +131,7 @@ static struct dstb_judge measure(const struct dstb_node *node)
 		figures.flags |= DSTB_JUDGE_HOLDS;
 	if (dstb_node_in_sync(node) || dstb_core_is_old_copy(set->core, node->index))
 		figures.flags |= DSTB_JUDGE_WHOLE;
-	if (stalls(node, silent_ms))
+	if (stalls(node, waits ? silent_ms : 0))
 		figures.flags |= DSTB_JUDGE_STALLS;
 	return figures;
 }
@@ -152,20 +171,6 @@ static bool failover_needs(const struct dstb_node *node, enum dstb_others others
 	return !dstb_core_keeps_data(set->core, lost, others, 1);
 }
 
-/*
- * While no request comes, a scrub fills the links and the disks. A node may then look slow, but
- * nobody waits for it. If it were given up, no scrub would ever compare it.
- */
-static bool scrub_needs(const struct dstb_node *node)
-{
-	const struct dstb_members *members = dstb_members_of(node->set);
-
-	/* A flush waits only for a node with writes in its cache. */
-	return members->sync && READ_ONCE(members->sync->scrubbing) && dstb_node_in_sync(node) &&
-	       time_is_before_jiffies(READ_ONCE(node->ep->timing.written) + LATELY) &&
-	       !dstb_endpoint_is_unflushed(node->ep) && dstb_io_is_idle(members->path);
-}
-
 /* A slow resync is costly. So a node that is away does not return while another one reconnects. */
 static bool is_needed(const struct dstb_node *node, const struct dstb_judge *figures)
 {
@@ -179,7 +184,7 @@ static bool is_needed(const struct dstb_node *node, const struct dstb_judge *fig
 			return true;
 		others = DSTB_OTHERS_READY;
 	}
-	return !figures->copies || failover_needs(node, others) || scrub_needs(node) ||
+	return !figures->copies || failover_needs(node, others) ||
 	       !dstb_core_has_other_copies(set->core, node->index, figures->copies, others) ||
 	       (change_needs(node) && !dstb_judge_hangs(figures));
 }

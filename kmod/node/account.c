@@ -14,7 +14,7 @@ static bool slows_writes(const struct dstb_node *node)
 	return data_race(node->health.standing.conduct.slowed_ms) && !dstb_node_in_sync(node);
 }
 
-/* The rate() of the endpoints of a volume. A slow node gets only heartbeats. */
+/* Returns DSTB_SAMPLE_* for an internal leg. A slow node gets only heartbeats. */
 u32 dstb_node_rate_sample(const struct dstb_leg *leg)
 {
 	const struct dstb_node *node = leg->node;

@@ -122,6 +122,7 @@ void dstb_coders_request(struct dstb_io *io)
 {
 	struct dstb_parity *parity = io->path->parity;
 
+	atomic_inc(&io->path->nr_queued);
 	/* Its submitter does not wait from here on. */
 	io->req.bio->bi_opf &= ~REQ_NOWAIT;
 	if (!op_is_write(io->req.op)) {
@@ -185,6 +186,7 @@ void dstb_coders_end(struct dstb_io *io, int err, u32 news)
 {
 	struct dstb_io_path *path = io->path;
 
+	atomic_dec(&path->nr_queued);
 	unlock_stripes(io);
 	if (op_is_write(io->req.op))
 		leave_region(io);

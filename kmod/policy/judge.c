@@ -24,7 +24,7 @@
 
 static bool takes_longer(const struct dstb_judge *figures, u64 least_ns)
 {
-	u64 delay = max(figures->write_ns,
+	u64 delay = max(figures->delay_ns,
 			figures->waiting_ns >= HANGS_NS ? figures->waiting_ns : 0);
 
 	return delay > max(least_ns, SLOWER * figures->others_ns);

@@ -281,6 +281,8 @@ enum dstb_judge_verdict {
  * @retired:	out: not 0 gives it DSTB_VIEW_RETIRED. It stays in service, DST tells the operator,
  *		and asks place() about its extents each minute. Preset to the last answer
  * @reserved:	0
+ * @delay_ns:	in: @write_ns, but at most what a write or a flush has waited for it since the last
+ *		call. So 0 while the volume is idle. Just @write_ns if the node gets no writes
  *
  * dstb_member_view() describes a node, including the latency of its reads.
  */
@@ -300,6 +302,7 @@ struct dstb_judge {
 	__u32 probation_ms;
 	__u32 retired;
 	__u32 reserved;
+	__u64 delay_ns;
 };
 
 #define DSTB_RETRY_MIN		1000	/* ms */

@@ -313,7 +313,7 @@ static const struct dstb_owner_ops endpoints_ops = {
 	.tracker.may_outlive = may_outlive,
 	.hung = dstb_member_hung,
 	.lets_start = dstb_node_lets_start,
-	.rate = dstb_node_rate_sample,
+	.rate = dstb_standing_rate_sample,
 };
 
 static const struct dstb_node_set_ops nodes_ops = {
@@ -376,6 +376,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	init_completion(&vol->unused);
 	init_completion(&vol->path.drained);
 	spin_lock_init(&vol->path.lock);
+	INIT_LIST_HEAD(&vol->path.parked);
 	INIT_WORK(&vol->path.held_work, held_work_fn);
 	INIT_DELAYED_WORK(&vol->layout_work, dstb_layout_work_fn);
 	dstb_tick_init(&vol->members);

@@ -371,6 +371,48 @@ samples() {
 	dmesg_since | grep 'node 2 outdated.*slow'
 }
 
+# given_up_by COMMAND...: runs the command each 3 s, with a MiB as its last argument. After five times, node 2 must be slow.
+given_up_by() {
+	local mib
+	for mib in 8 16 24 32 40; do
+		"$@" $mib
+		sleep 3
+	done
+	dmesg_since | grep 'node 2 outdated.*slow'
+}
+discards() { blkdiscard -f -o "$1M" -l 1M /dev/dst/v; }
+
+@test "a copy is slow if discards wait for its records" {
+	three 64
+	quiet v
+	pace c 200
+	given_up_by discards
+}
+
+@test "a copy is slow if rare first writes wait for its flushes" {
+	unwritten=1 three 64
+	dm_table c "0 $(sectors /dev/raw-c) delay /dev/raw-c 0 0 /dev/raw-c 0 0 /dev/raw-c 0 200"
+	given_up_by write_within 2
+}
+
+@test "a copy is slow if rare writes wait for its bitmap" {
+	three 64
+	quiet v
+	dm_table c "0 2048 delay /dev/raw-c 0 0 /dev/raw-c 0 200 /dev/raw-c 0 0
+2048 $(($(sectors /dev/raw-c) - 2048)) linear /dev/raw-c 2048"
+	given_up_by write_within 2
+}
+
+@test "a copy is not slow if only a command has waited for it, just after a write" {
+	three 16
+	quiet v
+	writes 0
+	pace c 100
+	dstctl volume set v --grace 21
+	sleep 3
+	not eval "dmesg_since | grep outdated"
+}
+
 @test "with prefer_resync, a copy that has overrun its backlog gets a resync" {
 	two_sites 48 --param backlog=8M --param prefer_resync=1
 	slow_link init far delay 25ms rate 20mbit limit 100000

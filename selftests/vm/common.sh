@@ -18,9 +18,8 @@ debug_tests="churn"
 # shellcheck disable=SC2034 # likewise
 parallel_tests="parallel"
 # Test files that are too slow for CI. They run only in the same way.
-# idle-volume is fast. It is here because it shows a defect that is not mended yet, and belongs in CI after that.
 # shellcheck disable=SC2034 # likewise
-long_tests="idle-volume pooled-killed snapshots-killed random-operator"
+long_tests="pooled-killed snapshots-killed random-operator"
 
 # The outermost script of this run, or the make that has started it.
 if [ -z "${DST_RUN-}" ]; then
