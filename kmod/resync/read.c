@@ -90,6 +90,17 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 	return result;
 }
 
+/*
+ * The block layer may merge a read with that of a bad sector beside it, and then fails both. So one
+ * error does not prove that a repair has failed.
+ */
+static int read_back(const struct damage *d, u32 at, u32 len, void *buf)
+{
+	int err = read_part(d, d->leg, at, len, buf);
+
+	return err == -EIO ? read_part(d, d->leg, at, len, buf) : err;
+}
+
 /* Overwrites the damaged copy and verifies it. If its disk can't do that, the node fails. */
 static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 {
@@ -109,7 +120,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	if (err == -ENOSPC)
 		return 0;
 	if (!err)
-		err = read_part(d, d->leg, at, len, again);
+		err = read_back(d, at, len, again);
 	if (err == -EAGAIN)
 		return err;
 	if (err || memcmp(buf, again, len << SECTOR_SHIFT)) {

@@ -232,3 +232,32 @@ resyncs_past_slow_block() {
 	volume_is v lost 0
 	got "$old" /dev/dst/v
 }
+
+@test "a repaired disk stays if the block layer merges the check of the repair with a bad read" {
+	sims 2
+	policies mirror
+	exported a /dev/sim0
+	volume v --policy mirror dst://127.0.0.1/a /dev/sim1
+	patterns 1
+	put "$old" /dev/dst/v
+	quiet v
+	echo mq-deadline > /sys/block/sim0/queue/scheduler
+	sim 0 bad 2040 16
+	sim 0 slow 2048 8 1000
+	background dstctl volume scrub v --wait
+	scrub=$background
+	# While the first block of data is rewritten, the disk's queue fills. A read of the block before it waits there.
+	sleep 0.3
+	sim 0 hang 1
+	background fio --name=fill --filename=/dev/sim0 --direct=1 --ioengine=io_uring --iodepth=70 --rw=read:60k --offset=8M \
+		--number_ios=70 > /dev/null
+	sleep 0.4
+	background not dd if=/dev/sim0 of=/dev/null bs=4k skip=255 count=1 iflag=direct status=none
+	sleep 0.8
+	sim 0 hang 0
+	wait "$scrub"
+	state_is 0 in-sync
+	read -r _ merged _ < /sys/block/sim0/stat
+	((merged))
+	stopped_equal /dev/sim0 /dev/sim1
+}
