@@ -353,7 +353,8 @@ samples() {
 	dmesg_since | grep 'node 2'
 	dmesg_since | grep -q 'node 2 syncing'
 	at_most "seconds in service" $((80 - away)) 35
-	retry 30 state_is 2 outdated
+	# It may be in a resync now. After that it is given up only if writes wait for it.
+	retry 30 eval 'writes 0 4 && state_is 2 outdated'
 	not is_inconsistent raw-c
 }
 
