@@ -598,6 +598,21 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	got "$new" /dev/dst/v 4
 }
 
+@test "the only copy in sync can be removed when the asynchronous one has caught up" {
+	policies sites
+	far
+	remote c "$(disk c 16)"
+	volume v --policy sites "$(disk a 16)" "dst://$far/c,zone=1" --witness "$(disk w 16)"
+	patterns 4
+	put "$old" /dev/dst/v
+	because 1 trailing asynchronous
+	refused "last one that has all data" dstctl node remove v 0
+	dstctl volume set v --param sync=1
+	retry 30 state_is 1 in-sync
+	dstctl node remove v 0 --wait
+	got "$old" /dev/dst/v
+}
+
 @test "the successor of a slow disk does not count as slow" {
 	three 16
 	slow_down a 0
