@@ -52,48 +52,20 @@ static void draw_shape(u64 *random)
 	rack.nr_extents = (rack.nr_extents + columns - 1) / columns * columns;
 }
 
-/* Returns true if there is a machine for each copy, but the small ones have too few @slots. */
-static bool lacks_room(const unsigned int *slots)
-{
-	unsigned int of_machine[MACHINES] = {}, machines = 0, room = 0, i;
-
-	for (i = 0; i < rack.nr_nodes; i++)
-		of_machine[rack.bays[i].machine] += slots[i];
-	for (i = 0; i < MACHINES; i++) {
-		machines += !!of_machine[i];
-		room += of_machine[i] < rack.nr_extents ? of_machine[i] : rack.nr_extents;
-	}
-	return machines >= rack.copies && room < rack.copies * rack.nr_extents;
-}
-
-/* spread gives a machine only one copy. So the only disk of a machine may need all extents. */
-static void fit_volume(unsigned int *slots)
-{
-	unsigned int disk;
-
-	while (has_policy("spread") && lacks_room(slots)) {
-		for (disk = 0; disk < BAYS; disk++) {
-			slots[disk]++;
-			bay_enlarge(disk, 1);
-		}
-	}
-}
-
 /* Half of the racks have one model only: DST may treat a volume by what all its disks can do. */
 static void draw_bays(u64 *random)
 {
 	unsigned int copies = has_policy("mirror") ? rack.nr_nodes : rack.copies ?: 1;
-	unsigned int least = 2 * rack.nr_extents * copies / rack.nr_nodes + 2, slots[BAYS], disk;
+	unsigned int slots = 2 * rack.nr_extents * copies / rack.nr_nodes + 2, disk;
 	const struct model *only = draw(random, 2) ? model_draw(random) : NULL;
 	unsigned int spread = draw(random, 4);
 
 	rack.zones = spread && has_policy("spread") && rack.nr_nodes >= 8 && draw(random, 2);
 	for (disk = 0; disk < BAYS; disk++) {
 		struct bay *bay = &rack.bays[disk];
-		u64 bytes;
+		u64 bytes = (slots + (disk < rack.nr_nodes ? draw(random, 3) : 2)) *
+			    rack.extent_size + (rack.extent_size > MIB ? 66 : 2) * MIB;
 
-		slots[disk] = least + (disk < rack.nr_nodes ? draw(random, 3) : 2);
-		bytes = slots[disk] * rack.extent_size + (rack.extent_size > MIB ? 66 : 2) * MIB;
 		bay->machine = !spread ? 0 : spread == 1 && !rack.zones ? draw(random, MACHINES) :
 									  disk % MACHINES;
 		bay->weight = has_policy("tier") && !(disk % 3) ? 200 : 100;
@@ -101,7 +73,6 @@ static void draw_bays(u64 *random)
 		bay->model = only && disk < rack.nr_nodes ? only : model_draw(random);
 		bay->contents = -1;
 	}
-	fit_volume(slots);
 }
 
 void rack_draw(u64 seed)
