@@ -35,20 +35,37 @@ static u32 pieces_of(const struct dstb_core *core, const struct dstb_remains *re
 	return remains->pieces ? remains->pieces(remains, i, extent) : ~0U;
 }
 
+/* Returns the pieces of an extent that those holders have which are there, and are not new. */
+static u32 old_pieces(const struct dstb_core *core, const struct dstb_remains *remains, u32 extent,
+		      const struct dstb_extent *entry)
+{
+	u32 pieces = 0, i, k;
+
+	for (k = 0; k < entry->nr; k++) {
+		i = dstb_slot_node(entry->slots[k]);
+		if (core->members[i].link && !remains->blank[i])
+			pieces |= pieces_of(core, remains, i, extent);
+	}
+	return pieces;
+}
+
 /*
  * Of the copies that are not whole, the one with the most pieces of this extent is the best, and
- * then the newest. Only here a new disk can be better than an old one.
+ * then the newest. An old disk lacks only later writes, but a new one may lack data of any age. So
+ * a new disk counts only if it has each piece that an old one has.
  */
 static u64 merit(const struct dstb_core *core, const struct dstb_remains *remains, u32 i,
-		 u32 extent)
+		 u32 extent, const struct dstb_extent *entry)
 {
-	u64 overall = quality(core, remains, i), kind = overall >> 32, pieces = 0, time = 0;
-	u32 left;
+	u64 overall = quality(core, remains, i), kind = overall >> 32, pieces, time = 0;
+	u32 has;
 
 	if (!overall || kind == WHOLE)
 		return overall ? overall | 1ULL << 63 : 0;
-	for (left = pieces_of(core, remains, i, extent); left; left &= left - 1)
-		pieces++;
+	has = pieces_of(core, remains, i, extent);
+	if (has && remains->blank[i] && old_pieces(core, remains, extent, entry) & ~has)
+		has = 0;
+	pieces = dstb_count_pieces(has);
 	if (pieces && core->members[i].doubt != DSTB_DOUBT_INVALID)
 		time = remains->outdated[i] ?: ~0U;
 	/* A new disk has got its pieces after that time. */
@@ -69,7 +86,7 @@ static u32 find_best(const struct dstb_core *core, const struct dstb_remains *re
 			 dstb_core_is_current(core, entry, i);
 		if (*fresh)
 			return k;
-		its = merit(core, remains, i, extent);
+		its = merit(core, remains, i, extent, entry);
 		if (its > most) {
 			most = its;
 			best = k;
@@ -78,7 +95,10 @@ static u32 find_best(const struct dstb_core *core, const struct dstb_remains *re
 	return best;
 }
 
-/* Returns true if some data of an extent has no copy. A new disk has only what it has got. */
+/*
+ * Returns true if some data of an extent has no copy. A new disk has only what it has got. But
+ * beside an old disk it lacks only later writes, as that one does.
+ */
 static bool is_lost(const struct dstb_core *core, const struct dstb_remains *remains, u32 extent,
 		    const struct dstb_extent *entry)
 {
@@ -88,7 +108,8 @@ static bool is_lost(const struct dstb_core *core, const struct dstb_remains *rem
 	if (best == entry->nr || fresh || !entry->written)
 		return best == entry->nr && entry->written;
 	i = dstb_slot_node(entry->slots[best]);
-	return remains->blank[i] && entry->written & ~pieces_of(core, remains, i, extent);
+	return remains->blank[i] && entry->written & ~pieces_of(core, remains, i, extent) &&
+	       !old_pieces(core, remains, extent, entry);
 }
 
 /**
