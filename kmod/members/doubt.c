@@ -96,6 +96,22 @@ void dstb_member_verify(const struct dstb_node *node)
 		dstb_verify_now(sync, node);
 }
 
+/* Refuses to give up the last copy in sync of some data. Returns -EBUSY. Any context. */
+int dstb_member_refuse_last(const struct dstb_node *node, struct dstb_errmsg *errmsg)
+{
+	const struct dstb_node *other;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; (other = dstb_nodes_at(node->set, i)); i++)
+		if (dstb_node_is_async_copy(other))
+			return dstb_error(errmsg, -EBUSY,
+					  "node %u is the last one that has all data: node %u is an asynchronous copy [catch-up:%s]",
+					  node->number, other->number, node->set->client.name);
+	return dstb_error(errmsg, -EBUSY, "node %u is the last one that has all data",
+			  node->number);
+}
+
 /**
  * dstb_member_check_stake() - refuse a command that could lose data with the disk of a node
  * @node:	the node
@@ -118,8 +134,7 @@ int dstb_member_check_stake(const struct dstb_node *node, bool unverified,
 				  "node %u may have the only good version of some sectors [only-version:%s]",
 				  node->number, name);
 	if (dstb_node_in_sync(node))
-		return dstb_error(errmsg, -EBUSY, "node %u is the last one that has all data",
-				  node->number);
+		return dstb_member_refuse_last(node, errmsg);
 	return dstb_error(errmsg, -EBUSY,
 			  "node %u may have the last copy of some data: no copy in sync is connected [only-copy:%s]",
 			  node->number, name);

@@ -518,6 +518,5 @@ int dstb_life_dismiss(struct dstb_node *node, struct dstb_errmsg *errmsg)
 		if (dstb_node_wait_given_up(node, msecs_to_jiffies(2 * DST_WIRE_DEAD_MS)))
 			return 0;
 	}
-	return dstb_error(errmsg, -EBUSY, "node %u is the last one that has all data",
-			  node->number);
+	return dstb_member_refuse_last(node, errmsg);
 }

@@ -302,6 +302,7 @@ bool dstb_member_commit_doubt(struct dstb_node_set *set, u32 extent, u8 flags);
 bool dstb_member_commit_bit(struct dstb_node_set *set, u32 nr);
 enum dstb_stake dstb_member_stake(const struct dstb_node *node, bool unverified);
 void dstb_member_verify(const struct dstb_node *node);
+int dstb_member_refuse_last(const struct dstb_node *node, struct dstb_errmsg *errmsg);
 int dstb_member_check_stake(const struct dstb_node *node, bool unverified,
 			    struct dstb_errmsg *errmsg);
 

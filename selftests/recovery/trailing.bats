@@ -606,7 +606,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	patterns 4
 	put "$old" /dev/dst/v
 	because 1 trailing asynchronous
-	refused "last one that has all data" dstctl node remove v 0
+	refused "last one that has all data: node 1 is an asynchronous copy.*volume set v --param sync=1" dstctl node remove v 0
 	dstctl volume set v --param sync=1
 	retry 30 state_is 1 in-sync
 	dstctl node remove v 0 --wait

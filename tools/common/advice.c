@@ -16,6 +16,9 @@ static const struct {
 } table[] = {
 	{ "allow", " (--allow)" },
 	{ "bars-user", ". --force takes the disk away from it" },
+	{ "catch-up",
+	  ". Let it catch up first. With the policy sites, run 'dstctl volume set @ --param sync=1'"
+	},
 	{ "comparing", ". Try again when 'dstctl volume show' reports nothing dirty" },
 	{ "demote-there", ". Run 'dstctl volume demote @' there" },
 	{ "demoted", ". 'dstctl volume promote' takes the volume back" },
