@@ -125,6 +125,10 @@ static int report_no_quorum(const struct assembly *as, struct dstb_errmsg *errms
 				  "%s is no longer part of the volume. Assemble without it",
 				  dstb_name_of(as, i, &name));
 	}
+	if (2 * as->election.votes > record->nr)
+		return dstb_error(errmsg, -EAGAIN,
+				  "%u of %u nodes are available, but they have no majority of the votes: the nodes of a machine share one%s%s",
+				  as->election.votes, record->nr, error ? "; " : "", error ?: "");
 	return dstb_error(errmsg, -EAGAIN, "only %u of %u nodes are available%s%s",
 			  as->election.votes, record->nr,
 			  error ? "; " : ", and more than half are needed", error ?: "");

@@ -82,3 +82,14 @@ half_and_away() {
 	retry 60 works 1
 	got "$old" /dev/dst/v
 }
+
+@test "an assembly says why most nodes are not enough, if some share a vote" {
+	policies mirror
+	hosts 3 16
+	volume v --policy mirror "$(disk a 16)" "$(disk b 16)" "${where[@]}"
+	in_sync v
+	stop v
+	unexport_host 1
+	unexport_host 2
+	refused "3 of 5 nodes are available, but they have no majority of the votes.*--degraded" dstctl volume assemble v /dev/a /dev/b "${where[0]}"
+}
