@@ -79,6 +79,7 @@ static void link_up(void *arg)
 		if (!a->label)
 			WRITE_ONCE(node->sync.blank, true);
 		dstb_inventory_set(node, no_free_ptr(a->inventory));
+		dstb_inventory_mend(node, a->super);
 		node->disk.super_seq = a->super ? a->super->sequence : 0;
 		dstb_map_io_found(node, a->label ? a->super : NULL);
 		dstb_locations_update(dstb_members_of(set));

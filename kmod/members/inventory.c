@@ -74,19 +74,39 @@ static void add_lost(struct dstb_inventory *inventory, const struct dstb_geometr
 	lost->sectors |= sectors;
 }
 
-/* Takes away what a sector of the stored inventory does not list. A damaged one lists nothing. */
-static void apply_sector(struct dstb_inventory *inventory, const struct dstb_geometry *geo,
-			 const struct dst_disk_bits *disk, u32 sector)
+/* How far the stored list of lost sectors could be read. Its pairs are at its start. */
+enum list_state { LIST_GOES_ON, LIST_ENDED, LIST_DAMAGED };
+
+static void apply_list(struct dstb_inventory *inventory, const struct dstb_geometry *geo,
+		       const struct dst_disk_bits *disk, u32 sector, enum list_state *list)
 {
 	u64 words[WORDS] = {};
+	bool valid = dstb_disk_bits_decode(disk, number_of(geo, sector), words);
 	u32 i;
 
-	if (!dstb_disk_bits_decode(disk, number_of(geo, sector), words) && sector >= LOST_SECTORS &&
-	    extent_at(sector, 0) < inventory->nr)
-		inventory->damaged = true;
-	for (i = 0; sector < LOST_SECTORS && i < WORDS; i += 2)
+	for (i = 0; i < WORDS; i += 2)
 		add_lost(inventory, geo, words[i], words[i + 1]);
-	for (i = 0; sector >= LOST_SECTORS && i < WORDS; i++) {
+	if (*list == LIST_GOES_ON && !words[WORDS - 1])
+		*list = valid ? LIST_ENDED : LIST_DAMAGED;
+}
+
+/*
+ * Takes away what a sector of the stored inventory does not list. A damaged one lists nothing. Nor
+ * does a word whose extents lack sectors that are no longer known.
+ */
+static void apply_pieces(struct dstb_inventory *inventory, const struct dstb_geometry *geo,
+			 const struct dst_disk_bits *disk, u32 sector, enum list_state list)
+{
+	u64 words[WORDS] = {}, unknown = ~0ULL;
+	u32 i;
+
+	if (dstb_disk_bits_decode(disk, number_of(geo, sector), words))
+		unknown = le64_to_cpu(disk->stamp) &
+			  (list == LIST_DAMAGED ? ~0ULL : DST_DISK_INVENTORY_DAMAGED);
+	inventory->damaged |= unknown && extent_at(sector, 0) < inventory->nr;
+	for (i = 0; i < WORDS; i++) {
+		if (unknown & BIT_ULL(i))
+			words[i] = 0;
 		limit_pieces(inventory, extent_at(sector, i), lower_32_bits(words[i]));
 		limit_pieces(inventory, extent_at(sector, i) + 1, upper_32_bits(words[i]));
 	}
@@ -116,13 +136,17 @@ static int apply_stored(struct dstb_inventory *inventory, struct dstb_node *node
 {
 	struct dst_disk_bits *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
 	u32 total = (block_of(geo->nr_extents - 1) + 1) * BLOCK_SECTORS, first, nr, i;
+	enum list_state list = LIST_GOES_ON;
 	int err = area ? 0 : -ENOMEM;
 
 	for (first = 0; first < total && !err; first += nr) {
 		nr = min(total - first, AREA_SECTORS);
 		err = read_stored(node, dstb_geometry_inventory_sector(geo) + first, nr, area);
 		for (i = 0; i < nr && !err; i++)
-			apply_sector(inventory, geo, &area[i], first + i);
+			if (first + i < LOST_SECTORS)
+				apply_list(inventory, geo, &area[i], first + i, &list);
+			else
+				apply_pieces(inventory, geo, &area[i], first + i, list);
 	}
 	return err;
 }
@@ -197,8 +221,37 @@ int dstb_inventory_read(struct dstb_node *node, const struct dstb_super *theirs,
 		err = apply_stored(inventory, node, &theirs->geo);
 	if (err == -ENOLINK || err == -ENOMEM)
 		return err;
+	if (err) {
+		memset32(inventory->pieces, 0, inventory->nr);
+		inventory->damaged = true;
+	}
 	*result = no_free_ptr(inventory);
 	return 0;
+}
+
+/*
+ * A whole disk has no inventory but its map. If that is damaged, it still has the pieces in which
+ * it has missed nothing. Call this when its link has come up, on the meta_wq.
+ */
+void dstb_inventory_mend(struct dstb_node *node, const struct dstb_super *theirs)
+{
+	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
+	struct dstb_inventory *inventory = node->sync.inventory;
+	const struct dstb_map *map = &node->set->map;
+	u32 extent, left;
+
+	if (!inventory || !inventory->damaged || theirs->inventory || READ_ONCE(node->sync.blank))
+		return;
+	scoped_guard(spinlock_irq, &node->set->lock)
+		if (node->set->core->members[node->index].doubt == DSTB_DOUBT_INVALID)
+			return;
+	for (extent = 0; extent < min(inventory->nr, map->geo.nr_extents); extent++) {
+		left = dstb_map_holds(map, extent, node->index) ? dstb_map_written(map, extent) : 0;
+		for (; left; left &= left - 1)
+			if (!test_bit(dstb_piece_region(wi, extent, __ffs(left)), wi->bits))
+				inventory->pieces[extent] |= BIT(__ffs(left));
+		cond_resched();
+	}
 }
 
 /* Gives a node an inventory, or NULL, and frees its old one. On the meta_wq, or in an assembly. */
@@ -273,15 +326,30 @@ static u64 word_at(const struct dstb_inventory *inventory, u32 sector, u32 word)
 	       (u64)(i + 1 < inventory->nr ? inventory->pieces[i + 1] : 0) << 32;
 }
 
+static u64 stamp_of(const struct dstb_inventory *inventory, const struct dstb_geometry *geo,
+		    u32 sector)
+{
+	u64 stamp = inventory->damaged ? DST_DISK_INVENTORY_DAMAGED : 0, offset;
+	u32 i;
+
+	for (i = 0; i < inventory->nr_lost; i++) {
+		offset = (inventory->lost[i].first >> geo->shift) - extent_at(sector, 0);
+		if (offset < 2 * WORDS)
+			stamp |= BIT_ULL(offset / 2);
+	}
+	return stamp;
+}
+
 static void encode(struct dst_disk_bits *disk, const struct dstb_inventory *inventory,
 		   const struct dstb_geometry *geo, u32 sector)
 {
+	u64 stamp = inventory && sector >= LOST_SECTORS ? stamp_of(inventory, geo, sector) : 0;
 	u64 words[WORDS];
 	u32 i;
 
 	for (i = 0; i < WORDS; i++)
 		words[i] = inventory ? word_at(inventory, sector, i) : 0;
-	dstb_disk_bits_encode(disk, number_of(geo, sector), 0, words);
+	dstb_disk_bits_encode(disk, number_of(geo, sector), stamp, words);
 }
 
 /* Writes the blocks from @first to @last durably to the nodes of @mios, until one of them fails. */

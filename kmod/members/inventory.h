@@ -33,6 +33,7 @@ struct dstb_inventory {
 
 int dstb_inventory_read(struct dstb_node *node, const struct dstb_super *theirs,
 			struct dstb_inventory **result);
+void dstb_inventory_mend(struct dstb_node *node, const struct dstb_super *theirs);
 void dstb_inventory_set(struct dstb_node *node, struct dstb_inventory *inventory);
 u32 dstb_inventory_pieces(const struct dstb_node *node, u32 extent);
 bool dstb_inventory_never_got(const struct dstb_node *node, u32 extent, u32 pieces);

@@ -198,14 +198,17 @@ struct dst_disk_bits {
 
 /*
  * An inventory says what the slots of this disk have, while it is not in sync. It has blocks
- * of 8 struct dst_disk_bits. Their stamp is 0, and their index counts from DST_DISK_BITMAP_SECTOR.
+ * of 8 struct dst_disk_bits. Their index counts from DST_DISK_BITMAP_SECTOR.
  * The first blocks have pairs of words: dst_disk_lost.first and .sectors of what the disk lacks.
  * The others have 32 bits for each extent, least significant first: the pieces that it has.
+ * In their stamp, bit n says that the extents of word n may have such pairs.
  *
  * It follows the room for the map. With DST_DISK_META_SECTORS, it ends where the map begins.
  */
 #define DST_DISK_INVENTORY_LOST	7	/* blocks with such pairs */
 #define DST_DISK_INVENTORY_EXTENTS (8 * 2 * DST_DISK_BITS_WORDS)	/* in one block */
+/* In such a stamp: an earlier inventory was damaged, so the disk may lack data of any age. */
+#define DST_DISK_INVENTORY_DAMAGED (1ULL << 63)
 
 /**
  * struct dst_disk_scrub - the result of the scrubs so far. All zero: there was none
