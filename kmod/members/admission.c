@@ -55,6 +55,17 @@ static bool needs_inventory(const struct admission *a)
 	return a->label && !a->inventory && !a->node->config.witness && !dstb_node_in_sync(a->node);
 }
 
+/* A rescue may have given the node up while it waited for the meta_wq. Needs set->lock. */
+static bool is_still_welcome(const struct admission *a)
+{
+	enum dstb_verdict verdict;
+
+	if (!a->label)
+		return true;
+	verdict = dstb_core_inspect(a->node->set->core, a->node->index, a->label);
+	return verdict == DSTB_VERDICT_VALID || verdict == DSTB_VERDICT_INVALID;
+}
+
 static void link_up(void *arg)
 {
 	struct admission *a = arg;
@@ -69,7 +80,7 @@ static void link_up(void *arg)
 	dstb_store_drain(node);
 	spin_lock_irq(&set->lock);
 	up = dstb_life_is_returning(node) && !dstb_endpoint_is_breaking(node->ep) &&
-	     !needs_inventory(a) &&
+	     !needs_inventory(a) && is_still_welcome(a) &&
 	     dstb_core_link_up(set->core, node->index, a->label, doubt);
 	if (up)
 		dstb_trail_link_up(node);

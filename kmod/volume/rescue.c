@@ -270,6 +270,7 @@ static int give_up(struct job *job)
 		return -ENOMEM;
 	if (!dstb_commit(members) || !prepare_shards(job))
 		return report_no_commit(job);
+	dstb_fault_wait(&set->faults, &set->faults.rescue_ms);
 	scoped_guard(spinlock_irq, &set->lock) {
 		if (!is_as_planned(job))
 			return report_change(job);
