@@ -308,7 +308,8 @@ static inline bool dstb_core_resume(struct dstb_core *core)
  * @left:	extents of which some copy is left
  * @old:	those of them that have data, and only a stale copy
  * @lost:	extents that have data, and no copy
- * @pieces:	with parity: the pieces that these lose
+ * @pieces:	with parity, the pieces that these lose. With copies, the pieces that some stale
+ *		copy has, and the best one of its extent lacks
  * @journal:	with parity: the journal can't be replayed any more
  * @absent:	for each member, whether it is given up
  */

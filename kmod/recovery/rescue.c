@@ -6,7 +6,7 @@
  */
 #include "recovery/core.h"
 
-enum kind { INVALID = 1, INCONSISTENT, WHOLE };
+enum kind { ANY, INVALID, INCONSISTENT, NEW, WHOLE };
 
 /* Returns true if member @i holds data, and is given up. */
 static bool is_absent(const struct dstb_core *core, u32 i)
@@ -14,16 +14,17 @@ static bool is_absent(const struct dstb_core *core, u32 i)
 	return !core->members[i].link && !dstb_record_is_witness(&core->record, i);
 }
 
-/* The best copy is whole first, and then the newest. An invalid or new disk is the last resort. */
+/*
+ * The order of the members: whole ones first, and then the newest. A new disk comes before an old
+ * one that is not whole. So the old one can stay where the new one is better: may_stay().
+ */
 static u64 quality(const struct dstb_core *core, const struct dstb_remains *remains, u32 i)
 {
 	const struct dstb_member *m = &core->members[i];
-	u64 kind = m->doubt == DSTB_DOUBT_INVALID ? INVALID :
+	u64 kind = remains->blank[i] ? NEW : m->doubt == DSTB_DOUBT_INVALID ? INVALID :
 		   m->marks & DSTB_MARK_INCONSISTENT ? INCONSISTENT : WHOLE;
 
-	if (!m->link)
-		return 0;
-	return remains->blank[i] ?: kind << 32 | (remains->outdated[i] ?: ~0U);
+	return m->link ? kind << 32 | (remains->blank[i] ?: remains->outdated[i] ?: ~0U) : 0;
 }
 
 /* Returns the pieces of an extent in which the slot of a stale holder has data of the volume. */
@@ -35,18 +36,19 @@ static u32 pieces_of(const struct dstb_core *core, const struct dstb_remains *re
 	return remains->pieces ? remains->pieces(remains, i, extent) : ~0U;
 }
 
-/* Returns the pieces of an extent that those holders have which are there, and are not new. */
-static u32 old_pieces(const struct dstb_core *core, const struct dstb_remains *remains, u32 extent,
-		      const struct dstb_extent *entry)
+/* Returns the pieces of an extent that its holders of one kind have together. */
+static u32 pieces_of_all(const struct dstb_core *core, const struct dstb_remains *remains,
+			 u32 extent, const struct dstb_extent *entry, enum kind kind)
 {
 	u32 pieces = 0, i, k;
 
 	for (k = 0; k < entry->nr; k++) {
 		i = dstb_slot_node(entry->slots[k]);
-		if (core->members[i].link && !remains->blank[i])
+		if (core->members[i].link &&
+		    (kind == ANY || quality(core, remains, i) >> 32 == kind))
 			pieces |= pieces_of(core, remains, i, extent);
 	}
-	return pieces;
+	return pieces & entry->written;
 }
 
 /*
@@ -63,13 +65,13 @@ static u64 merit(const struct dstb_core *core, const struct dstb_remains *remain
 	if (!overall || kind == WHOLE)
 		return overall ? overall | 1ULL << 63 : 0;
 	has = pieces_of(core, remains, i, extent);
-	if (has && remains->blank[i] && old_pieces(core, remains, extent, entry) & ~has)
+	if (has && kind == NEW && pieces_of_all(core, remains, extent, entry, INCONSISTENT) & ~has)
 		has = 0;
 	pieces = dstb_count_pieces(has);
 	if (pieces && core->members[i].doubt != DSTB_DOUBT_INVALID)
 		time = remains->outdated[i] ?: ~0U;
-	/* A new disk has got its pieces after that time. */
-	return pieces << 36 | time << 4 | (pieces && remains->blank[i] ? WHOLE + 1 : kind + 1);
+	/* A new disk has got its pieces after that time. Without any, it is the last resort. */
+	return pieces << 36 | time << 4 | (pieces || kind != NEW ? kind + 1 : 1);
 }
 
 /* Returns the position of the holder whose copy an extent keeps, or entry->nr if none is there. */
@@ -109,7 +111,7 @@ static bool is_lost(const struct dstb_core *core, const struct dstb_remains *rem
 		return best == entry->nr && entry->written;
 	i = dstb_slot_node(entry->slots[best]);
 	return remains->blank[i] && entry->written & ~pieces_of(core, remains, i, extent) &&
-	       !old_pieces(core, remains, extent, entry);
+	       !pieces_of_all(core, remains, extent, entry, INCONSISTENT);
 }
 
 /**
@@ -129,6 +131,18 @@ u32 dstb_core_fallback(const struct dstb_core *core, const struct dstb_remains *
 	dstb_map_get(core->map, extent, &entry);
 	best = find_best(core, remains, extent, &entry, &fresh);
 	return best < entry.nr && !fresh ? dstb_slot_node(entry.slots[best]) : DSTB_ANY_NODE;
+}
+
+/* Returns the pieces of an extent that only other stale copies than its best one have. */
+static u32 dropped_pieces(const struct dstb_core *core, const struct dstb_remains *remains,
+			  u32 extent, const struct dstb_extent *entry)
+{
+	u32 best = dstb_core_fallback(core, remains, extent);
+
+	if (best == DSTB_ANY_NODE)
+		return 0;
+	return pieces_of_all(core, remains, extent, entry, ANY) &
+	       ~pieces_of(core, remains, best, extent);
 }
 
 /**
@@ -159,6 +173,7 @@ void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_r
 			toll->left++;
 			toll->old += !fresh && entry.written;
 		}
+		toll->pieces += dstb_count_pieces(dropped_pieces(core, remains, extent, &entry));
 		if (remains->pause)
 			remains->pause(remains, extent);
 	}
