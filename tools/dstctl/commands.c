@@ -578,7 +578,7 @@ const struct command all_commands[] = {
 	{ "node", "probe", "DEV", 1, 1, "show to which volume a disk belongs", node_probe_options,
 	  node_probe },
 	{ "node", "salvage", "DEV... FILE", 2, -1,
-	  "copy what the disks of a volume with parity have into an image of that volume",
+	  "copy what the disks of a volume have into an image of that volume",
 	  no_options, node_salvage },
 	{ "node", "clone", "DEV", 1, 1, "make the snapshot of a disk a node of a new volume",
 	  node_clone_options, node_clone },

@@ -2,6 +2,7 @@
 /*
  * dstctl node salvage: with too few shards, a volume can't start, and a rescue gives its extents
  * up. But each disk still has its own chunks of data. This copies them into an image of the volume.
+ * It also puts unfinished copies together, of which a rescue keeps only one for each extent.
  *
  * It only reads the disks, and works without the kernel module. The volume may run: a stop would
  * lose the writes that wait in its memory, and with them the parity of their stripes.
@@ -41,17 +42,20 @@ struct salvage {
 	uint64_t unreadable;
 };
 
-/* Gets a bit for each sector of a chunk that has an erasure, and is not kept by this disk. */
+/* Gets a bit for each sector of a chunk that is lost or erased, and is not kept by this disk. */
 static void find_erased(const struct dstb_super *super, u64 address, u32 shard,
 			u64 erased[static DST_DISK_CHUNK / DST_DISK_LOST_SECTORS])
 {
 	const struct dstb_super_lost *lost;
 	u32 own = (u32)super->label.id & ~DST_DISK_KEPT_MASK, i, k;
+	u64 first;
 
 	for (i = 0; i < DST_DISK_CHUNK / DST_DISK_LOST_SECTORS; i++) {
+		first = address + i * DST_DISK_LOST_SECTORS;
 		erased[i] = 0;
 		for (lost = super->lost; lost < super->lost + super->nr_lost; lost++) {
-			if (lost->first != dstb_erasure(address + i * DST_DISK_LOST_SECTORS, shard))
+			if (lost->first !=
+			    (dstb_has_parity(&super->geo) ? dstb_erasure(first, shard) : first))
 				continue;
 			erased[i] = lost->sectors;
 			for (k = 0; k < DST_DISK_KEEPERS; k++)
@@ -73,21 +77,26 @@ static bool copy_chunk(struct salvage *s, u64 sector, u64 address, u32 shard)
 {
 	const struct dstb_geometry *geo = &s->image.map.geo;
 	u64 erased[DST_DISK_CHUNK / DST_DISK_LOST_SECTORS];
-	u64 first = dstb_sector_in(geo, address, shard);
 	bool whole = read_sectors(s, sector, 0, DST_DISK_CHUNK);
+	u32 step = MIN(DST_DISK_STRIPE, geo->chunk ?: DST_DISK_STRIPE), at;
 	ssize_t bytes;
-	u32 at;
+	u64 to;
 
 	find_erased(&s->image.super, address, shard, erased);
-	for (at = 0; at < DST_DISK_CHUNK && first + at < geo->capacity; at += DST_DISK_STRIPE) {
-		bytes = (ssize_t)MIN(DST_DISK_STRIPE, geo->capacity - first - at) * SECTOR;
-		if (erased[at / DST_DISK_LOST_SECTORS] >> at % DST_DISK_LOST_SECTORS & 1 ||
-		    !(whole || read_sectors(s, sector, at, DST_DISK_STRIPE))) {
+	for (at = 0; at < DST_DISK_CHUNK; at += step) {
+		to = dstb_has_parity(geo) ? dstb_sector_in(geo, address + at, shard) :
+					    dstb_sector_of(geo, address + at);
+		if (to >= geo->capacity)
+			break;
+		bytes = (ssize_t)MIN(step, geo->capacity - to) * SECTOR;
+		if (erased[at / DST_DISK_LOST_SECTORS] >> at % DST_DISK_LOST_SECTORS &
+		    ((1U << step) - 1) ||
+		    !(whole || read_sectors(s, sector, at, step))) {
 			s->unreadable += (uint64_t)bytes;
 			continue;
 		}
 		if (pwrite(s->file, (char *)s->chunk + at * SECTOR, (size_t)bytes,
-			   (off_t)(first + at) * SECTOR) != bytes)
+			   (off_t)to * SECTOR) != bytes)
 			return false;
 		s->copied += (uint64_t)bytes;
 	}
@@ -103,7 +112,7 @@ static bool copy_extent(struct salvage *s, u32 extent)
 
 	dstb_map_get(map, extent, &entry);
 	i = dstb_extent_find(&entry, s->image.super.index);
-	if (i == entry.nr || entry.shards[i] >= map->geo.data)
+	if (i == entry.nr || (dstb_has_parity(&map->geo) && entry.shards[i] >= map->geo.data))
 		return true;
 	for (at = 0; at < dstb_extent_sectors(&map->geo, 1); at += DST_DISK_CHUNK)
 		if (dstb_map_has_data(map, base + at) &&
@@ -121,13 +130,12 @@ static int open_disk(struct salvage *s, const char *path)
 	if (disk_read_super(path, super) != DSTB_DISK_VALID)
 		return check_not_newer(path) ?:
 		       refuse("'%s' is not a node, or its superblock can't be read", path);
-	if (!dstb_has_parity(&super->geo))
-		return refuse("volume %s has copies. 'dstctl volume assemble' with --rescue %s",
-			      super->name, "keeps all that its disks have");
 	if (dstb_record_is_witness(&super->label.record, super->index))
 		return refuse("'%s' is a witness, and has no data. Leave it out", path);
 	if (disk_read_map(path, super, &s->image.map) < 0 || !disk_read_own_losses(path, super))
 		return refuse("the extent map of '%s' can't be read. Leave it out", path);
+	if (!dstb_has_parity(&super->geo) && !disk_limit_map(path, super, &s->image.map))
+		return refuse("out of memory");
 	s->disk = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
 	return s->disk < 0 ? refuse("can't open '%s': %s", path, strerror(errno)) : 0;
 }
@@ -141,7 +149,8 @@ static void judge_disk(struct salvage *s, const struct dstb_record *latest)
 	s->current = i < latest->nr && dstb_record_in_sync(latest, i) && dstb_label_is_whole(label);
 	if (!s->current)
 		warn("warning: '%s' is not in sync, so its chunks may be %s. %s", s->path,
-		     dstb_label_is_whole(label) ? "old" : "old, or garbage",
+		     dstb_label_is_whole(label) || !dstb_has_parity(&s->image.super.geo) ?
+		     "old" : "old, or garbage",
 		     "They count only where no other disk has any");
 }
 
@@ -149,11 +158,14 @@ static void judge_disk(struct salvage *s, const struct dstb_record *latest)
 static int compare_trust(const void *x, const void *y)
 {
 	const struct salvage *a = x, *b = y;
-	const struct dstb_label *p = &a->image.super.label, *q = &b->image.super.label;
+	const struct dstb_super *m = &a->image.super, *n = &b->image.super;
+	const struct dstb_label *p = &m->label, *q = &n->label;
 
+	/* All that a new disk has was current when it got it. */
 	return a->current - b->current ?: dstb_label_is_whole(p) - dstb_label_is_whole(q) ?:
 	       dstb_gen_before(q->record.gen, p->record.gen) -
-	       dstb_gen_before(p->record.gen, q->record.gen);
+	       dstb_gen_before(p->record.gen, q->record.gen) ?:
+	       m->nodes[m->index].blank - n->nodes[n->index].blank;
 }
 
 static int open_disks(struct salvage *all, int nr, char *const *paths)

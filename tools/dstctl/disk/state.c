@@ -125,3 +125,32 @@ bool disk_read_own_losses(const char *path, struct dstb_super *super)
 	free(area);
 	return ok;
 }
+
+/*
+ * A disk in a resync has the latest map long before its data. This makes the pieces unwritten in
+ * its own @map that the inventory does not list. Returns false without memory.
+ */
+bool disk_limit_map(const char *path, const struct dstb_super *super, struct dstb_map *map)
+{
+	u32 first = dstb_geometry_inventory_sector(&super->geo) + LOSS_SECTORS, extent, sector, at;
+	struct dst_disk_bits *block = aligned_alloc(4096, 8 * sizeof(*block));
+	u64 words[DST_DISK_BITS_WORDS];
+	struct dstb_extent entry;
+	bool read = false, valid = false;
+
+	for (extent = 0; block && extent < map->geo.nr_extents; extent++) {
+		sector = first + extent / (2 * DST_DISK_BITS_WORDS);
+		at = extent % (2 * DST_DISK_BITS_WORDS);
+		if (super->inventory && !(extent % DST_DISK_INVENTORY_EXTENTS))
+			read = disk_read(path, block, 8 * sizeof(*block), sector * 512L);
+		if (!at)
+			valid = read && dstb_disk_bits_decode(&block[(sector - first) % 8],
+							      sector - DST_DISK_BITMAP_SECTOR, words);
+		dstb_map_get(map, extent, &entry);
+		if (super->inventory || super->nodes[super->index].blank)
+			entry.written &= valid ? (u32)(words[at / 2] >> at % 2 * 32) : 0;
+		dstb_map_set(map, extent, &entry);
+	}
+	free(block);
+	return extent == map->geo.nr_extents;
+}
