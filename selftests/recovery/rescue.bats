@@ -6,11 +6,10 @@ load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
+load ../lib/rescue
 
 # Healing waits for its passes.
 export BATS_TEST_TIMEOUT=400
-# Where the inventory of a small disk lists the pieces of the first extents, in sectors from its data.
-INVENTORY_OF_EXTENTS=-512
 
 # over NUMBER POLICY [OPTION...]: v has 12 MiB with $old, on so many disks that can fail. ${on[E]} are the holders of extent E
 over() {
@@ -32,10 +31,6 @@ spread() {
 	for i in "${!on[@]}"; do [ "${on[i]}" != "$x$y" ] || shared+=("$i"); done
 	for i in {0..4}; do [[ $x$y == *$i* ]] || others+=("${disks[i]}"); done
 }
-dies() { for node; do dm_fail "n$node"; done; }
-# toll [ARGUMENT...]: prints the absent nodes, the old MiB and the lost MiB of a rescue
-toll() { dstctl volume assemble v --rescue --json "$@" | jq -c '[.absent, .old / 1048576, .lost / 1048576]'; }
-would_cost() { [ "$(toll --dry-run)" = "$1" ]; }
 # forgets EXTENT...: $old has zeroes there
 forgets() { for extent; do dd if=/dev/zero of="$old" bs=1M seek="$extent" count=1 conv=notrunc status=none; done; }
 # only_lost EXTENT...: requests for these fail, and all others have the data of $old
@@ -294,8 +289,6 @@ crowded() {
 	got "$new" /dev/dst/v
 }
 
-# junk NAME: prints a disk that has been used before
-junk() { dd if=/dev/urandom of="$(disk "$1" 17)" bs=1M count=17 oflag=direct status=none && echo "/dev/$1"; }
 # half_replaced: node 1 of a pair is a used disk that has got a part of its data, when node 0 dies. $gone are the other extents
 half_replaced() {
 	over 2 mirror
@@ -468,61 +461,6 @@ is_mixed() {
 	cmp -n 8M "$old" /dev/dst/v
 }
 
-# part FILE MIB...: writes these MiB of the file to v
-part() { for n in "${@:2}"; do dd if="$1" of=/dev/dst/v bs=1M skip="$n" seek="$n" count=1 oflag=direct status=none; done; }
-# both_unfinished MIB: v is one extent, of which MiB 0, 1 and 3 are written. Node 1 has only that one of $old, and has begun a
-# resync. A new disk has got MiB 0 and 1 of $new, when node 0 dies
-both_unfinished() {
-	policies mirror
-	unwritten=1 volume v --size 4M --max-size 4T --grace 1 --policy mirror "$(dm_linear n0 "$(disk d0 80)")" "$(disk d1 80)" "$(disk d2 80)" \
-		--witness "$(disk w 2)"
-	patterns 4
-	part "$old" "$1"
-	dstctl node suspend v 1
-	dstctl node suspend v 2
-	part "$new" 0 1 3
-	dstctl volume set v --resync-limit 64K
-	dstctl node replace v 2 "$(disk a 80)" --overwrite
-	sleep 20
-	dstctl node resume v 1
-	sleep 6
-	node_is v 1 state syncing
-	dies 0
-	sleep 60
-}
-# heals_with FILE MIB...: v has these MiB of the file and else zeroes, also after the resync
-heals_with() {
-	local image=$BATS_TEST_TMPDIR/image
-	truncate -s 4M "$image"
-	for n in "${@:2}"; do dd if="$1" of="$image" bs=1M skip="$n" seek="$n" count=1 conv=notrunc status=none; done
-	got "$image" /dev/dst/v
-	dstctl volume set v --resync-limit none
-	dstctl node remove v 0
-	in_sync v 200
-	dstctl volume scrub v --wait
-	got "$image" /dev/dst/v
-}
-
-@test "a new disk with more of an extent does not push out the piece of an old one, in a running volume" {
-	both_unfinished 3
-	equal toll "$(toll --dry-run)" "[[0],4,0]"
-	equal toll "$(toll)" "[[0],4,0]"
-	heals_with "$old" 3
-}
-
-@test "a new disk with more of an extent does not push out the piece of an old one, after a crash" {
-	both_unfinished 3
-	dstctl volume stop v --force
-	again v /dev/a /dev/d1 /dev/w --rescue
-	heals_with "$old" 3
-}
-
-@test "a new disk that has all pieces of an old one takes the extent, which is not lost" {
-	both_unfinished 0
-	equal toll "$(toll)" "[[0],4,0]"
-	heals_with "$new" 0 1
-}
-
 # rewritten: node 1 of a pair is a used disk that never got sector 2051, which was lost. It was away when that was written again
 rewritten() {
 	over 2 mirror
@@ -559,6 +497,19 @@ is_lost_again() {
 	dstctl volume stop v --force
 	again v /dev/a --degraded
 	is_lost_again
+}
+
+@test "an extent with a sector that its copy lacks is lost if the inventory can't say which" {
+	rewritten
+	dstctl volume set v --resync pause
+	dstctl node resume v 1
+	sleep 10
+	dstctl volume stop v --force
+	spoil /dev/a $((INVENTORY_OF_EXTENTS - 55))
+	equal "toll, with damage after the end of the list" "$(toll /dev/a --dry-run)" "[[0],12,0]"
+	spoil /dev/a $((INVENTORY_OF_EXTENTS - 56))
+	again v /dev/a --rescue
+	only_lost 0 1
 }
 
 @test "a rescue prefers a copy in a resync to a new disk" {
