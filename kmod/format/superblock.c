@@ -836,6 +836,19 @@ void dstb_disk_bits_encode(struct dst_disk_bits *disk, u32 index, u64 stamp, con
 }
 
 /**
+ * dstb_inventory_unknown() - find the words of an inventory's pieces that do not count
+ * @disk:	a sector with pieces, which is not damaged
+ * @has_losses:	the inventory's list of lost sectors could be read
+ *
+ * Context: any.
+ * Return: a bit for each such word, and DST_DISK_INVENTORY_DAMAGED if the sector says so.
+ */
+u64 dstb_inventory_unknown(const struct dst_disk_bits *disk, bool has_losses)
+{
+	return le64_to_cpu(disk->stamp) & (has_losses ? DST_DISK_INVENTORY_DAMAGED : ~0ULL);
+}
+
+/**
  * dstb_disk_bits_decode() - decode a sector of the bitmap
  * @disk:	the sector from the disk
  * @index:	the number that the sector must have

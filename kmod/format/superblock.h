@@ -138,6 +138,7 @@ u64 dstb_disk_id(const u8 *uuid);
 
 u32 dstb_disk_regions(const struct dstb_geometry *geo);
 void dstb_disk_bits_encode(struct dst_disk_bits *disk, u32 index, u64 stamp, const u64 *words);
+u64 dstb_inventory_unknown(const struct dst_disk_bits *disk, bool has_losses);
 bool dstb_disk_bits_decode(const struct dst_disk_bits *disk, u32 index, u64 *words);
 
 #endif /* _DSTB_DISK_H */

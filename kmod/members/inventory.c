@@ -7,6 +7,7 @@
  * Such a disk stores the latest records long before it has their data. So it first stores an
  * inventory of its own, which then follows its resync. An inventory may lag, but never leads.
  */
+#include <linux/delay.h>
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
@@ -15,6 +16,7 @@
 
 #define PROGRESS	(5 * HZ)	/* between two searches for what a resync has brought */
 #define SEARCH		262144U		/* extents in one search. Requests may wait for it */
+#define MAP_TRIES	5		/* a second apart */
 #define BATCH		(DSTB_SUPER_BUF_SECTORS / BLOCK_SECTORS)
 #define WORDS		DST_DISK_BITS_WORDS
 #define LOST_SECTORS	(DST_DISK_INVENTORY_LOST * BLOCK_SECTORS)	/* for the lost ones */
@@ -101,8 +103,7 @@ static void apply_pieces(struct dstb_inventory *inventory, const struct dstb_geo
 	u32 i;
 
 	if (dstb_disk_bits_decode(disk, number_of(geo, sector), words))
-		unknown = le64_to_cpu(disk->stamp) &
-			  (list == LIST_DAMAGED ? ~0ULL : DST_DISK_INVENTORY_DAMAGED);
+		unknown = dstb_inventory_unknown(disk, list != LIST_DAMAGED);
 	inventory->damaged |= unknown && extent_at(sector, 0) < inventory->nr;
 	for (i = 0; i < WORDS; i++) {
 		if (unknown & BIT_ULL(i))
@@ -165,13 +166,29 @@ static bool has_same_slot(struct dstb_node *node, u32 extent, u32 slot)
 	return k < entry.nr && dstb_slot_index(entry.slots[k]) == dstb_slot_index(slot);
 }
 
+/* A disk that has just returned may fail for a moment. It would count as damaged for good. */
+static int read_own_map(struct dstb_node *node, const struct dstb_super *theirs,
+			struct dstb_map *own)
+{
+	const char *why;
+	u32 tries;
+	int err;
+
+	for (tries = 1;; tries++) {
+		err = dstb_map_read(node->ep, theirs, theirs->map_side, own, &why);
+		if (!err || err == -EUCLEAN || err == -ENOLINK || err == -ENOMEM ||
+		    tries == MAP_TRIES)
+			return err;
+		msleep(MSEC_PER_SEC);
+	}
+}
+
 /* Takes away what is unwritten by the map of the disk itself. */
 static int apply_map(struct dstb_inventory *inventory, struct dstb_node *node,
 		     const struct dstb_super *theirs)
 {
 	struct dstb_map *own __free(kvfree) = kvzalloc(sizeof(*own), GFP_KERNEL);
 	struct dstb_extent entry;
-	const char *why;
 	u32 extent, k;
 	int err;
 
@@ -179,7 +196,7 @@ static int apply_map(struct dstb_inventory *inventory, struct dstb_node *node,
 		return -ENOMEM;
 	own->geo = theirs->geo;
 	own->entries = dstb_map_alloc(&own->geo);
-	err = own->entries ? dstb_map_read(node->ep, theirs, theirs->map_side, own, &why) : -ENOMEM;
+	err = own->entries ? read_own_map(node, theirs, own) : -ENOMEM;
 	for (extent = 0; !err && extent < inventory->nr; extent++) {
 		dstb_map_get(own, extent, &entry);
 		k = dstb_extent_find(&entry, theirs->index);
