@@ -28,6 +28,19 @@ static u64 sectors_of(const struct dstb_geometry *geo, u32 extents)
 	return min(dstb_extent_sectors(geo, extents), geo->capacity);
 }
 
+/* The slots of a stale disk may still have extents that were moved away without it. */
+static bool may_have_former_extents(const struct dstb_core *core)
+{
+	u32 i;
+
+	for (i = 0; i < core->record.nr; i++)
+		if (core->members[i].link && core->members[i].data != DSTB_DATA_IN_SYNC &&
+		    !dstb_record_is_witness(&core->record, i) &&
+		    core->map->used[i] < core->map->geo.nr_extents)
+			return true;
+	return false;
+}
+
 /* Finds out what dstb_core_rescue() would do to @core, after dstb_survey_begin(). */
 void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *core)
 {
@@ -42,6 +55,8 @@ void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *co
 		rescue->absent[n / BITS_PER_BYTE] |= rescue->toll.absent[i] << n % BITS_PER_BYTE;
 	}
 	rescue->forks = core->forced;
+	rescue->drops = rescue->toll.pieces ||
+			((rescue->toll.old || rescue->toll.lost) && may_have_former_extents(core));
 	rescue->old = sectors_of(geo, rescue->toll.old);
 	rescue->lost = sectors_of(geo, rescue->toll.lost);
 	if (dstb_has_parity(geo))
@@ -52,9 +67,9 @@ void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *co
 /* The command succeeds, so its message is a warning. */
 void dstb_rescue_warn(const struct dstb_rescue *rescue, struct dstb_errmsg *errmsg)
 {
-	if (rescue->dry_run && rescue->toll.pieces)
+	if (rescue->dry_run && rescue->drops)
 		dstb_set_error_msg(errmsg,
-				   "the disks that are left may still have chunks of the data that a rescue loses [salvage]");
+				   "the disks that are left may have data that a rescue does not keep [salvage]");
 }
 
 static void log_rescue(const struct dstb_rescue *rescue, const struct dstb_volume *vol)

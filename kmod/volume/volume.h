@@ -66,6 +66,7 @@ struct dstb_survey {
  * @has_absent:	in: @absent is the result of a dry run. Other nodes must not be given up
  * @absent:	a bit for the number of each node that is given up
  * @forks:	the nodes that stay are no quorum
+ * @drops:	they may have data that the volume does not keep
  * @toll:	in extents
  * @old:	sectors of the extents that go back to a stale copy
  * @lost:	sectors of those that have no copy left
@@ -76,6 +77,7 @@ struct dstb_rescue {
 	bool has_absent;
 	u8 absent[DSTB_MAX_NODES / BITS_PER_BYTE];
 	bool forks;
+	bool drops;
 	struct dstb_toll toll;
 	u64 old;
 	u64 lost;
