@@ -159,6 +159,71 @@ salvages() {
 	cmp -i 1028K "$old" "$image"
 }
 
+@test "node salvage takes the newest version, although an older disk has stored later records" {
+	three 4
+	part "$old" 0 1 3
+	away 1
+	part "$new" 0
+	sleep 10
+	away 2
+	part "$new" 1 2
+	renew 2 a
+	sleep 26
+	dstctl volume set v --resync pause
+	dstctl node resume v 1
+	sleep 10
+	dstctl volume stop v --force
+	salvages "new old zero old" /dev/mapper/{n2,n1}
+	salvages "new new zero old" /dev/mapper/{a,n2,n1}
+}
+
+@test "node salvage prefers the heirs, and has the latest size" {
+	policies spread
+	volume v --size 8M --grace 1 --policy spread --param heal=10000 "$(disk a 17)" "$(dm_linear n1 "$(disk b 17)")" \
+		"$(dm_linear n2 "$(disk c 17)")" "$(disk d 17)" "$(disk e 17)"
+	patterns 12
+	dd if="$old" of=/dev/dst/v bs=1M count=8 oflag=direct status=none
+	save /dev/e
+	dstctl volume resize v --size 12M
+	away 0
+	put "$new" /dev/dst/v
+	dstctl volume set v --resync pause
+	sleep 10
+	dies 1 2
+	sleep 60
+	dstctl node resume v 0
+	sleep 20
+	dstctl volume stop v --force
+	dstctl node salvage "$BATS_TEST_TMPDIR/saved" /dev/{a,b,c,d,e} "$BATS_TEST_TMPDIR/image"
+	cmp "$new" "$BATS_TEST_TMPDIR/image"
+}
+
+@test "the dry run advises node salvage if healing has taken extents from a disk that is back" {
+	policies spread
+	volume v --size 12M --grace 1 --policy spread --param heal=5 "$(disk a 17)" "$(disk b 17)" "$(disk c 17)" "$(disk d 17)"
+	patterns 12
+	put "$old" /dev/dst/v
+	away 0
+	sleep 200
+	dstctl volume stop v --force
+	warns /dev/a /dev/b
+}
+
+@test "node salvage copies what a damaged inventory still lists, and says so" {
+	pair
+	put "$old" /dev/dst/v
+	away 1
+	dstctl volume set v --resync-limit 64K
+	dstctl node replace v 1 "$(junk c)" --overwrite
+	sleep 10
+	dstctl volume stop v --force
+	spoil /dev/c $((INVENTORY_OF_EXTENTS - 56)) 56
+	salvages "old zero" /dev/c
+	spoil /dev/c "$INVENTORY_OF_EXTENTS"
+	salvages "zero zero" /dev/c 2> "$BATS_TEST_TMPDIR/said"
+	grep "the inventory of '/dev/c' is damaged" "$BATS_TEST_TMPDIR/said"
+}
+
 @test "node salvage copies a stripe with small chunks" {
 	policies stripe
 	volume v --size 12M --policy stripe --param stripe=4k "$(disk a 17)" "$(disk b 17)" "$(disk c 17)"
@@ -253,4 +318,22 @@ salvages() {
 	sleep 30
 	costs "[[0],2,2]"
 	has old lost lost old zero
+}
+
+@test "a disk that can't read its map for a moment does not count as damaged" {
+	policies mirror
+	volume v --size 12M --grace 1 --policy mirror "$(dm_linear n0 "$(disk a 17)")" "$(dm_linear n1 "$(disk b 17)")"
+	patterns 12
+	put "$old" /dev/dst/v
+	away 1
+	part "$new" 1 2 3
+	dstctl volume set v --resync pause
+	dm_hole n1 /dev/b -472 472
+	dstctl node resume v 1
+	sleep 2
+	dm_heal n1 /dev/b
+	sleep 60
+	dies 0
+	sleep 30
+	costs "[[0],12,0]"
 }

@@ -25,6 +25,7 @@
  * @path:	its name
  * @image:	its metadata
  * @current:	it is in sync
+ * @recency:	with copies, of a disk that is not: higher if its data is newer
  * @chunk:	memory for DST_DISK_CHUNK sectors
  * @disk:	its descriptor
  * @file:	that of the image
@@ -35,6 +36,7 @@ struct salvage {
 	const char *path;
 	struct image image;
 	bool current;
+	uint64_t recency;
 	void *chunk;
 	int disk;
 	int file;
@@ -125,53 +127,82 @@ static bool copy_extent(struct salvage *s, u32 extent)
 static int open_disk(struct salvage *s, const char *path)
 {
 	struct dstb_super *super = &s->image.super;
+	bool has_losses;
 
 	s->path = path;
 	if (disk_read_super(path, super) != DSTB_DISK_VALID)
 		return check_not_newer(path) ?:
-		       refuse("'%s' is not a node, or its superblock can't be read", path);
+		       refuse("'%s' is not a node, or its superblock can't be read. %s", path,
+			      "Name a device of this machine");
 	if (dstb_record_is_witness(&super->label.record, super->index))
 		return refuse("'%s' is a witness, and has no data. Leave it out", path);
-	if (disk_read_map(path, super, &s->image.map) < 0 || !disk_read_own_losses(path, super))
+	if (disk_read_map(path, super, &s->image.map) < 0)
 		return refuse("the extent map of '%s' can't be read. Leave it out", path);
-	if (!dstb_has_parity(&super->geo) && !disk_limit_map(path, super, &s->image.map))
-		return refuse("out of memory");
+	has_losses = disk_read_own_losses(path, super);
+	if (dstb_has_parity(&super->geo) && !has_losses)
+		return refuse("'%s' can't say which sectors it lacks. Leave it out", path);
+	if (!dstb_has_parity(&super->geo) &&
+	    !disk_limit_map(path, super, has_losses, &s->image.map))
+		warn("warning: the inventory of '%s' is damaged. %s", path,
+		     "Only what it still lists is copied");
 	s->disk = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
 	return s->disk < 0 ? refuse("can't open '%s': %s", path, strerror(errno)) : 0;
 }
 
-/* A disk that has dropped out calls itself in sync. Only the @latest record knows better. */
-static void judge_disk(struct salvage *s, const struct dstb_record *latest)
+/* A disk in sync may miss the last record in a crash. One that lacks more was rolled back. */
+static bool is_rolled_back(struct dstb_gen own, struct dstb_gen latest)
 {
-	const struct dstb_label *label = &s->image.super.label;
-	u32 i = dstb_record_find(latest, label->id);
+	return own.term != latest.term || own.index + 1 < latest.index;
+}
 
-	s->current = i < latest->nr && dstb_record_in_sync(latest, i) && dstb_label_is_whole(label);
+/*
+ * Heirs have left after all others. A new disk has current data in all that it has got. So it is as
+ * new as the last loss of a node that it knows of, and a bit newer.
+ */
+static uint64_t find_recency(const struct dstb_super *own, const struct dstb_super *latest, u32 i)
+{
+	u32 since = latest->nodes[i].outdated, k;
+	bool blank = own->nodes[own->index].blank;
+
+	for (k = 0; blank && k < own->label.record.nr; k++)
+		since = MAX(since, own->nodes[k].outdated);
+	return (uint64_t)latest->label.record.entries[i].rank << 33 | (uint64_t)since << 1 | blank;
+}
+
+/* A disk that has dropped out calls itself in sync. Only the @latest superblock knows better. */
+static void judge_disk(struct salvage *s, const struct dstb_super *latest)
+{
+	const struct dstb_record *record = &latest->label.record;
+	const struct dstb_label *label = &s->image.super.label;
+	bool parity = dstb_has_parity(&latest->geo);
+	u32 i = dstb_record_find(record, label->id);
+
+	s->current = i < record->nr && dstb_record_in_sync(record, i) &&
+		     dstb_label_is_whole(label) && !is_rolled_back(label->record.gen, record->gen);
+	if (!parity && i < record->nr)
+		s->recency = find_recency(&s->image.super, latest, i);
 	if (!s->current)
 		warn("warning: '%s' is not in sync, so its chunks may be %s. %s", s->path,
-		     dstb_label_is_whole(label) || !dstb_has_parity(&s->image.super.geo) ?
-		     "old" : "old, or garbage",
-		     "They count only where no other disk has any");
+		     dstb_label_is_whole(label) || !parity ? "old" : "old, or garbage",
+		     "Those of a newer disk replace them");
 }
 
 /* A later disk overwrites the chunks of an earlier one. So the most trusted one comes last. */
 static int compare_trust(const void *x, const void *y)
 {
 	const struct salvage *a = x, *b = y;
-	const struct dstb_super *m = &a->image.super, *n = &b->image.super;
-	const struct dstb_label *p = &m->label, *q = &n->label;
+	const struct dstb_label *p = &a->image.super.label, *q = &b->image.super.label;
 
-	/* All that a new disk has was current when it got it. */
-	return a->current - b->current ?: dstb_label_is_whole(p) - dstb_label_is_whole(q) ?:
+	return a->current - b->current ?: (a->recency > b->recency) - (a->recency < b->recency) ?:
+	       dstb_label_is_whole(p) - dstb_label_is_whole(q) ?:
 	       dstb_gen_before(q->record.gen, p->record.gen) -
-	       dstb_gen_before(p->record.gen, q->record.gen) ?:
-	       m->nodes[m->index].blank - n->nodes[n->index].blank;
+	       dstb_gen_before(p->record.gen, q->record.gen);
 }
 
-static int open_disks(struct salvage *all, int nr, char *const *paths)
+/* @size gets the bytes of the volume. */
+static int open_disks(struct salvage *all, int nr, char *const *paths, off_t *size)
 {
-	const struct dstb_record *latest = &all->image.super.label.record;
-	const struct dstb_super *super;
+	const struct dstb_super *latest = &all->image.super, *super;
 	int status, i;
 
 	for (i = 0; i < nr; i++) {
@@ -182,9 +213,10 @@ static int open_disks(struct salvage *all, int nr, char *const *paths)
 		if (memcmp(super->volume, all->image.super.volume, sizeof(super->volume)))
 			return refuse("'%s' and '%s' belong to different volumes", paths[0],
 				      paths[i]);
-		if (dstb_gen_before(latest->gen, super->label.record.gen))
-			latest = &super->label.record;
+		if (dstb_gen_before(latest->label.record.gen, super->label.record.gen))
+			latest = super;
 	}
+	*size = (off_t)latest->geo.capacity * SECTOR;
 	for (i = 0; i < nr; i++)
 		judge_disk(&all[i], latest);
 	qsort(all, (size_t)nr, sizeof(*all), compare_trust);
@@ -258,10 +290,9 @@ static int report(const struct context *ctx, const struct salvage *all, int nr, 
 	return 0;
 }
 
-static int copy_disks(struct salvage *all, int nr, const char *path)
+static int copy_disks(struct salvage *all, int nr, const char *path, off_t size)
 {
 	int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600), status = 0, i;
-	off_t size = (off_t)all[nr - 1].image.map.geo.capacity * SECTOR;
 
 	if (file < 0)
 		return refuse("can't make '%s': %s. The last argument must name a new file", path,
@@ -281,14 +312,15 @@ int node_salvage(struct context *ctx)
 	void *chunk = aligned_alloc(4096, DST_DISK_CHUNK * SECTOR);
 	int nr = ctx->nargs - 1, status, i;
 	struct salvage *all = calloc((size_t)nr, sizeof(*all));
+	off_t size = 0;
 
 	for (i = 0; all && i < nr; i++) {
 		all[i].disk = -1;
 		all[i].chunk = chunk;
 	}
 	status = !all || !chunk ? refuse("out of memory") :
-		 open_disks(all, nr, ctx->args) ?: copy_disks(all, nr, ctx->args[nr]) ?:
-		 report(ctx, all, nr, ctx->args[nr]);
+		 open_disks(all, nr, ctx->args, &size) ?:
+		 copy_disks(all, nr, ctx->args[nr], size) ?: report(ctx, all, nr, ctx->args[nr]);
 	for (i = 0; all && i < nr; i++) {
 		if (all[i].disk >= 0)
 			close(all[i].disk);

@@ -2,6 +2,7 @@
 /*
  * What a disk, or an atomic snapshot of it, says about its own data.
  */
+#include <stdalign.h>
 #include <stdlib.h>
 
 #include "disk/disk.h"
@@ -102,55 +103,83 @@ static bool add_loss(struct dstb_super *super, u64 first, u64 sectors)
 	return true;
 }
 
+/**
+ * struct reader - reads the sectors of an inventory in their order
+ * @block:	the one that has the next sector
+ * @path:	the disk
+ * @geo:	of its volume
+ * @readable:	@block could be read
+ */
+struct reader {
+	alignas(4096) struct dst_disk_bits block[8];
+	const char *path;
+	const struct dstb_geometry *geo;
+	bool readable;
+};
+
+/* Decodes sector @nr of the inventory. Returns it, or NULL if it is damaged. */
+static const struct dst_disk_bits *read_sector(struct reader *reader, u32 nr, u64 *words)
+{
+	u32 sector = dstb_geometry_inventory_sector(reader->geo) + nr;
+
+	if (!(nr % 8))
+		reader->readable = disk_read(reader->path, reader->block, sizeof(reader->block),
+					     sector * 512L);
+	if (!reader->readable ||
+	    !dstb_disk_bits_decode(&reader->block[nr % 8], sector - DST_DISK_BITMAP_SECTOR, words))
+		return NULL;
+	return &reader->block[nr % 8];
+}
+
 /*
  * An outdated disk stores records that no longer list a lost sector, without having its new data.
  * This adds such sectors to @super, from the inventory. Returns false if it can't.
  */
 bool disk_read_own_losses(const char *path, struct dstb_super *super)
 {
-	u32 first = dstb_geometry_inventory_sector(&super->geo), i, k;
+	struct reader reader = { .path = path, .geo = &super->geo };
 	u64 words[DST_DISK_BITS_WORDS];
-	struct dst_disk_bits *area;
-	bool ok;
+	u32 i, k;
 
-	if (!super->inventory)
-		return true;
-	area = aligned_alloc(4096, LOSS_SECTORS * sizeof(*area));
-	ok = area && disk_read(path, area, LOSS_SECTORS * sizeof(*area), first * 512L);
-	for (i = 0; ok && i < LOSS_SECTORS; i++) {
-		ok = dstb_disk_bits_decode(&area[i], first + i - DST_DISK_BITMAP_SECTOR, words);
-		for (k = 0; ok && k < DST_DISK_BITS_WORDS; k += 2)
-			ok = add_loss(super, words[k], words[k + 1]);
+	for (i = 0; super->inventory && i < LOSS_SECTORS; i++) {
+		if (!read_sector(&reader, i, words))
+			return false;
+		for (k = 0; k < DST_DISK_BITS_WORDS; k += 2)
+			if (!add_loss(super, words[k], words[k + 1]))
+				return false;
+		if (!words[DST_DISK_BITS_WORDS - 1])
+			break;
 	}
-	free(area);
-	return ok;
+	return true;
 }
 
 /*
  * A disk in a resync has the latest map long before its data. This makes the pieces unwritten in
- * its own @map that the inventory does not list. Returns false without memory.
+ * its own @map that the inventory does not list. Without @has_losses, those of extents with lost
+ * sectors go, too. Returns false if the inventory is damaged, or once was.
  */
-bool disk_limit_map(const char *path, const struct dstb_super *super, struct dstb_map *map)
+bool disk_limit_map(const char *path, const struct dstb_super *super, bool has_losses,
+		    struct dstb_map *map)
 {
-	u32 first = dstb_geometry_inventory_sector(&super->geo) + LOSS_SECTORS, extent, sector, at;
-	struct dst_disk_bits *block = aligned_alloc(4096, 8 * sizeof(*block));
-	u64 words[DST_DISK_BITS_WORDS];
+	struct reader reader = { .path = path, .geo = &super->geo };
+	u64 words[DST_DISK_BITS_WORDS] = { 0 }, unknown = 0;
+	u32 per_sector = 2 * DST_DISK_BITS_WORDS, extent, at;
+	const struct dst_disk_bits *sector;
 	struct dstb_extent entry;
-	bool read = false, valid = false;
+	bool intact = true;
 
-	for (extent = 0; block && extent < map->geo.nr_extents; extent++) {
-		sector = first + extent / (2 * DST_DISK_BITS_WORDS);
-		at = extent % (2 * DST_DISK_BITS_WORDS);
-		if (super->inventory && !(extent % DST_DISK_INVENTORY_EXTENTS))
-			read = disk_read(path, block, 8 * sizeof(*block), sector * 512L);
-		if (!at)
-			valid = read && dstb_disk_bits_decode(&block[(sector - first) % 8],
-							      sector - DST_DISK_BITMAP_SECTOR, words);
+	if (!super->inventory && !super->nodes[super->index].blank)
+		return true;
+	for (extent = 0; extent < map->geo.nr_extents; extent++) {
+		at = extent % per_sector;
+		if (!at && super->inventory) {
+			sector = read_sector(&reader, LOSS_SECTORS + extent / per_sector, words);
+			unknown = sector ? dstb_inventory_unknown(sector, has_losses) : ~0ULL;
+			intact &= !unknown;
+		}
 		dstb_map_get(map, extent, &entry);
-		if (super->inventory || super->nodes[super->index].blank)
-			entry.written &= valid ? (u32)(words[at / 2] >> at % 2 * 32) : 0;
+		entry.written &= unknown >> at / 2 & 1 ? 0 : (u32)(words[at / 2] >> at % 2 * 32);
 		dstb_map_set(map, extent, &entry);
 	}
-	free(block);
-	return extent == map->geo.nr_extents;
+	return intact;
 }
