@@ -96,18 +96,34 @@ bool dstb_description_differs(const struct dstb_members *members)
 	return hash_description(members) != members->said.hash;
 }
 
+/* A rescue takes the copy that has left last. So no two records give the same second for that. */
+static u32 time_of_leaving(const struct dstb_members *members)
+{
+	u32 now = ktime_get_real_seconds(), time = now, since, i;
+
+	for (i = 0; i < members->set->nr_data; i++) {
+		since = members->super->nodes[i].outdated;
+		/* A time far ahead is from a wrong clock. */
+		if (since >= time && since - now < members->set->nr_data)
+			time = since + 1;
+	}
+	return time;
+}
+
 /* Notes since when each copy is outdated. A trailing one has all writes before this record. */
 static void note_outdated(struct dstb_members *members)
 {
-	u32 i;
+	u32 leaving = time_of_leaving(members), i;
 
 	for (i = 0; i < members->set->nr_data; i++) {
 		u32 *since = &members->super->nodes[i].outdated;
 
 		if (dstb_record_in_sync(&members->set->core->record, i))
 			*since = 0;
-		else if (!*since || dstb_node_trails_whole(members->set->nodes[i]))
+		else if (dstb_node_trails_whole(members->set->nodes[i]))
 			*since = ktime_get_real_seconds();
+		else if (!*since)
+			*since = leaving;
 	}
 }
 

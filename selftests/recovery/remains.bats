@@ -234,6 +234,19 @@ salvages() {
 	cmp "$old" "$BATS_TEST_TMPDIR/image"
 }
 
+@test "of two copies that have left in the same second, the later one stays" {
+	three 4
+	part "$old" 0
+	sleep "$(date +%N | awk '{ print 1 - $1 / 1e9 }')"
+	away 1
+	part "$new" 0
+	away 2
+	part "$old" 1
+	dstctl volume stop v --force
+	costs "[[0],4,0]" /dev/mapper/n[12] /dev/w
+	has new zero
+}
+
 @test "an old snapshot does not hide that a new disk lacks a part of an extent" {
 	three 4
 	part "$old" 0
