@@ -96,7 +96,7 @@ bool dstb_description_differs(const struct dstb_members *members)
 	return hash_description(members) != members->said.hash;
 }
 
-/* A rescue takes the copy that has left last. So no two records give the same second for that. */
+/* A rescue takes the copy that has left last. So a copy that leaves now gets a later second. */
 static u32 time_of_leaving(const struct dstb_members *members)
 {
 	u32 now = ktime_get_real_seconds(), time = now, since, i;

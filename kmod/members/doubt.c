@@ -108,8 +108,9 @@ int dstb_member_refuse_last(const struct dstb_node *node, struct dstb_errmsg *er
 			return dstb_error(errmsg, -EBUSY,
 					  "node %u is the last one that has all data: node %u is an asynchronous copy [catch-up:%s]",
 					  node->number, other->number, node->set->client.name);
-	return dstb_error(errmsg, -EBUSY, "node %u is the last one that has all data",
-			  node->number);
+	return dstb_error(errmsg, -EBUSY,
+			  "node %u is the last one that has all data [status-of:%s]",
+			  node->number, node->set->client.name);
 }
 
 /**

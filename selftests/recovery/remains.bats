@@ -139,6 +139,25 @@ salvages() {
 	costs "[[0],0,8]" /dev/mapper/{a,b} /dev/w
 }
 
+@test "the dry run warns if a disk that was rolled back would push out the piece of an old one" {
+	three 4
+	stop v
+	save /dev/d2
+	again v /dev/mapper/n[012] /dev/w
+	part "$old" 3
+	stop v
+	again v /dev/mapper/n[012] /dev/w
+	away 1 2
+	part "$new" 0 1
+	roll_back /dev/d2
+	dstctl volume set v --resync-limit 64K
+	dstctl node resume v 2
+	sleep 20
+	last_moments
+	warns
+	salvages "new new zero old" /dev/mapper/n[12]
+}
+
 @test "node salvage shows no former contents of a disk, and no sector that it never got" {
 	local image=$BATS_TEST_TMPDIR/image
 	pair
