@@ -43,6 +43,7 @@ bool disks_are_in_place(const struct saved *item, const struct survey *survey);
 
 /* config_save.c */
 int write_config(const json_t *all, const char *path);
+int write_json(const json_t *json, const char *path);
 int save_exported_node(const struct context *ctx, const char *export);
 
 /* settings.c */

@@ -318,8 +318,11 @@ static int keep_former(const json_t *all, const json_t *before, const char *path
 	return err;
 }
 
-/* Writes the file atomically: after a crash it has either the old content or the new one. */
-int write_config(const json_t *all, const char *path)
+/*
+ * Writes the file atomically: after a crash it has either the old content or the new one. With
+ * @is_config, the former file is a configuration, and what it has is not lost.
+ */
+static int replace_file(const json_t *all, const char *path, bool is_config)
 {
 	char *copy = strdup(path), *folder = copy ? dirname(copy) : NULL, *new = NULL;
 	json_t *before = NULL;
@@ -331,9 +334,10 @@ int write_config(const json_t *all, const char *path)
 		free(copy);
 		return refuse("%s is not a regular file. Use '-' for the standard output", path);
 	}
-	if (st.st_size)
+	if (is_config) {
 		before = json_load_file(path, 0, NULL);
-	keep_places(all, before);
+		keep_places(all, before);
+	}
 	if (folder && !strcmp(path, CONFIG_FILE))
 		mkdir(folder, 0755);
 	if (folder && asprintf(&new, "%s.XXXXXX", path) >= 0)
@@ -344,7 +348,7 @@ int write_config(const json_t *all, const char *path)
 		err = json_dumpf(all, file, JSON_INDENT(2)) || fputc('\n', file) == EOF ||
 		      fflush(file) || fchmod(fd, 0644) || fsync(fd);
 		err |= fclose(file);
-		if (!err && st.st_size)
+		if (!err && is_config && st.st_size)
 			err = keep_former(all, before, path);
 		if (!err)
 			err = rename(new, path) || sync_folder(folder);
@@ -357,6 +361,18 @@ int write_config(const json_t *all, const char *path)
 	free(new);
 	free(copy);
 	return err ? EXIT_REFUSED : 0;
+}
+
+/* Replaces a file of policies, exports and volumes. Returns an exit status. */
+int write_config(const json_t *all, const char *path)
+{
+	return replace_file(all, path, true);
+}
+
+/* Replaces any other file with JSON. Returns an exit status. */
+int write_json(const json_t *json, const char *path)
+{
+	return replace_file(json, path, false);
 }
 
 /* Returns the node of a saved volume that was saved as a local disk, and is now at @where. */

@@ -229,7 +229,7 @@ int pool_create(struct context *ctx)
 		return EXIT_REFUSED;
 	mkdir(CONFIG_FOLDER, 0755);
 	if (lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool))) || update_exports(ctx, &pool) ||
-	    write_config(pool.config, POOL_FILE))
+	    write_json(pool.config, POOL_FILE))
 		return EXIT_REFUSED;
 	if (systemd_runs() && systemctl("enable", WORDS("dst.service")))
 		systemctl("start", WORDS("dst-leave.service"));
@@ -283,7 +283,7 @@ int pool_add(struct context *ctx)
 		return EXIT_REFUSED;
 	command = WORDS("vgextend", json_text(pool.config, "group"));
 	json_array_extend(command, fresh);
-	if ((json_array_size(fresh) && lvm(&pool, command)) || write_config(pool.config, POOL_FILE))
+	if ((json_array_size(fresh) && lvm(&pool, command)) || write_json(pool.config, POOL_FILE))
 		return EXIT_REFUSED;
 	room = free_on_disks(ctx, &pool);
 	if (pool.error)

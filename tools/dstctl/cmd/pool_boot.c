@@ -107,7 +107,7 @@ int restore_pool(json_t *config)
 		return refuse("%s", pool.error);
 	/* Its disks have other names now. Otherwise each status would search all devices. */
 	if (!json_equal(pool.config, kept(json_load_file(POOL_FILE, 0, NULL))))
-		write_config(pool.config, POOL_FILE);
+		write_json(pool.config, POOL_FILE);
 	if (lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool), "--config", CHECK_OPTIONS)))
 		return EXIT_REFUSED;
 	if (json_array_size(pool.snapshots))
