@@ -141,6 +141,12 @@ static bool has_just_lost_copy(struct dst_handle *dst)
 	       status.asynchronous & volume.status.in_sync;
 }
 
+/* The node is the last one in sync, and the other copies trail. The refusal says what to do. */
+static bool leaves_only_trailing(struct dst_handle *dst)
+{
+	return strstr(dst_handle__error(dst), "[catch-up:") && volume.status.trailing;
+}
+
 /* Room may be missing, the policy may not accept the nodes, or another node may be leaving. */
 static int run_refusable(struct dst_handle *dst, unsigned int a, unsigned int b)
 {
@@ -151,7 +157,8 @@ static int run_refusable(struct dst_handle *dst, unsigned int a, unsigned int b)
 		err = -ENOSPC;
 	if (err != -ENOSPC && err != -EINVAL && (err != -EBUSY || !volume.status.leaving) &&
 	    !(err == -EAGAIN && refusable == volume_resize && volume.trails &&
-	      has_just_lost_copy(dst)))
+	      has_just_lost_copy(dst)) &&
+	    !(err && leaves_only_trailing(dst)))
 		return err;
 	say("    refused: %s", dst_handle__error(dst));
 	return 0;

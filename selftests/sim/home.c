@@ -57,6 +57,7 @@ int assemble_disks(struct dst_handle *dst, unsigned int m, unsigned int disks,
 }
 
 #define SILENT_ATTEMPTS 7
+#define SILENT_SECONDS 20 /* for all of them: a hung disk delays each one */
 
 /* Retries like dst.service: nodes may not be reachable yet. */
 static int assemble(struct dst_handle *dst, unsigned int m, unsigned int takeover)
@@ -65,10 +66,11 @@ static int assemble(struct dst_handle *dst, unsigned int m, unsigned int takeove
 	int err = volume_kill(dst, 0, 0);
 	/* With every other seed, the first attempts are those of the CSI driver. */
 	unsigned int silent = opt.seed % 2 ? SILENT_ATTEMPTS : 0, n;
+	double silent_until = now() + SILENT_SECONDS;
 	char said[512] = "";
 
 	for (n = 0; n < silent + ATTEMPTS; n++) {
-		opts.if_silent_ms = n < silent ? 10000 : 0;
+		opts.if_silent_ms = n < silent && now() < silent_until ? 10000 : 0;
 		opts.takeover = takeover && !opts.if_silent_ms;
 		err = assemble_disks(dst, m, volume_members(), &opts);
 		if (!err)

@@ -34,6 +34,7 @@ static void draw_shape(u64 *random)
 {
 	const struct shape *shape = &shapes[draw(random, ARRAY_SIZE(shapes))];
 	unsigned int columns = 1;
+	bool usual;
 
 	rack.policy = shape->policy;
 	rack.copies = shape->copies;
@@ -41,8 +42,9 @@ static void draw_shape(u64 *random)
 			draw(random, shape->most_nodes - shape->least_nodes + 1);
 	rack.min_copies = rack.copies == 3 && draw(random, 2) ? 2 : 1;
 	rack.heal = 20U << draw(random, 3);
-	draw(random, 4); /* unused: each seed keeps its scenario */
-	rack.extent_size = draw(random, 4) ? MIB : 4 * MIB << 2 * draw(random, 3);
+	/* Each volume from 1 GiB to 256 GiB has extents of 4 MiB. */
+	usual = !draw(random, 4);
+	rack.extent_size = !draw(random, 4) ? 4 * MIB << 2 * draw(random, 3) : usual ? 4 * MIB : MIB;
 	rack.nr_extents = rack.extent_size > MIB ? 4 + draw(random, 4) :
 						   6 + rack.nr_nodes + draw(random, 8);
 	if (has_policy("stripe")) {

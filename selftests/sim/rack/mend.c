@@ -236,8 +236,10 @@ static bool has_remains(void)
 /* Returns false if nothing is left of the volume. */
 static bool give_dead_up(bool stopped)
 {
+	bool goes_back;
+
 	truth_survey(false);
-	truth_rescue();
+	goes_back = truth_rescue();
 	if (stopped)
 		rack_stop(true);
 	faults.sure = 0;
@@ -250,6 +252,8 @@ static bool give_dead_up(bool stopped)
 			rack_stop(true);
 		return false;
 	}
+	if (goes_back && !dstctl_said("Old: up to") && !dstctl_said("Lost: up to"))
+		finding("--rescue takes a disk that has missed writes, and does not say so");
 	truth_survey(false);
 	has_word = false;
 	demand_nodes();

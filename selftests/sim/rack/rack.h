@@ -122,6 +122,7 @@ struct faults {
 	unsigned int was_full; /* must return by themselves */
 	unsigned int unfinished; /* new, and never in sync so far */
 	unsigned int sure; /* were in sync at a calm time, and had no fault since */
+	unsigned int survivor; /* of a pair, and may still think that it can start alone */
 };
 
 extern struct faults faults;
@@ -191,8 +192,8 @@ void truth_survey(bool excused);
 void truth_note_death(unsigned int disk);
 /* The same for the extents that have other holders or damage. Call this often. */
 void truth_watch(void);
-/* --rescue is about to give the dead disks up. */
-void truth_rescue(void);
+/* --rescue is about to give the dead disks up. Returns true if it must announce old data. */
+bool truth_rescue(void);
 /* volume clear has made the lost extents unwritten. */
 void truth_clear(void);
 

@@ -298,7 +298,8 @@ static void restarted(u64 *random, unsigned int id)
 	for (e = 0; e < view.nr_extents; e++)
 		if (!is_owed(e, view.info.min_copies))
 			return;
-	if (2 * count(faults.sure) <= count(view.members) || view.leaving ||
+	/* An assembly needs most of the votes, and the disks of a machine share one. */
+	if (view_lead(faults.sure) <= 0 || view.leaving ||
 	    view.members & (faults.slow | faults.full))
 		return;
 	say("%u: the volume is stopped%s, and assembled", id, force ? " by force" : "");
@@ -515,25 +516,49 @@ static void difference_is_found(u64 seed, unsigned int id)
 	scrubbed(&random, id);
 }
 
+/* Returns true if one machine has more disks than one copy of the volume needs. */
+static bool has_crowded_machine(void)
+{
+	unsigned int nr_disks[MACHINES] = { 0 }, disk;
+
+	for (disk = 0; disk < rack.nr_nodes; disk++)
+		if (++nr_disks[rack.bays[disk].machine] * rack.copies > rack.nr_nodes)
+			return true;
+	return false;
+}
+
+/* Copies go to different machines. So a machine with few disks may need larger ones. */
+static void create(void)
+{
+	unsigned int grown = 0, disk;
+	char limit[48] = "";
+
+	/* An extent is 2^-20 of the limit. */
+	if (rack.extent_size > MIB)
+		snprintf(limit, sizeof(limit), " --max-size %lluT", rack.extent_size / MIB);
+	while (!dstctl(0, "volume create v %s --overwrite --policy %s%s --size %llu%s",
+		       bay_names(BIT(rack.nr_nodes) - 1, true), rack.policy,
+		       policy_params(rack.policy, rack.copies, rack.min_copies),
+		       rack.nr_extents * rack.extent_size, limit)) {
+		if (!dstctl_said("has room for") || !has_crowded_machine() ||
+		    grown++ == rack.nr_extents)
+			finding("there is no volume");
+		for (disk = 0; disk < BAYS; disk++)
+			bay_enlarge(disk, 1);
+	}
+}
+
 static void begin(u64 seed)
 {
 	u64 random = random_start(seed, 1102);
 	unsigned int disk, share = 1 + draw(&random, 3);
-	char limit[48] = "";
 	struct cell *cell;
 
 	machine_enter(0);
 	machines[0].dst = dst_handle__new();
 	for (disk = 0; disk < rack.nr_nodes; disk++)
 		disk_renew(disk);
-	/* An extent is 2^-20 of the limit. */
-	if (rack.extent_size > MIB)
-		snprintf(limit, sizeof(limit), " --max-size %lluT", rack.extent_size / MIB);
-	if (!dstctl(0, "volume create v %s --overwrite --policy %s%s --size %llu%s",
-		    bay_names(BIT(rack.nr_nodes) - 1, true), rack.policy,
-		    policy_params(rack.policy, rack.copies, rack.min_copies),
-		    rack.nr_extents * rack.extent_size, limit))
-		finding("there is no volume");
+	create();
 	if (view.info.extent_size != rack.extent_size)
 		fail("the extents have %llu bytes", (u64)view.info.extent_size);
 	load_open();

@@ -21,6 +21,8 @@ struct fate fates[MOST_EXTENTS];
 bool has_word;
 
 static double disturbed = -CALM;
+static double in_sync_at[BAYS]; /* when each disk was last in sync, and had no fault */
+static bool drops_first_write; /* --rescue may do that */
 static unsigned int surveyed[MOST_EXTENTS]; /* the holders of each extent at its last survey */
 
 /*
@@ -68,7 +70,7 @@ double calm_seconds(void)
 
 bool is_owed(unsigned int extent, unsigned int copies)
 {
-	return view.runs && view_lead(faults.sure) >= 0 &&
+	return view.runs && view_lead(faults.sure) >= 0 && !(faults.survivor & ~faults.sure) &&
 	       count(faults.sure & view.places[extent].holders) >= copies &&
 	       !fates[extent].may_be_lost;
 }
@@ -290,10 +292,19 @@ void truth_note_death(unsigned int disk)
 	}
 }
 
+/* Until the survivor of a pair has stored that the other disk is back, that disk is no quorum. */
+static void watch_survivor(void)
+{
+	if (count(view.members) != 2 || faults.sure == view.members)
+		faults.survivor = 0;
+	else if (count(view.in_sync) == 1)
+		faults.survivor = view.in_sync;
+}
+
 void truth_watch(void)
 {
+	unsigned int disk, e;
 	struct cell *cell;
-	unsigned int e;
 
 	view_update(false);
 	if (!view.runs)
@@ -303,6 +314,9 @@ void truth_watch(void)
 	faults.sure &= view.members & ~faulty_disks();
 	faults.unfinished &= ~(view.in_sync & ~faulty_disks());
 	faults.was_full &= ~faults.sure;
+	watch_survivor();
+	for_each_disk(disk, view.in_sync & ~faulty_disks())
+		in_sync_at[disk] = now();
 	for (e = 0; e < view.nr_extents; e++) {
 		if (!(view.places[e].holders & ~faults.sure))
 			fates[e].whole_at = now();
@@ -319,6 +333,18 @@ void truth_watch(void)
 }
 
 /* ---- --rescue ---- */
+
+/*
+ * The disk was away at the first write of the cell. Its resync may have brought that write, and not
+ * the rest of the piece. --rescue may then go back to the zeroes that the disk had when it left.
+ */
+static void accept_unfinished_piece(struct cell *cell, unsigned int disk)
+{
+	if (cell->zeroes || cell->filled_at <= in_sync_at[disk] || faults.unfinished & BIT(disk))
+		return;
+	cell->zeroes = true;
+	drops_first_write = true;
+}
 
 /*
  * The cell may go back to the writes that this old copy has. Returns true if it has any. In place
@@ -373,9 +399,11 @@ static void rescue_extent(unsigned int e, unsigned int left)
 	struct cell *cell;
 
 	for (cell = fate->cells; cell < fate->cells + CELLS; cell++) {
-		for_each_disk(disk, left)
+		for_each_disk(disk, left) {
 			has_data |= accept_copy(cell, disk, may_lack(cell, disk, left)) &&
 				    !(faults.unfinished & BIT(disk));
+			accept_unfinished_piece(cell, disk);
+		}
 		cell->ruined &= !is_kept(cell);
 	}
 	fate->may_be_lost = !has_data && (fate->touched || view.places[e].begins_written);
@@ -383,15 +411,17 @@ static void rescue_extent(unsigned int e, unsigned int left)
 	    fate->may_be_lost ? "; it may be lost" : "");
 }
 
-void truth_rescue(void)
+bool truth_rescue(void)
 {
 	unsigned int left, e;
 
+	drops_first_write = false;
 	for (e = 0; e < view.nr_extents; e++) {
 		left = view.places[e].holders & ~faults.dead;
 		if (!(left & view.in_sync))
 			rescue_extent(e, left);
 	}
+	return drops_first_write;
 }
 
 void truth_clear(void)
