@@ -25,6 +25,7 @@ luks() { cryptsetup luksFormat -q --pbkdf pbkdf2 --pbkdf-force-iterations 1000 -
 
 @test "ext4 is adopted after the advised shrink, gets a copy and grows while mounted, with sectors of 512 and 4k" {
 	local block a b
+	warning_allow 'copies, and will keep only'
 	numbered "$tmp/file" 4
 	for block in 512 4096; do
 		a=$(loop_disk a 24M -b $block) b=$(loop_disk b 24M -b $block)
@@ -85,6 +86,7 @@ luks() { cryptsetup luksFormat -q --pbkdf pbkdf2 --pbkdf-force-iterations 1000 -
 
 @test "LUKS, LVM, partition tables and unknown data need a size, and a smaller one is refused" {
 	local kind a
+	warning_allow 'keyslots area .* is very small'
 	for kind in luks lvm gpt dos unknown; do
 		a=$(loop_disk a 20M --partscan)
 		filled "$a" 20
@@ -113,6 +115,7 @@ luks() { cryptsetup luksFormat -q --pbkdf pbkdf2 --pbkdf-force-iterations 1000 -
 
 @test "a signature outside the part that moves is refused; data may be smaller than that part" {
 	local a
+	warning_allow 'keyslots area .* is very small'
 	a=$(loop_disk a 100M)
 	luks "$a" --luks2-metadata-size 2M
 	remember "$a" 20
@@ -244,6 +247,7 @@ use_if_possible() {
 cut_again() { interrupted $((1 + (count + percent / 50) % 6)) 50 --size 4M || :; }
 
 @test "a power cut in each write, and another one in the repetition: LUKS, which has two headers" {
+	warning_allow 'keyslots area .* is very small'
 	sim_disk 8
 	filled /dev/sim0 4
 	luks /dev/sim0 --offset 4096

@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+real_size=1
+
 # monitored [OPTION...]: starts a monitor. Its command notes each event in $told and its text in $text, unless $broken exists.
 monitored() {
 	export told=$BATS_TEST_TMPDIR/told text=$BATS_TEST_TMPDIR/text broken=$BATS_TEST_TMPDIR/broken
@@ -64,6 +66,7 @@ metric() { dstctl metrics | awk -v series="$1" '$1 == series { print $2 }'; }
 }
 
 @test "an alert is repeated until the command succeeds, and again after --repeat" {
+	warning_allow 'has failed with status'
 	local_pair 8
 	defer rm -rf /etc/dst
 	dstctl config save
@@ -111,6 +114,8 @@ metric() { dstctl metrics | awk -v series="$1" '$1 == series { print $2 }'; }
 }
 
 @test "scrub --all compares each mirror, and differences are told" {
+	prefilled=1
+	warning_allow 'is left out: it is'
 	local_pair 8
 	policies linear
 	disk c 8 > /dev/null

@@ -393,15 +393,19 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	exported top /dev/dst/high --read-only --shared --listen dst://127.0.0.1:7701 --listen 'dst://[::1]:7702'
 	dstctl config save
 	defer rm -rf /etc/dst/config.json
-	before=$(dstctl tree --json | jq -S 'del(.. | .in_flight?, .reads?, .writes?, .since_ms?, .latency_ns?, .write_latency_ns?, .major?, .minor?, .id?, .sessions?, .generation?)')
+	# configured: prints the tree, without what changes by itself
+	configured() {
+		dstctl tree --json | jq -S 'del(.. | .in_flight?, .reads?, .writes?, .since_ms?, .silence_ms?, .silent_ms?, .latency_ns?,
+			.write_latency_ns?, .major?, .minor?, .id?, .sessions?, .generation?)'
+	}
+	before=$(configured)
 	dstctl export remove --force top
 	stop high
 	dstctl export remove --force mid
 	stop low
 	dstctl policy unload linear
 	dstctl config restore
-	equal tree "$(dstctl tree --json | jq -S 'del(.. | .in_flight?, .reads?, .writes?, .since_ms?, .latency_ns?, .write_latency_ns?, .major?, .minor?, .id?, .sessions?, .generation?)')" \
-		"$before"
+	equal tree "$(configured)" "$before"
 	dstctl config restore
 	equal files "$(ls /etc/dst/config.json*)" /etc/dst/config.json
 }
@@ -473,6 +477,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 }
 
 @test "config restore reports what it can't restore, and restores the rest" {
+	warning_allow 'has the last copy in sync'
 	policies linear
 	local a b status=0
 	a=$(disk a 8)

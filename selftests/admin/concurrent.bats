@@ -9,6 +9,8 @@ load ../lib/peers
 
 # Guards against: the grace time of the node does not start, so requests hang instead of failing.
 @test "with --no-wait, requests fail when a suspended node returns with a different disk" {
+	prefilled=1
+	warning_allow 'is down until the node is resumed'
 	local was=$BATS_TEST_TMPDIR/was
 	policies linear
 	# Use two nodes. With one there would be no quorum, and requests would fail for that reason.
@@ -28,6 +30,7 @@ load ../lib/peers
 
 @test "a quiesce that waits for a write gives up, and requests go on" {
 	local writer
+	prefilled=1
 	requires module dm_delay
 	modprobe dm_delay
 	policies linear
@@ -51,6 +54,7 @@ load ../lib/peers
 # Guards against: the second command removes the next node, which has the old index of the first one.
 @test "if two commands remove a node by the same number, the second one is refused" {
 	local name first second
+	warning_allow 'copies, and will keep only'
 	policies mirror
 	for name in a b c d; do disk $name 16 > /dev/null; done
 	volume v --policy mirror /dev/a /dev/b /dev/c /dev/d
@@ -77,6 +81,7 @@ load ../lib/peers
 # when the other nodes already have new indexes.
 @test "while an unreachable node is being removed, its number does not select the next node" {
 	local name first
+	warning_allow 'copies, and will keep only'
 	policies mirror
 	far
 	for name in a b c; do disk $name 16 > /dev/null; done
@@ -98,6 +103,7 @@ load ../lib/peers
 # Guards against: the scrub waits for the resync, which can't complete.
 @test "a scrub completes while an unreadable sector blocks a resync" {
 	local size
+	prefilled=1
 	requires module dm_snapshot
 	modprobe dm_snapshot
 	policies mirror
@@ -125,6 +131,7 @@ load ../lib/peers
 # Guards against: the requests use up the memory.
 @test "writing zeroes to a whole volume has about 1024 requests in flight, not all" {
 	local eraser nr
+	prefilled=1
 	requires module dm_delay
 	modprobe dm_delay
 	policies stripe

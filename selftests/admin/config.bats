@@ -40,6 +40,7 @@ load ../lib/members
 
 # Guards against: config restore waits for the device and can't be killed, and the boot waits for config restore.
 @test "config restore skips a device that does not answer, and restores the other volumes" {
+	warning_allow 'is down until the node is resumed'
 	policies linear
 	disk a 32 > /dev/null
 	disk b 16 > /dev/null
@@ -87,6 +88,7 @@ load ../lib/members
 
 # Guards against: the snapshot has the same superblock as the node, and DST refuses the volume at every boot.
 @test "a snapshot of an exported node does not prevent config restore" {
+	warning_allow 'it is a copy of another node'
 	policies mirror
 	local name
 	for name in a b c d; do disk $name 16 > /dev/null; done
@@ -129,6 +131,7 @@ load ../lib/members
 
 # Guards against: config save omits the policy, and DST can't assemble the volume at the next boot.
 @test "config save includes a policy that was unloaded while a volume uses it" {
+	warning_allow 'stays only while volumes use it'
 	policies linear
 	disk a 16 > /dev/null
 	volume v --policy linear /dev/a
@@ -224,6 +227,7 @@ load ../lib/members
 
 # Guards against: each disk without an answer delays each volume.
 @test "devices that do not answer share one timeout, and do not delay volumes that have their disks" {
+	warning_allow 'is down until the node is resumed' 'did not answer in'
 	policies linear
 	local i status=0 file=$BATS_TEST_TMPDIR/config
 	for i in 1 2 3; do
@@ -347,6 +351,7 @@ leaves() { in_ns "$1" /usr/lib/dst/leave; }
 
 @test "the status names an error in the configuration, and a save keeps that file" {
 	local change
+	warning_allow 'had an error, and is kept as'
 	filled_mirror
 	defer rm /etc/dst/config.json{,.old}
 	dstctl config save

@@ -5,6 +5,8 @@
 load ../lib/helpers
 load ../lib/volumes
 
+real_size=1
+
 machine() {
 	netns "$1"
 	link init "$1"

@@ -27,7 +27,7 @@ slow_target() {
 @test "create takes sizes, zones and weights, and so does node add" {
 	policies linear
 	disks 16 a b c
-	unwritten=1 volume v --policy linear /dev/a,zone=3 /dev/b,weight=7,zone=4 --size 20M --block-size 4k
+	volume v --policy linear /dev/a,zone=3 /dev/b,weight=7,zone=4 --size 20M --block-size 4k
 	equal size "$(blockdev --getsize64 --getss /dev/dst/v | paste -sd ' ')" "$((20 << 20)) 4096"
 	volume_is v written 0
 	dstctl node add v /dev/c,weight=9,zone=5 --json | jq -e '.added == 2 and .to_copy == 0'
@@ -100,9 +100,10 @@ slow_target() {
 }
 
 @test "a command that copies nothing says what the volume is now, and a policy with fewer copies warns" {
+	warning_allow 'copies, and will keep only' 'copies, and would keep only'
 	policies linear mirror
 	disks 4 a b c
-	unwritten=1 volume v --policy mirror /dev/a /dev/b /dev/c
+	volume v --policy mirror /dev/a /dev/b /dev/c
 	in_sync v
 	equal removed "$(dstctl node remove v 2)" "v: nothing to copy. It is now mirror: 2 copies"
 	equal same "$(dstctl volume policy v mirror --dry-run 2>&1)" "v: this would copy no data. Nothing has changed"
@@ -133,7 +134,7 @@ slow_target() {
 	local before
 	policies linear mirror
 	disks 16 a b c
-	unwritten=1 volume v --policy linear /dev/a /dev/b --size 12M
+	volume v --policy linear /dev/a /dev/b --size 12M
 	filled 5
 	quiet v
 	before=$(dstctl config save -)
@@ -249,7 +250,7 @@ slow_target() {
 @test "map draws where the data is, and how full each node is" {
 	policies linear stripe
 	disks 4 a b c d
-	unwritten=1 volume v --policy linear /dev/a /dev/b,zone=2 --size 6M
+	volume v --policy linear /dev/a /dev/b,zone=2 --size 6M
 	writes $((1 << 20))
 	run -0 dstctl map v
 	equal picture "$(printf '%s\n' "${lines[@]:0:4}")" "$(cat <<-'E'
@@ -298,6 +299,7 @@ slow_target() {
 }
 
 @test "an assembly loads the policy, and only warns if it can't; status and the monitor then tell" {
+	warning_allow 'is not loaded, and DST ships none'
 	disks 8 a b
 	defer rm -f /sys/fs/bpf/dst/mirror
 	no_policies
@@ -387,6 +389,7 @@ slow_target() {
 }
 
 @test "a move that is stuck shows in the status and the metrics, and the monitor tells" {
+	prefilled=1
 	policies linear
 	disks 4 a b
 	dm_linear flaw /dev/a > /dev/null

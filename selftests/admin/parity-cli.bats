@@ -31,7 +31,7 @@ shows() {
 prints() { run "${@:2}"; [[ $output =~ $1 ]] || { echo "$output"; return 1; }; }
 # coded DATA PARITY ARGUMENT...: creates v, and writes $old
 coded() {
-	unwritten=1 volume v --policy spread --param "data=$1" --param "parity=$2" "${@:3}" > "$BATS_TEST_TMPDIR/created"
+	volume v --policy spread --param "data=$1" --param "parity=$2" "${@:3}" > "$BATS_TEST_TMPDIR/created"
 	patterns 4
 	put "$old" /dev/dst/v
 }
@@ -82,6 +82,7 @@ rack() {
 
 @test "a policy of one's own can have parity, but no wrong shards, and no policy can change them" {
 	local data
+	warning_allow 'this drops --param'
 	loaded shards
 	policies mirror sites
 	for data in 2 5 6 260 4294967295; do refused "$data shards of data for 5" dstctl policy test shards --param data=$data 5x50M; done
@@ -110,6 +111,7 @@ rack() {
 
 @test "the status, the map and the metrics count shards, and the map finds each chunk" {
 	local sector
+	warning_allow 'is down until the node is resumed'
 	blank 12 a b c d e f
 	coded 4 2 /dev/{a,b,c,d,e,f}
 	created '28.*4\+2 shards, healthy.*1.5 times.*does not survive a machine'
@@ -201,6 +203,8 @@ rack() {
 }
 
 @test "without enough shards the status advises no old copy, and the map lists whole lost extents" {
+	warning_allow 'has indispensable shards'
+	warning_allow 'requests for .* fail'
 	hosts 5 12
 	coded 2 1 --param spare=0 --grace 1 "${where[@]}"
 	make_written /dev/dst/v

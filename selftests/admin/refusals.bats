@@ -514,6 +514,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 
 @test "a device that can't be exported is refused" {
 	local a empty
+	warning_allow 'file is smaller than 512 bytes'
 	a=$(disk a 8)
 	refused "'/dev/nosuch': No such file" dstctl export add e /dev/nosuch --listen dst://127.0.0.1
 	refused '/dev/null is not a block device' dstctl export add e /dev/null --listen dst://127.0.0.1

@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+real_size=1
+
 settings() { dstctl volume show "$1" --json | jq -c '{name, params, grace_ms, io_timeout_ms, generation}'; }
 allowed() { ns=far dst export show b --json | jq -r '.allow | join(" ")'; }
 # renamed OLD NEW [OPTION...]: the end of the test stops the volume under its new name
@@ -75,6 +77,7 @@ renamed() { defer _volume_gone "$2" init && dstctl volume set "$1" --name "${@:2
 }
 
 @test "without a quorum the name can't change, but the time-outs can" {
+	warning_allow 'too few nodes have stored them'
 	mirrored 3 8 --grace 1
 	unexport_host 1
 	unexport_host 2
@@ -102,6 +105,7 @@ renamed() { defer _volume_gone "$2" init && dstctl volume set "$1" --name "${@:2
 }
 
 @test "--no-wait on fails the requests that wait, and off needs the nodes back" {
+	warning_allow 'too few nodes have stored them' 'has the last copy in sync'
 	mirrored 1 8 --grace 1
 	writes 0
 	unexport_host 0

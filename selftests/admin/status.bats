@@ -54,6 +54,7 @@ load ../lib/members
 }
 
 @test "a scrub finds differences, and --repair removes them" {
+	prefilled=1
 	filled_mirror
 	refused "under way" dstctl volume scrub v --stop
 	at_most 60 dstctl volume scrub v --wait > "$BATS_TEST_TMPDIR/said"
@@ -71,6 +72,7 @@ load ../lib/members
 
 @test "status does not call a stripe redundant, nor a witness a copy" {
 	local name
+	warning_allow 'is down until the node is resumed'
 	equal "without volumes" "$(dstctl status)" "no volumes or exports here"
 	policies stripe mirror
 	for name in a b c d e; do disk $name 8 > /dev/null; done
@@ -118,6 +120,7 @@ load ../lib/members
 }
 
 @test "the result of a scrub outlasts a crash, and only a complete scrub clears differences" {
+	prefilled=1
 	local_pair 8
 	status_says "last scrub: never"
 	spoil /dev/b 4096 4096
@@ -168,6 +171,7 @@ load ../lib/members
 }
 
 @test "a last copy that fails or hangs is down, although it stays in sync" {
+	prefilled=1
 	policies mirror
 	disk a 8 > /dev/null
 	disk b 8 > /dev/null
@@ -198,6 +202,7 @@ load ../lib/members
 }
 
 @test "sectors that no copy can read show after a scrub and in a resync, until they are written" {
+	prefilled=1
 	policies mirror
 	disk a 8 > /dev/null
 	disk b 8 > /dev/null
@@ -226,6 +231,7 @@ load ../lib/members
 }
 
 @test "a difference shows while the scrub runs, and outlasts a crash" {
+	prefilled=1
 	policies mirror
 	disk a 64 > /dev/null
 	disk b 64 > /dev/null

@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+real_size=1
+
 # hung: starts a write to the node "slow", whose disk does not answer
 hung() {
 	dm_table slow "0 $(sectors /dev/a) delay /dev/a 0 0 /dev/a 0 600000"
@@ -42,6 +44,7 @@ hung() {
 # Guards against: the stop waits for the silent disk before it handles the other nodes.
 @test "a forced stop ends requests to a disconnected node, even if another node's disk does not answer" {
 	local writer
+	warning_allow 'is down until the node is resumed'
 	requires module dm_delay
 	modprobe dm_delay
 	policies linear

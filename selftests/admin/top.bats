@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+real_size=1
+
 # slow_mirror: creates mirror v, whose node 1 needs 20 ms more than node 0
 slow_mirror() {
 	policies mirror
@@ -51,6 +53,7 @@ screen_has() { terminal capture-pane -p | grep -E "$1"; }
 }
 
 @test "top shows the requests that wait, and the I/O of a resync" {
+	prefilled=1
 	slow_mirror
 	dstctl volume quiesce v --for 60
 	background writes 0
@@ -80,6 +83,7 @@ screen_has() { terminal capture-pane -p | grep -E "$1"; }
 }
 
 @test "top goes on while volumes and nodes come and go" {
+	warning_allow 'copies, and will keep only'
 	local_pair 8
 	disk c 8 > /dev/null
 	background dstctl top --json > "$BATS_TEST_TMPDIR/top"

@@ -128,6 +128,7 @@ load ../lib/volumes
 }
 
 @test "a volume supports discard, whether or not its nodes do" {
+	prefilled=1
 	policies linear
 	local a b c
 	a=$(disk a 16 discard=1)
@@ -150,6 +151,7 @@ load ../lib/volumes
 }
 
 @test "a volume supports write zeroes, whether or not its nodes do" {
+	prefilled=1
 	policies linear
 	local a b c
 	a=$(loop_disk a 16M)
@@ -302,6 +304,7 @@ load ../lib/volumes
 }
 
 @test "several initiators can write to a shared export" {
+	warning_allow 'is shared'
 	policies linear
 	local a i
 	a=$(disk a 16)
@@ -382,6 +385,7 @@ load ../lib/volumes
 	refused "another network namespace" dstctl volume create v --policy linear /dev/d
 	[ "$(connections b 7700)" -ge 1 ]
 	ns=b stop v
+	ns=a retry 5 sessions_are e 0
 	ns=b volume v --policy linear --overwrite "dst://[$(address a b 6)]:7701/e"
 	[ "$(connections b 7701)" -ge 1 ]
 	verified /dev/dst/v 2 8

@@ -34,6 +34,7 @@ stops_at() {
 }
 
 @test "the chain goes on after a discard, a killed backup, a failover within a backup, and a full folder" {
+	warning_allow 'metadata update is NOT backed up'
 	group 8M
 	mkdir "$folder"
 	mount -t tmpfs -o size=8M tmp "$folder"
@@ -69,6 +70,7 @@ stops_at() {
 }
 
 @test "a base that was made again, a damaged file and a new size each begin a new chain" {
+	warning_allow 'metadata update is NOT backed up' 'Sum of all thin volume sizes'
 	group 8M
 	refused 'must be a thin volume' /usr/lib/dst/backup my-vg/pool "$folder"
 	change 0

@@ -7,6 +7,10 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/parity
 
+warning_allow 'is shared'
+
+real_size=1
+
 # One test waits for ten minutes.
 export BATS_TEST_TIMEOUT=900
 
@@ -136,6 +140,7 @@ slowest() {
 }
 
 @test "a machine without a copy uses a shared volume, and never becomes its primary" {
+	warning_allow "can't take over now"
 	machines a b c w
 	refused "export add v none" on c volume create v --policy mirror "$(at a)" "$(at b)" --witness "$(at w)" --failover 10 --shared
 	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 10 --shared
@@ -191,6 +196,7 @@ slowest() {
 
 # Guards against: the removal waits for the write, the write for the copy, and the copy for its export.
 @test "the export of the primary can be restarted while a write of a standby waits for its copy" {
+	warning_allow 'is down until the node is resumed'
 	cluster --shared --param min_copies=2
 	on a node suspend v 0
 	background writes_on b
@@ -213,6 +219,7 @@ slowest() {
 }
 
 @test "a shared volume reports no lost writes when its only copy of some data restarts" {
+	warning_allow 'has the last copy in sync'
 	cache=4 machines a b w
 	policies linear
 	on a volume create v --policy linear export:a "$(at b)" --witness "$(at w)" --failover 10 --shared

@@ -7,6 +7,8 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/promise
 
+real_size=1
+
 # settings_are MACHINE JSON
 settings_are() {
 	equal "settings on $1" "$(on "$1" volume show v --json |
@@ -45,6 +47,7 @@ arrives_whole() {
 }
 
 @test "the standby of a shared volume gets data digests that are turned on later" {
+	warning_allow 'is shared'
 	cluster --shared
 	refused "always wait for a primary" on a volume set v --no-wait on
 	on a volume set v --data-digest on
@@ -54,6 +57,7 @@ arrives_whole() {
 }
 
 @test "a node keeps its number on all machines, and a new one gets an unused number" {
+	warning_allow 'copies, and will keep only' 'is only suspended'
 	cluster
 	more a2 a3 b2
 	mark a data

@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
 
+real_size=1
+
 # begins_local [ARGUMENT...]: v runs on a, with a local disk that has a volatile cache
 begins_local() {
 	cache=8 machines a b w
@@ -67,6 +69,7 @@ b_is_healthy() { in_ns b unshare --mount sh -c 'mount -t tmpfs tmp /etc/dst && d
 }
 
 @test "the new export is no restart of the disk, so writes in its cache do not count as lost" {
+	warning_allow 'has the last copy in sync'
 	begins_local
 	writes_on a
 	dd if=/dev/urandom of="$(device a)" bs=4k count=1 seek=3000 oflag=direct status=none
@@ -78,6 +81,7 @@ b_is_healthy() { in_ns b unshare --mount sh -c 'mount -t tmpfs tmp /etc/dst && d
 }
 
 @test "an export that fails changes nothing, and one that was added can be taken back" {
+	warning_allow 'has the last copy in sync' 'is down until the node is resumed'
 	begins_local
 	history_start "$(device a)" --size 4M
 	not on a export add a /dev/a --listen dst://192.0.2.77 --allow any
@@ -107,6 +111,7 @@ b_is_healthy() { in_ns b unshare --mount sh -c 'mount -t tmpfs tmp /etc/dst && d
 }
 
 @test "the disk of a suspended node is refused, and so is the name that another node has" {
+	warning_allow 'has the last copy in sync'
 	policies mirror
 	exported e "$(disk b 8)"
 	volume v --policy mirror "$(disk a 8)" export:e --witness "$(disk w 2)"

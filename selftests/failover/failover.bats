@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
 
+real_size=1
+
 # busy MACHINE: writers with a history run there until a write fails
 busy() { history_start "$(device "$1")" --size 8M --pause 20; }
 # history_ends: the writers have had an error, and have ended
@@ -34,6 +36,7 @@ history_ends() { retry 20 not kill -0 "$history_pid" 2> /dev/null; }
 	copies_equal
 }
 
+# bats test_tags=quick,R5
 @test "a primary that is cut off loses its device before the standby has one, and becomes a standby" {
 	local old
 	cluster
@@ -86,6 +89,7 @@ history_ends() { retry 20 not kill -0 "$history_pid" 2> /dev/null; }
 }
 
 @test "a copy that has missed writes does not take over" {
+	warning_allow 'has the last copy in sync'
 	cluster
 	busy a
 	isolate b

@@ -9,6 +9,8 @@ load ../lib/machines
 load ../lib/members
 load ../lib/promise
 
+real_size=1
+
 # elsewhere: v runs on c, which has no node. a and b have its copies
 elsewhere() {
 	machines a b c w
@@ -140,6 +142,7 @@ takes() {
 }
 
 @test "a client of a shared volume is healthy, and never takes over" {
+	warning_allow 'is shared' "can't take over now"
 	machines a b c w
 	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 10 --shared
 	ns=a in_sync v
@@ -162,6 +165,7 @@ takes() {
 }
 
 @test "a discard on a shared volume frees its pieces, from each machine" {
+	warning_allow 'is shared'
 	size=160 cluster --shared
 	written() { on a volume show v --json | jq '.written / 1048576'; }
 	dd if=/dev/urandom of="$(device b)" bs=1M count=150 oflag=direct status=none

@@ -31,6 +31,7 @@ spread() {
 reads_on() { dd if="$(device "$1")" of=/dev/null bs=4k count=1 skip=$(($2 << 8)) iflag=direct status=none; }
 
 @test "a primary keeps serving the other extents if no standby reaches the last copies, and can give them up" {
+	warning_allow 'requests for .* fail'
 	spread
 	power_off c d
 	sleep 60

@@ -7,6 +7,9 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/group
 
+# LVM has many warnings for a disk that vanishes.
+warning_allow '^  WARNING: '
+
 export BATS_TEST_TIMEOUT=600
 
 sum() { dd if="$1" bs=1M iflag=direct status=none | cksum; }

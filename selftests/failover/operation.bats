@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
 
+real_size=1
+
 @test "at a shutdown the primary releases the volume to its standby" {
 	cluster
 	in_ns a /usr/lib/dst/leave
@@ -50,6 +52,7 @@ load ../lib/machines
 }
 
 @test "only a volume with failover that is not shared has services" {
+	warning_allow 'is shared'
 	cluster --shared
 	refused "is shared" on a volume services v srv.mount
 	refused "no volume" on a volume services other
@@ -82,6 +85,7 @@ load ../lib/machines
 }
 
 @test "a standby with old data starts by force if the primary is gone for good" {
+	warning_allow 'has the last copy in sync'
 	cluster
 	isolate b
 	retry 30 eval 'writes_on a && ns=a node_is v 1 state outdated'
@@ -97,6 +101,7 @@ load ../lib/machines
 }
 
 @test "the commands name the next step for an exported disk, a running volume, and a shared one" {
+	warning_allow 'is shared'
 	machines a b w
 	refused "it is exported. Give it as export:a" on a volume create v --policy mirror /dev/a "$(at b)"
 	run -0 on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 10 --shared

@@ -7,6 +7,8 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/promise
 
+real_size=1
+
 @test "the guide: six disks on three machines lose the primary, fail over, heal, and get the machine back" {
 	local who line m
 	machines a b c
@@ -39,6 +41,7 @@ load ../lib/promise
 }
 
 @test "copies go to different machines, also if a machine has two addresses, and the status names one that it needs" {
+	real_size=''
 	machines a b c
 	policies spread stripe
 	more c2
@@ -133,6 +136,7 @@ load ../lib/promise
 }
 
 @test "a local mirror boots with either disk, but never with the older one, and not after a crash" {
+	warning_allow 'has started with half of its disks'
 	local config=$BATS_TEST_TMPDIR/config
 	policies mirror
 	defer rm -rf /etc/dst/current
@@ -156,6 +160,7 @@ load ../lib/promise
 }
 
 @test "half of a local mirror boots again" {
+	warning_allow 'has started with half of its disks'
 	local config=$BATS_TEST_TMPDIR/config
 	policies mirror
 	defer rm -rf /etc/dst/current
@@ -169,6 +174,7 @@ load ../lib/promise
 }
 
 @test "a local mirror boots if half of its disks take no writes, but not with fewer" {
+	warning_allow 'has started with half of its disks'
 	local config=$BATS_TEST_TMPDIR/config d
 	policies mirror
 	defer rm -rf /etc/dst/current
@@ -227,6 +233,7 @@ load ../lib/promise
 }
 
 @test "a rebalance that can't separate the copies says so" {
+	warning_allow 'keep two copies on one machine'
 	machines a b c
 	policies stripe
 	more b2 c2

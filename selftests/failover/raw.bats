@@ -148,6 +148,7 @@ restarted() { unexport e && because 0 reconnecting . && remote e "${1:-/dev/a}";
 }
 
 @test "raw volumes that share an export reconnect without displacing each other" {
+	warning_allow 'is shared'
 	offered
 	unexport e
 	ns=far exported e /dev/a --listen "dst://$far" --shared
@@ -433,6 +434,7 @@ in_guest() {
 }
 
 @test "config restore creates raw volumes with their options" {
+	warning_allow 'is shared'
 	local file=$BATS_TEST_TMPDIR/config before name
 	options() { dstctl volume list --json | jq -S 'sort_by(.name) | map(del(.major, .minor))'; }
 	offered

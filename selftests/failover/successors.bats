@@ -7,6 +7,8 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/promise
 
+real_size=1
+
 @test "after --degraded, the machines that were off join the successor" {
 	cluster
 	power_off a w
@@ -34,6 +36,7 @@ load ../lib/promise
 }
 
 @test "a standby that has seen a successor remembers that after a reboot, and so does each other machine" {
+	warning_allow 'has the last copy in sync' "can't take over now"
 	cluster
 	isolate b
 	mark a old
@@ -73,6 +76,7 @@ forked() {
 }
 
 @test "a volume that its successor has fenced does not start at the next boot, although that is away" {
+	warning_allow 'has the last copy in sync' 'it is a copy of another node'
 	forked :
 	tells a "fenced"
 	power_off a b
@@ -203,6 +207,7 @@ two_writers() {
 
 @test "a shared volume that is open does not go on in another lineage, until it was closed" {
 	local m
+	warning_allow "can't take over now" 'is shared'
 	machines a b c w
 	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 10 --shared
 	for m in b c; do on $m volume attach v "$(at a)"; done
@@ -226,6 +231,7 @@ two_writers() {
 }
 
 @test "the machines that a rescue has given up leave its volume alone" {
+	warning_allow "can't take over now" 'To keep its data, also name it' 'requests for .* fail'
 	machines a b c
 	policies spread
 	on a volume create v export:a "$(at b)" "$(at c)" --policy spread --param spare=0 --failover 10

@@ -7,6 +7,10 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/promise
 
+warning_allow 'is shared'
+
+real_size=1
+
 @test "both machines say so if min_copies would hold up the writes after a failover" {
 	machines a b w
 	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 10 --param min_copies=2
@@ -145,6 +149,7 @@ after_change() {
 }
 
 @test "the verdict knows the disk that the primary has left after a removal" {
+	warning_allow 'copies, and will keep only'
 	cluster
 	more a2
 	on a node add v export:a2 --wait
@@ -291,6 +296,7 @@ three_copies() {
 }
 
 @test "the primary of a shared volume comes back from an outage, although its own disk is dead" {
+	warning_allow "can't take over now"
 	three_copies d
 	dm_fail a
 	mark a second

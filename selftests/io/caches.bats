@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+real_size=1
+
 # powerless N...: disk dN loses power, and is exported again with a new instance number
 # crash: simulates a crash of the initiator. Nothing reaches a disk afterwards.
 powerless() {
@@ -45,6 +47,7 @@ marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <=
 
 # Guards against: a flush or a FUA write reaches only one copy, or a flush misses writes that were acknowledged before it (R1,
 # R7).
+# bats test_tags=quick,R1,R7
 @test "data that was flushed under load survives a power loss of all disks" {
 	host_disk=cache=8 mirrored 2 16
 	history_start /dev/dst/v
@@ -65,7 +68,9 @@ marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <=
 
 # Guards against: the record that a copy is outdated is only in a cache when DST acknowledges a write without that copy. After
 # the power loss that copy is the source (R1).
+# bats test_tags=quick,R1
 @test "the record that a node is out of sync survives a power loss of all disks" {
+	warning_allow 'has the last copy in sync'
 	host_disk=cache=8 mirrored 2 16 --grace 1
 	quiet v
 	cut_host 1
@@ -129,7 +134,7 @@ distant() {
 @test "a write and its flush take one round trip to distant disks, and survive a power loss" {
 	distant 16
 	commits 40
-	[ "$ms" -lt 30 ] || [ "$DST_KERNEL" != virtual ]
+	[ "$ms" -lt 30 ] || [ "$DST_KERNEL" != uml ]
 	patterns 1
 	dd if="$new" of=/dev/dst/v bs=256k oflag=direct conv=fsync status=none
 	crash
@@ -139,15 +144,18 @@ distant() {
 }
 
 @test "the first write to an idle region takes one round trip to distant disks" {
+	prefilled=1
 	distant 32
 	sleep 2 # for a PING
 	ms=$(fio --name=first --filename=/dev/dst/v --direct=1 --rw=write:1M --bs=4k --io_size=80k --output-format=json |
 		jq '.jobs[0].job_runtime / 20 | floor')
-	[ "$ms" -lt 30 ] || [ "$DST_KERNEL" != virtual ]
+	[ "$ms" -lt 30 ] || [ "$DST_KERNEL" != uml ]
 }
 
 # Guards against: only one disk has the mark and the data, and the assembly does not look there (R3).
+# bats test_tags=quick,R3
 @test "copies become equal after a crash in which only one has got a write that followed its mark" {
+	prefilled=1
 	host_disk=cache=8 mirrored 2 16
 	patterns 1
 	quiet v
@@ -168,6 +176,7 @@ distant() {
 
 # Guards against: the target writes the data although the mark has failed, or the write is sent again in the next session.
 @test "a write that follows its mark fails with it, and does not reach the disk" {
+	prefilled=1
 	policies mirror
 	far
 	remote b "$(dm_linear x "$(disk b 16)")"

@@ -67,6 +67,7 @@ no_exports() {
 	verified /dev/dst/v 4 8
 }
 
+# bats test_tags=quick
 @test "fio verifies: mirror over local, TCP and UNIX; the copies are equal" {
 	on_mirror 33
 	verified /dev/dst/v 4 8

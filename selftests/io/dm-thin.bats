@@ -27,7 +27,7 @@ maps() {
 	patterns 32
 	modprobe dm-thin-pool
 	dm_disk pool "0 $((400 << 11)) thin-pool $(loop_disk meta 8M) $(loop_disk data 400M) 128 0" > /dev/null
-	unwritten=1 volume v --policy mirror "$(thin 0)" "$(thin 1)"
+	volume v --policy mirror "$(thin 0)" "$(thin 1)"
 	in_sync v 300
 	maps 0 0 2
 	maps 1 0 2

@@ -10,7 +10,7 @@ load ../lib/members
 
 written() { echo $(($(volume_field v written) >> 20)); }
 # large POLICY ARGUMENT...: creates volume v with extents of 64 MiB
-large() { policies "$1" && unwritten=1 volume v --policy "$@" --max-size 64T; }
+large() { policies "$1" && volume v --policy "$@" --max-size 64T; }
 # hard_disk NAME MIB: creates a disk without a command for zeroes, which takes 5 ms for each request of up to 1 MiB
 hard_disk() { disk "$1" "$2" irqmode=2 completion_nsec=5000000 max_sectors=2048 hw_queue_depth=1 discard=1 > /dev/null; }
 # space NAME: prints the MiB that the file of a loop disk takes
@@ -322,6 +322,7 @@ beside_stream() {
 }
 simdisk() { echo "$*" > /sys/module/simdisk/parameters/command; }
 
+# bats test_tags=latency
 @test "a small first write passes the batches of a stream on its own disks" {
 	beside_stream
 	# The queue of a disk has 8 MiB, or 42 ms. The zeroes, the commit and the write each wait there.

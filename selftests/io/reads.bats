@@ -66,6 +66,7 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 	equal hedged "$(hedged)" 0
 }
 
+# bats test_tags=latency
 @test "by default reads are hedged after a late one, and not for ever" {
 	three mirror
 	late 5
@@ -106,6 +107,7 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 	at_most 10 dstctl volume stop v
 }
 
+# bats test_tags=latency
 @test "hedge: a read that fails goes to another copy at once, and fails if no copy has the sector" {
 	three mirror --param hedge=1000000
 	dm_hole a /dev/raw-a 0 8
@@ -138,6 +140,7 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 }
 
 @test "hedge: reads of io_uring that the local disk must split stay there" {
+	prefilled=1
 	policies mirror
 	exported b "$(disk b 6 completion_nsec=5000000)"
 	volume v --policy mirror --param hedge=20000 "$(disk a 6 max_sectors=128)" dst://127.0.0.1/b

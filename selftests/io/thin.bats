@@ -55,6 +55,7 @@ full_mirror() {
 }
 
 @test "a node that was away keeps the data of its own map, and gets its discards when it is back" {
+	warning_allow 'copies, and will keep only'
 	full_mirror
 	dstctl node suspend v 1
 	dstctl volume policy v linear --discard

@@ -62,7 +62,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	remote b /dev/b
 	target=serve ns=far exported c /dev/c --listen "dst://$far:7701"
 	exported d /dev/d
-	unwritten=1 volume v --policy mirror --overwrite /dev/a "dst://$far/b" "dst://$far:7701/c" export:d
+	volume v --policy mirror --overwrite /dev/a "dst://$far/b" "dst://$far:7701/c" export:d
 	equal emulate "$(dstctl node show v --json | jq -c 'map(.emulates_zeroes)')" '[true,true,true,true]'
 	written_is 0
 	volume_is v dirty 0
@@ -102,7 +102,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	local size
 	policies spread
 	for n in 0 1 2 3; do disk "d$n" 9 > /dev/null; done
-	unwritten=1 volume v --policy spread --param spare=0 /dev/d{0,1,2}
+	volume v --policy spread --param spare=0 /dev/d{0,1,2}
 	size=$(blockdev --getsize64 /dev/dst/v)
 	patterns $((size >> 20))
 	put "$old" /dev/dst/v
@@ -153,7 +153,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	because 1 failed "writing zeroes"
 	stop v
 	policies linear
-	unwritten=1 volume v --policy linear --overwrite /dev/mapper/slow
+	volume v --policy linear --overwrite /dev/mapper/slow
 	eio writes $((5 << 20))
 	zeroes /dev/dst/v 5M 1M
 	writes $((6 << 20))
@@ -165,7 +165,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	stop v
 	dm_hole slow "$b" $((5 << 11)) 8
 	policies linear
-	unwritten=1 volume v --policy linear --overwrite /dev/mapper/slow
+	volume v --policy linear --overwrite /dev/mapper/slow
 	for mib in 0 1 2 3 4; do writes $((mib << 20)); done
 	volume_is v failed_writes 0
 	# The writes wait for the first one, and then share a batch.
@@ -189,7 +189,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	stop v
 	dm_hole slow "$b" $((5 << 11)) $((2 << 11))
 	policies linear
-	unwritten=1 volume v --policy linear --overwrite /dev/mapper/slow
+	volume v --policy linear --overwrite /dev/mapper/slow
 	eio dd if=/dev/zero of=/dev/dst/v bs=8k count=1 seek=$(((6 << 20) - 4096))B oflag=direct
 	sleep 1
 	dm_heal slow "$b"
@@ -199,6 +199,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 }
 
 @test "a first write waits for its own nodes only; with --no-wait it fails when they stay away" {
+	warning_allow 'has the last copy in sync'
 	policies linear
 	exported b "$(loop_disk b 10M)"
 	volume v --policy linear "$(loop_disk a 10M)" dst://127.0.0.1/b --no-wait --grace 3
@@ -216,8 +217,8 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	discarded /dev/dst/v
 	cmp -n 1536k /dev/dst/v "$old"
 	cmp -i 9728k /dev/dst/v "$old"
-	[ "$(space a)" -le 10 ]
-	[ "$(space b)" -le 10 ]
+	# The disks get their discards after the commit.
+	retry 10 eval '[[ $(space a) -le 10 && $(space b) -le 10 ]]'
 	blkdiscard --force /dev/dst/v
 	stop v
 	again v "$a" /dev/mapper/slow
@@ -368,6 +369,7 @@ scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); don
 # bats test_tags=latency
 @test "figures: a rebuild of a volume that is a tenth full takes less than a fifth of the time" {
 	local tenth
+	warning_allow 'copies, and will keep only'
 	policies mirror
 	far
 	slow_link init far delay 250us rate 1gbit

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0
 # Functions that all bats files share. `load ../lib/helpers` defines setup and teardown; a file with its own versions calls
 # common_setup and common_teardown in them. A test registers each cleanup command with defer before the step that needs it. The
-# commands always run, last first. A test fails if the kernel logged a complaint, or if an object of DST is left.
+# commands always run, last first. A test fails if the kernel logged a complaint, if a command printed a warning that the test has
+# not allowed, or if an object of DST is left.
 bats_require_minimum_version 1.5.0
 # bats reads each file several times: to list its tests ("source"), before the first and after the last test (""),
 # and for each test.
@@ -14,7 +15,6 @@ elif declare -F bats_test_function > /dev/null; then
 	eval "_$(declare -f bats_test_function)"
 	bats_test_function() { [ "${*: -1}" != "$BATS_TEST_NAME" ] || _bats_test_function "$@"; }
 fi
-
 
 setup() { common_setup; }
 teardown() { common_teardown; }
@@ -39,6 +39,7 @@ vary_timing() {
 
 common_teardown() {
 	local status=0
+	no_unexpected_warning || status=1
 	run_deferred || status=1
 	nothing_left || status=1
 	dmesg_clean || status=1
@@ -124,6 +125,32 @@ dmesg_clean() {
 	return 1
 }
 
+# ---- warnings of commands
+
+# warning_allow REGEX...: commands may print warnings that match: in this test, or in all tests of a file if it is called outside them
+warning_allow() { _allowed_warnings+=("$@"); }
+
+# "run" hides the output of a command. If the command succeeds, its warnings still go to the output of the test.
+if [ "${BATS_TEST_NAME:-source}" != source ]; then
+	eval "_bats_$(declare -f run)"
+	run() {
+		_bats_run "$@" || return
+		[[ $status != 0 || ${output,,}${stderr-} != *warning* ]] || printf '%s\n' "$output" "${stderr-}"
+	}
+fi
+
+no_unexpected_warning() {
+	local line lines regex status=0 warning='(^ *|: |")warning:|"code":"warning"'
+	mapfile -t lines < "$BATS_OUT"
+	for line in "${lines[@]}"; do
+		[[ ${line,,} =~ $warning ]] || continue
+		for regex in "${_allowed_warnings[@]}"; do [[ ! $line =~ $regex ]] || continue 2; done
+		echo "unexpected: $line"
+		status=1
+	done
+	return $status
+}
+
 # ---- leftovers: a test must remove all objects that it creates
 
 # _listed OBJECT: prints the names of all objects of that kind
@@ -196,14 +223,14 @@ not() { ! "$@"; }
 
 # retry SECONDS COMMAND...: repeats the command until it succeeds. Fails if it does not succeed within SECONDS.
 retry() {
-	local end=$((SECONDS + $1)) ms=20 seconds
+	local begin=$SECONDS end=$((SECONDS + $1)) ms=20 seconds
 	shift
 	until "$@"; do
 		if [ $SECONDS -ge $end ]; then echo "in vain: $*"; return 1; fi
 		# The pause grows: most conditions hold at once, and polling for the slow ones must not keep a CPU busy.
-		printf -v seconds '0.%03d' $ms
+		printf -v seconds '%d.%03d' $((ms / 1000)) $((ms % 1000))
 		pause "$seconds"
-		[ $ms -ge 400 ] || ms=$((ms * 3 / 2))
+		((ms >= 400 && ms >= (SECONDS - begin) * 30)) || ms=$((ms * 3 / 2))
 	done
 }
 # pause SECONDS: sleeps without starting a process
@@ -227,9 +254,13 @@ refused() {
 # equal WHAT GOT WANTED: fails, and prints both values, if they differ
 equal() { [ "$2" = "$3" ] || { echo "$1: got '$2', wanted '$3'"; return 1; }; }
 
-# data_start DEVICE: sets $start to the byte at which the data of a volume begins: 1 MiB on a disk, 0 on a volume or in a file.
-# Helpers count their offsets from there. With raw=1 they count from the start of the disk: raw=1 spoil /dev/a 0 512
-data_start() { if [[ ! ${raw-} && -b $1 && $1 != /dev/dst* ]]; then start=$((1 << 20)); else start=0; fi; }
+# data_start DEVICE: sets $start to the byte at which the data of a volume begins: 1 MiB on a disk (64 MiB with real_size=1), 0 on
+# a volume or in a file. Helpers count their offsets from there. With raw=1 they count from the start of the disk:
+#	raw=1 spoil /dev/a 0 512
+data_start() {
+	start=0
+	[[ ${raw-} || ! -b $1 || $1 == /dev/dst* ]] || start=$((${real_size:+64 *} 1 << 20))
+}
 
 # same_bytes A B [BYTES]: compares two devices or files. With BYTES, two disks are compared from data_start on.
 # For devices it avoids cmp, which reads 512 bytes at a time and takes seconds.
@@ -264,12 +295,15 @@ _module_unload() { [ ! -d /sys/module/dstblk ] || modprobe -r dstblk 2> "$BATS_T
 # disk NAME MEGABYTES [ATTRIBUTE=VALUE]...: creates a null_blk device that stores its data. Attributes: blocksize=4096,
 # discard=1, cache=8 (MB of volatile write cache), or any other file in its configfs folder.
 # MEGABYTES counts data and metadata. Unless raw=1, the disk has one more MiB: the last one, which DST does not use.
+# With real_size=1, a disk of more than 4 MiB gets 100 GiB more, which take no memory, and a witness 64 MiB. The volume then has the layout that users
+# get: 64 MiB of metadata, and extents of 4 MiB. The test still uses only the first MEGABYTES of the volume.
 disk() {
 	local name=$1 size=$2 folder=/sys/kernel/config/nullb/$1 attribute
 	shift 2
 	[ -d /sys/kernel/config/nullb ] || modprobe null_blk nr_devices=0 || return
 	mkdir "$folder" || return
 	defer _disk_gone "$name"
+	[ ! "${real_size-}" ] || size=$((size + (size > 4 ? 100 << 10 : 64)))
 	[ "${raw-}" ] || size=$((size + 1))
 	echo "$size" > "$folder/size"
 	echo 1 > "$folder/memory_backed"

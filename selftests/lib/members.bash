@@ -90,9 +90,9 @@ flushed() { dd if=/dev/null of=/dev/dst/v conv=fsync,notrunc status=none; }
 # stopped_equal A B: stops v, and compares its copies on the disks A and B
 stopped_equal() { stop v && same_bytes "$1" "$2" "$(data_bytes "$1")"; }
 # sum DEVICE: prints a checksum of all data on the device
-sum() { dd if="$1" bs=1M iflag=direct status=none | sha256sum; }
+sum() { dd if="$1" bs=1M ${real_size:+count=80} iflag=direct status=none | sha256sum; }
 # data_sum DISK: the same without its first MiB. A refused assembly stores a later fork in the superblock
-data_sum() { dd if="$1" bs=1M skip=1 iflag=direct status=none | sha256sum; }
+data_sum() { dd if="$1" bs=1M skip=1 ${real_size:+count=80} iflag=direct status=none | sha256sum; }
 # spoil DISK OFFSET BYTES: overwrites a part of the disk with random data, without the volume's knowledge
 spoil() {
 	local start

@@ -10,6 +10,9 @@ conforms() {
 	equal skipped "$(awk '/# SKIP/ { print $3 }' "$out" | paste -sd ' ')" "${skips-}"
 }
 
+# openssl says this although it needs -key for the certificate's own key.
+warning_allow 'Not using -key or -newkey for signing'
+
 # certificate FILE NAME [OPTION...]: makes FILE.pem for the host NAME. The first one is that of the CA.
 certificate() (
 	cd "$BATS_TEST_TMPDIR" || exit

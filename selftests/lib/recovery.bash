@@ -20,7 +20,8 @@ history_start() {
 	history_log=$BATS_TEST_TMPDIR/history.log
 	shift
 	history_runs=$((${history_runs:-0} + 1))
-	background "$history" write "$history_device" --log "$history_log" --readers 1 --fua 5 --seed "${history_seed:-$history_runs}" "$@"
+	background "$history" write "$history_device" --log "$history_log" --readers 1 --fua 5 --seed "${history_seed:-$history_runs}" \
+		${real_size:+--size 14M} "$@"
 	# shellcheck disable=SC2154 # set by background
 	history_pid=$background
 	retry 30 _history_has "$history_runs"

@@ -39,17 +39,15 @@ policies() {
 	done
 }
 
-# volume NAME ARGUMENT...: creates a volume, with the arguments of dstctl volume create. Most tests use null_blk, and are about
-# written extents. So a small volume whose disks all lack a command for zeroes is filled with zeroes, unless unwritten=1.
+# volume NAME ARGUMENT...: creates a volume, with the arguments of dstctl volume create. Like each new volume, it is unwritten:
+# DST answers a read with zeroes, and a resync has nothing to copy. A test that needs data on the disks sets prefilled=1.
 volume() {
 	dst volume create "$@" || return
 	defer _volume_gone "$1" "${ns:-init}"
-	if [[ ${unwritten-} || " $* " == *" --raw "* ]] || (($(blockdev --getsize64 "/dev/dst/$1") > 1 << 30)); then return 0; fi
-	dst node show "$1" --json | jq -e 'all(.emulates_zeroes or .witness)' > /dev/null || return 0
-	make_written "/dev/dst/$1"
+	[[ ! ${prefilled-} || " $* " == *" --raw "* ]] || make_written "/dev/dst/$1"
 }
-# make_written DEVICE: fills a volume with zeroes, so that each request reaches its disks
-make_written() { blkdiscard --zeroout --force "$1" 2> /dev/null && dd if=/dev/null of="$1" conv=fsync,notrunc status=none; }
+# make_written DEVICE: fills a volume with zeroes, so that each request reaches its disks. The disks must lack a command for zeroes
+make_written() { blkdiscard --zeroout --force ${real_size:+--length 64M} "$1" 2> /dev/null && dd if=/dev/null of="$1" conv=fsync,notrunc status=none; }
 _volume_gone() {
 	local ns=$2
 	sysfs "$1" > /dev/null || return 0
@@ -119,8 +117,9 @@ used() { dstctl node show v --json | jq -r 'map(.used / 1048576) | join(" ")'; }
 sessions() { shown export "$1" nr_sessions && echo "$value"; }
 sessions_are() { shown export "$1" nr_sessions && [ "$value" = "$2" ]; }
 
-# data_bytes DISK: prints the size of the data area: whole MiB, minus the first one (metadata) and the last one
-data_bytes() { echo $((($(blockdev --getsize64 "$1") >> 20) - 2 << 20)); }
+# data_bytes DISK: prints the size of the data area: whole MiB, minus the first one (metadata) and the last one.
+# With real_size=1, it leaves out the 100 GiB that tests do not use.
+data_bytes() { echo $((($(blockdev --getsize64 "$1") >> 20) ${real_size:+% (100 << 10)} - 2 << 20)); }
 # queue VOLUME ATTRIBUTE: prints an attribute of the volume's request queue
 queue() { cat "$(sysfs "$1")/queue/$2"; }
 

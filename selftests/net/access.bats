@@ -82,6 +82,7 @@ storm() {
 }
 
 @test "a node that is no longer allowed says so, and returns when it is" {
+	warning_allow 'has the last copy in sync'
 	policies linear
 	offered --allow 127.0.0.1
 	volume v --policy linear --same-machine dst://127.0.0.1/e
@@ -128,6 +129,7 @@ storm() {
 
 # bats test_tags=kernel
 @test "a reader or writer of an exported volume can't keep that volume from connecting to its node" {
+	warning_allow 'is down until the node is resumed'
 	policies linear
 	hosts liar
 	volume low --policy linear "$(disk a 8)"

@@ -7,6 +7,8 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/peers
 
+real_size=1
+
 # single: creates the volume v over the remote disk b
 single() {
 	policies linear
@@ -31,6 +33,7 @@ reason_has() { [[ $(node_field v "$1" reason) == *"$2"* ]]; }
 undisturbed() { equal "digest errors" "$(node_field v 0 digest_errors)" 0 && equal outages "$(node_field v 0 outages)" 0; }
 
 @test "a write that the network damages never reaches the disk, and is sent again" {
+	real_size=''
 	pair 16 --data-digest --grace 60
 	pattern
 	damaging init

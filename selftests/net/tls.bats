@@ -37,6 +37,7 @@ denied() {
 	retry 10 _denied "$1" || { far_field last_denied; return 1; }
 }
 
+# bats test_tags=quick
 @test "pre-shared keys: each mistake is named; data is encrypted; new keys and reconnects need nobody" {
 	policies linear
 	far

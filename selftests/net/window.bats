@@ -6,6 +6,9 @@ load ../lib/volumes
 load ../lib/members
 load ../lib/peers
 
+# These tests measure requests that reach the disks.
+prefilled=1
+
 no_pages=/sys/kernel/debug/dst/target_no_pages
 
 # distant MS RATE [ATTRIBUTE=VALUE...]: volume v on a disk without data, behind a link with that delay in each direction
@@ -50,6 +53,7 @@ at_least() { echo "$1: $2, at least $3"; [ "$2" -ge "$3" ]; }
 	done
 }
 
+# bats test_tags=latency
 @test "a slow disk behind a fast link gets four large requests at a time" {
 	distant 0.1 10gbit irqmode=2 completion_nsec=50000000
 	at_least "MB/s" "$(rate read --ramp_time=0)" 75

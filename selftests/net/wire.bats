@@ -184,11 +184,12 @@ closes() {
 
 @test "the data of an incomplete message is never written" {
 	on_offer a 8
-	says '^closed' 0 short-header "$tcp" e
-	says '^closed' 0 short-payload "$tcp" e
-	says '^closed' 0 short-header "$un" e
-	says '^closed' 0 short-payload "$un" e
-	retry 5 sessions_are e 0
+	for at in "$tcp" "$un"; do
+		for mode in short-header short-payload; do
+			says '^closed' 0 $mode "$at" e
+			retry 5 sessions_are e 0
+		done
+	done
 	zeroes /dev/a 0 $((8 << 20))
 	equal rejected "$(rejected)" 0
 }
@@ -288,6 +289,7 @@ time.sleep(600)' > "$BATS_TEST_TMPDIR/out"
 
 @test "hostile initiators do not disturb another initiator of the same export" {
 	local fio
+	warning_allow 'is shared'
 	on_offer a 64 --shared
 	volume v --raw --same-machine --shared dst://"$tcp"/e
 	verified /dev/dst/v 1 16 > "$BATS_TEST_TMPDIR/verified" 2>&1 &

@@ -117,7 +117,7 @@ stalled() {
 @test "with too few shards requests wait, and go on by themselves" {
 	policies spread
 	hosts 5 16
-	unwritten=1 volume v --policy spread --param data=4 --param parity=1 --size 8M "${where[@]}"
+	volume v --policy spread --param data=4 --param parity=1 --size 8M "${where[@]}"
 	history_start /dev/dst/v --max 8K --pause 100 --readers 1
 	cut_host 0
 	retry 20 state_is 0 outdated
@@ -166,7 +166,7 @@ stalled() {
 	policies spread
 	patterns 4
 	for n in 0 1 2 3 4; do disks[n]=$(dm_linear "m$n" "$(disk "d$n" 16)"); done
-	unwritten=1 volume v --policy spread --param data=2 --param parity=1 --size 8M "${disks[@]:0:3}"
+	volume v --policy spread --param data=2 --param parity=1 --size 8M "${disks[@]:0:3}"
 	put "$old" /dev/dst/v
 	shard 0 1
 	other=$node

@@ -121,6 +121,7 @@ any_size() {
 }
 
 @test "min_copies holds for the journal, too" {
+	warning_allow 'is down until the node is resumed'
 	size=24M coded 2 1 4 --param min_copies=2 --param spare=0 --no-wait
 	for ((mb = 0; ; mb += 2)); do
 		dstctl map v $((mb << 11)) --json | jq -e 'any(.legs[]; .node == 0)' > /dev/null || break

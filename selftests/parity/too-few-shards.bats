@@ -8,6 +8,8 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/parity
 
+warning_allow 'requests for .* fail'
+
 export BATS_TEST_TIMEOUT=3000
 
 # second_failure: node 0 has missed a write to the first extent, and node 1 dies before its resync
@@ -39,6 +41,7 @@ only_first_is_lost() {
 }
 
 @test "so does the rescue of a stopped volume, and --degraded is refused" {
+	warning_allow 'a rescue does not keep'
 	second_failure
 	dstctl volume stop v --force
 	refused "fewer than 2 current shards" dstctl volume assemble v --degraded /dev/sim0 /dev/sim2
@@ -73,6 +76,7 @@ half_new() {
 }
 
 @test "a rescue mixes no disk that was set back with a newer one" {
+	warning_allow 'To keep its data, also name it'
 	coded 2 1 3
 	quiet v
 	sim 1 save
@@ -157,6 +161,7 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 }
 
 @test "it names a disk that has dropped out, and prefers the chunks of its successor" {
+	warning_allow 'is not in sync, so its chunks'
 	image=$BATS_TEST_TMPDIR/image
 	size=4M coded 2 1 4 --param heal=5
 	quiet v
@@ -173,6 +178,7 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 }
 
 @test "it takes a disk whose resync was cut short" {
+	warning_allow 'is not in sync, so its chunks'
 	coded 2 1 3
 	quiet v
 	misses 0 0 600
@@ -188,6 +194,7 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 }
 
 @test "a stop does not raise the cost of a rescue, although the journal can't be read" {
+	warning_allow 'a rescue does not keep'
 	size=20M coded 2 1 6
 	patterns 20
 	put "$old" /dev/dst/v
@@ -223,6 +230,7 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 }
 
 @test "it leaves out lost blocks and bad sectors, and the dry run of a rescue names it" {
+	warning_allow 'a rescue does not keep'
 	coded 2 1 3
 	misses 8 0 0
 	spoil_shard 8 1 bad
@@ -241,6 +249,7 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 }
 
 @test "with --no-wait, the status says that requests wait for a suspended node" {
+	warning_allow 'is down until the node is resumed'
 	coded 4 1 5 --no-wait
 	dstctl node suspend v 0
 	both 0

@@ -166,6 +166,7 @@ judged() {
 }
 
 @test "judge() can wait for a node that DST would give up" {
+	prefilled=1
 	judged 3 "$(disk c 8)"
 	cut
 	background writes 0
@@ -396,6 +397,7 @@ stays_apart() {
 }
 
 @test "arbitrate() can select the running volume, and DST discards the data of the other copy" {
+	prefilled=1
 	sides 1
 	in_sync v
 	got "$new" /dev/dst/v
@@ -406,6 +408,7 @@ stays_apart() {
 }
 
 @test "by default or if arbitrate() selects no copy, the node stays rejected, and DST asks again later" {
+	prefilled=1
 	sides 0
 	stays_apart
 	switched sides 2
@@ -473,6 +476,7 @@ ticked() { [ "$(seen 0)" -ge "$1" ]; }
 
 @test "tick() is called once a second, and can read the state of all nodes" {
 	local before began nr
+	warning_allow 'is down until the node is resumed'
 	disks 8 a b w
 	loaded ticks
 	volume v --policy ticks --witness /dev/w /dev/a /dev/b
@@ -531,6 +535,7 @@ ticked() { [ "$(seen 0)" -ge "$1" ]; }
 
 @test "calls of tick() continue while nodes are added and removed" {
 	local before
+	warning_allow 'copies, and will keep only'
 	disks 8 a b c
 	loaded ticks
 	volume v --policy ticks /dev/a /dev/b

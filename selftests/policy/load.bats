@@ -40,6 +40,7 @@ missing() { retry 5 volume_is v policy_missing "$1"; }
 	[ $n -ge 6 ]
 }
 
+# bats test_tags=quick
 @test "Debian's bpftool registers, lists and dumps policies, and a volume on one is mounted" {
 	local name
 	disk a 16 > /dev/null

@@ -37,6 +37,7 @@ export BATS_TEST_TIMEOUT=600
 }
 
 @test "a copy whose disk takes no writes is replaced, and does not keep its volume from being deleted" {
+	warning_allow 'going on without the pool' 'may be left there'
 	pools a b c
 	on a volume create v --size 8M --on a,b
 	fill a

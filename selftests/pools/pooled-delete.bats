@@ -13,6 +13,7 @@ export BATS_TEST_TIMEOUT=600
 advised() { inside "$1" sh -exc "$(on "$1" status --json | jq -r ".. | select(.code? == \"$2\").commands[]")"; }
 
 @test "a shared volume may be open on a machine that has no copy, or that ssh does not reach" {
+	warning_allow 'is shared' "can't take over now"
 	pools a b w c
 	pair --shared
 	printf '[ "$1" != b ] && exec ssh "$@"\n' > "$BATS_TEST_TMPDIR/ssh"
@@ -25,6 +26,7 @@ advised() { inside "$1" sh -exc "$(on "$1" status --json | jq -r ".. | select(.c
 }
 
 @test "a machine whose copy was replaced says so, and deletes no other copy" {
+	warning_allow 'remove its old copy there'
 	pools a b w c
 	pair
 	fill a
@@ -43,6 +45,7 @@ advised() { inside "$1" sh -exc "$(on "$1" status --json | jq -r ".. | select(.c
 }
 
 @test "the first site returns after a start at the second one, deletes nothing there, and gets the volume back" {
+	warning_allow 'has been outdated since'
 	policies sites
 	pools a c
 	on a volume create v --size 8M --on a --async-on c

@@ -94,6 +94,7 @@ load ../lib/pools
 }
 
 @test "a pool grows, can be taken again, and holds terabytes" {
+	warning_allow 'remove its old copy there'
 	bytes=8G hosts a b c d
 	pool a
 	refused 'room for' on a volume create v --size 12G --on a
@@ -119,6 +120,7 @@ load ../lib/pools
 }
 
 @test "a copy or a witness moves to another machine, also if its own is away" {
+	warning_allow 'remove its old copy there'
 	pools a b c w
 	pair
 	fill a
@@ -137,6 +139,7 @@ load ../lib/pools
 }
 
 @test "a volume on one machine gets a copy, a witness and failover while it is open, and loses a node again" {
+	warning_allow 'copies, and will keep only'
 	pools a b w
 	on a volume create v --size 21M --on a
 	fill a
@@ -176,6 +179,7 @@ load ../lib/pools
 }
 
 @test "what a delete has left on a machine never harms a new volume with that name" {
+	warning_allow 'may be left there'
 	pools a b w
 	pair
 	retry 10 inside b flock -n /run/dst-pool/volume-v true
@@ -194,6 +198,7 @@ load ../lib/pools
 }
 
 @test "a delete leaves no saved entry and no services" {
+	warning_allow 'is left out of'
 	pools a
 	on a volume create v --size 8M --on a --policy mirror
 	on a node add v "$(disk extra 128)" --wait

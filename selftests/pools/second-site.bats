@@ -25,6 +25,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 
 @test "the first site is lost in a resync, and the second one starts from a state that a crash could have left" {
 	local first last archived
+	warning_allow 'the list may lack snapshots' 'so the clone has no copy there' 'may be left there' 'keeps its snapshots'
 	pools a c
 	slow_link a c delay 10ms limit 100000
 	on a volume create v --size 40M --on a --async-on c
@@ -133,6 +134,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 
 @test "a nearly full pool renews the snapshot, and a full one keeps the last" {
 	local id mb
+	warning_allow 'so the clone has no copy there' 'may be left there' 'keeps its snapshots' "Later, run 'dstctl snapshot"
 	bytes=80M pools a c
 	mb=$(($(on c pool show --json | jq .pool.size) >> 20))
 	on a volume create v --size $((mb - 6))M --on a --async-on c

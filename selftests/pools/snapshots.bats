@@ -8,6 +8,8 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/pools
 
+warning_allow 'keeps its snapshots'
+
 # scribble DEVICE: overwrites what fill has written
 scribble() { dd if=/dev/urandom of="$1" bs=1M count=2 iflag=fullblock oflag=direct conv=fsync status=none; }
 # listed MACHINE: prints each snapshot of v with its machines
@@ -56,6 +58,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 
 @test "snapshots outlive their volume, are no nodes, and roll it back under its name" {
 	local dev
+	warning_allow 'all has changed'
 	pools a
 	on a volume create v --size 8M --on a
 	fill a
@@ -97,6 +100,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 
 @test "one copy of a snapshot restores terabytes on new machines, after all others are lost" {
 	local m
+	warning_allow 'min_copies is lower than in the snapshot'
 	bytes=8G hosts a b c w
 	for m in a b c w; do pool $m --overcommit 1000; done
 	on a volume create v --size 2T --on a,b --param min_copies=2
@@ -117,6 +121,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 }
 
 @test "a machine that is away misses a snapshot, and what it keeps is never taken for a later one" {
+	warning_allow 'all has changed' "Later, run 'dstctl snapshot" 'copies have this snapshot'
 	pools a b c
 	on a volume create v --size 8M --on a,b
 	on a snapshot create v one
@@ -202,6 +207,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 }
 
 @test "a clone from one copy gets the copies of its origin, and says how to get min_copies back" {
+	warning_allow 'min_copies is lower than in the snapshot'
 	policies spread
 	pools a b c
 	on a volume create v --size 8M --on a,b --policy spread --param min_copies=2

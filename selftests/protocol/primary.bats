@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
 
+real_size=1
+
 # at_export MACHINE CODE: runs Python on that machine. t is its export, and "forward" has the fields of a HELLO for volume v.
 at_export() {
 	in_ns "$1" env PYTHONPATH="$BATS_TEST_DIRNAME" python3 -uB -c "
@@ -21,6 +23,7 @@ shared() {
 
 # Protocol: T41
 @test "only one export of the primary accepts the role forward" {
+	warning_allow 'is shared'
 	shared
 	at_export a 't.open(**forward).read()'
 	at_export b 't.hello(**forward).refused(ENOTPRIMARY)'
@@ -30,6 +33,7 @@ shared() {
 
 # Protocol: T42 T43
 @test "a primary that steps down ends a forwarding session without a reply, and passes its write to nobody" {
+	warning_allow 'is shared'
 	local out=$BATS_TEST_TMPDIR/out
 	shared
 	: > "$out"
@@ -53,6 +57,7 @@ conn.is_closed()" >> "$out"
 
 # Protocol: T44
 @test "a forwarded write reaches the caches of both copies with FUA" {
+	warning_allow 'is shared'
 	local issued=/sys/kernel/tracing/events/block/block_rq_issue/enable
 	cache=8 shared
 	echo > /sys/kernel/tracing/trace

@@ -54,6 +54,7 @@ healthy() { dstctl status v > /dev/null; }
 }
 
 @test "a disk is not retired under another policy" {
+	warning_allow 'this drops --param'
 	on_sims spread 3 --size 4M --param retire=1
 	policies mirror
 	bad 0 17; bad 0 2100

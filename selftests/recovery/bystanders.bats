@@ -17,7 +17,7 @@ spread() {
 		remote "n$i" "$(dm_linear "n$i" "$(disk "d$i" 10 cache=1)")"
 		nodes+=("dst://$far/n$i")
 	done
-	unwritten=1 volume v --policy spread --size 10M --grace 1 "${nodes[@]}"
+	volume v --policy spread --size 10M --grace 1 "${nodes[@]}"
 	patterns 10
 	head -c 10M /dev/zero > "$old"
 	i=0
@@ -191,7 +191,7 @@ all_equal() {
 
 @test "a command that pauses all requests does not wait for a bystander that hangs with its only copies" {
 	policies linear
-	unwritten=1 volume v --policy linear --size 12M "$(dm_linear n0 "$(disk a 5)")" "$(disk b 5)" "$(disk c 5)"
+	volume v --policy linear --size 12M "$(dm_linear n0 "$(disk a 5)")" "$(disk b 5)" "$(disk c 5)"
 	hang
 	write_within 3 10
 	background dstctl node add v "$(disk d 5)"
@@ -203,7 +203,7 @@ all_equal() {
 
 @test "a stop does not wait for a local disk that hangs, and has no writes in its cache" {
 	policies linear
-	unwritten=1 volume v --policy linear --size 12M "$(dm_linear n0 "$(disk a 5)")" "$(disk b 5)" "$(disk c 5)"
+	volume v --policy linear --size 12M "$(dm_linear n0 "$(disk a 5)")" "$(disk b 5)" "$(disk c 5)"
 	hang
 	write_within 3 10
 	timeout -s KILL 20 dstctl volume stop v
@@ -211,7 +211,7 @@ all_equal() {
 
 @test "--force ends a stop that waits for the cache of a local disk that hangs" {
 	policies linear
-	unwritten=1 volume v --policy linear --size 12M "$(dm_linear n0 "$(disk a 5 cache=1)")" "$(disk b 5)" "$(disk c 5)"
+	volume v --policy linear --size 12M "$(dm_linear n0 "$(disk a 5 cache=1)")" "$(disk b 5)" "$(disk c 5)"
 	write_within 3 0
 	hang
 	background dstctl volume stop v
@@ -230,7 +230,7 @@ on_sims() {
 		simdisk $nr add $((10 * 2048)) 1
 		defer simdisk $nr remove
 	done
-	unwritten=1 volume v --policy linear /dev/sim{0..2}
+	volume v --policy linear /dev/sim{0..2}
 	defer simdisk 1 hang 0
 	volume_is v size $((24 << 20))
 }

@@ -71,6 +71,7 @@ marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <=
 # After the crash DST does not compare it.
 # bats test_tags=latency
 @test "a crash after a region is marked as dirty, and before its data is written, leaves equal copies" {
+	prefilled=1
 	mirrored 3 16
 	quiet v
 	files
@@ -454,6 +455,7 @@ valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; 
 # Guards against: a damaged newer superblock looks like a torn write. The takeover succeeds with the outdated copy.
 @test "a witness forgets no vote if one of its superblocks goes bad" {
 	local copy
+	warning_allow 'has the last copy in sync'
 	witness=$(disk w 4)
 	mirrored 2 16 --grace 1 --witness "$witness"
 	cut_host 1
@@ -548,6 +550,7 @@ gone() { state_is "$1" reconnecting || state_is "$1" outdated; }
 
 # Guards against: the target has data from the source's cache, which the source lost. The region counts as equal on both.
 @test "if the source restarts without its cache after the copy of the last region, the copies become equal" {
+	warning_allow 'has the last copy in sync'
 	host_disk=cache=8 last_region
 	unexport_host 0
 	retry 20 gone 0
@@ -582,6 +585,7 @@ at_device() { dmsetup status held | tee "$BATS_TEST_TMPDIR/status" | awk '$3 == 
 
 # Guards against: a write of the old initiator reaches the disk after an acknowledged write of the new one.
 @test "a target completes the writes of a crashed initiator before it accepts the next one" {
+	prefilled=1
 	under_way
 	writing "$old" 1
 	defer release
@@ -608,6 +612,7 @@ at_device() { dmsetup status held | tee "$BATS_TEST_TMPDIR/status" | awk '$3 == 
 
 # Guards against: the new initiator reads or writes before the last write of the old one completes. Or the old one continues.
 @test "after a takeover the last write of the old writer completes before the first new command" {
+	prefilled=1
 	under_way
 	local said=$BATS_TEST_TMPDIR/said
 	tr '\0' '\252' < "$blank" > "$new"

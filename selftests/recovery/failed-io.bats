@@ -196,6 +196,8 @@ missed() {
 }
 
 @test "a target that closes while it sends a reply still sends the reason" {
+	prefilled=1
+	warning_allow 'has the last copy in sync'
 	local faults=/sys/kernel/debug/dst
 	policies linear
 	far
@@ -403,6 +405,7 @@ failed_soon() {
 }
 
 @test "in a linear volume, only requests to the missing node fail" {
+	prefilled=1
 	policies linear
 	far
 	disk a 16 > /dev/null
@@ -428,6 +431,7 @@ failed_soon() {
 }
 
 @test "in a striped volume, only requests to the missing node fail" {
+	prefilled=1
 	policies stripe
 	far
 	disk a 16 > /dev/null
@@ -470,6 +474,7 @@ failed_soon() {
 
 # Guards against: one bad sector makes the whole disk unusable, although no other node has its data.
 @test "an unreadable sector on the only copy returns an I/O error, and the node stays in sync" {
+	prefilled=1
 	policies linear
 	disk a 16 > /dev/null
 	dm_linear flaw /dev/a > /dev/null
@@ -630,6 +635,7 @@ flawed() { raw=1 dm_hole flaw /dev/a 512 1; }
 
 # Guards against: DST never accepts the node again, and never assembles its volume, although all data is there.
 @test "the last copy can be resumed and assembled with a bad sector in its bitmap" {
+	warning_allow 'is down until the node is resumed'
 	on_flaw
 	numbered "$BATS_TEST_TMPDIR/data" 4
 	put "$BATS_TEST_TMPDIR/data" /dev/dst/v

@@ -8,8 +8,6 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/served
 
-# shellcheck disable=SC2034 # for volume(): the disks are smaller than their volumes
-unwritten=1
 # Healing waits for its passes.
 export BATS_TEST_TIMEOUT=300
 
@@ -142,6 +140,7 @@ used() { dmsetup status "$1-pool" | awk '{ print $6 + 0 }'; }
 
 @test "an heir gets the discards of its last copies, so that they can make room" {
 	local before
+	warning_allow 'is down until the node is resumed'
 	policies spread
 	patterns 12
 	volume v --policy spread --size 12M "$(thin x 32)" "$(thin y 32)" "$(thin z 32)" "$(thin w 32)"

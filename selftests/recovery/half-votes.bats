@@ -7,6 +7,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+real_size=1
+
 half="half of the votes"
 
 # half_and_away ARGUMENT...: v is a pair on h0 and h1. This command of dstctl adds h2. h1 and h2 are lost before h2 has a vote.
@@ -31,6 +33,7 @@ half_and_away() {
 }
 
 @test "a node with half of the votes is removed only after the other node that is away" {
+	warning_allow 'copies, and will keep only'
 	half_and_away node add v
 	run -1 dstctl node remove v 1
 	[[ $output == *"$half"* ]]
@@ -61,6 +64,7 @@ half_and_away() {
 }
 
 @test "the refusals lead out, if the other node that is away is its successor" {
+	warning_allow 'copies, and will keep only'
 	half_and_away node replace v 1
 	refused "$half" dstctl node remove v 1
 	refused "rebalance v --cancel" dstctl node remove v 2
@@ -71,6 +75,9 @@ half_and_away() {
 }
 
 @test "a blank disk in the place of a node with half of the votes says what it waits for" {
+	prefilled=1
+	real_size=''
+	warning_allow 'copies, and will keep only'
 	half_and_away node add v
 	unexport_host 1
 	dd if=/dev/zero of=/dev/d1 bs=1M count=17 oflag=direct status=none

@@ -7,6 +7,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+warning_allow 'has the last copy in sync'
+
 # Healing waits for its passes.
 export BATS_TEST_TIMEOUT=400
 

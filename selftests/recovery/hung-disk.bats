@@ -66,12 +66,14 @@ hang_under_reused_buffers() {
 }
 
 @test "late writes leave no foreign data on a local disk that was given up" {
+	warning_allow 'has been outdated since'
 	hang_under_reused_buffers "$(dm_linear slow "$(disk a 16)")"
 	[ "$landed" = 8 ]
 }
 
 @test "late writes are dropped if they have not reached the queue of the disk" {
 	local loop
+	warning_allow 'has been outdated since'
 	loop=$(losetup -f --show --direct-io=on "$(dm_linear slow "$(disk a 16)")")
 	defer losetup -d "$loop"
 	echo 4 > "/sys/block/${loop#/dev/}/queue/nr_requests"
@@ -88,6 +90,7 @@ hang_under_reused_buffers() {
 }
 
 @test "a local disk that hangs can be removed" {
+	warning_allow 'copies, and will keep only'
 	hung_disk /dev/mapper/slow /dev/c
 	dstctl node remove v 0
 	in_sync v
@@ -120,6 +123,7 @@ suspended_after() {
 }
 
 @test "a volume stops although a local disk hangs in its resync" {
+	prefilled=1
 	policies mirror
 	for name in a b; do disk $name 16 > /dev/null; done
 	volume v --policy mirror "$(dm_linear slow /dev/a)" /dev/b
@@ -137,6 +141,8 @@ suspended_after() {
 }
 
 @test "the kernel reports no hung task while commands wait for a local disk with the last copy" {
+	prefilled=1
+	warning_allow 'is down until the node is resumed'
 	local setting=/proc/sys/kernel/hung_task_timeout_secs
 	defer eval "echo $(< $setting) > $setting"
 	policies mirror
@@ -264,6 +270,7 @@ hung_read() {
 }
 
 @test "a disk that hangs in a read can be removed, and that read fails after a forced stop" {
+	warning_allow 'copies, and will keep only'
 	hung_read dst://127.0.0.1/c
 	dstctl node remove v 0
 	dstctl volume stop v --force
@@ -304,6 +311,7 @@ hung_read() {
 }
 
 @test "a mirror goes on when a local disk hangs in a scrub" {
+	prefilled=1
 	policies mirror
 	for name in a b c; do disk $name 16 > /dev/null; done
 	dm_delay slow /dev/a 0 > /dev/null

@@ -69,6 +69,7 @@ neighbour() {
 }
 
 @test "a read that another copy has answered makes no copy slow" {
+	prefilled=1
 	mirrored 3 32 --param hedge=2000
 	quiet v
 	background fio --name=reader --filename=/dev/dst/v --direct=1 --ioengine=io_uring --iodepth=4 --rw=randread --size=24M \
@@ -134,13 +135,13 @@ stalls_briefly() {
 }
 
 @test "a write does not wait for the bit or the record of a silent copy" {
-	unwritten=1 written mirror
+	written mirror
 	stalls_briefly 0
 	stalls_briefly 28
 }
 
 @test "a write does not wait for a silent holder of shards" {
-	unwritten=1 written parity
+	written parity
 	stalls_briefly 0
 	stalls_briefly 50
 }

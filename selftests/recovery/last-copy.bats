@@ -57,6 +57,8 @@ load ../lib/members
 
 @test "if the source dies in a resync, --rescue starts the other copy, and overwrites no disk by itself" {
 	local before
+	prefilled=1
+	warning_allow 'the resync of this copy did not end'
 	mirrored 2 16 --grace 1
 	patterns
 	put "$old" /dev/dst/v
@@ -143,6 +145,8 @@ witnessed() {
 }
 
 @test "a copy that has missed a write needs --degraded, which says how old it is" {
+	prefilled=1
+	warning_allow 'has been outdated since'
 	witnessed
 	cut_host 0
 	write_within 20 5

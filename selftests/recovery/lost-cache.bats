@@ -6,9 +6,14 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+warning_allow 'has the last copy in sync'
+
+real_size=1
+
 # Guards against: a flush starts without a node, and ends when that node is in sync.
 # The node is neither flushed nor recorded as outdated.
 @test "a flush in flight includes a node that becomes in sync meanwhile" {
+	prefilled=1
 	far_disk=cache=8 without_b
 	fault hold_legs 1
 	background dd if=/dev/null of=/dev/dst/v conv=fsync,notrunc status=none
@@ -147,6 +152,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 }
 
 @test "a node that lost its cache is used when the other does not return in time, and flushes fail" {
+	real_size=''
 	host_disk=cache=8 both_lost --grace 4
 	back_without
 	retry 30 works 0
@@ -188,6 +194,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 # Guards against: DST assumes after the resume that the disk lost nothing.
 # No other node has the data, so nothing shows the loss (R7).
 @test "DST flushes a disk with the only copy before it suspends it, so the disk can lose power" {
+	warning_allow 'is down until the node is resumed'
 	policies linear
 	disk a 16 cache=8 > /dev/null
 	volume v --policy linear /dev/a
@@ -233,7 +240,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	flushed
 	put "$new" /dev/dst/v 3
 	power_cycled a
-	not writes 0 2> /dev/null
+	not writes $((3 << 20)) 2> /dev/null
 	node_is v 0 failing true
 	dst node resume v 0
 	retry 20 works 0
@@ -269,6 +276,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 # Guards against: the node counts as one that missed the flush.
 # DST can't record this, as all nodes are in sync, and the flush fails.
 @test "a flush succeeds if a node that missed it is in sync again before the flush ends" {
+	prefilled=1
 	far_disk=cache=8 pair 16 --grace 1
 	fault hold_legs 1
 	cut
@@ -285,6 +293,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 
 # Guards against: the same, if the node disconnects again before the flush ends. Within the grace time there is nothing to record.
 @test "a flush waits for a node that missed it, became in sync, and is now reconnecting" {
+	prefilled=1
 	far_disk=cache=8 pair 16 --grace 60
 	# The grace time starts here. The node disconnects again before it ends, so DST waits for the node again.
 	cut
@@ -353,9 +362,11 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 
 # Guards against: the suspension flushes the empty cache. The node then counts as flushed, and a flush succeeds without it (R7).
 @test "a flush fails if a node that has lost its cache is suspended before it joins" {
+	real_size=''
+	warning_allow 'is down until the node is resumed'
 	policies linear
 	host_disk=cache=8 hosts 3 16
-	unwritten=1 volume v --policy linear --grace 60 "${where[@]}"
+	volume v --policy linear --grace 60 "${where[@]}"
 	patterns 1
 	put "$old" /dev/dst/v
 	put "$new" /dev/dst/v

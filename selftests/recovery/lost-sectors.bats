@@ -186,6 +186,7 @@ scattered() {
 }
 
 @test "hundreds of lost sectors that were written without the stale copy are lost again after a rescue" {
+	warning_allow 'To keep its data, also name it' 'the resync of this copy did not end' 'are old or mixed'
 	scattered 400
 	in_sync v 300
 	dstctl node suspend v 1

@@ -49,7 +49,7 @@ written() {
 	policies "$1"
 	for name in "${@:2}"; do disks+=("$(disk "$name" 16)"); done
 	patterns 1
-	unwritten=1 volume v --policy "$1" "${disks[@]}"
+	volume v --policy "$1" "${disks[@]}"
 	put "$old" /dev/dst/v 5
 	stop v
 }
@@ -151,7 +151,7 @@ first_write_in() {
 	patterns 1
 	device=$(loop_disk a 3G)
 	dm_linear flaw "$device" > /dev/null
-	unwritten=1 volume v --policy linear --max-size 4G /dev/mapper/flaw
+	volume v --policy linear --max-size 4G /dev/mapper/flaw
 	put "$old" /dev/dst/v 5
 	# The entry of this extent is in the second granule.
 	put "$new" /dev/dst/v 1500
@@ -192,7 +192,7 @@ first_write_in() {
 # Guards against: the new map overwrites the side that the old superblock names.
 @test "a crash between a new map and its superblock leaves the old map" {
 	local n
-	unwritten=1 mirrored 2 16
+	mirrored 2 16
 	patterns 1
 	put "$old" /dev/dst/v 5
 	for n in 0 1; do retry 5 both_valid /dev/d$n; done
@@ -215,7 +215,7 @@ first_write_in() {
 @test "if only the witness has stored the latest map, an assembly takes it from there" {
 	local n witness
 	witness=$(disk w 4)
-	unwritten=1 mirrored 2 16 --witness "$witness"
+	mirrored 2 16 --witness "$witness"
 	patterns 1
 	put "$old" /dev/dst/v 5
 	first_write_in commit_before_ms
@@ -236,7 +236,7 @@ first_write_in() {
 @test "the map of a witness stands in for the damaged ones of all copies" {
 	local witness
 	witness=$(disk w 4)
-	unwritten=1 mirrored 2 16 --witness "$witness"
+	mirrored 2 16 --witness "$witness"
 	patterns 1
 	put "$old" /dev/dst/v 5
 	stop v
@@ -253,7 +253,7 @@ first_write_in() {
 	policies mirror
 	patterns 1
 	a=$(loop_disk a 128M) b=$(loop_disk b 128M) w=$(loop_disk w 3M)
-	unwritten=1 volume v --policy mirror --max-size 1T "$a" "$b" --witness "$w"
+	volume v --policy mirror --max-size 1T "$a" "$b" --witness "$w"
 	put "$old" /dev/dst/v 5
 	size=$(sectors /dev/dst/v)
 	enlarge "$a" 101G
@@ -278,9 +278,10 @@ first_write_in() {
 # Guards against: the outdated node serves old data of the extents that another node has in sync.
 @test "--rescue takes an outdated copy of only those extents that have no other one" {
 	local name extent from
+	warning_allow 'are old or mixed'
 	policies spread
 	for name in a b c; do disk $name 16 > /dev/null; done
-	unwritten=1 volume v --policy spread --param copies=2 --size 6M /dev/a /dev/b /dev/c
+	volume v --policy spread --param copies=2 --size 6M /dev/a /dev/b /dev/c
 	patterns 6
 	put "$old" /dev/dst/v
 	stop v

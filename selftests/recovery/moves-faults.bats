@@ -35,6 +35,7 @@ export BATS_TEST_TIMEOUT=300
 }
 
 @test "spread fills a new node that is away for a moment; the pass ends without one that stays away" {
+	prefilled=1
 	policies spread
 	hosts 4 14
 	volume v --policy spread --size 12M "${where[@]:0:3}"
@@ -69,6 +70,7 @@ export BATS_TEST_TIMEOUT=300
 }
 
 @test "a discard that has failed with --no-wait works when the node is back" {
+	warning_allow 'has the last copy in sync'
 	policies linear
 	b=$(loop_disk b 10M)
 	exported b "$b"
@@ -86,6 +88,7 @@ export BATS_TEST_TIMEOUT=300
 }
 
 @test "no sector beyond the end of a volume counts as lost" {
+	prefilled=1
 	policies linear
 	blank 10 a b
 	volume v --policy linear --size 7680k "$(dm_linear bad /dev/a)" /dev/b
@@ -109,6 +112,8 @@ export BATS_TEST_TIMEOUT=300
 }
 
 @test "a copy that is removed stays until the resync of a new one has ended" {
+	prefilled=1
+	warning_allow 'copies, and will keep only'
 	local_pair 10
 	blank 10 c d
 	defer let_go
@@ -140,11 +145,13 @@ export BATS_TEST_TIMEOUT=300
 }
 
 @test "a shared volume does not shrink" {
+	warning_allow 'is shared'
 	cluster --shared
 	refused "a shared volume can't shrink" on a volume resize v --size 8M --shrink
 }
 
 @test "spread fills a new node that returns after the pass has ended without it" {
+	prefilled=1
 	policies spread
 	hosts 4 14
 	volume v --policy spread --size 12M "${where[@]:0:3}"
@@ -162,6 +169,7 @@ export BATS_TEST_TIMEOUT=300
 }
 
 @test "a target that loses only the data of a move with its cache has lost no writes" {
+	warning_allow 'has the last copy in sync'
 	policies linear
 	host_disk=cache=8 hosts 3 10
 	volume v --policy linear --size 12M "${where[@]}"
@@ -200,6 +208,7 @@ export BATS_TEST_TIMEOUT=300
 
 @test "a disk that hangs with the only copy of its extents holds up no other move for long" {
 	local name
+	warning_allow 'too few nodes have stored them'
 	policies linear spread
 	patterns 12
 	for name in a b c d; do disk $name 8 > /dev/null; done

@@ -31,6 +31,7 @@ crash() {
 }
 
 @test "one disk becomes a mirror, three copies, a spread volume and one disk again, under load" {
+	warning_allow 'copies, and will keep only' 'this drops --param'
 	policies linear mirror spread
 	hosts 4 26
 	volume v --policy linear --size 16M "${where[0]}"
@@ -118,6 +119,7 @@ crash() {
 }
 
 @test "a move is repeated if its target loses its cache" {
+	warning_allow 'has the last copy in sync'
 	host_disk=cache=8 leaving
 	window region_ms
 	dstctl node remove v 0
@@ -204,6 +206,7 @@ crash() {
 }
 
 @test "figures: the longest wait of a request while its extents move" {
+	prefilled=1
 	policies linear
 	hosts 2 130
 	slow_link init h0 delay 250us rate 10gbit

@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+warning_allow 'copies, and will keep only'
+
 export BATS_TEST_TIMEOUT=900
 # in_time COMMAND...: must succeed within five minutes. Healing looks only once a minute
 in_time() { for _ in {1..30}; do "$@" && return; sleep 10; done; "$@"; }
@@ -229,6 +231,7 @@ heals_around() {
 }
 
 @test "a new policy inherits the copies, or needs --discard" {
+	warning_allow 'this drops --param'
 	filled 4 spread --param copies=3 --param min_copies=2 --param spare=0
 	dstctl volume policy v stripe --wait
 	equal copies "$(volume_field v least_copies) $(volume_field v min_copies)" "3 2"
@@ -239,6 +242,7 @@ heals_around() {
 }
 
 @test "an outdated node with the last copy is not replaced, and the status does not advise that" {
+	warning_allow 'is down until the node is resumed'
 	filled 5 spread
 	dstctl node suspend v "$good"
 	put "$new" /dev/dst/v

@@ -66,7 +66,7 @@ no_records() {
 @test "under load with first writes and discards, the data and the eras of the disks stand still" {
 	local before n
 	policies mirror
-	unwritten=1 volume v --policy mirror "$(disk a 10)" "$(disk b 10)"
+	volume v --policy mirror "$(disk a 10)" "$(disk b 10)"
 	history_start /dev/dst/v --pause 50 --discard 1048576
 	for n in 0 0 12; do
 		history_goes_on
@@ -84,6 +84,7 @@ no_records() {
 era_of() { echo $(($(dd if="$1" bs=4k skip=64 count=1 iflag=direct status=none | od -An -tu8 -j496 -N8) >> 16)); }
 
 @test "the loss of a copy ends a quiesce. Its return, a scrub and a short cut do not" {
+	prefilled=1
 	pair 16 --grace 60
 	dstctl volume quiesce v --for 60
 	dstctl volume scrub v
@@ -241,6 +242,7 @@ take() { dd if="$1" of="$2" bs=1M iflag=direct oflag=direct status=none; }
 
 # LVM first reads all block devices, also the volume.
 @test "LVM takes a snapshot below a quiesced volume. In a full pool, writes go on when it has room" {
+	warning_allow 'metadata update is NOT backed up' 'Sum of all thin volume sizes'
 	requires command lvcreate
 	policies mirror
 	modprobe dm-thin-pool
@@ -294,6 +296,7 @@ lvm_does() {
 }
 
 @test "a quiesce holds the writes of a shared standby, until a hand-over ends it" {
+	warning_allow 'is shared'
 	cluster --shared
 	on a volume quiesce v --for 60
 	ns=a held writes_on b

@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+real_size=1
+
 @test "a node that reconnects within the grace time gets its pending requests again, and needs no resync" {
 	pair 32 --grace 60
 	history_start /dev/dst/v --size 16M
@@ -90,6 +92,7 @@ load ../lib/members
 
 # Guards against: the node stays in the state reconnecting, although DST does not try to connect to it.
 @test "a disconnected node can be suspended, even if it has the only up-to-date copy" {
+	warning_allow 'is down until the node is resumed'
 	far_disk=cache=8 pair 16
 	dst node suspend v 0
 	writes 0
@@ -131,6 +134,7 @@ load ../lib/members
 	stopped_equal /dev/a /dev/b
 }
 
+# bats test_tags=quick,R9
 @test "after the grace time a node is outdated, writes continue, and the node gets missed data when it returns" {
 	pair 32 --grace 1
 	history_start /dev/dst/v --size 16M
@@ -219,6 +223,7 @@ load ../lib/members
 }
 
 # Guards against: DST always reads from the local copy, even where this copy missed writes (R2).
+# bats test_tags=quick,R2
 @test "reads avoid the local node, which DST prefers, for regions that it has not received yet" {
 	pair 32
 	patterns 24
@@ -259,6 +264,7 @@ load ../lib/members
 
 # Guards against: DST sends the write again after a newer write to the same sectors, and old data overwrites new data (R6).
 # Protocol: I17
+# bats test_tags=quick,R6
 @test "a write whose reply is lost is sent again before newer writes" {
 	local first
 	pair 16 --io-timeout 3
@@ -281,6 +287,7 @@ load ../lib/members
 
 # Guards against: TCP still refers to the pages, and sends their new content when the link is back (R10).
 # Protocol: I14
+# bats test_tags=quick,R10
 @test "the pages of a failed write are never sent again" {
 	policies linear
 	far
@@ -366,6 +373,7 @@ load ../lib/members
 
 # Guards against: node 0 had the only up-to-date copy when it was suspended. Writes wait for it, although node 1 is in sync again.
 @test "writes do not wait for a node that was suspended while the other node was disconnected" {
+	warning_allow 'is down until the node is resumed'
 	pair 16 --grace 60
 	patterns 1
 	cut
@@ -384,6 +392,7 @@ load ../lib/members
 # Guards against: the read waits only for the node that was selected first, although another node has returned.
 @test "a read that waits for a disconnected node is served by another node that returns sooner" {
 	local reader
+	prefilled=1
 	disk w 4 > /dev/null
 	disk x 4 > /dev/null
 	mirrored 2 16 --grace 90 --witness /dev/w --witness /dev/x

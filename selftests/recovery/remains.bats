@@ -8,6 +8,8 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/rescue
 
+warning_allow 'a rescue does not keep' 'is not in sync, so its chunks' 'To keep its data, also name it'
+
 export BATS_TEST_TIMEOUT=600
 # With extents of 4 MiB: how many sectors later the data begins than on a small disk.
 DATA=$((131072 - 2048))
@@ -17,7 +19,7 @@ three() {
 	local i disks=()
 	policies mirror
 	for i in 0 1 2; do disks+=("$(dm_linear "n$i" "$(disk "d$i" 80)")"); done
-	unwritten=1 volume v --size "$1"M --max-size 4T --grace 1 --policy mirror "${disks[@]}" --witness "$(disk w 2)" "${@:2}"
+	volume v --size "$1"M --max-size 4T --grace 1 --policy mirror "${disks[@]}" --witness "$(disk w 2)" "${@:2}"
 	patterns "$1"
 }
 # part FILE MIB...: writes these MiB of the file to v
@@ -50,7 +52,7 @@ old_and_new() {
 # pair: v has 12 extents of 1 MiB, on the used disks n0 and b
 pair() {
 	policies mirror
-	unwritten=1 volume v --size 12M --grace 1 --policy mirror "$(dm_linear n0 "$(junk a)")" "$(junk b)" --overwrite
+	volume v --size 12M --grace 1 --policy mirror "$(dm_linear n0 "$(junk a)")" "$(junk b)" --overwrite
 	patterns 12
 }
 save() { dd if="$1" of="$BATS_TEST_TMPDIR/saved" bs=1M iflag=direct conv=sparse status=none; }
@@ -96,6 +98,7 @@ salvages() {
 }
 
 @test "a new disk with more of an extent does not push out the piece of an old one, in a running volume" {
+	warning_allow 'copies, and will keep only'
 	old_and_new 3
 	warns
 	salvages "new new zero old" /dev/mapper/{a,n1}
@@ -104,6 +107,7 @@ salvages() {
 }
 
 @test "a new disk with more of an extent does not push out the piece of an old one, after a crash" {
+	warning_allow 'copies, and will keep only'
 	old_and_new 3
 	dstctl volume stop v --force
 	warns /dev/mapper/{a,n1} /dev/w
@@ -113,6 +117,7 @@ salvages() {
 }
 
 @test "a new disk that has all pieces of an old one takes the extent, which is not lost" {
+	warning_allow 'copies, and will keep only'
 	old_and_new 0
 	not warns
 	salvages "new new zero zero" /dev/mapper/{a,n1}
@@ -229,6 +234,7 @@ salvages() {
 }
 
 @test "node salvage copies what a damaged inventory still lists, and says so" {
+	warning_allow 'the inventory of .* is damaged'
 	pair
 	put "$old" /dev/dst/v
 	away 1
@@ -287,6 +293,7 @@ salvages() {
 }
 
 @test "an heir that returns in the last moment of a rescue is not overwritten" {
+	warning_allow 'are old or mixed'
 	old_and_new 0
 	window rescue_ms
 	defer let_go
@@ -320,6 +327,7 @@ salvages() {
 }
 
 @test "a disk remembers that its inventory was damaged" {
+	warning_allow 'the resync of this copy did not end'
 	pair
 	put "$old" /dev/dst/v
 	quiet v

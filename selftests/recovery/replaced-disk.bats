@@ -68,6 +68,7 @@ stays_out() {
 	volume_is v state degraded
 }
 
+# bats test_tags=quick,R4
 @test "a disk of another volume is rejected, and not modified" {
 	without_b
 	disk c 16 > /dev/null
@@ -83,6 +84,7 @@ stays_out() {
 }
 
 @test "a returning disk with a damaged bitmap gets all data; in the last copy, its regions count as dirty" {
+	prefilled=1
 	without_b
 	damage_marks /dev/b
 	spoil /dev/b $((5 << 20)) 4096
@@ -124,12 +126,14 @@ stays_out() {
 }
 
 @test "a copy of the other node's disk is rejected, and not modified" {
+	warning_allow 'has the last copy in sync'
 	without_b
 	disk c 16 > /dev/null
 	dd if=/dev/a of=/dev/c bs=1M iflag=direct oflag=direct status=none
 	stays_out /dev/c "is node 0 of this volume"
 }
 
+# bats test_tags=quick,R4
 @test "an old copy of a node's disk gets all missing data before it serves reads" {
 	pair 16 --grace 1
 	patterns

@@ -8,6 +8,9 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/rescue
 
+warning_allow 'To keep its data, also name it' 'requests for .* fail' 'copies, and will keep only'
+warning_allow 'are old or mixed'
+
 # Healing waits for its passes.
 export BATS_TEST_TIMEOUT=400
 
@@ -181,6 +184,7 @@ crowded() {
 }
 
 @test "an extent goes back to its outdated copy, and the node that was given up does not return by itself" {
+	warning_allow 'a rescue does not keep'
 	spread
 	dstctl node suspend v "$x"
 	put "$new" /dev/dst/v
@@ -311,6 +315,7 @@ lost_ones() { dstctl map v --json | jq -er '[.lost_ranges[] | range(.sector; .se
 }
 
 @test "a new disk is a copy only of what it has got, after a crash" {
+	warning_allow 'the resync of this copy did not end'
 	half_replaced
 	dstctl volume stop v --force
 	again v /dev/a --rescue
@@ -366,6 +371,7 @@ is_mixed() {
 }
 
 @test "a copy in a resync shows no former contents of its disk, after it has reconnected" {
+	warning_allow 'is down until the node is resumed'
 	half_resynced
 	dstctl node suspend v 1
 	dstctl node resume v 1
@@ -375,6 +381,7 @@ is_mixed() {
 }
 
 @test "a copy in a resync shows no former contents of its disk, after a crash" {
+	warning_allow 'the resync of this copy did not end'
 	half_resynced
 	dstctl volume stop v --force
 	again v /dev/b --rescue
@@ -382,6 +389,7 @@ is_mixed() {
 }
 
 @test "a copy in a resync shows no former contents of its disk, although its inventory can't be read" {
+	warning_allow 'the resync of this copy did not end'
 	half_resynced
 	dstctl volume stop v --force
 	dm_linear n1 /dev/b
@@ -490,6 +498,7 @@ is_lost_again() {
 }
 
 @test "a lost sector is lost again after --degraded, although the stale copy has stored the latest record" {
+	warning_allow 'has been outdated since'
 	rewritten
 	dstctl volume set v --resync pause
 	dstctl node resume v 1
@@ -500,6 +509,7 @@ is_lost_again() {
 }
 
 @test "an extent with a sector that its copy lacks is lost if the inventory can't say which" {
+	warning_allow 'has been outdated since'
 	rewritten
 	dstctl volume set v --resync pause
 	dstctl node resume v 1
@@ -619,6 +629,7 @@ is_lost_again() {
 }
 
 @test "a dry run names the nodes that it would give up although their disks work" {
+	warning_allow 'is only suspended'
 	over 2 mirror
 	dstctl node suspend v 1
 	put "$new" /dev/dst/v
@@ -630,6 +641,7 @@ is_lost_again() {
 }
 
 @test "a dry run says how to keep the data of a disk that was rolled back" {
+	warning_allow 'has the last copy in sync' 'the disk of node .* is rejected'
 	mirrored 2 8 --grace 1
 	dstctl node suspend v 1
 	writes 0

@@ -79,6 +79,7 @@ scrubs_fast() {
 
 # bats test_tags=latency
 @test "a scrub keeps many regions under way, also on an asynchronous copy" {
+	prefilled=1
 	virtual_time
 	policies sites
 	disk a 66 > /dev/null
@@ -133,6 +134,7 @@ scrubs_fast() {
 
 @test "a move keeps many pieces under way" {
 	local began
+	prefilled=1
 	virtual_time
 	policies linear
 	disk a 66 > /dev/null
@@ -214,6 +216,7 @@ scrubs_fast() {
 }
 
 @test "the operator pauses a resync, a scrub and a move" {
+	warning_allow 'the scrub is paused'
 	local_pair 10
 	misses 8
 	run -2 dstctl volume set v --resync stop
@@ -272,20 +275,20 @@ stays_whole() {
 
 @test "a copy whose resync is paused stays whole" {
 	policies mirror
-	unwritten=1 volume v --policy mirror "$(disk a 18)" "$(disk b 18)"
+	volume v --policy mirror "$(disk a 18)" "$(disk b 18)"
 	dstctl volume set v --resync pause
 	stays_whole "its resync is paused"
 }
 
 @test "a copy that waits for the night stays whole" {
 	policies sites
-	unwritten=1 volume v --policy sites --param resync_from=$(((EPOCHSECONDS / 3600 + 3) % 24)) "$(disk a 18)" "$(disk b 18)"
+	volume v --policy sites --param resync_from=$(((EPOCHSECONDS / 3600 + 3) % 24)) "$(disk a 18)" "$(disk b 18)"
 	stays_whole "waits for the policy"
 }
 
 @test "a copy whose resync is paused stores a new map when the volume needs its vote" {
 	policies mirror
-	unwritten=1 volume v --policy mirror "$(disk a 18)" "$(disk b 18)" "$(disk c 18)"
+	volume v --policy mirror "$(disk a 18)" "$(disk b 18)" "$(disk c 18)"
 	dstctl volume set v --resync pause
 	misses 2
 	dstctl node resume v 1
@@ -333,6 +336,7 @@ stays_whole() {
 }
 
 @test "a change of the policy keeps min_copies" {
+	warning_allow 'this drops --param'
 	local_pair 10
 	policies sites
 	dstctl volume set v --param min_copies=2

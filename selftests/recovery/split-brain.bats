@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+real_size=1
+
 # apart: causes a split brain between the disks a and b
 apart() {
 	pair 16 --grace 1
@@ -23,7 +25,9 @@ apart() {
 	equal b "$(data_sum /dev/b)" "$b"
 }
 
+# bats test_tags=quick,R8
 @test "a node with a split brain is rejected until node resolve --discard discards its data" {
+	prefilled=1
 	apart
 	local b
 	b=$(sum /dev/b)
@@ -40,6 +44,7 @@ apart() {
 }
 
 @test "after a split brain one copy starts the volume, and node replace overwrites the other" {
+	prefilled=1
 	apart
 	again v --degraded --grace 1 /dev/a
 	because 1 outdated "was not given at assembly"

@@ -6,10 +6,13 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+real_size=1
+
 peer=$BATS_TEST_DIRNAME/../build/wirepeer
 
 other=00000000-0000-0000-0000-000000000002
 
+# bats test_tags=quick,R5
 @test "a node that another volume uses is only taken with --takeover, which fences that volume" {
 	policies linear
 	disk b 16 > /dev/null
@@ -124,6 +127,7 @@ two_machines() {
 
 # faulty_minority COMMAND...: a takeover of three copies must succeed, although the command has spoiled the third, "flaw"
 faulty_minority() {
+	warning_allow 'the superblock could be written to only 2 of 3 nodes'
 	local begin
 	policies mirror
 	for name in a b c; do disk $name 16 > /dev/null; done

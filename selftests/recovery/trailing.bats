@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+warning_allow 'has been outdated since'
+
 # pace NAME MILLISECONDS: each request to the disk /dev/mapper/NAME takes so long
 pace() { dm_table "$1" "0 $(sectors "/dev/raw-$1") delay /dev/raw-$1 0 $2"; }
 # three MIB [OPTION...]: creates mirror v over three disks with caches: the local ones a and b, and the remote one c
@@ -64,6 +66,7 @@ slow_down() {
 }
 
 @test "a pass does not wait for ever for a copy that stays slow" {
+	warning_allow 'copies, and will keep only'
 	three 16
 	policies stripe
 	patterns 12
@@ -241,7 +244,7 @@ slow_down() {
 
 # thin_link MIB [OPTION...]: as two_sites, with 20 Mbit/s and the smallest backlog. Listens to the events.
 thin_link() {
-	unwritten=1 two_sites "$@" --param backlog=8M
+	two_sites "$@" --param backlog=8M
 	slow_link init far delay 25ms rate 20mbit limit 100000
 	listen "$(disk e 4)"
 }
@@ -384,6 +387,7 @@ given_up_by() {
 discards() { blkdiscard -f -o "$1M" -l 1M /dev/dst/v; }
 
 @test "a copy is slow if discards wait for its records" {
+	prefilled=1
 	three 64
 	quiet v
 	pace c 200
@@ -391,7 +395,7 @@ discards() { blkdiscard -f -o "$1M" -l 1M /dev/dst/v; }
 }
 
 @test "a copy is slow if rare first writes wait for its flushes" {
-	unwritten=1 three 64
+	three 64
 	dm_table c "0 $(sectors /dev/raw-c) delay /dev/raw-c 0 0 /dev/raw-c 0 0 /dev/raw-c 0 200"
 	given_up_by write_within 2
 }
@@ -599,6 +603,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 }
 
 @test "the only copy in sync can be removed when the asynchronous one has caught up" {
+	warning_allow 'copies, and will keep only'
 	policies sites
 	far
 	remote c "$(disk c 16)"
@@ -623,11 +628,14 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 @test "an asynchronous copy that is in sync stays so until the resync of a near copy has ended" {
 	two_sites 16
 	patterns 8
-	dstctl node suspend v 1
+	dstctl volume set v --param sync=1
 	retry 30 node_is v 2 state in-sync
+	dstctl node suspend v 1
 	put "$new" /dev/dst/v
 	dstctl volume set v --resync-limit 256K
 	dstctl node resume v 1
+	retry 10 node_is v 1 state syncing
+	dstctl volume set v --param sync=0
 	sleep 15
 	node_is v 1 state syncing
 	node_is v 2 state in-sync

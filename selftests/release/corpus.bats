@@ -87,7 +87,10 @@ asynchronous() {
 	started asynchronous
 	retry 30 node_is v 2 state trailing
 }
-@test "an asynchronous copy trails again, and can run the volume alone" { each_release asynchronous; }
+@test "an asynchronous copy trails again, and can run the volume alone" {
+	warning_allow 'To keep its data, also name it' 'has been outdated since' 'are old or mixed'
+	each_release asynchronous
+}
 
 journal() {
 	local missing

@@ -86,6 +86,7 @@ from_later() {
 }
 
 @test "a running volume keeps a node that returns from a later release, and says what to do" {
+	warning_allow 'copies, and will keep only'
 	pair 8 --grace 1
 	unexport b
 	retry 20 state_is 1 outdated

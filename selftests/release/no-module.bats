@@ -17,6 +17,7 @@ saved() {
 alerts() { timeout "$1" dstctl monitor --delay 20 --run 'echo $DST_VOLUME:$DST_EVENT' | grep -E '^(module|export):' | sort | xargs; }
 
 @test "a new kernel without the module is reported until the module is there" {
+	warning_allow 'has no module dstblk' 'DKMS builds it if'
 	saved
 	defer rm -rf /boot/vmlinuz-99 /lib/modules/99 /run/dst/new-kernels
 	touch /boot/vmlinuz-99

@@ -137,6 +137,7 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 }
 
 @test "a dst-serve that is stopped, or has the name of another, does not break dstctl" {
+	warning_allow 'a dst-serve does not answer'
 	serving e e "$files/1" --create 4M --listen 127.0.0.1:7701
 	serving e e "$files/2" --create 4M --listen 127.0.0.1:7702
 	refused "both have an export e" dstctl export suspend e
@@ -219,6 +220,7 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 }
 
 @test "false processes of a user cost dstctl two seconds, and keep no command from the module or from root's dst-serve" {
+	warning_allow 'a dst-serve does not answer' 'exports of dst-serve: the rest is left out'
 	policies linear
 	far
 	remote b "$(disk b 8)"

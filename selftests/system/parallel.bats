@@ -32,6 +32,7 @@ resumed() {
 
 @test "two machines write while they change roles and lose their connections" {
 	local on_b from=a to=b
+	warning_allow 'is shared'
 	cluster --shared
 	history_start "$(device a)" --size 8M --max 16K --pause 5
 	background "$history" write "$(device b)" --log "$history_log" --join --size 8M --max 16K --pause 5 --readers 1 --seed 99
