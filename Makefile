@@ -9,7 +9,7 @@ FUZZ_SECONDS ?= 60
 version := $(shell sed -n 's/^.define DST_VERSION "\(.*\)"/\1/p' kmod/version.h)
 
 # Pass these variables to the test scripts: `make check TESTS=mirror` and `TESTS=mirror make check` do the same.
-export KERNEL KERNELS TESTS FILTER JOBS SEED LATE DST_CACHE DST_MIRROR BATS_TEST_TIMEOUT DST_QEMU \
+export KERNEL KERNELS TESTS FILTER TAGS JOBS SEED LATE DST_CACHE DST_MIRROR BATS_TEST_TIMEOUT DST_QEMU \
 	MINUTES COUNT ROUNDS WITHOUT
 
 ifeq ($(V),1)
@@ -28,7 +28,7 @@ dir-lib := libdstbpf
 dir-tools := tools
 dir-serve := tools/dst-serve
 
-.PHONY: all $(users) modules tests install install-modules install-user install-serve install-dkms uninstall deb csi image check check-debug check-native \
+.PHONY: all $(users) modules tests install install-modules install-user install-serve install-dkms uninstall deb csi image check check-full check-debug check-native \
 	check-power check-pressure check-long sim shell demo demo-native bench lint fuzz clean version help
 
 all: modules $(users)
@@ -117,6 +117,9 @@ image:
 check:
 	$(Q)selftests/check
 
+check-full:
+	$(Q)selftests/check --full
+
 check-debug:
 	$(Q)KERNELS=virtual-debug selftests/vm/run
 
@@ -192,7 +195,8 @@ help:
 	@echo '  version          prints the version, from kmod/version.h'
 	@echo
 	@echo 'Test, in throw-away VMs (needs root on Debian; installs QEMU and mmdebstrap, makes a Debian tree; no KVM needed):'
-	@echo '  check            all tests that CI runs, and lint; prints "N passed, N failed, N skipped"'
+	@echo '  check            the main functions on a stock kernel, and the unit tests; prints "N passed, N failed, N skipped"'
+	@echo '  check-full       the rest of what CI runs: all other tests, random failures, and lint; builds a kernel'
 	@echo '  check-debug      the tests that run in virtual time, with KASAN, lockdep, kmemleak (first run: 10 minutes more)'
 	@echo '  check-native     all tests on this machine; needs an installed, unused DST, root, bats, jq, fio'
 	@echo '  check-power      kills VMs under load, KILLS=100 times in each of three scenarios; takes hours'
@@ -219,6 +223,7 @@ help:
 	@echo '  KERNELS="virtual 6.12 7.3"  kernels that run TESTS (default: see docs/dev/testing.md)'
 	@echo '  TESTS="smoke data"  test files (without .bats) or folders of selftests/, or parts (selftests/check --list)'
 	@echo '  FILTER=REGEX     only tests with a matching name'
+	@echo '  TAGS=R3          only tests with this tag: quick, or one of the promises R1 to R10'
 	@echo '  JOBS=2           parallel VMs (default: one per CPU); with 1, both CPUs of the VM run in parallel'
 	@echo '  BATS_TEST_TIMEOUT=120  limit for a test in seconds'
 	@echo '  SEED=N           repeats a random run (sim and check-power print their seed)'
