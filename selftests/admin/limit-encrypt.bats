@@ -8,7 +8,7 @@ load ../lib/members
 
 # The tests run without udev.
 export DM_DISABLE_UDEV=1
-export BATS_TEST_TIMEOUT=400
+export BATS_TEST_TIMEOUT=$((400 * ${DST_SLACK:-1}))
 
 # limited DD-OPERAND...: dd takes more than 3 s in the group. The limits are far below what an emulated machine does.
 limited() {

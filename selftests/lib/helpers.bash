@@ -135,7 +135,7 @@ if [ "${BATS_TEST_NAME:-source}" != source ]; then
 	eval "_bats_$(declare -f run)"
 	run() {
 		_bats_run "$@" || return
-		[[ $status != 0 || ${output,,}${stderr-} != *warning* ]] || printf '%s\n' "$output" "${stderr-}"
+		[[ $status != 0 || $output${stderr-} != *@(warning|Warning|WARNING)* ]] || printf '%s\n' "$output" "${stderr-}"
 	}
 fi
 
@@ -222,8 +222,9 @@ requires() {
 not() { ! "$@"; }
 
 # retry SECONDS COMMAND...: repeats the command until it succeeds. Fails if it does not succeed within SECONDS.
+# In a VM that may have to wait for a busy host, it tries DST_SLACK times as long.
 retry() {
-	local begin=$SECONDS end=$((SECONDS + $1)) ms=20 seconds
+	local begin=$SECONDS end=$((SECONDS + $1 * ${DST_SLACK:-1})) ms=20 seconds
 	shift
 	until "$@"; do
 		if [ $SECONDS -ge $end ]; then echo "in vain: $*"; return 1; fi

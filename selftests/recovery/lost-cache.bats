@@ -79,7 +79,7 @@ both_lost() {
 
 # back_without: node 0 returns with $old in place of $new, as if it lost its cache
 back_without() {
-	dd if="$old" of=/dev/d0 bs=1M seek=4 oflag=direct conv=notrunc status=none
+	put "$old" /dev/d0 3
 	export_host 0
 }
 
@@ -141,7 +141,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	retry 20 state_is 1 reconnecting
 	dstctl export remove --force e
 	retry 20 state_is 0 reconnecting
-	dd if="$old" of=/dev/a bs=1M seek=4 oflag=direct conv=notrunc status=none
+	put "$old" /dev/a 3
 	exported e /dev/a
 	retry 20 eval '[[ $(node_field v 0 reason) = "lost its write cache; waiting for node 1,"* ]]'
 	heal
@@ -152,7 +152,6 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 }
 
 @test "a node that lost its cache is used when the other does not return in time, and flushes fail" {
-	real_size=''
 	host_disk=cache=8 both_lost --grace 4
 	back_without
 	retry 30 works 0

@@ -6,8 +6,6 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
-
 # Each test sits out several probations.
 export BATS_TEST_TIMEOUT=600
 

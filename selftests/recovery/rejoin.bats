@@ -289,6 +289,7 @@ real_size=1
 # Protocol: I14
 # bats test_tags=quick,R10
 @test "the pages of a failed write are never sent again" {
+	prefilled=1
 	policies linear
 	far
 	disk b 16 > /dev/null
@@ -312,7 +313,8 @@ real_size=1
 	# Stop the volume first. Otherwise its next session would end the connection that may still send.
 	os.system("dstctl volume stop v --force; ip netns exec far nft delete table inet cut-init; sleep 10")
 	E
-	not grep -q B <(dd if=/dev/b bs=64k skip=32 count=1 iflag=direct status=none)
+	data_start /dev/b
+	not grep -q B <(dd if=/dev/b bs=64k skip=$((start / 65536 + 16)) count=1 iflag=direct status=none)
 }
 
 # Without digests, the packet has the pages of dd, which hold the second block by then. limits.md names this remedy.

@@ -79,6 +79,8 @@ fail_writes() { dm_table "$1" "0 $(sectors "$2") flakey $2 0 0 1 1 error_writes"
 
 @test "the last copy returns after several writes have failed at once" {
 	local n
+	real_size=''
+	prefilled=1
 	flawed
 	writes 0
 	unexport_host 0

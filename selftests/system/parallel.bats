@@ -7,7 +7,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
 
-export BATS_TEST_TIMEOUT=600
+export BATS_TEST_TIMEOUT=$((600 * ${DST_SLACK:-1}))
 
 # shaken MACHINE...: until calm, resets the connections of one after the other, and reads the status of a meanwhile
 shaken() { background _shake "$@"; shaker=$background; }

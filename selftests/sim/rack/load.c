@@ -325,3 +325,14 @@ bool dstctl_said(const char *text)
 {
 	return strstr(output, text);
 }
+
+double dstctl_said_mib(const char *text)
+{
+	const char *at = strstr(output, text);
+	double size;
+	char unit;
+
+	if (!at || sscanf(at + strlen(text), "%lf%c", &size, &unit) != 2)
+		return 0;
+	return unit == 'G' ? size * 1024 : unit == 'M' ? size : 0;
+}

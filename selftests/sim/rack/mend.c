@@ -236,10 +236,10 @@ static bool has_remains(void)
 /* Returns false if nothing is left of the volume. */
 static bool give_dead_up(bool stopped)
 {
-	bool goes_back;
+	unsigned int mib;
 
 	truth_survey(false);
-	goes_back = truth_rescue();
+	mib = truth_rescue();
 	if (stopped)
 		rack_stop(true);
 	faults.sure = 0;
@@ -252,8 +252,8 @@ static bool give_dead_up(bool stopped)
 			rack_stop(true);
 		return false;
 	}
-	if (goes_back && !dstctl_said("Old: up to") && !dstctl_said("Lost: up to"))
-		finding("--rescue takes a disk that has missed writes, and does not say so");
+	if (dstctl_said_mib("Old: up to ") + dstctl_said_mib("Lost: up to ") < mib)
+		finding("%u extents go back to zeroes somewhere, and --rescue announces less", mib);
 	truth_survey(false);
 	has_word = false;
 	demand_nodes();

@@ -192,8 +192,8 @@ void truth_survey(bool excused);
 void truth_note_death(unsigned int disk);
 /* The same for the extents that have other holders or damage. Call this often. */
 void truth_watch(void);
-/* --rescue is about to give the dead disks up. Returns true if it must announce old data. */
-bool truth_rescue(void);
+/* --rescue is about to give the dead disks up. Returns the MiB that it must at least announce. */
+unsigned int truth_rescue(void);
 /* volume clear has made the lost extents unwritten. */
 void truth_clear(void);
 
@@ -218,6 +218,8 @@ void load_check_gaps(void);
 __printf(2, 3) bool dstctl(unsigned int m, const char *format, ...);
 /* Returns true if the output of the last command has this text. */
 bool dstctl_said(const char *text);
+/* Returns the MiB of the size that follows this text there, or 0. */
+double dstctl_said_mib(const char *text);
 
 /* ---- mend.c: the operator ---- */
 

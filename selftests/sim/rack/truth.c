@@ -21,8 +21,8 @@ struct fate fates[MOST_EXTENTS];
 bool has_word;
 
 static double disturbed = -CALM;
-static double in_sync_at[BAYS]; /* when each disk was last in sync, and had no fault */
-static bool drops_first_write; /* --rescue may do that */
+static double in_sync_at[BAYS]; /* when each disk was last in sync, and could be reached */
+static u64 going_back; /* a bit for each extent in which --rescue may drop a first write */
 static unsigned int surveyed[MOST_EXTENTS]; /* the holders of each extent at its last survey */
 
 /*
@@ -315,7 +315,7 @@ void truth_watch(void)
 	faults.unfinished &= ~(view.in_sync & ~faulty_disks());
 	faults.was_full &= ~faults.sure;
 	watch_survivor();
-	for_each_disk(disk, view.in_sync & ~faulty_disks())
+	for_each_disk(disk, view.in_sync & ~(faults.dead | faults.off | faults.cut))
 		in_sync_at[disk] = now();
 	for (e = 0; e < view.nr_extents; e++) {
 		if (!(view.places[e].holders & ~faults.sure))
@@ -343,7 +343,7 @@ static void accept_unfinished_piece(struct cell *cell, unsigned int disk)
 	if (cell->zeroes || cell->filled_at <= in_sync_at[disk] || faults.unfinished & BIT(disk))
 		return;
 	cell->zeroes = true;
-	drops_first_write = true;
+	going_back |= 1ULL << cell->extent;
 }
 
 /*
@@ -411,17 +411,17 @@ static void rescue_extent(unsigned int e, unsigned int left)
 	    fate->may_be_lost ? "; it may be lost" : "");
 }
 
-bool truth_rescue(void)
+unsigned int truth_rescue(void)
 {
 	unsigned int left, e;
 
-	drops_first_write = false;
+	going_back = 0;
 	for (e = 0; e < view.nr_extents; e++) {
 		left = view.places[e].holders & ~faults.dead;
 		if (!(left & view.in_sync))
 			rescue_extent(e, left);
 	}
-	return drops_first_write;
+	return (unsigned int)__builtin_popcountll(going_back);
 }
 
 void truth_clear(void)
