@@ -16,7 +16,7 @@
 
 DEFINE_FREE(attachment, struct dstb_attachment *, dstb_attach_put(_T))
 
-static int interrupted(struct dstb_errmsg *errmsg)
+static int fail_on_signal(struct dstb_errmsg *errmsg)
 {
 	return dstb_error(errmsg, -EINTR, "the command was interrupted [killed]");
 }
@@ -137,7 +137,7 @@ int dstb_attach_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 
 	if (att && att->super && assemble) {
 		if (mutex_lock_killable(&att->step_lock))
-			return interrupted(errmsg);
+			return fail_on_signal(errmsg);
 		err = assemble_attached(att, cfg, volp, errmsg);
 		mutex_unlock(&att->step_lock);
 		return err;
@@ -189,7 +189,7 @@ static int attach_again(struct dstb_attachment *att, const struct dstb_volume_co
 	if (check_client(att, cfg, errmsg))
 		return -EINVAL;
 	if (mutex_lock_killable(&att->step_lock))
-		return interrupted(errmsg);
+		return fail_on_signal(errmsg);
 	mutex_lock(&att->lock);
 	att->cfg->prefer = cfg->prefer;
 	att->cfg->client = cfg->client;
@@ -325,7 +325,7 @@ int dstb_attach_stop(struct dstb_attachment *att, bool force, struct dstb_errmsg
 		return err;
 	}
 	dstb_attach_ask(att, DSTB_ASK_END);
-	return wait_for_completion_killable(&att->ended) ? interrupted(errmsg) : 0;
+	return wait_for_completion_killable(&att->ended) ? fail_on_signal(errmsg) : 0;
 }
 
 /* ---- roles ---- */
@@ -388,7 +388,7 @@ static int find_successor(struct dstb_attachment *att, const char *to, bool forc
 		if (time_after(jiffies, end) || msleep_interruptible(50))
 			break;
 	if (why && signal_pending(current))
-		return interrupted(errmsg);
+		return fail_on_signal(errmsg);
 	if (why == no_such_standby)
 		return dstb_error(errmsg, -ENOLINK,
 				  "%s [no-such-standby:%s]",
@@ -429,7 +429,7 @@ static int demote(struct dstb_attachment *att, bool force, bool failed,
 	int err;
 
 	if (mutex_lock_killable(&att->step_lock))
-		return interrupted(errmsg);
+		return fail_on_signal(errmsg);
 	err = begin_demote(att, force, failed, errmsg);
 	in_use = !err && READ_ONCE(att->vol->device.openers);
 	mutex_unlock(&att->step_lock);
@@ -440,7 +440,7 @@ static int demote(struct dstb_attachment *att, bool force, bool failed,
 		err = dstb_volume_stop(att->client.net, att->client.name, force && in_use, errmsg);
 	complete(&att->news);
 	if (!err && !wait_for_role(att, false, shared ? DSTB_ASK_HAND_OVER : -1))
-		err = signal_pending(current) ? interrupted(errmsg) :
+		err = signal_pending(current) ? fail_on_signal(errmsg) :
 		      dstb_error(errmsg, -ETIMEDOUT, "requests of volume '%s' do not end in time",
 				 att->client.name);
 	if (err && err != -EINTR && !mutex_lock_killable(&att->step_lock)) {
@@ -484,7 +484,7 @@ static int report_not_promoted(struct dstb_attachment *att, struct dstb_errmsg *
 	if (att->vol)
 		return 0;
 	if (signal_pending(current))
-		return interrupted(errmsg);
+		return fail_on_signal(errmsg);
 	if (att->standby.has_primary && !att->super->shared)
 		return dstb_error(errmsg, -EBUSY,
 				  "%s is the primary [demote-there:%s]",
@@ -510,7 +510,7 @@ int dstb_attach_promote(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	bool refused;
 
 	if (mutex_lock_killable(&att->step_lock))
-		return interrupted(errmsg);
+		return fail_on_signal(errmsg);
 	att->standby.yields_to = 0;
 	att->standby.next_claim = jiffies;
 	if (att->lookout)
@@ -546,7 +546,7 @@ int dstb_attach_resize(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	dstb_attach_ask(att, DSTB_ASK_RECONNECT);
 	while (test_bit(DSTB_ASK_RECONNECT, &att->requests) && !completion_done(&att->ended))
 		if (msleep_interruptible(20))
-			return interrupted(errmsg);
+			return fail_on_signal(errmsg);
 	guard(mutex)(&att->lock);
 	if (att->proxy && dstb_proxy_is_open(att->proxy))
 		return 0;
