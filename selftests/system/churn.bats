@@ -183,6 +183,7 @@ prepare() {
 }
 
 @test "changes of the policy and the size leak no memory" {
+	warning_allow 'copies, and (will|would) keep only'
 	prepare
 	leaks one_policy_change
 	dstctl export remove --force b

@@ -44,7 +44,9 @@ static void draw_shape(u64 *random)
 	rack.heal = 20U << draw(random, 3);
 	/* Each volume from 1 GiB to 256 GiB has extents of 4 MiB. */
 	usual = !draw(random, 4);
-	rack.extent_size = !draw(random, 4) ? 4 * MIB << 2 * draw(random, 3) : usual ? 4 * MIB : MIB;
+	rack.extent_size = usual ? 4 * MIB : MIB;
+	if (!draw(random, 4))
+		rack.extent_size = 4 * MIB << 2 * draw(random, 3);
 	rack.nr_extents = rack.extent_size > MIB ? 4 + draw(random, 4) :
 						   6 + rack.nr_nodes + draw(random, 8);
 	if (has_policy("stripe")) {

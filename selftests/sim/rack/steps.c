@@ -528,7 +528,7 @@ static bool has_crowded_machine(void)
 }
 
 /* Copies go to different machines. So a machine with few disks may need larger ones. */
-static void create(void)
+static void make_volume(void)
 {
 	unsigned int grown = 0, disk;
 	char limit[48] = "";
@@ -558,7 +558,7 @@ static void begin(u64 seed)
 	machines[0].dst = dst_handle__new();
 	for (disk = 0; disk < rack.nr_nodes; disk++)
 		disk_renew(disk);
-	create();
+	make_volume();
 	if (view.info.extent_size != rack.extent_size)
 		fail("the extents have %llu bytes", (u64)view.info.extent_size);
 	load_open();
