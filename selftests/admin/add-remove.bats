@@ -313,7 +313,7 @@ alone() {
 }
 
 @test "node remove refuses a node that is needed for the quorum or has the only copy" {
-	prefilled=1
+	export prefilled=1
 	policies mirror
 	far
 	local name
@@ -347,7 +347,7 @@ alone() {
 
 # Guards against: the scrub waits for the write, node add waits for the scrub, and no signal ends node add.
 @test "a signal ends node add while it waits for a scrub and a write that does not complete" {
-	prefilled=1
+	export prefilled=1
 	mirrored 32
 	fault hold_legs 2
 	defer let_go

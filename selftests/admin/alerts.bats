@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 # monitored [OPTION...]: starts a monitor. Its command notes each event in $told and its text in $text, unless $broken exists.
 monitored() {
@@ -114,7 +114,7 @@ metric() { dstctl metrics | awk -v series="$1" '$1 == series { print $2 }'; }
 }
 
 @test "scrub --all compares each mirror, and differences are told" {
-	prefilled=1
+	export prefilled=1
 	warning_allow 'is left out: it is'
 	local_pair 8
 	policies linear

@@ -9,7 +9,7 @@ load ../lib/peers
 
 # Guards against: the grace time of the node does not start, so requests hang instead of failing.
 @test "with --no-wait, requests fail when a suspended node returns with a different disk" {
-	prefilled=1
+	export prefilled=1
 	warning_allow 'is down until the node is resumed'
 	local was=$BATS_TEST_TMPDIR/was
 	policies linear
@@ -30,7 +30,7 @@ load ../lib/peers
 
 @test "a quiesce that waits for a write gives up, and requests go on" {
 	local writer
-	prefilled=1
+	export prefilled=1
 	requires module dm_delay
 	modprobe dm_delay
 	policies linear
@@ -103,7 +103,7 @@ load ../lib/peers
 # Guards against: the scrub waits for the resync, which can't complete.
 @test "a scrub completes while an unreadable sector blocks a resync" {
 	local size
-	prefilled=1
+	export prefilled=1
 	requires module dm_snapshot
 	modprobe dm_snapshot
 	policies mirror
@@ -131,7 +131,7 @@ load ../lib/peers
 # Guards against: the requests use up the memory.
 @test "writing zeroes to a whole volume has about 1024 requests in flight, not all" {
 	local eraser nr
-	prefilled=1
+	export prefilled=1
 	requires module dm_delay
 	modprobe dm_delay
 	policies stripe

@@ -216,7 +216,7 @@ load ../lib/members
 }
 
 @test "node replace replaces a disk by a blank one" {
-	prefilled=1
+	export prefilled=1
 	filled_mirror
 	disk c 32 > /dev/null
 	mkfs.ext4 -q /dev/c

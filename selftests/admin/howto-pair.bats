@@ -5,7 +5,7 @@
 load ../lib/helpers
 load ../lib/volumes
 
-real_size=1
+export real_size=1
 
 machine() {
 	netns "$1"

@@ -19,6 +19,7 @@ limited() {
 }
 
 @test "io.max limits a volume, and LUKS keeps its data from the copies" {
+	warning_allow 'keyslots area .* is very small'
 	local groups=$BATS_TEST_TMPDIR/groups key=$BATS_TEST_TMPDIR/key
 	requires module dm_crypt
 	pair 8

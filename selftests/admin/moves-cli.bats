@@ -389,7 +389,7 @@ slow_target() {
 }
 
 @test "a move that is stuck shows in the status and the metrics, and the monitor tells" {
-	prefilled=1
+	export prefilled=1
 	policies linear
 	disks 4 a b
 	dm_linear flaw /dev/a > /dev/null

@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 settings() { dstctl volume show "$1" --json | jq -c '{name, params, grace_ms, io_timeout_ms, generation}'; }
 allowed() { ns=far dst export show b --json | jq -r '.allow | join(" ")'; }

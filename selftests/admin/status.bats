@@ -54,7 +54,7 @@ load ../lib/members
 }
 
 @test "a scrub finds differences, and --repair removes them" {
-	prefilled=1
+	export prefilled=1
 	filled_mirror
 	refused "under way" dstctl volume scrub v --stop
 	at_most 60 dstctl volume scrub v --wait > "$BATS_TEST_TMPDIR/said"
@@ -120,7 +120,7 @@ load ../lib/members
 }
 
 @test "the result of a scrub outlasts a crash, and only a complete scrub clears differences" {
-	prefilled=1
+	export prefilled=1
 	local_pair 8
 	status_says "last scrub: never"
 	spoil /dev/b 4096 4096
@@ -171,7 +171,7 @@ load ../lib/members
 }
 
 @test "a last copy that fails or hangs is down, although it stays in sync" {
-	prefilled=1
+	export prefilled=1
 	policies mirror
 	disk a 8 > /dev/null
 	disk b 8 > /dev/null
@@ -202,7 +202,7 @@ load ../lib/members
 }
 
 @test "sectors that no copy can read show after a scrub and in a resync, until they are written" {
-	prefilled=1
+	export prefilled=1
 	policies mirror
 	disk a 8 > /dev/null
 	disk b 8 > /dev/null
@@ -231,7 +231,7 @@ load ../lib/members
 }
 
 @test "a difference shows while the scrub runs, and outlasts a crash" {
-	prefilled=1
+	export prefilled=1
 	policies mirror
 	disk a 64 > /dev/null
 	disk b 64 > /dev/null

@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 # slow_mirror: creates mirror v, whose node 1 needs 20 ms more than node 0
 slow_mirror() {
@@ -53,7 +53,7 @@ screen_has() { terminal capture-pane -p | grep -E "$1"; }
 }
 
 @test "top shows the requests that wait, and the I/O of a resync" {
-	prefilled=1
+	export prefilled=1
 	slow_mirror
 	dstctl volume quiesce v --for 60
 	background writes 0

@@ -128,7 +128,7 @@ load ../lib/volumes
 }
 
 @test "a volume supports discard, whether or not its nodes do" {
-	prefilled=1
+	export prefilled=1
 	policies linear
 	local a b c
 	a=$(disk a 16 discard=1)
@@ -151,7 +151,7 @@ load ../lib/volumes
 }
 
 @test "a volume supports write zeroes, whether or not its nodes do" {
-	prefilled=1
+	export prefilled=1
 	policies linear
 	local a b c
 	a=$(loop_disk a 16M)

@@ -8,7 +8,7 @@ load ../lib/machines
 
 warning_allow 'is shared' "can't take over now"
 
-real_size=1
+export real_size=1
 
 # ends_in SECONDS COMMAND...: the command succeeds in time. It may hang in the kernel, so nobody waits for it.
 ends_in() {

@@ -9,7 +9,7 @@ load ../lib/parity
 
 warning_allow 'is shared'
 
-real_size=1
+export real_size=1
 
 # One test waits for ten minutes.
 export BATS_TEST_TIMEOUT=900

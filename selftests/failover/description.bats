@@ -7,7 +7,7 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/promise
 
-real_size=1
+export real_size=1
 
 # settings_are MACHINE JSON
 settings_are() {

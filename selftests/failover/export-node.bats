@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
 
-real_size=1
+export real_size=1
 
 # begins_local [ARGUMENT...]: v runs on a, with a local disk that has a volatile cache
 begins_local() {

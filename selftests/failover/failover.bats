@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
 
-real_size=1
+export real_size=1
 
 # busy MACHINE: writers with a history run there until a write fails
 busy() { history_start "$(device "$1")" --size 8M --pause 20; }

@@ -9,7 +9,7 @@ load ../lib/machines
 load ../lib/members
 load ../lib/promise
 
-real_size=1
+export real_size=1
 
 # elsewhere: v runs on c, which has no node. a and b have its copies
 elsewhere() {

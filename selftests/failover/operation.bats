@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
 
-real_size=1
+export real_size=1
 
 @test "at a shutdown the primary releases the volume to its standby" {
 	cluster

@@ -7,7 +7,7 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/promise
 
-real_size=1
+export real_size=1
 
 @test "the guide: six disks on three machines lose the primary, fail over, heal, and get the machine back" {
 	local who line m

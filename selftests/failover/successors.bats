@@ -7,7 +7,7 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/promise
 
-real_size=1
+export real_size=1
 
 @test "after --degraded, the machines that were off join the successor" {
 	cluster

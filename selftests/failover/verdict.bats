@@ -9,7 +9,7 @@ load ../lib/promise
 
 warning_allow 'is shared'
 
-real_size=1
+export real_size=1
 
 @test "both machines say so if min_copies would hold up the writes after a failover" {
 	machines a b w

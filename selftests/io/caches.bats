@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 # powerless N...: disk dN loses power, and is exported again with a new instance number
 # crash: simulates a crash of the initiator. Nothing reaches a disk afterwards.
@@ -144,7 +144,7 @@ distant() {
 }
 
 @test "the first write to an idle region takes one round trip to distant disks" {
-	prefilled=1
+	export prefilled=1
 	distant 32
 	sleep 2 # for a PING
 	ms=$(fio --name=first --filename=/dev/dst/v --direct=1 --rw=write:1M --bs=4k --io_size=80k --output-format=json |
@@ -155,7 +155,7 @@ distant() {
 # Guards against: only one disk has the mark and the data, and the assembly does not look there (R3).
 # bats test_tags=quick,R3
 @test "copies become equal after a crash in which only one has got a write that followed its mark" {
-	prefilled=1
+	export prefilled=1
 	host_disk=cache=8 mirrored 2 16
 	patterns 1
 	quiet v
@@ -176,7 +176,7 @@ distant() {
 
 # Guards against: the target writes the data although the mark has failed, or the write is sent again in the next session.
 @test "a write that follows its mark fails with it, and does not reach the disk" {
-	prefilled=1
+	export prefilled=1
 	policies mirror
 	far
 	remote b "$(dm_linear x "$(disk b 16)")"

@@ -8,7 +8,7 @@ load ../lib/members
 
 # Guards against: the new disk refuses nowait requests, which the first nodes supported, and DST marks it as failed.
 @test "a replacement disk that does not support nowait requests still serves nowait reads" {
-	prefilled=1
+	export prefilled=1
 	requires module dm_delay
 	local_pair 16
 	disk c 16 > /dev/null
@@ -51,7 +51,7 @@ load ../lib/members
 }
 
 @test "a disk without commands for zeroes and discards is added to disks that have them, and replaces them" {
-	prefilled=1
+	export prefilled=1
 	policies mirror
 	patterns 8
 	volume v --policy mirror "$(loop_disk a 10M)" "$(loop_disk b 10M)"
@@ -82,7 +82,7 @@ load ../lib/members
 
 # Guards against: no other node has the data, and DST rejects this one as long as the volume exists.
 @test "the only copy returns, although its disk no longer supports discard" {
-	prefilled=1
+	export prefilled=1
 	warning_allow 'has the last copy in sync'
 	policies linear
 	far

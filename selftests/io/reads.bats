@@ -140,7 +140,7 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 }
 
 @test "hedge: reads of io_uring that the local disk must split stay there" {
-	prefilled=1
+	export prefilled=1
 	policies mirror
 	exported b "$(disk b 6 completion_nsec=5000000)"
 	volume v --policy mirror --param hedge=20000 "$(disk a 6 max_sectors=128)" dst://127.0.0.1/b

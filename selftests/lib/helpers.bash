@@ -259,8 +259,9 @@ equal() { [ "$2" = "$3" ] || { echo "$1: got '$2', wanted '$3'"; return 1; }; }
 # a volume or in a file. Helpers count their offsets from there. With raw=1 they count from the start of the disk:
 #	raw=1 spoil /dev/a 0 512
 data_start() {
-	start=0
-	[[ ${raw-} || ! -b $1 || $1 == /dev/dst* ]] || start=$((${real_size:+64 *} 1 << 20))
+	start=$((1 << 20))
+	[ ! "${real_size-}" ] || start=$((64 << 20))
+	[[ ! ${raw-} && -b $1 && $1 != /dev/dst* ]] || start=0
 }
 
 # same_bytes A B [BYTES]: compares two devices or files. With BYTES, two disks are compared from data_start on.

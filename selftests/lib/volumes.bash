@@ -119,7 +119,11 @@ sessions_are() { shown export "$1" nr_sessions && [ "$value" = "$2" ]; }
 
 # data_bytes DISK: prints the size of the data area: whole MiB, minus the first one (metadata) and the last one.
 # With real_size=1, it leaves out the 100 GiB that tests do not use.
-data_bytes() { echo $((($(blockdev --getsize64 "$1") >> 20) ${real_size:+% (100 << 10)} - 2 << 20)); }
+data_bytes() {
+	local mib=$(($(blockdev --getsize64 "$1") >> 20))
+	[ ! "${real_size-}" ] || mib=$((mib % (100 << 10)))
+	echo $((mib - 2 << 20))
+}
 # queue VOLUME ATTRIBUTE: prints an attribute of the volume's request queue
 queue() { cat "$(sysfs "$1")/queue/$2"; }
 

@@ -7,7 +7,7 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/peers
 
-real_size=1
+export real_size=1
 
 # single: creates the volume v over the remote disk b
 single() {

@@ -90,7 +90,7 @@ breaks() {
 
 # Guards against: the same. WRITE_ZEROES has no FUA, so the target must write the zeroes.
 @test "if a disk gets a volatile write cache after WELCOME, the target writes zeroes as data" {
-	prefilled=1
+	export prefilled=1
 	local disk cache issued=/sys/kernel/tracing/events/block/block_rq_issue/enable
 	# unwritten: prints how many WRITE_ZEROES requests blkdiscard -z causes on the loop device
 	unwritten() {
@@ -263,7 +263,7 @@ breaks() {
 
 # Guards against: DST takes ESTALE from the file system for the target's message that the volume is fenced, and stops for good.
 @test "an ESTALE error of the file system with the target's socket does not fence the volume" {
-	prefilled=1
+	export prefilled=1
 	warning_allow 'has the last copy in sync'
 	local folder=$BATS_TEST_TMPDIR/folder
 	requires module fuse

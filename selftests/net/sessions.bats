@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 # break_least WHAT: breaks the connection to the target for which ss reports the lowest value of WHAT. The target is not
 # notified, and keeps the other connection. ss leaves a value of 0 out. Of two with the same value, the one that has sent less breaks.

@@ -7,7 +7,7 @@ load ../lib/members
 load ../lib/peers
 
 # These tests measure requests that reach the disks.
-prefilled=1
+export prefilled=1
 
 no_pages=/sys/kernel/debug/dst/target_no_pages
 

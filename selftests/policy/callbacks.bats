@@ -166,7 +166,7 @@ judged() {
 }
 
 @test "judge() can wait for a node that DST would give up" {
-	prefilled=1
+	export prefilled=1
 	judged 3 "$(disk c 8)"
 	cut
 	background writes 0
@@ -397,7 +397,7 @@ stays_apart() {
 }
 
 @test "arbitrate() can select the running volume, and DST discards the data of the other copy" {
-	prefilled=1
+	export prefilled=1
 	sides 1
 	in_sync v
 	got "$new" /dev/dst/v
@@ -408,7 +408,7 @@ stays_apart() {
 }
 
 @test "by default or if arbitrate() selects no copy, the node stays rejected, and DST asks again later" {
-	prefilled=1
+	export prefilled=1
 	sides 0
 	stays_apart
 	switched sides 2

@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
 
-real_size=1
+export real_size=1
 
 # at_export MACHINE CODE: runs Python on that machine. t is its export, and "forward" has the fields of a HELLO for volume v.
 at_export() {

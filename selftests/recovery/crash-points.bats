@@ -71,7 +71,7 @@ marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <=
 # After the crash DST does not compare it.
 # bats test_tags=latency
 @test "a crash after a region is marked as dirty, and before its data is written, leaves equal copies" {
-	prefilled=1
+	export prefilled=1
 	mirrored 3 16
 	quiet v
 	files
@@ -585,7 +585,7 @@ at_device() { dmsetup status held | tee "$BATS_TEST_TMPDIR/status" | awk '$3 == 
 
 # Guards against: a write of the old initiator reaches the disk after an acknowledged write of the new one.
 @test "a target completes the writes of a crashed initiator before it accepts the next one" {
-	prefilled=1
+	export prefilled=1
 	under_way
 	writing "$old" 1
 	defer release
@@ -612,7 +612,7 @@ at_device() { dmsetup status held | tee "$BATS_TEST_TMPDIR/status" | awk '$3 == 
 
 # Guards against: the new initiator reads or writes before the last write of the old one completes. Or the old one continues.
 @test "after a takeover the last write of the old writer completes before the first new command" {
-	prefilled=1
+	export prefilled=1
 	under_way
 	local said=$BATS_TEST_TMPDIR/said
 	tr '\0' '\252' < "$blank" > "$new"

@@ -196,7 +196,7 @@ missed() {
 }
 
 @test "a target that closes while it sends a reply still sends the reason" {
-	prefilled=1
+	export prefilled=1
 	warning_allow 'has the last copy in sync'
 	local faults=/sys/kernel/debug/dst
 	policies linear
@@ -405,7 +405,7 @@ failed_soon() {
 }
 
 @test "in a linear volume, only requests to the missing node fail" {
-	prefilled=1
+	export prefilled=1
 	policies linear
 	far
 	disk a 16 > /dev/null
@@ -431,7 +431,7 @@ failed_soon() {
 }
 
 @test "in a striped volume, only requests to the missing node fail" {
-	prefilled=1
+	export prefilled=1
 	policies stripe
 	far
 	disk a 16 > /dev/null
@@ -474,7 +474,7 @@ failed_soon() {
 
 # Guards against: one bad sector makes the whole disk unusable, although no other node has its data.
 @test "an unreadable sector on the only copy returns an I/O error, and the node stays in sync" {
-	prefilled=1
+	export prefilled=1
 	policies linear
 	disk a 16 > /dev/null
 	dm_linear flaw /dev/a > /dev/null

@@ -7,7 +7,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 half="half of the votes"
 
@@ -75,7 +75,7 @@ half_and_away() {
 }
 
 @test "a blank disk in the place of a node with half of the votes says what it waits for" {
-	prefilled=1
+	export prefilled=1
 	real_size=''
 	warning_allow 'copies, and will keep only'
 	half_and_away node add v

@@ -117,7 +117,7 @@ minutes() {
 }
 
 @test "a replacement does not wait for a node that was lost before it, but for one that is lost later" {
-	prefilled=1
+	export prefilled=1
 	warning_allow 'copies, and will keep only'
 	policies mirror
 	for name in a b c d e; do disk $name 9 > /dev/null; done
@@ -143,7 +143,7 @@ minutes() {
 }
 
 @test "the old disk stays if its successor is lost" {
-	prefilled=1
+	export prefilled=1
 	local_pair 9
 	dstctl node add v --witness "$(disk w 2)"
 	defer let_go

@@ -33,7 +33,7 @@ load ../lib/members
 }
 
 @test "a local disk that answers reads, but no writes, is given up" {
-	prefilled=1
+	export prefilled=1
 	policies mirror
 	for name in a b; do disk $name 16 > /dev/null; done
 	volume v --policy mirror "$(dm_delay slow /dev/a 0)" /dev/b

@@ -123,7 +123,7 @@ suspended_after() {
 }
 
 @test "a volume stops although a local disk hangs in its resync" {
-	prefilled=1
+	export prefilled=1
 	policies mirror
 	for name in a b; do disk $name 16 > /dev/null; done
 	volume v --policy mirror "$(dm_linear slow /dev/a)" /dev/b
@@ -141,7 +141,7 @@ suspended_after() {
 }
 
 @test "the kernel reports no hung task while commands wait for a local disk with the last copy" {
-	prefilled=1
+	export prefilled=1
 	warning_allow 'is down until the node is resumed'
 	local setting=/proc/sys/kernel/hung_task_timeout_secs
 	defer eval "echo $(< $setting) > $setting"
@@ -311,7 +311,7 @@ hung_read() {
 }
 
 @test "a mirror goes on when a local disk hangs in a scrub" {
-	prefilled=1
+	export prefilled=1
 	policies mirror
 	for name in a b c; do disk $name 16 > /dev/null; done
 	dm_delay slow /dev/a 0 > /dev/null

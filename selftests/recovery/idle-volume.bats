@@ -69,7 +69,7 @@ neighbour() {
 }
 
 @test "a read that another copy has answered makes no copy slow" {
-	prefilled=1
+	export prefilled=1
 	mirrored 3 32 --param hedge=2000
 	quiet v
 	background fio --name=reader --filename=/dev/dst/v --direct=1 --ioengine=io_uring --iodepth=4 --rw=randread --size=24M \

@@ -57,7 +57,7 @@ load ../lib/members
 
 @test "if the source dies in a resync, --rescue starts the other copy, and overwrites no disk by itself" {
 	local before
-	prefilled=1
+	export prefilled=1
 	warning_allow 'the resync of this copy did not end'
 	mirrored 2 16 --grace 1
 	patterns
@@ -145,7 +145,7 @@ witnessed() {
 }
 
 @test "a copy that has missed a write needs --degraded, which says how old it is" {
-	prefilled=1
+	export prefilled=1
 	warning_allow 'has been outdated since'
 	witnessed
 	cut_host 0

@@ -8,12 +8,12 @@ load ../lib/members
 
 warning_allow 'has the last copy in sync'
 
-real_size=1
+export real_size=1
 
 # Guards against: a flush starts without a node, and ends when that node is in sync.
 # The node is neither flushed nor recorded as outdated.
 @test "a flush in flight includes a node that becomes in sync meanwhile" {
-	prefilled=1
+	export prefilled=1
 	far_disk=cache=8 without_b
 	fault hold_legs 1
 	background dd if=/dev/null of=/dev/dst/v conv=fsync,notrunc status=none
@@ -275,7 +275,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 # Guards against: the node counts as one that missed the flush.
 # DST can't record this, as all nodes are in sync, and the flush fails.
 @test "a flush succeeds if a node that missed it is in sync again before the flush ends" {
-	prefilled=1
+	export prefilled=1
 	far_disk=cache=8 pair 16 --grace 1
 	fault hold_legs 1
 	cut
@@ -292,7 +292,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 
 # Guards against: the same, if the node disconnects again before the flush ends. Within the grace time there is nothing to record.
 @test "a flush waits for a node that missed it, became in sync, and is now reconnecting" {
-	prefilled=1
+	export prefilled=1
 	far_disk=cache=8 pair 16 --grace 60
 	# The grace time starts here. The node disconnects again before it ends, so DST waits for the node again.
 	cut

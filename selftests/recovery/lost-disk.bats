@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 export BATS_TEST_TIMEOUT=300
 
 # spread_on_five NAME PARAMETER...: creates that volume on the exports NAME0 to NAME4, and writes $old to it

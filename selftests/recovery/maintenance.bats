@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 @test "a node can be suspended and resumed under load, without errors and while writes continue" {
 	pair 32 --io-timeout 5
@@ -28,7 +28,7 @@ real_size=1
 # Guards against: a request selects a node in service, reaches it after its suspension, and counts as an error of the node.
 @test "requests that wait for a node when it is suspended do not count as errors" {
 	local how write
-	prefilled=1
+	export prefilled=1
 	pair 16
 	for how in node export; do
 		fault hold_legs 2
@@ -66,7 +66,7 @@ real_size=1
 }
 
 @test "without redundancy, only requests to the suspended node wait, and they complete after the resume" {
-	prefilled=1
+	export prefilled=1
 	real_size=''
 	warning_allow 'has the last copy in sync'
 	warning_allow 'is down until the node is resumed'

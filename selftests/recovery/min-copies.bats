@@ -6,13 +6,13 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 # still_waits PID: the process does not end within 20 seconds
 still_waits() { sleep 20 && kill -0 "$1"; }
 
 @test "a write that loses a copy on its way waits until that copy is back, and then both have it" {
-	prefilled=1
+	export prefilled=1
 	mirrored 2 8 --param min_copies=2 --grace 1
 	patterns 1
 	cut_host 1
@@ -40,7 +40,7 @@ still_waits() { sleep 20 && kill -0 "$1"; }
 }
 
 @test "with three copies, one may fail; with --no-wait the second failure fails writes" {
-	prefilled=1
+	export prefilled=1
 	warning_allow 'is down until the node is resumed'
 	mirrored 3 8 --param min_copies=2 --grace 1 --no-wait --witness "$(disk w 4)"
 	status_says "HEALTHY: survives any 1 disk"

@@ -35,7 +35,7 @@ export BATS_TEST_TIMEOUT=300
 }
 
 @test "spread fills a new node that is away for a moment; the pass ends without one that stays away" {
-	prefilled=1
+	export prefilled=1
 	policies spread
 	hosts 4 14
 	volume v --policy spread --size 12M "${where[@]:0:3}"
@@ -88,7 +88,7 @@ export BATS_TEST_TIMEOUT=300
 }
 
 @test "no sector beyond the end of a volume counts as lost" {
-	prefilled=1
+	export prefilled=1
 	policies linear
 	blank 10 a b
 	volume v --policy linear --size 7680k "$(dm_linear bad /dev/a)" /dev/b
@@ -112,7 +112,7 @@ export BATS_TEST_TIMEOUT=300
 }
 
 @test "a copy that is removed stays until the resync of a new one has ended" {
-	prefilled=1
+	export prefilled=1
 	warning_allow 'copies, and will keep only'
 	local_pair 10
 	blank 10 c d
@@ -151,7 +151,7 @@ export BATS_TEST_TIMEOUT=300
 }
 
 @test "spread fills a new node that returns after the pass has ended without it" {
-	prefilled=1
+	export prefilled=1
 	policies spread
 	hosts 4 14
 	volume v --policy spread --size 12M "${where[@]:0:3}"

@@ -206,7 +206,7 @@ crash() {
 }
 
 @test "figures: the longest wait of a request while its extents move" {
-	prefilled=1
+	export prefilled=1
 	policies linear
 	hosts 2 130
 	slow_link init h0 delay 250us rate 10gbit

@@ -84,7 +84,7 @@ no_records() {
 era_of() { echo $(($(dd if="$1" bs=4k skip=64 count=1 iflag=direct status=none | od -An -tu8 -j496 -N8) >> 16)); }
 
 @test "the loss of a copy ends a quiesce. Its return, a scrub and a short cut do not" {
-	prefilled=1
+	export prefilled=1
 	pair 16 --grace 60
 	dstctl volume quiesce v --for 60
 	dstctl volume scrub v

@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 # majority [OPTION...]: creates mirror v over the local disk a and the remote disk b, with a remote witness w
 majority() {

@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 @test "a node that reconnects within the grace time gets its pending requests again, and needs no resync" {
 	pair 32 --grace 60
@@ -289,7 +289,7 @@ real_size=1
 # Protocol: I14
 # bats test_tags=quick,R10
 @test "the pages of a failed write are never sent again" {
-	prefilled=1
+	export prefilled=1
 	policies linear
 	far
 	disk b 16 > /dev/null
@@ -394,7 +394,7 @@ real_size=1
 # Guards against: the read waits only for the node that was selected first, although another node has returned.
 @test "a read that waits for a disconnected node is served by another node that returns sooner" {
 	local reader
-	prefilled=1
+	export prefilled=1
 	disk w 4 > /dev/null
 	disk x 4 > /dev/null
 	mirrored 2 16 --grace 90 --witness /dev/w --witness /dev/x

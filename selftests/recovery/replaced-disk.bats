@@ -84,7 +84,7 @@ stays_out() {
 }
 
 @test "a returning disk with a damaged bitmap gets all data; in the last copy, its regions count as dirty" {
-	prefilled=1
+	export prefilled=1
 	without_b
 	damage_marks /dev/b
 	spoil /dev/b $((5 << 20)) 4096

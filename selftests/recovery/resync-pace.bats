@@ -79,7 +79,7 @@ scrubs_fast() {
 
 # bats test_tags=latency
 @test "a scrub keeps many regions under way, also on an asynchronous copy" {
-	prefilled=1
+	export prefilled=1
 	virtual_time
 	policies sites
 	disk a 66 > /dev/null
@@ -134,7 +134,7 @@ scrubs_fast() {
 
 @test "a move keeps many pieces under way" {
 	local began
-	prefilled=1
+	export prefilled=1
 	virtual_time
 	policies linear
 	disk a 66 > /dev/null

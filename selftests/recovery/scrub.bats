@@ -7,7 +7,7 @@ load ../lib/recovery
 load ../lib/members
 
 @test "a scrub finds differences between nodes, and two copies are repaired only from a node that the operator names" {
-	prefilled=1
+	export prefilled=1
 	pair 16
 	patterns
 	put "$new" /dev/dst/v
@@ -73,7 +73,7 @@ load ../lib/members
 }
 
 @test "a scrub that could not compare all copies reports this" {
-	prefilled=1
+	export prefilled=1
 	pair 16
 	quiet v
 	dstctl node suspend v 1
@@ -118,7 +118,7 @@ scrubs_through_breaks() {
 }
 
 @test "a scrub goes on without a copy that does not return" {
-	prefilled=1
+	export prefilled=1
 	pair 16 --grace 5
 	quiet v
 	cut

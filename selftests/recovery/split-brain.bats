@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 # apart: causes a split brain between the disks a and b
 apart() {
@@ -27,7 +27,7 @@ apart() {
 
 # bats test_tags=quick,R8
 @test "a node with a split brain is rejected until node resolve --discard discards its data" {
-	prefilled=1
+	export prefilled=1
 	apart
 	local b
 	b=$(sum /dev/b)
@@ -44,7 +44,7 @@ apart() {
 }
 
 @test "after a split brain one copy starts the volume, and node replace overwrites the other" {
-	prefilled=1
+	export prefilled=1
 	apart
 	again v --degraded --grace 1 /dev/a
 	because 1 outdated "was not given at assembly"

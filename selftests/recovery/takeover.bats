@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 peer=$BATS_TEST_DIRNAME/../build/wirepeer
 

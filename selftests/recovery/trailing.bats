@@ -387,7 +387,7 @@ given_up_by() {
 discards() { blkdiscard -f -o "$1M" -l 1M /dev/dst/v; }
 
 @test "a copy is slow if discards wait for its records" {
-	prefilled=1
+	export prefilled=1
 	three 64
 	quiet v
 	pace c 200

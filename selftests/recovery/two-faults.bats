@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-real_size=1
+export real_size=1
 
 # flawed: creates mirror v over the local disk "flaw" and host h0, with a witness on h1, and writes $old to it
 flawed() {
@@ -80,7 +80,7 @@ fail_writes() { dm_table "$1" "0 $(sectors "$2") flakey $2 0 0 1 1 error_writes"
 @test "the last copy returns after several writes have failed at once" {
 	local n
 	real_size=''
-	prefilled=1
+	export prefilled=1
 	flawed
 	writes 0
 	unexport_host 0
@@ -143,7 +143,7 @@ fail_writes() { dm_table "$1" "0 $(sectors "$2") flakey $2 0 0 1 1 error_writes"
 # whole CPU. It stops virtual time, so this test then never ends.
 @test "a node that returns without a quorum does not keep the resync of unclean regions busy" {
 	local mib
-	prefilled=1
+	export prefilled=1
 	mirrored 3 16 --grace 1
 	for mib in 0 1 2 3; do writes $((mib << 20)); done
 	cut_and_crash
