@@ -444,6 +444,7 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 }
 
 @test "sessions with one connection use different CPUs of the target" {
+	export prefilled=1
 	local trace=/sys/kernel/tracing/instances/dst name
 	[ "$(nproc)" -ge 2 ] || skip "needs two CPUs"
 	policies linear

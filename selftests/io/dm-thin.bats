@@ -22,6 +22,7 @@ maps() {
 }
 
 @test "on dm-thin, a new volume, a resync and a move take only the space of the data, and fstrim gives it back" {
+	warning_allow 'copies, and will keep only'
 	local mnt=$BATS_TEST_TMPDIR/mnt
 	policies linear mirror
 	patterns 32

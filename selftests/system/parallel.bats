@@ -55,6 +55,7 @@ resumed() {
 }
 
 @test "extents move, are discarded and are written for the first time while connections break" {
+	warning_allow 'copies, and will keep only'
 	policies spread
 	machines a b c d
 	on a volume create v --policy spread --size 12M export:a "$(at b)" "$(at c)"
@@ -77,6 +78,7 @@ resumed() {
 }
 
 @test "an asynchronous copy holds a state that a crash could have left, after its link has broken again and again" {
+	warning_allow 'has been outdated since'
 	policies sites
 	machines a b c
 	slow_link a c delay 10ms limit 100000
