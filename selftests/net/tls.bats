@@ -107,6 +107,7 @@ denied() {
 }
 
 @test "a standby finds the nodes, forwards and takes over with TLS. So does a raw volume connect" {
+	warning_allow 'is shared'
 	# shellcheck disable=SC2034 # used by machines.bash
 	local tls=test-a m
 	key a

@@ -189,6 +189,7 @@ verifier_says() {
 }
 
 @test "a volume runs and assembles without its policy, but its nodes can't change" {
+	warning_allow 'is not loaded, and DST ships none'
 	local a b c data=$BATS_TEST_TMPDIR/data
 	a=$(disk a 8) b=$(disk b 8) c=$(disk c 8)
 	policies stripe
@@ -211,6 +212,7 @@ verifier_says() {
 }
 
 @test "a new version of a policy that wants fewer copies gets its volume only by a rebalance" {
+	warning_allow 'copies, and will keep only'
 	local a b data=$BATS_TEST_TMPDIR/data
 	a=$(disk a 8) b=$(disk b 8)
 	policies mirror

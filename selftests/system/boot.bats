@@ -104,6 +104,7 @@ property() { udevadm info --query=property --property="$2" --value "$1"; }
 }
 
 @test "udev names a volume, its partitions and their file systems, also while reads wait" {
+	warning_allow 'is down until the node is resumed'
 	requires command udevadm sfdisk
 	linear
 	local a wwn
