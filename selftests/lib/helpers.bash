@@ -133,6 +133,7 @@ warning_allow() { _allowed_warnings+=("$@"); }
 # "run" hides the output of a command. If the command succeeds, its warnings still go to the output of the test.
 if [ "${BATS_TEST_NAME:-source}" != source ]; then
 	eval "_bats_$(declare -f run)"
+	# shellcheck disable=SC2154 # bats sets $output
 	run() {
 		_bats_run "$@" || return
 		[[ $status != 0 || $output${stderr-} != *@(warning|Warning|WARNING)* ]] || printf '%s\n' "$output" "${stderr-}"
