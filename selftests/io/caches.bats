@@ -66,6 +66,23 @@ marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <=
 	same_bytes /dev/d0 /dev/d1 "$(data_bytes /dev/d0)"
 }
 
+# Guards against: a flush reaches no disk (R7).
+# bats test_tags=quick,R7
+@test "a write survives a power loss of all disks right after its flush" {
+	export prefilled=1
+	host_disk='cache=8 discard=1' mirrored 2 16
+	patterns 1
+	put "$old" /dev/dst/v 9
+	# null_blk caches a write only if the disk has no page at that place.
+	data_start /dev/d0
+	for n in 0 1; do blkdiscard --force --offset $((start + (9 << 20))) --length 1M /dev/d$n 2> /dev/null; done
+	dd if="$new" of=/dev/dst/v bs=1M seek=9 oflag=direct conv=fsync status=none
+	crash
+	powerless 0 1
+	got "$new" /dev/d0 9
+	got "$new" /dev/d1 9
+}
+
 # Guards against: the record that a copy is outdated is only in a cache when DST acknowledges a write without that copy. After
 # the power loss that copy is the source (R1).
 # bats test_tags=quick,R1
@@ -143,6 +160,7 @@ distant() {
 	got "$new" /dev/d1
 }
 
+# bats test_tags=latency
 @test "the first write to an idle region takes one round trip to distant disks" {
 	export prefilled=1
 	distant 32

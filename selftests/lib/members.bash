@@ -31,13 +31,14 @@ pair() {
 	forget
 }
 # hosts N SIZE: creates hosts h0, h1, ... with one exported disk each: d0, d1, ... ${where[@]} has their addresses.
-# host_disk=ATTRIBUTE=VALUE sets an attribute of these disks.
+# host_disk="ATTRIBUTE=VALUE..." sets attributes of these disks.
 hosts() {
 	local n
 	for ((n = 0; n < $1; n++)); do
 		netns h$n
 		link init h$n
-		disk d$n "$2" ${host_disk:+"$host_disk"} > /dev/null
+		# shellcheck disable=SC2086 # a list of words
+		disk d$n "$2" ${host_disk-} > /dev/null
 		ns=h$n exported d$n /dev/d$n --listen "dst://$(address h$n init)"
 		where[n]=dst://$(address h$n init)/d$n
 	done
