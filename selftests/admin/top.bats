@@ -40,6 +40,7 @@ screen_has() { terminal capture-pane -p | grep -E "$1"; }
 		(.[2].write.histogram[:14] | add) == 0' "$BATS_TEST_TMPDIR/top"
 }
 
+# bats test_tags=latency
 @test "in a pipe top prints plain lines, and a histogram on request" {
 	slow_mirror
 	loaded_with --rw=write --fsync=1

@@ -68,6 +68,7 @@ export real_size=1
 
 @test "a new disk in the export of either machine gets all data, and the roles stay" {
 	local m
+	warning_allow 'export b has the last copy in sync'
 	cluster
 	for m in b a; do
 		disk new-$m 16 > /dev/null

@@ -82,6 +82,7 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 	equal "late reads, much later" "$(late 50)" 1
 }
 
+# bats test_tags=latency
 @test "hedge: no read waits for two late copies, local or remote, and the losers leave the buffer alone" {
 	remote=c
 	three mirror --param hedge=1000
@@ -98,6 +99,7 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 	refused "hedge must be from 0 to 1000000" dstctl volume policy v mirror --param hedge=1000001
 }
 
+# bats test_tags=latency
 @test "hedge: a read does not wait for a local disk that hangs, and the volume can stop" {
 	three spread --param copies=3 --param hedge=1000
 	dmsetup suspend --noudevsync --noflush --nolockfs a

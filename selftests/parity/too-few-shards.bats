@@ -198,6 +198,8 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 	size=20M coded 2 1 6
 	patterns 20
 	put "$old" /dev/dst/v
+	# A stop does lose a transaction that has stalled.
+	quiet v
 	shard 0 0
 	gone=("$node")
 	shard 0 1

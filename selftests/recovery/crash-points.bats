@@ -436,6 +436,8 @@ valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; 
 	# Whichever is written first. Test writes go to sector 256.
 	for copy in 0 128; do
 		retry 20 works 0
+		# The commit for its return must not enter the window.
+		sleep 1
 		dm_table flaw "$(raw=1 holed /dev/a $copy 1 | sed '$d'
 			echo "$((copy + 1)) $((255 - copy)) linear /dev/a $((copy + 1))"
 			raw=1 holed /dev/a 256 8 | sed 1d)"
