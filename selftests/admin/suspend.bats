@@ -34,8 +34,8 @@ hung() {
 	kill -0 "$suspending"
 	background dstctl node resume v 1
 	kill -KILL "$background" "$suspending"
-	retry 5 not kill -0 "$suspending" 2> /dev/null
-	retry 5 not kill -0 "$background" 2> /dev/null
+	retry 5 has_ended "$suspending"
+	retry 5 has_ended "$background"
 	dm_heal slow /dev/a
 	dstctl node resume v 0
 	in_sync v
@@ -64,7 +64,7 @@ hung() {
 	sleep 1
 	kill -0 "$writer"
 	background dstctl volume stop v --force
-	retry 10 not kill -0 "$writer" 2> /dev/null
+	retry 10 has_ended "$writer"
 	dm_heal slow /dev/a
 	wait "$background"
 }

@@ -446,7 +446,7 @@ load ../lib/volumes
 	dstctl volume stop v --force
 	[ ! -L /dev/dst/v ]
 	# The process that uses the volume gets errors, and exits. The namespace ends, with its link.
-	retry 20 not kill -0 "$background"
+	retry 20 has_ended "$background"
 	retry 20 not ip -n a link show to-b
 	# The disk and the export can be used again.
 	none() { ns=a sessions_are e 0; }

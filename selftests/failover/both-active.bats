@@ -191,7 +191,7 @@ slowest() {
 	sleep 15
 	kill -0 "$on_b"
 	on b volume stop v --force
-	retry 5 not kill -0 "$on_b" 2> /dev/null
+	retry 5 has_ended "$on_b"
 }
 
 # Guards against: the removal waits for the write, the write for the copy, and the copy for its export.
@@ -208,7 +208,7 @@ slowest() {
 	sleep 3
 	kill -0 "$writer"
 	on a node resume v 0
-	retry 20 not kill -0 "$writer" 2> /dev/null
+	retry 20 has_ended "$writer"
 	wait "$writer"
 	echo later | dd of="$(device b)" bs=4k seek=3000 conv=sync,nocreat oflag=direct status=none
 	sleep 10

@@ -11,7 +11,7 @@ export real_size=1
 # busy MACHINE: writers with a history run there until a write fails
 busy() { history_start "$(device "$1")" --size 8M --pause 20; }
 # history_ends: the writers have had an error, and have ended
-history_ends() { retry 20 not kill -0 "$history_pid" 2> /dev/null; }
+history_ends() { retry 20 has_ended "$history_pid"; }
 
 @test "a standby writes within the failover time and a second after a power loss" {
 	local begin took

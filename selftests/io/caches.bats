@@ -54,7 +54,7 @@ marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <=
 	history_goes_on
 	sleep 2
 	crash
-	retry 60 not kill -0 "$history_pid" 2> /dev/null
+	retry 60 has_ended "$history_pid"
 	powerless 0 1
 	again v --takeover "${where[@]}"
 	history_check --durable flushed --settle "$BATS_TEST_TMPDIR/settled"

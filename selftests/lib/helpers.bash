@@ -92,9 +92,14 @@ background() {
 	background=$!
 	defer kill_wait $background
 }
+# has_ended PID: true also for a zombie. bash may reap none while it only runs builtins, as in retry
+has_ended() {
+	local stat
+	! read -r stat 2> /dev/null < "/proc/$1/stat" || [[ ${stat##*) } == Z* ]]
+}
 kill_wait() {
 	kill "$1" 2> /dev/null || return 0
-	retry 10 not kill -0 "$1" 2> /dev/null || kill -KILL "$1" 2> /dev/null || :
+	retry 10 has_ended "$1" || kill -KILL "$1" 2> /dev/null || :
 	wait "$1" 2> /dev/null || :
 }
 

@@ -40,7 +40,7 @@ _history_more() { [ "$(history_acks)" -gt "$1" ]; }
 # history_stop [SECONDS]: ends the writers. Fails if a writer had an error, or if its requests do not complete in time.
 history_stop() {
 	kill -TERM "$history_pid"
-	retry "${1:-60}" not kill -0 "$history_pid" 2> /dev/null || return
+	retry "${1:-60}" has_ended "$history_pid" || return
 	wait "$history_pid"
 }
 

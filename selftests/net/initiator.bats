@@ -227,7 +227,7 @@ breaks() {
 	retry 5 grep -q 'now: dead' "$BATS_TEST_TMPDIR/named"
 	refused "volume 'v' is in use" dstctl volume stop v
 	at_most 5 dstctl volume stop v --force
-	retry 5 not kill -0 "$background"
+	retry 5 has_ended "$background"
 }
 
 # Guards against: the stop waits for a handshake that never completes, once for each connection.

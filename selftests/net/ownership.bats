@@ -363,7 +363,7 @@ suspending() {
 	wait=submitted start old submit "$tcp" e
 	suspending
 	kill "$background"
-	retry 5 not kill -0 "$background"
+	retry 5 has_ended "$background"
 	retry 5 said old 'bye .*status=41' closed
 	equal suspended "$(suspended)" true
 	equal sessions "$(sessions e)" 1
@@ -382,7 +382,7 @@ suspending() {
 	kill -STOP "$background"
 	retry 5 said old closed
 	kill -CONT "$background"
-	retry 5 not kill -0 "$background"
+	retry 5 has_ended "$background"
 	grep -q "a signal has interrupted the command" "$BATS_TEST_TMPDIR/suspend"
 	release
 }
@@ -486,7 +486,7 @@ suspending() {
 	suspending
 	refused "'e' is suspended already" dstctl export suspend e
 	kill "$background"
-	retry 5 not kill -0 "$background"
+	retry 5 has_ended "$background"
 	dm_table slow "0 $(sectors "$a") linear $a 0"
 	retry 10 sessions_are e 0
 	dstctl export resume e

@@ -195,7 +195,7 @@ all_equal() {
 	hang
 	write_within 3 10
 	background dstctl node add v "$(disk d 5)"
-	retry 60 not kill -0 "$background"
+	retry 60 has_ended "$background"
 	write_within 3 10
 	resume
 	retry 30 works 0

@@ -30,7 +30,7 @@ putting() {
 }
 put_no_more() {
 	: > "$BATS_TEST_TMPDIR/enough"
-	retry 20 not kill -0 "$putter" 2> /dev/null
+	retry 20 has_ended "$putter"
 }
 # waits: fails if the write in flight is acknowledged within a second
 waits() {

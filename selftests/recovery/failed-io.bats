@@ -35,7 +35,7 @@ _stuck() {
 }
 # load_runs: fails if fio has ended
 load_runs() { kill -0 "$load" || { cat "$BATS_TEST_TMPDIR/load"; return 1; }; }
-load_ends() { retry "${1:-60}" not kill -0 "$load" 2> /dev/null; }
+load_ends() { retry "${1:-60}" has_ended "$load"; }
 load_ends_well() {
 	load_ends && wait "$load" && return
 	cat "$BATS_TEST_TMPDIR/load"
@@ -374,7 +374,7 @@ missed() {
 # failed_soon OFFSET: a write at that offset must soon fail with an I/O error
 failed_soon() {
 	background eio writes "$1"
-	retry 10 not kill -0 "$background" 2> /dev/null
+	retry 10 has_ended "$background"
 	wait "$background"
 }
 

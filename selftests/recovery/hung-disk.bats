@@ -181,7 +181,7 @@ suspended_after() {
 	done
 	background dd if=/dev/zero of=/dev/dst/v bs=1M count=8 conv=fsync
 	defer dmsetup resume --noudevsync slow
-	retry 20 not kill -0 "${writers[@]}" "$background"
+	retry 20 has_ended "${writers[@]}" "$background"
 	for n in "${writers[@]}" "$background"; do wait "$n"; done
 	state_is 0 outdated
 	dmsetup resume --noudevsync slow
@@ -202,7 +202,7 @@ suspended_after() {
 	dmsetup suspend --noudevsync --noflush --nolockfs slow
 	background journaled
 	defer dmsetup resume --noudevsync slow
-	retry 15 not kill -0 "$background"
+	retry 15 has_ended "$background"
 	wait "$background"
 	dstctl node suspend v 0
 }

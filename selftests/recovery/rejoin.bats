@@ -409,7 +409,7 @@ export real_size=1
 	kill -0 "$reader"
 	heal_host 1
 	retry 20 works 1
-	retry 10 not kill -0 "$reader" 2> /dev/null
+	retry 10 has_ended "$reader"
 	wait "$reader"
 	state_is 0 reconnecting
 	heal_host 0
