@@ -120,9 +120,6 @@ int dst_export__add(struct dst_handle *handle, const struct dst_export_spec *spe
 	err = dsti_connect(handle);
 	if (err)
 		return err;
-	/* The module makes no folders. Without this one, it warns when a raw volume connects. */
-	mkdir("/etc/dst", 0755);
-	mkdir(DST_WRITERS_FOLDER, 0700);
 	nlh = dsti_request(handle, DST_CMD_EXPORT_ADD, 0, &size);
 	if (!nlh)
 		return -ENOMEM;

@@ -78,6 +78,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_ZONE_NEEDED, "zone-needed", NULL },
 	{ DST_A_NODE_CREDIBLE, "credible", NULL },
 	{ DST_A_NODE_RELEASE, "release", NULL },
+	{ DST_A_NODE_NEEDS_RESUME, "needs-resume", NULL },
 	{ 0 },
 };
 
@@ -1078,6 +1079,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_RELEASE:
 			info->release = dsti_str(attr);
+			break;
+		case DST_A_NODE_NEEDS_RESUME:
+			info->needs_resume = true;
 			break;
 		}
 	}

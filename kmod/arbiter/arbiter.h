@@ -64,7 +64,6 @@ struct dstb_claim {
 	u32 release;			/* of the initiator, or 0 */
 	struct dstb_reservation wanted;
 	bool replaced;			/* by a newer claim of the same initiator */
-	bool has_stored;		/* store_writer() was called for it */
 	unsigned long since;		/* jiffies when it was queued */
 	void (*kick)(struct dstb_claim *claim); /* schedules a new decision */
 };
@@ -102,8 +101,6 @@ struct dstb_grant {
  * @check:	returns a status and its message, if the target has its own reason for a refusal
  * @is_broken:	returns true if a connection of the session is broken
  * @is_deaf:	returns true if no further command of a DST_WIRE_FORWARD session can arrive
- * @store_writer: begins to write @writer.wanted to stable storage. Must not wait. Afterwards the
- *		target calls dstb_writer_stored()
  */
 struct dstb_arbiter_ops {
 	void (*end)(struct dstb_grant *grant, u32 status, const char *why);
@@ -111,19 +108,6 @@ struct dstb_arbiter_ops {
 		     const struct dst_wire_hello *hello, char *text);
 	bool (*is_broken)(const struct dstb_grant *grant);
 	bool (*is_deaf)(const struct dstb_grant *grant);
-	void (*store_writer)(struct dstb_arbiter *arb);
-};
-
-/**
- * struct dstb_last_writer - who has had an export last: see last_writer.c. 0 stands for nobody
- * @id:		of the last session that could write
- * @stored:	what the target finds after a restart
- * @wanted:	what it is storing now
- */
-struct dstb_last_writer {
-	u64 id;
-	u64 stored;
-	u64 wanted;
 };
 
 /* An export as the rules know it. */
@@ -140,7 +124,7 @@ struct dstb_arbiter {
 	atomic_t standbys;		/* sessions that are ready */
 	u32 oldest_standby;		/* its release, or 0. Read it in any context */
 	atomic_t notes[DST_WIRE_NOTES];	/* sessions with each note */
-	struct dstb_last_writer writer;
+	u64 last_writer;		/* dstb_writer_id(); 0: none since the export has started */
 };
 
 /**
@@ -246,12 +230,6 @@ void dstb_grant_bye(struct dstb_grant *grant, u16 flags);
 void dstb_grant_break(struct dstb_grant *grant, const char *why);
 void dstb_grant_end(struct dstb_grant *grant, u32 status, const char *why);
 void dstb_grant_close(struct dstb_grant *grant);
-
-/* last_writer.c */
-void dstb_writer_loaded(struct dstb_arbiter *arb, u64 id);
-void dstb_writer_stored(struct dstb_arbiter *arb, bool ok);
-u32 dstb_writer_check(struct dstb_claim *claim, struct dstb_arbiter *arb,
-		      const struct dst_wire_hello *hello);
 
 /* logins.c */
 bool dstb_port_has_room(struct dstb_port *port, const struct dstb_peer *peer, bool *unlisted);

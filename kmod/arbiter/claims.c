@@ -176,8 +176,13 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_arbite
 	if (arb->config.read_only && claim->wanted.role != DST_WIRE_READER)
 		return dstb_refuse(text, DST_WIRE_EROFS,
 				   "export '%s' is read-only [raw-read-only]", name);
-	if (hello->hello_flags & DST_WIRE_HELLO_IF_LAST && arb->writer.id &&
-	    arb->writer.id != dstb_writer_id(&claim->ident, claim->wanted.role))
+	if (hello->hello_flags & DST_WIRE_HELLO_IF_LAST && !arb->last_writer &&
+	    claim->wanted.role != DST_WIRE_SHARED)
+		return dstb_refuse(text, DST_WIRE_ERESTARTED,
+				   "export '%s' has restarted, and another writer may have used it",
+				   name);
+	if (hello->hello_flags & DST_WIRE_HELLO_IF_LAST && arb->last_writer &&
+	    arb->last_writer != dstb_writer_id(&claim->ident, claim->wanted.role))
 		return dstb_refuse(text, DST_WIRE_EFENCED,
 				   "another writer has used export '%s' meanwhile", name);
 	/* This is checked again when the fenced session has ended. It may have sent a last PING. */
@@ -294,13 +299,8 @@ u32 dstb_claim_decide(struct dstb_claim *claim, struct dstb_arbiter *arb,
 	if (status)
 		return status;
 	end_others(claim, arb);
-	status = wait ? DSTB_CLAIM_WAIT : dstb_writer_check(claim, arb, hello);
-	if (status == DST_WIRE_OK)
-		return status;
-	if (status != DSTB_CLAIM_WAIT)
-		return dstb_refuse(text, status,
-				   "export '%s' can't store that its writer changes, which fences the last one. See the log of its machine",
-				   arb->config.name);
+	if (!wait)
+		return DST_WIRE_OK;
 	enqueue(claim, arb);
 	if (time_before(jiffies, claim->since + msecs_to_jiffies(DSTB_CLAIM_MS)))
 		return DSTB_CLAIM_WAIT;

@@ -114,7 +114,7 @@ void dstb_grant_open(struct dstb_grant *grant)
 	if (!dstb_role_writes(grant->held.role))
 		return;
 	dstb_silence_begin(&arb->silence, jiffies, !grant->nr_conns);
-	arb->writer.id = dstb_writer_id(&grant->ident, grant->held.role);
+	arb->last_writer = dstb_writer_id(&grant->ident, grant->held.role);
 }
 
 static void set_notes(struct dstb_grant *grant, int notes)

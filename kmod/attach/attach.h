@@ -19,6 +19,7 @@ enum dstb_request_bit {
 	DSTB_ASK_HAND_OVER,	/* the primary of a shared volume is to release it */
 	DSTB_ASK_PROMOTE,	/* the standby is to become the primary now */
 	DSTB_ASK_RECONNECT,	/* the export of a raw volume may have grown */
+	DSTB_ASK_RESUME,	/* no other writer has had that export while it was restarted */
 };
 
 /**
@@ -156,6 +157,7 @@ int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed, con
 int dstb_attach_promote(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
 int dstb_attach_clear(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
 int dstb_attach_resize(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
+int dstb_attach_resume(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
 
 /* primary.c */
 int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,

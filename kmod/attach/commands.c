@@ -540,11 +540,12 @@ int dstb_attach_clear(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	return 0;
 }
 
-/* Gives a raw volume the size that its export has now. Sleeps for a handshake. */
-int dstb_attach_resize(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
+/* Has the thread connect. Returns 0 if the volume has its export then, or a negative errno. */
+static int connect_raw(struct dstb_attachment *att, enum dstb_request_bit request,
+		       struct dstb_errmsg *errmsg)
 {
-	dstb_attach_ask(att, DSTB_ASK_RECONNECT);
-	while (test_bit(DSTB_ASK_RECONNECT, &att->requests) && !completion_done(&att->ended))
+	dstb_attach_ask(att, request);
+	while (test_bit(request, &att->requests) && !completion_done(&att->ended))
 		if (msleep_interruptible(20))
 			return fail_on_signal(errmsg);
 	guard(mutex)(&att->lock);
@@ -552,7 +553,20 @@ int dstb_attach_resize(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 		return 0;
 	if (att->proxy && READ_ONCE(att->proxy->fenced))
 		return dstb_error(errmsg, -ESTALE, "volume '%s' is fenced", att->client.name);
-	return dstb_error(errmsg, -ENOLINK,
-			  "volume '%s' can't reach its export. It gets the new size when it can",
-			  att->client.name);
+	return dstb_error(errmsg, -ENOLINK, "volume '%s' can't reach its export. %s",
+			  att->client.name,
+			  request == DSTB_ASK_RESUME ? "Try again when that is back" :
+						       "It gets the new size when it can");
+}
+
+/* Gives a raw volume the size that its export has now. Sleeps for a handshake. */
+int dstb_attach_resize(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
+{
+	return connect_raw(att, DSTB_ASK_RECONNECT, errmsg);
+}
+
+/* Lets a raw volume go on although its export has restarted. Sleeps for a handshake. */
+int dstb_attach_resume(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
+{
+	return connect_raw(att, DSTB_ASK_RESUME, errmsg);
 }

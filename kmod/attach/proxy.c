@@ -284,12 +284,13 @@ static const char *misfit(const struct dstb_proxy *proxy)
  * dstb_proxy_connect() - open a session, for dstb_proxy_open()
  * @proxy:	the proxy, without a route
  * @to:		an export of another machine
+ * @resume:	go on even if the export has restarted, and can't know its last writer
  * @errmsg:	gets the error message
  *
  * Context: process; sleeps, seconds at most.
- * Return: 0 or a negative errno.
+ * Return: 0 or a negative errno; -EOWNERDEAD if that needs @resume.
  */
-int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_location *to,
+int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_location *to, bool resume,
 		       struct dstb_errmsg *errmsg)
 {
 	/* The requests that wait are older than the writes of any other machine. */
@@ -302,6 +303,11 @@ int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_location *to,
 	dstb_endpoint_relocate(ep, to);
 	WRITE_ONCE(proxy->broken, false);
 	err = dstb_endpoint_reopen(ep, again ? DSTB_OPEN_IF_LAST : DSTB_OPEN_IF_FREE, &any, errmsg);
+	if (err == -EOWNERDEAD && resume) {
+		errmsg->text[0] = 0;
+		err = dstb_endpoint_reopen(ep, DSTB_OPEN_IF_FREE, &any, errmsg);
+	}
+	WRITE_ONCE(proxy->needs_resume, err == -EOWNERDEAD);
 	if (err == -EREMCHG)
 		WRITE_ONCE(proxy->fenced, true);
 	if (err)

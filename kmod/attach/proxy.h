@@ -44,6 +44,7 @@ struct dstb_proxy_failure {
  * @mode:	what happens to a new request
  * @broken:	the route has ended
  * @fenced:	another writer has had the export
+ * @needs_resume: the export has restarted, so another writer may have had it
  * @lost_writes: the export has lost its cache, and the operator has not confirmed that yet (R7)
  * @outages:	how often a raw volume has lost its export
  * @why:	why it has, or why there is none
@@ -72,6 +73,7 @@ struct dstb_proxy {
 	enum dstb_proxy_mode mode;
 	bool broken;
 	bool fenced;
+	bool needs_resume;
 	bool lost_writes;
 	u32 outages;
 	char why[DSTB_REASON_LEN];
@@ -88,7 +90,7 @@ struct dstb_proxy_failure dstb_proxy_last_failure(struct dstb_proxy *proxy, int 
 int dstb_proxy_add(struct dstb_proxy *proxy, struct queue_limits *lim, u64 sectors,
 		   struct dstb_errmsg *errmsg);
 void dstb_proxy_destroy(struct dstb_proxy *proxy);
-int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_location *to,
+int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_location *to, bool resume,
 		       struct dstb_errmsg *errmsg);
 void dstb_proxy_open(struct dstb_proxy *proxy, struct block_device *bdev);
 void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_proxy_mode mode);

@@ -28,11 +28,11 @@ static void report(struct dstb_attachment *att, bool connected, const char *why)
 			  connected ? "active" : "degraded", why);
 }
 
-static int connect(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
+static int connect(struct dstb_attachment *att, bool resume, struct dstb_errmsg *errmsg)
 {
 	struct dstb_proxy *proxy = att->proxy;
 	struct dstb_endpoint *ep = proxy->ep;
-	int err = dstb_proxy_connect(proxy, &att->cfg->nodes[0].at, errmsg);
+	int err = dstb_proxy_connect(proxy, &att->cfg->nodes[0].at, resume, errmsg);
 
 	if (err)
 		return err;
@@ -59,7 +59,7 @@ int dstb_raw_begin(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	if (!att->proxy)
 		return -ENOMEM;
 	dstb_proxy_configure(att->proxy, &att->cfg->settings.values);
-	err = connect(att, errmsg);
+	err = connect(att, false, errmsg);
 	if (err)
 		return err;
 	ep = att->proxy->ep;
@@ -109,13 +109,13 @@ static void begin_outage(struct dstb_attachment *att)
 	dstb_event_volume(&att->client, "active", "fenced", why);
 }
 
-static bool reconnect(struct dstb_attachment *att)
+static bool reconnect(struct dstb_attachment *att, bool resume)
 {
 	struct dstb_errmsg errmsg = {};
 
 	if (att->proxy->fenced)
 		return false;
-	if (!connect(att, &errmsg))
+	if (!connect(att, resume, &errmsg))
 		return true;
 	dstb_proxy_set_why(att->proxy, dstb_errmsg_or(&errmsg, "can't connect"));
 	return false;
@@ -125,12 +125,13 @@ static bool reconnect(struct dstb_attachment *att)
 unsigned long dstb_raw_step(struct dstb_attachment *att)
 {
 	bool asked = test_bit(DSTB_ASK_RECONNECT, &att->requests);
+	bool resume = test_bit(DSTB_ASK_RESUME, &att->requests);
 	struct dstb_proxy *proxy = att->proxy;
 
 	if (!dstb_proxy_is_open(proxy)) {
 		bool was_fenced = proxy->fenced;
 
-		if (reconnect(att))
+		if (reconnect(att, resume))
 			report(att, true, "");
 		else if (proxy->fenced && !was_fenced)
 			begin_outage(att);
@@ -146,11 +147,13 @@ unsigned long dstb_raw_step(struct dstb_attachment *att)
 	} else if (asked) {
 		/* Only a new session learns the size. That is no outage. */
 		disconnect(proxy);
-		if (!reconnect(att))
+		if (!reconnect(att, false))
 			begin_outage(att);
 	}
 	if (asked)
 		clear_bit(DSTB_ASK_RECONNECT, &att->requests);
+	if (resume)
+		clear_bit(DSTB_ASK_RESUME, &att->requests);
 	if (dstb_proxy_is_open(proxy) || READ_ONCE(proxy->fenced))
 		return MAX_SCHEDULE_TIMEOUT;
 	return min(jiffies - att->since + HZ / 10, RETRY_MAX);

@@ -124,7 +124,7 @@ static void try_route(struct dstb_attachment *att, const struct dstb_location *t
 {
 	struct dstb_proxy *proxy = att->proxy;
 	struct dstb_errmsg errmsg = {};
-	int err = dstb_proxy_connect(proxy, to, &errmsg);
+	int err = dstb_proxy_connect(proxy, to, false, &errmsg);
 
 	if (!err && !dstb_shared_open(att, NULL, proxy->ep->ops->instance(proxy->ep) - 1))
 		dstb_proxy_disconnect(proxy, 0);

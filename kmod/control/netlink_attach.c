@@ -323,6 +323,7 @@ static int put_raw_node(struct sk_buff *skb, const struct dstb_attachment *att)
 	       nla_put_u32(skb, DST_A_NODE_STATE,
 			   dstb_proxy_is_open(proxy) ? DST_NODE_STATE_IN_SYNC : away) ?:
 	       nla_put_flag(skb, DST_A_NODE_NEEDED) ?: nla_put_flag(skb, DST_A_NODE_IN_SYNC) ?:
+	       put_flag(skb, DST_A_NODE_NEEDS_RESUME, READ_ONCE(proxy->needs_resume)) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_NODE_SIZE, get_capacity(proxy->disk)) ?:
 	       nla_put_u32(skb, DST_A_NODE_IN_FLIGHT,
 			   dstb_counts_in_flight(ep->stats.counts)) ?:

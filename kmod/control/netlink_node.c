@@ -10,6 +10,7 @@
 #include <net/genetlink.h>
 #include <net/sock.h>
 
+#include "attach/attach.h"
 #include "control/netlink.h"
 #include "node/account.h"
 #include "volume/volume.h"
@@ -256,6 +257,10 @@ int dstb_nl_node_suspend_doit(struct sk_buff *skb, struct genl_info *info)
 
 int dstb_nl_node_resume_doit(struct sk_buff *skb, struct genl_info *info)
 {
+	int err;
+
+	if (dstb_netlink_raw(info, dstb_attach_resume, &err))
+		return err;
 	return run_job(info, dstb_node_resume);
 }
 

@@ -269,6 +269,8 @@ int dstb_wire_errno(u32 status)
 		return -EREMOTE;
 	case DST_WIRE_EFENCED:
 		return -EREMCHG;
+	case DST_WIRE_ERESTARTED:
+		return -EOWNERDEAD;
 	default:
 		return -ECONNREFUSED;
 	}

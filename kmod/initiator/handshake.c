@@ -43,10 +43,7 @@ struct handshake {
 
 static u32 wanted_features(const struct dstb_session_config *cfg)
 {
-	bool raw_writer = !cfg->metadata && !cfg->probe && dstb_role_writes(cfg->role);
-
-	return (cfg->data_digest ? DST_WIRE_FEAT_DATA_DIGEST : 0) |
-	       (raw_writer ? DST_WIRE_FEAT_REMEMBER : 0);
+	return cfg->data_digest ? DST_WIRE_FEAT_DATA_DIGEST : 0;
 }
 
 static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cfg, u32 conn,

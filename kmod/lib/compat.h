@@ -11,7 +11,6 @@
 #include <linux/btf.h>
 #include <linux/dcache.h>
 #include <linux/fs.h>
-#include <linux/fs_struct.h>
 #include <linux/hrtimer.h>
 #include <linux/namei.h>
 #include <linux/net.h>
@@ -157,18 +156,6 @@ static inline void dstb_end_removing(struct dentry *parent, struct dentry *child
 	inode_unlock(d_inode(parent));
 	dput(child);
 #endif
-}
-
-/* Opens a file in a kernel thread. In newer kernels such a thread has no file system of its own. */
-static inline struct file *dstb_open_host_file(const char *path, int flags, umode_t mode)
-{
-	struct file *file;
-
-#ifdef scoped_with_init_fs
-	scoped_with_init_fs()
-#endif
-		file = filp_open(path, flags, mode);
-	return file;
 }
 
 #endif /* _DSTB_COMPAT_H */

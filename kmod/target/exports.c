@@ -217,10 +217,8 @@ static void free_queues(struct dstb_export *exp)
 	/* The close_work of the last connection may still be running. */
 	if (exp->close_wq)
 		destroy_workqueue(exp->close_wq);
-	if (exp->wq) {
+	if (exp->wq)
 		destroy_workqueue(exp->wq);
-		flush_work(&exp->writer_work);
-	}
 	bioset_exit(&exp->bios);
 }
 
@@ -281,7 +279,6 @@ static int export_open(struct dstb_export *exp, void *holder, struct dstb_errmsg
 	}
 	/* Only now is the disk safe from an earlier export of it, which may have heard a writer. */
 	dstb_silence_begin(&exp->arb.silence, jiffies, false);
-	dstb_writer_file_load(exp);
 	err = bioset_init(&exp->bios, BIO_POOL_SIZE, 0, BIOSET_NEED_BVECS);
 	if (err)
 		return err;

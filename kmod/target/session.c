@@ -83,7 +83,6 @@ const struct dstb_arbiter_ops dstb_target_ops = {
 	.check = check_claim,
 	.is_broken = is_broken,
 	.is_deaf = is_deaf,
-	.store_writer = dstb_writer_file_store,
 };
 
 /* Fills in a zeroed session from a granted claim and its validated HELLO. */

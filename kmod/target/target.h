@@ -81,7 +81,6 @@ struct dstb_export {
 	wait_queue_head_t gone;
 	u32 disk_sessions;		/* sessions that use @bdev: all but the role FORWARD */
 	struct work_struct finish_work;	/* ends a removal after the last forwarded command */
-	struct work_struct writer_work;	/* loads or stores its last writer */
 	atomic64_t rejected;		/* connections closed for a protocol violation */
 };
 
@@ -251,9 +250,5 @@ void dstb_tsession_leave(struct dstb_tconn *tc);
 /* starttls.c */
 void dstb_target_begin_tls(struct dstb_tconn *tc);
 void dstb_target_end_tls(struct dstb_tconn *tc);
-
-/* writer_file.c */
-void dstb_writer_file_load(struct dstb_export *exp);
-void dstb_writer_file_store(struct dstb_arbiter *arb);
 
 #endif /* _DSTB_TARGET_H */

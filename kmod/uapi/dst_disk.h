@@ -11,9 +11,6 @@
 
 #include <linux/types.h>
 
-/* An export keeps its last raw writer here, in a file with its name: one __le64. */
-#define DST_WRITERS_FOLDER	"/etc/dst/writers"
-
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
 #define DST_DISK_VERSION	13		/* of all releases 1.x */
 #define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */

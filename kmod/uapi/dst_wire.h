@@ -69,8 +69,6 @@ enum dst_wire_tls {
 
 /* the payloads of WRITE, and of the replies to READ, have a payload_crc */
 #define DST_WIRE_FEAT_DATA_DIGEST (1U << 0)
-/* this writer may return with IF_LAST, also after a restart of the export */
-#define DST_WIRE_FEAT_REMEMBER	(1U << 1)
 
 #define DST_WIRE_F_REPLY	(1U << 0)
 #define DST_WIRE_F_FUA		(1U << 1)	/* WRITE: on stable storage before the reply */
@@ -131,6 +129,7 @@ enum dst_wire_status {
 	DST_WIRE_ESUSPENDED = 41,	/* the export is suspended: try again later */
 	DST_WIRE_EACCES = 43,		/* the peer is not allowed to do this */
 	DST_WIRE_ENOTPRIMARY = 44,	/* FORWARD: the volume is not served through this export */
+	DST_WIRE_ERESTARTED = 45,	/* IF_LAST: the export has had no writer since its start */
 };
 
 /**

@@ -100,16 +100,6 @@ b_is_healthy() { in_ns b unshare --mount sh -c 'mount -t tmpfs tmp /etc/dst && d
 	writes_on a
 }
 
-@test "a node becomes the writer of an export whose name a raw volume has used" {
-	mkdir -p /etc/dst/writers
-	begins_local
-	defer rm -f /etc/dst/writers/a
-	printf 12345678 > /etc/dst/writers/a
-	offers a
-	not grep -q 12345678 /etc/dst/writers/a
-	writes_on a
-}
-
 @test "the disk of a suspended node is refused, and so is the name that another node has" {
 	warning_allow 'has the last copy in sync'
 	policies mirror

@@ -30,8 +30,10 @@ waits() {
 }
 # status_is HEALTH CODE...: dstctl status must report this health of v, and exactly these problems
 status_is() { equal status "$(dstctl status v --json | jq -r '.[0] | [.health, .problems[].code] | join(" ")')" "$*"; }
-# restarted [DEVICE]: removes the export and adds it again, as after a reboot of its machine
-restarted() { unexport e && because 0 reconnecting . && remote e "${1:-/dev/a}"; }
+# rebooted [DEVICE]: removes the export and adds it again, as after a reboot of its machine
+rebooted() { unexport e && because 0 reconnecting . && remote e "${1:-/dev/a}"; }
+# restarted [DEVICE]: likewise, and the operator lets the volume go on if it can
+restarted() { rebooted "$@" && { dstctl node resume v 0 2> /dev/null || :; }; }
 
 # ---- data
 
@@ -223,7 +225,7 @@ restarted() { unexport e && because 0 reconnecting . && remote e "${1:-/dev/a}";
 	status_is healthy
 }
 
-@test "a raw volume waits while its export is suspended or restarted" {
+@test "a raw volume waits while its export is suspended, and after a restart until it is resumed" {
 	offered
 	volume v --raw "$e"
 	history_start /dev/dst/v
@@ -232,8 +234,13 @@ restarted() { unexport e && because 0 reconnecting . && remote e "${1:-/dev/a}";
 	ns=far dst export resume e
 	retry 5 works 0
 	history_goes_on 5
-	restarted
-	retry 5 works 0
+	rebooted
+	sleep 20
+	status_says "has restarted.*ONLY IF NO OTHER MACHINE"
+	status_says "dstctl node resume v 0"
+	not works 0
+	dstctl node resume v 0
+	works 0
 	history_goes_on 5
 	history_stop
 	history_check

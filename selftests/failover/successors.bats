@@ -167,21 +167,6 @@ forked() {
 	marked b new
 }
 
-@test "an export that can't store its writers works without, unless it would forget to fence one" {
-	rm -f /etc/dst/writers/c
-	machines a b c
-	read_only() { mount --bind -o ro /etc/dst/writers /etc/dst/writers; }
-	read_only
-	on a volume create v --raw "$(at c)"
-	on a volume stop v
-	umount /etc/dst/writers
-	on a volume create v --raw "$(at c)"
-	on a volume stop v
-	read_only
-	defer umount /etc/dst/writers
-	refused "can't store that its writer changes" on b volume create v --raw "$(at c)"
-}
-
 # two_writers COMMAND...: b is cut off, and started alone. a runs the command, and no longer reads b's disk. Then they meet.
 two_writers() {
 	machines a b c w

@@ -294,7 +294,6 @@ static void set_up(void)
 
 	MUST(fd >= 0 && !ftruncate(fd, STORE_BYTES) && loop_init() && tls_load(&files, error));
 	/* A stored writer would change the next input. So there is no place for it. */
-	MUST(!setenv("STATE_DIRECTORY", "/dev/null", 1));
 	snprintf(spec.store.path, sizeof(spec.store.path), "/proc/self/fd/%d", fd);
 	strscpy(spec.config.name, EXPORT, sizeof(spec.config.name));
 	*addr = (struct dstb_addr) { .transport = DST_TRANSPORT_TCP };

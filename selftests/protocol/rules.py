@@ -658,25 +658,16 @@ def if_last(t):
 
 
 @rule("T55")
-def remembers(t):
-    """a target that grants REMEMBER knows its last writer after a restart"""
-    def restart():
-        t.hook("restart")
-        time.sleep(QUIET)
-        t.returned(role=READER).leave()
-
-    first = t.open(features=REMEMBER)
-    if not first.welcome.features & REMEMBER:
-        raise Skip("the target does not grant REMEMBER")
+def forgets(t):
+    """after a restart, a writer with IF_LAST is refused until it has connected without that"""
+    first = t.open()
     first.leave()
-    restart()
+    t.hook("restart")
+    time.sleep(QUIET)
+    t.returned(role=READER).leave()
+    t.hello(first, hello_flags=IF_LAST).refused(ERESTARTED)
+    t.open(first).leave()
     t.open(first, hello_flags=IF_LAST).leave()
-    for features in REMEMBER, 0:
-        t.open(first).leave()
-        restart()
-        t.open(features=features).leave()
-        restart()
-        t.hello(first, hello_flags=IF_LAST).refused(EFENCED)
 
 
 # ---- failover

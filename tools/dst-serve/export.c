@@ -86,14 +86,12 @@ static void run_job(struct job *job, u32 thread)
 	struct export *exp = container_of(job, struct export, job);
 
 	*exp->job_error = '\0';
-	if (exp->step == STEP_OPENING) {
+	if (exp->step == STEP_OPENING)
 		store_open(&exp->store, &exp->spec.store, exp->job_error);
-		exp->writer.loaded = writer_load(exp);
-	} else if (exp->step == STEP_CLOSING) {
+	else if (exp->step == STEP_CLOSING)
 		store_close(&exp->store);
-	} else if (!exp->spec.store.read_only) {
+	else if (!exp->spec.store.read_only)
 		store_execute(&exp->store, &flush, NULL, thread);
-	}
 }
 
 static void job_done(struct job *job)
@@ -166,8 +164,6 @@ static void end_opening(struct export *exp)
 	exp->arb.limits = exp->store.limits;
 	/* Only now is the store safe from an earlier process, which may have heard a writer. */
 	dstb_silence_begin(&exp->arb.silence, jiffies, false);
-	if (!exp->arb.writer.id)
-		dstb_writer_loaded(&exp->arb, exp->writer.loaded);
 	say("export %s: %s, %ju bytes, on %s%s", exp->spec.config.name, exp->spec.store.path,
 	    (uintmax_t)exp->arb.limits.size << 9, exp->spec.listen[0],
 	    exp->spec.config.nr_listen > 1 ? " and other addresses" : "");
@@ -285,7 +281,7 @@ void exports_step(void)
 	list_for_each_entry_safe(exp, next, &exports, list) {
 		open_listeners(exp);
 		check_name(exp);
-		if (!exp->job_runs && !exp->arb.writer.wanted)
+		if (!exp->job_runs)
 			take_step(exp);
 	}
 }

@@ -56,13 +56,6 @@ struct head {
 	bool busy;
 };
 
-/* The file with the last writer of an export. Its members are results of threads. */
-struct writer_file {
-	struct job job;			/* stores the writer */
-	int err;			/* of that job: 0 or an errno */
-	u64 loaded;			/* when the store was opened */
-};
-
 struct export {
 	struct list_head list;		/* in exports */
 	struct spec spec;
@@ -88,7 +81,6 @@ struct export {
 	u64 rejected;			/* connections closed for a protocol violation */
 	struct rate logs[2];		/* the second one is for peers that may only read */
 	struct head head;
-	struct writer_file writer;
 };
 
 struct listener {
@@ -189,10 +181,6 @@ void conn_queue(struct conn *conn, struct message *message, const struct dstb_wi
 void conn_watch(struct conn *conn);
 void conn_send(struct conn *conn);
 void conns_send(void);
-
-/* writer_file.c */
-u64 writer_load(const struct export *exp);
-void writer_store(struct dstb_arbiter *arb);
 
 /* session.c */
 extern const struct dstb_arbiter_ops session_ops;

@@ -48,7 +48,6 @@ const struct dstb_arbiter_ops session_ops = {
 	.end = end_session,
 	.check = check_claim,
 	.is_broken = is_broken,
-	.store_writer = writer_store,
 };
 
 /* Returns a session for the HELLO of @conn, which is not open yet. NULL without memory. */

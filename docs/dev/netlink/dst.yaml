@@ -177,6 +177,7 @@ attribute-sets:
       - { name: zone-needed, type: flag, doc: "the volume would stop without the nodes of its zone, which is not 0" }
       - { name: credible, type: flag, doc: "assemble, attach: it was a copy, so its word on where the others are is enough" }
       - { name: release, type: string, doc: "of DST on its machine, when it last answered; empty if that is not known" }
+      - { name: needs-resume, type: flag, doc: "the export of this raw volume has restarted. Requests wait until node-resume" }
   -
     name: volume
     doc: A volume.
@@ -528,7 +529,7 @@ operations:
           attributes: [name, node]
     -
       name: node-resume
-      doc: Use a suspended or failed node again.
+      doc: Use a suspended or failed node again, or the export of a raw volume after it has restarted.
       attribute-set: volume
       flags: [admin-perm]
       do:

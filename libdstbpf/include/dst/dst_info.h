@@ -350,6 +350,10 @@ struct dst_node_info {
 	 * of DST on its machine, when it last answered; empty if that is not known
 	 */
 	const char *release;
+	/*
+	 * the export of this raw volume has restarted. Requests wait until node-resume
+	 */
+	bool needs_resume;
 };
 
 /* One copy of some sectors, or one shard of their stripes. */

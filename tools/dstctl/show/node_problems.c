@@ -13,7 +13,9 @@ static void describe_reconnecting(const struct dst_volume_info *volume,
 {
 	char left[32];
 
-	if (!node->used && !volume->raw)
+	if (node->needs_resume)
+		fprintf(out, ". Requests %s", wait_or_fail(volume));
+	else if (!node->used && !volume->raw)
 		fputs(". Its vote is missing until it is back", out);
 	else if (node->left_ms && !node->needed && !volume->raw)
 		fprintf(out, ". %s %s for %s, then the volume goes on without it",
@@ -255,6 +257,10 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 {
 	bool replaceable = !node->needed;
 
+	if (node->needs_resume) {
+		add_advice(problem, "Resume it ONLY IF NO OTHER MACHINE HAS WRITTEN TO THE EXPORT");
+		advise_resume(problem, node);
+	}
 	if (volume->raw)
 		return;
 	if (node->rejection == DST_REJECTION_NEWER) {
