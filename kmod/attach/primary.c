@@ -12,7 +12,6 @@
 
 #define POLL		(HZ / 4)
 #define HEAD_START_MS	5000	/* it steps down so long before the failover time */
-#define HEARSAY		(2 * HZ) /* until the verdict of a standby arrives */
 #define YIELD		(2 * HZ) /* for the standby that has asked for the volume */
 
 /* Tells the standbys what they can't see. The map is searched only after a commit. */
@@ -286,31 +285,6 @@ static bool has_enough_data(struct dstb_attachment *att)
 	return jiffies - att->primary.unrivalled < 2 * DSTB_READ_AGAIN;
 }
 
-/* Returns true if the standbys would have reported by now that they have lost the node, too. */
-static bool is_lost_for_long(const struct dstb_node *node)
-{
-	unsigned long lost = jiffies - READ_ONCE(node->life->since);
-	unsigned long hung = lost + msecs_to_jiffies(dstb_nodes_patience_ms(node->set));
-
-	return lost > msecs_to_jiffies(DST_WIRE_DEAD_MS) && hung > DSTB_OVERDUE + HEARSAY;
-}
-
-/* Returns true if writes wait for a copy that only this machine has lost. */
-static bool is_at_fault(struct dstb_node_set *set)
-{
-	struct dstb_report heard = dstb_watch_standbys(set);
-	const struct dstb_node *node;
-	u32 i;
-
-	if (!heard.standbys && !(heard.notes & DST_WIRE_NOTE_CUT_OFF))
-		return false;
-	guard(rcu)();
-	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
-		if (dstb_life_is_awaited(node) && is_lost_for_long(node) && dstb_watch_spares(node))
-			return true;
-	return false;
-}
-
 /* Returns why the primary must step down, or NULL. The volume is held. */
 static const char *check(struct dstb_attachment *att)
 {
@@ -321,8 +295,6 @@ static const char *check(struct dstb_attachment *att)
 
 	if (READ_ONCE(vol->state) == DST_VOLUME_STATE_FENCED)
 		return "another machine has taken the volume over";
-	if (is_at_fault(&vol->set))
-		return "its links fail, and those of a standby work";
 	if (!ms)
 		att->primary.contact = jiffies;
 	else if (has_data && dstb_watch_last_contact(&vol->members, &contact) &&

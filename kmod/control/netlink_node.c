@@ -402,6 +402,12 @@ static bool is_failing(const struct dstb_node *node)
 	return READ_ONCE(node->disk.failing) & BIT(WRITE);
 }
 
+static bool seems_slow(const struct dstb_node *node)
+{
+	return dstb_node_is_up(node) &&
+	       (dstb_node_is_slow(node) || READ_ONCE(node->health.standing.slows_writes));
+}
+
 /* What the state of a node does not show. */
 static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 {
@@ -413,8 +419,8 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 	       nla_put_u64_64bit(skb, DST_A_NODE_DIGEST_ERRORS,
 				 atomic64_read(&node->ep->stats.digest_errors), 0) ?:
 	       (dstb_node_flaps(node) ? nla_put_flag(skb, DST_A_NODE_FLAPPING) : 0) ?:
-	       (dstb_node_is_slow(node) && dstb_node_is_up(node) ?
-		nla_put_flag(skb, DST_A_NODE_SLOW) : 0) ?:
+	       put_flag(skb, DST_A_NODE_SLOW, seems_slow(node)) ?:
+	       nla_put_u32(skb, DST_A_NODE_PACKET_LOSS, dstb_watch_packet_loss(node)) ?:
 	       (dstb_node_is_retired(node) ? nla_put_flag(skb, DST_A_NODE_RETIRED) : 0) ?:
 	       (dstb_node_is_full(node) ? nla_put_flag(skb, DST_A_NODE_FULL) : 0) ?:
 	       is_failing(node) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;

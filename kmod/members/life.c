@@ -109,11 +109,6 @@ static void end_grace(struct dstb_life *life)
 		mod_timer(&life->grace, jiffies + HZ);
 		return;
 	}
-	if (dstb_node_in_sync(node) && dstb_watch_spares(node)) {
-		strscpy(life->outlook, "writes wait, because other links fail too");
-		mod_timer(&life->grace, jiffies + HZ);
-		return;
-	}
 	dstb_node_give_up(node, false);
 	if (dstb_node_is_needed(node))
 		report_needed(life);

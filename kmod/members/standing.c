@@ -11,6 +11,8 @@
 #include "policy/recovery.h"
 
 #define STALL_MS	2000	/* a node that is lost for so long has stalled writes */
+#define QUIET_MS	1300	/* a target that works answers a PING each second */
+#define LIMP_NS		(100 * NSEC_PER_MSEC)	/* no healthy disk needs so long for a test write */
 
 /* ---- the figures ---- */
 
@@ -131,6 +133,8 @@ static struct dstb_judge measure(const struct dstb_node *node)
 		figures.flags |= DSTB_JUDGE_HOLDS;
 	if (dstb_node_in_sync(node) || dstb_core_is_old_copy(set->core, node->index))
 		figures.flags |= DSTB_JUDGE_WHOLE;
+	if (!dstb_node_is_up(node) || dstb_endpoint_quiet_ms(node->ep) >= QUIET_MS)
+		figures.flags |= DSTB_JUDGE_UNREACHABLE;
 	if (stalls(node, waits ? silent_ms : 0))
 		figures.flags |= DSTB_JUDGE_STALLS;
 	return figures;
@@ -154,20 +158,31 @@ static bool change_needs(const struct dstb_node *node)
 	return false;
 }
 
+static bool is_prompt_copy(const struct dstb_node *node)
+{
+	return !node->config.witness && dstb_node_serves_all(node) &&
+	       !node->health.standing.conduct.slow_ms;
+}
+
 /*
- * If the network card of the primary is bad, the copies of all other machines look slow. So one of
- * them stays in sync, or no standby could take over.
+ * If the network card of the primary is bad, the copies of all other machines look slow. Then one
+ * of them stays in sync, or no standby could take over.
  */
 static bool failover_needs(const struct dstb_node *node, enum dstb_others others)
 {
 	const struct dstb_node_set *set = node->set;
+	const struct dstb_node *other;
 	bool lost[DSTB_MAX_NODES];
 	u32 i;
 
 	if (!READ_ONCE(set->client.failover_ms) || node->disk.here)
 		return false;
-	for (i = 0; i < set->nr_nodes; i++)
-		lost[i] = set->nodes[i]->disk.here || i == node->index;
+	for (i = 0; i < set->nr_nodes; i++) {
+		other = set->nodes[i];
+		lost[i] = other->disk.here || other == node;
+		if (!lost[i] && other->disk.machine != node->disk.machine && is_prompt_copy(other))
+			return false;
+	}
 	return !dstb_core_keeps_data(set->core, lost, others, 1);
 }
 
@@ -214,6 +229,8 @@ static void judge(struct dstb_node *node)
 	waited = standing->on_probation || !standing->judged || has_just_left(node);
 	WRITE_ONCE(standing->verdict, verdict);
 	WRITE_ONCE(standing->retired, figures.retired);
+	WRITE_ONCE(standing->slows_writes,
+		   dstb_node_in_sync(node) && dstb_judge_stays_slow(&standing->conduct));
 	standing->judged = now;
 	standing->on_probation = verdict == DSTB_JUDGE_SLOW ||
 		(verdict == DSTB_JUDGE_FLAPS && figures.steady_ms < figures.probation_ms);
@@ -234,9 +251,47 @@ static void acquit(struct dstb_node *node)
 	standing->conduct = (struct dstb_conduct) {};
 	WRITE_ONCE(standing->verdict, DSTB_JUDGE_WAIT);
 	WRITE_ONCE(standing->retired, false);
+	WRITE_ONCE(standing->slows_writes, false);
 	standing->forgiven = atomic64_read(&node->ep->stats.errors);
 	standing->on_probation = false;
 	standing->judged = jiffies ?: 1;
+}
+
+/* Returns true if the test writes of an asynchronous copy are fast, apart from its distance. */
+static bool passes_tests(struct dstb_node *node)
+{
+	return dstb_node_is_up(node) && dstb_backlog_lag_ms(node) < STALL_MS &&
+	       dstb_endpoint_write_latency(node->ep) <
+	       LIMP_NS + 2 * READ_ONCE(node->ep->timing.best_trip_ns);
+}
+
+/*
+ * Writes wait for an asynchronous copy only while its backlog is full. If that drains far too
+ * slowly, the copy is given up like any slow one. Its resync waits, so it stays whole.
+ */
+static void judge_asynchronous(struct dstb_node *node)
+{
+	struct dstb_standing *standing = &node->health.standing;
+	bool limps = dstb_backlog_limps(node), passes = passes_tests(node);
+
+	scoped_guard(spinlock_irq, &node->set->lock) {
+		if (!limps && standing->verdict != DSTB_JUDGE_SLOW)
+			break;
+		if (limps)
+			dstb_judge_distrust(&standing->conduct);
+		if (passes && !limps)
+			standing->conduct.steady_ms += jiffies_to_msecs(jiffies - standing->judged);
+		else
+			standing->conduct.steady_ms = 0;
+		if (standing->conduct.steady_ms >= standing->conduct.probation_ms)
+			break;
+		WRITE_ONCE(standing->verdict, DSTB_JUDGE_SLOW);
+		standing->on_probation = true;
+		standing->judged = jiffies ?: 1;
+		node->heartbeat.due = jiffies;
+		return;
+	}
+	acquit(node);
 }
 
 /* A disk that hangs may be judged before its timeout. The operator must not take it for slow. */
@@ -267,9 +322,8 @@ void dstb_standing_watch(struct dstb_members *members)
 		node = set->nodes[i];
 		if (!(mode & DST_DISK_MOVING) || dstb_setting(set, DST_SET_PAUSED))
 			WRITE_ONCE(node->health.standing.holds_pass, false);
-		/* No write waits for an asynchronous copy. */
 		if (node->trail.verdict || READ_ONCE(node->backlog.mode) == DSTB_BACKLOG_ON)
-			acquit(node);
+			judge_asynchronous(node);
 		else
 			judge(node);
 		if (dstb_node_is_slow(node) && dstb_node_is_awaited(node))

@@ -99,6 +99,13 @@ static struct dstb_report report_of(const struct dstb_node *node)
 	return report;
 }
 
+/* Returns the percentage of packets that the link of a node has lately lost. Any context. */
+u32 dstb_watch_packet_loss(const struct dstb_node *node)
+{
+	guard(rcu)();
+	return report_of(node).packet_loss;
+}
+
 /* Returns what the standbys say: the most that are ready, all notes, the oldest release. */
 struct dstb_report dstb_watch_standbys(const struct dstb_node_set *set)
 {
@@ -114,65 +121,6 @@ struct dstb_report dstb_watch_standbys(const struct dstb_node_set *set)
 		all.oldest = dstb_older_release(all.oldest, report.oldest);
 	}
 	return all;
-}
-
-/* Returns true if its machine has answered that the export is not there. */
-static bool is_refused(const struct dstb_node *node)
-{
-	int err = READ_ONCE(node->life->open_err);
-
-	return err == -ECONNREFUSED || err == -ENOENT;
-}
-
-/* Returns true if @losses has some seconds, and they follow each other without a break. */
-static bool is_one_run(u32 losses)
-{
-	return losses && !(losses & (losses + (losses & -losses)));
-}
-
-/*
- * A bad card loses packets again and again. So one outage of some seconds that is over is no sign
- * of it, if the link of the @lost node has also worked well until it failed.
- */
-static bool is_steady(const struct dstb_node *node, const struct dstb_node *lost)
-{
-	u32 losses = READ_ONCE(node->health.losses);
-
-	return !losses || (!(losses & 3) && hweight32(losses) >= 3 && is_one_run(losses) &&
-			   is_one_run(READ_ONCE(lost->health.losses)));
-}
-
-/**
- * dstb_watch_spares() - decide whether the loss of a copy may be the fault of this machine
- * @node:	the copy, which is away
- *
- * A primary with a bad network card loses its nodes one by one. If it gave the first one up, no
- * standby could take over. So that needs a quorum with steady links, or a node that says that no
- * standby could take over anyway. No standby can use an export that is gone.
- *
- * Context: process.
- * Return: true if writes must wait for it.
- */
-bool dstb_watch_spares(const struct dstb_node *node)
-{
-	struct dstb_node_set *set = node->set;
-	bool steady[DSTB_MAX_MEMBERS] = {};
-	struct dstb_report report;
-	u32 i;
-
-	if (!READ_ONCE(set->client.failover_ms) || node->ep->at.path[0] || node->config.witness ||
-	    is_refused(node))
-		return false;
-	guard(rcu)();
-	guard(spinlock_irq)(&set->lock);
-	for (i = 0; i < set->nr_nodes; i++) {
-		report = report_of(set->nodes[i]);
-		if (!set->nodes[i]->ep->at.path[0] && report.time && !report.standbys &&
-		    !(report.notes & DST_WIRE_NOTE_CUT_OFF))
-			return false;
-		steady[i] = dstb_node_is_up(set->nodes[i]) && is_steady(set->nodes[i], node);
-	}
-	return !dstb_core_has_lease(set->core, steady);
 }
 
 /* ---- silent nodes ---- */
@@ -354,17 +302,12 @@ static bool holds_up_closing(struct dstb_node *node)
 	       dstb_endpoint_busy(node->ep);
 }
 
-static void measure_link(struct dstb_node *node, u32 peer_ms)
+static void measure_link(struct dstb_node *node)
 {
 	const struct dstb_endpoint_ops *ops = READ_ONCE(node->ep->ops);
 	u64 trip = ops->round_trip ? ops->round_trip(node->ep, false) : 0;
 	struct dstb_endpoint_timing *timing = &node->ep->timing;
-	struct dstb_node_health *health = &node->health;
-	unsigned long lossy_at = report_of(node).lossy_at ?: health->lossy_at;
-	bool lossy = peer_ms >= DSTB_SILENT_MS || lossy_at != health->lossy_at;
 
-	health->lossy_at = lossy_at;
-	WRITE_ONCE(health->losses, health->losses << 1 | lossy);
 	if (trip)
 		WRITE_ONCE(timing->best_trip_ns,
 			   min_not_zero(trip, timing->best_trip_ns + timing->best_trip_ns / 256));
@@ -387,7 +330,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	else if (READ_ONCE(node->disk.one_super))
 		strscpy(reason, "one of its two superblocks can't be written");
 	note_trouble(node, reason);
-	measure_link(node, peer_ms);
+	measure_link(node);
 	dstb_heartbeat_tick(node, disk_ms >= limit);
 	retry_if_missed(node);
 	/* The policy may have changed its mind, and an heir may be ready for its resync. */

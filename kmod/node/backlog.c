@@ -26,6 +26,9 @@
 #define GFP_NEEDED	(GFP_NOIO | __GFP_NORETRY | __GFP_HIGH | __GFP_NOWARN)
 #define NEEDED_BYTES	SZ_1M
 #define PATIENCE	(5 * HZ)	/* writes stop waiting if no entry ends for so long */
+#define LEAST_ENTRIES	25		/* a second. Each healthy disk stores more */
+#define LEAST_USUAL	SZ_512K		/* bytes a second, if the copy has never shown more */
+#define SLOWER		8		/* a drain within this factor of the usual is no fault */
 
 struct dstb_backlog_entry {
 	struct list_head list;		/* empty if it was sent, and the backlog has dropped it */
@@ -524,6 +527,8 @@ static bool retire_one(struct dstb_backlog *backlog)
 		backlog->nr_sent--;
 		backlog->retired++;
 		backlog->advanced = jiffies;
+		backlog->drain.entries++;
+		backlog->drain.bytes += entry->bytes;
 		WRITE_ONCE(backlog->bytes, backlog->bytes - entry->bytes);
 		if (entry->is_meta)
 			WRITE_ONCE(backlog->meta_bytes, backlog->meta_bytes - entry->bytes);
@@ -651,6 +656,41 @@ static void work_fn(struct work_struct *work)
 
 /* ---- control ---- */
 
+static bool holds_up_writes(struct dstb_backlog *backlog)
+{
+	return backlog->mode == DSTB_BACKLOG_ON &&
+	       (backlog->starved || !list_empty(&backlog->slowed) ||
+		is_full_of_metadata(node_of(backlog)));
+}
+
+/**
+ * dstb_backlog_limps() - measure how fast a backlog drains, and judge that
+ * @node:	any node with data
+ *
+ * Small writes drain few bytes, and a thin link drains few entries. So both must be low.
+ *
+ * Context: the watch.
+ * Return: true if writes wait for the backlog, and it has been far below its usual rate for 5 s.
+ */
+bool dstb_backlog_limps(struct dstb_node *node)
+{
+	struct dstb_backlog *backlog = &node->backlog;
+	struct dstb_drain *drain = &backlog->drain;
+	unsigned long took = jiffies - drain->since;
+	bool waits, limps;
+	u64 rate;
+
+	guard(spinlock_irq)(&backlog->lock);
+	waits = holds_up_writes(backlog) && !list_empty(&backlog->entries);
+	if (took < (waits ? PATIENCE : HZ))
+		return false;
+	rate = div64_ul(drain->bytes * HZ, took);
+	limps = waits && (u64)drain->entries * HZ < (u64)LEAST_ENTRIES * took &&
+		rate * SLOWER < max_t(u64, drain->usual, LEAST_USUAL);
+	*drain = (struct dstb_drain) { .since = jiffies, .usual = max(drain->usual, rate) };
+	return limps;
+}
+
 /**
  * dstb_backlog_watch() - stop slowing the writes for a backlog that does not advance
  * @node:	any node with data
@@ -664,8 +704,7 @@ void dstb_backlog_watch(struct dstb_node *node)
 
 	spin_lock_irq(&backlog->lock);
 	empty = list_empty(&backlog->entries);
-	awaited = backlog->mode == DSTB_BACKLOG_ON &&
-		  (backlog->starved || !list_empty(&backlog->slowed) || is_full_of_metadata(node));
+	awaited = holds_up_writes(backlog);
 	if (empty && !awaited)
 		backlog->advanced = jiffies;
 	stuck = awaited && time_after(jiffies, backlog->advanced + PATIENCE);
@@ -723,6 +762,7 @@ void dstb_backlog_open(struct dstb_node *node, bool trails)
 	spin_lock(&backlog->lock);
 	WRITE_ONCE(backlog->mode, trails ? DSTB_BACKLOG_ON : DSTB_BACKLOG_OFF);
 	backlog->unflushed = true;
+	backlog->drain = (struct dstb_drain) { .since = jiffies, .usual = backlog->drain.usual };
 	spin_unlock(&backlog->lock);
 }
 

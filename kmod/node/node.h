@@ -136,6 +136,7 @@ struct dstb_heartbeat {
  * @verdict:	enum dstb_judge_verdict. Read anywhere
  * @on_probation: its resync waits
  * @holds_pass:	the operator's pass has waited for it while it was slow. Any context
+ * @slows_writes: it is slow, and stays in sync all the same. Read anywhere
  * @retired:	the policy expects its disk to die. Read anywhere
  * @forgiven:	its errors that no longer count
  * @judged:	jiffies of the last verdict; 0 before the first
@@ -145,6 +146,7 @@ struct dstb_standing {
 	u8 verdict;
 	bool on_probation;
 	bool holds_pass;
+	bool slows_writes;
 	bool retired;
 	u32 forgiven;
 	unsigned long judged;
@@ -152,16 +154,12 @@ struct dstb_standing {
 
 /**
  * struct dstb_node_health - how well a node answers. Only the watch changes this, except as noted
- * @losses:	a bit for each of the last 32 seconds in which its link was lossy or silent
- * @lossy_at:	the time of the last loss that @losses has counted
  * @absent_since: jiffies at which it last stopped being ready. Under set->lock
  * @behind_ms:	its earlier absences since it was last in sync. Under set->lock
  * @outages:	how often it was lost while in service or flapping. Counted by its worker
  * @standing:	what follows from all that
  */
 struct dstb_node_health {
-	u32 losses;
-	unsigned long lossy_at;
 	unsigned long absent_since;
 	u64 behind_ms;
 	u32 outages;
@@ -584,6 +582,7 @@ bool dstb_backlog_has_room(const struct dstb_node *node, u64 bytes);
 bool dstb_backlogs_delay_switches(const struct dstb_node_set *set);
 bool dstb_backlogs_slow_writes(const struct dstb_node_set *set);
 void dstb_backlog_watch(struct dstb_node *node);
+bool dstb_backlog_limps(struct dstb_node *node);
 bool dstb_backlog_ask_receipt(struct dstb_node *node);
 bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout);
 void dstb_backlog_open(struct dstb_node *node, bool trails);

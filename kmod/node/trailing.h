@@ -38,6 +38,20 @@ struct dstb_backlog_ops {
 };
 
 /**
+ * struct dstb_drain - how fast a backlog drains
+ * @since:	jiffies at which the present measurement began
+ * @entries:	that have retired since
+ * @bytes:	their memory
+ * @usual:	the most bytes a second that it has ever drained
+ */
+struct dstb_drain {
+	unsigned long since;
+	u32 entries;
+	u64 bytes;
+	u64 usual;
+};
+
+/**
  * struct dstb_backlog - the writes that a trailing node has yet to store, with their data
  * @ops:	its functions
  * @lock:	protects the rest, except @regions; irq-safe, nests inside the lock of the node set
@@ -55,6 +69,7 @@ struct dstb_backlog_ops {
  * @meta_bytes:	the part of @bytes that has not waited for room
  * @limit:	the most that @bytes may be. Set by the watch
  * @advanced:	jiffies at which an entry last retired, or the backlog last had nothing to do
+ * @drain:	its rate
  * @held:	legs that wait for their turn, for room, or until it is off
  * @slowed:	writes that wait for room because of @slows, oldest first
  * @dropped:	entries that @work frees
@@ -79,6 +94,7 @@ struct dstb_backlog {
 	u64 meta_bytes;
 	u64 limit;
 	unsigned long advanced;
+	struct dstb_drain drain;
 	struct list_head held;
 	struct list_head slowed;
 	struct list_head dropped;

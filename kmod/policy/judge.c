@@ -15,6 +15,8 @@
 #define SLOW_NS		(10 * NSEC_PER_MSEC)	/* writes that take less never count as slow */
 #define SLOWER		8			/* nor do those within this factor of the others */
 #define HANGS_NS	(DSTB_HANGS_MS * NSEC_PER_MSEC)
+#define LASTING_MS	5000U			/* a queue can make a node look slow for so long */
+#define FADING		16U			/* that time runs back so much more slowly */
 #define FLAPPING	3U			/* strikes */
 #define PROBATION_MS	3750U			/* after the first strike; 15 s after the third */
 #define DOUBLINGS	7U
@@ -84,8 +86,39 @@ static void observe(struct dstb_conduct *conduct, const struct dstb_judge *figur
 	if (serves && conduct->steady_ms > conduct->probation_ms + FORGIVEN_MS)
 		*conduct = (struct dstb_conduct) {
 			.machine = conduct->machine, .steady_ms = conduct->steady_ms,
+			.slow_ms = conduct->slow_ms,
 		};
 	conduct->stalls = stalls;
+}
+
+/* A look at which no write was timed proves little. So only a long idle time clears a node. */
+static void count_slow_time(struct dstb_conduct *conduct, const struct dstb_judge *figures,
+			    u32 elapsed_ms)
+{
+	if (dstb_judge_is_slow(figures))
+		conduct->slow_ms = min(add_ms(conduct->slow_ms, elapsed_ms), 2 * LASTING_MS);
+	else if (figures->delay_ns || figures->write_ns <= SLOW_NS)
+		conduct->slow_ms = 0;
+	else
+		conduct->slow_ms -= min(conduct->slow_ms, elapsed_ms / FADING);
+}
+
+/**
+ * dstb_judge_stays_slow() - decide whether a node has been slow for longer than a queue explains
+ * @conduct:	its history
+ *
+ * Return: true if it has.
+ */
+bool dstb_judge_stays_slow(const struct dstb_conduct *conduct)
+{
+	return conduct->slow_ms >= LASTING_MS;
+}
+
+/* Returns true if a queue may explain the delay of a node, which then stays in service. */
+static bool may_only_queue(const struct dstb_conduct *conduct, const struct dstb_judge *figures)
+{
+	return figures->flags & DSTB_JUDGE_SERVES && !(figures->flags & DSTB_JUDGE_UNREACHABLE) &&
+	       !dstb_judge_stays_slow(conduct);
 }
 
 static enum dstb_judge_verdict by_strikes(const struct dstb_conduct *conduct)
@@ -121,11 +154,13 @@ void dstb_judge_propose(struct dstb_conduct *conduct, struct dstb_judge *figures
 	bool slow = dstb_judge_is_slow(figures);
 
 	observe(conduct, figures, elapsed_ms);
+	count_slow_time(conduct, figures, elapsed_ms);
 	if (figures->verdict == DSTB_JUDGE_SLOW)
 		slow |= conduct->steady_ms < conduct->probation_ms;
 	else
 		slow &= figures->flags & DSTB_JUDGE_HOLDS &&
-			(figures->flags & DSTB_JUDGE_CONNECTED || figures->waiting_ns);
+			(figures->flags & DSTB_JUDGE_CONNECTED || figures->waiting_ns) &&
+			!may_only_queue(conduct, figures);
 	figures->proposed = slow ? DSTB_JUDGE_SLOW : by_strikes(conduct);
 	figures->strikes = conduct->strikes;
 	figures->steady_ms = conduct->steady_ms;
@@ -160,6 +195,8 @@ enum dstb_judge_verdict dstb_judge_settle(struct dstb_conduct *conduct, struct d
 		return by_strikes(conduct);
 	if (!away && figures->proposed == DSTB_JUDGE_SLOW) {
 		strike(conduct);
+		if (dstb_judge_stays_slow(conduct))
+			conduct->slowed_ms = add_ms(conduct->slowed_ms, LASTING_MS);
 		conduct->respite_ms = min_t(u64, (u64)RESPITE * conduct->slowed_ms,
 					    DSTB_PROBATION_MAX);
 		conduct->probation_ms = max(conduct->probation_ms, conduct->respite_ms);

@@ -259,6 +259,7 @@ enum dstb_judge_verdict {
 #define DSTB_JUDGE_HOLDS	(1U << 2)	/* it has extents */
 #define DSTB_JUDGE_WHOLE	(1U << 3)	/* its copy is in sync, or only old */
 #define DSTB_JUDGE_STALLS	(1U << 4)	/* it has been silent or lost for seconds */
+#define DSTB_JUDGE_UNREACHABLE	(1U << 5)	/* its link is down, or even its PINGs get no answer */
 
 /**
  * struct dstb_judge - the argument of judge(): how well a node keeps up, and its history

@@ -46,7 +46,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} ({{ $labels.address }}) of volume {{ $labels.volume }} on {{ $labels.instance }} can't keep up"
-          description: "It lacks the latest writes. Check its link and its disk."
+          description: "It lacks the latest writes, or writes wait for it. Check its link and its disk."
+
+      - alert: DstPacketLoss
+        expr: >-
+          dst_node_packet_loss_ratio >= 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The link from {{ $labels.instance }} to node {{ $labels.node }} ({{ $labels.address }}) of volume {{ $labels.volume }} loses packets"
+          description: "Check the network cards, cables and switches. If all links of that machine lose packets, move the volume away."
 
       - alert: DstNoFailover
         expr: >-

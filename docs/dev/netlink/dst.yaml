@@ -151,7 +151,7 @@ attribute-sets:
       - { name: digest-errors, type: u64, doc: "how often a wrong data digest has broken a connection to it" }
       - { name: emulates-zeroes, type: flag, doc: "its disk has no command for zeroes, so they are written like data" }
       - { name: flapping, type: flag, doc: "it has stalled writes so often that they no longer wait for it" }
-      - { name: slow, type: flag, doc: "it is connected, but gets no writes until it has been fast for a while" }
+      - { name: slow, type: flag, doc: "its writes take far longer than those of the others. Unless it is in sync, it gets none until it has been fast for a while" }
       - { name: retired, type: flag, doc: "the policy expects its disk to die, and may move its data away" }
       - { name: waits-for-room, type: flag, doc: "it is full, and that is the only reason why it is not in sync" }
       - { name: used, type: u64, doc: "bytes of its slots that hold extents" }
@@ -178,6 +178,7 @@ attribute-sets:
       - { name: credible, type: flag, doc: "assemble, attach: it was a copy, so its word on where the others are is enough" }
       - { name: release, type: string, doc: "of DST on its machine, when it last answered; empty if that is not known" }
       - { name: needs-resume, type: flag, doc: "the export of this raw volume has restarted. Requests wait until node-resume" }
+      - { name: packet-loss, type: u32, doc: "percentage of the packets to it that TCP has lately sent again" }
   -
     name: volume
     doc: A volume.

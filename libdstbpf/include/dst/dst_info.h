@@ -303,7 +303,11 @@ struct dst_node_info {
 	 */
 	bool emulates_zeroes;
 	bool flapping; /* it has stalled writes so often that they no longer wait for it */
-	bool slow; /* it is connected, but gets no writes until it has been fast for a while */
+	/*
+	 * its writes take far longer than those of the others. Unless it is in sync, it gets none
+	 * until it has been fast for a while
+	 */
+	bool slow;
 	bool retired; /* the policy expects its disk to die, and may move its data away */
 	bool waits_for_room; /* it is full, and that is the only reason why it is not in sync */
 	uint64_t used; /* bytes of its slots that hold extents */
@@ -354,6 +358,7 @@ struct dst_node_info {
 	 * the export of this raw volume has restarted. Requests wait until node-resume
 	 */
 	bool needs_resume;
+	uint32_t packet_loss; /* percentage of the packets to it that TCP has lately sent again */
 };
 
 /* One copy of some sectors, or one shard of their stripes. */

@@ -116,6 +116,9 @@ static bool report_volume(const struct context *ctx, const char *event, const js
 	if (!strcmp(event, "node-slow"))
 		snprintf(summary, sizeof(summary), "a node of volume %s can't keep up",
 			 json_text(volume, "name"));
+	if (!strcmp(event, "packet-loss"))
+		snprintf(summary, sizeof(summary), "a link of volume %s loses packets",
+			 json_text(volume, "name"));
 	if (!strcmp(event, "policy-missing") || !strcmp(event, "moves-stuck"))
 		snprintf(summary, sizeof(summary), "volume %s can't move its data",
 			 json_text(volume, "name"));
@@ -210,9 +213,13 @@ static void add_node_alerts(const struct monitor *monitor, const json_t *volume,
 		     json_number(node, "lag_ms") > MAX_LAG_MS))
 			add_alert(alerts, before, "node-slow", json_text(node, "where"),
 				  monitor->delay_ms);
-	for (i = 0; (node = json_array_get(nodes, i)); i++)
+	for (i = 0; (node = json_array_get(nodes, i)); i++) {
+		if (json_number(node, "packet_loss") >= PACKET_LOSS)
+			add_alert(alerts, before, "packet-loss", json_text(node, "where"),
+				  monitor->delay_ms);
 		if (is_flapping(json_object_get(state, "links"), node))
 			add_alert(alerts, before, "node-flapping", json_text(node, "where"), 0);
+	}
 }
 
 /* The code of each problem is an event. A pool that goes on filling is told again. */

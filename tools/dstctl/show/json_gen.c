@@ -189,6 +189,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "zone_needed", json_boolean(info->zone_needed));
 	json_object_set_new(json, "release", text_json(info->release));
 	json_object_set_new(json, "needs_resume", json_boolean(info->needs_resume));
+	json_object_set_new(json, "packet_loss", number_json(info->packet_loss));
 	return json;
 }
 

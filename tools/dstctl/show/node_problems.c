@@ -343,6 +343,28 @@ static void add_slow_node(json_t *problems, const struct dst_volume_info *volume
 		advise_replace(problem, node, "Or replace it");
 }
 
+static void add_awaited_slow_node(json_t *problems, const struct dst_node_info *node)
+{
+	json_t *problem = add_problem(problems, "node-slow",
+				      "node %u (%s): slow. A write takes it %.0f ms. Writes wait for it, because the volume needs its copy or its vote",
+				      node->index, node->where,
+				      (double)node->write_latency_ns / 1e6);
+
+	json_object_set_new(problem, "node", json_integer(node->index));
+	advise_replace(problem, node, "Check its disk and its link. Or replace it");
+}
+
+static void add_lossy_link(json_t *problems, const struct dst_node_info *node)
+{
+	json_t *problem = add_problem(problems, "packet-loss",
+				      "node %u (%s): %u %% of the packets to it were lost lately",
+				      node->index, node->where, node->packet_loss);
+
+	json_object_set_new(problem, "node", json_integer(node->index));
+	add_advice(problem, "Check the network cards, cables and switches on the way");
+	add_advice(problem, "If all links of this machine lose packets, move the volume away");
+}
+
 static void add_retired_node(json_t *problems, const struct dst_node_info *node)
 {
 	json_t *problem = add_problem(problems, "node-retired",
@@ -381,6 +403,10 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 	}
 	if (node->retired && node->state == DST_NODE_STATE_IN_SYNC)
 		add_retired_node(problems, node);
+	if (node->packet_loss >= PACKET_LOSS)
+		add_lossy_link(problems, node);
+	if (node->slow && node->state == DST_NODE_STATE_IN_SYNC && !*node->reason)
+		add_awaited_slow_node(problems, node);
 	if (is_only_full(node)) {
 		add_full_node(problems, volume, node);
 		return;

@@ -40,6 +40,7 @@ void print_export_status(FILE *out, const json_t *export, int columns);
 /* health.c */
 /* A node that has answered nothing for so long does not work. */
 #define SILENT_MS	10000
+#define PACKET_LOSS	10	/* percent. A link that loses so many packets has a problem */
 
 bool node_works(const json_t *node);
 enum health health_of(const json_t *volume);
