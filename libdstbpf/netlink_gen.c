@@ -80,6 +80,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_RELEASE, "release", NULL },
 	{ DST_A_NODE_NEEDS_RESUME, "needs-resume", NULL },
 	{ DST_A_NODE_PACKET_LOSS, "packet-loss", NULL },
+	{ DST_A_NODE_SLOW_SECTORS, "slow-sectors", NULL },
 	{ 0 },
 };
 
@@ -1086,6 +1087,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_PACKET_LOSS:
 			info->packet_loss = dsti_u32(attr);
+			break;
+		case DST_A_NODE_SLOW_SECTORS:
+			info->slow_sectors = true;
 			break;
 		}
 	}

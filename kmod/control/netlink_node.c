@@ -420,6 +420,7 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 				 atomic64_read(&node->ep->stats.digest_errors), 0) ?:
 	       (dstb_node_flaps(node) ? nla_put_flag(skb, DST_A_NODE_FLAPPING) : 0) ?:
 	       put_flag(skb, DST_A_NODE_SLOW, seems_slow(node)) ?:
+	       put_flag(skb, DST_A_NODE_SLOW_SECTORS, READ_ONCE(node->ep->patient)) ?:
 	       nla_put_u32(skb, DST_A_NODE_PACKET_LOSS, dstb_watch_packet_loss(node)) ?:
 	       (dstb_node_is_retired(node) ? nla_put_flag(skb, DST_A_NODE_RETIRED) : 0) ?:
 	       (dstb_node_is_full(node) ? nla_put_flag(skb, DST_A_NODE_FULL) : 0) ?:

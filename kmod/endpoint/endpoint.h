@@ -333,6 +333,7 @@ struct dstb_endpoint_timing {
  * @in_service:	the owner lets all legs start, and does not wait for it to be idle. Read anywhere
  * @recalled:	its target has asked for the end of this session. The owner notes that
  * @hurry:	see struct dstb_session_config
+ * @patient:	likewise. The watch sets it
  * @number:	messages call it the node with this number
  * @mode:	how it was last opened
  * @lock:	protects @parked and local.unzeroed; irq-safe, nests inside the locks of the owner
@@ -354,6 +355,7 @@ struct dstb_endpoint {
 	bool in_service;
 	bool recalled;
 	bool hurry;
+	bool patient;
 	u32 number;
 	enum dstb_open_mode mode;
 	spinlock_t lock; /* protects parked, local.unzeroed */

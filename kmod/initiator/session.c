@@ -71,6 +71,8 @@ static void tick_fn(struct work_struct *work)
 
 	if (READ_ONCE(session->broken))
 		return;
+	if (READ_ONCE(*session->config.patient))
+		timeout_ms = max(timeout_ms, DSTB_HUNG_MS);
 	/* The primary has its own timeouts. A new session would wait for the same request. */
 	if (session->config.role == DST_WIRE_FORWARD)
 		timeout_ms = NEVER_MS;

@@ -83,7 +83,7 @@ void dstb_io_hold_flush(struct dstb_io *io)
 		percpu_ref_put(&path->inflight);
 }
 
-/* Likewise for a read that waits for node/search.c, or a request that waits for shards. */
+/* Likewise for a request that waits for shards. */
 void dstb_io_hold_request(struct dstb_io *io)
 {
 	struct dstb_io_path *path = io->path;

@@ -149,31 +149,6 @@ static __always_inline void describe(const struct dstb_io *io, const u32 *index,
 		legs[nr] = dstb_node_pick_leg(io->legs[index[nr]].node);
 }
 
-/*
- * A read that has cost the last copy its link would do so each time that it returns. Returns true
- * if the read goes on without @leg: it waits for the search, or that has found a bad block.
- */
-static noinline bool avoids_silence(struct dstb_io *io, struct dstb_leg *leg)
-{
-	blk_status_t status = dstb_unanswered_check(&leg->node->disk.unanswered, leg->sector,
-						    io->req.nr_sectors,
-						    !dstb_setting(io->path->set, DST_SET_NO_WAIT));
-
-	if (status == BLK_STS_TRANSPORT) {
-		end_parts(io);
-		dstb_io_hold_request(io);
-		return true;
-	}
-	/* While copies may differ, only the error of a leg queues the repair that R3 needs. */
-	if (!status || test_bit(io->req.region, io->path->wi->unclean))
-		return false;
-	leg->error = status;
-	leg->state = LEG_FAILED;
-	io->status = status;
-	dstb_io_later(io, dstb_read_go);
-	return true;
-}
-
 static __always_inline struct dstb_leg *choose(struct dstb_io *io, struct dstb_choice *choice)
 {
 	struct dstb_pick_leg legs[DST_DISK_MAX_WIDTH] DSTB_UNINITIALIZED;
@@ -195,9 +170,6 @@ static __always_inline struct dstb_leg *choose(struct dstb_io *io, struct dstb_c
 		describe(io, index, choice->nr, legs);
 		pick = dstb_pick_read(&io->path->set->binding, io->req.bio->bi_iter.bi_sector,
 				      io->req.nr_sectors, legs, choice->nr, &choice->hedge_us);
-	} else if (unlikely(READ_ONCE(io->legs[index[0]].node->disk.unanswered.searched)) &&
-		   avoids_silence(io, &io->legs[index[0]])) {
-		return NULL;
 	}
 	return &io->legs[index[pick]];
 }
@@ -242,8 +214,7 @@ void dstb_read_go(struct dstb_io *io)
 
 	/* A healthy single copy leaves no choice. */
 	if (unlikely(io->req.nr_legs > 1 || io->status || READ_ONCE(io->path->wi->lost.nr) ||
-		     !dstb_node_serves_all(leg->node) ||
-		     READ_ONCE(leg->node->disk.unanswered.searched))) {
+		     !dstb_node_serves_all(leg->node))) {
 		choose_and_start(io);
 		return;
 	}

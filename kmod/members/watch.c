@@ -12,7 +12,7 @@
 
 #define LEASE_MS	5000	/* below DST_WIRE_LEASE_MS, because clocks differ */
 #define OBSTRUCTS	2	/* rounds of the watch in which no gate opens */
-#define HUNG_MS		110000	/* longer than a disk tries to read a bad sector */
+#define PATIENT		(600 * HZ)	/* after the volume has needed a slow sector of a disk */
 #define RETRY_FAILED	(10 * HZ)
 
 /* Returns the jiffies since the target last confirmed the session; 0 for a local disk. */
@@ -145,7 +145,7 @@ static bool others_wait(struct dstb_gates *gates, const struct dstb_node *node)
  */
 static bool holds_up_worker(const struct dstb_members *members, const struct dstb_node *node)
 {
-	if (node->ep->progress.silent_ms < HUNG_MS || !members->sync)
+	if (node->ep->progress.silent_ms < DSTB_HUNG_MS || !members->sync)
 		return false;
 	if (dstb_resync_is_running(members->sync))
 		return true;
@@ -313,6 +313,19 @@ static void measure_link(struct dstb_node *node)
 			   min_not_zero(trip, timing->best_trip_ns + timing->best_trip_ns / 256));
 }
 
+/* A read that has cost the last copy its link would do so each time that the disk returns. */
+static void update_patience(struct dstb_node *node, u32 disk_ms)
+{
+	struct dstb_unanswered *list = &node->disk.unanswered;
+	unsigned long needed_at;
+
+	if ((node->ep->patient && disk_ms >= DSTB_SILENT_MS) ||
+	    (READ_ONCE(list->nr) && !dstb_node_is_spare(node, DSTB_OTHERS_READY)))
+		dstb_unanswered_need(list);
+	needed_at = READ_ONCE(list->needed_at);
+	WRITE_ONCE(node->ep->patient, needed_at && jiffies - needed_at < PATIENT);
+}
+
 static void watch_node(struct dstb_node *node, u32 *aborted)
 {
 	bool remote = dstb_endpoint_is_remote(node->ep);
@@ -331,6 +344,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 		strscpy(reason, "one of its two superblocks can't be written");
 	note_trouble(node, reason);
 	measure_link(node);
+	update_patience(node, disk_ms);
 	dstb_heartbeat_tick(node, disk_ms >= limit);
 	retry_if_missed(node);
 	/* The policy may have changed its mind, and an heir may be ready for its resync. */
@@ -340,7 +354,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	flaps = READ_ONCE(node->health.standing.conduct.stalls) && dstb_node_is_ready(node) &&
 		dstb_node_flaps(node);
 	hangs = (disk_ms >= limit && !(timeout_ms && remote)) || flaps;
-	hangs &= disk_ms >= HUNG_MS || !dstb_unanswered_is_patient(&node->disk.unanswered);
+	hangs &= disk_ms >= DSTB_HUNG_MS || !node->ep->patient;
 	if (!remote) {
 		if (hangs || holds_up_closing(node))
 			lose_disk(node, reason, aborted);

@@ -11,7 +11,6 @@
 
 #include "moves/moves.h"
 #include "node/heirs.h"
-#include "node/search.h"
 #include "regions/erasures.h"
 
 #define DRAIN	HZ	/* longest wait for the users of a gate */
@@ -227,21 +226,34 @@ static bool overwrite(struct dstb_moves *moves, struct dstb_node *node, struct d
 	return runs && settled == runs;
 }
 
-/* A place that has failed twice is overwritten. Where that is not possible, a search goes on. */
-static void settle_unanswered(struct dstb_moves *moves, struct dstb_node *node)
+static bool reads_again(struct dstb_moves *moves, struct dstb_node *node, struct dstb_stretch read)
 {
-	struct dstb_sync *sync = moves->members->sync;
-	void *buf = dstb_copier_get(sync)->from;
-	struct dstb_stretch read, none = {};
-	int err = 0;
+	struct dstb_leg_addr at = { .node = node->index, .sector = read.sector };
+	u32 left, len;
 
-	while (err != -EAGAIN && dstb_node_is_ready(node) && !READ_ONCE(sync->stop) &&
-	       dstb_search_run(node, buf, &sync->stop) &&
-	       dstb_unanswered_next(&node->disk.unanswered, &read)) {
-		err = dstb_search_repeat(node, read, buf);
-		if (err != -EIO || overwrite(moves, node, read))
-			read = none;
-		dstb_search_begin(node, read);
+	for (left = read.nr_sectors; left; left -= len, at.sector += len) {
+		len = min_t(u32, left, DSTB_META_IO_SECTORS);
+		if (transfer(test_io(moves, &at, len), REQ_OP_READ))
+			return false;
+	}
+	return true;
+}
+
+/* A disk that has only hung may have the one good version. So a place must fail twice. */
+static void repair_unanswered(struct dstb_moves *moves, struct dstb_node *node)
+{
+	struct dstb_unanswered *list = &node->disk.unanswered;
+	struct dstb_stretch read;
+
+	while (dstb_node_is_ready(node) && !READ_ONCE(moves->members->sync->stop) &&
+	       dstb_unanswered_next(list, &read)) {
+		if (read.twice) {
+			if (!overwrite(moves, node, read))
+				dstb_unanswered_need(list);
+		} else if (!reads_again(moves, node, read)) {
+			read.twice = true;
+			dstb_unanswered_add(list, read);
+		}
 	}
 }
 
@@ -368,7 +380,7 @@ static enum dstb_step recheck_step(struct dstb_sync *sync)
 		if (dstb_room_is_due(set->nodes[i]))
 			test_room(moves, set->nodes[i]);
 	for (i = 0; i < set->nr_data; i++)
-		settle_unanswered(moves, set->nodes[i]);
+		repair_unanswered(moves, set->nodes[i]);
 	for (i = READ; i <= WRITE; i++)
 		if (dstb_failures_are_due(&moves->members->wi->failures[i]))
 			check_failures(moves, i);

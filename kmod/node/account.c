@@ -23,17 +23,11 @@ u32 dstb_node_rate_sample(const struct dstb_leg *leg)
 	       (slows_writes(node) ? DSTB_SAMPLE_FLATTERS : 0);
 }
 
-static void note_write(const struct dstb_leg *leg)
+/* A node that is out of service may have dropped its cache before. */
+static void note_flush(const struct dstb_leg *leg)
 {
-	struct dstb_node *node = leg->node;
-
-	if (leg->req->op == REQ_OP_FLUSH) {
-		/* A node that is out of service may have dropped its cache before. */
-		if (dstb_node_is_ready(node))
-			WRITE_ONCE(node->disk.epoch, leg->epoch);
-	} else if (unlikely(READ_ONCE(node->disk.unanswered.searched))) {
-		dstb_unanswered_forget(&node->disk.unanswered, leg->sector, leg->req->nr_sectors);
-	}
+	if (dstb_node_is_ready(leg->node))
+		WRITE_ONCE(leg->node->disk.epoch, leg->epoch);
 }
 
 /* The last copy stays in sync although its disk fails, so its state does not tell the operator. */
@@ -62,8 +56,8 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 {
 	struct dstb_node *node = leg->node;
 
-	if (leg->req->op != REQ_OP_READ && !status)
-		note_write(leg);
+	if (leg->req->op == REQ_OP_FLUSH && !status)
+		note_flush(leg);
 	if (unlikely(status || READ_ONCE(node->disk.failing))) {
 		note_result(leg, status);
 		if (status)

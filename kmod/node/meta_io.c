@@ -179,11 +179,7 @@ void dstb_meta_io_run_by(struct dstb_node_set *set, struct dstb_meta_io *mios, u
 	for (i = 0; i < nr; i++) {
 		if (!mios[i].node)
 			continue;
-		mios[i].status = mios[i].op != REQ_OP_READ ? BLK_STS_OK :
-			dstb_unanswered_check(&mios[i].node->disk.unanswered, mios[i].sector,
-					      mios[i].nr_sectors, mios[i].bulk);
-		if (mios[i].status)
-			continue;
+		mios[i].status = BLK_STS_OK;
 		if (mios[i].bulk) {
 			start_chunks(set, &mios[i], &batch);
 		} else {

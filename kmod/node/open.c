@@ -55,7 +55,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index, struct d
 	node->trail.since = jiffies;
 	dstb_backlog_init(node);
 	dstb_heartbeat_init(node);
-	dstb_unanswered_init(&node->disk.unanswered);
+	spin_lock_init(&node->disk.unanswered.lock);
 	INIT_LIST_HEAD(&node->pending.legs);
 	INIT_WORK(&node->pending.work, dstb_node_pend_work);
 	if (!set->ops->init_node(node))
@@ -133,7 +133,6 @@ void dstb_node_close_for_good(struct dstb_node *node)
 void dstb_node_destroy(struct dstb_node *node)
 {
 	dstb_node_close_for_good(node);
-	dstb_unanswered_forget(&node->disk.unanswered, 0, U64_MAX);
 	kfree(node->life);
 	kvfree(node->disk.rounds);
 	kfree(node->disk.map.differs[0]);

@@ -226,11 +226,8 @@ void dstb_node_pend_work(struct work_struct *work)
 	list_for_each_entry_safe(leg, next, &legs, wait) {
 		struct dstb_cond cond = dstb_node_cond_acquire(node);
 
-		/* The node may have returned without the data of this read, or was lost for it. */
-		if (leg->req->op == REQ_OP_READ &&
-		    (!dstb_leg_may_read(leg, cond) ||
-		     dstb_unanswered_check(&node->disk.unanswered, leg->sector,
-					   leg->req->nr_sectors, true)))
+		/* The node may have returned without the data of this read. */
+		if (leg->req->op == REQ_OP_READ && !dstb_leg_may_read(leg, cond))
 			dstb_leg_end(leg, BLK_STS_TRANSPORT);
 		else if (dstb_cond_is(cond, DSTB_COND_READY))
 			dstb_node_start(leg);

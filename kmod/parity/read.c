@@ -6,27 +6,6 @@
 #include "parity/parity.h"
 #include "regions/erasures.h"
 
-/* Returns as dstb_unanswered_check(). The search needs the resync's worker, and so the replay. */
-static blk_status_t ask_search(const struct dstb_stripes *s, const struct dstb_stripe *stripe,
-			       const struct dstb_holders *h, u32 i)
-{
-	struct dstb_unanswered *unanswered = &h->nodes[i]->disk.unanswered;
-	u64 sector = dstb_slot_sector(s->word.geo, h->entry.slots[i]) +
-		     (stripe->address & (dstb_extent_sectors(s->word.geo, 1) - 1));
-
-	if (!READ_ONCE(unanswered->searched))
-		return BLK_STS_OK;
-	return dstb_unanswered_check(unanswered, sector, DST_DISK_STRIPE, true);
-}
-
-/* A read that has cost a link would do so again. The replay can't wait: it holds the search up. */
-static bool may_wait_for_search(const struct dstb_stripes *s)
-{
-	const struct dstb_node_set *set = s->path->set;
-
-	return !dstb_setting(set, DST_SET_NO_WAIT) && READ_ONCE(set->torn) != DSTB_TORN_ANY;
-}
-
 /* A write ends a dispute first. So its keepers have the stripe, although they lack its region. */
 static bool has_stripe(const struct dstb_stripes *s, const struct dstb_stripe *stripe,
 		       const struct dstb_holders *h, u32 i)
@@ -51,7 +30,6 @@ static bool is_erased(const struct dstb_stripes *s, const struct dstb_stripe *st
 static u32 find_sources(struct dstb_stripes *s, struct dstb_stripe *stripe,
 			const struct dstb_holders *h, u32 *good)
 {
-	blk_status_t search;
 	u32 sources = 0, i;
 
 	stripe->held = 0;
@@ -60,9 +38,7 @@ static u32 find_sources(struct dstb_stripes *s, struct dstb_stripe *stripe,
 			continue;
 		if (dstb_cond_is(h->conds[i], DSTB_COND_FAILS_FAST))
 			s->err = -ENOLINK;
-		search = ask_search(s, stripe, h, i);
-		if (!dstb_cond_is(h->conds[i], DSTB_COND_READY) ||
-		    (search == BLK_STS_TRANSPORT && may_wait_for_search(s)))
+		if (!dstb_cond_is(h->conds[i], DSTB_COND_READY))
 			stripe->away |= BIT(i);
 		if (stripe->away & BIT(i))
 			continue;
@@ -70,7 +46,7 @@ static u32 find_sources(struct dstb_stripes *s, struct dstb_stripe *stripe,
 		if (stripe->bad & BIT(i) || is_erased(s, stripe, h, i))
 			continue;
 		sources |= BIT(i);
-		if (s->prefer & BIT(i) || !(search || stripe->suspect & BIT(i)))
+		if (s->prefer & BIT(i) || !(stripe->suspect & BIT(i)))
 			*good |= BIT(i);
 	}
 	return sources;
@@ -88,10 +64,7 @@ static u32 find_untouched(const struct dstb_stripes *s, struct dstb_stripe *stri
 		    !dstb_shard_is_untouched(s->path->wi, h->nodes[i], stripe->address,
 					     h->entry.shards[i]))
 			continue;
-		if (ask_search(s, stripe, h, i) == BLK_STS_TRANSPORT && may_wait_for_search(s))
-			stripe->away |= BIT(i);
-		else
-			holders |= BIT(i);
+		holders |= BIT(i);
 	}
 	return holders;
 }

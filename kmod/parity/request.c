@@ -78,9 +78,6 @@ static bool may_read(struct dstb_io *io, u32 slot)
 	smp_rmb(); /* the region, then the list: a resync commits an erasure before it passes it */
 	return !dstb_erasures_near(io->path->wi, io->address, io->req.nr_sectors) &&
 	       !dstb_dispute_has(io->path->wi, io->address, io->req.nr_sectors) &&
-	       !(unlikely(READ_ONCE(node->disk.unanswered.searched)) &&
-		 dstb_unanswered_check(&node->disk.unanswered, leg->sector, io->req.nr_sectors,
-				       true)) &&
 	       !is_hedged(io, node);
 }
 

@@ -41,16 +41,13 @@ void dstb_doubt_review(struct dstb_write_intent *wi, u32 extent)
 
 static enum dst_disk_kept kept_at_loss(struct dstb_node_set *set, u32 slot, u32 region, u64 address)
 {
-	u64 offset = address & (BIT_ULL(set->map.geo.shift) - 1);
 	struct dstb_node *node = set->nodes[dstb_slot_node(slot)];
 
 	guard(spinlock_irq)(&set->lock);
 	if (set->ops->never_got(node, address >> set->map.geo.shift,
 				BIT(dstb_piece_of(&set->map.geo, address))))
 		return DST_DISK_KEPT_NOTHING;
-	if (!dstb_node_is_ready(node) ||
-	    dstb_unanswered_is_silent(&node->disk.unanswered,
-				      dstb_slot_sector(&set->map.geo, slot) + offset))
+	if (!dstb_node_is_ready(node))
 		return DST_DISK_KEPT_CURRENT;
 	if (dstb_node_has_region(node, region))
 		return DST_DISK_KEPT_UNREADABLE;

@@ -214,7 +214,6 @@ static void forget_findings(const struct dstb_node_set *set)
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++) {
 		WRITE_ONCE(node->sync.wrong, 0);
 		WRITE_ONCE(node->sync.revive_ns, 0);
-		dstb_unanswered_forget(&node->disk.unanswered, 0, U64_MAX);
 	}
 }
 

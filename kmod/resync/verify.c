@@ -146,10 +146,18 @@ static bool is_due(struct dstb_sync *sync, u32 extent, bool all)
 	return test_bit(extent, doubted);
 }
 
+/* A disk that tries each bad sector for long would leave no time to copy what it can read. */
 static enum dstb_urgency verify_urgency(struct dstb_sync *sync)
 {
-	return sync->verifications & 1 || READ_ONCE(sync->wi->verify) ||
-	       READ_ONCE(sync->wi->reverify) ? DSTB_URGENCY_VERIFY : DSTB_URGENCY_NONE;
+	u32 i;
+
+	if (!(sync->verifications & 1 || READ_ONCE(sync->wi->verify) ||
+	      READ_ONCE(sync->wi->reverify)))
+		return DSTB_URGENCY_NONE;
+	for (i = 0; i < sync->set->nr_data; i++)
+		if (READ_ONCE(sync->set->nodes[i]->ep->patient))
+			return DSTB_URGENCY_CHECK;
+	return DSTB_URGENCY_VERIFY;
 }
 
 /* It takes the extents with a new doubt; with wi->reverify, also those of the map. */

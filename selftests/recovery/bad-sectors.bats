@@ -7,6 +7,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+export BATS_TEST_TIMEOUT=300
+
 # on_sims POLICY NUMBER [OPTION...]: v has $old, on so many of the disks that exist only in virtual time
 on_sims() {
 	local nr disks=()
@@ -245,9 +247,8 @@ read_overwrites() {
 	not dstctl volume scrub v --wait
 	retries 0 17
 	not dstctl volume scrub v --wait
-	sleep 90
+	sleep 150
 	in_sync v
-	node_is v 0 outages 2
 	simdisk 0 mend 0
 	got "$old" /dev/sim0
 }

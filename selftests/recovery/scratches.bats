@@ -105,6 +105,7 @@ stays_connected() {
 heals_past_retries() {
 	sim 0 retry 30000
 	sim 0 bad $((start + 801)) 1
+	retry 600 status_says 'scterc.*ddrescue'
 	minutes 20 volume_is v lost 512
 	minutes 5 volume_is v least_copies 2
 	only_lost $((extent * 2048 + 801)) 1
@@ -143,6 +144,7 @@ resyncs_past_retries() {
 }
 
 @test "a resync ends although its source times out at a bad sector, and a write repairs that" {
+	warning_allow 'is down until the node is resumed'
 	sims 3
 	exported a /dev/sim0
 	resyncs_past_retries dst://127.0.0.1/a --io-timeout 10
@@ -191,16 +193,11 @@ resyncs_past_slow_block() {
 	got "$old" /dev/sim2
 }
 
-@test "a disk stays if --io-timeout has cut off each read of a lost block" {
+@test "a block that the last copy reads only after --io-timeout is copied" {
 	sims 3
 	exported a "$(dm_linear n0 /dev/sim0)"
 	resyncs_past_slow_block dst://127.0.0.1/a --io-timeout 10
-	status_says "longer --io-timeout"
-	refused "only good version" dstctl node remove v 0
-	stop v
-	again v dst://127.0.0.1/a /dev/sim2 --io-timeout 30
-	dstctl volume scrub v --wait || :
-	minutes 2 volume_is v lost 0
+	volume_is v lost 0
 	got "$old" /dev/sim2
 }
 

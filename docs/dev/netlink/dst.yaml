@@ -179,6 +179,7 @@ attribute-sets:
       - { name: release, type: string, doc: "of DST on its machine, when it last answered; empty if that is not known" }
       - { name: needs-resume, type: flag, doc: "the export of this raw volume has restarted. Requests wait until node-resume" }
       - { name: packet-loss, type: u32, doc: "percentage of the packets to it that TCP has lately sent again" }
+      - { name: slow-sectors, type: flag, doc: "its disk has lately needed very long for a read that no other copy can serve. DST waits for it" }
   -
     name: volume
     doc: A volume.

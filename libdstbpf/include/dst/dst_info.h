@@ -359,6 +359,11 @@ struct dst_node_info {
 	 */
 	bool needs_resume;
 	uint32_t packet_loss; /* percentage of the packets to it that TCP has lately sent again */
+	/*
+	 * its disk has lately needed very long for a read that no other copy can serve. DST waits
+	 * for it
+	 */
+	bool slow_sectors;
 };
 
 /* One copy of some sectors, or one shard of their stripes. */

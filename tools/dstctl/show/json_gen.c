@@ -190,6 +190,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "release", text_json(info->release));
 	json_object_set_new(json, "needs_resume", json_boolean(info->needs_resume));
 	json_object_set_new(json, "packet_loss", number_json(info->packet_loss));
+	json_object_set_new(json, "slow_sectors", json_boolean(info->slow_sectors));
 	return json;
 }
 

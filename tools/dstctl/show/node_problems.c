@@ -263,6 +263,12 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 	}
 	if (volume->raw)
 		return;
+	if (node->slow_sectors && node->silent_ms >= SILENT_MS) {
+		add_advice(problem, "Its disk may be trying a bad sector that no other copy has");
+		add_advice(problem, "DST waits. 'smartctl -l scterc,70,70 DISK' shortens each try");
+		add_advice(problem, "Or stop the volume, and copy the disk with ddrescue");
+		return;
+	}
 	if (node->rejection == DST_REJECTION_NEWER) {
 		add_advice(problem, "Upgrade DST on this machine. The disk is intact, so keep it");
 		return;

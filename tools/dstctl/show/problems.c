@@ -275,10 +275,10 @@ static void advise_against_writing(json_t *volume, const char *code, const json_
 					 (uintmax_t)json_number(node, "index")));
 	if (has_parity(volume) && json_is(node, "state", "in-sync"))
 		add_advice(problem,
-			   "A scrub tries the disks again; a slow one needs a longer --io-timeout. Else a repair with that node as --source rebuilds them from its old shards. If it has missed a write to them, THEY GET OLD OR WRONG DATA. That is likely, unless the volume was started after the node had left");
+			   "A scrub tries the disks again. Else a repair with that node as --source rebuilds them from its old shards. If it has missed a write to them, THEY GET OLD OR WRONG DATA. That is likely, unless the volume was started after the node had left");
 	else if (json_is(node, "state", "in-sync"))
 		add_advice(problem,
-			   "A scrub tries its disk again; a slow one needs a longer --io-timeout. If it has missed writes, its version MAY BE OLD. To take that, run a repair with it as --source");
+			   "A scrub tries its disk again. If it has missed writes, its version MAY BE OLD. To take that, run a repair with it as --source");
 	else
 		add_advice(problem, "Bring it back first");
 }
