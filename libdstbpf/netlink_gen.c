@@ -110,7 +110,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_OVERWRITE, "overwrite", NULL },
 	{ DST_A_VOLUME_NO_WAIT, "no-wait", NULL },
 	{ DST_A_VOLUME_GRACE_MS, "grace-ms", NULL },
-	{ DST_A_VOLUME_DEGRADED, "degraded", NULL },
+	{ DST_A_VOLUME_FORCE_QUORUM, "force-quorum", NULL },
 	{ DST_A_VOLUME_TAKEOVER, "takeover", NULL },
 	{ DST_A_VOLUME_METADATA, "metadata", NULL },
 	{ DST_A_VOLUME_GENERATION, "generation", NULL },
@@ -136,7 +136,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_TOO_FEW_COPIES, "too-few-copies", NULL },
 	{ DST_A_VOLUME_WRITES_LOST, "writes-lost", NULL },
 	{ DST_A_VOLUME_SOURCE, "source", NULL },
-	{ DST_A_VOLUME_RESCUE, "rescue", NULL },
+	{ DST_A_VOLUME_WITHOUT_JOURNAL, "without-journal", NULL },
 	{ DST_A_VOLUME_DATA_DIGEST, "data-digest", NULL },
 	{ DST_A_VOLUME_LOST, "lost", NULL },
 	{ DST_A_VOLUME_LOST_OFFSET, "lost-offset", NULL },
@@ -173,7 +173,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_RESYNC_LIMIT, "resync-limit", NULL },
 	{ DST_A_VOLUME_RESYNC_PAUSED, "resync-paused", NULL },
 	{ DST_A_VOLUME_RESYNC_DEFERRED, "resync-deferred", NULL },
-	{ DST_A_VOLUME_DISCARD, "discard", NULL },
+	{ DST_A_VOLUME_ACCEPT_DATA_LOSS, "accept-data-loss", NULL },
 	{ DST_A_VOLUME_DOUBTFUL, "doubtful", NULL },
 	{ DST_A_VOLUME_COPIED_IN_DOUBT, "copied-in-doubt", NULL },
 	{ DST_A_VOLUME_UNLISTED, "unlisted", NULL },
@@ -185,6 +185,9 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_UNAVAILABLE, "unavailable", NULL },
 	{ DST_A_VOLUME_LOST_EXTENTS, "lost-extents", NULL },
 	{ DST_A_VOLUME_OLD_EXTENTS, "old-extents", NULL },
+	{ DST_A_VOLUME_MIXED_EXTENTS, "mixed-extents", NULL },
+	{ DST_A_VOLUME_ABANDONS, "abandons", NULL },
+	{ DST_A_VOLUME_DISCOVER, "discover", NULL },
 	{ DST_A_VOLUME_ABSENT, "absent", NULL },
 	{ DST_A_VOLUME_LOST_UNPLACED, "lost-unplaced", NULL },
 	{ DST_A_VOLUME_HAS_VOTES, "has-votes", NULL },
@@ -342,6 +345,14 @@ static const struct dsti_attr_name trial_names[] = {
 	{ 0 },
 };
 
+static const struct dsti_attr_name range_names[] = {
+	{ DST_A_RANGE_VOLUME, "volume", NULL },
+	{ DST_A_RANGE_KIND, "kind", NULL },
+	{ DST_A_RANGE_SECTOR, "sector", NULL },
+	{ DST_A_RANGE_NR_SECTORS, "nr-sectors", NULL },
+	{ 0 },
+};
+
 const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 {
 	switch (cmd) {
@@ -411,8 +422,8 @@ const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 		return trial_names;
 	case DST_CMD_NODE_SET:
 		return volume_names;
-	case DST_CMD_VOLUME_RESCUE:
-		return volume_names;
+	case DST_CMD_RANGE_GET:
+		return range_names;
 	case DST_CMD_VOLUME_UPGRADE:
 		return volume_names;
 	}
@@ -527,6 +538,21 @@ const char *dst_event_kind__name(uint32_t value)
 		return "export";
 	case DST_EVENT_KIND_SESSION:
 		return "session";
+	}
+	return "unknown";
+}
+
+const char *dst_range_kind__name(uint32_t value)
+{
+	switch (value) {
+	case DST_RANGE_KIND_LOST:
+		return "lost";
+	case DST_RANGE_KIND_DIFFER:
+		return "differ";
+	case DST_RANGE_KIND_WAITS:
+		return "waits";
+	case DST_RANGE_KIND_SUSPECT:
+		return "suspect";
 	}
 	return "unknown";
 }
@@ -1506,6 +1532,27 @@ void dsti_decode_trial(struct dsti_pool *pool, struct dsti_attrs attrs, struct d
 			break;
 		case DST_A_TRIAL_SINGLE_MACHINE:
 			info->single_machine = dsti_u64(attr);
+			break;
+		}
+	}
+}
+
+void dsti_decode_range(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_range_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_range_info){ .sz = sizeof(*info) };
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_RANGE_KIND:
+			info->kind = dsti_u32(attr);
+			break;
+		case DST_A_RANGE_SECTOR:
+			info->sector = dsti_u64(attr);
+			break;
+		case DST_A_RANGE_NR_SECTORS:
+			info->nr_sectors = dsti_u64(attr);
 			break;
 		}
 	}

@@ -19,5 +19,6 @@ void dsti_decode_op_stats(struct dsti_pool *pool, struct dsti_attrs attrs, struc
 void dsti_decode_stats(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_stats_info *info);
 void dsti_decode_trial_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_trial_node_info *info);
 void dsti_decode_trial(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_trial_info *info);
+void dsti_decode_range(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_range_info *info);
 
 #endif /* DST_NETLINK_GEN_H */

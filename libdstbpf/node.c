@@ -113,8 +113,8 @@ static int change_node(struct dst_handle *handle, uint8_t cmd, const char *volum
 	nest = mnl_attr_nest_start(nlh, DST_A_VOLUME_NODE);
 	mnl_attr_put_u32(nlh, DST_A_NODE_INDEX, number);
 	mnl_attr_nest_end(nlh, nest);
-	if (opts && opts->discard)
-		mnl_attr_put(nlh, DST_A_VOLUME_DISCARD, 0, NULL);
+	if (opts && opts->accept_data_loss)
+		mnl_attr_put(nlh, DST_A_VOLUME_ACCEPT_DATA_LOSS, 0, NULL);
 	if (opts && opts->dry_run)
 		mnl_attr_put(nlh, DST_A_VOLUME_DRY_RUN, 0, NULL);
 	return dsti_talk_plan(handle, nlh, opts ? opts->plan : NULL);
@@ -142,7 +142,7 @@ struct place_flags {
 	bool overwrite;
 	bool same_disk;
 	bool dry_run;
-	bool discard;
+	bool accept_data_loss;
 };
 
 /* Sends a request with the place of a node. @number is NULL for a new node. */
@@ -177,8 +177,8 @@ static int change_place(struct dst_handle *handle, uint8_t cmd, const char *volu
 			mnl_attr_put(nlh, DST_A_VOLUME_OVERWRITE, 0, NULL);
 		if (opts->same_disk)
 			mnl_attr_put(nlh, DST_A_VOLUME_SAME_DISK, 0, NULL);
-		if (opts->discard)
-			mnl_attr_put(nlh, DST_A_VOLUME_DISCARD, 0, NULL);
+		if (opts->accept_data_loss)
+			mnl_attr_put(nlh, DST_A_VOLUME_ACCEPT_DATA_LOSS, 0, NULL);
 		if (opts->dry_run)
 			mnl_attr_put(nlh, DST_A_VOLUME_DRY_RUN, 0, NULL);
 		err = dsti_talk(handle, nlh, answer);
@@ -198,7 +198,7 @@ int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t nu
 		err = change_place(handle, DST_CMD_NODE_REPLACE, volume, &number, where,
 				   &(struct place_flags){ .overwrite = known.overwrite,
 							  .same_disk = known.same_disk,
-							  .discard = known.discard,
+							  .accept_data_loss = known.accept_data_loss,
 							  .dry_run = known.dry_run }, &answer);
 	if (!err)
 		dsti_take_plan(&answer, known.plan);

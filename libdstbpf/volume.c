@@ -230,8 +230,10 @@ static int make(struct dst_handle *handle, uint8_t cmd, const struct dst_volume_
 	nlh = dsti_request(handle, cmd, 0, &size);
 	if (!nlh)
 		return -ENOMEM;
-	put_flag(nlh, DST_A_VOLUME_DEGRADED, opts->degraded);
-	put_flag(nlh, DST_A_VOLUME_RESCUE, opts->rescue);
+	put_flag(nlh, DST_A_VOLUME_FORCE_QUORUM, opts->force_quorum);
+	put_flag(nlh, DST_A_VOLUME_ACCEPT_DATA_LOSS, opts->accept_data_loss);
+	put_flag(nlh, DST_A_VOLUME_WITHOUT_JOURNAL, opts->without_journal);
+	put_flag(nlh, DST_A_VOLUME_DISCOVER, opts->discover);
 	put_flag(nlh, DST_A_VOLUME_DRY_RUN, opts->dry_run);
 	put_flag(nlh, DST_A_VOLUME_TAKEOVER, opts->takeover);
 	put_flag(nlh, DST_A_VOLUME_UNATTENDED, opts->unattended);
@@ -321,7 +323,9 @@ static void take_toll(const struct dsti_answer *answer, struct dst_toll *toll)
 		memcpy(toll->absent, mnl_attr_get_payload(absent), sizeof(toll->absent));
 	toll->old = dsti_u64(tb[DST_A_VOLUME_OLD_EXTENTS]);
 	toll->lost = dsti_u64(tb[DST_A_VOLUME_LOST_EXTENTS]);
-	toll->no_quorum = tb[DST_A_VOLUME_DEGRADED];
+	toll->mixed = dsti_u64(tb[DST_A_VOLUME_MIXED_EXTENTS]);
+	toll->abandons = tb[DST_A_VOLUME_ABANDONS];
+	toll->no_quorum = tb[DST_A_VOLUME_FORCE_QUORUM];
 }
 
 static int assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
@@ -352,33 +356,6 @@ int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec
 				  "can't assemble volume %s with these options: %s", spec->name,
 				  why);
 	return assemble(handle, spec, &known);
-}
-
-int dst_volume__rescue(struct dst_handle *handle, const char *name,
-		       const struct dst_volume_rescue_opts *opts)
-{
-	struct dst_volume_rescue_opts known;
-	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_volume_rescue_opts));
-	struct dsti_answer answer = { 0 };
-	struct nlmsghdr *nlh;
-
-	if (!err)
-		err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
-	if (err)
-		return err;
-	nlh = dsti_request(handle, DST_CMD_VOLUME_RESCUE, 0, NULL);
-	if (!nlh)
-		return -handle->err;
-	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
-	put_flag(nlh, DST_A_VOLUME_DRY_RUN, known.dry_run);
-	if (known.agreed)
-		mnl_attr_put(nlh, DST_A_VOLUME_ABSENT, sizeof(known.agreed->absent),
-			     known.agreed->absent);
-	err = dsti_talk(handle, nlh, &answer);
-	if (!err)
-		take_toll(&answer, known.toll);
-	free(answer.buf);
-	return err;
 }
 
 int dst_volume__attach(struct dst_handle *handle, const struct dst_volume_spec *spec,
@@ -652,7 +629,7 @@ int dst_volume__set(struct dst_handle *handle, const char *name,
 	if (known.policy)
 		mnl_attr_put_strz(nlh, DST_A_VOLUME_POLICY, known.policy);
 	put_flag(nlh, DST_A_VOLUME_DRY_RUN, known.dry_run);
-	put_flag(nlh, DST_A_VOLUME_DISCARD, known.discard);
+	put_flag(nlh, DST_A_VOLUME_ACCEPT_DATA_LOSS, known.accept_data_loss);
 	put_settings(nlh, &known);
 	for (i = 0; !err && i < known.nr_params; i++)
 		err = put_param_text(handle, nlh, known.params[i]);

@@ -86,7 +86,7 @@ static void add_absent(const struct dstb_attachment *att, struct dstb_volume_con
 	}
 }
 
-/* The operator assembles the volume of a standby, as with --takeover or --degraded. */
+/* The operator assembles the volume of a standby, as with a takeover or a forced quorum. */
 static int assemble_attached(struct dstb_attachment *att, struct dstb_volume_config *cfg,
 			     struct dstb_volume **volp, struct dstb_errmsg *errmsg)
 {
@@ -104,7 +104,7 @@ static int assemble_attached(struct dstb_attachment *att, struct dstb_volume_con
 	cfg->opts.open_mode = mode;
 	if (!cfg->key[0])
 		strscpy(cfg->key, att->cfg->key);
-	if (cfg->risk)
+	if (cfg->named_only)
 		add_absent(att, cfg);
 	err = dstb_volume_make(att->client.net, cfg, true, volp, errmsg);
 	if (err)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * /sys/kernel/debug/dst/volumes shows the requests and commands in flight, and the lost sectors.
+ * /sys/kernel/debug/dst/volumes shows the requests and commands in flight.
  * "journals" shows the journals of the reader's network namespace, and where their shards are.
  * "meters" shows whether requests are being counted. The fault points are in lib/fault.c.
  */
@@ -11,7 +11,6 @@
 
 #include "control/debugfs.h"
 #include "parity/parity.h"
-#include "regions/erasures.h"
 #include "volume/volume.h"
 
 static struct dentry *root;
@@ -27,94 +26,6 @@ static void show_queue(struct seq_file *m, struct dstb_queue *queue)
 		   READ_ONCE(queue->session->rtt_ns), READ_ONCE(queue->pace.nr),
 		   READ_ONCE(queue->pace.lanes[DSTB_LANE_READ].limit),
 		   READ_ONCE(queue->pace.lanes[DSTB_LANE_WRITE].limit));
-}
-
-static void show_block(struct seq_file *m, const struct dstb_geometry *geo, u64 first,
-		       const char *what)
-{
-	if (first < geo->capacity)
-		seq_printf(m, "  %s: sectors %llu to %llu\n", what, first,
-			   min(first + DST_DISK_STRIPE, geo->capacity) - 1);
-}
-
-/* As show_listed(), with parity. Any block of a disputed stripe may be the wrong one. */
-static void show_blocks(struct seq_file *m, struct dstb_write_intent *wi, u64 base,
-			const char *what)
-{
-	const struct dstb_geometry *geo = &wi->set->map.geo;
-	u64 first, at = base;
-	u32 i;
-
-	while (!base && dstb_erasures_next(wi, &at, &first))
-		show_block(m, geo, first, what);
-	for (; base && READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at);
-	     at += DST_DISK_STRIPE)
-		for (i = 0; i < geo->data; i++)
-			show_block(m, geo, dstb_sector_in(geo, at - base, i), what);
-}
-
-/* Lists the lost sectors, or with a @base of DST_DISK_DISPUTED the disputed ones. */
-static void show_listed(struct seq_file *m, struct dstb_write_intent *wi, u64 base,
-			const char *what)
-{
-	const struct dstb_geometry *geo = &wi->set->map.geo;
-	u64 first, nr, at = base;
-
-	if (dstb_has_parity(geo)) {
-		show_blocks(m, wi, base, what);
-		return;
-	}
-	while (READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at)) {
-		first = dstb_sector_of(geo, at - base);
-		/* In a stripe, the next chunk of an extent is elsewhere in the volume. */
-		for (nr = 1, at++; dstb_sector_of(geo, at - base) == first + nr; nr++, at++)
-			if (!dstb_lost_has(&wi->lost, at, 1))
-				break;
-		seq_printf(m, "  %s: sectors %llu to %llu\n", what, first, first + nr - 1);
-	}
-}
-
-/* Lists the regions whose resync waits for a repair. */
-static void show_waiting(struct seq_file *m, struct dstb_volume *vol)
-{
-	const struct dstb_geometry *geo = &vol->set.map.geo;
-	u64 size = BIT_ULL(vol->wi.shift), run, first, at;
-	u32 nr;
-
-	for (nr = 0; READ_ONCE(vol->set.map.nr_unlisted); nr++) {
-		guard(spinlock_irq)(&vol->set.lock);
-		if (!vol->set.started || nr >= dstb_extent_region(&vol->wi, geo->nr_extents))
-			return;
-		if (!dstb_sync_would_erase(vol->members.sync, nr))
-			continue;
-		run = geo->columns > 1 ? min_t(u64, geo->chunk, size) : size;
-		for (at = nr * size; at < (nr + 1) * size; at += run) {
-			first = dstb_sector_of(geo, at);
-			seq_printf(m, "  waits: sectors %llu to %llu\n", first, first + run - 1);
-		}
-	}
-}
-
-/* Lists the extents that were copied in doubt. The log has only the first of their sectors. */
-static void show_suspect(struct seq_file *m, struct dstb_node_set *set)
-{
-	const struct dstb_geometry *geo = &set->map.geo;
-	u32 extent;
-	u64 last;
-
-	for (extent = 0; READ_ONCE(set->map.nr_copied); extent++) {
-		guard(spinlock_irq)(&set->lock);
-		if (!set->started || extent >= geo->nr_extents)
-			return;
-		if (!(dstb_map_flags(&set->map, extent) & DST_DISK_EXTENT_COPIED))
-			continue;
-		last = dstb_extent_sectors(geo, extent + 1) - 1;
-		last = dstb_has_parity(geo) ? dstb_sector_in(geo, last, geo->data - 1) :
-					      dstb_sector_of(geo, last);
-		seq_printf(m, "  suspect: sectors %llu to %llu\n",
-			   dstb_sector_of(geo, dstb_extent_sectors(geo, extent)),
-			   min(last, geo->capacity - 1));
-	}
 }
 
 static void show_volume(struct seq_file *m, struct dstb_volume *vol)
@@ -136,13 +47,6 @@ static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 			show_queue(m, session->queues[j]);
 	}
 	rcu_read_unlock();
-	show_listed(m, &vol->wi, 0, "lost");
-	show_listed(m, &vol->wi, DST_DISK_DISPUTED, "differ");
-	if (!percpu_ref_tryget_live(&vol->users))
-		return;
-	show_waiting(m, vol);
-	show_suspect(m, &vol->set);
-	percpu_ref_put(&vol->users);
 }
 
 static int volumes_show(struct seq_file *m, void *unused)

@@ -176,11 +176,13 @@ static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_IF_SI
 	[DST_A_VOLUME_IO_TIMEOUT_MS] = { .type = NLA_U32, },
 	[DST_A_VOLUME_NO_WAIT] = { .type = NLA_U8, },
 	[DST_A_VOLUME_GRACE_MS] = { .type = NLA_U32, },
-	[DST_A_VOLUME_DEGRADED] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_TAKEOVER] = { .type = NLA_FLAG, },
-	[DST_A_VOLUME_RESCUE] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_U8, },
 	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
+	[DST_A_VOLUME_FORCE_QUORUM] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_ACCEPT_DATA_LOSS] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_WITHOUT_JOURNAL] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DISCOVER] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_UNATTENDED] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
 	[DST_A_VOLUME_PREFER] = { .type = NLA_FLAG, },
@@ -223,13 +225,13 @@ static const struct nla_policy dstb_node_resume_nl_policy[DST_A_VOLUME_NODE + 1]
 };
 
 /* DST_CMD_NODE_REPLACE - do */
-static const struct nla_policy dstb_node_replace_nl_policy[DST_A_VOLUME_DISCARD + 1] = {
+static const struct nla_policy dstb_node_replace_nl_policy[DST_A_VOLUME_ACCEPT_DATA_LOSS + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 	[DST_A_VOLUME_OVERWRITE] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_SAME_DISK] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
-	[DST_A_VOLUME_DISCARD] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_ACCEPT_DATA_LOSS] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_NODE_RESOLVE - do */
@@ -309,11 +311,11 @@ static const struct nla_policy dstb_node_add_nl_policy[DST_A_VOLUME_DRY_RUN + 1]
 };
 
 /* DST_CMD_NODE_REMOVE - do */
-static const struct nla_policy dstb_node_remove_nl_policy[DST_A_VOLUME_DISCARD + 1] = {
+static const struct nla_policy dstb_node_remove_nl_policy[DST_A_VOLUME_ACCEPT_DATA_LOSS + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
-	[DST_A_VOLUME_DISCARD] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_ACCEPT_DATA_LOSS] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_VOLUME_RESIZE - do */
@@ -331,7 +333,7 @@ static const struct nla_policy dstb_stats_get_nl_policy[DST_A_STATS_COUNT_MS + 1
 };
 
 /* DST_CMD_VOLUME_SET - do */
-static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_DISCARD + 1] = {
+static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_ACCEPT_DATA_LOSS + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NEW_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
@@ -344,7 +346,7 @@ static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_DISCARD + 
 	[DST_A_VOLUME_RESYNC_PAUSED] = { .type = NLA_U8, },
 	[DST_A_VOLUME_NO_WAIT] = { .type = NLA_U8, },
 	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_U8, },
-	[DST_A_VOLUME_DISCARD] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_ACCEPT_DATA_LOSS] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_EXPORT_SET - do */
@@ -406,11 +408,9 @@ static const struct nla_policy dstb_node_set_nl_policy[DST_A_VOLUME_DRY_RUN + 1]
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
 };
 
-/* DST_CMD_VOLUME_RESCUE - do */
-static const struct nla_policy dstb_volume_rescue_nl_policy[DST_A_VOLUME_ABSENT + 1] = {
-	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
-	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
-	[DST_A_VOLUME_ABSENT] = NLA_POLICY_EXACT_LEN(32),
+/* DST_CMD_RANGE_GET - dump */
+static const struct nla_policy dstb_range_get_nl_policy[DST_A_RANGE_VOLUME + 1] = {
+	[DST_A_RANGE_VOLUME] = { .type = NLA_NUL_STRING, .len = 27, },
 };
 
 /* DST_CMD_VOLUME_UPGRADE - do */
@@ -490,7 +490,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_node_replace_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_node_replace_nl_policy,
-		.maxattr	= DST_A_VOLUME_DISCARD,
+		.maxattr	= DST_A_VOLUME_ACCEPT_DATA_LOSS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -623,7 +623,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_node_remove_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_node_remove_nl_policy,
-		.maxattr	= DST_A_VOLUME_DISCARD,
+		.maxattr	= DST_A_VOLUME_ACCEPT_DATA_LOSS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -649,7 +649,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_set_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_set_nl_policy,
-		.maxattr	= DST_A_VOLUME_DISCARD,
+		.maxattr	= DST_A_VOLUME_ACCEPT_DATA_LOSS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -725,13 +725,12 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
-		.cmd		= DST_CMD_VOLUME_RESCUE,
-		.pre_doit	= dstb_nl_do_admin,
-		.doit		= dstb_nl_volume_rescue_doit,
-		.post_doit	= dstb_nl_do_end,
-		.policy		= dstb_volume_rescue_nl_policy,
-		.maxattr	= DST_A_VOLUME_ABSENT,
-		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+		.cmd		= DST_CMD_RANGE_GET,
+		.start		= dstb_nl_dump_admin,
+		.dumpit		= dstb_nl_range_get_dumpit,
+		.policy		= dstb_range_get_nl_policy,
+		.maxattr	= DST_A_RANGE_VOLUME,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DUMP,
 	},
 	{
 		.cmd		= DST_CMD_VOLUME_UPGRADE,

@@ -61,7 +61,7 @@ int dstb_nl_volume_demote_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_volume_rebalance_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_policy_try_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_node_set_doit(struct sk_buff *skb, struct genl_info *info);
-int dstb_nl_volume_rescue_doit(struct sk_buff *skb, struct genl_info *info);
+int dstb_nl_range_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb);
 int dstb_nl_volume_upgrade_doit(struct sk_buff *skb, struct genl_info *info);
 
 enum {

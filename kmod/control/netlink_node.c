@@ -235,7 +235,7 @@ static int run_job(struct genl_info *info,
 	job->cmd = info->genlhdr->cmd;
 	/* For the other commands, info->attrs is too short for these indexes. */
 	job->effect.dry_run = !change && info->attrs[DST_A_VOLUME_DRY_RUN];
-	job->effect.discard = !change && info->attrs[DST_A_VOLUME_DISCARD];
+	job->effect.accept_loss = !change && info->attrs[DST_A_VOLUME_ACCEPT_DATA_LOSS];
 	if (replace)
 		job->accept = parse_accept(info->attrs);
 	err = dstb_run_killable(genl_info_net(info), job_fn, job);

@@ -192,7 +192,7 @@ static int parse_if_silent(struct genl_info *info, struct dstb_volume_config *cf
 		return 0;
 	if (cfg->risk || cfg->opts.open_mode == DSTB_OPEN_TAKEOVER)
 		return dstb_error(msg_of(info), -EINVAL,
-				  "if-silent can't be combined with takeover, degraded or rescue");
+				  "if-silent can't be combined with takeover, force-quorum or accept-data-loss");
 	for (i = 0; i < cfg->nr_nodes; i++)
 		if (!dstb_location_export(&cfg->nodes[i].at))
 			return dstb_error(msg_of(info), -EINVAL,
@@ -204,15 +204,19 @@ static int parse_if_silent(struct genl_info *info, struct dstb_volume_config *cf
 
 static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg)
 {
-	if (info->attrs[DST_A_VOLUME_RESCUE])
-		cfg->risk = DSTB_RISK_RESCUE;
-	else if (info->attrs[DST_A_VOLUME_DEGRADED])
-		cfg->risk = DSTB_RISK_DEGRADED;
-	cfg->rescue.dry_run = info->attrs[DST_A_VOLUME_DRY_RUN];
-	if (cfg->rescue.dry_run && cfg->risk != DSTB_RISK_RESCUE &&
-	    !info->attrs[DST_A_VOLUME_IF_SILENT_MS])
+	struct nlattr **attrs = info->attrs;
+
+	if (attrs[DST_A_VOLUME_FORCE_QUORUM])
+		cfg->risk |= DSTB_RISK_NO_QUORUM;
+	if (attrs[DST_A_VOLUME_ACCEPT_DATA_LOSS])
+		cfg->risk |= DSTB_RISK_DATA_LOSS;
+	if (attrs[DST_A_VOLUME_ACCEPT_DATA_LOSS] && attrs[DST_A_VOLUME_WITHOUT_JOURNAL])
+		cfg->risk |= DSTB_RISK_NO_JOURNAL;
+	cfg->named_only = cfg->risk && !attrs[DST_A_VOLUME_DISCOVER];
+	cfg->rescue.dry_run = attrs[DST_A_VOLUME_DRY_RUN];
+	if (cfg->rescue.dry_run && !cfg->risk && !attrs[DST_A_VOLUME_IF_SILENT_MS])
 		return dstb_error(msg_of(info), -EINVAL,
-				  "assemble: a dry run needs rescue or if-silent");
+				  "assemble: a dry run needs force-quorum, accept-data-loss or if-silent");
 	return parse_common(info, true, cfg) ?: parse_if_silent(info, cfg);
 }
 
@@ -221,7 +225,9 @@ static int put_rescue(struct sk_buff *skb, const struct dstb_rescue *rescue)
 	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_OLD_EXTENTS, rescue->old) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LOST_EXTENTS, rescue->lost) ?:
 	       nla_put(skb, DST_A_VOLUME_ABSENT, sizeof(rescue->absent), rescue->absent) ?:
-	       rescue->forks ? nla_put_flag(skb, DST_A_VOLUME_DEGRADED) : 0;
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MIXED_EXTENTS, rescue->mixed) ?:
+	       put_flag(skb, DST_A_VOLUME_ABANDONS, rescue->abandons) ?:
+	       put_flag(skb, DST_A_VOLUME_FORCE_QUORUM, rescue->no_quorum);
 }
 
 static int put_policy(struct sk_buff *skb, const struct dstb_binding *binding)
@@ -277,7 +283,7 @@ static int make_volume(struct genl_info *info, bool assemble)
 	if (err == -ECANCELED && cfg->rescue.dry_run)
 		err = 0;
 	/* The reply has room for that. */
-	if (!err && cfg->risk == DSTB_RISK_RESCUE)
+	if (!err && cfg->risk)
 		put_rescue(reply, &cfg->rescue);
 	dstb_netlink_reply_end(reply, info, err ?: vol ? put_made(reply, vol) : 0);
 	if (!err && vol)
@@ -294,29 +300,6 @@ int dstb_nl_volume_create_doit(struct sk_buff *skb, struct genl_info *info)
 int dstb_nl_volume_assemble_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return make_volume(info, true);
-}
-
-int dstb_nl_volume_rescue_doit(struct sk_buff *skb, struct genl_info *info)
-{
-	struct dstb_rescue *rescue __free(kfree) = kzalloc(sizeof(*rescue), GFP_KERNEL);
-	const struct nlattr *absent = info->attrs[DST_A_VOLUME_ABSENT];
-	struct dstb_volume *vol;
-	struct sk_buff *reply;
-	int err;
-
-	if (!rescue)
-		return -ENOMEM;
-	rescue->dry_run = info->attrs[DST_A_VOLUME_DRY_RUN];
-	rescue->has_absent = absent;
-	if (absent)
-		nla_memcpy(rescue->absent, absent, sizeof(rescue->absent));
-	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
-	if (IS_ERR(vol))
-		return PTR_ERR(vol);
-	reply = dstb_netlink_reply_new(info);
-	err = reply ? dstb_volume_rescue(vol, rescue, msg_of(info)) : -ENOMEM;
-	dstb_netlink_put_volume(vol);
-	return dstb_netlink_reply_end(reply, info, err ?: put_rescue(reply, rescue));
 }
 
 int dstb_nl_volume_attach_doit(struct sk_buff *skb, struct genl_info *info)
@@ -506,7 +489,7 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 					sizeof(new->policy), msg_of(info));
 	if (err)
 		return err;
-	effect.discard = attrs[DST_A_VOLUME_DISCARD];
+	effect.accept_loss = attrs[DST_A_VOLUME_ACCEPT_DATA_LOSS];
 	new->failover_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_FAILOVER_MS], DSTB_KEEP);
 	vol = dstb_netlink_get_volume(info, attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))

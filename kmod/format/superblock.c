@@ -147,7 +147,6 @@ static void put_map(struct dst_disk_super *disk, const struct dstb_super *super)
 	disk->map.nr_extents = cpu_to_le32(geo->nr_extents);
 	disk->map.crc = cpu_to_le32(super->map_crc);
 	disk->map.side = cpu_to_le32(super->map_side);
-	disk->flags |= cpu_to_le32(super->inventory ? DST_DISK_INVENTORY : 0);
 	disk->map.extent_shift = cpu_to_le32(geo->shift);
 	disk->map.width = cpu_to_le32(geo->width);
 	disk->map.columns = cpu_to_le32(geo->columns);
@@ -322,7 +321,7 @@ static const char *check_unused(const struct dst_disk_super *disk)
 	u32 nr_nodes = le32_to_cpu(disk->nr_nodes), nr_params = le32_to_cpu(disk->nr_params), i;
 	u32 most_before = disk->nr_before ? DST_DISK_VOTE : 0;
 
-	if (le32_to_cpu(disk->flags) & ~(RECORD_FLAGS | DST_DISK_INVENTORY) ||
+	if (le32_to_cpu(disk->flags) & ~RECORD_FLAGS ||
 	    le32_to_cpu(disk->mode) & ~(DST_DISK_SHARED | MODES))
 		return "unknown flag";
 	if (le32_to_cpu(disk->votes_gone) > most_before)
@@ -404,7 +403,6 @@ static void get_map(struct dstb_super *super, const struct dst_disk_super *disk)
 	geo->nr_extents = le32_to_cpu(disk->map.nr_extents);
 	super->map_crc = le32_to_cpu(disk->map.crc);
 	super->map_side = le32_to_cpu(disk->map.side);
-	super->inventory = le32_to_cpu(disk->flags) & DST_DISK_INVENTORY;
 	geo->shift = get_small(disk->map.extent_shift, 64);
 	geo->width = get_small(disk->map.width, DST_DISK_MAX_WIDTH);
 	geo->columns = get_small(disk->map.columns, DST_DISK_MAX_NODES);
@@ -833,19 +831,6 @@ void dstb_disk_bits_encode(struct dst_disk_bits *disk, u32 index, u64 stamp, con
 	disk->stamp = cpu_to_le64(stamp);
 	disk->index = cpu_to_le32(index);
 	disk->crc = cpu_to_le32(crc_of_bits(disk));
-}
-
-/**
- * dstb_inventory_unknown() - find the words of an inventory's pieces that do not count
- * @disk:	a sector with pieces, which is not damaged
- * @has_losses:	the inventory's list of lost sectors could be read
- *
- * Context: any.
- * Return: a bit for each such word, and DST_DISK_INVENTORY_DAMAGED if the sector says so.
- */
-u64 dstb_inventory_unknown(const struct dst_disk_bits *disk, bool has_losses)
-{
-	return le64_to_cpu(disk->stamp) & (has_losses ? DST_DISK_INVENTORY_DAMAGED : ~0ULL);
 }
 
 /**

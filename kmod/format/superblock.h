@@ -62,7 +62,6 @@ struct dstb_super {
 	struct dstb_geometry geo;
 	u32 map_crc;
 	u32 map_side;
-	bool inventory;			/* DST_DISK_INVENTORY */
 	struct dstb_label label;
 	/* The description, from here on. Each change of it makes a record. */
 	char name[32];
@@ -138,7 +137,6 @@ u64 dstb_disk_id(const u8 *uuid);
 
 u32 dstb_disk_regions(const struct dstb_geometry *geo);
 void dstb_disk_bits_encode(struct dst_disk_bits *disk, u32 index, u64 stamp, const u64 *words);
-u64 dstb_inventory_unknown(const struct dst_disk_bits *disk, bool has_losses);
 bool dstb_disk_bits_decode(const struct dst_disk_bits *disk, u32 index, u64 *words);
 
 #endif /* _DSTB_DISK_H */

@@ -104,7 +104,6 @@ void dstb_fault_add(struct dstb_faults *faults, const char *name,
 	debugfs_create_u32("commit_before_ms", 0600, faults->dir, &faults->commit_before_ms);
 	debugfs_create_u32("commit_after_ms", 0600, faults->dir, &faults->commit_after_ms);
 	debugfs_create_u32("lost_ms", 0600, faults->dir, &faults->lost_ms);
-	debugfs_create_u32("rescue_ms", 0600, faults->dir, &faults->rescue_ms);
 	debugfs_create_u32("super_sectors", 0600, faults->dir, &faults->super_sectors);
 	debugfs_create_u32("region_ms", 0600, faults->dir, &faults->region_ms);
 	debugfs_create_u32("bye_ms", 0600, faults->dir, &faults->bye_ms);
@@ -129,7 +128,6 @@ void dstb_fault_remove(struct dstb_faults *faults)
 	WRITE_ONCE(faults->commit_before_ms, 0);
 	WRITE_ONCE(faults->commit_after_ms, 0);
 	WRITE_ONCE(faults->lost_ms, 0);
-	WRITE_ONCE(faults->rescue_ms, 0);
 	WRITE_ONCE(faults->region_ms, 0);
 	WRITE_ONCE(faults->bye_ms, 0);
 }

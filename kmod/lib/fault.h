@@ -25,7 +25,6 @@ struct dentry;
  * @commit_after_ms: delay after a new record is written, before it counts as committed
  * @super_sectors: tears each write of a superblock after this many sectors
  * @lost_ms:	delay after a node is found to be lost, before its session ends
- * @rescue_ms:	delay before the rescue of a running volume gives the nodes up
  * @region_ms:	delay after the resync has copied a region, before it counts as copied
  * @bye_ms:	delay before a received BYE is handled. It does not apply to plain TCP, whose
  *		receiver may not sleep
@@ -43,7 +42,6 @@ struct dstb_faults {
 	u32 commit_after_ms;
 	u32 super_sectors;
 	u32 lost_ms;
-	u32 rescue_ms;
 	u32 region_ms;
 	u32 bye_ms;
 	u32 reply_ms;

@@ -237,29 +237,6 @@ u32 dstb_geometry_bitmap_sector(const struct dstb_geometry *geo)
 				      DST_DISK_BITMAP_SECTOR;
 }
 
-/* Returns how many extents a volume can have if its map is narrow. */
-static u32 most_extents(const struct dstb_geometry *geo)
-{
-	return geo->data_offset == DST_DISK_META_SECTORS ? SMALL_LIMIT >> MIN_SHIFT :
-							   planned_extents(geo);
-}
-
-/**
- * dstb_geometry_inventory_sector() - find the inventory on a disk
- * @geo:	the shape of the volume
- *
- * Return: its first sector.
- */
-u32 dstb_geometry_inventory_sector(const struct dstb_geometry *geo)
-{
-	u32 end = has_huge_bitmap(geo) ? dstb_geometry_bitmap_sector(geo) : geo->data_offset;
-
-	if (geo->data_offset == DST_DISK_META_SECTORS)
-		end = DST_DISK_MAP_SECTOR;
-	return end - 8 * (DST_DISK_INVENTORY_LOST + 1 +
-			  most_extents(geo) / DST_DISK_INVENTORY_EXTENTS);
-}
-
 /**
  * dstb_geometry_max_granules() - measure the room for the map
  * @geo:	the shape of the volume
@@ -268,10 +245,16 @@ u32 dstb_geometry_inventory_sector(const struct dstb_geometry *geo)
  */
 u32 dstb_geometry_max_granules(const struct dstb_geometry *geo)
 {
-	u32 end = geo->data_offset == DST_DISK_META_SECTORS ? geo->data_offset :
-							      dstb_geometry_inventory_sector(geo);
+	u32 end = has_huge_bitmap(geo) ? dstb_geometry_bitmap_sector(geo) : geo->data_offset;
 
 	return (end - DST_DISK_MAP_SECTOR) / (2 * DST_DISK_MAP_GRANULE);
+}
+
+/* Returns how many extents a volume can have if its map is narrow. */
+static u32 most_extents(const struct dstb_geometry *geo)
+{
+	return geo->data_offset == DST_DISK_META_SECTORS ? SMALL_LIMIT >> MIN_SHIFT :
+							   planned_extents(geo);
 }
 
 /**

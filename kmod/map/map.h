@@ -383,7 +383,6 @@ u64 dstb_geometry_extents(const struct dstb_geometry *geo, u64 capacity);
 u32 dstb_geometry_granules(const struct dstb_geometry *geo);
 u32 dstb_geometry_map_sector(u32 side, u32 granule);
 u32 dstb_geometry_bitmap_sector(const struct dstb_geometry *geo);
-u32 dstb_geometry_inventory_sector(const struct dstb_geometry *geo);
 u32 dstb_geometry_max_granules(const struct dstb_geometry *geo);
 u32 dstb_geometry_max_extents(const struct dstb_geometry *geo);
 u32 dstb_geometry_region_shift(const struct dstb_geometry *geo);

@@ -8,7 +8,7 @@
  */
 #include <linux/slab.h>
 
-#include "members/inventory.h"
+#include "members/members.h"
 
 #define EVIDENCE_MS	(2 * DST_WIRE_DEAD_MS) /* longest wait until a node is given up */
 
@@ -17,7 +17,6 @@ struct admission {
 	struct dstb_node *node;
 	const struct dstb_label *label; /* from its superblock; NULL if its data does not count */
 	const struct dstb_super *super; /* NULL if it has none */
-	struct dstb_inventory *inventory; /* NULL if it has needed none */
 	bool discard; /* result of arbitrate() */
 	enum dstb_open_mode next; /* how to open it for a second inspection, if that must follow */
 };
@@ -50,22 +49,6 @@ enum dstb_doubt dstb_admit_instance(struct dstb_node *node)
 	return dstb_endpoint_is_unflushed(node->ep) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
 }
 
-static bool needs_inventory(const struct admission *a)
-{
-	return a->label && !a->inventory && !a->node->config.witness && !dstb_node_in_sync(a->node);
-}
-
-/* A rescue may have given the node up while it waited for the meta_wq. Needs set->lock. */
-static bool is_still_welcome(const struct admission *a)
-{
-	enum dstb_verdict verdict;
-
-	if (!a->label)
-		return true;
-	verdict = dstb_core_inspect(a->node->set->core, a->node->index, a->label);
-	return verdict == DSTB_VERDICT_VALID || verdict == DSTB_VERDICT_INVALID;
-}
-
 static void link_up(void *arg)
 {
 	struct admission *a = arg;
@@ -80,7 +63,6 @@ static void link_up(void *arg)
 	dstb_store_drain(node);
 	spin_lock_irq(&set->lock);
 	up = dstb_life_is_returning(node) && !dstb_endpoint_is_breaking(node->ep) &&
-	     !needs_inventory(a) && is_still_welcome(a) &&
 	     dstb_core_link_up(set->core, node->index, a->label, doubt);
 	if (up)
 		dstb_trail_link_up(node);
@@ -89,8 +71,6 @@ static void link_up(void *arg)
 	if (up) {
 		if (!a->label)
 			WRITE_ONCE(node->sync.blank, true);
-		dstb_inventory_set(node, no_free_ptr(a->inventory));
-		dstb_inventory_mend(node, a->super);
 		node->disk.super_seq = a->super ? a->super->sequence : 0;
 		dstb_map_io_found(node, a->label ? a->super : NULL);
 		dstb_locations_update(dstb_members_of(set));
@@ -301,20 +281,13 @@ static void stop_predecessor(struct dstb_node *node, const struct dstb_label *th
 static void enter(struct admission *a, const struct dstb_super *theirs)
 {
 	struct dstb_node *node = a->node;
-	int err;
 
 	a->super = theirs;
 	dstb_store_drain(node);
 	dstb_map_io_compare(node);
-	err = needs_inventory(a) ? dstb_inventory_read(node, theirs, &a->inventory) : 0;
-	if (err) {
-		dstb_join_failed(node, err);
-		return;
-	}
 	WRITE_ONCE(node->life->entering, true);
 	dstb_meta_call(node->set->meta_wq, link_up, a);
 	WRITE_ONCE(node->life->entering, false);
-	kvfree(a->inventory);
 }
 
 static void admit_member(struct admission *a, struct dstb_super *theirs)

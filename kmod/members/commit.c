@@ -3,7 +3,7 @@
  * Carries out the commits that the recovery core asks for, and lets nodes join between them. All of
  * it runs on the volume's meta_wq, or while the volume is made or stopped.
  */
-#include "members/inventory.h"
+#include "members/members.h"
 
 #define RETRY	HZ	/* delay without a quorum */
 
@@ -81,7 +81,6 @@ static bool commit_round(struct dstb_members *members)
 	u32 i;
 
 	propose(members);
-	dstb_inventory_keep(members);
 	progress = dstb_store_records(members);
 	committed = count(members);
 	/* An entry that no record ever had goes without a new record. */
@@ -366,7 +365,6 @@ void dstb_commit_clean(struct dstb_members *members)
 	if (members->set->core->record.flags & DST_DISK_QUIESCED)
 		dstb_commit(members);
 	end_trailing(members);
-	dstb_inventory_work_fn(members);
 	dstb_store_refresh(members);
 	close_journal(members);
 	if (!dstb_write_intent_flush(wi, NULL))

@@ -276,7 +276,7 @@ static bool is_settled(const struct dstb_node *node)
 }
 
 /* Returns true if the disk of a node has never stored a map. */
-bool dstb_map_io_is_blank(const struct dstb_node *node)
+static bool is_blank(const struct dstb_node *node)
 {
 	return !node->disk.map.gen.term && !has_latest(node);
 }
@@ -342,7 +342,7 @@ u32 dstb_map_io_plan(struct dstb_node *node)
 {
 	node->life->store.map_gen = node->set->core->record.map_gen;
 	/* A thin disk must give all metadata its space before data takes it. */
-	plan_sides(node, !has_latest(node), dstb_map_io_is_blank(node));
+	plan_sides(node, !has_latest(node), is_blank(node));
 	return node->disk.map.side ^ !has_latest(node);
 }
 

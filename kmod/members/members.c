@@ -2,7 +2,7 @@
 /*
  * Starts and stops the membership of a volume, and sets the callbacks of the lower layers.
  */
-#include "members/inventory.h"
+#include "members/members.h"
 
 /**
  * dstb_member_init() - prepare the membership of a volume
@@ -17,8 +17,6 @@ int dstb_member_init(struct dstb_members *members)
 			    members);
 	dstb_meta_work_init(&members->trail_work, members->set->meta_wq, dstb_trail_work_fn,
 			    members);
-	dstb_meta_work_init(&members->inventory_work, members->set->meta_wq,
-			    dstb_inventory_work_fn, members);
 	INIT_DELAYED_WORK(&members->watch_work, dstb_watch_work_fn);
 	dstb_meta_work_init(&members->map_io.work, members->set->meta_wq, dstb_store_refresh,
 			    members);
@@ -169,7 +167,6 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 	dstb_meta_disable(&members->commit_work);
 	dstb_meta_disable(&members->trail_work);
 	dstb_meta_disable(&members->map_io.work);
-	dstb_meta_disable(&members->inventory_work);
 	dstb_write_intent_stop(members->wi);
 	if (clean && !members->set->client.dead)
 		dstb_commit_clean(members);

@@ -201,7 +201,6 @@ struct dstb_quiesce {
  * @map_io:	writes the extent map
  * @commit_work: runs dstb_commit() on the meta_wq
  * @trail_work:	looks after the nodes that trail, on the meta_wq
- * @inventory_work: stores what the resyncs have brought, on the meta_wq
  * @trail_bans:	how many callers need all nodes in sync. Under set->nodes_lock
  * @trail_later: a command relies on the nodes that are in sync. Under set->nodes_lock
  * @generation:	index of the last committed record
@@ -230,7 +229,6 @@ struct dstb_members {
 	struct dstb_map_io map_io;
 	struct dstb_meta_work commit_work;
 	struct dstb_meta_work trail_work;
-	struct dstb_meta_work inventory_work;
 	u32 trail_bans;
 	bool trail_later;
 	u64 generation;
@@ -356,7 +354,6 @@ void dstb_map_io_replaced(struct dstb_members *members, const struct dstb_map *o
 void dstb_map_io_found(struct dstb_node *node, const struct dstb_super *super);
 void dstb_map_io_touch(struct dstb_members *members, u32 extent);
 void dstb_map_io_changed(struct dstb_members *members, bool whole);
-bool dstb_map_io_is_blank(const struct dstb_node *node);
 u32 dstb_map_io_plan(struct dstb_node *node);
 bool dstb_map_io_plan_refresh(struct dstb_node *node);
 bool dstb_map_io_copy(struct dstb_node *node);

@@ -9,7 +9,7 @@
  */
 #include <linux/slab.h>
 
-#include "members/inventory.h"
+#include "members/members.h"
 
 #define RETRY	HZ	/* delay after a failed write */
 
@@ -118,12 +118,11 @@ static void start_records(struct dstb_members *members, struct dstb_meta_io *mio
 	u32 i;
 
 	for (i = 0; i < nr; i++) {
-		mios[i].status = dstb_inventory_failure(mios[i].node);
+		mios[i].status = BLK_STS_OK;
 		/* Either side of the map may count. Rewriting the superblock settles which one. */
-		if (!mios[i].status && mios[i].node->disk.map.unsure)
+		if (mios[i].node->disk.map.unsure)
 			mios[i].status = dstb_super_promise(mios[i].node);
 	}
-	dstb_inventory_reserve_new(mios, nr);
 	dstb_description_say(members);
 	for (i = 0; i < nr; i++)
 		start_record(mios[i].node, mios[i].status);

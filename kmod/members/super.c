@@ -13,7 +13,7 @@
 #include <linux/vmalloc.h>
 
 #include "members/area.h"
-#include "members/inventory.h"
+#include "members/members.h"
 
 #define BUF_BYTES	(DSTB_SUPER_BUF_SECTORS << SECTOR_SHIFT)
 
@@ -203,7 +203,6 @@ struct dstb_meta_io dstb_super_encode(struct dstb_node *node, u32 side)
 	super->index = node->index;
 	memcpy(super->node, super->nodes[super->index].uuid, sizeof(super->node));
 	super->map_side = side;
-	super->inventory = node->sync.inventory && node->sync.inventory->stored;
 	return encode(node, super, kmalloc(bytes_of(super), GFP_STORE) ?: members->super_bufs);
 }
 

@@ -187,7 +187,6 @@ enum dstb_put_off {
  * @done:	regions that are resynced
  * @wrong:	sectors in which the last scrub has found this copy to be the wrong one
  * @stamp:	jiffies when its resync began
- * @inventory:	NULL, or what its disk has while it is not whole: members/inventory.c
  * @blank:	DST_DISK_NODE_BLANK
  * @untracked:	it may lack data that regions/skipped.c does not know of. Read anywhere
  * @newcomer:	it was just added, and has only been connecting or syncing so far. Read anywhere
@@ -206,7 +205,6 @@ struct dstb_node_sync {
 	u32 done;
 	u64 wrong;
 	unsigned long stamp;
-	struct dstb_inventory *inventory;
 	bool blank;
 	bool untracked;
 	bool newcomer;

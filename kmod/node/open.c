@@ -137,7 +137,6 @@ void dstb_node_destroy(struct dstb_node *node)
 	kvfree(node->disk.rounds);
 	kfree(node->disk.map.differs[0]);
 	kfree(node->disk.map.differs[1]);
-	kvfree(node->sync.inventory);
 	kvfree(node->sync.lacks);
 	kvfree(node->sync.left);
 	kvfree(node->sync.missed);

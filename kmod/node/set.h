@@ -24,13 +24,11 @@ struct dstb_meta_io;
  * @init_node:	a node was allocated. Returns 0 or -ENOMEM
  * @commit:	the recovery core has something to commit. Any context
  * @changed:	the state that users see may have changed. Any context
- * @never_got:	returns true if a new disk has got none of these pieces of an extent. Needs the lock
  */
 struct dstb_node_set_ops {
 	int (*init_node)(struct dstb_node *node);
 	void (*commit)(struct dstb_node_set *set);
 	void (*changed)(struct dstb_node_set *set);
-	bool (*never_got)(const struct dstb_node *node, u32 extent, u32 pieces);
 };
 
 /**

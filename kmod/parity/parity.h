@@ -194,8 +194,6 @@ void dstb_coder_put(struct dstb_coder *coder);
 /* replay.c */
 void dstb_replay_end(struct dstb_parity *parity);
 void dstb_replay_work_fn(struct work_struct *work);
-enum dstb_replay dstb_replay_need(const struct dstb_parity *parity);
-void dstb_replay_forget(struct dstb_parity *parity);
 
 /* request.c */
 extern const struct dstb_io_coding dstb_parity_coding;

@@ -191,7 +191,7 @@ static int catch_up(struct dstb_parity *parity)
 	int err = 0;
 
 	if (READ_ONCE(journal->phase) == DSTB_JOURNAL_SCANNING)
-		err = journal->tail.id == DST_DISK_JOURNAL_LOST ? -ENODATA : scan(parity);
+		err = scan(parity);
 	while (!err && READ_ONCE(journal->phase) == DSTB_JOURNAL_REPLAYING)
 		err = dstb_stripes_must_yield(parity->path) ?: replay_next(parity);
 	err = err ?: place_stalled(parity);
@@ -235,29 +235,4 @@ void dstb_replay_work_fn(struct work_struct *work)
 		queue_delayed_work(parity->wq, &parity->journal.work,
 				   err == -EAGAIN || err == -ENOLINK ? RETRY : RETRY_DISK);
 	memalloc_noio_restore(noio);
-}
-
-/* ---- for a rescue ---- */
-
-/* Returns what the stripes of a running volume need of its journal. Any context. */
-enum dstb_replay dstb_replay_need(const struct dstb_parity *parity)
-{
-	if (READ_ONCE(parity->journal.phase) >= DSTB_JOURNAL_REPLAYED)
-		return DSTB_REPLAY_NONE;
-	return READ_ONCE(parity->journal.err) == -ENODATA ? DSTB_REPLAY_FAILED : DSTB_REPLAY_DUE;
-}
-
-/* Gives up what the journal has on the disks. In a freeze; may sleep. */
-void dstb_replay_forget(struct dstb_parity *parity)
-{
-	struct dstb_journal *journal = &parity->journal;
-	/* After a crash, nothing else would say that a stalled transaction is missing. */
-	u64 id = dstb_journal_is_stalled(parity) ? DST_DISK_JOURNAL_LOST : 0;
-
-	if (journal->loaded)
-		dstb_coder_put(no_free_ptr(journal->loaded));
-	scoped_guard(mutex, &journal->lock)
-		journal->tail = (struct dstb_tail) { .id = id };
-	set_phase(parity, DSTB_JOURNAL_REPLAYED, 0);
-	mod_delayed_work(parity->wq, &journal->work, 0);
 }

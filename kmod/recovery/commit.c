@@ -233,7 +233,7 @@ bool dstb_core_propose(struct dstb_core *core)
 		dstb_record_end_change(record);
 		news = true;
 	}
-	/* A resync without a source is no news: after --degraded it would be a split brain. */
+	/* A resync without a source is no news: after a forced quorum it would be a split brain. */
 	if (has_source(core))
 		ignored = 0;
 	for (i = 0; i < record->nr; i++)

@@ -107,7 +107,7 @@ enum dstb_phase {
  * @era:	of the stamps that writes of the bitmap carry now
  * @phase:	enum dstb_phase
  * @wanted:	flags that the latest record should have
- * @forced:	one vote is a quorum, by --degraded, until a real quorum has stored a record
+ * @forced:	one vote is a quorum, by force, until a real quorum has stored a record
  * @old_lease:	an earlier writer may still serve reads
  * @home:	the machine of the writer, as the record numbers it; 0 if that has no member
  * @record:	the latest record
@@ -305,52 +305,53 @@ static inline bool dstb_core_resume(struct dstb_core *core)
 
 /**
  * struct dstb_toll - what it costs to give the absent members up
- * @left:	extents of which some copy is left
- * @old:	those of them that have data, and only a stale copy
+ * @old:	extents that have data, and only a stale copy
+ * @mixed:	those of them whose copy is not from one point in time
  * @lost:	extents that have data, and no copy
- * @pieces:	with parity, the pieces that these lose. With copies, the pieces that some stale
- *		copy has, and the best one of its extent lacks
+ * @pieces:	with parity: the pieces that these lose
  * @journal:	with parity: the journal can't be replayed any more
- * @absent:	for each member, whether it is given up
  */
 struct dstb_toll {
-	u32 left;
 	u32 old;
+	u32 mixed;
 	u32 lost;
 	u32 pieces;
 	bool journal;
-	bool absent[DSTB_MAX_MEMBERS];
 };
 
 /* What stripes need of the journal. */
 enum dstb_replay {
-	DSTB_REPLAY_NONE,	/* nothing: all are whole, or their data is in memory */
+	DSTB_REPLAY_NONE,	/* nothing: all are whole */
 	DSTB_REPLAY_DUE,
 	DSTB_REPLAY_FAILED,	/* it can't be read */
 };
 
 /**
- * struct dstb_remains - what the caller knows about the stale copies
- * @outdated:	for each member, the time since which it is outdated; 0 if it was in sync
- * @blank:	for each member, 0 unless it is new, or forgot what it has. Higher if it has more
- * @pieces:	returns the pieces of @extent that member @i may have got. NULL: all. With parity:
- *		those in which it has missed nothing; for DSTB_ANY_NODE, those without a bit
- * @replay:	enum dstb_replay
- * @pause:	NULL, or is called after each extent of a forecast, to drop a lock
+ * struct dstb_stale_copy - what the disk of a member says about itself
+ * @map:	its own extent map, which may be older. NULL if that is damaged, or the disk is new
+ * @index:	its index in @map
+ * @outdated:	the time since which it is outdated; 0 if it was in sync
  */
-struct dstb_remains {
-	u32 outdated[DSTB_MAX_MEMBERS];
-	u32 blank[DSTB_MAX_MEMBERS];
-	u32 (*pieces)(const struct dstb_remains *remains, u32 i, u32 extent);
-	u8 replay;
-	void (*pause)(const struct dstb_remains *remains, u32 extent);
+struct dstb_stale_copy {
+	const struct dstb_map *map;
+	u32 index;
+	u32 outdated;
 };
 
-u32 dstb_core_fallback(const struct dstb_core *core, const struct dstb_remains *remains,
-		       u32 extent);
+/**
+ * struct dstb_remains - what the caller knows about the members that are there
+ * @copies:	without parity: one for each member
+ * @unmarked:	with parity: returns the pieces of @extent that have no bit in the bitmap
+ * @replay:	with parity: enum dstb_replay
+ */
+struct dstb_remains {
+	struct dstb_stale_copy copies[DSTB_MAX_MEMBERS];
+	u32 (*unmarked)(const struct dstb_remains *remains, u32 extent);
+	u8 replay;
+};
+
 void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_remains *remains,
 			       struct dstb_toll *toll);
-void dstb_core_strand(struct dstb_core *core);
 void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 		      const struct dstb_remains *remains);
 

@@ -207,34 +207,28 @@ bool dstb_label_is_whole(const struct dstb_label *label)
 		 (DST_DISK_NODE_WITNESS | DST_DISK_NODE_INVALID | DST_DISK_NODE_INCONSISTENT));
 }
 
-/* Returns how many extents the fullest member that is there holds. Without a map: if any is. */
-static u32 most_held(const struct dstb_election *e, const struct dstb_record *record,
-		     const struct dstb_map *map)
+/* Returns true if a member that is there holds any extent. Without a map: if it may. */
+static bool holds_any(const struct dstb_election *e, const struct dstb_record *record,
+		      const struct dstb_map *map)
 {
-	u32 most = 0, i;
+	u32 i;
 
 	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++)
-		if (e->found[i] >= DSTB_FOUND_INVALID && (map ? map->used[i] : 1) > most)
-			most = map ? map->used[i] : 1;
-	return most;
+		if (e->found[i] >= DSTB_FOUND_INVALID && (!map || map->used[i]))
+			return true;
+	return false;
 }
 
-/* --rescue takes whatever is there. --degraded takes a whole copy of all data, given alone. */
+/* Takes whatever is there. */
 static enum dstb_outcome salvage(struct dstb_election *e, const struct dstb_label *const *labels,
-				 u32 nr, enum dstb_risk risk, const struct dstb_map *map)
+				 u32 nr, const struct dstb_map *map)
 {
 	const struct dstb_label *label = labels[e->winner];
-	u32 most = most_held(e, &label->record, map), given = 0, i;
+	u32 given = 0, i;
 
 	for (i = 0; i < nr; i++)
 		given += !!labels[i];
-	if (!most)
-		return DSTB_NO_COPY;
-	if (map && dstb_has_parity(&map->geo) &&
-	    (risk != DSTB_RISK_RESCUE || given < map->geo.data))
-		return DSTB_NO_COPY;
-	if (risk != DSTB_RISK_RESCUE &&
-	    (given > 1 || !dstb_label_is_whole(label) || (map && most < map->geo.nr_extents)))
+	if (!holds_any(e, &label->record, map) || (map && given < map->geo.data))
 		return DSTB_NO_COPY;
 	e->salvaged = true;
 	e->alone = given == 1;
@@ -271,11 +265,13 @@ enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_l
 		return DSTB_SPLIT_BRAIN;
 	votes = check_votes(election, record);
 	election->unanimous = votes == DSTB_NO_QUORUM && is_unanimous(election, record);
-	if (votes == DSTB_SPLIT_BRAIN || (votes && !risk && !election->unanimous))
+	if (votes == DSTB_SPLIT_BRAIN ||
+	    (votes && !(risk & DSTB_RISK_NO_QUORUM) && !election->unanimous))
 		return votes;
 	election->forced = votes;
 	if (check_data(election, record, map))
-		return risk ? salvage(election, labels, nr, risk, map) : DSTB_NO_COPY;
-	election->salvaged = risk == DSTB_RISK_RESCUE;
+		return risk & DSTB_RISK_DATA_LOSS ? salvage(election, labels, nr, map) :
+						    DSTB_NO_COPY;
+	election->salvaged = risk & DSTB_RISK_NO_JOURNAL && map && dstb_has_parity(&map->geo);
 	return DSTB_ELECTED;
 }

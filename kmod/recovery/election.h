@@ -25,11 +25,12 @@ enum dstb_outcome {
 	DSTB_NO_COPY,	/* no copy of some data is there; member @culprit had one */
 };
 
-/* What the operator accepts. Each level includes the one before. */
+/* What the operator accepts, as flags. */
 enum dstb_risk {
-	DSTB_RISK_NONE,
-	DSTB_RISK_DEGRADED,	/* writes that only missing nodes have are lost */
-	DSTB_RISK_RESCUE,	/* the missing nodes are given up, with all that only they have */
+	DSTB_RISK_NONE = 0,
+	DSTB_RISK_NO_QUORUM = 1,	/* the missing nodes may have gone on without these */
+	DSTB_RISK_DATA_LOSS = 2,	/* if only they have some data, they are given up for good */
+	DSTB_RISK_NO_JOURNAL = 4,	/* they are given up anyway, and so is the journal */
 };
 
 /**
@@ -40,7 +41,7 @@ enum dstb_risk {
  * @promised:	the highest term that one of them has promised
  * @era:	the latest era of a copy in sync
  * @unanimous:	the nodes that a rescue has left are all there, but are no quorum
- * @forced:	the election has succeeded only because of that, or of --degraded
+ * @forced:	the election has succeeded only because of that, or of a forced quorum
  * @salvaged:	dstb_core_rescue() must follow dstb_core_assemble()
  * @alone:	the only label is that of a disk that lacks current data. Implies the two above
  * @found:	enum dstb_found of each member

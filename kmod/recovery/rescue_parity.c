@@ -32,7 +32,7 @@ static u32 current_pieces(const struct dstb_core *core, const struct dstb_remain
 	if (!core->members[i].link || core->members[i].doubt == DSTB_DOUBT_INVALID ||
 	    !find_in_sync(core, entry))
 		return 0;
-	return remains->pieces(remains, i, extent);
+	return remains->unmarked(remains, extent);
 }
 
 /* Returns the written pieces of an extent that have enough shards. @holders gets who has them. */
@@ -97,7 +97,7 @@ static void find_fate(const struct dstb_core *core, const struct dstb_remains *r
 	dstb_map_get(core->map, extent, &f->entry);
 	f->kept = gather(core, remains, extent, &f->entry, &f->holders);
 	if (is_data && no_journal && remains->replay)
-		torn = ~remains->pieces(remains, DSTB_ANY_NODE, extent);
+		torn = ~remains->unmarked(remains, extent);
 	if (~dstb_extent_shards(geo, &f->entry, f->holders) & ((1U << geo->data) - 1))
 		f->kept &= ~torn;
 	f->torn = f->kept & torn;
@@ -116,9 +116,6 @@ void dstb_shards_forecast_rescue(const struct dstb_core *core, const struct dstb
 		find_fate(core, remains, toll->journal, extent, &f);
 		toll->lost += f.lost;
 		toll->pieces += f.lost ? dstb_count_pieces(f.entry.written & ~f.kept) : 0;
-		toll->left += f.kept || dstb_core_copies(core, &f.entry, f.holders);
-		if (remains->pause)
-			remains->pause(remains, extent);
 	}
 }
 

@@ -39,14 +39,11 @@ void dstb_doubt_review(struct dstb_write_intent *wi, u32 extent)
 	WRITE_ONCE(wi->verify, true);
 }
 
-static enum dst_disk_kept kept_at_loss(struct dstb_node_set *set, u32 slot, u32 region, u64 address)
+static enum dst_disk_kept kept_at_loss(struct dstb_node_set *set, u32 slot, u32 region)
 {
 	struct dstb_node *node = set->nodes[dstb_slot_node(slot)];
 
 	guard(spinlock_irq)(&set->lock);
-	if (set->ops->never_got(node, address >> set->map.geo.shift,
-				BIT(dstb_piece_of(&set->map.geo, address))))
-		return DST_DISK_KEPT_NOTHING;
 	if (!dstb_node_is_ready(node))
 		return DST_DISK_KEPT_CURRENT;
 	if (dstb_node_has_region(node, region))
@@ -73,7 +70,7 @@ bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, bool sure)
 	dstb_map_get(&wi->set->map, extent, &entry);
 	for (; keepers.nr < entry.nr; keepers.nr++) {
 		node = wi->set->nodes[dstb_slot_node(entry.slots[keepers.nr])];
-		kept = kept_at_loss(wi->set, entry.slots[keepers.nr], region, address);
+		kept = kept_at_loss(wi->set, entry.slots[keepers.nr], region);
 		if (kept == DST_DISK_KEPT_UNREADABLE && !sure)
 			kept = DST_DISK_KEPT_CURRENT;
 		keepers.all[keepers.nr] = dstb_keeper(dstb_node_id(node), kept);
@@ -179,8 +176,7 @@ enum dstb_stake dstb_node_stake(struct dstb_write_intent *wi, const struct dstb_
 			continue;
 		dstb_map_get(&set->map, extent, &entry);
 		entry.flags |= doubted ? DST_DISK_EXTENT_DOUBT : 0;
-		if (dstb_extent_find(&entry, node->index) < entry.nr &&
-		    !set->ops->never_got(node, extent, entry.written))
+		if (dstb_extent_find(&entry, node->index) < entry.nr)
 			stake = max(stake, dstb_core_stake(set->core, &entry, node->index));
 		if (stake == (covered ? DSTB_STAKE_DOUBT : DSTB_STAKE_COPY))
 			break;

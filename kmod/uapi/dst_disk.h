@@ -193,20 +193,6 @@ struct dst_disk_bits {
 	__le32 crc;
 } __attribute__((packed, aligned(8)));
 
-/*
- * An inventory says what the slots of this disk have, while it is not in sync. It has blocks
- * of 8 struct dst_disk_bits. Their index counts from DST_DISK_BITMAP_SECTOR.
- * The first blocks have pairs of words: dst_disk_lost.first and .sectors of what the disk lacks.
- * The others have 32 bits for each extent, least significant first: the pieces that it has.
- * In their stamp, bit n says that the extents of word n may have such pairs.
- *
- * It follows the room for the map. With DST_DISK_META_SECTORS, it ends where the map begins.
- */
-#define DST_DISK_INVENTORY_LOST	7	/* blocks with such pairs */
-#define DST_DISK_INVENTORY_EXTENTS (8 * 2 * DST_DISK_BITS_WORDS)	/* in one block */
-/* In such a stamp: an earlier inventory was damaged, so the disk may lack data of any age. */
-#define DST_DISK_INVENTORY_DAMAGED (1ULL << 63)
-
 /**
  * struct dst_disk_scrub - the result of the scrubs so far. All zero: there was none
  * @time:	when the last one came to its end, in seconds since 1970 (UTC)
@@ -325,7 +311,6 @@ struct dst_disk_map {
 #define DST_DISK_CHUNK		128U	/* sectors that go to the shards of data in turn */
 #define DST_DISK_STRIPE		8U	/* sectors of each shard that are coded together */
 #define DST_DISK_MAX_STRIPES	128U	/* of a transaction */
-#define DST_DISK_JOURNAL_LOST	2	/* as its id: a replay is due, and is not possible */
 
 /**
  * struct dst_disk_parity - all zero for a volume with copies
@@ -387,8 +372,6 @@ enum dst_setting {
 
 /* The volume was stopped cleanly, so no bit of the bitmap stands for a write in flight. */
 #define DST_DISK_CLEAN		(1U << 0)
-/* This disk has only what its inventory lists. The flag is no part of the record. */
-#define DST_DISK_INVENTORY	(1U << 1)
 /* The copies in sync were flushed, and get no write while they have this record. */
 #define DST_DISK_QUIESCED	(1U << 2)
 
@@ -417,7 +400,7 @@ struct dst_disk_extension {
  * @version:	DST_DISK_VERSION
  * @bytes:	total length: the nodes, the lost sectors, and then any struct dst_disk_extension
  * @crc:	crc32c of @bytes bytes, computed with this member set to 0
- * @flags:	DST_DISK_CLEAN, DST_DISK_INVENTORY, DST_DISK_QUIESCED
+ * @flags:	DST_DISK_CLEAN, DST_DISK_QUIESCED
  * @sequence:	counts the superblock writes to this disk. A write goes to copy (sequence mod 2)
  * @writer:	the release that has written this copy: major << 16 | minor << 8 | patch
  * @reserved:	0. Any other value makes all releases 1.x refuse the disk

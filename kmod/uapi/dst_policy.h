@@ -29,7 +29,7 @@
 #define DSTB_VIEW_HERE		(1U << 2)	/* connected, and its vote counts */
 #define DSTB_VIEW_WITNESS	(1U << 3)	/* votes, holds no data */
 #define DSTB_VIEW_LEAVING	(1U << 4)	/* is being removed, and must get no extent */
-#define DSTB_VIEW_ABANDONED	(1U << 5)	/* --rescue has given it up; it has no data */
+#define DSTB_VIEW_ABANDONED	(1U << 5)	/* the operator has given it up; it has no data */
 #define DSTB_VIEW_FAR		(1U << 6)	/* much farther away than the nearest copy */
 #define DSTB_VIEW_RETIRED	(1U << 7)	/* judge() expects its disk to die */
 
@@ -501,7 +501,7 @@ struct dstb_policy_ops {
 	 * inspects its disk, unless the operator has decided. The volume must be running with at
 	 * least half of its nodes, and each sector must have another connected copy in sync.
 	 * Return: 1 to discard all data of the node and resync it, like ``dstctl node resolve
-	 * --discard``; 0 to leave it rejected; a negative number for the default, which is 0.
+	 * --accept-data-loss``; 0 to leave it rejected; a negative number for the default, which is 0.
 	 */
 	int (*arbitrate)(struct dstb_layout *layout, struct dstb_arbitrate *arbitrate);
 	/**

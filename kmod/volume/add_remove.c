@@ -386,7 +386,7 @@ static int draft_removal(struct dstb_change *c, bool unread)
 		return err;
 	later = !has_other_holders(&c->vol->set, c->leaves->index, dstb_full_copies(&geo)) ||
 		must_await_resync(c->leaves, dstb_full_copies(&geo));
-	if (!later && !c->effect->discard) {
+	if (!later && !c->effect->accept_loss) {
 		err = dstb_member_check_stake(c->leaves, false, c->errmsg);
 		if (err)
 			return err;
@@ -494,7 +494,7 @@ int dstb_node_remove(struct dstb_volume *vol, u32 number, struct dstb_effect *ef
 	dstb_change_begin(&c, vol, effect, errmsg);
 	c.leaves = dstb_node_of(vol, number, errmsg);
 	err = PTR_ERR_OR_ZERO(c.leaves) ?: dstb_change_check(&c) ?:
-	      remove_node(&c, !effect->discard && !read_other_copies(&c));
+	      remove_node(&c, !effect->accept_loss && !read_other_copies(&c));
 	err = dstb_change_end(&c, err);
 	mutex_unlock(&vol->control_lock);
 	return err;

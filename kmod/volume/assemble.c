@@ -15,7 +15,6 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
-#include "members/inventory.h"
 #include "volume/assembly.h"
 
 #define MAX_CHANGES	3 /* so often a takeover begins again if the old writer commits meanwhile */
@@ -56,6 +55,7 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 		if (c->err)
 			dstb_leave_out(as, c, "%s", c->message);
 		as->left_out[i].unreachable |= is_unreachable(c->err);
+		as->left_out[i].unnamed |= cfg->risk && cfg->nodes[i].learned;
 		as->labels[i] = c->valid ? &c->super->label : NULL;
 	}
 	return fatal_signal_pending(current) ? -EINTR : 0;
@@ -133,7 +133,7 @@ static void leave_out_far_ahead(struct assembly *as)
 			       "the superblock of node %u is damaged: term too high", top);
 }
 
-/* Returns -ERESTART if there are more nodes to ask. Who accepts a risk must name each node. */
+/* Returns -ERESTART if there are more nodes to ask. */
 static int discover(struct assembly *as, struct dstb_volume_config *cfg)
 {
 	const struct dstb_super **supers __free(kfree) =
@@ -150,7 +150,7 @@ static int discover(struct assembly *as, struct dstb_volume_config *cfg)
 	for (i = 0; i < as->nr; i++)
 		supers[i] = as->all[i].valid ? as->all[i].super : NULL;
 	dstb_recognize(as->vol->set.client.net, cfg, supers, supers[as->election.winner]);
-	if (cfg->risk)
+	if (cfg->named_only)
 		return 0;
 	return dstb_discover(as->vol->set.client.net, cfg, supers, supers[as->election.winner]) ?
 		       -ERESTART : 0;
@@ -440,39 +440,10 @@ static void report_old_copy(const struct assembly *as, struct dstb_errmsg *errms
 	const struct dstb_super *super = as->best->super;
 	time64_t since = super->nodes[super->index].outdated;
 
-	if (!as->election.alone || !since)
-		return;
-	if (dstb_label_is_whole(&super->label))
+	if (as->election.alone && since && dstb_label_is_whole(&super->label))
 		dstb_set_error_msg(errmsg,
 				   "this copy has been outdated since %ptTs UTC. The volume may lack all later writes",
 				   &since);
-	else
-		dstb_set_error_msg(errmsg,
-				   "the resync of this copy did not end. The rest of its data is old, or lost if the disk was new. Check its contents");
-}
-
-/* Finds out what the disks have that are not in sync. Returns 0, -ERESTART or -ENOMEM. */
-static int read_inventories(struct assembly *as)
-{
-	struct dstb_inventory *inventory;
-	struct dstb_candidate *c;
-	int err;
-	u32 i;
-
-	for (i = 0; i < as->vol->set.nr_data; i++)
-		as->vol->set.nodes[i]->sync.blank = as->best->super->nodes[i].blank;
-	for (c = as->all; c < as->all + as->nr; c++) {
-		if (!c->node || !c->valid || c->excluded || c->node->config.witness ||
-		    as->election.found[c->index] >= DSTB_FOUND_BEHIND)
-			continue;
-		err = dstb_inventory_read(c->node, c->super, &inventory);
-		if (err == -ENOLINK)
-			dstb_leave_out(as, c, "node %u can't be read any more", c->node->number);
-		if (err)
-			return err == -ENOLINK ? -ERESTART : err;
-		dstb_inventory_set(c->node, inventory);
-	}
-	return 0;
 }
 
 /* Returns -ECANCELED after a dry run. It takes the nodes from no writer, and changes nothing. */
@@ -488,21 +459,13 @@ static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->valid && !c->excluded && dstb_super_read_stamp(c->node, c->super))
 			dstb_leave_out(as, c, "node %u can't be read any more", c->node->number);
-	err = read_map(as, true) ?: dstb_assembly_elect(as, cfg->risk, errmsg) ?:
-	      read_inventories(as);
+	err = read_map(as, true) ?: dstb_assembly_elect(as, cfg->risk, errmsg);
 	if (err)
 		return err;
 	core->map = as->map;
 	dstb_core_assemble(core, &as->election, as->labels, as->nr, as->vol->set.client.instance);
-	err = dstb_survey_read_bits(&cfg->rescue.survey, as->vol, core);
-	if (err)
-		return err;
-	dstb_survey_begin(&cfg->rescue.survey, as->vol, as->best->super);
-	dstb_rescue_forecast(&cfg->rescue, core);
-	dstb_survey_end(&cfg->rescue.survey);
 	report_old_copy(as, errmsg);
-	dstb_rescue_warn(&cfg->rescue, errmsg);
-	return -ECANCELED;
+	return dstb_assembly_rescue(as, cfg, core) ?: -ECANCELED;
 }
 
 static int bind_policy(struct dstb_volume *vol, struct dstb_volume_config *cfg,
@@ -545,10 +508,11 @@ static int start_core(struct assembly *as, struct dstb_volume_config *cfg)
 	dstb_core_assemble(core, &as->election, as->labels, as->nr, vol->set.client.instance);
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		dstb_member_enlist(vol->set.nodes[i]);
+		vol->set.nodes[i]->sync.blank = as->best->super->nodes[i].blank;
 		vol->set.nodes[i]->sync.untracked = as->election.found[i] < DSTB_FOUND_BEHIND;
 	}
 	spin_unlock_irq(&vol->set.lock);
-	err = as->election.salvaged ? dstb_rescue_assembled(&cfg->rescue, vol) : 0;
+	err = dstb_assembly_rescue(as, cfg, core);
 	guard(spinlock_irq)(&vol->set.lock);
 	/* With IF_SILENT, each voter has confirmed that it has heard no writer for a lease. */
 	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT || has_no_other_writer(vol, cfg))
@@ -584,7 +548,7 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
 	err = bind_policy(vol, cfg, errmsg) ?: acquire_all(as, cfg, errmsg) ?: read_map(as, true) ?:
 	      dstb_assembly_elect(as, cfg->risk, errmsg) ?:
-	      dstb_check_succession(as, cfg, errmsg) ?: read_inventories(as) ?: start_core(as, cfg);
+	      dstb_check_succession(as, cfg, errmsg) ?: start_core(as, cfg);
 	if (err)
 		return err;
 	if (as->election.salvaged)

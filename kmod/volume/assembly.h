@@ -41,6 +41,10 @@ const char *dstb_name_of(const struct assembly *as, u32 i, struct disk_name *nam
 int dstb_check_same_volume(const struct assembly *as, struct dstb_errmsg *errmsg);
 int dstb_assembly_elect(struct assembly *as, enum dstb_risk risk, struct dstb_errmsg *errmsg);
 
+/* rescue.c */
+int dstb_assembly_rescue(struct assembly *as, struct dstb_volume_config *cfg,
+			 const struct dstb_core *core);
+
 /* succession.c */
 int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_config *cfg,
 			struct dstb_errmsg *errmsg);

@@ -85,7 +85,7 @@ static int keep_copies(struct dstb_change *c, const struct dstb_edit *edit, bool
 		err = inherit(c, "copies", old->copies, geo);
 	if (!err && new_policy && least && geo->min_copies < old->min_copies)
 		err = inherit(c, "min_copies", min(old->min_copies, geo->copies), geo);
-	if (err || c->effect->discard)
+	if (err || c->effect->accept_loss)
 		return err;
 	if (copies && geo->copies < old->copies)
 		return dstb_error(c->errmsg, -EINVAL,

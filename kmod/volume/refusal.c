@@ -134,55 +134,25 @@ static int report_no_quorum(const struct assembly *as, struct dstb_errmsg *errms
 			  error ? "; " : ", and more than half are needed", error ?: "");
 }
 
-/* Returns the index of the copy that is there, is whole, and was outdated last; or record.nr. */
-static u32 find_whole_copy(const struct assembly *as)
-{
-	const struct dstb_super *super = as->best->super;
-	u32 nr = super->label.record.nr, found = nr, i, index;
-
-	if (dstb_has_parity(&super->geo))
-		return nr;
-	for (i = 0; i < as->nr && as->map && dstb_map_most(as->map) > 1; i++) {
-		index = as->labels[i] ? dstb_record_find(&super->label.record, as->labels[i]->id) :
-					nr;
-		if (index < nr && as->election.found[index] != DSTB_FOUND_INVALID &&
-		    dstb_label_is_whole(as->labels[i]) &&
-		    as->map->used[index] == super->geo.nr_extents &&
-		    (found == nr || super->nodes[index].outdated > super->nodes[found].outdated))
-			found = index;
-	}
-	return found;
-}
-
-/* Returns -ESTALE if --degraded is a way out, and -ENODATA if only --rescue may be one. */
 static int report_no_copy(const struct assembly *as, struct dstb_errmsg *errmsg)
 {
-	u32 index = as->election.culprit, whole = find_whole_copy(as);
-	u32 number = as->best->super->nodes[index].number;
+	u32 index = as->election.culprit, number = as->best->super->nodes[index].number;
 	const char *error = first_error(as);
-	char missing[DSTB_MSG_LEN];
-	time64_t since;
 
 	if (as->election.found[index] == DSTB_FOUND_INVALID)
-		scnprintf(missing, sizeof(missing),
-			  "the disk of node %u is an old copy. Assemble with the current disk",
-			  number);
-	else if (dstb_has_parity(&as->best->super->geo))
-		scnprintf(missing, sizeof(missing),
-			  "some data has fewer than %u current shards without node %u%s%s",
-			  as->best->super->geo.data, number,
-			  error ? "; " : ". Assemble with the missing nodes", error ?: "");
-	else if (error)
-		scnprintf(missing, sizeof(missing), "node %u has the only copy; %s", number, error);
-	else
-		scnprintf(missing, sizeof(missing),
+		return dstb_error(errmsg, -ENODATA,
+				  "the disk of node %u is an old copy. Assemble with the current disk",
+				  number);
+	if (dstb_has_parity(&as->best->super->geo))
+		return dstb_error(errmsg, -ENODATA,
+				  "some data has fewer than %u current shards without node %u%s%s",
+				  as->best->super->geo.data, number,
+				  error ? "; " : ". Assemble with the missing nodes", error ?: "");
+	if (error)
+		return dstb_error(errmsg, -ENODATA, "node %u has the only copy; %s", number, error);
+	return dstb_error(errmsg, -ENODATA,
 			  "node %u is missing, and no other node has its data. Assemble with that node",
 			  number);
-	if (whole == as->best->super->label.record.nr)
-		return dstb_error(errmsg, -ENODATA, "%s", missing);
-	since = as->best->super->nodes[whole].outdated;
-	return dstb_error(errmsg, -ESTALE, "%.190s. Node %u is outdated since %ptTs UTC", missing,
-			  as->best->super->nodes[whole].number, &since);
 }
 
 /*
@@ -222,7 +192,7 @@ static int check_enough_disks(const struct assembly *as, enum dstb_risk risk,
 
 	for (i = 0; i < as->nr; i++)
 		given += !!as->labels[i];
-	if (!risk || given >= as->best->super->geo.data || first_error(as))
+	if (!(risk & DSTB_RISK_DATA_LOSS) || given >= as->best->super->geo.data || first_error(as))
 		return 0;
 	return dstb_error(errmsg, -EMEDIUMTYPE,
 			  "no data has its %u shards on %u disks, so the volume can't start from these [salvage]",
@@ -239,10 +209,8 @@ int dstb_assembly_elect(struct assembly *as, enum dstb_risk risk, struct dstb_er
 	switch (outcome) {
 	case DSTB_ELECTED:
 		/* Another node that was given may have newer data, and be only unreachable. */
-		if (as->election.salvaged && error && risk == DSTB_RISK_RESCUE)
-			return dstb_error(errmsg, -EHOSTDOWN, "%s", error);
 		if (as->election.salvaged && error)
-			return report_no_copy(as, errmsg);
+			return dstb_error(errmsg, -EHOSTDOWN, "%s", error);
 		return as->election.salvaged ? check_old_shards(as, errmsg) : 0;
 	case DSTB_NO_LABEL:
 		if (error)

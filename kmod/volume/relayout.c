@@ -12,7 +12,6 @@
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
-#include "members/inventory.h"
 #include "volume/volume.h"
 
 /* Fills in a new draft with the present layout. */
@@ -303,9 +302,7 @@ void dstb_relayout_applied(struct dstb_change *c)
 
 static int reserve_on(struct dstb_node *node, const struct dstb_geometry *geo)
 {
-	if (!dstb_node_is_ready(node))
-		return 0;
-	return dstb_map_io_reserve(node, geo) ?: dstb_inventory_reserve(node, geo->nr_extents);
+	return dstb_node_is_ready(node) ? dstb_map_io_reserve(node, geo) : 0;
 }
 
 /* The commit meets each other error again. A node that the volume can do without leaves then. */

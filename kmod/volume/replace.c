@@ -146,7 +146,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
 				  node->number);
 	if (dstb_node_check_not_heir(node, errmsg))
 		return -EBUSY;
-	if (!effect->discard) {
+	if (!effect->accept_loss) {
 		dstb_member_verify(node);
 		err = dstb_member_check_stake(node, true, errmsg);
 		if (err)

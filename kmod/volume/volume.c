@@ -17,7 +17,6 @@
 #include <net/net_namespace.h>
 
 #include "lib/compat.h"
-#include "members/inventory.h"
 #include "node/account.h"
 #include "target/target.h"
 #include "volume/volume.h"
@@ -320,7 +319,6 @@ static const struct dstb_node_set_ops nodes_ops = {
 	.init_node = dstb_life_init,
 	.commit = nodes_commit,
 	.changed = nodes_changed,
-	.never_got = dstb_inventory_never_got,
 };
 
 static bool repair_read(struct dstb_node *node, u64 sector, u32 nr_sectors)

@@ -49,39 +49,23 @@ enum dstb_stop {
 };
 
 /**
- * struct dstb_survey - what the stale copies of a volume have: remains.c
- * @remains:	for the recovery core
- * @vol:	the volume
- * @bits:	with parity, in an assembly: the bitmap of its disks
- */
-struct dstb_survey {
-	struct dstb_remains remains;
-	struct dstb_volume *vol;
-	unsigned long *bits;
-};
-
-/**
- * struct dstb_rescue - what it costs to give the absent nodes up
+ * struct dstb_rescue - what it costs to start a volume without its absent nodes
  * @dry_run:	in: only fill in the rest
- * @has_absent:	in: @absent is the result of a dry run. Other nodes must not be given up
- * @absent:	a bit for the number of each node that is given up
- * @forks:	the nodes that stay are no quorum
- * @drops:	they may have data that the volume does not keep
- * @toll:	in extents
+ * @absent:	a bit for the number of each node with data that is absent
+ * @abandons:	these are given up for good
+ * @no_quorum:	the other nodes are no quorum
  * @old:	sectors of the extents that go back to a stale copy
- * @lost:	sectors of those that have no copy left
- * @survey:	what the stale copies have
+ * @mixed:	those of them whose copy is not from one point in time
+ * @lost:	sectors of the extents that have no copy left
  */
 struct dstb_rescue {
 	bool dry_run;
-	bool has_absent;
 	u8 absent[DSTB_MAX_NODES / BITS_PER_BYTE];
-	bool forks;
-	bool drops;
-	struct dstb_toll toll;
+	bool abandons;
+	bool no_quorum;
 	u64 old;
+	u64 mixed;
 	u64 lost;
-	struct dstb_survey survey;
 };
 
 /**
@@ -95,6 +79,7 @@ struct dstb_rescue {
  * @overwrite:	accept disks that are not blank
  * @risk:	what an assembly may lose
  * @rescue:	what it does lose
+ * @named_only: the nodes that the superblocks name are not asked
  * @unattended:	no person has asked for it, so this machine must have been the last primary
  * @silence_ms:	with DSTB_OPEN_IF_SILENT: as the operator has given it; 0 for a standby
  * @host:	the name of this machine; valid or empty
@@ -126,6 +111,7 @@ struct dstb_volume_config {
 	bool overwrite;
 	enum dstb_risk risk;
 	struct dstb_rescue rescue;
+	bool named_only;
 	bool unattended;
 	u32 silence_ms;
 	char host[DSTB_HOST_LEN];
@@ -234,14 +220,14 @@ struct dstb_edit {
 /**
  * struct dstb_effect - what a command does to the data
  * @dry_run:	in: only check the command, and fill in the rest
- * @discard:	in: the operator accepts that data may be lost, or gets fewer copies
+ * @accept_loss: in: the operator accepts that data may be lost, or gets fewer copies
  * @to_copy:	out: sectors that are to be written to other nodes
  * @capacity:	out: the size of the volume afterwards, in sectors
  * @copies:	out: that the policy wants afterwards; 0 if it was not asked
  */
 struct dstb_effect {
 	bool dry_run;
-	bool discard;
+	bool accept_loss;
 	u64 to_copy;
 	u64 capacity;
 	u32 copies;
@@ -511,20 +497,7 @@ int dstb_node_replace(struct dstb_volume *vol, u32 number,
 		      const struct dstb_location *cfg, enum dstb_accept accept,
 		      struct dstb_effect *effect, struct dstb_errmsg *errmsg);
 
-/* remains.c */
-int dstb_survey_read_bits(struct dstb_survey *survey, struct dstb_volume *vol,
-			  const struct dstb_core *core);
-void dstb_survey_end(struct dstb_survey *survey);
-void dstb_survey_begin(struct dstb_survey *survey, struct dstb_volume *vol,
-		       const struct dstb_super *super);
-void dstb_survey_keep_lost(const struct dstb_survey *survey, struct dstb_lost *lost);
-
-/* rescue.c */
-void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *core);
-void dstb_rescue_warn(const struct dstb_rescue *rescue, struct dstb_errmsg *errmsg);
-int dstb_rescue_assembled(struct dstb_rescue *rescue, struct dstb_volume *vol);
-int dstb_volume_rescue(struct dstb_volume *vol, struct dstb_rescue *rescue,
-		       struct dstb_errmsg *errmsg);
+/* clear.c */
 int dstb_volume_clear(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 
 /* resize.c */

@@ -174,7 +174,7 @@ luks() { cryptsetup luksFormat -q --pbkdf pbkdf2 --pbkdf-force-iterations 1000 -
 	run e2fsck -y "$a"
 	debugfs -w -R "write /etc/passwd later" "$a"
 	refused "was repaired or formatted" adopt "$a"
-	dstctl node wipe "$a" --discard
+	dstctl node wipe "$a" --accept-data-loss
 	adopt "$a"
 	debugfs -R "cat later" /dev/dst/v | cmp - /etc/passwd
 }
@@ -282,7 +282,7 @@ cut_again() { interrupted $((1 + (count + percent / 50) % 6)) 50 --size 4M || :;
 	cmp -i 1M /dev/dst/v "$tmp/before"
 	stop v
 	sim restore
-	dstctl node wipe /dev/sim0 --discard
+	dstctl node wipe /dev/sim0 --accept-data-loss
 	not dstctl node probe /dev/sim0
 	sim restore
 	sim grow 8192

@@ -310,7 +310,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 		refused "there is no volume w" dstctl volume "${verb/suspend/quiesce}" w
 		refused "no export" dstctl export $verb e
 	done
-	refused "volume v has no node 4294967295" dstctl node resolve v 4294967295 --discard
+	refused "volume v has no node 4294967295" dstctl node resolve v 4294967295 --accept-data-loss
 	refused "volume v has no node 1" dstctl node replace v 1 export:e
 	refused "there is no volume w" dstctl node replace w 0 dst://127.0.0.1/e
 	refused "there is no volume w" dstctl volume scrub w

@@ -115,7 +115,7 @@ load ../lib/peers
 	size=$(sectors /dev/a)
 	dm_disk hole "$(holed /dev/a 4096 8)" > /dev/null
 	dm_disk flaw "0 $size snapshot /dev/mapper/hole /dev/c N 8" > /dev/null
-	again v --degraded /dev/mapper/flaw
+	recovered v /dev/mapper/flaw
 	dstctl node replace v 1 /dev/b --overwrite
 	retry 20 state_is 1 syncing
 	retry 20 node_is v 1 dirty $((1 << 20))

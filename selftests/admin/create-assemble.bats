@@ -74,13 +74,13 @@ load ../lib/members
 	equal up "$(volume_field v in_sync_nodes)" 2
 }
 
-@test "volume assemble needs more than half of the nodes, or --degraded" {
+@test "volume assemble needs more than half of the nodes, or a recovery" {
 	local file=$BATS_TEST_TMPDIR/config
 	filled_mirror
 	dstctl config save "$file"
 	stop v
-	refused "--degraded" dstctl volume assemble v /dev/a
-	again v --degraded /dev/a
+	refused "volume recover v" dstctl volume assemble v /dev/a
+	recovered v /dev/a
 	intact
 	dstctl node show v --json | jq -e '.[1].where == ""'
 	status_says "^  node 1 .not given.: outdated.*give its path or address"
@@ -233,7 +233,7 @@ load ../lib/members
 	cat /dev/c > /dev/b || :
 	dstctl node resume v 1
 	retry 20 node_is v 1 state rejected
-	refused "node 1 has no split brain" dstctl node resolve v 1 --discard
+	refused "node 1 has no split brain" dstctl node resolve v 1 --accept-data-loss
 	cat "$BATS_TEST_TMPDIR/b" > /dev/b
 	dstctl node suspend v 1
 	dstctl node resume v 1
@@ -249,5 +249,5 @@ load ../lib/members
 	# The replaced disk is no longer a node.
 	again v --scan
 	dstctl node show v --json | jq -e 'map(.where) == ["/dev/a", "/dev/c"]'
-	refused "there is nothing to resolve|in service" dstctl node resolve v /dev/c --discard
+	refused "there is nothing to resolve|in service" dstctl node resolve v /dev/c --accept-data-loss
 }

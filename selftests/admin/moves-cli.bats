@@ -107,9 +107,9 @@ slow_target() {
 	in_sync v
 	equal removed "$(dstctl node remove v 2)" "v: nothing to copy. It is now mirror: 2 copies"
 	equal same "$(dstctl volume policy v mirror --dry-run 2>&1)" "v: this would copy no data. Nothing has changed"
-	run -0 dstctl volume policy v linear --dry-run --discard
+	run -0 dstctl volume policy v linear --dry-run --accept-data-loss
 	equal warning "${lines[0]}" "dstctl: warning: volume v has 2 copies, and would keep only 1"
-	run -0 dstctl volume policy v linear --discard
+	run -0 dstctl volume policy v linear --accept-data-loss
 	equal warning "${lines[0]}" "dstctl: warning: volume v has 2 copies, and will keep only 1"
 	equal layout "${lines[1]}" "v: nothing to copy. It is now linear: 1 copy on 2 nodes"
 }

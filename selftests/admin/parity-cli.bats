@@ -94,7 +94,7 @@ rack() {
 	coded 2 1 /dev/{a,b,c}
 	refused 'either copies, or data' dstctl volume set v --param copies=2
 	refused "2\+1 shards, and that can't change" dstctl volume set v --unset-param={data,parity}
-	refused "can't change" dstctl volume policy v mirror --discard
+	refused "can't change" dstctl volume policy v mirror --accept-data-loss
 	refused "can't change" dstctl volume policy v sites
 	refused 'fewer nodes than shards' dstctl node remove v 0
 	dstctl volume policy v shards --param data=2
@@ -106,7 +106,7 @@ rack() {
 	got "$old" /dev/dst/v
 	volume m --policy mirror /dev/{e,f,g}
 	refused "can't get parity" dstctl volume policy m spread --param={data=2,parity=1}
-	refused 'no parity.*--source' dstctl volume scrub m --repair --wrong 0
+	refused 'no parity.*--source' dstctl volume scrub m --repair --wrong 0 --accept-data-loss
 }
 
 @test "the status, the map and the metrics count shards, and the map finds each chunk" {
@@ -146,10 +146,10 @@ rack() {
 	prints 'parity does not match.*--repair --wrong NUMBER' dstctl status v
 	[[ $output != *--source* ]]
 	refused "can't tell.*--wrong" dstctl volume scrub v --repair
-	refused 'has parity.*--wrong' dstctl volume scrub v --repair --source 0
-	refused 'node 7' dstctl volume scrub v --repair --wrong 7
-	run -2 dstctl volume scrub v --wrong "$node"
-	dstctl volume scrub v --repair --wrong "$node" --wait
+	refused 'has parity.*--wrong' dstctl volume scrub v --repair --source 0 --accept-data-loss
+	refused 'node 7' dstctl volume scrub v --repair --wrong 7 --accept-data-loss
+	run -2 dstctl volume scrub v --wrong "$node" --accept-data-loss
+	dstctl volume scrub v --repair --wrong "$node" --accept-data-loss --wait
 	got "$old" /dev/dst/v
 	status_says HEALTHY
 }
@@ -204,7 +204,6 @@ rack() {
 
 @test "without enough shards the status advises no old copy, and the map lists whole lost extents" {
 	warning_allow 'has indispensable shards'
-	warning_allow 'requests for .* fail'
 	hosts 5 12
 	coded 2 1 --param spare=0 --grace 1 "${where[@]}"
 	make_written /dev/dst/v
@@ -212,10 +211,10 @@ rack() {
 	retry 30 state_is 0 outdated
 	unexport_host 1
 	retry 30 status_says 'DOWN: some data has too few shards'
-	prints 'too few shards in sync.*--rescue --dry-run' dstctl status v
+	prints 'too few shards in sync.*volume recover v' dstctl status v
 	[[ $output != *"IS OLD"* ]]
 	sleep 30
-	dstctl volume assemble v --rescue
+	recover_rest
 	shows '.lost_extents > 0 and .lost_extents == ([.lost_ranges[].nr_sectors * 512] | add)' dstctl map v
 	eio reads "$(dstctl map v --json | jq '.lost_ranges[0] | (.sector + .nr_sectors - 8) * 512')"
 }

@@ -491,9 +491,9 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	exported e "$b"
 	volume v --policy mirror "$a" dst://127.0.0.1/e
 	stop v
-	refused "1 of 2 nodes are available; dst://127.0.0.1:7700: no export named 'nosuch' here.* --degraded" \
+	refused "1 of 2 nodes are available; dst://127.0.0.1:7700: no export named 'nosuch' here.*volume recover" \
 		dstctl volume assemble v "$a" dst://127.0.0.1/nosuch
-	refused "1 of 2 nodes are available; dst://127.0.0.1:7701: connection refused: no export listens on this address. If .* --degraded" \
+	refused "1 of 2 nodes are available; dst://127.0.0.1:7701: connection refused: no export listens on this address. If .*volume recover" \
 		dstctl volume assemble v --scan dst://127.0.0.1:7701/e
 	refused "no node is available; dst://127.0.0.1:7700: no export named 'nosuch'" \
 		dstctl volume assemble v dst://127.0.0.1/nosuch
@@ -501,7 +501,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	volume w --policy linear --overwrite "$a" dst://127.0.0.1/e
 	stop w
 	refused "node 1 has the only copy; dst://127.0.0.1:7700: no export named 'nosuch'" \
-		dstctl volume assemble w --degraded "$a" dst://127.0.0.1/nosuch
+		dstctl volume recover w --force-quorum --accept-data-loss "$a" dst://127.0.0.1/nosuch
 	# A node that is there, but missed writes, does not count as the only copy.
 	c=$(disk c 8)
 	volume u --policy mirror --overwrite dst://127.0.0.1/e "$a" --witness "$c"
@@ -509,7 +509,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	dd if=/dev/zero of=/dev/dst/u bs=4k count=1 oflag=direct status=none
 	stop u
 	refused "node 0 has the only copy; dst://127.0.0.1:7700: no export named 'nosuch'" \
-		dstctl volume assemble u --degraded dst://127.0.0.1/nosuch "$a" "$c"
+		dstctl volume recover u --force-quorum --accept-data-loss dst://127.0.0.1/nosuch "$a" "$c"
 }
 
 @test "a device that can't be exported is refused" {

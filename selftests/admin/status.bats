@@ -64,7 +64,7 @@ load ../lib/members
 	dmesg_allow 'volume v: scrub: '
 	refused "compared, 4k differ" timeout 60 dstctl volume scrub v --wait
 	status_says "a scrub has found that 4k differ"
-	dstctl volume scrub v --wait --repair --source 0 | grep -q "4k differed and were repaired"
+	dstctl volume scrub v --wait --repair --source 0 --accept-data-loss | grep -q "4k differed and were repaired"
 	dstctl volume scrub v --wait --json | jq -e '.differed == 0 and .compared > 0'
 	stop v
 	same_bytes /dev/a /dev/b "$(data_bytes /dev/a)"
@@ -132,11 +132,11 @@ load ../lib/members
 	status_says "DEGRADED: the copies differ"
 	status_says "last scrub: (7. s|1 min) ago, 4k differ$"
 	dstctl node suspend v 1
-	not dstctl volume scrub v --wait --repair --source 0
+	not dstctl volume scrub v --wait --repair --source 0 --accept-data-loss
 	dstctl node resume v 1
 	in_sync v
 	volume_is v differing 4096
-	dstctl volume scrub v --wait --repair --source 0
+	dstctl volume scrub v --wait --repair --source 0 --accept-data-loss
 	stop v
 	again v /dev/a /dev/b
 	run -0 dstctl status v
@@ -149,7 +149,7 @@ load ../lib/members
 	pair 8
 	dstctl node suspend v 0
 	retry 5 node_is v 0 in_sync false
-	ns=far dst volume assemble v export:b --takeover --degraded
+	ns=far dst volume recover v export:b --takeover --force-quorum --accept-data-loss
 	defer in_ns far dstctl volume stop v
 	retry 60 volume_is v state fenced
 	run -4 dstctl status v
@@ -184,7 +184,7 @@ load ../lib/members
 	retry 1 node_is v 0 failing true
 	run -4 dstctl status v
 	status_says "node 0 .*: its disk reports errors"
-	status_says "^ *dstctl volume assemble v --rescue --dry-run$"
+	status_says "^ *dstctl volume recover v /dev/b$"
 	dm_heal flaw /dev/a
 	reads 0
 	writes 0

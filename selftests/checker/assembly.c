@@ -38,7 +38,7 @@ enum dstb_outcome elect(const struct world *w, u32 set, enum dstb_risk risk,
 			  &layout_by_id(w->disks[winner].layout)->map);
 }
 
-/* With --rescue, the operator accepts what a disk holds, even if it is new. */
+/* In a recovery, the operator accepts what a disk holds, even if it is new. */
 static void accept_data(struct world *w, struct host *h, u32 e, u32 i)
 {
 	struct slot *slot = slot_of(w, h, entry_of(h, e), i);
@@ -61,21 +61,28 @@ static u8 current_holders(const struct host *h, u32 e)
 }
 
 /* Only the extents without a current copy may change, and only those without any copy be lost. */
-static bool give_up_absent(struct world *w, struct host *h, bool accepts_any)
+static void give_up_absent(struct world *w, struct host *h, bool accepts_any)
 {
-	static const struct dstb_remains equally_old;
-	u8 current[EXTENTS] = {}, there[EXTENTS] = {};
+	struct dstb_remains equally_old = {};
+	u8 current[EXTENTS] = {}, there[EXTENTS] = {}, written = 0;
 
-	if (PARITY)
-		return give_up_shards(w, h);
+	if (PARITY) {
+		give_up_shards(w, h);
+		return;
+	}
 	for_each_extent() {
 		current[e] = current_holders(h, e);
 		there[e] = holders(h, e) & LINKED_COPIES(h);
+		written |= !entry_of(h, e).unwritten << e;
 	}
+	for_each_member(h)
+		equally_old.copies[i] = (struct dstb_stale_copy) { h->core.map, i, 0 };
 	layout_rescue(&h->core, layout_of(h), &equally_old);
 	for_each_extent() {
 		if (there[e] && !current_holders(h, e))
-			broken("--rescue leaves an extent without a copy, although one is there");
+			broken("a recovery leaves an extent without a copy, although one is there");
+		if (!there[e] && written & BIT(e) && !entry_of(h, e).lost)
+			broken("a recovery serves an extent that has no copy");
 		if (current[e] || (entry_of(h, e).unwritten && !entry_of(h, e).lost))
 			continue;
 		w->readable[e] = BIT(GARBAGE) - 1;
@@ -86,32 +93,6 @@ static bool give_up_absent(struct world *w, struct host *h, bool accepts_any)
 			accept_data(w, h, e, __builtin_ctz(current_holders(h, e)));
 	}
 	w->excuses |= h->core.forced ? FORKED : DESTROYED;
-	return true;
-}
-
-/* The first step of --rescue on a volume that runs. */
-bool strand(struct world *w, struct host *h, u32 unused)
-{
-	h->rescuing = ALL(h) & ~LINKED_COPIES(h);
-	if (!h->rescuing || !(layout_of(h)->used & LINKED_COPIES(h)))
-		return false;
-	dstb_core_strand(&h->core);
-	w->excuses |= h->core.forced ? FORKED : 0;
-	return true;
-}
-
-/* The second one. It is refused if other nodes are absent by now. */
-bool rescue_running(struct world *w, struct host *h, u32 unused)
-{
-	bool refused = (h->rescuing ^ ~LINKED_COPIES(h)) & ALL(h) ||
-		       (!PARITY && IN_SYNC(h) & h->rescuing);
-
-	if (!h->rescuing || h->write || is_changing(h) || !dstb_core_may_equalize(&h->core))
-		return false;
-	h->rescuing = 0;
-	if (!refused && give_up_absent(w, h, true))
-		dstb_core_new_map(&h->core);
-	return true;
 }
 
 bool clear_lost(struct world *w, struct host *h, u32 e)
@@ -130,7 +111,7 @@ bool clear_lost(struct world *w, struct host *h, u32 e)
 static void take_copy(struct world *w, struct host *h, u32 i)
 {
 	if (disk_of(w, h, i)->mixed)
-		broken("R4: an inconsistent copy is assembled without --rescue");
+		broken("R4: an inconsistent copy is taken for a whole one");
 	if (!h->core.members[i].link && layout_of(h)->used & BIT(i))
 		broken("an assembly refuses a copy that its election has counted on");
 	h->bits |= disk_of(w, h, i)->bits;
@@ -138,6 +119,17 @@ static void take_copy(struct world *w, struct host *h, u32 i)
 		if (holders(h, e) & BIT(i))
 			h->acked |= slot_of(w, h, entry_of(h, e), i)->acked |
 				    (BIT(value_on(w, h, e, i)) & (BIT(ZEROES) - 2));
+}
+
+/* Returns true if @set is one disk, which says that it has all data from one point in time. */
+bool is_whole_copy(const struct world *w, u32 set)
+{
+	const struct disk *disk = &w->disks[__builtin_ctz(set)];
+	u32 self = dstb_record_find(&disk->label.record, disk->label.id);
+
+	return !PARITY && !(set & (set - 1)) && disk->label.id &&
+	       dstb_label_is_whole(&disk->label) &&
+	       layout_by_id(disk->layout)->map.used[self] == config.extents;
 }
 
 static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk risk)
@@ -150,7 +142,9 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 		if (w->disks[d].label.id && !(set & BIT(d)))
 			return false;
 	/* The operator takes no more risk than is needed. */
-	if ((risk && !elect(w, set, risk - 1, &election)) || elect(w, set, risk, &election))
+	if ((risk == DSTB_RISK_NO_QUORUM && !elect(w, set, DSTB_RISK_NONE, &election)) ||
+	    (risk == ANY_LOSS && !elect(w, set, DSTB_RISK_NO_QUORUM, &election)) ||
+	    elect(w, set, risk, &election))
 		return false;
 	find_labels(w, set, labels);
 	for (u32 d = 0; d < DISKS; d++)
@@ -167,8 +161,10 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 	memset(h->terms, h->core.committed, sizeof(h->terms));
 	if (PARITY)
 		open_journal(h, &w->disks[election.winner]);
+	if (PARITY && risk & DSTB_RISK_NO_JOURNAL)
+		spoil_journal(h);
 	if (election.salvaged)
-		give_up_absent(w, h, risk == DSTB_RISK_RESCUE);
+		give_up_absent(w, h, !is_whole_copy(w, set));
 	for_each_member(h)
 		if (IN_SYNC(h) & BIT(i))
 			take_copy(w, h, i);
@@ -186,12 +182,18 @@ bool restart(struct world *w, struct host *h, u32 set)
 
 bool force(struct world *w, struct host *h, u32 set)
 {
-	return assemble(w, h, set, DSTB_RISK_DEGRADED);
+	return assemble(w, h, set, DSTB_RISK_NO_QUORUM);
 }
 
 bool rescue(struct world *w, struct host *h, u32 set)
 {
-	return assemble(w, h, set, DSTB_RISK_RESCUE);
+	return assemble(w, h, set, ANY_LOSS);
+}
+
+/* The journal has bad sectors. */
+bool rescue_without_journal(struct world *w, struct host *h, u32 set)
+{
+	return assemble(w, h, set, ANY_LOSS | DSTB_RISK_NO_JOURNAL);
 }
 
 /* Ends the lease of a machine, unless half of its votes may have renewed it since. */

@@ -46,20 +46,21 @@ static void check_copy(const struct world *w, const struct disk *winner, u32 i, 
 		if (map[e].unwritten)
 			values[e] = ZEROES;
 		if (values[e] == GARBAGE)
-			broken("R4: --degraded would find foreign data");
+			broken("R4: a forced start would find foreign data");
 	}
 	if (alone && config.extents == 2 && !disk->stuck && !(w->excuses & (FORKED | CACHE_LOST)) &&
 	    !(w->moments[values[0]] & BIT(values[1])))
-		broken("--degraded would find a copy that is not from one point in time");
+		broken("a forced start would find a copy that is not from one point in time");
 }
 
-/* Checks what --degraded would find now, on any disks. */
+/* Checks what a forced start would find now, on any disks. */
 void check_degraded(const struct world *w)
 {
 	struct dstb_election election;
 
 	for (u32 set = 1; set < BIT(DISKS) && !(w->excuses & ROLLED_BACK); set++) {
-		if (elect(w, set, DSTB_RISK_DEGRADED, &election))
+		if (elect(w, set, is_whole_copy(w, set) ? ANY_LOSS : DSTB_RISK_NO_QUORUM,
+			  &election))
 			continue;
 		for (u32 i = 0; i < DISKS; i++)
 			if (election.found[i] >= (election.alone ? DSTB_FOUND_INVALID :
@@ -127,7 +128,7 @@ static void check_survivors(const struct world *w, const struct host *h)
 static void check_rescued(const struct world *w, const struct host *h)
 {
 	if (!MARKED(h, ABANDONED) || (ALL(h) & ~MARKED(h, ABANDONED) & ~LINKED_COPIES(h)) ||
-	    w->hosts[1].core.term || !dstb_core_has_quorum(&h->core) || needs_rescue(h))
+	    w->hosts[1].core.term || !dstb_core_has_quorum(&h->core))
 		return;
 	for_each_extent()
 		if (!are_enough(entry_of(h, e), LINKED_COPIES(h)))
@@ -181,13 +182,13 @@ void check_way_out(const struct world *w)
 		labelled |= label->id ? BIT(d) & ~w->dead : 0;
 		if (PARITY || !label->id || !has_all_extents(disk))
 			continue;
-		if (dstb_elect(&election, &label, 1, DSTB_RISK_RESCUE,
+		if (dstb_elect(&election, &label, 1, ANY_LOSS,
 			       &layout_by_id(disk->layout)->map))
 			broken("a disk with data can't be brought back into a volume");
 	}
 	if (PARITY && !are_several(labelled))
 		return;
-	if (elect(w, labelled, DSTB_RISK_RESCUE, &election) != DSTB_NO_COPY)
+	if (elect(w, labelled, ANY_LOSS, &election) != DSTB_NO_COPY)
 		return;
 	for (u32 i = 0; i < DISKS; i++)
 		voters |= election.found[i] >= DSTB_FOUND_INVALID ? BIT(i) : 0;

@@ -135,7 +135,7 @@ static bool connect(struct world *w, struct host *h, u32 i)
 		return crash(w, h, 0);
 	case DSTB_VERDICT_DIVERGED:
 		if (!(w->excuses & FORKED) && !(MARKED(h, ABANDONED) & BIT(i)))
-			broken("R9: a split brain without --degraded");
+			broken("R9: a split brain without a forced quorum");
 		return false;
 	default:
 		if (!dstb_core_link_up(&h->core, i, label, doubt))
@@ -602,7 +602,6 @@ static const struct rule {
 	{ retry, 0, FAULTS, "writes the transaction again" },
 	{ commit_tail, META, FAULTS, "makes a record with the new tail" },
 	{ refuse_shard, LINKED, ERROR, "member %u fails to store its shard, and stays" },
-	{ spoil_journal, META, SPOIL, "can't read the journal, and begins a rescue" },
 #else
 	{ begin_write, EXTENT | OPTIONAL, FAULTS, "begins a write to extent %u" },
 	{ write_leg, LINKED, FAULTS, "member %u stores the data" },
@@ -629,18 +628,17 @@ static const struct rule {
 	{ resume, INSTANT, FAULTS, "ends the quiesce" },
 	{ remove_member, DOWN | META | OPTIONAL, FAULTS, "removes member %u" },
 	{ replace_member, DOWN | META | OPTIONAL, FAULTS, "replaces member %u" },
-	{ rescue_running, META, FAULTS, "gives its absent members up" },
 	{ clear_lost, EXTENT | META | OPTIONAL, FAULTS, "clears extent %u" },
 	{ store_fork, STANDBY | ANY_TIME | OPTIONAL, FAULTS, "a standby stores a fork on disk %u" },
 	{ restart, ALONE, FAULTS, "assembles from disks %#x" },
 	{ restart, BESIDE, TAKEOVER, "takes over disks %#x" },
 	{ fail_over, BESIDE, FAILOVER, "claims the silent or released disks %#x" },
 	{ release, ANY_TIME, RELEASE, "releases its disks" },
-	{ force, SETS, DEGRADED, "assembles from disks %#x with --degraded" },
-	{ rescue, SETS, DEGRADED, "assembles from disks %#x with --rescue" },
-	{ force, ALONE, FORCE, "assembles from disks %#x with --degraded" },
-	{ rescue, ALONE, FORCE, "assembles from disks %#x with --rescue" },
-	{ strand, META, RESCUE, "begins to give its absent members up" },
+	{ force, SETS, DEGRADED, "assembles from disks %#x without a quorum" },
+	{ rescue, SETS, DEGRADED, "assembles from disks %#x at a loss" },
+	{ force, ALONE, FORCE, "assembles from disks %#x without a quorum" },
+	{ rescue, ALONE, FORCE, "assembles from disks %#x at a loss" },
+	{ rescue_without_journal, ALONE, SPOIL, "recovers from disks %#x without the journal" },
 	{ cut, LINKED | ANY_TIME, CUT, "loses member %u" },
 	{ cut_after_label, EACH | ANY_TIME, CUT, "loses member %u, which has stored its label" },
 	{ cut_after_data, EACH, CUT, "loses member %u, which has stored the data" },

@@ -39,12 +39,13 @@
 #define ZEROES	6
 #define GARBAGE	7
 
+#define ANY_LOSS (DSTB_RISK_NO_QUORUM | DSTB_RISK_DATA_LOSS)
+
 enum fault {
 	CUT, CRASH, STOP, TAKEOVER, POWER, ERROR, SWAP, ROLLBACK, TABLE, DEGRADED, AMEND, DEATH,
 	ROT, FAILOVER, RELEASE,
-	RESCUE,		/* of a running volume */
 	FORCE,		/* like DEGRADED, but only while no machine has the volume */
-	SPOIL,		/* the replay can't read the journal, and a rescue follows */
+	SPOIL,		/* likewise, and the journal can't be read */
 	/* These are no faults. */
 	AWAY,		/* member 0 was given up before the first step. It may return */
 	GONE,		/* likewise, but its disk is dead */
@@ -139,7 +140,6 @@ struct change {
 };
 
 /* A place stands for an id of the journal and a position in it. 0 is none. */
-#define LOST_PLACE	14	/* LOST_ID of kmod/parity/replay.c */
 #define NEW_PLACE	15	/* an unused one, until the end of the step */
 
 struct stripe {
@@ -169,7 +169,6 @@ struct host {
 	u8 restarted;	/* a bit for each disk that has lost power since its link was up */
 	u8 unflushed;	/* a bit for each disk that has answered a write since its last flush */
 	u8 cached;	/* a bit for each extent that was written since the last flush */
-	u8 rescuing;	/* the members that the operator is giving up for good */
 	u8 given_up;	/* a bit for each extent whose data the operator has given up elsewhere */
 	u8 started;	/* its assembly has ended */
 	u8 joined;	/* a bit for the disk that is to trail, if it has been in service here */
@@ -236,7 +235,7 @@ struct world {
 
 /* What has happened, and weakens a promise. */
 enum excuse {
-	FORKED = 1,	/* --degraded: reads may be old, and there may be a split brain */
+	FORKED = 1,	/* a forced start: reads may be old, and there may be a split brain */
 	DESTROYED = 2,	/* a disk has lost its contents: the volume may need the operator */
 	ROLLED_BACK = 4,
 	CACHE_LOST = 8,

@@ -231,7 +231,7 @@ slowest() {
 	offers b
 	sleep 2
 	ns=a in_sync v
-	refused "has lost no writes" on a volume clear v
+	refused "has lost no writes" on a volume clear v --accept-data-loss
 	writes_on a
 }
 

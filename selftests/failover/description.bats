@@ -82,7 +82,6 @@ arrives_whole() {
 	on b node suspend v 3
 	tells b "node resume v 3"
 	dmesg_since | grep "is degraded: node 3 is"
-	equal absent "$(on b volume assemble v --rescue --dry-run --json | jq -c .absent)" '[3]'
 	on b node resume v 3
 	all_well b
 	equal added "$(on b node add v "$(url a3)" --json | jq .added)" 5

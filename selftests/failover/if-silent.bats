@@ -23,7 +23,7 @@ claims() { on "$1" volume assemble v "export:$1" "${@:2}" --if-silent 10 --json;
 refused_with() {
 	run "${@:2}"
 	equal code "$(jq -r .code <<< "$output")" "$1"
-	not grep -e --takeover -e --degraded -e --rescue <<< "$output"
+	not grep -e --takeover -e recover <<< "$output"
 }
 # takes MS COMMAND...: it succeeds within that time
 takes() {

@@ -31,14 +31,16 @@ spread() {
 reads_on() { dd if="$(device "$1")" of=/dev/null bs=4k count=1 skip=$(($2 << 8)) iflag=direct status=none; }
 
 @test "a primary keeps serving the other extents if no standby reaches the last copies, and can give them up" {
-	warning_allow 'requests for .* fail'
 	spread
 	power_off c d
 	sleep 60
 	has_role a primary
 	reads_on a "$own"
 	refused "no standby would take over" on a volume demote v
-	on a volume assemble v --rescue
+	on a volume stop v --force
+	on b volume stop v
+	on a volume recover v --force-quorum --accept-data-loss
+	on b volume attach v
 	not reads_on a "$both"
 	sleep 15
 	on a volume demote v --force

@@ -94,7 +94,7 @@ export real_size=1
 	reconnect b
 	sleep 15
 	tells b "no copy in sync"
-	on b volume assemble v export:b --takeover --degraded
+	on b volume recover v export:b --takeover --force-quorum --accept-data-loss
 	on b node replace v 2 "$(at w)" --overwrite
 	sleep 30
 	has_role b primary

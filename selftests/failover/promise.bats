@@ -243,7 +243,7 @@ export real_size=1
 	on a volume rebalance v 2>&1 | grep "warning: .* keep two copies on one machine"
 }
 
-@test "without a quorum, the status advises --degraded only if the nodes that are left have all data" {
+@test "without a quorum, the status advises a recovery from the nodes that are left" {
 	machines a b c d w
 	policies spread
 	more a2 b2 w2
@@ -251,8 +251,7 @@ export real_size=1
 	make_written "$(device a)"
 	for m in c d w; do isolate $m; done
 	sleep 120
-	tells a "4 of 7 nodes are there, but the nodes of a machine share one vote.*--rescue --dry-run"
-	not _tells a --degraded
+	tells a "4 of 7 nodes are there, but the nodes of a machine share one vote.*volume recover v export:a export:a2 dst:"
 }
 
 # ---- zones

@@ -258,13 +258,13 @@ restarted() { rebooted "$@" && { dstctl node resume v 0 2> /dev/null || :; }; }
 	flushed
 	restarted
 	flushed
-	refused "has lost no writes" dstctl volume clear v
+	refused "has lost no writes" dstctl volume clear v --accept-data-loss
 	writes
 	restarted
 	fails flushed
 	fails flushed
 	status_is down writes-lost
-	dstctl volume clear v
+	dstctl volume clear v --accept-data-loss
 	flushed
 	status_is healthy
 }

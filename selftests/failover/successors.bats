@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Whoever sees a successor stops: after --degraded, after a rescue, and on a raw volume.
+# Whoever sees a successor stops: after a recovery, and on a raw volume.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
@@ -9,10 +9,10 @@ load ../lib/promise
 
 export real_size=1
 
-@test "after --degraded, the machines that were off join the successor" {
+@test "after a forced quorum, the machines that were off join the successor" {
 	cluster
 	power_off a w
-	on b volume assemble v export:b --takeover --degraded
+	on b volume recover v export:b --takeover --force-quorum --accept-data-loss
 	mark b new
 	boot w
 	boot a
@@ -25,7 +25,7 @@ export real_size=1
 	cluster
 	isolate b
 	mark a old
-	on b volume assemble v export:b --takeover --degraded
+	on b volume recover v export:b --takeover --force-quorum --accept-data-loss
 	reconnect b
 	becomes a standby
 	sleep 20
@@ -41,7 +41,7 @@ export real_size=1
 	isolate b
 	mark a old
 	power_off a w
-	on b volume assemble v export:b --takeover --degraded
+	on b volume recover v export:b --takeover --force-quorum --accept-data-loss
 	mark b new
 	on b volume stop v
 	reconnect b
@@ -57,7 +57,7 @@ export real_size=1
 	refused "node 1 was started without a quorum" on w volume assemble v "$(at a)" "$(at w)"
 	boot b
 	sleep 20
-	on b node resolve v 0 --discard
+	on b node resolve v 0 --accept-data-loss
 	marked b new
 	all_well a b
 }
@@ -70,7 +70,7 @@ forked() {
 	isolate b
 	mark a old
 	"$@"
-	on b volume assemble v export:b --takeover --degraded
+	on b volume recover v export:b --takeover --force-quorum --accept-data-loss
 	mark b new
 	reconnect b
 }
@@ -84,7 +84,7 @@ forked() {
 	offers a
 	not on a config restore "$BATS_TEST_TMPDIR/config"
 	refused "node 1 was started without a quorum" on a volume assemble v
-	on a volume assemble v export:a "$(at w)" --degraded
+	on a volume recover v export:a "$(at w)" --force-quorum --accept-data-loss
 	marked a old
 }
 
@@ -95,8 +95,8 @@ forked() {
 	isolate b
 	refused "node 1 was started without a quorum" on a volume assemble v
 	reconnect b
-	on a volume assemble v export:a "$(at w)" --degraded
-	on a node resolve v 1 --discard || on a node replace v 1 "$(at b)" --overwrite
+	on a volume recover v export:a "$(at w)" --force-quorum --accept-data-loss
+	on a node resolve v 1 --accept-data-loss || on a node replace v 1 "$(at b)" --overwrite
 	on a volume stop v
 	on a volume assemble v
 }
@@ -106,8 +106,8 @@ forked() {
 	isolate a
 	isolate b
 	sleep 40
-	on a volume assemble v export:a --takeover --degraded
-	on b volume assemble v export:b --takeover --degraded
+	on a volume recover v export:a --takeover --force-quorum --accept-data-loss
+	on b volume recover v export:b --takeover --force-quorum --accept-data-loss
 	reconnect a
 	reconnect b
 	sleep 90
@@ -118,14 +118,14 @@ forked() {
 	cluster
 	isolate b
 	mark a old
-	on b volume assemble v export:b --takeover --degraded
+	on b volume recover v export:b --takeover --force-quorum --accept-data-loss
 	mark b new
 	reconnect b
 	becomes a standby
 	on b volume stop v
 	sleep 40
 	tells a "DOWN: split brain"
-	on a node resolve v 0 --discard
+	on a node resolve v 0 --accept-data-loss
 	marked a new
 	ns=a in_sync v
 }
@@ -175,7 +175,7 @@ two_writers() {
 	all_well a b
 	isolate b
 	sleep 60
-	on b volume assemble v export:b --takeover --degraded
+	on b volume recover v export:b --takeover --force-quorum --accept-data-loss
 	mark b new
 	mark a old
 	on a "$@"
@@ -202,7 +202,7 @@ two_writers() {
 	isolate b
 	sleep 60
 	mark c lost
-	on b volume assemble v export:b --takeover --degraded
+	on b volume recover v export:b --takeover --force-quorum --accept-data-loss
 	marked b common
 	reconnect b
 	sleep 120
@@ -215,8 +215,8 @@ two_writers() {
 	for m in a c; do marked $m common; done
 }
 
-@test "the machines that a rescue has given up leave its volume alone" {
-	warning_allow "can't take over now" 'To keep its data, also name it' 'requests for .* fail'
+@test "the machines that a recovery has given up leave its volume alone" {
+	warning_allow "can't take over now" 'To keep its data, also name it'
 	machines a b c
 	policies spread
 	on a volume create v export:a "$(at b)" "$(at c)" --policy spread --param spare=0 --failover 10
@@ -225,9 +225,8 @@ two_writers() {
 	all_well a b c
 	power_off a b
 	sleep 60
-	refused "The nodes of this machine are: export:c" on c volume assemble v export:c
-	on c volume assemble v export:c --rescue
+	refused "volume recover v" on c volume assemble v export:c
+	on c volume recover v --force-quorum --accept-data-loss
 	for m in a b; do boot $m; done
 	for _ in {1..12}; do sleep 10; has_role c primary; done
-	on c volume assemble v --rescue --dry-run | grep "^Lost before: "
 }

@@ -86,7 +86,7 @@ static void check_shape(const struct dstb_geometry *geo, u64 sector)
 	u32 regions = dstb_disk_regions(geo), shift = dstb_geometry_region_shift(geo);
 	u64 end = dstb_geometry_capacity(geo, geo->nr_extents);
 	struct dstb_geometry grown = *geo;
-	u32 bitmap, bitmap_end, map_end, inventory, inventory_end;
+	u32 bitmap, bitmap_end, map_end;
 
 	MUST(geo->block_size >= 512 && geo->block_size <= 65536);
 	MUST(geo->min_copies && geo->min_copies <= geo->copies && geo->copies < geo->width);
@@ -103,12 +103,6 @@ static void check_shape(const struct dstb_geometry *geo, u64 sector)
 	map_end = dstb_geometry_map_sector(0, dstb_geometry_granules(&grown));
 	MUST(map_end <= geo->data_offset && bitmap_end <= geo->data_offset);
 	MUST(bitmap_end <= DST_DISK_MAP_SECTOR || bitmap >= map_end);
-	inventory = dstb_geometry_inventory_sector(geo);
-	inventory_end = inventory + 8 * (DST_DISK_INVENTORY_LOST + 1 +
-					 (grown.nr_extents - 1) / DST_DISK_INVENTORY_EXTENTS);
-	MUST(inventory_end <= geo->data_offset && !(inventory % 8));
-	MUST(inventory_end <= DST_DISK_MAP_SECTOR || inventory >= map_end);
-	MUST(inventory_end <= bitmap || inventory >= bitmap_end);
 	check_address(geo, 0);
 	check_address(geo, geo->capacity - 1);
 	check_address(geo, end - 1);

@@ -35,7 +35,7 @@ load ../lib/members
 	in_sync v
 	stop v
 	unexport b
-	again v --degraded "$a" "dst://$far/b"
+	recovered v "$a" "dst://$far/b"
 	writes 0 2048
 	remote b /dev/b
 	in_sync v

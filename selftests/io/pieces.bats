@@ -146,7 +146,7 @@ hangs_in_first_write() {
 	before=$(sectors_written "$b")
 	first 300
 	stop v
-	again v "$b" --degraded
+	recovered v "$b"
 	equal written "$(written)" 10
 }
 

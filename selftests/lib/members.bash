@@ -72,6 +72,23 @@ again() {
 	defer _volume_gone "$1" "${ns:-init}"
 }
 
+# recovered NAME [ARGUMENT...]: starts a volume without its absent nodes, whatever that costs
+recovered() {
+	dst volume recover "$@" --force-quorum --accept-data-loss || return
+	defer _volume_gone "$1" "${ns:-init}"
+}
+# stop_rest: stops v by force. $rest are its nodes that can still be read
+stop_rest() {
+	local place
+	rest=()
+	for place in $(dst node show v --json | jq -r '.[] | select((.local or .connections > 0) and (.abandoned | not)).where'); do
+		[[ $place == /* ]] && ! dd if="$place" of=/dev/null bs=4k count=1 iflag=direct status=none 2> /dev/null || rest+=("$place")
+	done
+	dst volume stop v --force
+}
+# recover_rest [OPTION...]: stops v, and starts it without the other nodes
+recover_rest() { stop_rest && recovered v "${rest[@]}" "$@"; }
+
 # cut: drops all packets to and from host far, and resets the connections. heal: ends that
 cut() {
 	cut_link far init
@@ -121,7 +138,7 @@ in_window() { retry 20 _in_window; }
 _in_window() { [ "$(cat /sys/kernel/debug/dst/faults/v/waiting)" -gt 0 ]; }
 let_go() {
 	local name
-	for name in intent_ms commit_before_ms commit_after_ms lost_ms rescue_ms region_ms bye_ms hold_legs; do
+	for name in intent_ms commit_before_ms commit_after_ms lost_ms region_ms bye_ms hold_legs; do
 		[ ! -e /sys/kernel/debug/dst/faults/v ] || fault $name 0 2> /dev/null || :
 	done
 }
@@ -147,10 +164,10 @@ patterns() {
 write_apart() {
 	put "$old" /dev/dst/v
 	stop v
-	again v --degraded /dev/a
+	recovered v /dev/a
 	put "$new" /dev/dst/v
 	stop v
-	again v --degraded "dst://$far/b"
+	recovered v "dst://$far/b"
 	put "$1" /dev/dst/v 6
 	stop v
 }

@@ -217,7 +217,7 @@ rejected() { dstctl export show e --json | jq .rejected; }
 	dstctl export remove --force c
 	stop v
 	dstctl export remove --force b
-	dst volume assemble v --degraded /dev/a $there/b
+	dst volume recover v --force-quorum --accept-data-loss /dev/a $there/b
 	exported b /dev/c
 	owned b
 	retry 20 node_is v 1 state rejected

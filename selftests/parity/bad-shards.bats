@@ -73,10 +73,10 @@ lose() {
 	status_says "node $other may still have them.*--source"
 	stop v
 	again v "${disks[@]}"
-	run dstctl volume scrub v --repair --source "$other" --wait
+	run dstctl volume scrub v --repair --source "$other" --accept-data-loss --wait
 	got "$old" /dev/dst/v
 	status_says "DATA MAY BE WRONG"
-	dstctl volume scrub v --accept --wait
+	dstctl volume scrub v --accept-data-loss --wait
 	consistent
 }
 
@@ -85,7 +85,7 @@ lose() {
 	misses 8 0 1
 	spoil_shard 8 1 bad
 	returns
-	run dstctl volume scrub v --repair --source "$other" --wait
+	run dstctl volume scrub v --repair --source "$other" --accept-data-loss --wait
 	restarts
 	run dstctl volume scrub v --wait
 	status_says "DATA MAY BE WRONG"
@@ -98,14 +98,14 @@ lose() {
 	returns
 	status_says "DATA MAY BE WRONG"
 	restarts
-	run dstctl volume scrub v --repair --wrong "$other" --wait
+	run dstctl volume scrub v --repair --wrong "$other" --accept-data-loss --wait
 	status_says "DATA MAY BE WRONG.*calls suspect"
 	while read -r _ _ first _ last; do
 		dd if="$old" of=/dev/dst/v bs=512 skip="$first" seek="$first" count=$((last - first + 1)) conv=fsync status=none
-	done < <(grep suspect: /sys/kernel/debug/dst/volumes)
+	done < <(dstctl map v | grep ^suspect)
 	# The end of the warning must not decide about another difference.
 	spoil_shard 4096 2 garble
-	run dstctl volume scrub v --accept --wait
+	run dstctl volume scrub v --accept-data-loss --wait
 	status_says "One parity can't tell"
 	got "$old" /dev/dst/v
 }

@@ -47,28 +47,28 @@ torn() {
 	got "$old" /dev/dst/v
 }
 
-@test "a journal that can't be read serves nothing, and a rescue loses only what may be torn" {
+@test "a journal that can't be read serves nothing, and a recovery loses only what may be torn" {
 	coded 2 1 3 --no-wait
 	torn
 	for n in 0 1 2; do sim $n bad 2048 8192; done
 	again v $(except "$other")
 	retry 5 status_says "journal can't be read"
-	status_says "rescue --dry-run"
+	status_says "add --without-journal"
 	eio block 16
-	equal lost "$(dstctl volume assemble v --rescue --json | jq .lost)" $((2 << 20))
+	equal lost "$(recover_rest --without-journal --json | jq .lost)" $((2 << 20))
 	eio block 16
 	retry 5 cmp -i 2M -n 2M "$old" /dev/dst/v
-	dstctl volume clear v
+	dstctl volume clear v --accept-data-loss
 	put "$new" /dev/dst/v
 	got "$new" /dev/dst/v
 }
 
-@test "with all shards of data, a rescue without the journal loses nothing, and makes new parity" {
+@test "with all shards of data, a recovery without the journal loses nothing, and makes new parity" {
 	coded 2 1 3
 	torn
 	for n in 0 1 2; do sim $n bad 2048 8192; done
 	again v "${disks[@]}"
-	equal lost "$(dstctl volume assemble v --rescue --json | jq .lost)" 0
+	equal lost "$(recover_rest --without-journal --json | jq .lost)" 0
 	retry 90 volume_is v state active
 	consistent
 	dstctl node suspend v "$other"

@@ -22,12 +22,21 @@ try() { echo "+ $*"; dstctl "$@" 2>&1 | head -2; }
 resume_all() { local n; for n in "${!sims[@]}"; do [ "$n" = "${1-}" ] || dstctl node resume v "$n" 2> /dev/null || :; done; }
 new_disk() { mib=10 spare $((++last)); }
 
+# recover_without [NODE]: stops v, and starts it without that node, or else with all
+recover_without() {
+	local n others=()
+	for n in "${!sims[@]}"; do [ "$n" = "${1-}" ] || others+=("/dev/sim${sims[n]}"); done
+	try volume stop v --force
+	dstctl volume recover v "${others[@]}" --force-quorum --accept-data-loss || dstctl volume assemble v "${sims[@]/#//dev/sim}"
+	# The recovery has forgotten where that node is.
+	[ ! "${1-}" ] || try node replace v "$1" "/dev/sim${sims[$1]}"
+}
 suspend_one() {
 	try node suspend v "$1"
 	[[ $(dstctl status v) == *DOWN* ]] || return 0
 	resume_all "$1"
 	sleep 3
-	((RANDOM % 3 == 0)) || try volume assemble v --rescue
+	((RANDOM % 3 == 0)) || recover_without "$1"
 	try node resume v "$1"
 }
 spoil_two() {
@@ -49,7 +58,7 @@ step() {
 	8 | 9) new_disk && try node replace v "$n" "/dev/sim$last" ;;
 	10) new_disk && try node add v "/dev/sim$last" ;;
 	11) try node remove v "$n" ;;
-	12) try volume assemble v --rescue ;;
+	12) recover_without ;;
 	13) try volume stop v --force && dstctl volume assemble v "${sims[@]/#//dev/sim}" ;;
 	*) sleep 70 ;;
 	esac
@@ -74,10 +83,10 @@ walk() {
 	list_nodes
 	resume_all
 	sleep 5
-	for i in $(dstctl status v | awk '$3 ~ /^rejected/ { print $1 }'); do try node resolve v "$i" --discard; done
+	for i in $(dstctl status v | awk '$3 ~ /^rejected/ { print $1 }'); do try node resolve v "$i" --accept-data-loss; done
 	sleep 80
 	soon 200 blocks cleared "${all[@]}"
-	try volume clear v
+	try volume clear v --accept-data-loss
 	soon 200 blocks write "${all[@]}"
 	soon 200 blocks strict "${all[@]}"
 	gets_healthy 300

@@ -1,14 +1,12 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# More failures than parities: --rescue, and "node salvage".
+# More failures than parities: "volume recover", and "node salvage".
 # shellcheck disable=SC2046,SC2154 # except prints several words; the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 load ../lib/parity
-
-warning_allow 'requests for .* fail'
 
 export BATS_TEST_TIMEOUT=3000
 
@@ -23,7 +21,7 @@ second_failure() {
 only_first_is_lost() {
 	eio block 16
 	cmp -i 2M -n 2M "$old" /dev/dst/v
-	dstctl volume clear v
+	dstctl volume clear v --accept-data-loss
 	put "$new" /dev/dst/v
 	sim_disk 3
 	defer stop v
@@ -32,21 +30,12 @@ only_first_is_lost() {
 	got "$new" /dev/dst/v
 }
 
-@test "a rescue uses an outdated shard wherever it has missed nothing" {
-	second_failure
-	dstctl node resume v 0
-	sleep 40
-	equal lost "$(dstctl volume assemble v --rescue --json | jq .lost)" $((2 << 20))
-	only_first_is_lost
-}
-
-@test "so does the rescue of a stopped volume, and --degraded is refused" {
-	warning_allow 'a rescue does not keep'
+@test "a recovery uses an outdated shard wherever it has missed nothing" {
 	second_failure
 	dstctl volume stop v --force
-	refused "fewer than 2 current shards" dstctl volume assemble v --degraded /dev/sim0 /dev/sim2
-	equal lost "$(dstctl volume assemble v --rescue --dry-run --json /dev/sim0 /dev/sim2 | jq .lost)" $((2 << 20))
-	again v --rescue /dev/sim0 /dev/sim2
+	refused "fewer than 2 current shards" dstctl volume assemble v /dev/sim0 /dev/sim2
+	equal lost "$(dstctl volume recover v --json /dev/sim0 /dev/sim2 | jq .lost)" $((2 << 20))
+	recovered v /dev/sim0 /dev/sim2
 	only_first_is_lost
 }
 
@@ -63,19 +52,14 @@ half_new() {
 	sleep 30
 	sim 3 slow 0 0 0
 }
-@test "a rescue with a new disk in its resync returns no wrong data" {
-	half_new
-	dstctl volume assemble v --rescue
-	no_wrong "$old"
-}
-@test "nor does that of the stopped volume" {
+@test "a recovery with a new disk in its resync returns no wrong data" {
 	half_new
 	dstctl volume stop v --force
-	again v --rescue /dev/sim{2,3}
+	recovered v /dev/sim{2,3}
 	no_wrong "$old"
 }
 
-@test "a rescue mixes no disk that was set back with a newer one" {
+@test "a recovery mixes no disk that was set back with a newer one" {
 	warning_allow 'To keep its data, also name it'
 	coded 2 1 3
 	quiet v
@@ -84,11 +68,11 @@ half_new() {
 	quiet v
 	stop v
 	set_back 1
-	again v --rescue /dev/sim{1,2}
+	recovered v /dev/sim{1,2}
 	no_wrong "$new"
 }
 
-@test "a rescue does not overwrite old disks that have all data of their time" {
+@test "a recovery does not overwrite old disks that have all data of their time" {
 	coded 2 1 3
 	quiet v
 	for n in 0 1; do sim $n save; done
@@ -97,19 +81,19 @@ half_new() {
 	power_cut
 	set_back 0 1
 	refused "nodes 0-1 are old copies.*ONLY the old ones" dstctl volume assemble v "${disks[@]}"
-	refused "ONLY the old ones" dstctl volume assemble v --rescue "${disks[@]}"
+	refused "ONLY the old ones" dstctl volume recover v --force-quorum --accept-data-loss "${disks[@]}"
 	again v /dev/sim{0,1}
 	got "$old" /dev/dst/v
 }
 
-@test "new parity follows a rescue also after a power cut" {
+@test "new parity follows a recovery also after a power cut" {
 	coded 2 2 4
 	both 0
 	power_cut
 	for n in 0 1 2 3; do sim $n bad 2048 8192; done
 	again v "${disks[@]}"
 	sleep 5
-	dstctl volume assemble v --rescue
+	recover_rest --without-journal
 	power_cut
 	again v "${disks[@]}"
 	gets_healthy
@@ -117,19 +101,19 @@ half_new() {
 	got "$old" /dev/dst/v
 }
 
-@test "a wide volume heals after a rescue" {
+@test "a wide volume heals after a recovery" {
 	coded 2 1 5
 	spare 5
 	for n in 4 8; do put "$old" /dev/dst/v $n; done
 	for n in 0 1; do sim $n off 0; done
 	sleep 40
-	dstctl volume assemble v --rescue
+	recover_rest
 	no_wrong "$old"
 	dstctl node replace v 0 /dev/sim5
 	sleep 20
 	dstctl node remove v 1
 	sleep 20
-	dstctl volume clear v
+	dstctl volume clear v --accept-data-loss
 	soon 100 put "$new" /dev/dst/v
 	gets_healthy
 	consistent
@@ -144,10 +128,9 @@ half_new() {
 	sim 1 off 0
 	sleep 60
 	no_wrong "$old"
-	refused "no rescue is possible.*node salvage" dstctl volume assemble v --rescue --dry-run
 	dstctl node salvage /dev/sim{2,3,4} "$image.running"
 	dstctl volume stop v --force
-	refused "can't start from these.*node salvage" dstctl volume assemble v --rescue /dev/sim{2,3,4}
+	refused "can't start from these.*node salvage" dstctl volume recover v --force-quorum --accept-data-loss /dev/sim{2,3,4}
 	echo text > "$BATS_TEST_TMPDIR/other"
 	refused "must name a new file" dstctl node salvage /dev/sim2 "$BATS_TEST_TMPDIR/other"
 	exported four /dev/sim4
@@ -193,22 +176,18 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 	cmp -n 4096 "$old" "$BATS_TEST_TMPDIR/image"
 }
 
-@test "a stop does not raise the cost of a rescue, although the journal can't be read" {
-	warning_allow 'a rescue does not keep'
+@test "a recovery loses what its dry run has said, although the journal can't be read" {
 	size=20M coded 2 1 6
 	patterns 20
 	put "$old" /dev/dst/v
-	# A stop does lose a transaction that has stalled.
-	quiet v
 	shard 0 0
 	gone=("$node")
 	shard 0 1
 	for n in "${gone[0]}" "$node"; do sim "$n" off 0; done
 	sleep 90
-	cost=$(dstctl volume assemble v --rescue --dry-run --json | jq .lost)
-	stop v
-	# shellcheck disable=SC2046 # one word for each disk
-	again v $(except "${gone[0]}" "$node") --rescue
+	stop_rest
+	cost=$(dstctl volume recover v "${rest[@]}" --json | jq .lost)
+	recovered v "${rest[@]}"
 	no_wrong "$old"
 	equal lost $((failing * 4096)) "$cost"
 }
@@ -231,8 +210,7 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 	equal failing "$failing" 0
 }
 
-@test "it leaves out lost blocks and bad sectors, and the dry run of a rescue names it" {
-	warning_allow 'a rescue does not keep'
+@test "it leaves out lost blocks and bad sectors, and the dry run of a recovery names it" {
 	coded 2 1 3
 	misses 8 0 0
 	spoil_shard 8 1 bad
@@ -243,9 +221,9 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 	sim "$bad" off 0
 	dstctl node resume v "$other"
 	sleep 40
-	dstctl volume assemble v --rescue --dry-run 2>&1 | grep "node salvage"
 	shard 8 0
-	dstctl volume stop v --force
+	stop_rest
+	dstctl volume recover v "${rest[@]}" | grep "node salvage"
 	sim "$node" bad $((at + 8)) 8
 	equal unreadable "$(dstctl node salvage "/dev/sim$node" "$BATS_TEST_TMPDIR/image" --json | jq .unreadable)" 8192
 }

@@ -38,7 +38,7 @@ export BATS_TEST_TIMEOUT=3000
 	spoil_shard 3 1 garble
 	not dstctl volume scrub v --wait
 	not dstctl volume scrub v --repair --wait
-	dstctl volume scrub v --repair --wrong "$node" --wait
+	dstctl volume scrub v --repair --wrong "$node" --accept-data-loss --wait
 	got "$old" /dev/dst/v
 	consistent
 }
@@ -97,7 +97,7 @@ repaired() { dstctl volume scrub v --repair "$@" --wait && got "$old" /dev/dst/v
 	sleep 10
 	eio block 0
 	retry 5 status_says "differ.*--wrong"
-	dstctl node replace v "$node" /dev/sim6 --discard
+	dstctl node replace v "$node" /dev/sim6 --accept-data-loss
 	in_sync v 100
 	not block 0
 	repaired --wrong "$wrong"
@@ -109,7 +109,7 @@ repaired() { dstctl volume scrub v --repair "$@" --wait && got "$old" /dev/dst/v
 	eio block 0
 	not dstctl volume scrub v --repair --wait
 	eio block 0
-	run dstctl volume scrub v --repair --wrong "$wrong" --wait
+	run dstctl volume scrub v --repair --wrong "$wrong" --accept-data-loss --wait
 	got "$old" /dev/dst/v
 	consistent
 }
@@ -142,7 +142,7 @@ known() {
 	not dstctl volume scrub v --wait
 	sim "$wrong" off 0
 	sleep 40
-	dstctl node replace v "$wrong" /dev/sim3 --discard
+	dstctl node replace v "$wrong" /dev/sim3 --accept-data-loss
 	in_sync v 100
 	not block 16
 	# A write beside the lost block would end its chance.
@@ -273,8 +273,8 @@ known() {
 	not dstctl volume scrub v --wait
 	sim "$wrong" off 0
 	sleep 400
-	run dstctl volume scrub v --repair --wrong "$wrong" --wait
+	run dstctl volume scrub v --repair --wrong "$wrong" --accept-data-loss --wait
 	got "$old" /dev/dst/v
-	dstctl node remove v "$wrong" --discard --wait
+	dstctl node remove v "$wrong" --accept-data-loss --wait
 	consistent
 }

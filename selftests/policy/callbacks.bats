@@ -384,11 +384,11 @@ sides() {
 	switched sides "$1"
 	# volume assemble refuses both copies together, whatever the policy answers.
 	refused "split brain: the nodes were written independently" dstctl volume assemble v /dev/a "dst://$far/b"
-	refused "split brain: the nodes were written independently" dstctl volume assemble v --degraded /dev/a "dst://$far/b"
+	refused "split brain: the nodes were written independently" dstctl volume recover v --force-quorum --accept-data-loss /dev/a "dst://$far/b"
 	equal "the data on b" "$(data_sum /dev/b)" "$apart"
 	apart=$(sum /dev/b)
 	unexport b
-	again v --degraded --grace 1 /dev/a "dst://$far/b"
+	recovered v --grace 1 /dev/a "dst://$far/b"
 	remote b /dev/b
 }
 stays_apart() {
@@ -439,7 +439,7 @@ stays_apart() {
 	stays_apart
 }
 
-@test "a volume that runs without a quorum, with --degraded, does not ask arbitrate()" {
+@test "a volume that runs without a quorum does not ask arbitrate()" {
 	local name
 	far
 	disks 16 a b c
@@ -449,13 +449,13 @@ stays_apart() {
 	in_sync v
 	quiet v
 	stop v
-	again v --degraded "dst://$far/b"
+	recovered v "dst://$far/b"
 	writes 0
 	stop v
 	apart=$(sum /dev/b)
 	switched sides 1
 	unexport b
-	again v --degraded --grace 1 /dev/a "dst://$far/b"
+	recovered v --grace 1 /dev/a "dst://$far/b"
 	writes 0
 	patterns
 	put "$new" /dev/dst/v

@@ -54,7 +54,7 @@ advised() { inside "$1" sh -exc "$(on "$1" status --json | jq -r ".. | select(.c
 	healthy a
 	crash a
 	isolate a
-	retry 60 _tells c --degraded
+	retry 60 _tells c "volume recover"
 	advised c primary-lost
 	fill c
 	on c snapshot auto
@@ -64,9 +64,9 @@ advised() { inside "$1" sh -exc "$(on "$1" status --json | jq -r ".. | select(.c
 	refused 'has other data' on a volume delete v
 	on c volume stop v
 	refused 'has other data' on a volume delete v --force
-	on c volume assemble v --degraded "export:$(copy_of c)"
+	on c volume recover v --force-quorum --accept-data-loss "export:$(copy_of c)"
 	refused 'has an old copy' on c node replace v 0 --on a
-	on a copy remove "$(copy_of a)" --discard
+	on a copy remove "$(copy_of a)" --accept-data-loss
 	on c node replace v 0 --on a
 	on c volume stop v
 	on a volume assemble v

@@ -88,7 +88,7 @@ load ../lib/pools
 	on a volume assemble v
 	refused "can't be renamed" on a volume set v --name other
 	refused 'still has copies' on a pool remove
-	refused 'a volume uses' on b copy remove "$(on b pool show --json | jq -r '.copies[0].name')" --discard
+	refused 'a volume uses' on b copy remove "$(on b pool show --json | jq -r '.copies[0].name')" --accept-data-loss
 	on w volume delete v --on b
 	equal copies "$(holders)" ""
 }

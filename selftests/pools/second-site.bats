@@ -18,7 +18,7 @@ tick() { on "$1" snapshot auto --json | jq -er '.[].id'; }
 whole() { dstctl node probe /dev/dst_c/dst-v-* --whole &> /dev/null; }
 reaches() { ns=a retry 120 node_is v "$@"; }
 trails() { reaches "$1" state trailing && retry 30 whole; }
-start_copy() { on c volume assemble v --degraded "export:$(copy_of c)"; }
+start_copy() { on c volume recover v --force-quorum --accept-data-loss "export:$(copy_of c)"; }
 metric() { on c metrics | sed -n "s/^dst_volume_auto_snapshot_$1{volume=\"v\"} //p"; }
 until_full() { retry 120 eval 'dmsetup status dst_c-pool-tpool | grep -q out_of_data_space'; }
 overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblock oflag=direct conv=fsync status=none; }

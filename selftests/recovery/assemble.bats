@@ -40,13 +40,13 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	refused "nodes /dev/. and /dev/d are the same disk, or one is a clone" dstctl volume assemble v /dev/a /dev/b /dev/d
 	refused "has no DST superblock|only 1 of 2 nodes" dstctl volume assemble v /dev/a /dev/e
 	refused "belongs to volume 'w', not to 'v'" dstctl volume assemble v /dev/a /dev/f
-	refused "only 1 of 2 nodes are available, and more than half are needed.*--degraded" dstctl volume assemble v /dev/b
+	refused "only 1 of 2 nodes are available, and more than half are needed.*volume recover" dstctl volume assemble v /dev/b
 	for name in a b c d e f; do sum /dev/$name; done > "$BATS_TEST_TMPDIR/after"
 	same_bytes "$BATS_TEST_TMPDIR/before" "$BATS_TEST_TMPDIR/after"
 	again v /dev/b /dev/a
 }
 
-@test "three nodes assemble in any order; a missing one joins later; with only one, --degraded is needed" {
+@test "three nodes assemble in any order; a missing one joins later; with only one, a recovery is needed" {
 	policies mirror
 	far
 	disk a 16 > /dev/null
@@ -73,18 +73,18 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	same_bytes /dev/a /dev/c "$(data_bytes /dev/a)"
 	unexport c
 	refused "only 1 of 3 nodes" dstctl volume assemble v /dev/b
-	again v --degraded /dev/b
+	recovered v /dev/b
 	got "$new" /dev/dst/v
 }
 
-@test "--degraded knows absent exports by their addresses, in any order" {
+@test "a recovery knows absent exports by their addresses, in any order" {
 	policies mirror
 	far
 	for name in b c; do remote $name "$(disk $name 8)"; done
 	volume v --policy mirror "$(disk a 8)" "dst://$far/"{b,c} --same-machine
 	stop v
 	for name in b c; do unexport $name; done
-	again v --degraded /dev/a "dst://$far/"{c,b}
+	recovered v /dev/a "dst://$far/"{c,b}
 	for name in b c; do remote $name /dev/$name; done
 	in_sync v
 }

@@ -43,7 +43,7 @@ back() { again v --takeover --grace 1 "$@" "${where[@]}" ${witness:+"$witness"};
 alone() {
 	local n
 	for n in "${!where[@]}"; do [ "$n" = "$1" ] || unexport_host "$n"; done
-	back --degraded
+	recovered v --takeover --grace 1 "${where[@]}" ${witness:+"$witness"}
 }
 # all_equal: stops v, and compares all of its copies
 all_equal() {

@@ -643,7 +643,7 @@ flawed() { raw=1 dm_hole flaw /dev/a 512 1; }
 	dstctl node suspend v 1
 	flawed
 	stop v
-	dst volume assemble v --degraded /dev/mapper/flaw
+	dst volume recover v --force-quorum --accept-data-loss /dev/mapper/flaw
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	not writes 0 2> /dev/null
 	dstctl node suspend v 0

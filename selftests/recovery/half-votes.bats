@@ -98,5 +98,5 @@ half_and_away() {
 	stop v
 	unexport_host 1
 	unexport_host 2
-	refused "3 of 5 nodes are available, but they have no majority of the votes.*--degraded" dstctl volume assemble v /dev/a /dev/b "${where[0]}"
+	refused "3 of 5 nodes are available, but they have no majority of the votes.*volume recover" dstctl volume assemble v /dev/a /dev/b "${where[0]}"
 }

@@ -78,7 +78,7 @@ y_is_heir() {
 	y_is_heir
 	stop v
 	returns "$x"
-	refused "node $y|--rescue" dstctl volume assemble v "dst://$far/n$x"
+	refused "node $y|volume recover" dstctl volume assemble v "dst://$far/n$x"
 	returns "$y"
 	again v "dst://$far/n$x"
 	got "$old" /dev/dst/v

@@ -56,7 +56,7 @@ hang_under_reused_buffers() {
 	dmsetup resume --noudevsync slow
 	retry 30 because 0 outdated "connected; .*"
 	dstctl volume stop v
-	dstctl volume assemble v --degraded "$1"
+	dstctl volume recover v --force-quorum --accept-data-loss "$1"
 	landed=0
 	for n in {0..15}; do
 		cmp -s -i $((n * 8))K -n 8K /dev/dst/v "$old" && continue

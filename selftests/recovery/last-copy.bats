@@ -55,10 +55,9 @@ load ../lib/members
 	got "$old" /dev/b 3
 }
 
-@test "if the source dies in a resync, --rescue starts the other copy, and overwrites no disk by itself" {
+@test "if the source dies in a resync, a recovery starts the other copy, and overwrites no disk by itself" {
 	local before
 	export prefilled=1
-	warning_allow 'the resync of this copy did not end'
 	mirrored 2 16 --grace 1
 	patterns
 	put "$old" /dev/dst/v
@@ -75,11 +74,11 @@ load ../lib/members
 	dstctl volume stop v --force
 	heal_host 0
 	heal_host 1
-	refused "node 0 is missing.*--rescue" dstctl volume assemble v "${where[1]}" --degraded --takeover
+	refused "no quorum.*--force-quorum" dstctl volume recover v "${where[1]}" --accept-data-loss --takeover
 	before=$(data_sum /dev/d0)
-	refused "To give it up, do not name it" dstctl volume assemble v "${where[1]}" "${where[0]}-gone" --rescue --takeover
-	again v "${where[1]}" --rescue --takeover 2> "$BATS_TEST_TMPDIR/said"
-	grep "lost if the disk was new" "$BATS_TEST_TMPDIR/said"
+	refused "To give it up, do not name it" dstctl volume recover v "${where[1]}" "${where[0]}-gone" --force-quorum --accept-data-loss --takeover
+	recovered v "${where[1]}" --takeover > "$BATS_TEST_TMPDIR/said"
+	grep "^Mixed: .*former contents" "$BATS_TEST_TMPDIR/said"
 	status_says "node 0 .*given up for good"
 	got "$old" /dev/dst/v
 	writes 0
@@ -144,7 +143,7 @@ witnessed() {
 	works 0
 }
 
-@test "a copy that has missed a write needs --degraded, which says how old it is" {
+@test "a copy that has missed a write needs a recovery, which says how old it is" {
 	export prefilled=1
 	warning_allow 'has been outdated since'
 	witnessed
@@ -157,8 +156,8 @@ witnessed() {
 	sleep 10
 	state_is 0 outdated
 	dstctl volume stop v --force
-	refused "Node 0 is outdated since 2.*alone with --degraded" dstctl volume assemble v "${where[@]}" --degraded --takeover
-	run -0 again v "${where[0]}" --degraded --takeover
+	refused "To give it up, do not name it" dstctl volume recover v "${where[@]}" --force-quorum --accept-data-loss --takeover
+	run -0 recovered v "${where[0]}" --takeover
 	[[ $output == *"warning: this copy has been outdated since 2"* ]]
 	got "$old" /dev/dst/v 3
 }
@@ -178,9 +177,9 @@ witnessed() {
 	heal
 	retry 30 works 1
 	within 10 got "$old" /dev/dst/v 3
-	retry 40 status_says "dstctl volume assemble v dst://$far.*/b --degraded$"
+	retry 40 status_says "dstctl volume recover v dst://$far.*/b$"
 	dstctl volume stop v --force
-	again v "dst://$far/b" --degraded
+	recovered v "dst://$far/b"
 	got "$old" /dev/dst/v 3
 	writes 0
 }
@@ -198,14 +197,15 @@ witnessed() {
 	sleep 60
 	dstctl node resume v 1
 	retry 30 volume_is v state no-quorum
-	refused "volume assemble v --rescue" dstctl node replace v 0 /dev/c
-	dstctl volume assemble v --rescue
+	refused "dstctl status v" dstctl node replace v 0 /dev/c
+	status_says "dstctl volume recover v /dev/b$"
+	recover_rest
 	dstctl node replace v 0 /dev/c
 	in_sync v
 	got "$old" /dev/c
 }
 
-@test "--rescue starts a stripe whose disks are from different times" {
+@test "a recovery starts a stripe whose disks are from different times" {
 	policies stripe
 	for name in a b; do disk $name 16 > /dev/null; done
 	volume v --policy stripe /dev/a /dev/b
@@ -213,8 +213,8 @@ witnessed() {
 	cp /dev/a "$BATS_TEST_TMPDIR/was"
 	for _ in 1 2; do again v /dev/a /dev/b && stop v; done
 	raw=1 put "$BATS_TEST_TMPDIR/was" /dev/a
-	refused "old copy.*--rescue" dstctl volume assemble v /dev/a /dev/b --degraded
-	again v /dev/a /dev/b --rescue
+	refused "old copy.*volume recover" dstctl volume assemble v /dev/a /dev/b
+	recovered v /dev/a /dev/b
 	writes 0
 	stop v
 	again v /dev/a /dev/b

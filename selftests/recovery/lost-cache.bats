@@ -330,7 +330,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	flushed
 	restarted
 	flushed
-	refused "has lost no writes" dstctl volume clear v
+	refused "has lost no writes" dstctl volume clear v --accept-data-loss
 	writes 0
 	stop v
 	again v "dst://$far/b"

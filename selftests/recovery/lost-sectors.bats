@@ -64,7 +64,7 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	sleep 0.5
 	dm_fail flaw
 	dstctl volume stop v --force
-	again v /dev/c --degraded
+	recovered v /dev/c
 	for nr in 2051 2052; do not sector $nr; done
 	for nr in 2050 2053; do cmp <(sector $nr) <(dd if="$old" bs=512 skip=$nr count=1 status=none); done
 	dd if="$old" of=/dev/dst/v bs=512 skip=2051 seek=2051 count=1 oflag=direct status=none
@@ -185,22 +185,6 @@ scattered() {
 	dstctl node add v /dev/w56 --witness
 }
 
-@test "hundreds of lost sectors that were written without the stale copy are lost again after a rescue" {
-	warning_allow 'To keep its data, also name it' 'the resync of this copy did not end' 'are old or mixed'
-	scattered 400
-	in_sync v 300
-	dstctl node suspend v 1
-	put "$old" /dev/dst/v
-	volume_is v lost 0
-	dstctl volume set v --resync-limit 64K
-	dstctl node resume v 1
-	retry 10 node_is v 1 state syncing
-	dstctl volume stop v --force
-	again v /dev/sim1 --rescue
-	not sector $((400 * 64))
-	cmp <(sector $((400 * 64 + 1))) <(dd if="$new" bs=512 skip=$((400 * 64 + 1)) count=1 status=none)
-}
-
 @test "lost sectors on a disk with slow errors do not hold up other work" {
 	behind
 	zero 0
@@ -246,17 +230,16 @@ scattered() {
 	dstctl node resume v 1
 	sleep 20
 	node_is v 0 failing false
-	not status_says 'DOWN|--degraded|--rescue'
+	not status_says 'DOWN|volume recover'
 	sim 0 fail 3
 	retry 60 status_says 'DOWN: its last copy does not work'
-	status_says 'dstctl volume assemble v --rescue --dry-run'
-	not status_says 'volume stop|--degraded'
+	status_says 'dstctl volume recover v /dev/sim1$'
 	sim 0 fail 0
 }
 
 @test "a resync and a scrub leave a lost sector of the other copy alone, and never serve it" {
 	lose
-	dstctl volume scrub v --repair --source 0 --wait || true
+	dstctl volume scrub v --repair --source 0 --accept-data-loss --wait || true
 	volume_is v scrub_errors 0
 	volume_is v repaired 0
 	cmp <(dd if=/dev/sim1 bs=4k skip=356 count=1 iflag=direct status=none) <(dd if="$old" bs=4k skip=100 count=1 status=none)
@@ -307,8 +290,8 @@ scattered() {
 	spoil 0 1001 1
 	dstctl node resume v 1
 	in_sync v 90
-	status_says "/sys/kernel/debug/dst/volumes lists all"
-	equal list "$(grep -o 'lost: .*' /sys/kernel/debug/dst/volumes | xargs)" "lost: sectors 60 to 69 lost: sectors 1001 to 1001"
+	status_says "'dstctl map' lists all"
+	equal list "$(dstctl map v | grep ^lost | xargs)" "lost sectors 60 to 69 lost sectors 1001 to 1001"
 	run dstctl volume scrub v --wait
 	[ "$status" != 0 ]
 	[[ $output = *"compared, some data can't be read"*"are still lost"* ]]

@@ -85,13 +85,13 @@ first_write_in() {
 @test "a node with two damaged sides gets the map from another one, and stays in sync" {
 	written mirror a b
 	damage_side /dev/a 0 1
-	refused "extent map of node 0 is damaged: bad crc" dstctl volume assemble v /dev/a --degraded
+	refused "extent map of node 0 is damaged: bad crc" dstctl volume recover v /dev/a --force-quorum --accept-data-loss
 	again v /dev/a /dev/b
 	works 0
 	as_written
 	retry 5 both_valid /dev/a
 	stop v
-	again v /dev/a --degraded
+	recovered v /dev/a
 	as_written
 }
 
@@ -103,7 +103,7 @@ first_write_in() {
 	damage_side /dev/b 0 1
 	before=$(sum /dev/a; sum /dev/b)
 	refused "extent map of node [01] is damaged: bad crc" dstctl volume assemble v /dev/a /dev/b
-	refused "extent map of node 0 is damaged: bad crc" dstctl volume assemble v /dev/a --rescue
+	refused "extent map of node 0 is damaged: bad crc" dstctl volume recover v /dev/a --force-quorum --accept-data-loss
 	equal disks "$(sum /dev/a; sum /dev/b)" "$before"
 	raw=1 put "$BATS_TEST_TMPDIR/good" /dev/b
 	again v /dev/a /dev/b
@@ -119,7 +119,7 @@ first_write_in() {
 	damage_side /dev/a 0 1
 	damage_side /dev/b 0 1
 	refused "extent map of node [01] is damaged" dstctl volume assemble v /dev/a /dev/b /dev/c
-	again v /dev/c --degraded
+	recovered v /dev/c
 	as_written
 	zeroes /dev/dst/v 9M 1M
 }
@@ -273,12 +273,11 @@ first_write_in() {
 	got "$new" /dev/dst/v 102399
 }
 
-# ---- --rescue
+# ---- volume recover
 
 # Guards against: the outdated node serves old data of the extents that another node has in sync.
-@test "--rescue takes an outdated copy of only those extents that have no other one" {
+@test "a recovery takes an outdated copy of only those extents that have no other one" {
 	local name extent from
-	warning_allow 'are old or mixed'
 	policies spread
 	for name in a b c; do disk $name 16 > /dev/null; done
 	volume v --policy spread --param copies=2 --size 6M /dev/a /dev/b /dev/c
@@ -293,16 +292,16 @@ first_write_in() {
 	for extent in {0..5}; do
 		dd if="${!from[extent]}" bs=1M skip="$extent" count=1 status=none
 	done > "$BATS_TEST_TMPDIR/wanted"
-	refused "node 1 is missing.*--rescue" dstctl volume assemble v /dev/a /dev/c --degraded
-	refused "To give it up, do not name it" dstctl volume assemble v /dev/a "$(dm_error gone "$(sectors /dev/b)")" /dev/c --rescue
-	again v /dev/a /dev/c --rescue 2> "$BATS_TEST_TMPDIR/said"
-	grep "2M of volume v are old or mixed" "$BATS_TEST_TMPDIR/said"
+	refused "volume recover" dstctl volume assemble v /dev/a /dev/c
+	refused "To give it up, do not name it" dstctl volume recover v /dev/a "$(dm_error gone "$(sectors /dev/b)")" /dev/c
+	recovered v /dev/a /dev/c > "$BATS_TEST_TMPDIR/said"
+	grep "^Old: up to 2M" "$BATS_TEST_TMPDIR/said"
 	got "$BATS_TEST_TMPDIR/wanted" /dev/dst/v
 	stop v
 	equal abandoned "$("$superdump" /dev/a | jq -c '[.super.nodes[].abandoned]')" '[false,true,false]'
 	again v /dev/a /dev/b /dev/c
 	because 1 rejected "given up for good"
-	dstctl node resolve v 1 --discard
+	dstctl node resolve v 1 --accept-data-loss
 	retry 30 works 1
 	dstctl volume rebalance v
 	in_sync v

@@ -49,7 +49,7 @@ crash() {
 	step any volume policy v spread --param copies=2
 	step "8 8 8 8" node add v "${where[3]}"
 	step any node remove v 0
-	step any volume policy v linear --discard
+	step any volume policy v linear --accept-data-loss
 	step any node remove v 1
 	step "16" node remove v 2
 	history_stop

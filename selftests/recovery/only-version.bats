@@ -85,9 +85,9 @@ heals_around() {
 	[[ $(holders) == *$sick* ]]
 	not reads $((800 * 512))
 	status_says "node $good may still have them.* its version MAY BE OLD"
-	for nr in $(holders); do [ "$nr" = "$good" ] || dstctl volume scrub v --repair --source "$nr" --wait || true; done
+	for nr in $(holders); do [ "$nr" = "$good" ] || dstctl volume scrub v --repair --source "$nr" --accept-data-loss --wait || true; done
 	volume_is v lost 4096
-	dstctl volume scrub v --repair --source "$good"
+	dstctl volume scrub v --repair --source "$good" --accept-data-loss
 	retry 5 volume_is v lost 0
 	got "$old" /dev/dst/v
 	in_time held_by 2
@@ -105,15 +105,15 @@ heals_around() {
 	stop v
 	again v "${all[@]}"
 	in_sync v
-	dstctl volume scrub v --repair --source "$good" --wait
+	dstctl volume scrub v --repair --source "$good" --accept-data-loss --wait
 	in_time held_by 2
 	got "$old" /dev/dst/v
 }
 
-@test "--discard removes a node that may have lost sectors" {
+@test "--accept-data-loss removes a node that may have lost sectors" {
 	heals_around true
 	in_time node_is v "$good" used $((1 << 20))
-	dstctl node remove v "$good" --discard
+	dstctl node remove v "$good" --accept-data-loss
 	volume_is v nr_nodes 3
 	volume_is v lost 4096
 }
@@ -126,10 +126,10 @@ heals_around() {
 	again v "${all[@]}"
 	volume_is v doubtful $((1 << 20))
 	refused "only good version" dstctl node remove v 1
-	dstctl volume policy v linear --discard
+	dstctl volume policy v linear --accept-data-loss
 	sleep 130
 	held_by 3
-	dstctl volume scrub v --repair --source 1 --wait
+	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait
 	in_time held_by 1
 	volume_is v doubtful 0
 	got "$old" /dev/dst/v
@@ -142,7 +142,7 @@ heals_around() {
 	refused "only good version" dstctl node replace v 1 /dev/sim2 --wait
 	sleep 130
 	status_says "node 1 can't leave"
-	dstctl volume scrub v --repair --source 1 --wait
+	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait
 	in_time volume_is v nr_nodes 2
 	got "$old" /dev/dst/v
 }
@@ -151,13 +151,13 @@ heals_around() {
 	filled 2 mirror
 	spoil /dev/sim0 $((800 * 512)) 4096
 	sim 1 hang 1
-	dstctl volume scrub v --repair --source 0
+	dstctl volume scrub v --repair --source 0 --accept-data-loss
 	sleep 1
 	dstctl volume scrub v --stop
 	sim 1 hang 0
 	sleep 5
 	got "$old" /dev/sim1
-	dstctl volume scrub v --repair --source 1 --wait
+	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait
 	got "$old" /dev/sim0
 }
 
@@ -222,7 +222,7 @@ heals_around() {
 	filled 2 mirror
 	rot 0
 	dstctl node suspend v 1
-	dstctl volume policy v linear --discard
+	dstctl volume policy v linear --accept-data-loss
 	sleep 130
 	equal used "$(used)" "4 1"
 	dstctl node resume v 1
@@ -230,7 +230,7 @@ heals_around() {
 	got "$old" /dev/dst/v
 }
 
-@test "a new policy inherits the copies, or needs --discard" {
+@test "a new policy inherits the copies, or needs --accept-data-loss" {
 	warning_allow 'this drops --param'
 	filled 4 spread --param copies=3 --param min_copies=2 --param spare=0
 	dstctl volume policy v stripe --wait
@@ -248,7 +248,7 @@ heals_around() {
 	put "$new" /dev/dst/v
 	dstctl node suspend v "$sick"
 	refused "last copy" dstctl node replace v "$good" "$(disk a 12)"
-	status_says 'dstctl volume assemble v --rescue --dry-run'
+	status_says 'dstctl volume recover v'
 	not status_says 'node replace'
 }
 
@@ -274,7 +274,7 @@ heals_around() {
 no_majority() {
 	refused "differ" dstctl volume scrub v --repair --wait
 	equal blamed "$(dstctl node show v --json | jq 'map(.wrong) | add')" 0
-	dstctl volume scrub v --repair --source 1 --wait
+	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait
 	got "$old" /dev/dst/v
 	in_time volume_is v doubtful 0
 }
@@ -326,7 +326,7 @@ repairs() {
 	misses 1 rewrite 101
 	status_says DEGRADED
 	volume_is v copied_in_doubt 0
-	grep -q 'differ: sectors 800 to 807' /sys/kernel/debug/dst/volumes
+	dstctl map v | grep -x 'differ   sectors 800 to 807'
 	repairs --source 1
 }
 
@@ -348,7 +348,7 @@ repairs() {
 	dstctl node resume v 8
 	sleep 60
 	cmp -n 4096 -i $((800 * 512)):$((2848 * 512)) "$old" /dev/sim8
-	dstctl volume scrub v --repair --source 1 --wait || :
+	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait || :
 	in_sync v
 	repairs --source 1
 }
@@ -398,7 +398,7 @@ keeps_version() {
 	keeps_version 8 {1..7}
 	volume_is v unlisted $((1 << 20))
 	status_says "too many places or copies"
-	dstctl volume scrub v --repair --source 1 --wait || :
+	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait || :
 	in_sync v
 }
 
@@ -497,11 +497,11 @@ renew() {
 	sleep 120
 	node_is v 1 dirty $((1 << 20))
 	status_says "too many places"
-	equal list "$(grep -o 'waits: .*' /sys/kernel/debug/dst/volumes)" "waits: sectors $((29 * 2048)) to $((30 * 2048 - 1))"
-	dstctl volume scrub v --repair --source 1 --wait || :
+	equal list "$(dstctl map v | grep ^waits)" "waits    sectors $((29 * 2048)) to $((30 * 2048 - 1))"
+	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait || :
 	cmp -n $((29 << 20)) "$old" /dev/dst/v
 	dd if=/dev/b of=/dev/dst/v bs=4k skip=$((30 * 256 + 1)) seek=$((29 * 256 + 1)) count=255 iflag=direct oflag=direct status=none
-	dstctl volume scrub v --repair --source 0 --wait || :
+	dstctl volume scrub v --repair --source 0 --accept-data-loss --wait || :
 	in_sync v
 	repairs --source 0
 }
@@ -527,7 +527,7 @@ renew() {
 	in_sync v
 	sleep 60
 	not dstctl volume scrub v --wait
-	dstctl volume scrub v --repair --source 1 --wait
+	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait
 	got "$old" /dev/dst/v
 }
 
@@ -536,8 +536,8 @@ renew() {
 	spoil /dev/sim0 $((800 * 512)) 4096
 	not dstctl volume scrub v --wait
 	dstctl node suspend v 0
-	dstctl node remove v 0 --discard
-	dstctl volume scrub v --repair --source 1 --wait
+	dstctl node remove v 0 --accept-data-loss
+	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait
 	volume_is v differing 0
 	in_time volume_is v doubtful 0
 	got "$old" /dev/dst/v

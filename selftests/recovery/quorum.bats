@@ -116,12 +116,12 @@ majority() {
 	stopped_equal /dev/a /dev/c
 }
 
-@test "if the other nodes are lost for good, --degraded starts the volume, and node replace adds new disks" {
+@test "if the other nodes are lost for good, a recovery starts the volume, and node replace adds new disks" {
 	majority
 	stop v
 	disk c 16 > /dev/null
 	disk x 4 > /dev/null
-	again v --degraded /dev/a
+	recovered v /dev/a
 	dstctl node replace v 1 /dev/c
 	dstctl node replace v 2 /dev/x
 	in_sync v

@@ -328,7 +328,7 @@ export real_size=1
 	sleep 6
 	dstctl volume stop v
 	unexport b
-	dstctl volume assemble v --degraded /dev/b
+	dstctl volume recover v --force-quorum --accept-data-loss /dev/b
 	cmp -n 4K /dev/dst/v "$new"
 }
 

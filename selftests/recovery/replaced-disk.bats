@@ -92,7 +92,7 @@ stays_out() {
 	in_sync v
 	stopped_equal /dev/a /dev/b
 	damage_marks /dev/a
-	again v /dev/a --degraded
+	recovered v /dev/a
 	equal dirty "$(volume_field v dirty)" "$(volume_field v size)"
 }
 

@@ -268,7 +268,7 @@ stays_whole() {
 	run dstctl status
 	[[ $output != *"node replace"* ]]
 	stop v
-	again v --degraded /dev/b
+	recovered v /dev/b
 	got "$old" /dev/dst/v
 	zeroes /dev/dst/v 4M 8M
 }

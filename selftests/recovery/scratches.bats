@@ -77,14 +77,14 @@ stays_connected() {
 	got "$old" /dev/dst/v
 }
 
-@test "an only copy with a scratch is replaced, but only --discard gives the scratch up" {
+@test "an only copy with a scratch is replaced, but only --accept-data-loss gives the scratch up" {
 	sims 2
 	filled linear /dev/sim0
 	sim 0 bad 5000 5000
 	dstctl node replace v 0 /dev/sim1
 	minutes 15 volume_is v lost $((5000 * 512))
 	minutes 5 status_says "node 0 can't leave"
-	dstctl node remove v 0 --discard
+	dstctl node remove v 0 --accept-data-loss
 	node_is v 0 where /dev/sim1
 	only_lost 2952 5000
 }

@@ -18,8 +18,8 @@ load ../lib/members
 	refused "differ" dstctl volume scrub v --wait
 	equal differed "$(volume_field v scrub_errors)" $((4096 + 512))
 	refused "two copies have no majority" dstctl volume scrub v --repair
-	refused "node 2 is no copy" dstctl volume scrub v --repair --source 2
-	dstctl volume scrub v --wait --repair --source 0
+	refused "node 2 is no copy" dstctl volume scrub v --repair --source 2 --accept-data-loss
+	dstctl volume scrub v --wait --repair --source 0 --accept-data-loss
 	dstctl volume scrub v --wait --json | jq -e '.differed == 0 and .skipped == 0'
 	equal state "$(volume_field v state)" active
 	stopped_equal /dev/a /dev/b
@@ -40,7 +40,7 @@ load ../lib/members
 	status_says "node 0 .*: the last scrub has found 4k of wrong data on it"
 	refused "differ" dstctl volume scrub v --wait --repair
 	volume_is v differing 512
-	dstctl volume scrub v --wait --repair --source 2
+	dstctl volume scrub v --wait --repair --source 2 --accept-data-loss
 	dstctl status v
 	got "$new" /dev/d0
 	got "$new" /dev/d1
@@ -67,7 +67,7 @@ load ../lib/members
 	retry 60 works 2
 	got "$new" /dev/d
 	refused "4k differ" dstctl volume scrub v --wait --repair
-	dstctl volume scrub v --wait --repair --source 3
+	dstctl volume scrub v --wait --repair --source 3 --accept-data-loss
 	in_sync v
 	got "$new" /dev/a
 }
@@ -251,7 +251,7 @@ bad_spot() {
 	let_go
 	in_sync v
 	quiet v
-	dstctl volume clear v
+	dstctl volume clear v --accept-data-loss
 	sync /dev/dst/v
 	stop v
 	got "$old" /dev/a 3

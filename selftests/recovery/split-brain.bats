@@ -20,24 +20,24 @@ apart() {
 	local a b
 	a=$(data_sum /dev/a) b=$(data_sum /dev/b)
 	refused "split brain: the nodes were written independently" dstctl volume assemble v /dev/a "dst://$far/b"
-	refused "split brain: the nodes were written independently" dstctl volume assemble v --degraded "dst://$far/b" /dev/a
+	refused "split brain: the nodes were written independently" dstctl volume recover v --force-quorum --accept-data-loss "dst://$far/b" /dev/a
 	equal a "$(data_sum /dev/a)" "$a"
 	equal b "$(data_sum /dev/b)" "$b"
 }
 
 # bats test_tags=quick,R8
-@test "a node with a split brain is rejected until node resolve --discard discards its data" {
+@test "a node with a split brain is rejected until node resolve --accept-data-loss discards its data" {
 	export prefilled=1
 	apart
 	local b
 	b=$(sum /dev/b)
 	unexport b
-	again v --degraded --grace 1 /dev/a "dst://$far/b"
+	recovered v --grace 1 /dev/a "dst://$far/b"
 	remote b /dev/b
 	because 1 rejected "split brain: it was written independently"
 	got "$new" /dev/dst/v
 	equal b "$(sum /dev/b)" "$b"
-	dstctl node resolve v 1 --discard
+	dstctl node resolve v 1 --accept-data-loss
 	in_sync v
 	got "$new" /dev/dst/v
 	stopped_equal /dev/a /dev/b
@@ -46,9 +46,9 @@ apart() {
 @test "after a split brain one copy starts the volume, and node replace overwrites the other" {
 	export prefilled=1
 	apart
-	again v --degraded --grace 1 /dev/a
+	recovered v --grace 1 /dev/a
 	because 1 outdated "was not given at assembly"
-	refused "nothing to resolve" dstctl node resolve v 1 --discard
+	refused "nothing to resolve" dstctl node resolve v 1 --accept-data-loss
 	dstctl node replace v 1 "dst://$far/b" --overwrite
 	in_sync v
 	got "$new" /dev/dst/v
@@ -62,7 +62,7 @@ apart() {
 	put "$new" /dev/dst/v
 	cut
 	dstctl volume stop v --force
-	ns=far again v export:b --degraded --takeover
+	ns=far recovered v export:b --takeover
 	got "$new" /dev/dst/v
 	writes 0
 }
@@ -73,7 +73,7 @@ apart() {
 	volume v --policy mirror /dev/a /dev/b --witness /dev/w
 	quiet v
 	stop v
-	for name in a b; do again v --degraded /dev/$name && writes 0 && stop v; done
+	for name in a b; do recovered v /dev/$name && writes 0 && stop v; done
 	refused "split brain" dstctl volume assemble v /dev/a /dev/b /dev/w
 	refused "split brain" dstctl volume assemble v /dev/b /dev/w /dev/a
 }

@@ -255,7 +255,7 @@ site_lost() {
 	cut
 	dstctl volume stop v --force
 	unexport c
-	again v --degraded /dev/c
+	recovered v /dev/c
 }
 
 @test "a full backlog slows a burst of writes, but no commit and no read" {
@@ -303,7 +303,7 @@ site_lost() {
 	retry 1 told 2 outdated "backlog is full"
 	dstctl volume stop v --force
 	unexport c
-	again v --degraded /dev/c
+	recovered v /dev/c
 }
 
 @test "a slow copy stays whole, also across a restart and while another node reconnects" {
@@ -322,7 +322,7 @@ site_lost() {
 	node_is v 0 slow true
 	stop v
 	pace a 0
-	again v --degraded /dev/mapper/a
+	recovered v /dev/mapper/a
 	got "$old" /dev/dst/v 8
 }
 
@@ -460,7 +460,7 @@ discards() { blkdiscard -f -o "$1M" -l 1M /dev/dst/v; }
 	dstctl volume stop v --force
 	unexport c
 	power_cycled c
-	again v --degraded /dev/c
+	recovered v /dev/c
 	mount /dev/dst/v "$mnt"
 	defer umount "$mnt"
 	files=("$mnt"/1??)
@@ -503,7 +503,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	cut
 	dd if=/dev/c of=/dev/clone bs=1M iflag=direct oflag=direct status=none
 	dstctl volume stop v --force
-	again v /dev/clone --degraded
+	recovered v /dev/clone
 	got "$old" /dev/dst/v
 }
 
@@ -514,7 +514,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	sleep 5
 	for name in a b; do dd if=/dev/urandom of=/dev/$name bs=4k seek=300 count=1 oflag=direct status=none; done
 	not dstctl volume scrub v --wait
-	dstctl volume scrub v --repair --source 2 --wait
+	dstctl volume scrub v --repair --source 2 --accept-data-loss --wait
 	got "$old" /dev/dst/v
 }
 
@@ -573,7 +573,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	dstctl node replace v 2 "dst://$far/d" --wait
 	because 2 trailing asynchronous
 	stop v
-	again v --degraded "dst://$far/d"
+	recovered v "dst://$far/d"
 	got "$new" /dev/dst/v
 	got "$old" /dev/dst/v 18
 }
@@ -598,7 +598,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	cut
 	dstctl volume stop v --force
 	unexport c
-	again v --degraded /dev/c
+	recovered v /dev/c
 	got "$new" /dev/dst/v 4
 }
 

@@ -81,14 +81,14 @@ lost() {
 
 asynchronous() {
 	connected asynchronous
-	again v --rescue "${disks[2]}"
+	recovered v "${disks[2]}"
 	got "$old" /dev/dst/v
 	run_deferred
 	started asynchronous
 	retry 30 node_is v 2 state trailing
 }
 @test "an asynchronous copy trails again, and can run the volume alone" {
-	warning_allow 'To keep its data, also name it' 'has been outdated since' 'are old or mixed'
+	warning_allow 'To keep its data, also name it' 'has been outdated since'
 	each_release asynchronous
 }
 

@@ -46,7 +46,7 @@ upgraded() {
 	volume_is v upgradable false
 	stop v
 	earlier
-	for name in a b c; do harmless dstctl volume assemble v /dev/$name --degraded; done
+	for name in a b c; do harmless dstctl volume recover v /dev/$name --force-quorum --accept-data-loss; done
 	later
 	again v /dev/a /dev/b /dev/c
 	volume_is v format "$next_format"
@@ -125,7 +125,7 @@ upgraded() {
 	gcc -shared -fPIC -o later.so "$BATS_TEST_DIRNAME/later.c"
 	filled_mirror
 	refused "needs a newer module: the one that runs has version $this_release" env LD_PRELOAD=./later.so dstctl volume set v --grace 8
-	refused "this command needs a newer module" env COMMAND=1 LD_PRELOAD=./later.so dstctl volume clear v
+	refused "this command needs a newer module" env COMMAND=1 LD_PRELOAD=./later.so dstctl volume clear v --accept-data-loss
 	dstctl version --json | jq -e "[.[]] == [\"$this_release\", \"$this_release\", \"$this_release\"]"
 	echo 0.9.9 > version
 	mount --bind version /sys/module/dstblk/version

@@ -29,8 +29,8 @@ from_later() {
 	refused "/dev/[ab] is a node of volume 'v', and needs a newer DST than $this_release, such as $next_format.0. Upgrade DST" \
 		dstctl volume assemble v
 	harmless dstctl volume assemble v /dev/a /dev/b
-	harmless dstctl volume assemble v /dev/a --degraded
-	harmless dstctl volume assemble v /dev/a --rescue
+	harmless dstctl volume recover v /dev/a --force-quorum --accept-data-loss
+	harmless dstctl volume recover v /dev/a --force-quorum --accept-data-loss
 	harmless dstctl volume assemble v --scan
 	harmless dstctl volume create x --policy mirror /dev/a
 	harmless dstctl volume adopt x /dev/a
@@ -94,7 +94,7 @@ from_later() {
 	echo 1 > /sys/kernel/debug/dst/machines
 	defer eval 'echo 0 > /sys/kernel/debug/dst/machines'
 	netns other
-	ns=other dst volume assemble v /dev/b --degraded
+	ns=other dst volume recover v /dev/b --force-quorum --accept-data-loss
 	ns=other dst node remove v 0
 	ns=other dst volume upgrade v
 	ns=other dst volume stop v
@@ -104,9 +104,9 @@ from_later() {
 	harmless dstctl status v
 }
 
-@test "--overwrite and --discard still free such a disk" {
+@test "--overwrite and --accept-data-loss still free such a disk" {
 	from_later a b
 	volume x --policy mirror /dev/a --overwrite
-	dstctl node wipe /dev/b --discard
+	dstctl node wipe /dev/b --accept-data-loss
 	cmp -n 128K /dev/b /dev/zero
 }

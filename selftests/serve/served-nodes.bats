@@ -100,7 +100,7 @@ forget_cache() { sync; echo 3 > /proc/sys/vm/drop_caches; }
 	ends KILL 137
 	serves b "$files/b"
 	refused "Input/output error" flushed
-	dstctl volume clear v
+	dstctl volume clear v --accept-data-loss
 	flushed
 }
 

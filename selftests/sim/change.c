@@ -302,7 +302,7 @@ static int set_policy(struct dst_handle *dst, unsigned int i, unsigned int min_c
 	const char *const params[] = { texts[0], texts[1], texts[2] };
 
 	DST_OPTS(dst_volume_settings, settings, .policy = plans[i].policy, .params = params,
-		 .discard = true);
+		 .accept_data_loss = true);
 
 	if (plans[i].copies)
 		sprintf(texts[settings.nr_params++], "copies=%u", plans[i].copies);

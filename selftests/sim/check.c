@@ -109,7 +109,7 @@ static bool wait_for_service(double seconds, bool repair)
 			pid = 0;
 		}
 		repair_nodes(repair);
-		/* After --rescue, an extent may have fewer holders than min_copies. */
+		/* After a recovery, an extent may have fewer holders than min_copies. */
 		if (repair && oracle_excuse())
 			repair_pass();
 		pass_time(STEP);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* sim: the events that a scenario is made of. */
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -552,12 +553,19 @@ static bool moved(struct event *e)
 /* Writes to the copy, so that the check notices if DST merges it silently. */
 static int fork_copy(struct dst_handle *dst, unsigned int m, unsigned int disk)
 {
-	DST_OPTS(dst_volume_assemble_opts, opts, .degraded = true);
+	DST_OPTS(dst_toll, toll);
+	DST_OPTS(dst_volume_assemble_opts, opts, .force_quorum = true, .accept_data_loss = true,
+		 .dry_run = true, .toll = &toll);
 	int err = assemble_disks(dst, m, BIT(disk), &opts), fd;
-	struct status status = status_of(dst, VOLUME);
+	struct status status;
 
+	if (err || toll.mixed || toll.lost)
+		return err ?: -ENODATA;
+	opts.dry_run = false;
+	err = assemble_disks(dst, m, BIT(disk), &opts);
 	if (err)
 		return err;
+	status = status_of(dst, VOLUME);
 	fd = open(volume_device(&status), O_RDWR | O_DIRECT);
 	if (status.info.min_copies == 1 &&
 	    pwrite(fd, memset(device_buffer(4096), 0xf0, 4096), 4096, 1 << 20) < 0)

@@ -188,9 +188,9 @@ void oracle_fork(unsigned int disk)
 	oracle_ruin(disk);
 	set.forked |= BIT(disk);
 	if (!set.sure || now() - volume.changed < SETTLE || volume.status.recorded & BIT(disk))
-		accept_loss("--degraded with a copy that may have the latest record");
+		accept_loss("a forced start with a copy that may have the latest record");
 	if (volume.shared)
-		accept_loss("--degraded beside the standbys of a shared volume");
+		accept_loss("a forced start beside the standbys of a shared volume");
 }
 
 void oracle_rot(unsigned int disk, unsigned int parts)
@@ -296,7 +296,7 @@ static bool is_calm(const struct status *status, unsigned int works)
 	       is_among(quorums.half_now, status->steady & works);
 }
 
-/* The limits under "Rollback" in docs/dev/recovery.md, and those of --degraded. */
+/* The limits under "Rollback" in docs/dev/recovery.md, and those of a forced start. */
 static void watch_limits(unsigned int m)
 {
 	unsigned int misleading = (set.rolled_back | set.forked) & volume_members(), disk;

@@ -19,7 +19,7 @@ int node_replace(struct dst_handle *dst, unsigned int node, unsigned int disk)
 /* The disk may be a few MiB too small. Then the next attempt finds a larger one. */
 static int replace_or_enlarge(struct dst_handle *dst, unsigned int node, unsigned int disk)
 {
-	DST_OPTS(dst_node_replace_opts, for_good, .overwrite = true, .discard = true);
+	DST_OPTS(dst_node_replace_opts, for_good, .overwrite = true, .accept_data_loss = true);
 	int err = node_replace(dst, node, disk);
 
 	/* The last copy has a bad sector. But the old contents of this disk are gone. */
@@ -181,8 +181,8 @@ void repair_sharing(void)
 
 static int assemble_with(struct dst_handle *dst, unsigned int disks, unsigned int risk)
 {
-	DST_OPTS(dst_volume_assemble_opts, opts, .takeover = true, .degraded = risk == DEGRADED,
-		 .rescue = risk == RESCUE);
+	DST_OPTS(dst_volume_assemble_opts, opts, .takeover = true, .force_quorum = risk,
+		 .accept_data_loss = risk == RESCUE);
 
 	return assemble_disks(dst, (unsigned int)volume.home, disks, &opts);
 }
@@ -197,8 +197,8 @@ static int clear_extents(struct dst_handle *dst, unsigned int a, unsigned int b)
 static bool try_disks(unsigned int disks, enum risk risk)
 {
 	static const char *const what[] = { "volume assemble --takeover",
-					    "volume assemble --degraded",
-					    "volume assemble --rescue" };
+					    "volume recover, without a loss",
+					    "volume recover" };
 
 	say("the operator tries disks %#x", disks);
 	if (operator_did((unsigned int)volume.home, what[risk], assemble_with, disks, risk))

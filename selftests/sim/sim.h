@@ -41,7 +41,7 @@
 #define ASSEMBLE "volume assemble"
 #define STOP "volume stop"
 #define KILL "volume stop --force"
-#define FORK "volume assemble --degraded, alone"
+#define FORK "volume recover, alone"
 #define CHANGE "node add, remove or replace"
 #define REBALANCE "volume rebalance"
 #define RESET "connection reset"
@@ -502,7 +502,7 @@ void oracle_power_cut(unsigned int disk);
 void oracle_spot(unsigned int disk);
 void oracle_takeover(void); /* by a standby */
 void oracle_change(void); /* of the members */
-void oracle_forced(unsigned int disks); /* --degraded or --rescue has assembled these */
+void oracle_forced(unsigned int disks); /* a forced start or a recovery has assembled these */
 void oracle_repaired(void); /* all members are in sync, and their data is checked */
 void oracle_watch(void);
 
@@ -536,7 +536,7 @@ void repair_pass(void);
 void repair_distant(bool wait);
 /* Gives a shared volume that is in sync a copy on a machine that can be its primary. */
 void repair_sharing(void);
-/* Assembles the volume with --degraded or --rescue. Ends the scenario if no copy is left. */
+/* Assembles the volume with a forced start or a recovery. Ends the scenario if no copy is left. */
 void repair_volume(void);
 
 /* ---- behind.c: the promise of a copy that trails ---- */

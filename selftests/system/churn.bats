@@ -121,8 +121,8 @@ one_pass() {
 
 # one_policy_change: a dry run, a refusal, and changes that drop copies and make them again
 one_policy_change() {
-	small mirror /dev/a dst://127.0.0.1/b && dstctl volume policy v linear --discard --dry-run &&
-		dstctl volume policy v linear --discard --wait && dstctl volume resize v --size 8M &&
+	small mirror /dev/a dst://127.0.0.1/b && dstctl volume policy v linear --accept-data-loss --dry-run &&
+		dstctl volume policy v linear --accept-data-loss --wait && dstctl volume resize v --size 8M &&
 		refused "missing|room" dstctl volume policy v mirror && dstctl volume resize v --size 2M --shrink &&
 		dstctl volume policy v mirror --wait && stop v
 }

@@ -98,6 +98,6 @@ resumed() {
 	history_check
 	power_off a
 	on c export remove --force c
-	on c volume assemble v --degraded /dev/c
+	on c volume recover v --force-quorum --accept-data-loss /dev/c
 	history_check "$(device c)" --behind
 }

@@ -27,15 +27,15 @@ static const struct {
 	{ "export-node", ". 'dstctl export add' exports it while the volume runs" },
 	{ "failover", " (--failover)" },
 	{ "few-votes", ". Add a node first, or use 'dstctl node replace'" },
-	{ "fewer-copies", ". --discard erases the others" },
+	{ "fewer-copies", ". --accept-data-loss erases the others" },
 	{ "forced-node",
-	  ". Assemble the nodes of the side that counts with --degraded. The volume then lacks all writes of the other side"
+	  ". Give the nodes of the side that counts to 'dstctl volume recover'. The volume then lacks all writes of the other side"
 	},
 	{ "is-entrance", ". Run 'dstctl volume promote' on one of them first" },
 	{ "killed", ". 'dstctl status' shows the result" },
 	{ "lag", ". Try again when 'dstctl status' shows less lag" },
 	{ "last-copy",
-	  ". Bring it back. If it is lost for good, see 'dstctl volume assemble @ --rescue --dry-run'"
+	  ". Bring it back. If it is lost for good, see 'dstctl status @'"
 	},
 	{ "max-size", ". Only 'volume create --max-size' sets that limit" },
 	{ "name-in-use", ". Set --failover 0, stop it on all machines, and assemble it first" },
@@ -49,7 +49,7 @@ static const struct {
 	{ "no-parameter", ". 'dstctl policy list' shows its parameters" },
 	{ "no-policy", ". Load it with 'dstctl policy load'" },
 	{ "no-quorum",
-	  ". Bring its nodes back. If they are lost for good, see 'dstctl volume assemble @ --rescue --dry-run'"
+	  ". Bring its nodes back. If they are lost for good, see 'dstctl status @'"
 	},
 	{ "no-successor", ". See 'dstctl status @' on each machine" },
 	{ "no-such-standby",
@@ -63,8 +63,8 @@ static const struct {
 	{ "old-shards",
 	  ". Assemble with the current disks. If these are lost for good, give ONLY the old ones. The volume then LACKS ALL LATER WRITES"
 	},
-	{ "only-copy", ". See 'dstctl status @'. --discard gives its copy up" },
-	{ "only-version", ". See 'dstctl status @'. --discard gives that version up" },
+	{ "only-copy", ". See 'dstctl status @'. --accept-data-loss gives its copy up" },
+	{ "only-version", ". See 'dstctl status @'. --accept-data-loss gives that version up" },
 	{ "open-to-all", ". Use --tls, or --allow ADDRESS. '--allow any' accepts the risk" },
 	{ "or-force", ", or use --force" },
 	{ "other-copies", ". 'dstctl volume rebalance' accepts that" },
@@ -77,18 +77,16 @@ static const struct {
 	  ". Give one node as export:NAME, or run 'dstctl export add @ none' with --listen and --allow"
 	},
 	{ "raw-read-only", ": use it with --raw --read-only" },
-	{ "rescue-waits",
-	  ". Try again, or stop the volume with --force and name the nodes that stay" },
 	{ "salvage", ". First copy what the disks have with 'dstctl node salvage DEV... FILE'" },
 	{ "shrink", ". --shrink destroys all data beyond the new size" },
 	{ "slow-connect", ": try fewer --connections" },
 	{ "slow-copy", ". Replace it, or let writes wait: 'dstctl volume set @ --param slow=0'" },
 	{ "small-disk", ". Use a larger disk, or a smaller --size or --max-size" },
 	{ "split-brain",
-	  ". Assemble the nodes of one side with --degraded. The volume then lacks all writes of the other side"
+	  ". Give the nodes of one side to 'dstctl volume recover'. The volume then lacks all writes of the other side"
 	},
 	{ "split-node",
-	  ". Run 'dstctl volume assemble @ --degraded' with the nodes of the side that counts" },
+	  ". Run 'dstctl volume recover @' with the nodes of the side that counts" },
 	{ "standby-entrance",
 	  ". Run 'dstctl export add VOLUME none --listen ADDRESS --allow STANDBYS'" },
 	{ "status", ". See 'dstctl status'" },

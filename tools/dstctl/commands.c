@@ -96,12 +96,7 @@ static const struct option_def volume_adopt_options[] = {
 
 static const struct option_def volume_assemble_options[] = {
 	{ .name = "scan", .help = "search the disks of this machine for nodes of the volume" },
-	{ .name = "rescue",
-	  .help = "give up the absent nodes, also of a running volume. DATA MAY BE OLD OR LOST" },
-	{ .name = "dry-run",
-	  .help = "with --rescue: only say what would be lost. With --if-silent: only check" },
-	{ .name = "degraded",
-	  .help = "assemble it without a quorum, or from one outdated copy. NEW DATA MAY BE LOST" },
+	{ .name = "dry-run", .help = "with --if-silent: only check" },
 	{ .name = "key", .arg = "NAME", .help = key_help },
 	{ .name = "takeover", .help = "end the access of the machine that has the volume now" },
 	{ .name = "if-silent", .arg = "SECONDS",
@@ -111,6 +106,19 @@ static const struct option_def volume_assemble_options[] = {
 	{ .name = "no-wait", .help = no_wait_help },
 	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
 	{ .name = "data-digest", .help = data_digest_help },
+	{ 0 },
+};
+
+static const struct option_def volume_recover_options[] = {
+	{ .name = "accept-data-loss", .help = "do it. WHAT ONLY THE ABSENT NODES HAVE IS LOST" },
+	{ .name = "force-quorum", .help = "also without a quorum. THE OLD PRIMARY MUST BE OFF" },
+	{ .name = "without-journal", .help = "with parity: also give up a journal that can't be read" },
+	{ .name = "takeover", .help = "end the sessions that the old primary still has" },
+	{ .name = "key", .arg = "NAME", .help = key_help },
+	{ .name = "connections", .arg = "NUMBER", .help = connections_help },
+	{ .name = "io-timeout", .arg = "SECONDS", .help = io_timeout_help },
+	{ .name = "no-wait", .help = no_wait_help },
+	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
 	{ 0 },
 };
 
@@ -168,7 +176,7 @@ static const struct option_def volume_set_options[] = {
 	  .arg = "KEY",
 	  .repeat = true,
 	  .help = "use the default of this parameter again" },
-	{ .name = "discard", .help = fewer_help },
+	{ .name = "accept-data-loss", .help = fewer_help },
 	{ .name = "dry-run", .help = dry_run_help },
 	{ .name = "wait", .help = wait_help },
 	{ 0 },
@@ -176,7 +184,7 @@ static const struct option_def volume_set_options[] = {
 
 static const struct option_def volume_policy_options[] = {
 	{ .name = "param", .arg = "KEY=VALUE", .repeat = true, .help = param_help },
-	{ .name = "discard", .help = fewer_help },
+	{ .name = "accept-data-loss", .help = fewer_help },
 	{ .name = "dry-run", .help = dry_run_help },
 	{ .name = "wait", .help = wait_help },
 	{ 0 },
@@ -231,7 +239,8 @@ static const struct option_def volume_scrub_options[] = {
 	{ .name = "wrong",
 	  .arg = "NUMBER",
 	  .help = "with --repair and parity: this node is wrong. Needed with one parity" },
-	{ .name = "accept", .help = "end the warning that data may be wrong: you have checked it" },
+	{ .name = "accept-data-loss",
+	  .help = "confirms --source or --wrong. Alone: end the warning that data may be wrong" },
 	{ .name = "wait", .help = "wait until it has ended; status 1 if copies still differ" },
 	{ .name = "all", .help = "in place of VOL: each volume that has copies to compare" },
 	{ .name = "stop", .help = "end the scrub that runs" },
@@ -241,7 +250,7 @@ static const struct option_def volume_scrub_options[] = {
 static const struct option_def node_replace_options[] = {
 	{ .name = "on", .arg = "MACHINE",
 	  .help = "in place of NODE: move the copy to its pool, and wait for that" },
-	{ .name = "discard", .help = forget_help },
+	{ .name = "accept-data-loss", .help = forget_help },
 	{ .name = "overwrite", .help = "use a disk that is not blank. ALL DATA ON IT IS LOST" },
 	{ .name = "same-machine", .help = same_machine_help },
 	{ .name = "dry-run", .help = dry_run_help },
@@ -273,7 +282,7 @@ static const struct option_def node_set_options[] = {
 
 static const struct option_def node_remove_options[] = {
 	{ .name = "local", .help = "do not delete its copy in a pool" },
-	{ .name = "discard", .help = forget_help },
+	{ .name = "accept-data-loss", .help = forget_help },
 	{ .name = "dry-run", .help = dry_run_help },
 	{ .name = "wait", .help = "show the progress, and wait until the node is removed" },
 	{ 0 },
@@ -295,17 +304,19 @@ static const struct option_def node_clone_options[] = {
 };
 
 static const struct option_def node_wipe_options[] = {
-	{ .name = "discard",
+	{ .name = "accept-data-loss",
 	  .help = "also half an adoption, or a disk of a newer DST. DATA IS LOST" },
 	{ 0 },
 };
 
 static const struct option_def node_resolve_options[] = {
-	{ .name = "discard", .needed = true, .help = "DATA THAT ONLY THIS NODE HAS IS LOST" },
+	{ .name = "accept-data-loss", .needed = true, .help = "DATA THAT ONLY THIS NODE HAS IS LOST" },
 	{ 0 },
 };
 
 static const struct option_def clear_options[] = {
+	{ .name = "accept-data-loss", .needed = true, .help = "WHAT IS LOST READS AS ZEROES THEN" },
+	{ .name = "sectors", .help = "in place of that, write zeroes to the sectors that are lost" },
 	{ .name = "force", .help = "also if lost extents have no node. Writes to them then wait" },
 	{ 0 },
 };
@@ -453,7 +464,7 @@ static const struct option_def copy_set_options[] = {
 };
 
 static const struct option_def copy_remove_options[] = {
-	{ .name = "discard", .needed = true, .help = "DATA THAT ONLY THIS COPY HAS IS LOST" },
+	{ .name = "accept-data-loss", .needed = true, .help = "DATA THAT ONLY THIS COPY HAS IS LOST" },
 	{ 0 },
 };
 
@@ -502,6 +513,9 @@ const struct command all_commands[] = {
 	{ "volume", "assemble", "VOL [NODE...]", 1, -1,
 	  "start a volume that was stopped. One node is enough, or none if it is here",
 	  volume_assemble_options, volume_assemble },
+	{ "volume", "recover", "VOL [NODE...]", 1, -1,
+	  "say what it costs to start a volume without its absent nodes; or do it",
+	  volume_recover_options, volume_recover },
 	{ "volume", "attach", "VOL [NODE...]", 1, -1,
 	  "make this machine a standby, which takes over when the primary fails",
 	  volume_attach_options, volume_attach },

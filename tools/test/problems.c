@@ -135,7 +135,7 @@ static void unusable_nodes(void)
 	out.rejection = DST_REJECTION_SPLIT_BRAIN;
 	node(mirror, out,
 	     SDB
-	     "rejected: why. You can overwrite it. WRITES THAT ONLY THIS NODE HAS ARE LOST; dstctl node resolve v 1 --discard");
+	     "rejected: why. You can overwrite it. WRITES THAT ONLY THIS NODE HAS ARE LOST; dstctl node resolve v 1 --accept-data-loss");
 	out.rejection = DST_REJECTION_WRONG_DISK;
 	node(mirror, out, SDB "rejected: why. Attach the right disk, or replace the node" REPLACE);
 	out.rejection = DST_REJECTION_NOT_BLANK;
@@ -163,7 +163,7 @@ static void rebuilt_from_wrong_shards(void)
 
 	for (info.copies = 3; info.copies <= 4; info.copies++)
 		state(info, DST_VOLUME_STATE_ACTIVE,
-		      "a scrub has found that 1M differ. Shards were computed from them, so THE DATA MAY BE WRONG. NO REPAIR CAN MEND THAT. Check or restore the sectors that /sys/kernel/debug/dst/volumes calls suspect. Only then end this warning; dstctl volume scrub v --accept");
+		      "a scrub has found that 1M differ. Shards were computed from them, so THE DATA MAY BE WRONG. NO REPAIR CAN MEND THAT. Check or restore the sectors that 'dstctl map' calls suspect. Only then end this warning; dstctl volume scrub v --accept-data-loss");
 }
 
 static void states(void)

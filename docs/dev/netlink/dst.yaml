@@ -88,6 +88,19 @@ definitions:
     type: enum
     doc: What an event is about.
     entries: [volume, node, policy, export, session]
+  -
+    name: range-kind
+    type: enum
+    doc: What is wrong with some sectors.
+    entries:
+      - name: lost
+        doc: no copy could read them, so reads fail until they are written
+      - name: differ
+        doc: a scrub has found that their copies or shards differ
+      - name: waits
+        doc: their resync waits for a repair, because it could erase the right version
+      - name: suspect
+        doc: some of them were copied while they differed, so all copies may be wrong
 
 attribute-sets:
   -
@@ -165,7 +178,7 @@ attribute-sets:
       - { name: resync-put-off, type: flag, doc: "it is connected, outdated and whole, and a pause or the policy lets its resync wait" }
       - { name: hedged, type: u64, doc: "reads that were late on it, and were also sent to another node" }
       - { name: heal-left-ms, type: u64, doc: "time until then. The pass begins within another minute" }
-      - { name: irreplaceable, type: flag, doc: "it may have data that no other node in service has. Only discard lets it be replaced or removed" }
+      - { name: irreplaceable, type: flag, doc: "it may have data that no other node in service has. Only accept-data-loss lets it be replaced or removed" }
       - { name: keeps-lost, type: flag, doc: "it may have lost sectors. If it is in sync, its version of them may be old" }
       - { name: full, type: flag, doc: "its disk has refused a write for lack of space, and DST has found no room since" }
       - { name: heir, type: flag, doc: "it is not in sync, but has the last current copy of some extent" }
@@ -209,7 +222,7 @@ attribute-sets:
       - { name: overwrite, type: flag, doc: "accept disks that are not blank; all data on them is lost" }
       - { name: no-wait, type: u8, doc: "requests that would wait for a node or a quorum fail at once" }
       - { name: grace-ms, type: u32, doc: "how long writes wait for a reconnecting node, up to 3600000. In a request, 0xffffffff is the default" }
-      - { name: degraded, type: flag, doc: "assemble without a quorum or without some nodes; writes that only they have are lost" }
+      - { name: force-quorum, type: flag, doc: "assemble without a quorum; writes that only the other nodes have are lost. Reply: that is needed" }
       - { name: takeover, type: flag, doc: "assemble even if another machine uses the nodes, and fence that machine" }
       - { name: metadata, type: flag, doc: "its nodes hold superblocks: it is not raw" }
       - { name: generation, type: u64, doc: "increases with each change of the superblocks" }
@@ -235,7 +248,7 @@ attribute-sets:
       - { name: too-few-copies, type: flag, doc: "min-copies is above 1, and fewer copies are in sync" }
       - { name: writes-lost, type: flag, doc: "acknowledged writes may be gone with a cache; flushes fail until volume-clear" }
       - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the number of the node that is right; with parity, whose old shards count" }
-      - { name: rescue, type: flag, doc: "give the nodes that are not named up for good; implies degraded" }
+      - { name: without-journal, type: flag, doc: "assemble, with accept-data-loss: give the journal of a volume with parity up" }
       - { name: data-digest, type: u8, doc: "the data to and from remote nodes has a checksum" }
       - { name: lost, type: u64, doc: "bytes that no copy could read in a resync. Reads of them fail until they are written" }
       - { name: lost-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
@@ -272,7 +285,7 @@ attribute-sets:
       - { name: resync-limit, type: u64, doc: "bytes a second for resyncs, moves and scrubs; 0 for no limit" }
       - { name: resync-paused, type: u8, doc: "the operator has paused resyncs, moves and scrubs" }
       - { name: resync-deferred, type: flag, doc: "the policy lets the resync of nodes wait" }
-      - { name: discard, type: flag, doc: "replace, remove: also if data may be lost with the node. set: also if the data gets fewer copies" }
+      - { name: accept-data-loss, type: flag, doc: "assemble: also if some data is old or lost. replace, remove: also if data may be lost with the node. set: also if the data gets fewer copies" }
       - { name: doubtful, type: u64, doc: "bytes of the extents that keep all their holders, because a copy is unreadable or differs" }
       - { name: copied-in-doubt, type: u64, doc: "bytes of doubtful that were copied while copies differed, so they may agree on wrong data" }
       - { name: unlisted, type: u64, doc: "bytes of doubtful that differ in too many places to remember. Their resync waits for a repair" }
@@ -283,8 +296,11 @@ attribute-sets:
       - { name: failed-write-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
       - { name: unavailable, type: u64, doc: "bytes of the extents that no node serves now. Requests for them wait" }
       - { name: lost-extents, type: u64, doc: "bytes of the extents of which no copy is left. Requests for them fail until volume-clear" }
-      - { name: old-extents, type: u64, doc: "rescue: bytes of the extents that go back to a stale copy" }
-      - { name: absent, type: binary, checks: { exact-len: 32 }, doc: "rescue: bit n % 8 of byte n / 8 says that node n is given up" }
+      - { name: old-extents, type: u64, doc: "assemble: bytes of the extents that go back to a stale copy" }
+      - { name: mixed-extents, type: u64, doc: "assemble: bytes of old-extents whose copy is not from one point in time" }
+      - { name: abandons, type: flag, doc: "assemble: the absent nodes are given up for good" }
+      - { name: discover, type: flag, doc: "assemble: also with force-quorum or accept-data-loss, ask the nodes that the superblocks name" }
+      - { name: absent, type: binary, checks: { exact-len: 32 }, doc: "assemble: bit n % 8 of byte n / 8 says that node n has data, and is absent" }
       - { name: lost-unplaced, type: u64, doc: "bytes of lost-extents that lack nodes in service. After volume-clear, writes to them would wait" }
       - { name: has-votes, type: flag, doc: "the nodes that can be reached have enough votes for a commit" }
       - { name: spare-votes, type: u32, doc: "how many of them may fail, whichever they are, before that ends" }
@@ -383,6 +399,14 @@ attribute-sets:
       - { name: lost, type: flag, doc: "no copy of the extent is left, so requests for it fail" }
       - { name: shard, type: u32, doc: "with parity: the shard that has these sectors" }
   -
+    name: range
+    doc: Sectors of a volume that need the operator.
+    attributes:
+      - { name: volume, type: string, checks: { max-len: 27 } }
+      - { name: kind, type: u32, enum: range-kind }
+      - { name: sector, type: u64, doc: "the first one, of 512 bytes" }
+      - { name: nr-sectors, type: u64 }
+  -
     name: trial-node
     doc: A node that need not exist.
     attributes:
@@ -466,8 +490,8 @@ operations:
         Start an existing volume from the superblocks of its nodes. EBUSY means that another machine uses it, ETXTBSY that a local
         disk is in use, ENODATA that no copy in sync is there, EREMCHG that unattended was refused,
         EUCLEAN that each given disk was rolled back, ENOEXEC that a disk needs a newer DST.
-        Without degraded and rescue, the nodes that the superblocks name are used, too.
-        With rescue, the reply also has what volume-rescue has, dry-run is allowed, and EHOSTDOWN means that a given node is unusable.
+        With force-quorum or accept-data-loss, only the given nodes are used, the reply has the cost, and dry-run is allowed.
+        EHOSTDOWN then means that data would be lost, and that a given node is unusable.
         The reply names the policy, which need not be loaded. With uuid,
         the nodes must belong to that volume, and it gets the name whatever its name was. Settings that are given replace the stored ones.
       attribute-set: volume
@@ -476,11 +500,12 @@ operations:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, rescue, data-digest,
-                       resync-limit,
+          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, takeover, data-digest, resync-limit,
+                       force-quorum, accept-data-loss, without-journal, discover,
                        unattended, key, prefer, dry-run, if-silent-ms]
         reply:
-          attributes: [name, uuid, major, minor, size, policy, old-extents, lost-extents, absent, degraded]
+          attributes: [name, uuid, major, minor, size, policy, old-extents, mixed-extents, lost-extents, absent, abandons,
+                       force-quorum]
     -
       name: volume-quiesce
       doc: |
@@ -550,7 +575,7 @@ operations:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name, node, overwrite, same-disk, dry-run, discard]
+          attributes: [name, node, overwrite, same-disk, dry-run, accept-data-loss]
         reply: &plan-reply
           attributes: [to-copy, size, copies]
     -
@@ -730,7 +755,7 @@ operations:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name, node, dry-run, discard]
+          attributes: [name, node, dry-run, accept-data-loss]
         reply: *plan-reply
     -
       name: volume-resize
@@ -767,7 +792,7 @@ operations:
         post: dst-nl-do-end
         request:
           attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run, resync-limit, resync-paused, no-wait,
-                       data-digest, discard]
+                       data-digest, accept-data-loss]
         reply: *plan-reply
     -
       name: export-set
@@ -861,20 +886,16 @@ operations:
           attributes: [name, node, dry-run]
         reply: *plan-reply
     -
-      name: volume-rescue
-      doc: |
-        Give the absent nodes of a running volume up for good. Each extent goes to its best copy that is left, or is lost.
-        A request with absent is refused with EAGAIN if other nodes are absent now. In the reply, degraded means that the nodes
-        that stay are no quorum.
-      attribute-set: volume
+      name: range-get
+      doc: Show the sectors of a volume that are lost, or whose copies differ. Lost extents are not among them.
+      attribute-set: range
       flags: [admin-perm]
-      do:
-        pre: dst-nl-do-admin
-        post: dst-nl-do-end
+      dump:
+        pre: dst-nl-dump-admin
         request:
-          attributes: [name, dry-run, absent]
+          attributes: [volume]
         reply:
-          attributes: [old-extents, lost-extents, absent, degraded]
+          attributes: [kind, sector, nr-sectors]
     -
       name: message
       doc: The whole text of an error or a warning, if the ACK has no room for it. Only the sender of the request gets it, before that ACK.

@@ -401,27 +401,31 @@ void dst_volume_spec__free(struct dst_volume_spec *spec);
  */
 int dst_volume__create(struct dst_handle *handle, const struct dst_volume_spec *spec);
 
-/** struct dst_toll - what it costs to give the absent nodes up. Define it with DST_OPTS() */
+/** struct dst_toll - what a start without the absent nodes costs. Define it with DST_OPTS() */
 struct dst_toll {
 	size_t sz;
 	uint64_t old;		/* bytes of the extents that go back to a stale copy */
+	uint64_t mixed;		/* those of them whose copy is not from one point in time */
 	uint64_t lost;		/* bytes of the extents of which no copy is left */
-	uint8_t absent[32];	/* bit n % 8 of byte n / 8: node n is given up */
+	uint8_t absent[32];	/* bit n % 8 of byte n / 8: node n has data, and is absent */
+	bool abandons;		/* these nodes are given up for good */
 	bool no_quorum;		/* the nodes that stay are too few to rule out another writer */
-	bool reserved[sizeof(size_t) - 1];
+	bool reserved[sizeof(size_t) - 2];
 };
 
 /** struct dst_volume_assemble_opts - options of dst_volume__assemble() */
 struct dst_volume_assemble_opts {
 	size_t sz;
-	struct dst_toll *toll; /* with @rescue: gets the costs; may be NULL */
+	struct dst_toll *toll; /* with @force_quorum or @accept_data_loss: gets the cost; or NULL */
 	uint32_t if_silent_ms; /* use only exports that have heard no writer for so long; or 0 */
-	bool degraded;	/* without a quorum, or from one outdated copy: new data may be lost */
+	bool force_quorum; /* also without a quorum. No other machine may use the absent nodes */
 	bool takeover;	/* end the access of the machine that has the volume now */
-	bool rescue;	/* give all other nodes up for good: see dst_volume__rescue() */
+	bool accept_data_loss; /* if only absent nodes have some data, give them up for good */
 	bool unattended; /* only if this machine was the last primary, as at boot */
-	bool dry_run;	/* with @rescue: only find the costs out. With @if_silent_ms: only check */
-	bool reserved[7];
+	bool dry_run;	/* only fill in @toll. With @if_silent_ms: only check */
+	bool without_journal; /* with @accept_data_loss and parity: give the journal up */
+	bool discover;	/* ask the nodes that the superblocks name, whatever else is given */
+	bool reserved[5];
 };
 
 /**
@@ -431,41 +435,32 @@ struct dst_volume_assemble_opts {
  *		witnesses, so @spec must not have these
  * @opts:	options, or NULL
  *
- * One node is enough: the superblocks say where the other exports are. But with @opts->degraded or
- * @opts->rescue, only the given nodes are used.
+ * One node is enough: the superblocks say where the other exports are. But with
+ * @opts->force_quorum or @opts->accept_data_loss, only the given nodes are used.
+ *
+ * If absent nodes are given up, each extent goes to its best copy that is left, whose data may be
+ * old. An extent without any is lost: requests for it fail until dst_volume__clear().
  *
  * Loads the policy if it is one of DST's. Without its policy a volume runs, but moves no data.
  *
  * Return: 0 or a negative errno: -EAGAIN without a quorum, -EBUSY if another machine has the
  * volume, -ETXTBSY if a local disk is in use, -EREMCHG if @opts->unattended is refused,
- * -EHOSTDOWN if @opts->rescue can't use a given node.
+ * -EHOSTDOWN if data would be lost, and a given node can't be used.
  */
 int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
 			 const struct dst_volume_assemble_opts *opts);
 
-/** struct dst_volume_rescue_opts - options of dst_volume__rescue() */
-struct dst_volume_rescue_opts {
-	size_t sz;
-	struct dst_toll *toll;		/* gets the costs; may be NULL */
-	const struct dst_toll *agreed;	/* from a dry run: give up only its nodes; may be NULL */
-	bool dry_run;			/* only find the costs out */
-	bool reserved[sizeof(size_t) - 1];
-};
-
 /**
- * dst_volume__rescue() - give the absent nodes of a running volume up for good
+ * dst_range__for_each() - list the sectors of a volume that are lost, or whose copies differ
  * @handle:	the handle
  * @name:	the volume
- * @opts:	options, or NULL
+ * @fn:		gets each range. A result other than 0 ends the loop
+ * @arg:	for @fn
  *
- * Each extent goes to its best copy that is left, whose data may be old. An extent without any is
- * lost: requests for it fail until dst_volume__clear(). No other machine may use the absent nodes.
- *
- * Return: 0 or a negative errno: -EALREADY if no node is absent, -ENODATA if no data is left,
- * -EAGAIN if a node has left or returned meanwhile.
+ * Return: 0, the result of @fn, or a negative errno.
  */
-int dst_volume__rescue(struct dst_handle *handle, const char *name,
-		       const struct dst_volume_rescue_opts *opts);
+int dst_range__for_each(struct dst_handle *handle, const char *name,
+			int (*fn)(const struct dst_range_info *info, void *arg), void *arg);
 
 /**
  * dst_lost_extent__for_each() - list the lost extents of a volume, in their order
@@ -684,7 +679,7 @@ struct dst_volume_settings {
 	bool has_failover;		/* use failover_ms */
 	bool dry_run;			/* only check the change, and fill in the plan */
 	bool has_resync_limit;		/* use resync_limit */
-	bool discard;			/* also if the data gets fewer copies */
+	bool accept_data_loss;		/* also if the data gets fewer copies */
 	uint8_t paused;			/* enum dst_switch: resyncs, moves and scrubs wait */
 	uint8_t no_wait;		/* enum dst_switch; see struct dst_volume_opts */
 	uint8_t data_digest;		/* likewise */
@@ -824,6 +819,14 @@ const char *dst_node_state__name(uint32_t state);
  * Return: for example "split-brain".
  */
 const char *dst_rejection__name(uint32_t rejection);
+
+/**
+ * dst_range_kind__name() - get the name of an enum dst_range_kind
+ * @kind:	what is wrong with some sectors
+ *
+ * Return: for example "lost".
+ */
+const char *dst_range_kind__name(uint32_t kind);
 
 /**
  * dst_io_op__name() - get the name of an enum dst_io_op

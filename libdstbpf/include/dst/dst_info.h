@@ -331,8 +331,8 @@ struct dst_node_info {
 	uint64_t hedged; /* reads that were late on it, and were also sent to another node */
 	uint64_t heal_left_ms; /* time until then. The pass begins within another minute */
 	/*
-	 * it may have data that no other node in service has. Only discard lets it be replaced or
-	 * removed
+	 * it may have data that no other node in service has. Only accept-data-loss lets it be
+	 * replaced or removed
 	 */
 	bool irreplaceable;
 	/*
@@ -523,6 +523,14 @@ struct dst_trial_info {
 	 * bytes of the new volume that the loss of one machine can destroy
 	 */
 	uint64_t single_machine;
+};
+
+/* Sectors of a volume that need the operator. */
+struct dst_range_info {
+	size_t sz;
+	uint32_t kind; /* enum dst_range_kind */
+	uint64_t sector; /* the first one, of 512 bytes */
+	uint64_t nr_sectors;
 };
 
 #endif /* DST_INFO_H */

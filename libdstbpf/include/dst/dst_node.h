@@ -46,7 +46,7 @@ struct dst_node_replace_opts {
 	bool dry_run;	/* only check the change, and fill in the plan */
 	bool overwrite;	/* use a disk that is not blank: all data on it is lost */
 	bool same_disk;	/* accept only the node's own disk, under another name or address */
-	bool discard;	/* also if the old disk may have data that no other node has */
+	bool accept_data_loss; /* also if the old disk may have data that no other node has */
 	bool reserved[sizeof(size_t) - 4];
 };
 
@@ -126,7 +126,7 @@ struct dst_node_remove_opts {
 	size_t sz;
 	struct dst_plan *plan; /* gets the result; or NULL */
 	bool dry_run;	/* only check the change, and fill in the plan */
-	bool discard;	/* also if the node may have data that no other node has */
+	bool accept_data_loss; /* also if the node may have data that no other node has */
 	bool reserved[sizeof(size_t) - 2];
 };
 

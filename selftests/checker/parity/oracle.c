@@ -96,7 +96,7 @@ static void check_election(const struct world *w, const struct dstb_election *el
 	u8 tail = w->disks[election->winner].tail, values[COLUMNS] = {};
 	bool empty = !tail || journal.entry.unwritten, may_miss = empty;
 
-	if (stripe.entry.unwritten || tail == LOST_PLACE)
+	if (stripe.entry.unwritten)
 		return;
 	for (u32 set = 0; !empty && set <= journal.sources; set++) {
 		if (!is_pair(&journal, set))
@@ -116,12 +116,12 @@ static void check_election(const struct world *w, const struct dstb_election *el
 	}
 }
 
-/* Checks what an assembly would find now, on any disks. With --degraded it may be old. */
+/* Checks what an assembly would find now, on any disks. With a forced start it may be old. */
 void check_elections(const struct world *w)
 {
 	struct dstb_election election;
 
 	for (u32 set = 1; set < BIT(DISKS) && !(w->excuses & ROLLED_BACK); set++)
-		if (!elect(w, set, DSTB_RISK_DEGRADED, &election))
+		if (!elect(w, set, DSTB_RISK_NO_QUORUM, &election))
 			check_election(w, &election);
 }

@@ -57,7 +57,6 @@ void renumber_places(struct world *w, bool elects);
 /* transactions.c */
 bool is_replaying(const struct host *h);
 bool is_stalled(const struct host *h);
-bool needs_rescue(const struct host *h);
 bool is_journal_idle(const struct host *h);
 bool keeps_bit(const struct host *h, u32 e);
 void open_journal(struct host *h, const struct disk *winner);
@@ -75,8 +74,8 @@ bool replay(struct world *w, struct host *h, u32 set);
 void settle_journal(struct world *w, struct host *h);
 
 /* salvage.c */
-bool spoil_journal(struct world *w, struct host *h, u32 unused);
-bool give_up_shards(struct world *w, struct host *h);
+void spoil_journal(struct host *h);
+void give_up_shards(struct world *w, struct host *h);
 
 /* oracle.c */
 void allow_value(struct world *w, u8 value);

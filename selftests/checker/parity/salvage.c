@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* --rescue in the worlds with parity. kmod/recovery/rescue_parity.c decides. */
+/* A recovery in the worlds with parity. kmod/recovery/rescue_parity.c decides. */
 #include "model.h"
 
 struct survey {
@@ -7,22 +7,16 @@ struct survey {
 	u8 bits;
 };
 
-static u32 find_unmarked(const struct dstb_remains *remains, u32 i, u32 extent)
+static u32 find_unmarked(const struct dstb_remains *remains, u32 extent)
 {
 	return ((const struct survey *)remains)->bits & BIT(extent) ? 0 : ~0U;
 }
 
-/* The journal has bad sectors, so the operator begins a rescue. */
-bool spoil_journal(struct world *w, struct host *h, u32 unused)
+/* The journal has bad sectors. */
+void spoil_journal(struct host *h)
 {
-	if (h->journal.phase != SCANNING || !dstb_core_has_quorum(&h->core))
-		return false;
-	h->journal.phase = UNREADABLE;
-	/* The extra bit keeps it pending if all members are there. */
-	h->rescuing = BIT(DISKS) | (ALL(h) & ~LINKED_COPIES(h));
-	w->excuses |= DESTROYED;
-	dstb_core_strand(&h->core);
-	return true;
+	if (h->journal.phase == SCANNING)
+		h->journal.phase = UNREADABLE;
 }
 
 /* Returns the members whose shards of extent @e are there, and are known to be current. */
@@ -50,7 +44,6 @@ static bool is_safe(const struct host *h, const struct survey *survey)
 	       are_enough(entry_of(h, JOURNAL), find_current(h, JOURNAL, survey->bits));
 }
 
-/* As dstb_replay_need(). */
 static enum dstb_replay find_need(const struct journal *journal)
 {
 	if (journal->phase >= REPLAYED)
@@ -58,36 +51,31 @@ static enum dstb_replay find_need(const struct journal *journal)
 	return journal->phase == UNREADABLE ? DSTB_REPLAY_FAILED : DSTB_REPLAY_DUE;
 }
 
-/* As dstb_replay_forget(). */
 static void forget_journal(struct journal *journal)
 {
-	if (!journal->stalled) {
-		journal->stripe = (struct stripe) {};
-		journal->want = 0;
-	}
-	journal->next = journal->stalled ? LOST_PLACE : 0;
+	journal->stripe = (struct stripe) {};
+	journal->want = 0;
+	journal->next = 0;
 	journal->phase = REPLAYED;
 }
 
-/* Gives the absent members up. Returns false if that is refused, because nothing would be left. */
-bool give_up_shards(struct world *w, struct host *h)
+/* Gives the absent members up. */
+void give_up_shards(struct world *w, struct host *h)
 {
 	struct survey survey = {
-		{ .pieces = find_unmarked, .replay = find_need(&h->journal) }, h->bits,
+		{ .unmarked = find_unmarked, .replay = find_need(&h->journal) }, h->bits,
 	};
 	struct dstb_toll toll;
 	bool safe;
 
 	for_each_member(h)
-		if (!h->started && LINKED_COPIES(h) & BIT(i) &&
+		if (LINKED_COPIES(h) & BIT(i) &&
 		    h->core.members[i].doubt != DSTB_DOUBT_INVALID)
 			survey.bits |= disk_of(w, h, i)->bits;
 	safe = is_safe(h, &survey);
 	dstb_core_forecast_rescue(&h->core, &survey.remains, &toll);
 	if (safe && toll.lost)
-		broken("--rescue loses a stripe although enough current shards are there");
-	if (h->started && !toll.left)
-		return false;
+		broken("a recovery loses a stripe although enough current shards are there");
 	layout_rescue(&h->core, layout_of(h), &survey.remains);
 	if (toll.journal)
 		forget_journal(&h->journal);
@@ -102,8 +90,7 @@ bool give_up_shards(struct world *w, struct host *h)
 	for_each_extent() {
 		h->lacks[e] &= ~IN_SYNC(h);
 		if (!entry_of(h, e).unwritten && !are_enough(entry_of(h, e), IN_SYNC(h)))
-			broken("--rescue keeps an extent without enough shards in sync");
+			broken("a recovery keeps an extent without enough shards in sync");
 	}
 	w->excuses |= h->core.forced ? FORKED : DESTROYED;
-	return true;
 }

@@ -140,7 +140,6 @@ void renumber_places(struct world *w, bool elects)
 	u8 *places[4 * HOSTS + DISKS], numbers[NEW_PLACE + 1] = {}, last = 0;
 	u32 nr = 0;
 
-	numbers[LOST_PLACE] = LOST_PLACE;
 	/* A rollback brings the first tail back. */
 	if (config.kinds & BIT(ROLLBACK) && w->faults < config.faults)
 		numbers[1] = ++last;

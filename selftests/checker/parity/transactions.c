@@ -20,11 +20,6 @@ bool is_replaying(const struct host *h)
 	return !h->journal.serves;
 }
 
-bool needs_rescue(const struct host *h)
-{
-	return h->journal.phase == UNREADABLE;
-}
-
 /* Returns true if the committed tail has passed all transactions. */
 bool is_journal_idle(const struct host *h)
 {
@@ -249,7 +244,7 @@ bool replay(struct world *w, struct host *h, u32 set)
 		found = decode(&view, set);
 	}
 	if (found.place != journal->tail) {
-		journal->phase = journal->tail == LOST_PLACE ? UNREADABLE : REPLAYED;
+		journal->phase = REPLAYED;
 		return true;
 	}
 	journal->phase = REPLAYING;

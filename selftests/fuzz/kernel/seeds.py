@@ -146,10 +146,10 @@ STORIES = [
     "create mirror 13 14 15, node-suspend 1, node-resume 1, node-suspend 2, node-remove 2",
     "create mirror 13 14, write, node-suspend 1, node-replace 1:15",
     "create mirror 13, write, node-add 14 overwrite",
-    "create mirror 13 14, stop, assemble degraded 14, write, stop, assemble degraded 13, write, node-replace 1:14 same-disk, node-resolve 1",
-    "create mirror 13 14 15, write, node-suspend 2, rescue dry-run, rescue",
+    "create mirror 13 14, stop, assemble force-quorum 14, write, stop, assemble force-quorum 13, write, node-replace 1:14 same-disk, node-resolve 1",
+    "create mirror 13 14 15, write, node-suspend 2, write, stop, assemble force-quorum accept-data-loss dry-run 15",
     "create mirror 13 14, quiesce, resume, scrub, rebalance, upgrade, node-set zoned",
-    "create spread 13 14 15, write, stop, assemble rescue 13, clear",
+    "create spread 13 14 15, write, stop, assemble force-quorum accept-data-loss 13, clear",
 ]
 
 

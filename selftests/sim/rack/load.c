@@ -274,7 +274,7 @@ void load_check_gaps(void)
 	done = calloc(view.info.size / MIB, 1);
 	for_each_cell(cell) {
 		mib = cell_offset(cell) / MIB;
-		if (!done[mib])
+		if (!done[mib] && !fates[cell->extent].may_be_mixed)
 			check_gap(mib * MIB, buf);
 		done[mib] = true;
 	}

@@ -96,9 +96,9 @@ bool dstctl_or_discard(bool agree, const char *format, ...)
 	va_end(args);
 	truth_disturb();
 	done = dstctl(0, "%s", line);
-	if (!done && agree && dstctl_said("--discard")) {
+	if (!done && agree && dstctl_said("--accept-data-loss")) {
 		has_word = true;
-		done = dstctl(0, "%s --discard", line);
+		done = dstctl(0, "%s --accept-data-loss", line);
 	}
 	truth_disturb();
 	return done;
@@ -129,10 +129,10 @@ void rack_stop(bool force)
 		load_close();
 }
 
-bool rack_assemble(const char *options)
+bool rack_start(const char *verb, const char *options)
 {
 	unsigned int disks = view.members & ~(faults.dead | faults.off | faults.cut);
-	bool done = dstctl(0, "volume assemble v %s%s", bay_names(disks, false), options);
+	bool done = dstctl(0, "volume %s v %s%s", verb, bay_names(disks, false), options);
 
 	truth_disturb();
 	if (done)
@@ -177,7 +177,8 @@ static void end_differences(void)
 
 	for_each_disk(disk, view.in_sync)
 		if (view.info.differing && view.members & BIT(disk))
-			dstctl(0, "volume scrub v --repair --source %u --wait", view.nodes[disk]);
+			dstctl(0, "volume scrub v --repair --source %u --accept-data-loss --wait",
+			       view.nodes[disk]);
 }
 
 /* The status may say that a resync waits for a repair. Returns true if that brings all in sync. */
@@ -206,7 +207,7 @@ static bool has_all_extents(void)
 	for (e = 0; e < view.nr_extents; e++)
 		if (!(view.places[e].holders & alive))
 			return false;
-	/* The dead disk of a pair may say that it is the survivor. The refusals advise --rescue. */
+	/* The dead disk of a pair may say that it is the survivor. The refusals advise a recovery. */
 	return view_lead(alive) > 0 ||
 	       (count(alive) == 1 && count(view.members) == 2 && faults.sure &&
 		view.info.state != DST_VOLUME_STATE_NO_QUORUM);
@@ -234,32 +235,28 @@ static bool has_remains(void)
 }
 
 /* Returns false if nothing is left of the volume. */
-static bool give_dead_up(bool stopped)
+static bool give_dead_up(void)
 {
 	unsigned int mib;
 
 	truth_survey(false);
 	mib = truth_rescue();
-	if (stopped)
-		rack_stop(true);
-	faults.sure = 0;
-	truth_disturb();
-	if (stopped ? !rack_assemble(" --rescue") : !dstctl(0, "volume assemble v --rescue")) {
+	rack_stop(true);
+	if (!rack_start("recover", " --force-quorum --accept-data-loss")) {
 		if (has_remains())
-			finding("--rescue fails, although disks %#x are left",
+			finding("a recovery fails, although disks %#x are left",
 				view.members & ~faults.dead);
-		if (!stopped)
-			rack_stop(true);
 		return false;
 	}
+	truth_note_mixed(dstctl_said("Mixed: up to "));
 	if (dstctl_said_mib("Old: up to ") + dstctl_said_mib("Lost: up to ") < mib)
-		finding("%u extents go back to zeroes somewhere, and --rescue announces less", mib);
+		finding("%u extents go back to zeroes somewhere, and a recovery announces less", mib);
 	truth_survey(false);
 	has_word = false;
 	demand_nodes();
 	read_all();
 	/* It refuses if nothing is lost. The new disks come later. */
-	dstctl(0, "volume clear v --force");
+	dstctl(0, "volume clear v --force --accept-data-loss");
 	truth_clear();
 	return true;
 }
@@ -281,7 +278,7 @@ static void demand_stranded(void)
 	read_all();
 }
 
-/* --rescue may have removed a dead node. Otherwise the new disk replaces it. */
+/* a recovery may have removed a dead node. Otherwise the new disk replaces it. */
 static void replace_dead(unsigned int disk, unsigned int dead)
 {
 	unsigned int spare = disk, tries;
@@ -379,10 +376,10 @@ bool rack_mend(u64 random)
 		wait_for_nodes(4 * TEND_EVERY);
 	}
 	if (dead && !has_all_extents()) {
-		if (!give_dead_up(draw(&random, 2)))
+		if (!give_dead_up())
 			return false;
 	} else if (dead && !draw(&random, 4)) {
-		give_dead_up(true);
+		give_dead_up();
 	}
 	demand_nodes();
 	demand_stranded();

@@ -146,6 +146,7 @@ struct cell {
 	unsigned int doomed; /* a write under way whose last holder in sync died with it; or 0 */
 	bool stranded; /* no holder in sync had it at some time */
 	bool forgotten; /* its region was written, so DST can't know that a holder has it */
+	bool foreign; /* a recovery may show what a disk had before its resync */
 	bool cold; /* the load leaves it alone */
 	bool was_garbled; /* ever */
 	bool busy; /* it has a request */
@@ -155,7 +156,8 @@ struct fate {
 	bool touched; /* written since its last discard */
 	double written_at;
 	double whole_at; /* when all its holders were last sure */
-	bool may_be_lost; /* after --rescue */
+	bool may_be_lost; /* after a recovery */
+	bool may_be_mixed; /* likewise */
 	struct cell cells[CELLS];
 };
 
@@ -192,8 +194,10 @@ void truth_survey(bool excused);
 void truth_note_death(unsigned int disk);
 /* The same for the extents that have other holders or damage. Call this often. */
 void truth_watch(void);
-/* --rescue is about to give the dead disks up. Returns the MiB that it must at least announce. */
+/* a recovery is about to give the dead disks up. Returns the MiB that it must at least announce. */
 unsigned int truth_rescue(void);
+/* If it has @announced mixed data, the copies that were not in sync may show anything. */
+void truth_note_mixed(bool announced);
 /* volume clear has made the lost extents unwritten. */
 void truth_clear(void);
 
@@ -231,13 +235,13 @@ void rack_cut(unsigned int m, bool cut);
 void faults_end(unsigned int disks);
 /* Gives disks that work again back to the volume. */
 void nodes_tend(void);
-/* Runs a command. If DST asks for --discard, repeats it with that if @agree. */
+/* Runs a command. If DST asks for --accept-data-loss, repeats it with that if @agree. */
 __printf(2, 3) bool dstctl_or_discard(bool agree, const char *format, ...);
 /* Puts a new disk into a bay that the volume does not use, or whose disk is dead. */
 void disk_renew(unsigned int disk);
 void rack_stop(bool force);
 /* Assembles the volume from the members that answer. */
-bool rack_assemble(const char *options);
+bool rack_start(const char *verb, const char *options);
 /* Ends all faults, gets all data back that is left, and checks it. False if none is left. */
 bool rack_mend(u64 random);
 

@@ -307,7 +307,7 @@ static void restarted(u64 *random, unsigned int id)
 	if (!force)
 		load_drain();
 	rack_stop(force);
-	if (!rack_assemble(""))
+	if (!rack_start("assemble", ""))
 		finding("the volume can't be assembled, although it has a copy of each extent");
 }
 
@@ -478,7 +478,7 @@ static unsigned int sources(void)
 	return found;
 }
 
-/* Leaves --rescue only bad choices: old copies, new disks, and those in the middle of a resync. */
+/* Leaves a recovery only bad choices: old copies, new disks, and those in the middle of a resync. */
 static void source_dies(u64 seed, unsigned int id)
 {
 	u64 random = random_start(seed, 10000 + id);

@@ -22,7 +22,8 @@ bool has_word;
 
 static double disturbed = -CALM;
 static double in_sync_at[BAYS]; /* when each disk was last in sync, and could be reached */
-static u64 going_back; /* a bit for each extent in which --rescue may drop a first write */
+static u64 stale; /* a bit for each extent that a recovery gives an old copy */
+static u64 going_back; /* a bit for each extent in which a recovery may drop a first write */
 static unsigned int surveyed[MOST_EXTENTS]; /* the holders of each extent at its last survey */
 
 /*
@@ -143,7 +144,7 @@ const char *cell_judge(const struct cell *cell, const void *buf, bool allow_garb
 	char found[160];
 	unsigned int i;
 
-	for (i = 0; i < CELL_SECTORS; i++) {
+	for (i = 0; i < CELL_SECTORS && !cell->foreign; i++) {
 		sector_read(buf + i * SECTOR_SIZE, &content);
 		if (content.kind == KIND_ZERO ? cell->zeroes :
 		    is_own(cell, i, &content) && content.key.seq >= cell->oldest &&
@@ -225,7 +226,7 @@ static const char *find_excuse(const struct cell *cell)
 	if (has_word)
 		return "the operator has agreed";
 	if (fates[cell->extent].may_be_lost && view.places[cell->extent].lost)
-		return "only an unfinished disk had it, and --rescue has reported the loss";
+		return "only an unfinished disk had it, and a recovery has reported the loss";
 	if (cell->doomed == cell->oldest)
 		return "its last holder in sync has died between its write and the answer";
 	if (cell->latent)
@@ -332,11 +333,11 @@ void truth_watch(void)
 			survey_cell(cell, false);
 }
 
-/* ---- --rescue ---- */
+/* ---- a recovery ---- */
 
 /*
  * The disk was away at the first write of the cell. Its resync may have brought that write, and not
- * the rest of the piece. --rescue may then go back to the zeroes that the disk had when it left.
+ * the rest of the piece. a recovery may then go back to the zeroes that the disk had when it left.
  */
 static void accept_unfinished_piece(struct cell *cell, unsigned int disk)
 {
@@ -406,6 +407,7 @@ static void rescue_extent(unsigned int e, unsigned int left)
 		}
 		cell->ruined &= !is_kept(cell);
 	}
+	stale |= (u64)!!(left & ~faults.unfinished) << e;
 	fate->may_be_lost = !has_data && (fate->touched || view.places[e].begins_written);
 	say("    extent %u has no copy in sync, and old ones on disks %#x%s", e, left,
 	    fate->may_be_lost ? "; it may be lost" : "");
@@ -416,12 +418,28 @@ unsigned int truth_rescue(void)
 	unsigned int left, e;
 
 	going_back = 0;
+	stale = 0;
 	for (e = 0; e < view.nr_extents; e++) {
 		left = view.places[e].holders & ~faults.dead;
 		if (!(left & view.in_sync))
 			rescue_extent(e, left);
 	}
 	return (unsigned int)__builtin_popcountll(going_back);
+}
+
+/* Rule 3: a disk whose resync had begun may show its former contents, if the operator was told. */
+void truth_note_mixed(bool announced)
+{
+	struct cell *cell;
+	unsigned int disk;
+
+	for_each_cell(cell) {
+		if (!announced || !(stale >> cell->extent & 1))
+			continue;
+		fates[cell->extent].may_be_mixed = true;
+		for_each_disk(disk, view.places[cell->extent].holders & ~faults.dead)
+			cell->foreign |= !(faults.unfinished & BIT(disk)) && !keeps(cell, disk);
+	}
 }
 
 void truth_clear(void)

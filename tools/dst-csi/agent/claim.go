@@ -14,7 +14,7 @@ import (
 )
 
 // An assembly is the lock of a volume, and the only fence. The driver never gives --takeover,
-// --degraded, --rescue or --overwrite.
+// volume recover or --overwrite.
 
 const (
 	silence = "10" // seconds for which most nodes must have heard no writer

@@ -51,7 +51,7 @@ func (a *Agent) eraseCopy(ctx context.Context, v *api.DstVolume) error {
 	if err != nil {
 		return err
 	}
-	err = a.Host.Run("copy", "remove", name, "--discard")
+	err = a.Host.Run("copy", "remove", name, "--accept-data-loss")
 	_, _ = a.readPool(ctx)
 	return err
 }

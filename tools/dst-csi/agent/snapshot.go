@@ -155,7 +155,7 @@ func (a *Agent) tendPart(ctx context.Context, s *api.DstSnapshot) error {
 	}
 	for _, lv := range pool.Snapshots {
 		if lv.Text("owner") == owner && lv.Text("snapshot") == s.Name && (!holds || lv.Text("id") != attempt.ID) {
-			err = errors.Join(err, a.Host.Run("copy", "remove", lv.Text("name"), "--discard"))
+			err = errors.Join(err, a.Host.Run("copy", "remove", lv.Text("name"), "--accept-data-loss"))
 		}
 	}
 	if err != nil {

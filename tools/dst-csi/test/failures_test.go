@@ -247,7 +247,7 @@ func TestLostCopyOfUnusedVolume(t *testing.T) {
 	s.leave(e)
 	nodes := e.shows(c, "healthy", time.Minute)
 	kill(nodes[0])
-	e.sh("on %s dstctl copy remove %s --discard", nodes[0], api.CopyName(c.id, e.volume(c).Spec.UUID))
+	e.sh("on %s dstctl copy remove %s --accept-data-loss", nodes[0], api.CopyName(c.id, e.volume(c).Spec.UUID))
 	start(nodes[0])
 	e.hasEvent("a", "has lost its node")
 	e.shows(c, "healthy", time.Minute)
@@ -303,5 +303,5 @@ func TestDeletionAfterItsMachinesAreGone(t *testing.T) {
 	// A copy without its object is never erased.
 	e.restore()
 	time.Sleep(15 * time.Second)
-	e.sh("on n1 dstctl copy remove %s --discard", copyName)
+	e.sh("on n1 dstctl copy remove %s --accept-data-loss", copyName)
 }

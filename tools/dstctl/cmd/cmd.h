@@ -18,6 +18,7 @@ int policy_unload(struct context *ctx);
 int volume_create(struct context *ctx);
 int volume_adopt(struct context *ctx);
 int volume_assemble(struct context *ctx);
+int volume_recover(struct context *ctx);
 int volume_attach(struct context *ctx);
 int volume_promote(struct context *ctx);
 int volume_demote(struct context *ctx);
@@ -106,8 +107,6 @@ bool is_own_disk(const struct context *ctx, const char *volume, uint32_t number,
 
 /* own_nodes.c */
 json_t *own_exports(const struct context *ctx, const char *volume, bool original);
-const char *own_exports_text(const struct context *ctx, const char *volume,
-			     char buf[static MESSAGE_SIZE]);
 int add_own_exports(const struct context *ctx, const char *volume, struct dst_volume_spec *spec,
 		    size_t *found);
 int check_not_exported(const struct context *ctx, const char *node);
@@ -132,13 +131,11 @@ json_t *unit_properties(const char *unit);
 int report_started(const struct context *ctx, const char *name);
 int no_such_policy(const struct context *ctx, const char *policy);
 bool volume_options(const struct context *ctx, struct dst_volume_opts *opts);
-
-/* volume_rescue.c */
 bool is_given(const struct context *ctx, const char *path);
-void warn_of_other_disks(const struct context *ctx);
-void announce_toll(const struct context *ctx, const struct dst_toll *toll);
-int report_toll(const struct context *ctx, const struct dst_toll *toll);
-int rescue_running(const struct context *ctx);
+int refuse_other_writer(const struct context *ctx);
+
+typedef int start_fn(struct context *ctx, const char *name, const struct dst_volume_spec *spec);
+int with_given_nodes(struct context *ctx, start_fn *start);
 
 /* volume_wait.c */
 bool is_paused(const struct context *ctx, const char *name);

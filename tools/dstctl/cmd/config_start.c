@@ -294,9 +294,9 @@ static int needs_person(const struct context *ctx, struct saved *item, const cha
 static int lacks_nodes(const struct context *ctx, struct saved *item)
 {
 	free(item->why);
-	if (asprintf(&item->why, "%s. If nodes are lost for good, 'dstctl volume assemble %s' %s",
+	if (asprintf(&item->why, "%s. If nodes are lost for good, 'dstctl volume recover %s' %s",
 		     dst_handle__error(ctx->dst), item->name,
-		     "says whether --degraded or --rescue helps") < 0)
+		     "says what a start without them costs") < 0)
 		item->why = NULL;
 	return -1;
 }
@@ -331,20 +331,20 @@ static int assemble(const struct context *ctx, struct saved *item, const struct 
 		err = find_nodes(item, survey, &scan, spec);
 		if (!err)
 			err = dst_volume__assemble(ctx->dst, spec, &how);
-		how.degraded = err == -EAGAIN && are_current_half(item->name, &scan) &&
-			       !forget_current_disks(item->name);
-		if (how.degraded)
+		how.force_quorum = err == -EAGAIN && are_current_half(item->name, &scan) &&
+				   !forget_current_disks(item->name);
+		if (how.force_quorum)
 			err = dst_volume__assemble(ctx->dst, spec, &how);
 		dst_volume_spec__free(spec);
 	}
 	scan_free(&scan);
-	if (!err && how.degraded)
+	if (!err && how.force_quorum)
 		warn("warning: volume %s has started with half of its disks", item->name);
 	if (!err)
 		note_current_disks(ctx, item->name);
 	if (err == -EREMCHG)
 		return needs_person(ctx, item, "assemble");
-	if (err == -EAGAIN || err == -ESTALE || err == -ENODATA)
+	if (err == -EAGAIN || err == -ENODATA)
 		return lacks_nodes(ctx, item);
 	return err ? failed(ctx, item) : 0;
 }

@@ -12,7 +12,7 @@
 #define MAX_PARTS	40	/* characters of the picture of a node */
 #define MAX_SAMPLES	2560
 
-/* ---- lost extents ---- */
+/* ---- lost extents and bad sectors ---- */
 
 static void set_number(json_t *object, const char *key, uint64_t value)
 {
@@ -73,15 +73,32 @@ static int add_lost(const struct dst_map_info *info, void *volume)
 	return err;
 }
 
-static void print_lost(const json_t *volume)
+/* The module lists a volume with parity block by block. */
+static int add_bad_range(const struct dst_range_info *info, void *ranges)
 {
-	const json_t *ranges = json_object_get(volume, "lost_ranges"), *range;
+	json_t *last = json_array_get(ranges, json_array_size(ranges) - 1);
+	const char *kind = dst_range_kind__name(info->kind);
+	uint64_t nr = json_number(last, "nr_sectors");
+
+	if (json_is(last, "kind", kind) && json_number(last, "sector") + nr == info->sector) {
+		set_number(last, "nr_sectors", nr + info->nr_sectors);
+		return 0;
+	}
+	last = json_pack("{s:s, s:o, s:o}", "kind", kind, "sector", number_json(info->sector),
+			 "nr_sectors", number_json(info->nr_sectors));
+	return json_array_append_new(ranges, last) ? -ENOMEM : 0;
+}
+
+static void print_ranges(const json_t *ranges)
+{
+	const json_t *range;
 	uint64_t first;
 	size_t i;
 
 	for (i = 0; (range = json_array_get(ranges, i)); i++) {
 		first = json_number(range, "sector");
-		printf("lost     sectors %ju to %ju", (uintmax_t)first,
+		printf("%-8s sectors %ju to %ju",
+		       *json_text(range, "kind") ? json_text(range, "kind") : "lost", (uintmax_t)first,
 		       (uintmax_t)(first + json_number(range, "nr_sectors") - 1));
 		if (json_number(range, "count") > 1)
 			printf(", and again every %ju sectors, %ju times in all",
@@ -175,7 +192,8 @@ static void print_picture(const json_t *volume)
 	       nr > MAX_SAMPLES ? " (sampled)" : "");
 	if (has_parity(volume))
 		print_parity(volume);
-	print_lost(volume);
+	print_ranges(json_object_get(volume, "lost_ranges"));
+	print_ranges(json_object_get(volume, "bad_ranges"));
 }
 
 static int draw_map(const struct context *ctx, json_t *volume)
@@ -195,7 +213,10 @@ static int draw_map(const struct context *ctx, json_t *volume)
 	json_object_set_new(volume, "picture", draw_parts(volume, samples, NULL));
 	json_decref(samples);
 	json_object_set_new(volume, "lost_ranges", json_array());
-	if (dst_lost_extent__for_each(ctx->dst, ctx->args[0], add_lost, volume))
+	json_object_set_new(volume, "bad_ranges", json_array());
+	if (dst_lost_extent__for_each(ctx->dst, ctx->args[0], add_lost, volume) ||
+	    dst_range__for_each(ctx->dst, ctx->args[0], add_bad_range,
+				json_object_get(volume, "bad_ranges")))
 		return refused(ctx);
 	if (ctx->json)
 		return print_json(json_incref(volume));

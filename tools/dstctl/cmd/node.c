@@ -174,7 +174,7 @@ static int replace_with_disk(struct context *ctx)
 
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_node_replace_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
-		 .overwrite = option(ctx, "overwrite"), .discard = option(ctx, "discard"));
+		 .overwrite = option(ctx, "overwrite"), .accept_data_loss = option(ctx, "accept-data-loss"));
 	if (!check_plan_options(ctx) || !take_number(ctx, &number))
 		return EXIT_USAGE;
 	if (!take_node_options(ctx, ctx->args[2], &weight, &zone))
@@ -261,7 +261,7 @@ int node_remove(struct context *ctx)
 
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_node_remove_opts, opts, .plan = &plan, .dry_run = true,
-		 .discard = option(ctx, "discard"));
+		 .accept_data_loss = option(ctx, "accept-data-loss"));
 	if (!option(ctx, "dry-run") && goes_to_pools(ctx))
 		return pooled_remove(ctx);
 	if (!check_plan_options(ctx) || !take_number(ctx, &number))

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl node salvage: with too few shards, a volume can't start, and a rescue gives its extents
- * up. But each disk still has its own chunks of data. This copies them into an image of the volume.
- * It also puts unfinished copies together, of which a rescue keeps only one for each extent.
+ * dstctl node salvage: copies what some disks still have into an image of their volume. That may be
+ * more than "volume recover" keeps: the chunks of data among too few shards, or the data of a new
+ * disk whose first resync has not ended. Such a disk does not know what it has got.
  *
  * It only reads the disks, and works without the kernel module. The volume may run: a stop would
  * lose the writes that wait in its memory, and with them the parity of their stripes.
@@ -127,7 +127,6 @@ static bool copy_extent(struct salvage *s, u32 extent)
 static int open_disk(struct salvage *s, const char *path)
 {
 	struct dstb_super *super = &s->image.super;
-	bool has_losses;
 
 	s->path = path;
 	if (disk_read_super(path, super) != DSTB_DISK_VALID)
@@ -138,13 +137,6 @@ static int open_disk(struct salvage *s, const char *path)
 		return refuse("'%s' is a witness, and has no data. Leave it out", path);
 	if (disk_read_map(path, super, &s->image.map) < 0)
 		return refuse("the extent map of '%s' can't be read. Leave it out", path);
-	has_losses = disk_read_own_losses(path, super);
-	if (dstb_has_parity(&super->geo) && !has_losses)
-		return refuse("'%s' can't say which sectors it lacks. Leave it out", path);
-	if (!dstb_has_parity(&super->geo) &&
-	    !disk_limit_map(path, super, has_losses, &s->image.map))
-		warn("warning: the inventory of '%s' is damaged. %s", path,
-		     "Only what it still lists is copied");
 	s->disk = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
 	return s->disk < 0 ? refuse("can't open '%s': %s", path, strerror(errno)) : 0;
 }
@@ -156,17 +148,15 @@ static bool is_rolled_back(struct dstb_gen own, struct dstb_gen latest)
 }
 
 /*
- * Heirs have left after all others. A new disk has current data in all that it has got. So it is as
- * new as the last loss of a node that it knows of, and a bit newer.
+ * Heirs have left after all others. A disk in a resync has garbage where that has not got to, so a
+ * whole one goes before it, and a new one comes last.
  */
 static uint64_t find_recency(const struct dstb_super *own, const struct dstb_super *latest, u32 i)
 {
-	u32 since = latest->nodes[i].outdated, k;
-	bool blank = own->nodes[own->index].blank;
+	uint64_t kind = own->nodes[own->index].blank ? 0 : 1 + dstb_label_is_whole(&own->label);
 
-	for (k = 0; blank && k < own->label.record.nr; k++)
-		since = MAX(since, own->nodes[k].outdated);
-	return (uint64_t)latest->label.record.entries[i].rank << 33 | (uint64_t)since << 1 | blank;
+	return (uint64_t)latest->label.record.entries[i].rank << 34 | kind << 32 |
+	       latest->nodes[i].outdated;
 }
 
 /* A disk that has dropped out calls itself in sync. Only the @latest superblock knows better. */
@@ -183,8 +173,8 @@ static void judge_disk(struct salvage *s, const struct dstb_super *latest)
 		s->recency = find_recency(&s->image.super, latest, i);
 	if (!s->current)
 		warn("warning: '%s' is not in sync, so its chunks may be %s. %s", s->path,
-		     dstb_label_is_whole(label) || !parity ? "old" : "old, or garbage",
-		     "Those of a newer disk replace them");
+		     dstb_label_is_whole(label) ? "old" : "old, or garbage",
+		     "Those of a better disk replace them");
 }
 
 /* A later disk overwrites the chunks of an earlier one. So the most trusted one comes last. */

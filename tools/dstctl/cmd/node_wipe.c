@@ -62,7 +62,7 @@ int node_wipe(struct context *ctx)
 	}
 	state = disk_read_super(path, super);
 	if (dstb_disk_has_magic(state))
-		status = (!option(ctx, "discard") &&
+		status = (!option(ctx, "accept-data-loss") &&
 			  (check_not_half_adopted(path) || check_not_newer(path))) ||
 			 zero_supers(path, fd);
 	else if (is_block(path) && !disk_is_readable(path))

@@ -77,23 +77,6 @@ int add_own_exports(const struct context *ctx, const char *volume, struct dst_vo
 	return err ? refused(ctx) : 0;
 }
 
-/* Returns a sentence that lists these exports, with a full stop before it; or "". */
-const char *own_exports_text(const struct context *ctx, const char *volume,
-			     char buf[static MESSAGE_SIZE])
-{
-	json_t *exports = own_exports(ctx, volume, false), *where;
-	size_t len = 0, i;
-
-	*buf = '\0';
-	json_array_foreach(exports, i, where)
-		if (len < MESSAGE_SIZE)
-			len += (size_t)snprintf(buf + len, MESSAGE_SIZE - len, "%s %s",
-						i ? "" : ". The nodes of this machine are:",
-						json_string_value(where));
-	json_decref(exports);
-	return buf;
-}
-
 static int refuse_if_held(const struct dst_export_info *info, void *path)
 {
 	if (info->read_only || info->shared || !same_device(info->device, path))

@@ -311,7 +311,7 @@ int pool_remove(struct context *ctx)
 	if (!pool.error && json_array_size(pool.snapshots))
 		return refuse_with(EBUSY, "the pool still has snapshots. %s. %s",
 				   "See 'dstctl pool show'",
-				   "'dstctl copy remove SNAPSHOT --discard' DESTROYS one here only");
+				   "'dstctl copy remove SNAPSHOT --accept-data-loss' DESTROYS one here only");
 	if (unlink(POOL_FILE) || sync_folder(CONFIG_FOLDER))
 		return refuse("can't remove %s: %s", POOL_FILE, strerror(errno));
 	if (ctx->json)

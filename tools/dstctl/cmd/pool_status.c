@@ -72,7 +72,7 @@ static json_t *add_replaced(const struct context *ctx, json_t *problems, const j
 	problem = add_problem(problems, "copy-replaced", "its copy %s on this machine %s. %s", name,
 			      "is no node any more, and has old data", "To DESTROY only that copy");
 	add_command(problem, "dstctl volume stop %s", json_text(copy, "volume"));
-	add_command(problem, "dstctl copy remove %s --discard", name);
+	add_command(problem, "dstctl copy remove %s --accept-data-loss", name);
 	return problem;
 }
 

@@ -134,7 +134,7 @@ static int check_not_left_behind(struct pooled *vol)
 
 	if (!why || here == vol->primary || !json_is(copy_on(vol, here), "state", "ready"))
 		return 0;
-	return refuse_with(ESTALE, "volume %s %s. %s. 'dstctl copy remove %s --discard' %s",
+	return refuse_with(ESTALE, "volume %s %s. %s. 'dstctl copy remove %s --accept-data-loss' %s",
 			   vol->name, why, "To delete it everywhere, run this on its primary",
 			   vol->copy, "DESTROYS only the copy here");
 }
@@ -226,7 +226,7 @@ int volume_delete(struct context *ctx)
 			json_array_extend(left, WORDS(m->name));
 		} else if (copy_on(&vol, m)) {
 			if (machine_run(&vol.cluster, m,
-					WORDS("copy", "remove", vol.copy, "--discard")))
+					WORDS("copy", "remove", vol.copy, "--accept-data-loss")))
 				return EXIT_REFUSED;
 			json_array_insert_new(gone, 0, json_string(m->name));
 		}

@@ -57,7 +57,7 @@ static int check_target(struct pooled *vol, const struct machine *to, const json
 	if (there && (json_is(there, "state", "in-sync") || json_is(there, "state", "trailing")))
 		return refuse("node %s is on %s already", old_node(vol), to->name);
 	if (copy && (there || !json_is(copy, "state", "new")))
-		return refuse("%s has an old copy. There, 'dstctl copy remove %s --discard' %s",
+		return refuse("%s has an old copy. There, 'dstctl copy remove %s --accept-data-loss' %s",
 			      to->name, vol->copy, "DESTROYS it");
 	return 0;
 }
@@ -241,14 +241,14 @@ static int clean_up(struct pooled *vol)
 			if ((running_on(vol, m) &&
 			     machine_run(cluster, m, WORDS("volume", "stop", vol->name))) ||
 			    machine_run(cluster, m,
-					WORDS("copy", "remove", vol->copy, "--discard")))
+					WORDS("copy", "remove", vol->copy, "--accept-data-loss")))
 				return EXIT_REFUSED;
 			warn_of_snapshots(m, vol->name);
 			m->view = NULL;
 		} else if (why_unusable(m) && m != vol->primary && knows_all_nodes(vol)) {
 			warn("warning: if %s returns, remove its old copy there: %s; %s", m->name,
 			     textf("dstctl volume stop %s", vol->name),
-			     textf("dstctl copy remove %s --discard", vol->copy));
+			     textf("dstctl copy remove %s --accept-data-loss", vol->copy));
 		} else if (why_unusable(m) || copy_on(vol, m) || node_on(vol, m)) {
 			json_array_append(names, json_array_get(before, i));
 		}

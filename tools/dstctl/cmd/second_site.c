@@ -70,7 +70,7 @@ static json_t *add_primary_lost(json_t *problems, const json_t *copy)
 	problem = add_problem(problems, "primary-lost", "the asynchronous copy of volume %s %s. %s",
 			      volume, "has lost its primary, and may lack the last writes",
 			      "Only if the other site is lost for good, and turned off, start it here");
-	add_command(problem, "dstctl volume assemble %s --degraded export:%s", volume,
+	add_command(problem, "dstctl volume recover %s export:%s", volume,
 		    json_text(copy, "name"));
 	return problem;
 }

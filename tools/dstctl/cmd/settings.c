@@ -254,7 +254,7 @@ static int change_volume(const struct context *ctx, struct dst_volume_settings *
 	const char *name = settings->name && !settings->dry_run ? settings->name : ctx->args[0];
 	int status, err;
 
-	settings->discard = option(ctx, "discard");
+	settings->accept_data_loss = option(ctx, "accept-data-loss");
 	hold_signals(true);
 	status = set_with_params(ctx, settings);
 	if (!status && *dst_handle__warning(ctx->dst))
@@ -285,7 +285,7 @@ int volume_set(struct context *ctx)
 	int status = 0;
 
 	if (ctx->nopts == ctx->json + settings.dry_run + !!option(ctx, "wait") +
-			  !!option(ctx, "discard") + !!option(ctx, "local"))
+			  !!option(ctx, "accept-data-loss") + !!option(ctx, "local"))
 		return usage_error(ctx, "give at least one setting");
 	if (!check_plan_options(ctx) || !take_timeouts(ctx, &settings) ||
 	    !take_limit(ctx, &settings) ||

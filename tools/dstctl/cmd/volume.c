@@ -14,7 +14,6 @@
 
 #define UDEV_READ_MS	3000
 #define NOTICE_MS	1500	/* a primary asks its nodes for standbys once a second */
-#define PLACE_MS	20000	/* in which healing gives lost extents nodes, if there is room */
 
 static int list_row(const struct dst_volume_info *info, void *arg)
 {
@@ -258,38 +257,6 @@ int volume_stop(struct context *ctx)
 	if (stands_by)
 		usleep(NOTICE_MS * 1000);
 	return ctx->json ? print_json(json_pack("{s:s}", "stopped", ctx->args[0])) : 0;
-}
-
-static int copy_unplaced(const struct dst_volume_info *info, void *bytes)
-{
-	*(uint64_t *)bytes = info->lost_unplaced;
-	return 0;
-}
-
-static int check_placed(void *arg)
-{
-	const struct context *ctx = arg;
-	uint64_t unplaced = 0;
-
-	if (dst_volume__for_each(ctx->dst, ctx->args[0], copy_unplaced, &unplaced))
-		return -refused(ctx);
-	return !unplaced;
-}
-
-int volume_clear(struct context *ctx)
-{
-	int placed = option(ctx, "force") ? 1 :
-		     wait_until(ctx, now_ms() + PLACE_MS, check_placed, ctx);
-
-	if (placed < 0)
-		return EXIT_REFUSED;
-	if (!placed)
-		return refuse("volume %s: %s: see 'dstctl status %s'", ctx->args[0],
-			      "some lost extents have no node yet, so writes to them would wait. First replace the nodes that were given up",
-			      ctx->args[0]);
-	if (dst_volume__clear(ctx->dst, ctx->args[0]))
-		return refused(ctx);
-	return ctx->json ? print_json(json_pack("{s:s}", "cleared", ctx->args[0])) : 0;
 }
 
 static int copy_json(const struct dst_volume_info *info, void *json)

@@ -138,7 +138,7 @@ static int check_not_revived(const struct adoption *a)
 		return 0;
 	return refuse("%s was repaired or formatted since its adoption began, and holds %s. %s. %s",
 		      a->path, found.type,
-		      "To keep that, run 'dstctl node wipe --discard', and adopt it anew",
+		      "To keep that, run 'dstctl node wipe --accept-data-loss', and adopt it anew",
 		      "--force brings its old start back, which DESTROYS later changes");
 }
 

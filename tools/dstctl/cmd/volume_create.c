@@ -240,6 +240,17 @@ int volume_create(struct context *ctx)
 
 /* ---- assemble ---- */
 
+/* Returns true if the command names this disk as a node. */
+bool is_given(const struct context *ctx, const char *path)
+{
+	int i;
+
+	for (i = 1; i < ctx->nargs; i++)
+		if (same_device(ctx->args[i], path))
+			return true;
+	return false;
+}
+
 /* Adds the nodes of the command line or else the own exports, then those that the scan found. */
 static int add_nodes(const struct context *ctx, const char *name, struct dst_volume_spec *spec,
 		     const struct scan *scan)
@@ -266,50 +277,36 @@ static int add_nodes(const struct context *ctx, const char *name, struct dst_vol
 	return 0;
 }
 
-/*
- * Prints why the volume was not assembled, and which option may help. Only the administrator can
- * decide to use it, because another machine may use the nodes that are busy or missing.
- */
+/* Only the administrator can decide to fence another machine. Returns an exit status. */
+int refuse_other_writer(const struct context *ctx)
+{
+	if (option(ctx, "takeover"))
+		return refused(ctx);
+	return refuse_with(EBUSY, "%s. If it has failover, 'dstctl volume attach' joins it. %s",
+			   dst_handle__error(ctx->dst),
+			   "--takeover fences the other machine: all its requests then fail");
+}
+
 static int not_assembled(const struct context *ctx, int err)
 {
 	const char *advice = err == -ENODATA ? auto_snapshot_advice(ctx->args[0]) : NULL;
 	const char *why = textf("%s", dst_handle__error(ctx->dst));
-	char own[MESSAGE_SIZE];
 
 	/* A program asks, and must not pass a risk on to its users. */
 	if (option(ctx, "if-silent"))
 		return refuse_with(-err, "%s", why);
-	if (err == -EAGAIN && !option(ctx, "degraded"))
-		return refuse_with(-err, "%s. If no other machine uses the missing nodes, %s%s",
-				   why,
-				   "--degraded starts from the nodes that you name. Writes that only the others have are lost",
-				   own_exports_text(ctx, ctx->args[0], own));
 	if (advice)
 		return refuse_with(-err, "%s. If that is lost for good, %s", why, advice);
-	if (err == -ESTALE)
-		return refuse_with(-err, "%s. If the newer copies are lost for good, %s", why,
-				   "assemble that node alone with --degraded. All later writes are lost then");
-	if (err == -ENODATA && !option(ctx, "rescue"))
-		return refuse_with(-err, "%s. If that is lost for good, %s %s", why,
-				   "repeat the command with --rescue --dry-run, and all nodes that are left.",
-				   "It says how much data is old or lost");
-	if (err == -EHOSTDOWN && option(ctx, "rescue"))
-		return refuse_with(-err, "%s. Repair that node. To give it up, do not name it",
-				   why);
-	if (err == -EEXIST && option(ctx, "rescue"))
-		return refuse_with(-err, "%s. To rescue a volume that runs, name no nodes", why);
-	if (err != -EBUSY || option(ctx, "takeover"))
-		return refuse_with(-err, "%s", why);
-	return refuse_with(-err, "%s. If it has failover, 'dstctl volume attach' joins it. %s", why,
-			   "--takeover fences the other machine: all its requests then fail");
+	if (err == -EAGAIN || err == -ENODATA)
+		return refuse_with(-err, "%s. If nodes are lost for good, 'dstctl volume recover %s' %s",
+				   why, ctx->args[0], "says what a start without them costs");
+	return err == -EBUSY ? refuse_other_writer(ctx) : refuse_with(-err, "%s", why);
 }
 
 static int assemble_spec(struct context *ctx, const char *name, const struct dst_volume_spec *spec)
 {
-	DST_OPTS(dst_toll, toll);
-	DST_OPTS(dst_volume_assemble_opts, how, .degraded = option(ctx, "degraded"),
-		 .takeover = option(ctx, "takeover"), .rescue = option(ctx, "rescue"),
-		 .dry_run = option(ctx, "rescue") || option(ctx, "dry-run"), .toll = &toll);
+	DST_OPTS(dst_volume_assemble_opts, how, .takeover = option(ctx, "takeover"),
+		 .dry_run = option(ctx, "dry-run"));
 	uint64_t silence = 0;
 	int err;
 
@@ -317,26 +314,18 @@ static int assemble_spec(struct context *ctx, const char *name, const struct dst
 		return EXIT_USAGE;
 	how.if_silent_ms = (uint32_t)silence * 1000;
 	err = dst_volume__assemble(ctx->dst, spec, &how);
-	if (!err && how.rescue)
-		warn_of_other_disks(ctx);
-	if (!err && how.rescue && !option(ctx, "dry-run")) {
-		announce_toll(ctx, &toll);
-		how.dry_run = false;
-		err = dst_volume__assemble(ctx->dst, spec, &how);
-	}
 	if (err)
 		return not_assembled(ctx, err);
 	if (*dst_handle__warning(ctx->dst))
 		warn("warning: %s", dst_handle__warning(ctx->dst));
-	if (!how.rescue && how.dry_run)
+	if (how.dry_run)
 		return ctx->json ? print_json(json_pack("{s:s}", "silent", name)) :
 				   printf("%s: enough nodes are silent\n", name) < 0;
-	if (!how.rescue)
-		return report_started(ctx, name);
-	return !how.dry_run && wait_for_link(name) ? EXIT_REFUSED : report_toll(ctx, &toll);
+	return report_started(ctx, name);
 }
 
-static int assemble(struct context *ctx, const char *name, const struct scan *scan)
+static int start_from(struct context *ctx, const char *name, const struct scan *scan,
+		      start_fn *start)
 {
 	DST_OPTS(dst_volume_opts, opts);
 	struct dst_volume_spec *spec;
@@ -346,35 +335,19 @@ static int assemble(struct context *ctx, const char *name, const struct scan *sc
 		return EXIT_USAGE;
 	if (dst_volume_spec__new(ctx->dst, name, NULL, &opts, &spec))
 		return refused(ctx);
-	status = add_nodes(ctx, name, spec, scan);
-	if (!status && (option(ctx, "degraded") || option(ctx, "rescue")) &&
-	    !option(ctx, "dry-run"))
-		status = forget_current_disks(name);
-	if (!status)
-		status = assemble_spec(ctx, name, spec);
+	status = add_nodes(ctx, name, spec, scan) ?: start(ctx, name, spec);
 	dst_volume_spec__free(spec);
 	return status;
 }
 
-int volume_assemble(struct context *ctx)
+/* Calls @start with the nodes that the command names, or else with those of this machine. */
+int with_given_nodes(struct context *ctx, start_fn *start)
 {
 	const char *name = ctx->args[0];
-	bool scans = option(ctx, "scan") || ctx->nargs < 2;
 	struct scan scan = { 0 };
 	int status = 0;
 
-	if (option(ctx, "dry-run") && !option(ctx, "rescue") && !option(ctx, "if-silent"))
-		return usage_error(ctx, "--dry-run needs --rescue or --if-silent");
-	if (option(ctx, "if-silent") &&
-	    (option(ctx, "takeover") || option(ctx, "degraded") || option(ctx, "rescue")))
-		return usage_error(ctx, "--if-silent excludes --takeover, --degraded and --rescue");
-	if (option(ctx, "rescue") && option(ctx, "scan"))
-		return usage_error(ctx, "--rescue does not scan. Name the disks");
-	if (option(ctx, "rescue") && ctx->nargs < 2)
-		return rescue_running(ctx);
-	if (option(ctx, "degraded") && ctx->nargs < 2 && !option(ctx, "scan"))
-		return usage_error(ctx, "--degraded uses only the nodes that you name. Name them");
-	if (scans)
+	if (option(ctx, "scan") || ctx->nargs < 2)
 		status = scan_for(name, &scan);
 	if (!status && !scan.nr && strlen(name) > DST_VOLUME_NAME_MAX && ctx->nargs < 2)
 		status = refuse("no unused disk of this machine is a node of volume %s", name);
@@ -382,7 +355,16 @@ int volume_assemble(struct context *ctx)
 	if (!status && scan.nr && strlen(name) > DST_VOLUME_NAME_MAX)
 		name = newest_super(&scan)->name;
 	if (!status)
-		status = assemble(ctx, name, &scan);
+		status = start_from(ctx, name, &scan, start);
 	scan_free(&scan);
 	return status;
+}
+
+int volume_assemble(struct context *ctx)
+{
+	if (option(ctx, "dry-run") && !option(ctx, "if-silent"))
+		return usage_error(ctx, "--dry-run needs --if-silent");
+	if (option(ctx, "if-silent") && option(ctx, "takeover"))
+		return usage_error(ctx, "--if-silent excludes --takeover");
+	return with_given_nodes(ctx, assemble_spec);
 }

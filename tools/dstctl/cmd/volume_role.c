@@ -236,7 +236,7 @@ static bool is_on_side(const json_t *node, const json_t *other)
 /* Starts the volume from the nodes that are not on the side of @loser. Returns 0 or an errno. */
 static int start_other_side(const struct context *ctx, const json_t *nodes, const json_t *loser)
 {
-	DST_OPTS(dst_volume_assemble_opts, how, .degraded = true);
+	DST_OPTS(dst_volume_assemble_opts, how, .force_quorum = true);
 	struct dst_volume_spec *spec;
 	const json_t *node;
 	size_t i;
@@ -280,7 +280,7 @@ int resolve_on_standby(const struct context *ctx, uint32_t number, bool *done)
 		!json_flag(role.volume, "has_primary") && json_find(nodes, "state", "rejected");
 	if (*done && json_find(nodes, "state", "reconnecting"))
 		status = refuse("the side of a node that can't be reached is not known. %s",
-				"Name the nodes that count to 'dstctl volume assemble --degraded'");
+				"Name the nodes that count to 'dstctl volume recover'");
 	else if (*done && start_other_side(ctx, nodes, loser))
 		status = refused(ctx);
 	json_array_foreach(nodes, i, node)

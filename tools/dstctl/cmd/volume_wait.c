@@ -245,11 +245,12 @@ static int scrub_all(const struct context *ctx)
 int volume_scrub(struct context *ctx)
 {
 	bool repair = option(ctx, "repair"), end = option(ctx, "stop");
+	bool chooses = option(ctx, "source") || option(ctx, "wrong");
 	struct scrub scrub = { .ctx = ctx };
 	uint64_t source = 0, wrong = 0;
 
 	DST_OPTS(dst_volume_scrub_opts, opts, .repair = repair, .end = end,
-		 .accept = option(ctx, "accept"));
+		 .accept = option(ctx, "accept-data-loss") && !chooses);
 	if (!option_number(ctx, "source", 0, 255, &source) ||
 	    !option_number(ctx, "wrong", 0, 255, &wrong))
 		return EXIT_USAGE;
@@ -257,6 +258,9 @@ int volume_scrub(struct context *ctx)
 		return usage_error(ctx, "--source needs --repair");
 	if (option(ctx, "wrong") && !repair)
 		return usage_error(ctx, "--wrong needs --repair");
+	if (chooses && !option(ctx, "accept-data-loss"))
+		return usage_error(ctx, "missing option --accept-data-loss: %s",
+				   "THE VERSION THAT YOU DO NOT CHOOSE IS OVERWRITTEN");
 	if (!ctx->nargs == !option(ctx, "all"))
 		return usage_error(ctx, "give either VOL or --all");
 	if (!ctx->nargs && (end || repair || opts.accept || option(ctx, "wait")))

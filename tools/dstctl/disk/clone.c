@@ -282,7 +282,7 @@ static int rewrite(struct cloning *c, int fd)
 	if (!uuid_compare(c->uuid, c->old.volume))
 		return refuse("--uuid: volume %s has this uuid. Give a new one", c->old.name);
 	side = disk_read_map(c->path, &c->old, &c->map);
-	if (side < 0 || !disk_read_own_losses(c->path, &c->old))
+	if (side < 0)
 		return refuse("can't clone '%s': its metadata is damaged", c->path);
 	if (choose_nodes(c) || check_is_snapshot(c))
 		return EXIT_REFUSED;

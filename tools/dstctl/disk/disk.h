@@ -58,9 +58,6 @@ const char *lineage_text(const struct dstb_super *super, char buf[static LINEAGE
 const char *disk_why_no_instant(const struct dstb_super *super);
 const char *disk_why_not_whole(const char *path, const struct dstb_super *super);
 bool disk_is_async(const struct dstb_super *super);
-bool disk_read_own_losses(const char *path, struct dstb_super *super);
-bool disk_limit_map(const char *path, const struct dstb_super *super, bool has_losses,
-		    struct dstb_map *map);
 
 /* write.c */
 int disk_open_unused(const char *path);

@@ -353,7 +353,7 @@ int check_not_half_adopted(const char *path)
 		return 0;
 	return refuse("the adoption of %s was interrupted. %s. %s", path,
 		      "Repeat 'dstctl volume adopt' to get its data",
-		      "'dstctl node wipe --discard' DESTROYS that");
+		      "'dstctl node wipe --accept-data-loss' DESTROYS that");
 }
 
 /* Reports a disk that is DSTB_DISK_NEWER. Returns an exit status. */

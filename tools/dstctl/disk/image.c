@@ -37,8 +37,7 @@ const char *image_read(struct image *image, const char *path)
 	image->map.entries = NULL;
 	if (state == DSTB_DISK_NEWER)
 		return "it needs a newer DST";
-	if (state != DSTB_DISK_VALID || disk_read_map(path, &image->super, &image->map) < 0 ||
-	    !disk_read_own_losses(path, &image->super))
+	if (state != DSTB_DISK_VALID || disk_read_map(path, &image->super, &image->map) < 0)
 		return "its metadata can't be read";
 	if (dstb_has_parity(geo))
 		return "with parity, no disk can be read alone. Use 'dstctl volume clone'";

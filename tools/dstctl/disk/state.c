@@ -2,13 +2,10 @@
 /*
  * What a disk, or an atomic snapshot of it, says about its own data.
  */
-#include <stdalign.h>
 #include <stdlib.h>
 
 #include "disk/disk.h"
 #include "recovery/election.h"
-
-#define LOSS_SECTORS	(DST_DISK_INVENTORY_LOST * 8U)
 
 /* Returns "quiesced", "whole", "inconsistent" or "witness". */
 const char *disk_state(const struct dstb_super *super)
@@ -84,102 +81,4 @@ bool disk_is_async(const struct dstb_super *super)
 	return !strcmp(super->policy, "sites") &&
 	       !dstb_record_is_witness(&super->label.record, super->index) &&
 	       super->nodes[super->index].zone != home_zone(super);
-}
-
-/* Returns false if the list is full. */
-static bool add_loss(struct dstb_super *super, u64 first, u64 sectors)
-{
-	struct dstb_super_lost *at = super->lost, *end = at + super->nr_lost;
-
-	if (!sectors || first % DST_DISK_LOST_SECTORS || first >= dstb_address_end(&super->geo))
-		return true;
-	while (at < end && at->first != first)
-		at++;
-	if (at < end)
-		sectors |= at->sectors;
-	else if (super->nr_lost++ == dstb_disk_max_lost(super->label.record.nr))
-		return false;
-	*at = (struct dstb_super_lost) { .first = first, .sectors = sectors };
-	return true;
-}
-
-/**
- * struct reader - reads the sectors of an inventory in their order
- * @block:	the one that has the next sector
- * @path:	the disk
- * @geo:	of its volume
- * @readable:	@block could be read
- */
-struct reader {
-	alignas(4096) struct dst_disk_bits block[8];
-	const char *path;
-	const struct dstb_geometry *geo;
-	bool readable;
-};
-
-/* Decodes sector @nr of the inventory. Returns it, or NULL if it is damaged. */
-static const struct dst_disk_bits *read_sector(struct reader *reader, u32 nr, u64 *words)
-{
-	u32 sector = dstb_geometry_inventory_sector(reader->geo) + nr;
-
-	if (!(nr % 8))
-		reader->readable = disk_read(reader->path, reader->block, sizeof(reader->block),
-					     sector * 512L);
-	if (!reader->readable ||
-	    !dstb_disk_bits_decode(&reader->block[nr % 8], sector - DST_DISK_BITMAP_SECTOR, words))
-		return NULL;
-	return &reader->block[nr % 8];
-}
-
-/*
- * An outdated disk stores records that no longer list a lost sector, without having its new data.
- * This adds such sectors to @super, from the inventory. Returns false if it can't.
- */
-bool disk_read_own_losses(const char *path, struct dstb_super *super)
-{
-	struct reader reader = { .path = path, .geo = &super->geo };
-	u64 words[DST_DISK_BITS_WORDS];
-	u32 i, k;
-
-	for (i = 0; super->inventory && i < LOSS_SECTORS; i++) {
-		if (!read_sector(&reader, i, words))
-			return false;
-		for (k = 0; k < DST_DISK_BITS_WORDS; k += 2)
-			if (!add_loss(super, words[k], words[k + 1]))
-				return false;
-		if (!words[DST_DISK_BITS_WORDS - 1])
-			break;
-	}
-	return true;
-}
-
-/*
- * A disk in a resync has the latest map long before its data. This makes the pieces unwritten in
- * its own @map that the inventory does not list. Without @has_losses, those of extents with lost
- * sectors go, too. Returns false if the inventory is damaged, or once was.
- */
-bool disk_limit_map(const char *path, const struct dstb_super *super, bool has_losses,
-		    struct dstb_map *map)
-{
-	struct reader reader = { .path = path, .geo = &super->geo };
-	u64 words[DST_DISK_BITS_WORDS] = { 0 }, unknown = 0;
-	u32 per_sector = 2 * DST_DISK_BITS_WORDS, extent, at;
-	const struct dst_disk_bits *sector;
-	struct dstb_extent entry;
-	bool intact = true;
-
-	if (!super->inventory && !super->nodes[super->index].blank)
-		return true;
-	for (extent = 0; extent < map->geo.nr_extents; extent++) {
-		at = extent % per_sector;
-		if (!at && super->inventory) {
-			sector = read_sector(&reader, LOSS_SECTORS + extent / per_sector, words);
-			unknown = sector ? dstb_inventory_unknown(sector, has_losses) : ~0ULL;
-			intact &= !unknown;
-		}
-		dstb_map_get(map, extent, &entry);
-		entry.written &= unknown >> at / 2 & 1 ? 0 : (u32)(words[at / 2] >> at % 2 * 32);
-		dstb_map_set(map, extent, &entry);
-	}
-	return intact;
 }

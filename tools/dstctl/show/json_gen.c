@@ -360,3 +360,13 @@ json_t *trial_fields(const struct dst_trial_info *info)
 	json_object_set_new(json, "single_machine", number_json(info->single_machine));
 	return json;
 }
+
+json_t *range_fields(const struct dst_range_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "kind", json_string(dst_range_kind__name(info->kind)));
+	json_object_set_new(json, "sector", number_json(info->sector));
+	json_object_set_new(json, "nr_sectors", number_json(info->nr_sectors));
+	return json;
+}

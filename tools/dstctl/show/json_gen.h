@@ -18,5 +18,6 @@ json_t *op_stats_fields(const struct dst_op_stats_info *info);
 json_t *stats_fields(const struct dst_stats_info *info);
 json_t *trial_node_fields(const struct dst_trial_node_info *info);
 json_t *trial_fields(const struct dst_trial_info *info);
+json_t *range_fields(const struct dst_range_info *info);
 
 #endif /* DSTCTL_JSON_GEN_H */

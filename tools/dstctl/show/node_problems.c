@@ -139,7 +139,7 @@ static void advise_rejected(json_t *problem, const struct dst_node_info *node, b
 	} else if (node->rejection == DST_REJECTION_SPLIT_BRAIN) {
 		add_advice(problem,
 			   "You can overwrite it. WRITES THAT ONLY THIS NODE HAS ARE LOST");
-		add_command(problem, "dstctl node resolve %s %u --discard", node->volume,
+		add_command(problem, "dstctl node resolve %s %u --accept-data-loss", node->volume,
 			    node->index);
 	} else if (node->rejection == DST_REJECTION_NOT_BLANK) {
 		add_advice(problem,
@@ -225,7 +225,7 @@ static bool advise_irreplaceable(json_t *problem, const struct dst_volume_info *
 	add_advice(problem, "It may have data that no working node has, so keep its disk");
 	if (volume->least_copies)
 		add_advice(problem,
-			   "Only if that is lost for good, replace or remove it with --discard");
+			   "Only if that is lost for good, replace or remove it with --accept-data-loss");
 	if (node->state == DST_NODE_STATE_FAILED || node->state == DST_NODE_STATE_SUSPENDED)
 		advise_resume(problem, node);
 	return true;

@@ -11,7 +11,7 @@
 
 #include "show/show.h"
 
-#define SECTOR_LIST "/sys/kernel/debug/dst/volumes"
+#define SECTOR_LIST "'dstctl map'"
 
 /* Appends a problem to an array, and returns it. */
 json_t *add_problem(json_t *problems, const char *code, const char *format, ...)
@@ -106,11 +106,34 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 	}
 }
 
+/* Returns true if a recovery could use the disk of a node, although it may not be in sync. */
+static bool is_left(const json_t *node)
+{
+	if (json_is(node, "state", "outdated"))
+		return !json_flag(node, "abandoned") && *json_text(node, "where") &&
+		       (json_flag(node, "local") ? !json_flag(node, "heir") :
+						   json_number(node, "connections"));
+	return node_works(node) || json_is(node, "state", "syncing") ||
+	       json_is(node, "state", "trailing") || json_is(node, "state", "suspended");
+}
+
 static void advise_dry_run(json_t *problem, const json_t *volume)
 {
-	add_advice(problem, "If they are lost for good, see what it costs to give them up");
-	add_command(problem, "dstctl volume assemble %s --rescue --dry-run",
-		    json_text(volume, "name"));
+	const char *name = json_text(volume, "name"), *where;
+	char places[MESSAGE_SIZE] = "";
+	const json_t *node;
+	size_t len = 0, i;
+
+	json_array_foreach(json_object_get(volume, "nodes"), i, node) {
+		where = json_text(node, "where");
+		if (is_left(node) && len < sizeof(places))
+			len += (size_t)snprintf(places + len, sizeof(places) - len, " %s%s%s",
+						shell_quote(where), where, shell_quote(where));
+	}
+	add_advice(problem, "If disks are lost for good, stop the volume. ITS USERS GET ERRORS");
+	add_advice(problem, "Then see what it costs to start it without them");
+	add_command(problem, "dstctl volume stop %s --force", name);
+	add_command(problem, "dstctl volume recover %s%s", name, len < sizeof(places) ? places : "");
 }
 
 /* Adds the way out to the problem "no-quorum" of a volume, if its "nodes" have some data. */
@@ -119,37 +142,20 @@ void advise_no_quorum(json_t *volume)
 	json_t *problems = json_object_get(volume, "problems");
 	json_t *problem = json_find(problems, "code", "no-quorum");
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
-	const char *name = json_text(volume, "name"), *where;
-	char places[MESSAGE_SIZE] = "";
-	size_t len = 0, i;
 	uint64_t held = 0;
-	bool whole;
+	size_t i;
 
 	/* If the survivor of a pair can't store a record, only the operator can go on. */
 	for (i = 0; !problem && (node = json_array_get(nodes, i)); i++)
 		if (json_flag(node, "failing"))
 			problem = json_find(problems, "code", "no-commit");
-	for (i = 0; problem && len < sizeof(places) && (node = json_array_get(nodes, i)); i++) {
-		where = json_text(node, "where");
-		if (!node_works(node) || json_flag(node, "witness"))
-			continue;
-		held += json_number(node, "used");
-		len += (size_t)snprintf(places + len, sizeof(places) - len, " %s%s%s",
-					shell_quote(where), where, shell_quote(where));
-	}
-	whole = held >= json_number(volume, "size") && !json_number(volume, "unavailable") &&
-		(!has_parity(volume) || working_copies(volume) > 0);
+	for (i = 0; problem && (node = json_array_get(nodes, i)); i++)
+		held += node_works(node) ? json_number(node, "used") : 0;
 	if (problem && has_parity(volume) && json_is(problem, "code", "no-commit"))
 		add_advice(problem,
 			   "If that disk can still be read, stop the volume, copy the disk, and assemble with the copy");
-	if (held && !whole)
+	if (held)
 		advise_dry_run(problem, volume);
-	if (!whole || !len || len >= sizeof(places))
-		return;
-	add_advice(problem, "If the other nodes are lost for good, start the volume without them");
-	add_advice(problem, "NO OTHER MACHINE MAY USE IT. Its users get errors, so mount it again");
-	add_command(problem, "dstctl volume stop %s --force", name);
-	add_command(problem, "dstctl volume assemble %s%s --degraded", name, places);
 }
 
 /* Adds the last resort to a mirror whose only copy in sync has a disk that fails or hangs. */
@@ -172,7 +178,7 @@ void advise_rescue(json_t *volume)
 	}
 	if (broken != 1 || !other || has_parity(volume))
 		return;
-	/* A node that is replaced now could not be rescued any more. */
+	/* A node that is replaced now could not be used by a recovery any more. */
 	for (i = 0; (problem = json_array_get(json_object_get(volume, "problems"), i)); i++)
 		if (json_is(problem, "code", "node-outdated"))
 			json_array_clear(json_object_get(problem, "commands"));
@@ -180,9 +186,7 @@ void advise_rescue(json_t *volume)
 			      "the only copy in sync does not work. Repair its disk if you can");
 	add_advice(problem, "The last resort is another copy. ITS DATA IS OLD");
 	add_advice(problem, "Bring all other nodes back, so that DST can take the best one");
-	add_advice(problem, "Then see what that costs");
-	add_command(problem, "dstctl volume assemble %s --rescue --dry-run",
-		    json_text(volume, "name"));
+	advise_dry_run(problem, volume);
 }
 
 /* Returns true if a node that holds data does not work, and was not given up for good. */
@@ -255,9 +259,11 @@ static void add_journal_problem(json_t *volume)
 		return;
 	problem = add_problem(problems, "journal-stalled", "%s", why);
 	add_advice(problem, "DST keeps trying. Repair the nodes that fail or are missing");
-	if (!json_find(problems, "code", "node-full") &&
-	    !json_find(problems, "code", "no-copy-in-sync"))
-		advise_dry_run(problem, volume);
+	if (json_find(problems, "code", "node-full") ||
+	    json_find(problems, "code", "no-copy-in-sync"))
+		return;
+	advise_dry_run(problem, volume);
+	add_advice(problem, "If only the journal can't be read, add --without-journal");
 }
 
 /* A write would end the chance to get the data back. */
@@ -292,7 +298,7 @@ static void add_kept_problem(json_t *volume, const json_t *node)
 	add_advice(problem, json_number(volume, "differing") ?
 			    "It leaves after a repair of the differences" :
 			    "It leaves when they are repaired or written");
-	add_advice(problem, "'dstctl node remove' with --discard gives that version up");
+	add_advice(problem, "'dstctl node remove' with --accept-data-loss gives that version up");
 	json_object_set(problem, "node", json_object_get(node, "index"));
 }
 
@@ -344,7 +350,7 @@ static void add_lost_extents(json_t *problems, const struct dst_volume_info *vol
 	if (volume->lost_unplaced)
 		return;
 	add_advice(problem, "Then confirm the loss. AFTER THAT THEY READ AS ZEROES");
-	add_command(problem, "dstctl volume clear %s", volume->name);
+	add_command(problem, "dstctl volume clear %s --accept-data-loss", volume->name);
 }
 
 static void add_lost_sectors(json_t *problems, const struct dst_volume_info *volume)
@@ -368,9 +374,9 @@ static void add_lost_sectors(json_t *problems, const struct dst_volume_info *vol
 			   "That list is full, so resyncs and moves wait at further bad sectors until you write these");
 	if (volume->data_shards && volume->least_copies < volume->copies - volume->data_shards + 1)
 		add_advice(problem, "While a node is missing, a write to them may fail");
-	add_advice(problem, "Reads of them fail. Restore the files that use them, or write zeroes");
-	add_command(problem, "blkdiscard --zeroout --force --offset %ju --length %ju /dev/dst/%s",
-		    (uintmax_t)volume->lost_offset, (uintmax_t)volume->lost_length, volume->name);
+	add_advice(problem, "Reads of them fail. Restore the files that use them");
+	add_advice(problem, "Or unmount the volume, and give them up. THEY READ AS ZEROES THEN");
+	add_command(problem, "dstctl volume clear %s --sectors --accept-data-loss", volume->name);
 }
 
 /* A standby and a raw volume only pass requests on, so they know neither the cause nor its end. */
@@ -428,7 +434,7 @@ static void advise_parity_repair(json_t *problem, const struct dst_volume_info *
 		add_advice(problem, "NO REPAIR CAN MEND THAT");
 		add_advice(problem, SUSPECT_ADVICE);
 		add_advice(problem, "Only then end this warning");
-		add_command(problem, "dstctl volume scrub %s --accept", volume->name);
+		add_command(problem, "dstctl volume scrub %s --accept-data-loss", volume->name);
 		return;
 	}
 	if (volume->copies - volume->data_shards > 1) {
@@ -441,7 +447,8 @@ static void advise_parity_repair(json_t *problem, const struct dst_volume_info *
 	add_advice(problem, "One parity can't tell which shard is wrong");
 	add_advice(problem, "Restore the sectors that " SECTOR_LIST " lists, and scrub again");
 	add_advice(problem, "Or name the bad disk, if you know it. ANY OTHER ONE GETS WRONG DATA");
-	add_command(problem, "dstctl volume scrub %s --repair --wrong NUMBER", volume->name);
+	add_command(problem, "dstctl volume scrub %s --repair --wrong NUMBER --accept-data-loss",
+		    volume->name);
 }
 
 static void add_differences(json_t *problems, const struct dst_volume_info *volume)
@@ -472,7 +479,8 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 			   "Without a majority, read the sectors that " SECTOR_LIST " lists");
 	}
 	add_advice(problem, "Then name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
-	add_command(problem, "dstctl volume scrub %s --repair --source NUMBER", volume->name);
+	add_command(problem, "dstctl volume scrub %s --repair --source NUMBER --accept-data-loss",
+		    volume->name);
 	if (!volume->unlisted)
 		return;
 	problem = add_problem(problems, "too-many-differences",
@@ -480,7 +488,7 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 			      size_text(volume->unlisted, size));
 	add_advice(problem, "If that is the right one, first name the syncing node");
 	add_advice(problem, "Then restore the sectors that wait, from a backup or from its disk");
-	add_command(problem, "grep waits: " SECTOR_LIST);
+	add_command(problem, "dstctl map %s", volume->name);
 }
 
 /* Appends the problems of a volume to an array, except those of its nodes. */
@@ -495,7 +503,7 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 				      "writes that were not flushed may be gone with a cache");
 		add_advice(problem, "All flushes fail. Stop its users, and confirm the loss");
 		add_advice(problem, "Then check the file system or the database on it");
-		add_command(problem, "dstctl volume clear %s", volume->name);
+		add_command(problem, "dstctl volume clear %s --accept-data-loss", volume->name);
 	}
 	if (volume->held)
 		add_problem(problems, "requests-wait", "%u %s", volume->held,

@@ -104,7 +104,7 @@ void add_standby_problems(json_t *volume)
 	if (!json_flag(volume, "has_primary") && *why && !json_flag(volume, "client"))
 		add_problem(problems, "no-primary", "no primary is known here. %s. %s",
 			    "One may run where this machine can't reach it",
-			    "If the other machines are lost for good, 'dstctl volume assemble' says how to go on");
+			    "If the other machines are lost for good, 'dstctl volume recover' says what it costs to go on");
 	else if (!json_flag(volume, "has_primary"))
 		add_problem(problems, "no-primary", "no primary is known here. %s",
 			    "A standby takes over when the failover time has passed");

@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl volume recover: starts a volume without its absent nodes, and says first what that costs.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/cmd.h"
+#include "cmd/config.h"
+#include "disk/disk.h"
+#include "pool/words.h"
+
+static json_t *absent_nodes(const struct dst_toll *toll)
+{
+	json_t *nodes = json_array();
+	unsigned int i;
+
+	for (i = 0; i < 8 * sizeof(toll->absent); i++)
+		if (toll->absent[i / 8] >> i % 8 & 1)
+			json_array_append_new(nodes, json_integer(i));
+	return nodes;
+}
+
+static void print_absent(const struct context *ctx, const struct dst_toll *toll)
+{
+	json_t *nodes = kept(absent_nodes(toll));
+	size_t i;
+
+	if (!json_array_size(nodes)) {
+		puts("No node with data is absent");
+		return;
+	}
+	fputs(toll->abandons ? "Nodes to give up for good:" : "Absent nodes:", stdout);
+	for (i = 0; i < json_array_size(nodes); i++)
+		printf("%s %d", i ? "," : "", (int)json_integer_value(json_array_get(nodes, i)));
+	puts(ctx->nargs > 1 ? " (only the nodes that you have named were asked)" : "");
+	if (!toll->abandons)
+		puts("They rejoin by themselves, unless they have writes of their own");
+}
+
+static void print_cost(const struct context *ctx, const struct dst_toll *toll)
+{
+	char size[32];
+
+	print_absent(ctx, toll);
+	if (toll->old)
+		printf("Old: up to %s go back to a stale copy, and may lack writes\n",
+		       size_text(toll->old, size));
+	if (toll->mixed)
+		printf("Mixed: up to %s of these are from an unfinished resync. %s\n",
+		       size_text(toll->mixed, size),
+		       "They may mix old data, new data and former contents of the disk");
+	if (toll->lost)
+		printf("Lost: up to %s have no copy left\n", size_text(toll->lost, size));
+	if (!toll->old && !toll->lost)
+		puts(toll->no_quorum ? "No data is old or lost, as far as these nodes know" :
+				       "No data is old or lost");
+	if (!toll->no_quorum)
+		return;
+	puts("No quorum: if the absent nodes went on without these, ALL WRITES SINCE THEN ARE LOST");
+	puts("THE OLD PRIMARY MUST BE OFF. Otherwise two machines write, and their data differs");
+}
+
+static int print_cost_json(const char *name, const struct dst_toll *toll, bool dry_run)
+{
+	return print_json(json_pack("{s:s, s:o, s:o, s:b, s:o, s:o, s:o, s:b, s:b}", "volume", name,
+				    "device", json_sprintf("/dev/dst/%s", name), "absent",
+				    absent_nodes(toll), "abandons", toll->abandons, "old",
+				    number_json(toll->old), "mixed", number_json(toll->mixed),
+				    "lost", number_json(toll->lost), "no_quorum", toll->no_quorum,
+				    "dry_run", dry_run));
+}
+
+static int report_dry_run(const struct context *ctx, const char *name, const struct dst_toll *toll)
+{
+	if (ctx->json)
+		return print_cost_json(name, toll, true);
+	print_cost(ctx, toll);
+	if (toll->old || toll->lost)
+		puts("The disks may have more. 'dstctl node salvage DEV... FILE' copies it, but only before the recovery");
+	printf("Nothing was changed. To go on, add --accept-data-loss%s\n",
+	       toll->no_quorum ? " --force-quorum" : "");
+	return 0;
+}
+
+static int report_recovered(const struct context *ctx, const char *name,
+			    const struct dst_toll *toll)
+{
+	if (wait_for_link(name))
+		return EXIT_REFUSED;
+	if (ctx->json)
+		return print_cost_json(name, toll, false);
+	print_cost(ctx, toll);
+	printf("/dev/dst/%s runs. %sSee 'dstctl status %s'\n", name,
+	       toll->old || toll->lost ? "Check its contents. " : "", name);
+	return 0;
+}
+
+/* Warns of each unused disk of this machine that is a node of the volume, but was not named. */
+static void warn_of_other_disks(const struct context *ctx)
+{
+	const struct dstb_super *named = NULL;
+	const struct found *disk;
+	struct scan scan;
+	size_t i;
+
+	/* After an error, it has the disks that it has found so far. */
+	scan_all(ctx->args[0], &scan);
+	for (i = 0; i < scan.nr; i++)
+		if (is_given(ctx, scan.found[i].path) &&
+		    (!named || dstb_gen_before(named->label.record.gen,
+					       scan.found[i].super->label.record.gen)))
+			named = scan.found[i].super;
+	for (i = 0; i < scan.nr; i++) {
+		disk = &scan.found[i];
+		if (is_given(ctx, disk->path) ||
+		    (named && memcmp(named->volume, disk->super->volume, sizeof(named->volume))) ||
+		    (named && !has_node(named, disk->super->node) &&
+		     dstb_gen_before(disk->super->label.record.gen, named->label.record.gen)))
+			continue;
+		warn("warning: %s is a node of volume %s, too. To keep its data, also name it",
+		     disk->path, ctx->args[0]);
+	}
+	scan_free(&scan);
+}
+
+static int not_recovered(const struct context *ctx, int err)
+{
+	if (err == -EHOSTDOWN)
+		return refuse_with(-err, "%s. Repair that node. To give it up, do not name it",
+				   dst_handle__error(ctx->dst));
+	if (err == -EAGAIN && !option(ctx, "force-quorum"))
+		return refuse_with(-err, "%s. Make sure that the old primary is off, and add %s",
+				   dst_handle__error(ctx->dst), "--force-quorum");
+	return err == -EBUSY ? refuse_other_writer(ctx) : refused(ctx);
+}
+
+static int recover(struct context *ctx, const char *name, const struct dst_volume_spec *spec)
+{
+	DST_OPTS(dst_toll, toll);
+	DST_OPTS(dst_volume_assemble_opts, how, .force_quorum = true, .accept_data_loss = true,
+		 .takeover = option(ctx, "takeover"), .discover = ctx->nargs < 2,
+		 .without_journal = option(ctx, "without-journal"), .dry_run = true, .toll = &toll);
+	int err = dst_volume__assemble(ctx->dst, spec, &how);
+
+	if (err)
+		return not_recovered(ctx, err);
+	if (*dst_handle__warning(ctx->dst))
+		warn("warning: %s", dst_handle__warning(ctx->dst));
+	if (!option(ctx, "accept-data-loss")) {
+		if (ctx->nargs > 1)
+			warn_of_other_disks(ctx);
+		return report_dry_run(ctx, name, &toll);
+	}
+	if (toll.no_quorum && !option(ctx, "force-quorum"))
+		return refuse_with(EAGAIN, "the nodes that are left are no quorum. %s",
+				   "Make sure that the old primary is off, and add --force-quorum");
+	if (forget_current_disks(name))
+		return EXIT_REFUSED;
+	how.dry_run = false;
+	how.force_quorum = option(ctx, "force-quorum");
+	err = dst_volume__assemble(ctx->dst, spec, &how);
+	return err ? not_recovered(ctx, err) : report_recovered(ctx, name, &toll);
+}
+
+static int runs_here(const struct dst_volume_info *info, void *arg)
+{
+	(void)arg;
+	return info->state != DST_VOLUME_STATE_STANDBY;
+}
+
+int volume_recover(struct context *ctx)
+{
+	const char *name = ctx->args[0];
+
+	if (dst_volume__for_each(ctx->dst, name, runs_here, NULL) > 0)
+		return refuse_with(EEXIST, "volume %s runs. Unmount it, and run 'dstctl volume stop %s'. %s",
+				   name, name,
+				   "If that hangs, add --force, which loses the writes that wait");
+	return with_given_nodes(ctx, recover);
+}
