@@ -17,7 +17,15 @@ int dsti_error(struct dst_handle *handle, int err, const char *format, ...)
 	vsnprintf(handle->error, sizeof(handle->error), format, args);
 	va_end(args);
 	handle->err = -err;
+	handle->advice = DST_ADVICE_NONE;
 	return err;
+}
+
+/* Reports that a dump has not found a volume. */
+void dsti_not_running(struct dst_handle *handle, const char *volume)
+{
+	dsti_error(handle, -ENOENT, "no volume %s runs on this machine", volume);
+	handle->advice = DST_ADVICE_NOT_RUNNING;
 }
 
 int dsti_check_name(struct dst_handle *handle, const char *what, const char *name, size_t max)

@@ -50,6 +50,11 @@ const char *dst_handle__warning(const struct dst_handle *handle)
 	return handle->warning;
 }
 
+uint32_t dst_handle__advice(const struct dst_handle *handle)
+{
+	return handle->advice;
+}
+
 int dst_handle__errno(const struct dst_handle *handle)
 {
 	return handle->err;

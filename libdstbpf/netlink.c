@@ -63,6 +63,7 @@ static bool take_message(struct dst_handle *handle, const struct nlmsghdr *nlh)
 		return false;
 	dsti_parse(tb, DST_A_EVENT_MAX, nlh);
 	snprintf(handle->message, sizeof(handle->message), "%s", dsti_str(tb[DST_A_EVENT_REASON]));
+	handle->message_advice = dsti_u32(tb[DST_A_EVENT_ADVICE]);
 	return true;
 }
 
@@ -99,8 +100,11 @@ static int refusal(struct dst_handle *handle, int err, const struct nlmsghdr *re
 	if (*path && tb[NLMSGERR_ATTR_POLICY])
 		return dsti_error(handle, err, "%s: the kernel refuses its value (%s)", path,
 				  message);
-	if (*message)
-		return dsti_error(handle, err, "%s", message);
+	if (*message) {
+		dsti_error(handle, err, "%s", message);
+		handle->advice = *handle->message ? handle->message_advice : DST_ADVICE_NONE;
+		return err;
+	}
 	if (err == -EPERM)
 		return dsti_error(handle, err, "this needs root privileges (%s)",
 				  "CAP_NET_ADMIN and CAP_SYS_ADMIN");
@@ -221,6 +225,7 @@ static int talk(struct dst_handle *handle, struct nlmsghdr *request, struct dsti
 static int talk_anew(struct dst_handle *handle, struct nlmsghdr *request,
 		     struct dsti_answer *answer)
 {
+	uint32_t advice = handle->advice;
 	char error[sizeof(handle->error)];
 	int err;
 
@@ -228,8 +233,11 @@ static int talk_anew(struct dst_handle *handle, struct nlmsghdr *request,
 	err = dsti_find_family(handle);
 	if (err)
 		return err;
-	if (handle->family == request->nlmsg_type)
-		return dsti_error(handle, -ENOENT, "%s", error);
+	if (handle->family == request->nlmsg_type) {
+		dsti_error(handle, -ENOENT, "%s", error);
+		handle->advice = advice;
+		return -ENOENT;
+	}
 	request->nlmsg_type = handle->family;
 	return talk(handle, request, answer);
 }

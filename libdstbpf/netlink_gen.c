@@ -81,6 +81,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_NEEDS_RESUME, "needs-resume", NULL },
 	{ DST_A_NODE_PACKET_LOSS, "packet-loss", NULL },
 	{ DST_A_NODE_SLOW_SECTORS, "slow-sectors", NULL },
+	{ DST_A_NODE_ADVICE, "advice", NULL },
 	{ 0 },
 };
 
@@ -211,6 +212,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_JOURNAL_TROUBLE, "journal-trouble", NULL },
 	{ DST_A_VOLUME_ACCEPT, "accept", NULL },
 	{ DST_A_VOLUME_IF_SILENT_MS, "if-silent-ms", NULL },
+	{ DST_A_VOLUME_ADVICE, "advice", NULL },
 	{ DST_A_VOLUME_CLIENT, "client", NULL },
 	{ DST_A_VOLUME_COMPATIBLE, "compatible", NULL },
 	{ DST_A_VOLUME_FORMAT, "format", NULL },
@@ -553,6 +555,123 @@ const char *dst_range_kind__name(uint32_t value)
 		return "waits";
 	case DST_RANGE_KIND_SUSPECT:
 		return "suspect";
+	}
+	return "unknown";
+}
+
+const char *dst_advice__name(uint32_t value)
+{
+	switch (value) {
+	case DST_ADVICE_NONE:
+		return "none";
+	case DST_ADVICE_BARS_USER:
+		return "bars-user";
+	case DST_ADVICE_CATCH_UP:
+		return "catch-up";
+	case DST_ADVICE_COMPARING:
+		return "comparing";
+	case DST_ADVICE_DEMOTE_THERE:
+		return "demote-there";
+	case DST_ADVICE_DEMOTED:
+		return "demoted";
+	case DST_ADVICE_DISK_BUSY:
+		return "disk-busy";
+	case DST_ADVICE_DISK_READ_ONLY:
+		return "disk-read-only";
+	case DST_ADVICE_EXPORT_NODE:
+		return "export-node";
+	case DST_ADVICE_FEW_VOTES:
+		return "few-votes";
+	case DST_ADVICE_FEWER_COPIES:
+		return "fewer-copies";
+	case DST_ADVICE_FORCE_DEMOTE:
+		return "force-demote";
+	case DST_ADVICE_FORCED_NODE:
+		return "forced-node";
+	case DST_ADVICE_IS_ENTRANCE:
+		return "is-entrance";
+	case DST_ADVICE_KILLED:
+		return "killed";
+	case DST_ADVICE_LAG:
+		return "lag";
+	case DST_ADVICE_LAST_COPY:
+		return "last-copy";
+	case DST_ADVICE_MAX_SIZE:
+		return "max-size";
+	case DST_ADVICE_NAME_IN_USE:
+		return "name-in-use";
+	case DST_ADVICE_NAME_WRONG:
+		return "name-wrong";
+	case DST_ADVICE_NEWER:
+		return "newer";
+	case DST_ADVICE_NO_DIGESTS:
+		return "no-digests";
+	case DST_ADVICE_NO_FAILOVER:
+		return "no-failover";
+	case DST_ADVICE_NO_FAILOVER_THERE:
+		return "no-failover-there";
+	case DST_ADVICE_NO_KEY:
+		return "no-key";
+	case DST_ADVICE_NO_MAJORITY:
+		return "no-majority";
+	case DST_ADVICE_NO_PARAMETER:
+		return "no-parameter";
+	case DST_ADVICE_NO_POLICY:
+		return "no-policy";
+	case DST_ADVICE_NO_QUORUM:
+		return "no-quorum";
+	case DST_ADVICE_NO_SUCCESSOR:
+		return "no-successor";
+	case DST_ADVICE_NO_SUCH_STANDBY:
+		return "no-such-standby";
+	case DST_ADVICE_NOT_BLANK:
+		return "not-blank";
+	case DST_ADVICE_NOT_GIVEN:
+		return "not-given";
+	case DST_ADVICE_NOT_RUNNING:
+		return "not-running";
+	case DST_ADVICE_OLD_COPY:
+		return "old-copy";
+	case DST_ADVICE_OLD_SHARDS:
+		return "old-shards";
+	case DST_ADVICE_ONLY_COPY:
+		return "only-copy";
+	case DST_ADVICE_ONLY_VERSION:
+		return "only-version";
+	case DST_ADVICE_OPEN_TO_ALL:
+		return "open-to-all";
+	case DST_ADVICE_OTHER_KEY:
+		return "other-key";
+	case DST_ADVICE_OTHER_NAMESPACE:
+		return "other-namespace";
+	case DST_ADVICE_OTHER_VOLUME:
+		return "other-volume";
+	case DST_ADVICE_PRIMARY_ENTRANCE:
+		return "primary-entrance";
+	case DST_ADVICE_RAW_READ_ONLY:
+		return "raw-read-only";
+	case DST_ADVICE_SALVAGE:
+		return "salvage";
+	case DST_ADVICE_SHRINK:
+		return "shrink";
+	case DST_ADVICE_SLOW_CONNECT:
+		return "slow-connect";
+	case DST_ADVICE_SLOW_COPY:
+		return "slow-copy";
+	case DST_ADVICE_SMALL_DISK:
+		return "small-disk";
+	case DST_ADVICE_SPLIT_BRAIN:
+		return "split-brain";
+	case DST_ADVICE_SPLIT_NODE:
+		return "split-node";
+	case DST_ADVICE_STANDBY_ENTRANCE:
+		return "standby-entrance";
+	case DST_ADVICE_STATUS:
+		return "status";
+	case DST_ADVICE_STILL_LEAVING:
+		return "still-leaving";
+	case DST_ADVICE_WHY_REJECTED:
+		return "why-rejected";
 	}
 	return "unknown";
 }
@@ -923,6 +1042,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_REMOVING:
 			info->removing = true;
 			break;
+		case DST_A_VOLUME_ADVICE:
+			info->advice = dsti_u32(attr);
+			break;
 		}
 	}
 }
@@ -1116,6 +1238,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_SLOW_SECTORS:
 			info->slow_sectors = true;
+			break;
+		case DST_A_NODE_ADVICE:
+			info->advice = dsti_u32(attr);
 			break;
 		}
 	}
@@ -1376,6 +1501,9 @@ void dsti_decode_event(struct dsti_pool *pool, struct dsti_attrs attrs, struct d
 		case DST_A_EVENT_UUID:
 			info->has_uuid = true;
 			dsti_uuid(attr, info->uuid);
+			break;
+		case DST_A_EVENT_ADVICE:
+			info->advice = dsti_u32(attr);
 			break;
 		}
 	}

@@ -308,6 +308,6 @@ int dst_node__for_each(struct dst_handle *handle, const char *volume,
 	err = dsti_get(handle, DST_CMD_NODE_GET, true, DST_A_VOLUME_NAME, volume, visit_node,
 		       &call);
 	if (err == -ENOENT && volume)
-		dsti_error(handle, err, "there is no volume %s", volume);
+		dsti_not_running(handle, volume);
 	return err;
 }

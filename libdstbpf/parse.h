@@ -19,6 +19,8 @@
  * @message:	DST_CMD_MESSAGE of the current request
  * @warning:	what the last successful request has warned of, or empty
  * @err:	errno of the last error
+ * @advice:	enum dst_advice of the last error
+ * @message_advice: the one that came with @message
  * @log:	messages of libbpf about the last policy, or NULL
  * @nl:		netlink socket, NULL until needed
  * @family:	number of the netlink family "dst"
@@ -31,6 +33,8 @@ struct dst_handle {
 	char message[256];
 	char warning[768];
 	int err;
+	uint32_t advice;
+	uint32_t message_advice;
 	char *log;
 	struct mnl_socket *nl;
 	uint16_t family;
@@ -68,6 +72,7 @@ struct dsti_rule {
 
 /* error.c: dsti_error() sets the error and returns @err */
 __printf(3, 4) int dsti_error(struct dst_handle *handle, int err, const char *format, ...);
+void dsti_not_running(struct dst_handle *handle, const char *volume);
 int dsti_check_name(struct dst_handle *handle, const char *what, const char *name, size_t max);
 
 /* addr.c */

@@ -38,6 +38,6 @@ int dst_stats__for_each(struct dst_handle *handle, const char *volume, uint32_t 
 		mnl_attr_put_u32(nlh, DST_A_STATS_COUNT_MS, count_ms);
 	err = dsti_talk_each(handle, nlh, visit_stats, &call);
 	if (err == -ENOENT && volume)
-		dsti_error(handle, err, "there is no volume %s", volume);
+		dsti_not_running(handle, volume);
 	return err;
 }

@@ -213,7 +213,8 @@ void dstb_arbiter_end_all(struct dstb_arbiter *arb, u32 status, const char *why)
 struct dstb_grant *dstb_arbiter_find_barred(const struct dstb_arbiter *arb,
 					    const struct dstb_access *access);
 void dstb_arbiter_set_access(struct dstb_arbiter *arb, const struct dstb_access *access);
-const char *dstb_check_listen(const struct dstb_addr *addr, const struct dstb_access *access);
+const char *dstb_check_listen(const struct dstb_addr *addr, const struct dstb_access *access,
+			      bool *open);
 
 /* grants.c */
 const char *dstb_role_name(u32 role);

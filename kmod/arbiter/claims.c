@@ -175,7 +175,7 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_arbite
 				   claim->volume, name);
 	if (arb->config.read_only && claim->wanted.role != DST_WIRE_READER)
 		return dstb_refuse(text, DST_WIRE_EROFS,
-				   "export '%s' is read-only [raw-read-only]", name);
+				   "export '%s' is read-only", name);
 	if (hello->hello_flags & DST_WIRE_HELLO_IF_LAST && !arb->last_writer &&
 	    claim->wanted.role != DST_WIRE_SHARED)
 		return dstb_refuse(text, DST_WIRE_ERESTARTED,

@@ -98,17 +98,14 @@ static bool is_local(const struct dstb_addr *addr)
 	return addr->ss.ss_family == AF_UNIX;
 }
 
-/* Returns NULL, or why an export with this allow-list must not listen on the valid address. */
-const char *dstb_check_listen(const struct dstb_addr *addr, const struct dstb_access *access)
+/* Returns why an export must not listen on @addr, or NULL. Sets @open if anyone could use it. */
+const char *dstb_check_listen(const struct dstb_addr *addr, const struct dstb_access *access,
+			      bool *open)
 {
-	static const char open_to_all[] = {
-		"anyone who can connect could read and write the disk [open-to-all]",
-	};
-
+	*open = false;
 	if (addr->transport == DST_TRANSPORT_TLS ||
 	    (access->tls && addr->transport != DST_TRANSPORT_TCP))
-		return "an export with TLS needs a plain TCP address to listen on [tls]";
-	if (!access->tls && !access->nr_rules && !is_local(addr))
-		return open_to_all;
-	return NULL;
+		return "an export with TLS needs a plain TCP address to listen on";
+	*open = !access->tls && !access->nr_rules && !is_local(addr);
+	return *open ? "anyone who can connect could read and write the disk" : NULL;
 }

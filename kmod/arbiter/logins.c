@@ -25,7 +25,7 @@
 #define TAKES_OVER	(DST_WIRE_HELLO_TAKEOVER | DST_WIRE_HELLO_IF_SILENT | \
 			 DST_WIRE_HELLO_STANDBY)
 
-static const char not_listed[] = "the address is not in the allow-list of the export [allow]";
+static const char not_listed[] = "the address is not in the allow-list of the export";
 
 /* Returns true if an export at the port may give @right to the address. @tls: only with TLS. */
 static bool is_expected(const struct dstb_port *port, const struct dstb_peer *peer,
@@ -109,7 +109,7 @@ u32 dstb_login_starttls(struct dstb_port *port, const struct dstb_login *login, 
 	else if (port->transport != DST_TRANSPORT_TCP ||
 		 !is_expected(port, &login->peer, DST_RIGHT_NONE, true))
 		status = dstb_refuse(text, DST_WIRE_EACCES,
-				     "the target offers no export with TLS to this address [tls]");
+				     "the target offers no export with TLS to this address");
 	else if (!tls_has_room(port, &login->peer))
 		status = dstb_refuse(text, DST_WIRE_ELIMIT,
 				     "the target has too many TLS handshakes under way: try again");
@@ -136,7 +136,7 @@ static u32 check_right(struct dstb_login *login, const struct dstb_arbiter *arb,
 				   "the export requires TLS: connect with dst+tls://");
 	if (!claim->right)
 		return dstb_refuse(text, DST_WIRE_EACCES,
-				   "%s is not in the allow-list of the export [allow]", name);
+				   "%s is not in the allow-list of the export", name);
 	if (claim->wanted.role != DST_WIRE_READER && claim->right < DST_RIGHT_WRITE)
 		return dstb_refuse(text, DST_WIRE_EACCES,
 				   "the allow-list of the export lets %s read, but not write",

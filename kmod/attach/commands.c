@@ -18,7 +18,7 @@ DEFINE_FREE(attachment, struct dstb_attachment *, dstb_attach_put(_T))
 
 static int fail_on_signal(struct dstb_errmsg *errmsg)
 {
-	return dstb_error(errmsg, -EINTR, "the command was interrupted [killed]");
+	return dstb_advise(errmsg, -EINTR, DST_ADVICE_KILLED, "the command was interrupted");
 }
 
 /* ---- beginning ---- */
@@ -390,13 +390,11 @@ static int find_successor(struct dstb_attachment *att, const char *to, bool forc
 	if (why && signal_pending(current))
 		return fail_on_signal(errmsg);
 	if (why == no_such_standby)
-		return dstb_error(errmsg, -ENOLINK,
-				  "%s [no-such-standby:%s]",
-				  why, att->client.name);
+		return dstb_advise(errmsg, -ENOLINK, DST_ADVICE_NO_SUCH_STANDBY, "%s", why);
 	if (why)
-		return dstb_error(errmsg, -ENOLINK,
-				  "no standby would take over if this machine failed: %s [no-successor:%s]%s",
-				  why, att->client.name, force ? "" : " [or-force]");
+		return dstb_advise(errmsg, -ENOLINK,
+				   force ? DST_ADVICE_NO_SUCCESSOR : DST_ADVICE_FORCE_DEMOTE,
+				   "no standby would take over if this machine failed: %s", why);
 	return 0;
 }
 
@@ -486,13 +484,13 @@ static int report_not_promoted(struct dstb_attachment *att, struct dstb_errmsg *
 	if (signal_pending(current))
 		return fail_on_signal(errmsg);
 	if (att->standby.has_primary && !att->super->shared)
-		return dstb_error(errmsg, -EBUSY,
-				  "%s is the primary [demote-there:%s]",
-				  *host ? host : "another machine", att->client.name);
+		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_DEMOTE_THERE, "%s is the primary",
+				   *host ? host : "another machine");
 	if (*att->reason)
-		return dstb_error(errmsg, -EAGAIN, "this machine can't take over: %s", att->reason);
-	return dstb_error(errmsg, -ETIMEDOUT,
-			  "the primary has not released the volume, and has not been silent for the failover time [status]");
+		return dstb_advise(errmsg, -EAGAIN, dstb_verdict_advice(att),
+				   "this machine can't take over: %s", att->reason);
+	return dstb_advise(errmsg, -ETIMEDOUT, DST_ADVICE_STATUS,
+			   "the primary has not released the volume, and has not been silent for the failover time");
 }
 
 /**

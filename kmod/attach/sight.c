@@ -238,13 +238,13 @@ static int identify(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	if (waits && (!found || !found->failover_ms))
 		return -EAGAIN;
 	if (!found && newer)
-		return dstb_error(errmsg, -ENOEXEC, "no node is available; %s [newer]", why);
+		return dstb_advise(errmsg, -ENOEXEC, DST_ADVICE_NEWER, "no node is available; %s",
+				   why);
 	if (!found)
 		return dstb_error(errmsg, -ENODEV, "no node is available; %s", why);
 	if (!found->failover_ms)
-		return dstb_error(errmsg, -EINVAL,
-				  "the volume has no failover [no-failover-there:%s]",
-				  att->client.name);
+		return dstb_advise(errmsg, -EINVAL, DST_ADVICE_NO_FAILOVER_THERE,
+				   "the volume has no failover");
 	*att->super = *found;
 	import_uuid(&att->cfg->uuid, found->volume);
 	att->client.uuid = att->cfg->uuid;

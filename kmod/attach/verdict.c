@@ -151,7 +151,9 @@ static bool is_penalized(const struct dstb_standby *standby)
 	return standby->failures && time_before(jiffies + 10 * HZ, standby->next_claim);
 }
 
-#define NO_ENTRANCE "no export of this machine has a copy, so other standbys could not reach it [standby-entrance]"
+#define NO_ENTRANCE "no export of this machine has a copy, so other standbys could not reach it"
+#define DEMOTED "it was demoted"
+#define NEEDS_NEWER "the volume needs a newer DST"
 
 /* As for dstb_locations_entrance(), the disk of a copy need not work. */
 static bool has_entrance(const struct dstb_attachment *att)
@@ -186,7 +188,7 @@ const char *dstb_verdict_abstains(struct dstb_attachment *att)
 	if (att->cfg->client)
 		return "it is attached as a client";
 	if (standby->yields_to)
-		return "it was demoted [demoted]";
+		return DEMOTED;
 	if (is_penalized(standby))
 		return "a service has failed here lately";
 	if (att->super->shared && !has_entrance(att))
@@ -360,7 +362,7 @@ bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s)
 		obstacle = obstacle ?: DST_WIRE_NOTE_CUT_OFF;
 	}
 	if (text && sees_newer_disk(att->lookout))
-		text = "the volume needs a newer DST [newer]";
+		text = NEEDS_NEWER;
 	notes = describe(att, obstacle, hearing.members, has_primary);
 	tell(att->lookout, obstacle ? 0 : DST_WIRE_F_READY, notes);
 	guard(mutex)(&att->lock);
@@ -368,6 +370,16 @@ bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s)
 	att->standby.notes = notes;
 	strscpy(att->reason, why ?: text ?: att->standby.error);
 	return !why;
+}
+
+/* Returns the next step for the reason of a standby. Needs the lock of the attachment. */
+enum dst_advice dstb_verdict_advice(const struct dstb_attachment *att)
+{
+	if (!strcmp(att->reason, NO_ENTRANCE))
+		return DST_ADVICE_STANDBY_ENTRANCE;
+	if (!strcmp(att->reason, DEMOTED))
+		return DST_ADVICE_DEMOTED;
+	return strcmp(att->reason, NEEDS_NEWER) ? DST_ADVICE_NONE : DST_ADVICE_NEWER;
 }
 
 /* ---- the primary ---- */

@@ -35,6 +35,7 @@ struct dstb_poll {
 void dstb_verdict_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms, bool without);
 const char *dstb_verdict_abstains(struct dstb_attachment *att);
 bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s);
+enum dst_advice dstb_verdict_advice(const struct dstb_attachment *att);
 u32 dstb_successor_id(const char *machine);
 bool dstb_is_successor(const struct dstb_attachment *att);
 u16 dstb_primary_notes(struct dstb_node_set *set, enum dstb_others others);

@@ -63,13 +63,15 @@ int dstb_nl_do_admin(const struct genl_split_ops *ops, struct sk_buff *skb, stru
 }
 
 /* Without memory, the sender gets only the beginning of the text. */
-static void send_whole_text(struct genl_info *info, const char *text)
+static void send_message(struct genl_info *info, const struct dstb_errmsg *errmsg)
 {
-	struct sk_buff *skb = genlmsg_new(nla_total_size(DSTB_MSG_LEN), GFP_KERNEL);
+	struct sk_buff *skb = genlmsg_new(nla_total_size(DSTB_MSG_LEN) + nla_total_size(sizeof(u32)),
+					  GFP_KERNEL);
 	int err = -ENOMEM;
 
 	if (skb && genlmsg_put_reply(skb, info, &dstb_nl_family, 0, DST_CMD_MESSAGE))
-		err = nla_put_string(skb, DST_A_EVENT_REASON, text);
+		err = nla_put_string(skb, DST_A_EVENT_REASON, errmsg->text) ?:
+		      nla_put_u32(skb, DST_A_EVENT_ADVICE, errmsg->advice);
 	dstb_netlink_reply_end(skb, info, err);
 }
 
@@ -81,8 +83,9 @@ void dstb_nl_do_end(const struct genl_split_ops *ops, struct sk_buff *skb, struc
 	if (*text)
 		NL_SET_ERR_MSG_FMT(info->extack, "%.*s", NETLINK_MAX_FMTMSG_LEN - 1, text);
 	/* Netlink refuses an unknown attribute in the same way, but sends no such message. */
-	if (strlen(text) >= NETLINK_MAX_FMTMSG_LEN || (*text && info->extack->bad_attr))
-		send_whole_text(info, text);
+	if (strlen(text) >= NETLINK_MAX_FMTMSG_LEN ||
+	    (*text && (info->extack->bad_attr || msg_of(info)->advice)))
+		send_message(info, msg_of(info));
 	kfree(container_of(msg_of(info), struct request_data, errmsg));
 }
 
@@ -325,8 +328,11 @@ static int report_no_volume(struct genl_info *info, const struct nlattr *attr, c
 	bool raw = att && !att->super;
 
 	dstb_attach_put(att);
-	if (!att)
-		return dstb_attr_error(msg_of(info), attr, -ENOENT, "there is no volume %s", name);
+	if (!att) {
+		NL_SET_BAD_ATTR(info->extack, attr);
+		return dstb_advise(msg_of(info), -ENOENT, DST_ADVICE_NOT_RUNNING,
+				   "no volume %s runs on this machine", name);
+	}
 	if (raw)
 		return dstb_error(msg_of(info), -EOPNOTSUPP,
 				  "volume %s is raw, so this command does not apply to it", name);

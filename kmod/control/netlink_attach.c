@@ -44,9 +44,8 @@ static struct dstb_attachment *with_failover(struct genl_info *info)
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return ERR_CAST(vol);
-	dstb_set_error_msg(msg_of(info),
-			   "volume %s has no failover [no-failover]",
-			   vol->set.client.name);
+	dstb_set_error_msg(msg_of(info), "volume %s has no failover", vol->set.client.name);
+	dstb_set_advice(msg_of(info), DST_ADVICE_NO_FAILOVER);
 	dstb_netlink_put_volume(vol);
 	return ERR_PTR(-EINVAL);
 }
@@ -196,6 +195,7 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 
 	return nla_put_u32(skb, DST_A_VOLUME_STATE, DST_VOLUME_STATE_STANDBY) ?:
 	       nla_put_string(skb, DST_A_VOLUME_REASON, att->reason) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_ADVICE, dstb_verdict_advice(att)) ?:
 	       put_verdict(skb, att->reason, att->standby.notes) ?:
 	       nla_put_string(skb, DST_A_VOLUME_POLICY, super->policy) ?:
 	       dstb_netlink_put_settings(skb, super->settings, super->geo.copies) ?:

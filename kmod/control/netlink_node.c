@@ -21,7 +21,7 @@
 #define LAYOUT (SETTINGS | BIT(DST_A_NODE_WITNESS))
 #define CREDIBLE BIT_ULL(DST_A_NODE_CREDIBLE)
 #define INDEX BIT(DST_A_NODE_INDEX)
-static_assert(DST_A_NODE_MAX < 64);
+static_assert(DST_A_NODE_CREDIBLE < BITS_PER_TYPE(u64));
 
 /* Parses a node, and refuses attributes outside @allowed. @index is for the error message. */
 static int parse_attrs(const struct nlattr *nest, u32 index, u64 allowed, struct nlattr **tb,
@@ -34,7 +34,7 @@ static int parse_attrs(const struct nlattr *nest, u32 index, u64 allowed, struct
 		return err;
 	index = dstb_netlink_u32(tb[DST_A_NODE_INDEX], index);
 	for (i = 1; i <= DST_A_NODE_MAX; i++) {
-		if (!tb[i] || allowed & BIT_ULL(i))
+		if (!tb[i] || (i < BITS_PER_TYPE(allowed) && allowed & BIT_ULL(i)))
 			continue;
 		return dstb_attr_error(errmsg, tb[i], -EINVAL,
 				       "node %u: attribute %d can't be given", index, i);
@@ -241,8 +241,10 @@ static int run_job(struct genl_info *info,
 	err = dstb_run_killable(genl_info_net(info), job_fn, job);
 	if (!err) {
 		err = job->err;
-		if (job->errmsg.text[0])
+		if (job->errmsg.text[0]) {
 			dstb_set_error_msg(msg_of(info), "%s", job->errmsg.text);
+			dstb_set_advice(msg_of(info), job->errmsg.advice);
+		}
 	}
 	if (!err && !change)
 		err = dstb_netlink_reply_effect(info, &job->effect);
@@ -419,6 +421,7 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 	       nla_put_u64_64bit(skb, DST_A_NODE_DIGEST_ERRORS,
 				 atomic64_read(&node->ep->stats.digest_errors), 0) ?:
 	       (dstb_node_flaps(node) ? nla_put_flag(skb, DST_A_NODE_FLAPPING) : 0) ?:
+	       nla_put_u32(skb, DST_A_NODE_ADVICE, READ_ONCE(node->life->advice)) ?:
 	       put_flag(skb, DST_A_NODE_SLOW, seems_slow(node)) ?:
 	       put_flag(skb, DST_A_NODE_SLOW_SECTORS, READ_ONCE(node->ep->patient)) ?:
 	       nla_put_u32(skb, DST_A_NODE_PACKET_LOSS, dstb_watch_packet_loss(node)) ?:

@@ -337,9 +337,8 @@ int dstb_nl_volume_stop_doit(struct sk_buff *skb, struct genl_info *info)
 		err = att ? dstb_attach_stop(att, force, msg_of(info)) :
 			    dstb_volume_stop(net, name, force, msg_of(info));
 	} else {
-		err = dstb_error(msg_of(info), -EXDEV,
-				 "volume '%s' belongs to another network namespace [other-namespace]",
-				 name);
+		err = dstb_advise(msg_of(info), -EXDEV, DST_ADVICE_OTHER_NAMESPACE,
+				  "volume '%s' belongs to another network namespace", name);
 	}
 	dstb_attach_put(att);
 	put_net(net);

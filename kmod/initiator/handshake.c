@@ -116,14 +116,21 @@ static int receive_reject(const struct handshake *hs, const struct dstb_wire_msg
 	for (i = 0; text[i]; i++)
 		if (!isascii(text[i]) || !isprint(text[i]))
 			text[i] = '?';
-	return dstb_error(errmsg, dstb_wire_errno(msg->status), "%s: %s", hs->target, text);
+	return dstb_advise(errmsg, dstb_wire_errno(msg->status),
+			   msg->status == DST_WIRE_EROFS ? DST_ADVICE_RAW_READ_ONLY :
+							   DST_ADVICE_NONE,
+			   "%s: %s", hs->target, text);
 }
 
 static int tls_failed(const struct handshake *hs, int err)
 {
-	return dstb_error(hs->errmsg, -EACCES, "%s: %s%s", hs->target,
-			  err == -ESRCH || err == -ENOKEY ? "on this machine, " : "",
-			  dstb_tls_error(&hs->tls, err));
+	enum dst_advice advice = err == -ENOKEY ? DST_ADVICE_NO_KEY : DST_ADVICE_NONE;
+
+	if (err == -EKEYREJECTED && hs->tls.method == DST_WIRE_TLS_PSK)
+		advice = DST_ADVICE_OTHER_KEY;
+	return dstb_advise(hs->errmsg, -EACCES, advice, "%s: %s%s", hs->target,
+			   err == -ESRCH || err == -ENOKEY ? "on this machine, " : "",
+			   dstb_tls_error(&hs->tls, err));
 }
 
 static int io_failed(const struct handshake *hs, int err)
@@ -175,9 +182,8 @@ static int check_features(const struct handshake *hs, u32 granted)
 	if (granted & ~wanted_features(hs->cfg))
 		return protocol_error(hs, "grants a feature that was not requested");
 	if (hs->cfg->data_digest && !(granted & DST_WIRE_FEAT_DATA_DIGEST))
-		return dstb_error(hs->errmsg, -EPROTONOSUPPORT,
-				  "%s has no data digests [no-digests]",
-				  hs->target);
+		return dstb_advise(hs->errmsg, -EPROTONOSUPPORT, DST_ADVICE_NO_DIGESTS,
+				   "%s has no data digests", hs->target);
 	return 0;
 }
 

@@ -195,8 +195,8 @@ static int open_queues(struct dstb_session *session, struct socket *first, unsig
 	queue_delayed_work(dstb_watch_wq, &session->tick, TICK);
 	for (i = 0; i < session->nr_queues; i++) {
 		if (i && time_after(jiffies, end))
-			return dstb_error(errmsg, -ETIMEDOUT,
-					  "connecting to the target takes too long [slow-connect]");
+			return dstb_advise(errmsg, -ETIMEDOUT, DST_ADVICE_SLOW_CONNECT,
+					   "connecting to the target takes too long");
 		err = open_queue(session, i, i ? NULL : first, errmsg);
 		if (err)
 			return err;

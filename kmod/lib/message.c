@@ -7,7 +7,7 @@
 /**
  * dstb_set_error_msg() - set the message that goes with an error
  * @errmsg:	gets it; may be NULL
- * @format:	of the message. It names no program or option: see tools/common/advice.c
+ * @format:	of the message. It names no program or option: see dstb_advise()
  *
  * Context: any.
  */
@@ -17,6 +17,7 @@ void dstb_set_error_msg(struct dstb_errmsg *errmsg, const char *format, ...)
 
 	if (!errmsg)
 		return;
+	errmsg->advice = DST_ADVICE_NONE;
 	va_start(args, format);
 	vscnprintf(errmsg->text, sizeof(errmsg->text), format, args);
 	va_end(args);

@@ -7,6 +7,8 @@
 
 #include <linux/compiler_attributes.h>
 
+#include "uapi/dst_netlink.h"
+
 struct netlink_ext_ack;
 
 #define DSTB_REASON_LEN	256	/* room for the reason of a state, with its NUL */
@@ -15,10 +17,12 @@ struct netlink_ext_ack;
 /**
  * struct dstb_errmsg - what is wrong. After a success, it is a warning
  * @text:	one line; or empty
+ * @advice:	names the next step
  * @extack:	of the netlink request, while its handler runs. Only control/ uses it
  */
 struct dstb_errmsg {
 	char text[DSTB_MSG_LEN];
+	enum dst_advice advice;
 	struct netlink_ext_ack *extack;
 };
 
@@ -32,5 +36,15 @@ void dstb_set_error_msg(struct dstb_errmsg *errmsg, const char *format, ...);
 
 /* Sets the message, and evaluates to @err: "return dstb_error(errmsg, -EBUSY, ...)". */
 #define dstb_error(errmsg, err, ...) ({ dstb_set_error_msg(errmsg, __VA_ARGS__); (err); })
+
+static inline void dstb_set_advice(struct dstb_errmsg *errmsg, enum dst_advice advice)
+{
+	if (errmsg)
+		errmsg->advice = advice;
+}
+
+/* Like dstb_error(), for a refusal that has a next step. */
+#define dstb_advise(errmsg, err, advice, ...) \
+	({ dstb_set_error_msg(errmsg, __VA_ARGS__); dstb_set_advice(errmsg, advice); (err); })
 
 #endif /* _DSTB_MESSAGE_H */

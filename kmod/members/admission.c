@@ -417,6 +417,7 @@ void dstb_admit(struct dstb_node *node)
 	while (!err && dstb_life_is_returning(node) && (mode = inspect(node)))
 		err = dstb_node_reopen(node, mode, &errmsg);
 	WRITE_ONCE(node->life->open_err, err);
+	WRITE_ONCE(node->life->advice, err ? errmsg.advice : DST_ADVICE_NONE);
 	if (err == -EROFS)
 		dstb_nodes_kick_commit(node->set);
 	if (err)

@@ -179,9 +179,8 @@ void dstb_commit_work_fn(void *arg)
 /* Refuses a command because no record can be committed. Returns -EAGAIN. */
 int dstb_commit_refuse(const struct dstb_node_set *set, struct dstb_errmsg *errmsg)
 {
-	return dstb_error(errmsg, -EAGAIN,
-			  "volume '%s' has no quorum [no-quorum:%s]",
-			  set->client.name, set->client.name);
+	return dstb_advise(errmsg, -EAGAIN, DST_ADVICE_NO_QUORUM, "volume '%s' has no quorum",
+			   set->client.name);
 }
 
 /**

@@ -105,12 +105,11 @@ int dstb_member_refuse_last(const struct dstb_node *node, struct dstb_errmsg *er
 	guard(rcu)();
 	for (i = 0; (other = dstb_nodes_at(node->set, i)); i++)
 		if (dstb_node_is_async_copy(other))
-			return dstb_error(errmsg, -EBUSY,
-					  "node %u is the last one that has all data: node %u is an asynchronous copy [catch-up:%s]",
-					  node->number, other->number, node->set->client.name);
-	return dstb_error(errmsg, -EBUSY,
-			  "node %u is the last one that has all data [status-of:%s]",
-			  node->number, node->set->client.name);
+			return dstb_advise(errmsg, -EBUSY, DST_ADVICE_CATCH_UP,
+					   "node %u is the last one that has all data: node %u is an asynchronous copy",
+					   node->number, other->number);
+	return dstb_advise(errmsg, -EBUSY, DST_ADVICE_STATUS,
+			   "node %u is the last one that has all data", node->number);
 }
 
 /**
@@ -126,17 +125,16 @@ int dstb_member_check_stake(const struct dstb_node *node, bool unverified,
 			    struct dstb_errmsg *errmsg)
 {
 	enum dstb_stake stake = dstb_member_stake(node, unverified);
-	const char *name = node->set->client.name;
 
 	if (stake == DSTB_STAKE_NONE)
 		return 0;
 	if (stake == DSTB_STAKE_DOUBT)
-		return dstb_error(errmsg, -EBUSY,
-				  "node %u may have the only good version of some sectors [only-version:%s]",
-				  node->number, name);
+		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_ONLY_VERSION,
+				   "node %u may have the only good version of some sectors",
+				   node->number);
 	if (dstb_node_in_sync(node))
 		return dstb_member_refuse_last(node, errmsg);
-	return dstb_error(errmsg, -EBUSY,
-			  "node %u may have the last copy of some data: no copy in sync is connected [only-copy:%s]",
-			  node->number, name);
+	return dstb_advise(errmsg, -EBUSY, DST_ADVICE_ONLY_COPY,
+			   "node %u may have the last copy of some data: no copy in sync is connected",
+			   node->number);
 }

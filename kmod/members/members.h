@@ -66,6 +66,7 @@ struct dstb_store {
  * @cause:	the text of the event that has led to it
  * @outlook:	what follows from that for the requests; or empty
  * @open_err:	why it could not be opened the last time, or 0
+ * @advice:	enum dst_advice; goes with @open_err
  * @rejection:	enum dst_rejection; set by the admission before it posts DSTB_ON_REJECTED
  * @grace:	posts DSTB_ON_GRACE_OVER
  * @grace_end:	jiffies until which requests wait for it. Read anywhere
@@ -89,6 +90,7 @@ struct dstb_life {
 	char cause[DSTB_REASON_LEN];
 	char outlook[64];
 	int open_err;
+	u8 advice;
 	u8 rejection;
 	struct timer_list grace;
 	unsigned long grace_end;

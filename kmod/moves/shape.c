@@ -114,9 +114,8 @@ int dstb_shape_size(const struct dstb_draft *draft, struct dstb_geometry *geo, u
 		return dstb_error(errmsg, -EINVAL, "the size must be a multiple of %u bytes",
 				  geo->block_size);
 	if (capacity > limit)
-		return dstb_error(errmsg, -EFBIG,
-				  "the volume can't grow beyond %llu MiB [max-size]",
-				  dstb_mib(limit));
+		return dstb_advise(errmsg, -EFBIG, DST_ADVICE_MAX_SIZE,
+				   "the volume can't grow beyond %llu MiB", dstb_mib(limit));
 	if (!room && !capacity)
 		return dstb_error(errmsg, -ENOSPC, "policy '%s' finds no room on these nodes",
 				  draft->policy);
@@ -248,11 +247,10 @@ static int choose_extents(struct dstb_draft *draft, struct dstb_geometry *geo,
 	dstb_geometry_choose(geo, shape->limit ?: dstb_geometry_default_limit(capacity));
 	for (i = 0; i < draft->layout.nr_nodes; i++)
 		if (!(dstb_node_safe_capacity(geo, shape->sizes[i]) >> geo->shift))
-			return dstb_error(errmsg, -ENOSPC,
-					  "node %u is too small for this volume: its metadata and one extent need more than %llu MiB [small-disk]",
-					  i,
-					  dstb_mib(geo->data_offset + dstb_extent_sectors(geo, 1) +
-						      DST_DISK_TAIL_SECTORS));
+			return dstb_advise(errmsg, -ENOSPC, DST_ADVICE_SMALL_DISK,
+					   "node %u is too small for this volume: its metadata and one extent need more than %llu MiB",
+					   i,
+					   dstb_mib(geo->data_offset + dstb_extent_sectors(geo, 1) + DST_DISK_TAIL_SECTORS));
 	return lay_out(draft, geo, shape, errmsg);
 }
 

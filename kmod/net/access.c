@@ -67,7 +67,7 @@ const char *dstb_access_check(const struct dstb_access *access)
 
 	for (i = 0; i < access->nr_rules; i++)
 		if (access->rules[i].name[0] && !access->tls)
-			return "a rule with a key or certificate needs an export with TLS [tls]";
+			return "a rule with a key or certificate needs an export with TLS";
 	return NULL;
 }
 

@@ -55,18 +55,18 @@ static void attach(struct dstb_binding *binding, const struct dstb_draft *draft,
 
 /*
  * Asks another program about a volume. It must not take copies away, or make writes wait, without
- * the operator. The reason for that refusal ends with @advice.
+ * the operator.
  */
 static int ask_other_program(struct dstb_draft *draft, const struct dstb_policy_ops *ops,
-			     char *why, const char *advice)
+			     char *why)
 {
 	u32 copies = draft->layout.copies, min_copies = draft->layout.min_copies;
 	int err = dstb_draft_ask_layout(draft, ops, why);
 
 	if (err || (draft->layout.copies == copies && draft->layout.min_copies == min_copies))
 		return err;
-	scnprintf(why, DSTB_REASON_LEN, "it wants %u copies and min_copies=%u, not %u and %u%s",
-		  draft->layout.copies, draft->layout.min_copies, copies, min_copies, advice);
+	scnprintf(why, DSTB_REASON_LEN, "it wants %u copies and min_copies=%u, not %u and %u",
+		  draft->layout.copies, draft->layout.min_copies, copies, min_copies);
 	return -EINVAL;
 }
 
@@ -78,7 +78,7 @@ static int offer(struct dstb_binding *binding, struct dstb_policy_use *use)
 	char why[DSTB_REASON_LEN] = "out of memory";
 	int err;
 
-	err = draft ? ask_other_program(draft, ops, why, " [other-copies]") : -ENOMEM;
+	err = draft ? ask_other_program(draft, ops, why) : -ENOMEM;
 	if (!err) {
 		attach(binding, draft, use);
 		return 0;
@@ -369,7 +369,7 @@ static int prepare_next(struct dstb_policy *policy, const struct dstb_policy_ops
 		binding->successor = draft;
 		pin(binding);
 	}
-	err = ask_other_program(draft, ops, why, "");
+	err = ask_other_program(draft, ops, why);
 	guard(mutex)(&dstb_policy_lock);
 	if (err)
 		scnprintf(policy->refusal, sizeof(policy->refusal), "volume %s: %s",

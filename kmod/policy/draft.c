@@ -41,7 +41,8 @@ int dstb_draft_missing(const struct dstb_draft *draft, struct dstb_errmsg *errms
 		return dstb_error(errmsg, -ENOPKG,
 				  "policy '%s' has just got another program. Repeat the command",
 				  draft->policy);
-	return dstb_error(errmsg, -ENOPKG, "policy '%s' is not loaded [no-policy]", draft->policy);
+	return dstb_advise(errmsg, -ENOPKG, DST_ADVICE_NO_POLICY, "policy '%s' is not loaded",
+			   draft->policy);
 }
 
 /* With @program 0, any one will do. */
@@ -112,16 +113,25 @@ static int check_parity(const struct dstb_layout *layout, const struct dstb_layo
 	return 0;
 }
 
-static int check_layout(const struct dstb_draft *draft, const struct dstb_layout_args *args,
-			char *why)
+/* Returns the name of a parameter that layout() has not asked for, or NULL. */
+static const char *unknown_param(const struct dstb_draft *draft)
 {
-	u32 nodes = args->nr_nodes - args->nr_leaving, i;
+	u32 i;
 
 	for (i = 0; i < draft->nr_params; i++)
 		if (!draft->params[i].asked)
-			return explain(why,
-				       "policy '%s' has no parameter '%s' [no-parameter]",
-				       draft->policy, draft->params[i].name);
+			return draft->params[i].name;
+	return NULL;
+}
+
+static int check_layout(const struct dstb_draft *draft, const struct dstb_layout_args *args,
+			char *why)
+{
+	u32 nodes = args->nr_nodes - args->nr_leaving;
+	const char *unknown = unknown_param(draft);
+
+	if (unknown)
+		return explain(why, "policy '%s' has no parameter '%s'", draft->policy, unknown);
 	if (!args->copies || args->copies > DSTB_MAX_LEGS)
 		return explain(why, "layout() returned %u copies, the valid range is 1 to %d",
 			       args->copies, DSTB_MAX_LEGS);
@@ -203,7 +213,11 @@ int dstb_draft_lay_out(struct dstb_draft *draft, struct dstb_errmsg *errmsg)
 	draft->program = use.policy->program;
 	err = dstb_draft_ask_layout(draft, use.policy->ops, why);
 	dstb_policy_unuse(&use);
-	return err ? dstb_error(errmsg, err, "%s", why) : 0;
+	if (!err)
+		return 0;
+	return dstb_advise(errmsg, err,
+			   err == -EINVAL && unknown_param(draft) ? DST_ADVICE_NO_PARAMETER : 0,
+			   "%s", why);
 }
 
 static bool has(const u32 *nodes, u32 nr, u32 node)

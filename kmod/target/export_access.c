@@ -36,10 +36,10 @@ int dstb_export_set_access(struct net *net, const char *name, struct dstb_access
 	/* A typing error in an address must not take a disk away from a volume. */
 	barred = force ? NULL : dstb_arbiter_find_barred(&exp->arb, access);
 	if (barred)
-		return dstb_error(errmsg, -EBUSY,
-				  "volume '%s' at %s uses the export, and the new allow-list does not let it [bars-user]",
-				  barred->volume,
-				  container_of(barred, struct dstb_tsession, grant)->address);
+		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_BARS_USER,
+				   "volume '%s' at %s uses the export, and the new allow-list does not let it",
+				   barred->volume,
+				   container_of(barred, struct dstb_tsession, grant)->address);
 	dstb_arbiter_set_access(&exp->arb, access);
 	state = exp->arb.suspended ? "suspended" : "added";
 	dstb_event_export(net, name, state, state, "the allow-list has changed");

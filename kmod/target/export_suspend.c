@@ -175,9 +175,9 @@ int dstb_export_suspend(struct net *net, const char *name, struct dstb_errmsg *e
 	if (exp->arb.suspended)
 		return dstb_error(errmsg, -EALREADY, "export '%s' is suspended already", name);
 	if (dstb_forward_find(exp, NULL))
-		return dstb_error(errmsg, -EBUSY,
-				  "the standbys of a shared volume send their requests to export '%s' [is-entrance]",
-				  name);
+		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_IS_ENTRANCE,
+				   "the standbys of a shared volume send their requests to export '%s'",
+				   name);
 	/* The export was resumed, but the previous suspend command has not noticed it yet. */
 	if (exp->step != DSTB_SUSPEND_NONE)
 		return dstb_error(errmsg, -EBUSY, "export '%s' is being resumed: try again", name);

@@ -33,11 +33,9 @@ static int open_device(struct dstb_export *exp, void *holder, struct dstb_errmsg
 		int err = PTR_ERR(file);
 
 		if (err == -EBUSY)
-			dstb_set_error_msg(errmsg,
-					   "%s is busy [disk-busy]",
-					   cfg->path);
+			dstb_advise(errmsg, 0, DST_ADVICE_DISK_BUSY, "%s is busy", cfg->path);
 		else if (err == -EACCES || err == -EROFS)
-			dstb_set_error_msg(errmsg, "%s is read-only [disk-read-only]",
+			dstb_advise(errmsg, 0, DST_ADVICE_DISK_READ_ONLY, "%s is read-only",
 					   cfg->path);
 		else if (err == -ENOTBLK)
 			dstb_set_error_msg(errmsg,
@@ -308,13 +306,15 @@ static int check_listen(const struct dstb_addr *addr, const struct dstb_access *
 	int err = dstb_addr_check(addr, errmsg);
 	char text[DSTB_ADDR_TEXT];
 	const char *why;
+	bool open;
 
 	if (err)
 		return err;
-	why = dstb_check_listen(addr, access);
+	why = dstb_check_listen(addr, access, &open);
 	if (!why)
 		return 0;
-	return dstb_error(errmsg, -EINVAL, "%s: %s", dstb_addr_text(addr, text, sizeof(text)), why);
+	return dstb_advise(errmsg, -EINVAL, open ? DST_ADVICE_OPEN_TO_ALL : DST_ADVICE_NONE,
+			   "%s: %s", dstb_addr_text(addr, text, sizeof(text)), why);
 }
 
 /* Lists the export, but keeps it invisible and closed to initiators until it is complete. */

@@ -360,9 +360,9 @@ static int check_none_leaving(const struct dstb_change *c)
 		return 0;
 	for (i = 0; i < c->vol->set.nr_data && !c->leaves->config.leaving; i++)
 		if (c->vol->set.nodes[i]->config.leaving)
-			return dstb_error(c->errmsg, -EBUSY,
-					  "node %u is still leaving [still-leaving:%s]",
-					  c->vol->set.nodes[i]->number, c->vol->set.client.name);
+			return dstb_advise(c->errmsg, -EBUSY, DST_ADVICE_STILL_LEAVING,
+					   "node %u is still leaving",
+					   c->vol->set.nodes[i]->number);
 	return 0;
 }
 
@@ -397,8 +397,8 @@ static int draft_removal(struct dstb_change *c, bool unread)
 	/* Data that was read from an unclean region may exist only on this node (R3). */
 	if (dstb_node_in_sync(c->leaves) && c->vol->set.map.used[c->leaves->index] &&
 	    !bitmap_empty(wi->unclean, wi->nr_regions))
-		return dstb_error(c->errmsg, -EAGAIN,
-				  "copies are still being compared [comparing]");
+		return dstb_advise(c->errmsg, -EAGAIN, DST_ADVICE_COMPARING,
+				   "copies are still being compared");
 	dstb_relayout_remove(c, c->leaves->index);
 	return dstb_relayout_ask(c, &geo) ?: dstb_relayout_copy(c, &geo);
 }

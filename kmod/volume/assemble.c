@@ -52,8 +52,10 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 			return dstb_error(errmsg, -ETXTBSY, "%s", c->message);
 		if (c->err == -EEXIST || c->err == -ENOMEM)
 			return dstb_error(errmsg, c->err, "%s", c->message);
-		if (c->err)
+		if (c->err) {
 			dstb_leave_out(as, c, "%s", c->message);
+			as->left_out[i].advice = c->advice;
+		}
 		as->left_out[i].unreachable |= is_unreachable(c->err);
 		as->left_out[i].unnamed |= cfg->risk && cfg->nodes[i].learned;
 		as->labels[i] = c->valid ? &c->super->label : NULL;
@@ -394,7 +396,7 @@ static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
 		if (c->err == -ESTALE || (c->err == -EBUSY && !has_old_writer(as, c)))
 			return dstb_error(errmsg, -EBUSY, "%s", c->message);
 		if (c->err == -ENOMEM || c->err == -ELOOP || c->err == -ENOEXEC)
-			return dstb_error(errmsg, c->err, "%s", c->message);
+			return dstb_advise(errmsg, c->err, c->advice, "%s", c->message);
 		dstb_leave_out(as, c, "%s", c->message);
 		result = -ERESTART;
 	}

@@ -97,9 +97,8 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 	if (dstb_node_is_ready(node))
 		return dstb_error(errmsg, -EALREADY, "node %u is in service", number);
 	if (!dstb_endpoint_has_location(node->ep))
-		return dstb_error(errmsg, -ENXIO,
-				  "node %u was not given at assembly [not-given]",
-				  number);
+		return dstb_advise(errmsg, -ENXIO, DST_ADVICE_NOT_GIVEN,
+				   "node %u was not given at assembly", number);
 	refresh_dev(node);
 	dstb_life_command(node, DSTB_ON_RESUME, "");
 	return 0;
@@ -114,9 +113,8 @@ int dstb_node_check_not_heir(const struct dstb_node *node, struct dstb_errmsg *e
 		return dstb_error(errmsg, -EBUSY,
 				  "node %u has the last current copy of some data. Wait until it is in sync",
 				  node->number);
-	return dstb_error(errmsg, -EBUSY,
-			  "node %u has the last current copy of some data [last-copy:%s]",
-			  node->number, node->set->client.name);
+	return dstb_advise(errmsg, -EBUSY, DST_ADVICE_LAST_COPY,
+			   "node %u has the last current copy of some data", node->number);
 }
 
 /* Returns the sectors that a full resync of the node copies. Needs the control_lock. */
@@ -172,9 +170,8 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 		return dstb_error(errmsg, -EINVAL, "node %u is %s: there is nothing to resolve",
 				  number, dstb_node_state_name(READ_ONCE(node->state)));
 	if (READ_ONCE(node->life->rejection) != DST_REJECTION_SPLIT_BRAIN)
-		return dstb_error(errmsg, -EINVAL,
-				  "node %u has no split brain [why-rejected]",
-				  number);
+		return dstb_advise(errmsg, -EINVAL, DST_ADVICE_WHY_REJECTED,
+				   "node %u has no split brain", number);
 	if (dstb_node_is_only_holder(node))
 		return dstb_error(errmsg, -EINVAL, "no other node has the data of node %u",
 				  number);
@@ -253,18 +250,18 @@ static int plan_repair(struct dstb_volume *vol, u32 source, u32 wrong,
 	const char *name = vol->set.client.name;
 
 	if (wrong != DSTB_MAJORITY && !dstb_has_parity(geo))
-		return dstb_error(errmsg, -EINVAL,
-				  "volume '%s' has no parity to rebuild a node from [no-majority]",
-				  name);
+		return dstb_advise(errmsg, -EINVAL, DST_ADVICE_NO_MAJORITY,
+				   "volume '%s' has no parity to rebuild a node from", name);
 	if (source != DSTB_MAJORITY && dstb_has_parity(geo) && !dstb_erasures_any(&vol->wi))
-		return dstb_error(errmsg, -EINVAL,
-				  "volume '%s' has parity and no lost sectors, so no node is a source [name-wrong]",
-				  name);
+		return dstb_advise(errmsg, -EINVAL, DST_ADVICE_NAME_WRONG,
+				   "volume '%s' has parity and no lost sectors, so no node is a source",
+				   name);
 	if (source == DSTB_MAJORITY && wrong == DSTB_MAJORITY && dstb_full_copies(geo) <= 2)
 		return dstb_has_parity(geo) ?
-		       dstb_error(errmsg, -EINVAL,
-				  "one parity can't tell which shard is wrong [name-wrong]") :
-		       dstb_error(errmsg, -EINVAL, "two copies have no majority [no-majority]");
+		       dstb_advise(errmsg, -EINVAL, DST_ADVICE_NAME_WRONG,
+				   "one parity can't tell which shard is wrong") :
+		       dstb_advise(errmsg, -EINVAL, DST_ADVICE_NO_MAJORITY,
+				   "two copies have no majority");
 	return find_named(vol, source, true, &order->source, errmsg) ?:
 	       find_named(vol, wrong, false, &order->wrong, errmsg);
 }

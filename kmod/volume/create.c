@@ -20,18 +20,16 @@ static int check_unused(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 
 	err = super ? dstb_super_read(node->ep, super, &state, &why) : -ENOMEM;
 	if (!err && state == DSTB_DISK_VALID)
-		return dstb_error(errmsg, -EEXIST,
-				  "node %u belongs to volume '%s' [other-volume]",
-				  node->number, super->name);
+		return dstb_advise(errmsg, -EEXIST, DST_ADVICE_OTHER_VOLUME,
+				   "node %u belongs to volume '%s'", node->number, super->name);
 	if (!err && state == DSTB_DISK_NEWER)
 		return dstb_refuse_newer(node->ep->at.path[0] ? node->ep->at.path :
 								node->ep->at.export, super, errmsg);
 	if (!err)
 		err = dstb_super_check_blank(node->ep, &sector);
 	if (err == -EEXIST)
-		dstb_set_error_msg(errmsg,
-				   "node %u is not blank (sector %llu) [not-blank]",
-				   node->number, sector);
+		dstb_advise(errmsg, 0, DST_ADVICE_NOT_BLANK, "node %u is not blank (sector %llu)",
+			    node->number, sector);
 	else if (err)
 		dstb_set_error_msg(errmsg, "node %u can't be read (error %d)", node->number, -err);
 	return err;

@@ -88,9 +88,9 @@ static int keep_copies(struct dstb_change *c, const struct dstb_edit *edit, bool
 	if (err || c->effect->accept_loss)
 		return err;
 	if (copies && geo->copies < old->copies)
-		return dstb_error(c->errmsg, -EINVAL,
-				  "the data has %u copies, and policy '%s' would keep only %u [fewer-copies]",
-				  old->copies, c->draft->policy, geo->copies);
+		return dstb_advise(c->errmsg, -EINVAL, DST_ADVICE_FEWER_COPIES,
+				   "the data has %u copies, and policy '%s' would keep only %u",
+				   old->copies, c->draft->policy, geo->copies);
 	if (new_policy && least && geo->min_copies < old->min_copies)
 		return dstb_error(c->errmsg, -EINVAL,
 				  "policy '%s' can't keep min_copies=%u. Lower that parameter first",

@@ -11,9 +11,9 @@ static int check_export(const struct dstb_location *node, bool in_use, struct ds
 	if (dstb_location_export(node))
 		return 0;
 	if (in_use)
-		return dstb_error(errmsg, -EINVAL,
-				  "with failover, other machines must reach each node, but %s is not exported [export-node]",
-				  node->path);
+		return dstb_advise(errmsg, -EINVAL, DST_ADVICE_EXPORT_NODE,
+				   "with failover, other machines must reach each node, but %s is not exported",
+				   node->path);
 	return dstb_error(errmsg, -EINVAL,
 			  "with failover, other machines must reach each node. Export %s, and give it as export:NAME",
 			  node->path);
@@ -39,7 +39,7 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 
 	if (!ms)
 		return !shared ? 0 :
-		       dstb_error(errmsg, -EINVAL, "a shared volume needs failover [failover]");
+		       dstb_error(errmsg, -EINVAL, "a shared volume needs failover");
 	if (ms < DST_DISK_MIN_FAILOVER || ms > DST_DISK_MAX_FAILOVER)
 		return dstb_error(errmsg, -ERANGE, "the failover time must be %u to %u s",
 				  DST_DISK_MIN_FAILOVER / 1000, DST_DISK_MAX_FAILOVER / 1000);
@@ -50,9 +50,8 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 	for (i = 0; i < set->nr_nodes && !err; i++)
 		err = check_export(&set->nodes[i]->ep->at, READ_ONCE(set->started), errmsg);
 	if (!err && shared && !dstb_locations_entrance(set, entrance))
-		err = dstb_error(errmsg, -EINVAL,
-				 "standbys must reach the primary of a shared volume [primary-entrance:%s]",
-				 set->client.name);
+		err = dstb_advise(errmsg, -EINVAL, DST_ADVICE_PRIMARY_ENTRANCE,
+				  "standbys must reach the primary of a shared volume");
 	return err;
 }
 
@@ -68,8 +67,7 @@ int dstb_failover_check_removal(const struct dstb_volume *vol, struct dstb_errms
 {
 	if (!vol->set.client.failover_ms || vol->set.nr_nodes > MIN_VOTES)
 		return 0;
-	return dstb_error(errmsg, -EBUSY,
-			  "failover needs three votes [few-votes]");
+	return dstb_advise(errmsg, -EBUSY, DST_ADVICE_FEW_VOTES, "failover needs three votes");
 }
 
 /* A primary that can't serve steps down, which would end the suspension. */

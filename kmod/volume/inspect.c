@@ -15,6 +15,7 @@ static void run_step(struct dstb_candidate *c, dstb_step_fn *step)
 
 	c->err = step(c, &errmsg);
 	strscpy(c->message, dstb_errmsg_or(&errmsg, "can't be opened"));
+	c->advice = errmsg.advice;
 }
 
 static void run_own_step(void *all, u32 i)
@@ -30,8 +31,9 @@ int dstb_refuse_newer(const char *disk, const struct dstb_super *head, struct ds
 {
 	struct dstb_newer_text newer;
 
-	return dstb_error(errmsg, -ENOEXEC, "%s is a node of volume '%s', and %s [newer]", disk,
-			  head->name, dstb_disk_newer_text(head, &newer));
+	return dstb_advise(errmsg, -ENOEXEC, DST_ADVICE_NEWER,
+			   "%s is a node of volume '%s', and %s", disk, head->name,
+			   dstb_disk_newer_text(head, &newer));
 }
 
 static int read_super(struct dstb_candidate *c, struct dstb_super *super,
@@ -184,6 +186,6 @@ int dstb_step_all(struct dstb_node_set *set, dstb_step_fn *step, bool opens,
 	dstb_run_all(set->nr_nodes, run_own_step, all);
 	for (i = 0; i < set->nr_nodes; i++)
 		if (all[i].err)
-			return dstb_error(errmsg, all[i].err, "%s", all[i].message);
+			return dstb_advise(errmsg, all[i].err, all[i].advice, "%s", all[i].message);
 	return fatal_signal_pending(current) ? -EINTR : 0;
 }

@@ -22,6 +22,7 @@ typedef int dstb_step_fn(struct dstb_candidate *c, struct dstb_errmsg *errmsg);
  * @why:	why it is left out, or empty; DSTB_MSG_LEN bytes that outlast the attempt
  * @err:	result of the last step
  * @message:	explains @err
+ * @advice:	goes with @message
  * @step:	what its thread does
  */
 struct dstb_candidate {
@@ -34,6 +35,7 @@ struct dstb_candidate {
 	char *why;
 	int err;
 	char message[DSTB_MSG_LEN];
+	enum dst_advice advice;
 	dstb_step_fn *step;
 };
 

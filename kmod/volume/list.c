@@ -319,8 +319,8 @@ int dstb_volume_take_name(struct dstb_volume *vol, const char *name, struct dstb
 
 	guard(mutex)(&volumes_lock);
 	if (find_holder(&vol->set.client, vol->set.client.name, NULL))
-		return dstb_error(errmsg, -EBUSY,
-				  "standbys and services know the volume by its name [name-in-use]");
+		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_NAME_IN_USE,
+				   "standbys and services know the volume by its name");
 	err = check_name(&vol->set.client, name, find(vol->set.client.net, name), errmsg) ?:
 	      check_holders(&vol->set.client, name, NULL, errmsg);
 	if (err)

@@ -60,15 +60,13 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errm
 	if (known == -EEXIST || known == -ENOEXEC)
 		return known;
 	if (err == -EEXIST)
-		return dstb_error(errmsg, err,
-				  "the new disk is not blank (sector %llu) [not-blank]",
-				  sector);
+		return dstb_advise(errmsg, err, DST_ADVICE_NOT_BLANK,
+				   "the new disk is not blank (sector %llu)", sector);
 	if (err == -ENOLINK)
 		return dstb_error(errmsg, err, "the new disk does not answer");
 	if (err && err != -ENOMEM)
-		dstb_set_error_msg(errmsg,
-				   "the new disk can't be read (error %d) [not-blank]",
-				   -err);
+		dstb_advise(errmsg, 0, DST_ADVICE_NOT_BLANK,
+			    "the new disk can't be read (error %d)", -err);
 	return err;
 }
 

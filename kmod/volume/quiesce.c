@@ -43,9 +43,9 @@ static int check_copies(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 				  "node %u has current data, but is away or not in sync. Try again when it is in sync, or was given up",
 				  set->nodes[i]->number);
 	if (dstb_journal_refusal(vol->path.parity, WRITE))
-		return dstb_error(errmsg, -EAGAIN,
-				  "the journal of volume '%s' has unfinished writes [status-of:%s]",
-				  set->client.name, set->client.name);
+		return dstb_advise(errmsg, -EAGAIN, DST_ADVICE_STATUS,
+				   "the journal of volume '%s' has unfinished writes",
+				   set->client.name);
 	if (unclean)
 		return dstb_error(errmsg, -EAGAIN,
 				  "the copies of volume '%s' may differ, as after a crash. Try again when DST has compared them",

@@ -179,9 +179,9 @@ static int check_old_shards(const struct assembly *as, struct dstb_errmsg *errms
 	}
 	if (!dstb_map_covers(as->map, old, record->nr, DSTB_ANY_NODE))
 		return 0;
-	return dstb_error(errmsg, -EMEDIUMTYPE,
-			  "the disks of the nodes %*pbl are old copies, and fit no newer one [old-shards]",
-			  DSTB_MAX_NODES, numbers);
+	return dstb_advise(errmsg, -EMEDIUMTYPE, DST_ADVICE_OLD_SHARDS,
+			   "the disks of the nodes %*pbl are old copies, and fit no newer one",
+			   DSTB_MAX_NODES, numbers);
 }
 
 /* Returns -EMEDIUMTYPE if not even a rescue can start a volume with parity. */
@@ -194,13 +194,12 @@ static int check_enough_disks(const struct assembly *as, enum dstb_risk risk,
 		given += !!as->labels[i];
 	if (!(risk & DSTB_RISK_DATA_LOSS) || given >= as->best->super->geo.data || first_error(as))
 		return 0;
-	return dstb_error(errmsg, -EMEDIUMTYPE,
-			  "no data has its %u shards on %u disks, so the volume can't start from these [salvage]",
-			  as->best->super->geo.data, given);
+	return dstb_advise(errmsg, -EMEDIUMTYPE, DST_ADVICE_SALVAGE,
+			   "no data has its %u shards on %u disks, so the volume can't start from these",
+			   as->best->super->geo.data, given);
 }
 
-/* Elects a record from the labels, and sets as->best. Returns 0, or why the volume can't start. */
-int dstb_assembly_elect(struct assembly *as, enum dstb_risk risk, struct dstb_errmsg *errmsg)
+static int elect(struct assembly *as, enum dstb_risk risk, struct dstb_errmsg *errmsg)
 {
 	enum dstb_outcome outcome = dstb_elect(&as->election, as->labels, as->nr, risk, as->map);
 	const char *error = most_useful_error(as);
@@ -221,11 +220,23 @@ int dstb_assembly_elect(struct assembly *as, enum dstb_risk risk, struct dstb_er
 	case DSTB_NO_QUORUM:
 		return report_no_quorum(as, errmsg);
 	case DSTB_SPLIT_BRAIN:
-		return dstb_error(errmsg, -ENOTUNIQ,
-				  "split brain: the nodes were written independently [split-brain]");
+		return dstb_advise(errmsg, -ENOTUNIQ, DST_ADVICE_SPLIT_BRAIN,
+				   "split brain: the nodes were written independently");
 	case DSTB_NO_COPY:
 		return check_old_shards(as, errmsg) ?: check_enough_disks(as, risk, errmsg) ?:
 		       report_no_copy(as, errmsg);
 	}
 	return 0;
+}
+
+/* Elects a record from the labels, and sets as->best. Returns 0, or why the volume can't start. */
+int dstb_assembly_elect(struct assembly *as, enum dstb_risk risk, struct dstb_errmsg *errmsg)
+{
+	int err = elect(as, risk, errmsg);
+	u32 i;
+
+	/* The message has the error of a node that was left out. */
+	for (i = 0; err && i < as->nr && !errmsg->advice; i++)
+		errmsg->advice = as->left_out[i].advice;
+	return err;
 }

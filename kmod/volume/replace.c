@@ -134,9 +134,9 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
 	if (works(node))
 		dstb_heartbeat_all(node->set);
 	if (works(node) && blocks_commits(node))
-		return dstb_error(errmsg, -EIO,
-				  "node %u has the last copy, and its disk fails writes, so it can't store the change [status-of:%s]",
-				  node->number, node->set->client.name);
+		return dstb_advise(errmsg, -EIO, DST_ADVICE_STATUS,
+				   "node %u has the last copy, and its disk fails writes, so it can't store the change",
+				   node->number);
 	/* A disk can't be its own successor. */
 	if (works(node) && !dstb_check_location(vol, NULL, cfg, NULL))
 		return dstb_node_add_successor(node, cfg, overwrite, effect, errmsg);

@@ -48,9 +48,9 @@ static int check_nodes(const struct resize *z, bool may_trail)
 				  "volume '%s' is quiesced. Try again when that has ended",
 				  vol->set.client.name);
 	if (dstb_journal_refusal(vol->path.parity, WRITE) && z->shrink)
-		return dstb_error(errmsg, -EAGAIN,
-				  "the journal of volume '%s' has unfinished writes [status-of:%s]",
-				  vol->set.client.name, vol->set.client.name);
+		return dstb_advise(errmsg, -EAGAIN, DST_ADVICE_STATUS,
+				   "the journal of volume '%s' has unfinished writes",
+				   vol->set.client.name);
 	for (i = 0; i < vol->set.nr_data && z->capacity != vol->set.map.geo.capacity; i++) {
 		const struct dstb_node *node = vol->set.nodes[i];
 
@@ -59,13 +59,12 @@ static int check_nodes(const struct resize *z, bool may_trail)
 		if (dstb_node_trails_whole(node) && may_trail)
 			continue;
 		if (dstb_node_trails_whole(node))
-			return dstb_error(errmsg, -EAGAIN,
-					  "node %u is too far behind [lag]",
-					  node->number);
+			return dstb_advise(errmsg, -EAGAIN, DST_ADVICE_LAG,
+					   "node %u is too far behind", node->number);
 		if (dstb_node_is_slow(node))
-			return dstb_error(errmsg, -EAGAIN,
-					  "node %u is slow, and a new size needs all copies in sync [slow-copy:%s]",
-					  node->number, vol->set.client.name);
+			return dstb_advise(errmsg, -EAGAIN, DST_ADVICE_SLOW_COPY,
+					   "node %u is slow, and a new size needs all copies in sync",
+					   node->number);
 		return dstb_error(errmsg, -EAGAIN,
 				  "node %u is %s. Try again when it is in-sync, or remove or replace it",
 				  node->number, dstb_node_state_name(READ_ONCE(node->state)));
@@ -164,9 +163,8 @@ static int check_whole_extents(struct resize *z, const struct dstb_geometry *geo
 static int check_shrink(struct resize *z, const struct dstb_geometry *geo)
 {
 	if (!z->shrink)
-		return dstb_error(z->c.errmsg, -EINVAL,
-				  "volume '%s' is larger than that [shrink]",
-				  z->c.vol->set.client.name);
+		return dstb_advise(z->c.errmsg, -EINVAL, DST_ADVICE_SHRINK,
+				   "volume '%s' is larger than that", z->c.vol->set.client.name);
 	/* Its users on other machines would learn of that too late. */
 	if (z->c.vol->members.super->shared)
 		return dstb_error(z->c.errmsg, -EOPNOTSUPP, "a shared volume can't shrink");
@@ -184,9 +182,9 @@ static int report_no_growth(struct resize *z, const struct dstb_geometry *geo)
 	u32 i;
 
 	if (set->map.geo.nr_extents == dstb_geometry_max_extents(geo))
-		return dstb_error(z->c.errmsg, -EFBIG,
-				  "the volume can't grow beyond %llu MiB [max-size]",
-				  dstb_mib(set->map.geo.capacity));
+		return dstb_advise(z->c.errmsg, -EFBIG, DST_ADVICE_MAX_SIZE,
+				   "the volume can't grow beyond %llu MiB",
+				   dstb_mib(set->map.geo.capacity));
 	for (i = 0; geo->copies == set->nr_data && i < set->nr_data; i++)
 		if (dstb_node_safe_capacity(geo, READ_ONCE(set->nodes[i]->ep->disk.size)) >>
 		    geo->shift <= set->map.geo.nr_extents)
@@ -344,9 +342,8 @@ static int zero_new_space(struct resize *z)
 		return 0;
 	if (dstb_erase_beyond_end(&vol->moves))
 		return check_nodes(z, false);
-	return dstb_error(z->c.errmsg, -EIO,
-			  "a node can't zero the new space. The size is unchanged [status-of:%s]",
-			  vol->set.client.name);
+	return dstb_advise(z->c.errmsg, -EIO, DST_ADVICE_STATUS,
+			   "a node can't zero the new space. The size is unchanged");
 }
 
 static int prepare_size(struct dstb_change *c)

@@ -33,9 +33,9 @@ static int check_not_snapshots(const struct assembly *as, const struct dstb_volu
 	}
 	if (!named)
 		return 0;
-	return dstb_error(errmsg, -EUCLEAN,
-			  "the given disk is an old copy of node %u, such as a snapshot, and the other nodes would overwrite it [old-copy]",
-			  named->node->number);
+	return dstb_advise(errmsg, -EUCLEAN, DST_ADVICE_OLD_COPY,
+			   "the given disk is an old copy of node %u, such as a snapshot, and the other nodes would overwrite it",
+			   named->node->number);
 }
 
 /* Returns true if a disk of this machine shows that the volume has gone on without it. */
@@ -118,16 +118,16 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 					  "split brain: another machine has started the volume from node %u without a quorum, and still runs it. Give the other nodes to that machine, or stop it there first",
 					  c->node->number);
 		if (cfg->unattended || cfg->opts.open_mode == DSTB_OPEN_IF_SILENT)
-			return dstb_error(errmsg, -ENOTUNIQ,
-					  "split brain: node %u was written independently of the others [split-node:%s]",
-					  c->node->number, cfg->name);
+			return dstb_advise(errmsg, -ENOTUNIQ, DST_ADVICE_SPLIT_NODE,
+					   "split brain: node %u was written independently of the others",
+					   c->node->number);
 	}
 	if (!later.lineage || cfg->risk)
 		return 0;
 	i = dstb_record_find(record, later.member);
-	return dstb_error(errmsg, -ENOTUNIQ,
-			  "split brain: node %u was started without a quorum, and may have newer data [forced-node]",
-			  i < record->nr ? as->best->super->nodes[i].number : i);
+	return dstb_advise(errmsg, -ENOTUNIQ, DST_ADVICE_FORCED_NODE,
+			   "split brain: node %u was started without a quorum, and may have newer data",
+			   i < record->nr ? as->best->super->nodes[i].number : i);
 }
 
 /* After a refused assembly, tells the disks of each lineage about the later ones. Sleeps. */

@@ -638,7 +638,7 @@ int dstb_volume_stop(struct net *net, const char *name, bool force, struct dstb_
 	int err;
 
 	if (!vol)
-		return dstb_error(errmsg, -ENOENT, "no volume named '%s'", name);
+		return dstb_error(errmsg, -ENOENT, "no volume %s runs on this machine", name);
 	err = volume_claim_stop(vol, force, errmsg);
 	if (!err) {
 		vol->stop = force ? DSTB_STOP_FORCE : DSTB_STOP_CLEAN;

@@ -17,6 +17,7 @@ struct seq_file;
 /**
  * struct dstb_left_out - why an assembly goes on without a node. It outlasts each attempt
  * @why:	the reason; empty if the node is not left out
+ * @advice:	goes with @why
  * @unreachable: no export has answered at its address
  * @late:	it has not answered in a hurry
  * @awaited:	it was late, and is needed, so it gets the usual time
@@ -25,6 +26,7 @@ struct seq_file;
  */
 struct dstb_left_out {
 	char why[DSTB_MSG_LEN];
+	enum dst_advice advice;
 	bool unreachable;
 	bool late;
 	bool awaited;

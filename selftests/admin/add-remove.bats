@@ -245,8 +245,8 @@ alone() {
 	dstctl export remove --force c
 	refused "is stacked on volume|busy" dstctl node add v /dev/dst/v --overwrite
 	refused "volume v has no node 7" dstctl node remove v 7
-	refused "there is no volume w" dstctl node add w /dev/c --overwrite
-	refused "there is no volume w" dstctl node remove w 0
+	refused "no volume w runs" dstctl node add w /dev/c --overwrite
+	refused "no volume w runs" dstctl node remove w 0
 	equal table "$(table /dev/a)" "$before"
 	equal state "$(volume_field v state)" active
 	before=$(sum /dev/c)

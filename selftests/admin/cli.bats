@@ -80,7 +80,7 @@ teardown() { common_teardown && no_policies; }
 	C
 	# shellcheck disable=SC2046 # a list of words
 	gcc -Wall -Werror -o "$BATS_TEST_TMPDIR/p" "$BATS_TEST_TMPDIR/p.c" $(pkg-config --cflags --libs libdstbpf)
-	equal "what it prints" "$("$BATS_TEST_TMPDIR/p")" "-2 there is no volume nothing"
+	equal "what it prints" "$("$BATS_TEST_TMPDIR/p")" "-2 no volume nothing runs"
 }
 
 @test "every command prints JSON with --json" {
@@ -221,7 +221,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	cp /proc/sys/kernel/modprobe "$BATS_TEST_TMPDIR/modprobe"
 	echo /bin/false > /proc/sys/kernel/modprobe
 	equal "what it prints" "$("$BATS_TEST_TMPDIR/p" "modprobe -r dstblk" "modprobe dstblk")" \
-		"$(printf '%s\n' "0 " "$gone" "$gone" "0 " "-2 there is no volume v")"
+		"$(printf '%s\n' "0 " "$gone" "$gone" "0 " "-2 no volume v runs")"
 	wait $background || status=$?
 	equal status $status 1
 	equal said "$(< "$BATS_TEST_TMPDIR/said")" "dstctl: the kernel module dstblk was unloaded"
@@ -306,15 +306,15 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	volume v --policy linear "$a"
 	for verb in suspend resume; do
 		refused "volume v has no node 1" dstctl node $verb v 1
-		refused "there is no volume w" dstctl node $verb w 0
-		refused "there is no volume w" dstctl volume "${verb/suspend/quiesce}" w
+		refused "no volume w runs" dstctl node $verb w 0
+		refused "no volume w runs" dstctl volume "${verb/suspend/quiesce}" w
 		refused "no export" dstctl export $verb e
 	done
 	refused "volume v has no node 4294967295" dstctl node resolve v 4294967295 --accept-data-loss
 	refused "volume v has no node 1" dstctl node replace v 1 export:e
-	refused "there is no volume w" dstctl node replace w 0 dst://127.0.0.1/e
-	refused "there is no volume w" dstctl volume scrub w
-	refused "there is no volume w" dstctl volume wait w --until up
+	refused "no volume w runs" dstctl node replace w 0 dst://127.0.0.1/e
+	refused "no volume w runs" dstctl volume scrub w
+	refused "no volume w runs" dstctl volume wait w --until up
 	equal state "$(volume_field v state)" active
 }
 
@@ -354,7 +354,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	stop v
 	wait $background || status=$?
 	equal status $status 1
-	grep -qxE "dstctl: (there is no volume v|volume v is being stopped)" "$BATS_TEST_TMPDIR/waits"
+	grep -qxE "dstctl: (no volume v runs|volume v is being stopped)" "$BATS_TEST_TMPDIR/waits"
 }
 
 @test "status --watch prints only changes, and redraws the screen on a terminal" {
@@ -378,7 +378,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	timeout -s INT 5 script -qec "timeout -s INT 3 dstctl status v --watch" /dev/null < /dev/null \
 		> "$BATS_TEST_TMPDIR/drawn" || :
 	grep -q "$(printf '\033')\[H$(printf '\033')\[Kv .*HEALTHY.*: no redundancy" "$BATS_TEST_TMPDIR/drawn"
-	refused "there is no volume x" dstctl status x --watch
+	refused "no volume x runs" dstctl status x --watch
 }
 
 # These volumes have no superblocks, so config restore creates them again. admin/create-assemble.bats tests volumes with superblocks.

@@ -109,11 +109,11 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	a=$(disk a 8)
 	policies linear
 	volume v --policy linear "$a"
-	refused "no volume named 'w'" dstctl volume stop w
-	refused "there is no volume w" dstctl volume show w
-	refused "there is no volume w" dstctl node show w
-	refused "there is no volume w" dstctl map w 0
-	refused "there is no volume w" dstctl status w
+	refused "no volume w runs" dstctl volume stop w
+	refused "no volume w runs" dstctl volume show w
+	refused "no volume w runs" dstctl node show w
+	refused "no volume w runs" dstctl map w 0
+	refused "no volume w runs" dstctl status w
 	refused "there is no export w" dstctl export show w
 	refused "no export named 'w'" dstctl export remove --force w
 	refused "policy w is not loaded" dstctl policy show w

@@ -50,7 +50,7 @@ screen_has() { terminal capture-pane -p | grep -E "$1"; }
 	equal "lines, and those with all fields" "$(awk 'NF == 14 { n++ } END { print NR, n }' "$BATS_TEST_TMPDIR/top")" "10 10"
 	awk '$2 == "v" && $3 == "-" && $11 > 0 { flushes = 1 } END { exit !flushes }' "$BATS_TEST_TMPDIR/top"
 	dstctl top v --count 1 --histogram | grep -A 3 '^write latency of node 1 /dev/mapper/slow' | grep -E '< 32.8 ms +[0-9]+ #'
-	refused "there is no volume w" dstctl top w
+	refused "no volume w runs" dstctl top w
 }
 
 @test "top shows the requests that wait, and the I/O of a resync" {

@@ -5,11 +5,13 @@
 #ifndef DST_ADVICE_H
 #define DST_ADVICE_H
 
-#define ADVICE_SIZE	4096
+#include "uapi/dst_netlink.h"
 
-const char *with_advice(const char *text, char buf[static ADVICE_SIZE]);
+#define ADVICE_SIZE	256
 
-/* The same with a buffer that lasts until the end of the block. */
-#define advised(text)	with_advice(text, (char[ADVICE_SIZE]) { 0 })
+const char *advice_text(unsigned int advice, const char *volume, char buf[static ADVICE_SIZE]);
+
+/* Like advice_text(). The result lasts until the end of the block. */
+#define advice_for(advice, volume)	advice_text(advice, volume, (char[ADVICE_SIZE]) { 0 })
 
 #endif /* DST_ADVICE_H */

@@ -23,6 +23,7 @@ static bool add_address(struct spec *spec, const char *text, char *error)
 	struct dst_addr *addr;
 	const char *why;
 	u32 i;
+	bool open;
 
 	if (config->nr_listen == DSTB_MAX_LISTEN)
 		return fail(error, "an export listens on at most %u addresses", DSTB_MAX_LISTEN);
@@ -34,9 +35,10 @@ static bool add_address(struct spec *spec, const char *text, char *error)
 	for (i = 0; i < config->nr_listen; i++)
 		if (!strcmp(spec->listen[i], spec->listen[config->nr_listen]))
 			return fail(error, "the address %s is given twice", text);
-	why = dstb_check_listen(to, &config->access);
+	why = dstb_check_listen(to, &config->access, &open);
 	config->nr_listen++;
-	return !why || fail(error, "%s: %s", spec->listen[config->nr_listen - 1], advised(why));
+	return !why || fail(error, "%s: %s%s", spec->listen[config->nr_listen - 1], why,
+			    open ? advice_for(DST_ADVICE_OPEN_TO_ALL, "") : "");
 }
 
 static bool add_rule(struct spec *spec, const char *text, char *error)
@@ -54,7 +56,7 @@ static bool add_rule(struct spec *spec, const char *text, char *error)
 	strscpy(to->name, rule.name, sizeof(to->name));
 	access->nr_rules++;
 	why = dstb_access_check(access);
-	return !why || fail(error, "%s", advised(why));
+	return !why || fail(error, "%s", why);
 }
 
 static bool add_all(struct spec *spec, const json_t *list, const char *key,

@@ -101,6 +101,17 @@ definitions:
         doc: their resync waits for a repair, because it could erase the right version
       - name: suspect
         doc: some of them were copied while they differed, so all copies may be wrong
+  -
+    name: advice
+    type: enum
+    doc: Names the next step after a refusal. The module knows no program, so user space puts that step into words.
+    entries: [none, bars-user, catch-up, comparing, demote-there, demoted, disk-busy, disk-read-only, export-node, few-votes,
+              fewer-copies, force-demote, forced-node, is-entrance, killed, lag, last-copy, max-size, name-in-use,
+              name-wrong, newer, no-digests, no-failover, no-failover-there, no-key, no-majority, no-parameter,
+              no-policy, no-quorum, no-successor, no-such-standby, not-blank, not-given, not-running, old-copy,
+              old-shards, only-copy, only-version, open-to-all, other-key, other-namespace, other-volume,
+              primary-entrance, raw-read-only, salvage, shrink, slow-connect, slow-copy, small-disk, split-brain,
+              split-node, standby-entrance, status, still-leaving, why-rejected]
 
 attribute-sets:
   -
@@ -193,6 +204,7 @@ attribute-sets:
       - { name: needs-resume, type: flag, doc: "the export of this raw volume has restarted. Requests wait until node-resume" }
       - { name: packet-loss, type: u32, doc: "percentage of the packets to it that TCP has lately sent again" }
       - { name: slow-sectors, type: flag, doc: "its disk has lately needed very long for a read that no other copy can serve. DST waits for it" }
+      - { name: advice, type: u32, enum: advice, doc: "the next step, if it can't be opened" }
   -
     name: volume
     doc: A volume.
@@ -323,6 +335,7 @@ attribute-sets:
       - { name: journal-trouble, type: string, doc: "with parity: why the journal holds up all writes, or all requests; else empty" }
       - { name: accept, type: flag, doc: "scrub: end the warning about data that was copied in doubt" }
       - { name: if-silent-ms, type: u32, checks: { min: 10000, max: 3600000 }, doc: "assemble only from exports that have heard no writer for so long" }
+      - { name: advice, type: u32, enum: advice, doc: "on a standby: the next step for its reason" }
       - { name: client, type: flag, doc: "this machine uses a shared volume, and never takes over" }
       - { name: compatible, type: u32, doc: "create: a release that must be able to run the volume, as major * 65536 + minor * 256" }
       - { name: format, type: string, doc: "the oldest release that can run the volume, such as 1.0" }
@@ -448,6 +461,7 @@ attribute-sets:
       - { name: reason, type: string }
       - { name: time-ns, type: u64, doc: "CLOCK_REALTIME" }
       - { name: uuid, type: binary, checks: { exact-len: 16 }, doc: "uuid of the volume" }
+      - { name: advice, type: u32, enum: advice, doc: "in a message: the next step" }
   -
     name: op-stats
     doc: The requests of one kind that have ended while they were counted.
@@ -620,7 +634,7 @@ operations:
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
                        data-shards, journal-extents, journal-trouble, client, format, upgradable, release, primary-release,
-                       standby-release, removing]
+                       standby-release, removing, advice]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -898,10 +912,10 @@ operations:
           attributes: [kind, sector, nr-sectors]
     -
       name: message
-      doc: The whole text of an error or a warning, if the ACK has no room for it. Only the sender of the request gets it, before that ACK.
+      doc: The whole text of an error or a warning, if the ACK has no room for it, or if it has advice. Only the sender of the request gets it, before that ACK.
       attribute-set: event
       event:
-        attributes: [reason]
+        attributes: [reason, advice]
     -
       name: volume-upgrade
       doc: |

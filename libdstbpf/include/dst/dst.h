@@ -94,9 +94,6 @@ void dst_handle__free(struct dst_handle *handle);
  * dst_handle__error() - get the message of the last error
  * @handle:	the handle
  *
- * A message or a reason from the module may have a code in square brackets, such as "[not-blank]"
- * or "[no-quorum:VOLUME]". Codes do not change in later versions. dstctl replaces them by advice.
- *
  * Return: a sentence without a full stop. It is valid until the next call.
  */
 const char *dst_handle__error(const struct dst_handle *handle);
@@ -119,6 +116,14 @@ const char *dst_handle__warning(const struct dst_handle *handle);
  * Return: a positive errno, or 0 if there was no error yet.
  */
 int dst_handle__errno(const struct dst_handle *handle);
+
+/**
+ * dst_handle__advice() - get the next step that the module names for the last error
+ * @handle:	the handle
+ *
+ * Return: an enum dst_advice; DST_ADVICE_NONE if there is none.
+ */
+uint32_t dst_handle__advice(const struct dst_handle *handle);
 
 /**
  * dst_handle__log() - get the messages of the BPF verifier and libbpf about the last policy
@@ -827,6 +832,14 @@ const char *dst_rejection__name(uint32_t rejection);
  * Return: for example "lost".
  */
 const char *dst_range_kind__name(uint32_t kind);
+
+/**
+ * dst_advice__name() - get the name of an enum dst_advice
+ * @advice:	the next step after a refusal
+ *
+ * Return: for example "no-key".
+ */
+const char *dst_advice__name(uint32_t advice);
 
 /**
  * dst_io_op__name() - get the name of an enum dst_io_op

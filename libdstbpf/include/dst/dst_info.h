@@ -255,6 +255,7 @@ struct dst_volume_info {
 	 */
 	const char *standby_release;
 	bool removing; /* a node is leaving, or has left and its disk is not yet free */
+	uint32_t advice; /* enum dst_advice; on a standby: the next step for its reason */
 };
 
 /* A node of a volume. */
@@ -364,6 +365,7 @@ struct dst_node_info {
 	 * for it
 	 */
 	bool slow_sectors;
+	uint32_t advice; /* enum dst_advice; the next step, if it can't be opened */
 };
 
 /* One copy of some sectors, or one shard of their stripes. */
@@ -458,6 +460,7 @@ struct dst_event_info {
 	uint64_t time_ns; /* CLOCK_REALTIME */
 	bool has_uuid;
 	uint8_t uuid[16]; /* uuid of the volume */
+	uint32_t advice; /* enum dst_advice; in a message: the next step */
 };
 
 /* The requests of one kind that have ended while they were counted. */

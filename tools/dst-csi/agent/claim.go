@@ -140,7 +140,7 @@ func (a *Agent) explain(v *api.DstVolume, err error) error {
 		return errors.New("another machine has it, or had it less than 10 s ago")
 	case dstctl.NoQuorum, dstctl.NoNode:
 		return fmt.Errorf("%s reaches too few of its machines. Bring back more than half of %s", a.Machine, where)
-	case dstctl.OldCopy, dstctl.NoCopy:
+	case dstctl.NoCopy:
 		return fmt.Errorf("%s reaches no copy with the latest data. Bring back the others of %s", a.Machine, where)
 	case dstctl.SplitBrain:
 		return errors.New("split brain: a person has started it without a quorum. See 'Repairs' in DST's manual")

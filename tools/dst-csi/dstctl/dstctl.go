@@ -21,7 +21,6 @@ const (
 	Busy       = "EBUSY"
 	NoQuorum   = "EAGAIN"
 	NoNode     = "ENODEV"
-	OldCopy    = "ESTALE"
 	NoCopy     = "ENODATA"
 	SplitBrain = "ENOTUNIQ"
 	NotFound   = "ENOENT"

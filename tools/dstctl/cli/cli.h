@@ -129,6 +129,7 @@ __printf(2, 3) int usage_error(const struct context *ctx, const char *format, ..
 __printf(1, 2) int refuse(const char *format, ...);
 __printf(2, 3) int refuse_with(int err, const char *format, ...);
 __printf(1, 2) void warn(const char *format, ...);
+const char *error_text(const struct context *ctx);
 int refused(const struct context *ctx);
 
 /* help.c */

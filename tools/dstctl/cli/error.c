@@ -23,7 +23,6 @@ void print_error(const char *code, const char *text)
 {
 	json_t *json;
 
-	text = advised(text);
 	fflush(stdout);
 	if (!json_errors) {
 		fprintf(stderr, "dstctl: %s\n", text);
@@ -98,10 +97,23 @@ void warn(const char *format, ...)
 	va_end(args);
 }
 
+/* Returns the library's error message and the next step, until the next call. */
+const char *error_text(const struct context *ctx)
+{
+	const char *object = ctx->command ? ctx->command->object : "";
+	bool names_volume = ctx->nargs && strcmp(object, "export") && strcmp(object, "policy") &&
+			    strcmp(object, "config");
+	static char text[2048];
+
+	snprintf(text, sizeof(text), "%s%s", dst_handle__error(ctx->dst),
+		 advice_for(dst_handle__advice(ctx->dst), names_volume ? ctx->args[0] : "VOLUME"));
+	return text;
+}
+
 /* Prints the library's error message. Returns an exit status. */
 int refused(const struct context *ctx)
 {
-	const char *error = dst_handle__error(ctx->dst);
+	const char *error = error_text(ctx);
 	const char *code = strerrorname_np(dst_handle__errno(ctx->dst));
 
 	print_error(code ? code : "refused", *error ? error : "out of memory");

@@ -13,7 +13,7 @@
 static int failed(const struct context *ctx, struct saved *item)
 {
 	free(item->why);
-	item->why = strdup(dst_handle__error(ctx->dst));
+	item->why = strdup(error_text(ctx));
 	return -1;
 }
 
@@ -284,7 +284,7 @@ static int needs_person(const struct context *ctx, struct saved *item, const cha
 {
 	free(item->why);
 	if (asprintf(&item->why, "%s. To use it here, run 'dstctl volume %s %s'. %s",
-		     dst_handle__error(ctx->dst), verb, item->name,
+		     error_text(ctx), verb, item->name,
 		     "Otherwise run 'dstctl config save'") < 0)
 		item->why = NULL;
 	return -1;
@@ -295,7 +295,7 @@ static int lacks_nodes(const struct context *ctx, struct saved *item)
 {
 	free(item->why);
 	if (asprintf(&item->why, "%s. If nodes are lost for good, 'dstctl volume recover %s' %s",
-		     dst_handle__error(ctx->dst), item->name,
+		     error_text(ctx), item->name,
 		     "says what a start without them costs") < 0)
 		item->why = NULL;
 	return -1;

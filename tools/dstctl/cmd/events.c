@@ -7,7 +7,6 @@
 #include <time.h>
 
 #include "cmd/cmd.h"
-#include "common/advice.h"
 
 struct watch {
 	const struct context *ctx;
@@ -28,7 +27,7 @@ static void print_text(const struct dst_event_info *info)
 	printf("%s.%03u %s %s%s %s%s%s%s%s\n", stamp,
 	       (unsigned int)(info->time_ns / 1000000 % 1000), dst_event_kind__name(info->kind),
 	       info->name, node, info->old_state, *info->old_state ? " -> " : "", info->new_state,
-	       *info->reason ? ": " : "", advised(info->reason));
+	       *info->reason ? ": " : "", info->reason);
 }
 
 static int print_event(const struct dst_event_info *info, void *arg)

@@ -111,7 +111,7 @@ static bool relocate_host(const struct context *ctx, const struct member *member
 
 	if (err && err != -EALREADY)
 		warn("warning: node %u keeps its old address: %s", member->number,
-		     dst_handle__error(ctx->dst));
+		     error_text(ctx));
 	return !err;
 }
 

@@ -36,7 +36,7 @@ int policy_load(struct context *ctx)
 	err = dst_policy__load(ctx->dst, ctx->args[0], &opts);
 	if (err == -EEXIST && !option(ctx, "if-needed"))
 		return refuse_with(EEXIST, "%s. --replace gives it the new program",
-				   dst_handle__error(ctx->dst));
+				   error_text(ctx));
 	if (err == -EEXIST && option(ctx, "if-needed") &&
 	    dst_policy__for_each(ctx->dst, ctx->args[0], is_unloaded, NULL) > 0) {
 		warn("warning: policy %s was unloaded, and stays only while volumes use it",

@@ -302,7 +302,7 @@ int policy_test(struct context *ctx)
 			fputs(dst_handle__log(ctx->dst), stderr);
 		if (dst_handle__errno(ctx->dst) == ENOPKG)
 			return refuse_with(ENOPKG, "%s. Give the path of its object file, or %s",
-					   dst_handle__error(ctx->dst), "see 'dstctl policy list'");
+					   error_text(ctx), "see 'dstctl policy list'");
 		return refused(ctx);
 	}
 	status = take_params(&test);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cmd/pooled.h"
+#include "common/advice.h"
 
 /* Returns a new problem if the next boot would not start the volume from this copy. */
 static json_t *add_unfinished(json_t *problems, const json_t *copy)
@@ -40,8 +41,9 @@ static json_t *add_idle(json_t *problems, const json_t *copy, const struct glanc
 		problem = add_problem(problems, "copy-inactive",
 				      "the copy %s is not active. To start it", name);
 	else if (glance && glance->is_newer)
-		return add_problem(problems, "copy-newer", "the copy %s %s [newer]", name,
-				   dstb_disk_newer_text(&glance->super, &newer));
+		return add_problem(problems, "copy-newer", "the copy %s %s%s", name,
+				   dstb_disk_newer_text(&glance->super, &newer),
+				   advice_for(DST_ADVICE_NEWER, ""));
 	else if (!glance || !glance->is_node)
 		return add_problem(problems, "copy-unreadable", "the copy %s %s. %s", name,
 				   !glance ? "does not answer" :

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/advice.h"
 #include "cmd/pooled.h"
 #include "disk/disk.h"
 
@@ -120,7 +119,7 @@ static void show_extents(const struct dst_volume_info *info)
 		print_field("resync", "%s",
 			    info->resync_paused ? "paused" : "waits for the policy");
 	if (*info->move_reason)
-		print_field("not moved", "%s", advised(info->move_reason));
+		print_field("not moved", "%s", info->move_reason);
 }
 
 static void show_role(const struct dst_volume_info *info)
@@ -150,7 +149,7 @@ static int show_text(const struct dst_volume_info *info)
 		print_field("device", "/dev/dst/%s (%u:%u)", info->name, info->major, info->minor);
 	print_field("uuid", "%s", uuid_text(info->uuid, uuid));
 	print_field("state", "%s%s%s", dst_volume_state__name(info->state),
-		    *info->reason ? ": " : "", advised(info->reason));
+		    *info->reason ? ": " : "", info->reason);
 	print_field("size", "%s (%ju bytes)", size_text(info->size, size), (uintmax_t)info->size);
 	print_field("block size", "%u", info->block_size);
 	if (*info->format)
@@ -247,7 +246,7 @@ int volume_stop(struct context *ctx)
 		err = dst_volume__stop(ctx->dst, ctx->args[0], &opts);
 	}
 	if (err == -EBUSY && !opts.force)
-		return refuse_with(EBUSY, "%s. End that use first. %s", dst_handle__error(ctx->dst),
+		return refuse_with(EBUSY, "%s. End that use first. %s", error_text(ctx),
 				   "--force stops it anyway, and its requests fail");
 	if (err)
 		return refused(ctx);

@@ -244,7 +244,7 @@ static int adopt(const struct request *r, const struct dst_volume_spec *spec)
 		return err;
 	if (dst_volume__assemble(ctx->dst, spec, NULL))
 		return refuse("%s is adopted, but its volume did not start: %s. Repeat the command",
-			      r->path, dst_handle__error(ctx->dst));
+			      r->path, error_text(ctx));
 	return report_started(ctx, r->name);
 }
 

@@ -283,14 +283,14 @@ int refuse_other_writer(const struct context *ctx)
 	if (option(ctx, "takeover"))
 		return refused(ctx);
 	return refuse_with(EBUSY, "%s. If it has failover, 'dstctl volume attach' joins it. %s",
-			   dst_handle__error(ctx->dst),
+			   error_text(ctx),
 			   "--takeover fences the other machine: all its requests then fail");
 }
 
 static int not_assembled(const struct context *ctx, int err)
 {
 	const char *advice = err == -ENODATA ? auto_snapshot_advice(ctx->args[0]) : NULL;
-	const char *why = textf("%s", dst_handle__error(ctx->dst));
+	const char *why = textf("%s", error_text(ctx));
 
 	/* A program asks, and must not pass a risk on to its users. */
 	if (option(ctx, "if-silent"))

@@ -129,10 +129,10 @@ static int not_recovered(const struct context *ctx, int err)
 {
 	if (err == -EHOSTDOWN)
 		return refuse_with(-err, "%s. Repair that node. To give it up, do not name it",
-				   dst_handle__error(ctx->dst));
+				   error_text(ctx));
 	if (err == -EAGAIN && !option(ctx, "force-quorum"))
 		return refuse_with(-err, "%s. Make sure that the old primary is off, and add %s",
-				   dst_handle__error(ctx->dst), "--force-quorum");
+				   error_text(ctx), "--force-quorum");
 	return err == -EBUSY ? refuse_other_writer(ctx) : refused(ctx);
 }
 

@@ -136,7 +136,7 @@ static int demote(const struct context *ctx, const struct dst_volume_demote_opts
 	while ((err = dst_volume__demote(ctx->dst, ctx->args[0], opts)) == -EBUSY && now_ms() < end)
 		usleep(50 * 1000);
 	if (err == -EBUSY)
-		return refuse_with(EBUSY, "%s. End that use first. %s", dst_handle__error(ctx->dst),
+		return refuse_with(EBUSY, "%s. End that use first. %s", error_text(ctx),
 				   "--force demotes it anyway, and its requests fail");
 	return err ? refused(ctx) : 0;
 }

@@ -16,6 +16,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "common/advice.h"
 #include "disk/disk.h"
 
 #define SUPER_BYTES	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS * 512UL)
@@ -361,8 +362,8 @@ int refuse_newer(const char *path, const struct dstb_super *head)
 {
 	struct dstb_newer_text text;
 
-	return refuse_with(ENOEXEC, "%s is a node of volume '%s', and %s [newer]", path, head->name,
-			   dstb_disk_newer_text(head, &text));
+	return refuse_with(ENOEXEC, "%s is a node of volume '%s', and %s%s", path, head->name,
+			   dstb_disk_newer_text(head, &text), advice_for(DST_ADVICE_NEWER, ""));
 }
 
 /* Refuses a disk of a later release. A command does so before it advises anything else. */

@@ -123,6 +123,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "primary_release", text_json(info->primary_release));
 	json_object_set_new(json, "standby_release", text_json(info->standby_release));
 	json_object_set_new(json, "removing", json_boolean(info->removing));
+	json_object_set_new(json, "advice", json_string(dst_advice__name(info->advice)));
 	return json;
 }
 
@@ -191,6 +192,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "needs_resume", json_boolean(info->needs_resume));
 	json_object_set_new(json, "packet_loss", number_json(info->packet_loss));
 	json_object_set_new(json, "slow_sectors", json_boolean(info->slow_sectors));
+	json_object_set_new(json, "advice", json_string(dst_advice__name(info->advice)));
 	return json;
 }
 
@@ -295,6 +297,7 @@ json_t *event_fields(const struct dst_event_info *info)
 	json_object_set_new(json, "reason", text_json(info->reason));
 	json_object_set_new(json, "time_ns", number_json(info->time_ns));
 	json_object_set_new(json, "uuid", info->has_uuid ? uuid_json(info->uuid) : json_null());
+	json_object_set_new(json, "advice", json_string(dst_advice__name(info->advice)));
 	return json;
 }
 

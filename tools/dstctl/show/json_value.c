@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/advice.h"
 #include "show/show.h"
 
 /* Prints the JSON and frees it. */
@@ -95,13 +94,9 @@ json_t *uuid_json(const uint8_t uuid[16])
 	return json_string(uuid_text(uuid, text));
 }
 
-/*
- * Adds advice to a text of the module. A path or a message may not be UTF-8, which JSON requires.
- * Then each byte above 127 is a '?'.
- */
-json_t *text_json(const char *plain)
+/* A path or a message may not be UTF-8, which JSON requires. Then each byte above 127 is a '?'. */
+json_t *text_json(const char *text)
 {
-	const char *text = advised(plain);
 	json_t *json = json_string(text);
 	char *copy = json ? NULL : strdup(text), *at;
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/advice.h"
 #include "show/show.h"
 
 const char *role_text(const json_t *volume, char buf[static MESSAGE_SIZE])
@@ -93,6 +94,16 @@ void add_primary_problems(json_t *volume)
 	add_common_problems(volume, "a standby");
 }
 
+static uint32_t advice_of(const json_t *volume)
+{
+	uint32_t advice = DST_ADVICE_NONE;
+
+	while (strcmp(dst_advice__name(advice), "unknown") &&
+	       !json_is(volume, "advice", dst_advice__name(advice)))
+		advice++;
+	return advice;
+}
+
 /* Adds all problems to the volume of a standby. Only its primary can do something for a node. */
 void add_standby_problems(json_t *volume)
 {
@@ -109,7 +120,8 @@ void add_standby_problems(json_t *volume)
 		add_problem(problems, "no-primary", "no primary is known here. %s",
 			    "A standby takes over when the failover time has passed");
 	if (*why && !json_flag(volume, "client"))
-		add_problem(problems, "no-failover", "this machine can't take over: %s", why);
+		add_problem(problems, "no-failover", "this machine can't take over: %s%s", why,
+			    advice_for(advice_of(volume), json_text(volume, "name")));
 	if (json_flag(volume, "split_brain"))
 		add_problem(problems, "split-brain", "%s. %s. %s",
 			    "if another machine runs the volume, follow its status, or stop it there",

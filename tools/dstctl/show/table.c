@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/advice.h"
 #include "show/show.h"
 
 /**
@@ -133,8 +132,8 @@ int node_row(const struct dst_node_info *info, void *arg)
 	table_cell(arg, "%ju", (uintmax_t)info->errors);
 	table_cell(arg, "%s", *info->where ? info->where : "-");
 	if (info->leaving)
-		table_cell(arg, "leaving%s%s", *info->reason ? "; " : "", advised(info->reason));
+		table_cell(arg, "leaving%s%s", *info->reason ? "; " : "", info->reason);
 	else
-		table_cell(arg, "%s", *info->reason ? advised(info->reason) : "-");
+		table_cell(arg, "%s", *info->reason ? info->reason : "-");
 	return 0;
 }
