@@ -85,6 +85,7 @@ struct dstb_standby {
  * @client:	the name, uuid and namespace of the volume
  * @requests:	enum dstb_request_bit
  * @news:	wakes the thread
+ * @steps:	counts the steps of the thread, for commands that wait for a result
  * @ended:	completes when the thread has removed everything
  * @step_lock:	held for each step, and by a command that takes one itself
  * @lock:	inside @step_lock. Changes of all that follows need both, so readers need one
@@ -107,6 +108,7 @@ struct dstb_attachment {
 	struct dstb_client client;
 	unsigned long requests;
 	struct completion news;
+	u32 steps;
 	struct completion ended;
 	struct mutex step_lock; /* one step at a time */
 	struct mutex lock; /* protects what status shows */

@@ -10,6 +10,7 @@
 
 #include "attach/attach.h"
 #include "lib/event.h"
+#include "lib/wait.h"
 
 static LIST_HEAD(attachments);
 static DEFINE_MUTEX(attachments_lock); /* protects the list */
@@ -158,19 +159,28 @@ static unsigned long step(struct dstb_attachment *att)
 	return att->vol ? dstb_primary_step(att) : dstb_standby_step(att);
 }
 
+static void count_step(struct dstb_attachment *att)
+{
+	smp_store_release(&att->steps, att->steps + 1); /* pairs with steps_of() */
+	dstb_wake_var(&att->steps);
+}
+
 static int thread_fn(void *arg)
 {
 	/* Memory reclaim may write to a proxy, and wait for this thread. */
 	unsigned int noio = memalloc_noio_save();
 	struct dstb_attachment *att = arg;
 	bool was_primary;
+	long pause;
 
 	for (;;) {
 		reinit_completion(&att->news);
 		smp_mb(); /* forget old news, then look: pairs with dstb_attach_ask() */
 		if (test_bit(DSTB_ASK_END, &att->requests))
 			break;
-		wait_for_completion_interruptible_timeout(&att->news, step(att));
+		pause = step(att);
+		count_step(att);
+		wait_for_completion_interruptible_timeout(&att->news, pause);
 	}
 	was_primary = att->vol;
 	dstb_attach_discard(att);
@@ -178,6 +188,7 @@ static int thread_fn(void *arg)
 		dstb_event_volume(&att->client, att->super ? "standby" : "active", "stopped", "");
 	memalloc_noio_restore(noio);
 	complete_all(&att->ended);
+	count_step(att);
 	/* The module must outlast the last instruction of this thread. */
 	__module_get(THIS_MODULE);
 	dstb_attach_put(att);

@@ -2,15 +2,17 @@
 /*
  * The commands that begin and end an attachment, or change its role.
  */
-#include <linux/delay.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
 #include "attach/verdict.h"
 #include "lib/event.h"
+#include "lib/wait.h"
 
 #define ROLE_WAIT	(10 * HZ)	/* for a change of the role */
 #define READY_WAIT	(6 * HZ)	/* for a standby, before a demote is refused */
+#define RELEASE_WAIT	(HZ * 6 / 10)	/* until a standby sees a release */
+#define NEVER		(jiffies + MAX_JIFFY_OFFSET)
 #define PENALTY		(60UL * HZ)	/* without a claim, after a service has failed */
 #define FORGIVEN	(3600UL * HZ)
 
@@ -19,6 +21,20 @@ DEFINE_FREE(attachment, struct dstb_attachment *, dstb_attach_put(_T))
 static int fail_on_signal(struct dstb_errmsg *errmsg)
 {
 	return dstb_advise(errmsg, -EINTR, DST_ADVICE_KILLED, "the command was interrupted");
+}
+
+static u32 steps_of(struct dstb_attachment *att)
+{
+	return smp_load_acquire(&att->steps); /* pairs with count_step() */
+}
+
+/* Waits for the step after the one that has been @seen. Returns false at @end, or after a signal. */
+static bool await_step(struct dstb_attachment *att, u32 *seen, unsigned long end, int state)
+{
+	long left = dstb_wait_var(&att->steps, steps_of(att) != *seen, state, dstb_time_left(end));
+
+	*seen = steps_of(att);
+	return left > 0 && time_before(jiffies, end);
 }
 
 /* ---- beginning ---- */
@@ -239,6 +255,13 @@ int dstb_attach_standby(struct net *net, struct dstb_volume_config *cfg,
 	return run_or_discard(att, err, errmsg);
 }
 
+static bool scans_partitions(struct dstb_attachment *att)
+{
+	guard(mutex)(&att->lock);
+	return att->proxy && !READ_ONCE(att->proxy->device.scanned) &&
+	       dstb_proxy_is_open(att->proxy);
+}
+
 /**
  * dstb_attach_raw() - create a raw volume
  * @net:	network namespace of its sockets
@@ -252,21 +275,15 @@ int dstb_attach_raw(struct net *net, const struct dstb_volume_config *cfg,
 		    struct dstb_errmsg *errmsg)
 {
 	struct dstb_attachment *att __free(attachment) = dstb_attach_new(net, cfg, true);
-	bool scans = true;
+	u32 seen = 0;
 	int err;
 
 	if (!att)
 		return -ENOMEM;
 	err = dstb_holder_add(&att->holder, NULL, errmsg) ?: dstb_raw_begin(att, errmsg);
 	err = run_or_discard(att, err, errmsg);
-	while (!err && scans && !fatal_signal_pending(current)) {
-		mutex_lock(&att->lock);
-		scans = att->proxy && !READ_ONCE(att->proxy->device.scanned) &&
-			dstb_proxy_is_open(att->proxy);
-		mutex_unlock(&att->lock);
-		if (scans)
-			msleep(20);
-	}
+	while (!err && scans_partitions(att) && await_step(att, &seen, NEVER, TASK_KILLABLE))
+		;
 	return err;
 }
 
@@ -340,16 +357,18 @@ static bool is_primary(struct dstb_attachment *att)
 static bool wait_for_role(struct dstb_attachment *att, bool primary, int request)
 {
 	unsigned long end = jiffies + ROLE_WAIT, next = jiffies;
+	u32 seen = steps_of(att);
 
 	while (is_primary(att) != primary) {
-		if (time_after(jiffies, end) || completion_done(&att->ended) ||
+		if (time_after_eq(jiffies, end) || completion_done(&att->ended) ||
 		    signal_pending(current))
 			return false;
 		if (request >= 0 && time_after_eq(jiffies, next)) {
 			dstb_attach_ask(att, request);
 			next = jiffies + 2 * HZ;
 		}
-		msleep(20);
+		await_step(att, &seen, request >= 0 && time_before(next, end) ? next : end,
+			   TASK_INTERRUPTIBLE);
 	}
 	return true;
 }
@@ -382,11 +401,11 @@ static int find_successor(struct dstb_attachment *att, const char *to, bool forc
 			  struct dstb_errmsg *errmsg)
 {
 	unsigned long end = jiffies + READY_WAIT;
+	u32 seen = steps_of(att);
 	const char *why;
 
-	while ((why = offer(att, to, force)))
-		if (time_after(jiffies, end) || msleep_interruptible(50))
-			break;
+	while ((why = offer(att, to, force)) && await_step(att, &seen, end, TASK_INTERRUPTIBLE))
+		;
 	if (why && signal_pending(current))
 		return fail_on_signal(errmsg);
 	if (why == no_such_standby)
@@ -505,6 +524,8 @@ static int report_not_promoted(struct dstb_attachment *att, struct dstb_errmsg *
  */
 int dstb_attach_promote(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
+	u32 seen = steps_of(att);
+	unsigned long end;
 	bool refused;
 
 	if (mutex_lock_killable(&att->step_lock))
@@ -516,9 +537,8 @@ int dstb_attach_promote(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	refused = att->standby.has_primary && !att->super->shared;
 	mutex_unlock(&att->step_lock);
 	/* The primary may have released the volume a moment ago. */
-	if (refused)
-		msleep(600);
-	refused = refused && READ_ONCE(att->standby.has_primary);
+	for (end = jiffies + RELEASE_WAIT; refused && await_step(att, &seen, end, TASK_KILLABLE);)
+		refused = READ_ONCE(att->standby.has_primary);
 	if (!refused)
 		wait_for_role(att, true, DSTB_ASK_PROMOTE);
 	clear_bit(DSTB_ASK_PROMOTE, &att->requests);
@@ -542,9 +562,11 @@ int dstb_attach_clear(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 static int connect_raw(struct dstb_attachment *att, enum dstb_request_bit request,
 		       struct dstb_errmsg *errmsg)
 {
+	u32 seen = steps_of(att);
+
 	dstb_attach_ask(att, request);
 	while (test_bit(request, &att->requests) && !completion_done(&att->ended))
-		if (msleep_interruptible(20))
+		if (!await_step(att, &seen, NEVER, TASK_INTERRUPTIBLE))
 			return fail_on_signal(errmsg);
 	guard(mutex)(&att->lock);
 	if (att->proxy && dstb_proxy_is_open(att->proxy))

@@ -5,8 +5,6 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
-#include <linux/delay.h>
-
 #include "attach/verdict.h"
 #include "lib/event.h"
 
@@ -148,22 +146,6 @@ int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
 	return err;
 }
 
-/* Another task may be stopping the volume. */
-static void wait_unlisted(struct dstb_volume *vol)
-{
-	struct dstb_volume *listed;
-	bool same;
-
-	for (;; msleep(20)) {
-		listed = dstb_volume_get(vol->set.client.net, vol->set.client.name);
-		same = listed == vol;
-		if (listed)
-			dstb_volume_put(listed);
-		if (!same)
-			return;
-	}
-}
-
 /**
  * dstb_primary_end() - stop the volume. The requests of a shared volume wait for the next primary
  * @att:	the attachment; its proxy is shut, or the stop is by force
@@ -184,7 +166,8 @@ void dstb_primary_end(struct dstb_attachment *att, enum dstb_stop how, const cha
 	    !(dstb_forward_wait(&att->primary.forward, HZ) && dstb_proxy_drain(att->proxy, HZ)))
 		how = DSTB_STOP_FORCE;
 	dstb_volume_end(vol, how);
-	wait_unlisted(vol);
+	/* Another task may be stopping the volume. */
+	wait_for_completion_state(&vol->stopped, TASK_IDLE);
 	dstb_forward_wait(&att->primary.forward, MAX_SCHEDULE_TIMEOUT);
 	if (att->proxy)
 		dstb_proxy_drain(att->proxy, MAX_SCHEDULE_TIMEOUT);

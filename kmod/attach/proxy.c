@@ -453,6 +453,7 @@ static void scan_work_fn(struct work_struct *work)
 
 	dstb_device_scan(proxy->disk);
 	WRITE_ONCE(proxy->device.scanned, true);
+	complete(proxy->news);
 }
 
 /**

@@ -15,6 +15,7 @@
 #include "io/io.h"
 #include "lib/compat.h"
 #include "lib/trace.h"
+#include "lib/wait.h"
 #include "node/heirs.h"
 
 #define POOL_MIN	64	/* requests in reserve */
@@ -509,6 +510,7 @@ void dstb_io_release_held(struct dstb_io_path *path)
 		nr++;
 	}
 	atomic_dec(&path->releasing);
+	dstb_wake_var(&path->releasing);
 	spin_lock_irq(&path->lock);
 	path->nr_held -= nr;
 	if (!bio_list_empty(&erases)) {

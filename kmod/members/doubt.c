@@ -2,6 +2,7 @@
 /*
  * Stores the doubts of the worker, and decides whether the disk of a node may be forgotten.
  */
+#include "lib/wait.h"
 #include "members/members.h"
 
 #define SEARCH_WAIT	(60 * HZ)
@@ -87,11 +88,13 @@ void dstb_member_verify(const struct dstb_node *node)
 {
 	struct dstb_sync *sync = dstb_members_of(node->set)->sync;
 	unsigned long end = jiffies + SEARCH_WAIT;
+	int nr;
 
 	/* A copier whose read has failed raises its doubt only when it has found the sector. */
-	while (sync && atomic_read_acquire(&sync->searches) && time_before(jiffies, end) &&
+	while (sync && (nr = atomic_read_acquire(&sync->searches)) && time_before(jiffies, end) &&
 	       !dstb_member_stake(node, true))
-		schedule_timeout_idle(HZ / 10);
+		dstb_wait_var(&sync->searches, atomic_read(&sync->searches) != nr, TASK_IDLE,
+			      dstb_time_left(end));
 	if (dstb_member_stake(node, true) == DSTB_STAKE_DOUBT)
 		dstb_verify_now(sync, node);
 }

@@ -6,7 +6,7 @@
  * A node begins to trail as if it were lost. It returns at once, with a backlog and a
  * resync of what it has missed. That resync does not end while the node trails.
  */
-#include <linux/delay.h>
+#include <linux/wait_bit.h>
 
 #include "members/members.h"
 #include "policy/recovery.h"
@@ -182,10 +182,7 @@ void dstb_trail_allow(struct dstb_members *members)
 /* After dstb_trail_ban(), waits some seconds at most until the nodes that trailed are in sync. */
 void dstb_trail_wait(struct dstb_members *members)
 {
-	unsigned long end = jiffies + 4 * CATCH_UP;
-
-	while (is_any_catching_up(members->set) && time_before(jiffies, end))
-		msleep(100);
+	wait_var_event_timeout(members->set, !is_any_catching_up(members->set), 4 * CATCH_UP);
 }
 
 /* ---- nodes that trail ---- */

@@ -6,9 +6,9 @@
  *
  * This only saves time. Without memory, or after any error, the writes start again as usual.
  */
-#include <linux/delay.h>
 #include <linux/slab.h>
 
+#include "lib/wait.h"
 #include "moves/pieces.h"
 
 #define MIN_SECTORS	(SZ_4M >> SECTOR_SHIFT)		/* less is not worth the memory */
@@ -110,11 +110,9 @@ static u64 take_writes(struct dstb_cargo *cargo)
 	struct bio_list held = BIO_EMPTY_LIST, others = BIO_EMPTY_LIST;
 	u64 sectors = 0;
 	struct bio *bio;
-	int i;
 
 	/* The last commit has started all held bios again. Most of them are about to return. */
-	for (i = 0; i < 10 && !are_all_back(path); i++)
-		usleep_range(500, 1000);
+	dstb_wait_var(&path->releasing, are_all_back(path), TASK_IDLE, msecs_to_jiffies(10));
 	scoped_guard(spinlock_irq, &path->lock)
 		bio_list_merge_init(&held, &path->held);
 	while ((bio = bio_list_pop(&held))) {

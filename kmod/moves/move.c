@@ -9,6 +9,7 @@
  * A move that fails in any step is only cancelled. This runs in the resync's worker, so no resync,
  * scrub or repair changes a copy meanwhile.
  */
+#include "lib/wait.h"
 #include "moves/moves.h"
 
 #define ROUNDS		3		/* in which stale parts are copied again with open gates */
@@ -234,9 +235,8 @@ void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
 	u32 i;
 
 	dstb_copiers_drain(moves->members->sync);
-	while (dstb_backlogs_delay_switches(moves->members->set) &&
-	       !READ_ONCE(moves->members->sync->stop))
-		schedule_timeout_idle(1);
+	dstb_wait_var(moves->members->set, !dstb_backlogs_delay_switches(moves->members->set) ||
+		      READ_ONCE(moves->members->sync->stop), TASK_IDLE, MAX_SCHEDULE_TIMEOUT);
 	for (i = 0; i < ROUNDS; i++)
 		each_move(moves, batch, copy_stale);
 	each_move(moves, batch, close_gate);

@@ -16,6 +16,7 @@
 #include <linux/highmem.h>
 #include <linux/slab.h>
 
+#include "lib/wait.h"
 #include "node/account.h"
 #include "node/node.h"
 
@@ -652,6 +653,7 @@ static void work_fn(struct work_struct *work)
 		cond_resched();
 	}
 	free_dropped(backlog);
+	dstb_wake_var(node_of(backlog)->set); /* it may have room now */
 }
 
 /* ---- control ---- */

@@ -8,6 +8,7 @@
  *
  * The functions may sleep, unless they say otherwise.
  */
+#include "lib/wait.h"
 #include "node/heirs.h"
 #include "parity/parity.h"
 #include "regions/erasures.h"
@@ -85,6 +86,7 @@ void dstb_journal_changed(struct dstb_parity *parity)
 		smp_store_release(&set->torn, torn); /* pairs with dstb_journal_refusal() */
 	WRITE_ONCE(journal->changes, journal->changes + 1);
 	wake_up_all(&journal->wait);
+	dstb_wake_var(set);
 }
 
 /* Waits a moment for a change, without the lock. Returns an error if the caller must not wait. */

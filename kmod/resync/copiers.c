@@ -6,17 +6,17 @@
  * The worker allocates its first copier before it locks anything. It can do without the others, and
  * frees them all when it returns. Only the worker calls the functions of this file.
  */
-#include <linux/delay.h>
 #include <linux/mm.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
+#include "lib/wait.h"
 #include "resync/resync.h"
 
 #define BUF_BYTES	(DSTB_META_IO_SECTORS << SECTOR_SHIFT)
 #define MAX_EXTRA	256UL	/* copiers of all volumes, beyond the first of each */
-#define SLEEP_MS	50	/* a wait for the operator's limit checks this often for news */
+#define SLACK_MS	50	/* a sleep for the operator's limit may take so much too long */
 
 static atomic_t extra_copiers;
 
@@ -238,10 +238,12 @@ void dstb_sync_obey_limit(struct dstb_sync *sync)
 		due = sync->paid_ns + mul_u64_u64_div_u64(sync->owed, NSEC_PER_SEC, limit);
 		if (now >= due || READ_ONCE(sync->stop))
 			break;
-		msleep(min_t(u64, DIV_ROUND_UP_ULL(due - now, NSEC_PER_MSEC), SLEEP_MS));
+		dstb_wait_var(sync->set, READ_ONCE(sync->stop) ||
+			      dstb_setting(sync->set, DST_SET_RESYNC_LIMIT) != limit, TASK_IDLE,
+			      nsecs_to_jiffies(due - now) + 1);
 	}
 	/* Sleeps take too long, so a little time may be made up. */
 	now = ktime_get_ns();
-	sync->paid_ns = clamp(due, now - min_t(u64, now, SLEEP_MS * NSEC_PER_MSEC), now);
+	sync->paid_ns = clamp(due, now - min_t(u64, now, SLACK_MS * NSEC_PER_MSEC), now);
 	sync->owed = 0;
 }

@@ -6,6 +6,7 @@
  *
  * Only the worker calls the functions of this file, except dstb_run_locked().
  */
+#include "lib/wait.h"
 #include "resync/resync.h"
 
 #define ROOM_WAIT	(HZ / 10)
@@ -33,15 +34,10 @@ static bool has_room(const struct dstb_copy *copy, u64 nr_sectors)
  */
 bool dstb_copy_wait_for_room(const struct dstb_copy *copy, u64 nr_sectors)
 {
-	unsigned long end = jiffies + ROOM_WAIT;
-
-	while (!has_room(copy, nr_sectors)) {
-		if (time_after(jiffies, end))
-			return false;
-		dstb_copiers_drain(copy->sync);
-		schedule_timeout_idle(1);
-	}
-	return true;
+	if (has_room(copy, nr_sectors))
+		return true;
+	dstb_copiers_drain(copy->sync);
+	return dstb_wait_var(copy->sync->set, has_room(copy, nr_sectors), TASK_IDLE, ROOM_WAIT);
 }
 
 static void fail(struct dstb_copy *copy, int err)

@@ -10,6 +10,7 @@
 #include <linux/blkdev.h>
 #include <linux/jiffies.h>
 
+#include "lib/wait.h"
 #include "regions/erasures.h"
 #include "resync/resync.h"
 
@@ -354,6 +355,7 @@ int dstb_run_read_leg(struct dstb_copier *copier, u32 leg, void *buf)
 	if (err == -EIO)
 		dstb_doubt_raise(sync->wi, dstb_region_extent(sync->wi, copier->nr));
 	atomic_dec_return_release(&sync->searches); /* pairs with dstb_member_verify() */
+	dstb_wake_var(&sync->searches);
 	return err;
 }
 

@@ -5,16 +5,15 @@
  *
  * A node that reconnects meanwhile may have lost its cache. The region is then copied again.
  */
-#include <linux/delay.h>
 #include <linux/ktime.h>
 #include <linux/slab.h>
 
+#include "lib/wait.h"
 #include "node/heirs.h"
 #include "policy/policy.h"
 #include "policy/recovery.h"
 #include "resync/resync.h"
 
-#define SLEEP_MS	50U		/* a pause checks sync->stop this often */
 #define DEFER		(10 * HZ)	/* until a policy that has said "later" is asked again */
 #define MAX_FAILED	16		/* regions, after which probably none has a source */
 
@@ -326,10 +325,7 @@ static void finish_nodes(struct dstb_sync *sync)
 
 static void sleep_unless_stopped(const struct dstb_sync *sync, u32 ms)
 {
-	unsigned long end = jiffies + msecs_to_jiffies(ms);
-
-	while (!READ_ONCE(sync->stop) && time_before(jiffies, end))
-		msleep(min(jiffies_to_msecs(end - jiffies), SLEEP_MS));
+	dstb_wait_var(sync->set, READ_ONCE(sync->stop), TASK_IDLE, msecs_to_jiffies(ms));
 }
 
 /* Returns a number that changes with each request of the block device. */

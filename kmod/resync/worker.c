@@ -9,6 +9,7 @@
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 
+#include "lib/wait.h"
 #include "resync/resync.h"
 
 #define RETRY	(1UL * HZ)	/* until a job that could not go on gets another try */
@@ -164,9 +165,17 @@ static void sync_work_fn(struct work_struct *work)
 	memalloc_noio_restore(noio);
 	set_running(sync, false);
 	wake_up_all(&sync->wi->wait);
+	dstb_wake_var(sync->set); /* the copies may be equal now */
 }
 
 /* ---- control ---- */
+
+static void ask_to_stop(struct dstb_sync *sync)
+{
+	WRITE_ONCE(sync->stop, true);
+	wake_up_all(&sync->wi->wait);
+	dstb_wake_var(sync->set);
+}
 
 /**
  * dstb_resync_stop() - stop the worker permanently
@@ -178,8 +187,7 @@ void dstb_resync_stop(struct dstb_sync *sync)
 {
 	if (!sync)
 		return;
-	WRITE_ONCE(sync->stop, true);
-	wake_up_all(&sync->wi->wait);
+	ask_to_stop(sync);
 	disable_delayed_work_sync(&sync->work);
 }
 
@@ -204,8 +212,7 @@ int dstb_resync_pause(struct dstb_sync *sync, u32 ms)
 
 	if (sync->pauses++)
 		return 0;
-	WRITE_ONCE(sync->stop, true);
-	wake_up_all(&sync->wi->wait);
+	ask_to_stop(sync);
 	left = wait_event_interruptible_timeout(sync->wi->wait, !dstb_resync_is_running(sync),
 						msecs_to_jiffies(ms));
 	if (left > 0)

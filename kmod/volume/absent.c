@@ -5,8 +5,7 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
-#include <linux/delay.h>
-
+#include "lib/wait.h"
 #include "volume/assembly.h"
 
 #define REPORT_WAIT	(2 * HZ)
@@ -91,8 +90,7 @@ bool dstb_leave_out_heard(struct assembly *as, u32 ms)
 	for (c = as->all; c < as->all + as->nr; c++) {
 		if (!c->valid || c->excluded)
 			continue;
-		while (!report_of(c->ep, false).time && time_before(jiffies, end))
-			msleep(20);
+		wait_var_event_timeout(c->ep, report_of(c->ep, false).time, dstb_time_left(end));
 		report = report_of(c->ep, false);
 		if (report.silence_ms >= ms)
 			continue;

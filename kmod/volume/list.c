@@ -2,10 +2,10 @@
 /*
  * The list of volumes. It keeps their names and UUIDs unique.
  */
-#include <linux/delay.h>
 #include <net/net_namespace.h>
 
 #include "lib/name.h"
+#include "lib/wait.h"
 #include "target/target.h"
 #include "volume/volume.h"
 
@@ -18,6 +18,12 @@ static LIST_HEAD(holders);
 static DEFINE_MUTEX(volumes_lock);
 static u64 last_serial;
 static u32 generation = 1; /* counts additions and removals of volumes and nodes */
+
+static void count_change(void)
+{
+	WRITE_ONCE(generation, generation + 1);
+	dstb_wake_var(&generation);
+}
 
 /* Names and UUIDs are global, unless a test treats each network namespace as a machine. */
 static bool same_machine(const struct dstb_node_set *set, struct net *net)
@@ -197,7 +203,7 @@ void dstb_volume_for_each(struct seq_file *m,
 void dstb_volume_changed(void)
 {
 	guard(mutex)(&volumes_lock);
-	WRITE_ONCE(generation, generation + 1);
+	count_change();
 }
 
 static bool has_disk(const struct dstb_node_set *set, const struct gendisk *disk)
@@ -245,10 +251,13 @@ static struct dstb_volume *find_lasting(struct net *net, const char *name)
 {
 	unsigned long end = jiffies + ENDING_WAIT;
 	struct net *its;
+	u32 seen;
 
 	while ((its = find_net(net, name)) && !check_net(its) && time_before(jiffies, end)) {
+		seen = generation;
 		mutex_unlock(&volumes_lock);
-		msleep(100);
+		wait_var_event_timeout(&generation, READ_ONCE(generation) != seen,
+				       dstb_time_left(end));
 		mutex_lock(&volumes_lock);
 	}
 	return find(net, name);
@@ -309,7 +318,7 @@ void dstb_holder_remove(struct dstb_holder *holder)
 {
 	guard(mutex)(&volumes_lock);
 	list_del_init(&holder->list);
-	WRITE_ONCE(generation, generation + 1);
+	count_change();
 }
 
 /* Gives a volume another name, if that is free. Does not change its superblocks. */
@@ -326,7 +335,7 @@ int dstb_volume_take_name(struct dstb_volume *vol, const char *name, struct dstb
 	if (err)
 		return err;
 	dstb_client_set_name(&vol->set.client, name);
-	WRITE_ONCE(generation, generation + 1);
+	count_change();
 	return 0;
 }
 
@@ -350,14 +359,14 @@ void dstb_volume_publish(struct dstb_volume *vol)
 	spin_lock_irq(&vol->path.lock);
 	vol->path.added = true;
 	spin_unlock_irq(&vol->path.lock);
-	WRITE_ONCE(generation, generation + 1);
+	count_change();
 }
 
 void dstb_volume_unlist(struct dstb_volume *vol)
 {
 	guard(mutex)(&volumes_lock);
 	list_del(&vol->list);
-	WRITE_ONCE(generation, generation + 1);
+	count_change();
 }
 
 /*

@@ -2,8 +2,7 @@
 /*
  * The commands that begin and end a quiesce. The caller holds a reference of vol->users.
  */
-#include <linux/delay.h>
-
+#include "lib/wait.h"
 #include "volume/volume.h"
 
 #define SETTLE		(10 * HZ)	/* for copies to return, be given up, or become equal */
@@ -138,15 +137,12 @@ static void set_begins(struct dstb_volume *vol, bool begins)
 /* A freeze holds reads, too. So it begins only when no write waits for a distant link. */
 static int drain_writes(struct dstb_volume *vol)
 {
-	unsigned long end = jiffies + BACKLOG;
+	long left = dstb_wait_var(&vol->set, !dstb_backlogs_slow_writes(&vol->set),
+				  TASK_INTERRUPTIBLE, BACKLOG);
 	int err;
 
-	while (dstb_backlogs_slow_writes(&vol->set)) {
-		if (time_after(jiffies, end))
-			return -ETIMEDOUT;
-		if (msleep_interruptible(20))
-			return -EINTR;
-	}
+	if (left <= 0)
+		return left ? -EINTR : -ETIMEDOUT;
 	err = dstb_io_freeze(&vol->path, DSTB_FREEZE_MS);
 	if (!err)
 		dstb_io_thaw(&vol->path);
@@ -187,12 +183,11 @@ int dstb_volume_quiesce(struct dstb_volume *vol, struct dstb_instant *instant,
 			struct dstb_errmsg *errmsg)
 {
 	struct call call = { vol, instant, errmsg };
-	unsigned long end = jiffies + SETTLE;
 	int err;
 
-	while (check_copies(vol, NULL) == -EAGAIN && time_before(jiffies, end))
-		if (msleep_interruptible(50))
-			return -EINTR;
+	if (dstb_wait_var(&vol->set, check_copies(vol, NULL) != -EAGAIN, TASK_INTERRUPTIBLE,
+			  SETTLE) < 0)
+		return -EINTR;
 	err = dstb_volume_lock(vol, errmsg);
 	if (err)
 		return err;

@@ -3,9 +3,9 @@
  * Gives a running volume other settings. The operator may need them because nodes are missing or
  * hang. So they take effect at once, and the next record stores them.
  */
-#include <linux/delay.h>
 #include <linux/wait_bit.h>
 
+#include "lib/wait.h"
 #include "volume/volume.h"
 
 #define STORE_WAIT	(10 * HZ)	/* for the commit, which may hang with a disk */
@@ -50,7 +50,6 @@ int dstb_volume_check_settings(const struct dstb_volume *vol, const struct dstb_
 static void renew_session(struct dstb_volume *vol, struct dstb_node *node)
 {
 	bool frozen, ready;
-	unsigned long end;
 	const char *what;
 
 	if (node->ep->at.path[0])
@@ -61,11 +60,10 @@ static void renew_session(struct dstb_volume *vol, struct dstb_node *node)
 			return;
 	frozen = dstb_setting(&vol->set, DST_SET_NO_WAIT) && !dstb_volume_freeze(vol, &what);
 	ready = dstb_node_is_ready(node);
-	end = jiffies + RENEW_WAIT;
 	dstb_endpoint_abort(node->ep, "data digests were turned on or off", false);
-	while (ready && time_before(jiffies, end) &&
-	       (dstb_endpoint_has_old_session(node->ep) || !dstb_node_is_ready(node)))
-		msleep(20);
+	if (ready)
+		wait_var_event_timeout(&vol->set, !dstb_endpoint_has_old_session(node->ep) &&
+				       dstb_node_is_ready(node), RENEW_WAIT);
 	if (frozen)
 		dstb_volume_thaw(vol);
 }
@@ -94,6 +92,7 @@ void dstb_volume_apply_settings(struct dstb_volume *vol, const struct dstb_setti
 	if (!memcmp(&old, new, sizeof(old)) && are_stored(vol))
 		return;
 	dstb_settings_set(set, new);
+	dstb_wake_var(set);
 	dstb_nodes_kick_commit(set);
 	dstb_resync_kick(vol->members.sync);
 	if (READ_ONCE(vol->path.quorum) && !READ_ONCE(set->client.dead))

@@ -7,7 +7,6 @@
  * requests get no reference of path.inflight, and fail.
  */
 #include <linux/blkdev.h>
-#include <linux/delay.h>
 #include <linux/module.h>
 #include <linux/random.h>
 #include <linux/sched/signal.h>
@@ -17,6 +16,7 @@
 #include <net/net_namespace.h>
 
 #include "lib/compat.h"
+#include "lib/wait.h"
 #include "node/account.h"
 #include "target/target.h"
 #include "volume/volume.h"
@@ -168,8 +168,8 @@ static void prepare_release(struct dstb_node_set *set)
 		if (!dstb_node_is_up(set->nodes[i]))
 			dstb_node_close_for_good(set->nodes[i]);
 		/* Only an idle session ends with a BYE, and a heartbeat may be under way. */
-		while (dstb_endpoint_busy(set->nodes[i]->ep) && time_before(jiffies, end))
-			msleep(20);
+		wait_var_event_timeout(set->nodes[i]->ep, !dstb_endpoint_busy(set->nodes[i]->ep),
+				       dstb_time_left(end));
 	}
 	WRITE_ONCE(set->client.bye_flags, DST_WIRE_F_RELEASE);
 }
@@ -405,8 +405,7 @@ static void scan_fn(struct work_struct *work)
 
 	dstb_device_scan(vol->path.disk);
 	WRITE_ONCE(vol->device.scanned, true);
-	smp_mb(); /* store, then wake */
-	wake_up_var(&vol->device.scanned);
+	dstb_wake_var(&vol->device.scanned);
 	percpu_ref_put(&vol->users);
 	dstb_volume_put(vol);
 	kfree(scan);
@@ -419,16 +418,12 @@ static void scan_fn(struct work_struct *work)
 static void scan_partitions(struct dstb_volume *vol, unsigned long patience)
 {
 	struct scan *scan = kmalloc(sizeof(*scan), GFP_KERNEL | __GFP_NOFAIL);
-	unsigned long end = jiffies + patience;
 
 	INIT_WORK(&scan->work, scan_fn);
 	scan->vol = vol;
 	kref_get(&vol->kref);
 	queue_work(dstb_run_wq, &scan->work);
-	while (!wait_var_event_timeout(&vol->device.scanned, READ_ONCE(vol->device.scanned),
-				       HZ / 10))
-		if (time_after(jiffies, end) || fatal_signal_pending(current))
-			break;
+	dstb_wait_var(&vol->device.scanned, READ_ONCE(vol->device.scanned), TASK_KILLABLE, patience);
 }
 
 static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assemble,
@@ -684,7 +679,7 @@ void dstb_volume_net_exit(struct net *net)
 
 	while ((vol = dstb_volume_next(net, 0))) {
 		if (!dstb_volume_end(vol, DSTB_STOP_FORCE))
-			msleep(20);
+			wait_for_completion_state(&vol->stopped, TASK_IDLE);
 		dstb_volume_put(vol);
 	}
 }
