@@ -134,16 +134,18 @@ struct usage {
 
 /*
  * Each role has its own limit. A volume reads the metadata before it connects as a writer. So peers
- * that may only read don't count against the readers of peers that may write.
+ * that may only read don't count against the readers of peers that may write. Standbys have their
+ * own limit too, or one would keep out its own takeover.
  */
-static void count(struct usage *usage, const struct dstb_claim *claim, u32 role, u32 right,
-		  const struct dstb_peer *peer)
+static void count(struct usage *usage, const struct dstb_claim *claim,
+		  const struct dstb_reservation *other, u32 right, const struct dstb_peer *peer)
 {
-	if (role != claim->wanted.role ||
+	if (other->role != claim->wanted.role ||
+	    (other->flags ^ claim->wanted.flags) & DST_WIRE_HELLO_STANDBY ||
 	    (right == DST_RIGHT_READ && claim->right > DST_RIGHT_READ))
 		return;
 	usage->all++;
-	usage->own += role != DST_WIRE_WRITER && !dstb_peer_is_local(peer) &&
+	usage->own += other->role != DST_WIRE_WRITER && !dstb_peer_is_local(peer) &&
 		      dstb_peer_equal(peer, &claim->peer);
 }
 
@@ -166,7 +168,8 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_arbite
 {
 	const char *name = arb->config.name;
 
-	if (arb->suspended)
+	/* A suspend is about the disk, which the standbys of a shared volume do not use. */
+	if (arb->suspended && claim->wanted.role != DST_WIRE_FORWARD)
 		return dstb_refuse(text, DST_WIRE_ESUSPENDED,
 				   "export '%s' is suspended: try again later", name);
 	if (claim->replaced)
@@ -227,14 +230,14 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_arbiter *arb, bool
 			/* A shared volume orders the writes that it has, and a read may hang. */
 			if (grant->held.role == DST_WIRE_FORWARD &&
 			    claim->wanted.role == DST_WIRE_FORWARD && arb->ops->is_deaf(grant))
-				count(&stay, claim, grant->held.role, grant->right, &grant->peer);
+				count(&stay, claim, &grant->held, grant->right, &grant->peer);
 			else
 				*wait = true;
 			continue;
 		}
 		verdict = conflict(claim, &grant->ident, &grant->held);
 		if (verdict == DSTB_CONFLICT_NONE) {
-			count(&stay, claim, grant->held.role, grant->right, &grant->peer);
+			count(&stay, claim, &grant->held, grant->right, &grant->peer);
 			continue;
 		}
 		if (verdict == DSTB_CONFLICT_REFUSED && !is_ending(grant, claim))
@@ -247,7 +250,7 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_arbiter *arb, bool
 	list_for_each_entry(before, &arb->claims, list) {
 		if (before == claim)
 			break;
-		count(&stay, claim, before->wanted.role, before->right, &before->peer);
+		count(&stay, claim, &before->wanted, before->right, &before->peer);
 		verdict = conflict(claim, &before->ident, &before->wanted);
 		if (verdict == DSTB_CONFLICT_NONE)
 			continue;
@@ -322,6 +325,6 @@ u32 dstb_claim_probe(const struct dstb_claim *claim, const struct dstb_arbiter *
 
 	list_for_each_entry(grant, &arb->grants, list)
 		if (!dstb_same_volume(&grant->ident, &claim->ident))
-			count(&others, claim, grant->held.role, grant->right, &grant->peer);
+			count(&others, claim, &grant->held, grant->right, &grant->peer);
 	return check_export(claim, arb, hello, text) ?: check_room(&others, arb, text);
 }

@@ -173,7 +173,7 @@ static u32 find_grant(const struct dstb_login *login, const struct dstb_arbiter 
 	u32 index = le16_to_cpu(login->hello.conn);
 	struct dstb_grant *grant;
 
-	if (arb->suspended)
+	if (arb->suspended && login->hello.role != DST_WIRE_FORWARD)
 		return dstb_refuse(text, DST_WIRE_ESUSPENDED,
 				   "export '%s' is suspended: try again later", arb->config.name);
 	list_for_each_entry(grant, &arb->grants, list) {
