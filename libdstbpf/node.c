@@ -198,7 +198,8 @@ int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t nu
 		err = change_place(handle, DST_CMD_NODE_REPLACE, volume, &number, where,
 				   &(struct place_flags){ .overwrite = known.overwrite,
 							  .same_disk = known.same_disk,
-							  .accept_data_loss = known.accept_data_loss,
+							  .accept_data_loss =
+								known.accept_data_loss,
 							  .dry_run = known.dry_run }, &answer);
 	if (!err)
 		dsti_take_plan(&answer, known.plan);

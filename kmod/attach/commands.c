@@ -28,7 +28,7 @@ static u32 steps_of(struct dstb_attachment *att)
 	return smp_load_acquire(&att->steps); /* pairs with count_step() */
 }
 
-/* Waits for the step after the one that has been @seen. Returns false at @end, or after a signal. */
+/* Waits for the step after the one in @seen. Returns false at @end, or after a signal. */
 static bool await_step(struct dstb_attachment *att, u32 *seen, unsigned long end, int state)
 {
 	long left = dstb_wait_var(&att->steps, steps_of(att) != *seen, state, dstb_time_left(end));
@@ -120,7 +120,7 @@ static int assemble_attached(struct dstb_attachment *att, struct dstb_volume_con
 	cfg->opts.open_mode = mode;
 	if (!cfg->key[0])
 		strscpy(cfg->key, att->cfg->key);
-	if (cfg->named_only)
+	if (cfg->rescue.named_only)
 		add_absent(att, cfg);
 	err = dstb_volume_make(att->client.net, cfg, true, volp, errmsg);
 	if (err)

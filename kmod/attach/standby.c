@@ -60,7 +60,7 @@ static void claim(struct dstb_attachment *att, const struct dstb_poll *s)
 	cfg->opts.role = DST_ROLE_WRITER;
 	cfg->settings = (struct dstb_given_settings) { att->super->settings };
 	cfg->risk = DSTB_RISK_NONE;
-	cfg->named_only = false;
+	cfg->rescue.named_only = false;
 	cfg->unattended = false;
 	cfg->silence_ms = 0;
 	err = dstb_volume_make(att->client.net, cfg, true, &vol, &errmsg);

@@ -65,8 +65,8 @@ int dstb_nl_do_admin(const struct genl_split_ops *ops, struct sk_buff *skb, stru
 /* Without memory, the sender gets only the beginning of the text. */
 static void send_message(struct genl_info *info, const struct dstb_errmsg *errmsg)
 {
-	struct sk_buff *skb = genlmsg_new(nla_total_size(DSTB_MSG_LEN) + nla_total_size(sizeof(u32)),
-					  GFP_KERNEL);
+	size_t size = nla_total_size(DSTB_MSG_LEN) + nla_total_size(sizeof(u32));
+	struct sk_buff *skb = genlmsg_new(size, GFP_KERNEL);
 	int err = -ENOMEM;
 
 	if (skb && genlmsg_put_reply(skb, info, &dstb_nl_family, 0, DST_CMD_MESSAGE))

@@ -21,7 +21,7 @@
 #define LAYOUT (SETTINGS | BIT(DST_A_NODE_WITNESS))
 #define CREDIBLE BIT_ULL(DST_A_NODE_CREDIBLE)
 #define INDEX BIT(DST_A_NODE_INDEX)
-static_assert(DST_A_NODE_CREDIBLE < BITS_PER_TYPE(u64));
+static_assert(DST_A_NODE_CREDIBLE < 64);
 
 /* Parses a node, and refuses attributes outside @allowed. @index is for the error message. */
 static int parse_attrs(const struct nlattr *nest, u32 index, u64 allowed, struct nlattr **tb,

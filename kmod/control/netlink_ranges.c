@@ -149,6 +149,6 @@ int dstb_nl_range_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	if (vol)
 		dstb_volume_put(vol);
 	if (err == -ENOENT)
-		NL_SET_ERR_MSG_ATTR(cb->extack, attr, "there is no such volume");
+		NL_SET_ERR_MSG_ATTR(cb->extack, attr, "that volume has no primary here");
 	return err;
 }

@@ -212,7 +212,7 @@ static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg
 		cfg->risk |= DSTB_RISK_DATA_LOSS;
 	if (attrs[DST_A_VOLUME_ACCEPT_DATA_LOSS] && attrs[DST_A_VOLUME_WITHOUT_JOURNAL])
 		cfg->risk |= DSTB_RISK_NO_JOURNAL;
-	cfg->named_only = cfg->risk && !attrs[DST_A_VOLUME_DISCOVER];
+	cfg->rescue.named_only = cfg->risk && !attrs[DST_A_VOLUME_DISCOVER];
 	cfg->rescue.dry_run = attrs[DST_A_VOLUME_DRY_RUN];
 	if (cfg->rescue.dry_run && !cfg->risk && !attrs[DST_A_VOLUME_IF_SILENT_MS])
 		return dstb_error(msg_of(info), -EINVAL,

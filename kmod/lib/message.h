@@ -45,6 +45,12 @@ static inline void dstb_set_advice(struct dstb_errmsg *errmsg, enum dst_advice a
 
 /* Like dstb_error(), for a refusal that has a next step. */
 #define dstb_advise(errmsg, err, advice, ...) \
-	({ dstb_set_error_msg(errmsg, __VA_ARGS__); dstb_set_advice(errmsg, advice); (err); })
+	({									\
+		struct dstb_errmsg *__msg = (errmsg);				\
+										\
+		dstb_set_error_msg(__msg, __VA_ARGS__);				\
+		dstb_set_advice(__msg, advice);					\
+		(err);								\
+	})
 
 #endif /* _DSTB_MESSAGE_H */

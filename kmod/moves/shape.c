@@ -250,7 +250,8 @@ static int choose_extents(struct dstb_draft *draft, struct dstb_geometry *geo,
 			return dstb_advise(errmsg, -ENOSPC, DST_ADVICE_SMALL_DISK,
 					   "node %u is too small for this volume: its metadata and one extent need more than %llu MiB",
 					   i,
-					   dstb_mib(geo->data_offset + dstb_extent_sectors(geo, 1) + DST_DISK_TAIL_SECTORS));
+					   dstb_mib(geo->data_offset + dstb_extent_sectors(geo, 1) +
+						    DST_DISK_TAIL_SECTORS));
 	return lay_out(draft, geo, shape, errmsg);
 }
 

@@ -28,8 +28,8 @@
 #define NEEDED_BYTES	SZ_1M
 #define PATIENCE	(5 * HZ)	/* writes stop waiting if no entry ends for so long */
 #define LEAST_ENTRIES	25		/* a second. Each healthy disk stores more */
-#define LEAST_USUAL	SZ_512K		/* bytes a second, if the copy has never shown more */
-#define SLOWER		8		/* a drain within this factor of the usual is no fault */
+#define LEAST_USUAL	SZ_1M		/* bytes a second, if the copy has never shown more */
+#define SLOWER		16		/* other volumes may take all but this part of a link */
 
 struct dstb_backlog_entry {
 	struct list_head list;		/* empty if it was sent, and the backlog has dropped it */

@@ -29,7 +29,7 @@ enum dstb_outcome {
 enum dstb_risk {
 	DSTB_RISK_NONE = 0,
 	DSTB_RISK_NO_QUORUM = 1,	/* the missing nodes may have gone on without these */
-	DSTB_RISK_DATA_LOSS = 2,	/* if only they have some data, they are given up for good */
+	DSTB_RISK_DATA_LOSS = 2,	/* if only they have some data, they are abandoned */
 	DSTB_RISK_NO_JOURNAL = 4,	/* they are given up anyway, and so is the journal */
 };
 

@@ -2,7 +2,7 @@
 /*
  * What a machine does that finds two lineages.
  *
- * After a forced quorum, the nodes that were missing may still be a quorum. Whoever reads both sides
+ * After a forced quorum, the missing nodes may still be a quorum. Whoever reads both sides
  * stores the later fork on the disks of the earlier one. So these disks don't start by themselves,
  * even if all machines reboot, and the other side is away.
  *

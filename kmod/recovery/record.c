@@ -7,8 +7,8 @@
  * members must agree (Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm",
  * 2014, section 6).
  *
- * Only the survivor of a pair and a forced quorum need fewer votes. Nothing in this folder sleeps or
- * locks: the caller serializes access.
+ * Only the survivor of a pair and a forced quorum need fewer votes. Nothing in this folder sleeps
+ * or locks: the caller serializes access.
  */
 #include "recovery/record.h"
 

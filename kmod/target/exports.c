@@ -36,7 +36,7 @@ static int open_device(struct dstb_export *exp, void *holder, struct dstb_errmsg
 			dstb_advise(errmsg, 0, DST_ADVICE_DISK_BUSY, "%s is busy", cfg->path);
 		else if (err == -EACCES || err == -EROFS)
 			dstb_advise(errmsg, 0, DST_ADVICE_DISK_READ_ONLY, "%s is read-only",
-					   cfg->path);
+				    cfg->path);
 		else if (err == -ENOTBLK)
 			dstb_set_error_msg(errmsg,
 					   "%s is not a block device. dst-serve can export a file",

@@ -259,7 +259,7 @@ enum dstb_judge_verdict {
 #define DSTB_JUDGE_HOLDS	(1U << 2)	/* it has extents */
 #define DSTB_JUDGE_WHOLE	(1U << 3)	/* its copy is in sync, or only old */
 #define DSTB_JUDGE_STALLS	(1U << 4)	/* it has been silent or lost for seconds */
-#define DSTB_JUDGE_UNREACHABLE	(1U << 5)	/* its link is down, or even its PINGs get no answer */
+#define DSTB_JUDGE_UNREACHABLE	(1U << 5)	/* its link is down, or PINGs get no answer */
 
 /**
  * struct dstb_judge - the argument of judge(): how well a node keeps up, and its history
@@ -501,7 +501,7 @@ struct dstb_policy_ops {
 	 * inspects its disk, unless the operator has decided. The volume must be running with at
 	 * least half of its nodes, and each sector must have another connected copy in sync.
 	 * Return: 1 to discard all data of the node and resync it, like ``dstctl node resolve
-	 * --accept-data-loss``; 0 to leave it rejected; a negative number for the default, which is 0.
+	 * --accept-data-loss``; 0 to leave it rejected; a negative number for the default, 0.
 	 */
 	int (*arbitrate)(struct dstb_layout *layout, struct dstb_arbitrate *arbitrate);
 	/**

@@ -152,7 +152,7 @@ static int discover(struct assembly *as, struct dstb_volume_config *cfg)
 	for (i = 0; i < as->nr; i++)
 		supers[i] = as->all[i].valid ? as->all[i].super : NULL;
 	dstb_recognize(as->vol->set.client.net, cfg, supers, supers[as->election.winner]);
-	if (cfg->named_only)
+	if (cfg->rescue.named_only)
 		return 0;
 	return dstb_discover(as->vol->set.client.net, cfg, supers, supers[as->election.winner]) ?
 		       -ERESTART : 0;

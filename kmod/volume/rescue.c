@@ -30,7 +30,8 @@ static u32 find_unmarked(const struct dstb_remains *remains, u32 extent)
 	u32 shift = dstb_geometry_region_shift(survey->geo), pieces = 0, piece;
 
 	for (piece = 0; piece < fls(dstb_all_pieces(survey->geo)); piece++)
-		if (!test_bit(dstb_piece_address(survey->geo, extent, piece) >> shift, survey->bits))
+		if (!test_bit(dstb_piece_address(survey->geo, extent, piece) >> shift,
+			      survey->bits))
 			pieces |= BIT(piece);
 	return pieces;
 }
@@ -90,7 +91,9 @@ static int read_own_map(struct survey *survey, const struct dstb_candidate *c)
 	survey->maps[c->index] = map;
 	map->geo = c->super->geo;
 	map->entries = dstb_map_alloc(&map->geo);
-	err = map->entries ? dstb_map_read(c->ep, c->super, c->super->map_side, map, &why) : -ENOMEM;
+	if (!map->entries)
+		return -ENOMEM;
+	err = dstb_map_read(c->ep, c->super, c->super->map_side, map, &why);
 	if (!err) {
 		survey->remains.copies[c->index].map = map;
 		survey->remains.copies[c->index].index = c->super->index;
@@ -166,12 +169,13 @@ static void note_absent(struct dstb_rescue *rescue, const struct assembly *as,
 	u32 number, i;
 
 	*rescue = (struct dstb_rescue) {
-		.dry_run = rescue->dry_run, .abandons = as->election.salvaged,
+		.dry_run = rescue->dry_run, .named_only = rescue->named_only,
+		.abandons = as->election.salvaged,
 		.no_quorum = as->election.forced && !as->election.unanimous,
 	};
 	for (i = 0; i < as->vol->set.nr_data; i++) {
 		number = as->vol->set.nodes[i]->number;
-		if (!core->members[i].link)
+		if (!core->members[i].link && !(core->members[i].marks & DSTB_MARK_ABANDONED))
 			rescue->absent[number / BITS_PER_BYTE] |= BIT(number % BITS_PER_BYTE);
 	}
 }

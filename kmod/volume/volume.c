@@ -168,6 +168,7 @@ static void prepare_release(struct dstb_node_set *set)
 		if (!dstb_node_is_up(set->nodes[i]))
 			dstb_node_close_for_good(set->nodes[i]);
 		/* Only an idle session ends with a BYE, and a heartbeat may be under way. */
+		WRITE_ONCE(set->nodes[i]->ep->in_service, false);
 		wait_var_event_timeout(set->nodes[i]->ep, !dstb_endpoint_busy(set->nodes[i]->ep),
 				       dstb_time_left(end));
 	}
@@ -423,7 +424,8 @@ static void scan_partitions(struct dstb_volume *vol, unsigned long patience)
 	scan->vol = vol;
 	kref_get(&vol->kref);
 	queue_work(dstb_run_wq, &scan->work);
-	dstb_wait_var(&vol->device.scanned, READ_ONCE(vol->device.scanned), TASK_KILLABLE, patience);
+	dstb_wait_var(&vol->device.scanned, READ_ONCE(vol->device.scanned), TASK_KILLABLE,
+		      patience);
 }
 
 static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assemble,

@@ -53,6 +53,7 @@ enum dstb_stop {
 /**
  * struct dstb_rescue - what it costs to start a volume without its absent nodes
  * @dry_run:	in: only fill in the rest
+ * @named_only: in: the nodes that the superblocks name are not asked
  * @absent:	a bit for the number of each node with data that is absent
  * @abandons:	these are given up for good
  * @no_quorum:	the other nodes are no quorum
@@ -62,6 +63,7 @@ enum dstb_stop {
  */
 struct dstb_rescue {
 	bool dry_run;
+	bool named_only;
 	u8 absent[DSTB_MAX_NODES / BITS_PER_BYTE];
 	bool abandons;
 	bool no_quorum;
@@ -81,7 +83,6 @@ struct dstb_rescue {
  * @overwrite:	accept disks that are not blank
  * @risk:	what an assembly may lose
  * @rescue:	what it does lose
- * @named_only: the nodes that the superblocks name are not asked
  * @unattended:	no person has asked for it, so this machine must have been the last primary
  * @silence_ms:	with DSTB_OPEN_IF_SILENT: as the operator has given it; 0 for a standby
  * @host:	the name of this machine; valid or empty
@@ -113,7 +114,6 @@ struct dstb_volume_config {
 	bool overwrite;
 	enum dstb_risk risk;
 	struct dstb_rescue rescue;
-	bool named_only;
 	bool unattended;
 	u32 silence_ms;
 	char host[DSTB_HOST_LEN];

@@ -112,7 +112,8 @@ static const struct option_def volume_assemble_options[] = {
 static const struct option_def volume_recover_options[] = {
 	{ .name = "accept-data-loss", .help = "do it. WHAT ONLY THE ABSENT NODES HAVE IS LOST" },
 	{ .name = "force-quorum", .help = "also without a quorum. THE OLD PRIMARY MUST BE OFF" },
-	{ .name = "without-journal", .help = "with parity: also give up a journal that can't be read" },
+	{ .name = "without-journal",
+	  .help = "with parity: also give up a journal that can't be read" },
 	{ .name = "takeover", .help = "end the sessions that the old primary still has" },
 	{ .name = "key", .arg = "NAME", .help = key_help },
 	{ .name = "connections", .arg = "NUMBER", .help = connections_help },
@@ -310,13 +311,14 @@ static const struct option_def node_wipe_options[] = {
 };
 
 static const struct option_def node_resolve_options[] = {
-	{ .name = "accept-data-loss", .needed = true, .help = "DATA THAT ONLY THIS NODE HAS IS LOST" },
+	{ .name = "accept-data-loss", .needed = true,
+	  .help = "DATA THAT ONLY THIS NODE HAS IS LOST" },
 	{ 0 },
 };
 
 static const struct option_def clear_options[] = {
 	{ .name = "accept-data-loss", .needed = true, .help = "WHAT IS LOST READS AS ZEROES THEN" },
-	{ .name = "sectors", .help = "in place of that, write zeroes to the sectors that are lost" },
+	{ .name = "sectors", .help = "write zeroes to the lost sectors instead" },
 	{ .name = "force", .help = "also if lost extents have no node. Writes to them then wait" },
 	{ 0 },
 };
@@ -464,7 +466,8 @@ static const struct option_def copy_set_options[] = {
 };
 
 static const struct option_def copy_remove_options[] = {
-	{ .name = "accept-data-loss", .needed = true, .help = "DATA THAT ONLY THIS COPY HAS IS LOST" },
+	{ .name = "accept-data-loss", .needed = true,
+	  .help = "DATA THAT ONLY THIS COPY HAS IS LOST" },
 	{ 0 },
 };
 

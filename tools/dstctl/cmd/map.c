@@ -98,8 +98,8 @@ static void print_ranges(const json_t *ranges)
 	for (i = 0; (range = json_array_get(ranges, i)); i++) {
 		first = json_number(range, "sector");
 		printf("%-8s sectors %ju to %ju",
-		       *json_text(range, "kind") ? json_text(range, "kind") : "lost", (uintmax_t)first,
-		       (uintmax_t)(first + json_number(range, "nr_sectors") - 1));
+		       *json_text(range, "kind") ? json_text(range, "kind") : "lost",
+		       (uintmax_t)first, (uintmax_t)(first + json_number(range, "nr_sectors") - 1));
 		if (json_number(range, "count") > 1)
 			printf(", and again every %ju sectors, %ju times in all",
 			       (uintmax_t)json_number(range, "stride"),

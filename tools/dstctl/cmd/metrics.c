@@ -114,7 +114,7 @@ static const struct metric node_metrics[] = {
 	       "Moving average for its writes, or for its flushes if that is more", .divisor = 1e9),
 	METRIC("resync_put_off", "resync_put_off", "1 if it is whole, and its resync must wait"),
 	METRIC("slow", "slow", "1 if its writes take far longer than those of the others"),
-	METRIC("packet_loss_ratio", "packet_loss", "Share of the packets to it that were lost lately",
+	METRIC("packet_loss_ratio", "packet_loss", "Share of its packets that were lost lately",
 	       .divisor = 100),
 	METRIC("retired", "retired", "1 if the policy expects its disk to die"),
 	METRIC("asynchronous", "asynchronous", "1 if the policy means it to trail"),

@@ -174,7 +174,8 @@ static int replace_with_disk(struct context *ctx)
 
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_node_replace_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
-		 .overwrite = option(ctx, "overwrite"), .accept_data_loss = option(ctx, "accept-data-loss"));
+		 .overwrite = option(ctx, "overwrite"),
+		 .accept_data_loss = option(ctx, "accept-data-loss"));
 	if (!check_plan_options(ctx) || !take_number(ctx, &number))
 		return EXIT_USAGE;
 	if (!take_node_options(ctx, ctx->args[2], &weight, &zone))

@@ -134,7 +134,8 @@ static int check_not_left_behind(struct pooled *vol)
 
 	if (!why || here == vol->primary || !json_is(copy_on(vol, here), "state", "ready"))
 		return 0;
-	return refuse_with(ESTALE, "volume %s %s. %s. 'dstctl copy remove %s --accept-data-loss' %s",
+	return refuse_with(ESTALE,
+			   "volume %s %s. %s. 'dstctl copy remove %s --accept-data-loss' %s",
 			   vol->name, why, "To delete it everywhere, run this on its primary",
 			   vol->copy, "DESTROYS only the copy here");
 }

@@ -57,8 +57,8 @@ static int check_target(struct pooled *vol, const struct machine *to, const json
 	if (there && (json_is(there, "state", "in-sync") || json_is(there, "state", "trailing")))
 		return refuse("node %s is on %s already", old_node(vol), to->name);
 	if (copy && (there || !json_is(copy, "state", "new")))
-		return refuse("%s has an old copy. There, 'dstctl copy remove %s --accept-data-loss' %s",
-			      to->name, vol->copy, "DESTROYS it");
+		return refuse("%s has an old copy. There, 'dstctl copy remove %s %s",
+			      to->name, vol->copy, "--accept-data-loss' DESTROYS it");
 	return 0;
 }
 

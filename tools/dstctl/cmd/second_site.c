@@ -55,7 +55,7 @@ static json_t *add_cut_resync(json_t *problems, const json_t *snapshot)
 	json_t *problem;
 
 	problem = add_problem(problems, "resync-cut", "the copy of volume %s %s. %s %ju min ago",
-			      volume, "has lost its primary in a resync, so it can't start",
+			      volume, "has lost its primary in a resync, so its data is mixed",
 			      "If the other site is lost for good, start the snapshot from",
 			      (uintmax_t)age_of(snapshot) / 60);
 	add_command(problem, CLONE, volume, json_text(snapshot, "snapshot"));

@@ -47,7 +47,7 @@ static int take(struct pool *pool, const json_t *copy, bool fed, const json_t **
 	return 0;
 }
 
-/* After a recovery the copy has a mix of old and new data. Only a person may give the snapshot up. */
+/* After a recovery the copy may mix old and new data. Only a person may give the snapshot up. */
 static int keep_for_good(struct pool *pool, const json_t **best)
 {
 	const char *name = textf("before-forced-start-%s", json_text(*best, "id"));

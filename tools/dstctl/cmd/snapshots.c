@@ -166,7 +166,8 @@ int remove_snapshots(struct cluster *cluster, const json_t *snapshots)
 	size_t i, k;
 
 	json_array_foreach(snapshots, i, snapshot) {
-		command = WORDS("copy", "remove", json_text(snapshot, "name"), "--accept-data-loss");
+		command = WORDS("copy", "remove", json_text(snapshot, "name"),
+				"--accept-data-loss");
 		for (k = cluster->nr; k--;)
 			if (snapshot_on(&cluster->all[k], snapshot) &&
 			    machine_run(cluster, &cluster->all[k], command))

@@ -74,8 +74,8 @@ static int clear_sectors(struct context *ctx)
 	int status;
 
 	if (zeroing.fd < 0)
-		return refuse("can't open %s: %s. Run this on the primary, after unmounting it", path,
-			      strerror(errno));
+		return refuse("can't open %s: %s. Run this on the primary, after unmounting it",
+			      path, strerror(errno));
 	status = dst_range__for_each(ctx->dst, name, zero_range, &zeroing);
 	if (status < 0)
 		status = refused(ctx);

@@ -298,7 +298,8 @@ static int not_assembled(const struct context *ctx, int err)
 	if (advice)
 		return refuse_with(-err, "%s. If that is lost for good, %s", why, advice);
 	if (err == -EAGAIN || err == -ENODATA)
-		return refuse_with(-err, "%s. If nodes are lost for good, 'dstctl volume recover %s' %s",
+		return refuse_with(-err,
+				   "%s. If nodes are lost for good, 'dstctl volume recover %s' %s",
 				   why, ctx->args[0], "says what a start without them costs");
 	return err == -EBUSY ? refuse_other_writer(ctx) : refuse_with(-err, "%s", why);
 }

@@ -8,6 +8,7 @@
 
 #include "cmd/cmd.h"
 #include "cmd/config.h"
+#include "cmd/pooled.h"
 #include "disk/disk.h"
 #include "pool/words.h"
 
@@ -35,7 +36,11 @@ static void print_absent(const struct context *ctx, const struct dst_toll *toll)
 	for (i = 0; i < json_array_size(nodes); i++)
 		printf("%s %d", i ? "," : "", (int)json_integer_value(json_array_get(nodes, i)));
 	puts(ctx->nargs > 1 ? " (only the nodes that you have named were asked)" : "");
-	if (!toll->abandons)
+	if (toll->abandons)
+		return;
+	if (ctx->nargs > 1)
+		puts("To bring one back that you have not named, use 'dstctl node replace'");
+	else
 		puts("They rejoin by themselves, unless they have writes of their own");
 }
 
@@ -54,11 +59,10 @@ static void print_cost(const struct context *ctx, const struct dst_toll *toll)
 	if (toll->lost)
 		printf("Lost: up to %s have no copy left\n", size_text(toll->lost, size));
 	if (!toll->old && !toll->lost)
-		puts(toll->no_quorum ? "No data is old or lost, as far as these nodes know" :
-				       "No data is old or lost");
+		puts("No data becomes old or lost, as far as these nodes know");
 	if (!toll->no_quorum)
 		return;
-	puts("No quorum: if the absent nodes went on without these, ALL WRITES SINCE THEN ARE LOST");
+	puts("No quorum: if the absent nodes went on alone, ALL WRITES SINCE THEN ARE LOST");
 	puts("THE OLD PRIMARY MUST BE OFF. Otherwise two machines write, and their data differs");
 }
 
@@ -74,11 +78,15 @@ static int print_cost_json(const char *name, const struct dst_toll *toll, bool d
 
 static int report_dry_run(const struct context *ctx, const char *name, const struct dst_toll *toll)
 {
+	const char *snapshot = toll->mixed || toll->lost ? auto_snapshot_advice(name) : NULL;
+
 	if (ctx->json)
 		return print_cost_json(name, toll, true);
 	print_cost(ctx, toll);
+	if (snapshot)
+		printf("Consider this instead: %s\n", snapshot);
 	if (toll->old || toll->lost)
-		puts("The disks may have more. 'dstctl node salvage DEV... FILE' copies it, but only before the recovery");
+		puts("The disks may have more. Copy it first: 'dstctl node salvage DEV... FILE'");
 	printf("Nothing was changed. To go on, add --accept-data-loss%s\n",
 	       toll->no_quorum ? " --force-quorum" : "");
 	return 0;
@@ -92,8 +100,8 @@ static int report_recovered(const struct context *ctx, const char *name,
 	if (ctx->json)
 		return print_cost_json(name, toll, false);
 	print_cost(ctx, toll);
-	printf("/dev/dst/%s runs. %sSee 'dstctl status %s'\n", name,
-	       toll->old || toll->lost ? "Check its contents. " : "", name);
+	printf("/dev/dst/%s runs%s. See 'dstctl status %s'\n", name,
+	       toll->old || toll->lost ? ". Check its contents" : "", name);
 	return 0;
 }
 
@@ -127,12 +135,17 @@ static void warn_of_other_disks(const struct context *ctx)
 
 static int not_recovered(const struct context *ctx, int err)
 {
+	const char *why = textf("%s", error_text(ctx));
+	const char *snapshot = err == -ENODATA ? auto_snapshot_advice(ctx->args[0]) : NULL;
+
+	if (snapshot)
+		return refuse_with(-err, "%s. %s", why, snapshot);
 	if (err == -EHOSTDOWN)
 		return refuse_with(-err, "%s. Repair that node. To give it up, do not name it",
-				   error_text(ctx));
+				   why);
 	if (err == -EAGAIN && !option(ctx, "force-quorum"))
 		return refuse_with(-err, "%s. Make sure that the old primary is off, and add %s",
-				   error_text(ctx), "--force-quorum");
+				   why, "--force-quorum");
 	return err == -EBUSY ? refuse_other_writer(ctx) : refused(ctx);
 }
 
@@ -164,7 +177,7 @@ static int recover(struct context *ctx, const char *name, const struct dst_volum
 	return err ? not_recovered(ctx, err) : report_recovered(ctx, name, &toll);
 }
 
-static int runs_here(const struct dst_volume_info *info, void *arg)
+static int is_no_standby(const struct dst_volume_info *info, void *arg)
 {
 	(void)arg;
 	return info->state != DST_VOLUME_STATE_STANDBY;
@@ -174,8 +187,9 @@ int volume_recover(struct context *ctx)
 {
 	const char *name = ctx->args[0];
 
-	if (dst_volume__for_each(ctx->dst, name, runs_here, NULL) > 0)
-		return refuse_with(EEXIST, "volume %s runs. Unmount it, and run 'dstctl volume stop %s'. %s",
+	if (dst_volume__for_each(ctx->dst, name, is_no_standby, NULL) > 0)
+		return refuse_with(EEXIST,
+				   "volume %s runs. Unmount it, and run 'dstctl volume stop %s'. %s",
 				   name, name,
 				   "If that hangs, add --force, which loses the writes that wait");
 	return with_given_nodes(ctx, recover);

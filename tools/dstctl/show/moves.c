@@ -142,7 +142,8 @@ static void add_policy_problem(json_t *problems, const json_t *volume)
 		return;
 	}
 	add_advice(problem, "Load a program that accepts it, or change its parameters");
-	add_advice(problem, "If it only wants other copies, 'dstctl volume rebalance' accepts that");
+	add_advice(problem,
+		   "If it only wants other copies, 'dstctl volume rebalance' accepts that");
 	add_command(problem, "dstctl policy load --replace ITS-PROGRAM");
 	add_command(problem, "dstctl volume set %s --unset-param ITS-NAME",
 		    json_text(volume, "name"));

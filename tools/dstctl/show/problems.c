@@ -133,7 +133,8 @@ static void advise_dry_run(json_t *problem, const json_t *volume)
 	add_advice(problem, "If disks are lost for good, stop the volume. ITS USERS GET ERRORS");
 	add_advice(problem, "Then see what it costs to start it without them");
 	add_command(problem, "dstctl volume stop %s --force", name);
-	add_command(problem, "dstctl volume recover %s%s", name, len < sizeof(places) ? places : "");
+	add_command(problem, "dstctl volume recover %s%s", name,
+		    len < sizeof(places) ? places : "");
 }
 
 /* Adds the way out to the problem "no-quorum" of a volume, if its "nodes" have some data. */
