@@ -80,7 +80,7 @@ teardown() { common_teardown && no_policies; }
 	C
 	# shellcheck disable=SC2046 # a list of words
 	gcc -Wall -Werror -o "$BATS_TEST_TMPDIR/p" "$BATS_TEST_TMPDIR/p.c" $(pkg-config --cflags --libs libdstbpf)
-	equal "what it prints" "$("$BATS_TEST_TMPDIR/p")" "-2 no volume nothing runs"
+	equal "what it prints" "$("$BATS_TEST_TMPDIR/p")" "-2 no volume nothing runs on this machine"
 }
 
 @test "every command prints JSON with --json" {
@@ -221,7 +221,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	cp /proc/sys/kernel/modprobe "$BATS_TEST_TMPDIR/modprobe"
 	echo /bin/false > /proc/sys/kernel/modprobe
 	equal "what it prints" "$("$BATS_TEST_TMPDIR/p" "modprobe -r dstblk" "modprobe dstblk")" \
-		"$(printf '%s\n' "0 " "$gone" "$gone" "0 " "-2 no volume v runs")"
+		"$(printf '%s\n' "0 " "$gone" "$gone" "0 " "-2 no volume v runs on this machine")"
 	wait $background || status=$?
 	equal status $status 1
 	equal said "$(< "$BATS_TEST_TMPDIR/said")" "dstctl: the kernel module dstblk was unloaded"
@@ -313,7 +313,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	refused "volume v has no node 4294967295" dstctl node resolve v 4294967295 --accept-data-loss
 	refused "volume v has no node 1" dstctl node replace v 1 export:e
 	refused "no volume w runs" dstctl node replace w 0 dst://127.0.0.1/e
-	refused "no volume w runs" dstctl volume scrub w
+	refused "no volume w runs.*only stopped.*volume assemble w" dstctl volume scrub w
 	refused "no volume w runs" dstctl volume wait w --until up
 	equal state "$(volume_field v state)" active
 }
@@ -354,7 +354,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	stop v
 	wait $background || status=$?
 	equal status $status 1
-	grep -qxE "dstctl: (no volume v runs|volume v is being stopped)" "$BATS_TEST_TMPDIR/waits"
+	grep -qxE "dstctl: (no volume v runs.*|volume v is being stopped)" "$BATS_TEST_TMPDIR/waits"
 }
 
 @test "status --watch prints only changes, and redraws the screen on a terminal" {

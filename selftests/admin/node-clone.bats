@@ -109,7 +109,7 @@ probed() { dstctl node probe "/dev/$1" | sed -n "s/^DST_$2=//p"; }
 	for name in sb sc later; do dstctl node clone /dev/$name --name c --nodes 1,2 --uuid $id; done
 	before=$(sum /dev/sb; sum /dev/later)
 	not dstctl volume assemble c /dev/sb /dev/later
-	not dstctl volume recover c /dev/sb /dev/later --force-quorum --accept-data-loss
+	dstctl volume recover c /dev/sb /dev/later --json | jq -e '.lost > 0'
 	equal disks "$(sum /dev/sb; sum /dev/later)" "$before"
 	again c /dev/sb /dev/sc
 	got "$old" /dev/dst/c

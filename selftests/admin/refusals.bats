@@ -500,7 +500,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	nothing_made
 	volume w --policy linear --overwrite "$a" dst://127.0.0.1/e
 	stop w
-	refused "node 1 has the only copy; dst://127.0.0.1:7700: no export named 'nosuch'" \
+	refused "dst://127.0.0.1:7700: no export named 'nosuch' here. Repair that node" \
 		dstctl volume recover w --force-quorum --accept-data-loss "$a" dst://127.0.0.1/nosuch
 	# A node that is there, but missed writes, does not count as the only copy.
 	c=$(disk c 8)
@@ -508,7 +508,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	dst node suspend u 1
 	dd if=/dev/zero of=/dev/dst/u bs=4k count=1 oflag=direct status=none
 	stop u
-	refused "node 0 has the only copy; dst://127.0.0.1:7700: no export named 'nosuch'" \
+	refused "dst://127.0.0.1:7700: no export named 'nosuch' here. Repair that node" \
 		dstctl volume recover u --force-quorum --accept-data-loss dst://127.0.0.1/nosuch "$a" "$c"
 }
 

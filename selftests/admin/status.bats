@@ -256,7 +256,9 @@ load ../lib/members
 	retry 20 volume_is v state no-quorum
 	sleep 5
 	dstctl status v --json | jq -r '.[0].problems[].commands[]' | tee "$BATS_TEST_TMPDIR/commands"
-	bash -e "$BATS_TEST_TMPDIR/commands"
+	warning_allow 'is a node of volume v, too'
+	bash -e "$BATS_TEST_TMPDIR/commands" | grep 'add --accept-data-loss --force-quorum'
+	eval "$(tail -n 1 "$BATS_TEST_TMPDIR/commands") --accept-data-loss --force-quorum"
 	writes 0
 }
 

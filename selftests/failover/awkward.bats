@@ -158,6 +158,7 @@ _commands() {
 	hang b
 	ends_in 30 writes_on a
 	has_role a primary
+	sleep 10
 	tells b "can't take over"
 }
 

@@ -120,9 +120,9 @@ takes() {
 	refused_with EAGAIN claims b
 	reconnect b
 	isolate a
-	refused_with ESTALE claims b
+	refused_with ENODATA claims b
 	run on b volume assemble v export:b --json
-	equal code "$(jq -r .code <<< "$output")" ESTALE
+	equal code "$(jq -r .code <<< "$output")" ENODATA
 	not claims b --takeover
 	refused_with EINVAL claims b /dev/c
 }

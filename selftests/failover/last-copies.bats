@@ -31,6 +31,7 @@ spread() {
 reads_on() { dd if="$(device "$1")" of=/dev/null bs=4k count=1 skip=$(($2 << 8)) iflag=direct status=none; }
 
 @test "a primary keeps serving the other extents if no standby reaches the last copies, and can give them up" {
+	warning_allow "can't take over now"
 	spread
 	power_off c d
 	sleep 60
@@ -39,7 +40,7 @@ reads_on() { dd if="$(device "$1")" of=/dev/null bs=4k count=1 skip=$(($2 << 8))
 	refused "no standby would take over" on a volume demote v
 	on a volume stop v --force
 	on b volume stop v
-	on a volume recover v --force-quorum --accept-data-loss
+	on a volume recover v export:a "$(at b)" "$(at w)" --force-quorum --accept-data-loss
 	on b volume attach v
 	not reads_on a "$both"
 	sleep 15

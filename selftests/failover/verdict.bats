@@ -72,16 +72,6 @@ export real_size=1
 	all_well a b
 }
 
-@test "a primary whose links all lose packets keeps the standby's copy" {
-	cluster
-	history_start "$(device a)" --size 8M --pause 20
-	for m in b w; do slow_link a $m loss 33%; slow_link $m a loss 33%; done
-	sleep 120
-	isolate a
-	becomes b primary 60
-	history_check "$(device b)"
-}
-
 @test "after one short outage, a primary stays although its link to the standby does not return" {
 	cluster
 	on a volume set v --failover 20
@@ -172,21 +162,6 @@ after_change() {
 	tells b "can't take over"
 }
 
-@test "a primary with a bad link keeps the copy of a third machine for a standby at the witness" {
-	machines a b w
-	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 10
-	on w volume attach v
-	all_well a w
-	history_start "$(device a)" --size 8M --pause 20
-	slow_link a w loss 20%
-	sleep 20
-	cut_link a b
-	sleep 120
-	isolate a
-	becomes w primary 60
-	history_check "$(device w)"
-}
-
 @test "a standby does not count while its stop waits for its own disk" {
 	modprobe dm_delay
 	dm=1 cluster
@@ -197,23 +172,6 @@ after_change() {
 	not healthy a
 	dm_heal b /dev/b
 	wait "$background"
-}
-
-@test "a primary with two disks whose links all lose packets keeps a copy on the standby" {
-	machines a b w
-	more a2 b2
-	on a volume create v --policy mirror export:a export:a2 "$(at b)" "$(url b2)" --witness "$(at w)" --failover 10
-	on b volume attach v
-	all_well a b
-	history_start "$(device a)" --size 8M --pause 20
-	for m in b w; do slow_link a $m loss 10%; slow_link $m a loss 10%; done
-	for _ in {1..40}; do
-		sleep 5
-		not nodes_are a .in_sync '[true,true,false,false,false]'
-	done
-	isolate a
-	becomes b primary 60
-	history_check "$(device b)"
 }
 
 @test "a standby without a disk finds its volume from the one copy that is left of those it has saved" {

@@ -45,7 +45,7 @@ maps() {
 	sync -f "$mnt"
 	fstrim "$mnt"
 	for n in 0 1 2; do retry 10 maps "$n" 32 37; done
-	dstctl volume policy v linear --discard --wait
+	dstctl volume policy v linear --accept-data-loss --wait
 	retry 10 maps 1 0 2
 	dstctl node remove v 0 --wait
 	maps 1 32 37

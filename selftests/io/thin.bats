@@ -58,7 +58,7 @@ full_mirror() {
 	warning_allow 'copies, and will keep only'
 	full_mirror
 	dstctl node suspend v 1
-	dstctl volume policy v linear --discard
+	dstctl volume policy v linear --accept-data-loss
 	retry 30 node_is v 1 used 0
 	sleep 5
 	got "$old" "$b"

@@ -14,7 +14,7 @@ earlier() { echo 0 > /sys/kernel/debug/dst/releases; }
 harmless() {
 	local said
 	said=$("$@" 2>&1) || :
-	if grep -qiE 'damaged|overwrite|wipe|recover|node replace|node remove' <<< "$said" || ! grep -q newer <<< "$said"; then
+	if grep -qiE 'damaged|overwrite|wipe|accept-data-loss|node replace|node remove' <<< "$said" || ! grep -q newer <<< "$said"; then
 		printf '%s\n' "$*:" "$said"
 		return 1
 	fi

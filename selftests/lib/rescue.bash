@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0
 # Helpers for the tests of "volume recover". The volume is v, and its disks that can fail are n0, n1 and so on.
 
+# The disk below a dead n0 can still be read.
+warning_allow 'is a node of volume v, too' 'did not answer in 20 seconds'
+
 dies() { for node; do dm_fail "n$node"; done; }
 _toll() { jq -c '[.absent, .old / 1048576, .lost / 1048576]'; }
 # would_cost TOLL NODE...: a dry run with these nodes says so. TOLL has the absent nodes, the old MiB and the lost MiB

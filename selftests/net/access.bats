@@ -41,7 +41,7 @@ storm() {
 	for listen in 0.0.0.0 :: dst+vsock://any dst+mptcp://0.0.0.0; do
 		refused "anyone who can connect.*--tls.*--allow any" dstctl export add e "$a" --listen 127.0.0.1:7701 --listen $listen
 	done
-	refused "needs an export with TLS .--tls." dstctl export add e "$a" --listen :: --allow key:k
+	refused "needs an export with TLS" dstctl export add e "$a" --listen :: --allow key:k
 	refused "plain TCP address" dstctl export add e "$a" --listen dst+mptcp://0.0.0.0 --tls
 	dstctl export add e "$a" --listen 127.0.0.1 --listen ::1
 	dstctl export remove e

@@ -69,7 +69,7 @@ closes() {
 	says '^welcome' 0 --role reader hello "$tcp" e
 	grep -qx features=0 "$BATS_TEST_TMPDIR/out"
 	says '^welcome' 0 --role reader --features 0xffffffff hello "$tcp" e
-	grep -qx features=3 "$BATS_TEST_TMPDIR/out"
+	grep -qx features=1 "$BATS_TEST_TMPDIR/out"
 }
 
 @test "a command that is not aligned to blocks ends the connection" {

@@ -95,6 +95,7 @@ half_new() {
 	sleep 5
 	recover_rest --without-journal
 	power_cut
+	for n in 0 1 2 3; do sim $n mend 0; done
 	again v "${disks[@]}"
 	gets_healthy
 	consistent

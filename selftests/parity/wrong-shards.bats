@@ -62,7 +62,7 @@ garbled() {
 	wrong=$node
 }
 named() { garbled "$@" && not dstctl volume scrub v --wait && got "$old" /dev/dst/v; }
-repaired() { dstctl volume scrub v --repair "$@" --wait && got "$old" /dev/dst/v && consistent; }
+repaired() { dstctl volume scrub v --repair "$@" ${1:+--accept-data-loss} --wait && got "$old" /dev/dst/v && consistent; }
 
 @test "with two parities, a write corrects a wrong shard that nobody knows of" {
 	garbled 2 2

@@ -222,7 +222,8 @@ verifier_says() {
 	detach mirror
 	missing true
 	loaded linear_mirror
-	retry 5 volume_is v move_reason "it wants 1 copies and min_copies=1, not 2 and 1. 'dstctl volume rebalance' accepts that"
+	retry 5 volume_is v move_reason "it wants 1 copies and min_copies=1, not 2 and 1"
+	[[ $(dstctl status v) == *"'dstctl volume rebalance' accepts that"* ]]
 	missing true
 	got "$data" /dev/dst/v
 	equal "before the pass" "$(used)" "7 7"

@@ -55,7 +55,8 @@ advised() { inside "$1" sh -exc "$(on "$1" status --json | jq -r ".. | select(.c
 	crash a
 	isolate a
 	retry 60 _tells c "volume recover"
-	advised c primary-lost
+	[[ $(advised c primary-lost) == *"Nothing was changed"* ]]
+	on c volume recover v --force-quorum --accept-data-loss "export:$(copy_of c)"
 	fill c
 	on c snapshot auto
 	[[ $(on c snapshot list v 2> /dev/null) == *before-forced-start* ]]

@@ -58,7 +58,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	equal snapshot "$(tick c)" "$last"
 	tells c 'dstctl volume clone v@auto-c'
 	[ "$(metric age_seconds)" -ge 25 ]
-	refused 'volume clone v@auto-c' start_copy
+	[[ $(on c volume recover v "export:$(copy_of c)") == *Mixed:*"volume clone v@auto-c"* ]]
 	on c snapshot list v | grep auto-c
 	on c volume clone v@auto-c new
 	history_check /dev/dst/new --behind

@@ -38,7 +38,7 @@ waits() {
 	kill -0 "$writer" || { echo "the write was acknowledged"; return 1; }
 }
 # back [OPTION...]: assembles v from all of its nodes
-back() { again v --takeover --grace 1 "$@" "${where[@]}" ${witness:+"$witness"}; }
+back() { again v --takeover --grace 1 "${where[@]}" ${witness:+"$witness"}; }
 # alone N: assembles v from node N only. All other exports are removed.
 alone() {
 	local n

@@ -23,7 +23,7 @@ hiccup() { sim "$1" slow 2048 8 100 && writes 0 && sim "$1" slow 0 0 0 && sleep 
 given_up() { equal "times that node 2 was given up" "$(dmesg_since | grep -c 'node 2 outdated.*slow')" "$1"; }
 slow_down() {
 	sim 2 slow 0 32768 200
-	for _ in {1..6}; do writes 0; sleep 0.5; done
+	for _ in {1..14}; do writes 0; sleep 0.5; done
 	retry 20 node_is v 2 slow true
 }
 

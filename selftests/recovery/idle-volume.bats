@@ -130,7 +130,7 @@ stalls_briefly() {
 	in_sync v 120
 	quiet v
 	cut_link far init
-	write_within 3 "$1"
+	write_within 4 "$1"
 	heal
 }
 

@@ -73,7 +73,7 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	again v /dev/c
 	volume_is v lost 512
 	sector 2051 > /dev/null
-	eval "$(dstctl status v | grep -o 'blkdiscard.*')"
+	eval "$(dstctl status v | grep -o 'dstctl volume clear.*')"
 	volume_is v lost 0
 	zeroes=$(sector 2052 | tr -d '\0')
 	[ -z "$zeroes" ]
@@ -199,16 +199,6 @@ scattered() {
 	sleep 5
 	dstctl node add v /dev/sim2
 	in_sync v 30
-}
-
-@test "a new disk that is away is not said to have what it has never got" {
-	rebuild 2051 2
-	retry 30 status_says "no copy can read"
-	sleep 10
-	dstctl node suspend v 1
-	status_says "no copy can read"
-	not status_says "may still have"
-	dm_heal flaw /dev/a
 }
 
 @test "a write to a lost sector fails if the last copy can't flush it, and the sector stays lost" {

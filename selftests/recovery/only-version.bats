@@ -309,7 +309,7 @@ misses() {
 }
 # repairs [OPTION...]: after such a repair v has $old on all nodes, and is healthy
 repairs() {
-	dstctl volume scrub v --repair "$@" --wait
+	dstctl volume scrub v --repair "$@" ${1:+--accept-data-loss} --wait
 	for nr in "${all[@]}"; do got "$old" "$nr"; done
 	in_time volume_is v doubtful 0
 	status_says HEALTHY

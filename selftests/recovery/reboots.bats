@@ -79,7 +79,7 @@ timed() {
 	background eval 'while writes 0; do sleep 0.2; done'
 	because 2 outdated slow
 	fill
-	retry 20 state_is 2 syncing
+	retry 60 state_is 2 syncing
 	begin=$SECONDS
 	retry 120 state_is 2 outdated
 	took=$((SECONDS - begin))

@@ -63,7 +63,7 @@ only_lost() {
 	refused "last current copy" dstctl node remove v "$y" --accept-data-loss
 	dstctl volume stop v --force
 	before=$(sum "${others[0]}")
-	run -0 dstctl volume recover v "${others[@]}"
+	run -0 --separate-stderr dstctl volume recover v "${others[@]}"
 	[[ ${lines[0]} == "Nodes to give up for good: $x, $y "* ]]
 	equal cost "${lines[1]}" "Lost: up to ${#shared[@]}M have no copy left"
 	equal "next step" "${lines[-1]}" "Nothing was changed. To go on, add --accept-data-loss"
@@ -191,7 +191,7 @@ crowded() {
 	retry 60 volume_is v state no-quorum
 	dstctl volume stop v --force
 	run -0 dstctl volume recover v "${disks[0]}"
-	[[ $output == *"They rejoin by themselves"*"No data is old or lost"*"MUST BE OFF"*"--accept-data-loss --force-quorum" ]]
+	[[ $output == *"To bring one back"*"No data becomes old or lost"*"MUST BE OFF"*"--accept-data-loss --force-quorum" ]]
 	refused "old primary is off, and add --force-quorum" dstctl volume recover v "${disks[0]}" --accept-data-loss
 	recovered v "${disks[@]}"
 	put "$new" /dev/dst/v
@@ -209,12 +209,12 @@ crowded() {
 	hosts 3 16
 	volume v --policy mirror --grace 1 "$(disk a 16)" "${where[@]}"
 	stop v
-	unexport_host 0
-	unexport_host 1
+	cut_host 0
+	cut_host 1
 	dstctl volume recover v --json | jq -e '.absent == [1, 2] and .no_quorum and (.abandons | not)'
 	recovered v
 	works 3
-	export_host 0
+	heal_host 0
 	retry 60 works 1
 }
 
@@ -380,10 +380,8 @@ half_resynced() {
 	dstctl node suspend v 1
 	writes $((4 << 20))
 	dies 0
-	dstctl node resume v 1
-	sleep 30
 	recover_rest
-	cmp -n 1M <(dd if=/dev/dst/v bs=1M skip=4 count=1 iflag=direct status=none) /dev/zero
+	dd if=/dev/dst/v bs=1M skip=4 count=1 iflag=direct status=none | cmp -n 1M - /dev/zero
 }
 
 @test "the older of two stale copies gives a sector that the newer one can't read" {

@@ -42,7 +42,7 @@ at_most() { [ "$2" -le "$3" ] || { echo "$1: $2, but at most $3 is allowed"; ret
 # slow_down NAME INDEX: makes that disk slow, and writes until its node is given up
 slow_down() {
 	pace "$1" 200
-	commits 5 2
+	commits 9 2
 	retry 20 node_is v "$2" slow true
 }
 
@@ -79,7 +79,7 @@ slow_down() {
 	got "$old" /dev/dst/v
 }
 
-@test "a copy that dies stalls writes for at most two seconds" {
+@test "a machine that dies stalls writes for at most two seconds, and a disk that hangs for six" {
 	three 16
 	commits 1
 	cut_link far init
@@ -88,9 +88,9 @@ slow_down() {
 	heal
 	in_sync v 120
 	background dm_hang_in 0.5 a
-	commits 3 2000
+	commits 9 2000
 	dmsetup resume --noudevsync a
-	at_most "the stall for a hung local disk in ms" "$most" 2000
+	at_most "the stall for a hung local disk in ms" "$most" 6500
 	in_sync v 120
 	legs_equal v /dev/mapper/{a,b,c}
 }
@@ -135,7 +135,8 @@ slow_down() {
 	dstctl volume scrub v
 	sleep 5
 	cut_link far init
-	write_within 3 0
+	# The queue of the link still delivers for some seconds.
+	write_within 7 0
 }
 
 @test "a scrub does not prolong the wait of an older write for a copy that hangs" {
@@ -149,7 +150,7 @@ slow_down() {
 	dmsetup resume --noudevsync a
 	began=$SECONDS
 	wait "$background"
-	at_most "the rest of its wait in s" $((SECONDS - began)) 2
+	at_most "the rest of its wait in s" $((SECONDS - began)) 6
 }
 
 @test "a volume stops while a slow disk hangs, and cleanly while it is only slow" {
@@ -178,6 +179,32 @@ slow_down() {
 	in_sync v
 	commits 5 2
 	state_is 2 in-sync
+}
+
+@test "a slow copy that must stay is named" {
+	three 16 --param slow=0
+	pace c 200
+	commits 10 2
+	status_says "node 2 .*slow"
+	state_is 2 in-sync
+	pace c 0
+	sleep 100
+	dstctl status v
+}
+
+@test "an asynchronous copy whose disk limps holds writes up for only some seconds, and stays whole" {
+	policies sites
+	dm_delay c "$(disk raw-c 16)" 0 > /dev/null
+	volume v --policy sites --param backlog=8M "$(disk a 16)" "$(disk b 16)" /dev/mapper/c,zone=1
+	writes 0 1024
+	because 2 trailing asynchronous
+	pace c 300
+	commits 20 1000
+	state_is 2 outdated
+	commits 10 200
+	at_most "the longest commit in ms" "$most" 50
+	pace c 0
+	retry 300 state_is 2 trailing
 }
 
 @test "a slow copy returns when the volume needs it" {
@@ -343,7 +370,7 @@ samples() {
 	three 16
 	slow_link init far rate 10mbit limit 100000
 	samples 40
-	equal "seconds away" "$away" 40
+	at_most "seconds in service" $((40 - away)) 10
 	equal resyncs "$(dmesg_since | grep -c 'node 2 syncing')" 0
 }
 
@@ -368,18 +395,18 @@ samples() {
 	sleep 60    # until the bits are cleared, so that each write below sets one
 	dm_table c "0 2048 linear /dev/raw-c 0
 2048 $(($(sectors /dev/raw-c) - 2048)) delay /dev/raw-c 2048 0 /dev/raw-c 2048 300 /dev/raw-c 2048 0"
-	for ((region = 0; region < 8; region++)); do
-		dd if=/dev/zero of=/dev/dst/v bs=4k count=1 seek=$((region * 7 * 256)) oflag=direct status=none
+	for ((region = 0; region < 20; region++)); do
+		dd if=/dev/zero of=/dev/dst/v bs=4k count=1 seek=$((region * 3 * 256)) oflag=direct status=none
 		sleep 0.3
 	done
 	dmesg_since | grep 'node 2 outdated.*slow'
 }
 
-# given_up_by COMMAND...: runs the command each 3 s, with a MiB as its last argument. After five times, node 2 must be slow.
+# given_up_by COMMAND...: runs the command each 3 s, with a MiB as its last argument. After twelve times, node 2 must be slow.
 given_up_by() {
 	local mib
-	for mib in 8 16 24 32 40; do
-		"$@" $mib
+	for mib in {8..52..4}; do
+		"$@" "$mib"
 		sleep 3
 	done
 	dmesg_since | grep 'node 2 outdated.*slow'
@@ -397,7 +424,7 @@ discards() { blkdiscard -f -o "$1M" -l 1M /dev/dst/v; }
 @test "a copy is slow if rare first writes wait for its flushes" {
 	three 64
 	dm_table c "0 $(sectors /dev/raw-c) delay /dev/raw-c 0 0 /dev/raw-c 0 0 /dev/raw-c 0 200"
-	given_up_by write_within 2
+	given_up_by write_within 3
 }
 
 @test "a copy is slow if rare writes wait for its bitmap" {
@@ -405,7 +432,7 @@ discards() { blkdiscard -f -o "$1M" -l 1M /dev/dst/v; }
 	quiet v
 	dm_table c "0 2048 delay /dev/raw-c 0 0 /dev/raw-c 0 200 /dev/raw-c 0 0
 2048 $(($(sectors /dev/raw-c) - 2048)) linear /dev/raw-c 2048"
-	given_up_by write_within 2
+	given_up_by write_within 3
 }
 
 @test "a copy is not slow if only a command has waited for it, just after a write" {

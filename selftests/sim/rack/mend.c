@@ -207,7 +207,7 @@ static bool has_all_extents(void)
 	for (e = 0; e < view.nr_extents; e++)
 		if (!(view.places[e].holders & alive))
 			return false;
-	/* The dead disk of a pair may say that it is the survivor. The refusals advise a recovery. */
+	/* The dead disk of a pair may call itself the survivor. The refusals advise a recovery. */
 	return view_lead(alive) > 0 ||
 	       (count(alive) == 1 && count(view.members) == 2 && faults.sure &&
 		view.info.state != DST_VOLUME_STATE_NO_QUORUM);
@@ -250,7 +250,7 @@ static bool give_dead_up(void)
 	}
 	truth_note_mixed(dstctl_said("Mixed: up to "));
 	if (dstctl_said_mib("Old: up to ") + dstctl_said_mib("Lost: up to ") < mib)
-		finding("%u extents go back to zeroes somewhere, and a recovery announces less", mib);
+		finding("%u extents go back to zeroes somewhere, and the dry run says less", mib);
 	truth_survey(false);
 	has_word = false;
 	demand_nodes();

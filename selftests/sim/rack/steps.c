@@ -478,7 +478,7 @@ static unsigned int sources(void)
 	return found;
 }
 
-/* Leaves a recovery only bad choices: old copies, new disks, and those in the middle of a resync. */
+/* Leaves a recovery only bad choices: old copies, new disks, and those in a resync. */
 static void source_dies(u64 seed, unsigned int id)
 {
 	u64 random = random_start(seed, 10000 + id);

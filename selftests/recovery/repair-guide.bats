@@ -1,0 +1,129 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Follows docs/user/repair.md. Its commands must work, and print the lines that it quotes.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+load ../lib/machines
+
+warning_allow 'has been outdated since' 'has no redundancy'
+
+# section TITLE: the next steps are those below this heading
+section() {
+	mapfile -t quoted < <(awk -v title="## $1" '/^## / { here = $0 == title } here && sub(/^       /, "")' "$BATS_TEST_DIRNAME/../build/repair.md")
+	at_line=0
+}
+# Numbers and the widths of columns vary.
+_plain() { sed -E 's/[0-9]+/N/g; s/ +/ /g'; }
+# step [STATUS]: runs the next command of the section. It must exit with that status, or with 0
+step() {
+	local command output status=0
+	while [[ ${quoted[at_line]} != '# '* ]]; do at_line=$((at_line + 1)) && [ "$at_line" -lt "${#quoted[@]}" ]; done
+	command=${quoted[at_line]#\# }
+	output=$(in_ns "${ns:-init}" sh -c "$command" 2>&1) || status=$?
+	printf '# %s\n%s\n' "$command" "$output"
+	equal status "$status" "${1:-0}"
+	while at_line=$((at_line + 1)) && [[ ${quoted[at_line]:-#} != '#'* && ${quoted[at_line]} != find* ]]; do
+		[ "${quoted[at_line]}" = ... ] || _plain <<< "$output" | grep -F -- "$(_plain <<< "${quoted[at_line]}")" > /dev/null ||
+			{ echo "it has not printed: ${quoted[at_line]}"; return 1; }
+	done
+}
+# disks NAME...: makes disks, such as /dev/sdb
+disks() { local name; for name; do disk "$name" 64 > /dev/null; done; }
+# filled POLICY NODE...: creates the volume "data", which begins with $old
+filled() {
+	policies "$1"
+	patterns 48
+	volume data --policy "$@"
+	put "$old" /dev/dst/data
+	in_sync data
+}
+
+@test "the guide replaces a dead disk" {
+	disks sdb sdc sdd
+	filled mirror /dev/sdb /dev/sdc
+	defer rm -f /etc/dst/dst.json
+	disk_gone sdb
+	put "$new" /dev/dst/data
+	section "Replace a disk"
+	step 3
+	step
+	step
+	step
+	stop data
+	same_bytes /dev/sdc /dev/sdd $((48 << 20))
+}
+
+@test "the guide starts the second machine of a pair" {
+	size=64 machines a b
+	on a volume create data --policy mirror export:a "$(at b)"
+	defer _volume_gone data b
+	patterns
+	put "$old" /dev/dst/data
+	ns=a in_sync data
+	isolate a
+	on a volume stop data --force
+	section "The primary is lost"
+	ns=b step
+	ns=b step
+	got "$old" /dev/dst/data
+	reconnect a
+	ns=b in_sync data
+}
+
+@test "the guide goes on after two disks are lost" {
+	disks sdb sdc sdd sde sdf
+	filled spread --size 96M /dev/sd{b,c,d,e,f}
+	defer rm -f /var/tmp/data.img
+	defer _volume_gone data init
+	disk_gone sdb
+	disk_gone sdc
+	section "If no copy in sync is left"
+	step
+	step
+	step
+	step
+	section "Lost extents"
+	step
+	not got "$old" /dev/dst/data
+	retry 120 volume_is data moving false
+	step
+	cmp -n $((48 << 20)) /var/tmp/data.img /dev/dst/data
+	put "$new" /dev/dst/data
+	got "$new" /dev/dst/data
+}
+
+@test "the guide repairs copies that differ" {
+	disks sdb sdc
+	filled mirror /dev/sdb /dev/sdc
+	spoil /dev/sdc $((1 << 20)) 4096
+	not dstctl volume scrub data --wait
+	section "Copies that differ"
+	step
+	step
+	dstctl status data
+	stop data
+	same_bytes /dev/sdb /dev/sdc $((48 << 20))
+}
+
+@test "the guide ends a split brain" {
+	disks sdb sdc
+	filled mirror /dev/sdb /dev/sdc
+	stop data
+	recovered data /dev/sdc
+	put "$old" /dev/dst/data
+	stop data
+	recovered data /dev/sdb
+	put "$new" /dev/dst/data
+	stop data
+	refused "split brain" dstctl volume assemble data /dev/sdb /dev/sdc
+	section "Split brain"
+	step
+	step 3
+	step
+	in_sync data
+	got "$new" /dev/dst/data
+	stop data
+	same_bytes /dev/sdb /dev/sdc $((48 << 20))
+}
