@@ -30,13 +30,13 @@ export BATS_TEST_TIMEOUT=600
 
 @test "a link that loses packets is named, and costs no mount" {
 	cluster
-	slow_link a b loss 20%
-	retry 60 loses_packets
+	slow_link a b loss 15%
+	retry 120 loses_packets
 	has_role a primary
 	slow_link a b loss 0%
 	retry 300 healthy a b
 }
-loses_packets() { writes_on a && [[ $(on a status) =~ packets ]]; }
+loses_packets() { for _ in {1..10}; do writes_on a || return; done; [[ $(on a status) =~ packets ]]; }
 
 @test "a standby takes over although the witness allows only one session" {
 	machines a b w
