@@ -137,14 +137,14 @@ static bool has_just_lost_copy(struct dst_handle *dst)
 	struct status status = status_of(other, VOLUME);
 
 	dst_handle__free(other);
-	return strstr(dst_handle__error(dst), "[slow-copy:") ||
+	return dst_handle__advice(dst) == DST_ADVICE_SLOW_COPY ||
 	       status.asynchronous & volume.status.in_sync;
 }
 
 /* The node is the last one in sync, and the other copies trail. The refusal says what to do. */
 static bool leaves_only_trailing(struct dst_handle *dst)
 {
-	return strstr(dst_handle__error(dst), "[catch-up:") && volume.status.trailing;
+	return dst_handle__advice(dst) == DST_ADVICE_CATCH_UP && volume.status.trailing;
 }
 
 /* Room may be missing, the policy may not accept the nodes, or another node may be leaving. */
