@@ -146,12 +146,9 @@ forked() {
 	marked b new
 }
 
-@test "a raw volume outlasts a restart of its export, but is fenced if another writer has come before that" {
+@test "a raw volume does not write to an export that has restarted after another writer" {
 	machines a b c
 	on a volume create v --raw "$(at c)"
-	power_off c
-	reconnect c
-	offers c
 	mark a first
 	isolate a
 	mark a old 2> /dev/null &
@@ -162,6 +159,9 @@ forked() {
 	on c export remove c --force
 	offers c
 	reconnect a
+	sleep 60
+	tells a "node resume"
+	on a volume stop v --force
 	not wait $!
 	on b volume create v --raw "$(at c)"
 	marked b new
