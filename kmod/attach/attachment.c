@@ -109,6 +109,7 @@ struct dstb_attachment *dstb_attach_new(struct net *net, const struct dstb_volum
 	att->client.net = net;
 	att->client.failover_ms = raw ? 0 : DST_DISK_MIN_FAILOVER; /* its sessions only need one */
 	att->holder.client = &att->client;
+	att->holder.news = &att->news;
 	att->since = jiffies;
 	att->standby.next_claim = jiffies;
 	att->standby.routed = jiffies;

@@ -298,7 +298,7 @@ static int close_proxy(struct dstb_attachment *att, bool force, struct dstb_errm
 		return dstb_error(errmsg, -EBUSY, "volume '%s' is in use (mounted, exported, open)",
 				  att->client.name);
 	/* A handshake need not end by itself. */
-	WRITE_ONCE(att->proxy->client.dead, true);
+	dstb_client_kill(&att->proxy->client);
 	return 0;
 }
 

@@ -244,7 +244,7 @@ void dstb_lookout_stop(struct dstb_lookout *lookout)
 	if (!lookout)
 		return;
 	withdraw(lookout);
-	WRITE_ONCE(lookout->client.dead, true);
+	dstb_client_kill(&lookout->client);
 	for (w = lookout->nodes; w < lookout->nodes + lookout->nr && w->ep; w++)
 		if (dstb_endpoint_is_remote(w->ep) && dstb_endpoint_busy(w->ep))
 			dstb_endpoint_abort(w->ep, "stopped", false);

@@ -297,9 +297,11 @@ unsigned long dstb_primary_step(struct dstb_attachment *att)
 
 	/* A command stops the volume. That may wait for requests, which only this can end. */
 	if (!percpu_ref_tryget_live(&vol->users)) {
-		if (READ_ONCE(vol->state) != DST_VOLUME_STATE_STOPPED &&
-		    jiffies - att->primary.contact < msecs_to_jiffies(vol->set.client.failover_ms))
-			return HZ / 50;
+		long left = dstb_time_left(att->primary.contact +
+					   msecs_to_jiffies(vol->set.client.failover_ms));
+
+		if (left && READ_ONCE(vol->state) != DST_VOLUME_STATE_STOPPED)
+			return left;
 		dstb_primary_end(att, DSTB_STOP_FORCE, "it was demoted");
 		return 0;
 	}

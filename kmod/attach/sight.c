@@ -260,7 +260,7 @@ int dstb_sight_first(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	if (!open_lookout(att))
 		return -ENOMEM;
 	do {
-		if (wait_for_completion_killable_timeout(&att->news, HZ / 10) < 0)
+		if (wait_for_completion_killable_timeout(&att->news, dstb_time_left(end)) < 0)
 			return -EINTR;
 		mutex_lock(&att->lookout->lock);
 		err = identify(att, errmsg);

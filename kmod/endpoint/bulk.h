@@ -15,7 +15,8 @@ struct dstb_stopwatch;
 
 /**
  * struct dstb_bulk - the owner of bulk I/O
- * @is_urgent:	returns true if somebody waits for the owner. Its I/O is sent at once then
+ * @is_urgent:	returns true if somebody waits for the owner. Its I/O is sent at once then.
+ *		Who makes that true wakes dstb_endpoints.bulk_wait
  */
 struct dstb_bulk {
 	bool (*is_urgent)(const struct dstb_bulk *bulk);
@@ -82,7 +83,6 @@ struct dstb_window {
  * @usual_ns:	for each class, the mean latency without bulk I/O; 0: not known
  * @machine:	that has the disk
  * @lock:	protects @windows; irq-safe. The lock of a machine nests inside it
- * @wait:	woken when a window may have room
  * @windows:	by enum dstb_bulk_kind
  */
 struct dstb_throttle {
@@ -94,7 +94,6 @@ struct dstb_throttle {
 	u64 usual_ns[DSTB_THROTTLE_CLASSES];
 	struct dstb_machine *machine;
 	spinlock_t lock; /* protects windows */
-	wait_queue_head_t wait;
 	struct dstb_window windows[DSTB_BULK_KINDS];
 };
 

@@ -118,6 +118,7 @@ struct dstb_owner_ops {
  * @device:	shows the local disks in sysfs
  * @faults:	fault injection for tests
  * @workers:	its workqueues
+ * @bulk_wait:	bulk I/O waits here for room, for its turn, or until it is urgent
  * @lock:	protects @all
  * @all:	the endpoints of a volume, which must be different disks; oldest first
  */
@@ -129,6 +130,7 @@ struct dstb_endpoints {
 	struct dstb_device *device;
 	struct dstb_faults *faults;
 	struct dstb_workers *workers;
+	wait_queue_head_t bulk_wait;
 	struct mutex lock; /* protects all */
 	struct list_head all;
 };

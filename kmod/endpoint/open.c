@@ -20,6 +20,7 @@ int dstb_endpoints_init(struct dstb_endpoints *group)
 
 	group->settings = group->settings ?: &defaults;
 	group->faults = group->faults ?: &no_faults;
+	init_waitqueue_head(&group->bulk_wait);
 	mutex_init(&group->lock);
 	INIT_LIST_HEAD(&group->all);
 	group->workers = dstb_workers_create();

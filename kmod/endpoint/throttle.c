@@ -10,7 +10,7 @@
  * Volumes share only a clock and some measurements. So an endpoint that hangs blocks no other
  * endpoint.
  */
-#include <linux/delay.h>
+#include <linux/hrtimer.h>
 #include <linux/in.h>
 #include <linux/in6.h>
 #include <linux/jhash.h>
@@ -35,9 +35,9 @@
 #define ROUND_NS	(100ULL * NSEC_PER_MSEC)
 #define STALE_NS	(2ULL * NSEC_PER_SEC)	/* after so long, bulk I/O starts slowly again */
 #define BUSY_NS		(2ULL * NSEC_PER_SEC)	/* for so long after a request, the rate applies */
+#define SLACK_NS	(50ULL * NSEC_PER_USEC)	/* a turn may begin so much later */
 #define EPOCH_SHIFT	32			/* of nanoseconds: about 4 s */
 #define LEAST_SPAN	(8 * HZ)		/* the least latency is that of so long */
-#define POLL_US		10000U			/* waiters ask this often whether they are urgent */
 
 /**
  * struct dstb_machine - what the endpoints on one machine share
@@ -293,14 +293,15 @@ static u64 book_turn(const struct dstb_throttle *throttle, u32 bytes)
 	return turn;
 }
 
-static void sleep_until(u64 turn_ns, const struct dstb_bulk *bulk)
+static void sleep_until(u64 turn_ns, const struct dstb_throttle_waiter *waiter)
 {
-	u64 now, us;
+	const struct dstb_bulk *bulk = waiter->bulk;
+	ktime_t turn = ns_to_ktime(turn_ns);
 
-	while ((now = ktime_get_ns()) < turn_ns && !bulk->is_urgent(bulk)) {
-		us = min_t(u64, DIV_ROUND_UP_ULL(turn_ns - now, NSEC_PER_USEC), POLL_US);
-		usleep_range_state(us, us + us / 16, TASK_IDLE);
-	}
+	if (ktime_get_ns() < turn_ns)
+		___wait_event(waiter->ep->group->bulk_wait,
+			      ktime_get_ns() >= turn_ns || bulk->is_urgent(bulk), TASK_IDLE, 0, 0,
+			      schedule_hrtimeout_range(&turn, SLACK_NS, HRTIMER_MODE_ABS));
 }
 
 static void count_chunk(struct dstb_throttle *throttle, struct dstb_chunk *chunk)
@@ -360,13 +361,13 @@ struct dstb_chunk dstb_throttle_next_chunk(struct dstb_throttle_waiter *waiter, 
 
 	if (!chunk.window)
 		return chunk;
-	while (!bytes && !bulk->is_urgent(bulk) && READ_ONCE(waiter->ep->in_service))
-		wait_event_idle_timeout(throttle->wait, (bytes = find_room(waiter)),
-					usecs_to_jiffies(POLL_US));
+	wait_event_idle(waiter->ep->group->bulk_wait,
+			bulk->is_urgent(bulk) || !READ_ONCE(waiter->ep->in_service) ||
+			(bytes = find_room(waiter)));
 	if (bytes) {
 		chunk.nr_sectors = min(max_t(u32, rounddown_pow_of_two(bytes) >> SECTOR_SHIFT,
 					     least), most);
-		sleep_until(book_turn(throttle, chunk.nr_sectors << SECTOR_SHIFT), bulk);
+		sleep_until(book_turn(throttle, chunk.nr_sectors << SECTOR_SHIFT), waiter);
 	}
 	count_chunk(throttle, &chunk);
 	return chunk;
@@ -382,7 +383,7 @@ void dstb_throttle_dequeue(struct dstb_throttle_waiter *waiter)
 	spin_lock_irq(&throttle->lock);
 	list_del(&waiter->list);
 	spin_unlock_irq(&throttle->lock);
-	wake_up(&throttle->wait);
+	wake_up(&waiter->ep->group->bulk_wait);
 }
 
 /* ---- the end of a chunk ---- */
@@ -455,7 +456,7 @@ void dstb_throttle_chunk_ended(struct dstb_endpoint *ep, const struct dstb_chunk
 			end_round(window, active, now);
 	}
 	spin_unlock_irqrestore(&throttle->lock, flags);
-	wake_up(&throttle->wait);
+	wake_up(&ep->group->bulk_wait);
 }
 
 /* ---- endpoints ---- */
@@ -500,7 +501,6 @@ void dstb_throttle_init(struct dstb_endpoint *ep)
 	u32 i;
 
 	spin_lock_init(&ep->throttle.lock);
-	init_waitqueue_head(&ep->throttle.wait);
 	for (i = 0; i < DSTB_BULK_KINDS; i++)
 		INIT_LIST_HEAD(&ep->throttle.windows[i].queue);
 	dstb_throttle_locate(ep);

@@ -37,6 +37,7 @@ struct handshake {
 	unsigned long deadline;		/* in jiffies */
 	struct dstb_errmsg *errmsg;
 	struct dstb_tls tls;		/* unused without TLS */
+	bool tls_ended;			/* tlshd has reported a result */
 	bool answered;			/* the target has sent a header */
 	bool crowded;			/* the target may have too many handshakes in progress */
 };
@@ -206,14 +207,26 @@ static int exchange_hello(struct handshake *hs, struct hello_msg *hello,
 	return why ? protocol_error(hs, why) : check_features(hs, le32_to_cpu(welcome->features));
 }
 
+static void note_tls_end(struct dstb_tls *tls)
+{
+	struct handshake *hs = container_of(tls, struct handshake, tls);
+
+	WRITE_ONCE(hs->tls_ended, true);
+	dstb_wake_var((void *)hs->cfg->client);
+}
+
 static int run_tls(struct handshake *hs)
 {
-	unsigned long end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
-	int err = dstb_tls_begin(&hs->tls, &hs->sock, hs->cfg->addr);
+	const struct dstb_client *client = hs->cfg->client;
+	int err;
 
-	while (!err && time_before(jiffies, end) && !dstb_client_gives_up(hs->cfg->client))
-		if (wait_for_completion_killable_timeout(&hs->tls.done, HZ / 5))
-			break;
+	hs->tls_ended = false;
+	hs->tls.notify = note_tls_end;
+	err = dstb_tls_begin(&hs->tls, &hs->sock, hs->cfg->addr);
+	if (!err)
+		dstb_wait_var((void *)client,
+			      READ_ONCE(hs->tls_ended) || dstb_client_gives_up(client),
+			      TASK_KILLABLE, (long)msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS));
 	err = err ?: dstb_tls_end(&hs->tls);
 	dstb_tls_exit(&hs->tls);
 	hs->deadline = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);

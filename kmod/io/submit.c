@@ -622,7 +622,7 @@ void dstb_io_pools_free(struct dstb_io_pools *pools)
  */
 int dstb_io_init(struct dstb_io_path *path)
 {
-	dstb_range_lock_init(&path->range_lock);
+	dstb_range_lock_init(&path->range_lock, &path->set->endpoints.bulk_wait);
 	sema_init(&path->erasing, MAX_ERASING);
 	bio_list_init(&path->held);
 	bio_list_init(&path->flushed);

@@ -9,6 +9,7 @@
 #include <linux/module.h>
 
 #include "lib/message.h"
+#include "lib/wait.h"
 #include "uapi/dst_policy.h"
 #include "uapi/dst_wire.h"
 
@@ -51,6 +52,13 @@ struct dstb_client {
 	void (*fill_stacking)(const struct dstb_client *client, struct dst_wire_hello *hello);
 	bool (*is_blocked)(const struct dstb_client *client);
 };
+
+/* Sets @dead, and wakes those who wait for the address of @client. Any context. */
+static inline void dstb_client_kill(struct dstb_client *client)
+{
+	WRITE_ONCE(client->dead, true);
+	dstb_wake_var(client);
+}
 
 /* Returns true if a handshake is of no use any more. Any context. */
 static inline bool dstb_client_gives_up(const struct dstb_client *client)

@@ -3,10 +3,10 @@
  * The debugfs files of the fault points.
  */
 #include <linux/debugfs.h>
-#include <linux/delay.h>
 #include <linux/jiffies.h>
 
 #include "lib/fault.h"
+#include "lib/wait.h"
 
 DEFINE_STATIC_KEY_FALSE(dstb_fault_used);
 
@@ -18,18 +18,41 @@ u8 dstb_fault_releases;
 bool dstb_target_no_pages;
 u64 dstb_rekey_bytes = DSTB_REKEY_BYTES;
 
+static DECLARE_WAIT_QUEUE_HEAD(delay_changed);
 static struct dentry *faults_dir;
 static u32 first_region_ms; /* region_ms of volumes that are made from now on */
 
-/* Reads @ms again and again, so that a test can end the wait early. */
+/* A test ends the wait early if it shortens @ms. */
 void dstb_fault_wait_slow(struct dstb_faults *faults, const u32 *ms)
 {
 	unsigned long begin = jiffies;
+	u32 seen;
 
 	atomic_inc(&faults->waiting);
-	while (time_before(jiffies, begin + msecs_to_jiffies(READ_ONCE(*ms))))
-		msleep(20);
+	do {
+		seen = READ_ONCE(*ms);
+	} while (wait_event_idle_timeout(delay_changed, READ_ONCE(*ms) != seen,
+					 dstb_time_left(begin + msecs_to_jiffies(seen))));
 	atomic_dec(&faults->waiting);
+}
+
+static int delay_get(void *ms, u64 *value)
+{
+	*value = READ_ONCE(*(u32 *)ms);
+	return 0;
+}
+
+static int delay_set(void *ms, u64 value)
+{
+	WRITE_ONCE(*(u32 *)ms, value);
+	wake_up_all(&delay_changed);
+	return 0;
+}
+DEFINE_DEBUGFS_ATTRIBUTE(delay_fops, delay_get, delay_set, "%llu\n");
+
+static void add_delay(const char *name, struct dentry *dir, u32 *ms)
+{
+	debugfs_create_file_unsafe(name, 0600, dir, ms, &delay_fops);
 }
 
 static int holds_get(void *data, u64 *value)
@@ -78,7 +101,7 @@ void dstb_fault_module_init(struct dentry *root)
 {
 	faults_dir = debugfs_create_dir("faults", root);
 	debugfs_create_u32("first_region_ms", 0600, root, &first_region_ms);
-	debugfs_create_u32("target_reply_ms", 0600, root, &dstb_target_faults.reply_ms);
+	add_delay("target_reply_ms", root, &dstb_target_faults.reply_ms);
 	debugfs_create_atomic_t("target_waiting", 0400, root, &dstb_target_faults.waiting);
 	debugfs_create_bool("target_no_pages", 0600, root, &dstb_target_no_pages);
 	debugfs_create_bool("machines", 0600, root, &dstb_fault_machines);
@@ -100,13 +123,13 @@ void dstb_fault_add(struct dstb_faults *faults, const char *name,
 	faults->release = release;
 	faults->region_ms = READ_ONCE(first_region_ms);
 	faults->dir = debugfs_create_dir(name, faults_dir);
-	debugfs_create_u32("intent_ms", 0600, faults->dir, &faults->intent_ms);
-	debugfs_create_u32("commit_before_ms", 0600, faults->dir, &faults->commit_before_ms);
-	debugfs_create_u32("commit_after_ms", 0600, faults->dir, &faults->commit_after_ms);
-	debugfs_create_u32("lost_ms", 0600, faults->dir, &faults->lost_ms);
+	add_delay("intent_ms", faults->dir, &faults->intent_ms);
+	add_delay("commit_before_ms", faults->dir, &faults->commit_before_ms);
+	add_delay("commit_after_ms", faults->dir, &faults->commit_after_ms);
+	add_delay("lost_ms", faults->dir, &faults->lost_ms);
 	debugfs_create_u32("super_sectors", 0600, faults->dir, &faults->super_sectors);
-	debugfs_create_u32("region_ms", 0600, faults->dir, &faults->region_ms);
-	debugfs_create_u32("bye_ms", 0600, faults->dir, &faults->bye_ms);
+	add_delay("region_ms", faults->dir, &faults->region_ms);
+	add_delay("bye_ms", faults->dir, &faults->bye_ms);
 	debugfs_create_u32("backlog_bytes", 0600, faults->dir, &faults->backlog_bytes);
 	debugfs_create_atomic_t("waiting", 0400, faults->dir, &faults->waiting);
 	debugfs_create_file_unsafe("hold_legs", 0600, faults->dir, faults, &holds_fops);
@@ -130,4 +153,5 @@ void dstb_fault_remove(struct dstb_faults *faults)
 	WRITE_ONCE(faults->lost_ms, 0);
 	WRITE_ONCE(faults->region_ms, 0);
 	WRITE_ONCE(faults->bye_ms, 0);
+	wake_up_all(&delay_changed);
 }

@@ -4,6 +4,7 @@
  */
 #include <linux/interval_tree_generic.h>
 #include <linux/hash.h>
+#include <linux/sched.h>
 
 #include "lib/range_lock.h"
 
@@ -21,11 +22,13 @@ static struct dstb_range_lock_bucket *bucket_of(struct dstb_range_lock *table, u
 /**
  * dstb_range_lock_init() - make an empty table
  * @table:	the table
+ * @contended:	is woken when a request is queued behind another one
  */
-void dstb_range_lock_init(struct dstb_range_lock *table)
+void dstb_range_lock_init(struct dstb_range_lock *table, wait_queue_head_t *contended)
 {
 	unsigned int i;
 
+	table->contended = contended;
 	for (i = 0; i < DSTB_RANGE_LOCK_BUCKETS; i++) {
 		spin_lock_init(&table->buckets[i].lock);
 		table->buckets[i].tree = RB_ROOT_CACHED;
@@ -59,6 +62,8 @@ bool dstb_range_lock_begin(struct dstb_range_lock *table, struct dstb_range_lock
 		list_add_tail(&entry->wait, &other->waiters);
 	else
 		tree_insert(entry, &bucket->tree);
+	if (other && wq_has_sleeper(table->contended))
+		wake_up(table->contended);
 	spin_unlock_irqrestore(&bucket->lock, flags);
 	return !other;
 }

@@ -10,6 +10,7 @@
 #include <linux/rbtree.h>
 #include <linux/spinlock.h>
 #include <linux/types.h>
+#include <linux/wait.h>
 
 /* 1 MiB in sectors: no write with several copies crosses a multiple of it */
 #define DSTB_GRANULE		BIT(11)
@@ -43,9 +44,10 @@ struct dstb_range_lock_bucket {
 /* The table of a volume. */
 struct dstb_range_lock {
 	struct dstb_range_lock_bucket buckets[DSTB_RANGE_LOCK_BUCKETS];
+	wait_queue_head_t *contended;
 };
 
-void dstb_range_lock_init(struct dstb_range_lock *table);
+void dstb_range_lock_init(struct dstb_range_lock *table, wait_queue_head_t *contended);
 bool dstb_range_lock_begin(struct dstb_range_lock *table, struct dstb_range_lock_entry *entry,
 			   u64 sector, u32 nr_sectors);
 void dstb_range_lock_end(struct dstb_range_lock *table, struct dstb_range_lock_entry *entry,

@@ -56,6 +56,8 @@ static bool count(struct dstb_members *members)
 	members->votes = count_votes(set);
 	members->path->park_fails &= !quorum;
 	spin_unlock_irq(&members->path->lock);
+	if (!quorum)
+		dstb_wake_var(set); /* for dstb_stripes_must_yield() */
 	dstb_quiesce_publish(members);
 	return core->phase != phase;
 }

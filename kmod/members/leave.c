@@ -114,7 +114,7 @@ void dstb_member_fence(struct dstb_members *members, const struct dstb_label *th
 	members->fenced_by = dstb_label_fork(theirs);
 	if (theirs->later.lineage > members->fenced_by.lineage)
 		members->fenced_by = theirs->later;
-	WRITE_ONCE(set->client.dead, true);
+	dstb_client_kill(&set->client);
 	spin_unlock_irqrestore(&members->path->lock, flags);
 	dstb_nodes_drop(set);
 	rcu_read_lock();

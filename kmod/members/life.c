@@ -92,6 +92,7 @@ static void report_needed(struct dstb_life *life)
 	}
 	spin_lock_irq(&node->set->lock);
 	dstb_node_set_cond(node, dstb_cond_with(dstb_node_cond(node), DSTB_COND_FAILS_FAST));
+	dstb_wake_var(node->set);
 	spin_unlock_irq(&node->set->lock);
 	dstb_node_end_pending(node);
 }

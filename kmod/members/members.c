@@ -148,6 +148,7 @@ void dstb_member_halt(struct dstb_node_set *set)
 
 	/* A worker may be waiting for a dead machine. */
 	WRITE_ONCE(set->client.halted, true);
+	dstb_wake_var(&set->client);
 	for (i = 0; set->nodes && i < set->nr_nodes; i++)
 		if (set->nodes[i])
 			dstb_life_stop(set->nodes[i]);

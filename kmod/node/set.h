@@ -125,6 +125,9 @@ struct dstb_node_set {
 	struct dstb_faults faults;
 };
 
+/* So dstb_client_kill() also wakes those who wait for the set. */
+static_assert(offsetof(struct dstb_node_set, client) == 0);
+
 /*
  * Returns node @i, or NULL past the end. The caller holds rcu_read_lock(), or has interrupts off.
  * The table may change meanwhile, so a loop may see a node twice or miss it. Who asks the core

@@ -82,7 +82,9 @@ void dstb_node_set_cond(struct dstb_node *node, struct dstb_cond cond)
 	/* After sync.lacks, set->joins: pairs with dstb_node_cond_acquire(), has_lost_its_bit(). */
 	atomic64_set_release(&node->condition, cond.word);
 	WRITE_ONCE(node->ep->in_service, dstb_cond_is(cond, DSTB_COND_READY));
-	if (dstb_cond_is(cond, DSTB_COND_READY) && !list_empty(&node->pending.legs))
+	if (!dstb_cond_is(cond, DSTB_COND_READY))
+		wake_up(&node->set->endpoints.bulk_wait);
+	else if (!list_empty(&node->pending.legs))
 		queue_work(node->set->workers->io, &node->pending.work);
 }
 

@@ -13,7 +13,8 @@
 #include "parity/parity.h"
 #include "regions/erasures.h"
 
-#define POLL	(HZ / 10)
+#define GRACE	(HZ / 10)	/* a transaction yields only if nothing changes for so long */
+#define RETRY	(HZ / 10)	/* after a transaction has failed */
 
 static u32 ring_size(const struct dstb_parity *parity)
 {
@@ -85,18 +86,25 @@ void dstb_journal_changed(struct dstb_parity *parity)
 	    (journal->phase == DSTB_JOURNAL_REPLAYED && torn))
 		smp_store_release(&set->torn, torn); /* pairs with dstb_journal_refusal() */
 	WRITE_ONCE(journal->changes, journal->changes + 1);
-	wake_up_all(&journal->wait);
 	dstb_wake_var(set);
 }
 
-/* Waits a moment for a change, without the lock. Returns an error if the caller must not wait. */
-static int await_change(struct dstb_parity *parity)
+static bool has_changed(const struct dstb_journal *journal, u32 seen)
+{
+	return READ_ONCE(journal->changes) != seen;
+}
+
+/* Waits for a change, without the lock. Returns an error if the caller must not wait. */
+static int await_change(struct dstb_parity *parity, long timeout)
 {
 	struct dstb_journal *journal = &parity->journal;
 	u32 seen = journal->changes;
 
 	mutex_unlock(&journal->lock);
-	wait_event_idle_timeout(journal->wait, READ_ONCE(journal->changes) != seen, POLL);
+	if (dstb_wait_var(parity->path->set,
+			  has_changed(journal, seen) || dstb_stripes_must_yield(parity->path),
+			  TASK_IDLE, timeout))
+		dstb_wait_var(parity->path->set, has_changed(journal, seen), TASK_IDLE, GRACE);
 	mutex_lock(&journal->lock);
 	return dstb_journal_refusal(parity, WRITE) ?:
 	       journal->changes == seen ? dstb_stripes_must_yield(parity->path) : 0;
@@ -154,7 +162,7 @@ static int reserve(struct dstb_coder *coder)
 
 	/* A replay may begin at the committed tail, so only what lies before that is free. */
 	while (!err && journal->head + nr - journal->tail.position > ring_size(parity))
-		err = await_change(parity);
+		err = await_change(parity, MAX_SCHEDULE_TIMEOUT);
 	dstb_journal_locate(coder, journal->head, nr, dstb_all_shards(log->word.geo));
 	err = err ?: dstb_visit_begin(&coder->visit, log) ?: check_copies(log) ?:
 	      dstb_stripes_may_write(log);
@@ -244,7 +252,7 @@ int dstb_journal_store(struct dstb_coder *coder)
 	coder->stored = !err;
 	dstb_journal_changed(coder->parity);
 	while (!err && !is_reachable(coder))
-		err = await_change(coder->parity);
+		err = await_change(coder->parity, MAX_SCHEDULE_TIMEOUT);
 	if (err)
 		abandon(coder);
 	return err;
@@ -284,7 +292,7 @@ void dstb_journal_stall(struct dstb_coder *coder, int err)
 	if (!err)
 		return;
 	WRITE_ONCE(parity->journal.err, err);
-	mod_delayed_work(parity->wq, &parity->journal.work, POLL);
+	mod_delayed_work(parity->wq, &parity->journal.work, RETRY);
 }
 
 /* ---- the tail ---- */
@@ -316,7 +324,7 @@ int dstb_journal_settle(struct dstb_parity *parity)
 		return 0;
 	guard(mutex)(&parity->journal.lock);
 	for (target = parity->journal.discarded; !err && oldest_open(&parity->journal) < target;)
-		err = time_after(jiffies, end) ? -EAGAIN : await_change(parity);
+		err = dstb_time_left(end) ? await_change(parity, dstb_time_left(end)) : -EAGAIN;
 	return err ? -EAGAIN : 0;
 }
 

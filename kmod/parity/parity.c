@@ -15,7 +15,6 @@ static void init_journal(struct dstb_parity *parity, struct dstb_tail *tail)
 	INIT_LIST_HEAD(&journal->open);
 	INIT_LIST_HEAD(&journal->stalled);
 	xa_init(&journal->latest);
-	init_waitqueue_head(&journal->wait);
 	INIT_DELAYED_WORK(&journal->work, dstb_replay_work_fn);
 	journal->tail = *tail;
 	parity->path->set->torn = DSTB_TORN_ANY;

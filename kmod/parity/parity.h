@@ -67,8 +67,7 @@ enum dstb_journal_phase {
  * @unreadable:	jiffies since which the replay can't read a transaction, or 0
  * @latest:	for each of their stripes, the position of the last one that has it
  * @loaded:	the coder with the transaction that the replay stores again, or NULL
- * @changes:	counts the changes of all this. Read anywhere
- * @wait:	is woken with each
+ * @changes:	counts the changes of all this. Read anywhere; wait for the node set
  * @work:	replay.c
  */
 struct dstb_journal {
@@ -87,7 +86,6 @@ struct dstb_journal {
 	struct xarray latest;
 	struct dstb_coder *loaded;
 	u32 changes;
-	wait_queue_head_t wait;
 	struct delayed_work work;
 };
 

@@ -8,7 +8,7 @@
 #include "parity/stripes.h"
 #include "regions/erasures.h"
 
-#define POLL	(HZ / 20)
+#define RETRY	(HZ / 20L)	/* until a leg that has failed is sent again */
 
 /* Returns why nobody may wait while it keeps requests: -EAGAIN, or -EIO in a dead volume; or 0. */
 int dstb_stripes_must_yield(const struct dstb_io_path *path)
@@ -93,6 +93,15 @@ int dstb_stripes_may_write(struct dstb_stripes *s)
 	return s->err;
 }
 
+/* Returns true if the awaited node has changed, or after it has set an error. */
+static bool may_go_on(struct dstb_stripes *s)
+{
+	if (dstb_node_cond(s->awaited).word != s->seen.word)
+		return true;
+	s->err = s->err ?: dstb_stripes_must_yield(s->path);
+	return s->err;
+}
+
 static int write_all(struct dstb_stripes *s)
 {
 	while (!s->err) {
@@ -103,10 +112,10 @@ static int write_all(struct dstb_stripes *s)
 			dstb_stripes_round(s, REQ_OP_WRITE, skip_outdated);
 		if (!s->awaited)
 			break;
-		s->err = s->err ?: dstb_stripes_must_yield(s->path);
-		wait_var_event_timeout(s->path->set,
-				       s->err || dstb_node_cond(s->awaited).word != s->seen.word,
-				       POLL);
+		/* A ready node may not change: it has rejoined already, or has lacked memory. */
+		dstb_wait_var(s->path->set, may_go_on(s), TASK_IDLE,
+			      dstb_cond_is(s->seen, DSTB_COND_READY) ? RETRY :
+								       MAX_SCHEDULE_TIMEOUT);
 	}
 	return s->err;
 }

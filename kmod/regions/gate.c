@@ -49,6 +49,8 @@ static void change(struct dstb_gates *gates, u32 extent, u32 clear, u32 set)
 		gates->array.all[extent].pieces = 0;
 	if (old & DSTB_GATE_CLOSED && !dstb_gate_closed(gates, extent))
 		WRITE_ONCE(gates->opened, gates->opened + 1);
+	if (set & DSTB_GATE_CLOSED && wq_has_sleeper(gates->closing))
+		wake_up(gates->closing);
 	if (!dstb_gate_is_busy(gates, extent)) {
 		if (test_and_clear_bit(extent, gates->array.busy))
 			WRITE_ONCE(gates->nr_busy, gates->nr_busy - 1);
@@ -238,12 +240,13 @@ void dstb_gates_copy(struct dstb_gates *gates, struct dstb_gate_array *array, u3
 
 /* Sets up zeroed gates, except for their work. May sleep. */
 int dstb_gates_init(struct dstb_gates *gates, const struct dstb_geometry *geo,
-		    wait_queue_head_t *wait)
+		    wait_queue_head_t *wait, wait_queue_head_t *closing)
 {
 	u32 i;
 
 	gates->geo = geo;
 	gates->wait = wait;
+	gates->closing = closing;
 	spin_lock_init(&gates->lock);
 	for (i = 0; i < DSTB_MAX_COPYING; i++)
 		gates->copying[i].extent = U32_MAX;

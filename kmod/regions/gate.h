@@ -77,6 +77,7 @@ struct dstb_gate_array {
  * @array:	is replaced together with the map
  * @geo:	the shape of the volume
  * @wait:	woken when a gate opens, or a closed one loses its last user
+ * @closing:	woken when a gate closes
  * @work:	switches the extents that requests wait for; see moves/lanes.c
  * @kicked_at:	jiffies at which a request has last started it, while many gates were busy
  * @lock:	is held to close or open a gate, and protects its pieces; irq-safe
@@ -92,6 +93,7 @@ struct dstb_gates {
 	struct dstb_gate_array array;
 	const struct dstb_geometry *geo;
 	wait_queue_head_t *wait;
+	wait_queue_head_t *closing;
 	struct dstb_meta_work work;
 	unsigned long kicked_at;
 	spinlock_t lock; /* protects the reasons and pieces of the gates, and which are busy */
@@ -123,7 +125,7 @@ int dstb_gate_array_alloc(struct dstb_gate_array *array, u32 nr_extents);
 void dstb_gate_array_free(struct dstb_gate_array *array);
 void dstb_gates_copy(struct dstb_gates *gates, struct dstb_gate_array *array, u32 nr_kept);
 int dstb_gates_init(struct dstb_gates *gates, const struct dstb_geometry *geo,
-		    wait_queue_head_t *wait);
+		    wait_queue_head_t *wait, wait_queue_head_t *closing);
 
 /* Returns log2 of the sectors of a part: the unit in which a move tracks writes. */
 static inline u32 dstb_part_shift(const struct dstb_geometry *geo)

@@ -605,7 +605,8 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 	for (i = 0; i < wi->nr_slots; i++)
 		list_add_tail(&wi->slots[i].queue, &wi->free);
 	wi->nr_free = wi->nr_slots;
-	return dstb_bitmap_init(wi) ?: dstb_gates_init(&wi->gates, &wi->set->map.geo, &wi->wait);
+	return dstb_bitmap_init(wi) ?: dstb_gates_init(&wi->gates, &wi->set->map.geo, &wi->wait,
+						       &wi->set->endpoints.bulk_wait);
 }
 
 /**

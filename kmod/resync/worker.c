@@ -173,6 +173,7 @@ static void sync_work_fn(struct work_struct *work)
 static void ask_to_stop(struct dstb_sync *sync)
 {
 	WRITE_ONCE(sync->stop, true);
+	wake_up(&sync->set->endpoints.bulk_wait);
 	wake_up_all(&sync->wi->wait);
 	dstb_wake_var(sync->set);
 }

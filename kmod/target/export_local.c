@@ -15,11 +15,12 @@
 
 #include "target/target.h"
 
-#define POLL_MS	200
-
 static void claim_kick(struct dstb_claim *claim)
 {
-	complete(&container_of(claim, struct dstb_local_session, claim)->kicked);
+	struct dstb_local_session *ls = container_of(claim, struct dstb_local_session, claim);
+
+	WRITE_ONCE(ls->kicked, true);
+	dstb_wake_var(ls->client);
 }
 
 /* Drops dstb_target_lock while it waits, so the caller holds a reference on the export. */
@@ -39,20 +40,20 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 		if (status != DSTB_CLAIM_WAIT)
 			return dstb_error(errmsg, dstb_wire_errno(status), "%s", text);
 		/* A remote initiator waits just as long. The other nodes may be enough. */
-		if (time_after(jiffies, end))
+		if (time_after_eq(jiffies, end))
 			return dstb_error(errmsg, -ETIMEDOUT,
 					  "export '%s' is busy: its disk has not finished the requests of an earlier session",
 					  exp->arb.config.name);
+		/* No kick is lost: under the lock, this decision has covered all kicks so far. */
+		WRITE_ONCE(ls->kicked, false);
 		mutex_unlock(&dstb_target_lock);
-		left = wait_for_completion_interruptible_timeout(&ls->kicked,
-								 msecs_to_jiffies(POLL_MS));
+		left = dstb_wait_var(ls->client, READ_ONCE(ls->kicked) || READ_ONCE(client->dead),
+				     TASK_INTERRUPTIBLE, dstb_time_left(end));
 		mutex_lock(&dstb_target_lock);
 		if (left < 0)
 			return -EINTR;
 		if (READ_ONCE(client->dead))
 			return -ECANCELED;
-		/* No kick is lost: under the lock, the next decision covers all kicks so far. */
-		reinit_completion(&ls->kicked);
 	}
 	return dstb_error(errmsg, -ENOENT, "no export named '%s' here", exp->arb.config.name);
 }
@@ -128,7 +129,7 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client,
 	claim_fill(&ls->claim, client, role, flags);
 	client->fill_stacking(client, hello);
 	hello->failover_ms = cpu_to_le32(client->silence_ms);
-	init_completion(&ls->kicked);
+	ls->client = (void *)client;
 	ls->leave = leave;
 	ls->arg = arg;
 	err = attach(ls, exp, client, hello, errmsg);

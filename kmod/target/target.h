@@ -105,7 +105,8 @@ struct dstb_local_session {
 	struct rcu_head rcu;		/* first, because kfree_rcu() needs a small offset */
 	struct dstb_tsession sess;
 	struct dstb_claim claim;
-	struct completion kicked;	/* completed by claim.kick */
+	void *client;			/* the claim waits for this address */
+	bool kicked;			/* by claim.kick */
 	void (*leave)(void *arg, u32 status, const char *why);
 	void *arg;
 };

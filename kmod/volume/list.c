@@ -314,6 +314,17 @@ int dstb_holder_add(struct dstb_holder *holder, const struct dstb_volume *vol,
 	return err;
 }
 
+/* Tells the holder of a volume, if it has one, that the volume has stopped. May sleep. */
+void dstb_holder_notify(const struct dstb_volume *vol)
+{
+	const struct dstb_holder *holder;
+
+	guard(mutex)(&volumes_lock);
+	holder = find_holder(&vol->set.client, vol->set.client.name, NULL);
+	if (holder)
+		complete(holder->news);
+}
+
 void dstb_holder_remove(struct dstb_holder *holder)
 {
 	guard(mutex)(&volumes_lock);

@@ -525,7 +525,7 @@ static void volume_kill(struct dstb_volume *vol, bool gone)
 	/* A change tests dead under nodes_lock, so the table can't change after this. */
 	mutex_lock(&vol->set.nodes_lock);
 	spin_lock_irq(&vol->path.lock);
-	vol->set.client.dead = true;
+	dstb_client_kill(&vol->set.client);
 	spin_unlock_irq(&vol->path.lock);
 	mutex_unlock(&vol->set.nodes_lock);
 	fail_requests(vol);
@@ -549,6 +549,7 @@ static void volume_stop(struct dstb_volume *vol)
 	spin_lock_irq(&vol->path.lock);
 	vol->path.entry = DSTB_ENTRY_ENDED;
 	spin_unlock_irq(&vol->path.lock);
+	dstb_wake_var(&vol->set); /* for dstb_stripes_must_yield() */
 	reinit_completion(&vol->path.drained);
 	percpu_ref_kill(&vol->path.inflight);
 	/* A local disk that hangs sets no limit, and that is no hung task of ours. */
@@ -558,8 +559,9 @@ static void volume_stop(struct dstb_volume *vol)
 	mutex_unlock(&vol->control_lock);
 	release = !READ_ONCE(vol->set.client.dead);
 	if (vol->stop == DSTB_STOP_QUICK)
-		WRITE_ONCE(vol->set.client.dead, true);
+		dstb_client_kill(&vol->set.client);
 	dstb_volume_set_stopped(vol, force ? "stopped by force" : "");
+	dstb_holder_notify(vol);
 	volume_destroy(vol, true, release);
 }
 
@@ -572,7 +574,7 @@ static void escalate_stop(struct dstb_volume *vol)
 	guard(mutex)(&vol->control_lock);
 	if (!vol->drained_once && !READ_ONCE(vol->set.client.dead))
 		volume_kill(vol, false);
-	WRITE_ONCE(vol->set.client.dead, true);
+	dstb_client_kill(&vol->set.client);
 }
 
 static void escalate_fn(void *arg)

@@ -38,10 +38,12 @@ struct dstb_left_out {
  * struct dstb_holder - keeps a name from all volumes but its own
  * @list:	in the list of all holders
  * @client:	has the name, the uuid and the network namespace
+ * @news:	is completed when its volume has stopped
  */
 struct dstb_holder {
 	struct list_head list;
 	const struct dstb_client *client;
+	struct completion *news;
 };
 
 enum dstb_stop {
@@ -444,6 +446,7 @@ int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_holder *holde
 			struct dstb_errmsg *errmsg);
 int dstb_holder_add(struct dstb_holder *holder, const struct dstb_volume *vol,
 		    struct dstb_errmsg *errmsg);
+void dstb_holder_notify(const struct dstb_volume *vol);
 void dstb_holder_remove(struct dstb_holder *holder);
 int dstb_volume_take_name(struct dstb_volume *vol, const char *name,
 			  struct dstb_errmsg *errmsg);

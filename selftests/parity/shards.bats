@@ -148,3 +148,27 @@ any_size() {
 	sim 1 hang 1
 	soon 20 got "$old" /dev/dst/v
 }
+
+@test "a write goes on at once if a node has rejoined while the write waited for another disk" {
+	local begin writer
+	policies spread
+	far
+	remote c "$(disk c 16)"
+	dm_delay b "$(disk raw-b 16)" 0 > /dev/null
+	volume v --policy spread --param data=2 --param parity=1 --size 12M "$(disk a 16)" /dev/mapper/b "dst://$far/c"
+	patterns 4
+	put "$old" /dev/dst/v
+	dm_table b "0 $(sectors /dev/raw-b) delay /dev/raw-b 0 900"
+	slow_link init far delay 50ms
+	for _ in 1 2 3; do
+		sleep 40
+		set_block 3
+		begin=$SECONDS
+		set_block 3 &
+		writer=$!
+		sleep 0.02
+		kill_connections init 7700
+		wait "$writer"
+		[ $((SECONDS - begin)) -le 8 ]
+	done
+}
