@@ -2,6 +2,7 @@
 /*
  * Remote endpoints: exports of other machines. A leg goes to the queue of the CPU it is started on.
  */
+#include <linux/delay.h>
 #include <linux/smp.h>
 
 #include "endpoint/endpoint.h"
@@ -9,6 +10,7 @@
 
 /* A standby reads only the superblocks. This keeps its reserve at the target small. */
 #define STANDBY_WINDOW	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS << SECTOR_SHIFT)
+#define BUSY_PAUSE_MS	200
 
 static struct dstb_session *open_session(struct dstb_endpoint *ep, u32 depth,
 					 struct dstb_errmsg *errmsg)
@@ -29,6 +31,12 @@ static struct dstb_session *open_session(struct dstb_endpoint *ep, u32 depth,
 	};
 	struct dstb_session *session = dstb_session_open(&cfg, errmsg);
 
+	/* A stop does not wait for the target, which may not have noticed it yet. */
+	if (session == ERR_PTR(-EBUSY) && ep->mode == DSTB_OPEN_IF_FREE) {
+		msleep(BUSY_PAUSE_MS);
+		dstb_set_error_msg(errmsg, "%s", "");
+		session = dstb_session_open(&cfg, errmsg);
+	}
 	if (IS_ERR(session) || group->opts->use != DSTB_USE_VOLUME || session->limits.read_only ||
 	    session->limits.max_write_zeroes >= DSTB_MIN_ZEROES)
 		return session;

@@ -3,7 +3,6 @@
  * Opens and reads the nodes of an assembly or of a new volume. Each node has a thread, so that
  * round trips and the timeouts of dead nodes pass at the same time.
  */
-#include <linux/delay.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
@@ -104,17 +103,9 @@ void dstb_inspect_all(struct dstb_candidate *all, u32 nr)
 /* A step that opens a node again as the writer, if it is open as a reader. */
 int dstb_step_own(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
-	enum dstb_open_mode mode = c->node->set->opts.open_mode;
-	int err;
-
 	if (!dstb_endpoint_is_inspected(c->ep))
 		return 0;
-	err = dstb_node_reopen(c->node, mode, errmsg);
-	if (err != -EBUSY || mode != DSTB_OPEN_IF_FREE)
-		return err;
-	/* A stop by force says no BYE. The target may not have noticed it yet. */
-	msleep(200);
-	return dstb_node_reopen(c->node, mode, errmsg);
+	return dstb_node_reopen(c->node, c->node->set->opts.open_mode, errmsg);
 }
 
 static int acquire(struct dstb_candidate *c, struct dstb_errmsg *errmsg)

@@ -106,8 +106,6 @@ undisturbed() { equal "digest errors" "$(node_field v 0 digest_errors)" 0 && equ
 		verified /dev/dst/v 2 8
 		undisturbed
 		stop v
-		# A stop does not wait for the target to read its BYE.
-		retry 5 eval "dstctl export show e --json | jq -e '.sessions == []' > /dev/null"
 	done
 }
 
