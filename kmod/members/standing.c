@@ -241,7 +241,7 @@ static void judge(struct dstb_node *node)
 		dstb_nodes_kick_commit(set);
 }
 
-static void acquit(struct dstb_node *node)
+static void acquit(struct dstb_node *node, bool slows_writes)
 {
 	struct dstb_standing *standing = &node->health.standing;
 
@@ -251,7 +251,7 @@ static void acquit(struct dstb_node *node)
 	standing->conduct = (struct dstb_conduct) {};
 	WRITE_ONCE(standing->verdict, DSTB_JUDGE_WAIT);
 	WRITE_ONCE(standing->retired, false);
-	WRITE_ONCE(standing->slows_writes, false);
+	WRITE_ONCE(standing->slows_writes, slows_writes);
 	standing->forgiven = atomic64_read(&node->ep->stats.errors);
 	standing->on_probation = false;
 	standing->judged = jiffies ?: 1;
@@ -272,12 +272,13 @@ static bool passes_tests(struct dstb_node *node)
 static void judge_asynchronous(struct dstb_node *node)
 {
 	struct dstb_standing *standing = &node->health.standing;
-	bool limps = dstb_backlog_limps(node), passes = passes_tests(node);
+	enum dstb_drain_rate rate = dstb_backlog_measure(node);
+	bool limps = rate == DSTB_DRAIN_FAULTY, passes = passes_tests(node);
 
 	scoped_guard(spinlock_irq, &node->set->lock) {
 		if (!limps && standing->verdict != DSTB_JUDGE_SLOW)
 			break;
-		if (limps)
+		if (standing->verdict != DSTB_JUDGE_SLOW)
 			dstb_judge_distrust(&standing->conduct);
 		if (passes && !limps)
 			standing->conduct.steady_ms += jiffies_to_msecs(jiffies - standing->judged);
@@ -291,7 +292,7 @@ static void judge_asynchronous(struct dstb_node *node)
 		node->heartbeat.due = jiffies;
 		return;
 	}
-	acquit(node);
+	acquit(node, rate == DSTB_DRAIN_SLOW);
 }
 
 /* A disk that hangs may be judged before its timeout. The operator must not take it for slow. */
@@ -373,5 +374,5 @@ void dstb_standing_forgive(struct dstb_node *node)
 {
 	guard(mutex)(&node->set->nodes_lock);
 	dstb_endpoint_set_write_latency(node->ep, 0);
-	acquit(node);
+	acquit(node, false);
 }

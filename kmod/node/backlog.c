@@ -27,9 +27,13 @@
 #define GFP_NEEDED	(GFP_NOIO | __GFP_NORETRY | __GFP_HIGH | __GFP_NOWARN)
 #define NEEDED_BYTES	SZ_1M
 #define PATIENCE	(5 * HZ)	/* writes stop waiting if no entry ends for so long */
-#define LEAST_ENTRIES	25		/* a second. Each healthy disk stores more */
-#define LEAST_USUAL	SZ_1M		/* bytes a second, if the copy has never shown more */
-#define SLOWER		16		/* other volumes may take all but this part of a link */
+#define SLOWER		16		/* other traffic may take all but this part of a link or disk */
+#define USUAL_ENTRIES	400		/* a second, if the copy has never shown more */
+#define USUAL_BYTES	SZ_1M		/* likewise */
+#define HEALTHY_ENTRIES	100		/* a second. A hard disk takes so many random writes */
+
+/* The backlogs of all volumes that hold up writes. They may share a link or a disk. */
+static atomic_t nr_awaited;
 
 struct dstb_backlog_entry {
 	struct list_head list;		/* empty if it was sent, and the backlog has dropped it */
@@ -665,32 +669,53 @@ static bool holds_up_writes(struct dstb_backlog *backlog)
 		is_full_of_metadata(node_of(backlog)));
 }
 
+static void note_awaited(struct dstb_drain *drain, bool awaited)
+{
+	atomic_add(awaited - drain->awaited, &nr_awaited);
+	drain->awaited = awaited;
+}
+
+/* Small writes drain few bytes, and a thin link drains few entries. So both must be low. */
+static enum dstb_drain_rate compare_rates(const struct dstb_drain *drain, u64 entries, u64 bytes)
+{
+	u32 sharers = atomic_read(&nr_awaited);
+
+	if (entries * sharers * SLOWER >= max_t(u64, drain->best_entries, USUAL_ENTRIES) ||
+	    bytes * sharers * SLOWER >= max_t(u64, drain->best_bytes, USUAL_BYTES))
+		return DSTB_DRAIN_USUAL;
+	return entries * sharers >= HEALTHY_ENTRIES ? DSTB_DRAIN_SLOW : DSTB_DRAIN_FAULTY;
+}
+
 /**
- * dstb_backlog_limps() - measure how fast a backlog drains, and judge that
+ * dstb_backlog_measure() - compare how fast a backlog drains with the best that it has shown
  * @node:	any node with data
  *
- * Small writes drain few bytes, and a thin link drains few entries. So both must be low.
- *
  * Context: the watch.
- * Return: true if writes wait for the backlog, and it has been far below its usual rate for 5 s.
+ * Return: its rate in the last 5 s, or DSTB_DRAIN_USUAL if no write waits for it.
  */
-bool dstb_backlog_limps(struct dstb_node *node)
+enum dstb_drain_rate dstb_backlog_measure(struct dstb_node *node)
 {
 	struct dstb_backlog *backlog = &node->backlog;
 	struct dstb_drain *drain = &backlog->drain;
 	unsigned long took = jiffies - drain->since;
-	bool waits, limps;
-	u64 rate;
+	u64 entries, bytes;
 
 	guard(spinlock_irq)(&backlog->lock);
-	waits = holds_up_writes(backlog) && !list_empty(&backlog->entries);
-	if (took < (waits ? PATIENCE : HZ))
-		return false;
-	rate = div64_ul(drain->bytes * HZ, took);
-	limps = waits && (u64)drain->entries * HZ < (u64)LEAST_ENTRIES * took &&
-		rate * SLOWER < max_t(u64, drain->usual, LEAST_USUAL);
-	*drain = (struct dstb_drain) { .since = jiffies, .usual = max(drain->usual, rate) };
-	return limps;
+	note_awaited(drain, holds_up_writes(backlog) && !list_empty(&backlog->entries));
+	if (!drain->awaited)
+		drain->rate = DSTB_DRAIN_USUAL;
+	if (took < (drain->awaited ? PATIENCE : HZ))
+		return drain->rate;
+	entries = DIV_ROUND_UP_ULL((u64)drain->entries * HZ, took);
+	bytes = div64_ul(drain->bytes * HZ, took);
+	if (drain->awaited)
+		drain->rate = compare_rates(drain, entries, bytes);
+	drain->best_entries = max(drain->best_entries, entries);
+	drain->best_bytes = max(drain->best_bytes, bytes);
+	drain->since = jiffies;
+	drain->entries = 0;
+	drain->bytes = 0;
+	return drain->rate;
 }
 
 /**
@@ -737,8 +762,10 @@ bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout)
 	spin_lock(&backlog->lock);
 	draining = backlog->mode == DSTB_BACKLOG_DRAINING;
 	done = draining && list_empty(&backlog->entries);
-	if (done)
+	if (done) {
 		dstb_core_caught_up(node->set->core, node->index);
+		note_awaited(&backlog->drain, false);
+	}
 	if (draining)
 		WRITE_ONCE(backlog->mode, done ? DSTB_BACKLOG_OFF : DSTB_BACKLOG_ON);
 	kick(backlog);
@@ -764,7 +791,7 @@ void dstb_backlog_open(struct dstb_node *node, bool trails)
 	spin_lock(&backlog->lock);
 	WRITE_ONCE(backlog->mode, trails ? DSTB_BACKLOG_ON : DSTB_BACKLOG_OFF);
 	backlog->unflushed = true;
-	backlog->drain = (struct dstb_drain) { .since = jiffies, .usual = backlog->drain.usual };
+	backlog->drain.since = jiffies;
 	spin_unlock(&backlog->lock);
 }
 
@@ -774,6 +801,7 @@ static void drop_all(struct dstb_node *node)
 	struct dstb_backlog_entry *entry;
 
 	spin_lock(&backlog->lock);
+	note_awaited(&backlog->drain, false);
 	if (backlog->mode == DSTB_BACKLOG_ON || backlog->mode == DSTB_BACKLOG_DRAINING) {
 		WRITE_ONCE(backlog->mode, DSTB_BACKLOG_CLOSED);
 		/* An entry that is on its way frees itself. */

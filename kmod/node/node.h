@@ -136,7 +136,7 @@ struct dstb_heartbeat {
  * @verdict:	enum dstb_judge_verdict. Read anywhere
  * @on_probation: its resync waits
  * @holds_pass:	the operator's pass has waited for it while it was slow. Any context
- * @slows_writes: it is slow, and stays in sync all the same. Read anywhere
+ * @slows_writes: it is slow, and writes wait for it all the same. Read anywhere
  * @retired:	the policy expects its disk to die. Read anywhere
  * @forgiven:	its errors that no longer count
  * @judged:	jiffies of the last verdict; 0 before the first
@@ -580,7 +580,7 @@ bool dstb_backlog_has_room(const struct dstb_node *node, u64 bytes);
 bool dstb_backlogs_delay_switches(const struct dstb_node_set *set);
 bool dstb_backlogs_slow_writes(const struct dstb_node_set *set);
 void dstb_backlog_watch(struct dstb_node *node);
-bool dstb_backlog_limps(struct dstb_node *node);
+enum dstb_drain_rate dstb_backlog_measure(struct dstb_node *node);
 bool dstb_backlog_ask_receipt(struct dstb_node *node);
 bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout);
 void dstb_backlog_open(struct dstb_node *node, bool trails);

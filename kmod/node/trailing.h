@@ -37,18 +37,30 @@ struct dstb_backlog_ops {
 	void (*close)(struct dstb_node *node);
 };
 
+enum dstb_drain_rate {
+	DSTB_DRAIN_USUAL,
+	DSTB_DRAIN_SLOW,	/* far below its best, but a healthy disk may be so slow */
+	DSTB_DRAIN_FAULTY,	/* slower than that */
+};
+
 /**
  * struct dstb_drain - how fast a backlog drains
  * @since:	jiffies at which the present measurement began
  * @entries:	that have retired since
  * @bytes:	their memory
- * @usual:	the most bytes a second that it has ever drained
+ * @best_entries: the most that it has ever drained in a second
+ * @best_bytes:	likewise
+ * @rate:	the result of the last measurement
+ * @awaited:	writes waited for it at the last look
  */
 struct dstb_drain {
 	unsigned long since;
 	u32 entries;
 	u64 bytes;
-	u64 usual;
+	u64 best_entries;
+	u64 best_bytes;
+	enum dstb_drain_rate rate;
+	bool awaited;
 };
 
 /**

@@ -80,3 +80,47 @@ loses_packets() { for _ in {1..10}; do writes_on a || return; done; [[ $(on a st
 	dstctl status
 	not grep -E 'outdated|slow' <(dmesg_since)
 }
+
+# slices MACHINE COUNT: exports so many parts of its disk, as MACHINE0, MACHINE1 and so on
+slices() {
+	local n
+	on "$1" export remove "$1"
+	for ((n = 0; n < $2; n++)); do
+		ns=$1 exported "$1$n" "$(dm_disk "$1$n" "0 16384 linear /dev/$1 $((n * 16384))")" --listen "dst://${ip[$1]}" --allow 10.9.0.0/24
+	done
+}
+# all_write SECONDS OPTION...: all volumes are written at once, and none of them loses a copy
+all_write() {
+	local jobs=() name
+	for name in /dev/dst/v?; do jobs+=(--name="${name##*/}" --filename="$name"); done
+	fio --thread --direct=1 --ioengine=libaio --rw=write --time_based --runtime="$1" "${@:2}" "${jobs[@]}" > /dev/null
+	not grep -E 'outdated|slow|reconnecting' <(dmesg_since)
+	on a status
+}
+
+@test "ten volumes that fill one link keep their asynchronous copies" {
+	local n
+	policies sites
+	size=80 machines a b c
+	for n in a b c; do slices $n 10; done
+	slow_link a c delay 10ms rate 100mbit limit 1000
+	for n in {0..9}; do
+		ns=a volume "v$n" --policy sites --param backlog=8M "export:a$n" "$(at b)$n" "$(at c)$n,zone=1"
+		make_written "/dev/dst/v$n"
+		dd if=/dev/urandom of="/dev/dst/v$n" bs=1M count=4 oflag=direct status=none
+		sleep 3
+	done
+	all_write 60 --bs=1M --iodepth=4
+}
+
+@test "four mirrors on thin links with long queues keep their copies" {
+	local n
+	size=32 machines a b c
+	for n in a b c; do slices $n 4; done
+	for n in {0..3}; do
+		ns=a volume "v$n" --policy mirror "export:a$n" "$(at b)$n" "$(at c)$n"
+		make_written "/dev/dst/v$n"
+	done
+	for n in b c; do slow_link a $n delay 5ms rate 20mbit limit 3000; done
+	all_write 120 --bs=1M --iodepth=8
+}

@@ -226,7 +226,7 @@ two_writers() {
 	power_off a b
 	sleep 60
 	refused "volume recover v" on c volume assemble v export:c
-	on c volume recover v --force-quorum --accept-data-loss
+	on c volume recover v export:c --force-quorum --accept-data-loss
 	for m in a b; do boot $m; done
 	for _ in {1..12}; do sleep 10; has_role c primary; done
 }

@@ -207,6 +207,34 @@ slow_down() {
 	retry 300 state_is 2 trailing
 }
 
+# floods SECONDS: writes and flushes as fast as possible, and reports the writes a second
+floods() {
+	fio --name=floods --filename=/dev/dst/v --direct=1 --sync=dsync --rw=randwrite --size=4M --time_based --runtime="$1" \
+		--rate_iops=1000 --output-format=json | jq '.jobs[0].write.iops | floor'
+}
+
+@test "an asynchronous copy far below its usual rate is named, and given up if no healthy disk is so slow" {
+	policies sites
+	dm_delay c "$(disk raw-c 16)" 0 > /dev/null
+	volume v --policy sites --param backlog=8M "$(disk a 16)" "$(disk b 16)" /dev/mapper/c,zone=1
+	writes 0 1024
+	because 2 trailing asynchronous
+	fio --name=burst --filename=/dev/dst/v --direct=1 --rw=write --size=4M --loops=16 > /dev/null
+	sleep 2
+	pace c 4
+	floods 20 &
+	sleep 15
+	run dstctl status v
+	wait $!
+	[[ $output =~ "far slower than usual" ]] || { echo "$output"; false; }
+	state_is 2 trailing
+	retry 60 dstctl status v
+	pace c 25
+	floods 15
+	state_is 2 outdated
+	at_most "writes a second" 800 "$(floods 5)"
+}
+
 @test "a slow copy returns when the volume needs it" {
 	three 16
 	slow_down c 2

@@ -353,11 +353,17 @@ static void add_slow_node(json_t *problems, const struct dst_volume_info *volume
 
 static void add_awaited_slow_node(json_t *problems, const struct dst_node_info *node)
 {
-	json_t *problem = add_problem(problems, "node-slow",
+	json_t *problem;
+
+	if (node->asynchronous)
+		problem = add_problem(problems, "node-slow",
+				      "node %u (%s): far slower than usual. Writes wait for it, because its backlog is full",
+				      node->index, node->where);
+	else
+		problem = add_problem(problems, "node-slow",
 				      "node %u (%s): slow. A write takes it %.0f ms. Writes wait for it, because the volume needs its copy or its vote",
 				      node->index, node->where,
 				      (double)node->write_latency_ns / 1e6);
-
 	json_object_set_new(problem, "node", json_integer(node->index));
 	advise_replace(problem, node, "Check its disk and its link. Or replace it");
 }
@@ -413,7 +419,8 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 		add_retired_node(problems, node);
 	if (node->packet_loss >= PACKET_LOSS)
 		add_lossy_link(problems, node);
-	if (node->slow && node->state == DST_NODE_STATE_IN_SYNC && !*node->reason)
+	if (node->slow && (node->state == DST_NODE_STATE_TRAILING ||
+			   (node->state == DST_NODE_STATE_IN_SYNC && !*node->reason)))
 		add_awaited_slow_node(problems, node);
 	if (is_only_full(node)) {
 		add_full_node(problems, volume, node);
