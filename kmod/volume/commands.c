@@ -147,6 +147,15 @@ void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo
 	}
 }
 
+static int check_not_fenced(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
+{
+	if (READ_ONCE(vol->state) != DST_VOLUME_STATE_FENCED)
+		return 0;
+	return dstb_advise(errmsg, -EBUSY, DST_ADVICE_STATUS,
+			   "volume '%s' is fenced, and must be stopped first",
+			   vol->set.client.name);
+}
+
 /**
  * dstb_node_resolve() - end a split brain: discard the writes of a diverged node, and resync it
  * @vol:	the volume
@@ -165,6 +174,8 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 	node = dstb_node_of(vol, number, errmsg);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
+	if (check_not_fenced(vol, errmsg))
+		return -EBUSY;
 	if (dstb_life_state(node) != DSTB_LIFE_REJECTED ||
 	    !dstb_cond_is_given_up(dstb_node_cond(node)))
 		return dstb_error(errmsg, -EINVAL, "node %u is %s: there is nothing to resolve",
@@ -292,6 +303,8 @@ int dstb_volume_scrub(struct dstb_volume *vol, struct dstb_scrub_order *order, u
 {
 	int err = 0;
 
+	if (order && check_not_fenced(vol, errmsg))
+		return -EBUSY;
 	if (order && dstb_map_most(&vol->set.map) == 1 && !has_findings(vol))
 		return dstb_error(errmsg, -EOPNOTSUPP,
 				  "volume '%s' has no redundant copies to compare",

@@ -79,6 +79,8 @@ forked() {
 	warning_allow 'has the last copy in sync' 'it is a copy of another node'
 	forked :
 	tells a "fenced"
+	refused "must be stopped first" on a node resolve v 1 --accept-data-loss
+	refused "must be stopped first" on a volume scrub v --wait
 	power_off a b
 	reconnect a
 	offers a

@@ -141,7 +141,11 @@ static int report_removal(const struct context *ctx, const char *what, uint32_t 
 		json_object_set_new(json, "added", json_integer(successor));
 	if (successor != NO_NODE && successor != number && !ctx->json)
 		printf("The new disk is node %u.\n", (uint32_t)successor);
-	print_layout(ctx, ctx->args[0], plan);
+	if (successor != number)
+		print_layout(ctx, ctx->args[0], plan);
+	else if (!plan->to_copy && !ctx->json && !option(ctx, "dry-run"))
+		printf("Node %u gets what it lacks, if anything. See 'dstctl status %s'\n",
+		       number, ctx->args[0]);
 	status = report_plan(ctx, ctx->args[0], plan, successor, json);
 	if (leaving && !ctx->json)
 		printf("Node %u (%s) is leaving. %s\n", node.number, node.where,

@@ -261,9 +261,51 @@ static int copy_disk(struct salvage *s, const char *file)
 	return 0;
 }
 
+/* Returns true if the disk has that shard of the chunk at an @address, by its own map. */
+static bool has_chunk(const struct image *image, u64 address, u32 shard)
+{
+	const struct dstb_map *map = &image->map;
+	struct dstb_extent entry;
+	u32 i;
+
+	if (address >> map->geo.shift >= map->geo.nr_extents || !dstb_map_has_data(map, address))
+		return false;
+	dstb_map_get(map, (u32)(address >> map->geo.shift), &entry);
+	i = dstb_extent_find(&entry, image->super.index);
+	return i < entry.nr && (!dstb_has_parity(&map->geo) || entry.shards[i] == shard);
+}
+
+static bool is_missing(const struct salvage *all, int nr, u64 address, u32 shard)
+{
+	bool written = false;
+
+	while (nr--) {
+		if (has_chunk(&all[nr].image, address, shard))
+			return false;
+		written |= address >> all[nr].image.map.geo.shift <
+			   all[nr].image.map.geo.nr_extents &&
+			   dstb_map_has_data(&all[nr].image.map, address);
+	}
+	return written;
+}
+
+/* Returns the bytes that were written, as far as any of the disks knows, and that none has. */
+static uint64_t count_missing(const struct salvage *all, int nr)
+{
+	const struct dstb_geometry *geo = &all[nr - 1].image.map.geo;
+	u64 at = dstb_extent_sectors(geo, dstb_journal_extents(geo));
+	u32 shards = dstb_has_parity(geo) ? geo->data : 1, shard;
+	uint64_t missing = 0;
+
+	for (; at < dstb_extent_sectors(geo, geo->nr_extents); at += DST_DISK_CHUNK)
+		for (shard = 0; shard < shards; shard++)
+			missing += is_missing(all, nr, at, shard) ? DST_DISK_CHUNK * SECTOR : 0;
+	return missing;
+}
+
 static int report(const struct context *ctx, const struct salvage *all, int nr, const char *file)
 {
-	uint64_t copied = 0, unreadable = 0;
+	uint64_t copied = 0, unreadable = 0, missing = count_missing(all, nr);
 	char text[2][32];
 
 	while (nr--) {
@@ -271,12 +313,15 @@ static int report(const struct context *ctx, const struct salvage *all, int nr, 
 		unreadable += all[nr].unreadable;
 	}
 	if (ctx->json)
-		return print_json(json_pack("{s:s, s:s, s:o, s:o}", "volume", all->image.super.name,
-					    "file", file, "copied", number_json(copied),
-					    "unreadable", number_json(unreadable)));
+		return print_json(json_pack("{s:s, s:s, s:o, s:o, s:o}", "volume",
+					    all->image.super.name, "file", file, "copied",
+					    number_json(copied), "unreadable",
+					    number_json(unreadable), "missing",
+					    number_json(missing)));
 	printf("%s: %s of volume %s were copied, and %s could not be read\n", file,
 	       size_text(copied, text[0]), all->image.super.name, size_text(unreadable, text[1]));
-	puts("Holes in the file are missing, or were never written");
+	printf("At least %s of written data are on none of these disks. They are holes\n",
+	       size_text(missing, text[0]));
 	return 0;
 }
 

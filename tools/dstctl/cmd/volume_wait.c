@@ -146,6 +146,7 @@ struct scrub {
 	uint64_t repaired;
 	uint64_t lost;
 	bool unreadable;
+	bool fenced;
 	uint64_t differing;
 };
 
@@ -161,6 +162,7 @@ static int copy_scrub(const struct dst_volume_info *info, void *arg)
 	scrub->lost = info->lost;
 	scrub->unreadable = info->lost || (info->scrub_skipped && info->unreadable);
 	scrub->differing = info->differing;
+	scrub->fenced = info->state == DST_VOLUME_STATE_FENCED;
 	return 0;
 }
 
@@ -170,6 +172,11 @@ static int check_scrub(void *arg)
 
 	if (dst_volume__for_each(scrub->ctx->dst, scrub->ctx->args[0], copy_scrub, scrub)) {
 		refused(scrub->ctx);
+		return -1;
+	}
+	if (scrub->fenced) {
+		refuse("volume %s is fenced, so its scrub has ended. See 'dstctl status'",
+		       scrub->ctx->args[0]);
 		return -1;
 	}
 	return scrub->done >= scrub->total;

@@ -178,7 +178,7 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 static bool advise_empty(json_t *problem, const struct dst_volume_info *volume,
 			 const struct dst_node_info *node)
 {
-	if (node->used || node->witness || node->resync_put_off ||
+	if (node->used || node->witness || node->resync_put_off || node->abandoned ||
 	    (node->state != DST_NODE_STATE_OUTDATED && node->state != DST_NODE_STATE_FAILED))
 		return false;
 	/* Failover may need its vote, and then it can't be removed. */
