@@ -248,12 +248,14 @@ struct dstb_endpoint_local {
  * @answered:	jiffies when it last ended a leg, or had none. Also set by the end of a leg
  * @oldest:	its oldest requests at the last look
  * @oldest_since: jiffies since which these have been the oldest
- * @silent_ms:	how long it has made no progress
+ * @waited_ms:	for how long its requests have made no progress
+ * @silent_ms:	the same, but the transfer of their data also counts as progress
  */
 struct dstb_progress {
 	unsigned long answered;
 	struct dstb_oldest oldest;
 	unsigned long oldest_since;
+	u32 waited_ms;
 	u32 silent_ms;
 };
 

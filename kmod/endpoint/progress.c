@@ -48,7 +48,7 @@ void dstb_endpoint_park(struct dstb_endpoint *ep, int nr)
 }
 
 /**
- * dstb_endpoint_measure_silence() - set progress.silent_ms
+ * dstb_endpoint_measure_silence() - set progress.waited_ms and progress.silent_ms
  * @ep:		the endpoint
  *
  * A disk may answer other requests, and still never end its oldest one. The age of that request
@@ -60,7 +60,7 @@ void dstb_endpoint_measure_silence(struct dstb_endpoint *ep)
 {
 	struct dstb_progress *progress = &ep->progress;
 	struct dstb_oldest oldest = {};
-	unsigned long now = jiffies, since;
+	unsigned long now = jiffies, since, waited;
 
 	if (!dstb_endpoint_busy(ep))
 		WRITE_ONCE(progress->answered, now);
@@ -71,8 +71,11 @@ void dstb_endpoint_measure_silence(struct dstb_endpoint *ep)
 	since = READ_ONCE(progress->answered);
 	if (oldest.nr && time_after(oldest.sent, since))
 		since = oldest.sent;
-	WRITE_ONCE(progress->silent_ms,
-		   jiffies_to_msecs(max(jiffies - since, now - progress->oldest_since)));
+	waited = max(jiffies - since, now - progress->oldest_since);
+	WRITE_ONCE(progress->waited_ms, jiffies_to_msecs(waited));
+	if (oldest.transferred)
+		waited = min(waited, jiffies - oldest.transferred);
+	WRITE_ONCE(progress->silent_ms, jiffies_to_msecs(waited));
 }
 
 /**

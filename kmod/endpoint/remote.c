@@ -266,6 +266,8 @@ static void remote_oldest(const struct dstb_endpoint *ep, struct dstb_oldest *ol
 
 	for (i = 0; session && !READ_ONCE(session->broken) && i < session->nr_queues; i++)
 		dstb_queue_oldest(session->queues[i], oldest);
+	if (session)
+		oldest->transferred = READ_ONCE(session->transferred);
 }
 
 /*
@@ -306,6 +308,8 @@ static unsigned long remote_silence(const struct dstb_endpoint *ep)
 	const struct dstb_session *session = rcu_dereference(ep->session);
 	unsigned long last = session ? READ_ONCE(session->queues[0]->conn.rx_stamp) : jiffies;
 
+	if (session && time_in_range(READ_ONCE(session->transferred), last, jiffies))
+		last = READ_ONCE(session->transferred);
 	return jiffies - last;
 }
 

@@ -7,6 +7,7 @@
  * connections. Only then does it give the legs back to the node, which ends them or keeps them for
  * the next session. dstb_session_close() takes the same steps.
  */
+#include <linux/sizes.h>
 #include <linux/slab.h>
 #include <net/sock.h>
 #include <net/tcp.h>
@@ -23,6 +24,7 @@
 #define IO_TIMEOUT_MS	30000
 #define NEVER_MS	(24 * 3600 * 1000)
 #define OPEN_MS		20000		/* for all connections of a session */
+#define LONG_TRANSFER	SZ_32K		/* bytes in a socket */
 #define MAX_IO_OPT	(16U << 20)	/* bytes */
 
 static void session_end(struct dstb_session *session)
@@ -60,6 +62,29 @@ static void fail_work_fn(struct work_struct *work)
 	session_end(session);
 }
 
+/*
+ * On a full link, a large write can take seconds, and the PINGs wait behind it. The target is not
+ * silent while its TCP acknowledges such data.
+ */
+static void note_transfer(struct dstb_session *session, struct dstb_conn *conn)
+{
+	const struct tcp_sock *tp;
+	unsigned long acked;
+
+	guard(rcu)(); /* keeps the socket open, unless the session is broken */
+	if (READ_ONCE(session->broken) || !sk_is_tcp(conn->sock->sk))
+		return;
+	tp = tcp_sk(conn->sock->sk);
+	if (!data_race(tp->packets_out) || /* a wrong answer only delays a timeout */
+	    READ_ONCE(tp->write_seq) - READ_ONCE(tp->snd_una) < LONG_TRANSFER)
+		return;
+	acked = jiffies - (u32)(tcp_jiffies32 - data_race(tp->rcv_tstamp)); /* likewise */
+	if (!time_in_range(session->transferred, acked, jiffies))
+		WRITE_ONCE(session->transferred, acked);
+	if (time_after(acked, READ_ONCE(conn->rx_stamp)))
+		WRITE_ONCE(conn->rx_stamp, acked);
+}
+
 static void tick_fn(struct work_struct *work)
 {
 	struct dstb_session *session =
@@ -78,8 +103,10 @@ static void tick_fn(struct work_struct *work)
 		timeout_ms = NEVER_MS;
 	for (i = 0; i < nr; i++) {
 		struct dstb_queue *queue = session->queues[i];
-		const char *why = dstb_queue_overdue(queue, msecs_to_jiffies(timeout_ms));
+		const char *why;
 
+		note_transfer(session, &queue->conn);
+		why = dstb_queue_overdue(queue, msecs_to_jiffies(timeout_ms));
 		if (!why && READ_ONCE(queue->conn.tls_bytes) > dstb_rekey_bytes)
 			why = "TLS needs new session keys";
 		if (why) {

@@ -124,10 +124,12 @@ struct dstb_leg {
  * struct dstb_oldest - the oldest requests of a node. If this changes, the node makes progress
  * @sent:	jiffies at which they were sent
  * @nr:		how many were sent then; 0 if the node has none
+ * @transferred: jiffies at which the link has last carried a part of a long transfer, or 0
  */
 struct dstb_oldest {
 	unsigned long sent;
 	u32 nr;
+	unsigned long transferred;
 };
 
 /* Counts a request that was sent at @sent jiffies. */

@@ -28,7 +28,7 @@ static u32 lost_ms(const struct dstb_node *node)
 /* A request that was sent in the last jiffy may have taken no time. */
 static u64 waiting_ns(const struct dstb_node *node)
 {
-	u64 ms = node->ep->progress.oldest.nr ? READ_ONCE(node->ep->progress.silent_ms) : 0;
+	u64 ms = node->ep->progress.oldest.nr ? READ_ONCE(node->ep->progress.waited_ms) : 0;
 
 	if (READ_ONCE(node->ep->parked))
 		ms = max_t(u64, ms, lost_ms(node));

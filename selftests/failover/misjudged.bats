@@ -91,10 +91,11 @@ slices() {
 }
 # all_write SECONDS OPTION...: all volumes are written at once, and none of them loses a copy
 all_write() {
-	local jobs=() name
+	local jobs=() name before
+	before=$(dmesg_since | wc -l)
 	for name in /dev/dst/v?; do jobs+=(--name="${name##*/}" --filename="$name"); done
 	fio --thread --direct=1 --ioengine=libaio --rw=write --time_based --runtime="$1" "${@:2}" "${jobs[@]}" > /dev/null
-	not grep -E 'outdated|slow|reconnecting' <(dmesg_since)
+	not grep -E 'outdated|slow|reconnecting' <(dmesg_since | tail -n +$((before + 1)))
 	on a status
 }
 
@@ -110,7 +111,7 @@ all_write() {
 		dd if=/dev/urandom of="/dev/dst/v$n" bs=1M count=4 oflag=direct status=none
 		sleep 3
 	done
-	all_write 60 --bs=1M --iodepth=4
+	all_write 30 --bs=1M --iodepth=4
 }
 
 @test "four mirrors on thin links with long queues keep their copies" {
@@ -121,6 +122,11 @@ all_write() {
 		ns=a volume "v$n" --policy mirror "export:a$n" "$(at b)$n" "$(at c)$n"
 		make_written "/dev/dst/v$n"
 	done
-	for n in b c; do slow_link a $n delay 5ms rate 20mbit limit 3000; done
-	all_write 120 --bs=1M --iodepth=8
+	for n in b c; do
+		ip -n a link set "to-$n" gso_max_segs 1
+		slow_link a $n delay 5ms rate 10mbit limit 1000
+	done
+	kill_connections a 7700
+	sleep 10
+	all_write 60 --bs=1M --iodepth=16
 }

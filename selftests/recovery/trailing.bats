@@ -219,7 +219,7 @@ floods() {
 	volume v --policy sites --param backlog=8M "$(disk a 16)" "$(disk b 16)" /dev/mapper/c,zone=1
 	writes 0 1024
 	because 2 trailing asynchronous
-	fio --name=burst --filename=/dev/dst/v --direct=1 --rw=write --size=4M --loops=16 > /dev/null
+	fio --name=burst --filename=/dev/dst/v --direct=1 --ioengine=libaio --iodepth=64 --rw=write --size=4M --loops=16 > /dev/null
 	sleep 2
 	pace c 4
 	floods 20 &
