@@ -241,17 +241,16 @@ static void judge(struct dstb_node *node)
 		dstb_nodes_kick_commit(set);
 }
 
-static void acquit(struct dstb_node *node, bool slows_writes)
+static void acquit(struct dstb_node *node)
 {
 	struct dstb_standing *standing = &node->health.standing;
 
-	guard(spinlock_irq)(&node->set->lock);
+	lockdep_assert_held(&node->set->lock);
 	if (dstb_node_waits_to_join(node) && (standing->verdict || !standing->judged))
 		dstb_nodes_kick_commit(node->set);
-	standing->conduct = (struct dstb_conduct) {};
 	WRITE_ONCE(standing->verdict, DSTB_JUDGE_WAIT);
 	WRITE_ONCE(standing->retired, false);
-	WRITE_ONCE(standing->slows_writes, slows_writes);
+	WRITE_ONCE(standing->slows_writes, false);
 	standing->forgiven = atomic64_read(&node->ep->stats.errors);
 	standing->on_probation = false;
 	standing->judged = jiffies ?: 1;
@@ -273,26 +272,20 @@ static void judge_asynchronous(struct dstb_node *node)
 {
 	struct dstb_standing *standing = &node->health.standing;
 	enum dstb_drain_rate rate = dstb_backlog_measure(node);
-	bool limps = rate == DSTB_DRAIN_FAULTY, passes = passes_tests(node);
+	bool passes = passes_tests(node), away;
 
-	scoped_guard(spinlock_irq, &node->set->lock) {
-		if (!limps && standing->verdict != DSTB_JUDGE_SLOW)
-			break;
-		if (standing->verdict != DSTB_JUDGE_SLOW)
-			dstb_judge_distrust(&standing->conduct);
-		if (passes && !limps)
-			standing->conduct.steady_ms += jiffies_to_msecs(jiffies - standing->judged);
-		else
-			standing->conduct.steady_ms = 0;
-		if (standing->conduct.steady_ms >= standing->conduct.probation_ms)
-			break;
-		WRITE_ONCE(standing->verdict, DSTB_JUDGE_SLOW);
-		standing->on_probation = true;
-		standing->judged = jiffies ?: 1;
-		node->heartbeat.due = jiffies;
+	guard(spinlock_irq)(&node->set->lock);
+	away = standing->verdict == DSTB_JUDGE_SLOW;
+	if (!dstb_judge_asynchronous(&standing->conduct, away, rate == DSTB_DRAIN_FAULTY, passes,
+				     jiffies_to_msecs(jiffies - (standing->judged ?: jiffies)))) {
+		acquit(node);
+		WRITE_ONCE(standing->slows_writes, rate == DSTB_DRAIN_SLOW);
 		return;
 	}
-	acquit(node, rate == DSTB_DRAIN_SLOW);
+	WRITE_ONCE(standing->verdict, DSTB_JUDGE_SLOW);
+	standing->on_probation = true;
+	standing->judged = jiffies ?: 1;
+	node->heartbeat.due = jiffies;
 }
 
 /* A disk that hangs may be judged before its timeout. The operator must not take it for slow. */
@@ -374,5 +367,7 @@ void dstb_standing_forgive(struct dstb_node *node)
 {
 	guard(mutex)(&node->set->nodes_lock);
 	dstb_endpoint_set_write_latency(node->ep, 0);
-	acquit(node, false);
+	guard(spinlock_irq)(&node->set->lock);
+	node->health.standing.conduct = (struct dstb_conduct) {};
+	acquit(node);
 }

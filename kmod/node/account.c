@@ -14,12 +14,19 @@ static bool slows_writes(const struct dstb_node *node)
 	return data_race(node->health.standing.conduct.slowed_ms) && !dstb_node_in_sync(node);
 }
 
+/* A backlog sends a copy of the heartbeat's leg. */
+static bool is_heartbeat(const struct dstb_leg *leg)
+{
+	return leg->req->op == REQ_OP_WRITE &&
+	       leg->sector - DST_DISK_UNUSED_SECTOR < DST_DISK_UNUSED_SECTORS;
+}
+
 /* Returns DSTB_SAMPLE_* for an internal leg. A slow node gets only heartbeats. */
 u32 dstb_node_rate_sample(const struct dstb_leg *leg)
 {
 	const struct dstb_node *node = leg->node;
 
-	return (leg == &node->heartbeat.leg && dstb_node_is_slow(node) ? DSTB_SAMPLE_ALONE : 0) |
+	return (is_heartbeat(leg) && dstb_node_is_slow(node) ? DSTB_SAMPLE_ALONE : 0) |
 	       (slows_writes(node) ? DSTB_SAMPLE_FLATTERS : 0);
 }
 

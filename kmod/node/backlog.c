@@ -13,6 +13,7 @@
  * Otherwise a node whose backlog is full loses its link, and returns with a resync. In a resync its
  * copy is inconsistent anyway, so there it skips writes instead, and lacks their regions.
  */
+#include <linux/hash.h>
 #include <linux/highmem.h>
 #include <linux/slab.h>
 
@@ -27,13 +28,13 @@
 #define GFP_NEEDED	(GFP_NOIO | __GFP_NORETRY | __GFP_HIGH | __GFP_NOWARN)
 #define NEEDED_BYTES	SZ_1M
 #define PATIENCE	(5 * HZ)	/* writes stop waiting if no entry ends for so long */
-#define SLOWER		16		/* other traffic may take all but this part of a link or disk */
+#define SLOWER		16		/* others may take all but this part of a link or disk */
 #define USUAL_ENTRIES	400		/* a second, if the copy has never shown more */
 #define USUAL_BYTES	SZ_1M		/* likewise */
-#define HEALTHY_ENTRIES	100		/* a second. A hard disk takes so many random writes */
+#define HEALTHY_ENTRIES	50		/* a second. A hard disk takes so many durable writes */
 
-/* The backlogs of all volumes that hold up writes. They may share a link or a disk. */
-static atomic_t nr_awaited;
+/* By a hash of their machine, the backlogs that hold up writes. They share a link, or a disk. */
+static atomic_t nr_awaited[256];
 
 struct dstb_backlog_entry {
 	struct list_head list;		/* empty if it was sent, and the backlog has dropped it */
@@ -518,6 +519,17 @@ static void confirm(struct dstb_node *node, const struct dstb_receipt *receipt)
 	dstb_nodes_kick_commit(node->set);
 }
 
+static void count_drained(struct dstb_drain *drain, const struct dstb_request *req)
+{
+	u64 bytes = (u64)req->nr_sectors << SECTOR_SHIFT;
+
+	drain->entries++;
+	if (req->op == REQ_OP_WRITE)
+		drain->written += bytes;
+	else
+		drain->erased += bytes;
+}
+
 /* Removes the oldest entry if it has ended, and returns true. */
 static bool retire_one(struct dstb_backlog *backlog)
 {
@@ -532,8 +544,7 @@ static bool retire_one(struct dstb_backlog *backlog)
 		backlog->nr_sent--;
 		backlog->retired++;
 		backlog->advanced = jiffies;
-		backlog->drain.entries++;
-		backlog->drain.bytes += entry->bytes;
+		count_drained(&backlog->drain, &entry->req);
 		WRITE_ONCE(backlog->bytes, backlog->bytes - entry->bytes);
 		if (entry->is_meta)
 			WRITE_ONCE(backlog->meta_bytes, backlog->meta_bytes - entry->bytes);
@@ -625,8 +636,10 @@ static struct dstb_leg *next_slowed(struct dstb_backlog *backlog)
 	if (leg && backlog->mode == DSTB_BACKLOG_ON && slows_writes(leg->node) &&
 	    (backlog->starved || !has_room_for(leg)))
 		leg = NULL;
-	if (leg)
+	if (leg) {
 		list_del(&leg->wait);
+		backlog->drain.waited = jiffies;
+	}
 	spin_unlock_irq(&backlog->lock);
 	return leg;
 }
@@ -669,16 +682,24 @@ static bool holds_up_writes(struct dstb_backlog *backlog)
 		is_full_of_metadata(node_of(backlog)));
 }
 
-static void note_awaited(struct dstb_drain *drain, bool awaited)
+static void note_awaited(struct dstb_node *node, bool awaited)
 {
-	atomic_add(awaited - drain->awaited, &nr_awaited);
-	drain->awaited = awaited;
+	u64 machine = READ_ONCE(node->ep->disk.target.machine_id);
+	struct dstb_drain *drain = &node->backlog.drain;
+
+	if (drain->sharers)
+		atomic_dec(drain->sharers);
+	drain->sharers = NULL;
+	if (!awaited)
+		return;
+	drain->sharers = &nr_awaited[hash_64(machine, ilog2(ARRAY_SIZE(nr_awaited)))];
+	atomic_inc(drain->sharers);
 }
 
 /* Small writes drain few bytes, and a thin link drains few entries. So both must be low. */
 static enum dstb_drain_rate compare_rates(const struct dstb_drain *drain, u64 entries, u64 bytes)
 {
-	u32 sharers = atomic_read(&nr_awaited);
+	u32 sharers = atomic_read(drain->sharers);
 
 	if (entries * sharers * SLOWER >= max_t(u64, drain->best_entries, USUAL_ENTRIES) ||
 	    bytes * sharers * SLOWER >= max_t(u64, drain->best_bytes, USUAL_BYTES))
@@ -698,23 +719,27 @@ enum dstb_drain_rate dstb_backlog_measure(struct dstb_node *node)
 	struct dstb_backlog *backlog = &node->backlog;
 	struct dstb_drain *drain = &backlog->drain;
 	unsigned long took = jiffies - drain->since;
-	u64 entries, bytes;
+	u64 entries;
 
 	guard(spinlock_irq)(&backlog->lock);
-	note_awaited(drain, holds_up_writes(backlog) && !list_empty(&backlog->entries));
-	if (!drain->awaited)
+	note_awaited(node,
+		     !list_empty(&backlog->entries) &&
+		     (holds_up_writes(backlog) || jiffies - drain->waited < HZ));
+	if (!drain->sharers)
 		drain->rate = DSTB_DRAIN_USUAL;
-	if (took < (drain->awaited ? PATIENCE : HZ))
+	if (took < (drain->sharers ? PATIENCE : HZ))
 		return drain->rate;
 	entries = DIV_ROUND_UP_ULL((u64)drain->entries * HZ, took);
-	bytes = div64_ul(drain->bytes * HZ, took);
-	if (drain->awaited)
-		drain->rate = compare_rates(drain, entries, bytes);
+	if (drain->sharers)
+		drain->rate = compare_rates(drain, entries,
+					    div64_ul((drain->written + drain->erased) * HZ, took));
 	drain->best_entries = max(drain->best_entries, entries);
-	drain->best_bytes = max(drain->best_bytes, bytes);
+	/* Zeroes and discards may cost nothing, so they do not raise this. */
+	drain->best_bytes = max(drain->best_bytes, div64_ul(drain->written * HZ, took));
 	drain->since = jiffies;
 	drain->entries = 0;
-	drain->bytes = 0;
+	drain->written = 0;
+	drain->erased = 0;
 	return drain->rate;
 }
 
@@ -764,7 +789,7 @@ bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout)
 	done = draining && list_empty(&backlog->entries);
 	if (done) {
 		dstb_core_caught_up(node->set->core, node->index);
-		note_awaited(&backlog->drain, false);
+		note_awaited(node, false);
 	}
 	if (draining)
 		WRITE_ONCE(backlog->mode, done ? DSTB_BACKLOG_OFF : DSTB_BACKLOG_ON);
@@ -801,7 +826,7 @@ static void drop_all(struct dstb_node *node)
 	struct dstb_backlog_entry *entry;
 
 	spin_lock(&backlog->lock);
-	note_awaited(&backlog->drain, false);
+	note_awaited(node, false);
 	if (backlog->mode == DSTB_BACKLOG_ON || backlog->mode == DSTB_BACKLOG_DRAINING) {
 		WRITE_ONCE(backlog->mode, DSTB_BACKLOG_CLOSED);
 		/* An entry that is on its way frees itself. */

@@ -47,20 +47,24 @@ enum dstb_drain_rate {
  * struct dstb_drain - how fast a backlog drains
  * @since:	jiffies at which the present measurement began
  * @entries:	that have retired since
- * @bytes:	their memory
+ * @written:	the bytes of the writes among them
+ * @erased:	those of the zeroes and discards
  * @best_entries: the most that it has ever drained in a second
  * @best_bytes:	likewise
  * @rate:	the result of the last measurement
- * @awaited:	writes waited for it at the last look
+ * @waited:	jiffies at which a write has last stopped waiting for room
+ * @sharers:	if writes waited for it at the last look: counts such backlogs of its machine
  */
 struct dstb_drain {
 	unsigned long since;
 	u32 entries;
-	u64 bytes;
+	u64 written;
+	u64 erased;
 	u64 best_entries;
 	u64 best_bytes;
 	enum dstb_drain_rate rate;
-	bool awaited;
+	unsigned long waited;
+	atomic_t *sharers;
 };
 
 /**

@@ -22,6 +22,7 @@
 #define DOUBLINGS	7U
 #define REBOOTED_MS	30000U			/* so at most five crashes stall writes in 150 s */
 #define FORGIVEN_MS	120000			/* of steady service after the probation */
+#define REMEMBERED_MS	900000			/* the same for an asynchronous copy */
 #define RESPITE		4U			/* writes get so much more fast than slow time */
 
 static bool takes_longer(const struct dstb_judge *figures, u64 least_ns)
@@ -215,4 +216,33 @@ void dstb_judge_distrust(struct dstb_conduct *conduct)
 	conduct->strikes = max(conduct->strikes, FLAPPING - 1);
 	strike(conduct);
 	conduct->steady_ms = min(conduct->steady_ms, conduct->probation_ms);
+}
+
+/**
+ * dstb_judge_asynchronous() - bring the history of an asynchronous copy up to date, and judge it
+ * @conduct:	its history
+ * @away:	it was given up as slow
+ * @faulty:	its backlog holds up writes, and drains far too slowly
+ * @passes:	its test writes are fast
+ * @elapsed_ms:	since the last call
+ *
+ * A sick disk may pass its tests, and its backlog needs time to fill. So its strikes stay for long.
+ *
+ * Return: true if it must be given up, or stay so.
+ */
+bool dstb_judge_asynchronous(struct dstb_conduct *conduct, bool away, bool faulty, bool passes,
+			     u32 elapsed_ms)
+{
+	if (faulty && !away)
+		dstb_judge_distrust(conduct);
+	conduct->steady_ms = faulty || (away && !passes) ? 0 :
+			     add_ms(conduct->steady_ms, elapsed_ms);
+	if (faulty || away)
+		return faulty || conduct->steady_ms < conduct->probation_ms;
+	if (conduct->steady_ms > conduct->probation_ms + REMEMBERED_MS)
+		*conduct = (struct dstb_conduct) {};
+	conduct->slow_ms = 0;
+	conduct->slowed_ms = 0;
+	conduct->stalls = false;
+	return false;
 }

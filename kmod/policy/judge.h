@@ -41,5 +41,7 @@ void dstb_judge_propose(struct dstb_conduct *conduct, struct dstb_judge *figures
 enum dstb_judge_verdict dstb_judge_settle(struct dstb_conduct *conduct, struct dstb_judge *figures,
 					  enum dstb_judge_verdict verdict, bool needed);
 void dstb_judge_distrust(struct dstb_conduct *conduct);
+bool dstb_judge_asynchronous(struct dstb_conduct *conduct, bool away, bool faulty, bool passes,
+			     u32 elapsed_ms);
 
 #endif /* _DSTB_JUDGE_H */

@@ -233,6 +233,18 @@ floods() {
 	floods 15
 	state_is 2 outdated
 	at_most "writes a second" 800 "$(floods 5)"
+	pace c 0
+	retry 120 state_is 2 trailing
+}
+
+@test "a thin link keeps its asynchronous copy if the data is mostly zeroes" {
+	local data=$BATS_TEST_TMPDIR/data
+	two_sites 16 --param backlog=8M
+	for _ in {1..64}; do head -c 4k /dev/urandom; head -c 124k /dev/zero; done > "$data"
+	slow_link init far delay 5ms rate 20mbit limit 1000
+	for _ in {1..32}; do dd if="$data" of=/dev/dst/v bs=1M oflag=direct status=none; done
+	state_is 2 trailing
+	not grep 'it is slow' <(dmesg_since)
 }
 
 @test "a slow copy returns when the volume needs it" {
