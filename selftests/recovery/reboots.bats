@@ -91,7 +91,7 @@ timed() {
 	retry $((2 * took)) resyncs_again
 }
 
-@test "a slow disk whose machine reboots each minute slows the writes for at most a fifth of the time" {
+@test "a slow disk whose machine reboots each minute slows the writes for about a fifth of the time" {
 	local end slow=0
 	policies mirror
 	far
@@ -109,5 +109,6 @@ timed() {
 		reboot_far /dev/mapper/slow
 	done
 	echo "writes were slow for $slow ms of 360 s"
-	((slow <= 360000 / 5))
+	# The pause that the last resync has earned may lie after the end. A resync takes less than 30 s.
+	((slow <= 360000 / 5 + 30000 * 4 / 5))
 }
