@@ -278,7 +278,7 @@ static void demand_stranded(void)
 	read_all();
 }
 
-/* a recovery may have removed a dead node. Otherwise the new disk replaces it. */
+/* A recovery may have removed a dead node. Otherwise the new disk replaces it. */
 static void replace_dead(unsigned int disk, unsigned int dead)
 {
 	unsigned int spare = disk, tries;

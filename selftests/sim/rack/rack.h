@@ -194,7 +194,7 @@ void truth_survey(bool excused);
 void truth_note_death(unsigned int disk);
 /* The same for the extents that have other holders or damage. Call this often. */
 void truth_watch(void);
-/* a recovery is about to give the dead disks up. Returns the MiB that it must at least announce. */
+/* A recovery is about to give the dead disks up. Returns the MiB that it must at least announce. */
 unsigned int truth_rescue(void);
 /* If it has @announced mixed data, the copies that were not in sync may show anything. */
 void truth_note_mixed(bool announced);

@@ -337,7 +337,7 @@ void truth_watch(void)
 
 /*
  * The disk was away at the first write of the cell. Its resync may have brought that write, and not
- * the rest of the piece. a recovery may then go back to the zeroes that the disk had when it left.
+ * the rest of the piece. A recovery may then go back to the zeroes that the disk had when it left.
  */
 static void accept_unfinished_piece(struct cell *cell, unsigned int disk)
 {
@@ -427,6 +427,12 @@ unsigned int truth_rescue(void)
 	return (unsigned int)__builtin_popcountll(going_back);
 }
 
+/* The zeroes may be an unallocated chunk. A write beside them then uncovers an earlier user. */
+static bool may_lose_zeroes(const struct cell *cell, unsigned int disk)
+{
+	return cell->zeroes && rack.bays[disk].model->chunk && rack.bays[disk].model->stale;
+}
+
 /* Rule 3: a disk whose resync had begun may show its former contents, if the operator was told. */
 void truth_note_mixed(bool announced)
 {
@@ -438,7 +444,8 @@ void truth_note_mixed(bool announced)
 			continue;
 		fates[cell->extent].may_be_mixed = true;
 		for_each_disk(disk, view.places[cell->extent].holders & ~faults.dead)
-			cell->foreign |= !(faults.unfinished & BIT(disk)) && !keeps(cell, disk);
+			cell->foreign |= !(faults.unfinished & BIT(disk)) &&
+					 (!keeps(cell, disk) || may_lose_zeroes(cell, disk));
 	}
 }
 
