@@ -313,6 +313,13 @@ static void measure_link(struct dstb_node *node)
 			   min_not_zero(trip, timing->best_trip_ns + timing->best_trip_ns / 256));
 }
 
+/* No other copy has a lost sector, so reads still try this disk for it. */
+static bool may_have_last_copy(const struct dstb_node *node)
+{
+	return READ_ONCE(dstb_members_of(node->set)->wi->lost.nr) ||
+	       !dstb_node_is_spare(node, DSTB_OTHERS_READY);
+}
+
 /* A read that has cost the last copy its link would do so each time that the disk returns. */
 static void update_patience(struct dstb_node *node, u32 disk_ms)
 {
@@ -323,7 +330,8 @@ static void update_patience(struct dstb_node *node, u32 disk_ms)
 	    (READ_ONCE(list->nr) && !dstb_node_is_spare(node, DSTB_OTHERS_READY)))
 		dstb_unanswered_need(list);
 	needed_at = READ_ONCE(list->needed_at);
-	WRITE_ONCE(node->ep->patient, needed_at && jiffies - needed_at < PATIENT);
+	WRITE_ONCE(node->ep->patient,
+		   needed_at && jiffies - needed_at < PATIENT && may_have_last_copy(node));
 }
 
 static void watch_node(struct dstb_node *node, u32 *aborted)
