@@ -149,6 +149,7 @@ struct cell {
 	bool foreign; /* a recovery may show what a disk had before its resync */
 	bool cold; /* the load leaves it alone */
 	bool was_garbled; /* ever */
+	bool was_abandoned; /* ever: DST has stopped waiting for a local disk to write it */
 	bool busy; /* it has a request */
 };
 

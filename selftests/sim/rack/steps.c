@@ -187,6 +187,7 @@ static void place_gets_slow(u64 *random, unsigned int id)
 	say("%u: disk %u needs 20 s for a write of %s", id, disk, cell_name(cell));
 	disk_command(disk, "slow %llu %u 20000", cell_sector(cell, disk), CELL_SECTORS);
 	faults.slow |= BIT(disk);
+	cell->was_abandoned |= !rack.bays[disk].machine;
 	truth_disturb();
 	load_request(cell, true);
 }

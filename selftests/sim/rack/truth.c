@@ -126,6 +126,7 @@ void cell_renew(struct cell *cell, bool zeroes)
 		.discarded = zeroes ? cell->newest : cell->discarded,
 		.doomed = cell->doomed,
 		.was_garbled = cell->was_garbled,
+		.was_abandoned = cell->was_abandoned,
 		.filled_at = cell->zeroes ? now() : cell->filled_at,
 	};
 }
@@ -229,6 +230,9 @@ static const char *find_excuse(const struct cell *cell)
 		return "only an unfinished disk had it, and a recovery has reported the loss";
 	if (cell->doomed == cell->oldest)
 		return "its last holder in sync has died between its write and the answer";
+	if (cell->was_abandoned &&
+	    !(view.places[cell->extent].holders & view.in_sync & ~faults.dead))
+		return "an outdated disk had it only because an abandoned write shared its buffer";
 	if (cell->latent)
 		return "nothing had found the bad sector of another copy";
 	if (cell->garbled && !cell->reported)
