@@ -249,6 +249,9 @@ static bool give_dead_up(void)
 		return false;
 	}
 	truth_note_mixed(dstctl_said("Mixed: up to "));
+	/* Disks without a quorum can't know that the others went on. The warning says so. */
+	if (dstctl_said("No quorum:") && dstctl_said("as far as these nodes know"))
+		mib = 0;
 	if (dstctl_said_mib("Old: up to ") + dstctl_said_mib("Lost: up to ") < mib)
 		finding("%u extents go back to zeroes somewhere, and the dry run says less", mib);
 	truth_survey(false);
