@@ -32,6 +32,14 @@ two_sites() {
 	slow_link far init delay 25ms limit 100000
 	because 2 trailing asynchronous
 }
+# small_backlog: creates volume v with an asynchronous copy on the local disk /dev/mapper/c, and a backlog of 8 MiB
+small_backlog() {
+	policies sites
+	dm_delay c "$(disk raw-c 16)" 0 > /dev/null
+	volume v --policy sites --param backlog=8M "$(disk a 16)" "$(disk b 16)" /dev/mapper/c,zone=1
+	writes 0 1024
+	because 2 trailing asynchronous
+}
 # commits SECONDS [RATE]: writes and flushes for so long, 50 times a second. Sets $most to the longest of them, in milliseconds.
 commits() {
 	most=$(fio --name=commits --filename=/dev/dst/v --direct=1 --sync=dsync --rw=randwrite --size=4M --time_based --runtime="$1" \
@@ -193,11 +201,7 @@ slow_down() {
 }
 
 @test "an asynchronous copy whose disk limps holds writes up for only some seconds, and stays whole" {
-	policies sites
-	dm_delay c "$(disk raw-c 16)" 0 > /dev/null
-	volume v --policy sites --param backlog=8M "$(disk a 16)" "$(disk b 16)" /dev/mapper/c,zone=1
-	writes 0 1024
-	because 2 trailing asynchronous
+	small_backlog
 	pace c 300
 	commits 20 1000
 	state_is 2 outdated
@@ -214,11 +218,7 @@ floods() {
 }
 
 @test "an asynchronous copy far below its usual rate is named, and given up if no healthy disk is so slow" {
-	policies sites
-	dm_delay c "$(disk raw-c 16)" 0 > /dev/null
-	volume v --policy sites --param backlog=8M "$(disk a 16)" "$(disk b 16)" /dev/mapper/c,zone=1
-	writes 0 1024
-	because 2 trailing asynchronous
+	small_backlog
 	fio --name=burst --filename=/dev/dst/v --direct=1 --ioengine=libaio --iodepth=64 --rw=write --size=4M --loops=16 > /dev/null
 	sleep 2
 	pace c 4
