@@ -149,26 +149,32 @@ any_size() {
 	soon 20 got "$old" /dev/dst/v
 }
 
+# slow_data NAME MILLISECONDS: the writes to /dev/mapper/NAME take so long, except those to its metadata
+slow_data() {
+	local raw=/dev/raw-$1
+	dm_table "$1" "0 2048 linear $raw 0"$'\n'"2048 $(($(sectors "$raw") - 2048)) delay $raw 2048 0 $raw 2048 $2"
+}
+
 @test "a write goes on at once if a node has rejoined while the write waited for another disk" {
-	local begin writer
+	local begin writer name
 	policies spread
 	far
-	remote c "$(disk c 16)"
-	dm_delay b "$(disk raw-b 16)" 0 > /dev/null
+	for name in b c; do dm_delay $name "$(disk raw-$name 16)" 0 > /dev/null; done
+	remote c /dev/mapper/c
 	volume v --policy spread --param data=2 --param parity=1 --size 12M "$(disk a 16)" /dev/mapper/b "dst://$far/c"
 	patterns 4
 	put "$old" /dev/dst/v
-	dm_table b "0 $(sectors /dev/raw-b) delay /dev/raw-b 0 900"
-	slow_link init far delay 50ms
+	slow_data b 900
+	slow_data c 150
 	for _ in 1 2 3; do
-		sleep 40
+		sleep 140
 		set_block 3
 		begin=$SECONDS
 		set_block 3 &
 		writer=$!
-		sleep 0.02
+		sleep 0.05
 		kill_connections init 7700
 		wait "$writer"
-		[ $((SECONDS - begin)) -le 8 ]
+		[ $((SECONDS - begin)) -le 5 ]
 	done
 }
