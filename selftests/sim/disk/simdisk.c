@@ -13,11 +13,13 @@
  *	grow SECTORS		becomes larger by so many
  *	delay MIN MAX		how long a request takes, in microseconds
  *	rate MB			it moves so many MB in a second; 0: no limit
+ *	flush US		a flush, or a write with FUA, takes so much longer
  *	slow SECTOR COUNT MS	a write to one of these takes so much longer; COUNT 0 ends it
  *	zeroes CAN, discard CAN	0: it has no such command
  *	thin CHUNK STALE	it allocates chunks of so many sectors, and a discard frees only
  *				whole ones. A free chunk reads as zeroes. If STALE is not 0, the
  *				rest of a new chunk has old data, as in a pool that does not zero
+ *	skip PERCENT		a thin disk acknowledges so many discards without doing them
  *	pool SECTORS		a thin disk has no space beyond so many; 0: no limit
  *	stale SECTOR COUNT	these have the data of an earlier user
  *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both, 4: flushes; 0 ends it
@@ -76,12 +78,14 @@ enum which {
  * @max_us:	and at most so long
  * @rate:	bytes in a microsecond, or 0
  * @busy_until:	when it has moved the data of all requests so far
+ * @flush_us:	that a flush or a write with FUA takes longer
  * @retry_ms:	for which it tries to read a bad sector
  * @retry_until: when it gives that up
  * @slow:	the place that is slow: its first sector, its length and the delay
  * @no_zeroes:	has no command that writes zeroes
  * @no_discard:	has no command that discards
  * @chunk:	sectors that it allocates at a time; 0 if it is not thin
+ * @skip:	the percentage of discards that free no chunk
  * @fresh:	what a new chunk holds: ZEROES or STALE
  * @allocated:	sectors in its chunks
  * @pool:	the limit of @allocated, or 0
@@ -105,6 +109,7 @@ struct sim_disk {
 	u32 max_us;
 	u32 rate;
 	ktime_t busy_until;
+	u32 flush_us;
 	u32 retry_ms;
 	ktime_t retry_until;
 	struct {
@@ -115,6 +120,7 @@ struct sim_disk {
 	bool no_zeroes;
 	bool no_discard;
 	u32 chunk;
+	u32 skip;
 	void *fresh;
 	u64 allocated;
 	u64 pool;
@@ -323,21 +329,35 @@ static blk_status_t zero_chunks(struct sim_disk *d, struct request *rq)
 	return err;
 }
 
+/* Returns true if a range has never had anything but zeroes, so more of them need no memory. */
+static bool is_blank(struct sim_disk *d, u64 first, u32 count)
+{
+	unsigned long i = first;
+
+	return count && !xa_find(&d->data, &i, first + count - 1, XA_PRESENT) &&
+	       !xa_find(&d->durable, &i, first + count - 1, XA_PRESENT);
+}
+
 /* So many sectors of it; all, unless the power goes in the middle. */
 static blk_status_t transfer(struct sim_disk *d, struct request *rq, u32 sectors)
 {
 	bool fua = rq->cmd_flags & REQ_FUA;
 	u64 sector = blk_rq_pos(rq);
 	struct req_iterator iter;
+	bool blank = !d->chunk && is_blank(d, sector, sectors);
+	blk_status_t err = BLK_STS_OK;
 	struct bio_vec bvec;
-	blk_status_t err;
 
 	rq_for_each_segment(bvec, rq, iter) {
 		u32 bytes = min(bvec.bv_len, sectors << SECTOR_SHIFT);
 		void *at = bvec_kmap_local(&bvec);
 
-		err = rq_data_dir(rq) == READ ? read_sectors(d, sector, at, bytes) :
-						write_sectors(d, sector, at, bytes, fua);
+		if (rq_data_dir(rq) == READ && blank)
+			memset(at, 0, bytes);
+		else if (rq_data_dir(rq) == READ)
+			err = read_sectors(d, sector, at, bytes);
+		else if (!blank || (bvec.bv_page != ZERO_PAGE(0) && memchr_inv(at, 0, bytes)))
+			err = write_sectors(d, sector, at, bytes, fua);
 		kunmap_local(at);
 		if (err)
 			return err;
@@ -357,10 +377,10 @@ static blk_status_t carry_out(struct sim_disk *d, struct request *rq)
 	case REQ_OP_WRITE_ZEROES:
 		if (!d->chunk)
 			erase(d, blk_rq_pos(rq), blk_rq_sectors(rq), rq->cmd_flags & REQ_FUA);
-		else if (req_op(rq) == REQ_OP_DISCARD)
-			free_chunks(d, blk_rq_pos(rq), blk_rq_sectors(rq));
-		else
+		else if (req_op(rq) == REQ_OP_WRITE_ZEROES)
 			return zero_chunks(d, rq);
+		else if (!d->skip || below(d, 100) >= d->skip)
+			free_chunks(d, blk_rq_pos(rq), blk_rq_sectors(rq));
 		return BLK_STS_OK;
 	default:
 		return transfer(d, rq, blk_rq_sectors(rq));
@@ -407,6 +427,8 @@ static u64 draw_time(struct sim_disk *d, struct request *rq)
 		d->retry_until = ktime_add_ms(max(d->retry_until, now), d->retry_ms);
 	if (d->retry_until > now)
 		us += ktime_us_delta(d->retry_until, now);
+	if (req_op(rq) == REQ_OP_FLUSH || rq->cmd_flags & REQ_FUA)
+		us += d->flush_us;
 	if (d->rate && (req_op(rq) == REQ_OP_READ || req_op(rq) == REQ_OP_WRITE)) {
 		d->busy_until = ktime_add_us(max(d->busy_until, now), blk_rq_bytes(rq) / d->rate);
 		us += ktime_us_delta(d->busy_until, now);
@@ -500,6 +522,7 @@ static void set_erase_limits(const struct sim_disk *d, struct queue_limits *limi
 	u32 longest = d->sectors > GIB ? GIB : 8192;
 
 	limits->max_hw_discard_sectors = d->no_discard ? 0 : longest;
+	limits->discard_granularity = d->chunk << SECTOR_SHIFT;
 	limits->max_write_zeroes_sectors = d->no_zeroes ? 0 : longest;
 }
 
@@ -621,7 +644,7 @@ static int garble(struct sim_disk *d, u64 sector)
 	void *old = xa_load(&d->data, sector);
 	u8 *new;
 
-	if (!old)
+	if (!old && d->chunk)
 		return 0;
 	new = kmalloc(SECTOR_SIZE, GFP_ATOMIC);
 	if (!new)
@@ -682,6 +705,10 @@ static int set(struct sim_disk *d, const char *verb, u64 a, u64 b, u64 c)
 		d->max_us = max(a, b);
 	} else if (!strcmp(verb, "rate")) {
 		d->rate = a;
+	} else if (!strcmp(verb, "flush")) {
+		d->flush_us = a;
+	} else if (!strcmp(verb, "skip")) {
+		d->skip = a;
 	} else if (!strcmp(verb, "retry")) {
 		d->retry_ms = a;
 	} else if (!strcmp(verb, "slow")) {
@@ -760,7 +787,8 @@ static int command_set(const char *text, const struct kernel_param *param)
 	spin_unlock_irq(&d->lock);
 	if (!strcmp(verb, "grow") && d->disk)
 		set_capacity(d->disk, d->sectors);
-	if ((!strcmp(verb, "zeroes") || !strcmp(verb, "discard")) && d->disk)
+	if ((!strcmp(verb, "zeroes") || !strcmp(verb, "discard") || !strcmp(verb, "thin")) &&
+	    d->disk)
 		err = update_limits(d);
 	return err;
 }
