@@ -125,6 +125,9 @@ int dst_export__add(struct dst_handle *handle, const struct dst_export_spec *spe
 		return -ENOMEM;
 	mnl_attr_put_strz(nlh, DST_A_EXPORT_NAME, spec->name);
 	mnl_attr_put_strz(nlh, DST_A_EXPORT_PATH, spec->device);
+	mnl_attr_put_u32(nlh, DST_A_EXPORT_PROVISIONING, dsti_provisioning(spec->device));
+	if (dsti_is_empty(spec->device))
+		mnl_attr_put(nlh, DST_A_EXPORT_EMPTY, 0, NULL);
 	if (spec->read_only)
 		mnl_attr_put(nlh, DST_A_EXPORT_READ_ONLY, 0, NULL);
 	if (spec->shared)

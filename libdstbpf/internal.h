@@ -114,6 +114,10 @@ int dsti_place(struct dst_handle *handle, const char *where, bool may_be_absent,
 	       struct dsti_place *place);
 bool dsti_put_place(struct nlmsghdr *nlh, size_t size, const struct dsti_place *place);
 
+/* provisioning.c */
+uint32_t dsti_provisioning(const char *path);
+bool dsti_is_empty(const char *path);
+
 /* volume.c */
 int dsti_talk_plan(struct dst_handle *handle, struct nlmsghdr *request, struct dst_plan *plan);
 void dsti_take_plan(const struct dsti_answer *answer, struct dst_plan *plan);

@@ -82,6 +82,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_PACKET_LOSS, "packet-loss", NULL },
 	{ DST_A_NODE_SLOW_SECTORS, "slow-sectors", NULL },
 	{ DST_A_NODE_ADVICE, "advice", NULL },
+	{ DST_A_NODE_PROVISIONING, "provisioning", NULL },
 	{ 0 },
 };
 
@@ -221,6 +222,8 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_PRIMARY_RELEASE, "primary-release", NULL },
 	{ DST_A_VOLUME_STANDBY_RELEASE, "standby-release", NULL },
 	{ DST_A_VOLUME_REMOVING, "removing", NULL },
+	{ DST_A_VOLUME_ZEROING, "zeroing", NULL },
+	{ DST_A_VOLUME_DIRTY_LIMIT, "dirty-limit", NULL },
 	{ 0 },
 };
 
@@ -265,6 +268,8 @@ static const struct dsti_attr_name export_names[] = {
 	{ DST_A_EXPORT_FORCE, "force", NULL },
 	{ DST_A_EXPORT_SILENCE_MS, "silence-ms", NULL },
 	{ DST_A_EXPORT_RELEASED, "released", NULL },
+	{ DST_A_EXPORT_PROVISIONING, "provisioning", NULL },
+	{ DST_A_EXPORT_EMPTY, "empty", NULL },
 	{ 0 },
 };
 
@@ -493,6 +498,19 @@ const char *dst_rejection__name(uint32_t value)
 		return "fenced";
 	case DST_REJECTION_NEWER:
 		return "newer";
+	}
+	return "unknown";
+}
+
+const char *dst_provisioning__name(uint32_t value)
+{
+	switch (value) {
+	case DST_PROVISIONING_UNKNOWN:
+		return "unknown";
+	case DST_PROVISIONING_THICK:
+		return "thick";
+	case DST_PROVISIONING_THIN:
+		return "thin";
 	}
 	return "unknown";
 }
@@ -1045,6 +1063,12 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_ADVICE:
 			info->advice = dsti_u32(attr);
 			break;
+		case DST_A_VOLUME_ZEROING:
+			info->zeroing = true;
+			break;
+		case DST_A_VOLUME_DIRTY_LIMIT:
+			info->dirty_limit = dsti_u64(attr);
+			break;
 		}
 	}
 }
@@ -1242,6 +1266,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 		case DST_A_NODE_ADVICE:
 			info->advice = dsti_u32(attr);
 			break;
+		case DST_A_NODE_PROVISIONING:
+			info->provisioning = dsti_u32(attr);
+			break;
 		}
 	}
 }
@@ -1377,6 +1404,9 @@ void dsti_decode_export(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_EXPORT_RELEASED:
 			info->released = true;
+			break;
+		case DST_A_EXPORT_PROVISIONING:
+			info->provisioning = dsti_u32(attr);
 			break;
 		}
 	}

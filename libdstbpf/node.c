@@ -75,7 +75,9 @@ int dsti_place(struct dst_handle *handle, const char *where, bool may_be_absent,
 bool dsti_put_place(struct nlmsghdr *nlh, size_t size, const struct dsti_place *place)
 {
 	if (!place->addr)
-		return mnl_attr_put_strz_check(nlh, size, DST_A_NODE_PATH, place->path);
+		return mnl_attr_put_strz_check(nlh, size, DST_A_NODE_PATH, place->path) &&
+		       mnl_attr_put_u32_check(nlh, size, DST_A_NODE_PROVISIONING,
+					      dsti_provisioning(place->path));
 	return dsti_put_addr(nlh, size, DST_A_NODE_ADDR, place->addr) &&
 	       mnl_attr_put_strz_check(nlh, size, DST_A_NODE_EXPORT, place->addr->export_name);
 }

@@ -51,7 +51,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1] = {
 	[DST_A_ADDR_RESOLVE] = { .type = NLA_FLAG, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_ADVICE + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_PROVISIONING + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -116,6 +116,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_ADVICE + 1] = {
 	[DST_A_NODE_PACKET_LOSS] = { .type = NLA_U32, },
 	[DST_A_NODE_SLOW_SECTORS] = { .type = NLA_FLAG, },
 	[DST_A_NODE_ADVICE] = NLA_POLICY_MAX(NLA_U32, 54),
+	[DST_A_NODE_PROVISIONING] = NLA_POLICY_MAX(NLA_U32, 2),
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
@@ -258,7 +259,7 @@ static const struct nla_policy dstb_node_get_nl_policy[DST_A_VOLUME_NAME + 1] = 
 };
 
 /* DST_CMD_EXPORT_ADD - do */
-static const struct nla_policy dstb_export_add_nl_policy[DST_A_EXPORT_ALLOW + 1] = {
+static const struct nla_policy dstb_export_add_nl_policy[DST_A_EXPORT_EMPTY + 1] = {
 	[DST_A_EXPORT_NAME] = { .type = NLA_NUL_STRING, .len = 63, },
 	[DST_A_EXPORT_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_EXPORT_LISTEN] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -267,6 +268,8 @@ static const struct nla_policy dstb_export_add_nl_policy[DST_A_EXPORT_ALLOW + 1]
 	[DST_A_EXPORT_MAX_SESSIONS] = NLA_POLICY_RANGE(NLA_U32, 1, 1024),
 	[DST_A_EXPORT_TLS] = { .type = NLA_FLAG, },
 	[DST_A_EXPORT_ALLOW] = NLA_POLICY_NESTED(dstb_rule_nl_policy),
+	[DST_A_EXPORT_PROVISIONING] = NLA_POLICY_MAX(NLA_U32, 2),
+	[DST_A_EXPORT_EMPTY] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_EXPORT_REMOVE - do */
@@ -334,7 +337,7 @@ static const struct nla_policy dstb_stats_get_nl_policy[DST_A_STATS_COUNT_MS + 1
 };
 
 /* DST_CMD_VOLUME_SET - do */
-static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_ACCEPT_DATA_LOSS + 1] = {
+static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_DIRTY_LIMIT + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NEW_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
@@ -348,6 +351,7 @@ static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_ACCEPT_DAT
 	[DST_A_VOLUME_NO_WAIT] = { .type = NLA_U8, },
 	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_U8, },
 	[DST_A_VOLUME_ACCEPT_DATA_LOSS] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DIRTY_LIMIT] = { .type = NLA_U64, },
 };
 
 /* DST_CMD_EXPORT_SET - do */
@@ -541,7 +545,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_export_add_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_export_add_nl_policy,
-		.maxattr	= DST_A_EXPORT_ALLOW,
+		.maxattr	= DST_A_EXPORT_EMPTY,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -650,7 +654,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_set_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_set_nl_policy,
-		.maxattr	= DST_A_VOLUME_ACCEPT_DATA_LOSS,
+		.maxattr	= DST_A_VOLUME_DIRTY_LIMIT,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

@@ -84,6 +84,19 @@ enum dst_rejection {
 	DST_REJECTION_NEWER,
 };
 
+/**
+ * enum dst_provisioning - How a disk gets its space.
+ * @DST_PROVISIONING_UNKNOWN: it may be thin, and DST relies on nothing else
+ * @DST_PROVISIONING_THICK: it has all its space, so zeroes take no room
+ * @DST_PROVISIONING_THIN: it allocates chunks when they are written, and fills
+ *   the rest of each with zeroes
+ */
+enum dst_provisioning {
+	DST_PROVISIONING_UNKNOWN,
+	DST_PROVISIONING_THICK,
+	DST_PROVISIONING_THIN,
+};
+
 /*
  * What an initiator may do with an export.
  */
@@ -309,6 +322,7 @@ enum {
 	DST_A_NODE_PACKET_LOSS,
 	DST_A_NODE_SLOW_SECTORS,
 	DST_A_NODE_ADVICE,
+	DST_A_NODE_PROVISIONING,
 
 	__DST_A_NODE_MAX,
 	DST_A_NODE_MAX = (__DST_A_NODE_MAX - 1)
@@ -450,6 +464,8 @@ enum {
 	DST_A_VOLUME_PRIMARY_RELEASE,
 	DST_A_VOLUME_STANDBY_RELEASE,
 	DST_A_VOLUME_REMOVING,
+	DST_A_VOLUME_ZEROING,
+	DST_A_VOLUME_DIRTY_LIMIT,
 
 	__DST_A_VOLUME_MAX,
 	DST_A_VOLUME_MAX = (__DST_A_VOLUME_MAX - 1)
@@ -475,6 +491,8 @@ enum {
 	DST_A_EXPORT_FORCE,
 	DST_A_EXPORT_SILENCE_MS,
 	DST_A_EXPORT_RELEASED,
+	DST_A_EXPORT_PROVISIONING,
+	DST_A_EXPORT_EMPTY,
 
 	__DST_A_EXPORT_MAX,
 	DST_A_EXPORT_MAX = (__DST_A_EXPORT_MAX - 1)

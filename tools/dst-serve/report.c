@@ -79,7 +79,8 @@ static json_t *state_json(const struct export *exp)
 	}
 	for_each_session(sess, exp)
 		json_array_append_new(sessions, session_json(sess));
-	return json_pack("{s:I,s:b,s:i,s:o,s:b,s:I,s:i,s:I,s:I,s:s,s:I,s:I,s:s,s:i,s:o}",
+	return json_pack("{s:s,s:I,s:b,s:i,s:o,s:b,s:I,s:i,s:I,s:I,s:s,s:I,s:I,s:s,s:i,s:o}",
+			 "provisioning", "unknown",
 			 "silence_ms", (json_int_t)(silence == DST_WIRE_RELEASED ? 0 : silence),
 			 "released", silence == DST_WIRE_RELEASED, "pid", getpid(),
 			 "error", text_json(export_error(exp)),

@@ -64,6 +64,17 @@ definitions:
       - name: newer
         doc: the disk is intact, but only a later release of DST can use it
   -
+    name: provisioning
+    type: enum
+    doc: How a disk gets its space.
+    entries:
+      - name: unknown
+        doc: it may be thin, and DST relies on nothing else
+      - name: thick
+        doc: it has all its space, so zeroes take no room
+      - name: thin
+        doc: it allocates chunks when they are written, and fills the rest of each with zeroes
+  -
     name: role
     type: enum
     doc: What an initiator may do with an export.
@@ -173,7 +184,7 @@ attribute-sets:
       - { name: outages, type: u32, doc: "how often it was lost while in service or flapping" }
       - { name: wrong, type: u64, doc: "bytes in which the last scrub of this assembly has found this copy to be the wrong one" }
       - { name: digest-errors, type: u64, doc: "how often a wrong data digest has broken a connection to it" }
-      - { name: emulates-zeroes, type: flag, doc: "its disk has no command for zeroes, so they are written like data" }
+      - { name: emulates-zeroes, type: flag, doc: "zeroes cost its disk as much as data, because it has no command for them" }
       - { name: flapping, type: flag, doc: "it has stalled writes so often that they no longer wait for it" }
       - { name: slow, type: flag, doc: "its writes take far longer than those of the others. Unless it is in sync, it gets none until it has been fast for a while" }
       - { name: retired, type: flag, doc: "the policy expects its disk to die, and may move its data away" }
@@ -205,6 +216,7 @@ attribute-sets:
       - { name: packet-loss, type: u32, doc: "percentage of the packets to it that TCP has lately sent again" }
       - { name: slow-sectors, type: flag, doc: "its disk has lately needed very long for a read that no other copy can serve. DST waits for it" }
       - { name: advice, type: u32, enum: advice, doc: "the next step, if it can't be opened" }
+      - { name: provisioning, type: u32, enum: provisioning, doc: "of its disk. A request may give it with the path of a block device" }
   -
     name: volume
     doc: A volume.
@@ -344,6 +356,8 @@ attribute-sets:
       - { name: primary-release, type: string, doc: "on a standby: that of the current or last primary" }
       - { name: standby-release, type: string, doc: "on the primary: the oldest one among the standbys; empty without any" }
       - { name: removing, type: flag, doc: "a node is leaving, or has left and its disk is not yet free" }
+      - { name: zeroing, type: flag, doc: "its unwritten space is being zeroed in the background. written shows the progress" }
+      - { name: dirty-limit, type: u64, doc: "bytes that may stay dirty to save writes of the bitmap. In a request, 0 is the default" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -367,6 +381,8 @@ attribute-sets:
       - { name: force, type: flag, doc: "end the sessions that the new allow-list does not allow" }
       - { name: silence-ms, type: u32, doc: "for how long it has heard no writer; 0 if it is released" }
       - { name: released, type: flag, doc: "its last writer has stopped cleanly, so the next one need not wait" }
+      - { name: provisioning, type: u32, enum: provisioning, doc: "of the block device" }
+      - { name: empty, type: flag, doc: "in a request: the device is thin, and has no chunk yet" }
   -
     name: session
     doc: The connections of one initiator to an export.
@@ -634,7 +650,7 @@ operations:
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
                        data-shards, journal-extents, journal-trouble, client, format, upgradable, release, primary-release,
-                       standby-release, removing, advice]
+                       standby-release, removing, advice, zeroing, dirty-limit]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -658,7 +674,7 @@ operations:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name, path, listen, read-only, shared, max-sessions, tls, allow]
+          attributes: [name, path, listen, read-only, shared, max-sessions, tls, allow, provisioning, empty]
     -
       name: export-remove
       doc: Remove an export and close its sessions.
@@ -701,7 +717,7 @@ operations:
           attributes: [name]
         reply: &export-reply
           attributes: [name, path, listen, read-only, shared, size, block-size, rejected, max-sessions, nr-sessions, suspended, tls, allow, denied, last-denied,
-                       silence-ms, released]
+                       silence-ms, released, provisioning]
       dump:
         pre: dst-nl-dump-admin
         reply: *export-reply
@@ -806,7 +822,7 @@ operations:
         post: dst-nl-do-end
         request:
           attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run, resync-limit, resync-paused, no-wait,
-                       data-digest, accept-data-loss]
+                       data-digest, accept-data-loss, dirty-limit]
         reply: *plan-reply
     -
       name: export-set

@@ -679,6 +679,7 @@ struct dst_volume_settings {
 	uint32_t grace_ms;		/* UINT32_MAX: the default */
 	uint32_t failover_ms;		/* 0: no failover */
 	uint64_t resync_limit;		/* bytes a second for resyncs, moves and scrubs; 0: any */
+	uint64_t dirty_limit;		/* the most bytes that a crash leaves dirty; 0: default */
 	bool has_io_timeout;		/* use io_timeout_ms */
 	bool has_grace;			/* use grace_ms */
 	bool has_failover;		/* use failover_ms */
@@ -688,7 +689,8 @@ struct dst_volume_settings {
 	uint8_t paused;			/* enum dst_switch: resyncs, moves and scrubs wait */
 	uint8_t no_wait;		/* enum dst_switch; see struct dst_volume_opts */
 	uint8_t data_digest;		/* likewise */
-	bool reserved[7];
+	bool has_dirty_limit;		/* use dirty_limit */
+	bool reserved[6];
 };
 
 /**
@@ -824,6 +826,14 @@ const char *dst_node_state__name(uint32_t state);
  * Return: for example "split-brain".
  */
 const char *dst_rejection__name(uint32_t rejection);
+
+/**
+ * dst_provisioning__name() - get the name of an enum dst_provisioning
+ * @provisioning: how a disk gets its space
+ *
+ * Return: for example "thin".
+ */
+const char *dst_provisioning__name(uint32_t provisioning);
 
 /**
  * dst_range_kind__name() - get the name of an enum dst_range_kind

@@ -256,6 +256,14 @@ struct dst_volume_info {
 	const char *standby_release;
 	bool removing; /* a node is leaving, or has left and its disk is not yet free */
 	uint32_t advice; /* enum dst_advice; on a standby: the next step for its reason */
+	/*
+	 * its unwritten space is being zeroed in the background. written shows the progress
+	 */
+	bool zeroing;
+	/*
+	 * bytes that may stay dirty to save writes of the bitmap. In a request, 0 is the default
+	 */
+	uint64_t dirty_limit;
 };
 
 /* A node of a volume. */
@@ -300,7 +308,7 @@ struct dst_node_info {
 	uint64_t wrong;
 	uint64_t digest_errors; /* how often a wrong data digest has broken a connection to it */
 	/*
-	 * its disk has no command for zeroes, so they are written like data
+	 * zeroes cost its disk as much as data, because it has no command for them
 	 */
 	bool emulates_zeroes;
 	bool flapping; /* it has stalled writes so often that they no longer wait for it */
@@ -366,6 +374,11 @@ struct dst_node_info {
 	 */
 	bool slow_sectors;
 	uint32_t advice; /* enum dst_advice; the next step, if it can't be opened */
+	/*
+	 * enum dst_provisioning; of its disk. A request may give it with the path of a block
+	 * device
+	 */
+	uint32_t provisioning;
 };
 
 /* One copy of some sectors, or one shard of their stripes. */
@@ -413,6 +426,7 @@ struct dst_export_info {
 	const char *last_denied; /* the address of the last one, and why */
 	uint32_t silence_ms; /* for how long it has heard no writer; 0 if it is released */
 	bool released; /* its last writer has stopped cleanly, so the next one need not wait */
+	uint32_t provisioning; /* enum dst_provisioning; of the block device */
 };
 
 /* The connections of one initiator to an export. */

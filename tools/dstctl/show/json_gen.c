@@ -124,6 +124,8 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "standby_release", text_json(info->standby_release));
 	json_object_set_new(json, "removing", json_boolean(info->removing));
 	json_object_set_new(json, "advice", json_string(dst_advice__name(info->advice)));
+	json_object_set_new(json, "zeroing", json_boolean(info->zeroing));
+	json_object_set_new(json, "dirty_limit", number_json(info->dirty_limit));
 	return json;
 }
 
@@ -193,6 +195,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "packet_loss", number_json(info->packet_loss));
 	json_object_set_new(json, "slow_sectors", json_boolean(info->slow_sectors));
 	json_object_set_new(json, "advice", json_string(dst_advice__name(info->advice)));
+	json_object_set_new(json, "provisioning", json_string(dst_provisioning__name(info->provisioning)));
 	return json;
 }
 
@@ -249,6 +252,7 @@ json_t *export_fields(const struct dst_export_info *info)
 	json_object_set_new(json, "last_denied", text_json(info->last_denied));
 	json_object_set_new(json, "silence_ms", number_json(info->silence_ms));
 	json_object_set_new(json, "released", json_boolean(info->released));
+	json_object_set_new(json, "provisioning", json_string(dst_provisioning__name(info->provisioning)));
 	return json;
 }
 
