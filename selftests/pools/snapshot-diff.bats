@@ -38,13 +38,13 @@ step() {
 	write 0 9000
 	write 20476 4
 	step b
-	equal "KiB of the full copy" "$copied" 10240
+	equal "KiB of the full copy" "$copied" $((9024 + 64))
 	write 60 8
 	write 4092 8
 	write 13000 4
 	blkdiscard -f -o 5M -l 2560K "$dev"
 	step w
-	equal "KiB in four chunks and one new piece" "$copied" $((4 * 64 + 1024))
+	equal "KiB in five chunks" "$copied" $((5 * 64))
 
 	on a node suspend v 1
 	blkdiscard -f -o 0 -l 3M "$dev"

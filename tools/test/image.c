@@ -96,18 +96,26 @@ enum change { SAME, DATA, ZEROES };
 static void check_diff(const struct model *old, const struct model *new)
 {
 	enum change chunks[(OFFSET + SECTORS) / CHUNK], got, wanted;
-	struct ranges on_disk = { 0 }, changes = { 0 };
+	bool holes[(OFFSET + SECTORS) / CHUNK];
+	struct disk_delta delta = { 0 };
+	struct ranges changes = { 0 };
 	size_t i, k = 0;
 
 	for (i = 0; i < (OFFSET + SECTORS) / CHUNK; i++) {
 		chunks[i] = below(3);
 		if (chunks[i] != SAME)
-			ranges_add(&on_disk, i * CHUNK, (i + 1) * CHUNK, chunks[i] == ZEROES);
+			ranges_add(&delta.changed, i * CHUNK, (i + 1) * CHUNK, chunks[i] == ZEROES);
+		holes[i] = chunks[i] == SAME ? below(2) : chunks[i] == ZEROES;
+		ranges_add(&delta.contents, i * CHUNK, (i + 1) * CHUNK, holes[i]);
 	}
-	image_compare(&old->image, &new->image, &on_disk, &changes);
+	image_compare(&old->image, &new->image, &delta, &changes);
 	for (i = 0; i < new->image.map.geo.capacity; i++) {
-		if (new->at[i] == ERROR || new->at[i] != old->at[i])
-			wanted = new->at[i] == ZERO ? ZEROES : DATA;
+		if (new->at[i] == ERROR)
+			wanted = DATA;
+		else if (old->at[i] == ZERO && new->at[i] != ZERO && holes[new->at[i] / CHUNK])
+			wanted = SAME;
+		else if (new->at[i] != old->at[i])
+			wanted = new->at[i] == ZERO || holes[new->at[i] / CHUNK] ? ZEROES : DATA;
 		else
 			wanted = new->at[i] == ZERO ? SAME : chunks[new->at[i] / CHUNK];
 		got = k == changes.nr || i < changes.all[k].start ? SAME :
@@ -116,7 +124,8 @@ static void check_diff(const struct model *old, const struct model *new)
 		k += got != SAME && changes.all[k].end == i + 1;
 	}
 	assert(k == changes.nr);
-	free(on_disk.all);
+	free(delta.changed.all);
+	free(delta.contents.all);
 	free(changes.all);
 }
 

@@ -108,9 +108,12 @@ void image_print_table(const struct image *image, const char *path, FILE *out)
 	}
 }
 
-/* Adds what @on_disk has in @len sectors from @at on. In the volume, these begin at @start. */
+/*
+ * Adds what @on_disk has in @len sectors from @at on. In the volume, these begin at @start. Zeroes
+ * are no change if they @were_zero.
+ */
 static void translate(const struct ranges *on_disk, uint64_t at, uint64_t len, uint64_t start,
-		      struct ranges *changes)
+		      bool were_zero, struct ranges *changes)
 {
 	size_t i = 0, above = on_disk->nr, middle;
 
@@ -122,28 +125,32 @@ static void translate(const struct ranges *on_disk, uint64_t at, uint64_t len, u
 			above = middle;
 	}
 	for (; i < on_disk->nr && on_disk->all[i].start < at + len; i++)
-		ranges_add(changes, MAX(on_disk->all[i].start, at) - at + start,
-			   MIN(on_disk->all[i].end, at + len) - at + start, on_disk->all[i].zero);
+		if (!were_zero || !on_disk->all[i].zero)
+			ranges_add(changes, MAX(on_disk->all[i].start, at) - at + start,
+				   MIN(on_disk->all[i].end, at + len) - at + start,
+				   on_disk->all[i].zero);
 }
 
 /**
  * image_compare() - find the sectors of a volume that may differ between two disks
  * @old:	one disk. If it is all zero, everything differs
  * @new:	the other one
- * @on_disk:	the sectors in which the disks themselves may differ
+ * @delta:	of the disks themselves
  * @changes:	gets the sectors, up to the size of @new. Lost ones always count
  */
-void image_compare(const struct image *old, const struct image *new, const struct ranges *on_disk,
+void image_compare(const struct image *old, const struct image *new, const struct disk_delta *delta,
 		   struct ranges *changes)
 {
-	uint64_t size = new->map.geo.capacity, start, end, at;
+	uint64_t size = new->map.geo.capacity, start, end, at, was_at;
 
 	for (start = 0; start < size; start = end) {
 		end = size;
 		at = locate(new, start, &end);
-		if (at == NOWHERE || locate(old, start, &end) != at)
+		was_at = locate(old, start, &end);
+		if (at < NOWHERE)
+			translate(at == was_at ? &delta->changed : &delta->contents, at,
+				  end - start, start, was_at == UNWRITTEN, changes);
+		else if (at == NOWHERE || at != was_at)
 			ranges_add(changes, start, end, at == UNWRITTEN);
-		else if (at != UNWRITTEN)
-			translate(on_disk, at, end - start, start, changes);
 	}
 }

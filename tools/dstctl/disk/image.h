@@ -39,11 +39,21 @@ struct ranges {
 	struct range *all;
 };
 
+/**
+ * struct disk_delta - what a thin pool knows about the sectors of two disks
+ * @changed:	those in which the disks may differ
+ * @contents:	all of the new disk. Its unallocated chunks are zero
+ */
+struct disk_delta {
+	struct ranges changed;
+	struct ranges contents;
+};
+
 void ranges_add(struct ranges *ranges, uint64_t start, uint64_t end, bool zero);
 const char *image_read(struct image *image, const char *path);
 void image_free(struct image *image);
 void image_print_table(const struct image *image, const char *path, FILE *out);
-void image_compare(const struct image *old, const struct image *new, const struct ranges *on_disk,
+void image_compare(const struct image *old, const struct image *new, const struct disk_delta *delta,
 		   struct ranges *changes);
 
 #endif /* DSTCTL_IMAGE_H */

@@ -22,14 +22,25 @@ void release_pool_metadata(const struct pool *pool)
 	program_wait(&program, -1);
 }
 
+/* Describes the new disk from the last range on, up to the sector @end. */
+static void add_contents(struct disk_delta *delta, uint64_t end, bool zero)
+{
+	const struct ranges *known = &delta->contents;
+	uint64_t start = known->nr ? known->all[known->nr - 1].end : 0;
+
+	if (end > start)
+		ranges_add(&delta->contents, start, end, zero);
+}
+
 /* Returns false unless each line is understood. A range that is missed would spoil a backup. */
-static bool parse_delta(const char *text, uint64_t chunk, struct ranges *on_disk)
+static bool parse_delta(const char *text, uint64_t chunk, struct disk_delta *delta)
 {
 	const json_t *frame = split("superblock diff /diff /superblock", " ");
 	const json_t *kinds = split("same different left_only right_only", " ");
 	uintmax_t begin, length, end = 0;
 	char line[256], kind[16] = "";
 	size_t len;
+	bool gone;
 	int fields;
 
 	for (; *text; text += len + strspn(text + len, "\n")) {
@@ -42,14 +53,18 @@ static bool parse_delta(const char *text, uint64_t chunk, struct ranges *on_disk
 		if (fields != 3 || !has_word(kinds, kind) || begin < end)
 			return false;
 		end = begin + length;
+		gone = !strcmp(kind, "left_only");
 		if (strcmp(kind, "same"))
-			ranges_add(on_disk, begin * chunk, end * chunk, !strcmp(kind, "left_only"));
+			ranges_add(&delta->changed, begin * chunk, end * chunk, gone);
+		add_contents(delta, begin * chunk, true);
+		add_contents(delta, end * chunk, gone);
 	}
+	add_contents(delta, UINT64_MAX, true);
 	return !strcmp(kind, "/superblock");
 }
 
 static int read_delta(const struct pool *pool, const json_t *old, const json_t *new,
-		      struct ranges *on_disk)
+		      struct disk_delta *delta)
 {
 	const char *text;
 
@@ -62,9 +77,20 @@ static int read_delta(const struct pool *pool, const json_t *old, const json_t *
 	release_pool_metadata(pool);
 	if (!text)
 		return EXIT_REFUSED;
-	if (parse_delta(text, lvm_number(pool->thin, "chunk_size") >> 9, on_disk))
+	if (parse_delta(text, lvm_number(pool->thin, "chunk_size") >> 9, delta))
 		return 0;
-	return refuse("can't understand the output of thin_delta. Use a diff without OLD");
+	return refuse("can't understand the output of thin_delta%s",
+		      old == new ? "" : ". Use a diff without OLD");
+}
+
+/* A diff without OLD must work without thin_delta, too. It is only larger then. */
+static void read_contents(const struct pool *pool, const json_t *new, struct disk_delta *delta)
+{
+	if (!read_delta(pool, new, new, delta))
+		return;
+	warn("warning: so all written space counts as data");
+	delta->contents.nr = 0;
+	add_contents(delta, UINT64_MAX, false);
 }
 
 /* Adds the sectors of the volume that may differ to @changes. If @old is NULL, these are all. */
@@ -72,16 +98,19 @@ int snapshot_changes(const struct pool *pool, const json_t *old, const json_t *n
 		     struct ranges *changes)
 {
 	static struct image before, after;
-	struct ranges on_disk = { 0 };
+	struct disk_delta delta = { 0 };
 	int status = snapshot_read(pool, new, &after);
 
 	memset(&before, 0, sizeof(before));
 	if (!status && old)
-		status = snapshot_read(pool, old, &before) || read_delta(pool, old, new, &on_disk);
+		status = snapshot_read(pool, old, &before) || read_delta(pool, old, new, &delta);
+	else if (!status)
+		read_contents(pool, new, &delta);
 	if (!status)
-		image_compare(&before, &after, &on_disk, changes);
+		image_compare(&before, &after, &delta, changes);
 	image_free(&before);
 	image_free(&after);
-	free(on_disk.all);
+	free(delta.changed.all);
+	free(delta.contents.all);
 	return status;
 }
