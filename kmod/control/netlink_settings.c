@@ -17,6 +17,7 @@ static const struct {
 	[DST_SET_PAUSED] = { DST_A_VOLUME_RESYNC_PAUSED, NLA_U8 },
 	[DST_SET_NO_WAIT] = { DST_A_VOLUME_NO_WAIT, NLA_U8 },
 	[DST_SET_DATA_DIGEST] = { DST_A_VOLUME_DATA_DIGEST, NLA_U8 },
+	[DST_SET_DIRTY_LIMIT] = { DST_A_VOLUME_DIRTY_LIMIT, NLA_U64 },
 };
 
 static_assert(ARRAY_SIZE(attrs) == DST_NR_SETTINGS);
@@ -66,6 +67,7 @@ int dstb_netlink_put_settings(struct sk_buff *skb, struct dstb_settings settings
 	u32 i;
 
 	of[DST_SET_GRACE_MS] = dstb_settings_grace_ms(of[DST_SET_GRACE_MS], copies);
+	of[DST_SET_DIRTY_LIMIT] = dstb_settings_dirty_limit(of[DST_SET_DIRTY_LIMIT]);
 	for (i = 0; i < DST_NR_SETTINGS && !err; i++)
 		err = put_value(skb, attrs[i].attr, attrs[i].type, of[i]);
 	return err;

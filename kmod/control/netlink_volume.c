@@ -626,6 +626,7 @@ static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 
 static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 {
+	struct dstb_settings settings = dstb_settings_get(&vol->set);
 	const struct dstb_write_intent *wi = &vol->wi;
 	struct dstb_node *node;
 	u32 votes = 0, i;
@@ -637,8 +638,9 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	marked = bitmap_weight(wi->bits, wi->nr_regions);
 	unclean = bitmap_weight(wi->unclean, wi->nr_regions);
 	rcu_read_unlock();
+	settings.of[DST_SET_DIRTY_LIMIT] = dstb_dirty_limit(wi);
 	if ((dstb_nodes_lost_writes(&vol->set) && nla_put_flag(skb, DST_A_VOLUME_WRITES_LOST)) ||
-	    dstb_netlink_put_settings(skb, dstb_settings_get(&vol->set), vol->set.map.geo.copies) ||
+	    dstb_netlink_put_settings(skb, settings, vol->set.map.geo.copies) ||
 	    nla_put_flag(skb, DST_A_VOLUME_METADATA) ||
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, READ_ONCE(vol->members.generation),
 			      0) || nla_put_u32(skb, DST_A_VOLUME_VOTES, votes) ||

@@ -59,4 +59,10 @@ static inline u32 dstb_settings_grace_ms(u64 setting, u32 copies)
 	return copies > 1 ? 5000 : 30000;
 }
 
+/* Returns the dirty limit in bytes. The default takes ten minutes to compare at 430 MB/s. */
+static inline u64 dstb_settings_dirty_limit(u64 setting)
+{
+	return setting ?: 256ULL << 30;
+}
+
 #endif /* _DSTB_SETTINGS_H */

@@ -14,6 +14,7 @@ DEFINE_STATIC_KEY_FALSE(dstb_fault_used);
 struct dstb_faults dstb_target_faults;
 
 bool dstb_fault_machines;
+bool dstb_fault_eager;
 u8 dstb_fault_releases;
 bool dstb_target_no_pages;
 u64 dstb_rekey_bytes = DSTB_REKEY_BYTES;
@@ -105,6 +106,7 @@ void dstb_fault_module_init(struct dentry *root)
 	debugfs_create_atomic_t("target_waiting", 0400, root, &dstb_target_faults.waiting);
 	debugfs_create_bool("target_no_pages", 0600, root, &dstb_target_no_pages);
 	debugfs_create_bool("machines", 0600, root, &dstb_fault_machines);
+	debugfs_create_bool("eager", 0600, root, &dstb_fault_eager);
 	debugfs_create_u8("releases", 0600, root, &dstb_fault_releases);
 	debugfs_create_u64("rekey_bytes", 0600, root, &dstb_rekey_bytes);
 }

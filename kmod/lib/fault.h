@@ -66,6 +66,9 @@ extern struct dstb_faults dstb_target_faults;
  */
 extern bool dstb_fault_machines;
 
+/* Background zeroing begins, and words of the bitmap become hot, under the lightest load. */
+extern bool dstb_fault_eager;
+
 /* See dstb_release(). */
 extern u8 dstb_fault_releases;
 
@@ -127,6 +130,7 @@ void dstb_fault_remove(struct dstb_faults *faults);
 #else /* DSTB_FAULT_POINTS */
 
 #define dstb_fault_machines	false
+#define dstb_fault_eager	false
 #define dstb_fault_no_pages()	false
 #define dstb_rekey_bytes	DSTB_REKEY_BYTES
 /* A macro, because an argument may be dstb_target_faults, which does not exist. */

@@ -73,8 +73,24 @@ void dstb_member_suspending(struct dstb_endpoint *ep)
 
 	WRITE_ONCE(ep->recalled, true);
 	node = member_of(ep);
-	if (node)
+	if (node && dstb_hot_any(dstb_members_of(node->set)->wi))
+		queue_work(dstb_run_wq, &dstb_members_of(node->set)->recall_work);
+	else if (node)
 		dstb_events_post(&node->events, DSTB_ON_PAUSE, suspended);
+}
+
+/* A writer that does not know a returning node copies all regions of its bitmap to it. */
+void dstb_member_recall_work_fn(struct work_struct *work)
+{
+	struct dstb_members *members = container_of(work, struct dstb_members, recall_work);
+	struct dstb_node *node;
+	u32 i;
+
+	dstb_hot_cool(members->wi);
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(members->set, i)); i++)
+		if (READ_ONCE(node->ep->recalled))
+			dstb_events_post(&node->events, DSTB_ON_PAUSE, suspended);
 }
 
 /**

@@ -13,6 +13,7 @@
  */
 int dstb_member_init(struct dstb_members *members)
 {
+	INIT_WORK(&members->recall_work, dstb_member_recall_work_fn);
 	dstb_meta_work_init(&members->commit_work, members->set->meta_wq, dstb_commit_work_fn,
 			    members);
 	dstb_meta_work_init(&members->trail_work, members->set->meta_wq, dstb_trail_work_fn,
@@ -165,6 +166,7 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 {
 	if (!members->super)
 		return;
+	disable_work_sync(&members->recall_work);
 	dstb_meta_disable(&members->commit_work);
 	dstb_meta_disable(&members->trail_work);
 	dstb_meta_disable(&members->map_io.work);

@@ -201,6 +201,7 @@ struct dstb_quiesce {
  * @stored:	the settings that a quorum is known to have. Under the lock of @set
  * @super_bufs:	DSTB_SUPER_BUF_SECTORS for work on the meta_wq
  * @map_io:	writes the extent map
+ * @recall_work: lets the nodes go whose exports are being suspended, after hot bits have gone
  * @commit_work: runs dstb_commit() on the meta_wq
  * @trail_work:	looks after the nodes that trail, on the meta_wq
  * @trail_bans:	how many callers need all nodes in sync. Under set->nodes_lock
@@ -229,6 +230,7 @@ struct dstb_members {
 	struct dstb_settings stored;
 	void *super_bufs;
 	struct dstb_map_io map_io;
+	struct work_struct recall_work;
 	struct dstb_meta_work commit_work;
 	struct dstb_meta_work trail_work;
 	u32 trail_bans;
@@ -318,6 +320,7 @@ void dstb_member_enlist(struct dstb_node *node);
 void dstb_member_lost(struct dstb_endpoint *ep, u32 bye, const char *reason);
 void dstb_member_hung(struct dstb_endpoint *ep, const char *reason);
 void dstb_member_suspending(struct dstb_endpoint *ep);
+void dstb_member_recall_work_fn(struct work_struct *work);
 void dstb_member_set_aside(struct dstb_node *node, const char *reason);
 void dstb_member_fence(struct dstb_members *members, const struct dstb_label *theirs,
 		       const char *reason);

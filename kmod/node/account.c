@@ -72,3 +72,26 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 	}
 	dstb_endpoint_leg_ended(leg, status);
 }
+
+/* Returns a number that changes with each request of the block device. Any context. */
+u64 dstb_nodes_count_requests(const struct dstb_node_set *set)
+{
+	u64 nr = 0;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		nr += dstb_counts_done(set->nodes[i]->ep->stats.counts, READ) +
+		      dstb_counts_done(set->nodes[i]->ep->stats.counts, WRITE);
+	return nr;
+}
+
+/* Returns true if each node that holds an extent is in sync and ready. Any context. */
+bool dstb_nodes_all_serve(const struct dstb_node_set *set)
+{
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		if (READ_ONCE(set->map.used[i]) && !dstb_node_serves_all(set->nodes[i]))
+			return false;
+	return true;
+}

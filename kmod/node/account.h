@@ -10,6 +10,8 @@
 
 u32 dstb_node_rate_sample(const struct dstb_leg *leg);
 void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status);
+u64 dstb_nodes_count_requests(const struct dstb_node_set *set);
+bool dstb_nodes_all_serve(const struct dstb_node_set *set);
 
 /* Counts a leg that is about to be sent. */
 static inline void dstb_node_leg_begins(struct dstb_leg *leg)

@@ -7,8 +7,12 @@
  *
  * So no write waits for a pass. Nor does the meta_wq, on which each step runs: the rounds of the
  * nodes queue the next step when they end.
+ *
+ * Hot regions keep their bits. They take part all the same, so that the nodes forget them.
  */
 #include "regions/rounds.h"
+
+#define HOT_PAUSE	(HZ / 2)	/* from one pass to the next, while words are hot */
 
 /* A bit may be cleared if all holders are among the @flushed nodes, and have the same data. */
 static bool may_clean(const struct dstb_write_intent *wi, u32 nr, const unsigned long *flushed)
@@ -19,7 +23,7 @@ static bool may_clean(const struct dstb_write_intent *wi, u32 nr, const unsigned
 
 	dstb_map_get(&wi->set->map, dstb_region_extent(wi, nr), &entry);
 	/* If a journal is lost, only the bits say where stripes are torn. */
-	if (test_bit(nr, wi->unclean) || READ_ONCE(wi->set->torn) ||
+	if (test_bit(nr, wi->unclean) || READ_ONCE(wi->set->torn) || dstb_region_is_hot(wi, nr) ||
 	    !dstb_core_may_clear_bits(wi->set->core, &entry))
 		return false;
 	for (i = 0; i < entry.nr; i++) {
@@ -56,6 +60,7 @@ static bool collect_bits(struct dstb_write_intent *wi)
 	struct dstb_write_intent_bucket *bucket;
 	const struct dstb_region *region;
 	u32 found = 0, nr;
+	bool hot;
 
 	/* Clear the flag, then look: pairs with dstb_write_intent_sweep(). */
 	smp_store_mb(wi->sweep, false);
@@ -64,13 +69,16 @@ static bool collect_bits(struct dstb_write_intent *wi)
 			WRITE_ONCE(wi->sweep, true);
 			return true;
 		}
+		hot = dstb_region_is_hot(wi, nr);
+		if (hot)
+			nr = dstb_missed_next(wi, nr, nr | (DSTB_WORD_BITS - 1));
 		if (!is_worth_a_pass(wi, nr))
 			continue;
 		bucket = dstb_region_bucket(wi, nr);
 		spin_lock_irq(&bucket->lock);
 		region = dstb_slot_find(bucket, nr);
 		if (!region)
-			found += !test_and_set_bit(nr, wi->idle);
+			found += !test_and_set_bit(nr, wi->idle) && !hot;
 		else if (region->locked)
 			leave_to_sweep(wi, nr);
 		spin_unlock_irq(&bucket->lock);
@@ -96,6 +104,7 @@ static void begin_pass(struct dstb_write_intent *wi, unsigned long idle)
 	if (pass->region == wi->nr_regions)
 		return;
 	pass->era = current_era(wi->set);
+	pass->began = jiffies;
 	pass->retried = false;
 	dstb_bitmap_mark(wi, pass->region);
 	pass->flush = dstb_bitmap_send(wi, DSTB_ROUND_CLEANS | DSTB_ROUND_FLUSH);
@@ -185,14 +194,21 @@ static void restamp(struct dstb_write_intent *wi)
 	dstb_meta_later(&wi->clean_work, HZ);
 }
 
+/* Writes to hot words use up the slots many times a second. Each pass would cost a flush. */
+static bool is_too_early(const struct dstb_write_intent *wi)
+{
+	return !wi->pass.more && jiffies - wi->pass.began < HOT_PAUSE && dstb_hot_any(wi) &&
+	       dstb_dirty_room(wi) > wi->nr_slots;
+}
+
 static void clean_work_fn(void *arg)
 {
 	struct dstb_write_intent *wi = arg;
 	struct dstb_clean_pass *pass = &wi->pass;
 
-	if (!pass->awaited)
+	if (!pass->awaited && !is_too_early(wi))
 		begin_pass(wi, dstb_slots_are_low(wi) ? 0 : IDLE);
-	else if (dstb_rounds_have_ended(wi->set, NULL, pass->awaited))
+	else if (pass->awaited && dstb_rounds_have_ended(wi->set, NULL, pass->awaited))
 		continue_pass(wi);
 	else if (dstb_slots_are_low(wi)) /* no write may wait for a slot because a node is slow */
 		dstb_slots_expire(wi, 0, leave_to_sweep);
@@ -232,6 +248,7 @@ static void finish_pass(struct dstb_write_intent *wi)
 void dstb_write_intent_clean_now(struct dstb_write_intent *wi)
 {
 	finish_pass(wi);
+	dstb_hot_cool_all(wi);
 	WRITE_ONCE(wi->sweep, true);
 	do {
 		begin_pass(wi, 0);

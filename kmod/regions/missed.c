@@ -59,6 +59,17 @@ int dstb_missed_track(struct dstb_write_intent *wi, struct dstb_node *node, bool
 	return 0;
 }
 
+/* Returns the first region from @nr on that some node has not forgotten, or @end. */
+u32 dstb_missed_next(const struct dstb_write_intent *wi, u32 nr, u32 end)
+{
+	u32 i;
+
+	for (i = 0; i < wi->set->nr_data; i++)
+		if (wi->set->nodes[i]->sync.missed)
+			end = find_next_bit(wi->set->nodes[i]->sync.missed, end, nr);
+	return end;
+}
+
 static bool could_forget(const struct dstb_node *node, u32 nr)
 {
 	return dstb_node_is_ready(node) && node->sync.missed && test_bit(nr, node->sync.missed) &&

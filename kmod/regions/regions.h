@@ -123,6 +123,7 @@ struct dstb_tickets {
  * @awaited:	ticket of the rounds for which the pass waits; 0 if none is under way
  * @flush:	ticket of its flush
  * @era:	in which it has begun
+ * @began:	jiffies at which it has begun
  * @region:	one of its regions. Its stamps go to that block of the bitmap
  * @retried:	it has asked for stamps a second time
  * @more:	the next pass is due at once
@@ -131,9 +132,44 @@ struct dstb_clean_pass {
 	u64 awaited;
 	u64 flush;
 	u64 era;
+	unsigned long began;
 	u32 region;
 	bool retried;
 	bool more;
+};
+
+#define DSTB_WORD_BITS	64U	/* regions that become hot together */
+
+/**
+ * struct dstb_hot - the state of hot.c. Writes only set bits in @recent and @wanted, and @count
+ * @work:	does the rest, on the volume's meta_wq
+ * @nr_words:	length of the bitmaps; 0 if no word may become hot
+ * @words:	those that are hot
+ * @recent:	those in which a region has got a slot in this period
+ * @wanted:	those that should become hot
+ * @storing:	those whose bits go to the disks, although the bitmap in memory lacks them
+ * @ticket:	of their rounds, or 0
+ * @joins:	set->joins when these began
+ * @period_began: jiffies
+ * @count:	regions that have got a slot in this period, up to a limit
+ * @last_count:	the same for the last period
+ * @must_cool:	dstb_hot_cool() waits for @work
+ * @refused:	no more words become hot in this period
+ */
+struct dstb_hot {
+	struct dstb_meta_work work;
+	u32 nr_words;
+	unsigned long *words;
+	unsigned long *recent;
+	unsigned long *wanted;
+	unsigned long *storing;
+	u64 ticket;
+	int joins;
+	unsigned long period_began;
+	u32 count;
+	u32 last_count;
+	bool must_cool;
+	bool refused;
 };
 
 #define DSTB_SKIPPED_SHIFT	22	/* log2 of the bits in dstb_write_intent.skipped */
@@ -165,6 +201,7 @@ struct dstb_clean_pass {
  * @intent_work: writes the bits of @pending, on the volume's meta_wq
  * @clean_work:	clears bits, on the volume's meta_wq
  * @pass:	the state of @clean_work
+ * @hot:	the words whose bits stay
  * @tickets:	numbers the wishes for writes of the bitmap
  * @doubt:	a flush has failed, so a call of dstb_write_intent_all_unclean() is due
  * @doubt_stamp: jiffies when @doubt was last handled; meta_wq only
@@ -206,6 +243,7 @@ struct dstb_write_intent {
 	struct dstb_meta_work intent_work;
 	struct dstb_meta_work clean_work;
 	struct dstb_clean_pass pass;
+	struct dstb_hot hot;
 	struct dstb_tickets tickets;
 	bool doubt;
 	unsigned long doubt_stamp;
@@ -383,6 +421,27 @@ void dstb_follow_begin(struct dstb_write_intent *wi, struct dstb_region *region)
 enum dstb_write_intent_verdict dstb_follow_confirm(struct dstb_write_intent *wi,
 						   struct dstb_intent *intent);
 
+/* hot.c */
+u64 dstb_dirty_limit(const struct dstb_write_intent *wi);
+u32 dstb_dirty_room(const struct dstb_write_intent *wi);
+void dstb_hot_note(struct dstb_write_intent *wi, u32 nr);
+void dstb_hot_cool(struct dstb_write_intent *wi);
+void dstb_hot_cool_all(struct dstb_write_intent *wi);
+int dstb_hot_init(struct dstb_write_intent *wi);
+
+/* Returns true if region @nr lies in a hot word. On the meta_wq. */
+static inline bool dstb_region_is_hot(const struct dstb_write_intent *wi, u32 nr)
+{
+	u32 word = nr / DSTB_WORD_BITS;
+
+	return word < wi->hot.nr_words && test_bit(word, wi->hot.words);
+}
+
+static inline bool dstb_hot_any(const struct dstb_write_intent *wi)
+{
+	return !bitmap_empty(wi->hot.words, wi->hot.nr_words);
+}
+
 /* locate.c */
 void dstb_locate(const struct dstb_map *map, u64 address, u32 nr_sectors,
 		 struct dstb_placement *out);
@@ -393,6 +452,7 @@ bool dstb_region_is_on(const struct dstb_write_intent *wi, u32 nr, const struct 
 /* missed.c */
 void dstb_missed_set(struct dstb_write_intent *wi, u32 nr);
 int dstb_missed_track(struct dstb_write_intent *wi, struct dstb_node *node, bool all);
+u32 dstb_missed_next(const struct dstb_write_intent *wi, u32 nr, u32 end);
 bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr);
 bool dstb_node_has_got(const struct dstb_write_intent *wi, struct dstb_node *node, u32 nr);
 void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, const unsigned long *nodes);

@@ -44,15 +44,26 @@ static u32 take_runs(struct dstb_rounds *rounds)
 	return runs;
 }
 
+/* Whoever changes a bit meanwhile asks for another round. */
+static u64 word_to_store(const struct dstb_write_intent *wi, u32 word)
+{
+	u64 bits;
+
+	if (word < wi->hot.nr_words && test_bit_acquire(word, wi->hot.storing))
+		return U64_MAX;
+	bitmap_to_arr64(&bits, wi->bits + word * BITS_TO_LONGS(DSTB_WORD_BITS), DSTB_WORD_BITS);
+	return bits;
+}
+
 static void encode_run(const struct dstb_rounds *rounds, const struct dstb_meta_io *mio, u64 stamp)
 {
-	u32 sector = mio->sector - first_sector(rounds), i;
+	u32 sector = mio->sector - first_sector(rounds), i, k;
 	struct dst_disk_bits *buf = mio->buf;
 	u64 words[DST_DISK_BITS_WORDS];
 
 	for (i = 0; i < mio->nr_sectors; i++, sector++) {
-		/* Whoever changes a bit meanwhile asks for another round. */
-		bitmap_to_arr64(words, rounds->wi->bits + sector * SECTOR_LONGS, DST_DISK_BITS);
+		for (k = 0; k < DST_DISK_BITS_WORDS; k++)
+			words[k] = word_to_store(rounds->wi, sector * DST_DISK_BITS_WORDS + k);
 		dstb_disk_bits_encode(&buf[i], sector, stamp, words);
 	}
 }
@@ -208,6 +219,8 @@ static void round_fn(void *arg)
 	wake_up_all(&rounds->wi->tickets.wait);
 	if (rounds->now.flags & DSTB_ROUND_CLEANS)
 		dstb_meta_now(&rounds->wi->clean_work);
+	if (rounds->now.flags & DSTB_ROUND_HEATS)
+		dstb_meta_now(&rounds->wi->hot.work);
 	if (rounds->now.flags & DSTB_ROUND_TO_ALL)
 		keep_in_step(rounds, ktime_get_ns() - began);
 	/* Under load, the writes of the round before end just now, and new ones follow them. */

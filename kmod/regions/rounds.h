@@ -25,6 +25,7 @@ enum dstb_round_flags {
 	DSTB_ROUND_SINGLY = 8,	/* it writes each logical block alone, to find the bad ones */
 	DSTB_ROUND_JOIN = 16,	/* the node need not be ready, and the caller handles its errors */
 	DSTB_ROUND_TO_ALL = 32,	/* its requests wait for all nodes, as in a mirror */
+	DSTB_ROUND_HEATS = 64,	/* wi->hot.work waits for it */
 };
 
 /**

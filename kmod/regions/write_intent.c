@@ -75,6 +75,14 @@ static void region_init(struct dstb_region *region, u32 nr, u8 state)
 	INIT_LIST_HEAD(&region->waiters);
 }
 
+static void schedule_cleaning(struct dstb_write_intent *wi)
+{
+	if (dstb_slots_are_low(wi))
+		dstb_meta_now(&wi->clean_work);
+	else
+		dstb_meta_later(&wi->clean_work, IDLE);
+}
+
 /* ---- requests ---- */
 
 /* Queues a write until a region is cleaned. Returns false if a slot has become free. */
@@ -225,12 +233,13 @@ again:
 			set_bit(nr, wi->bits);
 		clear_bit(nr, wi->idle);
 		dstb_missed_set(wi, nr);
+		dstb_hot_note(wi, nr);
 		verdict = enter(wi, fresh, intent, nowait);
 		spin_unlock_irqrestore(&bucket->lock, flags);
 		if (!set)
 			ask_holders(wi, fresh);
 		else
-			dstb_meta_later(&wi->clean_work, IDLE);
+			schedule_cleaning(wi);
 		return verdict;
 	}
 	spin_unlock_irqrestore(&bucket->lock, flags);
@@ -413,14 +422,6 @@ static bool drop_region(struct dstb_write_intent *wi, struct dstb_region *region
 		put_slot(wi, region);
 	dstb_write_intent_resume_all(wi, &waiters);
 	return !used;
-}
-
-static void schedule_cleaning(struct dstb_write_intent *wi)
-{
-	if (dstb_slots_are_low(wi))
-		dstb_meta_now(&wi->clean_work);
-	else
-		dstb_meta_later(&wi->clean_work, IDLE);
 }
 
 enum progress { BIT_WAITS, BIT_SENT, BIT_STORED, BIT_MISSING };
@@ -632,7 +633,7 @@ int dstb_write_intent_init(struct dstb_write_intent *wi)
 	wi->tickets.widened = jiffies - IDLE;
 	wi->doubt_stamp = jiffies - HZ;
 	dstb_meta_work_init(&wi->intent_work, wi->set->meta_wq, intent_work_fn, wi);
-	return write_intent_alloc(wi);
+	return dstb_hot_init(wi) ?: write_intent_alloc(wi);
 }
 
 /**
@@ -645,6 +646,7 @@ void dstb_write_intent_stop(struct dstb_write_intent *wi)
 {
 	if (!wi->bits)
 		return;
+	dstb_meta_disable(&wi->hot.work);
 	dstb_meta_disable(&wi->clean_work);
 	dstb_meta_disable(&wi->intent_work);
 }
@@ -659,6 +661,7 @@ void dstb_write_intent_exit(struct dstb_write_intent *wi)
 {
 	dstb_bitmap_exit(wi);
 	dstb_gate_array_free(&wi->gates.array);
+	kvfree(wi->hot.words);
 	kvfree(wi->lost.entries);
 	kvfree(wi->slots);
 	kvfree(wi->buckets);

@@ -364,6 +364,7 @@ enum dst_setting {
 	DST_SET_PAUSED,		/* they wait. Repairs and unclean regions go on */
 	DST_SET_NO_WAIT,	/* requests that would wait for a node or a quorum fail */
 	DST_SET_DATA_DIGEST,	/* the payload to and from remote nodes has a checksum */
+	DST_SET_DIRTY_LIMIT,	/* bytes that may have bits which no write needs; 0: the default */
 	DST_NR_SETTINGS,
 };
 

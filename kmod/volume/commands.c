@@ -59,6 +59,7 @@ int dstb_node_suspend(struct dstb_volume *vol, u32 number,
 		return dstb_error(errmsg, -EALREADY, "node %u is suspended already", number);
 	if (dstb_failover_check_suspend(node, errmsg))
 		return -EBUSY;
+	dstb_hot_cool(&vol->wi);
 	dstb_life_suspend(node);
 	return 0;
 }

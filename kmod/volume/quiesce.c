@@ -191,6 +191,7 @@ int dstb_volume_quiesce(struct dstb_volume *vol, struct dstb_instant *instant,
 	err = dstb_volume_lock(vol, errmsg);
 	if (err)
 		return err;
+	dstb_hot_cool(&vol->wi);
 	err = check_copies(vol, errmsg) ?: hold_writes(vol, errmsg);
 	if (!err)
 		dstb_meta_call(vol->set.meta_wq, quiesce_fn, &call);

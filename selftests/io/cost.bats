@@ -21,7 +21,7 @@ huge() {
 }
 
 # bats test_tags=latency
-@test "random writes over 3 TiB reach 45 % of the rate over 2 GiB, and mark at most 64 GiB" {
+@test "random writes over 3 TiB reach 45 % of the rate over 2 GiB, and mark at most 256 GiB" {
 	policies mirror
 	volume v --policy mirror "$(huge a)" "$(huge b)"
 	# Depth 4 is four processes that pause after each write, so their writes do not arrive together.
@@ -37,7 +37,7 @@ huge() {
 	dirty=$(volume_field v dirty)
 	echo "# IOPS at depth 4 and 32: ${near[*]} over 2 GiB, ${far[*]} over 3 TiB; dirty: $dirty" >&3
 	for depth in 4 32; do [ $((100 * far[depth] / near[depth])) -ge 45 ]; done
-	[ "$dirty" -le $((64 << 30)) ]
+	[ "$dirty" -le $((256 << 30)) ]
 	quiet v
 }
 

@@ -14,6 +14,7 @@
 #include "cmd/pooled.h"
 
 #define MIN_RESYNC_LIMIT	(64 << 10)	/* a smaller one probably lacks its suffix */
+#define MIN_DIRTY_LIMIT		(1024 << 20)	/* less probably lacks its suffix */
 
 /*
  * Finds the entry of the saved configuration in the array @kind that has the same @id as @now, and
@@ -169,6 +170,31 @@ static bool take_limit(const struct context *ctx, struct dst_volume_settings *se
 	return false;
 }
 
+static bool take_dirty_limit(const struct context *ctx, struct dst_volume_settings *settings)
+{
+	const char *limit = option(ctx, "dirty-limit");
+
+	settings->has_dirty_limit = limit;
+	if (!limit || !strcmp(limit, "default") ||
+	    (!dst_size__parse(limit, &settings->dirty_limit) &&
+	     settings->dirty_limit >= MIN_DIRTY_LIMIT))
+		return true;
+	usage_error(ctx, "--dirty-limit: '%s' is not 'default', or a size such as 32G, from 1G on",
+		    limit);
+	return false;
+}
+
+static int warn_of_dirty_limit(const struct dst_volume_info *info, void *arg)
+{
+	const struct dst_volume_settings *settings = arg;
+	char size[32];
+
+	if (info->dirty_limit > settings->dirty_limit)
+		warn("warning: the dirty limit is %s, because writes may need that much",
+		     size_text(info->dirty_limit, size));
+	return 0;
+}
+
 static bool take_switch(const struct context *ctx, const char *name, const char *on,
 			const char *off, uint8_t *value)
 {
@@ -272,6 +298,8 @@ static int change_volume(const struct context *ctx, struct dst_volume_settings *
 		status = pooled_failover(ctx);
 	if (status)
 		return status;
+	if (settings->dirty_limit && !settings->dry_run)
+		dst_volume__for_each(ctx->dst, name, warn_of_dirty_limit, settings);
 	if (settings->policy || settings->nr_params)
 		print_layout(ctx, name, settings->plan);
 	return report_plan(ctx, name, settings->plan, NO_NODE, json_pack("{s:s}", "changed", name));
@@ -288,7 +316,7 @@ int volume_set(struct context *ctx)
 			  !!option(ctx, "accept-data-loss") + !!option(ctx, "local"))
 		return usage_error(ctx, "give at least one setting");
 	if (!check_plan_options(ctx) || !take_timeouts(ctx, &settings) ||
-	    !take_limit(ctx, &settings) ||
+	    !take_limit(ctx, &settings) || !take_dirty_limit(ctx, &settings) ||
 	    !take_switch(ctx, "resync", "pause", "resume", &settings.paused) ||
 	    !take_switch(ctx, "no-wait", "on", "off", &settings.no_wait) ||
 	    !take_switch(ctx, "data-digest", "on", "off", &settings.data_digest))
