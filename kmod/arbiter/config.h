@@ -17,7 +17,9 @@
  * @path:	the block device; at dst-serve also a file
  * @read_only:	refuse writers
  * @shared:	allow several writers at a time
+ * @empty:	the block device is thin, and has no chunk yet
  * @max_sessions: limit for each role; 0 for the default
+ * @provisioning: enum dst_provisioning of the block device
  * @nr_listen:	1..DSTB_MAX_LISTEN
  * @listen:	addresses; several exports may share one
  * @access:	the allow-list and the TLS setting
@@ -27,7 +29,9 @@ struct dstb_export_config {
 	char path[DSTB_PATH_LEN];
 	bool read_only;
 	bool shared;
+	bool empty;
 	u32 max_sessions;
+	u32 provisioning;
 	u32 nr_listen;
 	struct dstb_addr listen[DSTB_MAX_LISTEN];
 	struct dstb_access access;

@@ -102,7 +102,9 @@ int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
 	cfg->read_only = nla_get_flag(info->attrs[DST_A_EXPORT_READ_ONLY]);
 	cfg->access.tls = nla_get_flag(info->attrs[DST_A_EXPORT_TLS]);
 	cfg->shared = nla_get_flag(info->attrs[DST_A_EXPORT_SHARED]);
+	cfg->empty = nla_get_flag(info->attrs[DST_A_EXPORT_EMPTY]);
 	cfg->max_sessions = dstb_netlink_u32(info->attrs[DST_A_EXPORT_MAX_SESSIONS], 0);
+	cfg->provisioning = dstb_netlink_u32(info->attrs[DST_A_EXPORT_PROVISIONING], 0);
 	return dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", cfg->name,
 				 sizeof(cfg->name), msg_of(info)) ?:
 	       parse_path(info, cfg) ?:
@@ -203,6 +205,7 @@ static int put_export(struct sk_buff *skb, struct dstb_export *exp)
 	    nla_put_u64_64bit(skb, DST_A_EXPORT_DENIED, exp->arb.denied, 0) ||
 	    nla_put_string(skb, DST_A_EXPORT_LAST_DENIED, exp->arb.last_denied) ||
 	    nla_put_u32(skb, DST_A_EXPORT_MAX_SESSIONS, cfg->max_sessions) ||
+	    nla_put_u32(skb, DST_A_EXPORT_PROVISIONING, cfg->provisioning) ||
 	    nla_put_u32(skb, DST_A_EXPORT_NR_SESSIONS, list_count_nodes(&exp->arb.grants)))
 		return -EMSGSIZE;
 	return 0;

@@ -34,7 +34,8 @@ static int parse_attrs(const struct nlattr *nest, u32 index, u64 allowed, struct
 		return err;
 	index = dstb_netlink_u32(tb[DST_A_NODE_INDEX], index);
 	for (i = 1; i <= DST_A_NODE_MAX; i++) {
-		if (!tb[i] || (i < BITS_PER_TYPE(allowed) && allowed & BIT_ULL(i)))
+		if (!tb[i] || (i < BITS_PER_TYPE(allowed) && allowed & BIT_ULL(i)) ||
+		    (i == DST_A_NODE_PROVISIONING && tb[DST_A_NODE_PATH]))
 			continue;
 		return dstb_attr_error(errmsg, tb[i], -EINVAL,
 				       "node %u: attribute %d can't be given", index, i);
@@ -63,6 +64,7 @@ static int parse_place(struct nlattr **tb, u32 index, struct dstb_node_config *n
 	if (!tb[DST_A_NODE_ADDR] != !tb[DST_A_NODE_EXPORT])
 		return dstb_error(errmsg, -EINVAL,
 				  "node %u: addr and export must be given together", index);
+	node->at.provisioning = dstb_netlink_u32(tb[DST_A_NODE_PROVISIONING], 0);
 	if (tb[DST_A_NODE_PATH])
 		return parse_path(tb[DST_A_NODE_PATH], index, node, errmsg);
 	return dstb_netlink_name(tb[DST_A_NODE_EXPORT], "export", node->at.export,
@@ -459,8 +461,8 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	if (sync && (dstb_resync_must_wait(sync, node) || READ_ONCE(node->set->map.nr_unlisted)))
 		done = 0;
 	if ((node->config.witness && nla_put_flag(skb, DST_A_NODE_WITNESS)) ||
-	    (dstb_endpoint_emulates_zeroes(node->ep) &&
-	     nla_put_flag(skb, DST_A_NODE_EMULATES_ZEROES)) ||
+	    (dstb_node_zeroes_slowly(node) && nla_put_flag(skb, DST_A_NODE_EMULATES_ZEROES)) ||
+	    nla_put_u32(skb, DST_A_NODE_PROVISIONING, dstb_endpoint_provisioning(node->ep)) ||
 	    (dstb_member_stake(node, false) && nla_put_flag(skb, DST_A_NODE_IRREPLACEABLE)) ||
 	    (keeps_lost(node) && nla_put_flag(skb, DST_A_NODE_KEEPS_LOST)) ||
 	    (dstb_node_is_heir(node) && nla_put_flag(skb, DST_A_NODE_HEIR)) ||

@@ -12,6 +12,7 @@
 #include "initiator/initiator.h"
 #include "lib/device.h"
 #include "lib/stats.h"
+#include "lib/thin.h"
 #include "lib/work.h"
 #include "lib/zeroes.h"
 #include "uapi/dst_disk.h"
@@ -35,12 +36,14 @@ struct dstb_local_session;
  * @addr:	a remote endpoint's address
  * @export:	a remote endpoint's export
  * @dev:	the device number of @path, from dstb_location_lookup_dev(); 0: not looked up
+ * @provisioning: enum dst_provisioning of that device
  */
 struct dstb_location {
 	char path[DSTB_PATH_LEN];
 	struct dstb_addr addr;
 	char export[DSTB_EXPORT_NAME_LEN];
 	dev_t dev;
+	u8 provisioning;
 };
 
 /* How an export is opened. A local disk is always opened exclusively. */
@@ -196,6 +199,7 @@ struct dstb_endpoint_target {
  * @volatile_cache: it had a volatile write cache when it was last opened
  * @read_only:	takes no writes
  * @emulates_zeroes: it has no command for zeroes, or has refused that since it was opened
+ * @provisioning: enum dst_provisioning, when it was last opened
  * @cache_gen:	odd if a write has ended in a volatile cache since the last flush was sent. It only
  *		grows, and further writes only read it
  * @flushed:	what @cache_gen was when the last successful flush was sent
@@ -209,6 +213,7 @@ struct dstb_endpoint_disk {
 	bool volatile_cache;
 	bool read_only;
 	bool emulates_zeroes;
+	u8 provisioning;
 	atomic_t cache_gen;
 	u32 flushed;
 	u64 instance;
@@ -225,6 +230,7 @@ struct dstb_endpoint_disk {
  * @tracker:	the I/O that can be abandoned, or NULL; freed after an RCU grace period
  * @silent_since: jiffies since which it had been silent when its I/O was abandoned
  * @attached:	the session with a local export
+ * @holes:	those of that export, or NULL
  * @ended:	the local export has ended that session
  * @unzeroed:	legs whose WRITE_ZEROES has failed. Under the lock of the endpoint
  * @zero_work:	sends @unzeroed again, as writes
@@ -238,6 +244,7 @@ struct dstb_endpoint_local {
 	struct dstb_tracker *tracker;
 	unsigned long silent_since;
 	struct dstb_local_session *attached;
+	struct dstb_holes *holes;
 	bool ended;
 	struct list_head unzeroed;
 	struct work_struct zero_work;
@@ -443,7 +450,12 @@ static inline bool dstb_endpoint_has_location(const struct dstb_endpoint *ep)
 	return ep->at.path[0] || ep->at.addr.len;
 }
 
-/* Returns true if the disk has no command for zeroes. They then take time and room, like data. */
+static inline enum dst_provisioning dstb_endpoint_provisioning(const struct dstb_endpoint *ep)
+{
+	return READ_ONCE(ep->disk.provisioning);
+}
+
+/* Returns true if the disk has no command for zeroes. */
 static inline bool dstb_endpoint_emulates_zeroes(const struct dstb_endpoint *ep)
 {
 	return READ_ONCE(ep->disk.emulates_zeroes);
@@ -522,7 +534,7 @@ void dstb_bdev_oldest(const struct dstb_endpoint *ep, struct dstb_oldest *oldest
 void dstb_bdev_abort(struct dstb_endpoint *ep, const char *why, bool outdated);
 void dstb_bdev_drain(struct dstb_endpoint *ep);
 void dstb_bdev_track(struct dstb_endpoint *ep);
-void dstb_bdev_limits(struct dstb_endpoint *ep);
+void dstb_bdev_limits(struct dstb_endpoint *ep, enum dst_provisioning provisioning);
 u32 dstb_endpoint_depth(const struct dstb_endpoint *ep);
 int dstb_bdev_reopen(struct dstb_endpoint *ep, const struct dstb_needs *needs,
 		     struct dstb_errmsg *errmsg);

@@ -41,6 +41,7 @@ static void export_close(struct dstb_endpoint *ep)
 	if (!attached)
 		return;
 	dstb_bdev_drain(ep);
+	ep->local.holes = NULL;
 	scoped_guard(spinlock_irq, &ping_lock)
 		WRITE_ONCE(ep->local.attached, NULL);
 	dstb_export_leave(attached, READ_ONCE(ep->group->client->bye_flags));
@@ -74,6 +75,7 @@ static int attach(struct dstb_endpoint *ep, struct dstb_export *exp, struct dstb
 				      dstb_endpoint_hello_flags(ep), leave, ep, errmsg);
 	if (IS_ERR(attached))
 		return PTR_ERR(attached);
+	ep->local.holes = exp->holes;
 	smp_store_release(&ep->local.attached, attached); /* pairs with export_report() */
 	ep->disk.target.has_rival = attached->sess.grant.has_rival;
 	return 0;
@@ -125,7 +127,7 @@ static int export_open(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 	ep->local.bdev = ep->local.attached->sess.export->bdev; /* open as long as the session */
 	dstb_bdev_track(ep);
 	dstb_device_link(ep->group->device, &ep->local.link, ep->local.bdev);
-	dstb_bdev_limits(ep);
+	dstb_bdev_limits(ep, ep->local.attached->sess.export->arb.config.provisioning);
 	return 0;
 }
 

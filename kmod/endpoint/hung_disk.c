@@ -22,6 +22,7 @@
 
 #include "endpoint/hung_disk.h"
 #include "lib/device.h"
+#include "lib/thin.h"
 #include "lib/work.h"
 
 /* Bios with up to POOL_VECS vectors are reused. A disk keeps up to POOL_SIZE for each CPU. */
@@ -43,6 +44,7 @@ struct dstb_tracker {
 	spinlock_t lock;		/* protects queued; irq-safe */
 	struct bio_list queued;		/* for submit_work */
 	struct work_struct submit_work;
+	struct dstb_thin thin;
 	struct dstb_workers *workers;	/* of the volume that has opened it */
 	const struct dstb_tracker_ops *ops;
 	dstb_tracker_end_fn *end;
@@ -327,8 +329,8 @@ static bool may_submit_here(struct bio *bio, bool scratch)
 	return true;
 }
 
-/* Sends @bio to the disk. @leg ends with it, unless it is abandoned. May sleep as submit_bio(). */
-void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg)
+static __always_inline void track(struct dstb_tracker *tracker, struct bio *bio,
+				  struct dstb_leg *leg)
 {
 	struct tracked *io = container_of(bio, struct tracked, bio);
 
@@ -344,10 +346,27 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 	bio->bi_end_io = tracked_end_io;
 	WRITE_ONCE(io->sent, jiffies);
 	smp_store_release(&io->leg, leg); /* after the vectors: pairs with abandon_one() */
+}
+
+/* Sends @bio to the disk. @leg ends with it, unless it is abandoned. May sleep as submit_bio(). */
+void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg)
+{
+	track(tracker, bio, leg);
 	if (likely(may_submit_here(bio, leg->req->scratch)))
 		submit_bio_noacct(bio);
 	else
-		queue_io(tracker, io);
+		queue_io(tracker, container_of(bio, struct tracked, bio));
+}
+
+/* The same with dstb_thin_submit(). If holes have @absorbed the bio, it only ends. */
+void dstb_tracker_submit_thin(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg,
+			      bool absorbed)
+{
+	track(tracker, bio, leg);
+	if (absorbed)
+		bio_endio(bio);
+	else
+		dstb_thin_submit(&tracker->thin, bio);
 }
 
 /* Adds the bios that are in flight, and not abandoned, to @oldest. Process context. */
@@ -504,6 +523,7 @@ static void release_work_fn(struct work_struct *work)
 	LIST_HEAD(all);
 
 	cancel_work_sync(&tracker->submit_work);
+	cancel_work_sync(&tracker->thin.work);
 	dstb_workers_put(tracker->workers);
 	for (shelf = tracker->shelves; shelf < tracker->shelves + nr_cpu_ids; shelf++) {
 		spin_lock_irq(&shelf->lock);
@@ -539,6 +559,7 @@ struct dstb_tracker *dstb_tracker_open(struct block_device *bdev, struct dstb_wo
 	spin_lock_init(&tracker->lock);
 	INIT_WORK(&tracker->release_work, release_work_fn);
 	INIT_WORK(&tracker->submit_work, submit_work_fn);
+	dstb_thin_init(&tracker->thin, workers->io);
 	refcount_set(&tracker->refs, 1);
 	refcount_inc(&workers->refs);
 	tracker->workers = workers;

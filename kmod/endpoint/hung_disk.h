@@ -34,6 +34,8 @@ void dstb_tracker_close(struct dstb_tracker *tracker, void (*release)(void *arg)
 struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_request *req,
 			       bool own);
 void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg);
+void dstb_tracker_submit_thin(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg,
+			      bool absorbed);
 void dstb_tracker_oldest(struct dstb_tracker *tracker, struct dstb_oldest *oldest);
 void dstb_tracker_abandon(struct dstb_tracker *tracker, bool outdated);
 bool dstb_disk_hangs(dev_t dev);

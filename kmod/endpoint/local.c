@@ -13,7 +13,8 @@
 
 /* Legs do not inherit the block layer's own flags, or flags that make them fail early. */
 #define NOT_FOR_LEGS \
-	(REQ_POLLED | REQ_ALLOC_CACHE | REQ_PREFLUSH | REQ_RAHEAD | REQ_FAILFAST_MASK)
+	(REQ_POLLED | REQ_ALLOC_CACHE | REQ_PREFLUSH | REQ_RAHEAD | REQ_FAILFAST_MASK | \
+	 DSTB_REQ_COMPARE)
 
 static int same_twice(const struct dstb_endpoint *ep, dev_t dev, struct dstb_errmsg *errmsg)
 {
@@ -193,8 +194,9 @@ void dstb_bdev_track(struct dstb_endpoint *ep)
 }
 
 /* Copies the size and the limits of the open disk to the endpoint. */
-void dstb_bdev_limits(struct dstb_endpoint *ep)
+void dstb_bdev_limits(struct dstb_endpoint *ep, enum dst_provisioning provisioning)
 {
+	WRITE_ONCE(ep->disk.provisioning, provisioning);
 	ep->disk.size = bdev_nr_sectors(ep->local.bdev);
 	ep->disk.lim = bdev_get_queue(ep->local.bdev)->limits;
 	ep->disk.volatile_cache = bdev_write_cache(ep->local.bdev);
@@ -292,7 +294,7 @@ static int local_open(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 		local_close(ep);
 		return -EOPNOTSUPP;
 	}
-	dstb_bdev_limits(ep);
+	dstb_bdev_limits(ep, ep->at.provisioning);
 	err = dstb_stacking_check(ep->group, ep->local.bdev, errmsg);
 	if (err)
 		local_close(ep);
@@ -328,6 +330,23 @@ static void local_end_io(struct bio *bio)
 	end_leg(bio->bi_private, bio_op(bio), bio->bi_status);
 }
 
+/* Prepares a bio that may need more than a submission. Returns true if it has taken it over. */
+static noinline bool divert(struct dstb_leg *leg, struct bio *bio, bool failed)
+{
+	struct dstb_endpoint *ep = leg->ep;
+	bool absorbed = ep->local.holes && dstb_holes_absorb(ep->local.holes, bio);
+
+	if (dstb_endpoint_provisioning(ep) == DST_PROVISIONING_THIN && bio != &leg->bio &&
+	    dstb_thin_takes(bio->bi_opf | (leg->req->opf & DSTB_REQ_COMPARE))) {
+		dstb_tracker_submit_thin(ep->local.tracker, bio, leg, absorbed);
+		return true;
+	}
+	if (bio_op(bio) == REQ_OP_WRITE_ZEROES &&
+	    (failed || !dstb_disk_takes_zeroes(bio->bi_bdev, dstb_endpoint_emulates_zeroes(ep))))
+		dstb_zeroes_emulate(bio);
+	return false;
+}
+
 /* With @failed, the disk has failed the leg as a WRITE_ZEROES. */
 static __always_inline void submit_leg(struct dstb_leg *leg, bool failed)
 {
@@ -342,9 +361,10 @@ static __always_inline void submit_leg(struct dstb_leg *leg, bool failed)
 	}
 	/*
 	 * Only a request with other copies can end without this disk. Without memory, the leg
-	 * waits.
+	 * waits. Zeroes for a thin disk need the tracker, too.
 	 */
-	if ((req->nr_legs != 1 || req->internal) && leg->ep->local.tracker)
+	if ((req->nr_legs != 1 || req->internal || req->op == REQ_OP_WRITE_ZEROES) &&
+	    leg->ep->local.tracker)
 		bio = dstb_tracker_alloc(leg->ep->local.tracker, req,
 					 !READ_ONCE(leg->ep->group->device->scanned)) ?: bio;
 	if (req->op == REQ_OP_FLUSH) {
@@ -366,10 +386,10 @@ static __always_inline void submit_leg(struct dstb_leg *leg, bool failed)
 		if (unlikely(bio->bi_opf & REQ_NOWAIT && !bdev_nowait(bdev)))
 			bio->bi_opf &= ~REQ_NOWAIT;
 		bio->bi_iter.bi_sector = leg->sector;
-		if (unlikely(req->op == REQ_OP_WRITE_ZEROES) &&
-		    (failed ||
-		     !dstb_disk_takes_zeroes(bdev, dstb_endpoint_emulates_zeroes(leg->ep))))
-			dstb_zeroes_emulate(bio);
+		if (unlikely(req->op == REQ_OP_WRITE_ZEROES ||
+			     dstb_endpoint_provisioning(leg->ep) == DST_PROVISIONING_THIN) &&
+		    divert(leg, bio, failed))
+			return;
 	}
 	if (bio != &leg->bio) {
 		dstb_tracker_submit(leg->ep->local.tracker, bio, leg);

@@ -82,6 +82,15 @@ int dstb_endpoints_probe(const struct dstb_endpoints *group, const struct dstb_l
 	return PTR_ERR_OR_ZERO(sock);
 }
 
+static enum dst_provisioning provisioning_of(const struct dstb_session *session)
+{
+	if (session->device & DST_WIRE_DEV_THIN)
+		return session->limits.max_write_zeroes >= DSTB_MAX_ZEROES ?
+		       DST_PROVISIONING_THIN : DST_PROVISIONING_UNKNOWN;
+	return session->device & DST_WIRE_DEV_THICK ? DST_PROVISIONING_THICK :
+						      DST_PROVISIONING_UNKNOWN;
+}
+
 static void install_session(struct dstb_endpoint *ep, struct dstb_session *session)
 {
 	ep->disk.size = session->limits.size;
@@ -95,6 +104,7 @@ static void install_session(struct dstb_endpoint *ep, struct dstb_session *sessi
 	WRITE_ONCE(ep->disk.target.machine_id, session->machine_id);
 	WRITE_ONCE(ep->disk.target.release, session->release);
 	WRITE_ONCE(ep->disk.emulates_zeroes, session->device & DST_WIRE_DEV_SLOW_ZEROES);
+	WRITE_ONCE(ep->disk.provisioning, provisioning_of(session));
 	rcu_assign_pointer(ep->session, session);
 }
 

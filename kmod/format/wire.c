@@ -16,7 +16,7 @@
 #define BYE_FLAGS	(DST_WIRE_F_RELEASE | DST_WIRE_F_HAND_OVER)
 #define ORDER_FLAGS	(DST_WIRE_F_ORDERED | DST_WIRE_F_BARRIER)
 #define ALL_FLAGS	(DST_WIRE_F_REPLY | DST_WIRE_F_FUA | DST_WIRE_F_NOUNMAP | BYE_FLAGS | \
-			 DST_WIRE_F_READY | ORDER_FLAGS)
+			 DST_WIRE_F_READY | ORDER_FLAGS | DST_WIRE_F_COMPARE)
 
 /**
  * dstb_wire_crc() - compute the checksum of a payload, piece by piece
@@ -170,7 +170,7 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 		why = check_data(msg, lim);
 		break;
 	case DST_WIRE_WRITE:
-		flags |= DST_WIRE_F_FUA;
+		flags |= DST_WIRE_F_FUA | DST_WIRE_F_COMPARE;
 		why = check_data(msg, lim);
 		break;
 	case DST_WIRE_FLUSH:

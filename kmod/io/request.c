@@ -177,6 +177,16 @@ static bool may_repair(const struct dstb_leg *leg)
 	       (io->whole.bi_size || io->path->repair(leg->node, io->address, io->req.nr_sectors));
 }
 
+/* Returns true for a write to a part of a thin chunk. A resync writes all: dstb_node_chunk(). */
+static bool may_have_read(const struct dstb_leg *leg)
+{
+	u32 chunk = dstb_node_chunk(leg->node);
+
+	return op_is_write(leg->req->op) &&
+	       dstb_endpoint_provisioning(leg->node->ep) == DST_PROVISIONING_THIN &&
+	       (leg->sector | leg->req->nr_sectors) & (chunk - 1);
+}
+
 /*
  * Handles a disk error: starts a repair, or fails the node. Returns true if the node is out of
  * service now. Any context.
@@ -195,6 +205,8 @@ bool dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 		return dstb_node_filled(leg->node, extent, req->op != REQ_OP_FLUSH);
 	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)", op_name(req->op),
 		  leg->sector, -blk_status_to_errno(status));
+	if (may_have_read(leg))
+		return dstb_node_refused(leg->node, extent, reason);
 	return dstb_node_failed(leg->node, extent, reason);
 }
 

@@ -145,16 +145,45 @@ static struct dstb_node *holder(const struct dstb_io_path *path, const struct pi
 	return path->set->nodes[dstb_slot_node(le32_to_cpu(piece->entry->slots[i]))];
 }
 
-/* Returns true if all holders in service have a command for zeroes. */
-static bool can_zero(const struct dstb_io_path *path, const struct piece *piece)
+/* Returns the sectors in which all holders in service take zeroes at no cost; 0 if one can't. */
+static u32 zeroing_unit(const struct dstb_io_path *path, const struct piece *piece)
 {
-	u32 i;
+	const struct dstb_node *node;
+	u32 unit = 1, i;
 
-	for (i = 0; i < piece->nr_legs; i++)
-		if (dstb_node_is_awaited(holder(path, piece, i)) &&
-		    dstb_endpoint_emulates_zeroes(holder(path, piece, i)->ep))
-			return false;
-	return true;
+	for (i = 0; i < piece->nr_legs; i++) {
+		node = holder(path, piece, i);
+		if (!dstb_node_is_awaited(node))
+			continue;
+		if (dstb_node_zeroes_slowly(node) ||
+		    (dstb_node_is_thin(node) && !dstb_thin_chunk(&node->ep->disk.lim)))
+			return 0;
+		if (dstb_node_is_thin(node))
+			unit = max(unit, dstb_node_chunk(node));
+	}
+	return unit;
+}
+
+/*
+ * After a discard, a disk may return anything. So the holders get zeroes instead. Where these would
+ * take time or room, the discard is ignored.
+ */
+static noinline void limit_discard(const struct dstb_io_path *path, struct piece *piece)
+{
+	u32 unit = zeroing_unit(path, piece), offset = piece->address & (unit - 1);
+
+	if (!unit) {
+		piece->entry = NULL;
+	} else if (offset || piece->nr_sectors < unit) {
+		piece->nr_sectors = min(piece->nr_sectors, unit - offset);
+		piece->entry = NULL;
+	} else {
+		piece->nr_sectors = round_down(piece->nr_sectors, unit);
+	}
+	/* Zeroes have no FUA, and no user flushes a shared volume. A power loss would undo them. */
+	if (path->set->write_through &&
+	    !dstb_lost_awaits_write(&path->wi->lost, piece->address, piece->nr_sectors))
+		piece->entry = NULL;
 }
 
 /* Shortens a piece of a written extent to what one request can do. */
@@ -162,21 +191,11 @@ static void limit(const struct dstb_io_path *path, enum req_op op, struct piece 
 {
 	u32 max = READ_ONCE(path->set->max_sectors);
 
-	/*
-	 * After a discard, a disk may return anything. So the holders get zeroes instead. If that
-	 * is slow, the discard is ignored.
-	 */
-	if (unlikely(op == REQ_OP_DISCARD) && !can_zero(path, piece)) {
-		piece->entry = NULL;
-		return;
-	}
 	if (piece->nr_legs > 1)
 		max = min_t(u32, max, DSTB_GRANULE - (piece->address & (DSTB_GRANULE - 1)));
 	piece->nr_sectors = min(piece->nr_sectors, max);
-	/* Zeroes have no FUA, and no user flushes a shared volume. A power loss would undo them. */
-	if (unlikely(op == REQ_OP_DISCARD) && path->set->write_through &&
-	    !dstb_lost_awaits_write(&path->wi->lost, piece->address, piece->nr_sectors))
-		piece->entry = NULL;
+	if (unlikely(op == REQ_OP_DISCARD))
+		limit_discard(path, piece);
 }
 
 /* Returns true if a bio can't leave a piece unwritten. */

@@ -240,8 +240,8 @@ static void failed(struct dstb_life *life)
 		retry_in(life, ms);
 }
 
-/* A full node returns at once, to vote. Its resync waits for room: decide(). */
-static void filled(struct dstb_life *life)
+/* The node returns at once, to vote. If it is full, its resync waits for room: decide(). */
+static void refused(struct dstb_life *life)
 {
 	stop_waiting(life);
 	reconnect(life);
@@ -286,7 +286,7 @@ static void end_life(struct dstb_life *life)
 #define SEEKING		(IN(CONNECTING) | IN(DISCARDING) | IN(AWAY) | IN(REJECTED))
 #define RETURNING	(SEEKING | IN(PAUSED))
 #define SERVING		BIT(DSTB_LIFE_SERVING)
-#define BROKEN		(IN(FAILING) | IN(FAILED) | IN(FULL))
+#define BROKEN		(IN(FAILING) | IN(FAILED) | IN(REFUSING))
 #define MANAGED		(RETURNING | SERVING | BROKEN)
 #define ALIVE		(MANAGED | IN(PAUSING) | IN(SUSPENDED))
 #define SAME		U8_MAX
@@ -314,9 +314,9 @@ static const struct transition {
 	{ DSTB_ON_BUSY,		RETURNING,		DSTB_LIFE_AWAY,		retry_soon },
 	{ DSTB_ON_REJECTED,	RETURNING,		DSTB_LIFE_REJECTED,	reject },
 	{ DSTB_ON_FAILED,	RETURNING | SERVING,	DSTB_LIFE_FAILING,	stop_timers },
-	{ DSTB_ON_FAILED,	IN(FULL),		DSTB_LIFE_FAILING,	NULL },
-	{ DSTB_ON_FULL,		RETURNING | SERVING,	DSTB_LIFE_FULL,		stop_timers },
-	{ DSTB_ON_GIVEN_UP,	IN(FULL),		DSTB_LIFE_AWAY,		filled },
+	{ DSTB_ON_FAILED,	IN(REFUSING),		DSTB_LIFE_FAILING,	NULL },
+	{ DSTB_ON_REFUSED,	RETURNING | SERVING,	DSTB_LIFE_REFUSING,	stop_timers },
+	{ DSTB_ON_GIVEN_UP,	IN(REFUSING),		DSTB_LIFE_AWAY,		refused },
 	{ DSTB_ON_GIVEN_UP,	IN(FAILING),		DSTB_LIFE_FAILED,	failed },
 	{ DSTB_ON_GIVEN_UP,	IN(AWAY),		SAME,			given_up },
 	{ DSTB_ON_GIVEN_UP,	ALIVE,			SAME,			stop_waiting },

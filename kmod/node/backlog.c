@@ -170,7 +170,7 @@ static struct dstb_backlog_entry *new_entry(struct dstb_node *node, const struct
 	entry->data.bi_iter.bi_size = req->nr_sectors << SECTOR_SHIFT;
 	entry->req = (struct dstb_request) {
 		.end = end_entry, .bio = data, .data = data, .op = req->op,
-		.opf = REQ_SYNC | (req->opf & (REQ_FUA | REQ_NOUNMAP)),
+		.opf = REQ_SYNC | (req->opf & (REQ_FUA | REQ_NOUNMAP | DSTB_REQ_COMPARE)),
 		.nr_sectors = req->nr_sectors, .nr_legs = 1, .internal = true,
 		.reach = DSTB_REACH_UP, .order = barrier ? DSTB_TURN_BARRIER : DSTB_TURN_ORDERED,
 	};

@@ -78,7 +78,7 @@ void dstb_events_last_trouble(struct dstb_events *events, char *reason)
 
 	spin_lock_irq(&events->lock);
 	if (!*failed)
-		failed = events->reasons[DSTB_ON_FULL];
+		failed = events->reasons[DSTB_ON_REFUSED];
 	strscpy(reason, *failed ? failed : *lost ? lost : "its metadata can't be written",
 		DSTB_REASON_LEN);
 	spin_unlock_irq(&events->lock);

@@ -22,7 +22,7 @@ enum dstb_life_event {
 	DSTB_ON_LOST,		/* its session broke, or its disk is silent */
 	DSTB_ON_ASIDE,		/* DST has taken its link down, and it connects again at once */
 	DSTB_ON_FAILED,		/* its disk has reported an error */
-	DSTB_ON_FULL,		/* its disk has had no space for a write */
+	DSTB_ON_REFUSED,	/* its disk has refused a write, but may take it later */
 	DSTB_ON_PAUSE,		/* its export is suspended */
 	DSTB_ON_NOTE,		/* it still serves, with another condition or remark */
 	/* From the works that open and close it. */

@@ -13,6 +13,8 @@
 #include "policy/recovery.h"
 
 #define RETRY_MS	10000	/* default retry_ms for the policy's io_error() */
+#define MAX_REFUSALS	3
+#define REFUSALS_AGE	(3600 * HZ)	/* they are forgotten so long after the last one */
 
 /**
  * dstb_nodes_kick_commit() - schedule a commit
@@ -373,6 +375,21 @@ bool dstb_node_failed(struct dstb_node *node, u32 extent, const char *reason)
 	return take_out(node, extent, DSTB_ON_FAILED, reason);
 }
 
+/* Like dstb_node_failed(), but the node returns by itself, unless this happens too often. */
+bool dstb_node_refused(struct dstb_node *node, u32 extent, const char *reason)
+{
+	struct dstb_node_disk *disk = &node->disk;
+
+	guard(spinlock_irqsave)(&node->set->lock);
+	if (jiffies - disk->refused_at > REFUSALS_AGE)
+		disk->refusals = 0;
+	disk->refused_at = jiffies;
+	/* Several writes may fail at once. */
+	disk->refusals += dstb_node_is_ready(node);
+	return take_out(node, extent,
+			disk->refusals > MAX_REFUSALS ? DSTB_ON_FAILED : DSTB_ON_REFUSED, reason);
+}
+
 /**
  * dstb_node_filled() - take a node out of service until its disk has room
  * @node:	the node
@@ -392,7 +409,7 @@ bool dstb_node_filled(struct dstb_node *node, u32 extent, bool data)
 	if (data && least > 1 && dstb_node_in_sync(node) &&
 	    !dstb_nodes_have_data(set, node->index, DSTB_LINK_DOWN, least))
 		return false;
-	if (!take_out(node, extent, DSTB_ON_FULL, DSTB_NO_SPACE))
+	if (!take_out(node, extent, DSTB_ON_REFUSED, DSTB_NO_SPACE))
 		return false;
 	node->disk.room.pieces = set->map.pieces[node->index];
 	WRITE_ONCE(node->disk.room.has_left, true);

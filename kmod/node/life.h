@@ -20,7 +20,7 @@ enum dstb_life_state {
 	DSTB_LIFE_SERVING,	/* it has joined, so there is nothing to do */
 	DSTB_LIFE_FAILING,	/* its disk has failed, and it is not given up yet */
 	DSTB_LIFE_FAILED,
-	DSTB_LIFE_FULL,		/* its disk has no space left, and it is not given up yet */
+	DSTB_LIFE_REFUSING,	/* after DSTB_ON_REFUSED, until it is given up */
 	DSTB_LIFE_PAUSING,	/* its export is being suspended, and waits until it is closed */
 	DSTB_LIFE_SUSPENDED,	/* by the operator */
 	DSTB_LIFE_FENCED,

@@ -76,6 +76,17 @@ static void count_for_user(struct dstb_request *req, const struct dstb_node_set 
 	req->scratch = req->op == REQ_OP_READ;
 }
 
+static blk_opf_t flags_of(const struct dstb_meta_io *mio)
+{
+	blk_opf_t opf = REQ_SYNC | REQ_META | (mio->fua ? REQ_FUA : 0);
+
+	if (dstb_endpoint_provisioning(mio->node->ep) != DST_PROVISIONING_THIN)
+		return opf;
+	if (!dstb_node_is_thin(mio->node))
+		return opf | (mio->op == REQ_OP_WRITE_ZEROES ? REQ_NOUNMAP : 0);
+	return opf | (mio->bulk && mio->op == REQ_OP_WRITE ? DSTB_REQ_COMPARE : 0);
+}
+
 /* Starts @mio, which is @whole or a chunk of it. */
 static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio,
 		       struct dstb_meta_io *whole, struct dstb_chunk chunk,
@@ -92,7 +103,7 @@ static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio
 	mr->batch = batch;
 	mr->req = (struct dstb_request) {
 		.end = end_request, .bio = bio, .data = bio, .op = mio->op,
-		.opf = REQ_SYNC | REQ_META | (mio->fua ? REQ_FUA : 0),
+		.opf = flags_of(mio),
 		.nr_sectors = bio ? mio->nr_sectors : 0, .nr_legs = 1, .internal = true,
 		.unmapped = mio->unmapped, .order = mio->order, .bulk = mio->bulk,
 		.reach = mio->always ? DSTB_REACH_ANY :
@@ -122,6 +133,8 @@ static void start_chunks(struct dstb_node_set *set, struct dstb_meta_io *whole,
 	struct dstb_meta_io mio = *whole;
 	struct dstb_chunk chunk;
 
+	if (mio.op == REQ_OP_WRITE)
+		least = dstb_node_chunk(mio.node);
 	/* A backlog takes writes at once, and has its own limit. */
 	if (mio.op == REQ_OP_READ)
 		dstb_throttle_queue(&waiter, DSTB_BULK_READ, left);

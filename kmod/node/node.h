@@ -80,6 +80,8 @@ struct dstb_node_map {
  * struct dstb_node_disk - what the volume knows about the disk of a node
  * @epoch:	set->epoch of its last successful flush
  * @failing:	bit READ or WRITE: it has failed the last leg of that direction
+ * @refusals:	calls of dstb_node_refused() that have taken it out of service. Under set->lock
+ * @refused_at:	jiffies of the last call
  * @room:	whether it is full
  * @unanswered:	the places that it needs too long to read
  * @machine:	the number of its machine; 0 until that is known. See members/machines.c
@@ -94,6 +96,8 @@ struct dstb_node_map {
 struct dstb_node_disk {
 	u32 epoch;
 	unsigned long failing;
+	u32 refusals;
+	unsigned long refused_at;
 	struct dstb_room room;
 	struct dstb_unanswered unanswered;
 	u16 machine;
@@ -413,6 +417,32 @@ static inline u64 dstb_node_min_size(const struct dstb_node *node)
 }
 
 /*
+ * Returns true if a node gets its zeroes as discards, and compares the data of a resync. With
+ * parity none does: a transaction must find its room on the disks.
+ */
+static inline bool dstb_node_is_thin(const struct dstb_node *node)
+{
+	return dstb_endpoint_provisioning(node->ep) == DST_PROVISIONING_THIN &&
+	       !dstb_has_parity(&node->set->map.geo);
+}
+
+/* Returns true if zeroes take as much time and room on a node as data. */
+static inline bool dstb_node_zeroes_slowly(const struct dstb_node *node)
+{
+	return dstb_endpoint_emulates_zeroes(node->ep) && !dstb_node_is_thin(node);
+}
+
+/*
+ * Returns the sectors that a node allocates at a time, or else those of a block. A shorter write
+ * makes dm-thin read the rest of a shared chunk, so it fails if that has a bad sector.
+ */
+static inline u32 dstb_node_chunk(const struct dstb_node *node)
+{
+	return max(dstb_thin_chunk(&node->ep->disk.lim),
+		   node->set->map.geo.block_size >> SECTOR_SHIFT);
+}
+
+/*
  * Returns the longest discard or write of zeroes that the node takes, in sectors. For a discard,
  * that may be 0. For zeroes, it is at least DSTB_MIN_ZEROES.
  */
@@ -423,6 +453,8 @@ static inline u32 dstb_node_max_erase(const struct dstb_node *node, enum req_op 
 
 	if (op == REQ_OP_DISCARD)
 		limit = min_t(u32, READ_ONCE(lim->max_discard_sectors), SZ_1G >> SECTOR_SHIFT);
+	else if (dstb_node_is_thin(node))
+		limit = DSTB_MAX_ZEROES;
 	else if (!dstb_endpoint_emulates_zeroes(node->ep))
 		limit = clamp(READ_ONCE(lim->max_write_zeroes_sectors), limit, DSTB_MAX_ZEROES);
 	return round_down(limit, node->set->map.geo.block_size >> SECTOR_SHIFT);
@@ -625,6 +657,7 @@ void dstb_nodes_kick_commit(struct dstb_node_set *set);
 void dstb_node_report_loss(struct dstb_node *node);
 bool dstb_node_flush_failed(struct dstb_node *node);
 bool dstb_node_failed(struct dstb_node *node, u32 extent, const char *reason);
+bool dstb_node_refused(struct dstb_node *node, u32 extent, const char *reason);
 bool dstb_node_filled(struct dstb_node *node, u32 extent, bool data);
 void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *what);
 void dstb_node_data_error(struct dstb_node *node, u32 extent, blk_status_t status,

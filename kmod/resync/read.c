@@ -3,7 +3,8 @@
  * Reads the run of a copier. What one copy can't read comes from another one, and is repaired. What
  * no copy can read for a minute counts as lost. Lost sectors read as zeroes.
  *
- * Usually only the unreadable blocks are replaced. dstb_run_repair() explains the exception.
+ * Usually only the unreadable blocks are replaced. dstb_run_repair() explains the exception. A thin
+ * disk gets the rest of their chunk again, too: see dstb_node_chunk().
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -92,14 +93,23 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 }
 
 /*
- * The block layer may merge a read with that of a bad sector beside it, and then fails both. So one
- * error does not prove that a repair has failed.
+ * Returns -EIO unless the damaged copy has @buf now. The block layer may merge a read with that of
+ * a bad sector beside it, and then fails both. So one error does not prove that.
  */
-static int read_back(const struct damage *d, u32 at, u32 len, void *buf)
+static int read_back(const struct damage *d, u32 at, u32 len, const void *buf)
 {
-	int err = read_part(d, d->leg, at, len, buf);
+	void *again = d->whole ? d->copier->to : d->copier->part;
+	u32 step = d->whole ? len : min(len, DSTB_PART), i;
+	int err = 0;
 
-	return err == -EIO ? read_part(d, d->leg, at, len, buf) : err;
+	for (i = 0; i < len && !err; i += step) {
+		err = read_part(d, d->leg, at + i, step, again);
+		if (err == -EIO)
+			err = read_part(d, d->leg, at + i, step, again);
+		if (!err && memcmp(buf + (i << SECTOR_SHIFT), again, step << SECTOR_SHIFT))
+			err = -EIO;
+	}
+	return err;
 }
 
 /* Overwrites the damaged copy and verifies it. If its disk can't do that, the node fails. */
@@ -107,7 +117,6 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 {
 	const struct dstb_leg_addr *leg = &d->place->legs[d->leg];
 	struct dstb_node *node = node_of(d, d->leg);
-	void *again = len > DSTB_PART ? d->copier->to : d->copier->part;
 	int err;
 
 	if (!d->copier->stripes && dstb_dispute_has(d->sync->wi, d->sector + at, len) &&
@@ -121,10 +130,10 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	if (err == -ENOSPC)
 		return 0;
 	if (!err)
-		err = read_back(d, at, len, again);
+		err = read_back(d, at, len, buf);
 	if (err == -EAGAIN)
 		return err;
-	if (err || memcmp(buf, again, len << SECTOR_SHIFT)) {
+	if (err) {
 		dstb_node_failed(node, DSTB_NO_EXTENT, "a read failed and could not be repaired");
 		return -EAGAIN;
 	}
@@ -234,36 +243,59 @@ static int assemble_part(const struct damage *d, u32 at, u32 len, void *buf, boo
 	return err == -EIO ? read_blocks(d, at, len, buf) : err;
 }
 
+/* Returns the sectors that a repair of the part @at writes together: its chunk, if it can. */
+static u32 repair_unit(const struct damage *d, u32 at)
+{
+	u32 chunk = dstb_node_chunk(node_of(d, d->leg)), first = round_down(at, chunk);
+
+	if (chunk <= DSTB_PART || d->sector & (chunk - 1) || first + chunk > d->place->nr_sectors ||
+	    has_lost(d, first, chunk))
+		return DSTB_PART;
+	return chunk;
+}
+
 /*
- * Reads a run part by part, and takes unreadable blocks from another copy. Each failed read may
- * take long. So a repair stops after MAX_LOCKED, and without a repair the other copies come first
- * after the first error. Returns the errors of read_other().
+ * Reads a part of a run. Each failed read may take long. So without a repair, the other copies come
+ * first after the first error (@other). Returns 1 if the part is to be repaired.
+ */
+static int get_part(const struct damage *d, u32 at, u32 len, void *buf, bool *other)
+{
+	int err;
+
+	/* Another copy can read a lost sector, but has no data there to repair it with. */
+	if (has_lost(d, at, len))
+		return read_blocks(d, at, len, buf);
+	err = *other ? -EIO : read_part(d, d->leg, at, len, buf);
+	if (err != -EIO)
+		return err;
+	err = assemble_part(d, at, len, buf, *other);
+	*other = !d->repair;
+	return err ?: d->repair && !ends_beyond(d, at, block_sectors(d));
+}
+
+/*
+ * Reads a run part by part, and takes unreadable blocks from another copy. A repair stops after
+ * MAX_LOCKED. Returns the errors of read_other().
  */
 static int read_parts(struct damage *d, void *buf)
 {
-	u32 nr_sectors = d->place->nr_sectors, at, len;
+	u32 nr_sectors = d->place->nr_sectors, at, len, first, unit = 0;
 	unsigned long end = jiffies + MAX_LOCKED;
 	bool other = false;
 	int err = 0;
 
-	for (at = 0; at < nr_sectors && !err; at += len) {
-		void *part = buf + (at << SECTOR_SHIFT);
-
+	for (at = 0; at < nr_sectors && err >= 0; at += len) {
 		if (READ_ONCE(d->sync->stop) || (d->repaired && time_after(jiffies, end)))
 			return -EAGAIN;
 		len = min(nr_sectors - at, DSTB_PART);
-		/* Another copy can read a lost sector, but has no data there to repair it with. */
-		if (has_lost(d, at, len)) {
-			err = read_blocks(d, at, len, part);
+		err = get_part(d, at, len, buf + (at << SECTOR_SHIFT), &other);
+		if (err > 0)
+			unit = repair_unit(d, at);
+		if (err < 0 || !unit || (at + DSTB_PART) % unit)
 			continue;
-		}
-		err = other ? -EIO : read_part(d, d->leg, at, len, part);
-		if (err != -EIO)
-			continue;
-		err = assemble_part(d, at, len, part, other);
-		if (!err && d->repair && !ends_beyond(d, at, block_sectors(d)))
-			err = write_back(d, at, len, part);
-		other = !d->repair;
+		first = round_down(at, unit);
+		err = write_back(d, first, at + len - first, buf + (first << SECTOR_SHIFT));
+		unit = 0;
 	}
 	return err;
 }
@@ -360,18 +392,18 @@ int dstb_run_read_leg(struct dstb_copier *copier, u32 leg, void *buf)
 }
 
 /*
- * Repairs copy @leg of a run that another copy has served to a request. In an unclean region, later
- * reads of this copy must return the same data (R3), so the whole run is replaced, unless it has
- * disputed sectors. The region is locked, and the run has no lost sectors.
+ * Repairs copy @leg of a run that another copy has served to a request. In an @unclean region,
+ * later reads of this copy must return the same data (R3), so the whole run is replaced, unless it
+ * has disputed sectors. The region is locked, and the run has no lost sectors.
  */
-int dstb_run_repair(struct dstb_copier *copier, u32 leg)
+int dstb_run_repair(struct dstb_copier *copier, u32 leg, bool unclean)
 {
 	struct damage damage = damage_of(copier, leg);
 	struct dstb_sync *sync = copier->sync;
 	int err;
 
 	damage.repair = true;
-	damage.whole = may_differ(sync, damage.sector) &&
+	damage.whole = unclean &&
 		       !dstb_dispute_has(sync->wi, damage.sector, copier->place.nr_sectors);
 	/* Repeat if a node was lost or has returned meanwhile. */
 	do {

@@ -7,6 +7,7 @@
 struct repair_copy {
 	struct dstb_copy copy;
 	struct dstb_repair read;
+	bool unclean;
 };
 
 static int repair_run(struct dstb_copier *copier)
@@ -14,9 +15,12 @@ static int repair_run(struct dstb_copier *copier)
 	const struct repair_copy *r = container_of(copier->copy, struct repair_copy, copy);
 	u32 leg;
 
+	/* A write has failed while this waited for the lock. */
+	if (!r->unclean && test_bit(r->copy.nr, r->copy.sync->wi->unclean))
+		return 0;
 	for (leg = 0; leg < copier->place.nr_legs; leg++)
 		if (dstb_run_node(copier, leg) == r->read.node)
-			return dstb_run_repair(copier, leg);
+			return dstb_run_repair(copier, leg, r->unclean);
 	return 0;
 }
 
@@ -37,6 +41,7 @@ static enum dstb_step repair_step(struct dstb_sync *sync)
 {
 	struct repair_copy r = { .copy = { .sync = sync, .kind = &repair_kind } };
 	struct dstb_repair *read = &r.read;
+	u32 unit = DSTB_PART;
 
 	if (!kfifo_out_spinlocked(&sync->repairs, read, 1, &sync->lock))
 		return DSTB_STEP_DONE;
@@ -45,9 +50,13 @@ static enum dstb_step repair_step(struct dstb_sync *sync)
 	if (r.copy.nr >= sync->wi->nr_regions ||
 	    !dstb_sync_should_repair(sync, read->node, read->sector, read->nr_sectors))
 		return DSTB_STEP_MORE;
+	/* If the copies may differ, all of the run is replaced. So it must be no longer then. */
+	r.unclean = test_bit(r.copy.nr, sync->wi->unclean);
+	if (!r.unclean)
+		unit = max(unit, dstb_node_chunk(read->node));
 	/* An error of a run drops the repair. The next read that fails there queues a new one. */
-	if (!dstb_copy_locked(&r.copy, round_down(read->sector, DSTB_PART),
-			      round_up(read->sector + read->nr_sectors, DSTB_PART)))
+	if (!dstb_copy_locked(&r.copy, round_down(read->sector, unit),
+			      round_up(read->sector + read->nr_sectors, unit)))
 		dstb_resync_queue_repair(sync, read->node, read->sector, read->nr_sectors);
 	return DSTB_STEP_MORE;
 }

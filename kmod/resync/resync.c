@@ -9,6 +9,7 @@
 #include <linux/slab.h>
 
 #include "lib/wait.h"
+#include "node/account.h"
 #include "node/heirs.h"
 #include "policy/policy.h"
 #include "policy/recovery.h"
@@ -328,21 +329,9 @@ static void sleep_unless_stopped(const struct dstb_sync *sync, u32 ms)
 	dstb_wait_var(sync->set, READ_ONCE(sync->stop), TASK_IDLE, msecs_to_jiffies(ms));
 }
 
-/* Returns a number that changes with each request of the block device. */
-static u64 count_requests(const struct dstb_node_set *set)
-{
-	u64 nr = 0;
-	u32 i;
-
-	for (i = 0; i < set->nr_data; i++)
-		nr += dstb_counts_done(set->nodes[i]->ep->stats.counts, READ) +
-		      dstb_counts_done(set->nodes[i]->ep->stats.counts, WRITE);
-	return nr;
-}
-
 static struct dstb_resync_ctx new_question(struct dstb_sync *sync, u32 next)
 {
-	u64 now = count_requests(sync->set);
+	u64 now = dstb_nodes_count_requests(sync->set);
 
 	return (struct dstb_resync_ctx) {
 		.next = {
@@ -628,6 +617,6 @@ bool dstb_resync_awaits(const struct dstb_sync *sync, u32 nr)
 /* A command may have changed the policy, or the nodes whose requests count. The worker pauses. */
 void dstb_resync_forget_policy(struct dstb_sync *sync)
 {
-	atomic64_set(&sync->asked, count_requests(sync->set));
+	atomic64_set(&sync->asked, dstb_nodes_count_requests(sync->set));
 	WRITE_ONCE(sync->deferred, 0);
 }

@@ -396,7 +396,7 @@ int dstb_run_read_leg(struct dstb_copier *copier, u32 leg, void *buf);
 int dstb_run_read(struct dstb_copier *copier, bool first);
 bool dstb_sync_should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,
 			     u32 nr_sectors);
-int dstb_run_repair(struct dstb_copier *copier, u32 leg);
+int dstb_run_repair(struct dstb_copier *copier, u32 leg, bool unclean);
 
 /* rebuild.c */
 struct dstb_stripes *dstb_run_stripes(struct dstb_copier *copier, u32 at, u32 nr_sectors, u32 want);

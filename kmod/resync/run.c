@@ -6,7 +6,7 @@
 #include "regions/erasures.h"
 #include "resync/resync.h"
 
-#define PIECE		128U	/* sectors that count as zeroes only together */
+#define MIN_UNIT	128U	/* sectors that count as zeroes only together */
 #define PATIENCE	60	/* seconds until sectors that no copy can read count as lost */
 
 /* Returns true if @node is syncing and still needs region @nr. */
@@ -54,26 +54,27 @@ int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, 
 	return err == -ENOLINK || err == -ENOMEM || !dstb_node_is_ready(mio.node) ? -EAGAIN : -EIO;
 }
 
-static bool is_zero(const void *buf, u32 at, u32 nr_sectors)
+static bool is_zero(const void *buf, u32 at, u32 nr_sectors, u32 unit)
 {
 	return !memchr_inv(buf + (at << SECTOR_SHIFT), 0,
-			   min(nr_sectors - at, PIECE) << SECTOR_SHIFT);
+			   min(nr_sectors - at, unit) << SECTOR_SHIFT);
 }
 
 /* @mio says how. Without FUA, pieces of zeroes cross no link, and may take no space. */
 static int write_pieces(struct dstb_copier *copier, struct dstb_meta_io *mio,
 			const struct dstb_leg_addr *leg, u32 nr_sectors, void *buf)
 {
-	u32 at, end;
+	u32 unit, at, end;
 	bool zero;
 
 	mio->node = copier->sync->set->nodes[leg->node];
 	mio->bulk = &copier->bulk;
+	unit = max(dstb_node_chunk(mio->node), MIN_UNIT);
 	for (at = 0; at < nr_sectors && !mio->status; at = end) {
-		zero = !mio->fua && is_zero(buf, at, nr_sectors);
-		end = at + PIECE;
-		while (end < nr_sectors && (mio->fua || is_zero(buf, end, nr_sectors) == zero))
-			end += PIECE;
+		zero = !mio->fua && is_zero(buf, at, nr_sectors, unit);
+		for (end = at + unit; end < nr_sectors; end += unit)
+			if (!mio->fua && is_zero(buf, end, nr_sectors, unit) != zero)
+				break;
 		mio->sector = leg->sector + at;
 		mio->nr_sectors = min(end, nr_sectors) - at;
 		mio->op = zero ? REQ_OP_WRITE_ZEROES : REQ_OP_WRITE;

@@ -245,19 +245,26 @@ static blk_opf_t cmd_opf(const struct dstb_cmd *cmd)
 	}
 }
 
-/* Turns the bio of a WRITE_ZEROES into a write, if the device needs that. */
-static noinline void prepare_zeroes(const struct dstb_cmd *cmd, struct bio *bio, bool failed)
+/* Submits the bio of a WRITE_ZEROES or a comparison, in the way that suits the device. */
+static noinline void divert(const struct dstb_cmd *cmd, struct bio *bio, bool failed)
 {
 	const struct dstb_tsession *sess = cmd->tc->session;
 
 	/* WRITE_ZEROES has no FUA. */
 	if (has_new_cache(cmd))
 		bio->bi_opf |= REQ_FUA;
-	if (failed || bio->bi_opf & REQ_FUA ||
-	    !dstb_disk_takes_zeroes(sess->bdev, READ_ONCE(sess->export->refuses_zeroes))) {
+	if (dstb_tsession_provisioning(sess) == DST_PROVISIONING_THIN &&
+	    dstb_thin_takes(bio->bi_opf | DSTB_REQ_COMPARE)) {
+		dstb_thin_submit(&sess->export->thin, bio);
+		return;
+	}
+	if (cmd->op == DST_WIRE_WRITE_ZEROES &&
+	    (failed || bio->bi_opf & REQ_FUA ||
+	     !dstb_disk_takes_zeroes(sess->bdev, READ_ONCE(sess->export->refuses_zeroes)))) {
 		dstb_zeroes_emulate(bio);
 		bio->bi_opf |= REQ_IDLE;
 	}
+	submit_bio(bio);
 }
 
 /* With @failed, the device has failed the command as a WRITE_ZEROES. */
@@ -284,9 +291,13 @@ static void cmd_submit(struct dstb_cmd *cmd, bool failed)
 	}
 	if (!data && cmd->op != DST_WIRE_FLUSH)
 		bio->bi_iter.bi_size = cmd->length << 9;
-	if (unlikely(cmd->op == DST_WIRE_WRITE_ZEROES))
-		prepare_zeroes(cmd, bio, failed);
-	submit_bio(bio);
+	if (unlikely(sess->export->holes) && !sess->forward &&
+	    dstb_holes_absorb(sess->export->holes, bio))
+		bio_endio(bio);
+	else if (unlikely(cmd->op == DST_WIRE_WRITE_ZEROES || cmd->flags & DST_WIRE_F_COMPARE))
+		divert(cmd, bio, failed);
+	else
+		submit_bio(bio);
 }
 
 static void zero_work_fn(struct work_struct *work)

@@ -56,6 +56,8 @@ static int open_device(struct dstb_export *exp, void *holder, struct dstb_errmsg
 				  cfg->path, bdev_logical_block_size(exp->bdev), DST_WIRE_UNIT);
 	if (!bdev_nr_sectors(exp->bdev))
 		return dstb_error(errmsg, -ENODEV, "%s has size 0", cfg->path);
+	if (exclusive && cfg->empty && cfg->provisioning == DST_PROVISIONING_THIN)
+		exp->holes = dstb_holes_new(exp->bdev);
 	return 0;
 }
 
@@ -172,6 +174,7 @@ static void export_release(struct kref *kref)
 {
 	struct dstb_export *exp = container_of(kref, struct dstb_export, kref);
 
+	kvfree(exp->holes);
 	kfree_rcu(exp, rcu);
 	module_put(THIS_MODULE);
 }
@@ -180,7 +183,7 @@ static void export_release(struct kref *kref)
  * dstb_export_put() - drop a reference
  * @exp:	the export
  *
- * Context: any.
+ * Context: process.
  */
 void dstb_export_put(struct dstb_export *exp)
 {
@@ -282,6 +285,7 @@ static int export_open(struct dstb_export *exp, void *holder, struct dstb_errmsg
 		return err;
 	exp->wq = alloc_workqueue("dstb-export", WQ_MEM_RECLAIM | WQ_PERCPU, 0);
 	exp->close_wq = alloc_workqueue("dstb-close", WQ_MEM_RECLAIM | WQ_UNBOUND, 0);
+	dstb_thin_init(&exp->thin, exp->wq);
 	return exp->wq && exp->close_wq ? 0 : -ENOMEM;
 }
 

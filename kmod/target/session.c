@@ -112,6 +112,8 @@ void dstb_tsession_opened(struct dstb_tsession *sess)
 	else
 		exp->disk_sessions++;
 	dstb_event_session(exp->net, exp->arb.config.name, "", "open", sess->grant.volume);
+	if (sess->grant.held.role == DST_WIRE_WRITER)
+		dstb_holes_resume(exp->holes, exp->bdev);
 }
 
 static void leave_forward(struct dstb_tsession *sess)
@@ -134,6 +136,8 @@ void dstb_tsession_closed(struct dstb_tsession *sess, const char *why)
 	dstb_event_session(exp->net, exp->arb.config.name, sess->grant.fenced ? "fenced" : "open",
 			   "closed", why);
 	dstb_grant_close(&sess->grant);
+	if (sess->grant.held.role == DST_WIRE_WRITER)
+		dstb_holes_pause(exp->holes, exp->bdev);
 	if (sess->forward)
 		leave_forward(sess);
 	else
@@ -184,6 +188,10 @@ static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
 		device |= DST_WIRE_DEV_ROTATIONAL;
 	if (dstb_disk_emulates_zeroes(bdev) || READ_ONCE(sess->export->refuses_zeroes))
 		device |= DST_WIRE_DEV_SLOW_ZEROES;
+	if (dstb_tsession_provisioning(sess) == DST_PROVISIONING_THICK)
+		device |= DST_WIRE_DEV_THICK;
+	if (dstb_tsession_provisioning(sess) == DST_PROVISIONING_THIN)
+		device |= DST_WIRE_DEV_THIN;
 	if (below) {
 		device |= DST_WIRE_DEV_VOLUME;
 		export_uuid(w->volume, &below->uuid);

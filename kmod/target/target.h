@@ -24,6 +24,7 @@
 #include "arbiter/arbiter.h"
 #include "arbiter/order.h"
 #include "lib/device.h"
+#include "lib/thin.h"
 #include "lib/zeroes.h"
 #include "net/conn.h"
 #include "net/tlshd.h"
@@ -66,6 +67,8 @@ struct dstb_export {
 	struct file *bdev_file;
 	struct block_device *bdev;
 	struct bio_set bios;
+	struct dstb_thin thin;		/* on @wq */
+	struct dstb_holes *holes;	/* if the disk was thin and empty; else NULL */
 	/* Runs the connections. Not shared, so stacked exports never wait for the same rescuer. */
 	struct workqueue_struct *wq;
 	/* Closes connections. Not shared, so a hung device blocks no other export. */
@@ -193,6 +196,12 @@ struct dstb_tconn {
 
 #define dstb_for_each_session(sess, exp) \
 	list_for_each_entry(sess, &(exp)->arb.grants, grant.list)
+
+/* Returns the enum dst_provisioning of the device that gets the commands of a session. */
+static inline u32 dstb_tsession_provisioning(const struct dstb_tsession *sess)
+{
+	return sess->forward ? DST_PROVISIONING_UNKNOWN : sess->export->arb.config.provisioning;
+}
 
 /* Returns the number of commands in flight. It may change at any time. */
 static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)

@@ -79,6 +79,7 @@ enum dst_wire_tls {
 /* WRITE, FLUSH, DISCARD and WRITE_ZEROES: it starts after earlier barriers of its connection */
 #define DST_WIRE_F_ORDERED	(1U << 6)
 #define DST_WIRE_F_BARRIER	(1U << 7)	/* with ORDERED: no other one runs beside it */
+#define DST_WIRE_F_COMPARE	(1U << 8)	/* WRITE: the device may have much of this data */
 
 /* The machines of a volume tell each other these things through its targets. */
 #define DST_WIRE_NOTES		16
@@ -240,6 +241,9 @@ struct dst_wire_hello {
 #define DST_WIRE_DEV_VOLUME	(1U << 3)	/* the export is a DST volume, @volume its uuid */
 #define DST_WIRE_DEV_SLOW_ZEROES (1U << 4)	/* the target emulates WRITE_ZEROES with writes */
 #define DST_WIRE_DEV_HAS_WRITER	(1U << 5)	/* another initiator has a session that writes */
+#define DST_WIRE_DEV_THICK	(1U << 6)	/* the device has all its space */
+/* it is thin, and WRITE_ZEROES without NOUNMAP is quick and takes no room */
+#define DST_WIRE_DEV_THIN	(1U << 7)
 
 /**
  * struct dst_wire_welcome - the target's answer to HELLO

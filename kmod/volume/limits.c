@@ -15,7 +15,7 @@
 
 static void stack_node(struct queue_limits *lim, struct dstb_node *node)
 {
-	if (dstb_endpoint_emulates_zeroes(node->ep))
+	if (dstb_node_zeroes_slowly(node))
 		WRITE_ONCE(node->set->client.emulates_zeroes, true);
 	if (node->ep->local.bdev)
 		queue_limits_stack_bdev(lim, node->ep->local.bdev, node->set->map.geo.data_offset,

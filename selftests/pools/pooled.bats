@@ -228,3 +228,15 @@ load ../lib/pools
 	equal failures "$status" 1
 	equal copies "$(holders)" "a b"
 }
+
+@test "a pool zeroes its chunks again when it starts, because its copies rely on that" {
+	warning_allow 'did not zero its new chunks'
+	pools a b w
+	pair
+	crash b
+	DM_DISABLE_UDEV=1 lvchange "${_only_loops[@]}" -qq --zero n dst_b/pool
+	restore b
+	equal zero "$(lvs "${_only_loops[@]}" --noheadings --binary -o zero dst_b/pool | xargs)" 1
+	on a volume wait v --until in-sync --timeout 60
+	equal provisioning "$(on a node show v --json | jq -c 'map(.provisioning)')" '["thin","thin","thin"]'
+}

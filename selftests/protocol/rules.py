@@ -222,7 +222,7 @@ def limits(t):
         conn = t.open(**wishes)
         w = conn.welcome
         conn.leave()
-        expect(w.version == 1 and not w.reserved and w.device < 32 and w.session and w.epoch and w.instance and
+        expect(w.version == 1 and not w.reserved and not w.device & ~0xdf and w.session and w.epoch and w.instance and
                1 <= w.nr_conns <= 64 and 1 <= w.depth <= 1024 and not w.features & ~(wishes["features"] & 3) and
                w.max_request in range(4096, (1 << 20) + 1, 4096) and w.max_request <= w.window <= 64 << 20 and
                w.block_size in (512, 1024, 2048, 4096) and w.physical_block_size in [1 << n for n in range(21)] and
@@ -789,7 +789,7 @@ def violations(t):
     read = {"op": READ, "length": BLOCK}
     cases = [{**read, **wrong} for wrong in (
         {"magic": 0}, {"version": 2}, {"reserved": 1}, {"epoch": 0}, {"status": 1}, {"payload_crc": 1}, {"tag": w.depth},
-        {"flags": REPLY}, {"flags": FUA}, {"flags": ORDERED}, {"flags": 256}, {"length": 0}, {"length": BLOCK - 1}, {"length": w.max_request + BLOCK},
+        {"flags": REPLY}, {"flags": FUA}, {"flags": ORDERED}, {"flags": COMPARE}, {"flags": 512}, {"length": 0}, {"length": BLOCK - 1}, {"length": w.max_request + BLOCK},
         {"sector": w.size}, {"sector": w.size - SECTORS, "length": 2 * BLOCK}, {"sector": (1 << 64) - SECTORS})]
     cases += [{"op": op} for op in (0, HELLO, WELCOME, REJECT, SUSPENDING, STARTTLS, 13, DISCARD, WRITE_ZEROES)]
     cases += [{"op": FLUSH, "sector": SECTORS}, {"op": FLUSH, "flags": BARRIER}, {"op": PING, "flags": ORDERED},

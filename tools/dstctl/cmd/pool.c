@@ -136,7 +136,13 @@ static int take_thin_pool(const char *name, struct pool *pool)
 	json_object_set(pool->config, "thin", json_array_get(parts, 1));
 	if (json_array_size(parts) != 2 || !lvm_find_disks(pool))
 		return refuse("'%s' is neither a disk, nor GROUP/NAME of a thin pool", name);
-	return pool_read(pool) ? 0 : refuse("%s", pool->error);
+	if (!pool_read(pool))
+		return refuse("%s", pool->error);
+	if (MIB % (lvm_number(pool->thin, "chunk_size") ?: 1) ||
+	    json_is(pool->thin, "discards", "ignore"))
+		warn("warning: %s ignores discards, or its chunks do not divide a MiB. %s", name,
+		     "So first writes are slow, and a bad sector under a snapshot fails a copy");
+	return 0;
 }
 
 /* The superblocks of its volumes say whether a copy is reached with TLS. */
@@ -228,7 +234,8 @@ int pool_create(struct context *ctx)
 	    lvm(&pool, WORDS("lvchange", "--errorwhenfull", "y", pool_name(&pool))))
 		return EXIT_REFUSED;
 	mkdir(CONFIG_FOLDER, 0755);
-	if (lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool))) || update_exports(ctx, &pool) ||
+	if (pool_require_zeroing(&pool) ||
+	    lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool))) || update_exports(ctx, &pool) ||
 	    write_json(pool.config, POOL_FILE))
 		return EXIT_REFUSED;
 	if (systemd_runs() && systemctl("enable", WORDS("dst.service")))

@@ -98,8 +98,8 @@ int restore_pool(json_t *config)
 {
 	struct pool pool;
 	const json_t *copy;
-	int status = 0;
 	size_t i;
+	int status;
 
 	if (!path_exists(POOL_FILE))
 		return 0;
@@ -110,6 +110,8 @@ int restore_pool(json_t *config)
 		write_json(pool.config, POOL_FILE);
 	if (lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool), "--config", CHECK_OPTIONS)))
 		return EXIT_REFUSED;
+	/* If this fails, the copies still start, and get real zeroes. */
+	status = pool_require_zeroing(&pool);
 	if (json_array_size(pool.snapshots))
 		release_stale_metadata(&pool);
 	json_array_foreach(pool.copies, i, copy)

@@ -16,7 +16,7 @@ static const char *const lv_fields[] = {
 	"vg_name", "vg_missing_pv_count", "lv_when_full", "lv_name", "lv_size", "lv_tags",
 	"lv_active_locally", "lv_health_status", "lv_metadata_size", "segtype", "pool_lv",
 	"chunk_size", "data_percent", "metadata_percent", "thin_id", "lv_dm_path",
-	"lv_check_needed", "vg_tags", NULL,
+	"lv_check_needed", "vg_tags", "zero", "discards", NULL,
 };
 
 /* Returns the name of the LV of a copy or a snapshot. */
@@ -134,6 +134,16 @@ bool pool_load(struct pool *pool)
 	else if (geteuid())
 		pool->error = "only root can read the pool";
 	return !pool->error && (pool_read(pool) || (lvm_find_disks(pool) && pool_read(pool)));
+}
+
+/* A copy leaves its zeroes to the pool. Otherwise a new chunk could show another volume's data. */
+int pool_require_zeroing(const struct pool *pool)
+{
+	if (!json_is(pool->thin, "zero", "0"))
+		return 0;
+	warn("warning: the thin pool %s did not zero its new chunks. It does from now on",
+	     pool_name(pool));
+	return lvm(pool, WORDS("lvchange", "--zero", "y", pool_name(pool)));
 }
 
 static int held_lock = -1;

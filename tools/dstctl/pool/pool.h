@@ -76,6 +76,7 @@ bool lvm_find_disks(struct pool *pool);
 bool pool_read(struct pool *pool);
 const char *pool_check_config(const struct pool *pool);
 bool pool_load(struct pool *pool);
+int pool_require_zeroing(const struct pool *pool);
 int pool_lock(void);
 void pool_unlock(void);
 int pool_open(struct pool *pool);
