@@ -103,6 +103,7 @@ int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol)
 			strscpy(status.reason, vol->set.binding.refusal);
 	return put_extents(skb, &vol->set) ?: put_flag(skb, DST_A_VOLUME_POLICY_MISSING, missing) ?:
 	       put_flag(skb, DST_A_VOLUME_MOVING, status.running) ?:
+	       put_flag(skb, DST_A_VOLUME_ZEROING, status.zeroing) ?:
 	       put_flag(skb, DST_A_VOLUME_REMOVING, dstb_volume_is_removing(vol)) ?:
 	       put_flag(skb, DST_A_VOLUME_PASS_DUE, READ_ONCE(vol->moves.left_out)) ?:
 	       put_flag(skb, DST_A_VOLUME_RESYNC_DEFERRED, sync && dstb_resync_is_deferred(sync)) ?:

@@ -2,7 +2,8 @@
 /*
  * A disk without a command for zeroes would write each new piece twice: zeroes, and then data. So
  * if the writes that wait for a batch cover most of it, its pieces get their data in place of these
- * zeroes. That data is the cargo of the batch. Its writes end with the commit.
+ * zeroes. That data is the cargo of the batch. Its writes end with the commit, and so do writes of
+ * zeroes.
  *
  * This only saves time. Without memory, or after any error, the writes start again as usual.
  */
@@ -63,8 +64,8 @@ static bool fits(const struct dstb_cargo *cargo, const struct bio *bio)
 	u32 offset, bytes;
 
 	/* Bios that were held in a freeze have not been checked yet. */
-	if (bio_op(bio) != REQ_OP_WRITE || bio->bi_opf & REQ_PREFLUSH || !iter.bi_size ||
-	    bio_end_sector(bio) > geo->capacity ||
+	if ((bio_op(bio) != REQ_OP_WRITE && bio_op(bio) != REQ_OP_WRITE_ZEROES) ||
+	    bio->bi_opf & REQ_PREFLUSH || !iter.bi_size || bio_end_sector(bio) > geo->capacity ||
 	    (iter.bi_sector << SECTOR_SHIFT | iter.bi_size) & (geo->block_size - 1))
 		return false;
 	for (; iter.bi_size; iter.bi_size -= bytes, iter.bi_sector += bytes >> SECTOR_SHIFT)
@@ -168,7 +169,7 @@ struct dstb_cargo *dstb_cargo_load(const struct dstb_fill *fill)
 	sectors = take_writes(cargo);
 	ok = sectors >= MIN_SECTORS && sectors >= fill->sectors / 2;
 	bio_list_for_each(bio, &cargo->bios)
-		ok = ok && copy_bio(cargo, bio);
+		ok = ok && (bio_op(bio) == REQ_OP_WRITE_ZEROES || copy_bio(cargo, bio));
 	if (ok)
 		return cargo;
 	dstb_cargo_end(cargo, false);

@@ -26,6 +26,7 @@ static void begin(struct dstb_erase *e, enum req_op op, struct dstb_deadline *de
 {
 	e->op = op;
 	e->deadline = deadline;
+	e->bulk.is_urgent = NULL;
 	bitmap_zero(e->failed, DSTB_MAX_NODES);
 }
 
@@ -64,6 +65,7 @@ static void add(struct dstb_erase *e, const struct dstb_switch *s, struct dstb_n
 			.node = node, .op = data ? REQ_OP_WRITE : e->op, .unmapped = true,
 			.sector = sector + at, .nr_sectors = min_t(u64, nr_sectors - at, longest),
 			.buf = data ? data + (at << SECTOR_SHIFT) : NULL,
+			.bulk = e->bulk.is_urgent ? &e->bulk : NULL,
 		};
 		if (e->nr == DSTB_MAX_ROUND)
 			run(e);
@@ -119,7 +121,7 @@ static bool has_room(const struct dstb_erase *e, const struct dstb_extent *entry
 			if (e->op == REQ_OP_DISCARD && dstb_node_is_full(mio->node))
 				return false;
 			if (e->op != REQ_OP_DISCARD &&
-			    (mio->buf || dstb_endpoint_emulates_zeroes(mio->node->ep)))
+			    (mio->buf || dstb_node_zeroes_slowly(mio->node)))
 				queued += mio->nr_sectors;
 		}
 		if (queued >= DSTB_MAX_QUEUED)
@@ -151,6 +153,14 @@ static int result_of(struct dstb_erase *e, u32 extent, const struct dstb_extent 
 	return err;
 }
 
+/* Requests and freezes wait for the gates of a batch. */
+static bool is_awaited(const struct dstb_bulk *bulk)
+{
+	struct dstb_io_path *path = container_of(bulk, struct dstb_fill, erase.bulk)->members->path;
+
+	return READ_ONCE(path->nr_held) || percpu_ref_is_dying(&path->inflight);
+}
+
 static void nothing_fn(void *arg)
 {
 }
@@ -165,12 +175,14 @@ static void nothing_fn(void *arg)
 void dstb_erase_batch(struct dstb_fill *fill, enum req_op op)
 {
 	struct dstb_erase *e = &fill->erase;
-	u32 shift = dstb_piece_shift(&e->set->map.geo), left[DSTB_MAX_FILLS], piece, i;
+	u32 shift = dstb_piece_shift(&e->set->map.geo), *left = fill->left, piece, i;
 	struct dstb_switch *s;
 	bool more;
 
 	fill->deadline.at = jiffies + DSTB_LATE;
-	begin(e, op, fill->switching.deadline);
+	begin(e, op, fill->background ? NULL : fill->switching.deadline);
+	if (fill->background && fill->slow)
+		e->bulk.is_urgent = is_awaited;
 	for (i = 0; i < fill->nr; i++)
 		left[i] = fill->switches[i].err ? 0 : fill->pieces[i];
 	do {

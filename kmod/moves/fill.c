@@ -9,12 +9,14 @@
  * Memory reclaim may wait for this, so it needs no memory.
  */
 #include "moves/pieces.h"
+#include "node/account.h"
 #include "node/heirs.h"
 
 #define MAX_SECTORS	(SZ_1G >> SECTOR_SHIFT)		/* in one batch, or else one extent */
 #define MAX_SLOW	(SZ_64M >> SECTOR_SHIFT)	/* the same, if a holder emulates zeroes */
 #define MIN_AHEAD	(SZ_4M >> SECTOR_SHIFT)		/* zeroed ahead of a sequential writer */
 #define MAX_AHEAD	(SZ_256M >> SECTOR_SHIFT)
+#define FREE_AHEAD	(SZ_64M >> SECTOR_SHIFT)	/* at once, if zeroes take no room */
 #define AHEAD_NS	(20 * NSEC_PER_MSEC)		/* for which the writer waits for that */
 
 static struct dstb_gates *gates_of(const struct dstb_fill *fill)
@@ -51,9 +53,29 @@ static bool zeroes_slowly(const struct dstb_node_set *set, const struct dstb_ext
 	u32 i;
 
 	for (i = 0; i < entry->nr; i++)
-		if (dstb_endpoint_emulates_zeroes(set->nodes[dstb_slot_node(entry->slots[i])]->ep))
+		if (dstb_node_zeroes_slowly(set->nodes[dstb_slot_node(entry->slots[i])]))
 			return true;
 	return false;
+}
+
+/* A thin disk that can't discard a piece overwrites its old data, which a snapshot may share. */
+static bool may_take_room(const struct dstb_node *node)
+{
+	if (dstb_node_is_thin(node))
+		return !dstb_thin_chunk(&node->ep->disk.lim) ||
+		       !dstb_node_max_erase(node, REQ_OP_DISCARD);
+	return dstb_endpoint_provisioning(node->ep) != DST_PROVISIONING_THICK;
+}
+
+/* Returns true if zeroes take no room on any holder, and none would miss them. */
+bool dstb_zeroes_take_no_room(struct dstb_node_set *set)
+{
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		if (READ_ONCE(set->map.used[i]) && may_take_room(set->nodes[i]))
+			return false;
+	return !dstb_has_parity(&set->map.geo) && dstb_nodes_all_serve(set);
 }
 
 /* ---- making a batch ---- */
@@ -79,8 +101,10 @@ bool dstb_fill_suits(const struct dstb_fill *fill, u32 extent)
 
 static bool is_full(const struct dstb_fill *fill)
 {
-	return fill->nr == (fill->singly ? 1 : DSTB_MAX_FILLS) ||
-	       fill->sectors >= (fill->slow ? MAX_SLOW : MAX_SECTORS);
+	u32 room = fill->background ? fill->room : DSTB_MAX_FILLS;
+
+	return fill->nr == (fill->singly ? 1 : room) ||
+	       fill->sectors >= (fill->slow ? MAX_SLOW : MAX_SECTORS / DSTB_MAX_FILLS * room);
 }
 
 /* Changes some @pieces of element @i of the batch. */
@@ -109,6 +133,19 @@ static void give_up(struct dstb_fill *fill, u32 extent, int err)
 		dstb_gate_set(gates_of(fill), extent, DSTB_GATE_OPEN, err == -EIO);
 }
 
+/* Returns how many runs of @pieces continue neither a written piece, nor another first write. */
+static u32 count_scattered(struct dstb_fill *fill, u32 extent, u32 pieces)
+{
+	const struct dstb_map *map = &fill->members->set->map;
+	u32 before = (pieces | dstb_map_written(map, extent)) << 1;
+	u32 last = extent - map->geo.columns;
+
+	if (extent < map->geo.columns || dstb_gate_closed(gates_of(fill), last) ||
+	    dstb_map_written(map, last) > dstb_all_pieces(&map->geo) >> 1)
+		before |= 1;
+	return hweight32(pieces & ~before);
+}
+
 /* Looks at a gate that a request has closed for @why. Returns true if it has opened it. */
 static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_closed why)
 {
@@ -134,6 +171,7 @@ static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_closed why)
 		return true;
 	}
 	flip(fill, append(fill, extent), pieces);
+	fill->nr_scattered += count_scattered(fill, extent, pieces);
 	fill->slow |= why == DSTB_GATE_FILL && zeroes_slowly(set, &entry);
 	return false;
 }
@@ -158,37 +196,49 @@ static u64 written_before(const struct dstb_map *map, u32 extent, u32 piece, u64
 	return sectors;
 }
 
-/* Adds those of @pieces to the batch that are unwritten, unless that would take long. */
-static void add_ahead(struct dstb_fill *fill, u32 extent, u32 pieces)
+/* Adds the unwritten ones of @pieces, unless that must wait. Returns false if the batch is full. */
+bool dstb_fill_add_ahead(struct dstb_fill *fill, u32 extent, u32 pieces)
 {
 	struct dstb_node_set *set = fill->members->set;
 	struct dstb_gates *gates = gates_of(fill);
 	struct dstb_extent entry;
-	u32 i = 0;
+	u32 i = fill->background ? fill->nr : 0;
 
 	while (i < fill->nr && fill->switches[i].extent != extent)
 		i++;
 	if (i == fill->nr) {
 		dstb_map_get(&set->map, extent, &entry);
 		if (!(pieces & ~entry.written) || entry.flags & DST_DISK_EXTENT_LOST ||
-		    is_full(fill) || zeroes_slowly(set, &entry) ||
-		    check_holders(set, &entry, DSTB_GATE_FILL) || !dstb_fill_suits(fill, extent) ||
+		    is_full(fill) || (!fill->slow && zeroes_slowly(set, &entry)) ||
+		    check_holders(set, &entry, DSTB_GATE_FILL) ||
+		    (!fill->background && !dstb_fill_suits(fill, extent)) ||
 		    !dstb_gate_close(gates, extent, DSTB_GATE_FILL))
-			return;
+			return !is_full(fill);
 		if (!dstb_gate_is_idle(gates, extent)) {
 			give_up(fill, extent, 0);
-			return;
+			return true;
 		}
 		append(fill, extent);
 	}
 	flip(fill, i, pieces & ~fill->switches[i].to.written);
+	return !is_full(fill);
+}
+
+/* Returns the sectors of each column that even a short stream gets ahead. */
+static u64 least_ahead(struct dstb_node_set *set)
+{
+	const struct dstb_geometry *geo = &set->map.geo;
+
+	if (!dstb_zeroes_take_no_room(set))
+		return 0;
+	return div_u64(min_t(u64, FREE_AHEAD, geo->capacity >> 4), geo->columns);
 }
 
 /*
  * A writer that has filled the pieces before those of element @i will probably go on. So half as
  * many of the next ones join the batch, in all columns.
  */
-static void look_ahead(struct dstb_fill *fill, u32 i, u32 pieces, u64 budget)
+static void look_ahead(struct dstb_fill *fill, u32 i, u32 pieces, u64 least, u64 budget)
 {
 	const struct dstb_map *map = &fill->members->set->map;
 	const struct dstb_geometry *geo = &map->geo;
@@ -196,7 +246,8 @@ static void look_ahead(struct dstb_fill *fill, u32 i, u32 pieces, u64 budget)
 	u64 run = written_before(map, extent, __ffs(pieces), 2 * MAX_AHEAD / geo->columns);
 	u64 row = dstb_geometry_capacity(geo, extent - extent % geo->columns);
 	u64 step = dstb_pieces_sectors(geo, 1) * geo->columns * dstb_holders_needed(geo);
-	u64 more = min(run / 2, div_u64(budget - min(budget, fill->sectors), geo->columns));
+	u64 most = div_u64(budget - min(budget, fill->sectors), geo->columns);
+	u64 more = min(max(run / 2, least), most);
 	struct dstb_span span;
 
 	if (!run || fill->sectors >= budget || extent < dstb_journal_extents(geo))
@@ -204,33 +255,47 @@ static void look_ahead(struct dstb_fill *fill, u32 i, u32 pieces, u64 budget)
 	dstb_span_init(&span, geo, row + __ffs(pieces) * step,
 		       row + (fls(pieces) + (more >> shift)) * step);
 	for (extent = span.first; extent < span.last && fill->sectors < budget; extent++)
-		add_ahead(fill, extent, dstb_span_pieces(&span, extent, false));
+		dstb_fill_add_ahead(fill, extent, dstb_span_pieces(&span, extent, false));
 }
 
 static void look_ahead_all(struct dstb_fill *fill)
 {
-	u64 budget = fill->sectors + fill->ahead;
+	u64 budget = fill->sectors + min(fill->ahead, MAX_AHEAD);
+	u64 least = least_ahead(fill->members->set);
 	u32 wanted[DSTB_MAX_FILLS], i;
 
 	memcpy(wanted, fill->pieces, sizeof(wanted));
 	for (i = 0; i < fill->nr_wanted; i++)
-		look_ahead(fill, i, wanted[i], budget);
+		look_ahead(fill, i, wanted[i], least, budget);
 }
 
 /* A command for zeroes may be as slow as a write. Zeroing ahead takes no longer than a commit. */
 static void learn_speed(struct dstb_fill *fill, u64 zeroing_ns, u64 commit_ns)
 {
-	u64 sectors = min_t(u64, fill->sectors, MAX_SECTORS);
+	const struct dstb_extent *first = &fill->switches[0].to;
+	u64 sectors = min_t(u64, fill->sectors, 16 * MAX_SECTORS), trip_ns = 0;
+	const struct dstb_endpoint *ep;
+	u32 i;
 
+	/* More zeroes need no more round trips. */
+	for (i = 0; i < first->nr; i++) {
+		ep = fill->members->set->nodes[dstb_slot_node(first->slots[i])]->ep;
+		trip_ns = max(trip_ns, READ_ONCE(ep->timing.best_trip_ns));
+	}
+	zeroing_ns -= min(zeroing_ns, trip_ns);
 	commit_ns = clamp_t(u64, commit_ns, AHEAD_NS, NSEC_PER_SEC);
-	fill->ahead = clamp_t(u64, div64_u64(sectors * commit_ns, zeroing_ns ?: 1), MIN_AHEAD,
-			      MAX_AHEAD);
+	WRITE_ONCE(fill->ahead, clamp_t(u64, div64_u64(sectors * commit_ns, zeroing_ns ?: 1),
+					MIN_AHEAD, max_t(u64, 4 * sectors, FREE_AHEAD)));
 }
 
 static bool has_extent(const struct dstb_fill *lane, u32 extent)
 {
 	u32 i;
 
+	/* Its extents are many, and in order. Those in between wait with them. */
+	if (lane->background)
+		return extent >= lane->switches->extent &&
+		       extent <= lane->switches[lane->nr - 1].extent;
 	for (i = 0; i < lane->nr; i++)
 		if (lane->switches[i].extent == extent)
 			return !test_bit_acquire(i, lane->released);
@@ -261,6 +326,21 @@ static u32 first_extent(const struct dstb_fill *fill)
 	return extent;
 }
 
+/* Empties the batch of a lane. For the dispatcher. */
+void dstb_fill_begin(struct dstb_fill *fill, bool background)
+{
+	fill->background = background;
+	fill->nr = 0;
+	fill->nr_wanted = 0;
+	fill->nr_scattered = 0;
+	fill->sectors = 0;
+	fill->wanted = 0;
+	fill->slow = false;
+	bitmap_zero(fill->late, DSTB_MAX_NODES);
+	bitmap_zero(fill->released, DSTB_MAX_FILLS);
+	dstb_baseline_take(fill->members->sync, &fill->baseline);
+}
+
 /**
  * dstb_fill_collect() - make a batch
  * @fill:	a lane without one
@@ -277,12 +357,7 @@ bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_closed why,
 	u32 first = first_extent(fill), extent;
 	bool opened = false;
 
-	fill->nr = 0;
-	fill->sectors = 0;
-	fill->slow = false;
-	bitmap_zero(fill->late, DSTB_MAX_NODES);
-	bitmap_zero(fill->released, DSTB_MAX_FILLS);
-	dstb_baseline_take(fill->members->sync, &fill->baseline);
+	dstb_fill_begin(fill, false);
 	for (extent = first; dstb_gates_next(gates, &extent); extent++)
 		if (is_free_for(fill, extent, why) && !(must_wait && must_wait(fill, extent)))
 			opened |= consider(fill, extent, why);
@@ -377,7 +452,7 @@ static bool switch_batch(struct dstb_fill *fill)
 	dstb_switch_prepare(&fill->switching);
 	dstb_meta_call(fill->members->set->meta_wq, switch_fn, fill);
 	for (i = 0; i < fill->nr; i++) {
-		if (!fill->switches[i].err || test_bit(i, fill->released))
+		if (!fill->switches[i].err || (!fill->background && test_bit(i, fill->released)))
 			continue;
 		give_up(fill, fill->switches[i].extent,
 			i < fill->nr_wanted ? fill->switches[i].err : 0);
@@ -447,7 +522,8 @@ static void fill_batch(struct dstb_fill *fill)
 
 	for (i = 0; i < fill->nr; i++)
 		fill->switches[i].err = err;
-	fill->cargo = fill->slow && !fill->members->path->coding ? dstb_cargo_load(fill) : NULL;
+	fill->cargo = fill->slow && !fill->background && !fill->members->path->coding ?
+		      dstb_cargo_load(fill) : NULL;
 	began = ktime_get_ns();
 	WRITE_ONCE(fill->zeroing, jiffies ?: 1);
 	dstb_erase_batch(fill, REQ_OP_WRITE_ZEROES);
@@ -515,10 +591,21 @@ void dstb_fill_resume_postponed(struct dstb_fill *fill)
 		dstb_io_kick_held(fill->members->path);
 }
 
-void dstb_fill_init(struct dstb_fill *fill, struct dstb_members *members)
+/* Returns the size of the arrays of a lane for so many extents. */
+size_t dstb_fill_bytes(u32 room)
+{
+	return room * (sizeof(struct dstb_switch) + 2 * sizeof(u32));
+}
+
+/* Prepares a lane for so many extents. @arrays has dstb_fill_bytes(), and is zeroed. */
+void dstb_fill_init(struct dstb_fill *fill, struct dstb_members *members, u32 room, void *arrays)
 {
 	fill->members = members;
 	fill->ahead = MIN_AHEAD;
 	fill->deadline.missed = deadline_missed;
 	fill->erase.set = members->set;
+	fill->room = room;
+	fill->switches = arrays;
+	fill->pieces = (u32 *)(fill->switches + room);
+	fill->left = fill->pieces + room;
 }

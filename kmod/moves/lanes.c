@@ -2,8 +2,8 @@
 /*
  * Decides when a batch of first writes or discards begins. Each batch runs in a lane.
  *
- * Discards have a lane of their own. First writes usually take turns, because a longer batch saves
- * commits. But those with a late holder have batches of their own, beside the prompt one.
+ * Discards share a lane with the background zeroing. First writes usually take turns, because a
+ * longer batch saves commits. But those with a late holder have batches beside the prompt one.
  *
  * Among them, a batch whose zeroes take long holds up only the extents on its own disks, and small
  * first writes pass it even there. If it gets no answers, it holds up none.
@@ -51,7 +51,7 @@ static bool waits_for_zeroes(struct dstb_fill *fill, u32 extent)
 	if (!dstb_fill_suits(fill, extent))
 		return true;
 	/* The first lane takes any extent. Otherwise two batches could keep one out by turns. */
-	for (i = 0; i < DSTB_LANES && fill != lane && !fill->prompt; i++)
+	for (i = 0; i < DSTB_LANES - 1 && fill != lane && !fill->prompt; i++)
 		if (lane[i].why == DSTB_GATE_FILL && !READ_ONCE(lane[i].prompt) &&
 		    shares_holder(&lane[i], extent) &&
 		    time_before(jiffies, READ_ONCE(lane[i].erase.sent) + STUCK) &&
@@ -109,8 +109,20 @@ static void start_first_writes(struct dstb_lanes *lanes, bool prompt)
 	if (!lane)
 		return;
 	lane->prompt = prompt;
-	if (dstb_fill_collect(lane, DSTB_GATE_FILL, waits_for_zeroes))
-		start(lane);
+	if (!dstb_fill_collect(lane, DSTB_GATE_FILL, waits_for_zeroes))
+		return;
+	dstb_background_note(lanes, lane->nr_scattered);
+	start(lane);
+}
+
+/* Whoever discards wants the space to stay unwritten. */
+static void start_last_lane(struct dstb_lanes *lanes, struct dstb_fill *lane)
+{
+	if (dstb_fill_collect(lane, DSTB_GATE_TRIM, NULL))
+		WRITE_ONCE(lanes->background.active, false);
+	else if (!dstb_background_collect(lane))
+		return;
+	start(lane);
 }
 
 /* Notes the holders that are late for a batch. When that has @ended, the others no longer are. */
@@ -150,7 +162,8 @@ static bool dispatch(struct dstb_lanes *lanes)
 	for (lane = lanes->all; lane <= trims; lane++) {
 		if (!smp_load_acquire(&lane->ended)) /* pairs with lane_work_fn() */
 			continue;
-		note_late(lanes, lane, true);
+		if (lane != trims)
+			note_late(lanes, lane, true);
 		lane->ended = false;
 		lane->why = DSTB_GATE_OPEN;
 	}
@@ -161,8 +174,8 @@ static bool dispatch(struct dstb_lanes *lanes)
 	if (!bitmap_empty(lanes->late, DSTB_MAX_NODES))
 		start_first_writes(lanes, false);
 	start_first_writes(lanes, true);
-	if (!trims->why && dstb_fill_collect(trims, DSTB_GATE_TRIM, NULL))
-		start(trims);
+	if (!trims->why)
+		start_last_lane(lanes, trims);
 	for (lane = lanes->all; lane < trims; lane++)
 		any |= lane->why;
 	return any;
@@ -176,7 +189,8 @@ static void work_fn(void *arg)
 	struct dstb_gates *gates = &path->wi->gates;
 	bool soon = false;
 
-	if (READ_ONCE(path->set->client.dead) || !dstb_gates_any_busy(gates))
+	if (READ_ONCE(path->set->client.dead) ||
+	    (!dstb_gates_any_busy(gates) && !lanes->background.active))
 		return;
 	if (dstb_backlogs_delay_switches(path->set)) {
 		soon = true;
@@ -184,20 +198,24 @@ static void work_fn(void *arg)
 		soon = dispatch(lanes);
 		percpu_ref_put(&path->inflight);
 	}
-	if (dstb_gates_any_busy(gates))
+	if (dstb_gates_any_busy(gates) || lanes->background.active)
 		dstb_meta_later(&gates->work, soon ? DSTB_LATE : RETRY);
 }
 
 /* Prepares the first writes and discards of a volume. Returns NULL without memory. May sleep. */
 struct dstb_lanes *dstb_lanes_new(struct dstb_members *members)
 {
-	struct dstb_lanes *lanes = vzalloc(sizeof(*lanes));
-	u32 i;
+	bool large = members->set->map.geo.data_offset > DST_DISK_META_SECTORS;
+	/* Under load, commits are what the background zeroing of a large volume costs. */
+	u32 last = large ? DSTB_MAX_ZEROED : DSTB_MAX_FILLS, i;
+	struct dstb_lanes *lanes =
+		vzalloc(sizeof(*lanes) + dstb_fill_bytes((DSTB_LANES - 1) * DSTB_MAX_FILLS + last));
 
 	if (!lanes)
 		return NULL;
 	for (i = 0; i < DSTB_LANES; i++) {
-		dstb_fill_init(&lanes->all[i], members);
+		dstb_fill_init(&lanes->all[i], members, i == DSTB_LANES - 1 ? last : DSTB_MAX_FILLS,
+			       (void *)(lanes + 1) + dstb_fill_bytes(i * DSTB_MAX_FILLS));
 		INIT_WORK(&lanes->all[i].work, lane_work_fn);
 	}
 	dstb_meta_work_init(&members->wi->gates.work, members->set->workers->submit, work_fn,

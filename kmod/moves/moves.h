@@ -101,6 +101,7 @@ enum dstb_pass_kind {
 /**
  * struct dstb_move_status - what the operator sees of the current or last pass
  * @running:	it has extents left that move, or wait
+ * @zeroing:	unwritten space is being zeroed in the background. That is no pass
  * @done:	sectors that it has written to new holders
  * @total:	sectors that it is expected to write in all
  * @no_room:	sectors of the extents that find no room
@@ -108,6 +109,7 @@ enum dstb_pass_kind {
  */
 struct dstb_move_status {
 	bool running;
+	bool zeroing;
 	u64 done;
 	u64 total;
 	u64 no_room;

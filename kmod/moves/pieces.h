@@ -8,7 +8,8 @@
 #include "moves/moves.h"
 
 #define DSTB_MAX_FILLS	64U	/* extents whose first writes or discards share a commit */
-#define DSTB_LANES	5U	/* batches at a time. The last one is for discards */
+#define DSTB_MAX_ZEROED	1024U	/* the same for the background zeroing of a large volume */
+#define DSTB_LANES	5U	/* batches at a time. The last one: discards, background */
 
 /* Zeroes that are written like data. A request for another extent waits behind so many. */
 #define DSTB_MAX_QUEUED	(SZ_8M >> SECTOR_SHIFT)
@@ -20,6 +21,7 @@ struct dstb_cargo;
  * @set:	the nodes
  * @op:		REQ_OP_DISCARD or REQ_OP_WRITE_ZEROES
  * @deadline:	for all of them, or NULL
+ * @bulk:	paces them like a resync, if it has a function
  * @nr:		how many of @mios have not been sent
  * @sent:	jiffies at which the last ones were sent. Read anywhere
  * @may_discard: a bit for each node that has stored the map that allows the discards
@@ -31,6 +33,7 @@ struct dstb_erase {
 	struct dstb_node_set *set;
 	enum req_op op;
 	struct dstb_deadline *deadline;
+	struct dstb_bulk bulk;
 	u32 nr;
 	unsigned long sent;
 	DECLARE_BITMAP(may_discard, DSTB_MAX_NODES);
@@ -54,16 +57,20 @@ struct dstb_erase {
  * @ahead:	sectors that may be zeroed ahead of a writer, at the last speed of the disks
  * @turn:	extents that it has taken since its last batch that was not full
  * @baseline:	from before the batch
+ * @background:	no request has asked for the batch. Then it is not @prompt, and releases nothing
  * @nr:		extents in the batch
  * @nr_wanted:	the first so many of them have requests that wait
+ * @nr_scattered: their first writes that continue no written piece
  * @sectors:	of its pieces
  * @wanted:	so many of these have requests that wait
  * @slow:	a holder of the batch emulates zeroes
  * @singly:	the last zeroes have failed. So a batch has one extent, and nothing is zeroed ahead
  * @committed:	its switch is committed
  * @switching:	describes the batch for switch.c
+ * @room:	length of the next three arrays
  * @switches:	the new entries
  * @pieces:	for each of them, the pieces that change
+ * @left:	and those that have not been erased yet
  * @erase:	their I/O
  */
 struct dstb_fill {
@@ -80,37 +87,71 @@ struct dstb_fill {
 	u32 ahead;
 	u32 turn;
 	struct dstb_baseline baseline;
+	u8 background;
 	u32 nr;
 	u32 nr_wanted;
+	u32 nr_scattered;
 	u64 sectors;
 	u64 wanted;
 	bool slow;
 	bool singly;
 	bool committed;
 	struct dstb_switching switching;
-	struct dstb_switch switches[DSTB_MAX_FILLS];
-	u32 pieces[DSTB_MAX_FILLS];
+	u32 room;
+	struct dstb_switch *switches;
+	u32 *pieces;
+	u32 *left;
 	struct dstb_erase erase;
 };
 
 /**
- * struct dstb_lanes - the first writes and discards of a volume
+ * struct dstb_background - the state of background.c. Only for the dispatcher
+ * @active:	the zeroing has begun. Read anywhere
+ * @nr_scattered: first writes in a row that have continued no written piece
+ * @scattered_at: jiffies of the last one
+ * @next:	the extent at which the next batch begins
+ * @laps:	over the extents, with this one
+ * @requests:	dstb_nodes_count_requests() at the last look
+ * @requested_at: jiffies at which that had changed
+ * @batch_at:	jiffies at which the last batch began
+ * @sectors:	its size
+ */
+struct dstb_background {
+	bool active;
+	u32 nr_scattered;
+	unsigned long scattered_at;
+	u32 next;
+	u32 laps;
+	u64 requests;
+	unsigned long requested_at;
+	unsigned long batch_at;
+	u64 sectors;
+};
+
+/**
+ * struct dstb_lanes - the first writes and discards of a volume. The arrays of the lanes follow it
  * @all:	the lanes
  * @late:	a bit for each node that was late for its last batch. Only for the dispatcher
  * @confirmed:	the nodes that were late since @forgotten
  * @forgotten:	jiffies when the others last left @late
+ * @background: the zeroing of all unwritten pieces
  */
 struct dstb_lanes {
 	struct dstb_fill all[DSTB_LANES];
 	DECLARE_BITMAP(late, DSTB_MAX_NODES);
 	DECLARE_BITMAP(confirmed, DSTB_MAX_NODES);
 	unsigned long forgotten;
+	struct dstb_background background;
 };
 
 static inline struct dstb_lanes *dstb_lanes_of(const struct dstb_fill *fill)
 {
 	return fill->members->wi->gates.work.arg;
 }
+
+/* background.c */
+void dstb_background_note(struct dstb_lanes *lanes, u32 nr_scattered);
+bool dstb_background_collect(struct dstb_fill *fill);
 
 /* cargo.c */
 struct dstb_cargo *dstb_cargo_load(const struct dstb_fill *fill);
@@ -122,11 +163,15 @@ void dstb_erase_batch(struct dstb_fill *fill, enum req_op op);
 void dstb_erase_allow_discards(struct dstb_erase *e);
 
 /* fill.c */
+bool dstb_zeroes_take_no_room(struct dstb_node_set *set);
 bool dstb_fill_suits(const struct dstb_fill *fill, u32 extent);
+bool dstb_fill_add_ahead(struct dstb_fill *fill, u32 extent, u32 pieces);
+void dstb_fill_begin(struct dstb_fill *fill, bool background);
 bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_closed why,
 		       bool (*must_wait)(struct dstb_fill *fill, u32 extent));
 void dstb_fill_run(struct dstb_fill *fill);
 void dstb_fill_resume_postponed(struct dstb_fill *fill);
-void dstb_fill_init(struct dstb_fill *fill, struct dstb_members *members);
+size_t dstb_fill_bytes(u32 room);
+void dstb_fill_init(struct dstb_fill *fill, struct dstb_members *members, u32 room, void *arrays);
 
 #endif /* _DSTB_PIECES_H */

@@ -2,7 +2,7 @@
 /*
  * What the operator sees of the moves of a volume, and what the policy sees of its nodes.
  */
-#include "moves/moves.h"
+#include "moves/pieces.h"
 
 /* Tells the operator why extents wait, or stay where they are. Process context. */
 void dstb_moves_explain(struct dstb_moves *moves, const char *format, ...)
@@ -28,6 +28,7 @@ void dstb_moves_status(struct dstb_moves *moves, struct dstb_move_status *status
 	spin_lock_irq(&moves->lock);
 	*status = moves->status;
 	status->running |= dstb_moves_have(moves, DST_DISK_MOVING);
+	status->zeroing = moves->lanes && READ_ONCE(moves->lanes->background.active);
 	spin_unlock_irq(&moves->lock);
 }
 

@@ -37,7 +37,6 @@ maps() {
 	cp "$old" "$mnt/stays"
 	cp "$new" "$mnt/goes"
 	sync "$mnt"/*
-	# dm-thin has no command for zeroes, so each MiB with metadata of ext4 counts.
 	maps 0 64 69
 	dstctl node add v "$(thin 2)" --wait
 	maps 2 64 69

@@ -69,6 +69,8 @@ static void show_members(const struct dst_volume_info *info)
 	if (info->region_size) {
 		print_field("region size", "%s", size_text(info->region_size, size));
 		print_field("dirty", "%s", size_text(info->dirty, size));
+		if (!info->data_shards)
+			print_field("dirty limit", "%s", size_text(info->dirty_limit, size));
 	}
 	if (info->repaired)
 		print_field("reads repaired", "%ju", (uintmax_t)info->repaired);
@@ -101,7 +103,8 @@ static void show_extents(const struct dst_volume_info *info)
 		print_field("unavailable", "%s", size_text(info->unavailable, size));
 	if (info->lost_extents)
 		print_field("lost extents", "%s", size_text(info->lost_extents, size));
-	print_field("written", "%s", size_text(info->written, size));
+	print_field("written", "%s%s", size_text(info->written, size),
+		    info->zeroing ? "; the rest is being zeroed" : "");
 	print_field("max size", "%s", size_text(info->max_size, size));
 	print_field("extent size", "%s%s", size_text(info->extent_size, size),
 		    info->data_shards ? " in each shard" : "");

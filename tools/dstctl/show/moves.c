@@ -201,7 +201,7 @@ static void add_resync_problem(json_t *problems, const json_t *volume)
 			    "dstctl volume set %s --resync resume", name);
 	else if (json_flag(volume, "resync_deferred"))
 		add_deferred_problem(problems, volume);
-	if (limit && (syncing || json_flag(volume, "moving")))
+	if (limit && (syncing || json_flag(volume, "moving") || json_flag(volume, "zeroing")))
 		add_command(add_problem(problems, "resync-limited",
 					"copying is limited to %s/s. To lift that",
 					size_text(limit, size)),

@@ -151,6 +151,9 @@ void print_bars(FILE *out, const json_t *volume)
 		fprintf(out, "  moving data  %s\n",
 			bar_text(json_number(volume, "move_done"),
 				 json_number(volume, "move_total"), 0, bar));
+	if (json_flag(volume, "zeroing"))
+		fprintf(out, "  zeroing unwritten space  %s\n",
+			bar_text(json_number(volume, "written"), size, 0, bar));
 	if (!can_compare(volume))
 		return;
 	if (left)
