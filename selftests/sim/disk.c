@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /* sim: simdisk's commands, and the faults that each disk has. */
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "sim.h"
 
@@ -21,12 +24,33 @@ static struct {
 	double long_until;
 } hangs[MAX_DISKS];
 
+static const struct model *applied[MAX_DISKS];
+
 void disk_init(void)
 {
 	nr_faults = mmap(NULL, ARRAY_SIZE(faults) * sizeof(*nr_faults), PROT_READ | PROT_WRITE,
 			 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (nr_faults == MAP_FAILED)
 		fail("no memory for the faults of the disks");
+}
+
+/* Does what a rule of udev would do. Another disk may have had the number of this device. */
+static void describe(unsigned int disk)
+{
+	bool pooled = disk < MAX_DISKS && applied[disk] && applied[disk]->pooled;
+	char path[64];
+	struct stat st;
+	FILE *file;
+
+	snprintf(path, sizeof(path), "/dev/sim%u", disk);
+	if (stat(path, &st))
+		return;
+	mkdir("/run/udev", 0755);
+	mkdir("/run/udev/data", 0755);
+	snprintf(path, sizeof(path), "/run/udev/data/b%u:%u", major(st.st_rdev), minor(st.st_rdev));
+	file = fopen(path, "we");
+	if (!file || fputs(pooled ? "E:DST_PROVISIONING=thin\n" : "", file) < 0 || fclose(file))
+		fail("%s: %s", path, strerror(errno));
 }
 
 void disk_command(unsigned int disk, const char *format, ...)
@@ -41,21 +65,23 @@ void disk_command(unsigned int disk, const char *format, ...)
 	err = put("/sys/module/simdisk/parameters/command", "%u %s", disk, text);
 	if (err)
 		fail("disk %u: %s: %s", disk, text, strerror(-err));
+	if (!strcmp(text, "on") || !strncmp(text, "add", 3) || !strncmp(text, "thin", 4))
+		describe(disk);
 }
 
 const struct model *model_draw(u64 *random)
 {
 	static const struct model models[] = {
-		{ "NVMe", true, true, 0, false },
-		{ "NVMe, used", true, true, 0, true },
-		{ "a SATA SSD", false, true, 0, false },
-		{ "a hard disk", false, false, 0, false },
-		{ "a hard disk, used", false, false, 0, true },
-		{ "a sparse file", true, true, 8, false },
-		{ "a thin volume", false, true, 128, false },
-		{ "a thin volume without zeroing", false, true, 512, true },
-		{ "a thin volume without zeroing, with large chunks", false, true, 4096, true },
-		{ "a thin LUN without zeroing", true, true, 512, true },
+		{ "NVMe", true, true, 0, false, false },
+		{ "NVMe, used", true, true, 0, true, false },
+		{ "a SATA SSD", false, true, 0, false, false },
+		{ "a volume in a pool with large chunks", false, true, 1024, false, true },
+		{ "a hard disk, used", false, false, 0, true, false },
+		{ "a sparse file", true, true, 8, false, false },
+		{ "a volume in a pool", false, true, 128, false, true },
+		{ "a thin volume without zeroing", false, true, 512, true, false },
+		{ "a thin volume without zeroing, large chunks", false, true, 4096, true, false },
+		{ "a thin LUN without zeroing", true, true, 512, true, false },
 	};
 
 	return &models[random_next(random) % ARRAY_SIZE(models)];
@@ -63,9 +89,17 @@ const struct model *model_draw(u64 *random)
 
 void model_apply(const struct model *model, unsigned int disk)
 {
+	applied[disk] = model;
+	disk_command(disk, "skip %d", model->pooled ? 40 : 0);
 	disk_command(disk, "zeroes %d", model->zeroes);
 	disk_command(disk, "discard %d", model->discard);
 	disk_command(disk, "thin %u %d", model->chunk, model->stale);
+}
+
+/* Returns true if zeroes would take room on such a disk. */
+bool model_may_fill(const struct model *model)
+{
+	return model->chunk && !model->pooled && (model->stale || !model->zeroes);
 }
 
 void disk_clone(unsigned int disk)

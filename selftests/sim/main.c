@@ -99,7 +99,9 @@ int main(int argc, char **argv)
 	kernel_listen(complaints);
 	parity_init(seed);
 	prepare();
-	say("seed %llu", seed);
+	say("seed %llu%s", seed, is_eager(seed) ? ", with hot bits and background zeroing" : "");
+	if (put("/sys/kernel/debug/dst/eager", "%d", is_eager(seed)))
+		fail("the module has no fault points");
 	if (parity.data)
 		run(seed, (rounds + 3) / 4, without);
 	/* A hundred racks and a hundred other scenarios take turns. */

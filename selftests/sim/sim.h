@@ -97,10 +97,18 @@ struct model {
 	bool discard;
 	unsigned int chunk; /* sectors that it allocates at a time; 0: it is not thin */
 	bool stale; /* space that nobody has written shows the data of an earlier user */
+	bool pooled; /* DST is told that it is thin. It skips some discards, as dm-thin may */
 };
 
 const struct model *model_draw(u64 *random);
 void model_apply(const struct model *model, unsigned int disk);
+bool model_may_fill(const struct model *model);
+
+/* The lightest load makes words of the bitmap hot, and starts the background zeroing. */
+static inline bool is_eager(u64 seed)
+{
+	return seed >= FIRST_RACK_SEED && seed / 2 % 2;
+}
 
 extern unsigned int cloned; /* the disk whose contents CLONE has got */
 

@@ -297,12 +297,17 @@ void truth_note_death(unsigned int disk)
 	}
 }
 
-/* Until the survivor of a pair has stored that the other disk is back, that disk is no quorum. */
+/*
+ * Until the survivor of a pair has stored that the other disk is back, that disk is no quorum. This
+ * holds even if that disk has missed nothing, and is in sync while the survivor is away.
+ */
 static void watch_survivor(void)
 {
+	bool waits = faults.survivor && view.info.state == DST_VOLUME_STATE_NO_QUORUM;
+
 	if (count(view.members) != 2 || faults.sure == view.members)
 		faults.survivor = 0;
-	else if (count(view.in_sync) == 1)
+	else if (count(view.in_sync) == 1 && !waits)
 		faults.survivor = view.in_sync;
 }
 

@@ -133,6 +133,17 @@ static bool read_map(struct reading *reading)
 	       !memcmp(again.disks, reading->disks, sizeof(again.disks));
 }
 
+static void watch_zeroing(void)
+{
+	unsigned int thin = 0, disk, e;
+
+	for (e = 0; e < view.nr_extents; e++)
+		for_each_disk(disk, view.places[e].holders & view.in_sync & faults.sure)
+			thin |= model_may_fill(rack.bays[disk].model) ? BIT(disk) : 0;
+	if (view.info.zeroing && thin && !view.info.moving)
+		finding("the background zeroing fills the thin disks %#x", thin);
+}
+
 /* A volume that is stopped keeps its members and its map. */
 void view_update(bool anew)
 {
@@ -158,6 +169,7 @@ void view_update(bool anew)
 	if (seen->in_sync != view.in_sync || seen->members != view.members)
 		say("    disks %#x of %#x are in sync", seen->in_sync, seen->members);
 	view = *seen;
+	watch_zeroing();
 }
 
 u64 view_offset(unsigned int extent, u64 within)
