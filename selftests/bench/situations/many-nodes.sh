@@ -19,5 +19,6 @@ for n in 3 64; do
 	figure "$n nodes: an idle region" "$p50" us ${idle:+'<=' $((idle * 21 / 20))}
 	figure "$n nodes: each of these writes" $((($(requests) - before) / 6)) requests '<=' 4
 	idle=$p50
-	down
+	# In virtual time, the RCU of Linux 7.3 spins for ever when 64 sessions end at once.
+	((n == 64)) || down
 done

@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # SPDX-License-Identifier: GPL-2.0
-# The kernel's DRBD 8.4, with large buffers and a resync that may fill the link. Its metadata has a disk of its own.
+# The kernel's DRBD 8.4, with large buffers and a resync that may fill the link. Its metadata has a disk of its own, except
+# in the first hour.
 # It knows only one network namespace, so its link is the loopback device. There both directions share the rate.
 cp -a /x/extra/usr/. /usr/
 modules lru_cache drbd
@@ -11,13 +12,13 @@ loopback=1 dev=/dev/drbd0
 
 # side MINOR DISK PROTOCOL
 side() {
-	local meta=meta$port-$1
-	disk "$meta" 16 blocksize=512
+	local meta=("/dev/meta$port-$1" flex-external flexible)
+	if [ "${gib-}" ]; then meta=("$2" flex-internal internal); else disk "meta$port-$1" 16 blocksize=512; fi
 	drbdsetup new-resource "r$1"
 	drbdsetup new-minor "r$1" "$1" 0
-	drbdmeta --force "$1" v08 "/dev/$meta" flex-external create-md &> /dev/null
-	drbdsetup attach "$1" "$2" "/dev/$meta" flexible --resync-rate=1200M --c-plan-ahead=20 --c-max-rate=2000M --c-min-rate=0 \
-		--c-fill-target=64M
+	drbdmeta --force "$1" v08 "${meta[@]:0:2}" create-md &> /dev/null
+	drbdsetup attach "$1" "$2" "${meta[0]}" "${meta[2]}" --resync-rate=1200M --c-plan-ahead=20 --c-max-rate=2000M --c-min-rate=0 \
+		--c-fill-target=64M ${gib:+--size=${gib}G}
 	drbdsetup connect "r$1" "ipv4:127.0.0.1:$((port + $1))" "ipv4:127.0.0.1:$((port + 1 - $1))" --protocol="$3" \
 		--max-buffers=40000 --max-epoch-size=20000
 }
@@ -36,6 +37,7 @@ mirror() {
 	eventually both 'ds:Up[A-Za-z]*/Up'
 	drbdsetup primary 0
 }
+whole() { gib=$1 mirror "${@:2}"; }
 distant() { mirror "$1" "$2" A; }
 # DRBD needs a local copy, too. That one is fast.
 single() {

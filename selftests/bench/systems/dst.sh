@@ -10,7 +10,7 @@ exported() {
 	far dstctl export add "e$port" "$1" --listen "dst://$there:$port" --allow any > /dev/null
 }
 create_unwritten() { dstctl volume create v --overwrite --policy "$@" > /dev/null; }
-# The peers have no unwritten space, and only the situation new-volume is about it.
+# The peers have no unwritten space, and only the situations first-hour and new-volume are about it.
 # If the disks are larger than the memory, $used names the ranges that are written, as FIRST:LENGTH in MiB.
 create() {
 	local range
@@ -63,4 +63,68 @@ replace_last() {
 	exported "$1"
 	dstctl node replace v "$last" "$url" --overwrite > /dev/null
 }
-down() { dstctl volume stop v --force > /dev/null; }
+whole() {
+	exported "$3"
+	whole_export=e$port
+	create_unwritten mirror --size "$1G" "$2" "$url"
+	dev=/dev/dst/v
+}
+is_written() { dstctl volume show v --json | jq -e '.written == .size' > /dev/null; }
+# Writing all of a large volume would take long here. Scattered writes let DST do that.
+make_written() {
+	load --rw=randwrite --bs=4k --zero_buffers --iodepth=32 --number_ios=7000
+	eventually is_written
+	poll=10 eventually is_clean
+}
+down() {
+	dstctl volume stop v --force > /dev/null
+	[ -z "${whole_export-}" ] || far dstctl export remove "$whole_export" --force > /dev/null
+}
+
+# ---- the quick start: alpha is this machine, beta the other one, and gamma lies behind beta ----
+
+# on HOST COMMAND...
+on() { nsenter -t "$(< "/run/$1.pid")" -m -u -n "${@:2}"; }
+# Each has its own host name, configuration and locks. ssh is not in the path of the data, so nsenter takes its place.
+make_hosts() {
+	local host
+	echo 1 > /sys/kernel/debug/dst/machines
+	ip netns attach alpha $$
+	ip netns add gamma
+	ip link add gamma netns far type veth peer name wire netns gamma
+	printf '%s\n' "address add 198.51.100.2/24 dev gamma" "link set gamma up" "link set lo up" | ip -n far -batch -
+	printf '%s\n' "address add 198.51.100.3/24 dev wire" "link set wire up" "route add default via 198.51.100.2" |
+		ip -n gamma -batch -
+	ip route add 198.51.100.0/24 via "$there"
+	far sysctl -q net.ipv4.ip_forward=1
+	mkdir -p /etc/dst /run/dst-pool
+	for host in alpha beta gamma; do
+		# shellcheck disable=SC2016 # for the inner shell
+		nsenter --net="/run/netns/${host/beta/far}" unshare --mount --uts sh -c 'hostname $0
+			mount -t tmpfs tmp /etc/dst; mount -t tmpfs tmp /run/dst-pool; echo $$ > /run/$0.pid; exec sleep 100d' "$host" &
+		disown
+		eventually test -s "/run/$host.pid"
+	done
+	# shellcheck disable=SC2016 # for that script
+	printf '%s\n' '#!/bin/sh' 'host=$1; shift' 'exec nsenter -t "$(cat /run/$host.pid)" -m -u -n "$@"' > /run/enter
+	export DST_SSH='sh /run/enter'
+}
+pooled() {
+	local allow=(--allow 192.0.2.0/24 --allow 198.51.100.0/24)
+	[ -e /run/gamma.pid ] || make_hosts
+	echo "2 add $((1 << 21)) 1" > /sys/module/simdisk/parameters/command
+	echo "2 delay 100 100" > /sys/module/simdisk/parameters/command
+	on alpha dstctl pool create "$2" --listen 192.0.2.1 "${allow[@]}" > /dev/null
+	on beta dstctl pool create "$3" --listen "$there" "${allow[@]}" > /dev/null
+	on gamma dstctl pool create /dev/sim2 --listen 198.51.100.3 "${allow[@]}" > /dev/null
+	on alpha dstctl volume create v --size "$1G" --on alpha,beta --witness-on gamma --failover 15 > /dev/null
+	dev=/dev/dst/v
+	sleep 10
+}
+unpool() {
+	local host
+	on alpha dstctl volume delete v > /dev/null
+	for host in alpha beta gamma; do on $host dstctl pool remove > /dev/null; done
+	eventually remove_tables
+	echo "2 remove" > /sys/module/simdisk/parameters/command
+}

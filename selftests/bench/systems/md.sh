@@ -10,9 +10,10 @@ mirror() {
 	for name in "${@:2}"; do single "$name"; disks+=("$dev"); done
 	dev=/dev/md0
 	MDADM_NO_UDEV=1 mdadm --create $dev --quiet --run --level=1 --raid-devices=$# --assume-clean --bitmap=internal \
-		--data-offset=1M "${disks[@]}"
+		--data-offset=1M ${gib:+--size=${gib}G} "${disks[@]}"
 	sleep 30    # until the bitmap is clear
 }
+whole() { gib=$1 mirror "${@:2}"; }
 array() {
 	local disks=() name layout=(--level=1 --bitmap=internal --size="$1M")
 	for name in "${@:3}"; do
@@ -36,5 +37,5 @@ replace_last() {
 }
 down() {
 	MDADM_NO_UDEV=1 mdadm --quiet --stop /dev/md0
-	nvme disconnect-all
+	unexport
 }

@@ -25,4 +25,9 @@ single() {
 	echo "transport=tcp,traddr=$there,trsvcid=$port,nqn=$nqn,fast_io_fail_tmo=1" > /dev/nvme-fabrics
 	eventually has_namespace "$nqn"
 }
-down() { nvme disconnect-all; }
+unexport() {
+	local file
+	nvme disconnect-all
+	for file in /sys/kernel/config/nvmet/subsystems/*/namespaces/1/enable; do echo 0 > "$file"; done
+}
+down() { unexport; }
