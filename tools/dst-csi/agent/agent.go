@@ -54,7 +54,7 @@ type Agent struct {
 	poolErr error
 
 	volumes   sync.Map // of *volume, by name
-	snapshots sync.Map // the time.Time of the last attempt, by name
+	snapshots sync.Map // of backoff, by name
 }
 
 // volume is what an agent remembers of a volume. None of it must survive a restart.

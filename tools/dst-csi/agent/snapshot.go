@@ -23,9 +23,25 @@ import (
 
 const (
 	holdersWait = 5 * time.Second  // writes wait at most so long for the agent of a copy
-	attemptTime = 30 * time.Second // between two quiesces for one snapshot
+	minPause    = time.Second      // after the first attempt that fails
+	maxPause    = 30 * time.Second // between two attempts for one snapshot
 	partPeriod  = 10 * time.Minute // between two looks at a snapshot that is ready
 )
+
+// backoff spaces the attempts for one snapshot, because each attempt holds the volume's writes.
+type backoff struct {
+	ended time.Time     // the last attempt
+	pause time.Duration // doubles with each attempt, and is at least twice its length
+}
+
+// isDue returns true if the next attempt may begin. Any change of a volume ends its quiesce, and so
+// does a stop. So a failed attempt is no sign of a fault, and is repeated soon.
+func (b backoff) isDue(s *api.DstSnapshot) bool {
+	if s.MayBecomeReady() {
+		return time.Since(b.ended) >= maxPause
+	}
+	return time.Since(b.ended) >= b.pause
+}
 
 func (a *Agent) reconcileSnapshot(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	s := new(api.DstSnapshot)
@@ -53,15 +69,16 @@ func (a *Agent) takeSnapshot(ctx context.Context, s *api.DstSnapshot) error {
 	if err := a.client.Get(ctx, client.ObjectKey{Name: s.Spec.Volume}, v); err != nil {
 		return client.IgnoreNotFound(err)
 	}
-	if last, ok := a.snapshots.Load(s.Name); v.Status.Report == nil || v.Status.Report.Primary != a.Machine ||
-		v.Spec.UUID != s.Spec.UUID || (ok && time.Since(last.(time.Time)) < attemptTime) {
+	entry, _ := a.snapshots.Load(s.Name)
+	last, _ := entry.(backoff)
+	if v.Status.Report == nil || v.Status.Report.Primary != a.Machine || v.Spec.UUID != s.Spec.UUID || !last.isDue(s) {
 		return nil
 	}
 	live, err := a.Host.Show(v.Name)
 	if err != nil || !live.Serves() || live.QuiesceMS > 0 {
 		return err
 	}
-	if err := a.fresh.Get(ctx, client.ObjectKeyFromObject(s), s); err != nil || !s.IsPending() {
+	if err := a.fresh.Get(ctx, client.ObjectKeyFromObject(s), s); err != nil || !s.IsPending() || !last.isDue(s) {
 		return client.IgnoreNotFound(err)
 	}
 	attempt := api.Attempt{ID: fmt.Sprintf("%08x", rand.Uint32()), Size: live.Size, Time: time.Now().Unix(), Holders: []string{}}
@@ -75,9 +92,11 @@ func (a *Agent) takeSnapshot(ctx context.Context, s *api.DstSnapshot) error {
 		return err
 	}
 	attempt.Generation = quiesce.Generation
-	a.snapshots.Store(s.Name, time.Now())
+	began := time.Now()
 	takers, err := a.awaitHolders(ctx, s, attempt)
 	_ = a.Host.Run("volume", "resume", v.Name, "--generation", number(attempt.Generation))
+	pause := max(minPause, 2*last.pause, 2*time.Since(began))
+	a.snapshots.Store(s.Name, backoff{ended: time.Now(), pause: min(pause, maxPause)})
 	if err != nil {
 		return err
 	}

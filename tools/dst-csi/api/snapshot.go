@@ -106,11 +106,16 @@ func (s *DstSnapshot) StateOn(machine string) PartState {
 
 // IsReady returns true if the snapshot has its instant. That never changes again.
 func (s *DstSnapshot) IsReady() bool {
+	return s.MayBecomeReady() && !slices.ContainsFunc(s.Status.Attempt.Holders, func(m string) bool {
+		return s.StateOn(m) != PartReady && s.StateOn(m) != PartLost
+	})
+}
+
+// MayBecomeReady returns true if the last attempt has ended, and no holder has found it unusable.
+func (s *DstSnapshot) MayBecomeReady() bool {
 	a := s.Status.Attempt
 	return a != nil && a.Closed && len(a.Holders) > 0 &&
-		!slices.ContainsFunc(a.Holders, func(m string) bool {
-			return s.StateOn(m) != PartReady && s.StateOn(m) != PartLost
-		})
+		!slices.ContainsFunc(a.Holders, func(m string) bool { return s.StateOn(m) == PartFailed })
 }
 
 // IsPending returns true if a primary is still to take the snapshot.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -179,6 +180,32 @@ func TestSnapshotGoesOnWithoutAnAgent(t *testing.T) {
 	start(nodes[0])
 	e.has(e.use(e.provision(claim{name: "b", source: snapshot}), "n5"), records)
 	e.must(e.end(w))
+}
+
+// A stop or any change of the volume ends a quiesce. The same call must still get its snapshot.
+func TestSnapshotIsRepeatedAfterAShortQuiesce(t *testing.T) {
+	e := begin(t)
+	c := e.provision(claim{name: "a"})
+	records, nodes := e.fill(e.use(c, "n5")), e.shows(c, "healthy", 20*time.Second)
+	signalHolders := func(signal syscall.Signal) {
+		for _, name := range nodes {
+			e.must(processes[name].Process.Signal(signal))
+		}
+	}
+	signalHolders(syscall.SIGSTOP)
+	defer signalHolders(syscall.SIGCONT)
+	result := make(chan error, 1)
+	go func() {
+		_, err := control().CreateSnapshot(ctx, &csi.CreateSnapshotRequest{Name: "one", SourceVolumeId: c.id})
+		result <- err
+	}()
+	e.retry(20*time.Second, func() error {
+		_, err := shell("on n5 dstctl volume resume %s", c.id)
+		return err
+	})
+	signalHolders(syscall.SIGCONT)
+	e.must(<-result)
+	e.has(e.use(e.provision(claim{name: "b", source: e.snapshot(c, "one")}), "n5"), records)
 }
 
 // Each process is killed at many moments of each call. The callers only repeat theirs.
