@@ -210,3 +210,27 @@ grows() { yes | dd of="$(device a)" bs=1M seek="$1" count="$2" iflag=fullblock o
 	dmsetup resume --noudevsync below
 	told '^healthy: pool'
 }
+
+@test "pool create refuses a thin pool in which a bad sector under a snapshot could not be repaired" {
+	local chunk
+	take() { on a pool create dst_a/pool --listen "${ip[a]}" --allow any; }
+	thin_pool() { lvm_here lvcreate -qq --thinpool dst_a/pool -L 96M --zero n "$@"; }
+	warning_allow 'did not zero its new chunks'
+	hosts a
+	lvm_here vgcreate dst_a "${pv[a]}"
+	for chunk in 192k 2M; do
+		thin_pool --chunksize $chunk
+		refused "has chunks of $chunk, .* --chunksize" take
+		equal zero "$(lvm_here lvs --noheadings --binary -o zero dst_a/pool | xargs)" 0
+		lvm_here lvremove -qq --yes dst_a/pool
+	done
+	thin_pool --chunksize 1M --discards ignore
+	refused "'lvchange --discards nopassdown dst_a/pool'" take
+	not inside a test -e /etc/dst/pool.json
+	lvm_here lvchange -an dst_a/pool
+	lvm_here lvchange --discards nopassdown dst_a/pool
+	take
+	lvm_here lvchange -an dst_a/pool
+	lvm_here lvchange --discards ignore dst_a/pool
+	take
+}

@@ -13,6 +13,7 @@
 
 #define OWN_TAG		"dst.pool"	/* of a volume group that DST has made */
 #define MIN_CHUNK	(64 << 10)
+#define MAX_CHUNK	MIB		/* the longest write of a repair */
 #define MAX_CHUNKS	(64 << 20)	/* of a new pool, so that it can grow fourfold */
 #define CHUNK_METADATA	128		/* bytes; twice LVM's default, for snapshots */
 #define MIN_METADATA	(8 * MIB)
@@ -92,7 +93,7 @@ static int make_thin_pool(struct pool *pool)
 	uint64_t size = lvm_number(json_array_get(lvm_report(pool, "pv", "vg_free"), 0), "vg_free");
 	uint64_t chunk = MIN_CHUNK;
 
-	while (size / chunk > MAX_CHUNKS)
+	while (size / chunk > MAX_CHUNKS && chunk < MAX_CHUNK)
 		chunk *= 2;
 	return lvm(pool, WORDS("lvcreate", "--thinpool", pool_name(pool), "-l", "100%FREE",
 			       "--zero", "y", "--chunksize", textf("%jub", (uintmax_t)chunk),
@@ -126,11 +127,32 @@ static int make_from_disks(const struct context *ctx, struct pool *pool)
 	return pool->thin ? refuse("%s", pool->error) : make_thin_pool(pool);
 }
 
+/*
+ * Under a snapshot, only a write of the whole chunk replaces a bad sector. The module takes the
+ * size of a chunk from the discard granularity.
+ */
+static int check_chunks(const struct pool *pool)
+{
+	uint64_t chunk = lvm_number(pool->thin, "chunk_size");
+	const char *name = pool_name(pool);
+
+	if (chunk && MAX_CHUNK % chunk)
+		return refuse("%s has chunks of %s, in which DST could not repair a bad sector. %s",
+			      name, sized(chunk),
+			      "Give blank disks, or a thin pool with --chunksize 64k, 128k, 256k, 512k or 1M");
+	if (json_is(pool->thin, "discards", "ignore"))
+		return refuse("%s ignores discards, which DST needs. %s '%s %s'", name,
+			      "Deactivate its volumes and the thin pool, and run",
+			      "lvchange --discards nopassdown", name);
+	return 0;
+}
+
 static int take_thin_pool(const char *name, struct pool *pool)
 {
 	const json_t *parts = split(name, "/");
+	bool repeated = *json_text(pool->config, "group");
 
-	if (*json_text(pool->config, "group") && strcmp(name, pool_name(pool)))
+	if (repeated && strcmp(name, pool_name(pool)))
 		return refuse_with(EEXIST, "this machine has the pool %s already", pool_name(pool));
 	json_object_set(pool->config, "group", json_array_get(parts, 0));
 	json_object_set(pool->config, "thin", json_array_get(parts, 1));
@@ -138,11 +160,8 @@ static int take_thin_pool(const char *name, struct pool *pool)
 		return refuse("'%s' is neither a disk, nor GROUP/NAME of a thin pool", name);
 	if (!pool_read(pool))
 		return refuse("%s", pool->error);
-	if (MIB % (lvm_number(pool->thin, "chunk_size") ?: 1) ||
-	    json_is(pool->thin, "discards", "ignore"))
-		warn("warning: %s ignores discards, or its chunks do not divide a MiB. %s", name,
-		     "So first writes are slow, and a bad sector under a snapshot fails a copy");
-	return 0;
+	/* A pool that is in use must still get a new allow-list. */
+	return repeated ? 0 : check_chunks(pool);
 }
 
 /* The superblocks of its volumes say whether a copy is reached with TLS. */
