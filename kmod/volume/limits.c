@@ -3,6 +3,7 @@
  * Derives the queue limits of a volume from those of its nodes.
  */
 #include <linux/blkdev.h>
+#include <linux/gcd.h>
 
 #include "lib/compat.h"
 #include "volume/volume.h"
@@ -55,8 +56,9 @@ static void set_erase_limits(struct queue_limits *lim)
 	lim->max_discard_sectors = MAX_DISCARD;
 	lim->max_write_zeroes_sectors = DSTB_MIN_ZEROES;
 	lim->max_secure_erase_sectors = 0;
-	if (!lim->discard_granularity)
-		lim->discard_granularity = lim->logical_block_size;
+	/* The kernel splits a discard that is not aligned to this. Whole pieces must stay whole. */
+	lim->discard_granularity = gcd(lim->discard_granularity ?: lim->logical_block_size, SZ_1M);
+	lim->discard_alignment = 0;
 	dstb_limits_plain_zeroes(lim);
 }
 
