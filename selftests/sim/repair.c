@@ -133,7 +133,7 @@ void repair_pass(void)
 	static bool was_stuck;
 	static double last;
 
-	if (!volume.moves || !status->there || now() < last + 10 || operator_busy())
+	if (!status->there || now() < last + 10 || operator_busy())
 		return;
 	/* No move takes a copy to an asynchronous node. The volume says what to do. */
 	if (status->info.moving && status->pass_needs_sync) {
@@ -143,7 +143,7 @@ void repair_pass(void)
 		return;
 	}
 	was_stuck &= now() < last + 30;
-	if (!(ended && unfinished &&
+	if (!(volume.moves && ended && unfinished &&
 	      (pass_cancelled || status->has_move_reason || oracle_excuse())))
 		return;
 	last = now();
