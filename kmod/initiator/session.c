@@ -4,9 +4,13 @@
  *
  * An error on one connection ends the whole session, in fail_work. It marks the session broken, and
  * waits for an RCU grace period, after which no task is starting a leg. Then it closes all
- * connections. Only then does it give the legs back to the node, which ends them or keeps them for
- * the next session. dstb_session_close() takes the same steps.
+ * connections. Their last packets may still wait in this machine, with the pages of writes. When
+ * these packets have left, the legs go back to the node, which ends them or keeps them for the next
+ * session. dstb_session_close() takes the same steps.
  */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/delay.h>
 #include <linux/sizes.h>
 #include <linux/slab.h>
 #include <net/sock.h>
@@ -26,17 +30,51 @@
 #define OPEN_MS		20000		/* for all connections of a session */
 #define LONG_TRANSFER	SZ_32K		/* bytes in a socket */
 #define MAX_IO_OPT	(16U << 20)	/* bytes */
+#define MAX_DRAIN	(4 * HZ)	/* for the last packets. ARP keeps a packet for 3 s */
+#define DRAIN_POLL_MS	10		/* a closed socket reports no events */
 
-static void session_end(struct dstb_session *session)
+static void close_queues(struct dstb_session *session)
 {
 	u32 i;
 
 	set_bit(0, &session->broken);
 	synchronize_rcu();
 	for (i = 0; i < session->nr_open; i++)
-		dstb_conn_close(&session->queues[i]->conn);
+		dstb_queue_close(session->queues[i]);
+	if (!session->closed_at)
+		session->closed_at = jiffies ?: 1;
+}
+
+/*
+ * Gives the legs of the closed queues back, or returns false while packets may have their pages
+ * (R10). The wait has a limit, because a network card that hangs must not stop the volume.
+ * A dead volume does not wait: its writes fail, and its users must end before a standby takes over.
+ */
+static bool try_requeue(struct dstb_session *session)
+{
+	bool lent = false;
+	u32 i;
+
+	for (i = 0; i < session->nr_open && !READ_ONCE(session->config.client->dead); i++)
+		lent |= dstb_queue_has_lent_pages(session->queues[i]);
+	if (lent && time_before(jiffies, session->closed_at + MAX_DRAIN))
+		return false;
+	if (lent)
+		pr_warn_ratelimited("volume %s: packets for export '%s' are stuck in this machine. If they arrive later, that disk may get wrong data in the sectors of its last writes\n",
+				    session->config.client->name, session->config.export);
 	for (i = 0; i < session->nr_open; i++)
 		dstb_queue_requeue_all(session->queues[i]);
+	return true;
+}
+
+/* This does not sleep between its tries, because the ticks of all sessions share its workqueue. */
+static void requeue_work_fn(struct work_struct *work)
+{
+	struct dstb_session *session = container_of(work, struct dstb_session, requeue_work.work);
+
+	if (!try_requeue(session))
+		queue_delayed_work(dstb_watch_wq, &session->requeue_work,
+				   msecs_to_jiffies(DRAIN_POLL_MS));
 }
 
 static void fail_work_fn(struct work_struct *work)
@@ -59,7 +97,8 @@ static void fail_work_fn(struct work_struct *work)
 	/* Report before any leg ends: a write's completion must know which node missed it. */
 	session->config.ops->lost(session->config.owner, bye, reason);
 	dstb_fault_wait(session->config.faults, &session->config.faults->lost_ms);
-	session_end(session);
+	close_queues(session);
+	requeue_work_fn(&session->requeue_work.work);
 }
 
 /*
@@ -278,6 +317,7 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	session->config = *cfg;
 	session->heard = jiffies;
 	INIT_WORK(&session->fail_work, fail_work_fn);
+	INIT_DELAYED_WORK(&session->requeue_work, requeue_work_fn);
 	INIT_DELAYED_WORK(&session->tick, tick_fn);
 	/* Handle a broken connection only after all connections are open. */
 	disable_work(&session->fail_work);
@@ -346,13 +386,16 @@ void dstb_session_close(struct dstb_session *session, bool idle)
 	disable_delayed_work_sync(&session->tick);
 	/* The target closes its end after BYE, which must not count as a failure. */
 	disable_work_sync(&session->fail_work);
+	disable_delayed_work_sync(&session->requeue_work);
 	/*
 	 * BYE pushes out all queued data. That must not include pages that go back now (R10).
 	 * The target closes the session when it gets the first BYE.
 	 */
 	for (i = 0; idle && i < session->nr_open && !READ_ONCE(session->broken); i++)
 		dstb_queue_bye(session->queues[i]);
-	session_end(session);
+	close_queues(session);
+	while (!try_requeue(session))
+		msleep(DRAIN_POLL_MS);
 	for (i = 0; i < session->nr_queues; i++)
 		if (session->queues[i])
 			dstb_queue_put(session->queues[i]);

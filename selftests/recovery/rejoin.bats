@@ -317,19 +317,41 @@ export real_size=1
 	not grep -q B <(dd if=/dev/b bs=64k skip=$((start / 65536 + 16)) count=1 iflag=direct status=none)
 }
 
-# Without digests, the packet has the pages of dd, which hold the second block by then. limits.md names this remedy.
-@test "with data digests, a late packet leaves no foreign data on an outdated copy" {
-	pair 16 --grace 1 --io-timeout 2 --data-digest
+# late_packet DELAY [OPTION...]: a write waits so long in a queue of this machine, and its copy is given up meanwhile. The packet has
+# the buffer of dd, which gets the second block when the write ends. Then v is recovered from that copy.
+late_packet() {
+	pair 16 --grace 1 --io-timeout 2 "${@:2}"
 	dstctl volume set v --resync pause
 	patterns 1
 	put "$old" /dev/dst/v
-	slow_link init far delay 5s
+	slow_link init far delay "$1"
 	dd if="$new" of=/dev/dst/v bs=4k count=2 oflag=direct status=none
 	sleep 6
 	dstctl volume stop v
 	unexport b
 	dstctl volume recover v --force-quorum --accept-data-loss /dev/b
+}
+
+# bats test_tags=latency,R10
+@test "a late packet leaves no foreign data on an outdated copy" {
+	late_packet 4500ms
 	cmp -n 4K /dev/dst/v "$new"
+}
+
+@test "with data digests, a late packet leaves no foreign data on an outdated copy" {
+	late_packet 5s --data-digest
+	cmp -n 4K /dev/dst/v "$new"
+}
+
+@test "a packet that never leaves this machine holds its write only for seconds, and is reported" {
+	local began
+	pair 16 --grace 1 --io-timeout 2
+	writes 0
+	slow_link init far delay 100s
+	began=$SECONDS
+	writes 0
+	((SECONDS - began < 15))
+	dmesg_since | grep "volume v: .* export 'b' .* may get wrong data"
 }
 
 # Guards against: a superblock stores a history of 16 ages (generations).
