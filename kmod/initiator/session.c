@@ -102,6 +102,19 @@ static void fail_work_fn(struct work_struct *work)
 }
 
 /*
+ * Returns the jiffies since the peer has last acknowledged new data. Neither time of TCP tells that
+ * alone: a peer that hears nothing repeats old acknowledgements, which renew rcv_tstamp, and the
+ * first packet after a pause renews delivered_mstamp. A torn value only moves a timeout.
+ */
+static u32 time_since_progress(const struct tcp_sock *tp)
+{
+	u32 us = tcp_stamp_us_delta(tcp_clock_us(), data_race(tp->delivered_mstamp)); /* as above */
+
+	return max_t(u32, us / jiffies_to_usecs(1),
+		     tcp_jiffies32 - data_race(tp->rcv_tstamp)); /* likewise */
+}
+
+/*
  * On a full link, a large write can take seconds, and the PINGs wait behind it. The target is not
  * silent while its TCP acknowledges such data.
  */
@@ -117,7 +130,7 @@ static void note_transfer(struct dstb_session *session, struct dstb_conn *conn)
 	if (!data_race(tp->packets_out) || /* a wrong answer only delays a timeout */
 	    READ_ONCE(tp->write_seq) - READ_ONCE(tp->snd_una) < LONG_TRANSFER)
 		return;
-	acked = jiffies - (u32)(tcp_jiffies32 - data_race(tp->rcv_tstamp)); /* likewise */
+	acked = jiffies - time_since_progress(tp);
 	if (!time_in_range(session->transferred, acked, jiffies))
 		WRITE_ONCE(session->transferred, acked);
 	if (time_after(acked, READ_ONCE(conn->rx_stamp)))

@@ -59,6 +59,18 @@ history_ends() { retry 20 has_ended "$history_pid"; }
 	copies_equal
 }
 
+# The other machines repeat their last replies meanwhile. That must not count as contact.
+# bats test_tags=latency
+@test "a primary whose packets are stuck steps down in time, and fails its writes at once" {
+	cluster
+	busy a
+	slow_link a b delay 60s
+	slow_link a w delay 60s
+	retry 7 has_ended "$history_pid"
+	becomes b primary
+	history_check "$(device b)"
+}
+
 @test "a primary that keeps its majority is not displaced" {
 	local other
 	cluster
