@@ -143,9 +143,10 @@ void add_standby_problems(json_t *volume)
 				      json_text(node, "reason"));
 		json_object_set(problem, "node", json_object_get(node, "index"));
 		/* A standby believes no address that only one node names. */
-		if (*json_text(node, "where"))
+		if (*json_text(node, "where") && !(*why && json_flag(volume, "has_primary")))
 			continue;
-		add_advice(problem, "If the status on the primary shows its address, give that");
+		add_advice(problem,
+			   "If the status on the primary shows a disk that is not listed here, give its address");
 		add_command(problem, "dstctl volume attach %s ITS-DISK", json_text(volume, "name"));
 	}
 }
