@@ -30,6 +30,7 @@ static struct {
 	unsigned int forked; /* were assembled alone */
 	unsigned int failed; /* have failed requests since they were last sure */
 	unsigned int spotted; /* have sectors that can't be read */
+	unsigned int torn; /* have lost power, maybe within a superblock, and have not returned */
 } set;
 
 static struct {
@@ -195,6 +196,8 @@ void oracle_fork(unsigned int disk)
 
 void oracle_rot(unsigned int disk, unsigned int parts)
 {
+	if (parts & BOTH_SUPERBLOCKS && set.torn & BIT(disk))
+		parts |= BOTH_SUPERBLOCKS;
 	rot[disk].parts |= parts;
 	rot[disk].generation = volume.status.there ? volume.status.info.generation : -1ULL;
 }
@@ -208,6 +211,7 @@ void oracle_power_cut(unsigned int disk)
 		if (map_extent_has(e, set.sure & set.keepers[e] & ~off, 1))
 			set.keepers[e] &= ~off;
 	set.intact &= ~BIT(disk);
+	set.torn |= BIT(disk);
 	/* The power may have gone while the other superblock was written. */
 	if (rot[disk].parts & BOTH_SUPERBLOCKS)
 		oracle_rot(disk, BOTH_SUPERBLOCKS);
@@ -251,6 +255,7 @@ static void settle(const struct status *status)
 
 	/* A copy that trails is never sure. But DST has accepted its disk, and has resynced it. */
 	steady &= healthy((unsigned int)volume.home);
+	set.torn &= ~steady;
 	for (disk = 0; disk < DISKS; disk++) {
 		if (rot[disk].generation == -1ULL)
 			rot[disk].generation = status->info.generation;
