@@ -13,7 +13,8 @@ slow_mirror() {
 	policies mirror
 	disk a 16 cache=1 > /dev/null
 	disk b 16 > /dev/null
-	dm_delay slow /dev/b 20 > /dev/null
+	# The delay counts ticks of 10 ms, so a request takes 20 to 30 ms.
+	dm_delay slow /dev/b 30 > /dev/null
 	volume v --policy mirror /dev/a /dev/mapper/slow
 	in_sync v
 }

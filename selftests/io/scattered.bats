@@ -119,6 +119,7 @@ written_ssds() { ssds "$1" && scatter 400 && retry 60 is_written && quiet v; }
 	between written "$(mib_of written)" 128 256
 }
 
+# bats test_tags=latency
 @test "random writes keep their bits, so they wait for no write of the bitmap; the bits go when the load ends" {
 	written_ssds 16
 	load_of --rw=randwrite --iodepth=1 --ramp_time=2 --time_based --runtime=300ms

@@ -28,8 +28,11 @@ pair() {
 	volume v --policy mirror "$@" /dev/a "dst://$far/b"
 	in_sync v
 	quiet v
+	retry 10 _has_told_start
 	forget
 }
+# An event may come later than the state that it reports.
+_has_told_start() { [[ $(< "$_events") == *'"connecting"'*'"connecting"'* ]]; }
 # hosts N SIZE: creates hosts h0, h1, ... with one exported disk each: d0, d1, ... ${where[@]} has their addresses.
 # host_disk="ATTRIBUTE=VALUE..." sets attributes of these disks.
 hosts() {
