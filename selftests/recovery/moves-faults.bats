@@ -19,7 +19,8 @@ export BATS_TEST_TIMEOUT=300
 	unexport_host 1
 	retry 20 state_is 1 outdated
 	dstctl volume policy v mirror
-	retry 10 volume_is v move_reason "extents wait until node 1 is in sync"
+	# A pass first waits 10 s for a node that has just left.
+	retry 20 volume_is v move_reason "extents wait until node 1 is in sync"
 	export_host 1
 	in_sync v
 	equal reason "$(volume_field v move_reason)" ""

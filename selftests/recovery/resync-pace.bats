@@ -45,6 +45,7 @@ has_no_copiers() { [ "$(copier_mib)" = 0 ]; }
 }
 
 # Guards against: the node keeps the latency of its old disk, so only a few KiB are under way.
+# bats test_tags=latency
 @test "beside requests, a distant disk that replaces a local one is resynced at the speed of the link" {
 	local began
 	virtual_time
