@@ -55,7 +55,8 @@ resumed() {
 }
 
 @test "extents move, are discarded and are written for the first time while connections break" {
-	warning_allow 'copies, and will keep only'
+	# Node 1 may be suspended while the other holder of an extent reconnects.
+	warning_allow 'copies, and will keep only|until the node is resumed'
 	policies spread
 	machines a b c d
 	on a volume create v --policy spread --size 12M export:a "$(at b)" "$(at c)"
