@@ -24,6 +24,7 @@ crash() {
 	dstctl volume stop v --force
 	for n in "${!where[@]}"; do heal_host "$n"; done
 }
+flushes_of() { local stat; read -r -a stat < "/sys/block/d$1/stat"; echo "${stat[15]}"; }
 marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <= ($2 == "" ? $1 : $2) { ok = 1 } END { exit !ok }'; }
 
 # Guards against: the mark is only in a cache when DST sends the data. After the power loss one copy has the write, and DST does
@@ -76,7 +77,10 @@ marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <=
 	# null_blk caches a write only if the disk has no page at that place.
 	data_start /dev/d0
 	for n in 0 1; do blkdiscard --force --offset $((start + (9 << 20))) --length 1M /dev/d$n 2> /dev/null; done
+	before=("$(flushes_of 0)" "$(flushes_of 1)")
 	dd if="$new" of=/dev/dst/v bs=1M seek=9 oflag=direct conv=fsync status=none
+	# The crash takes a moment, in which DST may flush for reasons of its own.
+	for n in 0 1; do [ "$(flushes_of $n)" -gt "${before[n]}" ]; done
 	crash
 	powerless 0 1
 	got "$new" /dev/d0 9

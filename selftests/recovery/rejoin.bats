@@ -332,7 +332,7 @@ late_packet() {
 	dstctl volume recover v --force-quorum --accept-data-loss /dev/b
 }
 
-# bats test_tags=latency,R10
+# bats test_tags=quick,latency,R10
 @test "a late packet leaves no foreign data on an outdated copy" {
 	late_packet 4500ms
 	cmp -n 4K /dev/dst/v "$new"
