@@ -71,6 +71,8 @@ neighbour() {
 @test "a read that another copy has answered makes no copy slow" {
 	export prefilled=1
 	mirrored 3 32 --param hedge=2000
+	# Reads must prefer the copy that gets slow.
+	for n in 1 2; do slow_link "h$n" init delay 1ms; done
 	quiet v
 	background fio --name=reader --filename=/dev/dst/v --direct=1 --ioengine=io_uring --iodepth=4 --rw=randread --size=24M \
 		--time_based --runtime=8 --rate_iops=400 > /dev/null
