@@ -221,7 +221,7 @@ static noinline int want_pieces(struct dstb_io_path *path, const struct bio *bio
 	dstb_span_init(&span, &map->geo, start, start + min_t(u32, bio_sectors(bio), MAX_WANTED));
 	for (extent = span.first; extent < span.last; extent++) {
 		pieces = dstb_span_pieces(&span, extent, false) & ~dstb_map_written(map, extent);
-		if (!pieces || dstb_map_flags(map, extent) & DST_DISK_EXTENT_LOST)
+		if (!pieces || dstb_map_has_lost_pieces(map, extent))
 			continue;
 		dstb_gate_want(&path->wi->gates, extent, DSTB_GATE_FILL, pieces);
 		any |= dstb_gate_closed(&path->wi->gates, extent) == DSTB_GATE_FILL;
@@ -241,7 +241,7 @@ static noinline int wait_for_copies(struct dstb_io_path *path, u32 extent)
 /* A write to an unwritten piece waits until that is zeroed. Returns as look_up(). */
 static noinline int find_unwritten(struct dstb_io_path *path, const struct bio *bio, u32 extent)
 {
-	bool lost = dstb_map_flags(&path->set->map, extent) & DST_DISK_EXTENT_LOST, failed;
+	bool lost = dstb_map_has_lost_pieces(&path->set->map, extent), failed;
 
 	if (!lost && !needs_slots(path, bio))
 		return 0;

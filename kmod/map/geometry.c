@@ -237,6 +237,59 @@ u32 dstb_geometry_bitmap_sector(const struct dstb_geometry *geo)
 				      DST_DISK_BITMAP_SECTOR;
 }
 
+/* Returns the end of the room for the map and the table of missed rows. */
+static u32 tables_end(const struct dstb_geometry *geo)
+{
+	return has_huge_bitmap(geo) ? dstb_geometry_bitmap_sector(geo) : geo->data_offset;
+}
+
+/* Returns the entries of an extent in the table of missed rows. */
+static u32 row_entries(const struct dstb_geometry *geo)
+{
+	if (!dstb_has_parity(geo))
+		return 0;
+	return dstb_rows_ways(geo) << (geo->shift - dstb_rows_span_shift(geo));
+}
+
+/* Returns how many extents a volume can have if its map is narrow. */
+static u32 most_extents(const struct dstb_geometry *geo)
+{
+	u32 most = geo->data_offset == DST_DISK_META_SECTORS ? SMALL_LIMIT >> MIN_SHIFT :
+							       planned_extents(geo);
+	struct dstb_geometry narrow = *geo;
+	u32 fit;
+
+	if (!dstb_has_parity(geo))
+		return most;
+	narrow.width = geo->copies + 1;
+	fit = ((tables_end(geo) - DST_DISK_MAP_SECTOR) << 9) /
+	      (dstb_entries_bytes(&narrow, 2) + (row_entries(geo) << 9) / DST_DISK_ROWS + 1);
+	return fit < most ? fit : most;
+}
+
+/**
+ * dstb_geometry_rows_sectors() - measure the table of missed rows
+ * @geo:	the shape of the volume
+ * @nr_extents:	for which the table is
+ *
+ * Return: its sectors, in whole blocks of 4 KiB; 0 without parity.
+ */
+u32 dstb_geometry_rows_sectors(const struct dstb_geometry *geo, u32 nr_extents)
+{
+	return (nr_extents * row_entries(geo) + 8 * DST_DISK_ROWS - 1) / (8 * DST_DISK_ROWS) * 8;
+}
+
+/**
+ * dstb_geometry_rows_sector() - find the table of missed rows on a disk
+ * @geo:	the shape of the volume
+ *
+ * Return: its first sector. The room for the map ends there.
+ */
+u32 dstb_geometry_rows_sector(const struct dstb_geometry *geo)
+{
+	return tables_end(geo) - dstb_geometry_rows_sectors(geo, most_extents(geo));
+}
+
 /**
  * dstb_geometry_max_granules() - measure the room for the map
  * @geo:	the shape of the volume
@@ -245,16 +298,7 @@ u32 dstb_geometry_bitmap_sector(const struct dstb_geometry *geo)
  */
 u32 dstb_geometry_max_granules(const struct dstb_geometry *geo)
 {
-	u32 end = has_huge_bitmap(geo) ? dstb_geometry_bitmap_sector(geo) : geo->data_offset;
-
-	return (end - DST_DISK_MAP_SECTOR) / (2 * DST_DISK_MAP_GRANULE);
-}
-
-/* Returns how many extents a volume can have if its map is narrow. */
-static u32 most_extents(const struct dstb_geometry *geo)
-{
-	return geo->data_offset == DST_DISK_META_SECTORS ? SMALL_LIMIT >> MIN_SHIFT :
-							   planned_extents(geo);
+	return (dstb_geometry_rows_sector(geo) - DST_DISK_MAP_SECTOR) / (2 * DST_DISK_MAP_GRANULE);
 }
 
 /**

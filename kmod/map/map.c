@@ -566,7 +566,7 @@ static const char *check_entry(const struct dstb_map *map, u32 extent, const u32
 	const struct dst_disk_extent *entry = dstb_map_entry(map, extent);
 	u32 next = 0, slot, i;
 
-	if (entry->flags & ~(DST_DISK_EXTENT_LOST | DSTB_DOUBT_FLAGS))
+	if (entry->flags & ~(DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS | DSTB_DOUBT_FLAGS))
 		return "unknown flag of an extent";
 	if (le32_to_cpu(entry->written) & ~dstb_all_pieces(&map->geo))
 		return "a piece is outside its extent";

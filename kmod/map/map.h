@@ -199,6 +199,34 @@ static inline u32 dstb_journal_extents(const struct dstb_geometry *geo)
 	return dstb_has_parity(geo) ? ((dstb_journal_sectors(geo) - 1ULL) >> geo->shift) + 1 : 0;
 }
 
+/* Returns log2 of the sectors of a span of missed rows: 64 rows, but 1 to 16 spans an extent. */
+static inline u32 dstb_rows_span_shift(const struct dstb_geometry *geo)
+{
+	return geo->shift < 13 ? geo->shift : geo->shift > 17 ? geo->shift - 4 : 13;
+}
+
+/* Returns the entries of a span: one for each parity, if that takes at most 1.3 MiB for a TiB. */
+static inline u32 dstb_rows_ways(const struct dstb_geometry *geo)
+{
+	return geo->data >= 4 ? geo->copies - geo->data : 1;
+}
+
+#define DSTB_PADDED_LIMIT	(1ULL << 35)	/* sectors: 16 TiB */
+
+/* Returns the limit for dstb_geometry_choose() that also has room for the table of missed rows. */
+static inline u64 dstb_geometry_pad_limit(const struct dstb_geometry *geo, u64 limit)
+{
+	return dstb_has_parity(geo) && limit > DSTB_PADDED_LIMIT ? 2 * limit : limit;
+}
+
+/* Returns true if the @data of a @sector of the volume begins with a struct dst_disk_marker. */
+static inline bool dstb_is_lost_marker(const void *data, u64 sector)
+{
+	const struct dst_disk_marker marker = { DST_DISK_MARKER, cpu_to_le64(sector) };
+
+	return !memcmp(data, &marker, sizeof(marker));
+}
+
 /* Returns where the list of lost sectors has an address of a shard: see DST_DISK_ERASED. */
 static inline u64 dstb_erasure(u64 address, u32 shard)
 {
@@ -338,6 +366,12 @@ static inline u8 dstb_map_flags(const struct dstb_map *map, u32 extent)
 	return dstb_map_entry(map, extent)->flags;
 }
 
+/* Returns true if the unwritten pieces of an extent may have had data. */
+static inline bool dstb_map_has_lost_pieces(const struct dstb_map *map, u32 extent)
+{
+	return dstb_map_flags(map, extent) & DST_DISK_EXTENT_LOST && !dstb_has_parity(&map->geo);
+}
+
 /* Returns true if no piece of an extent is written. */
 static inline bool dstb_map_is_unwritten(const struct dstb_map *map, u32 extent)
 {
@@ -383,6 +417,8 @@ u64 dstb_geometry_extents(const struct dstb_geometry *geo, u64 capacity);
 u32 dstb_geometry_granules(const struct dstb_geometry *geo);
 u32 dstb_geometry_map_sector(u32 side, u32 granule);
 u32 dstb_geometry_bitmap_sector(const struct dstb_geometry *geo);
+u32 dstb_geometry_rows_sectors(const struct dstb_geometry *geo, u32 nr_extents);
+u32 dstb_geometry_rows_sector(const struct dstb_geometry *geo);
 u32 dstb_geometry_max_granules(const struct dstb_geometry *geo);
 u32 dstb_geometry_max_extents(const struct dstb_geometry *geo);
 u32 dstb_geometry_region_shift(const struct dstb_geometry *geo);

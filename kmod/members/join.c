@@ -65,13 +65,18 @@ static int begin_resync(struct dstb_node *node, bool full)
 	smp_mb();
 	if (full) {
 		WRITE_ONCE(node->sync.wrong, 0);
-		WRITE_ONCE(node->sync.untracked, true);
+		/* The table of missed rows says nothing about this disk (M3). */
+		if (dstb_has_parity(&node->set->map.geo))
+			WRITE_ONCE(node->sync.blank, true);
+		WRITE_ONCE(node->sync.rows_version, 0);
 		dstb_dispute_exclude(wi, node);
 		dstb_erasures_exclude(wi, node);
 		dstb_bitmap_fill(wi, node);
 	} else if (!dstb_node_is_ready(node) && (!dstb_node_trails(node) || !node->sync.missed)) {
 		err = dstb_bitmap_merge(wi, node);
 	}
+	if (!err && dstb_rows_store(wi) > node->sync.rows_version)
+		err = blk_status_to_errno(node->sync.rows_status) ?: -ENOLINK;
 	err = err ?: dstb_missed_track(wi, node, full);
 	if (err)
 		return err;
@@ -112,6 +117,9 @@ static enum dstb_put_off put_off(struct dstb_node *node)
 {
 	bool whole;
 
+	/* Shards count only after their node has joined. */
+	if (dstb_has_parity(&node->set->map.geo))
+		return DSTB_PUT_OFF_NO;
 	spin_lock_irq(&node->set->lock);
 	whole = dstb_core_is_old_copy(node->set->core, node->index);
 	spin_unlock_irq(&node->set->lock);
@@ -383,14 +391,13 @@ void dstb_member_synced(struct dstb_node *node)
 	ok = bitmap_empty(node->sync.lacks, members->wi->nr_regions) &&
 	     dstb_core_synced(members->set->core, node->index);
 	dstb_nodes_publish(members->set);
-	if (ok) {
-		dstb_skipped_node_synced(members->wi, node);
+	if (ok)
 		dstb_events_post(&node->events, DSTB_ON_NOTE, "");
-	}
+	if (ok || news)
+		WRITE_ONCE(node->sync.blank, false);
 	spin_unlock_irq(&members->set->lock);
 	if (!ok && !news)
 		return;
-	WRITE_ONCE(node->sync.blank, false);
 	dstb_nodes_kick_commit(members->set);
 	dstb_write_intent_sweep(members->wi);
 	dstb_nodes_retry_reads(members->set);

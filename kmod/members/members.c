@@ -83,7 +83,11 @@ static bool commit_hidden(struct dstb_node_set *set, u32 extent)
 	struct dstb_sync *sync = dstb_members_of(set)->sync;
 
 	dstb_sync_note_differences(sync, DST_DISK_STRIPE);
-	return dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_COPIED);
+	if (!dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_COPIED))
+		return false;
+	/* Until the extent had its flag, a check could end the warning. */
+	dstb_sync_note_differences(sync, DST_DISK_STRIPE);
+	return true;
 }
 
 static void check(struct dstb_node_set *set, u64 address)

@@ -428,8 +428,11 @@ static void switch_fn(void *arg)
 	struct dstb_switch *s;
 	u32 i;
 
-	for (s = fill->switches; s < fill->switches + fill->nr; s++)
+	for (s = fill->switches; s < fill->switches + fill->nr; s++) {
 		s->to.flags = dstb_map_flags(&fill->members->set->map, s->extent);
+		if (parity && !s->to.written)
+			s->to.flags &= ~(DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS);
+	}
 	if (fill->why == DSTB_GATE_TRIM)
 		dstb_journal_note_discard(parity);
 	else if (dstb_journal_has_discarded(parity))

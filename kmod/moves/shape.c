@@ -245,6 +245,8 @@ static int choose_extents(struct dstb_draft *draft, struct dstb_geometry *geo,
 		capacity = err ? largest : dstb_geometry_capacity(geo, offered(draft, geo));
 	}
 	dstb_geometry_choose(geo, shape->limit ?: dstb_geometry_default_limit(capacity));
+	if (shape->limit > DSTB_PADDED_LIMIT && !lay_out(draft, geo, shape, NULL))
+		dstb_geometry_choose(geo, dstb_geometry_pad_limit(geo, shape->limit));
 	for (i = 0; i < draft->layout.nr_nodes; i++)
 		if (!(dstb_node_safe_capacity(geo, shape->sizes[i]) >> geo->shift))
 			return dstb_advise(errmsg, -ENOSPC, DST_ADVICE_SMALL_DISK,

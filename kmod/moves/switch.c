@@ -102,6 +102,43 @@ static void end_stamp(struct dstb_switching *sw)
 		dstb_meta_now(&wi->intent_work);
 }
 
+/* With parity, the holders that are away miss the zeroes of a first write (M1). */
+static void mark_rows(struct dstb_members *members, const struct dstb_switch *s)
+{
+	const struct dstb_map *map = &members->set->map;
+	u32 left, i;
+
+	guard(spinlock_irq)(&members->set->lock);
+	for (left = s->to.written & ~dstb_map_written(map, s->extent); left; left &= left - 1)
+		for (i = 0; i < s->to.nr; i++)
+			if (!dstb_node_is_awaited(holder(members, &s->to, i)))
+				dstb_rows_mark(members->wi,
+					       dstb_piece_address(&map->geo, s->extent, __ffs(left)),
+					       dstb_pieces_sectors(&map->geo, 1), s->to.shards[i]);
+}
+
+/* The other holders need these marks, and a new holder needs all marks of its extent (M2). */
+static void store_rows(struct dstb_switching *sw)
+{
+	const struct dstb_node *node;
+	struct dstb_switch *s;
+	u64 version;
+	u32 i;
+
+	for (s = sw->all; s < sw->all + sw->nr; s++)
+		if (!s->err)
+			mark_rows(sw->members, s);
+	version = dstb_rows_store(sw->members->wi);
+	for (s = sw->all; s < sw->all + sw->nr; s++) {
+		for (i = 0; !s->err && has_new_data(sw->members, s) && i < s->to.nr; i++) {
+			node = holder(sw->members, &s->to, i);
+			if (dstb_node_is_awaited(node) && node->sync.rows_version < version)
+				s->err = dstb_node_is_ready(node) &&
+					 node->sync.rows_status != BLK_STS_TRANSPORT ? -EIO : -EAGAIN;
+		}
+	}
+}
+
 /* Finds the old and new holders. */
 static void find_holders(const struct dstb_switching *sw, unsigned long *nodes)
 {
@@ -236,7 +273,6 @@ static void forget_pieces(struct dstb_write_intent *wi, u32 extent, u32 pieces)
 		address = dstb_piece_address(geo, extent, __ffs(pieces));
 		dstb_dispute_end(wi, address, dstb_pieces_sectors(geo, 1));
 		dstb_erasures_drop(wi, address, dstb_pieces_sectors(geo, 1));
-		dstb_skipped_add_piece(wi, address);
 	}
 }
 
@@ -302,6 +338,8 @@ bool dstb_switch_all(struct dstb_switching *sw)
 {
 	dstb_commit(sw->members);
 	end_stamp(sw);
+	if (sw->members->path->parity)
+		store_rows(sw);
 	if (!switch_locked(sw))
 		return false;
 	dstb_map_io_changed(sw->members, false);

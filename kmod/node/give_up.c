@@ -82,6 +82,8 @@ static void publish_copies(struct dstb_node_set *set)
 	WRITE_ONCE(set->shortage.some_wait,
 		   marks & DSTB_MARK_HEIR ||
 		   missing + max(least, 1U) > dstb_copies_of(geo, dstb_map_fewest(&set->map)));
+	WRITE_ONCE(set->shortage.few_shards, dstb_has_parity(geo) && set->shortage.some_wait &&
+		   !dstb_nodes_have_data(set, DSTB_ANY_NODE, DSTB_LINK_DOWN, 1));
 	WRITE_ONCE(set->shortage.below_min,
 		   least > 1 && !dstb_map_has_copies(&set->map, counts, i, DSTB_ANY_NODE, least));
 }

@@ -34,10 +34,12 @@ struct dstb_node_set_ops {
 /**
  * struct dstb_shortage - what dstb_nodes_publish() has found about the copies. Read anywhere
  * @below_min:	an extent has fewer than min_copies
+ * @few_shards:	after a rescue, an extent has fewer than k shards in sync
  * @some_wait:	requests for some extents may have to wait for copies: dstb_nodes_access()
  */
 struct dstb_shortage {
 	bool below_min;
+	bool few_shards;
 	bool some_wait;
 };
 

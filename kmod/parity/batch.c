@@ -83,20 +83,42 @@ static void copy_data(struct dstb_stripes *s, const struct dstb_io *io)
 
 /* ---- reads ---- */
 
+/* A marker fails a read with -ENODATA. After the operator has confirmed the loss, it is zeroes. */
+static int resolve_markers(struct dstb_stripes *s, const struct part *part, u8 flags)
+{
+	void *block = dstb_stripe_data(s, part->stripe, part->shard), *data;
+	u64 sector;
+
+	for (sector = part->sector; sector < part->sector + part->nr_sectors; sector++) {
+		data = block + (sector % DST_DISK_STRIPE << SECTOR_SHIFT);
+		if (!dstb_is_lost_marker(data, sector))
+			continue;
+		if (flags & DST_DISK_EXTENT_LOST)
+			return -ENODATA;
+		memset(data, 0, SECTOR_SIZE);
+	}
+	return 0;
+}
+
 static int read_error(struct dstb_stripes *s, const struct dstb_io *io)
 {
 	struct dstb_write_intent *wi = s->path->wi;
+	u8 flags = dstb_map_flags(&wi->set->map, io->extent);
 	struct part part = {};
 	int err;
 
 	while (next_part(s, io, &part)) {
 		if (part.stripe->valid & BIT(part.shard) &&
-		    !dstb_stripe_is_undecided(s, part.stripe))
+		    !dstb_stripe_is_undecided(s, part.stripe)) {
+			if (flags & DST_DISK_EXTENT_MARKERS && resolve_markers(s, &part, flags))
+				return -ENODATA;
 			continue;
+		}
 		err = dstb_stripe_lack(s, part.stripe);
 		if (err != -EIO || READ_ONCE(wi->set->client.dead))
 			return err;
-		if (dstb_erased_shards(wi, part.stripe->address) & BIT(part.shard))
+		if (dstb_erased_shards(wi, part.stripe->address) & BIT(part.shard) ||
+		    (flags & DST_DISK_EXTENT_LOST && !part.stripe->bad))
 			return -ENODATA;
 		dstb_failures_add(&wi->failures[READ], round_down(part.sector, DST_DISK_STRIPE),
 				  DST_DISK_STRIPE);
@@ -121,7 +143,6 @@ static void serve_reads(struct dstb_coder *coder, struct list_head *batch, u32 n
 		}
 	}
 	dstb_stripes_read(s);
-	dstb_stripes_ask_repairs(s);
 	list_for_each_entry_safe(io, next, batch, range_lock.wait) {
 		err = read_error(s, io);
 		if (!err)
@@ -161,7 +182,6 @@ static void read_rest(struct dstb_stripes *s, struct list_head *batch)
 		stripe->agreement = DSTB_SHARDS_COMPARED;
 	}
 	dstb_stripes_read(s);
-	dstb_stripes_ask_repairs(s);
 }
 
 static int write_error(struct dstb_stripes *s, const struct dstb_io *io, const s16 *refusals)

@@ -85,6 +85,35 @@ void dstb_stripe_decode(struct dstb_stripes *s, struct dstb_stripe *stripe)
 }
 
 /**
+ * dstb_stripe_mark_lost() - put markers in place of the missing data, and compute new parity
+ * @s:		the stripes
+ * @stripe:	has fewer than k valid shards. Afterwards all are valid
+ *
+ * A marker is ordinary data, except that a read does not return it. So the stripe gets its
+ * redundancy back, a write ends the loss, and no list has to hold the lost blocks.
+ */
+void dstb_stripe_mark_lost(struct dstb_stripes *s, struct dstb_stripe *stripe)
+{
+	struct dstb_codeword word = dstb_stripe_word(s, stripe);
+	unsigned long missing = dstb_data_shards(word.geo) & ~stripe->valid;
+	struct dst_disk_marker *marker;
+	u32 shard, i;
+	u64 first;
+
+	dstb_stripe_clear(s, stripe, missing);
+	for_each_set_bit(shard, &missing, word.geo->data) {
+		first = dstb_sector_in(word.geo, stripe->address, shard);
+		for (i = 0; i < DST_DISK_STRIPE && first + i < word.geo->capacity; i++) {
+			marker = dstb_stripe_data(s, stripe, shard) + (i << SECTOR_SHIFT);
+			strscpy(marker->magic, DST_DISK_MARKER);
+			marker->sector = cpu_to_le64(first + i);
+		}
+	}
+	dstb_code_complete(&word, dstb_data_shards(word.geo));
+	stripe->valid = dstb_all_shards(word.geo);
+}
+
+/**
  * dstb_stripe_stand_in() - invent the missing data of a stripe, so that it fits the valid parity
  * @s:		the stripes
  * @stripe:	has fewer than k valid shards. These do not change

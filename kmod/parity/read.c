@@ -6,24 +6,20 @@
 #include "parity/parity.h"
 #include "regions/erasures.h"
 
-/* A write ends a dispute first. So its keepers have the stripe, although they lack its region. */
 static bool has_stripe(const struct dstb_stripes *s, const struct dstb_stripe *stripe,
 		       const struct dstb_holders *h, u32 i)
 {
-	return dstb_cond_has_region(h->conds[i], h->nodes[i], h->region) ||
-	       (dstb_cond_is(h->conds[i], DSTB_COND_READY) &&
-		dstb_stripe_is_kept(s->path->wi, h->nodes[i], stripe->address));
-}
-
-static bool is_erased(const struct dstb_stripes *s, const struct dstb_stripe *stripe,
-		      const struct dstb_holders *h, u32 i)
-{
 	struct dstb_write_intent *wi = s->path->wi;
-	u32 shard = h->entry.shards[i];
 
-	return dstb_erased_on(wi, h->nodes[i], stripe->address, shard) &&
-	       !(uuid_equal(&h->nodes[i]->disk.uuid, &s->trusted) &&
-		 dstb_node_kept(wi, h->nodes[i], dstb_erasure(stripe->address, shard), 1));
+	if (dstb_cond_has_region(h->conds[i], h->nodes[i], h->region))
+		return true;
+	/* Until the replay has ended, the table may lack the last writes (M3). */
+	if (!dstb_cond_is(h->conds[i], DSTB_COND_READY) ||
+	    READ_ONCE(wi->set->torn) == DSTB_TORN_ANY)
+		return false;
+	/* A write ends a dispute first. So its keepers have the stripe, even in a missed row. */
+	return dstb_node_has_row(wi, h->nodes[i], stripe->address, h->entry.shards[i]) ||
+	       dstb_stripe_is_kept(wi, h->nodes[i], stripe->address);
 }
 
 /* Returns the holders that can be asked for a stripe. @good gets those that are likely to work. */
@@ -43,30 +39,14 @@ static u32 find_sources(struct dstb_stripes *s, struct dstb_stripe *stripe,
 		if (stripe->away & BIT(i))
 			continue;
 		stripe->held |= BIT(h->entry.shards[i]);
-		if (stripe->bad & BIT(i) || is_erased(s, stripe, h, i))
+		if (stripe->bad & BIT(i) ||
+		    dstb_erased_on(s->path->wi, h->nodes[i], stripe->address, h->entry.shards[i]))
 			continue;
 		sources |= BIT(i);
 		if (s->prefer & BIT(i) || !(stripe->suspect & BIT(i)))
 			*good |= BIT(i);
 	}
 	return sources;
-}
-
-/* A disk may have been set back unnoticed. So holders that lack the region are the last resort. */
-static u32 find_untouched(const struct dstb_stripes *s, struct dstb_stripe *stripe,
-			  const struct dstb_holders *h)
-{
-	u32 holders = 0, i;
-
-	for (i = 0; i < h->entry.nr; i++) {
-		if (!dstb_cond_is(h->conds[i], DSTB_COND_READY) || stripe->bad & BIT(i) ||
-		    is_erased(s, stripe, h, i) ||
-		    !dstb_shard_is_untouched(s->path->wi, h->nodes[i], stripe->address,
-					     h->entry.shards[i]))
-			continue;
-		holders |= BIT(i);
-	}
-	return holders;
 }
 
 /* The holders that a round reads, and the shards that a stripe will then have. */
@@ -107,47 +87,7 @@ static u32 choose(struct dstb_stripes *s, struct dstb_stripe *stripe, const stru
 		return pick.holders;
 	pick_from(&pick, h, good, ~0U, geo->copies);
 	pick_from(&pick, h, sources, ~0U, geo->data);
-	if (hweight32(pick.shards) < geo->data && !stripe->away)
-		pick_from(&pick, h, find_untouched(s, stripe, h), ~0U, geo->data);
 	return pick.holders;
-}
-
-/* With one more shard, the code would find the wrong one. */
-static bool needs_witness(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
-{
-	return stripe->differing && hweight16(stripe->valid) + 1 == s->word.geo->copies;
-}
-
-/* An old shard would side with one that has lost the same write. So it must be untouched. */
-static u32 choose_witness(struct dstb_stripes *s, struct dstb_stripe *stripe,
-			  const struct dstb_holders *h)
-{
-	struct pick pick = { .shards = stripe->valid };
-
-	if (needs_witness(s, stripe))
-		pick_from(&pick, h, find_untouched(s, stripe, h) & ~stripe->suspect, ~0U,
-			  s->word.geo->copies);
-	return pick.holders;
-}
-
-static void hear_witnesses(struct dstb_stripes *s)
-{
-	u32 heard;
-
-	if (!dstb_stripes_round(s, REQ_OP_READ, choose_witness))
-		return;
-	dstb_for_each_stripe(s) {
-		struct dstb_extent entry;
-
-		heard = stripe->want ? stripe->send & stripe->done : 0;
-		if (!heard)
-			continue;
-		dstb_map_get(&s->path->set->map, dstb_stripe_extent(s, stripe), &entry);
-		dstb_stripe_decode(s, stripe);
-		stripe->done &= ~heard;
-		if (stripe->differing)
-			stripe->valid &= ~dstb_extent_shards(s->word.geo, &entry, heard);
-	}
 }
 
 /* The disks have only a part of a stalled transaction. So its stripes come from its memory. */
@@ -179,12 +119,52 @@ int dstb_stripe_error(const struct dstb_stripes *s, const struct dstb_stripe *st
 	return stripe->want & ~stripe->valid ? dstb_stripe_lack(s, stripe) : 0;
 }
 
+/* If the queue of repairs is full, a check follows. A disk that fails so many requests leaves. */
+static void ask_repair(struct dstb_stripes *s, struct dstb_node *node,
+		       const struct dstb_stripe *first, u32 nr)
+{
+	bool rebuilt = !dstb_stripe_error(s, first);
+
+	if ((s->bulk && !rebuilt) || s->path->repair(node, first->address, nr * DST_DISK_STRIPE))
+		return;
+	s->path->parity->ops->check(s->path->set, first->address);
+	if (!s->bulk && rebuilt && dstb_node_is_spare(node, DSTB_OTHERS_READY))
+		dstb_node_failed(node, DSTB_NO_EXTENT, "many reads failed");
+}
+
+/* Lets the worker repair the shards that could not be read, and look into those that differ. */
+static void ask_repairs(struct dstb_stripes *s)
+{
+	const struct dstb_stripe *first, *next, *end = s->all + s->nr;
+	struct dstb_holders h;
+	unsigned long failed;
+	u32 i;
+
+	dstb_for_each_stripe(s)
+		if (dstb_stripe_has_differed(stripe) &&
+		    !(stripe->differing &&
+		      dstb_dispute_has(s->path->wi, stripe->address, DST_DISK_STRIPE)))
+			s->path->parity->ops->check(s->path->set, stripe->address);
+	for (first = s->all; first < end; first = next) {
+		failed = dstb_stripe_failed_holders(first);
+		for (next = first + 1; failed && next < end; next++)
+			if (dstb_stripe_failed_holders(next) != failed ||
+			    !(next->address % DSTB_GRANULE) ||
+			    next->address != next[-1].address + DST_DISK_STRIPE)
+				break;
+		if (failed)
+			dstb_holders_find(&h, s->path->wi, first->address);
+		for_each_set_bit(i, &failed, DST_DISK_MAX_WIDTH)
+			ask_repair(s, h.nodes[i], first, next - first);
+	}
+}
+
 /**
  * dstb_stripes_read() - read or rebuild the shards that stripes want
  * @s:		the stripes. No write may reach them meanwhile, or the result is of no use
  *
- * A stripe that fails has all shards that can be read. If shards differ, the worker checks their
- * region later, and tells the operator.
+ * A stripe that fails has all shards that can be read. The worker repairs what this finds, unless
+ * the journal is being replayed.
  *
  * Return: 0; -EAGAIN if a stripe needs a holder that is away, or -ENOLINK if no request may wait
  * for that; else -EIO if a stripe has too few shards, or they differ.
@@ -192,7 +172,6 @@ int dstb_stripe_error(const struct dstb_stripes *s, const struct dstb_stripe *st
 int dstb_stripes_read(struct dstb_stripes *s)
 {
 	struct dstb_parity *parity = s->path->parity;
-	bool differ = false;
 	int result = 0;
 
 	s->err = 0;
@@ -203,58 +182,12 @@ int dstb_stripes_read(struct dstb_stripes *s)
 	dstb_for_each_stripe(s) {
 		if (stripe->want && stripe->agreement)
 			dstb_stripe_decode(s, stripe);
-		differ |= needs_witness(s, stripe);
-	}
-	if (differ)
-		hear_witnesses(s);
-	dstb_for_each_stripe(s) {
-		if (dstb_stripe_has_differed(stripe) &&
-		    !dstb_dispute_has(s->path->wi, stripe->address, DST_DISK_STRIPE))
-			parity->ops->check(s->path->set, stripe->address);
 		if (!result || result == -EIO)
 			result = dstb_stripe_error(s, stripe) ?: result;
 	}
+	if (!s->repairs && !dstb_journal_refusal(parity, READ))
+		ask_repairs(s);
 	return result;
-}
-
-static u32 choose_spare(struct dstb_stripes *s, struct dstb_stripe *stripe,
-			const struct dstb_holders *h)
-{
-	const struct dstb_geometry *geo = s->word.geo;
-	struct pick pick = { .shards = dstb_extent_shards(geo, &h->entry, stripe->done) };
-
-	if (stripe->agreement == DSTB_SHARDS_COMPARED && stripe->valid == dstb_all_shards(geo) &&
-	    hweight32(pick.shards) == geo->data)
-		pick_from(&pick, h, find_untouched(s, stripe, h) & ~stripe->suspect, ~0U,
-			  geo->data + 1);
-	return pick.holders;
-}
-
-/**
- * dstb_stripes_cross_check() - compare what exactly k shards give with an untouched holder
- * @s:		the stripes, after dstb_stripes_read(). No write reaches them
- *
- * If they differ, one of the k shards may be wrong. But that holder may also have been set back
- * unnoticed, which a resync must mend. So the k shards win, and the stripe becomes suspect.
- */
-void dstb_stripes_cross_check(struct dstb_stripes *s)
-{
-	const struct dstb_geometry *geo = s->word.geo;
-	struct dstb_codeword word;
-	struct dstb_extent entry;
-
-	if (!dstb_stripes_round(s, REQ_OP_READ, choose_spare))
-		return;
-	dstb_for_each_stripe(s) {
-		if (!stripe->want || !stripe->send)
-			continue;
-		word = dstb_stripe_word(s, stripe);
-		if (stripe->done & stripe->send && dstb_code_correct(&word, 0, 0, stripe->wrong))
-			stripe->agreement = DSTB_SHARDS_SUSPECT;
-		stripe->done &= ~stripe->send;
-		dstb_map_get(&s->path->set->map, dstb_stripe_extent(s, stripe), &entry);
-		dstb_code_complete(&word, dstb_extent_shards(geo, &entry, stripe->done));
-	}
 }
 
 static u32 choose_one(struct dstb_stripes *s, struct dstb_stripe *stripe,
@@ -324,30 +257,4 @@ bool dstb_stripes_disks_work(struct dstb_stripes *s)
 			return false;
 	}
 	return true;
-}
-
-/* Asks for repairs of what dstb_stripes_read() could not read. A disk that needs too many fails. */
-void dstb_stripes_ask_repairs(struct dstb_stripes *s)
-{
-	const struct dstb_stripe *first, *next, *end = s->all + s->nr;
-	struct dstb_holders h;
-	unsigned long failed;
-	u32 i;
-
-	for (first = s->all; first < end; first = next) {
-		failed = dstb_stripe_failed_holders(first);
-		for (next = first + 1; failed && next < end; next++)
-			if (dstb_stripe_failed_holders(next) != failed ||
-			    !(next->address % DSTB_GRANULE) ||
-			    next->address != next[-1].address + DST_DISK_STRIPE)
-				break;
-		if (failed)
-			dstb_holders_find(&h, s->path->wi, first->address);
-		for_each_set_bit(i, &failed, DST_DISK_MAX_WIDTH)
-			if (!s->path->repair(h.nodes[i], first->address,
-					     (next - first) * DST_DISK_STRIPE) &&
-			    !dstb_stripe_error(s, first) &&
-			    dstb_node_is_spare(h.nodes[i], DSTB_OTHERS_READY))
-				dstb_node_failed(h.nodes[i], DSTB_NO_EXTENT, "many reads failed");
-	}
 }

@@ -89,7 +89,8 @@ static bool read_shard(struct dstb_io *io)
 	struct dstb_extent entry;
 
 	if (dstb_journal_refusal(io->path->parity, READ) ||
-	    dstb_journal_is_stalled(io->path->parity))
+	    dstb_journal_is_stalled(io->path->parity) ||
+	    dstb_map_flags(map, io->extent) & DST_DISK_EXTENT_MARKERS)
 		return false;
 	dstb_map_get(map, io->extent, &entry);
 	for (i = 0; i < entry.nr; i++) {

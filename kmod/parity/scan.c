@@ -150,11 +150,14 @@ static int try_load(struct dstb_coder *coder, u64 position, u32 nr, u32 distrust
 	return err ?: dstb_transaction_unpack(coder, header);
 }
 
-/* A disk may fail for a moment, or as a whole. Then its sectors may return. */
+/* A disk may fail for a moment, or as a whole. Only what a rescue has given up never returns. */
 static bool stays_unreadable(struct dstb_coder *coder)
 {
 	struct dstb_journal *journal = &coder->parity->journal;
 
+	if (READ_ONCE(coder->parity->path->set->shortage.few_shards) &&
+	    hweight16(coder->log.all->held) < coder->log.word.geo->data)
+		return true;
 	journal->unreadable = journal->unreadable ?: jiffies | 1;
 	return time_after(jiffies, journal->unreadable + PATIENCE) &&
 	       dstb_stripes_disks_work(&coder->log);

@@ -29,7 +29,7 @@ enum dstb_agreement {
  * @valid:	are in memory
  * @changed:	get data of requests
  * @covered:	get all their data from requests
- * @held:	have a holder in service that has the region
+ * @held:	have a holder in service that has the stripe
  * @send:	get a leg in this round
  * @done:	were read, or written
  * @suspect:	have failed a read
@@ -77,7 +77,8 @@ struct dstb_stripe_leg {
  * @word:	the memory of the first stripe. In each shard, the others follow it
  * @prefer:	of two holders with the same shard, one in this mask is read
  * @blamed:	the disk that the operator calls wrong, or null
- * @trusted:	the disk whose old versions of erased shards the operator accepts, or null
+ * @repairs:	the caller itself repairs what a read finds
+ * @rows_version: that the holders must store before a write ends, or 0: regions/rows.c
  * @err:	the last error that more rounds can't mend
  * @awaited:	a node for which a write must wait, or NULL
  * @seen:	its condition then
@@ -93,7 +94,8 @@ struct dstb_stripes {
 	struct dstb_codeword word;
 	u32 prefer;
 	uuid_t blamed;
-	uuid_t trusted;
+	bool repairs;
+	u64 rows_version;
 	int err;
 	struct dstb_node *awaited;
 	struct dstb_cond seen;
@@ -210,16 +212,15 @@ bool dstb_stripes_round(struct dstb_stripes *s, enum req_op op,
 /* decode.c */
 u32 dstb_stripe_beyond_end(const struct dstb_stripes *s, const struct dstb_stripe *stripe);
 void dstb_stripe_decode(struct dstb_stripes *s, struct dstb_stripe *stripe);
+void dstb_stripe_mark_lost(struct dstb_stripes *s, struct dstb_stripe *stripe);
 u32 dstb_stripe_stand_in(struct dstb_stripes *s, struct dstb_stripe *stripe);
 
 /* read.c */
 int dstb_stripe_error(const struct dstb_stripes *s, const struct dstb_stripe *stripe);
 int dstb_stripes_read(struct dstb_stripes *s);
-void dstb_stripes_cross_check(struct dstb_stripes *s);
 void dstb_stripes_peek(struct dstb_stripes *s);
 bool dstb_stripe_disks_work(struct dstb_stripes *s, const struct dstb_stripe *stripe, u32 *tested);
 bool dstb_stripes_disks_work(struct dstb_stripes *s);
-void dstb_stripes_ask_repairs(struct dstb_stripes *s);
 
 /* write.c */
 int dstb_stripes_must_yield(const struct dstb_io_path *path);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Writes the shards that stripes want, to the journal or to their place. Such a write ends when
- * each holder has it durably, or is outdated in a committed record (R1).
+ * each holder has it durably, or is outdated in a committed record (R1). The other holders then
+ * store which rows it has missed.
  *
  * It waits for the grace time of a holder, but not for one that can't be given up.
  */
@@ -58,6 +59,19 @@ static u32 look_only(struct dstb_stripes *s, struct dstb_stripe *stripe,
 	return 0;
 }
 
+/* Returns false if the holder has joined meanwhile, and so must get the write. */
+static bool mark_missed(struct dstb_stripes *s, const struct dstb_stripe *stripe,
+			const struct dstb_holders *h, u32 i)
+{
+	guard(spinlock_irq)(&s->path->set->lock);
+	if (dstb_node_is_awaited(h->nodes[i]) ||
+	    dstb_node_has_mark(h->nodes[i], DSTB_MARK_RECORDED))
+		return false;
+	dstb_rows_mark(s->path->wi, stripe->address, DST_DISK_STRIPE, h->entry.shards[i]);
+	s->rows_version = max(s->rows_version, dstb_rows_version(s->path->wi, stripe->address));
+	return true;
+}
+
 /* This comes last, because a holder that has missed nothing may return in sync until then. */
 static u32 skip_outdated(struct dstb_stripes *s, struct dstb_stripe *stripe,
 			 const struct dstb_holders *h)
@@ -67,17 +81,52 @@ static u32 skip_outdated(struct dstb_stripes *s, struct dstb_stripe *stripe,
 	for (i = 0; i < h->entry.nr; i++) {
 		if (!lacks(stripe, h, i))
 			continue;
-		dstb_skipped_add(s->path->wi, stripe->address, h->entry.shards[i]);
-		if (!dstb_node_skip(h->nodes[i]) ||
-		    dstb_node_has_mark(h->nodes[i], DSTB_MARK_RECORDED))
+		if (!dstb_node_skip(h->nodes[i]) || !mark_missed(s, stripe, h, i))
 			await(s, h, i);
 	}
 	return 0;
 }
 
+/* Each holder that an election could count on must have the marks (M2). */
+static u32 await_marks(struct dstb_stripes *s, struct dstb_stripe *stripe,
+		       const struct dstb_holders *h)
+{
+	u32 i;
+
+	for (i = 0; i < h->entry.nr; i++)
+		if (READ_ONCE(h->nodes[i]->sync.rows_version) < s->rows_version &&
+		    (dstb_cond_is_awaited(h->conds[i]) ||
+		     dstb_cond_is(h->conds[i], DSTB_MARK_RECORDED)))
+			await(s, h, i);
+	return 0;
+}
+
+static void store_marks_fn(void *wi)
+{
+	dstb_rows_store(wi);
+}
+
+static void store_marks(struct dstb_stripes *s)
+{
+	blk_status_t status;
+
+	dstb_stripes_round(s, REQ_OP_WRITE, await_marks);
+	if (!s->awaited || s->err)
+		return;
+	s->awaited = NULL;
+	dstb_meta_call(s->path->set->meta_wq, store_marks_fn, s->path->wi);
+	dstb_stripes_round(s, REQ_OP_WRITE, await_marks);
+	if (!s->awaited || !dstb_cond_is(s->seen, DSTB_COND_READY))
+		return;
+	status = READ_ONCE(s->awaited->sync.rows_status);
+	if (status && status != BLK_STS_TRANSPORT && status != BLK_STS_RESOURCE)
+		s->err = status == BLK_STS_NOSPC ? -ENOSPC : -EIO;
+}
+
 static void begin(struct dstb_stripes *s)
 {
 	s->err = 0;
+	s->rows_version = 0;
 	dstb_for_each_stripe(s) {
 		stripe->done = 0;
 		stripe->suspect = 0;
@@ -110,6 +159,8 @@ static int write_all(struct dstb_stripes *s)
 			continue;
 		if (!s->awaited)
 			dstb_stripes_round(s, REQ_OP_WRITE, skip_outdated);
+		if (!s->awaited && s->rows_version)
+			store_marks(s);
 		if (!s->awaited)
 			break;
 		/* A ready node may not change: it has rejoined already, or has lacked memory. */

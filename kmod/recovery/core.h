@@ -308,14 +308,14 @@ static inline bool dstb_core_resume(struct dstb_core *core)
  * @old:	extents that have data, and only a stale copy
  * @mixed:	those of them whose copy is not from one point in time
  * @lost:	extents that have data, and no copy
- * @pieces:	with parity: the pieces that these lose
+ * @sectors:	with parity: the sectors of the volume that these lose
  * @journal:	with parity: the journal can't be replayed any more
  */
 struct dstb_toll {
 	u32 old;
 	u32 mixed;
 	u32 lost;
-	u32 pieces;
+	u64 sectors;
 	bool journal;
 };
 
@@ -342,11 +342,15 @@ struct dstb_stale_copy {
  * struct dstb_remains - what the caller knows about the members that are there
  * @copies:	without parity: one for each member
  * @unmarked:	with parity: returns the pieces of @extent that have no bit in the bitmap
+ * @rows:	with parity: the table of missed rows
+ * @blank:	with parity: for each member, DST_DISK_NODE_BLANK
  * @replay:	with parity: enum dstb_replay
  */
 struct dstb_remains {
 	struct dstb_stale_copy copies[DSTB_MAX_MEMBERS];
 	u32 (*unmarked)(const struct dstb_remains *remains, u32 extent);
+	const struct dst_disk_rows *rows;
+	bool blank[DSTB_MAX_MEMBERS];
 	u8 replay;
 };
 
@@ -357,10 +361,8 @@ void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 
 /* ---- rescue_parity.c ---- */
 
-void dstb_shards_forecast_rescue(const struct dstb_core *core, const struct dstb_remains *remains,
-				 struct dstb_toll *toll);
 void dstb_shards_rescue(const struct dstb_core *core, struct dstb_map *map,
-			const struct dstb_remains *remains, bool *takes);
+			const struct dstb_remains *remains, struct dstb_toll *toll);
 
 /* ---- stamps.c ---- */
 

@@ -168,8 +168,10 @@ static bool has_copy(struct dstb_election *e, const struct dstb_record *record,
 		else
 			e->culprit = i;
 	}
-	return dstb_extent_copies(geo, entry, there) ||
-	       (!entry->written && !dstb_extent_copies(geo, entry, all));
+	if (dstb_extent_copies(geo, entry, all))
+		return dstb_extent_copies(geo, entry, there);
+	/* A rescue has left it fewer than k shards in sync. */
+	return !entry->written || (dstb_has_parity(geo) && there == all);
 }
 
 static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_record *record,

@@ -61,6 +61,7 @@ bool dstb_core_serves(const struct dstb_core *core, const struct dstb_extent *en
  * @write:	the request changes data
  *
  * A holder in sync that is away is no obstacle here, because the legs of a request wait for it.
+ * With parity, each stripe decides for itself whether it can be read.
  *
  * Return: the verdict.
  */
@@ -81,7 +82,7 @@ enum dstb_permit dstb_core_access(const struct dstb_core *core, const struct dst
 	in_sync = dstb_core_copies(core, entry, in_sync);
 	committed = dstb_core_copies(core, entry, committed);
 	serving = dstb_core_copies(core, entry, serving);
-	if (!in_sync && !serving)
+	if (!in_sync && !serving && (write || !dstb_has_parity(&core->map->geo)))
 		return DSTB_ACCESS_WAITS;
 	/* A copy counts towards min_copies only if each later election would use it (R1). */
 	if (write && core->map->geo.min_copies > 1 && committed < core->map->geo.min_copies)

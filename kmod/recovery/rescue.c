@@ -104,7 +104,7 @@ void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_r
 
 	memset(toll, 0, sizeof(*toll));
 	if (dstb_has_parity(&core->map->geo)) {
-		dstb_shards_forecast_rescue(core, remains, toll);
+		dstb_shards_rescue(core, NULL, remains, toll);
 		return;
 	}
 	for (extent = 0; extent < core->map->geo.nr_extents; extent++) {
@@ -253,7 +253,7 @@ void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 	u32 i;
 
 	if (dstb_has_parity(&map->geo))
-		dstb_shards_rescue(core, map, remains, t.takes);
+		dstb_shards_rescue(core, map, remains, &(struct dstb_toll) {});
 	else
 		trim_all(core, map, remains, &t);
 	for (i = 0; i < core->record.nr; i++) {

@@ -2,13 +2,14 @@
 /*
  * What the extents of a volume with parity keep in a rescue (rescue.c).
  *
- * An old shard fits no other one, so no data falls back to an old version. But an outdated holder
- * has current shards wherever it has missed nothing. If an extent needs it, it counts as in sync
- * afterwards. The pieces that it has missed are lost then. Other extents drop it instead.
+ * Each current shard stays. A row with fewer than k of them loses its missing blocks, and its
+ * extent is flagged. The resync or the healing then gives these blocks markers (resync/rebuild.c).
  *
- * Without the journal, each stripe with a bit may be torn. Its shards of data are still right.
+ * Without the journal, each extent with a dirty region may have torn stripes. Its shards of data
+ * are still right, but it loses its parity.
  */
 #include "recovery/core.h"
+#include "recovery/missed_rows.h"
 
 static u32 find_in_sync(const struct dstb_core *core, const struct dstb_extent *entry)
 {
@@ -22,148 +23,109 @@ static u32 find_in_sync(const struct dstb_core *core, const struct dstb_extent *
 	return holders;
 }
 
-/* Returns the pieces in which holder @k, which is not in sync, has current shards. */
-static u32 current_pieces(const struct dstb_core *core, const struct dstb_remains *remains,
-			  u32 extent, const struct dstb_extent *entry, u32 k)
-{
-	u32 i = dstb_slot_node(entry->slots[k]);
-
-	/* Only a holder in sync is sure to have all bits of the extent. */
-	if (!core->members[i].link || core->members[i].doubt == DSTB_DOUBT_INVALID ||
-	    !find_in_sync(core, entry))
-		return 0;
-	return remains->unmarked(remains, extent);
-}
-
-/* Returns the written pieces of an extent that have enough shards. @holders gets who has them. */
-static u32 gather(const struct dstb_core *core, const struct dstb_remains *remains, u32 extent,
-		  const struct dstb_extent *entry, u32 *holders)
-{
-	u32 kept = entry->written, shards, most, best, its, k;
-
-	*holders = find_in_sync(core, entry);
-	while (kept && !dstb_core_copies(core, entry, *holders)) {
-		shards = dstb_extent_shards(&core->map->geo, entry, *holders);
-		for (k = 0, most = 0, best = 0; k < entry->nr; k++) {
-			its = kept & current_pieces(core, remains, extent, entry, k);
-			if (shards & 1U << entry->shards[k] ||
-			    dstb_count_pieces(its) <= dstb_count_pieces(most))
-				continue;
-			most = its;
-			best = 1U << k;
-		}
-		kept = most;
-		*holders |= best;
-	}
-	return kept;
-}
-
+/* Each shard has the headers of the journal, so one is enough to name the torn stripes. */
 static bool loses_journal(const struct dstb_core *core, const struct dstb_remains *remains)
 {
 	struct dstb_extent entry;
-	u32 extent, holders;
+	u32 extent;
 
 	for (extent = 0; extent < dstb_journal_extents(&core->map->geo); extent++) {
 		dstb_map_get(core->map, extent, &entry);
-		if (gather(core, remains, extent, &entry, &holders) != entry.written)
+		if (entry.written && !find_in_sync(core, &entry))
 			return true;
 	}
 	return remains->replay == DSTB_REPLAY_FAILED;
 }
 
-/**
- * struct fate - what becomes of an extent
- * @entry:	as it is now
- * @kept:	the pieces that stay written
- * @holders:	a bit for each holder that has them
- * @torn:	the parity of some of them may be wrong
- * @lost:	data of the volume is lost
- */
-struct fate {
-	struct dstb_extent entry;
-	u32 kept;
-	u32 holders;
-	bool torn;
-	bool lost;
-};
-
-static void find_fate(const struct dstb_core *core, const struct dstb_remains *remains,
-		      bool no_journal, u32 extent, struct fate *f)
+/* Drops the holders whose shards DST can't vouch for, unless they get a full resync anyway. */
+static void drop_holders(const struct dstb_core *core, struct dstb_extent *entry, bool torn)
 {
-	const struct dstb_geometry *geo = &core->map->geo;
-	bool is_data = extent >= dstb_journal_extents(geo);
-	u32 torn = 0;
+	const struct dstb_extent from = *entry;
+	u32 in_sync = find_in_sync(core, &from), taken = 0, rivals, k;
+	const struct dstb_member *m;
 
-	dstb_map_get(core->map, extent, &f->entry);
-	f->kept = gather(core, remains, extent, &f->entry, &f->holders);
-	if (is_data && no_journal && remains->replay)
-		torn = ~remains->unmarked(remains, extent);
-	if (~dstb_extent_shards(geo, &f->entry, f->holders) & ((1U << geo->data) - 1))
-		f->kept &= ~torn;
-	f->torn = f->kept & torn;
-	f->lost = is_data && f->kept != f->entry.written;
-}
-
-/* The part of dstb_core_forecast_rescue() that counts. */
-void dstb_shards_forecast_rescue(const struct dstb_core *core, const struct dstb_remains *remains,
-				 struct dstb_toll *toll)
-{
-	struct fate f;
-	u32 extent;
-
-	toll->journal = loses_journal(core, remains);
-	for (extent = 0; extent < core->map->geo.nr_extents; extent++) {
-		find_fate(core, remains, toll->journal, extent, &f);
-		toll->lost += f.lost;
-		toll->pieces += f.lost ? dstb_count_pieces(f.entry.written & ~f.kept) : 0;
+	for (k = 0, entry->nr = 0; k < from.nr; k++) {
+		m = &core->members[dstb_slot_node(from.slots[k])];
+		if (m->link && m->doubt != DSTB_DOUBT_INVALID) {
+			/* Only a holder in sync is sure to know what the others have missed. */
+			if (!in_sync)
+				continue;
+			if (torn && from.shards[k] >= core->map->geo.data)
+				continue;
+			/* In a torn stripe, two holders of one shard may differ. */
+			rivals = dstb_extent_shards(&core->map->geo, &from,
+						    in_sync & 1U << k ? taken : taken | in_sync);
+			if (torn && rivals & 1U << from.shards[k])
+				continue;
+			taken |= 1U << k;
+		}
+		dstb_extent_add(entry, from.slots[k], from.shards[k]);
 	}
 }
 
-/* Healing makes up for the holders that go. The absent ones stay, and need a full resync. */
-static bool may_stay(const struct dstb_core *core, const struct dstb_remains *remains,
-		     const bool *takes, u32 extent, const struct fate *f, u32 k)
+/* Returns the current shards of a row. @missed comes from the table; @dirty from the bitmap. */
+static u32 current_shards(const struct dstb_core *core, const struct dstb_remains *remains,
+			  const struct dstb_extent *entry, bool dirty, u32 missed)
+{
+	u32 holders = find_in_sync(core, entry), i, k;
+
+	for (k = 0; k < entry->nr; k++) {
+		i = dstb_slot_node(entry->slots[k]);
+		if (core->members[i].link && core->members[i].doubt != DSTB_DOUBT_INVALID &&
+		    !(dirty && (remains->blank[i] || missed & 1U << entry->shards[k])))
+			holders |= 1U << k;
+	}
+	return dstb_extent_shards(&core->map->geo, entry, holders);
+}
+
+/* Returns the sectors of the volume that an extent can neither read nor rebuild. */
+static u64 count_lost(const struct dstb_core *core, const struct dstb_remains *remains, u32 extent,
+		      const struct dstb_extent *entry)
 {
 	const struct dstb_geometry *geo = &core->map->geo;
-	u32 earlier = dstb_extent_shards(geo, &f->entry, f->holders & ((1U << k) - 1));
+	u32 clean = remains->unmarked(remains, extent), piece, shards, run;
+	u64 at = dstb_extent_sectors(geo, extent), lost = 0;
 
-	if (f->torn && f->entry.shards[k] >= geo->data)
-		return false;
-	/* In a torn stripe, two holders of one shard may differ. */
-	if (f->torn && earlier & 1U << f->entry.shards[k])
-		return false;
-	return !takes[dstb_slot_node(f->entry.slots[k])] ||
-	       !(f->kept & ~current_pieces(core, remains, extent, &f->entry, k));
+	for (; at < dstb_extent_sectors(geo, extent + 1); at += run) {
+		piece = dstb_piece_of(geo, at);
+		shards = current_shards(core, remains, entry, !(clean & 1U << piece),
+					dstb_rows_missed(remains->rows, geo, at, &run));
+		if (run > dstb_piece_address(geo, extent, piece + 1) - at)
+			run = dstb_piece_address(geo, extent, piece + 1) - at;
+		if (entry->written & 1U << piece && dstb_count_pieces(shards) < geo->data)
+			lost += (u64)run * dstb_count_pieces(~shards & ((1U << geo->data) - 1));
+	}
+	return lost;
 }
 
 /**
- * dstb_shards_rescue() - the part of dstb_core_rescue() that changes the map
+ * dstb_shards_rescue() - the part of a rescue that deals with the extents
  * @core:	the core
- * @map:	core->map
+ * @map:	core->map, which is changed; NULL for a forecast
  * @remains:	what the outdated holders have
- * @takes:	all false. Gets true for the members that must count as in sync from now on
+ * @toll:	zeroed; gets the cost
  */
 void dstb_shards_rescue(const struct dstb_core *core, struct dstb_map *map,
-			const struct dstb_remains *remains, bool *takes)
+			const struct dstb_remains *remains, struct dstb_toll *toll)
 {
-	bool no_journal = loses_journal(core, remains);
-	struct dstb_extent to;
-	struct fate f;
-	u32 extent, k;
+	const struct dstb_geometry *geo = &core->map->geo;
+	struct dstb_extent entry;
+	u32 extent;
+	u64 lost;
 
-	for (extent = 0; extent < map->geo.nr_extents; extent++) {
-		find_fate(core, remains, no_journal, extent, &f);
-		for (k = 0; f.kept && k < f.entry.nr; k++)
-			if (f.holders & ~find_in_sync(core, &f.entry) & 1U << k)
-				takes[dstb_slot_node(f.entry.slots[k])] = true;
-	}
-	for (extent = 0; extent < map->geo.nr_extents; extent++) {
-		find_fate(core, remains, no_journal, extent, &f);
-		to.written = f.kept;
-		to.flags = f.kept ? f.entry.flags : f.entry.flags & DST_DISK_EXTENT_LOST;
-		to.flags |= f.lost ? DST_DISK_EXTENT_LOST : 0;
-		for (k = 0, to.nr = 0; k < f.entry.nr; k++)
-			if (may_stay(core, remains, takes, extent, &f, k))
-				dstb_extent_add(&to, f.entry.slots[k], f.entry.shards[k]);
-		dstb_map_set(map, extent, &to);
+	toll->journal = loses_journal(core, remains);
+	for (extent = dstb_journal_extents(geo); extent < geo->nr_extents; extent++) {
+		dstb_map_get(core->map, extent, &entry);
+		if (!entry.written)
+			continue;
+		drop_holders(core, &entry, toll->journal && remains->replay &&
+			     entry.written & ~remains->unmarked(remains, extent));
+		lost = dstb_core_copies(core, &entry, find_in_sync(core, &entry)) ? 0 :
+		       count_lost(core, remains, extent, &entry);
+		toll->lost += !!lost;
+		toll->sectors += lost;
+		entry.flags |= lost ? DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS : 0;
+		if (map)
+			dstb_map_set(map, extent, &entry);
 	}
 }

@@ -456,7 +456,7 @@ static void add_blocks(struct dstb_write_intent *wi, unsigned long *theirs, u32 
 
 static int merge(struct dstb_write_intent *wi, const struct reader *reader, bool store)
 {
-	u32 first, nr;
+	u32 first, nr, bit;
 	int err;
 
 	for (first = 0; first < nr_blocks(wi); first += nr) {
@@ -465,6 +465,10 @@ static int merge(struct dstb_write_intent *wi, const struct reader *reader, bool
 		if (err)
 			return err;
 		add_blocks(wi, reader->bits, first, nr, store);
+		/* No resync mends the last writes that a holder of shards has lost unnoticed. */
+		if (store && dstb_has_parity(&wi->set->map.geo))
+			for_each_set_bit(bit, reader->bits, regions_in(wi, first, nr))
+				set_bit(first * BLOCK_BITS + bit, wi->unchecked);
 	}
 	return 0;
 }

@@ -98,8 +98,10 @@ static void begin_pass(struct dstb_write_intent *wi, unsigned long idle)
 	struct dstb_clean_pass *pass = &wi->pass;
 
 	pass->more = dstb_slots_expire(wi, idle, note_idle);
-	if (READ_ONCE(wi->sweep))
+	if (READ_ONCE(wi->sweep)) {
 		pass->more |= collect_bits(wi);
+		dstb_rows_clean(wi);
+	}
 	pass->region = find_first_bit(wi->idle, wi->nr_regions);
 	if (pass->region == wi->nr_regions)
 		return;

@@ -30,12 +30,8 @@ u32 dstb_erased_shards(struct dstb_write_intent *wi, u64 address)
 bool dstb_erased_on(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
 		    u32 shard)
 {
-	enum dst_disk_kept kept;
-
-	if (!is_listed(wi, address, shard))
-		return false;
-	kept = dstb_lost_kept(&wi->lost, dstb_erasure(address, shard), 1, dstb_node_id(node));
-	return kept != DST_DISK_KEPT_UNREADABLE && kept != DST_DISK_KEPT_CURRENT;
+	return is_listed(wi, address, shard) &&
+	       !dstb_node_kept(wi, node, dstb_erasure(address, shard), 1);
 }
 
 /* Returns true if the list says that the shards of a stripe differ. */
@@ -65,9 +61,9 @@ static enum dst_disk_kept find_kept(struct dstb_write_intent *wi, const struct d
 	if (is_listed(wi, address, shard))
 		return dstb_node_kept(wi, node, dstb_erasure(address, shard), 1);
 	if (dstb_node_has_region(node, dstb_write_intent_region(wi, address)) ||
-	    dstb_shard_is_untouched(wi, node, address, shard))
+	    dstb_node_has_row(wi, node, address, shard))
 		return dstb_node_is_ready(node) ? DST_DISK_KEPT_UNREADABLE : DST_DISK_KEPT_CURRENT;
-	return READ_ONCE(node->sync.blank) ? DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD;
+	return DST_DISK_KEPT_NOTHING;
 }
 
 static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool keep)

@@ -26,12 +26,6 @@ static inline bool dstb_lost_is_full(const struct dstb_write_intent *wi)
 	return READ_ONCE(wi->lost.nr) >= most - (dstb_has_parity(&wi->set->map.geo) ? most / 4 : 0);
 }
 
-/* Returns true if any shard has an erasure. Any context. */
-static inline bool dstb_erasures_any(struct dstb_write_intent *wi)
-{
-	return dstb_lost_has(&wi->lost, DST_DISK_ERASED, DST_DISK_ERASED);
-}
-
 /* Returns false if no shard has an erasure in @nr addresses. Any context. */
 static inline bool dstb_erasures_near(struct dstb_write_intent *wi, u64 address, u32 nr)
 {

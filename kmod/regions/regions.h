@@ -172,7 +172,23 @@ struct dstb_hot {
 	bool refused;
 };
 
-#define DSTB_SKIPPED_SHIFT	22	/* log2 of the bits in dstb_write_intent.skipped */
+/**
+ * struct dstb_rows - the table of missed rows: rows.c. Under set->lock; all zero without parity
+ * @table:	its sectors
+ * @nr_blocks:	its size, in 4 KiB
+ * @versions:	for each block, @version at its last change
+ * @version:	counts the changes
+ * @empty_version: the last one that is known to have no marks; meta_wq only
+ * @io:		for writing it
+ */
+struct dstb_rows {
+	struct dst_disk_rows *table;
+	u32 nr_blocks;
+	u64 *versions;
+	u64 version;
+	u64 empty_version;
+	struct dstb_rows_io *io;
+};
 
 /**
  * struct dstb_write_intent - the write-intent bitmap of a volume
@@ -184,7 +200,7 @@ struct dstb_hot {
  * @unclean:	regions whose copies may differ although no node lacks them
  * @seen:	unclean regions that were read; the resync takes them first
  * @unchecked:	regions whose shards the worker is to compare: resync/check.c
- * @skipped:	with parity, the filter of skipped.c; else NULL
+ * @rows:	with parity, what the holders that are not in sync have missed
  * @idle:	regions that have had no write and no lock since @pass began
  * @buckets:	hash table of the slots in use
  * @hash_bits:	log2 of the number of buckets
@@ -226,7 +242,7 @@ struct dstb_write_intent {
 	unsigned long *unclean;
 	unsigned long *seen;
 	unsigned long *unchecked;
-	unsigned long *skipped;
+	struct dstb_rows rows;
 	unsigned long *idle;
 	struct dstb_write_intent_bucket *buckets;
 	u32 hash_bits;
@@ -463,6 +479,20 @@ bool dstb_rounds_owe(const struct dstb_node *node, u64 ticket);
 void dstb_rounds_drain(struct dstb_node *node);
 void dstb_rounds_drain_all(struct dstb_write_intent *wi);
 
+/* rows.c */
+void dstb_rows_mark(struct dstb_write_intent *wi, u64 address, u32 nr_sectors, u32 shard);
+u64 dstb_rows_version(const struct dstb_write_intent *wi, u64 address);
+bool dstb_node_has_row(const struct dstb_write_intent *wi, const struct dstb_node *node,
+		       u64 address, u32 shard);
+u32 dstb_rows_alike(const struct dstb_write_intent *wi, u64 address);
+u64 dstb_rows_store(struct dstb_write_intent *wi);
+void dstb_rows_clean(struct dstb_write_intent *wi);
+int dstb_rows_load(struct dstb_rows *rows, struct dstb_node *node, const struct dstb_core *core,
+		   const unsigned long *bits);
+int dstb_rows_alloc(struct dstb_rows *rows, const struct dstb_geometry *geo);
+void dstb_rows_grow(struct dstb_write_intent *wi, struct dstb_rows *larger);
+void dstb_rows_free(struct dstb_rows *rows);
+
 /* write_intent.c */
 struct dstb_region *dstb_slot_find(const struct dstb_write_intent_bucket *bucket, u32 nr);
 enum dstb_write_intent_verdict dstb_write_intent_begin(struct dstb_write_intent *wi,
@@ -478,12 +508,5 @@ bool dstb_slots_expire(struct dstb_write_intent *wi, unsigned long idle,
 int dstb_write_intent_init(struct dstb_write_intent *wi);
 void dstb_write_intent_stop(struct dstb_write_intent *wi);
 void dstb_write_intent_exit(struct dstb_write_intent *wi);
-
-/* skipped.c */
-void dstb_skipped_add(struct dstb_write_intent *wi, u64 address, u32 shard);
-void dstb_skipped_add_piece(struct dstb_write_intent *wi, u64 address);
-bool dstb_shard_is_untouched(const struct dstb_write_intent *wi, const struct dstb_node *node,
-			     u64 address, u32 shard);
-void dstb_skipped_node_synced(struct dstb_write_intent *wi, struct dstb_node *node);
 
 #endif /* _DSTB_REGIONS_H */

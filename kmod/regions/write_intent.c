@@ -594,13 +594,8 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 	wi->buckets = kvcalloc(BIT(wi->hash_bits), sizeof(*wi->buckets), GFP_KERNEL);
 	wi->slots = vcalloc(wi->nr_slots, sizeof(*wi->slots));
 	if (!wi->bits || !wi->unclean || !wi->seen || !wi->unchecked || !wi->idle ||
-	    !wi->buckets || !wi->slots)
+	    !wi->buckets || !wi->slots || dstb_rows_alloc(&wi->rows, &wi->set->map.geo))
 		return -ENOMEM;
-	if (dstb_has_parity(&wi->set->map.geo)) {
-		wi->skipped = dstb_bitmap_alloc(BIT(DSTB_SKIPPED_SHIFT));
-		if (!wi->skipped)
-			return -ENOMEM;
-	}
 	for (i = 0; i < BIT(wi->hash_bits); i++)
 		spin_lock_init(&wi->buckets[i].lock);
 	for (i = 0; i < wi->nr_slots; i++)
@@ -666,7 +661,7 @@ void dstb_write_intent_exit(struct dstb_write_intent *wi)
 	kvfree(wi->slots);
 	kvfree(wi->buckets);
 	vfree(wi->idle);
-	vfree(wi->skipped);
+	dstb_rows_free(&wi->rows);
 	vfree(wi->unchecked);
 	vfree(wi->seen);
 	vfree(wi->unclean);

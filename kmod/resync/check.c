@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * With parity, the worker scrubs some regions by itself, and only reports what it finds:
+ * With parity, the worker scrubs some regions by itself:
  *
  * - A read has met shards that differ.
- * - The region was being written in a crash. A disk may have lost its last writes unnoticed. Its
- *   shards would then fit no others, and a later rebuild would return garbage.
+ * - A stripe is disputed, and a node is in sync again. Its shard may show which one is wrong.
+ * - The region was being written in a crash, or when a node left. A disk may have lost its last
+ *   writes unnoticed. Its shards would then fit no others, and a rebuild would return garbage.
  *
  * Only memory has these regions. What a stop forgets is left to the next scrub.
  */
@@ -15,6 +16,36 @@ void dstb_check_later(struct dstb_sync *sync, u64 address)
 {
 	if (!test_and_set_bit(dstb_write_intent_region(sync->wi, address), sync->wi->unchecked))
 		dstb_resync_kick(sync);
+}
+
+/* Likewise for all disputed stripes, if the volume has parity. For the worker. */
+void dstb_check_disputed(struct dstb_sync *sync)
+{
+	u64 at = DST_DISK_DISPUTED;
+
+	for (; sync->path->parity && READ_ONCE(sync->wi->lost.nr) &&
+	     dstb_lost_next(&sync->wi->lost, &at); at += DST_DISK_STRIPE)
+		if (at - DST_DISK_DISPUTED < dstb_address_end(&sync->set->map.geo))
+			dstb_check_later(sync, at - DST_DISK_DISPUTED);
+}
+
+/* Ends the warning about differences, if a check has repaired the last one. */
+static void review_differences(struct dstb_sync *sync)
+{
+	const struct dstb_map *map = &sync->set->map;
+
+	if (!dstb_sync_knows_differences(sync) || !sync->ops->commit_lost(sync->set))
+		return;
+	scoped_guard(spinlock_irq, &sync->lock) {
+		if (READ_ONCE(map->nr_copied) || READ_ONCE(map->nr_unlisted) ||
+		    dstb_lost_has(&sync->wi->lost, DST_DISK_DISPUTED, DST_DISK_DISPUTED))
+			return;
+		sync->status.last.differing = 0;
+		sync->status.mended = sync->status.errors;
+	}
+	WRITE_ONCE(sync->wi->reverify, true);
+	dstb_nodes_kick_commit(sync->set);
+	dstb_resync_kick(sync);
 }
 
 static void end_region(struct dstb_copy *copy)
@@ -66,6 +97,8 @@ static enum dstb_step check_step(struct dstb_sync *sync)
 		return DSTB_STEP_LATER;
 	if (nr >= sync->wi->nr_regions) {
 		dstb_copies_finish(sync);
+		if (sync->next_check)
+			review_differences(sync);
 		sync->next_check = 0;
 		again = sync->check_failed;
 		sync->check_failed = false;

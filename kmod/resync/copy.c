@@ -69,15 +69,17 @@ static u32 next_run(const struct dstb_copy *copy, u64 *address, u64 end)
 {
 	const struct dstb_map *map = &copy->sync->set->map;
 	u32 most = dstb_sync_run_sectors(copy->sync), len;
-	bool is_lost = false;
+	bool skip = false;
 
 	for (;; *address += len) {
 		len = copy->kind->needs_two ? dstb_next_to_compare(map, address, end, most) :
 					      dstb_map_next_written(map, address, end, most);
 		len = min_t(u32, len, DSTB_META_IO_SECTORS - (u32)*address % DSTB_META_IO_SECTORS);
 		if (len && copy->kind->skips_lost)
-			len = dstb_lost_extent(&copy->sync->wi->lost, *address, len, &is_lost);
-		if (!len || !is_lost)
+			len = dstb_lost_extent(&copy->sync->wi->lost, *address, len, &skip);
+		if (len && copy->kind->cut)
+			len = copy->kind->cut(copy, *address, len, &skip);
+		if (!len || !skip)
 			return len;
 	}
 }

@@ -597,30 +597,6 @@ static bool pass_lost(struct dstb_copier *copier)
 	return sync->ops->commit_lost(sync->set);
 }
 
-/*
- * Repairs the holders that have failed, if the run could do without them. Returns true if it has
- * tried. That takes the stripes of the copier.
- */
-static bool repair_sources(struct dstb_copier *copier)
-{
-	unsigned long failed = 0;
-	u32 i;
-
-	dstb_for_each_stripe(copier->stripes)
-		failed |= stripe->valid == dstb_all_shards(copier->stripes->word.geo) ?
-			  dstb_stripe_failed_holders(stripe) : 0;
-	for_each_set_bit(i, &failed, copier->place.nr_legs)
-		dstb_run_read_leg(copier, i, copier->to);
-	return failed;
-}
-
-static int rebuild_and_repair(struct dstb_copier *copier)
-{
-	int err = dstb_rebuild_run(copier);
-
-	return !err && copier->locked && repair_sources(copier) ? dstb_rebuild_run(copier) : err;
-}
-
 /**
  * dstb_run_read() - read a run from the best copy, for the nodes that lack it
  * @copier:	gets the data: dstb_run_data(). With a locked region, it has its baseline
@@ -634,10 +610,10 @@ int dstb_run_read(struct dstb_copier *copier, bool first)
 {
 	int leg = find_source(copier, first), err;
 
+	if (copier->stripes)
+		return dstb_rebuild_run(copier) ?: copier->place.nr_legs;
 	if (leg < 0)
 		return -EAGAIN;
-	if (copier->stripes)
-		return rebuild_and_repair(copier) ?: copier->place.nr_legs;
 	err = copier->locked ? read_or_lose(copier, leg) : read_beside_writes(copier, leg);
 	if (run_has_lost(copier) && !pass_lost(copier))
 		err = err ?: -EAGAIN;

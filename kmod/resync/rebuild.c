@@ -2,6 +2,7 @@
 /*
  * The source of a copier in a volume with parity. It reads the shards that the run needs, or
  * rebuilds them. Those that can't be rebuilt for a minute get an erasure, so that the run can end.
+ * Those that a rescue has given up get markers.
  *
  * All functions run in the copier, and sleep.
  */
@@ -18,7 +19,7 @@ struct dstb_stripes *dstb_run_stripes(struct dstb_copier *copier, u32 at, u32 nr
 
 	s->nr = 0;
 	s->prefer = 0;
-	s->trusted = uuid_null;
+	s->repairs = false;
 	scoped_guard(spinlock_irq, &sync->lock)
 		s->blamed = dstb_scrub_is_wanted(sync) ? sync->scrub.order.wrong : uuid_null;
 	dstb_stripes_add(s, first, DIV_ROUND_UP_ULL(address + nr_sectors - first, DST_DISK_STRIPE),
@@ -75,11 +76,7 @@ static int report_suspects(struct dstb_copier *copier, int err)
 
 static int rebuild(struct dstb_copier *copier)
 {
-	int err = dstb_run_read_stripes(copier);
-
-	if (err != -EAGAIN && copier->locked)
-		dstb_stripes_cross_check(copier->stripes);
-	return report_suspects(copier, err);
+	return report_suspects(copier, dstb_run_read_stripes(copier));
 }
 
 /**
@@ -100,6 +97,7 @@ int dstb_rebuild_leg(struct dstb_copier *copier, u32 leg, u32 at, u32 nr_sectors
 
 	dstb_for_each_stripe(s)
 		stripe->bad = BIT(leg);
+	s->repairs = true;
 	err = rebuild(copier);
 	if (!err)
 		memcpy(buf, dstb_stripe_data(s, s->all, shard) + (low << SECTOR_SHIFT),
@@ -107,17 +105,105 @@ int dstb_rebuild_leg(struct dstb_copier *copier, u32 leg, u32 at, u32 nr_sectors
 	return err;
 }
 
-/* Returns the holders of @entry that get the run. */
-static u32 find_filled(const struct dstb_copier *copier, const struct dstb_extent *entry)
+/**
+ * dstb_rebuild_holders() - find out who gets a row from a resync or a move
+ * @copy:	the resync or the move
+ * @address:	in the row
+ * @entry:	gets the holders, as they are after the copy
+ *
+ * Return: a bit for each of them that gets it. A resync leaves the rows that were not missed.
+ */
+u32 dstb_rebuild_holders(const struct dstb_copy *copy, u64 address, struct dstb_extent *entry)
 {
-	struct dstb_node **nodes = copier->sync->set->nodes;
+	struct dstb_node_set *set = copy->sync->set;
+	struct dstb_node *node;
 	u32 holders = 0, i;
 
-	for (i = 0; i < entry->nr; i++)
-		if (dstb_copy_fills(copier->copy, nodes[dstb_slot_node(entry->slots[i])]))
+	if (copy->to)
+		*entry = *copy->to;
+	else
+		dstb_map_get(&set->map, address >> set->map.geo.shift, entry);
+	for (i = 0; i < entry->nr; i++) {
+		node = set->nodes[dstb_slot_node(entry->slots[i])];
+		if (dstb_copy_fills(copy, node) &&
+		    (copy->to ||
+		     !dstb_node_has_row(copy->sync->wi, node, address, entry->shards[i])))
 			holders |= BIT(i);
+	}
 	return holders;
 }
+
+/* ---- stripes that a rescue has left with too few shards ---- */
+
+/* Returns true if too few holders have a stripe, and all its data that they have was read. */
+static bool is_given_up(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
+{
+	return dstb_stripe_error(s, stripe) &&
+	       hweight16(stripe->held | stripe->valid) < s->word.geo->data &&
+	       !(stripe->held & ~stripe->valid & dstb_data_shards(s->word.geo));
+}
+
+/* A holder that is only away may have more shards, or parity that must change. */
+static bool has_all_holders(const struct dstb_copier *copier)
+{
+	u32 i;
+
+	for (i = 0; i < copier->place.nr_legs; i++)
+		if (!dstb_node_is_ready(dstb_run_node(copier, i)) &&
+		    !dstb_node_has_mark(dstb_run_node(copier, i), DSTB_MARK_ABANDONED))
+			return false;
+	return dstb_sync_is_valid(copier);
+}
+
+/* The old parity does not fit the markers. It must be gone before a stripe has k shards again. */
+static int replace_parity(struct dstb_copier *copier, const struct dstb_stripe *first, u32 nr)
+{
+	u32 extent = dstb_stripe_extent(copier->stripes, first), i;
+	const struct dstb_map *map = &copier->sync->set->map;
+
+	if (!(dstb_map_flags(map, extent) & DST_DISK_EXTENT_MARKERS) &&
+	    !dstb_sync_note_doubt(copier->sync, extent,
+				  DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS))
+		return -EAGAIN;
+	for (i = 0; i < copier->place.nr_legs; i++)
+		if (copier->place.legs[i].shard >= map->geo.data &&
+		    !dstb_node_has_mark(dstb_run_node(copier, i), DSTB_MARK_ABANDONED) &&
+		    dstb_rebuild_write(copier, first, nr, i))
+			return -EAGAIN;
+	return 0;
+}
+
+/* Completes these stripes with markers. No write reaches their extent. Returns as rebuild(). */
+static int mark_lost(struct dstb_copier *copier)
+{
+	struct dstb_stripes *s = copier->stripes;
+	int result = 0;
+	u32 first, end;
+
+	if (!has_all_holders(copier))
+		return -EAGAIN;
+	for (first = 0; first < s->nr; first = end + 1) {
+		for (end = first; end < s->nr && is_given_up(s, &s->all[end]); end++)
+			dstb_stripe_mark_lost(s, &s->all[end]);
+		if (end > first && replace_parity(copier, &s->all[first], end - first))
+			return -EAGAIN;
+		if (end < s->nr && dstb_stripe_error(s, &s->all[end]))
+			result = -EIO;
+	}
+	return result;
+}
+
+static bool has_few_shards(const struct dstb_copier *copier)
+{
+	u32 shards = 0, i;
+
+	for (i = 0; i < copier->place.nr_legs; i++)
+		if (dstb_node_in_sync(dstb_run_node(copier, i)))
+			shards |= BIT(copier->place.legs[i].shard);
+	return hweight32(shards) < copier->stripes->word.geo->data;
+}
+
+/* ---- runs ---- */
 
 static bool all_are_listed(struct dstb_stripes *s)
 {
@@ -157,11 +243,18 @@ static int read_shards(struct dstb_copier *copier, u32 want)
 	return rebuild(copier);
 }
 
+static int read_or_mark(struct dstb_copier *copier, u32 want)
+{
+	int err = read_shards(copier, want);
+
+	return err == -EIO && has_few_shards(copier) ? mark_lost(copier) : err;
+}
+
 static int read_or_erase(struct dstb_copier *copier, u32 want)
 {
 	struct dstb_write_intent *wi = copier->sync->wi;
 	u32 extent = dstb_region_extent(wi, copier->nr);
-	int err = read_shards(copier, want);
+	int err = read_or_mark(copier, want);
 	bool known;
 
 	if (err != -EIO)
@@ -173,7 +266,7 @@ static int read_or_erase(struct dstb_copier *copier, u32 want)
 	    !dstb_stripes_disks_work(copier->stripes))
 		return err;
 	/* The disks may only just have come back. */
-	err = read_shards(copier, want);
+	err = read_or_mark(copier, want);
 	if (err != -EIO || !dstb_stripes_disks_work(copier->stripes))
 		return err;
 	err = dstb_sync_is_valid(copier) ? erase(copier) : -EAGAIN;
@@ -192,14 +285,12 @@ static int read_or_erase(struct dstb_copier *copier, u32 want)
  */
 int dstb_rebuild_run(struct dstb_copier *copier)
 {
-	const struct dstb_map *map = &copier->sync->set->map;
-	const struct dstb_extent *to = copier->copy->to;
 	struct dstb_extent entry;
 	u32 want;
 	int err;
 
-	dstb_map_get(map, copier->address >> map->geo.shift, &entry);
-	want = dstb_extent_shards(&map->geo, to ?: &entry, find_filled(copier, to ?: &entry));
+	copier->filled = dstb_rebuild_holders(copier->copy, copier->address, &entry);
+	want = dstb_extent_shards(copier->stripes->word.geo, &entry, copier->filled);
 	err = copier->locked ? read_or_erase(copier, want) : read_shards(copier, want);
 	if (err == -EIO && !copier->locked) {
 		guard(mutex)(&copier->sync->damage_lock);
@@ -208,41 +299,20 @@ int dstb_rebuild_run(struct dstb_copier *copier)
 	return err;
 }
 
-/* Writes a shard of one stripe durably to holder @leg. Returns 0 or -EAGAIN. */
-int dstb_rebuild_write(struct dstb_copier *copier, const struct dstb_stripe *stripe, u32 leg)
+/* Writes a shard of @nr stripes durably to holder @leg. Returns 0 or -EAGAIN. */
+int dstb_rebuild_write(struct dstb_copier *copier, const struct dstb_stripe *stripe, u32 nr,
+		       u32 leg)
 {
 	const struct dstb_leg_addr *to = &copier->place.legs[leg];
 	struct dstb_node *node = dstb_run_node(copier, leg);
 	int err;
 
 	err = dstb_meta_io_one(node, REQ_OP_WRITE, to->sector + stripe->address - copier->address,
-			       DST_DISK_STRIPE,
+			       nr * DST_DISK_STRIPE,
 			       dstb_stripe_data(copier->stripes, stripe, to->shard));
 	if (err)
 		dstb_node_data_error(node, DSTB_NO_EXTENT, errno_to_blk_status(err), "a repair");
 	return err ? -EAGAIN : 0;
-}
-
-/*
- * An old shard may fit no other one. So it counts only if it is named, and nothing else helps. No
- * shard is left that could confirm the result.
- */
-static int read_erased(struct dstb_copier *copier, u32 shards)
-{
-	struct dstb_sync *sync = copier->sync;
-	int err = read_shards(copier, shards);
-	uuid_t source = uuid_null;
-
-	scoped_guard(spinlock_irq, &sync->lock)
-		if (dstb_scrub_is_wanted(sync))
-			source = sync->scrub.order.source;
-	if (err != -EIO || uuid_is_null(&source))
-		return err;
-	dstb_run_stripes(copier, 0, copier->place.nr_sectors, shards)->trusted = source;
-	err = dstb_run_read_stripes(copier);
-	if (!err)
-		copier->stripes->all->agreement = DSTB_SHARDS_SUSPECT;
-	return report_suspects(copier, err);
 }
 
 /**
@@ -258,15 +328,12 @@ bool dstb_rebuild_erased(struct dstb_copier *copier)
 	const struct dstb_stripe *stripe = copier->stripes->all;
 	struct dstb_node *node;
 
-	if (read_erased(copier, shards) == -EAGAIN)
+	if (read_shards(copier, shards) == -EAGAIN)
 		return false;
 	/* Without parity, the data that is missing must show as lost. */
 	shard = dstb_data_shards(&wi->set->map.geo) & ~stripe->valid & ~shards;
 	if (shard && shards & ~stripe->valid && dstb_erasures_add(wi, copier->address, shard))
 		dstb_nodes_kick_commit(wi->set);
-	/* An old shard is of use only if it completes the stripe. */
-	if (shards & ~stripe->valid && !uuid_is_null(&copier->stripes->trusted))
-		return false;
 	shards &= stripe->valid;
 	for (i = 0; i < copier->place.nr_legs; i++) {
 		node = dstb_run_node(copier, i);
@@ -274,7 +341,7 @@ bool dstb_rebuild_erased(struct dstb_copier *copier)
 		if (!(shards & BIT(shard)) || stripe->done & BIT(i))
 			continue;
 		/* A holder that is away would miss the write, and no bit would say so. */
-		if (dstb_node_is_ready(node) ? dstb_rebuild_write(copier, stripe, i) :
+		if (dstb_node_is_ready(node) ? dstb_rebuild_write(copier, stripe, 1, i) :
 					       dstb_erased_on(wi, node, copier->address, shard))
 			shards &= ~BIT(shard);
 	}

@@ -65,10 +65,8 @@ static int write_leg(struct dstb_copier *copier, struct region *region, u32 leg)
 	bool lacks = dstb_sync_lacks(node, copier->nr);
 	int err;
 
-	if (!gets_region(node, region))
+	if (!gets_region(node, region) || (copier->stripes && !(copier->filled & BIT(leg))))
 		return 0;
-	if (!data)
-		return -EAGAIN;
 	if (!lacks) {
 		err = dstb_run_read_leg(copier, leg, copier->to);
 		if (err || !memcmp(data, copier->to, copier->place.nr_sectors << SECTOR_SHIFT))
@@ -96,6 +94,18 @@ static int resync_run(struct dstb_copier *copier)
 		if (i != from)
 			err = write_leg(copier, region, i);
 	return err;
+}
+
+/* With parity, a run consists of rows that the same holders have missed. */
+static u32 cut_run(const struct dstb_copy *copy, u64 address, u32 nr_sectors, bool *skip)
+{
+	struct dstb_extent entry;
+
+	if (!copy->sync->path->parity)
+		return nr_sectors;
+	nr_sectors = min(nr_sectors, dstb_rows_alike(copy->sync->wi, address));
+	*skip = !dstb_rebuild_holders(copy, address, &entry);
+	return nr_sectors;
 }
 
 static bool may_equalize(struct dstb_node_set *set)
@@ -214,6 +224,7 @@ static void end_region(struct dstb_copy *copy)
 static const struct dstb_copy_kind resync_kind = {
 	.pace = DSTB_COPY_LIMITED,
 	.needs_two = true,
+	.cut = cut_run,
 	.run = resync_run,
 	.begin = begin_region,
 	.complete = complete_region,
@@ -242,6 +253,9 @@ static bool nodes_must_wait(const struct dstb_sync *sync)
 {
 	unsigned long deferred = READ_ONCE(sync->deferred);
 
+	/* The resync is the last step of a rescue. */
+	if (READ_ONCE(sync->set->shortage.few_shards))
+		return false;
 	return dstb_setting(sync->set, DST_SET_PAUSED) ||
 	       (deferred && time_before(jiffies, deferred) && !writes_wait(sync));
 }
@@ -317,6 +331,7 @@ static void finish_nodes(struct dstb_sync *sync)
 		    bitmap_empty(node->sync.lacks, sync->wi->nr_regions) &&
 		    dstb_write_intent_flush_node(sync->wi, node)) {
 			sync->ops->synced(node);
+			dstb_check_disputed(sync);
 			/* It may be able to repair what no other copy could. */
 			if (READ_ONCE(set->map.nr_doubted) && dstb_node_in_sync(node))
 				WRITE_ONCE(sync->wi->reverify, true);

@@ -135,6 +135,7 @@ struct dstb_baseline {
  * @from:	a run of the source
  * @to:		a run of another copy; also scratch memory for writes without FUA
  * @part:	a page to verify a repair
+ * @filled:	with parity: dstb_rebuild_holders() for its run
  * @stripes:	with parity: all shards of the run; else NULL
  * @votes:	for each sector of a run that a scrub finds to differ
  */
@@ -154,6 +155,7 @@ struct dstb_copier {
 	void *from;
 	void *to;
 	void *part;
+	u32 filled;
 	struct dstb_stripes *stripes;
 	u8 votes[DSTB_META_IO_SECTORS];
 };
@@ -169,6 +171,7 @@ enum dstb_copy_pace {
  * @pace:	of its runs
  * @needs_two:	it leaves out extents with a single holder
  * @skips_lost:	no run has lost sectors
+ * @cut:	may be NULL. Returns how much of the next run belongs together; may set @skip for it
  * @run:	does one run, in a copier. The first error ends the copy
  * @exclusive:	calls @read with a leg, or with shards, while no write can reach the run. Only for
  *		dstb_run_read(), in a copy that locks no region
@@ -180,6 +183,7 @@ struct dstb_copy_kind {
 	enum dstb_copy_pace pace;
 	bool needs_two;
 	bool skips_lost;
+	u32 (*cut)(const struct dstb_copy *copy, u64 address, u32 nr_sectors, bool *skip);
 	int (*run)(struct dstb_copier *copier);
 	int (*exclusive)(struct dstb_copier *copier, u32 leg,
 			 int (*read)(struct dstb_copier *copier, u32 leg));
@@ -331,14 +335,12 @@ static inline struct dstb_node *dstb_run_node(const struct dstb_copier *copier, 
 	return copier->sync->set->nodes[copier->place.legs[leg].node];
 }
 
-/* Returns what dstb_run_read() has got for the holders of a shard; NULL if none lacked it then. */
+/* Returns what dstb_run_read() has got for the holders of a shard. */
 static inline void *dstb_run_data(const struct dstb_copier *copier, u32 shard)
 {
 	const struct dstb_stripes *s = copier->stripes;
 
-	if (!s)
-		return copier->from;
-	return s->all->want & BIT(shard) ? dstb_stripe_data(s, s->all, shard) : NULL;
+	return s ? dstb_stripe_data(s, s->all, shard) : copier->from;
 }
 
 /* Returns false if the worker's scrub was cancelled, or has ended. Needs sync->lock. */
@@ -369,6 +371,7 @@ void dstb_resync_kick(struct dstb_sync *sync);
 
 /* check.c */
 extern const struct dstb_job dstb_check_job;
+void dstb_check_disputed(struct dstb_sync *sync);
 void dstb_check_later(struct dstb_sync *sync, u64 address);
 
 /* copiers.c */
@@ -402,8 +405,10 @@ int dstb_run_repair(struct dstb_copier *copier, u32 leg, bool unclean);
 struct dstb_stripes *dstb_run_stripes(struct dstb_copier *copier, u32 at, u32 nr_sectors, u32 want);
 int dstb_run_read_stripes(struct dstb_copier *copier);
 int dstb_rebuild_leg(struct dstb_copier *copier, u32 leg, u32 at, u32 nr_sectors, void *buf);
+u32 dstb_rebuild_holders(const struct dstb_copy *copy, u64 address, struct dstb_extent *entry);
 int dstb_rebuild_run(struct dstb_copier *copier);
-int dstb_rebuild_write(struct dstb_copier *copier, const struct dstb_stripe *stripe, u32 leg);
+int dstb_rebuild_write(struct dstb_copier *copier, const struct dstb_stripe *stripe, u32 nr,
+		       u32 leg);
 bool dstb_rebuild_erased(struct dstb_copier *copier);
 
 /* repair.c */

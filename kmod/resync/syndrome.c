@@ -35,28 +35,30 @@ struct findings {
 	DECLARE_BITMAP(disputed, DSTB_MAX_STRIPES);
 };
 
-/* Blames a holder for @nr sectors of a stripe, and repairs them if asked to. */
+/* Blames a holder for @nr sectors of a stripe, and repairs them. */
 static int blame(struct findings *f, const struct dstb_stripe *stripe, u32 leg, u32 nr)
 {
 	struct dstb_sync *sync = f->copier->sync;
 	const struct dstb_geometry *geo = &sync->set->map.geo;
-	bool repair = f->order && f->order->repair;
 	struct dstb_node *node = f->h.nodes[leg];
 	u32 shard = f->h.entry.shards[leg];
 
 	scoped_guard(spinlock_irq, &sync->lock) {
 		if ((f->order && !dstb_scrub_is_wanted(sync)) || !dstb_sync_is_valid(f->copier))
 			return -EAGAIN;
-		WRITE_ONCE(node->sync.wrong, node->sync.wrong + nr);
+		if (f->order)
+			WRITE_ONCE(node->sync.wrong, node->sync.wrong + nr);
+		else
+			sync->status.repaired++;
 	}
-	if (repair && dstb_rebuild_write(f->copier, stripe, leg))
+	if (dstb_rebuild_write(f->copier, stripe, 1, leg))
 		return -EAGAIN;
-	*(repair ? &f->mended : &f->differing) += nr;
-	pr_warn_ratelimited("volume %s: scrub: %u sectors of the %s sector %llu %s wrong on node %u\n",
+	f->mended += nr;
+	pr_warn_ratelimited("volume %s: scrub: %u sectors of the %s sector %llu were wrong on node %u\n",
 			    sync->set->client.name, nr,
 			    shard < geo->data ? "block at" : "parity for",
 			    dstb_sector_in(geo, stripe->address, shard < geo->data ? shard : 0),
-			    repair ? "were" : "are", node->number);
+			    node->number);
 	return 0;
 }
 
@@ -79,7 +81,8 @@ static int judge(struct findings *f, const struct dstb_stripe *stripe)
 	unsigned long read = stripe->done;
 	int err = 0;
 
-	if (!f->order && dstb_dispute_has(s->path->wi, stripe->address, DST_DISK_STRIPE))
+	if (!f->order && stripe->differing &&
+	    dstb_dispute_has(s->path->wi, stripe->address, DST_DISK_STRIPE))
 		return 0;
 	f->differing += stripe->differing;
 	if (stripe->differing)
@@ -106,6 +109,7 @@ static int scrub_with(struct findings *f, u32 holders)
 
 	s = dstb_run_stripes(copier, 0, copier->place.nr_sectors, dstb_all_shards(geo));
 	s->prefer = holders;
+	s->repairs = true;
 	dstb_for_each_stripe(s)
 		stripe->agreement = DSTB_SHARDS_COMPARED;
 	err = dstb_run_read_stripes(copier) == -EAGAIN ? -EAGAIN : 0;

@@ -12,7 +12,7 @@
 #include <linux/types.h>
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	13		/* of all releases 1.x */
+#define DST_DISK_VERSION	14		/* of all releases 1.x */
 #define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */
 /*
  * That of a volume that can grow beyond 4 GiB. It has room for DST_DISK_LARGE_EXTENTS. For more of
@@ -33,7 +33,8 @@
 #define DST_DISK_HUGE_BITMAP_SECTORS 4232U
 /*
  * The rest of the metadata area has two sides, each for a whole extent map. Their granules
- * alternate, so a witness needs only as much room as the map has now.
+ * alternate, so a witness needs only as much room as the map has now. With parity, the table of
+ * missed rows follows them: see dstb_geometry_rows_sector().
  */
 #define DST_DISK_MAP_SECTOR	(DST_DISK_BITMAP_SECTOR + DST_DISK_BITMAP_SECTORS)
 #define DST_DISK_MAP_GRANULE	32U	/* sectors */
@@ -257,10 +258,12 @@ struct dst_disk_primary {
 /* An extent consists of at most 32 equal pieces, each of at least 1 MiB. */
 #define DST_DISK_PIECE_BITS	5
 #define DST_DISK_MIN_PIECE	11	/* log2 of sectors */
-#define DST_DISK_EXTENT_LOST	(1U << 0)	/* some unwritten pieces had data */
+#define DST_DISK_EXTENT_LOST	(1U << 0)	/* it has lost data: unwritten pieces, or markers */
 #define DST_DISK_EXTENT_DOUBT	(1U << 1)	/* a copy may be wrong, or unreadable */
 #define DST_DISK_EXTENT_COPIED	(1U << 2)	/* copied in doubt: its copies are no fair vote */
 #define DST_DISK_EXTENT_UNLISTED (1U << 3)	/* the list lacks some of its disputed sectors */
+/* Only with parity: it may have a struct dst_disk_marker. Without LOST, that reads as zeroes. */
+#define DST_DISK_EXTENT_MARKERS	(1U << 4)
 #define DST_DISK_SLOT_BITS	24
 #define DST_DISK_NO_SLOT	(~0U)
 
@@ -325,6 +328,36 @@ struct dst_disk_parity {
 	__le64 journal;
 	__le64 tail;
 } __attribute__((packed));
+
+#define DST_DISK_ROWS		50U
+
+/**
+ * struct dst_disk_rows - a sector of the table of missed rows, with DST_DISK_ROWS entries
+ * @rows:	for each entry, a bit for each row of its span, least significant first
+ * @shards:	for each entry, a bit for each shard that has missed these rows; 0 if it is free
+ * @reserved:	0
+ * @crc:	crc32c of the preceding bytes, from 0 and not inverted. So zeroes are a valid sector
+ *
+ * The spans follow each other by address: see dstb_rows_span_shift() and dstb_rows_ways().
+ */
+struct dst_disk_rows {
+	__le64 rows[DST_DISK_ROWS];
+	__le16 shards[DST_DISK_ROWS];
+	__u8 reserved[8];
+	__le32 crc;
+};
+
+#define DST_DISK_MARKER		"DST LOST SECTOR"	/* 16 bytes with the terminating zero */
+
+/**
+ * struct dst_disk_marker - begins a sector of a shard whose data was lost. Parity covers it
+ * @magic:	DST_DISK_MARKER
+ * @sector:	the number of that sector in the volume
+ */
+struct dst_disk_marker {
+	char magic[16];
+	__le64 sector;
+};
 
 /* Shard 0 has the header of a transaction again at this byte. So P and Q have it there, too. */
 #define DST_DISK_HEADER_AGAIN	2048

@@ -511,7 +511,6 @@ static int start_core(struct assembly *as, struct dstb_volume_config *cfg)
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		dstb_member_enlist(vol->set.nodes[i]);
 		vol->set.nodes[i]->sync.blank = as->best->super->nodes[i].blank;
-		vol->set.nodes[i]->sync.untracked = as->election.found[i] < DSTB_FOUND_BEHIND;
 	}
 	spin_unlock_irq(&vol->set.lock);
 	err = dstb_assembly_rescue(as, cfg, core);
@@ -595,6 +594,7 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 static int read_bitmap(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node *node = c->node;
+	struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
 	int err;
 
 	if (node->disk.super_seq && dstb_node_is_up(node))
@@ -602,7 +602,8 @@ static int read_bitmap(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	if (node->config.witness ||
 	    !(dstb_node_in_sync(node) || (dstb_node_is_heir(node) && dstb_node_is_up(node))))
 		return 0;
-	err = dstb_bitmap_load(dstb_members_of(node->set)->wi, node);
+	err = dstb_bitmap_load(wi, node) ?:
+	      dstb_rows_load(&wi->rows, node, node->set->core, wi->bits);
 	if (err)
 		dstb_set_error_msg(errmsg, "can't read the bitmap of node %u (error %d)",
 				   node->number, -err);
@@ -612,8 +613,12 @@ static int read_bitmap(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 static int read_bitmaps(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	struct dstb_write_intent *wi = &vol->wi;
-	int err = dstb_step_all(&vol->set, read_bitmap, false, errmsg);
+	int err;
+	u32 i;
 
+	for (i = 0; i < vol->set.nr_data; i++)
+		vol->set.nodes[i]->sync.rows_version = wi->rows.version;
+	err = dstb_step_all(&vol->set, read_bitmap, false, errmsg);
 	/* Writes were under way: their regions may differ between copies (R3). */
 	if (!(vol->set.core->record.flags & DST_DISK_CLEAN))
 		bitmap_copy(vol->path.parity ? wi->unchecked : wi->unclean, wi->bits,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Confirms a loss: lost extents become unwritten, and flushes succeed again.
+ * Confirms a loss: lost data reads as zeroes, and flushes succeed again.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -42,7 +42,7 @@ static void clear_some(struct dstb_members *members, u32 first)
 		dstb_nodes_publish(set);
 }
 
-/* No request uses a lost extent, so its gate can stay open. */
+/* The holders of an extent do not change, so its gate can stay open. */
 static bool clear_extents(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;

@@ -6,7 +6,6 @@
 #include <linux/wait_bit.h>
 
 #include "lib/compat.h"
-#include "regions/erasures.h"
 #include "volume/volume.h"
 
 /* ---- nodes ---- */
@@ -254,7 +253,7 @@ static int find_named(struct dstb_volume *vol, u32 number, bool source, uuid_t *
 	return 0;
 }
 
-/* Completes the @order of a repair. With parity, a source only has old versions of lost shards. */
+/* Completes the @order of a repair. */
 static int plan_repair(struct dstb_volume *vol, u32 source, u32 wrong,
 		       struct dstb_scrub_order *order, struct dstb_errmsg *errmsg)
 {
@@ -264,10 +263,9 @@ static int plan_repair(struct dstb_volume *vol, u32 source, u32 wrong,
 	if (wrong != DSTB_MAJORITY && !dstb_has_parity(geo))
 		return dstb_advise(errmsg, -EINVAL, DST_ADVICE_NO_MAJORITY,
 				   "volume '%s' has no parity to rebuild a node from", name);
-	if (source != DSTB_MAJORITY && dstb_has_parity(geo) && !dstb_erasures_any(&vol->wi))
+	if (source != DSTB_MAJORITY && dstb_has_parity(geo))
 		return dstb_advise(errmsg, -EINVAL, DST_ADVICE_NAME_WRONG,
-				   "volume '%s' has parity and no lost sectors, so no node is a source",
-				   name);
+				   "volume '%s' has parity, so no node is a source", name);
 	if (source == DSTB_MAJORITY && wrong == DSTB_MAJORITY && dstb_full_copies(geo) <= 2)
 		return dstb_has_parity(geo) ?
 		       dstb_advise(errmsg, -EINVAL, DST_ADVICE_NAME_WRONG,

@@ -2,7 +2,7 @@
 /*
  * Gives the absent nodes of a volume up for good, in its assembly. recovery/rescue.c has the rules.
  * This reads what they need to know about the disks that are left: the own map of each stale copy,
- * or with parity the bitmap, because a shard is of use only where it has missed nothing.
+ * or with parity the bitmap and the table of missed rows.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -15,12 +15,14 @@
  * @remains:	for the recovery core
  * @geo:	of the volume
  * @bits:	with parity: the bitmaps of all disks together
+ * @rows:	with parity: the table of missed rows
  * @maps:	without parity: the own map of each stale copy, or NULL
  */
 struct survey {
 	struct dstb_remains remains;
 	const struct dstb_geometry *geo;
 	unsigned long *bits;
+	struct dstb_rows rows;
 	struct dstb_map *maps[DSTB_MAX_MEMBERS];
 };
 
@@ -64,6 +66,7 @@ static int survey_shards(struct survey *survey, const struct assembly *as,
 			 const struct dstb_core *core, enum dstb_risk risk)
 {
 	void *block __free(kfree) = kmalloc(PAGE_SIZE, GFP_KERNEL);
+	struct dstb_node **nodes = as->vol->set.nodes;
 	int err;
 	u32 i;
 
@@ -72,10 +75,16 @@ static int survey_shards(struct survey *survey, const struct assembly *as,
 		survey->remains.replay = risk & DSTB_RISK_NO_JOURNAL ? DSTB_REPLAY_FAILED :
 								       DSTB_REPLAY_DUE;
 	survey->bits = dstb_bitmap_alloc(dstb_disk_regions(survey->geo));
-	err = block && survey->bits ? 0 : -ENOMEM;
-	for (i = 0; i < as->vol->set.nr_data && !err; i++)
-		if (core->members[i].link && core->members[i].doubt != DSTB_DOUBT_INVALID)
-			err = read_bits(as->vol->set.nodes[i], survey->bits, block);
+	err = block && survey->bits ? dstb_rows_alloc(&survey->rows, survey->geo) : -ENOMEM;
+	survey->remains.rows = survey->rows.table;
+	for (i = 0; i < as->vol->set.nr_data && !err; i++) {
+		survey->remains.blank[i] = as->best->super->nodes[i].blank;
+		if (!core->members[i].link || core->members[i].doubt == DSTB_DOUBT_INVALID)
+			continue;
+		err = read_bits(nodes[i], survey->bits, block);
+		if (!err && core->members[i].data == DSTB_DATA_IN_SYNC)
+			err = dstb_rows_load(&survey->rows, nodes[i], core, survey->bits);
+	}
 	return err;
 }
 
@@ -131,6 +140,7 @@ static void free_survey(struct survey *survey)
 			vfree(survey->maps[i]->entries);
 		kvfree(survey->maps[i]);
 	}
+	dstb_rows_free(&survey->rows);
 	vfree(survey->bits);
 	kvfree(survey);
 }
@@ -147,8 +157,7 @@ static void count_sectors(struct dstb_rescue *rescue, const struct dstb_geometry
 	rescue->mixed = sectors_of(geo, toll->mixed);
 	rescue->lost = sectors_of(geo, toll->lost);
 	if (dstb_has_parity(geo))
-		rescue->lost = min(toll->pieces * dstb_pieces_sectors(geo, 1) * geo->data,
-				   geo->capacity);
+		rescue->lost = min(toll->sectors, geo->capacity);
 }
 
 static void give_up(struct dstb_volume *vol, const struct dstb_rescue *rescue,

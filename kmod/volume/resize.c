@@ -28,6 +28,7 @@ struct resize {
 	bool shrink;				/* it may be less than now */
 	u32 nr_regions;				/* at the new size */
 	unsigned long *bitmaps[NR_BITMAPS];	/* new ones; after swap_bitmaps(), the old ones */
+	struct dstb_rows rows;			/* likewise */
 	u64 sizes[DSTB_MAX_NODES];		/* of the data areas */
 };
 
@@ -228,7 +229,7 @@ static int alloc_bitmaps(struct resize *z)
 		if (!z->bitmaps[i])
 			return -ENOMEM;
 	}
-	return 0;
+	return z->bitmaps[0] ? dstb_rows_alloc(&z->rows, &z->c.map->geo) : 0;
 }
 
 /* ---- on the meta_wq, without requests and resync ---- */
@@ -277,6 +278,7 @@ static int add_regions(struct resize *z)
 
 	dstb_rounds_drain_all(wi);
 	swap_bitmaps(z);
+	dstb_rows_grow(wi, &z->rows);
 	dstb_bitmap_set_regions(wi, z->nr_regions);
 	/* Go on after an error: a bit that is set in memory must be on each node in service. */
 	for (i = 0; i < vol->set.nr_data; i++) {
@@ -470,5 +472,6 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
 	mutex_unlock(&vol->control_lock);
 	for (i = 0; i < NR_BITMAPS; i++)
 		vfree(z->bitmaps[i]);
+	dstb_rows_free(&z->rows);
 	return err;
 }

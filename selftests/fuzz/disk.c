@@ -152,7 +152,8 @@ static bool is_valid_word(const struct dstb_map *map, u32 n, const u32 *slots, u
 	if (!(n % words))
 		return word < 1U << PIECES;
 	if (n % words == 1)
-		return !(word & 255 & ~(DST_DISK_EXTENT_LOST | DSTB_DOUBT_FLAGS)) &&
+		return !(word & 255 &
+			 ~(DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS | DSTB_DOUBT_FLAGS)) &&
 		       are_valid_shards(map, n, 0, word >> 8);
 	if (n % words >= 2U + map->geo.width)
 		return are_valid_shards(map, n, 6 + 8 * (n % words - 2 - map->geo.width), word);

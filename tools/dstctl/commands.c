@@ -236,10 +236,10 @@ static const struct option_def volume_wait_options[] = {
 
 static const struct option_def volume_scrub_options[] = {
 	{ .name = "repair",
-	  .help = "overwrite sectors that differ from the majority, or from two parities" },
+	  .help = "overwrite sectors that differ from the majority. Two parities always do" },
 	{ .name = "source",
 	  .arg = "NUMBER",
-	  .help = "with --repair: this node is right, or its old shards. Needed with two copies" },
+	  .help = "with --repair: this copy is right. Needed with two copies; not for parity" },
 	{ .name = "wrong",
 	  .arg = "NUMBER",
 	  .help = "with --repair and parity: this node is wrong. Needed with one parity" },

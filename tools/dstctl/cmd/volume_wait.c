@@ -182,12 +182,12 @@ static int check_scrub(void *arg)
 	return scrub->done >= scrub->total;
 }
 
-static int report_scrub(const struct scrub *scrub, bool repair)
+static int report_scrub(const struct scrub *scrub)
 {
 	const char *name = scrub->ctx->args[0];
 	char text[96] = "nothing differs", compared[32], other[32], skipped[128] = "";
 	uint64_t done = scrub->done - scrub->skipped;
-	bool repaired = repair && scrub->repaired == scrub->errors;
+	bool repaired = scrub->repaired == scrub->errors;
 	bool good = !scrub->skipped && !scrub->lost && !scrub->differing;
 
 	if (scrub->ctx->json) {
@@ -286,7 +286,7 @@ int volume_scrub(struct context *ctx)
 		warn("warning: the scrub is paused. To go on: dstctl volume set %s --resync resume",
 		     ctx->args[0]);
 	if (option(ctx, "wait"))
-		return wait_until(ctx, 0, check_scrub, &scrub) > 0 ? report_scrub(&scrub, repair) :
+		return wait_until(ctx, 0, check_scrub, &scrub) > 0 ? report_scrub(&scrub) :
 								       EXIT_REFUSED;
 	if (ctx->json)
 		return print_json(json_pack("{s:s}", end ? "stopped" : "started", ctx->args[0]));

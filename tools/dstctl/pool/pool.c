@@ -420,7 +420,8 @@ uint64_t new_disk_size(uint64_t size, uint64_t max_size, uint8_t data, bool witn
 {
 	struct dstb_geometry geo = { .columns = 1, .data = data };
 
-	dstb_geometry_choose(&geo, max_size >> 9 ?: dstb_geometry_default_limit(size >> 9));
+	dstb_geometry_choose(&geo, dstb_geometry_pad_limit(&geo, max_size >> 9) ?:
+				   dstb_geometry_default_limit(size >> 9));
 	size = dstb_extent_sectors(&geo, dstb_geometry_extents(&geo, size >> 9)) << 9;
 	return disk_size_for(witness ? 0 : size, (uint64_t)geo.data_offset << 9,
 			     512ULL << geo.shift);

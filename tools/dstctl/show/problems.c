@@ -243,6 +243,10 @@ static void add_rescue_problem(json_t *volume)
 					   "%s have %s in sync, so requests for them %s. Bring their nodes back",
 					   size, has_parity(volume) ? "too few shards" : "no copy",
 					   fate), volume);
+	else if (unavailable && has_parity(volume))
+		add_problem(problems, "no-holder",
+			    "%s have too few shards in sync. Writes to them %s until a resync or healing has rebuilt enough",
+			    size, fate);
 	else if (unavailable)
 		add_problem(problems, "no-holder",
 			    "%s are unwritten, and have no node in service. Writes to them %s until they have one",
@@ -272,8 +276,7 @@ static void advise_against_writing(json_t *volume, const char *code, const json_
 {
 	json_t *problem = json_find(json_object_get(volume, "problems"), "code", code);
 
-	/* A keeper of old shards takes no repair during its resync, which may wait for writes. */
-	if (!problem || (has_parity(volume) && json_is(node, "state", "syncing")))
+	if (!problem)
 		return;
 	json_array_clear(json_object_get(problem, "commands"));
 	json_object_set_new(problem, "text",
@@ -281,8 +284,7 @@ static void advise_against_writing(json_t *volume, const char *code, const json_
 					 json_text(problem, "text"),
 					 (uintmax_t)json_number(node, "index")));
 	if (has_parity(volume) && json_is(node, "state", "in-sync"))
-		add_advice(problem,
-			   "A scrub tries the disks again. Else a repair with that node as --source rebuilds them from its old shards. If it has missed a write to them, THEY GET OLD OR WRONG DATA. That is likely, unless the volume was started after the node had left");
+		add_advice(problem, "A scrub tries its disk again");
 	else if (json_is(node, "state", "in-sync"))
 		add_advice(problem,
 			   "A scrub tries its disk again. If it has missed writes, its version MAY BE OLD. To take that, run a repair with it as --source");
@@ -340,6 +342,8 @@ static void add_lost_extents(json_t *problems, const struct dst_volume_info *vol
 	if (!volume->lost_extents)
 		return;
 	problem = add_problem(problems, "extents-lost",
+			      volume->data_shards ?
+			      "%s have lost some of their blocks with the nodes that were given up. Reads of these blocks fail until they are written" :
 			      "%s are lost with the nodes that were given up. Requests for them fail",
 			      size_text(volume->lost_extents, size));
 	if (volume->lost_unplaced) {
@@ -348,6 +352,10 @@ static void add_lost_extents(json_t *problems, const struct dst_volume_info *vol
 	}
 	add_advice(problem, "Save the list of their sectors, and find the files that use them");
 	add_command(problem, "dstctl map %s", volume->name);
+	if (volume->data_shards) {
+		add_advice(problem, "To list the lost blocks of 4 KiB, read the volume");
+		add_command(problem, "badblocks -b 4096 /dev/dst/%s", volume->name);
+	}
 	if (volume->lost_unplaced)
 		return;
 	add_advice(problem, "Then confirm the loss. AFTER THAT THEY READ AS ZEROES");
@@ -440,9 +448,9 @@ static void advise_parity_repair(json_t *problem, const struct dst_volume_info *
 	}
 	if (volume->copies - volume->data_shards > 1) {
 		add_advice(problem, "If more than one shard is wrong, restore the sectors");
-		add_advice(problem, "If a shard is missing, also name the bad disk with --wrong");
+		add_advice(problem, "If a shard is gone, name the bad disk with --repair --wrong");
 		add_advice(problem, "Otherwise two parities find and repair it");
-		add_command(problem, "dstctl volume scrub %s --repair", volume->name);
+		add_command(problem, "dstctl volume scrub %s", volume->name);
 		return;
 	}
 	add_advice(problem, "One parity can't tell which shard is wrong");

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The table of missed rows: an array of struct dst_disk_rows, in memory as on the disks.
+ */
+#ifndef _DSTB_MISSED_ROWS_H
+#define _DSTB_MISSED_ROWS_H
+
+#include "map/map.h"
+
+struct dstb_record;
+
+/* Returns the sector of the table that has an address. */
+static inline u32 dstb_rows_sector(const struct dstb_geometry *geo, u64 address)
+{
+	return (u32)(address >> dstb_rows_span_shift(geo)) * dstb_rows_ways(geo) / DST_DISK_ROWS;
+}
+
+/* Returns the address at which the span of an entry of the table begins. */
+static inline u64 dstb_rows_address(const struct dstb_geometry *geo, u32 sector, u32 entry)
+{
+	return (u64)((sector * DST_DISK_ROWS + entry) / dstb_rows_ways(geo))
+	       << dstb_rows_span_shift(geo);
+}
+
+u32 dstb_rows_missed(const struct dst_disk_rows *table, const struct dstb_geometry *geo,
+		     u64 address, u32 *run);
+bool dstb_rows_add(struct dst_disk_rows *table, const struct dstb_geometry *geo, u64 address,
+		   u32 nr_sectors, u32 shard);
+void dstb_rows_merge(struct dst_disk_rows *to, const struct dstb_geometry *geo,
+		     const struct dst_disk_rows *from);
+bool dstb_rows_prune(struct dst_disk_rows *rows, u32 sector, const struct dstb_map *map,
+		     const struct dstb_record *record);
+
+#endif /* _DSTB_MISSED_ROWS_H */
