@@ -80,10 +80,11 @@ static blk_opf_t flags_of(const struct dstb_meta_io *mio)
 {
 	blk_opf_t opf = REQ_SYNC | REQ_META | (mio->fua ? REQ_FUA : 0);
 
-	if (dstb_endpoint_provisioning(mio->node->ep) != DST_PROVISIONING_THIN)
-		return opf;
+	/* With parity, zeroes take the room for later transactions, which stall without it. */
+	if (mio->op == REQ_OP_WRITE_ZEROES && dstb_has_parity(&mio->node->set->map.geo))
+		return opf | REQ_NOUNMAP;
 	if (!dstb_node_is_thin(mio->node))
-		return opf | (mio->op == REQ_OP_WRITE_ZEROES ? REQ_NOUNMAP : 0);
+		return opf;
 	return opf | (mio->bulk && mio->op == REQ_OP_WRITE ? DSTB_REQ_COMPARE : 0);
 }
 

@@ -4,12 +4,13 @@
 # shellcheck disable=SC2034,SC2154 # the tests and the other helpers share these variables
 
 sim() { echo "$*" > /sys/module/simdisk/parameters/command; }
-# sim_disk N: makes a disk of $mib MiB with a cache. With $thin, it allocates its space as it is written
+# sim_disk N: makes a disk of $mib MiB with a cache. With $thin, it allocates its space as it is written.
+# Zeroes take space only with reserves=1. Otherwise a full disk stalls the journal.
 sim_disk() {
 	sim "$1" add $((${mib:-16} * 2048)) 1
 	defer sim "$1" remove
 	sim "$1" delay 50 200
-	[ ! "${thin-}" ] || sim "$1" thin 8 0
+	[ ! "${thin-}" ] || { sim "$1" thin 8 0 && sim "$1" reserve "${reserves:-0}"; }
 }
 # coded K M NODES [OPTION...]: creates v with 12 MiB or $size, and writes the 4 MiB of $old to it
 coded() {

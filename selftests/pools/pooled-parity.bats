@@ -33,3 +33,18 @@ export BATS_TEST_TIMEOUT=600
 	all_well a b c
 	on b volume scrub copy --wait
 }
+
+@test "full pools fail only first writes, and after a discard the volume returns by itself" {
+	local m
+	policies spread
+	bytes=96M hosts a b c
+	for m in a b c; do pool $m --overcommit 10; done
+	on a volume create v --size 200M --param data=2 --param parity=1 --on a,b,c
+	refused 'No space left' dd if=/dev/zero of="$(device a)" bs=2M count=100 oflag=direct
+	fill a
+	blkdiscard -f -o 2M "$(device a)"
+	retry 30 writes_on a
+	ns=a in_sync v 400
+	all_well a b c
+	intact a
+}

@@ -20,6 +20,7 @@
  *				whole ones. A free chunk reads as zeroes. If STALE is not 0, the
  *				rest of a new chunk has old data, as in a pool that does not zero
  *	skip PERCENT		a thin disk acknowledges so many discards without doing them
+ *	reserve CAN		0: a thin disk ignores REQ_NOUNMAP, as one that compresses does
  *	pool SECTORS		a thin disk has no space beyond so many; 0: no limit
  *	stale SECTOR COUNT	these have the data of an earlier user
  *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both, 4: flushes; 0 ends it
@@ -84,6 +85,7 @@ enum which {
  * @slow:	the place that is slow: its first sector, its length and the delay
  * @no_zeroes:	has no command that writes zeroes
  * @no_discard:	has no command that discards
+ * @no_reserve:	ignores REQ_NOUNMAP
  * @chunk:	sectors that it allocates at a time; 0 if it is not thin
  * @skip:	the percentage of discards that free no chunk
  * @fresh:	what a new chunk holds: ZEROES or STALE
@@ -119,6 +121,7 @@ struct sim_disk {
 	} slow;
 	bool no_zeroes;
 	bool no_discard;
+	bool no_reserve;
 	u32 chunk;
 	u32 skip;
 	void *fresh;
@@ -319,7 +322,7 @@ static blk_status_t zero_chunks(struct sim_disk *d, struct request *rq)
 	unsigned long i;
 	void *sector;
 
-	if (d->fresh == STALE || rq->cmd_flags & REQ_NOUNMAP)
+	if (d->fresh == STALE || (rq->cmd_flags & REQ_NOUNMAP && !d->no_reserve))
 		err = allocate(d, first, count);
 	else
 		free_chunks(d, first, count);
@@ -727,6 +730,8 @@ static int set(struct sim_disk *d, const char *verb, u64 a, u64 b, u64 c)
 		d->no_zeroes = !a;
 	} else if (!strcmp(verb, "discard")) {
 		d->no_discard = !a;
+	} else if (!strcmp(verb, "reserve")) {
+		d->no_reserve = !a;
 	} else if (!strcmp(verb, "pool")) {
 		d->pool = a;
 	} else if (!strcmp(verb, "thin")) {
