@@ -48,3 +48,28 @@ export BATS_TEST_TIMEOUT=600
 	all_well a b c
 	intact a
 }
+
+@test "a pool with a snapshot or a clone of shards promises no more than it has" {
+	local m large=(volume create large --size 400M --on a)
+	warning_allow 'keeps its snapshots'
+	policies spread
+	hosts a b c
+	for m in a b c; do pool $m --overcommit 10; done
+	on a volume create v --size 160M --param data=2 --param parity=1 --on a,b,c
+	fill a
+	on a "${large[@]}"
+	refused 'pool of a lacks .* with parity needs' on a snapshot create v one
+	refused 'lacks .* with parity needs' on a copy snapshot "$(copy_of a)" one
+	equal snapshots "$(snapshots)" ""
+	on a volume delete large
+	on a snapshot create v one
+	on a pool show --json | jq -e '.pool | .reserves_for and .free == .size - .demand'
+	refused 'lacks .* with parity .v-' on a "${large[@]}"
+	refused 'lacks .* with parity .v-' on a volume clone v@one copy
+	on a volume delete v
+	on a volume clone v@one copy
+	on a snapshot delete v one
+	refused 'lacks .* with parity .copy-' on a "${large[@]}"
+	on a volume delete copy
+	on a "${large[@]}"
+}

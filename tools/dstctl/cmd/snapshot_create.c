@@ -104,7 +104,10 @@ static int choose_holders(struct taking *t)
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
 		if (!is_holder(&t->vol, m))
 			continue;
-		if (check_not_full(m))
+		if (check_not_full(m) ||
+		    check_reserve(json_object_get(m->view, "pool"), m->name,
+				  json_number(copy_on(&t->vol, m), "size"),
+				  has_parity(t->vol.volume)))
 			return EXIT_REFUSED;
 		json_array_extend(t->holders, WORDS(name_in(cluster, m, copy_on(&t->vol, m))));
 	}

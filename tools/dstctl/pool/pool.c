@@ -210,22 +210,60 @@ static void add_fill(json_t *json, const json_t *thin)
 			    json_boolean(json_is(thin, "lv_check_needed", "1")));
 }
 
+/* Returns the name of one of @lvs that is a snapshot or a clone with parity, or NULL. */
+static json_t *find_shared_shards(const json_t *lvs)
+{
+	const json_t *lv;
+	size_t i;
+
+	json_array_foreach(lvs, i, lv)
+		if (lvm_number(lv, "data_shards"))
+			return json_object_get(lv, "name");
+	return NULL;
+}
+
 /* Describes a pool that has no error. Sizes are in bytes. */
 json_t *pool_json(const struct pool *pool)
 {
 	uint64_t size = lvm_number(pool->thin, "lv_size");
 	uint64_t limit = size * (json_number(pool->config, "overcommit") ?: 1);
+	json_t *shared = find_shared_shards(pool->snapshots) ?: find_shared_shards(pool->copies);
 	json_t *json = kept(json_copy(pool->config));
 
 	json_object_set_new(json, "name", json_string(pool_name(pool)));
 	json_object_set_new(json, "size", number_json(size));
 	json_object_set_new(json, "promised", number_json(pool->promised));
-	json_object_set_new(json, "free",
-			    number_json(limit > pool->promised ? limit - pool->promised : 0));
+	json_object_set_new(json, "demand", number_json(pool->demand));
+	json_object_set(json, "reserves_for", shared);
+	json_object_set_new(json, "free", number_json(shared ? done_of(size, pool->demand) :
+							       done_of(limit, pool->promised)));
 	json_object_set_new(json, "can_fill", json_boolean(pool->demand > size));
 	add_fill(json, pool->thin);
 	json_object_set(json, "fault", json_object_get(pool->thin, "lv_health_status"));
 	return json;
+}
+
+/**
+ * check_reserve() - refuse a new LV with which a pool could fill up under shared shards
+ * @pool:	from pool_json()
+ * @machine:	its name
+ * @bytes:	the size of the LV, or its growth
+ * @parity:	it is a snapshot or a clone with parity
+ *
+ * An overwrite of a shared chunk needs room. If it finds none, the journal stalls all writes.
+ *
+ * Return: an exit status.
+ */
+int check_reserve(const json_t *pool, const char *machine, uint64_t bytes, bool parity)
+{
+	uint64_t lacks = done_of(json_number(pool, "demand") + bytes, json_number(pool, "size"));
+	const char *other = json_text(pool, "reserves_for");
+
+	if (!bytes || !lacks || (!parity && !*other))
+		return 0;
+	return refuse_with(ENOSPC,
+			   "the pool of %s lacks %s for the full size of all copies and snapshots. A snapshot or a clone with parity%s needs that, or a full pool would fail all writes to its volume. %s",
+			   machine, sized(lacks), parity ? "" : textf(" (%s)", other), ADD_DISK);
 }
 
 /* Refuses if the pool of @machine can't promise so many more bytes. @pool: from pool_json(). */
@@ -238,6 +276,8 @@ int check_promise(const json_t *pool, const char *machine, uint64_t bytes)
 			      json_text(pool, "fault"));
 	if (bytes <= json_number(pool, "free"))
 		return 0;
+	if (check_reserve(pool, machine, bytes, false))
+		return EXIT_REFUSED;
 	return refuse_with(ENOSPC, "the pool of %s has room for %s, and this needs %s. %s", machine,
 			   sized(json_number(pool, "free")), sized(bytes), ADD_DISK);
 }

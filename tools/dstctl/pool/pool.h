@@ -83,6 +83,7 @@ int pool_open(struct pool *pool);
 const char *pool_name(const struct pool *pool);
 const char *pool_lv(const struct pool *pool, const char *copy);
 json_t *pool_json(const struct pool *pool);
+int check_reserve(const json_t *pool, const char *machine, uint64_t bytes, bool parity);
 int check_promise(const json_t *pool, const char *machine, uint64_t bytes);
 int check_room(const json_t *pool, const char *machine, uint64_t bytes);
 bool is_pool_device(const char *path);

@@ -68,6 +68,17 @@ const json_t *auto_snapshot_of(const json_t *snapshots, const json_t *copy)
 	return latest;
 }
 
+static int check_snapshot_fits(const struct pool *pool, const json_t *copy)
+{
+	const json_t *json = pool_json(pool);
+	static struct dstb_super super;
+	bool parity = disk_read_super(json_text(copy, "device"), &super) == DSTB_DISK_VALID &&
+		      dstb_has_parity(&super.geo);
+
+	return check_room(json, "this machine", 0) ||
+	       check_reserve(json, "this machine", json_number(copy, "size"), parity);
+}
+
 /**
  * snapshot_take() - take a snapshot of a copy, in the state "new"
  * @pool:	need not be locked, so that a quiesced volume waits for no other command
@@ -93,7 +104,7 @@ const char *snapshot_take(const struct pool *pool, const json_t *copy, json_t *t
 			lv_of(pool, copy));
 	json_array_extend(command, tag_options(NULL, tags));
 	/* An automatic snapshot replaces an older one, and so makes room. */
-	if (!is_auto(tags, copy) && check_room(pool_json(pool), "this machine", 0))
+	if (!is_auto(tags, copy) && check_snapshot_fits(pool, copy))
 		return NULL;
 	return lvm(pool, command) ? NULL : name;
 }
@@ -285,6 +296,7 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 	json_t *command = WORDS("lvcreate", "--snapshot", "-prw", "-kn", "-ay", "--name", lv,
 				lv_of(pool, snapshot));
 
+	json_object_set(tags, "data_shards", json_object_get(snapshot, "data_shards"));
 	json_array_extend(command, tag_options(NULL, tags));
 	return remove_unfinished(pool, request.name) ||
 	       check_promise(pool_json(pool), "this machine", json_number(snapshot, "size")) ||
