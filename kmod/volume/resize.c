@@ -193,7 +193,7 @@ static int report_no_growth(struct resize *z, const struct dstb_geometry *geo)
 					  "node %u has no unused space. Enlarge its disk first",
 					  set->nodes[i]->number);
 	return dstb_error(z->c.errmsg, -ENOSPC,
-			  "policy '%s' finds no unused space. Enlarge the disks, or add a node",
+			  "policy '%s' offers no more space. Enlarge the disks, or add a node",
 			  z->c.draft->policy);
 }
 

@@ -109,6 +109,20 @@ rack() {
 	refused 'no parity.*--source' dstctl volume scrub m --repair --wrong 0 --accept-data-loss
 }
 
+@test "create and resize say what the room to heal takes, and how to do without it" {
+	blank 40 a b c d e
+	refused 'are missing.*room to heal.*spare=0' dstctl volume create v --policy spread --param={data=2,parity=1} --size 90M /dev/{a,b,c,d}
+	coded 2 1 /dev/{a,b,c,d}
+	created 'Room to heal a disk costs .*spare=0.*With that room, the volume takes 2.* times its size'
+	refused 'offers no more space.*set v --param spare=0.*grow by about [0-9]+M' dstctl volume resize v
+	refused 'are missing.*spare=0' dstctl volume resize v --size 90M
+	dstctl node add v /dev/e --wait
+	prints 'keeps room to heal' dstctl volume resize v
+	dstctl volume set v --param spare=0
+	prints '^v: 1[0-9]+M$' dstctl volume resize v
+	refused 'or add a node$' dstctl volume resize v
+}
+
 @test "the status, the map and the metrics count shards, and the map finds each chunk" {
 	local sector
 	warning_allow 'is down until the node is resumed'

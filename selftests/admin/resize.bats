@@ -150,7 +150,7 @@ crashed() {
 	volume v --policy linear "$a" export:b
 	patterns
 	put "$old" /dev/dst/v
-	refused "finds no unused space" dstctl volume resize v
+	refused "offers no more space" dstctl volume resize v
 	enlarge "$a" 10M
 	enlarge "$b" 10M
 	dstctl volume resize v

@@ -3,6 +3,7 @@
  * dstctl volume rebalance, volume resize, and what all commands share that make DST copy data: they
  * say how much that is, and they can wait for it.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -207,12 +208,33 @@ static int copy_size(const struct dst_volume_info *info, void *size)
 	return 0;
 }
 
+/* Returns how the volume grows into its room to heal, or NULL. */
+static const char *spare_advice(const struct context *ctx)
+{
+	json_t *volumes = running_status(ctx, ctx->args[0]);
+	static char advice[MESSAGE_SIZE];
+	bool keeps_room = volumes && explain_spare(json_array_get(volumes, 0), advice);
+
+	json_decref(volumes);
+	return keeps_room ? advice : NULL;
+}
+
+static int refuse_resize(const struct context *ctx)
+{
+	const char *error = textf("%s", error_text(ctx)), *advice;
+
+	if (dst_handle__errno(ctx->dst) != ENOSPC)
+		return refused(ctx);
+	advice = spare_advice(ctx);
+	return refuse_with(ENOSPC, "%s%s%s", error, advice ? ". " : "", advice ?: "");
+}
+
 int volume_resize(struct context *ctx)
 {
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_volume_resize_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
 		 .shrink = option(ctx, "shrink"));
-	const char *name = ctx->args[0];
+	const char *name = ctx->args[0], *advice;
 	char size[32], now[32];
 	uint64_t before = 0;
 	int err;
@@ -233,12 +255,15 @@ int volume_resize(struct context *ctx)
 			      size_text(opts.size, size));
 	if (dst_volume__resize(ctx->dst, name, &opts) ||
 	    (!opts.dry_run && dst_volume__for_each(ctx->dst, name, copy_size, &plan.size)))
-		return refused(ctx);
+		return refuse_resize(ctx);
 	if (!ctx->json && opts.dry_run)
 		printf("%s: would have %s in place of %s\n", name, size_text(plan.size, size),
 		       size_text(before, now));
 	else if (!ctx->json)
 		printf("%s: %s\n", name, size_text(plan.size, size));
+	advice = ctx->json || opts.dry_run || opts.size ? NULL : spare_advice(ctx);
+	if (advice)
+		printf("%s.\n", advice);
 	return report_plan(ctx, name, &plan, NO_NODE,
 			   json_pack("{s:s, s:o}", "resized", name, "size",
 				     number_json(plan.size)));

@@ -202,6 +202,18 @@ static bool compatible_option(const struct context *ctx, uint32_t *release)
 	return true;
 }
 
+static int refuse_creation(const struct context *ctx, const char *policy)
+{
+	int err = dst_handle__errno(ctx->dst);
+
+	if (err == ENOPKG)
+		return no_such_policy(ctx, policy);
+	if (err != ENOSPC || !option(ctx, "size") || strcmp(policy ?: "", "spread"))
+		return refused(ctx);
+	return refuse_with(ENOSPC, "%s. %s", error_text(ctx),
+			   "With more nodes than copies or shards, spread keeps room to heal, unless you give --param spare=0");
+}
+
 int volume_create(struct context *ctx)
 {
 	const char *policy = option(ctx, "policy"), *name = ctx->args[0];
@@ -227,8 +239,7 @@ int volume_create(struct context *ctx)
 		return refused(ctx);
 	status = fill_spec(ctx, spec);
 	if (!status && dst_volume__create(ctx->dst, spec))
-		status = dst_handle__errno(ctx->dst) == ENOPKG ? no_such_policy(ctx, policy) :
-								 refused(ctx);
+		status = refuse_creation(ctx, policy);
 	dst_volume_spec__free(spec);
 	if (status)
 		return status;

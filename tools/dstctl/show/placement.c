@@ -8,9 +8,9 @@
 
 #include "show/show.h"
 
-static bool waives_machines(const json_t *volume)
+static bool waives(const json_t *volume, const char *param)
 {
-	const json_t *value = json_object_get(json_object_get(volume, "params"), "machines");
+	const json_t *value = json_object_get(json_object_get(volume, "params"), param);
 
 	return value && !json_integer_value(value);
 }
@@ -24,7 +24,7 @@ void add_placement_problem(json_t *volume)
 {
 	char size[32];
 
-	if (!json_number(volume, "crowded") || waives_machines(volume))
+	if (!json_number(volume, "crowded") || waives(volume, "machines"))
 		return;
 	if (is_moving(volume) || json_flag(volume, "pass_due")) {
 		add_problem(json_object_get(volume, "problems"), "copies-moving-apart",
@@ -48,7 +48,7 @@ bool explain_crowded(const json_t *volume, char buf[static MESSAGE_SIZE])
 		 "%s keep %s on one machine: policy %s finds no better place on these nodes, or no room to swap them. Add disks to the other machines, or choose another policy. --param machines=0 accepts it",
 		 size_text(json_number(volume, "crowded"), size), crowd_of(volume),
 		 json_text(volume, "policy"));
-	return json_number(volume, "crowded") && !waives_machines(volume) && !is_moving(volume);
+	return json_number(volume, "crowded") && !waives(volume, "machines") && !is_moving(volume);
 }
 
 /* Returns the room of the machine of @node, if no node gets more than @most. */
@@ -84,28 +84,56 @@ static uint64_t capacity(const json_t *volume, uint64_t together)
 	return done_of(size, node_share(volume, 0)) * holders_needed(volume);
 }
 
-/* With zones or weights, other things than machines and the spare limit the size. */
-static void print_costs(const json_t *volume)
+/* Returns the size with spare=0. With zones or weights, other things limit it, and this is 0. */
+static uint64_t size_without_spare(const json_t *volume)
 {
-	uint64_t all = capacity(volume, json_number(volume, "copies"));
-	uint64_t size = json_number(volume, "size"), apart;
 	const json_t *node;
-	char text[32], whole[32];
+	uint64_t apart;
 	size_t i;
 
 	for_each_node(volume, i, node)
 		if (json_number(node, "zone") || json_number(node, "weight") != 100)
-			return;
-	apart = waives_machines(volume) ? 0 :
+			return 0;
+	apart = waives(volume, "machines") ? 0 :
 		capacity(volume, 1) ?: capacity(volume, most_together(volume));
+	return apart ?: capacity(volume, json_number(volume, "copies"));
+}
+
+/* Says how a volume grows into its room to heal. Returns false if its policy keeps none. */
+bool explain_spare(const json_t *volume, char buf[static MESSAGE_SIZE])
+{
+	uint64_t whole = size_without_spare(volume), size = json_number(volume, "size");
+	char text[32];
+
+	snprintf(buf, MESSAGE_SIZE,
+		 "Policy spread keeps room to heal. After 'dstctl volume set %s --param spare=0', the volume can grow %s%s, but then stays degraded until a lost disk is replaced",
+		 json_text(volume, "name"), whole ? "by about " : "into that room",
+		 whole ? size_text(done_of(whole, size), text) : "");
+	return json_is(volume, "policy", "spread") && !waives(volume, "spare") &&
+	       data_nodes(volume) > json_number(volume, "copies") &&
+	       (whole ? size < whole : json_flag(volume, "room_to_heal"));
+}
+
+static void print_costs(const json_t *volume)
+{
+	uint64_t all = capacity(volume, json_number(volume, "copies"));
+	uint64_t size = json_number(volume, "size"), apart = size_without_spare(volume);
+	char text[32], whole[32], advice[MESSAGE_SIZE];
+
+	if (!apart && explain_spare(volume, advice))
+		printf("%s.\n", advice);
 	if (apart && apart < all)
 		printf("%s on different machines cost %s. --param machines=0 waives that.\n",
 		       has_parity(volume) ? "Shards" : "Copies", size_text(all - apart, text));
-	apart = apart ? apart : all;
-	if (json_flag(volume, "room_to_heal") && size < apart)
-		printf("Room to heal a %s costs %s. --param spare=0 waives that, and gives %s.\n",
-		       json_flag(volume, "room_for_machine") ? "machine" : "disk",
-		       size_text(apart - size, text), size_text(apart, whole));
+	if (!json_flag(volume, "room_to_heal") || size >= apart)
+		return;
+	printf("Room to heal a %s costs %s. --param spare=0 waives that, and gives %s.\n",
+	       json_flag(volume, "room_for_machine") ? "machine" : "disk",
+	       size_text(apart - size, text), size_text(apart, whole));
+	if (has_parity(volume))
+		printf("With that room, the volume takes %.3g times its size.\n",
+		       (double)apart / (double)size * (double)json_number(volume, "copies") /
+		       (double)holders_needed(volume));
 }
 
 static bool has_witness_without_zone(const json_t *volume)
