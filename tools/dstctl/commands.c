@@ -298,6 +298,12 @@ static const struct option_def node_probe_options[] = {
 	{ 0 },
 };
 
+static const struct option_def node_salvage_options[] = {
+	{ .name = "range", .arg = "SECTORS",
+	  .help = "only these sectors of the volume, of 512 bytes each, such as 2048-4095" },
+	{ 0 },
+};
+
 static const struct option_def node_clone_options[] = {
 	{ .name = "name", .arg = "NAME", .needed = true, .help = "the name of the new volume" },
 	{ .name = "nodes", .arg = "NUMBERS",
@@ -599,7 +605,7 @@ const struct command all_commands[] = {
 	  node_probe },
 	{ "node", "salvage", "DEV... FILE", 2, -1,
 	  "copy what the disks of a volume have into an image of that volume",
-	  no_options, node_salvage },
+	  node_salvage_options, node_salvage },
 	{ "node", "clone", "DEV", 1, 1, "make the snapshot of a disk a node of a new volume",
 	  node_clone_options, node_clone },
 	{ "node", "wipe", "DEV", 1, 1, "remove the metadata of DST from an unused disk",

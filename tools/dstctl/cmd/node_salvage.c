@@ -16,6 +16,7 @@
 
 #include "cmd/cmd.h"
 #include "disk/image.h"
+#include "pool/words.h"
 #include "recovery/election.h"
 
 #define SECTOR	512L
@@ -24,6 +25,7 @@
  * struct salvage - the copy of one disk
  * @path:	its name
  * @image:	its metadata
+ * @range:	what is copied
  * @current:	it is in sync
  * @recency:	with copies, of a disk that is not: higher if its data is newer
  * @chunk:	memory for DST_DISK_CHUNK sectors
@@ -35,6 +37,7 @@
 struct salvage {
 	const char *path;
 	struct image image;
+	const struct range *range;
 	bool current;
 	uint64_t recency;
 	void *chunk;
@@ -43,6 +46,27 @@ struct salvage {
 	uint64_t copied;
 	uint64_t unreadable;
 };
+
+/* Returns how many sectors from @first up to @end are in @range. */
+static u64 overlap(const struct range *range, u64 first, u64 end)
+{
+	return done_of(MIN(end, range->end), MAX(first, range->start));
+}
+
+static u64 volume_sector(const struct dstb_geometry *geo, u64 address, u32 shard)
+{
+	return dstb_has_parity(geo) ? dstb_sector_in(geo, address, shard) :
+				      dstb_sector_of(geo, address);
+}
+
+/* Returns false if none of @nr sectors at an @address in one slot can be in the range. */
+static bool meets_range(const struct salvage *s, u64 address, u64 nr, u32 shard)
+{
+	const struct dstb_geometry *geo = &s->image.map.geo;
+
+	return overlap(s->range, volume_sector(geo, address, shard),
+		       volume_sector(geo, address + nr - 1, shard) + 1);
+}
 
 /* Gets a bit for each sector of a chunk that is lost or erased, and is not kept by this disk. */
 static void find_erased(const struct dstb_super *super, u64 address, u32 shard,
@@ -74,6 +98,12 @@ static bool read_sectors(const struct salvage *s, u64 sector, u32 at, u32 nr)
 		     (off_t)(sector + at) * SECTOR) == nr * SECTOR;
 }
 
+static bool write_sectors(struct salvage *s, const char *data, u64 to, u64 nr)
+{
+	s->copied += nr * SECTOR;
+	return pwrite(s->file, data, nr * SECTOR, (off_t)to * SECTOR) == (ssize_t)nr * SECTOR;
+}
+
 /* Copies the chunk at a @sector of the disk. Returns false if the image can't be written. */
 static bool copy_chunk(struct salvage *s, u64 sector, u64 address, u32 shard)
 {
@@ -81,26 +111,21 @@ static bool copy_chunk(struct salvage *s, u64 sector, u64 address, u32 shard)
 	u64 erased[DST_DISK_CHUNK / DST_DISK_LOST_SECTORS];
 	bool whole = read_sectors(s, sector, 0, DST_DISK_CHUNK);
 	u32 step = MIN(DST_DISK_STRIPE, geo->chunk ?: DST_DISK_STRIPE), at;
-	ssize_t bytes;
-	u64 to;
+	u64 to, nr, skip;
 
 	find_erased(&s->image.super, address, shard, erased);
 	for (at = 0; at < DST_DISK_CHUNK; at += step) {
-		to = dstb_has_parity(geo) ? dstb_sector_in(geo, address + at, shard) :
-					    dstb_sector_of(geo, address + at);
-		if (to >= geo->capacity)
-			break;
-		bytes = (ssize_t)MIN(step, geo->capacity - to) * SECTOR;
+		to = volume_sector(geo, address + at, shard);
+		nr = overlap(s->range, to, MIN(to + step, geo->capacity));
+		skip = done_of(s->range->start, to);
+		if (!nr)
+			continue;
 		if (erased[at / DST_DISK_LOST_SECTORS] >> at % DST_DISK_LOST_SECTORS &
 		    ((1U << step) - 1) ||
-		    !(whole || read_sectors(s, sector, at, step))) {
-			s->unreadable += (uint64_t)bytes;
-			continue;
-		}
-		if (pwrite(s->file, (char *)s->chunk + at * SECTOR, (size_t)bytes,
-			   (off_t)to * SECTOR) != bytes)
+		    !(whole || read_sectors(s, sector, at, step)))
+			s->unreadable += nr * SECTOR;
+		else if (!write_sectors(s, (char *)s->chunk + (at + skip) * SECTOR, to + skip, nr))
 			return false;
-		s->copied += (uint64_t)bytes;
 	}
 	return true;
 }
@@ -114,10 +139,12 @@ static bool copy_extent(struct salvage *s, u32 extent)
 
 	dstb_map_get(map, extent, &entry);
 	i = dstb_extent_find(&entry, s->image.super.index);
-	if (i == entry.nr || (dstb_has_parity(&map->geo) && entry.shards[i] >= map->geo.data))
+	if (i == entry.nr || (dstb_has_parity(&map->geo) && entry.shards[i] >= map->geo.data) ||
+	    !meets_range(s, base, dstb_extent_sectors(&map->geo, 1), entry.shards[i]))
 		return true;
 	for (at = 0; at < dstb_extent_sectors(&map->geo, 1); at += DST_DISK_CHUNK)
 		if (dstb_map_has_data(map, base + at) &&
+		    meets_range(s, base + at, DST_DISK_CHUNK, entry.shards[i]) &&
 		    !copy_chunk(s, dstb_slot_sector(&map->geo, entry.slots[i]) + at, base + at,
 				entry.shards[i]))
 			return false;
@@ -289,17 +316,33 @@ static bool is_missing(const struct salvage *all, int nr, u64 address, u32 shard
 	return written;
 }
 
+/* Returns the bytes of the chunk at an @address that are in the range. */
+static uint64_t bytes_in_range(const struct salvage *s, u64 address, u32 shard)
+{
+	const struct dstb_geometry *geo = &s->image.map.geo;
+	u32 step = MIN(DST_DISK_CHUNK, geo->chunk ?: DST_DISK_CHUNK), at;
+	u64 nr = 0, first;
+
+	for (at = 0; at < DST_DISK_CHUNK; at += step) {
+		first = volume_sector(geo, address + at, shard);
+		nr += overlap(s->range, first, first + step);
+	}
+	return nr * SECTOR;
+}
+
 /* Returns the bytes that were written, as far as any of the disks knows, and that none has. */
 static uint64_t count_missing(const struct salvage *all, int nr)
 {
 	const struct dstb_geometry *geo = &all[nr - 1].image.map.geo;
 	u64 at = dstb_extent_sectors(geo, dstb_journal_extents(geo));
 	u32 shards = dstb_has_parity(geo) ? geo->data : 1, shard;
-	uint64_t missing = 0;
+	uint64_t missing = 0, bytes;
 
 	for (; at < dstb_extent_sectors(geo, geo->nr_extents); at += DST_DISK_CHUNK)
-		for (shard = 0; shard < shards; shard++)
-			missing += is_missing(all, nr, at, shard) ? DST_DISK_CHUNK * SECTOR : 0;
+		for (shard = 0; shard < shards; shard++) {
+			bytes = bytes_in_range(&all[nr - 1], at, shard);
+			missing += bytes && is_missing(all, nr, at, shard) ? bytes : 0;
+		}
 	return missing;
 }
 
@@ -313,11 +356,13 @@ static int report(const struct context *ctx, const struct salvage *all, int nr, 
 		unreadable += all[nr].unreadable;
 	}
 	if (ctx->json)
-		return print_json(json_pack("{s:s, s:s, s:o, s:o, s:o}", "volume",
+		return print_json(json_pack("{s:s, s:s, s:o, s:o, s:o, s:o, s:o}", "volume",
 					    all->image.super.name, "file", file, "copied",
 					    number_json(copied), "unreadable",
 					    number_json(unreadable), "missing",
-					    number_json(missing)));
+					    number_json(missing), "sector",
+					    number_json(all->range->start), "nr_sectors",
+					    number_json(all->range->end - all->range->start)));
 	printf("%s: %s of volume %s were copied, and %s could not be read\n", file,
 	       size_text(copied, text[0]), all->image.super.name, size_text(unreadable, text[1]));
 	printf("At least %s of written data are on none of these disks. They are holes\n",
@@ -342,7 +387,19 @@ static int copy_disks(struct salvage *all, int nr, const char *path, off_t size)
 	return status;
 }
 
-int node_salvage(struct context *ctx)
+/* Gives @range the end of a volume of @size bytes if it has none, or checks it. */
+static int fit_range(struct range *range, const char *volume, off_t size)
+{
+	u64 end = (u64)size / SECTOR;
+
+	range->end = range->end ?: end;
+	if (range->end <= end)
+		return 0;
+	return refuse("--range: the last sector of volume %s is %ju. A sector has 512 bytes",
+		      volume, (uintmax_t)end - 1);
+}
+
+static int salvage_range(const struct context *ctx, struct range *range)
 {
 	void *chunk = aligned_alloc(4096, DST_DISK_CHUNK * SECTOR);
 	int nr = ctx->nargs - 1, status, i;
@@ -352,9 +409,11 @@ int node_salvage(struct context *ctx)
 	for (i = 0; all && i < nr; i++) {
 		all[i].disk = -1;
 		all[i].chunk = chunk;
+		all[i].range = range;
 	}
 	status = !all || !chunk ? refuse("out of memory") :
 		 open_disks(all, nr, ctx->args, &size) ?:
+		 fit_range(range, all->image.super.name, size) ?:
 		 copy_disks(all, nr, ctx->args[nr], size) ?: report(ctx, all, nr, ctx->args[nr]);
 	for (i = 0; all && i < nr; i++) {
 		if (all[i].disk >= 0)
@@ -364,4 +423,27 @@ int node_salvage(struct context *ctx)
 	free(chunk);
 	free(all);
 	return status;
+}
+
+static bool parse_range(const char *text, struct range *range)
+{
+	const char *dash = strchr(text, '-');
+	uint64_t first, last;
+
+	if (!dash || !parse_number(textf("%.*s", (int)(dash - text), text), &first) ||
+	    !parse_number(dash + 1, &last))
+		return false;
+	*range = (struct range) { .start = first, .end = last + 1 };
+	return range->start < range->end;
+}
+
+int node_salvage(struct context *ctx)
+{
+	const char *text = option(ctx, "range");
+	struct range range = { 0 };
+
+	if (text && !parse_range(text, &range))
+		return usage_error(ctx, "--range: '%s' is not a first and a last sector, %s", text,
+				   "such as 2048-4095");
+	return salvage_range(ctx, &range);
 }
