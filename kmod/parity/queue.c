@@ -6,10 +6,14 @@
  *
  * The functions run in any context, unless they say otherwise.
  */
+#include <linux/delay.h>
+
 #include "parity/parity.h"
 
 #define MAX_ADMITTED	512	/* writes. The bitmap must keep slots for the journal */
 #define MAX_RANGES	32	/* in a batch */
+#define MIN_RANGES	8	/* a batch of writes may always have so many */
+#define GATHER_US	20
 
 static struct dstb_io *first_of(struct list_head *requests)
 {
@@ -220,25 +224,34 @@ void dstb_coders_refuse_writes(struct dstb_parity *parity)
  * dstb_coders_take() - make a batch
  * @coder:	has just started. Gets the stripes of the batch, locked
  * @batch:	gets the requests; perhaps none. Those for the same stripes share them
+ *
+ * Writes come in bursts. If each coder took the first write that it sees, the rest would wait for
+ * a whole transaction. So a coder lets the burst arrive, and then takes about a quarter of it.
+ *
+ * Context: process, may sleep.
  */
 void dstb_coders_take(struct dstb_coder *coder, struct list_head *batch)
 {
 	struct dstb_parity *parity = coder->parity;
 	struct dstb_coder_queue *queue = &parity->queues[coder->rw];
 	struct dstb_stripes *s = &coder->data;
-	u32 ranges = 0, nr;
+	u32 ranges = MAX_RANGES, nr;
 	struct dstb_io *io;
 	u64 address;
 
 	s->nr = 0;
+	if (coder->rw == WRITE && data_race(parity->admitted) > 1)
+		usleep_range(GATHER_US, GATHER_US + 1);
 	guard(spinlock_irqsave)(&parity->lock);
+	if (coder->rw == WRITE)
+		ranges = clamp_t(u32, parity->admitted / 4, MIN_RANGES, MAX_RANGES);
 	while ((io = first_of(&queue->requests))) {
 		nr = dstb_request_stripes(io, &address);
 		if (dstb_stripes_find(s, address, nr)) {
 			list_move_tail(&io->range_lock.wait, batch);
 			continue;
 		}
-		if (s->nr + nr > dstb_stripes_room(s->word.geo) || ranges++ == MAX_RANGES)
+		if (s->nr + nr > dstb_stripes_room(s->word.geo) || !ranges--)
 			break;
 		list_del(&io->range_lock.wait);
 		if (!dstb_range_lock_begin(&parity->path->range_lock, &io->range_lock, address,
