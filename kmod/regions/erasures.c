@@ -30,8 +30,12 @@ u32 dstb_erased_shards(struct dstb_write_intent *wi, u64 address)
 bool dstb_erased_on(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
 		    u32 shard)
 {
-	return is_listed(wi, address, shard) &&
-	       !dstb_node_kept(wi, node, dstb_erasure(address, shard), 1);
+	enum dst_disk_kept kept;
+
+	if (!is_listed(wi, address, shard))
+		return false;
+	kept = dstb_lost_kept(&wi->lost, dstb_erasure(address, shard), 1, dstb_node_id(node));
+	return kept != DST_DISK_KEPT_UNREADABLE && kept != DST_DISK_KEPT_CURRENT;
 }
 
 /* Returns true if the list says that the shards of a stripe differ. */
@@ -63,7 +67,9 @@ static enum dst_disk_kept find_kept(struct dstb_write_intent *wi, const struct d
 	if (dstb_node_has_region(node, dstb_write_intent_region(wi, address)) ||
 	    dstb_node_has_row(wi, node, address, shard))
 		return dstb_node_is_ready(node) ? DST_DISK_KEPT_UNREADABLE : DST_DISK_KEPT_CURRENT;
-	return DST_DISK_KEPT_NOTHING;
+	/* DST never reads an old block, but "node salvage" copies it. */
+	return READ_ONCE(node->sync.blank) || shard >= wi->set->map.geo.data ?
+	       DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD;
 }
 
 static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool keep)

@@ -168,15 +168,13 @@ rack() {
 	status_says HEALTHY
 }
 
-@test "with two parities, the status names the wrong node, and its advice repairs it" {
+@test "with two parities, a scrub repairs the wrong node, and the status names it" {
 	blank 12 a b c d
 	coded 2 2 /dev/{a,b,c,d}
 	locate 128
 	spoil "$path" "$offset" 4096
-	refused differ dstctl volume scrub v --wait
+	prints '14M compared, .* were repaired' dstctl volume scrub v --wait
 	status_says "node $node .*wrong data"
-	status_says 'dstctl volume scrub v --repair$'
-	prints '14M compared, .* were repaired' dstctl volume scrub v --repair --wait
 	got "$old" /dev/dst/v
 }
 
@@ -230,7 +228,8 @@ rack() {
 	sleep 30
 	recover_rest
 	shows '.lost_extents > 0 and .lost_extents == ([.lost_ranges[].nr_sectors * 512] | add)' dstctl map v
-	eio reads "$(dstctl map v --json | jq '.lost_ranges[0] | (.sector + .nr_sectors - 8) * 512')"
+	read -r first count < <(dstctl map v --json | jq -r '.lost_ranges[0] | "\(.sector) \(.nr_sectors)"')
+	not dd if=/dev/dst/v of=/dev/null bs=4k skip=$((first / 8)) count=$((count / 8)) iflag=direct
 }
 
 @test "k shards of a quiesce become a clone, and new disks replace the others" {

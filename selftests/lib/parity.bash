@@ -24,9 +24,9 @@ coded() {
 	patterns 4
 	put "$old" /dev/dst/v
 }
-# shard SECTOR SHARD: sets $node and $at to where that shard of a sector of v is
+# shard SECTOR SHARD: sets $node and $at to where that shard of a sector of v is. A large volume needs $data_offset
 shard() {
-	read -r node at < <(dstctl map v "$1" --json | jq -r ".legs[] | select(.shard == $2) | \"\(.node) \(.sector + 2048)\"")
+	read -r node at < <(dstctl map v "$1" --json | jq -r ".legs[] | select(.shard == $2) | \"\(.node) \(.sector + ${data_offset:-2048})\"")
 }
 # power_cut: all disks lose their power and their caches, and v crashes
 power_cut() {
@@ -83,5 +83,5 @@ soon() {
 no_wrong() {
 	failing=$(python3 -S "$BATS_TEST_DIRNAME/../lib/blocks.py" compare /dev/dst/v "$@")
 }
-# restarts: v starts again, and all nodes get in sync. It then knows only the regions that they have missed
+# restarts: v starts again, and all nodes get in sync
 restarts() { stop v && again v "${disks[@]}" && in_sync v "${1:-100}"; }

@@ -68,69 +68,14 @@ lose() {
 	consistent
 }
 
-@test "the resync leaves the old version of a lost block, and a repair can take it" {
+@test "the resync leaves the old version of a lost block, and node salvage copies it" {
+	warning_allow 'has missed writes near lost blocks'
 	lose
-	status_says "node $other may still have them.*--source"
+	status_says "node salvage.*what node $other has"
+	status_says "volume clear v --sectors"
 	stop v
-	again v "${disks[@]}"
-	run dstctl volume scrub v --repair --source "$other" --accept-data-loss --wait
-	got "$old" /dev/dst/v
-	status_says "DATA MAY BE WRONG"
-	dstctl volume scrub v --accept-data-loss --wait
-	consistent
-}
-
-@test "a repair from a shard that has missed a write does not end in HEALTHY" {
-	coded 2 1 3
-	misses 8 0 1
-	spoil_shard 8 1 bad
-	returns
-	run dstctl volume scrub v --repair --source "$other" --accept-data-loss --wait
-	restarts
-	run dstctl volume scrub v --wait
-	status_says "DATA MAY BE WRONG"
-}
-
-@test "a resync reports that the shards which it reads do not fit the one that it overwrites" {
-	coded 2 1 3
-	for n in {0..15}; do spoil_shard $((n * 8)) 2 garble; done
-	misses 0 0 40
-	returns
-	status_says "DATA MAY BE WRONG"
-	restarts
-	run dstctl volume scrub v --repair --wrong "$other" --accept-data-loss --wait
-	status_says "DATA MAY BE WRONG.*calls suspect"
-	while read -r _ _ first _ last; do
-		dd if="$old" of=/dev/dst/v bs=512 skip="$first" seek="$first" count=$((last - first + 1)) conv=fsync status=none
-	done < <(dstctl map v | grep ^suspect)
-	# The end of the warning must not decide about another difference.
-	spoil_shard 4096 2 garble
-	run dstctl volume scrub v --accept-data-loss --wait
-	status_says "One parity can't tell"
-	got "$old" /dev/dst/v
-}
-
-@test "a node that returns saves a stripe in which it has missed nothing" {
-	coded 2 1 3
-	misses 8 0 0
-	both 17
-	both 2
-	for n in 8 16; do spoil_shard $n 1 bad; done
-	returns
-	no_wrong "$old"
-	equal failing "$failing" 2
-	for n in 1 17; do cmp <(block $n) <(block $n "$old"); done
-}
-
-@test "but not with what its slot had before a first write that it has missed" {
-	coded 2 1 3
-	misses 8 0 600
-	blkdiscard -l 2M /dev/dst/v
-	dd if=/dev/zero of="$old" bs=2M count=1 conv=notrunc status=none
-	both 0
-	spoil_shard 8 1 bad
-	returns
-	no_wrong "$old"
+	dstctl node salvage "/dev/sim$other" "$BATS_TEST_TMPDIR/image" --range 8-15 2>&1 | grep "may be old"
+	cmp -i 4096 -n 4096 "$old" "$BATS_TEST_TMPDIR/image"
 }
 
 @test "a disk that was set back keeps no lost block" {

@@ -55,10 +55,10 @@ torn() {
 	retry 5 status_says "journal can't be read"
 	status_says "add --without-journal"
 	eio block 16
-	equal lost "$(recover_rest --without-journal --json | jq .lost)" $((2 << 20))
-	eio block 16
+	equal lost "$(recover_rest --without-journal --json | jq .lost)" $((1 << 20))
 	retry 5 cmp -i 2M -n 2M "$old" /dev/dst/v
-	dstctl volume clear v --accept-data-loss
+	no_wrong "$old" "$new"
+	equal failing "$failing" 256
 	put "$new" /dev/dst/v
 	got "$new" /dev/dst/v
 }

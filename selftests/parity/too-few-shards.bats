@@ -10,33 +10,50 @@ load ../lib/parity
 
 export BATS_TEST_TIMEOUT=3000
 
-# second_failure: node 0 has missed a write to the first extent, and node 1 dies before its resync
+# second_failure: node $other has missed a write to block 0, and the other shard of data dies before the resync. So the
+# first row, with 32 blocks, has only its parity
 second_failure() {
 	coded 2 1 3
+	spare 3
 	quiet v
-	dstctl node suspend v 0
-	set_block 0
-	sim 1 off 0
+	misses 0 0 0
+	sleep 2
+	shard 0 1
+	sim "$node" off 0
+	dstctl volume stop v --force
 }
-only_first_is_lost() {
-	eio block 16
-	cmp -i 2M -n 2M "$old" /dev/dst/v
+fail_only() { no_wrong "$old" && equal failing "$failing" "$1"; }
+
+@test "a recovery loses only the blocks with too few shards. They fail until they are written" {
+	second_failure
+	refused "fewer than 2 current shards" dstctl volume assemble v $(except "$node")
+	equal lost "$(dstctl volume recover v --json $(except "$node") | jq .lost)" $((32 << 12))
+	recovered v $(except "$node")
+	fail_only 32
+	both 1
+	fail_only 31
+	power_cut
+	again v $(except "$node")
+	dstctl node replace v "$node" /dev/sim3
+	in_sync v
+	status_says "have lost some of their blocks"
+	dstctl node suspend v "$other"
+	both 17
+	fail_only 30
+	returns
 	dstctl volume clear v --accept-data-loss
-	put "$new" /dev/dst/v
-	sim_disk 3
-	defer stop v
-	dstctl node replace v 1 /dev/sim3
+	for n in 0 {2..16} {18..31}; do new=/dev/zero set_block $n "$old"; done
+	fail_only 0
 	consistent
-	got "$new" /dev/dst/v
 }
 
-@test "a recovery uses an outdated shard wherever it has missed nothing" {
+@test "node salvage takes no marker of a lost block for data" {
 	second_failure
-	dstctl volume stop v --force
-	refused "fewer than 2 current shards" dstctl volume assemble v /dev/sim0 /dev/sim2
-	equal lost "$(dstctl volume recover v --json /dev/sim0 /dev/sim2 | jq .lost)" $((2 << 20))
-	recovered v /dev/sim0 /dev/sim2
-	only_first_is_lost
+	recovered v $(except "$node")
+	retry 60 node_is v "$other" state in-sync
+	stop v
+	equal unreadable "$(dstctl node salvage "/dev/sim$other" "$BATS_TEST_TMPDIR/image" --json | jq .unreadable)" 65536
+	cmp -n 65536 /dev/zero "$BATS_TEST_TMPDIR/image"
 }
 
 # half_new: node 1 has died during the resync of a new disk
@@ -166,6 +183,7 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 	coded 2 1 3
 	quiet v
 	misses 0 0 600
+	put "$old" /dev/dst/v
 	sim "$other" slow 2048 30000 2000
 	dstctl node resume v "$other"
 	sleep 1
@@ -211,7 +229,8 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 	equal failing "$failing" 0
 }
 
-@test "it leaves out lost blocks and bad sectors, and the dry run of a recovery names it" {
+@test "it leaves out bad sectors, and the dry run of a recovery names it" {
+	warning_allow 'has missed writes near lost blocks'
 	coded 2 1 3
 	misses 8 0 0
 	spoil_shard 8 1 bad
@@ -226,7 +245,7 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 	stop_rest
 	dstctl volume recover v "${rest[@]}" | grep "node salvage"
 	sim "$node" bad $((at + 8)) 8
-	equal unreadable "$(dstctl node salvage "/dev/sim$node" "$BATS_TEST_TMPDIR/image" --json | jq .unreadable)" 8192
+	equal unreadable "$(dstctl node salvage "/dev/sim$node" "$BATS_TEST_TMPDIR/image" --json | jq .unreadable)" 4096
 }
 
 @test "with --no-wait, the status says that requests wait for a suspended node" {

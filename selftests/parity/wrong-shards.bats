@@ -14,20 +14,8 @@ export BATS_TEST_TIMEOUT=3000
 	dmesg_allow 'volume v: scrub: '
 	coded 4 2 6
 	for n in 0 1 2 3 4 5; do spoil_shard $n $n garble; done
-	not dstctl volume scrub v --wait
+	dstctl volume scrub v --wait
 	equal differed "$(volume_field v scrub_errors)" $((6 * 512))
-	not dstctl status v
-	dstctl volume scrub v --repair --wait
-	got "$old" /dev/dst/v
-	consistent
-}
-
-@test "a write beside a shard that a scrub has found to be wrong corrects it" {
-	dmesg_allow 'volume v: scrub: '
-	coded 4 2 6
-	spoil_shard 0 1 garble
-	not dstctl volume scrub v --wait
-	both 0
 	got "$old" /dev/dst/v
 	consistent
 }
@@ -61,7 +49,13 @@ garbled() {
 	spoil_shard 0 1 garble
 	wrong=$node
 }
-named() { garbled "$@" && not dstctl volume scrub v --wait && got "$old" /dev/dst/v; }
+# disputed K: with two parities, a scrub has found the difference while node $other is away with a parity
+disputed() {
+	garbled "$1" 2
+	misses 0 $(($1 + 1)) 600
+	run dstctl volume scrub v --wait
+	status_says differ
+}
 repaired() { dstctl volume scrub v --repair "$@" ${1:+--accept-data-loss} --wait && got "$old" /dev/dst/v && consistent; }
 
 @test "with two parities, a write corrects a wrong shard that nobody knows of" {
@@ -77,16 +71,22 @@ repaired() { dstctl volume scrub v --repair "$@" ${1:+--accept-data-loss} --wait
 	status_says "THE DATA MAY BE WRONG"
 	run dstctl volume scrub v --wait
 	sleep 70
-	not dstctl status v
+	status_says "DATA MAY BE WRONG.*calls suspect"
+	put "$old" /dev/dst/v
+	# The end of the warning must not decide about another difference.
+	spoil_shard 4096 2 garble
+	run dstctl volume scrub v --accept-data-loss --wait
+	status_says "One parity can't tell"
+	got "$old" /dev/dst/v
 }
 
 @test "a resync does not spread a wrong shard that nobody knows of" {
 	garbled 2 2
 	misses 0 0 5
 	returns
-	retry 5 status_says "node $wrong .*wrong data"
-	got "$old" /dev/dst/v
-	repaired
+	status_says "differ.*--wrong"
+	no_wrong "$old"
+	repaired --wrong "$wrong"
 }
 
 @test "nor does a read, or the rebuild of a dead disk" {
@@ -129,11 +129,12 @@ known() {
 	returns
 	repaired --wrong "$wrong"
 }
-@test "two parities: so does one in a wide volume" {
-	known 9 2
-	returns
+@test "two parities: a wide volume repairs a known difference when the missing shard returns" {
+	disputed 9
+	restarts
+	gets_healthy
 	got "$old" /dev/dst/v
-	repaired
+	consistent
 }
 
 @test "one parity: the successor of the wrong disk gets the right data when it is named" {
@@ -151,10 +152,11 @@ known() {
 }
 
 @test "a write to a disputed stripe reaches a keeper that was away" {
-	garbled 2 2
+	garbled 2 1
 	not dstctl volume scrub v --wait
 	dstctl node suspend v "$wrong"
-	both 16
+	put "$new" /dev/dst/v
+	cp "$new" "$old"
 	power_cut
 	again v "${disks[@]}"
 	other=$wrong
@@ -187,21 +189,6 @@ known() {
 
 @test "a write that fails keeps the dispute" {
 	dmesg_allow 'volume v: scrub: '
-	thin=1 coded 2 2 4
-	spoil_shard 0 2 garble
-	not dstctl volume scrub v --wait
-	sleep 3
-	fill_up 0 1 2 3
-	not soon 100 set_block 0
-	for n in 0 1 2 3; do sim $n pool 0; done
-	in_sync v 400
-	run dstctl volume scrub v --repair --wait
-	sleep 70
-	no_wrong "$old"
-}
-
-@test "so does one that covers the stripe" {
-	dmesg_allow 'volume v: scrub: '
 	thin=1 coded 2 1 3
 	spoil_shard 0 2 garble
 	not dstctl volume scrub v --wait
@@ -218,7 +205,7 @@ known() {
 	no_wrong "$old"
 }
 
-@test "a stale witness does not outvote an acknowledged write" {
+@test "a stale shard does not outvote an acknowledged write" {
 	dmesg_allow 'volume v: scrub: '
 	coded 2 2 4
 	sleep 1.5
@@ -240,30 +227,23 @@ known() {
 }
 
 @test "a scrub while the wrong node is away keeps its dispute" {
-	named 2 2
+	garbled 2 1
+	not dstctl volume scrub v --wait
 	quiet v
 	dstctl node suspend v "$wrong"
 	run dstctl volume scrub v --wait
 	other=$wrong
 	returns
-	no_wrong "$old"
+	status_says differ
+	repaired --wrong "$wrong"
 }
 
-@test "a shard that a scrub has named is not read while another node is away" {
-	named 2 2
-	shard 0 3
-	dstctl node suspend v "$node"
+@test "two parities: while a shard is away, a stripe that differs is neither read nor written" {
+	disputed 2
 	no_wrong "$old"
-}
-
-@test "nor does a write then make parity from it" {
-	named 2 2
-	shard 0 3
-	other=$node
-	dstctl node suspend v "$other"
 	not set_block 0
 	returns
-	dstctl volume scrub v --repair --wait
+	gets_healthy
 	got "$old" /dev/dst/v
 	consistent
 }

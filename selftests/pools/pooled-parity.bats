@@ -40,7 +40,8 @@ export BATS_TEST_TIMEOUT=600
 	bytes=96M hosts a b c
 	for m in a b c; do pool $m --overcommit 10; done
 	on a volume create v --size 200M --param data=2 --param parity=1 --on a,b,c
-	refused 'No space left' dd if=/dev/zero of="$(device a)" bs=2M count=100 oflag=direct
+	run -1 dd if=/dev/zero of="$(device a)" bs=2M count=100 oflag=direct
+	[[ $output == *"No space left"* ]]
 	fill a
 	blkdiscard -f -o 2M "$(device a)"
 	retry 30 writes_on a

@@ -271,7 +271,7 @@ attribute-sets:
       - { name: min-copies, type: u32, doc: "writes and flushes wait while fewer copies are in sync" }
       - { name: too-few-copies, type: flag, doc: "min-copies is above 1, and fewer copies are in sync" }
       - { name: writes-lost, type: flag, doc: "acknowledged writes may be gone with a cache; flushes fail until volume-clear" }
-      - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the number of the node that is right; with parity, whose old shards count" }
+      - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the number of the node that is right; not with parity" }
       - { name: without-journal, type: flag, doc: "assemble, with accept-data-loss: give the journal of a volume with parity up" }
       - { name: data-digest, type: u8, doc: "the data to and from remote nodes has a checksum" }
       - { name: lost, type: u64, doc: "bytes that no copy could read in a resync. Reads of them fail until they are written" }

@@ -27,6 +27,7 @@
  * @image:	its metadata
  * @range:	what is copied
  * @current:	it is in sync
+ * @old_blocks:	with parity: it has old versions of lost blocks
  * @recency:	with copies, of a disk that is not: higher if its data is newer
  * @chunk:	memory for DST_DISK_CHUNK sectors
  * @disk:	its descriptor
@@ -39,6 +40,7 @@ struct salvage {
 	struct image image;
 	const struct range *range;
 	bool current;
+	bool old_blocks;
 	uint64_t recency;
 	void *chunk;
 	int disk;
@@ -69,12 +71,14 @@ static bool meets_range(const struct salvage *s, u64 address, u64 nr, u32 shard)
 }
 
 /* Gets a bit for each sector of a chunk that is lost or erased, and is not kept by this disk. */
-static void find_erased(const struct dstb_super *super, u64 address, u32 shard,
+static void find_erased(struct salvage *s, u64 address, u32 shard,
 			u64 erased[static DST_DISK_CHUNK / DST_DISK_LOST_SECTORS])
 {
+	const struct dstb_super *super = &s->image.super;
 	const struct dstb_super_lost *lost;
 	u32 own = (u32)super->label.id & ~DST_DISK_KEPT_MASK, i, k;
 	u64 first;
+	bool old;
 
 	for (i = 0; i < DST_DISK_CHUNK / DST_DISK_LOST_SECTORS; i++) {
 		first = address + i * DST_DISK_LOST_SECTORS;
@@ -84,10 +88,14 @@ static void find_erased(const struct dstb_super *super, u64 address, u32 shard,
 			    (dstb_has_parity(&super->geo) ? dstb_erasure(first, shard) : first))
 				continue;
 			erased[i] = lost->sectors;
-			for (k = 0; k < DST_DISK_KEEPERS; k++)
-				if (lost->keepers[k] == (own | DST_DISK_KEPT_UNREADABLE) ||
+			for (k = 0; k < DST_DISK_KEEPERS; k++) {
+				old = dstb_has_parity(&super->geo) &&
+				      lost->keepers[k] == (own | DST_DISK_KEPT_OLD);
+				if (old || lost->keepers[k] == (own | DST_DISK_KEPT_UNREADABLE) ||
 				    lost->keepers[k] == (own | DST_DISK_KEPT_CURRENT))
 					erased[i] = 0;
+				s->old_blocks |= old;
+			}
 		}
 	}
 }
@@ -98,9 +106,21 @@ static bool read_sectors(const struct salvage *s, u64 sector, u32 at, u32 nr)
 		     (off_t)(sector + at) * SECTOR) == nr * SECTOR;
 }
 
-static bool write_sectors(struct salvage *s, const char *data, u64 to, u64 nr)
+/* A marker of a lost sector becomes zeroes, like all else that is missing. */
+static bool write_sectors(struct salvage *s, char *data, u64 to, u64 nr)
 {
-	s->copied += nr * SECTOR;
+	const struct dstb_map *map = &s->image.map;
+	u64 run, address = dstb_address_of(&map->geo, to, &run), lost = 0, i;
+	u8 flags = dstb_map_flags(map, (u32)(address >> map->geo.shift));
+
+	for (i = 0; flags & DST_DISK_EXTENT_MARKERS && i < nr; i++) {
+		if (!dstb_is_lost_marker(data + i * SECTOR, to + i))
+			continue;
+		memset(data + i * SECTOR, 0, SECTOR);
+		lost++;
+	}
+	s->unreadable += lost * SECTOR;
+	s->copied += (nr - lost) * SECTOR;
 	return pwrite(s->file, data, nr * SECTOR, (off_t)to * SECTOR) == (ssize_t)nr * SECTOR;
 }
 
@@ -113,7 +133,7 @@ static bool copy_chunk(struct salvage *s, u64 sector, u64 address, u32 shard)
 	u32 step = MIN(DST_DISK_STRIPE, geo->chunk ?: DST_DISK_STRIPE), at;
 	u64 to, nr, skip;
 
-	find_erased(&s->image.super, address, shard, erased);
+	find_erased(s, address, shard, erased);
 	for (at = 0; at < DST_DISK_CHUNK; at += step) {
 		to = volume_sector(geo, address + at, shard);
 		nr = overlap(s->range, to, MIN(to + step, geo->capacity));
@@ -282,6 +302,9 @@ static int copy_disk(struct salvage *s, const char *file)
 		if (!copy_extent(s, extent))
 			return refuse("can't write '%s': %s", file, strerror(errno));
 	}
+	if (s->old_blocks)
+		warn("warning: '%s' has missed writes near lost blocks. %s", s->path,
+		     "Its version of them was copied, and may be old, or garbage");
 	if (!has_same_slots(s))
 		return refuse("data of '%s' was moved meanwhile, so '%s' may have wrong chunks. %s",
 			      s->path, file, "Begin again with a new file");

@@ -278,14 +278,20 @@ static void advise_against_writing(json_t *volume, const char *code, const json_
 
 	if (!problem)
 		return;
+	if (has_parity(volume) && (json_is(node, "state", "in-sync") ||
+				   json_is(node, "state", "syncing"))) {
+		json_object_set_new(problem, "text",
+				    json_sprintf("%s. Before that, 'dstctl node salvage --range' can copy what node %ju has of them, which MAY BE OLD. To give them up",
+						 json_text(problem, "text"),
+						 (uintmax_t)json_number(node, "index")));
+		return;
+	}
 	json_array_clear(json_object_get(problem, "commands"));
 	json_object_set_new(problem, "text",
 			    json_sprintf("%s. But node %ju may still have them",
 					 json_text(problem, "text"),
 					 (uintmax_t)json_number(node, "index")));
-	if (has_parity(volume) && json_is(node, "state", "in-sync"))
-		add_advice(problem, "A scrub tries its disk again");
-	else if (json_is(node, "state", "in-sync"))
+	if (json_is(node, "state", "in-sync"))
 		add_advice(problem,
 			   "A scrub tries its disk again. If it has missed writes, its version MAY BE OLD. To take that, run a repair with it as --source");
 	else

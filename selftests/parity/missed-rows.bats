@@ -1,0 +1,102 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# A node that returns gets only the rows that it has missed, and its other shards count: the rules M1 to M5.
+# shellcheck disable=SC2046,SC2154 # except prints several words; the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+load ../lib/parity
+
+export BATS_TEST_TIMEOUT=1200
+
+# reboot_with FAULT [OPTION...]: the first row of 4+2 has that fault. Then the two nodes $away miss a write to the second row
+reboot_with() {
+	dmesg_allow 'volume v: scrub: '
+	coded 4 2 6 "${@:2}"
+	spoil_shard 0 2 "$1"
+	misses 0 0 64
+	away=("$other")
+	misses 0 1 80
+	away+=("$other")
+}
+is_whole() {
+	in_sync v
+	dstctl volume scrub v --wait
+	got "$old" /dev/dst/v
+	consistent
+}
+both_return() { for n in "${away[@]}"; do dstctl node resume v "$n"; done; }
+
+@test "the return of two nodes does not spread a silent change" {
+	reboot_with garble
+	both_return
+	is_whole
+}
+
+@test "it loses nothing beside a bad sector, in a volume with large extents" {
+	mib=$((3726 << 10)) size=14T data_offset=131072 reboot_with bad
+	both_return
+	is_whole
+}
+
+@test "the marks outlast a crash and a restart without these nodes" {
+	reboot_with garble
+	power_cut
+	again v $(except "${away[@]}")
+	both 128
+	restarts
+	is_whole
+}
+
+@test "the marks outlast the replacement of each node that had them" {
+	coded 2 1 3
+	spare 3 4
+	misses 0 0 32
+	new_disk=3
+	for n in 0 1 2; do [ $n = "$other" ] || dstctl node replace v $n /dev/sim$((new_disk++)) --wait; done
+	stop v
+	again v /dev/sim{3,4} "/dev/sim$other"
+	is_whole
+}
+
+@test "the shards of a node count before its resync has begun" {
+	coded 2 1 3
+	misses 0 0 32
+	spoil_shard 0 1 bad
+	dstctl volume set v --resync pause
+	dstctl node resume v "$other"
+	retry 10 node_is v "$other" state syncing
+	got "$old" /dev/dst/v
+}
+
+@test "what a slot had before a missed first write does not count" {
+	coded 2 1 3
+	misses 8 0 600
+	blkdiscard -l 2M /dev/dst/v
+	dd if=/dev/zero of="$old" bs=2M count=1 conv=notrunc status=none
+	both 0
+	returns
+	is_whole
+}
+
+@test "the marks end with the resync" {
+	coded 2 1 3
+	misses 0 0 0
+	returns
+	quiet v
+	misses 0 0 32
+	spoil_shard 0 1 bad
+	restarts
+	is_whole
+}
+
+@test "a damaged table counts all its rows as missed" {
+	coded 2 1 3
+	misses 0 0 32
+	stop v
+	# The table lies at the end of the metadata.
+	for n in 0 1 2; do sim $n bad 1792 256; done
+	again v "${disks[@]}"
+	is_whole
+}
