@@ -197,6 +197,7 @@ static void note_failure(struct dstb_resync *resync, const struct region *region
 	unsigned long took = nsecs_to_jiffies(ktime_get_ns() - region->began_ns);
 
 	resync->failed++;
+	resync->failing_since = resync->failing_since ?: jiffies;
 	/* One that was taken for its single copy counts when its turn in the order comes. */
 	if (region->copy.err == -EIO && region->choice != ONE_COPY)
 		resync->unreadable++;
@@ -212,6 +213,8 @@ static void end_region(struct dstb_copy *copy)
 	struct region *region = to_region(copy);
 	struct dstb_sync *sync = copy->sync;
 
+	if (!copy->err)
+		sync->resync.failing_since = 0;
 	if (!copy->err && region->choice == WAS_READ)
 		clear_bit(copy->nr, sync->wi->seen);
 	if (copy->err == -EIO || (copy->err && !READ_ONCE(sync->stop)))
@@ -520,6 +523,7 @@ static enum dstb_step end_search(struct dstb_sync *sync)
 	resync->failed = 0;
 	if (failed)
 		return DSTB_STEP_LATER;
+	resync->failing_since = 0;
 	if (!any)
 		return sync->deferred ? DSTB_STEP_LATER : DSTB_STEP_DONE;
 	dstb_resync_kick(sync); /* the new copies may let other jobs go on */

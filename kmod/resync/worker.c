@@ -13,6 +13,7 @@
 #include "resync/resync.h"
 
 #define RETRY	(1UL * HZ)	/* until a job that could not go on gets another try */
+#define RETRY_MAX (16UL * HZ)	/* likewise, for a rebuild that keeps failing */
 #define TURN	(10UL * HZ)	/* of jobs that are equally urgent */
 
 /* A job, while the worker runs. */
@@ -144,6 +145,17 @@ bool dstb_resync_is_running(struct dstb_sync *sync)
 	return sync->running;
 }
 
+/*
+ * With parity, each try reads all shards, and writes the rows that have enough of them again. The
+ * other rows may wait for a disk for days. A node that returns kicks the worker.
+ */
+static unsigned long retry_delay(const struct dstb_sync *sync)
+{
+	unsigned long since = sync->resync.failing_since;
+
+	return sync->path->parity && since ? clamp(jiffies - since, RETRY, RETRY_MAX) : RETRY;
+}
+
 static void sync_work_fn(struct work_struct *work)
 {
 	struct dstb_sync *sync = container_of(to_delayed_work(work), struct dstb_sync, work);
@@ -161,7 +173,7 @@ static void sync_work_fn(struct work_struct *work)
 	if (done)
 		xa_destroy(&sync->unreadable);
 	else if (!READ_ONCE(sync->stop))
-		queue_delayed_work(sync->wq, &sync->work, RETRY);
+		queue_delayed_work(sync->wq, &sync->work, retry_delay(sync));
 	memalloc_noio_restore(noio);
 	set_running(sync, false);
 	wake_up_all(&sync->wi->wait);
