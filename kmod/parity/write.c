@@ -34,6 +34,20 @@ static void await(struct dstb_stripes *s, const struct dstb_holders *h, u32 i)
 		s->err = s->err ?: -EAGAIN;
 }
 
+/* After a rescue, a stripe may need an outdated holder. So the replay stalls until that joins. */
+static bool is_last_holder(const struct dstb_stripes *s, const struct dstb_stripe *stripe,
+			   const struct dstb_holders *h, u32 i)
+{
+	u32 in_sync = 0, k;
+
+	if (stripe->address < dstb_journal_sectors(s->word.geo) ||
+	    dstb_node_has_mark(h->nodes[i], DSTB_MARK_ABANDONED))
+		return false;
+	for (k = 0; k < h->entry.nr; k++)
+		in_sync |= dstb_cond_is(h->conds[k], DSTB_COND_IN_SYNC) ? BIT(k) : 0;
+	return !dstb_extent_copies(s->word.geo, &h->entry, in_sync);
+}
+
 static u32 choose(struct dstb_stripes *s, struct dstb_stripe *stripe, const struct dstb_holders *h)
 {
 	u32 holders = 0, i;
@@ -47,6 +61,8 @@ static u32 choose(struct dstb_stripes *s, struct dstb_stripe *stripe, const stru
 		else if (dstb_cond_is_awaited(h->conds[i]) ||
 			 dstb_cond_is(h->conds[i], DSTB_MARK_RECORDED))
 			await(s, h, i);
+		else if (is_last_holder(s, stripe, h, i))
+			s->err = s->err ?: -EAGAIN;
 	}
 	stripe->away = 0;
 	return holders;
@@ -157,7 +173,7 @@ static int write_all(struct dstb_stripes *s)
 		s->awaited = NULL;
 		if (dstb_stripes_round(s, REQ_OP_WRITE, choose))
 			continue;
-		if (!s->awaited)
+		if (!s->awaited && !s->err)
 			dstb_stripes_round(s, REQ_OP_WRITE, skip_outdated);
 		if (!s->awaited && s->rows_version)
 			store_marks(s);
