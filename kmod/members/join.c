@@ -75,8 +75,6 @@ static int begin_resync(struct dstb_node *node, bool full)
 	} else if (!dstb_node_is_ready(node) && (!dstb_node_trails(node) || !node->sync.missed)) {
 		err = dstb_bitmap_merge(wi, node);
 	}
-	if (!err && dstb_rows_store(wi) > node->sync.rows_version)
-		err = blk_status_to_errno(node->sync.rows_status) ?: -ENOLINK;
 	err = err ?: dstb_missed_track(wi, node, full);
 	if (err)
 		return err;
@@ -324,6 +322,10 @@ bool dstb_join(struct dstb_node *node)
 		err = begin_resync(node, how == DSTB_JOIN_FULL_RESYNC);
 	else if (!err && has_bitmap)
 		err = dstb_missed_track(members->wi, node, false);
+	/* Even a node that has missed nothing may lack the marks of other nodes (M2). */
+	if (!err && has_bitmap && !dstb_cond_is(cond, DSTB_COND_IN_SYNC) &&
+	    dstb_rows_store(members->wi) > node->sync.rows_version)
+		err = blk_status_to_errno(node->sync.rows_status) ?: -ENOLINK;
 	if (!err && has_bitmap)
 		err = dstb_bitmap_write_all(members->wi, node);
 	if (!err)
