@@ -23,22 +23,33 @@ static u32 find_in_sync(const struct dstb_core *core, const struct dstb_extent *
 	return holders;
 }
 
-/* Each shard has the headers of the journal, so one is enough to name the torn stripes. */
-static bool loses_journal(const struct dstb_core *core, const struct dstb_remains *remains)
+/* What a replay can get from the journal. */
+enum journal_state {
+	JOURNAL_WHOLE,
+	JOURNAL_HEADERS,	/* each shard has them, so one is enough to name the torn stripes */
+	JOURNAL_LOST,
+};
+
+static enum journal_state inspect_journal(const struct dstb_core *core,
+					  const struct dstb_remains *remains)
 {
+	enum journal_state state = JOURNAL_WHOLE;
 	struct dstb_extent entry;
 	u32 extent;
 
 	for (extent = 0; extent < dstb_journal_extents(&core->map->geo); extent++) {
 		dstb_map_get(core->map, extent, &entry);
 		if (entry.written && !find_in_sync(core, &entry))
-			return true;
+			return JOURNAL_LOST;
+		if (entry.written && !dstb_core_copies(core, &entry, find_in_sync(core, &entry)))
+			state = JOURNAL_HEADERS;
 	}
-	return remains->replay == DSTB_REPLAY_FAILED;
+	return remains->replay == DSTB_REPLAY_FAILED ? JOURNAL_LOST : state;
 }
 
 /* Drops the holders whose shards DST can't vouch for, unless they get a full resync anyway. */
-static void drop_holders(const struct dstb_core *core, struct dstb_extent *entry, bool torn)
+static void drop_holders(const struct dstb_core *core, struct dstb_extent *entry,
+			 enum journal_state journal)
 {
 	const struct dstb_extent from = *entry;
 	u32 in_sync = find_in_sync(core, &from), taken = 0, rivals, k;
@@ -50,12 +61,12 @@ static void drop_holders(const struct dstb_core *core, struct dstb_extent *entry
 			/* Only a holder in sync is sure to know what the others have missed. */
 			if (!in_sync)
 				continue;
-			if (torn && from.shards[k] >= core->map->geo.data)
+			if (journal == JOURNAL_LOST && from.shards[k] >= core->map->geo.data)
 				continue;
 			/* In a torn stripe, two holders of one shard may differ. */
 			rivals = dstb_extent_shards(&core->map->geo, &from,
 						    in_sync & 1U << k ? taken : taken | in_sync);
-			if (torn && rivals & 1U << from.shards[k])
+			if (journal != JOURNAL_WHOLE && rivals & 1U << from.shards[k])
 				continue;
 			taken |= 1U << k;
 		}
@@ -108,18 +119,20 @@ static u64 count_lost(const struct dstb_core *core, const struct dstb_remains *r
 void dstb_shards_rescue(const struct dstb_core *core, struct dstb_map *map,
 			const struct dstb_remains *remains, struct dstb_toll *toll)
 {
+	enum journal_state journal = inspect_journal(core, remains);
 	const struct dstb_geometry *geo = &core->map->geo;
 	struct dstb_extent entry;
 	u32 extent;
+	bool torn;
 	u64 lost;
 
-	toll->journal = loses_journal(core, remains);
+	toll->journal = journal == JOURNAL_LOST;
 	for (extent = dstb_journal_extents(geo); extent < geo->nr_extents; extent++) {
 		dstb_map_get(core->map, extent, &entry);
 		if (!entry.written)
 			continue;
-		drop_holders(core, &entry, toll->journal && remains->replay &&
-			     entry.written & ~remains->unmarked(remains, extent));
+		torn = remains->replay && entry.written & ~remains->unmarked(remains, extent);
+		drop_holders(core, &entry, torn ? journal : JOURNAL_WHOLE);
 		lost = dstb_core_copies(core, &entry, find_in_sync(core, &entry)) ? 0 :
 		       count_lost(core, remains, extent, &entry);
 		toll->lost += !!lost;
