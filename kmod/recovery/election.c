@@ -221,6 +221,23 @@ static bool holds_any(const struct dstb_election *e, const struct dstb_record *r
 	return false;
 }
 
+/* Returns true if a rescue has left an extent too few shards in sync, and a holder is missing. */
+static bool rescue_is_stuck(const struct dstb_election *e, const struct dstb_record *record,
+			    const struct dstb_map *map)
+{
+	bool in_sync[DSTB_MAX_MEMBERS] = {};
+	u32 i;
+
+	for (i = 0; i < record->nr; i++)
+		in_sync[i] = e->found[i] >= DSTB_FOUND_BEHIND;
+	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++)
+		if (e->found[i] < DSTB_FOUND_INVALID &&
+		    !(record->entries[i].flags & DST_DISK_NODE_ABANDONED) &&
+		    !dstb_map_covers(map, in_sync, record->nr, i))
+			return true;
+	return false;
+}
+
 /* Takes whatever is there. */
 static enum dstb_outcome salvage(struct dstb_election *e, const struct dstb_label *const *labels,
 				 u32 nr, const struct dstb_map *map)
@@ -274,6 +291,10 @@ enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_l
 	if (check_data(election, record, map))
 		return risk & DSTB_RISK_DATA_LOSS ? salvage(election, labels, nr, map) :
 						    DSTB_NO_COPY;
-	election->salvaged = risk & DSTB_RISK_NO_JOURNAL && map && dstb_has_parity(&map->geo);
+	if (!map || !dstb_has_parity(&map->geo))
+		return DSTB_ELECTED;
+	if (risk & DSTB_RISK_DATA_LOSS && rescue_is_stuck(election, record, map))
+		return salvage(election, labels, nr, map);
+	election->salvaged = risk & DSTB_RISK_NO_JOURNAL;
 	return DSTB_ELECTED;
 }
