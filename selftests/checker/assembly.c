@@ -143,8 +143,7 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 			return false;
 	/* The operator takes no more risk than is needed. */
 	if ((risk == DSTB_RISK_NO_QUORUM && !elect(w, set, DSTB_RISK_NONE, &election)) ||
-	    (risk == ANY_LOSS && !elect(w, set, DSTB_RISK_NO_QUORUM, &election)) ||
-	    elect(w, set, risk, &election))
+	    elect(w, set, risk, &election) || (risk == ANY_LOSS && !election.salvaged))
 		return false;
 	find_labels(w, set, labels);
 	for (u32 d = 0; d < DISKS; d++)
@@ -159,8 +158,10 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 	dstb_core_assemble(&h->core, &election, labels, DISKS, ++w->assemblies);
 	find_disks(w, h);
 	memset(h->terms, h->core.committed, sizeof(h->terms));
-	if (PARITY)
+	if (PARITY) {
 		open_journal(h, &w->disks[election.winner]);
+		load_rows(w, h, &w->disks[election.winner]);
+	}
 	if (PARITY && risk & DSTB_RISK_NO_JOURNAL)
 		spoil_journal(h);
 	if (election.salvaged)

@@ -88,6 +88,9 @@ bool switch_map(struct world *w, struct host *h, u32 unused)
 		begin_marking(h, bits, change->from | change->to.holders);
 		return true;
 	}
+	if (PARITY && !store_rows_for_switch(w, h, change->extent, change->to))
+		return false;
+	change->to.erased = to.written ? map[change->extent].erased : 0;
 	map[change->extent] = change->to;
 	if (!from.written && to.written)
 		note_skipped(w, h, change->from);
@@ -154,11 +157,15 @@ bool copy_extent(struct world *w, struct host *h, u32 unused)
 	struct slot source;
 
 	if (move->stage != FILLING || move->filled == to || !can_reach(w, h, from | to) ||
-	    (!from && !entry_of(h, move->extent).unwritten))
+	    (!PARITY && !from && !entry_of(h, move->extent).unwritten))
 		return false;
+	if (PARITY && !entry_of(h, move->extent).unwritten) {
+		enum progress progress = rebuild(w, h, move->extent, move->to, to);
+
+		move->filled = progress == DONE ? to : 0;
+		return progress != WAITS;
+	}
 	move->filled = to;
-	if (PARITY && !entry_of(h, move->extent).unwritten)
-		return rebuild(w, h, move->extent, move->to, to);
 	source = *slot_of(w, h, entry_of(h, move->extent), __builtin_ctz(from ?: move->from));
 	for_each_member(h) {
 		if (!(to & BIT(i)))

@@ -18,7 +18,7 @@ enum dstb_write store_label(struct world *w, struct host *h, u32 i)
 		disk_of(w, h, i)->instant =
 			label->record.flags & DST_DISK_QUIESCED ? h->instant : 0;
 		if (PARITY)
-			store_tail(disk_of(w, h, i), h);
+			store_description(disk_of(w, h, i), h);
 	}
 	return what;
 }
@@ -78,6 +78,8 @@ bool begin_round(struct world *w, struct host *h, u32 unused)
 		if (PARITY)
 			note_tail(h);
 	}
+	if (PARITY)
+		note_blank(h);
 	for_each_member(h)
 		if (dstb_core_begin_write(&h->core, i))
 			h->round |= BIT(i);

@@ -73,8 +73,8 @@ void world_parse(int argc, char **argv)
 	config.witnesses = atoi(argv[2]);
 	config.writes = atoi(argv[3]);
 	config.faults = atoi(argv[4]);
-	if (config.nodes + config.witnesses > DISKS || config.writes >= ZEROES || config.faults > 4)
-		errx(2, "the limits are %d nodes, %d writes and 4 faults", DISKS, ZEROES - 1);
+	if (config.nodes + config.witnesses > DISKS || config.writes >= MARKER || config.faults > 4)
+		errx(2, "the limits are %d nodes, %d writes and 4 faults", DISKS, MARKER - 1);
 	for (i = 5; i < argc; i++) {
 		if (*argv[i] == '@') {
 			memcpy(config.machines, argv[i] + 1, strnlen(argv[i] + 1, DISKS));

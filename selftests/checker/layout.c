@@ -56,7 +56,7 @@ const struct layout *layout_with(const struct entry *entries)
 	for_each_extent()
 		key = key << ENTRY_BITS | (entries[e].unwritten + entries[e].lost) << 2 * DISKS |
 		      entries[e].upper << DISKS | entries[e].holders;
-	/* Maps that differ only in their shards have the same key. */
+	/* Maps that differ only in their shards or erasures have the same key. */
 	while (PARITY && ids[key] &&
 	       memcmp(layouts[ids[key]].entries, entries, EXTENTS * sizeof(*entries)))
 		key = (key + 1) % ARRAY_SIZE(ids);
@@ -79,7 +79,8 @@ void layout_rescue(struct dstb_core *core, const struct layout *layout,
 	for_each_extent() {
 		dstb_map_get(&copy.map, e, &extent);
 		entries[e].unwritten = !extent.written;
-		entries[e].lost = extent.flags & DST_DISK_EXTENT_LOST;
+		entries[e].lost = dstb_map_has_lost_pieces(&copy.map, e);
+		entries[e].erased = layout->entries[e].erased;
 		for (u32 k = 0; k < extent.nr; k++) {
 			u32 i = dstb_slot_node(extent.slots[k]);
 

@@ -205,6 +205,12 @@ static inline bool may_elect(const struct world *w)
 	return w->faults < config.faults || config.kinds & BIT(PEEK) || w->snapshots;
 }
 
+/* Only a fault could show in which order the disks store metadata. */
+static inline bool stores_at_once(const struct world *w)
+{
+	return !may_elect(w) || config.kinds & BIT(BRISK);
+}
+
 /* The data changes without the members in @set. They can't stand in for a dead disk any more. */
 static inline void note_skipped(struct world *w, const struct host *h, u8 set)
 {

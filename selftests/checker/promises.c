@@ -72,7 +72,8 @@ void check_degraded(const struct world *w)
 static bool is_healthy(const struct host *h)
 {
 	return h->core.phase == DSTB_COMMITTED && MARKED(h, COMMITTED) == ALL(h) && !h->bits &&
-	       !is_changing(h) && !holds_writes(h) && (!PARITY || is_journal_idle(h));
+	       !is_changing(h) && !holds_writes(h) &&
+	       (!PARITY || (is_journal_idle(h) && !has_marks(h) && !blank_members(h)));
 }
 
 static bool serves(const struct host *h)
@@ -186,6 +187,8 @@ void check_way_out(const struct world *w)
 			       &layout_by_id(disk->layout)->map))
 			broken("a disk with data can't be brought back into a volume");
 	}
+	if (PARITY)
+		check_recoveries(w);
 	if (PARITY && !are_several(labelled))
 		return;
 	if (elect(w, labelled, ANY_LOSS, &election) != DSTB_NO_COPY)

@@ -216,8 +216,10 @@ void reduce(struct world *w)
 		w->hosts[0] = w->hosts[1];
 		memset(&w->hosts[1], 0, sizeof(w->hosts[1]));
 	}
-	if (PARITY)
+	if (PARITY) {
 		renumber_places(w, !is_last_writer(w, w->hosts));
+		forget_rows(w, !is_last_writer(w, w->hosts));
+	}
 	if (is_last_writer(w, w->hosts))
 		forget_labels(w, w->hosts);
 	else

@@ -116,8 +116,6 @@ static bool copy_region(struct world *w, struct host *h, u32 e, u8 to)
 	struct entry entry = entry_of(h, e);
 	struct slot source;
 
-	if (PARITY)
-		return rebuild(w, h, e, entry, to);
 	if (!from || to & ~READY(h) || (from | to) & dead_members(w, h) ||
 	    !may_access(h, e, false) ||
 	    (h->unclean & BIT(e) && !dstb_core_may_equalize(&h->core)))
@@ -140,6 +138,8 @@ bool resync(struct world *w, struct host *h, u32 e)
 
 	if (!to || is_writing(h, e) || is_gated(h, e) || h->move.stage)
 		return false;
+	if (PARITY && !entry_of(h, e).unwritten)
+		return resync_row(w, h, e, to);
 	if (!entry_of(h, e).unwritten && !copy_region(w, h, e, to))
 		return false;
 	if (h->unclean & BIT(e))
@@ -157,6 +157,8 @@ bool end_resync(struct world *w, struct host *h, u32 i)
 	    (!dstb_core_synced(&h->core, i) && marks == h->core.members[i].marks))
 		return false;
 	disk_of(w, h, i)->mixed = false;
+	if (PARITY)
+		clear_blank(h, i);
 	flush(w, h, BIT(i));
 	return true;
 }

@@ -214,6 +214,8 @@ static bool join_as(struct world *w, struct host *h, u32 i, bool resync)
 		report_loss(w, h, i);
 	if (how != DSTB_JOIN_KEEP)
 		begin_resync(w, h, i, how);
+	if (PARITY && before.data != DSTB_DATA_IN_SYNC)
+		join_rows(w, h, i, how);
 	for_each_extent()
 		if (h->unclean & BIT(e))
 			h->has[e] &= ~BIT(h->disks[i]);
@@ -596,7 +598,10 @@ static const struct rule {
 #if PARITY
 	{ begin_transaction, EXTENT | OPTIONAL, FAULTS, "begins a write to column %u" },
 	{ store_shard, LINKED, FAULTS, "member %u stores its shard" },
-	{ end_legs, 0, FAULTS, "has stored the transaction, or placed it" },
+	{ end_legs, 0, FAULTS, "marks the row, has stored the transaction, or has placed it" },
+	{ store_marks, LINKED | META, FAULTS, "member %u stores the missed rows" },
+	{ prune_rows, META, FAULTS, "prunes the missed rows" },
+	{ rebuild_erased, META, FAULTS, "rebuilds the erased shards" },
 	{ yield, 0, FAULTS, "abandons the transaction, or lets it stall" },
 	{ replay, SCAN, FAULTS, "reads the journal from members %#x" },
 	{ retry, 0, FAULTS, "writes the transaction again" },
@@ -763,8 +768,7 @@ static void settle(struct world *w, struct host *h)
 			h->beating &= ~BIT(h->disks[i]);
 			h->terms[h->disks[i]] = 0;
 		}
-		/* Only a fault could show in which order the disks store metadata. */
-		if ((!may_elect(w) || config.kinds & BIT(BRISK)) && !write_label(w, h, i))
+		if (stores_at_once(w) && !write_label(w, h, i))
 			mark_member(w, h, i);
 	}
 	if (!h->late)

@@ -36,6 +36,7 @@
 #endif
 
 /* The value of a block is the number of the write; 0 at the start. */
+#define MARKER	5	/* with parity: the block was given up */
 #define ZEROES	6
 #define GARBAGE	7
 
@@ -64,7 +65,8 @@ struct entry {
 	u8 holders;
 	u8 upper;	/* the holders that have it in slot 1 */
 	u8 unwritten;
-	u8 lost;
+	u8 lost:4;	/* without parity */
+	u8 erased:4;	/* with parity: the shards that the list of lost sectors names */
 	u8 shards;	/* with parity: two bits for each holder */
 };
 
@@ -110,6 +112,8 @@ struct disk {
 	u8 instant;	/* the quiesce of its record, from 1 on; or 0 */
 #if PARITY
 	u8 tail;	/* of the journal, in its record */
+	u8 blank;	/* likewise: rows.blank */
+	u8 marks[EXTENTS]; /* its table of missed rows */
 #endif
 };
 
@@ -160,6 +164,15 @@ struct journal {
 	u8 stalled;
 };
 
+/* The table of missed rows, in memory. */
+struct rows {
+	u8 marks[EXTENTS];	/* a bit for each shard that has missed a write */
+	u8 unstored[EXTENTS];	/* a bit for each disk that lacks the last change of these */
+	u8 awaited;	/* the write under way ends only when its holders have the marks */
+	u8 blank;	/* a bit for each disk whose full resync has not ended */
+	u8 recorded_blank; /* the same, in the record that is being written */
+};
+
 struct host {
 	struct dstb_core core;	/* term 0: the volume does not run here */
 	u8 nodes;	/* members with data */
@@ -199,6 +212,7 @@ struct host {
 	struct change flip; /* a first write, or a discard */
 #if PARITY
 	struct journal journal;
+	struct rows rows;
 #endif
 };
 
@@ -231,6 +245,10 @@ struct world {
 	u8 ids;
 	u8 faults;
 	u8 excuses;	/* enum excuse */
+#if PARITY
+	u8 missed[EXTENTS];	/* the shards that a write has skipped, while any table says so */
+	u8 lost_columns;	/* those that a rescue had a reason to give up */
+#endif
 };
 
 /* What has happened, and weakens a promise. */

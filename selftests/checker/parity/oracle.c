@@ -9,6 +9,18 @@ void allow_value(struct world *w, u8 value)
 		w->readable[c] |= BIT(value);
 }
 
+/* Returns the holders whose shards of extent @e must count, and must stay as they are. */
+u8 unmissed_holders(const struct world *w, const struct host *h, u32 e)
+{
+	return holders_of(entry_of(h, e), ~w->missed[e]) & ~blank_members(h);
+}
+
+/* Returns a bit for each value that column @c may have. */
+static u8 valid_values(const struct world *w, u32 c)
+{
+	return w->readable[c] | (w->lost_columns & BIT(c) ? BIT(MARKER) : 0);
+}
+
 static void add_values(u8 *values, struct stripe stripe, u8 columns)
 {
 	for_each_column()
@@ -30,7 +42,7 @@ static void find_values(const struct world *w, const struct host *h, u8 *values)
 {
 	struct view view;
 
-	if (!h->lease || is_stopping(h) || is_gated(h, STRIPE) || entry_of(h, STRIPE).lost)
+	if (!h->lease || is_stopping(h) || is_gated(h, STRIPE))
 		return;
 	view = view_of(w, h, STRIPE);
 	if (view.entry.unwritten)
@@ -57,6 +69,11 @@ void check_stripe(const struct world *w, const struct host *h)
 {
 	u8 values[COLUMNS] = {};
 
+	if (!are_enough(entry_of(h, STRIPE), IN_SYNC(h)) && !(w->excuses & (FORKED | DESTROYED)))
+		broken("the stripe has too few shards in sync, without a recovery");
+	if (h->lacks[STRIPE] && !is_replaying(h) && !entry_of(h, STRIPE).erased &&
+	    unmissed_holders(w, h, STRIPE) & READY(h) & ~view_of(w, h, STRIPE).sources)
+		broken("a shard does not count although its holder has not missed the row");
 	/* A shard that was rolled back unnoticed fits no other one. */
 	if (w->excuses & SET_BACK)
 		return;
@@ -64,27 +81,50 @@ void check_stripe(const struct world *w, const struct host *h)
 	for_each_column() {
 		if (values[c] & BIT(GARBAGE))
 			broken("R4: a read returns garbage, from shards that do not fit together");
-		if (values[c] & ~w->readable[c] && !(w->excuses & FORKED))
+		if (values[c] & ~valid_values(w, c) && !(w->excuses & FORKED))
 			broken("R1, R2, R5 or R7: a read returns an old value");
 		if (!h->write && are_several(values[c]))
 			broken("R3: two ways to read a column give different values");
 	}
 }
 
+/* Returns true if member @i is outdated, and has a valid disk. A dead one counts, too. */
+static bool could_join(const struct world *w, const struct dstb_election *election, u32 i)
+{
+	const struct dstb_entry *entry = &w->disks[election->winner].label.record.entries[i];
+
+	return election->found[i] == DSTB_FOUND_VOTER ||
+	       (w->dead & BIT(w->places[entry->id]) && !election->forced &&
+		!(entry->flags & DST_DISK_NODE_INVALID) && !(w->excuses & FORKED));
+}
+
 static struct view elected_view(const struct world *w, const struct dstb_election *election, u32 e)
 {
 	const struct disk *winner = &w->disks[election->winner];
 	struct view view = { layout_by_id(winner->layout)->entries[e], e };
+	u8 recorded = 0, outdated = 0, marks = ALL_SHARDS;
 
 	for (u32 i = 0; i < winner->label.record.nr; i++) {
-		const struct disk *disk = &w->disks[w->places[winner->label.record.entries[i].id]];
+		u32 d = w->places[winner->label.record.entries[i].id];
 
-		view.data[i] = disk->slots[slot_index(view.entry, i)].data;
-		if (election->found[i] >= DSTB_FOUND_BEHIND)
-			view.sources |= view.entry.holders & BIT(i);
+		if (!(view.entry.holders & BIT(i)))
+			continue;
+		view.data[i] = w->disks[d].slots[slot_index(view.entry, i)].data;
+		recorded |= dstb_record_in_sync(&winner->label.record, i) << i;
+		if (could_join(w, election, i) && !(winner->blank & BIT(d)))
+			outdated |= BIT(i);
+		if (election->found[i] >= DSTB_FOUND_BEHIND) {
+			view.sources |= BIT(i);
+			marks &= w->disks[d].marks[e];
+		}
 	}
-	if (!view.entry.unwritten && !first_pair(&view))
+	if (!view.entry.unwritten && !first_pair(&view) &&
+	    (view.sources != recorded || !(w->excuses & (FORKED | DESTROYED))))
 		broken("a record is elected without enough shards in sync");
+	/* A rescue may have the table of any one holder in sync. The replay asks no table. */
+	if (e == STRIPE)
+		view.sources |= outdated & holders_of(view.entry, ~marks);
+	view.sources &= holders_of(view.entry, ~view.entry.erased);
 	return view;
 }
 
@@ -111,7 +151,7 @@ static void check_election(const struct world *w, const struct dstb_election *el
 	for_each_column() {
 		if (values[c] & BIT(GARBAGE))
 			broken("R4: an assembly would find a torn stripe, and no transaction");
-		if (values[c] & ~w->readable[c] && !election->forced && !(w->excuses & FORKED))
+		if (values[c] & ~valid_values(w, c) && !election->forced && !(w->excuses & FORKED))
 			broken("R1: an assembly would find an old value");
 	}
 }
@@ -124,4 +164,28 @@ void check_elections(const struct world *w)
 	for (u32 set = 1; set < BIT(DISKS) && !(w->excuses & ROLLED_BACK); set++)
 		if (!elect(w, set, DSTB_RISK_NO_QUORUM, &election))
 			check_election(w, &election);
+}
+
+/* After a rescue, the resync waits for each holder. Another one must be able to give that up. */
+void check_recoveries(const struct world *w)
+{
+	struct dstb_election election;
+
+	for (u32 set = 1; set < BIT(DISKS) && w->excuses; set++) {
+		const struct disk *winner;
+		u8 in_sync = 0, missing = 0;
+		struct entry entry;
+
+		if (elect(w, set, ANY_LOSS, &election) || election.salvaged)
+			continue;
+		winner = &w->disks[election.winner];
+		entry = layout_by_id(winner->layout)->entries[STRIPE];
+		for (u32 i = 0; i < winner->label.record.nr; i++) {
+			in_sync |= (election.found[i] >= DSTB_FOUND_BEHIND) << i;
+			if (!(winner->label.record.entries[i].flags & DST_DISK_NODE_ABANDONED))
+				missing |= (election.found[i] < DSTB_FOUND_INVALID) << i;
+		}
+		if (entry.holders & missing && !are_enough(entry, in_sync))
+			broken("R9: a recovery leaves the stripe waiting for a disk that is gone");
+	}
 }

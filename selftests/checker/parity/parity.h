@@ -10,6 +10,8 @@
 #define STRIPE		1
 #define COLUMNS		2
 #define DATA_SHARDS	(BIT(COLUMNS) - 1)
+#define ALL_SHARDS	0xf
+#define PARITY_SHARDS	(ALL_SHARDS & ~DATA_SHARDS)
 
 /* Loops over c. */
 #define for_each_column()	for (u32 c = 0; c < COLUMNS; c++)
@@ -27,6 +29,16 @@ static inline u8 shards_in(struct entry entry, u8 set)
 	for (u32 i = 0; i < DISKS; i++)
 		shards |= ((set & entry.holders) >> i & 1) << shard_of(entry, i);
 	return shards;
+}
+
+/* Returns the holders that have one of these @shards. */
+static inline u8 holders_of(struct entry entry, u8 shards)
+{
+	u8 set = 0;
+
+	for (u32 i = 0; i < DISKS; i++)
+		set |= (shards >> shard_of(entry, i) & 1) << i;
+	return set & entry.holders;
 }
 
 /* Returns true if the members in @set are enough to read an extent. This does not ask the core. */
@@ -50,9 +62,35 @@ struct view view_of(const struct world *w, const struct host *h, u32 e);
 bool is_pair(const struct view *view, u8 set);
 u8 first_pair(const struct view *view);
 struct stripe decode(const struct view *view, u8 set);
-bool rebuild(struct world *w, struct host *h, u32 e, struct entry place, u8 to);
+void store_with_fua(struct world *w, struct host *h, u32 e, u32 i, struct stripe stripe);
 bool deal_shards(struct entry from, struct entry *to);
 void renumber_places(struct world *w, bool elects);
+
+/* rows.c */
+struct dst_disk_rows unpack_marks(const struct host *h, const u8 *marks);
+u8 blank_members(const struct host *h);
+u8 row_holders(const struct host *h, u32 e);
+void mark_row(struct world *w, struct host *h, u32 e, u8 set);
+u8 lacking_marks(const struct host *h, u32 e);
+bool store_table(struct world *w, struct host *h, u8 set);
+bool store_marks(struct world *w, struct host *h, u32 i);
+bool store_rows_for_switch(struct world *w, struct host *h, u32 e, struct entry to);
+void join_rows(struct world *w, struct host *h, u32 i, enum dstb_join how);
+void clear_blank(struct host *h, u32 i);
+void note_blank(struct host *h);
+void load_rows(struct world *w, struct host *h, const struct disk *winner);
+bool has_marks(const struct host *h);
+bool prune_rows(struct world *w, struct host *h, u32 unused);
+void forget_rows(struct world *w, bool elects);
+
+/* rebuild.c */
+enum progress { WAITS, ADVANCED, DONE };
+
+bool awaits_source(const struct world *w, const struct host *h, u32 e);
+bool set_erasures(struct world *w, struct host *h, u8 shards);
+bool rebuild_erased(struct world *w, struct host *h, u32 unused);
+enum progress rebuild(struct world *w, struct host *h, u32 e, struct entry place, u8 to);
+bool resync_row(struct world *w, struct host *h, u32 e, u8 to);
 
 /* transactions.c */
 bool is_replaying(const struct host *h);
@@ -62,7 +100,7 @@ bool keeps_bit(const struct host *h, u32 e);
 void open_journal(struct host *h, const struct disk *winner);
 bool close_journal(struct host *h);
 void note_tail(struct host *h);
-void store_tail(struct disk *disk, const struct host *h);
+void store_description(struct disk *disk, const struct host *h);
 bool commit_tail(struct world *w, struct host *h, u32 unused);
 bool begin_transaction(struct world *w, struct host *h, u32 c);
 bool store_shard(struct world *w, struct host *h, u32 i);
@@ -79,8 +117,10 @@ void give_up_shards(struct world *w, struct host *h);
 
 /* oracle.c */
 void allow_value(struct world *w, u8 value);
+u8 unmissed_holders(const struct world *w, const struct host *h, u32 e);
 void read_stripe(struct world *w, struct host *h);
 void check_stripe(const struct world *w, const struct host *h);
+void check_recoveries(const struct world *w);
 void check_elections(const struct world *w);
 
 #endif /* _CHECKER_PARITY_H */

@@ -19,29 +19,34 @@ void spoil_journal(struct host *h)
 		h->journal.phase = UNREADABLE;
 }
 
-/* Returns the members whose shards of extent @e are there, and are known to be current. */
-static u8 find_current(const struct host *h, u32 e, u8 bits)
+/* Returns the shards of the stripe that are there, and are known to be current. */
+static u8 find_current(const struct world *w, const struct host *h, const struct survey *survey)
 {
-	u8 set = holders(h, e) & LINKED_COPIES(h);
+	u8 set = holders(h, STRIPE) & LINKED_COPIES(h), shards;
 
 	for_each_member(h)
 		set &= ~((h->core.members[i].doubt == DSTB_DOUBT_INVALID) << i);
-	return bits & BIT(e) || !(set & IN_SYNC(h)) ? set & IN_SYNC(h) : set;
+	if (!(set & IN_SYNC(h)))
+		return 0;
+	if (survey->bits & BIT(STRIPE))
+		set &= IN_SYNC(h) | unmissed_holders(w, h, STRIPE);
+	shards = shards_in(entry_of(h, STRIPE), set) & ~entry_of(h, STRIPE).erased;
+	if (!survey->remains.replay || !(survey->bits & BIT(STRIPE)) ||
+	    (survey->remains.replay == DSTB_REPLAY_DUE &&
+	     are_enough(entry_of(h, JOURNAL), IN_SYNC(h))))
+		return shards;
+	/* The stripe may be torn. */
+	return shards & DATA_SHARDS;
 }
 
-/* Returns true if a rescue has no reason to lose the stripe. */
-static bool is_safe(const struct host *h, const struct survey *survey)
+/* The forecast does not read the journal, nor the erasures. */
+static bool is_foreseeable(const struct host *h, const struct survey *survey)
 {
 	struct entry stripe = entry_of(h, STRIPE);
-	u8 current = find_current(h, STRIPE, survey->bits);
 
-	if (stripe.lost || !are_enough(stripe, current))
-		return false;
-	if (!survey->remains.replay || !(survey->bits & BIT(STRIPE)) ||
-	    !(DATA_SHARDS & ~shards_in(stripe, current)))
-		return true;
-	return survey->remains.replay == DSTB_REPLAY_DUE &&
-	       are_enough(entry_of(h, JOURNAL), find_current(h, JOURNAL, survey->bits));
+	return !stripe.unwritten && !stripe.erased &&
+	       (survey->remains.replay != DSTB_REPLAY_DUE || !(holders(h, JOURNAL) & IN_SYNC(h)) ||
+		are_enough(entry_of(h, JOURNAL), IN_SYNC(h)));
 }
 
 static enum dstb_replay find_need(const struct journal *journal)
@@ -65,32 +70,29 @@ void give_up_shards(struct world *w, struct host *h)
 	struct survey survey = {
 		{ .unmarked = find_unmarked, .replay = find_need(&h->journal) }, h->bits,
 	};
+	struct dst_disk_rows table = unpack_marks(h, h->rows.marks);
 	struct dstb_toll toll;
-	bool safe;
+	u8 current;
 
-	for_each_member(h)
-		if (LINKED_COPIES(h) & BIT(i) &&
-		    h->core.members[i].doubt != DSTB_DOUBT_INVALID)
+	survey.remains.rows = &table;
+	for_each_member(h) {
+		survey.remains.blank[i] = blank_members(h) & BIT(i);
+		if (LINKED_COPIES(h) & BIT(i) && h->core.members[i].doubt != DSTB_DOUBT_INVALID)
 			survey.bits |= disk_of(w, h, i)->bits;
-	safe = is_safe(h, &survey);
+	}
+	current = find_current(w, h, &survey);
 	dstb_core_forecast_rescue(&h->core, &survey.remains, &toll);
-	if (safe && toll.lost)
+	if (are_several(current) && toll.lost)
 		broken("a recovery loses a stripe although enough current shards are there");
+	if (!are_several(current) && !toll.lost && is_foreseeable(h, &survey))
+		broken("a recovery loses blocks, and does not say so");
 	layout_rescue(&h->core, layout_of(h), &survey.remains);
 	if (toll.journal)
 		forget_journal(&h->journal);
 	note_tail(h);
-	if (toll.lost && entry_of(h, STRIPE).lost) {
-		allow_value(w, ZEROES);
+	if (!are_several(current)) {
+		w->lost_columns |= DATA_SHARDS & ~current;
 		other_host(w, h)->given_up = other_host(w, h)->core.term ? BIT(STRIPE) : 0;
-	}
-	for_each_member(h)
-		if (IN_SYNC(h) & BIT(i))
-			disk_of(w, h, i)->mixed = false;
-	for_each_extent() {
-		h->lacks[e] &= ~IN_SYNC(h);
-		if (!entry_of(h, e).unwritten && !are_enough(entry_of(h, e), IN_SYNC(h)))
-			broken("a recovery keeps an extent without enough shards in sync");
 	}
 	w->excuses |= h->core.forced ? FORKED : DESTROYED;
 }

@@ -41,6 +41,10 @@ struct view view_of(const struct world *w, const struct host *h, u32 e)
 {
 	struct view view = { entry_of(h, e), e, sources(h, e) };
 
+	if (h->lacks[e])
+		view.sources |= row_holders(h, e);
+	if (view.entry.erased)
+		view.sources &= holders_of(view.entry, ~view.entry.erased);
 	for_each_member(h)
 		view.data[i] = w->disks[h->disks[i]].slots[slot_index(view.entry, i)].data;
 	return view;
@@ -86,21 +90,13 @@ struct stripe decode(const struct view *view, u8 set)
 	return both;
 }
 
-/* Gives the members in @to their shards of extent @e, for a resync or a move. */
-bool rebuild(struct world *w, struct host *h, u32 e, struct entry place, u8 to)
+/* Holder @i of extent @e gets its shard of @stripe. */
+void store_with_fua(struct world *w, struct host *h, u32 e, u32 i, struct stripe stripe)
 {
-	struct view view = view_of(w, h, e);
-	struct stripe stripe = h->journal.stripe;
+	struct slot *slot = slot_of(w, h, entry_of(h, e), i);
 
-	view.sources &= ~dead_members(w, h);
-	if (!first_pair(&view) || !can_reach(w, h, to) || is_replaying(h))
-		return false;
-	if (e == JOURNAL || !is_stalled(h))
-		stripe = decode(&view, first_pair(&view));
-	for_each_member(h)
-		if (to & BIT(i))
-			store_data(w, h, place, i, encode(e, shard_of(place, i), stripe));
-	return true;
+	slot->data = encode(e, shard_of(entry_of(h, e), i), stripe);
+	slot->stable = slot->data;
 }
 
 /* Holders keep their shards, and a new one gets one that is missing. Returns false if none is. */

@@ -6,7 +6,6 @@
  */
 #include "model.h"
 
-#define ALL_SHARDS	0xf
 #define NO_REQUEST	GARBAGE	/* host.write in a replay, and after a stall */
 
 bool is_stalled(const struct host *h)
@@ -57,9 +56,10 @@ void note_tail(struct host *h)
 	h->journal.recorded = h->journal.next;
 }
 
-void store_tail(struct disk *disk, const struct host *h)
+void store_description(struct disk *disk, const struct host *h)
 {
 	disk->tail = h->journal.recorded;
+	disk->blank = h->rows.recorded_blank;
 }
 
 bool commit_tail(struct world *w, struct host *h, u32 unused)
@@ -76,11 +76,26 @@ bool commit_tail(struct world *w, struct host *h, u32 unused)
 static u8 unreached(const struct host *h)
 {
 	struct entry entry = entry_of(h, h->extent);
-	u8 want = h->extent == JOURNAL ? ALL_SHARDS : h->journal.want, set = 0;
+	u8 want = h->extent == JOURNAL ? ALL_SHARDS : h->journal.want;
 
-	for (u32 i = 0; h->write && !entry.unwritten && i < DISKS; i++)
-		set |= (want >> shard_of(entry, i) & 1) << i;
-	return set & entry.holders & ~h->done;
+	return h->write && !entry.unwritten ? holders_of(entry, want) & ~h->done : 0;
+}
+
+/* With too few shards in sync, the stripe can't spare any holder that a rescue has left. */
+static u8 last_holders(const struct host *h)
+{
+	if (h->extent != STRIPE || are_enough(entry_of(h, STRIPE), IN_SYNC(h)))
+		return 0;
+	return ALL(h) & ~MARKED(h, ABANDONED);
+}
+
+/* Returns the holders for which the write waits: to store its shards, or else its marks (M2). */
+static u8 awaited_holders(const struct host *h)
+{
+	u8 set = holders(h, h->extent) & (WRITTEN(h) | MARKED(h, RECORDED));
+
+	return (set | last_holders(h)) & unreached(h) ?:
+	       h->rows.awaited ? set & lacking_marks(h, h->extent) : 0;
 }
 
 /* Returns true if a write must not wait for the holders in @set. */
@@ -89,7 +104,7 @@ static bool must_yield(const struct host *h, u8 set)
 	for_each_member(h)
 		if (set & ~READY(h) & BIT(i) && dstb_core_is_needed(&h->core, i))
 			return true;
-	return !dstb_core_has_quorum(&h->core);
+	return set & last_holders(h) & ~WRITTEN(h) || !dstb_core_has_quorum(&h->core);
 }
 
 /* The module sets the two bits one after the other. */
@@ -113,6 +128,7 @@ static void unlock(struct host *h)
 	h->write = 0;
 	h->extent = 0;
 	h->done = 0;
+	h->rows.awaited = false;
 }
 
 /* Lets the tail pass the transaction. */
@@ -131,7 +147,8 @@ bool begin_transaction(struct world *w, struct host *h, u32 c)
 	struct journal *journal = &h->journal;
 
 	if (w->writes == config.writes || !is_journal_idle(h) || view.entry.unwritten ||
-	    entry_of(h, JOURNAL).unwritten || !first_pair(&view) || !may_access(h, STRIPE, true))
+	    entry_of(h, JOURNAL).unwritten || !first_pair(&view) || !may_access(h, STRIPE, true) ||
+	    !are_enough(entry_of(h, JOURNAL), IN_SYNC(h)))
 		return false;
 	journal->stripe = decode(&view, first_pair(&view));
 	journal->stripe.values[c] = ++w->writes;
@@ -143,13 +160,9 @@ bool begin_transaction(struct world *w, struct host *h, u32 c)
 
 bool store_shard(struct world *w, struct host *h, u32 i)
 {
-	struct entry entry = entry_of(h, h->extent);
-	struct slot *slot = slot_of(w, h, entry, i);
-
 	if (h->setting || !(unreached(h) & BIT(i)) || !can_reach(w, h, BIT(i)))
 		return false;
-	slot->data = encode(h->extent, shard_of(entry, i), h->journal.stripe);
-	slot->stable = slot->data;
+	store_with_fua(w, h, h->extent, i, h->journal.stripe);
 	h->done |= BIT(i);
 	return true;
 }
@@ -166,17 +179,29 @@ static void acknowledge(struct world *w, const struct host *h)
 		w->readable[c] &= ~BIT(ZEROES);
 }
 
+static void skip_outdated(struct world *w, struct host *h, u8 missed)
+{
+	note_skipped(w, h, missed);
+	for_each_member(h)
+		if (missed & BIT(i))
+			dstb_core_skip(&h->core, i);
+	mark_row(w, h, h->extent, missed);
+	h->rows.awaited = true;
+	if (awaited_holders(h) && stores_at_once(w))
+		store_table(w, h, ALL(h));
+}
+
 /* The transaction is stored, and goes to its place; or it is finished. */
 bool end_legs(struct world *w, struct host *h, u32 unused)
 {
 	u8 missed = unreached(h), write = h->write, e = h->extent;
 
-	if (!write || h->setting || missed & (WRITTEN(h) | MARKED(h, RECORDED)))
+	if (!write || h->setting || awaited_holders(h))
 		return false;
-	note_skipped(w, h, missed);
-	for_each_member(h)
-		if (missed & BIT(i))
-			dstb_core_skip(&h->core, i);
+	if (missed)
+		skip_outdated(w, h, missed);
+	if (awaited_holders(h))
+		return true;
 	if (e == STRIPE && write != NO_REQUEST && may_access(h, e, true))
 		acknowledge(w, h);
 	unlock(h);
@@ -204,16 +229,17 @@ static bool break_off(struct host *h)
 
 bool yield(struct world *w, struct host *h, u32 unused)
 {
-	u8 awaited = unreached(h) & (WRITTEN(h) | MARKED(h, RECORDED));
+	u8 awaited = awaited_holders(h);
 
 	return awaited && !h->setting && !(awaited & READY(h)) && must_yield(h, awaited) &&
 	       break_off(h);
 }
 
-/* A holder that can't be given up fails its leg. */
+/* A holder that can't be given up fails its leg, or the table. */
 bool refuse_shard(struct world *w, struct host *h, u32 i)
 {
-	if (h->setting || !(unreached(h) & READY(h) & BIT(i)) || dstb_core_fail(&h->core, i, NULL))
+	if (h->setting || !(awaited_holders(h) & READY(h) & BIT(i)) ||
+	    dstb_core_fail(&h->core, i, NULL))
 		return false;
 	if (h->journal.phase != REPLAYING)
 		return break_off(h);
@@ -227,7 +253,26 @@ bool retry(struct world *w, struct host *h, u32 unused)
 	       begin_legs(h, is_stalled(h) ? STRIPE : JOURNAL, NO_REQUEST);
 }
 
-/* Reads the journal from any pair. One shard of data can only show that it is empty. */
+/* A rescue has left only the header of a transaction. Its data may be in its place already. */
+static bool is_in_place(const struct world *w, const struct host *h, struct stripe found)
+{
+	struct view view = view_of(w, h, STRIPE);
+
+	return first_pair(&view) &&
+	       !memcmp(decode(&view, first_pair(&view)).values, found.values, COLUMNS);
+}
+
+/* Otherwise its stripe loses the parity. */
+static bool give_up_transaction(struct world *w, struct host *h)
+{
+	struct entry entry = entry_of(h, STRIPE);
+
+	h->journal.phase = REPLAYED;
+	return entry.unwritten ||
+	       set_erasures(w, h, entry.erased | (BIT(config.shards) - BIT(COLUMNS)));
+}
+
+/* Reads the journal from any pair. One shard only has the header. */
 bool replay(struct world *w, struct host *h, u32 set)
 {
 	struct view view = view_of(w, h, JOURNAL);
@@ -237,9 +282,8 @@ bool replay(struct world *w, struct host *h, u32 set)
 	if (journal->phase != SCANNING || must_yield(h, 0) || is_gated(h, JOURNAL))
 		return false;
 	if (!view.entry.unwritten) {
-		if (set & (~view.sources | dead_members(w, h)) ||
-		    !(are_several(set) ? is_pair(&view, set) :
-					 shards_in(view.entry, set) & DATA_SHARDS))
+		if (!set || set & (~view.sources | dead_members(w, h)) ||
+		    (are_several(set) && !is_pair(&view, set)))
 			return false;
 		found = decode(&view, set);
 	}
@@ -247,10 +291,14 @@ bool replay(struct world *w, struct host *h, u32 set)
 		journal->phase = REPLAYED;
 		return true;
 	}
+	if (!are_several(set) && (first_pair(&view) || awaits_source(w, h, JOURNAL)))
+		return false;
+	if (!are_several(set) && !is_in_place(w, h, found))
+		return !awaits_source(w, h, STRIPE) && give_up_transaction(w, h);
 	journal->phase = REPLAYING;
 	journal->stripe = found;
 	journal->want = ALL_SHARDS;
-	return are_several(set);
+	return true;
 }
 
 void settle_journal(struct world *w, struct host *h)
@@ -260,6 +308,8 @@ void settle_journal(struct world *w, struct host *h)
 	/* Only a fault could show in which order the legs end. */
 	for (u32 i = 0; h->write && i < h->nodes && is_last_writer(w, h); i++)
 		store_shard(w, h, i);
+	if (stores_at_once(w))
+		prune_rows(w, h, 0);
 	h->todo = unreached(h) & WRITTEN(h);
 	if (journal->phase == REPLAYED && !journal->stripe.place) {
 		journal->phase = OPENING;
