@@ -411,21 +411,6 @@ static u32 next_seen(const struct dstb_sync *sync)
 	return total;
 }
 
-/* Returns how many copies region @nr has. Reads of an unclean one depend on the first alone. */
-u32 dstb_resync_count_copies(const struct dstb_sync *sync, u32 nr)
-{
-	struct dstb_extent entry;
-	u32 holders = 0, i;
-
-	if (test_bit(nr, sync->wi->unclean))
-		return 1;
-	dstb_map_get(&sync->set->map, dstb_region_extent(sync->wi, nr), &entry);
-	for (i = 0; i < entry.nr; i++)
-		if (dstb_node_has_region(sync->set->nodes[dstb_slot_node(entry.slots[i])], nr))
-			holders |= BIT(i);
-	return dstb_extent_copies(&sync->set->map.geo, &entry, holders);
-}
-
 /* Returns true if so many nodes are not in sync that an extent may have only one that is. */
 static bool may_have_last_copies(struct dstb_node_set *set)
 {

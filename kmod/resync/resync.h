@@ -369,6 +369,7 @@ bool dstb_run_test_write(struct dstb_copier *copier, u32 leg);
 bool dstb_copy_has_failed_for_long(const struct dstb_copy *copy);
 void dstb_copy_was_readable(const struct dstb_copy *copy);
 void dstb_resync_kick(struct dstb_sync *sync);
+u32 dstb_resync_count_copies(const struct dstb_sync *sync, u32 nr);
 
 /* check.c */
 extern const struct dstb_job dstb_check_job;
@@ -420,7 +421,6 @@ void dstb_resync_drop_repairs(struct dstb_sync *sync, const struct dstb_node *go
 
 /* resync.c */
 extern const struct dstb_job dstb_resync_job;
-u32 dstb_resync_count_copies(const struct dstb_sync *sync, u32 nr);
 bool dstb_resync_must_wait(const struct dstb_sync *sync, const struct dstb_node *node);
 enum dstb_put_off dstb_resync_put_off(struct dstb_sync *sync, const struct dstb_node *node);
 bool dstb_resync_is_deferred(const struct dstb_sync *sync);
