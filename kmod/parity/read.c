@@ -125,7 +125,10 @@ static void ask_repair(struct dstb_stripes *s, struct dstb_node *node,
 {
 	bool rebuilt = !dstb_stripe_error(s, first);
 
-	if ((s->bulk && !rebuilt) || s->path->repair(node, first->address, nr * DST_DISK_STRIPE))
+	/* A repair that must fail would only make the worker try its run again at once. */
+	if (s->bulk && (!rebuilt || dstb_node_has_mark(node, DSTB_MARK_FAILING)))
+		return;
+	if (s->path->repair(node, first->address, nr * DST_DISK_STRIPE))
 		return;
 	s->path->parity->ops->check(s->path->set, first->address);
 	if (!s->bulk && rebuilt && dstb_node_is_spare(node, DSTB_OTHERS_READY))
