@@ -108,44 +108,50 @@ void dstb_rows_merge(struct dst_disk_rows *to, const struct dstb_geometry *geo,
 			add_to_span(to, i - i % ways, ways, from->rows[i], from->shards[i]);
 }
 
-/* Returns the shards of an extent that have a holder which is not in sync. */
-static u32 outdated_shards(const struct dstb_map *map, const struct dstb_record *record, u32 extent)
+/* Returns the shards that have a holder which may lack rows of the span at @address. */
+static u32 outdated_shards(const struct dstb_map *map, const struct dstb_record *record,
+			   const struct dstb_rows_progress *progress, u64 address)
 {
 	struct dstb_extent entry;
-	u32 shards = 0, k;
+	u32 shards = 0, i, k;
 
-	if (extent >= map->geo.nr_extents)
+	if (address >> map->geo.shift >= map->geo.nr_extents)
 		return 0;
-	dstb_map_get(map, extent, &entry);
-	for (k = 0; k < entry.nr; k++)
-		if (!dstb_record_in_sync(record, dstb_slot_node(entry.slots[k])))
+	dstb_map_get(map, address >> map->geo.shift, &entry);
+	for (k = 0; k < entry.nr; k++) {
+		i = dstb_slot_node(entry.slots[k]);
+		if (!dstb_record_in_sync(record, i) &&
+		    !(progress && progress->has_span(progress, i, address)))
 			shards |= 1U << entry.shards[k];
+	}
 	return shards;
 }
 
 /**
- * dstb_rows_prune() - forget what a shard has missed when all its holders are in sync (M5)
+ * dstb_rows_prune() - forget what a shard has missed when all its holders have got that (M5)
  * @rows:	a sector of the table
  * @sector:	its number
  * @map:	the map of @record
  * @record:	a committed record, or the elected one
+ * @progress:	of the members that are not in sync there, or NULL
  *
  * Return: true if @rows has changed.
  */
 bool dstb_rows_prune(struct dst_disk_rows *rows, u32 sector, const struct dstb_map *map,
-		     const struct dstb_record *record)
+		     const struct dstb_record *record, const struct dstb_rows_progress *progress)
 {
-	u32 extent, last = DSTB_NO_EXTENT, i;
+	u32 shift = progress ? dstb_geometry_region_shift(&map->geo) : map->geo.shift, i;
+	u64 address, last = ~0ULL;
 	bool changed = false;
 	__le16 keep = 0;
 
 	for (i = 0; i < DST_DISK_ROWS; i++) {
 		if (!rows->shards[i])
 			continue;
-		extent = dstb_rows_address(&map->geo, sector, i) >> map->geo.shift;
-		if (extent != last)
-			keep = cpu_to_le16(outdated_shards(map, record, extent));
-		last = extent;
+		address = dstb_rows_address(&map->geo, sector, i);
+		if (address >> shift != last)
+			keep = cpu_to_le16(outdated_shards(map, record, progress, address));
+		last = address >> shift;
 		changed |= !!(rows->shards[i] & ~keep);
 		rows->shards[i] &= keep;
 		if (!rows->shards[i])

@@ -9,6 +9,15 @@
 
 struct dstb_record;
 
+/**
+ * struct dstb_rows_progress - how far a resync has got
+ * @has_span:	returns true if a member gets all writes, and has each region of the span at an
+ *		address durably
+ */
+struct dstb_rows_progress {
+	bool (*has_span)(const struct dstb_rows_progress *progress, u32 member, u64 address);
+};
+
 /* Returns the sector of the table that has an address. */
 static inline u32 dstb_rows_sector(const struct dstb_geometry *geo, u64 address)
 {
@@ -29,6 +38,6 @@ bool dstb_rows_add(struct dst_disk_rows *table, const struct dstb_geometry *geo,
 void dstb_rows_merge(struct dst_disk_rows *to, const struct dstb_geometry *geo,
 		     const struct dst_disk_rows *from);
 bool dstb_rows_prune(struct dst_disk_rows *rows, u32 sector, const struct dstb_map *map,
-		     const struct dstb_record *record);
+		     const struct dstb_record *record, const struct dstb_rows_progress *progress);
 
 #endif /* _DSTB_MISSED_ROWS_H */

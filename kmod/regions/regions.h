@@ -487,6 +487,7 @@ bool dstb_node_has_row(const struct dstb_write_intent *wi, const struct dstb_nod
 u32 dstb_rows_alike(const struct dstb_write_intent *wi, u64 address);
 u64 dstb_rows_store(struct dstb_write_intent *wi);
 void dstb_rows_clean(struct dstb_write_intent *wi);
+void dstb_rows_checkpoint(struct dstb_write_intent *wi);
 int dstb_rows_load(struct dstb_rows *rows, struct dstb_node *node, const struct dstb_core *core,
 		   const unsigned long *bits);
 int dstb_rows_alloc(struct dstb_rows *rows, const struct dstb_geometry *geo);

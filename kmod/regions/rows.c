@@ -186,8 +186,7 @@ u64 dstb_rows_store(struct dstb_write_intent *wi)
 	return version;
 }
 
-/* Forgets what the holders that are in sync again have missed. Context: as above. */
-void dstb_rows_clean(struct dstb_write_intent *wi)
+static void prune(struct dstb_write_intent *wi, const struct dstb_rows_progress *progress)
 {
 	const struct dstb_core *core = wi->set->core;
 	struct dstb_rows *rows = &wi->rows;
@@ -204,7 +203,7 @@ void dstb_rows_clean(struct dstb_write_intent *wi)
 		guard(spinlock_irq)(&wi->set->lock);
 		if (rows->versions[i / BLOCK_SECTORS] == EMPTY)
 			continue;
-		if (dstb_rows_prune(&rows->table[i], i, core->map, &core->record)) {
+		if (dstb_rows_prune(&rows->table[i], i, core->map, &core->record, progress)) {
 			rows->versions[i / BLOCK_SECTORS] = ++rows->version;
 			changed = true;
 		}
@@ -214,6 +213,55 @@ void dstb_rows_clean(struct dstb_write_intent *wi)
 		rows->empty_version = version;
 	if (changed)
 		dstb_rows_store(wi);
+}
+
+/* Forgets the marks of the shards whose holders are all in sync. Context: as dstb_rows_store(). */
+void dstb_rows_clean(struct dstb_write_intent *wi)
+{
+	prune(wi, NULL);
+}
+
+struct checkpoint {
+	struct dstb_rows_progress progress;
+	struct dstb_write_intent *wi;
+	DECLARE_BITMAP(flushed, DSTB_MAX_NODES);
+};
+
+static bool has_span(const struct dstb_rows_progress *progress, u32 member, u64 address)
+{
+	const struct checkpoint *c = container_of_const(progress, struct checkpoint, progress);
+	u64 end = address + BIT(dstb_rows_span_shift(&c->wi->set->map.geo));
+
+	for (; address < end; address += BIT_ULL(c->wi->shift))
+		if (!test_bit(member, c->flushed) ||
+		    !dstb_node_has_region(c->wi->set->nodes[member], address >> c->wi->shift))
+			return false;
+	return true;
+}
+
+static void checkpoint_fn(void *arg)
+{
+	struct checkpoint *c = arg;
+
+	prune(c->wi, &c->progress);
+}
+
+/**
+ * dstb_rows_checkpoint() - flush the syncing nodes, and forget the marks of what they have got
+ * @wi:		the bitmap of a volume with parity
+ *
+ * Context: the resync's worker, while no region is being copied. Sleeps.
+ */
+void dstb_rows_checkpoint(struct dstb_write_intent *wi)
+{
+	struct checkpoint c = { .progress.has_span = has_span, .wi = wi };
+	u32 i;
+
+	for (i = 0; i < wi->set->nr_data; i++)
+		if (dstb_node_takes_resync(wi->set->nodes[i]) &&
+		    dstb_write_intent_flush_node(wi, wi->set->nodes[i]))
+			__set_bit(i, c.flushed);
+	dstb_meta_call(wi->set->meta_wq, checkpoint_fn, &c);
 }
 
 /* ---- reading ---- */
@@ -289,7 +337,7 @@ int dstb_rows_load(struct dstb_rows *rows, struct dstb_node *node, const struct 
 				continue;
 			sector = first * BLOCK_SECTORS + i;
 			guard(spinlock_irq)(&node->set->lock);
-			dstb_rows_prune(&buf[i], sector, core->map, &core->record);
+			dstb_rows_prune(&buf[i], sector, core->map, &core->record, NULL);
 			dstb_rows_merge(&rows->table[sector], &core->map->geo, &buf[i]);
 			rows->versions[sector / BLOCK_SECTORS] = ++rows->version;
 		}

@@ -16,6 +16,7 @@
 #include "resync/resync.h"
 
 #define DEFER		(10 * HZ)	/* until a policy that has said "later" is asked again */
+#define CHECKPOINT	(5 * HZ)	/* until the table of missed rows shows the progress */
 #define MAX_FAILED	16		/* regions, after which probably none has a source */
 
 /* Why a region is the next one. */
@@ -215,6 +216,8 @@ static void end_region(struct dstb_copy *copy)
 
 	if (!copy->err)
 		sync->resync.failing_since = 0;
+	if (!copy->err && sync->path->parity && !sync->resync.checkpoint)
+		sync->resync.checkpoint = (jiffies + CHECKPOINT) | 1;
 	if (!copy->err && region->choice == WAS_READ)
 		clear_bit(copy->nr, sync->wi->seen);
 	if (copy->err == -EIO || (copy->err && !READ_ONCE(sync->stop)))
@@ -327,6 +330,10 @@ static void finish_nodes(struct dstb_sync *sync)
 
 	dstb_copies_finish(sync);
 	WRITE_ONCE(sync->resync.node_complete, false);
+	if (sync->resync.checkpoint) {
+		sync->resync.checkpoint = 0;
+		dstb_rows_checkpoint(sync->wi);
+	}
 	for (i = 0; i < set->nr_data; i++) {
 		struct dstb_node *node = set->nodes[i];
 
@@ -544,7 +551,8 @@ static enum dstb_step resync_step(struct dstb_sync *sync)
 		if (list_empty(&sync->copies))
 			return end_search(sync);
 		dstb_copies_finish(sync);
-	} else if (READ_ONCE(resync->node_complete)) {
+	} else if (READ_ONCE(resync->node_complete) ||
+		   (resync->checkpoint && time_after(jiffies, resync->checkpoint))) {
 		finish_nodes(sync);
 	} else {
 		return start_region(sync, next, choice);

@@ -84,7 +84,6 @@ both_return() { for n in "${away[@]}"; do dstctl node resume v "$n"; done; }
 	coded 2 1 3
 	misses 0 0 0
 	returns
-	quiet v
 	misses 0 0 32
 	spoil_shard 0 1 bad
 	restarts
@@ -99,4 +98,21 @@ both_return() { for n in "${away[@]}"; do dstctl node resume v "$n"; done; }
 	for n in 0 1 2; do sim $n bad 1792 256; done
 	again v "${disks[@]}"
 	is_whole
+}
+
+@test "a recovery keeps the rows that an unfinished resync has brought, also in a busy region" {
+	coded 2 1 3
+	misses 0 0 0
+	for n in 0 4 8; do put "$old" /dev/dst/v $n; done
+	shard $((10 << 11)) 0
+	for n in 0 1 2; do [ $n = "$other" ] || dead=$n; done
+	# The last extent keeps the resync from ending.
+	sim "$dead" bad "$at" 8
+	dstctl node resume v "$other"
+	for _ in {1..10}; do both 0 && sleep 2; done
+	node_is v "$other" state syncing
+	sim "$dead" off 0
+	dstctl volume stop v --force
+	recovered v $(except "$dead")
+	got "$old" /dev/dst/v
 }

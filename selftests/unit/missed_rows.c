@@ -111,7 +111,7 @@ static void test_pruning(struct dst_disk_rows *table, const struct write *writes
 		record.entries[node].flags = DST_DISK_NODE_IN_SYNC;
 		for (u32 i = 0; i < SECTORS; i++) {
 			struct dst_disk_rows before = table[i];
-			bool changed = dstb_rows_prune(&table[i], i, &map, &record);
+			bool changed = dstb_rows_prune(&table[i], i, &map, &record, NULL);
 
 			MUST(changed == !!memcmp(&before, &table[i], sizeof(before)));
 		}

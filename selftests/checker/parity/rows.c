@@ -157,7 +157,7 @@ void load_rows(struct world *w, struct host *h, const struct disk *winner)
 			h->rows.unstored[e] |= marks[e] ? BIT(DISKS) - 1 : 0;
 		}
 		theirs = unpack_marks(h, marks);
-		dstb_rows_prune(&theirs, 0, h->core.map, &h->core.record);
+		dstb_rows_prune(&theirs, 0, h->core.map, &h->core.record, NULL);
 		dstb_rows_merge(&table, &h->core.map->geo, &theirs);
 	}
 	set_table(h, &table);
@@ -168,16 +168,32 @@ bool has_marks(const struct host *h)
 	return h->rows.marks[JOURNAL] | h->rows.marks[STRIPE];
 }
 
-/* Forgets what the holders that are in sync again have missed (M5). */
+struct checkpoint {
+	struct dstb_rows_progress base;
+	struct world *w;
+	struct host *h;
+};
+
+static bool has_span(const struct dstb_rows_progress *base, u32 i, u64 address)
+{
+	const struct checkpoint *p = (const struct checkpoint *)base;
+	u32 e = address >> p->h->core.map->geo.shift;
+
+	return READY(p->h) & ~p->h->lacks[e] & BIT(i) && can_reach(p->w, p->h, BIT(i));
+}
+
+/* Forgets what all holders of a shard have got durably (M5). */
 bool prune_rows(struct world *w, struct host *h, u32 unused)
 {
+	const struct checkpoint progress = { { has_span }, w, h };
 	struct dst_disk_rows table;
 
 	if (!has_marks(h) || h->core.phase != DSTB_COMMITTED)
 		return false;
 	table = unpack_marks(h, h->rows.marks);
-	if (!dstb_rows_prune(&table, 0, h->core.map, &h->core.record))
+	if (!dstb_rows_prune(&table, 0, h->core.map, &h->core.record, &progress.base))
 		return false;
+	flush(w, h, READY(h) & ~IN_SYNC(h) & ~dead_members(w, h));
 	set_table(h, &table);
 	store_table(w, h, ALL(h));
 	return true;
