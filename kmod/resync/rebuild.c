@@ -47,7 +47,7 @@ int dstb_run_read_stripes(struct dstb_copier *copier)
 	struct dstb_stripes *s = copier->stripes;
 	int err = dstb_stripes_read(s);
 
-	if (err == -EIO && copier->address < dstb_journal_sectors(s->word.geo))
+	if (err && copier->address < dstb_journal_sectors(s->word.geo))
 		return fill_journal(s);
 	return err == -ENOLINK ? -EAGAIN : err;
 }

@@ -116,3 +116,15 @@ both_return() { for n in "${away[@]}"; do dstctl node resume v "$n"; done; }
 	recovered v $(except "$dead")
 	got "$old" /dev/dst/v
 }
+
+@test "a node that has missed only rows of the journal replaces one that has vanished" {
+	coded 2 1 3
+	misses 0 0 16
+	sleep 3
+	shard 0 1
+	sim "$node" off 0
+	dstctl node resume v "$other"
+	retry 100 node_is v "$other" state in-sync
+	soon 60 both 1
+	got "$old" /dev/dst/v
+}
