@@ -324,6 +324,7 @@ static void take_toll(const struct dsti_answer *answer, struct dst_toll *toll)
 	toll->old = dsti_u64(tb[DST_A_VOLUME_OLD_EXTENTS]);
 	toll->lost = dsti_u64(tb[DST_A_VOLUME_LOST_EXTENTS]);
 	toll->mixed = dsti_u64(tb[DST_A_VOLUME_MIXED_EXTENTS]);
+	toll->torn = tb[DST_A_VOLUME_WITHOUT_JOURNAL];
 	toll->abandons = tb[DST_A_VOLUME_ABANDONS];
 	toll->no_quorum = tb[DST_A_VOLUME_FORCE_QUORUM];
 }

@@ -227,6 +227,7 @@ static int put_rescue(struct sk_buff *skb, const struct dstb_rescue *rescue)
 	       nla_put(skb, DST_A_VOLUME_ABSENT, sizeof(rescue->absent), rescue->absent) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MIXED_EXTENTS, rescue->mixed) ?:
 	       put_flag(skb, DST_A_VOLUME_ABANDONS, rescue->abandons) ?:
+	       put_flag(skb, DST_A_VOLUME_WITHOUT_JOURNAL, rescue->torn) ?:
 	       put_flag(skb, DST_A_VOLUME_FORCE_QUORUM, rescue->no_quorum);
 }
 

@@ -309,6 +309,7 @@ static inline bool dstb_core_resume(struct dstb_core *core)
  * @mixed:	those of them whose copy is not from one point in time
  * @lost:	extents that have data, and no copy
  * @sectors:	with parity: the sectors of the volume that these lose
+ * @torn:	with parity: the replay may have to give the last transactions up
  * @journal:	with parity: the journal can't be replayed any more
  */
 struct dstb_toll {
@@ -316,6 +317,7 @@ struct dstb_toll {
 	u32 mixed;
 	u32 lost;
 	u64 sectors;
+	bool torn;
 	bool journal;
 };
 

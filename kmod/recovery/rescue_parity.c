@@ -132,6 +132,7 @@ void dstb_shards_rescue(const struct dstb_core *core, struct dstb_map *map,
 		if (!entry.written)
 			continue;
 		torn = remains->replay && entry.written & ~remains->unmarked(remains, extent);
+		toll->torn |= torn && journal == JOURNAL_HEADERS;
 		drop_holders(core, &entry, torn ? journal : JOURNAL_WHOLE);
 		lost = dstb_core_copies(core, &entry, find_in_sync(core, &entry)) ? 0 :
 		       count_lost(core, remains, extent, &entry);

@@ -153,6 +153,7 @@ static u64 sectors_of(const struct dstb_geometry *geo, u32 extents)
 static void count_sectors(struct dstb_rescue *rescue, const struct dstb_geometry *geo,
 			  const struct dstb_toll *toll)
 {
+	rescue->torn = toll->torn;
 	rescue->old = sectors_of(geo, toll->old);
 	rescue->mixed = sectors_of(geo, toll->mixed);
 	rescue->lost = sectors_of(geo, toll->lost);

@@ -59,6 +59,7 @@ enum dstb_stop {
  * @absent:	a bit for the number of each node with data that is absent
  * @abandons:	these are given up for good
  * @no_quorum:	the other nodes are no quorum
+ * @torn:	with parity: the stripes of the last writes may lose blocks, besides @lost
  * @old:	sectors of the extents that go back to a stale copy
  * @mixed:	those of them whose copy is not from one point in time
  * @lost:	sectors of the extents that have no copy left
@@ -69,6 +70,7 @@ struct dstb_rescue {
 	u8 absent[DSTB_MAX_NODES / BITS_PER_BYTE];
 	bool abandons;
 	bool no_quorum;
+	bool torn;
 	u64 old;
 	u64 mixed;
 	u64 lost;

@@ -257,3 +257,12 @@ print(len(differ) if all(image[at:at + 4096] == bytes(4096) for at in differ) el
 	retry 10 status_says "requests for them wait"
 	dstctl node resume v 1
 }
+
+@test "the dry run of a recovery warns if the last writes can't be replayed" {
+	coded 2 1 3
+	misses 0 0 16
+	shard 0 1
+	power_cut
+	sim "$node" off 0
+	dstctl volume recover v $(except "$node") | grep "^Torn: "
+}

@@ -272,7 +272,7 @@ attribute-sets:
       - { name: too-few-copies, type: flag, doc: "min-copies is above 1, and fewer copies are in sync" }
       - { name: writes-lost, type: flag, doc: "acknowledged writes may be gone with a cache; flushes fail until volume-clear" }
       - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the number of the node that is right; not with parity" }
-      - { name: without-journal, type: flag, doc: "assemble, with accept-data-loss: give the journal of a volume with parity up" }
+      - { name: without-journal, type: flag, doc: "assemble, with accept-data-loss: give the journal of a volume with parity up. In the reply: its last transactions may be lost" }
       - { name: data-digest, type: u8, doc: "the data to and from remote nodes has a checksum" }
       - { name: lost, type: u64, doc: "bytes that no copy could read in a resync. Reads of them fail until they are written" }
       - { name: lost-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
@@ -535,7 +535,7 @@ operations:
                        unattended, key, prefer, dry-run, if-silent-ms]
         reply:
           attributes: [name, uuid, major, minor, size, policy, old-extents, mixed-extents, lost-extents, absent, abandons,
-                       force-quorum]
+                       force-quorum, without-journal]
     -
       name: volume-quiesce
       doc: |

@@ -415,7 +415,8 @@ struct dst_toll {
 	uint8_t absent[32];	/* bit n % 8 of byte n / 8: node n has data, and is absent */
 	bool abandons;		/* these nodes are given up for good */
 	bool no_quorum;		/* the nodes that stay are too few to rule out another writer */
-	bool reserved[sizeof(size_t) - 2];
+	bool torn;		/* with parity: stripes of the last writes may lose blocks, too */
+	bool reserved[sizeof(size_t) - 3];
 };
 
 /** struct dst_volume_assemble_opts - options of dst_volume__assemble() */

@@ -44,6 +44,11 @@ static void print_absent(const struct context *ctx, const struct dst_toll *toll)
 		puts("They rejoin by themselves, unless they have writes of their own");
 }
 
+static bool costs_data(const struct dst_toll *toll)
+{
+	return toll->old || toll->lost || toll->torn;
+}
+
 static void print_cost(const struct context *ctx, const struct dst_toll *toll)
 {
 	char size[32];
@@ -58,7 +63,10 @@ static void print_cost(const struct context *ctx, const struct dst_toll *toll)
 		       "They may mix old data, new data and former contents of the disk");
 	if (toll->lost)
 		printf("Lost: up to %s have no copy left\n", size_text(toll->lost, size));
-	if (!toll->old && !toll->lost)
+	if (toll->torn)
+		printf("Torn: the journal has too few shards. %s\n",
+		       "The stripes of the last writes may lose blocks, which the status then lists");
+	if (!costs_data(toll))
 		puts("No data becomes old or lost, as far as these nodes know");
 	if (!toll->no_quorum)
 		return;
@@ -68,12 +76,12 @@ static void print_cost(const struct context *ctx, const struct dst_toll *toll)
 
 static int print_cost_json(const char *name, const struct dst_toll *toll, bool dry_run)
 {
-	return print_json(json_pack("{s:s, s:o, s:o, s:b, s:o, s:o, s:o, s:b, s:b}", "volume", name,
-				    "device", json_sprintf("/dev/dst/%s", name), "absent",
+	return print_json(json_pack("{s:s, s:o, s:o, s:b, s:o, s:o, s:o, s:b, s:b, s:b}", "volume",
+				    name, "device", json_sprintf("/dev/dst/%s", name), "absent",
 				    absent_nodes(toll), "abandons", toll->abandons, "old",
 				    number_json(toll->old), "mixed", number_json(toll->mixed),
 				    "lost", number_json(toll->lost), "no_quorum", toll->no_quorum,
-				    "dry_run", dry_run));
+				    "torn", toll->torn, "dry_run", dry_run));
 }
 
 static int report_dry_run(const struct context *ctx, const char *name, const struct dst_toll *toll)
@@ -85,7 +93,7 @@ static int report_dry_run(const struct context *ctx, const char *name, const str
 	print_cost(ctx, toll);
 	if (snapshot)
 		printf("Consider this instead: %s\n", snapshot);
-	if (toll->old || toll->lost)
+	if (costs_data(toll))
 		puts("The disks may have more. Copy it first: 'dstctl node salvage DEV... FILE'");
 	printf("Nothing was changed. To go on, add --accept-data-loss%s\n",
 	       toll->no_quorum ? " --force-quorum" : "");
@@ -101,7 +109,7 @@ static int report_recovered(const struct context *ctx, const char *name,
 		return print_cost_json(name, toll, false);
 	print_cost(ctx, toll);
 	printf("/dev/dst/%s runs%s. See 'dstctl status %s'\n", name,
-	       toll->old || toll->lost ? ". Check its contents" : "", name);
+	       costs_data(toll) ? ". Check its contents" : "", name);
 	return 0;
 }
 
