@@ -64,6 +64,8 @@ both_return() { for n in "${away[@]}"; do dstctl node resume v "$n"; done; }
 	coded 2 1 3
 	misses 0 0 32
 	spoil_shard 0 1 bad
+	eio block 16
+	status_says "Bring it back first"
 	dstctl volume set v --resync pause
 	dstctl node resume v "$other"
 	retry 10 node_is v "$other" state syncing

@@ -324,10 +324,13 @@ void advise_last_copies(json_t *volume)
 		add_rescue_problem(volume);
 	add_journal_problem(volume);
 	for (i = 0; (node = json_array_get(nodes, i)); i++) {
+		if (has_parity(volume) && json_flag(node, "abandoned"))
+			continue;
 		if (json_flag(node, "keeps_lost"))
 			keeper = node;
-		if (json_flag(node, "irreplaceable") && !json_is(node, "state", "in-sync") &&
-		    !json_is(node, "state", "syncing"))
+		if ((json_flag(node, "irreplaceable") ||
+		     (has_parity(volume) && json_number(node, "used"))) &&
+		    !json_is(node, "state", "in-sync") && !json_is(node, "state", "syncing"))
 			away = node;
 		if (served && json_flag(node, "leaving") && json_flag(node, "irreplaceable") &&
 		    !json_flag(node, "needed") && !json_flag(volume, "moving") &&
@@ -426,6 +429,9 @@ static void add_failed_requests(json_t *problems, const struct dst_volume_info *
 				      "reads have failed in %s that %s, the first at sector %ju",
 				      size_text(volume->failed_reads, size), unreadable(volume),
 				      (uintmax_t)volume->failed_read_offset / 512);
+		if (volume->data_shards &&
+		    volume->least_copies <= volume->copies - volume->data_shards)
+			add_advice(problem, "A node that is away may have them. Bring it back first");
 		add_advice(problem, "Check the disks. Restore the files that use these sectors");
 		add_advice(problem, "DST tries them again by itself. To look for more");
 		add_command(problem, "dstctl volume scrub %s", volume->name);
