@@ -68,7 +68,7 @@ static const char *const texts[] = {
 		". Give one node as export:NAME, or run 'dstctl export add @ none' with --listen and --allow",
 	[DST_ADVICE_RAW_READ_ONLY] = ": use it with --raw --read-only",
 	[DST_ADVICE_SALVAGE] =
-		". First copy what the disks have with 'dstctl node salvage DEV... FILE'",
+		". Bring more nodes back, also outdated ones. Or copy what the disks have with 'dstctl node salvage DEV... FILE'",
 	[DST_ADVICE_SHRINK] = ". --shrink destroys all data beyond the new size",
 	[DST_ADVICE_SLOW_CONNECT] = ": try fewer --connections",
 	[DST_ADVICE_SLOW_COPY] =

@@ -570,7 +570,7 @@ const struct command all_commands[] = {
 	{ "volume", "resume", "VOL", 1, 1, "end a quiesce. This fails if it has ended before",
 	  volume_resume_options, volume_resume },
 	{ "volume", "clear", "VOL", 1, 1,
-	  "confirm a loss: flushes succeed again, and lost extents read as zeroes", clear_options,
+	  "confirm a loss: flushes succeed again, and lost data reads as zeroes", clear_options,
 	  volume_clear },
 	{ "volume", "upgrade", "VOL", 1, 1,
 	  "give a volume the format of this DST. OLDER VERSIONS CAN'T USE IT ANY MORE",

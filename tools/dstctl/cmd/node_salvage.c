@@ -179,7 +179,7 @@ static int open_disk(struct salvage *s, const char *path)
 	if (disk_read_super(path, super) != DSTB_DISK_VALID)
 		return check_not_newer(path) ?:
 		       refuse("'%s' is not a node, or its superblock can't be read. %s", path,
-			      "Name a device of this machine");
+			      "Name a device of this machine, or leave a dead disk out");
 	if (dstb_record_is_witness(&super->label.record, super->index))
 		return refuse("'%s' is a witness, and has no data. Leave it out", path);
 	if (disk_read_map(path, super, &s->image.map) < 0)
@@ -390,6 +390,8 @@ static int report(const struct context *ctx, const struct salvage *all, int nr, 
 	       size_text(copied, text[0]), all->image.super.name, size_text(unreadable, text[1]));
 	printf("At least %s of written data are on none of these disks. They are holes\n",
 	       size_text(missing, text[0]));
+	if (dstb_has_parity(&all->image.map.geo))
+		puts("Nothing was rebuilt from parity. Take only blocks that fail in the volume");
 	return 0;
 }
 

@@ -267,6 +267,8 @@ int volume_scrub(struct context *ctx)
 		return usage_error(ctx, "--wrong needs --repair");
 	if (chooses && !option(ctx, "accept-data-loss"))
 		return usage_error(ctx, "missing option --accept-data-loss: %s",
+				   option(ctx, "wrong") ?
+				   "THE DIFFERING SECTORS OF THE NAMED NODE ARE OVERWRITTEN" :
 				   "THE VERSION THAT YOU DO NOT CHOOSE IS OVERWRITTEN");
 	if (!ctx->nargs == !option(ctx, "all"))
 		return usage_error(ctx, "give either VOL or --all");

@@ -225,7 +225,7 @@ static void add_bad_disks_problem(json_t *volume)
 
 	if (has_parity(volume))
 		add_advice(problem,
-			   "If they only fail writes, nothing is lost: first bring back or replace the missing nodes");
+			   "First bring back the missing nodes, also outdated ones. If the disks only fail writes, nothing is lost, and you may also replace these nodes");
 	advise_dry_run(problem, volume);
 }
 
