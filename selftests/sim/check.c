@@ -636,6 +636,8 @@ static void check_without_faults(unsigned int round)
 	/* Not after each round: a rollback is to lose a round of writes, too. */
 	for (disk = 0; round % 2 && disk < DISKS; disk++)
 		disk_command(disk, "save");
+	if (round % 2)
+		oracle_save();
 }
 
 void check_all(unsigned int round, bool repair)

@@ -15,6 +15,7 @@
 #include "sim.h"
 
 #define SETTLE 4 /* seconds after which DST has noticed a silent node, and has ended a commit */
+#define ERA 7 /* seconds after which a stamp tells of a write */
 #define BOTH_SUPERBLOCKS (ROT_SUPER_0 | ROT_SUPER_1)
 
 /* Sets of disks. */
@@ -39,6 +40,8 @@ static struct {
 } rot[MAX_DISKS];
 
 static double calm_since;
+static double saved_at; /* the state to which a disk is rolled back */
+static double stored_at[MAX_DISKS]; /* when each disk could last store a write */
 static bool doubtful; /* the last copy in sync may have been ruined */
 static bool contested; /* a node may have promised a term to another machine */
 static bool changing; /* the disks may disagree about the members */
@@ -175,6 +178,11 @@ void oracle_ruin(unsigned int disk)
 	calm_since = now();
 }
 
+void oracle_save(void)
+{
+	saved_at = now();
+}
+
 void oracle_roll_back(unsigned int disk)
 {
 	oracle_ruin(disk);
@@ -182,6 +190,9 @@ void oracle_roll_back(unsigned int disk)
 	/* A write with one leg sets no bit, so no stamp tells of it. */
 	if (!map_has(~BIT(disk), 1))
 		accept_loss("a rollback of the only holder of an extent");
+	if (parity.data && saved_at && volume_copies() & BIT(disk) &&
+	    stored_at[disk] >= saved_at && stored_at[disk] < saved_at + ERA)
+		accept_loss("a rollback of shards by a few seconds, which is a silent change");
 }
 
 void oracle_fork(unsigned int disk)
@@ -480,6 +491,9 @@ void oracle_watch(void)
 		contested = true;
 		set.sure = 0;
 	}
+	for (unsigned int disk = 0; disk < SHARED; disk++)
+		if (stores & BIT(disk))
+			stored_at[disk] = now();
 	watch_unseen(status, stores);
 	watch_keepers(stores);
 	/* An assembly may find that a copy is behind another one. */
