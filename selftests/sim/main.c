@@ -102,7 +102,9 @@ int main(int argc, char **argv)
 	say("seed %llu%s", seed, is_eager(seed) ? ", with hot bits and background zeroing" : "");
 	if (put("/sys/kernel/debug/dst/eager", "%d", is_eager(seed)))
 		fail("the module has no fault points");
-	if (parity.data)
+	if (parity.data && seed % PARITY_SEEDS - PARITY_RACKS < 20000)
+		rack_run(seed, (rounds + 1) / 2, without);
+	else if (parity.data)
 		run(seed, (rounds + 3) / 4, without);
 	/* A hundred racks and a hundred other scenarios take turns. */
 	else if (seed >= FIRST_RACK_SEED && !(seed / 100 % 2))

@@ -283,6 +283,14 @@ static u64 doubled(u64 bytes)
 	return (bytes ^ high) << 1 ^ (high >> 7) * 0x1d;
 }
 
+void parity_add(u64 *p, u64 *q, const u64 *column, size_t words)
+{
+	for (size_t i = 0; i < words; i++) {
+		p[i] ^= column[i];
+		q[i] = doubled(q[i]) ^ column[i];
+	}
+}
+
 /* Returns a disk with that shard. check_map() has seen that there is one. */
 static unsigned int holder_of(const struct extent *extent, unsigned int shard)
 {
@@ -303,10 +311,7 @@ static unsigned int compare_extent(unsigned int e, u64 *buf)
 
 	for (shard = parity.data; shard--;) {
 		extent_read(extent, holder_of(extent, shard), buf);
-		for (i = 0; i < WORDS; i++) {
-			p[i] ^= buf[i];
-			q[i] = doubled(q[i]) ^ buf[i];
-		}
+		parity_add(p, q, buf, WORDS);
 	}
 	for (shard = 0; shard < parity.spare; shard++) {
 		disk = holder_of(extent, parity.data + shard);

@@ -34,6 +34,7 @@
 #define FIRST_TRAILING_SEED 20000
 #define FIRST_RACK_SEED 30000 /* from here on, disks are of all models */
 #define PARITY_SEEDS 100000 /* of each four ranges of this length, the second has parity */
+#define PARITY_RACKS 50000 /* in such a range, the first of 20000 racks */
 #define BACKLOG (8 << 20) /* bytes: the least that DST allows */
 #define HISTORY_LOG "/tmp/history"
 
@@ -651,6 +652,8 @@ bool primary_crashes(struct event *e);
 void crash_ends(struct event *e);
 /* A last round: more disks fail than there are parities. Returns false if there is none. */
 bool parity_lose_too_much(u64 seed, unsigned int round);
+/* Adds a column of data to P and Q. The last column comes first. */
+void parity_add(u64 *p, u64 *q, const u64 *column, size_t words);
 /* Computes the parity of all data on the disks. Returns 1 if a disk has another one. */
 int parity_compare(void);
 

@@ -25,6 +25,16 @@ static const struct shape {
 	{ "linear", 0, 1, 4 },	{ "tier", 0, 3, 6 },
 };
 
+static const struct parity_shape {
+	unsigned int data;
+	unsigned int spare;
+	unsigned int nr_nodes;
+	unsigned int nr_machines; /* with equal shares of the disks; 0: as in other racks */
+} parity_shapes[] = {
+	{ 4, 2, 6, 3 }, { 4, 2, 6, 3 }, { 4, 2, 6, 3 }, { 4, 2, 8, 4 }, { 4, 2, 9, 3 },
+	{ 4, 2, 7, 0 }, { 2, 1, 3, 3 }, { 2, 1, 5, 0 }, { 3, 1, 4, 4 }, { 2, 2, 6, 3 },
+};
+
 static bool has_policy(const char *policy)
 {
 	return !strcmp(rack.policy, policy);
@@ -79,12 +89,42 @@ static void draw_bays(u64 *random)
 	}
 }
 
+static void draw_parity(u64 *random)
+{
+	const struct parity_shape *shape = &parity_shapes[draw(random, ARRAY_SIZE(parity_shapes))];
+	unsigned int first, disk;
+	u64 journal;
+
+	parity.data = shape->data;
+	parity.spare = shape->spare;
+	rack.policy = "spread";
+	rack.copies = parity.data + parity.spare;
+	rack.nr_nodes = shape->nr_nodes;
+	rack.min_copies = parity.spare == 2 && !draw(random, 8) ? 2 : 1;
+	rack.heal = 40U << draw(random, 3);
+	rack.extent_size = draw(random, 2) ? MIB : 4 * MIB << 2 * draw(random, 3);
+	rack.nr_extents = 2 + draw(random, 3);
+	draw_bays(random);
+	journal = rack.extent_size == MIB ? 4 * MIB : 32 * MIB;
+	first = draw(random, 2);
+	for (disk = 0; disk < BAYS; disk++) {
+		bay_enlarge(disk, (unsigned int)(journal / rack.extent_size) ?: 1);
+		if (shape->nr_machines)
+			rack.bays[disk].machine = (first + disk % shape->nr_machines) % MACHINES;
+	}
+	say("parity %u+%u", parity.data, parity.spare);
+}
+
 void rack_draw(u64 seed)
 {
 	u64 random = random_start(seed, 1100);
 
-	draw_shape(&random);
-	draw_bays(&random);
+	if (parity.data) {
+		draw_parity(&random);
+	} else {
+		draw_shape(&random);
+		draw_bays(&random);
+	}
 	say("a rack: %s on %u disks, copies %u, min_copies %u, %u extents of %llu MiB, heal %u s%s",
 	    rack.policy, rack.nr_nodes, rack.copies, rack.min_copies, rack.nr_extents,
 	    rack.extent_size / MIB, rack.heal, rack.zones ? ", a zone for each machine" : "");
@@ -138,6 +178,16 @@ u64 bay_allocated(unsigned int disk)
 	return sectors;
 }
 
+int bay_peek(unsigned int disk, u64 sector, void *buf)
+{
+	if (pread(rack.bays[disk].contents, buf, CELL_BYTES, (off_t)sector << SECTOR_SHIFT) ==
+	    CELL_BYTES)
+		return 0;
+	if (errno != EIO && errno != ENODATA)
+		fail("sector %llu of disk %u: %s", sector, disk, strerror(errno));
+	return errno;
+}
+
 const char *bay_names(unsigned int disks, bool as_new)
 {
 	static char text[BAYS * 64];
@@ -168,7 +218,10 @@ const char *policy_params(const char *policy, unsigned int copies, unsigned int 
 	char *end = text;
 
 	*end = 0;
-	if (copies)
+	if (parity.data)
+		end += sprintf(end, " --param data=%u --param parity=%u", parity.data,
+			       parity.spare);
+	else if (copies)
 		end += sprintf(end, " --param copies=%u", copies);
 	if (min_copies > 1)
 		end += sprintf(end, " --param min_copies=%u", min_copies);

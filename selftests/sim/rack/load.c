@@ -19,7 +19,7 @@
 
 #include "rack.h"
 
-#define REQUESTS (MOST_EXTENTS * CELLS)
+#define REQUESTS (MOST_EXTENTS * MOST_CELLS)
 #define PATIENCE 120 /* seconds for a request; a resync may try a bad sector for a minute */
 #define COMMAND_PATIENCE 300
 #define OUTPUT "/tmp/said"
@@ -32,6 +32,7 @@ static struct request {
 	bool write;
 	bool may_fail;
 	bool may_lack_space;
+	bool may_be_garbled;
 	double owed_since;
 } requests[REQUESTS];
 
@@ -43,14 +44,15 @@ void load_open(void)
 {
 	struct status status = { .info = view.info };
 
-	if (!context && syscall(SYS_io_setup, REQUESTS, &context))
+	if (!context && syscall(SYS_io_setup, MOST_EXTENTS * CELLS, &context))
 		fail("io_setup: %s", strerror(errno));
 	device = device_open(volume_device(&status), O_RDWR | O_DSYNC);
 }
 
 static bool is_due(const struct request *request)
 {
-	return is_owed(request->cell->extent, request->write ? view.info.min_copies : 1);
+	return request->write ? is_owed(request->cell->extent, view.info.min_copies) :
+				is_read_owed(request->cell);
 }
 
 /* An excuse counts if it holds at any time of the request. */
@@ -60,14 +62,18 @@ static void find_excuses(struct request *request)
 
 	if (!is_due(request))
 		request->owed_since = now();
-	request->may_fail |= !is_due(request) ||
-			     (!request->write && cell->spoiled && (cell->ruined || cell->stranded));
+	request->may_fail |= !is_due(request);
+	if (parity.data)
+		request->may_fail |= shards_may_fail(cell, request->write);
+	else if (!request->write)
+		request->may_fail |= cell->spoiled && (cell->ruined || cell->stranded);
+	request->may_be_garbled |= !parity.data || shards_may_mislead(cell);
 	request->may_lack_space |= request->write && faults.full | faults.was_full;
 }
 
 void load_request(struct cell *cell, bool write)
 {
-	size_t index = cell->extent * CELLS + (size_t)(cell - fates[cell->extent].cells);
+	size_t index = cell->extent * CELLS + cell_index(cell);
 	struct request *request = &requests[index];
 	void *buf = request->buf ?: device_buffer(CELL_BYTES);
 	struct iocb iocb = {
@@ -105,8 +111,10 @@ static void end_request(struct request *request, long long result)
 				cell_name(cell), faults.sure, strerror((int)-result));
 	} else if (request->write) {
 		cell_renew(cell, false);
+		if (parity.data)
+			shards_note_write(cell);
 	} else {
-		wrong = cell_judge(cell, request->buf, true);
+		wrong = cell_judge(cell, request->buf, request->may_be_garbled);
 		if (wrong)
 			finding("%s reads as %s", cell_name(cell), wrong);
 	}
@@ -221,6 +229,31 @@ void load_discard(u64 offset, u64 bytes)
 	if (!wait_for(pid, "a discard", false))
 		finding("a discard fails");
 	load_is_idle = was_idle;
+}
+
+void load_restore_row(const struct cell *member)
+{
+	u64 bytes = parity.data * CHUNK, offset = cell_offset(member) / bytes * bytes;
+	char *buf = memset(device_buffer(bytes), 0, bytes);
+	struct cell *cell;
+	pid_t pid;
+
+	say("    the row of %s is restored", cell_name(member));
+	for_each_cell(cell)
+		if (cell_offset(cell) - offset < bytes)
+			cell_begin_write(cell, buf + cell_offset(cell) - offset);
+	pid = fork();
+	if (!pid)
+		_exit(pwrite(device, buf, bytes, (off_t)offset) != (ssize_t)bytes);
+	if (!wait_for(pid, "a write of a row", false))
+		finding("a write of the whole row of %s fails", cell_name(member));
+	for_each_cell(cell) {
+		if (cell_offset(cell) - offset >= bytes)
+			continue;
+		cell_renew(cell, false);
+		shards_note_write(cell);
+	}
+	free(buf);
 }
 
 /* Returns false if a cell of this MiB may fail. */

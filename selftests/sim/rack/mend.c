@@ -202,11 +202,10 @@ static void demand_nodes(void)
 
 static bool has_all_extents(void)
 {
-	unsigned int alive = view.in_sync & ~faults.dead, e;
+	unsigned int alive = view.in_sync & ~faults.dead;
 
-	for (e = 0; e < view.nr_extents; e++)
-		if (!(view.places[e].holders & alive))
-			return false;
+	if (!view_has_copies(alive, 1))
+		return false;
 	/* The dead disk of a pair may call itself the survivor. The refusals advise a recovery. */
 	return view_lead(alive) > 0 ||
 	       (count(alive) == 1 && count(view.members) == 2 && faults.sure &&
@@ -315,6 +314,19 @@ static unsigned int next_to_replace(unsigned int left)
 	return (unsigned int)__builtin_ctz(left);
 }
 
+static void replace_all_dead(unsigned int dead)
+{
+	unsigned int left, disk;
+
+	dead |= view.members & faults.dead;
+	for (left = dead; left; left &= ~BIT(disk)) {
+		disk = next_to_replace(left);
+		if (faults.dead & BIT(disk))
+			replace_dead(disk, dead);
+		demand_nodes();
+	}
+}
+
 static bool has_all_copies(void)
 {
 	unsigned int e;
@@ -367,9 +379,78 @@ static void check_holders(void)
 	}
 }
 
+/* ---- with parity ---- */
+
+/* Returns false if too few disks are left for a volume. */
+static bool recover_parity(void)
+{
+	unsigned int left = view.members & ~faults.dead & ~faults.unfinished;
+
+	rack_stop(true);
+	truth_rescue_shards();
+	if (rack_start("recover", " --force-quorum --accept-data-loss"))
+		return true;
+	if (count(left) >= parity.data)
+		finding("a recovery fails, although disks %#x are left", left);
+	return false;
+}
+
+/* The operator writes only what DST can't repair, and repeats the writes that have failed. */
+static void restore_stripes(void)
+{
+	struct cell *cell;
+
+	for_each_cell(cell)
+		if (!cell_column(cell) && shards_need_backup(cell))
+			load_restore_row(cell);
+	for_each_cell(cell)
+		if (cell->ruined || cell->oldest != cell->newest + cell->zeroes)
+			load_request(cell, true);
+	load_drain();
+}
+
+static bool mend_parity(u64 *random, unsigned int dead)
+{
+	bool recovers = dead && (!has_all_extents() || !draw(random, 4));
+	struct cell *cell;
+
+	if (recovers && !recover_parity())
+		return false;
+	demand_nodes();
+	read_all();
+	replace_all_dead(dead);
+	/* A node that may have the only good version of a shard leaves only after a repair. */
+	if (view.leaving && (view.info.differing || view.info.lost)) {
+		restore_stripes();
+		dstctl(0, "volume scrub v --wait");
+	}
+	demand_copies();
+	read_all();
+	while (shards_await_repair())
+		load_run(5);
+	if (recovers) {
+		if (draw(random, 2))
+			restore_stripes();
+		dstctl(0, "volume clear v --force --accept-data-loss");
+		truth_clear();
+		shards_note_clear();
+		read_all();
+	}
+	restore_stripes();
+	has_word = false;
+	dstctl(0, "volume scrub v --wait");
+	shards_check_scrub();
+	shards_check_all();
+	for_each_cell(cell)
+		cell_renew(cell, cell->zeroes);
+	read_all();
+	load_check_gaps();
+	return true;
+}
+
 bool rack_mend(u64 random)
 {
-	unsigned int dead = view.members & faults.dead, left, disk;
+	unsigned int dead = view.members & faults.dead;
 
 	say("the operator ends all faults; disks %#x are dead", dead);
 	load_is_idle = true;
@@ -378,6 +459,8 @@ bool rack_mend(u64 random)
 		load_run(TEND_EVERY);
 		wait_for_nodes(4 * TEND_EVERY);
 	}
+	if (parity.data)
+		return mend_parity(&random, dead);
 	if (dead && !has_all_extents()) {
 		if (!give_dead_up())
 			return false;
@@ -387,13 +470,7 @@ bool rack_mend(u64 random)
 	demand_nodes();
 	demand_stranded();
 	read_all();
-	dead |= view.members & faults.dead;
-	for (left = dead; left; left &= ~BIT(disk)) {
-		disk = next_to_replace(left);
-		if (faults.dead & BIT(disk))
-			replace_dead(disk, dead);
-		demand_nodes();
-	}
+	replace_all_dead(dead);
 	rewrite_damage();
 	end_differences();
 	demand_copies();

@@ -12,7 +12,12 @@
 #define BAYS 15 /* disks, with the spare ones */
 #define MOST_NODES 12
 #define MOST_EXTENTS 48
-#define CELLS 8 /* in an extent */
+#define MOST_COLUMNS 4 /* of data, with parity */
+#define MOST_JOURNAL 8 /* extents */
+#define STRIPES 4 /* with parity: those of an extent that consist of cells */
+#define CHUNK 65536ULL /* with parity: the bytes that a shard has of a row */
+#define CELLS (parity.data ? STRIPES * parity.data : 8) /* in an extent */
+#define MOST_CELLS (STRIPES * MOST_COLUMNS)
 #define CELL_SECTORS 8
 #define CELL_BYTES (CELL_SECTORS * SECTOR_SIZE)
 #define MIB 1048576ULL
@@ -61,12 +66,20 @@ struct rack {
 
 extern struct rack rack;
 
+/* Returns the bytes of the volume that an extent holds. */
+static inline u64 extent_bytes(void)
+{
+	return rack.extent_size * (parity.data ?: 1);
+}
+
 void rack_draw(u64 seed);
 /* Makes a new disk of the model that its bay has. */
 void bay_fill(unsigned int disk);
 void bay_enlarge(unsigned int disk, unsigned int extents);
 /* Returns the sectors that a thin disk has allocated. */
 u64 bay_allocated(unsigned int disk);
+/* Reads a block, also of a disk that is off. Returns 0, EIO or ENODATA, as simdisk says. */
+int bay_peek(unsigned int disk, u64 sector, void *buf);
 /* Returns the names of these disks for dstctl. With @as_new, each has its zone and its weight. */
 const char *bay_names(unsigned int disks, bool as_new);
 /* Returns the options of dstctl that give a policy its parameters. */
@@ -77,6 +90,7 @@ const char *policy_params(const char *policy, unsigned int copies, unsigned int 
 struct place {
 	unsigned int holders; /* a set of disks */
 	u64 sectors[BAYS]; /* where the extent begins on each holder */
+	u8 shards[BAYS]; /* of each holder. Without parity, each has another one */
 	bool begins_written;
 	bool lost;
 };
@@ -98,6 +112,7 @@ struct view {
 	unsigned int roomy; /* have a free slot */
 	unsigned int nr_extents;
 	struct place places[MOST_EXTENTS];
+	struct place journal[MOST_JOURNAL];
 };
 
 extern struct view view;
@@ -109,6 +124,10 @@ u64 view_offset(unsigned int extent, u64 within);
 /* Returns the votes of these disks, minus those of the other members. */
 int view_lead(unsigned int disks);
 bool view_is_unwritten(u64 offset);
+/* Returns the set of shards that these disks hold. */
+unsigned int place_shards(const struct place *place, unsigned int disks);
+/* Returns true if they hold so many copies of each extent and of the journal. k shards are one. */
+bool view_has_copies(unsigned int disks, unsigned int copies);
 
 /* ---- truth.c: the faults, and what each cell must hold ---- */
 
@@ -130,7 +149,7 @@ extern struct faults faults;
 /* A block of the volume that the load uses. Its writes have the versions 1, 2 and so on. */
 struct cell {
 	unsigned int extent;
-	u64 within; /* bytes from the start of the extent */
+	u64 within; /* bytes from the start of the extent, on a holder */
 	/* It may hold the versions from @oldest to @newest, and zeroes if that is set. */
 	unsigned int oldest;
 	unsigned int newest;
@@ -159,11 +178,21 @@ struct fate {
 	double whole_at; /* when all its holders were last sure */
 	bool may_be_lost; /* after a recovery */
 	bool may_be_mixed; /* likewise */
-	struct cell cells[CELLS];
+	struct cell cells[MOST_CELLS];
 };
 
 extern struct fate fates[MOST_EXTENTS];
 extern bool has_word; /* the operator has allowed DST to give data up */
+
+static inline unsigned int cell_index(const struct cell *cell)
+{
+	return (unsigned int)(cell - fates[cell->extent].cells);
+}
+
+static inline unsigned int cell_column(const struct cell *cell)
+{
+	return parity.data ? cell_index(cell) % parity.data : 0;
+}
 
 #define for_each_cell(cell) \
 	for (unsigned int _n = 0; _n < view.nr_extents * CELLS && \
@@ -176,12 +205,15 @@ void truth_disturb(void);
 double calm_seconds(void);
 /* Returns true if the volume must serve requests for the extent that need so many copies. */
 bool is_owed(unsigned int extent, unsigned int copies);
+bool is_read_owed(const struct cell *cell);
 u64 cell_offset(const struct cell *cell);
 /* Returns its first sector on a holder. */
 u64 cell_sector(const struct cell *cell, unsigned int disk);
 const char *cell_name(const struct cell *cell);
 /* Returns true if it must hold a write. */
 bool cell_has_data(const struct cell *cell);
+/* Puts its newest version into @buf. */
+void cell_fill(const struct cell *cell, void *buf);
 /* Puts its next version into @buf. */
 void cell_begin_write(struct cell *cell, void *buf);
 /* It has its newest version now, or zeroes, and no damage. */
@@ -199,8 +231,39 @@ void truth_watch(void);
 unsigned int truth_rescue(void);
 /* If it has @announced mixed data, the copies that were not in sync may show anything. */
 void truth_note_mixed(bool announced);
+/* Like truth_rescue(), with parity. */
+void truth_rescue_shards(void);
 /* volume clear has made the lost extents unwritten. */
 void truth_clear(void);
+
+/* ---- shards.c: with parity, which shards of each stripe are good. truth.c asks it ---- */
+
+void shards_draw(u64 seed);
+/* Updates the account. Compares the disks with it: @all stripes, or those with damage. */
+void shards_watch(bool all, bool excused);
+/* Returns true if a read must work, whatever other stripes lack. */
+bool shards_owe_read(const struct cell *cell);
+bool shards_may_fail(const struct cell *cell, bool write);
+/* Returns true if a silent change may show in the first sector of the cell. */
+bool shards_may_mislead(const struct cell *cell);
+/* A write was acknowledged. */
+void shards_note_write(const struct cell *cell);
+void shards_note_discard(const struct cell *cell);
+/* Returns those of @disks that have a good shard of its stripe. */
+unsigned int shards_keepers(const struct cell *cell, unsigned int disks);
+void shards_note_damage(const struct cell *damaged, unsigned int disk, bool silent);
+/* A scrub has read all shards. It must have repaired or reported each fault. */
+void shards_check_scrub(void);
+/* Returns true while DST owes the repair of a bad sector that it has met. */
+bool shards_await_repair(void);
+/* A recovery gives up the parity of stripes with too few shards, and of a @torn extent. */
+void shards_rescue(unsigned int extent, bool torn);
+/* After volume clear, the blocks that a recovery has lost must not fail any more. */
+void shards_note_clear(void);
+/* Returns true if the shards of its stripe differ, and DST can't know which are right. */
+bool shards_need_backup(const struct cell *cell);
+/* The repairs are over, so each shard must be good. */
+void shards_check_all(void);
 
 /* ---- load.c: requests and commands ---- */
 
@@ -217,6 +280,8 @@ void load_run(double seconds);
 void load_drain(void);
 /* Discards a range, and waits for that. */
 void load_discard(u64 offset, u64 bytes);
+/* With parity: writes the whole row of a cell in one request, and waits for that. */
+void load_restore_row(const struct cell *member);
 /* Reads the MiB around each cell. All but the cells must be zeroes. */
 void load_check_gaps(void);
 /* Runs dstctl on a machine, while the load goes on. Returns true if it succeeded. */

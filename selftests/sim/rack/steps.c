@@ -158,6 +158,8 @@ static void sector_goes_bad(u64 *random, unsigned int id)
 		     1 + draw(random, CELL_SECTORS - first));
 	cell->spoiled = true;
 	cell->cold = draw(random, 4);
+	if (parity.data)
+		shards_note_damage(cell, disk, false);
 	truth_survey(true);
 }
 
@@ -174,6 +176,8 @@ static void data_changes(u64 *random, unsigned int id)
 	cell->was_garbled = true;
 	cell->reported = false;
 	cell->cold = true;
+	if (parity.data)
+		shards_note_damage(cell, disk, true);
 	truth_survey(true);
 }
 
@@ -194,13 +198,19 @@ static void place_gets_slow(u64 *random, unsigned int id)
 
 static void pool_fills(u64 *random, unsigned int id)
 {
-	unsigned int disk;
+	unsigned int disks, disk;
 
 	if (!draw_victim(random, rack.thin, &disk))
 		return;
-	say("%u: the pool of disk %u is nearly full", id, disk);
-	disk_command(disk, "pool %llu", bay_allocated(disk) + draw(random, 4) * 1024);
-	faults.full |= BIT(disk);
+	disks = BIT(disk);
+	/* With parity, disks get equal shares, and so they often fill together. */
+	if (parity.data && draw(random, 2))
+		disks = rack.thin & view.members & ~faults.dead;
+	for_each_disk(disk, disks) {
+		say("%u: the pool of disk %u is nearly full", id, disk);
+		disk_command(disk, "pool %llu", bay_allocated(disk) + draw(random, 4) * 1024);
+	}
+	faults.full |= disks;
 	truth_disturb();
 }
 
@@ -219,6 +229,10 @@ static void scrubbed(u64 *random, unsigned int id)
 	dstctl(0, "volume scrub v --wait");
 	if (!view.info.scrub_total || view.info.scrub_skipped)
 		return;
+	if (parity.data) {
+		shards_check_scrub();
+		return;
+	}
 	for_each_cell(cell) {
 		if (!cell->garbled || cell->spoiled || cell->busy || !cell_has_data(cell))
 			continue;
@@ -245,7 +259,7 @@ static void node_added(u64 *random, unsigned int id)
 {
 	unsigned int spare;
 
-	if (count(view.members) >= MOST_NODES || view.info.copies > 3)
+	if (count(view.members) >= MOST_NODES || (view.info.copies > 3 && !parity.data))
 		return;
 	say("%u: a disk is added", id);
 	spare = draw_spare(random, 0);
@@ -273,7 +287,7 @@ static void volume_grows(u64 *random, unsigned int id)
 	say("%u: the volume grows to %u extents", id, extents);
 	/* The device grows a moment after the map. */
 	load_is_idle = true;
-	dstctl_or_discard(false, "volume resize v --size %llu", extents * rack.extent_size);
+	dstctl_or_discard(false, "volume resize v --size %llu", extents * extent_bytes());
 }
 
 static void policy_replaced(u64 *random, unsigned int id)
@@ -282,6 +296,9 @@ static void policy_replaced(u64 *random, unsigned int id)
 	unsigned int which = draw(random, ARRAY_SIZE(policies)), before = view.info.copies;
 	unsigned int copies = which < 3 ? draw(random, 4) : 0;
 
+	/* Only spread has parity. */
+	if (parity.data)
+		which = 0;
 	say("%u: the policy becomes %s", id, policies[which]);
 	dstctl_or_discard(draw(random, 2), "volume policy v %s%s", policies[which],
 			  policy_params(policies[which], copies, 1));
@@ -317,9 +334,9 @@ static void range_trimmed(u64 *random, unsigned int id)
 {
 	unsigned int columns = view.info.columns, e;
 	unsigned int first = draw(random, view.nr_extents / columns) * columns;
-	u64 row = columns * rack.extent_size;
+	u64 row = columns * extent_bytes();
 	u64 bytes = draw(random, 2) ? row : row >> draw(random, 5);
-	u64 offset = first * rack.extent_size + draw(random, row / bytes) * bytes;
+	u64 offset = first * extent_bytes() + draw(random, row / bytes) * bytes;
 	struct cell *cell;
 
 	load_drain();
@@ -328,8 +345,11 @@ static void range_trimmed(u64 *random, unsigned int id)
 			return;
 	say("%u: %llu sectors from %llu on are discarded", id, bytes >> SECTOR_SHIFT,
 	    offset >> SECTOR_SHIFT);
-	for_each_cell(cell)
+	for_each_cell(cell) {
 		cell->zeroes |= cell_offset(cell) - offset < bytes;
+		if (parity.data && cell_offset(cell) - offset < bytes)
+			shards_note_discard(cell);
+	}
 	load_discard(offset, bytes);
 	for_each_cell(cell)
 		if (bytes == row && cell_offset(cell) - offset < bytes)
@@ -483,12 +503,12 @@ static unsigned int sources(void)
 static void source_dies(u64 seed, unsigned int id)
 {
 	u64 random = random_start(seed, 10000 + id);
-	unsigned int n;
+	unsigned int copies = parity.data ? parity.spare + 1 : view.info.copies, n;
 
-	if (view.info.copies < 2 || draw(&random, 2))
+	if (copies < 2 || draw(&random, parity.data ? 4 : 2))
 		return;
 	load_is_idle = false;
-	for (n = draw(&random, view.info.copies); n; n--) {
+	for (n = draw(&random, copies); n; n--) {
 		disk_leaves(&random, id);
 		load_run(45);
 	}
@@ -500,7 +520,7 @@ static void source_dies(u64 seed, unsigned int id)
 	if (draw(&random, 2))
 		node_replaced(&random, id);
 	load_run(draw(&random, 2000) / 1000.0);
-	for (n = 1 + draw(&random, view.info.copies - 1); n; n--)
+	for (n = 1 + draw(&random, copies - 1); n; n--)
 		kill_one(&random, id, sources());
 	slow_resync(0);
 }
@@ -515,6 +535,49 @@ static void difference_is_found(u64 seed, unsigned int id)
 	load_run(30);
 	data_changes(&random, id);
 	scrubbed(&random, id);
+}
+
+/* Writes one cell of most extents. */
+static void write_some_rows(u64 *random)
+{
+	struct cell *cell;
+
+	load_is_idle = true;
+	for (unsigned int e = 0; e < view.nr_extents; e++) {
+		cell = &fates[e].cells[draw(random, CELLS)];
+		if (!cell->cold)
+			load_request(cell, true);
+	}
+	load_run(30);
+}
+
+/* With parity: a machine misses a few rows, while others have old faults. False if it does not. */
+static bool machine_reboots(u64 seed, unsigned int id)
+{
+	u64 random = random_start(seed, 10000 + id);
+	unsigned int n;
+
+	if (!draw(&random, 4))
+		return false;
+	load_is_idle = true;
+	load_run(30);
+	for (n = 1 + draw(&random, 3); n; n--)
+		(draw(&random, 2) ? data_changes : sector_goes_bad)(&random, id);
+	for (n = 0; n < 5 && !faults.cut; n++)
+		machine_leaves(&random, id);
+	if (!faults.cut)
+		disk_leaves(&random, id);
+	write_some_rows(&random);
+	if (draw(&random, 2)) {
+		restarted(&random, id);
+		write_some_rows(&random);
+	}
+	if (!draw(&random, 4))
+		kill_one(&random, id, ~faulty_disks());
+	fault_ends(&random, id);
+	load_run(45);
+	truth_survey(false);
+	return true;
 }
 
 /* Returns true if one machine has more disks than one copy of the volume needs. */
@@ -534,13 +597,14 @@ static void make_volume(void)
 	unsigned int grown = 0, disk;
 	char limit[48] = "";
 
-	/* An extent is 2^-20 of the limit. */
+	/* An extent is 2^-20 of the limit. With parity, DST doubles a limit above 16 TiB. */
 	if (rack.extent_size > MIB)
-		snprintf(limit, sizeof(limit), " --max-size %lluT", rack.extent_size / MIB);
+		snprintf(limit, sizeof(limit), " --max-size %lluT",
+			 rack.extent_size / MIB >> (parity.data && rack.extent_size > 16 * MIB));
 	while (!dstctl(0, "volume create v %s --overwrite --policy %s%s --size %llu%s",
 		       bay_names(BIT(rack.nr_nodes) - 1, true), rack.policy,
 		       policy_params(rack.policy, rack.copies, rack.min_copies),
-		       rack.nr_extents * rack.extent_size, limit)) {
+		       rack.nr_extents * extent_bytes(), limit)) {
 		if (!dstctl_said("has room for") || !has_crowded_machine() ||
 		    grown++ == rack.nr_extents)
 			finding("there is no volume");
@@ -560,8 +624,6 @@ static void begin(u64 seed)
 	for (disk = 0; disk < rack.nr_nodes; disk++)
 		disk_renew(disk);
 	make_volume();
-	if (view.info.extent_size != rack.extent_size)
-		fail("the extents have %llu bytes", (u64)view.info.extent_size);
 	load_open();
 	for_each_cell(cell)
 		if (cell->extent % 5 != 4 && draw(&random, 4) < share)
@@ -583,11 +645,14 @@ void rack_run(u64 seed, unsigned int rounds, const char *without)
 
 	before_finding_ends = abandon;
 	rack_draw(seed);
-	truth_draw(seed);
+	(parity.data ? shards_draw : truth_draw)(seed);
 	begin(seed);
 	for (round = 1; is_left && round <= (rounds + 2) / 3; round++) {
 		random = random_start(seed, 2100 + round);
 		nr = 3 + draw(&random, STEPS - 2);
+		if (parity.data && !listed(without, round * 100 - 2) &&
+		    machine_reboots(seed, round * 100 - 2))
+			nr -= 3;
 		if (!listed(without, round * 100 - 1))
 			difference_is_found(seed, round * 100 - 1);
 		for (id = round * 100; id < round * 100 + nr; id++)

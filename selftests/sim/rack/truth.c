@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "rack.h"
 
@@ -71,16 +70,29 @@ double calm_seconds(void)
 
 bool is_owed(unsigned int extent, unsigned int copies)
 {
+	/* Parity has no heirs, so DST waits for each disk that any extent needs. */
+	if (parity.data && !view_has_copies(faults.sure, copies))
+		return false;
 	return view.runs && view_lead(faults.sure) >= 0 && !(faults.survivor & ~faults.sure) &&
 	       count(faults.sure & view.places[extent].holders) >= copies &&
 	       !fates[extent].may_be_lost;
+}
+
+bool is_read_owed(const struct cell *cell)
+{
+	if (is_owed(cell->extent, 1))
+		return true;
+	if (!parity.data || !view.runs || view_lead(faults.sure) <= 0)
+		return false;
+	/* With all members there, a read has nothing to wait for. */
+	return faults.sure == view.members || shards_owe_read(cell);
 }
 
 /* ---- cells ---- */
 
 u64 cell_offset(const struct cell *cell)
 {
-	return view_offset(cell->extent, cell->within);
+	return view_offset(cell->extent, cell->within) + cell_column(cell) * CHUNK;
 }
 
 u64 cell_sector(const struct cell *cell, unsigned int disk)
@@ -103,14 +115,20 @@ bool cell_has_data(const struct cell *cell)
 	return !cell->zeroes;
 }
 
-void cell_begin_write(struct cell *cell, void *buf)
+void cell_fill(const struct cell *cell, void *buf)
 {
-	struct key key = { .run = RUN, .seq = ++cell->newest };
+	struct key key = { .run = RUN, .seq = cell->newest };
 	u64 first = cell_offset(cell) >> SECTOR_SHIFT;
 	unsigned int i;
 
 	for (i = 0; i < CELL_SECTORS; i++)
 		sector_fill(buf + i * SECTOR_SIZE, &key, first + i, first, CELL_SECTORS);
+}
+
+void cell_begin_write(struct cell *cell, void *buf)
+{
+	cell->newest++;
+	cell_fill(cell, buf);
 	fates[cell->extent].touched = true;
 	fates[cell->extent].written_at = now();
 }
@@ -152,7 +170,8 @@ const char *cell_judge(const struct cell *cell, const void *buf, bool allow_garb
 		    content.key.seq <= cell->newest)
 			continue;
 		/* Only the first sector is garbled. */
-		if (!i && allow_garbled && cell->garbled && content.kind >= KIND_TORN)
+		if (!i && allow_garbled &&
+		    (parity.data || (cell->garbled && content.kind >= KIND_TORN)))
 			continue;
 		content_text(&content, found, sizeof(found));
 		if (cell->oldest > cell->newest)
@@ -165,28 +184,19 @@ const char *cell_judge(const struct cell *cell, const void *buf, bool allow_garb
 	return NULL;
 }
 
-/* Returns 0, EIO or ENODATA, as simdisk says. */
-static int peek(unsigned int disk, u64 sector, void *buf)
-{
-	if (pread(rack.bays[disk].contents, buf, CELL_BYTES, (off_t)sector << SECTOR_SHIFT) ==
-	    CELL_BYTES)
-		return 0;
-	if (errno != EIO && errno != ENODATA)
-		fail("sector %llu of disk %u: %s", sector, disk, strerror(errno));
-	return errno;
-}
-
 static bool keeps(const struct cell *cell, unsigned int disk)
 {
 	u64 buf[CELL_BYTES / sizeof(u64)];
 
-	return !peek(disk, cell_sector(cell, disk), buf) && !cell_judge(cell, buf, false);
+	return !bay_peek(disk, cell_sector(cell, disk), buf) && !cell_judge(cell, buf, false);
 }
 
 unsigned int cell_keepers(const struct cell *cell, unsigned int disks)
 {
 	unsigned int found = 0, disk;
 
+	if (parity.data)
+		return shards_keepers(cell, disks);
 	for_each_disk(disk, disks & view.places[cell->extent].holders & ~faults.dead)
 		if (keeps(cell, disk))
 			found |= BIT(disk);
@@ -213,7 +223,7 @@ static void watch_damage(struct cell *cell)
 
 	cell->latent = false;
 	for_each_disk(disk, view.places[cell->extent].holders & ~faults.dead)
-		cell->latent |= peek(disk, cell_sector(cell, disk), buf) == ENODATA;
+		cell->latent |= bay_peek(disk, cell_sector(cell, disk), buf) == ENODATA;
 	cell->stranded |= !cell_keepers(cell, faults.sure & view.in_sync);
 	cell->forgotten |= cell->stranded && fate->written_at > fate->whole_at - DIRTY;
 }
@@ -244,7 +254,7 @@ static void survey_cell(struct cell *cell, bool excused)
 {
 	const char *why;
 
-	if (!cell_has_data(cell) || cell->ruined)
+	if (parity.data || !cell_has_data(cell) || cell->ruined)
 		return;
 	/* The extent may have moved since the last look. */
 	if (!is_kept(cell))
@@ -278,6 +288,8 @@ void truth_survey(bool excused)
 	view_update(true);
 	for (e = 0; e < view.nr_extents; e++)
 		survey_extent(e, excused);
+	if (parity.data)
+		shards_watch(true, excused);
 }
 
 /* A write that the dying @disk has stored may still be acknowledged, if it waits for others. */
@@ -286,6 +298,8 @@ void truth_note_death(unsigned int disk)
 	struct cell *cell, acked;
 	unsigned int holders;
 
+	if (parity.data)
+		return;
 	for_each_cell(cell) {
 		acked = *cell;
 		cell_renew(&acked, false);
@@ -340,6 +354,8 @@ void truth_watch(void)
 	for_each_cell(cell)
 		if (cell->spoiled)
 			survey_cell(cell, false);
+	if (parity.data)
+		shards_watch(false, false);
 }
 
 /* ---- a recovery ---- */
@@ -367,7 +383,7 @@ static bool accept_copy(struct cell *cell, unsigned int disk, bool may_lack)
 	bool has_data = false;
 	unsigned int i;
 
-	if (peek(disk, cell_sector(cell, disk), buf)) {
+	if (bay_peek(disk, cell_sector(cell, disk), buf)) {
 		cell->spoiled = true;
 		cell->stranded = true;
 		return false;
@@ -458,13 +474,24 @@ void truth_note_mixed(bool announced)
 	}
 }
 
+void truth_rescue_shards(void)
+{
+	bool no_journal = false;
+	unsigned int e;
+
+	for (e = 0; e < view.info.journal_extents; e++)
+		no_journal |= !(view.journal[e].holders & view.in_sync & ~faults.dead);
+	for (e = 0; e < view.nr_extents; e++)
+		shards_rescue(e, no_journal && fates[e].written_at > fates[e].whole_at - DIRTY);
+}
+
 void truth_clear(void)
 {
 	struct cell *cell;
 	unsigned int e;
 
 	for_each_cell(cell)
-		cell->zeroes |= fates[cell->extent].may_be_lost;
+		cell->zeroes |= fates[cell->extent].may_be_lost || (parity.data && cell->ruined);
 	for (e = 0; e < view.nr_extents; e++)
 		fates[e].may_be_lost = false;
 }

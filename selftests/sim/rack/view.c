@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* sim: the state and the map of the volume of a rack, by disks. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -97,6 +98,7 @@ static int see_extent(const struct dst_map_info *info, void *arg)
 	for (i = 0; i < info->nr_legs; i++) {
 		disk = reading->disks[info->legs[i]->node];
 		place->holders |= BIT(disk);
+		place->shards[disk] = (u8)(parity.data ? info->legs[i]->shard : disk);
 		place->sectors[disk] = info->legs[i]->sector +
 				       (reading->view.info.data_offset >> SECTOR_SHIFT);
 	}
@@ -107,10 +109,26 @@ static u64 offset_in(const struct dst_volume_info *info, unsigned int extent, u6
 {
 	u64 row = extent / info->columns * info->columns * info->extent_size;
 
+	if (parity.data)
+		return (row + within / CHUNK * CHUNK) * parity.data + within % CHUNK;
 	if (info->columns == 1)
 		return row + within;
 	return row + (within / info->chunk * info->columns + extent % info->columns) * info->chunk +
 	       within % info->chunk;
+}
+
+static void read_journal(struct reading *reading)
+{
+	struct place *journal = memset(reading->view.journal, 0, sizeof(view.journal));
+	unsigned int e, shard, node;
+
+	for (const char *at = journal_text(0); (at = strstr(at, "extent")); at++) {
+		if (sscanf(at, "extent %u shard %u node %u", &e, &shard, &node) < 3 ||
+		    e >= MOST_JOURNAL)
+			fail("the journal has %.40s", at);
+		journal[e].holders |= BIT(reading->disks[node]);
+		journal[e].shards[reading->disks[node]] = (u8)shard;
+	}
 }
 
 /* Returns false if the volume has changed meanwhile. */
@@ -127,6 +145,8 @@ static bool read_map(struct reading *reading)
 				    reading))
 			return false;
 	}
+	if (parity.data)
+		read_journal(reading);
 	dst_volume__for_each(machines[0].dst, VOLUME, see_volume, &again.view);
 	dst_node__for_each(machines[0].dst, VOLUME, see_node, &again);
 	return again.view.info.generation == seen->info.generation &&
@@ -159,10 +179,13 @@ void view_update(bool anew)
 			view.runs = false;
 			return;
 		}
-		seen->nr_extents = (unsigned int)(seen->info.size / seen->info.extent_size);
+		if (seen->info.extent_size != rack.extent_size)
+			fail("the extents have %llu bytes", (u64)seen->info.extent_size);
+		seen->nr_extents = (unsigned int)(seen->info.size / extent_bytes());
 		if (seen->nr_extents > MOST_EXTENTS)
 			fail("the volume has %u extents", seen->nr_extents);
 		memcpy(seen->places, view.places, sizeof(view.places));
+		memcpy(seen->journal, view.journal, sizeof(view.journal));
 		anew |= !view.runs || seen->info.generation != view.info.generation ||
 			seen->members != view.members || seen->nr_extents != view.nr_extents;
 	} while (anew && !read_map(&reading));
@@ -189,6 +212,28 @@ bool view_is_unwritten(u64 offset)
 
 	dst_volume__map(machines[0].dst, VOLUME, offset >> SECTOR_SHIFT, see_unwritten, &unwritten);
 	return unwritten;
+}
+
+unsigned int place_shards(const struct place *place, unsigned int disks)
+{
+	unsigned int shards = 0, disk;
+
+	for_each_disk(disk, disks & place->holders)
+		shards |= BIT(place->shards[disk]);
+	return shards;
+}
+
+bool view_has_copies(unsigned int disks, unsigned int copies)
+{
+	unsigned int needed = (parity.data ?: 1) + copies - 1, e;
+
+	for (e = 0; e < view.info.journal_extents; e++)
+		if (count(place_shards(&view.journal[e], disks)) < needed)
+			return false;
+	for (e = 0; e < view.nr_extents; e++)
+		if (count(place_shards(&view.places[e], disks)) < needed)
+			return false;
+	return true;
 }
 
 int view_lead(unsigned int disks)
