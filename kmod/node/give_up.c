@@ -374,7 +374,12 @@ static bool take_out(struct dstb_node *node, u32 extent, enum dstb_life_event ev
 bool dstb_node_failed(struct dstb_node *node, u32 extent, const char *reason)
 {
 	guard(spinlock_irqsave)(&node->set->lock);
-	return take_out(node, extent, DSTB_ON_FAILED, reason);
+	if (take_out(node, extent, DSTB_ON_FAILED, reason))
+		return true;
+	/* Rebuilds ask for repairs on it until a heartbeat has failed. */
+	if (dstb_has_parity(&node->set->map.geo))
+		node->heartbeat.due = jiffies;
+	return false;
 }
 
 /* Like dstb_node_failed(), but the node returns by itself, unless this happens too often. */
