@@ -54,6 +54,14 @@ fail_only() { no_wrong "$old" && equal failing "$failing" "$1"; }
 	stop v
 	equal unreadable "$(dstctl node salvage "/dev/sim$other" "$BATS_TEST_TMPDIR/image" --json | jq .unreadable)" 65536
 	cmp -n 65536 /dev/zero "$BATS_TEST_TMPDIR/image"
+	warning_allow 'is not in sync, so its chunks'
+	again v $(except "$node")
+	dstctl node replace v "$node" /dev/sim3
+	in_sync v
+	stop v
+	sim "$node" on
+	dstctl node salvage /dev/sim{0..3} "$BATS_TEST_TMPDIR/all"
+	cmp -i 65536 -n 65536 "$old" "$BATS_TEST_TMPDIR/all"
 }
 
 # half_new: node 1 has died during the resync of a new disk

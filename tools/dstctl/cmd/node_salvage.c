@@ -106,22 +106,23 @@ static bool read_sectors(const struct salvage *s, u64 sector, u32 at, u32 nr)
 		     (off_t)(sector + at) * SECTOR) == nr * SECTOR;
 }
 
-/* A marker of a lost sector becomes zeroes, like all else that is missing. */
-static bool write_sectors(struct salvage *s, char *data, u64 to, u64 nr)
+/* Leaves out the markers of lost sectors. Another disk may have given their data. */
+static bool write_sectors(struct salvage *s, const char *data, u64 to, u64 nr)
 {
 	const struct dstb_map *map = &s->image.map;
-	u64 run, address = dstb_address_of(&map->geo, to, &run), lost = 0, i;
+	u64 run, address = dstb_address_of(&map->geo, to, &run), end = to + nr;
 	u8 flags = dstb_map_flags(map, (u32)(address >> map->geo.shift));
+	size_t bytes = (flags & DST_DISK_EXTENT_MARKERS ? 1 : nr) * SECTOR;
 
-	for (i = 0; flags & DST_DISK_EXTENT_MARKERS && i < nr; i++) {
-		if (!dstb_is_lost_marker(data + i * SECTOR, to + i))
-			continue;
-		memset(data + i * SECTOR, 0, SECTOR);
-		lost++;
+	for (; to < end; to += bytes / SECTOR, data += bytes) {
+		if (flags & DST_DISK_EXTENT_MARKERS && dstb_is_lost_marker(data, to))
+			s->unreadable += bytes;
+		else if (pwrite(s->file, data, bytes, (off_t)to * SECTOR) == (ssize_t)bytes)
+			s->copied += bytes;
+		else
+			return false;
 	}
-	s->unreadable += lost * SECTOR;
-	s->copied += (nr - lost) * SECTOR;
-	return pwrite(s->file, data, nr * SECTOR, (off_t)to * SECTOR) == (ssize_t)nr * SECTOR;
+	return true;
 }
 
 /* Copies the chunk at a @sector of the disk. Returns false if the image can't be written. */
