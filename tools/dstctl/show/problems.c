@@ -130,6 +130,9 @@ static void advise_dry_run(json_t *problem, const json_t *volume)
 			len += (size_t)snprintf(places + len, sizeof(places) - len, " %s%s%s",
 						shell_quote(where), where, shell_quote(where));
 	}
+	if (has_parity(volume) && json_find(json_object_get(volume, "nodes"), "state", "syncing"))
+		add_advice(problem,
+			   "COPY WHAT YOU CAN STILL READ: a stop may forget what a syncing node has got");
 	add_advice(problem, "If disks are lost for good, stop the volume. ITS USERS GET ERRORS");
 	add_advice(problem, "Then see what it costs to start it without them");
 	add_command(problem, "dstctl volume stop %s --force", name);
