@@ -63,6 +63,9 @@ export BATS_TEST_TIMEOUT=600
 	refused 'lacks .* with parity needs' on a copy snapshot "$(copy_of a)" one
 	equal snapshots "$(snapshots)" ""
 	on a volume delete large
+	# An interrupted command leaves this.
+	on a copy snapshot "$(copy_of a)" one
+	refused 'lacks .* with parity .v-' on a "${large[@]}"
 	on a snapshot create v one
 	on a pool show --json | jq -e '.pool | .reserves_for and .free == .size - .demand'
 	refused 'lacks .* with parity .v-' on a "${large[@]}"

@@ -98,15 +98,17 @@ static int check_not_full(const struct machine *machine)
 static int choose_holders(struct taking *t)
 {
 	struct cluster *cluster = &t->vol.cluster;
+	bool repeated = json_array_size(snapshots_called(cluster, t->name, "new"));
 	const struct machine *m;
 
 	t->holders = kept(json_array());
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
 		if (!is_holder(&t->vol, m))
 			continue;
+		/* A repeated command takes the room of what it has left before. */
 		if (check_not_full(m) ||
 		    check_reserve(json_object_get(m->view, "pool"), m->name,
-				  json_number(copy_on(&t->vol, m), "size"),
+				  repeated ? 0 : json_number(copy_on(&t->vol, m), "size"),
 				  has_parity(t->vol.volume)))
 			return EXIT_REFUSED;
 		json_array_extend(t->holders, WORDS(name_in(cluster, m, copy_on(&t->vol, m))));

@@ -53,11 +53,18 @@ static json_t *copy_json(const json_t *row)
 	return copy;
 }
 
+/* Only a clone that was interrupted has the name of a snapshot, and the role of a copy. */
+bool is_unfinished_clone(const json_t *lv)
+{
+	return strchr(json_text(lv, "name"), '+') && json_is(lv, "role", "data") &&
+	       json_is(lv, "state", "new");
+}
+
 static void add_lv(struct pool *pool, const json_t *row)
 {
 	json_t *lv = copy_json(row);
 
-	pool->demand += lvm_number(row, "lv_size");
+	pool->demand += is_unfinished_clone(lv) ? 0 : lvm_number(row, "lv_size");
 	if (!strchr(json_text(lv, "name"), '+')) {
 		pool->promised += lvm_number(row, "lv_size");
 		json_array_append(pool->copies, lv);

@@ -86,6 +86,7 @@ json_t *pool_json(const struct pool *pool);
 int check_reserve(const json_t *pool, const char *machine, uint64_t bytes, bool parity);
 int check_promise(const json_t *pool, const char *machine, uint64_t bytes);
 int check_room(const json_t *pool, const char *machine, uint64_t bytes);
+bool is_unfinished_clone(const json_t *lv);
 bool is_pool_device(const char *path);
 bool is_pooled(const struct context *ctx, const char *volume);
 bool runs_here(const struct dstb_super *super);

@@ -68,13 +68,16 @@ const json_t *auto_snapshot_of(const json_t *snapshots, const json_t *copy)
 	return latest;
 }
 
-static int check_snapshot_fits(const struct pool *pool, const json_t *copy)
+/* Checks the room for a snapshot. With parity, its @tags then keep that room free. */
+static int reserve_room(const struct pool *pool, const json_t *copy, json_t *tags)
 {
 	const json_t *json = pool_json(pool);
 	static struct dstb_super super;
 	bool parity = disk_read_super(json_text(copy, "device"), &super) == DSTB_DISK_VALID &&
 		      dstb_has_parity(&super.geo);
 
+	if (parity)
+		json_object_set_new(tags, "data_shards", json_sprintf("%u", super.geo.data));
 	return check_room(json, "this machine", 0) ||
 	       check_reserve(json, "this machine", json_number(copy, "size"), parity);
 }
@@ -102,10 +105,10 @@ const char *snapshot_take(const struct pool *pool, const json_t *copy, json_t *t
 		return name;
 	command = WORDS("lvcreate", "--snapshot", "-pr", "-ky", "--name", pool_lv(pool, name),
 			lv_of(pool, copy));
-	json_array_extend(command, tag_options(NULL, tags));
 	/* An automatic snapshot replaces an older one, and so makes room. */
-	if (!is_auto(tags, copy) && check_snapshot_fits(pool, copy))
+	if (!is_auto(tags, copy) && reserve_room(pool, copy, tags))
 		return NULL;
+	json_array_extend(command, tag_options(NULL, tags));
 	return lvm(pool, command) ? NULL : name;
 }
 
@@ -261,15 +264,14 @@ int remove_auto_snapshots(const struct pool *pool, const json_t *copy, const jso
 	return status;
 }
 
-/* Only a clone that was interrupted has the name of a snapshot, and the role of a copy. */
 static int remove_unfinished(const struct pool *pool, const char *volume)
 {
 	const json_t *old;
 	size_t i;
 
 	json_array_foreach(pool->snapshots, i, old)
-		if (json_is(old, "volume", volume) && json_is(old, "role", "data") &&
-		    json_is(old, "state", "new") && snapshot_remove(pool, old))
+		if (json_is(old, "volume", volume) && is_unfinished_clone(old) &&
+		    snapshot_remove(pool, old))
 			return EXIT_REFUSED;
 	return 0;
 }
