@@ -211,7 +211,7 @@ static inline u32 dstb_rows_ways(const struct dstb_geometry *geo)
 	return geo->data >= 4 ? geo->copies - geo->data : 1;
 }
 
-#define DSTB_PADDED_LIMIT	(1ULL << 35)	/* sectors: 16 TiB */
+#define DSTB_PADDED_LIMIT	(16ULL << 31)	/* sectors: 16 TiB */
 
 /* Returns the limit for dstb_geometry_choose() that also has room for the table of missed rows. */
 static inline u64 dstb_geometry_pad_limit(const struct dstb_geometry *geo, u64 limit)

@@ -107,14 +107,16 @@ static void mark_rows(struct dstb_members *members, const struct dstb_switch *s)
 {
 	const struct dstb_map *map = &members->set->map;
 	u32 left, i;
+	u64 address;
 
 	guard(spinlock_irq)(&members->set->lock);
-	for (left = s->to.written & ~dstb_map_written(map, s->extent); left; left &= left - 1)
+	for (left = s->to.written & ~dstb_map_written(map, s->extent); left; left &= left - 1) {
+		address = dstb_piece_address(&map->geo, s->extent, __ffs(left));
 		for (i = 0; i < s->to.nr; i++)
 			if (!dstb_node_is_awaited(holder(members, &s->to, i)))
-				dstb_rows_mark(members->wi,
-					       dstb_piece_address(&map->geo, s->extent, __ffs(left)),
+				dstb_rows_mark(members->wi, address,
 					       dstb_pieces_sectors(&map->geo, 1), s->to.shards[i]);
+	}
 }
 
 /* The other holders need these marks, and a new holder needs all marks of its extent (M2). */
@@ -132,9 +134,10 @@ static void store_rows(struct dstb_switching *sw)
 	for (s = sw->all; s < sw->all + sw->nr; s++) {
 		for (i = 0; !s->err && has_new_data(sw->members, s) && i < s->to.nr; i++) {
 			node = holder(sw->members, &s->to, i);
-			if (dstb_node_is_awaited(node) && node->sync.rows_version < version)
-				s->err = dstb_node_is_ready(node) &&
-					 node->sync.rows_status != BLK_STS_TRANSPORT ? -EIO : -EAGAIN;
+			if (!dstb_node_is_awaited(node) || node->sync.rows_version >= version)
+				continue;
+			s->err = dstb_node_is_ready(node) &&
+				 node->sync.rows_status != BLK_STS_TRANSPORT ? -EIO : -EAGAIN;
 		}
 	}
 }

@@ -240,6 +240,7 @@ void dstb_coders_take(struct dstb_coder *coder, struct list_head *batch)
 	u64 address;
 
 	s->nr = 0;
+	/* A stale count only changes the size of one batch. */
 	if (coder->rw == WRITE && data_race(parity->admitted) > 1)
 		usleep_range(GATHER_US, GATHER_US + 1);
 	guard(spinlock_irqsave)(&parity->lock);

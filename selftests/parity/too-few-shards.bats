@@ -42,7 +42,7 @@ fail_only() { no_wrong "$old" && equal failing "$failing" "$1"; }
 	fail_only 30
 	returns
 	dstctl volume clear v --accept-data-loss
-	for n in 0 {2..16} {18..31}; do new=/dev/zero set_block $n "$old"; done
+	for n in 0 {2..16} {18..31}; do new=/dev/zero set_block "$n" "$old"; done
 	fail_only 0
 	consistent
 }

@@ -278,15 +278,16 @@ static void add_journal_problem(json_t *volume)
 static void advise_against_writing(json_t *volume, const char *code, const json_t *node)
 {
 	json_t *problem = json_find(json_object_get(volume, "problems"), "code", code);
+	char text[MESSAGE_SIZE];
 
 	if (!problem)
 		return;
 	if (has_parity(volume) && (json_is(node, "state", "in-sync") ||
 				   json_is(node, "state", "syncing"))) {
-		json_object_set_new(problem, "text",
-				    json_sprintf("%s. Before that, 'dstctl node salvage --range' can copy what node %ju has of them, which MAY BE OLD. To give them up",
-						 json_text(problem, "text"),
-						 (uintmax_t)json_number(node, "index")));
+		snprintf(text, sizeof(text),
+			 "Before that, 'dstctl node salvage --range' can copy what node %ju has of them, which MAY BE OLD. To give them up",
+			 (uintmax_t)json_number(node, "index"));
+		add_advice(problem, text);
 		return;
 	}
 	json_array_clear(json_object_get(problem, "commands"));
@@ -354,10 +355,11 @@ static void add_lost_extents(json_t *problems, const struct dst_volume_info *vol
 	if (!volume->lost_extents)
 		return;
 	problem = add_problem(problems, "extents-lost",
-			      volume->data_shards ?
-			      "%s have lost some of their blocks with the nodes that were given up. Reads of these blocks fail until they are written" :
-			      "%s are lost with the nodes that were given up. Requests for them fail",
-			      size_text(volume->lost_extents, size));
+			      "%s %s with the nodes that were given up. %s",
+			      size_text(volume->lost_extents, size),
+			      volume->data_shards ? "have lost some of their blocks" : "are lost",
+			      volume->data_shards ? "These blocks fail until they are written" :
+						    "Requests for them fail");
 	if (volume->lost_unplaced) {
 		add_advice(problem, "Before you can confirm the loss, they need other nodes");
 		add_advice(problem, "Replace those that were given up, unless healing finds room");
@@ -434,7 +436,7 @@ static void add_failed_requests(json_t *problems, const struct dst_volume_info *
 				      (uintmax_t)volume->failed_read_offset / 512);
 		if (volume->data_shards &&
 		    volume->least_copies <= volume->copies - volume->data_shards)
-			add_advice(problem, "A node that is away may have them. Bring it back first");
+			add_advice(problem, "An absent node may have them. Bring it back first");
 		add_advice(problem, "Check the disks. Restore the files that use these sectors");
 		add_advice(problem, "DST tries them again by itself. To look for more");
 		add_command(problem, "dstctl volume scrub %s", volume->name);
