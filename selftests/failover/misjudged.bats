@@ -96,6 +96,7 @@ all_write() {
 	for name in /dev/dst/v?; do jobs+=(--name="${name##*/}" --filename="$name"); done
 	fio --thread --direct=1 --ioengine=libaio --rw=write --time_based --runtime="$1" "${@:2}" "${jobs[@]}" > /dev/null
 	not grep -E '(outdated|reconnecting): |slow|no-quorum' <(dmesg_since | tail -n +$((before + 1)) | grep -vF "${excuse:-no excuse}")
+	[ ! "${excuse-}" ] || retry 300 on a status > /dev/null
 	on a status
 }
 
