@@ -66,25 +66,25 @@ static const struct dstb_copy_kind check_kind = {
 	.end = end_region,
 };
 
+/* A region stays due until it has a spare shard to compare the others with. */
 static u32 next_region(const struct dstb_sync *sync)
 {
 	const struct dstb_write_intent *wi = sync->wi;
+	u32 nr = max(sync->next_check,
+		     dstb_extent_region(wi, dstb_journal_extents(&wi->set->map.geo)));
 
-	return find_next_bit(wi->unchecked, wi->nr_regions,
-			     max(sync->next_check,
-				 dstb_extent_region(wi, dstb_journal_extents(&wi->set->map.geo))));
+	for_each_set_bit_from(nr, wi->unchecked, wi->nr_regions) {
+		if (dstb_resync_count_copies(sync, nr) > 1)
+			break;
+		cond_resched();
+	}
+	return nr;
 }
 
 static enum dstb_urgency check_urgency(struct dstb_sync *sync)
 {
 	return sync->path->parity && !dstb_setting(sync->set, DST_SET_PAUSED) ? DSTB_URGENCY_CHECK :
 										DSTB_URGENCY_NONE;
-}
-
-/* Returns true if region @nr has a shard to compare the others with. */
-static bool has_spare_shard(const struct dstb_sync *sync, u32 nr)
-{
-	return dstb_resync_count_copies(sync, nr) > 1;
 }
 
 static enum dstb_step check_step(struct dstb_sync *sync)
@@ -112,10 +112,7 @@ static enum dstb_step check_step(struct dstb_sync *sync)
 	region->copy = (struct dstb_copy) { .sync = sync, .kind = &check_kind, .nr = nr };
 	sync->next_check = nr + 1;
 	clear_bit(nr, sync->wi->unchecked);
-	if (has_spare_shard(sync, nr))
-		dstb_copy_start(&region->copy);
-	else
-		kfree(region);
+	dstb_copy_start(&region->copy);
 	return DSTB_STEP_MORE;
 }
 
