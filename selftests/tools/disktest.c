@@ -147,7 +147,7 @@ static void format(void)
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
 	CHECK(bytes == HEAD_BYTES + 2 * NODE_BYTES, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\15\0\0\0\160\10\0\0", 16), "head");
+	CHECK(!memcmp(image.bytes, "DSTSUPER\16\0\0\0\160\10\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	mend(image.bytes);
