@@ -65,17 +65,13 @@ static int begin_resync(struct dstb_node *node, bool full)
 	smp_mb();
 	if (full) {
 		WRITE_ONCE(node->sync.wrong, 0);
-		/* The table of missed rows says nothing about this disk (M3). */
-		if (dstb_has_parity(&node->set->map.geo))
-			WRITE_ONCE(node->sync.blank, true);
-		WRITE_ONCE(node->sync.rows_version, 0);
 		dstb_dispute_exclude(wi, node);
 		dstb_erasures_exclude(wi, node);
 		dstb_bitmap_fill(wi, node);
 	} else if (!dstb_node_is_ready(node) && (!dstb_node_trails(node) || !node->sync.missed)) {
 		err = dstb_bitmap_merge(wi, node);
 	}
-	err = err ?: dstb_missed_track(wi, node, full);
+	err = err ?: dstb_rows_join(wi, node, full) ?: dstb_missed_track(wi, node, full);
 	if (err)
 		return err;
 	/* An heir that serves has some regions already, and the worker may be clearing others. */

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * With parity, a table says which rows each shard has missed. A holder that is not in sync has
- * current shards in all other rows. docs/dev/parity.md has the rules M1 to M5.
+ * current shards in all other rows. docs/dev/parity.md has the rules M1 to M6.
  *
  * A span of 64 rows has one or two entries. If more shards miss writes there, some share an entry.
  * So the table may call a current shard missed, but never the reverse.
+ *
+ * A blank disk lacks each span in which an entry names its shard. So it needs no rows there, and
+ * costs the other shards of that entry nothing.
  */
 #include "recovery/missed_rows.h"
 #include "recovery/record.h"
@@ -55,14 +58,33 @@ u32 dstb_rows_missed(const struct dst_disk_rows *table, const struct dstb_geomet
 	return shards;
 }
 
-/* Uses the entry of a span that has the @shards already, else a free one, else the last one. */
+/* Returns a bit for each shard that a blank disk lacks in the span of @address. */
+u32 dstb_rows_missed_span(const struct dst_disk_rows *table, const struct dstb_geometry *geo,
+			  u64 address)
+{
+	const __le16 *shards = table[dstb_rows_sector(geo, address)].shards;
+	u32 first = first_entry(geo, address);
+
+	return le16_to_cpu(shards[first] | shards[first + dstb_rows_ways(geo) - 1]);
+}
+
+/* Returns the bits of an entry for @nr_sectors from @address on, which lie in one span. */
+static __le64 rows_of(const struct dstb_geometry *geo, u64 address, u32 nr_sectors)
+{
+	u32 first = offset_in_span(geo, address) / bit_sectors(geo);
+	u32 last = offset_in_span(geo, address + nr_sectors - 1) / bit_sectors(geo);
+
+	return cpu_to_le64(nr_sectors ? (2ULL << last) - (1ULL << first) : 0);
+}
+
+/* Uses the entry of a span that has the @shards already, else one without rows, else the last. */
 static bool add_to_span(struct dst_disk_rows *sector, u32 first, u32 ways, __le64 rows,
 			__le16 shards)
 {
 	u32 i = first + ways - 1;
 
 	if (shards & ~sector->shards[i] &&
-	    (!sector->shards[first] || !(shards & ~sector->shards[first])))
+	    (!sector->rows[first] || !(shards & ~sector->shards[first])))
 		i = first;
 	if (!(rows & ~sector->rows[i]) && !(shards & ~sector->shards[i]))
 		return false;
@@ -76,7 +98,7 @@ static bool add_to_span(struct dst_disk_rows *sector, u32 first, u32 ways, __le6
  * @table:	the table
  * @geo:	the shape of the volume
  * @address:	of the write
- * @nr_sectors:	its length; it lies in one piece
+ * @nr_sectors:	its length; it lies in one piece. 0 marks the span for a blank disk
  * @shard:	the number of the shard
  *
  * Return: true if the table has changed.
@@ -84,11 +106,8 @@ static bool add_to_span(struct dst_disk_rows *sector, u32 first, u32 ways, __le6
 bool dstb_rows_add(struct dst_disk_rows *table, const struct dstb_geometry *geo, u64 address,
 		   u32 nr_sectors, u32 shard)
 {
-	u32 first = offset_in_span(geo, address) / bit_sectors(geo);
-	u32 last = offset_in_span(geo, address + nr_sectors - 1) / bit_sectors(geo);
-
 	return add_to_span(&table[dstb_rows_sector(geo, address)], first_entry(geo, address),
-			   dstb_rows_ways(geo), cpu_to_le64((2ULL << last) - (1ULL << first)),
+			   dstb_rows_ways(geo), rows_of(geo, address, nr_sectors),
 			   cpu_to_le16(1U << shard));
 }
 
@@ -108,7 +127,7 @@ void dstb_rows_merge(struct dst_disk_rows *to, const struct dstb_geometry *geo,
 			add_to_span(to, i - i % ways, ways, from->rows[i], from->shards[i]);
 }
 
-/* Returns the shards that have a holder which may lack rows of the span at @address. */
+/* Returns the shards that have a holder which may lack rows of the region at @address. */
 static u32 outdated_shards(const struct dstb_map *map, const struct dstb_record *record,
 			   const struct dstb_rows_progress *progress, u64 address)
 {
@@ -123,7 +142,7 @@ static u32 outdated_shards(const struct dstb_map *map, const struct dstb_record 
 		/* An election compares the stamp of a member only if the record says so. */
 		if (!dstb_record_in_sync(record, i) &&
 		    !(progress && dstb_record_is_stamped(record, i) &&
-		      progress->has_span(progress, i, address)))
+		      progress->has_region(progress, i, address)))
 			shards |= 1U << entry.shards[k];
 	}
 	return shards;
@@ -143,21 +162,27 @@ bool dstb_rows_prune(struct dst_disk_rows *rows, u32 sector, const struct dstb_m
 		     const struct dstb_record *record, const struct dstb_rows_progress *progress)
 {
 	u32 shift = progress ? dstb_geometry_region_shift(&map->geo) : map->geo.shift, i;
-	u64 address, last = ~0ULL;
+	u32 span = 1U << dstb_rows_span_shift(&map->geo), step = span >> shift ? 1U << shift : span;
+	u64 start, at, last = ~0ULL;
+	__le16 outdated = 0;
 	bool changed = false;
-	__le16 keep = 0;
 
 	for (i = 0; i < DST_DISK_ROWS; i++) {
-		if (!rows->shards[i])
-			continue;
-		address = dstb_rows_address(&map->geo, sector, i);
-		if (address >> shift != last)
-			keep = cpu_to_le16(outdated_shards(map, record, progress, address));
-		last = address >> shift;
-		changed |= !!(rows->shards[i] & ~keep);
-		rows->shards[i] &= keep;
-		if (!rows->shards[i])
-			rows->rows[i] = 0;
+		__le16 kept_shards = 0;
+		__le64 kept_rows = 0;
+
+		start = dstb_rows_address(&map->geo, sector, i);
+		for (at = start; rows->shards[i] && at < start + span; at += step) {
+			if (at >> shift != last)
+				outdated = cpu_to_le16(outdated_shards(map, record, progress, at));
+			last = at >> shift;
+			kept_shards |= outdated;
+			if (rows->shards[i] & outdated)
+				kept_rows |= rows_of(&map->geo, at, step);
+		}
+		changed |= rows->shards[i] & ~kept_shards || rows->rows[i] & ~kept_rows;
+		rows->shards[i] &= kept_shards;
+		rows->rows[i] &= kept_rows;
 	}
 	return changed;
 }

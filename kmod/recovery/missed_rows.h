@@ -11,11 +11,10 @@ struct dstb_record;
 
 /**
  * struct dstb_rows_progress - how far a resync has got
- * @has_span:	returns true if a member gets all writes, and has each region of the span at an
- *		address durably
+ * @has_region:	returns true if a member gets all writes, and has the region of an address durably
  */
 struct dstb_rows_progress {
-	bool (*has_span)(const struct dstb_rows_progress *progress, u32 member, u64 address);
+	bool (*has_region)(const struct dstb_rows_progress *progress, u32 member, u64 address);
 };
 
 /* Returns the sector of the table that has an address. */
@@ -33,6 +32,8 @@ static inline u64 dstb_rows_address(const struct dstb_geometry *geo, u32 sector,
 
 u32 dstb_rows_missed(const struct dst_disk_rows *table, const struct dstb_geometry *geo,
 		     u64 address, u32 *run);
+u32 dstb_rows_missed_span(const struct dst_disk_rows *table, const struct dstb_geometry *geo,
+			  u64 address);
 bool dstb_rows_add(struct dst_disk_rows *table, const struct dstb_geometry *geo, u64 address,
 		   u32 nr_sectors, u32 shard);
 void dstb_rows_merge(struct dst_disk_rows *to, const struct dstb_geometry *geo,

@@ -74,16 +74,18 @@ static void drop_holders(const struct dstb_core *core, struct dstb_extent *entry
 	}
 }
 
-/* Returns the current shards of a row. @missed comes from the table; @dirty from the bitmap. */
+/* Returns the current shards of @run sectors from @at on. @dirty comes from the bitmap. */
 static u32 current_shards(const struct dstb_core *core, const struct dstb_remains *remains,
-			  const struct dstb_extent *entry, bool dirty, u32 missed)
+			  const struct dstb_extent *entry, bool dirty, u64 at, u32 *run)
 {
+	u32 in_span = dstb_rows_missed_span(remains->rows, &core->map->geo, at);
+	u32 in_row = dstb_rows_missed(remains->rows, &core->map->geo, at, run);
 	u32 holders = find_in_sync(core, entry), i, k;
 
 	for (k = 0; k < entry->nr; k++) {
 		i = dstb_slot_node(entry->slots[k]);
 		if (core->members[i].link && core->members[i].doubt != DSTB_DOUBT_INVALID &&
-		    !(dirty && (remains->blank[i] || missed & 1U << entry->shards[k])))
+		    !(dirty && (remains->blank[i] ? in_span : in_row) & 1U << entry->shards[k]))
 			holders |= 1U << k;
 	}
 	return dstb_extent_shards(&core->map->geo, entry, holders);
@@ -99,8 +101,7 @@ static u64 count_lost(const struct dstb_core *core, const struct dstb_remains *r
 
 	for (; at < dstb_extent_sectors(geo, extent + 1); at += run) {
 		piece = dstb_piece_of(geo, at);
-		shards = current_shards(core, remains, entry, !(clean & 1U << piece),
-					dstb_rows_missed(remains->rows, geo, at, &run));
+		shards = current_shards(core, remains, entry, !(clean & 1U << piece), at, &run);
 		if (run > dstb_piece_address(geo, extent, piece + 1) - at)
 			run = dstb_piece_address(geo, extent, piece + 1) - at;
 		if (entry->written & 1U << piece && dstb_count_pieces(shards) < geo->data)

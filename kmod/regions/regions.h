@@ -484,6 +484,7 @@ void dstb_rows_mark(struct dstb_write_intent *wi, u64 address, u32 nr_sectors, u
 u64 dstb_rows_version(const struct dstb_write_intent *wi, u64 address);
 bool dstb_node_has_row(const struct dstb_write_intent *wi, const struct dstb_node *node,
 		       u64 address, u32 shard);
+int dstb_rows_join(struct dstb_write_intent *wi, struct dstb_node *node, bool full);
 u32 dstb_rows_alike(const struct dstb_write_intent *wi, u64 address);
 u64 dstb_rows_store(struct dstb_write_intent *wi);
 void dstb_rows_clean(struct dstb_write_intent *wi);

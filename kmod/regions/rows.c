@@ -48,7 +48,7 @@ static u64 *version_at(const struct dstb_write_intent *wi, u64 address)
  * dstb_rows_mark() - note that a write does not reach a holder (M1)
  * @wi:		the bitmap of the volume
  * @address:	of the write
- * @nr_sectors:	its length; it lies in one piece
+ * @nr_sectors:	as for dstb_rows_add()
  * @shard:	of the holder
  *
  * Context: with the lock of the node set.
@@ -79,13 +79,16 @@ u64 dstb_rows_version(const struct dstb_write_intent *wi, u64 address)
 bool dstb_node_has_row(const struct dstb_write_intent *wi, const struct dstb_node *node,
 		       u64 address, u32 shard)
 {
+	const struct dstb_geometry *geo = &wi->set->map.geo;
 	u32 run;
 
 	guard(spinlock_irq)(&wi->set->lock);
-	if (READ_ONCE(node->sync.blank) ||
-	    wi->set->core->members[node->index].doubt == DSTB_DOUBT_INVALID)
+	if (wi->set->core->members[node->index].doubt == DSTB_DOUBT_INVALID)
 		return false;
-	return !(dstb_rows_missed(wi->rows.table, &wi->set->map.geo, address, &run) & BIT(shard));
+	if (READ_ONCE(node->sync.blank))
+		return READ_ONCE(node->sync.rows_version) &&
+		       !(dstb_rows_missed_span(wi->rows.table, geo, address) & BIT(shard));
+	return !(dstb_rows_missed(wi->rows.table, geo, address, &run) & BIT(shard));
 }
 
 /* Returns for how many sectors from @address on that answer is the same. Process context. */
@@ -227,16 +230,12 @@ struct checkpoint {
 	DECLARE_BITMAP(flushed, DSTB_MAX_NODES);
 };
 
-static bool has_span(const struct dstb_rows_progress *progress, u32 member, u64 address)
+static bool has_region(const struct dstb_rows_progress *progress, u32 member, u64 address)
 {
 	const struct checkpoint *c = container_of_const(progress, struct checkpoint, progress);
-	u64 end = address + BIT(dstb_rows_span_shift(&c->wi->set->map.geo));
 
-	for (; address < end; address += BIT_ULL(c->wi->shift))
-		if (!test_bit(member, c->flushed) ||
-		    !dstb_node_has_region(c->wi->set->nodes[member], address >> c->wi->shift))
-			return false;
-	return true;
+	return test_bit(member, c->flushed) &&
+	       dstb_node_has_region(c->wi->set->nodes[member], address >> c->wi->shift);
 }
 
 static void checkpoint_fn(void *arg)
@@ -254,7 +253,7 @@ static void checkpoint_fn(void *arg)
  */
 void dstb_rows_checkpoint(struct dstb_write_intent *wi)
 {
-	struct checkpoint c = { .progress.has_span = has_span, .wi = wi };
+	struct checkpoint c = { .progress.has_region = has_region, .wi = wi };
 	u32 i;
 
 	for (i = 0; i < wi->set->nr_data; i++)
@@ -310,7 +309,7 @@ static bool all_are_in_sync(const struct dstb_core *core)
 /**
  * dstb_rows_load() - add the table of a disk to one in memory (M4)
  * @rows:	the table in memory
- * @node:	a node that the assembly has found in sync
+ * @node:	a node that the assembly has found in sync, or a blank one that is valid
  * @core:	has the elected record
  * @bits:	includes the bitmap of @node. No holder has missed anything in the other regions
  *
@@ -343,6 +342,47 @@ int dstb_rows_load(struct dstb_rows *rows, struct dstb_node *node, const struct 
 		}
 	}
 	return err;
+}
+
+static void mark_extent(struct dstb_write_intent *wi, const struct dstb_node *node, u32 extent)
+{
+	const struct dstb_geometry *geo = &wi->set->map.geo;
+	u64 at = dstb_extent_sectors(geo, extent), end = dstb_extent_sectors(geo, extent + 1);
+	struct dstb_extent entry;
+	u32 leg;
+
+	guard(spinlock_irq)(&wi->set->lock);
+	dstb_map_get(&wi->set->map, extent, &entry);
+	leg = dstb_extent_find(&entry, node->index);
+	for (; leg < entry.nr && at < end; at += BIT(dstb_rows_span_shift(geo)))
+		dstb_rows_mark(wi, at, 0, entry.shards[leg]);
+}
+
+/**
+ * dstb_rows_join() - let the table say what a blank disk lacks (M6)
+ * @wi:		the bitmap of the volume, which includes that of @node
+ * @node:	begins a resync, and gets the table next
+ * @full:	it is a full resync
+ *
+ * Context: the volume's meta_wq.
+ * Return: 0, -ENOLINK or -ENOMEM.
+ */
+int dstb_rows_join(struct dstb_write_intent *wi, struct dstb_node *node, bool full)
+{
+	u32 extent;
+
+	if (!full)
+		return READ_ONCE(node->sync.blank) && !node->sync.rows_version ?
+		       dstb_rows_load(&wi->rows, node, wi->set->core, wi->bits) : 0;
+	if (!wi->rows.table)
+		return 0;
+	WRITE_ONCE(node->sync.blank, true);
+	WRITE_ONCE(node->sync.rows_version, 0);
+	for (extent = 0; extent < wi->set->map.geo.nr_extents; extent++) {
+		mark_extent(wi, node, extent);
+		cond_resched();
+	}
+	return 0;
 }
 
 /* ---- setup and teardown ---- */

@@ -334,7 +334,8 @@ struct dst_disk_parity {
 /**
  * struct dst_disk_rows - a sector of the table of missed rows, with DST_DISK_ROWS entries
  * @rows:	for each entry, a bit for each row of its span, least significant first
- * @shards:	for each entry, a bit for each shard that has missed these rows; 0 if it is free
+ * @shards:	for each entry, a bit for each shard that has missed these rows; 0 if it is free.
+ *		A holder with DST_DISK_NODE_BLANK lacks the whole span then
  * @reserved:	0
  * @crc:	crc32c of the preceding bytes, from 0 and not inverted. So zeroes are a valid sector
  *

@@ -82,7 +82,8 @@ static int survey_shards(struct survey *survey, const struct assembly *as,
 		if (!core->members[i].link || core->members[i].doubt == DSTB_DOUBT_INVALID)
 			continue;
 		err = read_bits(nodes[i], survey->bits, block);
-		if (!err && core->members[i].data == DSTB_DATA_IN_SYNC)
+		if (!err &&
+		    (core->members[i].data == DSTB_DATA_IN_SYNC || survey->remains.blank[i]))
 			err = dstb_rows_load(&survey->rows, nodes[i], core, survey->bits);
 	}
 	return err;

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# A node that returns gets only the rows that it has missed, and its other shards count: the rules M1 to M5.
+# A node that returns gets only the rows that it has missed, and its other shards count: the rules M1 to M6.
 # shellcheck disable=SC2046,SC2154 # except prints several words; the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes
@@ -116,6 +116,22 @@ both_return() { for n in "${away[@]}"; do dstctl node resume v "$n"; done; }
 	sim "$dead" off 0
 	dstctl volume stop v --force
 	recovered v $(except "$dead")
+	got "$old" /dev/dst/v
+}
+
+@test "a recovery keeps what a new disk has got while another disk was dead" {
+	coded 2 2 4
+	spare 4
+	put "$old" /dev/dst/v 8
+	for n in 0 1; do dstctl node suspend v $n; done
+	# The last extent keeps the resync from ending.
+	for n in 0 1 2 3; do shard $((10 << 11)) $n && { [ "$node" != 2 ] || sim 2 bad "$at" 8; }; done
+	dstctl node replace v 0 /dev/sim4
+	sleep 20
+	dstctl status v | grep -q syncing
+	sim 2 off 0
+	dstctl volume stop v --force
+	recovered v /dev/sim{3,4}
 	got "$old" /dev/dst/v
 }
 

@@ -12,7 +12,7 @@ void allow_value(struct world *w, u8 value)
 /* Returns the holders whose shards of extent @e must count, and must stay as they are. */
 u8 unmissed_holders(const struct world *w, const struct host *h, u32 e)
 {
-	return holders_of(entry_of(h, e), ~w->missed[e]) & ~blank_members(h);
+	return holders_of(entry_of(h, e), ~w->missed[e]);
 }
 
 /* Returns a bit for each value that column @c may have. */
@@ -111,7 +111,9 @@ static struct view elected_view(const struct world *w, const struct dstb_electio
 			continue;
 		view.data[i] = w->disks[d].slots[slot_index(view.entry, i)].data;
 		recorded |= dstb_record_in_sync(&winner->label.record, i) << i;
-		if (could_join(w, election, i) && !(winner->blank & BIT(d)))
+		if (could_join(w, election, i) &&
+		    !(winner->blank & BIT(d) &&
+		      holders_of(view.entry, w->disks[d].marks[e]) & BIT(i)))
 			outdated |= BIT(i);
 		if (election->found[i] >= DSTB_FOUND_BEHIND) {
 			view.sources |= BIT(i);

@@ -76,6 +76,7 @@ bool store_table(struct world *w, struct host *h, u8 set);
 bool store_marks(struct world *w, struct host *h, u32 i);
 bool store_rows_for_switch(struct world *w, struct host *h, u32 e, struct entry to);
 void join_rows(struct world *w, struct host *h, u32 i, enum dstb_join how);
+void merge_marks(struct world *w, struct host *h, u32 i, struct dst_disk_rows *table);
 void clear_blank(struct host *h, u32 i);
 void note_blank(struct host *h);
 void load_rows(struct world *w, struct host *h, const struct disk *winner);

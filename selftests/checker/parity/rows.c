@@ -58,7 +58,7 @@ u8 row_holders(const struct host *h, u32 e)
 {
 	if (is_replaying(h))
 		return 0;
-	return holders_of(entry_of(h, e), ~h->rows.marks[e]) & READY(h) & ~blank_members(h);
+	return holders_of(entry_of(h, e), ~h->rows.marks[e]) & READY(h);
 }
 
 /* ---- marking and storing ---- */
@@ -116,13 +116,36 @@ bool store_rows_for_switch(struct world *w, struct host *h, u32 e, struct entry 
 
 /* ---- members ---- */
 
+/* Adds the table of member @i to @table, where its disk has a bit. */
+void merge_marks(struct world *w, struct host *h, u32 i, struct dst_disk_rows *table)
+{
+	const struct disk *disk = disk_of(w, h, i);
+	struct dst_disk_rows theirs;
+	u8 marks[EXTENTS];
+
+	for_each_extent() {
+		marks[e] = disk->bits & BIT(e) ? disk->marks[e] : 0;
+		h->rows.unstored[e] |= marks[e] ? BIT(DISKS) - 1 : 0;
+	}
+	theirs = unpack_marks(h, marks);
+	dstb_rows_prune(&theirs, 0, h->core.map, &h->core.record, NULL);
+	dstb_rows_merge(table, &h->core.map->geo, &theirs);
+}
+
 /* Member @i was not in sync, and joins. It gets the table first (M2). */
 void join_rows(struct world *w, struct host *h, u32 i, enum dstb_join how)
 {
 	if (how == DSTB_JOIN_FULL_RESYNC) {
 		h->rows.blank |= BIT(h->disks[i]);
-		for_each_extent()
+		for_each_extent() {
 			h->rows.unstored[e] |= BIT(h->disks[i]);
+			mark_row(w, h, e, BIT(i));
+		}
+	} else if (how == DSTB_JOIN_RESYNC && blank_members(h) & BIT(i)) {
+		struct dst_disk_rows table = unpack_marks(h, h->rows.marks);
+
+		merge_marks(w, h, i, &table);
+		set_table(h, &table);
 	}
 	if (how == DSTB_JOIN_KEEP)
 		clear_blank(h, i);
@@ -143,23 +166,13 @@ void note_blank(struct host *h)
 /* An assembly merges the tables of the members in sync, where these have a bit (M4). */
 void load_rows(struct world *w, struct host *h, const struct disk *winner)
 {
-	struct dst_disk_rows table = {}, theirs;
-	u8 marks[EXTENTS];
+	struct dst_disk_rows table = {};
 
 	h->rows.blank = winner->blank;
 	if (!(layout_of(h)->used & ~MARKED(h, RECORDED)))
 		return;
-	for (u32 left = IN_SYNC(h); left; left &= left - 1) {
-		const struct disk *disk = disk_of(w, h, __builtin_ctz(left));
-
-		for_each_extent() {
-			marks[e] = disk->bits & BIT(e) ? disk->marks[e] : 0;
-			h->rows.unstored[e] |= marks[e] ? BIT(DISKS) - 1 : 0;
-		}
-		theirs = unpack_marks(h, marks);
-		dstb_rows_prune(&theirs, 0, h->core.map, &h->core.record, NULL);
-		dstb_rows_merge(&table, &h->core.map->geo, &theirs);
-	}
+	for (u32 left = IN_SYNC(h); left; left &= left - 1)
+		merge_marks(w, h, __builtin_ctz(left), &table);
 	set_table(h, &table);
 }
 
@@ -174,7 +187,7 @@ struct checkpoint {
 	struct host *h;
 };
 
-static bool has_span(const struct dstb_rows_progress *base, u32 i, u64 address)
+static bool has_region(const struct dstb_rows_progress *base, u32 i, u64 address)
 {
 	const struct checkpoint *p = (const struct checkpoint *)base;
 	u32 e = address >> p->h->core.map->geo.shift;
@@ -185,7 +198,7 @@ static bool has_span(const struct dstb_rows_progress *base, u32 i, u64 address)
 /* Forgets what all holders of a shard have got durably (M5). */
 bool prune_rows(struct world *w, struct host *h, u32 unused)
 {
-	const struct checkpoint progress = { { has_span }, w, h };
+	const struct checkpoint progress = { { has_region }, w, h };
 	struct dst_disk_rows table;
 
 	if (!has_marks(h) || h->core.phase != DSTB_COMMITTED)
@@ -201,17 +214,20 @@ bool prune_rows(struct world *w, struct host *h, u32 unused)
 
 /* ---- fewer states ---- */
 
-/* Only an assembly reads the tables on the disks. */
+/* Only an assembly and the join of a blank disk read the tables on the disks. */
 void forget_rows(struct world *w, bool elects)
 {
-	u8 marked[EXTENTS] = {}, used = 0;
+	u8 marked[EXTENTS] = {}, used = 0, blank = 0;
 
+	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+		blank |= h->rows.blank;
 	for (u32 id = 1; id <= w->ids; id++)
 		used |= BIT(w->places[id]);
 	for (struct disk *disk = w->disks; disk < w->disks + DISKS; disk++) {
 		disk->blank = elects ? disk->blank : 0;
 		for_each_extent() {
-			disk->marks[e] = elects ? disk->marks[e] : 0;
+			if (!elects && !(blank & BIT(disk - w->disks)))
+				disk->marks[e] = 0;
 			marked[e] |= disk->marks[e];
 		}
 	}
@@ -219,7 +235,7 @@ void forget_rows(struct world *w, bool elects)
 		if (!elects || !h->round)
 			h->rows.recorded_blank = 0;
 		for_each_extent() {
-			h->rows.unstored[e] &= elects ? used : 0;
+			h->rows.unstored[e] &= elects ? used : blank;
 			marked[e] |= h->rows.marks[e];
 		}
 	}

@@ -77,8 +77,11 @@ void give_up_shards(struct world *w, struct host *h)
 	survey.remains.rows = &table;
 	for_each_member(h) {
 		survey.remains.blank[i] = blank_members(h) & BIT(i);
-		if (LINKED_COPIES(h) & BIT(i) && h->core.members[i].doubt != DSTB_DOUBT_INVALID)
-			survey.bits |= disk_of(w, h, i)->bits;
+		if (!(LINKED_COPIES(h) & BIT(i)) || h->core.members[i].doubt == DSTB_DOUBT_INVALID)
+			continue;
+		survey.bits |= disk_of(w, h, i)->bits;
+		if (survey.remains.blank[i])
+			merge_marks(w, h, i, &table);
 	}
 	current = find_current(w, h, &survey);
 	dstb_core_forecast_rescue(&h->core, &survey.remains, &toll);

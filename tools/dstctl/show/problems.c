@@ -132,7 +132,7 @@ static void advise_dry_run(json_t *problem, const json_t *volume)
 	}
 	if (has_parity(volume) && json_find(json_object_get(volume, "nodes"), "state", "syncing"))
 		add_advice(problem,
-			   "COPY WHAT YOU CAN STILL READ: a stop may forget what a syncing node has got");
+			   "COPY WHAT YOU CAN STILL READ: a stop may forget the last few MiB of a resync");
 	add_advice(problem, "If disks are lost for good, stop the volume. ITS USERS GET ERRORS");
 	add_advice(problem, "Then see what it costs to start it without them");
 	add_command(problem, "dstctl volume stop %s --force", name);
