@@ -140,6 +140,9 @@ static void note_absence(struct stripe *s)
 	s->missed |= (s->late & ~view.in_sync) | (s->place->holders & faults.unfinished);
 	s->late &= ~(faults.sure & view.in_sync);
 	s->erased |= nr_spare(s, present_disks()) < 0 && (s->bad || s->missed);
+	/* A new holder is no spare shard: it was rebuilt from those of the last look. */
+	s->spread |= s->changed && s->place->holders & ~s->holders &&
+		     count(s->readable) < parity.data + count(s->changed);
 	s->spread |= is_undecided(s, present_disks()) &&
 		     (s->missed || s->bad || s->holders != s->place->holders ||
 		      count(s->changed) > 1);
@@ -417,8 +420,9 @@ void shards_note_clear(void)
 {
 	struct stripe *s;
 
+	/* Blocks in the list of lost sectors need "clear --sectors", and the status says so. */
 	for_each_stripe(s)
-		s->cleared = !s->damaged;
+		s->cleared = !s->damaged && !(s->erased && view.info.lost);
 }
 
 bool shards_need_backup(const struct cell *cell)
