@@ -12,6 +12,7 @@
 #include "lib/compat.h"
 #include "lib/zeroes.h"
 #include "net/cork.h"
+#include "net/keys.h"
 #include "policy/policy.h"
 #include "target/target.h"
 #include "version.h"
@@ -23,6 +24,7 @@ static void __net_exit net_exit(struct net *net)
 	dstb_attach_net_exit(net);
 	dstb_volume_net_exit(net);
 	dstb_export_net_exit(net);
+	dstb_keys_net_exit(net);
 }
 
 static struct pernet_operations net_ops = {

@@ -119,8 +119,6 @@ static int parse_tcp(struct dst_handle *handle, const struct parts *parts, bool 
 	err = parse_port(handle, parts, 65535, &port);
 	if (err)
 		return err;
-	if (parts->query && addr->transport != DST_TRANSPORT_TLS)
-		return bad_addr(handle, parts, "this kind of address has no '?' parameters");
 	if (!*parts->host)
 		return bad_addr(handle, parts,
 			   listening ? "the host is missing (0.0.0.0 or [::] for any)" :
@@ -139,25 +137,34 @@ static int parse_tcp(struct dst_handle *handle, const struct parts *parts, bool 
 	return 0;
 }
 
+static int parse_query(struct dst_handle *handle, const struct parts *parts, bool listening,
+		       struct dst_addr *addr)
+{
+	const char *query = parts->query;
+
+	if (listening)
+		return bad_addr(handle, parts, "an address to listen on has no '?' parameters");
+	if (!strncmp(query, "key=", 4)) {
+		snprintf(addr->key, sizeof(addr->key), "%s", query + 4);
+		return dsti_check_name(handle, "key", query + 4, DST_KEY_NAME_MAX);
+	}
+	if (addr->transport != DST_TRANSPORT_TLS)
+		return bad_addr(handle, parts, "only 'key=NAME' may follow '?'");
+	if (strncmp(query, "name=", 5) || !query[5] || strchr(query, '&'))
+		return bad_addr(handle, parts, "only 'key=NAME' or 'name=NAME' may follow '?'");
+	return 0;
+}
+
 static int parse_tls(struct dst_handle *handle, const struct parts *parts, bool listening,
 		     struct dst_addr *addr)
 {
-	const char *query = parts->query, *host = parts->host;
-	int err = 0;
+	const char *host = parts->query && !*addr->key ? parts->query + 5 : parts->host;
 
 	if (listening)
 		return bad_addr(handle, parts, "listen on 'dst://', and give the export --tls");
-	if (query && !strncmp(query, "key=", 4)) {
-		err = dsti_check_name(handle, "key", query + 4, DST_KEY_NAME_MAX);
-		snprintf(addr->key, sizeof(addr->key), "%s", query + 4);
-	} else if (query && !strncmp(query, "name=", 5) && query[5] && !strchr(query, '&')) {
-		host = query + 5;
-	} else if (query) {
-		return bad_addr(handle, parts, "only 'key=NAME' or 'name=NAME' may follow '?'");
-	}
 	if (snprintf(addr->host, sizeof(addr->host), "%s", host) >= (int)sizeof(addr->host))
 		return bad_addr(handle, parts, "the name of the host is longer than 64 characters");
-	return err ? err : parse_tcp(handle, parts, listening, addr);
+	return parse_tcp(handle, parts, listening, addr);
 }
 
 static int parse_vsock(struct dst_handle *handle, const struct parts *parts, bool listening,
@@ -167,8 +174,6 @@ static int parse_vsock(struct dst_handle *handle, const struct parts *parts, boo
 	unsigned long long cid = VMADDR_CID_ANY;
 	int err;
 
-	if (parts->query)
-		return bad_addr(handle, parts, "this kind of address has no '?' parameters");
 	if (strcmp(parts->host, "any") && strcmp(parts->host, "-1")) {
 		if (parse_number(parts->host, UINT_MAX, &cid))
 			return bad_addr(handle, parts, "the CID is not a number");
@@ -244,14 +249,14 @@ static void add_scope(const struct sockaddr_in6 *in6, char *host, size_t size)
 }
 
 /* @host is the one in the text so far. */
-static void add_tls_query(struct dst_addr *addr, const char *host)
+static void add_query(struct dst_addr *addr, const char *host)
 {
 	size_t len = strlen(addr->text);
 	char query[80] = "";
 
 	if (addr->key[0])
 		snprintf(query, sizeof(query), "?key=%s", addr->key);
-	else if (strcmp(addr->host, host))
+	else if (addr->transport == DST_TRANSPORT_TLS && strcmp(addr->host, host))
 		snprintf(query, sizeof(query), "?name=%s", addr->host);
 	snprintf(addr->text + len, sizeof(addr->text) - len, "%s", query);
 }
@@ -294,8 +299,7 @@ void dsti_make_text(struct dst_addr *addr)
 		snprintf(addr->text, sizeof(addr->text), "dst+unix:///%s?socket=%.107s",
 			 addr->export_name, un->sun_path);
 	}
-	if (addr->transport == DST_TRANSPORT_TLS)
-		add_tls_query(addr, host);
+	add_query(addr, host);
 }
 
 static int parse(struct dst_handle *handle, char *copy, struct parts *parts, bool listening,
@@ -316,6 +320,8 @@ static int parse(struct dst_handle *handle, char *copy, struct parts *parts, boo
 	err = split(handle, rest + 3, parts);
 	if (!err)
 		err = check_export(handle, parts, listening, addr);
+	if (!err && parts->query && addr->transport != DST_TRANSPORT_UNIX)
+		err = parse_query(handle, parts, listening, addr);
 	if (err)
 		return err;
 	if (addr->transport == DST_TRANSPORT_TLS)

@@ -164,6 +164,8 @@ int dst_export__set(struct dst_handle *handle, const char *name,
 	mnl_attr_put_strz(nlh, DST_A_EXPORT_NAME, name);
 	for (i = 0; i < spec.nr_rules; i++)
 		dsti_put_rule(nlh, &spec.rules[i]);
+	if (known.tls || known.no_tls)
+		mnl_attr_put(nlh, known.tls ? DST_A_EXPORT_TLS : DST_A_EXPORT_NO_TLS, 0, NULL);
 	if (known.force)
 		mnl_attr_put(nlh, DST_A_EXPORT_FORCE, 0, NULL);
 	return dsti_talk(handle, nlh, NULL);

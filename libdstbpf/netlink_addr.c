@@ -81,6 +81,8 @@ void dsti_put_rule(struct nlmsghdr *nlh, const struct dsti_rule *rule)
 	mnl_attr_put(nlh, DST_A_RULE_PREFIX, sizeof(rule->prefix), &rule->prefix);
 	mnl_attr_put_u32(nlh, DST_A_RULE_PREFIX_LEN, rule->prefix_len);
 	mnl_attr_put_strz(nlh, DST_A_RULE_NAME, rule->name);
+	if (rule->nat)
+		mnl_attr_put(nlh, DST_A_RULE_NAT, 0, NULL);
 	mnl_attr_nest_end(nlh, nest);
 }
 
@@ -95,6 +97,7 @@ const char *dsti_rule_text(struct dsti_pool *pool, const struct nlattr *nest)
 	/* It has 16 bytes, like a uuid. */
 	dsti_uuid(tb[DST_A_RULE_PREFIX], rule.prefix.s6_addr);
 	rule.prefix_len = dsti_u32(tb[DST_A_RULE_PREFIX_LEN]);
+	rule.nat = tb[DST_A_RULE_NAT];
 	rule.right = dsti_u32(tb[DST_A_RULE_RIGHT]);
 	snprintf(rule.name, sizeof(rule.name), "%s", dsti_str(tb[DST_A_RULE_NAME]));
 	return dsti_pool_strdup(pool, dsti_format_rule(&rule, text));

@@ -245,6 +245,7 @@ static const struct dsti_attr_name rule_names[] = {
 	{ DST_A_RULE_PREFIX, "prefix", NULL },
 	{ DST_A_RULE_PREFIX_LEN, "prefix-len", NULL },
 	{ DST_A_RULE_NAME, "name", NULL },
+	{ DST_A_RULE_NAT, "nat", NULL },
 	{ 0 },
 };
 
@@ -270,6 +271,7 @@ static const struct dsti_attr_name export_names[] = {
 	{ DST_A_EXPORT_RELEASED, "released", NULL },
 	{ DST_A_EXPORT_PROVISIONING, "provisioning", NULL },
 	{ DST_A_EXPORT_EMPTY, "empty", NULL },
+	{ DST_A_EXPORT_NO_TLS, "no-tls", NULL },
 	{ 0 },
 };
 
@@ -360,6 +362,12 @@ static const struct dsti_attr_name range_names[] = {
 	{ 0 },
 };
 
+static const struct dsti_attr_name key_names[] = {
+	{ DST_A_KEY_NAME, "name", NULL },
+	{ DST_A_KEY_SECRETS, "secrets", NULL },
+	{ 0 },
+};
+
 const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 {
 	switch (cmd) {
@@ -433,6 +441,10 @@ const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 		return range_names;
 	case DST_CMD_VOLUME_UPGRADE:
 		return volume_names;
+	case DST_CMD_KEY_SET:
+		return key_names;
+	case DST_CMD_KEY_GET:
+		return key_names;
 	}
 	return NULL;
 }

@@ -60,12 +60,14 @@ struct dst_addr {
  * @prefix_len:	bits of @prefix; 0: any address
  * @prefix:	an IPv6 address; IPv4 is mapped to IPv6
  * @name:	"key:NAME", "cert:NAME", or empty
+ * @nat:	the addresses may be translated on the way
  */
 struct dsti_rule {
 	uint32_t right;
 	uint32_t prefix_len;
 	struct in6_addr prefix;
 	char name[72];
+	bool nat;
 };
 
 #define DSTI_RULE_TEXT	160

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1 OR BSD-2-Clause
 /*
- * Parses and prints the entries of an allow-list: WHO[=RIGHT]. WHO is a name, addresses, or both.
+ * Parses and prints the entries of an allow-list: WHO[=RIGHT][,nat]. WHO is a name, addresses, or
+ * both.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -38,13 +39,18 @@ static bool parse_prefix(char *text, struct dsti_rule *rule)
 
 int dsti_parse_rule(struct dst_handle *handle, const char *text, struct dsti_rule *rule)
 {
-	char who[DSTI_RULE_TEXT], *right = who, *from = who;
+	char who[DSTI_RULE_TEXT], *right = who, *from = who, *flag = who;
 	bool key = !strncmp(text, "key:", 4);
 	int err;
 
 	*rule = (struct dsti_rule){ .right = DST_RIGHT_TAKEOVER };
 	if (snprintf(who, sizeof(who), "%s", text) >= (int)sizeof(who))
 		return dsti_error(handle, -EINVAL, "can't allow '%s': it is too long", text);
+	strsep(&flag, ",");
+	rule->nat = flag;
+	if (flag && strcmp(flag, "nat"))
+		return dsti_error(handle, -EINVAL,
+				  "can't allow '%s': only 'nat' may follow a comma", text);
 	strsep(&right, "=");
 	while (right && rule->right && strcmp(right, rights[rule->right]))
 		rule->right--;
@@ -80,8 +86,9 @@ const char *dsti_format_rule(const struct dsti_rule *rule, char text[static DSTI
 			  sizeof(address));
 	if (bits && bits < 128)
 		snprintf(length, sizeof(length), "/%u", v4 ? bits - MAPPED_BITS : bits);
-	snprintf(text, DSTI_RULE_TEXT, "%.71s%s%s%s=%.8s", name, *name && bits ? "@" : "",
+	snprintf(text, DSTI_RULE_TEXT, "%.71s%s%s%s=%.8s%s", name, *name && bits ? "@" : "",
 		 *name && !bits ? "" : address, length,
-		 rights[right < ARRAY_SIZE(rights) ? right : DST_RIGHT_NONE]);
+		 rights[right < ARRAY_SIZE(rights) ? right : DST_RIGHT_NONE],
+		 rule->nat ? ",nat" : "");
 	return text;
 }

@@ -25,7 +25,7 @@ endif
 
 sources := $(sort $(wildcard dstctl/*.c dstctl/*/*.c))
 objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o build/geometry.o build/map.o build/advice.o build/key_file.o build/skeleton.o
-objects += build/record.o build/election.o
+objects += build/proof.o build/record.o build/election.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
@@ -61,7 +61,7 @@ build/%.o: dstctl/%.c Makefile
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
 # The kernel module's codecs of the superblock and of the extent map.
-build/superblock.o: ../kmod/format/superblock.c Makefile | build
+build/superblock.o build/proof.o: build/%.o: ../kmod/format/%.c Makefile | build
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
@@ -86,7 +86,7 @@ build/skeleton.o: ../bpf/skeleton/skeleton.bpf.c ../bpf/skeleton/Makefile Makefi
 
 build/dstctl: $(objects) | lib
 	$(say) LD tools/$@
-	$(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(objects) -L$(LIB)/build -ldstbpf -ljansson -lblkid -luuid -lkeyutils -lsmartcols -Wl,-rpath-link,$(LIB)/build
+	$(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(objects) -L$(LIB)/build -ldstbpf -ljansson -lblkid -luuid -lkeyutils -lnettle -lsmartcols -Wl,-rpath-link,$(LIB)/build
 
 # The commands in these come from dstctl's own table.
 build/dstctl.bash: system/dstctl.bash.in build/dstctl build/prefix
@@ -117,7 +117,7 @@ build/test-problems: test/problems.c $(filter build/show/% build/cli/% build/adv
 build/test-image: test/image.c $(filter-out build/main.o build/commands.o build/cmd/% build/pool/%,$(objects)) | lib
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MF $@.d -o $@ $< $(filter %.o,$^) -L$(LIB)/build -ldstbpf -ljansson -lblkid -luuid \
-		-lkeyutils -lsmartcols -Wl,-rpath-link,$(LIB)/build
+		-lkeyutils -lnettle -lsmartcols -Wl,-rpath-link,$(LIB)/build
 
 check: all build/test-problems build/test-image
 	$(Q)LD_LIBRARY_PATH=$(LIB)/build build/test-image

@@ -24,7 +24,7 @@
 #endif
 
 #include "arbiter/config.h"
-#include "format/wire.h"
+#include "format/proof.h"
 #include "recovery/reservation.h"
 #include "recovery/silence.h"
 
@@ -118,7 +118,7 @@ struct dstb_arbiter {
 	struct list_head grants;
 	struct list_head claims;	/* waiting claims, oldest first */
 	bool suspended;			/* refuses sessions for now */
-	u64 denied;			/* connections that TLS or the allow-list has refused */
+	u64 denied;			/* connections without the key, TLS or right */
 	char last_denied[DSTB_WHY_LEN];	/* the address of the last one, and the reason */
 	struct dstb_silence silence;	/* in jiffies */
 	atomic_t standbys;		/* sessions that are ready */
@@ -133,20 +133,26 @@ struct dstb_arbiter {
  * @transport:	enum dst_transport
  * @next:	iterates over the exports that are offered there. Begins and ends with NULL
  * @log:	reports a denial. Must limit its rate
+ * @find_secret: like dstb_key_find()
  */
 struct dstb_port {
 	struct list_head logins;
 	u32 transport;
 	struct dstb_arbiter *(*next)(const struct dstb_port *port, struct dstb_arbiter *arb);
 	void (*log)(struct dstb_port *port, const char *denial);
+	bool (*find_secret)(const struct dstb_port *port, const char *key, u32 id,
+			    struct dstb_secret *secret);
 };
 
 /* A connection, until it has a session. */
 struct dstb_login {
 	struct list_head list;		/* in port->logins */
-	struct dstb_peer peer;		/* the target adds the name when TLS has proven it */
+	struct dstb_peer peer;		/* the target adds what TLS has proven */
+	struct dst_wire_ends ends;	/* as the target sees them */
 	bool unlisted;			/* no export at the port allows the peer's address */
 	u8 state;			/* enum dstb_tconn_state; the target changes it */
+	struct dst_wire_auth auth;	/* all zero without AUTH */
+	struct dstb_proofs proofs;	/* after a CHALLENGE */
 	struct dst_wire_hello hello;
 	struct dstb_claim claim;	/* the target sets kick(). Only connection 0 queues it */
 };
@@ -236,6 +242,11 @@ void dstb_grant_close(struct dstb_grant *grant);
 bool dstb_port_has_room(struct dstb_port *port, const struct dstb_peer *peer, bool *unlisted);
 void dstb_port_deny(struct dstb_port *port, struct dstb_arbiter *only,
 		    const struct dstb_peer *peer, const char *why);
+const char *dstb_login_header(struct dstb_login *login, const struct dstb_wire_msg *msg,
+			      void **payload);
+const char *dstb_login_message(struct dstb_login *login, const struct dstb_wire_msg *msg);
+u32 dstb_login_auth(struct dstb_port *port, struct dstb_login *login,
+		    struct dst_wire_challenge *challenge, char *text);
 u32 dstb_login_starttls(struct dstb_port *port, const struct dstb_login *login, char *text);
 u32 dstb_login_decide(struct dstb_port *port, struct dstb_login *login, struct dstb_arbiter **arb,
 		      struct dstb_grant **grant, char *text);

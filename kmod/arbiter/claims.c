@@ -21,7 +21,7 @@
  * Returns true if a claim comes from the initiator @ident, which has connected from @peer with
  * @right before. An identity is no secret, because other targets know it. So a different peer
  * matches only if it could take over anyway. It never matches a peer that may only read, so that it
- * never has to wait for one. A name from TLS can have another right at another address.
+ * never has to wait for one. A name can have another right at another address.
  */
 bool dstb_claim_is_from(const struct dstb_claim *claim, const struct dstb_identity *ident,
 			const struct dstb_peer *peer, u32 right)
@@ -145,8 +145,11 @@ static void count(struct usage *usage, const struct dstb_claim *claim,
 	    (right == DST_RIGHT_READ && claim->right > DST_RIGHT_READ))
 		return;
 	usage->all++;
+	/* All machines of a volume may share one key. */
 	usage->own += other->role != DST_WIRE_WRITER && !dstb_peer_is_local(peer) &&
-		      dstb_peer_equal(peer, &claim->peer);
+		      dstb_peer_equal(peer, &claim->peer) &&
+		      (right == DST_RIGHT_READ ||
+		       !memcmp(&peer->address, &claim->peer.address, sizeof(peer->address)));
 }
 
 static u32 check_room(const struct usage *usage, const struct dstb_arbiter *arb, char *text)

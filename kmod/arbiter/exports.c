@@ -106,6 +106,6 @@ const char *dstb_check_listen(const struct dstb_addr *addr, const struct dstb_ac
 	if (addr->transport == DST_TRANSPORT_TLS ||
 	    (access->tls && addr->transport != DST_TRANSPORT_TCP))
 		return "an export with TLS needs a plain TCP address to listen on";
-	*open = !access->tls && !access->nr_rules && !is_local(addr);
+	*open = !access->nr_rules && !is_local(addr);
 	return *open ? "anyone who can connect could read and write the disk" : NULL;
 }

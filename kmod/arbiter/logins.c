@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The checks that a peer must pass before it can claim an export: TLS and the allow-list.
+ * The checks that a peer must pass before it can claim an export: TLS, the key and the allow-list.
  *
  * Until then a peer costs one connection, for a limited time. A peer is "unlisted" if no export at
  * the port allows its address. Unlisted peers have their own small limit, so they can't lock other
@@ -27,6 +27,11 @@
 
 static const char not_listed[] = "the address is not in the allow-list of the export";
 
+static bool offers_tls(const struct dstb_access *access)
+{
+	return access->tls || dstb_access_names(access, "key:");
+}
+
 /* Returns true if an export at the port may give @right to the address. @tls: only with TLS. */
 static bool is_expected(const struct dstb_port *port, const struct dstb_peer *peer,
 			enum dst_right right, bool tls)
@@ -34,7 +39,7 @@ static bool is_expected(const struct dstb_port *port, const struct dstb_peer *pe
 	struct dstb_arbiter *arb = NULL;
 
 	while ((arb = port->next(port, arb)))
-		if ((!tls || arb->config.access.tls) &&
+		if ((!tls || offers_tls(&arb->config.access)) &&
 		    dstb_access_expects(&arb->config.access, peer, right))
 			return true;
 	return false;
@@ -83,6 +88,45 @@ bool dstb_port_has_room(struct dstb_port *port, const struct dstb_peer *peer, bo
 	       (same < MAX_WAITING_FROM_ONE || dstb_peer_is_local(peer));
 }
 
+/**
+ * dstb_login_header() - check that a message is in turn: STARTTLS, AUTH and HELLO, in this order
+ * @login:	without a session
+ * @msg:	its header, decoded
+ * @payload:	gets the place for its dstb_wire_payload() bytes
+ *
+ * Context: any.
+ * Return: NULL, or a description of the protocol error.
+ */
+const char *dstb_login_header(struct dstb_login *login, const struct dstb_wire_msg *msg,
+			      void **payload)
+{
+	*payload = msg->op == DST_WIRE_AUTH ? (void *)&login->auth : &login->hello;
+	if (READ_ONCE(login->state) != DSTB_TCONN_HELLO ||
+	    (login->auth.secret_id && msg->op != DST_WIRE_HELLO))
+		return "message out of turn in the handshake";
+	if (msg->op == DST_WIRE_STARTTLS)
+		return login->peer.tls ? "second STARTTLS" : NULL;
+	if (msg->op == DST_WIRE_AUTH)
+		return msg->length == sizeof(login->auth) ? NULL : "malformed AUTH";
+	if (msg->op != DST_WIRE_HELLO)
+		return "no HELLO";
+	return msg->length == sizeof(login->hello) ? NULL : "malformed HELLO";
+}
+
+/* Likewise when the whole message is there. If it is valid, the login gets its next state. */
+const char *dstb_login_message(struct dstb_login *login, const struct dstb_wire_msg *msg)
+{
+	bool tls = msg->op == DST_WIRE_STARTTLS, auth = msg->op == DST_WIRE_AUTH;
+	const char *why = tls ? dstb_wire_check_starttls(msg) :
+			  auth ? dstb_wire_check_auth(msg, &login->auth) :
+				 dstb_wire_check_hello(msg, &login->hello);
+
+	if (!why)
+		WRITE_ONCE(login->state, tls ? DSTB_TCONN_STARTTLS :
+					 auth ? DSTB_TCONN_AUTH : DSTB_TCONN_DECIDING);
+	return why;
+}
+
 static bool tls_has_room(const struct dstb_port *port, const struct dstb_peer *peer)
 {
 	const struct dstb_login *other;
@@ -118,22 +162,118 @@ u32 dstb_login_starttls(struct dstb_port *port, const struct dstb_login *login, 
 	return status;
 }
 
-/* Checks a HELLO against the allow-list, and stores the peer's right in the claim. */
-static u32 check_right(struct dstb_login *login, const struct dstb_arbiter *arb, char *text)
+static u32 find_export(const struct dstb_port *port, const struct dstb_login *login,
+		       const char *name, struct dstb_arbiter **arb, char *text)
+{
+	*arb = NULL;
+	while ((*arb = port->next(port, *arb)) && strcmp((*arb)->config.name, name))
+		;
+	/* An unlisted peer must not learn which exports exist. */
+	if (login->unlisted ||
+	    (*arb && !dstb_access_expects(&(*arb)->config.access, &login->peer, DST_RIGHT_NONE)))
+		return dstb_refuse(text, DST_WIRE_EACCES, "%s", not_listed);
+	return *arb ? DST_WIRE_OK :
+		      dstb_refuse(text, DST_WIRE_ENOENT, "no export named '%s' here", name);
+}
+
+/* Gets the secret that AUTH names. A refusal names both machines. */
+static u32 find_secret(const struct dstb_port *port, const struct dstb_login *login,
+		       struct dstb_secret *secret, char *text)
+{
+	char initiator[DSTB_PEER_TEXT], target[DSTB_PEER_TEXT];
+	const char *key = login->auth.key;
+	struct dstb_peer own = {};
+
+	if (port->find_secret(port, key, le32_to_cpu(login->auth.secret_id), secret))
+		return DST_WIRE_OK;
+	memcpy(&own.address, login->ends.target, sizeof(own.address));
+	return dstb_refuse(text, DST_WIRE_EKEY, "the key %s of %s %s %s", key,
+			   dstb_peer_text(&login->peer, initiator),
+			   port->find_secret(port, key, 0, NULL) ? "differs from that of" :
+								   "is not loaded on",
+			   dstb_peer_text(&own, target));
+}
+
+/* A proof is given only for a connection on which the key would open the export. */
+static u32 check_auth(const struct dstb_login *login, const struct dstb_access *access, char *text)
+{
+	struct dstb_peer peer = login->peer;
+
+	peer.tls = true;
+	scnprintf(peer.name, sizeof(peer.name), "key:%s", login->auth.key);
+	if (!dstb_access_right(access, &peer))
+		return dstb_refuse(text, DST_WIRE_EACCES,
+				   "%s is not in the allow-list of the export", peer.name);
+	/* Whoever has taken the port of another target could pass both proofs on. */
+	if (le32_to_cpu(login->auth.tls) != login->peer.tls ||
+	    (memcmp(&login->auth.ends, &login->ends, sizeof(login->ends)) &&
+	     !dstb_access_allows_nat(access, &peer)))
+		return dstb_refuse(text, DST_WIRE_EACCES,
+				   "the connection is relayed. Only if your own NAT or proxy does that, append ',nat' to its entry in the allow-list");
+	return DST_WIRE_OK;
+}
+
+/**
+ * dstb_login_auth() - decide an AUTH, and prove the key
+ * @port:	where it has arrived
+ * @login:	with the validated AUTH
+ * @challenge:	gets the answer
+ * @text:	gets the message of a refusal
+ *
+ * Return: DST_WIRE_OK, or the status of a REJECT.
+ */
+u32 dstb_login_auth(struct dstb_port *port, struct dstb_login *login,
+		    struct dst_wire_challenge *challenge, char *text)
+{
+	u64 nonce[] = { get_random_u64(), get_random_u64(), get_random_u64(), get_random_u64() };
+	struct dstb_secret secret;
+	struct dstb_arbiter *arb;
+	u32 status;
+
+	status = find_export(port, login, login->auth.export, &arb, text) ?:
+		 check_auth(login, &arb->config.access, text) ?:
+		 find_secret(port, login, &secret, text);
+	if (status && status != DST_WIRE_ENOENT)
+		dstb_port_deny(port, arb, &login->peer, text);
+	if (status)
+		return status;
+	dstb_proofs_compute(&secret, &login->auth, (u8 *)nonce, &login->proofs);
+	memzero_explicit(&secret, sizeof(secret));
+	/* Without a proof in the clear, nobody on the path can keep the initiator from TLS. */
+	if (arb->config.access.tls && !login->peer.tls)
+		return dstb_refuse(text, DST_WIRE_ETLS, "the export requires TLS");
+	memcpy(challenge->nonce, nonce, DST_WIRE_SECRET);
+	memcpy(challenge->proof, login->proofs.target, DST_WIRE_SECRET);
+	return DST_WIRE_OK;
+}
+
+/* Gives the peer the name of its key. The secret may have been revoked while the HELLO waited. */
+static u32 check_proof(const struct dstb_port *port, struct dstb_login *login, char *text)
+{
+	if (!login->auth.secret_id)
+		return DST_WIRE_OK;
+	if (strcmp(login->auth.export, login->hello.export) ||
+	    !dstb_proof_equal(login->hello.proof, login->proofs.initiator) ||
+	    find_secret(port, login, NULL, text))
+		return dstb_refuse(text, DST_WIRE_EACCES, "the peer has not proven the key %s",
+				   login->auth.key);
+	scnprintf(login->peer.name, sizeof(login->peer.name), "key:%s", login->auth.key);
+	return DST_WIRE_OK;
+}
+
+/* Checks a HELLO against the allow-list, and stores the peer and its right in the claim. */
+static u32 check_right(struct dstb_login *login, const struct dstb_access *access, char *text)
 {
 	const char *name = login->peer.name[0] ? login->peer.name : "the address";
 	struct dstb_claim *claim = &login->claim;
 
-	/* An unlisted peer must not learn which exports exist. */
-	if (login->unlisted ||
-	    (arb && !dstb_access_expects(&arb->config.access, &login->peer, DST_RIGHT_NONE)))
-		return dstb_refuse(text, DST_WIRE_EACCES, "%s", not_listed);
-	if (!arb)
-		return DST_WIRE_OK;
-	claim->right = dstb_access_right(&arb->config.access, &login->peer);
+	claim->peer = login->peer;
+	claim->right = dstb_access_right(access, &login->peer);
 	if (!claim->right && !login->peer.name[0])
-		return dstb_refuse(text, DST_WIRE_EACCES,
-				   "the export requires TLS: connect with dst+tls://");
+		return dstb_refuse(text, DST_WIRE_EACCES, "the export requires %s",
+				   dstb_access_names(access, "key:") ?
+				   "a key: append ?key=NAME to the address" :
+				   "TLS: connect with dst+tls://");
 	if (!claim->right)
 		return dstb_refuse(text, DST_WIRE_EACCES,
 				   "%s is not in the allow-list of the export", name);
@@ -158,7 +298,6 @@ static void fill_claim(struct dstb_login *login)
 
 	memcpy(claim->ident.client, h->client, sizeof(h->client));
 	claim->ident.instance = le64_to_cpu(h->instance);
-	claim->peer = login->peer;
 	claim->volume = h->volume;
 	claim->release = le32_to_cpu(h->release);
 	claim->wanted.role = h->role;
@@ -207,6 +346,7 @@ u32 dstb_login_decide(struct dstb_port *port, struct dstb_login *login, struct d
 		      struct dstb_grant **grant, char *text)
 {
 	const struct dst_wire_hello *h = &login->hello;
+	u32 status;
 
 	*arb = NULL;
 	*grant = NULL;
@@ -215,14 +355,12 @@ u32 dstb_login_decide(struct dstb_port *port, struct dstb_login *login, struct d
 				   "no common protocol version: the target has version %u",
 				   DST_WIRE_VERSION);
 	fill_claim(login);
-	while ((*arb = port->next(port, *arb)) && strcmp((*arb)->config.name, h->export))
-		;
-	if (check_right(login, *arb, text)) {
+	status = find_export(port, login, h->export, arb, text) ?: check_proof(port, login, text) ?:
+		 check_right(login, &(*arb)->config.access, text);
+	if (status == DST_WIRE_EACCES)
 		dstb_port_deny(port, *arb, &login->peer, text);
-		return DST_WIRE_EACCES;
-	}
-	if (!*arb)
-		return dstb_refuse(text, DST_WIRE_ENOENT, "no export named '%s' here", h->export);
+	if (status)
+		return status;
 	if (h->hello_flags & DST_WIRE_HELLO_PROBE)
 		return dstb_claim_probe(&login->claim, *arb, h, text);
 	if (h->conn)

@@ -68,6 +68,7 @@ static int parse_rule(const struct nlattr *nest, struct dstb_rule *rule,
 		rule->prefix = nla_get_in6_addr(tb[DST_A_RULE_PREFIX]);
 		rule->prefix_len = nla_get_u32(tb[DST_A_RULE_PREFIX_LEN]);
 	}
+	rule->nat = nla_get_flag(tb[DST_A_RULE_NAT]);
 	if (tb[DST_A_RULE_NAME])
 		nla_strscpy(rule->name, tb[DST_A_RULE_NAME], sizeof(rule->name));
 	return 0;
@@ -76,7 +77,6 @@ static int parse_rule(const struct nlattr *nest, struct dstb_rule *rule,
 static int parse_access(struct genl_info *info, struct dstb_access *access)
 {
 	struct nlattr *attr;
-	const char *why;
 	int rem, err;
 
 	nla_for_each_attr_type(attr, DST_A_EXPORT_ALLOW, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
@@ -89,7 +89,14 @@ static int parse_access(struct genl_info *info, struct dstb_access *access)
 			return err;
 		access->nr_rules++;
 	}
-	why = dstb_access_check(access);
+	access->tls = nla_get_flag(info->attrs[DST_A_EXPORT_TLS]);
+	return 0;
+}
+
+static int check_access(struct genl_info *info, const struct dstb_access *access)
+{
+	const char *why = dstb_access_check(access);
+
 	return why ? dstb_error(msg_of(info), -EINVAL, "%s", why) : 0;
 }
 
@@ -100,7 +107,6 @@ int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
 	if (!cfg)
 		return -ENOMEM;
 	cfg->read_only = nla_get_flag(info->attrs[DST_A_EXPORT_READ_ONLY]);
-	cfg->access.tls = nla_get_flag(info->attrs[DST_A_EXPORT_TLS]);
 	cfg->shared = nla_get_flag(info->attrs[DST_A_EXPORT_SHARED]);
 	cfg->empty = nla_get_flag(info->attrs[DST_A_EXPORT_EMPTY]);
 	cfg->max_sessions = dstb_netlink_u32(info->attrs[DST_A_EXPORT_MAX_SESSIONS], 0);
@@ -109,7 +115,7 @@ int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
 				 sizeof(cfg->name), msg_of(info)) ?:
 	       parse_path(info, cfg) ?:
 	       parse_listen(info, cfg) ?:
-	       parse_access(info, &cfg->access) ?:
+	       parse_access(info, &cfg->access) ?: check_access(info, &cfg->access) ?:
 	       dstb_export_disk(genl_info_net(info), cfg, msg_of(info));
 }
 
@@ -123,11 +129,11 @@ int dstb_nl_export_set_doit(struct sk_buff *skb, struct genl_info *info)
 	/* An empty list would allow everybody. */
 	if (GENL_REQ_ATTR_CHECK(info, DST_A_EXPORT_ALLOW))
 		return dstb_error(msg_of(info), -EINVAL, "the allow-list needs at least one rule");
-	access->tls = true; /* only the export knows whether the rules may have names */
 	return dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", name, sizeof(name),
 				 msg_of(info)) ?:
 	       parse_access(info, access) ?:
 	       dstb_export_set_access(genl_info_net(info), name, access,
+				      !info->attrs[DST_A_EXPORT_NO_TLS],
 				      nla_get_flag(info->attrs[DST_A_EXPORT_FORCE]), msg_of(info));
 }
 
@@ -166,6 +172,7 @@ static int put_access(struct sk_buff *skb, const struct dstb_access *access)
 		if (!nest || nla_put_u32(skb, DST_A_RULE_RIGHT, rule->right) ||
 		    nla_put_in6_addr(skb, DST_A_RULE_PREFIX, &rule->prefix) ||
 		    nla_put_u32(skb, DST_A_RULE_PREFIX_LEN, rule->prefix_len) ||
+		    (rule->nat && nla_put_flag(skb, DST_A_RULE_NAT)) ||
 		    nla_put_string(skb, DST_A_RULE_NAME, rule->name))
 			return -EMSGSIZE;
 		nla_nest_end(skb, nest);

@@ -124,11 +124,12 @@ const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
 	[DST_A_PARAM_VALUE] = { .type = NLA_U64, },
 };
 
-const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAME + 1] = {
+const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAT + 1] = {
 	[DST_A_RULE_RIGHT] = NLA_POLICY_MAX(NLA_U32, 3),
 	[DST_A_RULE_PREFIX] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_RULE_PREFIX_LEN] = NLA_POLICY_MAX(NLA_U32, 128),
 	[DST_A_RULE_NAME] = { .type = NLA_NUL_STRING, .len = 71, },
+	[DST_A_RULE_NAT] = { .type = NLA_FLAG, },
 };
 
 const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_MACHINE + 1] = {
@@ -355,10 +356,12 @@ static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_DIRTY_LIMI
 };
 
 /* DST_CMD_EXPORT_SET - do */
-static const struct nla_policy dstb_export_set_nl_policy[DST_A_EXPORT_FORCE + 1] = {
+static const struct nla_policy dstb_export_set_nl_policy[DST_A_EXPORT_NO_TLS + 1] = {
 	[DST_A_EXPORT_NAME] = { .type = NLA_NUL_STRING, .len = 63, },
 	[DST_A_EXPORT_ALLOW] = NLA_POLICY_NESTED(dstb_rule_nl_policy),
 	[DST_A_EXPORT_FORCE] = { .type = NLA_FLAG, },
+	[DST_A_EXPORT_TLS] = { .type = NLA_FLAG, },
+	[DST_A_EXPORT_NO_TLS] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_VOLUME_CLEAR - do */
@@ -422,6 +425,12 @@ static const struct nla_policy dstb_range_get_nl_policy[DST_A_RANGE_VOLUME + 1] 
 static const struct nla_policy dstb_volume_upgrade_nl_policy[DST_A_VOLUME_DRY_RUN + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
+};
+
+/* DST_CMD_KEY_SET - do */
+static const struct nla_policy dstb_key_set_nl_policy[DST_A_KEY_SECRETS + 1] = {
+	[DST_A_KEY_NAME] = { .type = NLA_NUL_STRING, .len = 31, },
+	[DST_A_KEY_SECRETS] = NLA_POLICY_MAX_LEN(256),
 };
 
 /* Ops table for dst */
@@ -663,7 +672,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_export_set_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_export_set_nl_policy,
-		.maxattr	= DST_A_EXPORT_FORCE,
+		.maxattr	= DST_A_EXPORT_NO_TLS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -745,6 +754,21 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.policy		= dstb_volume_upgrade_nl_policy,
 		.maxattr	= DST_A_VOLUME_DRY_RUN,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_KEY_SET,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_key_set_doit,
+		.post_doit	= dstb_nl_do_end,
+		.policy		= dstb_key_set_nl_policy,
+		.maxattr	= DST_A_KEY_SECRETS,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd	= DST_CMD_KEY_GET,
+		.start	= dstb_nl_dump_admin,
+		.dumpit	= dstb_nl_key_get_dumpit,
+		.flags	= GENL_ADMIN_PERM | GENL_CMD_CAP_DUMP,
 	},
 };
 

@@ -16,7 +16,7 @@
 extern const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1];
 extern const struct nla_policy dstb_node_nl_policy[DST_A_NODE_PROVISIONING + 1];
 extern const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1];
-extern const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAME + 1];
+extern const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAT + 1];
 extern const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_MACHINE + 1];
 
 int dstb_nl_do_admin(const struct genl_split_ops *ops, struct sk_buff *skb,
@@ -63,6 +63,8 @@ int dstb_nl_policy_try_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_node_set_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_range_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb);
 int dstb_nl_volume_upgrade_doit(struct sk_buff *skb, struct genl_info *info);
+int dstb_nl_key_set_doit(struct sk_buff *skb, struct genl_info *info);
+int dstb_nl_key_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb);
 
 enum {
 	DST_NLGRP_EVENTS,

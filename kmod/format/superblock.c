@@ -537,7 +537,7 @@ static bool is_location(const struct dst_disk_location *at)
 	if (at->transport == DST_DISK_NOWHERE)
 		return is_zero(at, sizeof(*at));
 	return at->transport <= DST_DISK_MPTCP && at->port && is_host(at->host) &&
-	       !(at->flags & ~(at->host[0] ? DST_DISK_RESOLVE : 0)) &&
+	       !(at->flags & ~(DST_DISK_KEYED | (at->host[0] ? DST_DISK_RESOLVE : 0))) &&
 	       is_name(at->export, sizeof(at->export));
 }
 

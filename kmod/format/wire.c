@@ -94,7 +94,7 @@ const char *dstb_wire_decode(const struct dst_wire_hdr *hdr, struct dstb_wire_ms
 	msg->length = le32_to_cpu(hdr->length);
 	msg->payload_crc = le32_to_cpu(hdr->payload_crc);
 	msg->epoch = le64_to_cpu(hdr->epoch);
-	if (msg->op < DST_WIRE_HELLO || msg->op > DST_WIRE_STARTTLS)
+	if (msg->op < DST_WIRE_HELLO || msg->op > DST_WIRE_CHALLENGE)
 		return "unknown opcode";
 	if (msg->flags & ~ALL_FLAGS)
 		return "unknown flag";
@@ -276,6 +276,12 @@ int dstb_wire_errno(u32 status)
 	}
 }
 
+static bool has_only_length(const struct dstb_wire_msg *msg, u32 length)
+{
+	return !msg->flags && !msg->tag && !msg->status && !msg->sector && !msg->payload_crc &&
+	       !msg->epoch && msg->length == length;
+}
+
 static const char *check_role(const struct dst_wire_hello *hello)
 {
 	u8 flags = hello->hello_flags;
@@ -313,8 +319,7 @@ const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 	u32 chain = le16_to_cpu(hello->chain_len);
 	const char *why = check_role(hello);
 
-	if (msg->flags || msg->tag || msg->status || msg->sector || msg->payload_crc ||
-	    msg->epoch || msg->length != sizeof(*hello))
+	if (!has_only_length(msg, sizeof(*hello)))
 		return "malformed HELLO";
 	if (!hello->version_min || hello->version_min > hello->version_max)
 		return "no version";
@@ -338,46 +343,23 @@ const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 	return NULL;
 }
 
-/**
- * dstb_wire_check_step() - check that a message is allowed at this step of the handshake
- * @state:	of the connection. In DSTB_TCONN_LIVE, dstb_wire_check_command() decides instead
- * @tls:	the peer has sent STARTTLS before
- * @msg:	the header, decoded
- *
- * Context: any.
- * Return: NULL, or a description of the protocol error. After NULL, the payload is empty or a
- * struct dst_wire_hello.
- */
-const char *dstb_wire_check_step(enum dstb_tconn_state state, bool tls,
-				 const struct dstb_wire_msg *msg)
+/* Like dstb_wire_check_hello(), for an AUTH. */
+const char *dstb_wire_check_auth(const struct dstb_wire_msg *msg, const struct dst_wire_auth *auth)
 {
-	if (state != DSTB_TCONN_HELLO)
-		return "message out of turn in the handshake";
-	if (msg->op == DST_WIRE_STARTTLS)
-		return tls ? "second STARTTLS" : NULL;
-	if (msg->op != DST_WIRE_HELLO)
-		return "no HELLO";
-	return msg->length == sizeof(struct dst_wire_hello) ? NULL : "malformed HELLO";
+	if (!has_only_length(msg, sizeof(*auth)) || !auth->secret_id || auth->reserved ||
+	    le32_to_cpu(auth->tls) > 1)
+		return "malformed AUTH";
+	if (!dstb_name_len(auth->export, sizeof(auth->export)) ||
+	    !dstb_name_len(auth->key, sizeof(auth->key)))
+		return "invalid name";
+	return NULL;
 }
 
-/**
- * dstb_wire_next_step() - check a whole message of the handshake, and find the next step
- * @msg:	the header, which dstb_wire_check_step() has allowed
- * @hello:	the payload, if @msg is a HELLO
- * @next:	gets the next state of the connection; undefined when refused
- *
- * Context: any.
- * Return: NULL, or a description of the protocol error.
- */
-const char *dstb_wire_next_step(const struct dstb_wire_msg *msg, const struct dst_wire_hello *hello,
-				enum dstb_tconn_state *next)
+/* Likewise for the header of the answer to an AUTH. */
+const char *dstb_wire_check_challenge(const struct dstb_wire_msg *msg)
 {
-	if (msg->op == DST_WIRE_STARTTLS) {
-		*next = DSTB_TCONN_STARTTLS;
-		return dstb_wire_check_starttls(msg);
-	}
-	*next = DSTB_TCONN_DECIDING;
-	return dstb_wire_check_hello(msg, hello);
+	return msg->op == DST_WIRE_CHALLENGE &&
+	       has_only_length(msg, sizeof(struct dst_wire_challenge)) ? NULL : "no CHALLENGE";
 }
 
 static bool is_pow2(u32 n)

@@ -48,6 +48,7 @@ enum dstb_tconn_state {
 	DSTB_TCONN_STARTTLS,	/* a worker handles STARTTLS */
 	DSTB_TCONN_TLS,		/* tlshd has the socket; then HELLO again */
 	DSTB_TCONN_TLS_FAILED,	/* it counts as a handshake until its next tick */
+	DSTB_TCONN_AUTH,	/* a worker handles AUTH; then HELLO again */
 	DSTB_TCONN_DECIDING,	/* a worker handles HELLO */
 	DSTB_TCONN_PARKED,	/* its claim waits until other sessions have ended */
 	DSTB_TCONN_LIVE,
@@ -64,10 +65,8 @@ const char *dstb_wire_check_starttls(const struct dstb_wire_msg *msg);
 int dstb_wire_errno(u32 status);
 const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 				  const struct dst_wire_hello *hello);
-const char *dstb_wire_check_step(enum dstb_tconn_state state, bool tls,
-				 const struct dstb_wire_msg *msg);
-const char *dstb_wire_next_step(const struct dstb_wire_msg *msg, const struct dst_wire_hello *hello,
-				enum dstb_tconn_state *next);
+const char *dstb_wire_check_auth(const struct dstb_wire_msg *msg, const struct dst_wire_auth *auth);
+const char *dstb_wire_check_challenge(const struct dstb_wire_msg *msg);
 const char *dstb_wire_check_welcome(const struct dstb_wire_msg *msg,
 				    const struct dst_wire_welcome *w);
 
@@ -75,6 +74,8 @@ const char *dstb_wire_check_welcome(const struct dstb_wire_msg *msg,
 static inline u32 dstb_wire_payload(const struct dstb_wire_msg *msg)
 {
 	switch (msg->op) {
+	case DST_WIRE_AUTH:
+	case DST_WIRE_CHALLENGE:
 	case DST_WIRE_HELLO:
 	case DST_WIRE_WELCOME:
 	case DST_WIRE_REJECT:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The initiator's side of the handshake: connect, start TLS if the address asks for it, send HELLO,
- * and receive WELCOME or REJECT. It runs in the task that opens the node.
+ * The initiator's side of the handshake: connect, start TLS and prove the key if they are needed,
+ * send HELLO, and receive WELCOME or REJECT. It runs in the task that opens the node.
  *
  * DST_WIRE_HANDSHAKE_MS limits its time. With TLS, the limit applies separately before, during and
  * after the TLS handshake. A forced stop of the volume cancels the handshake.
@@ -14,6 +14,7 @@
 #include <net/sock.h>
 
 #include "initiator/initiator.h"
+#include "net/keys.h"
 #include "net/tlshd.h"
 #include "net/transport.h"
 #include "recovery/reservation.h"
@@ -29,6 +30,11 @@ struct hello_msg {
 	struct dst_wire_hello hello;
 } __packed __aligned(8);
 
+struct auth_msg {
+	struct dst_wire_hdr hdr;
+	struct dst_wire_auth auth;
+} __packed __aligned(8);
+
 /* A handshake in progress. */
 struct handshake {
 	const struct dstb_session_config *cfg;
@@ -36,6 +42,8 @@ struct handshake {
 	char target[DSTB_ADDR_TEXT];	/* its address, for error messages */
 	unsigned long deadline;		/* in jiffies */
 	struct dstb_errmsg *errmsg;
+	const struct dstb_secret *secret; /* its id is 0 without a key */
+	bool needs_tls;			/* the address or the target has asked for it */
 	struct dstb_tls tls;		/* unused without TLS */
 	bool tls_ended;			/* tlshd has reported a result */
 	bool answered;			/* the target has sent a header */
@@ -228,7 +236,6 @@ static int run_tls(struct handshake *hs)
 			      READ_ONCE(hs->tls_ended) || dstb_client_gives_up(client),
 			      TASK_KILLABLE, (long)msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS));
 	err = err ?: dstb_tls_end(&hs->tls);
-	dstb_tls_exit(&hs->tls);
 	hs->deadline = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
 	return err ? tls_failed(hs, err) : 0;
 }
@@ -239,6 +246,7 @@ static int start_tls(struct handshake *hs)
 	struct dst_wire_hdr hdr;
 
 	hs->tls.method = hs->cfg->addr->key[0] ? DST_WIRE_TLS_PSK : DST_WIRE_TLS_X509;
+	hs->tls.secret_id = hs->secret->id;
 	msg.tag = hs->tls.method;
 	dstb_wire_encode(&hdr, &msg);
 	/* This answer is not authenticated. So its status must not suspend anything. */
@@ -249,6 +257,51 @@ static int start_tls(struct handshake *hs)
 	if (msg.op != DST_WIRE_STARTTLS || msg.flags != DST_WIRE_F_REPLY)
 		return protocol_error(hs, "no reply to STARTTLS");
 	return run_tls(hs);
+}
+
+/* A REJECT of AUTH is not authenticated. So its status must not suspend or fence anything. */
+static int auth_refused(struct handshake *hs, u32 status)
+{
+	hs->needs_tls |= status == DST_WIRE_ETLS && hs->cfg->addr->transport == DST_TRANSPORT_TCP;
+	dstb_set_advice(hs->errmsg,
+			status == DST_WIRE_EKEY ? DST_ADVICE_OTHER_KEY : DST_ADVICE_NONE);
+	return status == DST_WIRE_ENOENT ? -ENOENT : -EACCES;
+}
+
+/* Lets the target prove the key, and only then puts the initiator's proof into the HELLO. */
+static noinline_for_stack int authenticate(struct handshake *hs, struct dst_wire_hello *hello)
+{
+	struct auth_msg m = {
+		.auth.secret_id = cpu_to_le32(hs->secret->id),
+		.auth.tls = cpu_to_le32(hs->needs_tls),
+	};
+	struct dstb_wire_msg msg = { .op = DST_WIRE_AUTH, .length = sizeof(m.auth) };
+	struct dst_wire_challenge challenge;
+	struct dstb_proofs proofs;
+	const char *why;
+	int err;
+
+	get_random_bytes(m.auth.nonce, sizeof(m.auth.nonce));
+	strscpy(m.auth.key, hs->cfg->addr->key);
+	strscpy(m.auth.export, hello->export);
+	dstb_transport_get_ends(hs->sock, false, &m.auth.ends);
+	dstb_wire_encode(&m.hdr, &msg);
+	err = exchange(hs, &m, sizeof(m), &msg);
+	if (err)
+		return msg.op == DST_WIRE_REJECT ? auth_refused(hs, msg.status) : err;
+	why = dstb_wire_check_challenge(&msg);
+	if (why)
+		return protocol_error(hs, why);
+	err = transfer(hs, &challenge, sizeof(challenge), false);
+	if (err)
+		return io_failed(hs, err);
+	dstb_proofs_compute(hs->secret, &m.auth, challenge.nonce, &proofs);
+	if (!dstb_proof_equal(challenge.proof, proofs.target))
+		return dstb_error(hs->errmsg, -EACCES,
+				  "%s: its proof of key %s is wrong. See which program listens there",
+				  hs->target, m.auth.key);
+	memcpy(hello->proof, proofs.initiator, sizeof(hello->proof));
+	return 0;
 }
 
 static const char *connect_error(int err)
@@ -287,7 +340,7 @@ static int attempt(struct handshake *hs, struct hello_msg *hello, struct dst_wir
 	int err;
 
 	*hs = (struct handshake){
-		.cfg = cfg, .errmsg = hs->errmsg,
+		.cfg = cfg, .errmsg = hs->errmsg, .secret = hs->secret, .needs_tls = hs->needs_tls,
 		.deadline = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS),
 	};
 	dstb_addr_text(cfg->addr, hs->target, sizeof(hs->target));
@@ -299,8 +352,10 @@ static int attempt(struct handshake *hs, struct hello_msg *hello, struct dst_wir
 		dstb_set_error_msg(hs->errmsg, "%s: %s", hs->target, connect_error(err));
 		return cfg->hurry && err == -ETIMEDOUT ? -ETIME : err;
 	}
-	if (cfg->addr->transport == DST_TRANSPORT_TLS)
+	if (hs->needs_tls)
 		err = start_tls(hs);
+	if (!err && hs->secret->id)
+		err = authenticate(hs, &hello->hello);
 	if (!err)
 		err = exchange_hello(hs, hello, welcome);
 	if (err)
@@ -354,12 +409,26 @@ struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u
 			      struct dstb_errmsg *errmsg)
 {
 	struct hello_msg *hello __free(kfree) = kzalloc(sizeof(*hello), GFP_KERNEL);
-	struct handshake hs = { .cfg = cfg, .errmsg = errmsg };
+	bool tls = cfg->addr->transport == DST_TRANSPORT_TLS;
+	struct dstb_secret secret = {};
+	struct handshake hs = { .cfg = cfg, .errmsg = errmsg, .secret = &secret, .needs_tls = tls };
+	const char *key = cfg->addr->key;
 	int err;
 
 	if (!hello)
 		return ERR_PTR(-ENOMEM);
+	if (*key && !dstb_key_find(cfg->client->net, key, 0, &secret))
+		return ERR_PTR(dstb_advise(errmsg, -EACCES, DST_ADVICE_NO_KEY,
+					   "%s: the key %s is not loaded on this machine",
+					   dstb_addr_text(cfg->addr, hs.target, sizeof(hs.target)),
+					   key));
 	hello_fill(hello, cfg, conn, nr_conns, session);
 	err = attempt_until_room(&hs, hello, welcome);
+	if (err && hs.needs_tls && !tls) {
+		if (errmsg)
+			errmsg->text[0] = 0;
+		err = attempt_until_room(&hs, hello, welcome);
+	}
+	memzero_explicit(&secret, sizeof(secret));
 	return err ? ERR_PTR(err) : hs.sock;
 }

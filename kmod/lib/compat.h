@@ -6,6 +6,8 @@
 #ifndef _DSTB_COMPAT_H
 #define _DSTB_COMPAT_H
 
+#include <crypto/hmac.h>
+#include <crypto/sha2.h>
 #include <linux/bio.h>
 #include <linux/blkdev.h>
 #include <linux/btf.h>
@@ -71,6 +73,28 @@ static inline void dstb_xor(void *to, void **sources, u32 nr, u32 bytes)
 		xor_blocks(min_t(u32, nr - i, MAX_XOR_BLOCKS), bytes, to, sources + i);
 #else
 	xor_gen(to, sources, nr, bytes);
+#endif
+}
+
+/* HMAC-SHA256 (RFC 2104) with a key of 32 bytes. Before 6.17, the kernel's own needs memory. */
+static inline void dstb_hmac(const u8 *key, const void *data, size_t len, u8 *mac)
+{
+#ifdef DSTB_HAS_HMAC_LIBRARY
+	hmac_sha256_usingrawkey(key, SHA256_DIGEST_SIZE, data, len, mac);
+#else
+	u8 block[SHA256_BLOCK_SIZE];
+	struct sha256_state state;
+
+	for (int outer = 0; outer < 2; outer++) {
+		memset(block, outer ? HMAC_OPAD_VALUE : HMAC_IPAD_VALUE, sizeof(block));
+		for (int i = 0; i < SHA256_DIGEST_SIZE; i++)
+			block[i] ^= key[i];
+		sha256_init(&state);
+		sha256_update(&state, block, sizeof(block));
+		sha256_update(&state, outer ? mac : data, outer ? SHA256_DIGEST_SIZE : len);
+		sha256_final(&state, mac);
+	}
+	memzero_explicit(block, sizeof(block));
 #endif
 }
 

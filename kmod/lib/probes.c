@@ -4,6 +4,7 @@
  * backport them. Kbuild compiles this once for each probe, and defines DSTB_HAS_NAME in probes.h if
  * that succeeds. This file is no part of the module.
  */
+#include <crypto/sha2.h>
 #include <linux/blkdev.h>
 #include <linux/hrtimer.h>
 #include <linux/namei.h>
@@ -16,6 +17,8 @@ static __maybe_unused size_t probe(void)
 	return offsetof(struct queue_limits, max_hw_wzeroes_unmap_sectors);
 #elif defined(PROBE_START_REMOVING)
 	return (size_t)start_removing_dentry;
+#elif defined(PROBE_HMAC_LIBRARY)
+	return (size_t)hmac_sha256_usingrawkey;
 #else
 	return 0;
 #endif

@@ -39,7 +39,8 @@ u64 get_random_u64(void);
 #define msecs_to_jiffies(ms)	((unsigned long)(ms))
 #define time_before(a, b)	((long)((a) - (b)) < 0)
 
-#define vscnprintf	vsnprintf
+#define vscnprintf		vsnprintf
+#define memzero_explicit	explicit_bzero
 
 /* Unlike snprintf(), these make the compiler accept that a text is cut. */
 __printf(3, 4)

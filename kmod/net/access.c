@@ -55,6 +55,17 @@ const char *dstb_peer_text(const struct dstb_peer *peer, char *buf)
 	return buf;
 }
 
+/* Returns true if a rule has a name of this @kind: "key:" or "cert:". */
+bool dstb_access_names(const struct dstb_access *access, const char *kind)
+{
+	u32 i;
+
+	for (i = 0; i < access->nr_rules; i++)
+		if (str_has_prefix(access->rules[i].name, kind))
+			return true;
+	return false;
+}
+
 /**
  * dstb_access_check() - validate an allow-list
  * @access:	the allow-list
@@ -63,11 +74,15 @@ const char *dstb_peer_text(const struct dstb_peer *peer, char *buf)
  */
 const char *dstb_access_check(const struct dstb_access *access)
 {
-	u32 i;
+	u32 named = 0;
 
-	for (i = 0; i < access->nr_rules; i++)
-		if (access->rules[i].name[0] && !access->tls)
-			return "a rule with a key or certificate needs an export with TLS";
+	while (named < access->nr_rules && access->rules[named].name[0])
+		named++;
+	/* The machine may have keys for other exports, and tlshd may trust all public CAs. */
+	if (access->tls && (!named || named < access->nr_rules))
+		return "an export with TLS needs an allow-list in which each entry has key:NAME or cert:NAME";
+	if (!access->tls && dstb_access_names(access, "cert:"))
+		return "a rule with a certificate needs an export with TLS";
 	return NULL;
 }
 
@@ -79,6 +94,22 @@ static bool address_matches(const struct dstb_rule *rule, const struct dstb_peer
 	       ipv6_prefix_equal(&rule->prefix, &peer->address, rule->prefix_len);
 }
 
+static bool rule_matches(const struct dstb_rule *rule, const struct dstb_peer *peer)
+{
+	return address_matches(rule, peer) && (!rule->name[0] || !strcmp(rule->name, peer->name));
+}
+
+/* Returns true if a rule for this peer accepts that its addresses are translated. */
+bool dstb_access_allows_nat(const struct dstb_access *access, const struct dstb_peer *peer)
+{
+	u32 i;
+
+	for (i = 0; i < access->nr_rules; i++)
+		if (access->rules[i].nat && rule_matches(&access->rules[i], peer))
+			return true;
+	return false;
+}
+
 /**
  * dstb_access_right() - look up the right of a peer
  * @access:	the allow-list of the export
@@ -88,20 +119,17 @@ static bool address_matches(const struct dstb_rule *rule, const struct dstb_peer
  */
 enum dst_right dstb_access_right(const struct dstb_access *access, const struct dstb_peer *peer)
 {
-	/* tlshd may trust a CA that was meant for another service, or all public ones. */
-	bool only_by_name = access->tls && str_has_prefix(peer->name, "cert:");
 	const struct dstb_rule *rule;
 	u32 right = DST_RIGHT_NONE;
 
 	if (dstb_peer_is_local(peer))
 		return DST_RIGHT_TAKEOVER;
-	if (access->tls && !peer->name[0])
+	if (access->tls && !peer->tls)
 		return DST_RIGHT_NONE;
-	if (!access->nr_rules && !only_by_name)
+	if (!access->nr_rules)
 		return DST_RIGHT_TAKEOVER;
 	for (rule = access->rules; rule < access->rules + access->nr_rules; rule++)
-		if (address_matches(rule, peer) &&
-		    (rule->name[0] ? !strcmp(rule->name, peer->name) : !only_by_name))
+		if (rule_matches(rule, peer))
 			right = max(right, rule->right);
 	return right;
 }

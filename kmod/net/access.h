@@ -21,11 +21,13 @@
 /**
  * struct dstb_peer - the identity of an initiator; no part of it comes from its HELLO
  * @family:	of the socket; AF_UNSPEC for a volume of this kernel that needs none
+ * @tls:	its connection has TLS
  * @address:	its IP address, with IPv4 mapped to IPv6; its CID for vsock; else zeroes
- * @name:	proven by TLS: "key:NAME" or "cert:NAME"; empty without TLS
+ * @name:	what it has proven: "key:NAME", "cert:NAME", or nothing
  */
 struct dstb_peer {
 	sa_family_t family;
+	bool tls;
 	struct in6_addr address;
 	char name[DSTB_PEER_NAME_LEN];
 };
@@ -36,18 +38,20 @@ struct dstb_peer {
  * @prefix_len:	bits of @prefix that the peer's address must match; 0 for any peer
  * @prefix:	as the address in struct dstb_peer
  * @name:	the name that the peer must have; empty for any peer
+ * @nat:	the proof of a key may name other addresses than the target sees
  */
 struct dstb_rule {
 	u32 right;
 	u32 prefix_len;
 	struct in6_addr prefix;
 	char name[DSTB_PEER_NAME_LEN];
+	bool nat;
 };
 
 /**
  * struct dstb_access - the allow-list of an export
- * @tls:	peers must prove a name with TLS
- * @nr_rules:	0 allows everything to all peers that can connect and satisfy @tls
+ * @tls:	peers must use TLS. Each rule has a name then
+ * @nr_rules:	0 allows everything to all peers that can connect
  * @rules:	a peer has the highest right of the rules that match it
  */
 struct dstb_access {
@@ -59,6 +63,8 @@ struct dstb_access {
 enum dst_right dstb_access_right(const struct dstb_access *access, const struct dstb_peer *peer);
 bool dstb_access_expects(const struct dstb_access *access, const struct dstb_peer *peer,
 			 enum dst_right right);
+bool dstb_access_allows_nat(const struct dstb_access *access, const struct dstb_peer *peer);
+bool dstb_access_names(const struct dstb_access *access, const char *kind);
 const char *dstb_access_check(const struct dstb_access *access);
 const char *dstb_peer_text(const struct dstb_peer *peer, char *buf);
 bool dstb_peer_is_local(const struct dstb_peer *peer);

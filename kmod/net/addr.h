@@ -12,10 +12,11 @@
 #include "lib/user_kernel.h"
 #endif
 
+#include "uapi/dst_wire.h"
+
 struct dstb_errmsg;
 
 #define DSTB_ADDR_TEXT	128
-#define DSTB_KEY_LEN	32
 #define DSTB_HOST_LEN	65
 
 #define DSTB_EXPORT_NAME_LEN	64
@@ -26,7 +27,7 @@ struct dstb_errmsg;
  * @transport:	enum dst_transport
  * @len:	valid bytes of @ss
  * @ss:		the family's address
- * @key:	with TLS: the name of the pre-shared key; empty for certificates
+ * @key:	the name of the key that both ends prove, or empty. TLS then uses certificates
  * @host:	with TLS: the name or address that the target's certificate must have. Also the
  *		name by which @ss was looked up
  * @resolve:	@ss was looked up by @host, and may have changed since
@@ -35,7 +36,7 @@ struct dstb_addr {
 	u32 transport;
 	u32 len;
 	struct sockaddr_storage ss;
-	char key[DSTB_KEY_LEN];
+	char key[DST_WIRE_KEY_NAME];
 	char host[DSTB_HOST_LEN];
 	bool resolve;
 };

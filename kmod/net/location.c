@@ -91,17 +91,19 @@ void dstb_location_from_addr(struct dst_disk_location *at, const struct dstb_add
 	u16 port = split(addr, &ip);
 
 	fill(at, addr->transport, &ip, port, export);
+	if (at->transport && addr->key[0])
+		at->flags = DST_DISK_KEYED;
 	if (!at->transport || !dstb_name_len(addr->host, sizeof(addr->host)) ||
 	    addr->host[0] == '.')
 		return;
 	strscpy_pad(at->host, addr->host);
-	at->flags = addr->resolve ? DST_DISK_RESOLVE : 0;
+	at->flags |= addr->resolve ? DST_DISK_RESOLVE : 0;
 }
 
 /**
  * dstb_location_to_addr() - make the address of a location
  * @at:		a valid location, not all zero
- * @key:	with TLS: the name of the pre-shared key; empty for certificates
+ * @key:	the name of the key of the volume, or empty
  * @addr:	gets the address
  *
  * Context: any.
@@ -129,10 +131,9 @@ void dstb_location_to_addr(const struct dst_disk_location *at, const char *key,
 	}
 	strscpy(addr->host, at->host);
 	addr->resolve = at->flags & DST_DISK_RESOLVE;
-	if (addr->transport != DST_TRANSPORT_TLS)
-		return;
-	strscpy(addr->key, key);
-	if (!addr->host[0])
+	if (at->flags & DST_DISK_KEYED)
+		strscpy(addr->key, key);
+	if (addr->transport == DST_TRANSPORT_TLS && !addr->host[0])
 		scnprintf(addr->host, sizeof(addr->host), "%pISc", &addr->ss);
 }
 

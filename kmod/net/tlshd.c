@@ -3,8 +3,9 @@
  * TLS handshakes through the kernel's handshake service, as in drivers/nvme/host/tcp.c.
  *
  * Pre-shared keys are in the keyring ".nvme", because tlshd searches that one without being told.
- * The key NAME has the description "dst:NAME:". It is there twice: with the type "psk" for tlshd at
- * the target, and with the type "user" for the initiator, because no module can search for a "psk".
+ * Each is there twice: with the type "psk" for tlshd at the target, and with the type "user" for
+ * the initiator, because no module can search for a "psk". Containers can read them, so they only
+ * encrypt: the peer still has to prove the secret from which they are derived.
  *
  * Certificates are named in tlshd.conf. tlshd verifies them, and returns the peer's as a key.
  */
@@ -18,17 +19,16 @@
 
 #include <net/handshake.h>
 
+#include "format/proof.h"
 #include "format/subject.h"
 #include "net/addr.h"
 #include "net/tlshd.h"
 #include "uapi/dst_wire.h"
 
-#define KEY_PREFIX	"dst:"
-
-static struct key *find_key(const char *name, key_serial_t *keyring_id)
+static struct key *find_key(const char *name, u32 secret_id, key_serial_t *keyring_id)
 {
 	typeof(nvme_keyring_id) *get_id = symbol_get(nvme_keyring_id);
-	char description[DSTB_PEER_NAME_LEN];
+	char description[DSTB_TLS_IDENTITY_LEN];
 	struct key *keyring;
 	key_ref_t key;
 
@@ -39,22 +39,10 @@ static struct key *find_key(const char *name, key_serial_t *keyring_id)
 	keyring = key_lookup(*keyring_id);
 	if (IS_ERR(keyring))
 		return NULL;
-	snprintf(description, sizeof(description), KEY_PREFIX "%s:", name);
+	snprintf(description, sizeof(description), DSTB_TLS_IDENTITY, name, secret_id);
 	key = keyring_search(make_key_ref(keyring, true), &key_type_user, description, false);
 	key_put(keyring);
 	return IS_ERR(key) ? NULL : key_ref_to_ptr(key);
-}
-
-/* tlshd accepts any key that it finds, also one of NVMe. Only root's keys for DST give a name. */
-static void take_key(struct dstb_tls *tls, struct key *key)
-{
-	const char *name;
-
-	if (!uid_eq(key->uid, GLOBAL_ROOT_UID) || !str_has_prefix(key->description, KEY_PREFIX))
-		return;
-	name = key->description + strlen(KEY_PREFIX);
-	snprintf(tls->name, sizeof(tls->name), "key:%.*s", (int)strcspn(name, ":"), name);
-	tls->key = key_get(key);
 }
 
 static void take_certificate(struct dstb_tls *tls, struct key *key)
@@ -77,28 +65,22 @@ static void finish(struct dstb_tls *tls, int status)
 	complete_all(&tls->done);
 }
 
-static void client_done(void *data, int status, key_serial_t peer)
+static void handshake_done(void *data, int status, key_serial_t peer)
 {
 	finish(data, status ? -EKEYREJECTED : 0);
 }
 
 /* tlshd also reports success for a client without a certificate. Then there is no @peer. */
-static void server_done(void *data, int status, key_serial_t peer)
+static void x509_server_done(void *data, int status, key_serial_t peer)
 {
 	struct key *key = status ? NULL : key_lookup(peer);
 	struct dstb_tls *tls = data;
 
 	if (!IS_ERR_OR_NULL(key)) {
-		if (tls->method == DST_WIRE_TLS_PSK)
-			take_key(tls, key);
-		else
-			take_certificate(tls, key);
+		take_certificate(tls, key);
 		key_put(key);
 	}
-	if (!status && !tls->name[0] && tls->method == DST_WIRE_TLS_X509)
-		finish(tls, -ENODATA);
-	else
-		finish(tls, tls->name[0] ? 0 : -EKEYREJECTED);
+	finish(tls, status ? -EKEYREJECTED : tls->name[0] ? 0 : -ENODATA);
 }
 
 /*
@@ -123,20 +105,22 @@ static int submit(struct dstb_tls *tls, struct socket *sock, const struct dstb_a
 	bool psk = tls->method == DST_WIRE_TLS_PSK;
 	struct tls_handshake_args args = {
 		.ta_sock = sock,
-		.ta_done = target ? client_done : server_done,
+		.ta_done = target || psk ? handshake_done : x509_server_done,
 		.ta_data = tls,
-		.ta_peername = target ? target->host : client_label(),
+		.ta_peername = target && *target->host ? target->host : client_label(),
 		.ta_timeout_ms = DST_WIRE_HANDSHAKE_MS,
 	};
+	struct key *key;
 
 	if (!target)
 		return (psk ? tls_server_hello_psk : tls_server_hello_x509)(&args, GFP_KERNEL);
 	if (!psk)
 		return tls_client_hello_x509(&args, GFP_KERNEL);
-	tls->key = find_key(target->key, &args.ta_keyring);
-	if (!tls->key)
+	key = find_key(target->key, tls->secret_id, &args.ta_keyring);
+	if (!key)
 		return -ENOKEY;
-	args.ta_my_peerids[args.ta_num_peerids++] = key_serial(tls->key);
+	args.ta_my_peerids[args.ta_num_peerids++] = key_serial(key);
+	key_put(key);
 	return tls_client_hello_psk(&args, GFP_KERNEL);
 }
 

@@ -7,7 +7,6 @@
 
 #include <linux/completion.h>
 #include <linux/errno.h>
-#include <linux/key.h>
 
 #include "net/access.h"
 #include "uapi/dst_wire.h"
@@ -18,20 +17,20 @@ struct socket;
 /**
  * struct dstb_tls - a handshake and its result
  * @method:	enum dst_wire_tls; set before it begins
+ * @secret_id:	at the initiator: of the pre-shared key; likewise
  * @notify:	called in the process of tlshd, just before @done is completed. Optional
  * @sock:	its socket, from a successful begin until dstb_tls_end()
  * @done:	tlshd has reported the result
  * @status:	0, or a negative errno
- * @key:	the pre-shared key, with a reference; or NULL
- * @name:	at the target: the name that the peer has proven; empty if there is none
+ * @name:	at the target: "cert:NAME" from the certificate of the peer, or empty
  */
 struct dstb_tls {
 	u32 method;
+	u32 secret_id;
 	void (*notify)(struct dstb_tls *tls);
 	struct socket *sock;
 	struct completion done;
 	int status;
-	struct key *key;
 	char name[DSTB_PEER_NAME_LEN];
 };
 
@@ -50,18 +49,6 @@ static inline int dstb_tls_end(struct dstb_tls *tls)
 	return -EOPNOTSUPP;
 }
 #endif
-
-/* Returns true if the pre-shared key was removed or replaced since the handshake. */
-static inline bool dstb_tls_key_is_gone(const struct dstb_tls *tls)
-{
-	return tls->key && key_validate(tls->key);
-}
-
-/* Drops the key of a handshake, after dstb_tls_end(). */
-static inline void dstb_tls_exit(struct dstb_tls *tls)
-{
-	key_put(tls->key);
-}
 
 /* Describes an error of a handshake. tlshd does not tell the kernel the exact cause. */
 static inline const char *dstb_tls_error(const struct dstb_tls *tls, int err)

@@ -86,8 +86,6 @@ static const char *tls_check(const struct dstb_addr *addr)
 {
 	if (!addr->host[0])
 		return "TLS needs the name of the host";
-	if (addr->key[0] && !dstb_name_len(addr->key, sizeof(addr->key)))
-		return "the name of a key consists of [A-Za-z0-9_.-]";
 	return tcp_check(addr);
 }
 
@@ -246,6 +244,8 @@ int dstb_addr_check(const struct dstb_addr *addr, struct dstb_errmsg *errmsg)
 		return dstb_error(errmsg, -EAFNOSUPPORT, "address of an unknown transport (%u)",
 				  addr->transport);
 	why = transports[addr->transport].check(addr);
+	if (addr->key[0] && !dstb_name_len(addr->key, sizeof(addr->key)))
+		why = "the name of a key consists of [A-Za-z0-9_.-]";
 	if (why)
 		return dstb_error(errmsg, -EINVAL, "bad address: %s", why);
 	return 0;
@@ -534,6 +534,24 @@ void dstb_transport_get_peer(struct socket *sock, struct dstb_peer *peer)
 			from->s6_addr32[3] = htonl(((struct sockaddr_vm *)&ss)->svm_cid);
 		break;
 	}
+}
+
+/* Gets the addresses of a connected socket, which is the target's if @accepted. */
+void dstb_transport_get_ends(struct socket *sock, bool accepted, struct dst_wire_ends *ends)
+{
+	const struct sock *sk = sock->sk;
+	struct dstb_peer peer;
+	struct in6_addr own;
+
+	*ends = (struct dst_wire_ends) {};
+	if (sk->sk_family != AF_INET && sk->sk_family != AF_INET6)
+		return;
+	dstb_transport_get_own(sock, &own);
+	dstb_transport_get_peer(sock, &peer);
+	memcpy(ends->initiator, accepted ? &peer.address : &own, sizeof(own));
+	memcpy(ends->target, accepted ? &own : &peer.address, sizeof(own));
+	ends->initiator_port = cpu_to_le16(accepted ? ntohs(sk->sk_dport) : sk->sk_num);
+	ends->target_port = cpu_to_le16(accepted ? sk->sk_num : ntohs(sk->sk_dport));
 }
 
 /**

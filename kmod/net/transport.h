@@ -25,6 +25,7 @@ bool dstb_transport_may_lend(const struct socket *sock);
 void dstb_transport_tune(struct socket *sock);
 void dstb_transport_get_peer(struct socket *sock, struct dstb_peer *peer);
 void dstb_transport_get_own(const struct socket *sock, struct in6_addr *own);
+void dstb_transport_get_ends(struct socket *sock, bool accepted, struct dst_wire_ends *ends);
 void dstb_transport_release(struct socket *sock);
 void dstb_transport_peer_text(struct socket *sock, char *buf, size_t size);
 

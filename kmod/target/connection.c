@@ -24,6 +24,7 @@
 #include "lib/compat.h"
 #include "lib/fault.h"
 #include "lib/work.h"
+#include "net/keys.h"
 #include "net/transport.h"
 #include "target/target.h"
 
@@ -34,33 +35,28 @@ static struct dstb_tconn *to_tconn(struct dstb_conn *conn)
 
 /* ---- receiving ---- */
 
-static enum dstb_rx_verdict handshake_header(struct dstb_tconn *tc, enum dstb_tconn_state state,
-					     const struct dstb_wire_msg *msg)
+static enum dstb_rx_verdict handshake_header(struct dstb_tconn *tc, const struct dstb_wire_msg *msg)
 {
-	const char *why = dstb_wire_check_step(state, tc->tls.method, msg);
 	struct dstb_conn *conn = &tc->conn;
+	const char *why = dstb_login_header(&tc->login, msg, &conn->rx_hello.iov_base);
 
 	if (why)
 		return dstb_conn_violation(conn, why);
-	conn->rx_hello = (struct kvec) { &tc->login.hello, sizeof(tc->login.hello) };
-	iov_iter_kvec(&conn->rx_iter, ITER_DEST, &conn->rx_hello, 1, sizeof(tc->login.hello));
+	if (msg->op == DST_WIRE_STARTTLS)
+		tc->tls.method = msg->tag;
+	conn->rx_hello.iov_len = dstb_wire_payload(msg);
+	iov_iter_kvec(&conn->rx_iter, ITER_DEST, &conn->rx_hello, 1, conn->rx_hello.iov_len);
 	return DSTB_RX_OK;
 }
 
-/* Not inline: its variable would give each command the cost of a stack protector. */
-static noinline void handshake_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg)
+static void handshake_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg)
 {
-	enum dstb_tconn_state next;
-	const char *why = dstb_wire_next_step(msg, &tc->login.hello, &next);
+	const char *why = dstb_login_message(&tc->login, msg);
 
-	if (why) {
+	if (why)
 		dstb_conn_violation(&tc->conn, why);
-		return;
-	}
-	if (next == DSTB_TCONN_STARTTLS)
-		tc->tls.method = msg->tag;
-	WRITE_ONCE(tc->login.state, next);
-	queue_work(dstb_wq, &tc->hello_work);
+	else
+		queue_work(dstb_wq, &tc->hello_work);
 }
 
 static enum dstb_rx_verdict tconn_header(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
@@ -69,7 +65,7 @@ static enum dstb_rx_verdict tconn_header(struct dstb_conn *conn, const struct ds
 	u8 state = smp_load_acquire(&tc->login.state); /* pairs with join() */
 
 	if (state != DSTB_TCONN_LIVE)
-		return handshake_header(tc, state, msg);
+		return handshake_header(tc, msg);
 	if (msg->op != DST_WIRE_PING && msg->op != DST_WIRE_BYE)
 		return dstb_export_io_header(tc, msg);
 	if (dstb_wire_check_command(msg, &tc->session->grant.limits))
@@ -102,6 +98,7 @@ static void tconn_message(struct dstb_conn *conn, const struct dstb_wire_msg *ms
 
 	switch (msg->op) {
 	case DST_WIRE_STARTTLS:
+	case DST_WIRE_AUTH:
 	case DST_WIRE_HELLO:
 		handshake_message(tc, msg);
 		return;
@@ -140,12 +137,14 @@ static u32 tconn_vecs(struct dstb_conn *conn, struct dstb_msg *msg, u32 off, str
 		      u32 max)
 {
 	struct dstb_tconn *tc = to_tconn(conn);
+	void *payload;
 
-	if (msg != &tc->answer) {
+	if (msg != &tc->answer && msg != &tc->challenge) {
 		dstb_fault_wait(&dstb_target_faults, &dstb_target_faults.reply_ms);
 		return dstb_export_io_vecs(msg, off, vecs, max);
 	}
-	bvec_set_virt(vecs, tc->ctl->text + off, msg->payload - off);
+	payload = msg == &tc->answer ? (void *)tc->ctl->text : &tc->ctl->challenge;
+	bvec_set_virt(vecs, payload + off, msg->payload - off);
 	return 1;
 }
 
@@ -158,7 +157,7 @@ static void tconn_sent(struct dstb_conn *conn, struct dstb_msg *msg)
 		dstb_conn_resume(conn);
 	} else if (msg == &tc->suspending) {
 		clear_bit_unlock(0, &tc->suspending_busy); /* pairs with dstb_tconn_suspending() */
-	} else if (msg != &tc->bye && msg != &tc->answer) {
+	} else if (msg != &tc->bye && msg != &tc->answer && msg != &tc->challenge) {
 		dstb_export_io_sent(msg);
 	}
 }
@@ -168,6 +167,13 @@ static void tconn_sent(struct dstb_conn *conn, struct dstb_msg *msg)
 static bool after_ms(unsigned long since, unsigned int ms)
 {
 	return time_after_eq(jiffies, since + msecs_to_jiffies(ms));
+}
+
+static bool secret_is_revoked(const struct dstb_tconn *tc)
+{
+	u32 id = le32_to_cpu(tc->login.auth.secret_id);
+
+	return id && !dstb_key_find(tc->session->export->net, tc->login.auth.key, id, NULL);
 }
 
 static void tick_fn(struct work_struct *work)
@@ -190,7 +196,7 @@ static void tick_fn(struct work_struct *work)
 		break;
 	case DSTB_TCONN_LIVE:
 		dstb_pool_trim(&tc->pool);
-		if (dstb_tls_key_is_gone(&tc->tls)) {
+		if (secret_is_revoked(tc)) {
 			dstb_conn_fail(&tc->conn, "its key was removed or replaced");
 			return;
 		}
@@ -205,6 +211,24 @@ static void tick_fn(struct work_struct *work)
 		return;
 	}
 	queue_delayed_work(dstb_watch_wq, &tc->tick, msecs_to_jiffies(DST_WIRE_PING_MS));
+}
+
+static void answer_auth(struct dstb_tconn *tc)
+{
+	struct dstb_tctl *ctl = tc->ctl;
+	struct dstb_wire_msg msg = { .op = DST_WIRE_CHALLENGE, .length = sizeof(ctl->challenge) };
+	u32 status;
+
+	guard(mutex)(&dstb_target_lock);
+	status = dstb_login_auth(&tc->listener->port, &tc->login, &ctl->challenge, ctl->text);
+	if (status) {
+		WRITE_ONCE(tc->login.state, DSTB_TCONN_DECIDING);
+		dstb_tconn_answer(tc, status);
+		return;
+	}
+	dstb_tconn_expect(tc, DSTB_TCONN_HELLO);
+	dstb_conn_queue(&tc->conn, &tc->challenge, &msg);
+	dstb_conn_send(&tc->conn);
 }
 
 static void hello_work_fn(struct work_struct *work)
@@ -224,6 +248,9 @@ static void hello_work_fn(struct work_struct *work)
 	case DSTB_TCONN_TLS:
 		dstb_target_end_tls(tc);
 		break;
+	case DSTB_TCONN_AUTH:
+		answer_auth(tc);
+		break;
 	default:
 		dstb_tsession_hello(tc);
 	}
@@ -239,7 +266,6 @@ static void claim_kick(struct dstb_claim *claim)
 
 static void tconn_free(struct dstb_tconn *tc)
 {
-	dstb_tls_exit(&tc->tls);
 	dstb_conn_exit(&tc->conn);
 	free_page((unsigned long)tc->ctl);
 	kfree(tc);
@@ -323,11 +349,13 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 		kfree(tc);
 		return -ENOMEM;
 	}
+	tc->challenge.hdr = &tc->ctl->challenge_hdr;
 	tc->answer.hdr = &tc->ctl->answer;
 	tc->pong.hdr = &tc->ctl->pong;
 	tc->bye.hdr = &tc->ctl->bye;
 	tc->suspending.hdr = &tc->ctl->suspending;
 	tc->login.peer = peer;
+	dstb_transport_get_ends(sock, true, &tc->login.ends);
 	tc->login.unlisted = unlisted;
 	INIT_WORK(&tc->hello_work, hello_work_fn);
 	INIT_DELAYED_WORK(&tc->tick, tick_fn);

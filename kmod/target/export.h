@@ -33,7 +33,7 @@ void dstb_export_put(struct dstb_export *exp);
 
 /* export_access.c */
 int dstb_export_set_access(struct net *net, const char *name, struct dstb_access *access,
-			   bool force, struct dstb_errmsg *errmsg);
+			   bool keep_tls, bool force, struct dstb_errmsg *errmsg);
 
 /**
  * struct dstb_forward - a shared volume that takes the requests of its standbys through an export
@@ -63,6 +63,7 @@ void dstb_forward_stop(struct dstb_forward *forward);
 bool dstb_forward_wait(struct dstb_forward *forward, unsigned long timeout);
 
 /* export_location.c */
+void dstb_export_key(struct net *net, const char *name, char *key);
 bool dstb_export_is_diskless(struct net *net, const char *name);
 bool dstb_export_is_at(struct net *net, const struct dst_disk_location *at);
 void dstb_export_locate(struct net *net, const char *name, const struct in6_addr *own,

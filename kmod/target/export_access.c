@@ -9,7 +9,8 @@
  * dstb_export_set_access() - replace the allow-list of an export
  * @net:	network namespace
  * @name:	name of the export
- * @access:	at least one rule. Its member tls is set to that of the export
+ * @access:	at least one rule
+ * @keep_tls:	an export that requires TLS goes on doing so
  * @force:	end the sessions that the new list does not allow
  * @errmsg:	gets the error message
  *
@@ -19,22 +20,29 @@
  * Return: 0, -ENOENT, -EINVAL, or -EBUSY without @force. After an error nothing has changed.
  */
 int dstb_export_set_access(struct net *net, const char *name, struct dstb_access *access,
-			   bool force, struct dstb_errmsg *errmsg)
+			   bool keep_tls, bool force, struct dstb_errmsg *errmsg)
 {
 	struct dstb_grant *barred;
 	struct dstb_export *exp;
 	const char *state, *why;
+	bool tls, open;
+	u32 i;
 
 	guard(mutex)(&dstb_target_lock);
 	exp = dstb_export_require(net, name, errmsg);
 	if (!exp)
 		return -ENOENT;
-	access->tls = exp->arb.config.access.tls;
+	tls = access->tls || (keep_tls && exp->arb.config.access.tls);
+	access->tls = tls;
 	why = dstb_access_check(access);
+	for (i = 0; !why && i < exp->arb.config.nr_listen; i++)
+		why = dstb_check_listen(&exp->arb.config.listen[i], access, &open);
 	if (why)
 		return dstb_error(errmsg, -EINVAL, "%s", why);
 	/* A typing error in an address must not take a disk away from a volume. */
+	access->tls = false; /* a peer with a key connects again, with TLS */
 	barred = force ? NULL : dstb_arbiter_find_barred(&exp->arb, access);
+	access->tls = tls;
 	if (barred)
 		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_BARS_USER,
 				   "volume '%s' at %s uses the export, and the new allow-list does not let it",

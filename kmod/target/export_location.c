@@ -5,6 +5,29 @@
 #include "net/location.h"
 #include "target/target.h"
 
+/* Returns the name of the first key that a primary could use, or NULL. */
+static const char *key_of(const struct dstb_export *exp)
+{
+	const struct dstb_access *access = &exp->arb.config.access;
+	const struct dstb_rule *rule;
+
+	for (rule = access->rules; rule < access->rules + access->nr_rules; rule++)
+		if (rule->right >= DST_RIGHT_WRITE && str_has_prefix(rule->name, "key:"))
+			return rule->name + strlen("key:");
+	return NULL;
+}
+
+/* Copies that name to @key, if the export has one; DST_WIRE_KEY_NAME bytes. May sleep. */
+void dstb_export_key(struct net *net, const char *name, char *key)
+{
+	const struct dstb_export *exp;
+
+	guard(mutex)(&dstb_target_lock);
+	exp = dstb_export_lookup(net, name);
+	if (exp && key_of(exp))
+		strscpy(key, key_of(exp), DST_WIRE_KEY_NAME);
+}
+
 static bool is_reached(const struct dstb_export *exp, const struct dst_disk_location *at)
 {
 	u32 i;
@@ -55,8 +78,13 @@ void dstb_export_locate(struct net *net, const char *name, const struct in6_addr
 		memset(at, 0, sizeof(*at));
 	for (i = 0; !at->transport && i < exp->arb.config.nr_listen; i++)
 		dstb_location_of_listener(at, &exp->arb.config.listen[i], own, name);
-	if (at->transport && at->transport != DST_DISK_MPTCP)
-		at->transport = exp->arb.config.access.tls ? DST_DISK_TLS : DST_DISK_TCP;
+	if (!at->transport)
+		return;
+	at->flags = (at->flags & ~DST_DISK_KEYED) | (key_of(exp) ? DST_DISK_KEYED : 0);
+	/* An initiator with a key learns from the export whether it needs TLS. */
+	if (at->transport != DST_DISK_MPTCP)
+		at->transport = dstb_access_names(&exp->arb.config.access, "cert:") ? DST_DISK_TLS :
+										      DST_DISK_TCP;
 }
 
 /* Returns true if this machine has an export with this name, and without a disk. May sleep. */

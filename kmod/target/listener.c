@@ -10,6 +10,7 @@
 #include <net/sock.h>
 
 #include "lib/work.h"
+#include "net/keys.h"
 #include "net/transport.h"
 #include "target/target.h"
 
@@ -119,6 +120,12 @@ static struct dstb_listener *find(struct net *net, const struct dstb_addr *addr,
 	return NULL;
 }
 
+static bool find_secret(const struct dstb_port *port, const char *key, u32 id,
+			struct dstb_secret *secret)
+{
+	return dstb_key_find(container_of(port, struct dstb_listener, port)->net, key, id, secret);
+}
+
 static void log_denial(struct dstb_port *port, const char *denial)
 {
 	if (__ratelimit(&container_of(port, struct dstb_listener, port)->log))
@@ -141,6 +148,7 @@ static struct dstb_listener *make(struct net *net, const struct dstb_addr *addr,
 	listener->port.transport = addr->transport;
 	listener->port.next = dstb_export_next_at;
 	listener->port.log = log_denial;
+	listener->port.find_secret = find_secret;
 	init_waitqueue_head(&listener->gone);
 	ratelimit_state_init(&listener->log, 600 * HZ, LOG_LINES);
 	err = listener_open(listener, errmsg);

@@ -26,7 +26,7 @@ void dstb_tconn_answer(struct dstb_tconn *tc, u32 status)
 		.length = status ? strnlen(tc->ctl->text, DST_WIRE_TEXT) : sizeof(tc->ctl->welcome),
 	};
 
-	tc->rejecting = status != DST_WIRE_OK;
+	tc->rejecting = status != DST_WIRE_OK && status != DST_WIRE_ETLS;
 	WRITE_ONCE(tc->since, jiffies);
 	/* Publishes tc->since. Pairs with tick_fn(). */
 	smp_store_release(&tc->answered, true);

@@ -83,6 +83,7 @@ void dstb_target_end_tls(struct dstb_tconn *tc)
 		WRITE_ONCE(tc->login.state, DSTB_TCONN_TLS_FAILED);
 		return;
 	}
+	tc->login.peer.tls = true;
 	strscpy(tc->login.peer.name, tc->tls.name, sizeof(tc->login.peer.name));
 	dstb_tconn_expect(tc, DSTB_TCONN_HELLO);
 	dstb_conn_start(&tc->conn, tc->conn.sock);

@@ -148,6 +148,8 @@ struct dstb_tctl {
 		struct dst_wire_welcome welcome;
 		char text[DST_WIRE_TEXT]; /* payload of REJECT */
 	};
+	struct dst_wire_hdr challenge_hdr;
+	struct dst_wire_challenge challenge;
 	struct dst_wire_hdr pong;	/* reply to a PING */
 	struct dst_wire_hdr bye;
 	struct dst_wire_hdr suspending;
@@ -165,7 +167,8 @@ struct dstb_tconn {
 	struct work_struct hello_work;	/* runs the steps of the handshake */
 	struct delayed_work tick;	/* checks the timeouts */
 	struct work_struct close_work;
-	struct dstb_tctl *ctl;		/* buffers of the next four messages */
+	struct dstb_tctl *ctl;		/* buffers of the next five messages */
+	struct dstb_msg challenge;
 	struct dstb_msg answer;
 	struct dstb_msg pong;
 	struct dstb_msg bye;

@@ -113,11 +113,12 @@ enum dst_disk_transport {
 };
 
 #define DST_DISK_RESOLVE	(1U << 0)	/* the address was looked up by the host's name */
+#define DST_DISK_KEYED		(1U << 1)	/* both ends prove the key of the volume */
 
 /**
  * struct dst_disk_location - where other machines reach a node. All zero: nowhere
  * @transport:	enum dst_disk_transport
- * @flags:	DST_DISK_RESOLVE
+ * @flags:	DST_DISK_RESOLVE and DST_DISK_KEYED
  * @port:	not 0
  * @address:	IPv6, in network byte order. IPv4 is mapped to IPv6
  * @host:	the name of the host; with TLS, the name in its certificate. May be empty

@@ -21,7 +21,8 @@
 #define DST_WIRE_MAX_CONNS	64		/* connections of one session, at most */
 #define DST_WIRE_MAX_CHAIN	16		/* depth of stacked volumes, at most */
 #define DST_WIRE_NAME		64		/* of an export, with the terminating zero */
-#define DST_WIRE_SPARE		64		/* bytes of HELLO and WELCOME for later releases */
+#define DST_WIRE_KEY_NAME	32		/* of a key, likewise */
+#define DST_WIRE_SECRET		32		/* bytes of a secret, a nonce and a proof */
 #define DST_WIRE_TEXT		200		/* of a REJECT, no terminating zero needed */
 /* timeout from accept to HELLO, and from connect to WELCOME */
 #define DST_WIRE_HANDSHAKE_MS	5000
@@ -38,7 +39,7 @@
  * A reply has the opcode of its command and DST_WIRE_F_REPLY.
  */
 enum dst_wire_op {
-	DST_WIRE_HELLO = 1, /* payload: struct dst_wire_hello; the first message, once */
+	DST_WIRE_HELLO = 1, /* payload: struct dst_wire_hello; once */
 	DST_WIRE_WELCOME = 2, /* payload: struct dst_wire_welcome; or REJECT */
 	DST_WIRE_REJECT =
 		3, /* payload: text of at most DST_WIRE_TEXT bytes; status is the reason */
@@ -59,6 +60,8 @@ enum dst_wire_op {
 	DST_WIRE_SUSPENDING = 11,
 	/* before HELLO; the tag is an enum dst_wire_tls. A TLS handshake follows the reply */
 	DST_WIRE_STARTTLS = 12,
+	DST_WIRE_AUTH = 13, /* payload: struct dst_wire_auth; right before HELLO */
+	DST_WIRE_CHALLENGE = 14, /* payload: struct dst_wire_challenge; or REJECT */
 };
 
 /* enum dst_wire_tls - the method of authentication */
@@ -131,6 +134,8 @@ enum dst_wire_status {
 	DST_WIRE_EACCES = 43,		/* the peer is not allowed to do this */
 	DST_WIRE_ENOTPRIMARY = 44,	/* FORWARD: the volume is not served through this export */
 	DST_WIRE_ERESTARTED = 45,	/* IF_LAST: the export has had no writer since its start */
+	DST_WIRE_EKEY = 46,		/* AUTH: the target lacks the key, or has another secret */
+	DST_WIRE_ETLS = 47,		/* AUTH: connect again, and begin with STARTTLS */
 };
 
 /**
@@ -162,6 +167,50 @@ struct dst_wire_hdr {
 	__le64 epoch;
 	__le32 reserved;
 	__le32 header_crc;
+} __attribute__((packed, aligned(8)));
+
+/**
+ * struct dst_wire_ends - the addresses of a connection. All zero unless it uses IP
+ * @initiator:	IPv6, in network byte order. IPv4 is mapped to IPv6
+ * @target:	likewise
+ * @initiator_port: its TCP port
+ * @target_port: likewise
+ */
+struct dst_wire_ends {
+	__u8 initiator[16];
+	__u8 target[16];
+	__le16 initiator_port;
+	__le16 target_port;
+} __attribute__((packed));
+
+/**
+ * struct dst_wire_auth - the initiator asks the target to prove a key. Both proofs cover all of it
+ * @nonce:	random, and new for each connection
+ * @key:	name of the key
+ * @export:	name of the export
+ * @ends:	as the initiator sees them
+ * @secret_id:	says which secret of the key the initiator has; not 0
+ * @tls:	1 if the connection has TLS, else 0
+ * @reserved:	0
+ */
+struct dst_wire_auth {
+	__u8 nonce[DST_WIRE_SECRET];
+	char key[DST_WIRE_KEY_NAME];
+	char export[DST_WIRE_NAME];
+	struct dst_wire_ends ends;
+	__le32 secret_id;
+	__le32 tls;
+	__le32 reserved;
+} __attribute__((packed, aligned(8)));
+
+/**
+ * struct dst_wire_challenge - the target's answer to AUTH
+ * @nonce:	random, and new for each connection
+ * @proof:	that the target has the secret
+ */
+struct dst_wire_challenge {
+	__u8 nonce[DST_WIRE_SECRET];
+	__u8 proof[DST_WIRE_SECRET];
 } __attribute__((packed, aligned(8)));
 
 /* enum dst_wire_role - the access that an initiator requests */
@@ -208,6 +257,7 @@ enum dst_wire_role {
  * @term:	orders the writers of one volume; 0 if the initiator has none
  * @failover_ms: with DST_WIRE_HELLO_IF_SILENT, at least DST_WIRE_LEASE_MS; else ignored
  * @release:	of DST: major << 16 | minor << 8 | patch. 0 for another program
+ * @proof:	of the key that AUTH has named. Without AUTH it is ignored
  * @spare:	sent as 0, and ignored
  */
 struct dst_wire_hello {
@@ -231,7 +281,8 @@ struct dst_wire_hello {
 	__le64 term;
 	__le32 failover_ms;
 	__le32 release;
-	__u8 spare[DST_WIRE_SPARE];
+	__u8 proof[DST_WIRE_SECRET];
+	__u8 spare[32];
 } __attribute__((packed, aligned(8)));
 
 /* the device has a volatile write cache, so it needs FLUSH and FUA */
@@ -296,7 +347,7 @@ struct dst_wire_welcome {
 	__u8 volume[16];
 	__le64 machine;
 	__le32 release;
-	__u8 spare[DST_WIRE_SPARE + 4];
+	__u8 spare[68];
 } __attribute__((packed, aligned(8)));
 
 #endif /* _UAPI_DST_WIRE_H */

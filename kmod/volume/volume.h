@@ -121,7 +121,7 @@ struct dstb_volume_config {
 	bool unattended;
 	u32 silence_ms;
 	char host[DSTB_HOST_LEN];
-	char key[DSTB_KEY_LEN];
+	char key[DST_WIRE_KEY_NAME];
 	u64 capacity;
 	u64 limit;
 	u32 block_size;

@@ -38,7 +38,8 @@ static const char *const texts[] = {
 	[DST_ADVICE_NO_FAILOVER] = ". 'dstctl volume set' with --failover turns it on",
 	[DST_ADVICE_NO_FAILOVER_THERE] =
 		". On its primary, run 'dstctl volume set @ --failover 15'",
-	[DST_ADVICE_NO_KEY] = ": put it into /etc/dst/keys, and run 'dstctl key load'",
+	[DST_ADVICE_NO_KEY] =
+		". Run 'dstctl key load' here, or 'dstctl key copy' on a machine that has the key",
 	[DST_ADVICE_NO_MAJORITY] = ". Name the node that is right with --source",
 	[DST_ADVICE_NO_PARAMETER] = ". 'dstctl policy list' shows its parameters",
 	[DST_ADVICE_NO_POLICY] = ". Load it with 'dstctl policy load'",
@@ -59,8 +60,9 @@ static const char *const texts[] = {
 	[DST_ADVICE_ONLY_VERSION] =
 		". See 'dstctl status @'. --accept-data-loss gives that version up",
 	[DST_ADVICE_OPEN_TO_ALL] =
-		". Use --tls, or --allow ADDRESS. '--allow any' accepts the risk",
-	[DST_ADVICE_OTHER_KEY] = ". Compare what 'dstctl key load' prints",
+		". Use --allow key:NAME, or --allow ADDRESS. '--allow any' accepts the risk",
+	[DST_ADVICE_OTHER_KEY] =
+		". Compare what 'dstctl key load' prints on both. 'dstctl key replace' gives both a new secret",
 	[DST_ADVICE_OTHER_NAMESPACE] = ": stop it there, or use --force, which fails its requests",
 	[DST_ADVICE_OTHER_VOLUME] =
 		". 'dstctl volume assemble' starts that volume. --overwrite destroys its data on this disk",

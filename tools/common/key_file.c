@@ -13,7 +13,7 @@
 
 bool is_key_name(const char *name)
 {
-	return *name != '.' && dstb_name_len(name, KEY_NAME_SIZE);
+	return *name != '.' && dstb_name_len(name, DST_WIRE_KEY_NAME);
 }
 
 static int is_key_entry(const struct dirent *entry)
@@ -32,16 +32,31 @@ int scan_keys(const char *folder, struct dirent ***entries)
 	return 0;
 }
 
-/* Returns false after an error. Then @error, which has @size bytes, has the message. */
-bool read_key(const char *folder, const char *name, uint8_t key[KEY_BYTES], char *error,
-	      size_t size)
+/* Returns false unless @text has exactly the digits of a secret. */
+bool parse_secret(const char *text, struct dstb_secret *secret)
 {
-	char path[PATH_MAX], text[2 * KEY_BYTES + 2] = "";
+	size_t digits = strspn(text, "0123456789abcdefABCDEF"), i;
+	uint8_t bytes[DST_WIRE_SECRET];
+
+	if (digits != 2 * sizeof(bytes) || text[digits])
+		return false;
+	for (i = 0; i < sizeof(bytes); i++)
+		if (sscanf(text + 2 * i, "%2hhx", &bytes[i]) != 1)
+			return false;
+	dstb_secret_init(secret, bytes);
+	return true;
+}
+
+/* Returns false after an error. Then @error, which has @size bytes, has the message. */
+bool read_key(const char *folder, const char *name, struct dstb_key *key, char *error, size_t size)
+{
+	char path[PATH_MAX], word[2 * DST_WIRE_SECRET + 2];
+	bool valid = true;
 	struct stat st;
 	FILE *file;
-	bool valid;
-	int i;
 
+	*key = (struct dstb_key) { 0 };
+	snprintf(key->name, sizeof(key->name), "%s", name);
 	snprintf(path, sizeof(path), "%s/%s", folder, name);
 	if (!stat(path, &st) && st.st_mode & 077) {
 		snprintf(error, size,
@@ -53,12 +68,12 @@ bool read_key(const char *folder, const char *name, uint8_t key[KEY_BYTES], char
 		snprintf(error, size, "can't read %s: %s", path, strerror(errno));
 		return false;
 	}
-	valid = fgets(text, sizeof(text), file) &&
-		strspn(text, "0123456789abcdefABCDEF") == 2 * KEY_BYTES;
+	while (valid && fscanf(file, "%65s", word) == 1)
+		valid = key->nr < DSTB_MAX_SECRETS && parse_secret(word, &key->secrets[key->nr++]);
 	fclose(file);
-	for (i = 0; valid && i < KEY_BYTES; i++)
-		valid = sscanf(text + 2 * i, "%2hhx", &key[i]) == 1;
-	if (!valid)
-		snprintf(error, size, "%s is not a key: it must have 64 hexadecimal digits", path);
-	return valid;
+	if (valid && key->nr)
+		return true;
+	snprintf(error, size, "%s is not a key: it must have 64 hexadecimal digits in %s", path,
+		 "each of 1 to 8 lines");
+	return false;
 }

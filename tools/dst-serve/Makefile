@@ -16,7 +16,7 @@ CFLAGS ?= -O2 -g
 has = $(shell pkg-config --exists $(1) && echo 1)
 NBD ?= $(call has,libnbd)
 SYSTEMD ?= $(call has,libsystemd)
-libraries := gnutls jansson $(if $(filter 1,$(NBD)),libnbd) $(if $(filter 1,$(SYSTEMD)),libsystemd)
+libraries := gnutls nettle jansson $(if $(filter 1,$(NBD)),libnbd) $(if $(filter 1,$(SYSTEMD)),libsystemd)
 top := ../..
 
 warnings := -Wall -Wextra -Wno-unused-parameter -Wformat=2 -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wno-format-nonliteral
@@ -31,7 +31,7 @@ ifneq ($(findstring -fanalyzer,$(CC)),)
 endif
 
 # The module's own codec and rules, and the library's parsers.
-shared := $(addprefix kmod/,format/wire.c format/subject.c net/access.c recovery/reservation.c recovery/silence.c) \
+shared := $(addprefix kmod/,format/proof.c format/wire.c format/subject.c net/access.c recovery/reservation.c recovery/silence.c) \
 	$(patsubst $(top)/%,%,$(wildcard $(top)/kmod/arbiter/*.c)) $(addprefix libdstbpf/,addr.c rule.c error.c) tools/common/key_file.c \
 	tools/common/advice.c
 objects := $(patsubst %.c,build/%.o,$(sort $(addprefix tools/dst-serve/,$(wildcard *.c)) $(shared)))

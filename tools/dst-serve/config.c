@@ -46,16 +46,21 @@ static bool add_rule(struct spec *spec, const char *text, char *error)
 	struct dstb_access *access = &spec->config.access;
 	struct dstb_rule *to = &access->rules[access->nr_rules];
 	struct dsti_rule rule;
-	const char *why;
 
 	if (access->nr_rules == DSTB_MAX_RULES)
 		return fail(error, "an allow-list has at most %u entries", DSTB_MAX_RULES);
 	if (dsti_parse_rule(&library, text, &rule))
 		return fail(error, "%s", library.error);
-	*to = (struct dstb_rule) { rule.right, rule.prefix_len, rule.prefix, "" };
+	*to = (struct dstb_rule) { rule.right, rule.prefix_len, rule.prefix, "", rule.nat };
 	strscpy(to->name, rule.name, sizeof(to->name));
 	access->nr_rules++;
-	why = dstb_access_check(access);
+	return true;
+}
+
+static bool check_access(const struct dstb_access *access, char *error)
+{
+	const char *why = dstb_access_check(access);
+
 	return !why || fail(error, "%s", why);
 }
 
@@ -126,6 +131,7 @@ static bool parse_export(struct spec *spec, json_t *json, char *error)
 	spec->store.read_only = read_only;
 	return parse_store(&spec->store, device, create, nbd, error) &&
 	       add_all(spec, allow, "allow", add_rule, error) &&
+	       check_access(&config->access, error) &&
 	       add_all(spec, listen, "listen", add_address, error) &&
 	       (config->nr_listen || fail(error, "missing option --listen ADDRESS"));
 }
@@ -155,7 +161,7 @@ bool config_parse(struct config *config, json_t *json, char *error)
 {
 	struct tls_files *files = &config->tls;
 	json_t *list, *ignored, *export;
-	bool tls = false;
+	bool has_keys = false;
 	json_error_t why;
 	size_t i;
 
@@ -174,10 +180,10 @@ bool config_parse(struct config *config, json_t *json, char *error)
 	for (i = 0; (export = json_array_get(list, i)); i++) {
 		if (!add_export(config, export, error))
 			return false;
-		tls |= config->specs[i].config.access.tls;
+		has_keys |= dstb_access_names(&config->specs[i].config.access, "key:");
 	}
 	/* The default folder is root's, and must not stop a user who needs no key. */
-	if (!tls)
+	if (!has_keys)
 		files->keys = NULL;
 	return true;
 }

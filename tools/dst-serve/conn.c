@@ -63,6 +63,21 @@ static void describe(struct conn *conn, u32 port)
 			 port);
 }
 
+static void find_ends(struct dstb_login *login, int fd, u32 port)
+{
+	struct sockaddr_storage address = { 0 };
+	socklen_t len = sizeof(address);
+	struct dstb_peer own;
+
+	if (login->peer.family != AF_INET && login->peer.family != AF_INET6)
+		return;
+	getsockname(fd, (struct sockaddr *)&address, &len);
+	login->ends.target_port = cpu_to_le16((u16)identify(&address, &own));
+	login->ends.initiator_port = cpu_to_le16((u16)port);
+	memcpy(login->ends.target, &own.address, sizeof(own.address));
+	memcpy(login->ends.initiator, &login->peer.address, sizeof(own.address));
+}
+
 static void kick_claim(struct dstb_claim *claim)
 {
 	loop_changed();
@@ -94,6 +109,7 @@ void conn_new(struct listener *listener, int fd, const struct sockaddr_storage *
 	conn->login.claim.kick = kick_claim;
 	conn->since = jiffies;
 	describe(conn, port);
+	find_ends(&conn->login, fd, port);
 	INIT_LIST_HEAD(&conn->unsent);
 	INIT_LIST_HEAD(&conn->output);
 	INIT_LIST_HEAD(&conn->ordered);
@@ -138,7 +154,8 @@ void conns_step(void)
 	list_for_each_entry(conn, &conns, list) {
 		if (conn->watch.fd < 0)
 			continue;
-		if (conn->tls && conn->login.state != DSTB_TCONN_TLS && tls_key_is_gone(conn->tls))
+		if (conn->session && conn->login.auth.secret_id &&
+		    !current_secret(conn->login.auth.key, le32_to_cpu(conn->login.auth.secret_id)))
 			conn_fail(conn, "its key was removed or replaced");
 		else if (!conn->session)
 			login_step(conn);

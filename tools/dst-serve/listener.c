@@ -53,6 +53,16 @@ static struct dstb_arbiter *next_export(const struct dstb_port *port, struct dst
 	return NULL;
 }
 
+static bool copy_secret(const struct dstb_port *port, const char *key, u32 id,
+			struct dstb_secret *secret)
+{
+	const struct dstb_secret *found = current_secret(key, id);
+
+	if (found && secret)
+		*secret = *found;
+	return found;
+}
+
 static void log_denial(struct dstb_port *port, const char *denial)
 {
 	if (rate_allows(&container_of(port, struct listener, port)->log, 10, 600 * HZ))
@@ -177,6 +187,7 @@ bool listener_open(const struct dstb_addr *addr, const char *text, char *error)
 	listener->port.transport = addr->transport;
 	listener->port.next = next_export;
 	listener->port.log = log_denial;
+	listener->port.find_secret = copy_secret;
 	INIT_LIST_HEAD(&listener->port.logins);
 	if (watch_add(&listener->watch, bind_socket(listener), EPOLLIN, listener_ready)) {
 		list_add_tail(&listener->list, &listeners);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The handshake of a connection: STARTTLS, HELLO and their answers.
+ * The handshake of a connection: STARTTLS, AUTH, HELLO and their answers.
  */
 #include <stdlib.h>
 
@@ -16,23 +16,23 @@ static void enter(struct conn *conn, enum dstb_tconn_state state)
 /* Checks the header that has just arrived, and says where its payload belongs. */
 void login_begin(struct conn *conn)
 {
-	const char *why = dstb_wire_check_step(conn->login.state, conn->tls, &conn->input.msg);
+	void *payload;
+	const char *why = dstb_login_header(&conn->login, &conn->input.msg, &payload);
 
 	if (why)
 		conn_violation(conn, why);
-	conn->input.into = (u8 *)&conn->login.hello;
+	conn->input.into = payload;
 }
 
 /* Takes a whole message. login_step() answers it, when all events of this batch are known. */
 void login_message(struct conn *conn)
 {
-	enum dstb_tconn_state next;
-	const char *why = dstb_wire_next_step(&conn->input.msg, &conn->login.hello, &next);
+	const char *why = dstb_login_message(&conn->login, &conn->input.msg);
 
 	if (why)
 		conn_violation(conn, why);
 	else
-		enter(conn, next);
+		enter(conn, conn->login.state);
 }
 
 /* Queues WELCOME, or a REJECT with conn->text. Without a session, the peer then disconnects. */
@@ -46,7 +46,7 @@ static void answer(struct conn *conn, u32 status)
 
 	enter(conn, conn->session ? DSTB_TCONN_LIVE : DSTB_TCONN_DECIDING);
 	conn->answered = true;
-	conn->rejected = status;
+	conn->rejected = status && status != DST_WIRE_ETLS;
 	conn->answer.payload = conn->text;
 	conn_queue(conn, &conn->answer, &msg);
 }
@@ -114,6 +114,7 @@ static void handshake_done(struct job *job)
 		tls_end_handshake(conn->tls, conn->watch.fd);
 	if (conn->closed || step->events)
 		return;
+	conn->login.peer.tls = true;
 	strscpy(conn->login.peer.name, step->name, sizeof(conn->login.peer.name));
 	enter(conn, DSTB_TCONN_HELLO);
 }
@@ -138,7 +139,22 @@ void login_continue_tls(struct conn *conn)
 	workers_start(threads);
 }
 
-/* ---- HELLO ---- */
+/* ---- AUTH and HELLO ---- */
+
+static void answer_auth(struct conn *conn)
+{
+	struct dst_wire_challenge *challenge = &conn->challenge_payload;
+	struct dstb_wire_msg msg = { .op = DST_WIRE_CHALLENGE, .length = sizeof(*challenge) };
+	u32 status = dstb_login_auth(&conn->listener->port, &conn->login, challenge, conn->text);
+
+	if (status) {
+		answer(conn, status);
+		return;
+	}
+	enter(conn, DSTB_TCONN_HELLO);
+	conn->challenge.payload = challenge;
+	conn_queue(conn, &conn->challenge, &msg);
+}
 
 /* @grant is the session to join, or NULL. Returns the status of the answer. */
 static u32 admit(struct conn *conn, struct export *exp, struct dstb_grant *grant)
@@ -187,6 +203,8 @@ void login_step(struct conn *conn)
 
 	if (!conn->answered && state == DSTB_TCONN_STARTTLS)
 		begin_tls(conn);
+	else if (state == DSTB_TCONN_AUTH)
+		answer_auth(conn);
 	else if (!conn->answered && (state == DSTB_TCONN_DECIDING || state == DSTB_TCONN_PARKED))
 		decide(conn);
 	else if (!loop_due(conn->since + DST_WIRE_HANDSHAKE_MS))

@@ -21,7 +21,7 @@ static const struct known {
 	{ "listen", "URI", EXPORT_LIST,
 		"IP address, dst://HOST[:PORT], or others: see man dstctl" },
 	{ "allow", "WHO", EXPORT_LIST,
-	  "ADDRESS[/LENGTH], key:NAME, cert:NAME or any; =read or =write limits it" },
+	  "key:NAME, ADDRESS[/LENGTH], cert:NAME or any; =read or =write limits it" },
 	{ "tls", NULL, EXPORT_FLAG, "peers must use TLS, with a pre-shared key or a certificate" },
 	{ "read-only", NULL, EXPORT_FLAG, "other machines can't write" },
 	{ "shared", NULL, EXPORT_FLAG, "several machines may write. Nothing coordinates them" },
@@ -54,7 +54,7 @@ static void print_help(void)
 		printf("  %-22s %s\n", words, known[i].help);
 	}
 	puts("\nA witness:");
-	puts("  dst-serve vote w.img --create 128M --listen 192.0.2.3 --allow 192.0.2.0/24");
+	puts("  dst-serve vote w.img --create 128M --listen 192.0.2.3 --allow key:storage");
 }
 
 __printf(1, 2)

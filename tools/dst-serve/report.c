@@ -41,7 +41,9 @@ static json_t *allow_json(const struct dstb_access *access)
 
 	for (i = 0; i < access->nr_rules; i++) {
 		const struct dstb_rule *from = &access->rules[i];
-		struct dsti_rule rule = { from->right, from->prefix_len, from->prefix, "" };
+		struct dsti_rule rule = {
+			from->right, from->prefix_len, from->prefix, "", from->nat,
+		};
 
 		strscpy(rule.name, from->name, sizeof(rule.name));
 		json_array_append_new(allow, json_string(dsti_format_rule(&rule, text)));

@@ -157,7 +157,8 @@ struct conn {
 	bool rejected;			/* by a REJECT, or for a violation */
 	struct list_head output;	/* of struct message */
 	u32 output_done;		/* bytes of the first one that were sent */
-	struct message answer, pong, suspending, bye;
+	struct message challenge, answer, pong, suspending, bye;
+	struct dst_wire_challenge challenge_payload;
 	union {
 		struct dst_wire_welcome welcome;
 		char text[DST_WIRE_TEXT];

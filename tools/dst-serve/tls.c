@@ -19,18 +19,13 @@
 #define RECORD_BYTES	16384
 #define COMMON_NAME	65
 
-struct key {
-	char name[KEY_NAME_SIZE];
-	u8 bytes[KEY_BYTES];
-};
-
 /* What one tls_load() has read. A connection keeps the credentials with which it has begun. */
 struct credentials {
 	u32 users;
 	gnutls_psk_server_credentials_t psk;
 	gnutls_certificate_credentials_t x509;	/* NULL without a certificate */
 	int nr_keys;
-	struct key keys[];
+	struct dstb_key keys[];
 };
 
 struct tls {
@@ -38,7 +33,6 @@ struct tls {
 	struct credentials *credentials;
 	u32 method;				/* enum dst_wire_tls */
 	int fd;					/* the socket, which a thread may be using */
-	const struct key *key;			/* that the peer has named, or NULL */
 	size_t unsent;				/* bytes of a record that GnuTLS still has */
 };
 
@@ -62,47 +56,53 @@ static void put_credentials(struct credentials *cred)
 	free(cred);
 }
 
-static const struct key *find_key(const struct credentials *cred, const char *name)
+static const struct dstb_secret *find_secret(const struct credentials *cred, const char *key,
+					     u32 id)
 {
 	int i;
 
 	for (i = 0; cred && i < cred->nr_keys; i++)
-		if (!strcmp(cred->keys[i].name, name))
-			return &cred->keys[i];
+		if (!strcmp(cred->keys[i].name, key))
+			return dstb_key_secret(&cred->keys[i], id);
 	return NULL;
 }
 
-/* The identity of the key NAME is "dst:NAME:". */
+/* Like dstb_key_secret(), for the key with this name. The result lasts until the next reload. */
+const struct dstb_secret *current_secret(const char *key, u32 id)
+{
+	return find_secret(current, key, id);
+}
+
+/* @identity is a DSTB_TLS_IDENTITY. */
 static int give_key(gnutls_session_t session, const char *identity, gnutls_datum_t *datum)
 {
 	struct tls *tls = gnutls_session_get_ptr(session);
-	char name[KEY_NAME_SIZE];
+	const struct dstb_secret *secret = NULL;
+	char name[DST_WIRE_KEY_NAME];
 	int end = 0;
+	u32 id;
 
-	tls->key = NULL;
-	if (sscanf(identity, "dst:%31[^:]:%n", name, &end) == 1 && end && !identity[end])
-		tls->key = find_key(tls->credentials, name);
-	datum->data = tls->key ? gnutls_malloc(KEY_BYTES) : NULL;
+	if (sscanf(identity, "dst:%31[^:]:%8x:%n", name, &id, &end) == 2 && end && !identity[end])
+		secret = find_secret(tls->credentials, name, id);
+	datum->data = secret ? gnutls_malloc(DST_WIRE_SECRET) : NULL;
 	if (!datum->data)
 		return -1;
-	memcpy(datum->data, tls->key->bytes, KEY_BYTES);
-	datum->size = KEY_BYTES;
+	dstb_secret_derive_psk(secret, datum->data);
+	datum->size = DST_WIRE_SECRET;
 	return 0;
 }
 
 static bool read_keys(struct credentials *cred, const char *folder, struct dirent **entries, int nr,
 		      char *error)
 {
-	struct key *key;
+	struct dstb_key *key;
 
 	if (gnutls_psk_allocate_server_credentials(&cred->psk))
 		return fail(error, "out of memory");
 	gnutls_psk_set_server_credentials_function(cred->psk, give_key);
-	for (key = cred->keys; cred->nr_keys < nr; key++) {
-		strscpy(key->name, entries[cred->nr_keys++]->d_name, sizeof(key->name));
-		if (!read_key(folder, key->name, key->bytes, error, ERROR_SIZE))
+	for (key = cred->keys; cred->nr_keys < nr; key++)
+		if (!read_key(folder, entries[cred->nr_keys++]->d_name, key, error, ERROR_SIZE))
 			return false;
-	}
 	return true;
 }
 
@@ -161,9 +161,8 @@ bool tls_load(const struct tls_files *files, char *error)
 		put_credentials(cred);
 		return false;
 	}
-	if (files->keys && !cred->nr_keys && !cred->x509)
-		say("warning: no peer can use TLS: %s has no key, and there is no --certificate",
-		    files->keys);
+	if (files->keys && !cred->nr_keys)
+		say("warning: no peer can prove a key: %s has none", files->keys);
 	put_credentials(current);
 	current = cred;
 	return true;
@@ -227,22 +226,10 @@ static bool get_common_name(gnutls_session_t session, char *name)
 	return found;
 }
 
-/* A client may offer several keys. Only GnuTLS knows which of them it has proven. */
-static bool has_proven_key(const struct tls *tls)
-{
-	const char *identity = gnutls_psk_server_get_username(tls->session);
-	char wanted[KEY_NAME_SIZE + 8];
-
-	if (!tls->key || !identity)
-		return false;
-	snprintf(wanted, sizeof(wanted), "dst:%s:", tls->key->name);
-	return !strcmp(identity, wanted);
-}
-
 /**
  * tls_handshake() - go on with the handshake
  * @tls:	the connection
- * @name:	gets "key:NAME" or "cert:NAME" when the handshake has succeeded
+ * @name:	gets "cert:NAME" when a handshake with certificates has succeeded
  * @size:	of @name
  * @why:	gets the reason if it has failed, and is not changed otherwise
  *
@@ -258,10 +245,8 @@ u32 tls_handshake(struct tls *tls, char *name, size_t size, const char **why)
 		return gnutls_record_get_direction(tls->session) ? EPOLLOUT : EPOLLIN;
 	if (err)
 		gnutls_alert_send_appropriate(tls->session, err);
-	if (tls->method == DST_WIRE_TLS_PSK && !err && has_proven_key(tls))
-		scnprintf(name, size, "key:%s", tls->key->name);
-	else if (tls->method == DST_WIRE_TLS_PSK)
-		*why = wrong_key;
+	if (tls->method == DST_WIRE_TLS_PSK)
+		*why = err ? wrong_key : *why;
 	else if (err)
 		*why = wrong_certificate;
 	else if (get_common_name(tls->session, common))
@@ -278,17 +263,6 @@ void tls_end_handshake(struct tls *tls, int fd)
 		close(tls->fd);
 	tls->fd = -1;
 	gnutls_transport_set_int(tls->session, fd);
-}
-
-/* Returns true if a reload has removed or changed the pre-shared key of a connection. */
-bool tls_key_is_gone(const struct tls *tls)
-{
-	const struct key *key;
-
-	if (!tls->key || tls->credentials == current)
-		return false;
-	key = find_key(current, tls->key->name);
-	return !key || memcmp(key->bytes, tls->key->bytes, KEY_BYTES);
 }
 
 static ssize_t with_errno(ssize_t result)

@@ -7,6 +7,7 @@
 
 #include <sys/uio.h>
 
+#include "format/proof.h"
 #include "loop.h"
 
 /* Paths of the folder with pre-shared keys, and of three PEM files. Each may be NULL. */
@@ -20,10 +21,10 @@ struct tls_files {
 struct tls;
 
 bool tls_load(const struct tls_files *files, char *error);
+const struct dstb_secret *current_secret(const char *key, u32 id);
 struct tls *tls_new(int fd, u32 method, const char **why);
 u32 tls_handshake(struct tls *tls, char *name, size_t size, const char **why);
 void tls_end_handshake(struct tls *tls, int fd);
-bool tls_key_is_gone(const struct tls *tls);
 ssize_t tls_read(struct tls *tls, void *buf, size_t size);
 bool tls_has_input(struct tls *tls);
 ssize_t tls_write(struct tls *tls, const struct iovec *vecs, int nr);

@@ -32,7 +32,7 @@ static const char grace_help[] =
 	"how long writes wait for a lost node, 0 to 3600 (default 5 for a mirror, else 30)";
 static const char prefer_help[] = "as a standby, this machine takes over before the others";
 static const char key_help[] =
-	"the pre-shared key for nodes with TLS that are not given (default: certificates)";
+	"the key for nodes that are not given (default: that of a given node or export)";
 static const char same_machine_help[] =
 	"allow data on a dst-serve of this machine. It can hang when memory is short";
 static const char data_digest_help[] =
@@ -382,7 +382,7 @@ static const struct option_def export_add_options[] = {
 	  .help = "IP address, dst://HOST[:PORT], dst+mptcp://HOST, or others: see man dstctl" },
 	{ .name = "tls", .help = "peers must use TLS, with a pre-shared key or a certificate" },
 	{ .name = "allow", .arg = "WHO", .repeat = true,
-	  .help = "ADDRESS[/LENGTH], key:NAME, cert:NAME or any. =read or =write limits it" },
+	  .help = "key:NAME, ADDRESS[/LENGTH], cert:NAME or any. =read or =write limits it" },
 	{ .name = "read-only", .help = "other machines can't write" },
 	{ .name = "shared",
 	  .help = "several machines may write at the same time. Nothing coordinates them" },
@@ -399,6 +399,8 @@ static const struct option_def export_list_options[] = {
 static const struct option_def export_set_options[] = {
 	{ .name = "allow", .arg = "WHO", .repeat = true, .needed = true,
 	  .help = "as for 'export add'. These entries replace all old ones" },
+	{ .name = "tls", .help = "require TLS. Peers with a key connect again by themselves" },
+	{ .name = "no-tls", .help = "no longer require TLS" },
 	{ .name = "force", .help = "also if a machine that uses the export loses its access" },
 	{ 0 },
 };
@@ -442,9 +444,12 @@ static const struct option_def snapshot_create_options[] = {
 static const struct option_def pool_create_options[] = {
 	{ .name = "listen", .arg = "URI", .needed = true,
 	  .help = "the address at which other machines reach this one" },
-	{ .name = "allow", .arg = "WHO", .repeat = true, .needed = true,
-	  .help = "ADDRESS[/LENGTH] of the machines that may use its copies, or any" },
-	{ .name = "key", .arg = "NAME", .help = "its volumes use TLS, with this pre-shared key" },
+	{ .name = "allow", .arg = "WHO", .repeat = true,
+	  .help = "accept keys only from this ADDRESS[/LENGTH] (default: any)" },
+	{ .name = "key", .arg = "NAME",
+	  .help = "for the volumes that begin on this machine (default: a new key)" },
+	{ .name = "tls", .help = "encrypt the connections to this pool. Each machine needs tlshd" },
+	{ .name = "no-tls", .help = "no longer encrypt them" },
 	{ .name = "overcommit", .arg = "NUMBER",
 	  .help = "promise so many times its size (default 1). A full pool fails writes" },
 	{ 0 },
@@ -497,6 +502,22 @@ static const struct option_def copy_clone_options[] = {
 	{ .name = "nodes", .arg = "NUMBERS",
 	  .help = "the tag 'node' of each cloned snapshot, such as 0,1 (default: this one)" },
 	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .help = tag_help },
+	{ 0 },
+};
+
+static const struct option_def pool_serve_options[] = {
+	{ .name = "all-keys", .help = "also hand over keys that do not belong to pools" },
+	{ 0 },
+};
+
+static const struct option_def key_copy_options[] = {
+	{ .name = "to", .arg = "MACHINES", .needed = true, .help = "such as beta,gamma" },
+	{ 0 },
+};
+
+static const struct option_def key_replace_options[] = {
+	{ .name = "on", .arg = "MACHINES", .help = "those that use it without a copy in a pool" },
+	{ .name = "force", .help = "lock out the machines that are away, or are not given" },
 	{ 0 },
 };
 
@@ -642,7 +663,7 @@ const struct command all_commands[] = {
 	{ "pool", "remove", "", 0, 0, "stop using a pool that is empty or lost", no_options,
 	  pool_remove },
 	{ "pool", "serve", "", 0, 0, "run steps for a command on another machine. ssh starts this",
-	  no_options, pool_serve },
+	  pool_serve_options, pool_serve },
 	{ "copy", "create", "VOL", 1, 1, "make an empty copy in the pool, and export it",
 	  copy_create_options, copy_create },
 	{ "copy", "grow", "COPY", 1, 1, "enlarge a copy in the pool", copy_grow_options,
@@ -679,8 +700,12 @@ const struct command all_commands[] = {
 	  export_suspend_options, export_suspend },
 	{ "export", "resume", "NAME", 1, 1, "offer an export again after a suspend", no_options,
 	  export_resume },
-	{ "key", "create", "NAME", 1, 1, "create a pre-shared key for TLS in /etc/dst/keys",
+	{ "key", "create", "NAME", 1, 1, "create a pre-shared key in /etc/dst/keys",
 	  no_options, key_create },
+	{ "key", "copy", "NAME", 1, 1, "give a key to other machines, with ssh", key_copy_options,
+	  key_copy },
+	{ "key", "replace", "NAME", 1, 1, "give a key a new secret on all its machines, with ssh",
+	  key_replace_options, key_replace },
 	{ "key", "load", "", 0, 0, "load the keys in /etc/dst/keys, and revoke those that are gone",
 	  no_options, key_load },
 	{ "policy", "load", "FILE|NAME", 1, 1, "load a policy: an object file, or one of DST's",

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/cmd.h"
 #include "commands.h"
 #include "disk/disk.h"
 
@@ -39,6 +40,7 @@ static int run(struct context *ctx, int argc, char **argv)
 	ctx->dst = dst_handle__new();
 	if (!ctx->dst)
 		return refuse("out of memory");
+	add_keys_of_copies(ctx);
 	status = ctx->command->run(ctx);
 	dst_handle__free(ctx->dst);
 	return status;

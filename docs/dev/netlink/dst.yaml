@@ -131,7 +131,7 @@ attribute-sets:
     attributes:
       - { name: transport, type: u32, enum: transport }
       - { name: sockaddr, type: binary, checks: { max-len: 128 }, doc: "struct sockaddr of the family" }
-      - { name: key, type: string, checks: { max-len: 31 }, doc: "with TLS: the pre-shared key; without it, certificates are used" }
+      - { name: key, type: string, checks: { max-len: 31 }, doc: "the key that both ends prove; without it, TLS uses certificates" }
       - { name: host, type: string, checks: { max-len: 64 }, doc: "with TLS: the name or address in the target's certificate. See also resolve" }
       - { name: resolve, type: flag, doc: "sockaddr was looked up by host, and may have changed since" }
   -
@@ -142,6 +142,7 @@ attribute-sets:
       - { name: prefix, type: binary, checks: { exact-len: 16 }, doc: "an IPv6 address; IPv4 is mapped to IPv6" }
       - { name: prefix-len, type: u32, checks: { max: 128 } }
       - { name: name, type: string, checks: { max-len: 71 }, doc: "key:NAME or cert:NAME" }
+      - { name: nat, type: flag, doc: "the addresses of a peer with a key may be translated on the way" }
   -
     name: param
     doc: A parameter of a volume, for its policy.
@@ -279,7 +280,7 @@ attribute-sets:
       - { name: lost-length, type: u64, doc: "bytes that are lost in a row from there" }
       - { name: same-disk, type: flag, doc: "accept only the node's own disk, under another name or address. Overrules overwrite" }
       - { name: unattended, type: flag, doc: "assemble only if this machine was the last primary" }
-      - { name: key, type: string, checks: { max-len: 31 }, doc: "the pre-shared key for nodes with TLS that the superblocks name; without it, certificates are used" }
+      - { name: key, type: string, checks: { max-len: 31 }, doc: "the key for the nodes that the superblocks name" }
       - { name: failover-ms, type: u32, checks: { max: 3600000 }, doc: "a standby takes over when the primary has been silent for so long; 0: never" }
       - { name: shared, type: flag, doc: "each attached machine has the block device" }
       - { name: raw, type: flag, doc: "it shows one export from its first sector, without a policy" }
@@ -376,13 +377,14 @@ attribute-sets:
       - { name: suspended, type: flag, doc: "initiators were asked to disconnect, and new sessions are refused" }
       - { name: tls, type: flag, doc: "peers must use TLS" }
       - { name: allow, type: nest, nested-attributes: rule, multi-attr: true, doc: "the allow-list, up to 16 rules" }
-      - { name: denied, type: u64, doc: "connections that TLS or the allow-list did not let in" }
+      - { name: denied, type: u64, doc: "connections that lacked the key, TLS or the right" }
       - { name: last-denied, type: string, doc: "the address of the last one, and why" }
       - { name: force, type: flag, doc: "end the sessions that the new allow-list does not allow" }
       - { name: silence-ms, type: u32, doc: "for how long it has heard no writer; 0 if it is released" }
       - { name: released, type: flag, doc: "its last writer has stopped cleanly, so the next one need not wait" }
       - { name: provisioning, type: u32, enum: provisioning, doc: "of the block device" }
       - { name: empty, type: flag, doc: "in a request: the device is thin, and has no chunk yet" }
+      - { name: no-tls, type: flag, doc: "peers no longer need TLS" }
   -
     name: session
     doc: The connections of one initiator to an export.
@@ -394,7 +396,7 @@ attribute-sets:
       - { name: connections, type: u32 }
       - { name: in-flight, type: u32 }
       - { name: peer, type: string, doc: "address of its first connection" }
-      - { name: peer-name, type: string, doc: "what TLS has proven: key:NAME or cert:NAME" }
+      - { name: peer-name, type: string, doc: "what it has proven: key:NAME or cert:NAME" }
       - { name: release, type: string, doc: "of the initiator's DST; empty if that is not known" }
   -
     name: policy
@@ -496,6 +498,12 @@ attribute-sets:
       - { name: time-ns, type: u64, doc: "CLOCK_MONOTONIC" }
       - { name: op, type: nest, nested-attributes: op-stats, multi-attr: true, doc: "one for each enum dst_io_op, in order" }
       - { name: count-ms, type: u32, checks: { min: 1, max: 10000000 }, doc: "how long DST goes on counting" }
+  -
+    name: key
+    doc: A pre-shared key of the network namespace.
+    attributes:
+      - { name: name, type: string, checks: { max-len: 31 } }
+      - { name: secrets, type: binary, checks: { max-len: 256 }, doc: "32 bytes each. Volumes prove the first one, and exports accept each" }
 
 operations:
   enum-model: unified
@@ -833,7 +841,7 @@ operations:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name, allow, force]
+          attributes: [name, allow, force, tls, no-tls]
     -
       name: volume-clear
       doc: Confirm a loss. Flushes succeed again after a cache was lost, and lost extents become unwritten.
@@ -944,6 +952,25 @@ operations:
         post: dst-nl-do-end
         request:
           attributes: [name, dry-run]
+    -
+      name: key-set
+      doc: Add or replace a key. Without secrets, remove it. Exports end the sessions whose secret is gone.
+      attribute-set: key
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        post: dst-nl-do-end
+        request:
+          attributes: [name, secrets]
+    -
+      name: key-get
+      doc: List the names of the keys. No command returns a secret.
+      attribute-set: key
+      flags: [admin-perm]
+      dump:
+        pre: dst-nl-dump-admin
+        reply:
+          attributes: [name]
 
 mcast-groups:
   list:

@@ -10,7 +10,7 @@ struct dst_export_opts {
 	size_t sz;
 	bool read_only;
 	bool shared;		/* more than one writer at a time */
-	bool tls;		/* peers must prove who they are with TLS */
+	bool tls;		/* peers must use TLS */
 	uint32_t max_sessions;	/* 0: the default */
 };
 
@@ -41,10 +41,11 @@ int dst_export_spec__add_listen(struct dst_export_spec *spec, const char *uri);
  * @spec:	the description
  * @rule:	WHO[=RIGHT]. WHO is an IP address, ADDRESS/LENGTH, key:NAME, cert:NAME or any. RIGHT
  *		is read, write or takeover (the default); each includes those before it. A name
- *		followed by \@ADDRESS is accepted only from there
+ *		followed by \@ADDRESS is accepted only from there. With ",nat" at the end, a peer
+ *		with a key may connect through NAT or a proxy
  *
  * A peer has the highest right of the entries that match it. An export that other machines can
- * reach needs TLS, or at least one entry.
+ * reach needs at least one entry. With TLS, each entry needs a name.
  *
  * Return: 0; -EINVAL if @rule is not valid; -E2BIG if there are 16 entries already.
  */
@@ -71,7 +72,9 @@ struct dst_export_settings {
 	const char *const *allow;	/* the new allow-list, as for dst_export_spec__allow() */
 	uint32_t nr_allow;		/* 1 to 16 */
 	bool force;			/* end the sessions that the new list does not allow */
-	bool reserved[3];
+	bool tls;			/* peers need TLS from now on */
+	bool no_tls;			/* they no longer do */
+	bool reserved[1];
 };
 
 /**
@@ -139,5 +142,34 @@ int dst_export__for_each(struct dst_handle *handle, const char *name,
  */
 int dst_session__for_each(struct dst_handle *handle, const char *export_name,
 			  int (*fn)(const struct dst_session_info *info, void *arg), void *arg);
+
+/* Keys */
+
+#define DST_KEY_SECRET_BYTES	32
+#define DST_KEY_SECRETS_MAX	8
+
+/**
+ * dst_key__set() - add, replace or remove a pre-shared key of this network namespace
+ * @handle:	the handle
+ * @name:	1 to 31 characters of [A-Za-z0-9_.-]
+ * @secrets:	@nr times DST_KEY_SECRET_BYTES random bytes. Volumes prove the first secret, and
+ *		exports accept each
+ * @nr:		at most DST_KEY_SECRETS_MAX; 0 removes the key
+ *
+ * Exports end the sessions whose secret is gone within 5 s. TLS also needs "dstctl key load".
+ *
+ * Return: 0 or a negative errno.
+ */
+int dst_key__set(struct dst_handle *handle, const char *name, const void *secrets, uint32_t nr);
+
+/**
+ * dst_key__for_each() - call a function with the name of each key
+ * @handle:	the handle
+ * @fn:		is called for each
+ * @arg:	for @fn
+ *
+ * Return: 0, what @fn returned, or a negative errno.
+ */
+int dst_key__for_each(struct dst_handle *handle, int (*fn)(const char *name, void *arg), void *arg);
 
 #endif /* DST_DST_EXPORT_H */

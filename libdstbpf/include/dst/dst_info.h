@@ -108,11 +108,7 @@ struct dst_volume_info {
 	bool shared; /* each attached machine has the block device */
 	bool raw; /* it shows one export from its first sector, without a policy */
 	bool prefer; /* as a standby, this machine takes over before the others */
-	/*
-	 * the pre-shared key for nodes with TLS that the superblocks name; without it,
-	 * certificates are used
-	 */
-	const char *key;
+	const char *key; /* the key for the nodes that the superblocks name */
 	/*
 	 * this machine is the primary or a standby, and changes its role by itself
 	 */
@@ -422,7 +418,7 @@ struct dst_export_info {
 	bool tls; /* peers must use TLS */
 	const char *const *allow; /* the allow-list, up to 16 rules */
 	uint32_t nr_allow;
-	uint64_t denied; /* connections that TLS or the allow-list did not let in */
+	uint64_t denied; /* connections that lacked the key, TLS or the right */
 	const char *last_denied; /* the address of the last one, and why */
 	uint32_t silence_ms; /* for how long it has heard no writer; 0 if it is released */
 	bool released; /* its last writer has stopped cleanly, so the next one need not wait */
@@ -440,7 +436,7 @@ struct dst_session_info {
 	uint32_t connections;
 	uint32_t in_flight;
 	const char *peer; /* address of its first connection */
-	const char *peer_name; /* what TLS has proven: key:NAME or cert:NAME */
+	const char *peer_name; /* what it has proven: key:NAME or cert:NAME */
 	const char *release; /* of the initiator's DST; empty if that is not known */
 };
 

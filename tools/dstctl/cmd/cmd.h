@@ -60,6 +60,8 @@ int export_remove(struct context *ctx);
 int export_suspend(struct context *ctx);
 int export_resume(struct context *ctx);
 int key_create(struct context *ctx);
+int key_copy(struct context *ctx);
+int key_replace(struct context *ctx);
 int key_load(struct context *ctx);
 int config_save(struct context *ctx);
 int config_restore(struct context *ctx);
@@ -84,7 +86,10 @@ void add_exported_volumes(json_t *volumes, const json_t *exports);
 int check_last_copy(const struct context *ctx, const char *name);
 
 /* key.c */
-int load_keys(json_t *loaded);
+int load_keys(const struct context *ctx, json_t *loaded);
+void load_allowed_keys(const struct context *ctx);
+void add_keys_of_copies(struct context *ctx);
+int check_tls_options(const struct context *ctx, bool in_use);
 
 /* module.c */
 #define MODULE_ENTRY	"module:dstblk"	/* its name among the volumes of the status */

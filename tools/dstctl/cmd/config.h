@@ -53,7 +53,6 @@ int update_saved(const char *kind, const char *id, const json_t *now, const char
 int forget_services(const char *volume);
 
 /* current_disks.c */
-int sync_folder(const char *folder);
 void note_current_disks(const struct context *ctx, const char *name);
 void refresh_current_disks(const struct context *ctx, const char *name);
 int forget_current_disks(const char *volume);

@@ -397,7 +397,7 @@ int config_restore(struct context *ctx)
 		plan.status = restore_pool(all);
 	status = make_plan(&plan, all);
 	if (!status) {
-		status = load_keys(NULL);
+		status = load_keys(ctx, NULL);
 		while (run_round(&plan))
 			;
 		status |= plan.status;

@@ -126,6 +126,22 @@ static int clone_lv(const struct context *ctx, const struct pool *pool, const ch
 	return !snapshot || snapshot_clone(pool, snapshot, tags, option(ctx, "nodes"));
 }
 
+/* A copy keeps its key. A new one gets that of the pool, unless a tag names another. */
+static int choose_key(const struct context *ctx, const struct pool *pool, const char *name,
+		      json_t *tags)
+{
+	const json_t *copy = json_find(pool->copies, "name", name);
+	struct dstb_key key;
+	const char *error;
+
+	if (copy || !json_object_get(tags, "key"))
+		json_object_set(tags, "key", json_object_get(copy ?: pool->config, "key"));
+	if (!is_key_name(json_text(tags, "key")))
+		return refuse("'%s' is not the name of a key", json_text(tags, "key"));
+	error = key_activate(ctx, json_text(tags, "key"), &key);
+	return error ? refuse_with(ENOKEY, "%s. See 'dstctl help key'", error) : 0;
+}
+
 /* Also "copy clone", which has a snapshot before the name of the volume. */
 int copy_create(struct context *ctx)
 {
@@ -146,14 +162,15 @@ int copy_create(struct context *ctx)
 	if (!take_size(ctx, &size) || !take_tags(ctx, tags))
 		return EXIT_USAGE;
 	export.name = copy_name(volume, json_text(tags, "uuid"));
-	if (pool_open(&pool) || (ctx->nargs > 1 ? clone_lv(ctx, &pool, export.name, tags) :
-						  make_lv(&pool, export.name, size, tags)))
+	if (pool_open(&pool) || choose_key(ctx, &pool, export.name, tags) ||
+	    (ctx->nargs > 1 ? clone_lv(ctx, &pool, export.name, tags) :
+			      make_lv(&pool, export.name, size, tags)))
 		return EXIT_REFUSED;
-	export.json = export_of_copy(&pool, export.name);
+	export.json = export_of_copy(&pool, export.name, json_text(tags, "key"));
 	if (start_export(ctx, &export))
 		return refused(ctx);
 	if (!ctx->json)
-		puts(copy_address(pool.config, export.name));
+		puts(copy_address(pool.config, export.name, json_text(tags, "key")));
 	return done(ctx, "created", export.name);
 }
 

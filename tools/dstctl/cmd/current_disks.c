@@ -20,16 +20,6 @@
 
 #define NOTES	CONFIG_FOLDER "/current"
 
-int sync_folder(const char *folder)
-{
-	FILE *file = fopen(folder, "re");
-	int err = file ? fsync(fileno(file)) : -1;
-
-	if (file)
-		fclose(file);
-	return err;
-}
-
 static const char *note_path(const char *volume, char path[static PATH_MAX])
 {
 	snprintf(path, PATH_MAX, NOTES "/%s.json", strchr(volume, '/') ? "" : volume);

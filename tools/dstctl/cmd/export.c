@@ -38,6 +38,8 @@ int export_add(struct context *ctx)
 	if (dst_export_spec__new(ctx->dst, ctx->args[0], ctx->args[1], &opts, &spec))
 		return refused(ctx);
 	status = add_lists(ctx, spec);
+	if (!status)
+		load_allowed_keys(ctx);
 	if (!status && dst_export__add(ctx->dst, spec))
 		status = refused(ctx);
 	dst_export_spec__free(spec);

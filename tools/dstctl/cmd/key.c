@@ -1,171 +1,228 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl key ...: pre-shared keys for TLS. kmod/net/tlshd.c says how they are stored in the
- * kernel's keyring.
+ * dstctl key ...: pre-shared keys.
  */
 #include <errno.h>
-#include <fcntl.h>
-#include <keyutils.h>
+#include <glob.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "cmd/cmd.h"
-#include "common/key_file.h"
-#include "disk/disk.h"
+#include "pool/keys.h"
 
-/* Not find_key_by_type_and_desc(): any user can make a keyring that this function would match. */
-static key_serial_t find_keyring(void)
+static int report(const char *error)
 {
-	FILE *keys = fopen("/proc/keys", "re");
-	key_serial_t ring = -1;
-	char row[256], *about;
-	int name;
-
-	while (keys && ring < 0 && fgets(row, sizeof(row), keys)) {
-		key_serial_t id = (key_serial_t)strtol(row, NULL, 16);
-
-		if (keyctl_describe_alloc(id, &about) < 0)
-			continue;
-		name = 0;
-		if (sscanf(about, "keyring;0;0;%*x;%n", &name) == 0 &&
-		    !strcmp(about + name, ".nvme"))
-			ring = id;
-		free(about);
-	}
-	if (keys)
-		fclose(keys);
-	errno = ENOKEY;
-	return ring;
+	return error ? refuse("%s", error) : 0;
 }
 
-/* Returns the keyring, or -1. Only a process that has linked it may read and remove its keys. */
-static key_serial_t open_keyring(void)
+static int load_key(const struct context *ctx, const char *name, json_t *loaded)
 {
-	key_serial_t ring;
+	struct dstb_key key;
 
-	if (!path_exists("/sys/module/nvme_keyring") && system("/sbin/modprobe -q nvme-keyring")) {
-		errno = ENOKEY;
-		return -1;
-	}
-	ring = find_keyring();
-	return ring < 0 || keyctl_link(ring, KEY_SPEC_PROCESS_KEYRING) ? -1 : ring;
-}
-
-/* A key that has changed is revoked, so the target ends the connections that use it. */
-static bool put_key(key_serial_t ring, const char *type, const char *name, const uint8_t *key)
-{
-	char description[PATH_MAX], loaded[KEY_BYTES];
-	key_serial_t old;
-
-	snprintf(description, sizeof(description), "dst:%s:", name);
-	old = (key_serial_t)keyctl_search(ring, type, description, 0);
-	if (old >= 0 && keyctl_read(old, loaded, sizeof(loaded)) == KEY_BYTES &&
-	    !memcmp(loaded, key, KEY_BYTES))
-		return true;
-	if (old >= 0 && (keyctl_revoke(old) || keyctl_unlink(old, ring)))
-		return false;
-	return add_key(type, description, key, KEY_BYTES, ring) >= 0;
-}
-
-/* Revokes a key of DST whose file is gone. @about is "TYPE;UID;GID;PERMISSIONS;DESCRIPTION". */
-static int drop_if_removed(key_serial_t ring, key_serial_t key, char *about, int len, void *status)
-{
-	char name[DST_KEY_NAME_MAX + 1], path[64];
-
-	if (len < 0 || sscanf(about, "%*[^;];%*d;%*d;%*x;dst:%31[^:]:", name) != 1)
-		return 0;
-	snprintf(path, sizeof(path), KEY_FOLDER "/%s", name);
-	if (!path_exists(path) && (keyctl_revoke(key) || keyctl_unlink(key, ring)))
-		*(int *)status = refuse("can't revoke the key %s: %s", name, strerror(errno));
+	if (report(key_activate(ctx, name, &key)))
+		return EXIT_REFUSED;
+	json_array_append_new(loaded, json_pack("{s:s, s:s, s:i}", "name", name, "checksum",
+						secret_checksum(key.secrets), "secrets", key.nr));
 	return 0;
 }
 
-/* @loaded gets the name, and 16 bits of a checksum to compare the key with another machine's. */
-static int load_key(key_serial_t ring, const char *name, json_t *loaded)
-{
-	uint8_t key[KEY_BYTES] = { 0 };
-	char error[512];
-
-	if (!read_key(KEY_FOLDER, name, key, error, sizeof(error)))
-		return refuse("%s", error);
-	if (!put_key(ring, "psk", name, key) || !put_key(ring, "user", name, key))
-		return refuse("can't load the key %s: %s", name, strerror(errno));
-	json_array_append_new(loaded,
-			      json_pack("{s:s, s:o}", "name", name, "checksum",
-					json_sprintf("%04x", crc32c(0, key, KEY_BYTES) >> 16)));
-	return 0;
-}
-
-/*
- * Makes the keyring match the files. Appends each key to the array @loaded, which may be NULL.
- * Returns an exit status.
- */
-int load_keys(json_t *loaded)
+/* Loads all files. Appends each key to the array @loaded, or NULL. Returns an exit status. */
+int load_keys(const struct context *ctx, json_t *loaded)
 {
 	struct dirent **entries = NULL;
-	int status = 0, nr, i;
-	key_serial_t ring;
+	int nr = scan_keys(KEY_FOLDER, &entries), status = 0, i;
 
-	if (!path_exists(KEY_FOLDER) && !path_exists("/sys/module/nvme_keyring"))
-		return 0;
-	ring = open_keyring();
-	if (ring < 0)
-		return refuse("can't use the keyring of the module nvme-keyring: %s",
-			      strerror(errno));
-	nr = scan_keys(KEY_FOLDER, &entries);
 	if (nr < 0)
 		return refuse("can't read %s: %s", KEY_FOLDER, strerror(errno));
 	for (i = 0; i < nr; i++) {
-		status |= load_key(ring, entries[i]->d_name, loaded);
+		status |= load_key(ctx, entries[i]->d_name, loaded);
 		free(entries[i]);
 	}
 	free(entries);
-	recursive_key_scan(ring, drop_if_removed, &status);
 	return status;
+}
+
+/* Returns the name of the key in an entry of an allow-list, or NULL. */
+static const char *key_of_rule(const char *rule)
+{
+	if (strncmp(rule, "key:", 4))
+		return NULL;
+	return textf("%.*s", (int)strcspn(rule + 4, "@=,"), rule + 4);
+}
+
+/* Loads the keys that the valid options --allow name, and warns of those that are missing. */
+void load_allowed_keys(const struct context *ctx)
+{
+	const json_t *rules = option_words(ctx, "allow");
+	const char *name, *error;
+	struct dstb_key key;
+	size_t i;
+
+	for (i = 0; word_at(rules, i); i++) {
+		name = key_of_rule(word_at(rules, i));
+		error = name ? key_activate(ctx, name, &key) : NULL;
+		if (error)
+			warn("warning: %s. See 'dstctl help key'", error);
+	}
+}
+
+static bool tlshd_runs(void)
+{
+	char name[32];
+	bool found = false;
+	glob_t all = { 0 };
+	FILE *file;
+	size_t i;
+
+	glob("/proc/[0-9]*/comm", GLOB_NOSORT, NULL, &all);
+	for (i = 0; i < all.gl_pathc && !found; i++) {
+		file = fopen(all.gl_pathv[i], "re");
+		found = file && fgets(name, sizeof(name), file) && !strcmp(name, "tlshd\n");
+		if (file)
+			fclose(file);
+	}
+	globfree(&all);
+	return found;
+}
+
+/* Checks --tls and --no-tls, for exports that may be @in_use. Returns an exit status. */
+int check_tls_options(const struct context *ctx, bool in_use)
+{
+	if (option(ctx, "tls") && option(ctx, "no-tls"))
+		return refuse("give either --tls or --no-tls");
+	if (option(ctx, "tls") && in_use && !tlshd_runs())
+		return refuse("tlshd does not run, so TLS would cut all peers off. %s",
+			      "On each machine, install ktls-utils, and run 'systemctl enable --now tlshd'");
+	return 0;
+}
+
+static int find_key_of_copy(const struct dst_export_info *info, void *key)
+{
+	if (is_pool_device(info->device) && info->nr_allow)
+		*(const char **)key = key_of_rule(info->allow[0]);
+	return 0;
+}
+
+/* All copies of a volume have the same name and key. So their addresses can leave the key out. */
+void add_keys_of_copies(struct context *ctx)
+{
+	const char *arg, *name, *end, *key;
+	int i;
+
+	for (i = 0; i < ctx->nargs; i++) {
+		arg = ctx->args[i];
+		if (!strstr(arg, "://") || strchr(arg, '?') || !path_exists(POOL_FILE))
+			continue;
+		name = strrchr(arg, '/') + 1;
+		end = strchrnul(name, ',');
+		key = NULL;
+		dst_export__for_each(ctx->dst, textf("%.*s", (int)(end - name), name),
+				     find_key_of_copy, &key);
+		if (key)
+			ctx->args[i] = (char *)textf("%.*s?key=%s%s", (int)(end - arg), arg, key,
+						     end);
+	}
+}
+
+static int print_loaded(const struct context *ctx, json_t *loaded)
+{
+	const json_t *key;
+	size_t i;
+
+	if (ctx->json)
+		return print_json(json_incref(loaded));
+	json_array_foreach(loaded, i, key)
+		printf(KEY_FOLDER "/%s is loaded, checksum %s%s\n", json_text(key, "name"),
+		       json_text(key, "checksum"),
+		       json_number(key, "secrets") > 1 ? ". It still accepts other secrets" : "");
+	return 0;
+}
+
+static int add_name(const char *name, void *names)
+{
+	return json_array_extend(names, WORDS(name));
 }
 
 int key_load(struct context *ctx)
 {
-	json_t *loaded = json_array(), *key;
-	int status = load_keys(loaded);
+	json_t *loaded = kept(json_array()), *names = kept(json_array());
+	int status;
 	size_t i;
 
-	if (ctx->json)
-		return print_json(loaded) | status;
-	for (i = 0; (key = json_array_get(loaded, i)); i++)
-		printf(KEY_FOLDER "/%s is loaded, checksum %s\n", json_text(key, "name"),
-		       json_text(key, "checksum"));
-	if (!i && !status)
+	if (dst_key__for_each(ctx->dst, add_name, names))
+		return refused(ctx);
+	status = load_keys(ctx, loaded);
+	for (i = 0; word_at(names, i); i++)
+		status |= report(key_revoke_if_removed(ctx, word_at(names, i)));
+	if (!json_array_size(loaded) && !status && !ctx->json)
 		puts("there are no keys in " KEY_FOLDER);
-	json_decref(loaded);
-	return status;
+	return print_loaded(ctx, loaded) | status;
+}
+
+static int check_name(const struct context *ctx)
+{
+	if (is_key_name(ctx->args[0]))
+		return 0;
+	return usage_error(ctx, "a key's name has up to 31 letters, digits and '_.-'");
 }
 
 int key_create(struct context *ctx)
 {
-	char path[64], text[2 * KEY_BYTES + 1];
-	uint8_t key[KEY_BYTES];
-	int fd, i, status = 0;
+	json_t *loaded = kept(json_array());
+	const char *name = ctx->args[0];
 
-	if (!is_key_name(ctx->args[0]))
-		return usage_error(ctx, "a key's name has up to 31 letters, digits and '_.-'");
-	if (getentropy(key, sizeof(key)))
-		return refuse("can't get random numbers: %s", strerror(errno));
-	for (i = 0; i < KEY_BYTES; i++)
-		sprintf(text + 2 * i, "%02x", key[i]);
-	mkdir("/etc/dst", 0755);
-	mkdir(KEY_FOLDER, 0700);
-	snprintf(path, sizeof(path), KEY_FOLDER "/%s", ctx->args[0]);
-	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	if (fd < 0)
-		return refuse("can't create %s: %s", path, strerror(errno));
-	if (dprintf(fd, "%s\n", text) < 0 || fsync(fd)) {
-		status = refuse("can't write %s: %s", path, strerror(errno));
-		unlink(path);
+	if (check_name(ctx))
+		return EXIT_USAGE;
+	if (!strncmp(name, POOL_KEY_PREFIX, strlen(POOL_KEY_PREFIX)))
+		return usage_error(ctx, "names that begin with '%s' are for 'dstctl pool create'",
+				   POOL_KEY_PREFIX);
+	return report(key_generate(name)) || load_key(ctx, name, loaded) ||
+	       print_loaded(ctx, loaded);
+}
+
+static int print_machines(const struct context *ctx, struct cluster *cluster, const char *what)
+{
+	json_t *names = kept(json_array());
+	const struct machine *m;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++) {
+		if (m->away)
+			warn("warning: %s is locked out until you repeat the command", m->name);
+		else
+			json_array_extend(names, WORDS(m->name));
 	}
-	close(fd);
-	return status ? status : key_load(ctx);
+	if (ctx->json)
+		return print_json(json_pack("{s:s, s:O}", "key", ctx->args[0], "machines", names));
+	printf("the key %s %s on %s\n", ctx->args[0], what, join(names, ", "));
+	return 0;
+}
+
+int key_copy(struct context *ctx)
+{
+	static struct cluster cluster = { .all_keys = true };
+	struct machine *m;
+
+	if (check_name(ctx))
+		return EXIT_USAGE;
+	if (load_key(ctx, ctx->args[0], NULL) ||
+	    cluster_reach(&cluster, split(option(ctx, "to"), ",")))
+		return EXIT_REFUSED;
+	for (m = cluster.all; m < cluster_end(&cluster); m++)
+		if (m->away)
+			return refuse_with(EHOSTUNREACH, "can't reach %s: %s", m->name, m->away);
+	for (m = cluster.all + 1; m < cluster_end(&cluster); m++)
+		if (key_give(&cluster, ctx->args[0], cluster.all, m))
+			return EXIT_REFUSED;
+	return print_machines(ctx, &cluster, "is loaded");
+}
+
+int key_replace(struct context *ctx)
+{
+	static struct cluster cluster;
+
+	if (check_name(ctx))
+		return EXIT_USAGE;
+	return key_rotate(&cluster, ctx->args[0], split(option(ctx, "on"), ","),
+			  option(ctx, "force")) ||
+	       print_machines(ctx, &cluster, "has a new secret");
 }

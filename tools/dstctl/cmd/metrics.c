@@ -146,7 +146,7 @@ static const struct metric export_metrics[] = {
 	METRIC("released", "released", "1 if its last writer has stopped cleanly"),
 	METRIC("sessions", "nr_sessions", "Volumes that use it"),
 	METRIC("denied_connections_total", "denied",
-	       "Connections that TLS or the allow-list denied"),
+	       "Connections that lacked the key, TLS or the right"),
 	METRIC("rejected_connections_total", "rejected",
 	       "Connections that were refused, or broke the protocol"),
 	METRIC("answers", "answers", "1 if a read of its disk has ended within 2 seconds"),

@@ -164,69 +164,6 @@ static int take_thin_pool(const char *name, struct pool *pool)
 	return repeated ? 0 : check_chunks(pool);
 }
 
-/* The superblocks of its volumes say whether a copy is reached with TLS. */
-static int take_key(const struct context *ctx, struct pool *pool)
-{
-	const char *key = option(ctx, "key");
-	json_t *loaded = kept(json_array());
-
-	if (!key || json_is(pool->config, "key", key))
-		return 0;
-	if (json_array_size(pool->copies))
-		return refuse("the pool has copies, so it can't get another --key. %s",
-			      "To change the secret, replace the file of its key on all machines");
-	if (load_keys(loaded))
-		return EXIT_REFUSED;
-	if (!json_find(loaded, "name", key))
-		return refuse_with(ENOKEY, "there is no key %s. %s", key,
-				   "Run 'dstctl key create' on one machine, and copy its file here");
-	json_object_set_new(pool->config, "key", json_string(key));
-	return 0;
-}
-
-/* Lets the module check the address and the allow-list, with an export that has no disk. */
-static int take_access(const struct context *ctx, struct pool *pool)
-{
-	const char *listen, *before = json_text(pool->config, "listen");
-	struct saved trial = { .name = "dst-pool-trial" };
-	const json_t *export;
-
-	trial.json = kept(json_pack("{s:s, s:[s], s:O, s:b}", "device", "none", "listen",
-				    option(ctx, "listen"), "allow", option_words(ctx, "allow"),
-				    "tls", *json_text(pool->config, "key")));
-	dst_export__remove(ctx->dst, trial.name);
-	if (start_export(ctx, &trial))
-		return refused(ctx);
-	export = json_array_get(kept(all_exports(ctx, trial.name, false)), 0);
-	listen = word_at(json_object_get(export, "listen"), 0);
-	if (!listen || dst_export__remove(ctx->dst, trial.name))
-		return refused(ctx);
-	if (strstr(listen, "//0.0.0.0:") || strstr(listen, "//[::]") || strchr(listen, '?'))
-		return refuse("--listen needs the address at which other machines reach this one");
-	if (*before && strcmp(before, listen))
-		return refuse("the pool listens at %s, and its volumes expect it there", before);
-	json_object_set_new(pool->config, "listen", json_string(listen));
-	json_object_set(pool->config, "allow", json_object_get(export, "allow"));
-	return 0;
-}
-
-/* The module refuses a list that would cut off a machine which uses the export. */
-static int update_exports(const struct context *ctx, const struct pool *pool)
-{
-	DST_OPTS(dst_export_settings, settings);
-	const char **allow = option_values(ctx, "allow", &settings.nr_allow);
-	const json_t *copy;
-	int err = 0;
-	size_t i;
-
-	settings.allow = allow;
-	json_array_foreach(pool->copies, i, copy)
-		if (!err || err == -ENOENT)
-			err = dst_export__set(ctx->dst, json_text(copy, "name"), &settings);
-	free(allow);
-	return err && err != -ENOENT ? refused(ctx) : 0;
-}
-
 /* If it is repeated, it completes the pool, and gives it the new settings. */
 int pool_create(struct context *ctx)
 {
@@ -245,7 +182,7 @@ int pool_create(struct context *ctx)
 		pool.config = kept(json_pack("{s:s, s:[]}", "thin", "pool", "disks"));
 	if (option(ctx, "overcommit"))
 		json_object_set_new(pool.config, "overcommit", number_json(overcommit));
-	if (take_key(ctx, &pool) || take_access(ctx, &pool) ||
+	if (take_pool_access(ctx, &pool) ||
 	    (exists ? take_thin_pool(ctx->args[0], &pool) : make_from_disks(ctx, &pool)))
 		return EXIT_REFUSED;
 	/* A full pool that holds writes would look like a disk that hangs. */
@@ -254,12 +191,13 @@ int pool_create(struct context *ctx)
 		return EXIT_REFUSED;
 	mkdir(CONFIG_FOLDER, 0755);
 	if (pool_require_zeroing(&pool) ||
-	    lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool))) || update_exports(ctx, &pool) ||
-	    write_json(pool.config, POOL_FILE))
+	    lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool))) ||
+	    update_pool_exports(ctx, &pool) || write_json(pool.config, POOL_FILE))
 		return EXIT_REFUSED;
 	if (systemd_runs() && systemctl("enable", WORDS("dst.service")))
 		systemctl("start", WORDS("dst-leave.service"));
-	return print_pool(ctx, &pool);
+	pool_unlock();
+	return provide_pool_keys(ctx, &pool) || print_pool(ctx, &pool);
 }
 
 /* Returns the bytes that are free on the disks of the command line. */
@@ -360,8 +298,8 @@ static int print_view(const struct context *ctx, const json_t *pool, const json_
 	print_field("disks", "%s", join(json_object_get(pool, "disks"), " "));
 	print_field("listens on", "%s", json_text(pool, "listen"));
 	print_field("allows", "%s", join(json_object_get(pool, "allow"), " "));
-	if (*json_text(pool, "key"))
-		print_field("TLS key", "%s", json_text(pool, "key"));
+	print_field("key", "%s", json_text(pool, "key"));
+	print_field("TLS", "%s", json_flag(pool, "tls") ? "required" : "no");
 	print_field("size", "%s", sized(json_number(pool, "size")));
 	print_field("promised", "%s, room for %s more", sized(json_number(pool, "promised")),
 		    sized(json_number(pool, "free")));
@@ -370,7 +308,8 @@ static int print_view(const struct context *ctx, const json_t *pool, const json_
 		    (uintmax_t)json_number(pool, "metadata_percent"));
 	if (*json_text(pool, "fault"))
 		print_field("fault", "%s", json_text(pool, "fault"));
-	table = table_new("COPY", "VOLUME", "ROLE", "STATE", "OWNER", "SIZE", "MACHINES", NULL);
+	table = table_new("COPY", "VOLUME", "ROLE", "STATE", "OWNER", "SIZE", "MACHINES", "KEY",
+			  NULL);
 	json_array_foreach(copies, i, copy) {
 		table_cell(table, "%s", json_text(copy, "name"));
 		table_cell(table, "%s", json_text(copy, "volume"));
@@ -379,6 +318,7 @@ static int print_view(const struct context *ctx, const json_t *pool, const json_
 		table_cell(table, "%s", json_text(copy, "owner"));
 		table_cell(table, "%s", sized(json_number(copy, "size")));
 		table_cell(table, "%s", join(split(json_text(copy, "machines"), "+"), ","));
+		table_cell(table, "%s", json_text(copy, "key"));
 	}
 	return print_list(ctx, 0, NULL, table);
 }

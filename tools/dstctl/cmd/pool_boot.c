@@ -12,16 +12,6 @@
 /* Debian's LVM checks a pool without this flag. One error would leave it read-only for ever. */
 #define CHECK_OPTIONS	"global/thin_check_options=[\"-q\",\"--clear-needs-check-flag\"]"
 
-/* Returns the export of a copy, as an entry of the configuration. */
-json_t *export_of_copy(const struct pool *pool, const char *copy)
-{
-	return kept(json_pack("{s:s, s:s, s:[s], s:O?, s:b}", "name", copy, "device",
-			      textf("/dev/%s", pool_lv(pool, copy)), "listen",
-			      json_text(pool->config, "listen"), "allow",
-			      json_object_get(pool->config, "allow"), "tls",
-			      *json_text(pool->config, "key")));
-}
-
 /*
  * Sets @volume to a new entry of the configuration if this machine is to run the volume of a copy,
  * else to NULL. Returns false if the copy can't be read.
@@ -65,7 +55,8 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 		warn("warning: %s", half_deleted_text(copy));
 		return 0;
 	}
-	json_array_append(json_object_get(config, "exports"), export_of_copy(pool, name));
+	json_array_append(json_object_get(config, "exports"),
+			  export_of_copy(pool, name, json_text(copy, "key")));
 	if (json_is(copy, "state", "new")) {
 		warn("warning: the copy %s is not ready, and starts no volume. %s", name,
 		     "Repeat the 'volume create', 'volume clone' or 'node replace' that was interrupted");
@@ -77,7 +68,6 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 		return refuse("can't read %s", json_text(copy, "device"));
 	json_object_set_new(volume, "prefer", json_boolean(json_is(copy, "prefer", "yes")));
 	json_object_set_new(volume, "connections", number_json(lvm_number(copy, "connections")));
-	json_object_set(volume, "key", json_object_get(pool->config, "key"));
 	json_array_append_new(volumes, volume);
 	return 0;
 }

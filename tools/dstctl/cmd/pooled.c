@@ -50,7 +50,7 @@ const char *place_on(const struct pooled *vol, const struct machine *machine)
 {
 	if (machine == vol->primary)
 		return textf("export:%s", vol->copy);
-	return copy_address(json_object_get(machine->view, "pool"), vol->copy);
+	return copy_address(json_object_get(machine->view, "pool"), vol->copy, vol->key);
 }
 
 /*
@@ -98,6 +98,7 @@ static int choose_uuid(struct pooled *vol)
 					      vol->name, "See 'dstctl pool show' there");
 			vol->uuid = json_text(copy, "uuid");
 			vol->copy = json_text(copy, "name");
+			vol->key = json_text(copy, "key");
 		}
 	}
 	return 0;
@@ -180,21 +181,18 @@ int check_runs(struct pooled *vol)
 		      vol->name);
 }
 
-static const char *key_of(const struct machine *machine)
+/* Gives a new volume the key of its first pool, and hands that to all its @machines. */
+int share_key(struct pooled *vol, const json_t *machines)
 {
-	const char *key = json_text(json_object_get(machine->view, "pool"), "key");
+	struct cluster *cluster = &vol->cluster;
+	struct machine *first = cluster_find(cluster, word_at(machines, 0));
+	size_t i;
 
-	return *key ? textf("the key %s", key) : "no key";
-}
-
-/* A volume has one key for all its nodes. Both machines are usable. */
-int check_same_key(const struct machine *first, const struct machine *machine)
-{
-	if (!strcmp(key_of(first), key_of(machine)))
-		return 0;
-	return refuse("the pool of %s has %s, and that of %s has %s. %s", first->name,
-		      key_of(first), machine->name, key_of(machine),
-		      "They need the same 'dstctl pool create --key'");
+	vol->key = vol->key ?: json_text(json_object_get(first->view, "pool"), "key");
+	for (i = 0; word_at(machines, i); i++)
+		if (key_give(cluster, vol->key, first, cluster_find(cluster, word_at(machines, i))))
+			return EXIT_REFUSED;
+	return 0;
 }
 
 /* Refuses a machine that can't have a copy of @disk_size bytes. */
@@ -228,7 +226,7 @@ json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     const json_t *machines)
 {
 	return WORDS("copy", "create", vol->name, "--uuid", vol->uuid, "--size",
-		     textf("%ju", (uintmax_t)disk_size), "--tag",
+		     textf("%ju", (uintmax_t)disk_size), textf("--tag=key=%s", vol->key), "--tag",
 		     textf("machines=%s", join(machines, "+")), witness ? "--witness" : NULL);
 }
 

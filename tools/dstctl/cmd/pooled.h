@@ -6,6 +6,7 @@
 #define DSTCTL_POOLED_H
 
 #include "cmd/config.h"
+#include "pool/keys.h"
 #include "pool/snapshot.h"
 
 int pool_create(struct context *ctx);
@@ -37,8 +38,13 @@ void print_diff(const struct context *ctx, const json_t *new, bool full,
 		const struct ranges *changes);
 int diff_here(const struct context *ctx, const char *old_name, const char *new_name);
 
+/* pool_access.c */
+json_t *export_of_copy(const struct pool *pool, const char *copy, const char *key);
+int take_pool_access(const struct context *ctx, struct pool *pool);
+int update_pool_exports(const struct context *ctx, const struct pool *pool);
+int provide_pool_keys(const struct context *ctx, const struct pool *pool);
+
 /* pool_boot.c */
-json_t *export_of_copy(const struct pool *pool, const char *copy);
 int restore_pool(json_t *config);
 
 /**
@@ -47,6 +53,7 @@ int restore_pool(json_t *config);
  * @name:	of the volume
  * @uuid:	of the volume, or NULL if no machine has a copy
  * @copy:	the name of its copies
+ * @key:	the name of their key, or NULL
  * @primary:	where it runs, or NULL
  * @volume:	its status there
  * @cluster:	its machines
@@ -56,6 +63,7 @@ struct pooled {
 	const char *name;
 	const char *uuid;
 	const char *copy;
+	const char *key;
 	struct machine *primary;
 	const json_t *volume;
 	struct cluster cluster;
@@ -80,7 +88,7 @@ const json_t *node_on(const struct pooled *vol, const struct machine *machine);
 const char *place_on(const struct pooled *vol, const struct machine *machine);
 const char *why_unusable(const struct machine *machine);
 int check_usable(const struct machine *machine);
-int check_same_key(const struct machine *first, const struct machine *machine);
+int share_key(struct pooled *vol, const json_t *machines);
 int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t disk_size);
 uint64_t disk_size_of(const struct pooled *vol, uint64_t size);
 json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,

@@ -150,7 +150,7 @@ static int check_machines(struct cloning *c)
 				   unfinished ? ", or complete it with these machines" :
 						". For a rollback, see man dstctl");
 	for (i = 0; i < c->nr; i++)
-		if (check_space(c, i) || check_same_key(machine_at(c, 0), machine_at(c, i)))
+		if (check_space(c, i))
 			return EXIT_REFUSED;
 	return 0;
 }
@@ -168,6 +168,7 @@ static int make_copies(struct cloning *c, bool here)
 		if (c->sources[i])
 			command = WORDS("copy", "clone", json_text(c->snapshot, "name"), vol->name,
 					"--uuid", vol->uuid, "--nodes", join(c->nodes, ","),
+					textf("--tag=key=%s", vol->key),
 					textf("--tag=machines=%s", join(c->names, "+")));
 		else
 			command = create_words(vol, disk_size(c, i), i >= c->nr_data, c->names);
@@ -290,7 +291,8 @@ int volume_clone(struct context *ctx)
 	new.nargs--;
 	vol->cluster.also = word_at(source, 0);
 	return pooled_open(vol, &new, NULL) || (!vol->uuid && make_uuid(vol)) ||
-	       check_machines(&c) || make_copies(&c, true) || make_copies(&c, false) ||
+	       check_machines(&c) || share_key(vol, c.names) ||
+	       make_copies(&c, true) || make_copies(&c, false) ||
 	       (!vol->primary && start(&c)) || add_nodes(&c) || restore_copies(&c) ||
 	       add_failover(&c, standbys) || make_ready(vol) ||
 	       report_created(vol, standbys, false);

@@ -138,7 +138,7 @@ static int check_machines(struct creation *c)
 		for (k = 0; k < i; k++)
 			if (machine_at(c, k) == m)
 				return refuse("the machine %s is given twice", m->name);
-		if (check_fits(vol, m, disk_size(c, i)) || check_same_key(machine_at(c, 0), m))
+		if (check_fits(vol, m, disk_size(c, i)))
 			return EXIT_REFUSED;
 		copy = copy_on(vol, m);
 		missing |= !copy;
@@ -301,7 +301,8 @@ int pooled_create(struct context *ctx)
 	if (take_options(ctx, &c))
 		return EXIT_USAGE;
 	return pooled_open(vol, ctx, c.names) || (!vol->uuid && make_uuid(vol)) ||
-	       check_machines(&c) || make_copies(&c, true) || make_copies(&c, false) ||
+	       check_machines(&c) || share_key(vol, c.names) ||
+	       make_copies(&c, true) || make_copies(&c, false) ||
 	       cluster_look(&vol->cluster, vol->name) || (!vol->primary && start(&c)) ||
 	       make_ready(vol) || attach_standbys(&c, standbys) ||
 	       take_first_snapshots(&c) || report_created(vol, standbys, true);

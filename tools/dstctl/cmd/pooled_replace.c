@@ -140,7 +140,7 @@ static int begin(struct pooled *vol, struct machine *to, const json_t *node)
 		      node_share(vol->volume, json_number(vol->volume, "size"));
 	size = disk_size_of(vol, witness ? 0 : size);
 	if (check_target(vol, to, node) || check_may_trail(vol) || check_fits(vol, to, size) ||
-	    check_same_key(vol->primary, to) ||
+	    key_give(&vol->cluster, vol->key, vol->primary, to) ||
 	    tag_copies(vol, textf("machines=%s", join(machines_of(vol), "+"))))
 		return EXIT_REFUSED;
 	create = create_words(vol, size, witness, machines_of(vol));

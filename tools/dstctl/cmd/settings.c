@@ -339,7 +339,7 @@ int volume_policy(struct context *ctx)
 
 static int save_export(const struct dst_export_info *info, void *arg)
 {
-	static const char *const keys[] = { "allow", NULL };
+	static const char *const keys[] = { "allow", "tls", NULL };
 	json_t *now = export_fields(info);
 	int status = update_saved("exports", "name", now, keys);
 
@@ -352,7 +352,8 @@ static int save_export(const struct dst_export_info *info, void *arg)
 
 int export_set(struct context *ctx)
 {
-	DST_OPTS(dst_export_settings, settings, .force = option(ctx, "force"));
+	DST_OPTS(dst_export_settings, settings, .force = option(ctx, "force"),
+		 .tls = option(ctx, "tls"), .no_tls = option(ctx, "no-tls"));
 	const char **allow = option_values(ctx, "allow", &settings.nr_allow), *name = ctx->args[0];
 	json_t *served;
 	int err = find_served(ctx, name, &served);
@@ -361,6 +362,7 @@ int export_set(struct context *ctx)
 		err = refuse("export %s belongs to dst-serve. %s", name,
 			     "Change its --config file and reload it, or restart it with another --allow");
 	json_decref(served);
+	err = err ?: check_tls_options(ctx, true);
 	if (err || !allow) {
 		free(allow);
 		return err ? err : refuse("out of memory");
@@ -369,8 +371,10 @@ int export_set(struct context *ctx)
 	hold_signals(true);
 	err = dst_export__set(ctx->dst, name, &settings);
 	free(allow);
-	if (!err)
+	if (!err) {
+		load_allowed_keys(ctx);
 		err = dst_export__for_each(ctx->dst, name, save_export, NULL);
+	}
 	if (err)
 		return err < 0 ? refused(ctx) : err;
 	return ctx->json ? print_json(json_pack("{s:s}", "changed", name)) : 0;

@@ -65,7 +65,7 @@ bool volume_options(const struct context *ctx, struct dst_volume_opts *opts)
 	opts->data_digest = option(ctx, "data-digest");
 	opts->prefer = option(ctx, "prefer");
 	opts->client = option(ctx, "client");
-	opts->key = option(ctx, "key") ?: pool_key_for(ctx, ctx->args[0]);
+	opts->key = option(ctx, "key");
 	opts->has_grace = option(ctx, "grace");
 	opts->grace_ms = (uint32_t)grace * 1000;
 	return true;

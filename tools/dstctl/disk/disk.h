@@ -60,6 +60,7 @@ const char *disk_why_not_whole(const char *path, const struct dstb_super *super)
 bool disk_is_async(const struct dstb_super *super);
 
 /* write.c */
+int sync_folder(const char *folder);
 int disk_open_unused(const char *path);
 bool disk_write_map(int fd, const struct dstb_map *map, u32 side);
 bool disk_write_supers(int fd, struct dstb_super *super);

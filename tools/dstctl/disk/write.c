@@ -64,3 +64,13 @@ bool disk_write_supers(int fd, struct dstb_super *super)
 	free(buf);
 	return ok;
 }
+
+int sync_folder(const char *folder)
+{
+	FILE *file = fopen(folder, "re");
+	int err = file ? fsync(fileno(file)) : -1;
+
+	if (file)
+		fclose(file);
+	return err;
+}

@@ -2,7 +2,7 @@
 /*
  * dstctl pool serve: the agent of one command on one machine. It first sends {"id": ID}. A request
  * is {"lock": "VOLUME..."}, where "" unlocks, or {"run": [WORD...]} with a command of dstctl. Each
- * reply has "status", "output" and "errors".
+ * reply has "status", "output" and "errors". key_agent.c has the requests for keys.
  *
  * If the command is killed, the agent completes the step that runs, and only then unlocks the name.
  */
@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pool/pool.h"
+#include "pool/keys.h"
 
 /* The agent of a command whose machine has died keeps its lock for SILENCE_MS. */
 #define LOCK_MS		(2 * SILENCE_MS)
@@ -89,13 +89,24 @@ static void run(json_t *command)
 	reply(program.status, program.output, program.errors);
 }
 
+static void serve_key(const struct context *ctx, const json_t *request)
+{
+	json_t *output = kept(json_object());
+	const char *error = key_serve(ctx, request, output);
+
+	if (error)
+		reply(EXIT_REFUSED, "", error);
+	else
+		lines_send(STDOUT_FILENO,
+			   kept(json_pack("{s:i, s:O}", "status", 0, "output", output)));
+}
+
 int pool_serve(struct context *ctx)
 {
 	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
 	struct lines lines = { .fd = STDIN_FILENO };
 	const json_t *request;
 
-	(void)ctx;
 	lines_send(STDOUT_FILENO, kept(json_pack("{s:s}", "id", machine_id())));
 	while (poll(&input, 1, SILENCE_MS) > 0 && lines_read(&lines)) {
 		while ((request = lines_take(&lines))) {
@@ -103,6 +114,8 @@ int pool_serve(struct context *ctx)
 				lock_names(split(json_text(request, "lock"), " "));
 			else if (json_object_get(request, "run"))
 				run(json_object_get(request, "run"));
+			else if (json_object_get(request, "key"))
+				serve_key(ctx, request);
 			else
 				reply(EXIT_USAGE, "", "the request is unknown, or not in UTF-8");
 		}

@@ -49,7 +49,8 @@ static void hang_up(struct machine *machine)
 	machine->away = program_error(&machine->agent);
 }
 
-static void send_request(struct machine *machine, json_t *request)
+/* Sends a request to the agent of a machine, and takes its reference. */
+void machine_request(struct machine *machine, json_t *request)
 {
 	machine->asked = true;
 	machine->reply = NULL;
@@ -61,7 +62,7 @@ static void send_request(struct machine *machine, json_t *request)
 /* Begins a command of dstctl on a machine. cluster_wait() must come before its next one. */
 void machine_ask(struct machine *machine, json_t *command)
 {
-	send_request(machine, json_pack("{s:O}", "run", command));
+	machine_request(machine, json_pack("{s:O}", "run", command));
 }
 
 /* Waits until each machine has replied, or is away. */
@@ -145,7 +146,7 @@ static void set_name(struct cluster *cluster, const char *name, const struct mac
 }
 
 /* A machine that can't be reached is no error here. One that is known already gets another name. */
-static int add_machine(struct cluster *cluster, const char *name, const json_t *command)
+static int add_machine(struct cluster *cluster, const char *name, json_t *command)
 {
 	struct machine *new = cluster_end(cluster), *m;
 	int ends[2];
@@ -157,6 +158,8 @@ static int add_machine(struct cluster *cluster, const char *name, const json_t *
 	*new = (struct machine){ .name = name, .asked = true };
 	new->lines = (struct lines){ .fd = ends[0], .heard_ms = now_ms() };
 	cluster->nr++;
+	if (cluster->all_keys)
+		json_array_extend(command, WORDS("--all-keys"));
 	program_start(&new->agent, command, ends[1]);
 	close(ends[1]);
 	await_replies(cluster);
@@ -202,6 +205,12 @@ static int add_this_machine(struct cluster *cluster)
 			   WORDS("/proc/self/exe", "pool", "serve"));
 }
 
+/* Starts the agents of this machine and of @names, unless they run. */
+int cluster_reach(struct cluster *cluster, const json_t *names)
+{
+	return (!cluster->nr && add_this_machine(cluster)) || add_machines(cluster, names);
+}
+
 /* Locks @volume on each machine that answers; "" unlocks. All commands keep the same order. */
 int cluster_lock(struct cluster *cluster, const char *volume)
 {
@@ -219,7 +228,7 @@ int cluster_lock(struct cluster *cluster, const char *volume)
 				next = m;
 		if (!next)
 			return 0;
-		send_request(next, json_pack("{s:s}", "lock", volume));
+		machine_request(next, json_pack("{s:s}", "lock", volume));
 		last = next->id;
 	} while (!cluster_wait(cluster));
 	return EXIT_REFUSED;
@@ -292,8 +301,7 @@ int cluster_open(struct cluster *cluster, const char *volume, const json_t *name
 {
 	size_t known;
 
-	if (check_volume_name(volume) || (!cluster->nr && add_this_machine(cluster)) ||
-	    add_machines(cluster, names))
+	if (check_volume_name(volume) || cluster_reach(cluster, names))
 		return EXIT_REFUSED;
 	do {
 		known = cluster->nr;

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pool/pool.h"
+#include "pool/keys.h"
 
 #define FULL_PERCENT	95	/* of data or metadata: from here on, a pool takes no more copies */
 #define ADD_DISK	"'dstctl pool add' gives it another disk"
@@ -119,8 +119,9 @@ const char *pool_check_config(const struct pool *pool)
 	json_error_t error;
 
 	if (!pool->config || !json_unpack_ex(pool->config, &error, JSON_VALIDATE_ONLY | JSON_STRICT,
-					     "{s?s, s?s, s?o, s?s, s?o, s?s, s?o}", "group", "thin",
-					     "disks", "listen", "allow", "key", "overcommit"))
+					     "{s?s, s?s, s?o, s?s, s?o, s?s, s?b, s?o}", "group",
+					     "thin", "disks", "listen", "allow", "key", "tls",
+					     "overcommit"))
 		return NULL;
 	return textf("%s has an unknown key, or a wrong type (%s). Correct it, or upgrade DST",
 		     POOL_FILE, error.text);
@@ -229,6 +230,23 @@ static json_t *find_shared_shards(const json_t *lvs)
 	return NULL;
 }
 
+/* Returns the keys of the pool and of the host's copies that have no file. */
+json_t *pool_missing_keys(const struct pool *pool)
+{
+	json_t *missing = kept(json_array());
+	const json_t *user = pool->config;
+	const char *name;
+	size_t i;
+
+	for (i = 0; user; user = json_array_get(pool->copies, i++)) {
+		name = json_text(user, "key");
+		if ((!i || json_is(user, "owner", HOST_OWNER)) && !has_word(missing, name) &&
+		    is_key_name(name) && !path_exists(key_path(name)))
+			json_array_extend(missing, WORDS(name));
+	}
+	return missing;
+}
+
 /* Describes a pool that has no error. Sizes are in bytes. */
 json_t *pool_json(const struct pool *pool)
 {
@@ -241,6 +259,8 @@ json_t *pool_json(const struct pool *pool)
 	json_object_set_new(json, "size", number_json(size));
 	json_object_set_new(json, "promised", number_json(pool->promised));
 	json_object_set_new(json, "demand", number_json(pool->demand));
+	json_object_set_new(json, "tls", json_boolean(json_flag(pool->config, "tls")));
+	json_object_set(json, "missing_keys", pool_missing_keys(pool));
 	json_object_set(json, "reserves_for", shared);
 	json_object_set_new(json, "free", number_json(shared ? done_of(size, pool->demand) :
 							       done_of(limit, pool->promised)));
@@ -372,31 +392,9 @@ const char *copy_name(const char *volume, const char *uuid)
 }
 
 /* Returns the address at which other machines reach a copy. @config: that of its pool. */
-const char *copy_address(const json_t *config, const char *copy)
+const char *copy_address(const json_t *config, const char *copy, const char *key)
 {
-	const char *listen = json_text(config, "listen"), *key = json_text(config, "key");
-
-	if (!*key)
-		return textf("%s/%s", listen, copy);
-	return textf("dst+tls%s/%s?key=%s", strchr(listen, ':') ?: "", copy, key);
-}
-
-static int is_copy_of(const struct dst_export_info *info, void *volume)
-{
-	const char *dash = strrchr(info->name, '-');
-
-	return dash && is_pool_device(info->device) &&
-	       !strcmp(info->name, copy_name(volume, dash + 1));
-}
-
-/* Returns the key of the pool, if it has one and exports a copy of @volume; else NULL. */
-const char *pool_key_for(const struct context *ctx, const char *volume)
-{
-	const char *key = json_text(kept(json_load_file(POOL_FILE, 0, NULL)), "key");
-
-	if (!*key || dst_export__for_each(ctx->dst, NULL, is_copy_of, (void *)volume) <= 0)
-		return NULL;
-	return key;
+	return textf("%s/%s?key=%s", json_text(config, "listen"), copy, key);
 }
 
 /* Returns the name of a snapshot in the pool. The user's name for it is only a tag. */

@@ -46,7 +46,7 @@ int lock_file(const char *name, bool wait);
 
 /**
  * struct pool - the pool of this machine
- * @config:	POOL_FILE: "group", "thin", "disks", "listen", "allow", "key" and "overcommit"
+ * @config:	POOL_FILE: "group", "thin", "disks", "listen", "allow", "key", "tls", "overcommit"
  * @error:	why it can't be used, or NULL
  * @demand:	the most bytes that its thin LVs and their snapshots could fill
  * @thin:	what LVM reports about the thin pool
@@ -82,6 +82,7 @@ void pool_unlock(void);
 int pool_open(struct pool *pool);
 const char *pool_name(const struct pool *pool);
 const char *pool_lv(const struct pool *pool, const char *copy);
+json_t *pool_missing_keys(const struct pool *pool);
 json_t *pool_json(const struct pool *pool);
 int check_reserve(const json_t *pool, const char *machine, uint64_t bytes, bool parity);
 int check_promise(const json_t *pool, const char *machine, uint64_t bytes);
@@ -92,8 +93,7 @@ bool is_pooled(const struct context *ctx, const char *volume);
 bool runs_here(const struct dstb_super *super);
 bool pool_starts(const struct context *ctx, const char *uuid);
 const char *copy_name(const char *volume, const char *uuid);
-const char *copy_address(const json_t *config, const char *copy);
-const char *pool_key_for(const struct context *ctx, const char *volume);
+const char *copy_address(const json_t *config, const char *copy, const char *key);
 const char *snapshot_name(const json_t *tags);
 const char *snapshot_device(const struct pool *pool, const json_t *snapshot);
 json_t *tag_options(const json_t *copy, json_t *tags);
@@ -161,22 +161,26 @@ struct machine {
  * @all:	the first one is this machine
  * @names:	the index for each name
  * @also:	a second volume that each lock includes, or NULL
+ * @all_keys:	the agents get the option --all-keys. A forced command of ssh ignores that
  */
 struct cluster {
 	size_t nr;
 	struct machine all[MAX_MACHINES];
 	json_t *names;
 	const char *also;
+	bool all_keys;
 };
 
 /* cluster.c */
 int check_volume_name(const char *volume);
+int cluster_reach(struct cluster *cluster, const json_t *names);
 int cluster_open(struct cluster *cluster, const char *volume, const json_t *names);
 int cluster_lock(struct cluster *cluster, const char *volume);
 int cluster_look(struct cluster *cluster, const char *volume);
 struct machine *cluster_find(struct cluster *cluster, const char *name);
 struct machine *cluster_end(struct cluster *cluster);
 const char *name_in(struct cluster *cluster, const struct machine *machine, const json_t *lv);
+void machine_request(struct machine *machine, json_t *request);
 void machine_ask(struct machine *machine, json_t *command);
 int cluster_wait(struct cluster *cluster);
 int machine_run(struct cluster *cluster, struct machine *machine, json_t *command);

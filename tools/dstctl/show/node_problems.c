@@ -254,6 +254,19 @@ static void announce_healing(json_t *problem, const struct dst_volume_info *volu
 	}
 }
 
+/* Returns true if the @reason of a node is that its key is missing or wrong on either machine. */
+bool advise_key(json_t *problem, const char *where, const char *reason)
+{
+	const char *key = strstr(where, "?key=");
+
+	if (!key || !strstr(reason, ": the key "))
+		return false;
+	add_advice(problem, "Run 'dstctl key load' on both machines");
+	add_advice(problem, "If the key is still missing or differs, give it a new secret");
+	add_command(problem, "dstctl key replace %s", key + strlen("?key="));
+	return true;
+}
+
 static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 			const struct dst_node_info *node)
 {
@@ -263,7 +276,7 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		add_advice(problem, "Resume it ONLY IF NO OTHER MACHINE HAS WRITTEN TO THE EXPORT");
 		advise_resume(problem, node);
 	}
-	if (volume->raw)
+	if (advise_key(problem, node->where, node->reason) || volume->raw)
 		return;
 	if (node->slow_sectors && node->silent_ms >= SILENT_MS) {
 		add_advice(problem, "Its disk may be trying a bad sector that no other copy has");

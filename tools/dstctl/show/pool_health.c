@@ -53,6 +53,19 @@ static bool add_warnings(const json_t *pool, json_t *problems)
 	return json_array_size(problems);
 }
 
+static void add_missing_keys(const json_t *pool, json_t *problems)
+{
+	const json_t *key;
+	size_t i;
+
+	json_array_foreach(json_object_get(pool, "missing_keys"), i, key)
+		add_command(add_problem(problems, "key-missing", "the file of the key %s is %s. %s",
+					json_string_value(key),
+					"missing, so its volumes can't connect after a boot",
+					"No data is lost. To give all their machines a new secret"),
+			    "dstctl key replace %s", json_string_value(key));
+}
+
 static json_t *summarize(const json_t *pool)
 {
 	char size[32];
@@ -76,9 +89,10 @@ void judge_pool(json_t *pool)
 	json_t *problems = json_array();
 	bool down = add_fault(pool, problems), filling = !down && add_warnings(pool, problems);
 
+	add_missing_keys(pool, problems);
 	json_object_update_new(pool, json_pack("{s:s, s:s, s:o, s:b, s:[], s:o}", "state", "pool",
-					       "health",
-					       down ? "down" : filling ? "degraded" : "healthy",
+					       "health", down ? "down" :
+					       json_array_size(problems) ? "degraded" : "healthy",
 					       "summary", summarize(pool), "filling", filling,
 					       "nodes", "problems", problems));
 }

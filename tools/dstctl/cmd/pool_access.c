@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Who gets into a pool. Each copy is exported only with the key that its tag names: that of the
+ * first pool of its volume. The pool adds its list of addresses, and may require TLS.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "cmd/pooled.h"
+
+#define MAX_RULES	16
+
+/* Returns the export of a copy, as an entry of the configuration. */
+json_t *export_of_copy(const struct pool *pool, const char *copy, const char *key)
+{
+	const json_t *addresses = json_object_get(pool->config, "allow");
+	json_t *allow = kept(json_array());
+	const char *rule;
+	size_t i;
+
+	/* Each entry has the form in which the module reports it. */
+	for (i = 0; (rule = word_at(addresses, i) ?: i ? NULL : "any=takeover"); i++)
+		json_array_extend(allow, WORDS(strncmp(rule, "any", 3) ?
+					       textf("key:%s@%s", key, rule) :
+					       textf("key:%s%s", key, rule + 3)));
+	return kept(json_pack("{s:s, s:s, s:[s], s:O, s:b}", "name", copy, "device",
+			      textf("/dev/%s", pool_lv(pool, copy)), "listen",
+			      json_text(pool->config, "listen"), "allow", allow, "tls",
+			      json_flag(pool->config, "tls")));
+}
+
+static int take_key(const struct context *ctx, struct pool *pool)
+{
+	struct dstb_secret random = random_secret();
+	const char *name = option(ctx, "key");
+
+	if (name && (!is_key_name(name) || !path_exists(key_path(name))))
+		return refuse_with(ENOKEY, "there is no key %s. Leave --key out, or see '%s'", name,
+				   "dstctl help key");
+	if (name || !*json_text(pool->config, "key"))
+		json_object_set_new(pool->config, "key",
+				    json_string(name ?: textf(POOL_KEY_PREFIX "%08x", random.id)));
+	return 0;
+}
+
+/* Lets the module check the address and the allow-list, with an export that has no disk. */
+static int take_addresses(const struct context *ctx, struct pool *pool)
+{
+	const char *listen, *rule, *before = json_text(pool->config, "listen");
+	json_t *allow = option(ctx, "allow") ? option_words(ctx, "allow") :
+					       json_object_get(pool->config, "allow");
+	struct saved trial = { .name = "dst-pool-trial" };
+	const json_t *export;
+	size_t i;
+
+	for (i = 0; (rule = word_at(allow, i)); i++)
+		if (!strncmp(rule, "key:", 4) || !strncmp(rule, "cert:", 5))
+			return refuse("--allow: '%s' is no address. Each copy has its key anyway",
+				      rule);
+	trial.json = kept(json_pack("{s:s, s:[s], s:O}", "device", "none", "listen",
+				    option(ctx, "listen"), "allow", i ? allow : WORDS("any")));
+	dst_export__remove(ctx->dst, trial.name);
+	if (start_export(ctx, &trial))
+		return refused(ctx);
+	export = json_array_get(kept(all_exports(ctx, trial.name, false)), 0);
+	listen = word_at(json_object_get(export, "listen"), 0);
+	if (!listen || dst_export__remove(ctx->dst, trial.name))
+		return refused(ctx);
+	if (strstr(listen, "//0.0.0.0:") || strstr(listen, "//[::]") || strchr(listen, '?'))
+		return refuse("--listen needs the address at which other machines reach this one");
+	if (*before && strcmp(before, listen))
+		return refuse("the pool listens at %s, and its volumes expect it there", before);
+	if (json_flag(pool->config, "tls") && strncmp(listen, "dst:", 4))
+		return refuse("a pool with TLS needs a plain TCP address to listen on");
+	json_object_set_new(pool->config, "listen", json_string(listen));
+	json_object_set(pool->config, "allow", json_object_get(export, "allow"));
+	return 0;
+}
+
+/* Puts the options of "pool create" into the configuration. What is not given stays. */
+int take_pool_access(const struct context *ctx, struct pool *pool)
+{
+	if (check_tls_options(ctx, json_array_size(pool->copies)))
+		return EXIT_REFUSED;
+	if (option(ctx, "tls") || option(ctx, "no-tls"))
+		json_object_set_new(pool->config, "tls", json_boolean(option(ctx, "tls")));
+	return take_key(ctx, pool) || take_addresses(ctx, pool);
+}
+
+/* The module refuses a list that would cut off a machine which uses the export. */
+int update_pool_exports(const struct context *ctx, const struct pool *pool)
+{
+	bool tls = json_flag(pool->config, "tls");
+	const char *rules[MAX_RULES], *name;
+	const json_t *copy, *allow;
+	size_t i, k;
+	int err;
+
+	DST_OPTS(dst_export_settings, settings, .allow = rules, .tls = tls, .no_tls = !tls);
+	json_array_foreach(pool->copies, i, copy) {
+		name = json_text(copy, "name");
+		allow = json_object_get(export_of_copy(pool, name, json_text(copy, "key")),
+					"allow");
+		for (k = 0; k < MAX_RULES; k++)
+			rules[k] = word_at(allow, k);
+		settings.nr_allow = (uint32_t)json_array_size(allow);
+		err = dst_export__set(ctx->dst, name, &settings);
+		if (err && err != -ENOENT)
+			return refused(ctx);
+	}
+	return 0;
+}
+
+/* Makes the key of a new pool. After a new installation, also gets the keys of its copies back. */
+int provide_pool_keys(const struct context *ctx, const struct pool *pool)
+{
+	const json_t *missing = pool_missing_keys(pool);
+	const char *name, *error;
+	int status = 0;
+	size_t i;
+
+	for (i = 0; (name = word_at(missing, i)); i++) {
+		if (json_find(pool->copies, "key", name)) {
+			status |= key_restore(name);
+			continue;
+		}
+		error = key_generate(name);
+		status |= error ? refuse("%s", error) : 0;
+	}
+	return load_keys(ctx, NULL) || status;
+}

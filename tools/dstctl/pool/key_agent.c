@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The requests for keys that "dstctl pool serve" takes. They run in the agent itself, so that no
+ * secret is on a command line.
+ *
+ * {"key": NAME} loads the key. Its output has the "checksums" of the secrets. It may also have:
+ * - "set": the new secrets. A checksum stands for a secret that stays, if this machine has it.
+ * - "read": the output gets the "secrets".
+ * - "users": the output gets the "machines" of the copies with this key, the "peers" with which
+ *   this machine uses it now, and its own "addresses".
+ */
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "pool/keys.h"
+
+struct search {
+	const char *key;
+	json_t *peers;
+};
+
+static void add_host(json_t *hosts, const char *uri)
+{
+	const char *host = strstr(uri, "://");
+
+	if (!host)
+		return;
+	host += strlen("://");
+	host = *host == '[' ? textf("%.*s", (int)strcspn(host + 1, "]%"), host + 1) :
+			      textf("%.*s", (int)strcspn(host, ":/"), host);
+	json_array_extend(hosts, WORDS(host + (strncmp(host, "::ffff:", 7) ? 0 : 7)));
+}
+
+static int add_initiator(const struct dst_session_info *info, void *arg)
+{
+	const struct search *search = arg;
+
+	if (!strcmp(info->peer_name, textf("key:%s", search->key)))
+		add_host(search->peers, info->peer);
+	return 0;
+}
+
+static int add_target(const struct dst_node_info *info, void *arg)
+{
+	const struct search *search = arg;
+
+	if (!strcmp(strchrnul(info->where, '?'), textf("?key=%s", search->key)))
+		add_host(search->peers, info->where);
+	return 0;
+}
+
+static json_t *own_addresses(void)
+{
+	json_t *addresses = kept(json_array());
+	struct ifaddrs *all = NULL, *one;
+	char text[INET6_ADDRSTRLEN];
+
+	for (one = getifaddrs(&all) ? NULL : all; one; one = one->ifa_next) {
+		const struct sockaddr_in *in = (const void *)one->ifa_addr;
+		const struct sockaddr_in6 *in6 = (const void *)in;
+
+		if (in && inet_ntop(in->sin_family, in->sin_family == AF_INET ?
+				    (const void *)&in->sin_addr : &in6->sin6_addr, text,
+				    sizeof(text)))
+			json_array_extend(addresses, WORDS(text));
+	}
+	freeifaddrs(all);
+	return addresses;
+}
+
+static void add_users(const struct context *ctx, const char *name, json_t *output)
+{
+	struct search search = { name, kept(json_array()) };
+	json_t *machines = kept(json_array()), *copy;
+	struct pool pool;
+	size_t i;
+
+	pool_load(&pool);
+	json_array_foreach(pool.copies, i, copy)
+		if (json_is(copy, "key", name))
+			json_array_extend(machines, split(json_text(copy, "machines"), "+"));
+	dst_session__for_each(ctx->dst, NULL, add_initiator, &search);
+	dst_node__for_each(ctx->dst, NULL, add_target, &search);
+	json_object_update_new(output, json_pack("{s:O, s:O, s:O}", "machines", machines, "peers",
+						 search.peers, "addresses", own_addresses()));
+}
+
+static const char *set_secrets(const char *name, const struct dstb_key *old, const json_t *words)
+{
+	const struct dstb_secret *secret;
+	struct dstb_key new = { 0 };
+	struct dstb_secret given;
+	const char *word;
+	size_t i;
+
+	snprintf(new.name, sizeof(new.name), "%s", name);
+	for (i = 0; (word = word_at(words, i)); i++) {
+		secret = parse_secret(word, &given) ? &given :
+			 dstb_key_secret(old, (uint32_t)strtoul(word, NULL, 16));
+		if (!secret || dstb_key_secret(&new, secret->id))
+			continue;
+		if (new.nr == DSTB_MAX_SECRETS)
+			return textf("%s has too many lines. Remove the last one", key_path(name));
+		new.secrets[new.nr++] = *secret;
+	}
+	return new.nr ? key_write(&new, true) : "a key needs a secret";
+}
+
+/* Each user of the agent can set the tags of copies. So those can't make a key one of the pool. */
+static bool is_pool_key(const char *name)
+{
+	return !strncmp(name, POOL_KEY_PREFIX, strlen(POOL_KEY_PREFIX)) ||
+	       json_is(kept(json_load_file(POOL_FILE, 0, NULL)), "key", name);
+}
+
+/* Serves a @request, and fills the object @output. */
+const char *key_serve(const struct context *ctx, const json_t *request, json_t *output)
+{
+	json_t *checksums = kept(json_array()), *secrets = kept(json_array());
+	const char *name = json_text(request, "key"), *error = NULL;
+	const json_t *words = json_object_get(request, "set");
+	struct dstb_key key = { 0 };
+	uint32_t i;
+
+	if (!is_key_name(name))
+		return textf("'%s' is not the name of a key", name);
+	if (json_object_size(request) > 1 && !option(ctx, "all-keys") && !is_pool_key(name))
+		return textf("%s is not a key of its pool. %s", name,
+			     "'dstctl key copy' hands it over, with an ssh key that is not restricted");
+	if (path_exists(key_path(name)))
+		error = key_activate(ctx, name, &key);
+	if (words && !error)
+		error = set_secrets(name, &key, words) ?: key_activate(ctx, name, &key);
+	if (error)
+		return error;
+	for (i = 0; i < key.nr; i++) {
+		json_array_extend(checksums, WORDS(secret_checksum(&key.secrets[i])));
+		json_array_extend(secrets, WORDS(secret_text(&key.secrets[i])));
+	}
+	json_object_set(output, "checksums", checksums);
+	if (json_flag(request, "read"))
+		json_object_set(output, "secrets", secrets);
+	if (json_flag(request, "users"))
+		add_users(ctx, name, output);
+	return NULL;
+}
