@@ -15,7 +15,6 @@
 #include "lib/name.h"
 #include "policy/policy.h"
 #include "regions/erasures.h"
-#include "target/export.h"
 #include "volume/volume.h"
 
 /* Parses @params[@nr]. With @removed, a parameter without a value sets its bit there. */
@@ -85,8 +84,8 @@ static void get_host(char host[DSTB_HOST_LEN])
 		host[0] = 0;
 }
 
-/* Without the attribute, the key is that of a given address, or else of a given export. */
-static int parse_key(struct net *net, const struct nlattr *attr, struct dstb_volume_config *cfg,
+/* Without the attribute, the key of a given node is the best guess. */
+static int parse_key(const struct nlattr *attr, struct dstb_volume_config *cfg,
 		     struct dstb_errmsg *errmsg)
 {
 	u32 i;
@@ -95,9 +94,6 @@ static int parse_key(struct net *net, const struct nlattr *attr, struct dstb_vol
 		return dstb_netlink_name(attr, "key", cfg->key, sizeof(cfg->key), errmsg);
 	for (i = 0; i < cfg->nr_nodes && !cfg->key[0]; i++)
 		strscpy(cfg->key, cfg->nodes[i].at.addr.key);
-	for (i = 0; i < cfg->nr_nodes && !cfg->key[0]; i++)
-		if (cfg->nodes[i].at.path[0] && dstb_location_export(&cfg->nodes[i].at))
-			dstb_export_key(net, dstb_location_export(&cfg->nodes[i].at), cfg->key);
 	return 0;
 }
 
@@ -112,7 +108,7 @@ static int parse_common(struct genl_info *info, bool exists, struct dstb_volume_
 	if (!err)
 		err = dstb_netlink_nodes(info, exists, cfg) ?:
 		      dstb_netlink_settings(info, cfg->shared, &cfg->settings) ?:
-		      parse_key(genl_info_net(info), attrs[DST_A_VOLUME_KEY], cfg, msg_of(info));
+		      parse_key(attrs[DST_A_VOLUME_KEY], cfg, msg_of(info));
 	if (err)
 		return err;
 	if (!cfg->nr_nodes && info->genlhdr->cmd != DST_CMD_VOLUME_ATTACH)

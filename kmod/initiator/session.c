@@ -19,6 +19,7 @@
 #include "initiator/initiator.h"
 #include "lib/compat.h"
 #include "lib/work.h"
+#include "net/keys.h"
 #include "net/transport.h"
 #include "uapi/dst_disk.h"
 
@@ -161,6 +162,10 @@ static void tick_fn(struct work_struct *work)
 		why = dstb_queue_overdue(queue, msecs_to_jiffies(timeout_ms));
 		if (!why && READ_ONCE(queue->conn.tls_bytes) > dstb_rekey_bytes)
 			why = "TLS needs new session keys";
+		if (!i && *session->key &&
+		    !dstb_key_find(session->config.client->net, session->key, session->secret_id,
+				   NULL))
+			why = "its key was removed or replaced";
 		if (why) {
 			dstb_conn_fail(&queue->conn, "%s", why);
 			return;
@@ -298,6 +303,16 @@ static int check_grant(const struct dstb_session *session, struct dstb_errmsg *e
 			  needed);
 }
 
+static void note_secret(struct dstb_session *session)
+{
+	struct dstb_secret secret;
+
+	strscpy(session->key, session->config.addr->key);
+	if (*session->key && dstb_key_find(session->config.client->net, session->key, 0, &secret))
+		session->secret_id = secret.id;
+	memzero_explicit(&secret, sizeof(secret));
+}
+
 /* Each connection costs memory and a handshake. So on a large machine a few CPUs share one. */
 static u32 default_connections(void)
 {
@@ -335,6 +350,7 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	/* Handle a broken connection only after all connections are open. */
 	disable_work(&session->fail_work);
 
+	note_secret(session);
 	sock = dstb_handshake(cfg, 0, wanted, 0, &w, errmsg);
 	if (IS_ERR(sock)) {
 		kfree(session);

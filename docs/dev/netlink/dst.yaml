@@ -954,7 +954,7 @@ operations:
           attributes: [name, dry-run]
     -
       name: key-set
-      doc: Add or replace a key. Without secrets, remove it. Exports end the sessions whose secret is gone.
+      doc: Add or replace a key. Without secrets, remove it. The sessions whose secret is gone end.
       attribute-set: key
       flags: [admin-perm]
       do:

@@ -156,7 +156,7 @@ int dst_session__for_each(struct dst_handle *handle, const char *export_name,
  *		exports accept each
  * @nr:		at most DST_KEY_SECRETS_MAX; 0 removes the key
  *
- * Exports end the sessions whose secret is gone within 5 s. TLS also needs "dstctl key load".
+ * The sessions whose secret is gone end within 5 s. TLS also needs "dstctl key load".
  *
  * Return: 0 or a negative errno.
  */
