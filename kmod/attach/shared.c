@@ -157,7 +157,7 @@ static void try_entrance(struct dstb_attachment *att)
 
 	if (!to || !att->standby.has_primary || !is_entrance_agreed(att))
 		return;
-	dstb_location_to_addr(&att->super->primary_at, att->cfg->key, &to->addr);
+	dstb_discover_addr(att->client.net, att->cfg, &att->super->primary_at, &to->addr);
 	strscpy(to->export, att->super->primary_at.export);
 	try_route(att, to);
 }

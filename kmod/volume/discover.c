@@ -49,6 +49,31 @@ static struct dstb_node_config *find_at(struct net *net, const struct dstb_volum
 	return NULL;
 }
 
+/**
+ * dstb_discover_addr() - make the address of a location
+ * @net:	the network namespace
+ * @cfg:	has the key. Otherwise that of its first address or export with a key is used
+ * @at:		a valid location, not all zero
+ * @addr:	gets the address
+ *
+ * Context: process, may sleep.
+ */
+void dstb_discover_addr(struct net *net, const struct dstb_volume_config *cfg,
+			const struct dst_disk_location *at, struct dstb_addr *addr)
+{
+	const struct dstb_node_config *node;
+	char key[DST_WIRE_KEY_NAME];
+
+	strscpy(key, cfg->key);
+	for (node = cfg->nodes; node < cfg->nodes + cfg->nr_nodes && !*key; node++) {
+		if (!node->at.path[0])
+			strscpy(key, node->at.addr.key);
+		else if (dstb_location_export(&node->at))
+			dstb_export_key(net, dstb_location_export(&node->at), key);
+	}
+	dstb_location_to_addr(at, key, addr);
+}
+
 static void add(struct net *net, struct dstb_volume_config *cfg, u64 id,
 		const struct dst_disk_location *at)
 {
@@ -60,7 +85,7 @@ static void add(struct net *net, struct dstb_volume_config *cfg, u64 id,
 	if (dstb_export_is_at(net, at)) {
 		scnprintf(node->at.path, sizeof(node->at.path), DSTB_PATH_EXPORT "%s", at->export);
 	} else {
-		dstb_location_to_addr(at, cfg->key, &node->at.addr);
+		dstb_discover_addr(net, cfg, at, &node->at.addr);
 		strscpy(node->at.export, at->export);
 	}
 }
