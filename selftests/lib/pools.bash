@@ -55,7 +55,7 @@ _forget() {
 }
 
 # pool MACHINE [OPTION...]: makes its pool
-pool() { on "$1" pool create "${pv[$1]}" --listen "${ip[$1]}" --allow 10.9.0.0/24 "${@:2}"; }
+pool() { on "$1" pool create "${pv[$1]}" --listen "${ip[$1]}" "${@:2}"; }
 # pools NAME...: makes machines with pools
 pools() { local m; hosts "$@"; for m; do pool "$m"; done; }
 # pair [OPTION...]: creates v on a and b, with a witness on w and failover
@@ -66,6 +66,8 @@ crash() {
 	local m
 	for m; do isolate "$m"; done
 	for m; do _forget "$m"; kill_connections "$m" 7700 2> /dev/null; done
+	# The module forgets the keys whose files it does not see.
+	for m; do in_ns "$m" dstctl key load > /dev/null; done
 	for m; do reconnect "$m"; done
 }
 # restore MACHINE...: does what dst.service does, which tries again until the other machines are up
@@ -77,6 +79,8 @@ restore() {
 
 # copy_of MACHINE: prints the name of its copy of v
 copy_of() { on "$1" pool show v --json | jq -r '.copies[0].name'; }
+# key_of MACHINE: prints the name of the key of its pool
+key_of() { inside "$1" jq -r .key /etc/dst/pool.json; }
 # holders: prints the machine of each copy that LVM has
 holders() { lvs "${_only_loops[@]}" --noheadings -o vg_name -S 'lv_name=~^dst-' 2> /dev/null | sed 's/ *dst_//' | xargs; }
 # fill MACHINE: writes new data to v. intact MACHINE: v has that data

@@ -18,6 +18,7 @@ old_pool() {
 	corpus_data
 	dd if="$part/disk" of="${pv[a]}" bs=1M conv=fsync,sparse status=none
 	sed "s|/dev/loop[0-9]*|${pv[a]}|" "$part/pool.json" | inside a tee /etc/dst/pool.json
+	on a key replace "$(key_of a)"
 	restore a
 	got "$old" "$(device a)"
 	on a volume clone v@first before

@@ -13,7 +13,8 @@ export BATS_TEST_TIMEOUT=600
 	pools a b w c
 	on a volume create v --size 8M --on a,b --witness-on w
 	on a volume stop v
-	on c volume assemble v dst://{a,b,w}/"$(copy_of a)"
+	on a key copy "$(key_of a)" --to c
+	on c volume assemble v dst://{a,b,w}/"$(copy_of a)?key=$(key_of a)"
 	run -0 on w snapshot create v s
 	[[ $output == *"taken on a, b"* ]]
 	on a volume resize v --size 16M

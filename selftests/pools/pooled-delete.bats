@@ -18,7 +18,8 @@ advised() { inside "$1" sh -exc "$(on "$1" status --json | jq -r ".. | select(.c
 	pair --shared
 	printf '[ "$1" != b ] && exec ssh "$@"\n' > "$BATS_TEST_TMPDIR/ssh"
 	DST_SSH="sh $BATS_TEST_TMPDIR/ssh" refused 'may run there' on a volume delete v
-	on c volume attach v "dst://${ip[a]}/$(copy_of a)"
+	on a key copy "$(key_of a)" --to c
+	on c volume attach v "dst://${ip[a]}/$(copy_of a)?key=$(key_of a)"
 	refused 'shared with a machine without a copy' on a volume delete v
 	refused 'in use on c' on a volume delete v --on c 9< "$(device c)"
 	on a volume delete v --on c
