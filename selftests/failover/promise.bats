@@ -14,11 +14,13 @@ export real_size=1
 	machines a b c
 	policies spread
 	for m in a b c; do on $m export remove $m; disk ${m}2 16 > /dev/null; defer _export_gone $m one; defer _export_gone $m two; done
+	dstctl key create storage
+	defer eval 'rm /etc/dst/keys/storage; dstctl key load'
 	defer _all_stopped
 	while read -r who line; do
 		for m in $(tr g c <<< "${who:0:1}" | sed "s/.*/$([ "$who" = all ] && echo 'a b c' || echo '&')/"); do
 			# shellcheck disable=SC2046 # a list of words
-			in_ns "$m" $(sed "s/192.0.2/10.9.0/g; s/ data/ v/; s,/dev/sdb,/dev/$m,; s,/dev/sdc,/dev/${m}2," <<< "$line")
+			in_ns "$m" $(sed "s/'//g; s/192.0.2/10.9.0/g; s/ data/ v/; s,/dev/sdb,/dev/$m,; s,/dev/sdc,/dev/${m}2," <<< "$line")
 		done
 	done < <(sed -nE '/^## A machine fails/q; s/^    ([a-z]+)# +(dstctl (export|volume create|volume attach))/\1 \2/p' "$BATS_TEST_DIRNAME/../build/howto-cluster.md")
 	all_well a b c
