@@ -9,6 +9,7 @@
  *
  * If a node fails one of these later steps, the attempt ends with -ERESTART. The next attempt
  * leaves that node out. An attempt also ends so if the superblocks name nodes that were not given.
+ * So the elected record never changes within an attempt: the map and the nodes are made for it.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -175,7 +176,7 @@ static int read_map(struct assembly *as, bool owned)
 	struct dstb_map *map = &as->vol->set.map;
 	const struct dstb_super *super;
 	struct dstb_candidate *c;
-	const char *why = "";
+	const char *why = "no member has it";
 	int err;
 
 	if (as->map || winner == as->nr)
@@ -196,10 +197,11 @@ static int read_map(struct assembly *as, bool owned)
 	}
 	if (as->map || !owned)
 		return 0;
+	/* The winner is among these, even if it is excluded. Or it would win each attempt. */
 	for (c = as->all; c < as->all + as->nr; c++)
-		if (c->valid && !c->excluded && has_same_map(c->super, super))
+		if (c->valid && has_same_map(c->super, super))
 			dstb_leave_out(as, c, "the extent map of node %u is damaged: %s",
-				       c->node->number, why);
+				       dstb_super_number(c->super), why);
 	return -ERESTART;
 }
 
@@ -458,9 +460,12 @@ static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
 
 	if (!core)
 		return -ENOMEM;
-	for (c = as->all; c < as->all + as->nr; c++)
-		if (c->valid && !c->excluded && dstb_super_read_stamp(c->node, c->super))
-			dstb_leave_out(as, c, "node %u can't be read any more", c->node->number);
+	for (c = as->all; c < as->all + as->nr; c++) {
+		if (!c->valid || c->excluded || !dstb_super_read_stamp(c->node, c->super))
+			continue;
+		dstb_leave_out(as, c, "node %u can't be read any more", c->node->number);
+		return -ERESTART;
+	}
 	err = read_map(as, true) ?: dstb_assembly_elect(as, cfg->risk, errmsg);
 	if (err)
 		return err;
