@@ -170,7 +170,7 @@ static bool has_same_map(const struct dstb_super *a, const struct dstb_super *b)
  * Reads the map of the latest record from any node that has it. A writer that still runs may be
  * overwriting it. So only if @owned, a failure means damage: these nodes then count as missing.
  */
-static int read_map(struct assembly *as, bool owned)
+static int read_map(struct assembly *as, bool owned, struct dstb_errmsg *errmsg)
 {
 	u32 winner = dstb_elect_record(as->labels, as->nr);
 	struct dstb_map *map = &as->vol->set.map;
@@ -182,9 +182,7 @@ static int read_map(struct assembly *as, bool owned)
 	if (as->map || winner == as->nr)
 		return 0;
 	super = as->all[winner].super;
-	map->geo = super->geo;
-	map->entries = map->entries ?: dstb_map_alloc(&map->geo);
-	if (!map->entries)
+	if (!map->entries && dstb_assembly_alloc_map(as, winner, map, errmsg))
 		return -ENOMEM;
 	for (c = as->all; c < as->all + as->nr && !as->map; c++) {
 		if (!c->valid || c->excluded || !has_same_map(c->super, super))
@@ -466,13 +464,13 @@ static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
 		dstb_leave_out(as, c, "node %u can't be read any more", c->node->number);
 		return -ERESTART;
 	}
-	err = read_map(as, true) ?: dstb_assembly_elect(as, cfg->risk, errmsg);
+	err = read_map(as, true, errmsg) ?: dstb_assembly_elect(as, cfg->risk, errmsg);
 	if (err)
 		return err;
 	core->map = as->map;
 	dstb_core_assemble(core, &as->election, as->labels, as->nr, as->vol->set.client.instance);
 	report_old_copy(as, errmsg);
-	return dstb_assembly_rescue(as, cfg, core) ?: -ECANCELED;
+	return dstb_assembly_rescue(as, cfg, core, errmsg) ?: -ECANCELED;
 }
 
 static int bind_policy(struct dstb_volume *vol, struct dstb_volume_config *cfg,
@@ -504,7 +502,8 @@ static bool has_no_other_writer(const struct dstb_volume *vol, const struct dstb
 	return !strcmp(super->primary_host, cfg->host);
 }
 
-static int start_core(struct assembly *as, struct dstb_volume_config *cfg)
+static int start_core(struct assembly *as, struct dstb_volume_config *cfg,
+		      struct dstb_errmsg *errmsg)
 {
 	struct dstb_volume *vol = as->vol;
 	struct dstb_core *core = vol->set.core;
@@ -518,7 +517,7 @@ static int start_core(struct assembly *as, struct dstb_volume_config *cfg)
 		vol->set.nodes[i]->sync.blank = as->best->super->nodes[i].blank;
 	}
 	spin_unlock_irq(&vol->set.lock);
-	err = dstb_assembly_rescue(as, cfg, core);
+	err = dstb_assembly_rescue(as, cfg, core, errmsg);
 	guard(spinlock_irq)(&vol->set.lock);
 	/* With IF_SILENT, each voter has confirmed that it has heard no writer for a lease. */
 	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT || has_no_other_writer(vol, cfg))
@@ -538,9 +537,9 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 		return err;
 	leave_out_others(as, &cfg->uuid);
 	leave_out_far_ahead(as);
-	err = dstb_check_same_volume(as, errmsg) ?: discover(as, cfg) ?: read_map(as, false) ?:
-	      dstb_assembly_elect(as, cfg->risk, errmsg) ?: dstb_check_late(as, cfg) ?:
-	      assign_indices(as, cfg, errmsg) ?:
+	err = dstb_check_same_volume(as, errmsg) ?: discover(as, cfg) ?:
+	      read_map(as, false, errmsg) ?: dstb_assembly_elect(as, cfg->risk, errmsg) ?:
+	      dstb_check_late(as, cfg) ?: assign_indices(as, cfg, errmsg) ?:
 	      dstb_volume_take_uuid(vol, as->best->super->volume, errmsg) ?: build_table(as) ?:
 	      take_settings(vol, cfg, errmsg) ?: leave_out_unfit(as) ?:
 	      dstb_check_lineages(as, cfg, errmsg);
@@ -552,9 +551,9 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	if (cfg->rescue.dry_run)
 		return cfg->silence_ms ? -ECANCELED : forecast(as, cfg, errmsg);
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
-	err = bind_policy(vol, cfg, errmsg) ?: acquire_all(as, cfg, errmsg) ?: read_map(as, true) ?:
-	      dstb_assembly_elect(as, cfg->risk, errmsg) ?:
-	      dstb_check_succession(as, cfg, errmsg) ?: start_core(as, cfg);
+	err = bind_policy(vol, cfg, errmsg) ?: acquire_all(as, cfg, errmsg) ?:
+	      read_map(as, true, errmsg) ?: dstb_assembly_elect(as, cfg->risk, errmsg) ?:
+	      dstb_check_succession(as, cfg, errmsg) ?: start_core(as, cfg, errmsg);
 	if (err)
 		return err;
 	if (as->election.salvaged)

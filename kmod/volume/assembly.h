@@ -39,11 +39,13 @@ int dstb_judge_refusal(const struct assembly *as, int err, struct dstb_errmsg *e
 /* refusal.c */
 const char *dstb_name_of(const struct assembly *as, u32 i, struct disk_name *name);
 int dstb_check_same_volume(const struct assembly *as, struct dstb_errmsg *errmsg);
+int dstb_assembly_alloc_map(const struct assembly *as, u32 i, struct dstb_map *map,
+			    struct dstb_errmsg *errmsg);
 int dstb_assembly_elect(struct assembly *as, enum dstb_risk risk, struct dstb_errmsg *errmsg);
 
 /* rescue.c */
 int dstb_assembly_rescue(struct assembly *as, struct dstb_volume_config *cfg,
-			 const struct dstb_core *core);
+			 const struct dstb_core *core, struct dstb_errmsg *errmsg);
 
 /* succession.c */
 int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_config *cfg,

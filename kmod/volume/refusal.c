@@ -110,6 +110,41 @@ int dstb_check_same_volume(const struct assembly *as, struct dstb_errmsg *errmsg
 	return 0;
 }
 
+/* Estimates the bytes of the tables that grow with the numbers in a superblock. */
+static u64 table_bytes(const struct dstb_super *super)
+{
+	const struct dstb_geometry *geo = &super->geo;
+	u32 nr = super->label.record.nr, i;
+	/* The volume has about eight bits for each region. Each node has three, and two a slot. */
+	u64 bits = (8ULL + 3 * nr) * dstb_disk_regions(geo);
+
+	for (i = 0; i < nr; i++)
+		bits += 2 * dstb_geometry_slots(geo, super->nodes[i].size);
+	return bits / BITS_PER_BYTE + dstb_entries_bytes(geo, geo->nr_extents) +
+	       geo->nr_extents * sizeof(struct dstb_gate) +
+	       dstb_geometry_rows_sectors(geo, geo->nr_extents) * SECTOR_SIZE;
+}
+
+/*
+ * Gives @map the shape that disk @i names, and memory. Returns 0 or -ENOMEM. Any disk can claim
+ * tables of gigabytes, and vmalloc() would kill processes for them. A change of the layout needs
+ * them twice. Small volumes are not checked, so they still start while memory is short.
+ */
+int dstb_assembly_alloc_map(const struct assembly *as, u32 i, struct dstb_map *map,
+			    struct dstb_errmsg *errmsg)
+{
+	u64 needed = 2 * table_bytes(as->all[i].super);
+	struct disk_name name;
+
+	map->geo = as->all[i].super->geo;
+	if (needed > SZ_32M && needed >> PAGE_SHIFT > si_mem_available())
+		return dstb_error(errmsg, -ENOMEM,
+				  "the volume on %s needs %llu MiB of available memory. Free some, or assemble without that disk if the volume is not so large",
+				  dstb_name_of(as, i, &name), needed >> 20);
+	map->entries = dstb_map_alloc(&map->geo);
+	return map->entries ? 0 : -ENOMEM;
+}
+
 static int report_no_quorum(const struct assembly *as, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_record *record = &as->best->super->label.record;

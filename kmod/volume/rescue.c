@@ -90,7 +90,8 @@ static int survey_shards(struct survey *survey, const struct assembly *as,
 }
 
 /* A damaged map is no error: that disk counts for nothing. */
-static int read_own_map(struct survey *survey, const struct dstb_candidate *c)
+static int read_own_map(struct survey *survey, const struct assembly *as,
+			const struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
 	struct dstb_map *map = kvzalloc(sizeof(*map), GFP_KERNEL);
 	const char *why;
@@ -99,9 +100,7 @@ static int read_own_map(struct survey *survey, const struct dstb_candidate *c)
 	if (!map)
 		return -ENOMEM;
 	survey->maps[c->index] = map;
-	map->geo = c->super->geo;
-	map->entries = dstb_map_alloc(&map->geo);
-	if (!map->entries)
+	if (dstb_assembly_alloc_map(as, c - as->all, map, errmsg))
 		return -ENOMEM;
 	err = dstb_map_read(c->ep, c->super, c->super->map_side, map, &why);
 	if (!err) {
@@ -111,7 +110,8 @@ static int read_own_map(struct survey *survey, const struct dstb_candidate *c)
 	return err == -ENOLINK || err == -ENOMEM ? err : 0;
 }
 
-static int survey_copies(struct survey *survey, const struct assembly *as)
+static int survey_copies(struct survey *survey, const struct assembly *as,
+			 struct dstb_errmsg *errmsg)
 {
 	const struct dstb_super_node *entry;
 	const struct dstb_candidate *c;
@@ -127,7 +127,7 @@ static int survey_copies(struct survey *survey, const struct assembly *as)
 		if (as->election.found[c->index] >= DSTB_FOUND_BEHIND)
 			survey->remains.copies[c->index].map = as->map;
 		else if (!entry->blank && !c->super->nodes[c->super->index].blank)
-			err = read_own_map(survey, c);
+			err = read_own_map(survey, as, c, errmsg);
 	}
 	return err;
 }
@@ -196,12 +196,13 @@ static void note_absent(struct dstb_rescue *rescue, const struct assembly *as,
  * @as:		the assembly, after its last election
  * @cfg:	its configuration. @cfg->rescue gets the cost
  * @core:	after dstb_core_assemble(). Unless this is a dry run, that of the volume
+ * @errmsg:	gets the message of an error
  *
  * Context: process; sleeps. Writes nothing to the disks.
  * Return: 0, -ENOLINK or -ENOMEM.
  */
 int dstb_assembly_rescue(struct assembly *as, struct dstb_volume_config *cfg,
-			 const struct dstb_core *core)
+			 const struct dstb_core *core, struct dstb_errmsg *errmsg)
 {
 	struct survey *survey;
 	struct dstb_toll toll;
@@ -215,7 +216,7 @@ int dstb_assembly_rescue(struct assembly *as, struct dstb_volume_config *cfg,
 		return -ENOMEM;
 	survey->geo = &as->map->geo;
 	err = dstb_has_parity(survey->geo) ? survey_shards(survey, as, core, cfg->risk) :
-					     survey_copies(survey, as);
+					     survey_copies(survey, as, errmsg);
 	if (!err) {
 		dstb_core_forecast_rescue(core, &survey->remains, &toll);
 		count_sectors(&cfg->rescue, survey->geo, &toll);
