@@ -17,6 +17,9 @@ static void distrust(struct dstb_stripes *log, u32 shards)
 	u32 i;
 
 	dstb_for_each_stripe(log) {
+		/* It may lie beyond the end of the map. */
+		if (!stripe->want)
+			continue;
 		dstb_map_get(&log->path->set->map, dstb_stripe_extent(log, stripe), &entry);
 		for (i = 0; i < entry.nr; i++)
 			stripe->bad |= shards & BIT(entry.shards[i]) ? BIT(i) : 0;

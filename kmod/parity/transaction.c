@@ -143,6 +143,10 @@ const struct dst_disk_transaction *dstb_transaction_header(const struct dstb_cod
 	unsigned long valid = log->all[i].valid;
 	u32 shard;
 
+	/* A hostile disk could invent headers for ever. */
+	if (position - coder->parity->journal.tail.position >=
+	    dstb_journal_sectors(log->word.geo) / DST_DISK_STRIPE)
+		return NULL;
 	for_each_set_bit(shard, &valid, log->word.geo->copies) {
 		header = dstb_stripe_data(log, &log->all[i], shard) +
 			 (shard < log->word.geo->data ? 0 : DST_DISK_HEADER_AGAIN);
