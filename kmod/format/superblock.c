@@ -587,10 +587,13 @@ static const char *check_lost(const struct dstb_super *super)
 {
 	const struct dstb_super_lost *lost;
 
-	for (lost = super->lost; lost < super->lost + super->nr_lost; lost++)
+	for (lost = super->lost; lost < super->lost + super->nr_lost; lost++) {
 		if (lost->first % DST_DISK_LOST_SECTORS || !lost->sectors ||
 		    !is_in_list(&super->geo, lost->first))
 			return "lost sectors out of bounds";
+		if (lost > super->lost && lost->first <= lost[-1].first)
+			return "lost sectors out of order";
+	}
 	return NULL;
 }
 

@@ -371,7 +371,7 @@ static const char *check_stripes(const struct dstb_geometry *geo)
 	if (dstb_has_parity(geo) &&
 	    (geo->data < 2 || geo->data > DST_DISK_MAX_DATA || geo->copies <= geo->data ||
 	     geo->copies > geo->data + DST_DISK_MAX_PARITY || geo->columns != 1 || geo->chunk ||
-	     geo->min_copies > dstb_full_copies(geo) || geo->block_size > DST_DISK_STRIPE << 9))
+	     geo->min_copies > dstb_full_copies(geo)))
 		return "number of shards out of bounds";
 	if (!geo->columns || geo->columns > DST_DISK_MAX_NODES)
 		return "number of columns out of bounds";
@@ -393,7 +393,7 @@ const char *dstb_geometry_check(const struct dstb_geometry *geo)
 {
 	const char *why;
 
-	if (!is_pow2(geo->block_size) || geo->block_size < 512 || geo->block_size > 65536)
+	if (!is_pow2(geo->block_size) || geo->block_size < 512 || geo->block_size > DSTB_MAX_BLOCK)
 		return "block size out of bounds";
 	if (!geo->capacity || geo->capacity >= MAX_SECTORS)
 		return "capacity out of bounds";

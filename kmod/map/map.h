@@ -29,6 +29,7 @@
 #include "uapi/dst_disk.h"
 
 #define DSTB_ANY_NODE		(~0U)
+#define DSTB_MAX_BLOCK		4096U	/* metadata is written in blocks of this size */
 #define DSTB_NO_EXTENT		(~0U)
 #define DSTB_DOUBT_FLAGS	(DST_DISK_EXTENT_DOUBT | DST_DISK_EXTENT_COPIED | \
 				 DST_DISK_EXTENT_UNLISTED)

@@ -8,7 +8,6 @@
  */
 #include <linux/bitops.h>
 #include <linux/slab.h>
-#include <linux/sort.h>
 #include <linux/vmalloc.h>
 
 #include "lib/guard.h"
@@ -45,13 +44,6 @@ static bool begins_before(const struct dstb_lost *lost, const struct dstb_lost_e
 	return entry < lost->entries + lost->nr && entry->first < end;
 }
 
-static int compare(const void *a, const void *b)
-{
-	const struct dstb_lost_entry *x = a, *y = b;
-
-	return (x->first > y->first) - (x->first < y->first);
-}
-
 /* Most volumes never lose a sector. So only this allocates the list. 0 or -ENOMEM. Sleeps. */
 int dstb_lost_prepare(struct dstb_lost *lost)
 {
@@ -66,6 +58,17 @@ int dstb_lost_prepare(struct dstb_lost *lost)
 	return lost->entries ? 0 : -ENOMEM;
 }
 
+/* A resync works on whole blocks, or stripes. Only a hostile disk lists a part of one. */
+static u64 whole_blocks(const struct dstb_geometry *geo, u64 sectors)
+{
+	u32 nr = dstb_has_parity(geo) ? DST_DISK_STRIPE : geo->block_size >> 9;
+	u64 block;
+
+	for (block = BIT_ULL(nr) - 1; block; block <<= nr)
+		sectors |= sectors & block ? block : 0;
+	return sectors;
+}
+
 /* Loads the list of a superblock. Returns 0 or -ENOMEM. The caller kvfree()s lost->entries. */
 int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super)
 {
@@ -76,12 +79,11 @@ int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super)
 		return -ENOMEM;
 	for (i = 0; i < super->nr_lost; i++) {
 		lost->entries[i].first = super->lost[i].first;
-		lost->entries[i].sectors = super->lost[i].sectors;
+		lost->entries[i].sectors = whole_blocks(&super->geo, super->lost[i].sectors);
 		memcpy(lost->entries[i].keepers, super->lost[i].keepers,
 		       sizeof(super->lost[i].keepers));
 	}
 	lost->nr = super->nr_lost;
-	sort(lost->entries, lost->nr, sizeof(*lost->entries), compare, NULL);
 	return 0;
 }
 

@@ -461,7 +461,7 @@ struct dst_disk_extension {
  * @map:	the extent map
  * @promised:	this disk accepts no generation of a lower term
  * @nr_before:	@nr_nodes before a change that may not be committed yet; else 0
- * @nr_lost:	0..DST_DISK_MAX_LOST: so many struct dst_disk_lost follow @nodes
+ * @nr_lost:	0..DST_DISK_MAX_LOST: so many struct dst_disk_lost follow @nodes, ascending
  * @failover_ms: a standby takes over when the primary has been silent for so long; 0: never
  * @mode:	DST_DISK_SHARED and the flags that follow it
  * @primary:	who has made this record

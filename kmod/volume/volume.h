@@ -12,7 +12,6 @@
 struct dstb_errmsg;
 struct seq_file;
 
-#define DSTB_MAX_BLOCK	4096U	/* metadata is written in blocks of this size */
 
 /**
  * struct dstb_left_out - why an assembly goes on without a node. It outlasts each attempt

@@ -88,7 +88,7 @@ static void check_shape(const struct dstb_geometry *geo, u64 sector)
 	struct dstb_geometry grown = *geo;
 	u32 bitmap, bitmap_end, map_end;
 
-	MUST(geo->block_size >= 512 && geo->block_size <= 65536);
+	MUST(geo->block_size >= 512 && geo->block_size <= 4096);
 	MUST(geo->min_copies && geo->min_copies <= geo->copies && geo->copies < geo->width);
 	MUST(geo->width <= DST_DISK_MAX_WIDTH && !(geo->nr_extents % geo->columns));
 	MUST(!geo->data || (geo->data >= 2 && geo->data <= 14 && geo->block_size <= 4096));
@@ -310,8 +310,11 @@ static void check_taken(void)
 	MUST(super.map_side <= 1);
 	MUST(record->map_gen.term && !dstb_gen_before(record->gen, record->map_gen));
 	for (i = 0; super.geo.data && i < super.nr_lost; i++)
-		MUST(super.lost[i].first - DST_DISK_ERASED < DST_DISK_ERASED &&
-		     dstb_erasure_shard(super.lost[i].first) < super.geo.copies);
+		MUST(super.lost[i].first - DST_DISK_DISPUTED < DST_DISK_DISPUTED ||
+		     (super.lost[i].first - DST_DISK_ERASED < DST_DISK_ERASED &&
+		      dstb_erasure_shard(super.lost[i].first) < super.geo.copies));
+	for (i = 1; i < super.nr_lost; i++)
+		MUST(super.lost[i].first > super.lost[i - 1].first);
 	for (i = 0; !super.geo.data && i < super.nr_lost; i++)
 		MUST(super.lost[i].first < dstb_address_end(&super.geo) ||
 		     super.lost[i].first - DST_DISK_DISPUTED < DST_DISK_DISPUTED);

@@ -154,6 +154,22 @@ static void format(void)
 	CHECK(disk->crc == bytes, "crc");
 }
 
+/* The module searches the list by bisection. */
+static void order_of_lost(void)
+{
+	const char *why;
+	u32 i;
+
+	fill(&good, 2, 1, 7);
+	good.nr_lost = 2;
+	good.lost[0] = (struct dstb_super_lost) { .first = 64, .sectors = 0xff };
+	for (i = 0; i < 3; i++) {
+		good.lost[1] = (struct dstb_super_lost) { .first = 64 * i, .sectors = 0xff00 };
+		why = dstb_disk_decode(area.bytes, dstb_disk_encode(&good, area.bytes), &seen);
+		CHECK(!why == (i == 2), "%u: %s", i, or_none(why));
+	}
+}
+
 static void round_trip(u32 nr_nodes, u32 nr_params)
 {
 	u32 bytes;
@@ -740,6 +756,7 @@ int main(int argc, char **argv)
 		return write_medium(argv[1]);
 	format();
 	round_trips();
+	order_of_lost();
 	damaged_fields();
 	damaged_bits();
 	truncated(1);
