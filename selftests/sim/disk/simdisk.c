@@ -23,7 +23,8 @@
  *	reserve CAN		0: a thin disk ignores REQ_NOUNMAP, as one that compresses does
  *	pool SECTORS		a thin disk has no space beyond so many; 0: no limit
  *	stale SECTOR COUNT	these have the data of an earlier user
- *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both, 4: flushes; 0 ends it
+ *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both, 4: flushes; 0 ends it. A second
+ *				number spares the sectors before it
  *	bad SECTOR COUNT	these can't be read until they are written
  *	retry MS		a read of a bad sector keeps the whole disk busy for so long
  *	mend SECTOR		all from this one on can be read again
@@ -75,6 +76,7 @@ enum which {
  * @cut:	counts writes and flushes down until the power goes; 0: never
  * @hang:	enum which requests never end
  * @fail:	enum which requests fail
+ * @spared:	requests that begin before this sector neither hang nor fail
  * @min_us:	a request takes at least so long
  * @max_us:	and at most so long
  * @rate:	bytes in a microsecond, or 0
@@ -107,6 +109,7 @@ struct sim_disk {
 	u32 cut;
 	u32 hang;
 	u32 fail;
+	u64 spared;
 	u32 min_us;
 	u32 max_us;
 	u32 rate;
@@ -401,6 +404,8 @@ static enum hrtimer_restart end_request(struct hrtimer *timer)
 	if (req_op(rq) == REQ_OP_FLUSH)
 		which |= FLUSHES;
 	spin_lock_irqsave(&d->lock, flags);
+	if (blk_rq_pos(rq) < d->spared)
+		which = 0;
 	if (!d->off && d->hang & which) {
 		spin_unlock_irqrestore(&d->lock, flags);
 		hrtimer_forward_now(timer, ms_to_ktime(500));
@@ -724,8 +729,10 @@ static int set(struct sim_disk *d, const char *verb, u64 a, u64 b, u64 c)
 		d->cut = a;
 	} else if (!strcmp(verb, "hang")) {
 		d->hang = a;
+		d->spared = b;
 	} else if (!strcmp(verb, "fail")) {
 		d->fail = a;
+		d->spared = b;
 	} else if (!strcmp(verb, "zeroes")) {
 		d->no_zeroes = !a;
 	} else if (!strcmp(verb, "discard")) {
@@ -754,9 +761,9 @@ static int clone(struct sim_disk *to, struct sim_disk *from, u32 percent)
 	spin_lock_irq(&from->lock);
 	to->sectors = from->sectors;
 	err = copy_all(&to->data, &from->data) ?: copy_all(&to->durable, &from->durable);
-	spin_unlock_irq(&from->lock);
 	lose_cache(to, percent);
 	count_chunks(to);
+	spin_unlock_irq(&from->lock);
 	return err;
 }
 
