@@ -6,6 +6,7 @@ load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
+load ../lib/parity
 
 # mapped DISK JQ-FILTER: prints a part of what superdump says about the map
 mapped() { "$superdump" --map "$1" | jq -cr "$2"; }
@@ -19,10 +20,10 @@ damage_side() {
 		dd if=/dev/zero of="$1" bs=512 count=1 seek="$(side_sector "$side")" oflag=direct conv=notrunc status=none
 	done
 }
-# forge DISK WORD VALUE: changes a word of 32 bits on both sides, and corrects all checksums. The map must fit into a granule.
-forge() {
+# rewrite DISK CODE: runs Perl code for the offset $super of each superblock in the first MiB, $area. Then corrects their checksums.
+rewrite() {
 	perl -e '
-		my ($disk, $word, $value, $words) = @ARGV;
+		my ($disk, $code) = @ARGV;
 		open(my $fd, "+<:raw", $disk) or die("$disk: $!\n");
 		sub crc {
 			my $crc = 0xffffffff;
@@ -33,16 +34,22 @@ forge() {
 			return pack("V", $crc ^ 0xffffffff);
 		}
 		sysread($fd, my $area, 1 << 20) == 1 << 20 or die("$disk: $!\n");
-		substr($area, $_ * 512 + 4 * $word, 4) = pack("V", $value) for 1576, 1608;
 		for my $super (0, 65536) {
-			substr($area, $super + 1236, 4) = crc(substr($area, 1576 * 512, 4 * $words));
+			eval($code) // die($@);
 			substr($area, $super + 16, 4) = pack("V", 0);
 			substr($area, $super + 16, 4) = crc(substr($area, $super, unpack("V", substr($area, $super + 12, 4))));
 		}
 		sysseek($fd, 0, 0) and syswrite($fd, $area) == 1 << 20 and close($fd) or die("$disk: $!\n");
-	' "$@" "$("$superdump" "$1" | jq '.super | .extents * (2 + .width)')"
+	' "$@"
 	blockdev --flushbufs "$1"
 }
+# forge DISK WORD VALUE: changes a word of 32 bits on both sides, and corrects all checksums. The map must fit into a granule.
+forge() {
+	rewrite "$1" "substr(\$area, \$_ * 512 + 4 * $2, 4) = pack('V', $3) for 1576, 1608;
+		substr(\$area, \$super + 1236, 4) = crc(substr(\$area, 1576 * 512, $("$superdump" "$1" | jq '.super | 4 * .extents * (2 + .width)')))"
+}
+# forge_super DISK OFFSET VALUE: changes 32 bits of the superblocks
+forge_super() { rewrite "$1" "substr(\$area, \$super + $2, 4) = pack('V', $3)"; }
 # written POLICY DISK...: creates volume v over these new disks, writes $old at 5 MiB, and stops it
 written() {
 	local name disks=()
@@ -143,6 +150,42 @@ first_write_in() {
 	forge /dev/a 1 0
 	again v /dev/a
 	as_written
+}
+
+# Guards against: the larger map of the second disk is read into the memory for that of the first.
+@test "a dry run of a recovery survives a disk that hangs after its superblock, beside an image from before a shrink" {
+	requires module simdisk
+	modprobe simdisk
+	policies mirror
+	for n in 0 1 2; do mib=3100 sim_disk $n; done
+	volume v --policy mirror /dev/sim{0,1} --witness /dev/sim2 --size 3G --max-size 4G
+	sim 1 save
+	dstctl volume resize v --size 8M --shrink
+	stop v
+	sim 1 restore
+	sim 2 blank
+	sim 0 hang 3 512
+	defer sim 0 hang 0
+	dstctl volume recover v /dev/sim{0,1}
+}
+
+# Guards against: that disk is never left out, and wins one attempt after the other.
+@test "an assembly ends if the latest record calls its own disk abandoned, and its map is damaged" {
+	written mirror a b
+	forge_super /dev/a 184 1000 # the generation
+	forge_super /dev/a 1236 0 # the crc of the map
+	forge_super /dev/a 1744 64 # the flags of node 0
+	timeout -s KILL 20 dstctl volume recover v /dev/a /dev/b --force-quorum --accept-data-loss
+	as_written
+}
+
+@test "a superblock that claims more extents than fit into the memory is refused" {
+	requires module simdisk # that kernel has 1 GiB
+	written linear a
+	forge_super /dev/a 144 0 && forge_super /dev/a 148 8 # 16 TiB
+	forge_super /dev/a 156 $((1 << 21)) # the start of the data
+	forge_super /dev/a 1232 $((1 << 24)) # the extents
+	refused "the volume on /dev/.* needs 1[0-9]{3} MiB of available memory" dstctl volume assemble v /dev/a
 }
 
 @test "a map is read although each side has an unreadable sector" {
