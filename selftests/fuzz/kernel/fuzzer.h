@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define MAX_STEPS	48
 #define MUST(condition) ((condition) ? (void)0 : fail(#condition))
 
 struct step {
@@ -27,6 +28,7 @@ struct step {
  * @begin:	before each input, or NULL
  * @step:	for each step
  * @end:	after each input, or NULL
+ * @mutate:	changes an input, and returns its size. NULL: libFuzzer does that
  */
 struct subject {
 	const char *name;
@@ -34,10 +36,12 @@ struct subject {
 	void (*begin)(void);
 	void (*step)(const struct step *step);
 	void (*end)(void);
+	size_t (*mutate)(uint8_t *data, size_t size, size_t room);
 };
 
-extern const struct subject target, initiator, netlink;
+extern const struct subject target, initiator, netlink, disks;
 
 void fail(const char *what);
+size_t fuzz_mutate_bytes(uint8_t *data, size_t size, size_t room);
 
 #endif
