@@ -235,7 +235,8 @@ void dstb_sync_obey_limit(struct dstb_sync *sync)
 
 	while (sync->owed && (limit = dstb_setting(sync->set, DST_SET_RESYNC_LIMIT))) {
 		now = ktime_get_ns();
-		due = sync->paid_ns + mul_u64_u64_div_u64(sync->owed, NSEC_PER_SEC, limit);
+		/* A superblock can have any limit, and the result must fit into 64 bits. */
+		due = sync->paid_ns + div64_u64(min(sync->owed, SZ_8G) * NSEC_PER_SEC, limit);
 		if (now >= due || READ_ONCE(sync->stop))
 			break;
 		dstb_wait_var(sync->set, READ_ONCE(sync->stop) ||
