@@ -230,6 +230,20 @@ static int modify(struct dstb_coder *coder, struct list_head *batch)
 	return 0;
 }
 
+/*
+ * Each try of a write that erases parity commits the list, and each commit starts the held writes
+ * again. So while the journal can't take that write, it would keep a CPU busy.
+ */
+static void delay_next_try(struct dstb_stripes *s)
+{
+	dstb_for_each_stripe(s) {
+		if (dstb_erased_shards(s->path->wi, stripe->address)) {
+			schedule_timeout_idle(HZ / 10);
+			return;
+		}
+	}
+}
+
 /* Returns the result for the requests. The caller no longer has the coder then. */
 static int transact(struct dstb_coder *coder, struct list_head *batch)
 {
@@ -237,6 +251,8 @@ static int transact(struct dstb_coder *coder, struct list_head *batch)
 	int err = modify(coder, batch) ?: dstb_stripes_may_write(&coder->data) ?:
 		  dstb_transaction_erase_parity(coder) ?: dstb_journal_store(coder);
 
+	if (err == -EAGAIN)
+		delay_next_try(&coder->data);
 	if (err) {
 		dstb_coder_put(coder);
 		return err;
