@@ -208,7 +208,7 @@ help:
 	@echo '  demo-native      the same on this machine, without a VM; needs the packages for the build'
 	@echo '  bench            waiting times, rates and instructions of DST and its peers; SITUATIONS=NAME... selects'
 	@echo '  lint             checkpatch, sparse, kernel-doc, shellcheck, codespell, mandoc, gcc -fanalyzer, unit tests, install'
-	@echo '  fuzz             fuzzes the parsers, dst-serve, and the target, initiator and netlink of the module (libFuzzer)'
+	@echo '  fuzz             fuzzes the parsers, dst-serve, and the target, initiator, netlink and disks of the module (libFuzzer)'
 	@echo
 	@echo 'Variables:'
 	@echo '  KDIR=$(KDIR)'
