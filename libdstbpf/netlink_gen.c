@@ -224,6 +224,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_REMOVING, "removing", NULL },
 	{ DST_A_VOLUME_ZEROING, "zeroing", NULL },
 	{ DST_A_VOLUME_DIRTY_LIMIT, "dirty-limit", NULL },
+	{ DST_A_VOLUME_SCAN_CONTENTS, "scan-contents", NULL },
 	{ 0 },
 };
 
@@ -1080,6 +1081,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_DIRTY_LIMIT:
 			info->dirty_limit = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_SCAN_CONTENTS:
+			info->scan_contents = dsti_u8(attr);
 			break;
 		}
 	}

@@ -192,6 +192,8 @@ static void put_opts(struct nlmsghdr *nlh, const struct dst_volume_opts *opts)
 		mnl_attr_put_u8(nlh, DST_A_VOLUME_NO_WAIT, 1);
 	if (opts->data_digest)
 		mnl_attr_put_u8(nlh, DST_A_VOLUME_DATA_DIGEST, 1);
+	if (opts->scan_contents)
+		mnl_attr_put_u8(nlh, DST_A_VOLUME_SCAN_CONTENTS, 1);
 	if (opts->resync_limit)
 		mnl_attr_put_u64(nlh, DST_A_VOLUME_RESYNC_LIMIT, opts->resync_limit);
 	if (opts->has_grace)
@@ -598,6 +600,7 @@ static void put_settings(struct nlmsghdr *nlh, const struct dst_volume_settings 
 	put_switch(nlh, DST_A_VOLUME_RESYNC_PAUSED, settings->paused);
 	put_switch(nlh, DST_A_VOLUME_NO_WAIT, settings->no_wait);
 	put_switch(nlh, DST_A_VOLUME_DATA_DIGEST, settings->data_digest);
+	put_switch(nlh, DST_A_VOLUME_SCAN_CONTENTS, settings->scan_contents);
 }
 
 int dst_volume__set(struct dst_handle *handle, const char *name,

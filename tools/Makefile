@@ -30,6 +30,7 @@ man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
 snapshot_rules := 59-dst-snapshot.rules
+ready_rules := 98-dst-ready.rules
 units := dst.service dst-leave.service dst-shutdown.service dst-monitor.service dst-metrics.service dst-metrics.timer \
 	 dst-scrub.service dst-scrub.timer dst-services@.service dst-services-kill@.service dst-services-failed@.service
 units += dst-lvm@.service
@@ -131,6 +132,7 @@ install: all
 	$(Q)install -D -m 644 build/$(rules) $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(rules)
 	$(Q)install -m 644 system/dst-volume.rules $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(volume_rules)
 	$(Q)install -m 644 system/dst-snapshot.rules $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(snapshot_rules)
+	$(Q)install -m 644 system/dst-ready.rules $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(ready_rules)
 	$(Q)install -d $(addprefix $(DESTDIR)$(PREFIX)/,$(dir $(shutdown_link)) lib/dst share/man/man7 share/man/man8)
 	$(Q)install -m 644 $(units:%=build/%) $(DESTDIR)$(PREFIX)/lib/systemd/system/
 	$(Q)install -D -m 644 system/tlshd-drop-in.conf $(DESTDIR)$(PREFIX)/$(drop_in)
@@ -150,7 +152,7 @@ uninstall:
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man8/,$(notdir $(man8))) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man7/,$(notdir $(man7)))
 	$(Q)rm -f $(DESTDIR)$(PREFIX)/$(agent) $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(snapshot_rules) $(DESTDIR)$(PREFIX)/share/dst/dashboard.json
-	$(Q)rm -f $(hooks:%=$(DESTDIR)%)
+	$(Q)rm -f $(hooks:%=$(DESTDIR)%) $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(ready_rules)
 	$(Q)for folder in $(addprefix $(DESTDIR)$(PREFIX)/,lib/dst share/dst $(dir $(agent))); do \
 		[ ! -d $$folder ] || rmdir --ignore-fail-on-non-empty $$folder || exit; done
 

@@ -85,6 +85,13 @@ static void adopt_own_fork(struct dstb_attachment *att, struct dstb_node_set *se
 		att->lineage = att->primary.forward.lineage + 1;
 }
 
+static void configure_proxy(struct dstb_attachment *att)
+{
+	struct dstb_settings settings = dstb_settings_get(&att->vol->set);
+
+	dstb_proxy_configure(att->proxy, &settings);
+}
+
 static int share(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	struct dstb_forward *forward = &att->primary.forward;
@@ -94,6 +101,7 @@ static int share(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 		return err;
 	dstb_shared_hold(att);
 	dstb_proxy_disconnect(att->proxy, 0);
+	configure_proxy(att);
 	forward->client = &att->vol->set.client;
 	forward->bdev = att->primary.disk->part0;
 	forward->arrivals = &att->proxy->arrivals;
@@ -310,6 +318,7 @@ unsigned long dstb_primary_step(struct dstb_attachment *att)
 	if (att->proxy && !why) {
 		if (att->proxy->mode == DSTB_PROXY_FAILS)
 			open_device(att);
+		configure_proxy(att);
 		dstb_shared_show(att, NULL);
 		hand_over = (test_bit(DSTB_ASK_HAND_OVER, &att->requests) || is_cut_off(att)) &&
 			    pause_requests(att);

@@ -386,13 +386,19 @@ void dstb_proxy_disconnect(struct dstb_proxy *proxy, u16 bye_flags)
 	dstb_proxy_drain(proxy, MAX_SCHEDULE_TIMEOUT);
 }
 
-/* Takes the settings of the volume. A session keeps its digests. */
+/* Takes the settings of the volume. A session keeps its digests. May sleep. */
 void dstb_proxy_configure(struct dstb_proxy *proxy, const struct dstb_settings *settings)
 {
 	u32 i;
 
 	for (i = 0; i < DST_NR_SETTINGS; i++)
 		WRITE_ONCE(proxy->settings.of[i], settings->of[i]);
+	if (proxy->client.scan_contents == settings->of[DST_SET_SCAN_CONTENTS])
+		return;
+	WRITE_ONCE(proxy->client.scan_contents, settings->of[DST_SET_SCAN_CONTENTS]);
+	dstb_device_changed(&proxy->device);
+	if (proxy->disk)
+		queue_work(system_long_wq, &proxy->scan_work);
 }
 
 /* Enlarges the block device, if it exists and is smaller. Its route has that size. */

@@ -144,7 +144,7 @@ const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_MACHINE + 1] 
 };
 
 /* DST_CMD_VOLUME_CREATE - do */
-static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_COMPATIBLE + 1] = {
+static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_SCAN_CONTENTS + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_POLICY] = { .type = NLA_NUL_STRING, .len = 15, },
@@ -168,10 +168,11 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_COMPATI
 	[DST_A_VOLUME_MAX_SIZE] = { .type = NLA_U64, },
 	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
 	[DST_A_VOLUME_COMPATIBLE] = { .type = NLA_U32, },
+	[DST_A_VOLUME_SCAN_CONTENTS] = { .type = NLA_U8, },
 };
 
 /* DST_CMD_VOLUME_ASSEMBLE - do */
-static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_IF_SILENT_MS + 1] = {
+static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_SCAN_CONTENTS + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
@@ -182,6 +183,7 @@ static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_IF_SI
 	[DST_A_VOLUME_TAKEOVER] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_U8, },
 	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
+	[DST_A_VOLUME_SCAN_CONTENTS] = { .type = NLA_U8, },
 	[DST_A_VOLUME_FORCE_QUORUM] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_ACCEPT_DATA_LOSS] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_WITHOUT_JOURNAL] = { .type = NLA_FLAG, },
@@ -338,7 +340,7 @@ static const struct nla_policy dstb_stats_get_nl_policy[DST_A_STATS_COUNT_MS + 1
 };
 
 /* DST_CMD_VOLUME_SET - do */
-static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_DIRTY_LIMIT + 1] = {
+static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_SCAN_CONTENTS + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NEW_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
@@ -353,6 +355,7 @@ static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_DIRTY_LIMI
 	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_U8, },
 	[DST_A_VOLUME_ACCEPT_DATA_LOSS] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_DIRTY_LIMIT] = { .type = NLA_U64, },
+	[DST_A_VOLUME_SCAN_CONTENTS] = { .type = NLA_U8, },
 };
 
 /* DST_CMD_EXPORT_SET - do */
@@ -441,7 +444,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_create_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_create_nl_policy,
-		.maxattr	= DST_A_VOLUME_COMPATIBLE,
+		.maxattr	= DST_A_VOLUME_SCAN_CONTENTS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -450,7 +453,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_assemble_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_assemble_nl_policy,
-		.maxattr	= DST_A_VOLUME_IF_SILENT_MS,
+		.maxattr	= DST_A_VOLUME_SCAN_CONTENTS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -663,7 +666,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_set_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_set_nl_policy,
-		.maxattr	= DST_A_VOLUME_DIRTY_LIMIT,
+		.maxattr	= DST_A_VOLUME_SCAN_CONTENTS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

@@ -44,7 +44,8 @@ static inline const char *dstb_settings_check(const struct dstb_settings *settin
 		return "the I/O timeout must be 1 to 3600 s";
 	if (of[DST_SET_GRACE_MS] > DSTB_MAX_WAIT_MS && of[DST_SET_GRACE_MS] != DST_GRACE_DEFAULT)
 		return "the grace time must be 0 to 3600 s";
-	if ((of[DST_SET_PAUSED] | of[DST_SET_NO_WAIT] | of[DST_SET_DATA_DIGEST]) > 1)
+	if ((of[DST_SET_PAUSED] | of[DST_SET_NO_WAIT] | of[DST_SET_DATA_DIGEST] |
+	     of[DST_SET_SCAN_CONTENTS]) > 1)
 		return "a switch must be 0 or 1";
 	if (of[DST_SET_NO_WAIT] && shared)
 		return "the requests of a shared volume always wait for a primary";

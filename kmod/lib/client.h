@@ -30,6 +30,7 @@
  * @dead:	it was stopped by force, or fenced: requests and handshakes fail
  * @halted:	it is being stopped, and opens no more sessions
  * @emulates_zeroes: one of its nodes does, so a volume on top of it must not send zeroes lightly
+ * @scan_contents: the host may act on what its block device holds
  * @fill_stacking: lists the volume, and the volumes stacked on it, in a HELLO. May sleep
  * @is_blocked:	returns true if a request to its block device may have to wait. Any context
  */
@@ -49,6 +50,7 @@ struct dstb_client {
 	bool dead;
 	bool halted;
 	bool emulates_zeroes;
+	bool scan_contents;
 	void (*fill_stacking)(const struct dstb_client *client, struct dst_wire_hello *hello);
 	bool (*is_blocked)(const struct dstb_client *client);
 };

@@ -33,6 +33,12 @@ static ssize_t blocked_show(struct device *dev, struct device_attribute *attr, c
 }
 static DEVICE_ATTR_RO(blocked);
 
+static ssize_t scan_contents_show(struct device *dev, struct device_attribute *attr, char *buf)
+{
+	return sysfs_emit(buf, "%d\n", READ_ONCE(client_of(dev)->scan_contents));
+}
+static DEVICE_ATTR_RO(scan_contents);
+
 /* NVMe uses the same format for a namespace that has a UUID. */
 static ssize_t wwid_show(struct device *dev, struct device_attribute *attr, char *buf)
 {
@@ -41,7 +47,8 @@ static ssize_t wwid_show(struct device *dev, struct device_attribute *attr, char
 static DEVICE_ATTR_RO(wwid);
 
 static struct attribute *attrs[] = {
-	&dev_attr_name.attr, &dev_attr_blocked.attr, &dev_attr_wwid.attr, NULL,
+	&dev_attr_name.attr, &dev_attr_blocked.attr, &dev_attr_scan_contents.attr,
+	&dev_attr_wwid.attr, NULL,
 };
 
 static const struct attribute_group group = { .name = "dst", .attrs = attrs };
@@ -236,19 +243,28 @@ int dstb_device_add(struct dstb_device *device, struct gendisk *disk)
 }
 
 /**
- * dstb_device_scan() - read the partition table of a disk that was added
- * @disk:	the disk; it may have been deleted since
+ * dstb_device_scan() - add or remove the partitions of a disk, as its client's scan_contents says
+ * @disk:	the disk, which was added; it may have been deleted since
+ *
+ * While a partition is open, all of them stay. Each later open of the disk tries again.
  *
  * Context: process; sleeps until the reads have ended.
  */
 void dstb_device_scan(struct gendisk *disk)
 {
+	const struct dstb_client *client = disk->private_data;
+	static DEFINE_SPINLOCK(lock); /* the last of two callers must see the last setting */
 	struct file *file;
 
 	if (disk->flags & GENHD_FL_HIDDEN)
 		return;
+	scoped_guard(spinlock, &lock) {
+		if (READ_ONCE(client->scan_contents))
+			clear_bit(GD_SUPPRESS_PART_SCAN, &disk->state);
+		else if (test_and_set_bit(GD_SUPPRESS_PART_SCAN, &disk->state))
+			return;
+	}
 	/* The next open scans. This is what device_add_disk() would have done. */
-	clear_bit(GD_SUPPRESS_PART_SCAN, &disk->state);
 	set_bit(GD_NEED_PART_SCAN, &disk->state);
 	file = bdev_file_open_by_dev(disk_devt(disk), BLK_OPEN_READ, NULL, NULL);
 	/* A worker's fput() is deferred, and a stop would find the disk in use. */

@@ -28,7 +28,7 @@ struct dstb_device_link {
 /**
  * struct dstb_device - the block device of a volume
  * @number:	N of its kernel name, dstN; negative until it is added
- * @scanned:	its partition table has been read
+ * @scanned:	no read of its partition table is due
  * @links_lock:	protects @disk and @links
  * @disk:	the device while it is in sysfs, else NULL
  * @links:	the local disks that the volume has open

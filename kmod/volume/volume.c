@@ -129,6 +129,7 @@ static int open_disk(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 				  (int)-PTR_ERR(disk));
 	disk->fops = &volume_fops;
 	disk->private_data = &vol->set.client;
+	vol->set.client.scan_contents = dstb_setting(&vol->set, DST_SET_SCAN_CONTENTS);
 	set_capacity(disk, vol->set.map.geo.capacity);
 	/* The device of a shared volume outlives this primary: attach/proxy.c. */
 	if (vol->members.super->shared)
@@ -426,6 +427,23 @@ static void scan_partitions(struct dstb_volume *vol, unsigned long patience)
 	queue_work(dstb_run_wq, &scan->work);
 	dstb_wait_var(&vol->device.scanned, READ_ONCE(vol->device.scanned), TASK_KILLABLE,
 		      patience);
+}
+
+/**
+ * dstb_volume_rescan() - make the kernel and udev follow a change of DST_SET_SCAN_CONTENTS
+ * @vol:	the volume; the caller holds @vol->users
+ *
+ * Context: process, with the control_lock. Sleeps for a second at most.
+ */
+void dstb_volume_rescan(struct dstb_volume *vol)
+{
+	WRITE_ONCE(vol->set.client.scan_contents, dstb_setting(&vol->set, DST_SET_SCAN_CONTENTS));
+	/* First, because the rules for a partition use the result for its disk. */
+	dstb_device_changed(&vol->device);
+	WRITE_ONCE(vol->device.scanned, false);
+	percpu_ref_get(&vol->users);
+	scan_partitions(vol, HZ);
+	dstb_holder_notify(vol);
 }
 
 static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assemble,

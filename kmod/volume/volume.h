@@ -421,6 +421,7 @@ int dstb_failover_check_suspend(const struct dstb_node *node, struct dstb_errmsg
 int dstb_failover_check_removal(const struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 
 /* volume.c */
+void dstb_volume_rescan(struct dstb_volume *vol);
 void dstb_volume_put(struct dstb_volume *vol);
 int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
 		     struct dstb_volume **volp, struct dstb_errmsg *errmsg);

@@ -101,7 +101,12 @@ luks() { cryptsetup luksFormat -q --pbkdf pbkdf2 --pbkdf-force-iterations 1000 -
 		refused "would cut data off|not blank behind --size" adopt "$a" --size $(((20 << 20) - 512))
 		unchanged "$a"
 		remember "$a" 20
-		adopt "$a" --size 20M
+		case $kind in
+		gpt) equal advice "$(adopt "$a" --size 20M --scan-contents 2>&1 > /dev/null)" "" ;;
+		unknown) equal advice "$(adopt "$a" --size 20M 2>&1 > /dev/null)" "" ;;
+		*) [[ $(adopt "$a" --size 20M 2>&1) == *"run 'dstctl volume set v --scan-contents on'"* ]] ;;
+		esac
+		[ $kind != dos ] || dstctl volume set v --scan-contents on
 		unchanged /dev/dst/v
 		hidden "$a"
 		[ ! -e "${a}p1" ]

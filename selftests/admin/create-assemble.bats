@@ -120,7 +120,7 @@ load ../lib/members
 	disk a 32 > /dev/null
 	echo start=2048 | sfdisk -q --label dos /dev/a
 	retry 5 test -b /dev/a1
-	volume below --policy linear --overwrite /dev/a
+	volume below --policy linear --overwrite --scan-contents /dev/a
 	volume v --policy linear /dev/dst/below
 	stop v
 	stop below

@@ -26,7 +26,7 @@ load ../lib/volumes
 
 @test "the names of volumes and partitions do not collide, and an old link does not lead to another volume" {
 	policies linear
-	volume data --policy linear "$(disk a 16)"
+	volume data --policy linear --scan-contents "$(disk a 16)"
 	volume data1 --policy linear "$(disk b 16)"
 	echo size=4M | sfdisk -q /dev/dst/data
 	dstctl volume links

@@ -66,7 +66,7 @@ restarted() { rebooted "$@" && { dstctl node resume v 0 2> /dev/null || :; }; }
 	a=$(loop_disk a 16M --sector-size 4096)
 	echo start=256,size=512 | sfdisk -q --no-reread --no-tell-kernel "$a"
 	exported e "$a"
-	volume v --raw dst://127.0.0.1/e
+	volume v --raw dst://127.0.0.1/e --scan-contents
 	equal "block size" "$(queue v logical_block_size)" 4096
 	equal "partition" "$(cat "$(sysfs v)"/dst*p1/start)" 2048
 }

@@ -183,7 +183,8 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 @test "with udev, an open snapshot can be mounted, but the label of the volume never leads to it" {
 	local dev mnt=$BATS_TEST_TMPDIR/mnt
 	pools a
-	on a volume create v --size 8M --on a
+	on a volume create v --size 8M --on a --scan-contents
+	ns=a volume_is v scan_contents true
 	mkdir "$mnt"
 	echo hello > "$mnt/file"
 	mkfs.ext4 -q -L origin -d "$mnt" "$(device a)"
@@ -196,12 +197,16 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	udevadm settle
 	[[ $(udevadm info "$dev") == *DM_NAME=dst+v@* ]]
 	[[ ! -e /dev/disk/by-label/origin ]]
+	[[ $(udevadm info "$dev") == *disk/dst-opaque/* ]]
 	mounted "$dev" "$mnt" -o ro,noload
 	equal file "$(< "$mnt/file")" hello
 	refused 'is in use' on a snapshot delete v one
 	umount "$mnt"
 	on a volume clone v@one v
 	on a snapshot delete v one
+	udevadm settle
+	[[ ! -e /dev/disk/by-label/origin ]]
+	on a volume set v --scan-contents on
 	retry 20 test -e /dev/disk/by-label/origin
 	on a volume delete v
 }

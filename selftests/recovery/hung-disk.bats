@@ -337,7 +337,7 @@ hung_read() {
 	dm_disk flaw "0 2048 linear /dev/a 0
 2048 $((size - 2304)) linear /dev/mapper/slow 2048
 $((size - 256)) 256 linear /dev/a $((size - 256))" > /dev/null
-	volume v --policy mirror /dev/mapper/flaw /dev/b /dev/c
+	volume v --policy mirror /dev/mapper/flaw /dev/b /dev/c --scan-contents
 	quiet v
 	stop v
 	dmsetup suspend --noudevsync --noflush --nolockfs slow

@@ -110,7 +110,7 @@ property() { udevadm info --query=property --property="$2" --value "$1"; }
 	local a wwn
 	a=$(loop_disk a 24M)
 	udev
-	dstctl volume create v --policy linear "$a"
+	dstctl volume create v --policy linear --scan-contents "$a"
 	wwn=uuid.$(dstctl volume show v --json | jq -r .uuid)
 	echo size=8M | sfdisk -q --lock /dev/dst/v
 	udevadm settle

@@ -37,6 +37,8 @@ static const char same_machine_help[] =
 	"allow data on a dst-serve of this machine. It can hang when memory is short";
 static const char data_digest_help[] =
 	"checksum the data to and from remote nodes, and send damaged data again";
+static const char scan_contents_help[] =
+	"the host finds partitions, labels and LVM in it. Not for the disk of a guest";
 
 static const char param_help[] =
 	"parameter of the policy: a number, with a suffix k, M, G, T or P if you like";
@@ -81,6 +83,7 @@ static const struct option_def volume_create_options[] = {
 	{ .name = "no-wait", .help = no_wait_help },
 	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
 	{ .name = "data-digest", .help = data_digest_help },
+	{ .name = "scan-contents", .help = scan_contents_help },
 	{ 0 },
 };
 
@@ -89,6 +92,7 @@ static const struct option_def volume_adopt_options[] = {
 	  .help = "of the data (default: that of its ext4 or XFS). WHAT LIES BEHIND IS LOST" },
 	{ .name = "max-size", .arg = "SIZE", .help = "limit of growth, as for 'volume create'" },
 	{ .name = "overwrite", .help = "also if the disk is not blank behind --size" },
+	{ .name = "scan-contents", .help = scan_contents_help },
 	{ .name = "force", .help = "go on after an interruption, even if the disk has changed" },
 	{ .name = "dry-run", .help = "only say which size it would have, or why it is refused" },
 	{ 0 },
@@ -163,6 +167,7 @@ static const struct option_def volume_set_options[] = {
 	  .help = "how long writes wait for a lost node, 0 to 3600 or 'default'" },
 	{ .name = "no-wait", .arg = "on|off", .help = no_wait_help },
 	{ .name = "data-digest", .arg = "on|off", .help = data_digest_help },
+	{ .name = "scan-contents", .arg = "on|off", .help = scan_contents_help },
 	{ .name = "resync-limit",
 	  .arg = "SIZE",
 	  .help = "bytes a second for resyncs, moves and scrubs (at least 64k), or 'none'" },
@@ -695,6 +700,9 @@ const struct command all_commands[] = {
 	{ "export", "list", "", 0, 0, "list all exports", export_list_options, export_list },
 	{ "export", "show", "NAME", 1, 1, "show an export, and who is connected", no_options,
 	  export_show },
+	{ "export", "probe", "DEV...", 1, -1,
+	  "show which running or saved export writes to a disk. udev does this", no_options,
+	  export_probe },
 	{ "export", "suspend", "NAME", 1, 1,
 	  "ask other machines to stop using an export for a while, and wait until they have",
 	  export_suspend_options, export_suspend },

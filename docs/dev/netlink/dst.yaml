@@ -359,6 +359,7 @@ attribute-sets:
       - { name: removing, type: flag, doc: "a node is leaving, or has left and its disk is not yet free" }
       - { name: zeroing, type: flag, doc: "its unwritten space is being zeroed in the background. written shows the progress" }
       - { name: dirty-limit, type: u64, doc: "bytes that may stay dirty to save writes of the bitmap. In a request, 0 is the default" }
+      - { name: scan-contents, type: u8, doc: "the host looks for partitions, labels and the like in the volume" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -519,7 +520,7 @@ operations:
         request:
           attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms,
                        data-digest, failover-ms, shared, raw, prefer, key, size, block-size, max-size,
-                       resync-limit, compatible]
+                       resync-limit, compatible, scan-contents]
         reply:
           attributes: [name, uuid, major, minor, size]
     -
@@ -538,7 +539,7 @@ operations:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, takeover, data-digest, resync-limit,
+          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, takeover, data-digest, resync-limit, scan-contents,
                        force-quorum, accept-data-loss, without-journal, discover,
                        unattended, key, prefer, dry-run, if-silent-ms]
         reply:
@@ -658,7 +659,7 @@ operations:
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
                        data-shards, journal-extents, journal-trouble, client, format, upgradable, release, primary-release,
-                       standby-release, removing, advice, zeroing, dirty-limit]
+                       standby-release, removing, advice, zeroing, dirty-limit, scan-contents]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -830,7 +831,7 @@ operations:
         post: dst-nl-do-end
         request:
           attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run, resync-limit, resync-paused, no-wait,
-                       data-digest, accept-data-loss, dirty-limit]
+                       data-digest, accept-data-loss, dirty-limit, scan-contents]
         reply: *plan-reply
     -
       name: export-set

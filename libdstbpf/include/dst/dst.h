@@ -319,6 +319,7 @@ struct dst_volume_opts {
 	const uint8_t *uuid;	/* 16 bytes; NULL: a new one, or assemble by the name */
 	bool overwrite;		/* use disks that are not blank: all data on them is lost */
 	bool no_wait;		/* requests fail if they would wait for a node or a quorum */
+	bool scan_contents;	/* the host looks for partitions, labels and the like in it */
 	bool has_grace;		/* use grace_ms instead of the default */
 	uint32_t grace_ms;	/* how long writes wait for a lost node */
 	const char *key;	/* for nodes with TLS that the superblocks name; NULL: that of a
@@ -691,7 +692,8 @@ struct dst_volume_settings {
 	uint8_t no_wait;		/* enum dst_switch; see struct dst_volume_opts */
 	uint8_t data_digest;		/* likewise */
 	bool has_dirty_limit;		/* use dirty_limit */
-	bool reserved[6];
+	uint8_t scan_contents;		/* enum dst_switch; see struct dst_volume_opts */
+	bool reserved[5];
 };
 
 /**

@@ -260,6 +260,7 @@ struct dst_volume_info {
 	 * bytes that may stay dirty to save writes of the bitmap. In a request, 0 is the default
 	 */
 	uint64_t dirty_limit;
+	bool scan_contents; /* the host looks for partitions, labels and the like in the volume */
 };
 
 /* A node of a volume. */

@@ -54,6 +54,7 @@ int node_clone(struct context *ctx);
 int node_wipe(struct context *ctx);
 int export_add(struct context *ctx);
 int export_set(struct context *ctx);
+int export_probe(struct context *ctx);
 int export_list(struct context *ctx);
 int export_show(struct context *ctx);
 int export_remove(struct context *ctx);

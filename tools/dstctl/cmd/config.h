@@ -11,8 +11,6 @@
 #include "cmd/cmd.h"
 #include "disk/disk.h"
 
-#define CONFIG_FOLDER	"/etc/dst"
-#define CONFIG_FILE	CONFIG_FOLDER "/config.json"
 #define CONFIG_VERSION	1
 #define SERVICES_FOLDER	CONFIG_FOLDER "/services"	/* a file for each volume, a unit a line */
 

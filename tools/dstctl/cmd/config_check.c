@@ -34,7 +34,7 @@ static const struct key volume_keys[] = {
 	{ "read_only", JSON_TRUE }, { "shared", JSON_TRUE }, { "attached", JSON_TRUE },
 	{ "prefer", JSON_TRUE }, { "client", JSON_TRUE }, { "key", JSON_STRING },
 	{ "connections", JSON_INTEGER }, { "no_wait", JSON_TRUE }, { "data_digest", JSON_TRUE },
-	{ "io_timeout_ms", JSON_INTEGER }, { 0 },
+	{ "io_timeout_ms", JSON_INTEGER }, { "scan_contents", JSON_TRUE }, { 0 },
 };
 
 static const struct key node_keys[] = {

@@ -395,6 +395,7 @@ int config_restore(struct context *ctx)
 		return refuse("%s, line %d: %s", path, error.line, error.text);
 	if (!ctx->nargs)
 		plan.status = restore_pool(all);
+	plan.survey.config = all;
 	status = make_plan(&plan, all);
 	if (!status) {
 		status = load_keys(ctx, NULL);

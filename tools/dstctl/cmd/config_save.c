@@ -167,6 +167,7 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 	if (info->raw) {
 		json_object_set_new(json, "no_wait", json_boolean(info->no_wait));
 		json_object_set_new(json, "data_digest", json_boolean(info->data_digest));
+		json_object_set_new(json, "scan_contents", json_boolean(info->scan_contents));
 		json_object_set_new(json, "io_timeout_ms", json_integer(info->io_timeout_ms));
 	}
 	return append(all->array, json);

@@ -442,6 +442,7 @@ int start_volume(const struct context *ctx, struct saved *item, const struct sur
 	if (json_flag(item->json, "raw")) {
 		opts.no_wait = json_flag(item->json, "no_wait");
 		opts.data_digest = json_flag(item->json, "data_digest");
+		opts.scan_contents = json_flag(item->json, "scan_contents");
 		opts.io_timeout_ms = number(item->json, "io_timeout_ms");
 		return create_raw(ctx, item, &opts);
 	}

@@ -210,6 +210,20 @@ bool is_own_disk(const struct context *ctx, const char *volume, uint32_t number,
 	       member.number == number;
 }
 
+static int has_path(const struct dst_node_info *info, void *path)
+{
+	return same_device(info->where, path);
+}
+
+/* An opaque device is read only if a node has its path. */
+static bool may_rejoin(const struct context *ctx, const char *path)
+{
+	if (!module_is_loaded())
+		return false;
+	return !disk_is_opaque(path) ||
+	       dst_node__for_each(ctx->dst, NULL, has_path, (void *)path) > 0;
+}
+
 /* udev runs this. So it respects a node that a person has suspended, or left out of an assembly. */
 int node_rejoin(struct context *ctx)
 {
@@ -219,12 +233,12 @@ int node_rejoin(struct context *ctx)
 
 	if (!is_block(path))
 		return refuse("'%s' is not a block device", path);
-	if (module_is_loaded() && find_member(ctx, NULL, path, &member) && *member.where &&
+	if (may_rejoin(ctx, path) && find_member(ctx, NULL, path, &member) && *member.where &&
 	    is_device_path(member.where) && member.state != DST_NODE_STATE_SUSPENDED) {
 		/* A name in /dev/disk/by-id is the better one. */
 		if (same_device(member.where, path))
 			err = move_to(ctx, &member, member.where);
-		else if (has_left(&member))
+		else if (!disk_is_opaque(path) && has_left(&member))
 			err = move_to(ctx, &member, path);
 	}
 	if (err && err != -EALREADY)

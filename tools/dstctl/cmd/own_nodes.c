@@ -39,7 +39,7 @@ static int add_if_node(const struct dst_export_info *info, void *arg)
 	struct search *search = arg;
 	struct identity disk = { "", "" };
 
-	if (!info->read_only &&
+	if (!info->read_only && !disk_is_opaque(info->device) &&
 	    probe_with_timeout(info->device, read_identity, &disk, sizeof(disk)) &&
 	    !strcmp(disk.volume, search->volume) &&
 	    (!search->original || !strcmp(disk.export, info->name)))

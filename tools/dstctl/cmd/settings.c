@@ -290,7 +290,7 @@ static int change_volume(const struct context *ctx, struct dst_volume_settings *
 		return status;
 	err = settings->dry_run ? 0 : dst_volume__for_each(ctx->dst, name, save_volume, NULL);
 	status |= err < 0 ? refused(ctx) : err;
-	if (settings->name)
+	if (settings->name || settings->scan_contents)
 		status |= wait_for_link(name);
 	hold_signals(false);
 	if (!status && settings->failover_ms && !settings->dry_run && !settings->name &&
@@ -319,6 +319,7 @@ int volume_set(struct context *ctx)
 	    !take_limit(ctx, &settings) || !take_dirty_limit(ctx, &settings) ||
 	    !take_switch(ctx, "resync", "pause", "resume", &settings.paused) ||
 	    !take_switch(ctx, "no-wait", "on", "off", &settings.no_wait) ||
+	    !take_switch(ctx, "scan-contents", "on", "off", &settings.scan_contents) ||
 	    !take_switch(ctx, "data-digest", "on", "off", &settings.data_digest))
 		return EXIT_USAGE;
 	if (settings.name && strcmp(settings.name, ctx->args[0]))

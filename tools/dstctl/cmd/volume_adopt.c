@@ -224,6 +224,20 @@ static int get_uuid(const struct dst_volume_info *info, void *uuid)
 	return 0;
 }
 
+/* A partition table, LVM or btrfs needs the scan. Other formats only need it for their links. */
+static void advise_scan(const char *name)
+{
+	struct contents found;
+	char path[64];
+
+	snprintf(path, sizeof(path), LINK_FOLDER "%s", name);
+	if (contents_read(path, 0, &found) || !found.nr)
+		return;
+	warn("note: %s holds %s. If this host %s, run 'dstctl volume set %s --scan-contents on'",
+	     path, found.type,
+	     found.exact ? "mounts it by UUID= or LABEL=" : "uses that, and not a guest", name);
+}
+
 static int adopt(const struct request *r, const struct dst_volume_spec *spec)
 {
 	const struct context *ctx = r->ctx;
@@ -245,11 +259,15 @@ static int adopt(const struct request *r, const struct dst_volume_spec *spec)
 	if (dst_volume__assemble(ctx->dst, spec, NULL))
 		return refuse("%s is adopted, but its volume did not start: %s. Repeat the command",
 			      r->path, error_text(ctx));
-	return report_started(ctx, r->name);
+	err = report_started(ctx, r->name);
+	if (!err && !option(ctx, "scan-contents"))
+		advise_scan(r->name);
+	return err;
 }
 
 int volume_adopt(struct context *ctx)
 {
+	DST_OPTS(dst_volume_opts, opts, .scan_contents = option(ctx, "scan-contents"));
 	struct request r = { .ctx = ctx, .name = ctx->args[0], .path = ctx->args[1] };
 	struct dst_volume_spec *spec;
 	char disk[PATH_MAX];
@@ -264,7 +282,7 @@ int volume_adopt(struct context *ctx)
 	if (dstb_name_is_of_partition(r.name))
 		return refuse("volume name '%s' ends like the name of a partition: %s", r.name,
 			      "choose another one");
-	if (dst_volume_spec__new(ctx->dst, r.name, NULL, NULL, &spec))
+	if (dst_volume_spec__new(ctx->dst, r.name, NULL, &opts, &spec))
 		return refused(ctx);
 	status = dst_volume_spec__add_node(spec, r.path, NULL) ? refused(ctx) : adopt(&r, spec);
 	dst_volume_spec__free(spec);

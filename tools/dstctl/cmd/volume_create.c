@@ -63,6 +63,7 @@ bool volume_options(const struct context *ctx, struct dst_volume_opts *opts)
 	opts->io_timeout_ms = (uint32_t)timeout * 1000;
 	opts->no_wait = option(ctx, "no-wait");
 	opts->data_digest = option(ctx, "data-digest");
+	opts->scan_contents = option(ctx, "scan-contents");
 	opts->prefer = option(ctx, "prefer");
 	opts->client = option(ctx, "client");
 	opts->key = option(ctx, "key");
@@ -280,7 +281,7 @@ static int add_nodes(const struct context *ctx, const char *name, struct dst_vol
 	if (ctx->nargs < 2 && !own && !scan->nr)
 		return refuse("no export and no unused disk of this machine %s %s. %s",
 			      "is a node of volume", name,
-			      "Give the address of one of its nodes");
+			      "Give the address of one of its nodes, or the volumes below it");
 	for (n = 0; n < scan->nr; n++)
 		if (!is_given(ctx, scan->found[n].path) &&
 		    dst_volume_spec__add_node(spec, scan->found[n].path, NULL))

@@ -246,6 +246,8 @@ static void make_super(struct cloning *c)
 	new->geo = old->geo;
 	new->journal = old->journal;
 	new->settings = old->settings;
+	/* A clone has the labels and the volume groups of its origin. */
+	new->settings.of[DST_SET_SCAN_CONTENTS] = 0;
 	new->nr_params = old->nr_params;
 	memcpy(new->params, old->params, sizeof(new->params));
 	memcpy(new->policy, old->policy, sizeof(new->policy));

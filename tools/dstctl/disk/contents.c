@@ -104,7 +104,7 @@ static void note_partitions(blkid_probe probe, struct contents *found)
 					  blkid_partition_get_size(part)) << 9);
 }
 
-/* Looks at a disk as if it ended after @bytes. Returns an exit status. */
+/* Looks at a disk as if it ended after @bytes, unless that is 0. Returns an exit status. */
 int contents_read(const char *path, uint64_t bytes, struct contents *found)
 {
 	FILE *file = fopen(path, "re");

@@ -10,6 +10,9 @@
 #include "format/superblock.h"
 #include "show/show.h"
 
+#define CONFIG_FOLDER	"/etc/dst"
+#define CONFIG_FILE	CONFIG_FOLDER "/config.json"
+
 /* A device that works, and does not sleep, answers in this time. */
 #define PROMPT_MS	2000
 
@@ -25,6 +28,7 @@ bool disk_is_busy(const char *path);
 bool disk_read(const char *path, void *into, size_t bytes, off_t at);
 bool disk_is_readable(const char *path);
 bool disk_is_snapshot(const char *path);
+bool disk_is_opaque(const char *path);
 bool disk_is_md_member(const char *path);
 bool disk_is_inside_node(const char *path, char disk[static PATH_MAX]);
 enum dstb_disk_state disk_read_super(const char *path, struct dstb_super *super);
@@ -164,10 +168,12 @@ void served_glance_start(struct probe *probe, const json_t *export);
  * struct survey - the block devices of this machine, which are all read at once
  * @nr:		number of devices
  * @devices:	the devices
+ * @config:	a saved configuration, or NULL. Only the opaque devices that it names are read
  */
 struct survey {
 	size_t nr;
 	struct surveyed **devices;
+	const json_t *config;
 };
 
 /* survey.c */

@@ -5,6 +5,7 @@
 #include <blkid/blkid.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <libgen.h>
 #include <limits.h>
 #include <linux/fs.h>
@@ -138,6 +139,41 @@ bool disk_is_snapshot(const char *path)
 
 	device_attribute(path, "dm/name", name, sizeof(name));
 	return strstr(name, SNAPSHOT_PREFIX);
+}
+
+static bool lies_on_opaque(const char *path)
+{
+	char text[PATH_MAX], number[32];
+	bool opaque = false;
+	glob_t below;
+	size_t i;
+
+	device_attribute(path, "dev", number, sizeof(number));
+	snprintf(text, sizeof(text), "/sys/dev/block/%s/slaves/*", number);
+	if (glob(text, 0, NULL, &below))
+		return false;
+	for (i = 0; i < below.gl_pathc && !opaque; i++) {
+		snprintf(text, sizeof(text), "/dev%s", strrchr(below.gl_pathv[i], '/'));
+		opaque = disk_is_opaque(text);
+	}
+	globfree(&below);
+	return opaque;
+}
+
+/*
+ * Returns true if a superblock on the device does not make it a node. That holds for a snapshot in
+ * a pool, for a volume without --scan-contents, and for all that lies on these.
+ */
+bool disk_is_opaque(const char *path)
+{
+	char text[16];
+
+	device_attribute(path, "partition", text, sizeof(text));
+	device_attribute(path, *text ? "../dst/scan_contents" : "dst/scan_contents", text,
+			 sizeof(text));
+	if (*text)
+		return *text == '0';
+	return disk_is_snapshot(path) || lies_on_opaque(path);
 }
 
 /* Returns the state of the superblock on a block device. */
@@ -312,7 +348,8 @@ bool disk_is_md_member(const char *path)
 	blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE);
 	if (!blkid_do_safeprobe(probe)) {
 		type = value(probe, "TYPE");
-		half = type && strstr(type, "_raid_member");
+		/* The signature of Promise can lie so far from the end that it is in the data. */
+		half = type && strstr(type, "_raid_member") && !strstr(type, "promise");
 	}
 	blkid_free_probe(probe);
 	return half;

@@ -82,7 +82,8 @@ static int check_scan(const char *volume, const struct scan *scan)
 /* Like survey_pick(), with a new and complete survey. */
 int scan_all(const char *volume, struct scan *scan)
 {
-	struct survey survey = { 0 };
+	json_t *config = json_load_file(CONFIG_FILE, 0, NULL);
+	struct survey survey = { .config = config };
 	int status = survey_update(&survey), left;
 
 	memset(scan, 0, sizeof(*scan));
@@ -91,6 +92,7 @@ int scan_all(const char *volume, struct scan *scan)
 	if (!status)
 		status = survey_pick(&survey, volume, scan);
 	survey_free(&survey);
+	json_decref(config);
 	return status;
 }
 

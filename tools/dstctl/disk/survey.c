@@ -18,11 +18,13 @@
  * struct surveyed - a block device
  * @name:	its name in sysfs
  * @path:	its path
+ * @only:	if it is opaque: the uuid of the only volume whose node it may be
  * @probe:	replies with a struct unused_node if the device is one
  */
 struct surveyed {
 	char *name;
 	char *path;
+	const char *only;
 	struct probe probe;
 };
 
@@ -118,6 +120,29 @@ static void free_device(struct surveyed *device)
 	free(device);
 }
 
+/* Returns the uuid of the saved volume that has the device as a node, or NULL. */
+static const char *saved_user(const struct survey *survey, const char *path)
+{
+	const json_t *volume, *node;
+	size_t i, k;
+
+	json_array_foreach(json_object_get(survey->config, "volumes"), i, volume)
+		json_array_foreach(json_object_get(volume, "nodes"), k, node)
+			if (same_device(json_text(node, "where"), path))
+				return json_text(volume, "uuid");
+	return NULL;
+}
+
+static bool may_read(const struct survey *survey, struct surveyed *device)
+{
+	if (is_slow(device->path) || is_held(device->name))
+		return false;
+	if (!disk_is_opaque(device->path))
+		return true;
+	device->only = saved_user(survey, device->path);
+	return device->only;
+}
+
 /* Starts to read a device, unless the survey has it already. Returns an exit status. */
 static int add_device(struct survey *survey, const char *name)
 {
@@ -141,7 +166,7 @@ static int add_device(struct survey *survey, const char *name)
 		return refuse("out of memory");
 	}
 	all[survey->nr++] = device;
-	if (!is_slow(device->path) && !is_held(name) && !disk_is_snapshot(device->path))
+	if (may_read(survey, device))
 		probe_start(&device->probe, device->path, read_node, &reply, sizeof(reply));
 	/* Collect the replies so far, so that few processes and pipes exist at once. */
 	children_wait(0);
@@ -207,7 +232,10 @@ bool survey_timed_out(const struct survey *survey, const char *path)
 
 static const struct unused_node *node_at(const struct survey *survey, size_t i)
 {
-	return probe_reply(&survey->devices[i]->probe);
+	const struct unused_node *node = probe_reply(&survey->devices[i]->probe);
+	const char *only = survey->devices[i]->only;
+
+	return node && (!only || matches(&node->super, only)) ? node : NULL;
 }
 
 /* Returns true if the device at @path has answered with a superblock of the node. */

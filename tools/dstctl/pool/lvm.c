@@ -8,7 +8,8 @@
 #include "pool/pool.h"
 
 #define REPORT_MS	30000
-#define NO_VOLUMES	"devices/global_filter=[\"r|^/dev/dst[0-9]|\"]"
+#define NO_VOLUMES \
+	"devices/global_filter=[\"r|^/dev/dst[0-9]|\",\"r|dst[+]|\",\"r|/dst-opaque/|\"]"
 
 static int watch_lock = -1;
 
