@@ -392,6 +392,16 @@ static int attempt_until_room(struct handshake *hs, struct hello_msg *hello,
 	return err;
 }
 
+static int report_no_key(struct handshake *hs, const char *key)
+{
+	dstb_addr_text(hs->cfg->addr, hs->target, sizeof(hs->target));
+	if (!strcmp(key, DSTB_KEY_NOT_GIVEN))
+		return dstb_error(hs->errmsg, -EACCES, "%s needs a key, and none was named",
+				  hs->target);
+	return dstb_advise(hs->errmsg, -EACCES, DST_ADVICE_NO_KEY,
+			   "%s: the key %s is not loaded on this machine", hs->target, key);
+}
+
 /**
  * dstb_handshake() - open one connection of a session
  * @cfg:	the volume that connects, and the export
@@ -418,10 +428,7 @@ struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u
 	if (!hello)
 		return ERR_PTR(-ENOMEM);
 	if (*key && !dstb_key_find(cfg->client->net, key, 0, &secret))
-		return ERR_PTR(dstb_advise(errmsg, -EACCES, DST_ADVICE_NO_KEY,
-					   "%s: the key %s is not loaded on this machine",
-					   dstb_addr_text(cfg->addr, hs.target, sizeof(hs.target)),
-					   key));
+		return ERR_PTR(report_no_key(&hs, key));
 	hello_fill(hello, cfg, conn, nr_conns, session);
 	err = attempt_until_room(&hs, hello, welcome);
 	if (err && hs.needs_tls && !tls) {

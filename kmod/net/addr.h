@@ -19,6 +19,9 @@ struct dstb_errmsg;
 #define DSTB_ADDR_TEXT	128
 #define DSTB_HOST_LEN	65
 
+/* In place of the name of a key that a superblock demands. Such a node is never reached. */
+#define DSTB_KEY_NOT_GIVEN	".not-given"
+
 #define DSTB_EXPORT_NAME_LEN	64
 #define DSTB_PATH_LEN		256
 

@@ -132,7 +132,8 @@ void dstb_location_to_addr(const struct dst_disk_location *at, const char *key,
 	strscpy(addr->host, at->host);
 	addr->resolve = at->flags & DST_DISK_RESOLVE;
 	if (at->flags & DST_DISK_KEYED)
-		strscpy(addr->key, key);
+		strscpy(addr->key,
+			*key || addr->transport == DST_TRANSPORT_TLS ? key : DSTB_KEY_NOT_GIVEN);
 	if (addr->transport == DST_TRANSPORT_TLS && !addr->host[0])
 		scnprintf(addr->host, sizeof(addr->host), "%pISc", &addr->ss);
 }
