@@ -68,6 +68,15 @@ void dstb_port_deny(struct dstb_port *port, struct dstb_arbiter *only,
 	port->log(port, text);
 }
 
+/* Each user of this machine can connect from all of 127.0.0.0/8. */
+static bool is_same_source(const struct dstb_peer *a, const struct dstb_peer *b)
+{
+	static const struct in6_addr loopback = { .s6_addr = { [10] = 0xff, 0xff, 127 } };
+
+	return ipv6_prefix_equal(&a->address, &b->address,
+				 ipv6_prefix_equal(&a->address, &loopback, 104) ? 104 : 128);
+}
+
 /* Returns false if a new connection exceeds a limit and must be closed at once. Sets @unlisted. */
 bool dstb_port_has_room(struct dstb_port *port, const struct dstb_peer *peer, bool *unlisted)
 {
@@ -77,7 +86,7 @@ bool dstb_port_has_room(struct dstb_port *port, const struct dstb_peer *peer, bo
 	*unlisted = port->next(port, NULL) && !is_expected(port, peer, DST_RIGHT_NONE, false);
 	list_for_each_entry(login, &port->logins, list) {
 		all++;
-		same += ipv6_addr_equal(&login->peer.address, &peer->address);
+		same += is_same_source(&login->peer, peer);
 		nr_unlisted += login->unlisted;
 	}
 	if (*unlisted && nr_unlisted >= MAX_UNLISTED) {
