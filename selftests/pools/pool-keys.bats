@@ -76,6 +76,12 @@ reinstall() {
 	pools a b w
 	pair
 	key=$(key_of a)
+	inside b truncate -s 0 "/etc/dst/keys/$key"
+	tells b "the file of the key $key is missing, damaged"
+	DST_SSH=false refused "reaches all with ssh$" on b key replace "$key" --force
+	on a key replace "$key"
+	sleep 5
+	all_well a b w
 	isolate b
 	refused "can't reach b" on a key replace "$key"
 	on a key replace "$key" --force
@@ -114,6 +120,17 @@ reinstall() {
 	for request in '"backup", "read": true' '"../pool.json", "read": true' "\"new\", \"set\": [\"$(printf %064d 1)\"]"; do
 		equal status "$(on a pool serve <<< "{\"key\": $request}" | jq -s 'last.status')" 1
 	done
+}
+
+@test "a volume that is assembled without the name of its key trusts no export in that place" {
+	hosts a b
+	on a key create storage
+	on a key copy storage --to b
+	on a volume create v --policy mirror "${pv[a]}" "$(at b)?key=storage"
+	on a volume stop v
+	refused 'needs a key.*--key NAME' on a volume assemble v "${pv[a]}"
+	on a volume assemble v "${pv[a]}" --key storage
+	all_well a
 }
 
 @test "a pair on whole disks gets a key while it runs, and fails over with it" {

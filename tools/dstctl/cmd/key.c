@@ -176,7 +176,7 @@ int key_create(struct context *ctx)
 	if (!strncmp(name, POOL_KEY_PREFIX, strlen(POOL_KEY_PREFIX)))
 		return usage_error(ctx, "names that begin with '%s' are for 'dstctl pool create'",
 				   POOL_KEY_PREFIX);
-	return report(key_generate(name)) || load_key(ctx, name, loaded) ||
+	return report(key_generate(name, false)) || load_key(ctx, name, loaded) ||
 	       print_loaded(ctx, loaded);
 }
 

@@ -33,10 +33,12 @@ static int take_key(const struct context *ctx, struct pool *pool)
 {
 	struct dstb_secret random = random_secret();
 	const char *name = option(ctx, "key");
+	char why[MESSAGE_SIZE] = "that is not the name of a key";
+	struct dstb_key key;
 
-	if (name && (!is_key_name(name) || !path_exists(key_path(name))))
-		return refuse_with(ENOKEY, "there is no key %s. Leave --key out, or see '%s'", name,
-				   "dstctl help key");
+	if (name && (!is_key_name(name) || !read_key(KEY_FOLDER, name, &key, why, sizeof(why))))
+		return refuse_with(ENOKEY, "--key %s: %s. Without --key, DST provides all keys",
+				   name, why);
 	if (name || !*json_text(pool->config, "key"))
 		json_object_set_new(pool->config, "key",
 				    json_string(name ?: textf(POOL_KEY_PREFIX "%08x", random.id)));
@@ -124,7 +126,7 @@ int provide_pool_keys(const struct context *ctx, const struct pool *pool)
 			status |= key_restore(name);
 			continue;
 		}
-		error = key_generate(name);
+		error = key_generate(name, true);
 		status |= error ? refuse("%s", error) : 0;
 	}
 	return load_keys(ctx, NULL) || status;

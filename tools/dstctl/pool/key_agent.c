@@ -7,7 +7,7 @@
  * - "set": the new secrets. A checksum stands for a secret that stays, if this machine has it.
  * - "read": the output gets the "secrets".
  * - "users": the output gets the "machines" of the copies with this key, the "peers" with which
- *   this machine uses it now, and its own "addresses".
+ *   this machine uses it, those of them that are "connected", and its own "addresses".
  */
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -19,6 +19,7 @@
 struct search {
 	const char *key;
 	json_t *peers;
+	json_t *connected;
 };
 
 static void add_host(json_t *hosts, const char *uri)
@@ -38,7 +39,7 @@ static int add_initiator(const struct dst_session_info *info, void *arg)
 	const struct search *search = arg;
 
 	if (!strcmp(info->peer_name, textf("key:%s", search->key)))
-		add_host(search->peers, info->peer);
+		add_host(search->connected, info->peer);
 	return 0;
 }
 
@@ -47,7 +48,7 @@ static int add_target(const struct dst_node_info *info, void *arg)
 	const struct search *search = arg;
 
 	if (!strcmp(strchrnul(info->where, '?'), textf("?key=%s", search->key)))
-		add_host(search->peers, info->where);
+		add_host(info->connections ? search->connected : search->peers, info->where);
 	return 0;
 }
 
@@ -72,7 +73,7 @@ static json_t *own_addresses(void)
 
 static void add_users(const struct context *ctx, const char *name, json_t *output)
 {
-	struct search search = { name, kept(json_array()) };
+	struct search search = { name, kept(json_array()), kept(json_array()) };
 	json_t *machines = kept(json_array()), *copy;
 	struct pool pool;
 	size_t i;
@@ -83,6 +84,8 @@ static void add_users(const struct context *ctx, const char *name, json_t *outpu
 			json_array_extend(machines, split(json_text(copy, "machines"), "+"));
 	dst_session__for_each(ctx->dst, NULL, add_initiator, &search);
 	dst_node__for_each(ctx->dst, NULL, add_target, &search);
+	json_array_extend(search.peers, search.connected);
+	json_object_set(output, "connected", search.connected);
 	json_object_update_new(output, json_pack("{s:O, s:O, s:O}", "machines", machines, "peers",
 						 search.peers, "addresses", own_addresses()));
 }
@@ -121,7 +124,8 @@ const char *key_serve(const struct context *ctx, const json_t *request, json_t *
 	json_t *checksums = kept(json_array()), *secrets = kept(json_array());
 	const char *name = json_text(request, "key"), *error = NULL;
 	const json_t *words = json_object_get(request, "set");
-	struct dstb_key key = { 0 };
+	char why[MESSAGE_SIZE];
+	struct dstb_key key;
 	uint32_t i;
 
 	if (!is_key_name(name))
@@ -129,8 +133,11 @@ const char *key_serve(const struct context *ctx, const json_t *request, json_t *
 	if (json_object_size(request) > 1 && !option(ctx, "all-keys") && !is_pool_key(name))
 		return textf("%s is not a key of its pool. %s", name,
 			     "'dstctl key copy' hands it over, with an ssh key that is not restricted");
-	if (path_exists(key_path(name)))
+	/* A file that is damaged, or that others could read, counts as lost. */
+	if (read_key(KEY_FOLDER, name, &key, why, sizeof(why)))
 		error = key_activate(ctx, name, &key);
+	else
+		key.nr = 0;
 	if (words && !error)
 		error = set_secrets(name, &key, words) ?: key_activate(ctx, name, &key);
 	if (error)

@@ -50,8 +50,8 @@ int key_give(struct cluster *cluster, const char *name, struct machine *from, st
 	if (cluster_wait(cluster))
 		return EXIT_REFUSED;
 	if (!checksum_on(from))
-		return refuse_with(ENOKEY, "%s lacks the key %s. Run 'dstctl key replace %s' there",
-				   from->name, name, name);
+		return refuse_with(ENOKEY, "%s lacks the key %s. Run '%s %s --on %s'", from->name,
+				   name, "dstctl key replace", name, from->name);
 	if (checksum_on(to) && accepts(to, from) && accepts(from, to))
 		return 0;
 	if (checksum_on(to))
@@ -110,10 +110,10 @@ static int restore_from(struct cluster *cluster, const char *name)
 	for (m = cluster->all; m < cluster_end(cluster); m++)
 		if (m->away)
 			return refuse_with(EHOSTUNREACH,
-					   "the key %s is missing, and %s may have it: %s. %s '%s %s --force'",
+					   "the pool is ready, but the key %s is missing, and ssh does not reach %s: %s. %s %s'",
 					   name, m->name, m->away,
-					   "Repeat the command when ssh reaches it. If it is lost for good, run",
-					   "dstctl key replace", name);
+					   "On a machine that reaches all others, run 'dstctl key replace",
+					   name);
 	return set_everywhere(cluster, name, WORDS(secret_text(&secret)));
 }
 
@@ -126,25 +126,46 @@ int key_restore(const char *name)
 	return cluster_lock(&cluster, "") || status;
 }
 
-/* Refuses if a machine that uses the key would not get the new secret. */
-static int check_complete(struct cluster *cluster, const char *name)
+/* Returns one of the "peers", or of the "connected" ones, that no agent runs on; or NULL. */
+static const char *find_stranger(struct cluster *cluster, const char *kind)
 {
 	json_t *addresses = kept(json_array()), *peers = kept(json_array());
 	const struct machine *m;
 	const char *peer;
 	size_t i;
 
-	for (m = cluster->all; m < cluster_end(cluster); m++) {
-		if (m->away)
-			return refuse_with(EHOSTUNREACH, "can't reach %s: %s. %s", m->name, m->away,
-					   "Nothing was changed. --force locks that machine out");
+	for_each_reached(m, cluster) {
 		json_array_extend(addresses, json_object_get(m->result, "addresses"));
-		json_array_extend(peers, json_object_get(m->result, "peers"));
+		json_array_extend(peers, json_object_get(m->result, kind));
 	}
-	for (i = 0; (peer = word_at(peers, i)); i++)
-		if (!has_word(addresses, peer) && !cluster_find(cluster, peer))
-			return refuse_with(EBUSY, "%s uses the key %s, too. %s", peer, name,
-					   "Add that machine to --on. Or --force locks it out");
+	for (i = 0; (peer = word_at(peers, i)); i++) {
+		m = cluster_find(cluster, peer);
+		if (!has_word(addresses, peer) && (!m || m->away))
+			break;
+	}
+	return peer;
+}
+
+/* Refuses if a machine that uses the key would not get the new secret. */
+static int check_complete(struct cluster *cluster, const char *name, bool force)
+{
+	const char *stranger = find_stranger(cluster, "peers");
+	json_t *away = kept(json_array());
+	const struct machine *m;
+	bool is_minority;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		json_array_extend(away, WORDS(m->away ? textf("%s (%s)", m->name, m->away) : NULL));
+	/* The others run, so the new secret would lock these machines out. */
+	is_minority = 2 * json_array_size(away) > cluster->nr &&
+		      find_stranger(cluster, "connected");
+	if (json_array_size(away) && (!force || is_minority))
+		return refuse_with(EHOSTUNREACH, "can't reach %s. %s%s", join(away, ", "),
+				   "Nothing was changed. Run this on a machine that reaches all with ssh",
+				   is_minority ? "" : ". --force locks out those that are lost");
+	if (stranger && !force)
+		return refuse_with(EBUSY, "%s uses the key %s, too. %s", stranger, name,
+				   "Add that machine to --on. --force takes its disks from the volumes");
 	return 0;
 }
 
@@ -177,7 +198,7 @@ int key_rotate(struct cluster *cluster, const char *name, const json_t *names, b
 	json_t *new_first = WORDS(secret_text(&secret)), *own_first;
 	struct machine *m;
 
-	if (find_users(cluster, name, names) || (!force && check_complete(cluster, name)))
+	if (find_users(cluster, name, names) || check_complete(cluster, name, force))
 		return EXIT_REFUSED;
 	if (!is_known(cluster, name))
 		return refuse_with(ENOKEY, "there is no key %s. 'dstctl key load' lists them",

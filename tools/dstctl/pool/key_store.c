@@ -66,13 +66,13 @@ const char *key_write(const struct dstb_key *key, bool replace)
 	return error;
 }
 
-/* Makes the file of a key that does not exist. */
-const char *key_generate(const char *name)
+/* Makes the file of a key with a random secret. */
+const char *key_generate(const char *name, bool replace)
 {
 	struct dstb_key key = { .nr = 1, .secrets = { random_secret() } };
 
 	snprintf(key.name, sizeof(key.name), "%s", name);
-	return key_write(&key, false);
+	return key_write(&key, replace);
 }
 
 /* A container can damage the keyring. That must not stop the volumes without TLS. */

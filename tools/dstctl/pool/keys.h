@@ -20,7 +20,7 @@ const char *secret_text(const struct dstb_secret *secret);
 const char *secret_checksum(const struct dstb_secret *secret);
 struct dstb_secret random_secret(void);
 const char *key_write(const struct dstb_key *key, bool replace);
-const char *key_generate(const char *name);
+const char *key_generate(const char *name, bool replace);
 const char *key_activate(const struct context *ctx, const char *name, struct dstb_key *key);
 const char *key_revoke_if_removed(const struct context *ctx, const char *name);
 

@@ -230,18 +230,20 @@ static json_t *find_shared_shards(const json_t *lvs)
 	return NULL;
 }
 
-/* Returns the keys of the pool and of the host's copies that have no file. */
+/* Returns the keys of the pool and of the host's copies whose files are missing or unusable. */
 json_t *pool_missing_keys(const struct pool *pool)
 {
 	json_t *missing = kept(json_array());
 	const json_t *user = pool->config;
+	char why[MESSAGE_SIZE];
+	struct dstb_key key;
 	const char *name;
 	size_t i;
 
 	for (i = 0; user; user = json_array_get(pool->copies, i++)) {
 		name = json_text(user, "key");
 		if ((!i || json_is(user, "owner", HOST_OWNER)) && !has_word(missing, name) &&
-		    is_key_name(name) && !path_exists(key_path(name)))
+		    is_key_name(name) && !read_key(KEY_FOLDER, name, &key, why, sizeof(why)))
 			json_array_extend(missing, WORDS(name));
 	}
 	return missing;

@@ -259,11 +259,16 @@ bool advise_key(json_t *problem, const char *where, const char *reason)
 {
 	const char *key = strstr(where, "?key=");
 
+	if (key && strstr(reason, "needs a key")) {
+		add_advice(problem, "Stop the volume here, and start it with --key NAME");
+		return true;
+	}
 	if (!key || !strstr(reason, ": the key "))
 		return false;
-	add_advice(problem, "Run 'dstctl key load' on both machines");
-	add_advice(problem, "If the key is still missing or differs, give it a new secret");
-	add_command(problem, "dstctl key replace %s", key + strlen("?key="));
+	key += strlen("?key=");
+	add_advice(problem, "On a machine that reaches the others with ssh, give all a new secret");
+	add_command(problem, "dstctl key replace %s%s", key,
+		    strncmp(key, "pool-", 5) ? " --on MACHINES" : "");
 	return true;
 }
 

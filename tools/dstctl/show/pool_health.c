@@ -61,8 +61,8 @@ static void add_missing_keys(const json_t *pool, json_t *problems)
 	json_array_foreach(json_object_get(pool, "missing_keys"), i, key)
 		add_command(add_problem(problems, "key-missing", "the file of the key %s is %s. %s",
 					json_string_value(key),
-					"missing, so its volumes can't connect after a boot",
-					"No data is lost. To give all their machines a new secret"),
+					"missing, damaged or open to other users, so its volumes can't connect after a boot",
+					"No data is lost. On a machine that reaches the others with ssh, run"),
 			    "dstctl key replace %s", json_string_value(key));
 }
 
