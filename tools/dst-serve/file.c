@@ -27,7 +27,8 @@
 static bool open_failed(const struct store_config *config, int err, char *error)
 {
 	if (err == EBUSY || err == EWOULDBLOCK)
-		return fail(error, "%s is busy: stop what uses it", config->path);
+		return fail(error, "%s is busy: stop what uses it%s", config->path,
+			    err == EBUSY ? "" : ". 'lslocks' names that process");
 	if (err == EROFS)
 		return fail(error, "%s is read-only: export it --read-only", config->path);
 	if (err == ENOENT && !config->create)
@@ -86,6 +87,13 @@ static void warn_of_overlay(int fd, const char *path)
 		    "In a container, put it into a volume");
 }
 
+/* Each user who can read the file could hold its lock at the next start. */
+static void close_to_others(int fd, const struct stat *st, const char *path)
+{
+	if (st->st_mode & 0007 && !fchmod(fd, st->st_mode & 07770))
+		say("%s was open to all users. Now only its owner and its group have access", path);
+}
+
 static bool open_first(struct store *store, struct stat *st, char *error)
 {
 	const struct store_config *config = store->config;
@@ -107,6 +115,7 @@ static bool open_first(struct store *store, struct stat *st, char *error)
 		return open_failed(config, errno, error);
 	if (store->is_block || config->read_only)
 		return true;
+	close_to_others(fd, st, config->path);
 	warn_of_overlay(fd, config->path);
 	/* A file that exists keeps its size. An empty one is from a start that was killed. */
 	if (config->create && !st->st_size) {

@@ -142,6 +142,10 @@ int show_help(struct context *ctx);
 int keyboard_wait(int ms);
 void keyboard_release(void);
 
+/* lock.c */
+int lock_path(const char *path, bool wait);
+int lock_file(const char *name, bool wait);
+
 /* lookup.c */
 extern const struct option_def common_options[];
 void command_words(const struct command *command, char *buf, size_t size);

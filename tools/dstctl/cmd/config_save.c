@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -410,14 +409,11 @@ static int save_one_export(const struct context *ctx, json_t *config, const char
  */
 int save_exported_node(const struct context *ctx, const char *export)
 {
-	int status = 0, lock = open(CONFIG_FOLDER, O_RDONLY | O_CLOEXEC);
+	int status = 0, lock = lock_file("config", true);
 	char where[DST_EXPORT_NAME_MAX + sizeof("export:")];
 	json_t *config, *volume, *node;
 	size_t i;
 
-	if (lock < 0)
-		return 0;
-	flock(lock, LOCK_EX);
 	config = json_load_file(CONFIG_FILE, 0, NULL);
 	snprintf(where, sizeof(where), "export:%s", export);
 	json_array_foreach(json_object_get(config, "volumes"), i, volume) {
@@ -428,7 +424,8 @@ int save_exported_node(const struct context *ctx, const char *export)
 		status = save_one_export(ctx, config, export);
 	}
 	json_decref(config);
-	close(lock);
+	if (lock >= 0)
+		close(lock);
 	return status;
 }
 

@@ -8,7 +8,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "cmd/pooled.h"
@@ -22,13 +21,10 @@
  */
 int update_saved(const char *kind, const char *id, const json_t *now, const char *const *keys)
 {
-	int status = 0, lock = open(CONFIG_FOLDER, O_RDONLY | O_CLOEXEC);
+	int status = 0, lock = lock_file("config", true);
 	json_t *config, *saved, *entry;
 	size_t i;
 
-	if (lock < 0)
-		return 0;
-	flock(lock, LOCK_EX);
 	config = json_load_file(CONFIG_FILE, 0, NULL);
 	saved = json_find(json_object_get(config, kind), id, json_text(now, id));
 	json_array_foreach(json_object_get(config, kind), i, entry)
@@ -39,7 +35,8 @@ int update_saved(const char *kind, const char *id, const json_t *now, const char
 	if (config ? saved && write_config(config, CONFIG_FILE) : path_exists(CONFIG_FILE))
 		status = refuse("the change is made, but not saved. Run 'dstctl config save'");
 	json_decref(config);
-	close(lock);
+	if (lock >= 0)
+		close(lock);
 	return status;
 }
 

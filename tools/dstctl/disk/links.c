@@ -4,11 +4,9 @@
  * udev runs, dstctl makes the same links from what sysfs says.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <glob.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -103,10 +101,8 @@ static int visit_paths(const char *pattern, int (*fn)(const char *path))
 /* Makes the links match the volumes that run now. Returns an exit status. */
 int update_links(void)
 {
-	int status, lock = open("/sys/module/dstblk", O_RDONLY | O_CLOEXEC);
+	int status, lock = lock_path("/run/dst-links.lock", true);
 
-	if (lock >= 0)
-		flock(lock, LOCK_EX);
 	mkdir(LINK_FOLDER, 0755);
 	status = visit_paths(LINK_FOLDER "*", remove_if_old);
 	status |= visit_paths("/dev/dst[0-9]*", add_link);

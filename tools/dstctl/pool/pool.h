@@ -42,7 +42,6 @@ bool program_wait(struct program *program, int ms);
 void program_end(struct program *program, int ms);
 const char *program_error(const struct program *program);
 const char *program_run(const json_t *command);
-int lock_file(const char *name, bool wait);
 
 /**
  * struct pool - the pool of this machine

@@ -11,16 +11,12 @@
 #include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/mman.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "pool/pool.h"
-
-#define LOCK_FOLDER	"/run/dst-pool"
 
 /* Returns 0 or a negative errno. */
 static int spawn(struct program *program, const json_t *command, int input, int output)
@@ -145,17 +141,4 @@ const char *program_run(const json_t *command)
 		return program.output;
 	refuse("%s has failed: %s", word_at(command, 0), program_error(&program));
 	return NULL;
-}
-
-/* Takes a lock, which lasts until the returned file is closed. Returns -1 and errno otherwise. */
-int lock_file(const char *name, bool wait)
-{
-	int fd;
-
-	mkdir(LOCK_FOLDER, 0700);
-	fd = open(textf(LOCK_FOLDER "/%s", name), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (fd < 0 || !flock(fd, LOCK_EX | (wait ? 0 : LOCK_NB)))
-		return fd;
-	close(fd);
-	return -1;
 }
