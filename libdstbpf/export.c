@@ -107,6 +107,21 @@ void dst_export_spec__free(struct dst_export_spec *spec)
 	free(spec);
 }
 
+/* Adds to the kernel's error who holds an address. */
+static void name_holder(struct dst_handle *handle, const struct dst_export_spec *spec)
+{
+	size_t len = strlen(handle->error);
+	char holder[DSTI_HOLDER_TEXT];
+	bool named = false;
+	uint32_t i;
+
+	for (i = 0; !named && i < spec->nr_listen; i++) {
+		named = dsti_name_holder(&spec->listen[i]->ss, holder);
+		if (*holder)
+			snprintf(handle->error + len, sizeof(handle->error) - len, "%s", holder);
+	}
+}
+
 int dst_export__add(struct dst_handle *handle, const struct dst_export_spec *spec)
 {
 	struct nlmsghdr *nlh;
@@ -140,7 +155,10 @@ int dst_export__add(struct dst_handle *handle, const struct dst_export_spec *spe
 		mnl_attr_put(nlh, DST_A_EXPORT_TLS, 0, NULL);
 	for (i = 0; i < spec->nr_rules; i++)
 		dsti_put_rule(nlh, &spec->rules[i]);
-	return dsti_talk(handle, nlh, NULL);
+	err = dsti_talk(handle, nlh, NULL);
+	if (err == -EADDRINUSE)
+		name_holder(handle, spec);
+	return err;
 }
 
 int dst_export__set(struct dst_handle *handle, const char *name,

@@ -40,3 +40,28 @@ nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups)
 	serving f f "$files/f" --listen 127.0.0.1
 	refused 'Permission denied' "${nobody[@]}" cat "$files/f"
 }
+
+@test "the error names the process that holds a port" {
+	local a named address
+	files
+	a=$(disk a 32)
+	dstctl export add e "$a" --listen 127.0.0.1
+	dstctl config save "$files/config"
+	dstctl export remove e
+	background socat TCP-LISTEN:7700,bind=127.0.0.2 /dev/null
+	background "${nobody[@]}" python3 -c 'import os, time; from socket import *
+open("/proc/self/comm", "w").write("evil\x1b\n")
+held = create_server(("127.0.0.1", 7700)), create_server(("::", 7701), family=AF_INET6, dualstack_ipv6=True), socket(), socket(AF_UNIX)
+held[2].bind(("0.0.0.0", 7702)); held[3].bind("/run/served/socket")
+print(os.getpid(), file=open("/run/served/pid", "w"), flush=True); time.sleep(600)'
+	retry 20 test -s "$files/pid"
+	named="in use.* Process $(< "$files/pid") \(evil\?\?\) of user nobody holds it"
+	for address in dst://127.0.0.1:770{0,1,2} "dst+unix:///?socket=$files/socket"; do
+		refused "$named" dstctl export add e "$a" --listen dst://127.0.0.1:7703 --listen "$address"
+	done
+	refused "$named" dstctl pool create "$a" --listen 127.0.0.1 --allow any
+	run -1 dstctl config restore "$files/config"
+	[[ $output =~ $named ]]
+	refused "$named" dst-serve e "$a" --listen 127.0.0.1
+	refused 'A process of user nobody holds it' setpriv --reuid 1 dst-serve e "$files/e" --create 4M --listen 127.0.0.1
+}

@@ -8,6 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "parse.h"
 #include "serve.h"
 
 #define BACKLOG		128
@@ -173,6 +174,15 @@ struct listener *listener_find(const struct dstb_addr *addr)
 	return NULL;
 }
 
+static void refuse_held(const struct dstb_addr *addr, const char *text, char *error)
+{
+	char holder[DSTI_HOLDER_TEXT];
+
+	dsti_name_holder(&addr->ss, holder);
+	fail(error, "can't listen on %s: it is in use%s. %s", text, holder,
+	     "With --config, one dst-serve serves several exports at one address");
+}
+
 /* Listens on @addr, whose URI is @text, unless that is so already. */
 bool listener_open(const struct dstb_addr *addr, const char *text, char *error)
 {
@@ -194,9 +204,7 @@ bool listener_open(const struct dstb_addr *addr, const char *text, char *error)
 		return true;
 	}
 	if (errno == EADDRINUSE)
-		fail(error, "can't listen on %s: it is in use, perhaps by another dst-serve. %s",
-		     text,
-		     "One process can serve several exports there, with --config");
+		refuse_held(addr, text, error);
 	else
 		fail(error, "can't listen on %s: %s", text,
 		     errno == EADDRNOTAVAIL ? "not an address of this machine" : strerror(errno));
