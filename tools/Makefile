@@ -25,7 +25,7 @@ endif
 
 sources := $(sort $(wildcard dstctl/*.c dstctl/*/*.c))
 objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o build/geometry.o build/map.o build/advice.o build/key_file.o build/skeleton.o
-objects += build/proof.o build/record.o build/election.o
+objects += build/blank.o build/proof.o build/record.o build/election.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
@@ -62,7 +62,7 @@ build/%.o: dstctl/%.c Makefile
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
 # The kernel module's codecs of the superblock and of the extent map.
-build/superblock.o build/proof.o: build/%.o: ../kmod/format/%.c Makefile | build
+build/superblock.o build/blank.o build/proof.o: build/%.o: ../kmod/format/%.c Makefile | build
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 

@@ -6,10 +6,9 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "format/blank.h"
 #include "members/area.h"
 #include "members/members.h"
-
-#define BLANK_SECTORS	2048U	/* of the data area are zero on a blank disk */
 
 /**
  * dstb_super_read_stamp() - find the highest stamp in the bitmap of a node
@@ -46,19 +45,6 @@ int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 	return err;
 }
 
-static bool is_bitmap(u64 sector, const void *data)
-{
-	u64 first = DST_DISK_BITMAP_SECTOR, words[DST_DISK_BITS_WORDS];
-
-	return sector >= first && sector < first + DST_DISK_BITMAP_SECTORS &&
-	       dstb_disk_bits_decode(data, sector - first, words);
-}
-
-static bool is_map(u64 sector)
-{
-	return sector >= DST_DISK_MAP_SECTOR && sector < DST_DISK_META_SECTORS;
-}
-
 /* Returns the first sector of the last MiB. */
 static u64 tail_of(const struct dstb_endpoint *ep)
 {
@@ -66,32 +52,9 @@ static u64 tail_of(const struct dstb_endpoint *ep)
 	       DST_DISK_TAIL_SECTORS;
 }
 
-static int blank_range(struct dstb_endpoint *ep, u64 first, u32 nr, u64 *sector)
+static int read_area(void *ep, u64 first, u32 nr, void *into)
 {
-	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
-	bool has_bitmap = false;
-	u32 done, len, i;
-	int err;
-
-	if (!area)
-		return -ENOMEM;
-	for (done = 0; done < nr; done += len) {
-		len = min(nr - done, AREA_SECTORS);
-		err = dstb_meta_io_disk(ep, REQ_OP_READ, first + done, len, area);
-		if (err)
-			return err;
-		for (i = 0; i < len; i++) {
-			const void *data = area + (i << SECTOR_SHIFT);
-
-			*sector = first + done + i;
-			if (is_bitmap(*sector, data))
-				has_bitmap = true;
-			else if (memchr_inv(data, 0, SECTOR_SIZE) &&
-				 !(has_bitmap && is_map(*sector)))
-				return -EEXIST;
-		}
-	}
-	return 0;
+	return dstb_meta_io_disk(ep, REQ_OP_READ, first, nr, into);
 }
 
 /**
@@ -99,24 +62,17 @@ static int blank_range(struct dstb_endpoint *ep, u64 first, u32 nr, u64 *sector)
  * @ep:		the disk, open
  * @sector:	gets the first sector with data, for -EEXIST
  *
- * A disk whose superblocks were wiped may still have its bitmap, and the map that follows it.
- *
  * Context: process, may sleep.
- * Return: 0 if its first and last MiB are otherwise zero, and so is each MiB in which a volume's
- * data could begin; -EEXIST if not; another negative errno if the disk can't be read.
+ * Return: as dstb_check_blank().
  */
 int dstb_super_check_blank(struct dstb_endpoint *ep, u64 *sector)
 {
-	int err = blank_range(ep, 0, DST_DISK_META_SECTORS + BLANK_SECTORS, sector);
-	u64 start = DST_DISK_LARGE_META_SECTORS;
-	u32 extents = DST_DISK_LARGE_EXTENTS;
+	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	const struct dstb_reader reader = { read_area, ep, area, AREA_SECTORS };
 
-	/* A disk that is not much larger than a metadata area has hardly had one. */
-	for (; extents <= DST_DISK_MAX_EXTENTS && 16 * start <= ep->disk.size; extents *= 2) {
-		err = err ?: blank_range(ep, start, BLANK_SECTORS, sector);
-		start *= 2;
-	}
-	return err ?: blank_range(ep, tail_of(ep), DST_DISK_TAIL_SECTORS, sector);
+	if (!area)
+		return -ENOMEM;
+	return dstb_check_blank(&reader, tail_of(ep) + DST_DISK_TAIL_SECTORS, sector);
 }
 
 /**

@@ -346,3 +346,34 @@ cut_again() { interrupted $((1 + (count + percent / 50) % 6)) 50 --size 4M || :;
 	(($(bytes /dev/dst/v) > (end + 90000) << 20))
 	for mib in $places; do got "$tmp/at.$mib" /dev/dst/v "$mib"; done
 }
+
+@test "a disk is refused while a boot would find it by a name that stays" {
+	local a name units=/etc/systemd/system
+	a=$(loop_disk a 32M -P)
+	printf '%s\n' 'label: gpt' 'name="my data", uuid=01234567-89ab-cdef-0123-456789abcdef' | sfdisk -q "$a"
+	a+=p1
+	ext4 -L old "$a" 16M
+	remember "$a" 16
+	cp /etc/fstab "$tmp/"
+	defer cp "$tmp/fstab" /etc/
+	defer rm -rf /etc/crypttab $units/srv.{mount,swap,mount.d} /dev/disk/by-{id,label}/old
+	mkdir -p /dev/disk/by-{id,label} $units/srv.mount.d
+	for name in id label; do ln -s "$a" /dev/disk/by-$name/old; done
+	for name in "$a" /dev/disk/by-id/old ID=old PARTUUID=01234567-89ab-cdef-0123-456789abcdef 'PARTLABEL="my\040data"'; do
+		echo " $name /srv ext4 nofail 0 2" > /etc/fstab
+		refused "/etc/fstab has an entry for" adopt "$a"
+	done
+	refused /etc/fstab dstctl volume create v --policy mirror "$a" --overwrite
+	refused /etc/fstab dstctl pool create "$a" --listen 127.0.0.1 --allow any --overwrite
+	printf '%s /srv ext4\n' "#$a" LABEL=old /dev/disk/by-label/old PARTLABEL=other /dev/dst/v > /etc/fstab
+	echo "secret $a" > /etc/crypttab
+	refused /etc/crypttab adopt "$a" --dry-run
+	rm /etc/crypttab
+	for name in "$units"/srv.{mount,swap,mount.d/disk.conf}; do
+		echo "What = $a" > "$name"
+		refused "$name" adopt "$a"
+		rm "$name"
+	done
+	unchanged "$a"
+	adopt "$a"
+}

@@ -68,7 +68,7 @@ load ../lib/pools
 	pool b
 	mkfs.ext4 -q "${pv[w]}"
 	refused 'holds ext4' pool w
-	wipefs -qa "${pv[w]}"
+	blkdiscard -f "${pv[w]}" 2> /dev/null
 	refused 'reach this one' on w pool create "${pv[w]}" --listen dst://0.0.0.0:7701 --allow any
 	refused 'w: there is no pool' pair
 	refused "can't reach typo" on a volume create v --size 8M --on a,typo

@@ -47,6 +47,7 @@ static const char param_help[] =
 static const char dry_run_help[] = "only say how much it would copy, or why it is refused";
 static const char wait_help[] = "show the progress, and wait until all data is copied";
 
+static const char overwrite_help[] = "use disks that are not blank. ALL DATA ON THEM IS LOST";
 static const char fewer_help[] = "also if the data gets fewer copies. THE OTHERS ARE ERASED";
 static const char forget_help[] = "also if it may have data that no other node has. THAT IS LOST";
 
@@ -74,7 +75,7 @@ static const struct option_def volume_create_options[] = {
 	{ .name = "prefer", .help = prefer_help },
 	{ .name = "raw", .help = "show one export as it is, without a policy or metadata" },
 	{ .name = "read-only", .help = "with --raw: the volume takes no writes" },
-	{ .name = "overwrite", .help = "use disks that are not blank. ALL DATA ON THEM IS LOST" },
+	{ .name = "overwrite", .help = overwrite_help },
 	{ .name = "same-machine", .help = same_machine_help },
 	{ .name = "witness", .arg = "NODE", .repeat = true,
 	  .help = "a node that votes and stores no data" },
@@ -457,6 +458,12 @@ static const struct option_def pool_create_options[] = {
 	{ .name = "no-tls", .help = "no longer encrypt them" },
 	{ .name = "overcommit", .arg = "NUMBER",
 	  .help = "promise so many times its size (default 1). A full pool fails writes" },
+	{ .name = "overwrite", .help = overwrite_help },
+	{ 0 },
+};
+
+static const struct option_def pool_add_options[] = {
+	{ .name = "overwrite", .help = overwrite_help },
 	{ 0 },
 };
 
@@ -660,7 +667,7 @@ const struct command all_commands[] = {
 	{ "pool", "create", "DEV...", 1, -1,
 	  "make blank disks the pool of this machine, or take LVM's thin pool GROUP/NAME",
 	  pool_create_options, pool_create },
-	{ "pool", "add", "DEV...", 1, -1, "give the pool more disks", no_options, pool_add },
+	{ "pool", "add", "DEV...", 1, -1, "give the pool more disks", pool_add_options, pool_add },
 	{ "pool", "list", "", 0, 0, "show the health and the fill of the pool in one line",
 	  no_options, pool_list },
 	{ "pool", "show", "[VOL]", 0, 1, "show how full the pool is, and its copies", no_options,

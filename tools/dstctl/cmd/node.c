@@ -190,7 +190,7 @@ static int replace_with_disk(struct context *ctx)
 	if (!is_witness(ctx, number) && check_not_served_here(ctx, ctx->args[2]))
 		return EXIT_REFUSED;
 	opts.same_disk = !opts.overwrite && is_own_disk(ctx, ctx->args[0], number, ctx->args[2]);
-	if (!opts.overwrite && !opts.same_disk && check_blank(ctx->args[2]))
+	if (!opts.same_disk && check_may_overwrite(ctx, ctx->args[2], AS_NODE))
 		return EXIT_REFUSED;
 	dst_node__for_each(ctx->dst, ctx->args[0], learn_node, &known);
 	err = dst_node__replace(ctx->dst, ctx->args[0], number, ctx->args[2], &opts);
@@ -231,7 +231,7 @@ int node_add(struct context *ctx)
 		return EXIT_USAGE;
 	if (!opts.witness && check_not_served_here(ctx, ctx->args[1]))
 		return EXIT_REFUSED;
-	if (!opts.overwrite && check_blank(ctx->args[1]))
+	if (check_may_overwrite(ctx, ctx->args[1], AS_NODE))
 		return EXIT_REFUSED;
 	if (dst_node__add(ctx->dst, ctx->args[0], ctx->args[1], &opts, &number))
 		return refused(ctx);

@@ -35,16 +35,15 @@ static int print_pool(const struct context *ctx, struct pool *pool)
 }
 
 /*
- * Adds the disks of the command line to those of the pool, and to @fresh if they are in no group
- * yet. If the pool has no group, a disk may bring one that DST has made before.
+ * Adds the disks of the command line to those of the pool, and to @fresh if they are not in its
+ * group. If the pool has no group, a disk may bring one that DST has made before.
  */
 static int take_disks(const struct context *ctx, struct pool *pool, json_t *fresh)
 {
 	json_t *disks = json_object_get(pool->config, "disks");
 	struct pool one = { .config = kept(json_object()) };
-	char path[PATH_MAX], *holds;
+	char path[PATH_MAX];
 	const json_t *row;
-	bool is_node;
 	int i;
 
 	for (i = 0; i < ctx->nargs; i++) {
@@ -59,24 +58,27 @@ static int take_disks(const struct context *ctx, struct pool *pool, json_t *fres
 		if (!*json_text(pool->config, "group") &&
 		    has_word(split(json_text(row, "vg_tags"), ","), OWN_TAG))
 			json_object_set(pool->config, "group", json_object_get(row, "vg_name"));
-		if (*json_text(row, "vg_name")) {
-			if (json_is(row, "vg_name", json_text(pool->config, "group")))
-				continue;
-			return refuse("%s belongs to the volume group %s", path,
-				      json_text(row, "vg_name"));
-		}
-		if (disk_is_busy(path))
-			return refuse_with(EBUSY, "%s is in use", path);
-		if (check_not_half_adopted(path) || check_not_newer(path))
+		if (*json_text(row, "vg_name") &&
+		    json_is(row, "vg_name", json_text(pool->config, "group")))
+			continue;
+		if (check_may_overwrite(ctx, path, IN_POOL))
 			return EXIT_REFUSED;
-		holds = row ? NULL : disk_describe(path, &is_node);
-		if (holds) {
-			refuse("%s holds %s. '%s %s' frees it, and DESTROYS that", path, holds,
-			       is_node ? "dstctl node wipe" : "wipefs -a", path);
-			free(holds);
-			return EXIT_REFUSED;
-		}
 		json_array_extend(fresh, WORDS(path));
+	}
+	return 0;
+}
+
+/* LVM refuses a disk with a signature, and would leave a superblock of DST in place. */
+static int wipe_disks(const struct context *ctx, const json_t *fresh)
+{
+	const char *path;
+	size_t i;
+
+	for (i = 0; option(ctx, "overwrite") && (path = word_at(fresh, i)); i++) {
+		if (!program_run(WORDS("wipefs", "--all", path)))
+			return EXIT_REFUSED;
+		if (!disk_zero_start(path))
+			return refuse("can't wipe %s: %s", path, strerror(errno));
 	}
 	return 0;
 }
@@ -119,7 +121,7 @@ static int make_from_disks(const struct context *ctx, struct pool *pool)
 		command = WORDS("vgcreate", "--addtag", OWN_TAG, "--setautoactivation", "n",
 				json_text(pool->config, "group"));
 		json_array_extend(command, fresh);
-		if (lvm(pool, command))
+		if (wipe_disks(ctx, fresh) || lvm(pool, command))
 			return EXIT_REFUSED;
 	}
 	if (pool_read(pool))
@@ -243,7 +245,7 @@ int pool_add(struct context *ctx)
 	uint64_t room, metadata;
 	struct pool pool;
 
-	if (pool_open(&pool) || take_disks(ctx, &pool, fresh))
+	if (pool_open(&pool) || take_disks(ctx, &pool, fresh) || wipe_disks(ctx, fresh))
 		return EXIT_REFUSED;
 	command = WORDS("vgextend", json_text(pool.config, "group"));
 	json_array_extend(command, fresh);

@@ -192,7 +192,7 @@ static int convert(const struct request *r, struct dstb_super *super)
 {
 	enum dstb_disk_state state;
 	struct adoption a;
-	int status = adoption_open(&a, r->path);
+	int status = adoption_open(&a, r->path) ?: check_not_used_at_boot(r->path);
 
 	if (!status) {
 		state = disk_read_super(r->path, super);

@@ -30,7 +30,7 @@ static int add_node(const struct context *ctx, struct dst_volume_spec *spec, con
 	if (check_not_exported(ctx, where) ||
 	    (!witness && !option(ctx, "read-only") && check_not_served_here(ctx, where)))
 		return EXIT_REFUSED;
-	if (!option(ctx, "raw") && !option(ctx, "overwrite") && check_blank(where))
+	if (check_may_overwrite(ctx, where, AS_NODE))
 		return EXIT_REFUSED;
 	return dst_volume_spec__add_node(spec, where, &opts) ? refused(ctx) : 0;
 }

@@ -37,7 +37,13 @@ int check_not_newer(const char *path);
 char *disk_describe(const char *path, bool *is_node);
 bool is_device_path(const char *where);
 int check_not_half_adopted(const char *path);
-int check_blank(const char *where);
+
+/* boot_names.c */
+int check_not_used_at_boot(const char *path);
+
+/* overwrite.c */
+enum disk_use { AS_NODE, IN_POOL };
+int check_may_overwrite(const struct context *ctx, const char *where, enum disk_use use);
 
 /**
  * struct holdings - what the extent map of a disk says about that disk
@@ -66,6 +72,7 @@ bool disk_is_async(const struct dstb_super *super);
 /* write.c */
 int sync_folder(const char *folder);
 int disk_open_unused(const char *path);
+bool disk_zero_start(const char *path);
 bool disk_write_map(int fd, const struct dstb_map *map, u32 side);
 bool disk_write_supers(int fd, struct dstb_super *super);
 

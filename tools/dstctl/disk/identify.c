@@ -410,22 +410,3 @@ int check_not_newer(const char *path)
 
 	return disk_read_super(path, &head) == DSTB_DISK_NEWER ? refuse_newer(path, &head) : 0;
 }
-
-/* Refuses a device that is not blank. Only local devices can be checked here. */
-int check_blank(const char *where)
-{
-	bool is_node;
-	char *holds;
-	int status;
-
-	if (!is_device_path(where) || !is_block(where))
-		return 0;
-	holds = disk_describe(where, &is_node);
-	if (!holds)
-		return 0;
-	status = check_not_half_adopted(where) ?: check_not_newer(where) ?:
-		 refuse("%s holds %s%s. --overwrite destroys its data", where, holds,
-			is_node ? ". 'dstctl volume assemble' starts that volume" : "");
-	free(holds);
-	return status;
-}

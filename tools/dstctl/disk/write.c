@@ -27,6 +27,18 @@ int disk_open_unused(const char *path)
 	return -1;
 }
 
+/* Zeroes the first MiB of an unused block device, and with it the superblocks. */
+bool disk_zero_start(const char *path)
+{
+	uint64_t range[2] = { 0, DST_DISK_META_SECTORS << 9 };
+	int fd = disk_open_unused(path);
+	bool done = fd >= 0 && !ioctl(fd, BLKZEROOUT, range) && !fsync(fd);
+
+	if (fd >= 0)
+		close(fd);
+	return done;
+}
+
 static bool write_at(int fd, const void *from, size_t bytes, off_t at)
 {
 	/* A short write sets no error. */
