@@ -534,8 +534,12 @@ static bool is_loaded(struct dst_handle *handle, const char *name)
 int dsti_require_policy(struct dst_handle *handle, const char *name)
 {
 	char error[sizeof(handle->error)];
-	int err = is_loaded(handle, name) ? 0 : dst_policy__load(handle, name, NULL);
+	int err;
 
+	if (is_loaded(handle, name))
+		return 0;
+	/* The name may come from a disk, or from another machine. */
+	err = names_file(name) ? -ENOPKG : dst_policy__load(handle, name, NULL);
 	if (!err)
 		return 0;
 	/* Another process may have loaded it at the same time. */

@@ -34,3 +34,99 @@ load ../lib/pools
 	pool a --overwrite
 	intact a
 }
+
+# restrict_key: gives root's key the options of pools.md
+restrict_key() {
+	defer cp /root/.ssh/{id_ed25519.pub,authorized_keys}
+	sed -i '1s|^|restrict,command="/usr/sbin/dstctl pool serve" |' /root/.ssh/authorized_keys
+}
+
+@test "the commands for pools work with a restricted ssh key" {
+	warning_allow "keeps its snapshots"
+	pools a b w
+	restrict_key
+	on w volume create v --size 8M --max-size 1G --on a,b --witness-on w --failover 10 --prefer --connections 1 --grace 6 \
+		--io-timeout 20 --no-wait --data-digest --block-size 4k --compatible 1.0 --policy mirror --param min_copies=1
+	fill a
+	on w volume resize v --size 12M
+	on b snapshot create v one --for 20
+	on w volume delete v
+	on b volume clone v@one v --on a
+	on b snapshot delete v one
+	intact a
+}
+
+@test "a restricted ssh key can only work on the pool" {
+	local uuid=01234567-89ab-cdef-0123-456789abcdef tmp=$BATS_TEST_TMPDIR copy spare saved before why step reply
+	hosts a b
+	pool b
+	restrict_key
+	spare=$(loop_disk spare 16M)
+	on b volume create stopped "$(loop_disk stopped 8M)" --policy linear
+	on b volume create own "$(loop_disk own 8M)" --policy linear
+	on b export add x-01234567 "$(loop_disk x 16M)" --listen "${ip[b]}" --allow any
+	defer on b export remove x-01234567
+	defer _forget b
+	on b config save
+	saved=$(on b volume show stopped --json | jq -r .uuid)
+	on b volume stop stopped
+	on a volume create v --size 8M --on b
+	on b copy create new --uuid $uuid --size 12M
+	copy=$(copy_of b)
+	defer rm /root/mine.o
+	cp /usr/lib/dst/policies/stripe.bpf.o /root/mine.o
+	state() { on b config save -; on b policy list; holders; }
+	before=$(state)
+	cat > "$tmp/steps" <<- STEPS
+	does not run|monitor --test --run >$tmp/escaped
+	does not run|metrics --output $tmp/escaped
+	does not run|--json config save $tmp/escaped
+	does not run|policy load mine.o
+	does not run|export add e $spare --listen ${ip[b]} --allow any
+	does not run|pool add $spare
+	does not run|volume services v ssh
+	does not run|volume start stopped
+	not a command|status
+	does not understand|volume stop
+	can't have --help|copy create --help
+	can't have --name|volume set v --local --name other
+	can't have --on|node add v --on a
+	can't have --raw|volume create new --raw export:new-01234567
+	can't have --scan|volume assemble new export:new-01234567 --scan
+	needs --local|volume resize v --size 12M
+	neither a name|volume stop /dev/dst/own
+	neither a name|volume policy v /root/mine.o
+	neither a name|copy create --uuid $uuid --size 8M -- --config
+	neither a name|copy set $copy --tag key=../../shadow
+	no policy 'mine.o'|volume policy v mine.o
+	no policy 'mine.o'|volume create new export:new-01234567 --policy mine.o
+	not in pools|volume stop own
+	not in pools|volume resize own --local --shrink --size 1M
+	not in pools|node add own export:new-01234567
+	not in pools|copy create own --uuid $uuid --size 8M
+	not in pools|copy create stopped --uuid $uuid --size 8M
+	not in pools|copy create other --uuid ${saved//-/} --size 8M
+	not in the pool|copy create x --uuid $uuid --size 8M
+	not in the pool|volume create x export:x-01234567 --policy linear
+	not a copy|volume create x dst://${ip[b]}/x-01234567 --policy linear
+	not a copy|volume assemble new
+	not a copy|volume create new export:new-01234567 --witness=$spare --policy linear
+	not a copy|node add v $spare --overwrite
+	not a copy|node add v export:b
+	not a copy|node replace v 0 dst://${ip[b]}/b?/$copy
+	not a copy|node replace v 0 dst+unix:///b?socket=/$copy
+	STEPS
+	{
+		jq -Rc '{run: (split("|")[1] / " ")}' "$tmp/steps"
+		printf '%s\n' '{"run": ["volume", "resize", "v", null, "--local"]}' '{"lock": "v/../../escaped"}'
+	} | inside a ssh b touch "$tmp/escaped" | jq -c 'select(has("status"))' > "$tmp/replies"
+	printf '%s\n' 'not a command|null' 'Invalid argument|lock' >> "$tmp/steps"
+	while IFS='|' read -r why step reply; do
+		[[ $reply == '{"status":1,'*"$why"* ]] || { echo "$step: $reply"; return 1; }
+	done < <(paste -d '|' "$tmp"/{steps,replies})
+	[ ! -e "$tmp/escaped" ]
+	equal state "$(state)" "$before"
+	# A tag leads the next command to a machine. It must not become an option of ssh.
+	on b copy set "$copy" --tag machines=b+-Fmine.o
+	refused 'not a host name' on b volume delete v
+}

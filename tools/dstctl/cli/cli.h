@@ -14,6 +14,9 @@
 
 #include "dst/dst.h"
 
+#define CONFIG_FOLDER	"/etc/dst"
+#define CONFIG_FILE	CONFIG_FOLDER "/config.json"
+
 #define EXIT_REFUSED	1
 #define EXIT_USAGE	2
 #define EXIT_DEGRADED	3	/* only "dstctl status" has these two */

@@ -244,7 +244,7 @@ static int restore_copies(struct cloning *c)
 		     textf("'dstctl volume set %s --param", vol->name), least);
 	if (!json_object_get(params, "copies") || json_number(params, "copies") >= copies)
 		return 0;
-	return on_primary(vol, WORDS("volume", "set", vol->name, "--param",
+	return on_primary(vol, WORDS("volume", "set", vol->name, "--local", "--param",
 				     textf("copies=%ju", copies)));
 }
 

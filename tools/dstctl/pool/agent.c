@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * dstctl pool serve: the agent of one command on one machine. It first sends {"id": ID}. A request
- * is {"lock": "VOLUME..."}, where "" unlocks, or {"run": [WORD...]} with a command of dstctl. Each
+ * is {"lock": "VOLUME..."}, where "" unlocks, or {"run": [WORD...]} with a step (steps.c). Each
  * reply has "status", "output" and "errors". key_agent.c has the requests for keys.
  *
  * If the command is killed, the agent completes the step that runs, and only then unlocks the name.
@@ -77,11 +77,16 @@ static void lock_names(const json_t *volumes)
 	reply(0, "", "");
 }
 
-static void run(json_t *command)
+static void run(const struct context *ctx, json_t *command)
 {
 	json_t *all = WORDS("/proc/self/exe", "--json");
+	const char *why = why_no_step(ctx, command);
 	struct program program;
 
+	if (why) {
+		reply(EXIT_REFUSED, "", textf("'dstctl pool serve' refuses this step: %s", why));
+		return;
+	}
 	json_array_extend(all, command);
 	program_start(&program, all, -1);
 	while (!program_wait(&program, PULSE_MS))
@@ -113,7 +118,7 @@ int pool_serve(struct context *ctx)
 			if (json_object_get(request, "lock"))
 				lock_names(split(json_text(request, "lock"), " "));
 			else if (json_object_get(request, "run"))
-				run(json_object_get(request, "run"));
+				run(ctx, json_object_get(request, "run"));
 			else if (json_object_get(request, "key"))
 				serve_key(ctx, request);
 			else

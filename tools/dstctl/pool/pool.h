@@ -127,6 +127,9 @@ void lines_send(int fd, const json_t *json);
 bool lines_read(struct lines *lines);
 json_t *lines_take(struct lines *lines);
 
+/* steps.c */
+const char *why_no_step(const struct context *agent, const json_t *words);
+
 /* agent.c */
 int pool_serve(struct context *ctx);
 

@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The steps that "pool serve" takes. Its caller may have an ssh key that allows nothing else. So no
+ * step may name a file, run a program, use ssh, or change a volume or an export outside the pools.
+ */
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "pool/pool.h"
+
+#define MAX_WORDS	256
+#define MAX_WORD	4096
+#define LETTERS		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
+
+enum subject {
+	POOL,		/* the command itself looks its arguments up in the pool */
+	NEW_COPY,	/* the last argument is the volume of a new copy */
+	STARTS,		/* the first argument is a volume to start from a copy of this machine */
+	RUNS,		/* the first argument is a volume that runs here */
+};
+
+/**
+ * struct step - a command that "pool serve" runs
+ * @words:	its object and its verb
+ * @subject:	what it works on
+ * @nodes:	the index of the first argument that is a node, or 0
+ * @options:	those that it may have. It must have "local", or it would use ssh itself
+ */
+struct step {
+	const char *words;
+	enum subject subject;
+	int nodes;
+	const char *options;
+};
+
+static const struct step steps[] = {
+	{ "pool show", POOL, 0, "" },
+	{ "copy create", NEW_COPY, 0, "uuid size witness tag" },
+	{ "copy clone", NEW_COPY, 0, "uuid nodes tag" },
+	{ "copy grow", POOL, 0, "size" },
+	{ "copy set", POOL, 0, "tag" },
+	{ "copy remove", POOL, 0, "accept-data-loss" },
+	{ "copy snapshot", POOL, 0, "id tag" },
+	{ "copy accept", POOL, 0, "" },
+	{ "copy open", POOL, 0, "" },
+	{ "copy close", POOL, 0, "" },
+	{ "copy diff", POOL, 0, "" },
+	{ "snapshot auto", POOL, 0, "" },
+	{ "volume create", STARTS, 1,
+	  "policy param uuid size max-size block-size compatible failover shared prefer overwrite witness connections io-timeout no-wait grace data-digest scan-contents",
+	},
+	{ "volume assemble", STARTS, 1, "" },
+	{ "volume attach", STARTS, 1, "connections" },
+	{ "volume show", RUNS, 0, "" },
+	{ "volume stop", RUNS, 0, "" },
+	{ "volume set", RUNS, 0, "local failover param" },
+	{ "volume policy", RUNS, 0, "param" },
+	{ "volume resize", RUNS, 0, "local size shrink dry-run" },
+	{ "volume quiesce", RUNS, 0, "for" },
+	{ "volume resume", RUNS, 0, "generation" },
+	{ "node add", RUNS, 1, "overwrite witness same-machine" },
+	{ "node replace", RUNS, 2, "overwrite accept-data-loss same-machine" },
+	{ "node remove", RUNS, 0, "local wait accept-data-loss dry-run" },
+	{ 0 },
+};
+
+/* Each function why_*() returns NULL if all is well. */
+static const char *why_not_plain(const char *word)
+{
+	if (strspn(word, LETTERS) && !word[strspn(word, LETTERS ".+-=:,")])
+		return NULL;
+	return textf("'%s' is neither a name nor a number", word);
+}
+
+/* ---- volumes ---- */
+
+static int has_copy(const struct dst_node_info *info, void *uuid)
+{
+	return is_pool_address(info->where, uuid);
+}
+
+/* A primary need not have a copy, or even a pool. */
+static bool runs_in_pools(const struct context *ctx, const struct dst_volume_info *info)
+{
+	char uuid[37];
+
+	uuid_text(info->uuid, uuid);
+	return dst_node__for_each(ctx->dst, info->name, has_copy, uuid) > 0 ||
+	       is_pooled(ctx, info->name);
+}
+
+struct lookup {
+	const struct context *ctx;
+	bool pooled;
+	char uuid[37];
+};
+
+static int note_volume(const struct dst_volume_info *info, void *arg)
+{
+	struct lookup *found = arg;
+
+	found->pooled = runs_in_pools(found->ctx, info);
+	uuid_text(info->uuid, found->uuid);
+	return 0;
+}
+
+static bool is_saved_in_pools(const json_t *volume)
+{
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach(json_object_get(volume, "nodes"), i, node)
+		if (is_pool_address(json_text(node, "where"), json_text(volume, "uuid")))
+			return true;
+	return false;
+}
+
+static json_t *saved(const char *kind)
+{
+	return json_object_get(kept(json_load_file(CONFIG_FILE, 0, NULL)), kind);
+}
+
+/* A namesake would get the mounts of the volume, and its deletion would remove what was saved. */
+static const char *why_taken(const char *name, const char *uuid)
+{
+	const json_t *volumes = saved("volumes"), *volume;
+	size_t i;
+
+	json_array_foreach(volumes, i, volume)
+		if ((json_is(volume, "name", name) || json_is(volume, "uuid", uuid)) &&
+		    !is_saved_in_pools(volume))
+			return textf("volume %s in " CONFIG_FILE " is not in pools",
+				     json_text(volume, "name"));
+	return NULL;
+}
+
+/* ---- nodes ---- */
+
+static int is_other_export(const struct dst_export_info *info, void *arg)
+{
+	(void)arg;
+	return !is_pool_device(info->device);
+}
+
+/* Any address may lead to this machine, so only the name of the export counts. */
+static const char *why_other_export(const struct context *ctx, const char *name)
+{
+	if (dst_export__for_each(ctx->dst, name, is_other_export, NULL) > 0 ||
+	    json_find(saved("exports"), "name", name) ||
+	    json_flag(json_array_get(kept(served_exports(name)), 0), "trusted"))
+		return textf("export %s is not in the pool", name);
+	return NULL;
+}
+
+/* Returns the name of the export in a node, as place_on() writes it; else "". */
+static const char *export_in(const char *node)
+{
+	const char *name = strrchr(node, '/');
+
+	if (!name && !strncmp(node, "export:", strlen("export:")))
+		name = strchr(node, ':');
+	else if (!name || fnmatch("dst?(+tls|+mptcp|+vsock)://?*/*", node,
+				  FNM_EXTMATCH | FNM_PATHNAME) || strchrnul(node, '?') < name)
+		return "";
+	return textf("%.*s", (int)strcspn(name + 1, "?,"), name + 1);
+}
+
+/* All copies of a volume have the same name. If @uuid is "", the local copy tells that name. */
+static const char *why_no_copies(const struct context *ctx, const struct step *step,
+				 const json_t *nodes, const char *uuid)
+{
+	const char *first = word_at(nodes, 0) ?: "", *dash = strrchr(first, '-'), *node;
+	const char *copy = copy_name(ctx->args[0], *uuid || !dash ? uuid : dash + 1);
+	size_t i;
+
+	for (i = 0; (node = word_at(nodes, i)); i++)
+		if (strcmp(export_in(node), copy))
+			return textf("%s is not a copy of volume %s", node, ctx->args[0]);
+	if (step->subject == STARTS &&
+	    (strcmp(first, textf("export:%s", copy)) ||
+	     dst_export__for_each(ctx->dst, copy, is_other_export, NULL) < 0))
+		return textf("the first node of volume %s is not a copy that this pool exports. %s",
+			     ctx->args[0], "'dstctl config restore' exports all copies");
+	return why_other_export(ctx, copy);
+}
+
+/* ---- the command line ---- */
+
+static const char *why_outside(const struct context *ctx, const struct step *step,
+			       const json_t *nodes)
+{
+	const char *name = ctx->args[step->subject == NEW_COPY ? ctx->nargs - 1 : 0], *why;
+	struct lookup found = { .ctx = ctx };
+	uint8_t uuid[16];
+
+	if (!dst_volume__for_each(ctx->dst, name, note_volume, &found) && !found.pooled)
+		return textf("volume %s is not in pools", name);
+	if (step->subject == RUNS && !found.pooled)
+		return textf("no volume %s runs on this machine. See 'dstctl status'", name);
+	if (parse_uuid(option(ctx, "uuid") ?: "", uuid))
+		uuid_text(uuid, found.uuid);
+	why = step->subject == RUNS ? NULL : why_taken(name, found.uuid);
+	if (!why && step->subject == NEW_COPY)
+		return why_other_export(ctx, copy_name(name, found.uuid));
+	return why || !step->nodes ? why : why_no_copies(ctx, step, nodes, found.uuid);
+}
+
+static const char *why_refused(const struct context *ctx, const struct step *step)
+{
+	json_t *allowed = split(step->options, " "), *nodes = kept(json_array());
+	const struct given *opt;
+	const char *why = NULL;
+	int i;
+
+	for (i = 0; !why && i < ctx->nargs; i++) {
+		if (step->nodes && i >= step->nodes)
+			json_array_extend(nodes, WORDS(ctx->args[i]));
+		else
+			why = why_not_plain(ctx->args[i]);
+	}
+	for (opt = ctx->opts; !why && opt < ctx->opts + ctx->nopts; opt++) {
+		if (!has_word(allowed, opt->def->name))
+			why = textf("it can't have --%s", opt->def->name);
+		else if (opt->def->arg && !strcmp(opt->def->arg, "NODE"))
+			json_array_extend(nodes, WORDS(opt->value));
+		else if (opt->def->arg)
+			why = why_not_plain(opt->value);
+	}
+	if (!why && has_word(allowed, "local") && !option(ctx, "local"))
+		return "it needs --local";
+	return why || step->subject == POOL ? why : why_outside(ctx, step, nodes);
+}
+
+/* Returns NULL if the command line @words is a step, or else why it is refused. */
+const char *why_no_step(const struct context *agent, const json_t *words)
+{
+	struct context ctx = { .dst = agent->dst, .commands = agent->commands };
+	size_t nr = json_array_size(words), i;
+	const struct step *step = steps;
+	const char *name, *why;
+	char *argv[MAX_WORDS];
+
+	for (i = 0; i < MAX_WORDS && word_at(words, i) && strlen(word_at(words, i)) < MAX_WORD; i++)
+		argv[i] = (char *)word_at(words, i);
+	if (i < 2 || i != nr)
+		return "it is not a command with a subcommand, or too long";
+	name = textf("%s %s", argv[0], argv[1]);
+	while (step->words && strcmp(step->words, name))
+		step++;
+	if (!step->words)
+		return textf("it does not run '%s'", name);
+	ctx.command = find_command(ctx.commands, argv[0], argv[1]);
+	if (parse_args(&ctx, (int)nr - 2, argv + 2))
+		why = textf("DST %s does not understand '%s'", dst_version(), join(words, " "));
+	else
+		why = why_refused(&ctx, step);
+	free(ctx.args);
+	free(ctx.opts);
+	return why;
+}
