@@ -102,9 +102,9 @@ build/dstctl.8: ../docs/man/dstctl.8.in build/dstctl
 build/prefix: always | build
 	$(Q)echo '$(PREFIX)' | cmp -s - $@ || echo '$(PREFIX)' > $@
 
-$(units:%=build/%) $(scripts:%=build/%) build/ocf-volume: build/%: system/%.in build/prefix
+$(units:%=build/%) $(scripts:%=build/%) build/ocf-volume: build/%: system/%.in system/hardening.conf build/prefix
 	$(say) GEN tools/$@
-	$(Q)sed -e 's|@PREFIX@|$(PREFIX)|g' $< > $@
+	$(Q)sed -e '/@HARDENING@/{r system/hardening.conf' -e 'd}' -e 's|@PREFIX@|$(PREFIX)|g' $< > $@
 
 build/$(rules): system/dst-node.rules.in build/prefix
 	$(say) GEN tools/$@
