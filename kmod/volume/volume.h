@@ -12,7 +12,6 @@
 struct dstb_errmsg;
 struct seq_file;
 
-
 /**
  * struct dstb_left_out - why an assembly goes on without a node. It outlasts each attempt
  * @why:	the reason; empty if the node is not left out
