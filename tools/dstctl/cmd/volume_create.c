@@ -307,6 +307,10 @@ static int not_assembled(const struct context *ctx, int err)
 	/* A program asks, and must not pass a risk on to its users. */
 	if (option(ctx, "if-silent"))
 		return refuse_with(-err, "%s", why);
+	if (strstr(why, "needs a key"))
+		return refuse_with(-err, "%s. Add --key NAME", why);
+	if (strstr(why, ": the key "))
+		return refuse_with(-err, "%s. See 'dstctl help key'", why);
 	if (advice)
 		return refuse_with(-err, "%s. If that is lost for good, %s", why, advice);
 	if (err == -EAGAIN || err == -ENODATA)
