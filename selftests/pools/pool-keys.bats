@@ -116,6 +116,8 @@ reinstall() {
 @test "the agent hands over only the keys of pools" {
 	pools a
 	on a key create backup
+	run -0 on a pool serve <<< '{"run": ["copy", "create", "x", "--uuid=0123456789abcdef0123456789abcdef", "--size=8M", "--tag=key=backup"]}'
+	[[ $output == *"backup is not a key of this pool"* ]]
 	on a copy create x --uuid 0123456789abcdef0123456789abcdef --size 8M --tag key=backup
 	for request in '"backup", "read": true' '"../pool.json", "read": true' "\"new\", \"set\": [\"$(printf %064d 1)\"]"; do
 		equal status "$(on a pool serve <<< "{\"key\": $request}" | jq -s 'last.status')" 1

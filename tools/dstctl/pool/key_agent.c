@@ -111,11 +111,14 @@ static const char *set_secrets(const char *name, const struct dstb_key *old, con
 	return new.nr ? key_write(&new, true) : "a key needs a secret";
 }
 
-/* Each user of the agent can set the tags of copies. So those can't make a key one of the pool. */
-static bool is_pool_key(const char *name)
+/* Returns NULL if a caller of "pool serve" may use this key, or else why not. */
+const char *why_no_pool_key(const char *name)
 {
-	return !strncmp(name, POOL_KEY_PREFIX, strlen(POOL_KEY_PREFIX)) ||
-	       json_is(kept(json_load_file(POOL_FILE, 0, NULL)), "key", name);
+	if (!strncmp(name, POOL_KEY_PREFIX, strlen(POOL_KEY_PREFIX)) ||
+	    json_is(kept(json_load_file(POOL_FILE, 0, NULL)), "key", name))
+		return NULL;
+	return textf("%s is not a key of this pool. %s 'dstctl pool create' here with --key %s",
+		     name, "Hand it over with 'dstctl key copy', and repeat", name);
 }
 
 /* Serves a @request, and fills the object @output. */
@@ -130,9 +133,8 @@ const char *key_serve(const struct context *ctx, const json_t *request, json_t *
 
 	if (!is_key_name(name))
 		return textf("'%s' is not the name of a key", name);
-	if (json_object_size(request) > 1 && !option(ctx, "all-keys") && !is_pool_key(name))
-		return textf("%s is not a key of its pool. %s", name,
-			     "'dstctl key copy' hands it over, with an ssh key that is not restricted");
+	if (json_object_size(request) > 1 && !option(ctx, "all-keys") && why_no_pool_key(name))
+		return why_no_pool_key(name);
 	/* A file that is damaged, or that others could read, counts as lost. */
 	if (read_key(KEY_FOLDER, name, &key, why, sizeof(why)))
 		error = key_activate(ctx, name, &key);

@@ -25,6 +25,7 @@ const char *key_activate(const struct context *ctx, const char *name, struct dst
 const char *key_revoke_if_removed(const struct context *ctx, const char *name);
 
 /* key_agent.c */
+const char *why_no_pool_key(const char *name);
 const char *key_serve(const struct context *ctx, const json_t *request, json_t *output);
 
 /* key_share.c */

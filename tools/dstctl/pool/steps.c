@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pool/pool.h"
+#include "pool/keys.h"
 
 #define MAX_WORDS	256
 #define MAX_WORD	4096
@@ -71,6 +71,20 @@ static const char *why_not_plain(const char *word)
 	if (strspn(word, LETTERS) && !word[strspn(word, LETTERS ".+-=:,")])
 		return NULL;
 	return textf("'%s' is neither a name nor a number", word);
+}
+
+/* A tag or an address can name a key. Another key of this machine would open other exports. */
+static const char *why_other_key(const char *word)
+{
+	const char *name = strstr(word, "key="), *why;
+	struct pool pool;
+
+	if (!name)
+		return NULL;
+	name += strlen("key=");
+	name = textf("%.*s", (int)strcspn(name, ","), name);
+	why = why_no_pool_key(name);
+	return why && pool_load(&pool) && json_find(pool.copies, "key", name) ? NULL : why;
 }
 
 /* ---- volumes ---- */
@@ -255,6 +269,8 @@ const char *why_no_step(const struct context *agent, const json_t *words)
 		why = textf("DST %s does not understand '%s'", dst_version(), join(words, " "));
 	else
 		why = why_refused(&ctx, step);
+	for (i = 2; !why && i < nr; i++)
+		why = why_other_key(word_at(words, i));
 	free(ctx.args);
 	free(ctx.opts);
 	return why;
