@@ -45,7 +45,16 @@ make_machine() {
 }
 
 # make_pool MACHINE [OPTION...]
-make_pool() { on "$1" dstctl pool create "$(< "/var/tmp/machines/$1.disk")" --listen "10.9.1.${1#n}" --allow 10.9.1.0/24 "${@:2}"; }
+make_pool() { on "$1" dstctl pool create "$(< "/var/tmp/machines/$1.disk")" --listen "10.9.1.${1#n}" "${@:2}"; }
+
+# mount_secret FOLDER [HELM-OPTION...]: renders the chart's Secret, and swaps it in as a kubelet does
+mount_secret() {
+	local new name value
+	new=$(mktemp -d "$1.XXXXXX")
+	helm template dst /x/bin/chart --kube-version 1.34.0 -s templates/key.yaml "${@:2}" 2> /dev/null | grep -E '^  [a-z]+: ' |
+		while read -r name value; do base64 -d <<< "$value" > "$new/${name%:}"; done
+	[ -s "$new/key" ] && ln -sfn "$new" "$1"
+}
 
 # cut_off storage|api|all MACHINE...: drops these packets of theirs. mend: ends that for all
 cut_off() {

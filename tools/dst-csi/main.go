@@ -78,7 +78,7 @@ func runAgent(ctx context.Context, flags *flag.FlagSet) error {
 	flags.StringVar(&c.Machine, "machine", "", "the name of this Node")
 	flags.StringVar(&c.Namespace, "namespace", "dst", "the namespace of the driver")
 	flags.StringVar(&c.Socket, "socket", "/csi/csi.sock", "where to serve CSI")
-	flags.StringVar(&c.KeyFile, "key-file", "", "has the key for TLS (default: pools need none)")
+	flags.StringVar(&c.Secret, "secret", "/key", "where the Secret dst-key is mounted")
 	flags.StringVar(&c.Host.Root, "host", "/", "where the root of the machine is mounted")
 	flags.StringVar(&c.Host.Cgroup, "cgroup", "", "a cgroup of the machine for dstctl, so that the end of the pod does not kill LVM")
 	address := flags.String("metrics", "0", "serve /metrics/dst at this address")

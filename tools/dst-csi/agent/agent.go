@@ -36,7 +36,7 @@ type Config struct {
 	Machine   string // the name of its Node
 	Namespace string // of its Lease
 	Socket    string // for CSI
-	KeyFile   string // has the pre-shared key for TLS; empty if pools need no key
+	Secret    string // the folder with the entries of the Secret dst-key
 	Host      dstctl.Host
 }
 
@@ -48,6 +48,7 @@ type Agent struct {
 	wake   chan event.GenericEvent
 
 	renewed atomic.Pointer[time.Time] // when the Lease was last renewed
+	key     atomic.Pointer[keyState]
 
 	poolMu  sync.Mutex // one reader of LVM at a time, so that no old result wins
 	pool    *dstctl.Pool
@@ -96,6 +97,11 @@ func Add(mgr manager.Manager, config Config) (*Agent, error) {
 	a := &Agent{Config: config, client: mgr.GetClient(), fresh: mgr.GetAPIReader(),
 		wake: make(chan event.GenericEvent, 1024)}
 	a.renewed.Store(new(time.Now()))
+	key, err := a.syncKey(nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	a.key.Store(key)
 	if err := os.MkdirAll(a.Host.Path(stageRoot), 0o700); err != nil {
 		return nil, err
 	}

@@ -70,7 +70,7 @@ func (a *Agent) offerCopy(ctx context.Context, vol *volume, v *api.DstVolume, no
 		if err := a.admitLoss(ctx, v); err != nil {
 			return api.Copy{}, err
 		}
-		made := a.makeCopy(v, node, pool)
+		made := a.makeCopy(v, node)
 		if pool, err = a.readPool(ctx); err == nil {
 			err, lv = made, dstctl.Find(pool.Copies, name)
 		}
@@ -80,7 +80,7 @@ func (a *Agent) offerCopy(ctx context.Context, vol *volume, v *api.DstVolume, no
 	if vol.exported = err == nil; err != nil {
 		return api.Copy{}, err
 	}
-	report := api.Copy{Address: pool.AddressOf(name), Size: lv.Number("bytes")}
+	report := api.Copy{Address: pool.AddressOf(lv), Size: lv.Number("bytes")}
 	if err = a.updateCopy(ctx, v, node, lv); err == nil {
 		report.Size = v.Spec.Size
 	}
@@ -98,8 +98,8 @@ func (a *Agent) admitLoss(ctx context.Context, v *api.DstVolume) error {
 }
 
 // A blank copy of a volume that exists is safe: DST fills it, and never counts it as a copy before.
-func (a *Agent) makeCopy(v *api.DstVolume, node *api.Node, pool *dstctl.Pool) error {
-	if problem := a.keyProblem(pool); problem != "" {
+func (a *Agent) makeCopy(v *api.DstVolume, node *api.Node) error {
+	if problem := a.key.Load().problem; problem != "" {
 		return errors.New(problem)
 	}
 	tags := tagsOf(&v.Spec.Identity)

@@ -57,10 +57,11 @@ func (a *Agent) renewLease(ctx context.Context) error {
 	return nil
 }
 
-// watchPool finds what a person or a failure has changed in the pool, and in the objects.
+// watchPool finds what a person or a failure has changed in the Secret, the pool and the objects.
 func (a *Agent) watchPool(ctx context.Context) error {
 	var readAt time.Time
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		a.tendKey(ctx)
 		before, _ := a.lastPool(ctx)
 		info, err := os.Stat(a.Host.Path(poolFile))
 		if before != nil && err == nil && info.ModTime().Before(readAt) && time.Since(readAt) < poolPeriod {
@@ -123,7 +124,8 @@ func (a *Agent) publish(ctx context.Context) {
 }
 
 func (a *Agent) describe(ctx context.Context) (s api.MachineStatus, err error) {
-	s.Problem = a.keyProblem(a.pool)
+	key := a.key.Load()
+	s.Key, s.NewKey, s.Problem = key.key, key.newKey, key.problem
 	if a.pool == nil {
 		if a.poolErr != errNoPool {
 			s.Problem = a.poolErr.Error()

@@ -21,7 +21,7 @@ func number(n int64) string { return strconv.FormatInt(n, 10) }
 
 func tagsOf(i *api.Identity) map[string]string {
 	tags := map[string]string{
-		"owner": owner, "pv": i.Request, "bytes": number(i.Size), "max_size": number(i.MaxSize),
+		"owner": owner, "key": keyName, "pv": i.Request, "bytes": number(i.Size), "max_size": number(i.MaxSize),
 		"copies": strconv.Itoa(i.Copies), "shared": strconv.FormatBool(i.Shared), "pool": i.Pool,
 		"zone_key": i.ZoneKey, "made": number(i.Time), "namespace": i.Claim.Namespace,
 		"claim": i.Claim.Name, "class": i.Claim.Class, "fs": i.Claim.FSType, "access": i.Claim.Access,

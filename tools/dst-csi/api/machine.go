@@ -15,6 +15,8 @@ import (
 // +kubebuilder:printcolumn:name=Pool,type=string,JSONPath=`.status.pool`
 // +kubebuilder:printcolumn:name=Address,type=string,JSONPath=`.status.address`
 // +kubebuilder:printcolumn:name=Free,type=string,JSONPath=`.status.shownFree`
+// +kubebuilder:printcolumn:name=Key,type=string,JSONPath=`.status.key`
+// +kubebuilder:printcolumn:name=New-Key,type=string,JSONPath=`.status.newKey`
 // +kubebuilder:printcolumn:name=Problem,type=string,JSONPath=`.status.problem`
 type DstMachine struct {
 	metav1.TypeMeta   `json:",inline"`
@@ -42,6 +44,10 @@ type MachineStatus struct {
 	Free int64 `json:"free,omitempty"`
 	// ShownFree is the same, for people.
 	ShownFree string `json:"shownFree,omitempty"`
+	// Key is the checksum of the secret that the machine proves.
+	Key string `json:"key,omitempty"`
+	// NewKey is that of the Secret, until a replacement ends.
+	NewKey string `json:"newKey,omitempty"`
 	// Problem is why it gets no new nodes.
 	Problem string `json:"problem,omitempty"`
 	// Orphans are its copies that no DstVolume names. They stay until a person removes them.

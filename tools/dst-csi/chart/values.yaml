@@ -11,11 +11,11 @@ sidecars:
   registrar: registry.k8s.io/sig-storage/csi-node-driver-registrar:v2.18.1
   livenessProbe: registry.k8s.io/sig-storage/livenessprobe:v2.20.1
 
-tls:
-  # Without TLS, each pod that is masqueraded as its machine can read and write all volumes.
-  enabled: true
-  # 64 hexadecimal digits. Default: the key of the last installation, or a random one.
-  key: ""
+# The key of all volumes: 64 hexadecimal digits. A new value replaces the key while the volumes run.
+# Default: the key of the last installation, or a random one.
+key: ""
+# Runs tlshd beside each agent. Pools with --tls need it on all machines.
+tlshd: false
 
 storageClass:
   # An empty name makes no class.

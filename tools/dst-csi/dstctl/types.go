@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 )
 
 // Volume is a volume that runs or stands by on this machine. Sizes are in bytes.
@@ -84,20 +83,17 @@ func (h *Host) Status(name string) (*Volume, error) {
 // Pool is the pool of this machine, with its logical volumes.
 type Pool struct {
 	Pool struct {
-		Thin, Listen, Key, Fault string
-		Free                     int64
-		DataPercent              int `json:"data_percent"`
-		MetadataPercent          int `json:"metadata_percent"`
+		Thin, Listen, Fault string
+		Free                int64
+		DataPercent         int `json:"data_percent"`
+		MetadataPercent     int `json:"metadata_percent"`
 	}
 	Copies, Snapshots []Copy
 }
 
 // AddressOf returns the address at which other machines reach a copy.
-func (p *Pool) AddressOf(name string) string {
-	if p.Pool.Key == "" {
-		return p.Pool.Listen + "/" + name
-	}
-	return "dst+tls" + strings.TrimPrefix(p.Pool.Listen, "dst") + "/" + name + "?key=" + p.Pool.Key
+func (p *Pool) AddressOf(c Copy) string {
+	return p.Pool.Listen + "/" + c.Text("name") + "?key=" + c.Text("key")
 }
 
 // Copy is a copy or a snapshot in a pool: its "name", its "size" and its tags.

@@ -3,6 +3,7 @@
 //go:build machines
 
 // Package test has the tests that selftests/kubernetes/virtual runs. n1 to n4 have pools, n5 has none.
+// n6 is not in the cluster.
 package test
 
 import (
@@ -75,7 +76,8 @@ func start(name string) {
 	cmd, role := exec.Command("dst-csi", "controller", "--deployment=dst-controller", "--metrics=127.0.0.1:9475",
 		"--rebuild-after="+rebuildAfter.String()), controller
 	if name != controller {
-		cmd, role = exec.Command("nsenter", "-t", pidOf(name), "-m", "-u", "-n", "dst-csi", "agent", "--machine="+name, "--metrics=:9473"), "agent"
+		cmd, role = exec.Command("nsenter", "-t", pidOf(name), "-m", "-u", "-n", "dst-csi", "agent", "--machine="+name, "--metrics=:9473",
+			"--secret="+run+"secret"), "agent"
 	}
 	cmd.Args = append(cmd.Args, "--socket="+socket(name))
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+run+role+".json")
@@ -243,4 +245,6 @@ func (e *test) powerOff(name string) {
 	e.sh("cut_off all %s", name)
 	kill(name)
 	e.sh("lose_power %s", name)
+	// The module forgets its keys.
+	e.sh(`on %s sh -ec 'cd /etc/dst; mv keys saved; dstctl key load; mv saved keys'`, name)
 }

@@ -24,6 +24,12 @@ spec:
     - jsonPath: .status.shownFree
       name: Free
       type: string
+    - jsonPath: .status.key
+      name: Key
+      type: string
+    - jsonPath: .status.newKey
+      name: New-Key
+      type: string
     - jsonPath: .status.problem
       name: Problem
       type: string
@@ -60,6 +66,12 @@ spec:
                 description: Free is what it can still promise, in bytes.
                 format: int64
                 type: integer
+              key:
+                description: Key is the checksum of the secret that the machine proves.
+                type: string
+              newKey:
+                description: NewKey is that of the Secret, until a replacement ends.
+                type: string
               orphanSnapshots:
                 description: OrphanSnapshots are likewise.
                 items:

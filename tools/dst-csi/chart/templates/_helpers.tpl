@@ -22,15 +22,10 @@ command:
   - --namespace={{ .Release.Namespace }}
   - --host=/host
   - --cgroup=/sys/fs/cgroup/dst-csi
-  {{- if .Values.tls.enabled }}
-  - --key-file=/key/key
-  {{- end }}
 volumeMounts:
   - {name: host, mountPath: /host, mountPropagation: HostToContainer}
   - {name: dev, mountPath: /dev}
   - {name: kubelet, mountPath: {{ .Values.agent.kubeletDir }}, mountPropagation: Bidirectional}
   - {name: socket, mountPath: /csi}
-  {{- if .Values.tls.enabled }}
   - {name: key, mountPath: /key, readOnly: true}
-  {{- end }}
 {{- end }}

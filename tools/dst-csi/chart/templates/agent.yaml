@@ -17,7 +17,7 @@ spec:
       hostIPC: true
       hostPID: true
       initContainers:
-        # tlshd finds the key only if that is loaded before it starts.
+        # tlshd finds keys only if one is loaded before it starts.
         - name: prepare
           {{- include "dst.agent" . | nindent 10 }}
           args: [--prepare]
@@ -33,7 +33,7 @@ spec:
             periodSeconds: 30
             timeoutSeconds: 10
             failureThreshold: 5
-        {{- if .Values.tls.enabled }}
+        {{- if .Values.tlshd }}
         - name: tlshd
           image: {{ include "dst.image" . }}
           command: [tlshd, --stderr]
@@ -56,16 +56,4 @@ spec:
         - {name: kubelet, hostPath: {path: {{ .Values.agent.kubeletDir }}}}
         - {name: socket, hostPath: {path: {{ .Values.agent.kubeletDir }}/plugins/csi.dst.internal, type: DirectoryOrCreate}}
         - {name: registry, hostPath: {path: {{ .Values.agent.kubeletDir }}/plugins_registry}}
-        {{- if .Values.tls.enabled }}
         - {name: key, secret: {secretName: dst-key, defaultMode: 0400}}
-        {{- end }}
-{{- if .Values.tls.enabled }}
-{{- $old := lookup "v1" "Secret" .Release.Namespace "dst-key" }}
-{{- $key := .Values.tls.key | default (dig "data" "key" "" $old | b64dec) | default (randBytes 64 | sha256sum) }}
-{{- if not (regexMatch "^[0-9a-f]{64}$" $key) }}{{ fail "tls.key needs 64 digits from 0 to f" }}{{ end }}
----
-apiVersion: v1
-kind: Secret
-metadata: {name: dst-key, namespace: {{ .Release.Namespace }}, annotations: {helm.sh/resource-policy: keep}}
-data: {key: {{ $key | b64enc }}}
-{{- end }}

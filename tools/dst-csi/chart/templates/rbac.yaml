@@ -25,7 +25,7 @@ metadata: {name: dst-agent}
 rules:
   - {apiGroups: [dst.internal], resources: [dstvolumes, dstsnapshots], verbs: [get, list, watch]}
   - {apiGroups: [dst.internal], resources: [dstvolumes/status, dstsnapshots/status], verbs: [patch]}
-  - {apiGroups: [dst.internal], resources: [dstmachines], verbs: [get, create, update]}
+  - {apiGroups: [dst.internal], resources: [dstmachines], verbs: [get, list, watch, create, update]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
