@@ -2,6 +2,7 @@
 /*
  * Netlink handlers for pre-shared keys.
  */
+#include <linux/random.h>
 #include <net/genetlink.h>
 #include <net/sock.h>
 
@@ -19,8 +20,9 @@ int dstb_nl_key_set_doit(struct sk_buff *skb, struct genl_info *info)
 	if (bytes % DST_WIRE_SECRET || bytes / DST_WIRE_SECRET > DSTB_MAX_SECRETS)
 		return dstb_error(msg_of(info), -EINVAL, "a key has up to %u secrets of %u bytes",
 				  DSTB_MAX_SECRETS, DST_WIRE_SECRET);
+	/* Early in a boot, nonces could repeat. A handshake has no time to wait for better ones. */
 	err = dstb_netlink_name(info->attrs[DST_A_KEY_NAME], "key", name, sizeof(name),
-				msg_of(info)) ?:
+				msg_of(info)) ?: wait_for_random_bytes() ?:
 	      dstb_key_set(genl_info_net(info), name, secrets, bytes / DST_WIRE_SECRET);
 	if (secrets)
 		memzero_explicit(secrets, bytes);
