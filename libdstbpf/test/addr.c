@@ -38,8 +38,9 @@ static void good(const char *text, unsigned int flags, enum dst_transport transp
 	err = dst_addr__from_sockaddr(handle, sa, len, dst_addr__export(addr), &copy);
 	CHECK(!err, "%s", text);
 	if (!err) {
-		/* A sockaddr says nothing of TLS and MPTCP. */
-		CHECK(transport >= DST_TRANSPORT_TLS || !strcmp(dst_addr__text(copy), again),
+		/* A sockaddr says nothing of TLS, MPTCP and keys. */
+		CHECK(transport >= DST_TRANSPORT_TLS || strstr(again, "?key=") ||
+		      !strcmp(dst_addr__text(copy), again),
 		      "%s became %s", text, dst_addr__text(copy));
 		dst_addr__free(copy);
 	}
@@ -64,6 +65,7 @@ static void addresses(void)
 	good("dst://127.0.0.1/x", DST_ADDR_REMOTE, DST_TRANSPORT_TCP, "dst://127.0.0.1:7700/x");
 	good("dst://127.0.0.1:1/a.b-c_D", DST_ADDR_REMOTE, DST_TRANSPORT_TCP,
 	     "dst://127.0.0.1:1/a.b-c_D");
+	good("dst://[::1]/x?key=k", DST_ADDR_REMOTE, DST_TRANSPORT_TCP, "dst://[::1]:7700/x?key=k");
 	good("dst+tls://[::1]/x", DST_ADDR_REMOTE, DST_TRANSPORT_TLS, "dst+tls://[::1]:7700/x");
 	good("dst+tls://[::1]/x?key=k", DST_ADDR_REMOTE, DST_TRANSPORT_TLS,
 	     "dst+tls://[::1]:7700/x?key=k");
@@ -110,7 +112,8 @@ static void addresses(void)
 	bad("dst://[::1]7700/x", 0, "may follow ']'");
 	bad("dst://127.0.0.1/a/b", 0, "may consist of");
 	bad("dst://127.0.0.1/..", 0, "can't be");
-	bad("dst://127.0.0.1/x?y=1", 0, "has no '?' parameters");
+	bad("dst://127.0.0.1/x?y=1", 0, "only 'key=NAME' may follow");
+	bad("dst://127.0.0.1?key=k", DST_ADDR_LISTEN, "has no '?' parameters");
 	bad("dst://127.0.0.1/x", DST_ADDR_LISTEN, "can't have an export name");
 	bad("dst://256.0.0.1.invalid/x", 0, "host");
 	bad("dst+unix:///x", 0, "is missing");

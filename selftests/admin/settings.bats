@@ -165,7 +165,7 @@ renamed() { defer _volume_gone "$2" init && dstctl volume set "$1" --name "${@:2
 	writes 0
 	ns=far refused "volume 'v' at .* uses the export.*--force" dst export set b --allow 192.0.2.1
 	ns=far refused "uses the export" dst export set b --allow "$here=read"
-	ns=far refused "needs an export with TLS" dst export set b --allow key:k --force
+	ns=far refused "needs an export with TLS" dst export set b --allow cert:k --force
 	ns=far refused "can't allow 'alpha'" dst export set b --allow "$here" --allow alpha
 	equal list "$(allowed)" "$here=write 192.0.2.0/24=read"
 	changes_are 1 ""

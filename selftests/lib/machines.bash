@@ -45,7 +45,7 @@ _all_stopped() {
 	for m in "${all[@]}"; do ! has_role "$m" standby || on "$m" volume stop v --force; done
 	for m in "${all[@]}"; do ! on "$m" volume show v > /dev/null 2>&1 || on "$m" volume stop v --force; done
 }
-offers() { on "$1" export add "$1" "/dev/${dm:+mapper/}$1" --listen "dst://${ip[$1]}" --allow 10.9.0.0/24 ${tls:+--tls} > /dev/null; }
+offers() { on "$1" export add "$1" "/dev/${dm:+mapper/}$1" --listen "dst://${ip[$1]}" --allow "${tls:+key:$tls@}10.9.0.0/24" ${tls:+--tls} > /dev/null; }
 
 # cluster [OPTION...]: v is a mirror on a and b with the witness w. a is the primary and b a standby. The failover time is 10 s.
 cluster() {

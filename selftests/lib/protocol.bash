@@ -10,6 +10,13 @@ conforms() {
 	equal skipped "$(awk '/# SKIP/ { print $3 }' "$out" | paste -sd ' ')" "${skips-}"
 }
 
+# key NAME: creates the pre-shared key test-NAME
+key() {
+	dstctl key create "test-$1" > /dev/null
+	defer dstctl key load
+	defer rm -f "/etc/dst/keys/test-$1"
+}
+
 # openssl says this although it needs -key for the certificate's own key.
 warning_allow 'Not using -key or -newkey for signing'
 

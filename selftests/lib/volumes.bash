@@ -57,11 +57,11 @@ _volume_gone() {
 stop() { retry 10 in_ns "${ns:-init}" timeout -k 5 60 dstctl volume stop "$1"; }
 
 # exported NAME DEVICE [OPTION...]: adds an export. Without --listen its address is dst://127.0.0.1.
-# Without --allow and --tls it allows any peer. With target=serve, and in a file NAME-serve.bats, a process of dst-serve has it.
+# Without --allow it allows any peer. With target=serve, and in a file NAME-serve.bats, a process of dst-serve has it.
 exported() {
 	local listen=()
 	[[ " $* " == *" --listen "* ]] || listen=(--listen dst://127.0.0.1)
-	[[ " $* " == *" --allow "* || " $* " == *" --tls "* ]] || listen+=(--allow any)
+	[[ " $* " == *" --allow "* ]] || listen+=(--allow any)
 	if [[ ${target-} == serve || $BATS_TEST_FILENAME == *-serve.bats ]]; then
 		serving "$1" "$@" "${listen[@]}" || return
 	else

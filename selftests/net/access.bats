@@ -4,6 +4,7 @@
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/peers
+load ../lib/protocol
 
 # hosts NAME...: creates hosts with a link to this one. The first has the address 10.77.1.2, the second 10.77.2.2
 hosts() {
@@ -35,14 +36,16 @@ storm() {
 }
 
 # bats test_tags=kernel
-@test "an export that other machines can reach needs TLS or an allow-list" {
+@test "an export that other machines can reach needs an allow-list" {
 	local a listen
 	a=$(disk a 8)
 	for listen in 0.0.0.0 :: dst+vsock://any dst+mptcp://0.0.0.0; do
-		refused "anyone who can connect.*--tls.*--allow any" dstctl export add e "$a" --listen 127.0.0.1:7701 --listen $listen
+		refused "anyone who can connect.*--allow key:NAME.*--allow any" dstctl export add e "$a" --listen 127.0.0.1:7701 --listen $listen
 	done
-	refused "needs an export with TLS" dstctl export add e "$a" --listen :: --allow key:k
-	refused "plain TCP address" dstctl export add e "$a" --listen dst+mptcp://0.0.0.0 --tls
+	refused "needs an export with TLS" dstctl export add e "$a" --listen :: --allow cert:k
+	refused "each entry has key:NAME or cert:NAME" dstctl export add e "$a" --listen :: --tls
+	refused "each entry has key:NAME or cert:NAME" dstctl export add e "$a" --listen :: --tls --allow cert:k --allow ::1
+	refused "plain TCP address" dstctl export add e "$a" --listen dst+mptcp://0.0.0.0 --tls --allow cert:k
 	dstctl export add e "$a" --listen 127.0.0.1 --listen ::1
 	dstctl export remove e
 }
@@ -69,15 +72,18 @@ storm() {
 # bats test_tags=kernel
 @test "exports at one address have their own lists, which config restore brings back" {
 	hosts one
-	offered --tls --allow key:k=write --allow cert:a.example@10.1.0.0/16 --allow fd77::/16=read --allow 10.0.0.1 --allow 0.0.0.0/0=read
-	exported open "$(disk b 8)" --listen :: --allow any
+	key k
+	offered --tls --allow key:test-k=write,nat --allow cert:a.example@10.1.0.0/16
+	exported open "$(disk b 8)" --listen :: --allow any --allow fd77::/16=read --allow 10.0.0.1 --allow 0.0.0.0/0=read
 	dstctl config save "$BATS_TEST_TMPDIR/config"
+	dstctl export remove open
 	dstctl export remove e
 	dstctl config restore "$BATS_TEST_TMPDIR/config"
-	equal list "$(export_field 'allow | join(" ")')" "key:k=write cert:a.example@10.1.0.0/16=takeover fd77::/16=read 10.0.0.1=takeover 0.0.0.0/0=read"
-	sed -i s/key:k=write/key:k=read/ "$BATS_TEST_TMPDIR/config"
+	equal list "$(export_field 'allow | join(" ")')" "key:test-k=write,nat cert:a.example@10.1.0.0/16=takeover"
+	equal list "$(dstctl export show open --json | jq -r '.allow | join(" ")')" "any=takeover fd77::/16=read 10.0.0.1=takeover 0.0.0.0/0=read"
+	sed -i s/test-k=write/test-k=read/ "$BATS_TEST_TMPDIR/config"
 	refused "is taken" dstctl config restore "$BATS_TEST_TMPDIR/config"
-	gets "requires TLS" one --role reader
+	gets "requires a key" one --role reader
 	in_ns one "$peer" hello "$(address init one):7700" open
 }
 

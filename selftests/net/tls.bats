@@ -21,12 +21,10 @@ service() {
 	# It is ready when it has joined a group of generic netlink.
 	retry 20 awk '$2 == 16 && $4 != "00000000" { ok = 1 } END { exit !ok }' "/proc/$background/net/netlink"
 }
-# key NAME: creates the pre-shared key test-NAME
-key() {
-	dstctl key create "test-$1" > /dev/null
-	defer dstctl key load
-	defer rm -f "/etc/dst/keys/test-$1"
-}
+# identity NAME: prints the name that the key test-NAME has in TLS and in the keyring
+identity() { dstctl key load --json | jq -r ".[] | select(.name == \"test-$1\") | \"dst:\(.name):\(.checksum):\""; }
+# encrypted HOST: its connections to exports have TLS
+encrypted() { in_ns "$1" ss -tiH state established "dport = :7700" | grep -q "tcp-ulp-tls version: 1.3 .* rxconf: sw txconf: sw"; }
 far_field() { ns=far dst export show e --json | jq -r ".$1"; }
 # denied REGEX ADDRESS: a volume over that node must be refused, and both ends must say why
 denied() {
@@ -47,23 +45,23 @@ denied() {
 	key r
 	ns=far exported e "$(disk a 16)" --listen "$far" --tls --allow "key:test-a@$(address init far)" --allow key:test-r=read \
 		--allow key:test-ab@192.0.2.1
-	denied "requires TLS" "dst://$far/e"
+	denied "requires a key" "dst://$far/e"
 	denied "on the target, tlshd does not run" "$node?key=test-a"
 	service far
 	refused "on this machine, tlshd does not run" dstctl volume create v --policy linear "$node?key=test-a"
 	service init
-	refused "on this machine, the key is not loaded" dstctl volume create v --policy linear "$node?key=none"
+	refused "the key none is not loaded on this machine" dstctl volume create v --policy linear "$node?key=none"
 	denied "key:test-ab is not in the allow-list" "$node?key=test-ab"
 	denied "lets key:test-r read, but not write" "$node?key=test-r"
 	# Both ends share the keyring here. This changes only the initiator's copy of the key.
-	keyctl session - sh -c 'keyctl link %:.nvme @s; head -c 32 /dev/zero | keyctl padd user dst:test-a: %:.nvme' > /dev/null
+	keyctl session - sh -c "keyctl link %:.nvme @s; head -c 32 /dev/zero | keyctl padd user $(identity a) %:.nvme" > /dev/null
 	denied "the key is not loaded on both machines, or differs" "$node?key=test-a"
 	dstctl key load
 
 	volume v --policy linear --connections 1 "$node?key=test-a"
 	equal where "$(node_field v 0 where)" "dst+tls://$far:7700/e?key=test-a"
 	equal peer "$(far_field 'sessions[0].peer_name')" key:test-a
-	ss -tiH "dport = :7700" | grep "tcp-ulp-tls version: 1.3 .* rxconf: sw txconf: sw"
+	encrypted init
 	reconnected() { [[ $(far_field 'sessions[0].id') != @($session|null) ]]; }
 	session=$(far_field 'sessions[0].id')
 	defer eval "echo $(< /sys/kernel/debug/dst/rekey_bytes) > /sys/kernel/debug/dst/rekey_bytes"
@@ -78,6 +76,7 @@ denied() {
 	defer keyctl invalidate "$fake"
 	key a
 	equal "keys in a user's fake keyring" "$(keyctl rlist "$fake")" ""
+	ns=far dst key load
 	retry 20 reconnected
 	writes 0
 }
@@ -90,7 +89,90 @@ denied() {
 	certificate peer peer.example
 	service init
 	exported e "$(disk a 8)" --tls --allow key:test-a --allow cert:peer.example
-	conforms 127.0.0.1 e --only T8,T9,T10 --key /etc/dst/keys/test-a --certificate peer.pem --private-key key
+	conforms 127.0.0.1 e --only T8,T9,T10,T61,T62,T63,T65 --tls --key /etc/dst/keys/test-a --certificate peer.pem --private-key key
+}
+
+@test "a container gets only the derived key from the keyring, and that opens no export" {
+	local ring stolen
+	key a
+	service init
+	exported e "$(disk a 8)" --tls --allow key:test-a
+	ring=$(awk '$8 == "keyring" && $9 == ".nvme:" { print "0x" $1 }' /proc/keys)
+	# shellcheck disable=SC2016 # for the inner shell
+	stolen=$(unshare --mount --pid --net --ipc --fork setpriv --bounding-set -all --inh-caps -all --no-new-privs keyctl session - \
+		sh -c 'keyctl link $0 @s; for key in $(keyctl rlist $0); do keyctl pipe $key | basenc --base16; done' "$ring" 2> /dev/null | sort -u)
+	equal "all that it can read" "$stolen" "$(printf psk | openssl mac -digest SHA256 -macopt "hexkey:$(< /etc/dst/keys/test-a)" HMAC)"
+	# T8 tries that value in TLS without a proof, and as the secret of a proof.
+	conforms 127.0.0.1 e --only T8 --tls --key /etc/dst/keys/test-a
+	netns thief
+	link init thief
+	exported plain "$(disk b 8)" --listen "$(address init thief)" --allow key:test-a
+	echo "$stolen" > /etc/dst/keys/test-a
+	ns=thief dst key load
+	ns=thief refused "the key test-a of .* differs" dst volume create v --raw "dst://$(address init thief)/plain?key=test-a"
+}
+
+# switches_tls NODE COMMAND...: the command turns TLS on and off for the export of that node, while the volume v writes
+switches_tls() {
+	policies linear
+	volume v --policy linear --same-machine --connections 1 "$1?key=test-a"
+	refused "tlshd does not run" "${@:2}" --tls
+	service init
+	history_start /dev/dst/v --size 1M
+	not encrypted init
+	"${@:2}" --tls
+	retry 20 encrypted init
+	history_goes_on 20
+	# A connection keeps its TLS. The next one has none.
+	"${@:2}" --no-tls
+	kill_connections init 7700
+	writes $((2 << 20))
+	not encrypted init
+	history_stop
+	history_check
+}
+
+@test "TLS is turned on and off for an export while its volume writes" {
+	key a
+	exported e "$(disk a 8)" --allow key:test-a
+	switches_tls dst://127.0.0.1/e dstctl export set e --allow key:test-a
+}
+
+@test "TLS is turned on and off for a pool while its volume writes" {
+	local create
+	export LVM_SUPPRESS_FD_WARNINGS=1
+	modprobe dm-thin-pool
+	defer sysctl -q "kernel.hostname=$HOSTNAME"
+	hostname alpha
+	key a
+	create=(dstctl pool create "$(loop_disk pool 128M)" --listen 127.0.0.1)
+	"${create[@]}" --key test-a
+	defer dstctl pool remove
+	dstctl copy create c --uuid 0b1e55ed-0000-4000-8000-000000000001 --size 8M
+	defer dstctl copy remove c-0b1e55ed --accept-data-loss
+	switches_tls dst://127.0.0.1/c-0b1e55ed "${create[@]}"
+}
+
+# The steps are those of "key replace". In each, one end is ahead of the other.
+@test "a secret is replaced under TLS, and a reconnect works at each step" {
+	local old new name
+	secrets() { printf '%s\n' "${@:2}" > /etc/dst/keys/test-a && ns=$1 dst key load; }
+	reconnects() { kill_connections init 7700 && writes 0 && encrypted init; }
+	far
+	key a
+	service far
+	service init
+	old=$(< /etc/dst/keys/test-a) new=$(openssl rand -hex 32) name=$(identity a)
+	ns=far exported e "$(disk a 8)" --listen "$far" --tls --allow key:test-a
+	volume v --raw --connections 1 "dst://$far/e?key=test-a"
+	secrets far "$old" "$new"
+	reconnects
+	secrets init "$new" "$old"
+	reconnects
+	secrets far "$new"
+	reconnects
+	equal denied "$(far_field denied)" 0
+	not keyctl session - sh -c "keyctl link %:.nvme @s; keyctl search @s psk $name"
 }
 
 # Guards against: TLS still reads a bounce buffer that the next write already uses.
@@ -122,7 +204,7 @@ denied() {
 	writes_on a
 	all_well a b
 	ns=w dst export show w --json | jq -e '[.sessions[].peer_name] | unique == ["key:test-a"]'
-	ns=b exported r "$(disk r 8)" --listen "${ip[b]}" --tls
+	ns=b exported r "$(disk r 8)" --listen "${ip[b]}" --tls --allow key:test-a
 	ns=a volume r --raw "dst+tls://${ip[b]}/r?key=test-a" --connections 1
 	verified "$(sysfs r | sed 's|/sys/block|/dev|')" 1 2
 }
@@ -137,7 +219,7 @@ denied() {
 	certificate init gamma.example
 	service far
 	service init
-	ns=far exported e "$(disk a 16)" --listen 0.0.0.0 --tls --allow cert:alpha.example --allow any
+	ns=far exported e "$(disk a 16)" --listen 0.0.0.0 --tls --allow cert:alpha.example
 	denied "a certificate has expired" "$node?name=beta.example"
 	certificate far beta.example
 	denied "or has the wrong name" "$node?name=delta.example"
@@ -198,20 +280,22 @@ denied() {
 	dstctl volume stop v --force
 }
 
-@test "MPTCP: if one of two links is cut, requests go on over the other one, without a reconnect" {
+@test "MPTCP with a key: if one of two links is cut, requests go on over the other one, without a reconnect" {
 	policies linear
 	netns near far
 	link near far
+	key a
+	ns=near dst key load
 	ip -n near link add second type veth peer name second netns far
 	printf '%s\n' "address add 10.78.0.1/24 dev second" "link set second up" "mptcp limits set subflow 2 add_addr_accepted 2" |
 		ip -n near -batch -
 	printf '%s\n' "address add 10.78.0.2/24 dev second" "link set second up" "mptcp endpoint add 10.78.0.2 dev second signal" |
 		ip -n far -batch -
-	ns=far exported e "$(disk a 16)" --listen dst+mptcp://0.0.0.0 --allow "$(address near far)"
+	ns=far exported e "$(disk a 16)" --listen dst+mptcp://0.0.0.0 --allow "key:test-a@$(address near far)"
 	# The listener also accepts plain TCP, as from behind a firewall that removes the option for MPTCP.
-	ns=near volume v --policy linear --connections 1 "dst://$(address far near)/e"
+	ns=near volume v --policy linear --connections 1 "dst://$(address far near)/e?key=test-a"
 	ns=near stop v
-	ns=near volume v --policy linear --overwrite --connections 1 "dst+mptcp://$(address far near)/e"
+	ns=near volume v --policy linear --overwrite --connections 1 "dst+mptcp://$(address far near)/e?key=test-a"
 	local session
 	session=$(far_field 'sessions[0].id')
 	retry 10 eval '[ "$(connections near 7700)" = 2 ]'

@@ -3,7 +3,7 @@
 import struct
 from types import SimpleNamespace
 
-HELLO, WELCOME, REJECT, READ, WRITE, FLUSH, DISCARD, WRITE_ZEROES, PING, BYE, SUSPENDING, STARTTLS = range(1, 13)
+HELLO, WELCOME, REJECT, READ, WRITE, FLUSH, DISCARD, WRITE_ZEROES, PING, BYE, SUSPENDING, STARTTLS, AUTH, CHALLENGE = range(1, 15)
 REPLY, FUA, NOUNMAP, RELEASE, HAND_OVER, READY, ORDERED, BARRIER, COMPARE = (1 << bit for bit in range(9))
 WRITER, READER, SHARED, FORWARD = range(4)
 TAKEOVER, PROBE, IF_OLDER, IF_SILENT, STANDBY, IF_LAST = (1 << bit for bit in range(6))
@@ -12,7 +12,7 @@ CACHE, READ_ONLY, ROTATIONAL, IS_VOLUME = (1 << bit for bit in range(4))
 PSK, X509 = 1, 2
 OK, EIO, ENOSPC, ENOTSUPP, EROFS, EINVAL, ETIMEDOUT, ENOMEM, EBADCRC, ECANCELED = range(10)
 ENOENT, EBUSY, EVERSION, ELOOP, ELIMIT, ESESSION, EPROTO, EGONE, EFENCED, ESUSPENDED = range(32, 42)
-EACCES, ENOTPRIMARY, ERESTARTED = 43, 44, 45
+EACCES, ENOTPRIMARY, ERESTARTED, EKEY, ETLS = range(43, 48)
 MAGIC, HEADER_BYTES, RELEASED = 0x57545344, 48, 0xFFFFFFFF
 
 
@@ -60,10 +60,25 @@ class Layout:
 HEADER = Layout("magic:I version:B op:B flags:H tag:I status:I sector:Q length:I payload_crc:I epoch:Q reserved:I")
 HELLO_BODY = Layout("version_min:B version_max:B role:B hello_flags:B conn:H nr_conns:H depth:H chain_len:H max_request:I "
                     "window:I features:I instance:Q session:Q client:16s volume:32s export:64s chain:256s term:Q "
-                    "failover_ms:I release:I spare:64s")
+                    "failover_ms:I release:I proof:32s spare:32s")
 WELCOME_BODY = Layout("version:B reserved:B nr_conns:H depth:H device:H max_request:I window:I features:I block_size:I "
                       "session:Q epoch:Q size:Q physical_block_size:I io_min:I io_opt:I discard_granularity:I "
                       "max_discard:I max_write_zeroes:I instance:Q volume:16s machine:Q release:I spare:68s")
+AUTH_BODY = Layout("nonce:32s key:32s export:64s initiator:16s target:16s initiator_port:H target_port:H secret_id:I tls:I reserved:I")
+CHALLENGE_BODY = Layout("nonce:32s proof:32s")
+
+
+class Key:
+    """The key in a file, with its first secret or another one."""
+
+    def __init__(self, path, secret=None):
+        with open(path) as file:
+            self.name, self.secret = path.split("/")[-1], secret or bytes.fromhex(file.readline())
+        self.id, self.psk = int.from_bytes(self.hmac(b"id")[:4], "little") | 1, self.hmac(b"psk")
+
+    def hmac(self, *parts):
+        import hmac  # This takes long under emulation, and most runs don't need it.
+        return hmac.digest(self.secret, b"".join(parts), "sha256")
 
 
 def encode(op, payload=b"", **fields):
@@ -82,7 +97,7 @@ def decode(head):
 def payload_bytes(msg):
     if msg.flags & REPLY:
         return msg.length if msg.op == READ else 0
-    return msg.length if msg.op in (HELLO, WELCOME, REJECT, WRITE) else 0
+    return msg.length if msg.op in (AUTH, CHALLENGE, HELLO, WELCOME, REJECT, WRITE) else 0
 
 
 def window_bytes(msg):

@@ -15,8 +15,9 @@ all_rules() {
 	"${hook[@]}" start
 	defer "${hook[@]}" stop
 	defer "${hook[@]}" release
-	# The other tests of this file have the skipped ones.
-	skips="T1 T8 T9 T10 T11" conforms 127.0.0.1 e --hook "${hook[*]}" --reader-source 127.0.0.2 ||
+	# The other tests of this file, and keys.bats, have the skipped ones.
+	skips="T1 T11 T8 T9 T10 T58 T59 T59 T2 T60 T61 T62 T63 T64 T64 T64 T64 T65" \
+		conforms 127.0.0.1 e --hook "${hook[*]}" --reader-source 127.0.0.2 ||
 		{ tail "$BATS_TEST_TMPDIR/log"; return 1; }
 }
 
@@ -49,5 +50,5 @@ all_rules() {
 	certificate peer peer.example
 	target=serve exported e "$(disk a 8)" --tls --allow key:k --allow cert:peer.example \
 		--keys keys --ca ca.pem --certificate target.pem --private-key key
-	conforms 127.0.0.1 e --only T8,T9,T10 --key keys/k --certificate peer.pem --private-key key
+	conforms 127.0.0.1 e --only T8,T9,T10,T61,T62,T63,T65 --tls --key keys/k --certificate peer.pem --private-key key
 }

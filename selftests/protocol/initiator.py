@@ -24,9 +24,21 @@ def random_id():
     return int.from_bytes(os.urandom(8), "little") | 1
 
 
+def end_of(name, address):
+    """Returns the two fields of AUTH for one end of a connection with IP."""
+    host = address[0] if ":" in address[0] else "::ffff:" + address[0]
+    return {name: socket.inet_pton(socket.AF_INET6, host), f"{name}_port": address[1]}
+
+
 class Connection:
     def __init__(self, sock):
         self.sock, self.input, self.hello, self.welcome = sock, b"", None, None
+        self.tls, self.key, self.auth, self.challenge, self.proof = False, None, None, None, b""
+
+    def ends(self):
+        if self.sock.family not in (socket.AF_INET, socket.AF_INET6):
+            return {}
+        return {**end_of("initiator", self.sock.getsockname()), **end_of("target", self.sock.getpeername())}
 
     def send(self, data):
         """If the target has closed the connection, the next receive() tells."""
@@ -70,9 +82,9 @@ class Connection:
             used = {READ: "tag status length", PING: "sector tag", BYE: "status", SUSPENDING: "",
                     **dict.fromkeys((WRITE, FLUSH, DISCARD, WRITE_ZEROES), "tag status")}
         else:
-            used = {WELCOME: "length", REJECT: "status length", STARTTLS: ""}
+            used = {CHALLENGE: "length", WELCOME: "length", REJECT: "status length", STARTTLS: ""}
         expect(msg.op in used, f"opcode out of turn: {msg}")
-        is_reply = msg.op not in (WELCOME, REJECT, BYE, SUSPENDING)
+        is_reply = msg.op not in (CHALLENGE, WELCOME, REJECT, BYE, SUSPENDING)
         expect(msg.flags == (REPLY if is_reply else 0), f"wrong flags: {msg}")
         expect(msg.epoch == (self.welcome.epoch if self.welcome else 0), f"wrong epoch: {msg}")
         for name in ("tag", "status", "sector", "length"):
@@ -80,6 +92,7 @@ class Connection:
         expect(not is_reply or msg.status < 32, f"status of a reply: {msg}")
         expect(not is_reply or not msg.status or not msg.length, f"payload after an error: {msg}")
         expect(msg.op != WELCOME or msg.length == WELCOME_BODY.size, f"length of WELCOME: {msg}")
+        expect(msg.op != CHALLENGE or msg.length == CHALLENGE_BODY.size, f"length of CHALLENGE: {msg}")
         expect(msg.op != REJECT or (msg.status and msg.length <= 200), f"invalid REJECT: {msg}")
 
     def gets(self, op, status=OK, seconds=PATIENCE):
@@ -104,6 +117,13 @@ class Connection:
         except TimeoutError:
             raise Broken("the target keeps the connection open") from None
         self.sock.close()
+
+    def challenged(self):
+        """Verifies the proof of the target, and computes that for HELLO."""
+        self.challenge = CHALLENGE_BODY.unpack(self.gets(CHALLENGE).payload)
+        expect(self.challenge.proof == self.key.hmac(b"T", self.auth, self.challenge.nonce), "the proof of the target is wrong")
+        self.proof = self.key.hmac(b"I", self.auth, self.challenge.nonce)
+        return self
 
     def welcomed(self):
         self.welcome = WELCOME_BODY.unpack(self.gets(WELCOME).payload)
@@ -148,6 +168,7 @@ class Target:
 
     def __init__(self, options):
         self.options, self.connections, self.undo, self.hooks = options, [], [], []
+        self.key = options.key and Key(options.key)
 
     def needs(self, *names):
         for name in names:
@@ -173,8 +194,8 @@ class Target:
         while self.undo:
             self.hook(self.undo[0])
 
-    def connect(self, source=None):
-        address = self.options.address
+    def connect(self, source=None, port=0, address=None):
+        address = address or self.options.address
         url = urlsplit(address if "://" in address else "dst://" + address)
         if url.scheme == "dst+unix":
             sock = socket.socket(socket.AF_UNIX)
@@ -183,36 +204,48 @@ class Target:
             sock = socket.socket(socket.AF_VSOCK)
             sock.connect((int(url.hostname), url.port or 7700))
         else:
-            sock = socket.create_connection((url.hostname, url.port or 7700), PATIENCE, source and (source, 0))
+            sock = socket.create_connection((url.hostname, url.port or 7700), PATIENCE, source and (source, port))
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.connections.append(Connection(sock))
         return self.connections[-1]
 
-    def start_tls(self, method, source=None, key=None, anonymous=False):
+    def start_tls(self, method, psk=None, anonymous=False, **where):
         """Returns a connection after its handshake. Raises OSError if that fails."""
         import ssl  # This takes long under emulation, and most runs don't need it.
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.minimum_version, context.check_hostname = ssl.TLSVersion.TLSv1_3, False
         if method == PSK:
-            with open(self.options.key) as file:
-                key = key or bytes.fromhex(file.read())
-            context.set_psk_client_callback(lambda hint: (f"dst:{os.path.basename(self.options.key)}:", key))
+            context.set_psk_client_callback(lambda hint: (f"dst:{self.key.name}:{self.key.id:08x}:", psk or self.key.psk))
         else:
             # With an authority to verify the target, OpenSSL would add that to our own certificate.
             context.verify_mode = ssl.CERT_NONE
             if not anonymous:
                 context.load_cert_chain(self.options.certificate, self.options.private_key)
-        conn = self.connect(source)
+        conn = self.connect(**where)
         conn.send(encode(STARTTLS, tag=method))
         conn.gets(STARTTLS)
-        conn.sock = context.wrap_socket(conn.sock)
+        conn.sock, conn.tls = context.wrap_socket(conn.sock), True
+        return conn
+
+    def stream(self, **where):
+        """Returns a connection on which AUTH is due."""
+        return self.start_tls(PSK, **where) if self.options.tls else self.connect(**where)
+
+    def auth(self, on=None, using=None, header={}, more=b"", **fields):
+        """Sends an AUTH for the Key `using`."""
+        self.needs("key")
+        conn = on or self.stream()
+        conn.key = key = using or self.key
+        conn.auth = AUTH_BODY.pack(**{"nonce": os.urandom(32), "key": key.name.encode(), "export": self.options.export.encode(),
+                                      "secret_id": key.id, "tls": conn.tls, **conn.ends(), **fields})
+        conn.send(encode(AUTH, conn.auth + more, **header))
         return conn
 
     def dial(self, source=None):
         """Returns a connection on which HELLO is due."""
-        if self.options.key or self.options.certificate:
-            return self.start_tls(PSK if self.options.key else X509, source)
-        return self.connect(source)
+        if self.key:
+            return self.auth(self.stream(source=source)).challenged()
+        return self.start_tls(X509, source=source) if self.options.certificate else self.connect(source)
 
     def identity(self, **fields):
         """Returns the fields of the HELLO of a new initiator."""
@@ -225,7 +258,7 @@ class Target:
         """Sends a HELLO. It differs only in `fields` from that of the connection `like`."""
         conn = on or self.dial()
         conn.hello = {**like.hello, **fields} if like else self.identity(**fields)
-        conn.send(encode(HELLO, HELLO_BODY.pack(**conn.hello)))
+        conn.send(encode(HELLO, HELLO_BODY.pack(**{"proof": conn.proof, **conn.hello})))
         return conn
 
     def open(self, like=None, **fields):

@@ -106,7 +106,7 @@ def invalid_hello(t):
 @rule("T57")
 def spare(t):
     """a HELLO of a later release is welcome, whatever it has in its spare bytes"""
-    t.open(release=0xFFFFFFFF, spare=b"\xff" * 64).write()
+    t.open(release=0xFFFFFFFF, spare=b"\xff" * 32).write()
 
 
 @rule("T4")
@@ -146,60 +146,6 @@ def reader(t):
     conn.submit(WRITE, bytes(BLOCK))
     conn.is_closed()
     expect(writer.read() == data, "the reader has written")
-
-
-# ---- TLS
-
-@rule("T7")
-def without_tls(t):
-    """a target without TLS refuses STARTTLS with EACCES"""
-    if t.options.key or t.options.certificate:
-        raise Skip("the target has TLS")
-    for method in PSK, X509:
-        conn = t.connect()
-        conn.send(encode(STARTTLS, tag=method))
-        conn.refused(EACCES)
-
-
-def handshake_fails(t, method, **how):
-    try:
-        conn = t.start_tls(method, **how)
-        t.hello(on=conn, role=READER)
-    except TimeoutError:
-        raise
-    except OSError:
-        return
-    conn.is_closed()
-
-
-@rule("T8")
-def shared_key(t):
-    """only the right key gets a session"""
-    t.needs("key")
-    conn = t.open(on=t.start_tls(PSK))
-    expect(conn.write() == conn.read(), "READ does not return what was written")
-    handshake_fails(t, PSK, key=bytes(32))
-
-
-@rule("T9")
-def certificates(t):
-    """the target has a certificate, and demands one"""
-    t.needs("certificate")
-    conn = t.open(on=t.start_tls(X509))
-    expect(conn.sock.getpeercert(binary_form=True), "the target has no certificate")
-    handshake_fails(t, X509, anonymous=True)
-
-
-@rule("T10")
-def no_ticket(t):
-    """the target sends no session ticket"""
-    methods = [method for method, given in ((PSK, t.options.key), (X509, t.options.certificate)) if given]
-    if not methods:
-        raise Skip("needs --key or --certificate")
-    for method in methods:
-        conn = t.open(on=t.start_tls(method), role=READER)
-        conn.call(PING)
-        expect(not conn.sock.session.has_ticket, f"got a ticket with method {method}")
 
 
 # ---- HELLO, WELCOME and PROBE
@@ -791,7 +737,7 @@ def violations(t):
         {"magic": 0}, {"version": 2}, {"reserved": 1}, {"epoch": 0}, {"status": 1}, {"payload_crc": 1}, {"tag": w.depth},
         {"flags": REPLY}, {"flags": FUA}, {"flags": ORDERED}, {"flags": COMPARE}, {"flags": 512}, {"length": 0}, {"length": BLOCK - 1}, {"length": w.max_request + BLOCK},
         {"sector": w.size}, {"sector": w.size - SECTORS, "length": 2 * BLOCK}, {"sector": (1 << 64) - SECTORS})]
-    cases += [{"op": op} for op in (0, HELLO, WELCOME, REJECT, SUSPENDING, STARTTLS, 13, DISCARD, WRITE_ZEROES)]
+    cases += [{"op": op} for op in (0, HELLO, WELCOME, REJECT, SUSPENDING, STARTTLS, AUTH, CHALLENGE, 15, DISCARD, WRITE_ZEROES)]
     cases += [{"op": FLUSH, "sector": SECTORS}, {"op": FLUSH, "flags": BARRIER}, {"op": PING, "flags": ORDERED},
               {"op": PING, "tag": 1}, {"op": PING, "flags": RELEASE},
               {"op": DISCARD, "length": w.max_discard + SECTORS}, {"op": WRITE_ZEROES, "length": w.max_write_zeroes + SECTORS}]

@@ -39,7 +39,8 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 	run -2 dst-serve --config "$files/config" --tls
 	refused "missing option --listen" "${e[@]}"
 	refused "anyone who can connect" "${e[@]}" --listen 0.0.0.0
-	refused "needs an export with TLS" "${e[@]}" --listen :: --allow key:k
+	refused "needs an export with TLS" "${e[@]}" --listen :: --allow cert:k
+	refused "each entry has key:NAME or cert:NAME" "${e[@]}" --listen :: --tls --allow key:k --allow ::1
 	refused "can't allow 'x'" "${e[@]}" --listen :: --allow x
 	refused "given twice" "${e[@]}" --listen ::1 --listen "dst://[::1]:7700"
 	refused "from 1 to 1024" "${e[@]}" --listen ::1 --max-sessions 5x
