@@ -10,6 +10,7 @@
 #define START_SHARED	1
 #define START_READ_ONLY	2
 #define START_FEW	4
+#define START_KEYED	8
 
 #define MAX_DATA	8192	/* bytes of one command */
 #define HOLD		0x80	/* in a kind: the target gets no turn before the next event */
@@ -32,11 +33,13 @@ enum kind {
 	EV_CLOSE,
 	EV_TIME,	/* a: a time that matters. b: a little less or more */
 	EV_SUSPEND,	/* or resume */
-	EV_RIGHTS,	/* a: two bits for each peer. b: TLS */
+	EV_RIGHTS,	/* a: two bits for each peer. b: TLS. c: add or drop the key */
 	EV_LOSE_CACHE,
 	EV_HANG,	/* from now on jobs wait for the next two events; or no longer */
 	EV_RUN_JOB,	/* a: which */
 	EV_REPORT_JOB,	/* a: which */
+	EV_AUTH,	/* a: the key. b: its fault. EV_HELLO and EV_JOIN send a right one */
+	EV_FORGE,	/* the next proof. a: zeroes, or either proof of the link */
 	NR_KINDS,
 };
 
@@ -53,6 +56,7 @@ static struct backlog {
 } backlogs[MAX_LINKS];
 
 static struct event damage, split;	/* for the next message, if the kind is not 0 */
+static const u8 *forged;		/* the proof for the next HELLO, or NULL */
 static bool disk_hangs;
 
 /* ---- sending ---- */
@@ -124,15 +128,51 @@ static void send_message(struct link *link, struct dstb_wire_msg *msg, const voi
 	send_bytes(link, &message, len);
 }
 
-static void send_hello(struct link *link, const struct dst_wire_hello *hello)
+static void send_hello(struct link *link, struct dst_wire_hello *hello)
 {
 	struct dstb_wire_msg msg = { .op = DST_WIRE_HELLO, .length = sizeof(*hello) };
 
-	if (link)
-		send_message(link, &msg, hello);
+	if (!link)
+		return;
+	memcpy(hello->proof, forged ?: link->proof, sizeof(hello->proof));
+	forged = NULL;
+	send_message(link, &msg, hello);
 }
 
 /* ---- messages ---- */
+
+/* The nonce is always the same, as in a replay. */
+static void send_auth(struct link *link, const char *key, u8 fault)
+{
+	struct dst_wire_auth auth = { .export = EXPORT, .ends = link->ends };
+	struct dstb_wire_msg msg = { .op = DST_WIRE_AUTH, .length = sizeof(auth) };
+
+	strscpy(auth.key, key, sizeof(auth.key));
+	auth.secret_id = cpu_to_le32(oracle_secret_id(fault == 1 ? "wrong" : key));
+	auth.ends.initiator_port = cpu_to_le16(fault == 2);
+	auth.tls = cpu_to_le32(fault == 3);
+	send_message(link, &msg, &auth);
+}
+
+/* Returns a new link on which HELLO is due, or NULL. */
+static struct link *dial(u32 peer)
+{
+	struct link *link = link_new(peer);
+
+	if (link && settings.keyed) {
+		send_auth(link, KEY, 0);
+		target_turn();
+	}
+	return link;
+}
+
+static void forge(const struct link *from, u8 which)
+{
+	static const u8 zeroes[DST_WIRE_SECRET];
+	const u8 *proofs[] = { zeroes, from->challenge.proof, from->proof };
+
+	forged = proofs[which % 3];
+}
 
 /* There are few volumes, instances and terms, so that they meet. */
 static void say_hello(struct link *link, const struct event *e)
@@ -178,7 +218,7 @@ static void join(const struct link *first, const struct event *e)
 	hello.hello_flags = 0;
 	hello.conn = cpu_to_le16(1 + e->b % 4);
 	hello.session = first->welcome.session;
-	send_hello(link_new(first->peer + e->a), &hello);
+	send_hello(dial(first->peer + e->a), &hello);
 }
 
 static void send_command(struct link *link, const struct event *e)
@@ -220,6 +260,12 @@ static void happen_on_link(struct link *link, enum kind kind, const struct event
 		break;
 	case EV_JOIN:
 		join(link, e);
+		break;
+	case EV_AUTH:
+		send_auth(link, e->a & 1 ? OTHER_KEY : KEY, e->b);
+		break;
+	case EV_FORGE:
+		forge(link, e->a);
 		break;
 	case EV_STARTTLS:
 		send_header(link, DST_WIRE_STARTTLS, 0, 1 + e->a % 2);
@@ -276,7 +322,7 @@ static void happen(struct link *link, enum kind kind, const struct event *e)
 		link_new(e->a);
 		break;
 	case EV_HELLO:
-		say_hello(link_new(e->link), e);
+		say_hello(dial(e->link), e);
 		break;
 	case EV_DAMAGE:
 		damage = *e;
@@ -294,6 +340,7 @@ static void happen(struct link *link, enum kind kind, const struct event *e)
 	case EV_RIGHTS:
 		set_rights(e->a);
 		settings.tls = e->b % 8 == 1;
+		settings.keyed ^= e->c % 8 == 1;
 		target_apply_rights();
 		break;
 	case EV_LOSE_CACHE:
@@ -320,10 +367,12 @@ static void start(u8 flags)
 		.shared = flags & START_SHARED,
 		.read_only = flags & START_READ_ONLY,
 		.few_sessions = flags & START_FEW,
+		.keyed = flags & START_KEYED,
 	};
 	set_rights(0);
 	damage.kind = 0;
 	split.kind = 0;
+	forged = NULL;
 	disk_hangs = false;
 	oracle_reset();
 	target_start();
@@ -378,6 +427,9 @@ int main(int argc, char **argv)
 		E(HELLO), E(JOIN, .a = 1), E(RIGHTS, .a = DST_RIGHT_TAKEOVER << 2), E(COMMAND),
 	}, tls[] = {
 		E(RIGHTS, .b = 1), E(CONNECT), E(STARTTLS), E(LATE_HELLO),
+	}, intruders[] = {
+		E(HELLO), E(FORGE, .a = 2), E(HELLO), E(CONNECT), E(LATE_HELLO), E(CONNECT),
+		E(AUTH), E(FORGE, .a = 1), E(LATE_HELLO), E(CONNECT), E(AUTH, .a = 1),
 	};
 
 	MUST(argc == 2);
@@ -385,6 +437,8 @@ int main(int argc, char **argv)
 	fuzz_seed(argv[1], "failover", 0, failover, sizeof(failover));
 	fuzz_seed(argv[1], "trouble", START_SHARED, trouble, sizeof(trouble));
 	fuzz_seed(argv[1], "barred", 0, barred, sizeof(barred));
+	fuzz_seed(argv[1], "keyed", START_KEYED, takeover, sizeof(takeover));
+	fuzz_seed(argv[1], "intruders", START_KEYED, intruders, sizeof(intruders));
 	fuzz_seed(argv[1], "tls", 0, tls, sizeof(tls));
 	return 0;
 }

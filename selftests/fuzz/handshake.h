@@ -11,6 +11,8 @@
 
 #define EXPORT		"e"
 #define NR_PEERS	5	/* addresses. No allow-list has the last one */
+#define KEY		"k"	/* the one of the export */
+#define OTHER_KEY	"x"	/* the target has it, too */
 #define MAX_LINKS	32
 #define MAX_PINGS	64	/* of a link, whose times are kept */
 
@@ -20,6 +22,7 @@ struct settings {
 	bool shared;
 	bool few_sessions;
 	bool tls;
+	bool keyed;			/* each entry of the allow-list needs KEY */
 	bool suspended;
 	u8 rights[NR_PEERS];		/* enum dst_right */
 };
@@ -29,6 +32,8 @@ struct stream {
 	struct dst_wire_hdr hdr;
 	struct dstb_wire_msg msg;
 	union {				/* the start of the payload */
+		struct dst_wire_auth auth;
+		struct dst_wire_challenge challenge;
 		struct dst_wire_hello hello;
 		struct dst_wire_welcome welcome;
 	};
@@ -45,6 +50,12 @@ struct link {
 	struct stream out, in;
 	struct dst_wire_hello hello;	/* the first one that was sent */
 	struct dst_wire_welcome welcome;
+	struct dst_wire_ends ends;
+	struct dst_wire_auth auth;	/* the first one that was sent */
+	struct dst_wire_challenge challenge;
+	u8 proof[DST_WIRE_SECRET];	/* the right one for that challenge */
+	bool has_auth;
+	bool challenged;
 	bool has_hello;
 	bool answered;
 	struct link *session;		/* NULL without a session */
@@ -66,6 +77,7 @@ extern struct link links[MAX_LINKS];
 extern u32 nr_links;
 extern u64 elapsed_ms;
 
+u32 oracle_secret_id(const char *key);
 void oracle_reset(void);
 void oracle_sent(struct link *link, const u8 *bytes, size_t len);
 void oracle_receive(struct link *link);

@@ -3,6 +3,8 @@
  * The promises of docs/dev/protocol.md, from the view of the peers. This file never looks at the
  * target's state, and calls none of its rules. It sees each message at the moment when it is sent.
  */
+#include <gnutls/crypto.h>
+
 #include "handshake.h"
 
 #define TAKES_OVER	(DST_WIRE_HELLO_TAKEOVER | DST_WIRE_HELLO_IF_SILENT | \
@@ -27,9 +29,62 @@ void oracle_reset(void)
 	elapsed_ms = 0;
 }
 
+/* ---- keys and rights ---- */
+
+/* Each byte of a secret is the first letter of its key. */
+static void hmac(const char *key, const void *text, size_t len, void *mac)
+{
+	u8 secret[DST_WIRE_SECRET];
+
+	memset(secret, *key, sizeof(secret));
+	MUST(!gnutls_hmac_fast(GNUTLS_MAC_SHA256, secret, sizeof(secret), text, len, mac));
+}
+
+u32 oracle_secret_id(const char *key)
+{
+	__le32 mac[DST_WIRE_SECRET / sizeof(u32)];
+
+	hmac(key, "id", 2, mac);
+	return le32_to_cpu(*mac) | 1;
+}
+
+static void prove(const struct link *link, char side, u8 *proof)
+{
+	u8 text[1 + sizeof(link->auth) + DST_WIRE_SECRET] = { side };
+
+	memcpy(mempcpy(text + 1, &link->auth, sizeof(link->auth)), link->challenge.nonce,
+	       DST_WIRE_SECRET);
+	hmac(link->auth.key, text, sizeof(text), proof);
+}
+
+/* The target proves only a key that opens the export on this connection, and with a new nonce. */
+static void take_challenge(struct link *link)
+{
+	const struct dst_wire_auth *auth = &link->auth;
+	const struct link *other;
+	u8 proof[DST_WIRE_SECRET];
+
+	MUST(link->has_auth && !link->challenged && !link->answered);
+	MUST(settings.rights[link->peer] && !settings.tls && !strcmp(auth->export, EXPORT));
+	MUST(!strcmp(auth->key, KEY) || (!settings.keyed && !strcmp(auth->key, OTHER_KEY)));
+	MUST(le32_to_cpu(auth->secret_id) == oracle_secret_id(auth->key));
+	MUST(!auth->tls && !memcmp(&auth->ends, &link->ends, sizeof(link->ends)));
+	for (other = links; other < links + nr_links; other++)
+		MUST(memcmp(other->challenge.nonce, link->in.challenge.nonce, DST_WIRE_SECRET));
+	link->challenged = true;
+	link->challenge = link->in.challenge;
+	prove(link, 'T', proof);
+	MUST(!memcmp(proof, link->challenge.proof, sizeof(proof)));
+	prove(link, 'I', link->proof);
+}
+
 /* The peers never complete a TLS handshake. */
 static u32 right_of(const struct link *link)
 {
+	bool proven = link->challenged && !memcmp(link->hello.proof, link->proof, DST_WIRE_SECRET);
+
+	if ((link->has_auth && !proven) || (settings.keyed && strcmp(link->auth.key, KEY)))
+		return DST_RIGHT_NONE;
 	return settings.tls ? DST_RIGHT_NONE : settings.rights[link->peer];
 }
 
@@ -53,11 +108,17 @@ static bool same_initiator(const struct link *a, const struct link *b)
 	return same_volume(a, b) && a->hello.instance == b->hello.instance;
 }
 
-/* An identity is no secret. Another address may use it only if it could take over anyway. */
+/* A key is one peer, at each address. */
+static bool same_peer(const struct link *a, const struct link *b)
+{
+	return !strcmp(a->auth.key, b->auth.key) && (a->has_auth || a->peer == b->peer);
+}
+
+/* An identity is no secret. Another peer may use it only if it could take over anyway. */
 static bool may_act_for(const struct link *link, const struct link *session)
 {
 	return same_initiator(link, session) &&
-	       (link->peer == session->peer || right_of(link) == DST_RIGHT_TAKEOVER);
+	       (same_peer(link, session) || right_of(link) == DST_RIGHT_TAKEOVER);
 }
 
 /* Returns true if neither end has closed the connection. */
@@ -86,7 +147,7 @@ static bool must_end_first(const struct link *old, const struct link *link)
 	if (writes(old) && writes(link) &&
 	    (old->hello.role != DST_WIRE_SHARED || link->hello.role != DST_WIRE_SHARED))
 		return true;
-	return same_initiator(old, link) && old->peer == link->peer &&
+	return same_initiator(old, link) && old->peer == link->peer && same_peer(old, link) &&
 	       (!writes(old) || right_of(link) >= DST_RIGHT_WRITE);
 }
 
@@ -167,12 +228,15 @@ static bool may_fence(const struct link *claim, const struct link *session)
 	}
 }
 
+/* A standby needs the right to take over. */
 static bool is_barred(const struct link *session)
 {
+	bool standby = session->hello.hello_flags & DST_WIRE_HELLO_STANDBY;
 	const struct link *link;
 
 	for (link = links; link < links + nr_links; link++)
-		if (link->session == session && !is_allowed(link))
+		if (link->session == session &&
+		    (!is_allowed(link) || (standby && right_of(link) != DST_RIGHT_TAKEOVER)))
 			return true;
 	return false;
 }
@@ -221,6 +285,10 @@ static void take_received(struct link *link)
 	const struct dstb_wire_msg *msg = &link->in.msg;
 	const struct link *session = link->session;
 
+	if (msg->op == DST_WIRE_CHALLENGE) {
+		take_challenge(link);
+		return;
+	}
 	if (!session) {
 		MUST(!link->answered);
 		link->answered = true;
@@ -247,7 +315,12 @@ static void take_sent(struct link *link)
 {
 	const struct dstb_wire_msg *msg = &link->out.msg;
 
-	if (msg->op == DST_WIRE_HELLO) {
+	if (msg->op == DST_WIRE_AUTH) {
+		if (link->has_auth || link->has_hello)
+			return;
+		link->auth = link->out.auth;
+		link->has_auth = true;
+	} else if (msg->op == DST_WIRE_HELLO) {
 		if (!link->has_hello)
 			link->hello = link->out.hello;
 		link->has_hello = true;

@@ -3,6 +3,7 @@
  * Runs dst-serve in the fuzzer's thread. This file replaces main.c, clock.c and workers.c. The
  * linker also sends some calls through the functions __wrap_NAME(): see selftests/fuzz/run.
  */
+#include <fcntl.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/timerfd.h>
@@ -247,6 +248,7 @@ void target_accept(struct link *link)
 	for (other = links; other < link; other++)
 		if (other->target_fd == fds[1])
 			other->target_fd = -1;
+	memcpy(link->ends.initiator, &address, sizeof(address));
 	link->fd = fds[0];
 	link->target_fd = fds[1];
 	conn_new(listener_find(&spec.config.listen[0]), fds[1], &from);
@@ -255,14 +257,16 @@ void target_accept(struct link *link)
 /* An empty list would allow everything. So it always has an address that is no peer's. */
 static void fill_access(struct dstb_access *access)
 {
-	u32 peer, right;
+	struct dstb_rule rule = { .prefix_len = 128 };
+	u32 peer;
 
 	*access = (struct dstb_access) { .tls = settings.tls };
+	strscpy(rule.name, settings.keyed ? "key:" KEY : "", sizeof(rule.name));
 	for (peer = 0; peer <= NR_PEERS; peer++) {
-		right = peer < NR_PEERS ? settings.rights[peer] : DST_RIGHT_TAKEOVER;
-		if (right)
-			access->rules[access->nr_rules++] =
-				(struct dstb_rule) { right, 128, address_of(peer), "" };
+		rule.prefix = address_of(peer);
+		rule.right = peer < NR_PEERS ? settings.rights[peer] : DST_RIGHT_TAKEOVER;
+		if (rule.right)
+			access->rules[access->nr_rules++] = rule;
 	}
 }
 
@@ -284,15 +288,36 @@ void target_break_cache(void)
 	cache_is_broken = true;
 }
 
+static void write_key(int folder, const char *name)
+{
+	int fd = openat(folder, name, O_CREAT | O_WRONLY, 0600), i;
+
+	for (i = 0; i < DST_WIRE_SECRET; i++)
+		MUST(dprintf(fd, "%02x", *name) == 2);
+	close(fd);
+}
+
+static void load_keys(void)
+{
+	char path[] = "/tmp/keys.XXXXXX", error[ERROR_SIZE];
+	struct tls_files files = { .keys = mkdtemp(path) };
+	int folder = open(path, O_DIRECTORY);
+
+	write_key(folder, KEY);
+	write_key(folder, OTHER_KEY);
+	MUST(tls_load(&files, error));
+	MUST(!unlinkat(folder, KEY, 0) && !unlinkat(folder, OTHER_KEY, 0) && !rmdir(path));
+	close(folder);
+}
+
 /* The store is a file in memory. The listener gets any free port, and nothing connects to it. */
 static void set_up(void)
 {
 	struct dstb_addr *addr = &spec.config.listen[0];
 	int fd = memfd_create("store", 0);
-	struct tls_files files = { 0 };
-	char error[ERROR_SIZE];
 
-	MUST(fd >= 0 && !ftruncate(fd, STORE_BYTES) && loop_init() && tls_load(&files, error));
+	MUST(fd >= 0 && !ftruncate(fd, STORE_BYTES) && loop_init());
+	load_keys();
 	/* A stored writer would change the next input. So there is no place for it. */
 	snprintf(spec.store.path, sizeof(spec.store.path), "/proc/self/fd/%d", fd);
 	strscpy(spec.config.name, EXPORT, sizeof(spec.config.name));

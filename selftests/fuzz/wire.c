@@ -3,7 +3,7 @@
  * Fuzzes kmod/format/wire.c, which checks all messages from a peer.
  *
  * After the flags, the input has the limits of a session (struct limits), a header and its payload:
- * HELLO, or with FUZZ_OTHER WELCOME.
+ * AUTH or HELLO, or with FUZZ_OTHER WELCOME.
  */
 #include "fuzz.h"
 #include "format/wire.h"
@@ -127,10 +127,13 @@ static void check_hello(const struct dstb_wire_msg *msg, const struct dst_wire_h
 	MUST(le16_to_cpu(hello->chain_len) && le16_to_cpu(hello->chain_len) <= DST_WIRE_MAX_CHAIN);
 	MUST(memchr(hello->volume, 0, sizeof(hello->volume)) && hello->volume[0]);
 	MUST(memchr(hello->export, 0, sizeof(hello->export)) && hello->export[0]);
-	MUST(hello->role <= DST_WIRE_SHARED);
-	MUST(hello->hello_flags <= DST_WIRE_HELLO_IF_OLDER && hello->hello_flags != 3);
+	MUST(hello->role <= DST_WIRE_FORWARD);
+	MUST(hello->hello_flags <= DST_WIRE_HELLO_IF_LAST);
+	MUST(!(hello->hello_flags & (hello->hello_flags - 1)));
 	MUST(!hello->hello_flags || !hello->conn);
-	MUST(!(hello->hello_flags & ~DST_WIRE_HELLO_PROBE) || hello->role == DST_WIRE_WRITER);
+	MUST(!(hello->hello_flags & ~DST_WIRE_HELLO_PROBE) || hello->role == DST_WIRE_WRITER ||
+	     (hello->hello_flags == DST_WIRE_HELLO_STANDBY && hello->role == DST_WIRE_READER) ||
+	     (hello->hello_flags == DST_WIRE_HELLO_IF_LAST && hello->role == DST_WIRE_SHARED));
 	MUST(hello->instance);
 	MUST(le32_to_cpu(hello->max_request) >= DST_WIRE_UNIT);
 	MUST(le32_to_cpu(hello->window) >= DST_WIRE_UNIT && hello->depth);
@@ -154,6 +157,19 @@ static void check_welcome(const struct dstb_wire_msg *msg, const struct dst_wire
 	MUST(le32_to_cpu(welcome->max_write_zeroes) <= DST_WIRE_MAX_RANGE);
 	MUST(welcome->session && welcome->epoch && welcome->instance);
 	MUST(!(le32_to_cpu(welcome->features) & ~DSTB_WIRE_FEATURES));
+}
+
+/* The arbiter takes a secret_id of 0 for "no AUTH", and prints both names. */
+static void check_auth(const struct dstb_wire_msg *msg, const u8 *data)
+{
+	struct dst_wire_auth *auth = fuzz_copy(data, sizeof(*auth));
+
+	if (!fuzz_refused(dstb_wire_check_auth(msg, auth))) {
+		MUST(dstb_wire_payload(msg) == sizeof(*auth) && auth->secret_id);
+		MUST(memchr(auth->key, 0, sizeof(auth->key)) && auth->key[0]);
+		MUST(memchr(auth->export, 0, sizeof(auth->export)) && auth->export[0]);
+	}
+	free(auth);
 }
 
 /* The caller of the codec must have the whole payload, so shorter inputs are ignored. */
@@ -207,6 +223,10 @@ int fuzz_one(const uint8_t *data, size_t len)
 		check_notice(&msg, lim.epoch);
 		if (msg.op == DST_WIRE_STARTTLS && !fuzz_refused(dstb_wire_check_starttls(&msg)))
 			MUST(msg.tag && msg.tag <= DST_WIRE_TLS_X509 && !dstb_wire_payload(&msg));
+		if (!fuzz_refused(dstb_wire_check_challenge(&msg)))
+			MUST(dstb_wire_payload(&msg) == sizeof(struct dst_wire_challenge));
+		if (msg.op == DST_WIRE_AUTH && len - head >= sizeof(struct dst_wire_auth))
+			check_auth(&msg, data + head);
 		check_payload(&msg, data + head, len - head, data[0]);
 		check_crc(&again, data + head, len - head);
 	}
@@ -252,6 +272,7 @@ int main(int argc, char **argv)
 		.session = cpu_to_le64(3), .epoch = cpu_to_le64(5), .size = cpu_to_le64(1 << 20),
 		.instance = cpu_to_le64(8),
 	};
+	struct dst_wire_auth auth = { .key = "k", .export = "exp", .secret_id = cpu_to_le32(1) };
 	struct dstb_wire_msg msg;
 	char name[16];
 	u8 op;
@@ -261,6 +282,10 @@ int main(int argc, char **argv)
 	seed(argv[1], "hello", 0, &msg, &hello, sizeof(hello));
 	msg = (struct dstb_wire_msg) { .op = DST_WIRE_WELCOME, .length = sizeof(welcome) };
 	seed(argv[1], "welcome", FUZZ_OTHER, &msg, &welcome, sizeof(welcome));
+	msg = (struct dstb_wire_msg) { .op = DST_WIRE_AUTH, .length = sizeof(auth) };
+	seed(argv[1], "auth", 0, &msg, &auth, sizeof(auth));
+	msg = (struct dstb_wire_msg) { .op = DST_WIRE_CHALLENGE, .length = 2 * DST_WIRE_SECRET };
+	seed(argv[1], "challenge", 0, &msg, NULL, 0);
 	for (op = DST_WIRE_READ; op <= DST_WIRE_STARTTLS; op++) {
 		snprintf(name, sizeof(name), "op%u", op);
 		msg = (struct dstb_wire_msg) { .op = op, .epoch = 5, .tag = op };

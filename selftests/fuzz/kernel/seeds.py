@@ -4,6 +4,7 @@
 
 usage: seeds.py SUBJECT FOLDER    for netlink, it also prints the number and the name of each command of dst.yaml
 """
+import hmac
 import random
 import socket
 import struct
@@ -17,7 +18,9 @@ sys.path.append(str(root / "selftests/protocol"))
 from codec import *
 
 CONNECT, MESSAGE, BYTES, SLEEP, CLOSE = range(5)
-STRANGER, DEAF, FILL = 4, 8, 0x7777
+STRANGER, DEAF, KEYED, FILL = 4, 8, 32, 0x7777
+PROOFS = [struct.pack("<H", FILL)] * 9 + [b""]
+UNKNOWN_ID = int.from_bytes(hmac.digest((2).to_bytes(32), b"id", "sha256")[:4], "little") | 1
 VOLUME = bytes(range(0xC0, 0xD0))
 rng = random.Random(1)
 pick = lambda *choices: rng.choice(choices)
@@ -32,10 +35,18 @@ def message(link, op, payload=b"", **fields):
     return step(MESSAGE, link, encode(op, **{"length": len(payload), "epoch": FILL, **fields})[:HEADER.size] + bytes(4) + payload)
 
 
+def auth(link, export):
+    """Any peer can see the id of a secret."""
+    if export not in (b"keyed", b"locked") and pick(0, 1, 1, 1):
+        return b""
+    key, secret_id = pick((b"k", FILL), (b"unknown", UNKNOWN_ID)) if export == b"locked" else (b"k", FILL)
+    return message(link, AUTH, AUTH_BODY.pack(key=key, export=export, target_port=FILL, secret_id=secret_id), epoch=0)
+
+
 def hello(link, **fields):
     fields = dict(version_min=1, version_max=1, nr_conns=2, depth=16, chain_len=1, max_request=1 << 17, window=1 << 20, volume=b"v",
-                  failover_ms=5500, release=0x10000, chain=fields["client"]) | fields
-    return step(CONNECT, link | pick(0, 0, 0, 0, STRANGER)) + message(link, HELLO, HELLO_BODY.pack(**fields), epoch=0)
+                  failover_ms=5500, release=0x10000, chain=fields["client"], proof=pick(*PROOFS)) | fields
+    return step(CONNECT, link | pick(0, 0, 0, 0, STRANGER)) + auth(link, fields["export"]) + message(link, HELLO, HELLO_BODY.pack(**fields), epoch=0)
 
 
 def command(link, features):
@@ -53,7 +64,7 @@ def command(link, features):
 
 
 def target():
-    data, export = b"", pick(b"e", b"e", b"shared", b"ro", b"guarded", b"closed", b"slow", b"slow", b"d")
+    data, export = b"", pick(b"e", b"e", b"shared", b"ro", b"guarded", b"closed", b"slow", b"slow", b"d", b"keyed", b"locked")
     for link in (0, 2)[:pick(1, 2)]:
         role, flags = pick(*[(WRITER, flag) for flag in (0, 0, 0, TAKEOVER, PROBE, IF_OLDER, IF_SILENT, IF_LAST)], (READER, 0),
                            (READER, STANDBY), (SHARED, 0), (FORWARD if export == b"d" else READER, 0))
@@ -69,19 +80,20 @@ def target():
 
 
 def initiator():
-    digest, conns = pick(0, 1), pick(1, 1, 1, 1, 2)
+    digest, keyed, conns = pick(0, 1), pick(0, KEYED), pick(1, 1, 1, 1, 2)
     welcome = WELCOME_BODY.pack(version=1, nr_conns=conns, depth=pick(1, 16), device=pick(0, CACHE, CACHE | 16, READ_ONLY), features=digest,
                                 max_request=pick(1 << 16, 1 << 17), window=1 << 20, block_size=pick(512, 4096), session=7, epoch=9, size=1 << 14,
                                 physical_block_size=4096, discard_granularity=4096, max_discard=pick(0, 2048), max_write_zeroes=pick(0, 2048),
                                 instance=5, release=0x10000)
-    greet = lambda link: step(CONNECT, link | digest * STRANGER) + message(link, WELCOME, welcome, epoch=0)
+    challenge = lambda link: message(link, CHALLENGE, CHALLENGE_BODY.pack(proof=pick(*PROOFS)), epoch=0) if keyed else b""
+    greet = lambda link: step(CONNECT, link | digest * STRANGER | keyed) + challenge(link) + message(link, WELCOME, welcome, epoch=0)
     data = b"".join(map(greet, range(conns)))
     for _ in range(rng.randrange(40)):
         link = pick(0, 0, 0, conns - 1)
         reply = message(link, 0, flags=REPLY, tag=FILL, length=FILL, payload_crc=digest * FILL, status=pick(*[OK] * 30, *range(10)))
         data += pick(*[reply] * 20, step(SLEEP, link, pick(b"\x02", b"\x20")), step(CLOSE) + greet(0), message(link, SUSPENDING),
                      message(link, BYE, status=pick(0, EGONE, EFENCED, ESUSPENDED)),
-                     step(CONNECT) + message(0, REJECT, b"no", status=rng.randrange(32, 45), epoch=0))
+                     step(CONNECT) + message(0, REJECT, b"no", status=rng.randrange(32, 48), epoch=0))
     return data
 
 
@@ -97,11 +109,11 @@ VALUES = {
     "param.name": "copies data parity min_copies", "param.value": [1, 2, 3], "export": "e g", "index": [0, 1, 2, 3], "transport": [0],
     "path": "/dev/sim8 /dev/sim10 /dev/sim8 /dev/sim10 /dev/sim7 /dev/sim9 /dev/dst0", "size": [2 << 20, 4 << 20, 1 << 30, 1 << 62],
     "sockaddr": [struct.pack("<H", socket.AF_INET) + struct.pack(">HI8x", port, 0x7F000001) for port in (7700, 7700, 7702)],
-    "prefix": [bytes(10) + b"\xff\xff\x7f\0\0\1"], "prefix-len": [128], "right": [1, 2],
+    "prefix": [bytes(10) + b"\xff\xff\x7f\0\0\1"], "prefix-len": [128], "right": [1, 2], "key.name": "k new", "secrets": [bytes(n) for n in (32, 64, 256)],
     "block-size": [512, 4096], "sector": [0, 8, 4095], "nr-sectors": [8], "compatible": [0x10000], "absent": [bytes([n]).ljust(32, b"\0") for n in (1, 2)],
 }
 # A nest has the attributes of one of these lines, and perhaps others.
-NESTS = {"node": ["index", "index", "path", "path", "index path", "addr export", "export"], "addr": ["transport sockaddr"], "param": ["name value"],
+NESTS = {"node": ["index", "index", "path", "path", "index path", "addr export", "export"], "addr": ["transport sockaddr", "transport sockaddr key"], "param": ["name value"],
          "rule": ["right prefix prefix-len", "right prefix prefix-len", "right name"], "trial-node": ["size weight"]}
 
 
@@ -137,7 +149,7 @@ def attributes(group, names, others, more):
 
 def request(number, mode, command):
     known = command[mode].get("request", {}).get("attributes", [])
-    names = known[:1] + [name for name in ("policy", "node", "path", "listen", "allow", "sector") if name in known[1:] and pick(0, 1, 1, 1)]
+    names = known[:1] + [name for name in ("policy", "node", "path", "listen", "allow", "sector", "secrets") if name in known[1:] and pick(0, 1, 1, 1)]
     return step(number, mode == "dump", attributes(command["attribute-set"], names, known[1:], 0.5))
 
 

@@ -11,12 +11,13 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "format/wire.h"
+#include "format/proof.h"
 #include "fuzzer.h"
 
 enum verb { CONNECT, MESSAGE, BYTES, SLEEP, CLOSE, NR_VERBS };
@@ -25,6 +26,7 @@ enum verb { CONNECT, MESSAGE, BYTES, SLEEP, CLOSE, NR_VERBS };
 #define STRANGER	4	/* CONNECT: from an address that may only read */
 #define DEAF		8	/* don't read what has come */
 #define SHORT		16	/* MESSAGE: don't fill the payload up to its length */
+#define KEYED		32	/* in the first step: the volume has the key */
 
 #define FILL		0x7777
 #define HEADER		sizeof(struct dst_wire_hdr)
@@ -39,6 +41,10 @@ enum verb { CONNECT, MESSAGE, BYTES, SLEEP, CLOSE, NR_VERBS };
  * @skip:	bytes of a payload that have yet to come
  * @nr_open:	commands without a reply
  * @open:	their headers
+ * @auth:	the last AUTH, of either end
+ * @proofs:	the right ones, after a CHALLENGE
+ * @proven:	the fuzzer has sent its right proof
+ * @needs_proof: the kernel has sent CHALLENGE
  */
 static struct link {
 	int fd;
@@ -46,12 +52,17 @@ static struct link {
 	size_t skip;
 	unsigned int nr_open;
 	struct dst_wire_hdr open[MAX_OPEN];
+	struct dst_wire_auth auth;
+	struct dstb_proofs proofs;
+	bool proven;
+	bool needs_proof;
 } links[NR_LINKS];
 
 static alignas(4096) uint8_t buf[HEADER + LONGEST], blocks[1 << 17];
 static uint64_t session;
 static pthread_t user;
 static int listener;
+static uint8_t first_options;
 
 static void hang_up(struct link *link)
 {
@@ -95,7 +106,41 @@ static size_t payload_of(const struct dst_wire_hdr *h)
 {
 	if (h->flags & DST_WIRE_F_REPLY)
 		return h->op == DST_WIRE_READ ? h->length : 0;
-	return h->op <= DST_WIRE_REJECT || h->op == DST_WIRE_WRITE ? h->length : 0;
+	return h->op <= DST_WIRE_REJECT || h->op == DST_WIRE_WRITE || h->op >= DST_WIRE_AUTH ?
+	       h->length : 0;
+}
+
+/* That of the key "k" in the script "fixture". */
+static const struct dstb_secret *known_secret(void)
+{
+	static struct dstb_secret secret;
+
+	if (!secret.id)
+		dstb_secret_init(&secret, (uint8_t[DST_WIRE_SECRET]) { [31] = 1 });
+	return &secret;
+}
+
+/* The kernel has gone on after AUTH. The script "run" demands that this happens. */
+static void check_proven(const struct link *link)
+{
+	static bool said;
+
+	MUST(link->proven);
+	if (!said)
+		said = fputs("a proof was accepted\n", stderr) >= 0;
+}
+
+static void watch_keys(struct link *link, uint8_t op, const void *payload)
+{
+	link->needs_proof |= op == DST_WIRE_CHALLENGE;
+	if (op == DST_WIRE_AUTH)
+		memcpy(&link->auth, payload, sizeof(link->auth));
+	else if (op == DST_WIRE_CHALLENGE)
+		dstb_proofs_compute(known_secret(), &link->auth, payload, &link->proofs);
+	else if (op == DST_WIRE_HELLO && first_options & KEYED)
+		check_proven(link);
+	else if (op == DST_WIRE_WELCOME && link->needs_proof)
+		check_proven(link);
 }
 
 /* Reads what the kernel has sent. All its headers must be valid. */
@@ -118,6 +163,7 @@ static void take_input(struct link *link)
 			return;
 		MUST(h->header_crc == ~crc32c(~0U, h, HEADER - 4));
 		link->skip = HEADER + payload_of(h);
+		watch_keys(link, h->op, buf + HEADER);
 		if (h->op == DST_WIRE_WELCOME) {
 			link->epoch = welcome->epoch;
 			session = welcome->session;
@@ -141,6 +187,45 @@ static bool fill_reply(struct link *link, struct dst_wire_hdr *h)
 	return true;
 }
 
+/* FILL as the target's port stands for both ends, and as secret_id for the known secret. */
+static void fill_auth(struct link *link, struct dst_wire_auth *auth)
+{
+	struct sockaddr_in own = {};
+
+	getsockname(link->fd, (void *)&own, &(socklen_t) { sizeof(own) });
+	if (auth->ends.target_port == FILL)
+		auth->ends = (struct dst_wire_ends) {
+			{ [10] = 0xff, 0xff, 127, 0, 0, (uint8_t)ntohl(own.sin_addr.s_addr) },
+			{ [10] = 0xff, 0xff, 127, 0, 0, 1 }, ntohs(own.sin_port), 7700,
+		};
+	if (auth->secret_id == FILL)
+		auth->secret_id = known_secret()->id;
+	link->auth = *auth;
+}
+
+static void fill_proof(struct link *link, uint8_t *proof, const uint8_t *right)
+{
+	if (!link->auth.secret_id || (proof[0] | proof[1] << 8) != FILL)
+		return;
+	memcpy(proof, right, DST_WIRE_SECRET);
+	link->proven = true;
+}
+
+static void fill_keys(struct link *link, uint8_t op, void *payload)
+{
+	struct dst_wire_challenge *challenge = payload;
+	struct dst_wire_hello *hello = payload;
+
+	if (op == DST_WIRE_AUTH) {
+		fill_auth(link, payload);
+	} else if (op == DST_WIRE_HELLO) {
+		fill_proof(link, hello->proof, link->proofs.initiator);
+	} else if (op == DST_WIRE_CHALLENGE) {
+		dstb_proofs_compute(known_secret(), &link->auth, challenge->nonce, &link->proofs);
+		fill_proof(link, challenge->proof, link->proofs.target);
+	}
+}
+
 static size_t make_message(struct link *link, const struct step *step)
 {
 	struct dst_wire_welcome *welcome = (void *)(buf + HEADER);
@@ -158,6 +243,7 @@ static size_t make_message(struct link *link, const struct step *step)
 		hello->session = session;
 	if (h->op == DST_WIRE_WELCOME)
 		link->epoch = welcome->epoch;
+	fill_keys(link, h->op, buf + HEADER);
 	if (h->epoch == FILL)
 		h->epoch = link->epoch;
 	if (h->payload_crc == FILL)
@@ -226,11 +312,13 @@ static void *use_volume(void *arg)
 	DST_OPTS(dst_volume_stop_opts, stop, .force = true);
 	struct dst_handle *dst = dst_handle__new();
 	struct dst_volume_spec *spec;
+	const char *node = first_options & KEYED ? "dst://127.0.0.1:7701/e?key=k" :
+						   "dst://127.0.0.1:7701/e";
 	glob_t device;
 
-	opts.data_digest = arg;
+	opts.data_digest = first_options & STRANGER;
 	MUST(!dst_volume_spec__new(dst, "r", NULL, &opts, &spec));
-	MUST(!dst_volume_spec__add_node(spec, "dst://127.0.0.1:7701/e", NULL));
+	MUST(!dst_volume_spec__add_node(spec, node, NULL));
 	if (!dst_volume__create(dst, spec)) {
 		MUST(!glob("/dev/dst[0-9]*", 0, NULL, &device) && device.gl_pathc == 1);
 		use_device(*device.gl_pathv);
@@ -242,14 +330,14 @@ static void *use_volume(void *arg)
 	return NULL;
 }
 
-/* The options of the first step say whether the volume wants digests. */
+/* The options of the first step say whether the volume wants digests, and the key. */
 static void initiator_step(const struct step *step)
 {
 	if (!listener) {
 		listener = new_socket(1, 7701);
 		MUST(!listen(listener, 8));
-		MUST(!pthread_create(&user, NULL, use_volume,
-				     step->options & STRANGER ? &user : NULL));
+		first_options = step->options;
+		MUST(!pthread_create(&user, NULL, use_volume, NULL));
 	}
 	take_step(step);
 }
