@@ -266,6 +266,10 @@ bool advise_key(json_t *problem, const char *where, const char *reason)
 	if (!key || !strstr(reason, ": the key "))
 		return false;
 	key += strlen("?key=");
+	if (!strcmp(key, "kubernetes")) {
+		add_advice(problem, "'kubectl describe dstmachines' has the next step");
+		return true;
+	}
 	add_advice(problem, "On a machine that reaches the others with ssh, give all a new secret");
 	add_command(problem, "dstctl key replace %s%s", key,
 		    strncmp(key, "pool-", 5) ? " --on MACHINES" : "");
