@@ -104,8 +104,6 @@ void dstb_volume_apply_settings(struct dstb_volume *vol, const struct dstb_setti
 		if (new->of[DST_SET_DATA_DIGEST] != old.of[DST_SET_DATA_DIGEST])
 			renew_session(vol, set->nodes[i]);
 	}
-	if (new->of[DST_SET_SCAN_CONTENTS] != old.of[DST_SET_SCAN_CONTENTS])
-		dstb_volume_rescan(vol);
 	if (!are_stored(vol))
 		dstb_set_error_msg(errmsg,
 				   "the settings are in effect, but too few nodes have stored them yet. Until then, a stop or a failover may undo them");
