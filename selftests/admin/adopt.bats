@@ -40,7 +40,7 @@ luks() { cryptsetup luksFormat -q --pbkdf pbkdf2 --pbkdf-force-iterations 1000 -
 		equal size "$(adopt "$a" --dry-run --json | jq .size)" $((22 << 20))
 		unchanged "$a"
 		remember "$a" 22
-		run -0 adopt "$a"
+		output=$(adopt "$a")
 		[[ $output == "/dev/dst/v: 22M, mirror: "*healthy ]]
 		unchanged /dev/dst/v
 		hidden "$a"

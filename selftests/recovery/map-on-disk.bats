@@ -182,7 +182,8 @@ first_write_in() {
 @test "a superblock that claims more extents than fit into the memory is refused" {
 	requires module simdisk # that kernel has 1 GiB
 	written linear a
-	forge_super /dev/a 144 0 && forge_super /dev/a 148 8 # 16 TiB
+	forge_super /dev/a 144 0
+	forge_super /dev/a 148 8 # 16 TiB
 	forge_super /dev/a 156 $((1 << 21)) # the start of the data
 	forge_super /dev/a 1232 $((1 << 24)) # the extents
 	refused "the volume on /dev/.* needs 1[0-9]{3} MiB of available memory" dstctl volume assemble v /dev/a
