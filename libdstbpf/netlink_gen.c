@@ -703,6 +703,8 @@ const char *dst_advice__name(uint32_t value)
 		return "still-leaving";
 	case DST_ADVICE_WHY_REJECTED:
 		return "why-rejected";
+	case DST_ADVICE_UNNAMED_KEY:
+		return "unnamed-key";
 	}
 	return "unknown";
 }

@@ -19,6 +19,7 @@
  * @store_time:	jiffies of the last attempt to store a fork on it, or 0
  * @super:	its superblock; NULL if it has no valid one, or is not connected
  * @why:	why @super is NULL; empty before the first attempt has ended
+ * @advice:	enum dst_advice, from its last attempt to connect
  */
 struct dstb_watched {
 	struct dstb_endpoint *ep;
@@ -31,6 +32,7 @@ struct dstb_watched {
 	unsigned long store_time;
 	struct dstb_super *super;
 	char why[DSTB_MSG_LEN];
+	u8 advice;
 };
 
 /**

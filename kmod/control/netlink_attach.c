@@ -373,7 +373,7 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 {
 	const struct dstb_record *record = &att->super->label.record;
 	const struct dstb_volume_config *cfg = att->cfg;
-	u32 found = cfg->nr_nodes, release = 0, state, k;
+	u32 found = cfg->nr_nodes, release = 0, advice = DST_ADVICE_NONE, state, k;
 	const char *why = "its address is not known";
 
 	for (k = 0; k < cfg->nr_nodes && why; k++) {
@@ -381,6 +381,7 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 			continue;
 		found = k;
 		release = att->lookout ? dstb_endpoint_release(att->lookout->nodes[k].ep) : 0;
+		advice = att->lookout ? READ_ONCE(att->lookout->nodes[k].advice) : advice;
 		why = att->lookout ? att->lookout->nodes[k].why : "";
 		if (att->lookout && dstb_sight_super(att, k))
 			why = dstb_lookout_silence(att->lookout, k) == DSTB_NO_ANSWER ?
@@ -396,6 +397,7 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 	       nla_put_u32(skb, DST_A_NODE_STATE, state) ?:
 	       dstb_netlink_put_release(skb, DST_A_NODE_RELEASE, release) ?:
 	       put_flag(skb, DST_A_NODE_ASYNCHRONOUS, state == DST_NODE_STATE_TRAILING) ?:
+	       nla_put_u32(skb, DST_A_NODE_ADVICE, advice) ?:
 	       nla_put_string(skb, DST_A_NODE_REASON, why ?: "");
 }
 

@@ -115,7 +115,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_PROVISIONING + 1] = {
 	[DST_A_NODE_NEEDS_RESUME] = { .type = NLA_FLAG, },
 	[DST_A_NODE_PACKET_LOSS] = { .type = NLA_U32, },
 	[DST_A_NODE_SLOW_SECTORS] = { .type = NLA_FLAG, },
-	[DST_A_NODE_ADVICE] = NLA_POLICY_MAX(NLA_U32, 54),
+	[DST_A_NODE_ADVICE] = NLA_POLICY_MAX(NLA_U32, 55),
 	[DST_A_NODE_PROVISIONING] = NLA_POLICY_MAX(NLA_U32, 2),
 };
 

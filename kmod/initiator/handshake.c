@@ -396,8 +396,8 @@ static int report_no_key(struct handshake *hs, const char *key)
 {
 	dstb_addr_text(hs->cfg->addr, hs->target, sizeof(hs->target));
 	if (!strcmp(key, DSTB_KEY_NOT_GIVEN))
-		return dstb_error(hs->errmsg, -EACCES, "%s needs a key, and none was named",
-				  hs->target);
+		return dstb_advise(hs->errmsg, -EACCES, DST_ADVICE_UNNAMED_KEY,
+				   "%s needs a key, and none was named", hs->target);
 	return dstb_advise(hs->errmsg, -EACCES, DST_ADVICE_NO_KEY,
 			   "%s: the key %s is not loaded on this machine", hs->target, key);
 }

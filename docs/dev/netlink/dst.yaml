@@ -122,7 +122,7 @@ definitions:
               no-policy, no-quorum, no-successor, no-such-standby, not-blank, not-given, not-running, old-copy,
               old-shards, only-copy, only-version, open-to-all, other-key, other-namespace, other-volume,
               primary-entrance, raw-read-only, salvage, shrink, slow-connect, slow-copy, small-disk, split-brain,
-              split-node, standby-entrance, status, still-leaving, why-rejected]
+              split-node, standby-entrance, status, still-leaving, why-rejected, unnamed-key]
 
 attribute-sets:
   -

@@ -304,13 +304,9 @@ static int not_assembled(const struct context *ctx, int err)
 	const char *advice = err == -ENODATA ? auto_snapshot_advice(ctx->args[0]) : NULL;
 	const char *why = textf("%s", error_text(ctx));
 
-	/* A program asks, and must not pass a risk on to its users. */
-	if (option(ctx, "if-silent"))
+	/* A program asks, and must not pass a risk on to its users. A key needs no recovery. */
+	if (option(ctx, "if-silent") || is_key_advice(dst_handle__advice(ctx->dst)))
 		return refuse_with(-err, "%s", why);
-	if (strstr(why, "needs a key"))
-		return refuse_with(-err, "%s. Add --key NAME", why);
-	if (strstr(why, ": the key "))
-		return refuse_with(-err, "%s. See 'dstctl help key'", why);
 	if (advice)
 		return refuse_with(-err, "%s. If that is lost for good, %s", why, advice);
 	if (err == -EAGAIN || err == -ENODATA)

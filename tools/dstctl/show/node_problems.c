@@ -64,7 +64,7 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 	case DST_NODE_STATE_SUSPENDED:
 		fprintf(out, "%s for %s", state, duration_text(node->since_ms, since));
 		if (*node->reason && !node->abandoned)
-			fprintf(out, " (%s%s)", node->reason,
+			fprintf(out, " (%s%s)", node->reason, is_key_advice(node->advice) ? "" :
 				advice_for(node->advice, node->volume));
 		if (node->state == DST_NODE_STATE_RECONNECTING)
 			describe_reconnecting(volume, node, out);
@@ -254,16 +254,23 @@ static void announce_healing(json_t *problem, const struct dst_volume_info *volu
 	}
 }
 
-/* Returns true if the @reason of a node is that its key is missing or wrong on either machine. */
-bool advise_key(json_t *problem, const char *where, const char *reason)
+/* Returns true if an enum dst_advice says that a key is missing or wrong on either machine. */
+bool is_key_advice(uint32_t advice)
+{
+	return advice == DST_ADVICE_NO_KEY || advice == DST_ADVICE_OTHER_KEY ||
+	       advice == DST_ADVICE_UNNAMED_KEY;
+}
+
+/* Returns true if the node at @where lacks only its key. */
+bool advise_key(json_t *problem, const char *where, uint32_t advice)
 {
 	const char *key = strstr(where, "?key=");
 
-	if (key && strstr(reason, "needs a key")) {
+	if (advice == DST_ADVICE_UNNAMED_KEY) {
 		add_advice(problem, "Stop the volume here, and start it with --key NAME");
 		return true;
 	}
-	if (!key || !strstr(reason, ": the key "))
+	if (!key || !is_key_advice(advice))
 		return false;
 	key += strlen("?key=");
 	if (!strcmp(key, "kubernetes")) {
@@ -285,7 +292,7 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		add_advice(problem, "Resume it ONLY IF NO OTHER MACHINE HAS WRITTEN TO THE EXPORT");
 		advise_resume(problem, node);
 	}
-	if (advise_key(problem, node->where, node->reason) || volume->raw)
+	if (advise_key(problem, node->where, node->advice) || volume->raw)
 		return;
 	if (node->slow_sectors && node->silent_ms >= SILENT_MS) {
 		add_advice(problem, "Its disk may be trying a bad sector that no other copy has");

@@ -142,7 +142,7 @@ void add_standby_problems(json_t *volume)
 				      *json_text(node, "reason") ? ": " : "",
 				      json_text(node, "reason"));
 		json_object_set(problem, "node", json_object_get(node, "index"));
-		if (advise_key(problem, json_text(node, "where"), json_text(node, "reason")))
+		if (advise_key(problem, json_text(node, "where"), advice_of(node)))
 			continue;
 		/* A standby believes no address that only one node names. */
 		if (*json_text(node, "where") && !(*why && json_flag(volume, "has_primary")))

@@ -96,7 +96,8 @@ void judge_pool(json_t *pool);
 void advise_for_pools(json_t *volume);
 
 /* node_problems.c */
-bool advise_key(json_t *problem, const char *where, const char *reason);
+bool is_key_advice(uint32_t advice);
+bool advise_key(json_t *problem, const char *where, uint32_t advice);
 void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 		      const struct dst_node_info *node);
 bool is_pool_address(const char *where, const char *uuid);
