@@ -80,7 +80,7 @@ const char *dstb_access_check(const struct dstb_access *access)
 		named++;
 	/* The machine may have keys for other exports, and tlshd may trust all public CAs. */
 	if (access->tls && (!named || named < access->nr_rules))
-		return "an export with TLS needs an allow-list in which each entry has key:NAME or cert:NAME";
+		return "TLS needs an allow-list in which each entry has key:NAME or cert:NAME";
 	if (!access->tls && dstb_access_names(access, "cert:"))
 		return "a rule with a certificate needs an export with TLS";
 	return NULL;

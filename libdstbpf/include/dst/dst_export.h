@@ -74,7 +74,7 @@ struct dst_export_settings {
 	bool force;			/* end the sessions that the new list does not allow */
 	bool tls;			/* peers need TLS from now on */
 	bool no_tls;			/* they no longer do */
-	bool reserved[1];
+	bool reserved;
 };
 
 /**

@@ -9,8 +9,15 @@
 
 #define LOCK_NAME	"dst-keys"
 
-#define for_each_reached(m, cluster) \
-	for (m = (cluster)->all; m < cluster_end(cluster); m++) if (!m->away)
+static struct machine *next_reached(struct cluster *cluster, struct machine *m)
+{
+	while (m < cluster_end(cluster) && m->away)
+		m++;
+	return m < cluster_end(cluster) ? m : NULL;
+}
+
+/* Lets "m" be each machine of "cluster" that is not away. */
+#define for_each_reached() for (m = cluster->all; (m = next_reached(cluster, m)); m++)
 
 /* @what is "set", "read", "users" or NULL. */
 static void ask(struct machine *machine, const char *name, const char *what, json_t *value)
@@ -79,7 +86,7 @@ static int find_users(struct cluster *cluster, const char *name, const json_t *n
 		known = cluster->nr;
 		if (cluster_lock(cluster, "") || cluster_lock(cluster, LOCK_NAME))
 			return EXIT_REFUSED;
-		for_each_reached(m, cluster)
+		for_each_reached()
 			ask(m, name, "users", json_true());
 		if (cluster_wait(cluster))
 			return EXIT_REFUSED;
@@ -94,7 +101,7 @@ static int set_everywhere(struct cluster *cluster, const char *name, json_t *sec
 {
 	struct machine *m;
 
-	for_each_reached(m, cluster)
+	for_each_reached()
 		ask(m, name, "set", secrets);
 	return cluster_wait(cluster);
 }
@@ -104,7 +111,7 @@ static int restore_from(struct cluster *cluster, const char *name)
 	struct dstb_secret secret = random_secret();
 	struct machine *m;
 
-	for_each_reached(m, cluster)
+	for_each_reached()
 		if (checksum_on(m))
 			return key_give(cluster, name, m, cluster->all);
 	for (m = cluster->all; m < cluster_end(cluster); m++)
@@ -130,11 +137,11 @@ int key_restore(const char *name)
 static const char *find_stranger(struct cluster *cluster, const char *kind)
 {
 	json_t *addresses = kept(json_array()), *peers = kept(json_array());
-	const struct machine *m;
+	struct machine *m;
 	const char *peer;
 	size_t i;
 
-	for_each_reached(m, cluster) {
+	for_each_reached() {
 		json_array_extend(addresses, json_object_get(m->result, "addresses"));
 		json_array_extend(peers, json_object_get(m->result, kind));
 	}
@@ -151,7 +158,7 @@ static int check_complete(struct cluster *cluster, const char *name, bool force)
 {
 	const char *stranger = find_stranger(cluster, "peers");
 	json_t *away = kept(json_array());
-	const struct machine *m;
+	struct machine *m;
 	bool is_minority;
 
 	for (m = cluster->all; m < cluster_end(cluster); m++)
@@ -171,9 +178,9 @@ static int check_complete(struct cluster *cluster, const char *name, bool force)
 
 static bool is_known(struct cluster *cluster, const char *name)
 {
-	const struct machine *m;
+	struct machine *m;
 
-	for_each_reached(m, cluster)
+	for_each_reached()
 		if (checksum_on(m) || json_array_size(json_object_get(m->result, "machines")) ||
 		    json_array_size(json_object_get(m->result, "peers")))
 			return true;
@@ -203,9 +210,9 @@ int key_rotate(struct cluster *cluster, const char *name, const json_t *names, b
 	if (!is_known(cluster, name))
 		return refuse_with(ENOKEY, "there is no key %s. 'dstctl key load' lists them",
 				   name);
-	for_each_reached(m, cluster)
+	for_each_reached()
 		json_array_extend(new_first, WORDS(checksum_on(m)));
-	for_each_reached(m, cluster) {
+	for_each_reached() {
 		own_first = WORDS(checksum_on(m));
 		json_array_extend(own_first, new_first);
 		ask(m, name, "set", own_first);

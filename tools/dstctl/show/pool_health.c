@@ -62,7 +62,7 @@ static void add_missing_keys(const json_t *pool, json_t *problems)
 		add_command(add_problem(problems, "key-missing", "the file of the key %s is %s. %s",
 					json_string_value(key),
 					"missing, damaged or open to other users, so its volumes can't connect after a boot",
-					"No data is lost. On a machine that reaches the others with ssh, run"),
+					"On a machine that reaches the others with ssh, run"),
 			    "dstctl key replace %s", json_string_value(key));
 }
 
