@@ -109,7 +109,7 @@ static bool make_local(struct dstb_attachment *att, const struct dstb_super *lat
 			continue;
 		at = &latest->nodes[i].location;
 		if (dstb_location_is_at(at, &node->at.addr, node->at.export) &&
-		    dstb_export_is_at(att->client.net, at)) {
+		    dstb_discover_is_own(att->client.net, at, &node->at.addr)) {
 			scnprintf(node->at.path, sizeof(node->at.path), DSTB_PATH_EXPORT "%s",
 				  at->export);
 			return true;

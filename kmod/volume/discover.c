@@ -74,6 +74,19 @@ void dstb_discover_addr(struct net *net, const struct dstb_volume_config *cfg,
 	dstb_location_to_addr(at, key, addr);
 }
 
+/*
+ * Returns true if the location @at, with the address @addr, can be used without a socket. A forged
+ * superblock must not get past the key of another export that way. May sleep.
+ */
+bool dstb_discover_is_own(struct net *net, const struct dst_disk_location *at,
+			  const struct dstb_addr *addr)
+{
+	char key[DST_WIRE_KEY_NAME] = "";
+
+	dstb_export_key(net, at->export, key);
+	return dstb_export_is_at(net, at) && (!*key || !strcmp(key, addr->key));
+}
+
 static void add(struct net *net, struct dstb_volume_config *cfg, u64 id,
 		const struct dst_disk_location *at)
 {
@@ -82,10 +95,11 @@ static void add(struct net *net, struct dstb_volume_config *cfg, u64 id,
 	memset(node, 0, sizeof(*node));
 	node->id = id;
 	node->learned = true;
-	if (dstb_export_is_at(net, at)) {
+	dstb_discover_addr(net, cfg, at, &node->at.addr);
+	if (dstb_discover_is_own(net, at, &node->at.addr)) {
+		memset(&node->at.addr, 0, sizeof(node->at.addr));
 		scnprintf(node->at.path, sizeof(node->at.path), DSTB_PATH_EXPORT "%s", at->export);
 	} else {
-		dstb_discover_addr(net, cfg, at, &node->at.addr);
 		strscpy(node->at.export, at->export);
 	}
 }

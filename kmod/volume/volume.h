@@ -397,6 +397,8 @@ void dstb_recognize(struct net *net, struct dstb_volume_config *cfg,
 		    const struct dstb_super *const *supers, const struct dstb_super *latest);
 void dstb_discover_addr(struct net *net, const struct dstb_volume_config *cfg,
 			const struct dst_disk_location *at, struct dstb_addr *addr);
+bool dstb_discover_is_own(struct net *net, const struct dst_disk_location *at,
+			  const struct dstb_addr *addr);
 bool dstb_discover(struct net *net, struct dstb_volume_config *cfg,
 		   const struct dstb_super *const *supers, const struct dstb_super *latest);
 

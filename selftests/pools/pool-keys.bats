@@ -135,6 +135,16 @@ reinstall() {
 	all_well a
 }
 
+@test "a superblock does not lead past the key of an export of the same machine" {
+	hosts a
+	on a volume create v --policy mirror "${pv[a]}" export:a
+	on a volume stop v
+	on a key create private
+	on a export set a --allow key:private
+	refused 'requires a key' on a volume assemble v "${pv[a]}"
+	on a volume assemble v "${pv[a]}" export:a
+}
+
 @test "a pair on whole disks gets a key while it runs, and fails over with it" {
 	hosts a b w
 	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 10
