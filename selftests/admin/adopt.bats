@@ -364,6 +364,7 @@ cut_again() { interrupted $((1 + (count + percent / 50) % 6)) 50 --size 4M || :;
 		refused "/etc/fstab has an entry for" adopt "$a"
 	done
 	refused /etc/fstab dstctl volume create v --policy mirror "$a" --overwrite
+	refused /etc/fstab dstctl export add e "$a" --listen 127.0.0.1
 	refused /etc/fstab dstctl pool create "$a" --listen 127.0.0.1 --allow any --overwrite
 	printf '%s /srv ext4\n' "#$a" LABEL=old /dev/disk/by-label/old PARTLABEL=other /dev/dst/v > /etc/fstab
 	echo "secret $a" > /etc/crypttab

@@ -32,6 +32,10 @@ int export_add(struct context *ctx)
 
 	if (!option_number(ctx, "max-sessions", 1, 1024, &max_sessions))
 		return EXIT_USAGE;
+	/* Whoever makes it a node can't see the fstab of this machine. */
+	if (!option(ctx, "read-only") && is_block(ctx->args[1]) &&
+	    check_not_used_at_boot(ctx->args[1]))
+		return EXIT_REFUSED;
 	DST_OPTS(dst_export_opts, opts, .read_only = option(ctx, "read-only"),
 		 .tls = option(ctx, "tls"),
 		 .shared = option(ctx, "shared"), .max_sessions = (uint32_t)max_sessions);
