@@ -106,7 +106,7 @@ func (c *Config) syncKey(loaded []string, machines []api.DstMachine) (*keyState,
 		own, err = next, writeDurably(c.Host.Path(keyPath), strings.Join(next, "\n")+"\n")
 	}
 	if err == nil && !slices.Equal(own, loaded) {
-		err = c.Host.Run("key", "load")
+		err = c.Host.Run("key", "load", keyName)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("can't install %s: %w", keyPath, err)

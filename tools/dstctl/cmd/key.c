@@ -143,12 +143,22 @@ static int add_name(const char *name, void *names)
 	return json_array_extend(names, WORDS(name));
 }
 
+static int check_name(const struct context *ctx)
+{
+	if (is_key_name(ctx->args[0]))
+		return 0;
+	return usage_error(ctx, "a key's name has up to 31 letters, digits and '_.-'");
+}
+
 int key_load(struct context *ctx)
 {
 	json_t *loaded = kept(json_array()), *names = kept(json_array());
 	int status;
 	size_t i;
 
+	if (ctx->nargs)
+		return check_name(ctx) ?:
+		       load_key(ctx, ctx->args[0], loaded) ?: print_loaded(ctx, loaded);
 	if (dst_key__for_each(ctx->dst, add_name, names))
 		return refused(ctx);
 	status = load_keys(ctx, loaded);
@@ -157,13 +167,6 @@ int key_load(struct context *ctx)
 	if (!json_array_size(loaded) && !status && !ctx->json)
 		puts("there are no keys in " KEY_FOLDER);
 	return print_loaded(ctx, loaded) | status;
-}
-
-static int check_name(const struct context *ctx)
-{
-	if (is_key_name(ctx->args[0]))
-		return 0;
-	return usage_error(ctx, "a key's name has up to 31 letters, digits and '_.-'");
 }
 
 int key_create(struct context *ctx)
@@ -222,6 +225,8 @@ int key_replace(struct context *ctx)
 
 	if (check_name(ctx))
 		return EXIT_USAGE;
+	if (!strcmp(ctx->args[0], "kubernetes"))
+		return refuse("the Kubernetes driver would undo that. Give its chart a new key");
 	return key_rotate(&cluster, ctx->args[0], split(option(ctx, "on"), ","),
 			  option(ctx, "force")) ||
 	       print_machines(ctx, &cluster, "has a new secret");
