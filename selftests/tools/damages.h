@@ -140,7 +140,7 @@ static const struct damage damages[] = {
 	{ AT(primary.host), 8, 0, "a b", "invalid name of the primary" },
 	{ AT(nodes[1].location.transport), 1, 0, NULL, "invalid location of a node" },
 	{ AT(nodes[1].location.transport), 1, 4, NULL, "invalid location of a node" },
-	{ AT(nodes[1].location.flags), 1, 2, NULL, "invalid location of a node" },
+	{ AT(nodes[1].location.flags), 1, 4, NULL, "invalid location of a node" },
 	{ AT(nodes[1].location.port), 2, 0, NULL, "invalid location of a node" },
 	{ AT(nodes[1].location.host), 8, 0, NULL, "invalid location of a node" },
 	{ AT(nodes[1].location.export), 8, 0, "a/b", "invalid location of a node" },
