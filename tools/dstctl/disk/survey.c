@@ -243,10 +243,13 @@ bool survey_has_node(const struct survey *survey, const uint8_t node[16], const 
 {
 	size_t i;
 
-	for (i = 0; i < survey->nr; i++)
-		if (node_at(survey, i) && !memcmp(node_at(survey, i)->super.node, node, 16) &&
+	for (i = 0; i < survey->nr; i++) {
+		const struct unused_node *found = node_at(survey, i);
+
+		if (found && !memcmp(found->super.node, node, 16) &&
 		    same_device(survey->devices[i]->path, path))
 			return true;
+	}
 	return false;
 }
 
@@ -318,9 +321,12 @@ int survey_pick(const struct survey *survey, const char *volume, struct scan *sc
 	size_t i;
 
 	memset(scan, 0, sizeof(*scan));
-	for (i = 0; !status && i < survey->nr; i++)
-		if (node_at(survey, i) && is_wanted(survey, &node_at(survey, i)->super, volume))
-			status = add_found(scan, survey->devices[i]->path, node_at(survey, i));
+	for (i = 0; !status && i < survey->nr; i++) {
+		const struct unused_node *node = node_at(survey, i);
+
+		if (node && is_wanted(survey, &node->super, volume))
+			status = add_found(scan, survey->devices[i]->path, node);
+	}
 	return status;
 }
 
