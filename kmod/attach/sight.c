@@ -214,8 +214,9 @@ static int check_not_clone(struct dstb_attachment *att, const struct dstb_super 
 static int identify(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_super *super, *found = NULL;
-	const char *why = "";
+	enum dst_advice advice = DST_ADVICE_NONE;
 	bool waits = false, newer = false;
+	const char *why = "";
 	u32 i;
 
 	for (i = 0; i < att->lookout->nr; i++) {
@@ -227,8 +228,10 @@ static int identify(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 		super = dstb_sight_super(att, i);
 		if (super && check_not_clone(att, super, i, errmsg))
 			return -EREMCHG;
-		if (!super && !newer)
+		if (!super && !newer) {
 			why = w->super ? "a node belongs to another volume" : w->why;
+			advice = READ_ONCE(w->advice);
+		}
 		newer |= READ_ONCE(w->newer);
 		if (!super)
 			continue;
@@ -237,11 +240,10 @@ static int identify(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	}
 	if (waits && (!found || !found->failover_ms))
 		return -EAGAIN;
-	if (!found && newer)
-		return dstb_advise(errmsg, -ENOEXEC, DST_ADVICE_NEWER, "no node is available; %s",
-				   why);
 	if (!found)
-		return dstb_error(errmsg, -ENODEV, "no node is available; %s", why);
+		return dstb_advise(errmsg, newer ? -ENOEXEC : -ENODEV,
+				   newer ? DST_ADVICE_NEWER : advice, "no node is available; %s",
+				   why);
 	if (!found->failover_ms)
 		return dstb_advise(errmsg, -EINVAL, DST_ADVICE_NO_FAILOVER_THERE,
 				   "the volume has no failover");

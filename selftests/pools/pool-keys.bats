@@ -66,6 +66,7 @@ reinstall() {
 	all_well a b w
 	equal lines "$(for m in a b w; do secret_on $m "$key"; done | sort -u | wc -l)" 1
 	refused "the key $key of ${ip[c]} differs from that of ${ip[b]}.*key replace" reads c "$address"
+	refused "differs from that of.*key replace" on c volume attach v "$address"
 	refused "key replace $key --on a,c" on a node add v --on c
 	on a key replace "$key" --on a,c
 	on a node add v --on c

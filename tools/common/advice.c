@@ -62,7 +62,7 @@ static const char *const texts[] = {
 	[DST_ADVICE_OPEN_TO_ALL] =
 		". Use --allow key:NAME, or --allow ADDRESS. '--allow any' accepts the risk",
 	[DST_ADVICE_OTHER_KEY] =
-		". Compare what 'dstctl key load' prints on both. 'dstctl key replace' gives both a new secret",
+		". On a machine that reaches both with ssh, 'dstctl key replace KEY --on MACHINES' gives them a new secret",
 	[DST_ADVICE_OTHER_NAMESPACE] = ": stop it there, or use --force, which fails its requests",
 	[DST_ADVICE_OTHER_VOLUME] =
 		". 'dstctl volume assemble' starts that volume. --overwrite destroys its data on this disk",
@@ -81,7 +81,7 @@ static const char *const texts[] = {
 	[DST_ADVICE_SPLIT_NODE] =
 		". Run 'dstctl volume recover @' with the nodes of the side that counts",
 	[DST_ADVICE_STANDBY_ENTRANCE] =
-		". Run 'dstctl export add VOLUME none --listen ADDRESS --allow STANDBYS'",
+		". Run 'dstctl export add VOLUME none --listen ADDRESS --allow key:NAME', or attach with --client",
 	[DST_ADVICE_STATUS] = ". See 'dstctl status @'",
 	[DST_ADVICE_STILL_LEAVING] = ". Wait for that, or use 'dstctl volume rebalance @ --cancel'",
 	[DST_ADVICE_UNNAMED_KEY] = ". Start the volume with --key NAME",
