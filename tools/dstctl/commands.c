@@ -665,7 +665,7 @@ const struct command all_commands[] = {
 	  "remove a snapshot from all machines. DATA THAT ONLY IT HAS IS LOST", snapshot_options,
 	  snapshot_delete },
 	{ "pool", "create", "DEV...", 1, -1,
-	  "make blank disks the pool of this machine, or take LVM's thin pool GROUP/NAME",
+	  "make a pool of blank disks, take an earlier pool back, or use LVM's GROUP/THIN-POOL",
 	  pool_create_options, pool_create },
 	{ "pool", "add", "DEV...", 1, -1, "give the pool more disks", pool_add_options, pool_add },
 	{ "pool", "list", "", 0, 0, "show the health and the fill of the pool in one line",

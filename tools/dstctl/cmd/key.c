@@ -62,7 +62,8 @@ void load_allowed_keys(const struct context *ctx)
 		name = key_of_rule(word_at(rules, i));
 		error = name ? key_activate(ctx, name, &key) : NULL;
 		if (error)
-			warn("warning: %s. See 'dstctl help key'", error);
+			warn("warning: %s. On a machine that has it, run '%s %s --to MACHINE'",
+			     error, "dstctl key copy", name);
 	}
 }
 

@@ -299,8 +299,9 @@ static int print_view(const struct context *ctx, const json_t *pool, const json_
 	print_field("pool", "%s", json_text(pool, "name"));
 	print_field("disks", "%s", join(json_object_get(pool, "disks"), " "));
 	print_field("listens on", "%s", json_text(pool, "listen"));
-	print_field("allows", "%s", join(json_object_get(pool, "allow"), " "));
-	print_field("key", "%s", json_text(pool, "key"));
+	print_field("allows", "only the key of each copy, from %s",
+		    join(json_object_get(pool, "allow"), " "));
+	print_field("key", "%s for new volumes", json_text(pool, "key"));
 	print_field("TLS", "%s", json_flag(pool, "tls") ? "required" : "no");
 	print_field("size", "%s", sized(json_number(pool, "size")));
 	print_field("promised", "%s, room for %s more", sized(json_number(pool, "promised")),

@@ -180,8 +180,7 @@ static int show_text(const struct dst_volume_info *info)
 		print_field("held", "%u requests wait", info->held);
 	if (info->io_timeout_ms)
 		print_field("I/O timeout", "%u s", info->io_timeout_ms / 1000);
-	if (info->scan_contents)
-		print_field("scan contents", "on");
+	print_field("scan contents", "%s", info->scan_contents ? "on" : "off");
 	if (info->data_digest)
 		print_field("data digest", "CRC-32C, for remote nodes");
 	if (info->state != DST_VOLUME_STATE_STANDBY)

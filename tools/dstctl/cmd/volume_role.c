@@ -80,7 +80,7 @@ static int report_role(const struct context *ctx, int ms, int (*check)(void *arg
 		       "",
 		       role_text(role.volume, text));
 	if (result >= 0 && json_is(role.volume, "state", "standby") &&
-	    *json_text(role.volume, "reason") && check == is_settled)
+	    *json_text(role.volume, "reason") && check == is_settled && !option(ctx, "client"))
 		warn("warning: this machine can't take over now: %s",
 		     json_text(role.volume, "reason"));
 	if (result >= 0 && check == is_settled)

@@ -172,7 +172,7 @@ static int check_complete(struct cluster *cluster, const char *name, bool force)
 				   is_minority ? "" : ". --force locks out those that are lost");
 	if (stranger && !force)
 		return refuse_with(EBUSY, "%s uses the key %s, too. %s", stranger, name,
-				   "Add that machine to --on. --force takes its disks from the volumes");
+				   "Add that machine to --on, and all others that use the key. --force locks them out");
 	return 0;
 }
 
