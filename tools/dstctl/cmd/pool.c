@@ -1,133 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl pool create, pool add, pool remove, pool show
+ * dstctl pool create, pool remove, pool show
  */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "cmd/pooled.h"
-
-#define OWN_TAG		"dst.pool"	/* of a volume group that DST has made */
-#define MIN_CHUNK	(64 << 10)
-#define MAX_CHUNK	MIB		/* the longest write of a repair */
-#define MAX_CHUNKS	(64 << 20)	/* of a new pool, so that it can grow fourfold */
-#define CHUNK_METADATA	128		/* bytes; twice LVM's default, for snapshots */
-#define MIN_METADATA	(8 * MIB)
-#define MAX_METADATA	(16128 * MIB)
-
-static int print_pool(const struct context *ctx, struct pool *pool)
-{
-	const json_t *json;
-
-	if (!pool_read(pool))
-		return refuse("%s", pool->error);
-	json = pool_json(pool);
-	if (ctx->json)
-		return print_json(json_deep_copy(json));
-	printf("pool %s: %s, room for %s, at %s\n", pool_name(pool),
-	       sized(json_number(json, "size")), sized(json_number(json, "free")),
-	       json_text(json, "listen"));
-	return 0;
-}
-
-/*
- * Adds the disks of the command line to those of the pool, and to @fresh if they are not in its
- * group. If the pool has no group, a disk may bring one that DST has made before.
- */
-static int take_disks(const struct context *ctx, struct pool *pool, json_t *fresh)
-{
-	json_t *disks = json_object_get(pool->config, "disks");
-	struct pool one = { .config = kept(json_object()) };
-	char path[PATH_MAX];
-	const json_t *row;
-	int i;
-
-	for (i = 0; i < ctx->nargs; i++) {
-		if (!is_block(ctx->args[i]) || !realpath(ctx->args[i], path))
-			return refuse("%s is not a block device", ctx->args[i]);
-		if (!has_word(disks, path))
-			json_array_extend(disks, WORDS(path));
-		json_object_set(one.config, "disks", WORDS(path));
-		row = json_array_get(lvm_report(&one, "pv", "vg_name,vg_tags"), 0);
-		if (one.error)
-			return refuse("%s", one.error);
-		if (!*json_text(pool->config, "group") &&
-		    has_word(split(json_text(row, "vg_tags"), ","), OWN_TAG))
-			json_object_set(pool->config, "group", json_object_get(row, "vg_name"));
-		if (*json_text(row, "vg_name") &&
-		    json_is(row, "vg_name", json_text(pool->config, "group")))
-			continue;
-		if (check_may_overwrite(ctx, path, IN_POOL))
-			return EXIT_REFUSED;
-		json_array_extend(fresh, WORDS(path));
-	}
-	return 0;
-}
-
-/* LVM refuses a disk with a signature, and would leave a superblock of DST in place. */
-static int wipe_disks(const struct context *ctx, const json_t *fresh)
-{
-	const char *path;
-	size_t i;
-
-	for (i = 0; option(ctx, "overwrite") && (path = word_at(fresh, i)); i++) {
-		if (!program_run(WORDS("wipefs", "--all", path)))
-			return EXIT_REFUSED;
-		if (!disk_zero_start(path))
-			return refuse("can't wipe %s: %s", path, strerror(errno));
-	}
-	return 0;
-}
-
-static uint64_t metadata_for(uint64_t size, uint64_t chunk)
-{
-	uint64_t bytes = size / (chunk ?: MIN_CHUNK) * CHUNK_METADATA / MIB * MIB + MIN_METADATA;
-
-	return bytes < MAX_METADATA ? bytes : MAX_METADATA;
-}
-
-static int make_thin_pool(struct pool *pool)
-{
-	uint64_t size = lvm_number(json_array_get(lvm_report(pool, "pv", "vg_free"), 0), "vg_free");
-	uint64_t chunk = MIN_CHUNK;
-
-	while (size / chunk > MAX_CHUNKS && chunk < MAX_CHUNK)
-		chunk *= 2;
-	return lvm(pool, WORDS("lvcreate", "--thinpool", pool_name(pool), "-l", "100%FREE",
-			       "--zero", "y", "--chunksize", textf("%jub", (uintmax_t)chunk),
-			       "--poolmetadatasize",
-			       textf("%jub", (uintmax_t)metadata_for(size, chunk))));
-}
-
-/* The name of the machine keeps the groups apart if disks move to another one. */
-static int make_from_disks(const struct context *ctx, struct pool *pool)
-{
-	json_t *fresh = kept(json_array()), *command;
-	struct utsname host;
-
-	if (take_disks(ctx, pool, fresh))
-		return EXIT_REFUSED;
-	if (*json_text(pool->config, "group") && json_array_size(fresh))
-		return refuse_with(EEXIST, "the pool %s exists. 'dstctl pool add %s' enlarges it",
-				   pool_name(pool), join(fresh, " "));
-	if (json_array_size(fresh)) {
-		uname(&host);
-		json_object_set_new(pool->config, "group",
-				    json_sprintf("dst_%.24s", host.nodename));
-		command = WORDS("vgcreate", "--addtag", OWN_TAG, "--setautoactivation", "n",
-				json_text(pool->config, "group"));
-		json_array_extend(command, fresh);
-		if (wipe_disks(ctx, fresh) || lvm(pool, command))
-			return EXIT_REFUSED;
-	}
-	if (pool_read(pool))
-		return 0;
-	return pool->thin ? refuse("%s", pool->error) : make_thin_pool(pool);
-}
 
 /*
  * Under a snapshot, only a write of the whole chunk replaces a bad sector. The module takes the
@@ -200,67 +81,6 @@ int pool_create(struct context *ctx)
 		systemctl("start", WORDS("dst-leave.service"));
 	pool_unlock();
 	return provide_pool_keys(ctx, &pool) || print_pool(ctx, &pool);
-}
-
-/* Returns the bytes that are free on the disks of the command line. */
-static uint64_t free_on_disks(const struct context *ctx, struct pool *pool)
-{
-	const json_t *rows = lvm_report(pool, "pv", "pv_name,pv_free"), *row;
-	uint64_t bytes = 0;
-	size_t k;
-	int i;
-
-	json_array_foreach(rows, k, row)
-		for (i = 0; i < ctx->nargs; i++)
-			if (same_device(json_text(row, "pv_name"), ctx->args[i]))
-				bytes += lvm_number(row, "pv_free");
-	return bytes;
-}
-
-/* Takes space only from these disks, because the group may have other users. */
-static int extend(const struct context *ctx, const struct pool *pool, const char *how,
-		  const char *much)
-{
-	json_t *command = WORDS("lvextend", how, much, pool_name(pool));
-
-	json_array_extend(command, word_list((const char *const *)ctx->args));
-	return lvm(pool, command);
-}
-
-/* Snapshots can need more metadata than the size of the pool suggests. LVM also keeps a spare. */
-static uint64_t grown_metadata(const struct pool *pool, uint64_t room)
-{
-	uint64_t now = lvm_number(pool->thin, "lv_metadata_size");
-	uint64_t bytes = metadata_for(lvm_number(pool->thin, "lv_size") + room,
-				      lvm_number(pool->thin, "chunk_size"));
-
-	if (lvm_number(pool->thin, "metadata_percent") >= 50 && bytes < 2 * now)
-		bytes = 2 * now < MAX_METADATA ? 2 * now : MAX_METADATA;
-	return bytes < now + room / 4 ? bytes : now + room / 4 / MIB * MIB;
-}
-
-int pool_add(struct context *ctx)
-{
-	json_t *fresh = kept(json_array()), *command;
-	uint64_t room, metadata;
-	struct pool pool;
-
-	if (pool_open(&pool) || take_disks(ctx, &pool, fresh) || wipe_disks(ctx, fresh))
-		return EXIT_REFUSED;
-	command = WORDS("vgextend", json_text(pool.config, "group"));
-	json_array_extend(command, fresh);
-	if ((json_array_size(fresh) && lvm(&pool, command)) || write_json(pool.config, POOL_FILE))
-		return EXIT_REFUSED;
-	room = free_on_disks(ctx, &pool);
-	if (pool.error)
-		return refuse("%s", pool.error);
-	metadata = grown_metadata(&pool, room);
-	if (room && metadata > lvm_number(pool.thin, "lv_metadata_size") &&
-	    extend(ctx, &pool, "--poolmetadatasize", textf("%jub", (uintmax_t)metadata)))
-		return EXIT_REFUSED;
-	if (room && extend(ctx, &pool, "-l", "+100%PVS"))
-		return EXIT_REFUSED;
-	return print_pool(ctx, &pool);
 }
 
 /* Only forgets the pool. So this loses nothing, even if its disks return. */

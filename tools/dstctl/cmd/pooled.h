@@ -38,6 +38,12 @@ void print_diff(const struct context *ctx, const json_t *new, bool full,
 		const struct ranges *changes);
 int diff_here(const struct context *ctx, const char *old_name, const char *new_name);
 
+/* pool_disks.c */
+#define OWN_TAG		"dst.pool"	/* of a volume group that DST has made */
+#define MAX_CHUNK	MIB		/* the longest write of a repair */
+int print_pool(const struct context *ctx, struct pool *pool);
+int make_from_disks(const struct context *ctx, struct pool *pool);
+
 /* pool_access.c */
 json_t *export_of_copy(const struct pool *pool, const char *copy, const char *key);
 int take_pool_access(const struct context *ctx, struct pool *pool);
