@@ -48,7 +48,7 @@ run := LD_LIBRARY_PATH=$(LIB)/build $(EMULATOR) build/dstctl
 
 .PHONY: all install uninstall clean check lib always
 all: build/dstctl build/dstctl.bash $(man8) $(units:%=build/%) $(scripts:%=build/%) build/$(rules)
-all: build/ocf-volume
+all: build/ocf-volume build/lvm-sync.so
 
 lib:
 	$(Q)$(MAKE) --no-print-directory -C $(LIB) V=$(V) WERROR=$(WERROR) PREFIX=$(PREFIX) all
@@ -88,6 +88,13 @@ build/skeleton.o: ../bpf/skeleton/skeleton.bpf.c ../bpf/skeleton/Makefile Makefi
 build/dstctl: $(objects) | lib
 	$(say) LD tools/$@
 	$(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(objects) -L$(LIB)/build -ldstbpf -ljansson -lblkid -luuid -lkeyutils -lnettle -lsmartcols -Wl,-rpath-link,$(LIB)/build
+
+build/lvm-sync.so: system/lvm-sync.c Makefile | build
+	$(say) CC tools/$@
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) $(LDFLAGS) -shared -fPIC -o $@ $<
+
+build/pool/lvm.o: build/prefix
+build/pool/lvm.o: override CPPFLAGS += '-DPREFIX="$(PREFIX)"'
 
 # The commands in these come from dstctl's own table.
 build/dstctl.bash: system/dstctl.bash.in build/dstctl build/prefix
@@ -140,6 +147,7 @@ install: all
 	$(Q)install -m 644 system/dashboard.json $(DESTDIR)$(PREFIX)/share/dst/
 	$(Q)ln -sf ../dst-shutdown.service $(DESTDIR)$(PREFIX)/$(shutdown_link)
 	$(Q)install -m 755 $(scripts:%=build/%) $(DESTDIR)$(PREFIX)/lib/dst/
+	$(Q)install -m 644 build/lvm-sync.so $(DESTDIR)$(PREFIX)/lib/dst/
 	$(Q)install -D -m 755 build/ocf-volume $(DESTDIR)$(PREFIX)/$(agent)
 	$(Q)for hook in $(hooks); do install -D -m 755 system/kernel-hook $(DESTDIR)$$hook || exit; done
 	$(Q)install -m 644 $(man8) $(DESTDIR)$(PREFIX)/share/man/man8/
@@ -152,7 +160,7 @@ uninstall:
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man8/,$(notdir $(man8))) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man7/,$(notdir $(man7)))
 	$(Q)rm -f $(DESTDIR)$(PREFIX)/$(agent) $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(snapshot_rules) $(DESTDIR)$(PREFIX)/share/dst/dashboard.json
-	$(Q)rm -f $(hooks:%=$(DESTDIR)%) $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(ready_rules)
+	$(Q)rm -f $(hooks:%=$(DESTDIR)%) $(DESTDIR)$(PREFIX)/lib/dst/lvm-sync.so $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(ready_rules)
 	$(Q)for folder in $(addprefix $(DESTDIR)$(PREFIX)/,lib/dst share/dst $(dir $(agent))); do \
 		[ ! -d $$folder ] || rmdir --ignore-fail-on-non-empty $$folder || exit; done
 

@@ -9,8 +9,6 @@
 #include "cmd/pooled.h"
 
 #define BOOT_READ_MS	20000	/* a disk may be asleep */
-/* Debian's LVM checks a pool without this flag. One error would leave it read-only for ever. */
-#define CHECK_OPTIONS	"global/thin_check_options=[\"-q\",\"--clear-needs-check-flag\"]"
 
 /*
  * Sets @volume to a new entry of the configuration if this machine is to run the volume of a copy,
@@ -72,15 +70,17 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 	return 0;
 }
 
-/* A diff that runs has the lock. */
-static void release_stale_metadata(const struct pool *pool)
+/* A command that still runs has the lock. */
+static int clean_up_after_crash(const struct pool *pool)
 {
-	int lock = lock_file("pool", false);
+	int lock = lock_file("pool", false), status;
 
 	if (lock < 0)
-		return;
-	release_pool_metadata(pool);
+		return 0;
+	thin_release_metadata(pool);
+	status = thin_finish_creation(pool);
 	close(lock);
+	return status;
 }
 
 /* Activates the pool, if there is one, and adds its exports and volumes to @config. */
@@ -98,12 +98,11 @@ int restore_pool(json_t *config)
 	/* Its disks have other names now. Otherwise each status would search all devices. */
 	if (!json_equal(pool.config, kept(json_load_file(POOL_FILE, 0, NULL))))
 		write_json(pool.config, POOL_FILE);
-	if (lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool), "--config", CHECK_OPTIONS)))
+	if (lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool))))
 		return EXIT_REFUSED;
 	/* If this fails, the copies still start, and get real zeroes. */
 	status = pool_require_zeroing(&pool);
-	if (json_array_size(pool.snapshots))
-		release_stale_metadata(&pool);
+	status |= clean_up_after_crash(&pool);
 	json_array_foreach(pool.copies, i, copy)
 		status |= restore_copy(&pool, copy, config);
 	return status;

@@ -118,7 +118,6 @@ int snapshot_auto(struct context *ctx)
 	int status = 0;
 	size_t i;
 
-	lvm_skip_archive();
 	if (pool_open(&pool))
 		return EXIT_REFUSED;
 	copies = pool.copies;

@@ -7,21 +7,6 @@
 
 #include "pool/snapshot.h"
 
-static json_t *message(const struct pool *pool, const char *text)
-{
-	return WORDS("dmsetup", "message", textf("%s-tpool", json_text(pool->thin, "lv_dm_path")),
-		     "0", text);
-}
-
-/* A diff that was killed leaves its view of the metadata. That keeps room, also after a reboot. */
-void release_pool_metadata(const struct pool *pool)
-{
-	struct program program;
-
-	program_start(&program, message(pool, "release_metadata_snap"), -1);
-	program_wait(&program, -1);
-}
-
 /* Describes the new disk from the last range on, up to the sector @end. */
 static void add_contents(struct disk_delta *delta, uint64_t end, bool zero)
 {
@@ -68,13 +53,8 @@ static int read_delta(const struct pool *pool, const json_t *old, const json_t *
 {
 	const char *text;
 
-	release_pool_metadata(pool);
-	if (!program_run(message(pool, "reserve_metadata_snap")))
-		return EXIT_REFUSED;
-	text = program_run(WORDS("thin_delta", "-m", "--snap1", json_text(old, "thin_id"),
-				 "--snap2", json_text(new, "thin_id"),
-				 textf("%s_tmeta", json_text(pool->thin, "lv_dm_path"))));
-	release_pool_metadata(pool);
+	text = thin_read_metadata(pool, WORDS("thin_delta", "--snap1", json_text(old, "thin_id"),
+					      "--snap2", json_text(new, "thin_id")));
 	if (!text)
 		return EXIT_REFUSED;
 	if (parse_delta(text, lvm_number(pool->thin, "chunk_size") >> 9, delta))

@@ -10,6 +10,17 @@
 #define REPORT_MS	30000
 #define NO_VOLUMES \
 	"devices/global_filter=[\"r|^/dev/dst[0-9]|\",\"r|dst[+]|\",\"r|/dst-opaque/|\"]"
+/*
+ * LVM's archive would keep a file in /etc for each change, for a month. And Debian's LVM checks a
+ * pool without clearing its flag, so one error would leave the pool read-only for ever.
+ */
+#define SETTINGS \
+	"backup/archive=0 global/thin_check_options=[\"-q\",\"--clear-needs-check-flag\"]"
+
+#ifndef PREFIX
+#define PREFIX		"/usr"
+#endif
+#define SYNC_LIBRARY	PREFIX "/lib/dst/lvm-sync.so"
 
 static int watch_lock = -1;
 
@@ -24,14 +35,6 @@ void lvm_only_watch(void)
 	watch_lock = lock_file("watch", true);
 }
 
-static bool archives = true;
-
-/* LVM keeps a file for each change, for a month. A timer would fill /etc with them. */
-void lvm_skip_archive(void)
-{
-	archives = false;
-}
-
 static void start(const struct pool *pool, json_t *command, struct program *program)
 {
 	const char *disks = join(json_object_get(pool->config, "disks"), ",");
@@ -42,21 +45,23 @@ static void start(const struct pool *pool, json_t *command, struct program *prog
 		setenv("DM_DISABLE_UDEV", "1", 1);
 	setenv("LC_ALL", "C", 1);
 	json_array_extend(all, command);
-	json_array_extend(all, *disks ? WORDS("--devices", disks) :
+	json_array_extend(all, *disks ? WORDS("--devices", disks, "--config", SETTINGS) :
 					WORDS("--devicesfile", "", "--config", NO_VOLUMES));
-	if (*disks && !archives)
-		json_array_extend(all, WORDS("--config", "backup/archive=0"));
 	if (watch_lock >= 0)
 		json_array_extend(all, WORDS("--nolocking"));
 	program_start_with(program, all, watch_lock, -1);
 }
 
-/* Runs a command of LVM that changes something. */
+/* Runs a command of LVM that changes something. The change is durable when it returns. */
 int lvm(const struct pool *pool, json_t *command)
 {
 	struct program program;
 
+	if (!path_exists(SYNC_LIBRARY))
+		warn("warning: %s is missing, so a power cut can damage the pool", SYNC_LIBRARY);
+	setenv("LD_PRELOAD", SYNC_LIBRARY, 1);
 	start(pool, command, &program);
+	unsetenv("LD_PRELOAD");
 	program_wait(&program, -1);
 	if (!program.status)
 		return 0;

@@ -16,7 +16,7 @@ static const char *const lv_fields[] = {
 	"vg_name", "vg_missing_pv_count", "lv_when_full", "lv_name", "lv_size", "lv_tags",
 	"lv_active_locally", "lv_health_status", "lv_metadata_size", "segtype", "pool_lv",
 	"chunk_size", "data_percent", "metadata_percent", "thin_id", "lv_dm_path",
-	"lv_check_needed", "vg_tags", "zero", "discards", NULL,
+	"lv_check_needed", "vg_tags", "zero", "discards", "transaction_id", "origin", NULL,
 };
 
 /* Returns the name of the LV of a copy or a snapshot. */
@@ -60,10 +60,11 @@ bool is_unfinished_clone(const json_t *lv)
 	       json_is(lv, "state", "new");
 }
 
-static void add_lv(struct pool *pool, const json_t *row)
+static void add_lv(struct pool *pool, json_t *row)
 {
 	json_t *lv = copy_json(row);
 
+	json_array_append(pool->lvs, row);
 	pool->demand += is_unfinished_clone(lv) ? 0 : lvm_number(row, "lv_size");
 	if (!strchr(json_text(lv, "name"), '+')) {
 		pool->promised += lvm_number(row, "lv_size");
@@ -97,6 +98,7 @@ bool pool_read(struct pool *pool)
 
 	*pool = (struct pool){ .config = pool->config, .copies = kept(json_array()) };
 	pool->snapshots = kept(json_array());
+	pool->lvs = kept(json_array());
 	rows = lvm_report(pool, "lv", join(word_list(lv_fields), ","));
 	json_array_foreach(rows, i, row) {
 		if (!json_is(row, "vg_name", json_text(pool->config, "group")))

@@ -49,6 +49,7 @@ const char *program_run(const json_t *command);
  * @error:	why it can't be used, or NULL
  * @demand:	the most bytes that its thin LVs and their snapshots could fill
  * @thin:	what LVM reports about the thin pool
+ * @lvs:	likewise about each thin LV in it
  * @promised:	bytes of all its thin LVs, except @snapshots
  * @copies:	an object for each copy: "name", "device", "size", "active", and its tags
  * @snapshots:	likewise, also with "thin_id", "open", and in "cloning" an incomplete clone
@@ -58,6 +59,7 @@ struct pool {
 	const char *error;
 	uint64_t demand;
 	const json_t *thin;
+	json_t *lvs;
 	uint64_t promised;
 	json_t *copies;
 	json_t *snapshots;
@@ -65,7 +67,6 @@ struct pool {
 
 /* lvm.c */
 void lvm_only_watch(void);
-void lvm_skip_archive(void);
 int lvm(const struct pool *pool, json_t *command);
 json_t *lvm_report(struct pool *pool, const char *kind, const char *fields);
 uint64_t lvm_number(const json_t *row, const char *field);
@@ -100,6 +101,11 @@ int set_tags(const struct pool *pool, const json_t *copy, json_t *tags);
 const char *half_deleted_text(const json_t *copy);
 uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size);
 uint64_t new_disk_size(uint64_t size, uint64_t max_size, uint8_t data, bool witness);
+
+/* thin.c */
+void thin_release_metadata(const struct pool *pool);
+const char *thin_read_metadata(const struct pool *pool, json_t *command);
+int thin_finish_creation(const struct pool *pool);
 
 /* watch.c */
 json_t *pool_watch(void);

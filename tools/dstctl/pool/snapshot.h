@@ -28,7 +28,6 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 		   const char *nodes);
 
 /* delta.c */
-void release_pool_metadata(const struct pool *pool);
 int snapshot_changes(const struct pool *pool, const json_t *old, const json_t *new,
 		     struct ranges *changes);
 
