@@ -2,6 +2,7 @@
 /*
  * The table of commands.
  */
+#include "cmd/new_copies.h"
 #include "cmd/snapshots.h"
 #include "commands.h"
 
@@ -674,6 +675,8 @@ const struct command all_commands[] = {
 	  pool_show },
 	{ "pool", "remove", "", 0, 0, "stop using a pool that is empty or lost", no_options,
 	  pool_remove },
+	{ "pool", "probe", "COPY ADDRESS...", 2, -1,
+	  "test that this machine can connect to a copy in other pools", no_options, pool_probe },
 	{ "pool", "serve", "", 0, 0, "run steps for a command on another machine. ssh starts this",
 	  pool_serve_options, pool_serve },
 	{ "copy", "create", "VOL", 1, 1, "make an empty copy in the pool, and export it",

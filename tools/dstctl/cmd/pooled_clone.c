@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "cmd/new_copies.h"
 #include "cmd/snapshots.h"
 
 /**
@@ -200,7 +201,8 @@ static int start(struct cloning *c)
 	for (i = 0; i < c->nr; i++)
 		if (c->sources[i])
 			json_array_extend(command, WORDS(place_on(vol, machine_at(c, i))));
-	return on_primary(vol, command) || look_again(vol);
+	return check_links(vol, c->names, c->nr_data) || on_primary(vol, command) ||
+	       look_again(vol);
 }
 
 /* "linear" would use a further copy for more room, and "sites" might let it trail. */
@@ -209,6 +211,9 @@ static int add_nodes(struct cloning *c)
 	struct pooled *vol = &c->vol;
 	size_t i;
 
+	for (i = 0; i < c->nr_data; i++)
+		if (check_sectors(vol, machine_at(c, i)))
+			return EXIT_REFUSED;
 	if (json_array_size(c->nodes) < c->nr_data &&
 	    has_word(WORDS("linear", "sites"), json_text(vol->volume, "policy")) &&
 	    on_primary(vol, WORDS("volume", "policy", vol->name, "mirror")))
@@ -276,6 +281,7 @@ int volume_clone(struct context *ctx)
 	static struct cloning c;
 	struct pooled *vol = &c.vol;
 	uint64_t seconds;
+	bool fresh;
 
 	if (json_array_size(source) != 2)
 		return usage_error(ctx, "'%s' is not VOL@SNAP. 'dstctl snapshot create' makes one",
@@ -290,10 +296,14 @@ int volume_clone(struct context *ctx)
 	new.args++;
 	new.nargs--;
 	vol->cluster.also = word_at(source, 0);
-	return pooled_open(vol, &new, NULL) || (!vol->uuid && make_uuid(vol)) ||
-	       check_machines(&c) || share_key(vol, c.names) ||
-	       make_copies(&c, true) || make_copies(&c, false) ||
-	       (!vol->primary && start(&c)) || add_nodes(&c) || restore_copies(&c) ||
-	       add_failover(&c, standbys) || make_ready(vol) ||
+	if (pooled_open(vol, &new, NULL))
+		return EXIT_REFUSED;
+	fresh = !vol->uuid;
+	if ((fresh && make_uuid(vol)) || check_machines(&c) || share_key(vol, c.names))
+		return EXIT_REFUSED;
+	if (make_copies(&c, true) || make_copies(&c, false) || (!vol->primary && start(&c)) ||
+	    add_nodes(&c) || restore_copies(&c))
+		return fresh ? undo_creation(vol) : EXIT_REFUSED;
+	return add_failover(&c, standbys) || make_ready(vol) ||
 	       report_created(vol, standbys, false);
 }

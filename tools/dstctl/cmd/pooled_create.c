@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "cmd/pooled.h"
+#include "cmd/new_copies.h"
 
 /**
  * struct creation - a volume to create
@@ -19,6 +19,7 @@
  * @size:	in bytes
  * @max_size:	in bytes, or 0
  * @data:	its shards of data; 0 without parity
+ * @begun:	an earlier command has written to its copies
  */
 struct creation {
 	struct pooled vol;
@@ -29,6 +30,7 @@ struct creation {
 	uint64_t size;
 	uint64_t max_size;
 	uint8_t data;
+	bool begun;
 };
 
 static struct machine *machine_at(struct creation *c, size_t i)
@@ -120,7 +122,7 @@ static const char *request_of(const struct creation *c)
 /* Copies that exist must come from this same command. It makes all before it writes to any. */
 static int check_machines(struct creation *c)
 {
-	bool begun = false, missing = false, ready = true, other = false;
+	bool missing = false, ready = true, other = false;
 	struct pooled *vol = &c->vol;
 	const struct machine *m;
 	const json_t *copy;
@@ -144,9 +146,9 @@ static int check_machines(struct creation *c)
 		missing |= !copy;
 		ready &= json_is(copy, "state", "ready");
 		other |= copy && !json_is(copy, "request", request_of(c));
-		begun |= copy && (!json_is(copy, "state", "new") || !json_flag(copy, "blank"));
+		c->begun |= copy && (!json_is(copy, "state", "new") || !json_flag(copy, "blank"));
 	}
-	if (begun && (missing || other))
+	if (c->begun && (missing || other))
 		return refuse_name(vol, missing ? "but lacks copies" : "with other options");
 	return ready && !vol->primary ? refuse_name(vol, "and is stopped") : 0;
 }
@@ -219,10 +221,8 @@ static int start(struct creation *c)
 		return machine_run(&vol->cluster, vol->primary,
 				   WORDS("volume", "assemble", vol->name,
 					 place_on(vol, vol->primary)));
-	if (!machine_run(&vol->cluster, vol->primary, command))
-		return 0;
-	return refuse("correct that, and repeat the command. Or 'dstctl volume delete %s' %s",
-		      vol->name, "removes the empty copies");
+	return check_links(vol, c->names, c->nr_near) ||
+	       machine_run(&vol->cluster, vol->primary, command);
 }
 
 static int attach_standbys(struct creation *c, json_t *standbys)
@@ -300,10 +300,12 @@ int pooled_create(struct context *ctx)
 
 	if (take_options(ctx, &c))
 		return EXIT_USAGE;
-	return pooled_open(vol, ctx, c.names) || (!vol->uuid && make_uuid(vol)) ||
-	       check_machines(&c) || share_key(vol, c.names) ||
-	       make_copies(&c, true) || make_copies(&c, false) ||
-	       cluster_look(&vol->cluster, vol->name) || (!vol->primary && start(&c)) ||
-	       make_ready(vol) || attach_standbys(&c, standbys) ||
+	if (pooled_open(vol, ctx, c.names) || (!vol->uuid && make_uuid(vol)) ||
+	    check_machines(&c) || share_key(vol, c.names))
+		return EXIT_REFUSED;
+	if (make_copies(&c, true) || make_copies(&c, false) ||
+	    cluster_look(&vol->cluster, vol->name) || (!vol->primary && start(&c)))
+		return c.begun ? EXIT_REFUSED : undo_creation(vol);
+	return make_ready(vol) || attach_standbys(&c, standbys) ||
 	       take_first_snapshots(&c) || report_created(vol, standbys, true);
 }

@@ -16,6 +16,7 @@
 enum subject {
 	POOL,		/* the command itself looks its arguments up in the pool */
 	NEW_COPY,	/* the last argument is the volume of a new copy */
+	PROBES,		/* the first argument is the name of the copies that the others lead to */
 	STARTS,		/* the first argument is a volume to start from a copy of this machine */
 	RUNS,		/* the first argument is a volume that runs here */
 };
@@ -36,6 +37,7 @@ struct step {
 
 static const struct step steps[] = {
 	{ "pool show", POOL, 0, "" },
+	{ "pool probe", PROBES, 1, "" },
 	{ "copy create", NEW_COPY, 0, "uuid size witness tag" },
 	{ "copy clone", NEW_COPY, 0, "uuid nodes tag" },
 	{ "copy grow", POOL, 0, "size" },
@@ -199,6 +201,17 @@ static const char *why_no_copies(const struct context *ctx, const struct step *s
 	return why_other_export(ctx, copy);
 }
 
+static const char *why_no_probe(const struct context *ctx, const json_t *nodes)
+{
+	const char *node;
+	size_t i;
+
+	for (i = 0; (node = word_at(nodes, i)); i++)
+		if (strcmp(export_in(node), ctx->args[0]) || !strstr(node, "?key="))
+			return textf("%s is not the address of a copy %s", node, ctx->args[0]);
+	return why_other_export(ctx, ctx->args[0]);
+}
+
 /* ---- the command line ---- */
 
 static const char *why_outside(const struct context *ctx, const struct step *step,
@@ -208,6 +221,8 @@ static const char *why_outside(const struct context *ctx, const struct step *ste
 	struct lookup found = { .ctx = ctx };
 	uint8_t uuid[16];
 
+	if (step->subject == PROBES)
+		return why_no_probe(ctx, nodes);
 	if (!dst_volume__for_each(ctx->dst, name, note_volume, &found) && !found.pooled)
 		return textf("volume %s is not in pools", name);
 	if (step->subject == RUNS && !found.pooled)

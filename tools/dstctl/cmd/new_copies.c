@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Checks new copies before a volume uses them, and removes them after a refusal. A link that only a
+ * later primary needs is tested now, too. Otherwise the first failover would find the fault.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "cmd/new_copies.h"
+
+static const char *link_advice(const struct context *ctx, int err)
+{
+	switch (err) {
+	case -ENETUNREACH:
+	case -EHOSTUNREACH:
+	case -EADDRNOTAVAIL:
+	case -EINVAL:
+		return "There is no route, or a firewall rejects it. See 'ip route get ADDRESS'";
+	case -EACCES:
+		if (strcasestr(dst_handle__error(ctx->dst), "tls"))
+			return "TLS needs tlshd on both machines";
+		return "Check the allow-list and the key there. See 'dstctl pool create --help'";
+	case -ENOENT:
+		return "Another machine may have that address";
+	default:
+		return "Check the firewalls and the routes between both machines";
+	}
+}
+
+/* The module must connect, because it has the keys and TLS. A reader disturbs no writer. */
+static int probe(const struct context *ctx, const char *address)
+{
+	DST_OPTS(dst_volume_opts, opts, .raw = true, .read_only = true, .no_wait = true,
+		 .connections = 1);
+	DST_OPTS(dst_volume_stop_opts, stop, .force = true);
+	const char *name = textf("probe-%08x", random_secret().id);
+	struct dst_volume_spec *spec;
+	int err;
+
+	if (dst_volume_spec__new(ctx->dst, name, NULL, &opts, &spec))
+		return refused(ctx);
+	err = dst_volume_spec__add_node(spec, address, NULL) ?: dst_volume__create(ctx->dst, spec);
+	dst_volume_spec__free(spec);
+	if (err)
+		return refuse_with(-err, "can't connect to the pool at %s. %s", error_text(ctx),
+				   link_advice(ctx, err));
+	return dst_volume__stop(ctx->dst, name, &stop) ? refused(ctx) : 0;
+}
+
+int pool_probe(struct context *ctx)
+{
+	int status = 0, i;
+
+	for (i = 1; i < ctx->nargs; i++)
+		status |= probe(ctx, ctx->args[i]);
+	if (status || !ctx->json)
+		return status;
+	return print_json(json_pack("{s:s}", "reached", ctx->args[0]));
+}
+
+/* Lets a machine connect to the copies on the machines @names. cluster_wait() must follow. */
+void ask_probe(struct pooled *vol, struct machine *from, const json_t *names)
+{
+	json_t *command = WORDS("pool", "probe", vol->copy);
+	const struct machine *m;
+	const json_t *pool;
+	size_t i;
+
+	for (i = 0; word_at(names, i); i++) {
+		m = cluster_find(&vol->cluster, word_at(names, i));
+		pool = m && m != from ? json_object_get(m->view, "pool") : NULL;
+		if (pool)
+			json_array_extend(command, WORDS(copy_address(pool, vol->copy, vol->key)));
+	}
+	if (word_at(command, 3))
+		machine_ask(from, command);
+}
+
+/**
+ * check_links() - refuse a new volume if a machine that may run it can't reach each node
+ * @vol:	has all its copies
+ * @names:	its machines
+ * @nr_near:	the number of the first ones, which have synchronous copies
+ *
+ * Return: an exit status.
+ */
+int check_links(struct pooled *vol, const json_t *names, size_t nr_near)
+{
+	size_t i;
+
+	for (i = 0; i < nr_near; i++)
+		ask_probe(vol, cluster_find(&vol->cluster, word_at(names, i)), names);
+	return cluster_wait(&vol->cluster);
+}
+
+/* Refuses a machine whose exported copy has larger sectors than the running volume. */
+int check_sectors(const struct pooled *vol, const struct machine *machine)
+{
+	uintmax_t theirs = json_number(export_on(vol, machine), "block_size");
+	uintmax_t ours = json_number(vol->volume, "block_size");
+
+	if (theirs <= ours)
+		return 0;
+	return refuse_with(EMEDIUMTYPE,
+			   "the pool of %s has sectors of %ju bytes, and volume %s has blocks of %ju. Choose another machine, or copy the data to a new volume with --block-size %ju",
+			   machine->name, theirs, vol->name, ours, theirs);
+}
+
+/**
+ * undo_creation() - remove a new volume after its "volume create" or "volume clone" was refused
+ * @vol:	had no data before this command
+ *
+ * A volume that is open stays. So does one whose primary can't be asked.
+ *
+ * Return: EXIT_REFUSED.
+ */
+int undo_creation(struct pooled *vol)
+{
+	json_t *remove = WORDS("copy", "remove", vol->copy, "--accept-data-loss");
+	struct cluster *cluster = &vol->cluster;
+	int status = cluster_look(cluster, vol->name);
+	struct machine *m;
+
+	/* The copies here lead a repetition to a machine that was lost meanwhile. */
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		status |= m->away && *m->id;
+	if (!status && vol->primary && running_on(vol, vol->primary))
+		status = machine_run(cluster, vol->primary, WORDS("volume", "stop", vol->name));
+	for (m = cluster_end(cluster); !status && m-- > cluster->all;)
+		if (copy_on(vol, m))
+			status = machine_run(cluster, m, remove);
+	if (!status)
+		return refuse("volume %s was not created", vol->name);
+	return refuse("correct that, and repeat the command. Or 'dstctl volume delete %s' %s",
+		      vol->name, "removes the new copies");
+}
