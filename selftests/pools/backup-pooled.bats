@@ -15,15 +15,21 @@ backs_up() {
 }
 change() { dd if=/dev/urandom of="$(device a)" bs=128k count=1 seek=$(($1 * 8)) oflag=direct conv=fsync status=none; }
 
-@test "backups follow writes and discards, and begin again after a new base or a new size" {
+@test "backups follow writes and discards, and begin again after damage, a new base or a new size" {
 	pools a
 	on a volume create v --size 20M --on a
 	fill a
 	change 9
 	backs_up full
+	first=$(readlink -f "$BATS_TEST_TMPDIR/backup/v.qcow2")
 	change 1
 	blkdiscard -f -o 8M -l 8M "$(device a)"
 	backs_up 'incremental, 0\.[1-9] MiB'
+
+	/usr/lib/dst/backup --check "$BATS_TEST_TMPDIR/backup/v.qcow2"
+	dd of="$first" bs=1M seek=1 conv=notrunc status=none <<< damage
+	refused "$first does not match" /usr/lib/dst/backup --check "$BATS_TEST_TMPDIR/backup/v.qcow2"
+	backs_up 'damaged.*full'
 
 	change 0
 	base=$(on a snapshot list v --json | jq -r '.[].snapshot')
