@@ -8,7 +8,7 @@ passed=0 current='setting up' began=$SECONDS
 # commands [HEADING]: prints the commands of this section, or of the whole page, as "MACHINE COMMAND"
 commands() {
 	awk -v want="${1-}" '/^## / { heading = substr($0, 4) }
-		(want == "" || heading == want) && /^    [a-z]+# / { sub(/# +/, " "); print substr($0, 5) }' "$page"
+		(want == "" || heading == want) && /^    +[a-z]+# / { sub(/# +/, " "); sub(/^ +/, ""); print }' "$page"
 }
 
 # packages: prints what the page installs. "follow" leaves these commands out.
