@@ -9,12 +9,6 @@
 
 #include "cmd/pooled.h"
 
-#define MIN_CHUNK	(64 << 10)
-#define MAX_CHUNKS	(64 << 20)	/* of a new pool, so that it can grow fourfold */
-#define CHUNK_METADATA	128		/* bytes; twice LVM's default, for snapshots */
-#define MIN_METADATA	(8 * MIB)
-#define MAX_METADATA	(16128 * MIB)
-
 int print_pool(const struct context *ctx, struct pool *pool)
 {
 	const json_t *json;
@@ -79,26 +73,6 @@ static int wipe_disks(const struct context *ctx, const json_t *fresh)
 	return 0;
 }
 
-static uint64_t metadata_for(uint64_t size, uint64_t chunk)
-{
-	uint64_t bytes = size / (chunk ?: MIN_CHUNK) * CHUNK_METADATA / MIB * MIB + MIN_METADATA;
-
-	return bytes < MAX_METADATA ? bytes : MAX_METADATA;
-}
-
-static int make_thin_pool(struct pool *pool)
-{
-	uint64_t size = lvm_number(json_array_get(lvm_report(pool, "pv", "vg_free"), 0), "vg_free");
-	uint64_t chunk = MIN_CHUNK;
-
-	while (size / chunk > MAX_CHUNKS && chunk < MAX_CHUNK)
-		chunk *= 2;
-	return lvm(pool, WORDS("lvcreate", "--thinpool", pool_name(pool), "-l", "100%FREE",
-			       "--zero", "y", "--chunksize", textf("%jub", (uintmax_t)chunk),
-			       "--poolmetadatasize",
-			       textf("%jub", (uintmax_t)metadata_for(size, chunk))));
-}
-
 /* The name of the machine keeps the groups apart if disks move to another one. */
 int make_from_disks(const struct context *ctx, struct pool *pool)
 {
@@ -115,6 +89,7 @@ int make_from_disks(const struct context *ctx, struct pool *pool)
 		json_object_set_new(pool->config, "group",
 				    json_sprintf("dst_%.24s", host.nodename));
 		command = WORDS("vgcreate", "--addtag", OWN_TAG, "--setautoactivation", "n",
+				"--metadatasize", metadata_area_for(pool),
 				json_text(pool->config, "group"));
 		json_array_extend(command, fresh);
 		if (wipe_disks(ctx, fresh) || lvm(pool, command))
@@ -150,18 +125,6 @@ static int extend(const struct context *ctx, const struct pool *pool, const char
 	return lvm(pool, command);
 }
 
-/* Snapshots can need more metadata than the size of the pool suggests. LVM also keeps a spare. */
-static uint64_t grown_metadata(const struct pool *pool, uint64_t room)
-{
-	uint64_t now = lvm_number(pool->thin, "lv_metadata_size");
-	uint64_t bytes = metadata_for(lvm_number(pool->thin, "lv_size") + room,
-				      lvm_number(pool->thin, "chunk_size"));
-
-	if (lvm_number(pool->thin, "metadata_percent") >= 50 && bytes < 2 * now)
-		bytes = 2 * now < MAX_METADATA ? 2 * now : MAX_METADATA;
-	return bytes < now + room / 4 ? bytes : now + room / 4 / MIB * MIB;
-}
-
 int pool_add(struct context *ctx)
 {
 	json_t *fresh = kept(json_array()), *command;
@@ -170,7 +133,8 @@ int pool_add(struct context *ctx)
 
 	if (pool_open(&pool) || take_disks(ctx, &pool, fresh) || wipe_disks(ctx, fresh))
 		return EXIT_REFUSED;
-	command = WORDS("vgextend", json_text(pool.config, "group"));
+	command = WORDS("vgextend", "--metadatasize", metadata_area_for(&pool),
+			json_text(pool.config, "group"));
 	json_array_extend(command, fresh);
 	if ((json_array_size(fresh) && lvm(&pool, command)) || write_json(pool.config, POOL_FILE))
 		return EXIT_REFUSED;

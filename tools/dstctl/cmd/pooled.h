@@ -39,8 +39,6 @@ void print_diff(const struct context *ctx, const json_t *new, bool full,
 int diff_here(const struct context *ctx, const char *old_name, const char *new_name);
 
 /* pool_disks.c */
-#define OWN_TAG		"dst.pool"	/* of a volume group that DST has made */
-#define MAX_CHUNK	MIB		/* the longest write of a repair */
 int print_pool(const struct context *ctx, struct pool *pool);
 int make_from_disks(const struct context *ctx, struct pool *pool);
 

@@ -16,6 +16,8 @@
 #define LV_PREFIX	"dst-"	/* an LV has the name of its export after this */
 #define HOST_OWNER	"host"	/* the owner of the copies that dstctl itself starts and deletes */
 #define MIB		1048576ULL
+#define OWN_TAG		"dst.pool"	/* of a volume group that DST has made */
+#define MAX_CHUNK	MIB		/* the longest write of a repair */
 
 /**
  * struct program - another program that runs
@@ -101,6 +103,13 @@ int set_tags(const struct pool *pool, const json_t *copy, json_t *tags);
 const char *half_deleted_text(const json_t *copy);
 uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size);
 uint64_t new_disk_size(uint64_t size, uint64_t max_size, uint8_t data, bool witness);
+
+/* layout.c */
+const char *metadata_area_for(const struct pool *pool);
+uint64_t metadata_for(uint64_t size, uint64_t chunk);
+uint64_t metadata_reserve_for(uint64_t size, uint64_t chunk);
+uint64_t grown_metadata(const struct pool *pool, uint64_t room);
+int make_thin_pool(struct pool *pool);
 
 /* thin.c */
 void thin_release_metadata(const struct pool *pool);
