@@ -431,6 +431,7 @@ static const struct option_def volume_clone_options[] = {
 	{ .name = "witness-on", .arg = "MACHINES", .help = "these get a witness" },
 	{ .name = "failover", .arg = "SECONDS",
 	  .help = "a standby takes over when the primary is silent for so long, 10 to 3600" },
+	{ .name = "shared", .help = "with --failover: each machine with a copy has the device" },
 	{ 0 },
 };
 
@@ -514,6 +515,8 @@ static const struct option_def copy_clone_options[] = {
 	{ .name = "uuid", .arg = "UUID", .needed = true, .help = "of the new volume" },
 	{ .name = "nodes", .arg = "NUMBERS",
 	  .help = "the tag 'node' of each cloned snapshot, such as 0,1 (default: this one)" },
+	{ .name = "shared", .arg = "SECONDS",
+	  .help = "the new volume is shared, with this failover time; the same for all copies" },
 	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .help = tag_help },
 	{ 0 },
 };

@@ -153,4 +153,10 @@ json_t *full_status(const struct context *ctx, const char *name);
 json_t *stopped_status(const char *name, const json_t *saved, const char *summary);
 int await_change(struct dst_events *events, int ms);
 
+static inline void warn_shared(const char *volume)
+{
+	warn("warning: %s is shared. If two machines mount ext4 or XFS on it, %s", volume,
+	     "they destroy the file system");
+}
+
 #endif /* DSTCTL_CMD_H */

@@ -116,14 +116,18 @@ static int clone_lv(const struct context *ctx, const struct pool *pool, const ch
 		    json_t *tags)
 {
 	const json_t *copy = json_find(pool->copies, "name", name), *snapshot;
+	uint64_t seconds = 0;
 
+	if (!option_number(ctx, "shared", 10, 3600, &seconds))
+		return EXIT_USAGE;
 	json_object_set_new(tags, "origin", json_string(ctx->args[0]));
 	if (copy && !json_is(copy, "origin", ctx->args[0]))
 		return refuse_with(EEXIST, "the copy %s is no clone of %s", name, ctx->args[0]);
 	if (copy)
 		return make_lv(pool, name, 0, tags);
 	snapshot = ready_snapshot(pool, ctx->args[0]);
-	return !snapshot || snapshot_clone(pool, snapshot, tags, option(ctx, "nodes"));
+	return !snapshot ||
+	       snapshot_clone(pool, snapshot, tags, option(ctx, "nodes"), (u32)seconds * 1000);
 }
 
 /* A copy keeps its key. A new one gets that of the pool, unless a tag names another. */

@@ -41,10 +41,19 @@ static uint64_t disk_size(const struct cloning *c, size_t i)
 	return disk_size_for(0, lvm_number(c->snapshot, "data_offset"), 0);
 }
 
+/* Returns the option that "copy clone" needs for a shared volume, or NULL. */
+static const char *shared_word(const struct cloning *c)
+{
+	const struct context *ctx = c->vol.ctx;
+
+	return option(ctx, "shared") ? textf("--shared=%s", option(ctx, "failover")) : NULL;
+}
+
 /* All copies have this in their tag "clone", so that only the same request can go on. */
 static const char *request_of(const struct cloning *c)
 {
-	return textf("%s:%s:%zu", json_text(c->snapshot, "id"), join(c->nodes, "+"), c->nr_data);
+	return textf("%s:%s:%zu%s", json_text(c->snapshot, "id"), join(c->nodes, "+"), c->nr_data,
+		     shared_word(c) ? textf(":%s", option(c->vol.ctx, "failover")) : "");
 }
 
 /* Without --on, each machine that has the snapshot and answers gets a copy. */
@@ -148,7 +157,7 @@ static int check_machines(struct cloning *c)
 	if (any && (other || !unfinished))
 		return refuse_with(EEXIST, "volume %s exists, on %s. Choose another name%s",
 				   vol->name, join(split(json_text(any, "machines"), "+"), ","),
-				   unfinished ? ", or complete it with these machines" :
+				   unfinished ? ", or complete it with the same options" :
 						". For a rollback, see man dstctl");
 	for (i = 0; i < c->nr; i++)
 		if (check_space(c, i))
@@ -173,7 +182,8 @@ static int make_copies(struct cloning *c, bool here)
 					textf("--tag=machines=%s", join(c->names, "+")));
 		else
 			command = create_words(vol, disk_size(c, i), i >= c->nr_data, c->names);
-		json_array_extend(command, WORDS(textf("--tag=clone=%s", request_of(c))));
+		json_array_extend(command, WORDS(textf("--tag=clone=%s", request_of(c)),
+						 c->sources[i] ? shared_word(c) : NULL));
 		machine_ask(machine_at(c, i), command);
 	}
 	return cluster_wait(&vol->cluster);
@@ -263,6 +273,8 @@ static int add_failover(struct cloning *c, json_t *standbys)
 		return 0;
 	if (on_primary(vol, WORDS("volume", "set", vol->name, "--local", "--failover", seconds)))
 		return EXIT_REFUSED;
+	if (shared_word(c))
+		warn_shared(vol->name);
 	for (i = 0; i < c->nr_data; i++) {
 		if (machine_at(c, i) == vol->primary)
 			continue;
@@ -288,6 +300,8 @@ int volume_clone(struct context *ctx)
 				   ctx->args[0]);
 	if (!option_number(ctx, "failover", 10, 3600, &seconds))
 		return EXIT_USAGE;
+	if (option(ctx, "shared") && !option(ctx, "failover"))
+		return usage_error(ctx, "--shared needs --failover SECONDS");
 	if (check_volume_name(ctx->args[1]) || choose_machines(&c, ctx, source) ||
 	    choose_sources(&c))
 		return EXIT_REFUSED;

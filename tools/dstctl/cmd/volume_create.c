@@ -245,8 +245,7 @@ int volume_create(struct context *ctx)
 	if (status)
 		return status;
 	if (opts.shared)
-		warn("warning: %s is shared. If two machines mount ext4 or XFS on it, %s", name,
-		     "they destroy the file system");
+		warn_shared(name);
 	return report_started(ctx, name);
 }
 

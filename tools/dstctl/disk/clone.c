@@ -248,6 +248,10 @@ static void make_super(struct cloning *c)
 	new->settings = old->settings;
 	/* A clone has the labels and the volume groups of its origin. */
 	new->settings.of[DST_SET_SCAN_CONTENTS] = 0;
+	new->failover_ms = c->request->shared_ms;
+	new->shared = c->request->shared_ms;
+	if (new->shared)
+		new->settings.of[DST_SET_NO_WAIT] = 0;
 	new->nr_params = old->nr_params;
 	memcpy(new->params, old->params, sizeof(new->params));
 	memcpy(new->policy, old->policy, sizeof(new->policy));

@@ -82,12 +82,14 @@ bool disk_write_supers(int fd, struct dstb_super *super);
  * @uuid:	its uuid, or NULL for a random one
  * @nodes:	the numbers of the nodes whose snapshots it has, as in "0,2"; NULL: only this one
  * @force:	the caller knows that the disk is a snapshot
+ * @shared_ms:	the volume is shared, and has this failover time; or 0
  */
 struct clone_request {
 	const char *name;
 	const char *uuid;
 	const char *nodes;
 	bool force;
+	u32 shared_ms;
 };
 
 /* clone.c */

@@ -282,17 +282,19 @@ static int remove_unfinished(const struct pool *pool, const char *volume)
  * @snapshot:	a ready one
  * @tags:	of the copy, with "volume" and "uuid"
  * @nodes:	as for disk_clone()
+ * @shared_ms:	likewise
  *
  * The LV gets the name of a copy only after it has got its new identity. So nothing can export it
  * while it could be taken for a node of the origin.
  *
  * Return: an exit status.
  */
-int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags, const char *nodes)
+int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags, const char *nodes,
+		   u32 shared_ms)
 {
 	const struct clone_request request = {
 		.name = json_text(tags, "volume"), .uuid = json_text(tags, "uuid"),
-		.nodes = nodes, .force = true,
+		.nodes = nodes, .force = true, .shared_ms = shared_ms,
 	};
 	const char *lv = pool_lv(pool, name_snapshot(tags));
 	json_t *command = WORDS("lvcreate", "--snapshot", "-prw", "-kn", "-ay", "--name", lv,

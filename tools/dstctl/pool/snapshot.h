@@ -25,7 +25,7 @@ int snapshot_remove(const struct pool *pool, const json_t *snapshot);
 const json_t *auto_snapshot_of(const json_t *snapshots, const json_t *copy);
 int remove_auto_snapshots(const struct pool *pool, const json_t *copy, const json_t *but);
 int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags,
-		   const char *nodes);
+		   const char *nodes, u32 shared_ms);
 
 /* delta.c */
 int snapshot_changes(const struct pool *pool, const json_t *old, const json_t *new,

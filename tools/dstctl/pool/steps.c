@@ -39,7 +39,7 @@ static const struct step steps[] = {
 	{ "pool show", POOL, 0, "" },
 	{ "pool probe", PROBES, 1, "" },
 	{ "copy create", NEW_COPY, 0, "uuid size witness tag" },
-	{ "copy clone", NEW_COPY, 0, "uuid nodes tag" },
+	{ "copy clone", NEW_COPY, 0, "uuid nodes shared tag" },
 	{ "copy grow", POOL, 0, "size" },
 	{ "copy set", POOL, 0, "tag" },
 	{ "copy remove", POOL, 0, "accept-data-loss" },
