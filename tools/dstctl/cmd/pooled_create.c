@@ -9,6 +9,9 @@
 
 #include "cmd/new_copies.h"
 
+#define SMALL_LIMIT	(dstb_geometry_default_limit(0) << 9)
+#define LARGE_LIMIT	(dstb_geometry_default_limit(SMALL_LIMIT >> 9) << 9)
+
 /**
  * struct creation - a volume to create
  * @vol:	what exists of it
@@ -106,6 +109,25 @@ static int take_options(const struct context *ctx, struct creation *c)
 	return 0;
 }
 
+/*
+ * A small volume may be the template of large ones. Their metadata area is thin, but takes 64 MiB
+ * of a pool's promises. So only pools that could not hold a larger volume keep the small limit.
+ */
+static void choose_limit(struct creation *c)
+{
+	const json_t *pool;
+	size_t i;
+
+	if (c->max_size || dstb_geometry_default_limit(c->size >> 9) << 9 > SMALL_LIMIT)
+		return;
+	for (i = 0; i < c->nr_data; i++) {
+		pool = json_object_get(machine_at(c, i)->view, "pool");
+		if (json_number(pool, "size") * (json_number(pool, "overcommit") ?: 1) >
+		    SMALL_LIMIT)
+			c->max_size = LARGE_LIMIT;
+	}
+}
+
 static int refuse_name(const struct pooled *vol, const char *how)
 {
 	return refuse_with(EEXIST, "volume %s exists, %s. Choose another name", vol->name, how);
@@ -128,6 +150,7 @@ static int check_machines(struct creation *c)
 	const json_t *copy;
 	size_t i, k;
 
+	choose_limit(c);
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
 		copy = copy_on(vol, m);
 		if (copy && !json_is(copy, "state", "deleting") &&
@@ -216,7 +239,9 @@ static int start(struct creation *c)
 	}
 	if (!option(vol->ctx, "policy"))
 		json_array_extend(command, WORDS("--policy", default_policy(c)));
-	pass_options(vol->ctx, command, "on witness-on async-on");
+	if (c->max_size)
+		json_array_extend(command, WORDS(textf("--max-size=%ju", (uintmax_t)c->max_size)));
+	pass_options(vol->ctx, command, "on witness-on async-on max-size");
 	if (!all_new || !blank)
 		return machine_run(&vol->cluster, vol->primary,
 				   WORDS("volume", "assemble", vol->name,
