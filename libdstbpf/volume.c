@@ -518,6 +518,7 @@ int dst_volume__resize(struct dst_handle *handle, const char *name,
 	if (known.size)
 		mnl_attr_put_u64(nlh, DST_A_VOLUME_SIZE, known.size);
 	put_flag(nlh, DST_A_VOLUME_SHRINK, known.shrink);
+	put_flag(nlh, DST_A_VOLUME_FORCE, known.fit_disks);
 	put_flag(nlh, DST_A_VOLUME_DRY_RUN, known.dry_run);
 	return dsti_talk_plan(handle, nlh, known.plan);
 }

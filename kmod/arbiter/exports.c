@@ -20,17 +20,17 @@ void dstb_arbiter_init(struct dstb_arbiter *arb, const struct dstb_arbiter_ops *
 	INIT_LIST_HEAD(&arb->claims);
 }
 
-/* Follows a device that has @sectors now, also in the open sessions. An export never shrinks. */
+/* Follows a device that has @sectors now. Open sessions only grow, and a lost device has 0. */
 void dstb_arbiter_grow(struct dstb_arbiter *arb, u64 sectors)
 {
 	u64 size = sectors & ~(u64)((arb->limits.block_size >> 9) - 1);
 	struct dstb_grant *grant;
 
-	if (size <= arb->limits.size)
+	if (!size || size == arb->limits.size)
 		return;
 	arb->limits.size = size;
 	list_for_each_entry(grant, &arb->grants, list)
-		if (grant->held.role != DST_WIRE_FORWARD)
+		if (grant->held.role != DST_WIRE_FORWARD && size > grant->limits.size)
 			WRITE_ONCE(grant->limits.size, size);
 }
 

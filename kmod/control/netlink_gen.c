@@ -330,6 +330,7 @@ static const struct nla_policy dstb_volume_resize_nl_policy[DST_A_VOLUME_SHRINK 
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_SIZE] = { .type = NLA_U64, },
 	[DST_A_VOLUME_SHRINK] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_FORCE] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
 };
 

@@ -416,8 +416,8 @@ int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	err = dstb_volume_resize(vol, capacity, info->attrs[DST_A_VOLUME_SHRINK], &effect,
-				 msg_of(info));
+	err = dstb_volume_resize(vol, capacity, info->attrs[DST_A_VOLUME_SHRINK],
+				 info->attrs[DST_A_VOLUME_FORCE], &effect, msg_of(info));
 	dstb_netlink_put_volume(vol);
 	return err ?: dstb_netlink_reply_effect(info, &effect);
 }

@@ -72,6 +72,7 @@ static void link_up(void *arg)
 		if (!a->label)
 			WRITE_ONCE(node->sync.blank, true);
 		node->disk.super_seq = a->super ? a->super->sequence : 0;
+		node->disk.regions = a->label ? dstb_disk_regions(&a->super->geo) : 0;
 		dstb_map_io_found(node, a->label ? a->super : NULL);
 		dstb_locations_update(dstb_members_of(set));
 		dstb_nodes_kick_commit(set);

@@ -303,6 +303,10 @@ bool dstb_join(struct dstb_node *node)
 	if (!dstb_cond_is(cond, DSTB_COND_UP) || dstb_cond_is_present(cond) ||
 	    READ_ONCE(members->set->client.dead))
 		return false;
+	if (READ_ONCE(node->ep->disk.size) < dstb_node_min_size(node)) {
+		dstb_node_link_down(node, DSTB_ON_LOST, "the volume has grown");
+		return true;
+	}
 	if (has_bitmap && !dstb_node_in_sync(node) && !partial)
 		err = prepare_lacks(node);
 	if (!err)

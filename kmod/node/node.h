@@ -89,6 +89,7 @@ struct dstb_node_map {
  * @uuid:	identifies the disk in the record
  * @rounds:	writes its bitmap: regions/rounds.c. NULL until it first joins; freed with the node
  * @stamp:	of the last write of its bitmap, which may be in a backlog. Under set->lock
+ * @regions:	of its own superblock, until it has got the bitmap; or 0
  * @super_seq:	sequence number of the superblock written last
  * @one_super:	only one of its two superblocks could be written
  * @map:	its extent map
@@ -105,6 +106,7 @@ struct dstb_node_disk {
 	uuid_t uuid;
 	struct dstb_rounds *rounds;
 	u64 stamp;
+	u32 regions;
 	u64 super_seq;
 	bool one_super;
 	struct dstb_node_map map;

@@ -46,6 +46,13 @@ struct reader {
 	unsigned long *bits;
 };
 
+/* Returns true if a node has missed the growth that added @sector to the bitmap. */
+static bool has_never_got(const struct dstb_node *node, u32 sector)
+{
+	return node->disk.regions && sector * DST_DISK_BITS >= node->disk.regions &&
+	       !dstb_node_is_source(node);
+}
+
 /* Reads and decodes sectors of the bitmap. A damaged one counts as all ones. */
 static int read_sectors(struct dstb_write_intent *wi, const struct reader *reader, u32 first,
 			u32 nr, unsigned long *to)
@@ -63,7 +70,11 @@ static int read_sectors(struct dstb_write_intent *wi, const struct reader *reade
 	if (mio.status)
 		return blk_status_to_errno(mio.status);
 	for (i = 0; i < nr; i++) {
-		if (!dstb_disk_bits_decode(&reader->buf[i], first + i, words)) {
+		bool valid = dstb_disk_bits_decode(&reader->buf[i], first + i, words);
+
+		if (!valid && has_never_got(node, first + i)) {
+			memset(words, 0, sizeof(words));
+		} else if (!valid) {
 			pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap is damaged: its regions are marked dirty\n",
 					    wi->set->client.name, node->number, first + i);
 			memset(words, 0xff, sizeof(words));
@@ -390,6 +401,7 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 
 	if (err)
 		return err;
+	node->disk.regions = 0;
 	__set_bit(node->index, one);
 	dstb_rounds_run(wi, &wish);
 	err = blk_status_to_errno(node->disk.rounds->failure);

@@ -125,6 +125,7 @@ static int acquire(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 				  "another machine wrote to node %u during assembly",
 				  c->ep->number);
 	c->node->disk.super_seq = again->sequence;
+	c->node->disk.regions = dstb_disk_regions(&again->geo);
 	dstb_map_io_found(c->node, again);
 	err = dstb_super_read_stamp(c->node, c->super);
 	if (err)

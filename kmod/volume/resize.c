@@ -5,12 +5,14 @@
  * The command first measures the disks, and lets the policy place the new extents. In a freeze
  * (change.c), it takes three steps:
  *
- * 1. It zeroes the rest of the last row, and writes the larger bitmap to every node.
+ * 1. It zeroes the rest of the last row, and writes the larger bitmap to the nodes in service.
  * 2. It commits the new map.
  * 3. It changes the size of the block device.
  *
  * After a crash before step 2 the volume has its old size, and ignores the additional bits. After a
  * later crash it has the new size. The new extents are unwritten, so they need no bits.
+ *
+ * An outdated node gets the map and the bitmap when it joins, as after any other change.
  */
 #include <linux/rcupdate.h>
 #include <linux/sched/mm.h>
@@ -26,23 +28,38 @@ struct resize {
 	struct dstb_change c;
 	u64 capacity;				/* that the operator wants, or 0 */
 	bool shrink;				/* it may be less than now */
+	bool fit;				/* the caller gives all disks the right size */
 	u32 nr_regions;				/* at the new size */
 	unsigned long *bitmaps[NR_BITMAPS];	/* new ones; after swap_bitmaps(), the old ones */
 	struct dstb_rows rows;			/* likewise */
+	unsigned long *lacks[DSTB_MAX_NODES];	/* likewise */
 	u64 sizes[DSTB_MAX_NODES];		/* of the data areas */
 };
 
 /* ---- preparing ---- */
 
+static bool is_given_up(const struct dstb_node *node)
+{
+	return dstb_cond_is_given_up(dstb_node_cond(node));
+}
+
+/* A node that is away can't be measured. Nothing may wait for it, or be in its backlog. */
+static bool may_be_outdated(const struct resize *z, const struct dstb_node *node)
+{
+	if (dstb_node_is_heir(node) || (dstb_node_is_up(node) && dstb_node_trails(node)))
+		return false;
+	return dstb_node_takes_resync(node) || (z->fit && is_given_up(node));
+}
+
 /*
- * Every node with data must get the larger bitmap, so none of them may be missing. The present size
- * only gives enlarged disks more slots. The healing of a missing node may wait for just that.
+ * Each new extent needs a copy in sync, wherever the policy places it. The present size only gives
+ * enlarged disks more slots. The healing of a missing node may wait for just that.
  */
 static int check_nodes(const struct resize *z, bool may_trail)
 {
 	struct dstb_errmsg *errmsg = z->c.errmsg;
 	const struct dstb_volume *vol = z->c.vol;
-	u32 i;
+	u32 outdated = 0, i;
 
 	if (READ_ONCE(vol->set.quiesced))
 		return dstb_error(errmsg, -EBUSY,
@@ -58,6 +75,9 @@ static int check_nodes(const struct resize *z, bool may_trail)
 		if (dstb_node_serves_all(node))
 			continue;
 		if (dstb_node_trails_whole(node) && may_trail)
+			continue;
+		outdated += !node->config.leaving;
+		if (may_be_outdated(z, node) && outdated < dstb_full_copies(&vol->set.map.geo))
 			continue;
 		if (dstb_node_trails_whole(node))
 			return dstb_advise(errmsg, -EAGAIN, DST_ADVICE_LAG,
@@ -106,6 +126,29 @@ static int measure(struct dstb_node *node, struct dstb_errmsg *errmsg)
 	return err;
 }
 
+/* Gives no node more slots than the volume has extents, unless a later one is in use. */
+static void fit_sizes(struct resize *z)
+{
+	const struct dstb_node_set *set = &z->c.vol->set;
+	const struct dstb_geometry *geo = &set->map.geo;
+	u64 nr = dstb_geometry_extents(geo, z->capacity), end = dstb_extent_sectors(geo, nr), *size;
+	struct dstb_extent entry;
+	u32 extent, i;
+
+	for (i = 0; i < set->nr_data; i++)
+		if (z->sizes[i] > end || (is_given_up(set->nodes[i]) && nr > geo->nr_extents))
+			z->sizes[i] = end;
+	for (extent = 0; extent < min_t(u64, nr, geo->nr_extents); extent++) {
+		dstb_map_get(&set->map, extent, &entry);
+		for (i = 0; i < entry.nr; i++) {
+			size = &z->sizes[dstb_slot_node(entry.slots[i])];
+			end = dstb_extent_sectors(geo, dstb_slot_index(entry.slots[i]) + 1);
+			*size = max(*size, end);
+		}
+		cond_resched();
+	}
+}
+
 /* A witness that is away can't be measured. It is refused when it returns, if it is too small. */
 static int measure_all(struct resize *z)
 {
@@ -118,7 +161,7 @@ static int measure_all(struct resize *z)
 		if (dstb_node_is_ready(set->nodes[i]))
 			measure(set->nodes[i], NULL);
 	for (i = 0; i < set->nr_data; i++) {
-		err = dstb_node_is_ready(set->nodes[i]) ? measure(set->nodes[i], z->c.errmsg) : 0;
+		err = dstb_node_is_up(set->nodes[i]) ? measure(set->nodes[i], z->c.errmsg) : 0;
 		if (err)
 			return err;
 		z->sizes[i] = dstb_node_safe_capacity(&set->map.geo,
@@ -130,11 +173,14 @@ static int measure_all(struct resize *z)
 		 * A replacement must be as large as the recorded size. A mirror needs only the
 		 * smallest.
 		 */
-		if (set->map.geo.copies == set->nr_data)
+		if (set->map.geo.copies == set->nr_data && !z->fit)
 			z->sizes[i] = smallest;
 		z->sizes[i] = max(z->sizes[i], set->nodes[i]->data_sectors);
-		z->c.draft->nodes[i].slots = dstb_geometry_slots(&set->map.geo, z->sizes[i]);
 	}
+	if (z->fit)
+		fit_sizes(z);
+	for (i = 0; i < set->nr_data; i++)
+		z->c.draft->nodes[i].slots = dstb_geometry_slots(&set->map.geo, z->sizes[i]);
 	return 0;
 }
 
@@ -229,6 +275,11 @@ static int alloc_bitmaps(struct resize *z)
 		if (!z->bitmaps[i])
 			return -ENOMEM;
 	}
+	for (i = 0; z->bitmaps[0] && i < z->c.vol->set.nr_data; i++) {
+		z->lacks[i] = kvcalloc(BITS_TO_LONGS(z->nr_regions), sizeof(long), GFP_KERNEL);
+		if (!z->lacks[i])
+			return -ENOMEM;
+	}
 	return z->bitmaps[0] ? dstb_rows_alloc(&z->rows, &z->c.map->geo) : 0;
 }
 
@@ -246,17 +297,24 @@ static void swap_bitmaps(struct resize *z)
 	u32 i;
 
 	for (i = 0; i < NR_BITMAPS; i++) {
-		bitmap_copy(z->bitmaps[i], *live[i], wi->nr_regions);
+		bitmap_copy_clear_tail(z->bitmaps[i], *live[i], wi->nr_regions);
 		z->bitmaps[i] = xchg(live[i], z->bitmaps[i]);
+	}
+	for (i = 0; i < vol->set.nr_data; i++) {
+		struct dstb_node_sync *sync = &vol->set.nodes[i]->sync;
+
+		if (!sync->lacks)
+			continue;
+		bitmap_copy_clear_tail(z->lacks[i], sync->lacks, wi->nr_regions);
+		z->lacks[i] = xchg(&sync->lacks, z->lacks[i]);
 	}
 	synchronize_rcu();
 	for_each_set_bit(i, old_unclean, wi->nr_regions)
 		set_bit(i, wi->unclean);
-	/* No node is syncing. The next resync allocates this with the new size. */
+	/* dstb_missed_track() allocates this with the new size. */
 	for (i = 0; i < vol->set.nr_data; i++) {
 		unsigned long *missed = xchg(&vol->set.nodes[i]->sync.missed, NULL);
 
-		kvfree(xchg(&vol->set.nodes[i]->sync.lacks, NULL));
 		if (missed)
 			kvfree_rcu_mightsleep(missed);
 	}
@@ -282,6 +340,8 @@ static int add_regions(struct resize *z)
 	dstb_bitmap_set_regions(wi, z->nr_regions);
 	/* Go on after an error: a bit that is set in memory must be on each node in service. */
 	for (i = 0; i < vol->set.nr_data; i++) {
+		if (is_given_up(vol->set.nodes[i]))
+			continue;
 		/* Without memory, the node lacks the whole bitmap at its next join. */
 		dstb_missed_track(wi, vol->set.nodes[i], true);
 		err = dstb_bitmap_write_all(&vol->wi, vol->set.nodes[i]);
@@ -297,16 +357,10 @@ static int add_regions(struct resize *z)
 	return result;
 }
 
-/* Makes the bitmap end with the map. */
+/* Makes the bitmap end with the map. Later bits stay: an election may choose the old size. */
 static void drop_regions(struct dstb_write_intent *wi)
 {
-	u32 end = wi->nr_regions, i;
-
 	dstb_bitmap_set_regions(wi, dstb_disk_regions(&wi->set->map.geo));
-	for (i = wi->nr_regions; i < end; i++) {
-		clear_bit(i, wi->bits);
-		clear_bit(i, wi->unclean);
-	}
 }
 
 /* A disk whose latest stamp is cut off would look rolled back. */
@@ -317,20 +371,19 @@ static int keep_stamps(struct resize *z)
 
 	stamp_first_block(&vol->wi);
 	for (i = 0; i < vol->set.nr_data; i++)
-		if (!dstb_bitmap_is_on(vol->set.nodes[i], 0))
+		if (!is_given_up(vol->set.nodes[i]) && !dstb_bitmap_is_on(vol->set.nodes[i], 0))
 			return dstb_error(z->c.errmsg, -EIO,
 					  "can't write the bitmap of node %u. The size is unchanged",
 					  vol->set.nodes[i]->number);
 	return 0;
 }
 
-/* An election may still choose the old size. So the regions that go must need no bits. */
 static int clean_old_regions(struct resize *z)
 {
 	struct dstb_write_intent *wi = &z->c.vol->wi;
 
 	dstb_write_intent_clean_now(wi);
-	if (find_next_bit(wi->bits, wi->nr_regions, z->nr_regions) < wi->nr_regions)
+	if (find_next_bit(wi->unclean, wi->nr_regions, z->nr_regions) < wi->nr_regions)
 		return dstb_error(z->c.errmsg, -EAGAIN,
 				  "copies are still being compared. Try again when the volume is in sync");
 	return keep_stamps(z);
@@ -348,11 +401,28 @@ static int zero_new_space(struct resize *z)
 			   "a node can't zero the new space. The size is unchanged");
 }
 
+/* A node may have joined since measure_all(). dstb_join() checks those that join later. */
+static int check_sizes(const struct resize *z)
+{
+	const struct dstb_node_set *set = &z->c.vol->set;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++) {
+		const struct dstb_node *node = set->nodes[i];
+
+		if (!is_given_up(node) && z->sizes[i] > node->data_sectors &&
+		    z->sizes[i] > dstb_node_capacity(&set->map.geo, READ_ONCE(node->ep->disk.size)))
+			return dstb_error(z->c.errmsg, -EAGAIN,
+					  "node %u has just returned. Try again", node->number);
+	}
+	return 0;
+}
+
 static int prepare_size(struct dstb_change *c)
 {
 	struct resize *z = container_of(c, struct resize, c);
 	struct dstb_write_intent *wi = &c->vol->wi;
-	int err = check_nodes(z, false) ?: zero_new_space(z);
+	int err = check_nodes(z, false) ?: check_sizes(z) ?: zero_new_space(z);
 
 	if (!err && z->nr_regions != wi->nr_regions)
 		err = z->nr_regions > wi->nr_regions ? add_regions(z) : clean_old_regions(z);
@@ -440,18 +510,32 @@ static int resize_in_sync(struct resize *z)
 	return err;
 }
 
+/* Ends the grace time of the nodes that are away. */
+static void give_up_absent(struct dstb_node_set *set)
+{
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++) {
+		if (dstb_node_is_up(set->nodes[i]))
+			continue;
+		dstb_node_give_up(set->nodes[i], false);
+		dstb_node_wait_given_up(set->nodes[i], msecs_to_jiffies(DST_WIRE_DEAD_MS));
+	}
+}
+
 /**
  * dstb_volume_resize() - give a volume another size
  * @vol:	the volume
  * @capacity:	in sectors; 0 for the most that its disks allow now
  * @shrink:	the size may become smaller. The data beyond it is lost
+ * @fit:	record for each disk the size that @capacity needs, also for one that is away
  * @effect:	of the command
  * @errmsg:	gets the error message
  *
  * Context: process; sleeps.
  * Return: 0 if a quorum of the nodes has stored the new size, or a negative errno.
  */
-int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
+int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink, bool fit,
 		       struct dstb_effect *effect, struct dstb_errmsg *errmsg)
 {
 	struct resize *z __free(kfree) = kzalloc(sizeof(*z), GFP_KERNEL);
@@ -465,6 +549,9 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
 	z->c.finish = finish_size;
 	z->capacity = capacity;
 	z->shrink = shrink;
+	z->fit = fit && capacity;
+	if (z->fit && !effect->dry_run)
+		give_up_absent(&vol->set);
 	dstb_trail_put_off(&vol->members, true);
 	err = effect->dry_run || !any_trails(&vol->set) ? resize(z) : resize_in_sync(z);
 	dstb_trail_put_off(&vol->members, false);
@@ -472,6 +559,8 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
 	mutex_unlock(&vol->control_lock);
 	for (i = 0; i < NR_BITMAPS; i++)
 		vfree(z->bitmaps[i]);
+	for (i = 0; i < DSTB_MAX_NODES; i++)
+		kvfree(z->lacks[i]);
 	dstb_rows_free(&z->rows);
 	return err;
 }

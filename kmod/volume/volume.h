@@ -512,7 +512,7 @@ int dstb_volume_clear(struct dstb_volume *vol, struct dstb_errmsg *errmsg);
 
 /* resize.c */
 void dstb_volume_show_size(struct dstb_volume *vol);
-int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
+int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink, bool fit,
 		       struct dstb_effect *effect, struct dstb_errmsg *errmsg);
 
 /* settings.c */

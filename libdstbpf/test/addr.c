@@ -190,7 +190,7 @@ static void check_padding(void)
 	ENDS_WITH(dst_node_add_opts, reserved, sizeof(size_t) - 3);
 	ENDS_WITH(dst_node_settings, reserved, sizeof(size_t) - 2);
 	ENDS_WITH(dst_node_remove_opts, reserved, sizeof(size_t) - 2);
-	ENDS_WITH(dst_volume_resize_opts, reserved, 6);
+	ENDS_WITH(dst_volume_resize_opts, reserved, 5);
 	ENDS_WITH(dst_volume_rebalance_opts, reserved, sizeof(size_t) - 2);
 	ENDS_WITH(dst_export_opts, max_sessions, sizeof(uint32_t));
 }

@@ -211,7 +211,9 @@ static const struct option_def volume_rebalance_options[] = {
 static const struct option_def volume_resize_options[] = {
 	{ .name = "size", .arg = "SIZE",
 	  .help = "the new size (on whole disks by default all that fits)" },
-	{ .name = "local", .help = "do not enlarge its copies in pools" },
+	{ .name = "local", .help = "do not resize its copies in pools" },
+	{ .name = "fit-disks",
+	  .help = "each disk needs room for just --size, even one that is away now" },
 	{ .name = "shrink", .help = "allow a smaller --size. ALL DATA BEYOND IT IS LOST" },
 	{ .name = "dry-run", .help = "only say which size it would have, or why it is refused" },
 	{ 0 },
@@ -237,6 +239,8 @@ static const struct option_def volume_wait_options[] = {
 	  .arg = "STATE",
 	  .needed = true,
 	  .help = "up (serves requests), active (all nodes there), in-sync, primary or standby" },
+	{ .name = "size", .arg = "SIZE",
+	  .help = "then wait up to a minute until its device here has grown to this size" },
 	{ .name = "timeout", .arg = "SECONDS", .help = "give up after this time, with status 1" },
 	{ 0 },
 };

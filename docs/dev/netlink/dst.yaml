@@ -798,14 +798,14 @@ operations:
         reply: *plan-reply
     -
       name: volume-resize
-      doc: Give a running volume another size; by default, the largest one that its disks allow now. Only shrink allows a smaller one.
+      doc: Give a running volume another size; by default, the largest one that its disks allow now. Only shrink allows a smaller one. With force, each disk gets only the slots that the size needs, and nodes may be away.
       attribute-set: volume
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         post: dst-nl-do-end
         request:
-          attributes: [name, size, shrink, dry-run]
+          attributes: [name, size, shrink, force, dry-run]
         reply: *plan-reply
     -
       name: stats-get

@@ -626,7 +626,8 @@ struct dst_volume_resize_opts {
 	struct dst_plan *plan;	/* gets the result; or NULL */
 	bool dry_run;		/* only check the change, and fill in the plan */
 	bool shrink;		/* allow a smaller size: the data beyond it is lost */
-	bool reserved[6];
+	bool fit_disks;		/* the caller fits each disk to the size, also one that is away */
+	bool reserved[5];
 };
 
 /**

@@ -145,6 +145,7 @@ int with_given_nodes(struct context *ctx, start_fn *start);
 
 /* volume_wait.c */
 bool is_paused(const struct context *ctx, const char *name);
+int wait_for_size(const struct context *ctx, uint64_t size);
 int wait_until(const struct context *ctx, int64_t end, int (*check)(void *arg), void *arg);
 
 /* report.c */

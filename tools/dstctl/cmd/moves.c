@@ -233,7 +233,7 @@ int volume_resize(struct context *ctx)
 {
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_volume_resize_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
-		 .shrink = option(ctx, "shrink"));
+		 .shrink = option(ctx, "shrink"), .fit_disks = option(ctx, "fit-disks"));
 	const char *name = ctx->args[0], *advice;
 	char size[32], now[32];
 	uint64_t before = 0;
@@ -241,8 +241,9 @@ int volume_resize(struct context *ctx)
 
 	if (!option_size(ctx, "size", &opts.size))
 		return EXIT_USAGE;
-	if (opts.shrink && !opts.size)
-		return usage_error(ctx, "--shrink needs --size SIZE");
+	if ((opts.shrink || opts.fit_disks) && !opts.size)
+		return usage_error(ctx, "--%s needs --size SIZE",
+				   opts.shrink ? "shrink" : "fit-disks");
 	if (goes_to_pools(ctx))
 		return pooled_resize(ctx);
 	err = dst_volume__for_each(ctx->dst, name, copy_size, &before);
@@ -256,6 +257,8 @@ int volume_resize(struct context *ctx)
 	if (dst_volume__resize(ctx->dst, name, &opts) ||
 	    (!opts.dry_run && dst_volume__for_each(ctx->dst, name, copy_size, &plan.size)))
 		return refuse_resize(ctx);
+	if (!opts.dry_run && wait_for_size(ctx, plan.size))
+		return EXIT_REFUSED;
 	if (!ctx->json && opts.dry_run)
 		printf("%s: would have %s in place of %s\n", name, size_text(plan.size, size),
 		       size_text(before, now));

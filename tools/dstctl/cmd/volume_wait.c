@@ -3,6 +3,7 @@
  * dstctl volume wait, volume scrub: wait for a state. Each event causes a check of the state.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/cmd.h"
@@ -10,6 +11,7 @@
 
 /* Also check the state without an event, because some changes have none. */
 #define POLL_MS	500
+#define GROWTH_MS 60000	/* a standby reads the superblocks every ten seconds */
 
 /*
  * Calls @check until it returns a value other than 0: 1 if the state is reached, -1 after an error
@@ -49,6 +51,53 @@ bool is_paused(const struct context *ctx, const char *name)
 
 	json_decref(volumes);
 	return paused;
+}
+
+/* ---- size ---- */
+
+struct growth {
+	const struct context *ctx;
+	uint64_t size;
+};
+
+/* A device that does not exist yet will begin with the right size. */
+static int has_size(const struct dst_volume_info *info, void *arg)
+{
+	const struct growth *growth = arg;
+	char path[64], sectors[32];
+	FILE *file;
+	bool has;
+
+	snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/size", info->major, info->minor);
+	file = fopen(path, "re");
+	if (!file)
+		return 1;
+	has = fgets(sectors, sizeof(sectors), file) &&
+	      strtoull(sectors, NULL, 10) >= growth->size >> 9;
+	fclose(file);
+	return has;
+}
+
+static int check_size(void *arg)
+{
+	const struct context *ctx = ((struct growth *)arg)->ctx;
+	int result = dst_volume__for_each(ctx->dst, ctx->args[0], has_size, arg);
+
+	if (result < 0)
+		refused(ctx);
+	return result;
+}
+
+/* Waits until the device of the first argument has at least @size bytes. Returns an exit status. */
+int wait_for_size(const struct context *ctx, uint64_t size)
+{
+	struct growth growth = { ctx, size };
+	int result = wait_until(ctx, now_ms() + GROWTH_MS, check_size, &growth);
+
+	if (!result)
+		refuse("the device of volume %s still has its old size. See 'dstctl status'",
+		       ctx->args[0]);
+	return result > 0 ? 0 : EXIT_REFUSED;
 }
 
 /* ---- wait ---- */
@@ -109,7 +158,7 @@ static const char *current_state(const json_t *volume)
 int volume_wait(struct context *ctx)
 {
 	struct wait wait = { .ctx = ctx, .name = ctx->args[0], .until = option(ctx, "until") };
-	uint64_t timeout = 0;
+	uint64_t timeout = 0, size = 0;
 	int result;
 
 	if (strcmp(wait.until, "in-sync") && strcmp(wait.until, "up") &&
@@ -118,13 +167,16 @@ int volume_wait(struct context *ctx)
 		return usage_error(ctx,
 				   "--until: '%s' is not in-sync, up, active, primary or standby",
 				   wait.until);
-	if (!option_number(ctx, "timeout", 1, 1000000, &timeout))
+	if (!option_number(ctx, "timeout", 1, 1000000, &timeout) ||
+	    !option_size(ctx, "size", &size))
 		return EXIT_USAGE;
 	result = wait_until(ctx, timeout ? now_ms() + (int64_t)timeout * 1000 : 0, check_volume,
 			    &wait);
 	if (!result)
 		refuse("volume %s is still %s after %ju s, not %s: dstctl status %s", wait.name,
 		       current_state(wait.volume), (uintmax_t)timeout, wait.until, wait.name);
+	if (result > 0 && size && wait_for_size(ctx, size))
+		result = -1;
 	/* Without udev, nothing else makes the link after a failover. */
 	if (result > 0 && json_flag(wait.volume, "attached") &&
 	    (json_number(wait.volume, "major") ? wait_for_link(wait.name) : update_links()))
