@@ -212,3 +212,28 @@ crashed() {
 	again v /dev/a /dev/mapper/lb
 	works 0
 }
+
+@test "a node that has missed a shrink and a growth joins when its disk has grown, and gets only what it lacks" {
+	large=82 mirror
+	patterns 1
+	for i in {0..15}; do put "$old" /dev/dst/v "$i"; done
+	quiet v
+	dstctl node suspend v 1
+	put "$new" /dev/dst/v 15
+	dstctl volume resize v --size 12800k --shrink --fit-disks
+	room_for 39200 a
+	dstctl volume resize v --size 39000M --fit-disks
+	put "$new" /dev/dst/v 38999
+	run dstctl node resume v 1
+	retry 10 because 1 rejected "too small"
+	window region_ms
+	defer let_go
+	room_for 39200 b
+	retry 20 because 1 syncing "missed writes: 2 MiB"
+	let_go
+	in_sync v
+	dstctl node suspend v 0
+	got "$old" /dev/dst/v 11
+	zeroes /dev/dst/v 12800k 4M
+	got "$new" /dev/dst/v 38999
+}

@@ -24,7 +24,6 @@ load ../lib/pools
 	becomes b primary
 	intact b
 	equal size "$(sectors "$(device b)")" $((50 << 11))
-	refused "can't reach a" on b volume resize v --size 60M
 	reconnect a
 	all_well a b
 	refused 'in use on b' on a volume delete v 9< "$(device b)"

@@ -492,6 +492,11 @@ static const struct option_def copy_grow_options[] = {
 	{ 0 },
 };
 
+static const struct option_def copy_shrink_options[] = {
+	{ .name = "size", .arg = "SIZE", .needed = true, .help = copy_size_help },
+	{ 0 },
+};
+
 static const struct option_def copy_set_options[] = {
 	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .needed = true, .help = tag_help },
 	{ 0 },
@@ -690,6 +695,8 @@ const struct command all_commands[] = {
 	  copy_create_options, copy_create },
 	{ "copy", "grow", "COPY", 1, 1, "enlarge a copy in the pool", copy_grow_options,
 	  copy_grow },
+	{ "copy", "shrink", "COPY", 1, 1, "give the unused end of a copy back to the pool",
+	  copy_shrink_options, copy_shrink },
 	{ "copy", "set", "COPY", 1, 1, "change the tags of a copy or a snapshot", copy_set_options,
 	  copy_set },
 	{ "copy", "remove", "COPY", 1, 1, "remove an unused copy or snapshot from the pool",

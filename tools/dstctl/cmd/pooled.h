@@ -16,6 +16,7 @@ int pool_list(struct context *ctx);
 int pool_show(struct context *ctx);
 int copy_create(struct context *ctx);
 int copy_grow(struct context *ctx);
+int copy_shrink(struct context *ctx);
 int copy_set(struct context *ctx);
 int copy_remove(struct context *ctx);
 int copy_snapshot(struct context *ctx);

@@ -1,28 +1,65 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl volume resize, for a volume in pools: enlarges the copies, and then the volume.
+ * dstctl volume resize, for a volume in pools: enlarges the copies, resizes the volume, and gives
+ * back to the pools what the copies no longer need. A machine that is away does its part later.
  */
 #include "cmd/pooled.h"
+
+static const char *number_word(uint64_t number)
+{
+	return textf("%ju", (uintmax_t)number);
+}
 
 static bool has_data(const struct pooled *vol, const struct machine *machine)
 {
 	return json_is(copy_on(vol, machine), "role", "data") && node_on(vol, machine);
 }
 
-/* A machine that is away may have only a witness, which does not grow. */
+/* The pool of a failed node may still be readable, but take no changes. */
+static bool can_grow(const struct pooled *vol, const struct machine *machine)
+{
+	return has_data(vol, machine) && !json_is(node_on(vol, machine), "state", "failed");
+}
+
+/* Only a node in service gets the new superblock. */
+static bool can_shrink(const struct pooled *vol, const struct machine *machine)
+{
+	return has_data(vol, machine) && has_word(WORDS("in-sync", "syncing", "trailing"),
+						  json_text(node_on(vol, machine), "state"));
+}
+
 static int check_machines(struct pooled *vol, uint64_t disk_size)
 {
-	const struct machine *m, *unusable = NULL;
-	uint64_t found = 0;
+	const struct machine *m;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (can_grow(vol, m) && check_fits(vol, m, disk_size))
+			return EXIT_REFUSED;
+	return 0;
+}
+
+static int resize_on_primary(struct pooled *vol, uint64_t size)
+{
+	json_t *command = WORDS("volume", "resize", vol->name, "--local", "--fit-disks", "--size",
+				number_word(size));
+
+	return machine_run(&vol->cluster, vol->primary,
+			   pass_options(vol->ctx, command, "size fit-disks"));
+}
+
+static int note_absent(struct pooled *vol)
+{
+	struct machine *m;
+	bool any = false;
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
-		if (why_unusable(m))
-			unusable = m;
-		if (has_data(vol, m) && check_fits(vol, m, disk_size))
-			return EXIT_REFUSED;
-		found += has_data(vol, m);
+		if (!why_unusable(m) && (!has_data(vol, m) || can_shrink(vol, m)))
+			continue;
+		warn("warning: %s gets the new size when it is back in service", m->name);
+		any = true;
 	}
-	return unusable && found < data_nodes(vol->volume) ? check_usable(unusable) : 0;
+	/* An idle volume notices a dead pool only when it commits something. */
+	return any && resize_on_primary(vol, json_number(vol->volume, "size"));
 }
 
 static int grow_copies(struct pooled *vol, uint64_t disk_size)
@@ -30,34 +67,80 @@ static int grow_copies(struct pooled *vol, uint64_t disk_size)
 	struct machine *m;
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		if (has_data(vol, m))
+		if (can_grow(vol, m) && json_number(copy_on(vol, m), "size") < disk_size)
 			machine_ask(m, WORDS("copy", "grow", vol->copy, "--size",
-					     textf("%ju", (uintmax_t)disk_size)));
+					     number_word(disk_size)));
 	return cluster_wait(&vol->cluster);
+}
+
+/* Cuts each copy to the size that the primary has for it now. That also undoes a refused growth. */
+static int shrink_copies(struct pooled *vol)
+{
+	struct machine *m;
+	uint64_t size;
+
+	if (cluster_look(&vol->cluster, vol->name) || pooled_read(vol, vol->ctx) || check_runs(vol))
+		return EXIT_REFUSED;
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		if (!can_shrink(vol, m))
+			continue;
+		size = disk_size_of(vol, json_number(node_on(vol, m), "size"));
+		if (size < json_number(copy_on(vol, m), "size"))
+			machine_ask(m, WORDS("copy", "shrink", vol->copy, "--size",
+					     number_word(size)));
+	}
+	return cluster_wait(&vol->cluster);
+}
+
+/* Another standby that is cut off from the primary gets the size with its next connection. */
+static int await_devices(struct pooled *vol, uint64_t size)
+{
+	const json_t *volume;
+	struct machine *m;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		volume = running_on(vol, m);
+		if (m != vol->primary && json_flag(volume, "shared") &&
+		    (m == vol->cluster.all || json_flag(volume, "has_primary")))
+			machine_ask(m, WORDS("volume", "wait", vol->name, "--until=up",
+					     "--timeout=60", "--size", number_word(size)));
+	}
+	return cluster_wait(&vol->cluster);
+}
+
+static int resize(struct pooled *vol, uint64_t size)
+{
+	uint64_t disk = disk_size_of(vol, node_share(vol->volume, size));
+	uint64_t now = json_number(vol->volume, "size");
+	int status;
+
+	if (size > json_number(vol->volume, "max_size"))
+		return refuse("volume %s can't grow beyond %s, its --max-size", vol->name,
+			      sized(json_number(vol->volume, "max_size")));
+	if (check_machines(vol, disk))
+		return EXIT_REFUSED;
+	/* The primary explains what a smaller size needs, and changes nothing. */
+	if (option(vol->ctx, "dry-run") || (size < now && !option(vol->ctx, "shrink")))
+		return size < now && resize_on_primary(vol, size);
+	if (note_absent(vol))
+		return EXIT_REFUSED;
+	status = grow_copies(vol, disk) || resize_on_primary(vol, size);
+	if (status || size <= now)
+		status |= shrink_copies(vol);
+	return status || await_devices(vol, size);
 }
 
 int pooled_resize(struct context *ctx)
 {
-	json_t *command = pass_options(ctx, WORDS("volume", "resize", ctx->args[0], "--local"), "");
 	bool dry_run = option(ctx, "dry-run");
 	static struct pooled vol;
-	uint64_t size = 0, now, disk;
+	uint64_t size = 0;
 
 	if (!option_size(ctx, "size", &size))
 		return EXIT_USAGE;
 	if (!size || size % 4096)
 		return usage_error(ctx, "a volume in pools needs --size SIZE, a multiple of 4k");
-	if (pooled_open(&vol, ctx, NULL) || check_runs(&vol))
-		return EXIT_REFUSED;
-	now = json_number(vol.volume, "size");
-	if (size > json_number(vol.volume, "max_size"))
-		return refuse("volume %s can't grow beyond %s, its --max-size", vol.name,
-			      sized(json_number(vol.volume, "max_size")));
-	disk = disk_size_of(&vol, node_share(vol.volume, size));
-	if (check_machines(&vol, disk) || (!dry_run && grow_copies(&vol, disk)))
-		return EXIT_REFUSED;
-	if ((size < now || (size > now && !dry_run)) &&
-	    machine_run(&vol.cluster, vol.primary, command))
+	if (pooled_open(&vol, ctx, NULL) || check_runs(&vol) || resize(&vol, size))
 		return EXIT_REFUSED;
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:o, s:b}", "resized", vol.name, "size",
