@@ -34,7 +34,7 @@ ready_rules := 98-dst-ready.rules
 units := dst.service dst-leave.service dst-shutdown.service dst-monitor.service dst-metrics.service dst-metrics.timer \
 	 dst-scrub.service dst-scrub.timer dst-services@.service dst-services-kill@.service dst-services-failed@.service
 units += dst-lvm@.service
-units += dst-snapshot.service dst-snapshot.timer
+units += dst-snapshot.service dst-snapshot.timer dst-sync.service dst-sync.timer
 shutdown_link := lib/systemd/system/shutdown.target.wants/dst-shutdown.service
 drop_in := lib/systemd/system/tlshd.service.d/dst.conf
 scripts := load-policies leave watch-shutdown notify-mail services

@@ -497,6 +497,13 @@ static const struct option_def copy_shrink_options[] = {
 	{ 0 },
 };
 
+static const struct option_def copy_rename_options[] = {
+	{ .name = "uuid", .arg = "UUID", .needed = true, .help = "of the volume" },
+	{ .name = "serial", .arg = "NUMBER", .help = "orders the renames of the volume" },
+	{ .name = "dry-run", .help = "only check that nothing here depends on the old name" },
+	{ 0 },
+};
+
 static const struct option_def copy_set_options[] = {
 	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .needed = true, .help = tag_help },
 	{ 0 },
@@ -532,6 +539,20 @@ static const struct option_def copy_clone_options[] = {
 
 static const struct option_def pool_serve_options[] = {
 	{ .name = "all-keys", .help = "also hand over keys that do not belong to pools" },
+	{ 0 },
+};
+
+static const char meet_help[] = "also these, which share no volume with the others yet";
+
+static const struct option_def machine_list_options[] = {
+	{ .name = "on", .arg = "MACHINES", .help = meet_help },
+	{ .name = "local", .help = "print only this machine's part, as JSON" },
+	{ 0 },
+};
+
+static const struct option_def machine_sync_options[] = {
+	{ .name = "on", .arg = "MACHINES", .help = meet_help },
+	{ .name = "if-pending", .help = "only if this machine knows of pending work, and quietly" },
 	{ 0 },
 };
 
@@ -691,12 +712,27 @@ const struct command all_commands[] = {
 	  "test that this machine can connect to a copy in other pools", no_options, pool_probe },
 	{ "pool", "serve", "", 0, 0, "run steps for a command on another machine. ssh starts this",
 	  pool_serve_options, pool_serve },
+	{ "machine", "list", "", 0, 0, "show all machines with their pools, volumes and problems",
+	  machine_list_options, machine_list },
+	{ "machine", "sync", "", 0, 0,
+	  "let machines that were away catch up. Each boot and a timer run this",
+	  machine_sync_options, machine_sync },
+	{ "machine", "rename", "MACHINE NEW", 2, 2,
+	  "tell all machines under which name ssh reaches one of them", no_options,
+	  machine_rename },
+	{ "machine", "forget", "MACHINE", 1, 1,
+	  "stop looking for a machine that is retired or lost. This deletes no data", no_options,
+	  machine_forget },
 	{ "copy", "create", "VOL", 1, 1, "make an empty copy in the pool, and export it",
 	  copy_create_options, copy_create },
 	{ "copy", "grow", "COPY", 1, 1, "enlarge a copy in the pool", copy_grow_options,
 	  copy_grow },
 	{ "copy", "shrink", "COPY", 1, 1, "give the unused end of a copy back to the pool",
 	  copy_shrink_options, copy_shrink },
+	{ "copy", "rename", "NEW", 1, 1, "give a volume another name in this pool only",
+	  copy_rename_options, copy_rename },
+	{ "copy", "start", "COPY [NODE...]", 1, -1,
+	  "start or attach the volume of a copy, if a boot would", no_options, copy_start },
 	{ "copy", "set", "COPY", 1, 1, "change the tags of a copy or a snapshot", copy_set_options,
 	  copy_set },
 	{ "copy", "remove", "COPY", 1, 1, "remove an unused copy or snapshot from the pool",

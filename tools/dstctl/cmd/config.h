@@ -45,6 +45,7 @@ int write_json(const json_t *json, const char *path);
 int save_exported_node(const struct context *ctx, const char *export);
 
 /* settings.c */
+int check_rename(const struct context *ctx, const char *old, const char *name);
 int update_saved(const char *kind, const char *id, const json_t *now, const char *const *keys);
 
 /* volume_services.c */

@@ -375,7 +375,11 @@ static int report_failures(const struct plan *plan)
 	return status;
 }
 
-int config_restore(struct context *ctx)
+/*
+ * The volumes do not wait for ssh, so the machine catches up after their start. If that has changed
+ * something, this returns -EAGAIN without a report: a volume that has failed may be deleted now.
+ */
+static int restore(struct context *ctx, bool catches_up)
 {
 	const char *path = ctx->nargs ? ctx->args[0] : CONFIG_FILE;
 	struct plan plan = { .ctx = ctx };
@@ -402,7 +406,10 @@ int config_restore(struct context *ctx)
 		while (run_round(&plan))
 			;
 		status |= plan.status;
-		status |= report_failures(&plan);
+		if (catches_up && catch_up_at_boot())
+			status = -EAGAIN;
+		else
+			status |= report_failures(&plan);
 	}
 	for (i = 0; i < plan.nr; i++) {
 		free(plan.items[i].saved.why);
@@ -412,4 +419,11 @@ int config_restore(struct context *ctx)
 	free(plan.items);
 	json_decref(all);
 	return status;
+}
+
+int config_restore(struct context *ctx)
+{
+	int status = restore(ctx, !ctx->nargs && path_exists(POOL_FILE));
+
+	return status == -EAGAIN ? restore(ctx, false) : status;
 }

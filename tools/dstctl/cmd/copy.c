@@ -165,7 +165,7 @@ int copy_create(struct context *ctx)
 			      "owner", HOST_OWNER, "state", "new"));
 	if (!take_size(ctx, &size) || !take_tags(ctx, tags))
 		return EXIT_USAGE;
-	export.name = copy_name(volume, json_text(tags, "uuid"));
+	export.name = copy_name(first_name(tags), json_text(tags, "uuid"));
 	if (pool_open(&pool) || choose_key(ctx, &pool, export.name, tags) ||
 	    (ctx->nargs > 1 ? clone_lv(ctx, &pool, export.name, tags) :
 			      make_lv(&pool, export.name, size, tags)))

@@ -79,8 +79,10 @@ int pool_create(struct context *ctx)
 		return EXIT_REFUSED;
 	if (systemd_runs() && systemctl("enable", WORDS("dst.service")))
 		systemctl("start", WORDS("dst-leave.service"));
+	if (export_pool(ctx, &pool))
+		return EXIT_REFUSED;
 	pool_unlock();
-	return provide_pool_keys(ctx, &pool) || print_pool(ctx, &pool);
+	return provide_pool_keys(ctx, &pool) || announce_address(&pool) || print_pool(ctx, &pool);
 }
 
 /* Only forgets the pool. So this loses nothing, even if its disks return. */
@@ -131,8 +133,7 @@ static int print_view(const struct context *ctx, const json_t *pool, const json_
 		    (uintmax_t)json_number(pool, "metadata_percent"));
 	if (*json_text(pool, "fault"))
 		print_field("fault", "%s", json_text(pool, "fault"));
-	table = table_new("COPY", "VOLUME", "ROLE", "STATE", "OWNER", "SIZE", "MACHINES", "KEY",
-			  NULL);
+	table = table_new("COPY", "VOLUME", "ROLE", "STATE", "OWNER", "SIZE", "KEY", NULL);
 	json_array_foreach(copies, i, copy) {
 		table_cell(table, "%s", json_text(copy, "name"));
 		table_cell(table, "%s", json_text(copy, "volume"));
@@ -140,10 +141,15 @@ static int print_view(const struct context *ctx, const json_t *pool, const json_
 		table_cell(table, "%s", json_text(copy, "state"));
 		table_cell(table, "%s", json_text(copy, "owner"));
 		table_cell(table, "%s", sized(json_number(copy, "size")));
-		table_cell(table, "%s", join(split(json_text(copy, "machines"), "+"), ","));
 		table_cell(table, "%s", json_text(copy, "key"));
 	}
 	return print_list(ctx, 0, NULL, table);
+}
+
+/* @volume is a name, a uuid, or NULL for all. */
+static bool belongs_to(const json_t *lv, const char *volume)
+{
+	return !volume || json_is(lv, "volume", volume) || json_is(lv, "uuid", volume);
 }
 
 static json_t *snapshots_of(const struct pool *pool, const char *volume)
@@ -152,7 +158,7 @@ static json_t *snapshots_of(const struct pool *pool, const char *volume)
 	size_t i;
 
 	json_array_foreach(pool->snapshots, i, snapshot)
-		if (!pool->error && (!volume || json_is(snapshot, "volume", volume)))
+		if (!pool->error && belongs_to(snapshot, volume))
 			json_array_append(snapshots, snapshot);
 	return snapshots;
 }
@@ -178,24 +184,12 @@ static int print_snapshots(const struct context *ctx, const json_t *snapshots)
 	return print_list(ctx, 0, NULL, table);
 }
 
-static bool probe_blank(const char *path, void *reply)
-{
-	static struct dstb_super super;
-
-	*(bool *)reply = disk_read_super(path, &super) == DSTB_DISK_BLANK;
-	return true;
-}
-
-/* Adds its export, and whether it is known to have no superblock. */
 static void add_details(const struct context *ctx, json_t *copy)
 {
 	const json_t *exports = kept(exports_with_copies(ctx, json_text(copy, "name")));
-	bool blank = false;
 
-	if (json_is(copy, "state", "new"))
-		probe_with_timeout(json_text(copy, "device"), probe_blank, &blank, sizeof(blank));
 	json_object_set(copy, "export", json_array_get(exports, 0));
-	json_object_set_new(copy, "blank", json_boolean(blank));
+	add_superblock(copy);
 }
 
 /* With a name and --json, it also succeeds without a pool: the volume may run here all the same. */
@@ -209,7 +203,7 @@ int pool_show(struct context *ctx)
 	if (!pool_load(&pool) && !(name && ctx->json))
 		return refuse("%s", pool.error);
 	json_array_foreach(pool.copies, i, copy) {
-		if (pool.error || (name && !json_is(copy, "volume", name)))
+		if (pool.error || !belongs_to(copy, name))
 			continue;
 		if (name)
 			add_details(ctx, copy);
@@ -218,7 +212,9 @@ int pool_show(struct context *ctx)
 	if (!ctx->json)
 		return print_view(ctx, pool_json(&pool), copies) ||
 		       print_snapshots(ctx, snapshots_of(&pool, name));
-	if (name) {
+	if (name && strlen(name) > DST_VOLUME_NAME_MAX) {
+		volume = json_find(kept(running_status(ctx, NULL)), "uuid", name);
+	} else if (name) {
 		volume = json_array_get(kept(full_status(ctx, name)), 0);
 		if (!volume && dst_handle__errno(ctx->dst) != ENOENT)
 			return refused(ctx);

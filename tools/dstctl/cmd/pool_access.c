@@ -52,7 +52,7 @@ static int take_addresses(const struct context *ctx, struct pool *pool)
 	json_t *allow = option(ctx, "allow") ? option_words(ctx, "allow") :
 					       json_object_get(pool->config, "allow");
 	struct saved trial = { .name = "dst-pool-trial" };
-	const json_t *export;
+	const json_t *export, *copy;
 	size_t i;
 
 	for (i = 0; (rule = word_at(allow, i)); i++)
@@ -70,8 +70,10 @@ static int take_addresses(const struct context *ctx, struct pool *pool)
 		return refused(ctx);
 	if (strstr(listen, "//0.0.0.0:") || strstr(listen, "//[::]") || strchr(listen, '?'))
 		return refuse("--listen needs the address at which other machines reach this one");
-	if (*before && strcmp(before, listen))
-		return refuse("the pool listens at %s, and its volumes expect it there", before);
+	json_array_foreach(pool->copies, i, copy)
+		if (strcmp(before, listen) && !json_is(copy, "owner", HOST_OWNER))
+			return refuse("the volumes of %s expect the pool at %s. Move them away first",
+				      json_text(copy, "owner"), before);
 	if (json_flag(pool->config, "tls") && strncmp(listen, "dst:", 4))
 		return refuse("a pool with TLS needs a plain TCP address to listen on");
 	json_object_set_new(pool->config, "listen", json_string(listen));

@@ -14,29 +14,38 @@
  * Sets @volume to a new entry of the configuration if this machine is to run the volume of a copy,
  * else to NULL. Returns false if the copy can't be read.
  */
-static bool volume_of_copy(const char *copy, const char *device, json_t **volume)
+static bool volume_of_copy(const json_t *copy, json_t **volume)
 {
+	const char *name = json_text(copy, "name");
 	const struct glance *glance;
 	struct probe probe = { 0 };
 	bool readable;
 
 	*volume = NULL;
-	glance_start(&probe, device);
+	glance_start(&probe, json_text(copy, "device"));
 	probe.end_ms = now_ms() + BOOT_READ_MS;
 	glance = glance_wait(&probe);
 	readable = glance && glance->readable;
 	if (readable && glance->is_newer)
-		warn("warning: the copy %s needs a newer DST, and starts no volume", copy);
+		warn("warning: the copy %s needs a newer DST, and starts no volume", name);
 	if (readable && glance->is_node && runs_here(&glance->super))
 		*volume = json_pack("{s:s, s:o, s:s, s:b, s:[{s:o, s:o}]}",
-				    "name", glance->super.name,
+				    "name", json_text(copy, "volume"),
 				    "uuid", uuid_json(glance->super.volume),
 				    "policy", glance->super.policy,
 				    "attached", !!glance->super.failover_ms,
-				    "nodes", "where", json_sprintf("export:%s", copy),
+				    "nodes", "where", json_sprintf("export:%s", name),
 				    "uuid", uuid_json(glance->super.node));
+	json_object_set_new(*volume, "prefer", json_boolean(json_is(copy, "prefer", "yes")));
+	json_object_set_new(*volume, "connections", number_json(lvm_number(copy, "connections")));
 	child_free(&probe.child);
 	return readable;
+}
+
+static int activate_copy(const struct pool *pool, const json_t *copy)
+{
+	return !json_flag(copy, "active") &&
+	       lvm(pool, WORDS("lvchange", "-ay", pool_lv(pool, json_text(copy, "name"))));
 }
 
 /* A volume with a new copy is incomplete, so its command starts it when it is repeated. */
@@ -47,7 +56,7 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 
 	if (!json_is(copy, "owner", HOST_OWNER))
 		return 0;
-	if (!json_flag(copy, "active") && lvm(pool, WORDS("lvchange", "-ay", pool_lv(pool, name))))
+	if (activate_copy(pool, copy))
 		return EXIT_REFUSED;
 	if (json_is(copy, "state", "deleting")) {
 		warn("warning: %s", half_deleted_text(copy));
@@ -62,10 +71,8 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 	}
 	if (json_find(volumes, "uuid", json_text(copy, "uuid")))
 		return 0;
-	if (!volume_of_copy(name, json_text(copy, "device"), &volume))
+	if (!volume_of_copy(copy, &volume))
 		return refuse("can't read %s", json_text(copy, "device"));
-	json_object_set_new(volume, "prefer", json_boolean(json_is(copy, "prefer", "yes")));
-	json_object_set_new(volume, "connections", number_json(lvm_number(copy, "connections")));
 	json_array_append_new(volumes, volume);
 	return 0;
 }
@@ -106,4 +113,66 @@ int restore_pool(json_t *config)
 	json_array_foreach(pool.copies, i, copy)
 		status |= restore_copy(&pool, copy, config);
 	return status;
+}
+
+static int has_other_listener(const struct dst_export_info *info, void *listen)
+{
+	return !info->nr_listen || strcmp(info->listen[0], listen);
+}
+
+/* Exports the host's copies at the address that the pool has now. Their volumes connect again. */
+int export_pool(const struct context *ctx, struct pool *pool)
+{
+	const char *listen = json_text(pool->config, "listen");
+	struct saved export = { 0 };
+	json_t *copy;
+	size_t i;
+
+	json_array_foreach(pool->copies, i, copy) {
+		if (!json_is(copy, "owner", HOST_OWNER) || json_is(copy, "state", "deleting"))
+			continue;
+		export.name = json_text(copy, "name");
+		export.json = export_of_copy(pool, export.name, json_text(copy, "key"));
+		if (activate_copy(pool, copy))
+			return EXIT_REFUSED;
+		json_object_set_new(copy, "active", json_true());
+		if (dst_export__for_each(ctx->dst, export.name, has_other_listener,
+					 (void *)listen) > 0) {
+			dst_export__suspend(ctx->dst, export.name);
+			dst_export__remove(ctx->dst, export.name);
+		}
+		if (start_export(ctx, &export))
+			return refused(ctx);
+	}
+	return 0;
+}
+
+/* The further arguments are the addresses of other copies, in case those have changed. */
+int copy_start(struct context *ctx)
+{
+	const struct survey no_disks = { 0 };
+	struct saved item = { 0 };
+	json_t *volume = NULL;
+	const json_t *copy;
+	struct pool pool;
+	int i;
+
+	if (!pool_load(&pool))
+		return refuse("%s", pool.error);
+	copy = json_find(pool.copies, "name", ctx->args[0]);
+	if (!json_is(copy, "owner", HOST_OWNER) || !json_is(copy, "state", "ready"))
+		return refuse_with(ENOENT, "the pool has no ready copy %s. See 'dstctl pool show'",
+				   ctx->args[0]);
+	if (!volume_of_copy(copy, &volume))
+		return refuse("can't read %s", json_text(copy, "device"));
+	item.name = json_text(copy, "volume");
+	item.json = kept(volume);
+	json_object_set_new(volume, "relocated", json_boolean(ctx->nargs > 1));
+	for (i = 1; i < ctx->nargs; i++)
+		json_array_append_new(json_object_get(volume, "nodes"),
+				      json_pack("{s:s}", "where", ctx->args[i]));
+	if (volume && (json_flag(volume, "attached") || !volume_runs(ctx, &item)) &&
+	    start_volume(ctx, &item, &no_disks))
+		return refuse("volume %s: %s", item.name, item.why ?: "it has not started");
+	return update_links() || (ctx->json && print_json(json_pack("{s:b}", "runs", !!volume)));
 }

@@ -5,9 +5,12 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "cmd/pooled.h"
 #include "common/advice.h"
+
+#define OVERDUE_SECONDS	120	/* for a note that this machine should have applied */
 
 /* Returns a new problem if the next boot would not start the volume from this copy. */
 static json_t *add_unfinished(json_t *problems, const json_t *copy)
@@ -30,8 +33,32 @@ static json_t *add_unfinished(json_t *problems, const json_t *copy)
 	return problem;
 }
 
+static json_t *add_spared(json_t *problems, const json_t *copy)
+{
+	json_t *problem;
+
+	if (!json_is(copy, "deleted", "elsewhere"))
+		return NULL;
+	problem = add_problem(problems, "copy-deleted-elsewhere",
+			      "the volume was deleted on other machines, but it may have later writes here. Save what you need. Then 'dstctl volume delete %s' DESTROYS it. To keep it",
+			      json_text(copy, "volume"));
+	add_command(problem, "dstctl copy set %s --tag deleted=no", json_text(copy, "name"));
+	return problem;
+}
+
+/* The machine that should run the volume may be lost, or may have lost its pool. */
+static json_t *add_no_primary(json_t *problems, const json_t *copy, const struct dstb_super *super)
+{
+	return add_problem(problems, "no-primary",
+			   "no primary uses its %s here. The last one was %s. 'dstctl machine list' shows whether the volume runs. If not, and %s is lost, run 'dstctl volume assemble %s' on a machine with a copy",
+			   json_is(copy, "role", "data") ? "copy" : "witness",
+			   *super->primary_host ? super->primary_host : "unknown",
+			   "that machine or its pool", json_text(copy, "volume"));
+}
+
 /* Returns a new problem if the copy of a volume that does not run here has one. */
-static json_t *add_idle(json_t *problems, const json_t *copy, const struct glance *glance)
+static json_t *add_idle(const struct context *ctx, json_t *problems, const json_t *copy,
+			const struct glance *glance)
 {
 	const char *name = json_text(copy, "name");
 	struct dstb_newer_text newer;
@@ -54,7 +81,7 @@ static json_t *add_idle(json_t *problems, const json_t *copy, const struct glanc
 				      "its copy %s is in the pool, but it does not run. To start it",
 				      name);
 	else
-		return NULL;
+		return has_writer(ctx, copy) ? NULL : add_no_primary(problems, copy, &glance->super);
 	add_command(problem, "dstctl config restore");
 	return problem;
 }
@@ -78,11 +105,11 @@ static json_t *add_replaced(const struct context *ctx, json_t *problems, const j
 	return problem;
 }
 
-/* Without its superblock, a volume may have to run here, unless it is seen to run elsewhere. */
+/* A volume that need not run here is down, unless it is seen to run elsewhere. */
 static bool is_missed(const struct context *ctx, const json_t *copy, const struct glance *glance)
 {
-	if (glance && glance->is_node)
-		return runs_here(&glance->super);
+	if (glance && glance->is_node && runs_here(&glance->super))
+		return true;
 	return !json_is(copy, "state", "new") && !has_writer(ctx, copy);
 }
 
@@ -93,10 +120,14 @@ static void check_copy(const struct context *ctx, json_t *volumes, json_t *pool,
 	json_t *entry = json_find(volumes, "uuid", json_text(copy, "uuid"));
 	const char *name = json_text(copy, "volume");
 	json_t *problems = json_array();
-	bool unfinished = add_unfinished(problems, copy);
+	const char *summary = "its copy here was replaced";
 
-	if (!unfinished && !(entry ? add_replaced(ctx, problems, copy, entry) :
-				     add_idle(problems, copy, glance))) {
+	if (add_unfinished(problems, copy)) {
+		summary = "it will not start at boot";
+	} else if (add_spared(problems, copy)) {
+		summary = "it was deleted on other machines";
+	} else if (!(entry ? add_replaced(ctx, problems, copy, entry) :
+			     add_idle(ctx, problems, copy, glance))) {
 		json_decref(problems);
 		return;
 	}
@@ -108,9 +139,7 @@ static void check_copy(const struct context *ctx, json_t *volumes, json_t *pool,
 			json_object_set_new(entry, "policy", json_string(glance->super.policy));
 	}
 	if (entry && health_of(entry) == HEALTHY)
-		json_object_set_new(entry, "summary",
-				    json_string(unfinished ? "it will not start at boot" :
-							     "its copy here was replaced"));
+		json_object_set_new(entry, "summary", json_string(summary));
 	entry = entry ?: pool;
 	if (health_of(entry) == HEALTHY)
 		json_object_set_new(entry, "health", json_string("degraded"));
@@ -149,8 +178,30 @@ static void check_copies(const struct context *ctx, json_t *volumes, json_t *poo
 	json_decref(copies);
 }
 
+/* A departure lasts as long as the data moves, and a former copy has a problem of its own. */
+static void check_notes(json_t *pool)
+{
+	json_t *file = json_load_file(CLUSTER_FILE, 0, NULL), *note;
+	const char *id;
+
+	json_object_foreach(json_object_get(file, "notes"), id, note) {
+		if (!note_is_for(note, json_text(pool, "id")) ||
+		    json_is(note, "kind", NOTE_DEPARTURE) ||
+		    json_number(note, "serial") + OVERDUE_SECONDS > (uint64_t)time(NULL))
+			continue;
+		add_command(add_problem(json_object_get(pool, "problems"), "pool-behind",
+					"it has yet to %s of volume %s. To try now, and see the cause",
+					note_text(note), json_text(note, "volume")),
+			    "dstctl machine sync");
+		if (health_of(pool) == HEALTHY)
+			json_object_set_new(pool, "health", json_string("degraded"));
+		break;
+	}
+	json_decref(file);
+}
+
 /**
- * pool_status() - judge the pool of this machine, and its copies
+ * pool_status_with_copies() - judge the pool of this machine, and its copies
  * @ctx:	the command line
  * @volumes:	from full_status(). Gets the problems of the copies, and the volumes that should run
  * @name:	of the wanted volume, or NULL for all
@@ -158,7 +209,7 @@ static void check_copies(const struct context *ctx, json_t *volumes, json_t *poo
  * Return: the new status of the pool, or NULL if there is no pool. With @name, also NULL unless the
  * pool has a problem that may concern this volume.
  */
-json_t *pool_status(const struct context *ctx, json_t *volumes, const char *name)
+json_t *pool_status_with_copies(const struct context *ctx, json_t *volumes, const char *name)
 {
 	const json_t *volume = name ? json_array_get(volumes, 0) : NULL;
 	json_t *pool;
@@ -170,17 +221,26 @@ json_t *pool_status(const struct context *ctx, json_t *volumes, const char *name
 	if (!pool)
 		return NULL;
 	judge_pool(pool);
+	check_notes(pool);
 	json_object_set_new(pool, "unready_copies", number_json(0));
 	json_object_set_new(pool, "async_copies", json_array());
 	check_copies(ctx, volumes, pool, name);
 	concerned = name && (*json_text(pool, "error") ||
 			     json_find(json_object_get(pool, "copies"), "volume", name));
-	json_object_del(pool, "copies");
 	json_object_del(pool, "snapshots");
 	if (!name || (concerned && health_of(pool) != HEALTHY))
 		return pool;
 	json_decref(pool);
 	return NULL;
+}
+
+/* Likewise, without the list "copies". */
+json_t *pool_status(const struct context *ctx, json_t *volumes, const char *name)
+{
+	json_t *pool = pool_status_with_copies(ctx, volumes, name);
+
+	json_object_del(pool, "copies");
+	return pool;
 }
 
 static void add_row(struct table *table, const json_t *pool)

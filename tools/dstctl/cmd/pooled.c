@@ -5,21 +5,27 @@
  */
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cmd/pooled.h"
+
+#define UDEV_READ_SECONDS	3
 
 /* Returns true if a command for the volume of its first argument works on all its machines. */
 bool goes_to_pools(const struct context *ctx)
 {
-	if (option(ctx, "local") || !path_exists(POOL_FILE))
+	const json_t *volume;
+
+	if (option(ctx, "local") || (!path_exists(POOL_FILE) && !path_exists(CLUSTER_FILE)))
 		return false;
-	return !kept(running_status(ctx, ctx->args[0])) || is_pooled(ctx, ctx->args[0]);
+	volume = json_array_get(kept(running_status(ctx, ctx->args[0])), 0);
+	return !volume || pool_node_of(volume);
 }
 
 /* Returns the copy of the volume on a machine, or NULL. */
 const json_t *copy_on(const struct pooled *vol, const struct machine *machine)
 {
-	return json_find(json_object_get(machine->view, "copies"), "uuid", vol->uuid ?: "");
+	return machine_copy(machine, vol->uuid ?: "");
 }
 
 /* Returns the export of that copy, with what its superblock says; or NULL. */
@@ -37,12 +43,7 @@ bool is_async_on(const struct pooled *vol, const struct machine *machine)
 /* Returns the status of the volume on its primary or on a standby, else NULL. */
 const json_t *running_on(const struct pooled *vol, const struct machine *machine)
 {
-	const json_t *volume = json_object_get(machine->view, "volume");
-
-	if (!vol->uuid || !json_is(volume, "uuid", vol->uuid) ||
-	    json_is(volume, "state", "stopped"))
-		return NULL;
-	return volume;
+	return vol->uuid ? machine_volume(machine, vol->uuid) : NULL;
 }
 
 /* Returns how the primary names the copy of a machine as a node. */
@@ -53,17 +54,10 @@ const char *place_on(const struct pooled *vol, const struct machine *machine)
 	return copy_address(json_object_get(machine->view, "pool"), vol->copy, vol->key);
 }
 
-/*
- * Returns the node that the running volume has in the pool of a machine, or NULL. The primary may
- * know it by another address. But a copy that is blank or lost has no uuid.
- */
+/* Returns the node that the running volume has on a machine, which may be away; or NULL. */
 const json_t *node_on(const struct pooled *vol, const struct machine *machine)
 {
-	const char *uuid = json_text(export_on(vol, machine), "node_uuid");
-	const json_t *nodes = json_object_get(vol->volume, "nodes");
-
-	return (*uuid ? json_find(nodes, "uuid", uuid) : NULL) ?:
-	       json_find(nodes, "where", place_on(vol, machine));
+	return machine_node(machine, vol->volume, machine == vol->primary);
 }
 
 /* Refuses if a machine of --on has another volume with this name. The operator may mean that. */
@@ -107,7 +101,18 @@ static int choose_uuid(struct pooled *vol)
 /* Locks the volume of the first argument, and reads its state. @vol is zeroed, or was open. */
 int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *machines)
 {
-	return cluster_open(&vol->cluster, ctx->args[0], machines) || pooled_read(vol, ctx);
+	return open_and_catch_up(&vol->cluster, ctx->args[0], machines) || pooled_read(vol, ctx);
+}
+
+/* Likewise, for a volume that must be unused. udev opens it for a moment after each change. */
+int pooled_open_settled(struct pooled *vol, const struct context *ctx, const json_t *machines)
+{
+	int status = pooled_open(vol, ctx, machines) || check_not_namesake(vol, machines);
+
+	if (status || !json_number(vol->volume, "open"))
+		return status;
+	sleep(UDEV_READ_SECONDS);
+	return pooled_open(vol, ctx, NULL);
 }
 
 /* Takes that state from the views of its cluster, which is open. */
@@ -124,8 +129,7 @@ int pooled_read(struct pooled *vol, const struct context *ctx)
 		return EXIT_REFUSED;
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
 		volume = running_on(vol, m);
-		if (!volume || json_is(volume, "state", "standby") ||
-		    json_is(volume, "state", "fenced"))
+		if (!is_primary_status(volume))
 			continue;
 		if (vol->primary)
 			return refuse("volume %s runs on %s and on %s. See 'dstctl status' on both",
@@ -140,6 +144,8 @@ int check_exists(const struct pooled *vol)
 {
 	if (vol->uuid)
 		return 0;
+	if (*vol->cluster.all->pool && check_usable(vol->cluster.all))
+		return EXIT_REFUSED;
 	if (json_object_get(vol->cluster.all->view, "volume"))
 		return refuse_with(ENOENT, "volume %s has no copy in the pool here. %s. %s",
 				   vol->name, "If it is in other pools, run this on their machines",
@@ -226,7 +232,9 @@ json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     const json_t *machines)
 {
 	return WORDS("copy", "create", vol->name, "--uuid", vol->uuid, "--size",
-		     textf("%ju", (uintmax_t)disk_size), textf("--tag=key=%s", vol->key), "--tag",
+		     textf("%ju", (uintmax_t)disk_size), textf("--tag=key=%s", vol->key),
+		     textf("--tag=first_name=%.*s", (int)(strrchr(vol->copy, '-') - vol->copy),
+			   vol->copy), "--tag",
 		     textf("machines=%s", join(machines, "+")), witness ? "--witness" : NULL);
 }
 
@@ -245,7 +253,7 @@ int await_tags(struct pooled *vol)
 	for (i = 0, m = vol->cluster.all; i < vol->cluster.nr; i++, m++) {
 		if (!asked[i] || (m->reply && !json_number(m->reply, "status")))
 			continue;
-		if (!m->reply || m == vol->primary)
+		if (!m->reply)
 			status = EXIT_REFUSED;
 		m->view = kept(json_pack("{s:s, s:O*}", "error", "its pool takes no changes",
 					 "volume", json_object_get(m->view, "volume")));
@@ -282,4 +290,44 @@ int make_ready(struct pooled *vol)
 		return EXIT_REFUSED;
 	ask_tag(vol, true, "state=ready");
 	return cluster_wait(&vol->cluster);
+}
+
+/* Notes that the copy on a machine is to be removed as soon as it is not a node. */
+int note_departure(struct pooled *vol, const struct machine *machine)
+{
+	return note_once(&vol->cluster, NOTE_DEPARTURE, vol->name, vol->uuid, machine);
+}
+
+/* Notes that the copy on a machine needs the size of the volume. */
+int note_update(struct pooled *vol, const struct machine *machine)
+{
+	return note_once(&vol->cluster, NOTE_UPDATE, vol->name, vol->uuid, machine);
+}
+
+/* Before pooled_open(), adds the machines whose former copies no superblock names. */
+int reach_departures(struct pooled *vol, const char *name)
+{
+	return cluster_reach(&vol->cluster, NULL) ||
+	       cluster_try(&vol->cluster, pending_pools(&vol->cluster, NOTE_DEPARTURE, name));
+}
+
+/* Refuses if a machine that is not in the cluster is attached. It watches each export. */
+int check_no_other_standby(struct pooled *vol)
+{
+	const struct machine *m;
+	const json_t *session;
+	const char *peer;
+	size_t i;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		json_array_foreach(json_object_get(export_on(vol, m), "sessions"), i, session) {
+			peer = json_text(session, "peer");
+			if (json_is(session, "role", "reader") && is_ip_address(host_of(peer)) &&
+			    !cluster_locate(&vol->cluster, peer))
+				return refuse_with(EBUSY, "volume %s is attached to %s, %s",
+						   vol->name, host_of(peer),
+						   "a machine without a copy. Stop it there first");
+		}
+	}
+	return 0;
 }

@@ -5,6 +5,7 @@
 #ifndef DSTCTL_POOLED_H
 #define DSTCTL_POOLED_H
 
+#include "cmd/catch_up.h"
 #include "cmd/config.h"
 #include "pool/keys.h"
 #include "pool/snapshot.h"
@@ -17,6 +18,8 @@ int pool_show(struct context *ctx);
 int copy_create(struct context *ctx);
 int copy_grow(struct context *ctx);
 int copy_shrink(struct context *ctx);
+int copy_rename(struct context *ctx);
+int copy_start(struct context *ctx);
 int copy_set(struct context *ctx);
 int copy_remove(struct context *ctx);
 int copy_snapshot(struct context *ctx);
@@ -28,6 +31,11 @@ int pooled_create(struct context *ctx);
 int pooled_resize(struct context *ctx);
 int pooled_replace(struct context *ctx);
 int pooled_remove(struct context *ctx);
+int pooled_rename(const struct context *ctx);
+int machine_list(struct context *ctx);
+int machine_sync(struct context *ctx);
+int machine_rename(struct context *ctx);
+int machine_forget(struct context *ctx);
 int volume_delete(struct context *ctx);
 int snapshot_auto(struct context *ctx);
 
@@ -51,6 +59,14 @@ int provide_pool_keys(const struct context *ctx, const struct pool *pool);
 
 /* pool_boot.c */
 int restore_pool(json_t *config);
+int export_pool(const struct context *ctx, struct pool *pool);
+
+/* pool_status.c */
+json_t *pool_status_with_copies(const struct context *ctx, json_t *volumes, const char *name);
+
+/* machine.c */
+bool catch_up_at_boot(void);
+int announce_address(struct pool *pool);
 
 /**
  * struct pooled - a volume in pools, as its machines see it
@@ -81,6 +97,7 @@ int pooled_failover(const struct context *ctx);
 /* pooled.c */
 bool goes_to_pools(const struct context *ctx);
 int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *machines);
+int pooled_open_settled(struct pooled *vol, const struct context *ctx, const json_t *machines);
 int pooled_read(struct pooled *vol, const struct context *ctx);
 int check_not_namesake(struct pooled *vol, const json_t *machines);
 int check_exists(const struct pooled *vol);
@@ -100,6 +117,10 @@ json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     const json_t *machines);
 int await_tags(struct pooled *vol);
 int tag_copies(struct pooled *vol, const char *tag);
+int note_departure(struct pooled *vol, const struct machine *machine);
+int note_update(struct pooled *vol, const struct machine *machine);
+int reach_departures(struct pooled *vol, const char *name);
+int check_no_other_standby(struct pooled *vol);
 int make_ready(struct pooled *vol);
 
 /* pooled_create.c */

@@ -72,7 +72,7 @@ static int choose_machines(struct cloning *c, const struct context *ctx, const j
 		return EXIT_REFUSED;
 	for (m = cluster->all; m < cluster_end(cluster); m++)
 		if (ready_on(m, c->snapshot))
-			json_array_extend(holders, WORDS(name_in(cluster, m, c->snapshot)));
+			json_array_extend(holders, WORDS(m->name));
 	if (json_array_size(c->names) == json_array_size(witnesses)) {
 		c->names = kept(json_copy(holders));
 		json_array_extend(c->names, witnesses);

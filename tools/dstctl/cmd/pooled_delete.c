@@ -1,26 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * dstctl volume delete: marks all copies, stops the standbys, then the primary, and removes the
- * copies. No boot starts a copy with that mark.
+ * copies. No boot starts a copy with that mark. A machine that is away gets a note.
  */
 #include <errno.h>
-#include <unistd.h>
 
 #include "cmd/snapshots.h"
-
-#define UDEV_READ_SECONDS	3
-
-/* udev opens the device for a moment after each change. */
-static int open_settled(struct pooled *vol, const struct context *ctx)
-{
-	const json_t *machines = split(option(ctx, "on"), ",");
-	int status = pooled_open(vol, ctx, machines) || check_not_namesake(vol, machines);
-
-	if (status || !json_number(vol->volume, "open"))
-		return status;
-	sleep(UDEV_READ_SECONDS);
-	return pooled_open(vol, ctx, NULL);
-}
 
 static int check_unused(struct pooled *vol)
 {
@@ -50,65 +35,35 @@ static bool has_copy_in(struct pooled *vol, const char *state)
 	return false;
 }
 
-/* Each standby watches each export as a reader. */
-static uint64_t count_watchers(struct pooled *vol)
-{
-	const struct machine *m;
-	const json_t *session;
-	uint64_t most = 0, nr;
-	size_t i;
-
-	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
-		nr = 0;
-		json_array_foreach(json_object_get(export_on(vol, m), "sessions"), i, session)
-			nr += json_is(session, "role", "reader");
-		most = nr > most ? nr : most;
-	}
-	return most;
-}
-
 /*
  * A machine that is cut off hears no primary, although the volume may be in use. And each standby
  * of a shared volume may have it open.
  */
 static int check_not_elsewhere(struct pooled *vol)
 {
+	bool shared = json_flag(vol->volume, "shared");
 	const struct machine *m;
-	uint64_t standbys = 0;
 
-	if ((vol->primary && !json_flag(vol->volume, "shared")) || option(vol->ctx, "force") ||
-	    (!has_copy_in(vol, "ready") && !has_copy_in(vol, "new")))
+	if ((vol->primary && !shared && health_of(vol->volume) != DOWN) ||
+	    option(vol->ctx, "force") || (!has_copy_in(vol, "ready") && !has_copy_in(vol, "new")))
 		return 0;
-	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		if (m->away)
 			return refuse_with(EHOSTUNREACH, "%s. Volume %s may run there. %s",
 					   why_unusable(m), vol->name,
 					   "--force DESTROYS the other copies anyway");
-		standbys += running_on(vol, m) && m != vol->primary;
-	}
-	if (vol->primary && standbys < count_watchers(vol))
-		return refuse_with(EBUSY, "volume %s is shared with a machine without a copy. %s",
-				   vol->name, "Stop it there, or name that machine with --on");
-	return 0;
+	return shared && check_no_other_standby(vol);
 }
 
 /* Returns true if the volume has gone on without the copy on this machine. */
 static bool was_replaced(struct pooled *vol)
 {
-	const struct machine *here = vol->cluster.all, *m;
-	const json_t *copy;
-	bool others = false;
+	const json_t *own = superblock_of(copy_on(vol, vol->cluster.all));
+	const json_t *latest = latest_superblock(&vol->cluster, vol->uuid);
 
 	if (vol->primary)
-		return !node_on(vol, here);
-	for (m = here + 1; m < cluster_end(&vol->cluster); m++) {
-		copy = copy_on(vol, m);
-		if (has_word(split(json_text(copy, "machines"), "+"),
-			     name_in(&vol->cluster, here, copy)))
-			return false;
-		others |= !!copy;
-	}
-	return others;
+		return !node_on(vol, vol->cluster.all);
+	return own && !json_find(json_object_get(latest, "nodes"), "uuid", json_text(own, "node"));
 }
 
 /* Returns why the copy on this machine no longer belongs with the others, or NULL. */
@@ -199,33 +154,89 @@ static int stop(struct pooled *vol)
 	return unmark(vol);
 }
 
+/*
+ * The command has seen all writes if the volume has stopped cleanly, and the other nodes are too
+ * few to start it. Otherwise the note has no term, and so deletes no copy with data.
+ */
+static void note_last_term(struct pooled *vol, json_t *note)
+{
+	const json_t *latest = latest_superblock(&vol->cluster, vol->uuid);
+	const struct machine *m;
+	size_t seen = 0;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		seen += !!superblock_of(copy_on(vol, m));
+	if (!json_flag(latest, "clean") ||
+	    2 * seen < json_array_size(json_object_get(latest, "nodes")))
+		return;
+	json_object_set(note, "term", json_object_get(latest, "term"));
+	json_object_set(note, "lineage", json_object_get(latest, "lineage"));
+}
+
+/* Stores the note if some copy can't be removed now. */
+static int note_absent(struct pooled *vol, json_t *note)
+{
+	const json_t *former = pending_pools(&vol->cluster, NOTE_DEPARTURE, vol->uuid);
+	const struct machine *m;
+	size_t i;
+
+	for (i = 0; word_at(former, i); i++)
+		if (!cluster_find(&vol->cluster, word_at(former, i)))
+			note_add_pool(note, word_at(former, i));
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
+		if (why_unusable(m))
+			note_add_pool(note, m->pool);
+		if (m->away && !*m->pool)
+			warn("warning: the copy %s may be left on %s. Repeat the command there",
+			     vol->copy, m->name);
+	}
+	if (!json_array_size(json_object_get(note, "pending")))
+		return 0;
+	if (cluster_look(&vol->cluster, vol->name))
+		return EXIT_REFUSED;
+	note_last_term(vol, note);
+	return note_store(&vol->cluster, note);
+}
+
+static int report(struct pooled *vol, const json_t *note, const json_t *gone)
+{
+	json_t *left = pending_machines(&vol->cluster, note);
+
+	if (json_number(note, "term"))
+		warn_of_pending(&vol->cluster, note);
+	else if (json_array_size(left))
+		warn("warning: volume %s may have later writes on %s, so it stays there. %s",
+		     vol->name, join(left, ", "), "The same command DESTROYS it there");
+	if (vol->ctx->json)
+		return print_json(json_pack("{s:s, s:O}", "deleted", vol->name, "left_on", left));
+	printf("%s: deleted on %s\n", vol->name, join(gone, ", "));
+	return 0;
+}
+
 int volume_delete(struct context *ctx)
 {
-	json_t *left = kept(json_array()), *gone = kept(json_array());
+	json_t *gone = kept(json_array()), *note;
 	static struct pooled vol;
 	struct machine *m;
 	size_t i;
 
-	if (open_settled(&vol, ctx))
+	if (reach_departures(&vol, ctx->args[0]) ||
+	    pooled_open_settled(&vol, ctx, split(option(ctx, "on"), ",")))
 		return EXIT_REFUSED;
 	for (i = 1; !vol.uuid && i < vol.cluster.nr; i++)
 		if (check_usable(&vol.cluster.all[i]))
 			return EXIT_REFUSED;
 	if (check_exists(&vol) || check_unused(&vol))
 		return has_copy_in(&vol, "deleting") ? unmark(&vol) : EXIT_REFUSED;
+	note = note_new(&vol.cluster, NOTE_DELETE_VOLUME, vol.name, vol.uuid);
 	if (check_not_left_behind(&vol) || check_not_elsewhere(&vol) ||
 	    keep_auto_snapshots(&vol) || close_auto_snapshots(&vol) ||
-	    tag_copies(&vol, "state=deleting") || stop(&vol))
+	    tag_copies(&vol, "state=deleting") || stop(&vol) || note_absent(&vol, note))
 		return EXIT_REFUSED;
 	/* The copy that has led to the others goes last, so that a repetition finds them, too. */
 	for (i = vol.cluster.nr; i--;) {
 		m = &vol.cluster.all[i];
-		if (i && why_unusable(m)) {
-			warn("warning: %s. The copy %s may be left there. To remove it, run %s %s",
-			     why_unusable(m), vol.copy,
-			     textf("'dstctl volume delete %s' on", vol.name), m->name);
-			json_array_extend(left, WORDS(m->name));
-		} else if (copy_on(&vol, m)) {
+		if (copy_on(&vol, m) && !note_is_for(note, m->pool)) {
 			if (machine_run(&vol.cluster, m,
 					WORDS("copy", "remove", vol.copy, "--accept-data-loss")))
 				return EXIT_REFUSED;
@@ -233,8 +244,5 @@ int volume_delete(struct context *ctx)
 		}
 		warn_of_snapshots(m, vol.name);
 	}
-	if (ctx->json)
-		return print_json(json_pack("{s:s, s:O}", "deleted", vol.name, "left_on", left));
-	printf("%s: deleted on %s\n", vol.name, join(gone, ", "));
-	return 0;
+	return report(&vol, note, gone);
 }

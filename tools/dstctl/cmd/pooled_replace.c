@@ -2,7 +2,7 @@
 /*
  * dstctl node replace --on: makes a new copy, gives it to the volume, and removes the old one when
  * the new one has all data. "node add --on" is the first half of that, and "node remove" the
- * second. The tags "replaces" and "leaves" remember the request for a repetition.
+ * second. The tag "replaces" and a note remember the request for a repetition.
  */
 #include <string.h>
 #include <unistd.h>
@@ -16,22 +16,6 @@
 static const char *old_node(const struct pooled *vol)
 {
 	return vol->ctx->args[1] ?: "none";
-}
-
-/* Returns the machines of the volume, as the tags of all its copies name them. */
-static json_t *machines_of(struct pooled *vol)
-{
-	json_t *names = WORDS(option(vol->ctx, "on")), *more;
-	const struct machine *m;
-	size_t i;
-
-	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
-		more = split(json_text(copy_on(vol, m), "machines"), "+");
-		for (i = 0; i < json_array_size(more); i++)
-			if (!has_word(names, word_at(more, i)))
-				json_array_append(names, json_array_get(more, i));
-	}
-	return names;
 }
 
 static int check_may_leave(struct pooled *vol, const struct machine *to, const json_t *node)
@@ -67,10 +51,9 @@ static int mark_leaving(struct pooled *vol, const json_t *node)
 	struct machine *m;
 
 	for (m = vol->cluster.all; node && m < cluster_end(&vol->cluster); m++)
-		if (copy_on(vol, m) && node_on(vol, m) == node)
-			machine_ask(m, WORDS("copy", "set", vol->copy,
-					     textf("--tag=leaves=%s", old_node(vol))));
-	return await_tags(vol);
+		if (node_on(vol, m) == node && note_departure(vol, m))
+			return EXIT_REFUSED;
+	return 0;
 }
 
 static int check_may_trail(struct pooled *vol)
@@ -140,10 +123,9 @@ static int begin(struct pooled *vol, struct machine *to, const json_t *node)
 		      node_share(vol->volume, json_number(vol->volume, "size"));
 	size = disk_size_of(vol, witness ? 0 : size);
 	if (check_target(vol, to, node) || check_may_trail(vol) || check_fits(vol, to, size) ||
-	    key_give(&vol->cluster, vol->key, vol->primary, to) ||
-	    tag_copies(vol, textf("machines=%s", join(machines_of(vol), "+"))))
+	    key_give(&vol->cluster, vol->key, vol->primary, to) || note_departure(vol, to))
 		return EXIT_REFUSED;
-	create = create_words(vol, size, witness, machines_of(vol));
+	create = create_words(vol, size, witness, WORDS(vol->primary->name));
 	json_array_extend(create, WORDS(textf("--tag=replaces=%s", number)));
 	if (mark_leaving(vol, node) || machine_run(&vol->cluster, to, create))
 		return EXIT_REFUSED;
@@ -206,54 +188,29 @@ static int lock_when_complete(struct pooled *vol, const struct machine *to)
 	return 0;
 }
 
-/* Returns true if each node is on a machine that answers. Then those that are away have none. */
-static bool knows_all_nodes(struct pooled *vol)
+/* pooled_open() has removed the old copy if that was possible. This says what is left. */
+static int report_departures(struct pooled *vol)
 {
+	const json_t *notes = cluster_notes(&vol->cluster), *note;
 	const struct machine *m;
-	size_t found = 0;
-
-	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		found += !!node_on(vol, m);
-	return found == json_array_size(json_object_get(vol->volume, "nodes"));
-}
-
-static bool is_left_over(const struct pooled *vol, const struct machine *machine)
-{
-	return !node_on(vol, machine) && json_is(copy_on(vol, machine), "leaves", old_node(vol));
-}
-
-/* Removes the old copy, and then its machine from the tags. */
-static int clean_up(struct pooled *vol)
-{
-	json_t *before = machines_of(vol), *names = kept(json_array());
-	struct cluster *cluster = &vol->cluster;
-	struct machine *m;
 	size_t i;
 
 	if (json_number(vol->volume, "unreadable") || json_number(vol->volume, "lost_extents"))
 		return refuse("some data of volume %s can't be read, so the old copy stays. %s",
 			      vol->name, "See 'dstctl status'");
-	for (i = 0; word_at(before, i) && (m = cluster_find(cluster, word_at(before, i))); i++) {
-		if (m == vol->primary && is_left_over(vol, m))
-			return refuse("%s is the primary now, so its old copy stays. %s", m->name,
+	json_array_foreach(notes, i, note) {
+		if (!json_is(note, "kind", NOTE_DEPARTURE) || !json_is(note, "uuid", vol->uuid))
+			continue;
+		if (note_is_for(note, vol->primary->pool))
+			return refuse("%s is the primary now, so its old copy stays. %s",
+				      vol->primary->name,
 				      "Run 'dstctl volume demote' there, and repeat the command");
-		if (is_left_over(vol, m)) {
-			if ((running_on(vol, m) &&
-			     machine_run(cluster, m, WORDS("volume", "stop", vol->name))) ||
-			    machine_run(cluster, m,
-					WORDS("copy", "remove", vol->copy, "--accept-data-loss")))
-				return EXIT_REFUSED;
-			warn_of_snapshots(m, vol->name);
-			m->view = NULL;
-		} else if (why_unusable(m) && m != vol->primary && knows_all_nodes(vol)) {
-			warn("warning: if %s returns, remove its old copy there: %s; %s", m->name,
-			     textf("dstctl volume stop %s", vol->name),
-			     textf("dstctl copy remove %s --accept-data-loss", vol->copy));
-		} else if (why_unusable(m) || copy_on(vol, m) || node_on(vol, m)) {
-			json_array_append(names, json_array_get(before, i));
-		}
+		warn_of_pending(&vol->cluster, note);
 	}
-	return tag_copies(vol, textf("machines=%s", join(names, "+")));
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (!copy_on(vol, m))
+			warn_of_snapshots(m, vol->name);
+	return 0;
 }
 
 static int finish(struct pooled *vol, struct machine *to)
@@ -261,7 +218,7 @@ static int finish(struct pooled *vol, struct machine *to)
 	uint64_t number = json_number(node_on(vol, to), "index");
 
 	if (stand_by(vol, to) || take_first_snapshot(vol, to) ||
-	    (vol->ctx->args[1] && clean_up(vol)))
+	    (vol->ctx->args[1] && report_departures(vol)))
 		return EXIT_REFUSED;
 	if (vol->ctx->json)
 		return print_json(json_pack("{s:s, s:o}", "volume", vol->name, "added",
@@ -300,7 +257,9 @@ int pooled_replace(struct context *ctx)
 		return usage_error(ctx, "--on takes no NODE, --overwrite or --dry-run");
 	if (ctx->args[1] && !take_number(ctx, &number))
 		return EXIT_USAGE;
-	if (pooled_open(&vol, ctx, WORDS(option(ctx, "on"))) || check_runs(&vol))
+	vol.cluster.searches = true;
+	if (reach_departures(&vol, ctx->args[0]) ||
+	    pooled_open(&vol, ctx, WORDS(option(ctx, "on"))) || check_runs(&vol))
 		return EXIT_REFUSED;
 	to = cluster_find(&vol.cluster, option(ctx, "on"));
 	node = json_node(vol.volume, number);
@@ -311,36 +270,28 @@ int pooled_replace(struct context *ctx)
 	       lock_when_complete(&vol, to) || finish(&vol, to);
 }
 
-/* For a node that is gone: returns true if a command has left a copy or tags to remove. */
-static bool was_removed(struct pooled *vol)
-{
-	const struct machine *m;
-
-	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		if (is_left_over(vol, m) ||
-		    (has_word(machines_of(vol), m->name) && !why_unusable(m) && !copy_on(vol, m)))
-			return true;
-	return false;
-}
-
 int pooled_remove(struct context *ctx)
 {
 	json_t *command = WORDS("node", "remove", ctx->args[0], ctx->args[1], "--local", "--wait");
 	static struct pooled vol;
 	const json_t *node;
 	uint64_t number;
+	bool repeated;
 
 	if (!take_number(ctx, &number))
 		return EXIT_USAGE;
+	if (reach_departures(&vol, ctx->args[0]))
+		return EXIT_REFUSED;
+	repeated = vol.cluster.nr > 1;
 	if (pooled_open(&vol, ctx, NULL) || check_runs(&vol))
 		return EXIT_REFUSED;
 	node = json_node(vol.volume, number);
-	if ((node || !was_removed(&vol)) &&
+	if ((node || !repeated) &&
 	    (check_may_leave(&vol, NULL, node) || mark_leaving(&vol, node) ||
 	     machine_run(&vol.cluster, vol.primary, pass_options(ctx, command, "wait")) ||
 	     pooled_open(&vol, ctx, NULL) || check_runs(&vol)))
 		return EXIT_REFUSED;
-	if (clean_up(&vol))
+	if (report_departures(&vol))
 		return EXIT_REFUSED;
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:o}", "volume", vol.name, "removed",

@@ -104,20 +104,17 @@ static int check_saved(const json_t *config, const char *old, const char *new)
 		      user, LINK_FOLDER, old, "Remove it, and run 'dstctl config save' first");
 }
 
-/* Returns an exit status. */
-static int check_rename(const struct context *ctx, const char *name)
+/* Refuses if something on this machine depends on the @old name. Returns an exit status. */
+int check_rename(const struct context *ctx, const char *old, const char *name)
 {
 	json_t *config = json_load_file(CONFIG_FILE, 0, NULL);
-	int err = check_saved(config, ctx->args[0], name);
+	int err = check_saved(config, old, name);
 
 	json_decref(config);
-	if (!err && is_pooled(ctx, ctx->args[0]))
-		err = refuse("volume %s is in pools, and can't be renamed. %s", ctx->args[0],
-			     "Create one with the new name, and copy the data");
 	if (!err)
-		err = dst_export__for_each(ctx->dst, NULL, check_export, ctx->args[0]);
+		err = dst_export__for_each(ctx->dst, NULL, check_export, (void *)old);
 	if (!err)
-		err = dst_node__for_each(ctx->dst, NULL, check_node, ctx->args[0]);
+		err = dst_node__for_each(ctx->dst, NULL, check_node, (void *)old);
 	return err < 0 ? refused(ctx) : err;
 }
 
@@ -319,8 +316,11 @@ int volume_set(struct context *ctx)
 	    !take_switch(ctx, "scan-contents", "on", "off", &settings.scan_contents) ||
 	    !take_switch(ctx, "data-digest", "on", "off", &settings.data_digest))
 		return EXIT_USAGE;
-	if (settings.name && strcmp(settings.name, ctx->args[0]))
-		status = check_rename(ctx, settings.name);
+	if (settings.name && strcmp(settings.name, ctx->args[0])) {
+		if (goes_to_pools(ctx) || is_pooled(ctx, ctx->args[0]))
+			return pooled_rename(ctx);
+		status = check_rename(ctx, ctx->args[0], settings.name);
+	}
 	return status ? status : change_volume(ctx, &settings);
 }
 

@@ -11,6 +11,7 @@ static struct cluster cluster;
 
 static int reach(const struct context *ctx)
 {
+	cluster.reads_only = !has_word(WORDS("delete", "rename"), ctx->command->verb);
 	return reach_snapshots(&cluster, ctx->args[0], split(option(ctx, "on"), ","));
 }
 
@@ -105,15 +106,10 @@ static int check_owner(const json_t *snapshot)
 		      json_text(snapshot, "owner"));
 }
 
-/* Ends a command that has changed a snapshot. @again completes it on a machine that is away. */
-static int report(const struct context *ctx, const json_t *snapshot, const char *what,
-		  const char *again)
+static int report(const struct context *ctx, const json_t *snapshot, const char *what)
 {
 	json_t *absent = absent_holders(&cluster, snapshot);
 
-	if (json_array_size(absent))
-		warn("warning: not %s on %s. Later, run 'dstctl snapshot %s' there", what,
-		     join(absent, ", "), again);
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:s, s:O}", "volume", ctx->args[0], what,
 					    ctx->args[1], "left_on", absent));
@@ -150,15 +146,14 @@ int snapshot_delete(struct context *ctx)
 		if (json_flag(snapshot_on(m, snapshot), "open"))
 			machine_ask(m, WORDS("copy", "close", json_text(snapshot, "name")));
 	return cluster_wait(&cluster) || remove_snapshots(&cluster, all) ||
-	       report(ctx, snapshot, "deleted",
-		      textf("delete %s %s", ctx->args[0], json_text(snapshot, "id")));
+	       report(ctx, snapshot, "deleted");
 }
 
 int snapshot_rename(struct context *ctx)
 {
 	const char *name = ctx->args[2];
 	const json_t *snapshot = check_snapshot_name(name) ? NULL : reach_one(ctx), *others;
-	struct machine *m;
+	json_t *note;
 
 	if (!snapshot || check_owner(snapshot))
 		return EXIT_REFUSED;
@@ -166,13 +161,10 @@ int snapshot_rename(struct context *ctx)
 	if (json_array_size(others) > !!json_find(others, "id", json_text(snapshot, "id")))
 		return refuse_with(EEXIST, "snapshot %s@%s exists. Choose another name",
 				   ctx->args[0], name);
-	for (m = cluster.all; m < cluster_end(&cluster); m++)
-		if (snapshot_on(m, snapshot))
-			machine_ask(m, WORDS("copy", "set", json_text(snapshot, "name"),
-					     textf("--tag=snapshot=%s", name)));
-	return cluster_wait(&cluster) ||
-	       report(ctx, snapshot, "renamed",
-		      textf("rename %s %s %s", ctx->args[0], json_text(snapshot, "id"), name));
+	note = snapshot_note(&cluster, NOTE_RENAME_SNAPSHOT, snapshot);
+	json_object_set_new(note, "name", json_string(name));
+	note_supersede(&cluster, note, SNAPSHOT_SERIAL);
+	return change_snapshot(&cluster, note) || report(ctx, snapshot, "renamed");
 }
 
 static int run_here(const struct context *ctx, const char *verb)

@@ -17,6 +17,7 @@
  * @name:	the user's name for it
  * @id:		its id
  * @holders:	the names of the machines that get it
+ * @pools:	the ids of their pools
  * @waited_ms:	how long writes have waited
  */
 struct taking {
@@ -24,6 +25,7 @@ struct taking {
 	const char *name;
 	const char *id;
 	json_t *holders;
+	json_t *pools;
 	uint64_t waited_ms;
 };
 
@@ -102,6 +104,7 @@ static int choose_holders(struct taking *t)
 	const struct machine *m;
 
 	t->holders = kept(json_array());
+	t->pools = kept(json_array());
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
 		if (!is_holder(&t->vol, m))
 			continue;
@@ -111,7 +114,8 @@ static int choose_holders(struct taking *t)
 				  repeated ? 0 : json_number(copy_on(&t->vol, m), "size"),
 				  has_parity(t->vol.volume)))
 			return EXIT_REFUSED;
-		json_array_extend(t->holders, WORDS(name_in(cluster, m, copy_on(&t->vol, m))));
+		json_array_extend(t->holders, WORDS(m->name));
+		json_array_extend(t->pools, WORDS(m->pool));
 	}
 	if (has_parity(t->vol.volume) && !has_enough_shards(t))
 		return refuse("the pools that answer have too few shards of volume %s. %s %s",
@@ -138,7 +142,7 @@ static int take(struct taking *t)
 	status = run_on_holders(t, WORDS("copy", "snapshot", vol->copy, t->name, "--id", t->id,
 					 textf("--tag=generation=%s", generation),
 					 textf("--tag=time=%jd", (intmax_t)time(NULL)),
-					 textf("--tag=machines=%s", join(t->holders, "+"))));
+					 textf("--tag=pools=%s", join(t->pools, "+"))));
 	status |= machine_run(&vol->cluster, vol->primary,
 			      WORDS("volume", "resume", vol->name, "--generation", generation));
 	t->waited_ms = json_number(vol->primary->result, "waited_ms");

@@ -40,26 +40,11 @@ static json_t *all_lvs(struct cluster *cluster)
 	return lvs;
 }
 
-/* Like cluster_open(), but also reaches the machines that only snapshots name. */
+/* Like open_and_catch_up(), but also reaches the machines that only snapshots name. */
 int reach_snapshots(struct cluster *cluster, const char *volume, const json_t *machines)
 {
-	json_t *lvs, *lv, *names, *more;
-	size_t i, k;
-
-	do {
-		if (cluster_open(cluster, volume, machines))
-			return EXIT_REFUSED;
-		lvs = all_lvs(cluster);
-		more = kept(json_array());
-		json_array_foreach(lvs, i, lv) {
-			names = split(json_text(lv, "machines"), "+");
-			for (k = 0; k < json_array_size(names); k++)
-				if (!cluster_find(cluster, word_at(names, k)))
-					json_array_append(more, json_array_get(names, k));
-		}
-		machines = more;
-	} while (json_array_size(more));
-	return 0;
+	cluster->snapshots = true;
+	return open_and_catch_up(cluster, volume, machines);
 }
 
 /* The time has only whole seconds. */
@@ -131,19 +116,48 @@ const json_t *find_snapshot(struct cluster *cluster, const char *volume, const c
 	return NULL;
 }
 
+static bool is_absent_holder(const struct machine *machine, const json_t *snapshot)
+{
+	return why_unusable(machine) &&
+	       has_word(split(json_text(snapshot, "pools"), "+"), machine->pool);
+}
+
 /* Returns the machines that may have a snapshot, and can't be asked. */
 json_t *absent_holders(struct cluster *cluster, const json_t *snapshot)
 {
-	json_t *names = split(json_text(snapshot, "machines"), "+"), *absent = kept(json_array());
+	json_t *absent = kept(json_array());
 	const struct machine *m;
-	size_t i;
 
-	for (i = 0; i < json_array_size(names); i++) {
-		m = cluster_find(cluster, word_at(names, i));
-		if (!m || why_unusable(m))
-			json_array_append(absent, json_array_get(names, i));
-	}
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (is_absent_holder(m, snapshot))
+			json_array_extend(absent, WORDS(m->name));
 	return absent;
+}
+
+/* Returns a new note of a @kind for all machines that may have a snapshot. */
+json_t *snapshot_note(struct cluster *cluster, const char *kind, const json_t *snapshot)
+{
+	json_t *note = note_new(cluster, kind, json_text(snapshot, "volume"),
+				json_text(snapshot, "uuid"));
+	const struct machine *m;
+
+	json_object_set(note, "snapshot", json_object_get(snapshot, "name"));
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (snapshot_on(m, snapshot) || is_absent_holder(m, snapshot))
+			note_add_pool(note, m->pool);
+	return note;
+}
+
+/* Stores and applies that note. It is an error if no machine could do the work. */
+int change_snapshot(struct cluster *cluster, json_t *note)
+{
+	size_t holders = json_array_size(json_object_get(note, "pending"));
+
+	if (note_store(cluster, note))
+		return EXIT_REFUSED;
+	note_apply(cluster, note);
+	warn_of_pending(cluster, note);
+	return json_array_size(json_object_get(note, "pending")) < holders ? 0 : EXIT_REFUSED;
 }
 
 /* Returns when a snapshot was taken, in local time. */
@@ -158,21 +172,14 @@ const char *snapshot_time(const json_t *snapshot)
 	return textf("%s", text);
 }
 
-/* The machine that has led to the others comes last, so that a repetition finds them, too. */
 int remove_snapshots(struct cluster *cluster, const json_t *snapshots)
 {
-	const json_t *snapshot;
-	json_t *command;
-	size_t i, k;
+	const json_t *one;
+	size_t i;
 
-	json_array_foreach(snapshots, i, snapshot) {
-		command = WORDS("copy", "remove", json_text(snapshot, "name"),
-				"--accept-data-loss");
-		for (k = cluster->nr; k--;)
-			if (snapshot_on(&cluster->all[k], snapshot) &&
-			    machine_run(cluster, &cluster->all[k], command))
-				return EXIT_REFUSED;
-	}
+	json_array_foreach(snapshots, i, one)
+		if (change_snapshot(cluster, snapshot_note(cluster, NOTE_DELETE_SNAPSHOT, one)))
+			return EXIT_REFUSED;
 	return 0;
 }
 

@@ -25,6 +25,8 @@ json_t *snapshots_called(struct cluster *cluster, const char *word, const char *
 const json_t *find_snapshot(struct cluster *cluster, const char *volume, const char *word);
 json_t *absent_holders(struct cluster *cluster, const json_t *snapshot);
 const char *snapshot_time(const json_t *snapshot);
+json_t *snapshot_note(struct cluster *cluster, const char *kind, const json_t *snapshot);
+int change_snapshot(struct cluster *cluster, json_t *note);
 int remove_snapshots(struct cluster *cluster, const json_t *snapshots);
 void warn_of_snapshots(const struct machine *machine, const char *volume);
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl pool serve: the agent of one command on one machine. It first sends {"id": ID}. A request
- * is {"lock": "VOLUME..."}, where "" unlocks, or {"run": [WORD...]} with a step (steps.c). Each
- * reply has "status", "output" and "errors". key_agent.c has the requests for keys.
+ * dstctl pool serve: the agent of one command on one machine. It first says who it is. A request is
+ * {"lock": "VOLUME..."}, where "" unlocks; {"run": [WORD...]} with a step (steps.c); or {"store":
+ * CHANGES} for CLUSTER_FILE. Each reply has "status", "output" and "errors". key_agent.c has the
+ * requests for keys.
  *
  * If the command is killed, the agent completes the step that runs, and only then unlocks the name.
  */
@@ -11,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "pool/keys.h"
@@ -40,6 +42,33 @@ static const char *machine_id(void)
 		fclose(file);
 	stat("/proc/self/ns/net", &net);
 	return textf("%s/%ju", boot, (uintmax_t)net.st_ino);
+}
+
+/* A machine without CONFIG_FOLDER only gives commands, and keeps no hints and notes. */
+static json_t *own_file(void)
+{
+	return path_exists(CONFIG_FOLDER) ? cluster_file_read() : NULL;
+}
+
+static void send_hello(void)
+{
+	const json_t *config = kept(json_load_file(POOL_FILE, 0, NULL));
+	struct utsname host;
+
+	uname(&host);
+	lines_send(STDOUT_FILENO,
+		   kept(json_pack("{s:s, s:o*, s:s, s:s, s:O, s:O*}", "id", machine_id(),
+				  "host", json_string(host.nodename),
+				  "pool", json_text(config, "id"),
+				  "listen", json_text(config, "listen"),
+				  "addresses", own_addresses(), "file", own_file())));
+}
+
+static void store(json_t *changes)
+{
+	const char *error = cluster_file_update(changes);
+
+	reply(error ? EXIT_REFUSED : 0, "", error ?: "");
 }
 
 /* Returns the file of the lock, or -1 after a reply. */
@@ -74,7 +103,9 @@ static void lock_names(const json_t *volumes)
 		if (held[nr] < 0)
 			return;
 	}
-	reply(0, "", "");
+	/* The last holder of the lock may have changed the notes. */
+	lines_send(STDOUT_FILENO,
+		   kept(json_pack("{s:i, s:O*}", "status", 0, "file", nr ? own_file() : NULL)));
 }
 
 static void run(const struct context *ctx, json_t *command)
@@ -112,13 +143,15 @@ int pool_serve(struct context *ctx)
 	struct lines lines = { .fd = STDIN_FILENO };
 	const json_t *request;
 
-	lines_send(STDOUT_FILENO, kept(json_pack("{s:s}", "id", machine_id())));
+	send_hello();
 	while (poll(&input, 1, SILENCE_MS) > 0 && lines_read(&lines)) {
 		while ((request = lines_take(&lines))) {
 			if (json_object_get(request, "lock"))
 				lock_names(split(json_text(request, "lock"), " "));
 			else if (json_object_get(request, "run"))
 				run(ctx, json_object_get(request, "run"));
+			else if (json_object_get(request, "store"))
+				store(json_object_get(request, "store"));
 			else if (json_object_get(request, "key"))
 				serve_key(ctx, request);
 			else

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Finds the machines of a volume, locks its name on each, and runs commands there. Each machine has
- * one agent for the whole command (agent.c). The tag "machines" of each copy names the others.
+ * Connects to machines, locks the name of a volume on each, and runs commands there. Each machine
+ * has one agent for the whole command (agent.c).
  */
 #include <errno.h>
 #include <poll.h>
@@ -11,7 +11,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "pool/pool.h"
+#include "pool/cluster.h"
 
 #define SSH	"ssh -o BatchMode=yes -o ConnectTimeout=10"
 
@@ -27,19 +27,6 @@ struct machine *cluster_find(struct cluster *cluster, const char *name)
 	if (!json_object_get(cluster->names, name))
 		return NULL;
 	return &cluster->all[json_number(cluster->names, name)];
-}
-
-/* Returns the name that the tag "machines" of @lv has for a machine. All can use that for ssh. */
-const char *name_in(struct cluster *cluster, const struct machine *machine, const json_t *lv)
-{
-	const json_t *names = split(json_text(lv, "machines"), "+");
-	const char *name;
-	size_t i;
-
-	for (i = 0; (name = word_at(names, i)); i++)
-		if (cluster_find(cluster, name) == machine)
-			return name;
-	return machine->name;
 }
 
 static void hang_up(struct machine *machine)
@@ -63,6 +50,22 @@ void machine_request(struct machine *machine, json_t *request)
 void machine_ask(struct machine *machine, json_t *command)
 {
 	machine_request(machine, json_pack("{s:O}", "run", command));
+}
+
+/* Likewise, merges @changes into a @part of its CLUSTER_FILE, unless that has them already. */
+void machine_store(struct machine *machine, const char *part, json_t *changes)
+{
+	json_t *all = kept(json_pack("{s:O}", part, changes)), *entry;
+	const json_t *old = json_object_get(machine->file, part);
+	bool differs = false;
+	const char *id;
+
+	json_object_foreach(changes, id, entry)
+		differs |= !json_equal(entry, json_object_get(old, id) ?: json_null());
+	if (machine->away || !machine->file || !differs)
+		return;
+	cluster_file_merge(machine->file, all);
+	machine_request(machine, json_pack("{s:O}", "store", all));
 }
 
 /* Waits until each machine has replied, or is away. */
@@ -105,6 +108,7 @@ static int report(struct machine *machine)
 	if (!machine->reply)
 		return refuse_with(EHOSTUNREACH, "lost the connection to %s: %s. %s", machine->name,
 				   machine->away, "Repeat the command when it is back");
+	machine->file = json_object_get(machine->reply, "file") ?: machine->file;
 	for (i = 0; (line = word_at(lines, i)); i++) {
 		error = kept(json_loads(line, 0, NULL));
 		print_error(error ? json_text(error, "code") : "refused",
@@ -140,56 +144,86 @@ int machine_run(struct cluster *cluster, struct machine *machine, json_t *comman
 	return cluster_wait(cluster);
 }
 
-static void set_name(struct cluster *cluster, const char *name, const struct machine *machine)
+/* Lets cluster_find() know a machine by one more name, unless that is taken. */
+void cluster_alias(struct cluster *cluster, const char *name, const struct machine *machine)
 {
-	json_object_set_new(cluster->names, name, json_integer(machine - cluster->all));
+	if (*name && !cluster_find(cluster, name))
+		json_object_set_new(cluster->names, name, json_integer(machine - cluster->all));
 }
 
-/* A machine that can't be reached is no error here. One that is known already gets another name. */
-static int add_machine(struct cluster *cluster, const char *name, json_t *command)
+/* Appends a machine without an agent. Returns NULL after an error. */
+struct machine *cluster_add(struct cluster *cluster, const char *name)
 {
-	struct machine *new = cluster_end(cluster), *m;
+	if (cluster->nr == MAX_MACHINES) {
+		refuse("a command can't work on more than %d machines", MAX_MACHINES);
+		return NULL;
+	}
+	*cluster_end(cluster) = (struct machine){ .name = name, .id = "", .pool = "", .listen = "" };
+	return &cluster->all[cluster->nr++];
+}
+
+static int start_agent(struct cluster *cluster, const char *name, json_t *command)
+{
+	struct machine *new = cluster_add(cluster, name);
 	int ends[2];
 
-	if (cluster->nr == MAX_MACHINES)
-		return refuse("a volume can't have more than %d machines", MAX_MACHINES);
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends))
+	if (!new)
+		return EXIT_REFUSED;
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends)) {
+		cluster->nr--;
 		return refuse("can't make a socket: %s", strerror(errno));
-	*new = (struct machine){ .name = name, .asked = true };
+	}
+	new->asked = true;
 	new->lines = (struct lines){ .fd = ends[0], .heard_ms = now_ms() };
-	cluster->nr++;
 	if (cluster->all_keys)
 		json_array_extend(command, WORDS("--all-keys"));
 	program_start(&new->agent, command, ends[1]);
 	close(ends[1]);
-	await_replies(cluster);
-	new->asked = false;
-	new->id = json_text(new->reply, "id");
-	for (m = cluster->all; m < new && (new->away || strcmp(m->id, new->id)); m++)
-		;
-	set_name(cluster, name, m);
-	if (m < new) {
-		hang_up(new);
-		cluster->nr--;
-	}
 	return 0;
 }
 
-static int add_machines(struct cluster *cluster, const json_t *names)
+static void take_hello(struct cluster *cluster, struct machine *machine)
 {
-	const char *ssh = textf("exec %s \"$@\"", getenv("DST_SSH") ?: SSH), *name;
-	size_t i;
+	const char *host = json_text(machine->reply, "host");
 
-	for (i = 0; (name = word_at(names, i)); i++) {
-		if (*name == '-' || !dstb_name_len(name, 256) || !strcmp(name, "localhost"))
-			return refuse("'%s' is not a host name that all machines can use for ssh",
-				      name);
-		if (!cluster_find(cluster, name) &&
-		    add_machine(cluster, name,
-				WORDS("sh", "-c", ssh, "sh", name, "dstctl", "pool", "serve")))
-			return EXIT_REFUSED;
+	machine->asked = false;
+	machine->hello = machine->reply;
+	machine->id = json_text(machine->hello, "id");
+	machine->pool = json_text(machine->hello, "pool");
+	machine->listen = json_text(machine->hello, "listen");
+	machine->file = json_object_get(machine->hello, "file");
+	if (is_ip_address(machine->name) && is_ssh_name(host) && !cluster_find(cluster, host))
+		machine->name = host;
+	cluster_alias(cluster, machine->name, machine);
+	cluster_alias(cluster, machine->pool, machine);
+}
+
+/* Of the machines from @first on, keeps those that answer, and that the cluster does not have. */
+static void admit_new(struct cluster *cluster, size_t first)
+{
+	struct machine *end = cluster_end(cluster), *new, *m;
+	const char *name;
+
+	await_replies(cluster);
+	cluster->nr = first;
+	for (new = cluster_end(cluster); new < end; new++) {
+		name = new->name;
+		if (new->away) {
+			json_object_set_new(cluster->failures, name, json_string_nocheck(new->away));
+			continue;
+		}
+		for (m = cluster->all; m < cluster_end(cluster); m++)
+			if (json_is(new->reply, "id", m->id))
+				break;
+		if (m == cluster_end(cluster)) {
+			cluster->all[cluster->nr++] = *new;
+			take_hello(cluster, m);
+		} else {
+			hang_up(new);
+		}
+		m->ssh = m->ssh ?: name;
+		cluster_alias(cluster, name, m);
 	}
-	return 0;
 }
 
 /* This machine needs no ssh under its host name. */
@@ -199,16 +233,49 @@ static int add_this_machine(struct cluster *cluster)
 
 	uname(&host);
 	cluster->names = kept(json_object());
-	set_name(cluster, textf("%.*s", (int)strcspn(host.nodename, "."), host.nodename),
-		 cluster->all);
-	return add_machine(cluster, textf("%s", host.nodename),
-			   WORDS("/proc/self/exe", "pool", "serve"));
+	cluster->failures = kept(json_object());
+	if (start_agent(cluster, textf("%s", host.nodename),
+			WORDS("/proc/self/exe", "pool", "serve")))
+		return EXIT_REFUSED;
+	await_replies(cluster);
+	take_hello(cluster, cluster->all);
+	cluster_alias(cluster, textf("%.*s", (int)strcspn(host.nodename, "."), host.nodename),
+		      cluster->all);
+	return 0;
 }
 
-/* Starts the agents of this machine and of @names, unless they run. */
-int cluster_reach(struct cluster *cluster, const json_t *names)
+/* A name may come from another machine. It must not become an option of ssh. */
+bool is_ssh_name(const char *name)
 {
-	return (!cluster->nr && add_this_machine(cluster)) || add_machines(cluster, names);
+	return is_ip_address(name) ||
+	       (*name != '-' && dstb_name_len(name, 256) && strcmp(name, "localhost"));
+}
+
+/**
+ * cluster_connect() - start the agents of this machine and of others, all at the same time
+ * @cluster:	zeroed, or used before. Gets the machines that answer
+ * @names:	for ssh, or NULL. Each is tried only once in a command
+ *
+ * Return: an exit status. A machine that does not answer is no error: see @cluster->failures.
+ */
+int cluster_connect(struct cluster *cluster, const json_t *names)
+{
+	const char *ssh = textf("exec %s \"$@\"", getenv("DST_SSH") ?: SSH), *name;
+	int status = cluster->nr ? 0 : add_this_machine(cluster);
+	size_t first = cluster->nr, i;
+
+	for (i = 0; !status && (name = word_at(names, i)); i++) {
+		if (cluster_find(cluster, name) || json_object_get(cluster->failures, name))
+			continue;
+		json_object_set_new(cluster->failures, name,
+				    json_string(is_ssh_name(name) ? "" : "that is not a host name"));
+		if (is_ssh_name(name))
+			status = start_agent(cluster, name, WORDS("sh", "-c", ssh, "sh", name,
+								  "dstctl", "pool", "serve"));
+	}
+	if (first < cluster->nr)
+		admit_new(cluster, first);
+	return status;
 }
 
 /* Locks @volume on each machine that answers; "" unlocks. All commands keep the same order. */
@@ -232,82 +299,4 @@ int cluster_lock(struct cluster *cluster, const char *volume)
 		last = next->id;
 	} while (!cluster_wait(cluster));
 	return EXIT_REFUSED;
-}
-
-/* A machine without a copy can be the primary, too. Only the superblocks have its name. */
-static json_t *unseen_primary(struct cluster *cluster)
-{
-	const json_t *volume, *export, *copy;
-	json_t *names = kept(json_array());
-	const struct machine *m;
-	size_t i;
-
-	for (m = cluster->all; m < cluster_end(cluster); m++) {
-		volume = json_object_get(m->view, "volume");
-		if (volume && !json_is(volume, "state", "standby") &&
-		    !json_is(volume, "state", "stopped"))
-			return NULL;
-		json_array_foreach(json_object_get(m->view, "copies"), i, copy) {
-			export = json_object_get(copy, "export");
-			if (json_flag(export, "primary_connected") && *json_text(export, "primary"))
-				json_array_append(names, json_object_get(export, "primary"));
-		}
-	}
-	return names;
-}
-
-/* Reads the view of each machine, and adds the machines that its copies name. */
-int cluster_look(struct cluster *cluster, const char *volume)
-{
-	json_t *names = kept(json_array()), *copy;
-	size_t known = cluster->nr, i;
-	struct machine *m;
-
-	for (m = cluster->all; m < cluster_end(cluster); m++)
-		if (!m->away)
-			machine_ask(m, WORDS("pool", "show", volume));
-	if (cluster_wait(cluster))
-		return EXIT_REFUSED;
-	for (m = cluster->all; m < cluster_end(cluster); m++) {
-		m->view = m->away ? NULL : m->result;
-		json_array_foreach(json_object_get(m->view, "copies"), i, copy)
-			json_array_extend(names, split(json_text(copy, "machines"), "+"));
-	}
-	return add_machines(cluster, names) ||
-	       (known == cluster->nr && add_machines(cluster, unseen_primary(cluster)));
-}
-
-int check_volume_name(const char *volume)
-{
-	if (dstb_name_is_of_partition(volume))
-		return refuse("volume name '%s' ends like that of a partition. Choose another one",
-			      volume);
-	if (strchr("-._", *volume) || !dstb_name_len(volume, DST_VOLUME_NAME_MAX + 1))
-		return refuse("'%s' is not a name for a volume. Use up to %d %s", volume,
-			      DST_VOLUME_NAME_MAX,
-			      "letters and digits, with '_', '.' or '-' inside");
-	return 0;
-}
-
-/**
- * cluster_open() - reach all machines of a volume, lock its name, and read their views
- * @cluster:	zeroed, or opened before. Its agents end with dstctl
- * @volume:	the name
- * @names:	machines to reach in any case, or NULL
- *
- * Return: an exit status. A machine that is away is no error, and has no view.
- */
-int cluster_open(struct cluster *cluster, const char *volume, const json_t *names)
-{
-	size_t known;
-
-	if (check_volume_name(volume) || cluster_reach(cluster, names))
-		return EXIT_REFUSED;
-	do {
-		known = cluster->nr;
-		if (cluster_lock(cluster, "") || cluster_lock(cluster, volume) ||
-		    cluster_look(cluster, volume))
-			return EXIT_REFUSED;
-	} while (known < cluster->nr);
-	return 0;
 }

@@ -6,11 +6,9 @@
  * {"key": NAME} loads the key. Its output has the "checksums" of the secrets. It may also have:
  * - "set": the new secrets. A checksum stands for a secret that stays, if this machine has it.
  * - "read": the output gets the "secrets".
- * - "users": the output gets the "machines" of the copies with this key, the "peers" with which
- *   this machine uses it, those of them that are "connected", and its own "addresses".
+ * - "users": the output gets the "copies" with this key, the "peers" with which this machine uses
+ *   it, and those of them that are "connected".
  */
-#include <arpa/inet.h>
-#include <ifaddrs.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,14 +22,8 @@ struct search {
 
 static void add_host(json_t *hosts, const char *uri)
 {
-	const char *host = strstr(uri, "://");
-
-	if (!host)
-		return;
-	host += strlen("://");
-	host = *host == '[' ? textf("%.*s", (int)strcspn(host + 1, "]%"), host + 1) :
-			      textf("%.*s", (int)strcspn(host, ":/"), host);
-	json_array_extend(hosts, WORDS(host + (strncmp(host, "::ffff:", 7) ? 0 : 7)));
+	if (strstr(uri, "://"))
+		json_array_extend(hosts, WORDS(host_of(uri)));
 }
 
 static int add_initiator(const struct dst_session_info *info, void *arg)
@@ -52,42 +44,25 @@ static int add_target(const struct dst_node_info *info, void *arg)
 	return 0;
 }
 
-static json_t *own_addresses(void)
-{
-	json_t *addresses = kept(json_array());
-	struct ifaddrs *all = NULL, *one;
-	char text[INET6_ADDRSTRLEN];
-
-	for (one = getifaddrs(&all) ? NULL : all; one; one = one->ifa_next) {
-		const struct sockaddr_in *in = (const void *)one->ifa_addr;
-		const struct sockaddr_in6 *in6 = (const void *)in;
-
-		if (in && inet_ntop(in->sin_family, in->sin_family == AF_INET ?
-				    (const void *)&in->sin_addr : &in6->sin6_addr, text,
-				    sizeof(text)))
-			json_array_extend(addresses, WORDS(text));
-	}
-	freeifaddrs(all);
-	return addresses;
-}
-
 static void add_users(const struct context *ctx, const char *name, json_t *output)
 {
 	struct search search = { name, kept(json_array()), kept(json_array()) };
-	json_t *machines = kept(json_array()), *copy;
+	json_t *copies = kept(json_array()), *copy;
 	struct pool pool;
 	size_t i;
 
 	pool_load(&pool);
 	json_array_foreach(pool.copies, i, copy)
 		if (json_is(copy, "key", name))
-			json_array_extend(machines, split(json_text(copy, "machines"), "+"));
+			json_array_append(copies, copy);
+	json_array_foreach(copies, i, copy)
+		add_superblock(copy);
 	dst_session__for_each(ctx->dst, NULL, add_initiator, &search);
 	dst_node__for_each(ctx->dst, NULL, add_target, &search);
 	json_array_extend(search.peers, search.connected);
 	json_object_set(output, "connected", search.connected);
-	json_object_update_new(output, json_pack("{s:O, s:O, s:O}", "machines", machines, "peers",
-						 search.peers, "addresses", own_addresses()));
+	json_object_set(output, "copies", copies);
+	json_object_set(output, "peers", search.peers);
 }
 
 static const char *set_secrets(const char *name, const struct dstb_key *old, const json_t *words)

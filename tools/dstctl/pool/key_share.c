@@ -90,9 +90,10 @@ static int find_users(struct cluster *cluster, const char *name, const json_t *n
 			ask(m, name, "users", json_true());
 		if (cluster_wait(cluster))
 			return EXIT_REFUSED;
-		for (m = cluster->all; m < cluster->all + known; m++)
-			if (cluster_reach(cluster, json_object_get(m->result, "machines")))
-				return EXIT_REFUSED;
+		for_each_reached()
+			m->view = m->result;
+		if (cluster_add_members(cluster))
+			return EXIT_REFUSED;
 	} while (known < cluster->nr);
 	return 0;
 }
@@ -142,7 +143,7 @@ static const char *find_stranger(struct cluster *cluster, const char *kind)
 	size_t i;
 
 	for_each_reached() {
-		json_array_extend(addresses, json_object_get(m->result, "addresses"));
+		json_array_extend(addresses, json_object_get(m->hello, "addresses"));
 		json_array_extend(peers, json_object_get(m->result, kind));
 	}
 	for (i = 0; (peer = word_at(peers, i)); i++) {
@@ -181,7 +182,7 @@ static bool is_known(struct cluster *cluster, const char *name)
 	struct machine *m;
 
 	for_each_reached()
-		if (checksum_on(m) || json_array_size(json_object_get(m->result, "machines")) ||
+		if (checksum_on(m) || json_array_size(json_object_get(m->result, "copies")) ||
 		    json_array_size(json_object_get(m->result, "peers")))
 			return true;
 	return json_is(kept(json_load_file(POOL_FILE, 0, NULL)), "key", name);

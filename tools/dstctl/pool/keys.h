@@ -7,7 +7,7 @@
 #define DSTCTL_KEYS_H
 
 #include "common/key_file.h"
-#include "pool/pool.h"
+#include "pool/cluster.h"
 
 #define POOL_KEY_PREFIX	"pool-"	/* of the keys that "pool create" makes */
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pool/pool.h"
+#include "pool/cluster.h"
 
 #define READ_SIZE	65536
 

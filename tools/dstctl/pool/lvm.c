@@ -62,7 +62,11 @@ int lvm(const struct pool *pool, json_t *command)
 	setenv("LD_PRELOAD", SYNC_LIBRARY, 1);
 	start(pool, command, &program);
 	unsetenv("LD_PRELOAD");
-	program_wait(&program, -1);
+	/* LVM may have suspended a device, so it is not killed. */
+	while (!program_wait(&program, PROMPT_MS))
+		if (why_pool_hangs(pool))
+			return refuse_with(ETIMEDOUT, "%s does not end: a disk of the pool hangs",
+					   word_at(command, 0));
 	if (!program.status)
 		return 0;
 	return refuse("%s has failed: %s", word_at(command, 0), program_error(&program));

@@ -13,6 +13,7 @@
 #define ADD_DISK	"'dstctl pool add' gives it another disk"
 
 static const char *const lv_fields[] = {
+	"lv_uuid",
 	"vg_name", "vg_missing_pv_count", "lv_when_full", "lv_name", "lv_size", "lv_tags",
 	"lv_active_locally", "lv_health_status", "lv_metadata_size", "segtype", "pool_lv",
 	"chunk_size", "data_percent", "metadata_percent", "thin_id", "lv_dm_path",
@@ -40,7 +41,7 @@ static json_t *copy_json(const json_t *row)
 					     json_string(value + 1));
 	}
 	/* A snapshot that someone has made with LVM is no copy, whatever its tags are. */
-	tag = copy_name(json_text(copy, "volume"), json_text(copy, "uuid"));
+	tag = copy_name(first_name(copy), json_text(copy, "uuid"));
 	if (strcmp(lv, lv_name(tag)))
 		tag = snapshot_name(copy);
 	if (strcmp(lv, lv_name(tag)))
@@ -109,6 +110,11 @@ bool pool_read(struct pool *pool)
 			add_lv(pool, row);
 	}
 	mark_origins(pool);
+	/* The id stays the same after a reinstall. POOL_FILE has it while a disk is dead. */
+	if (pool->thin)
+		json_object_set_new(pool->config, "id",
+				    json_sprintf(POOL_ID_PREFIX "%.11s",
+						 json_text(pool->thin, "lv_uuid")));
 	if (rows && (!pool->thin || lvm_number(pool->thin, "vg_missing_pv_count")))
 		pool->error = textf("the thin pool %s is missing, or lacks a disk. See 'pvs'",
 				    pool_name(pool));
@@ -121,9 +127,9 @@ const char *pool_check_config(const struct pool *pool)
 	json_error_t error;
 
 	if (!pool->config || !json_unpack_ex(pool->config, &error, JSON_VALIDATE_ONLY | JSON_STRICT,
-					     "{s?s, s?s, s?o, s?s, s?o, s?s, s?b, s?o}", "group",
-					     "thin", "disks", "listen", "allow", "key", "tls",
-					     "overcommit"))
+					     "{s?s, s?s, s?o, s?s, s?o, s?s, s?b, s?o, s?s}",
+					     "group", "thin", "disks", "listen", "allow", "key",
+					     "tls", "overcommit", "id"))
 		return NULL;
 	return textf("%s has an unknown key, or a wrong type (%s). Correct it, or upgrade DST",
 		     POOL_FILE, error.text);
@@ -143,6 +149,8 @@ bool pool_load(struct pool *pool)
 		pool->error = pool_check_config(pool);
 	else if (geteuid())
 		pool->error = "only root can read the pool";
+	else
+		pool->error = why_pool_hangs(pool);
 	return !pool->error && (pool_read(pool) || (lvm_find_disks(pool) && pool_read(pool)));
 }
 
@@ -386,6 +394,25 @@ bool pool_starts(const struct context *ctx, const char *uuid)
 	       dst_export__for_each(ctx->dst, NULL, starts_volume, (void *)uuid) > 0;
 }
 
+/* Returns a node from the status of a volume that is in a pool, if possible a remote one. */
+const json_t *pool_node_of(const json_t *volume)
+{
+	const json_t *found = NULL, *node;
+	size_t i;
+
+	for_each_node(volume, i, node)
+		if (is_pool_address(json_text(node, "where"), json_text(volume, "uuid")) &&
+		    !strstr(json_text(found, "where"), "://"))
+			found = node;
+	return found;
+}
+
+/* Returns the name with which a volume was created. Its LVs and exports keep that name. */
+const char *first_name(const json_t *tags)
+{
+	return json_text(tags, *json_text(tags, "first_name") ? "first_name" : "volume");
+}
+
 /*
  * Returns the name of a volume's copy, and of its export. It differs from that of an earlier volume
  * with the same name. LVM reserves many words that begin with '_'.
@@ -404,14 +431,14 @@ const char *copy_address(const json_t *config, const char *copy, const char *key
 /* Returns the name of a snapshot in the pool. The user's name for it is only a tag. */
 const char *snapshot_name(const json_t *tags)
 {
-	return textf("%s+%s", copy_name(json_text(tags, "volume"), json_text(tags, "uuid")),
+	return textf("%s+%s", copy_name(first_name(tags), json_text(tags, "uuid")),
 		     json_text(tags, "id"));
 }
 
 /* Returns the device that shows the volume in a snapshot while that is open. */
 const char *snapshot_device(const struct pool *pool, const json_t *snapshot)
 {
-	return textf("/dev/mapper/" SNAPSHOT_PREFIX "%s@%s.%s", json_text(snapshot, "volume"),
+	return textf("/dev/mapper/" SNAPSHOT_PREFIX "%s@%s.%s", first_name(snapshot),
 		     json_text(snapshot, "id"), json_text(pool->config, "group"));
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The pool of this machine, and the way to the pools of others. A pool is a thin pool of LVM. Each
- * node in it is a logical volume (LV), whose tags say what it is.
+ * The pool of this machine. A pool is a thin pool of LVM. Each node in it is a logical volume (LV),
+ * whose tags say what it is.
  *
  * A function that returns an int returns an exit status, and has printed the error.
  */
@@ -13,6 +13,7 @@
 #include "pool/words.h"
 
 #define POOL_FILE	"/etc/dst/pool.json"
+#define POOL_ID_PREFIX	"id:"	/* no host name begins like this */
 #define LV_PREFIX	"dst-"	/* an LV has the name of its export after this */
 #define HOST_OWNER	"host"	/* the owner of the copies that dstctl itself starts and deletes */
 #define MIB		1048576ULL
@@ -47,7 +48,8 @@ const char *program_run(const json_t *command);
 
 /**
  * struct pool - the pool of this machine
- * @config:	POOL_FILE: "group", "thin", "disks", "listen", "allow", "key", "tls", "overcommit"
+ * @config:	POOL_FILE: "id", "group", "thin", "disks", "listen", "allow", "key", "tls" and
+ *		"overcommit"
  * @error:	why it can't be used, or NULL
  * @demand:	the most bytes that its thin LVs and their snapshots could fill
  * @thin:	what LVM reports about the thin pool
@@ -66,6 +68,9 @@ struct pool {
 	json_t *copies;
 	json_t *snapshots;
 };
+
+/* hung_disk.c */
+const char *why_pool_hangs(const struct pool *pool);
 
 /* lvm.c */
 void lvm_only_watch(void);
@@ -94,6 +99,8 @@ bool is_pool_device(const char *path);
 bool is_pooled(const struct context *ctx, const char *volume);
 bool runs_here(const struct dstb_super *super);
 bool pool_starts(const struct context *ctx, const char *uuid);
+const json_t *pool_node_of(const json_t *volume);
+const char *first_name(const json_t *tags);
 const char *copy_name(const char *volume, const char *uuid);
 const char *copy_address(const json_t *config, const char *copy, const char *key);
 const char *snapshot_name(const json_t *tags);
@@ -118,88 +125,5 @@ int thin_finish_creation(const struct pool *pool);
 
 /* watch.c */
 json_t *pool_watch(void);
-
-#define MAX_MACHINES	32
-#define PULSE_MS	5000	/* both ends of a connection send an empty line so often */
-#define SILENCE_MS	60000	/* and give the other end up after so long */
-
-/**
- * struct lines - a connection that carries one JSON value in each line
- * @fd:		to read from
- * @heard_ms:	when the last byte came
- * @buf:	what has come, and was not taken yet
- * @len:	length of @buf
- */
-struct lines {
-	int fd;
-	int64_t heard_ms;
-	char *buf;
-	size_t len;
-};
-
-/* lines.c */
-void lines_send(int fd, const json_t *json);
-bool lines_read(struct lines *lines);
-json_t *lines_take(struct lines *lines);
-
-/* steps.c */
-const char *why_no_step(const struct context *agent, const json_t *words);
-
-/* agent.c */
-int pool_serve(struct context *ctx);
-
-/**
- * struct machine - a machine that runs steps of a command
- * @name:	for ssh and for messages
- * @id:		is the same under each of its names
- * @away:	why it can't be reached, or NULL
- * @agent:	"dstctl pool serve", or the ssh that runs it
- * @lines:	the connection to it
- * @asked:	its reply is due
- * @reply:	the last one, until it was reported
- * @result:	the JSON that its last command has printed
- * @view:	its "pool show VOL --json", read while the name was locked
- */
-struct machine {
-	const char *name;
-	const char *id;
-	const char *away;
-	struct program agent;
-	struct lines lines;
-	bool asked;
-	const json_t *reply;
-	json_t *result;
-	const json_t *view;
-};
-
-/**
- * struct cluster - the machines of a command
- * @nr:		their number
- * @all:	the first one is this machine
- * @names:	the index for each name
- * @also:	a second volume that each lock includes, or NULL
- * @all_keys:	the agents get the option --all-keys. A forced command of ssh ignores that
- */
-struct cluster {
-	size_t nr;
-	struct machine all[MAX_MACHINES];
-	json_t *names;
-	const char *also;
-	bool all_keys;
-};
-
-/* cluster.c */
-int check_volume_name(const char *volume);
-int cluster_reach(struct cluster *cluster, const json_t *names);
-int cluster_open(struct cluster *cluster, const char *volume, const json_t *names);
-int cluster_lock(struct cluster *cluster, const char *volume);
-int cluster_look(struct cluster *cluster, const char *volume);
-struct machine *cluster_find(struct cluster *cluster, const char *name);
-struct machine *cluster_end(struct cluster *cluster);
-const char *name_in(struct cluster *cluster, const struct machine *machine, const json_t *lv);
-void machine_request(struct machine *machine, json_t *request);
-void machine_ask(struct machine *machine, json_t *command);
-int cluster_wait(struct cluster *cluster);
-int machine_run(struct cluster *cluster, struct machine *machine, json_t *command);
 
 #endif /* DSTCTL_POOL_H */

@@ -92,7 +92,7 @@ static int reserve_room(const struct pool *pool, const json_t *copy, json_t *tag
  */
 const char *snapshot_take(const struct pool *pool, const json_t *copy, json_t *tags)
 {
-	const json_t *inherited = split("volume uuid owner machines", " ");
+	const json_t *inherited = split("volume first_name uuid owner", " ");
 	const char *name, *key;
 	json_t *command;
 	size_t i;

@@ -36,12 +36,15 @@ struct step {
 };
 
 static const struct step steps[] = {
+	{ "machine list", POOL, 0, "local" },
 	{ "pool show", POOL, 0, "" },
 	{ "pool probe", PROBES, 1, "" },
 	{ "copy create", NEW_COPY, 0, "uuid size witness tag" },
 	{ "copy clone", NEW_COPY, 0, "uuid nodes shared tag" },
 	{ "copy grow", POOL, 0, "size" },
 	{ "copy shrink", POOL, 0, "size" },
+	{ "copy rename", NEW_COPY, 0, "uuid serial dry-run" },
+	{ "copy start", PROBES, 1, "" },
 	{ "copy set", POOL, 0, "tag" },
 	{ "copy remove", POOL, 0, "accept-data-loss" },
 	{ "copy snapshot", POOL, 0, "id tag" },
@@ -55,6 +58,7 @@ static const struct step steps[] = {
 	},
 	{ "volume assemble", STARTS, 1, "" },
 	{ "volume attach", STARTS, 1, "connections" },
+	{ "volume promote", RUNS, 0, "" },
 	{ "volume show", RUNS, 0, "" },
 	{ "volume stop", RUNS, 0, "" },
 	{ "volume set", RUNS, 0, "local failover param" },
@@ -184,16 +188,15 @@ static const char *export_in(const char *node)
 	return textf("%.*s", (int)strcspn(name + 1, "?,"), name + 1);
 }
 
-/* All copies of a volume have the same name. If @uuid is "", the local copy tells that name. */
+/* All copies of a volume have the same name. @uuid may be "". */
 static const char *why_no_copies(const struct context *ctx, const struct step *step,
 				 const json_t *nodes, const char *uuid)
 {
-	const char *first = word_at(nodes, 0) ?: "", *dash = strrchr(first, '-'), *node;
-	const char *copy = copy_name(ctx->args[0], *uuid || !dash ? uuid : dash + 1);
+	const char *first = word_at(nodes, 0) ?: "", *copy = export_in(first), *node;
 	size_t i;
 
 	for (i = 0; (node = word_at(nodes, i)); i++)
-		if (strcmp(export_in(node), copy))
+		if (strcmp(export_in(node), copy) || (*uuid && !is_pool_address(copy, uuid)))
 			return textf("%s is not a copy of volume %s", node, ctx->args[0]);
 	if (step->subject == STARTS &&
 	    (strcmp(first, textf("export:%s", copy)) ||
@@ -216,6 +219,20 @@ static const char *why_no_probe(const struct context *ctx, const json_t *nodes)
 
 /* ---- the command line ---- */
 
+static const char *given_first_name(const struct context *ctx)
+{
+	const json_t *tags = option_words(ctx, "tag"), *parts;
+	const char *name = NULL;
+	size_t i;
+
+	for (i = 0; i < json_array_size(tags); i++) {
+		parts = split(word_at(tags, i), "=");
+		if (!strcmp(word_at(parts, 0) ?: "", "first_name"))
+			name = word_at(parts, 1);
+	}
+	return name;
+}
+
 static const char *why_outside(const struct context *ctx, const struct step *step,
 			       const json_t *nodes)
 {
@@ -233,7 +250,7 @@ static const char *why_outside(const struct context *ctx, const struct step *ste
 		uuid_text(uuid, found.uuid);
 	why = step->subject == RUNS ? NULL : why_taken(name, found.uuid);
 	if (!why && step->subject == NEW_COPY)
-		return why_other_export(ctx, copy_name(name, found.uuid));
+		return why_other_export(ctx, copy_name(given_first_name(ctx) ?: name, found.uuid));
 	return why || !step->nodes ? why : why_no_copies(ctx, step, nodes, found.uuid);
 }
 

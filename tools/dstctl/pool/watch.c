@@ -5,9 +5,17 @@
  */
 #include <stdlib.h>
 
-#include "pool/pool.h"
+#include "pool/cluster.h"
 
 #define WATCH_MS	10000
+
+static bool lacks_address(const struct pool *pool)
+{
+	const char *address = host_of(json_text(pool->config, "listen"));
+
+	return is_ip_address(address) && strncmp(address, "127.", 4) &&
+	       !has_word(own_addresses(), address);
+}
 
 /* Runs in the child. */
 static int describe(void *arg)
@@ -19,6 +27,7 @@ static int describe(void *arg)
 	lvm_only_watch();
 	if (pool_load(&pool)) {
 		json = pool_json(&pool);
+		json_object_set_new(json, "lacks_address", json_boolean(lacks_address(&pool)));
 		json_object_set(json, "copies", pool.copies);
 		json_object_set(json, "snapshots", pool.snapshots);
 	} else {

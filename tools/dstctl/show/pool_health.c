@@ -66,6 +66,16 @@ static void add_missing_keys(const json_t *pool, json_t *problems)
 			    "dstctl key replace %s", json_string_value(key));
 }
 
+static void add_lost_address(const json_t *pool, json_t *problems)
+{
+	if (json_flag(pool, "lacks_address"))
+		add_command(add_problem(problems, "pool-address-missing", "%s %s. %s",
+					"this machine does not have the address",
+					json_text(pool, "listen"),
+					"If it has a new one, this keeps all data"),
+			    "dstctl pool create %s --listen NEW-ADDRESS", json_text(pool, "name"));
+}
+
 static json_t *summarize(const json_t *pool)
 {
 	char size[32];
@@ -90,6 +100,7 @@ void judge_pool(json_t *pool)
 	bool down = add_fault(pool, problems), filling = !down && add_warnings(pool, problems);
 
 	add_missing_keys(pool, problems);
+	add_lost_address(pool, problems);
 	json_object_update_new(pool, json_pack("{s:s, s:s, s:o, s:b, s:[], s:o}", "state", "pool",
 					       "health", down ? "down" :
 					       json_array_size(problems) ? "degraded" : "healthy",

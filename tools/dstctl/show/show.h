@@ -122,6 +122,7 @@ void add_standby_problems(json_t *volume);
 /* status_text.c */
 const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
 void print_verdict(FILE *out, const json_t *volume, const struct terminal *terminal);
+void print_problem(FILE *out, const json_t *problem, int columns);
 void print_bars(FILE *out, const json_t *volume);
 void print_status(FILE *out, const json_t *volume, const struct terminal *terminal);
 

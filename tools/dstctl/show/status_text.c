@@ -228,7 +228,7 @@ static void print_releases(FILE *out, const json_t *volume, int columns)
 	free(text);
 }
 
-static void print_problem(FILE *out, const json_t *problem, int columns)
+void print_problem(FILE *out, const json_t *problem, int columns)
 {
 	const json_t *commands = json_object_get(problem, "commands");
 	char text[2 * MESSAGE_SIZE];

@@ -1,0 +1,518 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Applies notes (pool/notes.c) to the pools that can be reached. Only a note deletes something: it
+ * is never a reason that other machines lack a copy or a snapshot.
+ */
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/catch_up.h"
+
+#define RELOCATE_TRIES	8
+#define RETRY_SECONDS	3
+
+/**
+ * struct work - a note that is being applied
+ * @cluster:	has the views of its volume
+ * @note:	the note
+ * @uuid:	of the volume
+ * @primary:	of the volume, or NULL
+ * @volume:	its status there, or NULL
+ */
+struct work {
+	struct cluster *cluster;
+	json_t *note;
+	const char *uuid;
+	struct machine *primary;
+	const json_t *volume;
+};
+
+static void find_primary(struct work *w)
+{
+	w->primary = cluster_primary(w->cluster, w->uuid);
+	w->volume = w->primary ? machine_volume(w->primary, w->uuid) : NULL;
+}
+
+static const json_t *node_of(const struct work *w, const struct machine *machine)
+{
+	return machine_node(machine, w->volume, machine == w->primary);
+}
+
+static bool is_due(const struct work *w, const struct machine *machine)
+{
+	return note_is_for(w->note, machine->pool) && !machine->away &&
+	       json_object_get(machine->view, "pool");
+}
+
+/* From here on, a function that takes steps returns true if it has done its work. */
+static bool run(const struct work *w, struct machine *machine, json_t *command)
+{
+	return !machine_run(w->cluster, machine, command);
+}
+
+static bool stop_volume(const struct work *w, struct machine *machine)
+{
+	const json_t *volume = machine_volume(machine, w->uuid);
+
+	return !volume || run(w, machine, WORDS("volume", "stop", json_text(volume, "name")));
+}
+
+static bool set_tag(const struct work *w, struct machine *machine, const json_t *lv,
+		    const char *tag)
+{
+	return run(w, machine, WORDS("copy", "set", json_text(lv, "name"), "--tag", tag));
+}
+
+static bool remove_lv(const struct work *w, struct machine *machine, const json_t *lv)
+{
+	return run(w, machine,
+		   WORDS("copy", "remove", json_text(lv, "name"), "--accept-data-loss"));
+}
+
+/* ---- snapshots ---- */
+
+static const json_t *snapshot_of(const json_t *note, const struct machine *machine)
+{
+	return json_find(json_object_get(machine->view, "snapshots"), "name",
+			 json_text(note, "snapshot"));
+}
+
+static bool delete_snapshot(struct work *w, struct machine *machine)
+{
+	const json_t *snapshot = snapshot_of(w->note, machine);
+
+	return !snapshot || remove_lv(w, machine, snapshot);
+}
+
+static bool rename_snapshot(struct work *w, struct machine *machine)
+{
+	const json_t *snapshot = snapshot_of(w->note, machine);
+	uintmax_t serial = json_number(w->note, "serial");
+
+	if (!snapshot || lvm_number(snapshot, SNAPSHOT_SERIAL) >= serial)
+		return true;
+	return run(w, machine, WORDS("copy", "set", json_text(snapshot, "name"),
+				     textf("--tag=snapshot=%s", json_text(w->note, "name")),
+				     textf("--tag=" SNAPSHOT_SERIAL "=%ju", serial)));
+}
+
+/* ---- copies ---- */
+
+/* Each start of a volume has a new term, and each forced start a new lineage. */
+static bool has_unseen_writes(const json_t *superblock, const json_t *seen)
+{
+	return superblock && (json_number(superblock, "term") > json_number(seen, "term") ||
+			      !json_is(superblock, "lineage", json_text(seen, "lineage")));
+}
+
+/* If one copy must stay, the others stay, too: the volume needs their votes. */
+static bool delete_volume(struct work *w, struct machine *machine)
+{
+	const json_t *copy = machine_copy(machine, w->uuid);
+	const struct machine *m;
+
+	if (copy && !superblock_of(copy) && !json_flag(copy, "blank"))
+		return false;
+	for (m = w->cluster->all; m < cluster_end(w->cluster); m++)
+		if (has_unseen_writes(superblock_of(machine_copy(m, w->uuid)), w->note))
+			return !copy || set_tag(w, machine, copy, "deleted=elsewhere");
+	if (!stop_volume(w, machine))
+		return false;
+	return !copy ||
+	       (set_tag(w, machine, copy, "state=deleting") && remove_lv(w, machine, copy));
+}
+
+static bool needs_old_copies(const json_t *volume)
+{
+	return !volume || health_of(volume) == DOWN || is_moving(volume) ||
+	       json_find(json_object_get(volume, "nodes"), "state", "syncing") ||
+	       json_number(volume, "unreadable") || json_number(volume, "lost_extents");
+}
+
+/* Returns the superblock of a node that is in sync, or NULL. */
+static const json_t *current_superblock(const struct work *w)
+{
+	const json_t *found = NULL;
+	const struct machine *m;
+
+	for (m = w->cluster->all; !found && m < cluster_end(w->cluster); m++)
+		if (json_is(node_of(w, m), "state", "in-sync"))
+			found = superblock_of(machine_copy(m, w->uuid));
+	return found;
+}
+
+static bool remove_former_copy(struct work *w, struct machine *machine)
+{
+	const json_t *copy = machine_copy(machine, w->uuid), *node = node_of(w, machine);
+
+	if (!copy)
+		return true;
+	if (node)
+		return !json_flag(node, "leaving") && !is_moving(w->volume);
+	if (w->volume && json_flag(copy, "blank") && json_is(copy, "state", "new"))
+		return remove_lv(w, machine, copy);
+	if (needs_old_copies(w->volume) || !current_superblock(w) || machine == w->primary ||
+	    (!superblock_of(copy) && !json_flag(copy, "blank")))
+		return false;
+	if (has_unseen_writes(superblock_of(copy), current_superblock(w)))
+		return true;
+	return stop_volume(w, machine) && remove_lv(w, machine, copy);
+}
+
+/* ---- the name of a volume ---- */
+
+/* Returns the highest @tag among the copies and snapshots in the view of a machine. */
+static uint64_t last_serial(const struct machine *machine, const char *tag)
+{
+	json_t *lvs = kept(json_array()), *lv;
+	uint64_t last = 0;
+	size_t i;
+
+	json_array_extend(lvs, json_object_get(machine->view, "copies"));
+	json_array_extend(lvs, json_object_get(machine->view, "snapshots"));
+	json_array_foreach(lvs, i, lv)
+		if (lvm_number(lv, tag) > last)
+			last = lvm_number(lv, tag);
+	return last;
+}
+
+static bool has_later_name(const struct work *w, const struct machine *machine)
+{
+	return last_serial(machine, VOLUME_SERIAL) > json_number(w->note, "serial");
+}
+
+/* The module renames only a volume without failover while it runs. */
+static bool must_restart(const struct work *w, const struct machine *machine)
+{
+	const json_t *volume = machine_volume(machine, w->uuid);
+
+	return json_number(volume, "failover_ms") && !has_later_name(w, machine) &&
+	       !json_is(volume, "name", json_text(w->note, "volume"));
+}
+
+/* Otherwise a standby would take over under the old name. */
+static bool stop_standbys(struct work *w)
+{
+	struct machine *m;
+
+	for (m = w->cluster->all; m < cluster_end(w->cluster); m++)
+		if (m != w->primary && is_due(w, m) && must_restart(w, m) && !stop_volume(w, m))
+			return false;
+	return true;
+}
+
+static bool rename_volume(struct work *w, struct machine *machine)
+{
+	bool restarts = machine == w->primary && must_restart(w, machine);
+	const json_t *copy = machine_copy(machine, w->uuid);
+	const char *name = json_text(w->note, "volume");
+	uintmax_t serial = json_number(w->note, "serial");
+
+	if (has_later_name(w, machine))
+		return true;
+	if ((restarts && !stop_volume(w, machine)) ||
+	    !run(w, machine, WORDS("copy", "rename", "--uuid", w->uuid,
+				   textf("--serial=%ju", serial), name)))
+		return false;
+	if (json_flag(superblock_of(copy), "failover") &&
+	    !run(w, machine, WORDS("copy", "start", json_text(copy, "name"))))
+		return false;
+	return !restarts || run(w, machine, WORDS("volume", "promote", name));
+}
+
+/* ---- addresses and sizes ---- */
+
+static const char *address_of(const struct machine *machine, const json_t *copy)
+{
+	return copy_address(json_object_get(machine->view, "pool"), json_text(copy, "name"),
+			    json_text(copy, "key"));
+}
+
+/* Another primary may reach the copy at an address of its own choice, for example through NAT. */
+static bool has_moved(const struct work *w, const struct machine *machine)
+{
+	const json_t *copy = machine_copy(machine, w->uuid);
+
+	return has_other_address(copy, machine->listen) &&
+	       (machine == w->primary ||
+		!json_flag(json_object_get(copy, "export"), "primary_connected"));
+}
+
+/* Starts the volume where a boot would, but with the addresses that the pools have now. */
+static void start_with_addresses(struct work *w, struct machine *machine)
+{
+	const json_t *copy = machine_copy(machine, w->uuid), *superblock = superblock_of(copy);
+	json_t *command = WORDS("copy", "start", json_text(copy, "name"));
+	const struct machine *m;
+
+	if (!json_flag(superblock, "runs_here") || machine == w->primary ||
+	    (w->primary && !json_flag(superblock, "failover")))
+		return;
+	for (m = w->cluster->all; m < cluster_end(w->cluster); m++)
+		if (m != machine && superblock_of(machine_copy(m, w->uuid)))
+			json_array_extend(command, WORDS(address_of(m, copy)));
+	run(w, machine, command);
+}
+
+/* Without --overwrite, the module accepts the node's own disk, and copies only what it missed. */
+static void relocate(struct work *w, const struct machine *machine)
+{
+	const char *address = address_of(machine, machine_copy(machine, w->uuid));
+	const json_t *node = node_of(w, machine);
+
+	if (node && machine != w->primary && has_moved(w, machine) &&
+	    !json_number(node, "connections") && !json_is(node, "where", address))
+		run(w, w->primary, WORDS("node", "replace", json_text(w->volume, "name"),
+					 textf("%ju", (uintmax_t)json_number(node, "index")),
+					 address));
+}
+
+static bool update_address(struct work *w, struct machine *machine)
+{
+	struct machine *m;
+	int i;
+
+	for (i = 0; has_moved(w, machine) && i < RELOCATE_TRIES; i++) {
+		for (m = w->cluster->all; m < cluster_end(w->cluster); m++) {
+			relocate(w, m);
+			if (!i)
+				start_with_addresses(w, m);
+		}
+		sleep(i ? RETRY_SECONDS : 1);
+		if (cluster_look(w->cluster, w->uuid))
+			return false;
+		find_primary(w);
+	}
+	return !has_moved(w, machine);
+}
+
+static bool fit_size(struct work *w, struct machine *machine)
+{
+	const json_t *copy = machine_copy(machine, w->uuid);
+	uintmax_t size = disk_size_for(node_share(w->volume, json_number(w->volume, "size")),
+				       json_number(w->volume, "data_offset"),
+				       json_number(w->volume, "extent_size"));
+
+	if (!json_is(copy, "role", "data") || json_number(copy, "size") >= size)
+		return true;
+	return run(w, machine,
+		   WORDS("copy", "grow", json_text(copy, "name"), textf("--size=%ju", size)));
+}
+
+static bool update_copy(struct work *w, struct machine *machine)
+{
+	const json_t *copy = machine_copy(machine, w->uuid);
+
+	if (!copy || json_flag(copy, "blank"))
+		return true;
+	if (!superblock_of(copy))
+		return false;
+	if (w->volume && !node_of(w, machine))
+		return true;
+	if (w->volume && !fit_size(w, machine))
+		return false;
+	return update_address(w, machine) && w->volume;
+}
+
+/* ---- all kinds ---- */
+
+static const struct kind {
+	const char *name;
+	bool (*apply)(struct work *w, struct machine *machine);
+	const char *text;
+} kinds[] = {
+	{ NOTE_DELETE_SNAPSHOT, delete_snapshot, "delete a snapshot" },
+	{ NOTE_RENAME_SNAPSHOT, rename_snapshot, "rename a snapshot" },
+	{ NOTE_DELETE_VOLUME, delete_volume, "delete its copy" },
+	{ NOTE_RENAME_VOLUME, rename_volume, "take the new name" },
+	{ NOTE_DEPARTURE, remove_former_copy, "delete its former copy" },
+	{ NOTE_UPDATE, update_copy, "update the size or the address of its copy" },
+	{ NULL, NULL, "apply a change by a newer DST to its copy" },
+};
+
+static const struct kind *kind_in(const json_t *note)
+{
+	const struct kind *kind = kinds;
+
+	while (kind->name && !json_is(note, "kind", kind->name))
+		kind++;
+	return kind;
+}
+
+/* Returns what a machine has to do for a note. "of volume NAME" may follow. */
+const char *note_text(const json_t *note)
+{
+	return kind_in(note)->text;
+}
+
+/* Returns false if the machine could be reached, and is still pending. */
+static bool apply_on(struct work *w, struct machine *machine)
+{
+	if (!is_due(w, machine))
+		return true;
+	if (!kind_in(w->note)->apply || !kind_in(w->note)->apply(w, machine))
+		return false;
+	note_drop_pool(w->note, machine->pool);
+	return true;
+}
+
+/**
+ * note_apply() - do the work of a note on each pool that can be used, first on the primary
+ * @cluster:	has locked the volume, and has current views of it. They are out of date afterwards
+ * @note:	loses the pools that are done, and is stored
+ *
+ * Return: false if one of these pools is still pending. A step that has failed has said why.
+ */
+bool note_apply(struct cluster *cluster, json_t *note)
+{
+	struct work w = { .cluster = cluster, .note = note, .uuid = json_text(note, "uuid") };
+	struct machine *first, *m;
+	bool done;
+
+	find_primary(&w);
+	if (json_is(note, "kind", NOTE_RENAME_VOLUME) && !stop_standbys(&w))
+		return false;
+	first = w.primary;
+	done = !first || apply_on(&w, first);
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		done &= m == first || apply_on(&w, m);
+	note_store(cluster, note);
+	return done;
+}
+
+/* Returns true if a machine that answers is pending in a note. */
+bool note_has_work(struct cluster *cluster, const json_t *note)
+{
+	const struct machine *m;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (!m->away && note_is_for(note, m->pool))
+			return true;
+	return false;
+}
+
+/* Like note_apply(), but reads the views itself. The machines may know different names. */
+int note_resume(struct cluster *cluster, json_t *note)
+{
+	size_t known;
+
+	do {
+		known = cluster->nr;
+		if (cluster_look(cluster, json_text(note, "uuid")))
+			return EXIT_REFUSED;
+	} while (known < cluster->nr);
+	note_apply(cluster, note);
+	return 0;
+}
+
+static bool concerns(struct cluster *cluster, const json_t *note, const char *volume)
+{
+	const char *uuid = json_text(note, "uuid");
+	const struct machine *m;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (machine_copy(m, uuid) ||
+		    json_find(json_object_get(m->view, "snapshots"), "uuid", uuid))
+			return true;
+	return json_is(note, "volume", volume) || json_is(note, "former_name", volume);
+}
+
+/* A deleted snapshot stays while it is in use, or while its pool takes no changes. */
+static void hide_deleted(struct cluster *cluster, const json_t *note)
+{
+	json_t *snapshots, *snapshot;
+	const struct machine *m;
+	size_t i;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++) {
+		snapshots = json_object_get(m->view, "snapshots");
+		json_array_foreach(snapshots, i, snapshot)
+			if (json_is(snapshot, "name", json_text(note, "snapshot")))
+				json_array_remove(snapshots, i);
+	}
+}
+
+/* Like cluster_open(), but the machines first catch up on what they have missed of the volume. */
+int open_and_catch_up(struct cluster *cluster, const char *volume, const json_t *names)
+{
+	json_t *due = kept(json_array()), *notes, *note;
+	size_t i;
+
+	if (cluster_open(cluster, volume, names))
+		return EXIT_REFUSED;
+	notes = cluster_notes(cluster);
+	json_array_foreach(notes, i, note)
+		if (note_has_work(cluster, note) && concerns(cluster, note, volume))
+			json_array_append(due, note);
+	json_array_foreach(due, i, note)
+		if (note_resume(cluster, note))
+			return EXIT_REFUSED;
+	if (json_array_size(due) && cluster_open(cluster, volume, NULL))
+		return EXIT_REFUSED;
+	json_array_foreach(due, i, note)
+		if (json_is(note, "kind", NOTE_DELETE_SNAPSHOT))
+			hide_deleted(cluster, note);
+	return 0;
+}
+
+/* Returns the names of the machines that are pending in a note. */
+json_t *pending_machines(struct cluster *cluster, const json_t *note)
+{
+	json_t *names = kept(json_array());
+	const struct machine *m;
+	const char *pool;
+	size_t i;
+
+	for (i = 0; (pool = word_at(json_object_get(note, "pending"), i)); i++) {
+		m = cluster_find(cluster, pool);
+		json_array_extend(names, WORDS(m ? m->name :
+					       json_text(json_array_get(hints_for(cluster, pool), 0),
+							 "name")));
+	}
+	return names;
+}
+
+/* Tells the operator which machines are pending in a note, if any. */
+void warn_of_pending(struct cluster *cluster, const json_t *note)
+{
+	const json_t *names = pending_machines(cluster, note);
+	size_t i;
+
+	for (i = 0; word_at(names, i); i++)
+		warn("warning: %s will %s of volume %s as soon as it can", word_at(names, i),
+		     note_text(note), json_text(note, "volume"));
+}
+
+/* Makes a rename later than each one that the views show in @tag, whatever the clocks say. */
+void note_supersede(struct cluster *cluster, json_t *note, const char *tag)
+{
+	const struct machine *m;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (last_serial(m, tag) >= json_number(note, "serial"))
+			json_object_set_new(note, "serial", number_json(last_serial(m, tag) + 1));
+}
+
+/* Returns the pools that are pending in the notes of a @kind for a volume, by name or uuid. */
+json_t *pending_pools(struct cluster *cluster, const char *kind, const char *volume)
+{
+	json_t *pools = kept(json_array()), *notes = cluster_notes(cluster), *note;
+	size_t i;
+
+	json_array_foreach(notes, i, note)
+		if (json_is(note, "kind", kind) &&
+		    (json_is(note, "uuid", volume) || json_is(note, "volume", volume)))
+			json_array_extend(pools, json_object_get(note, "pending"));
+	return pools;
+}
+
+/* Stores a note of a @kind that needs no details for one machine, unless there is one. */
+int note_once(struct cluster *cluster, const char *kind, const char *volume, const char *uuid,
+	      const struct machine *machine)
+{
+	json_t *note = note_new(cluster, kind, volume, uuid);
+
+	if (!has_word(pending_pools(cluster, kind, uuid), machine->pool))
+		note_add_pool(note, machine->pool);
+	return note_store(cluster, note);
+}

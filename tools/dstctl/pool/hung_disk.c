@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Notices a disk of the pool that completes no requests, from the kernel's counters. LVM would wait
+ * for that disk for ever, and a fixed timeout would be too short for a large pool.
+ */
+#include <string.h>
+#include <unistd.h>
+
+#include "pool/pool.h"
+
+#define HUNG_MS		15000
+#define MAX_PAUSE_MS	500
+#define STAT_FIELDS	4	/* for each direction: see the kernel's block/stat.rst */
+
+enum direction { READS, WRITES };
+
+static const char *field_of(const char *disk, const char *file, size_t i)
+{
+	char text[256];
+
+	device_attribute(disk, file, text, sizeof(text));
+	return word_at(split(text, " "), i) ?: "0";
+}
+
+/* Returns a text that changes with each completed request, or "" if none is under way. */
+static const char *progress_of(const char *disk, enum direction direction)
+{
+	if (!strcmp(field_of(disk, "inflight", direction), "0"))
+		return "";
+	return textf("%s %d %s", disk, direction, field_of(disk, "stat", STAT_FIELDS * direction));
+}
+
+/* Only the first step that meets a hung disk waits. The file @verdict tells the later ones. */
+static bool is_hung(const char *disk, enum direction direction, int verdict)
+{
+	const char *first = progress_of(disk, direction);
+	int64_t end = now_ms() + HUNG_MS;
+	char known[PATH_MAX] = "";
+	unsigned int pause_ms = 1;
+
+	if (!*first)
+		return false;
+	if (pread(verdict, known, sizeof(known) - 1, 0) > 0 && !strcmp(known, first))
+		return true;
+	for (; now_ms() < end; pause_ms *= pause_ms < MAX_PAUSE_MS ? 2 : 1) {
+		usleep(pause_ms * 1000);
+		if (strcmp(first, progress_of(disk, direction)))
+			return false;
+	}
+	return pwrite(verdict, first, strlen(first) + 1, 0);
+}
+
+/* Returns an error if a disk of the pool hangs, else NULL. Waits for up to HUNG_MS a disk. */
+const char *why_pool_hangs(const struct pool *pool)
+{
+	const json_t *disks = json_object_get(pool->config, "disks");
+	int verdict = lock_file("hung-disk", true);
+	const char *disk;
+	size_t i;
+
+	if (verdict < 0)
+		return NULL;
+	for (i = 0; (disk = word_at(disks, i)); i++)
+		if (is_hung(disk, WRITES, verdict) || is_hung(disk, READS, verdict))
+			break;
+	close(verdict);
+	return disk ? textf("the pool's disk %s hangs. See the kernel's log", disk) : NULL;
+}
