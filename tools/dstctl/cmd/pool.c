@@ -68,6 +68,8 @@ int pool_create(struct context *ctx)
 	if (take_pool_access(ctx, &pool) ||
 	    (exists ? take_thin_pool(ctx->args[0], &pool) : make_from_disks(ctx, &pool)))
 		return EXIT_REFUSED;
+	if (!pool.thin && !pool_read(&pool))
+		return refuse("%s", pool.error);
 	/* A full pool that holds writes would look like a disk that hangs. */
 	if (!json_is(pool.thin, "lv_when_full", "error") &&
 	    lvm(&pool, WORDS("lvchange", "--errorwhenfull", "y", pool_name(&pool))))
