@@ -58,3 +58,29 @@ random_at() { dd if=/dev/urandom of="$1" bs=1M seek="$2" count="$3" iflag=fullbl
 	restore w b a
 	all_well a b w
 }
+
+# resize_without_b OPTION...: b is off during a resize
+resize_without_b() {
+	crash b
+	isolate b
+	on a volume resize v "$@" 2> "$BATS_TEST_TMPDIR/said"
+	grep -q 'b gets the new size' "$BATS_TEST_TMPDIR/said"
+	fill a
+	reconnect b
+	restore b 2> /dev/null
+	all_well a b w
+}
+
+@test "a machine that has missed a growth or a shrink follows when it returns" {
+	pools a b w
+	pair
+	random_at "$(device a)" 0 20
+	resize_without_b --size 62M
+	equal promised "$(pool_mib b promised)" 64
+	resize_without_b --size 6M --shrink
+	equal promised "$(pool_mib b promised)" 8
+	(($(pool_mib b used) < 8))
+	isolate a
+	becomes b primary
+	intact b
+}

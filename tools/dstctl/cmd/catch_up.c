@@ -4,6 +4,7 @@
  * is never a reason that other machines lack a copy or a snapshot.
  */
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "cmd/catch_up.h"
@@ -286,32 +287,50 @@ static bool update_address(struct work *w, struct machine *machine)
 	return !has_moved(w, machine);
 }
 
-static bool fit_size(struct work *w, struct machine *machine)
+/* A copy that is too small has no vote. So it must grow even if there is no primary. */
+static uint64_t due_size(const struct work *w, const struct machine *machine)
+{
+	const char *id = json_text(superblock_of(machine_copy(machine, w->uuid)), "node");
+	uint64_t extent = json_number(w->volume, "extent_size"), size = 0;
+	const struct machine *m;
+	const json_t *nodes;
+
+	if (extent)
+		return disk_size_for(json_number(node_of(w, machine), "size") / extent * extent,
+				     json_number(w->volume, "data_offset"), extent);
+	for (m = w->cluster->all; m < cluster_end(w->cluster); m++) {
+		nodes = json_object_get(superblock_of(machine_copy(m, w->uuid)), "nodes");
+		size = MAX(size, json_number(json_find(nodes, "uuid", id), "copy_size"));
+	}
+	return size;
+}
+
+/* A copy must grow before it can join, and can shrink only afterwards. */
+static bool fit_size(struct work *w, struct machine *machine, bool grow)
 {
 	const json_t *copy = machine_copy(machine, w->uuid);
-	uintmax_t size = disk_size_for(node_share(w->volume, json_number(w->volume, "size")),
-				       json_number(w->volume, "data_offset"),
-				       json_number(w->volume, "extent_size"));
+	uintmax_t size = due_size(w, machine), now = json_number(copy, "size");
 
-	if (!json_is(copy, "role", "data") || json_number(copy, "size") >= size)
+	if (!json_is(copy, "role", "data") || (grow ? now >= size : now <= size))
 		return true;
-	return run(w, machine,
-		   WORDS("copy", "grow", json_text(copy, "name"), textf("--size=%ju", size)));
+	return run(w, machine, WORDS("copy", grow ? "grow" : "shrink", json_text(copy, "name"),
+				     textf("--size=%ju", size)));
 }
 
 static bool update_copy(struct work *w, struct machine *machine)
 {
 	const json_t *copy = machine_copy(machine, w->uuid);
 
-	if (!copy || json_flag(copy, "blank"))
+	if (!copy)
 		return true;
+	if (json_flag(copy, "blank"))
+		return fit_size(w, machine, true);
 	if (!superblock_of(copy))
 		return false;
 	if (w->volume && !node_of(w, machine))
 		return true;
-	if (w->volume && !fit_size(w, machine))
-		return false;
-	return update_address(w, machine) && w->volume;
+	return fit_size(w, machine, true) && update_address(w, machine) && w->volume &&
+	       fit_size(w, machine, false);
 }
 
 /* ---- all kinds ---- */

@@ -47,14 +47,23 @@ static int resize_on_primary(struct pooled *vol, uint64_t size)
 			   pass_options(vol->ctx, command, "size fit-disks"));
 }
 
+static bool is_absent(const struct pooled *vol, const struct machine *machine)
+{
+	if (why_unusable(machine))
+		return !json_flag(node_on(vol, machine), "witness");
+	return has_data(vol, machine) && !can_shrink(vol, machine);
+}
+
 static int note_absent(struct pooled *vol)
 {
 	struct machine *m;
 	bool any = false;
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
-		if (!why_unusable(m) && (!has_data(vol, m) || can_shrink(vol, m)))
+		if (!is_absent(vol, m))
 			continue;
+		if (note_update(vol, m))
+			return EXIT_REFUSED;
 		warn("warning: %s gets the new size when it is back in service", m->name);
 		any = true;
 	}

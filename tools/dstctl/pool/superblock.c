@@ -32,6 +32,15 @@ static const char *location_text(const struct dst_disk_location *at)
 		     le16_to_cpu(at->port), at->export);
 }
 
+static json_t *member_json(const struct dstb_geometry *geo, const struct dstb_super_node *node)
+{
+	uint64_t size = disk_size_for(node->size >> geo->shift << geo->shift << 9,
+				      (uint64_t)geo->data_offset << 9, 512ULL << geo->shift);
+
+	return json_pack("{s:o, s:s, s:o}", "uuid", uuid_json(node->uuid), "where",
+			 location_text(&node->location), "copy_size", number_json(size));
+}
+
 static json_t *superblock_json(const struct dstb_super *super)
 {
 	const struct dstb_record *record = &super->label.record;
@@ -40,9 +49,7 @@ static json_t *superblock_json(const struct dstb_super *super)
 	uint32_t i;
 
 	for (i = 0; i < record->nr; i++)
-		json_array_append_new(nodes, json_pack("{s:o, s:s}", "uuid",
-						       uuid_json(super->nodes[i].uuid), "where",
-						       location_text(&super->nodes[i].location)));
+		json_array_append_new(nodes, member_json(&super->geo, &super->nodes[i]));
 	return json_pack("{s:o, s:s, s:o, s:o, s:s, s:b, s:b, s:b, s:o}",
 			 "node", uuid_json(super->node),
 			 "where", location_text(&super->nodes[super->index].location),
