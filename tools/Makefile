@@ -38,7 +38,7 @@ units += dst-snapshot.service dst-snapshot.timer dst-sync.service dst-sync.timer
 shutdown_link := lib/systemd/system/shutdown.target.wants/dst-shutdown.service
 drop_in := lib/systemd/system/tlshd.service.d/dst.conf
 scripts := load-policies leave watch-shutdown notify-mail services
-scripts += lvm backup
+scripts += lvm backup reset-counter
 agent := lib/ocf/resource.d/dst/volume
 # The package of a kernel looks only in /etc. If DKMS fails, it runs no later hook, so one must come before.
 hooks := /etc/kernel/preinst.d/dst /etc/kernel/postinst.d/zz-dst

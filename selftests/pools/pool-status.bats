@@ -125,8 +125,10 @@ grows() { yes | dd of="$(device a)" bs=1M seek="$1" count="$2" iflag=fullblock o
 	intact a
 }
 
-@test "a snapshot fills the pools of a mirror, and deleting it is enough" {
-	bytes=44M pools a b
+@test "a snapshot fills the overcommitted pools of a mirror, and deleting it is enough" {
+	bytes=44M hosts a b
+	pool a --overcommit 2
+	pool b --overcommit 2
 	on a volume create v --size 20M --on a,b
 	fill a
 	grows 2 16

@@ -59,21 +59,23 @@ export BATS_TEST_TIMEOUT=600
 	on a volume create v --size 160M --param data=2 --param parity=1 --on a,b,c
 	fill a
 	on a "${large[@]}"
-	refused 'pool of a lacks .* with parity needs' on a snapshot create v one
-	refused 'lacks .* with parity needs' on a copy snapshot "$(copy_of a)" one
+	refused 'pool of a lacks .* with parity allows no overcommit' on a snapshot create v one
+	refused 'lacks .* with parity allows no overcommit' on a copy snapshot "$(copy_of a)" one
 	equal snapshots "$(snapshots)" ""
 	on a volume delete large
 	# An interrupted command leaves this.
 	on a copy snapshot "$(copy_of a)" one
-	refused 'lacks .* with parity .v-' on a "${large[@]}"
+	refused 'has room for .* with parity .v-' on a "${large[@]}"
 	on a snapshot create v one
-	on a pool show --json | jq -e '.pool | .reserves_for and .free == .size - .demand'
-	refused 'lacks .* with parity .v-' on a "${large[@]}"
-	refused 'lacks .* with parity .v-' on a volume clone v@one copy
+	on a pool show --json | jq -e '.pool | .reserves_for and .free <= .size - .demand'
+	refused 'has room for .* with parity .v-' on a "${large[@]}"
+	on a volume create rest --size 80M --on a
+	refused 'has room for .* with parity .v-' on a volume clone v@one copy
+	on a volume delete rest
 	on a volume delete v
 	on a volume clone v@one copy
 	on a snapshot delete v one
-	refused 'lacks .* with parity .copy-' on a "${large[@]}"
+	refused 'has room for .* with parity .copy-' on a "${large[@]}"
 	on a volume delete copy
 	on a "${large[@]}"
 }

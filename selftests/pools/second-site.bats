@@ -135,7 +135,9 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 @test "a nearly full pool renews the snapshot, and a full one keeps the last" {
 	local id mb
 	warning_allow 'so the clone has no copy there' 'may be left there' 'keeps its snapshots' "Later, run 'dstctl snapshot"
-	bytes=80M pools a c
+	bytes=80M hosts a c
+	pool a
+	pool c --overcommit 2
 	mb=$(($(on c pool show --json | jq .pool.size) >> 20))
 	on a volume create v --size $((mb - 6))M --on a --async-on c
 	trails 1

@@ -165,7 +165,8 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 }
 
 @test "a pool that snapshots have filled takes no more, keeps them intact, and recovers when one is deleted" {
-	bytes=64M pools a
+	bytes=64M hosts a
+	pool a --overcommit 2
 	on a volume create v --size 28M --on a --no-wait
 	dd if=/dev/urandom of="$(device a)" bs=1M count=28 iflag=fullblock oflag=direct status=none
 	fill a
@@ -226,15 +227,18 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 }
 
 @test "the snapshot of a volume that nearly fills its pool starts" {
-	local mb
-	bytes=80M pools a
+	local mb first
+	bytes=80M hosts a
+	pool a --overcommit 2
 	mb=$(($(on a pool show --json | jq .pool.size) >> 20))
 	on a volume create v --size $((mb - 4))M --on a
+	first=$(on a copy snapshot "$(copy_of a)" auto-a --tag auto=auto-a)
 	dd if=/dev/zero of="$(device a)" bs=1M count=$((mb - 4)) oflag=direct status=none
 	fill a
 	on a volume stop v
-	# Only an automatic snapshot is taken in such a pool.
+	# Only an automatic snapshot is renewed in such a pool.
 	on a copy accept "$(on a copy snapshot "$(copy_of a)" auto-a --tag auto=auto-a)" --whole
+	on a copy remove "$first" --accept-data-loss
 	on a snapshot rename v auto-a last
 	on a volume delete v
 	on a pool show --json | jq -e '.pool.data_percent >= 95'

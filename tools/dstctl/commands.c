@@ -518,6 +518,8 @@ static const struct option_def copy_remove_options[] = {
 static const struct option_def copy_snapshot_options[] = {
 	{ .name = "id", .arg = "ID",
 	  .help = "8 digits from 0 to f, the same on all machines (default: random ones)" },
+	{ .name = "copy-tag", .arg = "KEY=VALUE", .repeat = true,
+	  .help = "a tag of the copy. Saves reading the pool; only 'copy accept' checks the room" },
 	{ .name = "tag", .arg = "KEY=VALUE", .repeat = true, .help = tag_help },
 	{ 0 },
 };

@@ -197,7 +197,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Pool {{ $labels.pool }} on {{ $labels.instance }} has little space left for data or metadata"
-          description: "Writes fail when it is full. 'dstctl pool add' there gives it another disk."
+          description: "Run 'dstctl status' there. It says what runs out, and what to do."
 
       - alert: DstPoolFullSoon
         expr: >-

@@ -81,11 +81,20 @@ static bool take_size(const struct context *ctx, uint64_t *size)
 	return true;
 }
 
+/* @copy is NULL for a new one. */
+static int take_room(const struct pool *pool, const json_t *copy, uint64_t size, bool async)
+{
+	const json_t *json = pool_json(pool);
+
+	return check_copy_room(json, "this machine", copy, size, async) ||
+	       provide_metadata(pool, json, size - json_number(copy, "size"));
+}
+
 static int grow_lv(const struct pool *pool, const json_t *copy, uint64_t size)
 {
 	if (size <= json_number(copy, "size"))
 		return 0;
-	return check_room(pool_json(pool), "this machine", size - json_number(copy, "size")) ||
+	return take_room(pool, copy, size, false) || set_tags(pool, copy, count_tag(pool)) ||
 	       lvm(pool, WORDS("lvextend", "-L", textf("%jub", (uintmax_t)size),
 			       pool_lv(pool, json_text(copy, "name"))));
 }
@@ -96,9 +105,11 @@ static int make_lv(const struct pool *pool, const char *name, uint64_t size, jso
 	json_t *command = WORDS("lvcreate", "--thinpool", pool_name(pool), "--name",
 				pool_lv(pool, name), "-V", textf("%jub", (uintmax_t)size));
 
+	json_object_update(tags, count_tag(pool));
 	json_array_extend(command, tag_options(NULL, tags));
 	if (!copy)
-		return check_room(pool_json(pool), "this machine", size) || lvm(pool, command);
+		return take_room(pool, NULL, size, json_is(tags, "async", "yes")) ||
+		       lvm(pool, command);
 	if (!json_is(copy, "uuid", json_text(tags, "uuid")) ||
 	    !json_is(copy, "role", json_text(tags, "role")) || json_is(copy, "state", "deleting"))
 		return refuse_with(EEXIST, "the pool has another copy %s. See 'dstctl pool show'",
@@ -258,6 +269,27 @@ int copy_remove(struct context *ctx)
 	return done(ctx, "removed", name);
 }
 
+/* With --copy-tag, a quiesced volume need not wait until LVM has listed the whole pool. */
+static const json_t *load_origin(const struct context *ctx, struct pool *pool)
+{
+	const json_t *given = option_words(ctx, "copy-tag"), *parts;
+	json_t *copy = kept(json_object());
+	size_t i;
+
+	for (i = 0; word_at(given, i); i++) {
+		parts = split(word_at(given, i), "=");
+		json_object_set(copy, word_at(parts, 0), json_array_get(parts, 1));
+	}
+	json_object_set_new(copy, "name", json_string(ctx->args[0]));
+	*pool = (struct pool){ .config = kept(json_load_file(POOL_FILE, 0, NULL)) };
+	if (i && pool->config && !strcmp(snapshot_name(copy), textf("%s+", ctx->args[0])))
+		return copy;
+	if (pool_load(pool))
+		return find(pool->copies, "copy", ctx->args[0]);
+	refuse("%s", pool->error);
+	return NULL;
+}
+
 int copy_snapshot(struct context *ctx)
 {
 	const char *id = option(ctx, "id"), *name;
@@ -269,9 +301,7 @@ int copy_snapshot(struct context *ctx)
 		return usage_error(ctx, "--id: '%s' is not 8 digits from 0 to f", id);
 	if (check_snapshot_name(ctx->args[1]) || !take_tags(ctx, tags))
 		return EXIT_USAGE;
-	if (!pool_load(&pool))
-		return refuse("%s", pool.error);
-	copy = find(pool.copies, "copy", ctx->args[0]);
+	copy = load_origin(ctx, &pool);
 	name = copy ? snapshot_take(&pool, copy, tags) : NULL;
 	if (name && !ctx->json)
 		puts(name);

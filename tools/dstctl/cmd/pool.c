@@ -128,7 +128,8 @@ static int print_view(const struct context *ctx, const json_t *pool, const json_
 	print_field("key", "%s for new volumes", json_text(pool, "key"));
 	print_field("TLS", "%s", json_flag(pool, "tls") ? "required" : "no");
 	print_field("size", "%s", sized(json_number(pool, "size")));
-	print_field("promised", "%s, room for %s more", sized(json_number(pool, "promised")),
+	print_field("promised", "%s to copies and %s to snapshots, room for %s more",
+		    sized(json_number(pool, "promised")), sized(json_number(pool, "reserved")),
 		    sized(json_number(pool, "free")));
 	print_field("filled", "%ju %% of the data, %ju %% of the metadata",
 		    (uintmax_t)json_number(pool, "data_percent"),

@@ -78,14 +78,15 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 }
 
 /* A command that still runs has the lock. */
-static int clean_up_after_crash(const struct pool *pool)
+static int prepare_metadata(const struct pool *pool)
 {
 	int lock = lock_file("pool", false), status;
 
 	if (lock < 0)
 		return 0;
-	thin_release_metadata(pool);
-	status = thin_finish_creation(pool);
+	if (json_array_size(pool->snapshots))
+		thin_release_metadata(pool);
+	status = thin_finish_creation(pool) || reset_counter(pool);
 	close(lock);
 	return status;
 }
@@ -109,7 +110,7 @@ int restore_pool(json_t *config)
 		return EXIT_REFUSED;
 	/* If this fails, the copies still start, and get real zeroes. */
 	status = pool_require_zeroing(&pool);
-	status |= clean_up_after_crash(&pool);
+	status |= prepare_metadata(&pool);
 	json_array_foreach(pool.copies, i, copy)
 		status |= restore_copy(&pool, copy, config);
 	return status;

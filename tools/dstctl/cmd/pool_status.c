@@ -246,7 +246,7 @@ json_t *pool_status(const struct context *ctx, json_t *volumes, const char *name
 static void add_row(struct table *table, const json_t *pool)
 {
 	static const char *const keys[] = {
-		"size", "promised", "free", "data_percent", "metadata_percent", NULL,
+		"size", "demand", "free", "data_percent", "metadata_percent", NULL,
 	};
 	char size[32];
 	size_t i;

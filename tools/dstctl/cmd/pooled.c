@@ -214,10 +214,8 @@ int check_fits(const struct pooled *vol, const struct machine *machine, uint64_t
 		return refuse_with(EEXIST, "%s has another volume %s", machine->name, vol->name);
 	if (json_is(copy, "state", "deleting"))
 		return refuse("%s", half_deleted_text(copy));
-	if (disk_size <= json_number(copy, "size"))
-		return 0;
-	return check_room(json_object_get(machine->view, "pool"), machine->name,
-			  disk_size - json_number(copy, "size"));
+	return check_copy_room(json_object_get(machine->view, "pool"), machine->name, copy,
+			       disk_size, false);
 }
 
 /* Returns the bytes of a disk for @size bytes of slots of the running volume. */

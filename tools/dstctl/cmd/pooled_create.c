@@ -141,6 +141,11 @@ static const char *request_of(const struct creation *c)
 	return textf("%08x", crc32c(0, options, strlen(options)));
 }
 
+static bool is_far(const struct creation *c, size_t i)
+{
+	return i >= c->nr_near && i < c->nr_data;
+}
+
 /* Copies that exist must come from this same command. It makes all before it writes to any. */
 static int check_machines(struct creation *c)
 {
@@ -163,7 +168,9 @@ static int check_machines(struct creation *c)
 		for (k = 0; k < i; k++)
 			if (machine_at(c, k) == m)
 				return refuse("the machine %s is given twice", m->name);
-		if (check_fits(vol, m, disk_size(c, i)))
+		if (check_fits(vol, m, 0) ||
+		    check_copy_room(json_object_get(m->view, "pool"), m->name, copy_on(vol, m),
+				    disk_size(c, i), is_far(c, i)))
 			return EXIT_REFUSED;
 		copy = copy_on(vol, m);
 		missing |= !copy;
@@ -190,6 +197,8 @@ static int make_copies(struct creation *c, bool here)
 		json_array_extend(command,
 				  WORDS(textf("--tag=first_size=%ju", (uintmax_t)c->size),
 					textf("--tag=request=%s", request_of(c))));
+		if (is_far(c, i))
+			json_array_extend(command, WORDS("--tag=async=yes"));
 		if (!i && option(c->vol.ctx, "prefer"))
 			json_array_extend(command, WORDS("--tag=prefer=yes"));
 		if (connections)

@@ -35,9 +35,11 @@ static int take(struct pool *pool, const json_t *copy, bool fed, const json_t **
 {
 	json_t *tags = kept(json_pack("{s:s, s:s, s:s}", "snapshot", auto_name(), "auto",
 				      auto_name(), "fed", fed ? "yes" : "no"));
-	const char *name = snapshot_take(pool, copy, tags);
 	const json_t *new;
+	const char *name;
 
+	/* The pool may have been read again since @copy was found. */
+	name = snapshot_take(pool, json_find(pool->copies, "name", json_text(copy, "name")), tags);
 	if (!name || read_again(pool))
 		return EXIT_REFUSED;
 	new = json_find(pool->snapshots, "name", name);
@@ -96,7 +98,12 @@ static int protect(const struct context *ctx, struct pool *pool, const json_t *c
 	if (best)
 		lock = lock_file(textf("volume-%s", json_text(copy, "volume")), false);
 	if (!best || (lock >= 0 && !json_flag(best, "open") && !*json_text(best, "cloning"))) {
+		const json_t *old = best;
+
 		status = renew(ctx, pool, copy, &best);
+		/* An interrupted run may have left data in the spare. */
+		if (best && best == old && spare_of(pool, copy))
+			status |= thin_empty(pool, spare_of(pool, copy));
 		status |= remove_auto_snapshots(pool, copy, best);
 	}
 	if (lock >= 0)

@@ -4,11 +4,14 @@
  * the volume. Then each machine checks that its snapshot has the instant of that quiesce.
  */
 #include <errno.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "cmd/snapshots.h"
 
+#define QUIESCE_SECONDS		10
+#define LVS_PER_SECOND		200
 #define MAX_QUIESCE_SECONDS	60
 
 /**
@@ -92,6 +95,11 @@ static bool has_enough_shards(const struct taking *t)
 	return json_array_size(t->holders) + json_number(t->vol.volume, "least_copies") > in_sync;
 }
 
+static bool is_repeated(const struct taking *t, const struct machine *machine)
+{
+	return json_find(json_object_get(machine->view, "snapshots"), "snapshot", t->name);
+}
+
 static int check_not_full(const struct machine *machine)
 {
 	return check_room(json_object_get(machine->view, "pool"), machine->name, 0);
@@ -100,7 +108,6 @@ static int check_not_full(const struct machine *machine)
 static int choose_holders(struct taking *t)
 {
 	struct cluster *cluster = &t->vol.cluster;
-	bool repeated = json_array_size(snapshots_called(cluster, t->name, "new"));
 	const struct machine *m;
 
 	t->holders = kept(json_array());
@@ -108,11 +115,11 @@ static int choose_holders(struct taking *t)
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
 		if (!is_holder(&t->vol, m))
 			continue;
-		/* A repeated command takes the room of what it has left before. */
-		if (check_not_full(m) ||
-		    check_reserve(json_object_get(m->view, "pool"), m->name,
-				  repeated ? 0 : json_number(copy_on(&t->vol, m), "size"),
-				  has_parity(t->vol.volume)))
+		/* A repeated command first removes what it has left. Each machine checks then. */
+		if (!is_repeated(t, m) &&
+		    check_snapshot_room(json_object_get(m->view, "pool"), m->name,
+					json_number(copy_on(&t->vol, m), "snapshot_needs"),
+					has_parity(t->vol.volume)))
 			return EXIT_REFUSED;
 		json_array_extend(t->holders, WORDS(m->name));
 		json_array_extend(t->pools, WORDS(m->pool));
@@ -128,6 +135,37 @@ static int choose_holders(struct taking *t)
 		      "See 'dstctl status' on", t->vol.primary->name);
 }
 
+/* LVM rewrites its list of all LVs twice, so a large pool gets more time. */
+static const char *default_seconds(struct cluster *cluster)
+{
+	const struct machine *m;
+	uintmax_t lvs = 0;
+
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		lvs = MAX(lvs, json_number(json_object_get(m->view, "pool"), "lvs"));
+	return textf("%ju", MIN(QUIESCE_SECONDS + lvs / LVS_PER_SECOND, MAX_QUIESCE_SECONDS));
+}
+
+/* With the tags of its copy, a holder need not read its pool, and does not check the room. */
+static int take_on_holders(struct taking *t, json_t *command)
+{
+	json_t *words, *tags, *value;
+	struct machine *m;
+	const char *key;
+	size_t i;
+
+	for (i = 0; i < json_array_size(t->holders); i++) {
+		m = cluster_find(&t->vol.cluster, word_at(t->holders, i));
+		words = kept(json_copy(command));
+		tags = is_repeated(t, m) ? NULL : inherited_tags(copy_on(&t->vol, m));
+		json_object_foreach(tags, key, value)
+			json_array_extend(words, WORDS(textf("--copy-tag=%s=%s", key,
+							     json_text(tags, key))));
+		machine_ask(m, words);
+	}
+	return cluster_wait(&t->vol.cluster);
+}
+
 /* All connections are open, so writes wait only for LVM. */
 static int take(struct taking *t)
 {
@@ -136,13 +174,14 @@ static int take(struct taking *t)
 	int status;
 
 	if (machine_run(&vol->cluster, vol->primary,
-			pass_options(vol->ctx, WORDS("volume", "quiesce", vol->name), "on")))
+			WORDS("volume", "quiesce", vol->name, "--for",
+			      option(vol->ctx, "for") ?: default_seconds(&vol->cluster))))
 		return EXIT_REFUSED;
 	generation = textf("%ju", (uintmax_t)json_number(vol->primary->result, "generation"));
-	status = run_on_holders(t, WORDS("copy", "snapshot", vol->copy, t->name, "--id", t->id,
-					 textf("--tag=generation=%s", generation),
-					 textf("--tag=time=%jd", (intmax_t)time(NULL)),
-					 textf("--tag=pools=%s", join(t->pools, "+"))));
+	status = take_on_holders(t, WORDS("copy", "snapshot", vol->copy, t->name, "--id", t->id,
+					  textf("--tag=generation=%s", generation),
+					  textf("--tag=time=%jd", (intmax_t)time(NULL)),
+					  textf("--tag=pools=%s", join(t->pools, "+"))));
 	status |= machine_run(&vol->cluster, vol->primary,
 			      WORDS("volume", "resume", vol->name, "--generation", generation));
 	t->waited_ms = json_number(vol->primary->result, "waited_ms");

@@ -16,10 +16,25 @@ static const json_t *snapshots_on(const struct machine *machine)
 	return json_object_get(machine->view, "snapshots");
 }
 
+/* Returns them by their names. The view keeps this index, because there may be thousands. */
+static const json_t *index_on(const struct machine *machine)
+{
+	json_t *index = json_object_get(machine->view, "by_name"), *lv;
+	size_t i;
+
+	if (index)
+		return index;
+	index = kept(json_object());
+	json_array_foreach(snapshots_on(machine), i, lv)
+		json_object_set(index, json_text(lv, "name"), lv);
+	json_object_set((json_t *)machine->view, "by_name", index);
+	return index;
+}
+
 /* Returns the LV of a snapshot on a machine, or NULL. */
 const json_t *snapshot_on(const struct machine *machine, const json_t *snapshot)
 {
-	return json_find(snapshots_on(machine), "name", json_text(snapshot, "name"));
+	return json_object_get(index_on(machine), json_text(snapshot, "name"));
 }
 
 /* Likewise, if it is ready. */
@@ -55,6 +70,20 @@ static bool is_older(const json_t *a, const json_t *b)
 	return lvm_number(a, "generation") < lvm_number(b, "generation");
 }
 
+static size_t place_of(const json_t *sorted, const json_t *snapshot)
+{
+	size_t low = 0, high = json_array_size(sorted), middle;
+
+	while (low < high) {
+		middle = (low + high) / 2;
+		if (is_older(snapshot, json_array_get(sorted, middle)))
+			high = middle;
+		else
+			low = middle + 1;
+	}
+	return low;
+}
+
 /* Returns all snapshots, the oldest first. Each is ready if one of its LVs is. */
 json_t *all_snapshots(struct cluster *cluster)
 {
@@ -66,11 +95,8 @@ json_t *all_snapshots(struct cluster *cluster)
 	json_array_foreach(lvs, i, lv)
 		if (!json_is(json_object_get(by_name, json_text(lv, "name")), "state", "ready"))
 			json_object_set(by_name, json_text(lv, "name"), lv);
-	json_object_foreach(by_name, name, lv) {
-		for (i = json_array_size(all); i && is_older(lv, json_array_get(all, i - 1)); i--)
-			;
-		json_array_insert(all, i, lv);
-	}
+	json_object_foreach(by_name, name, lv)
+		json_array_insert(all, place_of(all, lv), lv);
 	return all;
 }
 

@@ -53,6 +53,19 @@ uint64_t metadata_reserve_for(uint64_t size, uint64_t chunk)
 	return 2 * (metadata_for(3 * size, chunk) - metadata_for(size, chunk));
 }
 
+/* Returns the size that the metadata can get from that reserve. Another's group has none. */
+uint64_t metadata_limit(const struct pool *pool)
+{
+	uint64_t now = lvm_number(pool->thin, "lv_metadata_size");
+	uint64_t room = lvm_number(pool->thin, "vg_free") / 2 / EXTENT * EXTENT;
+	uint64_t more = done_of(metadata_for(3 * lvm_number(pool->thin, "lv_size"),
+					     lvm_number(pool->thin, "chunk_size")), now);
+
+	if (!has_word(split(json_text(pool->thin, "vg_tags"), ","), OWN_TAG))
+		return now;
+	return now + (more < room ? more : room);
+}
+
 /* Returns the size that the metadata should get when the pool gets @room more bytes. */
 uint64_t grown_metadata(const struct pool *pool, uint64_t room)
 {

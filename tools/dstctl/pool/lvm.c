@@ -13,9 +13,11 @@
 /*
  * LVM's archive would keep a file in /etc for each change, for a month. And Debian's LVM checks a
  * pool without clearing its flag, so one error would leave the pool read-only for ever.
+ * For the last setting, see counter.c.
  */
 #define SETTINGS \
-	"backup/archive=0 global/thin_check_options=[\"-q\",\"--clear-needs-check-flag\"]"
+	"backup/archive=0 global/thin_check_options=[\"-q\",\"--clear-needs-check-flag\"] " \
+	"global/thin_repair_executable=\"" PREFIX "/lib/dst/reset-counter\""
 
 #ifndef PREFIX
 #define PREFIX		"/usr"
@@ -85,6 +87,12 @@ json_t *lvm_report(struct pool *pool, const char *kind, const char *fields)
 	rows = program.status ? NULL : json_object_get(json_array_get(rows, 0), kind);
 	pool->error = rows ? NULL : textf("LVM can't read the disks: %s", program_error(&program));
 	return rows;
+}
+
+/* Returns GROUP/THIN-POOL. */
+const char *pool_name(const struct pool *pool)
+{
+	return textf("%s/%s", json_text(pool->config, "group"), json_text(pool->config, "thin"));
 }
 
 /* Returns a field of a row as a number, rounded down. */

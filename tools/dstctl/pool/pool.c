@@ -9,15 +9,13 @@
 
 #include "pool/keys.h"
 
-#define FULL_PERCENT	95	/* of data or metadata: from here on, a pool takes no more copies */
-#define ADD_DISK	"'dstctl pool add' gives it another disk"
-
 static const char *const lv_fields[] = {
 	"lv_uuid",
 	"vg_name", "vg_missing_pv_count", "lv_when_full", "lv_name", "lv_size", "lv_tags",
 	"lv_active_locally", "lv_health_status", "lv_metadata_size", "segtype", "pool_lv",
 	"chunk_size", "data_percent", "metadata_percent", "thin_id", "lv_dm_path",
-	"lv_check_needed", "vg_tags", "zero", "discards", "transaction_id", "origin", NULL,
+	"lv_check_needed", "vg_tags", "zero", "discards", "transaction_id", "origin",
+	"vg_free", "vg_mda_size", "vg_mda_free", NULL,
 };
 
 /* Returns the name of the LV of a copy or a snapshot. */
@@ -54,25 +52,20 @@ static json_t *copy_json(const json_t *row)
 	return copy;
 }
 
-/* Only a clone that was interrupted has the name of a snapshot, and the role of a copy. */
-bool is_unfinished_clone(const json_t *lv)
-{
-	return strchr(json_text(lv, "name"), '+') && json_is(lv, "role", "data") &&
-	       json_is(lv, "state", "new");
-}
-
 static void add_lv(struct pool *pool, json_t *row)
 {
 	json_t *lv = copy_json(row);
 
 	json_array_append(pool->lvs, row);
-	pool->demand += is_unfinished_clone(lv) ? 0 : lvm_number(row, "lv_size");
+	json_object_set(lv, "thin_id", json_object_get(row, "thin_id"));
+	if (!strncmp(json_text(row, "lv_name"), SPARE_PREFIX, strlen(SPARE_PREFIX)))
+		return;
 	if (!strchr(json_text(lv, "name"), '+')) {
 		pool->promised += lvm_number(row, "lv_size");
 		json_array_append(pool->copies, lv);
 		return;
 	}
-	json_object_set(lv, "thin_id", json_object_get(row, "thin_id"));
+	json_object_set(lv, "transaction_id", json_object_get(row, "transaction_id"));
 	json_object_set_new(lv, "open", json_boolean(is_block(snapshot_device(pool, lv))));
 	json_array_append(pool->snapshots, lv);
 }
@@ -189,12 +182,6 @@ int pool_open(struct pool *pool)
 	return pool_load(pool) ? 0 : refuse("%s", pool->error);
 }
 
-/* Returns GROUP/THIN-POOL. */
-const char *pool_name(const struct pool *pool)
-{
-	return textf("%s/%s", json_text(pool->config, "group"), json_text(pool->config, "thin"));
-}
-
 /* Returns GROUP/LV for the name of a copy or a snapshot. */
 const char *pool_lv(const struct pool *pool, const char *copy)
 {
@@ -228,18 +215,6 @@ static void add_fill(json_t *json, const json_t *thin)
 			    json_boolean(json_is(thin, "lv_check_needed", "1")));
 }
 
-/* Returns the name of one of @lvs that is a snapshot or a clone with parity, or NULL. */
-static json_t *find_shared_shards(const json_t *lvs)
-{
-	const json_t *lv;
-	size_t i;
-
-	json_array_foreach(lvs, i, lv)
-		if (lvm_number(lv, "data_shards"))
-			return json_object_get(lv, "name");
-	return NULL;
-}
-
 /* Returns the keys of the pool and of the host's copies whose files are missing or unusable. */
 json_t *pool_missing_keys(const struct pool *pool)
 {
@@ -263,71 +238,16 @@ json_t *pool_missing_keys(const struct pool *pool)
 json_t *pool_json(const struct pool *pool)
 {
 	uint64_t size = lvm_number(pool->thin, "lv_size");
-	uint64_t limit = size * (json_number(pool->config, "overcommit") ?: 1);
-	json_t *shared = find_shared_shards(pool->snapshots) ?: find_shared_shards(pool->copies);
 	json_t *json = kept(json_copy(pool->config));
 
 	json_object_set_new(json, "name", json_string(pool_name(pool)));
 	json_object_set_new(json, "size", number_json(size));
-	json_object_set_new(json, "promised", number_json(pool->promised));
-	json_object_set_new(json, "demand", number_json(pool->demand));
 	json_object_set_new(json, "tls", json_boolean(json_flag(pool->config, "tls")));
 	json_object_set(json, "missing_keys", pool_missing_keys(pool));
-	json_object_set(json, "reserves_for", shared);
-	json_object_set_new(json, "free", number_json(shared ? done_of(size, pool->demand) :
-							       done_of(limit, pool->promised)));
-	json_object_set_new(json, "can_fill", json_boolean(pool->demand > size));
 	add_fill(json, pool->thin);
+	add_account(pool, json);
 	json_object_set(json, "fault", json_object_get(pool->thin, "lv_health_status"));
 	return json;
-}
-
-/**
- * check_reserve() - refuse a new LV with which a pool could fill up under shared shards
- * @pool:	from pool_json()
- * @machine:	its name
- * @bytes:	the size of the LV, or its growth
- * @parity:	it is a snapshot or a clone with parity
- *
- * An overwrite of a shared chunk needs room. If it finds none, the journal stalls all writes.
- *
- * Return: an exit status.
- */
-int check_reserve(const json_t *pool, const char *machine, uint64_t bytes, bool parity)
-{
-	uint64_t lacks = done_of(json_number(pool, "demand") + bytes, json_number(pool, "size"));
-	const char *other = json_text(pool, "reserves_for");
-
-	if (!bytes || !lacks || (!parity && !*other))
-		return 0;
-	return refuse_with(ENOSPC,
-			   "the pool of %s lacks %s for the full size of all copies and snapshots. A snapshot or a clone with parity%s needs that, or a full pool would fail all writes to its volume. %s",
-			   machine, sized(lacks), parity ? "" : textf(" (%s)", other), ADD_DISK);
-}
-
-/* Refuses if the pool of @machine can't promise so many more bytes. @pool: from pool_json(). */
-int check_promise(const json_t *pool, const char *machine, uint64_t bytes)
-{
-	if (json_is(pool, "fault", "out_of_data"))
-		return refuse_with(ENOSPC, "the pool of %s is full. " ADD_DISK, machine);
-	if (*json_text(pool, "fault"))
-		return refuse("LVM calls the pool of %s '%s'. See lvmthin(7)", machine,
-			      json_text(pool, "fault"));
-	if (bytes <= json_number(pool, "free"))
-		return 0;
-	if (check_reserve(pool, machine, bytes, false))
-		return EXIT_REFUSED;
-	return refuse_with(ENOSPC, "the pool of %s has room for %s, and this needs %s. %s", machine,
-			   sized(json_number(pool, "free")), sized(bytes), ADD_DISK);
-}
-
-/* Likewise, and also if it is nearly full. Only a clone needs no more than the promise. */
-int check_room(const json_t *pool, const char *machine, uint64_t bytes)
-{
-	if (json_number(pool, "data_percent") >= FULL_PERCENT ||
-	    json_number(pool, "metadata_percent") >= FULL_PERCENT)
-		return refuse_with(ENOSPC, "the pool of %s is full. " ADD_DISK, machine);
-	return check_promise(pool, machine, bytes);
 }
 
 /* Returns true if @path is that of a copy in the pool. This runs no LVM, and keeps no memory. */

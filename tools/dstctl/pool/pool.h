@@ -10,13 +10,16 @@
 
 #include "disk/disk.h"
 #include "lib/name.h"
+#include "pool/room.h"
 #include "pool/words.h"
 
 #define POOL_FILE	"/etc/dst/pool.json"
 #define POOL_ID_PREFIX	"id:"	/* no host name begins like this */
 #define LV_PREFIX	"dst-"	/* an LV has the name of its export after this */
+#define SPARE_PREFIX	"dst.spare."	/* likewise: see spare.c */
 #define HOST_OWNER	"host"	/* the owner of the copies that dstctl itself starts and deletes */
 #define MIB		1048576ULL
+#define THIN_LIMIT	0x1000000ULL	/* of thin ids, and of thin_counter() */
 #define OWN_TAG		"dst.pool"	/* of a volume group that DST has made */
 #define MAX_CHUNK	MIB		/* the longest write of a repair */
 
@@ -51,7 +54,6 @@ const char *program_run(const json_t *command);
  * @config:	POOL_FILE: "id", "group", "thin", "disks", "listen", "allow", "key", "tls" and
  *		"overcommit"
  * @error:	why it can't be used, or NULL
- * @demand:	the most bytes that its thin LVs and their snapshots could fill
  * @thin:	what LVM reports about the thin pool
  * @lvs:	likewise about each thin LV in it
  * @promised:	bytes of all its thin LVs, except @snapshots
@@ -61,7 +63,6 @@ const char *program_run(const json_t *command);
 struct pool {
 	json_t *config;
 	const char *error;
-	uint64_t demand;
 	const json_t *thin;
 	json_t *lvs;
 	uint64_t promised;
@@ -76,6 +77,7 @@ const char *why_pool_hangs(const struct pool *pool);
 void lvm_only_watch(void);
 int lvm(const struct pool *pool, json_t *command);
 json_t *lvm_report(struct pool *pool, const char *kind, const char *fields);
+const char *pool_name(const struct pool *pool);
 uint64_t lvm_number(const json_t *row, const char *field);
 bool lvm_find_disks(struct pool *pool);
 
@@ -87,14 +89,9 @@ int pool_require_zeroing(const struct pool *pool);
 int pool_lock(void);
 void pool_unlock(void);
 int pool_open(struct pool *pool);
-const char *pool_name(const struct pool *pool);
 const char *pool_lv(const struct pool *pool, const char *copy);
 json_t *pool_missing_keys(const struct pool *pool);
 json_t *pool_json(const struct pool *pool);
-int check_reserve(const json_t *pool, const char *machine, uint64_t bytes, bool parity);
-int check_promise(const json_t *pool, const char *machine, uint64_t bytes);
-int check_room(const json_t *pool, const char *machine, uint64_t bytes);
-bool is_unfinished_clone(const json_t *lv);
 bool is_pool_device(const char *path);
 bool is_pooled(const struct context *ctx, const char *volume);
 bool runs_here(const struct dstb_super *super);
@@ -115,6 +112,7 @@ uint64_t new_disk_size(uint64_t size, uint64_t max_size, uint8_t data, bool witn
 const char *metadata_area_for(const struct pool *pool);
 uint64_t metadata_for(uint64_t size, uint64_t chunk);
 uint64_t metadata_reserve_for(uint64_t size, uint64_t chunk);
+uint64_t metadata_limit(const struct pool *pool);
 uint64_t grown_metadata(const struct pool *pool, uint64_t room);
 int make_thin_pool(struct pool *pool);
 
@@ -122,6 +120,14 @@ int make_thin_pool(struct pool *pool);
 void thin_release_metadata(const struct pool *pool);
 const char *thin_read_metadata(const struct pool *pool, json_t *command);
 int thin_finish_creation(const struct pool *pool);
+uint64_t thin_mapped(const json_t *lv);
+uint64_t thin_filled(const struct pool *pool);
+uint64_t thin_counter(const struct pool *pool);
+int thin_empty(const struct pool *pool, const json_t *lv);
+int thin_snapshot_into(const struct pool *pool, const json_t *lv, const json_t *copy);
+
+/* counter.c */
+int reset_counter(const struct pool *pool);
 
 /* watch.c */
 json_t *pool_watch(void);

@@ -48,14 +48,7 @@ static const char *name_snapshot(json_t *tags)
 	return snapshot_name(tags);
 }
 
-/* Returns true for a snapshot that "snapshot auto" has taken of @copy, until it is renamed. */
-static bool is_auto(const json_t *snapshot, const json_t *copy)
-{
-	return json_is(snapshot, "uuid", json_text(copy, "uuid")) && *json_text(snapshot, "auto") &&
-	       json_is(snapshot, "snapshot", json_text(snapshot, "auto"));
-}
-
-/* Returns the latest of them that is ready, or NULL. Needs no lock, and keeps no memory. */
+/* Returns the latest ready automatic snapshot, or NULL. Needs no lock, and keeps no memory. */
 const json_t *auto_snapshot_of(const json_t *snapshots, const json_t *copy)
 {
 	const json_t *latest = NULL, *snapshot;
@@ -68,7 +61,7 @@ const json_t *auto_snapshot_of(const json_t *snapshots, const json_t *copy)
 	return latest;
 }
 
-/* Checks the room for a snapshot. With parity, its @tags then keep that room free. */
+/* Checks the room for a snapshot. With parity, its @tags then suspend the overcommit. */
 static int reserve_room(const struct pool *pool, const json_t *copy, json_t *tags)
 {
 	const json_t *json = pool_json(pool);
@@ -78,13 +71,31 @@ static int reserve_room(const struct pool *pool, const json_t *copy, json_t *tag
 
 	if (parity)
 		json_object_set_new(tags, "data_shards", json_sprintf("%u", super.geo.data));
-	return check_room(json, "this machine", 0) ||
-	       check_reserve(json, "this machine", json_number(copy, "size"), parity);
+	if (!is_auto(tags, copy))
+		return check_snapshot_room(json, "this machine",
+					   json_number(copy, "snapshot_needs"), parity);
+	if (json_number(copy, "reserved"))
+		return check_counter(json, "this machine");
+	return check_snapshot_room(json, "this machine", json_number(copy, "size"), false);
+}
+
+/* Returns the tags that a snapshot gets from its copy. Needs no lock. */
+json_t *inherited_tags(const json_t *copy)
+{
+	const json_t *inherited = split("volume first_name uuid owner", " ");
+	json_t *tags = kept(json_pack("{s:O*}", "family", json_object_get(copy, "family")));
+	const char *key;
+	size_t i;
+
+	for (i = 0; (key = word_at(inherited, i)); i++)
+		json_object_set(tags, key, json_object_get(copy, key));
+	return tags;
 }
 
 /**
  * snapshot_take() - take a snapshot of a copy, in the state "new"
- * @pool:	need not be locked, so that a quiesced volume waits for no other command
+ * @pool:	need not be locked, so that a quiesced volume waits for no other command. If it has
+ *		only its configuration, the caller has checked the room
  * @copy:	the copy
  * @tags:	"snapshot" with the user's name for it, and any others. Gets those that it lacks
  *
@@ -92,22 +103,23 @@ static int reserve_room(const struct pool *pool, const json_t *copy, json_t *tag
  */
 const char *snapshot_take(const struct pool *pool, const json_t *copy, json_t *tags)
 {
-	const json_t *inherited = split("volume first_name uuid owner", " ");
-	const char *name, *key;
+	const char *name;
 	json_t *command;
-	size_t i;
 
-	for (i = 0; (key = word_at(inherited, i)); i++)
-		if (!json_object_get(tags, key))
-			json_object_set(tags, key, json_object_get(copy, key));
+	json_object_update_missing(tags, inherited_tags(copy));
 	name = name_snapshot(tags);
 	if (json_find(pool->snapshots, "name", name))
 		return name;
-	command = WORDS("lvcreate", "--snapshot", "-pr", "-ky", "--name", pool_lv(pool, name),
-			lv_of(pool, copy));
-	/* An automatic snapshot replaces an older one, and so makes room. */
-	if (!is_auto(tags, copy) && reserve_room(pool, copy, tags))
+	if (pool->thin && reserve_room(pool, copy, tags))
 		return NULL;
+	if (is_auto(tags, copy) && auto_snapshot_of(pool->snapshots, copy) &&
+	    lvm_number(spare_of(pool, copy), "lv_size") == json_number(copy, "size"))
+		return spare_fill(pool, copy, tags) ? NULL : name;
+	if (is_auto(tags, copy) && spare_remove(pool, copy))
+		return NULL;
+	/* LVM's backup in /etc can wait until the snapshot is accepted. */
+	command = WORDS("lvcreate", "--snapshot", "-pr", "-ky", "--autobackup", "n", "--name",
+			pool_lv(pool, name), lv_of(pool, copy));
 	json_array_extend(command, tag_options(NULL, tags));
 	return lvm(pool, command) ? NULL : name;
 }
@@ -171,6 +183,24 @@ static const char *read_new(const char *path, struct image *image)
 	return disk_read_holdings(path, &image->super).known ? NULL : "its metadata can't be read";
 }
 
+/* Writes and other commands may have come between the first check of the room and the snapshot. */
+static int confirm_room(const struct pool *pool, const json_t *snapshot, json_t *tags)
+{
+	json_t *entry = json_find(pool->snapshots, "name", json_text(snapshot, "name"));
+	const json_t *json;
+
+	/* Count as if it had this tag already. */
+	json_object_set(entry, "mapped", json_object_get(tags, "mapped"));
+	json = pool_json(pool);
+	json_object_update(tags, count_tag(pool));
+	json_object_del(entry, "mapped");
+	if (*json_text(snapshot, "auto") ||
+	    !check_pinning(json, "this machine", 0, lvm_number(tags, "data_shards")))
+		return provide_metadata(pool, json, 0);
+	lvm(pool, WORDS("lvremove", "--yes", lv_of(pool, snapshot)));
+	return EXIT_REFUSED;
+}
+
 /* Makes a snapshot ready if its own superblock says that it is quiesced, or at least @whole. */
 int snapshot_accept(const struct pool *pool, const json_t *snapshot, bool whole)
 {
@@ -185,9 +215,14 @@ int snapshot_accept(const struct pool *pool, const json_t *snapshot, bool whole)
 	why = read_new(json_text(snapshot, "device"), &image);
 	why = why ?: judge(snapshot, &image.super, whole, tags);
 	image_free(&image);
+	json_object_set_new(tags, "mapped", json_sprintf("%ju", (uintmax_t)thin_mapped(snapshot)));
 	if (deactivate(pool, snapshot))
 		return EXIT_REFUSED;
-	return why ? refuse_snapshot(snapshot, why) : set_tags(pool, snapshot, tags);
+	if (why)
+		return refuse_snapshot(snapshot, why);
+	if (confirm_room(pool, snapshot, tags))
+		return EXIT_REFUSED;
+	return set_tags(pool, snapshot, tags);
 }
 
 static int dmsetup(const struct pool *pool, const json_t *snapshot, const char *verb,
@@ -251,16 +286,24 @@ int snapshot_remove(const struct pool *pool, const json_t *snapshot)
 	       lvm(pool, WORDS("lvremove", "--yes", lv_of(pool, snapshot)));
 }
 
-/* Removes the automatic snapshots of a copy, @but this one, which may be NULL. */
+/* Removes the automatic snapshots of a copy, @but this one. If that is NULL, also the spare. */
 int remove_auto_snapshots(const struct pool *pool, const json_t *copy, const json_t *but)
 {
+	bool needs_spare = but && !spare_of(pool, copy);
+	int status = but ? 0 : spare_remove(pool, copy);
 	const json_t *old;
-	int status = 0;
 	size_t i;
 
-	json_array_foreach(pool->snapshots, i, old)
-		if (is_auto(old, copy) && !json_is(old, "id", json_text(but, "id")))
+	json_array_foreach(pool->snapshots, i, old) {
+		if (!is_auto(old, copy) || json_is(old, "id", json_text(but, "id")))
+			continue;
+		if (needs_spare)
+			status |= check_not_cloning(old) || snapshot_unmap(pool, old) ||
+				  spare_make(pool, copy, old);
+		else
 			status |= snapshot_remove(pool, old);
+		needs_spare = false;
+	}
 	return status;
 }
 
@@ -300,10 +343,13 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 	json_t *command = WORDS("lvcreate", "--snapshot", "-prw", "-kn", "-ay", "--name", lv,
 				lv_of(pool, snapshot));
 
+	json_object_update(tags, count_tag(pool));
+	json_object_set_new(tags, "family", json_string(family_of(snapshot)));
 	json_object_set(tags, "data_shards", json_object_get(snapshot, "data_shards"));
 	json_array_extend(command, tag_options(NULL, tags));
 	return remove_unfinished(pool, request.name) ||
 	       check_promise(pool_json(pool), "this machine", json_number(snapshot, "size")) ||
+	       provide_metadata(pool, pool_json(pool), json_number(snapshot, "size")) ||
 	       lvm(pool, command) || disk_clone(textf("/dev/%s", lv), &request) ||
 	       lvm(pool, WORDS("lvrename", lv,
 			       pool_lv(pool, copy_name(request.name, request.uuid))));

@@ -15,6 +15,7 @@
 /* snapshot.c */
 int check_snapshot_name(const char *name);
 const char *new_snapshot_id(void);
+json_t *inherited_tags(const json_t *copy);
 const char *snapshot_take(const struct pool *pool, const json_t *copy, json_t *tags);
 int snapshot_read(const struct pool *pool, const json_t *snapshot, struct image *image);
 int snapshot_accept(const struct pool *pool, const json_t *snapshot, bool whole);
@@ -26,6 +27,12 @@ const json_t *auto_snapshot_of(const json_t *snapshots, const json_t *copy);
 int remove_auto_snapshots(const struct pool *pool, const json_t *copy, const json_t *but);
 int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags,
 		   const char *nodes, u32 shared_ms);
+
+/* spare.c */
+const json_t *spare_of(const struct pool *pool, const json_t *copy);
+int spare_make(const struct pool *pool, const json_t *copy, const json_t *snapshot);
+int spare_remove(const struct pool *pool, const json_t *copy);
+int spare_fill(const struct pool *pool, const json_t *copy, json_t *tags);
 
 /* delta.c */
 int snapshot_changes(const struct pool *pool, const json_t *old, const json_t *new,

@@ -47,7 +47,7 @@ static const struct step steps[] = {
 	{ "copy start", PROBES, 1, "" },
 	{ "copy set", POOL, 0, "tag" },
 	{ "copy remove", POOL, 0, "accept-data-loss" },
-	{ "copy snapshot", POOL, 0, "id tag" },
+	{ "copy snapshot", POOL, 0, "id tag copy-tag" },
 	{ "copy accept", POOL, 0, "" },
 	{ "copy open", POOL, 0, "" },
 	{ "copy close", POOL, 0, "" },

@@ -2,9 +2,25 @@
 /*
  * Talks to the kernel's thin pool directly, where LVM has no command.
  */
+#include <endian.h>
+#include <fcntl.h>
+#include <linux/dm-ioctl.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "pool/pool.h"
+
+#define COUNTER_OFFSET	44	/* of "time" in the kernel's struct thin_disk_superblock */
+#define WHILE_SUSPENDED \
+	"dmsetup suspend --nolockfs \"$0\" && \"$@\"; s=$?; dmsetup resume \"$0\" && exit $s"
+
+static const char *metadata_device(const struct pool *pool)
+{
+	return textf("%s_tmeta", json_text(pool->thin, "lv_dm_path"));
+}
 
 static const char *pool_device(const struct pool *pool)
 {
@@ -16,14 +32,40 @@ static json_t *message(const struct pool *pool, const char *text)
 	return WORDS("dmsetup", "message", pool_device(pool), "0", text);
 }
 
-/* Returns the output of a program that may fail. */
-static const char *try_program(const json_t *command)
+/* Runs a program that may fail. */
+static void try_program(const json_t *command)
 {
 	struct program program;
 
 	program_start(&program, command, -1);
 	program_wait(&program, -1);
-	return program.output;
+}
+
+/* Returns the status line of a device's target, or "". Unlike dmsetup, it starts no process. */
+static const char *target_status(const char *path)
+{
+	struct {
+		struct dm_ioctl head;
+		struct dm_target_spec target;
+		char text[512];
+	} io = {
+		.head = {
+			.version = { DM_VERSION_MAJOR }, .data_size = sizeof(io) - 1,
+			.data_start = sizeof(io.head), .flags = DM_NOFLUSH_FLAG,
+		},
+	};
+	struct stat st;
+	int fd, err;
+
+	if (stat(path, &st))
+		return "";
+	fd = open("/dev/mapper/control", O_RDWR | O_CLOEXEC);
+	if (fd < 0)
+		return "";
+	io.head.dev = st.st_rdev;
+	err = ioctl(fd, DM_TABLE_STATUS, &io);
+	close(fd);
+	return err ? "" : textf("%s", io.text);
 }
 
 /* A reader that was killed leaves its view of the metadata. That keeps room, also after a boot. */
@@ -41,12 +83,12 @@ void thin_release_metadata(const struct pool *pool)
  */
 const char *thin_read_metadata(const struct pool *pool, json_t *command)
 {
-	const char *device = textf("%s_tmeta", json_text(pool->thin, "lv_dm_path")), *text;
+	const char *text;
 
 	thin_release_metadata(pool);
 	if (!program_run(message(pool, "reserve_metadata_snap")))
 		return NULL;
-	json_array_extend(command, WORDS(device, "-m"));
+	json_array_extend(command, WORDS(metadata_device(pool), "-m"));
 	text = program_run(command);
 	thin_release_metadata(pool);
 	return text;
@@ -65,15 +107,13 @@ const char *thin_read_metadata(const struct pool *pool, json_t *command)
 int thin_finish_creation(const struct pool *pool)
 {
 	uintmax_t next = lvm_number(pool->thin, "transaction_id");
-	const char *last = textf("%ju", next - 1), *id, *status, *create;
+	const char *last = textf("%ju", next - 1), *id, *create;
 	const json_t *lv = json_find(pool->lvs, "transaction_id", last);
 	const json_t *origin = json_find(pool->lvs, "lv_name", json_text(lv, "origin"));
 	struct program program;
 
-	if (!lv || lvm_number(origin, "lv_active_locally"))
-		return 0;
-	status = try_program(WORDS("dmsetup", "status", pool_device(pool)));
-	if (!strstr(status, textf(" thin-pool %s ", last)))
+	if (!lv || lvm_number(origin, "lv_active_locally") ||
+	    strncmp(target_status(pool_device(pool)), textf("%s ", last), strlen(last) + 1))
 		return 0;
 	id = json_text(lv, "thin_id");
 	create = origin ? textf("create_snap %s %s", id, json_text(origin, "thin_id")) :
@@ -84,4 +124,65 @@ int thin_finish_creation(const struct pool *pool)
 		return refuse("can't complete the interrupted creation of %s: %s. See lvmthin(7)",
 			      json_text(lv, "lv_name"), program_error(&program));
 	return !program_run(message(pool, textf("set_transaction_id %s %ju", last, next)));
+}
+
+/* Returns the bytes that a copy or a snapshot maps; 0 if it is inactive. LVM would round them. */
+uint64_t thin_mapped(const json_t *lv)
+{
+	return strtoull(target_status(json_text(lv, "device")), NULL, 10) << 9;
+}
+
+/* Returns the bytes of the pool that are filled, or its size if they are unknown. */
+uint64_t thin_filled(const struct pool *pool)
+{
+	uintmax_t chunks;
+
+	if (sscanf(target_status(pool_device(pool)), "%*s %*s %ju/", &chunks) != 1)
+		return lvm_number(pool->thin, "lv_size");
+	return chunks * lvm_number(pool->thin, "chunk_size");
+}
+
+/**
+ * thin_counter() - read how many snapshots the kernel has taken in a pool
+ * @pool:	the pool
+ *
+ * Each mapping stores this counter in 24 bits, next to the number of its chunk. The kernel does not
+ * check for an overflow, which would send writes and reads to wrong chunks: see pack_block_time()
+ * in its dm-thin-metadata.c.
+ *
+ * Return: the counter, or 0 if the pool is inactive or unreadable.
+ */
+uint64_t thin_counter(const struct pool *pool)
+{
+	static _Alignas(4096) uint32_t super[1024];
+
+	if (!disk_read(metadata_device(pool), super, sizeof(super), 0))
+		return 0;
+	return le32toh(super[COUNTER_OFFSET / sizeof(*super)]);
+}
+
+/* An earlier run may have deleted the device. Any other error fails the creation that follows. */
+static const char *delete_device(const struct pool *pool, const json_t *lv)
+{
+	const char *id = json_text(lv, "thin_id");
+
+	try_program(message(pool, textf("delete %s", id)));
+	return id;
+}
+
+/* Destroys the contents of an inactive LV. */
+int thin_empty(const struct pool *pool, const json_t *lv)
+{
+	return !program_run(message(pool, textf("create_thin %s", delete_device(pool, lv))));
+}
+
+/* Replaces them by a snapshot of an active copy. The shell resumes that even if dstctl dies. */
+int thin_snapshot_into(const struct pool *pool, const json_t *lv, const json_t *copy)
+{
+	const char *create = textf("create_snap %s %s", delete_device(pool, lv),
+				   json_text(copy, "thin_id"));
+	json_t *command = WORDS("sh", "-c", WHILE_SUSPENDED, json_text(copy, "device"));
+
+	json_array_extend(command, message(pool, create));
+	return !program_run(command);
 }

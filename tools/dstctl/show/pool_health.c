@@ -8,6 +8,7 @@
 
 #define DATA_WARNING		80	/* percent */
 #define METADATA_WARNING	70	/* from 75 on, LVM may refuse a new LV */
+#define LIMIT_WARNING		75
 
 #define ADD_DISK	"dstctl pool add NEW-DISK"
 #define MAKE_ROOM	"Run fstrim on its volumes, or delete snapshots that 'dstctl pool show' lists. Or add a blank disk"
@@ -38,6 +39,15 @@ static bool add_fault(const json_t *pool, json_t *problems)
 	return json_array_size(problems);
 }
 
+static void add_limit(const json_t *pool, json_t *problems, const char *key, const char *what,
+		      const char *advice)
+{
+	if (json_number(pool, key) >= LIMIT_WARNING)
+		add_problem(problems, "pool-limit", "it has used %ju %% of %s. %s. %s",
+			    (uintmax_t)json_number(pool, key), what,
+			    "At that limit it takes no more snapshots", advice);
+}
+
 /* Returns true if the pool may be full soon. */
 static bool add_warnings(const json_t *pool, json_t *problems)
 {
@@ -50,6 +60,12 @@ static bool add_warnings(const json_t *pool, json_t *problems)
 					"little space is left for its metadata",
 					"When that is full, writes may fail until a reboot",
 					MAKE_ROOM), ADD_DISK);
+	add_limit(pool, problems, "lvm_area_percent", "LVM's metadata area",
+		  "Delete snapshots that 'dstctl pool show' lists");
+	add_limit(pool, problems, "thin_ids_percent", "LVM's thin ids",
+		  "Move its volumes to other machines, and make the pool anew");
+	add_limit(pool, problems, "snapshot_counter_percent", "the kernel's snapshot counter",
+		  "A reboot resets the counter, unless LVM itself activates the pool's volumes");
 	return json_array_size(problems);
 }
 
