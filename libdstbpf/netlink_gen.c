@@ -225,6 +225,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_ZEROING, "zeroing", NULL },
 	{ DST_A_VOLUME_DIRTY_LIMIT, "dirty-limit", NULL },
 	{ DST_A_VOLUME_SCAN_CONTENTS, "scan-contents", NULL },
+	{ DST_A_VOLUME_ROLLBACK, "rollback", NULL },
 	{ 0 },
 };
 
@@ -1086,6 +1087,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_SCAN_CONTENTS:
 			info->scan_contents = dsti_u8(attr);
+			break;
+		case DST_A_VOLUME_ROLLBACK:
+			info->rollback = dsti_u64(attr);
 			break;
 		}
 	}

@@ -596,6 +596,8 @@ static void put_settings(struct nlmsghdr *nlh, const struct dst_volume_settings 
 		mnl_attr_put_u64(nlh, DST_A_VOLUME_RESYNC_LIMIT, settings->resync_limit);
 	if (settings->has_dirty_limit)
 		mnl_attr_put_u64(nlh, DST_A_VOLUME_DIRTY_LIMIT, settings->dirty_limit);
+	if (settings->has_rollback)
+		mnl_attr_put_u64(nlh, DST_A_VOLUME_ROLLBACK, settings->rollback);
 	if (settings->has_failover)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_FAILOVER_MS, settings->failover_ms);
 	put_switch(nlh, DST_A_VOLUME_RESYNC_PAUSED, settings->paused);

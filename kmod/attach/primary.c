@@ -89,6 +89,7 @@ static void configure_proxy(struct dstb_attachment *att)
 {
 	struct dstb_settings settings = dstb_settings_get(&att->vol->set);
 
+	WRITE_ONCE(att->proxy->client.sole_opener, READ_ONCE(att->vol->set.client.sole_opener));
 	dstb_proxy_configure(att->proxy, &settings);
 }
 

@@ -393,9 +393,9 @@ void dstb_proxy_configure(struct dstb_proxy *proxy, const struct dstb_settings *
 
 	for (i = 0; i < DST_NR_SETTINGS; i++)
 		WRITE_ONCE(proxy->settings.of[i], settings->of[i]);
-	if (proxy->client.scan_contents == settings->of[DST_SET_SCAN_CONTENTS])
+	if (!dstb_client_set_use(&proxy->client, settings->of[DST_SET_SCAN_CONTENTS],
+				 settings->of[DST_SET_ROLLBACK]))
 		return;
-	WRITE_ONCE(proxy->client.scan_contents, settings->of[DST_SET_SCAN_CONTENTS]);
 	dstb_device_changed(&proxy->device);
 	if (proxy->disk)
 		queue_work(system_long_wq, &proxy->scan_work);
@@ -427,7 +427,7 @@ static int proxy_open(struct gendisk *disk, blk_mode_t mode)
 {
 	struct dstb_proxy *proxy = proxy_of(disk->private_data);
 
-	return dstb_device_open(&proxy->device, proxy->client.net);
+	return dstb_device_open(&proxy->device, &proxy->client);
 }
 
 static void proxy_close(struct gendisk *disk)

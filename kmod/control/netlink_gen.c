@@ -341,7 +341,7 @@ static const struct nla_policy dstb_stats_get_nl_policy[DST_A_STATS_COUNT_MS + 1
 };
 
 /* DST_CMD_VOLUME_SET - do */
-static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_SCAN_CONTENTS + 1] = {
+static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_ROLLBACK + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NEW_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
@@ -357,6 +357,7 @@ static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_SCAN_CONTE
 	[DST_A_VOLUME_ACCEPT_DATA_LOSS] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_DIRTY_LIMIT] = { .type = NLA_U64, },
 	[DST_A_VOLUME_SCAN_CONTENTS] = { .type = NLA_U8, },
+	[DST_A_VOLUME_ROLLBACK] = { .type = NLA_U64, },
 };
 
 /* DST_CMD_EXPORT_SET - do */
@@ -667,7 +668,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_set_doit,
 		.post_doit	= dstb_nl_do_end,
 		.policy		= dstb_volume_set_nl_policy,
-		.maxattr	= DST_A_VOLUME_SCAN_CONTENTS,
+		.maxattr	= DST_A_VOLUME_ROLLBACK,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

@@ -31,6 +31,8 @@
  * @halted:	it is being stopped, and opens no more sessions
  * @emulates_zeroes: one of its nodes does, so a volume on top of it must not send zeroes lightly
  * @scan_contents: the host may act on what its block device holds
+ * @rollback:	a rollback is unfinished, so only @sole_opener may open its block device
+ * @sole_opener: from dstb_process_id(), or 0
  * @fill_stacking: lists the volume, and the volumes stacked on it, in a HELLO. May sleep
  * @is_blocked:	returns true if a request to its block device may have to wait. Any context
  */
@@ -51,9 +53,27 @@ struct dstb_client {
 	bool halted;
 	bool emulates_zeroes;
 	bool scan_contents;
+	bool rollback;
+	u64 sole_opener;
 	void (*fill_stacking)(const struct dstb_client *client, struct dst_wire_hello *hello);
 	bool (*is_blocked)(const struct dstb_client *client);
 };
+
+/* Identifies the calling process, also against a later one with the same pid. */
+static inline u64 dstb_process_id(void)
+{
+	return current->group_leader->start_time << 22 | task_tgid_nr(current);
+}
+
+/* Sets who may use the block device. Returns true if udev and the scan must follow. */
+static inline bool dstb_client_set_use(struct dstb_client *client, bool scan, bool rollback)
+{
+	bool changed = client->scan_contents != (scan && !rollback) || client->rollback != rollback;
+
+	WRITE_ONCE(client->scan_contents, scan && !rollback);
+	WRITE_ONCE(client->rollback, rollback);
+	return changed;
+}
 
 /* Sets @dead, and wakes those who wait for the address of @client. Any context. */
 static inline void dstb_client_kill(struct dstb_client *client)

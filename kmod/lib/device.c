@@ -39,6 +39,12 @@ static ssize_t scan_contents_show(struct device *dev, struct device_attribute *a
 }
 static DEVICE_ATTR_RO(scan_contents);
 
+static ssize_t rollback_show(struct device *dev, struct device_attribute *attr, char *buf)
+{
+	return sysfs_emit(buf, "%d\n", READ_ONCE(client_of(dev)->rollback));
+}
+static DEVICE_ATTR_RO(rollback);
+
 /* NVMe uses the same format for a namespace that has a UUID. */
 static ssize_t wwid_show(struct device *dev, struct device_attribute *attr, char *buf)
 {
@@ -48,7 +54,7 @@ static DEVICE_ATTR_RO(wwid);
 
 static struct attribute *attrs[] = {
 	&dev_attr_name.attr, &dev_attr_blocked.attr, &dev_attr_scan_contents.attr,
-	&dev_attr_wwid.attr, NULL,
+	&dev_attr_rollback.attr, &dev_attr_wwid.attr, NULL,
 };
 
 static const struct attribute_group group = { .name = "dst", .attrs = attrs };
@@ -132,27 +138,25 @@ static void release_net(struct dstb_device *device)
 /**
  * dstb_device_open() - count an opener
  * @device:	the device
- * @net:	the network namespace of the volume
+ * @client:	its volume
  *
  * The end of a namespace stops its volumes. An open device keeps the namespace alive, so a mounted
  * file system does not lose its device.
  *
  * Context: process.
- * Return: 0, or -ENXIO if the volume is being stopped.
+ * Return: 0; -ENXIO if the volume is being stopped; -EBUSY during a rollback.
  */
-int dstb_device_open(struct dstb_device *device, struct net *net)
+int dstb_device_open(struct dstb_device *device, const struct dstb_client *client)
 {
-	int err = 0;
-
-	spin_lock(&device->lock);
+	guard(spinlock)(&device->lock);
+	if (READ_ONCE(client->rollback) && READ_ONCE(client->sole_opener) != dstb_process_id())
+		return -EBUSY;
 	if (!device->closed && !device->net)
-		device->net = maybe_get_net(net);
-	if (device->net)
-		device->openers++;
-	else
-		err = -ENXIO;
-	spin_unlock(&device->lock);
-	return err;
+		device->net = maybe_get_net(client->net);
+	if (!device->net)
+		return -ENXIO;
+	device->openers++;
+	return 0;
 }
 
 /**

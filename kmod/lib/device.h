@@ -11,6 +11,7 @@
 #include <linux/mutex.h>
 #include <linux/spinlock.h>
 
+struct dstb_client;
 struct net;
 
 /**
@@ -73,7 +74,7 @@ void dstb_device_del(struct dstb_device *device);
 void dstb_device_link(struct dstb_device *device, struct dstb_device_link *link,
 		      struct block_device *bdev);
 void dstb_device_unlink(struct dstb_device *device, struct dstb_device_link *link);
-int dstb_device_open(struct dstb_device *device, struct net *net);
+int dstb_device_open(struct dstb_device *device, const struct dstb_client *client);
 void dstb_device_release(struct dstb_device *device);
 int dstb_device_close(struct dstb_device *device, bool force);
 

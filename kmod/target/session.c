@@ -40,6 +40,9 @@ static u32 check_forward(const struct dstb_export *exp, const u8 *volume, char *
 	if (!forward)
 		return dstb_refuse(text, DST_WIRE_ENOTPRIMARY, "the primary is not at export '%s'",
 				   exp->arb.config.name);
+	/* A standby that was away may not have read the setting yet. */
+	if (READ_ONCE(forward->client->rollback))
+		return dstb_refuse(text, DST_WIRE_EBUSY, "a rollback of the volume is unfinished");
 	/* The claims of this export do not know these sessions (R6). */
 	list_for_each_entry(sess, &forward->sessions, in_forward)
 		if (sess->export != exp && !is_deaf(&sess->grant))

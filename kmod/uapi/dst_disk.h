@@ -401,6 +401,7 @@ enum dst_setting {
 	DST_SET_DATA_DIGEST,	/* the payload to and from remote nodes has a checksum */
 	DST_SET_DIRTY_LIMIT,	/* bytes that may have bits which no write needs; 0: the default */
 	DST_SET_SCAN_CONTENTS,	/* the host looks for partitions, labels and the like in it */
+	DST_SET_ROLLBACK,	/* not 0: a rollback is unfinished. dstctl defines the value */
 	DST_NR_SETTINGS,
 };
 

@@ -153,8 +153,9 @@ int dstb_volume_set(struct dstb_volume *vol, const struct dstb_edit *edit,
 	if (edit->policy[0] || edit->nr_params)
 		err = draft_layout(&c, edit);
 	err = dstb_change_end(&c, err ?: dstb_change_commit(&c));
-	if (vol->set.client.scan_contents != dstb_setting(&vol->set, DST_SET_SCAN_CONTENTS))
-		dstb_volume_rescan(vol);
+	if (!err && !effect->dry_run && edit->settings.given & BIT(DST_SET_ROLLBACK))
+		WRITE_ONCE(vol->set.client.sole_opener, dstb_process_id());
+	dstb_volume_rescan(vol);
 	mutex_unlock(&vol->control_lock);
 	return err;
 }

@@ -58,7 +58,7 @@ static int volume_open(struct gendisk *disk, blk_mode_t mode)
 {
 	struct dstb_volume *vol = dstb_volume_of(disk->private_data);
 
-	return dstb_device_open(&vol->device, vol->set.client.net);
+	return dstb_device_open(&vol->device, &vol->set.client);
 }
 
 static void volume_close(struct gendisk *disk)
@@ -114,6 +114,12 @@ static void inflight_release(struct percpu_ref *ref)
 	complete(&container_of(ref, struct dstb_io_path, inflight)->drained);
 }
 
+static bool update_use(struct dstb_node_set *set)
+{
+	return dstb_client_set_use(&set->client, dstb_setting(set, DST_SET_SCAN_CONTENTS),
+				   dstb_setting(set, DST_SET_ROLLBACK));
+}
+
 static int open_disk(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	struct queue_limits lim;
@@ -129,7 +135,7 @@ static int open_disk(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 				  (int)-PTR_ERR(disk));
 	disk->fops = &volume_fops;
 	disk->private_data = &vol->set.client;
-	vol->set.client.scan_contents = dstb_setting(&vol->set, DST_SET_SCAN_CONTENTS);
+	update_use(&vol->set);
 	set_capacity(disk, vol->set.map.geo.capacity);
 	/* The device of a shared volume outlives this primary: attach/proxy.c. */
 	if (vol->members.super->shared)
@@ -430,14 +436,15 @@ static void scan_partitions(struct dstb_volume *vol, unsigned long patience)
 }
 
 /**
- * dstb_volume_rescan() - make the kernel and udev follow a change of DST_SET_SCAN_CONTENTS
+ * dstb_volume_rescan() - make the kernel and udev follow DST_SET_SCAN_CONTENTS and DST_SET_ROLLBACK
  * @vol:	the volume; the caller holds @vol->users
  *
  * Context: process, with the control_lock. Sleeps for a second at most.
  */
 void dstb_volume_rescan(struct dstb_volume *vol)
 {
-	WRITE_ONCE(vol->set.client.scan_contents, dstb_setting(&vol->set, DST_SET_SCAN_CONTENTS));
+	if (!update_use(&vol->set))
+		return;
 	/* First, because the rules for a partition use the result for its disk. */
 	dstb_device_changed(&vol->device);
 	WRITE_ONCE(vol->device.scanned, false);

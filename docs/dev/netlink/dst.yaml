@@ -360,6 +360,7 @@ attribute-sets:
       - { name: zeroing, type: flag, doc: "its unwritten space is being zeroed in the background. written shows the progress" }
       - { name: dirty-limit, type: u64, doc: "bytes that may stay dirty to save writes of the bitmap. In a request, 0 is the default" }
       - { name: scan-contents, type: u8, doc: "the host looks for partitions, labels and the like in the volume" }
+      - { name: rollback, type: u64, doc: "not 0: a rollback is unfinished. Only the process that has set this last can open the device" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -659,7 +660,7 @@ operations:
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
                        data-shards, journal-extents, journal-trouble, client, format, upgradable, release, primary-release,
-                       standby-release, removing, advice, zeroing, dirty-limit, scan-contents]
+                       standby-release, removing, advice, zeroing, dirty-limit, scan-contents, rollback]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -831,7 +832,7 @@ operations:
         post: dst-nl-do-end
         request:
           attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run, resync-limit, resync-paused, no-wait,
-                       data-digest, accept-data-loss, dirty-limit, scan-contents]
+                       data-digest, accept-data-loss, dirty-limit, scan-contents, rollback]
         reply: *plan-reply
     -
       name: export-set

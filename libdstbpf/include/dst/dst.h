@@ -683,6 +683,7 @@ struct dst_volume_settings {
 	uint32_t failover_ms;		/* 0: no failover */
 	uint64_t resync_limit;		/* bytes a second for resyncs, moves and scrubs; 0: any */
 	uint64_t dirty_limit;		/* the most bytes that a crash leaves dirty; 0: default */
+	uint64_t rollback;		/* for dstctl; see struct dst_volume_info */
 	bool has_io_timeout;		/* use io_timeout_ms */
 	bool has_grace;			/* use grace_ms */
 	bool has_failover;		/* use failover_ms */
@@ -694,7 +695,8 @@ struct dst_volume_settings {
 	uint8_t data_digest;		/* likewise */
 	bool has_dirty_limit;		/* use dirty_limit */
 	uint8_t scan_contents;		/* enum dst_switch; see struct dst_volume_opts */
-	bool reserved[5];
+	bool has_rollback;		/* use rollback */
+	bool reserved[4];
 };
 
 /**

@@ -261,6 +261,11 @@ struct dst_volume_info {
 	 */
 	uint64_t dirty_limit;
 	bool scan_contents; /* the host looks for partitions, labels and the like in the volume */
+	/*
+	 * not 0: a rollback is unfinished. Only the process that has set this last can open the
+	 * device
+	 */
+	uint64_t rollback;
 };
 
 /* A node of a volume. */

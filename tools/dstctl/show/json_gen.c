@@ -127,6 +127,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "zeroing", json_boolean(info->zeroing));
 	json_object_set_new(json, "dirty_limit", number_json(info->dirty_limit));
 	json_object_set_new(json, "scan_contents", json_boolean(info->scan_contents));
+	json_object_set_new(json, "rollback", number_json(info->rollback));
 	return json;
 }
 
