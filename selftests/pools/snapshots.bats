@@ -56,7 +56,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	all_well a b w
 }
 
-@test "snapshots outlive their volume, are no nodes, and roll it back under its name" {
+@test "snapshots outlive their volume, are no nodes, and bring it back under its name" {
 	local dev
 	warning_allow 'all has changed'
 	pools a

@@ -446,6 +446,23 @@ static const struct option_def snapshot_options[] = {
 	{ 0 },
 };
 
+static const struct option_def snapshot_rollback_options[] = {
+	{ .name = "no-snapshot", .help = "do not keep the present state. THAT STATE IS LOST" },
+	{ .name = "force", .help = "no machine out of reach has the shared volume open" },
+	{ .name = "abort", .help = "in place of SNAP: give an unfinished rollback up" },
+	{ .name = "accept-data-loss", .help = "with --abort: keep A MIX OF OLD AND NEW DATA" },
+	{ .name = "on", .arg = "MACHINES", .help = look_help },
+	{ 0 },
+};
+
+static const struct option_def copy_rollback_options[] = {
+	{ .name = "mark", .arg = "NUMBER", .needed = true,
+	  .help = "the state of the rollback, as the volume stores it; 0 ends it" },
+	{ .name = "from", .arg = "SOURCE",
+	  .help = "write the ranges from this snapshot in the pool, or from 'clone'" },
+	{ 0 },
+};
+
 static const struct option_def snapshot_create_options[] = {
 	{ .name = "for", .arg = "SECONDS",
 	  .help = "fail if writes would have to wait for longer, 1 to 60 (default 10)" },
@@ -695,6 +712,9 @@ const struct command all_commands[] = {
 	{ "snapshot", "diff", "VOL SNAP [SNAP]", 2, 3,
 	  "list the ranges that differ from an old to a new snapshot, or all ranges of one",
 	  snapshot_options, snapshot_diff },
+	{ "snapshot", "rollback", "VOL [SNAP]", 1, 2,
+	  "give a volume the data of a snapshot, and keep its present state as another one",
+	  snapshot_rollback_options, snapshot_rollback },
 	{ "snapshot", "rename", "VOL SNAP NEW", 3, 3, "give a snapshot another name",
 	  snapshot_options, snapshot_rename },
 	{ "snapshot", "delete", "VOL SNAP", 2, 2,
@@ -750,6 +770,9 @@ const struct command all_commands[] = {
 	{ "copy", "diff", "SNAPSHOT [SNAPSHOT]", 1, 2,
 	  "list the ranges that differ between an old and a new snapshot in the pool", no_options,
 	  copy_diff },
+	{ "copy", "rollback", "VOL [RANGES...]", 1, -1,
+	  "a step on the primary, only for 'snapshot rollback'", copy_rollback_options,
+	  copy_rollback },
 	{ "copy", "clone", "SNAPSHOT VOL", 2, 2,
 	  "make a copy of a new volume from a snapshot in the pool, and export it",
 	  copy_clone_options, copy_create },

@@ -51,6 +51,7 @@ static void add_copy(json_t *export, const struct glance *glance)
 			    json_string(copy_state_name(state_of(record, super->index))));
 	json_object_set_new(export, "async", json_boolean(disk_is_async(super)));
 	json_object_set_new(export, "whole", json_boolean(!disk_why_no_instant(super)));
+	json_object_set_new(export, "rollback", number_json(super->settings.of[DST_SET_ROLLBACK]));
 	json_object_set_new(export, "last_copy", json_boolean(is_last_copy(glance)));
 	json_object_set_new(export, "data_shards", number_json(super->geo.data));
 	json_object_set_new(export, "primary", json_string(super->primary_host));

@@ -33,7 +33,7 @@ void print_diff(const struct context *ctx, const json_t *new, bool full,
 		puts("]}");
 }
 
-/* Prints the diff of two snapshots, by their names in the pool. @old_name may be NULL. */
+/* Prints the diff of two snapshots, by their pool's names. @old_name may be a copy, or NULL. */
 int diff_here(const struct context *ctx, const char *old_name, const char *new_name)
 {
 	struct ranges changes = { 0 };
@@ -42,7 +42,9 @@ int diff_here(const struct context *ctx, const char *old_name, const char *new_n
 
 	if (pool_open(&pool))
 		return EXIT_REFUSED;
-	old = old_name ? ready_snapshot(&pool, old_name) : NULL;
+	old = json_find(pool.copies, "name", old_name ?: "");
+	if (old_name && !old)
+		old = ready_snapshot(&pool, old_name);
 	new = old || !old_name ? ready_snapshot(&pool, new_name) : NULL;
 	if (!new || snapshot_changes(&pool, old, new, &changes))
 		return EXIT_REFUSED;

@@ -86,6 +86,7 @@ static const struct metric volume_metrics[] = {
 	METRIC("doubtful_bytes", "doubtful",
 	       "Extents that keep all holders, because a copy is unreadable or differs"),
 	METRIC("writes_lost", "writes_lost", "1 if flushes fail, because a cache was lost"),
+	METRIC("rollback_unfinished", "rollback_unfinished", "1 from start to end of a rollback"),
 	METRIC("unreadable_bytes", "unreadable", "Regions with sectors that no copy can read"),
 	METRIC("unwritable_bytes", "failed_writes", "Sectors in which the disks fail writes"),
 	METRIC("lost_bytes", "lost", "Sectors that fail reads until they are written"),

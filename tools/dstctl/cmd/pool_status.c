@@ -9,6 +9,7 @@
 
 #include "cmd/pooled.h"
 #include "common/advice.h"
+#include "show/rollback.h"
 
 #define OVERDUE_SECONDS	120	/* for a note that this machine should have applied */
 
@@ -18,6 +19,8 @@ static json_t *add_unfinished(json_t *problems, const json_t *copy)
 	const char *name = json_text(copy, "name"), *volume = json_text(copy, "volume");
 	json_t *problem;
 
+	if (*json_text(copy, "rollback"))
+		return add_rollback_clone(problems, copy);
 	if (json_is(copy, "state", "new"))
 		return add_problem(problems, "copy-new", "the copy %s %s %s from it. %s", name,
 				   "is not ready, so no boot starts volume", volume,

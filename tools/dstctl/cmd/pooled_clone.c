@@ -158,7 +158,7 @@ static int check_machines(struct cloning *c)
 		return refuse_with(EEXIST, "volume %s exists, on %s. Choose another name%s",
 				   vol->name, join(split(json_text(any, "machines"), "+"), ","),
 				   unfinished ? ", or complete it with the same options" :
-						". For a rollback, see man dstctl");
+						", or use 'dstctl snapshot rollback'");
 	for (i = 0; i < c->nr; i++)
 		if (check_space(c, i))
 			return EXIT_REFUSED;

@@ -7,6 +7,7 @@
 
 #include "cmd/config.h"
 #include "pool/pool.h"
+#include "show/rollback.h"
 
 struct report {
 	const struct context *ctx;
@@ -47,6 +48,7 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 	json_object_set_new(report->json, "problems", json_array());
 	if (info->failover_ms)
 		json_object_set_new(report->json, "services", services_of(info->name));
+	add_rollback_problem(report->json);
 	if (standby)
 		add_passed_failures(json_object_get(report->json, "problems"), info);
 	else

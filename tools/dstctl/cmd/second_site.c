@@ -55,7 +55,8 @@ static json_t *add_cut_resync(json_t *problems, const json_t *snapshot)
 	json_t *problem;
 
 	problem = add_problem(problems, "resync-cut", "the copy of volume %s %s. %s %ju min ago",
-			      volume, "has lost its primary in a resync, so its data is mixed",
+			      volume,
+			      "has lost its primary in a resync or a rollback, so its data is mixed",
 			      "If the other site is lost for good, start the snapshot from",
 			      (uintmax_t)age_of(snapshot) / 60);
 	add_command(problem, CLONE, volume, json_text(snapshot, "snapshot"));
@@ -80,7 +81,7 @@ static json_t *add_overdue(json_t *problems, const json_t *copy, const json_t *s
 	const char *why = "Check dst-snapshot.timer, and the log of dst-snapshot.service";
 
 	if (!whole)
-		why = "Its resync must end first";
+		why = "Its resync or rollback must end first";
 	else if (json_flag(snapshot, "open"))
 		why = "The old one is open: see 'dstctl snapshot close'";
 	return add_problem(problems, "snapshot-overdue", "%s %s has no %ssnapshot %s. %s",

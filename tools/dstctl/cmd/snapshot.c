@@ -136,7 +136,7 @@ int snapshot_delete(struct context *ctx)
 		return EXIT_REFUSED;
 	json_array_extend(all, one);
 	json_array_foreach(all, i, one)
-		if (check_owner(one))
+		if (check_owner(one) || check_no_rollback(&cluster, ctx->args[0], one))
 			return EXIT_REFUSED;
 	/* If it is in use anywhere, it keeps all its copies. */
 	for (m = cluster.all; m < cluster_end(&cluster); m++)

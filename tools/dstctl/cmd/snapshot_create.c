@@ -14,24 +14,6 @@
 #define LVS_PER_SECOND		200
 #define MAX_QUIESCE_SECONDS	60
 
-/**
- * struct taking - a snapshot to take
- * @vol:	its volume
- * @name:	the user's name for it
- * @id:		its id
- * @holders:	the names of the machines that get it
- * @pools:	the ids of their pools
- * @waited_ms:	how long writes have waited
- */
-struct taking {
-	struct pooled vol;
-	const char *name;
-	const char *id;
-	json_t *holders;
-	json_t *pools;
-	uint64_t waited_ms;
-};
-
 static int run_on_holders(struct taking *t, json_t *command)
 {
 	size_t i;
@@ -59,7 +41,7 @@ static int check_name_is_free(struct taking *t)
 }
 
 /* A command that was killed may have left its quiesce. The kernel ends that soon. */
-static int await_resume(struct pooled *vol)
+int await_resume(struct pooled *vol)
 {
 	int64_t end = now_ms() + MAX_QUIESCE_SECONDS * 1000;
 
@@ -105,7 +87,8 @@ static int check_not_full(const struct machine *machine)
 	return check_room(json_object_get(machine->view, "pool"), machine->name, 0);
 }
 
-static int choose_holders(struct taking *t)
+/* Chooses the machines that get the snapshot, and checks their room. Changes nothing. */
+int choose_holders(struct taking *t)
 {
 	struct cluster *cluster = &t->vol.cluster;
 	const struct machine *m;
@@ -175,7 +158,7 @@ static int take(struct taking *t)
 
 	if (machine_run(&vol->cluster, vol->primary,
 			WORDS("volume", "quiesce", vol->name, "--for",
-			      option(vol->ctx, "for") ?: default_seconds(&vol->cluster))))
+			      t->seconds ?: default_seconds(&vol->cluster))))
 		return EXIT_REFUSED;
 	generation = textf("%ju", (uintmax_t)json_number(vol->primary->result, "generation"));
 	status = take_on_holders(t, WORDS("copy", "snapshot", vol->copy, t->name, "--id", t->id,
@@ -197,8 +180,18 @@ static int give_up(struct taking *t)
 	    remove_snapshots(cluster, snapshots_called(cluster, t->id, "new")) ||
 	    remove_snapshots(cluster, snapshots_called(cluster, t->id, "ready")))
 		return EXIT_REFUSED;
-	return refuse_with(EAGAIN, "snapshot %s@%s was not taken. %s", t->vol.name, t->name,
-			   "Repeat the command. If LVM was too slow, add --for 60");
+	return refuse_with(EAGAIN, "snapshot %s@%s was not taken. Repeat the command%s",
+			   t->vol.name, t->name,
+			   t->seconds ? "" : ". If LVM was too slow, add --for 60");
+}
+
+/* Takes the snapshot on the holders that were chosen. A failure leaves nothing of it. */
+int take_snapshot(struct taking *t)
+{
+	struct cluster *cluster = &t->vol.cluster;
+
+	return remove_snapshots(cluster, snapshots_called(cluster, t->name, "new")) ||
+	       (take(t) && give_up(t));
 }
 
 static int report(struct taking *t)
@@ -230,13 +223,14 @@ int snapshot_create(struct context *ctx)
 
 	t.name = ctx->args[1];
 	t.id = new_snapshot_id();
+	t.seconds = option(ctx, "for");
 	if (!option_number(ctx, "for", 1, MAX_QUIESCE_SECONDS, &seconds))
 		return EXIT_USAGE;
 	if (check_snapshot_name(t.name) ||
 	    reach_snapshots(cluster, ctx->args[0], split(option(ctx, "on"), ",")) ||
 	    pooled_read(&t.vol, ctx) || check_name_is_free(&t) || check_runs(&t.vol) ||
-	    await_resume(&t.vol) || choose_holders(&t) ||
-	    remove_snapshots(cluster, snapshots_called(cluster, t.name, "new")))
+	    check_no_rollback(cluster, ctx->args[0], NULL) || await_resume(&t.vol) ||
+	    choose_holders(&t))
 		return EXIT_REFUSED;
-	return take(&t) ? give_up(&t) : report(&t);
+	return take_snapshot(&t) || report(&t);
 }

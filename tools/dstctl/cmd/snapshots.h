@@ -14,7 +14,37 @@ int snapshot_rename(struct context *ctx);
 int snapshot_open(struct context *ctx);
 int snapshot_close(struct context *ctx);
 int snapshot_diff(struct context *ctx);
+int snapshot_rollback(struct context *ctx);
+int copy_rollback(struct context *ctx);
 int volume_clone(struct context *ctx);
+
+/**
+ * struct taking - a snapshot to take
+ * @vol:	its volume
+ * @name:	the user's name for it
+ * @id:		its id
+ * @seconds:	how long writes may wait, or NULL for the default
+ * @holders:	the names of the machines that get it
+ * @pools:	the ids of their pools
+ * @waited_ms:	how long writes have waited
+ */
+struct taking {
+	struct pooled vol;
+	const char *name;
+	const char *id;
+	const char *seconds;
+	json_t *holders;
+	json_t *pools;
+	uint64_t waited_ms;
+};
+
+/* snapshot_create.c */
+int await_resume(struct pooled *vol);
+int choose_holders(struct taking *t);
+int take_snapshot(struct taking *t);
+
+/* rollback_guard.c */
+int check_no_rollback(struct cluster *cluster, const char *volume, const json_t *snapshot);
 
 /* snapshots.c */
 int reach_snapshots(struct cluster *cluster, const char *volume, const json_t *machines);

@@ -252,6 +252,8 @@ static void make_super(struct cloning *c)
 	new->shared = c->request->shared_ms;
 	if (new->shared)
 		new->settings.of[DST_SET_NO_WAIT] = 0;
+	/* A rollback sets this before it takes its snapshot. */
+	new->settings.of[DST_SET_ROLLBACK] = 0;
 	new->nr_params = old->nr_params;
 	memcpy(new->params, old->params, sizeof(new->params));
 	memcpy(new->policy, old->policy, sizeof(new->policy));

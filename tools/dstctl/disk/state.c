@@ -6,13 +6,19 @@
 
 #include "disk/disk.h"
 #include "recovery/election.h"
+#include "show/rollback.h"
+
+static bool is_half_rolled_back(const struct dstb_super *super)
+{
+	return super->settings.of[DST_SET_ROLLBACK] & ROLLBACK_WRITES;
+}
 
 /* Returns "quiesced", "whole", "inconsistent" or "witness". */
 const char *disk_state(const struct dstb_super *super)
 {
 	if (dstb_record_is_witness(&super->label.record, super->index))
 		return "witness";
-	if (!dstb_label_is_whole(&super->label))
+	if (!dstb_label_is_whole(&super->label) || is_half_rolled_back(super))
 		return "inconsistent";
 	return dstb_label_is_quiesced(&super->label) ? "quiesced" : "whole";
 }
@@ -31,6 +37,8 @@ const char *disk_why_no_instant(const struct dstb_super *super)
 		return "it is a witness, and has no data";
 	if (!dstb_label_is_whole(&super->label))
 		return "its resync has not ended, so its data is not from one point in time";
+	if (is_half_rolled_back(super))
+		return "its rollback has not ended, so its data is not from one point in time";
 	return NULL;
 }
 

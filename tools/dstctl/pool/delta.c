@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pool/snapshot.h"
+#include "recovery/election.h"
 
 /* Describes the new disk from the last range on, up to the sector @end. */
 static void add_contents(struct disk_delta *delta, uint64_t end, bool zero)
@@ -73,6 +74,19 @@ static void read_contents(const struct pool *pool, const json_t *new, struct dis
 	add_contents(delta, UINT64_MAX, false);
 }
 
+/* The extent map on a copy is current only while its volume is quiesced. */
+static int read_old(const struct pool *pool, const json_t *old, struct image *image)
+{
+	const char *name = json_text(old, "name"), *why;
+
+	if (!json_find(pool->copies, "name", name))
+		return snapshot_read(pool, old, image);
+	why = image_read(image, json_text(old, "device"));
+	if (!why && !dstb_label_is_quiesced(&image->super.label))
+		why = "its volume is not quiesced";
+	return why ? refuse("can't compare the copy %s: %s", name, why) : 0;
+}
+
 /* Adds the sectors of the volume that may differ to @changes. If @old is NULL, these are all. */
 int snapshot_changes(const struct pool *pool, const json_t *old, const json_t *new,
 		     struct ranges *changes)
@@ -83,7 +97,7 @@ int snapshot_changes(const struct pool *pool, const json_t *old, const json_t *n
 
 	memset(&before, 0, sizeof(before));
 	if (!status && old)
-		status = snapshot_read(pool, old, &before) || read_delta(pool, old, new, &delta);
+		status = read_old(pool, old, &before) || read_delta(pool, old, new, &delta);
 	else if (!status)
 		read_contents(pool, new, &delta);
 	if (!status)

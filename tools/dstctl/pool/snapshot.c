@@ -340,6 +340,8 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 		.nodes = nodes, .force = true, .shared_ms = shared_ms,
 	};
 	const char *lv = pool_lv(pool, name_snapshot(tags));
+	/* A rollback only reads its clone. */
+	uint64_t size = *json_text(tags, "rollback") ? 0 : json_number(snapshot, "size");
 	json_t *command = WORDS("lvcreate", "--snapshot", "-prw", "-kn", "-ay", "--name", lv,
 				lv_of(pool, snapshot));
 
@@ -348,8 +350,8 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 	json_object_set(tags, "data_shards", json_object_get(snapshot, "data_shards"));
 	json_array_extend(command, tag_options(NULL, tags));
 	return remove_unfinished(pool, request.name) ||
-	       check_promise(pool_json(pool), "this machine", json_number(snapshot, "size")) ||
-	       provide_metadata(pool, pool_json(pool), json_number(snapshot, "size")) ||
+	       check_promise(pool_json(pool), "this machine", size) ||
+	       provide_metadata(pool, pool_json(pool), size) ||
 	       lvm(pool, command) || disk_clone(textf("/dev/%s", lv), &request) ||
 	       lvm(pool, WORDS("lvrename", lv,
 			       pool_lv(pool, copy_name(request.name, request.uuid))));

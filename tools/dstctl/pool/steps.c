@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "pool/keys.h"
+#include "show/rollback.h"
 
 #define MAX_WORDS	256
 #define MAX_WORD	4096
@@ -52,11 +53,12 @@ static const struct step steps[] = {
 	{ "copy open", POOL, 0, "" },
 	{ "copy close", POOL, 0, "" },
 	{ "copy diff", POOL, 0, "" },
+	{ "copy rollback", RUNS, 0, "mark from" },
 	{ "snapshot auto", POOL, 0, "" },
 	{ "volume create", STARTS, 1,
 	  "policy param uuid size max-size block-size compatible failover shared prefer overwrite witness connections io-timeout no-wait grace data-digest scan-contents",
 	},
-	{ "volume assemble", STARTS, 1, "" },
+	{ "volume assemble", STARTS, 1, "no-wait" },
 	{ "volume attach", STARTS, 1, "connections" },
 	{ "volume promote", RUNS, 0, "" },
 	{ "volume show", RUNS, 0, "" },
@@ -188,6 +190,22 @@ static const char *export_in(const char *node)
 	return textf("%.*s", (int)strcspn(name + 1, "?,"), name + 1);
 }
 
+static int reads_clone(const struct dst_volume_info *info, void *name)
+{
+	char uuid[37];
+
+	return info->rollback &&
+	       !strcmp(name, textf(ROLLBACK_CLONE "%.8s", uuid_text(info->uuid, uuid)));
+}
+
+/* The primary of a rollback assembles a clone whose copies may all be on other machines. */
+static bool needs_own_copy(const struct context *ctx, const struct step *step)
+{
+	return step->subject == STARTS &&
+	       (strcmp(step->words, "volume assemble") || ctx->nargs < 2 ||
+		dst_volume__for_each(ctx->dst, NULL, reads_clone, ctx->args[0]) <= 0);
+}
+
 /* All copies of a volume have the same name. @uuid may be "". */
 static const char *why_no_copies(const struct context *ctx, const struct step *step,
 				 const json_t *nodes, const char *uuid)
@@ -198,7 +216,7 @@ static const char *why_no_copies(const struct context *ctx, const struct step *s
 	for (i = 0; (node = word_at(nodes, i)); i++)
 		if (strcmp(export_in(node), copy) || (*uuid && !is_pool_address(copy, uuid)))
 			return textf("%s is not a copy of volume %s", node, ctx->args[0]);
-	if (step->subject == STARTS &&
+	if (needs_own_copy(ctx, step) &&
 	    (strcmp(first, textf("export:%s", copy)) ||
 	     dst_export__for_each(ctx->dst, copy, is_other_export, NULL) < 0))
 		return textf("the first node of volume %s is not a copy that this pool exports. %s",

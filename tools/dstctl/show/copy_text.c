@@ -32,6 +32,8 @@ static const char *copy_text(const json_t *export)
 {
 	bool now = json_flag(export, "primary_connected");
 
+	if (json_number(export, "rollback") && !json_is(export, "copy", "witness"))
+		return now ? "in an unfinished rollback" : "was in an unfinished rollback";
 	if (json_flag(export, "last_copy") && has_parity(export))
 		return now ? "in sync, and indispensable" : "was in sync, and indispensable";
 	if (json_flag(export, "last_copy"))

@@ -142,7 +142,7 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 {
 	bool degraded = json_is(volume, "state", "degraded");
 
-	if (json_flag(volume, "users_outdated"))
+	if (json_flag(volume, "users_outdated") || json_number(volume, "rollback"))
 		return DOWN;
 	if (json_is(volume, "state", "standby"))
 		return !json_flag(volume, "has_primary") ? DOWN :
@@ -167,6 +167,8 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 
 	if (json_flag(volume, "users_outdated"))
 		return json_string("its users must close it");
+	if (json_number(volume, "rollback"))
+		return json_string("a rollback is unfinished");
 	if (health != DOWN && has_problem(volume, "requests-failed"))
 		return json_string("requests have failed");
 	if (json_is(volume, "state", "standby"))
