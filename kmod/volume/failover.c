@@ -62,10 +62,13 @@ int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_lo
 	return vol->set.client.failover_ms ? check_export(node, false, errmsg) : 0;
 }
 
-/* Checks that a running volume can do without one of its nodes. */
+/*
+ * Checks that a running volume can do without one of its nodes. While a witness becomes a copy, or
+ * back, the third vote is missing. That is safe: a standby then wins no election against a primary.
+ */
 int dstb_failover_check_removal(const struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
-	if (!vol->set.client.failover_ms || vol->set.nr_nodes > MIN_VOTES)
+	if (!vol->set.client.failover_ms || vol->set.nr_nodes >= MIN_VOTES)
 		return 0;
 	return dstb_advise(errmsg, -EBUSY, DST_ADVICE_FEW_VOTES, "failover needs three votes");
 }

@@ -297,6 +297,7 @@ static const struct option_def node_set_options[] = {
 
 static const struct option_def node_remove_options[] = {
 	{ .name = "local", .help = "do not delete its copy in a pool" },
+	{ .name = "force", .help = "also the third vote, without which no standby can take over" },
 	{ .name = "accept-data-loss", .help = forget_help },
 	{ .name = "dry-run", .help = dry_run_help },
 	{ .name = "wait", .help = "show the progress, and wait until the node is removed" },

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cmd/pooled.h"
+#include "common/advice.h"
 #include "disk/disk.h"
 
 struct wanted_node {
@@ -260,6 +261,19 @@ int node_set(struct context *ctx)
 	return report_plan(ctx, ctx->args[0], &plan, NO_NODE, result(ctx, "changed", number));
 }
 
+static int check_keeps_failover(const struct context *ctx, uint32_t number)
+{
+	const json_t *volume = json_array_get(kept(running_status(ctx, ctx->args[0])), 0), *node;
+	size_t others = 0, i;
+
+	for_each_node(volume, i, node)
+		others += json_number(node, "index") != number && !json_flag(node, "leaving");
+	if (others >= 3 || !json_number(volume, "failover_ms") || option(ctx, "force"))
+		return 0;
+	return refuse_with(EBUSY, "failover needs three votes%s",
+			   advice_for(DST_ADVICE_FEW_VOTES, ctx->args[0]));
+}
+
 int node_remove(struct context *ctx)
 {
 	uint32_t number;
@@ -273,6 +287,8 @@ int node_remove(struct context *ctx)
 		return EXIT_USAGE;
 	if (dst_node__remove(ctx->dst, ctx->args[0], number, &opts))
 		return refused(ctx);
+	if (check_keeps_failover(ctx, number))
+		return EXIT_REFUSED;
 	announce_fewer_copies(ctx, &plan);
 	opts.dry_run = option(ctx, "dry-run");
 	if (!opts.dry_run && dst_node__remove(ctx->dst, ctx->args[0], number, &opts))
