@@ -37,6 +37,7 @@ int volume_scrub(struct context *ctx);
 int volume_list(struct context *ctx);
 int volume_show(struct context *ctx);
 int volume_stop(struct context *ctx);
+int volume_save(struct context *ctx);
 int volume_links(struct context *ctx);
 int volume_map(struct context *ctx);
 int node_show(struct context *ctx);

@@ -19,6 +19,7 @@
 struct collection {
 	const struct context *ctx;
 	json_t *array;
+	bool with_pooled;	/* also the volumes that the pool starts */
 };
 
 /* Returns an error if JSON can't represent a value, for example a path that is not UTF-8. */
@@ -140,7 +141,8 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 	int err;
 
 	err = dst_node__for_each(all->ctx->dst, info->name, save_node, nodes);
-	if (err || (!has_local_disk(nodes) && pool_starts(all->ctx, uuid_text(info->uuid, uuid)))) {
+	if (err || (!all->with_pooled && !has_local_disk(nodes) &&
+		    pool_starts(all->ctx, uuid_text(info->uuid, uuid)))) {
 		json_decref(params);
 		json_decref(nodes);
 		/* The volume was stopped after it was listed. */
@@ -175,8 +177,9 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 /* Returns the configuration, or NULL after an error. */
 static json_t *collect(const struct context *ctx)
 {
-	struct collection policies = { ctx, json_array() }, exports = { ctx, json_array() },
-			  volumes = { ctx, json_array() };
+	struct collection policies = { ctx, json_array(), false };
+	struct collection exports = { ctx, json_array(), false };
+	struct collection volumes = { ctx, json_array(), false };
 	json_t *all = json_pack("{s:i, s:o, s:o, s:o}", "version", CONFIG_VERSION, "policies",
 				policies.array, "exports", exports.array, "volumes",
 				volumes.array);
@@ -391,7 +394,7 @@ static json_t *moved_node(const struct context *ctx, const json_t *volume, const
 
 static int save_one_export(const struct context *ctx, json_t *config, const char *name)
 {
-	struct collection exports = { ctx, json_object_get(config, "exports") };
+	struct collection exports = { ctx, json_object_get(config, "exports"), false };
 	size_t i = json_array_size(exports.array);
 
 	while (i--)
@@ -426,6 +429,52 @@ int save_exported_node(const struct context *ctx, const char *export)
 	json_decref(config);
 	if (lock >= 0)
 		close(lock);
+	return status;
+}
+
+static int save_one_volume(const struct context *ctx, json_t *config)
+{
+	const char *name = ctx->args[0], *next = ctx->args[1];
+	struct collection volumes = { ctx, json_object_get(config, "volumes"), next };
+	const json_t *before = kept(json_deep_copy(config));
+	size_t i = json_array_size(volumes.array);
+	json_t *nodes;
+	int err;
+
+	while (i--)
+		if (json_is(json_array_get(volumes.array, i), "name", name))
+			json_array_remove(volumes.array, i);
+	err = dst_volume__for_each(ctx->dst, name, save_volume, &volumes);
+	if (err && err != -ENOENT)
+		return refused(ctx);
+	nodes = json_object_get(json_find(volumes.array, "name", name), "nodes");
+	if (next && !json_find(nodes, "where", next))
+		json_array_append_new(nodes, json_pack("{s:s, s:s}", "where", next, "uuid", ""));
+	keep_places(config, before);
+	return json_equal(config, before) ? 0 : write_json(config, CONFIG_FILE);
+}
+
+/*
+ * Like "config save", for one volume. A second argument is a node that is about to replace another.
+ * Then the volume is saved even if the pool starts it, because the copy in that pool may leave.
+ */
+int volume_save(struct context *ctx)
+{
+	int status, lock = lock_file("config", true);
+	json_t *config = json_load_file(CONFIG_FILE, 0, NULL);
+
+	if (!path_exists(CONFIG_FILE))
+		config = json_pack("{s:i, s:[], s:[], s:[]}", "version", CONFIG_VERSION, "policies",
+				   "exports", "volumes");
+	if (!config || config_check_frame(config))
+		status = refuse(CONFIG_FILE " has an error. 'dstctl config restore' names it");
+	else
+		status = save_one_volume(ctx, config);
+	json_decref(config);
+	if (lock >= 0)
+		close(lock);
+	if (!status && ctx->json)
+		return print_json(json_pack("{s:s}", "saved", CONFIG_FILE));
 	return status;
 }
 

@@ -19,6 +19,7 @@ enum subject {
 	NEW_COPY,	/* the last argument is the volume of a new copy */
 	PROBES,		/* the first argument is the name of the copies that the others lead to */
 	STARTS,		/* the first argument is a volume to start from a copy of this machine */
+	SAVES,		/* the first argument is a volume in pools, which need not run */
 	RUNS,		/* the first argument is a volume that runs here */
 };
 
@@ -62,6 +63,8 @@ static const struct step steps[] = {
 	{ "volume attach", STARTS, 1, "connections" },
 	{ "volume promote", RUNS, 0, "" },
 	{ "volume show", RUNS, 0, "" },
+	{ "volume save", SAVES, 1, "" },
+	{ "volume demote", RUNS, 0, "" },
 	{ "volume stop", RUNS, 0, "" },
 	{ "volume set", RUNS, 0, "local failover param" },
 	{ "volume policy", RUNS, 0, "param" },
