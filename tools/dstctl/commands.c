@@ -2,7 +2,7 @@
 /*
  * The table of commands.
  */
-#include "cmd/new_copies.h"
+#include "cmd/move.h"
 #include "cmd/snapshots.h"
 #include "commands.h"
 
@@ -279,7 +279,7 @@ static const struct option_def node_add_options[] = {
 	{ .name = "async", .help = "with --on: writes do not wait for it; it is at a second site" },
 	{ .name = "overwrite", .help = "use a disk that is not blank. ALL DATA ON IT IS LOST" },
 	{ .name = "same-machine", .help = same_machine_help },
-	{ .name = "witness", .help = "the node votes and stores no data" },
+	{ .name = "witness", .help = "the node only votes. With --on, A COPY THERE IS DELETED" },
 	{ .name = "dry-run", .help = dry_run_help },
 	{ .name = "wait", .help = wait_help },
 	{ 0 },

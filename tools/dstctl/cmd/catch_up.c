@@ -142,6 +142,20 @@ static const json_t *current_superblock(const struct work *w)
 	return found;
 }
 
+/*
+ * A machine that has the device goes on without its copy. Only the primary of a shared volume needs
+ * the export, for its standbys. Without failover, no other machine starts the volume at boot.
+ */
+static bool release_copy(const struct work *w, struct machine *machine)
+{
+	if (machine != w->primary)
+		return json_number(machine_volume(machine, w->uuid), "open") ||
+		       stop_volume(w, machine);
+	if (json_number(w->volume, "failover_ms"))
+		return !json_flag(w->volume, "shared");
+	return run(w, machine, WORDS("volume", "save", json_text(w->volume, "name")));
+}
+
 static bool remove_former_copy(struct work *w, struct machine *machine)
 {
 	const json_t *copy = machine_copy(machine, w->uuid), *node = node_of(w, machine);
@@ -152,12 +166,12 @@ static bool remove_former_copy(struct work *w, struct machine *machine)
 		return !json_flag(node, "leaving") && !is_moving(w->volume);
 	if (w->volume && json_flag(copy, "blank") && json_is(copy, "state", "new"))
 		return remove_lv(w, machine, copy);
-	if (needs_old_copies(w->volume) || !current_superblock(w) || machine == w->primary ||
+	if (needs_old_copies(w->volume) || !current_superblock(w) ||
 	    (!superblock_of(copy) && !json_flag(copy, "blank")))
 		return false;
 	if (has_unseen_writes(superblock_of(copy), current_superblock(w)))
 		return true;
-	return stop_volume(w, machine) && remove_lv(w, machine, copy);
+	return release_copy(w, machine) && remove_lv(w, machine, copy);
 }
 
 /* ---- the name of a volume ---- */

@@ -5,7 +5,7 @@
  */
 #include <errno.h>
 
-#include "cmd/snapshots.h"
+#include "cmd/move.h"
 
 static int check_unused(struct pooled *vol)
 {
@@ -236,6 +236,10 @@ int volume_delete(struct context *ctx)
 	/* The copy that has led to the others goes last, so that a repetition finds them, too. */
 	for (i = vol.cluster.nr; i--;) {
 		m = &vol.cluster.all[i];
+		if (!copy_on(&vol, m) &&
+		    json_is(json_object_get(m->view, "volume"), "uuid", vol.uuid) &&
+		    save_on(&vol, m, NULL))
+			return EXIT_REFUSED;
 		if (copy_on(&vol, m) && !note_is_for(note, m->pool)) {
 			if (machine_run(&vol.cluster, m,
 					WORDS("copy", "remove", vol.copy, "--accept-data-loss")))

@@ -74,6 +74,7 @@ static const struct step steps[] = {
 	{ "volume resume", RUNS, 0, "generation" },
 	{ "node add", RUNS, 1, "overwrite witness same-machine" },
 	{ "node replace", RUNS, 2, "overwrite accept-data-loss same-machine" },
+	{ "node set", RUNS, 0, "zone" },
 	{ "node remove", RUNS, 0, "local force wait accept-data-loss dry-run" },
 	{ 0 },
 };

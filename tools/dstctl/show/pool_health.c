@@ -129,6 +129,7 @@ static void advise_machine(json_t *command)
 	const char *text = json_string_value(command), *disk = strstr(text, " NEW-DISK");
 	char line[MESSAGE_SIZE];
 
+	disk = disk ?: strstr(text, " dst://HOST/EXPORT");
 	if (!disk)
 		return;
 	snprintf(line, sizeof(line), "%.*s --on MACHINE", (int)(disk - text), text);
