@@ -142,6 +142,12 @@ static const struct option_def volume_services_options[] = {
 	{ 0 },
 };
 
+static const struct option_def machine_evacuate_options[] = {
+	{ .name = "to", .arg = "MACHINES", .help = "use only these (default: any with room)" },
+	{ .name = "dry-run", .help = "only say what would move, and where" },
+	{ 0 },
+};
+
 static const struct option_def volume_demote_options[] = {
 	{ .name = "force",
 	  .help = "also without a standby, and while it is in use: requests fail" },
@@ -746,6 +752,9 @@ const struct command all_commands[] = {
 	{ "machine", "rename", "MACHINE NEW", 2, 2,
 	  "tell all machines under which name ssh reaches one of them", no_options,
 	  machine_rename },
+	{ "machine", "evacuate", "MACHINE", 1, 1,
+	  "move all volumes off a machine, also off a dead one. Its snapshots stay",
+	  machine_evacuate_options, machine_evacuate },
 	{ "machine", "forget", "MACHINE", 1, 1,
 	  "stop looking for a machine that is retired or lost. This deletes no data", no_options,
 	  machine_forget },

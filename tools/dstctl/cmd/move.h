@@ -29,6 +29,8 @@ struct move {
 	const char *tag;
 };
 
+int machine_evacuate(struct context *ctx);
+
 /* move_primary.c */
 int reopen(struct pooled *vol);
 int save_on(struct pooled *vol, struct machine *machine, const char *next);
