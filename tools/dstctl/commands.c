@@ -142,6 +142,15 @@ static const struct option_def volume_services_options[] = {
 	{ 0 },
 };
 
+static const struct option_def volume_failback_options[] = {
+	{ .name = "accept-data-loss", .help = "WRITES THAT ONLY THE OLD COPIES HAVE ARE LOST" },
+	{ .name = "replaces", .arg = "VOL", .help = "the old volume, if it has another name" },
+	{ .name = "on", .arg = "MACHINES", .help = "those that get copies (default: as before)" },
+	{ .name = "witness-on", .arg = "MACHINES", .help = "with --on: those that get witnesses" },
+	{ .name = "failover", .arg = "SECONDS", .help = "the failover time (default: as before)" },
+	{ 0 },
+};
+
 static const struct option_def machine_evacuate_options[] = {
 	{ .name = "to", .arg = "MACHINES", .help = "use only these (default: any with room)" },
 	{ .name = "dry-run", .help = "only say what would move, and where" },
@@ -621,6 +630,9 @@ const struct command all_commands[] = {
 	{ "volume", "recover", "VOL [NODE...]", 1, -1,
 	  "say what it costs to start a volume without its absent nodes; or do it",
 	  volume_recover_options, volume_recover },
+	{ "volume", "failback", "VOL", 1, 1,
+	  "at the second site: bring a volume in pools back to its first site",
+	  volume_failback_options, volume_failback },
 	{ "volume", "attach", "VOL [NODE...]", 1, -1,
 	  "make this machine a standby, which takes over when the primary fails",
 	  volume_attach_options, volume_attach },

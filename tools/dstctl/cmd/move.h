@@ -30,6 +30,7 @@ struct move {
 };
 
 int machine_evacuate(struct context *ctx);
+int volume_failback(struct context *ctx);
 
 /* move_primary.c */
 int reopen(struct pooled *vol);

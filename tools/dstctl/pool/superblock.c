@@ -50,7 +50,9 @@ static json_t *superblock_json(const struct dstb_super *super)
 
 	for (i = 0; i < record->nr; i++)
 		json_array_append_new(nodes, member_json(&super->geo, &super->nodes[i]));
-	return json_pack("{s:o, s:s, s:o, s:o, s:s, s:b, s:b, s:b, s:o}",
+	return json_pack("{s:s, s:i, s:i, s:b, s:o, s:s, s:o, s:o, s:s, s:b, s:b, s:b, s:o}",
+			 "policy", super->policy, "min_copies", (int)super->geo.min_copies,
+			 "failover_ms", (int)super->failover_ms, "shared", !!super->shared,
 			 "node", uuid_json(super->node),
 			 "where", location_text(&super->nodes[super->index].location),
 			 "term", number_json(record->gen.term),
