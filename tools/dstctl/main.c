@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/cmd.h"
+#include "cmd/pooled.h"
 #include "commands.h"
 #include "disk/disk.h"
 
@@ -41,7 +41,7 @@ static int run(struct context *ctx, int argc, char **argv)
 	if (!ctx->dst)
 		return refuse("out of memory");
 	add_keys_of_copies(ctx);
-	status = ctx->command->run(ctx);
+	status = needs_other_machine(ctx) ? forward_to_primary(ctx) : ctx->command->run(ctx);
 	dst_handle__free(ctx->dst);
 	return status;
 }

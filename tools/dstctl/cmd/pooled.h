@@ -64,6 +64,10 @@ int export_pool(const struct context *ctx, struct pool *pool);
 /* pool_status.c */
 json_t *pool_status_with_copies(const struct context *ctx, json_t *volumes, const char *name);
 
+/* forward.c */
+bool needs_other_machine(const struct context *ctx);
+int forward_to_primary(struct context *ctx);
+
 /* machine.c */
 bool catch_up_at_boot(void);
 int announce_address(struct pool *pool);

@@ -22,11 +22,11 @@
 #define RETRY_MS	200
 #define MAX_LOCKS	2	/* a clone and its origin */
 
-static void reply(int status, const char *output, const char *errors)
+static void reply(int status, json_t *output, const char *errors)
 {
 	lines_send(STDOUT_FILENO,
 		   kept(json_pack("{s:i, s:o?, s:o?}", "status", status, "output",
-				  json_loads(output, 0, NULL), "errors", json_string(errors))));
+				  output, "errors", json_string(errors))));
 }
 
 /* For the module, each network namespace is a machine. */
@@ -68,7 +68,7 @@ static void store(json_t *changes)
 {
 	const char *error = cluster_file_update(changes);
 
-	reply(error ? EXIT_REFUSED : 0, "", error ?: "");
+	reply(error ? EXIT_REFUSED : 0, NULL, error ?: "");
 }
 
 /* Returns the file of the lock, or -1 after a reply. */
@@ -79,7 +79,7 @@ static int lock_name(const char *volume)
 
 	while ((fd = lock_file(textf("volume-%s", volume), false)) < 0) {
 		if (errno != EWOULDBLOCK || now_ms() > end) {
-			reply(EXIT_REFUSED, "",
+			reply(EXIT_REFUSED, NULL,
 			      textf("can't lock volume %s: %s", volume,
 				    errno == EWOULDBLOCK ? "another command still works on it" :
 							   strerror(errno)));
@@ -108,21 +108,24 @@ static void lock_names(const json_t *volumes)
 		   kept(json_pack("{s:i, s:O*}", "status", 0, "file", nr ? own_file() : NULL)));
 }
 
-static void run(const struct context *ctx, json_t *command)
+/* With @text, the output is that for people, as one string. */
+static void run(const struct context *ctx, json_t *command, bool text)
 {
-	json_t *all = WORDS("/proc/self/exe", "--json");
+	json_t *all = WORDS("/proc/self/exe", text ? NULL : "--json");
 	const char *why = why_no_step(ctx, command);
 	struct program program;
 
 	if (why) {
-		reply(EXIT_REFUSED, "", textf("'dstctl pool serve' refuses this step: %s", why));
+		reply(EXIT_REFUSED, NULL, textf("'dstctl pool serve' refuses this step: %s", why));
 		return;
 	}
 	json_array_extend(all, command);
 	program_start(&program, all, -1);
 	while (!program_wait(&program, PULSE_MS))
 		lines_send(STDOUT_FILENO, NULL);
-	reply(program.status, program.output, program.errors);
+	reply(program.status,
+	      text ? json_string(program.output) : json_loads(program.output, 0, NULL),
+	      program.errors);
 }
 
 static void serve_key(const struct context *ctx, const json_t *request)
@@ -131,10 +134,9 @@ static void serve_key(const struct context *ctx, const json_t *request)
 	const char *error = key_serve(ctx, request, output);
 
 	if (error)
-		reply(EXIT_REFUSED, "", error);
+		reply(EXIT_REFUSED, NULL, error);
 	else
-		lines_send(STDOUT_FILENO,
-			   kept(json_pack("{s:i, s:O}", "status", 0, "output", output)));
+		reply(0, json_incref(output), "");
 }
 
 int pool_serve(struct context *ctx)
@@ -143,19 +145,21 @@ int pool_serve(struct context *ctx)
 	struct lines lines = { .fd = STDIN_FILENO };
 	const json_t *request;
 
+	setenv(STEP_VARIABLE, "1", 1);
 	send_hello();
 	while (poll(&input, 1, SILENCE_MS) > 0 && lines_read(&lines)) {
 		while ((request = lines_take(&lines))) {
 			if (json_object_get(request, "lock"))
 				lock_names(split(json_text(request, "lock"), " "));
 			else if (json_object_get(request, "run"))
-				run(ctx, json_object_get(request, "run"));
+				run(ctx, json_object_get(request, "run"),
+				    json_flag(request, "text"));
 			else if (json_object_get(request, "store"))
 				store(json_object_get(request, "store"));
 			else if (json_object_get(request, "key"))
 				serve_key(ctx, request);
 			else
-				reply(EXIT_USAGE, "", "the request is unknown, or not in UTF-8");
+				reply(EXIT_USAGE, NULL, "the request is unknown, or not in UTF-8");
 		}
 	}
 	free(lines.buf);

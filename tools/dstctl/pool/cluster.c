@@ -110,6 +110,7 @@ static int report(struct machine *machine)
 				   machine->away, "Repeat the command when it is back");
 	machine->file = json_object_get(machine->reply, "file") ?: machine->file;
 	for (i = 0; (line = word_at(lines, i)); i++) {
+		line += strncmp(line, "dstctl: ", 8) ? 0 : 8;
 		error = kept(json_loads(line, 0, NULL));
 		print_error(error ? json_text(error, "code") : "refused",
 			    textf("%s: %s", machine->name,

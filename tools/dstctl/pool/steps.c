@@ -66,8 +66,15 @@ static const struct step steps[] = {
 	{ "volume save", SAVES, 1, "" },
 	{ "volume demote", RUNS, 0, "" },
 	{ "volume stop", RUNS, 0, "" },
-	{ "volume set", RUNS, 0, "local failover param" },
-	{ "volume policy", RUNS, 0, "param" },
+	{ "volume set", RUNS, 0,
+	  "local failover param unset-param io-timeout grace no-wait data-digest scan-contents resync-limit dirty-limit resync accept-data-loss dry-run wait",
+	},
+	{ "volume policy", RUNS, 0, "param accept-data-loss dry-run wait" },
+	{ "volume rebalance", RUNS, 0, "cancel dry-run wait" },
+	{ "volume scrub", RUNS, 0, "repair source wrong accept-data-loss wait stop" },
+	{ "node set", RUNS, 0, "zone weight dry-run wait" },
+	{ "node suspend", RUNS, 0, "" },
+	{ "node resume", RUNS, 0, "" },
 	{ "volume resize", RUNS, 0, "local size shrink fit-disks dry-run" },
 	{ "volume wait", RUNS, 0, "until timeout size" },
 	{ "volume quiesce", RUNS, 0, "for" },
@@ -299,6 +306,8 @@ static const char *why_refused(const struct context *ctx, const struct step *ste
 	}
 	if (!why && has_word(allowed, "local") && !option(ctx, "local"))
 		return "it needs --local";
+	if (!why && step->subject != POOL && !ctx->nargs)
+		return "it names no volume";
 	return why || step->subject == POOL ? why : why_outside(ctx, step, nodes);
 }
 
