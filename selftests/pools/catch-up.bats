@@ -31,7 +31,8 @@ unlocked() { retry 10 inside "$1" sh -c 'for lock in /run/dst-pool/volume-*; do 
 	on a snapshot rename v tuesday monday
 	on a volume resize v --size 24M
 	run -3 on w machine list
-	[[ $output == *"b "*unreachable*" 5"$'\n'* ]]
+	echo "$output"
+	grep -qE '^b .* unreachable .* 5 *$' <<< "$output"
 	reconnect b
 	restore b
 	equal contents "$(contents b)" "v v@monday"

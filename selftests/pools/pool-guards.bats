@@ -127,6 +127,7 @@ restrict_key() {
 	[ ! -e "$tmp/escaped" ]
 	equal state "$(state)" "$before"
 	# A tag leads the next command to a machine. It must not become an option of ssh.
-	on b copy set "$copy" --tag machines=b+-Fmine.o
+	on b copy set "$copy" --tag machines=b+-Fmine.o --tag state=new
+	on b volume stop v
 	refused 'not a host name' on b volume delete v
 }

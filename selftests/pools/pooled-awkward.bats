@@ -38,17 +38,17 @@ export BATS_TEST_TIMEOUT=600
 }
 
 @test "a copy whose disk takes no writes is replaced, and does not keep its volume from being deleted" {
-	warning_allow 'going on without the pool' 'may be left there'
+	warning_allow 'going on without the pool' 'as soon as it can' 'so it stays there'
 	pools a b c
 	on a volume create v --size 8M --on a,b
 	fill a
 	blockdev --setro "${pv[b]}"
 	defer blockdev --setrw "${pv[b]}"
 	run -0 on a node replace v 1 --on c
-	[[ $output == *"without the pool of b"*"is on c" ]]
+	[[ $output == *"b will delete its former copy"*"is on c" ]]
 	all_well a
 	run -0 on a volume delete v
-	[[ $output == *"may be left there"* ]]
+	[[ $output == *"will delete its copy"* ]]
 	equal copies "$(holders)" b
 }
 

@@ -17,17 +17,17 @@ advised() { inside "$1" sh -exc "$(on "$1" status --json | jq -r ".. | select(.c
 	pools a b w c
 	pair --shared
 	printf '[ "$1" != b ] && exec ssh "$@"\n' > "$BATS_TEST_TMPDIR/ssh"
-	DST_SSH="sh $BATS_TEST_TMPDIR/ssh" refused 'may run there' on a volume delete v
+	DST_SSH="sh $BATS_TEST_TMPDIR/ssh" refused 'b is running, but ssh' on a volume delete v
 	on a key copy "$(key_of a)" --to c
 	on c volume attach v "dst://${ip[a]}/$(copy_of a)?key=$(key_of a)"
-	refused 'shared with a machine without a copy' on a volume delete v
+	refused 'a machine without a copy' on a volume delete v
 	refused 'in use on c' on a volume delete v --on c 9< "$(device c)"
 	on a volume delete v --on c
 	equal copies "$(holders)" ""
 }
 
 @test "a machine whose copy was replaced says so, and deletes no other copy" {
-	warning_allow 'remove its old copy there'
+	warning_allow 'will delete its former copy'
 	pools a b w c
 	pair
 	fill a
@@ -35,6 +35,7 @@ advised() { inside "$1" sh -exc "$(on "$1" status --json | jq -r ".. | select(.c
 	isolate b
 	retry 30 _tells a 'dstctl node replace v 1 --on MACHINE'
 	on a node replace v 1 --on c
+	on a machine forget b
 	reconnect b
 	restore b
 	refused 'no longer has the copy of this machine' on b volume delete v --force

@@ -32,7 +32,7 @@ load ../lib/pools
 	run -0 restore a b w
 	[[ $output == *"Repeat the 'volume create'"* ]]
 	run -4 on a status
-	DST_SSH=false refused 'may run there' on b volume delete v
+	DST_SSH=false refused 'is running, but ssh' on b volume delete v
 	refused 'has data' pair
 	all_well a b
 	intact a
@@ -93,7 +93,6 @@ load ../lib/pools
 		# The fourth step is the last, so nothing is left of that node.
 		on a node remove v "$node" || ((n == 4))
 		equal copies "$(holders)" a
-		equal machines "$(on a pool show --json | jq -r '.copies[].machines')" a
 	done
 	intact a
 }

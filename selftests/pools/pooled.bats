@@ -85,7 +85,6 @@ load ../lib/pools
 	on a volume stop v
 	refused 'is stopped' on a volume create v --size 8M --on a,b
 	on a volume assemble v
-	refused "can't be renamed" on a volume set v --name other
 	refused 'still has copies' on a pool remove
 	refused 'a volume uses' on b copy remove "$(on b pool show --json | jq -r '.copies[0].name')" --accept-data-loss
 	on w volume delete v --on b
@@ -93,7 +92,7 @@ load ../lib/pools
 }
 
 @test "a pool grows, can be taken again, and holds terabytes" {
-	warning_allow 'remove its old copy there'
+	warning_allow 'will delete its former copy'
 	bytes=8G hosts a b c d
 	pool a
 	refused 'room for' on a volume create v --size 12G --on a
@@ -119,7 +118,7 @@ load ../lib/pools
 }
 
 @test "a copy or a witness moves to another machine, also if its own is away" {
-	warning_allow 'remove its old copy there'
+	warning_allow 'will delete its former copy'
 	pools a b c w
 	pair
 	fill a
@@ -131,7 +130,7 @@ load ../lib/pools
 	isolate b
 	retry 30 not healthy a
 	run -0 on a node replace v 1 --on w
-	[[ $output == *"if b returns"* ]]
+	[[ $output == *"b will delete its former copy"* ]]
 	all_well a w
 	on a volume demote v
 	intact w
@@ -178,21 +177,18 @@ load ../lib/pools
 }
 
 @test "what a delete has left on a machine never harms a new volume with that name" {
-	warning_allow 'may be left there'
+	warning_allow 'as soon as it can' 'so it stays there'
 	pools a b w
 	pair
 	retry 10 inside b flock -n /run/dst-pool/volume-v true
 	isolate b
 	refused 'may run there' on b volume delete v
 	run -0 on a volume delete v
-	[[ $output == *"may be left there"* ]]
-	reconnect b
-	refused 'exists' pair
 	on a volume create v --size 8M --on a,w
 	fill a
-	refused 'b has another volume' on a node replace v 1 --on b
-	on b volume delete v
-	equal copies "$(holders)" "a w"
+	reconnect b
+	on a node replace v 1 --on b
+	equal copies "$(holders)" "a b"
 	intact a
 }
 

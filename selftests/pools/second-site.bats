@@ -25,7 +25,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 
 @test "the first site is lost in a resync, and the second one starts from a state that a crash could have left" {
 	local first last archived
-	warning_allow 'the list may lack snapshots' 'so the clone has no copy there' 'may be left there' 'keeps its snapshots'
+	warning_allow 'the list may lack snapshots' 'so the clone has no copy there' 'as soon as it can' 'so it stays there' 'keeps its snapshots'
 	pools a c
 	slow_link a c delay 10ms limit 100000
 	on a volume create v --size 40M --on a --async-on c
@@ -134,7 +134,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 
 @test "a nearly full pool renews the snapshot, and a full one keeps the last" {
 	local id mb
-	warning_allow 'so the clone has no copy there' 'may be left there' 'keeps its snapshots' "Later, run 'dstctl snapshot"
+	warning_allow 'so the clone has no copy there' 'as soon as it can' 'so it stays there' 'keeps its snapshots'
 	bytes=80M hosts a c
 	pool a
 	pool c --overcommit 2

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# A command for snapshots that is killed after any step is completed by repeating it.
+# A command for snapshots that is killed after any step is completed by repeating it, or by its note.
 # shellcheck disable=SC2154 # the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes
@@ -21,10 +21,9 @@ load ../lib/pools
 	done
 	equal snapshots "$(snapshots)" "a a a a a b b b b b"
 	killed 1 snapshot rename v s1 new
-	on a snapshot rename v s1 new
 	refused 'no snapshot' on b snapshot open v s1
 	killed 2 snapshot delete v new
-	on a snapshot delete v new
+	refused 'no snapshot' on a snapshot delete v new
 	equal snapshots "$(snapshots)" "a a a a b b b b"
 }
 

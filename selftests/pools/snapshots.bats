@@ -121,7 +121,7 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 }
 
 @test "a machine that is away misses a snapshot, and what it keeps is never taken for a later one" {
-	warning_allow 'all has changed' "Later, run 'dstctl snapshot" 'copies have this snapshot'
+	warning_allow 'all has changed' 'as soon as it can' 'copies have this snapshot'
 	pools a b c
 	on a volume create v --size 8M --on a,b
 	on a snapshot create v one
@@ -129,19 +129,16 @@ writer() { while dd if=/dev/urandom of="$1" bs=4k seek=512 count=256 oflag=direc
 	isolate b
 	fill a
 	run -0 on a snapshot delete v one
-	[[ $output =~ not\ deleted\ on\ b.*delete\ v\ ([0-9a-f]{8}) ]]
-	local old=${BASH_REMATCH[1]}
+	[[ $output == *"b will delete a snapshot"* ]]
 	run -0 on a snapshot create v one
 	[[ $output == *"only 1 of 2 copies"* ]]
 	reconnect b
 	all_well a
-	refused 'several snapshots' on b snapshot open v one
-	refused 'several snapshots' on b snapshot delete v one
-	equal full "$(on a snapshot rename v "$old" zero > /dev/null && on a snapshot diff v zero one --json | jq .full)" true
+	refused 'Run this on a' on b snapshot open v one
 	on a snapshot create v two
 	run -0 on a node replace v 1 --on c
 	[[ $output == *"b keeps its snapshots"* ]]
-	equal list "$(listed c)" "zero:b one:a two:a,b"
+	equal list "$(listed c)" "one:a two:a,b"
 	has_filling "$(on b snapshot open v two)"
 }
 

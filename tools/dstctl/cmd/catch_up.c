@@ -9,7 +9,7 @@
 
 #include "cmd/catch_up.h"
 
-#define RELOCATE_TRIES	8
+#define JOIN_TRIES	8
 #define RETRY_SECONDS	3
 
 /**
@@ -254,19 +254,28 @@ static bool has_moved(const struct work *w, const struct machine *machine)
 }
 
 /* Starts the volume where a boot would, but with the addresses that the pools have now. */
-static void start_with_addresses(struct work *w, struct machine *machine)
+static bool start_with_addresses(struct work *w)
 {
-	const json_t *copy = machine_copy(machine, w->uuid), *superblock = superblock_of(copy);
-	json_t *command = WORDS("copy", "start", json_text(copy, "name"));
-	const struct machine *m;
+	const json_t *latest = latest_superblock(w->cluster, w->uuid), *copy;
+	json_t *command = NULL, *others = kept(json_array());
+	struct machine *m, *starter = NULL;
 
-	if (!json_flag(superblock, "runs_here") || machine == w->primary ||
-	    (w->primary && !json_flag(superblock, "failover")))
-		return;
-	for (m = w->cluster->all; m < cluster_end(w->cluster); m++)
-		if (m != machine && superblock_of(machine_copy(m, w->uuid)))
-			json_array_extend(command, WORDS(address_of(m, copy)));
-	run(w, machine, command);
+	for (m = w->cluster->all; m < cluster_end(w->cluster); m++) {
+		copy = machine_copy(m, w->uuid);
+		if (!json_find(json_object_get(latest, "nodes"), "uuid",
+			       json_text(superblock_of(copy), "node")) ||
+		    !json_object_get(copy, "export") || !json_is(copy, "state", "ready"))
+			continue;
+		if (starter || !json_flag(superblock_of(copy), "runs_here") ||
+		    json_number(superblock_of(copy), "term") < json_number(latest, "term")) {
+			json_array_extend(others, WORDS(address_of(m, copy)));
+			continue;
+		}
+		starter = m;
+		command = WORDS("volume", "assemble", json_text(copy, "volume"),
+				textf("export:%s", json_text(copy, "name")));
+	}
+	return starter && !json_array_extend(command, others) && run(w, starter, command);
 }
 
 /* Without --overwrite, the module accepts the node's own disk, and copies only what it missed. */
@@ -282,23 +291,47 @@ static void relocate(struct work *w, const struct machine *machine)
 					 address));
 }
 
+static bool look_again(struct work *w, int tries)
+{
+	sleep(tries ? RETRY_SECONDS : 1);
+	if (cluster_look(w->cluster, w->uuid))
+		return false;
+	find_primary(w);
+	return true;
+}
+
 static bool update_address(struct work *w, struct machine *machine)
 {
-	struct machine *m;
+	const struct machine *m;
 	int i;
 
-	for (i = 0; has_moved(w, machine) && i < RELOCATE_TRIES; i++) {
-		for (m = w->cluster->all; m < cluster_end(w->cluster); m++) {
+	if (has_moved(w, machine) && !w->primary && !start_with_addresses(w))
+		return false;
+	for (i = 0; has_moved(w, machine) && i < JOIN_TRIES; i++) {
+		for (m = w->cluster->all; m < cluster_end(w->cluster); m++)
 			relocate(w, m);
-			if (!i)
-				start_with_addresses(w, m);
-		}
-		sleep(i ? RETRY_SECONDS : 1);
-		if (cluster_look(w->cluster, w->uuid))
+		if (!look_again(w, i))
 			return false;
-		find_primary(w);
 	}
 	return !has_moved(w, machine);
+}
+
+/* A copy learns of failover only when the primary has connected to it. */
+static bool update_standby(struct work *w, struct machine *machine)
+{
+	const json_t *copy;
+	int i;
+
+	if (!json_number(w->volume, "failover_ms") || machine_volume(machine, w->uuid))
+		return true;
+	for (i = 0; i < JOIN_TRIES; i++) {
+		copy = machine_copy(machine, w->uuid);
+		if (json_flag(superblock_of(copy), "failover"))
+			return run(w, machine, WORDS("copy", "start", json_text(copy, "name")));
+		if (!look_again(w, i))
+			break;
+	}
+	return false;
 }
 
 /* A copy that is too small has no vote. So it must grow even if there is no primary. */
@@ -344,7 +377,7 @@ static bool update_copy(struct work *w, struct machine *machine)
 	if (w->volume && !node_of(w, machine))
 		return true;
 	return fit_size(w, machine, true) && update_address(w, machine) && w->volume &&
-	       fit_size(w, machine, false);
+	       update_standby(w, machine) && fit_size(w, machine, false);
 }
 
 /* ---- all kinds ---- */
@@ -359,7 +392,7 @@ static const struct kind {
 	{ NOTE_DELETE_VOLUME, delete_volume, "delete its copy" },
 	{ NOTE_RENAME_VOLUME, rename_volume, "take the new name" },
 	{ NOTE_DEPARTURE, remove_former_copy, "delete its former copy" },
-	{ NOTE_UPDATE, update_copy, "update the size or the address of its copy" },
+	{ NOTE_UPDATE, update_copy, "update its copy" },
 	{ NULL, NULL, "apply a change by a newer DST to its copy" },
 };
 

@@ -12,7 +12,7 @@
 #define NOTE_DELETE_VOLUME	"delete-volume"	/* the last "term" and "lineage", if known */
 #define NOTE_RENAME_VOLUME	"rename-volume"	/* "volume" is the new name; "former_name" */
 #define NOTE_DEPARTURE		"departure"	/* remove the copy as soon as it is not a node */
-#define NOTE_UPDATE		"update"	/* the copy may need another size or address */
+#define NOTE_UPDATE		"update"	/* another size or address, or a standby */
 
 /* These tags have the serial of the last rename, so that an older note changes nothing. */
 #define SNAPSHOT_SERIAL		"snapshot_renamed"

@@ -373,7 +373,7 @@ static int create_raw(const struct context *ctx, struct saved *item, struct dst_
  */
 static int attach(const struct context *ctx, struct saved *item, const struct dst_volume_opts *opts)
 {
-	DST_OPTS(dst_volume_attach_opts, how, .unattended = !json_flag(item->json, "relocated"));
+	DST_OPTS(dst_volume_attach_opts, how, .unattended = true);
 	const json_t *nodes = json_object_get(item->json, "nodes");
 	struct dst_volume_spec *spec;
 	json_t *own, *where;

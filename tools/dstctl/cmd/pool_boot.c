@@ -148,7 +148,6 @@ int export_pool(const struct context *ctx, struct pool *pool)
 	return 0;
 }
 
-/* The further arguments are the addresses of other copies, in case those have changed. */
 int copy_start(struct context *ctx)
 {
 	const struct survey no_disks = { 0 };
@@ -156,7 +155,6 @@ int copy_start(struct context *ctx)
 	json_t *volume = NULL;
 	const json_t *copy;
 	struct pool pool;
-	int i;
 
 	if (!pool_load(&pool))
 		return refuse("%s", pool.error);
@@ -168,12 +166,7 @@ int copy_start(struct context *ctx)
 		return refuse("can't read %s", json_text(copy, "device"));
 	item.name = json_text(copy, "volume");
 	item.json = kept(volume);
-	json_object_set_new(volume, "relocated", json_boolean(ctx->nargs > 1));
-	for (i = 1; i < ctx->nargs; i++)
-		json_array_append_new(json_object_get(volume, "nodes"),
-				      json_pack("{s:s}", "where", ctx->args[i]));
-	if (volume && (json_flag(volume, "attached") || !volume_runs(ctx, &item)) &&
-	    start_volume(ctx, &item, &no_disks))
+	if (volume && !volume_runs(ctx, &item) && start_volume(ctx, &item, &no_disks))
 		return refuse("volume %s: %s", item.name, item.why ?: "it has not started");
 	return update_links() || (ctx->json && print_json(json_pack("{s:b}", "runs", !!volume)));
 }

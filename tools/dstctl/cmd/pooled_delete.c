@@ -155,8 +155,9 @@ static int stop(struct pooled *vol)
 }
 
 /*
- * The command has seen all writes if the volume has stopped cleanly, and the other nodes are too
- * few to start it. Otherwise the note has no term, and so deletes no copy with data.
+ * The command has seen all writes if it has stopped a working primary, or the volume had stopped
+ * cleanly; and if the other nodes are too few to start it. Otherwise the note has no term, and so
+ * deletes no copy with data.
  */
 static void note_last_term(struct pooled *vol, json_t *note)
 {
@@ -166,7 +167,7 @@ static void note_last_term(struct pooled *vol, json_t *note)
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		seen += !!superblock_of(copy_on(vol, m));
-	if (!json_flag(latest, "clean") ||
+	if (!(json_flag(latest, "clean") || (vol->primary && health_of(vol->volume) != DOWN)) ||
 	    2 * seen < json_array_size(json_object_get(latest, "nodes")))
 		return;
 	json_object_set(note, "term", json_object_get(latest, "term"));

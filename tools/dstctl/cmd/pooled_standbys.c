@@ -30,8 +30,8 @@ int pooled_failover(const struct context *ctx)
 		return EXIT_REFUSED;
 	for (m = vol.cluster.all; m < cluster_end(&vol.cluster); m++) {
 		if (why_unusable(m))
-			warn("warning: %s. Repeat the command when it is back", why_unusable(m));
-		else if (stand_by(&vol, m))
+			warn("warning: %s takes part in the failover as soon as it can", m->name);
+		if (why_unusable(m) ? note_update(&vol, m) : stand_by(&vol, m))
 			return EXIT_REFUSED;
 	}
 	return 0;

@@ -46,7 +46,7 @@ static const struct step steps[] = {
 	{ "copy grow", POOL, 0, "size" },
 	{ "copy shrink", POOL, 0, "size" },
 	{ "copy rename", NEW_COPY, 0, "uuid serial dry-run" },
-	{ "copy start", PROBES, 1, "" },
+	{ "copy start", POOL, 0, "" },
 	{ "copy set", POOL, 0, "tag" },
 	{ "copy remove", POOL, 0, "accept-data-loss" },
 	{ "copy snapshot", POOL, 0, "id tag copy-tag" },
@@ -81,7 +81,6 @@ static const struct step steps[] = {
 	{ "volume resume", RUNS, 0, "generation" },
 	{ "node add", RUNS, 1, "overwrite witness same-machine" },
 	{ "node replace", RUNS, 2, "overwrite accept-data-loss same-machine" },
-	{ "node set", RUNS, 0, "zone" },
 	{ "node remove", RUNS, 0, "local force wait accept-data-loss dry-run" },
 	{ 0 },
 };
