@@ -141,3 +141,20 @@ interrupted() {
 	on a volume clone "v@$saved" old
 	cmp "$(device a)" "$(device_of a old)"
 }
+
+@test "without room to keep the present state, a rollback needs --no-snapshot" {
+	local free
+	pools a
+	on a volume create v --size 40M --on a
+	two_states
+	dd if=/dev/urandom of="$(device a)" bs=1M count=24 iflag=fullblock oflag=direct conv=fsync status=none
+	two=$(sum a)
+	free=$(on a pool show --json | jq .pool.free)
+	on a copy create other --uuid 11111111-1111-1111-1111-111111111111 --size $(((free >> 22) * 4 - 4))M
+	run -1 on a snapshot rollback v one
+	[[ $output == *"pool of a"*"--no-snapshot"* ]]
+	equal data "$(sum a)" "$two"
+	on a snapshot rollback v one --no-snapshot
+	equal data "$(sum a)" "$one"
+	equal snapshots "$(snapshots)" a
+}
