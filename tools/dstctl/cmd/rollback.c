@@ -225,7 +225,7 @@ static bool is_too_small(const struct rollback *r)
 }
 
 /* "volume resize" takes the lock itself, so the plan must be made again. */
-static int grow(struct rollback *r, uint64_t *mark)
+static int grow_volume(struct rollback *r, uint64_t *mark)
 {
 	const char *size = json_text(r->snapshot, "volume_size");
 	struct pooled *vol = r->vol;
@@ -303,7 +303,7 @@ static int roll_back(struct rollback *r, const struct context *ctx)
 	const char *saved;
 	uint64_t mark = 0;
 
-	if (plan(r, ctx, &mark) || (is_too_small(r) && grow(r, &mark)))
+	if (plan(r, ctx, &mark) || (is_too_small(r) && grow_volume(r, &mark)))
 		return r->mark ? refuse_unfinished(r) : EXIT_REFUSED;
 	saved = json_string_value(json_object_get(find_before(r, mark, "ready"), "snapshot"));
 	saved = needs_before(r) ? before.name : saved;
@@ -346,7 +346,7 @@ int snapshot_rollback(struct context *ctx)
 {
 	static struct rollback r = { .vol = &before.vol };
 
-	if ((ctx->nargs < 2) == !option(ctx, "abort"))
+	if (ctx->nargs != (option(ctx, "abort") ? 1 : 2))
 		return usage_error(ctx, "give either a snapshot or --abort");
 	return ctx->nargs > 1 ? roll_back(&r, ctx) : abort_rollback(&r, ctx);
 }
