@@ -85,9 +85,10 @@ static bool take_size(const struct context *ctx, uint64_t *size)
 static int take_room(const struct pool *pool, const json_t *copy, uint64_t size, bool async)
 {
 	const json_t *json = pool_json(pool);
+	uint64_t times = async || json_number(copy, "reserved") ? 2 : 1;
 
 	return check_copy_room(json, "this machine", copy, size, async) ||
-	       provide_metadata(pool, json, size - json_number(copy, "size"));
+	       provide_room(pool, json, times * (size - json_number(copy, "size")));
 }
 
 static int grow_lv(const struct pool *pool, const json_t *copy, uint64_t size)

@@ -162,6 +162,7 @@ static const struct metric pool_metrics[] = {
 	METRIC("down", "health", "1 if it is full, has failed, is not active or can't be read",
 	       .is = "down"),
 	METRIC("filling", "filling", "1 if its data, its metadata or a counter may run out soon"),
+	METRIC("disk_leaving", "disk_leaving", "1 while a disk is being taken out"),
 	METRIC("can_fill", "can_fill", "1 if its copies and snapshots could outgrow it"),
 	METRIC("size_bytes", "size", "Its space for data"),
 	METRIC("used_bytes", "used", "The part of that which is filled"),

@@ -76,7 +76,7 @@ int pool_create(struct context *ctx)
 		return EXIT_REFUSED;
 	mkdir(CONFIG_FOLDER, 0755);
 	if (pool_require_zeroing(&pool) ||
-	    lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool))) ||
+	    lvm(&pool, WORDS("lvchange", "-ay", "--poll", "n", pool_name(&pool))) ||
 	    update_pool_exports(ctx, &pool) || write_json(pool.config, POOL_FILE))
 		return EXIT_REFUSED;
 	if (systemd_runs() && systemctl("enable", WORDS("dst.service")))
@@ -87,11 +87,13 @@ int pool_create(struct context *ctx)
 	return provide_pool_keys(ctx, &pool) || announce_address(&pool) || print_pool(ctx, &pool);
 }
 
-/* Only forgets the pool. So this loses nothing, even if its disks return. */
+/* Without a disk, it only forgets the pool. So this loses nothing, even if its disks return. */
 int pool_remove(struct context *ctx)
 {
 	struct pool pool;
 
+	if (ctx->nargs)
+		return pool_replace(ctx);
 	if (pool_lock())
 		return EXIT_REFUSED;
 	if (pool_load(&pool) && json_array_size(pool.copies))
@@ -107,7 +109,7 @@ int pool_remove(struct context *ctx)
 	if (ctx->json)
 		return print_json(json_pack("{s:s}", "removed", pool_name(&pool)));
 	printf("DST no longer uses %s. Its disks are unchanged\n", pool_name(&pool));
-	if (!pool.error && has_word(split(json_text(pool.thin, "vg_tags"), ","), OWN_TAG))
+	if (!pool.error && pool_owns_group(&pool))
 		printf("To free them: vgremove %s && pvremove %s\n",
 		       json_text(pool.config, "group"),
 		       join(json_object_get(pool.config, "disks"), " "));
@@ -122,6 +124,8 @@ static int print_view(const struct context *ctx, const json_t *pool, const json_
 
 	print_field("pool", "%s", json_text(pool, "name"));
 	print_field("disks", "%s", join(json_object_get(pool, "disks"), " "));
+	if (json_number(pool, "unallocated"))
+		print_field("unallocated", "%s", sized(json_number(pool, "unallocated")));
 	print_field("listens on", "%s", json_text(pool, "listen"));
 	print_field("allows", "only the key of each copy, from %s",
 		    join(json_object_get(pool, "allow"), " "));

@@ -106,7 +106,9 @@ int restore_pool(json_t *config)
 	/* Its disks have other names now. Otherwise each status would search all devices. */
 	if (!json_equal(pool.config, kept(json_load_file(POOL_FILE, 0, NULL))))
 		write_json(pool.config, POOL_FILE);
-	if (lvm(&pool, WORDS("lvchange", "-ay", pool_name(&pool))))
+	/* LVM must not go on with a move that nobody checks. */
+	if (lvm(&pool, WORDS("lvchange", "-ay", "--poll", "n", pool_name(&pool))) ||
+	    (!lvm_number(pool.thin, "lv_active_locally") && pool_abort_move(&pool)))
 		return EXIT_REFUSED;
 	/* If this fails, the copies still start, and get real zeroes. */
 	status = pool_require_zeroing(&pool);

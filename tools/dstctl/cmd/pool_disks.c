@@ -9,12 +9,18 @@
 
 #include "cmd/pooled.h"
 
+/* Like pool_read(), but returns an exit status. */
+int reread_pool(struct pool *pool)
+{
+	return pool_read(pool) ? 0 : refuse("%s", pool->error);
+}
+
 int print_pool(const struct context *ctx, struct pool *pool)
 {
 	const json_t *json;
 
-	if (!pool_read(pool))
-		return refuse("%s", pool->error);
+	if (reread_pool(pool))
+		return EXIT_REFUSED;
 	json = pool_json(pool);
 	if (ctx->json)
 		return print_json(json_deep_copy(json));
@@ -24,21 +30,39 @@ int print_pool(const struct context *ctx, struct pool *pool)
 	return 0;
 }
 
+/* A partition has the queue of its disk. */
+static uintmax_t sector_size(const char *path)
+{
+	return device_number(path, "queue/logical_block_size") ?:
+	       device_number(path, "../queue/logical_block_size");
+}
+
+/* Each copy gets the largest sectors of the pool's disks, and would then fail smaller requests. */
+static int check_sectors(const struct pool *pool, const char *path)
+{
+	const char *first = word_at(json_object_get(pool->config, "disks"), 0);
+
+	if (!sector_size(first) || sector_size(first) == sector_size(path))
+		return 0;
+	return refuse("%s has sectors of %ju bytes, and %s of %ju. %s. %s", path, sector_size(path),
+		      first, sector_size(first), "All disks of a pool need the same sector size",
+		      "Give another disk, or format this one with that size");
+}
+
 /*
- * Adds the disks of the command line to those of the pool, and to @fresh if they are not in its
+ * Adds @paths, which end with NULL, to the disks of the pool, and to @fresh if they are not in its
  * group. If the pool has no group, a disk may bring one that DST has made before.
  */
-static int take_disks(const struct context *ctx, struct pool *pool, json_t *fresh)
+int take_disks(const struct context *ctx, char *const *paths, struct pool *pool, json_t *fresh)
 {
 	json_t *disks = json_object_get(pool->config, "disks");
 	struct pool one = { .config = kept(json_object()) };
 	char path[PATH_MAX];
 	const json_t *row;
-	int i;
 
-	for (i = 0; i < ctx->nargs; i++) {
-		if (!is_block(ctx->args[i]) || !realpath(ctx->args[i], path))
-			return refuse("%s is not a block device", ctx->args[i]);
+	for (; *paths; paths++) {
+		if (!is_block(*paths) || !realpath(*paths, path))
+			return refuse("%s is not a block device", *paths);
 		if (!has_word(disks, path))
 			json_array_extend(disks, WORDS(path));
 		json_object_set(one.config, "disks", WORDS(path));
@@ -51,7 +75,7 @@ static int take_disks(const struct context *ctx, struct pool *pool, json_t *fres
 		if (*json_text(row, "vg_name") &&
 		    json_is(row, "vg_name", json_text(pool->config, "group")))
 			continue;
-		if (check_may_overwrite(ctx, path, IN_POOL))
+		if (check_sectors(pool, path) || check_may_overwrite(ctx, path, IN_POOL))
 			return EXIT_REFUSED;
 		json_array_extend(fresh, WORDS(path));
 	}
@@ -73,13 +97,71 @@ static int wipe_disks(const struct context *ctx, const json_t *fresh)
 	return 0;
 }
 
+/* Adds @fresh from take_disks() to the volume group. */
+int extend_group(const struct context *ctx, const struct pool *pool, json_t *fresh)
+{
+	json_t *command = WORDS("vgextend", "--metadatasize", metadata_area_for(pool),
+				json_text(pool->config, "group"));
+
+	json_array_extend(command, fresh);
+	return wipe_disks(ctx, fresh) || (json_array_size(fresh) && lvm(pool, command)) ||
+	       write_json(pool->config, POOL_FILE);
+}
+
+/* Tells LVM the new size of each disk of the command line that has grown. */
+static int resize_disks(const struct context *ctx, struct pool *pool)
+{
+	const json_t *disks = pool_disks(pool), *disk;
+	uint64_t extent = lvm_number(pool->thin, "vg_extent_size"), end;
+	int i;
+
+	for (i = 0; i < ctx->nargs; i++) {
+		disk = pool_find_disk(disks, ctx->args[i]);
+		end = lvm_number(disk, "pe_start") + lvm_number(disk, "pv_size");
+		if (lvm_number(disk, "dev_size") >= end + extent &&
+		    lvm(pool, WORDS("pvresize", ctx->args[i])))
+			return EXIT_REFUSED;
+	}
+	return pool->error ? refuse("%s", pool->error) : reread_pool(pool);
+}
+
+static uint64_t free_on_disks(const struct context *ctx, struct pool *pool)
+{
+	const json_t *disks = pool_disks(pool);
+	uint64_t bytes = 0;
+	int i;
+
+	for (i = 0; i < ctx->nargs; i++)
+		bytes += lvm_number(pool_find_disk(disks, ctx->args[i]), "pv_free");
+	return bytes;
+}
+
+/* In a group with other users, the thin pool takes these disks at once, and no other space. */
+static int use_disks(const struct context *ctx, struct pool *pool)
+{
+	json_t *paths = word_list((const char *const *)ctx->args);
+	bool own = pool_owns_group(pool);
+	uint64_t size;
+
+	if (resize_disks(ctx, pool))
+		return EXIT_REFUSED;
+	if ((!own || lvm_number(pool->thin, "metadata_percent") >= 50) &&
+	    (pool_extend(pool, 0, grown_metadata(pool, free_on_disks(ctx, pool)), paths) ||
+	     reread_pool(pool)))
+		return EXIT_REFUSED;
+	if (own)
+		return provide_room(pool, pool_json(pool), 0);
+	size = lvm_number(pool->thin, "lv_size") + free_on_disks(ctx, pool);
+	return pool->error ? refuse("%s", pool->error) : pool_extend(pool, size, 0, paths);
+}
+
 /* The name of the machine keeps the groups apart if disks move to another one. */
 int make_from_disks(const struct context *ctx, struct pool *pool)
 {
 	json_t *fresh = kept(json_array()), *command;
 	struct utsname host;
 
-	if (take_disks(ctx, pool, fresh))
+	if (take_disks(ctx, ctx->args, pool, fresh))
 		return EXIT_REFUSED;
 	if (*json_text(pool->config, "group") && json_array_size(fresh))
 		return refuse_with(EEXIST, "the pool %s exists. 'dstctl pool add %s' enlarges it",
@@ -96,56 +178,37 @@ int make_from_disks(const struct context *ctx, struct pool *pool)
 			return EXIT_REFUSED;
 	}
 	if (pool_read(pool))
-		return 0;
+		return use_disks(ctx, pool);
 	return pool->thin ? refuse("%s", pool->error) : make_thin_pool(pool);
 }
 
-/* Returns the bytes that are free on the disks of the command line. */
-static uint64_t free_on_disks(const struct context *ctx, struct pool *pool)
+/* Only one command at a time decides which disk leaves. The lock lasts until dstctl ends. */
+int lock_disks(void)
 {
-	const json_t *rows = lvm_report(pool, "pv", "pv_name,pv_free"), *row;
-	uint64_t bytes = 0;
-	size_t k;
-	int i;
-
-	json_array_foreach(rows, k, row)
-		for (i = 0; i < ctx->nargs; i++)
-			if (same_device(json_text(row, "pv_name"), ctx->args[i]))
-				bytes += lvm_number(row, "pv_free");
-	return bytes;
+	if (lock_file("disks", false) >= 0)
+		return 0;
+	if (errno != EWOULDBLOCK)
+		return refuse("can't lock the pool: %s", strerror(errno));
+	return refuse_with(EBUSY, "another command is taking a disk out. Wait for it, or end it");
 }
 
-/* Takes space only from these disks, because the group may have other users. */
-static int extend(const struct context *ctx, const struct pool *pool, const char *how,
-		  const char *much)
+/* A disk that was about to leave stays if it is added again. */
+static int keep_disks(const struct context *ctx, struct pool *pool)
 {
-	json_t *command = WORDS("lvextend", how, much, pool_name(pool));
+	int i;
 
-	json_array_extend(command, word_list((const char *const *)ctx->args));
-	return lvm(pool, command);
+	for (i = 0; i < ctx->nargs; i++)
+		if (same_device(ctx->args[i], json_text(pool->leaving, "pv_name")))
+			return lock_disks() || pool_set_leaving(pool, NULL);
+	return 0;
 }
 
 int pool_add(struct context *ctx)
 {
-	json_t *fresh = kept(json_array()), *command;
-	uint64_t room, metadata;
+	json_t *fresh = kept(json_array());
 	struct pool pool;
 
-	if (pool_open(&pool) || take_disks(ctx, &pool, fresh) || wipe_disks(ctx, fresh))
-		return EXIT_REFUSED;
-	command = WORDS("vgextend", "--metadatasize", metadata_area_for(&pool),
-			json_text(pool.config, "group"));
-	json_array_extend(command, fresh);
-	if ((json_array_size(fresh) && lvm(&pool, command)) || write_json(pool.config, POOL_FILE))
-		return EXIT_REFUSED;
-	room = free_on_disks(ctx, &pool);
-	if (pool.error)
-		return refuse("%s", pool.error);
-	metadata = grown_metadata(&pool, room);
-	if (room && metadata > lvm_number(pool.thin, "lv_metadata_size") &&
-	    extend(ctx, &pool, "--poolmetadatasize", textf("%jub", (uintmax_t)metadata)))
-		return EXIT_REFUSED;
-	if (room && extend(ctx, &pool, "-l", "+100%PVS"))
-		return EXIT_REFUSED;
-	return print_pool(ctx, &pool);
+	return pool_open(&pool) || take_disks(ctx, ctx->args, &pool, fresh) ||
+	       extend_group(ctx, &pool, fresh) || keep_disks(ctx, &pool) ||
+	       use_disks(ctx, &pool) || print_pool(ctx, &pool);
 }

@@ -12,6 +12,7 @@
 
 int pool_create(struct context *ctx);
 int pool_add(struct context *ctx);
+int pool_replace(struct context *ctx);
 int pool_remove(struct context *ctx);
 int pool_list(struct context *ctx);
 int pool_show(struct context *ctx);
@@ -49,6 +50,10 @@ int diff_here(const struct context *ctx, const char *old_name, const char *new_n
 
 /* pool_disks.c */
 int print_pool(const struct context *ctx, struct pool *pool);
+int reread_pool(struct pool *pool);
+int take_disks(const struct context *ctx, char *const *paths, struct pool *pool, json_t *fresh);
+int extend_group(const struct context *ctx, const struct pool *pool, json_t *fresh);
+int lock_disks(void);
 int make_from_disks(const struct context *ctx, struct pool *pool);
 
 /* pool_access.c */

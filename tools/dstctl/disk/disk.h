@@ -24,6 +24,7 @@ bool path_exists(const char *path);
 bool is_block(const char *path);
 bool same_device(const char *a, const char *b);
 void device_attribute(const char *device, const char *which, char *buf, size_t size);
+uint64_t device_number(const char *path, const char *attribute);
 bool disk_is_busy(const char *path);
 bool disk_read(const char *path, void *into, size_t bytes, off_t at);
 bool disk_is_readable(const char *path);

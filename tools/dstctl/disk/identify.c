@@ -63,6 +63,15 @@ void device_attribute(const char *device, const char *which, char *buf, size_t s
 	buf[strcspn(buf, "\n")] = '\0';
 }
 
+/* Returns a number from a block device's folder in sysfs, or 0. */
+uint64_t device_number(const char *path, const char *attribute)
+{
+	char text[32];
+
+	device_attribute(path, attribute, text, sizeof(text));
+	return strtoull(text, NULL, 10);
+}
+
 /* Reads @size bytes. Returns false if it can't. */
 static bool read_at(int fd, void *into, size_t size, off_t at)
 {

@@ -240,7 +240,7 @@ void add_account(const struct pool *pool, json_t *json)
 {
 	json_t *shards = find_shared_shards(pool->snapshots) ?: find_shared_shards(pool->copies);
 	uint64_t factor = shards ? 1 : json_number(pool->config, "overcommit") ?: 1;
-	uint64_t size = lvm_number(pool->thin, "lv_size"), writable, demand, limit;
+	uint64_t size = json_number(json, "size"), writable, demand, limit;
 	uint64_t chunk = lvm_number(pool->thin, "chunk_size");
 	struct account a;
 
@@ -254,7 +254,10 @@ void add_account(const struct pool *pool, json_t *json)
 	set_number(json, "demand", demand);
 	set_number(json, "limit", limit);
 	set_number(json, "free", done_of(limit, demand));
-	json_object_set_new(json, "can_fill", json_boolean(demand > size));
+	json_object_set_new(json, "can_fill", json_boolean(demand > size - pool->unallocated));
+	/* After an interrupted command, the thin pool may fill although space is unallocated. */
+	if (pool->unallocated && json_flag(json, "active") && !json_flag(json, "can_fill"))
+		set_number(json, "data_percent", 100 * json_number(json, "used") / size);
 	json_object_set(json, "reserves_for", shards);
 	set_number(json, "chunk_size", chunk);
 	set_number(json, "metadata_limit", metadata_limit(pool));

@@ -3,8 +3,6 @@
  * Divides the disks of a pool: LVM's metadata area, the thin pool's metadata, a reserve to enlarge
  * that, and the data.
  */
-#include <stdlib.h>
-
 #include "pool/pool.h"
 
 #define MIN_CHUNK	(64 << 10)
@@ -28,13 +26,10 @@ const char *metadata_area_for(const struct pool *pool)
 {
 	const json_t *disks = json_object_get(pool->config, "disks");
 	uint64_t bytes = 0;
-	char sectors[32];
 	size_t i;
 
-	for (i = 0; word_at(disks, i); i++) {
-		device_attribute(word_at(disks, i), "size", sectors, sizeof(sectors));
-		bytes += strtoull(sectors, NULL, 10) << 9;
-	}
+	for (i = 0; word_at(disks, i); i++)
+		bytes += device_number(word_at(disks, i), "size") << 9;
 	bytes = bytes / 256 / MIB * MIB ?: MIB;
 	return textf("%jub", (uintmax_t)(bytes < MAX_AREA ? bytes : MAX_AREA) - AREA_START);
 }
@@ -53,15 +48,21 @@ uint64_t metadata_reserve_for(uint64_t size, uint64_t chunk)
 	return 2 * (metadata_for(3 * size, chunk) - metadata_for(size, chunk));
 }
 
+/* Returns true if DST has made the volume group. Any other group may have other users. */
+bool pool_owns_group(const struct pool *pool)
+{
+	return has_word(split(json_text(pool->thin, "vg_tags"), ","), OWN_TAG);
+}
+
 /* Returns the size that the metadata can get from that reserve. Another's group has none. */
 uint64_t metadata_limit(const struct pool *pool)
 {
 	uint64_t now = lvm_number(pool->thin, "lv_metadata_size");
 	uint64_t room = lvm_number(pool->thin, "vg_free") / 2 / EXTENT * EXTENT;
-	uint64_t more = done_of(metadata_for(3 * lvm_number(pool->thin, "lv_size"),
-					     lvm_number(pool->thin, "chunk_size")), now);
+	uint64_t size = lvm_number(pool->thin, "lv_size") + pool->unallocated;
+	uint64_t more = done_of(metadata_for(3 * size, lvm_number(pool->thin, "chunk_size")), now);
 
-	if (!has_word(split(json_text(pool->thin, "vg_tags"), ","), OWN_TAG))
+	if (!pool_owns_group(pool))
 		return now;
 	return now + (more < room ? more : room);
 }

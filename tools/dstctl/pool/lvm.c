@@ -13,9 +13,11 @@
 /*
  * LVM's archive would keep a file in /etc for each change, for a month. And Debian's LVM checks a
  * pool without clearing its flag, so one error would leave the pool read-only for ever.
+ * lvmpolld would complete a move without the checks of pvmove.c.
  * For the last setting, see counter.c.
  */
 #define SETTINGS \
+	"global/use_lvmpolld=0 " \
 	"backup/archive=0 global/thin_check_options=[\"-q\",\"--clear-needs-check-flag\"] " \
 	"global/thin_repair_executable=\"" PREFIX "/lib/dst/reset-counter\""
 
@@ -54,16 +56,22 @@ static void start(const struct pool *pool, json_t *command, struct program *prog
 	program_start_with(program, all, watch_lock, -1);
 }
 
+/* Starts a command of LVM that changes something. */
+void lvm_start(const struct pool *pool, json_t *command, struct program *program)
+{
+	if (!path_exists(SYNC_LIBRARY))
+		warn("warning: %s is missing, so a power cut can damage the pool", SYNC_LIBRARY);
+	setenv("LD_PRELOAD", SYNC_LIBRARY, 1);
+	start(pool, command, program);
+	unsetenv("LD_PRELOAD");
+}
+
 /* Runs a command of LVM that changes something. The change is durable when it returns. */
 int lvm(const struct pool *pool, json_t *command)
 {
 	struct program program;
 
-	if (!path_exists(SYNC_LIBRARY))
-		warn("warning: %s is missing, so a power cut can damage the pool", SYNC_LIBRARY);
-	setenv("LD_PRELOAD", SYNC_LIBRARY, 1);
-	start(pool, command, &program);
-	unsetenv("LD_PRELOAD");
+	lvm_start(pool, command, &program);
 	/* LVM may have suspended a device, so it is not killed. */
 	while (!program_wait(&program, PROMPT_MS))
 		if (why_pool_hangs(pool))

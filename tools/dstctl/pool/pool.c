@@ -15,7 +15,7 @@ static const char *const lv_fields[] = {
 	"lv_active_locally", "lv_health_status", "lv_metadata_size", "segtype", "pool_lv",
 	"chunk_size", "data_percent", "metadata_percent", "thin_id", "lv_dm_path",
 	"lv_check_needed", "vg_tags", "zero", "discards", "transaction_id", "origin",
-	"vg_free", "vg_mda_size", "vg_mda_free", NULL,
+	"vg_size", "vg_extent_size", "vg_free", "vg_mda_size", "vg_mda_free", NULL,
 };
 
 /* Returns the name of the LV of a copy or a snapshot. */
@@ -111,6 +111,8 @@ bool pool_read(struct pool *pool)
 	if (rows && (!pool->thin || lvm_number(pool->thin, "vg_missing_pv_count")))
 		pool->error = textf("the thin pool %s is missing, or lacks a disk. See 'pvs'",
 				    pool_name(pool));
+	if (!pool->error)
+		pool_read_disks(pool);
 	return !pool->error;
 }
 
@@ -237,13 +239,15 @@ json_t *pool_missing_keys(const struct pool *pool)
 /* Describes a pool that has no error. Sizes are in bytes. */
 json_t *pool_json(const struct pool *pool)
 {
-	uint64_t size = lvm_number(pool->thin, "lv_size");
+	uint64_t size = lvm_number(pool->thin, "lv_size") + pool->unallocated;
 	json_t *json = kept(json_copy(pool->config));
 
 	json_object_set_new(json, "name", json_string(pool_name(pool)));
 	json_object_set_new(json, "size", number_json(size));
 	json_object_set_new(json, "tls", json_boolean(json_flag(pool->config, "tls")));
 	json_object_set(json, "missing_keys", pool_missing_keys(pool));
+	json_object_set_new(json, "unallocated", number_json(pool->unallocated));
+	json_object_set(json, "leaving_disk", json_object_get(pool->leaving, "pv_name"));
 	add_fill(json, pool->thin);
 	add_account(pool, json);
 	json_object_set(json, "fault", json_object_get(pool->thin, "lv_health_status"));

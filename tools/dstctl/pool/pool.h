@@ -57,6 +57,8 @@ const char *program_run(const json_t *command);
  * @thin:	what LVM reports about the thin pool
  * @lvs:	likewise about each thin LV in it
  * @promised:	bytes of all its thin LVs, except @snapshots
+ * @unallocated: bytes of its disks into which the thin pool can still grow
+ * @leaving:	the row of pool_disks() for a disk that is being taken out, or NULL
  * @copies:	an object for each copy: "name", "device", "size", "active", and its tags
  * @snapshots:	likewise, also with "thin_id", "open", and in "cloning" an incomplete clone
  */
@@ -66,6 +68,8 @@ struct pool {
 	const json_t *thin;
 	json_t *lvs;
 	uint64_t promised;
+	uint64_t unallocated;
+	const json_t *leaving;
 	json_t *copies;
 	json_t *snapshots;
 };
@@ -75,6 +79,7 @@ const char *why_pool_hangs(const struct pool *pool);
 
 /* lvm.c */
 void lvm_only_watch(void);
+void lvm_start(const struct pool *pool, json_t *command, struct program *program);
 int lvm(const struct pool *pool, json_t *command);
 json_t *lvm_report(struct pool *pool, const char *kind, const char *fields);
 const char *pool_name(const struct pool *pool);
@@ -108,7 +113,41 @@ const char *half_deleted_text(const json_t *copy);
 uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size);
 uint64_t new_disk_size(uint64_t size, uint64_t max_size, uint8_t data, bool witness);
 
+/* With this option, pvmove sets up its mirror, and then sleeps until it is killed. */
+#define PVMOVE_NO_POLL	"--interval=+2000000000"
+
+/* disks.c */
+json_t *pool_disks(struct pool *pool);
+const json_t *pool_find_disk(const json_t *disks, const char *path);
+void pool_read_disks(struct pool *pool);
+const char *pool_find_mirror(struct pool *pool);
+int pool_abort_move(const struct pool *pool);
+int pool_set_leaving(struct pool *pool, const json_t *disk);
+int pool_extend(const struct pool *pool, uint64_t data, uint64_t metadata, json_t *disks);
+
+/**
+ * struct extent_move - a range of extents that moves to another disk
+ * @from:	the path of its disk
+ * @to:		the path of the other disk
+ * @extents:	"FIRST+COUNT"
+ * @offset:	its first byte on @from
+ * @bytes:	its length
+ * @report:	is called often, with the share of @bytes that is done
+ */
+struct extent_move {
+	const char *from;
+	const char *to;
+	const char *extents;
+	uint64_t offset;
+	uint64_t bytes;
+	void (*report)(struct extent_move *move, uint64_t done);
+};
+
+/* pvmove.c */
+int pool_move_extents(struct pool *pool, struct extent_move *move);
+
 /* layout.c */
+bool pool_owns_group(const struct pool *pool);
 const char *metadata_area_for(const struct pool *pool);
 uint64_t metadata_for(uint64_t size, uint64_t chunk);
 uint64_t metadata_reserve_for(uint64_t size, uint64_t chunk);

@@ -3,6 +3,7 @@
  * Refuses a copy, a growth, a snapshot or a clone for which a pool has no room: see account.c.
  */
 #include <errno.h>
+#include <sys/param.h>
 
 #include "pool/pool.h"
 
@@ -158,19 +159,25 @@ int check_snapshot_room(const json_t *pool, const char *machine, uint64_t bytes,
 }
 
 /**
- * provide_metadata() - give the group's reserve to the metadata, if that may be needed
+ * provide_room() - extend the data and the metadata of the thin pool, if that may be needed
  * @pool:	the pool, which is locked
  * @json:	from pool_json()
  * @bytes:	that the pool is about to promise
  *
  * Return: an exit status.
  */
-int provide_metadata(const struct pool *pool, const json_t *json, uint64_t bytes)
+int provide_room(const struct pool *pool, const json_t *json, uint64_t bytes)
 {
-	uintmax_t now = json_number(json, "metadata_size"), limit = metadata_limit(pool);
+	uint64_t metadata = json_number(json, "metadata_size"), limit = metadata_limit(pool);
+	uint64_t demand = json_number(json, "demand") + bytes;
+	uint64_t data = lvm_number(pool->thin, "lv_size");
 
-	if (limit == now || 100 * metadata_demand(json, bytes) < GROW_PERCENT * now)
-		return 0;
-	return lvm(pool, WORDS("lvextend", "--poolmetadatasize", textf("%jub", limit),
-			       pool_name(pool)));
+	/* As in add_account(), a hundredth stays free. Growing by more makes growth rare. */
+	if (pool->unallocated && demand + demand / 99 > data) {
+		data = MIN(roundup(demand + demand / 32, MIB), data + pool->unallocated);
+		metadata = MAX(metadata, metadata_for(data, json_number(json, "chunk_size")));
+	}
+	if (metadata > limit || 100 * metadata_demand(json, bytes) >= GROW_PERCENT * metadata)
+		metadata = limit;
+	return pool_extend(pool, data, metadata, NULL);
 }

@@ -28,6 +28,6 @@ int check_copy_room(const json_t *pool, const char *machine, const json_t *copy,
 		    bool async);
 int check_pinning(const json_t *pool, const char *machine, uint64_t bytes, bool parity);
 int check_snapshot_room(const json_t *pool, const char *machine, uint64_t bytes, bool parity);
-int provide_metadata(const struct pool *pool, const json_t *json, uint64_t bytes);
+int provide_room(const struct pool *pool, const json_t *json, uint64_t bytes);
 
 #endif /* DSTCTL_ROOM_H */

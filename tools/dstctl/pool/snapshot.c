@@ -196,7 +196,7 @@ static int confirm_room(const struct pool *pool, const json_t *snapshot, json_t 
 	json_object_del(entry, "mapped");
 	if (*json_text(snapshot, "auto") ||
 	    !check_pinning(json, "this machine", 0, lvm_number(tags, "data_shards")))
-		return provide_metadata(pool, json, 0);
+		return provide_room(pool, json, 0);
 	lvm(pool, WORDS("lvremove", "--yes", lv_of(pool, snapshot)));
 	return EXIT_REFUSED;
 }
@@ -351,7 +351,7 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 	json_array_extend(command, tag_options(NULL, tags));
 	return remove_unfinished(pool, request.name) ||
 	       check_promise(pool_json(pool), "this machine", size) ||
-	       provide_metadata(pool, pool_json(pool), size) ||
+	       provide_room(pool, pool_json(pool), size) ||
 	       lvm(pool, command) || disk_clone(textf("/dev/%s", lv), &request) ||
 	       lvm(pool, WORDS("lvrename", lv,
 			       pool_lv(pool, copy_name(request.name, request.uuid))));

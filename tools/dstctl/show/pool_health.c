@@ -92,6 +92,18 @@ static void add_lost_address(const json_t *pool, json_t *problems)
 			    "dstctl pool create %s --listen NEW-ADDRESS", json_text(pool, "name"));
 }
 
+static void add_leaving_disk(json_t *pool, json_t *problems)
+{
+	const char *disk = json_text(pool, "leaving_disk");
+
+	json_object_set_new(pool, "disk_leaving", json_boolean(*disk));
+	if (*disk)
+		add_command(add_problem(problems, "pool-disk-leaving",
+					"its disk %s is being taken out, and is still needed. %s",
+					disk, "If that command was interrupted, repeat it, or run"),
+			    "dstctl pool remove %s", disk);
+}
+
 static json_t *summarize(const json_t *pool)
 {
 	char size[32];
@@ -117,6 +129,7 @@ void judge_pool(json_t *pool)
 
 	add_missing_keys(pool, problems);
 	add_lost_address(pool, problems);
+	add_leaving_disk(pool, problems);
 	json_object_update_new(pool, json_pack("{s:s, s:s, s:o, s:b, s:[], s:o}", "state", "pool",
 					       "health", down ? "down" :
 					       json_array_size(problems) ? "degraded" : "healthy",
