@@ -26,7 +26,7 @@ history := $(sort $(wildcard tools/history/*.c)) tools/history/history.h
 
 .PHONY: all clean
 all: $(hostile) build/disktest build/wirepeer build/superdump build/history build/sim build/policies.md build/howto-cluster.md \
-     build/repair.md
+     build/repair.md build/plain-ssh
 build build/hostile:
 	$(Q)mkdir -p $@
 # Tests run the examples of these pages, and a test machine has only this folder.
@@ -53,5 +53,8 @@ build/sim: $(sort $(wildcard sim/*.[ch] sim/rack/*.[ch])) $(filter-out %/main.c,
 	$(say) CC $@
 	$(Q)$(CC) $(CFLAGS) -D_GNU_SOURCE $(attributes) -Itools/history -I../libdstbpf/include -I../kmod/uapi -o $@ $(filter %.c,$^) \
 		-L../libdstbpf/build -ldstbpf -lmnl
+build/plain-ssh: pool-sim/plain-ssh.c | build
+	$(say) CC $@
+	$(Q)$(CC) $(CFLAGS) -D_GNU_SOURCE -o $@ $<
 clean:
 	$(Q)rm -rf build
