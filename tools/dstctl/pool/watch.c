@@ -4,10 +4,12 @@
  * asks LVM. So it can be given up, and what words.c keeps ends with it.
  */
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "pool/cluster.h"
 
 #define WATCH_MS	10000
+#define BYTES_PER_MS	400	/* 20 s more for 10,000 LVs */
 
 static bool lacks_address(const struct pool *pool)
 {
@@ -47,6 +49,18 @@ static json_t *configured_name(void)
 	return name;
 }
 
+/* LVM is slow with many LVs. Its backup tells the size of their list without the pool's disks. */
+static int64_t timeout_ms(void)
+{
+	json_t *config = json_load_file(POOL_FILE, 0, NULL);
+	char path[PATH_MAX];
+	struct stat st;
+
+	snprintf(path, sizeof(path), "/etc/lvm/backup/%s", json_text(config, "group"));
+	json_decref(config);
+	return WATCH_MS + (stat(path, &st) ? 0 : st.st_size / BYTES_PER_MS);
+}
+
 /**
  * pool_watch() - read the pool of this machine, without waiting for a lock or a hung disk
  *
@@ -55,7 +69,7 @@ static json_t *configured_name(void)
  */
 json_t *pool_watch(void)
 {
-	int64_t end = now_ms() + WATCH_MS, left;
+	int64_t end = now_ms() + timeout_ms(), left;
 	struct child child = { 0 };
 	json_t *json = NULL;
 
