@@ -75,6 +75,9 @@ warns() { on a status --json | jq -e --arg text "$1" 'any(.[].problems[]; .code 
 	policies sites
 	bytes=48M pools a c
 	refused 'pool of c .* with its automatic snapshot' on a volume create v --size 14M --on a --async-on c
+	on a volume create v --size 14M --on a
+	refused 'pool of c .* with its automatic snapshot' on a node add v --on c --async
+	on a volume delete v
 	on a volume create v --size 10M --on a --async-on c
 	refused 'pool of c .* with its automatic snapshot' on a volume resize v --size 14M
 	renew

@@ -112,6 +112,11 @@ static bool is_peer(const struct move *move, const struct machine *machine)
 	       !is_on(move->vol, move->old, machine);
 }
 
+static bool keeps_snapshot(const struct move *move)
+{
+	return move->async && !move->witness && !move->returns;
+}
+
 /* Makes the checks that need no copy on the new machine, and gives that machine the key. */
 int move_check(const struct move *move)
 {
@@ -119,7 +124,9 @@ int move_check(const struct move *move)
 	struct pooled *vol = move->vol;
 	const struct machine *m;
 
-	if (check_may_trail(move) || check_fits(vol, move->to, move_size(move)) ||
+	if (check_may_trail(move) || check_fits(vol, move->to, 0) ||
+	    check_copy_room(json_object_get(move->to->view, "pool"), move->to->name,
+			    copy_on(vol, move->to), move_size(move), keeps_snapshot(move)) ||
 	    key_give(&vol->cluster, vol->key, vol->primary, move->to))
 		return EXIT_REFUSED;
 	if (move->witness || move->async)
@@ -367,6 +374,8 @@ static int make_copy(const struct move *move)
 
 	json_array_extend(create, WORDS(textf("--tag=replaces=%s", number_of(move->old)),
 					move->tag ? "--tag" : NULL, move->tag));
+	if (keeps_snapshot(move))
+		json_array_extend(create, WORDS("--tag=async=yes"));
 	return note_departure(vol, move->to) || machine_run(&vol->cluster, move->to, create) ||
 	       cluster_look(&vol->cluster, vol->name) || pooled_read(vol, vol->ctx) ||
 	       check_runs(vol);
