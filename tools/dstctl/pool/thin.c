@@ -5,6 +5,7 @@
 #include <endian.h>
 #include <fcntl.h>
 #include <linux/dm-ioctl.h>
+#include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -154,7 +155,7 @@ uint64_t thin_filled(const struct pool *pool)
  */
 uint64_t thin_counter(const struct pool *pool)
 {
-	static _Alignas(4096) uint32_t super[1024];
+	static alignas(4096) uint32_t super[1024];
 
 	if (!disk_read(metadata_device(pool), super, sizeof(super), 0))
 		return 0;
