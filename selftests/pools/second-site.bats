@@ -33,6 +33,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	history_start "$(device a)" --max 8K --writers 2 --flush-every 2 --pause 60
 	trails 1
 	sleep 3
+	mkdir -p /etc/lvm/archive
 	archived=$(ls /etc/lvm/archive)
 	first=$(tick c)
 	sleep 3
