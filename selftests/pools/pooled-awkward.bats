@@ -31,9 +31,9 @@ export BATS_TEST_TIMEOUT=600
 	sleep 3
 	on a volume demote v
 	on b volume set v --resync-limit none
-	refused 'b is the primary now' on a node replace v 1 --on c
-	on b volume demote v
-	on a node replace v 1 --on c
+	run -0 on a node replace v 1 --on c
+	[[ $output == *"b stays the primary"* ]]
+	intact b
 	equal copies "$(holders)" "a c w"
 }
 

@@ -122,7 +122,6 @@ load ../lib/pools
 	pools a b c w
 	pair
 	fill a
-	refused 'is on the primary' on a node replace v 0 --on c
 	refused 'has node 2' on a node replace v 1 --on w
 	refused 'has no node 7' on a node replace v 7 --on c
 	on w node replace v 2 --on c
@@ -143,12 +142,12 @@ load ../lib/pools
 	fill a
 	{
 		on a node add v --on b
-		refused 'has node 1' on a node add v --on b --witness
+		refused 'has node 0' on a node add v --on a
 		on b node add v --on w --witness
 		on a volume set v --failover 10
 	} 9< "$(device a)"
 	all_well a b w
-	refused 'is on the primary' on a node remove v 0
+	refused 'three votes' on a node remove v 0
 	refused 'has no node 7' on a node remove v 7
 	on a volume demote v
 	intact b

@@ -1,0 +1,95 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Nodes and primaries of volumes in pools move between machines, and change their roles.
+# shellcheck disable=SC2154 # the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/machines
+load ../lib/pools
+export BATS_TEST_TIMEOUT=600
+
+# layout MACHINE: prints the settings of v, and the role and the zone of each node
+layout() { on "$1" volume show v --json | jq -c '[.policy, .failover_ms, (.nodes | map([.witness, .zone, .asynchronous]) | sort)]'; }
+
+@test "a missing link between two other machines is named and leaves nothing, and a witness becomes a copy and back" {
+	warning_allow 'this deletes the copy' 'copies, and will keep only'
+	pools a b w
+	pool w --allow "${ip[a]}"
+	refused "b: can't connect.*allow-list" pair
+	equal copies "$(holders)" ""
+	on a volume create v --size 8M --on a,b
+	refused "b: can't connect.*allow-list" on a node add v --on w --async
+	equal left "$(holders), $(on a volume show v --json | jq -r .policy)" "a b, mirror"
+	pool w --allow any
+	on a node add v --on w --witness
+	on a volume set v --failover 10
+	fill a
+	killed 1 node add v --on w
+	on b node add v --on w
+	on a volume demote v --to w
+	intact w
+	on a node add v --on a --witness
+	equal layout "$(layout w)" '["mirror",10000,[[false,0,false],[false,0,false],[true,0,false]]]'
+	all_well a b w
+}
+
+@test "an evacuation moves the copy of an open volume, which still starts at boot, and leaves the snapshots" {
+	warning_allow 'will delete its former copy' "can't read the pool of"
+	pools a b c d
+	on a volume create v --size 8M --on a
+	fill a
+	on a snapshot create v lone
+	refused 'no other machine' on a node add v --on a --witness
+	on a machine evacuate a --to b --dry-run --json | jq -e '.volumes[0].to == "b" and .lone_snapshots == ["v@lone"]'
+	equal copies "$(holders)" a
+	run -1 on b machine evacuate a --to b 9< "$(device a)"
+	[[ $output == *"in use on a"*v@lone* ]]
+	equal copies "$(holders)" b
+	crash a
+	restore a
+	intact a
+	on b machine evacuate a
+	all_well a b
+	on b node add v --on c
+	on b node add v --on d --witness
+	on b machine sync
+	isolate b
+	_forget b
+	sleep 20
+	killed 3 machine evacuate b
+	on d machine evacuate b
+	all_well a c d
+	intact c
+	equal snapshots "$(snapshots)" a
+}
+
+@test "a failback restores the volume, from a started copy and from a started snapshot" {
+	local before source
+	policies sites
+	warning_allow 'has been outdated since' 'may have later writes' 'keeps its snapshots' 'the clone has no copy there'
+	pools a b c w
+	pair --async-on c
+	ns=a retry 120 node_is v 2 state trailing
+	before=$(layout a)
+	for source in copy snapshot; do
+		isolate c
+		sleep 20
+		if [ $source = copy ]; then
+			on c volume recover v --force-quorum --accept-data-loss "export:$(copy_of c)"
+		else
+			on c volume delete v --force
+			on c volume clone v@auto-c v
+		fi
+		fill c
+		reconnect c
+		refused 'may be newer' on a volume failback v --on c --accept-data-loss
+		refused 'DESTROYS the old copies' on c volume failback v
+		refused 'unmount volume v on c' on c volume failback v --accept-data-loss 9< "$(device c)"
+		on c volume failback v
+		retry 120 eval 'on a node show v | grep -q trailing'
+		all_well a b c w
+		intact a
+		equal layout "$(layout a)" "$before"
+	done
+}
