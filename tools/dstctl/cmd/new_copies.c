@@ -130,7 +130,7 @@ int undo_creation(struct pooled *vol)
 		if (copy_on(vol, m))
 			status = machine_run(cluster, m, remove);
 	if (!status)
-		return refuse("volume %s was not created", vol->name);
+		return EXIT_REFUSED;
 	return refuse("correct that, and repeat the command. Or 'dstctl volume delete %s' %s",
 		      vol->name, "removes the new copies");
 }
