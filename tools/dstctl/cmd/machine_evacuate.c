@@ -204,7 +204,7 @@ static int hand_over(struct evacuation *e)
 }
 
 /* Only a volume that runs can get another node. The module refuses a start that is not safe. */
-static int start(struct evacuation *e)
+static int start_stopped(struct evacuation *e)
 {
 	struct pooled *vol = &e->vol;
 	struct machine *m = next_primary(e);
@@ -276,9 +276,8 @@ static struct machine *find_begun(struct evacuation *e)
 
 	for (m = e->vol.cluster.all; m < cluster_end(&e->vol.cluster); m++) {
 		copy = m != e->from && node_on(&e->vol, m) ? copy_on(&e->vol, m) : NULL;
-		if (node ? json_flag(node, "leaving") &&
-			   json_is(copy, "replaces", number_of(node)) :
-			   json_is(copy, "evacuates", tag_value(e)))
+		if ((json_flag(node, "leaving") && json_is(copy, "replaces", number_of(node))) ||
+		    (!node && json_is(copy, "evacuates", tag_value(e))))
 			return m;
 	}
 	return NULL;
@@ -384,7 +383,7 @@ static int evacuate_volume(struct evacuation *e)
 			      json_text(copy, "owner"));
 	vol->copy = json_text(copy, "name");
 	vol->key = json_text(copy, "key");
-	if (!vol->primary && start(e))
+	if (!vol->primary && start_stopped(e))
 		return EXIT_REFUSED;
 	return vol->primary && (move_node(e) || detach(e) || check_nothing_left(e));
 }

@@ -28,7 +28,7 @@ static const char *link_advice(const struct context *ctx, int err)
 }
 
 /* The module must connect, because it has the keys and TLS. A reader disturbs no writer. */
-static int probe(const struct context *ctx, const char *address)
+static int try_address(const struct context *ctx, const char *address)
 {
 	DST_OPTS(dst_volume_opts, opts, .raw = true, .read_only = true, .no_wait = true,
 		 .connections = 1);
@@ -52,7 +52,7 @@ int pool_probe(struct context *ctx)
 	int status = 0, i;
 
 	for (i = 1; i < ctx->nargs; i++)
-		status |= probe(ctx, ctx->args[i]);
+		status |= try_address(ctx, ctx->args[i]);
 	if (status || !ctx->json)
 		return status;
 	return print_json(json_pack("{s:s}", "reached", ctx->args[0]));
