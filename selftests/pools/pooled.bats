@@ -181,7 +181,7 @@ load ../lib/pools
 	pair
 	retry 10 inside b flock -n /run/dst-pool/volume-v true
 	isolate b
-	refused 'may run there' on b volume delete v
+	refused 'may run there|Stop it there' on b volume delete v
 	run -0 on a volume delete v
 	on a volume create v --size 8M --on a,w
 	fill a

@@ -526,14 +526,14 @@ json_t *pending_machines(struct cluster *cluster, const json_t *note)
 {
 	json_t *names = kept(json_array());
 	const struct machine *m;
+	const json_t *hint;
 	const char *pool;
 	size_t i;
 
 	for (i = 0; (pool = word_at(json_object_get(note, "pending"), i)); i++) {
 		m = cluster_find(cluster, pool);
-		json_array_extend(names, WORDS(m ? m->name :
-					       json_text(json_array_get(hints_for(cluster, pool), 0),
-							 "name")));
+		hint = json_array_get(hints_for(cluster, pool), 0);
+		json_array_extend(names, WORDS(m ? m->name : json_text(hint, "name")));
 	}
 	return names;
 }

@@ -39,5 +39,6 @@ int forward_to_primary(struct context *ctx)
 		fputs(json_string_value(vol.primary->result), stdout);
 	else if (json_is_object(vol.primary->result))
 		print_json(json_incref(vol.primary->result));
-	return status || (option(ctx, "failover") && !option(ctx, "dry-run") && pooled_failover(ctx));
+	return status ||
+	       (option(ctx, "failover") && !option(ctx, "dry-run") && pooled_failover(ctx));
 }

@@ -170,7 +170,8 @@ static void print_machines(const json_t *machines)
 		pool = json_object_get(m, "pool");
 		text_cell(table, json_text(m, "name"));
 		text_cell(table, json_text(m, "address"));
-		text_cell(table, json_flag(m, "reachable") ? json_text(m, "health") : "unreachable");
+		text_cell(table,
+			  json_flag(m, "reachable") ? json_text(m, "health") : "unreachable");
 		size_cell(table, pool, "size");
 		size_cell(table, pool, "used");
 		size_cell(table, pool, "free");

@@ -72,7 +72,7 @@ static int take_addresses(const struct context *ctx, struct pool *pool)
 		return refuse("--listen needs the address at which other machines reach this one");
 	json_array_foreach(pool->copies, i, copy)
 		if (strcmp(before, listen) && !json_is(copy, "owner", HOST_OWNER))
-			return refuse("the volumes of %s expect the pool at %s. Move them away first",
+			return refuse("the volumes of %s expect the pool at %s. Move them first",
 				      json_text(copy, "owner"), before);
 	if (json_flag(pool->config, "tls") && strncmp(listen, "dst:", 4))
 		return refuse("a pool with TLS needs a plain TCP address to listen on");

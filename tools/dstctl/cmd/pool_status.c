@@ -83,8 +83,10 @@ static json_t *add_idle(const struct context *ctx, json_t *problems, const json_
 		problem = add_problem(problems, "not-running",
 				      "its copy %s is in the pool, but it does not run. To start it",
 				      name);
+	else if (!has_writer(ctx, copy))
+		return add_no_primary(problems, copy, &glance->super);
 	else
-		return has_writer(ctx, copy) ? NULL : add_no_primary(problems, copy, &glance->super);
+		return NULL;
 	add_command(problem, "dstctl config restore");
 	return problem;
 }

@@ -58,7 +58,7 @@ int pooled_rename(const struct context *ctx)
 	json_t *note;
 
 	if (json_array_size(pass_options(ctx, kept(json_array()), "name dry-run")))
-		return usage_error(ctx, "for a volume in pools, give --name without other settings");
+		return usage_error(ctx, "in pools, give --name without other settings");
 	cluster->also = name;
 	if (check_volume_name(name) || pooled_open_settled(&vol, ctx, NULL))
 		return EXIT_REFUSED;

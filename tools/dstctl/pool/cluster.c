@@ -159,7 +159,9 @@ struct machine *cluster_add(struct cluster *cluster, const char *name)
 		refuse("a command can't work on more than %d machines", MAX_MACHINES);
 		return NULL;
 	}
-	*cluster_end(cluster) = (struct machine){ .name = name, .id = "", .pool = "", .listen = "" };
+	*cluster_end(cluster) = (struct machine){
+		.name = name, .id = "", .pool = "", .listen = "",
+	};
 	return &cluster->all[cluster->nr++];
 }
 
@@ -210,7 +212,8 @@ static void admit_new(struct cluster *cluster, size_t first)
 	for (new = cluster_end(cluster); new < end; new++) {
 		name = new->name;
 		if (new->away) {
-			json_object_set_new(cluster->failures, name, json_string_nocheck(new->away));
+			json_object_set_new(cluster->failures, name,
+					    json_string_nocheck(new->away));
 			continue;
 		}
 		for (m = cluster->all; m < cluster_end(cluster); m++)
@@ -269,7 +272,7 @@ int cluster_connect(struct cluster *cluster, const json_t *names)
 		if (cluster_find(cluster, name) || json_object_get(cluster->failures, name))
 			continue;
 		json_object_set_new(cluster->failures, name,
-				    json_string(is_ssh_name(name) ? "" : "that is not a host name"));
+				    json_string(is_ssh_name(name) ? "" : "not a host name"));
 		if (is_ssh_name(name))
 			status = start_agent(cluster, name, WORDS("sh", "-c", ssh, "sh", name,
 								  "dstctl", "pool", "serve"));
