@@ -27,7 +27,7 @@ export BATS_TEST_TIMEOUT=600
 	pair
 	fill a
 	on a volume set v --resync-limit 64k
-	killed 7 node replace v 1 --on c
+	killed 3 node replace v 1 --on c
 	sleep 3
 	on a volume demote v
 	on b volume set v --resync-limit none

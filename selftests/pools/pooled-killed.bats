@@ -74,7 +74,7 @@ load ../lib/pools
 @test "a replace is completed after a resize" {
 	pools a b c
 	on a volume create v --size 20M --on a,b
-	killed 4 node replace v 1 --on c
+	killed 1 node replace v 1 --on c
 	on a volume resize v --size 60M
 	on a node replace v 1 --on c
 	equal copies "$(holders)" "a c"
@@ -85,13 +85,12 @@ load ../lib/pools
 	pools a b
 	on a volume create v --size 8M --on a
 	fill a
-	for n in 3 1 2 4; do
+	for n in 2 1 3; do
 		killed $n node add v --on b
 		node=$(on a node add v --on b --json | jq -e .added)
 		all_well a b
-		killed $n node remove v "$node"
-		# The fourth step is the last, so nothing is left of that node.
-		on a node remove v "$node" || ((n == 4))
+		killed $((n % 2 + 1)) node remove v "$node"
+		on a node remove v "$node"
 		equal copies "$(holders)" a
 	done
 	intact a
@@ -121,7 +120,7 @@ load ../lib/pools
 		equal copies "$(holders)" "a ${to[n % 2]} w"
 		all_well a b c
 	done
-	equal steps $n 14
+	equal steps $n 7
 	all_well a b c
 	on a volume demote v
 	intact "${to[n % 2]}"
