@@ -149,10 +149,6 @@ static void advise_rejected(json_t *problem, const struct dst_node_info *node, b
 		add_command(problem, "dstctl node replace %s %u %s%s%s --overwrite", node->volume,
 			    node->index, shell_quote(node->where), node->where,
 			    shell_quote(node->where));
-	} else if (strstr(node->reason, "too small")) {
-		add_advice(problem, "If it has missed a resize, enlarge it");
-		add_advice(problem, "In a pool, 'dstctl machine sync' does that");
-		advise_replace(problem, node, "Otherwise replace the node");
 	} else {
 		advise_replace(problem, node, "Attach the right disk, or replace the node");
 	}

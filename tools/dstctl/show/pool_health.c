@@ -161,6 +161,10 @@ void advise_for_pools(json_t *volume)
 		pooled |= is_pool_address(json_text(node, "where"), json_text(volume, "uuid"));
 	if (!pooled)
 		return;
+	if (json_find(json_object_get(volume, "nodes"), "rejection", "wrong-disk"))
+		add_command(add_problem(json_object_get(volume, "problems"), "machine-behind",
+					"if the rejected copy has only missed a resize, keep it, and run"),
+			    "dstctl machine sync");
 	json_array_foreach(json_object_get(volume, "problems"), i, problem)
 		json_array_foreach(json_object_get(problem, "commands"), k, command)
 			advise_machine(command);
