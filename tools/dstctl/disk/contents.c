@@ -28,7 +28,7 @@ static const char *text_of(blkid_probe probe, const char *name)
 	return blkid_probe_lookup_value(probe, name, &text, NULL) ? "" : text;
 }
 
-static uint64_t number_of(blkid_probe probe, const char *name)
+static uint64_t value_of(blkid_probe probe, const char *name)
 {
 	return strtoull(text_of(probe, name), NULL, 10);
 }
@@ -53,7 +53,7 @@ static void reaches(struct contents *found, uint64_t end)
 static bool xfs_has_grown(blkid_probe probe)
 {
 	uint64_t groups = be64toh(field_at(probe, XFS_GROUP_BLOCKS));
-	uint64_t second = (groups >> 32) * number_of(probe, "FSBLOCKSIZE");
+	uint64_t second = (groups >> 32) * value_of(probe, "FSBLOCKSIZE");
 
 	return (uint32_t)groups > 1 && be64toh(field_at(probe, second + XFS_BLOCKS)) >
 				       be64toh(field_at(probe, XFS_BLOCKS));
@@ -66,7 +66,7 @@ static void note_size(blkid_probe probe, const char *type, uint64_t magic, struc
 	bool xfs = !strcmp(type, "xfs");
 
 	/* FSSIZE would leave out the log of XFS. */
-	reaches(found, number_of(probe, "FSLASTBLOCK") * number_of(probe, "FSBLOCKSIZE"));
+	reaches(found, value_of(probe, "FSLASTBLOCK") * value_of(probe, "FSBLOCKSIZE"));
 	if (!strcmp(type, "LVM2_member"))
 		reaches(found, le64toh(field_at(probe, magic + LVM_DEVICE_SIZE)));
 	if (!strcmp(type, "gpt"))
@@ -83,7 +83,7 @@ static void note_signature(blkid_probe probe, struct contents *found)
 {
 	bool table = !*text_of(probe, "TYPE");
 	const char *type = text_of(probe, table ? "PTTYPE" : "TYPE");
-	uint64_t magic = number_of(probe, table ? "PTMAGIC_OFFSET" : "SBMAGIC_OFFSET");
+	uint64_t magic = value_of(probe, table ? "PTMAGIC_OFFSET" : "SBMAGIC_OFFSET");
 
 	if (!found->nr)
 		snprintf(found->type, sizeof(found->type), "%s", type);

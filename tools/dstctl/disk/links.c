@@ -51,7 +51,7 @@ char *volume_link(const char *device)
 	return path;
 }
 
-static bool is_current(const char *path)
+static bool is_up_to_date(const char *path)
 {
 	char *link = volume_link(path);
 	bool current = link && !strcmp(link, path);
@@ -65,7 +65,7 @@ static int remove_if_old(const char *path)
 {
 	struct stat st;
 
-	if (lstat(path, &st) || !S_ISLNK(st.st_mode) || is_current(path))
+	if (lstat(path, &st) || !S_ISLNK(st.st_mode) || is_up_to_date(path))
 		return 0;
 	if (unlink(path) && errno != ENOENT)
 		return refuse("can't remove the link %s: %s", path, strerror(errno));
@@ -120,7 +120,7 @@ void wait_for_udev(const char *name)
 	char path[64];
 
 	snprintf(path, sizeof(path), LINK_FOLDER "%s", name);
-	while (now_ms() < end && !is_current(path))
+	while (now_ms() < end && !is_up_to_date(path))
 		usleep(20 * 1000);
 }
 
@@ -130,7 +130,7 @@ int check_link(const char *name)
 	char path[64];
 
 	snprintf(path, sizeof(path), LINK_FOLDER "%s", name);
-	if (is_current(path))
+	if (is_up_to_date(path))
 		return 0;
 	return refuse("volume %s was started, but %s does not lead to it. Is /dev a devtmpfs?",
 		      name, path);

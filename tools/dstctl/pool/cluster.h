@@ -117,7 +117,7 @@ struct cluster {
 	bool searches;
 };
 
-/* cluster.c */
+/* connections.c */
 bool is_ssh_name(const char *name);
 int cluster_connect(struct cluster *cluster, const json_t *names);
 struct machine *cluster_add(struct cluster *cluster, const char *name);

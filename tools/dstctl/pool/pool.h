@@ -155,6 +155,12 @@ uint64_t metadata_limit(const struct pool *pool);
 uint64_t grown_metadata(const struct pool *pool, uint64_t room);
 int make_thin_pool(struct pool *pool);
 
+/* spare.c */
+const json_t *spare_of(const struct pool *pool, const json_t *copy);
+int spare_make(const struct pool *pool, const json_t *copy, const json_t *snapshot);
+int spare_remove(const struct pool *pool, const json_t *copy);
+int spare_fill(const struct pool *pool, const json_t *copy, json_t *tags);
+
 /* thin.c */
 void thin_release_metadata(const struct pool *pool);
 const char *thin_read_metadata(const struct pool *pool, json_t *command);

@@ -20,7 +20,7 @@ bool is_auto(const json_t *snapshot, const json_t *copy);
 bool is_unfinished_clone(const json_t *lv);
 uint64_t mapping_bytes(uint64_t bytes, uint64_t chunk);
 
-/* room.c */
+/* room_checks.c */
 int check_counter(const json_t *pool, const char *machine);
 int check_promise(const json_t *pool, const char *machine, uint64_t bytes);
 int check_room(const json_t *pool, const char *machine, uint64_t bytes);

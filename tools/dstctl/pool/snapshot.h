@@ -28,12 +28,6 @@ int remove_auto_snapshots(const struct pool *pool, const json_t *copy, const jso
 int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags,
 		   const char *nodes, u32 shared_ms);
 
-/* spare.c */
-const json_t *spare_of(const struct pool *pool, const json_t *copy);
-int spare_make(const struct pool *pool, const json_t *copy, const json_t *snapshot);
-int spare_remove(const struct pool *pool, const json_t *copy);
-int spare_fill(const struct pool *pool, const json_t *copy, json_t *tags);
-
 /* delta.c */
 int snapshot_changes(const struct pool *pool, const json_t *old, const json_t *new,
 		     struct ranges *changes);

@@ -6,7 +6,7 @@
  * Between its uses, the LV is the empty spare of its copy. Only its name says so, and the name
  * changes last when it is filled, and first when it is emptied.
  */
-#include "pool/snapshot.h"
+#include "pool/pool.h"
 
 static const char *spare_name(const json_t *copy)
 {
