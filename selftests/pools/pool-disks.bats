@@ -63,6 +63,7 @@ replacing() {
 	refused 'not a disk of the pool' on a pool replace /dev/sim2 /dev/sim1
 	on a pool add /dev/sim2
 	on a pool remove /dev/sim2
+	[[ $(on a pool remove /dev/sim2) == *"was not in the pool"* ]]
 	disks_are /dev/sim0
 	sim 0 grow 16384
 	on a pool add /dev/sim0

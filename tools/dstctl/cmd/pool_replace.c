@@ -139,6 +139,7 @@ static int check_kernel(const json_t *old)
 /* Leaves the group with the new disk, and without the old one. */
 static int reduce_group(const struct context *ctx, struct pool *pool)
 {
+	json_t *reduce = WORDS("vgreduce", json_text(pool->config, "group"), ctx->args[0]);
 	const json_t *old = pool_find_disk(pool_disks(pool), ctx->args[0]);
 	json_t *fresh = kept(json_array());
 
@@ -152,11 +153,13 @@ static int reduce_group(const struct context *ctx, struct pool *pool)
 	if (!old)
 		return refuse_with(ENOENT, "%s is not a disk of the pool. See 'dstctl pool show'",
 				   ctx->args[0]);
+	/* Even "pvmove --abort" needs dm-mirror. */
+	if (!lvm_number(old, "pv_used") && !pool->leaving)
+		return extend_group(ctx, pool, fresh) || lvm(pool, reduce);
 	/* The tag comes first, so that the pool never promises the space of both disks. */
 	return check_space(pool, old, fresh) || check_kernel(old) || pool_set_leaving(pool, old) ||
 	       extend_group(ctx, pool, fresh) || empty_disk(ctx, pool) ||
-	       pool_set_leaving(pool, NULL) ||
-	       lvm(pool, WORDS("vgreduce", json_text(pool->config, "group"), ctx->args[0]));
+	       pool_set_leaving(pool, NULL) || lvm(pool, reduce);
 }
 
 /* Removes LVM's label from a disk that has left the group, and the disk from POOL_FILE. */
@@ -179,6 +182,7 @@ int pool_replace(struct context *ctx)
 {
 	const char *old = ctx->args[0];
 	struct pool pool;
+	bool member;
 
 	if (ctx->nargs > 1 && same_device(old, ctx->args[1]))
 		return refuse("%s can't replace itself", old);
@@ -188,11 +192,13 @@ int pool_replace(struct context *ctx)
 		return refuse("the pool is not active. 'dstctl config restore' starts it");
 	if (!is_block(old))
 		return refuse("%s is not a block device", old);
+	member = pool_find_disk(pool_disks(&pool), old);
 	if (pool_abort_move(&pool) || reread_pool(&pool) || reduce_group(ctx, &pool) ||
 	    release_disk(&pool, old) || reread_pool(&pool) ||
 	    provide_room(&pool, pool_json(&pool), 0))
 		return EXIT_REFUSED;
 	if (!ctx->json)
-		printf("%s is out of the pool. Its data is not erased\n", old);
+		printf(member ? "%s is out of the pool. Its data is not erased\n" :
+				"%s was not in the pool. See 'dstctl pool show'\n", old);
 	return print_pool(ctx, &pool);
 }
