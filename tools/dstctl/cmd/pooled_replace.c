@@ -3,7 +3,11 @@
  * dstctl node add --on, node replace --on, and node remove in pools. move_node.c has the steps. The
  * tag "replaces" and a note remember the request for a repetition.
  */
+#include <unistd.h>
+
 #include "cmd/move.h"
+
+#define STANDBY_MS	20000	/* a standby reads the superblocks every 10 s */
 
 static bool take_number(const struct context *ctx, uint64_t *number)
 {
@@ -90,6 +94,29 @@ static int change_role(const struct move *move, const json_t *there)
 		      move->to->name);
 }
 
+static bool can_fail_over(const json_t *volume)
+{
+	return json_number(volume, "failover_ms") && !*json_text(volume, "no_failover");
+}
+
+/* A standby can't count the vote of a new node until it has learned of that node. */
+static void await_standby(struct pooled *vol)
+{
+	int64_t end = now_ms() + STANDBY_MS;
+	const json_t *volume = vol->volume;
+
+	while (!can_fail_over(volume)) {
+		sleep(2);
+		if (now_ms() > end ||
+		    machine_run(&vol->cluster, vol->primary, WORDS("pool", "show", vol->name))) {
+			warn("warning: no standby can take over. See 'dstctl status %s' on %s",
+			     vol->name, vol->primary->name);
+			return;
+		}
+		volume = json_object_get(vol->primary->result, "volume");
+	}
+}
+
 /* ---- the commands ---- */
 
 static int begin_addition(struct move *move)
@@ -126,6 +153,7 @@ int pooled_replace(struct context *ctx)
 	static struct pooled vol;
 	struct move move = { .vol = &vol };
 	uint64_t number = 0;
+	bool had_failover;
 
 	if (ctx->nargs > 2 || option(ctx, "overwrite") || option(ctx, "dry-run"))
 		return usage_error(ctx, "--on takes no NODE, --overwrite or --dry-run");
@@ -136,9 +164,12 @@ int pooled_replace(struct context *ctx)
 	    pooled_open(&vol, ctx, WORDS(option(ctx, "on"))) || check_runs(&vol))
 		return EXIT_REFUSED;
 	move.to = cluster_find(&vol.cluster, option(ctx, "on"));
+	had_failover = can_fail_over(vol.volume);
 	if ((ctx->args[1] ? begin_replacement(&move, number) : begin_addition(&move)) ||
 	    move_complete(&move) || (ctx->args[1] && report_rest(&vol)))
 		return EXIT_REFUSED;
+	if (had_failover && move.witness)
+		await_standby(&vol);
 	number = json_number(node_on(&vol, move.to), "index");
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:o}", "volume", vol.name, "added",
