@@ -77,6 +77,7 @@ layout() { on "$1" volume show v --json | jq -c '[.policy, .failover_ms, (.nodes
 		sleep 20
 		if [ $source = copy ]; then
 			on c volume recover v --force-quorum --accept-data-loss "export:$(copy_of c)"
+			tells c 'dstctl volume failback v'
 		else
 			on c volume delete v --force
 			on c volume clone v@auto-c v

@@ -285,7 +285,7 @@ static int make_nodes(struct failback *f)
 				      move.to->name, number_of(move.old));
 		if (json_is(copy, "state", "ready") && is_current(move.old))
 			continue;
-		if (!vol->ctx->json)
+		if (!vol->ctx->json && !json_is(copy, "state", "ready"))
 			printf("%s: making the %s on %s\n", vol->name,
 			       move.witness ? "witness" : "copy", move.to->name);
 		fflush(stdout);

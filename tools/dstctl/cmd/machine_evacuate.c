@@ -253,8 +253,8 @@ static int begin(struct evacuation *e, struct move *move)
 		return refuse("%s has the asynchronous copy of volume %s. %s", e->from->name,
 			      vol->name, "Name a machine at that site with --to");
 	if (!best_target(e))
-		return refuse("volume %s needs a machine with a pool, and none of its nodes. %s",
-			      vol->name, "Name one with --to");
+		return refuse("no known machine can take the node of volume %s. %s", vol->name,
+			      "With --to, name one that has a pool, and no node of this volume");
 	/* The present standbys have the services. If none takes over, the copy can still move. */
 	if (hand_over(e) && reopen(vol))
 		return EXIT_REFUSED;

@@ -52,6 +52,10 @@ static json_t *add_spared(json_t *problems, const json_t *copy)
 /* The machine that should run the volume may be lost, or may have lost its pool. */
 static json_t *add_no_primary(json_t *problems, const json_t *copy, const struct dstb_super *super)
 {
+	/* judge_async_copy() says how to start such a copy. */
+	if (disk_is_async(super))
+		return add_problem(problems, "no-primary", "no primary uses its copy here. %s",
+				   "'dstctl machine list' shows whether the volume runs");
 	return add_problem(problems, "no-primary",
 			   "no primary uses its %s here. The last one was %s. 'dstctl machine list' shows whether the volume runs. If not, and %s is lost, run 'dstctl volume assemble %s' on a machine with a copy",
 			   json_is(copy, "role", "data") ? "copy" : "witness",
@@ -154,6 +158,29 @@ static void check_copy(const struct context *ctx, json_t *volumes, json_t *pool,
 	json_decref(problems);
 }
 
+/* After a forced start at the second site, "node replace" is not the way back. */
+static void advise_failback(const json_t *volume)
+{
+	const json_t *node;
+	bool lost = false;
+	size_t i;
+
+	if (!json_is(volume, "policy", "sites") || !is_primary_status(volume) ||
+	    health_of(volume) != DEGRADED)
+		return;
+	json_array_foreach(json_object_get(volume, "nodes"), i, node) {
+		if (json_number(node, "zone") || json_flag(node, "witness"))
+			continue;
+		if (!json_flag(node, "abandoned"))
+			return;
+		lost = true;
+	}
+	if (lost)
+		add_problem(json_object_get(volume, "problems"), "first-site-lost",
+			    "it runs at its second site. When the first site is back, 'dstctl volume failback %s' replaces all nodes there. With --accept-data-loss, that DESTROYS their old data",
+			    json_text(volume, "name"));
+}
+
 /* Checks the host's copies: all, or those of the volume @name. Reads them at the same time. */
 static void check_copies(const struct context *ctx, json_t *volumes, json_t *pool, const char *name)
 {
@@ -175,6 +202,7 @@ static void check_copies(const struct context *ctx, json_t *volumes, json_t *poo
 	for (i = 0; probes && (copy = json_array_get(copies, i)); i++) {
 		glance = glance_wait(&probes[i]);
 		check_copy(ctx, volumes, pool, copy, glance);
+		advise_failback(json_find(volumes, "uuid", json_text(copy, "uuid")));
 		if (glance && glance->is_node && disk_is_async(&glance->super))
 			judge_async_copy(ctx, pool, copy, &glance->super);
 		child_free(&probes[i].child);
