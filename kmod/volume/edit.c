@@ -124,6 +124,14 @@ static int draft_layout(struct dstb_change *c, const struct dstb_edit *edit)
 	       dstb_relayout_plan_pass(c);
 }
 
+/* An outdated copy may have half a rollback. With its old map, it also keeps its old settings. */
+static int renew_map(struct dstb_change *c)
+{
+	struct dstb_geometry geo;
+
+	return dstb_change_draft(c) ?: dstb_relayout_ask(c, &geo) ?: dstb_relayout_copy(c, &geo);
+}
+
 /**
  * dstb_volume_set() - change settings of a running volume
  * @vol:	the volume
@@ -152,6 +160,8 @@ int dstb_volume_set(struct dstb_volume *vol, const struct dstb_edit *edit,
 		c.failover_ms = edit->failover_ms;
 	if (edit->policy[0] || edit->nr_params)
 		err = draft_layout(&c, edit);
+	else if (dstb_setting(&vol->set, DST_SET_ROLLBACK) && !c.settings.of[DST_SET_ROLLBACK])
+		err = renew_map(&c);
 	err = dstb_change_end(&c, err ?: dstb_change_commit(&c));
 	if (!err && !effect->dry_run && edit->settings.given & BIT(DST_SET_ROLLBACK))
 		WRITE_ONCE(vol->set.client.sole_opener, dstb_process_id());

@@ -162,11 +162,30 @@ static void count_sectors(struct dstb_rescue *rescue, const struct dstb_geometry
 		rescue->lost = min(toll->sectors, geo->capacity);
 }
 
-static void give_up(struct dstb_volume *vol, const struct dstb_rescue *rescue,
+/* The stale copy that now counts may have left during a rollback. Needs set->lock. */
+static void inherit_rollback(const struct assembly *as, const struct survey *survey)
+{
+	struct dstb_node_set *set = &as->vol->set;
+	const struct dstb_candidate *c;
+	struct dstb_extent first;
+
+	dstb_map_get(&set->map, 0, &first);
+	for (c = as->all; c < as->all + as->nr && !dstb_setting(set, DST_SET_ROLLBACK); c++)
+		if (c->node && c->valid && !c->excluded && survey->maps[c->index] &&
+		    dstb_core_is_current(set->core, &first, c->index))
+			WRITE_ONCE(set->settings.of[DST_SET_ROLLBACK],
+				   c->super->settings.of[DST_SET_ROLLBACK]);
+}
+
+static void give_up(const struct assembly *as, const struct dstb_rescue *rescue,
 		    const struct survey *survey, const struct dstb_toll *toll)
 {
-	scoped_guard(spinlock_irq, &vol->set.lock)
+	struct dstb_volume *vol = as->vol;
+
+	scoped_guard(spinlock_irq, &vol->set.lock) {
 		dstb_core_rescue(vol->set.core, &vol->set.map, &survey->remains);
+		inherit_rollback(as, survey);
+	}
 	if (toll->journal)
 		vol->members.super->journal = (struct dstb_tail) {};
 	dstb_map_io_changed(&vol->members, true);
@@ -221,7 +240,7 @@ int dstb_assembly_rescue(struct assembly *as, struct dstb_volume_config *cfg,
 		dstb_core_forecast_rescue(core, &survey->remains, &toll);
 		count_sectors(&cfg->rescue, survey->geo, &toll);
 		if (!cfg->rescue.dry_run)
-			give_up(as->vol, &cfg->rescue, survey, &toll);
+			give_up(as, &cfg->rescue, survey, &toll);
 	}
 	free_survey(survey);
 	return err;

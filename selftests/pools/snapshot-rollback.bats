@@ -93,6 +93,13 @@ interrupted() {
 	two_states
 	interrupted
 	retry 30 not dstctl node probe /dev/dst_c/dst-v-* --whole
+	# It misses the rest, and then hears from the primary without a resync.
+	isolate c
+	ns=a retry 120 node_is v 1 state outdated
+	on a volume set v --resync pause
+	on a snapshot rollback v --abort --accept-data-loss
+	reconnect c
+	sleep 90
 	crash a
 	isolate a
 	sleep 30
