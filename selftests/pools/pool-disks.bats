@@ -64,6 +64,10 @@ replacing() {
 	on a pool add /dev/sim2
 	on a pool remove /dev/sim2
 	[[ $(on a pool remove /dev/sim2) == *"was not in the pool"* ]]
+	on a pool add /dev/sim2 --overwrite
+	sim 2 fail 3
+	refused 'none of its data' on a pool add /dev/sim1
+	on a pool remove /dev/sim2
 	disks_are /dev/sim0
 	sim 0 grow 16384
 	on a pool add /dev/sim0

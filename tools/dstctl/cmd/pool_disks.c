@@ -72,8 +72,10 @@ int take_disks(const struct context *ctx, char *const *paths, struct pool *pool,
 		if (!*json_text(pool->config, "group") &&
 		    has_word(split(json_text(row, "vg_tags"), ","), OWN_TAG))
 			json_object_set(pool->config, "group", json_object_get(row, "vg_name"));
+		/* A disk that was taken out while it was dead still names the group. */
 		if (*json_text(row, "vg_name") &&
-		    json_is(row, "vg_name", json_text(pool->config, "group")))
+		    json_is(row, "vg_name", json_text(pool->config, "group")) &&
+		    (!pool->thin || pool_find_disk(pool_disks(pool), path) || pool->error))
 			continue;
 		if (check_sectors(pool, path) || check_may_overwrite(ctx, path, IN_POOL))
 			return EXIT_REFUSED;

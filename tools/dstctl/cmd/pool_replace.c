@@ -136,6 +136,22 @@ static int check_kernel(const json_t *old)
 	return dmsetup.status ? refuse("moving data needs the kernel module dm-mirror") : 0;
 }
 
+/* A partition without allocated space does not make its disk busy. */
+static bool has_pool_partition(const struct pool *pool, const char *path)
+{
+	const json_t *disks = json_object_get(pool->config, "disks");
+	char number[32], parent[32];
+	size_t i;
+
+	device_attribute(path, "dev", number, sizeof(number));
+	for (i = 0; word_at(disks, i); i++) {
+		device_attribute(word_at(disks, i), "../dev", parent, sizeof(parent));
+		if (!strcmp(number, parent))
+			return true;
+	}
+	return false;
+}
+
 /* Leaves the group with the new disk, and without the old one. */
 static int reduce_group(const struct context *ctx, struct pool *pool)
 {
@@ -148,7 +164,8 @@ static int reduce_group(const struct context *ctx, struct pool *pool)
 	if (take_disks(ctx, ctx->args + 1, pool, fresh))
 		return EXIT_REFUSED;
 	/* A command that is repeated may have come this far. */
-	if (!old && !json_array_size(fresh) && !disk_is_busy(ctx->args[0]))
+	if (!old && !json_array_size(fresh) && !disk_is_busy(ctx->args[0]) &&
+	    !has_pool_partition(pool, ctx->args[0]))
 		return 0;
 	if (!old)
 		return refuse_with(ENOENT, "%s is not a disk of the pool. See 'dstctl pool show'",
@@ -177,6 +194,20 @@ static int release_disk(struct pool *pool, const char *path)
 	return write_json(pool->config, POOL_FILE);
 }
 
+/* Takes dead disks out of the group. Without --force, LVM does that only if they are unused. */
+static int drop_missing(const struct context *ctx, struct pool *pool)
+{
+	const char *error = pool->error;
+
+	if (ctx->nargs > 1 || !lvm_number(pool->thin, "vg_missing_pv_count") ||
+	    !pool_owns_group(pool) || json_is(pool->thin, "lv_health_status", "partial"))
+		return refuse("%s", error);
+	if (pool_find_disk(pool_disks(pool), ctx->args[0]))
+		return refuse("%s is not the disk that the pool lacks. See 'pvs'", ctx->args[0]);
+	return lvm(pool, WORDS("vgreduce", "--removemissing", json_text(pool->config, "group"))) ||
+	       write_json(pool->config, POOL_FILE) || print_pool(ctx, pool);
+}
+
 /* With one argument, the data moves to the other disks of the pool. */
 int pool_replace(struct context *ctx)
 {
@@ -186,8 +217,10 @@ int pool_replace(struct context *ctx)
 
 	if (ctx->nargs > 1 && same_device(old, ctx->args[1]))
 		return refuse("%s can't replace itself", old);
-	if (lock_disks() || pool_open(&pool))
+	if (lock_disks() || pool_lock())
 		return EXIT_REFUSED;
+	if (!pool_load(&pool))
+		return drop_missing(ctx, &pool);
 	if (!*json_text(pool.thin, "data_percent"))
 		return refuse("the pool is not active. 'dstctl config restore' starts it");
 	if (!is_block(old))

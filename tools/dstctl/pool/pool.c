@@ -108,7 +108,12 @@ bool pool_read(struct pool *pool)
 		json_object_set_new(pool->config, "id",
 				    json_sprintf(POOL_ID_PREFIX "%.11s",
 						 json_text(pool->thin, "lv_uuid")));
-	if (rows && (!pool->thin || lvm_number(pool->thin, "vg_missing_pv_count")))
+	if (lvm_number(pool->thin, "vg_missing_pv_count") && pool_owns_group(pool) &&
+	    !json_is(pool->thin, "lv_health_status", "partial"))
+		pool->error = textf("the pool %s lacks a disk that has none of its data. %s",
+				    pool_name(pool),
+				    "Attach it again, or run 'dstctl pool remove DISK'");
+	else if (rows && (!pool->thin || lvm_number(pool->thin, "vg_missing_pv_count")))
 		pool->error = textf("the thin pool %s is missing, or lacks a disk. See 'pvs'",
 				    pool_name(pool));
 	if (!pool->error)
