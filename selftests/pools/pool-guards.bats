@@ -70,6 +70,7 @@ restrict_key() {
 	on b config save
 	saved=$(on b volume show stopped --json | jq -r .uuid)
 	on b volume stop stopped
+	on b volume create unsaved "$(loop_disk unsaved 8M)" --policy linear
 	on a volume create v --size 8M --on b
 	on b copy create new --uuid $uuid --size 12M
 	copy=$(copy_of b)
@@ -106,6 +107,7 @@ restrict_key() {
 	not in pools|copy create own --uuid $uuid --size 8M
 	not in pools|copy create stopped --uuid $uuid --size 8M
 	not in pools|copy create other --uuid ${saved//-/} --size 8M
+	not in pools|copy rename other --uuid $(on b volume show unsaved --json | jq -r .uuid)
 	not in the pool|copy create x --uuid $uuid --size 8M
 	not in the pool|volume create x export:x-01234567 --policy linear
 	not a copy|volume create x dst://${ip[b]}/x-01234567 --policy linear
@@ -126,6 +128,10 @@ restrict_key() {
 	done < <(paste -d '|' "$tmp"/{steps,replies})
 	[ ! -e "$tmp/escaped" ]
 	equal state "$(state)" "$before"
+	# A hint must not lead a secret to another machine.
+	on a key create secret
+	inside b jq -c '{store: {machines: {x: {name: "b", host: "nowhere", pool: .id}}}}' /etc/dst/pool.json | on a pool serve
+	refused "can't reach nowhere" on a key copy secret --to nowhere
 	# A tag leads the next command to a machine. It must not become an option of ssh.
 	on b copy set "$copy" --tag machines=b+-Fmine.o --tag state=new
 	on b volume stop v

@@ -143,7 +143,8 @@ int cluster_try(struct cluster *cluster, const json_t *keys)
 static int add_absent(struct cluster *cluster, const char *key)
 {
 	const json_t *hint = json_array_get(hints_for(cluster, key), 0);
-	const char *name = hint ? json_text(hint, "name") : host_of(key);
+	bool failed = *json_text(cluster->failures, key);
+	const char *name = hint && !failed ? json_text(hint, "name") : host_of(key);
 	const char *error = json_text(cluster->failures, name);
 	struct machine *m;
 
@@ -161,17 +162,22 @@ static int add_absent(struct cluster *cluster, const char *key)
 	return 0;
 }
 
-/* Like cluster_try(), but also adds the other machines, as away. */
-int cluster_require(struct cluster *cluster, const json_t *keys)
+static int add_all_absent(struct cluster *cluster, const json_t *keys)
 {
-	int status = cluster_try(cluster, keys);
 	const char *key;
+	int status = 0;
 	size_t i;
 
 	for (i = 0; !status && (key = word_at(keys, i)); i++)
 		if (!cluster_locate(cluster, key))
 			status = add_absent(cluster, key);
 	return status;
+}
+
+/* Like cluster_try(), but also adds the other machines, as away. */
+int cluster_require(struct cluster *cluster, const json_t *keys)
+{
+	return cluster_try(cluster, keys) || add_all_absent(cluster, keys);
 }
 
 /* Adds this machine, and those that a person has named. cluster_find() then knows each name. */
@@ -184,7 +190,9 @@ int cluster_reach(struct cluster *cluster, const json_t *names)
 		if (!is_ssh_name(name))
 			return refuse("'%s' is not a host name that all machines can use for ssh",
 				      name);
-	if (cluster_connect(cluster, names) || cluster_require(cluster, names))
+	/* A restricted ssh key can write hints. So they must not decide who gets a secret. */
+	if (cluster_connect(cluster, names) ||
+	    (!cluster->all_keys && cluster_try(cluster, names)) || add_all_absent(cluster, names))
 		return EXIT_REFUSED;
 	for (i = 0; (name = word_at(names, i)); i++)
 		cluster_alias(cluster, name, cluster_locate(cluster, name));

@@ -139,6 +139,15 @@ static int note_volume(const struct dst_volume_info *info, void *arg)
 	return 0;
 }
 
+static int runs_outside(const struct dst_volume_info *info, void *arg)
+{
+	const struct lookup *wanted = arg;
+	char uuid[37];
+
+	return !strcmp(uuid_text(info->uuid, uuid), wanted->uuid) &&
+	       !runs_in_pools(wanted->ctx, info);
+}
+
 static bool is_saved_in_pools(const json_t *volume)
 {
 	const json_t *node;
@@ -276,6 +285,8 @@ static const char *why_outside(const struct context *ctx, const struct step *ste
 		return textf("no volume %s runs on this machine. See 'dstctl status'", name);
 	if (parse_uuid(option(ctx, "uuid") ?: "", uuid))
 		uuid_text(uuid, found.uuid);
+	if (option(ctx, "uuid") && dst_volume__for_each(ctx->dst, NULL, runs_outside, &found) > 0)
+		return textf("volume %s is not in pools", found.uuid);
 	why = step->subject == RUNS ? NULL : why_taken(name, found.uuid);
 	if (!why && step->subject == NEW_COPY)
 		return why_other_export(ctx, copy_name(given_first_name(ctx) ?: name, found.uuid));
