@@ -14,6 +14,7 @@ warning_allow 'as soon as it can' 'copies have this snapshot' 'gets the new size
 # contents MACHINE: prints the volumes and snapshots in its pool
 contents() { on "$1" pool show --json | jq -r '[.copies[].volume, (.snapshots[] | "\(.volume)@\(.snapshot)")] | sort | join(" ")'; }
 notes() { local m; for m; do inside "$m" cat /etc/dst/cluster.json; done | jq -s 'map(.notes | length) | add'; }
+is_syncing() { on "$1" pool show v --json | jq -e '.copies[0].export.copy == "syncing"'; }
 unlocked() { retry 10 inside "$1" sh -c 'for lock in /run/dst-pool/volume-*; do flock -n $lock true || exit; done'; }
 
 @test "a machine catches up at its boot on deletions, renames and sizes" {
@@ -77,6 +78,25 @@ unlocked() { retry 10 inside "$1" sh -c 'for lock in /run/dst-pool/volume-*; do 
 	tells a 'deleted on other machines'
 	on a volume delete v
 	equal left "$(holders) $(notes a b)" " 0"
+}
+
+@test "a forced delete beside an incomplete copy spares the complete one, also after a clean stop" {
+	warning_allow 'so it stays there'
+	pools a b
+	on a volume create v --size 8M --on a,b
+	on a node suspend v 1
+	fill a
+	on a volume set v --resync-limit 64k
+	on a node resume v 1
+	retry 30 is_syncing b
+	on a volume stop v
+	unlocked a
+	isolate a
+	on b volume delete v --force
+	reconnect a
+	on b machine sync
+	restore a
+	intact a
 }
 
 @test "a living machine without ssh stops each change, until it has a name that works" {

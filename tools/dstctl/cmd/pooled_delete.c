@@ -154,9 +154,21 @@ static int stop(struct pooled *vol)
 	return unmark(vol);
 }
 
+/* A clean stop also marks a copy that is in a resync. */
+static bool has_final_data(struct pooled *vol, const json_t *latest)
+{
+	const struct machine *m;
+
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (json_is(export_on(vol, m), "copy", "in-sync") &&
+		    !is_later(latest, superblock_of(copy_on(vol, m))))
+			return json_flag(latest, "clean");
+	return false;
+}
+
 /*
- * The command has seen all writes if it has stopped a working primary, or the volume had stopped
- * cleanly; and if the other nodes are too few to start it. Otherwise the note has no term, and so
+ * The command has seen all writes if it has stopped a working primary, or has the data of a clean
+ * stop; and if the other nodes are too few to start it. Otherwise the note has no term, and so
  * deletes no copy with data.
  */
 static void note_last_term(struct pooled *vol, json_t *note)
@@ -167,7 +179,7 @@ static void note_last_term(struct pooled *vol, json_t *note)
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
 		seen += !!superblock_of(copy_on(vol, m));
-	if (!(json_flag(latest, "clean") || (vol->primary && health_of(vol->volume) != DOWN)) ||
+	if (!(has_final_data(vol, latest) || (vol->primary && health_of(vol->volume) != DOWN)) ||
 	    2 * seen < json_array_size(json_object_get(latest, "nodes")))
 		return;
 	json_object_set(note, "term", json_object_get(latest, "term"));
