@@ -111,6 +111,7 @@ unlocked() { retry 10 inside "$1" sh -c 'for lock in /run/dst-pool/volume-*; do 
 		# shellcheck disable=SC2086 # a list of words
 		refused 'b is running, but ssh.*machine rename b' on a $command
 	done
+	refused 'b is running, but ssh' on a machine forget b
 	refused 'does not have the pool of b' on a machine rename b w
 	on a machine rename b store
 	on w snapshot delete v one

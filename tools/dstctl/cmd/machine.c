@@ -170,6 +170,10 @@ int machine_forget(struct context *ctx)
 		m = cluster_find(&cluster, json_text(hint, "pool"));
 		if (m && !m->away)
 			continue;
+		if (m && accepts_connections(m->listen) &&
+		    cluster_locate(&cluster, m->listen)->away)
+			return refuse_with(EHOSTUNREACH, "%s is running, but ssh can't reach it: %s",
+					   m->name, m->away);
 		json_object_set(changes, json_text(hint, "pool"), json_null());
 		json_array_foreach(notes, k, note)
 			note_drop_pool(note, json_text(hint, "pool"));
