@@ -27,6 +27,21 @@ static int check_machine(struct pooled *vol, struct machine *machine, const char
 			   WORDS("copy", "rename", "--uuid", vol->uuid, "--dry-run", name));
 }
 
+/* Snapshots stay where a copy has left, and no superblock names that machine. */
+static int reach_former_machines(struct pooled *vol)
+{
+	size_t known = vol->cluster.nr;
+
+	return cluster_try(&vol->cluster, known_pools(&vol->cluster)) ||
+	       (known < vol->cluster.nr && (pooled_open(vol, vol->ctx, NULL) || check_runs(vol)));
+}
+
+static bool may_know_name(const struct pooled *vol, const struct machine *machine)
+{
+	return why_unusable(machine) || copy_on(vol, machine) || running_on(vol, machine) ||
+	       json_find(json_object_get(machine->view, "snapshots"), "uuid", vol->uuid);
+}
+
 static int report(const struct context *ctx, const char *name)
 {
 	if (ctx->json)
@@ -64,12 +79,14 @@ int pooled_rename(const struct context *ctx)
 		return EXIT_REFUSED;
 	if (was_renamed(&vol, name))
 		return report(ctx, name);
-	if (check_runs(&vol) || check_no_other_standby(&vol))
+	if (check_runs(&vol) || check_no_other_standby(&vol) || reach_former_machines(&vol))
 		return EXIT_REFUSED;
 	note = note_new(cluster, NOTE_RENAME_VOLUME, name, vol.uuid);
 	json_object_set_new(note, "former_name", json_string(vol.name));
 	note_supersede(cluster, note, VOLUME_SERIAL);
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
+		if (!may_know_name(&vol, m))
+			continue;
 		if (check_machine(&vol, m, name))
 			return EXIT_REFUSED;
 		note_add_pool(note, m->pool);
