@@ -184,9 +184,11 @@ static int await_data(struct pooled *vol, const struct machine *to)
 	int64_t print_at = now_ms() + PRINT_MS;
 	char text[MESSAGE_SIZE];
 	const char *why;
+	size_t count;
 
 	if (cluster_lock(&vol->cluster, ""))
 		return EXIT_REFUSED;
+	count = kept_count();
 	while (!on_primary(vol, WORDS("pool", "show", vol->name))) {
 		vol->volume = json_object_get(vol->primary->result, "volume");
 		if (is_complete(vol, to))
@@ -211,6 +213,8 @@ static int await_data(struct pooled *vol, const struct machine *to)
 			fflush(stdout);
 			print_at = now_ms() + PRINT_MS;
 		}
+		vol->volume = NULL;
+		kept_release(count);
 		sleep(POLL_SECONDS);
 	}
 	return EXIT_REFUSED;

@@ -143,6 +143,7 @@ int pool_serve(struct context *ctx)
 {
 	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
 	struct lines lines = { .fd = STDIN_FILENO };
+	size_t count = kept_count();
 	const json_t *request;
 
 	setenv(STEP_VARIABLE, "1", 1);
@@ -160,6 +161,7 @@ int pool_serve(struct context *ctx)
 				serve_key(ctx, request);
 			else
 				reply(EXIT_USAGE, NULL, "the request is unknown, or not in UTF-8");
+			kept_release(count);
 		}
 	}
 	free(lines.buf);

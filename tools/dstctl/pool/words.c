@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Texts and lists of words, for command lines. A command needs few of them and ends soon, so they
- * are never freed. Commands that run for ever, such as "monitor", must not make them.
+ * are rarely freed. Commands that run for ever, such as "monitor", must not make them.
  */
 #include <stdarg.h>
 #include <stdlib.h>
@@ -9,14 +9,26 @@
 
 #include "pool/words.h"
 
+static json_t *all_kept;
+
 /* Takes the reference to @json, which may be NULL, and returns it. */
 json_t *kept(json_t *json)
 {
-	static json_t *all;
+	if (!all_kept)
+		all_kept = json_array();
+	return json_array_append_new(all_kept, json) ? NULL : json;
+}
 
-	if (!all)
-		all = json_array();
-	return json_array_append_new(all, json) ? NULL : json;
+size_t kept_count(void)
+{
+	return json_array_size(all_kept);
+}
+
+/* For a loop that runs for hours: frees all that was made since kept_count() returned @count. */
+void kept_release(size_t count)
+{
+	while (kept_count() > count)
+		json_array_remove(all_kept, kept_count() - 1);
 }
 
 /* A command line with a missing word could do harm. So dstctl ends if there is no memory. */

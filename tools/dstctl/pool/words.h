@@ -9,6 +9,8 @@
 
 #define WORDS(...)	word_list((const char *const []){ __VA_ARGS__, NULL })
 json_t *kept(json_t *json);
+size_t kept_count(void);
+void kept_release(size_t count);
 __printf(1, 2) const char *textf(const char *format, ...);
 const char *sized(uint64_t bytes);
 json_t *word_list(const char *const *list);
