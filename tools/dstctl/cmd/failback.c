@@ -4,7 +4,7 @@
  * destroys the old copies at the first site, makes new ones, and moves the primary there.
  *
  * Only the old copies know how the volume was. So before they go, the copy here gets that in its
- * tag "failback", as COPIES:WITNESSES:FAILOVER:MIN_COPIES.
+ * tag "failback", as COPIES:WITNESSES:FAILOVER:MIN_COPIES[:MACHINE+TAG+VALUE]...
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -23,6 +23,7 @@
  * @witnesses:	those that get witnesses
  * @failover:	in seconds, or 0 for no change
  * @min_copies:	of the old volume, or 0
+ * @tags:	the settings of the old copies, each as MACHINE+TAG+VALUE
  */
 struct failback {
 	struct pooled vol;
@@ -32,6 +33,7 @@ struct failback {
 	json_t *witnesses;
 	uint64_t failover;
 	uint64_t min_copies;
+	json_t *tags;
 };
 
 static const json_t *any_copy(const struct machine *machine)
@@ -75,6 +77,14 @@ static bool is_elsewhere(const struct failback *f, const struct machine *machine
 	return json_is(any_copy(machine), "role", "data") && !json_flag(export, "async");
 }
 
+static void keep_tag(struct failback *f, const struct machine *machine, const char *key)
+{
+	const char *value = json_text(old_copy(f, machine), key);
+
+	if (*value)
+		json_array_extend(f->tags, WORDS(textf("%s+%s+%s", machine->name, key, value)));
+}
+
 /* Takes the plan from the copies on the other machines. Returns false if some may be missing. */
 static bool plan_as_before(struct failback *f)
 {
@@ -91,6 +101,8 @@ static bool plan_as_before(struct failback *f)
 			continue;
 		if (is_later(superblock_of(old_copy(f, m)), latest))
 			latest = superblock_of(copy);
+		keep_tag(f, m, "prefer");
+		keep_tag(f, m, "connections");
 		primary = json_text(json_object_get(copy, "export"), "primary");
 		if (json_is(copy, "role", "witness"))
 			json_array_extend(f->witnesses, WORDS(m->name));
@@ -112,9 +124,12 @@ static bool plan_as_before(struct failback *f)
 static bool plan_from_tag(struct failback *f)
 {
 	const json_t *parts = split(json_text(f->copy, "failback"), ":");
+	size_t i;
 
-	if (json_array_size(parts) != 4)
+	if (json_array_size(parts) < 4)
 		return false;
+	for (i = 4; word_at(parts, i); i++)
+		json_array_append(f->tags, json_array_get(parts, i));
 	f->on = split(word_at(parts, 0), "+");
 	f->witnesses = split(strcmp(word_at(parts, 1), NONE) ? word_at(parts, 1) : "", "+");
 	return parse_number(word_at(parts, 2), &f->failover) &&
@@ -123,9 +138,10 @@ static bool plan_from_tag(struct failback *f)
 
 static int store_plan(struct failback *f, bool done)
 {
-	const char *plan = textf("%s:%s:%ju:%ju", join(f->on, "+"),
+	const char *plan = textf("%s:%s:%ju:%ju:%s", join(f->on, "+"),
 				 word_at(f->witnesses, 0) ? join(f->witnesses, "+") : NONE,
-				 (uintmax_t)f->failover, (uintmax_t)f->min_copies);
+				 (uintmax_t)f->failover, (uintmax_t)f->min_copies,
+				 join(f->tags, ":"));
 
 	return machine_run(&f->vol.cluster, f->vol.cluster.all,
 			   WORDS("copy", "set", f->vol.copy,
@@ -324,6 +340,24 @@ static int restore_settings(struct failback *f)
 	return word_at(set, 4) && machine_run(&vol->cluster, vol->primary, set);
 }
 
+static int restore_tags(struct failback *f)
+{
+	const json_t *parts;
+	struct machine *m;
+	size_t i;
+
+	for (i = 0; word_at(f->tags, i); i++) {
+		parts = split(word_at(f->tags, i), "+");
+		m = word_at(parts, 2) ? cluster_find(&f->vol.cluster, word_at(parts, 0)) : NULL;
+		if (m && copy_on(&f->vol, m) &&
+		    machine_run(&f->vol.cluster, m,
+				WORDS("copy", "set", f->vol.copy, "--tag",
+				      textf("%s=%s", word_at(parts, 1), word_at(parts, 2)))))
+			return EXIT_REFUSED;
+	}
+	return 0;
+}
+
 /* A short resync may follow the start. The copy here then gets its automatic snapshot again. */
 static int restore_roles(struct failback *f, json_t *standbys)
 {
@@ -353,8 +387,8 @@ static int bring_back(struct failback *f, const struct context *ctx)
 	if (vol->primary == vol->cluster.all &&
 	    (restore_zone(vol) || make_nodes(f) || move_primary(f, first)))
 		return EXIT_REFUSED;
-	return restore_settings(f) || restore_roles(f, standbys) || store_plan(f, true) ||
-	       report_created(vol, standbys, false);
+	return restore_settings(f) || restore_roles(f, standbys) || restore_tags(f) ||
+	       store_plan(f, true) || report_created(vol, standbys, false);
 }
 
 /* Both sites may run the volume, so this can't use pooled_open(). */
@@ -392,6 +426,7 @@ int volume_failback(struct context *ctx)
 		return EXIT_USAGE;
 	if (option(ctx, "witness-on") && !option(ctx, "on"))
 		return usage_error(ctx, "--witness-on needs --on MACHINES");
+	f.tags = kept(json_array());
 	f.on = kept(json_array());
 	f.witnesses = kept(json_array());
 	return open_both_sites(&f, ctx) || make_plan(&f, ctx) || check_first_site(&f) ||
