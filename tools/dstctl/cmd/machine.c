@@ -95,6 +95,34 @@ static bool is_idle(struct cluster *cluster)
 	return true;
 }
 
+/* Another machine may have taken the address. */
+static bool lacks_only_ssh(struct cluster *cluster, const struct machine *m)
+{
+	return m->away && accepts_connections(m->listen) &&
+	       cluster_locate(cluster, m->listen)->away;
+}
+
+static int refuse_living(const struct machine *m)
+{
+	return refuse_with(EHOSTUNREACH, "%s is running, but ssh can't reach it: %s", m->name,
+			   m->away);
+}
+
+/* The timer has no ssh agent. This is no failure, because another machine may do the work. */
+static int log_missing_ssh(struct cluster *cluster)
+{
+	const json_t *notes = cluster_notes(cluster), *note;
+	const struct machine *m;
+	size_t i;
+
+	json_array_foreach(notes, i, note)
+		cluster_require(cluster, json_object_get(note, "pending"));
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (lacks_only_ssh(cluster, m))
+			refuse_living(m);
+	return 0;
+}
+
 int machine_sync(struct context *ctx)
 {
 	static struct cluster cluster;
@@ -104,7 +132,7 @@ int machine_sync(struct context *ctx)
 	size_t i;
 
 	if (option(ctx, "if-pending"))
-		return !is_idle(&cluster) && sync_all(&cluster, &worked);
+		return is_idle(&cluster) ? log_missing_ssh(&cluster) : sync_all(&cluster, &worked);
 	if (cluster_reach(&cluster, split(option(ctx, "on"), ",")) || sync_all(&cluster, &worked))
 		return EXIT_REFUSED;
 	for (m = cluster.all; m < cluster_end(&cluster); m++)
@@ -170,10 +198,8 @@ int machine_forget(struct context *ctx)
 		m = cluster_find(&cluster, json_text(hint, "pool"));
 		if (m && !m->away)
 			continue;
-		if (m && accepts_connections(m->listen) &&
-		    cluster_locate(&cluster, m->listen)->away)
-			return refuse_with(EHOSTUNREACH, "%s is running, but ssh can't reach it: %s",
-					   m->name, m->away);
+		if (m && lacks_only_ssh(&cluster, m))
+			return refuse_living(m);
 		json_object_set(changes, json_text(hint, "pool"), json_null());
 		json_array_foreach(notes, k, note)
 			note_drop_pool(note, json_text(hint, "pool"));
