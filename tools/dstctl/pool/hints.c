@@ -155,7 +155,9 @@ static int add_absent(struct cluster *cluster, const char *key)
 		return EXIT_REFUSED;
 	m->away = *error ? error : textf("the name %s leads to another machine", name);
 	m->pool = json_text(hint, "pool");
-	m->listen = hint || !strstr(key, "://") ? json_text(hint, "listen") : key;
+	/* A new machine may have taken the address of a dead one. */
+	if (!find_address(cluster, address_in(hint)))
+		m->listen = hint || !strstr(key, "://") ? json_text(hint, "listen") : key;
 	cluster_alias(cluster, m->name, m);
 	cluster_alias(cluster, m->pool, m);
 	cluster_alias(cluster, host_of(key), m);
