@@ -149,6 +149,17 @@ static void advise_machine(json_t *command)
 	json_string_set(command, line);
 }
 
+/* This comes before the advice to replace the node. */
+static void advise_catch_up(json_t *problems)
+{
+	json_t *problem = add_problem(problems, "machine-behind",
+				      "a copy is rejected. If it has only missed a resize, run");
+
+	add_command(problem, "dstctl machine sync");
+	if (!json_array_insert(problems, 0, problem))
+		json_array_remove(problems, json_array_size(problems) - 1);
+}
+
 /* A volume in pools gets a new node from a machine, not from a disk. Changes its advice so. */
 void advise_for_pools(json_t *volume)
 {
@@ -162,9 +173,7 @@ void advise_for_pools(json_t *volume)
 	if (!pooled)
 		return;
 	if (json_find(json_object_get(volume, "nodes"), "rejection", "wrong-disk"))
-		add_command(add_problem(json_object_get(volume, "problems"), "machine-behind",
-					"if the rejected copy has only missed a resize, keep it, and run"),
-			    "dstctl machine sync");
+		advise_catch_up(json_object_get(volume, "problems"));
 	json_array_foreach(json_object_get(volume, "problems"), i, problem)
 		json_array_foreach(json_object_get(problem, "commands"), k, command)
 			advise_machine(command);
