@@ -60,7 +60,7 @@ def work_without(operator, volume, absent):
 def calm(operator, volume):
     """No fault, but a write or the timers come within the command."""
     def meanwhile(process):
-        process.wait_for_lvm(operator.dice.randrange(12))
+        process.wait_for_changes(operator.dice.randrange(3))
         run_timers()
         if command.online:
             demand(volume.write(operator.dice), f"{volume} takes no write during the command")
@@ -108,8 +108,9 @@ def blackout(operator, volume):
 
 def interrupt(operator, volume, strike):
     def meanwhile(process):
-        process.wait_for_lvm(operator.dice.randint(3, operator.dice.choice((9, 14, 28))))
-        process.wait(operator.dice.uniform(0, 0.03))
+        dice = operator.dice
+        process.wait_for_changes(dice.randint(1, dice.choice((1, 2)) * len(command.needs) or 2))
+        process.wait(dice.uniform(0, dice.choice((0.005, 0.02, 0.06))))
         strike(process, [m for m in machines if m == command.machine or m in command.needs])
 
     command = operator.plan(volume)

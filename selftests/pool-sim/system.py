@@ -62,11 +62,11 @@ class Process:
             self.status = os.waitstatus_to_exitcode(os.waitpid(self.pid, 0)[1])
         return self.status is not None
 
-    def wait_for_lvm(self, count):
-        """Waits until LVM has started so often on any machine, or this program has ended."""
+    def wait_for_changes(self, count):
+        """Waits until LVM has begun so many changes on any machine, or this program has ended."""
         in_open = 0x20
         watch = libc.inotify_init1(os.O_CLOEXEC)
-        libc.inotify_add_watch(watch, b"/usr/sbin/lvm", in_open)
+        libc.inotify_add_watch(watch, b"/usr/lib/dst/lvm-sync.so", in_open)   # each one loads it
         for _ in range(count):
             if select.select([self.ended, watch], [], [], 120)[0] != [watch]:
                 break
