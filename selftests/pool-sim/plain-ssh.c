@@ -80,6 +80,8 @@ int main(int argc, char **argv)
 {
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1, i = 1;
 
+	if (fd < 0)
+		return FAILED;
 	address.sin_port = htons(22);
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
