@@ -8,7 +8,7 @@
 
 #include "cmd/new_copies.h"
 
-static const char *link_advice(const struct context *ctx, int err)
+static const char *link_advice(int err)
 {
 	switch (err) {
 	case -ENETUNREACH:
@@ -17,9 +17,7 @@ static const char *link_advice(const struct context *ctx, int err)
 	case -EINVAL:
 		return "There is no route, or a firewall rejects it. See 'ip route get ADDRESS'";
 	case -EACCES:
-		if (strcasestr(dst_handle__error(ctx->dst), "tls"))
-			return "TLS needs tlshd on both machines";
-		return "Check the allow-list and the key there. See 'dstctl pool create --help'";
+		return "Check the allow-list and the key there. With TLS, both machines need tlshd";
 	case -ENOENT:
 		return "Another machine may have that address";
 	default:
@@ -43,7 +41,7 @@ static int try_address(const struct context *ctx, const char *address)
 	dst_volume_spec__free(spec);
 	if (err)
 		return refuse_with(-err, "can't connect to the pool at %s. %s", error_text(ctx),
-				   link_advice(ctx, err));
+				   link_advice(err));
 	return dst_volume__stop(ctx->dst, name, &stop) ? refused(ctx) : 0;
 }
 
