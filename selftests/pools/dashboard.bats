@@ -63,5 +63,6 @@ publish() { local m; for m in a b; do on $m metrics --output "$BATS_TEST_TMPDIR/
 	shows 'Pool data' 'length == 2 and all(. > 0.8 and . < 1)'
 	shows Throughput '.[0] > 0'
 	get rules | jq -e '.data.groups[0].rules | all(.health == "ok")'
+	equal "volumes that are down" "$(get alerts | grep -c DstVolumeDown)" 0
 	equal alerts "$(get alerts | jq -r '.data.alerts[] | select(.state == "firing").labels.alertname' | xargs)" "DstPoolFilling DstPoolFilling"
 }

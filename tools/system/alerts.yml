@@ -4,7 +4,11 @@ groups:
   - name: dst
     rules:
       - alert: DstVolumeDown
-        expr: dst_volume_down == 1
+        # A machine whose copy is suspended or cut off can't know that the volume runs elsewhere.
+        expr: >-
+          dst_volume_down == 1 unless on (instance, volume) (
+          (dst_volume_info and on (instance, volume) dst_volume_copy_unused == 1) and on (uuid)
+          (dst_volume_info and on (instance, volume) dst_volume_state{state=~"active|degraded"} == 1))
         for: 1m
         labels: {severity: critical}
         annotations:

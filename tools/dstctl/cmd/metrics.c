@@ -76,6 +76,7 @@ static const struct metric volume_metrics[] = {
 	       "Data that has two copies, or too many shards, on one of several machines"),
 	METRIC("unready_copies", "unready_copies",
 	       "1 if its copy in the pool here is unfinished, or has not started it"),
+	METRIC("copy_unused", "copy_unused", "1 if no primary uses its copy in this pool"),
 	METRIC("has_primary", "has_primary", "1 if this or another machine is its primary"),
 	METRIC("held_requests", "held", "Requests that wait for a quorum, an extent or a resume"),
 	METRIC("quiesce_left_seconds", "quiesce_ms", "Time until its quiesce ends; 0 without one",

@@ -142,8 +142,12 @@ static void check_copy(const struct context *ctx, json_t *volumes, json_t *pool,
 	}
 	/* Metrics and alerts know a volume by its name. */
 	if (!entry && !json_find(volumes, "name", name) && is_missed(ctx, copy, glance)) {
-		json_array_append_new(volumes, stopped_status(name, copy, "not running"));
+		bool unused = json_find(problems, "code", "no-primary");
+
+		summary = unused ? "no primary is connected to this machine" : "not running";
+		json_array_append_new(volumes, stopped_status(name, copy, summary));
 		entry = json_find(volumes, "name", name);
+		json_object_set_new(entry, "copy_unused", json_boolean(unused));
 		if (glance && glance->is_node)
 			json_object_set_new(entry, "policy", json_string(glance->super.policy));
 	}
