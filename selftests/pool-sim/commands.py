@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 """The operator's commands. Each function plans one for a volume, or returns None if none fits."""
 import itertools
-import os
 
 from machines import machines
 from model import Snapshot, Volume, all_lvs, resized, snapshots, volumes
@@ -118,7 +117,9 @@ def grow(dice, volume):
 
 def shrink(dice, volume):
     mib = len(volume.data)
-    return resize(volume, dice.randrange(2, mib), " --shrink") if mib > 2 else None
+    if mib <= 2 or volume.shared:
+        return None
+    return resize(volume, dice.randrange(2, mib), " --shrink")
 
 
 def rename(_, volume):
@@ -265,7 +266,7 @@ def evacuate(dice, volume):
 # ---- disks ----
 
 def change_disks(dice, volume):
-    """Only a disk that was added has no data yet. To move data, the kernel needs dm-mirror."""
+    """A thin pool can't shrink. So only an added disk can leave without a replacement."""
     machine = pick(dice, working(volume.roles))
     if not machine:
         return None
@@ -275,7 +276,7 @@ def change_disks(dice, volume):
     elif choice == 0:
         old.grow(64)
         text, leaves = f"pool add {old.path}", None
-    elif choice == 1 and os.path.exists("/sys/module/dm_mirror"):
+    elif choice == 1:
         text, leaves = f"pool replace {old.path} {machine.attach_disk(old.mib).path}", old
     else:
         text, leaves = f"pool add {machine.attach_disk(old.mib).path}", None
