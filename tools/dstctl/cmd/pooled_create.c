@@ -162,6 +162,8 @@ static int check_machines(struct creation *c)
 		    (!json_is(copy, "machines", join(c->names, "+")) ||
 		     lvm_number(copy, "first_size") != c->size))
 			return refuse_name(vol, "with another size or on other machines");
+		/* A name in --on may mean another machine by now, so each copy counts. */
+		c->begun |= copy && (!json_is(copy, "state", "new") || !json_flag(copy, "blank"));
 	}
 	for (i = 0; i < c->nr; i++) {
 		m = machine_at(c, i);
@@ -176,7 +178,6 @@ static int check_machines(struct creation *c)
 		missing |= !copy;
 		ready &= json_is(copy, "state", "ready");
 		other |= copy && !json_is(copy, "request", request_of(c));
-		c->begun |= copy && (!json_is(copy, "state", "new") || !json_flag(copy, "blank"));
 	}
 	if (c->begun && (missing || other))
 		return refuse_name(vol, missing ? "but lacks copies" : "with other options");
