@@ -11,6 +11,7 @@
 #define HUNG_MS		15000
 #define MAX_PAUSE_MS	500
 #define STAT_FIELDS	4	/* for each direction: see the kernel's block/stat.rst */
+#define STAT_DISCARDS	11	/* while they are under way, they count as writes */
 
 enum direction { READS, WRITES };
 
@@ -27,7 +28,9 @@ static const char *progress_of(const char *disk, enum direction direction)
 {
 	if (!strcmp(field_of(disk, "inflight", direction), "0"))
 		return "";
-	return textf("%s %d %s", disk, direction, field_of(disk, "stat", STAT_FIELDS * direction));
+	return textf("%s %d %s %s", disk, direction,
+		     field_of(disk, "stat", STAT_FIELDS * direction),
+		     direction == WRITES ? field_of(disk, "stat", STAT_DISCARDS) : "");
 }
 
 /* Only the first step that meets a hung disk waits. The file @verdict tells the later ones. */
