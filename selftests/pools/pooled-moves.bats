@@ -32,6 +32,10 @@ layout() { on "$1" volume show v --json | jq -c '[.policy, .failover_ms, (.nodes
 	on a node add v --on a --witness
 	equal layout "$(layout w)" '["mirror",10000,[[false,0,false],[false,0,false],[true,0,false]]]'
 	all_well a b w
+	inside w sh -c 'mkdir /etc/dst/services; echo srv.mount > /etc/dst/services/v'
+	run -1 on w machine evacuate w
+	[[ $output == *'b lacks the services'* ]]
+	inside w rm -r /etc/dst/services
 }
 
 @test "an evacuation moves the copy of an open volume, which still starts at boot, and leaves the snapshots" {

@@ -188,6 +188,28 @@ static void report_primary(struct evacuation *e)
 	progress(e, textf("%s is the primary now", e->vol.primary->name));
 }
 
+/* Any standby may take over. One without the services would leave them stopped. */
+static int check_services(struct evacuation *e)
+{
+	struct pooled *vol = &e->vol;
+	const json_t *units = json_object_get(vol->volume, "services");
+	const struct machine *m;
+
+	if (vol->primary != e->from || !json_array_size(units))
+		return 0;
+	/* A standby may just have been attached. */
+	if (reopen(vol))
+		return EXIT_REFUSED;
+	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
+		if (json_is(running_on(vol, m), "state", "standby") &&
+		    !json_array_size(json_object_get(running_on(vol, m), "services")))
+			return refuse("the standby %s lacks the services of volume %s. %s %s %s'",
+				      m->name, vol->name,
+				      "Prepare them there, and run 'dstctl volume services",
+				      vol->name, join(units, " "));
+	return 0;
+}
+
 /* Does nothing if the volume can't leave now. */
 static int hand_over(struct evacuation *e)
 {
@@ -196,8 +218,8 @@ static int hand_over(struct evacuation *e)
 
 	if (vol->primary != e->from || !next || must_stay(vol->volume) || e->dry_run)
 		return 0;
-	if (json_number(vol->volume, "failover_ms") ? stand_by(vol, next) || demote_primary(vol) :
-						      restart_on(vol, next))
+	if (json_number(vol->volume, "failover_ms") ?
+	    stand_by(vol, next) || check_services(e) || demote_primary(vol) : restart_on(vol, next))
 		return EXIT_REFUSED;
 	report_primary(e);
 	return 0;
@@ -385,7 +407,8 @@ static int evacuate_volume(struct evacuation *e)
 	vol->key = json_text(copy, "key");
 	if (!vol->primary && start_stopped(e))
 		return EXIT_REFUSED;
-	return vol->primary && (move_node(e) || detach(e) || check_nothing_left(e));
+	return vol->primary &&
+	       (check_services(e) || move_node(e) || detach(e) || check_nothing_left(e));
 }
 
 /* ---- the result ---- */
