@@ -113,6 +113,9 @@ class Operator:
         command, self.unfinished = self.unfinished, None
         for attempt in range(TRIES // 2):
             result = command.machine.type(command.text)
+            # As howto-pool-disks.md says. DST can't prove who has written half a label.
+            if command.text.startswith(("pool add", "pool replace")) and "--overwrite" in result.said:
+                result = command.machine.type(f"{command.text} --overwrite")
             if not result.status or (command.done and command.done in result.said):
                 command.effect()
                 return
