@@ -8,6 +8,8 @@ load ../lib/recovery
 load ../lib/machines
 load ../lib/pools
 
+warning_allow 'is not ready, and starts no volume' 'is half deleted'
+
 @test "create and delete" {
 	local n
 	pools a b w
