@@ -39,6 +39,9 @@ unlocked() { retry 10 inside "$1" sh -c 'for lock in /run/dst-pool/volume-*; do 
 	equal contents "$(contents b)" "v v@monday"
 	all_well a b w
 	on w machine list
+	inside a sh -c 'mkdir /etc/dst/services && echo srv.mount > /etc/dst/services/v'
+	run -3 on w machine list
+	[[ $output == *"v on b:"*"volume services v srv.mount"* ]]
 	equal notes "$(notes a b w)" 0
 	on a volume demote v
 	intact b

@@ -65,6 +65,30 @@ static void add_absence(json_t *entry, const struct machine *m)
 			    textf("'dstctl machine forget %s'", m->name));
 }
 
+/* A standby can't know that it would take over, and then mount and start nothing. */
+static void check_services(struct cluster *cluster, json_t *volume)
+{
+	const struct machine *m;
+	const json_t *units;
+
+	if (!json_number(volume, "failover_ms") || json_flag(volume, "client") ||
+	    json_array_size(json_object_get(volume, "services")))
+		return;
+	for (m = cluster->all; m < cluster_end(cluster); m++) {
+		units = json_object_get(json_find(json_object_get(m->result, "volumes"), "uuid",
+						  json_text(volume, "uuid")), "services");
+		if (!json_array_size(units))
+			continue;
+		worsen(volume, DEGRADED);
+		add_command(add_problem(json_object_get(volume, "problems"), "services-missing",
+					"it lacks the services that %s has. Set them up, and run",
+					m->name),
+			    "dstctl volume services %s %s", json_text(volume, "name"),
+			    join(units, " "));
+		return;
+	}
+}
+
 static json_t *machine_json(struct cluster *cluster, const struct machine *m, const json_t *notes)
 {
 	json_t *pool = kept(json_copy(json_object_get(m->result, "pool"))), *entry, *item;
@@ -84,8 +108,10 @@ static json_t *machine_json(struct cluster *cluster, const struct machine *m, co
 		take_problems(entry, pool);
 	else
 		add_absence(entry, m);
-	json_array_foreach(json_object_get(m->result, "volumes"), i, item)
+	json_array_foreach(json_object_get(m->result, "volumes"), i, item) {
+		check_services(cluster, item);
 		take_problems(entry, item);
+	}
 	if (pending && health_of(entry) == HEALTHY) {
 		worsen(entry, DEGRADED);
 		add_command(add_problem(json_object_get(entry, "problems"), "machine-behind",
