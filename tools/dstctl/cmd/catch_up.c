@@ -72,10 +72,13 @@ static bool remove_lv(const struct work *w, struct machine *machine, const json_
 
 /* ---- snapshots ---- */
 
+/* A repeated rollback takes its snapshot again with the same id, so the time counts, too. */
 static const json_t *snapshot_of(const json_t *note, const struct machine *machine)
 {
-	return json_find(json_object_get(machine->view, "snapshots"), "name",
-			 json_text(note, "snapshot"));
+	const json_t *snapshot = json_find(json_object_get(machine->view, "snapshots"), "name",
+					   json_text(note, "snapshot"));
+
+	return lvm_number(snapshot, "time") > lvm_number(note, "time") ? NULL : snapshot;
 }
 
 static bool delete_snapshot(struct work *w, struct machine *machine)
@@ -486,14 +489,16 @@ static bool concerns(struct cluster *cluster, const json_t *note, const char *vo
 /* A deleted snapshot stays while it is in use, or while its pool takes no changes. */
 static void hide_deleted(struct cluster *cluster, const json_t *note)
 {
-	json_t *snapshots, *snapshot;
+	const json_t *deleted, *snapshot;
 	const struct machine *m;
+	json_t *snapshots;
 	size_t i;
 
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
 		snapshots = json_object_get(m->view, "snapshots");
+		deleted = snapshot_of(note, m);
 		json_array_foreach(snapshots, i, snapshot)
-			if (json_is(snapshot, "name", json_text(note, "snapshot")))
+			if (snapshot == deleted)
 				json_array_remove(snapshots, i);
 	}
 }

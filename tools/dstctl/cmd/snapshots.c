@@ -167,6 +167,10 @@ json_t *snapshot_note(struct cluster *cluster, const char *kind, const json_t *s
 				json_text(snapshot, "uuid"));
 	const struct machine *m;
 
+	for (m = cluster->all; m < cluster_end(cluster); m++)
+		if (lvm_number(snapshot_on(m, snapshot), "time") > lvm_number(note, "time"))
+			json_object_set(note, "time",
+					json_object_get(snapshot_on(m, snapshot), "time"));
 	json_object_set(note, "snapshot", json_object_get(snapshot, "name"));
 	for (m = cluster->all; m < cluster_end(cluster); m++)
 		if (snapshot_on(m, snapshot) || is_absent_holder(m, snapshot))
