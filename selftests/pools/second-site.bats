@@ -125,7 +125,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	retry 20 eval '! on c export list --json | grep -q "primary_connected.: true"'
 	id=$(tick c)
 	equal "snapshot of a stopped volume" "$(tick c)" "$id"
-	healthy c
+	equal problems "$(on c status --json | jq -r '.[].problems[].code')" no-primary
 	isolate c
 	start_copy
 	intact c
