@@ -6,6 +6,7 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "pool/keys.h"
 #include "show/rollback.h"
@@ -132,9 +133,13 @@ struct lookup {
 
 static int note_volume(const struct dst_volume_info *info, void *arg)
 {
+	int64_t end = now_ms() + PROMPT_MS;
 	struct lookup *found = arg;
 
-	found->pooled = runs_in_pools(found->ctx, info);
+	/* A standby lists no nodes for a moment after it has learned of a new one. */
+	while (!(found->pooled = runs_in_pools(found->ctx, info)) && info->attached &&
+	       now_ms() < end)
+		usleep(100 * 1000);
 	uuid_text(info->uuid, found->uuid);
 	return 0;
 }
