@@ -148,15 +148,19 @@ static void release_net(struct dstb_device *device)
  */
 int dstb_device_open(struct dstb_device *device, const struct dstb_client *client)
 {
-	guard(spinlock)(&device->lock);
+	int err = 0;
+
+	spin_lock(&device->lock);
 	if (READ_ONCE(client->rollback) && READ_ONCE(client->sole_opener) != dstb_process_id())
-		return -EBUSY;
-	if (!device->closed && !device->net)
+		err = -EBUSY;
+	else if (!device->closed && !device->net)
 		device->net = maybe_get_net(client->net);
-	if (!device->net)
-		return -ENXIO;
-	device->openers++;
-	return 0;
+	if (!err && !device->net)
+		err = -ENXIO;
+	if (!err)
+		device->openers++;
+	spin_unlock(&device->lock);
+	return err;
 }
 
 /**
