@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
 """Disks with volatile caches (selftests/sim/disk), LVM's metadata on them, and mapped devices."""
+import contextlib
 import fcntl
 import itertools
 import os
@@ -58,8 +59,12 @@ def logical_volumes(disks):
 
 def mapped_devices(group):
     """Returns the path of each device of the device mapper that has this group in its name."""
-    names = {read_file(f"/sys/block/{device}/dm/name"): f"/dev/{device}"
-             for device in sorted(os.listdir("/sys/block")) if device.startswith("dm-")}
+    names = {}
+    for device in sorted(os.listdir("/sys/block")):
+        # Another machine may remove a device meanwhile.
+        with contextlib.suppress(OSError):
+            if device.startswith("dm-"):
+                names[read_file(f"/sys/block/{device}/dm/name")] = f"/dev/{device}"
     return {name: path for name, path in names.items() if group in name}
 
 
