@@ -144,7 +144,7 @@ static void release_net(struct dstb_device *device)
  * file system does not lose its device.
  *
  * Context: process.
- * Return: 0; -ENXIO if the volume is being stopped; -EBUSY during a rollback.
+ * Return: 0, or -ENXIO during a stop or a rollback. After -EBUSY, udev would run no rules.
  */
 int dstb_device_open(struct dstb_device *device, const struct dstb_client *client)
 {
@@ -152,7 +152,7 @@ int dstb_device_open(struct dstb_device *device, const struct dstb_client *clien
 
 	spin_lock(&device->lock);
 	if (READ_ONCE(client->rollback) && READ_ONCE(client->sole_opener) != dstb_process_id())
-		err = -EBUSY;
+		err = -ENXIO;
 	else if (!device->closed && !device->net)
 		device->net = maybe_get_net(client->net);
 	if (!err && !device->net)

@@ -22,8 +22,8 @@ two_states() {
 }
 before() { on "$1" snapshot list v --json | jq -r '.[].snapshot | select(startswith("before-rollback-"))'; }
 is_closed() {
-	[[ $(dd if="$(device "$1")" count=1 2>&1) == *"resource busy"* ]] &&
-		[[ $(dd if=/dev/null of="$(device "$1")" 2>&1) == *"resource busy"* ]]
+	[[ $(dd if="$(device "$1")" count=1 2>&1) == *"No such device"* ]] &&
+		[[ $(dd if=/dev/null of="$(device "$1")" 2>&1) == *"No such device"* ]]
 }
 # interrupted: kills a rollback before its first write. "snapshot list" waits for the last step
 interrupted() {
