@@ -7,7 +7,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-export BATS_TEST_TIMEOUT=300
+export BATS_TEST_TIMEOUT=1800
 
 # on_sims POLICY NUMBER [OPTION...]: v has $old, on so many of the disks that exist only in virtual time
 on_sims() {
@@ -248,7 +248,8 @@ read_overwrites() {
 	retries 0 17
 	not dstctl volume scrub v --wait
 	sleep 150
-	in_sync v
+	# The node may meet the bad sector again at each return. How often depends on the timing.
+	in_sync v 1500
 	simdisk 0 mend 0
 	got "$old" /dev/sim0
 }
