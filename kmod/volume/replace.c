@@ -133,7 +133,8 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
 	err = dstb_check_location(vol, node, cfg, errmsg);
 	if (err || (!overwrite && !effect->dry_run && try_relocate(node, cfg)))
 		return err;
-	if (works(node))
+	/* A witness leaves at once. An idle volume may not know that another disk has died. */
+	if (works(node) || (node->config.witness && dstb_node_is_ready(node)))
 		dstb_heartbeat_all(node->set);
 	if (works(node) && blocks_commits(node))
 		return dstb_advise(errmsg, -EIO, DST_ADVICE_STATUS,
