@@ -228,6 +228,9 @@ static bool rename_volume(struct work *w, struct machine *machine)
 
 	if (has_later_name(w, machine))
 		return true;
+	/* A boot that is under way may have read the old name, and would start the volume so. */
+	if (json_is(copy, "state", "ready") && !json_object_get(copy, "export"))
+		return false;
 	if ((restarts && !stop_volume(w, machine)) ||
 	    !run(w, machine, WORDS("copy", "rename", "--uuid", w->uuid,
 				   textf("--serial=%ju", serial), name)))
