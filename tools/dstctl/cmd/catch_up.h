@@ -7,7 +7,7 @@
 
 #include "pool/cluster.h"
 
-#define NOTE_DELETE_SNAPSHOT	"delete-snapshot" /* "snapshot": its name in the pools */
+#define NOTE_DELETE_SNAPSHOT	"delete-snapshot" /* "snapshot": its name in the pools; "time" */
 #define NOTE_RENAME_SNAPSHOT	"rename-snapshot" /* likewise, and the user's new "name" */
 #define NOTE_DELETE_VOLUME	"delete-volume"	/* the last "term" and "lineage", if known */
 #define NOTE_RENAME_VOLUME	"rename-volume"	/* "volume" is the new name; "former_name" */
