@@ -93,7 +93,7 @@ teardown() { common_teardown && no_policies; }
 	defer _export_gone e init
 	dstctl policy show linear --json | jq -e '.name == "linear" and .volumes == 1 and .pin == "/sys/fs/bpf/dst/linear"'
 	dstctl policy list --json | jq -e 'map(select(.loaded)) | length == 1'
-	dstctl volume show v --json | jq -e '.nodes | length == 1'
+	dstctl volume show v --json | jq -e '(.nodes | length == 1) and .health == "healthy" and .problems == []'
 	dstctl volume list --json | jq -e 'length == 1'
 	dstctl node show v --json | jq -e '.[0].volume == "v" and .[0].local'
 	dstctl node show v --json | jq -e '.[0] | .witness == false and (.since_ms | type) == "number" and

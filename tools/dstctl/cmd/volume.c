@@ -195,21 +195,8 @@ static int show(const struct dst_volume_info *info, void *arg)
 {
 	const struct context *ctx = arg;
 	struct table *table;
-	json_t *json, *nodes;
 	int err;
 
-	if (ctx->json) {
-		json = volume_json(info);
-		nodes = json_array();
-		err = dst_node__for_each(ctx->dst, info->name, append_node_json, nodes);
-		json_object_set_new(json, "nodes", nodes);
-		if (info->failover_ms)
-			json_object_set_new(json, "services", services_of(info->name));
-		if (!err)
-			return print_json(json);
-		json_decref(json);
-		return err;
-	}
 	show_text(info);
 	table = node_table();
 	err = dst_node__for_each(ctx->dst, info->name, node_row, table);
@@ -217,9 +204,15 @@ static int show(const struct dst_volume_info *info, void *arg)
 	return err;
 }
 
+/* The JSON has the health, too. Unlike "status", this never waits for the pool's disks. */
 int volume_show(struct context *ctx)
 {
-	return dst_volume__for_each(ctx->dst, ctx->args[0], show, ctx) ? refused(ctx) : 0;
+	json_t *volumes;
+
+	if (!ctx->json)
+		return dst_volume__for_each(ctx->dst, ctx->args[0], show, ctx) ? refused(ctx) : 0;
+	volumes = kept(running_status(ctx, ctx->args[0]));
+	return volumes ? print_json(json_incref(json_array_get(volumes, 0))) : refused(ctx);
 }
 
 static int note_standby(const struct dst_volume_info *info, void *stands_by)
