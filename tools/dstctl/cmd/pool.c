@@ -200,6 +200,14 @@ static void add_details(const struct context *ctx, json_t *copy)
 }
 
 /* With a name and --json, it also succeeds without a pool: the volume may run here all the same. */
+/* A program can tell a disk that hangs by the code. */
+static int refuse_unreadable(const struct pool *pool)
+{
+	const char *hangs = why_pool_hangs(pool);
+
+	return hangs ? refuse_with(ETIMEDOUT, "%s", hangs) : refuse("%s", pool->error);
+}
+
 int pool_show(struct context *ctx)
 {
 	json_t *copies = kept(json_array()), *copy, *volume = NULL;
@@ -208,7 +216,7 @@ int pool_show(struct context *ctx)
 	size_t i;
 
 	if (!pool_load(&pool) && !(name && ctx->json))
-		return refuse("%s", pool.error);
+		return refuse_unreadable(&pool);
 	json_array_foreach(pool.copies, i, copy) {
 		if (pool.error || !belongs_to(copy, name))
 			continue;

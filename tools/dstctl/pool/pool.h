@@ -167,6 +167,7 @@ const char *thin_read_metadata(const struct pool *pool, json_t *command);
 int thin_finish_creation(const struct pool *pool);
 uint64_t thin_mapped(const json_t *lv);
 uint64_t thin_filled(const struct pool *pool);
+uint64_t thin_block_size(const struct pool *pool);
 uint64_t thin_counter(const struct pool *pool);
 int thin_empty(const struct pool *pool, const json_t *lv);
 int thin_snapshot_into(const struct pool *pool, const json_t *lv, const json_t *copy);

@@ -143,6 +143,13 @@ uint64_t thin_filled(const struct pool *pool)
 	return chunks * lvm_number(pool->thin, "chunk_size");
 }
 
+/* Returns the size of the sectors that the pool's copies have; 0 if the pool is inactive. */
+uint64_t thin_block_size(const struct pool *pool)
+{
+	return device_number(textf("%s_tdata", json_text(pool->thin, "lv_dm_path")),
+			     "queue/logical_block_size");
+}
+
 /**
  * thin_counter() - read how many snapshots the kernel has taken in a pool
  * @pool:	the pool
