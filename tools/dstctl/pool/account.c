@@ -49,6 +49,12 @@ bool is_auto(const json_t *snapshot, const json_t *copy)
 	       json_is(snapshot, "snapshot", json_text(snapshot, "auto"));
 }
 
+/* Returns true for a clone that needs no room: it is only read, to fill copies in other pools. */
+bool is_temporary_clone(const json_t *lv)
+{
+	return json_is(lv, "temporary", "yes");
+}
+
 /* Only a clone that was interrupted has the name of a snapshot, and the role of a copy. */
 bool is_unfinished_clone(const json_t *lv)
 {

@@ -61,7 +61,7 @@ static void add_lv(struct pool *pool, json_t *row)
 	if (!strncmp(json_text(row, "lv_name"), SPARE_PREFIX, strlen(SPARE_PREFIX)))
 		return;
 	if (!strchr(json_text(lv, "name"), '+')) {
-		pool->promised += lvm_number(row, "lv_size");
+		pool->promised += is_temporary_clone(lv) ? 0 : lvm_number(row, "lv_size");
 		json_array_append(pool->copies, lv);
 		return;
 	}

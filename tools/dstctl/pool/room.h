@@ -17,6 +17,7 @@ void add_account(const struct pool *pool, json_t *json);
 json_t *count_tag(const struct pool *pool);
 const char *family_of(const json_t *lv);
 bool is_auto(const json_t *snapshot, const json_t *copy);
+bool is_temporary_clone(const json_t *lv);
 bool is_unfinished_clone(const json_t *lv);
 uint64_t mapping_bytes(uint64_t bytes, uint64_t chunk);
 

@@ -341,7 +341,8 @@ int snapshot_clone(const struct pool *pool, const json_t *snapshot, json_t *tags
 	};
 	const char *lv = pool_lv(pool, name_snapshot(tags));
 	/* A rollback only reads its clone. */
-	uint64_t size = *json_text(tags, "rollback") ? 0 : json_number(snapshot, "size");
+	bool only_read = *json_text(tags, "rollback") || is_temporary_clone(tags);
+	uint64_t size = only_read ? 0 : json_number(snapshot, "size");
 	json_t *command = WORDS("lvcreate", "--snapshot", "-prw", "-kn", "-ay", "--name", lv,
 				lv_of(pool, snapshot));
 
