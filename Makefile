@@ -155,6 +155,7 @@ bench:
 	$(Q)selftests/bench/speed $(SITUATIONS)
 	$(Q)$(if $(SITUATIONS),:,selftests/bench/run)
 	$(Q)$(if $(SITUATIONS),:,selftests/kubernetes/cluster selftests/kubernetes/scenario install claim power_loss)
+	$(Q)$(if $(SITUATIONS),:,FILTER=TestTwoHundredClaims selftests/kubernetes/virtual)
 
 lint:
 	$(Q)selftests/lint

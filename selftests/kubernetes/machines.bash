@@ -25,6 +25,12 @@ start_network() {
 # on MACHINE COMMAND...
 on() { nsenter -t "$(< "/var/tmp/machines/$1.pid")" -m -u -n "${@:2}"; }
 
+# loop_disk MACHINE SIZE [OPTION...]: prints a new disk, with these options of losetup
+loop_disk() {
+	truncate -s "$2" "${disks:-/var/tmp/machines}/$1.img"
+	losetup -f --show "${@:3}" "${disks:-/var/tmp/machines}/$1.img"
+}
+
 make_machine() {
 	local m=$1 address=10.9.1.${1#n}
 	ip netns add "$m"
@@ -33,8 +39,7 @@ make_machine() {
 	printf '%s\n' "link set lo up" "link set eth0 up" "address add $address/32 dev eth0" "route add 10.9.0.254 dev eth0" \
 		"route add default via 10.9.0.254" | ip -n "$m" -batch -
 	echo "$address $m" >> /etc/hosts
-	truncate -s 4G "${disks:-/var/tmp/machines}/$m.img"
-	losetup -f --show "${disks:-/var/tmp/machines}/$m.img" > "/var/tmp/machines/$m.disk"
+	loop_disk "$m" 4G > "/var/tmp/machines/$m.disk"
 	# shellcheck disable=SC2016 # for the inner shell
 	nsenter --net="/run/netns/$m" unshare --mount --uts sh -c 'hostname $0
 		for folder in /etc/dst /run/dst-pool /run/dst-csi /var/lib/kubelet; do mount -t tmpfs $0 $folder; done
@@ -47,13 +52,37 @@ make_machine() {
 # make_pool MACHINE [OPTION...]
 make_pool() { on "$1" dstctl pool create "$(< "/var/tmp/machines/$1.disk")" --listen "10.9.1.${1#n}" "${@:2}"; }
 
-# mount_secret FOLDER [HELM-OPTION...]: renders the chart's Secret, and swaps it in as a kubelet does
+# remove_disk MACHINE: takes its disk away, whatever state its pool is in. Its agent must be dead.
+remove_disk() {
+	lose_power "$1" || for _ in 1 2 3 4; do dmsetup ls | grep -o "^dst_$1-\S*" | xargs -rn1 dmsetup remove --noudevsync || :; done
+	losetup -d "$(< "/var/tmp/machines/$1.disk")" 2> /dev/null || :
+	on "$1" rm -rf "/dev/dst_$1" "${disks:-/var/tmp/machines}/$1.img"
+}
+
+# device_of MACHINE VOLUME
+device_of() { echo "/dev/$(basename "$(readlink "/sys/dev/block/$(on "$1" dstctl volume show "$2" --json | jq -r '"\(.major):\(.minor)"')")")"; }
+
+# pretend_release MINOR MACHINE...: the module acts as release 1.MINOR, and these machines show that version
+pretend_release() {
+	local m
+	echo "$1" > /sys/kernel/debug/dst/releases
+	echo "1.$1.0" > /var/tmp/machines/version
+	for m in "${@:2}"; do on "$m" mount --bind /var/tmp/machines/version /sys/module/dstblk/version; done
+}
+
+# mount_secret FOLDER [HELM-OPTION...]: applies the chart's Secret, and swaps it in as a kubelet does
 mount_secret() {
 	local new name value
 	new=$(mktemp -d "$1.XXXXXX")
-	helm template dst /x/bin/chart --kube-version 1.34.0 -s templates/key.yaml "${@:2}" 2> /dev/null | grep -E '^  [a-z]+: ' |
-		while read -r name value; do base64 -d <<< "$value" > "$new/${name%:}"; done
-	[ -s "$new/key" ] && ln -sfn "$new" "$1"
+	helm template dst /x/bin/chart --namespace dst --kube-version 1.34.0 -s templates/key.yaml "${@:2}" |
+		kubectl apply --validate=false -f - &> /dev/null
+	for _ in {1..30}; do
+		kubectl -n dst get secret dst-key -o json | jq -r '.data // {} | to_entries[] | "\(.key) \(.value)"' |
+			while read -r name value; do base64 -d <<< "$value" > "$new/$name"; done
+		if [ -s "$new/key" ] || [ -s "$new/default" ]; then ln -sfn "$new" "$1"; return; fi
+		sleep 1
+	done
+	return 1
 }
 
 # cut_off storage|api|all MACHINE...: drops these packets of theirs. mend: ends that for all

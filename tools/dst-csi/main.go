@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"regexp"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -78,11 +79,11 @@ func runAgent(ctx context.Context, flags *flag.FlagSet) error {
 	flags.StringVar(&c.Machine, "machine", "", "the name of this Node")
 	flags.StringVar(&c.Namespace, "namespace", "dst", "the namespace of the driver")
 	flags.StringVar(&c.Socket, "socket", "/csi/csi.sock", "where to serve CSI")
-	flags.StringVar(&c.Secret, "secret", "/key", "where the Secret dst-key is mounted")
+	flags.StringVar(&c.Secret, "secret", "/key", "where the Secret with the key is mounted")
 	flags.StringVar(&c.Host.Root, "host", "/", "where the root of the machine is mounted")
 	flags.StringVar(&c.Host.Cgroup, "cgroup", "", "a cgroup of the machine for dstctl, so that the end of the pod does not kill LVM")
 	address := flags.String("metrics", "0", "serve /metrics/dst at this address")
-	onlyPrepare := flags.Bool("prepare", false, "only load the module and the key, and export the copies")
+	onlyPrepare := flags.Bool("prepare", false, "only load the module and the key")
 	cluster, err := parse(flags)
 	if err == nil && c.Machine == "" {
 		err = errors.New("missing option --machine")
@@ -111,21 +112,26 @@ func runController(ctx context.Context, flags *flag.FlagSet) error {
 	var c control.Config
 	flags.StringVar(&c.Namespace, "namespace", "dst", "the namespace of the driver")
 	flags.StringVar(&c.Socket, "socket", "/csi/csi.sock", "where to serve CSI")
-	flags.DurationVar(&c.RebuildAfter, "rebuild-after", 10*time.Minute, "rebuild the copies of a machine that is away for so long")
+	flags.DurationVar(&c.RebuildAfter, "rebuild-after", 10*time.Minute, "rebuild a copy that has not worked for so long")
+	flags.StringVar(&c.Format, "format", "1.0", "the format of all volumes. A later one upgrades them, once all machines have that release")
+	flags.StringVar(&c.Secret, "secret", "", "generate a key in this Secret, if it has none (default: a person provides the key)")
 	flags.StringVar(&c.Deployment, "deployment", "", "its own; owns the pods that hold up drains (default: there are none)")
 	address := flags.String("metrics", "0", "serve /metrics/dst at this address")
 	cluster, err := parse(flags)
 	if err != nil {
 		return err
 	}
+	if !regexp.MustCompile(`^1\.[0-9]{1,3}$`).MatchString(c.Format) {
+		return fmt.Errorf("--format: %q is not a format such as 1.0", c.Format)
+	}
+	if c.RebuildAfter < time.Minute {
+		return fmt.Errorf("--rebuild-after: %v is less than a reboot takes. Give 1m or more", c.RebuildAfter)
+	}
 	own := cache.ByObject{Namespaces: map[string]cache.Config{c.Namespace: {}}}
 	mgr, err := manager.New(cluster, manager.Options{
 		Scheme: api.Scheme(), Metrics: metrics.Options{BindAddress: *address},
 		Cache: cache.Options{DefaultTransform: cache.TransformStripManagedFields(), ByObject: map[client.Object]cache.ByObject{
 			&coordination.Lease{}: own, &core.Pod{}: own, &policy.PodDisruptionBudget{}: own}},
-		// The leader may die with the machine of a pod, so this time adds to that of a failover.
-		LeaderElection: true, LeaderElectionID: "controller", LeaderElectionNamespace: c.Namespace, LeaderElectionReleaseOnCancel: true,
-		LeaseDuration: new(6 * time.Second), RenewDeadline: new(5 * time.Second), RetryPeriod: new(time.Second / 2),
 	})
 	if err == nil {
 		err = control.Add(mgr, c)

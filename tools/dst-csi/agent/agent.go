@@ -10,12 +10,14 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -36,7 +38,7 @@ type Config struct {
 	Machine   string // the name of its Node
 	Namespace string // of its Lease
 	Socket    string // for CSI
-	Secret    string // the folder with the entries of the Secret dst-key
+	Secret    string // the folder with the entries of the Secret with the key
 	Host      dstctl.Host
 }
 
@@ -50,12 +52,20 @@ type Agent struct {
 	renewed atomic.Pointer[time.Time] // when the Lease was last renewed
 	key     atomic.Pointer[keyState]
 
-	poolMu  sync.Mutex // one reader of LVM at a time, so that no old result wins
-	pool    *dstctl.Pool
-	poolErr error
+	pool      atomic.Pointer[poolState]
+	poolMu    sync.Mutex    // one reader of LVM at a time, so that no old result wins
+	poolWake  chan struct{} // holds a value if a copy may need a step
+	poolFault atomic.Pointer[poolFault]
+	version   atomic.Pointer[string] // of the module
 
-	volumes   sync.Map // of *volume, by name
-	snapshots sync.Map // of backoff, by name
+	unreachable atomic.Pointer[[]string] // see probePools
+
+	machineMu sync.Mutex
+	published *api.MachineStatus // what the DstMachine has got last
+
+	volumes   sync.Map    // of *volume, by name
+	snapshots sync.Map    // of backoff, by name
+	quiescing atomic.Bool // an attempt for a snapshot is under way
 }
 
 // volume is what an agent remembers of a volume. None of it must survive a restart.
@@ -63,14 +73,13 @@ type volume struct {
 	name string
 	lock chan struct{} // holds a value while someone works on the volume
 
-	exported     bool      // its copy was exported by this process
 	reachedSince time.Time // claims have reached a quorum since then,
 	reachedLast  time.Time // and last then
 	seed         string    // the node that has led to the volume last
-	servedLast   time.Time // when it last had a quorum here
-	seen         string    // what the last report was made from
-	reportedAt   time.Time
-	report       *api.Report
+	stalledSince time.Time // it has had no quorum here since then; or zero
+	changedAt    time.Time // when its report last had news
+
+	endTrim atomic.Pointer[context.CancelFunc] // needs no lock
 }
 
 const (
@@ -78,10 +87,14 @@ const (
 	stageRoot = "/run/dst-csi"
 )
 
-// lock waits until nobody else works on a volume. The caller must call unlock.
-func (a *Agent) lock(ctx context.Context, name string) (*volume, error) {
+func (a *Agent) volume(name string) *volume {
 	entry, _ := a.volumes.LoadOrStore(name, &volume{name: name, lock: make(chan struct{}, 1)})
-	vol := entry.(*volume)
+	return entry.(*volume)
+}
+
+// lock waits until nobody else works on a volume. The caller must call unlock, and run no LVM before.
+func (a *Agent) lock(ctx context.Context, name string) (*volume, error) {
+	vol := a.volume(name)
 	select {
 	case vol.lock <- struct{}{}:
 		return vol, nil
@@ -95,7 +108,9 @@ func (vol *volume) unlock() { <-vol.lock }
 // Add makes the manager run an agent. Prepare must have succeeded.
 func Add(mgr manager.Manager, config Config) (*Agent, error) {
 	a := &Agent{Config: config, client: mgr.GetClient(), fresh: mgr.GetAPIReader(),
-		wake: make(chan event.GenericEvent, 1024)}
+		wake: make(chan event.GenericEvent, 1024), poolWake: make(chan struct{}, 1)}
+	a.unreachable.Store(new([]string))
+	a.poolFault.Store(new(poolFault))
 	a.renewed.Store(new(time.Now()))
 	key, err := a.syncKey(nil, nil)
 	if err != nil {
@@ -116,7 +131,11 @@ func Add(mgr manager.Manager, config Config) (*Agent, error) {
 		builder.ControllerManagedBy(mgr).For(&api.DstSnapshot{}).WithOptions(options()).
 			Complete(reconcile.Func(a.reconcileSnapshot)),
 		mgr.Add(manager.RunnableFunc(a.renewLease)),
-		mgr.Add(manager.RunnableFunc(a.watchPool)),
+		mgr.Add(manager.RunnableFunc(a.watchModule)),
+		mgr.Add(manager.RunnableFunc(a.reportMachine)),
+		mgr.Add(manager.RunnableFunc(a.tendPool)),
+		mgr.Add(manager.RunnableFunc(a.probePools)),
+		mgr.Add(manager.RunnableFunc(a.trimVolumes)),
 		mgr.AddMetricsServerExtraHandler("/metrics/dst", a))
 }
 
@@ -136,17 +155,41 @@ func (a *Agent) look(name string) {
 	}
 }
 
-// A file in the host's /run says that a volume is staged, and has the token. It outlasts the agent,
-// but not a reboot. It is empty while the machine still waits for the volume.
+// watchModule follows the events of the module, so that the agent need not poll each volume.
+func (a *Agent) watchModule(ctx context.Context) error {
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		err := a.Host.Watch(ctx, func(name string) {
+			if _, known := a.volumes.Load(name); known {
+				a.look(name)
+			}
+		})
+		slog.Info("the events of the module have ended", "error", err)
+	}, watchPeriod)
+	return nil
+}
+
+// A file in the host's /run says that a volume is staged. It outlasts the agent, but not a reboot.
+// It has the token and the staging path, and is empty while the machine still waits for the volume.
 func (a *Agent) stageFile(name string) string {
 	return a.Host.Path(filepath.Join(stageRoot, filepath.Base(name)))
 }
 
 // use returns the stage of a volume on this machine, or nil.
 func (a *Agent) use(name string) *api.Use {
-	token, err := os.ReadFile(a.stageFile(name))
+	text, err := os.ReadFile(a.stageFile(name))
 	if err != nil {
 		return nil
 	}
-	return &api.Use{Token: string(token), Running: len(token) > 0}
+	token, _, _ := strings.Cut(string(text), "\n")
+	return &api.Use{Token: token, Running: token != ""}
+}
+
+// mountPoint returns where the file system of a volume is staged; empty if it is not.
+func (a *Agent) mountPoint(name string) string {
+	text, _ := os.ReadFile(a.stageFile(name))
+	_, path, _ := strings.Cut(string(text), "\n")
+	if mounted, _ := isMounted(path); !mounted {
+		return ""
+	}
+	return path
 }

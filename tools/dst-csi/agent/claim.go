@@ -3,11 +3,15 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"dst.internal/csi/api"
 	"dst.internal/csi/dstctl"
@@ -25,6 +29,37 @@ const (
 
 var errNotSteady = &dstctl.Error{Code: dstctl.Busy, Text: "its last user may still return"}
 
+// Another file in the host's /run says that the agent has started a volume. The agent stops no other
+// volume, because a person may have started it for a repair.
+func (a *Agent) startFile(name string) string { return a.stageFile(name) + ".started" }
+
+func (a *Agent) hasStarted(name string) bool {
+	_, err := os.Stat(a.startFile(name))
+	return err == nil
+}
+
+// launch runs a command of "dstctl volume" that starts a volume here.
+func (a *Agent) launch(verb, name string, args ...string) error {
+	had := a.hasStarted(name)
+	if err := os.WriteFile(a.startFile(name), nil, 0o600); err != nil {
+		return err
+	}
+	err := a.Host.Run(append([]string{"volume", verb, name}, args...)...)
+	if err != nil && !had {
+		_ = os.Remove(a.startFile(name))
+	}
+	return err
+}
+
+// halt runs "dstctl volume stop".
+func (a *Agent) halt(name string, options ...string) error {
+	err := a.Host.Run(append([]string{"volume", "stop", name}, options...)...)
+	if err == nil {
+		_ = os.Remove(a.startFile(name))
+	}
+	return err
+}
+
 // place returns how this machine names a node of the volume; empty if it has no export.
 func (a *Agent) place(v *api.DstVolume, machine string) string {
 	c := v.Status.Copies[machine]
@@ -39,9 +74,14 @@ func (a *Agent) place(v *api.DstVolume, machine string) string {
 
 // seeds returns the nodes, the likeliest to answer first. One is enough: it names the others.
 func (a *Agent) seeds(vol *volume, v *api.DstVolume) (places []string) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
 	rank := func(n api.Node) int {
 		_, used := v.Status.Users[n.Machine]
+		var m api.DstMachine
 		switch {
+		case a.client.Get(ctx, client.ObjectKey{Name: n.Machine}, &m) == nil && m.Status.PoolFailed:
+			return 4
 		case a.place(v, n.Machine) == vol.seed:
 			return 0
 		case n.Machine == a.Machine:
@@ -76,13 +116,15 @@ func (a *Agent) withSeed(vol *volume, v *api.DstVolume, run func(seed string) er
 	return first
 }
 
-// isSteady notes the result of a dry run, and returns true if they have reached a quorum for long.
-func (vol *volume) isSteady(err error, now time.Time, span time.Duration) bool {
+// isSteady notes the result of a claim or a dry run that has just ended, and returns true if they have
+// reached a quorum for long. One that waits for a hung disk is no gap.
+func (vol *volume) isSteady(err error, began time.Time, span time.Duration) bool {
+	now := time.Now()
 	if err != nil && dstctl.Code(err) != dstctl.Busy {
 		vol.reachedLast = time.Time{}
 		return false
 	}
-	if now.Sub(vol.reachedLast) > steadyTime {
+	if began.Sub(vol.reachedLast) > steadyTime {
 		vol.reachedSince = now
 	}
 	vol.reachedLast = now
@@ -104,20 +146,20 @@ func (a *Agent) rivals(v *api.DstVolume) api.Fields {
 // steadyTime and delay, across calls. It returns the tokens that are fenced now, for the status.
 func (a *Agent) claim(vol *volume, v *api.DstVolume, delay time.Duration) (api.Fields, error) {
 	fenced := a.rivals(v)
-	if len(fenced) > 0 {
+	if began := time.Now(); len(fenced) > 0 {
 		err := a.withSeed(vol, v, func(seed string) error {
 			return a.Host.Query(nil, "volume", "assemble", v.Name, seed, "--if-silent", silence, "--dry-run")
 		})
-		if !vol.isSteady(err, time.Now(), steadyTime+delay) && err == nil {
+		if !vol.isSteady(err, began, steadyTime+delay) && err == nil {
 			err = errNotSteady
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	vol.servedLast, vol.seen = time.Now(), ""
+	vol.stalledSince = time.Time{}
 	return fenced, a.withSeed(vol, v, func(seed string) error {
-		return a.Host.Run("volume", "assemble", v.Name, seed, "--if-silent", silence)
+		return a.launch("assemble", v.Name, seed, "--if-silent", silence)
 	})
 }
 
@@ -166,17 +208,18 @@ func (a *Agent) create(v *api.DstVolume) error {
 	}
 	var err error
 	if v.Spec.Source == nil {
-		args := []string{"volume", "create", v.Name, "--uuid", v.Spec.UUID, "--policy", "mirror",
-			"--size", number(v.Spec.Size), "--max-size", number(v.Spec.MaxSize)}
+		args := []string{"--uuid", v.Spec.UUID, "--policy", "mirror",
+			"--size", number(v.Spec.Size), "--max-size", number(v.Spec.MaxSize),
+			"--block-size", number(v.Spec.BlockSize), "--compatible", v.Spec.Format}
 		if v.Spec.Shared {
 			args = append(args, "--shared", "--failover", silence)
 		}
-		if err = a.Host.Run(append(args, copies...)...); err == nil {
+		if err = a.launch("create", v.Name, append(args, copies...)...); err == nil {
 			return nil
 		}
 	}
 	// Cloned nodes know no addresses yet. And an earlier try may have come far enough.
-	if second := a.Host.Run(append([]string{"volume", "assemble", v.Name}, all...)...); second == nil || err == nil {
+	if second := a.launch("assemble", v.Name, all...); second == nil || err == nil {
 		return second
 	}
 	return err

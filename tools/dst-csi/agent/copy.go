@@ -3,88 +3,179 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"dst.internal/csi/api"
 	"dst.internal/csi/dstctl"
 )
 
-// tendCopy makes, enlarges or erases the logical volume of this machine's node, and reports it.
-func (a *Agent) tendCopy(ctx context.Context, vol *volume, v *api.DstVolume) error {
-	node := v.NodeOn(a.Machine)
-	if node == nil {
-		return nil
+const (
+	stepsPerRound = 8 // between two readings of the pool
+	retryPeriod   = 10 * time.Second
+)
+
+// step is the next change of one copy.
+type step struct {
+	copy string
+	run  func() error
+}
+
+// failure is that of the last step for a copy.
+type failure struct {
+	err error
+	at  time.Time
+}
+
+// tendCopies reports each copy of this machine, and takes some of the steps that are due. It returns
+// true if it has taken any. failures has those of earlier steps, by the name of the copy.
+func (a *Agent) tendCopies(ctx context.Context, pool *poolState, failures map[string]failure) bool {
+	var all api.DstVolumeList
+	if a.client.List(ctx, &all, client.UnsafeDisableDeepCopy) != nil {
+		return false
 	}
-	var report api.Copy
-	var err error
-	if v.Spec.Destroy || node.Phase == api.Removed {
-		err = a.eraseCopy(ctx, v)
-		report.Gone = err == nil
-	} else {
-		report, err = a.offerCopy(ctx, vol, v, node)
+	volumes := slices.DeleteFunc(all.Items, func(v api.DstVolume) bool { return v.NodeOn(a.Machine) == nil })
+	// The DstMachine says that the pool can't be read.
+	if pool.err != nil && pool.err != errNoPool {
+		a.suspendHungExports(pool, volumes)
+		return false
 	}
-	if err != nil {
+	// All machines work in the same order, so the first claims need not wait for the last ones.
+	slices.SortFunc(volumes, func(x, y api.DstVolume) int {
+		return cmp.Or(cmp.Compare(x.Spec.Time, y.Spec.Time), cmp.Compare(x.Name, y.Name))
+	})
+	steps := a.plan(ctx, pool, volumes)
+	maps.DeleteFunc(failures, func(name string, _ failure) bool {
+		return !slices.ContainsFunc(steps, func(s step) bool { return s.copy == name })
+	})
+	for i := range volumes {
+		v := &volumes[i]
+		if err := a.reportCopy(ctx, pool, v, failures[api.CopyName(v.Name, v.Spec.UUID)].err); err != nil {
+			slog.Info("can't report a copy", "volume", v.Name, "error", err)
+			break
+		}
+	}
+	steps = slices.DeleteFunc(steps, func(s step) bool { return time.Since(failures[s.copy].at) < retryPeriod })
+	slices.SortStableFunc(steps, func(x, y step) int { return failures[x.copy].at.Compare(failures[y.copy].at) })
+	for _, s := range steps[:min(len(steps), stepsPerRound)] {
+		delete(failures, s.copy)
+		if err := s.run(); err != nil {
+			failures[s.copy] = failure{err, time.Now()}
+			break // a disk may hang
+		}
+	}
+	return len(steps) > 0 || a.testWrite(pool, volumes, len(failures) > 0)
+}
+
+// suspendHungExports makes the exports of a hung disk refuse their volumes. Otherwise each start of such a
+// volume would wait for the disk, on any machine. A command ends only when the disk answers again.
+func (a *Agent) suspendHungExports(pool *poolState, volumes []api.DstVolume) {
+	if dstctl.Code(pool.err) != dstctl.Hangs || pool.suspending.Swap(true) {
+		return
+	}
+	for _, v := range volumes {
+		if name := api.CopyName(v.Name, v.Spec.UUID); pool.isExported(name) && !pool.exports[name].Suspended {
+			go a.Host.Run("export", "suspend", name, "--force") // a volume with its last copy here waits in any case
+		}
+	}
+}
+
+// While a volume is down, a copy that was replaced may be all that is left of it.
+func (a *Agent) isToBeErased(v *api.DstVolume) bool {
+	return v.Spec.Destroy || (v.NodeOn(a.Machine).Phase == api.Removed && v.Status.Shown.Health != "down")
+}
+
+// plan returns the next step for each copy that needs one. Exports come first, also those of copies
+// without a DstVolume: their volumes may run, and wait for them.
+func (a *Agent) plan(ctx context.Context, pool *poolState, volumes []api.DstVolume) (steps []step) {
+	erased := map[string]bool{}
+	for i := range volumes {
+		v := &volumes[i]
+		name, node := api.CopyName(v.Name, v.Spec.UUID), v.NodeOn(a.Machine)
+		lv := dstctl.Find(pool.Copies, name)
+		erased[name] = a.isToBeErased(v)
+		switch {
+		case pool.err != nil:
+		case erased[name] && lv != nil:
+			// This is the only place that erases a copy. dstctl refuses while a writer uses it.
+			steps = append(steps, step{name, func() error { return a.Host.Run("copy", "remove", name, "--accept-data-loss") }})
+		case erased[name] || node.Phase == api.Removed:
+		case lv == nil && (node.Phase == api.Wanted || (node.Temporary && !v.Created())):
+			steps = append(steps, step{name, func() error { return a.makeCopy(ctx, v.DeepCopy()) }})
+		case lv != nil && pool.isExported(name) && len(missingTags(v, node, lv)) > 0:
+			steps = append(steps, step{name, func() error { return a.updateCopy(v, node, lv) }})
+		}
+	}
+	for _, lv := range pool.Copies {
+		switch name := lv.Text("name"); {
+		case lv.Text("owner") != owner || erased[name]:
+		case !pool.isExported(name):
+			steps = slices.Insert(steps, 0, step{name, func() error { return a.export(lv) }})
+		case pool.exports[name].Suspended:
+			steps = slices.Insert(steps, 0, step{name, func() error { return a.Host.Run("export", "resume", name) }})
+		}
+	}
+	return steps
+}
+
+// reportCopy puts what the pool has of a volume into its status. failed is the error of its last step.
+func (a *Agent) reportCopy(ctx context.Context, pool *poolState, v *api.DstVolume, failed error) error {
+	name := api.CopyName(v.Name, v.Spec.UUID)
+	old, lv := v.Status.Copies[a.Machine], dstctl.Find(pool.Copies, name)
+	// The address of a member is how its primary knows the machine.
+	report := api.Copy{Address: old.Address, Gone: lv == nil && a.isToBeErased(v)}
+	if lv != nil && pool.isExported(name) {
+		report.Address, report.Size = pool.AddressOf(lv), lv.Number("bytes")
+	}
+	if lv == nil && pool.err == nil && v.Status.Report.IsInSync(a.Machine) {
+		failed = cmp.Or(failed, errors.New("its pool has lost its node"))
+	}
+	if err := cmp.Or(failed, pool.err); err != nil && !report.Gone {
 		report.Error = err.Error()
 	}
-	// The address of a member is how its primary knows the machine.
-	old, known := v.Status.Copies[a.Machine]
-	if report.Address == "" {
-		report.Address = old.Address
-	}
-	if known && old == report {
-		return err
-	}
-	return errors.Join(err, api.PatchStatus(ctx, a.client, v, api.Fields{"copies": api.Fields{a.Machine: report}}))
-}
-
-// This is the only place that erases a copy. dstctl refuses while a writer uses it.
-func (a *Agent) eraseCopy(ctx context.Context, v *api.DstVolume) error {
-	if v.Status.Copies[a.Machine].Gone {
+	if old == report {
 		return nil
 	}
-	name := api.CopyName(v.Name, v.Spec.UUID)
-	pool, err := a.readPool(ctx)
-	if err == errNoPool || (err == nil && dstctl.Find(pool.Copies, name) == nil) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	err = a.Host.Run("copy", "remove", name, "--accept-data-loss")
-	_, _ = a.readPool(ctx)
-	return err
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	return client.IgnoreNotFound(api.PatchStatus(ctx, a.client, v.DeepCopy(), api.Fields{"copies": api.Fields{a.Machine: report}}))
 }
 
-func (a *Agent) offerCopy(ctx context.Context, vol *volume, v *api.DstVolume, node *api.Node) (api.Copy, error) {
-	name := api.CopyName(v.Name, v.Spec.UUID)
-	pool, err := a.lastPool(ctx)
-	if err != nil {
-		return api.Copy{}, err
+// testWrite changes a tag of a copy if the pool's disk is suspected, once in poolPeriod. It returns
+// true if it has done so.
+func (a *Agent) testWrite(pool *poolState, volumes []api.DstVolume, suspected bool) bool {
+	fault := *a.poolFault.Load()
+	suspected = suspected || fault.write != nil || slices.ContainsFunc(volumes, func(v api.DstVolume) bool {
+		m := v.Status.Report.Member(a.Machine)
+		return m != nil && !m.Works() && !v.Status.Report.Stopped
+	})
+	if !suspected || time.Since(fault.writtenAt) < poolPeriod {
+		return false
 	}
-	lv := dstctl.Find(pool.Copies, name)
-	if lv == nil && node.Phase != api.Wanted {
-		return api.Copy{}, nil
+	fault.write = nil
+	if i := slices.IndexFunc(pool.Copies, func(lv dstctl.Copy) bool { return lv.Text("owner") == owner }); i >= 0 {
+		fault.write = a.Host.Run("copy", "set", pool.Copies[i].Text("name"), "--tag=tested="+number(time.Now().Unix()))
 	}
-	if lv == nil {
-		if err := a.admitLoss(ctx, v); err != nil {
-			return api.Copy{}, err
-		}
-		made := a.makeCopy(v, node)
-		if pool, err = a.readPool(ctx); err == nil {
-			err, lv = made, dstctl.Find(pool.Copies, name)
-		}
-	} else if !vol.exported {
-		err = a.export(lv)
+	fault.writtenAt = time.Now()
+	a.poolFault.Store(&fault)
+	return true
+}
+
+// export activates and exports a copy that exists.
+func (a *Agent) export(lv dstctl.Copy) error {
+	args := []string{"copy", "create", lv.Text("volume"), "--uuid", lv.Text("uuid"),
+		"--size", number(lv.Number("size")), "--tag=owner=" + owner}
+	if lv.Text("role") == "witness" {
+		args = append(args, "--witness")
 	}
-	if vol.exported = err == nil; err != nil {
-		return api.Copy{}, err
-	}
-	report := api.Copy{Address: pool.AddressOf(lv), Size: lv.Number("bytes")}
-	if err = a.updateCopy(ctx, v, node, lv); err == nil {
-		report.Size = v.Spec.Size
-	}
-	return report, err
+	return a.Host.Run(args...)
 }
 
 // admitLoss corrects the report of a volume that may run nowhere, before a blank copy hides the loss.
@@ -92,46 +183,71 @@ func (a *Agent) admitLoss(ctx context.Context, v *api.DstVolume) error {
 	if !v.Status.Report.IsInSync(a.Machine) {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if err := a.fresh.Get(ctx, client.ObjectKeyFromObject(v), v); err != nil || !v.Status.Report.IsInSync(a.Machine) {
+		return err
+	}
 	r := v.Status.Report.DeepCopy()
 	r.Member(a.Machine).State, r.Health, r.Problem = "blank", "degraded", "the pool of "+a.Machine+" has lost its node"
 	return api.PatchStatusOnce(ctx, a.client, v, api.Fields{"report": r})
 }
 
 // A blank copy of a volume that exists is safe: DST fills it, and never counts it as a copy before.
-func (a *Agent) makeCopy(v *api.DstVolume, node *api.Node) error {
+func (a *Agent) makeCopy(ctx context.Context, v *api.DstVolume) error {
 	if problem := a.key.Load().problem; problem != "" {
 		return errors.New(problem)
 	}
-	tags := tagsOf(&v.Spec.Identity)
+	node, tags := *v.NodeOn(a.Machine), tagsOf(&v.Spec.Identity)
 	if node.Cloned && !v.Created() {
-		delete(tags, "bytes") // it has the size of its snapshot
-		return a.Host.Run(append([]string{"copy", "clone", v.Spec.Source.Copy, v.Name, "--uuid", v.Spec.UUID,
-			"--nodes", v.Spec.Source.Numbers}, tagOptions(tags, nil)...)...)
+		return a.cloneCopy(v, node, tags)
 	}
 	args := []string{"copy", "create", v.Name, "--uuid", v.Spec.UUID,
-		"--size", number(v.Spec.Size), "--max-size", number(v.Spec.MaxSize)}
+		"--size", number(v.Spec.Size), "--max-size", number(v.Spec.MaxSize), "--tag=state=ready"}
 	if node.Witness {
 		args = append(args, "--witness")
 	}
+	if err := a.admitLoss(ctx, v.DeepCopy()); err != nil {
+		return err
+	}
+	fault := *a.poolFault.Load()
+	fault.create, fault.createdAt = a.Host.Run(append(args, tagOptions(tags, nil)...)...), time.Now()
+	a.poolFault.Store(&fault)
+	return fault.create
+}
+
+func (a *Agent) cloneCopy(v *api.DstVolume, node api.Node, tags map[string]string) error {
+	args := []string{"copy", "clone", v.Spec.Source.Copy, v.Name, "--uuid", v.Spec.UUID, "--nodes", v.Spec.Source.Numbers}
+	if v.Spec.Shared {
+		args = append(args, "--shared", silence)
+	}
+	if node.Temporary {
+		tags["temporary"] = "yes"
+	}
+	delete(tags, "bytes") // it has the size of its snapshot
 	return a.Host.Run(append(args, tagOptions(tags, nil)...)...)
 }
 
-// updateCopy enlarges a copy. Only then its tags get the new size.
-func (a *Agent) updateCopy(ctx context.Context, v *api.DstVolume, node *api.Node, lv dstctl.Copy) error {
+// missingTags returns the options of dstctl for the tags that a copy should have, and lacks. A
+// temporary copy stays as it is. While a clone is not ready, dstctl keeps its snapshot.
+func missingTags(v *api.DstVolume, node *api.Node, lv dstctl.Copy) []string {
+	if node.Temporary {
+		return nil
+	}
 	tags := tagsOf(&v.Spec.Identity)
 	if v.Created() {
 		tags["state"] = "ready"
 	}
-	options := tagOptions(tags, lv)
-	if len(options) == 0 {
-		return nil
-	}
-	defer a.readPool(ctx)
+	return tagOptions(tags, lv)
+}
+
+// updateCopy enlarges a copy. Only then its tags get the new size.
+func (a *Agent) updateCopy(v *api.DstVolume, node *api.Node, lv dstctl.Copy) error {
 	if !node.Witness && lv.Number("bytes") < v.Spec.Size {
 		err := a.Host.Run("copy", "grow", lv.Text("name"), "--size", number(v.Spec.Size), "--max-size", number(v.Spec.MaxSize))
 		if err != nil {
 			return err
 		}
 	}
-	return a.Host.Run(append([]string{"copy", "set", lv.Text("name")}, options...)...)
+	return a.Host.Run(append([]string{"copy", "set", lv.Text("name")}, missingTags(v, node, lv)...)...)
 }

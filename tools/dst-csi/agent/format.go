@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/exec"
 	"strings"
@@ -95,4 +96,22 @@ func mkfs(device, fsType string) error {
 		return fmt.Errorf("mkfs.%s: %w: %s", fsType, err, out)
 	}
 	return nil
+}
+
+// checkExt4 repairs what is safe to repair, as a boot does. That is quick unless the kernel has noted
+// an error. XFS checks itself when it is mounted.
+func checkExt4(name, device string) error {
+	const corrected = 1 | 2 // bits of the exit status
+	out, err := exec.Command("e2fsck", "-p", device).CombinedOutput()
+	exit, ended := errors.AsType[*exec.ExitError](err)
+	if err == nil {
+		return nil
+	}
+	slog.Info("e2fsck", "volume", name, "error", err, "output", string(out))
+	if ended && exit.ExitCode()&^corrected == 0 {
+		return nil
+	}
+	first, _, _ := strings.Cut(strings.TrimSpace(string(out)), "\n\n")
+	return status.Errorf(codes.FailedPrecondition, "the file system of volume %s has not passed its check, so it is not mounted. "+
+		"See 'Repair a file system' in DST's guide to Kubernetes. e2fsck: %v: %.300s", name, err, first)
 }

@@ -29,7 +29,7 @@ const (
 	keyName    = "kubernetes"
 	keyPath    = "/etc/dst/keys/" + keyName
 	maxSecrets = 8
-	keyAdvice  = "To give all machines a new key, run 'helm upgrade' with a new value for 'key'"
+	keyAdvice  = "To give all machines a new key, run 'helm upgrade' with a new value for 'key', or change your own Secret"
 )
 
 var secretPattern = regexp.MustCompile(`\b[0-9a-f]{64}\b`)
@@ -57,15 +57,18 @@ func readSecrets(path string) ([]string, error) {
 	return secretPattern.FindAllString(strings.ToLower(string(text)), maxSecrets), err
 }
 
-// wantedSecret returns the secret in the Secret, or "" if that is invalid. A secret that the chart
-// has generated replaces no other: after a loss of etcd, no DstMachines say whom to wait for.
+// wantedSecret returns the secret in the Secret, or "" if that is invalid. A person sets the entry "key",
+// and the controller the entry "default". That one replaces no other secret: after a loss of etcd it is
+// new, and no DstMachines say whom to wait for.
 func (c *Config) wantedSecret() (secret string, replace bool) {
-	secrets, _ := readSecrets(filepath.Join(c.Secret, "key"))
-	if len(secrets) != 1 {
-		return "", false
+	path := filepath.Join(c.Secret, "key")
+	if _, err := os.Stat(path); err != nil {
+		path = filepath.Join(c.Secret, "default")
 	}
-	text, _ := os.ReadFile(filepath.Join(c.Secret, "replace"))
-	return secrets[0], strings.TrimSpace(string(text)) == "true"
+	if secrets, _ := readSecrets(path); len(secrets) == 1 {
+		return secrets[0], filepath.Base(path) == "key"
+	}
+	return "", false
 }
 
 // findWithout returns a machine that neither has the key with this checksum nor changes to it, or "".
@@ -96,7 +99,7 @@ func (c *Config) nextSecrets(own []string, wanted string, machines []api.DstMach
 
 // syncKey brings the file of the key a step closer to the Secret, and loads it unless the module has it.
 func (c *Config) syncKey(loaded []string, machines []api.DstMachine) (*keyState, error) {
-	const invalid = "the entry 'key' of the Secret dst-key must have 64 hexadecimal digits. " + keyAdvice
+	const invalid = "the entry 'key' of the driver's Secret must have 64 hexadecimal digits. " + keyAdvice
 	wanted, replace := c.wantedSecret()
 	own, err := readSecrets(c.Host.Path(keyPath))
 	if err != nil || (wanted == "" && own == nil) {
@@ -118,7 +121,7 @@ func (c *Config) syncKey(loaded []string, machines []api.DstMachine) (*keyState,
 	case replace && len(own) > 1:
 		s.newKey = checksum(wanted)
 	case own[0] != wanted:
-		s.problem = fmt.Sprintf("this machine has the key %s, but the Secret dst-key has %s. %s", s.key, checksum(wanted), keyAdvice)
+		s.problem = fmt.Sprintf("this machine has the key %s, but the driver's Secret has %s. %s", s.key, checksum(wanted), keyAdvice)
 	default:
 		s.problem = newcomerProblem(machines, s.key)
 	}

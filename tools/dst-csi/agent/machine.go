@@ -3,12 +3,10 @@
 package agent
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
 	"reflect"
 	"time"
 
@@ -26,10 +24,7 @@ import (
 
 const (
 	leasePeriod   = 2 * time.Second
-	poolPeriod    = time.Minute
 	publishPeriod = 10 * time.Second
-	poolFile      = "/etc/dst/pool.json"
-	fullPercent   = 95 // dstctl makes no copy in a pool that is so full
 )
 
 // renewLease tells the controller that this machine lives. Nothing else may delay it.
@@ -57,106 +52,69 @@ func (a *Agent) renewLease(ctx context.Context) error {
 	return nil
 }
 
-// watchPool finds what a person or a failure has changed in the Secret, the pool and the objects.
-func (a *Agent) watchPool(ctx context.Context) error {
-	var readAt time.Time
+// reportMachine follows the Secret, and keeps the DstMachine true. It never waits for LVM.
+func (a *Agent) reportMachine(ctx context.Context) error {
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		a.tendKey(ctx)
-		before, _ := a.lastPool(ctx)
-		info, err := os.Stat(a.Host.Path(poolFile))
-		if before != nil && err == nil && info.ModTime().Before(readAt) && time.Since(readAt) < poolPeriod {
-			a.poolMu.Lock()
-			defer a.poolMu.Unlock()
-			a.publish(ctx)
-			return
-		}
-		readAt = time.Now()
-		if after, _ := a.readPool(ctx); after == nil || (before != nil && len(before.Copies) == len(after.Copies)) {
-			return
-		}
-		a.volumes.Range(func(name, _ any) bool {
-			a.look(name.(string))
-			return true
-		})
+		a.publish(ctx)
 	}, publishPeriod)
 	return nil
 }
 
-var errNoPool = errors.New("this machine has no pool")
-
-// lastPool returns the pool as it was last read. The caller must not change it.
-func (a *Agent) lastPool(ctx context.Context) (*dstctl.Pool, error) {
-	a.poolMu.Lock()
-	defer a.poolMu.Unlock()
-	if a.pool == nil && a.poolErr == nil {
-		a.refresh(ctx)
-	}
-	return a.pool, a.poolErr
-}
-
-// readPool reads the pool, and tells the controller about it.
-func (a *Agent) readPool(ctx context.Context) (*dstctl.Pool, error) {
-	a.poolMu.Lock()
-	defer a.poolMu.Unlock()
-	a.refresh(ctx)
-	return a.pool, a.poolErr
-}
-
-func (a *Agent) refresh(ctx context.Context) {
-	a.pool = new(dstctl.Pool)
-	if _, err := os.Stat(a.Host.Path(poolFile)); errors.Is(err, fs.ErrNotExist) {
-		a.poolErr = errNoPool
-	} else {
-		a.poolErr = a.Host.Query(a.pool, "pool", "show")
-	}
-	if a.poolErr != nil {
-		a.pool = nil
-	}
-	a.publish(ctx)
-}
-
+// publish brings the DstMachine up to date, once the pool was read.
 func (a *Agent) publish(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	a.machineMu.Lock()
+	defer a.machineMu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if err := a.updateMachine(ctx); err != nil {
-		slog.Warn("can't report the pool", "error", err)
+	if pool := a.pool.Load(); pool != nil {
+		if err := a.updateMachine(ctx, pool); err != nil {
+			slog.Warn("can't report the pool", "error", err)
+		}
 	}
 }
 
-func (a *Agent) describe(ctx context.Context) (s api.MachineStatus, err error) {
+func (a *Agent) describe(ctx context.Context, pool *poolState) (s api.MachineStatus, err error) {
 	key := a.key.Load()
-	s.Key, s.NewKey, s.Problem = key.key, key.newKey, key.problem
-	if a.pool == nil {
-		if a.poolErr != errNoPool {
-			s.Problem = a.poolErr.Error()
-		}
+	s.Problem, s.PoolFailed = pool.problem(a.poolFault.Load())
+	s.Key, s.NewKey, s.Problem = key.key, key.newKey, cmp.Or(s.Problem, key.problem)
+	s.Unreachable = *a.unreachable.Load()
+	if version := a.version.Load(); version != nil {
+		s.Version = *version
+	}
+	if pool.err != nil {
 		return s, nil
 	}
-	p := a.pool.Pool
-	s.Pool, s.Address, s.Free = p.Thin, p.Listen, p.Free
-	s.ShownFree = resource.NewQuantity(p.Free>>20<<20, resource.BinarySI).String()
-	if p.Fault != "" || max(p.DataPercent, p.MetadataPercent) >= fullPercent {
-		s.Problem = "the pool is full or has failed. See 'dstctl status' on this machine"
+	p := pool.Pool.Pool
+	s.Pool, s.Address, s.Free, s.BlockSize = p.Thin, p.Listen, p.Free, p.BlockSize
+	s.Listens = len(pool.exports) > 0
+	if !s.PoolFailed && a.isUnreachable(ctx) {
+		s.Problem, s.PoolFailed = "most machines can't reach the pool at "+p.Listen+". Check the firewall and the links of this machine", true
 	}
-	s.Orphans, s.OrphanSnapshots, err = a.findOrphans(ctx, a.pool)
+	s.ShownFree = resource.NewQuantity(p.Free>>20<<20, resource.BinarySI).String()
+	s.Orphans, s.OrphanSnapshots, err = a.findOrphans(ctx, &pool.Pool)
 	return s, err
 }
 
-func (a *Agent) updateMachine(ctx context.Context) error {
-	status, err := a.describe(ctx)
+func (a *Agent) updateMachine(ctx context.Context, pool *poolState) error {
+	status, err := a.describe(ctx, pool)
 	if err != nil {
 		return err
 	}
-	machine := &api.DstMachine{ObjectMeta: metav1.ObjectMeta{Name: a.Machine}}
-	err = a.fresh.Get(ctx, client.ObjectKeyFromObject(machine), machine)
+	machine, key := new(api.DstMachine), client.ObjectKey{Name: a.Machine}
+	// The cache may lack the last update.
+	if reflect.DeepEqual(a.published, &status) && a.client.Get(ctx, key, machine) == nil && reflect.DeepEqual(machine.Status, status) {
+		return nil
+	}
+	a.published = &status
+	err = a.fresh.Get(ctx, key, machine)
+	machine.Name, machine.Status = a.Machine, *status.DeepCopy()
 	if apierrors.IsNotFound(err) {
-		machine.Status = status
 		return a.client.Create(ctx, machine)
 	}
-	if err != nil || reflect.DeepEqual(machine.Status, status) {
+	if err != nil {
 		return err
 	}
-	machine.Status = status
 	return a.client.Update(ctx, machine)
 }
 
@@ -172,7 +130,7 @@ func (a *Agent) findOrphans(ctx context.Context, pool *dstctl.Pool) (copies []ap
 		}
 		if v.Spec.UUID != lv.Text("uuid") || v.NodeOn(a.Machine) == nil {
 			copies = append(copies, api.Orphan{Volume: lv.Text("volume"),
-				Witness: lv.Text("role") == "witness", Identity: identityOf(lv)})
+				Witness: lv.Text("role") == "witness", Temporary: lv.Text("temporary") == "yes", Identity: identityOf(lv)})
 		}
 	}
 	for _, lv := range pool.Snapshots {

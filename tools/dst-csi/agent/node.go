@@ -5,7 +5,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"os"
 	"slices"
 
@@ -29,12 +28,14 @@ type nodeServer struct {
 }
 
 func newNodeServer(a *Agent) *nodeServer {
+	// Otherwise libmount stores netdev with the container's id of the mount, which the host does not know.
+	os.Setenv("LIBMOUNT_FORCE_MOUNT2", "always")
 	return &nodeServer{Agent: a, mounter: mount.NewWithoutSystemd("")}
 }
 
 func (n *nodeServer) NodeGetInfo(context.Context, *csi.NodeGetInfoRequest) (*csi.NodeGetInfoResponse, error) {
 	return &csi.NodeGetInfoResponse{NodeId: n.Machine,
-		AccessibleTopology: &csi.Topology{Segments: map[string]string{api.MachineKey: api.MachineLabel(n.Machine)}}}, nil
+		AccessibleTopology: &csi.Topology{Segments: map[string]string{api.MachineKey: api.MachineLabel(n.Machine), api.AgentKey: "true"}}}, nil
 }
 
 func (n *nodeServer) NodeGetCapabilities(context.Context, *csi.NodeGetCapabilitiesRequest) (*csi.NodeGetCapabilitiesResponse, error) {
@@ -56,30 +57,6 @@ func (n *nodeServer) begin(ctx context.Context, name, path string) (*volume, err
 		return nil, rpc.Missing("volume ID, or no path")
 	}
 	return n.lock(ctx, name)
-}
-
-// isMounted does not touch the file system, which may be dead, or wait for a quorum.
-func (n *nodeServer) isMounted(path string) (bool, error) {
-	var stat unix.Statx_t
-	err := unix.Statx(unix.AT_FDCWD, path, unix.AT_STATX_DONT_SYNC, 0, &stat)
-	if errors.Is(err, unix.ENOENT) {
-		return false, nil
-	}
-	if errors.Is(err, unix.EIO) {
-		return true, nil
-	}
-	return stat.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0, err
-}
-
-func (n *nodeServer) unmount(path string) error {
-	for {
-		if mounted, err := n.isMounted(path); err != nil || !mounted {
-			return err
-		}
-		if err := unix.Unmount(path, 0); err != nil {
-			return &fs.PathError{Op: "unmount", Path: path, Err: err}
-		}
-	}
 }
 
 // running returns a volume that is staged here, and its device.
@@ -108,7 +85,7 @@ func (n *nodeServer) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolume
 	}
 	defer vol.unlock()
 	defer n.look(vol.name)
-	mounted, err := n.isMounted(r.GetStagingTargetPath())
+	mounted, err := isMounted(r.GetStagingTargetPath())
 	if err == nil && mounted {
 		_, _, err = n.running(vol.name)
 	}
@@ -118,8 +95,7 @@ func (n *nodeServer) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolume
 	use := n.use(vol.name)
 	// After a final error the kubelet does not unstage. But pods may use an earlier stage.
 	if err = n.stage(ctx, vol, r); err != nil && (use == nil || !use.Running) {
-		path := r.GetStagingTargetPath()
-		if n.unmount(path) != nil || n.release(context.WithoutCancel(ctx), vol) != nil {
+		if unmount(r.GetStagingTargetPath()) != nil || n.release(context.WithoutCancel(ctx), vol, false) != nil {
 			err = status.Error(codes.Aborted, err.Error())
 		}
 	}
@@ -134,7 +110,7 @@ func (n *nodeServer) stage(ctx context.Context, vol *volume, r *csi.NodeStageVol
 	if err := rpc.CheckCapability(r.GetVolumeCapability(), v.Spec.Shared); err != nil {
 		return err
 	}
-	live, err := n.acquire(ctx, vol, v)
+	live, err := n.acquire(ctx, vol, v, r.GetStagingTargetPath())
 	if err != nil {
 		return err
 	}
@@ -146,7 +122,12 @@ func (n *nodeServer) stage(ctx context.Context, vol *volume, r *csi.NodeStageVol
 	if err := n.prepare(ctx, v, live, device, fsType); err != nil || fsType == "" {
 		return err
 	}
-	options := r.GetVolumeCapability().GetMount().GetMountFlags()
+	options := append(r.GetVolumeCapability().GetMount().GetMountFlags(), netdev)
+	if fsType == "ext4" && !slices.Contains(options, "ro") {
+		if err := checkExt4(vol.name, device); err != nil {
+			return err
+		}
+	}
 	if fsType == "xfs" {
 		options = append(options, "nouuid") // a clone has that of its origin
 	}
@@ -166,7 +147,7 @@ func (n *nodeServer) NodeUnstageVolume(ctx context.Context, r *csi.NodeUnstageVo
 		return nil, rpc.Missing("volume ID, or no path")
 	}
 	// This may wait for a quorum. Meanwhile the agent must be free to ask for a fence, and to obey it.
-	if err := n.unmount(r.GetStagingTargetPath()); err != nil {
+	if err := n.unstagePath(r.GetVolumeId(), r.GetStagingTargetPath()); err != nil {
 		return nil, err
 	}
 	vol, err := n.lock(ctx, r.GetVolumeId())
@@ -174,7 +155,19 @@ func (n *nodeServer) NodeUnstageVolume(ctx context.Context, r *csi.NodeUnstageVo
 		return nil, err
 	}
 	defer vol.unlock()
-	return &csi.NodeUnstageVolumeResponse{}, n.release(ctx, vol)
+	return &csi.NodeUnstageVolumeResponse{}, n.release(ctx, vol, true)
+}
+
+// unstagePath stores what the pods have written, and unmounts the file system.
+func (n *nodeServer) unstagePath(name, path string) error {
+	if cancel := n.volume(name).endTrim.Load(); cancel != nil {
+		(*cancel)()
+	}
+	// This fails for a volume that is fenced, which must be unstaged all the same.
+	if live, _, err := n.running(name); err == nil {
+		_ = n.flush(live, name)
+	}
+	return unmount(path)
 }
 
 func (n *nodeServer) NodePublishVolume(ctx context.Context, r *csi.NodePublishVolumeRequest) (*csi.NodePublishVolumeResponse, error) {
@@ -190,7 +183,7 @@ func (n *nodeServer) NodePublishVolume(ctx context.Context, r *csi.NodePublishVo
 	if err != nil {
 		return nil, err
 	}
-	if mounted, err := n.isMounted(r.GetTargetPath()); err != nil || mounted {
+	if mounted, err := isMounted(r.GetTargetPath()); err != nil || mounted {
 		return &csi.NodePublishVolumeResponse{}, err
 	}
 	readOnly := r.GetReadonly() ||
@@ -199,10 +192,10 @@ func (n *nodeServer) NodePublishVolume(ctx context.Context, r *csi.NodePublishVo
 		return &csi.NodePublishVolumeResponse{}, n.publishDevice(device, r.GetTargetPath(), readOnly)
 	}
 	// Otherwise the pod would write to the disk of the machine.
-	if mounted, err := n.isMounted(r.GetStagingTargetPath()); err != nil || !mounted {
+	if mounted, err := isMounted(r.GetStagingTargetPath()); err != nil || !mounted {
 		return nil, errors.Join(err, status.Errorf(codes.FailedPrecondition, "volume %s is not mounted at its staging path", vol.name))
 	}
-	options := []string{"bind"}
+	options := []string{"bind", netdev}
 	if readOnly {
 		options = append(options, "ro")
 	}
@@ -229,13 +222,7 @@ func (n *nodeServer) NodeUnpublishVolume(_ context.Context, r *csi.NodeUnpublish
 	if r.GetVolumeId() == "" || r.GetTargetPath() == "" {
 		return nil, rpc.Missing("volume ID, or no path")
 	}
-	if err := n.unmount(r.GetTargetPath()); err != nil {
-		return nil, err
-	}
-	if err := os.Remove(r.GetTargetPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	return &csi.NodeUnpublishVolumeResponse{}, nil
+	return &csi.NodeUnpublishVolumeResponse{}, unmount(r.GetTargetPath())
 }
 
 // published returns a volume that is mounted at path, its device, and whether path is that device.
@@ -243,7 +230,7 @@ func (n *nodeServer) published(name, path string) (live *dstctl.Volume, device s
 	if name == "" || path == "" {
 		return nil, "", false, rpc.Missing("volume ID, or no path")
 	}
-	if mounted, err := n.isMounted(path); err != nil || !mounted {
+	if mounted, err := isMounted(path); err != nil || !mounted {
 		return nil, "", false, status.Errorf(codes.NotFound, "nothing is mounted at %s", path)
 	}
 	if live, device, err = n.running(name); err != nil {

@@ -4,8 +4,6 @@ package agent
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
@@ -18,25 +16,25 @@ import (
 
 // The agent of the primary brings the volume to what its spec says, and reports it.
 
-const statusPeriod = time.Minute // for problems that do not change the state of a node
-
 // lead takes the next step of a primary, and returns when to look again.
 func (a *Agent) lead(ctx context.Context, vol *volume, v *api.DstVolume, live *dstctl.Volume) (time.Duration, error) {
-	if err := a.sendReport(ctx, vol, v, live); err != nil || !live.Serves() {
+	r := a.reportOf(v, live)
+	// A primary that is cut off may not know that it has a successor.
+	if old := v.Status.Report; old != nil && old.Generation > r.Generation && !live.Serves() {
+		return watchPeriod, nil
+	}
+	if err := a.sendReport(ctx, vol, v, r); err != nil || !live.Serves() {
 		return watchPeriod, err
 	}
 	// The reply to the report may have new addresses.
-	if !slices.Equal(vol.report.Members, a.members(v, live)) {
+	if !slices.Equal(r.Members, a.members(v, live)) {
 		return time.Second / 10, nil
 	}
-	command := nextCommand(v, live, vol.report, func(machine string) string { return a.place(v, machine) }, time.Now())
-	if command == nil {
-		if live.Size < v.Spec.Size || !v.IsComplete(vol.report) {
-			return time.Second, a.noteError(ctx, v, nil)
-		}
-		return watchPeriod, a.noteError(ctx, v, nil)
+	if command := nextCommand(v, live, r, func(machine string) string { return a.place(v, machine) }, time.Now()); command != nil {
+		return time.Second / 10, a.noteError(ctx, v, a.Host.Run(command...))
 	}
-	return time.Second / 10, a.noteError(ctx, v, a.Host.Run(command...))
+	// One change often follows another, and not each has an event.
+	return min(max(time.Since(vol.changedAt), time.Second), idlePeriod), a.noteError(ctx, v, nil)
 }
 
 // nextCommand returns the arguments of dstctl for the next change of a volume, or nil. The report is
@@ -52,6 +50,10 @@ func nextCommand(v *api.DstVolume, live *dstctl.Volume, r *api.Report, place fun
 		if command := nextChange(v, live, r, place, witness); command != nil {
 			return command
 		}
+	}
+	// The command gives the volume the newest format that this machine knows.
+	if to := v.Status.Upgrade; to == api.FormatOf(live.Release) && to != r.Format && v.IsSettled(r) {
+		return []string{"volume", "upgrade", v.Name}
 	}
 	if !r.Busy && v.ScrubIsDue(r, now) {
 		return []string{"volume", "scrub", v.Name}
@@ -111,31 +113,29 @@ func (a *Agent) members(v *api.DstVolume, live *dstctl.Volume) []api.Member {
 	return members
 }
 
-// sendReport sets vol.report, and puts it into the status if it has news.
-func (a *Agent) sendReport(ctx context.Context, vol *volume, v *api.DstVolume, live *dstctl.Volume) error {
-	r := &api.Report{Primary: a.Machine, Generation: live.Generation, Size: live.Size, Members: a.members(v, live),
-		Busy: live.Moving || live.ScrubDone < live.ScrubTotal, Scrubbed: live.LastScrub}
-	seen := fmt.Sprint(*r, live.State, live.Reason, live.HasVotes, live.Standbys)
-	// The status reads all exports of the machine, so it is not asked each time.
-	if seen == vol.seen && time.Since(vol.reportedAt) < statusPeriod {
-		r.Health, r.Problem = vol.report.Health, vol.report.Problem
-	} else {
-		status, err := a.Host.Status(v.Name)
-		if err != nil {
-			return err
+// reportOf returns the report of a volume that runs here.
+func (a *Agent) reportOf(v *api.DstVolume, live *dstctl.Volume) *api.Report {
+	r := &api.Report{Primary: a.Machine, Format: live.Format, Generation: live.Generation, Size: live.Size, Health: live.Health,
+		Members: a.members(v, live), Busy: live.Moving || live.ScrubDone < live.ScrubTotal, Scrubbed: live.LastScrub}
+	if len(live.Problems) > 0 && (r.Health != "healthy" || r.Busy) {
+		r.Problem = dstctl.FirstSentence(live.Problems[0].Text)
+	}
+	return r
+}
+
+// sendReport puts a report into the status if it has news. A later generation is no news, and neither
+// is the age of a problem. The progress of a resync or a move is sent each idlePeriod.
+func (a *Agent) sendReport(ctx context.Context, vol *volume, v *api.DstVolume, r *api.Report) error {
+	if old := v.Status.Report.DeepCopy(); old != nil {
+		old.Generation = r.Generation
+		progresses := r.Busy || slices.ContainsFunc(r.Members, func(m api.Member) bool { return m.State == api.Syncing })
+		if api.SameProblem(old.Problem, r.Problem) && (!progresses || time.Since(vol.changedAt) < idlePeriod) {
+			old.Problem = r.Problem
 		}
-		if status.Health == "" {
-			return errors.New("the volume has ended")
-		}
-		r.Health, vol.reportedAt = status.Health, time.Now()
-		if len(status.Problems) > 0 {
-			r.Problem = dstctl.FirstSentence(status.Problems[0].Text)
+		if reflect.DeepEqual(old, r) {
+			return nil
 		}
 	}
-	vol.seen, vol.report = seen, r
-	// A primary that is cut off may not know that it has a successor.
-	if old := v.Status.Report; reflect.DeepEqual(old, r) || (old != nil && old.Generation > r.Generation && !live.Serves()) {
-		return nil
-	}
+	vol.changedAt = time.Now()
 	return api.PatchStatus(ctx, a.client, v, api.Fields{"report": r})
 }

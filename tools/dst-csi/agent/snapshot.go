@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -49,8 +50,6 @@ func (a *Agent) reconcileSnapshot(ctx context.Context, request reconcile.Request
 		a.snapshots.Delete(request.Name)
 		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
 	if err := a.tendPart(ctx, s); err != nil {
 		return reconcile.Result{}, err
 	}
@@ -74,10 +73,31 @@ func (a *Agent) takeSnapshot(ctx context.Context, s *api.DstSnapshot) error {
 	if v.Status.Report == nil || v.Status.Report.Primary != a.Machine || v.Spec.UUID != s.Spec.UUID || !last.isDue(s) {
 		return nil
 	}
+	if a.quiescing.Load() {
+		return nil
+	}
 	live, err := a.Host.Show(v.Name)
-	if err != nil || !live.Serves() || live.QuiesceMS > 0 {
+	if err != nil || !live.Serves() {
 		return err
 	}
+	if live.QuiesceMS > 0 {
+		// If the last agent was killed in an attempt, writes still wait for it.
+		if old := s.Status.Attempt; old != nil && !old.Closed && last.ended.IsZero() {
+			_ = a.Host.Run("volume", "resume", v.Name, "--generation", number(old.Generation))
+		}
+		return nil
+	}
+	// The snapshot of a damaged file system is still of use.
+	if err := a.flush(live, v.Name); err != nil {
+		slog.Warn("the snapshot may lack the latest files", "volume", v.Name, "error", err)
+	}
+	// LVM takes one snapshot at a time. In its queue, writes would wait, and copies would come too late.
+	if a.quiescing.Swap(true) {
+		return nil
+	}
+	defer a.quiescing.Store(false)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
 	if err := a.fresh.Get(ctx, client.ObjectKeyFromObject(s), s); err != nil || !s.IsPending() || !last.isDue(s) {
 		return client.IgnoreNotFound(err)
 	}
@@ -138,7 +158,7 @@ func (a *Agent) awaitHolders(ctx context.Context, s *api.DstSnapshot, attempt ap
 func (a *Agent) sendPart(ctx context.Context, s *api.DstSnapshot, state api.PartState, node string, err error) error {
 	part := api.Part{ID: s.Status.Attempt.ID, State: state, Node: node}
 	if err != nil {
-		part.State, part.Error = api.PartFailed, err.Error()
+		part.State, part.Error, part.NoRoom = api.PartFailed, err.Error(), dstctl.Code(err) == dstctl.NoRoom
 	}
 	if s.Status.Parts[a.Machine] == part {
 		return nil
@@ -156,7 +176,8 @@ func (a *Agent) tendPart(ctx context.Context, s *api.DstSnapshot) error {
 	attempt := s.Status.Attempt
 	_, listed := s.Status.Parts[a.Machine]
 	holds := attempt != nil && slices.Contains(attempt.Holders, a.Machine)
-	if (!holds && !listed) || attempt == nil || s.StateOn(a.Machine) == api.PartGone {
+	if (!holds && !listed) || attempt == nil || s.StateOn(a.Machine) == api.PartGone ||
+		(s.LacksRoomOn(a.Machine) && !s.Spec.Destroy) {
 		return nil
 	}
 	holds = holds && !s.Spec.Destroy
@@ -165,20 +186,23 @@ func (a *Agent) tendPart(ctx context.Context, s *api.DstSnapshot) error {
 			return err
 		}
 	}
-	pool, err := a.readPool(ctx)
-	if err == errNoPool {
-		pool, err = new(dstctl.Pool), nil
+	// Otherwise each look at each old snapshot would run LVM.
+	pool := a.pool.Load()
+	if state := s.StateOn(a.Machine); pool == nil || !holds || (state != api.PartReady && state != api.PartLost) {
+		pool = a.readPool(ctx)
 	}
-	if err != nil {
-		return err
+	if pool.err != nil && pool.err != errNoPool {
+		return pool.err
 	}
+	var err error
 	for _, lv := range pool.Snapshots {
 		if lv.Text("owner") == owner && lv.Text("snapshot") == s.Name && (!holds || lv.Text("id") != attempt.ID) {
 			err = errors.Join(err, a.Host.Run("copy", "remove", lv.Text("name"), "--accept-data-loss"))
+			pool = a.readPool(ctx)
 		}
 	}
-	if err != nil {
-		return err
+	if err != nil || (pool.err != nil && pool.err != errNoPool) {
+		return errors.Join(err, pool.err)
 	}
 	if !holds {
 		return a.sendPart(ctx, s, api.PartGone, "", nil)
@@ -200,9 +224,9 @@ func (a *Agent) checkPart(ctx context.Context, s *api.DstSnapshot, lv dstctl.Cop
 	if err := a.Host.Run("copy", "accept", s.CopyName()); err != nil {
 		return a.sendPart(ctx, s, "", "", err)
 	}
-	pool, err := a.readPool(ctx)
-	if err != nil {
-		return err
+	pool := a.readPool(ctx)
+	if pool.err != nil {
+		return pool.err
 	}
 	return a.sendPart(ctx, s, api.PartReady, dstctl.Find(pool.Snapshots, s.CopyName()).Text("node"), nil)
 }

@@ -20,8 +20,12 @@ import (
 	"dst.internal/csi/rpc"
 )
 
-// The kubelet waits longer after each failure. So one call outlasts the silence of a dead machine.
-const stageTime = 20 * time.Second
+const (
+	// The kubelet waits longer after each failure. So one call outlasts the silence of a dead machine.
+	stageTime = 20 * time.Second
+	// closeTime is what other programs of the machine get to close a volume that is unstaged.
+	closeTime = 5 * time.Second
+)
 
 func (a *Agent) getVolume(ctx context.Context, name string) (*api.DstVolume, error) {
 	v := new(api.DstVolume)
@@ -39,7 +43,7 @@ func lost(name string) error {
 
 // acquire makes the volume run or stand by here, and returns it. The status names this machine as a
 // user before it returns, so that the controller knows whom to fence.
-func (a *Agent) acquire(ctx context.Context, vol *volume, v *api.DstVolume) (*dstctl.Volume, error) {
+func (a *Agent) acquire(ctx context.Context, vol *volume, v *api.DstVolume, path string) (*dstctl.Volume, error) {
 	if use := a.use(v.Name); use != nil && use.Running {
 		live, err := a.Host.Show(v.Name)
 		if err == nil && (live == nil || live.State == "fenced") {
@@ -83,7 +87,7 @@ func (a *Agent) acquire(ctx context.Context, vol *volume, v *api.DstVolume) (*ds
 	if err != nil {
 		return nil, err
 	}
-	return live, os.WriteFile(a.stageFile(v.Name), []byte(use.Token), 0o600)
+	return live, os.WriteFile(a.stageFile(v.Name), []byte(use.Token+"\n"+path), 0o600)
 }
 
 // obtain is one try of acquire, with the latest news of the other machines.
@@ -93,8 +97,6 @@ func (a *Agent) obtain(ctx context.Context, vol *volume, v *api.DstVolume) (api.
 		return nil, err
 	}
 	*v = *latest
-	// A reboot has ended the last stage of this machine, and its export may be gone.
-	_ = a.tendCopy(ctx, vol, v)
 	if v.Spec.Shared {
 		return api.Fields{}, a.attach(vol, v)
 	}
@@ -102,8 +104,9 @@ func (a *Agent) obtain(ctx context.Context, vol *volume, v *api.DstVolume) (api.
 	return fenced, a.explain(v, err)
 }
 
-// release undoes acquire. Nothing may be mounted. It needs no API server.
-func (a *Agent) release(ctx context.Context, vol *volume) error {
+// release undoes acquire. Nothing may be mounted. With force, it also takes the volume from other
+// programs of the machine. It needs no API server.
+func (a *Agent) release(ctx context.Context, vol *volume, force bool) error {
 	defer a.look(vol.name)
 	if a.use(vol.name) == nil {
 		return nil
@@ -120,9 +123,20 @@ func (a *Agent) release(ctx context.Context, vol *volume) error {
 	}
 	// A machine with a copy of a shared volume stays attached.
 	if live != nil && (!live.Shared || live.Client) {
-		if err := a.stop(ctx, vol, v, live); err != nil {
+		err := rpc.Poll(ctx, closeTime, claimPeriod, func() (bool, error) {
+			err := a.stop(ctx, vol, v, live)
+			return dstctl.Code(err) != dstctl.Busy, err
+		})
+		// All pods have left, and their writes are stored. Whatever else has the volume open loses it.
+		if dstctl.Code(err) == dstctl.Busy && force {
+			err = a.halt(vol.name, "--force")
+		}
+		if err != nil {
 			return err
 		}
+	}
+	if live == nil {
+		_ = os.Remove(a.startFile(vol.name))
 	}
 	if err := os.Remove(a.stageFile(vol.name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -23,7 +23,7 @@ func tagsOf(i *api.Identity) map[string]string {
 	tags := map[string]string{
 		"owner": owner, "key": keyName, "pv": i.Request, "bytes": number(i.Size), "max_size": number(i.MaxSize),
 		"copies": strconv.Itoa(i.Copies), "shared": strconv.FormatBool(i.Shared), "pool": i.Pool,
-		"zone_key": i.ZoneKey, "made": number(i.Time), "namespace": i.Claim.Namespace,
+		"block_size": number(i.BlockSize), "zone_key": i.ZoneKey, "made": number(i.Time), "namespace": i.Claim.Namespace,
 		"claim": i.Claim.Name, "class": i.Claim.Class, "fs": i.Claim.FSType, "access": i.Claim.Access,
 	}
 	maps.DeleteFunc(tags, func(_, value string) bool { return !isTag.MatchString(value) })
@@ -34,7 +34,7 @@ func identityOf(lv dstctl.Copy) api.Identity {
 	return api.Identity{
 		Request: lv.Text("pv"), UUID: lv.Text("uuid"), Size: lv.Number("bytes"), MaxSize: lv.Number("max_size"),
 		Copies: int(min(max(lv.Number("copies"), 1), 3)), Shared: lv.Text("shared") == "true",
-		Pool: lv.Text("pool"), ZoneKey: lv.Text("zone_key"), Time: lv.Number("made"),
+		BlockSize: lv.Number("block_size"), Pool: lv.Text("pool"), ZoneKey: lv.Text("zone_key"), Time: lv.Number("made"),
 		Claim: api.Claim{Namespace: lv.Text("namespace"), Name: lv.Text("claim"), Class: lv.Text("class"),
 			FSType: lv.Text("fs"), Access: lv.Text("access")},
 	}
@@ -52,14 +52,14 @@ func tagOptions(tags map[string]string, lv dstctl.Copy) (options []string) {
 
 func snapshotTags(s *api.DstSnapshot) map[string]string {
 	return map[string]string{"generation": number(s.Status.Attempt.Generation), "time": number(s.Status.Attempt.Time),
-		"max_size": number(s.Spec.MaxSize), "for_clone": s.Spec.Clone}
+		"max_size": number(s.Spec.MaxSize), "block_size": number(s.Spec.BlockSize), "for_clone": s.Spec.Clone}
 }
 
 func orphanSnapshot(lv dstctl.Copy, machine string) api.OrphanSnapshot {
 	return api.OrphanSnapshot{
 		Name: lv.Text("snapshot"),
 		Spec: api.SnapshotSpec{Volume: lv.Text("volume"), UUID: lv.Text("uuid"), MaxSize: lv.Number("max_size"),
-			Clone: lv.Text("for_clone"), Recovered: true},
+			BlockSize: lv.Number("block_size"), Clone: lv.Text("for_clone"), Recovered: true},
 		Attempt: api.Attempt{ID: lv.Text("id"), Generation: lv.Number("generation"), Size: lv.Number("volume_size"),
 			Time: lv.Number("time"), Holders: []string{machine}, Closed: true},
 	}

@@ -5,10 +5,11 @@ package agent
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"dst.internal/csi/api"
@@ -16,7 +17,8 @@ import (
 )
 
 const (
-	watchPeriod = 5 * time.Second // between two looks at a volume that runs here
+	watchPeriod = 5 * time.Second // between two looks at a volume that waits for its nodes
+	idlePeriod  = time.Minute     // likewise for any other volume here, unless the module has an event
 	claimPeriod = time.Second / 2
 	stallTime   = time.Minute // without a quorum; then other machines may fence this one
 )
@@ -26,6 +28,7 @@ var errWaiting = errors.New("waiting for another machine")
 
 // reconcileVolume takes the next step for a volume. Without its object, all stays as it is.
 func (a *Agent) reconcileVolume(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
+	a.wakePool()
 	soon, cancel := context.WithTimeout(ctx, claimPeriod)
 	defer cancel()
 	vol, err := a.lock(soon, request.Name)
@@ -34,31 +37,17 @@ func (a *Agent) reconcileVolume(ctx context.Context, request reconcile.Request) 
 	}
 	defer vol.unlock()
 	v := new(api.DstVolume)
-	if err := a.client.Get(ctx, request.NamespacedName, v); apierrors.IsNotFound(err) {
-		vol.exported, vol.report, vol.seen = false, nil, ""
-		return reconcile.Result{}, nil
-	} else if err != nil {
-		return reconcile.Result{}, err
+	if err := a.client.Get(ctx, request.NamespacedName, v); err != nil {
+		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
 	_, listed := v.Status.Users[a.Machine]
-	if v.NodeOn(a.Machine) == nil && !listed && a.use(v.Name) == nil && vol.seen == "" {
+	if v.NodeOn(a.Machine) == nil && !listed && a.use(v.Name) == nil && !a.hasStarted(v.Name) && !a.isReportedPrimary(v) {
 		return reconcile.Result{}, nil
 	}
 	// Without the API server, a fenced volume must still be stopped in time.
 	ctx, cancel = context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	var copyErr error
-	if !v.Spec.Destroy {
-		copyErr = a.tendCopy(ctx, vol, v)
-	}
 	next, err := a.tendRole(ctx, vol, v)
-	if v.Spec.Destroy && err == nil {
-		copyErr = a.tendCopy(ctx, vol, v)
-	}
-	// A bad pool must not slow a fence down.
-	if err == nil && next == 0 {
-		err = copyErr
-	}
 	if err != nil {
 		return reconcile.Result{}, err
 	}
@@ -77,6 +66,16 @@ func (a *Agent) tendRole(ctx context.Context, vol *volume, v *api.DstVolume) (ti
 	if live, err = a.tendUse(ctx, vol, v, live); err != nil {
 		return 0, err
 	}
+	// The command of an agent that was killed may still start the volume.
+	if info, err := os.Stat(a.startFile(v.Name)); live == nil && err == nil && (v.Spec.Destroy || time.Since(info.ModTime()) > idlePeriod) {
+		_ = os.Remove(a.startFile(v.Name))
+	}
+	if !live.IsPrimary() && a.isReportedPrimary(v) {
+		// This fails if the volume has a later report by now.
+		if err := api.PatchStatusOnce(ctx, a.client, v, api.Fields{"report": api.Fields{"stopped": true}}); err != nil {
+			return 0, err
+		}
+	}
 	use := a.use(v.Name)
 	switch {
 	case v.Spec.Shared && v.Created() && !v.Spec.Destroy:
@@ -85,7 +84,7 @@ func (a *Agent) tendRole(ctx context.Context, vol *volume, v *api.DstVolume) (ti
 	case live == nil && v.Status.Suspect && !v.Spec.Destroy && a.place(v, a.Machine) != "":
 		return claimPeriod, a.fence(ctx, vol, v)
 	case !a.keeps(v):
-		if live != nil && use == nil {
+		if live != nil && use == nil && (a.hasStarted(v.Name) || v.Spec.Destroy) {
 			return 0, a.stop(ctx, vol, v, live)
 		}
 	case live == nil:
@@ -97,7 +96,16 @@ func (a *Agent) tendRole(ctx context.Context, vol *volume, v *api.DstVolume) (ti
 	if live == nil && !(v.Spec.Shared && a.standsBy(v)) {
 		return 0, err
 	}
-	return watchPeriod, err
+	if live == nil || live.Health != "healthy" {
+		return watchPeriod, err
+	}
+	return idlePeriod, err
+}
+
+// isReportedPrimary returns true if the status says that the volume runs on this machine.
+func (a *Agent) isReportedPrimary(v *api.DstVolume) bool {
+	r := v.Status.Report
+	return r != nil && r.Primary == a.Machine && !r.Stopped && !v.Spec.Destroy
 }
 
 // keeps returns true if this machine is to run the volume for its upkeep. Any user goes first,
@@ -111,9 +119,10 @@ func (a *Agent) start(vol *volume, v *api.DstVolume) error {
 	if !v.Created() {
 		return a.create(v)
 	}
+	began := time.Now()
 	_, err := a.claim(vol, v, 0)
 	// Another keeper is about to stop, or an export has just started.
-	if dstctl.Code(err) == dstctl.Busy && !vol.isSteady(err, time.Now(), 3*steadyTime) {
+	if dstctl.Code(err) == dstctl.Busy && !vol.isSteady(err, began, 3*steadyTime) {
 		return errWaiting
 	}
 	return a.explain(v, err)
@@ -126,15 +135,16 @@ func (a *Agent) stop(ctx context.Context, vol *volume, v *api.DstVolume, live *d
 	}
 	if v != nil && live.Serves() && !v.Spec.Destroy {
 		soon, cancel := context.WithTimeout(ctx, 2*time.Second)
-		_ = a.sendReport(soon, vol, v, live)
+		r := a.reportOf(v, live)
+		r.Stopped = true
+		_ = a.sendReport(soon, vol, v, r)
 		cancel()
 	}
-	vol.seen = ""
 	// Without a quorum it can't store that it is clean. Its users are gone, so nothing is lost.
 	if live.State == "fenced" || (live.IsPrimary() && !live.Serves()) {
-		return a.Host.Run("volume", "stop", vol.name, "--force")
+		return a.halt(vol.name, "--force")
 	}
-	return a.Host.Run("volume", "stop", vol.name)
+	return a.halt(vol.name)
 }
 
 // noteError tells the users why the upkeep of a volume does not go on.
@@ -176,8 +186,10 @@ func (a *Agent) fence(ctx context.Context, vol *volume, v *api.DstVolume) error 
 func (a *Agent) tendUse(ctx context.Context, vol *volume, v *api.DstVolume, live *dstctl.Volume) (*dstctl.Volume, error) {
 	use := a.use(v.Name)
 	old, listed := v.Status.Users[a.Machine]
-	if live.Serves() || vol.servedLast.IsZero() {
-		vol.servedLast = time.Now()
+	if live == nil || live.Serves() {
+		vol.stalledSince = time.Time{}
+	} else if vol.stalledSince.IsZero() {
+		vol.stalledSince = time.Now()
 	}
 	exclusive := use != nil && use.Running && !v.Spec.Shared
 	// Its requests fail then, so that the pod can end. The dead mount stays until it is unstaged.
@@ -190,7 +202,7 @@ func (a *Agent) tendUse(ctx context.Context, vol *volume, v *api.DstVolume, live
 	}
 	patch := api.Fields{}
 	if exclusive {
-		use.Stalled = live != nil && time.Since(vol.servedLast) > stallTime
+		use.Stalled = live != nil && !vol.stalledSince.IsZero() && time.Since(vol.stalledSince) > stallTime
 		if live == nil && v.Status.Fenced[a.Machine] != use.Token {
 			patch["fenced"] = api.Fields{a.Machine: use.Token}
 		}
@@ -212,12 +224,11 @@ func (a *Agent) standsBy(v *api.DstVolume) bool {
 }
 
 func (a *Agent) attach(vol *volume, v *api.DstVolume) error {
-	vol.seen = "attached"
 	return a.withSeed(vol, v, func(seed string) error {
 		if a.standsBy(v) {
-			return a.Host.Run("volume", "attach", v.Name, seed)
+			return a.launch("attach", v.Name, seed)
 		}
-		return a.Host.Run("volume", "attach", v.Name, seed, "--client")
+		return a.launch("attach", v.Name, seed, "--client")
 	})
 }
 
@@ -226,8 +237,7 @@ func (a *Agent) tendShared(vol *volume, v *api.DstVolume, live *dstctl.Volume, s
 	standsBy := a.standsBy(v)
 	switch {
 	case live != nil && !standsBy && !staged:
-		vol.seen = ""
-		return a.Host.Run("volume", "stop", v.Name)
+		return a.halt(v.Name)
 	case (live == nil && standsBy) || (live != nil && live.Client == standsBy):
 		return a.attach(vol, v)
 	case live != nil && !live.IsPrimary() && standsBy && v.Wants(a.Machine) &&

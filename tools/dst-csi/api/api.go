@@ -11,7 +11,7 @@
 // +versionName=v1
 package api
 
-//go:generate go run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.23.0 object crd paths=. output:crd:dir=../chart/crds
+//go:generate go run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.23.0 object crd paths=. output:crd:dir=../chart/templates/crds
 
 import (
 	"context"
@@ -31,6 +31,8 @@ const (
 	Driver = "csi." + Group
 	// MachineKey is the topology label of a Node, and the label of its Lease and its guard.
 	MachineKey = Group + "/machine"
+	// AgentKey is the topology label of all volumes. A Node has it, with "true", while its agent runs.
+	AgentKey = Group + "/agent"
 	// FencedTaint keeps pods away from a machine whose volumes were fenced.
 	FencedTaint = Group + "/fenced"
 	// KeepPod is an annotation of a pod. With "true", the driver never deletes it.

@@ -12,9 +12,11 @@ import (
 // DstMachine is what an agent says about its machine. It has the name of the Node.
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:scope=Cluster
+// +kubebuilder:metadata:annotations="helm.sh/resource-policy=keep"
 // +kubebuilder:printcolumn:name=Pool,type=string,JSONPath=`.status.pool`
 // +kubebuilder:printcolumn:name=Address,type=string,JSONPath=`.status.address`
 // +kubebuilder:printcolumn:name=Free,type=string,JSONPath=`.status.shownFree`
+// +kubebuilder:printcolumn:name=Version,type=string,JSONPath=`.status.version`
 // +kubebuilder:printcolumn:name=Key,type=string,JSONPath=`.status.key`
 // +kubebuilder:printcolumn:name=New-Key,type=string,JSONPath=`.status.newKey`
 // +kubebuilder:printcolumn:name=Problem,type=string,JSONPath=`.status.problem`
@@ -44,12 +46,22 @@ type MachineStatus struct {
 	Free int64 `json:"free,omitempty"`
 	// ShownFree is the same, for people.
 	ShownFree string `json:"shownFree,omitempty"`
+	// BlockSize is that of the pool's sectors, in bytes.
+	BlockSize int64 `json:"blockSize,omitempty"`
+	// Version is that of the module that runs, such as "1.0.2".
+	Version string `json:"version,omitempty"`
 	// Key is the checksum of the secret that the machine proves.
 	Key string `json:"key,omitempty"`
 	// NewKey is that of the Secret, until a replacement ends.
 	NewKey string `json:"newKey,omitempty"`
 	// Problem is why it gets no new nodes.
 	Problem string `json:"problem,omitempty"`
+	// PoolFailed says that the copies in the pool do not work either, or can't be reached.
+	PoolFailed bool `json:"poolFailed,omitempty"`
+	// Listens says that the pool has exports, so that its port is open.
+	Listens bool `json:"listens,omitempty"`
+	// Unreachable are the machines whose pool this one can't reach.
+	Unreachable []string `json:"unreachable,omitempty"`
 	// Orphans are its copies that no DstVolume names. They stay until a person removes them.
 	Orphans []Orphan `json:"orphans,omitempty"`
 	// OrphanSnapshots are likewise.
@@ -58,9 +70,10 @@ type MachineStatus struct {
 
 // Orphan is a copy, as its tags describe it.
 type Orphan struct {
-	Volume   string   `json:"volume"`
-	Witness  bool     `json:"witness,omitempty"`
-	Identity Identity `json:"identity"`
+	Volume    string   `json:"volume"`
+	Witness   bool     `json:"witness,omitempty"`
+	Temporary bool     `json:"temporary,omitempty"`
+	Identity  Identity `json:"identity"`
 }
 
 // OrphanSnapshot is the snapshot of a copy, as its tags describe it.

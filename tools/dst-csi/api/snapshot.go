@@ -11,6 +11,7 @@ import (
 // DstSnapshot is a thin snapshot of each copy in sync. To delete this object destroys no data.
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:scope=Cluster
+// +kubebuilder:metadata:annotations="helm.sh/resource-policy=keep"
 // +kubebuilder:subresource:status
 // +kubebuilder:printcolumn:name=Volume,type=string,JSONPath=`.spec.volume`
 // +kubebuilder:printcolumn:name=Copies,type=integer,JSONPath=`.status.copies`
@@ -40,6 +41,8 @@ type SnapshotSpec struct {
 	UUID string `json:"uuid"`
 	// MaxSize is that of the volume, and so of each clone.
 	MaxSize int64 `json:"maxSize"`
+	// BlockSize is likewise.
+	BlockSize int64 `json:"blockSize,omitempty"`
 	// Clone is the DstVolume for which alone it is taken. It is destroyed when that exists.
 	Clone string `json:"clone,omitempty"`
 	// Recovered says that the object was made from the disks. It is never taken again.
@@ -94,6 +97,8 @@ type Part struct {
 	// Node is the number of that copy in the volume.
 	Node  string `json:"node"`
 	Error string `json:"error"`
+	// NoRoom says that the pool has refused the snapshot for lack of room.
+	NoRoom bool `json:"noRoom"`
 }
 
 // StateOn returns the state of the last attempt on a machine; empty if that has not begun it.
@@ -104,9 +109,19 @@ func (s *DstSnapshot) StateOn(machine string) PartState {
 	return ""
 }
 
+// takers returns the holders of the last attempt, without those whose pool has no room for it.
+func (s *DstSnapshot) takers() []string {
+	return slices.DeleteFunc(slices.Clone(s.Status.Attempt.Holders), s.LacksRoomOn)
+}
+
+// LacksRoomOn returns true if the pool of a machine has refused the last attempt for lack of room.
+func (s *DstSnapshot) LacksRoomOn(machine string) bool {
+	return s.StateOn(machine) == PartFailed && s.Status.Parts[machine].NoRoom
+}
+
 // IsReady returns true if the snapshot has its instant. That never changes again.
 func (s *DstSnapshot) IsReady() bool {
-	return s.MayBecomeReady() && !slices.ContainsFunc(s.Status.Attempt.Holders, func(m string) bool {
+	return s.MayBecomeReady() && !slices.ContainsFunc(s.takers(), func(m string) bool {
 		return s.StateOn(m) != PartReady && s.StateOn(m) != PartLost
 	})
 }
@@ -114,8 +129,8 @@ func (s *DstSnapshot) IsReady() bool {
 // MayBecomeReady returns true if the last attempt has ended, and no holder has found it unusable.
 func (s *DstSnapshot) MayBecomeReady() bool {
 	a := s.Status.Attempt
-	return a != nil && a.Closed && len(a.Holders) > 0 &&
-		!slices.ContainsFunc(a.Holders, func(m string) bool { return s.StateOn(m) == PartFailed })
+	return a != nil && a.Closed && len(s.takers()) > 0 &&
+		!slices.ContainsFunc(s.takers(), func(m string) bool { return s.StateOn(m) == PartFailed })
 }
 
 // IsPending returns true if a primary is still to take the snapshot.

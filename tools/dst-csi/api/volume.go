@@ -4,7 +4,9 @@ package api
 
 import (
 	"maps"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -13,6 +15,7 @@ import (
 // DstVolume is a volume of DST. To delete this object destroys no data.
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:scope=Cluster
+// +kubebuilder:metadata:annotations="helm.sh/resource-policy=keep"
 // +kubebuilder:subresource:status
 // +kubebuilder:printcolumn:name=Namespace,type=string,JSONPath=`.spec.claim.namespace`
 // +kubebuilder:printcolumn:name=Claim,type=string,JSONPath=`.spec.claim.name`
@@ -20,6 +23,7 @@ import (
 // +kubebuilder:printcolumn:name=Health,type=string,JSONPath=`.status.shown.health`
 // +kubebuilder:printcolumn:name=Used on,type=string,JSONPath=`.status.shown.users`
 // +kubebuilder:printcolumn:name=Nodes,type=string,JSONPath=`.status.shown.nodes`
+// +kubebuilder:printcolumn:name=Format,type=string,JSONPath=`.status.report.format`,priority=1
 // +kubebuilder:printcolumn:name=Problem,type=string,JSONPath=`.status.shown.problem`
 type DstVolume struct {
 	metav1.TypeMeta   `json:",inline"`
@@ -46,6 +50,8 @@ type VolumeSpec struct {
 	Nodes []Node `json:"nodes"`
 	// Source is the snapshot that a clone begins with.
 	Source *Source `json:"source,omitempty"`
+	// Format is the newest one that a new volume may get, such as "1.0".
+	Format string `json:"format,omitempty"`
 	// Recovered says that the object was made from the disks, which may have data.
 	Recovered bool `json:"recovered,omitempty"`
 	// Destroy erases all data. Only DeleteVolume sets it, or a creation that gives up.
@@ -62,6 +68,8 @@ type Identity struct {
 	Size int64 `json:"size"`
 	// MaxSize is the size to which it can grow, in bytes.
 	MaxSize int64 `json:"maxSize"`
+	// BlockSize is that of its sectors, in bytes. A pool with larger sectors can't have a copy.
+	BlockSize int64 `json:"blockSize,omitempty"`
 	// Copies is the number of copies. Two get a witness.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=3
@@ -106,8 +114,11 @@ type Node struct {
 	Machine string `json:"machine"`
 	Witness bool   `json:"witness,omitempty"`
 	// Cloned says that it begins with the snapshot on that machine.
-	Cloned bool  `json:"cloned,omitempty"`
-	Phase  Phase `json:"phase,omitempty"`
+	Cloned bool `json:"cloned,omitempty"`
+	// Temporary says that the cloned node only fills the other copies, because its pool has no room
+	// for the volume. It is never wanted, and no pod gets the volume while it is a member.
+	Temporary bool  `json:"temporary,omitempty"`
+	Phase     Phase `json:"phase,omitempty"`
 }
 
 // Source is the snapshot of a clone.
@@ -140,6 +151,8 @@ type VolumeStatus struct {
 	Suspect bool `json:"suspect,omitempty"`
 	// Keeper is the machine that the controller has chosen to run an unused volume.
 	Keeper string `json:"keeper,omitempty"`
+	// Upgrade is set by the controller while the volume is to get this newer format.
+	Upgrade string `json:"upgrade,omitempty"`
 	// Shown is the controller's summary for people.
 	Shown Shown `json:"shown,omitzero"`
 }
@@ -169,6 +182,10 @@ type Use struct {
 // Report is what "dstctl status" says on the primary.
 type Report struct {
 	Primary string `json:"primary"`
+	// Stopped says that the volume no longer runs there, so the report may be out of date.
+	Stopped bool `json:"stopped"`
+	// Format is the oldest release that can run the volume, such as "1.0".
+	Format string `json:"format"`
 	// Generation is that of the record. It orders the reports of different primaries.
 	Generation int64 `json:"generation"`
 	// Size is in bytes.
@@ -193,8 +210,11 @@ type Member struct {
 	State string `json:"state"`
 }
 
-// InSync is the State of a member that works, and has all its data.
-const InSync = "in-sync"
+// The states of a member that the driver acts on.
+const (
+	InSync  = "in-sync" // it works, and has all its data
+	Syncing = "syncing" // it works, and gets what it lacks
+)
 
 // Shown has the columns of "kubectl get".
 type Shown struct {
@@ -250,6 +270,24 @@ func (r *Report) IsInSync(machine string) bool {
 	return m != nil && m.State == InSync
 }
 
+// Copies returns the number of members with data, in any state.
+func (r *Report) Copies() (n int) {
+	for _, m := range r.Members {
+		if !m.Witness {
+			n++
+		}
+	}
+	return n
+}
+
+// Works returns true if the member, which may be nil, is in sync or syncing.
+func (m *Member) Works() bool { return m != nil && (m.State == InSync || m.State == Syncing) }
+
+// IsSettled returns true if each wanted node is in sync. The volume may still lack nodes.
+func (v *DstVolume) IsSettled(r *Report) bool {
+	return !slices.ContainsFunc(v.Spec.Nodes, func(n Node) bool { return n.Phase == Wanted && !r.IsInSync(n.Machine) })
+}
+
 // IsComplete returns true if the volume has all the nodes that it is to have, each in sync.
 func (v *DstVolume) IsComplete(r *Report) bool {
 	found := map[bool]int{}
@@ -283,4 +321,17 @@ const scrubPeriod = 30 * 24 * time.Hour
 func (v *DstVolume) ScrubIsDue(r *Report, now time.Time) bool {
 	return v.Spec.Copies > 1 && v.IsComplete(r) &&
 		now.Sub(time.Unix(max(r.Scrubbed, v.Spec.Time), 0)) > scrubPeriod
+}
+
+// FormatOf returns the newest format that a release knows: "1.2" for "1.2.3".
+func FormatOf(release string) string {
+	parts := strings.SplitN(release, ".", 3)
+	return strings.Join(parts[:min(len(parts), 2)], ".")
+}
+
+var figures = regexp.MustCompile(`\b[0-9][0-9.:]*( ?(s|min|h|d|days?|%|[KMGT]i?B?)\b)?`)
+
+// SameProblem returns true if two texts differ only in their figures, such as an age.
+func SameProblem(x, y string) bool {
+	return figures.ReplaceAllString(x, "") == figures.ReplaceAllString(y, "")
 }

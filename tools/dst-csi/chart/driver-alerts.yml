@@ -9,6 +9,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The DST agent of {{ $labels.machine }} does not answer"
+      - alert: DstMachineProblem
+        expr: max by (machine) (dst_csi_machine_problem) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.machine }} gets no new copies. See 'kubectl get dstmachines'"
       - alert: DstClaimDegraded
         expr: max by (volume, claim_namespace, claim) (dst_csi_volume_health{health=~"degraded|unknown"}) == 1
         for: 15m

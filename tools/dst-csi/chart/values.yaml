@@ -12,8 +12,13 @@ sidecars:
   livenessProbe: registry.k8s.io/sig-storage/livenessprobe:v2.20.1
 
 # The key of all volumes: 64 hexadecimal digits. A new value replaces the key while the volumes run.
-# Default: the key of the last installation, or a random one.
+# Default: the controller generates one, and keeps it in the Secret dst-key.
 key: ""
+# In place of that, the name of your own Secret in the driver's namespace, with the entry "key".
+existingSecret: ""
+# The format of all volumes: the oldest release that can run them. A later one upgrades each volume,
+# once all machines run that release. That can't be undone.
+volumeFormat: "1.0"
 # Runs tlshd beside each agent. Pools with --tls need it on all machines.
 tlshd: false
 
@@ -27,7 +32,8 @@ storageClass:
 
 controller:
   replicas: 2
-  # The copies of a machine that is away for so long are rebuilt elsewhere.
+  # A copy or a witness that has not worked for so long is rebuilt on another machine.
+  # In minutes or hours, such as 30m or 24h.
   rebuildAfter: 10m
   hostNetwork: false
   metricsPort: 9475

@@ -20,6 +20,7 @@ type machine struct {
 	labels   map[string]string
 	silence  time.Duration
 	quiet    bool // see liveness.isQuiet
+	heard    bool // this controller has seen its agent renew the Lease
 	deleted  bool // it has no Node
 	cordoned bool
 	evacuate bool
@@ -30,12 +31,19 @@ func (m *machine) isAway() bool { return m.silence >= lateTime }
 // mayBeAway is also true while so many machines are silent that none of them counts as away.
 func (m *machine) mayBeAway() bool { return m.isAway() || m.quiet }
 
+// isGone returns true if a machine will never answer.
+func (m *machine) isGone() bool { return m.deleted && m.isAway() }
+
+// hasPool returns true if the machine answers, and its pool works.
+func (m *machine) hasPool() bool { return m.Address != "" && !m.PoolFailed && !m.isAway() }
+
 // cluster is the state of all machines and volumes at one moment.
 type cluster struct {
 	machines  map[string]*machine
 	volumes   []api.DstVolume
 	snapshots []api.DstSnapshot
 	now       time.Time
+	downtimes map[string]downtimes // by volume. Only heal changes them
 }
 
 // machine never returns nil.
@@ -44,6 +52,16 @@ func (c *cluster) machine(name string) *machine {
 		return m
 	}
 	return &machine{name: name, deleted: true, silence: lateTime}
+}
+
+// volume returns nil if there is none.
+func (c *cluster) volume(name string) *api.DstVolume {
+	for i := range c.volumes {
+		if c.volumes[i].Name == name {
+			return &c.volumes[i]
+		}
+	}
+	return nil
 }
 
 // footprint returns at least the bytes that a node takes from its pool. The pool has the last word.
@@ -79,7 +97,7 @@ func (c *cluster) room() map[string]int64 {
 func (c *cluster) hosts(pool string) (hosts []*machine) {
 	for _, name := range slices.Sorted(maps.Keys(c.machines)) {
 		m := c.machines[name]
-		if m.Address != "" && m.Problem == "" && !m.isAway() && !m.deleted && !m.evacuate && (pool == "" || m.Pool == pool) {
+		if m.hasPool() && m.Problem == "" && !m.deleted && !m.evacuate && (pool == "" || m.Pool == pool) {
 			hosts = append(hosts, m)
 		}
 	}
@@ -102,7 +120,8 @@ func (c *cluster) choose(spec *api.VolumeSpec, witness bool, preferred string, a
 		zones[c.machine(n.Machine).labels[spec.ZoneKey]] += rank(n.Phase == api.Wanted)
 	}
 	hosts := slices.DeleteFunc(c.hosts(spec.Pool), func(m *machine) bool {
-		return used[m.name] || room[m.name] < footprint(spec.Size, witness) || (allowed != nil && !allowed(m.name))
+		return used[m.name] || room[m.name] < footprint(spec.Size, witness) || (allowed != nil && !allowed(m.name)) ||
+			(!witness && spec.BlockSize > 0 && m.BlockSize > spec.BlockSize)
 	})
 	if len(hosts) == 0 {
 		return ""
@@ -123,18 +142,28 @@ func count(nodes []api.Node, witness bool) (n int) {
 	return n
 }
 
-// place gives a new volume the nodes that it lacks. It returns false if there is no room.
+// least returns the number of copies and witnesses with which a new volume may begin. It lacks a third
+// copy only if the cluster lacks a third machine. DST makes a blank shared volume only with three votes.
+func (c *cluster) least(class *api.Identity, blank bool) (copies, witnesses int) {
+	if class.Shared && blank {
+		return class.Count(false), class.Count(true)
+	}
+	return min(class.Copies, max(2, len(c.hosts(class.Pool)))), 0
+}
+
+// place gives a new volume as many of its nodes as it can. It returns false if they are too few.
 func (c *cluster) place(spec *api.VolumeSpec, preferred string) bool {
 	for _, witness := range []bool{false, true} {
 		for count(spec.Nodes, witness) < spec.Count(witness) {
 			name := c.choose(spec, witness, preferred, nil)
 			if name == "" {
-				return false
+				break
 			}
 			spec.Nodes = append(spec.Nodes, api.Node{Machine: name, Witness: witness})
 		}
 	}
-	return true
+	copies, witnesses := c.least(&spec.Identity, spec.Source == nil)
+	return count(spec.Nodes, false) >= copies && count(spec.Nodes, true) >= witnesses
 }
 
 // capacity returns the size of the largest volume that can be placed.
@@ -144,12 +173,13 @@ func (c *cluster) capacity(class api.Identity) int64 {
 		free = append(free, room[m.name])
 	}
 	slices.SortFunc(free, func(x, y int64) int { return cmp.Compare(y, x) })
-	if len(free) < class.Count(false)+class.Count(true) {
+	copies, witnesses := c.least(&class, true)
+	if len(free) < copies+witnesses {
 		return 0
 	}
-	size := free[class.Copies-1] - footprint(free[class.Copies-1], true)
-	if class.Count(true) > 0 {
-		size = min(size, (free[class.Copies]-footprint(0, true))*512)
+	size := free[copies-1] - footprint(free[copies-1], true)
+	if witnesses > 0 {
+		size = min(size, (free[copies]-footprint(0, true))*512)
 	}
 	return max(size, 0) >> 20 << 20
 }

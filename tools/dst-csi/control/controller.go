@@ -7,7 +7,10 @@ package control
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"maps"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -17,9 +20,13 @@ import (
 	coordination "k8s.io/api/coordination/v1"
 	core "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/uuid"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	typedcore "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/tools/leaderelection"
+	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/client-go/tools/record"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
@@ -32,8 +39,10 @@ import (
 type Config struct {
 	Namespace    string        // of the Leases and the guards
 	Socket       string        // for CSI
-	RebuildAfter time.Duration // of silence, a machine counts as lost
+	RebuildAfter time.Duration // for so long, a node may not work before it is replaced
 	Deployment   string        // its own, which owns the guards and has their image; empty for no guards
+	Format       string        // of all volumes, such as "1.0"
+	Secret       string        // gets a generated key; empty if a person provides the key
 }
 
 // Controller is one replica. All serve CSI and watch the Leases; only the leader acts.
@@ -44,16 +53,17 @@ type Controller struct {
 	events   record.EventRecorder
 	liveness liveness
 	placing  sync.Mutex // so that two volumes do not get the same room
+	leading  sync.Mutex // so that the jobs of one term end before those of the next begin
 	pods     podTimers
+	// These belong to tendObjects.
+	downtimes map[string]downtimes
+	problems  map[string]string // by machine: that of its last Event
 }
 
-const period = time.Second / 2
-
-// everywhere runs in each replica.
-type everywhere manager.RunnableFunc
-
-func (f everywhere) Start(ctx context.Context) error { return f(ctx) }
-func (everywhere) NeedLeaderElection() bool          { return false }
+const (
+	period      = time.Second / 2
+	leaderLease = "controller"
+)
 
 // Add makes the manager run a controller.
 func Add(mgr manager.Manager, config Config) error {
@@ -65,17 +75,41 @@ func Add(mgr manager.Manager, config Config) error {
 	broadcaster.StartRecordingToSink(&typedcore.EventSinkImpl{Interface: clients.CoreV1().Events("")})
 	c := &Controller{Config: config, client: mgr.GetClient(), fresh: mgr.GetAPIReader(),
 		events: broadcaster.NewRecorder(mgr.GetScheme(), core.EventSource{Component: api.Driver})}
-	// A slow call to the API server in one job must not delay a fence.
 	return errors.Join(
-		mgr.Add(everywhere(repeat(period, c.observe))),
-		mgr.Add(everywhere(func(ctx context.Context) error {
+		mgr.Add(repeat(period, c.observe)),
+		mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
 			return rpc.Serve(ctx, c.Socket, func(s *grpc.Server) { csi.RegisterControllerServer(s, &server{Controller: c}) })
 		})),
-		mgr.Add(c.job(period, c.assignRoles)),
-		mgr.Add(c.job(period, c.replacePods)),
-		mgr.Add(c.job(2*period, c.tendObjects)),
-		mgr.Add(c.job(2*period, c.guardDrains)),
+		mgr.Add(manager.RunnableFunc(func(ctx context.Context) error { return c.campaign(ctx, clients) })),
 		mgr.AddMetricsServerExtraHandler("/metrics/dst", c))
+}
+
+// campaign runs the leader's jobs whenever this replica is the leader. A manager's own election would
+// end the process in each pause of the API server.
+func (c *Controller) campaign(ctx context.Context, clients kubernetes.Interface) error {
+	host, _ := os.Hostname()
+	lock := &resourcelock.LeaseLock{LeaseMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: leaderLease},
+		Client: clients.CoordinationV1(), LockConfig: resourcelock.ResourceLockConfig{Identity: host + "_" + string(uuid.NewUUID())}}
+	for ctx.Err() == nil {
+		leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{Lock: lock, ReleaseOnCancel: true,
+			// The leader may die with the machine of a pod, so this time adds to that of a failover.
+			LeaseDuration: 6 * time.Second, RenewDeadline: 5 * time.Second, RetryPeriod: time.Second / 2,
+			Callbacks: leaderelection.LeaderCallbacks{OnStartedLeading: c.lead, OnStoppedLeading: func() {}}})
+	}
+	return nil
+}
+
+// lead runs the leader's jobs until ctx ends. A slow call to the API server in one must not delay a fence.
+func (c *Controller) lead(ctx context.Context) {
+	c.leading.Lock()
+	defer c.leading.Unlock()
+	c.downtimes, c.problems = map[string]downtimes{}, map[string]string{}
+	var jobs sync.WaitGroup
+	for _, job := range []manager.RunnableFunc{c.job(period, c.assignRoles), c.job(period, c.replacePods),
+		c.job(2*period, c.tendObjects), c.job(2*period, c.guardDrains), repeat(keyPeriod, c.provideKey)} {
+		jobs.Go(func() { _ = job(ctx) })
+	}
+	jobs.Wait()
 }
 
 func repeat(period time.Duration, step func(context.Context) error) manager.RunnableFunc {
@@ -104,7 +138,7 @@ func (c *Controller) job(period time.Duration, step func(context.Context, *clust
 func (c *Controller) observe(ctx context.Context) error {
 	var leases coordination.LeaseList
 	var volumes api.DstVolumeList
-	err := errors.Join(c.client.List(ctx, &leases, client.HasLabels{api.MachineKey}),
+	err := errors.Join(c.client.List(ctx, &leases),
 		c.client.List(ctx, &volumes, client.UnsafeDisableDeepCopy))
 	if err != nil {
 		return err
@@ -119,7 +153,11 @@ func (c *Controller) observe(ctx context.Context) error {
 		}
 	}
 	for _, lease := range leases.Items {
-		if lease.Spec.HolderIdentity != nil && lease.Spec.RenewTime != nil {
+		switch {
+		case lease.Spec.HolderIdentity == nil || lease.Spec.RenewTime == nil:
+		case lease.Name == leaderLease:
+			c.liveness.observeLeader(time.Now(), lease.Spec.RenewTime.Time)
+		case lease.Labels[api.MachineKey] != "":
 			renewals[*lease.Spec.HolderIdentity] = lease.Spec.RenewTime.Time
 		}
 	}
@@ -138,7 +176,8 @@ func (c *Controller) read(ctx context.Context) (*cluster, error) {
 	state := &cluster{machines: map[string]*machine{}, volumes: volumes.Items, snapshots: snapshots.Items, now: time.Now()}
 	known := func(name string) *machine {
 		if state.machines[name] == nil {
-			state.machines[name] = &machine{name: name, deleted: true, silence: c.liveness.silence(name), quiet: c.liveness.isQuiet(name)}
+			state.machines[name] = &machine{name: name, deleted: true, silence: c.liveness.silence(name),
+				quiet: c.liveness.isQuiet(name), heard: c.liveness.wasHeard(name)}
 		}
 		return state.machines[name]
 	}
@@ -163,6 +202,9 @@ func (c *Controller) assignRoles(ctx context.Context, state *cluster) (err error
 		if keeper := state.keeper(v); keeper != v.Status.Keeper {
 			patch["keeper"], patch["error"] = keeper, nil
 		}
+		if format := state.upgrade(v, c.Format); format != v.Status.Upgrade {
+			patch["upgrade"] = format
+		}
 		// A machine that returns says again that it is a user.
 		users := api.Fields{}
 		for name, use := range v.Status.Users {
@@ -179,20 +221,53 @@ func (c *Controller) assignRoles(ctx context.Context, state *cluster) (err error
 
 // tendObjects heals volumes, shows their health, and removes the objects of what is gone.
 func (c *Controller) tendObjects(ctx context.Context, state *cluster) (err error) {
+	if !c.liveness.isWarm() {
+		return nil
+	}
+	state.downtimes = c.downtimes
+	maps.DeleteFunc(c.downtimes, func(name string, _ downtimes) bool { return state.volume(name) == nil })
 	for i := range state.volumes {
 		err = errors.Join(err, c.tendVolume(ctx, state, &state.volumes[i]))
 	}
 	for i := range state.snapshots {
 		err = errors.Join(err, c.tendSnapshot(ctx, state, &state.snapshots[i]))
 	}
-	for name, m := range state.machines {
-		if m.deleted && m.silence > time.Minute {
-			lease := &coordination.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: "machine-" + name}}
-			err = errors.Join(err, client.IgnoreNotFound(c.client.Delete(ctx, lease)),
-				client.IgnoreNotFound(c.client.Delete(ctx, &api.DstMachine{ObjectMeta: metav1.ObjectMeta{Name: name}})))
-		}
+	for _, m := range state.machines {
+		err = errors.Join(err, c.tendMachine(ctx, m))
 	}
 	return err
+}
+
+// agentTime is for how long an agent may be silent before pods keep away. A restart takes less.
+const agentTime = 30 * time.Second
+
+// tendMachine shows on a Node whether its agent runs, and what is wrong with its pool.
+func (c *Controller) tendMachine(ctx context.Context, m *machine) error {
+	if m.deleted {
+		delete(c.problems, m.name)
+		if m.silence <= time.Minute {
+			return nil
+		}
+		lease := &coordination.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: "machine-" + m.name}}
+		return errors.Join(client.IgnoreNotFound(c.client.Delete(ctx, lease)),
+			client.IgnoreNotFound(c.client.Delete(ctx, &api.DstMachine{ObjectMeta: metav1.ObjectMeta{Name: m.name}})))
+	}
+	node := &core.Node{ObjectMeta: metav1.ObjectMeta{Name: m.name}}
+	if m.Problem != "" && !api.SameProblem(m.Problem, c.problems[m.name]) && c.client.Get(ctx, client.ObjectKeyFromObject(node), node) == nil {
+		c.events.Event(node, core.EventTypeWarning, "PoolProblem", "DST puts no new copies here: "+m.Problem)
+	}
+	c.problems[m.name] = m.Problem
+	// The kubelet sets the label when an agent registers, but never removes it.
+	var label string
+	switch has := m.labels[api.AgentKey] != ""; {
+	case has && m.silence >= agentTime:
+		label = "null"
+	case !has && m.heard && !m.isAway():
+		label = `"true"`
+	default:
+		return nil
+	}
+	return c.client.Patch(ctx, node, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata": {"labels": {%q: %s}}}`, api.AgentKey, label)))
 }
 
 // remove deletes an object, unless another one has its name by now.
@@ -203,8 +278,7 @@ func (c *Controller) remove(ctx context.Context, object client.Object) error {
 
 func (c *Controller) tendVolume(ctx context.Context, state *cluster, v *api.DstVolume) error {
 	if v.Spec.Destroy && !slices.ContainsFunc(v.Spec.Nodes, func(n api.Node) bool {
-		m := state.machine(n.Machine)
-		return !v.Status.Copies[n.Machine].Gone && !(m.deleted && m.isAway())
+		return !v.Status.Copies[n.Machine].Gone && !state.machine(n.Machine).isGone()
 	}) {
 		return c.remove(ctx, v)
 	}
@@ -220,24 +294,19 @@ func (c *Controller) tendVolume(ctx context.Context, state *cluster, v *api.DstV
 		}
 		c.tell(ctx, v, core.EventTypeNormal, "Rebuild", news)
 	}
-	old, shown := v.Status.Shown, state.show(v)
+	old, shown := v.Status.Shown, state.show(v, c.RebuildAfter)
 	if shown == old {
 		return nil
 	}
 	if err := api.PatchStatus(ctx, c.client, v, api.Fields{"shown": shown}); err != nil {
 		return client.IgnoreNotFound(err)
 	}
-	if shown.Problem != "" && (shown.Health != old.Health || withoutDigits(shown.Problem) != withoutDigits(old.Problem)) {
+	if isAlarming(shown) && (shown.Health != old.Health || !api.SameProblem(shown.Problem, old.Problem)) {
 		c.tell(ctx, v, core.EventTypeWarning, "VolumeProblem", "the volume is "+shown.Health+": "+shown.Problem)
-	} else if shown.Health == "healthy" && (old.Health == "degraded" || old.Health == "down") {
+	} else if shown.Health == "healthy" && isAlarming(old) {
 		c.tell(ctx, v, core.EventTypeNormal, "VolumeHealthy", "the volume is healthy again")
 	}
 	return nil
-}
-
-// The text of a problem often has its age. That is no news.
-func withoutDigits(text string) string {
-	return string(slices.DeleteFunc([]rune(text), func(r rune) bool { return r >= '0' && r <= '9' }))
 }
 
 // tell makes an Event on the claim of a volume, or else on the volume.
@@ -257,14 +326,13 @@ func (c *Controller) tendSnapshot(ctx context.Context, state *cluster, s *api.Ds
 	}
 	copies := 0
 	for _, name := range holders {
-		copies += rank(s.StateOn(name) == api.PartReady && !state.machine(name).isAway())
+		copies += rank(s.StateOn(name) == api.PartReady && state.machine(name).hasPool())
 	}
 	for name := range s.Status.Parts {
 		holders = append(holders, name)
 	}
 	if s.Spec.Destroy && !slices.ContainsFunc(holders, func(name string) bool {
-		m := state.machine(name)
-		return s.StateOn(name) != api.PartGone && !(m.deleted && m.isAway())
+		return s.StateOn(name) != api.PartGone && !state.machine(name).isGone()
 	}) {
 		return c.remove(ctx, s)
 	}
@@ -278,6 +346,13 @@ func (c *Controller) tendSnapshot(ctx context.Context, state *cluster, s *api.Ds
 	return client.IgnoreNotFound(api.PatchStatus(ctx, c.client, s, api.Fields{"copies": copies}))
 }
 
+// needsSnapshot returns true while a clone is made from its snapshot.
+func needsSnapshot(v *api.DstVolume) bool {
+	return !v.Spec.Destroy && (!v.Created() || slices.ContainsFunc(v.Spec.Nodes, func(n api.Node) bool {
+		return n.Temporary && v.Status.Report.Member(n.Machine) != nil
+	}))
+}
+
 // isSpent returns true if a snapshot was taken only for a clone, which does not need it any more.
 func (c *cluster) isSpent(s *api.DstSnapshot) bool {
 	if s.Spec.Clone == "" {
@@ -285,7 +360,7 @@ func (c *cluster) isSpent(s *api.DstSnapshot) bool {
 	}
 	for i := range c.volumes {
 		if v := &c.volumes[i]; v.Spec.Source != nil && v.Spec.Source.Snapshot == s.Name && !v.Spec.Destroy {
-			return v.Created()
+			return !needsSnapshot(v)
 		}
 	}
 	return c.now.Sub(s.CreationTimestamp.Time) > time.Hour

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,7 +26,9 @@ const (
 	// requestKey is a label of a DstVolume. A creation that gives up leaves its object for the
 	// machines that are away. So the next one for the same request needs another name.
 	requestKey   = api.Group + "/request"
-	creationTime = 3 * time.Minute
+	creationTime = 3 * time.Minute // then a creation with an error gives up
+	queueTime    = time.Hour       // and then any. The pools may have many claims to serve
+	fsBlockSize  = 4096            // so a copy fits on any disk
 	defaultSize  = 1 << 30
 	leastMaxSize = 4 << 40
 )
@@ -35,18 +38,16 @@ func (s *server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 	if err != nil {
 		return nil, err
 	}
-	var v *api.DstVolume
-	err = rpc.Poll(ctx, callTime, pollPeriod, func() (done bool, err error) {
-		if v, err = s.findOrPlace(ctx, r, spec.DeepCopy()); err == nil {
-			err = s.checkCreated(ctx, v)
-		}
-		return status.Code(err) != codes.Aborted, err
-	})
+	v, err := s.findOrPlace(ctx, r, spec)
 	if err != nil {
 		return nil, err
 	}
-	return &csi.CreateVolumeResponse{Volume: &csi.Volume{VolumeId: v.Name, CapacityBytes: v.Spec.Size,
-		ContentSource: r.GetVolumeContentSource()}}, nil
+	if err := await(ctx, s, v, func() error { return s.checkCreated(ctx, v) }); err != nil {
+		return nil, err
+	}
+	// A primary needs no copy of its own, so any machine with an agent will do.
+	return &csi.CreateVolumeResponse{Volume: &csi.Volume{VolumeId: v.Name, CapacityBytes: v.Spec.Size, ContentSource: r.GetVolumeContentSource(),
+		AccessibleTopology: []*csi.Topology{{Segments: map[string]string{api.AgentKey: "true"}}}}}, nil
 }
 
 // specFor checks a request, and returns the spec that it asks for, without nodes and sizes.
@@ -71,8 +72,6 @@ func (s *server) specFor(ctx context.Context, r *csi.CreateVolumeRequest) (*api.
 		return nil, status.Error(codes.InvalidArgument, "the driver has no VolumeAttributesClasses")
 	case class.Shared && class.Copies < 2:
 		return nil, status.Error(codes.InvalidArgument, "ReadWriteMany needs a class with 2 or 3 copies")
-	case class.Shared && r.GetVolumeContentSource() != nil:
-		return nil, status.Error(codes.InvalidArgument, "a clone can't be ReadWriteMany. Clone it as ReadWriteOnce, and copy that")
 	}
 	if claim := new(core.PersistentVolumeClaim); class.Claim.Name != "" {
 		if err := s.fresh.Get(ctx, client.ObjectKey{Namespace: class.Claim.Namespace, Name: class.Claim.Name}, claim); client.IgnoreNotFound(err) != nil {
@@ -82,7 +81,7 @@ func (s *server) specFor(ctx context.Context, r *csi.CreateVolumeRequest) (*api.
 			class.Claim.Class, class.Claim.Access = *claim.Spec.StorageClassName, string(claim.Spec.AccessModes[0])
 		}
 	}
-	return &api.VolumeSpec{Identity: class}, nil
+	return &api.VolumeSpec{Identity: class, Format: s.Format}, nil
 }
 
 func originOf(r *csi.CreateVolumeRequest) string {
@@ -98,20 +97,37 @@ func fits(v *api.DstVolume, r *csi.CreateVolumeRequest, spec *api.VolumeSpec) bo
 		(v.Spec.Recovered || originOf(r) == cmp.Or(v.Spec.Source, &api.Source{}).Origin)
 }
 
+// earlier returns the objects that were made for a request. A repeated call usually finds its volume
+// in the cache, and then reads only that object from the API server.
+func (s *server) earlier(ctx context.Context, hash string) ([]api.DstVolume, error) {
+	var all api.DstVolumeList
+	if err := s.client.List(ctx, &all, client.MatchingLabels{requestKey: hash}); err != nil {
+		return nil, err
+	}
+	for _, cached := range all.Items {
+		if v, err := s.getVolume(ctx, cached.Name); err == nil {
+			return []api.DstVolume{*v}, nil
+		}
+	}
+	var fresh api.DstVolumeList
+	err := s.fresh.List(ctx, &fresh, client.MatchingLabels{requestKey: hash})
+	return fresh.Items, err
+}
+
 // findOrPlace returns the volume of a request. It makes the object if there is none.
 func (s *server) findOrPlace(ctx context.Context, r *csi.CreateVolumeRequest, spec *api.VolumeSpec) (*api.DstVolume, error) {
 	hash := nameFor("k", r.GetName())
-	var earlier api.DstVolumeList
-	if err := s.fresh.List(ctx, &earlier, client.MatchingLabels{requestKey: hash}); err != nil {
+	earlier, err := s.earlier(ctx, hash)
+	if err != nil {
 		return nil, err
 	}
 	v := new(api.DstVolume)
 	v.Name, v.Labels = hash, map[string]string{requestKey: hash}
-	for n := 1; slices.ContainsFunc(earlier.Items, func(old api.DstVolume) bool { return old.Name == v.Name }); n++ {
+	for n := 1; slices.ContainsFunc(earlier, func(old api.DstVolume) bool { return old.Name == v.Name }); n++ {
 		v.Name = fmt.Sprintf("%s%d", hash, n)
 	}
-	for i := range earlier.Items {
-		if old := &earlier.Items[i]; !old.Spec.Destroy && fits(old, r, spec) {
+	for i := range earlier {
+		if old := &earlier[i]; !old.Spec.Destroy && fits(old, r, spec) {
 			return old, nil
 		} else if !old.Spec.Destroy {
 			return nil, status.Errorf(codes.AlreadyExists, "volume %s exists for this name, with other settings", old.Name)
@@ -178,6 +194,12 @@ func (c *cluster) complete(spec *api.VolumeSpec, r *csi.CreateVolumeRequest, sou
 		return err
 	}
 	spec.UUID, spec.Time = string(uuid.NewUUID()), c.now.Unix()
+	// Its pod may go to any machine.
+	for _, m := range c.machines {
+		if format := api.FormatOf(m.Version); format != "" && !m.deleted && minor(format) < minor(spec.Format) {
+			spec.Format = format
+		}
+	}
 	spec.MaxSize = max(leastMaxSize, 8*min(spec.Size, 1<<50))
 	if source != nil {
 		if err := c.placeCloned(spec, source, preferred); err != nil {
@@ -186,11 +208,35 @@ func (c *cluster) complete(spec *api.VolumeSpec, r *csi.CreateVolumeRequest, sou
 		spec.Source.Origin = originOf(r)
 	}
 	if !c.place(spec, preferred) {
+		copies, witnesses := c.least(&spec.Identity, source == nil)
 		return status.Errorf(codes.ResourceExhausted,
 			"%d machines need a pool, and %d of them room for %s. The largest volume that fits has %s. See 'kubectl get dstmachines'",
-			spec.Count(false)+spec.Count(true), spec.Copies, quantity(spec.Size), quantity(c.capacity(spec.Identity)))
+			copies+witnesses, copies, quantity(spec.Size), quantity(c.capacity(spec.Identity)))
+	}
+	if source == nil {
+		spec.BlockSize = c.blockSize(spec)
 	}
 	return nil
+}
+
+// minor returns 2 for the format "1.2".
+func minor(format string) int {
+	n, _ := strconv.Atoi(strings.TrimPrefix(format, "1."))
+	return n
+}
+
+// blockSize returns that of a new volume. Raw block gets the smallest, because guests may expect 512.
+func (c *cluster) blockSize(spec *api.VolumeSpec) int64 {
+	size := int64(512)
+	if spec.Claim.FSType != "" {
+		size = fsBlockSize
+	}
+	for _, n := range spec.Nodes {
+		if !n.Witness {
+			size = max(size, c.machine(n.Machine).BlockSize)
+		}
+	}
+	return size
 }
 
 // checkClass returns an error if a parameter names what no storage machine has. It is likely a typo.
@@ -206,59 +252,83 @@ func (c *cluster) checkClass(class *api.Identity) error {
 	return nil
 }
 
-// placeCloned puts copies where the snapshot is. One is enough: the others are filled from it.
+// placeCloned puts copies where the snapshot is. One is enough: the others are filled from it. If none
+// of those pools has room, one of them gets a temporary copy.
 func (c *cluster) placeCloned(spec *api.VolumeSpec, source *api.DstSnapshot, preferred string) error {
-	if spec.MaxSize = source.Spec.MaxSize; spec.Size > spec.MaxSize {
+	if spec.MaxSize, spec.BlockSize = source.Spec.MaxSize, source.Spec.BlockSize; spec.Size > spec.MaxSize {
 		return status.Errorf(codes.OutOfRange, "a clone of this snapshot can't be larger than %s", quantity(spec.MaxSize))
 	}
-	var numbers []string
+	holders := slices.DeleteFunc(slices.Clone(source.Status.Attempt.Holders), func(name string) bool {
+		return source.StateOn(name) != api.PartReady || !c.machine(name).hasPool()
+	})
+	if len(holders) == 0 {
+		return status.Errorf(codes.ResourceExhausted, "the snapshot is on %s. None of them answers, and has a pool that works",
+			strings.Join(source.Status.Attempt.Holders, ", "))
+	}
 	for len(spec.Nodes) < spec.Copies {
-		name := c.choose(spec, false, preferred, func(name string) bool {
-			return slices.Contains(source.Status.Attempt.Holders, name) && source.StateOn(name) == api.PartReady
-		})
+		name := c.choose(spec, false, preferred, func(name string) bool { return slices.Contains(holders, name) })
 		if name == "" {
 			break
 		}
 		spec.Nodes = append(spec.Nodes, api.Node{Machine: name, Cloned: true})
-		numbers = append(numbers, source.Status.Parts[name].Node)
 	}
-	if len(numbers) == 0 {
-		return status.Errorf(codes.ResourceExhausted, "the snapshot is on %s. None of them answers, and has room for %s",
-			strings.Join(source.Status.Attempt.Holders, ", "), quantity(spec.Size))
+	if len(spec.Nodes) == 0 {
+		best := slices.MinFunc(holders, func(x, y string) int { return rank(c.machine(x).Problem != "") - rank(c.machine(y).Problem != "") })
+		spec.Nodes = []api.Node{{Machine: best, Cloned: true, Temporary: true, Phase: api.Leaving}}
+	}
+	var numbers []string
+	for _, n := range spec.Nodes {
+		numbers = append(numbers, source.Status.Parts[n.Machine].Node)
 	}
 	slices.Sort(numbers)
 	spec.Source = &api.Source{Snapshot: source.Name, Copy: source.CopyName(), Numbers: strings.Join(numbers, ",")}
 	return nil
 }
 
-// checkCreated returns nil if a volume can be used. It gives up one that never had data, and is stuck.
+// whyStuck returns why the creation of a volume can't end with these nodes, or "".
+func (s *server) whyStuck(ctx context.Context, v *api.DstVolume) string {
+	patience := 4 * lateTime
+	if v.Created() {
+		patience = s.RebuildAfter // hours of copying may be done
+	}
+	for _, n := range v.Spec.Nodes {
+		switch m, text := s.machine(ctx, n.Machine), v.Status.Copies[n.Machine].Error; {
+		case v.Created() && !n.Temporary && (n.Witness || v.Status.Report.Member(n.Machine) != nil): // heal replaces it
+		case text != "":
+			return n.Machine + ": " + text
+		case m.PoolFailed:
+			return n.Machine + ": " + m.Problem
+		case m.silence > patience:
+			return "no word from " + n.Machine
+		}
+	}
+	if age := time.Since(time.Unix(v.Spec.Time, 0)); !v.Created() && (age > queueTime || (age > creationTime && v.Status.Error != "")) {
+		return "it was not made in time. " + v.Status.Error
+	}
+	return ""
+}
+
+// checkCreated returns nil if a volume can be used. It gives up one that no pod can have had, and is stuck.
 func (s *server) checkCreated(ctx context.Context, v *api.DstVolume) error {
-	if r := v.Status.Report; r != nil {
-		// A clone gets its other nodes afterwards. Their resync need not be over.
-		if r.Size < v.Spec.Size || len(r.Members) < v.Spec.Count(false)+v.Spec.Count(true) {
-			return waiting("volume %s gets its size and its other nodes. %s", v.Name, v.Status.Shown.Problem)
+	if v.Spec.Destroy {
+		return status.Errorf(codes.NotFound, "volume %s is being deleted", v.Name)
+	}
+	// A clone gets its other nodes afterwards. Its second copy must be a member, but need not be in sync.
+	if r := v.Status.Report; r != nil && !needsSnapshot(v) && r.Copies() >= min(v.Spec.Copies, 2) {
+		if r.Size < v.Spec.Size {
+			return waiting("volume %s gets its size. %s", v.Name, v.Status.Shown.Problem)
 		}
 		return nil
 	}
-	why := ""
-	if time.Since(time.Unix(v.Spec.Time, 0)) > creationTime {
-		why = "it was not made in time. " + v.Status.Error
-	}
-	for _, n := range v.Spec.Nodes {
-		if text := v.Status.Copies[n.Machine].Error; text != "" {
-			why = n.Machine + ": " + text
-		} else if s.liveness.silence(n.Machine) > 4*lateTime {
-			why = "no word from " + n.Machine
-		}
-	}
-	if why == "" || v.Created() {
-		return waiting("the agents make volume %s. %s", v.Name, v.Status.Error)
+	why := s.whyStuck(ctx, v)
+	if why == "" || v.Spec.Recovered || v.Status.Formatted {
+		return waiting("the agents make volume %s. %s", v.Name, v.Status.Shown.Problem)
 	}
 	// This fails if the volume was reported meanwhile.
 	v.Spec.Destroy = true
 	if err := s.client.Update(ctx, v); err != nil {
 		return waiting("volume %s has changed: %v", v.Name, err)
 	}
-	_ = s.awaitErased(ctx, v.Name)
+	_ = s.awaitErased(ctx, v)
 	return status.Errorf(codes.ResourceExhausted, "the volume is given up, and will be placed again: %s", why)
 }

@@ -49,7 +49,7 @@ func (c *cluster) planDrains(progress map[string]int) map[string][]string {
 }
 
 func (c *Controller) guardDrains(ctx context.Context, state *cluster) (err error) {
-	if c.Deployment == "" {
+	if c.Deployment == "" || !c.liveness.isWarm() {
 		return nil
 	}
 	var budgets policy.PodDisruptionBudgetList

@@ -21,6 +21,8 @@ const (
 type liveness struct {
 	mu       sync.Mutex
 	last     time.Time
+	leader   pulse         // of the controllers' own Lease
+	watched  time.Duration // in which any Lease has changed
 	machines map[string]*pulse
 }
 
@@ -64,6 +66,11 @@ func (l *liveness) observe(now time.Time, renewals map[string]time.Time) {
 			others++
 		}
 	}
+	// While the API server pauses, nothing is known about any machine.
+	if heard == 0 && now.Sub(l.leader.heard) >= heardTime {
+		return
+	}
+	l.watched += passed
 	for _, p := range l.machines {
 		p.quiet += passed
 		if now.Sub(p.heard) < heardTime {
@@ -74,13 +81,37 @@ func (l *liveness) observe(now time.Time, renewals map[string]time.Time) {
 	}
 }
 
-// isQuiet returns true if a Lease is old, also in an outage. That is no reason to act against its
+// observeLeader takes the time of renewal of the controllers' Lease. Call it before observe.
+func (l *liveness) observeLeader(now, renewal time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.leader.renewal.Equal(renewal) {
+		l.leader = pulse{renewal: renewal, heard: now}
+	}
+}
+
+// isWarm returns false while a machine that died before this controller began may still seem to live.
+func (l *liveness) isWarm() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.watched > 2*lateTime
+}
+
+// isQuiet returns true if a Lease is old, also in an outage of most machines. That is no reason to act against its
 // machine. But nothing may be called healthy that depends on it.
 func (l *liveness) isQuiet(machine string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.machines[machine]
 	return p != nil && p.quiet >= 2*lateTime
+}
+
+// wasHeard returns true if this controller has seen a renewal of the machine's Lease.
+func (l *liveness) wasHeard(machine string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := l.machines[machine]
+	return p != nil && !p.heard.IsZero()
 }
 
 // silence returns for how long a machine is known to be silent.

@@ -20,6 +20,13 @@ func (c *Controller) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	for name, m := range state.machines {
 		fmt.Fprintf(w, "dst_csi_machine_away{machine=%q} %d\n", name, rank(m.mayBeAway()))
 	}
+	family("dst_csi_machine_problem", "1 if 'kubectl get dstmachines' shows a problem")
+	for name, m := range state.machines {
+		fmt.Fprintf(w, "dst_csi_machine_problem{machine=%q} %d\n", name, rank(m.Problem != ""))
+	}
+	if !c.liveness.isWarm() {
+		return
+	}
 	family("dst_csi_volume_health", "1 for the health that 'kubectl get dstvolumes' shows")
 	for i := range state.volumes {
 		v := &state.volumes[i]

@@ -165,8 +165,5 @@ func (c *Controller) volumeOf(ctx context.Context, state *cluster, pod *core.Pod
 	if pv.Spec.CSI == nil || pv.Spec.CSI.Driver != api.Driver {
 		return nil, true, nil
 	}
-	if i := slices.IndexFunc(state.volumes, func(v api.DstVolume) bool { return v.Name == pv.Spec.CSI.VolumeHandle }); i >= 0 {
-		v = &state.volumes[i]
-	}
-	return v, true, nil
+	return state.volume(pv.Spec.CSI.VolumeHandle), true, nil
 }

@@ -51,7 +51,10 @@ func Recover(ctx context.Context, c client.Client, out io.Writer) error {
 }
 
 func recoverNode(ctx context.Context, c client.Client, machine string, orphan api.Orphan) error {
-	node := api.Node{Machine: machine, Witness: orphan.Witness}
+	node := api.Node{Machine: machine, Witness: orphan.Witness, Temporary: orphan.Temporary}
+	if node.Temporary {
+		node.Phase = api.Leaving
+	}
 	for {
 		v := new(api.DstVolume)
 		err := c.Get(ctx, client.ObjectKey{Name: orphan.Volume}, v)
@@ -147,6 +150,8 @@ func objectsFor(v *api.DstVolume) (*core.PersistentVolume, *core.PersistentVolum
 		Spec: core.PersistentVolumeSpec{
 			Capacity: size, AccessModes: modes, VolumeMode: &mode, StorageClassName: c.Class,
 			PersistentVolumeReclaimPolicy: core.PersistentVolumeReclaimRetain,
+			NodeAffinity: &core.VolumeNodeAffinity{Required: &core.NodeSelector{NodeSelectorTerms: []core.NodeSelectorTerm{{
+				MatchExpressions: []core.NodeSelectorRequirement{{Key: api.AgentKey, Operator: core.NodeSelectorOpIn, Values: []string{"true"}}}}}}},
 			// So no other claim can take it.
 			ClaimRef: &core.ObjectReference{Namespace: cmp.Or(c.Namespace, "default"), Name: cmp.Or(c.Name, v.Name)},
 			PersistentVolumeSource: core.PersistentVolumeSource{

@@ -202,3 +202,127 @@ func TestOldReportDoesNotMakeHealthy(t *testing.T) {
 		c.machines[fmt.Sprint("n", i)].silence = lateTime
 	}
 }
+
+// pass lets time pass while the controller heals, and returns true if the node on n0 is replaced.
+func (c *cluster) pass(v *api.DstVolume, state string, span time.Duration) bool {
+	v.Status.Report.Members[0].State = state
+	for end := c.now.Add(span); c.now.Before(end); c.now = c.now.Add(time.Second) {
+		c.healAll()
+	}
+	return !v.Wants("n0")
+}
+
+func TestNodeThatStaysBadIsReplaced(t *testing.T) {
+	for name, test := range map[string]struct {
+		story    func(c *cluster, v *api.DstVolume) bool
+		replaced bool
+	}{
+		"failed":   {func(c *cluster, v *api.DstVolume) bool { return c.pass(v, "failed", 62*time.Second) }, true},
+		"rejected": {func(c *cluster, v *api.DstVolume) bool { return c.pass(v, "rejected", 62*time.Second) }, true},
+		"syncing":  {func(c *cluster, v *api.DstVolume) bool { return c.pass(v, "syncing", time.Hour) }, false},
+		"fails in each resync": {func(c *cluster, v *api.DstVolume) bool {
+			return c.pass(v, "failed", 40*time.Second) || c.pass(v, "syncing", time.Second) || c.pass(v, "failed", 40*time.Second)
+		}, true},
+		"two short outages": {func(c *cluster, v *api.DstVolume) bool {
+			return c.pass(v, "outdated", 40*time.Second) || c.pass(v, api.InSync, time.Second) || c.pass(v, "outdated", 40*time.Second)
+		}, false},
+		"its pool has failed": {func(c *cluster, v *api.DstVolume) bool {
+			c.machines["n0"].PoolFailed = true
+			return c.pass(v, api.InSync, 62*time.Second)
+		}, true},
+		"its pool takes no new copies": {func(c *cluster, v *api.DstVolume) bool {
+			c.machines["n0"].Problem = "the pool is nearly full"
+			return c.pass(v, api.InSync, time.Hour)
+		}, false},
+		"only its agent is away": {func(c *cluster, v *api.DstVolume) bool {
+			c.machines["n0"].silence, v.Status.Report.Primary = time.Hour, "n1"
+			return c.pass(v, api.InSync, time.Hour)
+		}, false},
+		"away, and the volume has stopped": {func(c *cluster, v *api.DstVolume) bool {
+			c.machines["n0"].silence, v.Status.Report.Primary, v.Status.Report.Stopped = time.Hour, "n1", true
+			return c.pass(v, api.InSync, time.Second)
+		}, true},
+		"last to return after an outage of all": {func(c *cluster, v *api.DstVolume) bool {
+			v.Status.Report.Primary, v.Status.Report.Health = "n1", "down"
+			c.pass(v, "outdated", time.Hour)
+			v.Status.Report.Health = "degraded"
+			return c.pass(v, "outdated", 10*time.Second)
+		}, false},
+	} {
+		c := clusterOf(1<<40, 1<<40, 1<<40, 1<<40)
+		if got := test.story(c, c.add("n0", "n1", "n2")); got != test.replaced {
+			t.Errorf("%s: replaced is %v", name, got)
+		}
+	}
+}
+
+// A volume begins with two copies or more, unless its class has one. Lack of room costs no copy.
+func TestLeastCopies(t *testing.T) {
+	const large, small = 1 << 40, 1 << 20
+	for _, test := range []struct {
+		free          []int64
+		copies, nodes int
+	}{
+		{[]int64{large}, 1, 1}, {[]int64{large}, 2, 0}, {[]int64{large, small, small}, 2, 0}, {[]int64{large, large}, 2, 2},
+		{[]int64{large, large, small}, 2, 2}, {[]int64{large, large}, 3, 2}, {[]int64{large, large, small}, 3, 0},
+	} {
+		spec := api.VolumeSpec{Identity: api.Identity{Copies: test.copies, Size: 1 << 30}}
+		if nodes := rank(clusterOf(test.free...).place(&spec, "")) * len(spec.Nodes); nodes != test.nodes {
+			t.Errorf("%d copies in %v: %d nodes", test.copies, test.free, nodes)
+		}
+	}
+}
+
+func TestPauseOfTheAPIServerChangesNothing(t *testing.T) {
+	var l liveness
+	now := time.Unix(1e9, 0)
+	renewals := map[string]time.Time{"dead": now.Add(-time.Hour), "a": now, "b": now}
+	for !l.isWarm() {
+		play(&l, &now, period, renewals, func(name string) bool { return name != "dead" })
+	}
+	if !l.isQuiet("dead") {
+		t.Fatal("a new controller trusts a dead machine")
+	}
+	if play(&l, &now, time.Hour, renewals, func(string) bool { return false }); l.isQuiet("a") {
+		t.Fatal("a pause of the API server counts against a machine")
+	}
+	// Now only the controller's own Lease is renewed, so all agents are down.
+	for range 20 {
+		l.observeLeader(now, now)
+		play(&l, &now, period, renewals, func(string) bool { return false })
+	}
+	if !l.isQuiet("a") {
+		t.Fatal("an outage of all agents goes unnoticed")
+	}
+}
+
+func TestLostVolumesDelayNoRebuild(t *testing.T) {
+	c := clusterOf(1<<40, 1<<40, 1<<40, 1<<40)
+	for range rebuildsPerMachine {
+		lost := c.add("n3")
+		lost.Spec.Copies, lost.Status.Report.Members[0].State = 1, "blank"
+	}
+	if !c.pass(c.add("n0", "n1", "n2"), "failed", 2*time.Minute) {
+		t.Fatal("the copy is not rebuilt on n3")
+	}
+}
+
+func TestOldCopyStaysWhileANewOneIsBad(t *testing.T) {
+	c := clusterOf(1<<40, 1<<40, 1<<40, 1<<40)
+	v := c.add("n0", "n1", "n2")
+	v.Spec.Nodes = append(v.Spec.Nodes, api.Node{Machine: "n3", Phase: api.Leaving})
+	c.machines["n0"].PoolFailed = true
+	if c.healAll(); v.NodeOn("n3").Phase != api.Leaving {
+		t.Fatal("the old copy is", v.NodeOn("n3").Phase)
+	}
+}
+
+func TestDrainWaitsForASilentUser(t *testing.T) {
+	c := clusterOf(1, 1, 1, 1)
+	v := c.add("n0", "n1", "n2")
+	v.Status.Users, v.Status.Report.Primary = map[string]api.Use{"n3": {Token: "t", Running: true}}, "n3"
+	c.machines["n3"].silence, c.machines["n0"].cordoned = time.Minute, true
+	if len(c.planDrains(nil)["n0"]) == 0 {
+		t.Fatal("the drain trusts a report that may be old")
+	}
+}

@@ -26,7 +26,7 @@ import (
 )
 
 // A call changes a spec, and waits a while for the agents. If they are not done by then, it ends
-// with ABORTED, and the sidecar repeats it.
+// with ABORTED, and the sidecar repeats it. While a call waits, it reads only the cache.
 
 const (
 	callTime   = 25 * time.Second
@@ -57,6 +57,43 @@ func (s *server) get(ctx context.Context, name string, object client.Object) err
 		}
 	}
 	return status.Errorf(codes.NotFound, "there is no %q", name)
+}
+
+// await calls check with each later version of an object, until check's error is not ABORTED, or the
+// call must end. The error is NOT_FOUND if the object is deleted.
+func await[T any, P interface {
+	*T
+	client.Object
+}](ctx context.Context, s *server, object P, check func() error) error {
+	return rpc.Poll(ctx, callTime, pollPeriod, func() (bool, error) {
+		next := P(new(T))
+		if s.client.Get(ctx, client.ObjectKeyFromObject(object), next) != nil || next.GetUID() != object.GetUID() ||
+			next.GetGeneration() < object.GetGeneration() {
+			next = new(T)
+			if err := s.get(ctx, object.GetName(), next); err != nil {
+				return true, err
+			}
+		}
+		if next.GetUID() != object.GetUID() {
+			return true, status.Errorf(codes.NotFound, "%s was deleted", object.GetName())
+		}
+		*object = *next
+		err := check()
+		return status.Code(err) != codes.Aborted, err
+	})
+}
+
+// machine returns what the cache has of a machine.
+func (s *server) machine(ctx context.Context, name string) *machine {
+	var object api.DstMachine
+	_ = s.client.Get(ctx, client.ObjectKey{Name: name}, &object) // without one, it has no pool
+	return &machine{name: name, MachineStatus: object.Status, silence: s.liveness.silence(name)}
+}
+
+// canErase returns false if a deletion must not wait for a machine. The object stays for it.
+func (s *server) canErase(ctx context.Context, name string) bool {
+	m := s.machine(ctx, name)
+	return !m.isAway() && !m.PoolFailed
 }
 
 func (s *server) getVolume(ctx context.Context, name string) (*api.DstVolume, error) {
@@ -158,8 +195,9 @@ func (s *server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 	if r.GetVolumeId() == "" {
 		return nil, rpc.Missing("volume ID")
 	}
+	var v *api.DstVolume
 	err := retry.RetryOnConflict(retry.DefaultRetry, func() error {
-		v := new(api.DstVolume)
+		v = new(api.DstVolume)
 		if err := s.get(ctx, r.GetVolumeId(), v); err != nil || v.Spec.Destroy {
 			return err
 		}
@@ -172,7 +210,7 @@ func (s *server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 		return s.client.Update(ctx, v)
 	})
 	if err == nil {
-		err = s.awaitErased(ctx, r.GetVolumeId())
+		err = s.awaitErased(ctx, v)
 	}
 	if status.Code(err) == codes.NotFound {
 		err = nil
@@ -180,26 +218,21 @@ func (s *server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 	return &csi.DeleteVolumeResponse{}, err
 }
 
-// awaitErased waits for the machines that answer. The object stays for the others.
-func (s *server) awaitErased(ctx context.Context, name string) error {
-	return rpc.Poll(ctx, callTime, pollPeriod, func() (bool, error) {
-		v := new(api.DstVolume)
-		if err := s.get(ctx, name, v); status.Code(err) == codes.NotFound {
-			return true, nil
-		} else if err != nil {
-			return false, err
-		}
-		away := false
+// awaitErased waits for the machines that can erase their copy. Its error may be NOT_FOUND.
+func (s *server) awaitErased(ctx context.Context, v *api.DstVolume) error {
+	return await(ctx, s, v, func() error {
+		left := false
 		for _, n := range v.Spec.Nodes {
-			if c := v.Status.Copies[n.Machine]; !c.Gone && s.liveness.silence(n.Machine) < lateTime {
-				return false, waiting("%s has not erased its copy yet. %s", n.Machine, c.Error)
+			c := v.Status.Copies[n.Machine]
+			if !c.Gone && s.canErase(ctx, n.Machine) {
+				return waiting("%s has not erased its copy yet. %s", n.Machine, c.Error)
 			}
-			away = away || !v.Status.Copies[n.Machine].Gone
+			left = left || !c.Gone
 		}
-		if away {
-			return true, nil
+		if left {
+			return nil
 		}
-		return true, s.remove(ctx, v)
+		return s.remove(ctx, v)
 	})
 }
 
@@ -214,16 +247,16 @@ func (s *server) ControllerExpandVolume(ctx context.Context, r *csi.ControllerEx
 	if err != nil {
 		return nil, err
 	}
-	err = rpc.Poll(ctx, callTime, pollPeriod, func() (bool, error) {
-		v, err := s.getVolume(ctx, r.GetVolumeId())
-		if err != nil {
-			return true, err
-		}
+	v, err := s.getVolume(ctx, r.GetVolumeId())
+	if err != nil {
+		return nil, err
+	}
+	err = await(ctx, s, v, func() error {
 		if report := v.Status.Report; report != nil && report.Size >= size {
 			size = report.Size
-			return true, nil
+			return nil
 		}
-		return false, waiting("the volume grows when all its copies are enlarged, and in sync. %s", v.Status.Shown.Problem)
+		return waiting("the volume grows when all its copies are enlarged, and in sync. %s", v.Status.Shown.Problem)
 	})
 	// The standbys of a shared volume follow by themselves, but only the agent knows when they have.
 	return &csi.ControllerExpandVolumeResponse{CapacityBytes: size, NodeExpansionRequired: true}, err

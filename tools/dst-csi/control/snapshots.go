@@ -12,14 +12,13 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
 	"k8s.io/client-go/util/retry"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"dst.internal/csi/api"
 	"dst.internal/csi/rpc"
 )
 
-// snapshot returns a snapshot when it is ready, and asks for it if there is none. Until then, its
-// error is ABORTED. clone is as in its spec.
+// snapshot asks for a snapshot if there is none, and waits until it is ready. If the call must end
+// before, its error is ABORTED. clone is as in its spec.
 func (s *server) snapshot(ctx context.Context, name, volume, clone string) (*api.DstSnapshot, error) {
 	snapshot := new(api.DstSnapshot)
 	err := s.get(ctx, name, snapshot)
@@ -29,28 +28,44 @@ func (s *server) snapshot(ctx context.Context, name, volume, clone string) (*api
 			return nil, err
 		}
 		snapshot.Name = name
-		snapshot.Spec = api.SnapshotSpec{Volume: volume, UUID: v.Spec.UUID, MaxSize: v.Spec.MaxSize, Clone: clone}
-		if err := client.IgnoreAlreadyExists(s.client.Create(ctx, snapshot)); err != nil {
-			return nil, err
+		snapshot.Spec = api.SnapshotSpec{Volume: volume, UUID: v.Spec.UUID, MaxSize: v.Spec.MaxSize, BlockSize: v.Spec.BlockSize, Clone: clone}
+		if err := s.client.Create(ctx, snapshot); err != nil {
+			return nil, waiting("can't make the DstSnapshot: %v", err)
 		}
 	} else if err != nil {
 		return nil, err
 	}
-	switch {
-	case snapshot.Spec.Destroy:
+	if snapshot.Spec.Destroy {
 		return nil, waiting("an earlier snapshot with this name is being deleted")
-	case snapshot.Spec.Volume != volume:
-		return nil, status.Errorf(codes.AlreadyExists, "snapshot %s exists for this name, of volume %s", name, snapshot.Spec.Volume)
-	case snapshot.IsReady():
-		return snapshot, nil
 	}
-	why := ""
+	if snapshot.Spec.Volume != volume {
+		return nil, status.Errorf(codes.AlreadyExists, "snapshot %s exists for this name, of volume %s", name, snapshot.Spec.Volume)
+	}
+	return snapshot, await(ctx, s, snapshot, func() error { return s.checkTaken(ctx, snapshot) })
+}
+
+// checkTaken returns nil if a snapshot is ready. It gives up one for which the pools have no room.
+func (s *server) checkTaken(ctx context.Context, snapshot *api.DstSnapshot) error {
+	if snapshot.IsReady() && !snapshot.Spec.Destroy {
+		return nil
+	}
+	why, noRoom := "", false
 	for machine, part := range snapshot.Status.Parts {
-		if part.Error != "" {
-			why = machine + ": " + part.Error
+		if snapshot.StateOn(machine) == api.PartFailed && !noRoom {
+			why, noRoom = machine+": "+part.Error, part.NoRoom
 		}
 	}
-	return nil, waiting("the agents take snapshot %s. %s", name, why)
+	if !noRoom || !snapshot.Status.Attempt.Closed || slices.ContainsFunc(snapshot.Status.Attempt.Holders,
+		func(machine string) bool { return !snapshot.LacksRoomOn(machine) }) {
+		return waiting("the agents take snapshot %s. %s", snapshot.Name, why)
+	}
+	// This fails if another attempt has begun meanwhile.
+	snapshot.Spec.Destroy = true
+	if err := s.client.Update(ctx, snapshot); err != nil {
+		return waiting("snapshot %s has changed: %v", snapshot.Name, err)
+	}
+	// After RESOURCE_EXHAUSTED, the snapshotter would not let the user delete the VolumeSnapshot.
+	return status.Errorf(codes.FailedPrecondition, "%s. Delete older snapshots, or add a disk there with 'dstctl pool add'", why)
 }
 
 // CreateSnapshot succeeds only when the instant is fixed: the user may then thaw a database.
@@ -58,11 +73,7 @@ func (s *server) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotReques
 	if r.GetName() == "" || r.GetSourceVolumeId() == "" {
 		return nil, rpc.Missing("name, or no source volume ID")
 	}
-	var snapshot *api.DstSnapshot
-	err := rpc.Poll(ctx, callTime, pollPeriod, func() (done bool, err error) {
-		snapshot, err = s.snapshot(ctx, nameFor("s", r.GetName()), r.GetSourceVolumeId(), "")
-		return status.Code(err) != codes.Aborted, err
-	})
+	snapshot, err := s.snapshot(ctx, nameFor("s", r.GetName()), r.GetSourceVolumeId(), "")
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +92,7 @@ func (s *server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotReques
 		return nil, err
 	}
 	if i := slices.IndexFunc(volumes.Items, func(v api.DstVolume) bool {
-		return v.Spec.Source != nil && v.Spec.Source.Snapshot == name && !v.Created() && !v.Spec.Destroy
+		return v.Spec.Source != nil && v.Spec.Source.Snapshot == name && needsSnapshot(&v)
 	}); i >= 0 {
 		return nil, status.Errorf(codes.FailedPrecondition, "the clone %s still needs it", claimName(&volumes.Items[i]))
 	}
@@ -94,7 +105,7 @@ func (s *server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotReques
 		return s.client.Update(ctx, snapshot)
 	})
 	if err == nil {
-		err = rpc.Poll(ctx, callTime, pollPeriod, func() (bool, error) { return s.isErased(ctx, name) })
+		err = await(ctx, s, snapshot, func() error { return s.checkErased(ctx, snapshot) })
 	}
 	if status.Code(err) == codes.NotFound {
 		err = nil
@@ -102,23 +113,17 @@ func (s *server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotReques
 	return &csi.DeleteSnapshotResponse{}, err
 }
 
-// isErased is done when the object is gone, or stays only for machines that are away.
-func (s *server) isErased(ctx context.Context, name string) (done bool, err error) {
-	snapshot := new(api.DstSnapshot)
-	if err := s.get(ctx, name, snapshot); err != nil {
-		return true, err
-	}
+// checkErased returns nil if the object stays only for machines that can't erase their part now.
+func (s *server) checkErased(ctx context.Context, snapshot *api.DstSnapshot) error {
+	err := waiting("snapshot %s is being deleted", snapshot.Name)
 	for machine := range snapshot.Status.Parts {
 		if snapshot.StateOn(machine) == api.PartGone {
 			continue
 		}
-		if s.liveness.silence(machine) < lateTime {
-			return false, waiting("%s has not erased snapshot %s yet", machine, name)
+		if s.canErase(ctx, machine) {
+			return waiting("%s has not erased snapshot %s yet", machine, snapshot.Name)
 		}
-		done = true
+		err = nil
 	}
-	if done {
-		return true, nil
-	}
-	return false, waiting("snapshot %s is being deleted", name)
+	return err
 }

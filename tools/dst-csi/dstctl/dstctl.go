@@ -5,6 +5,7 @@ package dstctl
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,6 +25,8 @@ const (
 	NoCopy     = "ENODATA"
 	SplitBrain = "ENOTUNIQ"
 	NotFound   = "ENOENT"
+	Hangs      = "ETIMEDOUT"
+	NoRoom     = "ENOSPC"
 )
 
 // Error is a refusal of dstctl.
@@ -62,16 +65,21 @@ type Host struct {
 // Path returns the name that a file of the host has for the agent.
 func (h *Host) Path(name string) string { return filepath.Join(h.Root, name) }
 
-// Exec runs a program of the host, and returns its output. Nothing interrupts it.
-func (h *Host) Exec(program string, args ...string) (stdout, stderr []byte, err error) {
-	var out, errs bytes.Buffer
-	cmd := exec.Command("/usr/bin/env", append([]string{program}, args...)...)
+func (h *Host) command(ctx context.Context, program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "/usr/bin/env", append([]string{program}, args...)...)
 	cmd.Env = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"}
-	cmd.Dir, cmd.Stdout, cmd.Stderr = "/", &out, &errs
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Setsid: true}
 	if h.Root != "/" {
 		cmd.SysProcAttr.Chroot = h.Root
 	}
+	return cmd
+}
+
+// Exec runs a program of the host, and returns its output. Nothing interrupts it.
+func (h *Host) Exec(program string, args ...string) (stdout, stderr []byte, err error) {
+	var out, errs bytes.Buffer
+	cmd := h.command(context.Background(), program, args...)
+	cmd.Stdout, cmd.Stderr = &out, &errs
 	if h.Cgroup != "" {
 		if err := os.MkdirAll(h.Path(h.Cgroup), 0o755); err != nil {
 			return nil, nil, err
@@ -96,8 +104,7 @@ func (h *Host) Query(result any, args ...string) error {
 			return refusal
 		}
 	}
-	// The exit status of "status" is the health.
-	if err != nil && (args[0] != "status" || len(stdout) == 0) {
+	if err != nil {
 		return fmt.Errorf("dstctl %s: %w: %s", args[0], err, bytes.TrimSpace(stderr))
 	}
 	if result == nil {
@@ -115,4 +122,28 @@ func (h *Host) Run(args ...string) error {
 		slog.Info("dstctl", "args", strings.Join(args, " "), "error", err)
 	}
 	return err
+}
+
+// Watch calls changed with the name of a volume of this machine whenever the state of that volume, or
+// of one of its nodes, changes. It returns when ctx ends, or when "dstctl events" does.
+func (h *Host) Watch(ctx context.Context, changed func(volume string)) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	cmd := h.command(ctx, "dstctl", "events", "--json")
+	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return err
+	}
+	for events := json.NewDecoder(out); err == nil; {
+		var event struct{ Kind, Name string }
+		if err = events.Decode(&event); event.Kind == "volume" || event.Kind == "node" {
+			changed(event.Name)
+		}
+	}
+	cancel()
+	return errors.Join(err, cmd.Wait())
 }

@@ -29,9 +29,10 @@ type Volume struct {
 	ScrubTotal   int64 `json:"scrub_total"`
 	LastScrub    int64 `json:"last_scrub_time"`
 	Nodes        []Node
-	// Only Status sets these.
-	Health   string
-	Problems []struct{ Text string }
+	Format       string
+	Release      string // of the module here
+	Health       string
+	Problems     []struct{ Text string }
 }
 
 // Node is a member of a Volume.
@@ -68,25 +69,16 @@ func (h *Host) Show(name string) (*Volume, error) {
 	return v, err
 }
 
-// Status is like Show for a volume that runs here, with its health. It reads all exports.
-func (h *Host) Status(name string) (*Volume, error) {
-	var all []*Volume
-	if err := h.Query(&all, "status", name); err != nil {
-		return nil, err
-	}
-	if len(all) != 1 {
-		return nil, fmt.Errorf("dstctl status knows %d volumes called %s", len(all), name)
-	}
-	return all[0], nil
-}
-
 // Pool is the pool of this machine, with its logical volumes.
 type Pool struct {
 	Pool struct {
 		Thin, Listen, Fault string
 		Free                int64
-		DataPercent         int `json:"data_percent"`
-		MetadataPercent     int `json:"metadata_percent"`
+		BlockSize           int64 `json:"block_size"`
+		CanFill             bool  `json:"can_fill"`
+		NeedsCheck          bool  `json:"needs_check"`
+		DataPercent         int   `json:"data_percent"`
+		MetadataPercent     int   `json:"metadata_percent"`
 	}
 	Copies, Snapshots []Copy
 }

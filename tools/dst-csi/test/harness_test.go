@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -40,11 +41,12 @@ const (
 )
 
 var (
-	machines  = []string{"n1", "n2", "n3", "n4", "n5"}
-	ctx       = context.Background()
-	kube      client.Client
-	processes = map[string]*exec.Cmd{}
-	conns     = map[string]*grpc.ClientConn{}
+	machines     = []string{"n1", "n2", "n3", "n4", "n5"}
+	volumeFormat = "1.0"
+	ctx          = context.Background()
+	kube         client.Client
+	processes    = map[string]*exec.Cmd{}
+	conns        = map[string]*grpc.ClientConn{}
 )
 
 func TestMain(m *testing.M) {
@@ -74,7 +76,7 @@ func start(name string) {
 		return
 	}
 	cmd, role := exec.Command("dst-csi", "controller", "--deployment=dst-controller", "--metrics=127.0.0.1:9475",
-		"--rebuild-after="+rebuildAfter.String()), controller
+		"--rebuild-after="+rebuildAfter.String(), "--format="+volumeFormat, "--secret=dst-key"), controller
 	if name != controller {
 		cmd, role = exec.Command("nsenter", "-t", pidOf(name), "-m", "-u", "-n", "dst-csi", "agent", "--machine="+name, "--metrics=:9473",
 			"--secret="+run+"secret"), "agent"
@@ -118,8 +120,8 @@ func begin(t *testing.T) *test {
 	e.restore()
 	t.Cleanup(func() {
 		if t.Failed() {
-			out, _ := shell("date; kubectl get dstvolumes; kubectl get dstvolumes,dstsnapshots -o json | jq -c '.items[].status | del(.copies, .shown)'\n"+
-				"for log in %s{n?,controller}.log; do echo $log; grep -v -e Starting -e lease -e controller-runtime/ $log | tail -n 4; done", run)
+			out, _ := shell("date; kubectl get dstmachines,dstvolumes | head -n 30; kubectl get dstvolumes,dstsnapshots -o json | jq -c '.items[].status | del(.copies, .shown)' | head -n 8\n"+
+				"for log in %s{n?,controller}.log; do echo $log; grep -v -e Starting -e lease -e controller-runtime/ $log | tail -n 4 | cut -c -250; done", run)
 			t.Log(out)
 		}
 		e.restore()
@@ -140,7 +142,10 @@ func (e *test) restore() {
 	e.until(time.Minute, "the controller hears all machines", func() bool {
 		text := metrics("127.0.0.1:9475")
 		var all api.DstMachineList
-		return kube.List(ctx, &all) == nil && len(all.Items) == len(machines) && !slices.ContainsFunc(machines, func(name string) bool {
+		return kube.List(ctx, &all) == nil && len(all.Items) == len(machines) &&
+			!slices.ContainsFunc(all.Items, func(m api.DstMachine) bool {
+				return strings.Contains(m.Status.Problem, "reach") || m.Status.Unreachable != nil
+			}) && !slices.ContainsFunc(machines, func(name string) bool {
 			return !strings.Contains(text, fmt.Sprintf("dst_csi_machine_away{machine=%q} 0", name))
 		})
 	})
@@ -154,8 +159,14 @@ func (e *test) clear() {
 	var volumes api.DstVolumeList
 	var snapshots api.DstSnapshotList
 	e.must(kube.List(ctx, &volumes))
+	// At once, as the provisioner does. The calls below wait, and report errors.
+	var deletions sync.WaitGroup
 	for _, v := range volumes.Items {
-		e.retry(2*time.Minute, func() error {
+		deletions.Go(func() { _, _ = control().DeleteVolume(ctx, &csi.DeleteVolumeRequest{VolumeId: v.Name}) })
+	}
+	deletions.Wait()
+	for _, v := range volumes.Items {
+		e.retry(2*time.Minute+time.Duration(len(volumes.Items))*5*time.Second, func() error {
 			_, err := control().DeleteVolume(ctx, &csi.DeleteVolumeRequest{VolumeId: v.Name})
 			return err
 		})
@@ -172,7 +183,7 @@ func (e *test) clear() {
 	}
 	e.retry(time.Minute, func() error {
 		left := e.sh(`for m in n1 n2 n3 n4 n5; do on $m dstctl volume list --json | jq -r '.[].name'; on $m ls /run/dst-csi; done
-			for m in n1 n2 n3 n4; do on $m dstctl pool show --json | jq -r '(.copies + .snapshots)[].name'; done`)
+			for m in n1 n2 n3 n4; do on $m test ! -e /etc/dst/pool.json || on $m dstctl pool show --json | jq -r '(.copies + .snapshots)[].name'; done`)
 		if e.must(kube.List(ctx, &volumes)); left != "" || len(volumes.Items) > 0 {
 			return fmt.Errorf("%d objects are left, and on the machines: %s", len(volumes.Items), left)
 		}

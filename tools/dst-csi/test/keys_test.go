@@ -21,10 +21,10 @@ const (
 	keyStep = 10 * time.Second // an agent looks at the Secret so often
 )
 
-// setKey gives the chart a new key, or lets it generate one. It returns the secret.
+// setKey gives the chart a new key, or lets the controller generate one in a new Secret. It returns the secret.
 func (e *test) setKey(generated bool) string {
 	if generated {
-		return e.sh("mount_secret %s; cat %[1]s/key", run+"secret")
+		return e.sh("kubectl -n dst delete secret dst-key > /dev/null; mount_secret %s; cat %[1]s/default", run+"secret")
 	}
 	return e.sh("mount_secret %s --set key=$(openssl rand -hex 32); cat %[1]s/key", run+"secret")
 }
@@ -114,6 +114,37 @@ func TestKeyIsReplaced(t *testing.T) {
 		e.answers(e.volume(c).Status.Copies[machine].Address, old, "differs from")
 	}
 	e.has(e.use(c, "n1"), w.acked.Load())
+}
+
+// Argo CD renders the chart again at each sync, and a later "helm upgrade" may omit the key.
+func TestKeyOutlastsTheChart(t *testing.T) {
+	e := begin(t)
+	render := "helm template dst /x/bin/chart --kube-version 1.34.0"
+	if e.sh("%s", render) != e.sh("%s", render) {
+		t.Fatal("two renderings differ")
+	}
+	secret := e.sh("cat %ssecret/key", run)
+	time.Sleep(keyStep * 3 / 2)
+	defer e.sh("mount_secret %s --set key=%s", run+"secret", secret)
+	if kept := e.sh("mount_secret %s; cd %[1]s; ls; cat default", run+"secret"); kept != "default\n"+secret {
+		t.Fatal("the Secret has", kept)
+	}
+	time.Sleep(keyStep * 3 / 2)
+	e.endsWith(machines, secret)
+}
+
+// These are the rights that the guide names.
+func TestRights(t *testing.T) {
+	e := begin(t)
+	for request, answer := range map[string]string{
+		"agent get secret/dst-key -n dst": "no", "agent update dstvolumes": "no", "agent create pods -n dst": "no",
+		"controller get secret/dst-key -n dst": "yes", "controller get secret/other -n dst": "no", "controller list secrets -A": "no",
+		"controller create pods -n dst": "yes", "controller create pods -n default": "no", "controller delete pods -A": "yes",
+	} {
+		if got := e.sh("kubectl auth can-i --as system:serviceaccount:dst:dst-%s 2> /dev/null || :", request); got != answer {
+			t.Errorf("%s: %s", request, got)
+		}
+	}
 }
 
 func TestKeyReachesLateMachines(t *testing.T) {

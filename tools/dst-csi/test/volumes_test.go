@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -166,6 +167,28 @@ func TestSnapshotsAndClones(t *testing.T) {
 	var snapshots api.DstSnapshotList
 	if e.must(kube.List(ctx, &snapshots)); len(snapshots.Items) != 2 || snapshots.Items[0].Status.Copies != 1 {
 		t.Fatal("snapshots:", snapshots.Items)
+	}
+}
+
+// A schedule takes the snapshots of many claims at once. Each must get both copies.
+func TestSnapshotsAtOnce(t *testing.T) {
+	e := begin(t)
+	var claims []*claim
+	for n := range 10 {
+		claims = append(claims, e.use(e.provision(claim{name: fmt.Sprint("a", n)}), machines[n%2]).claim)
+	}
+	var calls sync.WaitGroup
+	for _, c := range claims {
+		calls.Go(func() {
+			_, _ = control().CreateSnapshot(ctx, &csi.CreateSnapshotRequest{Name: c.name, SourceVolumeId: c.id})
+		})
+	}
+	calls.Wait()
+	for _, c := range claims {
+		s := new(api.DstSnapshot)
+		if e.must(kube.Get(ctx, client.ObjectKey{Name: e.snapshot(c, c.name).GetSnapshot().SnapshotId}, s)); len(s.Status.Attempt.Holders) != 2 {
+			t.Fatal("a snapshot is only on", s.Status.Attempt.Holders)
+		}
 	}
 }
 

@@ -26,6 +26,7 @@ volumeMounts:
   - {name: host, mountPath: /host, mountPropagation: HostToContainer}
   - {name: dev, mountPath: /dev}
   - {name: kubelet, mountPath: {{ .Values.agent.kubeletDir }}, mountPropagation: Bidirectional}
+  - {name: utab, mountPath: /run/mount}
   - {name: socket, mountPath: /csi}
   - {name: key, mountPath: /key, readOnly: true}
 {{- end }}

@@ -56,4 +56,16 @@ spec:
         - {name: kubelet, hostPath: {path: {{ .Values.agent.kubeletDir }}}}
         - {name: socket, hostPath: {path: {{ .Values.agent.kubeletDir }}/plugins/csi.dst.internal, type: DirectoryOrCreate}}
         - {name: registry, hostPath: {path: {{ .Values.agent.kubeletDir }}/plugins_registry}}
-        - {name: key, secret: {secretName: dst-key, defaultMode: 0400}}
+        # libmount tells the host's systemd there that a mount needs the network.
+        - {name: utab, hostPath: {path: /run/mount, type: DirectoryOrCreate}}
+        - name: key
+          projected:
+            defaultMode: 0400
+            sources:
+              {{- if .Values.existingSecret }}
+              - secret: {name: {{ .Values.existingSecret }}, items: [{key: key, path: key}]}
+              {{- else }}
+              # The pod starts when the controller has set this entry.
+              - secret: {name: dst-key, items: [{key: default, path: default}]}
+              - secret: {name: dst-key, items: [{key: key, path: key}], optional: true}
+              {{- end }}

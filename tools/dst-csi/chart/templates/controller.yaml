@@ -21,7 +21,13 @@ spec:
         - name: controller
           image: {{ include "dst.image" . }}
           command: [dst-csi, controller, --namespace={{ .Release.Namespace }}, --deployment=dst-controller]
-          args: [--rebuild-after={{ .Values.controller.rebuildAfter }}, "--metrics=:{{ .Values.controller.metricsPort }}"]
+          args:
+            - --rebuild-after={{ .Values.controller.rebuildAfter }}
+            - --format={{ .Values.volumeFormat }}
+            - --metrics=:{{ .Values.controller.metricsPort }}
+            {{- if not .Values.existingSecret }}
+            - --secret=dst-key
+            {{- end }}
           ports: [{name: metrics, containerPort: {{ .Values.controller.metricsPort }}}]
           resources: {requests: {cpu: 20m, memory: 64Mi}}
           terminationMessagePolicy: FallbackToLogsOnError

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0
-# An agent can't change a spec, so it can't have the copies of other machines erased. Nobody can read Secrets.
+# An agent can't change the spec of a volume. The controller can make pods in this privileged namespace, so it is as
+# powerful as root on each machine. See "Security" in docs/user/kubernetes.md.
 {{- range list "dst-agent" "dst-controller" }}
 ---
 apiVersion: v1
@@ -59,6 +60,9 @@ kind: Role
 metadata: {name: dst-controller, namespace: {{ .Release.Namespace }}}
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, watch, create, update, delete]}
+  {{- if not .Values.existingSecret }}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [dst-key], verbs: [get, patch]}
+  {{- end }}
   # For the guards
   - {apiGroups: [""], resources: [pods], verbs: [get, watch, create]}
   - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list, watch, create, update, delete]}

@@ -4,6 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     controller-gen.kubebuilder.io/version: v0.23.0
+    helm.sh/resource-policy: keep
   name: dstvolumes.dst.internal
 spec:
   group: dst.internal
@@ -32,6 +33,10 @@ spec:
       type: string
     - jsonPath: .status.shown.nodes
       name: Nodes
+      type: string
+    - jsonPath: .status.report.format
+      name: Format
+      priority: 1
       type: string
     - jsonPath: .status.shown.problem
       name: Problem
@@ -62,6 +67,11 @@ spec:
           spec:
             description: VolumeSpec says what a volume is to be.
             properties:
+              blockSize:
+                description: BlockSize is that of its sectors, in bytes. A pool with
+                  larger sectors can't have a copy.
+                format: int64
+                type: integer
               claim:
                 description: Claim is the one for which it was made.
                 properties:
@@ -88,6 +98,10 @@ spec:
                 description: Destroy erases all data. Only DeleteVolume sets it, or
                   a creation that gives up.
                 type: boolean
+              format:
+                description: Format is the newest one that a new volume may get, such
+                  as "1.0".
+                type: string
               maxSize:
                 description: MaxSize is the size to which it can grow, in bytes.
                 format: int64
@@ -110,6 +124,11 @@ spec:
                       - Leaving
                       - Removed
                       type: string
+                    temporary:
+                      description: |-
+                        Temporary says that the cloned node only fills the other copies, because its pool has no room
+                        for the volume. It is never wanted, and no pod gets the volume while it is a member.
+                      type: boolean
                     witness:
                       type: boolean
                   required:
@@ -230,6 +249,10 @@ spec:
                   busy:
                     description: Busy says that it moves data, or scrubs.
                     type: boolean
+                  format:
+                    description: Format is the oldest release that can run the volume,
+                      such as "1.0".
+                    type: string
                   generation:
                     description: Generation is that of the record. It orders the reports
                       of different primaries.
@@ -271,8 +294,13 @@ spec:
                     description: Size is in bytes.
                     format: int64
                     type: integer
+                  stopped:
+                    description: Stopped says that the volume no longer runs there,
+                      so the report may be out of date.
+                    type: boolean
                 required:
                 - busy
+                - format
                 - generation
                 - health
                 - members
@@ -280,6 +308,7 @@ spec:
                 - problem
                 - scrubbed
                 - size
+                - stopped
                 type: object
               shown:
                 description: Shown is the controller's summary for people.
@@ -305,6 +334,10 @@ spec:
                 description: Suspect is set by the controller while the agents are
                   to fence the user.
                 type: boolean
+              upgrade:
+                description: Upgrade is set by the controller while the volume is
+                  to get this newer format.
+                type: string
               users:
                 additionalProperties:
                   description: Use is one stage of a volume on a machine.

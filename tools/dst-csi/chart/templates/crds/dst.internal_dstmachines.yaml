@@ -4,6 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     controller-gen.kubebuilder.io/version: v0.23.0
+    helm.sh/resource-policy: keep
   name: dstmachines.dst.internal
 spec:
   group: dst.internal
@@ -23,6 +24,9 @@ spec:
       type: string
     - jsonPath: .status.shownFree
       name: Free
+      type: string
+    - jsonPath: .status.version
+      name: Version
       type: string
     - jsonPath: .status.key
       name: Key
@@ -62,6 +66,10 @@ spec:
               address:
                 description: Address is where its exports listen.
                 type: string
+              blockSize:
+                description: BlockSize is that of the pool's sectors, in bytes.
+                format: int64
+                type: integer
               free:
                 description: Free is what it can still promise, in bytes.
                 format: int64
@@ -69,6 +77,10 @@ spec:
               key:
                 description: Key is the checksum of the secret that the machine proves.
                 type: string
+              listens:
+                description: Listens says that the pool has exports, so that its port
+                  is open.
+                type: boolean
               newKey:
                 description: NewKey is that of the Secret, until a replacement ends.
                 type: string
@@ -119,6 +131,10 @@ spec:
                     spec:
                       description: SnapshotSpec says of what a snapshot is.
                       properties:
+                        blockSize:
+                          description: BlockSize is likewise.
+                          format: int64
+                          type: integer
                         clone:
                           description: Clone is the DstVolume for which alone it is
                             taken. It is destroyed when that exists.
@@ -163,6 +179,11 @@ spec:
                       description: Identity is the part of a spec that each copy has
                         in its tags.
                       properties:
+                        blockSize:
+                          description: BlockSize is that of its sectors, in bytes.
+                            A pool with larger sectors can't have a copy.
+                          format: int64
+                          type: integer
                         claim:
                           description: Claim is the one for which it was made.
                           properties:
@@ -227,6 +248,8 @@ spec:
                       - time
                       - uuid
                       type: object
+                    temporary:
+                      type: boolean
                     volume:
                       type: string
                     witness:
@@ -240,11 +263,24 @@ spec:
                 description: Pool is the name of the thin pool, without its group;
                   empty if there is none.
                 type: string
+              poolFailed:
+                description: PoolFailed says that the copies in the pool do not work
+                  either, or can't be reached.
+                type: boolean
               problem:
                 description: Problem is why it gets no new nodes.
                 type: string
               shownFree:
                 description: ShownFree is the same, for people.
+                type: string
+              unreachable:
+                description: Unreachable are the machines whose pool this one can't
+                  reach.
+                items:
+                  type: string
+                type: array
+              version:
+                description: Version is that of the module that runs, such as "1.0.2".
                 type: string
             type: object
         type: object

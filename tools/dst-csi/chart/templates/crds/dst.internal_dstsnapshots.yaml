@@ -4,6 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     controller-gen.kubebuilder.io/version: v0.23.0
+    helm.sh/resource-policy: keep
   name: dstsnapshots.dst.internal
 spec:
   group: dst.internal
@@ -50,6 +51,10 @@ spec:
           spec:
             description: SnapshotSpec says of what a snapshot is.
             properties:
+              blockSize:
+                description: BlockSize is likewise.
+                format: int64
+                type: integer
               clone:
                 description: Clone is the DstVolume for which alone it is taken. It
                   is destroyed when that exists.
@@ -128,6 +133,10 @@ spec:
                     id:
                       description: ID is that of its attempt.
                       type: string
+                    noRoom:
+                      description: NoRoom says that the pool has refused the snapshot
+                        for lack of room.
+                      type: boolean
                     node:
                       description: Node is the number of that copy in the volume.
                       type: string
@@ -137,6 +146,7 @@ spec:
                   required:
                   - error
                   - id
+                  - noRoom
                   - node
                   - state
                   type: object

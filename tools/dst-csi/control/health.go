@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: GPL-2.0
+
+package control
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"dst.internal/csi/api"
+)
+
+const (
+	// restartTime is for how long a silent agent may only be restarting.
+	restartTime = time.Minute
+	// restarting begins the problem of a volume meanwhile.
+	restarting = "waiting for the agent of "
+)
+
+// isAlarming returns true if a summary is worth a warning on the claim.
+func isAlarming(s api.Shown) bool {
+	return s.Problem != "" && !strings.HasPrefix(s.Problem, restarting)
+}
+
+// silenceText names the machines from which nothing is known about a volume.
+func (c *cluster) silenceText(v *api.DstVolume, names []string) string {
+	r := v.Status.Report
+	if r.Health == "healthy" && !slices.ContainsFunc(names, func(name string) bool {
+		m := c.machine(name)
+		return m.deleted || !m.isAway() || m.silence >= restartTime || v.IsFenced(name)
+	}) {
+		return restarting + strings.Join(names, ", ")
+	}
+	return "no word from " + strings.Join(names, ", ")
+}
+
+// causes returns what the agents know to be wrong with a volume, and the members that it can't count on.
+func (c *cluster) causes(v *api.DstVolume) (texts, absent []string) {
+	var silent []string
+	for _, n := range v.Spec.Nodes {
+		m, isMember := c.machine(n.Machine), v.Status.Report.Member(n.Machine) != nil
+		switch text := v.Status.Copies[n.Machine].Error; {
+		case !isMember && n.Phase != api.Wanted:
+		case m.mayBeAway():
+			if v.Status.Report != nil && c.isUnheard(v, n.Machine) {
+				silent = append(silent, n.Machine)
+			}
+		case m.PoolFailed || (m.Address == "" && isMember):
+			texts = append(texts, n.Machine+": "+cmp.Or(m.Problem, "it has no pool"))
+			absent = append(absent, n.Machine)
+		case text != "" && n.Phase == api.Wanted:
+			texts = append(texts, n.Machine+": "+text)
+		}
+	}
+	if v.Status.Error != "" {
+		texts = append(texts, v.Status.Error)
+	}
+	if len(silent) > 0 {
+		texts = append(texts, c.silenceText(v, silent))
+	}
+	return texts, append(absent, silent...)
+}
+
+// judge returns the health of a volume, and its problems. A report may be older than an outage.
+func (c *cluster) judge(v *api.DstVolume) (health, problem string) {
+	r := v.Status.Report
+	texts, absent := c.causes(v)
+	problem = strings.Join(texts, "; ")
+	switch {
+	case v.Spec.Destroy:
+		return "deleting", problem
+	case r == nil && v.Spec.Recovered:
+		return "unknown", problem
+	case r == nil:
+		return "creating", problem
+	case r.Health == "down" || (len(absent) > 0 && !c.runs(v) && !survives(v, func(m string) bool { return slices.Contains(absent, m) })) ||
+		!slices.ContainsFunc(r.Members, func(m api.Member) bool { return !m.Witness && m.State == api.InSync }):
+		return "down", cmp.Or(problem, r.Problem)
+	case problem != "" || r.Health != "healthy":
+		return "degraded", cmp.Or(problem, r.Problem)
+	case c.isSuspect(v):
+		return "degraded", c.silenceText(v, v.Writers())
+	case count(v.Spec.Nodes, false) < v.Spec.Count(false):
+		return "degraded", "it lacks a copy, until another machine has a pool with room"
+	case count(v.Spec.Nodes, true) < v.Spec.Count(true):
+		return "degraded", "it lacks its witness, until a third machine has a pool with room"
+	case !v.IsComplete(r):
+		return "degraded", cmp.Or(r.Problem, "a new copy or witness is not in sync yet")
+	}
+	return r.Health, ""
+}
+
+// show returns the summary of a volume.
+func (c *cluster) show(v *api.DstVolume, patience time.Duration) api.Shown {
+	var nodes []string
+	s := api.Shown{Size: quantity(v.Spec.Size), Users: strings.Join(v.Writers(), ",")}
+	s.Health, s.Problem = c.judge(v)
+	for _, n := range v.Spec.Nodes {
+		switch {
+		case n.Phase != api.Wanted:
+			nodes = append(nodes, n.Machine+"(leaving)")
+		case n.Witness:
+			nodes = append(nodes, n.Machine+"(witness)")
+		default:
+			nodes = append(nodes, n.Machine)
+		}
+		if s.Health == "degraded" && n.Phase == api.Wanted && c.whyLeaves(v, n, patience) != "" && c.choose(&v.Spec, n.Witness, "", nil) == "" {
+			s.Problem += "; no other machine can take the node of " + n.Machine
+		}
+	}
+	s.Nodes = strings.Join(nodes, ",")
+	return s
+}
+
+func quantity(bytes int64) string { return resource.NewQuantity(bytes, resource.BinarySI).String() }
