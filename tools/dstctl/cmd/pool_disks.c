@@ -2,6 +2,7 @@
 /*
  * Gives disks to a pool: dstctl pool add, and that part of pool create
  */
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -157,11 +158,23 @@ static int use_disks(const struct context *ctx, struct pool *pool)
 	return pool->error ? refuse("%s", pool->error) : pool_extend(pool, size, 0, paths);
 }
 
+/* LVM takes fewer characters than a host name may have, such as the kernel's default "(none)". */
+static json_t *new_group_name(void)
+{
+	struct utsname host;
+	char *c;
+
+	uname(&host);
+	for (c = host.nodename; *c; c++)
+		if (!isalnum((unsigned char)*c) && !strchr(".-+", *c))
+			*c = '_';
+	return json_sprintf("dst_%.24s", host.nodename);
+}
+
 /* The name of the machine keeps the groups apart if disks move to another one. */
 int make_from_disks(const struct context *ctx, struct pool *pool)
 {
 	json_t *fresh = kept(json_array()), *command;
-	struct utsname host;
 
 	if (take_disks(ctx, ctx->args, pool, fresh))
 		return EXIT_REFUSED;
@@ -169,9 +182,7 @@ int make_from_disks(const struct context *ctx, struct pool *pool)
 		return refuse_with(EEXIST, "the pool %s exists. 'dstctl pool add %s' enlarges it",
 				   pool_name(pool), join(fresh, " "));
 	if (json_array_size(fresh)) {
-		uname(&host);
-		json_object_set_new(pool->config, "group",
-				    json_sprintf("dst_%.24s", host.nodename));
+		json_object_set_new(pool->config, "group", new_group_name());
 		command = WORDS("vgcreate", "--addtag", OWN_TAG, "--setautoactivation", "n",
 				"--metadatasize", metadata_area_for(pool),
 				json_text(pool->config, "group"));
