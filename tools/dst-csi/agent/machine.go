@@ -87,7 +87,6 @@ func (a *Agent) describe(ctx context.Context, pool *poolState) (s api.MachineSta
 	}
 	p := pool.Pool.Pool
 	s.Pool, s.Address, s.Free, s.BlockSize = p.Thin, p.Listen, p.Free, p.BlockSize
-	s.Listens = len(pool.exports) > 0
 	if !s.PoolFailed && a.isUnreachable(ctx) {
 		s.Problem, s.PoolFailed = "most machines can't reach the pool at "+p.Listen+". Check the firewall and the links of this machine", true
 	}

@@ -29,9 +29,9 @@ const (
 )
 
 // answers returns false if a pool's address is one of TCP, and nothing answers there. A pool without
-// copies does not listen, so its refusal counts as an answer.
-func answers(ctx context.Context, pool *api.MachineStatus) bool {
-	u, err := url.Parse(pool.Address)
+// copies does not listen, so a refusal counts as an answer.
+func answers(ctx context.Context, address string) bool {
+	u, err := url.Parse(address)
 	if err != nil || u.Port() == "" || strings.Contains(u.Scheme, "vsock") {
 		return true
 	}
@@ -39,7 +39,7 @@ func answers(ctx context.Context, pool *api.MachineStatus) bool {
 	if err == nil {
 		conn.Close()
 	}
-	return err == nil || (!pool.Listens && errors.Is(err, syscall.ECONNREFUSED))
+	return err == nil || errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // probePools keeps a.unreachable true. It also reports at once if the others' view of this pool changes.
@@ -60,7 +60,7 @@ func (a *Agent) probePools(ctx context.Context) error {
 		for i, m := range machines.Items {
 			if m.Name != a.Machine && (all || slices.Contains(before, m.Name)) {
 				probes.Go(func() {
-					if !answers(ctx, &m.Status) {
+					if !answers(ctx, m.Status.Address) {
 						silent[i] = m.Name
 					}
 				})

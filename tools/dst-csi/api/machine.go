@@ -58,8 +58,6 @@ type MachineStatus struct {
 	Problem string `json:"problem,omitempty"`
 	// PoolFailed says that the copies in the pool do not work either, or can't be reached.
 	PoolFailed bool `json:"poolFailed,omitempty"`
-	// Listens says that the pool has exports, so that its port is open.
-	Listens bool `json:"listens,omitempty"`
 	// Unreachable are the machines whose pool this one can't reach.
 	Unreachable []string `json:"unreachable,omitempty"`
 	// Orphans are its copies that no DstVolume names. They stay until a person removes them.

@@ -77,10 +77,6 @@ spec:
               key:
                 description: Key is the checksum of the secret that the machine proves.
                 type: string
-              listens:
-                description: Listens says that the pool has exports, so that its port
-                  is open.
-                type: boolean
               newKey:
                 description: NewKey is that of the Secret, until a replacement ends.
                 type: string
