@@ -120,7 +120,7 @@ func TestKeyIsReplaced(t *testing.T) {
 func TestKeyOutlastsTheChart(t *testing.T) {
 	e := begin(t)
 	render := "helm template dst /x/bin/chart --kube-version 1.34.0"
-	if e.sh("%s", render) != e.sh("%s", render) {
+	if first := e.sh("%s", render); first != e.sh("%s", render) {
 		t.Fatal("two renderings differ")
 	}
 	secret := e.sh("cat %ssecret/key", run)
