@@ -157,6 +157,31 @@ slowest() {
 	history_check "$(device b)"
 }
 
+@test "a shared volume may begin as a pair, and fails over once it has its witness" {
+	warning_allow "can't take over now"
+	machines a b w
+	refused "three" on a volume create v --policy mirror export:a --failover 10 --shared
+	on a volume create v --policy mirror export:a "$(at b)" --failover 10 --shared | grep 'Add a witness'
+	on b volume attach v
+	ns=a in_sync v
+	tells a 'failover needs nodes on three machines'
+	both_write
+	# Neither machine can tell a broken link from a dead peer, so the standby must not take over.
+	cut_link a b
+	sleep 25
+	has_role b standby
+	restore_link a b
+	ns=a in_sync v 60
+	on a node add v "$(at w)" --witness
+	all_well a b
+	ends "$on_a"
+	power_off a
+	becomes b primary 12
+	history_goes_on 2
+	ends "$on_b"
+	history_check "$(device b)"
+}
+
 @test "a large read fails on each machine if only its first part can't be read" {
 	local m
 	size=8 dm=1 cluster --shared
