@@ -142,13 +142,10 @@ func count(nodes []api.Node, witness bool) (n int) {
 	return n
 }
 
-// least returns the number of copies and witnesses with which a new volume may begin. It lacks a third
-// copy only if the cluster lacks a third machine. DST makes a blank shared volume only with three votes.
-func (c *cluster) least(class *api.Identity, blank bool) (copies, witnesses int) {
-	if class.Shared && blank {
-		return class.Count(false), class.Count(true)
-	}
-	return min(class.Copies, max(2, len(c.hosts(class.Pool)))), 0
+// leastCopies returns the number of copies with which a new volume may begin. It lacks a third copy only
+// if the cluster lacks a third machine. It needs no witness.
+func (c *cluster) leastCopies(class *api.Identity) int {
+	return min(class.Copies, max(2, len(c.hosts(class.Pool))))
 }
 
 // place gives a new volume as many of its nodes as it can. It returns false if they are too few.
@@ -162,8 +159,7 @@ func (c *cluster) place(spec *api.VolumeSpec, preferred string) bool {
 			spec.Nodes = append(spec.Nodes, api.Node{Machine: name, Witness: witness})
 		}
 	}
-	copies, witnesses := c.least(&spec.Identity, spec.Source == nil)
-	return count(spec.Nodes, false) >= copies && count(spec.Nodes, true) >= witnesses
+	return count(spec.Nodes, false) >= c.leastCopies(&spec.Identity)
 }
 
 // capacity returns the size of the largest volume that can be placed.
@@ -173,13 +169,10 @@ func (c *cluster) capacity(class api.Identity) int64 {
 		free = append(free, room[m.name])
 	}
 	slices.SortFunc(free, func(x, y int64) int { return cmp.Compare(y, x) })
-	copies, witnesses := c.least(&class, true)
-	if len(free) < copies+witnesses {
+	copies := c.leastCopies(&class)
+	if len(free) < copies {
 		return 0
 	}
 	size := free[copies-1] - footprint(free[copies-1], true)
-	if witnesses > 0 {
-		size = min(size, (free[copies]-footprint(0, true))*512)
-	}
 	return max(size, 0) >> 20 << 20
 }

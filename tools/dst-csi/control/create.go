@@ -208,10 +208,9 @@ func (c *cluster) complete(spec *api.VolumeSpec, r *csi.CreateVolumeRequest, sou
 		spec.Source.Origin = originOf(r)
 	}
 	if !c.place(spec, preferred) {
-		copies, witnesses := c.least(&spec.Identity, source == nil)
 		return status.Errorf(codes.ResourceExhausted,
-			"%d machines need a pool, and %d of them room for %s. The largest volume that fits has %s. See 'kubectl get dstmachines'",
-			copies+witnesses, copies, quantity(spec.Size), quantity(c.capacity(spec.Identity)))
+			"%d machines need a pool with room for %s. The largest volume that fits has %s. See 'kubectl get dstmachines'",
+			c.leastCopies(&spec.Identity), quantity(spec.Size), quantity(c.capacity(spec.Identity)))
 	}
 	if source == nil {
 		spec.BlockSize = c.blockSize(spec)

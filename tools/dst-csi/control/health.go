@@ -64,9 +64,20 @@ func (c *cluster) causes(v *api.DstVolume) (texts, absent []string) {
 	return texts, append(absent, silent...)
 }
 
+// lackText says which node of its class a volume has no machine for; empty if none.
+func lackText(spec *api.VolumeSpec) string {
+	switch {
+	case count(spec.Nodes, false) < spec.Count(false):
+		return "it lacks a copy, until another machine has a pool with room"
+	case count(spec.Nodes, true) < spec.Count(true):
+		return "it lacks its witness, until a third machine has a pool with room"
+	}
+	return ""
+}
+
 // judge returns the health of a volume, and its problems. A report may be older than an outage.
 func (c *cluster) judge(v *api.DstVolume) (health, problem string) {
-	r := v.Status.Report
+	r, lack := v.Status.Report, lackText(&v.Spec)
 	texts, absent := c.causes(v)
 	problem = strings.Join(texts, "; ")
 	switch {
@@ -79,14 +90,14 @@ func (c *cluster) judge(v *api.DstVolume) (health, problem string) {
 	case r.Health == "down" || (len(absent) > 0 && !c.runs(v) && !survives(v, func(m string) bool { return slices.Contains(absent, m) })) ||
 		!slices.ContainsFunc(r.Members, func(m api.Member) bool { return !m.Witness && m.State == api.InSync }):
 		return "down", cmp.Or(problem, r.Problem)
+	case problem == "" && r.Health != "healthy" && lack != "":
+		return "degraded", strings.TrimSuffix(lack+"; "+r.Problem, "; ")
 	case problem != "" || r.Health != "healthy":
 		return "degraded", cmp.Or(problem, r.Problem)
 	case c.isSuspect(v):
 		return "degraded", c.silenceText(v, v.Writers())
-	case count(v.Spec.Nodes, false) < v.Spec.Count(false):
-		return "degraded", "it lacks a copy, until another machine has a pool with room"
-	case count(v.Spec.Nodes, true) < v.Spec.Count(true):
-		return "degraded", "it lacks its witness, until a third machine has a pool with room"
+	case lack != "":
+		return "degraded", lack
 	case !v.IsComplete(r):
 		return "degraded", cmp.Or(r.Problem, "a new copy or witness is not in sync yet")
 	}

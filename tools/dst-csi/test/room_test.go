@@ -102,12 +102,17 @@ func TestClaimsWhileOneOfThreeIsDown(t *testing.T) {
 	e.powerOff("n1")
 	time.Sleep(10 * time.Second)
 	claims := []*claim{e.provision(claim{name: "two"}), e.provision(claim{name: "three", copies: 3}),
-		e.provision(claim{name: "restored", source: snapshot}), e.provision(claim{name: "shared", fs: "shared", source: guestSnapshot})}
+		e.provision(claim{name: "restored", source: snapshot}), e.provision(claim{name: "shared", fs: "shared", source: guestSnapshot}),
+		e.provision(claim{name: "blank", fs: "shared"})}
 	e.hasEvent("two", "it lacks its witness")
 	e.hasEvent("three", "it lacks a copy")
 	e.fill(e.use(claims[0], "n5"))
 	e.has(e.use(claims[2], "n2"), records)
 	e.has(e.use(claims[3], "n5"), guestRecords)
+	e.hasEvent("blank", "it lacks its witness")
+	blankRecords := e.fill(e.use(claims[4], "n5"))
+	reader := e.use(claims[4], "n2")
+	e.has(reader, blankRecords)
 	// One copy is too few.
 	e.patchNode("n2", fmt.Sprintf(`{"metadata": {"annotations": {%q: "true"}}}`, api.Evacuate))
 	time.Sleep(time.Second)
@@ -118,6 +123,9 @@ func TestClaimsWhileOneOfThreeIsDown(t *testing.T) {
 			t.Fatal(c.name, "has its nodes on", nodes)
 		}
 	}
+	// With its third vote, the shared volume survives the loss of a copy.
+	e.powerOff("n3")
+	e.has(reader, blankRecords)
 }
 
 func TestRestoredGuestDiskIsShared(t *testing.T) {
