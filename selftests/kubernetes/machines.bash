@@ -12,6 +12,11 @@ start_network() {
 		table inet faults {
 			set storage { type ipv4_addr; }
 			set api { type ipv4_addr; }
+			set port { type ipv4_addr; }
+			chain firewall {
+				type filter hook forward priority 0;
+				ip daddr @port tcp dport 7700 reject
+			}
 			chain faults {
 				type filter hook prerouting priority 0;
 				ip saddr @storage ip daddr 10.9.1.0/24 drop
@@ -85,14 +90,15 @@ mount_secret() {
 	return 1
 }
 
-# cut_off storage|api|all MACHINE...: drops these packets of theirs. mend: ends that for all
+# cut_off storage|api|all MACHINE...: drops these packets of theirs. cut_off port MACHINE...: rejects connections to their pools
+# mend: ends that for all
 cut_off() {
 	local m set
 	for m in "${@:2}"; do
 		for set in ${1/all/storage api}; do echo "add element inet faults $set { 10.9.1.${m#n} }"; done
 	done | nft -f -
 }
-mend() { nft 'flush set inet faults storage; flush set inet faults api'; }
+mend() { nft 'flush set inet faults storage; flush set inet faults api; flush set inet faults port'; }
 
 # lose_power MACHINE: ends all that its kernel has. Its programs must be dead, and its links cut.
 lose_power() {

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -28,18 +29,39 @@ const (
 	probeTime   = 4 * time.Second
 )
 
-// answers returns false if a pool's address is one of TCP, and nothing answers there. A pool without
-// copies does not listen, so a refusal counts as an answer.
+// answers returns false if a pool's address is one of TCP, and its machine does not answer there. A pool
+// without copies does not listen, so a TCP reset counts as an answer. A firewall's ICMP error does not,
+// although connect reports both as ECONNREFUSED. Only the socket's error queue tells them apart; see
+// IP_RECVERR in ip(7).
 func answers(ctx context.Context, address string) bool {
 	u, err := url.Parse(address)
 	if err != nil || u.Port() == "" || strings.Contains(u.Scheme, "vsock") {
 		return true
 	}
-	conn, err := (&net.Dialer{Timeout: probeTime}).DialContext(ctx, "tcp", u.Host)
+	var sockets []int // duplicates, because the dialer closes a socket that fails
+	dialer := net.Dialer{Timeout: probeTime, FallbackDelay: -1, Control: func(_, _ string, raw syscall.RawConn) error {
+		return raw.Control(func(fd uintptr) {
+			_ = unix.SetsockoptInt(int(fd), unix.SOL_IP, unix.IP_RECVERR, 1)
+			_ = unix.SetsockoptInt(int(fd), unix.SOL_IPV6, unix.IPV6_RECVERR, 1) // fails for IPv4
+			if socket, err := unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0); err == nil {
+				sockets = append(sockets, socket)
+			}
+		})
+	}}
+	conn, err := dialer.DialContext(ctx, "tcp", u.Host)
+	reset := errors.Is(err, syscall.ECONNREFUSED) && !slices.ContainsFunc(sockets, hasICMPError)
+	for _, socket := range sockets {
+		unix.Close(socket)
+	}
 	if err == nil {
 		conn.Close()
 	}
-	return err == nil || errors.Is(err, syscall.ECONNREFUSED)
+	return err == nil || reset
+}
+
+func hasICMPError(socket int) bool {
+	_, _, err := unix.Recvfrom(socket, make([]byte, 1), unix.MSG_ERRQUEUE)
+	return err == nil
 }
 
 // probePools keeps a.unreachable true. It also reports at once if the others' view of this pool changes.

@@ -143,12 +143,17 @@ func TestHungDiskReturns(t *testing.T) {
 }
 
 // The agent of n4 reaches the API server, but a firewall hides its pool, which is the emptiest.
+// One firewall drops packets, and the other rejects them. The pool is empty, so it does not listen.
 func TestUnreachablePoolGetsNoCopies(t *testing.T) {
 	e := begin(t)
-	e.sh("cut_off storage n4")
-	e.reports([]string{"n4"}, func(s api.MachineStatus) bool { return strings.Contains(s.Problem, "firewall") })
-	if nodes := e.shows(e.provision(claim{name: "a", near: "n4"}), "healthy", time.Minute); slices.Contains(nodes, "n4") {
-		t.Fatal("placed on", nodes)
+	for _, firewall := range []string{"storage", "port"} {
+		e.sh("cut_off %s n4", firewall)
+		e.reports([]string{"n4"}, func(s api.MachineStatus) bool { return strings.Contains(s.Problem, "firewall") })
+		if nodes := e.shows(e.provision(claim{name: firewall, near: "n4"}), "healthy", time.Minute); slices.Contains(nodes, "n4") {
+			t.Fatal("placed on", nodes)
+		}
+		e.sh("mend")
+		e.reports([]string{"n4"}, func(s api.MachineStatus) bool { return s.Problem == "" })
 	}
 }
 
