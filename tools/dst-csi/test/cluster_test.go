@@ -30,9 +30,11 @@ func TestPodsStayNearAnAgent(t *testing.T) {
 	e := begin(t)
 	c := e.provision(claim{name: "a"})
 	reply, err := control().CreateVolume(ctx, &csi.CreateVolumeRequest{Name: "pvc-a", VolumeCapabilities: []*csi.VolumeCapability{c.capability()}})
-	if e.must(err); reply.Volume.AccessibleTopology[0].Segments[api.AgentKey] != "true" || !e.hasAgentLabel("n5") {
+	if e.must(err); reply.Volume.AccessibleTopology[0].Segments[api.AgentKey] != "true" {
 		t.Fatal("the volume has the topology", reply.Volume.AccessibleTopology)
 	}
+	// No kubelet sets the label here, and a new controller first watches the Leases for 8 s.
+	e.until(15*time.Second, "the label comes", func() bool { return e.hasAgentLabel("n5") })
 	kill("n5")
 	e.until(45*time.Second, "the label goes", func() bool { return !e.hasAgentLabel("n5") })
 	start("n5")
