@@ -84,6 +84,9 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 
 	blk_set_stacking_limits(lim);
 	lim->logical_block_size = vol->set.map.geo.block_size;
+	/* Stacking calls the volume misaligned if the physical blocks of its disks are smaller. */
+	lim->physical_block_size = lim->logical_block_size;
+	lim->io_min = lim->logical_block_size;
 	lim->features |= BLK_FEAT_NOWAIT | BLK_FEAT_IO_STAT;
 	block = vol->path.parity ? DST_DISK_STRIPE : lim->logical_block_size >> SECTOR_SHIFT;
 	vol->set.max_sectors = DSTB_GRANULE;

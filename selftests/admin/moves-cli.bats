@@ -28,6 +28,7 @@ slow_target() {
 	policies linear
 	disks 16 a b c
 	volume v --policy linear /dev/a,zone=3 /dev/b,weight=7,zone=4 --size 20M --block-size 4k
+	equal "alignment on disks with smaller blocks" "$(blockdev --getalignoff --getpbsz /dev/dst/v | xargs)" "0 4096"
 	equal size "$(blockdev --getsize64 --getss /dev/dst/v | paste -sd ' ')" "$((20 << 20)) 4096"
 	volume_is v written 0
 	dstctl node add v /dev/c,weight=9,zone=5 --json | jq -e '.added == 2 and .to_copy == 0'
