@@ -43,7 +43,7 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 	if (ms < DST_DISK_MIN_FAILOVER || ms > DST_DISK_MAX_FAILOVER)
 		return dstb_error(errmsg, -ERANGE, "the failover time must be %u to %u s",
 				  DST_DISK_MIN_FAILOVER / 1000, DST_DISK_MAX_FAILOVER / 1000);
-	/* A volume can't become shared later, so a shared one may get its third vote later. */
+	/* Only a new volume can be made shared, so it may begin without its witness. */
 	if (set->nr_nodes < (shared ? MIN_VOTES - 1 : MIN_VOTES))
 		return dstb_error(errmsg, -EINVAL,
 				  "failover needs three votes, and the volume has %u. Add a witness",
