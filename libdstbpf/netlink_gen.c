@@ -69,7 +69,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_IRREPLACEABLE, "irreplaceable", NULL },
 	{ DST_A_NODE_KEEPS_LOST, "keeps-lost", NULL },
 	{ DST_A_NODE_FULL, "full", NULL },
-	{ DST_A_NODE_HEIR, "heir", NULL },
+	{ DST_A_NODE_LAST_HOLDER, "last-holder", NULL },
 	{ DST_A_NODE_ABANDONED, "abandoned", NULL },
 	{ DST_A_NODE_MACHINE, "machine", NULL },
 	{ DST_A_NODE_HERE, "here", NULL },
@@ -1252,8 +1252,8 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 		case DST_A_NODE_FULL:
 			info->full = true;
 			break;
-		case DST_A_NODE_HEIR:
-			info->heir = true;
+		case DST_A_NODE_LAST_HOLDER:
+			info->last_holder = true;
 			break;
 		case DST_A_NODE_ABANDONED:
 			info->abandoned = true;

@@ -96,7 +96,7 @@ struct dstb_standby {
  * @proxy:	the block device of a shared or raw volume
  * @reason:	why a standby could not take over, or empty
  * @since:	jiffies of the last change of its role, or of its connection if it is raw
- * @lineage:	that the users of a shared volume have seen, plus 1; or 0. Needs only @step_lock
+ * @timeline:	that the users of a shared volume have seen, plus 1; or 0. Needs only @step_lock
  * @primary:	needs only @step_lock
  * @standby:	likewise, except for @standby.has_primary and @standby.notes
  */
@@ -119,7 +119,7 @@ struct dstb_attachment {
 	struct dstb_proxy *proxy;
 	char reason[DSTB_REASON_LEN];
 	unsigned long since;
-	u64 lineage;
+	u64 timeline;
 	struct dstb_primary primary;
 	struct dstb_standby standby;
 };
@@ -175,7 +175,7 @@ unsigned long dstb_raw_step(struct dstb_attachment *att);
 int dstb_shared_prepare(struct dstb_attachment *att);
 int dstb_shared_show(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
 void dstb_shared_hold(struct dstb_attachment *att);
-bool dstb_shared_open(struct dstb_attachment *att, struct block_device *bdev, u64 lineage);
+bool dstb_shared_open(struct dstb_attachment *att, struct block_device *bdev, u64 timeline);
 void dstb_shared_step(struct dstb_attachment *att);
 
 /* sight.c */

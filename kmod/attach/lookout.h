@@ -42,7 +42,7 @@ struct dstb_watched {
  * @device:	for @endpoints; never added
  * @news:	completed after each change
  * @lock:	protects @fork, and @super and @why of the nodes
- * @fork:	the latest one that the standby has read. Nodes of earlier lineages store it
+ * @fork:	the latest one that the standby has read. Nodes of earlier timelines store it
  * @nr:		length of @nodes
  * @nodes:	in the order of the configuration
  */

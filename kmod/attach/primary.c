@@ -68,21 +68,21 @@ static void start_forward(struct dstb_attachment *att)
 
 static void open_device(struct dstb_attachment *att)
 {
-	dstb_shared_open(att, att->primary.forward.bdev, att->primary.forward.lineage);
+	dstb_shared_open(att, att->primary.forward.bdev, att->primary.forward.timeline);
 }
 
-/* The operator has started a lineage on this machine, from disks that have all that it knows. */
+/* The operator has started a timeline on this machine, from disks that have all that it knows. */
 static void adopt_own_fork(struct dstb_attachment *att, struct dstb_node_set *set)
 {
 	const struct dstb_record *known = &att->super->label.record;
 
 	guard(spinlock_irq)(&set->lock);
-	att->primary.forward.lineage = set->core->record.forks[0].lineage;
-	if (att->lineage && att->lineage == known->forks[0].lineage + 1 &&
-	    dstb_term_above(0, att->primary.forward.lineage) ==
+	att->primary.forward.timeline = set->core->record.forks[0].timeline;
+	if (att->timeline && att->timeline == known->forks[0].timeline + 1 &&
+	    dstb_term_above(0, att->primary.forward.timeline) ==
 	    dstb_term_above(0, set->core->record.gen.term) &&
 	    dstb_record_relate(known, &set->core->record) == DSTB_ANCESTOR)
-		att->lineage = att->primary.forward.lineage + 1;
+		att->timeline = att->primary.forward.timeline + 1;
 }
 
 static void configure_proxy(struct dstb_attachment *att)

@@ -55,13 +55,13 @@ void dstb_shared_hold(struct dstb_attachment *att)
 		dstb_proxy_shut(att->proxy, DSTB_PROXY_HOLDS);
 }
 
-/* Returns true until all users of an earlier lineage have closed the device. */
+/* Returns true until all users of an earlier timeline have closed the device. */
 static bool keeps_failing(struct dstb_attachment *att)
 {
 	struct dstb_proxy *proxy = att->proxy;
 
 	if (proxy->mode == DSTB_PROXY_FAILS && !READ_ONCE(proxy->device.openers)) {
-		att->lineage = 0;
+		att->timeline = 0;
 		dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 	}
 	return proxy->mode == DSTB_PROXY_FAILS;
@@ -71,21 +71,21 @@ static bool keeps_failing(struct dstb_attachment *att)
  * dstb_shared_open() - send the requests to a primary
  * @att:	the attachment; its proxy is shut
  * @bdev:	as for dstb_proxy_open()
- * @lineage:	of that primary
+ * @timeline:	of that primary
  *
- * Another lineage may lack writes that the users of the device have made or read. They must not go
+ * Another timeline may lack writes that the users of the device have made or read. They must not go
  * on as if nothing had happened (R8). So all requests fail until they have closed it.
  *
  * Context: process, with the step_lock. May sleep.
  * Return: false if the requests fail.
  */
-bool dstb_shared_open(struct dstb_attachment *att, struct block_device *bdev, u64 lineage)
+bool dstb_shared_open(struct dstb_attachment *att, struct block_device *bdev, u64 timeline)
 {
-	if (att->lineage && att->lineage != lineage + 1 && READ_ONCE(att->proxy->device.openers))
+	if (att->timeline && att->timeline != timeline + 1 && READ_ONCE(att->proxy->device.openers))
 		dstb_proxy_shut(att->proxy, DSTB_PROXY_FAILS);
 	if (keeps_failing(att))
 		return false;
-	att->lineage = lineage + 1;
+	att->timeline = timeline + 1;
 	dstb_proxy_open(att->proxy, bdev);
 	return true;
 }

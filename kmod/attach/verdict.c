@@ -268,8 +268,8 @@ static bool sees_newer_disk(const struct dstb_lookout *lookout)
 	return false;
 }
 
-/* The silent nodes may be of the old lineage, and win. Then the claim would be refused. */
-static bool sees_two_lineages(struct dstb_attachment *att)
+/* The silent nodes may be of the old timeline, and win. Then the claim would be refused. */
+static bool sees_two_timelines(struct dstb_attachment *att)
 {
 	const struct dstb_super *super;
 	const struct dstb_label *label;
@@ -353,7 +353,7 @@ bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s)
 
 	track_primary(att, has_primary);
 	dstb_verdict_poll(att, s, 0, has_primary);
-	if (sees_two_lineages(att))
+	if (sees_two_timelines(att))
 		s->outcome = DSTB_SPLIT_BRAIN;
 	why = dstb_verdict_abstains(att);
 	obstacle = why ? DST_WIRE_NOTE_ABSTAINS : find_obstacle(att, s, has_primary, &text);

@@ -103,7 +103,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_PROVISIONING + 1] = {
 	[DST_A_NODE_IRREPLACEABLE] = { .type = NLA_FLAG, },
 	[DST_A_NODE_KEEPS_LOST] = { .type = NLA_FLAG, },
 	[DST_A_NODE_FULL] = { .type = NLA_FLAG, },
-	[DST_A_NODE_HEIR] = { .type = NLA_FLAG, },
+	[DST_A_NODE_LAST_HOLDER] = { .type = NLA_FLAG, },
 	[DST_A_NODE_ABANDONED] = { .type = NLA_FLAG, },
 	[DST_A_NODE_MACHINE] = { .type = NLA_U32, },
 	[DST_A_NODE_HERE] = { .type = NLA_FLAG, },

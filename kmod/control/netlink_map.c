@@ -16,7 +16,7 @@ static u32 count_serving(const struct dstb_core *core, const struct dstb_extent 
 	return dstb_extent_copies(&core->map->geo, entry, holders);
 }
 
-/* An heir serves only extents that have no holder in sync. Lost extents need no copy. */
+/* A last holder serves only extents that have no holder in sync. Lost extents need no copy. */
 static u32 count_least_copies(const struct dstb_node_set *set)
 {
 	u32 copies = dstb_copies_of(&set->map.geo, dstb_map_fewest(&set->map)), cursor = 0;

@@ -465,7 +465,7 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	    nla_put_u32(skb, DST_A_NODE_PROVISIONING, dstb_endpoint_provisioning(node->ep)) ||
 	    (dstb_member_stake(node, false) && nla_put_flag(skb, DST_A_NODE_IRREPLACEABLE)) ||
 	    (keeps_lost(node) && nla_put_flag(skb, DST_A_NODE_KEEPS_LOST)) ||
-	    (dstb_node_is_heir(node) && nla_put_flag(skb, DST_A_NODE_HEIR)) ||
+	    (dstb_node_is_last_holder(node) && nla_put_flag(skb, DST_A_NODE_LAST_HOLDER)) ||
 	    (dstb_node_has_mark(node, DSTB_MARK_ABANDONED) &&
 	     nla_put_flag(skb, DST_A_NODE_ABANDONED)) ||
 	    (READ_ONCE(node->sync.put_off) && nla_put_flag(skb, DST_A_NODE_RESYNC_PUT_OFF)) ||

@@ -164,14 +164,14 @@ static void put_label(struct dst_disk_super *disk, const struct dstb_label *labe
 
 	disk->promised = cpu_to_le64(label->promised);
 	disk->later.member = cpu_to_le64(label->later.member);
-	disk->later.lineage = cpu_to_le64(label->later.lineage);
+	disk->later.timeline = cpu_to_le64(label->later.timeline);
 	disk->gen = put_gen(record->gen);
 	disk->flags = cpu_to_le32(record->flags);
 	disk->nr_nodes = cpu_to_le32(record->nr);
 	disk->votes_gone = cpu_to_le32(record->votes_gone);
 	disk->nr_before = cpu_to_le32(record->nr_before);
 	for (i = 0; i < DST_DISK_FORKS; i++) {
-		disk->forks[i].lineage = cpu_to_le64(record->forks[i].lineage);
+		disk->forks[i].timeline = cpu_to_le64(record->forks[i].timeline);
 		disk->forks[i].from = put_gen(record->forks[i].from);
 	}
 	for (i = 0; i < record->nr; i++) {
@@ -422,14 +422,14 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 	label->promised = le64_to_cpu(disk->promised);
 	label->stamp = DSTB_NO_STAMP;
 	label->later.member = le64_to_cpu(disk->later.member);
-	label->later.lineage = le64_to_cpu(disk->later.lineage);
+	label->later.timeline = le64_to_cpu(disk->later.timeline);
 	record->gen = get_gen(disk->gen);
 	record->flags = le32_to_cpu(disk->flags) & RECORD_FLAGS;
 	record->nr = le32_to_cpu(disk->nr_nodes);
 	record->votes_gone = le32_to_cpu(disk->votes_gone);
 	record->nr_before = le32_to_cpu(disk->nr_before);
 	for (i = 0; i < DST_DISK_FORKS; i++) {
-		record->forks[i].lineage = le64_to_cpu(disk->forks[i].lineage);
+		record->forks[i].timeline = le64_to_cpu(disk->forks[i].timeline);
 		record->forks[i].from = get_gen(disk->forks[i].from);
 	}
 	for (i = 0; i < record->nr; i++) {

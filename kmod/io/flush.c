@@ -3,7 +3,7 @@
  * A flush goes to each node in service that has acknowledged writes in a volatile cache (R7).
  */
 #include "io/io.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 
 /* Only a volume that is dead gives a last copy up. Its acknowledged data is not flushed then. */
 static bool flush_lost_data(const struct dstb_io *io)
@@ -81,7 +81,7 @@ static bool needs_cache(struct dstb_io_path *path, const struct dstb_node *node,
 	scoped_guard(spinlock_irq, &path->set->lock)
 		if (!dstb_map_holds(&path->set->map, extent, node->index))
 			return false;
-	return dstb_node_is_heir_of(node, extent) ||
+	return dstb_node_is_last_holder_of(node, extent) ||
 	       (dstb_nodes_access(path->set, extent, true) &&
 		!dstb_node_has_mark(node, DSTB_MARK_ABANDONED));
 }

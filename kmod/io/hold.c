@@ -4,7 +4,7 @@
  * submit.c starts the held bios again.
  */
 #include "io/io.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 
 /* Ends a bio that has no request. Drops its inflight reference. Any context. */
 void dstb_bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t status)

@@ -8,7 +8,7 @@
 #include "io/io.h"
 #include "lib/compat.h"
 #include "node/account.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 
 /*
  * Returns true if the read has stopped waiting for a lost node that still has the data. That does

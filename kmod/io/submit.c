@@ -16,7 +16,7 @@
 #include "lib/compat.h"
 #include "lib/trace.h"
 #include "lib/wait.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 
 #define POOL_MIN	64	/* requests in reserve */
 #define MAX_WORKERS	16	/* a burst of requests must not start a thread for each */

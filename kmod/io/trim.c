@@ -7,7 +7,7 @@
 #include <linux/blkdev.h>
 
 #include "io/io.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 
 /* ---- seams ---- */
 

@@ -9,7 +9,7 @@
 #include <linux/slab.h>
 
 #include "io/io.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 
 /*
  * Returns true if a node that stays in sync may have lost this write with its cache. The write must
@@ -97,7 +97,8 @@ static blk_status_t blame_disk(struct dstb_io *io)
 
 	for (leg = io->legs; leg < io->legs + io->req.nr_legs; leg++)
 		if (leg->state == LEG_FAILED &&
-		    (dstb_node_in_sync(leg->node) || dstb_node_is_heir_of(leg->node, io->extent)))
+		    (dstb_node_in_sync(leg->node) ||
+		     dstb_node_is_last_holder_of(leg->node, io->extent)))
 			return dstb_io_write_failed(io->path, io->address, io->req.nr_sectors,
 						    leg->error == BLK_STS_NOSPC ? BLK_STS_NOSPC :
 										  BLK_STS_IOERR);
@@ -141,23 +142,27 @@ static bool must_restart(struct dstb_io *io, blk_status_t *status)
 {
 	struct dstb_node_set *set = io->path->set;
 	const struct dstb_leg *leg;
-	u32 heirs = 0, i;
+	u32 last_holders = 0, i;
 	bool restart;
 
 	if (*status && *status != BLK_STS_IOERR)
 		return false;
-	restart = dstb_nodes_some_wait(set) && dstb_nodes_ask_access(set, io->extent, true, &heirs);
+	restart = dstb_nodes_some_wait(set) &&
+		  dstb_nodes_ask_access(set, io->extent, true, &last_holders);
 	for (i = 0, leg = io->legs; i < io->req.nr_legs; i++, leg++) {
 		struct dstb_cond cond = dstb_node_cond_acquire(leg->node);
 		bool in_sync = dstb_cond_is(cond, DSTB_COND_IN_SYNC);
 
-		if (leg->state == LEG_FAILED && (heirs & BIT(i) || in_sync)) {
+		if (leg->state == LEG_FAILED && (last_holders & BIT(i) || in_sync)) {
 			*status = BLK_STS_IOERR;
 			return false;
 		}
-		/* A node that has returned as an heir serves reads, even if it is none by now. */
+		/*
+		 * A node that has returned as a last holder serves reads, even if it is none by
+		 * now.
+		 */
 		restart |= leg->state != LEG_DONE &&
-			   (heirs & BIT(i) ||
+			   (last_holders & BIT(i) ||
 			    (!in_sync && dstb_cond_has_region(cond, leg->node, io->req.region)));
 	}
 	return restart;
@@ -182,7 +187,7 @@ static noinline void handle_trouble(struct dstb_io *io)
 		dstb_io_later(io, send_again);
 		return;
 	}
-	/* Ask again: a node that was skipped just now may have become an heir before. */
+	/* Ask again: a node that was skipped just now may have become a last holder before. */
 	restart = restart || (!status && must_restart(io, &status));
 	/* The copies in service may differ now. */
 	if ((status || restart) && io->intent.region)

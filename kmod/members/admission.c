@@ -268,10 +268,10 @@ static void fence(struct dstb_node *node, const struct dstb_label *theirs, bool 
 	dstb_member_fence(dstb_members_of(node->set), theirs, forked ? HAS_SUCCESSOR : reason);
 }
 
-/* Takes a disk from the writer of an earlier lineage, which is fenced when it has it again. */
-static void stop_predecessor(struct dstb_node *node, const struct dstb_label *theirs, u64 lineage)
+/* Takes a disk from the writer of an earlier timeline, which is fenced when it has it again. */
+static void stop_predecessor(struct dstb_node *node, const struct dstb_label *theirs, u64 timeline)
 {
-	struct dstb_seen_fork own = { .lineage = lineage };
+	struct dstb_seen_fork own = { .timeline = timeline };
 	struct dstb_errmsg errmsg = {};
 
 	if (node->ep->disk.target.has_rival && dstb_label_lacks_fork(theirs, own) &&
@@ -298,7 +298,7 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 	struct dstb_node_set *set = node->set;
 	enum dstb_verdict verdict;
 	bool forked, yields, succeeded;
-	u64 lineage;
+	u64 timeline;
 
 	a->label = &theirs->label;
 	spin_lock_irq(&set->lock);
@@ -306,7 +306,7 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 	forked = dstb_record_relate(&a->label->record, &set->core->record) == DSTB_DIVERGED;
 	yields = forked && dstb_record_yields_to(&set->core->record, &a->label->record);
 	succeeded = dstb_label_has_successor(a->label, &set->core->record);
-	lineage = set->core->record.forks[0].lineage;
+	timeline = set->core->record.forks[0].timeline;
 	spin_unlock_irq(&set->lock);
 	if (verdict == DSTB_VERDICT_FENCED) {
 		fence(node, a->label, succeeded);
@@ -316,7 +316,7 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 		reject(node, DST_REJECTION_NOT_BLANK, "its superblock is damaged (term too high)");
 	} else if (verdict == DSTB_VERDICT_DIVERGED && !is_discarded(a)) {
 		if (forked)
-			stop_predecessor(node, &theirs->label, lineage);
+			stop_predecessor(node, &theirs->label, timeline);
 		reject(node, DST_REJECTION_SPLIT_BRAIN,
 		       forked ? "split brain: it was written independently of this volume" :
 				"it was given up for good, and may have data that the volume lacks");

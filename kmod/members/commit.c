@@ -304,7 +304,7 @@ static int check_started(struct dstb_members *members, struct dstb_errmsg *errms
 	for (i = 0; i < set->nr_data && !(members->assembled && dstb_member_has_data(set)); i++) {
 		if (!dstb_node_in_sync(set->nodes[i]) || dstb_node_is_ready(set->nodes[i]))
 			continue;
-		/* Other copies have its extents. Heirs may serve the rest. */
+		/* Other copies have its extents. Last holders may serve the rest. */
 		if (members->assembled && dstb_node_is_spare(set->nodes[i], DSTB_OTHERS_READY))
 			continue;
 		dstb_events_last_trouble(&set->nodes[i]->events, reason);

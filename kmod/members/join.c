@@ -6,7 +6,7 @@
 #include <linux/slab.h>
 
 #include "members/members.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 #include "regions/erasures.h"
 
 #define HUNG_MS		3000	/* a source that is silent for so long may never answer */
@@ -74,7 +74,10 @@ static int begin_resync(struct dstb_node *node, bool full)
 	err = err ?: dstb_rows_join(wi, node, full) ?: dstb_missed_track(wi, node, full);
 	if (err)
 		return err;
-	/* An heir that serves has some regions already, and the worker may be clearing others. */
+	/*
+	 * A last holder that serves has some regions already, and the worker may be clearing
+	 * others.
+	 */
 	scoped_guard(spinlock_irq, &node->set->lock) {
 		bitmap_and(node->sync.lacks, node->sync.lacks, wi->bits, wi->nr_regions);
 		bitmap_and(node->sync.lacks, node->sync.lacks, node->sync.missed, wi->nr_regions);
@@ -88,14 +91,14 @@ static int begin_resync(struct dstb_node *node, bool full)
 	return 0;
 }
 
-/* An heir has all regions of its last copies. It lacks the others until its resync begins. */
+/* A last holder has all regions of its last copies. It lacks the others until its resync begins. */
 static int begin_partial(struct dstb_node *node)
 {
 	struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
 	u32 extent;
 
 	for (extent = 0; extent < node->set->map.geo.nr_extents; extent++) {
-		if (dstb_node_is_heir_of(node, extent))
+		if (dstb_node_is_last_holder_of(node, extent))
 			bitmap_clear(node->sync.lacks, dstb_extent_region(wi, extent),
 				     dstb_extent_region(wi, 1));
 		cond_resched();
@@ -193,7 +196,7 @@ static bool has_dead_source(const struct dstb_node *node)
 static bool waits_for_room(const struct dstb_node *node)
 {
 	return dstb_room_is_awaited(node) &&
-	       !(dstb_room_may_be_made(node) && !dstb_node_is_heir(node) &&
+	       !(dstb_room_may_be_made(node) && !dstb_node_is_last_holder(node) &&
 		 dstb_core_is_old_copy(node->set->core, node->index));
 }
 
@@ -312,7 +315,7 @@ bool dstb_join(struct dstb_node *node)
 	if (!err)
 		how = decide(node);
 	/* Other nodes have its last copies now. It waits for its resync like any outdated one. */
-	if (!how && partial && !dstb_node_is_heir(node))
+	if (!how && partial && !dstb_node_is_last_holder(node))
 		dstb_node_link_down(node, DSTB_ON_ASIDE, "");
 	if (!err && how < DSTB_JOIN_KEEP)
 		return how;
@@ -359,7 +362,7 @@ void dstb_join_explain(struct dstb_node *node)
 	else if (!dstb_node_in_sync(node) && !dstb_core_has_source(set->core, node->index))
 		strscpy(reason, "connected; waiting for a copy that is in sync");
 	else if (dstb_core_must_drop_flag(set->core, node->index) &&
-		 dstb_node_has_mark(node, DSTB_MARK_CURRENT | DSTB_MARK_HEIR))
+		 dstb_node_has_mark(node, DSTB_MARK_CURRENT | DSTB_MARK_LAST_HOLDER))
 		strscpy(reason, "connected; its disk can't store the end of a quiesce");
 	else if (has_dead_source(node))
 		strscpy(reason, "connected; waiting for a copy in sync that can be read");

@@ -128,7 +128,7 @@ void dstb_member_fence(struct dstb_members *members, const struct dstb_label *th
 	}
 	strscpy(members->fenced, reason, sizeof(members->fenced));
 	members->fenced_by = dstb_label_fork(theirs);
-	if (theirs->later.lineage > members->fenced_by.lineage)
+	if (theirs->later.timeline > members->fenced_by.timeline)
 		members->fenced_by = theirs->later;
 	dstb_client_kill(&set->client);
 	spin_unlock_irqrestore(&members->path->lock, flags);

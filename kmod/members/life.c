@@ -13,7 +13,7 @@
 
 #include "lib/message.h"
 #include "members/members.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 
 #define RETRY_FIRST_MS	50
 #define RETRY_MAX_MS	5000U
@@ -85,8 +85,8 @@ static void report_needed(struct dstb_life *life)
 		  fail ? "fail" : "wait");
 	if (!fail)
 		return;
-	/* It is about to become an heir. Then only the requests for its last copies fail. */
-	if (dstb_node_may_bequeath(node)) {
+	/* It is about to become a last holder. Then only the requests for its last copies fail. */
+	if (dstb_node_may_leave_with_last_copies(node)) {
 		mod_timer(&life->grace, jiffies + HZ);
 		return;
 	}

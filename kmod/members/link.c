@@ -43,7 +43,7 @@ static void store_fork(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 
-	if (members->fenced_by.lineage && !dstb_endpoint_is_inspected(node->ep) &&
+	if (members->fenced_by.timeline && !dstb_endpoint_is_inspected(node->ep) &&
 	    dstb_endpoint_wait_idle(node->ep, HZ))
 		dstb_super_store_fork(node->ep, members->fenced_by);
 }

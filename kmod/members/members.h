@@ -212,7 +212,7 @@ struct dstb_quiesce {
  * @quiesce:	its latest quiesce
  * @assembled:	the volume was assembled, not created
  * @fenced:	why the volume is fenced, or empty. Under the lock of @path
- * @fenced_by:	the lineage of the disk that has shown this. Set once, with @fenced
+ * @fenced_by:	the timeline of the disk that has shown this. Set once, with @fenced
  * @watch_work:	renews the lease, looks for silent disks, and sends heartbeats
  * @tick_work:	calls the policy's tick()
  * @ticks:	number of ticks so far; only @tick_work uses it

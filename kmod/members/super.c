@@ -265,7 +265,7 @@ int dstb_super_rewrite(struct dstb_node *node, struct dstb_super *super)
 }
 
 /**
- * dstb_super_store_fork() - tell a disk that another one has a later lineage
+ * dstb_super_store_fork() - tell a disk that another one has a later timeline
  * @ep:		the disk, open as a writer; its link is down, and it has no request
  * @fork:	what the other disk has
  *

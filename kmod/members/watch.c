@@ -233,15 +233,15 @@ static bool may_lose(const struct dstb_node *node, enum dstb_others others)
 /*
  * The metadata I/O of a silent local disk is abandoned at once, which lets the meta_wq go on. Data
  * follows when a commit calls the disk outdated. Before that, an election could choose the disk
- * with pages that were changed (R10). The writes to the last copies of an heir start again, so they
- * keep their pages, unless they may not wait.
+ * with pages that were changed (R10). The writes to the last copies of a last holder start again,
+ * so they keep their pages, unless they may not wait.
  */
 static bool may_abandon_data(const struct dstb_node *node)
 {
 	struct dstb_cond cond = dstb_node_cond(node);
 
 	return !dstb_cond_is_awaited(cond) && !dstb_cond_is(cond, DSTB_MARK_RECORDED) &&
-	       !(dstb_cond_is(cond, DSTB_MARK_HEIR) &&
+	       !(dstb_cond_is(cond, DSTB_MARK_LAST_HOLDER) &&
 		 dstb_setting(node->set, DST_SET_NO_WAIT));
 }
 
@@ -355,7 +355,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	update_patience(node, disk_ms);
 	dstb_heartbeat_tick(node, disk_ms >= limit);
 	retry_if_missed(node);
-	/* The policy may have changed its mind, and an heir may be ready for its resync. */
+	/* The policy may have changed its mind, and a last holder may be ready for its resync. */
 	if (READ_ONCE(node->sync.put_off) == DSTB_PUT_OFF_POLICY ||
 	    dstb_node_has_mark(node, DSTB_MARK_PARTIAL))
 		dstb_nodes_kick_commit(node->set);

@@ -10,7 +10,7 @@
  */
 #include "moves/pieces.h"
 #include "node/account.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 
 #define MAX_SECTORS	(SZ_1G >> SECTOR_SHIFT)		/* in one batch, or else one extent */
 #define MAX_SLOW	(SZ_64M >> SECTOR_SHIFT)	/* the same, if a holder emulates zeroes */

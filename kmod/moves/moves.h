@@ -167,7 +167,10 @@ int dstb_discard_run(struct dstb_moves *moves);
 bool dstb_discard_for_room(struct dstb_moves *moves, struct dstb_node *node);
 bool dstb_discard_is_left(const struct dstb_node *node);
 
-/* Returns true if a holder of @extent gets the writes to it. An heir has all of it or nothing. */
+/*
+ * Returns true if a holder of @extent gets the writes to it. A last holder has all of it or
+ * nothing.
+ */
 static inline bool dstb_extent_is_written_to(u32 extent, const struct dstb_node *node)
 {
 	return dstb_node_gets_writes(node,

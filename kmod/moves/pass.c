@@ -12,7 +12,7 @@
 
 #include "lib/event.h"
 #include "moves/moves.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 
 #define BATCH_TIME	(1UL * HZ)	/* after which a batch gets no more moves, at least */
 #define MAX_BATCH_TIME	(10UL * HZ)

@@ -10,7 +10,7 @@
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include "moves/moves.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 #include "regions/erasures.h"
 
 #define DRAIN	HZ	/* longest wait for the users of a gate */
@@ -294,8 +294,8 @@ static bool can_write(struct dstb_moves *moves, u64 address, u32 nr_sectors)
 	dstb_locate(&wi->set->map, address, nr_sectors, &place);
 	for (i = 0; i < place.nr_legs; i++)
 		if ((dstb_node_in_sync(wi->set->nodes[place.legs[i].node]) ||
-		     dstb_node_is_heir_of(wi->set->nodes[place.legs[i].node],
-					  dstb_region_extent(wi, nr))) &&
+		     dstb_node_is_last_holder_of(wi->set->nodes[place.legs[i].node],
+						 dstb_region_extent(wi, nr))) &&
 		    rewrite(moves, dstb_region_extent(wi, nr),
 			    test_io(moves, &place.legs[i], nr_sectors)))
 			return false;

@@ -16,7 +16,7 @@ enum dstb_cond_bit {
 	DSTB_COND_READY = 1 << 17,	/* it is up, and legs may start */
 	DSTB_COND_SYNCING = 1 << 18,	/* DSTB_DATA_SYNCING */
 	DSTB_COND_IN_SYNC = 1 << 19,	/* DSTB_DATA_IN_SYNC */
-	DSTB_COND_HEIR = 1 << 20,	/* it has a rank */
+	DSTB_COND_LAST_HOLDER = 1 << 20,	/* it has a rank */
 	DSTB_COND_NEEDED = 1 << 21,	/* dstb_core_is_needed() */
 	/* The core does not know these two: see dstb_cond_with(). */
 	DSTB_COND_FAILS_FAST = 1 << 22,	/* it is in sync and not ready, and no leg waits for it */
@@ -55,10 +55,13 @@ static inline bool dstb_cond_is_awaited(struct dstb_cond cond)
 	return dstb_cond_is_any(cond, DSTB_COND_SYNCING | DSTB_COND_IN_SYNC);
 }
 
-/* Returns true if no request waits for the node. Some still wait for an heir that is outdated. */
+/*
+ * Returns true if no request waits for the node. Some still wait for a last holder that is
+ * outdated.
+ */
 static inline bool dstb_cond_is_given_up(struct dstb_cond cond)
 {
-	return !dstb_cond_is_awaited(cond) && !dstb_cond_is(cond, DSTB_COND_HEIR);
+	return !dstb_cond_is_awaited(cond) && !dstb_cond_is(cond, DSTB_COND_LAST_HOLDER);
 }
 
 /* Returns true if requests wait for the node to return. One that begins its resync is back. */
@@ -66,7 +69,7 @@ static inline bool dstb_cond_is_missed(struct dstb_cond cond)
 {
 	if (dstb_cond_is(cond, DSTB_COND_READY))
 		return false;
-	return dstb_cond_is_any(cond, DSTB_COND_IN_SYNC | DSTB_COND_HEIR) ||
+	return dstb_cond_is_any(cond, DSTB_COND_IN_SYNC | DSTB_COND_LAST_HOLDER) ||
 	       (dstb_cond_is(cond, DSTB_COND_SYNCING) && !dstb_cond_is(cond, DSTB_COND_UP));
 }
 
@@ -126,7 +129,7 @@ static inline struct dstb_cond dstb_cond_next(struct dstb_cond old, const struct
 		   (m->link == DSTB_LINK_READY ? DSTB_COND_READY : 0) |
 		   (m->data == DSTB_DATA_SYNCING ? DSTB_COND_SYNCING : 0) |
 		   (m->data == DSTB_DATA_IN_SYNC ? DSTB_COND_IN_SYNC | DSTB_MARK_CURRENT : 0) |
-		   (m->rank ? DSTB_COND_HEIR : 0) | (needed ? DSTB_COND_NEEDED : 0);
+		   (m->rank ? DSTB_COND_LAST_HOLDER : 0) | (needed ? DSTB_COND_NEEDED : 0);
 	struct dstb_cond cond = { (u64)dstb_cond_gen(old) << 32 | bits };
 
 	/* A copy or a switch that is under way has left a partial node out. */

@@ -80,7 +80,7 @@ static void publish_copies(struct dstb_node_set *set)
 		marks |= core->members[i].marks;
 	}
 	WRITE_ONCE(set->shortage.some_wait,
-		   marks & DSTB_MARK_HEIR ||
+		   marks & DSTB_MARK_LAST_HOLDER ||
 		   missing + max(least, 1U) > dstb_copies_of(geo, dstb_map_fewest(&set->map)));
 	WRITE_ONCE(set->shortage.few_shards, dstb_has_parity(geo) && set->shortage.some_wait &&
 		   !dstb_nodes_have_data(set, DSTB_ANY_NODE, DSTB_LINK_DOWN, 1));
@@ -227,7 +227,7 @@ void dstb_node_give_up(struct dstb_node *node, bool even_if_up)
  * @timeout:	in jiffies
  *
  * Context: process, sleeps.
- * Return: true if the node is outdated, and no heir.
+ * Return: true if the node is outdated, and no last holder.
  */
 bool dstb_node_wait_given_up(struct dstb_node *node, unsigned long timeout)
 {

@@ -333,10 +333,10 @@ static inline bool dstb_node_is_syncing(const struct dstb_node *node)
 	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_SYNCING);
 }
 
-/* Returns true if the node is in sync, or an heir. */
+/* Returns true if the node is in sync, or a last holder. */
 static inline bool dstb_node_is_source(const struct dstb_node *node)
 {
-	return dstb_cond_is_any(dstb_node_cond(node), DSTB_COND_IN_SYNC | DSTB_COND_HEIR);
+	return dstb_cond_is_any(dstb_node_cond(node), DSTB_COND_IN_SYNC | DSTB_COND_LAST_HOLDER);
 }
 
 /* Returns true if the node was to be given up, but the volume can't go on without it. */
@@ -376,9 +376,9 @@ static inline bool dstb_node_is_awaited(const struct dstb_node *node)
 }
 
 /* Returns true if the node is not in sync, but has the last current copy of some extent. */
-static inline bool dstb_node_is_heir(const struct dstb_node *node)
+static inline bool dstb_node_is_last_holder(const struct dstb_node *node)
 {
-	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_HEIR);
+	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_LAST_HOLDER);
 }
 
 /* Returns true if the node gets the writes to all its extents, or they wait for it. */

@@ -109,7 +109,7 @@ bool dstb_room_may_be_made(const struct dstb_node *node)
  * @set:	the nodes of the volume
  *
  * Context: any.
- * Return: BLK_STS_NOSPC if a copy in sync or an heir is full, else BLK_STS_IOERR.
+ * Return: BLK_STS_NOSPC if a copy in sync or a last holder is full, else BLK_STS_IOERR.
  */
 blk_status_t dstb_nodes_write_error(const struct dstb_node_set *set)
 {

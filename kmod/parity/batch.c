@@ -10,7 +10,7 @@
  */
 #include <linux/vmalloc.h>
 
-#include "node/heirs.h"
+#include "node/last_holders.h"
 #include "parity/parity.h"
 #include "regions/erasures.h"
 

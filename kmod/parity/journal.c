@@ -9,7 +9,7 @@
  * The functions may sleep, unless they say otherwise.
  */
 #include "lib/wait.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 #include "parity/parity.h"
 #include "regions/erasures.h"
 

@@ -31,7 +31,7 @@ void dstb_core_claim(struct dstb_core *core, DSTB_COUNTER above)
 }
 
 /**
- * dstb_core_fork() - start a lineage, in which one vote is a quorum for now
+ * dstb_core_fork() - start a timeline, in which one vote is a quorum for now
  * @core:	the core, after dstb_core_claim()
  */
 void dstb_core_fork(struct dstb_core *core)
@@ -40,7 +40,7 @@ void dstb_core_fork(struct dstb_core *core)
 
 	core->forced = true;
 	memmove(record->forks + 1, record->forks, sizeof(record->forks) - sizeof(record->forks[0]));
-	record->forks[0] = (struct dstb_fork) { .lineage = core->term, .from = record->gen };
+	record->forks[0] = (struct dstb_fork) { .timeline = core->term, .from = record->gen };
 }
 
 /* Returns true if no election can succeed without one of the members in @set. */
@@ -131,7 +131,8 @@ static u8 changed_flags(const struct dstb_core *core, u32 i)
 }
 
 /**
- * dstb_core_sync_changed() - compare the members in sync, and the heirs, with the latest record
+ * dstb_core_sync_changed() - compare the members in sync, and the last holders, with the latest
+ *		record
  * @core:	the core
  *
  * Return: true if they differ.
@@ -277,7 +278,7 @@ enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i)
 	if (!m->link || m->marks & DSTB_MARK_SENT ||
 	    (m->marks & DSTB_MARK_TRAILING && core->phase == DSTB_CLAIMING))
 		return DSTB_WRITE_NOTHING;
-	/* A disk without a record of our lineage has nowhere to store a promise. */
+	/* A disk without a record of our timeline has nowhere to store a promise. */
 	if (core->phase == DSTB_CLAIMING)
 		return m->marks & DSTB_MARK_PROMISED || !m->gen.term ? DSTB_WRITE_NOTHING :
 								       DSTB_WRITE_PROMISE;
@@ -449,6 +450,6 @@ void dstb_core_count(struct dstb_core *core)
 		else
 			core->members[i].marks &= ~DSTB_MARK_RECORDED;
 		if (!core->members[i].rank && !core->record.entries[i].rank)
-			core->members[i].marks &= ~DSTB_MARK_HEIR;
+			core->members[i].marks &= ~DSTB_MARK_LAST_HOLDER;
 	}
 }

@@ -61,8 +61,8 @@ enum dstb_mark {
 	/* The latest record is in that backlog, or has passed it. */
 	DSTB_MARK_SENT = 4096,
 	/* It has a rank, or has one in a record that could win an election. */
-	DSTB_MARK_HEIR = 8192,
-	/* It serves as an heir, but its resync has not begun. Other writes skip it. */
+	DSTB_MARK_LAST_HOLDER = 8192,
+	/* It serves as a last holder, but its resync has not begun. Other writes skip it. */
 	DSTB_MARK_PARTIAL = 16384,
 	/* The operator has given it up for good. Its disk counts as diverged. */
 	DSTB_MARK_ABANDONED = 32768,
@@ -75,7 +75,7 @@ enum dstb_mark {
  * @link:	enum dstb_link
  * @data:	enum dstb_data_state. A witness is "in sync" until it is given up
  * @doubt:	enum dstb_doubt
- * @rank:	not 0 for an heir: see heirs.c
+ * @rank:	not 0 for a last holder: see last_holders.c
  * @bystander:	it is ready, and the records that it lacks take no slot and no piece from it,
  *		and give it no slot. So no commit waits for it, unless that needs its vote
  * @quiesced:	dstb_label_is_quiesced() may be true of its disk
@@ -181,7 +181,7 @@ static inline void dstb_core_lease_expired(struct dstb_core *core)
 	core->old_lease = false;
 }
 
-/* ---- heirs.c ---- */
+/* ---- last_holders.c ---- */
 
 enum dstb_permit {
 	DSTB_ACCESS_GOES,
@@ -190,14 +190,14 @@ enum dstb_permit {
 };
 
 bool dstb_core_is_current(const struct dstb_core *core, const struct dstb_extent *entry, u32 i);
-bool dstb_core_is_heir(const struct dstb_core *core, const struct dstb_extent *entry, u32 i);
+bool dstb_core_is_last_holder(const struct dstb_core *core, const struct dstb_extent *entry, u32 i);
 bool dstb_core_serves(const struct dstb_core *core, const struct dstb_extent *entry, u32 i);
 enum dstb_permit dstb_core_access(const struct dstb_core *core, const struct dstb_extent *entry,
 				  bool write);
 u32 dstb_core_count_unavailable(const struct dstb_core *core);
 void dstb_core_free_rank(struct dstb_core *core, u32 rank);
 void dstb_core_settle_ranks(struct dstb_core *core);
-void dstb_core_bequeath(struct dstb_core *core, const bool *leave);
+void dstb_core_rank_last_copies(struct dstb_core *core, const bool *leave);
 bool dstb_core_promote(struct dstb_core *core, u32 i);
 
 /* ---- outdating.c ---- */
@@ -215,7 +215,8 @@ bool dstb_core_is_redundant(const struct dstb_core *core, u32 i, enum dstb_other
 bool dstb_core_has_other_copies(const struct dstb_core *core, u32 i, u32 copies,
 				enum dstb_others others);
 bool dstb_core_is_spare(const struct dstb_core *core, u32 i, enum dstb_others others);
-bool dstb_core_may_bequeath(const struct dstb_core *core, u32 i, enum dstb_others others);
+bool dstb_core_may_leave_with_last_copies(const struct dstb_core *core, u32 i,
+					  enum dstb_others others);
 bool dstb_core_may_lose(const struct dstb_core *core, u32 i, enum dstb_others others);
 void dstb_core_link_down(struct dstb_core *core, u32 i);
 void dstb_core_give_up(struct dstb_core *core, u32 i);
@@ -260,7 +261,7 @@ enum dstb_join {
 	DSTB_JOIN_AGAIN,	/* there is news: ask again after the commit */
 	DSTB_JOIN_KEEP,		/* write the bitmap to it, then call dstb_core_ready() */
 	DSTB_JOIN_PARTIAL,	/* the same, but first add its bitmap to ours. No resync follows */
-	DSTB_JOIN_RESYNC,	/* likewise, with a resync. An heir may be ready already */
+	DSTB_JOIN_RESYNC,	/* likewise, with a resync. A last holder may be ready already */
 	DSTB_JOIN_FULL_RESYNC,	/* the same, but first set all bits */
 };
 

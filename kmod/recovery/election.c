@@ -20,7 +20,7 @@ static u32 count_ancestors(const struct dstb_label *const *labels, u32 nr, u32 i
  * @labels:	as for dstb_elect()
  * @nr:		length of @labels
  *
- * Within one lineage, the latest record has the most ancestors.
+ * Within one timeline, the latest record has the most ancestors.
  *
  * Return: the index of a label with that record; @nr without any label.
  */
@@ -38,7 +38,7 @@ u32 dstb_elect_record(const struct dstb_label *const *labels, u32 nr)
 	return winner;
 }
 
-/* Returns true if another lineage has as many ancestors as the record of @winner. */
+/* Returns true if another timeline has as many ancestors as the record of @winner. */
 static bool has_rival(const struct dstb_label *const *labels, u32 nr, u32 winner)
 {
 	u32 most = count_ancestors(labels, nr, winner), i;
@@ -116,7 +116,7 @@ static void classify_nodes(struct dstb_election *e, const struct dstb_label *con
 
 /*
  * The nodes that a rescue has left may be no majority. If all those with data are there, no other
- * writer of this lineage has any data to write to.
+ * writer of this timeline has any data to write to.
  */
 static bool is_unanimous(const struct dstb_election *e, const struct dstb_record *record)
 {

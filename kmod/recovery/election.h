@@ -64,7 +64,7 @@ bool dstb_label_is_whole(const struct dstb_label *label);
 enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,
 			     u32 nr, enum dstb_risk risk, const struct dstb_map *map);
 
-/* lineage.c */
+/* timeline.c */
 u32 dstb_find_foreign(const struct dstb_record *record, const struct dstb_label *const *labels,
 		      u32 nr);
 struct dstb_seen_fork dstb_find_later_fork(const struct dstb_record *record,

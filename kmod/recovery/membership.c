@@ -67,12 +67,12 @@ static void apply_ranks(struct dstb_core *core, const struct dstb_election *elec
 		missing[i] = dstb_record_in_sync(record, i) &&
 			     election->found[i] < DSTB_FOUND_BEHIND;
 		if (record->entries[i].rank)
-			core->members[i].marks |= DSTB_MARK_HEIR;
+			core->members[i].marks |= DSTB_MARK_LAST_HOLDER;
 		if (election->salvaged || election->found[i] != DSTB_FOUND_INVALID)
 			core->members[i].rank = record->entries[i].rank;
 	}
 	if (election->salvaged && !dstb_has_parity(&core->map->geo))
-		dstb_core_bequeath(core, missing);
+		dstb_core_rank_last_copies(core, missing);
 	for (i = 0; i < record->nr; i++)
 		core->members[i].marks &= ~DSTB_MARK_CURRENT;
 }
@@ -114,10 +114,10 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	apply_ranks(core, election);
 	if (election->forced)
 		dstb_core_fork(core);
-	/* An outdated copy stores records without their data. So it continues no lineage. */
+	/* An outdated copy stores records without their data. So it continues no timeline. */
 	if (election->alone) {
 		memset(record->forks, 0, sizeof(record->forks));
-		record->forks[0].lineage = core->term;
+		record->forks[0].timeline = core->term;
 	}
 }
 
@@ -162,7 +162,7 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
  *		a diverged one that the operator has discarded
  * @doubt:	whether it has restarted since its link was up
  *
- * Return: false if the disk is invalid, and the member must be given up first, or is an heir.
+ * Return: false if the disk is invalid, and the member must be given up first, or is a last holder.
  */
 bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *label,
 		       enum dstb_doubt doubt)
@@ -231,7 +231,7 @@ u32 dstb_core_awaited(const struct dstb_core *core, u32 i)
 	return core->record.nr;
 }
 
-/* The member takes the place of the heirs of its extents. */
+/* The member takes the place of the last holders of its extents. */
 static void set_in_sync(struct dstb_core *core, u32 i)
 {
 	core->members[i].data = DSTB_DATA_IN_SYNC;
@@ -307,7 +307,9 @@ bool dstb_core_has_source(const struct dstb_core *core, u32 i)
 	return true;
 }
 
-/* Returns true if a member that has left together with heir @i is back, and has lost less. */
+/*
+ * Returns true if a member that has left together with last holder @i is back, and has lost less.
+ */
 static bool has_better_peer(const struct dstb_core *core, u32 i)
 {
 	const struct dstb_member *m = core->members;
@@ -321,10 +323,10 @@ static bool has_better_peer(const struct dstb_core *core, u32 i)
 }
 
 /*
- * An heir serves its last copies at once, whatever else it lacks. Like any last copy, it does so
- * even if it can't store a record. No election may choose another heir by then.
+ * A last holder serves its last copies at once, whatever else it lacks. Like any last copy, it does
+ * so even if it can't store a record. No election may choose another last holder by then.
  */
-static enum dstb_join join_heir(struct dstb_core *core, u32 i, bool *loss)
+static enum dstb_join join_last_holder(struct dstb_core *core, u32 i, bool *loss)
 {
 	struct dstb_member *m = &core->members[i];
 
@@ -347,8 +349,8 @@ static enum dstb_join join_heir(struct dstb_core *core, u32 i, bool *loss)
 	return DSTB_JOIN_PARTIAL;
 }
 
-/* An heir that serves gets its resync like any other member. */
-static enum dstb_join resync_heir(struct dstb_core *core, u32 i)
+/* A last holder that serves gets its resync like any other member. */
+static enum dstb_join resync_last_holder(struct dstb_core *core, u32 i)
 {
 	struct dstb_member *m = &core->members[i];
 
@@ -381,7 +383,8 @@ static enum dstb_join join_outdated(struct dstb_core *core, u32 i)
  * dstb_core_join() - ask how to bring a member whose link is up into service, or into its resync
  * @core:	the core, between two rounds of writes
  * @i:		the member
- * @resync:	false puts the resync of an outdated member off. An heir then gets only its extents
+ * @resync:	false puts the resync of an outdated member off. A last holder then gets only its
+ *		extents
  * @loss:	gets true if the volume goes on with a copy that has lost its cache. Flushes
  *		must fail then, and all regions in the bitmap may differ
  *
@@ -395,7 +398,7 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool resync, bool *
 	if (!m->link || core->phase < DSTB_COMMITTING)
 		return DSTB_JOIN_NOTHING;
 	if (m->link == DSTB_LINK_READY)
-		return resync && m->marks & DSTB_MARK_PARTIAL ? resync_heir(core, i) :
+		return resync && m->marks & DSTB_MARK_PARTIAL ? resync_last_holder(core, i) :
 								DSTB_JOIN_NOTHING;
 	if (dstb_record_is_witness(&core->record, i)) {
 		m->data = DSTB_DATA_IN_SYNC;
@@ -416,7 +419,7 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool resync, bool *
 		return join_in_sync(core, i, loss);
 	}
 	if (m->rank)
-		return join_heir(core, i, loss);
+		return join_last_holder(core, i, loss);
 	/* A resync begins with a record, which would end a quiesce. */
 	return resync && !dstb_core_is_quiesced(core) ? join_outdated(core, i) : DSTB_JOIN_NOTHING;
 }
@@ -475,7 +478,7 @@ bool dstb_core_may_equalize(const struct dstb_core *core)
  * dstb_core_stop() - ask for a last record, which says that all copies in sync are equal
  * @core:	the core. No request is under way, and all members that are ready were flushed
  *
- * Return: false if a copy in sync or an heir is missing. The stop then counts as a crash.
+ * Return: false if a copy in sync or a last holder is missing. The stop then counts as a crash.
  */
 bool dstb_core_stop(struct dstb_core *core)
 {

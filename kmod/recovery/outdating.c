@@ -6,8 +6,8 @@
  * must store a heartbeat, a small durable write, that was sent after it began to leave. Until then
  * it is out of service, and requests wait for it. A commit follows.
  *
- * Members that have last copies leave together, and become heirs: heirs.c. So they do not hold up
- * the extents that have other copies.
+ * Members that have last copies leave together, and become last holders: last_holders.c. So they do
+ * not hold up the extents that have other copies.
  */
 #include "recovery/core.h"
 
@@ -111,17 +111,19 @@ static bool others_have_data(const struct dstb_core *core, u32 i, enum dstb_othe
 }
 
 /**
- * dstb_core_may_bequeath() - decide whether a member that is not spare may be given up
+ * dstb_core_may_leave_with_last_copies() - decide whether a member that is not spare may be given
+ *		up
  * @core:	the core
  * @i:		the member
  * @others:	which other members count
  *
  * If each extent has one holder, a member holds up no request for the other ones. A shard is of no
- * use alone, so parity has no heirs.
+ * use alone, so parity has no last holders.
  *
  * Return: true if it is in sync, and other members have data that the volume could go on with.
  */
-bool dstb_core_may_bequeath(const struct dstb_core *core, u32 i, enum dstb_others others)
+bool dstb_core_may_leave_with_last_copies(const struct dstb_core *core, u32 i,
+					  enum dstb_others others)
 {
 	if (dstb_has_parity(&core->map->geo))
 		return false;
@@ -140,7 +142,8 @@ bool dstb_core_may_bequeath(const struct dstb_core *core, u32 i, enum dstb_other
  */
 bool dstb_core_may_lose(const struct dstb_core *core, u32 i, enum dstb_others others)
 {
-	return dstb_core_is_spare(core, i, others) || dstb_core_may_bequeath(core, i, others) ||
+	return dstb_core_is_spare(core, i, others) ||
+	       dstb_core_may_leave_with_last_copies(core, i, others) ||
 	       (core->members[i].rank && others_have_data(core, i, others));
 }
 
@@ -201,7 +204,7 @@ static bool has_last_copy(const struct dstb_core *core, const struct dstb_extent
  * @i:		the member
  * @entry:	the extent in whose slot it has occurred; NULL if there is none
  *
- * A member with last copies leaves if it holds up other data. It returns as their heir.
+ * A member with last copies leaves if it holds up other data. It returns as their last holder.
  *
  * Return: true if it is out of service now. Otherwise only the request fails.
  */
@@ -214,7 +217,7 @@ bool dstb_core_fail(struct dstb_core *core, u32 i, const struct dstb_extent *ent
 	if (m->rank && (m->link != DSTB_LINK_READY || (!entry && m->marks & DSTB_MARK_PARTIAL)))
 		return false;
 	if (!m->rank && !dstb_core_is_spare(core, i, DSTB_OTHERS_EXPECTED) &&
-	    !dstb_core_may_bequeath(core, i, DSTB_OTHERS_EXPECTED))
+	    !dstb_core_may_leave_with_last_copies(core, i, DSTB_OTHERS_EXPECTED))
 		return false;
 	dstb_core_link_down(core, i);
 	dstb_core_give_up(core, i);
@@ -264,7 +267,7 @@ static bool may_all_leave(const struct dstb_core *core, enum dstb_others others,
 
 	for (i = 0; i < core->record.nr; i++) {
 		leave[i] = core->members[i].marks & DSTB_MARK_OUTDATING &&
-			   dstb_core_may_bequeath(core, i, others);
+			   dstb_core_may_leave_with_last_copies(core, i, others);
 		any |= leave[i];
 		unproven |= !leave[i] && is_copy_in_sync(core, i) &&
 			    !dstb_core_counts(core, i, others);
@@ -276,7 +279,10 @@ static bool may_all_leave(const struct dstb_core *core, enum dstb_others others,
 	return any;
 }
 
-/* Who was given up earlier, but has missed nothing, is as good an heir as those who leave now. */
+/*
+ * Who was given up earlier, but has missed nothing, is as good a last holder as those who leave
+ * now.
+ */
 static void leave_together(struct dstb_core *core)
 {
 	const struct dstb_member *m = core->members;
@@ -288,7 +294,7 @@ static void leave_together(struct dstb_core *core)
 	for (i = 0; i < core->record.nr; i++)
 		leave[i] |= m[i].marks & DSTB_MARK_CURRENT && m[i].doubt < DSTB_DOUBT_BEHIND &&
 			    !(m[i].link && m[i].marks & DSTB_MARK_TRAILING);
-	dstb_core_bequeath(core, leave);
+	dstb_core_rank_last_copies(core, leave);
 }
 
 /**
@@ -296,8 +302,8 @@ static void leave_together(struct dstb_core *core)
  * @core:	the core
  * @i:		the member
  *
- * Return: true for an heir without a link. Also true if it is outdating, and the members in service
- * lack some of its data.
+ * Return: true for a last holder without a link. Also true if it is outdating, and the members in
+ * service lack some of its data.
  */
 bool dstb_core_is_needed(const struct dstb_core *core, u32 i)
 {

@@ -10,7 +10,7 @@
  * dstb_core_find_unready() - find a member that keeps the volume from a quiesce (Q2)
  * @core:	the core
  *
- * Return: a copy in sync that is not ready, or an heir; else the number of members.
+ * Return: a copy in sync that is not ready, or a last holder; else the number of members.
  */
 u32 dstb_core_find_unready(const struct dstb_core *core)
 {

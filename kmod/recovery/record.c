@@ -56,7 +56,7 @@ static bool precedes(const struct dstb_record *theirs, const struct dstb_record 
 	u32 i;
 
 	for (i = 0; i < DSTB_MAX_FORKS; i++) {
-		if (ours->forks[i].lineage == theirs->forks[0].lineage)
+		if (ours->forks[i].timeline == theirs->forks[0].timeline)
 			return !dstb_gen_before(last, theirs->gen);
 		last = ours->forks[i].from;
 	}
@@ -89,7 +89,7 @@ enum dstb_relation dstb_record_relate(const struct dstb_record *theirs,
  */
 bool dstb_record_yields_to(const struct dstb_record *ours, const struct dstb_record *theirs)
 {
-	return theirs->forks[0].lineage > ours->forks[0].lineage;
+	return theirs->forks[0].timeline > ours->forks[0].timeline;
 }
 
 /**

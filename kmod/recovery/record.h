@@ -42,7 +42,7 @@ struct dstb_gen {
  * @gen:	the last record that the disk is known to have stored
  * @stamp:	the last write of the bitmap that the disk is known to have stored
  * @flags:	DST_DISK_NODE_*
- * @rank:	not 0 for an heir: see heirs.c
+ * @rank:	not 0 for a last holder: see last_holders.c
  * @votes:	in parts of DSTB_VOTE: see votes.c
  * @votes_before: the same before a change that is not committed yet; else 0
  * @machine:	the same for all members on one machine; 0 if that is not known
@@ -59,12 +59,12 @@ struct dstb_entry {
 };
 
 /**
- * struct dstb_fork - an assembly without a quorum, which starts a new lineage of records
- * @lineage:	the first term of the new lineage; 0: this element is unused
- * @from:	the last record of the lineage before
+ * struct dstb_fork - an assembly without a quorum, which starts a new timeline of records
+ * @timeline:	the first term of the new timeline; 0: this element is unused
+ * @from:	the last record of the timeline before
  */
 struct dstb_fork {
-	DSTB_COUNTER lineage;
+	DSTB_COUNTER timeline;
 	struct dstb_gen from;
 };
 
@@ -91,13 +91,13 @@ struct dstb_record {
 };
 
 /**
- * struct dstb_seen_fork - a lineage that a machine has read
+ * struct dstb_seen_fork - a timeline that a machine has read
  * @member:	the id of a member that has it; 0 if its writer has stored this itself
- * @lineage:	its first term; 0 for none
+ * @timeline:	its first term; 0 for none
  */
 struct dstb_seen_fork {
 	DSTB_COUNTER member;
-	DSTB_COUNTER lineage;
+	DSTB_COUNTER timeline;
 };
 
 /**
@@ -105,7 +105,7 @@ struct dstb_seen_fork {
  * @id:		its id in @record
  * @promised:	it accepts no record of a lower term
  * @stamp:	the highest stamp in its bitmap, or DSTB_NO_STAMP
- * @later:	a later lineage than its own. Storing a record clears this: see lineage.c
+ * @later:	a later timeline than its own. Storing a record clears this: see timeline.c
  * @record:	the last record that it stored
  */
 struct dstb_label {
@@ -121,7 +121,7 @@ struct dstb_label {
  * @members:	how many
  * @all:	their votes
  * @old:	their votes before the change that is not committed yet
- * @current_data: how many of them the record calls in sync, or heirs
+ * @current_data: how many of them the record calls in sync, or last holders
  */
 struct dstb_votes {
 	u32 members;
@@ -155,15 +155,15 @@ static inline bool dstb_term_is_far_ahead(DSTB_COUNTER term, DSTB_COUNTER from)
 
 static inline struct dstb_seen_fork dstb_label_fork(const struct dstb_label *label)
 {
-	return (struct dstb_seen_fork) { label->id, label->record.forks[0].lineage };
+	return (struct dstb_seen_fork) { label->id, label->record.forks[0].timeline };
 }
 
-/* Returns true if the writer of a later lineage than that of @record has had the disk. */
+/* Returns true if the writer of a later timeline than that of @record has had the disk. */
 static inline bool dstb_label_has_successor(const struct dstb_label *label,
 					    const struct dstb_record *record)
 {
-	return !label->later.member && label->later.lineage > record->forks[0].lineage &&
-	       label->later.lineage <= label->promised;
+	return !label->later.member && label->later.timeline > record->forks[0].timeline &&
+	       label->later.timeline <= label->promised;
 }
 
 static inline bool dstb_record_in_sync(const struct dstb_record *record, u32 i)

@@ -214,7 +214,10 @@ static void accept_stale(struct dstb_core *core, u32 i, bool shares)
 	}
 }
 
-/* Each gets a lower rank than the one before. So the best copy of an extent becomes its heir. */
+/*
+ * Each gets a lower rank than the one before. So the best copy of an extent becomes its last
+ * holder.
+ */
 static void accept_all(struct dstb_core *core, const struct dstb_remains *remains, struct takers *t)
 {
 	u32 best, i;

@@ -212,8 +212,8 @@ bool dstb_bitmap_has_reached(const struct dstb_node_set *set, const unsigned lon
 }
 
 /*
- * Returns 0 if a node in sync or an heir has stored @sector. Returns -EIO if the last copy can't,
- * and -EAGAIN if none of them was connected.
+ * Returns 0 if a node in sync or a last holder has stored @sector. Returns -EIO if the last copy
+ * can't, and -EAGAIN if none of them was connected.
  */
 static int result_of(const struct dstb_node_set *set, u32 sector)
 {
@@ -407,12 +407,15 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 	err = blk_status_to_errno(node->disk.rounds->failure);
 	if (!is_disk_error(err))
 		return err;
-	/* An heir serves its last copies despite errors. The other nodes keep its bits for it. */
+	/*
+	 * A last holder serves its last copies despite errors. The other nodes keep its bits for
+	 * it.
+	 */
 	if (dstb_node_has_mark(node, DSTB_MARK_PARTIAL)) {
 		dstb_rounds_run(wi, &(struct dstb_round_wish) { .nr = wish.nr });
 		return 0;
 	}
-	if (dstb_node_is_heir(node) || dstb_node_is_spare(node, DSTB_OTHERS_EXPECTED))
+	if (dstb_node_is_last_holder(node) || dstb_node_is_spare(node, DSTB_OTHERS_EXPECTED))
 		return err;
 	return find_bad_sectors(wi, node->disk.rounds, one);
 }

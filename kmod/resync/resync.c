@@ -10,7 +10,7 @@
 
 #include "lib/wait.h"
 #include "node/account.h"
-#include "node/heirs.h"
+#include "node/last_holders.h"
 #include "policy/policy.h"
 #include "policy/recovery.h"
 #include "resync/resync.h"
@@ -150,7 +150,7 @@ static int begin_region(struct dstb_copy *copy)
 		dstb_nodes_kick_commit(sync->set);
 		return -EAGAIN;
 	}
-	/* Other copies must not be made equal without an heir that is away. */
+	/* Other copies must not be made equal without a last holder that is away. */
 	if (dstb_nodes_access(sync->set, dstb_region_extent(sync->wi, copy->nr), false))
 		return -EAGAIN;
 	if (dstb_sync_would_erase(sync, copy->nr) || !note_spreading(sync, copy))

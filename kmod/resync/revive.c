@@ -8,7 +8,7 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
-#include "node/heirs.h"
+#include "node/last_holders.h"
 #include "regions/erasures.h"
 #include "resync/resync.h"
 

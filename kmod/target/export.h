@@ -42,7 +42,7 @@ int dstb_export_set_access(struct net *net, const char *name, struct dstb_access
  * @bdev:	its block device
  * @arrivals:	of the writes to @bdev, from all machines
  * @export:	name of the export
- * @lineage:	of the volume. Its sessions get that plus 1 as the instance
+ * @timeline:	of the volume. Its sessions get that plus 1 as the instance
  * @sessions:	with the role FORWARD, until their commands have ended; also of a former export
  * @hand_over:	a standby asks for the volume. Must not sleep
  */
@@ -52,7 +52,7 @@ struct dstb_forward {
 	struct block_device *bdev;
 	struct dstb_arrivals *arrivals;
 	char export[DSTB_EXPORT_NAME_LEN];
-	u64 lineage;
+	u64 timeline;
 	struct list_head sessions;
 	void (*hand_over)(struct dstb_forward *forward);
 };

@@ -204,7 +204,7 @@ static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	w->io_min = cpu_to_le32(bdev_io_min(bdev));
 	w->io_opt = cpu_to_le32(bdev_io_opt(bdev));
 	w->discard_granularity = cpu_to_le32(bdev_discard_granularity(bdev));
-	w->instance = cpu_to_le64(sess->forward ? sess->forward->lineage + 1 :
+	w->instance = cpu_to_le64(sess->forward ? sess->forward->timeline + 1 :
 				  dstb_disk_instance(bdev, sess->export->instance));
 	w->machine = cpu_to_le64(dstb_machine_id(sess->export->net));
 }

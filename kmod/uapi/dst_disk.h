@@ -68,22 +68,22 @@ struct dst_disk_gen {
 
 /**
  * struct dst_disk_fork - an assembly without a quorum. All zero: none
- * @lineage:	the first term after it
+ * @timeline:	the first term after it
  * @from:	the last generation before it
  */
 struct dst_disk_fork {
-	__le64 lineage;
+	__le64 timeline;
 	struct dst_disk_gen from;
 } __attribute__((packed));
 
 /**
  * struct dst_disk_seen_fork - a fork that another disk has. All zero: none
  * @member:	the id of that disk
- * @lineage:	the first term after the fork
+ * @timeline:	the first term after the fork
  */
 struct dst_disk_seen_fork {
 	__le64 member;
-	__le64 lineage;
+	__le64 timeline;
 } __attribute__((packed));
 
 #define DST_DISK_NODE_IN_SYNC	(1U << 0)	/* has all acknowledged writes */

@@ -88,7 +88,7 @@ enum dst_wire_tls {
 #define DST_WIRE_NOTES		16
 /* Why a standby is not ready: */
 #define DST_WIRE_NOTE_ABSTAINS	(1U << 0)	/* it makes no claim */
-#define DST_WIRE_NOTE_FOREIGN	(1U << 1)	/* a node has another lineage */
+#define DST_WIRE_NOTE_FOREIGN	(1U << 1)	/* a node has another timeline */
 #define DST_WIRE_NOTE_NO_QUORUM	(1U << 2)	/* it reaches too few nodes beside the primary's */
 #define DST_WIRE_NOTE_NO_COPY	(1U << 3)	/* these nodes lack some data */
 #define DST_WIRE_NOTE_CUT_OFF	(1U << 4)	/* it would win, but does not see the primary */
@@ -318,7 +318,7 @@ struct dst_wire_hello {
  * @max_discard: in sectors; 0: no DISCARD
  * @max_write_zeroes: in sectors; 0: no WRITE_ZEROES
  * @instance:	random, not 0; new with each start of the export. After a change, the device may
- *		have lost its volatile cache. With DST_WIRE_FORWARD: the volume's lineage plus 1
+ *		have lost its volatile cache. With DST_WIRE_FORWARD: the volume's timeline plus 1
  * @volume:	uuid of the exported volume with DST_WIRE_DEV_VOLUME
  * @machine:	the same for exports that fail together, until the next boot; 0: not known
  * @release:	as in struct dst_wire_hello

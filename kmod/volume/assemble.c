@@ -542,7 +542,7 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	      dstb_check_late(as, cfg) ?: assign_indices(as, cfg, errmsg) ?:
 	      dstb_volume_take_uuid(vol, as->best->super->volume, errmsg) ?: build_table(as) ?:
 	      take_settings(vol, cfg, errmsg) ?: leave_out_unfit(as) ?:
-	      dstb_check_lineages(as, cfg, errmsg);
+	      dstb_check_timelines(as, cfg, errmsg);
 	if (err)
 		return err;
 	vol->set.client.silence_ms = max(cfg->silence_ms, vol->set.client.failover_ms);
@@ -604,7 +604,7 @@ static int read_bitmap(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	if (node->disk.super_seq && dstb_node_is_up(node))
 		dstb_map_io_compare(node);
 	if (node->config.witness ||
-	    !(dstb_node_in_sync(node) || (dstb_node_is_heir(node) && dstb_node_is_up(node))))
+	    !(dstb_node_in_sync(node) || (dstb_node_is_last_holder(node) && dstb_node_is_up(node))))
 		return 0;
 	err = dstb_bitmap_load(wi, node) ?:
 	      dstb_rows_load(&wi->rows, node, node->set->core, wi->bits);

@@ -48,8 +48,8 @@ int dstb_assembly_rescue(struct assembly *as, struct dstb_volume_config *cfg,
 			 const struct dstb_core *core, struct dstb_errmsg *errmsg);
 
 /* succession.c */
-int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_config *cfg,
-			struct dstb_errmsg *errmsg);
+int dstb_check_timelines(const struct assembly *as, const struct dstb_volume_config *cfg,
+			 struct dstb_errmsg *errmsg);
 void dstb_store_later_forks(const struct assembly *as);
 int dstb_check_succession(const struct assembly *as, const struct dstb_volume_config *cfg,
 			  struct dstb_errmsg *errmsg);

@@ -104,10 +104,12 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 	return 0;
 }
 
-/* Only a rescue gives an heir up, because its extents need another copy. Returns 0 or -EBUSY. */
-int dstb_node_check_not_heir(const struct dstb_node *node, struct dstb_errmsg *errmsg)
+/*
+ * Only a rescue gives a last holder up, because its extents need another copy. Returns 0 or -EBUSY.
+ */
+int dstb_node_check_not_last_holder(const struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
-	if (!dstb_node_is_heir(node))
+	if (!dstb_node_is_last_holder(node))
 		return 0;
 	if (dstb_node_is_ready(node))
 		return dstb_error(errmsg, -EBUSY,
@@ -186,7 +188,7 @@ int dstb_node_resolve(struct dstb_volume *vol, u32 number,
 	if (dstb_node_is_only_holder(node))
 		return dstb_error(errmsg, -EINVAL, "no other node has the data of node %u",
 				  number);
-	if (dstb_node_check_not_heir(node, errmsg))
+	if (dstb_node_check_not_last_holder(node, errmsg))
 		return -EBUSY;
 	dstb_life_command(node, DSTB_ON_RESOLVE, "");
 	return 0;

@@ -147,7 +147,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
 		return dstb_error(errmsg, -EINVAL,
 				  "no other node has the data of node %u. Bring it back or resume it first",
 				  node->number);
-	if (dstb_node_check_not_heir(node, errmsg))
+	if (dstb_node_check_not_last_holder(node, errmsg))
 		return -EBUSY;
 	if (!effect->accept_loss) {
 		dstb_member_verify(node);

@@ -46,7 +46,7 @@ static bool is_given_up(const struct dstb_node *node)
 /* A node that is away can't be measured. Nothing may wait for it, or be in its backlog. */
 static bool may_be_outdated(const struct resize *z, const struct dstb_node *node)
 {
-	if (dstb_node_is_heir(node) || (dstb_node_is_up(node) && dstb_node_trails(node)))
+	if (dstb_node_is_last_holder(node) || (dstb_node_is_up(node) && dstb_node_trails(node)))
 		return false;
 	return dstb_node_takes_resync(node) || (z->fit && is_given_up(node));
 }

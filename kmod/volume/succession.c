@@ -100,9 +100,9 @@ int dstb_check_succession(const struct assembly *as, const struct dstb_volume_co
 	       check_not_snapshots(as, cfg, errmsg);
 }
 
-/* Only a person may go on beside another lineage, and nobody beside the writer of a later one. */
-int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_config *cfg,
-			struct dstb_errmsg *errmsg)
+/* Only a person may go on beside another timeline, and nobody beside the writer of a later one. */
+int dstb_check_timelines(const struct assembly *as, const struct dstb_volume_config *cfg,
+			 struct dstb_errmsg *errmsg)
 {
 	const struct dstb_record *record = &as->best->super->label.record;
 	struct dstb_seen_fork later = dstb_find_later_fork(record, as->labels, as->nr);
@@ -122,7 +122,7 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 					   "split brain: node %u was written independently of the others",
 					   c->node->number);
 	}
-	if (!later.lineage || cfg->risk)
+	if (!later.timeline || cfg->risk)
 		return 0;
 	i = dstb_record_find(record, later.member);
 	return dstb_advise(errmsg, -ENOTUNIQ, DST_ADVICE_FORCED_NODE,
@@ -130,7 +130,7 @@ int dstb_check_lineages(const struct assembly *as, const struct dstb_volume_conf
 			   i < record->nr ? as->best->super->nodes[i].number : i);
 }
 
-/* After a refused assembly, tells the disks of each lineage about the later ones. Sleeps. */
+/* After a refused assembly, tells the disks of each timeline about the later ones. Sleeps. */
 void dstb_store_later_forks(const struct assembly *as)
 {
 	const struct dstb_needs needs = { .size = DSTB_MIN_SECTORS };

@@ -51,7 +51,7 @@ static int check_leaving(const struct dstb_change *c)
 		return dstb_error(c->errmsg, -EBUSY,
 				  "node %u is the only one with data. Replace it, or add another node first",
 				  c->leaves->number);
-	return dstb_node_check_not_heir(c->leaves, c->errmsg) ?:
+	return dstb_node_check_not_last_holder(c->leaves, c->errmsg) ?:
 	       dstb_failover_check_removal(c->vol, c->errmsg);
 }
 

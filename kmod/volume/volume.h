@@ -364,7 +364,7 @@ int dstb_change_end(struct dstb_change *c, int err);
 #define DSTB_FREEZE_MS	10000	/* limit for the resync to pause, and for requests to finish */
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number,
 			       struct dstb_errmsg *errmsg);
-int dstb_node_check_not_heir(const struct dstb_node *node, struct dstb_errmsg *errmsg);
+int dstb_node_check_not_last_holder(const struct dstb_node *node, struct dstb_errmsg *errmsg);
 u64 dstb_node_written(const struct dstb_node *node);
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo);
 void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo);

@@ -53,7 +53,7 @@ static void accept_data(struct world *w, struct host *h, u32 e, u32 i)
 /* Returns the holders of extent @e that are there, and have its current data. */
 static u8 current_holders(const struct host *h, u32 e)
 {
-	u8 set = ((IN_SYNC(h) & holders(h, e)) | heirs(h, e)) & LINKED_COPIES(h);
+	u8 set = ((IN_SYNC(h) & holders(h, e)) | last_holders(h, e)) & LINKED_COPIES(h);
 
 	for_each_member(h)
 		set &= ~((h->core.members[i].doubt == DSTB_DOUBT_INVALID) << i);
@@ -247,7 +247,7 @@ bool store_fork(struct world *w, struct host *h, u32 d)
 static bool all_know_fork(const struct world *w, u32 set)
 {
 	for (u32 d = 0; d < DISKS; d++)
-		if (set & BIT(d) && !w->disks[d].label.later.lineage)
+		if (set & BIT(d) && !w->disks[d].label.later.timeline)
 			return false;
 	return true;
 }
@@ -264,10 +264,10 @@ bool fail_over(struct world *w, struct host *h, u32 set)
 	if (!would_claim(w, set, set) || !restart(w, h, set) || h->core.record.nr < 3)
 		return false;
 	if (other->started && w->excuses == FORKED && would_claim(w, ~0U, set) &&
-	    other->core.record.forks[0].lineage > h->core.record.forks[0].lineage)
+	    other->core.record.forks[0].timeline > h->core.record.forks[0].timeline)
 		broken("a standby that can read all disks claims beside a successor");
-	if (all_know_fork(w, set) && other->core.record.forks[0].lineage >
-				     h->core.record.forks[0].lineage)
+	if (all_know_fork(w, set) && other->core.record.forks[0].timeline >
+				     h->core.record.forks[0].timeline)
 		broken("a standby claims from disks that have seen a successor");
 	dstb_core_lease_expired(&h->core);
 	h->conditional = true;

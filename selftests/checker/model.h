@@ -133,14 +133,15 @@ static inline bool are_several(u8 set)
 	return set & (set - 1);
 }
 
-/* Returns the holders of extent @e that are its heirs. */
-static inline u8 heirs(const struct host *h, u32 e)
+/* Returns the holders of extent @e that are its last holders. */
+static inline u8 last_holders(const struct host *h, u32 e)
 {
 	u8 set = 0;
 
 	for (u32 i = 0; i < h->nodes; i++)
 		if (h->core.members[i].rank && holders(h, e) & BIT(i))
-			set |= dstb_core_is_heir(&h->core, &layout_of(h)->extents[e], i) << i;
+			set |= dstb_core_is_last_holder(&h->core, &layout_of(h)->extents[e], i)
+			       << i;
 	return set;
 }
 

@@ -117,7 +117,7 @@ static void check_survivors(const struct world *w, const struct host *h)
 	if (!h->started || !has_living_quorum(w) || MARKED(h, SURVIVOR) & ~living)
 		return;
 	for_each_extent() {
-		if (!(((IN_SYNC(h) & holders(h, e)) | heirs(h, e)) & living))
+		if (!(((IN_SYNC(h) & holders(h, e)) | last_holders(h, e)) & living))
 			continue;
 		if (h->core.phase != DSTB_COMMITTED || !may_access(h, e, true) ||
 		    receivers(h, e) & ~READY(h) || is_writing(h, e))

@@ -38,7 +38,7 @@ static void forget_labels(struct world *w, struct host *h)
 
 			new->record.gen.term = verdict == DSTB_VERDICT_FENCED ? 3 : 2;
 			new->record.gen.index = simple_index(record, old->record.gen);
-			new->record.forks[0].lineage = verdict == DSTB_VERDICT_DIVERGED;
+			new->record.forks[0].timeline = verdict == DSTB_VERDICT_DIVERGED;
 			new->record.nr = 1;
 			new->record.entries[0].votes = dstb_record_is_survivor(&old->record, own);
 			new->record.entries[0].id = new->id;
@@ -102,7 +102,7 @@ static void renumber(struct world *w)
 		gens[nr++] = &record->gen;
 		if (n < HOSTS && w->hosts[n].late)
 			gens[nr++] = &w->hosts[n].late_gen;
-		for (i = 0; i < DSTB_MAX_FORKS && record->forks[i].lineage; i++)
+		for (i = 0; i < DSTB_MAX_FORKS && record->forks[i].timeline; i++)
 			gens[nr++] = &record->forks[i].from;
 		for (i = 0; i < record->nr; i++) {
 			gens[nr++] = &record->entries[i].gen;

@@ -195,7 +195,7 @@ bool begin_write(struct world *w, struct host *h, u32 e)
 
 	if (h->write || (w->writes == config.writes && !w->pending) || (is_forwarding() && e) ||
 	    is_gated(h, e) || entry_of(h, e).unwritten || !dstb_core_has_quorum(&h->core) ||
-	    !(READY(h) & ((IN_SYNC(h) & holders(h, e)) | heirs(h, e))) || holds_writes(h) ||
+	    !(READY(h) & ((IN_SYNC(h) & holders(h, e)) | last_holders(h, e))) || holds_writes(h) ||
 	    !may_access(h, e, true) || (marks && is_busy(h) && !(config.kinds & BIT(LATE))))
 		return false;
 	h->write = w->pending ?: ++w->writes;
@@ -255,7 +255,7 @@ bool end_write(struct world *w, struct host *h, u32 unused)
 	if (!h->write || h->todo || h->setting & BIT(e))
 		return false;
 	/* The module starts such a write again, which is the same as another write. */
-	h->failed |= !may_access(h, e, true) || heirs(h, e) & ~h->done;
+	h->failed |= !may_access(h, e, true) || last_holders(h, e) & ~h->done;
 	h->failed |= !!(receivers(h, e) & ~(h->lacks[e] | IN_SYNC(h) | TRAILING(h) | h->done));
 	if (!h->failed && holders(h, e) & MARKED(h, RECORDED) & ~(h->done & IN_SYNC(h)))
 		return false;
@@ -282,7 +282,7 @@ bool flush_volume(struct world *w, struct host *h, u32 unused)
 		return false;
 	for_each_extent()
 		for_each_member(h)
-			if (h->cached & BIT(e) && heirs(h, e) & ~READY(h) & BIT(i) &&
+			if (h->cached & BIT(e) && last_holders(h, e) & ~READY(h) & BIT(i) &&
 			    (h->unflushed & BIT(h->disks[i]) ||
 			     h->core.members[i].doubt == DSTB_DOUBT_CACHE_LOST))
 				return false;

@@ -155,9 +155,9 @@ static void report_loss(struct world *w, struct host *h, u32 i)
 	/* Transactions are written with FUA. */
 	if (PARITY)
 		return;
-	/* Other copies have the rest of what an heir has lost. */
+	/* Other copies have the rest of what a last holder has lost. */
 	for_each_extent()
-		reports |= h->cached & BIT(e) && heirs(h, e) & BIT(i);
+		reports |= h->cached & BIT(e) && last_holders(h, e) & BIT(i);
 	for_each_extent()
 		w->readable[e] |= reports ? w->flushed[e] : 0;
 	h->unclean = h->bits;
@@ -181,13 +181,13 @@ static void begin_resync(struct world *w, struct host *h, u32 i, enum dstb_join 
 			bits |= BIT(e);
 		if (full || h->unclean & BIT(e))
 			h->has[e] &= ~BIT(h->disks[i]);
-		if (!serves && !(heirs(h, e) & BIT(i)))
+		if (!serves && !(last_holders(h, e) & BIT(i)))
 			h->lacks[e] |= BIT(i);
 		if (how != DSTB_JOIN_PARTIAL &&
 		    (!((h->bits | bits) & BIT(e)) || h->has[e] & BIT(h->disks[i])))
 			h->lacks[e] &= ~BIT(i);
 		if (slot_of(w, h, entry_of(h, e), i)->acked & ~h->acked && w->excuses == FORKED)
-			broken("R8: a resync overwrites an acknowledged write of another lineage");
+			broken("R8: a resync overwrites an acknowledged write of another timeline");
 	}
 	h->bits |= bits;
 	if (bits)
@@ -229,7 +229,7 @@ static bool join(struct world *w, struct host *h, u32 i)
 	return join_as(w, h, i, true);
 }
 
-/* An heir that has missed nothing could return in sync, but it may keep failing. */
+/* A last holder that has missed nothing could return in sync, but it may keep failing. */
 static bool join_partly(struct world *w, struct host *h, u32 i)
 {
 	return h->core.members[i].rank && MARKED(h, CURRENT) & BIT(i) && join_as(w, h, i, false);
@@ -591,7 +591,7 @@ static const struct rule {
 	{ end_heartbeat, LINKED, FAULTS, "gets the last answer of member %u" },
 	{ connect, DOWN | META, FAULTS, "connects to member %u" },
 	{ join, LINKED | META, FAULTS, "member %u joins" },
-	{ join_partly, LINKED | META, FAULTS, "member %u joins only as an heir" },
+	{ join_partly, LINKED | META, FAULTS, "member %u joins only as a last holder" },
 	{ resync, EXTENT, FAULTS, "resyncs extent %u" },
 	{ end_resync, LINKED, FAULTS, "member %u is in sync" },
 	{ mark_member, LINKED, FAULTS, "member %u stores the bitmap" },

@@ -192,7 +192,7 @@ two_writers() {
 
 @test "a primary that has suspended the disk of its successor is stopped by that" { two_writers node suspend v 1; }
 
-@test "a shared volume that is open does not go on in another lineage, until it was closed" {
+@test "a shared volume that is open does not go on in another timeline, until it was closed" {
 	local m
 	warning_allow "can't take over now" 'is shared'
 	machines a b c w

@@ -138,7 +138,7 @@ used() { dmsetup status "$1-pool" | awk '{ print $6 + 0 }'; }
 	got "$old" /dev/dst/v
 }
 
-@test "an heir gets the discards of its last copies, so that they can make room" {
+@test "a last holder gets the discards of its last copies, so that they can make room" {
 	local before
 	warning_allow 'is down until the node is resumed'
 	policies spread
@@ -152,7 +152,7 @@ used() { dmsetup status "$1-pool" | awk '{ print $6 + 0 }'; }
 	durably "$old" & sleep 15
 	dstctl node resume v 0
 	wait $!
-	node_is v 0 heir true
+	node_is v 0 last_holder true
 	before=$(used x)
 	blkdiscard -f /dev/dst/v
 	sleep 2

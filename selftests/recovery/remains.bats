@@ -107,7 +107,7 @@ salvages() {
 	salvages "new old zero old" /dev/mapper/{n2,n1}
 }
 
-@test "node salvage prefers the heirs, and has the latest size" {
+@test "node salvage prefers the last holders, and has the latest size" {
 	policies spread
 	volume v --size 8M --grace 1 --policy spread --param heal=10000 "$(disk a 17)" "$(dm_linear n1 "$(disk b 17)")" \
 		"$(dm_linear n2 "$(disk c 17)")" "$(disk d 17)" "$(disk e 17)"

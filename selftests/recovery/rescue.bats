@@ -53,7 +53,7 @@ only_lost() {
 	spread
 	refused "volume v runs.*dstctl volume stop v" dstctl volume recover v
 	dies "$x" "$y"
-	retry 60 node_is v "$x" heir true
+	retry 60 node_is v "$x" last_holder true
 	retry 60 volume_is v unavailable $((${#shared[@]} << 20))
 	status_says DOWN
 	status_says "dstctl volume recover v ${others[*]}$"

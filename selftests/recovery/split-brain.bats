@@ -67,7 +67,7 @@ apart() {
 	writes 0
 }
 
-@test "the order of the nodes does not decide between two lineages with equal votes" {
+@test "the order of the nodes does not decide between two timelines with equal votes" {
 	policies mirror
 	for name in a b w; do disk $name 16 > /dev/null; done
 	volume v --policy mirror /dev/a /dev/b --witness /dev/w

@@ -157,7 +157,7 @@ static bool may_differ(const struct status *old, const struct status *new)
 {
 	return !old->there || old->info.generation != new->info.generation || volume.unplaced ||
 	       old->recorded != new->recorded || old->needed != new->needed ||
-	       old->heirs != new->heirs ||
+	       old->last_holders != new->last_holders ||
 	       memcmp(old->states, new->states, sizeof(old->states));
 }
 

@@ -279,7 +279,9 @@ static void settle(const struct status *status)
 	set.sure = status->recorded & ~without_superblock();
 	map_settle();
 	watch_votes(status, true);
-	/* An extent without a holder in sync must have an heir among the keepers that it had. */
+	/*
+	 * An extent without a holder in sync must have a last holder among the keepers that it had.
+	 */
 	for (e = 0; e < map.nr; e++)
 		set.keepers[e] = (status->recorded & map.extents[e].holders) ?: set.keepers[e];
 	set.intact = status->info.dirty ? 0 : set.sure;
@@ -392,7 +394,7 @@ static void check_keepers(const struct status *status)
 {
 	/* A copy that has missed nothing is in sync again before a quorum can record that. */
 	unsigned int kept = ((status->recorded | status->in_sync | status->needed) &
-			     ~status->outdated) | status->heirs, e;
+			     ~status->outdated) | status->last_holders, e;
 
 	if (!status->there || home_is_claimed() || doubtful || changing || excuse ||
 	    volume.unplaced)
@@ -427,20 +429,20 @@ static void watch_unseen(const struct status *status, unsigned int stores)
 }
 
 /*
- * A copy that has missed nothing becomes an heir together with the last one in sync. Whichever of
- * them returns first serves, even if its disk can only be read.
+ * A copy that has missed nothing becomes a last holder together with the last one in sync.
+ * Whichever of them returns first serves, even if its disk can only be read.
  */
-static unsigned int joint_heirs(unsigned int e)
+static unsigned int joint_last_holders(unsigned int e)
 {
-	unsigned int heirs = volume.status.heirs & map.extents[e].holders, disk;
+	unsigned int last_holders = volume.status.last_holders & map.extents[e].holders, disk;
 
-	if (!(heirs & set.keepers[e]))
+	if (!(last_holders & set.keepers[e]))
 		return 0;
 	for (disk = 0; disk < SHARED; disk++)
 		if (disk_has(disk, FAIL_READS) || disk_has(disk, HANG_READS) ||
 		    is_cut((unsigned int)volume.home, machine_of(disk)))
-			heirs &= ~BIT(disk);
-	return heirs;
+			last_holders &= ~BIT(disk);
+	return last_holders;
 }
 
 static void watch_keepers(unsigned int stores)
@@ -454,7 +456,7 @@ static void watch_keepers(unsigned int stores)
 			set.keepers[e] = set.sure & holders;
 		/* A new extent, or one that has moved to a disk that has failed since. */
 		set.keepers[e] |= (stores | set.stored) & holders & ~set.held[e];
-		set.keepers[e] |= (stores & holders) | joint_heirs(e);
+		set.keepers[e] |= (stores & holders) | joint_last_holders(e);
 		set.keepers[e] = set.keepers[e] ?: holders;
 		set.held[e] = holders;
 	}

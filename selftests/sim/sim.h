@@ -154,7 +154,7 @@ struct status {
 	unsigned int slow; /* connected, and given up as slow */
 	unsigned int distant; /* slow, and far from the home. Only in volume.status */
 	unsigned int complete; /* in sync, or trailing as asynchronous copies */
-	unsigned int heirs; /* are not in sync, but have last copies */
+	unsigned int last_holders; /* are not in sync, but have last copies */
 	unsigned int needed; /* have data that no other node has */
 	unsigned int leaving;
 	unsigned int in_sync; /* their state is in-sync */

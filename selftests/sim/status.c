@@ -58,8 +58,8 @@ static int see_node(const struct dst_node_info *info, void *arg)
 		status->slow |= BIT(disk);
 	if (info->leaving)
 		status->leaving |= BIT(disk);
-	if (info->heir)
-		status->heirs |= BIT(disk);
+	if (info->last_holder)
+		status->last_holders |= BIT(disk);
 	if (info->needed)
 		status->needed |= BIT(disk);
 	if (info->state == DST_NODE_STATE_IN_SYNC)

@@ -149,7 +149,7 @@ static void add_lists(json_t *json, const struct dstb_super *super)
 	const struct dstb_record *record = &super->label.record;
 	u32 i;
 
-	for (i = 0; i < DST_DISK_FORKS && record->forks[i].lineage; i++)
+	for (i = 0; i < DST_DISK_FORKS && record->forks[i].timeline; i++)
 		json_array_append_new(forks, gen_json(record->forks[i].from));
 	for (i = 0; i < super->nr_params; i++)
 		json_object_set_new(params, super->params[i].name, number(super->params[i].value));

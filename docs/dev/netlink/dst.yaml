@@ -204,7 +204,7 @@ attribute-sets:
       - { name: irreplaceable, type: flag, doc: "it may have data that no other node in service has. Only accept-data-loss lets it be replaced or removed" }
       - { name: keeps-lost, type: flag, doc: "it may have lost sectors. If it is in sync, its version of them may be old" }
       - { name: full, type: flag, doc: "its disk has refused a write for lack of space, and DST has found no room since" }
-      - { name: heir, type: flag, doc: "it is not in sync, but has the last current copy of some extent" }
+      - { name: last-holder, type: flag, doc: "it is not in sync, but has the last current copy of some extent" }
       - { name: abandoned, type: flag, doc: "the operator has given it up for good" }
       - { name: machine, type: u32, doc: "a number from 1 on, the same for all nodes of one machine" }
       - { name: here, type: flag, doc: "that is the machine of the primary" }
@@ -334,10 +334,10 @@ attribute-sets:
       - { name: no-failover, type: string, doc: "why no standby could take over; on a standby, why this one could not. Empty if one could" }
       - { name: has-standby, type: flag, doc: "on the primary: a machine stands by, ready or not" }
       - { name: no-route, type: flag, doc: "the requests of a standby of a shared volume do not reach the primary" }
-      - { name: split-brain, type: flag, doc: "a standby has found a node of another lineage" }
+      - { name: split-brain, type: flag, doc: "a standby has found a node of another timeline" }
       - { name: standby-lacks-policy, type: flag, doc: "a standby has not loaded the policy" }
       - { name: standby-lacks-copies, type: flag, doc: "after a failover to a standby, writes would wait for min-copies" }
-      - { name: users-outdated, type: flag, doc: "shared: its users have seen another lineage. Requests fail until they close it" }
+      - { name: users-outdated, type: flag, doc: "shared: its users have seen another timeline. Requests fail until they close it" }
       - { name: pass-due, type: flag, doc: "a pass has done without a node. Another one follows when that is back" }
       - { name: successor, type: string, checks: { max-len: 64 }, doc: "demote: the host name or address of the standby that is to take over" }
       - { name: quiesce-ms, type: u32, checks: { min: 1000, max: 60000 }, doc: "the time that its quiesce has left; 0 if it is not quiesced" }

@@ -215,7 +215,7 @@ struct dst_volume_info {
 	 */
 	const char *no_failover;
 	bool no_route; /* the requests of a standby of a shared volume do not reach the primary */
-	bool split_brain; /* a standby has found a node of another lineage */
+	bool split_brain; /* a standby has found a node of another timeline */
 	bool standby_lacks_policy; /* a standby has not loaded the policy */
 	bool has_standby; /* on the primary: a machine stands by, ready or not */
 	/*
@@ -223,7 +223,7 @@ struct dst_volume_info {
 	 */
 	bool standby_lacks_copies;
 	/*
-	 * shared: its users have seen another lineage. Requests fail until they close it
+	 * shared: its users have seen another timeline. Requests fail until they close it
 	 */
 	bool users_outdated;
 	bool pass_due; /* a pass has done without a node. Another one follows when that is back */
@@ -354,7 +354,7 @@ struct dst_node_info {
 	 * its disk has refused a write for lack of space, and DST has found no room since
 	 */
 	bool full;
-	bool heir; /* it is not in sync, but has the last current copy of some extent */
+	bool last_holder; /* it is not in sync, but has the last current copy of some extent */
 	bool abandoned; /* the operator has given it up for good */
 	uint32_t machine; /* a number from 1 on, the same for all nodes of one machine */
 	bool here; /* that is the machine of the primary */

@@ -70,7 +70,7 @@ double calm_seconds(void)
 
 bool is_owed(unsigned int extent, unsigned int copies)
 {
-	/* Parity has no heirs, so DST waits for each disk that any extent needs. */
+	/* Parity has no last holders, so DST waits for each disk that any extent needs. */
 	if (parity.data && !view_has_copies(faults.sure, copies))
 		return false;
 	return view.runs && view_lead(faults.sure) >= 0 && !(faults.survivor & ~faults.sure) &&

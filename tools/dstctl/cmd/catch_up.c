@@ -102,11 +102,11 @@ static bool rename_snapshot(struct work *w, struct machine *machine)
 
 /* ---- copies ---- */
 
-/* Each start of a volume has a new term, and each forced start a new lineage. */
+/* Each start of a volume has a new term, and each forced start a new timeline. */
 static bool has_unseen_writes(const json_t *superblock, const json_t *seen)
 {
 	return superblock && (json_number(superblock, "term") > json_number(seen, "term") ||
-			      !json_is(superblock, "lineage", json_text(seen, "lineage")));
+			      !json_is(superblock, "timeline", json_text(seen, "timeline")));
 }
 
 /* If one copy must stay, the others stay, too: the volume needs their votes. */

@@ -9,7 +9,7 @@
 
 #define NOTE_DELETE_SNAPSHOT	"delete-snapshot" /* "snapshot": its name in the pools; "time" */
 #define NOTE_RENAME_SNAPSHOT	"rename-snapshot" /* likewise, and the user's new "name" */
-#define NOTE_DELETE_VOLUME	"delete-volume"	/* the last "term" and "lineage", if known */
+#define NOTE_DELETE_VOLUME	"delete-volume"	/* the last "term" and "timeline", if known */
 #define NOTE_RENAME_VOLUME	"rename-volume"	/* "volume" is the new name; "former_name" */
 #define NOTE_DEPARTURE		"departure"	/* remove the copy as soon as it is not a node */
 #define NOTE_UPDATE		"update"	/* another size or address, or a standby */

@@ -39,14 +39,14 @@ static void add_copy(json_t *export, const struct glance *glance)
 {
 	const struct dstb_super *super = &glance->super;
 	const struct dstb_record *record = &super->label.record;
-	char lineage[LINEAGE_SIZE];
+	char timeline[TIMELINE_SIZE];
 
 	json_object_set_new(export, "volume", json_string(super->name));
 	json_object_set_new(export, "volume_uuid", uuid_json(super->volume));
 	json_object_set_new(export, "volume_clean", json_boolean(record->flags & DST_DISK_CLEAN));
 	json_object_set_new(export, "node", number_json(dstb_super_number(super)));
 	json_object_set_new(export, "node_uuid", uuid_json(super->node));
-	json_object_set_new(export, "lineage", json_string(lineage_text(super, lineage)));
+	json_object_set_new(export, "timeline", json_string(timeline_text(super, timeline)));
 	json_object_set_new(export, "copy",
 			    json_string(copy_state_name(state_of(record, super->index))));
 	json_object_set_new(export, "async", json_boolean(disk_is_async(super)));

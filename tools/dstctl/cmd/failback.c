@@ -41,9 +41,9 @@ static const json_t *any_copy(const struct machine *machine)
 	return json_array_get(json_object_get(machine->view, "copies"), 0);
 }
 
-static uint64_t lineage_of(const json_t *copy)
+static uint64_t timeline_of(const json_t *copy)
 {
-	return strtoull(json_text(superblock_of(copy), "lineage"), NULL, 16);
+	return strtoull(json_text(superblock_of(copy), "timeline"), NULL, 16);
 }
 
 /* Returns the copy on a machine if it is from before the forced start or the clone, else NULL. */
@@ -52,7 +52,8 @@ static const json_t *old_copy(const struct failback *f, const struct machine *ma
 	const json_t *copy = any_copy(machine);
 
 	if (json_is(copy, "uuid", f->vol.uuid))
-		return superblock_of(copy) && lineage_of(copy) < lineage_of(f->copy) ? copy : NULL;
+		return superblock_of(copy) && timeline_of(copy) < timeline_of(f->copy) ? copy :
+											 NULL;
 	return json_is(copy, "name", word_at(split(json_text(f->copy, "origin"), "+"), 0) ?: NONE) ?
 		       copy : NULL;
 }
@@ -182,7 +183,7 @@ static int check_first_site(struct failback *f)
 		if (check_usable(m))
 			return EXIT_REFUSED;
 		copy = old_copy(f, m) ? NULL : any_copy(m);
-		if (copy && (!copy_on(&f->vol, m) || lineage_of(copy) > lineage_of(f->copy)))
+		if (copy && (!copy_on(&f->vol, m) || timeline_of(copy) > timeline_of(f->copy)))
 			return refuse("the copy %s on %s may be newer than the one here. %s",
 				      json_text(copy, "name"), m->name,
 				      "Run this on the machine whose data is to stay");

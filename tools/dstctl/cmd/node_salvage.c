@@ -196,8 +196,8 @@ static bool is_rolled_back(struct dstb_gen own, struct dstb_gen latest)
 }
 
 /*
- * Heirs have left after all others. A disk in a resync has garbage where that has not got to, so a
- * whole one goes before it, and a new one comes last.
+ * Last holders have left after all others. A disk in a resync has garbage where that has not got
+ * to, so a whole one goes before it, and a new one comes last.
  */
 static uint64_t find_recency(const struct dstb_super *own, const struct dstb_super *latest, u32 i)
 {

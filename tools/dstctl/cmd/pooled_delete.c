@@ -69,11 +69,11 @@ static bool was_replaced(struct pooled *vol)
 /* Returns why the copy on this machine no longer belongs with the others, or NULL. */
 static const char *why_apart(struct pooled *vol)
 {
-	const char *ours = json_text(export_on(vol, vol->cluster.all), "lineage"), *theirs;
+	const char *ours = json_text(export_on(vol, vol->cluster.all), "timeline"), *theirs;
 	const struct machine *m;
 
 	for (m = vol->cluster.all; *ours && m < cluster_end(&vol->cluster); m++) {
-		theirs = json_text(export_on(vol, m), "lineage");
+		theirs = json_text(export_on(vol, m), "timeline");
 		if (*theirs && strcmp(ours, theirs))
 			return textf("has other data on %s, after a start without a quorum",
 				     m->name);
@@ -183,7 +183,7 @@ static void note_last_term(struct pooled *vol, json_t *note)
 	    2 * seen < json_array_size(json_object_get(latest, "nodes")))
 		return;
 	json_object_set(note, "term", json_object_get(latest, "term"));
-	json_object_set(note, "lineage", json_object_get(latest, "lineage"));
+	json_object_set(note, "timeline", json_object_get(latest, "timeline"));
 }
 
 /* Stores the note if some copy can't be removed now. */

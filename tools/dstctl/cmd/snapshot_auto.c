@@ -66,13 +66,13 @@ static int renew(const struct context *ctx, struct pool *pool, const json_t *cop
 {
 	static struct dstb_super super;
 	const struct dstb_record *record = &super.label.record;
-	char lineage[LINEAGE_SIZE];
+	char timeline[TIMELINE_SIZE];
 	bool fed;
 
 	if (disk_read_super(json_text(copy, "device"), &super) != DSTB_DISK_VALID ||
 	    disk_why_no_instant(&super) || super.settings.of[DST_SET_ROLLBACK])
 		return 0;
-	if (*best && !json_is(*best, "lineage", lineage_text(&super, lineage)) &&
+	if (*best && !json_is(*best, "timeline", timeline_text(&super, timeline)) &&
 	    keep_for_good(pool, best))
 		return EXIT_REFUSED;
 	if (!disk_is_async(&super)) {

@@ -265,7 +265,7 @@ static int discard_side(const struct context *ctx, uint32_t number)
 }
 
 /*
- * "node resolve" on a standby that has found two lineages, and no primary: it becomes the primary
+ * "node resolve" on a standby that has found two timelines, and no primary: it becomes the primary
  * of the side without node @number. Sets @done if it is such a standby. Returns an exit status.
  */
 int resolve_on_standby(const struct context *ctx, uint32_t number, bool *done)

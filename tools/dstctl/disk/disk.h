@@ -63,9 +63,9 @@ int disk_read_map(const char *path, const struct dstb_super *super, struct dstb_
 struct holdings disk_read_holdings(const char *path, const struct dstb_super *super);
 
 /* state.c */
-#define LINEAGE_SIZE	17
+#define TIMELINE_SIZE	17
 const char *disk_state(const struct dstb_super *super);
-const char *lineage_text(const struct dstb_super *super, char buf[static LINEAGE_SIZE]);
+const char *timeline_text(const struct dstb_super *super, char buf[static TIMELINE_SIZE]);
 const char *disk_why_no_instant(const struct dstb_super *super);
 const char *disk_why_not_whole(const char *path, const struct dstb_super *super);
 bool disk_is_async(const struct dstb_super *super);

@@ -24,9 +24,9 @@ const char *disk_state(const struct dstb_super *super)
 }
 
 /* Returns a word that changes with each start without a quorum. */
-const char *lineage_text(const struct dstb_super *super, char buf[static LINEAGE_SIZE])
+const char *timeline_text(const struct dstb_super *super, char buf[static TIMELINE_SIZE])
 {
-	snprintf(buf, LINEAGE_SIZE, "%jx", (uintmax_t)super->label.record.forks[0].lineage);
+	snprintf(buf, TIMELINE_SIZE, "%jx", (uintmax_t)super->label.record.forks[0].timeline);
 	return buf;
 }
 

@@ -153,9 +153,9 @@ static const char *judge(const json_t *snapshot, const struct dstb_super *super,
 			 json_t *tags)
 {
 	uintmax_t generation = super->label.record.gen.index;
-	char lineage[LINEAGE_SIZE];
+	char timeline[TIMELINE_SIZE];
 
-	json_object_set_new(tags, "lineage", json_string(lineage_text(super, lineage)));
+	json_object_set_new(tags, "timeline", json_string(timeline_text(super, timeline)));
 	json_object_set_new(tags, "copies", json_sprintf("%u", super->geo.copies));
 	json_object_set_new(tags, "min_copies", json_sprintf("%u", super->geo.min_copies));
 	if (dstb_has_parity(&super->geo))

@@ -45,7 +45,7 @@ static json_t *superblock_json(const struct dstb_super *super)
 {
 	const struct dstb_record *record = &super->label.record;
 	json_t *nodes = json_array();
-	char lineage[LINEAGE_SIZE];
+	char timeline[TIMELINE_SIZE];
 	uint32_t i;
 
 	for (i = 0; i < record->nr; i++)
@@ -57,7 +57,7 @@ static json_t *superblock_json(const struct dstb_super *super)
 			 "where", location_text(&super->nodes[super->index].location),
 			 "term", number_json(record->gen.term),
 			 "index", number_json(record->gen.index),
-			 "lineage", lineage_text(super, lineage),
+			 "timeline", timeline_text(super, timeline),
 			 "clean", record->flags & DST_DISK_CLEAN, "failover", !!super->failover_ms,
 			 "runs_here", runs_here(super), "nodes", nodes);
 }

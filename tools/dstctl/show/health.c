@@ -43,12 +43,13 @@ static struct tally count_nodes(const json_t *volume)
 {
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
 	struct tally tally = { 0 };
-	bool here, inherits;
+	bool here, serves_last_copies;
 	size_t i;
 
 	for (i = 0; (node = json_array_get(nodes, i)); i++) {
 		here = node_works(node);
-		inherits = json_flag(node, "heir") && json_is(node, "state", "syncing");
+		serves_last_copies = json_flag(node, "last_holder") &&
+				     json_is(node, "state", "syncing");
 		tally.witnesses += json_flag(node, "witness");
 		tally.missing += !here && !json_flag(node, "witness") &&
 				 !(json_is(node, "state", "trailing") &&
@@ -56,12 +57,12 @@ static struct tally count_nodes(const json_t *volume)
 		tally.joining += !json_flag(node, "witness") && !json_number(node, "used") &&
 				 (json_is(node, "state", "connecting") ||
 				  json_is(node, "state", "syncing"));
-		tally.working += (here || inherits) && json_number(node, "used");
+		tally.working += (here || serves_last_copies) && json_number(node, "used");
 		tally.doubtful += !here && json_number(node, "used") &&
 				  json_is(node, "state", "in-sync");
 		tally.full |= json_flag(node, "full");
 		tally.needs_one |= json_flag(node, "needed");
-		tally.lacks_one |= json_flag(node, "needed") && !here && !inherits;
+		tally.lacks_one |= json_flag(node, "needed") && !here && !serves_last_copies;
 	}
 	return tally;
 }

@@ -185,7 +185,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "irreplaceable", json_boolean(info->irreplaceable));
 	json_object_set_new(json, "keeps_lost", json_boolean(info->keeps_lost));
 	json_object_set_new(json, "full", json_boolean(info->full));
-	json_object_set_new(json, "heir", json_boolean(info->heir));
+	json_object_set_new(json, "last_holder", json_boolean(info->last_holder));
 	json_object_set_new(json, "abandoned", json_boolean(info->abandoned));
 	json_object_set_new(json, "machine", number_json(info->machine));
 	json_object_set_new(json, "here", json_boolean(info->here));

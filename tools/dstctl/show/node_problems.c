@@ -196,10 +196,10 @@ static bool advise_empty(json_t *problem, const struct dst_volume_info *volume,
 	return true;
 }
 
-/* Only a rescue gives an heir up: add_rescue_problem(). Returns true if it is one. */
-static bool advise_heir(json_t *problem, const struct dst_node_info *node)
+/* Only a rescue gives a last holder up: add_rescue_problem(). Returns true if it is one. */
+static bool advise_last_holder(json_t *problem, const struct dst_node_info *node)
 {
-	if (!node->heir)
+	if (!node->last_holder)
 		return false;
 	add_advice(problem, "It has the last current copy of some data, so keep its disk");
 	if (node->state == DST_NODE_STATE_FAILED || node->state == DST_NODE_STATE_SUSPENDED)
@@ -240,7 +240,7 @@ static void announce_healing(json_t *problem, const struct dst_volume_info *volu
 	char text[128], left[32];
 
 	if (!node->heals || volume->state != DST_VOLUME_STATE_DEGRADED || volume->resync_paused ||
-	    volume->policy_missing || node->heir)
+	    volume->policy_missing || node->last_holder)
 		return;
 	if (node->heal_left_ms) {
 		snprintf(text, sizeof(text), "In %s, %s%s",
@@ -313,7 +313,7 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		}
 		return;
 	}
-	if (advise_heir(problem, node) || advise_empty(problem, volume, node) ||
+	if (advise_last_holder(problem, node) || advise_empty(problem, volume, node) ||
 	    advise_irreplaceable(problem, volume, node) || advise_abandoned(problem, node))
 		return;
 	switch (node->state) {

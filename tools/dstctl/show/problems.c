@@ -111,7 +111,7 @@ static bool is_left(const json_t *node)
 {
 	if (json_is(node, "state", "outdated"))
 		return !json_flag(node, "abandoned") && *json_text(node, "where") &&
-		       (json_flag(node, "local") ? !json_flag(node, "heir") :
+		       (json_flag(node, "local") ? !json_flag(node, "last_holder") :
 						   json_number(node, "connections"));
 	return node_works(node) || json_is(node, "state", "syncing") ||
 	       json_is(node, "state", "trailing") || json_is(node, "state", "suspended");

@@ -88,7 +88,7 @@ static void print_node(FILE *out, const json_t *volume, const json_t *node, int 
 
 	snprintf(state, sizeof(state), "%s%s%s", witness ? here ? "witness" : "witness, " : "",
 		 witness && here ? "" : json_text(node, "state"),
-		 json_flag(node, "heir") ? ", heir" :
+		 json_flag(node, "last_holder") ? ", last holder" :
 		 json_flag(node, "leaving") ? ", leaving" :
 		 json_flag(node, "abandoned") ? ", given up" : "");
 	column = fprintf(out, "  %ju  %-*s", (uintmax_t)json_number(node, "index"), width,

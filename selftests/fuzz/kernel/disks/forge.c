@@ -24,11 +24,11 @@ struct field {
 /* seeds.py reads these names, too. */
 static const struct field super_fields[] = {
 	S(flags), S(sequence), S(writer), S(name[1]), S(index), S(votes_gone), S(nr_params),
-	S(policy[0]), S(gen.term), S(gen.index), S(forks[0].lineage), S(forks[0].from.term),
-	S(forks[0].from.index), S(forks[1].lineage), S(params[0].value), S(params[1].value),
+	S(policy[0]), S(gen.term), S(gen.index), S(forks[0].timeline), S(forks[0].from.term),
+	S(forks[0].from.index), S(forks[1].timeline), S(params[0].value), S(params[1].value),
 	S(map.gen.term), S(map.gen.index), S(map.crc), S(map.side), S(promised), S(nr_before),
 	S(failover_ms), S(mode), S(primary.node), S(primary.successor), S(primary.location.port),
-	S(scrub.time), S(scrub.differing), S(later.member), S(later.lineage), S(next_number),
+	S(scrub.time), S(scrub.differing), S(later.member), S(later.timeline), S(next_number),
 	S(settings[0]), S(settings[1]), S(settings[2]), S(settings[3]), S(settings[4]),
 	S(settings[5]), S(settings[6]), S(parity.journal), S(parity.tail),
 };

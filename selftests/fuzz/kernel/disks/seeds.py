@@ -20,7 +20,7 @@ STORIES = [(6, "attach 012, wait - 0 0 0 250, use"), (4, f"assemble 013 no_journ
 for volume, (disks, left) in enumerate([("012", "3"), ("012", "2"), ("0123", "23"), ("012", "01"), ("0123", "12"), ("012", "01")]):
     STORIES += [(volume, f"assemble {disks}, use, command, wait - 0 0 0 24, stop"),
                 (volume, f"assemble {left} dry, assemble {left} recover, {SETTLE}")]
-RETURNING = [(0, "bitmap 1 0 1 ones"), (3, "bitmap 1 0 1 ones"), (0, "super 1 gen.index 0 bit 20"), (1, "super 1 forks[0].lineage 0 bit 33"),
+RETURNING = [(0, "bitmap 1 0 1 ones"), (3, "bitmap 1 0 1 ones"), (0, "super 1 gen.index 0 bit 20"), (1, "super 1 forks[0].timeline 0 bit 33"),
              (3, "shape 1 capacity 255 bit 20"), (0, "super 1 index 0 set 2")]
 STORIES += [(volume, f"assemble 012, suspend - 0 1, use, {forgery}, resume - 0 1, {SETTLE}") for volume, forgery in RETURNING]
 STORIES += [(1, f"shape 012 block_size 255 bit 12, lost 012 2 170 bit 63, lost 012 6 170 bit 62, assemble 012, command, {SETTLE}"),

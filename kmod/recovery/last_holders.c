@@ -4,12 +4,12 @@
  *
  * Say extent E is on x and y, and extent F on y and z. x is outdated, and then y leaves. Writes to
  * F must go on, so y is given up, although it has the last current copy of E. It gets a rank for
- * that, above the ranks of all members that have left before. The heirs of an extent without a
- * holder in sync are its holders with the highest rank. Requests for it wait until one of them
+ * that, above the ranks of all members that have left before. The last holders of an extent without
+ * a holder in sync are its holders with the highest rank. Requests for it wait until one of them
  * serves.
  *
  * Members that leave together share a rank. The first that returns gets one of its own, before it
- * serves. A member keeps its rank until it is in sync, or is the heir of nothing.
+ * serves. A member keeps its rank until it is in sync, or is the last holder of nothing.
  */
 #include "recovery/core.h"
 
@@ -35,7 +35,7 @@ static u32 top_standing(const struct dstb_core *core, const struct dstb_extent *
  * @entry:	the extent
  * @i:		one of its holders
  *
- * Return: true if it is in sync, or an heir of the extent.
+ * Return: true if it is in sync, or a last holder of the extent.
  */
 bool dstb_core_is_current(const struct dstb_core *core, const struct dstb_extent *entry, u32 i)
 {
@@ -43,7 +43,7 @@ bool dstb_core_is_current(const struct dstb_core *core, const struct dstb_extent
 }
 
 /* Returns true if holder @i is not in sync, but has the last current copy of an extent. */
-bool dstb_core_is_heir(const struct dstb_core *core, const struct dstb_extent *entry, u32 i)
+bool dstb_core_is_last_holder(const struct dstb_core *core, const struct dstb_extent *entry, u32 i)
 {
 	return core->members[i].rank && dstb_core_is_current(core, entry, i);
 }
@@ -87,8 +87,8 @@ enum dstb_permit dstb_core_access(const struct dstb_core *core, const struct dst
 	/* A copy counts towards min_copies only if each later election would use it (R1). */
 	if (write && core->map->geo.min_copies > 1 && committed < core->map->geo.min_copies)
 		return DSTB_ACCESS_WAITS;
-	/* An election could still choose an heir that the write would skip. */
-	if (write && in_sync && !committed && marks & DSTB_MARK_HEIR)
+	/* An election could still choose a last holder that the write would skip. */
+	if (write && in_sync && !committed && marks & DSTB_MARK_LAST_HOLDER)
 		return DSTB_ACCESS_SOON;
 	return DSTB_ACCESS_GOES;
 }
@@ -154,7 +154,7 @@ static u32 top_rank(const struct dstb_core *core)
 }
 
 /**
- * dstb_core_settle_ranks() - take their ranks from the members that are heirs of nothing
+ * dstb_core_settle_ranks() - take their ranks from the members that are last holders of nothing
  * @core:	the core
  *
  * The other ranks are numbered from 1 afterwards.
@@ -162,7 +162,7 @@ static u32 top_rank(const struct dstb_core *core)
 void dstb_core_settle_ranks(struct dstb_core *core)
 {
 	u32 open = 0, cursor, rank, i, k;
-	bool heir[DSTB_MAX_MEMBERS] = {};
+	bool last_holder[DSTB_MAX_MEMBERS] = {};
 	struct dstb_extent entry;
 
 	for (i = 0; i < core->record.nr; i++)
@@ -172,15 +172,15 @@ void dstb_core_settle_ranks(struct dstb_core *core)
 	for (cursor = 0; open && dstb_map_next_group(core->map, &cursor, &entry);) {
 		for (k = 0; k < entry.nr; k++) {
 			i = dstb_slot_node(entry.slots[k]);
-			if (heir[i] || !dstb_core_is_heir(core, &entry, i))
+			if (last_holder[i] || !dstb_core_is_last_holder(core, &entry, i))
 				continue;
-			heir[i] = true;
+			last_holder[i] = true;
 			open--;
 		}
 	}
 	for (i = 0; i < core->record.nr; i++) {
-		core->members[i].rank = heir[i] ? core->members[i].rank : 0;
-		core->members[i].marks |= heir[i] ? DSTB_MARK_HEIR : 0;
+		core->members[i].rank = last_holder[i] ? core->members[i].rank : 0;
+		core->members[i].marks |= last_holder[i] ? DSTB_MARK_LAST_HOLDER : 0;
 	}
 	for (rank = top_rank(core); rank; rank--)
 		if (!is_taken(core, rank, core->record.nr))
@@ -189,11 +189,11 @@ void dstb_core_settle_ranks(struct dstb_core *core)
 }
 
 /**
- * dstb_core_bequeath() - give some members up together, although they have last copies
+ * dstb_core_rank_last_copies() - give some members up together, although they have last copies
  * @core:	the core
  * @leave:	for each member, whether it is among them. Each has all acknowledged writes
  */
-void dstb_core_bequeath(struct dstb_core *core, const bool *leave)
+void dstb_core_rank_last_copies(struct dstb_core *core, const bool *leave)
 {
 	u32 rank = top_rank(core) + 1, i;
 
@@ -211,9 +211,9 @@ void dstb_core_bequeath(struct dstb_core *core, const bool *leave)
 }
 
 /**
- * dstb_core_promote() - put a returning heir before those that have left together with it
+ * dstb_core_promote() - put a returning last holder before those that have left together with it
  * @core:	the core
- * @i:		the heir
+ * @i:		the last holder
  *
  * Return: false if it has its rank alone.
  */

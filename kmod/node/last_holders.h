@@ -2,12 +2,14 @@
 /*
  * Whether a single extent has the copies that a request needs.
  */
-#ifndef _DSTB_HEIRS_H
-#define _DSTB_HEIRS_H
+#ifndef _DSTB_LAST_HOLDERS_H
+#define _DSTB_LAST_HOLDERS_H
 
 #include "node/node.h"
 
-/* Returns false if each extent has enough holders in sync, and none has an heir. Any context. */
+/*
+ * Returns false if each extent has enough holders in sync, and none has a last holder. Any context.
+ */
 static inline bool dstb_nodes_some_wait(const struct dstb_node_set *set)
 {
 	smp_rmb(); /* the states of the nodes, then this: pairs with dstb_nodes_publish() */
@@ -15,9 +17,9 @@ static inline bool dstb_nodes_some_wait(const struct dstb_node_set *set)
 }
 
 enum dstb_permit dstb_nodes_ask_access(struct dstb_node_set *set, u32 extent, bool write,
-				       u32 *heirs);
-bool dstb_node_is_heir_of(const struct dstb_node *node, u32 extent);
-bool dstb_node_may_bequeath(const struct dstb_node *node);
+				       u32 *last_holders);
+bool dstb_node_is_last_holder_of(const struct dstb_node *node, u32 extent);
+bool dstb_node_may_leave_with_last_copies(const struct dstb_node *node);
 
 /* Decides whether a request for @extent may go on, as dstb_core_access(). Any context. */
 static inline enum dstb_permit dstb_nodes_access(struct dstb_node_set *set, u32 extent, bool write)
@@ -26,4 +28,4 @@ static inline enum dstb_permit dstb_nodes_access(struct dstb_node_set *set, u32 
 					   DSTB_ACCESS_GOES;
 }
 
-#endif /* _DSTB_HEIRS_H */
+#endif /* _DSTB_LAST_HOLDERS_H */

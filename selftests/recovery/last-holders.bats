@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# A node with the last copy of an extent holds up only that extent (kmod/recovery/heirs.c).
+# A node with the last copy of an extent holds up only that extent (kmod/recovery/last_holders.c).
 # shellcheck disable=SC2154 # the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes
@@ -51,8 +51,8 @@ all_equal() {
 	dstctl volume scrub v --wait
 	got "$old" /dev/dst/v
 }
-# y_is_heir: x misses a write, and then y leaves
-y_is_heir() {
+# y_is_last_holder: x misses a write, and then y leaves
+y_is_last_holder() {
 	leaves "$x"
 	changes "$both" dsync
 	leaves "$y"
@@ -61,7 +61,7 @@ y_is_heir() {
 
 @test "only the extent without a copy waits, and for the node that has left last" {
 	spread remote
-	y_is_heir
+	y_is_last_holder
 	within 1 changes "$none" dsync
 	within 1 has "$half"
 	waits has "$both"
@@ -75,7 +75,7 @@ y_is_heir() {
 
 @test "an assembly knows which outdated node has the last copy" {
 	spread remote
-	y_is_heir
+	y_is_last_holder
 	stop v
 	returns "$x"
 	refused "node $y|volume recover" dstctl volume assemble v "dst://$far/n$x"
@@ -100,7 +100,7 @@ y_is_heir() {
 
 @test "with --no-wait, only the requests for an extent without a copy fail" {
 	spread remote --no-wait
-	y_is_heir
+	y_is_last_holder
 	eio reads $((both << 20))
 	eio writes $((both << 20))
 	not blkdiscard --force --offset $((both << 20)) --length 1M /dev/dst/v
@@ -111,7 +111,7 @@ y_is_heir() {
 	all_equal
 }
 
-@test "the other extents heal while one has no copy, and that one heals from its heir" {
+@test "the other extents heal while one has no copy, and that one heals from its last holder" {
 	spread local --param heal=20
 	dm_fail "n$x"
 	changes "$both" dsync
@@ -134,9 +134,9 @@ y_is_heir() {
 	got "$old" /dev/dst/v
 }
 
-@test "an heir that fails the bitmap of its resync is connected again" {
+@test "a last holder that fails the bitmap of its resync is connected again" {
 	spread remote
-	y_is_heir
+	y_is_last_holder
 	dm_table "n$y" "$(printf '%s\n' "0 512 linear /dev/d$y 0" "512 8 flakey /dev/d$y 512 0 1 1 error_writes" \
 		"520 $(($(sectors "/dev/d$y") - 520)) linear /dev/d$y 520")"
 	returns "$y"
@@ -161,7 +161,7 @@ y_is_heir() {
 	all_equal
 }
 
-@test "a flush does not wait for the cache of an heir if other nodes have its writes" {
+@test "a flush does not wait for the cache of a last holder if other nodes have its writes" {
 	cache=8 spread remote
 	leaves "$x"
 	changes "$both" dsync

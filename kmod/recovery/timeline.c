@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What a machine does that finds two lineages.
+ * What a machine does that finds two timelines.
  *
  * After a forced quorum, the missing nodes may still be a quorum. Whoever reads both sides
  * stores the later fork on the disks of the earlier one. So these disks don't start by themselves,
@@ -19,7 +19,7 @@ static bool counts(const struct dstb_record *record, DSTB_COUNTER id)
 }
 
 /**
- * dstb_find_foreign() - look for a member that another lineage has written
+ * dstb_find_foreign() - look for a member that another timeline has written
  * @record:	the record from which a machine would claim the volume
  * @labels:	of all disks that it can read, also those that have a writer; NULL for the others
  * @nr:		length of @labels
@@ -36,7 +36,7 @@ u32 dstb_find_foreign(const struct dstb_record *record, const struct dstb_label 
 
 	for (k = 0; k < nr; k++) {
 		if (labels[k] && counts(record, labels[k]->id) &&
-		    labels[k]->record.forks[0].lineage != record->forks[0].lineage &&
+		    labels[k]->record.forks[0].timeline != record->forks[0].timeline &&
 		    dstb_record_relate(&labels[k]->record, record) != DSTB_ANCESTOR)
 			break;
 	}
@@ -53,12 +53,12 @@ static bool is_read(const struct dstb_label *const *labels, u32 nr, DSTB_COUNTER
 
 static bool is_later(struct dstb_seen_fork fork, const struct dstb_record *record)
 {
-	return fork.lineage > record->forks[0].lineage &&
+	return fork.timeline > record->forks[0].timeline &&
 	       (!fork.member || counts(record, fork.member));
 }
 
 /**
- * dstb_find_later_fork() - look for a lineage that was started after that of a record
+ * dstb_find_later_fork() - look for a timeline that was started after that of a record
  * @record:	the record
  * @labels:	as for dstb_find_foreign()
  * @nr:		length of @labels
@@ -66,7 +66,7 @@ static bool is_later(struct dstb_seen_fork fork, const struct dstb_record *recor
  * What a disk has stored about a member counts only while that member can't be read. It ends with
  * the next record, because that needs a person's decision.
  *
- * Return: the latest such fork; its lineage is 0 if there is none.
+ * Return: the latest such fork; its timeline is 0 if there is none.
  */
 struct dstb_seen_fork dstb_find_later_fork(const struct dstb_record *record,
 					   const struct dstb_label *const *labels, u32 nr)
@@ -84,7 +84,7 @@ struct dstb_seen_fork dstb_find_later_fork(const struct dstb_record *record,
 		if (!is_later(fork, record) && !dstb_gen_before(label->record.gen, record->gen) &&
 		    !is_read(labels, nr, label->later.member))
 			fork = label->later;
-		if (is_later(fork, record) && fork.lineage > latest.lineage)
+		if (is_later(fork, record) && fork.timeline > latest.timeline)
 			latest = fork;
 	}
 	return latest;
@@ -100,9 +100,9 @@ struct dstb_seen_fork dstb_find_later_fork(const struct dstb_record *record,
 bool dstb_label_lacks_fork(const struct dstb_label *label, struct dstb_seen_fork fork)
 {
 	return is_later(fork, &label->record) &&
-	       (fork.lineage > label->later.lineage ||
-		(fork.lineage == label->later.lineage && !fork.member && label->later.member)) &&
-	       !dstb_term_is_far_ahead(fork.lineage, label->promised);
+	       (fork.timeline > label->later.timeline ||
+		(fork.timeline == label->later.timeline && !fork.member && label->later.member)) &&
+	       !dstb_term_is_far_ahead(fork.timeline, label->promised);
 }
 
 /**
@@ -115,8 +115,8 @@ bool dstb_label_lacks_fork(const struct dstb_label *label, struct dstb_seen_fork
 void dstb_label_store_fork(struct dstb_label *label, struct dstb_seen_fork fork)
 {
 	label->later = fork;
-	if (label->promised < fork.lineage)
-		label->promised = fork.lineage;
+	if (label->promised < fork.timeline)
+		label->promised = fork.timeline;
 }
 
 /**
@@ -146,11 +146,11 @@ enum dstb_outcome dstb_elect_standby(struct dstb_election *election, struct dstb
 		const struct dstb_label *l = readable[k];
 
 		if (l && counts(record, l->id) &&
-		    (l->id == seen->member || l->record.forks[0].lineage > seen->lineage))
+		    (l->id == seen->member || l->record.forks[0].timeline > seen->timeline))
 			*seen = dstb_label_fork(l);
 	}
 	if (dstb_find_foreign(record, readable, nr) < nr || is_later(*seen, record) ||
-	    dstb_find_later_fork(record, readable, nr).lineage)
+	    dstb_find_later_fork(record, readable, nr).timeline)
 		return DSTB_SPLIT_BRAIN;
 	return outcome;
 }
