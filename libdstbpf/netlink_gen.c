@@ -130,7 +130,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_LAST_SCRUB_TIME, "last-scrub-time", NULL },
 	{ DST_A_VOLUME_LAST_SCRUB_REPAIRED, "last-scrub-repaired", NULL },
 	{ DST_A_VOLUME_LAST_SCRUB_SKIPPED, "last-scrub-skipped", NULL },
-	{ DST_A_VOLUME_DIFFERING, "differing", NULL },
+	{ DST_A_VOLUME_MISMATCHED, "mismatched", NULL },
 	{ DST_A_VOLUME_UNVERIFIED, "unverified", NULL },
 	{ DST_A_VOLUME_NEW_NAME, "new-name", NULL },
 	{ DST_A_VOLUME_UNREADABLE, "unreadable", NULL },
@@ -176,9 +176,9 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_RESYNC_PAUSED, "resync-paused", NULL },
 	{ DST_A_VOLUME_RESYNC_DEFERRED, "resync-deferred", NULL },
 	{ DST_A_VOLUME_ACCEPT_DATA_LOSS, "accept-data-loss", NULL },
-	{ DST_A_VOLUME_DOUBTFUL, "doubtful", NULL },
-	{ DST_A_VOLUME_COPIED_IN_DOUBT, "copied-in-doubt", NULL },
-	{ DST_A_VOLUME_UNLISTED, "unlisted", NULL },
+	{ DST_A_VOLUME_SUSPECT, "suspect", NULL },
+	{ DST_A_VOLUME_MAYBE_WRONG, "maybe-wrong", NULL },
+	{ DST_A_VOLUME_MISMATCH_OVERFLOW, "mismatch-overflow", NULL },
 	{ DST_A_VOLUME_LOST_FULL, "lost-full", NULL },
 	{ DST_A_VOLUME_FAILED_READS, "failed-reads", NULL },
 	{ DST_A_VOLUME_FAILED_READ_OFFSET, "failed-read-offset", NULL },
@@ -585,8 +585,8 @@ const char *dst_range_kind__name(uint32_t value)
 		return "differ";
 	case DST_RANGE_KIND_WAITS:
 		return "waits";
-	case DST_RANGE_KIND_SUSPECT:
-		return "suspect";
+	case DST_RANGE_KIND_MAYBE_WRONG:
+		return "maybe-wrong";
 	}
 	return "unknown";
 }
@@ -866,8 +866,8 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_LAST_SCRUB_SKIPPED:
 			info->last_scrub_skipped = dsti_u64(attr);
 			break;
-		case DST_A_VOLUME_DIFFERING:
-			info->differing = dsti_u64(attr);
+		case DST_A_VOLUME_MISMATCHED:
+			info->mismatched = dsti_u64(attr);
 			break;
 		case DST_A_VOLUME_UNVERIFIED:
 			info->unverified = dsti_u64(attr);
@@ -974,14 +974,14 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_RESYNC_DEFERRED:
 			info->resync_deferred = true;
 			break;
-		case DST_A_VOLUME_DOUBTFUL:
-			info->doubtful = dsti_u64(attr);
+		case DST_A_VOLUME_SUSPECT:
+			info->suspect = dsti_u64(attr);
 			break;
-		case DST_A_VOLUME_COPIED_IN_DOUBT:
-			info->copied_in_doubt = dsti_u64(attr);
+		case DST_A_VOLUME_MAYBE_WRONG:
+			info->maybe_wrong = dsti_u64(attr);
 			break;
-		case DST_A_VOLUME_UNLISTED:
-			info->unlisted = dsti_u64(attr);
+		case DST_A_VOLUME_MISMATCH_OVERFLOW:
+			info->mismatch_overflow = dsti_u64(attr);
 			break;
 		case DST_A_VOLUME_LOST_FULL:
 			info->lost_full = true;

@@ -80,16 +80,16 @@ static bool is_same_source(const struct dstb_peer *a, const struct dstb_peer *b)
 /* Returns false if a new connection exceeds a limit and must be closed at once. Sets @unlisted. */
 bool dstb_port_has_room(struct dstb_port *port, const struct dstb_peer *peer, bool *unlisted)
 {
-	u32 all = 0, same = 0, nr_unlisted = 0;
+	u32 all = 0, same = 0, nr_overflow = 0;
 	const struct dstb_login *login;
 
 	*unlisted = port->next(port, NULL) && !is_expected(port, peer, DST_RIGHT_NONE, false);
 	list_for_each_entry(login, &port->logins, list) {
 		all++;
 		same += is_same_source(&login->peer, peer);
-		nr_unlisted += login->unlisted;
+		nr_overflow += login->unlisted;
 	}
-	if (*unlisted && nr_unlisted >= MAX_UNLISTED) {
+	if (*unlisted && nr_overflow >= MAX_UNLISTED) {
 		dstb_port_deny(port, NULL, peer, not_listed);
 		return false;
 	}

@@ -47,7 +47,7 @@ struct dstb_primary {
  * @wary_until:	jiffies until which it waits for all nodes that answer, after such a failure; or 0
  * @yields_to:	after a demote: it makes no claim while the latest record has this writer's term
  * @takes_back:	it does make one, if no successor has appeared in time
- * @suspect:	it has stepped down for lack of nodes, so the other standbys go first
+ * @stepped_down: it has stepped down for lack of nodes, so the other standbys go first
  * @fork:	see dstb_elect_standby()
  * @heard:	the DST_WIRE_NOTE_* that the nodes have reported
  * @notes:	its own
@@ -65,7 +65,7 @@ struct dstb_standby {
 	unsigned long wary_until;
 	u64 yields_to;
 	bool takes_back;
-	bool suspect;
+	bool stepped_down;
 	struct dstb_seen_fork fork;
 	u16 heard;
 	u16 notes;

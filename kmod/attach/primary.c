@@ -328,7 +328,7 @@ unsigned long dstb_primary_step(struct dstb_attachment *att)
 	if (why) {
 		pr_warn("volume %s: the primary steps down: %s\n", att->client.name, why);
 		dstb_primary_end(att, DSTB_STOP_FORCE, why);
-		att->standby.suspect = true;
+		att->standby.stepped_down = true;
 	} else if (hand_over) {
 		dstb_primary_end(att, DSTB_STOP_QUICK, "it has handed the volume over");
 		if (time_before(att->standby.next_claim, jiffies + YIELD))

@@ -105,7 +105,7 @@ static unsigned long find_delay(struct dstb_attachment *att, const struct dstb_p
 	/* A node that is left out must be resynced, so even a promote waits for its report. */
 	if (test_bit(DSTB_ASK_PROMOTE, &att->requests) || dstb_is_successor(att))
 		return s->complete ? 0 : RANK_DELAY / 2;
-	if (att->super->successor || att->standby.suspect)
+	if (att->super->successor || att->standby.stepped_down)
 		delay += LAST;
 	if (att->cfg->prefer)
 		return s->own_in_sync ? delay : delay + RANK_DELAY;

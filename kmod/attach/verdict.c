@@ -337,7 +337,7 @@ static void track_primary(struct dstb_attachment *att, bool has_primary)
 		return;
 	standby->error[0] = 0;
 	standby->tries = 0;
-	standby->suspect &= jiffies - att->since < ROUTE_TIME;
+	standby->stepped_down &= jiffies - att->since < ROUTE_TIME;
 	/* A pause was to let another machine claim the volume, and one has done so. */
 	if (!standby->has_primary && !is_penalized(standby))
 		standby->next_claim = jiffies;

@@ -396,7 +396,7 @@ static bool is_needed(const struct dstb_node *node)
 
 static bool keeps_lost(const struct dstb_node *node)
 {
-	return dstb_node_kept(dstb_members_of(node->set)->wi, node, 0, DST_DISK_DISPUTED) >=
+	return dstb_node_kept(dstb_members_of(node->set)->wi, node, 0, DST_DISK_MISMATCHED) >=
 	       DST_DISK_KEPT_CURRENT;
 }
 
@@ -458,12 +458,12 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 		done = (u64)node->sync.done << wi->shift;
 	}
 	/* A resync that waits has no rate, and so no time left. */
-	if (sync && (dstb_resync_must_wait(sync, node) || READ_ONCE(node->set->map.nr_unlisted)))
+	if (sync && (dstb_resync_must_wait(sync, node) || READ_ONCE(node->set->map.nr_overflow)))
 		done = 0;
 	if ((node->config.witness && nla_put_flag(skb, DST_A_NODE_WITNESS)) ||
 	    (dstb_node_zeroes_slowly(node) && nla_put_flag(skb, DST_A_NODE_EMULATES_ZEROES)) ||
 	    nla_put_u32(skb, DST_A_NODE_PROVISIONING, dstb_endpoint_provisioning(node->ep)) ||
-	    (dstb_member_stake(node, false) && nla_put_flag(skb, DST_A_NODE_IRREPLACEABLE)) ||
+	    (dstb_member_forget_cost(node, false) && nla_put_flag(skb, DST_A_NODE_IRREPLACEABLE)) ||
 	    (keeps_lost(node) && nla_put_flag(skb, DST_A_NODE_KEEPS_LOST)) ||
 	    (dstb_node_is_last_holder(node) && nla_put_flag(skb, DST_A_NODE_LAST_HOLDER)) ||
 	    (dstb_node_has_mark(node, DSTB_MARK_ABANDONED) &&

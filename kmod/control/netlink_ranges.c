@@ -46,7 +46,7 @@ static void put_block(struct listing *list, enum dst_range_kind kind,
 		put_range(list, kind, first, min_t(u64, DST_DISK_STRIPE, geo->capacity - first));
 }
 
-/* Any block of a disputed stripe may be the wrong one. */
+/* Any block of a mismatched stripe may be the wrong one. */
 static void put_blocks(struct listing *list, struct dstb_write_intent *wi)
 {
 	const struct dstb_geometry *geo = &wi->set->map.geo;
@@ -55,17 +55,17 @@ static void put_blocks(struct listing *list, struct dstb_write_intent *wi)
 
 	while (!list->full && dstb_erasures_next(wi, &at, &first))
 		put_block(list, DST_RANGE_KIND_LOST, geo, first);
-	for (at = DST_DISK_DISPUTED; READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at);
+	for (at = DST_DISK_MISMATCHED; READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at);
 	     at += DST_DISK_STRIPE)
 		for (i = 0; i < geo->data; i++)
 			put_block(list, DST_RANGE_KIND_DIFFER, geo,
-				  dstb_sector_in(geo, at - DST_DISK_DISPUTED, i));
+				  dstb_sector_in(geo, at - DST_DISK_MISMATCHED, i));
 }
 
 static void put_sectors(struct listing *list, enum dst_range_kind kind,
 			struct dstb_write_intent *wi)
 {
-	u64 base = kind == DST_RANGE_KIND_DIFFER ? DST_DISK_DISPUTED : 0, at = base, first, nr;
+	u64 base = kind == DST_RANGE_KIND_DIFFER ? DST_DISK_MISMATCHED : 0, at = base, first, nr;
 	const struct dstb_geometry *geo = &wi->set->map.geo;
 
 	while (!list->full && READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at)) {
@@ -85,7 +85,7 @@ static void put_waiting(struct listing *list, struct dstb_volume *vol)
 	u64 size = BIT_ULL(vol->wi.shift), run, at;
 	u32 nr;
 
-	for (nr = 0; READ_ONCE(vol->set.map.nr_unlisted) && !list->full; nr++) {
+	for (nr = 0; READ_ONCE(vol->set.map.nr_overflow) && !list->full; nr++) {
 		guard(spinlock_irq)(&vol->set.lock);
 		if (!vol->set.started || nr >= dstb_extent_region(&vol->wi, geo->nr_extents))
 			return;
@@ -98,7 +98,7 @@ static void put_waiting(struct listing *list, struct dstb_volume *vol)
 }
 
 /* Lists the extents that were copied in doubt. */
-static void put_suspect(struct listing *list, struct dstb_node_set *set)
+static void put_maybe_wrong(struct listing *list, struct dstb_node_set *set)
 {
 	const struct dstb_geometry *geo = &set->map.geo;
 	u64 first, last;
@@ -114,7 +114,7 @@ static void put_suspect(struct listing *list, struct dstb_node_set *set)
 		last = dstb_extent_sectors(geo, extent + 1) - 1;
 		last = dstb_has_parity(geo) ? dstb_sector_in(geo, last, geo->data - 1) :
 					      dstb_sector_of(geo, last);
-		put_range(list, DST_RANGE_KIND_SUSPECT, first,
+		put_range(list, DST_RANGE_KIND_MAYBE_WRONG, first,
 			  min(last + 1, geo->capacity) - first);
 	}
 }
@@ -128,7 +128,7 @@ static void put_all(struct listing *list, struct dstb_volume *vol)
 		put_sectors(list, DST_RANGE_KIND_DIFFER, &vol->wi);
 	}
 	put_waiting(list, vol);
-	put_suspect(list, &vol->set);
+	put_maybe_wrong(list, &vol->set);
 }
 
 int dstb_nl_range_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)

@@ -562,10 +562,10 @@ static u64 count_unverified(const struct dstb_volume *vol, const struct dstb_scr
 {
 	const struct dstb_sync *sync = vol->members.sync;
 
-	if (!sync || scrub->last.differing || scrub->last.repaired ||
+	if (!sync || scrub->last.mismatched || scrub->last.repaired ||
 	    READ_ONCE(sync->verifications) >= 2)
 		return 0;
-	return dstb_extent_sectors(&vol->set.map.geo, READ_ONCE(vol->set.map.nr_doubted));
+	return dstb_extent_sectors(&vol->set.map.geo, READ_ONCE(vol->set.map.nr_suspect));
 }
 
 /* Returns the lost sectors as the user of the volume counts them. */
@@ -613,7 +613,7 @@ static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 	       nla_put_u64_64bit(skb, DST_A_VOLUME_LAST_SCRUB_TIME, scrub.last.time, 0) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LAST_SCRUB_REPAIRED, scrub.last.repaired) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LAST_SCRUB_SKIPPED, scrub.last.skipped) ?:
-	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_DIFFERING, scrub.last.differing) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MISMATCHED, scrub.last.mismatched) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_UNREADABLE,
 				      max3(scrub.last.unreadable, scrub.stuck, known)) ?:
 	       put_failures(skb, vol, READ, DST_A_VOLUME_FAILED_READS,

@@ -226,7 +226,7 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	disk->next_number = cpu_to_le64(super->next_number);
 	disk->nr_params = cpu_to_le32(super->nr_params);
 	disk->scrub.time = cpu_to_le64(super->scrub.time);
-	disk->scrub.differing = cpu_to_le64(super->scrub.differing);
+	disk->scrub.mismatched = cpu_to_le64(super->scrub.mismatched);
 	disk->scrub.repaired = cpu_to_le64(super->scrub.repaired);
 	disk->scrub.skipped = cpu_to_le64(super->scrub.skipped);
 	disk->scrub.unreadable = cpu_to_le64(super->scrub.unreadable);
@@ -500,7 +500,7 @@ static void get_super(struct dstb_super *super, const struct dst_disk_super *dis
 	super->nr_params = le32_to_cpu(disk->nr_params);
 	memcpy(super->policy, disk->policy, sizeof(super->policy));
 	super->scrub.time = le64_to_cpu(disk->scrub.time);
-	super->scrub.differing = le64_to_cpu(disk->scrub.differing);
+	super->scrub.mismatched = le64_to_cpu(disk->scrub.mismatched);
 	super->scrub.repaired = le64_to_cpu(disk->scrub.repaired);
 	super->scrub.skipped = le64_to_cpu(disk->scrub.skipped);
 	super->scrub.unreadable = le64_to_cpu(disk->scrub.unreadable);
@@ -573,10 +573,10 @@ static const char *check_names(const struct dstb_super *super)
 	return NULL;
 }
 
-/* Disputed sectors may lie beyond the end of a volume that has shrunk. */
+/* Mismatched sectors may lie beyond the end of a volume that has shrunk. */
 static bool is_in_list(const struct dstb_geometry *geo, u64 first)
 {
-	if (first / DST_DISK_DISPUTED == 1)
+	if (first / DST_DISK_MISMATCHED == 1)
 		return true;
 	if (dstb_has_parity(geo))
 		return first / DST_DISK_ERASED == 1 && dstb_erasure_shard(first) < geo->copies;

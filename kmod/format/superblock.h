@@ -33,7 +33,7 @@ struct dstb_super_param {
 /* A struct dst_disk_scrub in the CPU's byte order. */
 struct dstb_scrub_result {
 	u64 time;
-	u64 differing;
+	u64 mismatched;
 	u64 repaired;
 	u64 skipped;
 	u64 unreadable;

@@ -138,7 +138,7 @@ static noinline void read_failed(struct dstb_io *io)
 	dstb_failures_add(&wi->failures[READ], io->address, io->req.nr_sectors);
 	/* With one copy, no repair has done that. The worker comes when the failure is due. */
 	if (io->req.nr_legs == 1)
-		dstb_doubt_raise(wi, io->address >> wi->set->map.geo.shift);
+		dstb_suspect_mark(wi, io->address >> wi->set->map.geo.shift);
 	read_end(io, io->status);
 }
 

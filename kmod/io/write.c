@@ -14,7 +14,7 @@
 /*
  * Returns true if a node that stays in sync may have lost this write with its cache. The write must
  * fail then: the operator may confirm the loss before it ends, and no later flush would fail. Any
- * write to a lost or disputed sector fails too: it would wait for a flush that may never succeed.
+ * write to a lost or mismatched sector fails too: it would wait for a flush that may never succeed.
  */
 static bool lost_meanwhile(const struct dstb_io *io)
 {
@@ -22,7 +22,7 @@ static bool lost_meanwhile(const struct dstb_io *io)
 		return false;
 	return (io->req.nr_legs > 1 && !(io->req.opf & REQ_FUA)) ||
 	       dstb_lost_has(&io->path->wi->lost, io->address, io->req.nr_sectors) ||
-	       dstb_dispute_has(io->path->wi, io->address, io->req.nr_sectors);
+	       dstb_mismatch_has(io->path->wi, io->address, io->req.nr_sectors);
 }
 
 /* Sends the legs that have not reached their nodes, if these get the writes. */

@@ -157,9 +157,9 @@ static void count(struct dstb_map *map, u32 extent, const struct dstb_extent *en
 	map->nr_written += entry->written == dstb_all_pieces(&map->geo) ? by : 0;
 	map->nr_pieces += dstb_count_pieces(entry->written) * by;
 	map->nr_lost += entry->flags & DST_DISK_EXTENT_LOST ? by : 0;
-	map->nr_doubted += entry->flags & DST_DISK_EXTENT_DOUBT ? by : 0;
+	map->nr_suspect += entry->flags & DST_DISK_EXTENT_SUSPECT ? by : 0;
 	map->nr_copied += entry->flags & DST_DISK_EXTENT_COPIED ? by : 0;
-	map->nr_unlisted += entry->flags & DST_DISK_EXTENT_UNLISTED ? by : 0;
+	map->nr_overflow += entry->flags & DST_DISK_EXTENT_OVERFLOW ? by : 0;
 	map->nr_with[entry->nr] += by;
 	map->nr_distinct[dstb_count_pieces(dstb_extent_shards(&map->geo, entry, ~0U))] += by;
 	if (map->groups)
@@ -566,7 +566,7 @@ static const char *check_entry(const struct dstb_map *map, u32 extent, const u32
 	const struct dst_disk_extent *entry = dstb_map_entry(map, extent);
 	u32 next = 0, slot, i;
 
-	if (entry->flags & ~(DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS | DSTB_DOUBT_FLAGS))
+	if (entry->flags & ~(DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS | DSTB_SUSPECT_FLAGS))
 		return "unknown flag of an extent";
 	if (le32_to_cpu(entry->written) & ~dstb_all_pieces(&map->geo))
 		return "a piece is outside its extent";
@@ -622,9 +622,9 @@ const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *
 	map->nr_written = 0;
 	map->nr_pieces = 0;
 	map->nr_lost = 0;
-	map->nr_doubted = 0;
+	map->nr_suspect = 0;
 	map->nr_copied = 0;
-	map->nr_unlisted = 0;
+	map->nr_overflow = 0;
 	memset(map->nr_with, 0, sizeof(map->nr_with));
 	memset(map->nr_distinct, 0, sizeof(map->nr_distinct));
 	memset(map->used, 0, sizeof(map->used));

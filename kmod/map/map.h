@@ -31,8 +31,8 @@
 #define DSTB_ANY_NODE		(~0U)
 #define DSTB_MAX_BLOCK		4096U	/* metadata is written in blocks of this size */
 #define DSTB_NO_EXTENT		(~0U)
-#define DSTB_DOUBT_FLAGS	(DST_DISK_EXTENT_DOUBT | DST_DISK_EXTENT_COPIED | \
-				 DST_DISK_EXTENT_UNLISTED)
+#define DSTB_SUSPECT_FLAGS	(DST_DISK_EXTENT_SUSPECT | DST_DISK_EXTENT_COPIED | \
+				 DST_DISK_EXTENT_OVERFLOW)
 #define DSTB_MAP_GRANULE	(DST_DISK_MAP_GRANULE << 9)	/* bytes */
 
 /**
@@ -105,9 +105,9 @@ struct dstb_groups {
  * @nr_written:	extents whose pieces are all written
  * @nr_pieces:	written pieces
  * @nr_lost:	extents with DST_DISK_EXTENT_LOST
- * @nr_doubted:	extents with DST_DISK_EXTENT_DOUBT
+ * @nr_suspect:	extents with DST_DISK_EXTENT_SUSPECT
  * @nr_copied:	extents with DST_DISK_EXTENT_COPIED
- * @nr_unlisted: extents with DST_DISK_EXTENT_UNLISTED
+ * @nr_overflow: extents with DST_DISK_EXTENT_OVERFLOW
  * @nr_with:	for each number of holders, how many extents have so many
  * @nr_distinct: likewise, if holders with the same shard count as one
  * @used:	for each node, how many extents it holds
@@ -121,9 +121,9 @@ struct dstb_map {
 	u32 nr_written;
 	u32 nr_pieces;
 	u32 nr_lost;
-	u32 nr_doubted;
+	u32 nr_suspect;
 	u32 nr_copied;
-	u32 nr_unlisted;
+	u32 nr_overflow;
 	u32 nr_with[DST_DISK_MAX_WIDTH + 1];
 	u32 nr_distinct[DST_DISK_MAX_WIDTH + 1];
 	u32 used[DST_DISK_MAX_NODES];

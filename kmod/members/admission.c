@@ -42,11 +42,12 @@ static void reject(struct dstb_node *node, enum dst_rejection cause, const char 
  * Context: process, may sleep.
  * Return: what the node may have lost since the last call.
  */
-enum dstb_doubt dstb_admit_instance(struct dstb_node *node)
+enum dstb_data_risk dstb_admit_instance(struct dstb_node *node)
 {
 	if (!dstb_endpoint_note_instance(node->ep))
-		return DSTB_DOUBT_NONE;
-	return dstb_endpoint_is_unflushed(node->ep) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
+		return DSTB_DATA_RISK_NONE;
+	return dstb_endpoint_is_unflushed(node->ep) ? DSTB_DATA_RISK_CACHE_LOST :
+						      DSTB_DATA_RISK_RESTARTED;
 }
 
 static void link_up(void *arg)
@@ -55,7 +56,7 @@ static void link_up(void *arg)
 	struct dstb_node *node = a->node;
 	struct dstb_node_set *set = node->set;
 	u64 instance = node->ep->disk.instance;
-	enum dstb_doubt doubt = dstb_admit_instance(node);
+	enum dstb_data_risk data_risk = dstb_admit_instance(node);
 	bool up;
 
 	/* Nothing of the old backlog may follow the new link, and no old record. */
@@ -63,7 +64,7 @@ static void link_up(void *arg)
 	dstb_store_drain(node);
 	spin_lock_irq(&set->lock);
 	up = dstb_life_is_returning(node) && !dstb_endpoint_is_breaking(node->ep) &&
-	     dstb_core_link_up(set->core, node->index, a->label, doubt);
+	     dstb_core_link_up(set->core, node->index, a->label, data_risk);
 	if (up)
 		dstb_trail_link_up(node);
 	dstb_nodes_publish(set);
@@ -190,7 +191,7 @@ static void wipe_and_admit(struct dstb_node *node)
 static bool may_forget_disk(const struct dstb_node *node)
 {
 	dstb_member_verify(node);
-	return !dstb_member_stake(node, true);
+	return !dstb_member_forget_cost(node, true);
 }
 
 /* A blank disk is accepted without the operator, and gets all data (R4, R9). */
@@ -238,7 +239,7 @@ static void arbitrate(void *arg)
 	struct dstb_members *members = dstb_members_of(node->set);
 
 	if (!dstb_commit(members) || !members->path->quorum || members->set->core->forced ||
-	    dstb_member_stake(node, false))
+	    dstb_member_forget_cost(node, false))
 		return;
 	a->discard = node->config.witness ||
 		     dstb_recovery_arbitrate(node, a->label->record.gen.index);

@@ -153,7 +153,7 @@ static void flush_lost(struct dstb_members *members)
 {
 	bool flushed = dstb_write_intent_flush(members->wi, NULL) || !is_unflushed(members->set);
 
-	if (dstb_lost_doubt_writes(&members->wi->lost, atomic_read(&members->set->losses)))
+	if (dstb_lost_note_cache_losses(&members->wi->lost, atomic_read(&members->set->losses)))
 		dstb_io_release_parked(members->path);
 	else if (flushed)
 		dstb_lost_flushed(&members->wi->lost);

@@ -55,10 +55,10 @@ void dstb_description_update(struct dstb_members *members)
 	for (i = 0; i < set->nr_nodes; i++)
 		note_node(super, set->nodes[i]);
 	note_roles(members);
-	if (dstb_dispute_update_keepers(members->wi) && set->started)
+	if (dstb_mismatch_update_keepers(members->wi) && set->started)
 		dstb_meta_later(&members->commit_work, HZ);
 	dstb_lost_store(&members->wi->lost, super);
-	/* After the list, so that no dispute is stored without its warning. */
+	/* After the list, so that no mismatch is stored without its warning. */
 	dstb_resync_status(members->sync, &scrub);
 	super->scrub = scrub.last;
 }

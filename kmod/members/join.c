@@ -65,7 +65,7 @@ static int begin_resync(struct dstb_node *node, bool full)
 	smp_mb();
 	if (full) {
 		WRITE_ONCE(node->sync.wrong, 0);
-		dstb_dispute_exclude(wi, node);
+		dstb_mismatch_exclude(wi, node);
 		dstb_erasures_exclude(wi, node);
 		dstb_bitmap_fill(wi, node);
 	} else if (!dstb_node_is_ready(node) && (!dstb_node_trails(node) || !node->sync.missed)) {
@@ -281,7 +281,7 @@ bool dstb_join_together(struct dstb_members *members)
 	u32 i;
 
 	for (i = 0; i < set->nr_data && !READ_ONCE(set->client.dead); i++)
-		if (dstb_node_in_sync(set->nodes[i]) && !set->core->members[i].doubt &&
+		if (dstb_node_in_sync(set->nodes[i]) && !set->core->members[i].data_risk &&
 		    decide(set->nodes[i]) == DSTB_JOIN_KEEP &&
 		    !dstb_missed_track(members->wi, set->nodes[i], false))
 			__set_bit(i, nodes);

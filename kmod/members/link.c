@@ -13,7 +13,7 @@ static bool has_unreported_loss(struct dstb_node *node)
 	if (node->ep->disk.instance != node->ep->ops->instance(node->ep))
 		return true;
 	guard(spinlock_irq)(&node->set->lock);
-	return node->set->core->members[node->index].doubt == DSTB_DOUBT_CACHE_LOST;
+	return node->set->core->members[node->index].data_risk == DSTB_DATA_RISK_CACHE_LOST;
 }
 
 /*

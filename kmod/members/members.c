@@ -60,7 +60,7 @@ static bool commit_lost(struct dstb_node_set *set)
 
 static const struct dstb_sync_ops sync_ops = {
 	.commit_lost = commit_lost,
-	.commit_doubt = dstb_member_commit_doubt,
+	.commit_suspect = dstb_member_commit_suspect,
 	.commit_bit = dstb_member_commit_bit,
 	.synced = dstb_member_synced,
 };
@@ -83,7 +83,7 @@ static bool commit_hidden(struct dstb_node_set *set, u32 extent)
 	struct dstb_sync *sync = dstb_members_of(set)->sync;
 
 	dstb_sync_note_differences(sync, DST_DISK_STRIPE);
-	if (!dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_COPIED))
+	if (!dstb_sync_note_suspect(sync, extent, DST_DISK_EXTENT_COPIED))
 		return false;
 	/* Until the extent had its flag, a check could end the warning. */
 	dstb_sync_note_differences(sync, DST_DISK_STRIPE);

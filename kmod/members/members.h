@@ -254,7 +254,7 @@ static inline struct dstb_members *dstb_members_of(const struct dstb_node_set *s
 }
 
 /* admission.c */
-enum dstb_doubt dstb_admit_instance(struct dstb_node *node);
+enum dstb_data_risk dstb_admit_instance(struct dstb_node *node);
 void dstb_admit_added(struct dstb_node *node);
 bool dstb_admit_new_disk(struct dstb_node *node);
 void dstb_admit(struct dstb_node *node);
@@ -299,14 +299,14 @@ void dstb_description_note_tail(struct dstb_members *members);
 void dstb_description_renew(struct dstb_members *members);
 bool dstb_description_committed(struct dstb_members *members);
 
-/* doubt.c */
-bool dstb_member_commit_doubt(struct dstb_node_set *set, u32 extent, u8 flags);
+/* suspect.c */
+bool dstb_member_commit_suspect(struct dstb_node_set *set, u32 extent, u8 flags);
 bool dstb_member_commit_bit(struct dstb_node_set *set, u32 nr);
-enum dstb_stake dstb_member_stake(const struct dstb_node *node, bool unverified);
+enum dstb_forget_cost dstb_member_forget_cost(const struct dstb_node *node, bool unverified);
 void dstb_member_verify(const struct dstb_node *node);
 int dstb_member_refuse_last(const struct dstb_node *node, struct dstb_errmsg *errmsg);
-int dstb_member_check_stake(const struct dstb_node *node, bool unverified,
-			    struct dstb_errmsg *errmsg);
+int dstb_member_check_forget(const struct dstb_node *node, bool unverified,
+			     struct dstb_errmsg *errmsg);
 
 /* join.c */
 void dstb_join_failed(struct dstb_node *node, int err);

@@ -170,9 +170,9 @@ static void finish_copy(const struct dstb_move *m, unsigned long end)
 	s->to.written = dstb_map_written(&m->sync->set->map, s->extent);
 	s->to.flags = dstb_map_flags(&m->sync->set->map, s->extent);
 	if (dstb_count_new(m->from, &s->to) && !dstb_has_parity(geo) &&
-	    dstb_dispute_has(m->sync->wi, dstb_extent_sectors(geo, s->extent),
-			     dstb_extent_sectors(geo, 1)))
-		s->to.flags |= dstb_dispute_new_copy_flags(&s->to);
+	    dstb_mismatch_has(m->sync->wi, dstb_extent_sectors(geo, s->extent),
+			      dstb_extent_sectors(geo, 1)))
+		s->to.flags |= dstb_mismatch_new_copy_flags(&s->to);
 	if (s->to.written && !m->copying && dstb_count_new(m->from, &s->to))
 		s->err = -EAGAIN;
 }
@@ -212,7 +212,7 @@ static void end_move(struct dstb_move *m)
 	if (m->copying)
 		dstb_gate_end_copy(m->gates, m->copying);
 	else if (m->copy.err == -EIO)
-		dstb_doubt_raise(m->sync->wi, m->s->extent);
+		dstb_suspect_mark(m->sync->wi, m->s->extent);
 	if (m->copying && !m->s->err)
 		dstb_copy_was_readable(&m->copy);
 	reopen(m);

@@ -79,7 +79,7 @@ static bool needs_healing(const struct dstb_moves *moves, u32 extent)
 	for (i = 0; i < entry.nr; i++) {
 		node = holder(moves, &entry, i);
 		kept = (!works(node) || entry.nr > map->geo.copies) && entry.written &&
-		       dstb_doubt_needs(moves->members->wi, extent, node->index);
+		       dstb_suspect_needs_holder(moves->members->wi, extent, node->index);
 		if ((!works(node) || dstb_node_is_retired(node)) && !kept)
 			return true;
 		spare += !kept;
@@ -206,7 +206,7 @@ static bool keep_holders(struct dstb_moves *moves, u32 extent, const struct dstb
 {
 	struct dstb_node_set *set = moves->members->set;
 
-	if (dstb_doubt_keep(moves->members->wi, extent, from, to))
+	if (dstb_suspect_keep_holders(moves->members->wi, extent, from, to))
 		return to->nr != from->nr || dstb_count_new(from, to);
 	/* Only a lack of copies is worth the memory of a wider map. */
 	if (count_working(moves, from) < set->map.geo.copies) {

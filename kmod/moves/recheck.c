@@ -147,7 +147,7 @@ static bool may_overwrite(struct dstb_write_intent *wi, const struct dstb_node *
 	u32 nr = dstb_write_intent_region(wi, address);
 
 	return dstb_node_gets_writes(node, nr) && !test_bit(nr, wi->unclean) &&
-	       !dstb_doubt_needs(wi, dstb_region_extent(wi, nr), node->index) &&
+	       !dstb_suspect_needs_holder(wi, dstb_region_extent(wi, nr), node->index) &&
 	       !dstb_lost_has(&wi->lost, address, nr_sectors);
 }
 

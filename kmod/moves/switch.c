@@ -244,14 +244,14 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 	u32 left;
 
 	if (!dstb_core_may_switch_extent(members->set->core, from, &s->to) ||
-	    dstb_doubt_forbids(wi, s->extent, from, &s->to))
+	    dstb_suspect_forbids_switch(wi, s->extent, from, &s->to))
 		return -EAGAIN;
 	if (!new_data && !is_unchanged(members, baseline, &s->to))
 		return -EAGAIN;
 	/* Only the stamp has tested the holders. A record that none stores would hold all I/O. */
 	if (!new_data)
 		return dstb_bitmap_is_bad(wi, dstb_extent_region(wi, s->extent)) ? -EIO : 0;
-	if (READ_ONCE(wi->doubt) || wi->doubts != baseline->doubts ||
+	if (READ_ONCE(wi->flush_failed) || wi->all_unclean_gen != baseline->all_unclean_gen ||
 	    !is_unchanged(members, baseline, from) || !is_unchanged(members, baseline, &s->to))
 		return -EAGAIN;
 	/* The first copy serves the reads of an unclean region, so it must stay the first (R3). */
@@ -274,7 +274,7 @@ static void forget_pieces(struct dstb_write_intent *wi, u32 extent, u32 pieces)
 
 	for (; pieces; pieces &= pieces - 1) {
 		address = dstb_piece_address(geo, extent, __ffs(pieces));
-		dstb_dispute_end(wi, address, dstb_pieces_sectors(geo, 1));
+		dstb_mismatch_end(wi, address, dstb_pieces_sectors(geo, 1));
 		dstb_erasures_drop(wi, address, dstb_pieces_sectors(geo, 1));
 	}
 }

@@ -313,7 +313,7 @@ bool dstb_node_flush_failed(struct dstb_node *node)
 	lost = dstb_node_is_ready(node) || dstb_map_most(&set->map) == 1;
 	/* If the node returns as the last copy, its join reports the loss. */
 	if (!lost)
-		dstb_core_doubt(set->core, node->index, DSTB_DOUBT_CACHE_LOST);
+		dstb_core_note_data_risk(set->core, node->index, DSTB_DATA_RISK_CACHE_LOST);
 	dstb_nodes_publish(set);
 	spin_unlock_irqrestore(&set->lock, flags);
 	if (lost)

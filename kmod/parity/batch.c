@@ -138,7 +138,7 @@ static void serve_reads(struct dstb_coder *coder, struct list_head *batch, u32 n
 		for (part = (struct part) {}; next_part(s, io, &part);) {
 			part.stripe->want |= BIT(part.shard);
 			part.stripe->suspect |= io->suspect;
-			if (dstb_dispute_has(s->path->wi, part.stripe->address, DST_DISK_STRIPE))
+			if (dstb_mismatch_has(s->path->wi, part.stripe->address, DST_DISK_STRIPE))
 				part.stripe->agreement = DSTB_SHARDS_COMPARED;
 		}
 	}
@@ -257,7 +257,7 @@ static int transact(struct dstb_coder *coder, struct list_head *batch)
 		dstb_coder_put(coder);
 		return err;
 	}
-	err = dstb_transaction_end_disputes(coder) ?: dstb_stripes_write(&coder->data);
+	err = dstb_transaction_end_mismatches(coder) ?: dstb_stripes_write(&coder->data);
 	if (err) {
 		dstb_journal_stall(coder, err);
 		dstb_coders_refuse_writes(parity);

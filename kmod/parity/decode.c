@@ -40,13 +40,13 @@ static enum dstb_agreement recall(const struct dstb_stripes *s, const struct dst
 {
 	struct dstb_write_intent *wi = s->path->wi;
 
-	if (!dstb_dispute_has(wi, stripe->address, DST_DISK_STRIPE) ||
+	if (!dstb_mismatch_has(wi, stripe->address, DST_DISK_STRIPE) ||
 	    find_blamed(s, stripe) & ~stripe->valid)
 		return DSTB_SHARDS_COMPARED;
-	if (dstb_stripe_is_disputed(wi, stripe->address))
+	if (dstb_stripe_is_mismatched(wi, stripe->address))
 		return DSTB_SHARDS_DIFFER;
-	return dstb_dispute_is_unlisted(wi, stripe->address) ? DSTB_SHARDS_SUSPECT :
-							       DSTB_SHARDS_COMPARED;
+	return dstb_mismatch_has_overflow(wi, stripe->address) ? DSTB_SHARDS_SUSPECT :
+								 DSTB_SHARDS_COMPARED;
 }
 
 static enum dstb_agreement compare(const struct dstb_stripes *s, struct dstb_stripe *stripe)
@@ -58,9 +58,9 @@ static enum dstb_agreement compare(const struct dstb_stripes *s, struct dstb_str
 		return DSTB_SHARDS_COMPARED;
 	if (hweight16(stripe->valid) == word.geo->data)
 		return recall(s, stripe);
-	stripe->differing = dstb_code_correct(&word, stripe->valid, find_blamed(s, stripe),
-					      stripe->wrong);
-	return stripe->differing ? DSTB_SHARDS_DIFFER : DSTB_SHARDS_COMPARED;
+	stripe->mismatched = dstb_code_correct(&word, stripe->valid, find_blamed(s, stripe),
+					       stripe->wrong);
+	return stripe->mismatched ? DSTB_SHARDS_DIFFER : DSTB_SHARDS_COMPARED;
 }
 
 /**

@@ -207,7 +207,7 @@ const struct dst_disk_transaction *dstb_transaction_header(const struct dstb_cod
 void dstb_transaction_list(struct dstb_coder *coder, const struct dst_disk_transaction *header);
 bool dstb_transaction_unpack(struct dstb_coder *coder, const struct dst_disk_transaction *header);
 int dstb_transaction_erase_parity(struct dstb_coder *coder);
-int dstb_transaction_end_disputes(struct dstb_coder *coder);
+int dstb_transaction_end_mismatches(struct dstb_coder *coder);
 void dstb_transaction_placed(struct dstb_coder *coder);
 
 #endif /* _DSTB_PARITY_H */

@@ -17,7 +17,7 @@ static bool has_stripe(const struct dstb_stripes *s, const struct dstb_stripe *s
 	if (!dstb_cond_is(h->conds[i], DSTB_COND_READY) ||
 	    READ_ONCE(wi->set->torn) == DSTB_TORN_ANY)
 		return false;
-	/* A write ends a dispute first. So its keepers have the stripe, even in a missed row. */
+	/* A write ends a mismatch first. So its keepers have the stripe, even in a missed row. */
 	return dstb_node_has_row(wi, h->nodes[i], stripe->address, h->entry.shards[i]) ||
 	       dstb_stripe_is_kept(wi, h->nodes[i], stripe->address);
 }
@@ -145,8 +145,8 @@ static void ask_repairs(struct dstb_stripes *s)
 
 	dstb_for_each_stripe(s)
 		if (dstb_stripe_has_differed(stripe) &&
-		    !(stripe->differing &&
-		      dstb_dispute_has(s->path->wi, stripe->address, DST_DISK_STRIPE)))
+		    !(stripe->mismatched &&
+		      dstb_mismatch_has(s->path->wi, stripe->address, DST_DISK_STRIPE)))
 			s->path->parity->ops->check(s->path->set, stripe->address);
 	for (first = s->all; first < end; first = next) {
 		failed = dstb_stripe_failed_holders(first);

@@ -19,7 +19,7 @@ static int place(struct dstb_coder *coder)
 {
 	struct dstb_stripes *data = &coder->data;
 	int err = dstb_visit_begin(&coder->visit, data) ?: dstb_stripes_may_write(data) ?:
-		  dstb_transaction_erase_parity(coder) ?: dstb_transaction_end_disputes(coder) ?:
+		  dstb_transaction_erase_parity(coder) ?: dstb_transaction_end_mismatches(coder) ?:
 		  dstb_visit_write(&coder->visit, data);
 
 	if (!err)

@@ -77,7 +77,7 @@ static bool may_read(struct dstb_io *io, u32 slot)
 		return false;
 	smp_rmb(); /* the region, then the list: a resync commits an erasure before it passes it */
 	return !dstb_erasures_near(io->path->wi, io->address, io->req.nr_sectors) &&
-	       !dstb_dispute_has(io->path->wi, io->address, io->req.nr_sectors) &&
+	       !dstb_mismatch_has(io->path->wi, io->address, io->req.nr_sectors) &&
 	       !is_hedged(io, node);
 }
 

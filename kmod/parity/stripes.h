@@ -36,7 +36,7 @@ enum dstb_agreement {
  * @bad:	have failed again, for this stripe alone
  * @away:	could not be reached
  * @agreement:	enum dstb_agreement. The caller of a read may set DSTB_SHARDS_COMPARED
- * @differing:	sectors in which that read has found a difference, and could not correct it
+ * @mismatched:	sectors in which that read has found a difference, and could not correct it
  * @wrong:	for each shard, the sectors that it has corrected in memory
  */
 struct dstb_stripe {
@@ -52,7 +52,7 @@ struct dstb_stripe {
 	u32 bad;
 	u32 away;
 	u8 agreement;
-	u8 differing;
+	u8 mismatched;
 	u8 wrong[DST_DISK_MAX_SHARDS];
 };
 
@@ -178,7 +178,7 @@ static inline u32 dstb_stripe_failed_holders(const struct dstb_stripe *stripe)
 /* Returns true if the shards of a stripe, as they are on the disks, were found to differ. */
 static inline bool dstb_stripe_has_differed(const struct dstb_stripe *stripe)
 {
-	return stripe->differing || memchr_inv(stripe->wrong, 0, sizeof(stripe->wrong));
+	return stripe->mismatched || memchr_inv(stripe->wrong, 0, sizeof(stripe->wrong));
 }
 
 /*

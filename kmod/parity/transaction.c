@@ -208,24 +208,26 @@ int dstb_transaction_erase_parity(struct dstb_coder *coder)
 }
 
 /**
- * dstb_transaction_end_disputes() - commit that the stripes of a transaction are no longer disputed
+ * dstb_transaction_end_mismatches() - commit that the stripes of a transaction are no longer
+ *		mismatched
  * @coder:	has stored it, and has not begun to place it
  *
- * A resync leaves a disputed stripe as it is on its keepers, so this comes before any change. But
+ * A resync leaves a mismatched stripe as it is on its keepers, so this comes before any change. But
  * only a stored transaction is sure to overwrite the wrong shard.
  *
  * Return: 0 or -EAGAIN.
  */
-int dstb_transaction_end_disputes(struct dstb_coder *coder)
+int dstb_transaction_end_mismatches(struct dstb_coder *coder)
 {
 	struct dstb_write_intent *wi = coder->parity->path->wi;
 	bool any = false;
 
 	dstb_for_each_stripe(&coder->data) {
 		if (!stripe->want ||
-		    !dstb_lost_has(&wi->lost, DST_DISK_DISPUTED + stripe->address, DST_DISK_STRIPE))
+		    !dstb_lost_has(&wi->lost, DST_DISK_MISMATCHED + stripe->address,
+				   DST_DISK_STRIPE))
 			continue;
-		dstb_dispute_end(wi, stripe->address, DST_DISK_STRIPE);
+		dstb_mismatch_end(wi, stripe->address, DST_DISK_STRIPE);
 		any = true;
 	}
 	return !any || coder->parity->ops->commit_lost(wi->set) ? 0 : -EAGAIN;

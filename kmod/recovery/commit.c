@@ -122,7 +122,7 @@ static u8 data_flags(const struct dstb_core *core, u32 i)
 		return DST_DISK_NODE_IN_SYNC;
 	if (m->link == DSTB_LINK_READY && !(m->marks & DSTB_MARK_TRAILING))
 		return flags | DST_DISK_NODE_SYNCING;
-	return flags | (m->doubt == DSTB_DOUBT_INVALID ? DST_DISK_NODE_INVALID : 0);
+	return flags | (m->data_risk == DSTB_DATA_RISK_INVALID ? DST_DISK_NODE_INVALID : 0);
 }
 
 static u8 changed_flags(const struct dstb_core *core, u32 i)

@@ -25,12 +25,12 @@ enum dstb_data_state {
 };
 
 /* Why a member may lack data although it has missed no write. A higher value is worse. */
-enum dstb_doubt {
-	DSTB_DOUBT_NONE,
-	DSTB_DOUBT_RESTARTED,	/* its export or disk has restarted */
-	DSTB_DOUBT_BEHIND,	/* DSTB_FOUND_BEHIND */
-	DSTB_DOUBT_CACHE_LOST,	/* it has restarted with writes in a volatile cache */
-	DSTB_DOUBT_INVALID,	/* it is new, was rolled back, or its data was discarded */
+enum dstb_data_risk {
+	DSTB_DATA_RISK_NONE,
+	DSTB_DATA_RISK_RESTARTED,	/* its export or disk has restarted */
+	DSTB_DATA_RISK_BEHIND,	/* DSTB_FOUND_BEHIND */
+	DSTB_DATA_RISK_CACHE_LOST,	/* it has restarted with writes in a volatile cache */
+	DSTB_DATA_RISK_INVALID,	/* it is new, was rolled back, or its data was discarded */
 };
 
 enum dstb_mark {
@@ -74,7 +74,7 @@ enum dstb_mark {
  * @stamp:	the last stamp that its disk has stored
  * @link:	enum dstb_link
  * @data:	enum dstb_data_state. A witness is "in sync" until it is given up
- * @doubt:	enum dstb_doubt
+ * @data_risk:	enum dstb_data_risk
  * @rank:	not 0 for a last holder: see last_holders.c
  * @bystander:	it is ready, and the records that it lacks take no slot and no piece from it,
  *		and give it no slot. So no commit waits for it, unless that needs its vote
@@ -86,7 +86,7 @@ struct dstb_member {
 	DSTB_COUNTER stamp;
 	u8 link;
 	u8 data;
-	u8 doubt;
+	u8 data_risk;
 	u8 rank;
 	bool bystander:1;
 	bool quiesced:1;
@@ -140,7 +140,7 @@ static inline bool dstb_core_is_old_copy(const struct dstb_core *core, u32 i)
 {
 	const struct dstb_member *m = &core->members[i];
 
-	return m->data == DSTB_DATA_OUTDATED && m->doubt != DSTB_DOUBT_INVALID &&
+	return m->data == DSTB_DATA_OUTDATED && m->data_risk != DSTB_DATA_RISK_INVALID &&
 	       !(m->marks & DSTB_MARK_INCONSISTENT) && !dstb_record_is_witness(&core->record, i);
 }
 
@@ -240,10 +240,11 @@ static inline void dstb_core_late_heartbeat(struct dstb_core *core, u32 i)
 }
 
 /* Member @i, which is not ready, may have lost data. */
-static inline void dstb_core_doubt(struct dstb_core *core, u32 i, enum dstb_doubt doubt)
+static inline void dstb_core_note_data_risk(struct dstb_core *core, u32 i,
+					    enum dstb_data_risk data_risk)
 {
-	if (doubt > core->members[i].doubt)
-		core->members[i].doubt = doubt;
+	if (data_risk > core->members[i].data_risk)
+		core->members[i].data_risk = data_risk;
 }
 
 /* ---- membership.c ---- */
@@ -271,7 +272,7 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
 				    const struct dstb_label *label);
 bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *label,
-		       enum dstb_doubt doubt);
+		       enum dstb_data_risk data_risk);
 bool dstb_core_has_source(const struct dstb_core *core, u32 i);
 u32 dstb_core_awaited(const struct dstb_core *core, u32 i);
 enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool resync, bool *loss);
@@ -387,8 +388,8 @@ u32 dstb_core_spare_votes(const struct dstb_core *core);
 bool dstb_core_may_fill(const struct dstb_core *core, u32 i);
 bool dstb_core_may_discard(const struct dstb_core *core, u32 i);
 bool dstb_core_may_switch(const struct dstb_core *core);
-enum dstb_stake dstb_core_stake(const struct dstb_core *core, const struct dstb_extent *entry,
-				u32 i);
+enum dstb_forget_cost dstb_core_forget_cost(const struct dstb_core *core,
+					    const struct dstb_extent *entry, u32 i);
 bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb_extent *from,
 				 const struct dstb_extent *to);
 u32 dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_extent *from,

@@ -6,20 +6,20 @@
 #include "recovery/forget.h"
 
 /**
- * dstb_forget_stake() - find out what could be lost if an extent forgets some holders
- * @entry:	the extent, with DST_DISK_EXTENT_DOUBT if one of them may have better data
+ * dstb_cost_of_forgetting() - find out what could be lost if an extent forgets some holders
+ * @entry:	the extent, with DST_DISK_EXTENT_SUSPECT if one of them may have better data
  * @serving:	the copies on those holders that stay, are in sync, and are in service
  *
  * A holder in sync that is away does not count. It may never return, and then an outdated copy is
  * the best one.
  *
- * Return: DSTB_STAKE_NONE if they may be forgotten.
+ * Return: DSTB_COST_NONE if they may be forgotten.
  */
-enum dstb_stake dstb_forget_stake(const struct dstb_extent *entry, u32 serving)
+enum dstb_forget_cost dstb_cost_of_forgetting(const struct dstb_extent *entry, u32 serving)
 {
 	if (!entry->written)
-		return DSTB_STAKE_NONE;
+		return DSTB_COST_NONE;
 	if (!serving)
-		return DSTB_STAKE_COPY;
-	return entry->flags & DST_DISK_EXTENT_DOUBT ? DSTB_STAKE_DOUBT : DSTB_STAKE_NONE;
+		return DSTB_COST_LAST_COPY;
+	return entry->flags & DST_DISK_EXTENT_SUSPECT ? DSTB_COST_SECTORS : DSTB_COST_NONE;
 }

@@ -8,12 +8,12 @@
 #include "map/map.h"
 
 /* What could be lost with a holder. A higher value is worse. */
-enum dstb_stake {
-	DSTB_STAKE_NONE,
-	DSTB_STAKE_DOUBT,	/* the only good version of some sectors */
-	DSTB_STAKE_COPY,	/* the only copy of an extent that is left */
+enum dstb_forget_cost {
+	DSTB_COST_NONE,
+	DSTB_COST_SECTORS,	/* the only good version of some sectors */
+	DSTB_COST_LAST_COPY,	/* the only copy of an extent that is left */
 };
 
-enum dstb_stake dstb_forget_stake(const struct dstb_extent *entry, u32 serving);
+enum dstb_forget_cost dstb_cost_of_forgetting(const struct dstb_extent *entry, u32 serving);
 
 #endif /* _DSTB_FORGET_H */

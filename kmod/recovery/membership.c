@@ -51,9 +51,9 @@ static void apply_found(struct dstb_core *core, u32 i, const struct dstb_electio
 	if (found >= DSTB_FOUND_BEHIND)
 		m->data = DSTB_DATA_IN_SYNC;
 	if (found == DSTB_FOUND_BEHIND)
-		m->doubt = DSTB_DOUBT_BEHIND;
+		m->data_risk = DSTB_DATA_RISK_BEHIND;
 	if (found == DSTB_FOUND_INVALID || entry->flags & DST_DISK_NODE_INVALID)
-		m->doubt = DSTB_DOUBT_INVALID;
+		m->data_risk = DSTB_DATA_RISK_INVALID;
 }
 
 /* A missing copy in sync may have last copies only before dstb_core_rescue(), which needs that. */
@@ -106,7 +106,7 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	for (k = 0; k < nr; k++) {
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
 		if (i < record->nr && election->found[i] >= DSTB_FOUND_INVALID)
-			dstb_core_link_up(core, i, labels[k], DSTB_DOUBT_NONE);
+			dstb_core_link_up(core, i, labels[k], DSTB_DATA_RISK_NONE);
 		if (i < record->nr && dstb_era_of(labels[k]->stamp) == election->era &&
 		    labels[k]->stamp > core->members[i].stamp)
 			core->members[i].stamp = labels[k]->stamp;
@@ -145,7 +145,8 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
 		return DSTB_VERDICT_FENCED;
 	if (m->marks & DSTB_MARK_ABANDONED)
 		return DSTB_VERDICT_DIVERGED;
-	if (m->doubt == DSTB_DOUBT_INVALID || dstb_label_is_invalid(label, m->gen, m->stamp))
+	if (m->data_risk == DSTB_DATA_RISK_INVALID ||
+	    dstb_label_is_invalid(label, m->gen, m->stamp))
 		return DSTB_VERDICT_INVALID;
 	/* A damaged bitmap may hide a rollback. So such a copy is trusted only if it is needed. */
 	if (label->stamp == DSTB_NO_STAMP && !dstb_record_is_witness(&core->record, i) &&
@@ -160,12 +161,12 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
  * @i:		the member, whose link is down
  * @label:	what its disk says, with the verdict valid or invalid. NULL for a new disk, and for
  *		a diverged one that the operator has discarded
- * @doubt:	whether it has restarted since its link was up
+ * @data_risk:	whether it has restarted since its link was up
  *
  * Return: false if the disk is invalid, and the member must be given up first, or is a last holder.
  */
 bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *label,
-		       enum dstb_doubt doubt)
+		       enum dstb_data_risk data_risk)
 {
 	struct dstb_member *m = &core->members[i];
 
@@ -173,7 +174,7 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 		dstb_core_give_up(core, i);
 		if (m->data == DSTB_DATA_IN_SYNC || m->rank)
 			return false;
-		doubt = DSTB_DOUBT_INVALID;
+		data_risk = DSTB_DATA_RISK_INVALID;
 	}
 	m->link = DSTB_LINK_UP;
 	m->marks &= ~(DSTB_MARK_SURVIVOR | DSTB_MARK_PROMISED | DSTB_MARK_MISSED |
@@ -181,7 +182,7 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 		      DSTB_MARK_ABANDONED);
 	if (m->data == DSTB_DATA_SYNCING)
 		m->data = DSTB_DATA_OUTDATED;
-	dstb_core_doubt(core, i, doubt);
+	dstb_core_note_data_risk(core, i, data_risk);
 	m->gen = label ? label->record.gen : (struct dstb_gen) {};
 	if (!label)
 		return true;
@@ -205,9 +206,9 @@ static bool is_better(const struct dstb_core *core, u32 k, u32 than)
 
 	if (!core->map->used[k])
 		return false;
-	if (m[than].doubt == DSTB_DOUBT_BEHIND)
-		return m[k].data == DSTB_DATA_IN_SYNC && m[k].doubt != DSTB_DOUBT_BEHIND;
-	return m[than].doubt > DSTB_DOUBT_BEHIND &&
+	if (m[than].data_risk == DSTB_DATA_RISK_BEHIND)
+		return m[k].data == DSTB_DATA_IN_SYNC && m[k].data_risk != DSTB_DATA_RISK_BEHIND;
+	return m[than].data_risk > DSTB_DATA_RISK_BEHIND &&
 	       dstb_core_counts(core, k, DSTB_OTHERS_EXPECTED) &&
 	       dstb_core_is_redundant(core, than, DSTB_OTHERS_ANY);
 }
@@ -243,7 +244,7 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
 {
 	struct dstb_member *m = &core->members[i];
 
-	if (m->doubt) {
+	if (m->data_risk) {
 		if (dstb_core_is_spare(core, i, DSTB_OTHERS_READY)) {
 			dstb_core_give_up(core, i);
 			return DSTB_JOIN_NOTHING;
@@ -256,8 +257,8 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
 		return DSTB_JOIN_NOTHING;
 	if (dstb_core_must_drop_flag(core, i))
 		return DSTB_JOIN_NOTHING;
-	*loss = m->doubt == DSTB_DOUBT_CACHE_LOST;
-	m->doubt = DSTB_DOUBT_NONE;
+	*loss = m->data_risk == DSTB_DATA_RISK_CACHE_LOST;
+	m->data_risk = DSTB_DATA_RISK_NONE;
 	set_in_sync(core, i);
 	m->marks &= ~(DSTB_MARK_OUTDATING | DSTB_MARK_CURRENT | DSTB_MARK_INCONSISTENT);
 	return DSTB_JOIN_KEEP;
@@ -271,7 +272,8 @@ static bool has_source_for(const struct dstb_core *core, const struct dstb_exten
 
 	for (k = 0; k < entry->nr; k++) {
 		i = dstb_slot_node(entry->slots[k]);
-		if (dstb_core_serves(core, entry, i) && core->members[i].doubt < DSTB_DOUBT_BEHIND)
+		if (dstb_core_serves(core, entry, i) &&
+		    core->members[i].data_risk < DSTB_DATA_RISK_BEHIND)
 			sources |= 1U << k;
 		in_sync |= (core->members[i].data == DSTB_DATA_IN_SYNC) << k;
 	}
@@ -316,8 +318,8 @@ static bool has_better_peer(const struct dstb_core *core, u32 i)
 	u32 k;
 
 	for (k = 0; k < core->record.nr; k++)
-		if (m[k].rank == m[i].rank && m[k].link && m[i].doubt == DSTB_DOUBT_CACHE_LOST &&
-		    m[k].doubt < m[i].doubt)
+		if (m[k].rank == m[i].rank && m[k].link &&
+		    m[i].data_risk == DSTB_DATA_RISK_CACHE_LOST && m[k].data_risk < m[i].data_risk)
 			return true;
 	return false;
 }
@@ -342,8 +344,8 @@ static enum dstb_join join_last_holder(struct dstb_core *core, u32 i, bool *loss
 		return DSTB_JOIN_AGAIN;
 	if (!dstb_core_may_equalize(core))
 		return DSTB_JOIN_NOTHING;
-	*loss = m->doubt == DSTB_DOUBT_CACHE_LOST;
-	m->doubt = DSTB_DOUBT_NONE;
+	*loss = m->data_risk == DSTB_DATA_RISK_CACHE_LOST;
+	m->data_risk = DSTB_DATA_RISK_NONE;
 	m->data = DSTB_DATA_SYNCING;
 	m->marks = (m->marks & ~DSTB_MARK_CURRENT) | DSTB_MARK_PARTIAL;
 	return DSTB_JOIN_PARTIAL;
@@ -376,7 +378,7 @@ static enum dstb_join join_outdated(struct dstb_core *core, u32 i)
 		return DSTB_JOIN_NOTHING;
 	m->data = DSTB_DATA_SYNCING;
 	m->marks &= ~DSTB_MARK_CURRENT;
-	return m->doubt == DSTB_DOUBT_INVALID ? DSTB_JOIN_FULL_RESYNC : DSTB_JOIN_RESYNC;
+	return m->data_risk == DSTB_DATA_RISK_INVALID ? DSTB_JOIN_FULL_RESYNC : DSTB_JOIN_RESYNC;
 }
 
 /**
@@ -407,15 +409,15 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool resync, bool *
 	if (m->data == DSTB_DATA_IN_SYNC)
 		return join_in_sync(core, i, loss);
 	/* The copies for which it was given up are gone, and it has missed nothing. */
-	if (m->marks & DSTB_MARK_CURRENT && m->doubt < DSTB_DOUBT_BEHIND && (resync || !m->rank) &&
-	    !dstb_core_is_redundant(core, i, DSTB_OTHERS_EXPECTED)) {
+	if (m->marks & DSTB_MARK_CURRENT && m->data_risk < DSTB_DATA_RISK_BEHIND &&
+	    (resync || !m->rank) && !dstb_core_is_redundant(core, i, DSTB_OTHERS_EXPECTED)) {
 		if (m->marks & DSTB_MARK_TRAILING)
 			return DSTB_JOIN_NOTHING;
 		if (dstb_core_keeps_old_map(core, i)) {
 			m->marks |= DSTB_MARK_INCONSISTENT;
 			return DSTB_JOIN_AGAIN;
 		}
-		m->doubt = DSTB_DOUBT_NONE;
+		m->data_risk = DSTB_DATA_RISK_NONE;
 		return join_in_sync(core, i, loss);
 	}
 	if (m->rank)
@@ -438,7 +440,7 @@ bool dstb_core_ready(struct dstb_core *core, u32 i)
 	if (!m->link)
 		return false;
 	m->link = DSTB_LINK_READY;
-	m->doubt = DSTB_DOUBT_NONE;
+	m->data_risk = DSTB_DATA_RISK_NONE;
 	return true;
 }
 

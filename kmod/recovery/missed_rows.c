@@ -45,15 +45,15 @@ u32 dstb_rows_missed(const struct dst_disk_rows *table, const struct dstb_geomet
 	const struct dst_disk_rows *sector = &table[dstb_rows_sector(geo, address)];
 	u32 offset = offset_in_span(geo, address), bit = offset / bit_sectors(geo);
 	u32 first = first_entry(geo, address), end = 1U << dstb_rows_span_shift(geo), shards = 0, i;
-	u64 rows, differing = 0;
+	u64 rows, mismatched = 0;
 
 	for (i = first; i < first + dstb_rows_ways(geo); i++) {
 		rows = le64_to_cpu(sector->rows[i]) >> bit;
 		shards |= rows & 1 ? le16_to_cpu(sector->shards[i]) : 0;
-		differing |= rows & 1 ? ~rows : rows;
+		mismatched |= rows & 1 ? ~rows : rows;
 	}
-	if (differing && (bit + __builtin_ctzll(differing)) * bit_sectors(geo) < end)
-		end = (bit + __builtin_ctzll(differing)) * bit_sectors(geo);
+	if (mismatched && (bit + __builtin_ctzll(mismatched)) * bit_sectors(geo) < end)
+		end = (bit + __builtin_ctzll(mismatched)) * bit_sectors(geo);
 	*run = end - offset;
 	return shards;
 }

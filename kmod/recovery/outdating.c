@@ -31,7 +31,7 @@ bool dstb_core_counts(const struct dstb_core *core, u32 k, enum dstb_others othe
 {
 	const struct dstb_member *m = &core->members[k];
 
-	if (!is_copy_in_sync(core, k) || m->doubt >= DSTB_DOUBT_BEHIND)
+	if (!is_copy_in_sync(core, k) || m->data_risk >= DSTB_DATA_RISK_BEHIND)
 		return false;
 	if (others >= DSTB_OTHERS_EXPECTED && m->marks & (DSTB_MARK_OUTDATING | DSTB_MARK_FAILING))
 		return false;
@@ -128,8 +128,9 @@ bool dstb_core_may_leave_with_last_copies(const struct dstb_core *core, u32 i,
 	if (dstb_has_parity(&core->map->geo))
 		return false;
 	return is_copy_in_sync(core, i) && !(core->members[i].marks & DSTB_MARK_SURVIVOR) &&
-	       core->members[i].doubt != DSTB_DOUBT_BEHIND && core->phase >= DSTB_COMMITTING &&
-	       dstb_map_most(core->map) > 1 && others_have_data(core, i, others);
+	       core->members[i].data_risk != DSTB_DATA_RISK_BEHIND &&
+	       core->phase >= DSTB_COMMITTING && dstb_map_most(core->map) > 1 &&
+	       others_have_data(core, i, others);
 }
 
 /**
@@ -292,7 +293,8 @@ static void leave_together(struct dstb_core *core)
 	if (!may_all_leave(core, DSTB_OTHERS_PROVEN, leave))
 		return;
 	for (i = 0; i < core->record.nr; i++)
-		leave[i] |= m[i].marks & DSTB_MARK_CURRENT && m[i].doubt < DSTB_DOUBT_BEHIND &&
+		leave[i] |= m[i].marks & DSTB_MARK_CURRENT &&
+			    m[i].data_risk < DSTB_DATA_RISK_BEHIND &&
 			    !(m[i].link && m[i].marks & DSTB_MARK_TRAILING);
 	dstb_core_rank_last_copies(core, leave);
 }

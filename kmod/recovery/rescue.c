@@ -21,8 +21,10 @@ static bool is_absent(const struct dstb_core *core, u32 i)
 static u64 quality(const struct dstb_core *core, const struct dstb_remains *remains, u32 i)
 {
 	const struct dstb_member *m = &core->members[i];
-	u64 kind = !remains->copies[i].map ? EMPTY : m->doubt == DSTB_DOUBT_INVALID ? INVALID :
-		   m->marks & DSTB_MARK_INCONSISTENT ? UNFINISHED : WHOLE;
+	u64 kind = !remains->copies[i].map		  ? EMPTY :
+		   m->data_risk == DSTB_DATA_RISK_INVALID ? INVALID :
+		   m->marks & DSTB_MARK_INCONSISTENT	  ? UNFINISHED :
+							    WHOLE;
 
 	return m->link ? kind << 32 | (remains->copies[i].outdated ?: ~0U) : 0;
 }
@@ -74,7 +76,7 @@ static struct choice choose_copy(const struct dstb_core *core, const struct dstb
 		i = dstb_slot_node(entry->slots[k]);
 		if (!core->members[i].link)
 			continue;
-		if (core->members[i].doubt != DSTB_DOUBT_INVALID &&
+		if (core->members[i].data_risk != DSTB_DATA_RISK_INVALID &&
 		    dstb_core_is_current(core, entry, i))
 			return (struct choice) { i, entry->written, true, false };
 		usable = find_pieces(remains, extent, entry->slots[k], &pieces);
@@ -140,10 +142,11 @@ static bool comes_first(const struct dstb_core *core, const struct dstb_remains 
 static bool may_stay(const struct dstb_core *core, const struct dstb_remains *remains,
 		     const struct takers *t, u32 i, u32 best, bool fresh)
 {
-	if (t->takes[i] && (core->members[i].doubt == DSTB_DOUBT_INVALID ||
+	if (t->takes[i] && (core->members[i].data_risk == DSTB_DATA_RISK_INVALID ||
 			    (!fresh && comes_first(core, remains, i, best))))
 		return false;
-	return fresh || (core->members[best].doubt != DSTB_DOUBT_INVALID && !core->members[i].rank);
+	return fresh ||
+	       (core->members[best].data_risk != DSTB_DATA_RISK_INVALID && !core->members[i].rank);
 }
 
 /* Makes the entry that an extent gets. The absent holders stay, and need a full resync. */
@@ -199,10 +202,10 @@ static void accept_stale(struct dstb_core *core, u32 i, bool shares)
 {
 	struct dstb_member *m = &core->members[i];
 
-	if (m->doubt == DSTB_DOUBT_INVALID)
+	if (m->data_risk == DSTB_DATA_RISK_INVALID)
 		m->stamp = 0;
-	if (m->doubt != DSTB_DOUBT_CACHE_LOST)
-		m->doubt = DSTB_DOUBT_NONE;
+	if (m->data_risk != DSTB_DATA_RISK_CACHE_LOST)
+		m->data_risk = DSTB_DATA_RISK_NONE;
 	m->link = DSTB_LINK_UP;
 	m->data = shares ? DSTB_DATA_OUTDATED : DSTB_DATA_IN_SYNC;
 	if (!shares) {
@@ -238,7 +241,7 @@ static void abandon(struct dstb_member *m)
 {
 	m->rank = 0;
 	m->data = DSTB_DATA_OUTDATED;
-	m->doubt = DSTB_DOUBT_INVALID;
+	m->data_risk = DSTB_DATA_RISK_INVALID;
 	m->marks &= ~DSTB_MARK_OUTDATING;
 	m->marks = (m->marks & ~DSTB_MARK_CURRENT) | DSTB_MARK_ABANDONED;
 }
@@ -262,7 +265,7 @@ void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 	for (i = 0; i < core->record.nr; i++) {
 		if (is_absent(core, i))
 			abandon(&core->members[i]);
-		else if (!t.takes[i] && core->members[i].doubt == DSTB_DOUBT_INVALID)
+		else if (!t.takes[i] && core->members[i].data_risk == DSTB_DATA_RISK_INVALID)
 			core->members[i].rank = 0;
 	}
 	accept_all(core, remains, &t);

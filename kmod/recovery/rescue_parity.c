@@ -57,7 +57,7 @@ static void drop_holders(const struct dstb_core *core, struct dstb_extent *entry
 
 	for (k = 0, entry->nr = 0; k < from.nr; k++) {
 		m = &core->members[dstb_slot_node(from.slots[k])];
-		if (m->link && m->doubt != DSTB_DOUBT_INVALID) {
+		if (m->link && m->data_risk != DSTB_DATA_RISK_INVALID) {
 			/* Only a holder in sync is sure to know what the others have missed. */
 			if (!in_sync)
 				continue;
@@ -84,7 +84,7 @@ static u32 current_shards(const struct dstb_core *core, const struct dstb_remain
 
 	for (k = 0; k < entry->nr; k++) {
 		i = dstb_slot_node(entry->slots[k]);
-		if (core->members[i].link && core->members[i].doubt != DSTB_DOUBT_INVALID &&
+		if (core->members[i].link && core->members[i].data_risk != DSTB_DATA_RISK_INVALID &&
 		    !(dirty && (remains->blank[i] ? in_span : in_row) & 1U << entry->shards[k]))
 			holders |= 1U << k;
 	}

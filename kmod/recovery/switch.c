@@ -68,15 +68,15 @@ bool dstb_core_may_switch(const struct dstb_core *core)
 }
 
 /**
- * dstb_core_stake() - find out what an extent could lose with a member
+ * dstb_core_forget_cost() - find out what an extent could lose with a member
  * @core:	the core
- * @entry:	the extent, as for dstb_forget_stake(). Its other holders stay
+ * @entry:	the extent, as for dstb_cost_of_forgetting(). Its other holders stay
  * @i:		the member
  *
- * Return: as dstb_forget_stake().
+ * Return: as dstb_cost_of_forgetting().
  */
-enum dstb_stake dstb_core_stake(const struct dstb_core *core, const struct dstb_extent *entry,
-				u32 i)
+enum dstb_forget_cost dstb_core_forget_cost(const struct dstb_core *core,
+					    const struct dstb_extent *entry, u32 i)
 {
 	u32 serving = 0, node, k;
 
@@ -84,7 +84,7 @@ enum dstb_stake dstb_core_stake(const struct dstb_core *core, const struct dstb_
 		node = dstb_slot_node(entry->slots[k]);
 		serving |= (node != i && is_serving(core, node)) << k;
 	}
-	return dstb_forget_stake(entry, dstb_core_copies(core, entry, serving));
+	return dstb_cost_of_forgetting(entry, dstb_core_copies(core, entry, serving));
 }
 
 /**
@@ -121,7 +121,7 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 	before = dstb_core_copies(core, from, before);
 	after = dstb_core_copies(core, to, after);
 	return after && (after >= before || after >= dstb_full_copies(&core->map->geo)) &&
-	       !(forgets && dstb_forget_stake(from, after));
+	       !(forgets && dstb_cost_of_forgetting(from, after));
 }
 
 /**

@@ -74,7 +74,7 @@ static void set_new(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness
 		.id = id,
 		.flags = witness ? DST_DISK_NODE_WITNESS : 0,
 	};
-	core->members[i] = (struct dstb_member) { .doubt = DSTB_DOUBT_INVALID };
+	core->members[i] = (struct dstb_member) { .data_risk = DSTB_DATA_RISK_INVALID };
 }
 
 static void move(struct dstb_core *core, u32 to, u32 from)

@@ -125,7 +125,7 @@ static void find_flushed(struct dstb_write_intent *wi, unsigned long *flushed,
 
 	guard(spinlock_irq)(&set->lock);
 	/* If another flush has failed, dstb_write_intent_check_flush() still needs the bits. */
-	for (i = 0; i < set->nr_data && !READ_ONCE(wi->doubt); i++) {
+	for (i = 0; i < set->nr_data && !READ_ONCE(wi->flush_failed); i++) {
 		rounds = set->nodes[i]->disk.rounds;
 		if (!rounds || rounds->flushed < wi->pass.flush)
 			continue;

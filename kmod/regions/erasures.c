@@ -39,22 +39,22 @@ bool dstb_erased_on(struct dstb_write_intent *wi, const struct dstb_node *node, 
 }
 
 /* Returns true if the list says that the shards of a stripe differ. */
-bool dstb_stripe_is_disputed(struct dstb_write_intent *wi, u64 address)
+bool dstb_stripe_is_mismatched(struct dstb_write_intent *wi, u64 address)
 {
 	bool listed = false;
 
 	if (READ_ONCE(wi->lost.nr))
-		dstb_lost_extent(&wi->lost, DST_DISK_DISPUTED + address, 1, &listed);
+		dstb_lost_extent(&wi->lost, DST_DISK_MISMATCHED + address, 1, &listed);
 	return listed;
 }
 
-/* Returns true if a stripe is disputed, and a node has missed no write to it. */
+/* Returns true if a stripe is mismatched, and a node has missed no write to it. */
 bool dstb_stripe_is_kept(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address)
 {
 	bool keeps = false;
 
 	if (READ_ONCE(wi->lost.nr))
-		dstb_dispute_extent(wi, node, address, 1, &keeps);
+		dstb_mismatch_extent(wi, node, address, 1, &keeps);
 	return keeps;
 }
 

@@ -56,7 +56,7 @@ static inline void dstb_erasures_drop_from(struct dstb_write_intent *wi, u64 add
 {
 	u64 first = dstb_erasure(address, 0);
 
-	dstb_lost_drop(&wi->lost, first, DST_DISK_DISPUTED - first);
+	dstb_lost_drop(&wi->lost, first, DST_DISK_MISMATCHED - first);
 }
 
 /* A node whose disk was rolled back, or has diverged, is no keeper. Process context. */
@@ -65,7 +65,7 @@ static inline void dstb_erasures_exclude(struct dstb_write_intent *wi, const str
 	dstb_lost_pass(&wi->lost, DST_DISK_ERASED, DST_DISK_ERASED, dstb_node_id(node), true);
 }
 
-bool dstb_stripe_is_disputed(struct dstb_write_intent *wi, u64 address);
+bool dstb_stripe_is_mismatched(struct dstb_write_intent *wi, u64 address);
 bool dstb_stripe_is_kept(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address);
 u32 dstb_erased_shards(struct dstb_write_intent *wi, u64 address);
 bool dstb_erased_on(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,

@@ -25,7 +25,7 @@ void dstb_write_intent_all_unclean(struct dstb_write_intent *wi)
 		return;
 	/* Make the resync repeat the region that it is comparing now. */
 	spin_lock_irqsave(&set->lock, flags);
-	WRITE_ONCE(wi->doubts, wi->doubts + 1);
+	WRITE_ONCE(wi->all_unclean_gen, wi->all_unclean_gen + 1);
 	spin_unlock_irqrestore(&set->lock, flags);
 	/* Shards are written with FUA, and there is no first copy to make the others equal to. */
 	if (dstb_has_parity(&set->map.geo))
@@ -50,13 +50,13 @@ void dstb_write_intent_all_unclean(struct dstb_write_intent *wi)
  */
 bool dstb_write_intent_check_flush(struct dstb_write_intent *wi)
 {
-	if (!READ_ONCE(wi->doubt))
+	if (!READ_ONCE(wi->flush_failed))
 		return false;
-	if (time_before(jiffies, wi->doubt_stamp + HZ))
+	if (time_before(jiffies, wi->flush_failed_at + HZ))
 		return true;
 	/* Clear the flag, then read the bits: pairs with dstb_write_intent_flush_failed(). */
-	smp_store_mb(wi->doubt, false);
-	wi->doubt_stamp = jiffies;
+	smp_store_mb(wi->flush_failed, false);
+	wi->flush_failed_at = jiffies;
 	dstb_write_intent_all_unclean(wi);
 	return false;
 }
@@ -72,7 +72,7 @@ bool dstb_write_intent_check_flush(struct dstb_write_intent *wi)
 void dstb_write_intent_flush_failed(struct dstb_write_intent *wi)
 {
 	/* Store after the bits of the writes: pairs with dstb_write_intent_check_flush(). */
-	smp_store_release(&wi->doubt, true);
+	smp_store_release(&wi->flush_failed, true);
 	dstb_nodes_kick_commit(wi->set);
 }
 
@@ -135,7 +135,7 @@ bool dstb_write_intent_flush_by(struct dstb_write_intent *wi, unsigned long *nod
 		}
 	}
 	/* If another flush has failed, dstb_write_intent_check_flush() still needs the bits. */
-	return ok && !READ_ONCE(wi->doubt);
+	return ok && !READ_ONCE(wi->flush_failed);
 }
 
 /* The same on the volume's meta_wq, or after dstb_write_intent_stop(). */

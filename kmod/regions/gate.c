@@ -218,15 +218,15 @@ int dstb_gate_array_alloc(struct dstb_gate_array *array, u32 nr_extents)
 {
 	array->all = kvcalloc(nr_extents, sizeof(*array->all), GFP_KERNEL);
 	array->busy = kvcalloc(BITS_TO_LONGS(nr_extents), sizeof(long), GFP_KERNEL);
-	array->doubted = kvcalloc(BITS_TO_LONGS(nr_extents), sizeof(long), GFP_KERNEL);
-	return array->all && array->busy && array->doubted ? 0 : -ENOMEM;
+	array->to_verify = kvcalloc(BITS_TO_LONGS(nr_extents), sizeof(long), GFP_KERNEL);
+	return array->all && array->busy && array->to_verify ? 0 : -ENOMEM;
 }
 
 void dstb_gate_array_free(struct dstb_gate_array *array)
 {
 	kvfree(array->all);
 	kvfree(array->busy);
-	kvfree(array->doubted);
+	kvfree(array->to_verify);
 }
 
 /* Gives @array the state of the first @nr_kept gates, before it replaces them. Without users. */
@@ -235,7 +235,7 @@ void dstb_gates_copy(struct dstb_gates *gates, struct dstb_gate_array *array, u3
 	memcpy(array->all, gates->array.all, nr_kept * sizeof(*array->all));
 	bitmap_copy_clear_tail(array->busy, gates->array.busy, nr_kept);
 	WRITE_ONCE(gates->nr_busy, bitmap_weight(array->busy, nr_kept));
-	bitmap_copy_clear_tail(array->doubted, gates->array.doubted, nr_kept);
+	bitmap_copy_clear_tail(array->to_verify, gates->array.to_verify, nr_kept);
 }
 
 /* Sets up zeroed gates, except for their work. May sleep. */

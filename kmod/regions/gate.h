@@ -64,12 +64,12 @@ struct dstb_copying {
  * struct dstb_gate_array - the memory that depends on the number of extents
  * @all:	one gate for each extent
  * @busy:	a bit for each gate that is closed, or whose switch is postponed
- * @doubted:	a bit for each extent whose holders are to be verified: doubt.c
+ * @to_verify:	a bit for each extent whose holders are to be verified: suspect.c
  */
 struct dstb_gate_array {
 	struct dstb_gate *all;
 	unsigned long *busy;
-	unsigned long *doubted;
+	unsigned long *to_verify;
 };
 
 /**

@@ -151,13 +151,15 @@ static void add_keepers(struct dstb_lost_entry *entry, const struct dstb_keepers
 	}
 }
 
-/* A resync can't end without room for lost sectors. So disputed ones get only half of the list. */
+/*
+ * A resync can't end without room for lost sectors. So mismatched ones get only half of the list.
+ */
 static bool has_room(const struct dstb_lost *lost, u64 first, u32 nr_nodes)
 {
-	u32 disputed = lost->entries + lost->nr - entry_from(lost, DST_DISK_DISPUTED);
+	u32 mismatched = lost->entries + lost->nr - entry_from(lost, DST_DISK_MISMATCHED);
 	u32 most = dstb_disk_max_lost(nr_nodes);
 
-	return lost->nr < most && (first < DST_DISK_DISPUTED || disputed < most / 2);
+	return lost->nr < most && (first < DST_DISK_MISMATCHED || mismatched < most / 2);
 }
 
 /**
@@ -331,10 +333,10 @@ void dstb_lost_drop(struct dstb_lost *lost, u64 sector, u64 nr)
 	}
 }
 
-/* Advances @sector to a lost one, or among the disputed ones. Returns false if none is left. */
+/* Advances @sector to a lost one, or among the mismatched ones. Returns false if none is left. */
 bool dstb_lost_next(struct dstb_lost *lost, u64 *sector)
 {
-	u64 end = round_up(*sector + 1, DST_DISK_DISPUTED);
+	u64 end = round_up(*sector + 1, DST_DISK_MISMATCHED);
 
 	spin_lock_irq(&lost->lock);
 	*sector = next_unwritten(lost, *sector);
@@ -363,7 +365,7 @@ bool dstb_lost_begin_flush(struct dstb_lost *lost)
  * Takes back the writes that were not flushed, if the volume's count of @losses has changed: a
  * cache may have dropped them. Returns true if there were any. On the meta_wq.
  */
-bool dstb_lost_doubt_writes(struct dstb_lost *lost, u32 losses)
+bool dstb_lost_note_cache_losses(struct dstb_lost *lost, u32 losses)
 {
 	u64 any = 0;
 	u32 i;
@@ -458,11 +460,11 @@ struct dstb_lost_summary dstb_lost_summarize(struct dstb_lost *lost)
 	u64 end, others;
 
 	guard(spinlock_irq)(&lost->lock);
-	if (!begins_before(lost, lost->entries, DST_DISK_DISPUTED))
+	if (!begins_before(lost, lost->entries, DST_DISK_MISMATCHED))
 		return summary;
 	summary.first = lost->entries->first + __ffs64(lost->entries->sectors);
 	end = summary.first;
-	for (entry = lost->entries; begins_before(lost, entry, DST_DISK_DISPUTED); entry++) {
+	for (entry = lost->entries; begins_before(lost, entry, DST_DISK_MISMATCHED); entry++) {
 		summary.total += hweight64(entry->sectors);
 		others = ~entry->sectors & mask_of(entry, end, SPAN);
 		if (mask_of(entry, end, 1))

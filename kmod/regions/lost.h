@@ -3,7 +3,7 @@
  * The sectors that no copy could read. A resync passes them, so that one bad sector
  * does not keep a new disk from counting. Reads of them fail until they are written.
  *
- * From DST_DISK_DISPUTED on, the list has the disputed sectors: dispute.c.
+ * From DST_DISK_MISMATCHED on, the list has the mismatched sectors: mismatch.c.
  */
 #ifndef _DSTB_LOST_H
 #define _DSTB_LOST_H
@@ -35,7 +35,7 @@ struct dstb_lost_entry {
  * @lock:	protects the rest; irq-safe, nests inside the lock of the I/O path
  * @nr:		length of @entries. Read anywhere
  * @entries:	DST_DISK_MAX_LOST at most, by ascending address. NULL until it is needed
- * @losses:	what dstb_lost_doubt_writes() has seen last; meta_wq only
+ * @losses:	what dstb_lost_note_cache_losses() has seen last; meta_wq only
  */
 struct dstb_lost {
 	spinlock_t lock; /* protects nr, entries */
@@ -84,7 +84,7 @@ void dstb_lost_set_holders(struct dstb_lost *lost, u64 sector, const struct dstb
 void dstb_lost_drop(struct dstb_lost *lost, u64 sector, u64 nr);
 bool dstb_lost_next(struct dstb_lost *lost, u64 *sector);
 bool dstb_lost_begin_flush(struct dstb_lost *lost);
-bool dstb_lost_doubt_writes(struct dstb_lost *lost, u32 losses);
+bool dstb_lost_note_cache_losses(struct dstb_lost *lost, u32 losses);
 void dstb_lost_flushed(struct dstb_lost *lost);
 void dstb_lost_store(struct dstb_lost *lost, struct dstb_super *super);
 bool dstb_lost_committed(struct dstb_lost *lost, const struct dstb_super *super);
@@ -100,18 +100,18 @@ static inline bool dstb_lost_has(struct dstb_lost *lost, u64 sector, u64 nr)
 static inline bool dstb_lost_awaits_write(struct dstb_lost *lost, u64 sector, u32 nr)
 {
 	return dstb_lost_has(lost, sector, nr) ||
-	       dstb_lost_has(lost, DST_DISK_DISPUTED + sector, nr);
+	       dstb_lost_has(lost, DST_DISK_MISMATCHED + sector, nr);
 }
 
 /* Notes that all copies have a write. Returns true if it must wait for a commit. Any context. */
 static inline bool dstb_lost_written(struct dstb_lost *lost, u64 sector, u32 nr)
 {
-	bool disputed;
+	bool mismatched;
 
 	if (likely(!READ_ONCE(lost->nr)))
 		return false;
-	disputed = dstb_lost_search(lost, DST_DISK_DISPUTED + sector, nr, true);
-	return dstb_lost_search(lost, sector, nr, true) || disputed;
+	mismatched = dstb_lost_search(lost, DST_DISK_MISMATCHED + sector, nr, true);
+	return dstb_lost_search(lost, sector, nr, true) || mismatched;
 }
 
 #endif /* _DSTB_LOST_H */

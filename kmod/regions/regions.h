@@ -219,15 +219,15 @@ struct dstb_rows {
  * @pass:	the state of @clean_work
  * @hot:	the words whose bits stay
  * @tickets:	numbers the wishes for writes of the bitmap
- * @doubt:	a flush has failed, so a call of dstb_write_intent_all_unclean() is due
- * @doubt_stamp: jiffies when @doubt was last handled; meta_wq only
- * @doubts:	counts the calls of dstb_write_intent_all_unclean(); written under set->lock
+ * @flush_failed: a flush has failed, so a call of dstb_write_intent_all_unclean() is due
+ * @flush_failed_at: jiffies when @flush_failed was last handled; meta_wq only
+ * @all_unclean_gen: counts the calls of dstb_write_intent_all_unclean(); written under set->lock
  * @unstamped:	a write has ended since the last era began
  * @sweep:	regions without a slot may have bits that can be cleared
  * @wait:	the resync waits here for gates, and for the writes in the region that it locks
  * @gates:	the gates of the extents
  * @lost:	sectors that no copy can read
- * @verify:	gates.array.doubted has a new bit
+ * @verify:	gates.array.to_verify has a new bit
  * @reverify:	the doubts that the map has may have ended
  * @verifying:	1 + the extent whose doubt is being verified, or 0
  * @failures:	where requests have failed, for READ and WRITE: dstb_failure_at()
@@ -261,9 +261,9 @@ struct dstb_write_intent {
 	struct dstb_clean_pass pass;
 	struct dstb_hot hot;
 	struct dstb_tickets tickets;
-	bool doubt;
-	unsigned long doubt_stamp;
-	u32 doubts;
+	bool flush_failed;
+	unsigned long flush_failed_at;
+	u32 all_unclean_gen;
 	bool unstamped;
 	bool sweep;
 	wait_queue_head_t wait;
@@ -386,18 +386,18 @@ void dstb_write_intent_sweep(struct dstb_write_intent *wi);
 void dstb_write_intent_clean_now(struct dstb_write_intent *wi);
 void dstb_clean_init(struct dstb_write_intent *wi);
 
-/* dispute.c */
-u32 dstb_dispute_extent(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
-			u32 nr, bool *keeps);
-bool dstb_dispute_is_unlisted(const struct dstb_write_intent *wi, u64 address);
-bool dstb_dispute_has(struct dstb_write_intent *wi, u64 address, u64 nr);
-bool dstb_dispute_spreads(struct dstb_write_intent *wi, const struct dstb_node *node, u32 nr);
-bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement *place,
-		      unsigned long legs, u64 address);
-u8 dstb_dispute_new_copy_flags(const struct dstb_extent *entry);
-bool dstb_dispute_update_keepers(struct dstb_write_intent *wi);
-void dstb_dispute_end(struct dstb_write_intent *wi, u64 address, u64 nr);
-void dstb_dispute_exclude(struct dstb_write_intent *wi, const struct dstb_node *node);
+/* mismatch.c */
+u32 dstb_mismatch_extent(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
+			 u32 nr, bool *keeps);
+bool dstb_mismatch_has_overflow(const struct dstb_write_intent *wi, u64 address);
+bool dstb_mismatch_has(struct dstb_write_intent *wi, u64 address, u64 nr);
+bool dstb_mismatch_spreads(struct dstb_write_intent *wi, const struct dstb_node *node, u32 nr);
+bool dstb_mismatch_add(struct dstb_write_intent *wi, const struct dstb_placement *place,
+		       unsigned long legs, u64 address);
+u8 dstb_mismatch_new_copy_flags(const struct dstb_extent *entry);
+bool dstb_mismatch_update_keepers(struct dstb_write_intent *wi);
+void dstb_mismatch_end(struct dstb_write_intent *wi, u64 address, u64 nr);
+void dstb_mismatch_exclude(struct dstb_write_intent *wi, const struct dstb_node *node);
 
 /* Returns the most that a node has of the lost ones among @nr sectors. */
 static inline enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi,
@@ -406,17 +406,17 @@ static inline enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi,
 	return dstb_lost_kept(&wi->lost, address, nr, dstb_node_id(node));
 }
 
-/* doubt.c */
-void dstb_doubt_raise(struct dstb_write_intent *wi, u32 extent);
-void dstb_doubt_review(struct dstb_write_intent *wi, u32 extent);
-bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, bool sure);
-bool dstb_doubt_needs(struct dstb_write_intent *wi, u32 extent, u32 node);
-bool dstb_doubt_forbids(struct dstb_write_intent *wi, u32 extent, const struct dstb_extent *from,
-			const struct dstb_extent *to);
-bool dstb_doubt_keep(struct dstb_write_intent *wi, u32 extent, const struct dstb_extent *from,
-		     struct dstb_extent *to);
-enum dstb_stake dstb_node_stake(struct dstb_write_intent *wi, const struct dstb_node *node,
-				bool unverified);
+/* suspect.c */
+void dstb_suspect_mark(struct dstb_write_intent *wi, u32 extent);
+void dstb_suspect_verify_again(struct dstb_write_intent *wi, u32 extent);
+bool dstb_suspect_add_lost(struct dstb_write_intent *wi, u64 address, bool sure);
+bool dstb_suspect_needs_holder(struct dstb_write_intent *wi, u32 extent, u32 node);
+bool dstb_suspect_forbids_switch(struct dstb_write_intent *wi, u32 extent,
+				 const struct dstb_extent *from, const struct dstb_extent *to);
+bool dstb_suspect_keep_holders(struct dstb_write_intent *wi, u32 extent,
+			       const struct dstb_extent *from, struct dstb_extent *to);
+enum dstb_forget_cost dstb_node_forget_cost(struct dstb_write_intent *wi,
+					    const struct dstb_node *node, bool unverified);
 
 /* flush.c */
 void dstb_write_intent_all_unclean(struct dstb_write_intent *wi);

@@ -83,7 +83,7 @@ bool dstb_node_has_row(const struct dstb_write_intent *wi, const struct dstb_nod
 	u32 run;
 
 	guard(spinlock_irq)(&wi->set->lock);
-	if (wi->set->core->members[node->index].doubt == DSTB_DOUBT_INVALID)
+	if (wi->set->core->members[node->index].data_risk == DSTB_DATA_RISK_INVALID)
 		return false;
 	if (READ_ONCE(node->sync.blank))
 		return READ_ONCE(node->sync.rows_version) &&

@@ -626,7 +626,7 @@ int dstb_write_intent_init(struct dstb_write_intent *wi)
 	init_waitqueue_head(&wi->tickets.wait);
 	wi->tickets.advance = advance;
 	wi->tickets.widened = jiffies - IDLE;
-	wi->doubt_stamp = jiffies - HZ;
+	wi->flush_failed_at = jiffies - HZ;
 	dstb_meta_work_init(&wi->intent_work, wi->set->meta_wq, intent_work_fn, wi);
 	return dstb_hot_init(wi) ?: write_intent_alloc(wi);
 }

@@ -3,7 +3,7 @@
  * With parity, the worker scrubs some regions by itself:
  *
  * - A read has met shards that differ.
- * - A stripe is disputed, and a node is in sync again. Its shard may show which one is wrong.
+ * - A stripe is mismatched, and a node is in sync again. Its shard may show which one is wrong.
  * - The region was being written in a crash, or when a node left. A disk may have lost its last
  *   writes unnoticed. Its shards would then fit no others, and a rebuild would return garbage.
  *
@@ -18,15 +18,15 @@ void dstb_check_later(struct dstb_sync *sync, u64 address)
 		dstb_resync_kick(sync);
 }
 
-/* Likewise for all disputed stripes, if the volume has parity. For the worker. */
-void dstb_check_disputed(struct dstb_sync *sync)
+/* Likewise for all mismatched stripes, if the volume has parity. For the worker. */
+void dstb_check_mismatched(struct dstb_sync *sync)
 {
-	u64 at = DST_DISK_DISPUTED;
+	u64 at = DST_DISK_MISMATCHED;
 
 	for (; sync->path->parity && READ_ONCE(sync->wi->lost.nr) &&
 	     dstb_lost_next(&sync->wi->lost, &at); at += DST_DISK_STRIPE)
-		if (at - DST_DISK_DISPUTED < dstb_address_end(&sync->set->map.geo))
-			dstb_check_later(sync, at - DST_DISK_DISPUTED);
+		if (at - DST_DISK_MISMATCHED < dstb_address_end(&sync->set->map.geo))
+			dstb_check_later(sync, at - DST_DISK_MISMATCHED);
 }
 
 /* Ends the warning about differences, if a check has repaired the last one. */
@@ -37,10 +37,10 @@ static void review_differences(struct dstb_sync *sync)
 	if (!dstb_sync_knows_differences(sync) || !sync->ops->commit_lost(sync->set))
 		return;
 	scoped_guard(spinlock_irq, &sync->lock) {
-		if (READ_ONCE(map->nr_copied) || READ_ONCE(map->nr_unlisted) ||
-		    dstb_lost_has(&sync->wi->lost, DST_DISK_DISPUTED, DST_DISK_DISPUTED))
+		if (READ_ONCE(map->nr_copied) || READ_ONCE(map->nr_overflow) ||
+		    dstb_lost_has(&sync->wi->lost, DST_DISK_MISMATCHED, DST_DISK_MISMATCHED))
 			return;
-		sync->status.last.differing = 0;
+		sync->status.last.mismatched = 0;
 		sync->status.mended = sync->status.errors;
 	}
 	WRITE_ONCE(sync->wi->reverify, true);

@@ -119,9 +119,9 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	struct dstb_node *node = node_of(d, d->leg);
 	int err;
 
-	if (!d->copier->stripes && dstb_dispute_has(d->sync->wi, d->sector + at, len) &&
-	    !dstb_sync_note_doubt(d->sync, dstb_region_extent(d->sync->wi, d->nr),
-				  DST_DISK_EXTENT_COPIED))
+	if (!d->copier->stripes && dstb_mismatch_has(d->sync->wi, d->sector + at, len) &&
+	    !dstb_sync_note_suspect(d->sync, dstb_region_extent(d->sync->wi, d->nr),
+				    DST_DISK_EXTENT_COPIED))
 		return -EAGAIN;
 	err = dstb_meta_io_one(node, REQ_OP_WRITE, leg->sector + at, len, buf);
 	if (err == -ENOLINK || err == -ENOMEM)
@@ -385,7 +385,7 @@ int dstb_run_read_leg(struct dstb_copier *copier, u32 leg, void *buf)
 	err = dstb_node_is_ready(node) ? read_damaged(&damage, buf) : -EAGAIN;
 	/* Not if the data was found: a move that passes lost sectors would cancel itself. */
 	if (err == -EIO)
-		dstb_doubt_raise(sync->wi, dstb_region_extent(sync->wi, copier->nr));
+		dstb_suspect_mark(sync->wi, dstb_region_extent(sync->wi, copier->nr));
 	atomic_dec_return_release(&sync->searches); /* pairs with dstb_member_verify() */
 	dstb_wake_var(&sync->searches);
 	return err;
@@ -394,7 +394,7 @@ int dstb_run_read_leg(struct dstb_copier *copier, u32 leg, void *buf)
 /*
  * Repairs copy @leg of a run that another copy has served to a request. In an @unclean region,
  * later reads of this copy must return the same data (R3), so the whole run is replaced, unless it
- * has disputed sectors. The region is locked, and the run has no lost sectors.
+ * has mismatched sectors. The region is locked, and the run has no lost sectors.
  */
 int dstb_run_repair(struct dstb_copier *copier, u32 leg, bool unclean)
 {
@@ -404,7 +404,7 @@ int dstb_run_repair(struct dstb_copier *copier, u32 leg, bool unclean)
 
 	damage.repair = true;
 	damage.whole = unclean &&
-		       !dstb_dispute_has(sync->wi, damage.sector, copier->place.nr_sectors);
+		       !dstb_mismatch_has(sync->wi, damage.sector, copier->place.nr_sectors);
 	/* Repeat if a node was lost or has returned meanwhile. */
 	do {
 		dstb_sync_begin(copier);
@@ -475,7 +475,7 @@ static int try_block(struct search *s, u32 at)
 			return err;
 	}
 	if (!dstb_sync_is_valid(s->d.copier) ||
-	    !dstb_doubt_lose(s->d.sync->wi, s->d.sector + at, s->nearby))
+	    !dstb_suspect_add_lost(s->d.sync->wi, s->d.sector + at, s->nearby))
 		return -EAGAIN;
 	bitmap_set(s->lost, at, block_sectors(&s->d));
 	return 0;

@@ -70,8 +70,8 @@ static int report_suspects(struct dstb_copier *copier, int err)
 	if (!sectors)
 		return err;
 	dstb_sync_note_differences(sync, sectors);
-	return dstb_sync_note_doubt(sync, dstb_region_extent(sync->wi, copier->nr),
-				    DST_DISK_EXTENT_COPIED) ? err : -EAGAIN;
+	return dstb_sync_note_suspect(sync, dstb_region_extent(sync->wi, copier->nr),
+				      DST_DISK_EXTENT_COPIED) ? err : -EAGAIN;
 }
 
 static int rebuild(struct dstb_copier *copier)
@@ -162,8 +162,8 @@ static int replace_parity(struct dstb_copier *copier, const struct dstb_stripe *
 	const struct dstb_map *map = &copier->sync->set->map;
 
 	if (!(dstb_map_flags(map, extent) & DST_DISK_EXTENT_MARKERS) &&
-	    !dstb_sync_note_doubt(copier->sync, extent,
-				  DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS))
+	    !dstb_sync_note_suspect(copier->sync, extent,
+				    DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS))
 		return -EAGAIN;
 	for (i = 0; i < copier->place.nr_legs; i++)
 		if (copier->place.legs[i].shard >= map->geo.data &&
@@ -261,7 +261,7 @@ static int read_or_erase(struct dstb_copier *copier, u32 want)
 		return err;
 	known = all_are_listed(copier->stripes);
 	if (!known)
-		dstb_doubt_raise(wi, extent);
+		dstb_suspect_mark(wi, extent);
 	if (!(known || dstb_copy_has_failed_for_long(copier->copy)) ||
 	    !dstb_stripes_disks_work(copier->stripes))
 		return err;
@@ -271,7 +271,7 @@ static int read_or_erase(struct dstb_copier *copier, u32 want)
 		return err;
 	err = dstb_sync_is_valid(copier) ? erase(copier) : -EAGAIN;
 	if (!known)
-		dstb_doubt_review(wi, extent);
+		dstb_suspect_verify_again(wi, extent);
 	return err;
 }
 

@@ -131,12 +131,12 @@ static bool note_spreading(struct dstb_sync *sync, struct dstb_copy *copy)
 	for (i = 0; i < entry.nr; i++) {
 		node = sync->set->nodes[dstb_slot_node(entry.slots[i])];
 		if (!gets_region(node, to_region(copy)) ||
-		    !dstb_dispute_spreads(sync->wi, node, copy->nr))
+		    !dstb_mismatch_spreads(sync->wi, node, copy->nr))
 			continue;
-		flags |= READ_ONCE(node->sync.blank) ? dstb_dispute_new_copy_flags(&entry) :
+		flags |= READ_ONCE(node->sync.blank) ? dstb_mismatch_new_copy_flags(&entry) :
 						       DST_DISK_EXTENT_COPIED;
 	}
-	return !flags || dstb_sync_note_doubt(sync, extent, flags);
+	return !flags || dstb_sync_note_suspect(sync, extent, flags);
 }
 
 static int begin_region(struct dstb_copy *copy)
@@ -341,9 +341,9 @@ static void finish_nodes(struct dstb_sync *sync)
 		    bitmap_empty(node->sync.lacks, sync->wi->nr_regions) &&
 		    dstb_write_intent_flush_node(sync->wi, node)) {
 			sync->ops->synced(node);
-			dstb_check_disputed(sync);
+			dstb_check_mismatched(sync);
 			/* It may be able to repair what no other copy could. */
-			if (READ_ONCE(set->map.nr_doubted) && dstb_node_in_sync(node))
+			if (READ_ONCE(set->map.nr_suspect) && dstb_node_in_sync(node))
 				WRITE_ONCE(sync->wi->reverify, true);
 		}
 	}

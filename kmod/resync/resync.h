@@ -59,13 +59,13 @@ struct dstb_repair {
  * struct dstb_sync_ops - callbacks of the worker
  * @synced:	a syncing node has all regions, and was flushed
  * @commit_lost: commits the list of lost sectors; returns false if that is not possible now
- * @commit_doubt: likewise, sets DSTB_DOUBT_FLAGS to @flags. The caller has passed the gate
+ * @commit_suspect: likewise, sets DSTB_SUSPECT_FLAGS to @flags. The caller has passed the gate
  * @commit_bit:	likewise, lets a locked region change without its outdated holders
  */
 struct dstb_sync_ops {
 	void (*synced)(struct dstb_node *node);
 	bool (*commit_lost)(struct dstb_node_set *set);
-	bool (*commit_doubt)(struct dstb_node_set *set, u32 extent, u8 flags);
+	bool (*commit_suspect)(struct dstb_node_set *set, u32 extent, u8 flags);
 	bool (*commit_bit)(struct dstb_node_set *set, u32 nr);
 };
 
@@ -111,11 +111,11 @@ struct dstb_mover {
 /**
  * struct dstb_baseline - the state of the nodes before data was read or written for a copy
  * @gens:	dstb_node_gen() of each node
- * @doubts:	of the bitmap
+ * @all_unclean_gen: of the bitmap
  */
 struct dstb_baseline {
 	u32 gens[DSTB_MAX_NODES];
-	u32 doubts;
+	u32 all_unclean_gen;
 };
 
 /**
@@ -220,7 +220,7 @@ struct dstb_copy {
 
 /* What a write of a run leaves as it is, and when it is durable. */
 enum dstb_run_write {
-	DSTB_WRITE_RESYNC,	/* spares lost and disputed sectors; the region's bit covers it */
+	DSTB_WRITE_RESYNC,	/* spares lost and mismatched sectors; the region's bit covers it */
 	DSTB_WRITE_REPAIR,	/* spares lost sectors; with FUA, because the bit may be clear */
 	DSTB_WRITE_REVIVE,	/* spares nothing; with FUA */
 	DSTB_WRITE_FILL,	/* to a slot that is still free. An error there fails no node */
@@ -261,7 +261,7 @@ struct dstb_scrub {
 /* The scrub of one region. Its copiers change the findings under sync->lock. */
 struct dstb_scrub_copy {
 	struct dstb_copy copy;
-	u64 differing;			/* sectors that still differ */
+	u64 mismatched;			/* sectors that still differ */
 	u64 mended;			/* sectors that were overwritten with the right data */
 	bool missed;			/* a holder is missing, or can't be read */
 	bool unreadable;		/* it has data that no holder can read */
@@ -287,15 +287,15 @@ struct dstb_sync {
 	struct list_head copies;	/* the regions under way; @work only */
 	struct xarray unreadable;	/* for dstb_copy.nr: since when no holder can read it */
 	struct mutex damage_lock;	/* one copier at a time keeps writes away, to repair */
-	struct mutex doubt_lock;	/* one copier at a time changes the doubts of the map */
+	struct mutex suspect_lock;	/* one copier at a time changes the doubts of the map */
 	struct dstb_resync resync;
 	struct dstb_scrub scrub;
 	u64 next_lost;			/* this round has tried the lost sectors before it */
 	u32 next_check;			/* check.c goes on at this region */
 	bool check_failed;		/* it has put a region off since it last began */
 	u32 revived;			/* pages that are not reported yet */
-	u32 next_doubt;			/* the next extent of the verification under way */
-	bool all_doubts;		/* it includes the doubts of the map */
+	u32 next_suspect;		/* the next extent of the verification under way */
+	bool verifies_all_suspect;	/* it includes the doubts of the map */
 	const struct dstb_node *going;	/* a verification leaves this node out; or NULL */
 	unsigned long verified;		/* jiffies when the doubts of the map were last verified */
 	u32 verifications;		/* is odd while one is under way */
@@ -363,7 +363,7 @@ bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baselin
 void dstb_sync_begin(struct dstb_copier *copier);
 bool dstb_sync_is_valid(const struct dstb_copier *copier);
 bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr);
-bool dstb_sync_note_doubt(struct dstb_sync *sync, u32 extent, u8 flags);
+bool dstb_sync_note_suspect(struct dstb_sync *sync, u32 extent, u8 flags);
 void dstb_sync_note_differences(struct dstb_sync *sync, u64 nr_sectors);
 bool dstb_sync_knows_differences(struct dstb_sync *sync);
 bool dstb_run_test_write(struct dstb_copier *copier, u32 leg);
@@ -374,7 +374,7 @@ u32 dstb_resync_count_copies(const struct dstb_sync *sync, u32 nr);
 
 /* check.c */
 extern const struct dstb_job dstb_check_job;
-void dstb_check_disputed(struct dstb_sync *sync);
+void dstb_check_mismatched(struct dstb_sync *sync);
 void dstb_check_later(struct dstb_sync *sync, u64 address);
 
 /* copiers.c */

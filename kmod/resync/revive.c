@@ -127,8 +127,8 @@ static int revive_run(struct dstb_copier *copier)
 	from = test_bit(nr, sync->wi->unclean) ? -1 : read_holder(copier, place, sector, all);
 	if (from < 0 || !find_targets(sync, place, nr, &legs) || !dstb_sync_is_valid(copier))
 		return -EAGAIN;
-	if (dstb_dispute_has(sync->wi, sector, place->nr_sectors) &&
-	    !dstb_sync_note_doubt(sync, dstb_region_extent(sync->wi, nr), DST_DISK_EXTENT_COPIED))
+	if (dstb_mismatch_has(sync->wi, sector, place->nr_sectors) &&
+	    !dstb_sync_note_suspect(sync, dstb_region_extent(sync->wi, nr), DST_DISK_EXTENT_COPIED))
 		return -EAGAIN;
 	for (i = 0; i < place->nr_legs; i++)
 		if (i != from && legs & BIT(i) &&
@@ -224,7 +224,7 @@ bool dstb_revive_next(struct dstb_sync *sync, u64 *next, u64 end, bool all)
 	first = max(round_down(sector, DSTB_PART), *next);
 	*next = round_up(sector + 1, DSTB_PART);
 	/* If the copies differ in the rest of the page, each keeps its version. */
-	if (dstb_dispute_has(wi, first, *next - first)) {
+	if (dstb_mismatch_has(wi, first, *next - first)) {
 		first = sector;
 		*next = sector + (wi->set->map.geo.block_size >> SECTOR_SHIFT);
 	}

@@ -92,7 +92,7 @@ static int write_pieces(struct dstb_copier *copier, struct dstb_meta_io *mio,
  * @to:		where the run begins on a node
  * @buf:	the data
  * @how:	what is spared. A holder may be the only one that can still read a lost sector, or
- *		that has the right version of a disputed one
+ *		that has the right version of a mismatched one
  *
  * Context: the copier; sleeps.
  * Return: 0, or the error of the node. The node knows of it, unless the slot is free.
@@ -115,8 +115,8 @@ int dstb_run_write(struct dstb_copier *copier, struct dstb_leg_addr to, void *bu
 	for (at = 0; at < nr_sectors && !err; at += len, to.sector += len) {
 		len = dstb_lost_run(wi, sector + at, to.shard, nr_sectors - at, &keeps);
 		if (!keeps && how == DSTB_WRITE_RESYNC)
-			len = dstb_dispute_extent(wi, wi->set->nodes[to.node], sector + at, len,
-						  &keeps);
+			len = dstb_mismatch_extent(wi, wi->set->nodes[to.node], sector + at, len,
+						   &keeps);
 		if (!keeps)
 			err = write_pieces(copier, &mio, &to, len, buf + (at << SECTOR_SHIFT));
 	}
@@ -131,7 +131,7 @@ void dstb_baseline_take(const struct dstb_sync *sync, struct dstb_baseline *base
 	spin_lock_irq(&sync->set->lock);
 	for (i = 0; i < sync->set->nr_data; i++)
 		baseline->gens[i] = dstb_node_gen(sync->set->nodes[i]);
-	baseline->doubts = sync->wi->doubts;
+	baseline->all_unclean_gen = sync->wi->all_unclean_gen;
 	spin_unlock_irq(&sync->set->lock);
 }
 
@@ -146,7 +146,7 @@ bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baselin
 	for (i = 0; i < sync->set->nr_data; i++)
 		if (dstb_node_gen(sync->set->nodes[i]) != baseline->gens[i])
 			return false;
-	return READ_ONCE(sync->wi->doubts) == baseline->doubts;
+	return READ_ONCE(sync->wi->all_unclean_gen) == baseline->all_unclean_gen;
 }
 
 /* Takes the baseline of a copier, before it reads. */
@@ -161,14 +161,14 @@ bool dstb_sync_is_valid(const struct dstb_copier *copier)
 	return dstb_baseline_holds(copier->sync, &copier->baseline);
 }
 
-/* Returns true if a resync of region @nr could overwrite disputed sectors that the list lacks. */
+/* Returns true if a resync of region @nr could overwrite mismatched sectors that the list lacks. */
 bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr)
 {
 	u32 extent = dstb_region_extent(sync->wi, nr), versions = 0, i;
 	const struct dstb_node *node;
 	struct dstb_extent entry;
 
-	if (!(dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_UNLISTED))
+	if (!(dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_OVERFLOW))
 		return false;
 	dstb_map_get(&sync->set->map, extent, &entry);
 	for (i = 0; i < entry.nr; i++) {
@@ -183,31 +183,31 @@ bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr)
 }
 
 /*
- * Puts an extent in doubt, with further DSTB_DOUBT_FLAGS. Returns false if that can't be committed
+ * Puts a suspect extent, with further DSTB_SUSPECT_FLAGS. Returns false if that can't be committed
  * now. Sleeps. The caller has passed or closed the gate of @extent.
  */
-bool dstb_sync_note_doubt(struct dstb_sync *sync, u32 extent, u8 flags)
+bool dstb_sync_note_suspect(struct dstb_sync *sync, u32 extent, u8 flags)
 {
 	u8 before;
 
-	guard(mutex)(&sync->doubt_lock);
-	before = dstb_map_flags(&sync->set->map, extent) & DSTB_DOUBT_FLAGS;
-	flags |= before | DST_DISK_EXTENT_DOUBT;
-	return flags == before || sync->ops->commit_doubt(sync->set, extent, flags);
+	guard(mutex)(&sync->suspect_lock);
+	before = dstb_map_flags(&sync->set->map, extent) & DSTB_SUSPECT_FLAGS;
+	flags |= before | DST_DISK_EXTENT_SUSPECT;
+	return flags == before || sync->ops->commit_suspect(sync->set, extent, flags);
 }
 
 /* Tells the operator that @nr_sectors differ, with the next record. Process context. */
 void dstb_sync_note_differences(struct dstb_sync *sync, u64 nr_sectors)
 {
 	guard(spinlock_irq)(&sync->lock);
-	sync->status.last.differing = max(sync->status.last.differing, nr_sectors);
+	sync->status.last.mismatched = max(sync->status.last.mismatched, nr_sectors);
 }
 
 /* Returns true if a scrub has found differences, and has left them. */
 bool dstb_sync_knows_differences(struct dstb_sync *sync)
 {
 	guard(spinlock_irq)(&sync->lock);
-	return sync->status.last.differing || sync->status.errors > sync->status.mended;
+	return sync->status.last.mismatched || sync->status.errors > sync->status.mended;
 }
 
 /* A cache may have the test block of a dead disk. So a read counts only if this write succeeds. */

@@ -16,7 +16,7 @@ static bool note_findings(struct dstb_sync *sync)
 	bool first = status->unreadable && !status->last.unreadable;
 
 	lockdep_assert_held(&sync->lock);
-	status->last.differing = max(status->last.differing, status->errors - status->mended);
+	status->last.mismatched = max(status->last.mismatched, status->errors - status->mended);
 	status->last.unreadable = max(status->last.unreadable, status->unreadable);
 	return first;
 }
@@ -32,7 +32,7 @@ static void count_region(struct dstb_scrub_status *status, const struct dstb_scr
 	status->mended += region->mended;
 	if (region->copy.err)
 		return;
-	status->errors += region->differing;
+	status->errors += region->mismatched;
 	status->done += nr_sectors;
 	if (region->missed || region->unreadable)
 		status->skipped += nr_sectors;
@@ -81,7 +81,7 @@ static const struct dstb_copy_kind scrub_kind = {
 };
 
 /*
- * With skipped sectors, a scrub can't prove that known differences are gone. Copies of a disputed
+ * With skipped sectors, a scrub can't prove that known differences are gone. Copies of a mismatched
  * version may agree on wrong data, so only the operator ends the doubt about these.
  */
 static bool settles_differences(struct dstb_sync *sync)
@@ -99,8 +99,8 @@ static bool settles_differences(struct dstb_sync *sync)
 		equal = complete && sync->status.errors == sync->status.mended;
 	}
 	if (equal)
-		dstb_dispute_end(sync->wi, 0, DST_DISK_DISPUTED);
-	if (!dstb_verify_accept(sync, equal ? NULL : &source, DST_DISK_EXTENT_UNLISTED) && equal)
+		dstb_mismatch_end(sync->wi, 0, DST_DISK_MISMATCHED);
+	if (!dstb_verify_accept(sync, equal ? NULL : &source, DST_DISK_EXTENT_OVERFLOW) && equal)
 		return false;
 	/* To call one shard wrong does not mend what was computed from it. */
 	if (sync->path->parity)
@@ -120,7 +120,7 @@ static void finish_scrub(struct dstb_sync *sync)
 		WRITE_ONCE(sync->scrubbing, false);
 		status->done = status->total;
 		if (settles)
-			status->last.differing = status->errors - status->mended;
+			status->last.mismatched = status->errors - status->mended;
 		status->last.unreadable = status->unreadable;
 		status->last.time = ktime_get_real_seconds();
 		status->last.repaired = status->mended;
@@ -134,7 +134,7 @@ static void finish_scrub(struct dstb_sync *sync)
 	pr_info("volume %s: the scrub has ended: %s\n", sync->set->client.name, result);
 	dstb_event_volume(&sync->set->client, "scrub", result, "");
 	dstb_nodes_kick_commit(sync->set);
-	dstb_resync_kick(sync); /* regions and moves may have waited for the end of a dispute */
+	dstb_resync_kick(sync); /* regions and moves may have waited for the end of a mismatch */
 }
 
 /* Begins again if the operator has started another scrub. */

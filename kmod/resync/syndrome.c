@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Scrubs one run of a volume with parity, as vote.c does for copies. parity/decode.c compares the
- * shards. This file reports the result, repairs, and keeps the list of disputed stripes.
+ * shards. This file reports the result, repairs, and keeps the list of mismatched stripes.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 #include "regions/erasures.h"
@@ -13,26 +13,26 @@
  * @order:	of the operator; NULL for a check, which reports only news
  * @h:		its holders
  * @bad:	those with sectors that they can't read
- * @differing:	sectors in which the shards still disagree
+ * @mismatched:	sectors in which the shards still disagree
  * @mended:	those that were overwritten
  * @missed:	a stripe was not compared on all holders
  * @unreadable:	a stripe has too few shards, and that is news
  * @compared:	a bit for each stripe that had a spare shard
  * @unheard:	a bit for each one whose wrong shard may be on a keeper that was not read
- * @disputed:	a bit for each one whose shards still disagree
+ * @mismatched_rows: a bit for each one whose shards still disagree
  */
 struct findings {
 	struct dstb_copier *copier;
 	const struct dstb_scrub_order *order;
 	struct dstb_holders h;
 	unsigned long bad;
-	u32 differing;
+	u32 mismatched;
 	u32 mended;
 	bool missed;
 	bool unreadable;
 	DECLARE_BITMAP(compared, DSTB_MAX_STRIPES);
 	DECLARE_BITMAP(unheard, DSTB_MAX_STRIPES);
-	DECLARE_BITMAP(disputed, DSTB_MAX_STRIPES);
+	DECLARE_BITMAP(mismatched_rows, DSTB_MAX_STRIPES);
 };
 
 /* Blames a holder for @nr sectors of a stripe, and repairs them. */
@@ -77,15 +77,15 @@ static int judge(struct findings *f, const struct dstb_stripe *stripe)
 {
 	const struct dstb_stripes *s = f->copier->stripes;
 	const struct dstb_extent *entry = &f->h.entry;
-	u32 before = f->differing, leg;
+	u32 before = f->mismatched, leg;
 	unsigned long read = stripe->done;
 	int err = 0;
 
-	if (!f->order && stripe->differing &&
-	    dstb_dispute_has(s->path->wi, stripe->address, DST_DISK_STRIPE))
+	if (!f->order && stripe->mismatched &&
+	    dstb_mismatch_has(s->path->wi, stripe->address, DST_DISK_STRIPE))
 		return 0;
-	f->differing += stripe->differing;
-	if (stripe->differing)
+	f->mismatched += stripe->mismatched;
+	if (stripe->mismatched)
 		pr_warn_ratelimited("volume %s: scrub: data and parity disagree in the stripe of sector %llu, and any shard may be wrong\n",
 				    s->path->set->client.name,
 				    dstb_sector_of(s->word.geo, stripe->address));
@@ -94,8 +94,8 @@ static int judge(struct findings *f, const struct dstb_stripe *stripe)
 			err = blame(f, stripe, leg, stripe->wrong[entry->shards[leg]]);
 	if (dstb_extent_copies(s->word.geo, entry, read) > 1)
 		__set_bit(stripe - s->all, f->compared);
-	if (f->differing != before)
-		__set_bit(stripe - s->all, f->disputed);
+	if (f->mismatched != before)
+		__set_bit(stripe - s->all, f->mismatched_rows);
 	return err;
 }
 
@@ -144,27 +144,27 @@ static u32 take_holders(const struct dstb_extent *entry, unsigned long *left)
 	return holders;
 }
 
-/* Lists the stripes that differ, and ends the disputes about those that agree. */
-static int note_disputes(const struct findings *f)
+/* Lists the stripes that differ, and ends the mismatches about those that agree. */
+static int note_mismatches(const struct findings *f)
 {
 	struct dstb_copier *copier = f->copier;
 	struct dstb_sync *sync = copier->sync;
 	u32 extent = dstb_region_extent(sync->wi, copier->nr), current_legs = 0, i;
 	bool listed = true;
 
-	for_each_andnot_bit(i, f->compared, f->disputed, DSTB_MAX_STRIPES)
+	for_each_andnot_bit(i, f->compared, f->mismatched_rows, DSTB_MAX_STRIPES)
 		if (!test_bit(i, f->unheard))
-			dstb_dispute_end(sync->wi, copier->address + i * DST_DISK_STRIPE,
-					 DST_DISK_STRIPE);
-	if (!f->differing)
+			dstb_mismatch_end(sync->wi, copier->address + i * DST_DISK_STRIPE,
+					  DST_DISK_STRIPE);
+	if (!f->mismatched)
 		return 0;
-	dstb_sync_note_differences(sync, f->differing);
+	dstb_sync_note_differences(sync, f->mismatched);
 	for (i = 0; i < f->h.entry.nr; i++)
 		current_legs |= dstb_node_has_region(f->h.nodes[i], copier->nr) << i;
-	for_each_set_bit(i, f->disputed, DSTB_MAX_STRIPES)
-		listed &= dstb_dispute_add(sync->wi, &copier->place, current_legs,
-					   copier->address + i * DST_DISK_STRIPE);
-	return dstb_sync_note_doubt(sync, extent, listed ? 0 : DST_DISK_EXTENT_UNLISTED) &&
+	for_each_set_bit(i, f->mismatched_rows, DSTB_MAX_STRIPES)
+		listed &= dstb_mismatch_add(sync->wi, &copier->place, current_legs,
+					    copier->address + i * DST_DISK_STRIPE);
+	return dstb_sync_note_suspect(sync, extent, listed ? 0 : DST_DISK_EXTENT_OVERFLOW) &&
 	       sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
 }
 
@@ -173,7 +173,7 @@ static void report(const struct findings *f)
 	struct dstb_scrub_copy *region = container_of(f->copier->copy, typeof(*region), copy);
 
 	guard(spinlock_irq)(&f->copier->sync->lock);
-	region->differing += f->differing;
+	region->mismatched += f->mismatched;
 	region->mended += f->mended;
 	region->missed |= f->missed;
 	region->unreadable |= f->unreadable;
@@ -218,12 +218,12 @@ static int scrub(struct dstb_copier *copier, const struct dstb_scrub_order *orde
 		err = scrub_with(&f, take_holders(&f.h.entry, &left));
 	if (err)
 		bitmap_zero(f.compared, DSTB_MAX_STRIPES);
-	err = note_disputes(&f) ?: err;
+	err = note_mismatches(&f) ?: err;
 	for_each_set_bit(i, &f.bad, f.h.entry.nr)
 		if (!err && dstb_run_read_leg(copier, i, copier->to) == -EAGAIN)
 			err = -EAGAIN;
 	if (!err && f.unreadable)
-		dstb_doubt_raise(sync->wi, dstb_region_extent(sync->wi, copier->nr));
+		dstb_suspect_mark(sync->wi, dstb_region_extent(sync->wi, copier->nr));
 	report(&f);
 	return !err && f.missed && has_broken_link(&f.h) ? -EAGAIN : err;
 }

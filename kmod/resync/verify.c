@@ -88,7 +88,7 @@ static int read_holders(struct dstb_sync *sync, u32 extent, const struct dstb_ex
 }
 
 /* A record that no disk can store would hold all requests. A dead disk fails reads, too. */
-static bool commit_doubt(struct dstb_sync *sync, u32 extent, u8 flags)
+static bool commit_suspect(struct dstb_sync *sync, u32 extent, u8 flags)
 {
 	struct dstb_node_set *set = sync->set;
 	bool done;
@@ -101,7 +101,7 @@ static bool commit_doubt(struct dstb_sync *sync, u32 extent, u8 flags)
 			return false;
 	if (!dstb_gate_enter(&sync->wi->gates, extent))
 		return false;
-	done = sync->ops->commit_doubt(set, extent, flags);
+	done = sync->ops->commit_suspect(set, extent, flags);
 	dstb_gate_leave(&sync->wi->gates, extent);
 	return done;
 }
@@ -115,35 +115,35 @@ static bool is_read_by_move(const struct dstb_sync *sync, const struct dstb_exte
 /* A read that fails meanwhile raises the doubt again. Then it reads once more. */
 static void verify_extent(struct dstb_sync *sync, u32 extent)
 {
-	unsigned long *doubted = sync->wi->gates.array.doubted;
+	unsigned long *to_verify = sync->wi->gates.array.to_verify;
 	struct dstb_extent entry;
 	int tries, err = 0;
 
 	dstb_map_get(&sync->set->map, extent, &entry);
 	WRITE_ONCE(sync->wi->verifying, extent + 1);
-	for (tries = 0; tries < 2 && !err && (!tries || test_bit(extent, doubted)); tries++) {
-		test_and_clear_bit(extent, doubted); /* a barrier: pairs with is_unverified() */
+	for (tries = 0; tries < 2 && !err && (!tries || test_bit(extent, to_verify)); tries++) {
+		test_and_clear_bit(extent, to_verify); /* a barrier: pairs with is_unverified() */
 		err = is_read_by_move(sync, &entry) ? 0 : read_holders(sync, extent, &entry);
 	}
-	if (entry.flags & DST_DISK_EXTENT_DOUBT) {
-		if (!err && commit_doubt(sync, extent, 0))
+	if (entry.flags & DST_DISK_EXTENT_SUSPECT) {
+		if (!err && commit_suspect(sync, extent, 0))
 			WRITE_ONCE(sync->wi->failures[READ].due, jiffies);
-	} else if (err == -EIO && commit_doubt(sync, extent, DST_DISK_EXTENT_DOUBT)) {
-		clear_bit(extent, doubted);
+	} else if (err == -EIO && commit_suspect(sync, extent, DST_DISK_EXTENT_SUSPECT)) {
+		clear_bit(extent, to_verify);
 	} else if (err) {
-		set_bit(extent, doubted);
+		set_bit(extent, to_verify);
 	}
 	smp_store_release(&sync->wi->verifying, 0); /* pairs with is_unverified() */
 }
 
 static bool is_due(struct dstb_sync *sync, u32 extent, bool all)
 {
-	unsigned long *doubted = sync->wi->gates.array.doubted;
+	unsigned long *to_verify = sync->wi->gates.array.to_verify;
 
-	if (dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT)
-		return (test_and_clear_bit(extent, doubted) &&
+	if (dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_SUSPECT)
+		return (test_and_clear_bit(extent, to_verify) &&
 			!dstb_sync_knows_differences(sync)) || all;
-	return test_bit(extent, doubted);
+	return test_bit(extent, to_verify);
 }
 
 /* A disk that tries each bad sector for long would leave no time to copy what it can read. */
@@ -167,15 +167,15 @@ static void begin_verification(struct dstb_sync *sync)
 
 	WRITE_ONCE(sync->verifications, sync->verifications + 1);
 	WRITE_ONCE(wi->verify, false);
-	smp_mb(); /* clear the requests, then look: pairs with dstb_doubt_raise() */
-	sync->next_doubt = 0;
-	sync->all_doubts = false;
+	smp_mb(); /* clear the requests, then look: pairs with dstb_suspect_mark() */
+	sync->next_suspect = 0;
+	sync->verifies_all_suspect = false;
 	if (!READ_ONCE(wi->reverify))
 		return;
 	WRITE_ONCE(wi->reverify, false);
 	WRITE_ONCE(sync->verified, jiffies);
-	sync->all_doubts = READ_ONCE(sync->set->map.nr_doubted) &&
-			   !dstb_sync_knows_differences(sync);
+	sync->verifies_all_suspect = READ_ONCE(sync->set->map.nr_suspect) &&
+				     !dstb_sync_knows_differences(sync);
 }
 
 static enum dstb_step verify_step(struct dstb_sync *sync)
@@ -185,12 +185,12 @@ static enum dstb_step verify_step(struct dstb_sync *sync)
 
 	if (!(sync->verifications & 1))
 		begin_verification(sync);
-	for (extent = sync->next_doubt; extent < total; extent++) {
-		if (!sync->all_doubts)
-			extent = find_next_bit(wi->gates.array.doubted, total, extent);
-		if (extent < total && is_due(sync, extent, sync->all_doubts)) {
+	for (extent = sync->next_suspect; extent < total; extent++) {
+		if (!sync->verifies_all_suspect)
+			extent = find_next_bit(wi->gates.array.to_verify, total, extent);
+		if (extent < total && is_due(sync, extent, sync->verifies_all_suspect)) {
 			verify_extent(sync, extent);
-			sync->next_doubt = extent + 1;
+			sync->next_suspect = extent + 1;
 			if (READ_ONCE(sync->stop))
 				WRITE_ONCE(wi->reverify, true);
 			return DSTB_STEP_MORE;
@@ -232,11 +232,11 @@ bool dstb_verify_accept(struct dstb_sync *sync, const uuid_t *source, u8 flag)
 	u32 extent;
 	u8 flags;
 
-	for (extent = 0; READ_ONCE(map->nr_doubted) && extent < map->geo.nr_extents; extent++) {
-		flags = dstb_map_flags(map, extent) & DSTB_DOUBT_FLAGS;
+	for (extent = 0; READ_ONCE(map->nr_suspect) && extent < map->geo.nr_extents; extent++) {
+		flags = dstb_map_flags(map, extent) & DSTB_SUSPECT_FLAGS;
 		if (flags & flag)
 			all &= (!source || is_held_by(sync->set, extent, source)) &&
-			       commit_doubt(sync, extent, flags & ~flag);
+			       commit_suspect(sync, extent, flags & ~flag);
 		cond_resched();
 	}
 	return all;

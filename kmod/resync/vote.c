@@ -163,11 +163,11 @@ static int judge_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
 
 static void count_differences(const struct run *run, u32 quorum, bool repair)
 {
-	u32 copies = hweight_long(run->legs), differing = 0, open = 0, first = 0, i;
+	u32 copies = hweight_long(run->legs), mismatched = 0, open = 0, first = 0, i;
 	struct dstb_sync *sync = run->sync;
 
 	for (i = 0; i < run->place->nr_sectors; i++) {
-		differing += run->copier->votes[i] < copies;
+		mismatched += run->copier->votes[i] < copies;
 		if (run->copier->votes[i] < quorum && !open++)
 			first = i;
 	}
@@ -176,13 +176,13 @@ static void count_differences(const struct run *run, u32 quorum, bool repair)
 				    sync->set->client.name, open,
 				    dstb_sector_of(&sync->set->map.geo, run->sector + first));
 	spin_lock_irq(&sync->lock);
-	run->region->differing += repair ? open : differing;
-	run->region->mended += repair ? differing - open : 0;
+	run->region->mismatched += repair ? open : mismatched;
+	run->region->mended += repair ? mismatched - open : 0;
 	spin_unlock_irq(&sync->lock);
 }
 
 /* Returns true if the copies differ in the block that begins at sector @at, also after a repair. */
-static bool is_disputed(const struct run *run, u32 at, u32 len, u32 quorum, bool repair)
+static bool is_mismatched(const struct run *run, u32 at, u32 len, u32 quorum, bool repair)
 {
 	u32 enough = repair ? quorum : hweight_long(run->legs), i;
 
@@ -193,7 +193,7 @@ static bool is_disputed(const struct run *run, u32 at, u32 len, u32 quorum, bool
 }
 
 /* While copies differ, any of them may be the right one. So none may be forgotten. */
-static int note_disputes(const struct run *run, u32 quorum, bool repair)
+static int note_mismatches(const struct run *run, u32 quorum, bool repair)
 {
 	struct dstb_sync *sync = run->sync;
 	u32 block = sync->set->map.geo.block_size >> SECTOR_SHIFT, at;
@@ -203,18 +203,18 @@ static int note_disputes(const struct run *run, u32 quorum, bool repair)
 	u64 found = 0;
 
 	for (at = 0; at < run->place->nr_sectors; at += block) {
-		if (!is_disputed(run, at, block, quorum, repair)) {
+		if (!is_mismatched(run, at, block, quorum, repair)) {
 			if (hweight_long(run->legs) == run->place->nr_legs)
-				dstb_dispute_end(sync->wi, run->sector + at, block);
+				dstb_mismatch_end(sync->wi, run->sector + at, block);
 			continue;
 		}
 		found += block;
 		dstb_sync_note_differences(sync, found);
-		if (!dstb_sync_note_doubt(sync, extent, 0))
+		if (!dstb_sync_note_suspect(sync, extent, 0))
 			return -EAGAIN;
 		if (lists &&
-		    !dstb_dispute_add(sync->wi, run->place, run->current_legs, run->sector + at) &&
-		    !dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_UNLISTED))
+		    !dstb_mismatch_add(sync->wi, run->place, run->current_legs, run->sector + at) &&
+		    !dstb_sync_note_suspect(sync, extent, DST_DISK_EXTENT_OVERFLOW))
 			return -EAGAIN;
 	}
 	return !READ_ONCE(sync->wi->lost.nr) || sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
@@ -244,7 +244,7 @@ static int resolve(const struct run *run)
 	err = err ?: count_votes(run);
 	for_each_copy(leg, run)
 		err = err ?: judge_copy(run, leg, quorum, repair);
-	err = err ?: note_disputes(run, quorum, repair);
+	err = err ?: note_mismatches(run, quorum, repair);
 	if (!err)
 		count_differences(run, quorum, repair);
 	return err;
@@ -288,7 +288,7 @@ int dstb_scrub_run(struct dstb_copier *copier)
 	if (err > 0)
 		err = resolve(&run);
 	else if (!err && hweight_long(run.legs) == place->nr_legs)
-		dstb_dispute_end(sync->wi, run.sector, place->nr_sectors);
+		dstb_mismatch_end(sync->wi, run.sector, place->nr_sectors);
 	guard(spinlock_irq)(&sync->lock);
 	run.region->missed |= hweight_long(run.legs) < place->nr_legs;
 	run.region->unreadable |= err == -EIO;

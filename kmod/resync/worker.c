@@ -275,10 +275,10 @@ int dstb_resync_init(struct dstb_sync **syncp, struct dstb_io_path *path,
 	sync->status.last = *last_scrub;
 	sync->resync.ahead_from = jiffies;
 	sync->verified = jiffies;
-	wi->reverify = wi->set->map.nr_doubted;
+	wi->reverify = wi->set->map.nr_suspect;
 	spin_lock_init(&sync->lock);
 	mutex_init(&sync->damage_lock);
-	mutex_init(&sync->doubt_lock);
+	mutex_init(&sync->suspect_lock);
 	xa_init(&sync->unreadable);
 	INIT_KFIFO(sync->repairs);
 	INIT_DELAYED_WORK(&sync->work, sync_work_fn);

@@ -198,14 +198,14 @@ struct dst_disk_bits {
 /**
  * struct dst_disk_scrub - the result of the scrubs so far. All zero: there was none
  * @time:	when the last one came to its end, in seconds since 1970 (UTC)
- * @differing:	sectors in which the copies are known to differ
+ * @mismatched:	sectors in which the copies are known to differ
  * @repaired:	sectors that the last one has overwritten, because they differed
  * @skipped:	sectors that the last one has not compared on all copies
  * @unreadable:	sectors of the regions in which it has found data that no copy can read
  */
 struct dst_disk_scrub {
 	__le64 time;
-	__le64 differing;
+	__le64 mismatched;
 	__le64 repaired;
 	__le64 skipped;
 	__le64 unreadable;
@@ -222,7 +222,7 @@ enum dst_disk_kept {
 #define DST_DISK_KEPT_MASK	3U
 #define DST_DISK_KEEPERS	8
 /* In dst_disk_lost.first: the sectors can be read, but the keepers have different versions. */
-#define DST_DISK_DISPUTED	(1ULL << 62)
+#define DST_DISK_MISMATCHED	(1ULL << 62)
 /*
  * Likewise: only the keepers have these sectors of one shard. The other bits are the address times
  * DST_DISK_MAX_SHARDS, plus the shard times DST_DISK_LOST_SECTORS. Parity has no plain entries.
@@ -231,7 +231,7 @@ enum dst_disk_kept {
 
 /**
  * struct dst_disk_lost - sectors that no copy could read. Reads of them fail until they are written
- * @first:	an address; a multiple of DST_DISK_LOST_SECTORS. See DST_DISK_DISPUTED
+ * @first:	an address; a multiple of DST_DISK_LOST_SECTORS. See DST_DISK_MISMATCHED
  * @sectors:	bit n stands for sector @first + n; not 0
  * @keepers:	the holders that may still have them: bits 2 to 31 of the id of a node, and an enum
  *		dst_disk_kept. The other holders have nothing there
@@ -260,9 +260,9 @@ struct dst_disk_primary {
 #define DST_DISK_PIECE_BITS	5
 #define DST_DISK_MIN_PIECE	11	/* log2 of sectors */
 #define DST_DISK_EXTENT_LOST	(1U << 0)	/* it has lost data: unwritten pieces, or markers */
-#define DST_DISK_EXTENT_DOUBT	(1U << 1)	/* a copy may be wrong, or unreadable */
+#define DST_DISK_EXTENT_SUSPECT	(1U << 1)	/* a copy may be wrong, or unreadable */
 #define DST_DISK_EXTENT_COPIED	(1U << 2)	/* copied in doubt: its copies are no fair vote */
-#define DST_DISK_EXTENT_UNLISTED (1U << 3)	/* the list lacks some of its disputed sectors */
+#define DST_DISK_EXTENT_OVERFLOW (1U << 3)	/* the list lacks some of its mismatched sectors */
 /* Only with parity: it may have a struct dst_disk_marker. Without LOST, that reads as zeroes. */
 #define DST_DISK_EXTENT_MARKERS	(1U << 4)
 #define DST_DISK_SLOT_BITS	24

@@ -156,14 +156,14 @@ enum dst_event_kind {
  * @DST_RANGE_KIND_DIFFER: a scrub has found that their copies or shards differ
  * @DST_RANGE_KIND_WAITS: their resync waits for a repair, because it could
  *   erase the right version
- * @DST_RANGE_KIND_SUSPECT: some of them were copied while they differed, so
- *   all copies may be wrong
+ * @DST_RANGE_KIND_MAYBE_WRONG: some of them were copied while they differed,
+ *   so all copies may be wrong
  */
 enum dst_range_kind {
 	DST_RANGE_KIND_LOST,
 	DST_RANGE_KIND_DIFFER,
 	DST_RANGE_KIND_WAITS,
-	DST_RANGE_KIND_SUSPECT,
+	DST_RANGE_KIND_MAYBE_WRONG,
 };
 
 /*
@@ -374,7 +374,7 @@ enum {
 	DST_A_VOLUME_LAST_SCRUB_TIME,
 	DST_A_VOLUME_LAST_SCRUB_REPAIRED,
 	DST_A_VOLUME_LAST_SCRUB_SKIPPED,
-	DST_A_VOLUME_DIFFERING,
+	DST_A_VOLUME_MISMATCHED,
 	DST_A_VOLUME_UNVERIFIED,
 	DST_A_VOLUME_NEW_NAME,
 	DST_A_VOLUME_UNREADABLE,
@@ -420,9 +420,9 @@ enum {
 	DST_A_VOLUME_RESYNC_PAUSED,
 	DST_A_VOLUME_RESYNC_DEFERRED,
 	DST_A_VOLUME_ACCEPT_DATA_LOSS,
-	DST_A_VOLUME_DOUBTFUL,
-	DST_A_VOLUME_COPIED_IN_DOUBT,
-	DST_A_VOLUME_UNLISTED,
+	DST_A_VOLUME_SUSPECT,
+	DST_A_VOLUME_MAYBE_WRONG,
+	DST_A_VOLUME_MISMATCH_OVERFLOW,
 	DST_A_VOLUME_LOST_FULL,
 	DST_A_VOLUME_FAILED_READS,
 	DST_A_VOLUME_FAILED_READ_OFFSET,

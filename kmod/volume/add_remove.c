@@ -387,10 +387,10 @@ static int draft_removal(struct dstb_change *c, bool unread)
 	later = !has_other_holders(&c->vol->set, c->leaves->index, dstb_full_copies(&geo)) ||
 		must_await_resync(c->leaves, dstb_full_copies(&geo));
 	if (!later && !c->effect->accept_loss) {
-		err = dstb_member_check_stake(c->leaves, false, c->errmsg);
+		err = dstb_member_check_forget(c->leaves, false, c->errmsg);
 		if (err)
 			return err;
-		later = unread || dstb_member_stake(c->leaves, true);
+		later = unread || dstb_member_forget_cost(c->leaves, true);
 	}
 	if (later)
 		return dstb_relayout_copy(c, &geo) ?: dstb_relayout_plan_pass(c) ?: 1;
@@ -458,14 +458,14 @@ static bool read_other_copies(struct dstb_change *c)
 	bool all = copies && dstb_node_serves_all(c->leaves) &&
 		   !c->leaves->config.witness && !c->leaves->config.leaving &&
 		   has_other_holders(set, c->leaves->index, copies) &&
-		   !dstb_member_stake(c->leaves, false);
+		   !dstb_member_forget_cost(c->leaves, false);
 	bool quick = !all || dstb_node_written(c->leaves) <= QUICK;
 
 	if (all && quick && !c->effect->dry_run)
 		for (extent = 0; extent < set->map.geo.nr_extents; extent++)
 			if (dstb_map_holds(&set->map, extent, c->leaves->index) &&
 			    !dstb_map_is_unwritten(&set->map, extent))
-				dstb_doubt_raise(&c->vol->wi, extent);
+				dstb_suspect_mark(&c->vol->wi, extent);
 	dstb_member_verify(c->leaves);
 	return quick && !is_being_emptied(c->leaves);
 }
@@ -515,7 +515,7 @@ static struct dstb_node *find_needless(struct dstb_node_set *set)
 
 	for (i = 0; i < set->nr_data; i++)
 		if (set->nodes[i]->config.leaving && is_covered(set, i) &&
-		    !dstb_member_stake(set->nodes[i], true))
+		    !dstb_member_forget_cost(set->nodes[i], true))
 			return set->nodes[i];
 	return NULL;
 }

@@ -235,7 +235,7 @@ static bool may_be_source(const struct dstb_node *node)
 {
 	if (READ_ONCE(node->sync.blank))
 		return false;
-	return READ_ONCE(node->set->map.nr_unlisted) ? dstb_node_keeps_up(node) :
+	return READ_ONCE(node->set->map.nr_overflow) ? dstb_node_keeps_up(node) :
 	       dstb_node_in_sync(node) || dstb_node_is_async_copy(node);
 }
 
@@ -284,8 +284,8 @@ static bool has_findings(struct dstb_volume *vol)
 	struct dstb_scrub_status status;
 
 	dstb_resync_status(vol->members.sync, &status);
-	return status.last.differing || status.last.unreadable || READ_ONCE(vol->wi.lost.nr) ||
-	       READ_ONCE(vol->set.map.nr_doubted);
+	return status.last.mismatched || status.last.unreadable || READ_ONCE(vol->wi.lost.nr) ||
+	       READ_ONCE(vol->set.map.nr_suspect);
 }
 
 /**

@@ -81,7 +81,7 @@ void dstb_volume_widen(struct dstb_volume *vol)
 	err = err ?: dstb_draft_lay_out(c.draft, &errmsg) ?: dstb_relayout_copy(&c, &geo) ?:
 	      dstb_change_commit(&c);
 	if (dstb_change_end(&c, err))
-		dstb_moves_explain(&vol->moves, "an extent in doubt can't heal: %s",
+		dstb_moves_explain(&vol->moves, "a suspect extent can't heal: %s",
 				   dstb_errmsg_or(&errmsg, "out of memory"));
 	else
 		dstb_moves_want(&vol->moves, DSTB_PASS_HEAL);

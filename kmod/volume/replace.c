@@ -151,7 +151,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
 		return -EBUSY;
 	if (!effect->accept_loss) {
 		dstb_member_verify(node);
-		err = dstb_member_check_stake(node, true, errmsg);
+		err = dstb_member_check_forget(node, true, errmsg);
 		if (err)
 			return err;
 	}

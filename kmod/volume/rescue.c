@@ -79,7 +79,7 @@ static int survey_shards(struct survey *survey, const struct assembly *as,
 	survey->remains.rows = survey->rows.table;
 	for (i = 0; i < as->vol->set.nr_data && !err; i++) {
 		survey->remains.blank[i] = as->best->super->nodes[i].blank;
-		if (!core->members[i].link || core->members[i].doubt == DSTB_DOUBT_INVALID)
+		if (!core->members[i].link || core->members[i].data_risk == DSTB_DATA_RISK_INVALID)
 			continue;
 		err = read_bits(nodes[i], survey->bits, block);
 		if (!err &&

@@ -447,7 +447,7 @@ static void finish_size(struct dstb_change *c)
 	}
 	if (z->shrink) {
 		end = dstb_address_end(&vol->set.map.geo);
-		dstb_dispute_end(&vol->wi, end, DST_DISK_DISPUTED - end);
+		dstb_mismatch_end(&vol->wi, end, DST_DISK_MISMATCHED - end);
 		dstb_erasures_drop_from(&vol->wi, end);
 		dstb_journal_note_discard(vol->path.parity);
 		dstb_moves_discard(&vol->moves);

@@ -86,7 +86,7 @@ int dstb_table_settle(struct dstb_change *c)
 				 "the superblock has no room for another node. First write some of the lost sectors");
 	/* Another copy may have failed since the command began. */
 	if (!err && c->leaves && !c->effect->accept_loss)
-		err = dstb_member_check_stake(c->leaves, true, c->errmsg);
+		err = dstb_member_check_forget(c->leaves, true, c->errmsg);
 	return err;
 }
 

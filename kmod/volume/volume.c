@@ -333,7 +333,7 @@ static bool repair_read(struct dstb_node *node, u64 sector, u32 nr_sectors)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 
-	dstb_doubt_raise(members->wi, sector >> node->set->map.geo.shift);
+	dstb_suspect_mark(members->wi, sector >> node->set->map.geo.shift);
 	return dstb_resync_queue_repair(members->sync, node, sector, nr_sectors);
 }
 

@@ -124,7 +124,7 @@ metric() { dstctl metrics | awk -v series="$1" '$1 == series { print $2 }'; }
 	spoil /dev/b 4096 4096
 	equal started "$(dstctl volume scrub --all --json | jq -c .started)" '["v"]'
 	told_within 30 v:copies-differ
-	equal metric "$(metric 'dst_volume_differing_bytes{volume="v"}')" 4096
+	equal metric "$(metric 'dst_volume_mismatched_bytes{volume="v"}')" 4096
 	dstctl node suspend v 1
 	dstctl volume scrub --all 2>&1 | grep "volume v is left out: it is degraded"
 }

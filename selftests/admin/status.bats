@@ -135,7 +135,7 @@ load ../lib/members
 	not dstctl volume scrub v --wait --repair --source 0 --accept-data-loss
 	dstctl node resume v 1
 	in_sync v
-	volume_is v differing 4096
+	volume_is v mismatched 4096
 	dstctl volume scrub v --wait --repair --source 0 --accept-data-loss
 	stop v
 	again v /dev/a /dev/b
@@ -245,7 +245,7 @@ load ../lib/members
 	run -3 dstctl status v
 	dstctl volume stop v --force
 	again v /dev/a /dev/mapper/slow
-	volume_is v differing 4096
+	volume_is v mismatched 4096
 }
 
 @test "without a quorum, the commands that status shows lead to a volume that runs" {

@@ -56,7 +56,7 @@ static u8 current_holders(const struct host *h, u32 e)
 	u8 set = ((IN_SYNC(h) & holders(h, e)) | last_holders(h, e)) & LINKED_COPIES(h);
 
 	for_each_member(h)
-		set &= ~((h->core.members[i].doubt == DSTB_DOUBT_INVALID) << i);
+		set &= ~((h->core.members[i].data_risk == DSTB_DATA_RISK_INVALID) << i);
 	return set;
 }
 

@@ -284,7 +284,7 @@ bool flush_volume(struct world *w, struct host *h, u32 unused)
 		for_each_member(h)
 			if (h->cached & BIT(e) && last_holders(h, e) & ~READY(h) & BIT(i) &&
 			    (h->unflushed & BIT(h->disks[i]) ||
-			     h->core.members[i].doubt == DSTB_DOUBT_CACHE_LOST))
+			     h->core.members[i].data_risk == DSTB_DATA_RISK_CACHE_LOST))
 				return false;
 	h->cached = 0;
 	for_each_member(h)

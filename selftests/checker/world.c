@@ -75,7 +75,7 @@ static bool connect_blank(struct world *w, struct host *h, u32 i)
 	if (h->fresh & BIT(i)) {
 		h->fresh &= ~BIT(i);
 		return !h->core.record.nr_before &&
-		       dstb_core_link_up(&h->core, i, NULL, DSTB_DOUBT_NONE);
+		       dstb_core_link_up(&h->core, i, NULL, DSTB_DATA_RISK_NONE);
 	}
 	if (!is_given_up(h, i) || !dstb_core_may_change(&h->core, i))
 		return false;
@@ -102,7 +102,7 @@ static bool takes_export(struct world *w, struct host *h, u32 disk)
 
 static bool connect(struct world *w, struct host *h, u32 i)
 {
-	u8 d = h->disks[i], doubt = DSTB_DOUBT_NONE;
+	u8 d = h->disks[i], data_risk = DSTB_DATA_RISK_NONE;
 	const struct dstb_label *label = &w->disks[d].label;
 
 	if (w->dead & BIT(d))
@@ -123,7 +123,8 @@ static bool connect(struct world *w, struct host *h, u32 i)
 	w->released &= ~BIT(d);
 	h->terms[d] = h->core.committed;
 	if (h->restarted & BIT(d))
-		doubt = h->unflushed & BIT(d) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
+		data_risk = h->unflushed & BIT(d) ? DSTB_DATA_RISK_CACHE_LOST :
+						    DSTB_DATA_RISK_RESTARTED;
 	h->restarted &= ~BIT(d);
 	h->leaving &= ~BIT(i);
 	if (!label->id)
@@ -138,7 +139,7 @@ static bool connect(struct world *w, struct host *h, u32 i)
 			broken("R9: a split brain without a forced quorum");
 		return false;
 	default:
-		if (!dstb_core_link_up(&h->core, i, label, doubt))
+		if (!dstb_core_link_up(&h->core, i, label, data_risk))
 			return false;
 		open_backlog(w, h, i);
 		return true;
@@ -206,7 +207,7 @@ static bool join_as(struct world *w, struct host *h, u32 i, bool resync)
 	if (how < DSTB_JOIN_KEEP)
 		return how == DSTB_JOIN_AGAIN || h->core.members[i].marks != before.marks;
 	/* It is one stamp behind, and needed for one extent. So it is trusted with both. */
-	if (how == DSTB_JOIN_KEEP && before.doubt == DSTB_DOUBT_BEHIND &&
+	if (how == DSTB_JOIN_KEEP && before.data_risk == DSTB_DATA_RISK_BEHIND &&
 	    w->excuses & ROLLED_BACK && holders(h, 0) & holders(h, 1) & BIT(i) &&
 	    holders(h, 0) != holders(h, 1))
 		w->excuses |= SET_BACK;
@@ -378,7 +379,7 @@ static bool die(struct world *w, struct host *h, u32 i)
 	if (h->core.members[i].marks & DSTB_MARK_PROVING)
 		sure &= ~MARKED(h, OUTDATING);
 	for (u32 k = 0; k < h->core.record.nr; k++)
-		if (h->core.members[k].doubt >= DSTB_DOUBT_BEHIND)
+		if (h->core.members[k].data_risk >= DSTB_DATA_RISK_BEHIND)
 			living &= ~BIT(k);
 	sure &= living;
 	if (other_host(w, h)->core.term || h->core.members[i].marks & DSTB_MARK_SURVIVOR)

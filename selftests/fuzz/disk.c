@@ -153,7 +153,7 @@ static bool is_valid_word(const struct dstb_map *map, u32 n, const u32 *slots, u
 		return word < 1U << PIECES;
 	if (n % words == 1)
 		return !(word & 255 &
-			 ~(DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS | DSTB_DOUBT_FLAGS)) &&
+			 ~(DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS | DSTB_SUSPECT_FLAGS)) &&
 		       are_valid_shards(map, n, 0, word >> 8);
 	if (n % words >= 2U + map->geo.width)
 		return are_valid_shards(map, n, 6 + 8 * (n % words - 2 - map->geo.width), word);
@@ -185,7 +185,7 @@ static void check_counts(const struct dstb_map *map)
 		used += map->used[i];
 	MUST(used == holders && again.nr_written == map->nr_written);
 	MUST(again.nr_pieces == map->nr_pieces && again.nr_lost == map->nr_lost);
-	MUST(again.nr_doubted == map->nr_doubted);
+	MUST(again.nr_suspect == map->nr_suspect);
 	MUST(!memcmp(again.entries, map->entries, bytes));
 	MUST(!memcmp(again.used, map->used, sizeof(map->used)));
 	MUST(!memcmp(again.nr_with, map->nr_with, sizeof(map->nr_with)));
@@ -310,14 +310,14 @@ static void check_taken(void)
 	MUST(super.map_side <= 1);
 	MUST(record->map_gen.term && !dstb_gen_before(record->gen, record->map_gen));
 	for (i = 0; super.geo.data && i < super.nr_lost; i++)
-		MUST(super.lost[i].first - DST_DISK_DISPUTED < DST_DISK_DISPUTED ||
+		MUST(super.lost[i].first - DST_DISK_MISMATCHED < DST_DISK_MISMATCHED ||
 		     (super.lost[i].first - DST_DISK_ERASED < DST_DISK_ERASED &&
 		      dstb_erasure_shard(super.lost[i].first) < super.geo.copies));
 	for (i = 1; i < super.nr_lost; i++)
 		MUST(super.lost[i].first > super.lost[i - 1].first);
 	for (i = 0; !super.geo.data && i < super.nr_lost; i++)
 		MUST(super.lost[i].first < dstb_address_end(&super.geo) ||
-		     super.lost[i].first - DST_DISK_DISPUTED < DST_DISK_DISPUTED);
+		     super.lost[i].first - DST_DISK_MISMATCHED < DST_DISK_MISMATCHED);
 	MUST(memchr(super.name, 0, sizeof(super.name)) && super.name[0]);
 	MUST(memchr(super.policy, 0, sizeof(super.policy)) && super.policy[0]);
 	for (i = 0; i < super.nr_params; i++)

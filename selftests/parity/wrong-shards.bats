@@ -49,8 +49,8 @@ garbled() {
 	spoil_shard 0 1 garble
 	wrong=$node
 }
-# disputed K: with two parities, a scrub has found the difference while node $other is away with a parity
-disputed() {
+# mismatched K: with two parities, a scrub has found the difference while node $other is away with a parity
+mismatched() {
 	garbled "$1" 2
 	misses 0 $(($1 + 1)) 600
 	run dstctl volume scrub v --wait
@@ -71,7 +71,7 @@ repaired() { dstctl volume scrub v --repair "$@" ${1:+--accept-data-loss} --wait
 	status_says "THE DATA MAY BE WRONG"
 	run dstctl volume scrub v --wait
 	sleep 70
-	status_says "DATA MAY BE WRONG.*calls suspect"
+	status_says "DATA MAY BE WRONG.*calls maybe-wrong"
 	put "$old" /dev/dst/v
 	# The end of the warning must not decide about another difference.
 	spoil_shard 4096 2 garble
@@ -130,7 +130,7 @@ known() {
 	repaired --wrong "$wrong"
 }
 @test "two parities: a wide volume repairs a known difference when the missing shard returns" {
-	disputed 9
+	mismatched 9
 	restarts
 	gets_healthy
 	got "$old" /dev/dst/v
@@ -151,7 +151,7 @@ known() {
 	repaired --wrong "$wrong"
 }
 
-@test "a write to a disputed stripe reaches a keeper that was away" {
+@test "a write to a mismatched stripe reaches a keeper that was away" {
 	garbled 2 1
 	not dstctl volume scrub v --wait
 	dstctl node suspend v "$wrong"
@@ -187,7 +187,7 @@ known() {
 	repaired --wrong "$wrong"
 }
 
-@test "a write that fails keeps the dispute" {
+@test "a write that fails keeps the mismatch" {
 	dmesg_allow 'volume v: scrub: '
 	thin=1 coded 2 1 3
 	spoil_shard 0 2 garble
@@ -226,7 +226,7 @@ known() {
 	no_wrong "$old"
 }
 
-@test "a scrub while the wrong node is away keeps its dispute" {
+@test "a scrub while the wrong node is away keeps its mismatch" {
 	garbled 2 1
 	not dstctl volume scrub v --wait
 	quiet v
@@ -239,7 +239,7 @@ known() {
 }
 
 @test "two parities: while a shard is away, a stripe that differs is neither read nor written" {
-	disputed 2
+	mismatched 2
 	no_wrong "$old"
 	not set_block 0
 	returns

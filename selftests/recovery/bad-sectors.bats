@@ -168,7 +168,7 @@ outlasts_restart() {
 	retry 60 status_says "the first at sector 1601"
 	writes $((1600 * 512))
 	retry 60 healthy
-	retry 10 volume_is v doubtful 0
+	retry 10 volume_is v suspect 0
 }
 
 @test "a sector that no copy can read shows again after a restart, until it is written" {

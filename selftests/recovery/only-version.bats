@@ -93,7 +93,7 @@ heals_around() {
 	in_time held_by 2
 }
 
-@test "an extent in doubt heals each loss, and keeps all its holders" {
+@test "a suspect extent heals each loss, and keeps all its holders" {
 	filled 5 spread --param heal=5
 	spoil "/dev/sim$sick" $((($(place "$sick") - 2048) * 512)) 4096
 	not dstctl volume scrub v --wait
@@ -124,14 +124,14 @@ heals_around() {
 	not dstctl volume scrub v --wait
 	stop v
 	again v "${all[@]}"
-	volume_is v doubtful $((1 << 20))
+	volume_is v suspect $((1 << 20))
 	refused "only good version" dstctl node remove v 1
 	dstctl volume policy v linear --accept-data-loss
 	sleep 130
 	held_by 3
 	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait
 	in_time held_by 1
-	volume_is v doubtful 0
+	volume_is v suspect 0
 	got "$old" /dev/dst/v
 }
 
@@ -175,7 +175,7 @@ heals_around() {
 	dd if="$BATS_TEST_TMPDIR/disk" of=/dev/sim3 bs=1M oflag=direct status=none
 	dstctl node replace v 1 /dev/sim3
 	in_sync v
-	in_time volume_is v doubtful 0
+	in_time volume_is v suspect 0
 	got "$old" /dev/dst/v
 }
 
@@ -196,7 +196,7 @@ heals_around() {
 	for _ in {1..20}; do got "$old" /dev/dst/v; done
 	dstctl node replace v 2 /dev/sim3
 	in_sync v
-	volume_is v doubtful 0
+	volume_is v suspect 0
 }
 
 @test "the removal of a copy first repairs a bad sector that nobody has read" {
@@ -276,7 +276,7 @@ no_majority() {
 	equal blamed "$(dstctl node show v --json | jq 'map(.wrong) | add')" 0
 	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait
 	got "$old" /dev/dst/v
-	in_time volume_is v doubtful 0
+	in_time volume_is v suspect 0
 }
 
 @test "a copy that is added after a scrub has found a difference makes no majority" {
@@ -288,8 +288,8 @@ no_majority() {
 	no_majority
 }
 
-# disputed N: a scrub has found that node 0 of N differs from the others
-disputed() {
+# mismatched N: a scrub has found that node 0 of N differs from the others
+mismatched() {
 	filled "$1" mirror
 	spoil /dev/sim0 $((800 * 512)) 4096
 	not dstctl volume scrub v --wait
@@ -311,21 +311,21 @@ misses() {
 repairs() {
 	dstctl volume scrub v --repair "$@" ${1:+--accept-data-loss} --wait
 	for nr in "${all[@]}"; do got "$old" "$nr"; done
-	in_time volume_is v doubtful 0
+	in_time volume_is v suspect 0
 	status_says HEALTHY
 }
 
 @test "a resync from the wrong one of three copies leaves the majority as it is" {
-	disputed 3
+	mismatched 3
 	misses 2 rewrite 0
 	repairs
 }
 
 @test "a resync leaves the right one of two copies its version" {
-	disputed 2
+	mismatched 2
 	misses 1 rewrite 101
 	status_says DEGRADED
-	volume_is v copied_in_doubt 0
+	volume_is v maybe_wrong 0
 	dstctl map v | grep -x 'differ   sectors 800 to 807'
 	repairs --source 1
 }
@@ -342,7 +342,7 @@ repairs() {
 }
 
 @test "so does the last of nine copies" {
-	disputed 9
+	mismatched 9
 	dstctl node suspend v 8
 	rewrite 101
 	dstctl node resume v 8
@@ -354,7 +354,7 @@ repairs() {
 }
 
 @test "so does the comparison after a crash" {
-	disputed 2
+	mismatched 2
 	rewrite 101
 	dstctl volume stop v --force
 	again v "${all[@]}"
@@ -364,7 +364,7 @@ repairs() {
 
 # gets_right_copy N: the new node N gets the right version, and then misses a write beside it
 gets_right_copy() {
-	disputed "$1"
+	mismatched "$1"
 	dstctl node suspend v 0
 	dstctl node add v "/dev/sim$1"
 	retry 30 state_is "$1" in-sync
@@ -396,7 +396,7 @@ keeps_version() {
 @test "so does a ninth one" {
 	gets_right_copy 8
 	keeps_version 8 {1..7}
-	volume_is v unlisted $((1 << 20))
+	volume_is v mismatch_overflow $((1 << 20))
 	status_says "too many places or copies"
 	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait || :
 	in_sync v
@@ -417,7 +417,7 @@ keeps_version() {
 }
 
 @test "so does one whose resync has not ended" {
-	disputed 3
+	mismatched 3
 	dstctl node suspend v 0
 	fault region_ms 2000
 	dstctl node add v /dev/sim3
@@ -434,7 +434,7 @@ keeps_version() {
 }
 
 @test "a new copy keeps nothing that it has not got yet" {
-	disputed 3
+	mismatched 3
 	dstctl node suspend v 0
 	dstctl volume set v --resync pause
 	dstctl node add v /dev/sim3
@@ -444,8 +444,8 @@ keeps_version() {
 	got "$old" /dev/sim3
 }
 
-@test "a copy that has missed a write to disputed sectors gets that" {
-	disputed 2
+@test "a copy that has missed a write to mismatched sectors gets that" {
+	mismatched 2
 	misses 1 rewrite 100
 	got "$old" /dev/sim1
 	dstctl volume scrub v --wait
@@ -458,13 +458,13 @@ renew() {
 	rewrite 0
 }
 
-@test "a copy that has missed the discard of disputed sectors gets their zeroes" {
-	disputed 2
+@test "a copy that has missed the discard of mismatched sectors gets their zeroes" {
+	mismatched 2
 	misses 1 renew
 	got "$old" /dev/sim1
 }
 
-@test "a disk that was rolled back keeps no version of disputed sectors" {
+@test "a disk that was rolled back keeps no version of mismatched sectors" {
 	filled 2 mirror
 	dd if=/dev/sim0 of=/dev/sim4 bs=1M iflag=direct oflag=direct status=none
 	rewrite 100
@@ -490,7 +490,7 @@ renew() {
 	dstctl volume set v --resync-limit 1M
 	not dstctl volume scrub v --wait
 	dstctl volume set v --resync-limit none
-	volume_is v unlisted $((14 << 20))
+	volume_is v mismatch_overflow $((14 << 20))
 	dstctl node suspend v 1
 	for block in 0 $((29 * 256)) $((31 * 256)); do rewrite $block; done
 	dstctl node resume v 1
@@ -514,7 +514,7 @@ renew() {
 	not dstctl volume scrub v --wait
 	sleep 130
 	refused "may agree on wrong data" dstctl volume scrub v --wait
-	volume_is v copied_in_doubt $((1 << 20))
+	volume_is v maybe_wrong $((1 << 20))
 }
 
 @test "what a hung disk has not read is not overwritten" {
@@ -538,8 +538,8 @@ renew() {
 	dstctl node suspend v 0
 	dstctl node remove v 0 --accept-data-loss
 	dstctl volume scrub v --repair --source 1 --accept-data-loss --wait
-	volume_is v differing 0
-	in_time volume_is v doubtful 0
+	volume_is v mismatched 0
+	in_time volume_is v suspect 0
 	got "$old" /dev/dst/v
 }
 

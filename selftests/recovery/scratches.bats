@@ -208,7 +208,7 @@ resyncs_past_slow_block() {
 	sim 0 retry 30000
 	sim 0 bad $((2048 + 5000)) 1
 	within 900 not dd if=/dev/dst/v of=/dev/null bs=4k skip=625 count=1 iflag=direct
-	minutes 10 volume_is v doubtful $((1 << 20))
+	minutes 10 volume_is v suspect $((1 << 20))
 	sim 0 mend 0
 	dstctl volume scrub v --wait
 	got "$old" /dev/dst/v

@@ -39,7 +39,7 @@ load ../lib/members
 	equal wrong "$(dstctl node show v --json | jq -c 'map(.wrong)')" "[4096,512,0]"
 	status_says "node 0 .*: the last scrub has found 4k of wrong data on it"
 	refused "differ" dstctl volume scrub v --wait --repair
-	volume_is v differing 512
+	volume_is v mismatched 512
 	dstctl volume scrub v --wait --repair --source 2 --accept-data-loss
 	dstctl status v
 	got "$new" /dev/d0

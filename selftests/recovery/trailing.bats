@@ -585,7 +585,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	got "$old" /dev/dst/v
 }
 
-@test "a new asynchronous copy keeps its version of disputed sectors" {
+@test "a new asynchronous copy keeps its version of mismatched sectors" {
 	two_sites 16
 	patterns 4
 	put "$old" /dev/dst/v

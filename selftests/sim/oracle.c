@@ -42,7 +42,7 @@ static struct {
 static double calm_since;
 static double saved_at; /* the state to which a disk is rolled back */
 static double stored_at[MAX_DISKS]; /* when each disk could last store a write */
-static bool doubtful; /* the last copy in sync may have been ruined */
+static bool suspect; /* the last copy in sync may have been ruined */
 static bool contested; /* a node may have promised a term to another machine */
 static bool changing; /* the disks may disagree about the members */
 static bool bare_spot; /* a sector may have had no readable copy */
@@ -173,7 +173,7 @@ void oracle_ruin(unsigned int disk)
 {
 	set.sure &= ~BIT(disk);
 	set.intact &= ~BIT(disk);
-	doubtful |= keepers_beside(set.sure) & BIT(disk);
+	suspect |= keepers_beside(set.sure) & BIT(disk);
 	set.ruined |= BIT(disk);
 	calm_since = now();
 }
@@ -250,7 +250,7 @@ void oracle_forced(unsigned int disks)
 {
 	unsigned int e;
 
-	if (doubtful || changing || keepers_beside(0) & ~disks || set.ruined & disks)
+	if (suspect || changing || keepers_beside(0) & ~disks || set.ruined & disks)
 		accept_loss("an assembly without the last copy in sync");
 	set.ruined |= volume_members() & ~disks;
 	for (e = 0; e < map.nr; e++)
@@ -290,7 +290,7 @@ static void settle(const struct status *status)
 	set.rolled_back &= ~steady & volume_members();
 	set.forked &= ~steady & volume_members();
 	set.failed &= ~steady;
-	doubtful &= !map_has(set.sure, 1);
+	suspect &= !map_has(set.sure, 1);
 	contested &= steady != volume_members();
 	changing &= !is_among(quorums.most, steady) || operator_runs(CHANGE);
 }
@@ -322,7 +322,7 @@ static void watch_limits(unsigned int m)
 
 	if (!misleading)
 		return;
-	if (assembles && (doubtful || volume_members() & ~misleading & ~healthy(m) ||
+	if (assembles && (suspect || volume_members() & ~misleading & ~healthy(m) ||
 			  set.ruined & volume_members() & ~misleading || count(misleading) > 1))
 		accept_loss("an assembly finds a rolled back or forked disk, and misses others");
 	if (!assembles && (int)m != volume.home && set.rolled_back & storing(m))
@@ -396,7 +396,7 @@ static void check_keepers(const struct status *status)
 	unsigned int kept = ((status->recorded | status->in_sync | status->needed) &
 			     ~status->outdated) | status->last_holders, e;
 
-	if (!status->there || home_is_claimed() || doubtful || changing || excuse ||
+	if (!status->there || home_is_claimed() || suspect || changing || excuse ||
 	    volume.unplaced)
 		return;
 	for (e = 0; e < map.nr; e++)
@@ -503,7 +503,7 @@ void oracle_watch(void)
 		set.sure = 0;
 	if (stores & ~set.survivor)
 		set.survivor = 0;
-	doubtful |= keepers_beside(set.sure) & without_superblock();
+	suspect |= keepers_beside(set.sure) & without_superblock();
 	watch_errors();
 	watch_intact(stores);
 	if (operator_runs(FORK))
@@ -557,7 +557,7 @@ const char *oracle_may_refuse(void)
 		return "this machine can't be the primary";
 	if (volume.shared && !runs && lacks_own_copy())
 		return "this machine can't read its own copy of a shared volume";
-	if (doubtful)
+	if (suspect)
 		return "the last copy in sync may be destroyed";
 	if (changing || excuse)
 		return "the disks may disagree about the members";

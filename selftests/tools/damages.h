@@ -147,7 +147,7 @@ static const struct damage damages[] = {
 	{ AT(nr_lost), 4, 1, NULL, "length does not fit the number of nodes" },
 	{ AT(nr_lost), 4, DST_DISK_MAX_LOST + 1, NULL, "number of lost sectors out of bounds" },
 	{ AT(primary.location.port), 2, 1, NULL, "invalid location of the primary" },
-	{ AT(scrub.differing), 8, 4, NULL, NULL },
+	{ AT(scrub.mismatched), 8, 4, NULL, NULL },
 	{ AT(policy), 16, 0, NULL, "invalid policy name" },
 	{ AT(policy), 16, 'x', NULL, "invalid policy name" },
 	{ AT(policy), 16, 0, "mir ror", "invalid policy name" },

@@ -303,8 +303,8 @@ static json_t *extents_json(const struct dstb_map *map)
 							 "unwritten", !entry.written,
 							 "pieces", number(entry.written),
 							 "lost", entry.flags & DST_DISK_EXTENT_LOST,
-							 "doubt",
-							 entry.flags & DST_DISK_EXTENT_DOUBT,
+							 "suspect",
+							 entry.flags & DST_DISK_EXTENT_SUSPECT,
 							 "nodes", nodes, "slots", slots,
 							 "shards", shards));
 	}

@@ -160,7 +160,7 @@ groups:
           description: "Nothing heals. 'dstctl volume set {{ $labels.volume }} --resync resume' on the primary ends the pause."
 
       - alert: DstCopiesDiffer
-        expr: dst_volume_differing_bytes > 0
+        expr: dst_volume_mismatched_bytes > 0
         labels: {severity: critical}
         annotations:
           summary: "The copies of volume {{ $labels.volume }} on {{ $labels.instance }} differ"

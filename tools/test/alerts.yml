@@ -135,7 +135,7 @@ tests:
   - name: copies that differ
     interval: 1m
     input_series:
-      - {series: 'dst_volume_differing_bytes{volume="v"}', values: 0 4096 0}
+      - {series: 'dst_volume_mismatched_bytes{volume="v"}', values: 0 4096 0}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 0m

@@ -36,7 +36,7 @@ static void add_losses(struct model *m)
 	m->image.super.nr_lost = 0;
 	for (first = 64 * below(99); first < SECTORS; first += 64 + 64 * below(99)) {
 		lost = &m->image.super.lost[m->image.super.nr_lost++];
-		lost->first = below(3) ? first : first | DST_DISK_DISPUTED;
+		lost->first = below(3) ? first : first | DST_DISK_MISMATCHED;
 		lost->sectors = (u64)random() << 33 | (u64)random();
 		for (bit = 0; bit < 64 && lost->first == first; bit++)
 			if (lost->sectors >> bit & 1)

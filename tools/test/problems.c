@@ -159,11 +159,11 @@ static void state(struct dst_volume_info info, uint32_t which, const char *want)
 
 static void rebuilt_from_wrong_shards(void)
 {
-	struct dst_volume_info info = { .data_shards = 2, .differing = MB, .copied_in_doubt = MB };
+	struct dst_volume_info info = { .data_shards = 2, .mismatched = MB, .maybe_wrong = MB };
 
 	for (info.copies = 3; info.copies <= 4; info.copies++)
 		state(info, DST_VOLUME_STATE_ACTIVE,
-		      "a scrub has found that 1M differ. Shards were computed from them, so THE DATA MAY BE WRONG. NO REPAIR CAN MEND THAT. Check or restore the sectors that 'dstctl map' calls suspect. Only then end this warning; dstctl volume scrub v --accept-data-loss");
+		      "a scrub has found that 1M differ. Shards were computed from them, so THE DATA MAY BE WRONG. NO REPAIR CAN MEND THAT. Check or restore the sectors that 'dstctl map' calls maybe-wrong. Only then end this warning; dstctl volume scrub v --accept-data-loss");
 }
 
 static void states(void)

@@ -110,7 +110,7 @@ definitions:
         doc: a scrub has found that their copies or shards differ
       - name: waits
         doc: their resync waits for a repair, because it could erase the right version
-      - name: suspect
+      - name: maybe-wrong
         doc: some of them were copied while they differed, so all copies may be wrong
   -
     name: advice
@@ -265,7 +265,7 @@ attribute-sets:
       - { name: last-scrub-time, type: u64, doc: "when the last scrub came to its end, in seconds since 1970; 0 if none has" }
       - { name: last-scrub-repaired, type: u64, doc: "bytes that it has overwritten, because they differed" }
       - { name: last-scrub-skipped, type: u64, doc: "bytes that it has not compared on all copies" }
-      - { name: differing, type: u64, doc: "bytes in which scrubs have found the copies to differ, and that were not repaired" }
+      - { name: mismatched, type: u64, doc: "bytes in which scrubs have found the copies to differ, and that were not repaired" }
       - { name: unverified, type: u64, doc: "bytes that DST still has to compare, as after a creation or a crash" }
       - { name: new-name, type: string, checks: { max-len: 27 } }
       - { name: unreadable, type: u64, doc: "bytes of the regions in which a scrub, a resync or a program has found sectors that no copy can read" }
@@ -311,9 +311,9 @@ attribute-sets:
       - { name: resync-paused, type: u8, doc: "the operator has paused resyncs, moves and scrubs" }
       - { name: resync-deferred, type: flag, doc: "the policy lets the resync of nodes wait" }
       - { name: accept-data-loss, type: flag, doc: "assemble: also if some data is old or lost. replace, remove: also if data may be lost with the node. set: also if the data gets fewer copies" }
-      - { name: doubtful, type: u64, doc: "bytes of the extents that keep all their holders, because a copy is unreadable or differs" }
-      - { name: copied-in-doubt, type: u64, doc: "bytes of doubtful that were copied while copies differed, so they may agree on wrong data" }
-      - { name: unlisted, type: u64, doc: "bytes of doubtful that differ in too many places to remember. Their resync waits for a repair" }
+      - { name: suspect, type: u64, doc: "bytes of the extents that keep all their holders, because a copy is unreadable or differs" }
+      - { name: maybe-wrong, type: u64, doc: "bytes of suspect that were copied while copies differed, so they may agree on wrong data" }
+      - { name: mismatch-overflow, type: u64, doc: "bytes of suspect that differ in too many places to remember. Their resync waits for a repair" }
       - { name: lost-full, type: flag, doc: "the list of lost sectors is full, so a resync or a move waits at further ones" }
       - { name: failed-reads, type: u64, doc: "bytes in which the disks have failed reads of programs, and that no test has read since. A standby and a raw volume give only the last such read, for ten minutes" }
       - { name: failed-read-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
@@ -651,11 +651,11 @@ operations:
           attributes: [name, uuid, policy, param, state, reason, size, block-size, copies, policy-faults, open, held, major,
                        minor, read-only, role, connections, io-timeout-ms, in-sync-nodes, nr-nodes, no-wait, grace-ms, metadata, generation, votes,
                        nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, scrub-skipped,
-                       last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified, unreadable, min-copies,
+                       last-scrub-time, last-scrub-repaired, last-scrub-skipped, mismatched, unverified, unreadable, min-copies,
                        too-few-copies, writes-lost, lost, lost-offset, lost-length, data-digest, failover-ms, shared, raw, prefer, key,
                        attached, standbys, has-primary, primary, max-size, extent-size, data-offset, columns, chunk, written,
                        least-copies, policy-missing, room-to-heal, moving, move-done, move-total, move-reason,
-                       no-room, resync-limit, resync-paused, resync-deferred, doubtful, copied-in-doubt, unlisted, lost-full,
+                       no-room, resync-limit, resync-paused, resync-deferred, suspect, maybe-wrong, mismatch-overflow, lost-full,
                        failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
                        lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,

@@ -78,7 +78,7 @@ struct dst_volume_info {
 	/*
 	 * bytes in which scrubs have found the copies to differ, and that were not repaired
 	 */
-	uint64_t differing;
+	uint64_t mismatched;
 	/*
 	 * bytes that DST still has to compare, as after a creation or a crash
 	 */
@@ -159,17 +159,16 @@ struct dst_volume_info {
 	 * bytes of the extents that keep all their holders, because a copy is unreadable or
 	 * differs
 	 */
-	uint64_t doubtful;
+	uint64_t suspect;
 	/*
-	 * bytes of doubtful that were copied while copies differed, so they may agree on wrong
-	 * data
+	 * bytes of suspect that were copied while copies differed, so they may agree on wrong data
 	 */
-	uint64_t copied_in_doubt;
+	uint64_t maybe_wrong;
 	/*
-	 * bytes of doubtful that differ in too many places to remember. Their resync waits for a
+	 * bytes of suspect that differ in too many places to remember. Their resync waits for a
 	 * repair
 	 */
-	uint64_t unlisted;
+	uint64_t mismatch_overflow;
 	/*
 	 * the list of lost sectors is full, so a resync or a move waits at further ones
 	 */

@@ -25,7 +25,7 @@ static u8 find_current(const struct world *w, const struct host *h, const struct
 	u8 set = holders(h, STRIPE) & LINKED_COPIES(h), shards;
 
 	for_each_member(h)
-		set &= ~((h->core.members[i].doubt == DSTB_DOUBT_INVALID) << i);
+		set &= ~((h->core.members[i].data_risk == DSTB_DATA_RISK_INVALID) << i);
 	if (!(set & IN_SYNC(h)))
 		return 0;
 	if (survey->bits & BIT(STRIPE))
@@ -77,7 +77,8 @@ void give_up_shards(struct world *w, struct host *h)
 	survey.remains.rows = &table;
 	for_each_member(h) {
 		survey.remains.blank[i] = blank_members(h) & BIT(i);
-		if (!(LINKED_COPIES(h) & BIT(i)) || h->core.members[i].doubt == DSTB_DOUBT_INVALID)
+		if (!(LINKED_COPIES(h) & BIT(i)) ||
+		    h->core.members[i].data_risk == DSTB_DATA_RISK_INVALID)
 			continue;
 		survey.bits |= disk_of(w, h, i)->bits;
 		if (survey.remains.blank[i])

@@ -176,7 +176,7 @@ static void end_differences(void)
 	unsigned int disk;
 
 	for_each_disk(disk, view.in_sync)
-		if (view.info.differing && view.members & BIT(disk))
+		if (view.info.mismatched && view.members & BIT(disk))
 			dstctl(0, "volume scrub v --repair --source %u --accept-data-loss --wait",
 			       view.nodes[disk]);
 }
@@ -184,7 +184,7 @@ static void end_differences(void)
 /* The status may say that a resync waits for a repair. Returns true if that brings all in sync. */
 static bool end_unlisted(void)
 {
-	if (!view.info.unlisted)
+	if (!view.info.mismatch_overflow)
 		return false;
 	rewrite_damage();
 	end_differences();
@@ -420,7 +420,7 @@ static bool mend_parity(u64 *random, unsigned int dead)
 	read_all();
 	replace_all_dead(dead);
 	/* A node that may have the only good version of a shard leaves only after a repair. */
-	if (view.leaving && (view.info.differing || view.info.lost)) {
+	if (view.leaving && (view.info.mismatched || view.info.lost)) {
 		restore_stripes();
 		dstctl(0, "volume scrub v --wait");
 	}

@@ -199,7 +199,7 @@ static void add_node_alerts(const struct monitor *monitor, const json_t *volume,
 		if (json_flag(node, "full"))
 			add_alert(alerts, before, "node-full", json_text(node, "where"), 0);
 	add_error_alerts(volume, before, alerts);
-	if (json_number(volume, "differing"))
+	if (json_number(volume, "mismatched"))
 		add_alert(alerts, before, "copies-differ", "", 0);
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
 		if (!json_is(node, "state", "in-sync") && !is_in_resync(node) &&

@@ -199,7 +199,7 @@ struct scrub {
 	uint64_t lost;
 	bool unreadable;
 	bool fenced;
-	uint64_t differing;
+	uint64_t mismatched;
 };
 
 static int copy_scrub(const struct dst_volume_info *info, void *arg)
@@ -213,7 +213,7 @@ static int copy_scrub(const struct dst_volume_info *info, void *arg)
 	scrub->repaired = info->last_scrub_repaired;
 	scrub->lost = info->lost;
 	scrub->unreadable = info->lost || (info->scrub_skipped && info->unreadable);
-	scrub->differing = info->differing;
+	scrub->mismatched = info->mismatched;
 	scrub->fenced = info->state == DST_VOLUME_STATE_FENCED;
 	return 0;
 }
@@ -240,7 +240,7 @@ static int report_scrub(const struct scrub *scrub)
 	char text[96] = "nothing differs", compared[32], other[32], skipped[128] = "";
 	uint64_t done = scrub->done - scrub->skipped;
 	bool repaired = scrub->repaired == scrub->errors;
-	bool good = !scrub->skipped && !scrub->lost && !scrub->differing;
+	bool good = !scrub->skipped && !scrub->lost && !scrub->mismatched;
 
 	if (scrub->ctx->json) {
 		print_json(json_pack("{s:s, s:I, s:I, s:I, s:b, s:I}", "volume", name, "compared",
@@ -258,7 +258,7 @@ static int report_scrub(const struct scrub *scrub)
 	if (scrub->skipped)
 		snprintf(skipped, sizeof(skipped), "; %s not compared on every copy",
 			 size_text(scrub->skipped, other));
-	else if (scrub->differing && scrub->errors == scrub->repaired)
+	else if (scrub->mismatched && scrub->errors == scrub->repaired)
 		strcpy(skipped,
 		       "; but copies that differed may agree on wrong data ('dstctl status')");
 	if (scrub->lost)
@@ -320,7 +320,7 @@ int volume_scrub(struct context *ctx)
 	if (chooses && !option(ctx, "accept-data-loss"))
 		return usage_error(ctx, "missing option --accept-data-loss: %s",
 				   option(ctx, "wrong") ?
-				   "THE DIFFERING SECTORS OF THE NAMED NODE ARE OVERWRITTEN" :
+				   "THE MISMATCHED SECTORS OF THE NAMED NODE ARE OVERWRITTEN" :
 				   "THE VERSION THAT YOU DO NOT CHOOSE IS OVERWRITTEN");
 	if (!ctx->nargs == !option(ctx, "all"))
 		return usage_error(ctx, "give either VOL or --all");

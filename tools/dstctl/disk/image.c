@@ -57,7 +57,7 @@ static bool is_lost(const struct dstb_super *super, uint64_t sector, uint64_t *e
 {
 	const struct dstb_super_lost *lost;
 
-	/* Disputed sectors can be read. Their flag puts them beyond each volume. */
+	/* Mismatched sectors can be read. Their flag puts them beyond each volume. */
 	for (lost = super->lost; lost < super->lost + super->nr_lost; lost++) {
 		if (sector < lost->first) {
 			*end = MIN(*end, lost->first);

@@ -32,7 +32,7 @@ struct tally {
 	int64_t missing;	/* nodes with data that do not work */
 	int64_t joining;	/* those of them that hold none, and are connecting or syncing */
 	int64_t working;	/* nodes that hold data, and work */
-	int64_t doubtful;	/* nodes that count for least_copies, but are silent or fail */
+	int64_t suspect;	/* nodes that count for least_copies, but are silent or fail */
 	int64_t witnesses;
 	bool needs_one;		/* the volume can't go on without a certain node */
 	bool lacks_one;		/* such a node is not there */
@@ -58,8 +58,8 @@ static struct tally count_nodes(const json_t *volume)
 				 (json_is(node, "state", "connecting") ||
 				  json_is(node, "state", "syncing"));
 		tally.working += (here || serves_last_copies) && json_number(node, "used");
-		tally.doubtful += !here && json_number(node, "used") &&
-				  json_is(node, "state", "in-sync");
+		tally.suspect += !here && json_number(node, "used") &&
+				 json_is(node, "state", "in-sync");
 		tally.full |= json_flag(node, "full");
 		tally.needs_one |= json_flag(node, "needed");
 		tally.lacks_one |= json_flag(node, "needed") && !here && !serves_last_copies;
@@ -89,7 +89,7 @@ static int64_t least_copies(const json_t *volume, const struct tally *tally)
 {
 	if (json_flag(volume, "raw"))
 		return !tally->missing;
-	return (int64_t)json_number(volume, "least_copies") - tally->doubtful;
+	return (int64_t)json_number(volume, "least_copies") - tally->suspect;
 }
 
 int64_t working_copies(const json_t *volume)
@@ -154,7 +154,7 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 	    lacks_copies(volume, tally) || json_flag(volume, "writes_lost") ||
 	    json_number(volume, "unavailable") || *json_text(volume, "journal_trouble"))
 		return DOWN;
-	if (json_number(volume, "differing") || json_number(volume, "unreadable") ||
+	if (json_number(volume, "mismatched") || json_number(volume, "unreadable") ||
 	    json_number(volume, "failed_writes") || tally->full ||
 	    json_number(volume, "lost_extents") || has_standby_problem(volume) ||
 	    has_problem(volume, "copies-moving-apart"))
@@ -204,7 +204,7 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string("a disk has no space left");
 	if (json_number(volume, "failed_writes"))
 		return json_string("some data can't be written");
-	if (json_number(volume, "differing") && json_is(volume, "state", "active"))
+	if (json_number(volume, "mismatched") && json_is(volume, "state", "active"))
 		return json_string(has_parity(volume) ? "the parity does not match the data" :
 							"the copies differ");
 	if (has_problem(volume, "no-failover") && json_is(volume, "state", "active"))
@@ -256,7 +256,7 @@ void judge_volume(json_t *volume)
 			    json_boolean(json_number(volume, "failover_ms") &&
 					 has_standby_problem(volume)));
 	if (!json_is(volume, "state", "standby"))
-		add_survival(volume, tolerated, !tally.doubtful);
+		add_survival(volume, tolerated, !tally.suspect);
 	json_object_set_new(volume, "summary", summarize(volume, health, tolerated));
 	json_object_set_new(volume, "layout", describe_layout(volume, &tally));
 }

@@ -53,7 +53,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "last_scrub_time", number_json(info->last_scrub_time));
 	json_object_set_new(json, "last_scrub_repaired", number_json(info->last_scrub_repaired));
 	json_object_set_new(json, "last_scrub_skipped", number_json(info->last_scrub_skipped));
-	json_object_set_new(json, "differing", number_json(info->differing));
+	json_object_set_new(json, "mismatched", number_json(info->mismatched));
 	json_object_set_new(json, "unverified", number_json(info->unverified));
 	json_object_set_new(json, "unreadable", number_json(info->unreadable));
 	json_object_set_new(json, "min_copies", number_json(info->min_copies));
@@ -89,9 +89,9 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "resync_limit", number_json(info->resync_limit));
 	json_object_set_new(json, "resync_paused", json_boolean(info->resync_paused));
 	json_object_set_new(json, "resync_deferred", json_boolean(info->resync_deferred));
-	json_object_set_new(json, "doubtful", number_json(info->doubtful));
-	json_object_set_new(json, "copied_in_doubt", number_json(info->copied_in_doubt));
-	json_object_set_new(json, "unlisted", number_json(info->unlisted));
+	json_object_set_new(json, "suspect", number_json(info->suspect));
+	json_object_set_new(json, "maybe_wrong", number_json(info->maybe_wrong));
+	json_object_set_new(json, "mismatch_overflow", number_json(info->mismatch_overflow));
 	json_object_set_new(json, "lost_full", json_boolean(info->lost_full));
 	json_object_set_new(json, "failed_reads", number_json(info->failed_reads));
 	json_object_set_new(json, "failed_read_offset", number_json(info->failed_read_offset));

@@ -440,7 +440,7 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 		problem = add_problem(problems, "node-wrong-data",
 				      "node %u (%s): the last scrub has found %s of wrong data on it",
 				      node->index, node->where, size_text(node->wrong, size));
-		if (!volume->differing)
+		if (!volume->mismatched)
 			add_advice(problem, "That was repaired, but its disk may be bad");
 		json_object_set_new(problem, "node", json_integer(node->index));
 	}

@@ -308,7 +308,7 @@ static void add_kept_problem(json_t *volume, const json_t *node)
 				      "node %ju can't leave, because it may have the only good version of some sectors",
 				      (uintmax_t)json_number(node, "index"));
 
-	add_advice(problem, json_number(volume, "differing") ?
+	add_advice(problem, json_number(volume, "mismatched") ?
 			    "It leaves after a repair of the differences" :
 			    "It leaves when they are repaired or written");
 	add_advice(problem, "'dstctl node remove' with --accept-data-loss gives that version up");
@@ -451,14 +451,14 @@ static void add_failed_requests(json_t *problems, const struct dst_volume_info *
 	add_command(problem, "dstctl node show %s", volume->name);
 }
 
-#define SUSPECT_ADVICE "Check or restore the sectors that " SECTOR_LIST " calls suspect"
+#define MAYBE_WRONG_ADVICE "Check or restore the sectors that " SECTOR_LIST " calls maybe-wrong"
 
 static void advise_parity_repair(json_t *problem, const struct dst_volume_info *volume)
 {
-	if (volume->copied_in_doubt) {
+	if (volume->maybe_wrong) {
 		add_advice(problem, "Shards were computed from them, so THE DATA MAY BE WRONG");
 		add_advice(problem, "NO REPAIR CAN MEND THAT");
-		add_advice(problem, SUSPECT_ADVICE);
+		add_advice(problem, MAYBE_WRONG_ADVICE);
 		add_advice(problem, "Only then end this warning");
 		add_command(problem, "dstctl volume scrub %s --accept-data-loss", volume->name);
 		return;
@@ -482,20 +482,20 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 	json_t *problem;
 	char size[32];
 
-	if (!volume->differing)
+	if (!volume->mismatched)
 		return;
 	problem = add_problem(problems, "copies-differ", "a scrub has found that %s differ",
-			      size_text(volume->differing, size));
+			      size_text(volume->mismatched, size));
 	if (volume->last_scrub_skipped)
 		add_advice(problem, "Only a scrub with all nodes in sync can end this warning");
 	if (volume->data_shards) {
 		advise_parity_repair(problem, volume);
 		return;
 	}
-	if (volume->copied_in_doubt) {
+	if (volume->maybe_wrong) {
 		add_advice(problem,
 			   "They were copied since, so THE DATA MAY BE WRONG also where copies agree");
-		add_advice(problem, SUSPECT_ADVICE);
+		add_advice(problem, MAYBE_WRONG_ADVICE);
 	} else {
 		if (volume->copies > 2) {
 			add_advice(problem, "Repair them from the majority");
@@ -507,11 +507,11 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 	add_advice(problem, "Then name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
 	add_command(problem, "dstctl volume scrub %s --repair --source NUMBER --accept-data-loss",
 		    volume->name);
-	if (!volume->unlisted)
+	if (!volume->mismatch_overflow)
 		return;
 	problem = add_problem(problems, "too-many-differences",
 			      "%s differ in too many places or copies to list. A resync of them waits until a repair names a node in sync. THAT ERASES THE VERSION OF THE SYNCING NODE",
-			      size_text(volume->unlisted, size));
+			      size_text(volume->mismatch_overflow, size));
 	add_advice(problem, "If that is the right one, first name the syncing node");
 	add_advice(problem, "Then restore the sectors that wait, from a backup or from its disk");
 	add_command(problem, "dstctl map %s", volume->name);
@@ -552,10 +552,10 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 		add_advice(problem, "Write them again, for example from a backup. Then check");
 		add_command(problem, "dstctl volume scrub %s", volume->name);
 	}
-	if (volume->doubtful && !volume->unreadable && !volume->differing)
-		add_command(add_problem(problems, "copies-in-doubt",
+	if (volume->suspect && !volume->unreadable && !volume->mismatched)
+		add_command(add_problem(problems, "suspect-copies",
 					"%s had a difference or a read error, and keep all their copies until DST has read these again. It tries that by itself. To try now",
-					size_text(volume->doubtful, size)),
+					size_text(volume->suspect, size)),
 			    "dstctl volume scrub %s", volume->name);
 	add_differences(problems, volume);
 }

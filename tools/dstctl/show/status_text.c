@@ -119,7 +119,7 @@ static void print_nodes(FILE *out, const json_t *volume, int columns)
 const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 {
 	uint64_t end = json_number(volume, "last_scrub_time"), now = (uint64_t)time(NULL);
-	uint64_t differing = json_number(volume, "differing");
+	uint64_t mismatched = json_number(volume, "mismatched");
 	uint64_t repaired = json_number(volume, "last_scrub_repaired");
 	uint64_t skipped = json_number(volume, "last_scrub_skipped");
 	char text[32];
@@ -130,9 +130,9 @@ const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 	len = sprintf(buf, "%s ago", duration_text(done_of(now, end) * 1000, text));
 	if (repaired)
 		len += sprintf(buf + len, ", %s were repaired", size_text(repaired, text));
-	if (differing)
-		len += sprintf(buf + len, ", %s differ", size_text(differing, text));
-	if (!repaired && !differing)
+	if (mismatched)
+		len += sprintf(buf + len, ", %s differ", size_text(mismatched, text));
+	if (!repaired && !mismatched)
 		len += sprintf(buf + len, ", no differences");
 	if (skipped)
 		sprintf(buf + len, ", %s not compared on every copy", size_text(skipped, text));

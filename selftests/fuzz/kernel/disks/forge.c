@@ -28,7 +28,7 @@ static const struct field super_fields[] = {
 	S(forks[0].from.index), S(forks[1].timeline), S(params[0].value), S(params[1].value),
 	S(map.gen.term), S(map.gen.index), S(map.crc), S(map.side), S(promised), S(nr_before),
 	S(failover_ms), S(mode), S(primary.node), S(primary.successor), S(primary.location.port),
-	S(scrub.time), S(scrub.differing), S(later.member), S(later.timeline), S(next_number),
+	S(scrub.time), S(scrub.mismatched), S(later.member), S(later.timeline), S(next_number),
 	S(settings[0]), S(settings[1]), S(settings[2]), S(settings[3]), S(settings[4]),
 	S(settings[5]), S(settings[6]), S(parity.journal), S(parity.tail),
 };
@@ -210,7 +210,7 @@ static void forge_lost(struct args a)
 			places[a.what % 4] + (nr > 2) * i * DST_DISK_LOST_SECTORS, 0xff << i % 2 * 8
 		};
 		if (a.what & 4)
-			lost->first += DST_DISK_DISPUTED;
+			lost->first += DST_DISK_MISMATCHED;
 		else if (dstb_has_parity(&map.geo))
 			lost->first = dstb_erasure(lost->first, a.what / 8 % map.geo.copies);
 		change(&lost->sectors, sizeof(lost->sectors), a);

@@ -14,7 +14,7 @@ struct call {
 	bool done;
 };
 
-static void commit_doubt_fn(void *arg)
+static void commit_suspect_fn(void *arg)
 {
 	struct call *call = arg;
 	struct dstb_members *members = call->members;
@@ -27,7 +27,7 @@ static void commit_doubt_fn(void *arg)
 		if (set->client.dead || !dstb_core_may_switch(set->core))
 			return;
 		dstb_map_get(&set->map, call->nr, &entry);
-		entry.flags = (entry.flags & ~DSTB_DOUBT_FLAGS) | call->flags;
+		entry.flags = (entry.flags & ~DSTB_SUSPECT_FLAGS) | call->flags;
 		dstb_map_io_touch(members, call->nr);
 		dstb_map_set(&set->map, call->nr, &entry);
 		dstb_core_new_map(set->core);
@@ -38,11 +38,11 @@ static void commit_doubt_fn(void *arg)
 }
 
 /* For struct dstb_sync_ops. */
-bool dstb_member_commit_doubt(struct dstb_node_set *set, u32 extent, u8 flags)
+bool dstb_member_commit_suspect(struct dstb_node_set *set, u32 extent, u8 flags)
 {
 	struct call call = { dstb_members_of(set), extent, flags };
 
-	dstb_meta_call(set->meta_wq, commit_doubt_fn, &call);
+	dstb_meta_call(set->meta_wq, commit_suspect_fn, &call);
 	return call.done;
 }
 
@@ -77,10 +77,10 @@ bool dstb_member_commit_bit(struct dstb_node_set *set, u32 nr)
 	return call.done;
 }
 
-/* Like dstb_node_stake(), for the layers that know only the node. */
-enum dstb_stake dstb_member_stake(const struct dstb_node *node, bool unverified)
+/* Like dstb_node_forget_cost(), for the layers that know only the node. */
+enum dstb_forget_cost dstb_member_forget_cost(const struct dstb_node *node, bool unverified)
 {
-	return dstb_node_stake(dstb_members_of(node->set)->wi, node, unverified);
+	return dstb_node_forget_cost(dstb_members_of(node->set)->wi, node, unverified);
 }
 
 /* Tries to end the doubts that keep a node from going. Sleeps. The worker must not be paused. */
@@ -92,10 +92,10 @@ void dstb_member_verify(const struct dstb_node *node)
 
 	/* A copier whose read has failed raises its doubt only when it has found the sector. */
 	while (sync && (nr = atomic_read_acquire(&sync->searches)) && time_before(jiffies, end) &&
-	       !dstb_member_stake(node, true))
+	       !dstb_member_forget_cost(node, true))
 		dstb_wait_var(&sync->searches, atomic_read(&sync->searches) != nr, TASK_IDLE,
 			      dstb_time_left(end));
-	if (dstb_member_stake(node, true) == DSTB_STAKE_DOUBT)
+	if (dstb_member_forget_cost(node, true) == DSTB_COST_SECTORS)
 		dstb_verify_now(sync, node);
 }
 
@@ -116,22 +116,22 @@ int dstb_member_refuse_last(const struct dstb_node *node, struct dstb_errmsg *er
 }
 
 /**
- * dstb_member_check_stake() - refuse a command that could lose data with the disk of a node
+ * dstb_member_check_forget() - refuse a command that could lose data with the disk of a node
  * @node:	the node
- * @unverified:	as for dstb_node_stake()
+ * @unverified:	as for dstb_node_forget_cost()
  * @errmsg:	gets the error message; may be NULL
  *
  * Context: process.
  * Return: 0 or -EBUSY.
  */
-int dstb_member_check_stake(const struct dstb_node *node, bool unverified,
-			    struct dstb_errmsg *errmsg)
+int dstb_member_check_forget(const struct dstb_node *node, bool unverified,
+			     struct dstb_errmsg *errmsg)
 {
-	enum dstb_stake stake = dstb_member_stake(node, unverified);
+	enum dstb_forget_cost cost = dstb_member_forget_cost(node, unverified);
 
-	if (stake == DSTB_STAKE_NONE)
+	if (cost == DSTB_COST_NONE)
 		return 0;
-	if (stake == DSTB_STAKE_DOUBT)
+	if (cost == DSTB_COST_SECTORS)
 		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_ONLY_VERSION,
 				   "node %u may have the only good version of some sectors",
 				   node->number);

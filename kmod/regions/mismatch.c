@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Remembers the sectors in which a scrub has found the copies to differ. Any version may be the
- * right one, so a resync leaves such a disputed sector as it is on the copies that have a version.
+ * right one, so a resync leaves such a mismatched sector as it is on the copies that have a
+ * version.
  *
- * That is safe only while these copies have missed no write to it. So disputed sectors are in the
- * list of lost ones, at their address plus DST_DISK_DISPUTED: a write takes them out of the record
- * before it is acknowledged. Reads of them succeed.
+ * That is safe only while these copies have missed no write to it. So mismatched sectors are in the
+ * list of lost ones, at their address plus DST_DISK_MISMATCHED: a write takes them out of the
+ * record before it is acknowledged. Reads of them succeed.
  *
- * With parity, whole stripes are disputed. No shard is rebuilt from them (parity/decode.c), so
+ * With parity, whole stripes are mismatched. No shard is rebuilt from them (parity/decode.c), so
  * no wrong version spreads, and a holder that is no keeper is not overwritten either.
  */
 #include "regions/regions.h"
@@ -15,51 +16,51 @@
 #define SPAN	DST_DISK_LOST_SECTORS
 
 /* Like dstb_lost_extent(), for the sectors of which a node keeps a version of its own. */
-u32 dstb_dispute_extent(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
-			u32 nr, bool *keeps)
+u32 dstb_mismatch_extent(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
+			 u32 nr, bool *keeps)
 {
-	nr = dstb_lost_extent(&wi->lost, DST_DISK_DISPUTED + address, nr, keeps);
-	*keeps = *keeps && dstb_node_kept(wi, node, DST_DISK_DISPUTED + address, nr);
+	nr = dstb_lost_extent(&wi->lost, DST_DISK_MISMATCHED + address, nr, keeps);
+	*keeps = *keeps && dstb_node_kept(wi, node, DST_DISK_MISMATCHED + address, nr);
 	return nr;
 }
 
-/* Returns true if the list lacks disputed sectors in the extent of an address. Any context. */
-bool dstb_dispute_is_unlisted(const struct dstb_write_intent *wi, u64 address)
+/* Returns true if the list lacks mismatched sectors in the extent of an address. Any context. */
+bool dstb_mismatch_has_overflow(const struct dstb_write_intent *wi, u64 address)
 {
 	const struct dstb_map *map = &wi->set->map;
 
-	return dstb_map_flags(map, address >> map->geo.shift) & DST_DISK_EXTENT_UNLISTED;
+	return dstb_map_flags(map, address >> map->geo.shift) & DST_DISK_EXTENT_OVERFLOW;
 }
 
 /* Returns true if the copies may be known to differ in @nr sectors of one extent. Any context. */
-bool dstb_dispute_has(struct dstb_write_intent *wi, u64 address, u64 nr)
+bool dstb_mismatch_has(struct dstb_write_intent *wi, u64 address, u64 nr)
 {
-	return dstb_dispute_is_unlisted(wi, address) ||
-	       dstb_lost_has(&wi->lost, DST_DISK_DISPUTED + address, nr);
+	return dstb_mismatch_has_overflow(wi, address) ||
+	       dstb_lost_has(&wi->lost, DST_DISK_MISMATCHED + address, nr);
 }
 
-/* Returns true if a resync of the locked region @nr would give a node a disputed version. */
-bool dstb_dispute_spreads(struct dstb_write_intent *wi, const struct dstb_node *node, u32 nr)
+/* Returns true if a resync of the locked region @nr would give a node a mismatched version. */
+bool dstb_mismatch_spreads(struct dstb_write_intent *wi, const struct dstb_node *node, u32 nr)
 {
 	u64 address = (u64)nr << wi->shift, end = address + BIT_ULL(wi->shift);
-	bool disputed;
+	bool mismatched;
 	u32 len;
 
 	if (dstb_has_parity(&wi->set->map.geo))
 		return false;
-	if (dstb_dispute_is_unlisted(wi, address))
+	if (dstb_mismatch_has_overflow(wi, address))
 		return true;
 	for (; READ_ONCE(wi->lost.nr) && address < end; address += len) {
-		len = dstb_lost_extent(&wi->lost, DST_DISK_DISPUTED + address,
-				       min_t(u64, end - address, INT_MAX), &disputed);
-		if (disputed && !dstb_node_kept(wi, node, DST_DISK_DISPUTED + address, len))
+		len = dstb_lost_extent(&wi->lost, DST_DISK_MISMATCHED + address,
+				       min_t(u64, end - address, INT_MAX), &mismatched);
+		if (mismatched && !dstb_node_kept(wi, node, DST_DISK_MISMATCHED + address, len))
 			return true;
 	}
 	return false;
 }
 
 /**
- * dstb_dispute_add() - note that the copies differ in a block, or the shards in a stripe
+ * dstb_mismatch_add() - note that the copies differ in a block, or the shards in a stripe
  * @wi:		the bitmap of the volume
  * @place:	the holders of the block
  * @legs:	a bit for each of them that has missed no write to it
@@ -68,12 +69,12 @@ bool dstb_dispute_spreads(struct dstb_write_intent *wi, const struct dstb_node *
  * Context: process; sleeps.
  * Return: false if the list can't take it, or all its keepers.
  */
-bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement *place,
-		      unsigned long legs, u64 address)
+bool dstb_mismatch_add(struct dstb_write_intent *wi, const struct dstb_placement *place,
+		       unsigned long legs, u64 address)
 {
 	const struct dstb_geometry *geo = &wi->set->map.geo;
 	u32 nr = dstb_has_parity(geo) ? DST_DISK_STRIPE : geo->block_size >> SECTOR_SHIFT;
-	u64 first = DST_DISK_DISPUTED + round_down(address, SPAN);
+	u64 first = DST_DISK_MISMATCHED + round_down(address, SPAN);
 	struct dstb_keepers keepers = {};
 	const struct dstb_node *node;
 	bool is_listed;
@@ -82,7 +83,7 @@ bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement 
 	/* Without a bit, the holders that are away have missed no write either. */
 	if (!test_bit(dstb_write_intent_region(wi, address), wi->bits))
 		legs = BIT(place->nr_legs) - 1;
-	dstb_lost_extent(&wi->lost, DST_DISK_DISPUTED + address, 1, &is_listed);
+	dstb_lost_extent(&wi->lost, DST_DISK_MISMATCHED + address, 1, &is_listed);
 	for (i = 0; i < place->nr_legs; i++) {
 		node = wi->set->nodes[place->legs[i].node];
 		/* The sectors of an entry share its keepers, and this one may lack the block. */
@@ -98,11 +99,11 @@ bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement 
 	       (keepers.nr <= DST_DISK_KEEPERS || dstb_has_parity(geo));
 }
 
-/* Returns the flags for an extent whose new holder, which @entry has, gets a disputed version. */
-u8 dstb_dispute_new_copy_flags(const struct dstb_extent *entry)
+/* Returns the flags for an extent whose new holder, which @entry has, gets a mismatched version. */
+u8 dstb_mismatch_new_copy_flags(const struct dstb_extent *entry)
 {
 	return DST_DISK_EXTENT_COPIED |
-	       (entry->nr > DST_DISK_KEEPERS ? DST_DISK_EXTENT_UNLISTED : 0);
+	       (entry->nr > DST_DISK_KEEPERS ? DST_DISK_EXTENT_OVERFLOW : 0);
 }
 
 /* Returns true if a holder has region @nr, and no lost cache or backlog can take it away. */
@@ -139,7 +140,7 @@ static bool find_holders(struct dstb_write_intent *wi, u64 address, struct dstb_
 }
 
 /**
- * dstb_dispute_update_keepers() - make each holder that has disputed sectors their keeper
+ * dstb_mismatch_update_keepers() - make each holder that has mismatched sectors their keeper
  * @wi:		the bitmap of the volume
  *
  * A move or a resync has given it a version, and has flushed that. It may outlive its source.
@@ -147,28 +148,29 @@ static bool find_holders(struct dstb_write_intent *wi, u64 address, struct dstb_
  * Context: that of dstb_commit(), before each record.
  * Return: true if more keepers may follow, without any other reason for a record.
  */
-bool dstb_dispute_update_keepers(struct dstb_write_intent *wi)
+bool dstb_mismatch_update_keepers(struct dstb_write_intent *wi)
 {
 	struct dstb_keepers holders;
-	u64 at = DST_DISK_DISPUTED;
+	u64 at = DST_DISK_MISMATCHED;
 	bool more = false;
 
 	while (READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at)) {
-		more |= find_holders(wi, at - DST_DISK_DISPUTED, &holders);
+		more |= find_holders(wi, at - DST_DISK_MISMATCHED, &holders);
 		dstb_lost_set_holders(&wi->lost, at, &holders);
 		at = round_down(at, SPAN) + SPAN;
 	}
 	return more;
 }
 
-/* Ends the dispute about @nr sectors, with the next record. Any context. */
-void dstb_dispute_end(struct dstb_write_intent *wi, u64 address, u64 nr)
+/* Ends the mismatch about @nr sectors, with the next record. Any context. */
+void dstb_mismatch_end(struct dstb_write_intent *wi, u64 address, u64 nr)
 {
-	dstb_lost_drop(&wi->lost, DST_DISK_DISPUTED + address, nr);
+	dstb_lost_drop(&wi->lost, DST_DISK_MISMATCHED + address, nr);
 }
 
 /* A node whose disk was rolled back, or has diverged, may have any old version. Process context. */
-void dstb_dispute_exclude(struct dstb_write_intent *wi, const struct dstb_node *node)
+void dstb_mismatch_exclude(struct dstb_write_intent *wi, const struct dstb_node *node)
 {
-	dstb_lost_pass(&wi->lost, DST_DISK_DISPUTED, DST_DISK_DISPUTED, dstb_node_id(node), true);
+	dstb_lost_pass(&wi->lost, DST_DISK_MISMATCHED, DST_DISK_MISMATCHED, dstb_node_id(node),
+		       true);
 }
