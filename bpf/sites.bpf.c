@@ -10,7 +10,7 @@
  * several zones are near, it is the lowest one. DST waits for another zone all the same while it
  * needs a vote or a copy from there. So half of the votes should be in the zone of the primary.
  *
- * As an example, it shows trail().
+ * As an example, it shows write_behind().
  */
 #include "dst_copies.bpf.h"
 
@@ -56,14 +56,15 @@ static __always_inline bool is_at_home(struct dstb_layout *layout, __u32 node)
 	return !nodes || dstb_node(nodes, node)->zone == home_zone(layout);
 }
 
-int DSTB_PROG(trail, sites_trail, struct dstb_layout *layout, struct dstb_trail *trail)
+int DSTB_PROG(write_behind, sites_write_behind, struct dstb_layout *layout,
+	      struct dstb_write_behind *write_behind)
 {
-	if (layout->priv[SYNC] || is_at_home(layout, trail->node))
-		return DSTB_TRAIL_NO;
-	trail->limit = layout->priv[BACKLOG];
-	trail->copies = 1;
-	trail->resync = !!layout->priv[RESYNC];
-	return DSTB_TRAIL_ASYNC;
+	if (layout->priv[SYNC] || is_at_home(layout, write_behind->node))
+		return DSTB_WRITE_BEHIND_NO;
+	write_behind->limit = layout->priv[BACKLOG];
+	write_behind->copies = 1;
+	write_behind->resync = !!layout->priv[RESYNC];
+	return DSTB_WRITE_BEHIND_ASYNC;
 }
 
 int DSTB_PROG(judge, sites_judge, struct dstb_layout *layout, struct dstb_judge *judge)
@@ -86,4 +87,4 @@ DSTB_POLICY(sites,
 	    .layout = (void *)sites_layout,
 	    .place = (void *)sites_place,
 	    .judge = (void *)sites_judge,
-	    .trail = (void *)sites_trail);
+	    .write_behind = (void *)sites_write_behind);

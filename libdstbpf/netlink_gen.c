@@ -491,8 +491,8 @@ const char *dst_node_state__name(uint32_t value)
 		return "syncing";
 	case DST_NODE_STATE_REJECTED:
 		return "rejected";
-	case DST_NODE_STATE_TRAILING:
-		return "trailing";
+	case DST_NODE_STATE_WRITE_BEHIND:
+		return "write-behind";
 	}
 	return "unknown";
 }

@@ -632,7 +632,7 @@ const char *dst_policy__callback_name(unsigned int n)
 {
 	static const char *const names[] = {
 		"layout", "place", "pick_read", "resync_next", "judge", "io_error",
-		"arbitrate", "tick", "trail",
+		"arbitrate", "tick", "write_behind",
 	};
 
 	return n < ARRAY_SIZE(names) ? names[n] : NULL;

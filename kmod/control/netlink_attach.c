@@ -348,7 +348,7 @@ static enum dst_node_state recorded_state(const struct dstb_super *super, u32 i)
 	if (dstb_record_in_sync(record, i) || dstb_record_is_witness(record, i))
 		return DST_NODE_STATE_IN_SYNC;
 	if (super->nodes[i].async)
-		return DST_NODE_STATE_TRAILING;
+		return DST_NODE_STATE_WRITE_BEHIND;
 	return dstb_record_is_stamped(record, i) ? DST_NODE_STATE_SYNCING : DST_NODE_STATE_OUTDATED;
 }
 
@@ -396,7 +396,7 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 	return (found < cfg->nr_nodes ? dstb_netlink_put_place(skb, &cfg->nodes[found].at) : 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_STATE, state) ?:
 	       dstb_netlink_put_release(skb, DST_A_NODE_RELEASE, release) ?:
-	       put_flag(skb, DST_A_NODE_ASYNCHRONOUS, state == DST_NODE_STATE_TRAILING) ?:
+	       put_flag(skb, DST_A_NODE_ASYNCHRONOUS, state == DST_NODE_STATE_WRITE_BEHIND) ?:
 	       nla_put_u32(skb, DST_A_NODE_ADVICE, advice) ?:
 	       nla_put_string(skb, DST_A_NODE_REASON, why ?: "");
 }

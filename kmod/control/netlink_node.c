@@ -438,7 +438,7 @@ static int put_lag(struct sk_buff *skb, struct dstb_node *node)
 				 dstb_endpoint_write_latency(node->ep), 0) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_LAG, READ_ONCE(node->backlog.bytes), 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_LAG_MS, dstb_backlog_lag_ms(node)) ?:
-	       READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC ?
+	       READ_ONCE(node->write_behind.verdict) == DSTB_WRITE_BEHIND_ASYNC ?
 	       nla_put_flag(skb, DST_A_NODE_ASYNCHRONOUS) : 0;
 }
 

@@ -137,7 +137,7 @@ void dstb_flush_done(struct dstb_io *io)
 static bool has_nothing_to_flush(const struct dstb_node *node)
 {
 	return node->ep->disk.volatile_cache && !dstb_endpoint_is_unflushed(node->ep) &&
-	       !dstb_node_trails(node);
+	       !dstb_node_is_write_behind(node);
 }
 
 /* Sends a flush to the nodes. Process context. */

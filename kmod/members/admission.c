@@ -66,7 +66,7 @@ static void link_up(void *arg)
 	up = dstb_life_is_returning(node) && !dstb_endpoint_is_breaking(node->ep) &&
 	     dstb_core_link_up(set->core, node->index, a->label, data_risk);
 	if (up)
-		dstb_trail_link_up(node);
+		dstb_write_behind_link_up(node);
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 	if (up) {

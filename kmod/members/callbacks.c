@@ -20,7 +20,7 @@ static_assert(DSTB_NODE_OUTDATED == (u32)DST_NODE_STATE_OUTDATED);
 static_assert(DSTB_NODE_SUSPENDED == (u32)DST_NODE_STATE_SUSPENDED);
 static_assert(DSTB_NODE_SYNCING == (u32)DST_NODE_STATE_SYNCING);
 static_assert(DSTB_NODE_REJECTED == (u32)DST_NODE_STATE_REJECTED);
-static_assert(DSTB_NODE_TRAILING == (u32)DST_NODE_STATE_TRAILING);
+static_assert(DSTB_NODE_WRITE_BEHIND == (u32)DST_NODE_STATE_WRITE_BEHIND);
 
 /* Returns the DSTB_VIEW_* of a node. Any context. */
 u32 dstb_recovery_flags(const struct dstb_node *node)

@@ -98,7 +98,7 @@ static bool commit_round(struct dstb_members *members)
 	for (i = 0; i < members->set->nr_nodes; i++)
 		if (dstb_join(members->set->nodes[i]))
 			return true;
-	return members->set->core->phase != DSTB_COMMITTED && dstb_trail_end_all(members);
+	return members->set->core->phase != DSTB_COMMITTED && dstb_write_behind_end_all(members);
 }
 
 /**
@@ -338,14 +338,14 @@ int dstb_member_first_commit(struct dstb_members *members, struct dstb_errmsg *e
 }
 
 /* The watch goes on during a stop, and must not drop a node that has caught up. */
-static void end_trailing(struct dstb_members *members)
+static void end_write_behind(struct dstb_members *members)
 {
 	bool any = false;
 	u32 i;
 
-	dstb_trail_ban(members);
+	dstb_write_behind_forbid(members);
 	for (i = 0; i < members->set->nr_data; i++)
-		any |= dstb_trail_stop(members->set->nodes[i]);
+		any |= dstb_write_behind_stop(members->set->nodes[i]);
 	if (any)
 		dstb_commit(members);
 }
@@ -368,7 +368,7 @@ void dstb_commit_clean(struct dstb_members *members)
 	dstb_quiesce_end(members);
 	if (members->set->core->record.flags & DST_DISK_QUIESCED)
 		dstb_commit(members);
-	end_trailing(members);
+	end_write_behind(members);
 	dstb_store_refresh(members);
 	close_journal(members);
 	if (!dstb_write_intent_flush(wi, NULL))

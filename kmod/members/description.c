@@ -110,7 +110,7 @@ static u32 time_of_leaving(const struct dstb_members *members)
 	return time;
 }
 
-/* Notes since when each copy is outdated. A trailing one has all writes before this record. */
+/* Notes since when each copy is outdated. A write-behind one has all writes before this record. */
 static void note_outdated(struct dstb_members *members)
 {
 	u32 leaving = time_of_leaving(members), i;
@@ -120,7 +120,7 @@ static void note_outdated(struct dstb_members *members)
 
 		if (dstb_record_in_sync(&members->set->core->record, i))
 			*since = 0;
-		else if (dstb_node_trails_whole(members->set->nodes[i]))
+		else if (dstb_node_is_whole_write_behind(members->set->nodes[i]))
 			*since = ktime_get_real_seconds();
 		else if (!*since)
 			*since = leaving;

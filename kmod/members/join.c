@@ -68,7 +68,8 @@ static int begin_resync(struct dstb_node *node, bool full)
 		dstb_mismatch_exclude(wi, node);
 		dstb_erasures_exclude(wi, node);
 		dstb_bitmap_fill(wi, node);
-	} else if (!dstb_node_is_ready(node) && (!dstb_node_trails(node) || !node->sync.missed)) {
+	} else if (!dstb_node_is_ready(node) &&
+		   (!dstb_node_is_write_behind(node) || !node->sync.missed)) {
 		err = dstb_bitmap_merge(wi, node);
 	}
 	err = err ?: dstb_rows_join(wi, node, full) ?: dstb_missed_track(wi, node, full);

@@ -16,8 +16,8 @@ int dstb_member_init(struct dstb_members *members)
 	INIT_WORK(&members->recall_work, dstb_member_recall_work_fn);
 	dstb_meta_work_init(&members->commit_work, members->set->meta_wq, dstb_commit_work_fn,
 			    members);
-	dstb_meta_work_init(&members->trail_work, members->set->meta_wq, dstb_trail_work_fn,
-			    members);
+	dstb_meta_work_init(&members->write_behind_work, members->set->meta_wq,
+			    dstb_write_behind_work_fn, members);
 	INIT_DELAYED_WORK(&members->watch_work, dstb_watch_work_fn);
 	dstb_meta_work_init(&members->map_io.work, members->set->meta_wq, dstb_store_refresh,
 			    members);
@@ -172,7 +172,7 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 		return;
 	disable_work_sync(&members->recall_work);
 	dstb_meta_disable(&members->commit_work);
-	dstb_meta_disable(&members->trail_work);
+	dstb_meta_disable(&members->write_behind_work);
 	dstb_meta_disable(&members->map_io.work);
 	dstb_write_intent_stop(members->wi);
 	if (clean && !members->set->client.dead)

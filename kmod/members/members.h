@@ -203,9 +203,9 @@ struct dstb_quiesce {
  * @map_io:	writes the extent map
  * @recall_work: lets the nodes go whose exports are being suspended, after hot bits have gone
  * @commit_work: runs dstb_commit() on the meta_wq
- * @trail_work:	looks after the nodes that trail, on the meta_wq
- * @trail_bans:	how many callers need all nodes in sync. Under set->nodes_lock
- * @trail_later: a command relies on the nodes that are in sync. Under set->nodes_lock
+ * @write_behind_work: looks after the nodes that trail, on the meta_wq
+ * @write_behind_forbidden: how many callers need all nodes in sync. Under set->nodes_lock
+ * @write_behind_later: a command relies on the nodes that are in sync. Under set->nodes_lock
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
  * @wish:	what the attachment wants of the next record. Any task sets it
@@ -232,9 +232,9 @@ struct dstb_members {
 	struct dstb_map_io map_io;
 	struct work_struct recall_work;
 	struct dstb_meta_work commit_work;
-	struct dstb_meta_work trail_work;
-	u32 trail_bans;
-	bool trail_later;
+	struct dstb_meta_work write_behind_work;
+	u32 write_behind_forbidden;
+	bool write_behind_later;
 	u64 generation;
 	u32 votes;
 	struct dstb_wish wish;
@@ -412,16 +412,16 @@ bool dstb_super_get(struct dstb_members *members, struct dstb_super *super, u64 
 int dstb_super_init(struct dstb_members *members);
 void dstb_super_exit(struct dstb_members *members);
 
-/* trail.c */
-void dstb_trail_watch(struct dstb_members *members);
-void dstb_trail_put_off(struct dstb_members *members, bool later);
-void dstb_trail_ban(struct dstb_members *members);
-void dstb_trail_allow(struct dstb_members *members);
-void dstb_trail_wait(struct dstb_members *members);
-bool dstb_trail_end_all(struct dstb_members *members);
-bool dstb_trail_stop(struct dstb_node *node);
-void dstb_trail_work_fn(void *arg);
-void dstb_trail_link_up(struct dstb_node *node);
+/* write_behind.c */
+void dstb_write_behind_watch(struct dstb_members *members);
+void dstb_write_behind_postpone(struct dstb_members *members, bool later);
+void dstb_write_behind_forbid(struct dstb_members *members);
+void dstb_write_behind_allow(struct dstb_members *members);
+void dstb_write_behind_wait(struct dstb_members *members);
+bool dstb_write_behind_end_all(struct dstb_members *members);
+bool dstb_write_behind_stop(struct dstb_node *node);
+void dstb_write_behind_work_fn(void *arg);
+void dstb_write_behind_link_up(struct dstb_node *node);
 
 /* watch.c */
 void dstb_lease_renew(struct dstb_members *members);

@@ -194,7 +194,7 @@ static bool is_needed(const struct dstb_node *node, const struct dstb_judge *fig
 
 	lockdep_assert_held(&set->lock);
 	if (dstb_node_is_awaited(node)) {
-		if (dstb_members_of(set)->trail_bans ||
+		if (dstb_members_of(set)->write_behind_forbidden ||
 		    !dstb_core_has_prompt_quorum(set->core, node->index))
 			return true;
 		others = DSTB_OTHERS_READY;
@@ -316,7 +316,7 @@ void dstb_standing_watch(struct dstb_members *members)
 		node = set->nodes[i];
 		if (!(mode & DST_DISK_MOVING) || dstb_setting(set, DST_SET_PAUSED))
 			WRITE_ONCE(node->health.standing.holds_pass, false);
-		if (node->trail.verdict || READ_ONCE(node->backlog.mode) == DSTB_BACKLOG_ON)
+		if (node->write_behind.verdict || READ_ONCE(node->backlog.mode) == DSTB_BACKLOG_ON)
 			judge_asynchronous(node);
 		else
 			judge(node);

@@ -81,7 +81,8 @@ static void store_fn(void *arg)
 /* Returns true if a commit waits for a node even if it has a quorum. Needs set->lock. */
 static bool is_awaited(const struct dstb_node *node)
 {
-	if (dstb_node_is_slow(node) && !dstb_node_is_awaited(node) && !dstb_node_trails(node))
+	if (dstb_node_is_slow(node) && !dstb_node_is_awaited(node) &&
+	    !dstb_node_is_write_behind(node))
 		return false;
 	return !node->set->core->members[node->index].bystander;
 }

@@ -287,7 +287,7 @@ static void retry_if_missed(struct dstb_node *node)
 
 static bool is_set_aside(const struct dstb_node *node)
 {
-	return READ_ONCE(node->trail.verdict) || dstb_node_is_slow(node);
+	return READ_ONCE(node->write_behind.verdict) || dstb_node_is_slow(node);
 }
 
 /*
@@ -402,7 +402,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 	scoped_guard(rcu)
 		for (i = 0; (node = dstb_nodes_at(members->set, i)); i++)
 			dstb_endpoint_measure_silence(node->ep);
-	dstb_trail_watch(members);
+	dstb_write_behind_watch(members);
 	dstb_standing_watch(members);
 	watch_gates(members);
 	mutex_lock(&members->set->nodes_lock);

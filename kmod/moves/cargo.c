@@ -130,7 +130,7 @@ static u64 take_writes(struct dstb_cargo *cargo)
 }
 
 /* Data would fill the backlog of a node that trails, and zeroes don't. */
-static bool any_trails(const struct dstb_fill *fill)
+static bool any_write_behind(const struct dstb_fill *fill)
 {
 	const struct dstb_node_set *set = fill->members->set;
 	const struct dstb_switch *s;
@@ -138,7 +138,7 @@ static bool any_trails(const struct dstb_fill *fill)
 
 	for (s = fill->switches; s < fill->switches + fill->nr; s++)
 		for (i = 0; i < s->to.nr; i++)
-			if (dstb_node_trails(set->nodes[dstb_slot_node(s->to.slots[i])]))
+			if (dstb_node_is_write_behind(set->nodes[dstb_slot_node(s->to.slots[i])]))
 				return true;
 	return false;
 }
@@ -158,7 +158,7 @@ struct dstb_cargo *dstb_cargo_load(const struct dstb_fill *fill)
 	u64 sectors;
 	bool ok;
 
-	if (fill->sectors < MIN_SECTORS || fill->sectors > MAX_SECTORS || any_trails(fill))
+	if (fill->sectors < MIN_SECTORS || fill->sectors > MAX_SECTORS || any_write_behind(fill))
 		return NULL;
 	cargo = kzalloc(struct_size(cargo, data, nr), GFP_CARGO);
 	if (!cargo)

@@ -45,7 +45,7 @@ static int write_same(struct dstb_meta_io mio)
 		return -EAGAIN;
 	err = err ?: transfer(mio, REQ_OP_WRITE);
 	/* A backlog takes each write. A read waits until the disk has it. */
-	return err ?: dstb_node_trails(mio.node) ? transfer(mio, REQ_OP_READ) : 0;
+	return err ?: dstb_node_is_write_behind(mio.node) ? transfer(mio, REQ_OP_READ) : 0;
 }
 
 static void open_gate(struct dstb_moves *moves, u32 extent)

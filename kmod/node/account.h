@@ -18,7 +18,7 @@ static inline void dstb_node_leg_begins(struct dstb_leg *leg)
 {
 	if (leg->req->op == REQ_OP_FLUSH)
 		leg->epoch = atomic_inc_return(&leg->node->set->epoch);
-	dstb_endpoint_leg_begins(leg->node->ep, leg, dstb_node_trails(leg->node));
+	dstb_endpoint_leg_begins(leg->node->ep, leg, dstb_node_is_write_behind(leg->node));
 }
 
 #endif /* _DSTB_ACCOUNT_H */

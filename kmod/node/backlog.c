@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The backlog takes a copy of each write to a trailing node, and ends the leg at once. A worker
+ * The backlog takes a copy of each write to a write-behind node, and ends the leg at once. A worker
  * sends the copies in their order.
  *
  * A barrier starts after all entries before it have ended, and ends before any later one starts.
@@ -44,8 +44,8 @@ struct dstb_backlog_entry {
 	u32 bytes;			/* of memory */
 	bool ended;
 	bool is_meta;			/* it counts in meta_bytes */
-	bool is_receipt;
-	struct dstb_receipt receipt;
+	bool is_barrier_ack;
+	struct dstb_barrier_ack barrier_ack;
 	struct bio data;
 	struct bio_vec vecs[];
 };
@@ -470,7 +470,7 @@ static void add_leg(struct dstb_leg *leg)
 }
 
 /* Returns false without memory. */
-static bool add_receipt(struct dstb_node *node, enum dstb_backlog_mode then)
+static bool add_barrier_ack(struct dstb_node *node, enum dstb_backlog_mode then)
 {
 	static const struct dstb_request flush = { .op = REQ_OP_FLUSH };
 	struct dstb_backlog_entry *entry = new_entry(node, &flush, 0, GFP_NEEDED);
@@ -478,11 +478,12 @@ static bool add_receipt(struct dstb_node *node, enum dstb_backlog_mode then)
 
 	if (!entry)
 		return false;
-	entry->is_receipt = true;
+	entry->is_barrier_ack = true;
 	spin_lock_irq(&node->set->lock);
 	spin_lock(&backlog->lock);
 	if (backlog->mode == DSTB_BACKLOG_ON) {
-		entry->receipt = dstb_core_receipt(node->set->core, node->index, node->disk.stamp);
+		entry->barrier_ack =
+			dstb_core_barrier_ack(node->set->core, node->index, node->disk.stamp);
 		append(backlog, no_free_ptr(entry));
 		WRITE_ONCE(backlog->mode, then);
 	}
@@ -496,9 +497,9 @@ static bool add_receipt(struct dstb_node *node, enum dstb_backlog_mode then)
  * Adds a flush, whose end tells the recovery core what the disk has. Returns false without memory.
  * Runs on the meta_wq.
  */
-bool dstb_backlog_ask_receipt(struct dstb_node *node)
+bool dstb_backlog_ask_barrier_ack(struct dstb_node *node)
 {
-	return add_receipt(node, DSTB_BACKLOG_ON);
+	return add_barrier_ack(node, DSTB_BACKLOG_ON);
 }
 
 /* ---- the worker ---- */
@@ -508,10 +509,10 @@ static struct dstb_backlog_entry *oldest(struct dstb_backlog *backlog)
 	return list_first_entry_or_null(&backlog->entries, struct dstb_backlog_entry, list);
 }
 
-static void confirm(struct dstb_node *node, const struct dstb_receipt *receipt)
+static void confirm(struct dstb_node *node, const struct dstb_barrier_ack *barrier_ack)
 {
-	dstb_core_confirm(node->set->core, node->index, receipt);
-	if (!receipt->whole || dstb_node_trails_whole(node))
+	dstb_core_confirm(node->set->core, node->index, barrier_ack);
+	if (!barrier_ack->whole || dstb_node_is_whole_write_behind(node))
 		return;
 	dstb_node_set_cond(node, dstb_cond_with(dstb_node_cond(node), DSTB_COND_WHOLE));
 	dstb_events_post(&node->events, DSTB_ON_NOTE, DSTB_ASYNCHRONOUS);
@@ -552,8 +553,8 @@ static bool retire_one(struct dstb_backlog *backlog)
 		entry = NULL;
 	}
 	spin_unlock(&backlog->lock);
-	if (entry && entry->is_receipt)
-		confirm(node, &entry->receipt);
+	if (entry && entry->is_barrier_ack)
+		confirm(node, &entry->barrier_ack);
 	spin_unlock_irq(&node->set->lock);
 	if (entry)
 		free_entry(entry);
@@ -781,7 +782,7 @@ bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout)
 	struct dstb_backlog *backlog = &node->backlog;
 	bool draining, done;
 
-	add_receipt(node, DSTB_BACKLOG_DRAINING);
+	add_barrier_ack(node, DSTB_BACKLOG_DRAINING);
 	wait_event_idle_timeout(backlog->empty, list_empty_careful(&backlog->entries), timeout);
 	spin_lock_irq(&node->set->lock);
 	spin_lock(&backlog->lock);
@@ -805,16 +806,16 @@ bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout)
 /**
  * dstb_backlog_open() - switch the backlog on or off, because the link of the node comes up
  * @node:	the node. The caller has flushed the work of its backlog since the link went down
- * @trails:	on or off
+ * @write_behind: on or off
  *
  * Context: the volume's meta_wq, with the lock of the node set.
  */
-void dstb_backlog_open(struct dstb_node *node, bool trails)
+void dstb_backlog_open(struct dstb_node *node, bool write_behind)
 {
 	struct dstb_backlog *backlog = &node->backlog;
 
 	spin_lock(&backlog->lock);
-	WRITE_ONCE(backlog->mode, trails ? DSTB_BACKLOG_ON : DSTB_BACKLOG_OFF);
+	WRITE_ONCE(backlog->mode, write_behind ? DSTB_BACKLOG_ON : DSTB_BACKLOG_OFF);
 	backlog->unflushed = true;
 	backlog->drain.since = jiffies;
 	spin_unlock(&backlog->lock);

@@ -20,7 +20,7 @@ enum dstb_cond_bit {
 	DSTB_COND_NEEDED = 1 << 21,	/* dstb_core_is_needed() */
 	/* The core does not know these two: see dstb_cond_with(). */
 	DSTB_COND_FAILS_FAST = 1 << 22,	/* it is in sync and not ready, and no leg waits for it */
-	DSTB_COND_WHOLE = 1 << 23,	/* it trails, and a receipt has shown a whole copy */
+	DSTB_COND_WHOLE = 1 << 23,	/* it trails, and a barrier ack has shown a whole copy */
 };
 
 /**
@@ -115,7 +115,7 @@ static inline struct dstb_cond dstb_cond_with(struct dstb_cond cond, u32 bits)
 	/* A write fails if it skips a node in sync. One that skips a joining node would succeed. */
 	if (dstb_cond_is(cond, DSTB_COND_IN_SYNC) && !dstb_cond_is(cond, DSTB_COND_READY))
 		cond.word |= bits & DSTB_COND_FAILS_FAST;
-	if (dstb_cond_is(cond, DSTB_COND_UP | DSTB_MARK_TRAILING))
+	if (dstb_cond_is(cond, DSTB_COND_UP | DSTB_MARK_WRITE_BEHIND))
 		cond.word |= bits & DSTB_COND_WHOLE;
 	return cond;
 }

@@ -57,7 +57,7 @@ static void publish_member(struct dstb_node *node, const struct dstb_member *m, 
 	if (dstb_cond_is_present(old) != dstb_cond_is_present(cond))
 		note_absence(node, dstb_cond_is_present(cond));
 	dstb_node_set_cond(node, cond);
-	if (!m->link && dstb_cond_is(old, DSTB_MARK_TRAILING))
+	if (!m->link && dstb_cond_is(old, DSTB_MARK_WRITE_BEHIND))
 		node->backlog.ops->close(node);
 	if (outcome)
 		dstb_events_post(&node->events, given_up ? DSTB_ON_GIVEN_UP : DSTB_ON_NEEDED, "");

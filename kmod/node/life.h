@@ -44,7 +44,7 @@ static inline enum dst_node_state dstb_life_shown(enum dstb_life_state state, st
 		return DST_NODE_STATE_REJECTED;
 	if (dstb_cond_is(cond, DSTB_COND_READY) && state == DSTB_LIFE_SERVING)
 		return dstb_cond_is(cond, DSTB_COND_IN_SYNC) ? DST_NODE_STATE_IN_SYNC :
-		       dstb_cond_is(cond, DSTB_COND_WHOLE) ? DST_NODE_STATE_TRAILING :
+		       dstb_cond_is(cond, DSTB_COND_WHOLE) ? DST_NODE_STATE_WRITE_BEHIND :
 							     DST_NODE_STATE_SYNCING;
 	if (dstb_cond_is(cond, DSTB_COND_READY) || dstb_cond_is_missed(cond))
 		return DST_NODE_STATE_RECONNECTING;

@@ -139,7 +139,7 @@ static void start_chunks(struct dstb_node_set *set, struct dstb_meta_io *whole,
 	/* A backlog takes writes at once, and has its own limit. */
 	if (mio.op == REQ_OP_READ)
 		dstb_throttle_queue(&waiter, DSTB_BULK_READ, left);
-	else if (!dstb_node_trails(mio.node))
+	else if (!dstb_node_is_write_behind(mio.node))
 		dstb_throttle_queue(&waiter, mio.buf ? DSTB_BULK_WRITE : DSTB_BULK_ZEROES, left);
 	for (; left && !READ_ONCE(whole->status); left -= chunk.nr_sectors) {
 		chunk = dstb_throttle_next_chunk(&waiter, least, left);

@@ -19,7 +19,7 @@
 #include "node/life.h"
 #include "node/set.h"
 #include "node/space.h"
-#include "node/trailing.h"
+#include "node/write_behind.h"
 #include "node/unanswered.h"
 #include "policy/judge.h"
 
@@ -247,7 +247,7 @@ struct dstb_pending {
  * @data_sectors: size of the data area that the layout may use; a replacement disk does not change
  *		it
  * @health:	how well it answers
- * @trail:	whether it is to trail
+ * @write_behind: whether it is to trail
  * @backlog:	its writes while it trails
  * @heartbeat:	tests its disk
  * @events:	what has happened to it
@@ -270,7 +270,7 @@ struct dstb_node {
 	struct dstb_pending pending;
 	u64 data_sectors;
 	struct dstb_node_health health;
-	struct dstb_node_trail trail;
+	struct dstb_node_write_behind write_behind;
 	struct dstb_backlog backlog;
 	struct dstb_heartbeat heartbeat;
 	struct dstb_events events;
@@ -352,7 +352,7 @@ static inline bool dstb_node_fails_fast(const struct dstb_node *node)
 }
 
 /* Returns true if the node trails, and its disk has a whole copy. */
-static inline bool dstb_node_trails_whole(const struct dstb_node *node)
+static inline bool dstb_node_is_whole_write_behind(const struct dstb_node *node)
 {
 	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_WHOLE);
 }
@@ -502,15 +502,16 @@ static inline bool dstb_node_is_retired(const struct dstb_node *node)
 }
 
 /* Returns true if the legs of the node go through its backlog. */
-static inline bool dstb_node_trails(const struct dstb_node *node)
+static inline bool dstb_node_is_write_behind(const struct dstb_node *node)
 {
-	return dstb_node_has_mark(node, DSTB_MARK_TRAILING);
+	return dstb_node_has_mark(node, DSTB_MARK_WRITE_BEHIND);
 }
 
 /* Returns true if the node is meant to trail, and its disk has a whole copy. */
 static inline bool dstb_node_is_async_copy(const struct dstb_node *node)
 {
-	return READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC && dstb_node_trails_whole(node);
+	return READ_ONCE(node->write_behind.verdict) == DSTB_WRITE_BEHIND_ASYNC &&
+	       dstb_node_is_whole_write_behind(node);
 }
 
 /* Returns true if the node is in sync, or trails with a whole copy. So it needs no resync. */
@@ -548,7 +549,7 @@ static inline bool dstb_node_may_cache(const struct dstb_node *node)
 {
 	return node->ep->disk.volatile_cache || dstb_endpoint_is_unflushed(node->ep) ||
 	       node->ep->at.path[0] ||
-	       dstb_node_trails(node);
+	       dstb_node_is_write_behind(node);
 }
 
 /* As dstb_node_has_region(), for a @cond from dstb_node_cond_acquire(). */
@@ -556,8 +557,8 @@ static inline bool dstb_cond_has_region(struct dstb_cond cond, const struct dstb
 					u32 region)
 {
 	return likely(dstb_cond_is(cond, DSTB_COND_IN_SYNC)) ||
-	       (dstb_cond_is(cond, DSTB_COND_SYNCING) && !dstb_cond_is(cond, DSTB_MARK_TRAILING) &&
-		!test_bit(region, node->sync.lacks));
+	       (dstb_cond_is(cond, DSTB_COND_SYNCING) &&
+		!dstb_cond_is(cond, DSTB_MARK_WRITE_BEHIND) && !test_bit(region, node->sync.lacks));
 }
 
 /* Returns true if the node has valid data in @region. One that trails may have it only later. */
@@ -595,7 +596,7 @@ static inline bool dstb_leg_may_read(struct dstb_leg *leg, struct dstb_cond cond
 /* Sends a leg to its node, as dstb_endpoint_ops.start() does. */
 static inline void dstb_node_start(struct dstb_leg *leg)
 {
-	if (unlikely(dstb_node_trails(leg->node)))
+	if (unlikely(dstb_node_is_write_behind(leg->node)))
 		leg->node->backlog.ops->add(leg);
 	else
 		leg->ep->ops->start(leg);
@@ -617,9 +618,9 @@ bool dstb_backlogs_delay_switches(const struct dstb_node_set *set);
 bool dstb_backlogs_slow_writes(const struct dstb_node_set *set);
 void dstb_backlog_watch(struct dstb_node *node);
 enum dstb_drain_rate dstb_backlog_measure(struct dstb_node *node);
-bool dstb_backlog_ask_receipt(struct dstb_node *node);
+bool dstb_backlog_ask_barrier_ack(struct dstb_node *node);
 bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout);
-void dstb_backlog_open(struct dstb_node *node, bool trails);
+void dstb_backlog_open(struct dstb_node *node, bool write_behind);
 u32 dstb_backlog_lag_ms(struct dstb_node *node);
 void dstb_backlog_init(struct dstb_node *node);
 void dstb_backlog_exit(struct dstb_node *node);

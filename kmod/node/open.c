@@ -52,7 +52,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index, struct d
 	spin_lock_init(&node->disk.room.lock);
 	node->health.absent_since = jiffies;
 	node->disk.map.side = 1;
-	node->trail.since = jiffies;
+	node->write_behind.since = jiffies;
 	dstb_backlog_init(node);
 	dstb_heartbeat_init(node);
 	spin_lock_init(&node->disk.unanswered.lock);
@@ -100,7 +100,9 @@ int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
 		.size = dstb_node_min_size(node),
 		.block_size = serves ? set->map.geo.block_size : 0,
 		.max_sectors = serves ? READ_ONCE(set->max_sectors) : 0,
-		.depth = READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC ? ASYNC_DEPTH : 0,
+		.depth = READ_ONCE(node->write_behind.verdict) == DSTB_WRITE_BEHIND_ASYNC ?
+				 ASYNC_DEPTH :
+				 0,
 	};
 	int err = dstb_endpoint_reopen(node->ep, mode, &needs, errmsg);
 

@@ -21,7 +21,7 @@ static const char * const state_names[] = {
 	[DST_NODE_STATE_SUSPENDED] = "suspended",
 	[DST_NODE_STATE_SYNCING] = "syncing",
 	[DST_NODE_STATE_REJECTED] = "rejected",
-	[DST_NODE_STATE_TRAILING] = "trailing",
+	[DST_NODE_STATE_WRITE_BEHIND] = "write-behind",
 };
 
 /**

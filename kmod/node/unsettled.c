@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Remembers which regions a trailing node may still lose: dstb_core_settled_era(). Their bits
+ * Remembers which regions a write-behind node may still lose: dstb_core_settled_era(). Their bits
  * must stay set. A region is known here by its place on the disk, as in a leg.
  */
 #include "node/node.h"

@@ -174,36 +174,37 @@ bool dstb_ask_arbitrate(struct dstb_binding *binding, struct dstb_arbitrate *que
 }
 
 /**
- * dstb_ask_trail() - ask whether a node is an asynchronous copy
+ * dstb_ask_write_behind() - ask whether a node is an asynchronous copy
  * @binding:	the binding
  * @question:	describes the node. Its outputs are preset, and are valid afterwards
  *
  * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
  * Return: the verdict of the policy, or the default.
  */
-enum dstb_trail_verdict dstb_ask_trail(struct dstb_binding *binding, struct dstb_trail *question)
+enum dstb_write_behind_verdict dstb_ask_write_behind(struct dstb_binding *binding,
+						     struct dstb_write_behind *question)
 {
-	const struct dstb_trail preset = *question;
+	const struct dstb_write_behind preset = *question;
 	struct dstb_draft *live;
 	int answer = -1;
 
 	rcu_read_lock();
 	live = rcu_dereference(binding->live);
-	if (live && live->ops->trail)
-		answer = live->ops->trail(&live->layout, question);
+	if (live && live->ops->write_behind)
+		answer = live->ops->write_behind(&live->layout, question);
 	rcu_read_unlock();
-	if (answer > DSTB_TRAIL_ASYNC)
-		dstb_recovery_fault(binding, "trail", answer, "no verdict");
+	if (answer > DSTB_WRITE_BEHIND_ASYNC)
+		dstb_recovery_fault(binding, "write_behind", answer, "no verdict");
 	else if (!question->copies || question->copies > DSTB_MAX_LEGS)
-		dstb_recovery_fault(binding, "trail", question->copies,
+		dstb_recovery_fault(binding, "write_behind", question->copies,
 				    "a number of copies that is out of range");
 	else if (question->limit < DSTB_BACKLOG_MIN || question->limit > DSTB_BACKLOG_MAX)
-		dstb_recovery_fault(binding, "trail", question->limit,
+		dstb_recovery_fault(binding, "write_behind", question->limit,
 				    "a limit that is out of range");
 	else
-		return answer >= 0 ? answer : DSTB_TRAIL_NO;
+		return answer >= 0 ? answer : DSTB_WRITE_BEHIND_NO;
 	*question = preset;
-	return DSTB_TRAIL_NO;
+	return DSTB_WRITE_BEHIND_NO;
 }
 
 /**

@@ -18,7 +18,8 @@ int dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *
 enum dstb_judge_verdict dstb_ask_judge(struct dstb_binding *binding, struct dstb_judge *question);
 int dstb_ask_io_error(struct dstb_binding *binding, struct dstb_io_error *error);
 bool dstb_ask_arbitrate(struct dstb_binding *binding, struct dstb_arbitrate *question);
-enum dstb_trail_verdict dstb_ask_trail(struct dstb_binding *binding, struct dstb_trail *question);
+enum dstb_write_behind_verdict dstb_ask_write_behind(struct dstb_binding *binding,
+						     struct dstb_write_behind *question);
 bool dstb_call_tick(struct dstb_binding *binding, struct dstb_tick *tick);
 
 #endif /* _DSTB_RECOVERY_H */

@@ -32,10 +32,10 @@
 #define IN_IO_ERROR	BIT(5)
 #define IN_ARBITRATE	BIT(6)
 #define IN_TICK		BIT(7)
-#define IN_TRAIL	BIT(8)
+#define IN_WRITE_BEHIND	BIT(8)
 
 #define IN_RECOVERY	(IN_RESYNC_NEXT | IN_JUDGE | IN_IO_ERROR | IN_ARBITRATE | IN_TICK | \
-			 IN_TRAIL)
+			 IN_WRITE_BEHIND)
 
 static const struct callback {
 	u32 offset;
@@ -50,7 +50,7 @@ static const struct callback {
 	{ MEMBER(io_error),	IN_IO_ERROR },
 	{ MEMBER(arbitrate),	IN_ARBITRATE },
 	{ MEMBER(tick),		IN_TICK },
-	{ MEMBER(trail),	IN_TRAIL },
+	{ MEMBER(write_behind),	IN_WRITE_BEHIND },
 };
 
 /*
@@ -68,7 +68,7 @@ BTF_ID_LIST_SINGLE(tick_id, struct, dstb_tick)
 BTF_ID_LIST_SINGLE(resync_next_id, struct, dstb_resync_next)
 BTF_ID_LIST_SINGLE(judge_id, struct, dstb_judge)
 BTF_ID_LIST_SINGLE(io_error_id, struct, dstb_io_error)
-BTF_ID_LIST_SINGLE(trail_id, struct, dstb_trail)
+BTF_ID_LIST_SINGLE(write_behind_id, struct, dstb_write_behind)
 
 static u32 member_offset(const struct btf_type *type, const struct btf_member *member)
 {
@@ -403,9 +403,9 @@ static int struct_access(struct bpf_verifier_log *log, const struct bpf_reg_stat
 	else if (id == io_error_id[0])
 		writable = inside(off, size, offsetof(struct dstb_io_error, retry_ms),
 				  offsetofend(struct dstb_io_error, retry_ms));
-	else if (id == trail_id[0])
-		writable = inside(off, size, offsetof(struct dstb_trail, copies),
-				  offsetofend(struct dstb_trail, resync));
+	else if (id == write_behind_id[0])
+		writable = inside(off, size, offsetof(struct dstb_write_behind, copies),
+				  offsetofend(struct dstb_write_behind, resync));
 	if (writable)
 		return SCALAR_VALUE;
 	bpf_log(log, "dstblk: the member at offset %d is read-only\n", off);
@@ -609,7 +609,8 @@ static void dstb_policy_ops__tick(struct dstb_layout *layout, struct dstb_tick *
 {
 }
 
-static int dstb_policy_ops__trail(struct dstb_layout *layout, struct dstb_trail *trail)
+static int dstb_policy_ops__write_behind(struct dstb_layout *layout,
+					 struct dstb_write_behind *write_behind)
 {
 	return 0;
 }
@@ -623,7 +624,7 @@ static struct dstb_policy_ops stubs = {
 	.io_error = dstb_policy_ops__io_error,
 	.arbitrate = dstb_policy_ops__arbitrate,
 	.tick = dstb_policy_ops__tick,
-	.trail = dstb_policy_ops__trail,
+	.write_behind = dstb_policy_ops__write_behind,
 };
 
 static struct bpf_struct_ops struct_ops = {

@@ -120,7 +120,7 @@ static u8 data_flags(const struct dstb_core *core, u32 i)
 		return DST_DISK_NODE_WITNESS;
 	if (m->data == DSTB_DATA_IN_SYNC)
 		return DST_DISK_NODE_IN_SYNC;
-	if (m->link == DSTB_LINK_READY && !(m->marks & DSTB_MARK_TRAILING))
+	if (m->link == DSTB_LINK_READY && !(m->marks & DSTB_MARK_WRITE_BEHIND))
 		return flags | DST_DISK_NODE_SYNCING;
 	return flags | (m->data_risk == DSTB_DATA_RISK_INVALID ? DST_DISK_NODE_INVALID : 0);
 }
@@ -276,7 +276,7 @@ enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i)
 	struct dstb_member *m = &core->members[i];
 
 	if (!m->link || m->marks & DSTB_MARK_SENT ||
-	    (m->marks & DSTB_MARK_TRAILING && core->phase == DSTB_CLAIMING))
+	    (m->marks & DSTB_MARK_WRITE_BEHIND && core->phase == DSTB_CLAIMING))
 		return DSTB_WRITE_NOTHING;
 	/* A disk without a record of our timeline has nowhere to store a promise. */
 	if (core->phase == DSTB_CLAIMING)
@@ -322,7 +322,7 @@ void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, st
 	m->bystander = false;
 	if (what == DSTB_WRITE_RECORD)
 		m->quiesced = dstb_record_quiesces(&core->record, i);
-	if (m->marks & DSTB_MARK_TRAILING) {
+	if (m->marks & DSTB_MARK_WRITE_BEHIND) {
 		m->marks |= DSTB_MARK_SENT;
 		return;
 	}

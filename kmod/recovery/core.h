@@ -57,7 +57,7 @@ enum dstb_mark {
 	/* It is not in sync, and has got a resync or a later map, or is about to. */
 	DSTB_MARK_INCONSISTENT = 1024,
 	/* Since its link last came up, all writes to it go to a backlog. */
-	DSTB_MARK_TRAILING = 2048,
+	DSTB_MARK_WRITE_BEHIND = 2048,
 	/* The latest record is in that backlog, or has passed it. */
 	DSTB_MARK_SENT = 4096,
 	/* It has a rank, or has one in a record that could win an election. */
@@ -400,24 +400,25 @@ void dstb_core_new_map(struct dstb_core *core);
 void dstb_core_new_switch(struct dstb_core *core, const bool *holders);
 bool dstb_core_is_storing(const struct dstb_core *core, u32 i, struct dstb_gen gen);
 
-/* ---- trailing.c ---- */
+/* ---- write_behind.c ---- */
 
 /**
- * struct dstb_receipt - what the disk of a trailing member has, once a flush has ended
+ * struct dstb_barrier_ack - what the disk of a write-behind member has, once a flush has ended
  * @gen:	its record
  * @stamp:	its stamp
  * @whole:	that record does not call it inconsistent
  */
-struct dstb_receipt {
+struct dstb_barrier_ack {
 	struct dstb_gen gen;
 	DSTB_COUNTER stamp;
 	bool whole;
 };
 
-bool dstb_core_may_trail(const struct dstb_core *core, u32 i, u32 copies);
-bool dstb_core_trail(struct dstb_core *core, u32 i);
-struct dstb_receipt dstb_core_receipt(const struct dstb_core *core, u32 i, DSTB_COUNTER stamp);
-void dstb_core_confirm(struct dstb_core *core, u32 i, const struct dstb_receipt *receipt);
+bool dstb_core_may_write_behind(const struct dstb_core *core, u32 i, u32 copies);
+bool dstb_core_set_write_behind(struct dstb_core *core, u32 i);
+struct dstb_barrier_ack dstb_core_barrier_ack(const struct dstb_core *core, u32 i,
+					      DSTB_COUNTER stamp);
+void dstb_core_confirm(struct dstb_core *core, u32 i, const struct dstb_barrier_ack *barrier_ack);
 DSTB_COUNTER dstb_core_settled_era(const struct dstb_core *core, u32 i);
 void dstb_core_caught_up(struct dstb_core *core, u32 i);
 

@@ -178,7 +178,7 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 	}
 	m->link = DSTB_LINK_UP;
 	m->marks &= ~(DSTB_MARK_SURVIVOR | DSTB_MARK_PROMISED | DSTB_MARK_MISSED |
-		      DSTB_MARK_OUTDATING | DSTB_MARK_TRAILING | DSTB_MARK_SENT |
+		      DSTB_MARK_OUTDATING | DSTB_MARK_WRITE_BEHIND | DSTB_MARK_SENT |
 		      DSTB_MARK_ABANDONED);
 	if (m->data == DSTB_DATA_SYNCING)
 		m->data = DSTB_DATA_OUTDATED;
@@ -411,7 +411,7 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool resync, bool *
 	/* The copies for which it was given up are gone, and it has missed nothing. */
 	if (m->marks & DSTB_MARK_CURRENT && m->data_risk < DSTB_DATA_RISK_BEHIND &&
 	    (resync || !m->rank) && !dstb_core_is_redundant(core, i, DSTB_OTHERS_EXPECTED)) {
-		if (m->marks & DSTB_MARK_TRAILING)
+		if (m->marks & DSTB_MARK_WRITE_BEHIND)
 			return DSTB_JOIN_NOTHING;
 		if (dstb_core_keeps_old_map(core, i)) {
 			m->marks |= DSTB_MARK_INCONSISTENT;
@@ -459,7 +459,7 @@ bool dstb_core_synced(struct dstb_core *core, u32 i)
 	    m->marks & DSTB_MARK_PARTIAL)
 		return false;
 	m->marks &= ~DSTB_MARK_INCONSISTENT;
-	if (m->marks & DSTB_MARK_TRAILING)
+	if (m->marks & DSTB_MARK_WRITE_BEHIND)
 		return false;
 	set_in_sync(core, i);
 	return true;

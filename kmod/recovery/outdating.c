@@ -157,7 +157,7 @@ void dstb_core_link_down(struct dstb_core *core, u32 i)
 {
 	core->members[i].link = DSTB_LINK_DOWN;
 	core->members[i].bystander = false;
-	if (core->members[i].marks & (DSTB_MARK_TRAILING | DSTB_MARK_PARTIAL))
+	if (core->members[i].marks & (DSTB_MARK_WRITE_BEHIND | DSTB_MARK_PARTIAL))
 		core->members[i].data = DSTB_DATA_OUTDATED;
 	core->members[i].marks &= ~(EVIDENCE | DSTB_MARK_PARTIAL);
 }
@@ -295,7 +295,7 @@ static void leave_together(struct dstb_core *core)
 	for (i = 0; i < core->record.nr; i++)
 		leave[i] |= m[i].marks & DSTB_MARK_CURRENT &&
 			    m[i].data_risk < DSTB_DATA_RISK_BEHIND &&
-			    !(m[i].link && m[i].marks & DSTB_MARK_TRAILING);
+			    !(m[i].link && m[i].marks & DSTB_MARK_WRITE_BEHIND);
 	dstb_core_rank_last_copies(core, leave);
 }
 

@@ -17,7 +17,7 @@ static bool keeps_step(const struct dstb_core *core, u32 i)
 
 	if (m->marks & DSTB_MARK_RECORDED || dstb_record_is_stamped(&core->record, i))
 		return true;
-	if (m->marks & DSTB_MARK_TRAILING || dstb_record_is_witness(&core->record, i))
+	if (m->marks & DSTB_MARK_WRITE_BEHIND || dstb_record_is_witness(&core->record, i))
 		return false;
 	return core->phase != DSTB_COMMITTED || (m->link && m->data != DSTB_DATA_OUTDATED);
 }
@@ -57,7 +57,7 @@ DSTB_COUNTER dstb_core_next_stamp(const struct dstb_core *core, u32 i)
 
 	if (m->stamp < core->era)
 		return core->era;
-	if (m->marks & DSTB_MARK_TRAILING || dstb_era_of(m->stamp + 1) != core->era)
+	if (m->marks & DSTB_MARK_WRITE_BEHIND || dstb_era_of(m->stamp + 1) != core->era)
 		return m->stamp;
 	return m->stamp + 1;
 }
@@ -70,7 +70,7 @@ DSTB_COUNTER dstb_core_next_stamp(const struct dstb_core *core, u32 i)
  */
 void dstb_core_stamped(struct dstb_core *core, u32 i, DSTB_COUNTER stamp)
 {
-	if (!(core->members[i].marks & DSTB_MARK_TRAILING))
+	if (!(core->members[i].marks & DSTB_MARK_WRITE_BEHIND))
 		core->members[i].stamp = stamp;
 }
 
@@ -104,7 +104,7 @@ bool dstb_core_may_clear_bits(const struct dstb_core *core, const struct dstb_ex
 	for (k = 0; k < entry->nr; k++) {
 		i = dstb_slot_node(entry->slots[k]);
 		if (!dstb_record_is_stamped(&core->record, i) &&
-		    !(core->members[i].marks & DSTB_MARK_TRAILING))
+		    !(core->members[i].marks & DSTB_MARK_WRITE_BEHIND))
 			return false;
 	}
 	return !core->record.nr_before && core->phase == DSTB_COMMITTED;

@@ -15,9 +15,9 @@ static bool is_serving(const struct dstb_core *core, u32 i)
 	       core->members[i].link == DSTB_LINK_READY;
 }
 
-static bool is_trailing(const struct dstb_core *core, u32 i)
+static bool is_write_behind(const struct dstb_core *core, u32 i)
 {
-	return core->members[i].marks & DSTB_MARK_TRAILING &&
+	return core->members[i].marks & DSTB_MARK_WRITE_BEHIND &&
 	       core->members[i].link == DSTB_LINK_READY;
 }
 
@@ -32,7 +32,7 @@ static bool is_trailing(const struct dstb_core *core, u32 i)
  */
 bool dstb_core_may_fill(const struct dstb_core *core, u32 i)
 {
-	return core->phase == DSTB_COMMITTED && (is_serving(core, i) || is_trailing(core, i)) &&
+	return core->phase == DSTB_COMMITTED && (is_serving(core, i) || is_write_behind(core, i)) &&
 	       (!dstb_gen_before(core->members[i].gen, core->record.map_gen) ||
 		core->members[i].bystander || core->members[i].marks & DSTB_MARK_SENT);
 }
@@ -111,7 +111,7 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 		if (is_serving(core, i) ||
 		    (dstb_extent_find(from, i) < from->nr && dstb_core_serves(core, from, i)))
 			after |= 1U << k;
-		else if (dstb_extent_find(from, i) == from->nr && !is_trailing(core, i))
+		else if (dstb_extent_find(from, i) == from->nr && !is_write_behind(core, i))
 			return false;
 		else if (core->members[i].data && core->members[i].link != DSTB_LINK_READY)
 			return false;
@@ -141,7 +141,7 @@ u32 dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_
 
 	for (k = 0; k < to->nr; k++) {
 		i = dstb_slot_node(to->slots[k]);
-		if (is_trailing(core, i) && dstb_extent_find(from, i) == from->nr)
+		if (is_write_behind(core, i) && dstb_extent_find(from, i) == from->nr)
 			needs = to->written;
 	}
 	return to->nr > 1 ? needs : 0;
@@ -190,7 +190,7 @@ static bool may_lag(const struct dstb_core *core, u32 i)
 {
 	const struct dstb_member *m = &core->members[i];
 
-	return m->link == DSTB_LINK_READY && !(m->marks & DSTB_MARK_TRAILING) &&
+	return m->link == DSTB_LINK_READY && !(m->marks & DSTB_MARK_WRITE_BEHIND) &&
 	       (m->bystander || !dstb_gen_before(m->gen, core->record.gen));
 }
 
@@ -225,5 +225,5 @@ bool dstb_core_is_storing(const struct dstb_core *core, u32 i, struct dstb_gen g
 	const struct dstb_member *m = &core->members[i];
 
 	return m->link == DSTB_LINK_READY && dstb_gen_before(m->gen, gen) &&
-	       (m->bystander || !(m->marks & (DSTB_MARK_TRAILING | DSTB_MARK_MISSED)));
+	       (m->bystander || !(m->marks & (DSTB_MARK_WRITE_BEHIND | DSTB_MARK_MISSED)));
 }

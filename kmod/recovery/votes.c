@@ -176,7 +176,7 @@ bool dstb_core_keeps_old_map(const struct dstb_core *core, u32 i)
 static bool is_prompt(const struct dstb_core *core, u32 i)
 {
 	return core->members[i].link && !dstb_core_keeps_old_map(core, i) &&
-	       !(core->members[i].marks & (DSTB_MARK_TRAILING | DSTB_MARK_MISSED));
+	       !(core->members[i].marks & (DSTB_MARK_WRITE_BEHIND | DSTB_MARK_MISSED));
 }
 
 /* Returns true if such members are a quorum, also @without that one; record.nr for none. */

@@ -29,7 +29,7 @@ u64 dstb_follow_gain(const struct dstb_write_intent *wi, const unsigned long *ho
 		if (!dstb_node_is_ready(node) || READ_ONCE(node->disk.failing) ||
 		    dstb_node_is_full(node))
 			return 0;
-		if (dstb_node_trails(node) || !dstb_endpoint_distance(node->ep))
+		if (dstb_node_is_write_behind(node) || !dstb_endpoint_distance(node->ep))
 			continue;
 		/* The bits would wait behind a stream. */
 		ops = READ_ONCE(node->ep->ops);

@@ -113,7 +113,7 @@ static bool has_version(struct dstb_write_intent *wi, struct dstb_node *node, u3
 		return dstb_node_serves_all(node);
 	if (!dstb_node_has_got(wi, node, nr))
 		return false;
-	return dstb_node_has_mark(node, DSTB_MARK_TRAILING) ||
+	return dstb_node_has_mark(node, DSTB_MARK_WRITE_BEHIND) ||
 	       (node->sync.missed && !test_bit(nr, node->sync.missed));
 }
 

@@ -101,7 +101,7 @@ bool dstb_node_has_got(const struct dstb_write_intent *wi, struct dstb_node *nod
 	struct dstb_placement place;
 	u32 i;
 
-	if (!dstb_cond_is(cond, DSTB_MARK_TRAILING))
+	if (!dstb_cond_is(cond, DSTB_MARK_WRITE_BEHIND))
 		return dstb_cond_has_region(cond, node, nr);
 	/* The resync notes its writes as unsettled before it clears the bit. */
 	if (!dstb_cond_is(cond, DSTB_COND_SYNCING) || test_bit_acquire(nr, node->sync.lacks))

@@ -114,7 +114,8 @@ static void announce_sent(void *arg)
 static bool is_followed(const struct dstb_rounds *rounds)
 {
 	return rounds->now.gain_ns && !(rounds->now.flags & DSTB_ROUND_JOIN) &&
-	       READ_ONCE(rounds->node->ep->ops)->keeps_order && !dstb_node_trails(rounds->node) &&
+	       READ_ONCE(rounds->node->ep->ops)->keeps_order &&
+	       !dstb_node_is_write_behind(rounds->node) &&
 	       bitmap_empty(rounds->now.sectors, MAX_SECTORS);
 }
 

@@ -279,7 +279,8 @@ static bool nodes_must_wait(const struct dstb_sync *sync)
 bool dstb_resync_must_wait(const struct dstb_sync *sync, const struct dstb_node *node)
 {
 	return nodes_must_wait(sync) &&
-	       (READ_ONCE(node->trail.verdict) != DSTB_TRAIL_ASYNC || READ_ONCE(node->sync.blank));
+	       (READ_ONCE(node->write_behind.verdict) != DSTB_WRITE_BEHIND_ASYNC ||
+		READ_ONCE(node->sync.blank));
 }
 
 /* A region that waits for a source or for the operator must not hold up others, or healing. */

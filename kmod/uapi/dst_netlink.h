@@ -48,8 +48,8 @@ enum dst_volume_state {
  * @DST_NODE_STATE_SYNCING: the node gets new writes and the data that it
  *   missed
  * @DST_NODE_STATE_REJECTED: the node can't be used; the reason says why
- * @DST_NODE_STATE_TRAILING: the node gets all writes later, in their order;
- *   nothing waits for it
+ * @DST_NODE_STATE_WRITE_BEHIND: the node gets all writes later, in their
+ *   order; nothing waits for it
  */
 enum dst_node_state {
 	DST_NODE_STATE_CONNECTING,
@@ -60,7 +60,7 @@ enum dst_node_state {
 	DST_NODE_STATE_SUSPENDED,
 	DST_NODE_STATE_SYNCING,
 	DST_NODE_STATE_REJECTED,
-	DST_NODE_STATE_TRAILING,
+	DST_NODE_STATE_WRITE_BEHIND,
 };
 
 /**

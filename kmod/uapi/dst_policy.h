@@ -187,7 +187,7 @@ enum dstb_node_state {
 	DSTB_NODE_SUSPENDED = 5,
 	DSTB_NODE_SYNCING = 6,
 	DSTB_NODE_REJECTED = 7,
-	DSTB_NODE_TRAILING = 8,
+	DSTB_NODE_WRITE_BEHIND = 8,
 };
 
 /**
@@ -368,14 +368,15 @@ struct dstb_arbitrate {
 #define DSTB_BACKLOG_DEFAULT	(64ULL << 20)
 #define DSTB_BACKLOG_MAX	(64ULL << 30)
 
-/* The result of trail(). */
-enum dstb_trail_verdict {
-	DSTB_TRAIL_NO = 0,	/* writes wait for the node */
-	DSTB_TRAIL_ASYNC = 1,	/* it is an asynchronous copy */
+/* The result of write_behind(). */
+enum dstb_write_behind_verdict {
+	DSTB_WRITE_BEHIND_NO = 0,	/* writes wait for the node */
+	DSTB_WRITE_BEHIND_ASYNC = 1,	/* it is an asynchronous copy */
 };
 
 /**
- * struct dstb_trail - the argument of trail(): a node that could be an asynchronous copy
+ * struct dstb_write_behind - the argument of write_behind(): a node that could be an asynchronous
+ *		copy
  * @node:	in: index of the node
  * @nr_nodes:	in: nodes of the volume, witnesses included
  * @backlog:	in: bytes of memory that wait for it
@@ -389,7 +390,7 @@ enum dstb_trail_verdict {
  *
  * dstb_member_view() describes a node.
  */
-struct dstb_trail {
+struct dstb_write_behind {
 	__u32 node;
 	__u32 nr_nodes;
 	__u64 backlog;
@@ -514,12 +515,14 @@ struct dstb_policy_ops {
 	/** @parameters: One line "NAME: meaning" for each parameter, in ASCII. Optional. */
 	char parameters[DSTB_POLICY_TEXT_LEN];
 	/**
-	 * @trail: Chooses the asynchronous copies. Called about once a second for each node with
+	 * @write_behind: Chooses the asynchronous copies. Called about once a second for each node
+	 *		with
 	 * data. Such a copy gets all writes later, in their order. DST waits for it all the same
 	 * while it needs its vote, or its copy for min_copies.
-	 * Return: enum dstb_trail_verdict, or a negative number for the default, DSTB_TRAIL_NO.
+	 * Return: enum dstb_write_behind_verdict, or a negative number for the default,
+	 * DSTB_WRITE_BEHIND_NO.
 	 */
-	int (*trail)(struct dstb_layout *layout, struct dstb_trail *trail);
+	int (*write_behind)(struct dstb_layout *layout, struct dstb_write_behind *write_behind);
 };
 
 #endif /* _UAPI_DST_POLICY_H */

@@ -46,7 +46,8 @@ static bool is_given_up(const struct dstb_node *node)
 /* A node that is away can't be measured. Nothing may wait for it, or be in its backlog. */
 static bool may_be_outdated(const struct resize *z, const struct dstb_node *node)
 {
-	if (dstb_node_is_last_holder(node) || (dstb_node_is_up(node) && dstb_node_trails(node)))
+	if (dstb_node_is_last_holder(node) ||
+	    (dstb_node_is_up(node) && dstb_node_is_write_behind(node)))
 		return false;
 	return dstb_node_takes_resync(node) || (z->fit && is_given_up(node));
 }
@@ -55,7 +56,7 @@ static bool may_be_outdated(const struct resize *z, const struct dstb_node *node
  * Each new extent needs a copy in sync, wherever the policy places it. The present size only gives
  * enlarged disks more slots. The healing of a missing node may wait for just that.
  */
-static int check_nodes(const struct resize *z, bool may_trail)
+static int check_nodes(const struct resize *z, bool may_write_behind)
 {
 	struct dstb_errmsg *errmsg = z->c.errmsg;
 	const struct dstb_volume *vol = z->c.vol;
@@ -74,12 +75,12 @@ static int check_nodes(const struct resize *z, bool may_trail)
 
 		if (dstb_node_serves_all(node))
 			continue;
-		if (dstb_node_trails_whole(node) && may_trail)
+		if (dstb_node_is_whole_write_behind(node) && may_write_behind)
 			continue;
 		outdated += !node->config.leaving;
 		if (may_be_outdated(z, node) && outdated < dstb_full_copies(&vol->set.map.geo))
 			continue;
-		if (dstb_node_trails_whole(node))
+		if (dstb_node_is_whole_write_behind(node))
 			return dstb_advise(errmsg, -EAGAIN, DST_ADVICE_LAG,
 					   "node %u is too far behind", node->number);
 		if (dstb_node_is_slow(node))
@@ -484,12 +485,12 @@ static int resize(struct resize *z)
 	return err;
 }
 
-static bool any_trails(const struct dstb_node_set *set)
+static bool any_write_behind(const struct dstb_node_set *set)
 {
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++)
-		if (READ_ONCE(set->nodes[i]->trail.verdict))
+		if (READ_ONCE(set->nodes[i]->write_behind.verdict))
 			return true;
 	return false;
 }
@@ -503,10 +504,10 @@ static int resize_in_sync(struct resize *z)
 	if (err)
 		return err;
 	dstb_relayout_end(&z->c);
-	dstb_trail_ban(members);
-	dstb_trail_wait(members);
+	dstb_write_behind_forbid(members);
+	dstb_write_behind_wait(members);
 	err = resize(z);
-	dstb_trail_allow(members);
+	dstb_write_behind_allow(members);
 	return err;
 }
 
@@ -552,9 +553,9 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink, bool 
 	z->fit = fit && capacity;
 	if (z->fit && !effect->dry_run)
 		give_up_absent(&vol->set);
-	dstb_trail_put_off(&vol->members, true);
-	err = effect->dry_run || !any_trails(&vol->set) ? resize(z) : resize_in_sync(z);
-	dstb_trail_put_off(&vol->members, false);
+	dstb_write_behind_postpone(&vol->members, true);
+	err = effect->dry_run || !any_write_behind(&vol->set) ? resize(z) : resize_in_sync(z);
+	dstb_write_behind_postpone(&vol->members, false);
 	err = dstb_change_end(&z->c, err);
 	mutex_unlock(&vol->control_lock);
 	for (i = 0; i < NR_BITMAPS; i++)

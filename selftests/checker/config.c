@@ -62,8 +62,8 @@ void world_parse(int argc, char **argv)
 	static const char *const names[FAULTS] = {
 		"cut", "crash", "stop", "takeover", "power", "error", "swap", "rollback", "table",
 		"degraded", "amend", "death", "rot", "failover", "release", "force",
-		"spoil", "away", "gone", "forward", "discard", "peek", "trail", "recent", "late",
-		"brisk",
+		"spoil", "away", "gone", "forward", "discard", "peek", "write_behind",
+		"recent", "late", "brisk",
 	};
 	int i, kind;
 

@@ -12,9 +12,9 @@
 /* Loops over e. */
 #define for_each_extent()	for (u32 e = 0; e < EXTENTS && e < config.extents; e++)
 
-static inline bool trails(const struct host *h, u32 i)
+static inline bool is_write_behind(const struct host *h, u32 i)
 {
-	return h->core.members[i].marks & DSTB_MARK_TRAILING && h->core.members[i].link;
+	return h->core.members[i].marks & DSTB_MARK_WRITE_BEHIND && h->core.members[i].link;
 }
 
 static inline struct disk *real_disk(struct world *w, const struct host *h, u32 i)
@@ -25,7 +25,7 @@ static inline struct disk *real_disk(struct world *w, const struct host *h, u32 
 /* Returns what the machine reads and writes as the disk of member @i. */
 static inline struct disk *disk_of(struct world *w, const struct host *h, u32 i)
 {
-	return trails(h, i) ? &w->backlog.ahead : real_disk(w, h, i);
+	return is_write_behind(h, i) ? &w->backlog.ahead : real_disk(w, h, i);
 }
 
 static inline const struct layout *layout_of(const struct host *h)
@@ -105,7 +105,7 @@ static inline u8 copies(const struct host *h, enum dstb_link link, enum dstb_dat
 #define READY(h)	copies(h, DSTB_LINK_READY, DSTB_DATA_SYNCING, 0)
 #define MARKED(h, mark)	copies(h, DSTB_LINK_DOWN, DSTB_DATA_OUTDATED, DSTB_MARK_ ## mark)
 
-#define TRAILING(h)	copies(h, DSTB_LINK_UP, DSTB_DATA_OUTDATED, DSTB_MARK_TRAILING)
+#define WRITE_BEHIND_COPIES(h)	copies(h, DSTB_LINK_UP, DSTB_DATA_OUTDATED, DSTB_MARK_WRITE_BEHIND)
 
 /* Returns the members whose disks are dead, so that I/O waits. The machine does not know that. */
 static inline u8 dead_members(const struct world *w, const struct host *h)
@@ -113,7 +113,7 @@ static inline u8 dead_members(const struct world *w, const struct host *h)
 	u8 set = 0;
 
 	for (u32 i = 0; w->dead && i < h->core.record.nr; i++)
-		set |= (w->dead >> h->disks[i] & !trails(h, i)) << i;
+		set |= (w->dead >> h->disks[i] & !is_write_behind(h, i)) << i;
 	return set;
 }
 
@@ -159,7 +159,7 @@ static inline u8 receivers(const struct host *h, u32 e)
 /* Returns the members that may serve a read, a resync or a move. */
 static inline u8 sources(const struct host *h, u32 e)
 {
-	u8 have = holders(h, e) & WRITTEN(h) & ~h->lacks[e] & ~TRAILING(h);
+	u8 have = holders(h, e) & WRITTEN(h) & ~h->lacks[e] & ~WRITE_BEHIND_COPIES(h);
 
 	return (h->unclean & BIT(e) ? first_of(have) : have) & READY(h);
 }
@@ -286,8 +286,8 @@ bool release(struct world *w, struct host *h, u32 unused);
 void open_backlog(struct world *w, struct host *h, u32 i);
 bool is_settled(const struct world *w, const struct host *h, u32 e);
 bool store_backlog(struct world *w, struct host *h, u32 i);
-bool ask_receipt(struct world *w, struct host *h, u32 i);
-bool get_receipt(struct world *w, struct host *h, u32 i);
+bool ask_barrier_ack(struct world *w, struct host *h, u32 i);
+bool get_barrier_ack(struct world *w, struct host *h, u32 i);
 bool settle_writes(struct world *w, struct host *h, u32 i);
 bool catch_up(struct world *w, struct host *h, u32 i);
 void settle_backlog(struct world *w);

@@ -95,7 +95,7 @@ static void renumber(struct world *w)
 	u32 records = HOSTS + DISKS + !!w->backlog.wanted, nr = 0, n, i;
 
 	if (w->backlog.wanted)
-		gens[nr++] = &w->backlog.receipt.gen;
+		gens[nr++] = &w->backlog.barrier_ack.gen;
 	for (n = 0; n < records; n++) {
 		struct dstb_record *record = record_at(w, n);
 
@@ -112,7 +112,7 @@ static void renumber(struct world *w)
 	}
 	/* A rollback brings a first record back, so no other one may get its index. */
 	if (config.kinds & BIT(ROLLBACK) && w->faults < config.faults)
-		used[0] = config.kinds & BIT(TRAIL) ? 31 : 3;
+		used[0] = config.kinds & BIT(WRITE_BEHIND) ? 31 : 3;
 	for (i = 0; i < nr; i++)
 		used[gens[i]->term % BIT(DSTB_OWNER_BITS)] |= 1ULL << gens[i]->index;
 	for (i = 0; i < ARRAY_SIZE(used); i++)
@@ -137,7 +137,7 @@ static void keep_only_eras(struct world *w)
 	}
 	if (w->backlog.ahead.label.stamp != DSTB_NO_STAMP)
 		w->backlog.ahead.label.stamp &= -DSTB_ERA;
-	w->backlog.receipt.stamp &= -DSTB_ERA;
+	w->backlog.barrier_ack.stamp &= -DSTB_ERA;
 }
 
 /* Clears what no later step or check depends on, so that more states are equal. */

@@ -17,7 +17,7 @@ void store_data(struct world *w, struct host *h, struct entry entry, u32 i, SLOT
 {
 	slot_of(w, h, entry, i)->data = data;
 	h->unflushed |= BIT(h->disks[i]);
-	if (trails(h, i))
+	if (is_write_behind(h, i))
 		w->backlog.unsettled[slot_index(entry, i)] = h->core.era + 1;
 }
 
@@ -102,7 +102,7 @@ bool forget(struct world *w, struct host *h, u32 e)
 	dstb_core_next_era(&h->core);
 	store_bits(w, h, READY(h));
 	for_each_member(h)
-		if (READY(h) & ~h->lacks[e] & ~TRAILING(h) & BIT(i) &&
+		if (READY(h) & ~h->lacks[e] & ~WRITE_BEHIND_COPIES(h) & BIT(i) &&
 		    h->core.members[i].stamp > before.members[i].stamp)
 			h->has[e] |= BIT(h->disks[i]);
 	return h->has[e] != has;
@@ -256,7 +256,8 @@ bool end_write(struct world *w, struct host *h, u32 unused)
 		return false;
 	/* The module starts such a write again, which is the same as another write. */
 	h->failed |= !may_access(h, e, true) || last_holders(h, e) & ~h->done;
-	h->failed |= !!(receivers(h, e) & ~(h->lacks[e] | IN_SYNC(h) | TRAILING(h) | h->done));
+	h->failed |= !!(receivers(h, e) &
+			~(h->lacks[e] | IN_SYNC(h) | WRITE_BEHIND_COPIES(h) | h->done));
 	if (!h->failed && holders(h, e) & MARKED(h, RECORDED) & ~(h->done & IN_SYNC(h)))
 		return false;
 	if (h->failed)

@@ -169,7 +169,7 @@ static void report_loss(struct world *w, struct host *h, u32 i)
 static void begin_resync(struct world *w, struct host *h, u32 i, enum dstb_join how)
 {
 	bool full = how == DSTB_JOIN_FULL_RESYNC, serves = READY(h) & BIT(i);
-	bool known = trails(h, i) && h->joined & BIT(h->disks[i]);
+	bool known = is_write_behind(h, i) && h->joined & BIT(h->disks[i]);
 	u8 bits = full || known ? 0 : disk_of(w, h, i)->bits;
 
 	disk_of(w, h, i)->mixed = true;
@@ -274,8 +274,8 @@ static bool stop(struct world *w, struct host *h, u32 unused)
 	if (PARITY && !close_journal(h))
 		return false;
 	flush(w, h, READY(h));
-	return !h->write && !h->unclean && !is_changing(h) && !TRAILING(h) && !h->marking &&
-	       dstb_core_stop(&h->core);
+	return !h->write && !h->unclean && !is_changing(h) && !WRITE_BEHIND_COPIES(h) &&
+	       !h->marking && dstb_core_stop(&h->core);
 }
 
 /* The volume has stopped, or its assembly has failed. */
@@ -567,7 +567,7 @@ enum {
 	EXTENT = 256,	/* for each extent */
 	PLACES = 512,	/* for each extent << 4 | each set of holders */
 	CHANGE = 1024,	/* only while the map is being changed */
-	BACKLOG = 2048,	/* only in worlds with TRAIL */
+	BACKLOG = 2048,	/* only in worlds with WRITE_BEHIND */
 	STANDBY = 4096,	/* for each disk, in worlds with FAILOVER */
 	INSTANT = 8192,	/* only in worlds with a quiesce */
 	SCAN = 16384,	/* for each set of members, before the replay has ended */
@@ -626,8 +626,9 @@ static const struct rule {
 	{ begin_discard, EXTENT | META | OPTIONAL, FAULTS, "begins to discard extent %u" },
 	{ switch_map, CHANGE, FAULTS, "switches the map, or cancels" },
 	{ store_backlog, BACKLOG | LINKED | OPTIONAL, FAULTS, "member %u stores its backlog" },
-	{ ask_receipt, BACKLOG | LINKED | META | OPTIONAL, FAULTS, "member %u sends a receipt" },
-	{ get_receipt, BACKLOG | LINKED, FAULTS, "gets the receipt of member %u" },
+	{ ask_barrier_ack, BACKLOG | LINKED | META | OPTIONAL, FAULTS,
+	  "member %u sends a barrier ack" },
+	{ get_barrier_ack, BACKLOG | LINKED, FAULTS, "gets the barrier ack of member %u" },
 	{ settle_writes, BACKLOG | LINKED | META | OPTIONAL, FAULTS, "settles member %u" },
 	{ catch_up, BACKLOG | LINKED | META, FAULTS, "member %u catches up" },
 	{ quiesce, INSTANT | META | OPTIONAL, FAULTS, "quiesces the volume" },
@@ -675,7 +676,7 @@ static u32 arguments(const struct world *w, const struct host *h, const struct r
 	if (rule->fault != FAULTS &&
 	    (w->faults == config.faults || !(config.kinds & BIT(rule->fault))))
 		return 0;
-	if (rule->flags & BACKLOG && !(config.kinds & BIT(TRAIL)))
+	if (rule->flags & BACKLOG && !(config.kinds & BIT(WRITE_BEHIND)))
 		return 0;
 	if (rule->flags & INSTANT && !config.quiesces)
 		return 0;
@@ -831,7 +832,7 @@ static void lose_member(struct world *w, struct host *h, u32 i)
 }
 
 /* Member @i leaves as if it were lost, and returns with a backlog. Its copy is whole then. */
-static void begin_trailing(struct world *w, struct host *h, u32 i)
+static void begin_write_behind(struct world *w, struct host *h, u32 i)
 {
 	w->backlog.wanted = BIT(i);
 	lose_member(w, h, i);
@@ -841,7 +842,7 @@ static void begin_trailing(struct world *w, struct host *h, u32 i)
 	join(w, h, i);
 	end_resync(w, h, i);
 	commit(w, h);
-	if (!ask_receipt(w, h, i) || !get_receipt(w, h, i) || !(READY(h) & BIT(i)))
+	if (!ask_barrier_ack(w, h, i) || !get_barrier_ack(w, h, i) || !(READY(h) & BIT(i)))
 		broken("a copy that could trail does not");
 }
 
@@ -873,8 +874,8 @@ void world_init(struct world *w)
 	commit(w, h);
 	for_each_member(h)
 		join(w, h, i);
-	if (config.kinds & BIT(TRAIL))
-		begin_trailing(w, h, config.nodes - 1);
+	if (config.kinds & BIT(WRITE_BEHIND))
+		begin_write_behind(w, h, config.nodes - 1);
 	if (config.kinds & (BIT(AWAY) | BIT(GONE)))
 		lose_member(w, h, 0);
 	w->dead = config.kinds & BIT(GONE) ? BIT(0) : 0;

@@ -53,7 +53,7 @@ enum fault {
 	FORWARD,	/* is_forwarding() */
 	DISCARD,	/* a request may be a discard of an extent */
 	PEEK,		/* check_degraded() */
-	TRAIL,		/* the last copy trails, also after each loss, until it catches up */
+	WRITE_BEHIND,	/* the last copy trails, also after each loss, until it catches up */
 	RECENT,		/* an era has begun just before the first step, and the snapshot */
 	LATE,		/* rounds of the bitmap, and records of bystanders, overlap other work */
 	BRISK,		/* all disks store a record or the bitmap in one step: far fewer states */
@@ -219,7 +219,7 @@ struct host {
 /* The one member that may trail: backlog.c. */
 struct backlog {
 	struct disk ahead;	/* what its disk will be when it has stored the whole backlog */
-	struct dstb_receipt receipt; /* one that its disk has answered; term 0: none */
+	struct dstb_barrier_ack barrier_ack; /* one that its disk has answered; term 0: none */
 	u8 unsettled[EXTENTS];	/* for each slot: 1 + the era at its last write, or 0 */
 	u8 wanted;	/* a bit for the disk that the policy wants to trail */
 };

@@ -118,7 +118,7 @@ export real_size=1
 	policies sites
 	on a volume create v --policy sites export:a "$(at b)" "$(at c),zone=1" --failover 10
 	on b volume attach v
-	tells b "trailing +asynchronous"
+	tells b "write-behind +asynchronous"
 	all_well a b
 	cut_link a c
 	retry 60 eval 'ns=b node_is v 2 state outdated'

@@ -134,7 +134,7 @@ export real_size=1
 	policies sites
 	slow_link a c delay 25ms
 	on a volume create v "$(at c),zone=1" "$(at b),zone=2" --policy sites
-	retry 30 nodes_are a .state '["trailing","in-sync"]'
+	retry 30 nodes_are a .state '["write-behind","in-sync"]'
 }
 
 @test "a local mirror boots with either disk, but never with the older one, and not after a crash" {

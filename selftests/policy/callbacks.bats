@@ -53,7 +53,7 @@ verifier_says() {
 	verifier_says 'dstb_member_view' wrong_view
 	verifier_says 'dstblk: the member at offset 8 is read-only' wrong_out
 	local name
-	for name in resync:resync_next judges:judge errs:io_error sides:arbitrate ticks:tick lags:trail; do
+	for name in resync:resync_next judges:judge errs:io_error sides:arbitrate ticks:tick lags:write_behind; do
 		loaded "${name%:*}"
 		equal callbacks "$(dstctl policy show "${name%:*}" --json | jq -r '.callbacks | join(" ")')" "layout place ${name#*:}"
 	done
@@ -201,10 +201,10 @@ judged() {
 
 # ---- trail
 
-# trailing_nodes_are NUMBER: true if so many nodes of v trail
-trailing_nodes_are() { [ "$(dstctl node show v --json | jq 'map(select(.state == "trailing")) | length')" = "$1" ]; }
+# write_behind_nodes_are NUMBER: true if so many nodes of v trail
+write_behind_nodes_are() { [ "$(dstctl node show v --json | jq 'map(select(.state == "write-behind")) | length')" = "$1" ]; }
 
-@test "trail() can't take the quorum away, and its invalid answers change nothing" {
+@test "write_behind() can't take the quorum away, and its invalid answers change nothing" {
 	local level before
 	disks 8 a b c
 	loaded lags
@@ -217,9 +217,9 @@ trailing_nodes_are() { [ "$(dstctl node show v --json | jq 'map(select(.state ==
 	done
 	history_start /dev/dst/v --pause 50
 	switched lags 1
-	retry 20 trailing_nodes_are 1
+	retry 20 write_behind_nodes_are 1
 	sleep 5
-	trailing_nodes_are 1
+	write_behind_nodes_are 1
 	history_goes_on
 	switched lags 0
 	in_sync v
@@ -242,7 +242,7 @@ trailing_nodes_are() { [ "$(dstctl node show v --json | jq 'map(select(.state ==
 	switched lags 1
 	wait "$background"
 	fault intent_ms 0
-	retry 60 trailing_nodes_are 1
+	retry 60 write_behind_nodes_are 1
 }
 
 # ---- io_error

@@ -74,7 +74,7 @@ layout() { on "$1" volume show v --json | jq -c '[.policy, .failover_ms, (.nodes
 	warning_allow 'has been outdated since' 'may have later writes' 'keeps its snapshots' 'the clone has no copy there'
 	pools a b c w
 	pair --async-on c
-	ns=a retry 120 node_is v 2 state trailing
+	ns=a retry 120 node_is v 2 state write-behind
 	before=$(layout a)
 	for source in copy snapshot; do
 		isolate c
@@ -92,7 +92,7 @@ layout() { on "$1" volume show v --json | jq -c '[.policy, .failover_ms, (.nodes
 		refused 'DESTROYS the old copies' on c volume failback v
 		refused 'unmount volume v on c' on c volume failback v --accept-data-loss 9< "$(device c)"
 		on c volume failback v
-		retry 120 eval 'on a node show v | grep -q trailing'
+		retry 120 eval 'on a node show v | grep -q write-behind'
 		all_well a b c w
 		intact a
 		equal layout "$(layout a)" "$before"

@@ -17,7 +17,7 @@ setup() {
 tick() { on "$1" snapshot auto --json | jq -er '.[].id'; }
 whole() { dstctl node probe /dev/dst_c/dst-v-* --whole &> /dev/null; }
 reaches() { ns=a retry 120 node_is v "$@"; }
-trails() { reaches "$1" state trailing && retry 30 whole; }
+is_write_behind() { reaches "$1" state write-behind && retry 30 whole; }
 start_copy() { on c volume recover v --force-quorum --accept-data-loss "export:$(copy_of c)"; }
 metric() { on c metrics | sed -n "s/^dst_volume_auto_snapshot_$1{volume=\"v\"} //p"; }
 until_full() { retry 120 eval 'dmsetup status dst_c-pool-tpool | grep -q out_of_data_space'; }
@@ -31,7 +31,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	on a volume create v --size 40M --on a --async-on c
 	equal snapshots "$(snapshots)" c
 	history_start "$(device a)" --max 8K --writers 2 --flush-every 2 --pause 60
-	trails 1
+	is_write_behind 1
 	sleep 3
 	mkdir -p /etc/lvm/archive
 	archived=$(ls /etc/lvm/archive)
@@ -83,7 +83,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	crash c
 	restore c
 	not on c volume show v
-	trails 2
+	is_write_behind 2
 	on c volume resize v --size 30M
 	on a node replace v 2 --on d
 	not on d volume show v
@@ -100,7 +100,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	on a volume create v --size 8M --on a --policy mirror --param retry=60
 	fill a
 	on a node add v --on c --async
-	trails 1
+	is_write_behind 1
 	equal snapshots "$(snapshots)" c
 	equal retry "$(on a volume show v --json | jq .params.retry)" 60
 	refused 'would wait for the votes' on a node add v --on d --async
@@ -141,7 +141,7 @@ overwrite() { dd if=/dev/urandom of="$(device a)" bs=1M count="$1" iflag=fullblo
 	pool c --overcommit 2
 	mb=$(($(on c pool show --json | jq .pool.size) >> 20))
 	on a volume create v --size $((mb - 6))M --on a --async-on c
-	trails 1
+	is_write_behind 1
 	overwrite $((mb - 6))
 	sleep 10
 	id=$(tick c)

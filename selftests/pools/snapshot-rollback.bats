@@ -89,7 +89,7 @@ interrupted() {
 	policies sites
 	pools a c
 	on a volume create v --size 8M --on a --async-on c
-	ns=a retry 120 node_is v 1 state trailing
+	ns=a retry 120 node_is v 1 state write-behind
 	two_states
 	interrupted
 	retry 30 not dstctl node probe /dev/dst_c/dst-v-* --whole

@@ -54,11 +54,11 @@ mirror() {
 	saw 8 "^write $((2048 + 800))$"
 }
 
-@test "the backlog of a trailing copy sends its barriers without waiting for replies" {
+@test "the backlog of a write-behind copy sends its barriers without waiting for replies" {
 	watching
 	policies sites
 	volume v --policy sites "$(disk a 16)" "$(disk b 16)" $node,zone=1
-	retry 60 node_is v 2 state trailing
+	retry 60 node_is v 2 state write-behind
 	for _ in $(seq 40); do writes 100; done
 	retry 10 saw 40 "^write $((2048 + 800))$"
 	saw 1 'barrier behind many'

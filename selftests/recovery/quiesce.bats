@@ -136,7 +136,7 @@ era_of() { echo $(($(dd if="$1" bs=4k skip=64 count=1 iflag=direct status=none |
 @test "an asynchronous copy takes no part in a quiesce, and does not end it" {
 	policies sites
 	volume v --policy sites "$(disk a 8)" "$(disk b 8)" "$(disk c 8),zone=1"
-	retry 60 state_is 2 trailing
+	retry 60 state_is 2 write-behind
 	history_start /dev/dst/v --pause 500
 	sleep 6
 	dstctl volume quiesce v --for 60 --json | jq -e '.nodes == [0, 1]'
@@ -190,7 +190,7 @@ era_of() { echo $(($(dd if="$1" bs=4k skip=64 count=1 iflag=direct status=none |
 	far
 	remote c "$(disk c 26)"
 	volume v --policy sites --param backlog=8M "$(disk a 26)" "$(disk b 26)" "dst://$far/c,zone=1"
-	retry 60 state_is 2 trailing
+	retry 60 state_is 2 write-behind
 	sleep 5
 	slow_link init far rate 8mbit
 	background fio --name=f --filename=/dev/dst/v --ioengine=io_uring --direct=1 --rw=write --bs=256k --iodepth=96 --size=24M

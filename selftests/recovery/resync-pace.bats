@@ -90,7 +90,7 @@ scrubs_fast() {
 	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	scrubs_fast
 	dstctl volume set v --param sync=0
-	retry 30 node_is v 1 state trailing
+	retry 30 node_is v 1 state write-behind
 	sleep 10
 	scrubs_fast
 }
@@ -370,7 +370,7 @@ stays_whole() {
 	disk b 34 > /dev/null
 	disk c 34 completion_nsec=100000000 hw_queue_depth=1 submit_queues=1 max_sectors=512 > /dev/null
 	volume v --policy sites --param backlog=8M /dev/a,zone=1 /dev/b,zone=1 /dev/c,zone=2
-	retry 120 node_is v 2 state trailing
+	retry 120 node_is v 2 state write-behind
 	dstctl node suspend v 2
 	numbered "$BATS_TEST_TMPDIR/data" 32
 	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
@@ -381,7 +381,7 @@ stays_whole() {
 	echo "$slowest ms"
 	node_is v 2 state syncing
 	[ "$slowest" -lt 50 ]
-	retry 120 node_is v 2 state trailing
+	retry 120 node_is v 2 state write-behind
 	stopped_equal /dev/a /dev/c
 }
 

@@ -85,7 +85,7 @@ asynchronous() {
 	got "$old" /dev/dst/v
 	run_deferred
 	started asynchronous
-	retry 30 node_is v 2 state trailing
+	retry 30 node_is v 2 state write-behind
 }
 @test "an asynchronous copy trails again, and can run the volume alone" {
 	warning_allow 'To keep its data, also name it' 'has been outdated since'

@@ -13,7 +13,7 @@
 
 #include "sim.h"
 
-#define EVERY 6 /* seconds between two checks of a copy that goes on trailing */
+#define EVERY 6 /* seconds between two checks of a copy that goes on write-behind */
 #define LOG HISTORY_LOG ".clone"
 
 static double began; /* of the history */
@@ -72,7 +72,7 @@ static void begin_check(unsigned int disk)
 {
 	const struct status *status = &volume.status;
 	/* An older map may give it less than all extents. */
-	bool whole = status->trailing & BIT(disk) &&
+	bool whole = status->write_behind & BIT(disk) &&
 		     (!volume.moves || status->lag_ms[disk] < (now() - volume.changed) * 1000);
 
 	say("    disk %u is cloned, as after a power cut; its lag is %u ms", disk,
@@ -93,19 +93,20 @@ void behind_watch(void)
 	const struct status *status = &volume.status;
 	unsigned int due, disk;
 
-	if (!volume.trails)
+	if (!volume.write_behind)
 		return;
 	for (disk = 0; disk < SHARED; disk++)
-		if (status->trailing & BIT(disk) && status->lag_ms[disk] < (now() - began) * 1000)
+		if (status->write_behind & BIT(disk) &&
+		    status->lag_ms[disk] < (now() - began) * 1000)
 			reached |= BIT(disk);
 	reached |= current & status->slow;
 	unchecked |= current & status->slow;
 	current = (current | status->in_sync) & ~status->slow & ~oracle_ruined();
 	reached &= oracle_excuse() ? 0 : volume_copies() & ~oracle_ruined();
-	unchecked = (unchecked | status->trailing) & ~status->in_sync;
-	due = reached & unchecked & ~status->trailing;
+	unchecked = (unchecked | status->write_behind) & ~status->in_sync;
+	due = reached & unchecked & ~status->write_behind;
 	if (!due && now() > check.since + EVERY)
-		due = reached & status->trailing & status->lagging;
+		due = reached & status->write_behind & status->lagging;
 	due &= map_whole();
 	if (!side_check_runs(&check, "the clone of a disk") && due && !oracle_may_lose_sectors() &&
 	    log_has('A'))

@@ -21,7 +21,7 @@ static const struct plan {
 	{ "stripe", 2 }, { "spread", 1 }, { "spread", 2 }, { "spread", 2 }, { "spread", 2 },
 	{ "spread", 3 }, { "random", 1 }, { "random", 2 }, { "random", 2 }, { "random", 2 },
 	{ "random", 3 },
-	/* Only with volume.trails: */
+	/* Only with volume.write_behind: */
 	{ "sites", 0 }, { "sites", 0 }, { "sites", 0 }, { "sites", 0 }, { "sites", 0 },
 	{ "sites", 0 }, { "random", 2 }, { "random", 2 }, { "random", 3 }, { "random", 3 },
 };
@@ -40,7 +40,7 @@ static unsigned int draw_plan(u64 *random, unsigned int nodes)
 
 	do {
 		i = (unsigned int)(random_next(random) %
-				   (volume.trails ? ARRAY_SIZE(plans) : PLAIN_PLANS));
+				   (volume.write_behind ? ARRAY_SIZE(plans) : PLAIN_PLANS));
 	} while (plans[i].copies > nodes);
 	return i;
 }
@@ -55,7 +55,8 @@ static void draw_moves(u64 seed)
 	unsigned int copies, columns, i;
 	const struct plan *plan;
 
-	volume.moves = (seed >= FIRST_MOVING_SEED && random_next(&random) % 3) || volume.trails;
+	volume.moves = (seed >= FIRST_MOVING_SEED && random_next(&random) % 3) ||
+		       volume.write_behind;
 	if (!volume.moves)
 		return;
 	volume.nr_disks = sizes[random_next(&random) % ARRAY_SIZE(sizes)];
@@ -114,10 +115,10 @@ void change_draw(u64 seed)
 {
 	u64 random = random_start(seed, 1005);
 
-	volume.trails = seed >= FIRST_TRAILING_SEED && random_next(&random) % 2;
-	if (!volume.trails || random_next(&random) % 3 == 0)
+	volume.write_behind = seed >= FIRST_WRITE_BEHIND_SEED && random_next(&random) % 2;
+	if (!volume.write_behind || random_next(&random) % 3 == 0)
 		draw_moves(seed);
-	if (volume.trails)
+	if (volume.write_behind)
 		draw_sites(random);
 }
 
@@ -142,9 +143,9 @@ static bool has_just_lost_copy(struct dst_handle *dst)
 }
 
 /* The node is the last one in sync, and the other copies trail. The refusal says what to do. */
-static bool leaves_only_trailing(struct dst_handle *dst)
+static bool leaves_only_write_behind(struct dst_handle *dst)
 {
-	return dst_handle__advice(dst) == DST_ADVICE_CATCH_UP && volume.status.trailing;
+	return dst_handle__advice(dst) == DST_ADVICE_CATCH_UP && volume.status.write_behind;
 }
 
 /* Room may be missing, the policy may not accept the nodes, or another node may be leaving. */
@@ -156,9 +157,9 @@ static int run_refusable(struct dst_handle *dst, unsigned int a, unsigned int b)
 	    volume.extra[b] < volume.extra[volume.disks[a]])
 		err = -ENOSPC;
 	if (err != -ENOSPC && err != -EINVAL && (err != -EBUSY || !volume.status.leaving) &&
-	    !(err == -EAGAIN && refusable == volume_resize && volume.trails &&
+	    !(err == -EAGAIN && refusable == volume_resize && volume.write_behind &&
 	      has_just_lost_copy(dst)) &&
-	    !(err && leaves_only_trailing(dst)))
+	    !(err && leaves_only_write_behind(dst)))
 		return err;
 	say("    refused: %s", dst_handle__error(dst));
 	return 0;
@@ -312,8 +313,8 @@ static int set_policy(struct dst_handle *dst, unsigned int i, unsigned int min_c
 		sprintf(texts[settings.nr_params++], "heal=%u", volume.heal);
 	if (!strcmp(plans[i].policy, "sites"))
 		sprintf(texts[settings.nr_params++], "backlog=%u", BACKLOG);
-	if (!strcmp(plans[i].policy, "random") && volume.trails)
-		sprintf(texts[settings.nr_params++], "trail=1");
+	if (!strcmp(plans[i].policy, "random") && volume.write_behind)
+		sprintf(texts[settings.nr_params++], "write_behind=1");
 	return dst_volume__set(dst, VOLUME, &settings);
 }
 

@@ -127,7 +127,8 @@ static void wait_for_dead_disks(void)
 	for (disk = 0; disk < SHARED; disk++)
 		if (disk_is_dead(disk) || !machines[machine_of(disk)].on)
 			dead |= BIT(disk);
-	while ((dead &= volume.status.in_sync | volume.status.trailing) && !oracle_may_refuse()) {
+	while ((dead &= volume.status.in_sync | volume.status.write_behind) &&
+	       !oracle_may_refuse()) {
 		if (now() > limit)
 			finding("disks %#x are dead, and still in use after a minute", dead);
 		/* The copy that must take their place may be suspended. */
@@ -584,7 +585,7 @@ static bool check_with_faults(void)
 /* A scrub leaves a copy out that begins to trail meanwhile. The operator then starts another. */
 static void repair_spots(void)
 {
-	unsigned int left = volume.trails ? SCRUBS : 1;
+	unsigned int left = volume.write_behind ? SCRUBS : 1;
 
 	do {
 		operator_did((unsigned int)volume.home, "volume scrub", volume_scrub, 0, 0);

@@ -731,8 +731,8 @@ const struct event_kind kinds[] = {
 	{ "more add", 3, MOVES, 1, node_is_added, NULL },
 	{ "more remove", 3, MOVES, 1, node_is_removed, NULL },
 	{ "more resize", 2, MOVES, 1, disks_grow, NULL },
-	{ "limp", 8, TRAILS | STAYS | OFTEN | CREEPS, 120, disk_limps, disk_works },
-	{ "burst", 3, TRAILS, 1, load_bursts, NULL },
+	{ "limp", 8, WRITE_BEHIND | STAYS | OFTEN | CREEPS, 120, disk_limps, disk_works },
+	{ "burst", 3, WRITE_BEHIND, 1, load_bursts, NULL },
 	{ "crash", 3, PARITY | FOR_GOOD, 1, primary_crashes, crash_ends },
 };
 

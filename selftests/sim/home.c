@@ -189,12 +189,12 @@ static void read_members(const struct status *status)
 }
 
 /* A copy at the other site may count as slow for good. */
-static void read_trailing(struct status *status, const struct status *old)
+static void read_write_behind(struct status *status, const struct status *old)
 {
 	unsigned int disk;
 
 	for (disk = 0; disk < SHARED; disk++) {
-		if (status->trailing & ~old->trailing & BIT(disk))
+		if (status->write_behind & ~old->write_behind & BIT(disk))
 			say("    disk %u trails", disk);
 		if (status->slow & ~old->slow & BIT(disk))
 			say("    disk %u counts as slow", disk);
@@ -226,7 +226,7 @@ static void read_status(void)
 		status = volume_status(m);
 	if (has_news(&status, old))
 		volume.changed = now();
-	read_trailing(&status, old);
+	read_write_behind(&status, old);
 	*old = status;
 	if (status.there)
 		read_members(&status);

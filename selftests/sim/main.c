@@ -40,7 +40,7 @@ static void run(u64 seed, unsigned int rounds, const char *without)
 
 	volume_draw(seed);
 	servers_draw(seed);
-	if (volume.trails && shell("dstctl policy load sites"))
+	if (volume.write_behind && shell("dstctl policy load sites"))
 		fail("the policy sites is missing");
 	if (parity.data && stacked && shell("dstctl policy load linear"))
 		fail("the policy linear is missing");
@@ -48,7 +48,7 @@ static void run(u64 seed, unsigned int rounds, const char *without)
 	    shell("dstctl policy load spread && dstctl policy load /x/sim/random.bpf.o"))
 		fail("a policy is missing");
 	machine_init(seed);
-	if (volume.trails) {
+	if (volume.write_behind) {
 		disk_command(CLONE, "add 1 0");
 		disk_command(CLONE, "delay 10 100");
 	}

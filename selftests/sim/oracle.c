@@ -262,7 +262,7 @@ void oracle_forced(unsigned int disks)
 
 static void settle(const struct status *status)
 {
-	unsigned int steady = status->steady | status->trailing, disk, e;
+	unsigned int steady = status->steady | status->write_behind, disk, e;
 
 	/* A copy that trails is never sure. But DST has accepted its disk, and has resynced it. */
 	steady &= healthy((unsigned int)volume.home);
@@ -381,7 +381,7 @@ static void watch_intact(unsigned int stores)
 		disk = volume.disks[i];
 		if ((stores & ~BIT(disk) && (volume.probed || load_runs())) ||
 		    volume.status.states[i] == DST_NODE_STATE_SYNCING ||
-		    volume.status.trailing & BIT(disk))
+		    volume.status.write_behind & BIT(disk))
 			set.intact &= ~BIT(disk);
 	}
 	set.intact &= ~(set.failed | set.spotted | without_superblock());
@@ -578,7 +578,7 @@ const char *oracle_may_refuse(void)
 
 bool oracle_is_perfect(void)
 {
-	unsigned int remote = volume.status.trailing & volume.status.complete;
+	unsigned int remote = volume.status.write_behind & volume.status.complete;
 
 	return (set.sure | remote) == volume_copies() && !set.spotted && !contested &&
 	       (oracle_healthy() & (volume.status.steady | remote)) == volume_members();

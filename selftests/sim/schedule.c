@@ -18,8 +18,8 @@ static bool suits_volume(const struct event_kind *kind)
 {
 	if (kind->flags & PARITY)
 		return parity.data;
-	if (kind->flags & TRAILS)
-		return volume.trails;
+	if (kind->flags & WRITE_BEHIND)
+		return volume.write_behind;
 	return volume.moves || (!(kind->flags & MOVES) &&
 				(!(kind->flags & MIRROR) || volume_is_mirror()));
 }
@@ -117,7 +117,7 @@ void events_draw(u64 seed, unsigned int round, double from, double lasts)
 	 * between: Groce et al., "Swarm Testing", 2012. Most of them need a node that is lost.
 	 */
 	kinds_drawn |= find_kinds(random_next(&random) % 2 ? "cut" : "power", 0);
-	kinds_drawn |= find_kinds(parity.data ? "crash" : "policy", TRAILS);
+	kinds_drawn |= find_kinds(parity.data ? "crash" : "policy", WRITE_BEHIND);
 	random = random_start(seed, 2000 + round);
 	nr = 3 + (unsigned int)(random_next(&random) % (EVENTS - 2));
 	nr_events = 0;

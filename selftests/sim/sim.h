@@ -31,7 +31,7 @@
 #define SLOT 1048576U /* bytes that a holder has of an extent */
 #define MAX_EXTENTS 256
 #define FIRST_MOVING_SEED 10000 /* earlier seeds keep the scenarios that they always had */
-#define FIRST_TRAILING_SEED 20000
+#define FIRST_WRITE_BEHIND_SEED 20000
 #define FIRST_RACK_SEED 30000 /* from here on, disks are of all models */
 #define PARITY_SEEDS 100000 /* of each four ranges of this length, the second has parity */
 #define PARITY_RACKS 50000 /* in such a range, the first of 20000 racks */
@@ -147,13 +147,13 @@ struct status {
 	/* Sets of disks: */
 	unsigned int located; /* those in @disks */
 	unsigned int recorded; /* a superblock may call them copies in sync */
-	unsigned int outdated; /* their state is outdated, syncing or trailing */
-	unsigned int trailing;
+	unsigned int outdated; /* their state is outdated, syncing or write-behind */
+	unsigned int write_behind;
 	unsigned int asynchronous; /* the policy means them to trail */
 	unsigned int lagging; /* their backlog is not empty */
 	unsigned int slow; /* connected, and given up as slow */
 	unsigned int distant; /* slow, and far from the home. Only in volume.status */
-	unsigned int complete; /* in sync, or trailing as asynchronous copies */
+	unsigned int complete; /* in sync, or write-behind as asynchronous copies */
 	unsigned int last_holders; /* are not in sync, but have last copies */
 	unsigned int needed; /* have data that no other node has */
 	unsigned int leaving;
@@ -311,7 +311,7 @@ command_fn connections_break;
 struct volume {
 	const char *policy; /* at first */
 	bool moves; /* the scenario has policies and commands that move extents */
-	bool trails; /* the scenario has policies and events that let copies trail */
+	bool write_behind; /* the scenario has policies and events that let copies trail */
 	bool zones; /* each machine is a zone */
 	unsigned int far; /* a bit for the machine at the other site, if there is one */
 	unsigned int copies; /* the parameter at first; 0: none */
@@ -581,7 +581,7 @@ struct event {
  * struct event_kind - a kind of event
  * @name:	for the reader of the table
  * @weight:	how often it is drawn, compared with the others
- * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD, CREEPS, MOVES, TRAILS, PARITY
+ * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD, CREEPS, MOVES, WRITE_BEHIND, PARITY
  * @longest:	how long it lasts at most, in seconds
  * @begin:	starts it; returns false if it is impossible in the current state
  * @end:	undoes it; NULL if there is nothing to undo
@@ -602,7 +602,7 @@ enum {
 	FOR_GOOD = 8, /* always stays */
 	CREEPS = 16, /* DST has to find it: the fault of a quiet round */
 	MOVES = 32, /* only with volume.moves */
-	TRAILS = 64, /* only with volume.trails */
+	WRITE_BEHIND = 64, /* only with volume.write_behind */
 	PARITY = 128, /* only with parity */
 };
 

@@ -42,17 +42,17 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	if (info->in_sync && !info->witness)
 		status->recorded |= BIT(disk);
 	if (info->state == DST_NODE_STATE_OUTDATED || info->state == DST_NODE_STATE_SYNCING ||
-	    info->state == DST_NODE_STATE_TRAILING)
+	    info->state == DST_NODE_STATE_WRITE_BEHIND)
 		status->outdated |= BIT(disk);
-	if (info->state == DST_NODE_STATE_TRAILING)
-		status->trailing |= BIT(disk);
+	if (info->state == DST_NODE_STATE_WRITE_BEHIND)
+		status->write_behind |= BIT(disk);
 	if (info->asynchronous)
 		status->asynchronous |= BIT(disk);
 	status->lag_ms[disk] = info->lag_ms;
 	if (info->lag)
 		status->lagging |= BIT(disk);
 	if (info->state == DST_NODE_STATE_IN_SYNC ||
-	    (info->state == DST_NODE_STATE_TRAILING && info->asynchronous))
+	    (info->state == DST_NODE_STATE_WRITE_BEHIND && info->asynchronous))
 		status->complete |= BIT(disk);
 	if (info->slow)
 		status->slow |= BIT(disk);

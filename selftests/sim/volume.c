@@ -198,7 +198,7 @@ void volume_draw(u64 seed)
 
 bool volume_is_mirror(void)
 {
-	return !volume.moves && (!strcmp(volume.policy, "mirror") || volume.trails);
+	return !volume.moves && (!strcmp(volume.policy, "mirror") || volume.write_behind);
 }
 
 bool volume_has_cache(void)
@@ -286,8 +286,8 @@ int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, 
 		err = dst_volume_spec__add_param(*spec, "heal", volume.heal);
 	if (!err && create && !strcmp(volume.policy, "sites"))
 		err = dst_volume_spec__add_param(*spec, "backlog", BACKLOG);
-	if (!err && create && volume.trails && !strcmp(volume.policy, "random"))
-		err = dst_volume_spec__add_param(*spec, "trail", 1);
+	if (!err && create && volume.write_behind && !strcmp(volume.policy, "random"))
+		err = dst_volume_spec__add_param(*spec, "write_behind", 1);
 	return err;
 }
 

@@ -86,13 +86,13 @@ resumed() {
 	on a volume create v --policy sites export:a "$(at b)" "$(at c),zone=1"
 	history_start "$(device a)" --size 8M --max 16K --pause 5
 	for m in c b c; do
-		ns=a retry 120 node_is v 2 state trailing
+		ns=a retry 120 node_is v 2 state write-behind
 		history_goes_on
 		kill_connections $m 7700
 		history_goes_on
 		resumed a 1 2
 	done
-	ns=a retry 120 node_is v 2 state trailing
+	ns=a retry 120 node_is v 2 state write-behind
 	history_goes_on
 	isolate c
 	history_stop

@@ -65,7 +65,7 @@ static struct facts facts_of(u32 nr, u16 marks)
 	};
 
 	f.fails_fast = nr & 2 && in_sync(&f) && !is_ready(&f);
-	f.whole = nr & 1 && f.m.link && marks & DSTB_MARK_TRAILING;
+	f.whole = nr & 1 && f.m.link && marks & DSTB_MARK_WRITE_BEHIND;
 	return f;
 }
 
@@ -104,7 +104,7 @@ static void check_shown(const struct facts *f, enum dstb_life_state state)
 	else if (in_sync(f))
 		MUST(shown == DST_NODE_STATE_IN_SYNC);
 	else
-		MUST(shown == (f->whole ? DST_NODE_STATE_TRAILING : DST_NODE_STATE_SYNCING));
+		MUST(shown == (f->whole ? DST_NODE_STATE_WRITE_BEHIND : DST_NODE_STATE_SYNCING));
 }
 
 /* A read must not outlast the service of its node (R2), and must not be repeated without cause. */
@@ -124,7 +124,7 @@ static void check_step(u32 from, u16 old_marks, u32 to, u16 marks)
 
 int main(void)
 {
-	static const u16 some[] = { 0, DSTB_MARK_PARTIAL, DSTB_MARK_TRAILING, UINT16_MAX };
+	static const u16 some[] = { 0, DSTB_MARK_PARTIAL, DSTB_MARK_WRITE_BEHIND, UINT16_MAX };
 	u32 nr, marks, state, to, i;
 
 	for (nr = 0; nr < NR_CASES; nr++) {

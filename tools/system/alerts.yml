@@ -32,7 +32,7 @@ groups:
       # A node that is syncing needs nobody. A failed, full or slow one has its own alert. Only the primary reports a node.
       - alert: DstNodeMissing
         expr: >-
-          sum without (state) (dst_node_state{state!~"in-sync|syncing|trailing|failed"}) == 1
+          sum without (state) (dst_node_state{state!~"in-sync|syncing|write-behind|failed"}) == 1
           unless dst_node_resync_put_off == 1
           unless dst_node_full == 1
           unless dst_node_slow == 1

@@ -44,7 +44,7 @@ definitions:
         doc: the node gets new writes and the data that it missed
       - name: rejected
         doc: the node can't be used; the reason says why
-      - name: trailing
+      - name: write-behind
         doc: the node gets all writes later, in their order; nothing waits for it
   -
     name: rejection

@@ -13,5 +13,5 @@ timed "$dev" 1000 write fsync pause=2
 figure "write+fsync, p99" "$p99" us '<=' $((alone * 11 / 10))
 if [ "$system" = dst ]; then
 	figure "lag of the copy" "$(dstctl node show v --json | jq '.[1].lag_ms * 1000')" us
-	is_trailing
+	is_write_behind
 fi

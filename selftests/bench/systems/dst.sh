@@ -44,9 +44,9 @@ distant() {
 	disk witness 8
 	exported "$2"
 	create sites "$1,zone=1" "$url,zone=2" --witness /dev/witness
-	poll=5 eventually is_trailing
+	poll=5 eventually is_write_behind
 }
-is_trailing() { dstctl node show v --json | jq -e '.[1].state == "trailing"' > /dev/null; }
+is_write_behind() { dstctl node show v --json | jq -e '.[1].state == "write-behind"' > /dev/null; }
 # With this limit a small volume has the layout of a large one, and so its journal.
 array() {
 	local nodes=() name policy=(spread --param data="$2" --param parity=2)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * lags: the switch selects what trail() does.
+ * lags: the switch selects what write_behind() does.
  * 0: uses the default
  * 1: lets all nodes trail, down to one copy
  * 2: likewise, but down to no copy
@@ -11,16 +11,17 @@
 
 HOSTILE_SWITCH(lags);
 
-int DSTB_PROG(trail, lags_trail, struct dstb_layout *layout, struct dstb_trail *trail)
+int DSTB_PROG(write_behind, lags_write_behind, struct dstb_layout *layout,
+	      struct dstb_write_behind *write_behind)
 {
 	__u32 level = hostile_switch(&k_lags);
 
 	if (!level)
 		return -1;
-	trail->copies = level != 2;
+	write_behind->copies = level != 2;
 	if (level == 3)
-		trail->limit = DSTB_BACKLOG_MAX + 1;
-	return level == 4 ? 3 : DSTB_TRAIL_ASYNC;
+		write_behind->limit = DSTB_BACKLOG_MAX + 1;
+	return level == 4 ? 3 : DSTB_WRITE_BEHIND_ASYNC;
 }
 
-HOSTILE_RECOVERY(lags, .trail = (void *)lags_trail);
+HOSTILE_RECOVERY(lags, .write_behind = (void *)lags_write_behind);

@@ -18,7 +18,7 @@ int DSTB_PROG(layout, random_layout, struct dstb_layout_args *args)
 
 	if (err)
 		return err;
-	args->priv[0] = dstb_layout_param(args, "trail", 0);
+	args->priv[0] = dstb_layout_param(args, "write_behind", 0);
 	args->priv[1] = dstb_layout_param(args, "slow", 2);
 	/* An extent finds no room only if so many nodes are full. */
 	copies = args->copies;
@@ -72,14 +72,15 @@ static __always_inline __u64 throw_dice(__u32 node)
 	return dstb_hash(turn * DSTB_MAX_LEGS + node);
 }
 
-int DSTB_PROG(trail, random_trail, struct dstb_layout *layout, struct dstb_trail *trail)
+int DSTB_PROG(write_behind, random_write_behind, struct dstb_layout *layout,
+	      struct dstb_write_behind *write_behind)
 {
-	__u64 dice = throw_dice(trail->node);
+	__u64 dice = throw_dice(write_behind->node);
 
-	trail->copies = dice % 4 ? 1 : 2;
-	trail->limit = DSTB_BACKLOG_MIN;
-	trail->resync = dice / 32 % 3 == 0;
-	return layout->priv[0] && dice / 4 % 8 < 2 ? DSTB_TRAIL_ASYNC : DSTB_TRAIL_NO;
+	write_behind->copies = dice % 4 ? 1 : 2;
+	write_behind->limit = DSTB_BACKLOG_MIN;
+	write_behind->resync = dice / 32 % 3 == 0;
+	return layout->priv[0] && dice / 4 % 8 < 2 ? DSTB_WRITE_BEHIND_ASYNC : DSTB_WRITE_BEHIND_NO;
 }
 
 int DSTB_PROG(judge, random_judge, struct dstb_layout *layout, struct dstb_judge *judge)
@@ -98,4 +99,4 @@ DSTB_POLICY(random,
 	    .place = (void *)random_place,
 	    .tick = (void *)random_tick,
 	    .judge = (void *)random_judge,
-	    .trail = (void *)random_trail);
+	    .write_behind = (void *)random_write_behind);

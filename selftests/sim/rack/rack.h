@@ -105,7 +105,7 @@ struct view {
 	/* Sets of disks: */
 	unsigned int members;
 	unsigned int in_sync;
-	unsigned int working; /* in sync, in a resync, or trailing */
+	unsigned int working; /* in sync, in a resync, or write-behind */
 	unsigned int rejected;
 	unsigned int nameless; /* DST does not know where they are */
 	unsigned int leaving;

@@ -75,7 +75,7 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	if (info->state == DST_NODE_STATE_IN_SYNC)
 		seen->in_sync |= bit;
 	if (info->state == DST_NODE_STATE_IN_SYNC || info->state == DST_NODE_STATE_SYNCING ||
-	    info->state == DST_NODE_STATE_TRAILING)
+	    info->state == DST_NODE_STATE_WRITE_BEHIND)
 		seen->working |= bit;
 	if (info->state == DST_NODE_STATE_REJECTED)
 		seen->rejected |= bit;

@@ -203,13 +203,13 @@ static void add_node_alerts(const struct monitor *monitor, const json_t *volume,
 		add_alert(alerts, before, "copies-differ", "", 0);
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
 		if (!json_is(node, "state", "in-sync") && !is_in_resync(node) &&
-		    !json_is(node, "state", "failed") && !json_is(node, "state", "trailing") &&
+		    !json_is(node, "state", "failed") && !json_is(node, "state", "write-behind") &&
 		    !json_flag(node, "full") && !json_flag(node, "slow"))
 			add_alert(alerts, before, "node-missing", json_text(node, "where"),
 				  monitor->delay_ms);
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
 		if (json_flag(node, "slow") ||
-		    (json_is(node, "state", "trailing") &&
+		    (json_is(node, "state", "write-behind") &&
 		     json_number(node, "lag_ms") > MAX_LAG_MS))
 			add_alert(alerts, before, "node-slow", json_text(node, "where"),
 				  monitor->delay_ms);

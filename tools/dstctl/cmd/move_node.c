@@ -20,7 +20,7 @@ const char *number_of(const json_t *node)
 /* Returns true if a node works, and needs no resync. */
 bool is_current(const json_t *node)
 {
-	return json_is(node, "state", "in-sync") || json_is(node, "state", "trailing");
+	return json_is(node, "state", "in-sync") || json_is(node, "state", "write-behind");
 }
 
 /* Returns the zone of the synchronous copies, as disk_is_async() sees it. */
@@ -81,7 +81,7 @@ uint64_t move_size(const struct move *move)
 	return disk_size_of(move->vol, node_share(volume, json_number(volume, "size")));
 }
 
-static int check_may_trail(const struct move *move)
+static int check_may_write_behind(const struct move *move)
 {
 	const struct pooled *vol = move->vol;
 	const json_t *node;
@@ -124,7 +124,7 @@ int move_check(const struct move *move)
 	struct pooled *vol = move->vol;
 	const struct machine *m;
 
-	if (check_may_trail(move) || check_fits(vol, move->to, 0) ||
+	if (check_may_write_behind(move) || check_fits(vol, move->to, 0) ||
 	    check_copy_room(json_object_get(move->to->view, "pool"), move->to->name,
 			    copy_on(vol, move->to), move_size(move), keeps_snapshot(move)) ||
 	    key_give(&vol->cluster, vol->key, vol->primary, move->to))

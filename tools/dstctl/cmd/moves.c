@@ -66,7 +66,7 @@ static int check_progress(void *arg)
 		result = -refuse("volume %s has not finished copying: %s. See 'dstctl status %s'",
 				 progress->name, why, progress->name);
 	} else if (is_moving(volume) || (node && !json_is(node, "state", "in-sync") &&
-					  !json_is(node, "state", "trailing"))) {
+					  !json_is(node, "state", "write-behind"))) {
 		print_progress(progress, volume);
 	} else {
 		clear_progress(progress);

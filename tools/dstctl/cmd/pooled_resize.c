@@ -24,7 +24,7 @@ static bool can_grow(const struct pooled *vol, const struct machine *machine)
 /* Only a node in service gets the new superblock. */
 static bool can_shrink(const struct pooled *vol, const struct machine *machine)
 {
-	return has_data(vol, machine) && has_word(WORDS("in-sync", "syncing", "trailing"),
+	return has_data(vol, machine) && has_word(WORDS("in-sync", "syncing", "write-behind"),
 						  json_text(node_on(vol, machine), "state"));
 }
 

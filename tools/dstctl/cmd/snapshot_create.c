@@ -202,7 +202,7 @@ static int report(struct taking *t)
 	size_t i;
 
 	for_each_node(t->vol.volume, i, node)
-		wanted += !json_flag(node, "witness") && !json_is(node, "state", "trailing");
+		wanted += !json_flag(node, "witness") && !json_is(node, "state", "write-behind");
 	if (nr < wanted)
 		warn("warning: only %zu of %ju copies have this snapshot. %s", nr,
 		     (uintmax_t)wanted, "The others are away or not in sync, and never get it");

@@ -52,7 +52,7 @@ static struct tally count_nodes(const json_t *volume)
 				     json_is(node, "state", "syncing");
 		tally.witnesses += json_flag(node, "witness");
 		tally.missing += !here && !json_flag(node, "witness") &&
-				 !(json_is(node, "state", "trailing") &&
+				 !(json_is(node, "state", "write-behind") &&
 				   json_flag(node, "asynchronous"));
 		tally.joining += !json_flag(node, "witness") && !json_number(node, "used") &&
 				 (json_is(node, "state", "connecting") ||

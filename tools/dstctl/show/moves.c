@@ -62,7 +62,7 @@ const char *copying_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 static bool is_lost(const json_t *node)
 {
 	return !json_is(node, "state", "in-sync") && !json_is(node, "state", "syncing") &&
-	       !json_is(node, "state", "trailing");
+	       !json_is(node, "state", "write-behind");
 }
 
 /* Returns true if a lost node still holds data. */

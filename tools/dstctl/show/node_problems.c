@@ -56,7 +56,7 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 			progress_text(done_of(node->sync_total, node->dirty), node->sync_total,
 				      node->sync_rate, text));
 		break;
-	case DST_NODE_STATE_TRAILING:
+	case DST_NODE_STATE_WRITE_BEHIND:
 		fputs("it catches up, and is then no asynchronous copy", out);
 		break;
 	case DST_NODE_STATE_RECONNECTING:
@@ -448,7 +448,7 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 		add_retired_node(problems, node);
 	if (node->packet_loss >= PACKET_LOSS)
 		add_lossy_link(problems, node);
-	if (node->slow && (node->state == DST_NODE_STATE_TRAILING ||
+	if (node->slow && (node->state == DST_NODE_STATE_WRITE_BEHIND ||
 			   (node->state == DST_NODE_STATE_IN_SYNC && !*node->reason)))
 		add_awaited_slow_node(problems, node);
 	if (is_only_full(node)) {
@@ -462,7 +462,7 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 	/* The nodes of a fenced volume are healthy. Another machine uses them. */
 	if ((node->state == DST_NODE_STATE_IN_SYNC && !*node->reason &&
 	     !(node->needed && node->failing)) ||
-	    (node->state == DST_NODE_STATE_TRAILING && node->asynchronous) ||
+	    (node->state == DST_NODE_STATE_WRITE_BEHIND && node->asynchronous) ||
 	    volume->state == DST_VOLUME_STATE_FENCED)
 		return;
 	out = open_memstream(&text, &len);

@@ -114,7 +114,7 @@ static bool is_left(const json_t *node)
 		       (json_flag(node, "local") ? !json_flag(node, "last_holder") :
 						   json_number(node, "connections"));
 	return node_works(node) || json_is(node, "state", "syncing") ||
-	       json_is(node, "state", "trailing") || json_is(node, "state", "suspended");
+	       json_is(node, "state", "write-behind") || json_is(node, "state", "suspended");
 }
 
 static void advise_dry_run(json_t *problem, const json_t *volume)

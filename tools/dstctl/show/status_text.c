@@ -42,9 +42,9 @@ static const char *node_detail(const json_t *volume, const json_t *node, char bu
 	char size[32];
 
 	*buf = '\0';
-	if (json_is(node, "state", "trailing") && json_is(volume, "state", "standby"))
+	if (json_is(node, "state", "write-behind") && json_is(volume, "state", "standby"))
 		strcpy(buf, "asynchronous; the primary knows its lag");
-	else if (json_is(node, "state", "trailing"))
+	else if (json_is(node, "state", "write-behind"))
 		snprintf(buf, 96, "%s, behind by %s and %.2f s",
 			 json_flag(node, "asynchronous") ? "asynchronous" : "catches up",
 			 size_text(json_number(node, "lag"), size),

@@ -16,7 +16,7 @@
 #define MAX_REPEATED	(16U << 11)	/* sectors in the resync of a copy that begins to trail */
 #define FORGETTING	(30 * HZ)	/* it waits so long for fewer */
 #define EQUALIZING	(30 * HZ)	/* a catch-up waits so long for unclean regions */
-#define SETTLE		(5 * HZ)		/* between records that only store receipts */
+#define SETTLE		(5 * HZ)		/* between records that only store barrier acks */
 
 /* ---- the decision ---- */
 
@@ -66,66 +66,67 @@ static bool is_bad_time(const struct dstb_node *node)
 	const unsigned long *missed;
 	u32 i;
 
-	if (node->trail.verdict || !dstb_node_is_ready(node))
+	if (node->write_behind.verdict || !dstb_node_is_ready(node))
 		return false;
 	if (serves_unclean(node) || node->set->quiesced)
 		return true;
 	if (!dstb_node_in_sync(node))
 		return false;
-	if (dstb_members_of(node->set)->trail_later)
+	if (dstb_members_of(node->set)->write_behind_later)
 		return true;
 	for (i = 0; i < node->set->nr_data; i++) {
 		other = node->set->nodes[i];
-		if (dstb_node_is_up(other) && !other->trail.verdict && !dstb_node_is_slow(other) &&
-		    node->set->map.used[i] && !dstb_node_in_sync(other))
+		if (dstb_node_is_up(other) && !other->write_behind.verdict &&
+		    !dstb_node_is_slow(other) && node->set->map.used[i] &&
+		    !dstb_node_in_sync(other))
 			return true;
 	}
 	guard(rcu)(); /* resize.c replaces the bitmaps */
 	missed = READ_ONCE(node->sync.missed);
-	return missed && jiffies - node->trail.since < FORGETTING &&
+	return missed && jiffies - node->write_behind.since < FORGETTING &&
 	       (u64)bitmap_weight_and(missed, wi->bits, wi->nr_regions) << wi->shift > MAX_REPEATED;
 }
 
-static enum dstb_trail_verdict decide(struct dstb_node *node)
+static enum dstb_write_behind_verdict decide(struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
-	struct dstb_trail question = {
+	struct dstb_write_behind question = {
 		.node = node->index, .nr_nodes = set->nr_nodes,
 		.backlog = READ_ONCE(node->backlog.bytes), .lag_ms = dstb_backlog_lag_ms(node),
 		.limit = DSTB_BACKLOG_DEFAULT, .copies = 2,
 	};
-	enum dstb_trail_verdict verdict = dstb_ask_trail(&set->binding, &question);
+	enum dstb_write_behind_verdict verdict = dstb_ask_write_behind(&set->binding, &question);
 
 	/* A node that is to catch up keeps its terms, or its backlog could overflow just then. */
-	if (verdict || !dstb_node_trails(node)) {
+	if (verdict || !dstb_node_is_write_behind(node)) {
 		WRITE_ONCE(node->backlog.limit, question.limit);
 		WRITE_ONCE(node->backlog.slows, verdict && !question.resync);
 	}
 	guard(spinlock_irq)(&set->lock);
-	if (verdict && (is_bad_time(node) || dstb_members_of(set)->trail_bans ||
-			!dstb_core_may_trail(set->core, node->index, question.copies)))
-		return DSTB_TRAIL_NO;
+	if (verdict && (is_bad_time(node) || dstb_members_of(set)->write_behind_forbidden ||
+			!dstb_core_may_write_behind(set->core, node->index, question.copies)))
+		return DSTB_WRITE_BEHIND_NO;
 	return verdict;
 }
 
-static void note_verdict(struct dstb_node *node, enum dstb_trail_verdict verdict)
+static void note_verdict(struct dstb_node *node, enum dstb_write_behind_verdict verdict)
 {
-	struct dstb_node_trail *trail = &node->trail;
+	struct dstb_node_write_behind *write_behind = &node->write_behind;
 
-	if (verdict == trail->verdict)
+	if (verdict == write_behind->verdict)
 		return;
-	WRITE_ONCE(trail->since, jiffies);
-	smp_store_release(&trail->verdict, verdict); /* pairs with should_catch_up() */
+	WRITE_ONCE(write_behind->since, jiffies);
+	smp_store_release(&write_behind->verdict, verdict); /* pairs with should_catch_up() */
 	node->set->ops->changed(node->set);
 }
 
 /**
- * dstb_trail_watch() - ask which nodes are to trail, and stop waiting for them
+ * dstb_write_behind_watch() - ask which nodes are to trail, and stop waiting for them
  * @members:	the membership of the volume
  *
  * Context: the watch; sleeps, but does not wait for I/O.
  */
-void dstb_trail_watch(struct dstb_members *members)
+void dstb_write_behind_watch(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;
 	struct dstb_node *node;
@@ -137,8 +138,8 @@ void dstb_trail_watch(struct dstb_members *members)
 		note_verdict(node, decide(node));
 		dstb_backlog_watch(node);
 		if (READ_ONCE(node->backlog.mode) == DSTB_BACKLOG_ON)
-			dstb_meta_now(&members->trail_work);
-		else if (node->trail.verdict && !dstb_node_trails(node) &&
+			dstb_meta_now(&members->write_behind_work);
+		else if (node->write_behind.verdict && !dstb_node_is_write_behind(node) &&
 			 dstb_node_is_awaited(node))
 			dstb_member_set_aside(node, DSTB_ASYNCHRONOUS);
 	}
@@ -159,28 +160,31 @@ static bool is_any_catching_up(struct dstb_node_set *set)
 }
 
 /* While @later, no node in sync begins to trail. Needs the volume's control_lock. May sleep. */
-void dstb_trail_put_off(struct dstb_members *members, bool later)
+void dstb_write_behind_postpone(struct dstb_members *members, bool later)
 {
 	guard(mutex)(&members->set->nodes_lock);
-	members->trail_later = later;
+	members->write_behind_later = later;
 }
 
-/* Lets no node begin or go on to trail, until dstb_trail_allow(). May sleep. */
-void dstb_trail_ban(struct dstb_members *members)
+/* Lets no node begin or go on to trail, until dstb_write_behind_allow(). May sleep. */
+void dstb_write_behind_forbid(struct dstb_members *members)
 {
 	guard(mutex)(&members->set->nodes_lock);
-	members->trail_bans++;
+	members->write_behind_forbidden++;
 }
 
-/* Ends one dstb_trail_ban(). May sleep. */
-void dstb_trail_allow(struct dstb_members *members)
+/* Ends one dstb_write_behind_forbid(). May sleep. */
+void dstb_write_behind_allow(struct dstb_members *members)
 {
 	guard(mutex)(&members->set->nodes_lock);
-	members->trail_bans--;
+	members->write_behind_forbidden--;
 }
 
-/* After dstb_trail_ban(), waits some seconds at most until the nodes that trailed are in sync. */
-void dstb_trail_wait(struct dstb_members *members)
+/*
+ * After dstb_write_behind_forbid(), waits some seconds at most until the nodes that trailed are in
+ * sync.
+ */
+void dstb_write_behind_wait(struct dstb_members *members)
 {
 	wait_var_event_timeout(members->set, !is_any_catching_up(members->set), 4 * CATCH_UP);
 }
@@ -194,22 +198,25 @@ void dstb_trail_wait(struct dstb_members *members)
 static bool would_change_reads(struct dstb_node *node)
 {
 	guard(spinlock_irq)(&node->set->lock);
-	return dstb_core_may_trail(node->set->core, node->index, 1) && serves_unclean(node);
+	return dstb_core_may_write_behind(node->set->core, node->index, 1) && serves_unclean(node);
 }
 
 /* The resync may be unable to make the copies equal, so the wait for it has a limit. */
 static bool should_catch_up(struct dstb_node *node)
 {
-	return !smp_load_acquire(&node->trail.verdict) && /* pairs with note_verdict() */
-	       (jiffies - READ_ONCE(node->trail.since) >= EQUALIZING || !would_change_reads(node));
+	return !smp_load_acquire(&node->write_behind.verdict) && /* pairs with note_verdict() */
+	       (jiffies - READ_ONCE(node->write_behind.since) >= EQUALIZING ||
+		!would_change_reads(node));
 }
 
-/* Each try adds a receipt, which a very slow disk may not even end in time. So they get longer. */
+/*
+ * Each try adds a barrier ack, which a very slow disk may not even end in time. So they get longer.
+ */
 static bool catch_up(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 
-	if (!dstb_backlog_drain(node, CATCH_UP << min(node->trail.tries++, DOUBLINGS)))
+	if (!dstb_backlog_drain(node, CATCH_UP << min(node->write_behind.tries++, DOUBLINGS)))
 		return false;
 	/* The next record says that it is at most one era behind. */
 	dstb_rounds_drain(node);
@@ -223,13 +230,14 @@ static bool catch_up(struct dstb_node *node)
 }
 
 /**
- * dstb_trail_end_all() - let all nodes that trail catch up, because a commit needs their votes
+ * dstb_write_behind_end_all() - let all nodes that trail catch up, because a commit needs their
+ *		votes
  * @members:	the membership of the volume
  *
  * Context: the volume's meta_wq; sleeps for 1.5 s for each node, and up to 96 s at later tries.
  * Return: true if any node has caught up.
  */
-bool dstb_trail_end_all(struct dstb_members *members)
+bool dstb_write_behind_end_all(struct dstb_members *members)
 {
 	bool any = false;
 	u32 i;
@@ -241,13 +249,13 @@ bool dstb_trail_end_all(struct dstb_members *members)
 }
 
 /**
- * dstb_trail_stop() - bring a node into sync if it trails, because the volume stops
- * @node:	the node, after dstb_trail_ban(); no request or resync runs
+ * dstb_write_behind_stop() - bring a node into sync if it trails, because the volume stops
+ * @node:	the node, after dstb_write_behind_forbid(); no request or resync runs
  *
  * Context: process; sleeps for up to ten seconds.
  * Return: true if it has trailed, so that a commit must follow.
  */
-bool dstb_trail_stop(struct dstb_node *node)
+bool dstb_write_behind_stop(struct dstb_node *node)
 {
 	if (READ_ONCE(node->backlog.mode) != DSTB_BACKLOG_ON)
 		return false;
@@ -258,7 +266,10 @@ bool dstb_trail_stop(struct dstb_node *node)
 	return true;
 }
 
-/* Bits can be cleared only after a new era, a receipt for it, and a record with that receipt. */
+/*
+ * Bits can be cleared only after a new era, a barrier ack for it, and a record with that barrier
+ * ack.
+ */
 static void settle(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
@@ -277,28 +288,28 @@ static void settle(struct dstb_node *node)
 		return;
 	if (confirmed == settled && settled == era)
 		WRITE_ONCE(members->wi->unstamped, true);
-	if (confirmed == settled || time_before(jiffies, node->trail.recorded + SETTLE))
+	if (confirmed == settled || time_before(jiffies, node->write_behind.recorded + SETTLE))
 		return;
-	node->trail.recorded = jiffies;
+	node->write_behind.recorded = jiffies;
 	dstb_description_renew(members);
 }
 
-/* A receipt is a flush, so it is asked for only if it tells something new. */
-static void ask_receipt(struct dstb_node *node)
+/* A barrier ack is a flush, so it is asked for only if it tells something new. */
+static void ask_barrier_ack(struct dstb_node *node)
 {
-	struct dstb_receipt receipt, *last = &node->trail.asked;
+	struct dstb_barrier_ack barrier_ack, *last = &node->write_behind.asked;
 	bool news;
 
 	spin_lock_irq(&node->set->lock);
-	receipt = dstb_core_receipt(node->set->core, node->index, node->disk.stamp);
-	news = dstb_gen_before(last->gen, receipt.gen) || last->stamp != receipt.stamp ||
-	       last->whole != receipt.whole;
+	barrier_ack = dstb_core_barrier_ack(node->set->core, node->index, node->disk.stamp);
+	news = dstb_gen_before(last->gen, barrier_ack.gen) || last->stamp != barrier_ack.stamp ||
+	       last->whole != barrier_ack.whole;
 	spin_unlock_irq(&node->set->lock);
-	if (news && dstb_backlog_ask_receipt(node))
-		*last = receipt;
+	if (news && dstb_backlog_ask_barrier_ack(node))
+		*last = barrier_ack;
 }
 
-void dstb_trail_work_fn(void *arg)
+void dstb_write_behind_work_fn(void *arg)
 {
 	struct dstb_members *members = arg;
 	struct dstb_node *node;
@@ -312,8 +323,8 @@ void dstb_trail_work_fn(void *arg)
 			catch_up(node);
 			continue;
 		}
-		node->trail.tries = 0;
-		ask_receipt(node);
+		node->write_behind.tries = 0;
+		ask_barrier_ack(node);
 		settle(node);
 		/* It may have skipped writes since its resync last looked. */
 		if (dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT))
@@ -322,17 +333,17 @@ void dstb_trail_work_fn(void *arg)
 }
 
 /**
- * dstb_trail_link_up() - let a node trail if it is meant to
+ * dstb_write_behind_link_up() - let a node trail if it is meant to
  * @node:	the node, whose link has just come up
  *
  * Context: the volume's meta_wq, with the lock of the node set.
  */
-void dstb_trail_link_up(struct dstb_node *node)
+void dstb_write_behind_link_up(struct dstb_node *node)
 {
-	bool wanted = READ_ONCE(node->trail.verdict);
+	bool wanted = READ_ONCE(node->write_behind.verdict);
 
-	node->trail.asked = (struct dstb_receipt) {};
-	node->trail.recorded = jiffies - SETTLE;
-	node->trail.tries = 0;
-	dstb_backlog_open(node, wanted && dstb_core_trail(node->set->core, node->index));
+	node->write_behind.asked = (struct dstb_barrier_ack) {};
+	node->write_behind.recorded = jiffies - SETTLE;
+	node->write_behind.tries = 0;
+	dstb_backlog_open(node, wanted && dstb_core_set_write_behind(node->set->core, node->index));
 }

@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Members that nobody waits for. All writes to a trailing member, also those of metadata, go to a
- * backlog that keeps their order. So its disk is always in a state that a broken link could have
+ * Members that nobody waits for. All writes to a write-behind member, also those of metadata, go to
+ * a backlog that keeps their order. So its disk is always in a state that a broken link could have
  * left earlier.
  *
  * The end of a write to such a member proves nothing. What its disk has is known only from a
- * receipt: a flush in the backlog, which names the record and the stamp that came before it.
+ * barrier ack: a flush in the backlog, which names the record and the stamp that came before it.
  *
- * It never counts as in sync, and an era begins without it. The record has its last receipt
+ * It never counts as in sync, and an era begins without it. The record has its last barrier ack
  * instead, so that an election still notices a rollback.
  */
 #include "recovery/core.h"
 
 /**
- * dstb_core_may_trail() - decide whether the volume can do without waiting for a member
+ * dstb_core_may_write_behind() - decide whether the volume can do without waiting for a member
  * @core:	the core
  * @i:		the member
  * @copies:	how many other copies in sync each of its extents must have; at least min_copies
  *
  * Return: true if it has them, and the members that do not trail are a quorum.
  */
-bool dstb_core_may_trail(const struct dstb_core *core, u32 i, u32 copies)
+bool dstb_core_may_write_behind(const struct dstb_core *core, u32 i, u32 copies)
 {
 	/* An old shard fits no other one. */
 	if (dstb_has_parity(&core->map->geo))
@@ -31,34 +31,35 @@ bool dstb_core_may_trail(const struct dstb_core *core, u32 i, u32 copies)
 }
 
 /**
- * dstb_core_trail() - let a member trail, right after dstb_core_link_up()
+ * dstb_core_set_write_behind() - let a member trail, right after dstb_core_link_up()
  * @core:	the core
  * @i:		the member
  *
  * Return: true if it trails now. It does so until dstb_core_caught_up(), or its next link.
  */
-bool dstb_core_trail(struct dstb_core *core, u32 i)
+bool dstb_core_set_write_behind(struct dstb_core *core, u32 i)
 {
-	if (core->members[i].data != DSTB_DATA_OUTDATED || !dstb_core_may_trail(core, i, 1))
+	if (core->members[i].data != DSTB_DATA_OUTDATED || !dstb_core_may_write_behind(core, i, 1))
 		return false;
-	core->members[i].marks |= DSTB_MARK_TRAILING;
+	core->members[i].marks |= DSTB_MARK_WRITE_BEHIND;
 	return true;
 }
 
 /**
- * dstb_core_receipt() - describe what a trailing member has got so far
+ * dstb_core_barrier_ack() - describe what a write-behind member has got so far
  * @core:	the core
  * @i:		the member, with its link up
  * @stamp:	the last one that has entered its backlog, if it is ready
  *
- * Return: the receipt, for the end of its backlog.
+ * Return: the barrier ack, for the end of its backlog.
  */
-struct dstb_receipt dstb_core_receipt(const struct dstb_core *core, u32 i, DSTB_COUNTER stamp)
+struct dstb_barrier_ack dstb_core_barrier_ack(const struct dstb_core *core, u32 i,
+					      DSTB_COUNTER stamp)
 {
 	const struct dstb_member *m = &core->members[i];
 	bool sent = m->marks & DSTB_MARK_SENT, ready = m->link == DSTB_LINK_READY;
 
-	return (struct dstb_receipt) {
+	return (struct dstb_barrier_ack) {
 		.gen = sent ? core->record.gen : m->gen,
 		.stamp = ready ? stamp : m->stamp,
 		.whole = sent && ready &&
@@ -67,22 +68,23 @@ struct dstb_receipt dstb_core_receipt(const struct dstb_core *core, u32 i, DSTB_
 }
 
 /**
- * dstb_core_confirm() - report that the disk of a trailing member has flushed all before a receipt
+ * dstb_core_confirm() - report that the disk of a write-behind member has flushed all before a
+ *		barrier ack
  * @core:	the core
- * @i:		the member. Its link has been up since dstb_core_receipt()
- * @receipt:	the receipt
+ * @i:		the member. Its link has been up since dstb_core_barrier_ack()
+ * @barrier_ack: the barrier ack
  */
-void dstb_core_confirm(struct dstb_core *core, u32 i, const struct dstb_receipt *receipt)
+void dstb_core_confirm(struct dstb_core *core, u32 i, const struct dstb_barrier_ack *barrier_ack)
 {
 	struct dstb_member *m = &core->members[i];
 
-	if (dstb_gen_before(m->gen, receipt->gen))
-		m->gen = receipt->gen;
-	m->stamp = receipt->stamp;
+	if (dstb_gen_before(m->gen, barrier_ack->gen))
+		m->gen = barrier_ack->gen;
+	m->stamp = barrier_ack->stamp;
 }
 
 /**
- * dstb_core_settled_era() - find out which writes a trailing member has for good
+ * dstb_core_settled_era() - find out which writes a write-behind member has for good
  * @core:	the core
  * @i:		the member
  *
@@ -103,9 +105,9 @@ DSTB_COUNTER dstb_core_settled_era(const struct dstb_core *core, u32 i)
 /**
  * dstb_core_caught_up() - report that a member no longer trails
  * @core:	the core, between two rounds of writes
- * @i:		the member. Its backlog is empty, and has ended with a receipt
+ * @i:		the member. Its backlog is empty, and has ended with a barrier ack
  */
 void dstb_core_caught_up(struct dstb_core *core, u32 i)
 {
-	core->members[i].marks &= ~(DSTB_MARK_TRAILING | DSTB_MARK_SENT);
+	core->members[i].marks &= ~(DSTB_MARK_WRITE_BEHIND | DSTB_MARK_SENT);
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The state of a node that trails. members/trail.c decides whether it does, and backlog.c keeps its
- * writes.
+ * The state of a node that trails. members/write_behind.c decides whether it does, and backlog.c
+ * keeps its writes.
  */
-#ifndef _DSTB_TRAILING_H
-#define _DSTB_TRAILING_H
+#ifndef _DSTB_WRITE_BEHIND_H
+#define _DSTB_WRITE_BEHIND_H
 
 #include <linux/spinlock.h>
 #include <linux/wait.h>
@@ -68,10 +68,10 @@ struct dstb_drain {
 };
 
 /**
- * struct dstb_backlog - the writes that a trailing node has yet to store, with their data
+ * struct dstb_backlog - the writes that a write-behind node has yet to store, with their data
  * @ops:	its functions
  * @lock:	protects the rest, except @regions; irq-safe, nests inside the lock of the node set
- * @mode:	enum dstb_backlog_mode. Requests go by dstb_node_trails() instead
+ * @mode:	enum dstb_backlog_mode. Requests go by dstb_node_is_write_behind() instead
  * @unflushed:	it has got a write without FUA since its last flush
  * @slows:	while the copy is whole, writes wait for room. Set by the watch
  * @starved:	a leg has got no memory since @work has last begun
@@ -120,19 +120,19 @@ struct dstb_backlog {
 };
 
 /**
- * struct dstb_node_trail - whether a node is to trail: members/trail.c
- * @verdict:	enum dstb_trail_verdict. The watch sets it; read anywhere
+ * struct dstb_node_write_behind - whether a node is to trail: members/write_behind.c
+ * @verdict:	enum dstb_write_behind_verdict. The watch sets it; read anywhere
  * @since:	jiffies of its last change
- * @asked:	the last receipt in its backlog. Only the meta_wq uses this
+ * @asked:	the last barrier ack in its backlog. Only the meta_wq uses this
  * @tries:	to catch up, which have failed in a row. Likewise
- * @recorded:	jiffies at which a record was last made for its receipts. Likewise
+ * @recorded:	jiffies at which a record was last made for its barrier acks. Likewise
  */
-struct dstb_node_trail {
+struct dstb_node_write_behind {
 	u8 verdict;
 	unsigned long since;
-	struct dstb_receipt asked;
+	struct dstb_barrier_ack asked;
 	u32 tries;
 	unsigned long recorded;
 };
 
-#endif /* _DSTB_TRAILING_H */
+#endif /* _DSTB_WRITE_BEHIND_H */

@@ -30,7 +30,7 @@ two_sites() {
 	writes 0 1024
 	slow_link init far delay 25ms limit 100000
 	slow_link far init delay 25ms limit 100000
-	because 2 trailing asynchronous
+	because 2 write-behind asynchronous
 }
 # small_backlog: creates volume v with an asynchronous copy on the local disk /dev/mapper/c, and a backlog of 8 MiB
 small_backlog() {
@@ -38,7 +38,7 @@ small_backlog() {
 	dm_delay c "$(disk raw-c 16)" 0 > /dev/null
 	volume v --policy sites --param backlog=8M "$(disk a 16)" "$(disk b 16)" /dev/mapper/c,zone=1
 	writes 0 1024
-	because 2 trailing asynchronous
+	because 2 write-behind asynchronous
 }
 # commits SECONDS [RATE]: writes and flushes for so long, 50 times a second. Sets $most to the longest of them, in milliseconds.
 commits() {
@@ -208,7 +208,7 @@ slow_down() {
 	commits 10 200
 	at_most "the longest commit in ms" "$most" 50
 	pace c 0
-	retry 300 state_is 2 trailing
+	retry 300 state_is 2 write-behind
 }
 
 # floods SECONDS: writes and flushes as fast as possible, and reports the writes a second
@@ -227,14 +227,14 @@ floods() {
 	run dstctl status v
 	wait $!
 	[[ $output =~ "far slower than usual" ]] || { echo "$output"; false; }
-	state_is 2 trailing
+	state_is 2 write-behind
 	retry 60 dstctl status v
 	pace c 25
 	floods 15
 	state_is 2 outdated
 	at_most "writes a second" 800 "$(floods 5)"
 	pace c 0
-	retry 120 state_is 2 trailing
+	retry 120 state_is 2 write-behind
 }
 
 @test "a thin link keeps its asynchronous copy if the data is mostly zeroes" {
@@ -243,7 +243,7 @@ floods() {
 	for _ in {1..64}; do head -c 4k /dev/urandom; head -c 124k /dev/zero; done > "$data"
 	slow_link init far delay 5ms rate 20mbit limit 1000
 	for _ in {1..32}; do dd if="$data" of=/dev/dst/v bs=1M oflag=direct status=none; done
-	state_is 2 trailing
+	state_is 2 write-behind
 	not grep 'it is slow' <(dmesg_since)
 }
 
@@ -289,7 +289,7 @@ floods() {
 	heal
 	because 2 syncing ""
 	history_start /dev/dst/v --size 12M --max 4096 --pause 80
-	retry 50 state_is 2 trailing
+	retry 50 state_is 2 write-behind
 	history_stop
 }
 
@@ -299,12 +299,12 @@ floods() {
 	loop=$(loop_disk c 18M)
 	remote c "$loop"
 	volume v --policy sites "$(disk a 16)" "$(disk b 16)" "dst://$far/c,zone=1"
-	because 2 trailing asynchronous
+	because 2 write-behind asynchronous
 	patterns 8
 	put "$new" /dev/dst/v
 	blkdiscard -f -z -o 1M -l 3M /dev/dst/v
 	sleep 5
-	because 2 trailing asynchronous
+	because 2 write-behind asynchronous
 	stop v
 	same_bytes /dev/a "$loop" $((8 << 20))
 }
@@ -494,7 +494,7 @@ discards() { blkdiscard -f -o "$1M" -l 1M /dev/dst/v; }
 	at_most "the backlog in bytes" "$(node_field v 2 lag)" $((8 << 20))
 	retry 10 told 2 syncing
 	told 2 outdated "backlog is full"
-	because 2 trailing asynchronous
+	because 2 write-behind asynchronous
 	stop v
 	got "$new" /dev/c
 }
@@ -507,9 +507,9 @@ discards() { blkdiscard -f -o "$1M" -l 1M /dev/dst/v; }
 		--rate_iops=4000 > /dev/null
 	at_most "the lag in ms" "$(node_field v 2 lag_ms)" 200
 	status_says "HEALTHY"
-	status_says "trailing +asynchronous, behind by"
+	status_says "write-behind +asynchronous, behind by"
 	quiet v
-	state_is 2 trailing
+	state_is 2 write-behind
 }
 
 @test "after the loss of the first site, ext4 recovers on the other one, with the files up to some moment" {
@@ -550,7 +550,7 @@ discards() { blkdiscard -f -o "$1M" -l 1M /dev/dst/v; }
 	sleep 2
 	dstctl volume set v --resync pause
 	state_is 2 syncing
-	retry 30 node_is v 2 state trailing
+	retry 30 node_is v 2 state write-behind
 	stop v
 	got "$new" /dev/c
 }
@@ -598,13 +598,13 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	dstctl node add v "dst://$far/d,zone=1"
 	sleep 10
 	dstctl volume set v --resync resume
-	because 3 trailing asynchronous
+	because 3 write-behind asynchronous
 	sleep 30
 	dstctl node suspend v 3
 	dd if="$old" of=/dev/dst/v bs=4k count=1 oflag=direct status=none
 	for name in a b; do spoil /dev/$name 8192 512; done
 	dstctl node resume v 3
-	because 3 trailing asynchronous
+	because 3 write-behind asynchronous
 	stop v
 	got "$old" /dev/d
 }
@@ -616,7 +616,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	stop v
 	got "$new" /dev/c
 	again v /dev/a /dev/b "dst://$far/c"
-	because 2 trailing asynchronous
+	because 2 write-behind asynchronous
 }
 
 @test "a volume with an asynchronous copy can grow, be scrubbed, and get its nodes replaced" {
@@ -630,7 +630,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	changes_are 2 ""
 	dstctl volume resize v --size 24M
 	put "$old" /dev/dst/v 18
-	because 2 trailing asynchronous
+	because 2 write-behind asynchronous
 	dstctl volume scrub v --wait
 	spoil /dev/c 8192 512
 	not dstctl volume scrub v --wait
@@ -638,7 +638,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	dstctl node replace v 0 "$(disk n 32)" --wait
 	remote d "$(disk d 32)"
 	dstctl node replace v 2 "dst://$far/d" --wait
-	because 2 trailing asynchronous
+	because 2 write-behind asynchronous
 	stop v
 	recovered v "dst://$far/d"
 	got "$new" /dev/dst/v
@@ -660,7 +660,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	commits 2
 	# A write may wait while the local disks store a record, but never for the round trip of 50 ms.
 	at_most "the longest commit in ms" "$most" 15
-	because 2 trailing asynchronous
+	because 2 write-behind asynchronous
 	retry 10 node_is v 2 lag 0
 	cut
 	dstctl volume stop v --force
@@ -677,7 +677,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	volume v --policy sites "$(disk a 16)" "dst://$far/c,zone=1" --witness "$(disk w 16)"
 	patterns 4
 	put "$old" /dev/dst/v
-	because 1 trailing asynchronous
+	because 1 write-behind asynchronous
 	refused "last one that has all data: node 1 is an asynchronous copy.*volume set v --param sync=1" dstctl node remove v 0
 	dstctl volume set v --param sync=1
 	retry 30 state_is 1 in-sync
@@ -707,7 +707,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	node_is v 1 state syncing
 	node_is v 2 state in-sync
 	dstctl volume set v --resync-limit none
-	because 2 trailing asynchronous
+	because 2 write-behind asynchronous
 }
 
 # Guards against: the reads go to another copy, and return older data than before (R3).
@@ -729,7 +729,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	sleep 2
 	got "$new" /dev/dst/v
 	dstctl volume set v --resync-limit none
-	because 0 trailing asynchronous
+	because 0 write-behind asynchronous
 	got "$new" /dev/dst/v
 }
 
@@ -741,7 +741,7 @@ only_on_first() {
 	volume v --policy sites "dst://$far/c,zone=1" "$(dm_linear near "$(disk a 16)")" "$@"
 	patterns 4
 	put "$old" /dev/dst/v
-	because 0 trailing asynchronous
+	because 0 write-behind asynchronous
 	dstctl volume set v --resync-limit 256K
 	dm_hole near /dev/a 0 8192
 	eio dd if="$new" of=/dev/dst/v bs=4M oflag=direct status=none
