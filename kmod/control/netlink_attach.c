@@ -349,7 +349,8 @@ static enum dst_node_state recorded_state(const struct dstb_super *super, u32 i)
 		return DST_NODE_STATE_IN_SYNC;
 	if (super->nodes[i].async)
 		return DST_NODE_STATE_WRITE_BEHIND;
-	return dstb_record_is_stamped(record, i) ? DST_NODE_STATE_SYNCING : DST_NODE_STATE_OUTDATED;
+	return dstb_record_has_bitmap_seq(record, i) ? DST_NODE_STATE_SYNCING :
+						       DST_NODE_STATE_OUTDATED;
 }
 
 /* One node alone may know that a copy has missed writes. The operator must see that. */

@@ -447,7 +447,7 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
 	const struct dstb_sync *sync = dstb_members_of(node->set)->sync;
 	unsigned long since = READ_ONCE(node->since), end = READ_ONCE(node->life->grace_end);
-	u32 ms = jiffies_to_msecs(jiffies - READ_ONCE(node->sync.stamp));
+	u32 ms = jiffies_to_msecs(jiffies - READ_ONCE(node->sync.began_at));
 	u64 left_ms = 0, total = 0, done = 0;
 	unsigned long now = jiffies;
 

@@ -181,7 +181,7 @@ static void put_label(struct dst_disk_super *disk, const struct dstb_label *labe
 		disk->nodes[i].machine = cpu_to_le16(record->entries[i].machine);
 		disk->nodes[i].rank = cpu_to_le16(record->entries[i].rank);
 		disk->nodes[i].gen = put_gen(record->entries[i].gen);
-		disk->nodes[i].stamp = cpu_to_le64(record->entries[i].stamp);
+		disk->nodes[i].bitmap_seq = cpu_to_le64(record->entries[i].bitmap_seq);
 	}
 }
 
@@ -194,8 +194,8 @@ static void put_lost(struct dst_disk_super *disk, const struct dstb_super *super
 	for (i = 0; i < super->nr_lost; i++) {
 		lost[i].first = cpu_to_le64(super->lost[i].first);
 		lost[i].sectors = cpu_to_le64(super->lost[i].sectors);
-		for (k = 0; k < DST_DISK_KEEPERS; k++)
-			lost[i].keepers[k] = cpu_to_le32(super->lost[i].keepers[k]);
+		for (k = 0; k < DST_DISK_SECTOR_HOLDERS; k++)
+			lost[i].sector_holders[k] = cpu_to_le32(super->lost[i].sector_holders[k]);
 	}
 }
 
@@ -420,7 +420,7 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 
 	label->id = dstb_disk_id(disk->node);
 	label->promised = le64_to_cpu(disk->promised);
-	label->stamp = DSTB_NO_STAMP;
+	label->bitmap_seq = DSTB_NO_BITMAP_SEQ;
 	label->later.member = le64_to_cpu(disk->later.member);
 	label->later.timeline = le64_to_cpu(disk->later.timeline);
 	record->gen = get_gen(disk->gen);
@@ -440,7 +440,7 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 		record->entries[i].machine = le16_to_cpu(disk->nodes[i].machine);
 		record->entries[i].rank = le16_to_cpu(disk->nodes[i].rank);
 		record->entries[i].gen = get_gen(disk->nodes[i].gen);
-		record->entries[i].stamp = le64_to_cpu(disk->nodes[i].stamp);
+		record->entries[i].bitmap_seq = le64_to_cpu(disk->nodes[i].bitmap_seq);
 	}
 }
 
@@ -453,8 +453,8 @@ static void get_lost(struct dstb_super *super, const struct dst_disk_super *disk
 	for (i = 0; i < super->nr_lost; i++) {
 		super->lost[i].first = le64_to_cpu(lost[i].first);
 		super->lost[i].sectors = le64_to_cpu(lost[i].sectors);
-		for (k = 0; k < DST_DISK_KEEPERS; k++)
-			super->lost[i].keepers[k] = le32_to_cpu(lost[i].keepers[k]);
+		for (k = 0; k < DST_DISK_SECTOR_HOLDERS; k++)
+			super->lost[i].sector_holders[k] = le32_to_cpu(lost[i].sector_holders[k]);
 	}
 }
 
@@ -820,18 +820,18 @@ static u32 crc_of_bits(const struct dst_disk_bits *disk)
  * dstb_disk_bits_encode() - encode a sector of the bitmap
  * @disk:	gets the sector
  * @index:	number of the sector in the bitmap
- * @stamp:	of this write
+ * @bitmap_seq:	of this write
  * @words:	the bits, in DST_DISK_BITS_WORDS words
  *
  * Context: any.
  */
-void dstb_disk_bits_encode(struct dst_disk_bits *disk, u32 index, u64 stamp, const u64 *words)
+void dstb_disk_bits_encode(struct dst_disk_bits *disk, u32 index, u64 bitmap_seq, const u64 *words)
 {
 	u32 i;
 
 	for (i = 0; i < DST_DISK_BITS_WORDS; i++)
 		disk->words[i] = cpu_to_le64(words[i]);
-	disk->stamp = cpu_to_le64(stamp);
+	disk->bitmap_seq = cpu_to_le64(bitmap_seq);
 	disk->index = cpu_to_le32(index);
 	disk->crc = cpu_to_le32(crc_of_bits(disk));
 }

@@ -43,7 +43,7 @@ struct dstb_scrub_result {
 struct dstb_super_lost {
 	u64 first;
 	u64 sectors;
-	u32 keepers[DST_DISK_KEEPERS];
+	u32 sector_holders[DST_DISK_SECTOR_HOLDERS];
 };
 
 /* Where the replay of a journal begins: see struct dst_disk_parity. */
@@ -136,7 +136,7 @@ const char *dstb_disk_newer_text(const struct dstb_super *head, struct dstb_newe
 u64 dstb_disk_id(const u8 *uuid);
 
 u32 dstb_disk_regions(const struct dstb_geometry *geo);
-void dstb_disk_bits_encode(struct dst_disk_bits *disk, u32 index, u64 stamp, const u64 *words);
+void dstb_disk_bits_encode(struct dst_disk_bits *disk, u32 index, u64 bitmap_seq, const u64 *words);
 bool dstb_disk_bits_decode(const struct dst_disk_bits *disk, u32 index, u64 *words);
 
 #endif /* _DSTB_DISK_H */

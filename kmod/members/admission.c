@@ -295,7 +295,7 @@ static void enter(struct admission *a, const struct dstb_super *theirs)
 static void admit_member(struct admission *a, struct dstb_super *theirs)
 {
 	struct dstb_node *node = a->node;
-	int err = dstb_super_read_stamp(node, theirs);
+	int err = dstb_super_read_bitmap_seq(node, theirs);
 	struct dstb_node_set *set = node->set;
 	enum dstb_verdict verdict;
 	bool forked, yields, succeeded;

@@ -11,20 +11,21 @@
 #include "members/members.h"
 
 /**
- * dstb_super_read_stamp() - find the highest stamp in the bitmap of a node
+ * dstb_super_read_bitmap_seq() - find the highest bitmap sequence number in the bitmap of a node
  * @node:	the node, open
- * @super:	its superblock. Gets the stamp, if the node has a bitmap and all of it is intact
+ * @super:	its superblock. Gets the bitmap sequence number, if the node has a bitmap and all of
+ *		it is intact
  *
  * Context: process, may sleep.
  * Return: 0, -ENOLINK or -ENOMEM.
  */
-int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
+int dstb_super_read_bitmap_seq(struct dstb_node *node, struct dstb_super *super)
 {
 	struct dst_disk_bits *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
 	u32 first = dstb_geometry_bitmap_sector(&super->geo);
 	u32 regions = dstb_disk_regions(&super->geo);
 	u32 nr = round_up(DIV_ROUND_UP(regions, DST_DISK_BITS), BLOCK_SECTORS);
-	u64 words[DST_DISK_BITS_WORDS], stamp = 0;
+	u64 words[DST_DISK_BITS_WORDS], bitmap_seq = 0;
 	int err = area ? 0 : -ENOMEM;
 	u32 i;
 
@@ -38,10 +39,10 @@ int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 			return err == -ENOLINK || err == -ENOMEM ? err : 0;
 		if (!dstb_disk_bits_decode(&area[i % AREA_SECTORS], i, words))
 			return 0;
-		stamp = max(stamp, le64_to_cpu(area[i % AREA_SECTORS].stamp));
+		bitmap_seq = max(bitmap_seq, le64_to_cpu(area[i % AREA_SECTORS].bitmap_seq));
 	}
 	if (!err)
-		super->label.stamp = stamp;
+		super->label.bitmap_seq = bitmap_seq;
 	return err;
 }
 

@@ -55,7 +55,7 @@ void dstb_description_update(struct dstb_members *members)
 	for (i = 0; i < set->nr_nodes; i++)
 		note_node(super, set->nodes[i]);
 	note_roles(members);
-	if (dstb_mismatch_update_keepers(members->wi) && set->started)
+	if (dstb_mismatch_update_sector_holders(members->wi) && set->started)
 		dstb_meta_later(&members->commit_work, HZ);
 	dstb_lost_store(&members->wi->lost, super);
 	/* After the list, so that no mismatch is stored without its warning. */
@@ -162,7 +162,7 @@ bool dstb_description_committed(struct dstb_members *members)
 	return dstb_lost_committed(&members->wi->lost, members->super);
 }
 
-/* Asks for a record although nothing differs, for the stamps that it has. */
+/* Asks for a record although nothing differs, for the bitmap sequence numbers that it has. */
 void dstb_description_renew(struct dstb_members *members)
 {
 	members->said.hash = 0;

@@ -88,7 +88,7 @@ static int begin_resync(struct dstb_node *node, bool full)
 			clear_bit(nr, node->sync.lacks);
 	node->sync.total = bitmap_weight(node->sync.lacks, wi->nr_regions);
 	node->sync.done = 0;
-	node->sync.stamp = jiffies;
+	node->sync.began_at = jiffies;
 	return 0;
 }
 
@@ -106,7 +106,7 @@ static int begin_partial(struct dstb_node *node)
 	}
 	node->sync.total = 0;
 	node->sync.done = 0;
-	node->sync.stamp = jiffies;
+	node->sync.began_at = jiffies;
 	return dstb_bitmap_merge(wi, node);
 }
 

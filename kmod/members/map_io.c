@@ -484,8 +484,8 @@ int dstb_map_io_reserve(struct dstb_node *node, const struct dstb_geometry *geo)
 	int err = 0;
 
 	dstb_store_drain(node);
-	/* An older map may be larger, except for that of a bystander. */
-	if (!is_settled(node) && data_race(!node->set->core->members[node->index].bystander))
+	/* An older map may be larger, except for that of an uninvolved node. */
+	if (!is_settled(node) && data_race(!node->set->core->members[node->index].uninvolved))
 		return 0;
 	memset(members->super_bufs, 0, DSTB_MAP_GRANULE);
 	for (; at < map_bytes(geo) && !err; at += len) {

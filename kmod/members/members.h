@@ -260,7 +260,7 @@ bool dstb_admit_new_disk(struct dstb_node *node);
 void dstb_admit(struct dstb_node *node);
 
 /* area.c */
-int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super);
+int dstb_super_read_bitmap_seq(struct dstb_node *node, struct dstb_super *super);
 int dstb_super_check_blank(struct dstb_endpoint *ep, u64 *sector);
 int dstb_super_test_write(struct dstb_endpoint *ep);
 int dstb_super_wipe(struct dstb_endpoint *ep);

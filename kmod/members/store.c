@@ -3,9 +3,9 @@
  * Each node has a worker that stores its records, one at a time: first the map, and then both
  * superblocks. The meta_wq prepares each of them.
  *
- * A commit does not wait for the bystanders of a switch, nor for a node that was given up as slow,
- * unless it needs their votes. Their workers get copies of all that they write. A node that is
- * still busy skips records, and gets the latest one when it is done.
+ * A commit does not wait for the uninvolved nodes of a switch, nor for a node that was given up as
+ * slow, unless it needs their votes. Their workers get copies of all that they write. A node that
+ * is still busy skips records, and gets the latest one when it is done.
  */
 #include <linux/slab.h>
 
@@ -84,7 +84,7 @@ static bool is_awaited(const struct dstb_node *node)
 	if (dstb_node_is_slow(node) && !dstb_node_is_awaited(node) &&
 	    !dstb_node_is_write_behind(node))
 		return false;
-	return !node->set->core->members[node->index].bystander;
+	return !node->set->core->members[node->index].uninvolved;
 }
 
 /* Reserves the worker of a node that is not busy. Needs set->lock. */

@@ -218,7 +218,7 @@ static bool catch_up(struct dstb_node *node)
 
 	if (!dstb_backlog_drain(node, CATCH_UP << min(node->write_behind.tries++, DOUBLINGS)))
 		return false;
-	/* The next record says that it is at most one era behind. */
+	/* The next record says that it is at most one bitmap epoch behind. */
 	dstb_rounds_drain(node);
 	spin_lock_irq(&node->set->lock);
 	if (dstb_node_is_ready(node))
@@ -267,27 +267,27 @@ bool dstb_write_behind_stop(struct dstb_node *node)
 }
 
 /*
- * Bits can be cleared only after a new era, a barrier ack for it, and a record with that barrier
- * ack.
+ * Bits can be cleared only after a new bitmap epoch, a barrier ack for it, and a record with that
+ * barrier ack.
  */
 static void settle(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 	struct dstb_core *core = node->set->core;
-	u64 settled, confirmed, era;
+	u64 settled, confirmed, bitmap_epoch;
 
 	if (xa_empty(&node->backlog.regions) || READ_ONCE(node->set->quiesced))
 		return;
 	spin_lock_irq(&node->set->lock);
-	era = core->era;
-	settled = dstb_core_settled_era(core, node->index);
-	confirmed = dstb_era_of(core->members[node->index].stamp);
+	bitmap_epoch = core->bitmap_epoch;
+	settled = dstb_core_settled_bitmap_epoch(core, node->index);
+	confirmed = dstb_bitmap_epoch_of(core->members[node->index].bitmap_seq);
 	spin_unlock_irq(&node->set->lock);
 	dstb_write_intent_sweep(members->wi);
 	if (!dstb_unsettled_prune(node, settled))
 		return;
-	if (confirmed == settled && settled == era)
-		WRITE_ONCE(members->wi->unstamped, true);
+	if (confirmed == settled && settled == bitmap_epoch)
+		WRITE_ONCE(members->wi->needs_epoch, true);
 	if (confirmed == settled || time_before(jiffies, node->write_behind.recorded + SETTLE))
 		return;
 	node->write_behind.recorded = jiffies;
@@ -301,9 +301,9 @@ static void ask_barrier_ack(struct dstb_node *node)
 	bool news;
 
 	spin_lock_irq(&node->set->lock);
-	barrier_ack = dstb_core_barrier_ack(node->set->core, node->index, node->disk.stamp);
-	news = dstb_gen_before(last->gen, barrier_ack.gen) || last->stamp != barrier_ack.stamp ||
-	       last->whole != barrier_ack.whole;
+	barrier_ack = dstb_core_barrier_ack(node->set->core, node->index, node->disk.bitmap_seq);
+	news = dstb_gen_before(last->gen, barrier_ack.gen) ||
+	       last->bitmap_seq != barrier_ack.bitmap_seq || last->whole != barrier_ack.whole;
 	spin_unlock_irq(&node->set->lock);
 	if (news && dstb_backlog_ask_barrier_ack(node))
 		*last = barrier_ack;

@@ -33,7 +33,7 @@ struct dstb_switch {
  * @nr:		length of @all
  * @mios:	memory for DSTB_MAX_ROUND flushes
  * @deadline:	NULL, or one for each wait for the holders. Its callback may set errors
- * @ticket:	of the rounds that give the holders their stamps
+ * @ticket:	of the rounds that give the holders their bitmap sequence numbers
  * @gen:	of the record
  */
 struct dstb_switching {

@@ -62,8 +62,8 @@ static u32 needs_bits(struct dstb_node_set *set, const struct dstb_switch *s)
 }
 
 /*
- * The new holders need the bits of their extents. The record will have their new stamps, which show
- * a rollback to before the flush. Returns true if a bit is new.
+ * The new holders need the bits of their extents. The record will have their new bitmap sequence
+ * numbers, which show a rollback to before the flush. Returns true if a bit is new.
  */
 static bool mark_bits(struct dstb_switching *sw)
 {
@@ -80,7 +80,7 @@ static bool mark_bits(struct dstb_switching *sw)
 	return any;
 }
 
-static void begin_stamp_fn(void *arg)
+static void begin_bitmap_seq_fn(void *arg)
 {
 	struct dstb_switching *sw = arg;
 
@@ -89,7 +89,7 @@ static void begin_stamp_fn(void *arg)
 }
 
 /* A bit may have been cleared meanwhile. A node that has joined has got the whole bitmap. */
-static void end_stamp(struct dstb_switching *sw)
+static void end_bitmap_seq(struct dstb_switching *sw)
 {
 	struct dstb_write_intent *wi = sw->members->wi;
 
@@ -158,8 +158,10 @@ static void find_holders(const struct dstb_switching *sw, unsigned long *nodes)
 	}
 }
 
-/* Drops those @nodes that are done with their stamp. Returns true if none is left. */
-static bool have_stamp(const struct dstb_switching *sw, unsigned long *nodes)
+/*
+ * Drops those @nodes that are done with their bitmap sequence number. Returns true if none is left.
+ */
+static bool have_bitmap_seq(const struct dstb_switching *sw, unsigned long *nodes)
 {
 	struct dstb_node_set *set = sw->members->set;
 	u32 i;
@@ -185,7 +187,7 @@ static bool have_record(const struct dstb_switching *sw, unsigned long *nodes)
 }
 
 /**
- * dstb_switch_prepare() - flush the holders, and give them a new stamp
+ * dstb_switch_prepare() - flush the holders, and give them a new bitmap sequence number
  * @sw:		the switches. dstb_switch_all() must follow
  *
  * Context: process, may sleep; not on the meta_wq. The table of nodes does not change.
@@ -196,11 +198,11 @@ void dstb_switch_prepare(struct dstb_switching *sw)
 	DECLARE_BITMAP(nodes, DSTB_MAX_NODES) = {};
 
 	flush_holders(sw);
-	dstb_meta_call(sw->members->set->meta_wq, begin_stamp_fn, sw);
+	dstb_meta_call(sw->members->set->meta_wq, begin_bitmap_seq_fn, sw);
 	find_holders(sw, nodes);
-	if (sw->deadline && !wait_event_idle_timeout(*wait, have_stamp(sw, nodes), DSTB_LATE))
+	if (sw->deadline && !wait_event_idle_timeout(*wait, have_bitmap_seq(sw, nodes), DSTB_LATE))
 		sw->deadline->missed(sw->deadline, nodes);
-	wait_event_idle(*wait, have_stamp(sw, nodes));
+	wait_event_idle(*wait, have_bitmap_seq(sw, nodes));
 }
 
 /* Returns true if no holder has been lost since @baseline. It may have lost its cache then. */
@@ -248,7 +250,10 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 		return -EAGAIN;
 	if (!new_data && !is_unchanged(members, baseline, &s->to))
 		return -EAGAIN;
-	/* Only the stamp has tested the holders. A record that none stores would hold all I/O. */
+	/*
+	 * Only the bitmap sequence number has tested the holders. A record that none stores would
+	 * hold all I/O.
+	 */
 	if (!new_data)
 		return dstb_bitmap_is_bad(wi, dstb_extent_region(wi, s->extent)) ? -EIO : 0;
 	if (READ_ONCE(wi->flush_failed) || wi->all_unclean_gen != baseline->all_unclean_gen ||
@@ -340,7 +345,7 @@ static bool switch_locked(struct dstb_switching *sw)
 bool dstb_switch_all(struct dstb_switching *sw)
 {
 	dstb_commit(sw->members);
-	end_stamp(sw);
+	end_bitmap_seq(sw);
 	if (sw->members->path->parity)
 		store_rows(sw);
 	if (!switch_locked(sw))

@@ -483,7 +483,7 @@ static bool add_barrier_ack(struct dstb_node *node, enum dstb_backlog_mode then)
 	spin_lock(&backlog->lock);
 	if (backlog->mode == DSTB_BACKLOG_ON) {
 		entry->barrier_ack =
-			dstb_core_barrier_ack(node->set->core, node->index, node->disk.stamp);
+			dstb_core_barrier_ack(node->set->core, node->index, node->disk.bitmap_seq);
 		append(backlog, no_free_ptr(entry));
 		WRITE_ONCE(backlog->mode, then);
 	}

@@ -88,7 +88,7 @@ struct dstb_node_map {
  * @here:	that is this machine
  * @uuid:	identifies the disk in the record
  * @rounds:	writes its bitmap: regions/rounds.c. NULL until it first joins; freed with the node
- * @stamp:	of the last write of its bitmap, which may be in a backlog. Under set->lock
+ * @bitmap_seq:	of the last write of its bitmap, which may be in a backlog. Under set->lock
  * @regions:	of its own superblock, until it has got the bitmap; or 0
  * @super_seq:	sequence number of the superblock written last
  * @one_super:	only one of its two superblocks could be written
@@ -105,7 +105,7 @@ struct dstb_node_disk {
 	bool here;
 	uuid_t uuid;
 	struct dstb_rounds *rounds;
-	u64 stamp;
+	u64 bitmap_seq;
 	u32 regions;
 	u64 super_seq;
 	bool one_super;
@@ -192,7 +192,7 @@ enum dstb_put_off {
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced
  * @wrong:	sectors in which the last scrub has found this copy to be the wrong one
- * @stamp:	jiffies when its resync began
+ * @began_at:	jiffies when its resync began
  * @blank:	DST_DISK_NODE_BLANK
  * @rows_status: of its last write of the table of missed rows. Read anywhere
  * @rows_version: of that table, as far as it has stored it: regions/rows.c. Read anywhere
@@ -211,7 +211,7 @@ struct dstb_node_sync {
 	u32 total;
 	u32 done;
 	u64 wrong;
-	unsigned long stamp;
+	unsigned long began_at;
 	bool blank;
 	blk_status_t rows_status;
 	u64 rows_version;

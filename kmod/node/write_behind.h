@@ -89,7 +89,8 @@ struct dstb_drain {
  * @held:	legs that wait for their turn, for room, or until it is off
  * @slowed:	writes that wait for room because of @slows, oldest first
  * @dropped:	entries that @work frees
- * @regions:	for each region of the disk whose last write is not settled, the stamp at that time
+ * @regions:	for each region of the disk whose last write is not settled, the bitmap sequence
+ *		number at that time
  * @work:	sends and retires entries, and starts @held and @slowed
  * @empty:	woken when @entries becomes empty
  */

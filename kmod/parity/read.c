@@ -17,7 +17,10 @@ static bool has_stripe(const struct dstb_stripes *s, const struct dstb_stripe *s
 	if (!dstb_cond_is(h->conds[i], DSTB_COND_READY) ||
 	    READ_ONCE(wi->set->torn) == DSTB_TORN_ANY)
 		return false;
-	/* A write ends a mismatch first. So its keepers have the stripe, even in a missed row. */
+	/*
+	 * A write ends a mismatch first. So its sector holders have the stripe, even in a missed
+	 * row.
+	 */
 	return dstb_node_has_row(wi, h->nodes[i], stripe->address, h->entry.shards[i]) ||
 	       dstb_stripe_is_kept(wi, h->nodes[i], stripe->address);
 }

@@ -212,8 +212,8 @@ int dstb_transaction_erase_parity(struct dstb_coder *coder)
  *		mismatched
  * @coder:	has stored it, and has not begun to place it
  *
- * A resync leaves a mismatched stripe as it is on its keepers, so this comes before any change. But
- * only a stored transaction is sure to overwrite the wrong shard.
+ * A resync leaves a mismatched stripe as it is on its sector holders, so this comes before any
+ * change. But only a stored transaction is sure to overwrite the wrong shard.
  *
  * Return: 0 or -EAGAIN.
  */

@@ -8,8 +8,8 @@
  * The caller works in rounds: dstb_core_propose(), a write to each member that needs one,
  * dstb_core_count(). Only between rounds may a link come up, or the table change.
  *
- * A round may end before the write to a bystander does. That member gets no other write, and no new
- * link, until then.
+ * A round may end before the write to an uninvolved node does. That member gets no other write, and
+ * no new link, until then.
  */
 #include "recovery/core.h"
 
@@ -26,7 +26,7 @@ void dstb_core_claim(struct dstb_core *core, DSTB_COUNTER above)
 	core->phase = DSTB_CLAIMING;
 	for (i = 0; i < core->record.nr; i++) {
 		core->members[i].marks &= ~DSTB_MARK_PROMISED;
-		core->members[i].bystander = false;
+		core->members[i].uninvolved = false;
 	}
 }
 
@@ -169,10 +169,10 @@ void dstb_core_new_record(struct dstb_core *core)
 
 		entry->flags ^= changed_flags(core, i);
 		entry->gen = m->gen;
-		entry->stamp = m->stamp;
+		entry->bitmap_seq = m->bitmap_seq;
 		entry->rank = m->rank;
 		m->marks &= ~DSTB_MARK_SENT;
-		m->bystander = false;
+		m->uninvolved = false;
 		if (dstb_record_in_sync(record, i))
 			m->marks |= DSTB_MARK_RECORDED;
 		else
@@ -310,7 +310,7 @@ void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, st
 
 	if (!ok) {
 		m->marks |= DSTB_MARK_MISSED;
-		m->bystander = false;
+		m->uninvolved = false;
 		return;
 	}
 	/* A late answer says nothing about the latest record, or about our term. */
@@ -319,7 +319,7 @@ void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, st
 		m->gen = gen;
 		return;
 	}
-	m->bystander = false;
+	m->uninvolved = false;
 	if (what == DSTB_WRITE_RECORD)
 		m->quiesced = dstb_record_quiesces(&core->record, i);
 	if (m->marks & DSTB_MARK_WRITE_BEHIND) {
@@ -416,7 +416,7 @@ static bool find_stored(const struct dstb_core *core, bool *stored)
 }
 
 /**
- * dstb_core_is_stored() - decide whether a round can do without the answers of its bystanders
+ * dstb_core_is_stored() - decide whether a round can do without the answers of its uninvolved nodes
  * @core:	the core
  *
  * Return: true if the latest record is committed, or dstb_core_count() would commit it.

@@ -71,24 +71,24 @@ enum dstb_mark {
 /**
  * struct dstb_member - what the writer knows about a member
  * @gen:	the last record that its disk has stored
- * @stamp:	the last stamp that its disk has stored
+ * @bitmap_seq:	the last bitmap sequence number that its disk has stored
  * @link:	enum dstb_link
  * @data:	enum dstb_data_state. A witness is "in sync" until it is given up
  * @data_risk:	enum dstb_data_risk
  * @rank:	not 0 for a last holder: see last_holders.c
- * @bystander:	it is ready, and the records that it lacks take no slot and no piece from it,
+ * @uninvolved:	it is ready, and the records that it lacks take no slot and no piece from it,
  *		and give it no slot. So no commit waits for it, unless that needs its vote
  * @quiesced:	dstb_label_is_quiesced() may be true of its disk
  * @marks:	enum dstb_mark
  */
 struct dstb_member {
 	struct dstb_gen gen;
-	DSTB_COUNTER stamp;
+	DSTB_COUNTER bitmap_seq;
 	u8 link;
 	u8 data;
 	u8 data_risk;
 	u8 rank;
-	bool bystander:1;
+	bool uninvolved:1;
 	bool quiesced:1;
 	u16 marks;
 };
@@ -104,7 +104,7 @@ enum dstb_phase {
  * struct dstb_core - the state of a volume's writer
  * @term:	its term
  * @committed:	the term of its last commit; before that, @term. Its sessions carry this term
- * @era:	of the stamps that writes of the bitmap carry now
+ * @bitmap_epoch: of the bitmap sequence numbers that writes of the bitmap carry now
  * @phase:	enum dstb_phase
  * @wanted:	flags that the latest record should have
  * @forced:	one vote is a quorum, by force, until a real quorum has stored a record
@@ -117,7 +117,7 @@ enum dstb_phase {
 struct dstb_core {
 	DSTB_COUNTER term;
 	DSTB_COUNTER committed;
-	DSTB_COUNTER era;
+	DSTB_COUNTER bitmap_epoch;
 	u8 phase;
 	u8 wanted;
 	bool forced;
@@ -368,12 +368,12 @@ void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 void dstb_shards_rescue(const struct dstb_core *core, struct dstb_map *map,
 			const struct dstb_remains *remains, struct dstb_toll *toll);
 
-/* ---- stamps.c ---- */
+/* ---- bitmap_seq.c ---- */
 
-bool dstb_core_next_era(struct dstb_core *core);
-DSTB_COUNTER dstb_core_next_stamp(const struct dstb_core *core, u32 i);
-void dstb_core_stamped(struct dstb_core *core, u32 i, DSTB_COUNTER stamp);
-bool dstb_core_has_outlived(const struct dstb_core *core, DSTB_COUNTER era);
+bool dstb_core_next_bitmap_epoch(struct dstb_core *core);
+DSTB_COUNTER dstb_core_next_bitmap_seq(const struct dstb_core *core, u32 i);
+void dstb_core_bitmap_seq_stored(struct dstb_core *core, u32 i, DSTB_COUNTER bitmap_seq);
+bool dstb_core_has_outlived(const struct dstb_core *core, DSTB_COUNTER bitmap_epoch);
 bool dstb_core_may_clear_bits(const struct dstb_core *core, const struct dstb_extent *entry);
 
 /* ---- survival.c ---- */
@@ -405,21 +405,21 @@ bool dstb_core_is_storing(const struct dstb_core *core, u32 i, struct dstb_gen g
 /**
  * struct dstb_barrier_ack - what the disk of a write-behind member has, once a flush has ended
  * @gen:	its record
- * @stamp:	its stamp
+ * @bitmap_seq:	its bitmap sequence number
  * @whole:	that record does not call it inconsistent
  */
 struct dstb_barrier_ack {
 	struct dstb_gen gen;
-	DSTB_COUNTER stamp;
+	DSTB_COUNTER bitmap_seq;
 	bool whole;
 };
 
 bool dstb_core_may_write_behind(const struct dstb_core *core, u32 i, u32 copies);
 bool dstb_core_set_write_behind(struct dstb_core *core, u32 i);
 struct dstb_barrier_ack dstb_core_barrier_ack(const struct dstb_core *core, u32 i,
-					      DSTB_COUNTER stamp);
+					      DSTB_COUNTER bitmap_seq);
 void dstb_core_confirm(struct dstb_core *core, u32 i, const struct dstb_barrier_ack *barrier_ack);
-DSTB_COUNTER dstb_core_settled_era(const struct dstb_core *core, u32 i);
+DSTB_COUNTER dstb_core_settled_bitmap_epoch(const struct dstb_core *core, u32 i);
 void dstb_core_caught_up(struct dstb_core *core, u32 i);
 
 /* ---- table.c ---- */

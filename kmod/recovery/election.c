@@ -62,7 +62,7 @@ static enum dstb_found classify_node(const struct dstb_record *record, u32 i,
 	if (dstb_record_is_witness(record, i))
 		return DSTB_FOUND_VOTER;
 	if (entry->flags & DST_DISK_NODE_INVALID ||
-	    dstb_label_is_invalid(label, entry->gen, entry->stamp))
+	    dstb_label_is_invalid(label, entry->gen, entry->bitmap_seq))
 		return DSTB_FOUND_INVALID;
 	return dstb_record_in_sync(record, i) ? DSTB_FOUND_IN_SYNC : DSTB_FOUND_VOTER;
 }
@@ -73,13 +73,15 @@ static bool covers(const struct dstb_map *map, const bool *members, u32 nr, u32 
 	return map ? dstb_map_covers(map, members, nr, of) : !!memchr(members, true, nr);
 }
 
-/* A crash leaves stamps at most one era apart. */
-static void compare_stamp(struct dstb_election *e, u32 i, DSTB_COUNTER stamp, bool is_needed)
+/* A crash leaves bitmap sequence numbers at most one bitmap epoch apart. */
+static void compare_bitmap_seq(struct dstb_election *e, u32 i, DSTB_COUNTER bitmap_seq,
+			       bool is_needed)
 {
 	/* A damaged bitmap may hide a rollback. So such a copy is trusted only if it is needed. */
-	if (stamp == DSTB_NO_STAMP ? !is_needed : stamp + DSTB_ERA < e->era)
+	if (bitmap_seq == DSTB_NO_BITMAP_SEQ ? !is_needed :
+					       bitmap_seq + DSTB_BITMAP_EPOCH < e->bitmap_epoch)
 		e->found[i] = DSTB_FOUND_INVALID;
-	else if (stamp < e->era && e->found[i] == DSTB_FOUND_IN_SYNC)
+	else if (bitmap_seq < e->bitmap_epoch && e->found[i] == DSTB_FOUND_IN_SYNC)
 		e->found[i] = DSTB_FOUND_BEHIND;
 }
 
@@ -87,7 +89,7 @@ static void classify_nodes(struct dstb_election *e, const struct dstb_label *con
 			   const struct dstb_map *map)
 {
 	const struct dstb_record *record = &labels[e->winner]->record;
-	bool has_stamp[DSTB_MAX_MEMBERS] = {};
+	bool has_bitmap_seq[DSTB_MAX_MEMBERS] = {};
 	u32 i, k;
 
 	for (k = 0; k < nr; k++) {
@@ -97,20 +99,21 @@ static void classify_nodes(struct dstb_election *e, const struct dstb_label *con
 		e->found[i] = classify_node(record, i, labels[k]);
 		if (labels[k]->promised > e->promised)
 			e->promised = labels[k]->promised;
-		if (e->found[i] != DSTB_FOUND_IN_SYNC || labels[k]->stamp == DSTB_NO_STAMP)
+		if (e->found[i] != DSTB_FOUND_IN_SYNC ||
+		    labels[k]->bitmap_seq == DSTB_NO_BITMAP_SEQ)
 			continue;
-		has_stamp[i] = true;
-		if (labels[k]->stamp > e->era)
-			e->era = dstb_era_of(labels[k]->stamp);
+		has_bitmap_seq[i] = true;
+		if (labels[k]->bitmap_seq > e->bitmap_epoch)
+			e->bitmap_epoch = dstb_bitmap_epoch_of(labels[k]->bitmap_seq);
 	}
 	for (k = 0; k < nr; k++) {
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
 		if (i == record->nr || e->found[i] < DSTB_FOUND_VOTER ||
-		    !dstb_record_is_stamped(record, i))
+		    !dstb_record_has_bitmap_seq(record, i))
 			continue;
-		compare_stamp(e, i, labels[k]->stamp,
-			      !memchr(has_stamp, true, record->nr) ||
-			      !covers(map, has_stamp, record->nr, i));
+		compare_bitmap_seq(e, i, labels[k]->bitmap_seq,
+				   !memchr(has_bitmap_seq, true, record->nr) ||
+				   !covers(map, has_bitmap_seq, record->nr, i));
 	}
 }
 
@@ -252,8 +255,8 @@ static enum dstb_outcome salvage(struct dstb_election *e, const struct dstb_labe
 	e->salvaged = true;
 	e->alone = given == 1;
 	e->forced |= e->alone;
-	if (e->alone && label->stamp != DSTB_NO_STAMP)
-		e->era = dstb_era_of(label->stamp);
+	if (e->alone && label->bitmap_seq != DSTB_NO_BITMAP_SEQ)
+		e->bitmap_epoch = dstb_bitmap_epoch_of(label->bitmap_seq);
 	return DSTB_ELECTED;
 }
 

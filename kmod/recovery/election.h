@@ -13,7 +13,8 @@ enum dstb_found {
 	DSTB_FOUND_DIVERGED,
 	DSTB_FOUND_INVALID,	/* needs a full resync */
 	DSTB_FOUND_VOTER,	/* an outdated copy, or a witness */
-	DSTB_FOUND_BEHIND,	/* in sync, but has no stamp of the latest era */
+	/* in sync, but has no bitmap sequence number of the latest bitmap epoch */
+	DSTB_FOUND_BEHIND,
 	DSTB_FOUND_IN_SYNC,
 };
 
@@ -39,7 +40,7 @@ enum dstb_risk {
  * @votes:	how many members follow that record
  * @culprit:	see enum dstb_outcome
  * @promised:	the highest term that one of them has promised
- * @era:	the latest era of a copy in sync
+ * @bitmap_epoch: the latest bitmap epoch of a copy in sync
  * @unanimous:	the nodes that a rescue has left are all there, but are no quorum
  * @forced:	the election has succeeded only because of that, or of a forced quorum
  * @salvaged:	dstb_core_rescue() must follow dstb_core_assemble()
@@ -51,7 +52,7 @@ struct dstb_election {
 	u32 votes;
 	u32 culprit;
 	DSTB_COUNTER promised;
-	DSTB_COUNTER era;
+	DSTB_COUNTER bitmap_epoch;
 	bool unanimous;
 	bool forced;
 	bool salvaged;

@@ -38,14 +38,18 @@ static void apply_found(struct dstb_core *core, u32 i, const struct dstb_electio
 	struct dstb_member *m = &core->members[i];
 
 	m->gen = entry->gen;
-	m->stamp = entry->stamp;
-	if (m->stamp > core->era)
-		core->era = dstb_era_of(m->stamp);
+	m->bitmap_seq = entry->bitmap_seq;
+	if (m->bitmap_seq > core->bitmap_epoch)
+		core->bitmap_epoch = dstb_bitmap_epoch_of(m->bitmap_seq);
 	if (dstb_record_in_sync(record, i))
 		m->marks = DSTB_MARK_RECORDED;
-	/* A missing copy that got the stamps was at most one era behind the others. */
-	if (dstb_record_is_stamped(record, i) && m->stamp + DSTB_ERA < election->era)
-		m->stamp = election->era - DSTB_ERA;
+	/*
+	 * A missing copy that got the bitmap sequence numbers was at most one bitmap epoch behind
+	 * the others.
+	 */
+	if (dstb_record_has_bitmap_seq(record, i) &&
+	    m->bitmap_seq + DSTB_BITMAP_EPOCH < election->bitmap_epoch)
+		m->bitmap_seq = election->bitmap_epoch - DSTB_BITMAP_EPOCH;
 	if (entry->flags & DST_DISK_NODE_ABANDONED)
 		m->marks |= DSTB_MARK_ABANDONED;
 	if (found >= DSTB_FOUND_BEHIND)
@@ -98,7 +102,7 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	core->term = owner;
 	dstb_core_claim(core, election->promised);
 	core->committed = core->term;
-	core->era = election->era;
+	core->bitmap_epoch = election->bitmap_epoch;
 	core->old_lease = (!election->forced || election->unanimous) &&
 			  !(record->flags & DST_DISK_CLEAN);
 	for (i = 0; i < record->nr; i++)
@@ -107,9 +111,10 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
 		if (i < record->nr && election->found[i] >= DSTB_FOUND_INVALID)
 			dstb_core_link_up(core, i, labels[k], DSTB_DATA_RISK_NONE);
-		if (i < record->nr && dstb_era_of(labels[k]->stamp) == election->era &&
-		    labels[k]->stamp > core->members[i].stamp)
-			core->members[i].stamp = labels[k]->stamp;
+		if (i < record->nr &&
+		    dstb_bitmap_epoch_of(labels[k]->bitmap_seq) == election->bitmap_epoch &&
+		    labels[k]->bitmap_seq > core->members[i].bitmap_seq)
+			core->members[i].bitmap_seq = labels[k]->bitmap_seq;
 	}
 	apply_ranks(core, election);
 	if (election->forced)
@@ -146,10 +151,10 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
 	if (m->marks & DSTB_MARK_ABANDONED)
 		return DSTB_VERDICT_DIVERGED;
 	if (m->data_risk == DSTB_DATA_RISK_INVALID ||
-	    dstb_label_is_invalid(label, m->gen, m->stamp))
+	    dstb_label_is_invalid(label, m->gen, m->bitmap_seq))
 		return DSTB_VERDICT_INVALID;
 	/* A damaged bitmap may hide a rollback. So such a copy is trusted only if it is needed. */
-	if (label->stamp == DSTB_NO_STAMP && !dstb_record_is_witness(&core->record, i) &&
+	if (label->bitmap_seq == DSTB_NO_BITMAP_SEQ && !dstb_record_is_witness(&core->record, i) &&
 	    dstb_core_is_spare(core, i, DSTB_OTHERS_READY))
 		return DSTB_VERDICT_INVALID;
 	return DSTB_VERDICT_VALID;

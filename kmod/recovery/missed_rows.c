@@ -139,9 +139,12 @@ static u32 outdated_shards(const struct dstb_map *map, const struct dstb_record 
 	dstb_map_get(map, address >> map->geo.shift, &entry);
 	for (k = 0; k < entry.nr; k++) {
 		i = dstb_slot_node(entry.slots[k]);
-		/* An election compares the stamp of a member only if the record says so. */
+		/*
+		 * An election compares the bitmap sequence number of a member only if the record
+		 * says so.
+		 */
 		if (!dstb_record_in_sync(record, i) &&
-		    !(progress && dstb_record_is_stamped(record, i) &&
+		    !(progress && dstb_record_has_bitmap_seq(record, i) &&
 		      progress->has_region(progress, i, address)))
 			shards |= 1U << entry.shards[k];
 	}

@@ -156,7 +156,7 @@ bool dstb_core_may_lose(const struct dstb_core *core, u32 i, enum dstb_others ot
 void dstb_core_link_down(struct dstb_core *core, u32 i)
 {
 	core->members[i].link = DSTB_LINK_DOWN;
-	core->members[i].bystander = false;
+	core->members[i].uninvolved = false;
 	if (core->members[i].marks & (DSTB_MARK_WRITE_BEHIND | DSTB_MARK_PARTIAL))
 		core->members[i].data = DSTB_DATA_OUTDATED;
 	core->members[i].marks &= ~(EVIDENCE | DSTB_MARK_PARTIAL);

@@ -96,15 +96,16 @@ bool dstb_record_yields_to(const struct dstb_record *ours, const struct dstb_rec
  * dstb_label_is_invalid() - check whether a disk was rolled back to an older state (R4)
  * @label:	what the disk says
  * @gen:	the last record that it is known to have stored
- * @stamp:	the last stamp that it is known to have stored
+ * @bitmap_seq:	the last bitmap sequence number that it is known to have stored
  *
  * Return: true if the bitmap does not tell which regions the disk lacks.
  */
-bool dstb_label_is_invalid(const struct dstb_label *label, struct dstb_gen gen, DSTB_COUNTER stamp)
+bool dstb_label_is_invalid(const struct dstb_label *label, struct dstb_gen gen,
+			   DSTB_COUNTER bitmap_seq)
 {
 	const struct dstb_record *own = &label->record;
 
-	if (dstb_gen_before(own->gen, gen) || label->stamp < stamp)
+	if (dstb_gen_before(own->gen, gen) || label->bitmap_seq < bitmap_seq)
 		return true;
 	/* Another writer marked it invalid, and may have crashed before telling other nodes. */
 	return dstb_gen_before(gen, own->gen) &&

@@ -14,16 +14,19 @@
 #define DSTB_MAX_MEMBERS	DST_DISK_MAX_NODES
 #define DSTB_MAX_FORKS		DST_DISK_FORKS
 #define DSTB_OWNER_BITS		32
-#define DSTB_ERA_BITS		DST_DISK_ERA_BITS
+#define DSTB_BITMAP_EPOCH_BITS	DST_DISK_BITMAP_EPOCH_BITS
 #define DSTB_SHARE		u16
 #define DSTB_VOTE		DST_DISK_VOTE
 #define DSTB_MAX_LEAD		(1ULL << (16 + DSTB_OWNER_BITS)) /* 2^16 claims */
 #endif
 
-/* The stamp of a disk that has no bitmap, or whose bitmap can't be read completely. */
-#define DSTB_NO_STAMP		((DSTB_COUNTER)~0ULL)
-/* So many stamps are one era: see stamps.c. */
-#define DSTB_ERA		((DSTB_COUNTER)1 << DSTB_ERA_BITS)
+/*
+ * The bitmap sequence number of a disk that has no bitmap, or whose bitmap can't be read
+ * completely.
+ */
+#define DSTB_NO_BITMAP_SEQ	((DSTB_COUNTER)~0ULL)
+/* So many bitmap sequence numbers are one bitmap epoch: see bitmap_seq.c. */
+#define DSTB_BITMAP_EPOCH	((DSTB_COUNTER)1 << DSTB_BITMAP_EPOCH_BITS)
 
 /**
  * struct dstb_gen - a generation: the place of a record in the order of all records
@@ -40,7 +43,7 @@ struct dstb_gen {
  * struct dstb_entry - a member in a record
  * @id:		identifies its disk; never reused
  * @gen:	the last record that the disk is known to have stored
- * @stamp:	the last write of the bitmap that the disk is known to have stored
+ * @bitmap_seq:	the last write of the bitmap that the disk is known to have stored
  * @flags:	DST_DISK_NODE_*
  * @rank:	not 0 for a last holder: see last_holders.c
  * @votes:	in parts of DSTB_VOTE: see votes.c
@@ -50,7 +53,7 @@ struct dstb_gen {
 struct dstb_entry {
 	DSTB_COUNTER id;
 	struct dstb_gen gen;
-	DSTB_COUNTER stamp;
+	DSTB_COUNTER bitmap_seq;
 	u8 flags;
 	u8 rank;
 	DSTB_SHARE votes;
@@ -104,14 +107,14 @@ struct dstb_seen_fork {
  * struct dstb_label - what one disk says about itself
  * @id:		its id in @record
  * @promised:	it accepts no record of a lower term
- * @stamp:	the highest stamp in its bitmap, or DSTB_NO_STAMP
+ * @bitmap_seq:	the highest bitmap sequence number in its bitmap, or DSTB_NO_BITMAP_SEQ
  * @later:	a later timeline than its own. Storing a record clears this: see timeline.c
  * @record:	the last record that it stored
  */
 struct dstb_label {
 	DSTB_COUNTER id;
 	DSTB_COUNTER promised;
-	DSTB_COUNTER stamp;
+	DSTB_COUNTER bitmap_seq;
 	struct dstb_seen_fork later;
 	struct dstb_record record;
 };
@@ -141,10 +144,13 @@ static inline bool dstb_gen_before(struct dstb_gen a, struct dstb_gen b)
 	return a.term != b.term ? a.term < b.term : a.index < b.index;
 }
 
-/* Returns the era of a stamp. An era is known by its first stamp. */
-static inline DSTB_COUNTER dstb_era_of(DSTB_COUNTER stamp)
+/*
+ * Returns the bitmap epoch of a bitmap sequence number. A bitmap epoch is known by its first bitmap
+ * sequence number.
+ */
+static inline DSTB_COUNTER dstb_bitmap_epoch_of(DSTB_COUNTER bitmap_seq)
 {
-	return stamp & -DSTB_ERA;
+	return bitmap_seq & -DSTB_BITMAP_EPOCH;
 }
 
 /* Returns true if no series of claims leads to @term. To outbid it would use up terms. */
@@ -186,8 +192,8 @@ static inline u32 dstb_record_standing(const struct dstb_record *record, u32 i)
 	return dstb_record_in_sync(record, i) ? DSTB_RANK_IN_SYNC : record->entries[i].rank;
 }
 
-/* Returns true if the member gets a stamp of each era. */
-static inline bool dstb_record_is_stamped(const struct dstb_record *record, u32 i)
+/* Returns true if the member gets a bitmap sequence number of each bitmap epoch. */
+static inline bool dstb_record_has_bitmap_seq(const struct dstb_record *record, u32 i)
 {
 	return record->entries[i].flags & (DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_SYNCING);
 }
@@ -212,7 +218,8 @@ bool dstb_label_is_quiesced(const struct dstb_label *label);
 u32 dstb_record_find(const struct dstb_record *record, DSTB_COUNTER id);
 enum dstb_relation dstb_record_relate(const struct dstb_record *theirs,
 				      const struct dstb_record *ours);
-bool dstb_label_is_invalid(const struct dstb_label *label, struct dstb_gen gen, DSTB_COUNTER stamp);
+bool dstb_label_is_invalid(const struct dstb_label *label, struct dstb_gen gen,
+			   DSTB_COUNTER bitmap_seq);
 void dstb_votes_add(struct dstb_votes *votes, const struct dstb_record *record, u32 i);
 bool dstb_votes_commit(const struct dstb_votes *votes, const struct dstb_record *record);
 bool dstb_votes_elect(const struct dstb_votes *votes, const struct dstb_record *record);

@@ -203,7 +203,7 @@ static void accept_stale(struct dstb_core *core, u32 i, bool shares)
 	struct dstb_member *m = &core->members[i];
 
 	if (m->data_risk == DSTB_DATA_RISK_INVALID)
-		m->stamp = 0;
+		m->bitmap_seq = 0;
 	if (m->data_risk != DSTB_DATA_RISK_CACHE_LOST)
 		m->data_risk = DSTB_DATA_RISK_NONE;
 	m->link = DSTB_LINK_UP;

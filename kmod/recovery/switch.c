@@ -5,7 +5,8 @@
  * and then one record switches the extent to them.
  *
  * The caller lets no request use an extent from before its switch until the commit. By the switch,
- * it has flushed the holders in sync, old and new, and they have stored a new stamp since.
+ * it has flushed the holders in sync, old and new, and they have stored a new bitmap sequence
+ * number since.
  */
 #include "recovery/core.h"
 
@@ -27,14 +28,14 @@ static bool is_write_behind(const struct dstb_core *core, u32 i)
  * @i:		the member
  *
  * Return: true if no record that could count, not even the member's own, still uses these slots.
- * A member that trails stores the latest record before these writes. A bystander has the same slots
- * in its own record.
+ * A member that trails stores the latest record before these writes. An uninvolved node has the
+ * same slots in its own record.
  */
 bool dstb_core_may_fill(const struct dstb_core *core, u32 i)
 {
 	return core->phase == DSTB_COMMITTED && (is_serving(core, i) || is_write_behind(core, i)) &&
 	       (!dstb_gen_before(core->members[i].gen, core->record.map_gen) ||
-		core->members[i].bystander || core->members[i].marks & DSTB_MARK_SENT);
+		core->members[i].uninvolved || core->members[i].marks & DSTB_MARK_SENT);
 }
 
 /**
@@ -52,7 +53,7 @@ bool dstb_core_may_discard(const struct dstb_core *core, u32 i)
 
 	return dstb_core_may_fill(core, i) ||
 	       (core->phase == DSTB_COMMITTED && m->link &&
-		(!dstb_gen_before(m->gen, core->record.gen) || m->bystander ||
+		(!dstb_gen_before(m->gen, core->record.gen) || m->uninvolved ||
 		 m->marks & DSTB_MARK_SENT));
 }
 
@@ -191,25 +192,25 @@ static bool may_lag(const struct dstb_core *core, u32 i)
 	const struct dstb_member *m = &core->members[i];
 
 	return m->link == DSTB_LINK_READY && !(m->marks & DSTB_MARK_WRITE_BEHIND) &&
-	       (m->bystander || !dstb_gen_before(m->gen, core->record.gen));
+	       (m->uninvolved || !dstb_gen_before(m->gen, core->record.gen));
 }
 
 /**
  * dstb_core_new_switch() - like dstb_core_new_map(), if only some entries have changed
  * @core:	the core
  * @holders:	from dstb_core_switch_extent(). The commit waits for them. The other members
- *		become bystanders
+ *		become uninvolved nodes
  */
 void dstb_core_new_switch(struct dstb_core *core, const bool *holders)
 {
-	bool bystanders[DSTB_MAX_MEMBERS];
+	bool uninvolved[DSTB_MAX_MEMBERS];
 	u32 nr = core->record.nr, i;
 
 	for (i = 0; i < nr; i++)
-		bystanders[i] = !holders[i] && may_lag(core, i);
+		uninvolved[i] = !holders[i] && may_lag(core, i);
 	dstb_core_new_map(core);
 	for (i = 0; i < nr; i++)
-		core->members[i].bystander = bystanders[i];
+		core->members[i].uninvolved = uninvolved[i];
 }
 
 /**
@@ -225,5 +226,5 @@ bool dstb_core_is_storing(const struct dstb_core *core, u32 i, struct dstb_gen g
 	const struct dstb_member *m = &core->members[i];
 
 	return m->link == DSTB_LINK_READY && dstb_gen_before(m->gen, gen) &&
-	       (m->bystander || !(m->marks & (DSTB_MARK_WRITE_BEHIND | DSTB_MARK_MISSED)));
+	       (m->uninvolved || !(m->marks & (DSTB_MARK_WRITE_BEHIND | DSTB_MARK_MISSED)));
 }

@@ -5,10 +5,11 @@
  * left earlier.
  *
  * The end of a write to such a member proves nothing. What its disk has is known only from a
- * barrier ack: a flush in the backlog, which names the record and the stamp that came before it.
+ * barrier ack: a flush in the backlog, which names the record and the bitmap sequence number that
+ * came before it.
  *
- * It never counts as in sync, and an era begins without it. The record has its last barrier ack
- * instead, so that an election still notices a rollback.
+ * It never counts as in sync, and a bitmap epoch begins without it. The record has its last barrier
+ * ack instead, so that an election still notices a rollback.
  */
 #include "recovery/core.h"
 
@@ -49,19 +50,19 @@ bool dstb_core_set_write_behind(struct dstb_core *core, u32 i)
  * dstb_core_barrier_ack() - describe what a write-behind member has got so far
  * @core:	the core
  * @i:		the member, with its link up
- * @stamp:	the last one that has entered its backlog, if it is ready
+ * @bitmap_seq:	the last one that has entered its backlog, if it is ready
  *
  * Return: the barrier ack, for the end of its backlog.
  */
 struct dstb_barrier_ack dstb_core_barrier_ack(const struct dstb_core *core, u32 i,
-					      DSTB_COUNTER stamp)
+					      DSTB_COUNTER bitmap_seq)
 {
 	const struct dstb_member *m = &core->members[i];
 	bool sent = m->marks & DSTB_MARK_SENT, ready = m->link == DSTB_LINK_READY;
 
 	return (struct dstb_barrier_ack) {
 		.gen = sent ? core->record.gen : m->gen,
-		.stamp = ready ? stamp : m->stamp,
+		.bitmap_seq = ready ? bitmap_seq : m->bitmap_seq,
 		.whole = sent && ready &&
 			 !(core->record.entries[i].flags & DST_DISK_NODE_INCONSISTENT),
 	};
@@ -80,26 +81,26 @@ void dstb_core_confirm(struct dstb_core *core, u32 i, const struct dstb_barrier_
 
 	if (dstb_gen_before(m->gen, barrier_ack->gen))
 		m->gen = barrier_ack->gen;
-	m->stamp = barrier_ack->stamp;
+	m->bitmap_seq = barrier_ack->bitmap_seq;
 }
 
 /**
- * dstb_core_settled_era() - find out which writes a write-behind member has for good
+ * dstb_core_settled_bitmap_epoch() - find out which writes a write-behind member has for good
  * @core:	the core
  * @i:		the member
  *
- * The bit of a region may be cleared only if its last write to the member came in an earlier era.
- * Then that write is durable, and each later writer would notice a rollback to before it.
+ * The bit of a region may be cleared only if its last write to the member came in an earlier bitmap
+ * epoch. Then that write is durable, and each later writer would notice a rollback to before it.
  *
- * Return: the era; 0 while the latest record is not committed.
+ * Return: the bitmap epoch; 0 while the latest record is not committed.
  */
-DSTB_COUNTER dstb_core_settled_era(const struct dstb_core *core, u32 i)
+DSTB_COUNTER dstb_core_settled_bitmap_epoch(const struct dstb_core *core, u32 i)
 {
-	DSTB_COUNTER stamp = core->record.entries[i].stamp;
+	DSTB_COUNTER bitmap_seq = core->record.entries[i].bitmap_seq;
 
-	if (core->phase != DSTB_COMMITTED || stamp > core->members[i].stamp)
+	if (core->phase != DSTB_COMMITTED || bitmap_seq > core->members[i].bitmap_seq)
 		return 0;
-	return dstb_era_of(stamp);
+	return dstb_bitmap_epoch_of(bitmap_seq);
 }
 
 /**

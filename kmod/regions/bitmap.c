@@ -319,7 +319,7 @@ bool dstb_bitmap_write(struct dstb_write_intent *wi)
 /* Asks all nodes to write the marked sectors, and does not wait. Returns the ticket. */
 u64 dstb_bitmap_send(struct dstb_write_intent *wi, u8 flags)
 {
-	WRITE_ONCE(wi->tickets.stamped, jiffies);
+	WRITE_ONCE(wi->tickets.seq_stored, jiffies);
 	return send_marked(wi, NULL, flags);
 }
 

@@ -2,8 +2,9 @@
 /*
  * Clears the bits of the write-intent bitmap that are no longer needed.
  *
- * A pass notes idle regions in wi->idle, and lets each node flush and store a stamp. Two eras later
- * it clears the bits of those that are still noted. A write takes its region out of the pass.
+ * A pass notes idle regions in wi->idle, and lets each node flush and store a bitmap sequence
+ * number. Two bitmap epochs later it clears the bits of those that are still noted. A write takes
+ * its region out of the pass.
  *
  * So no write waits for a pass. Nor does the meta_wq, on which each step runs: the rounds of the
  * nodes queue the next step when they end.
@@ -86,10 +87,10 @@ static bool collect_bits(struct dstb_write_intent *wi)
 	return false;
 }
 
-static u64 current_era(struct dstb_node_set *set)
+static u64 current_bitmap_epoch(struct dstb_node_set *set)
 {
 	guard(spinlock_irq)(&set->lock);
-	return set->core->era;
+	return set->core->bitmap_epoch;
 }
 
 /* Begins a pass with the regions that have had no write for @idle jiffies, if there are any. */
@@ -105,7 +106,7 @@ static void begin_pass(struct dstb_write_intent *wi, unsigned long idle)
 	pass->region = find_first_bit(wi->idle, wi->nr_regions);
 	if (pass->region == wi->nr_regions)
 		return;
-	pass->era = current_era(wi->set);
+	pass->bitmap_epoch = current_bitmap_epoch(wi->set);
 	pass->began = jiffies;
 	pass->retried = false;
 	dstb_bitmap_mark(wi, pass->region);
@@ -115,9 +116,12 @@ static void begin_pass(struct dstb_write_intent *wi, unsigned long idle)
 
 /* ---- its end ---- */
 
-/* Finds the nodes that the pass has flushed, and those of them that have a new stamp since. */
+/*
+ * Finds the nodes that the pass has flushed, and those of them that have a new bitmap sequence
+ * number since.
+ */
 static void find_flushed(struct dstb_write_intent *wi, unsigned long *flushed,
-			 unsigned long *stamped)
+			 unsigned long *seq_stored)
 {
 	struct dstb_node_set *set = wi->set;
 	const struct dstb_rounds *rounds;
@@ -130,7 +134,7 @@ static void find_flushed(struct dstb_write_intent *wi, unsigned long *flushed,
 		if (!rounds || rounds->flushed < wi->pass.flush)
 			continue;
 		__set_bit(i, flushed);
-		__assign_bit(i, stamped, set->core->members[i].stamp > rounds->flushed_at);
+		__assign_bit(i, seq_stored, set->core->members[i].bitmap_seq > rounds->flushed_at);
 	}
 }
 
@@ -138,21 +142,21 @@ static void find_flushed(struct dstb_write_intent *wi, unsigned long *flushed,
 static void end_pass(struct dstb_write_intent *wi, bool clear)
 {
 	DECLARE_BITMAP(flushed, DSTB_MAX_NODES) = {};
-	DECLARE_BITMAP(stamped, DSTB_MAX_NODES) = {};
+	DECLARE_BITMAP(seq_stored, DSTB_MAX_NODES) = {};
 	bool any = false;
 	u32 nr;
 
-	find_flushed(wi, flushed, stamped);
+	find_flushed(wi, flushed, seq_stored);
 	for_each_set_bit(nr, wi->idle, wi->nr_regions) {
 		guard(spinlock_irq)(&dstb_region_bucket(wi, nr)->lock);
-		/* This is a full barrier after the new era: pairs with encode_runs(). */
+		/* This is a full barrier after the new bitmap epoch: pairs with encode_runs(). */
 		if (!test_and_clear_bit(nr, wi->idle))
 			continue;
 		if (clear && may_clean(wi, nr, flushed)) {
 			clear_bit(nr, wi->bits);
 			dstb_bitmap_mark(wi, nr);
 		}
-		dstb_missed_forget(wi, nr, stamped);
+		dstb_missed_forget(wi, nr, seq_stored);
 		any |= !is_worth_a_pass(wi, nr);
 	}
 	wi->pass.more &= any;
@@ -161,7 +165,8 @@ static void end_pass(struct dstb_write_intent *wi, bool clear)
 
 /*
  * Goes on when all nodes have ended their rounds. The first ones may only have caught a node up. If
- * no era can begin, the bits stay: the commit or the join that changes this asks for a sweep.
+ * no bitmap epoch can begin, the bits stay: the commit or the join that changes this asks for a
+ * sweep.
  */
 static void continue_pass(struct dstb_write_intent *wi)
 {
@@ -169,8 +174,8 @@ static void continue_pass(struct dstb_write_intent *wi)
 	bool outlived;
 
 	spin_lock_irq(&wi->set->lock);
-	dstb_rounds_next_era(wi);
-	outlived = dstb_core_has_outlived(wi->set->core, pass->era);
+	dstb_rounds_next_bitmap_epoch(wi);
+	outlived = dstb_core_has_outlived(wi->set->core, pass->bitmap_epoch);
 	spin_unlock_irq(&wi->set->lock);
 	dstb_bitmap_mark(wi, pass->region);
 	if (outlived || pass->retried) {
@@ -184,12 +189,13 @@ static void continue_pass(struct dstb_write_intent *wi)
 
 /* ---- when ---- */
 
-/* Begins an era after data was written, so that a rollback shows even if no bit changes. */
-static void restamp(struct dstb_write_intent *wi)
+/* Begins a bitmap epoch after data was written, so that a rollback shows even if no bit changes. */
+static void renew_bitmap_seq(struct dstb_write_intent *wi)
 {
-	if (!READ_ONCE(wi->unstamped) || dstb_bitmap_is_bad(wi, 0))
+	if (!READ_ONCE(wi->needs_epoch) || dstb_bitmap_is_bad(wi, 0))
 		return;
-	if (jiffies - READ_ONCE(wi->tickets.stamped) >= IDLE + HZ && !READ_ONCE(wi->set->paused)) {
+	if (jiffies - READ_ONCE(wi->tickets.seq_stored) >= IDLE + HZ &&
+	    !READ_ONCE(wi->set->paused)) {
 		dstb_bitmap_mark(wi, 0);
 		dstb_bitmap_send(wi, 0);
 	}
@@ -218,7 +224,7 @@ static void clean_work_fn(void *arg)
 		dstb_meta_now(&wi->clean_work);
 	else if (pass->awaited || READ_ONCE(wi->nr_free) < wi->nr_slots || READ_ONCE(wi->sweep))
 		dstb_meta_later(&wi->clean_work, dstb_slots_are_low(wi) ? HZ / 20 : HZ);
-	restamp(wi);
+	renew_bitmap_seq(wi);
 }
 
 /**

@@ -58,7 +58,7 @@ bool dstb_stripe_is_kept(struct dstb_write_intent *wi, const struct dstb_node *n
 	return keeps;
 }
 
-/* No write and no resync changes an erased shard. So its keepers stay what they are. */
+/* No write and no resync changes an erased shard. So its sector holders stay what they are. */
 static enum dst_disk_kept find_kept(struct dstb_write_intent *wi, const struct dstb_node *node,
 				    u64 address, u32 shard)
 {
@@ -76,7 +76,7 @@ static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool k
 {
 	u64 erasure = dstb_erasure(address, shard);
 	u32 low = address % DST_DISK_LOST_SECTORS, i;
-	struct dstb_keepers keepers = {};
+	struct dstb_sector_holders sector_holders = {};
 	const struct dstb_node *node;
 	struct dstb_extent entry;
 
@@ -84,18 +84,19 @@ static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool k
 	for (i = 0; keep && i < entry.nr; i++) {
 		node = wi->set->nodes[dstb_slot_node(entry.slots[i])];
 		if (entry.shards[i] == shard)
-			keepers.all[keepers.nr++] =
-				dstb_keeper(dstb_node_id(node),
-					    find_kept(wi, node, address, shard));
+			sector_holders.all[sector_holders.nr++] =
+				dstb_sector_holder(dstb_node_id(node),
+						   find_kept(wi, node, address, shard));
 	}
 	if (dstb_lost_prepare(&wi->lost) ||
 	    !dstb_lost_add(&wi->lost, erasure - low, (BIT_ULL(DST_DISK_STRIPE) - 1) << low,
-			   &keepers, wi->set->nr_nodes))
+			   &sector_holders, wi->set->nr_nodes))
 		return false;
-	/* The stripes of an entry share its keepers. So only those of all of them stay. */
-	for (i = 0; i < keepers.nr; i++)
-		keepers.all[i] = dstb_keeper(keepers.all[i], DST_DISK_KEPT_NOTHING);
-	dstb_lost_set_holders(&wi->lost, erasure, &keepers);
+	/* The stripes of an entry share its sector holders. So only those of all of them stay. */
+	for (i = 0; i < sector_holders.nr; i++)
+		sector_holders.all[i] =
+			dstb_sector_holder(sector_holders.all[i], DST_DISK_KEPT_NOTHING);
+	dstb_lost_set_holders(&wi->lost, erasure, &sector_holders);
 	return true;
 }
 
@@ -103,7 +104,7 @@ static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool k
  * dstb_erasures_add() - note that some shards of a stripe can't be read or rebuilt
  * @wi:		the bitmap of the volume
  * @address:	of the stripe. No write reaches it now
- * @shards:	a bit for each of them. Their holders become keepers
+ * @shards:	a bit for each of them. Their holders become sector holders
  *
  * The list must be committed before a holder that lacks the stripe counts as having it.
  *
@@ -120,7 +121,9 @@ bool dstb_erasures_add(struct dstb_write_intent *wi, u64 address, unsigned long 
 	return true;
 }
 
-/* Likewise for parity that does not fit the data any more. It has no keepers, and a reserve. */
+/*
+ * Likewise for parity that does not fit the data any more. It has no sector holders, and a reserve.
+ */
 bool dstb_erasures_void(struct dstb_write_intent *wi, u64 address, unsigned long shards)
 {
 	u32 shard;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The lost sectors of a volume with parity. An erasure says that a shard of one stripe is invalid
- * on its holders, except on the keepers. It counts like a sector that can't be read. So the data is
- * back as soon as k other shards can be read.
+ * on its holders, except on the sector holders. It counts like a sector that can't be read. So the
+ * data is back as soon as k other shards can be read.
  */
 #ifndef _DSTB_ERASURES_H
 #define _DSTB_ERASURES_H
@@ -59,7 +59,7 @@ static inline void dstb_erasures_drop_from(struct dstb_write_intent *wi, u64 add
 	dstb_lost_drop(&wi->lost, first, DST_DISK_MISMATCHED - first);
 }
 
-/* A node whose disk was rolled back, or has diverged, is no keeper. Process context. */
+/* A node whose disk was rolled back, or has diverged, is no sector holder. Process context. */
 static inline void dstb_erasures_exclude(struct dstb_write_intent *wi, const struct dstb_node *node)
 {
 	dstb_lost_pass(&wi->lost, DST_DISK_ERASED, DST_DISK_ERASED, dstb_node_id(node), true);

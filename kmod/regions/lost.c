@@ -80,8 +80,8 @@ int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super)
 	for (i = 0; i < super->nr_lost; i++) {
 		lost->entries[i].first = super->lost[i].first;
 		lost->entries[i].sectors = whole_blocks(&super->geo, super->lost[i].sectors);
-		memcpy(lost->entries[i].keepers, super->lost[i].keepers,
-		       sizeof(super->lost[i].keepers));
+		memcpy(lost->entries[i].sector_holders, super->lost[i].sector_holders,
+		       sizeof(super->lost[i].sector_holders));
 	}
 	lost->nr = super->nr_lost;
 	return 0;
@@ -104,50 +104,54 @@ bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u64 nr, bool written)
 	return any;
 }
 
-static enum dst_disk_kept kept_of(u32 keeper)
+static enum dst_disk_kept kept_of(u32 sector_holder)
 {
-	return keeper & DST_DISK_KEPT_MASK;
+	return sector_holder & DST_DISK_KEPT_MASK;
 }
 
 static enum dst_disk_kept kept_by(const struct dstb_lost_entry *entry, u64 id)
 {
 	u32 i;
 
-	for (i = 0; i < DST_DISK_KEEPERS; i++)
-		if (entry->keepers[i] == dstb_keeper(id, kept_of(entry->keepers[i])))
-			return kept_of(entry->keepers[i]);
+	for (i = 0; i < DST_DISK_SECTOR_HOLDERS; i++)
+		if (entry->sector_holders[i] ==
+		    dstb_sector_holder(id, kept_of(entry->sector_holders[i])))
+			return kept_of(entry->sector_holders[i]);
 	return DST_DISK_KEPT_NOTHING;
 }
 
 /* In a full list, a node takes the place of one that has less. */
 static void set_kept(struct dstb_lost_entry *entry, u64 id, enum dst_disk_kept kept)
 {
-	u32 *least = entry->keepers, *keeper;
+	u32 *least = entry->sector_holders, *sector_holder;
 
-	for (keeper = entry->keepers; keeper < entry->keepers + DST_DISK_KEEPERS; keeper++) {
-		if (*keeper == dstb_keeper(id, kept_of(*keeper)))
-			*keeper = 0;
-		if (kept_of(*keeper) < kept_of(*least))
-			least = keeper;
+	for (sector_holder = entry->sector_holders;
+	     sector_holder < entry->sector_holders + DST_DISK_SECTOR_HOLDERS; sector_holder++) {
+		if (*sector_holder == dstb_sector_holder(id, kept_of(*sector_holder)))
+			*sector_holder = 0;
+		if (kept_of(*sector_holder) < kept_of(*least))
+			least = sector_holder;
 	}
 	if (kept > kept_of(*least))
-		*least = dstb_keeper(id, kept);
+		*least = dstb_sector_holder(id, kept);
 }
 
 /* An entry says the same of all its sectors. Nothing is trusted that may hold for only some. */
-static void add_keepers(struct dstb_lost_entry *entry, const struct dstb_keepers *keepers)
+static void add_sector_holders(struct dstb_lost_entry *entry,
+			       const struct dstb_sector_holders *sector_holders)
 {
 	enum dst_disk_kept before, now, kept;
 	u32 i;
 
-	for (i = 0; i < keepers->nr; i++) {
-		now = kept_of(keepers->all[i]);
-		before = entry->sectors & ~entry->durable ? kept_by(entry, keepers->all[i]) : now;
+	for (i = 0; i < sector_holders->nr; i++) {
+		now = kept_of(sector_holders->all[i]);
+		before = entry->sectors & ~entry->durable ? kept_by(entry, sector_holders->all[i]) :
+							    now;
 		kept = max(before, now);
 		if (!before || !now)
 			kept = kept < DST_DISK_KEPT_CURRENT ? DST_DISK_KEPT_NOTHING :
 							      DST_DISK_KEPT_OLD;
-		set_kept(entry, keepers->all[i], kept);
+		set_kept(entry, sector_holders->all[i], kept);
 	}
 }
 
@@ -167,14 +171,14 @@ static bool has_room(const struct dstb_lost *lost, u64 first, u32 nr_nodes)
  * @lost:	the list, after dstb_lost_prepare()
  * @first:	a multiple of DST_DISK_LOST_SECTORS. Its region is locked
  * @sectors:	bit n stands for sector @first + n
- * @keepers:	what the holders have of them
+ * @sector_holders: what the holders have of them
  * @nr_nodes:	of the volume. They share the superblock with the list
  *
  * Context: any.
  * Return: false if the list has no room for them.
  */
 bool dstb_lost_add(struct dstb_lost *lost, u64 first, u64 sectors,
-		   const struct dstb_keepers *keepers, u32 nr_nodes)
+		   const struct dstb_sector_holders *sector_holders, u32 nr_nodes)
 {
 	struct dstb_lost_entry *entry;
 
@@ -189,10 +193,10 @@ bool dstb_lost_add(struct dstb_lost *lost, u64 first, u64 sectors,
 		*entry = (struct dstb_lost_entry) { .first = first };
 		WRITE_ONCE(lost->nr, lost->nr + 1);
 	}
-	/* The entry was about to go. Its keepers know nothing of these sectors. */
+	/* The entry was about to go. Its sector holders know nothing of these sectors. */
 	if (entry->sectors == entry->durable)
-		memset(entry->keepers, 0, sizeof(entry->keepers));
-	add_keepers(entry, keepers);
+		memset(entry->sector_holders, 0, sizeof(entry->sector_holders));
+	add_sector_holders(entry, sector_holders);
 	entry->sectors |= sectors;
 	entry->written &= ~sectors;
 	entry->flushing &= ~sectors;
@@ -284,25 +288,27 @@ void dstb_lost_pass(struct dstb_lost *lost, u64 sector, u64 nr, u64 id, bool bla
 				 DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD);
 }
 
-static bool is_among(u32 keeper, const struct dstb_keepers *holders)
+static bool is_among(u32 sector_holder, const struct dstb_sector_holders *holders)
 {
 	u32 i;
 
 	for (i = 0; i < holders->nr; i++)
-		if (keeper == dstb_keeper(holders->all[i], kept_of(keeper)))
+		if (sector_holder == dstb_sector_holder(holders->all[i], kept_of(sector_holder)))
 			return true;
 	return false;
 }
 
 /**
- * dstb_lost_set_holders() - let the keepers of an entry follow the holders of its extent
+ * dstb_lost_set_holders() - let the sector holders of an entry follow the holders of its extent
  * @lost:	the list
  * @sector:	a sector of the entry
- * @holders:	all holders. Keepers among them stay. The others are added as far as there is room
+ * @holders:	all holders. Sector holders among them stay. The others are added as far as there is
+ *		room
  *
  * Context: process.
  */
-void dstb_lost_set_holders(struct dstb_lost *lost, u64 sector, const struct dstb_keepers *holders)
+void dstb_lost_set_holders(struct dstb_lost *lost, u64 sector,
+			   const struct dstb_sector_holders *holders)
 {
 	struct dstb_lost_entry *entry;
 	u32 i;
@@ -311,9 +317,9 @@ void dstb_lost_set_holders(struct dstb_lost *lost, u64 sector, const struct dstb
 	entry = entry_from(lost, sector);
 	if (!begins_before(lost, entry, sector + 1))
 		return;
-	for (i = 0; i < DST_DISK_KEEPERS; i++)
-		if (!is_among(entry->keepers[i], holders))
-			entry->keepers[i] = 0;
+	for (i = 0; i < DST_DISK_SECTOR_HOLDERS; i++)
+		if (!is_among(entry->sector_holders[i], holders))
+			entry->sector_holders[i] = 0;
 	for (i = 0; i < holders->nr; i++)
 		if (!kept_by(entry, holders->all[i]))
 			set_kept(entry, holders->all[i], kept_of(holders->all[i]));
@@ -407,7 +413,7 @@ void dstb_lost_store(struct dstb_lost *lost, struct dstb_super *super)
 
 		if (!now.sectors)
 			continue;
-		memcpy(now.keepers, entry->keepers, sizeof(now.keepers));
+		memcpy(now.sector_holders, entry->sector_holders, sizeof(now.sector_holders));
 		super->lost[nr++] = now;
 	}
 	spin_unlock_irq(&lost->lock);

@@ -19,7 +19,7 @@
  * @written:	those of them that all copies have got new data for
  * @flushing:	those that were written before the flush that is under way
  * @durable:	those that were written and flushed. The next record leaves them out
- * @keepers:	as in struct dst_disk_lost. A change is committed before it matters
+ * @sector_holders: as in struct dst_disk_lost. A change is committed before it matters
  */
 struct dstb_lost_entry {
 	u64 first;
@@ -27,7 +27,7 @@ struct dstb_lost_entry {
 	u64 written;
 	u64 flushing;
 	u64 durable;
-	u32 keepers[DST_DISK_KEEPERS];
+	u32 sector_holders[DST_DISK_SECTOR_HOLDERS];
 };
 
 /**
@@ -57,17 +57,17 @@ struct dstb_lost_summary {
 };
 
 /**
- * struct dstb_keepers - what the holders of an extent have of sectors that are being lost
+ * struct dstb_sector_holders - what the holders of an extent have of sectors that are being lost
  * @nr:		length of @all
  * @all:	as in struct dst_disk_lost
  */
-struct dstb_keepers {
+struct dstb_sector_holders {
 	u32 nr;
 	u32 all[DST_DISK_MAX_WIDTH];
 };
 
-/* Returns an element of dst_disk_lost.keepers for the node with this id. */
-static inline u32 dstb_keeper(u64 id, enum dst_disk_kept kept)
+/* Returns an element of dst_disk_lost.sector_holders for the node with this id. */
+static inline u32 dstb_sector_holder(u64 id, enum dst_disk_kept kept)
 {
 	return (lower_32_bits(id) & ~DST_DISK_KEPT_MASK) | kept;
 }
@@ -76,11 +76,12 @@ int dstb_lost_prepare(struct dstb_lost *lost);
 int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super);
 bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u64 nr, bool written);
 bool dstb_lost_add(struct dstb_lost *lost, u64 first, u64 sectors,
-		   const struct dstb_keepers *keepers, u32 nr_nodes);
+		   const struct dstb_sector_holders *sector_holders, u32 nr_nodes);
 u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost);
 enum dst_disk_kept dstb_lost_kept(struct dstb_lost *lost, u64 sector, u64 nr, u64 id);
 void dstb_lost_pass(struct dstb_lost *lost, u64 sector, u64 nr, u64 id, bool blank);
-void dstb_lost_set_holders(struct dstb_lost *lost, u64 sector, const struct dstb_keepers *holders);
+void dstb_lost_set_holders(struct dstb_lost *lost, u64 sector,
+			   const struct dstb_sector_holders *holders);
 void dstb_lost_drop(struct dstb_lost *lost, u64 sector, u64 nr);
 bool dstb_lost_next(struct dstb_lost *lost, u64 *sector);
 bool dstb_lost_begin_flush(struct dstb_lost *lost);

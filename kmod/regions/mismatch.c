@@ -9,7 +9,7 @@
  * record before it is acknowledged. Reads of them succeed.
  *
  * With parity, whole stripes are mismatched. No shard is rebuilt from them (parity/decode.c), so
- * no wrong version spreads, and a holder that is no keeper is not overwritten either.
+ * no wrong version spreads, and a holder that is no sector holder is not overwritten either.
  */
 #include "regions/regions.h"
 
@@ -67,7 +67,7 @@ bool dstb_mismatch_spreads(struct dstb_write_intent *wi, const struct dstb_node 
  * @address:	of the block. Its region is locked
  *
  * Context: process; sleeps.
- * Return: false if the list can't take it, or all its keepers.
+ * Return: false if the list can't take it, or all its sector holders.
  */
 bool dstb_mismatch_add(struct dstb_write_intent *wi, const struct dstb_placement *place,
 		       unsigned long legs, u64 address)
@@ -75,7 +75,7 @@ bool dstb_mismatch_add(struct dstb_write_intent *wi, const struct dstb_placement
 	const struct dstb_geometry *geo = &wi->set->map.geo;
 	u32 nr = dstb_has_parity(geo) ? DST_DISK_STRIPE : geo->block_size >> SECTOR_SHIFT;
 	u64 first = DST_DISK_MISMATCHED + round_down(address, SPAN);
-	struct dstb_keepers keepers = {};
+	struct dstb_sector_holders sector_holders = {};
 	const struct dstb_node *node;
 	bool is_listed;
 	u32 i;
@@ -86,24 +86,27 @@ bool dstb_mismatch_add(struct dstb_write_intent *wi, const struct dstb_placement
 	dstb_lost_extent(&wi->lost, DST_DISK_MISMATCHED + address, 1, &is_listed);
 	for (i = 0; i < place->nr_legs; i++) {
 		node = wi->set->nodes[place->legs[i].node];
-		/* The sectors of an entry share its keepers, and this one may lack the block. */
+		/*
+		 * The sectors of an entry share its sector holders, and this one may lack the
+		 * block.
+		 */
 		if (!(legs & BIT(i)) && !is_listed && dstb_node_kept(wi, node, first, SPAN))
 			return false;
 		if (legs & BIT(i))
-			keepers.all[keepers.nr++] =
-				dstb_keeper(dstb_node_id(node), DST_DISK_KEPT_CURRENT);
+			sector_holders.all[sector_holders.nr++] =
+				dstb_sector_holder(dstb_node_id(node), DST_DISK_KEPT_CURRENT);
 	}
 	return !dstb_lost_prepare(&wi->lost) &&
-	       dstb_lost_add(&wi->lost, first, (BIT_ULL(nr) - 1) << address % SPAN, &keepers,
+	       dstb_lost_add(&wi->lost, first, (BIT_ULL(nr) - 1) << address % SPAN, &sector_holders,
 			     wi->set->nr_nodes) &&
-	       (keepers.nr <= DST_DISK_KEEPERS || dstb_has_parity(geo));
+	       (sector_holders.nr <= DST_DISK_SECTOR_HOLDERS || dstb_has_parity(geo));
 }
 
 /* Returns the flags for an extent whose new holder, which @entry has, gets a mismatched version. */
 u8 dstb_mismatch_new_copy_flags(const struct dstb_extent *entry)
 {
 	return DST_DISK_EXTENT_COPIED |
-	       (entry->nr > DST_DISK_KEEPERS ? DST_DISK_EXTENT_OVERFLOW : 0);
+	       (entry->nr > DST_DISK_SECTOR_HOLDERS ? DST_DISK_EXTENT_OVERFLOW : 0);
 }
 
 /* Returns true if a holder has region @nr, and no lost cache or backlog can take it away. */
@@ -118,7 +121,8 @@ static bool has_version(struct dstb_write_intent *wi, struct dstb_node *node, u3
 }
 
 /* Returns true if a resync is still to give one of the holders its version. */
-static bool find_holders(struct dstb_write_intent *wi, u64 address, struct dstb_keepers *holders)
+static bool find_holders(struct dstb_write_intent *wi, u64 address,
+			 struct dstb_sector_holders *holders)
 {
 	u32 nr = dstb_write_intent_region(wi, address);
 	struct dstb_node_set *set = wi->set;
@@ -133,24 +137,25 @@ static bool find_holders(struct dstb_write_intent *wi, u64 address, struct dstb_
 	for (holders->nr = 0; holders->nr < entry.nr; holders->nr++) {
 		node = set->nodes[dstb_slot_node(entry.slots[holders->nr])];
 		kept = has_version(wi, node, nr) ? DST_DISK_KEPT_CURRENT : DST_DISK_KEPT_NOTHING;
-		holders->all[holders->nr] = dstb_keeper(dstb_node_id(node), kept);
+		holders->all[holders->nr] = dstb_sector_holder(dstb_node_id(node), kept);
 		more |= !kept && dstb_node_takes_resync(node);
 	}
 	return more;
 }
 
 /**
- * dstb_mismatch_update_keepers() - make each holder that has mismatched sectors their keeper
+ * dstb_mismatch_update_sector_holders() - make each holder that has mismatched sectors their sector
+ *		holder
  * @wi:		the bitmap of the volume
  *
  * A move or a resync has given it a version, and has flushed that. It may outlive its source.
  *
  * Context: that of dstb_commit(), before each record.
- * Return: true if more keepers may follow, without any other reason for a record.
+ * Return: true if more sector holders may follow, without any other reason for a record.
  */
-bool dstb_mismatch_update_keepers(struct dstb_write_intent *wi)
+bool dstb_mismatch_update_sector_holders(struct dstb_write_intent *wi)
 {
-	struct dstb_keepers holders;
+	struct dstb_sector_holders holders;
 	u64 at = DST_DISK_MISMATCHED;
 	bool more = false;
 

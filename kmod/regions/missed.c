@@ -5,8 +5,8 @@
  * runs, each node also has a bitmap in memory.
  *
  * A write sets its region for all nodes. A node forgets the region when it has it, was flushed
- * after that, and has then stored a new stamp. Neither a lost cache nor an unnoticed rollback can
- * take the region from it then.
+ * after that, and has then stored a new bitmap sequence number. Neither a lost cache nor an
+ * unnoticed rollback can take the region from it then.
  */
 #include <linux/slab.h>
 
@@ -76,7 +76,9 @@ static bool could_forget(const struct dstb_node *node, u32 nr)
 	       dstb_node_has_region(node, nr);
 }
 
-/* Returns true if a flush and a new stamp would let some node forget region @nr. */
+/*
+ * Returns true if a flush and a new bitmap sequence number would let some node forget region @nr.
+ */
 bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr)
 {
 	bool any = false;
@@ -117,7 +119,8 @@ bool dstb_node_has_got(const struct dstb_write_intent *wi, struct dstb_node *nod
  * dstb_missed_forget() - clear a region for the nodes that have it for good
  * @wi:		the bitmap of the volume
  * @nr:		the region
- * @nodes:	a bit for each node that was flushed after its last write, and then got a new stamp
+ * @nodes:	a bit for each node that was flushed after its last write, and then got a new bitmap
+ *		sequence number
  *
  * Context: the volume's meta_wq.
  */

@@ -61,7 +61,7 @@ struct dstb_region {
 	u8 state;			/* enum region_state */
 	u32 count;			/* running writes */
 	bool locked;			/* by the resync; new writes wait */
-	unsigned long stamp;		/* jiffies when the last write ended */
+	unsigned long bitmap_seq;	/* jiffies when the last write ended */
 	struct list_head waiters;	/* waiting writes, oldest first */
 };
 
@@ -105,14 +105,15 @@ struct dstb_write_intent;
 /**
  * struct dstb_tickets - what the rounds of all nodes share: rounds.c. Under set->lock
  * @last:	the ticket of the last wish
- * @stamped:	jiffies at which all nodes were last asked for a stamp. Read anywhere
- * @widened:	jiffies at which a wish for only some nodes has last begun an era
+ * @seq_stored:	jiffies at which all nodes were last asked for a bitmap sequence number. Read
+ *		anywhere
+ * @widened:	jiffies at which a wish for only some nodes has last begun a bitmap epoch
  * @wait:	is woken when a round ends
  * @advance:	gets each region that has waited for a node, when that has made progress
  */
 struct dstb_tickets {
 	u64 last;
-	unsigned long stamped;
+	unsigned long seq_stored;
 	unsigned long widened;
 	wait_queue_head_t wait;
 	void (*advance)(struct dstb_write_intent *wi, struct dstb_region *region);
@@ -122,16 +123,16 @@ struct dstb_tickets {
  * struct dstb_clean_pass - the state of clean.c. Only the meta_wq uses it
  * @awaited:	ticket of the rounds for which the pass waits; 0 if none is under way
  * @flush:	ticket of its flush
- * @era:	in which it has begun
+ * @bitmap_epoch: in which it has begun
  * @began:	jiffies at which it has begun
- * @region:	one of its regions. Its stamps go to that block of the bitmap
- * @retried:	it has asked for stamps a second time
+ * @region:	one of its regions. Its bitmap sequence numbers go to that block of the bitmap
+ * @retried:	it has asked for bitmap sequence numbers a second time
  * @more:	the next pass is due at once
  */
 struct dstb_clean_pass {
 	u64 awaited;
 	u64 flush;
-	u64 era;
+	u64 bitmap_epoch;
 	unsigned long began;
 	u32 region;
 	bool retried;
@@ -211,7 +212,7 @@ struct dstb_rows {
  * @free:	unused slots
  * @nr_free:	length of @free
  * @pending:	regions whose bit must go to all nodes
- * @bad_stamp:	jiffies of the last retry of bad sectors; meta_wq only
+ * @bad_bitmap_seq: jiffies of the last retry of bad sectors; meta_wq only
  * @bad_pause:	jiffies until the next retry; 0 while no sector is bad
  * @starved:	requests that wait for a slot
  * @intent_work: writes the bits of @pending, on the volume's meta_wq
@@ -222,7 +223,7 @@ struct dstb_rows {
  * @flush_failed: a flush has failed, so a call of dstb_write_intent_all_unclean() is due
  * @flush_failed_at: jiffies when @flush_failed was last handled; meta_wq only
  * @all_unclean_gen: counts the calls of dstb_write_intent_all_unclean(); written under set->lock
- * @unstamped:	a write has ended since the last era began
+ * @needs_epoch: a write has ended since the last bitmap epoch began
  * @sweep:	regions without a slot may have bits that can be cleared
  * @wait:	the resync waits here for gates, and for the writes in the region that it locks
  * @gates:	the gates of the extents
@@ -253,7 +254,7 @@ struct dstb_write_intent {
 	struct list_head free;
 	u32 nr_free;
 	struct list_head pending;
-	unsigned long bad_stamp;
+	unsigned long bad_bitmap_seq;
 	unsigned long bad_pause;
 	struct list_head starved;
 	struct dstb_meta_work intent_work;
@@ -264,7 +265,7 @@ struct dstb_write_intent {
 	bool flush_failed;
 	unsigned long flush_failed_at;
 	u32 all_unclean_gen;
-	bool unstamped;
+	bool needs_epoch;
 	bool sweep;
 	wait_queue_head_t wait;
 	struct dstb_gates gates;
@@ -395,7 +396,7 @@ bool dstb_mismatch_spreads(struct dstb_write_intent *wi, const struct dstb_node 
 bool dstb_mismatch_add(struct dstb_write_intent *wi, const struct dstb_placement *place,
 		       unsigned long legs, u64 address);
 u8 dstb_mismatch_new_copy_flags(const struct dstb_extent *entry);
-bool dstb_mismatch_update_keepers(struct dstb_write_intent *wi);
+bool dstb_mismatch_update_sector_holders(struct dstb_write_intent *wi);
 void dstb_mismatch_end(struct dstb_write_intent *wi, u64 address, u64 nr);
 void dstb_mismatch_exclude(struct dstb_write_intent *wi, const struct dstb_node *node);
 

@@ -55,7 +55,8 @@ static u64 word_to_store(const struct dstb_write_intent *wi, u32 word)
 	return bits;
 }
 
-static void encode_run(const struct dstb_rounds *rounds, const struct dstb_meta_io *mio, u64 stamp)
+static void encode_run(const struct dstb_rounds *rounds, const struct dstb_meta_io *mio,
+		       u64 bitmap_seq)
 {
 	u32 sector = mio->sector - first_sector(rounds), i, k;
 	struct dst_disk_bits *buf = mio->buf;
@@ -64,29 +65,33 @@ static void encode_run(const struct dstb_rounds *rounds, const struct dstb_meta_
 	for (i = 0; i < mio->nr_sectors; i++, sector++) {
 		for (k = 0; k < DST_DISK_BITS_WORDS; k++)
 			words[k] = word_to_store(rounds->wi, sector * DST_DISK_BITS_WORDS + k);
-		dstb_disk_bits_encode(&buf[i], sector, stamp, words);
+		dstb_disk_bits_encode(&buf[i], sector, bitmap_seq, words);
 	}
 }
 
-static u64 next_stamp(const struct dstb_node *node)
+static u64 next_bitmap_seq(const struct dstb_node *node)
 {
 	guard(spinlock_irq)(&node->set->lock);
-	return dstb_core_next_stamp(node->set->core, node->index);
+	return dstb_core_next_bitmap_seq(node->set->core, node->index);
 }
 
-/* Returns the stamp. A bit that is cleared must not reach the disk with an earlier era. */
+/*
+ * Returns the bitmap sequence number. A bit that is cleared must not reach the disk with an earlier
+ * bitmap epoch.
+ */
 static u64 encode_runs(const struct dstb_rounds *rounds, u32 nr)
 {
-	u64 stamp;
+	u64 bitmap_seq;
 	u32 i;
 
 	do {
-		stamp = next_stamp(rounds->node);
+		bitmap_seq = next_bitmap_seq(rounds->node);
 		for (i = 0; i < nr; i++)
-			encode_run(rounds, &rounds->mios[i], stamp);
-		smp_rmb(); /* read the bits, then the era: pairs with end_pass() in clean.c */
-	} while (stamp != next_stamp(rounds->node));
-	return stamp;
+			encode_run(rounds, &rounds->mios[i], bitmap_seq);
+		/* read the bits, then the bitmap epoch: pairs with end_pass() in clean.c */
+		smp_rmb();
+	} while (bitmap_seq != next_bitmap_seq(rounds->node));
+	return bitmap_seq;
 }
 
 /* Sets @progress to the ticket of this round, and lets the regions that wait look at it. */
@@ -119,7 +124,10 @@ static bool is_followed(const struct dstb_rounds *rounds)
 	       bitmap_empty(rounds->now.sectors, MAX_SECTORS);
 }
 
-/* The bitmap grows before the map. If that fails, nobody reads the stamps of its new blocks. */
+/*
+ * The bitmap grows before the map. If that fails, nobody reads the bitmap sequence numbers of its
+ * new blocks.
+ */
 static bool is_beyond_map(const struct dstb_rounds *rounds, const struct dstb_meta_io *mio)
 {
 	u32 blocks = DIV_ROUND_UP(dstb_disk_regions(&rounds->node->set->map.geo), BLOCK_BITS);
@@ -128,7 +136,8 @@ static bool is_beyond_map(const struct dstb_rounds *rounds, const struct dstb_me
 }
 
 /* @gen is dstb_node_gen() from before the write. With a new one, the node may have a new link. */
-static void end_run(struct dstb_rounds *rounds, const struct dstb_meta_io *mio, u64 stamp, u32 gen)
+static void end_run(struct dstb_rounds *rounds, const struct dstb_meta_io *mio, u64 bitmap_seq,
+		    u32 gen)
 {
 	u32 sector = mio->sector - first_sector(rounds), end = sector + mio->nr_sectors;
 	struct dstb_node *node = rounds->node;
@@ -143,15 +152,15 @@ static void end_run(struct dstb_rounds *rounds, const struct dstb_meta_io *mio, 
 		rounds->failure = rounds->failure ?: mio->status;
 	if (mio->status || dstb_node_gen(node) != gen || is_beyond_map(rounds, mio))
 		return;
-	node->disk.stamp = stamp;
-	dstb_core_stamped(node->set->core, node->index, stamp);
+	node->disk.bitmap_seq = bitmap_seq;
+	dstb_core_bitmap_seq_stored(node->set->core, node->index, bitmap_seq);
 }
 
 static void write_runs(struct dstb_rounds *rounds, u32 nr)
 {
 	struct dstb_node *node = rounds->node;
 	u32 gen = dstb_node_gen(node);
-	u64 stamp = encode_runs(rounds, nr);
+	u64 bitmap_seq = encode_runs(rounds, nr);
 	blk_status_t reported = BLK_STS_OK;
 	const struct dstb_meta_io *mio;
 
@@ -160,7 +169,7 @@ static void write_runs(struct dstb_rounds *rounds, u32 nr)
 	else
 		dstb_meta_io_run(node->set, rounds->mios, nr);
 	for (mio = rounds->mios; mio < rounds->mios + nr; mio++) {
-		end_run(rounds, mio, stamp, gen);
+		end_run(rounds, mio, bitmap_seq, gen);
 		if (!mio->status || mio->status == reported || mio->joining)
 			continue;
 		reported = mio->status;
@@ -176,7 +185,7 @@ static void flush_node(struct dstb_rounds *rounds)
 		return;
 	guard(spinlock_irq)(&node->set->lock);
 	rounds->flushed = rounds->now.ticket;
-	rounds->flushed_at = node->set->core->members[node->index].stamp;
+	rounds->flushed_at = node->set->core->members[node->index].bitmap_seq;
 }
 
 /* A write that just misses a round waits for a whole one. So gather some, as in a group commit. */
@@ -254,26 +263,26 @@ static void add_wish(struct dstb_rounds *rounds, const struct dstb_round_wish *w
 	dstb_meta_now(&rounds->work);
 }
 
-/* Returns true if an era has begun. A wish for all nodes must follow. Needs set->lock. */
-bool dstb_rounds_next_era(struct dstb_write_intent *wi)
+/* Returns true if a bitmap epoch has begun. A wish for all nodes must follow. Needs set->lock. */
+bool dstb_rounds_next_bitmap_epoch(struct dstb_write_intent *wi)
 {
-	if (!dstb_core_next_era(wi->set->core))
+	if (!dstb_core_next_bitmap_epoch(wi->set->core))
 		return false;
-	WRITE_ONCE(wi->unstamped, false);
-	WRITE_ONCE(wi->tickets.stamped, jiffies);
+	WRITE_ONCE(wi->needs_epoch, false);
+	WRITE_ONCE(wi->tickets.seq_stored, jiffies);
 	return true;
 }
 
 /*
- * Only a new era shows after a crash that a disk was set back to before this wish. So one wish in
- * some seconds begins one, and goes to the other nodes, too. Nobody waits for them.
+ * Only a new bitmap epoch shows after a crash that a disk was set back to before this wish. So one
+ * wish in some seconds begins one, and goes to the other nodes, too. Nobody waits for them.
  */
 static void widen_wish(struct dstb_write_intent *wi, const struct dstb_round_wish *wish)
 {
 	struct dstb_node_set *set = wi->set;
 	u32 i;
 
-	if (jiffies - wi->tickets.widened < IDLE || !dstb_rounds_next_era(wi))
+	if (jiffies - wi->tickets.widened < IDLE || !dstb_rounds_next_bitmap_epoch(wi))
 		return;
 	wi->tickets.widened = jiffies;
 	for_each_clear_bit(i, wish->nodes, set->nr_data)
@@ -284,7 +293,8 @@ static void widen_wish(struct dstb_write_intent *wi, const struct dstb_round_wis
 /**
  * dstb_rounds_ask() - let some nodes write sectors of the bitmap
  * @wi:		the bitmap of the volume
- * @wish:	what they are to do. If it names all nodes that are ready, it tries to begin an era
+ * @wish:	what they are to do. If it names all nodes that are ready, it tries to begin a
+ *		bitmap epoch
  *
  * Context: any, with the lock of the node set.
  * Return: the ticket.
@@ -304,7 +314,7 @@ u64 dstb_rounds_ask(struct dstb_write_intent *wi, const struct dstb_round_wish *
 			add_wish(set->nodes[i]->disk.rounds, wish);
 	}
 	if (!join && all)
-		dstb_rounds_next_era(wi);
+		dstb_rounds_next_bitmap_epoch(wi);
 	else if (!join)
 		widen_wish(wi, wish);
 	return wi->tickets.last;

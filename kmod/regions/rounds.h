@@ -70,7 +70,7 @@ struct dstb_round {
  * @sent:	ticket of the last round that ordered requests could follow
  * @done:	ticket of the last round that has ended
  * @flushed:	ticket of the last round whose flush has succeeded
- * @flushed_at:	the stamp of the node at that time
+ * @flushed_at:	the bitmap sequence number of the node at that time
  * @regions:	those that wait for one of its rounds
  * @failure:	the first error since the last wish with DSTB_ROUND_JOIN
  * @unstored:	sectors whose last write has failed
@@ -130,7 +130,7 @@ bool dstb_bitmap_has_reached(const struct dstb_node_set *set, const unsigned lon
 u64 dstb_bitmap_send(struct dstb_write_intent *wi, u8 flags);
 
 /* rounds.c */
-bool dstb_rounds_next_era(struct dstb_write_intent *wi);
+bool dstb_rounds_next_bitmap_epoch(struct dstb_write_intent *wi);
 u64 dstb_rounds_ask(struct dstb_write_intent *wi, const struct dstb_round_wish *wish);
 bool dstb_rounds_have_ended(struct dstb_node_set *set, const unsigned long *nodes, u64 ticket);
 void dstb_rounds_run(struct dstb_write_intent *wi, const struct dstb_round_wish *wish);

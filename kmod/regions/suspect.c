@@ -62,21 +62,22 @@ bool dstb_suspect_add_lost(struct dstb_write_intent *wi, u64 address, bool sure)
 	u32 region = dstb_write_intent_region(wi, address), extent = dstb_region_extent(wi, region);
 	u64 block = BIT_ULL(wi->set->map.geo.block_size >> SECTOR_SHIFT) - 1;
 	u32 at = address & (DST_DISK_LOST_SECTORS - 1);
-	struct dstb_keepers keepers = {};
+	struct dstb_sector_holders sector_holders = {};
 	const struct dstb_node *node;
 	struct dstb_extent entry;
 	enum dst_disk_kept kept;
 
 	dstb_map_get(&wi->set->map, extent, &entry);
-	for (; keepers.nr < entry.nr; keepers.nr++) {
-		node = wi->set->nodes[dstb_slot_node(entry.slots[keepers.nr])];
-		kept = kept_at_loss(wi->set, entry.slots[keepers.nr], region);
+	for (; sector_holders.nr < entry.nr; sector_holders.nr++) {
+		node = wi->set->nodes[dstb_slot_node(entry.slots[sector_holders.nr])];
+		kept = kept_at_loss(wi->set, entry.slots[sector_holders.nr], region);
 		if (kept == DST_DISK_KEPT_UNREADABLE && !sure)
 			kept = DST_DISK_KEPT_CURRENT;
-		keepers.all[keepers.nr] = dstb_keeper(dstb_node_id(node), kept);
+		sector_holders.all[sector_holders.nr] =
+			dstb_sector_holder(dstb_node_id(node), kept);
 	}
-	if (dstb_lost_prepare(&wi->lost) ||
-	    !dstb_lost_add(&wi->lost, address - at, block << at, &keepers, wi->set->nr_nodes))
+	if (dstb_lost_prepare(&wi->lost) || !dstb_lost_add(&wi->lost, address - at, block << at,
+							   &sector_holders, wi->set->nr_nodes))
 		return false;
 	dstb_suspect_verify_again(wi, extent);
 	return true;

@@ -71,7 +71,7 @@ static void region_init(struct dstb_region *region, u32 nr, u8 state)
 	region->state = state;
 	region->count = 0;
 	region->locked = false;
-	region->stamp = jiffies;
+	region->bitmap_seq = jiffies;
 	INIT_LIST_HEAD(&region->waiters);
 }
 
@@ -271,10 +271,10 @@ void dstb_write_intent_end(struct dstb_write_intent *wi, struct dstb_intent *int
 	unsigned long flags;
 	bool wake;
 
-	if (!READ_ONCE(wi->unstamped))
-		WRITE_ONCE(wi->unstamped, true);
+	if (!READ_ONCE(wi->needs_epoch))
+		WRITE_ONCE(wi->needs_epoch, true);
 	spin_lock_irqsave(&bucket->lock, flags);
-	region->stamp = jiffies;
+	region->bitmap_seq = jiffies;
 	wake = !--region->count && region->locked;
 	spin_unlock_irqrestore(&bucket->lock, flags);
 	intent->region = NULL;
@@ -502,7 +502,7 @@ static void retry_bad(struct dstb_write_intent *wi)
 		WRITE_ONCE(wi->bad_pause, 0);
 		return;
 	}
-	if (jiffies - wi->bad_stamp >= pause) {
+	if (jiffies - wi->bad_bitmap_seq >= pause) {
 		/* Set the pause first, so that a kick during the retry can shorten it. */
 		WRITE_ONCE(wi->bad_pause, clamp(2 * pause, (unsigned long)HZ, BAD_MAX));
 		/* If the pause is 0, the sector has only just failed. */
@@ -510,9 +510,9 @@ static void retry_bad(struct dstb_write_intent *wi)
 			WRITE_ONCE(wi->bad_pause, 0);
 			return;
 		}
-		wi->bad_stamp = jiffies;
+		wi->bad_bitmap_seq = jiffies;
 	}
-	due = wi->bad_stamp + READ_ONCE(wi->bad_pause);
+	due = wi->bad_bitmap_seq + READ_ONCE(wi->bad_pause);
 	dstb_meta_later(&wi->intent_work, time_after(due, jiffies) ? due - jiffies : 1);
 }
 
@@ -542,7 +542,7 @@ static u32 expire_bucket(struct dstb_write_intent *wi, struct dstb_write_intent_
 	spin_lock_irq(&bucket->lock);
 	hlist_for_each_entry_safe(region, next, &bucket->regions, hash) {
 		if (region->state != REGION_SET || region->count || region->locked ||
-		    time_before(jiffies, region->stamp + idle))
+		    time_before(jiffies, region->bitmap_seq + idle))
 			continue;
 		hlist_del(&region->hash);
 		list_add_tail(&region->queue, &unused);

@@ -18,7 +18,7 @@
  * @missed:	a stripe was not compared on all holders
  * @unreadable:	a stripe has too few shards, and that is news
  * @compared:	a bit for each stripe that had a spare shard
- * @unheard:	a bit for each one whose wrong shard may be on a keeper that was not read
+ * @unheard:	a bit for each one whose wrong shard may be on a sector holder that was not read
  * @mismatched_rows: a bit for each one whose shards still disagree
  */
 struct findings {
@@ -62,8 +62,8 @@ static int blame(struct findings *f, const struct dstb_stripe *stripe, u32 leg, 
 	return 0;
 }
 
-static bool has_keeper(const struct findings *f, const struct dstb_stripe *stripe,
-		       unsigned long holders)
+static bool has_sector_holder(const struct findings *f, const struct dstb_stripe *stripe,
+			      unsigned long holders)
 {
 	u32 i;
 
@@ -124,7 +124,7 @@ static int scrub_with(struct findings *f, u32 holders)
 		f->missed |= holders & ~(stripe->done | stripe->bad) ||
 			     dstb_stripe_error(s, stripe);
 		if (!dstb_stripe_has_differed(stripe) &&
-		    has_keeper(f, stripe, holders & ~(stripe->done | stripe->bad)))
+		    has_sector_holder(f, stripe, holders & ~(stripe->done | stripe->bad)))
 			__set_bit(stripe - s->all, f->unheard);
 		err = judge(f, stripe);
 	}

@@ -43,7 +43,7 @@
 #define DST_DISK_MAX_WIDTH	17	/* one more than the most copies */
 #define DST_DISK_BITS_WORDS	62U
 #define DST_DISK_BITS		(64U * DST_DISK_BITS_WORDS)	/* regions per bitmap sector */
-#define DST_DISK_ERA_BITS	16
+#define DST_DISK_BITMAP_EPOCH_BITS	16
 #define DST_DISK_MAX_REGIONS	(1U << 22)
 #define DST_DISK_MIN_REGION	11	/* log2 of sectors: 1 MiB */
 #define DST_DISK_FORKS		16
@@ -144,7 +144,7 @@ struct dst_disk_location {
  *		holders of an extent, those with the highest rank have left last
  * @outdated:	when it stopped being in sync, in seconds since 1970 (UTC); 0 while it is in sync
  * @gen:	the last generation that its disk is known to have stored
- * @stamp:	the last stamp that its disk is known to have stored
+ * @bitmap_seq:	the last bitmap sequence number that its disk is known to have stored
  * @votes:	in parts of DST_DISK_VOTE
  * @votes_before: the same before a change that may not be committed yet; else 0
  * @machine:	1..DST_DISK_MAX_NODES, and the same for all nodes of one machine; 0: not known
@@ -160,7 +160,7 @@ struct dst_disk_node {
 	__le16 rank;
 	__le32 outdated;
 	struct dst_disk_gen gen;
-	__le64 stamp;
+	__le64 bitmap_seq;
 	__le16 votes;
 	__le16 votes_before;
 	__le16 machine;
@@ -181,8 +181,8 @@ struct dst_disk_param {
 /**
  * struct dst_disk_bits - a sector of the bitmap
  * @words:	one bit for each region, least significant first; 0 beyond the last region
- * @stamp:	numbers the writes of the bitmap, so that a rollback of the disk shows. Only
- *		the bits above DST_DISK_ERA_BITS can be compared with those of another disk
+ * @bitmap_seq:	numbers the writes of the bitmap, so that a rollback of the disk shows. Only
+ *		the bits above DST_DISK_BITMAP_EPOCH_BITS can be compared with those of another disk
  * @index:	number of this sector in the bitmap, from 0
  * @crc:	crc32c of the preceding bytes
  *
@@ -190,7 +190,7 @@ struct dst_disk_param {
  */
 struct dst_disk_bits {
 	__le64 words[DST_DISK_BITS_WORDS];
-	__le64 stamp;
+	__le64 bitmap_seq;
 	__le32 index;
 	__le32 crc;
 } __attribute__((packed, aligned(8)));
@@ -220,12 +220,15 @@ enum dst_disk_kept {
 };
 
 #define DST_DISK_KEPT_MASK	3U
-#define DST_DISK_KEEPERS	8
-/* In dst_disk_lost.first: the sectors can be read, but the keepers have different versions. */
+#define DST_DISK_SECTOR_HOLDERS	8
+/*
+ * In dst_disk_lost.first: the sectors can be read, but the sector holders have different versions.
+ */
 #define DST_DISK_MISMATCHED	(1ULL << 62)
 /*
- * Likewise: only the keepers have these sectors of one shard. The other bits are the address times
- * DST_DISK_MAX_SHARDS, plus the shard times DST_DISK_LOST_SECTORS. Parity has no plain entries.
+ * Likewise: only the sector holders have these sectors of one shard. The other bits are the address
+ * times DST_DISK_MAX_SHARDS, plus the shard times DST_DISK_LOST_SECTORS. Parity has no plain
+ * entries.
  */
 #define DST_DISK_ERASED		(1ULL << 61)
 
@@ -233,13 +236,13 @@ enum dst_disk_kept {
  * struct dst_disk_lost - sectors that no copy could read. Reads of them fail until they are written
  * @first:	an address; a multiple of DST_DISK_LOST_SECTORS. See DST_DISK_MISMATCHED
  * @sectors:	bit n stands for sector @first + n; not 0
- * @keepers:	the holders that may still have them: bits 2 to 31 of the id of a node, and an enum
- *		dst_disk_kept. The other holders have nothing there
+ * @sector_holders: the holders that may still have them: bits 2 to 31 of the id of a node, and an
+ *		enum dst_disk_kept. The other holders have nothing there
  */
 struct dst_disk_lost {
 	__le64 first;
 	__le64 sectors;
-	__le32 keepers[DST_DISK_KEEPERS];
+	__le32 sector_holders[DST_DISK_SECTOR_HOLDERS];
 } __attribute__((packed));
 
 /**

@@ -459,7 +459,7 @@ static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
 	if (!core)
 		return -ENOMEM;
 	for (c = as->all; c < as->all + as->nr; c++) {
-		if (!c->valid || c->excluded || !dstb_super_read_stamp(c->node, c->super))
+		if (!c->valid || c->excluded || !dstb_super_read_bitmap_seq(c->node, c->super))
 			continue;
 		dstb_leave_out(as, c, "node %u can't be read any more", c->node->number);
 		return -ERESTART;
@@ -550,7 +550,10 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 		return -ERESTART;
 	if (cfg->rescue.dry_run)
 		return cfg->silence_ms ? -ECANCELED : forecast(as, cfg, errmsg);
-	/* Elect again with the stamps. They can be compared only when no other writer is left. */
+	/*
+	 * Elect again with the bitmap sequence numbers. They can be compared only when no other
+	 * writer is left.
+	 */
 	err = bind_policy(vol, cfg, errmsg) ?: acquire_all(as, cfg, errmsg) ?:
 	      read_map(as, true, errmsg) ?: dstb_assembly_elect(as, cfg->risk, errmsg) ?:
 	      dstb_check_succession(as, cfg, errmsg) ?: start_core(as, cfg, errmsg);

@@ -127,7 +127,7 @@ static int acquire(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	c->node->disk.super_seq = again->sequence;
 	c->node->disk.regions = dstb_disk_regions(&again->geo);
 	dstb_map_io_found(c->node, again);
-	err = dstb_super_read_stamp(c->node, c->super);
+	err = dstb_super_read_bitmap_seq(c->node, c->super);
 	if (err)
 		return dstb_error(errmsg, err, "node %u can't be read any more (error %d)",
 				  c->ep->number, -err);
@@ -135,8 +135,8 @@ static int acquire(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 }
 
 /*
- * Opens the voters for writing, and reads their stamps. The result of a candidate is -ESTALE if its
- * superblock has changed since dstb_inspect_all(). Sleeps.
+ * Opens the voters for writing, and reads their bitmap sequence numbers. The result of a candidate
+ * is -ESTALE if its superblock has changed since dstb_inspect_all(). Sleeps.
  */
 void dstb_acquire_all(struct dstb_candidate *all, u32 nr)
 {

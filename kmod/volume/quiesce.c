@@ -64,7 +64,7 @@ static bool flush_copies(struct dstb_volume *vol)
 	DECLARE_BITMAP(copies, DSTB_MAX_NODES) = {};
 	u32 i;
 
-	/* Snapshots whose stamps are an era apart would need a resync. */
+	/* Snapshots whose bitmap sequence numbers are a bitmap epoch apart would need a resync. */
 	dstb_rounds_drain_all(&vol->wi);
 	for (i = 0; i < vol->set.nr_data; i++)
 		__assign_bit(i, copies, dstb_node_in_sync(vol->set.nodes[i]));

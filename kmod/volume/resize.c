@@ -321,8 +321,11 @@ static void swap_bitmaps(struct resize *z)
 	}
 }
 
-/* Gives each disk its highest stamp in the block that the bitmaps of all sizes have. */
-static void stamp_first_block(struct dstb_write_intent *wi)
+/*
+ * Gives each disk its highest bitmap sequence number in the block that the bitmaps of all sizes
+ * have.
+ */
+static void write_seq_to_first_block(struct dstb_write_intent *wi)
 {
 	dstb_bitmap_mark(wi, 0);
 	dstb_bitmap_commit(wi);
@@ -354,7 +357,7 @@ static int add_regions(struct resize *z)
 				    vol->set.nodes[i]->number, -err);
 	}
 	if (!result)
-		stamp_first_block(wi);
+		write_seq_to_first_block(wi);
 	return result;
 }
 
@@ -364,13 +367,13 @@ static void drop_regions(struct dstb_write_intent *wi)
 	dstb_bitmap_set_regions(wi, dstb_disk_regions(&wi->set->map.geo));
 }
 
-/* A disk whose latest stamp is cut off would look rolled back. */
-static int keep_stamps(struct resize *z)
+/* A disk whose latest bitmap sequence number is cut off would look rolled back. */
+static int keep_bitmap_seqs(struct resize *z)
 {
 	struct dstb_volume *vol = z->c.vol;
 	u32 i;
 
-	stamp_first_block(&vol->wi);
+	write_seq_to_first_block(&vol->wi);
 	for (i = 0; i < vol->set.nr_data; i++)
 		if (!is_given_up(vol->set.nodes[i]) && !dstb_bitmap_is_on(vol->set.nodes[i], 0))
 			return dstb_error(z->c.errmsg, -EIO,
@@ -387,7 +390,7 @@ static int clean_old_regions(struct resize *z)
 	if (find_next_bit(wi->unclean, wi->nr_regions, z->nr_regions) < wi->nr_regions)
 		return dstb_error(z->c.errmsg, -EAGAIN,
 				  "copies are still being compared. Try again when the volume is in sync");
-	return keep_stamps(z);
+	return keep_bitmap_seqs(z);
 }
 
 static int zero_new_space(struct resize *z)

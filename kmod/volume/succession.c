@@ -11,7 +11,7 @@ static bool was_rolled_back(const struct assembly *as, const struct dstb_candida
 	const struct dstb_record *record = &as->best->super->label.record;
 
 	return as->election.found[c->index] == DSTB_FOUND_INVALID &&
-	       c->super->label.stamp != DSTB_NO_STAMP &&
+	       c->super->label.bitmap_seq != DSTB_NO_BITMAP_SEQ &&
 	       !(record->entries[c->index].flags & DST_DISK_NODE_INVALID);
 }
 
@@ -92,7 +92,10 @@ static int check_half(const struct assembly *as, const struct dstb_volume_config
 			  nr);
 }
 
-/* Makes the checks that need the stamps, so no other writer is left. Returns 0 or an errno. */
+/*
+ * Makes the checks that need the bitmap sequence numbers, so no other writer is left. Returns 0 or
+ * an errno.
+ */
 int dstb_check_succession(const struct assembly *as, const struct dstb_volume_config *cfg,
 			  struct dstb_errmsg *errmsg)
 {

@@ -150,8 +150,8 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 		if (labels[d])
 			end_sessions(w, d);
 	w->released &= ~set;
-	/* A snapshot from the last seconds before a crash: no era has begun since. */
-	if (config.kinds & BIT(RECENT) && w->excuses & ROLLED_BACK && !election.era &&
+	/* A snapshot from the last seconds before a crash: no bitmap epoch has begun since. */
+	if (config.kinds & BIT(RECENT) && w->excuses & ROLLED_BACK && !election.bitmap_epoch &&
 	    !(labels[election.winner]->record.flags & DST_DISK_CLEAN))
 		w->excuses |= SET_BACK;
 	h->core.map = &layout_by_id(w->disks[election.winner].layout)->map;

@@ -41,7 +41,8 @@ bool ask_barrier_ack(struct world *w, struct host *h, u32 i)
 	if (!is_write_behind(h, i) || w->backlog.barrier_ack.gen.term)
 		return false;
 	flush(w, h, BIT(i));
-	w->backlog.barrier_ack = dstb_core_barrier_ack(&h->core, i, w->backlog.ahead.label.stamp);
+	w->backlog.barrier_ack =
+		dstb_core_barrier_ack(&h->core, i, w->backlog.ahead.label.bitmap_seq);
 	w->backlog.barrier_ack.whole = false;
 	return reach_disk(w, h, i);
 }
@@ -58,8 +59,8 @@ bool get_barrier_ack(struct world *w, struct host *h, u32 i)
 /* Takes the next step towards clearing bits: settle() in kmod/members/write_behind.c. */
 bool settle_writes(struct world *w, struct host *h, u32 i)
 {
-	DSTB_COUNTER settled = dstb_core_settled_era(&h->core, i);
-	DSTB_COUNTER confirmed = dstb_era_of(h->core.members[i].stamp);
+	DSTB_COUNTER settled = dstb_core_settled_bitmap_epoch(&h->core, i);
+	DSTB_COUNTER confirmed = dstb_bitmap_epoch_of(h->core.members[i].bitmap_seq);
 	u8 *unsettled = w->backlog.unsettled, before = unsettled[0] + unsettled[1];
 
 	if (!is_write_behind(h, i) || !before || h->core.phase != DSTB_COMMITTED)
@@ -69,7 +70,7 @@ bool settle_writes(struct world *w, struct host *h, u32 i)
 			unsettled[slot] = 0;
 	if (unsettled[0] + unsettled[1] != before)
 		return true;
-	if (confirmed == settled && settled == h->core.era)
+	if (confirmed == settled && settled == h->core.bitmap_epoch)
 		begin_marking(h, 0, ALL(h));
 	else if (confirmed != settled && dstb_core_may_amend(&h->core))
 		dstb_core_new_record(&h->core);

@@ -34,8 +34,8 @@ static bool prepare(struct world *w, struct host *h, struct change *change)
 	struct dstb_extent from = extent_of(entry_of(h, change->extent));
 	struct dstb_extent to = extent_of(change->to);
 	u8 bits = !!dstb_core_switch_needs_bits(&h->core, &from, &to) << change->extent;
-	u8 keepers = change->to.holders & WRITTEN(h) &
-		     (~change->from | receivers(h, change->extent));
+	u8 sector_holders = change->to.holders & WRITTEN(h) &
+			    (~change->from | receivers(h, change->extent));
 
 	if (is_writing(h, change->extent) || !may_switch(h, change))
 		return false;
@@ -43,13 +43,13 @@ static bool prepare(struct world *w, struct host *h, struct change *change)
 	if (is_discarding(h, change->extent))
 		return true;
 	if (!change->to.unwritten) {
-		flush(w, h, keepers & ~change->from);
-		flush(w, h, keepers & change->from);
+		flush(w, h, sector_holders & ~change->from);
+		flush(w, h, sector_holders & change->from);
 	}
 	if (bits)
 		h->has[change->extent] = 0;
 	begin_marking(h, bits, change->from | change->to.holders);
-	return can_reach(w, h, keepers);
+	return can_reach(w, h, sector_holders);
 }
 
 /* Returns a bit for the value that a read of extent @e gets from a disk, or 0. */
@@ -79,7 +79,7 @@ bool switch_map(struct world *w, struct host *h, u32 unused)
 	memcpy(map, layout_of(h)->entries, sizeof(map));
 	from = extent_of(map[change->extent]);
 	to = extent_of(change->to);
-	/* The bit may have been cleared while the holders stored their stamps. */
+	/* The bit may have been cleared while the holders stored their bitmap sequence numbers. */
 	bits = !!dstb_core_switch_needs_bits(&h->core, &from, &to) << change->extent;
 	if (bits)
 		h->has[change->extent] = 0;

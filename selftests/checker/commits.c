@@ -38,10 +38,10 @@ bool write_label(struct world *w, struct host *h, u32 i)
 	return true;
 }
 
-/* The round ends without a bystander. It may store the record later, or skip it. */
+/* The round ends without an uninvolved node. It may store the record later, or skip it. */
 bool pass_by(struct world *w, struct host *h, u32 i)
 {
-	if (!(config.kinds & BIT(LATE)) || !(h->round & BIT(i)) || !h->core.members[i].bystander ||
+	if (!(config.kinds & BIT(LATE)) || !(h->round & BIT(i)) || !h->core.members[i].uninvolved ||
 	    !dstb_core_is_stored(&h->core))
 		return false;
 	h->round &= ~BIT(i);

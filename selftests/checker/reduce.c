@@ -44,15 +44,15 @@ static void forget_labels(struct world *w, struct host *h)
 			new->record.entries[0].id = new->id;
 			new->record.entries[0].flags =
 				dstb_label_own_flags(old) & DST_DISK_NODE_INCONSISTENT;
-			new->stamp = verdict != DSTB_VERDICT_INVALID ? DSTB_ERA : 0;
-			if (new->stamp && old->stamp == DSTB_NO_STAMP)
-				new->stamp = DSTB_NO_STAMP;
+			new->bitmap_seq = verdict != DSTB_VERDICT_INVALID ? DSTB_BITMAP_EPOCH : 0;
+			if (new->bitmap_seq && old->bitmap_seq == DSTB_NO_BITMAP_SEQ)
+				new->bitmap_seq = DSTB_NO_BITMAP_SEQ;
 		}
 		m->gen = (struct dstb_gen) { 2, simple_index(record, m->gen) };
-		m->stamp = DSTB_ERA;
+		m->bitmap_seq = DSTB_BITMAP_EPOCH;
 		m->marks |= DSTB_MARK_PROMISED;
 		record->entries[i].gen = (struct dstb_gen) {};
-		record->entries[i].stamp = 0;
+		record->entries[i].bitmap_seq = 0;
 		/* Only an election reads this flag, so its commits can be skipped. */
 		record->entries[i].flags &= ~DST_DISK_NODE_SYNCING;
 		if (m->link == DSTB_LINK_READY && m->data == DSTB_DATA_SYNCING)
@@ -69,7 +69,7 @@ static void forget_labels(struct world *w, struct host *h)
 	record->map_gen = (struct dstb_gen) { 2, 1 };
 	h->core.term = 2;
 	h->core.committed = 2;
-	h->core.era = DSTB_ERA;
+	h->core.bitmap_epoch = DSTB_BITMAP_EPOCH;
 	w->assemblies = 0;
 }
 
@@ -124,20 +124,23 @@ static void renumber(struct world *w)
 		close_gaps(&record_at(w, n)->map_gen, used);
 }
 
-/* The stamps within an era only show more rollbacks. So only worlds with RECENT have them. */
-static void keep_only_eras(struct world *w)
+/*
+ * The bitmap sequence numbers within a bitmap epoch only show more rollbacks. So only worlds with
+ * RECENT have them.
+ */
+static void keep_only_bitmap_epochs(struct world *w)
 {
 	for (u32 i = 0; i < DISKS; i++) {
 		for (u32 n = 0; n <= HOSTS + DISKS; n++)
-			record_at(w, n)->entries[i].stamp &= -DSTB_ERA;
+			record_at(w, n)->entries[i].bitmap_seq &= -DSTB_BITMAP_EPOCH;
 		for (u32 n = 0; n < HOSTS; n++)
-			w->hosts[n].core.members[i].stamp &= -DSTB_ERA;
-		if (w->disks[i].label.stamp != DSTB_NO_STAMP)
-			w->disks[i].label.stamp &= -DSTB_ERA;
+			w->hosts[n].core.members[i].bitmap_seq &= -DSTB_BITMAP_EPOCH;
+		if (w->disks[i].label.bitmap_seq != DSTB_NO_BITMAP_SEQ)
+			w->disks[i].label.bitmap_seq &= -DSTB_BITMAP_EPOCH;
 	}
-	if (w->backlog.ahead.label.stamp != DSTB_NO_STAMP)
-		w->backlog.ahead.label.stamp &= -DSTB_ERA;
-	w->backlog.barrier_ack.stamp &= -DSTB_ERA;
+	if (w->backlog.ahead.label.bitmap_seq != DSTB_NO_BITMAP_SEQ)
+		w->backlog.ahead.label.bitmap_seq &= -DSTB_BITMAP_EPOCH;
+	w->backlog.barrier_ack.bitmap_seq &= -DSTB_BITMAP_EPOCH;
 }
 
 /* Clears what no later step or check depends on, so that more states are equal. */
@@ -225,6 +228,6 @@ void reduce(struct world *w)
 	else
 		renumber(w);
 	if (!(config.kinds & BIT(RECENT)))
-		keep_only_eras(w);
+		keep_only_bitmap_epochs(w);
 	forget_history(w);
 }

@@ -18,7 +18,7 @@ void store_data(struct world *w, struct host *h, struct entry entry, u32 i, SLOT
 	slot_of(w, h, entry, i)->data = data;
 	h->unflushed |= BIT(h->disks[i]);
 	if (is_write_behind(h, i))
-		w->backlog.unsettled[slot_index(entry, i)] = h->core.era + 1;
+		w->backlog.unsettled[slot_index(entry, i)] = h->core.bitmap_epoch + 1;
 }
 
 static void skip(struct world *w, struct host *h, u32 i)
@@ -35,23 +35,24 @@ void store_bits(struct world *w, struct host *h, u8 set)
 		if (!(set & BIT(i)))
 			continue;
 		disk_of(w, h, i)->bits = h->bits;
-		disk_of(w, h, i)->label.stamp = dstb_core_next_stamp(&h->core, i);
-		dstb_core_stamped(&h->core, i, disk_of(w, h, i)->label.stamp);
+		disk_of(w, h, i)->label.bitmap_seq = dstb_core_next_bitmap_seq(&h->core, i);
+		dstb_core_bitmap_seq_stored(&h->core, i, disk_of(w, h, i)->label.bitmap_seq);
 	}
 }
 
 /*
  * Begins to write the bitmap to the members in @set, with these bits, too. After some quiet seconds
- * that begins an era, and goes to all members. Here these can only lie before the first step.
+ * that begins a bitmap epoch, and goes to all members. Here these can only lie before the first
+ * step.
  */
 void begin_marking(struct host *h, u8 bits, u8 set)
 {
-	bool was_quiet = !(config.kinds & BIT(RECENT)) && !h->core.era;
+	bool was_quiet = !(config.kinds & BIT(RECENT)) && !h->core.bitmap_epoch;
 
 	h->setting |= bits & ~h->bits;
 	h->bits |= bits;
 	h->marking |= READY(h) & set;
-	if ((was_quiet || !(READY(h) & ~set)) && dstb_core_next_era(&h->core))
+	if ((was_quiet || !(READY(h) & ~set)) && dstb_core_next_bitmap_epoch(&h->core))
 		h->marking = READY(h);
 }
 
@@ -64,10 +65,10 @@ bool mark_member(struct world *w, struct host *h, u32 i)
 	return true;
 }
 
-/* Only its holders keep a bit set. The pass needs two eras. */
+/* Only its holders keep a bit set. The pass needs two bitmap epochs. */
 bool clear_bit(struct world *w, struct host *h, u32 e)
 {
-	DSTB_COUNTER era = h->core.era;
+	DSTB_COUNTER bitmap_epoch = h->core.bitmap_epoch;
 
 	if (PARITY && keeps_bit(h, e))
 		return false;
@@ -77,8 +78,8 @@ bool clear_bit(struct world *w, struct host *h, u32 e)
 		return false;
 	flush(w, h, READY(h));
 	for (u32 step = 0; step < 3; step++) {
-		dstb_core_next_era(&h->core);
-		if (dstb_core_has_outlived(&h->core, era))
+		dstb_core_next_bitmap_epoch(&h->core);
+		if (dstb_core_has_outlived(&h->core, bitmap_epoch))
 			h->bits &= ~BIT(e);
 		store_bits(w, h, READY(h));
 		if (!(h->bits & BIT(e)))
@@ -99,11 +100,11 @@ bool forget(struct world *w, struct host *h, u32 e)
 	    READY(h) & dead_members(w, h) || h->marking)
 		return false;
 	flush(w, h, READY(h));
-	dstb_core_next_era(&h->core);
+	dstb_core_next_bitmap_epoch(&h->core);
 	store_bits(w, h, READY(h));
 	for_each_member(h)
 		if (READY(h) & ~h->lacks[e] & ~WRITE_BEHIND_COPIES(h) & BIT(i) &&
-		    h->core.members[i].stamp > before.members[i].stamp)
+		    h->core.members[i].bitmap_seq > before.members[i].bitmap_seq)
 			h->has[e] |= BIT(h->disks[i]);
 	return h->has[e] != has;
 }

@@ -16,7 +16,7 @@ bool quiesce(struct world *w, struct host *h, u32 unused)
 	instant = &w->instants[w->quiesces];
 	h->instant = ++w->quiesces;
 	w->snapshots = true;
-	instant->era = h->core.era;
+	instant->bitmap_epoch = h->core.bitmap_epoch;
 	for_each_extent()
 		instant->values[e] = entry_of(h, e).unwritten ? BIT(ZEROES) :
 				     first_value(w, h, e) ?: w->readable[e];
@@ -33,7 +33,7 @@ static void check_snapshot(const struct disk *disk, const struct instant *instan
 {
 	u32 i = dstb_record_find(&disk->label.record, disk->label.id);
 	const struct entry *map = layout_by_id(disk->layout)->entries;
-	DSTB_COUNTER stamp = disk->label.stamp;
+	DSTB_COUNTER bitmap_seq = disk->label.bitmap_seq;
 
 	for_each_extent() {
 		u8 value = value_of(e, disk->slots[slot_index(map[e], i)].data);
@@ -42,7 +42,8 @@ static void check_snapshot(const struct disk *disk, const struct instant *instan
 		    !(instant->values[e] & BIT(map[e].unwritten ? ZEROES : value)))
 			broken("a snapshot has other data than its instant");
 	}
-	if (stamp != DSTB_NO_STAMP && dstb_era_of(stamp) > instant->era + DSTB_ERA)
+	if (bitmap_seq != DSTB_NO_BITMAP_SEQ &&
+	    dstb_bitmap_epoch_of(bitmap_seq) > instant->bitmap_epoch + DSTB_BITMAP_EPOCH)
 		broken("an earlier snapshot of the same instant counts as rolled back");
 }
 

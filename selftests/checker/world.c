@@ -206,7 +206,10 @@ static bool join_as(struct world *w, struct host *h, u32 i, bool resync)
 	how = dstb_core_join(&h->core, i, resync, &loss);
 	if (how < DSTB_JOIN_KEEP)
 		return how == DSTB_JOIN_AGAIN || h->core.members[i].marks != before.marks;
-	/* It is one stamp behind, and needed for one extent. So it is trusted with both. */
+	/*
+	 * It is one bitmap sequence number behind, and needed for one extent. So it is trusted with
+	 * both.
+	 */
 	if (how == DSTB_JOIN_KEEP && before.data_risk == DSTB_DATA_RISK_BEHIND &&
 	    w->excuses & ROLLED_BACK && holders(h, 0) & holders(h, 1) & BIT(i) &&
 	    holders(h, 0) != holders(h, 1))
@@ -263,7 +266,7 @@ static bool cut_after_data(struct world *w, struct host *h, u32 i)
 	/* The data has followed its bit, and neither got a reply. */
 	if (h->setting & BIT(h->extent) && h->marking & BIT(i)) {
 		disk_of(w, h, i)->bits = h->bits;
-		disk_of(w, h, i)->label.stamp = dstb_core_next_stamp(&h->core, i);
+		disk_of(w, h, i)->label.bitmap_seq = dstb_core_next_bitmap_seq(&h->core, i);
 	}
 	slot_of(w, h, entry_of(h, h->extent), i)->data = data_of(h->extent, h->write);
 	return cut(w, h, i);
@@ -337,10 +340,10 @@ static bool fail_after_label(struct world *w, struct host *h, u32 i)
 	       fail_label(w, h, i);
 }
 
-/* A sector of the bitmap goes bad. It counts as marked, and hides the stamp. */
+/* A sector of the bitmap goes bad. It counts as marked, and hides the bitmap sequence number. */
 static bool rot(struct world *w, struct host *h, u32 i)
 {
-	real_disk(w, h, i)->label.stamp = DSTB_NO_STAMP;
+	real_disk(w, h, i)->label.bitmap_seq = DSTB_NO_BITMAP_SEQ;
 	real_disk(w, h, i)->bits = BIT(config.extents) - 1;
 	w->excuses |= ROTTEN;
 	return ALL(h) & BIT(i) && disk_of(w, h, i)->label.id && !(w->excuses & ROLLED_BACK);
@@ -581,8 +584,9 @@ static const struct rule {
 } rules[] = {
 	{ begin_round, META | ANY_TIME, FAULTS, "begins to write superblocks" },
 	{ write_label, LINKED | ANY_TIME, FAULTS, "member %u stores its superblock" },
-	{ pass_by, LINKED | OPTIONAL, FAULTS, "goes on without bystander %u" },
-	{ answer_late, LINKED | OPTIONAL, FAULTS, "bystander %u stores its label, and is late" },
+	{ pass_by, LINKED | OPTIONAL, FAULTS, "goes on without uninvolved node %u" },
+	{ answer_late, LINKED | OPTIONAL, FAULTS,
+	  "uninvolved node %u stores its label, and is late" },
 	{ get_late_answer, LINKED | ANY_TIME, FAULTS, "gets the late answer of member %u" },
 	{ wait_for_lease, META | ANY_TIME, FAULTS, "waits for a full lease" },
 	{ end_stop, META | ANY_TIME, FAULTS, "ends" },
@@ -619,10 +623,12 @@ static const struct rule {
 	{ clear_bit, EXTENT | META, FAULTS, "clears the bit of extent %u" },
 	{ begin_move, PLACES | OPTIONAL, FAULTS, "begins a move: %#04x (extent, holders)" },
 	{ copy_extent, CHANGE, FAULTS, "copies the extent" },
-	{ prepare_move, CHANGE | META, FAULTS, "closes the gate, flushes and stamps" },
+	{ prepare_move, CHANGE | META, FAULTS,
+	  "closes the gate, flushes and bitmap sequence numbers" },
 	{ cancel_move, CHANGE, FAULTS, "cancels the move" },
 	{ zero_extent, EXTENT | OPTIONAL, FAULTS, "zeroes extent %u for its first write" },
-	{ prepare_first_write, CHANGE | META, FAULTS, "flushes the zeroes, and begins a stamp" },
+	{ prepare_first_write, CHANGE | META, FAULTS,
+	  "flushes the zeroes, and begins a bitmap sequence number" },
 	{ begin_discard, EXTENT | META | OPTIONAL, FAULTS, "begins to discard extent %u" },
 	{ switch_map, CHANGE, FAULTS, "switches the map, or cancels" },
 	{ store_backlog, BACKLOG | LINKED | OPTIONAL, FAULTS, "member %u stores its backlog" },

@@ -10,7 +10,7 @@
 #define DSTB_MAX_MEMBERS	4
 #define DSTB_MAX_FORKS		3
 #define DSTB_OWNER_BITS		3
-#define DSTB_ERA_BITS		2
+#define DSTB_BITMAP_EPOCH_BITS	2
 #define DSTB_SHARE		u8
 #define DSTB_VOTE		36
 #define DSTB_MAX_LEAD		255
@@ -54,8 +54,8 @@ enum fault {
 	DISCARD,	/* a request may be a discard of an extent */
 	PEEK,		/* check_degraded() */
 	WRITE_BEHIND,	/* the last copy trails, also after each loss, until it catches up */
-	RECENT,		/* an era has begun just before the first step, and the snapshot */
-	LATE,		/* rounds of the bitmap, and records of bystanders, overlap other work */
+	RECENT,		/* a bitmap epoch has begun just before the first step, and the snapshot */
+	LATE, /* rounds of the bitmap, and records of uninvolved nodes, overlap other work */
 	BRISK,		/* all disks store a record or the bitmap in one step: far fewer states */
 	FAULTS
 };
@@ -120,13 +120,13 @@ struct disk {
 /* What the volume had at a quiesce. */
 struct instant {
 	u8 values[EXTENTS];	/* a bit for the value */
-	u8 era;
+	u8 bitmap_epoch;
 };
 
 enum stage {
 	IDLE,
 	FILLING,	/* the slots get their data */
-	PREPARED,	/* they were flushed, and a new stamp is being written */
+	PREPARED,	/* they were flushed, and a new bitmap sequence number is being written */
 	SWITCHED,	/* the new map is not committed yet */
 };
 
@@ -220,7 +220,7 @@ struct host {
 struct backlog {
 	struct disk ahead;	/* what its disk will be when it has stored the whole backlog */
 	struct dstb_barrier_ack barrier_ack; /* one that its disk has answered; term 0: none */
-	u8 unsettled[EXTENTS];	/* for each slot: 1 + the era at its last write, or 0 */
+	u8 unsettled[EXTENTS];	/* for each slot: 1 + the bitmap epoch at its last write, or 0 */
 	u8 wanted;	/* a bit for the disk that the policy wants to trail */
 };
 

@@ -151,7 +151,7 @@ known() {
 	repaired --wrong "$wrong"
 }
 
-@test "a write to a mismatched stripe reaches a keeper that was away" {
+@test "a write to a mismatched stripe reaches a sector holder that was away" {
 	garbled 2 1
 	not dstctl volume scrub v --wait
 	dstctl node suspend v "$wrong"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# A write waits only for its holders. The other nodes are bystanders.
+# A write waits only for its holders. The other nodes are uninvolved nodes.
 # shellcheck disable=SC2154 # the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes
@@ -64,7 +64,7 @@ all_equal() {
 }
 
 # bats test_tags=latency
-@test "only the first of several writes to idle regions reaches a bystander" {
+@test "only the first of several writes to idle regions reaches an uninvolved node" {
 	spread
 	change "${others[@]}"
 	quiet v
@@ -178,7 +178,7 @@ all_equal() {
 }
 
 # bats test_tags=latency
-@test "a crash loses no first write while a bystander is some records behind" {
+@test "a crash loses no first write while an uninvolved node is some records behind" {
 	spread
 	change "${its[0]}"
 	hang
@@ -189,7 +189,7 @@ all_equal() {
 	all_equal
 }
 
-@test "a command that pauses all requests does not wait for a bystander that hangs with its only copies" {
+@test "a command that pauses all requests does not wait for an uninvolved node that hangs with its only copies" {
 	policies linear
 	volume v --policy linear --size 12M "$(dm_linear n0 "$(disk a 5)")" "$(disk b 5)" "$(disk c 5)"
 	hang

@@ -63,7 +63,7 @@ no_records() {
 	dstctl volume resume v
 }
 
-@test "under load with first writes and discards, the data and the eras of the disks stand still" {
+@test "under load with first writes and discards, the data and the bitmap epochs of the disks stand still" {
 	local before n
 	policies mirror
 	volume v --policy mirror "$(disk a 10)" "$(disk b 10)"
@@ -71,17 +71,17 @@ no_records() {
 	for n in 0 0 12; do
 		history_goes_on
 		dstctl volume quiesce v --for 60
-		before=$(data_sum /dev/a; era_of /dev/a)
+		before=$(data_sum /dev/a; bitmap_epoch_of /dev/a)
 		sleep $n
-		equal disk "$(data_sum /dev/a; era_of /dev/a)" "$before"
-		equal era "$(era_of /dev/b)" "$(era_of /dev/a)"
+		equal disk "$(data_sum /dev/a; bitmap_epoch_of /dev/a)" "$before"
+		equal bitmap_epoch "$(bitmap_epoch_of /dev/b)" "$(bitmap_epoch_of /dev/a)"
 		dstctl volume resume v
 	done
 	history_stop
 	history_check /dev/dst/v
 	quiet v
 }
-era_of() { echo $(($(dd if="$1" bs=4k skip=64 count=1 iflag=direct status=none | od -An -tu8 -j496 -N8) >> 16)); }
+bitmap_epoch_of() { echo $(($(dd if="$1" bs=4k skip=64 count=1 iflag=direct status=none | od -An -tu8 -j496 -N8) >> 16)); }
 
 @test "the loss of a copy ends a quiesce. Its return, a scrub and a short cut do not" {
 	export prefilled=1

@@ -41,7 +41,7 @@ roll_back() { dd if="$BATS_TEST_TMPDIR/snapshot" of="$1" bs=1M oflag=direct conv
 	stopped_equal /dev/a /dev/b
 }
 
-# Guards against: a write to a region that is dirty already changes no bit, and so no stamp.
+# Guards against: a write to a region that is dirty already changes no bit, and so no bitmap sequence number.
 @test "a rollback of the last copy is noticed if it loses a single write to a dirty region" {
 	warning_allow 'has the last copy in sync'
 	mirrored 2 8 --grace 1

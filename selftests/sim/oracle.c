@@ -3,25 +3,26 @@
  * sim: the oracle knows the faults, and derives from them what DST owes.
  *
  * Its main question is which copy of an extent has all data. A copy may be given up only for one
- * that can store a write. So the last copy in sync is always among the "keepers" of the extent: its
- * holders that were surely in sync, and all that could store something since. map.c knows the
- * holders, in each map that an assembly could find. With parity, a copy is any k shards.
+ * that can store a write. So the last copy in sync is always among the "sector holders" of the
+ * extent: its holders that were surely in sync, and all that could store something since. map.c
+ * knows the holders, in each map that an assembly could find. With parity, a copy is any k shards.
  *
  * The oracle believes DST in two things. A copy is sure if DST has called it in sync for some
- * seconds without a fault. A copy that DST does not call in sync is not sure, but remains a keeper.
+ * seconds without a fault. A copy that DST does not call in sync is not sure, but remains a sector
+ * holder.
  */
 #include <string.h>
 
 #include "sim.h"
 
 #define SETTLE 4 /* seconds after which DST has noticed a silent node, and has ended a commit */
-#define ERA 7 /* seconds after which a stamp tells of a write */
+#define BITMAP_EPOCH 7 /* seconds after which a bitmap sequence number tells of a write */
 #define BOTH_SUPERBLOCKS (ROT_SUPER_0 | ROT_SUPER_1)
 
 /* Sets of disks. */
 static struct {
 	unsigned int sure; /* each of these is in sync */
-	unsigned int keepers[MAX_EXTENTS]; /* one of these has the extent, and is in sync */
+	unsigned int sector_holders[MAX_EXTENTS]; /* one of these has the extent, and is in sync */
 	unsigned int held[MAX_EXTENTS]; /* its possible holders at the last watch */
 	unsigned int stored; /* could store something at the last watch, or in this move */
 	unsigned int intact; /* may be outdated, but have missed no write */
@@ -130,14 +131,14 @@ static bool is_among(const bool *sets, unsigned int disks)
 	return sets[disks % BIT(SHARED)];
 }
 
-/* Returns the keepers of the extents that may have no holder among @disks. */
-static unsigned int keepers_beside(unsigned int disks)
+/* Returns the sector holders of the extents that may have no holder among @disks. */
+static unsigned int sector_holders_beside(unsigned int disks)
 {
 	unsigned int found = 0, e;
 
 	for (e = 0; e < map.nr; e++)
 		if (!map_extent_has(e, disks, 1))
-			found |= set.keepers[e];
+			found |= set.sector_holders[e];
 	return found;
 }
 
@@ -173,7 +174,7 @@ void oracle_ruin(unsigned int disk)
 {
 	set.sure &= ~BIT(disk);
 	set.intact &= ~BIT(disk);
-	suspect |= keepers_beside(set.sure) & BIT(disk);
+	suspect |= sector_holders_beside(set.sure) & BIT(disk);
 	set.ruined |= BIT(disk);
 	calm_since = now();
 }
@@ -187,11 +188,11 @@ void oracle_roll_back(unsigned int disk)
 {
 	oracle_ruin(disk);
 	set.rolled_back |= BIT(disk);
-	/* A write with one leg sets no bit, so no stamp tells of it. */
+	/* A write with one leg sets no bit, so no bitmap sequence number tells of it. */
 	if (!map_has(~BIT(disk), 1))
 		accept_loss("a rollback of the only holder of an extent");
 	if (parity.data && saved_at && volume_copies() & BIT(disk) &&
-	    stored_at[disk] >= saved_at && stored_at[disk] < saved_at + ERA)
+	    stored_at[disk] >= saved_at && stored_at[disk] < saved_at + BITMAP_EPOCH)
 		accept_loss("a rollback of shards by a few seconds, which is a silent change");
 }
 
@@ -219,8 +220,8 @@ void oracle_power_cut(unsigned int disk)
 
 	/* A primary that dies has no time to give the others up for its own disks. */
 	for (e = 0; e < map.nr && parity.data; e++)
-		if (map_extent_has(e, set.sure & set.keepers[e] & ~off, 1))
-			set.keepers[e] &= ~off;
+		if (map_extent_has(e, set.sure & set.sector_holders[e] & ~off, 1))
+			set.sector_holders[e] &= ~off;
 	set.intact &= ~BIT(disk);
 	set.torn |= BIT(disk);
 	/* The power may have gone while the other superblock was written. */
@@ -250,11 +251,11 @@ void oracle_forced(unsigned int disks)
 {
 	unsigned int e;
 
-	if (suspect || changing || keepers_beside(0) & ~disks || set.ruined & disks)
+	if (suspect || changing || sector_holders_beside(0) & ~disks || set.ruined & disks)
 		accept_loss("an assembly without the last copy in sync");
 	set.ruined |= volume_members() & ~disks;
 	for (e = 0; e < map.nr; e++)
-		set.keepers[e] |= disks;
+		set.sector_holders[e] |= disks;
 	oracle_change();
 }
 
@@ -280,10 +281,12 @@ static void settle(const struct status *status)
 	map_settle();
 	watch_votes(status, true);
 	/*
-	 * An extent without a holder in sync must have a last holder among the keepers that it had.
+	 * An extent without a holder in sync must have a last holder among the sector holders that
+	 * it had.
 	 */
 	for (e = 0; e < map.nr; e++)
-		set.keepers[e] = (status->recorded & map.extents[e].holders) ?: set.keepers[e];
+		set.sector_holders[e] = (status->recorded & map.extents[e].holders) ?:
+						set.sector_holders[e];
 	set.intact = status->info.dirty ? 0 : set.sure;
 	set.survivor = count(volume_members()) == 2 && count(status->recorded) == 1 ? set.sure : 0;
 	set.ruined &= ~steady;
@@ -390,7 +393,7 @@ static void watch_intact(unsigned int stores)
 		set.intact = 0;
 }
 
-static void check_keepers(const struct status *status)
+static void check_sector_holders(const struct status *status)
 {
 	/* A copy that has missed nothing is in sync again before a quorum can record that. */
 	unsigned int kept = ((status->recorded | status->in_sync | status->needed) &
@@ -400,9 +403,9 @@ static void check_keepers(const struct status *status)
 	    volume.unplaced)
 		return;
 	for (e = 0; e < map.nr; e++)
-		if (!extent_copies(&map.extents[e], set.keepers[e] & kept))
+		if (!extent_copies(&map.extents[e], set.sector_holders[e] & kept))
 			finding("DST gave up disks %#x, the last writable copies of extent %u",
-				set.keepers[e], e);
+				set.sector_holders[e], e);
 }
 
 /*
@@ -436,7 +439,7 @@ static unsigned int joint_last_holders(unsigned int e)
 {
 	unsigned int last_holders = volume.status.last_holders & map.extents[e].holders, disk;
 
-	if (!(last_holders & set.keepers[e]))
+	if (!(last_holders & set.sector_holders[e]))
 		return 0;
 	for (disk = 0; disk < SHARED; disk++)
 		if (disk_has(disk, FAIL_READS) || disk_has(disk, HANG_READS) ||
@@ -445,7 +448,7 @@ static unsigned int joint_last_holders(unsigned int e)
 	return last_holders;
 }
 
-static void watch_keepers(unsigned int stores)
+static void watch_sector_holders(unsigned int stores)
 {
 	static unsigned int changes;
 	unsigned int holders, e;
@@ -453,11 +456,11 @@ static void watch_keepers(unsigned int stores)
 	for (e = 0; e < map.nr; e++) {
 		holders = map_may_hold(e);
 		if (map_extent_has(e, set.sure, 1))
-			set.keepers[e] = set.sure & holders;
+			set.sector_holders[e] = set.sure & holders;
 		/* A new extent, or one that has moved to a disk that has failed since. */
-		set.keepers[e] |= (stores | set.stored) & holders & ~set.held[e];
-		set.keepers[e] |= (stores & holders) | joint_last_holders(e);
-		set.keepers[e] = set.keepers[e] ?: holders;
+		set.sector_holders[e] |= (stores | set.stored) & holders & ~set.held[e];
+		set.sector_holders[e] |= (stores & holders) | joint_last_holders(e);
+		set.sector_holders[e] = set.sector_holders[e] ?: holders;
 		set.held[e] = holders;
 	}
 	/* A move has tested its new holders some time before its commit shows the new map. */
@@ -497,18 +500,18 @@ void oracle_watch(void)
 		if (stores & BIT(disk))
 			stored_at[disk] = now();
 	watch_unseen(status, stores);
-	watch_keepers(stores);
+	watch_sector_holders(stores);
 	/* An assembly may find that a copy is behind another one. */
 	if (home_is_claimed())
 		set.sure = 0;
 	if (stores & ~set.survivor)
 		set.survivor = 0;
-	suspect |= keepers_beside(set.sure) & without_superblock();
+	suspect |= sector_holders_beside(set.sure) & without_superblock();
 	watch_errors();
 	watch_intact(stores);
 	if (operator_runs(FORK))
 		calm_since = now();
-	check_keepers(status);
+	check_sector_holders(status);
 }
 
 /* ---- the answers ---- */
@@ -567,7 +570,7 @@ const char *oracle_may_refuse(void)
 	    !(runs && !contested && is_among(quorums.half, votes)) &&
 	    !(votes & set.survivor))
 		return "too few nodes are healthy";
-	if (keepers_beside(set.sure | (set.intact & works)) & ~works)
+	if (sector_holders_beside(set.sure | (set.intact & works)) & ~works)
 		return "the last copy in sync may be faulty";
 	if (oracle_holding_reads() & volume.status.in_sync & volume_copies())
 		return "a read may wait for a local disk that hangs (docs/user/limits.md)";

@@ -83,7 +83,7 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 	super->primary_node = 0xa0a0a0a0a0a0a000;
 	strcpy(super->primary_host, "alpha");
 	super->label.promised = 8;
-	super->label.stamp = DSTB_NO_STAMP;
+	super->label.bitmap_seq = DSTB_NO_BITMAP_SEQ;
 	super->label.record.gen = (struct dstb_gen) { 7, 5 };
 	super->label.record.forks[0] = (struct dstb_fork) { 7, { 6, 4 } };
 	for (i = 0; i < nr_params; i++) {
@@ -107,7 +107,7 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 		entry->id = dstb_disk_id(node->uuid);
 		entry->flags = i && i == nr_nodes - 1 ? DST_DISK_NODE_WITNESS :
 							DST_DISK_NODE_IN_SYNC;
-		entry->stamp = i;
+		entry->bitmap_seq = i;
 		if (i != 2)
 			entry->gen = super->label.record.gen;
 	}

@@ -140,7 +140,7 @@ static json_t *node_json(const struct dstb_super_node *node, const struct dstb_e
 			 "leaving", node->leaving,
 			 "abandoned", !!(entry->flags & DST_DISK_NODE_ABANDONED),
 			 "rank", entry->rank, "gen", gen_json(entry->gen),
-			 "stamp", number(entry->stamp));
+			 "bitmap_seq", number(entry->bitmap_seq));
 }
 
 static void add_lists(json_t *json, const struct dstb_super *super)

@@ -369,7 +369,7 @@ static void check_holders(void)
 	for_each_cell(cell) {
 		for (tries = 0; tries < 2; tries++, view_update(true)) {
 			lacking = view.places[cell->extent].holders & view.in_sync &
-				  ~cell_keepers(cell, view.in_sync);
+				  ~cell_sector_holders(cell, view.in_sync);
 			if (!lacking || (cell->zeroes && view_is_unwritten(cell_offset(cell))))
 				break;
 		}

@@ -221,7 +221,7 @@ void cell_renew(struct cell *cell, bool zeroes);
 /* Returns NULL if the cell may hold @buf, and else what is wrong. */
 const char *cell_judge(const struct cell *cell, const void *buf, bool allow_garbled);
 /* Returns those of @disks that hold the cell, and can read what it must have. */
-unsigned int cell_keepers(const struct cell *cell, unsigned int disks);
+unsigned int cell_sector_holders(const struct cell *cell, unsigned int disks);
 /* Checks that DST has given no data up. With @excused, a fault or the operator has done that. */
 void truth_survey(bool excused);
 void truth_note_death(unsigned int disk);
@@ -250,7 +250,7 @@ bool shards_may_mislead(const struct cell *cell);
 void shards_note_write(const struct cell *cell);
 void shards_note_discard(const struct cell *cell);
 /* Returns those of @disks that have a good shard of its stripe. */
-unsigned int shards_keepers(const struct cell *cell, unsigned int disks);
+unsigned int shards_sector_holders(const struct cell *cell, unsigned int disks);
 void shards_note_damage(const struct cell *damaged, unsigned int disk, bool silent);
 /* A scrub has read all shards. It must have repaired or reported each fault. */
 void shards_check_scrub(void);

@@ -348,7 +348,7 @@ void shards_note_discard(const struct cell *cell)
 
 /* ---- events ---- */
 
-unsigned int shards_keepers(const struct cell *cell, unsigned int disks)
+unsigned int shards_sector_holders(const struct cell *cell, unsigned int disks)
 {
 	const struct stripe *s = stripe_of(cell);
 	unsigned int found = 0, disk;

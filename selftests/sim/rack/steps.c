@@ -26,7 +26,7 @@ static unsigned int partners(void)
 
 	for_each_cell(cell) {
 		if (cell->spoiled || cell->garbled)
-			found |= cell_keepers(cell, view.members);
+			found |= cell_sector_holders(cell, view.members);
 		else if (view.places[cell->extent].holders & absent_members())
 			found |= view.places[cell->extent].holders;
 	}
@@ -55,7 +55,7 @@ static struct cell *draw_copy(u64 *random, unsigned int *disk)
 		if (!cell_has_data(cell) || cell->busy || cell->oldest != cell->newest ||
 		    (tries < 20 && !(view.places[cell->extent].holders & absent_members())))
 			continue;
-		disks = cell_keepers(cell, view.in_sync & ~faulty_disks());
+		disks = cell_sector_holders(cell, view.in_sync & ~faulty_disks());
 		if (disks) {
 			truth_survey(false);
 			*disk = draw_disk(random, disks);
@@ -219,7 +219,7 @@ static void pool_fills(u64 *random, unsigned int id)
 /* A cell that two copies in sync hold in different ways must be found. */
 static void scrubbed(u64 *random, unsigned int id)
 {
-	unsigned int keepers;
+	unsigned int sector_holders;
 	struct cell *cell;
 
 	(void)random;
@@ -236,8 +236,9 @@ static void scrubbed(u64 *random, unsigned int id)
 	for_each_cell(cell) {
 		if (!cell->garbled || cell->spoiled || cell->busy || !cell_has_data(cell))
 			continue;
-		keepers = cell_keepers(cell, view.members);
-		cell->reported = keepers && keepers != view.places[cell->extent].holders;
+		sector_holders = cell_sector_holders(cell, view.members);
+		cell->reported = sector_holders &&
+				 sector_holders != view.places[cell->extent].holders;
 		if (cell->reported && !view.info.scrub_errors)
 			finding("a scrub misses that the copies of %s differ", cell_name(cell));
 	}

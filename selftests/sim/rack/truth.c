@@ -191,12 +191,12 @@ static bool keeps(const struct cell *cell, unsigned int disk)
 	return !bay_peek(disk, cell_sector(cell, disk), buf) && !cell_judge(cell, buf, false);
 }
 
-unsigned int cell_keepers(const struct cell *cell, unsigned int disks)
+unsigned int cell_sector_holders(const struct cell *cell, unsigned int disks)
 {
 	unsigned int found = 0, disk;
 
 	if (parity.data)
-		return shards_keepers(cell, disks);
+		return shards_sector_holders(cell, disks);
 	for_each_disk(disk, disks & view.places[cell->extent].holders & ~faults.dead)
 		if (keeps(cell, disk))
 			found |= BIT(disk);
@@ -224,7 +224,7 @@ static void watch_damage(struct cell *cell)
 	cell->latent = false;
 	for_each_disk(disk, view.places[cell->extent].holders & ~faults.dead)
 		cell->latent |= bay_peek(disk, cell_sector(cell, disk), buf) == ENODATA;
-	cell->stranded |= !cell_keepers(cell, faults.sure & view.in_sync);
+	cell->stranded |= !cell_sector_holders(cell, faults.sure & view.in_sync);
 	cell->forgotten |= cell->stranded && fate->written_at > fate->whole_at - DIRTY;
 }
 

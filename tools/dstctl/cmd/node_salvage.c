@@ -88,11 +88,12 @@ static void find_erased(struct salvage *s, u64 address, u32 shard,
 			    (dstb_has_parity(&super->geo) ? dstb_erasure(first, shard) : first))
 				continue;
 			erased[i] = lost->sectors;
-			for (k = 0; k < DST_DISK_KEEPERS; k++) {
+			for (k = 0; k < DST_DISK_SECTOR_HOLDERS; k++) {
 				old = dstb_has_parity(&super->geo) &&
-				      lost->keepers[k] == (own | DST_DISK_KEPT_OLD);
-				if (old || lost->keepers[k] == (own | DST_DISK_KEPT_UNREADABLE) ||
-				    lost->keepers[k] == (own | DST_DISK_KEPT_CURRENT))
+				      lost->sector_holders[k] == (own | DST_DISK_KEPT_OLD);
+				if (old ||
+				    lost->sector_holders[k] == (own | DST_DISK_KEPT_UNREADABLE) ||
+				    lost->sector_holders[k] == (own | DST_DISK_KEPT_CURRENT))
 					erased[i] = 0;
 				s->old_blocks |= old;
 			}

@@ -220,15 +220,15 @@ static void make_map(struct cloning *c)
 }
 
 /* The list of lost sectors names nodes by a part of their ids. */
-static u32 new_keeper(const struct cloning *c, u32 keeper)
+static u32 new_sector_holder(const struct cloning *c, u32 sector_holder)
 {
 	u32 old, new, i;
 
 	for (i = 0; i < c->old.label.record.nr; i++) {
 		old = (u32)dstb_disk_id(c->old.nodes[i].uuid) & ~DST_DISK_KEPT_MASK;
 		new = (u32)dstb_disk_id(c->new.nodes[c->index[i]].uuid) & ~DST_DISK_KEPT_MASK;
-		if (c->stays[i] && (keeper & ~DST_DISK_KEPT_MASK) == old)
-			return new | (keeper & DST_DISK_KEPT_MASK);
+		if (c->stays[i] && (sector_holder & ~DST_DISK_KEPT_MASK) == old)
+			return new | (sector_holder & DST_DISK_KEPT_MASK);
 	}
 	return 0;
 }
@@ -268,8 +268,9 @@ static void make_super(struct cloning *c)
 	new->nr_lost = old->nr_lost;
 	memcpy(new->lost, old->lost, sizeof(new->lost));
 	for (i = 0; i < new->nr_lost; i++)
-		for (k = 0; k < DST_DISK_KEEPERS; k++)
-			new->lost[i].keepers[k] = new_keeper(c, old->lost[i].keepers[k]);
+		for (k = 0; k < DST_DISK_SECTOR_HOLDERS; k++)
+			new->lost[i].sector_holders[k] =
+				new_sector_holder(c, old->lost[i].sector_holders[k]);
 }
 
 /* ---- the steps ---- */

@@ -318,7 +318,8 @@ static void add_kept_problem(json_t *volume, const json_t *node)
 /* Adds what the operator must know so that the only copy of some data survives. */
 void advise_last_copies(json_t *volume)
 {
-	const json_t *nodes = json_object_get(volume, "nodes"), *node, *keeper = NULL, *away = NULL;
+	const json_t *nodes = json_object_get(volume, "nodes"), *node, *sector_holder = NULL,
+		     *away = NULL;
 	bool served = json_number(volume, "least_copies");
 	size_t i;
 
@@ -331,7 +332,7 @@ void advise_last_copies(json_t *volume)
 		if (has_parity(volume) && json_flag(node, "abandoned"))
 			continue;
 		if (json_flag(node, "keeps_lost"))
-			keeper = node;
+			sector_holder = node;
 		if ((json_flag(node, "irreplaceable") ||
 		     (has_parity(volume) && json_number(node, "used"))) &&
 		    !json_is(node, "state", "in-sync") && !json_is(node, "state", "syncing"))
@@ -341,8 +342,8 @@ void advise_last_copies(json_t *volume)
 		    !json_find(nodes, "state", "syncing"))
 			add_kept_problem(volume, node);
 	}
-	if (keeper)
-		advise_against_writing(volume, "sectors-lost", keeper);
+	if (sector_holder)
+		advise_against_writing(volume, "sectors-lost", sector_holder);
 	if (away)
 		advise_against_writing(volume, "data-unreadable", away);
 }

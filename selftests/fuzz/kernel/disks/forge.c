@@ -39,9 +39,25 @@ static const struct field shape_fields[] = {
 };
 
 static const struct field node_fields[] = {
-	N(flags), N(flags), N(flags), N(flags), N(uuid[0]), N(size), N(weight), N(zone), N(rank),
-	N(outdated), N(gen.term), N(gen.index), N(stamp), N(votes), N(votes_before), N(machine),
-	N(number), N(location.port), N(location.export[1]),
+	N(flags),
+	N(flags),
+	N(flags),
+	N(flags),
+	N(uuid[0]),
+	N(size),
+	N(weight),
+	N(zone),
+	N(rank),
+	N(outdated),
+	N(gen.term),
+	N(gen.index),
+	N(bitmap_seq),
+	N(votes),
+	N(votes_before),
+	N(machine),
+	N(number),
+	N(location.port),
+	N(location.export[1]),
 };
 
 static alignas(4096) u8 copy[COPY_BYTES], block[4096], entries[MAP_GRANULES * DSTB_MAP_GRANULE];
@@ -215,8 +231,8 @@ static void forge_lost(struct args a)
 			lost->first = dstb_erasure(lost->first, a.what / 8 % map.geo.copies);
 		change(&lost->sectors, sizeof(lost->sectors), a);
 		for (u32 k = 0; k < NR_DISKS; k++)
-			lost->keepers[k] = (dstb_disk_id(super->nodes[k].uuid) & ~3U) |
-					   (a.index >> 2 * k & 3);
+			lost->sector_holders[k] = (dstb_disk_id(super->nodes[k].uuid) & ~3U) |
+						  (a.index >> 2 * k & 3);
 	}
 	qsort(all, super->nr_lost, sizeof(*all), by_address);
 }
@@ -261,7 +277,7 @@ static void forge_bitmap(struct args a)
 
 	if (!get(bits, sector, sizeof(*bits)))
 		return;
-	change(a.what % 2 ? &bits->stamp : &bits->words[a.index % 4 ? 0 : a.index / 5], 8, a);
+	change(a.what % 2 ? &bits->bitmap_seq : &bits->words[a.index % 4 ? 0 : a.index / 5], 8, a);
 	bits->crc = ~crc32c(~0U, bits, offsetof(struct dst_disk_bits, crc)) + (a.what >= 240);
 	put(bits, sector, sizeof(*bits));
 }
