@@ -35,8 +35,8 @@ int dstb_shared_show(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 		.max_segments = USHRT_MAX,
 		.max_segment_size = UINT_MAX,
 		.features = BLK_FEAT_STABLE_WRITES,
-		/* Then no split of a discard cuts a piece. */
-		.discard_granularity = dstb_pieces_sectors(&att->super->geo, 1) << SECTOR_SHIFT,
+		/* Then no split of a discard cuts a subextent. */
+		.discard_granularity = dstb_subextents_sectors(&att->super->geo, 1) << SECTOR_SHIFT,
 		.max_hw_discard_sectors = SZ_64M >> SECTOR_SHIFT,
 	};
 	const struct dstb_proxy *proxy = att->proxy;

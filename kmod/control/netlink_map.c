@@ -46,16 +46,17 @@ static u32 count_unplaced(const struct dstb_node_set *set)
 	return nr;
 }
 
-/* Returns the sectors of the volume that are in written pieces. */
+/* Returns the sectors of the volume that are in written subextents. */
 static u64 count_written(const struct dstb_map *map)
 {
 	const struct dstb_geometry *geo = &map->geo;
-	u64 pieces = map->nr_pieces;
+	u64 subextents = map->nr_subextents;
 	u32 extent;
 
 	for (extent = 0; extent < dstb_journal_extents(geo); extent++)
-		pieces -= dstb_count_pieces(dstb_map_written(map, extent));
-	return min(pieces * dstb_holders_needed(geo) << dstb_piece_shift(geo), geo->capacity);
+		subextents -= dstb_count_subextents(dstb_map_written(map, extent));
+	return min(subextents * dstb_holders_needed(geo) << dstb_subextent_shift(geo),
+		   geo->capacity);
 }
 
 static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)

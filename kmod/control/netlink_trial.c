@@ -86,7 +86,7 @@ static void fill_volume(struct dstb_map *map)
 
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
 		dstb_map_get(map, extent, &entry);
-		entry.written = dstb_all_pieces(&map->geo);
+		entry.written = dstb_all_subextents(&map->geo);
 		dstb_map_set(map, extent, &entry);
 		cond_resched();
 	}

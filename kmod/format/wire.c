@@ -19,13 +19,13 @@
 			 DST_WIRE_F_READY | ORDER_FLAGS | DST_WIRE_F_COMPARE)
 
 /**
- * dstb_wire_crc() - compute the checksum of a payload, piece by piece
- * @crc:	the result for the pieces before; 0 for the first piece
- * @data:	the piece
+ * dstb_wire_crc() - compute the checksum of a payload, fragment by fragment
+ * @crc:	the result for the fragments before; 0 for the first fragment
+ * @data:	the fragment
  * @len:	its length in bytes
  *
  * Context: any.
- * Return: the CRC-32C of all pieces so far.
+ * Return: the CRC-32C of all fragments so far.
  */
 u32 dstb_wire_crc(u32 crc, const void *data, u32 len)
 {

@@ -22,9 +22,9 @@ struct dstb_bounce {
 	u32 tx_used;			/* bytes */
 
 	/* This group has the same protection as the connection's rx_iter. */
-	struct page *rx;		/* one piece of the payload of a reply */
+	struct page *rx;		/* one fragment of the payload of a reply */
 	struct iov_iter rx_dest;	/* the part of the bio that is still to be filled */
-	u32 rx_crc;			/* of the pieces so far */
+	u32 rx_crc;			/* of the fragments so far */
 };
 
 /* ---- sending ---- */
@@ -103,8 +103,8 @@ void dstb_bounce_rx_begin(struct dstb_queue *queue, u32 bytes)
 	rx_expect(queue, bytes);
 }
 
-/* Copies a full piece to its destination, and sets up the next one. Returns the crc so far. */
-u32 dstb_bounce_rx_piece(struct dstb_queue *queue)
+/* Copies a full fragment to its destination, and sets up the next one. Returns the crc so far. */
+u32 dstb_bounce_rx_fragment(struct dstb_queue *queue)
 {
 	struct dstb_bounce *bounce = queue->bounce;
 	const void *data = page_address(bounce->rx);

@@ -28,7 +28,7 @@ bool dstb_io_frozen(struct dstb_io_path *path, struct bio *bio)
 	frozen = path->entry == DSTB_ENTRY_FROZEN;
 	dead = path->entry == DSTB_ENTRY_ENDED || path->set->client.dead;
 	wait = frozen && !dead &&
-	       (!(bio->bi_opf & REQ_NOWAIT) || dstb_io_piece_may_wait(path, bio));
+	       (!(bio->bi_opf & REQ_NOWAIT) || dstb_io_fragment_may_wait(path, bio));
 	if (wait) {
 		bio_list_add(&path->held, bio);
 		path->nr_held++;

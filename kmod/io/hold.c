@@ -9,7 +9,7 @@
 /* Ends a bio that has no request. Drops its inflight reference. Any context. */
 void dstb_bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t status)
 {
-	if (status == BLK_STS_AGAIN && dstb_io_piece_may_wait(path, bio)) {
+	if (status == BLK_STS_AGAIN && dstb_io_fragment_may_wait(path, bio)) {
 		dstb_io_resubmit(path, bio);
 	} else {
 		bio->bi_status = status;

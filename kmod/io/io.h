@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The I/O path. A request serves one bio of a volume, or a piece of it, with one leg for each copy.
+ * The I/O path. A request serves one bio of a volume, or a fragment of it, with one leg for each
+ * copy.
  */
 #ifndef _DSTB_IO_H
 #define _DSTB_IO_H
@@ -36,7 +37,7 @@ struct dstb_io;
 struct dstb_io_path;
 
 /**
- * struct dstb_io_coding - serves the written pieces of a volume with parity. Process context
+ * struct dstb_io_coding - serves the written subextents of a volume with parity. Process context
  * @cut:	returns how many of the first @nr_sectors of a bio one request can have
  * @start:	takes that request, which has passed its gate
  */
@@ -179,10 +180,10 @@ struct dstb_choice {
 };
 
 /*
- * Returns true if @bio is a piece of a split one, and lets it wait from now on. Other pieces may be
- * under way. So BLK_STS_AGAIN would come late, and io_uring would pass it to the program.
+ * Returns true if @bio is a fragment of a split one, and lets it wait from now on. Other fragments
+ * may be under way. So BLK_STS_AGAIN would come late, and io_uring would pass it to the program.
  */
-static inline bool dstb_io_piece_may_wait(const struct dstb_io_path *path, struct bio *bio)
+static inline bool dstb_io_fragment_may_wait(const struct dstb_io_path *path, struct bio *bio)
 {
 	if (!(bio->bi_opf & REQ_NOWAIT) ||
 	    !(bio_flagged(bio, BIO_CHAIN) || bio->bi_pool == &path->disk->bio_split))
@@ -304,7 +305,7 @@ int dstb_io_init(struct dstb_io_path *path);
 void dstb_io_exit(struct dstb_io_path *path);
 
 /* trim.c */
-u32 dstb_trim_without_lost(struct dstb_io_path *path, u32 extent, u32 pieces);
+u32 dstb_trim_without_lost(struct dstb_io_path *path, u32 extent, u32 subextents);
 int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent);
 
 /* write.c */

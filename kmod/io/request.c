@@ -39,7 +39,7 @@ static __always_inline void end_bio(struct dstb_io *io, blk_status_t status)
 		bio_end_io_acct(bio, io->start_time);
 	trace_dstb_io_end(io->path->set->client.name, (__force u32)io->req.op,
 			  bio->bi_iter.bi_sector, io->req.nr_sectors, blk_status_to_errno(status));
-	/* Keep the error that an earlier piece of a split bio has left through bio_chain(). */
+	/* Keep the error that an earlier fragment of a split bio has left through bio_chain(). */
 	if (unlikely(status))
 		bio->bi_status = status;
 	bio_endio(bio);
@@ -54,7 +54,7 @@ void dstb_io_end_bio(struct dstb_io *io, blk_status_t status)
 /* Ends the bio of a request, and frees the request. Any context. */
 void dstb_io_finish(struct dstb_io *io, blk_status_t status)
 {
-	if (unlikely(status == BLK_STS_AGAIN) && dstb_io_piece_may_wait(io->path, io->req.bio)) {
+	if (unlikely(status == BLK_STS_AGAIN) && dstb_io_fragment_may_wait(io->path, io->req.bio)) {
 		dstb_io_again(io);
 		return;
 	}

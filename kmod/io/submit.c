@@ -2,7 +2,7 @@
 /*
  * Checks a bio, and makes a request from it. The request goes on in write.c, read.c or flush.c.
  *
- * One submit_bio() makes one request, for the piece in its first extent. The rest of the
+ * One submit_bio() makes one request, for the fragment in its first extent. The rest of the
  * bio goes back to the block layer. So each call takes only one element of the mempool, which
  * guarantees progress. A bio holds one inflight reference until it ends or is held.
  *
@@ -125,14 +125,14 @@ static struct dstb_io *erase_alloc(struct dstb_io_path *path, struct bio *bio)
 }
 
 /**
- * struct piece - the start of a bio, as far as one request serves it
+ * struct fragment - the start of a bio, as far as one request serves it
  * @address:	of its first sector
  * @nr_sectors:	its length
  * @extent:	whose gate it has passed, or DSTB_NO_EXTENT
  * @entry:	of that extent; NULL if no disk gets the request
  * @nr_legs:	the holders in @entry
  */
-struct piece {
+struct fragment {
 	u64 address;
 	u32 nr_sectors;
 	u32 extent;
@@ -140,19 +140,20 @@ struct piece {
 	u32 nr_legs;
 };
 
-static struct dstb_node *holder(const struct dstb_io_path *path, const struct piece *piece, u32 i)
+static struct dstb_node *holder(const struct dstb_io_path *path, const struct fragment *fragment,
+				u32 i)
 {
-	return path->set->nodes[dstb_slot_node(le32_to_cpu(piece->entry->slots[i]))];
+	return path->set->nodes[dstb_slot_node(le32_to_cpu(fragment->entry->slots[i]))];
 }
 
 /* Returns the sectors in which all holders in service take zeroes at no cost; 0 if one can't. */
-static u32 zeroing_unit(const struct dstb_io_path *path, const struct piece *piece)
+static u32 zeroing_unit(const struct dstb_io_path *path, const struct fragment *fragment)
 {
 	const struct dstb_node *node;
 	u32 unit = 1, i;
 
-	for (i = 0; i < piece->nr_legs; i++) {
-		node = holder(path, piece, i);
+	for (i = 0; i < fragment->nr_legs; i++) {
+		node = holder(path, fragment, i);
 		if (!dstb_node_is_awaited(node))
 			continue;
 		if (dstb_node_zeroes_slowly(node) ||
@@ -168,62 +169,65 @@ static u32 zeroing_unit(const struct dstb_io_path *path, const struct piece *pie
  * After a discard, a disk may return anything. So the holders get zeroes instead. Where these would
  * take time or room, the discard is ignored.
  */
-static noinline void limit_discard(const struct dstb_io_path *path, struct piece *piece)
+static noinline void limit_discard(const struct dstb_io_path *path, struct fragment *fragment)
 {
-	u32 unit = zeroing_unit(path, piece), offset = piece->address & (unit - 1);
+	u32 unit = zeroing_unit(path, fragment), offset = fragment->address & (unit - 1);
 
 	if (!unit) {
-		piece->entry = NULL;
-	} else if (offset || piece->nr_sectors < unit) {
-		piece->nr_sectors = min(piece->nr_sectors, unit - offset);
-		piece->entry = NULL;
+		fragment->entry = NULL;
+	} else if (offset || fragment->nr_sectors < unit) {
+		fragment->nr_sectors = min(fragment->nr_sectors, unit - offset);
+		fragment->entry = NULL;
 	} else {
-		piece->nr_sectors = round_down(piece->nr_sectors, unit);
+		fragment->nr_sectors = round_down(fragment->nr_sectors, unit);
 	}
 	/* Zeroes have no FUA, and no user flushes a shared volume. A power loss would undo them. */
 	if (path->set->write_through &&
-	    !dstb_lost_awaits_write(&path->wi->lost, piece->address, piece->nr_sectors))
-		piece->entry = NULL;
+	    !dstb_lost_awaits_write(&path->wi->lost, fragment->address, fragment->nr_sectors))
+		fragment->entry = NULL;
 }
 
-/* Shortens a piece of a written extent to what one request can do. */
-static void limit(const struct dstb_io_path *path, enum req_op op, struct piece *piece)
+/* Shortens a fragment of a written extent to what one request can do. */
+static void limit(const struct dstb_io_path *path, enum req_op op, struct fragment *fragment)
 {
 	u32 max = READ_ONCE(path->set->max_sectors);
 
-	if (piece->nr_legs > 1)
-		max = min_t(u32, max, DSTB_GRANULE - (piece->address & (DSTB_GRANULE - 1)));
-	piece->nr_sectors = min(piece->nr_sectors, max);
+	if (fragment->nr_legs > 1)
+		max = min_t(u32, max, DSTB_GRANULE - (fragment->address & (DSTB_GRANULE - 1)));
+	fragment->nr_sectors = min(fragment->nr_sectors, max);
 	if (unlikely(op == REQ_OP_DISCARD))
-		limit_discard(path, piece);
+		limit_discard(path, fragment);
 }
 
-/* Returns true if a bio can't leave a piece unwritten. */
+/* Returns true if a bio can't leave a subextent unwritten. */
 static bool needs_slots(const struct dstb_io_path *path, const struct bio *bio)
 {
-	/* Without a lease, another machine may have written the piece. */
+	/* Without a lease, another machine may have written the subextent. */
 	if (bio_op(bio) == REQ_OP_WRITE_ZEROES)
 		return bio->bi_opf & REQ_NOUNMAP || !dstb_io_may_read(path);
 	return bio_op(bio) == REQ_OP_WRITE;
 }
 
-/* Asks for all unwritten pieces of a bio that must wait, so that they share a commit. -EAGAIN. */
-static noinline int want_pieces(struct dstb_io_path *path, const struct bio *bio)
+/*
+ * Asks for all unwritten subextents of a bio that must wait, so that they share a commit. -EAGAIN.
+ */
+static noinline int want_subextents(struct dstb_io_path *path, const struct bio *bio)
 {
 	const struct dstb_map *map = &path->set->map;
 	u64 start = bio->bi_iter.bi_sector;
 	struct dstb_span span;
-	u32 extent, pieces;
+	u32 extent, subextents;
 	bool any = false;
 
 	if (!needs_slots(path, bio))
 		return -EAGAIN;
 	dstb_span_init(&span, &map->geo, start, start + min_t(u32, bio_sectors(bio), MAX_WANTED));
 	for (extent = span.first; extent < span.last; extent++) {
-		pieces = dstb_span_pieces(&span, extent, false) & ~dstb_map_written(map, extent);
-		if (!pieces || dstb_map_has_lost_pieces(map, extent))
+		subextents = dstb_span_subextents(&span, extent, false) &
+			     ~dstb_map_written(map, extent);
+		if (!subextents || dstb_map_has_lost_subextents(map, extent))
 			continue;
-		dstb_gate_want(&path->wi->gates, extent, DSTB_GATE_FILL, pieces);
+		dstb_gate_want(&path->wi->gates, extent, DSTB_GATE_FILL, subextents);
 		any |= dstb_gate_closed(&path->wi->gates, extent) == DSTB_GATE_FILL;
 	}
 	if (any)
@@ -238,10 +242,10 @@ static noinline int wait_for_copies(struct dstb_io_path *path, u32 extent)
 	return -EBUSY;
 }
 
-/* A write to an unwritten piece waits until that is zeroed. Returns as look_up(). */
+/* A write to an unwritten subextent waits until that is zeroed. Returns as look_up(). */
 static noinline int find_unwritten(struct dstb_io_path *path, const struct bio *bio, u32 extent)
 {
-	bool lost = dstb_map_has_lost_pieces(&path->set->map, extent), failed;
+	bool lost = dstb_map_has_lost_subextents(&path->set->map, extent), failed;
 
 	if (!lost && !needs_slots(path, bio))
 		return 0;
@@ -249,109 +253,112 @@ static noinline int find_unwritten(struct dstb_io_path *path, const struct bio *
 		return wait_for_copies(path, extent);
 	failed = dstb_gate_take_failure(&path->wi->gates, extent);
 	dstb_gate_leave(&path->wi->gates, extent);
-	return lost ? -ENODATA : failed ? -EIO : want_pieces(path, bio);
+	return lost ? -ENODATA : failed ? -EIO : want_subextents(path, bio);
 }
 
-/* The rest of look_up() with parity. A discard of less than a piece is ignored. */
-static noinline int look_up_shards(struct dstb_io_path *path, struct bio *bio, struct piece *piece)
+/* The rest of look_up() with parity. A discard of less than a subextent is ignored. */
+static noinline int look_up_shards(struct dstb_io_path *path, struct bio *bio,
+				   struct fragment *fragment)
 {
 	const struct dstb_map *map = &path->set->map;
-	u64 end = piece->address + dstb_map_alike(map, piece->address);
+	u64 end = fragment->address + dstb_map_alike(map, fragment->address);
 	bool write = bio_op(bio) != REQ_OP_READ;
 
-	piece->nr_sectors = min(bio_end_sector(bio), dstb_sector_of(&map->geo, end)) -
-			    bio->bi_iter.bi_sector;
-	if (!dstb_map_has_data(map, piece->address))
-		return find_unwritten(path, bio, piece->extent);
+	fragment->nr_sectors = min(bio_end_sector(bio), dstb_sector_of(&map->geo, end)) -
+			       bio->bi_iter.bi_sector;
+	if (!dstb_map_has_data(map, fragment->address))
+		return find_unwritten(path, bio, fragment->extent);
 	if (bio_op(bio) == REQ_OP_DISCARD)
 		return 0;
-	if (dstb_nodes_access(path->set, piece->extent, write))
-		return wait_for_copies(path, piece->extent);
-	dstb_gate_warm(&path->wi->gates, piece->extent, write);
-	piece->entry = dstb_map_entry(map, piece->extent);
-	piece->nr_sectors = path->coding->cut(path, bio, piece->address, piece->nr_sectors);
+	if (dstb_nodes_access(path->set, fragment->extent, write))
+		return wait_for_copies(path, fragment->extent);
+	dstb_gate_warm(&path->wi->gates, fragment->extent, write);
+	fragment->entry = dstb_map_entry(map, fragment->extent);
+	fragment->nr_sectors =
+		path->coding->cut(path, bio, fragment->address, fragment->nr_sectors);
 	return 0;
 }
 
 /*
- * Finds the first piece of a bio. Returns 0; -EAGAIN if it must wait for the gate of piece->extent,
- * or -EBUSY for its copies; -ENODATA if that extent is lost; or -EIO.
+ * Finds the first fragment of a bio. Returns 0; -EAGAIN if it must wait for the gate of
+ * fragment->extent, or -EBUSY for its copies; -ENODATA if that extent is lost; or -EIO.
  */
-static __always_inline int look_up(struct dstb_io_path *path, struct bio *bio, struct piece *piece,
-				   bool coded)
+static __always_inline int look_up(struct dstb_io_path *path, struct bio *bio,
+				   struct fragment *fragment, bool coded)
 {
 	const struct dstb_map *map = &path->set->map;
 	struct dstb_gates *gates = &path->wi->gates;
 	enum req_op op = bio_op(bio);
 	u64 run;
 
-	piece->address = coded ? dstb_address_of(&map->geo, bio->bi_iter.bi_sector, &run) :
-				 dstb_copy_address(&map->geo, bio->bi_iter.bi_sector, &run);
-	piece->entry = NULL;
+	fragment->address = coded ? dstb_address_of(&map->geo, bio->bi_iter.bi_sector, &run) :
+				    dstb_copy_address(&map->geo, bio->bi_iter.bi_sector, &run);
+	fragment->entry = NULL;
 	if (unlikely(op == REQ_OP_DISCARD)) {
-		int done = dstb_trim(path, bio, &piece->extent);
+		int done = dstb_trim(path, bio, &fragment->extent);
 
-		piece->nr_sectors = done;
+		fragment->nr_sectors = done;
 		if (done > 0)
-			piece->extent = DSTB_NO_EXTENT;
+			fragment->extent = DSTB_NO_EXTENT;
 		if (done)
 			return min(done, 0);
 	}
-	piece->extent = piece->address >> map->geo.shift;
-	piece->nr_sectors = min_t(u64, bio_sectors(bio), run);
-	if (unlikely(!dstb_gate_enter(gates, piece->extent)))
-		return want_pieces(path, bio);
+	fragment->extent = fragment->address >> map->geo.shift;
+	fragment->nr_sectors = min_t(u64, bio_sectors(bio), run);
+	if (unlikely(!dstb_gate_enter(gates, fragment->extent)))
+		return want_subextents(path, bio);
 	if (coded)
-		return look_up_shards(path, bio, piece);
-	if (dstb_map_written(map, piece->extent) != dstb_all_pieces(&map->geo)) {
-		piece->nr_sectors = min_t(u64, piece->nr_sectors,
-					  dstb_map_alike(map, piece->address));
-		if (!dstb_map_has_data(map, piece->address))
-			return find_unwritten(path, bio, piece->extent);
+		return look_up_shards(path, bio, fragment);
+	if (dstb_map_written(map, fragment->extent) != dstb_all_subextents(&map->geo)) {
+		fragment->nr_sectors = min_t(u64, fragment->nr_sectors,
+					     dstb_map_alike(map, fragment->address));
+		if (!dstb_map_has_data(map, fragment->address))
+			return find_unwritten(path, bio, fragment->extent);
 	}
 	if (unlikely(READ_ONCE(path->set->shortage.some_wait)) &&
-	    dstb_nodes_access(path->set, piece->extent, op != REQ_OP_READ))
-		return wait_for_copies(path, piece->extent);
-	dstb_gate_warm(gates, piece->extent, op != REQ_OP_READ);
-	piece->entry = dstb_map_entry(map, piece->extent);
-	piece->nr_legs = 1;
-	while (piece->nr_legs < map->geo.width &&
-	       le32_to_cpu(piece->entry->slots[piece->nr_legs]) != DST_DISK_NO_SLOT)
-		piece->nr_legs++;
-	limit(path, op, piece);
+	    dstb_nodes_access(path->set, fragment->extent, op != REQ_OP_READ))
+		return wait_for_copies(path, fragment->extent);
+	dstb_gate_warm(gates, fragment->extent, op != REQ_OP_READ);
+	fragment->entry = dstb_map_entry(map, fragment->extent);
+	fragment->nr_legs = 1;
+	while (fragment->nr_legs < map->geo.width &&
+	       le32_to_cpu(fragment->entry->slots[fragment->nr_legs]) != DST_DISK_NO_SLOT)
+		fragment->nr_legs++;
+	limit(path, op, fragment);
 	return 0;
 }
 
-static __always_inline void io_go(struct dstb_io *io, const struct piece *piece, bool coded)
+static __always_inline void io_go(struct dstb_io *io, const struct fragment *fragment, bool coded)
 {
 	const struct dstb_geometry *geo = &io->path->set->map.geo;
-	u64 offset = piece->address & (dstb_extent_sectors(geo, 1) - 1);
+	u64 offset = fragment->address & (dstb_extent_sectors(geo, 1) - 1);
 	u32 i;
 
-	io->address = piece->address;
-	io->extent = piece->extent;
-	if (!piece->entry) {
+	io->address = fragment->address;
+	io->extent = fragment->extent;
+	if (!fragment->entry) {
 		if (io->req.op == REQ_OP_READ)
 			zero_fill_bio(io->req.bio);
 		dstb_io_finish(io, BLK_STS_OK);
 		return;
 	}
-	io->req.region = dstb_write_intent_region(io->path->wi, piece->address);
+	io->req.region = dstb_write_intent_region(io->path->wi, fragment->address);
 	if (coded) {
 		io->path->coding->start(io);
 		return;
 	}
-	io->req.nr_legs = piece->nr_legs;
-	for (i = 0; i < piece->nr_legs; i++) {
+	io->req.nr_legs = fragment->nr_legs;
+	for (i = 0; i < fragment->nr_legs; i++) {
 		struct dstb_leg *leg = &io->legs[i];
 
 		leg->req = &io->req;
-		leg->node = holder(io->path, piece, i);
-		leg->sector = dstb_slot_sector(geo, le32_to_cpu(piece->entry->slots[i])) + offset;
+		leg->node = holder(io->path, fragment, i);
+		leg->sector =
+			dstb_slot_sector(geo, le32_to_cpu(fragment->entry->slots[i])) + offset;
 		leg->state = LEG_UNUSED;
 	}
 	if (io->req.op == REQ_OP_READ) {
-		if (piece->nr_legs > 1)
+		if (fragment->nr_legs > 1)
 			dstb_hedge_read(io);
 		else
 			dstb_read_go(io);
@@ -364,57 +371,58 @@ static __always_inline void io_go(struct dstb_io *io, const struct piece *piece,
 	dstb_write_go(io);
 }
 
-static void piece_fail(struct dstb_io_path *path, struct bio *bio, const struct piece *piece)
+static void fragment_fail(struct dstb_io_path *path, struct bio *bio,
+			  const struct fragment *fragment)
 {
-	if (piece->extent != DSTB_NO_EXTENT)
-		dstb_gate_leave(&path->wi->gates, piece->extent);
+	if (fragment->extent != DSTB_NO_EXTENT)
+		dstb_gate_leave(&path->wi->gates, fragment->extent);
 	dstb_bio_fail(path, bio, bio->bi_opf & REQ_NOWAIT ? BLK_STS_AGAIN : BLK_STS_IOERR);
 }
 
-/* Starts the first piece of a bio, and resubmits the rest. Consumes an inflight reference. */
-static __always_inline void start_piece(struct dstb_io_path *path, struct bio *bio, bool coded)
+/* Starts the first fragment of a bio, and resubmits the rest. Consumes an inflight reference. */
+static __always_inline void start_fragment(struct dstb_io_path *path, struct bio *bio, bool coded)
 {
-	struct piece piece DSTB_UNINITIALIZED;
-	int err = look_up(path, bio, &piece, coded);
+	struct fragment fragment DSTB_UNINITIALIZED;
+	int err = look_up(path, bio, &fragment, coded);
 	bool erase = is_erase(bio);
 	struct bio *rest = NULL;
 	struct dstb_io *io;
 
 	if (unlikely(err)) {
 		if (err == -EAGAIN || err == -EBUSY)
-			dstb_io_hold(path, bio, piece.extent, err == -EBUSY);
+			dstb_io_hold(path, bio, fragment.extent, err == -EBUSY);
 		else if (err == -ENODATA)
 			dstb_bio_fail(path, bio, BLK_STS_IOERR);
 		else
 			dstb_bio_fail(path, bio, dstb_nodes_write_error(path->set));
 		return;
 	}
-	if (piece.nr_sectors < bio_sectors(bio)) {
+	if (fragment.nr_sectors < bio_sectors(bio)) {
 		rest = bio;
-		bio = dstb_bio_split(rest, piece.nr_sectors, &path->disk->bio_split);
+		bio = dstb_bio_split(rest, fragment.nr_sectors, &path->disk->bio_split);
 		if (!bio) {
-			piece_fail(path, rest, &piece);
+			fragment_fail(path, rest, &fragment);
 			return;
 		}
 		bio_chain(bio, rest);
 	}
 	io = unlikely(erase) ? erase_alloc(path, bio) : io_alloc(path, bio, path->pools.io);
 	if (!io) {
-		piece_fail(path, bio, &piece);
+		fragment_fail(path, bio, &fragment);
 		return;
 	}
 	if (blk_queue_io_stat(path->disk->queue))
 		io->start_time = bio_start_io_acct(bio);
 	trace_dstb_io_start(path->set->client.name, (__force u32)io->req.op, bio->bi_iter.bi_sector,
 			    io->req.nr_sectors, 0);
-	io_go(io, &piece, coded);
+	io_go(io, &fragment, coded);
 	if (rest)
 		submit_bio_noacct(rest);
 }
 
 static noinline void start_coded(struct dstb_io_path *path, struct bio *bio)
 {
-	start_piece(path, bio, true);
+	start_fragment(path, bio, true);
 }
 
 /* The compiler makes two versions. So a volume with copies asks about parity only here. */
@@ -423,7 +431,7 @@ static void io_start(struct dstb_io_path *path, struct bio *bio)
 	if (unlikely(path->coding))
 		start_coded(path, bio);
 	else
-		start_piece(path, bio, false);
+		start_fragment(path, bio, false);
 }
 
 static blk_status_t check_bio(const struct dstb_io_path *path, const struct bio *bio)

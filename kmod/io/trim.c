@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A discard makes the pieces unwritten that it covers. It closes their gates and waits.
+ * A discard makes the subextents unwritten that it covers. It closes their gates and waits.
  * moves/fill.c switches them, and passes the discard to the disks. The bio then starts again, and
  * finds only its edges left to do.
  */
@@ -12,14 +12,14 @@
 /* ---- seams ---- */
 
 /*
- * The kernel splits a long discard into bios without regard to pieces, and submits them under one
- * plug. So a bio that ends within a piece is kept from ending until the next one has come. One more
- * discard then covers the seam between them, and both end after it.
+ * The kernel splits a long discard into bios without regard to subextents, and submits them under
+ * one plug. So a bio that ends within a subextent is kept from ending until the next one has come.
+ * One more discard then covers the seam between them, and both end after it.
  */
 struct last_discard {
 	struct blk_plug_cb cb;
 	struct bio *bio;	/* NULL if there is none */
-	u64 start;		/* of its last row of pieces */
+	u64 start;		/* of its last row of subextents */
 	u64 end;
 };
 
@@ -68,7 +68,7 @@ static void sew(struct dstb_io_path *path, struct bio *before, struct bio *bio, 
 static void watch_seams(struct dstb_io_path *path, struct bio *bio)
 {
 	const struct dstb_geometry *geo = &path->set->map.geo;
-	u64 row = dstb_pieces_sectors(geo, 1) * geo->columns * dstb_holders_needed(geo), rest;
+	u64 row = dstb_subextents_sectors(geo, 1) * geo->columns * dstb_holders_needed(geo), rest;
 	struct blk_plug_cb *cb = blk_check_plugged(unplug, path, sizeof(struct last_discard));
 	struct last_discard *last = container_of(cb, struct last_discard, cb);
 	struct bio *before;
@@ -90,32 +90,32 @@ static void watch_seams(struct dstb_io_path *path, struct bio *bio)
 		bio_endio(before);
 }
 
-/* ---- pieces ---- */
+/* ---- subextents ---- */
 
 /*
- * Returns those of @pieces that have no lost sectors. Only a write takes sectors out of the list of
- * lost ones, so the other pieces get an ordinary one.
+ * Returns those of @subextents that have no lost sectors. Only a write takes sectors out of the
+ * list of lost ones, so the other subextents get an ordinary one.
  */
-u32 dstb_trim_without_lost(struct dstb_io_path *path, u32 extent, u32 pieces)
+u32 dstb_trim_without_lost(struct dstb_io_path *path, u32 extent, u32 subextents)
 {
 	const struct dstb_geometry *geo = &path->set->map.geo;
 	u32 left;
 
-	for (left = READ_ONCE(path->wi->lost.nr) ? pieces : 0; left; left &= left - 1)
-		if (dstb_lost_has(&path->wi->lost, dstb_piece_address(geo, extent, __ffs(left)),
-				  dstb_pieces_sectors(geo, 1)))
-			pieces &= ~BIT(__ffs(left));
-	return pieces;
+	for (left = READ_ONCE(path->wi->lost.nr) ? subextents : 0; left; left &= left - 1)
+		if (dstb_lost_has(&path->wi->lost, dstb_subextent_address(geo, extent, __ffs(left)),
+				  dstb_subextents_sectors(geo, 1)))
+			subextents &= ~BIT(__ffs(left));
+	return subextents;
 }
 
 /*
- * Returns 0 if no piece of an extent is left to switch, or an error of dstb_trim(). Lowers @done to
- * the first sector of the volume that may not be unwritten yet.
+ * Returns 0 if no subextent of an extent is left to switch, or an error of dstb_trim(). Lowers
+ * @done to the first sector of the volume that may not be unwritten yet.
  */
 static int trim_extent(struct dstb_io_path *path, const struct dstb_span *span, u32 extent,
 		       u64 *done)
 {
-	u32 left = dstb_span_pieces(span, extent, false), whole;
+	u32 left = dstb_span_subextents(span, extent, false), whole;
 	u32 written = dstb_map_written(&path->set->map, extent);
 	struct dstb_gates *gates = &path->wi->gates;
 	bool switched;
@@ -130,8 +130,9 @@ static int trim_extent(struct dstb_io_path *path, const struct dstb_span *span, 
 	if (!left)
 		return 0;
 	*done = min(*done, dstb_sector_of(span->geo,
-					  dstb_piece_address(span->geo, extent, __ffs(left))));
-	whole = dstb_trim_without_lost(path, extent, dstb_span_pieces(span, extent, true) & left);
+					  dstb_subextent_address(span->geo, extent, __ffs(left))));
+	whole = dstb_trim_without_lost(path, extent,
+				       dstb_span_subextents(span, extent, true) & left);
 	if (!whole)
 		return 0;
 	if (switched)
@@ -145,14 +146,14 @@ static int trim_extent(struct dstb_io_path *path, const struct dstb_span *span, 
 }
 
 /**
- * dstb_trim() - make the whole pieces of a discard unwritten
+ * dstb_trim() - make the whole subextents of a discard unwritten
  * @path:	the I/O path of the volume; the caller has an inflight reference
  * @bio:	the discard
  * @extent:	gets the extent for which it must wait
  *
  * Context: process.
  * Return: the sectors at its start that are done, because they are unwritten; 0 if it begins with
- * a part of a written piece, and has no whole one; -EAGAIN to wait for the gate of @extent, or
+ * a part of a written subextent, and has no whole one; -EAGAIN to wait for the gate of @extent, or
  * -EBUSY for its copies; or -EIO.
  */
 int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent)
@@ -164,7 +165,7 @@ int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent)
 	u32 i;
 
 	watch_seams(path, bio);
-	/* The last pieces may reach beyond the volume. */
+	/* The last subextents may reach beyond the volume. */
 	dstb_span_init(&span, geo, start, done == geo->capacity ? U64_MAX : done);
 	for (i = span.first; i < span.last && result != -EIO; i++) {
 		err = trim_extent(path, &span, i, &done);

@@ -15,7 +15,7 @@
  * @refs:	one for the volume, and one for each open local disk, which may outlast it
  * @io:		sends legs to nodes. This work waits only for its own disk
  * @submit:	starts requests. They may wait for the mempool, which running requests refill. Also
- *		zeroes pieces for first writes, which waits for the meta_wq
+ *		zeroes subextents for first writes, which waits for the meta_wq
  * @connect:	connects nodes
  */
 struct dstb_workers {

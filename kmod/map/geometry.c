@@ -150,18 +150,18 @@ static u64 sectors_before(const struct dstb_geometry *geo, u32 extent, u64 secto
 }
 
 /**
- * dstb_span_pieces() - find the pieces of an extent that lie in a range of the volume
+ * dstb_span_subextents() - find the subextents of an extent that lie in a range of the volume
  * @span:	the range
  * @extent:	the number of the extent
- * @whole:	count only the pieces that lie wholly in it
+ * @whole:	count only the subextents that lie wholly in it
  *
  * Return: their mask.
  */
-u32 dstb_span_pieces(const struct dstb_span *span, u32 extent, bool whole)
+u32 dstb_span_subextents(const struct dstb_span *span, u32 extent, bool whole)
 {
 	u64 from = sectors_before(span->geo, extent, span->start);
 	u64 to = sectors_before(span->geo, extent, span->end);
-	u32 shift = dstb_piece_shift(span->geo), slots = dstb_holders_needed(span->geo);
+	u32 shift = dstb_subextent_shift(span->geo), slots = dstb_holders_needed(span->geo);
 	u64 round = ((u64)slots << shift) - 1;
 
 	if (from >= to)

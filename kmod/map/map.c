@@ -154,20 +154,20 @@ static void count(struct dstb_map *map, u32 extent, const struct dstb_extent *en
 {
 	u32 node, i;
 
-	map->nr_written += entry->written == dstb_all_pieces(&map->geo) ? by : 0;
-	map->nr_pieces += dstb_count_pieces(entry->written) * by;
+	map->nr_written += entry->written == dstb_all_subextents(&map->geo) ? by : 0;
+	map->nr_subextents += dstb_count_subextents(entry->written) * by;
 	map->nr_lost += entry->flags & DST_DISK_EXTENT_LOST ? by : 0;
 	map->nr_suspect += entry->flags & DST_DISK_EXTENT_SUSPECT ? by : 0;
 	map->nr_copied += entry->flags & DST_DISK_EXTENT_COPIED ? by : 0;
 	map->nr_overflow += entry->flags & DST_DISK_EXTENT_OVERFLOW ? by : 0;
 	map->nr_with[entry->nr] += by;
-	map->nr_distinct[dstb_count_pieces(dstb_extent_shards(&map->geo, entry, ~0U))] += by;
+	map->nr_distinct[dstb_count_subextents(dstb_extent_shards(&map->geo, entry, ~0U))] += by;
 	if (map->groups)
 		count_group(map, entry, by);
 	for (i = 0; i < entry->nr; i++) {
 		node = dstb_slot_node(entry->slots[i]);
 		map->used[node] += by;
-		map->pieces[node] += dstb_count_pieces(entry->written) * by;
+		map->subextents[node] += dstb_count_subextents(entry->written) * by;
 		map->in_place[node] += dstb_slot_index(entry->slots[i]) == extent ? by : 0;
 	}
 }
@@ -197,7 +197,7 @@ void dstb_map_set(struct dstb_map *map, u32 extent, const struct dstb_extent *to
 }
 
 /**
- * dstb_map_alike() - measure a run of pieces that are all written, or all unwritten
+ * dstb_map_alike() - measure a run of subextents that are all written, or all unwritten
  * @map:	the map
  * @address:	where it begins
  *
@@ -205,14 +205,14 @@ void dstb_map_set(struct dstb_map *map, u32 extent, const struct dstb_extent *to
  */
 u64 dstb_map_alike(const struct dstb_map *map, u64 address)
 {
-	u32 extent = address >> map->geo.shift, piece = dstb_piece_of(&map->geo, address);
-	u64 written = dstb_map_written(map, extent), all = dstb_all_pieces(&map->geo);
-	u64 others = (written >> piece & 1 ? ~written : written) | ~all;
+	u32 extent = address >> map->geo.shift, subextent = dstb_subextent_of(&map->geo, address);
+	u64 written = dstb_map_written(map, extent), all = dstb_all_subextents(&map->geo);
+	u64 others = (written >> subextent & 1 ? ~written : written) | ~all;
 
 	do
-		piece++;
-	while (!(others >> piece & 1));
-	return dstb_piece_address(&map->geo, extent, piece) - address;
+		subextent++;
+	while (!(others >> subextent & 1));
+	return dstb_subextent_address(&map->geo, extent, subextent) - address;
 }
 
 /**
@@ -308,7 +308,7 @@ u32 dstb_extent_shards(const struct dstb_geometry *geo, const struct dstb_extent
 u32 dstb_extent_copies(const struct dstb_geometry *geo, const struct dstb_extent *extent,
 		       u32 holders)
 {
-	return dstb_copies_of(geo, dstb_count_pieces(dstb_extent_shards(geo, extent, holders)));
+	return dstb_copies_of(geo, dstb_count_subextents(dstb_extent_shards(geo, extent, holders)));
 }
 
 /**
@@ -362,7 +362,8 @@ u32 dstb_map_most(const struct dstb_map *map)
  * @map:	the map; it must not change between the calls
  * @cursor:	0 to begin
  * @out:	gets what some extents have in common. Only this counts: the nodes of the slots,
- *		which have the same shard, whether any piece is written, and DST_DISK_EXTENT_LOST
+ *		which have the same shard, whether any subextent is written, and
+ *		DST_DISK_EXTENT_LOST
  *
  * Return: the number of these extents; 0 at the end.
  */
@@ -568,8 +569,8 @@ static const char *check_entry(const struct dstb_map *map, u32 extent, const u32
 
 	if (entry->flags & ~(DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS | DSTB_SUSPECT_FLAGS))
 		return "unknown flag of an extent";
-	if (le32_to_cpu(entry->written) & ~dstb_all_pieces(&map->geo))
-		return "a piece is outside its extent";
+	if (le32_to_cpu(entry->written) & ~dstb_all_subextents(&map->geo))
+		return "a subextent is outside its extent";
 	if (has_invalid_shard(map, extent))
 		return "a holder has a shard that the volume lacks";
 	for (i = 0; i < map->geo.width; i++) {
@@ -620,7 +621,7 @@ const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *
 	}
 	map->groups = NULL;
 	map->nr_written = 0;
-	map->nr_pieces = 0;
+	map->nr_subextents = 0;
 	map->nr_lost = 0;
 	map->nr_suspect = 0;
 	map->nr_copied = 0;
@@ -628,7 +629,7 @@ const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *
 	memset(map->nr_with, 0, sizeof(map->nr_with));
 	memset(map->nr_distinct, 0, sizeof(map->nr_distinct));
 	memset(map->used, 0, sizeof(map->used));
-	memset(map->pieces, 0, sizeof(map->pieces));
+	memset(map->subextents, 0, sizeof(map->subextents));
 	memset(map->in_place, 0, sizeof(map->in_place));
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
 		dstb_map_get(map, extent, &entry);

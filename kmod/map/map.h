@@ -3,8 +3,8 @@
  * The extent map: where the data of a volume is. A volume is an array of equal extents, and the
  * data area of a node is an array of slots. A node with a copy of an extent is its holder.
  *
- * An extent consists of pieces. A piece is unwritten until all holders have got zeroes for it.
- * Until then it reads as zeroes, and nothing reads its part of the slots.
+ * An extent consists of subextents. A subextent is unwritten until all holders have got zeroes for
+ * it. Until then it reads as zeroes, and nothing reads its part of the slots.
  *
  * A stripe only permutes the sectors of the volume. The result is called an address. Everything
  * below the block device uses addresses, so a region of the bitmap lies in one extent.
@@ -102,8 +102,8 @@ struct dstb_groups {
  * @geo:	its shape
  * @entries:	one struct dst_disk_extent for each extent, as on the disks
  * @groups:	NULL, or see dstb_map_group()
- * @nr_written:	extents whose pieces are all written
- * @nr_pieces:	written pieces
+ * @nr_written:	extents whose subextents are all written
+ * @nr_subextents: written subextents
  * @nr_lost:	extents with DST_DISK_EXTENT_LOST
  * @nr_suspect:	extents with DST_DISK_EXTENT_SUSPECT
  * @nr_copied:	extents with DST_DISK_EXTENT_COPIED
@@ -111,7 +111,7 @@ struct dstb_groups {
  * @nr_with:	for each number of holders, how many extents have so many
  * @nr_distinct: likewise, if holders with the same shard count as one
  * @used:	for each node, how many extents it holds
- * @pieces:	for each node, the written pieces of these
+ * @subextents:	for each node, the written subextents of these
  * @in_place:	for each node, how many extents have the number of their slot
  */
 struct dstb_map {
@@ -119,7 +119,7 @@ struct dstb_map {
 	void *entries;
 	struct dstb_groups *groups;
 	u32 nr_written;
-	u32 nr_pieces;
+	u32 nr_subextents;
 	u32 nr_lost;
 	u32 nr_suspect;
 	u32 nr_copied;
@@ -127,13 +127,13 @@ struct dstb_map {
 	u32 nr_with[DST_DISK_MAX_WIDTH + 1];
 	u32 nr_distinct[DST_DISK_MAX_WIDTH + 1];
 	u32 used[DST_DISK_MAX_NODES];
-	u32 pieces[DST_DISK_MAX_NODES];
+	u32 subextents[DST_DISK_MAX_NODES];
 	u32 in_place[DST_DISK_MAX_NODES];
 };
 
 /**
  * struct dstb_extent - an entry of the map, decoded
- * @written:	a bit for each written piece
+ * @written:	a bit for each written subextent
  * @flags:	DST_DISK_EXTENT_*
  * @shards:	for each holder, its shard; without parity, they mean nothing
  * @nr:		its holders
@@ -287,46 +287,46 @@ static inline u64 dstb_address_end(const struct dstb_geometry *geo)
 	return dstb_extent_sectors(geo, geo->nr_extents);
 }
 
-/* Returns log2 of the sectors of a piece. */
-static inline u32 dstb_piece_shift(const struct dstb_geometry *geo)
+/* Returns log2 of the sectors of a subextent. */
+static inline u32 dstb_subextent_shift(const struct dstb_geometry *geo)
 {
-	if (geo->shift > DST_DISK_MIN_PIECE + DST_DISK_PIECE_BITS)
-		return geo->shift - DST_DISK_PIECE_BITS;
-	return geo->shift < DST_DISK_MIN_PIECE ? geo->shift : DST_DISK_MIN_PIECE;
+	if (geo->shift > DST_DISK_MIN_SUBEXTENT + DST_DISK_SUBEXTENT_BITS)
+		return geo->shift - DST_DISK_SUBEXTENT_BITS;
+	return geo->shift < DST_DISK_MIN_SUBEXTENT ? geo->shift : DST_DISK_MIN_SUBEXTENT;
 }
 
-/* Returns a mask with all pieces of an extent. */
-static inline u32 dstb_all_pieces(const struct dstb_geometry *geo)
+/* Returns a mask with all subextents of an extent. */
+static inline u32 dstb_all_subextents(const struct dstb_geometry *geo)
 {
-	return (1ULL << (1U << (geo->shift - dstb_piece_shift(geo)))) - 1;
+	return (1ULL << (1U << (geo->shift - dstb_subextent_shift(geo)))) - 1;
 }
 
-/* Returns the piece of its extent in which an address lies. */
-static inline u32 dstb_piece_of(const struct dstb_geometry *geo, u64 address)
+/* Returns the subextent of its extent in which an address lies. */
+static inline u32 dstb_subextent_of(const struct dstb_geometry *geo, u64 address)
 {
-	return (address & (dstb_extent_sectors(geo, 1) - 1)) >> dstb_piece_shift(geo);
+	return (address & (dstb_extent_sectors(geo, 1) - 1)) >> dstb_subextent_shift(geo);
 }
 
-/* Returns the address at which a piece begins. */
-static inline u64 dstb_piece_address(const struct dstb_geometry *geo, u32 extent, u32 piece)
+/* Returns the address at which a subextent begins. */
+static inline u64 dstb_subextent_address(const struct dstb_geometry *geo, u32 extent, u32 subextent)
 {
-	return dstb_extent_sectors(geo, extent) + ((u64)piece << dstb_piece_shift(geo));
+	return dstb_extent_sectors(geo, extent) + ((u64)subextent << dstb_subextent_shift(geo));
 }
 
-/* Returns how many pieces a mask has. */
-static inline u32 dstb_count_pieces(u32 pieces)
+/* Returns how many subextents a mask has. */
+static inline u32 dstb_count_subextents(u32 subextents)
 {
 	u32 nr;
 
-	for (nr = 0; pieces; pieces &= pieces - 1)
+	for (nr = 0; subextents; subextents &= subextents - 1)
 		nr++;
 	return nr;
 }
 
-/* Returns the sectors of the pieces in a mask. */
-static inline u64 dstb_pieces_sectors(const struct dstb_geometry *geo, u32 pieces)
+/* Returns the sectors of the subextents in a mask. */
+static inline u64 dstb_subextents_sectors(const struct dstb_geometry *geo, u32 subextents)
 {
-	return (u64)dstb_count_pieces(pieces) << dstb_piece_shift(geo);
+	return (u64)dstb_count_subextents(subextents) << dstb_subextent_shift(geo);
 }
 
 /* Returns the words of an entry that follow its slots: see struct dst_disk_extent. */
@@ -355,7 +355,7 @@ static inline struct dst_disk_extent *dstb_map_entry(const struct dstb_map *map,
 	return (void *)((u8 *)map->entries + dstb_entries_bytes(&map->geo, extent));
 }
 
-/* Returns the mask of the written pieces of an extent. */
+/* Returns the mask of the written subextents of an extent. */
 static inline u32 dstb_map_written(const struct dstb_map *map, u32 extent)
 {
 	return le32_to_cpu(dstb_map_entry(map, extent)->written);
@@ -367,23 +367,23 @@ static inline u8 dstb_map_flags(const struct dstb_map *map, u32 extent)
 	return dstb_map_entry(map, extent)->flags;
 }
 
-/* Returns true if the unwritten pieces of an extent may have had data. */
-static inline bool dstb_map_has_lost_pieces(const struct dstb_map *map, u32 extent)
+/* Returns true if the unwritten subextents of an extent may have had data. */
+static inline bool dstb_map_has_lost_subextents(const struct dstb_map *map, u32 extent)
 {
 	return dstb_map_flags(map, extent) & DST_DISK_EXTENT_LOST && !dstb_has_parity(&map->geo);
 }
 
-/* Returns true if no piece of an extent is written. */
+/* Returns true if no subextent of an extent is written. */
 static inline bool dstb_map_is_unwritten(const struct dstb_map *map, u32 extent)
 {
 	return !dstb_map_written(map, extent);
 }
 
-/* Returns true if the piece with this address is written. */
+/* Returns true if the subextent with this address is written. */
 static inline bool dstb_map_has_data(const struct dstb_map *map, u64 address)
 {
 	return dstb_map_written(map, address >> map->geo.shift) >>
-	       dstb_piece_of(&map->geo, address) & 1;
+	       dstb_subextent_of(&map->geo, address) & 1;
 }
 
 /* dstb_address_of() for a volume without parity. */
@@ -412,7 +412,7 @@ u64 dstb_sector_in(const struct dstb_geometry *geo, u64 address, u32 column);
 u64 dstb_geometry_capacity(const struct dstb_geometry *geo, u64 nr_extents);
 u64 dstb_sector_of(const struct dstb_geometry *geo, u64 address);
 void dstb_span_init(struct dstb_span *span, const struct dstb_geometry *geo, u64 start, u64 end);
-u32 dstb_span_pieces(const struct dstb_span *span, u32 extent, bool whole);
+u32 dstb_span_subextents(const struct dstb_span *span, u32 extent, bool whole);
 u32 dstb_geometry_slots(const struct dstb_geometry *geo, u64 sectors);
 u64 dstb_geometry_extents(const struct dstb_geometry *geo, u64 capacity);
 u32 dstb_geometry_granules(const struct dstb_geometry *geo);

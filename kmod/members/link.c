@@ -111,7 +111,7 @@ void dstb_link_close_fn(struct work_struct *work)
  * @node:	the node
  *
  * A local disk that hangs sets no limit, and that is no hung task of ours. But the kernel reports a
- * task that waits for such a work, or for life->lock, in one piece. So call this first.
+ * task that waits for such a work, or for life->lock, in one subextent. So call this first.
  *
  * Context: process, sleeps. Not in these works.
  */

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Background zeroing. Each scattered first write costs a commit, and often a piece of real zeroes.
- * So after many of them, all unwritten pieces are zeroed in long batches, in the lane of discards.
+ * Background zeroing. Each scattered first write costs a commit, and often a subextent of real
+ * zeroes. So after many of them, all unwritten subextents are zeroed in long batches, in the lane
+ * of discards.
  *
  * That needs all holders in sync, and none on which zeroes may take room. Slow zeroes wait until
  * the volume is idle. A discard ends the zeroing, and so does a stop.
  */
-#include "moves/pieces.h"
+#include "moves/subextents.h"
 #include "node/account.h"
 
 #define BURST_GAP	(2 * HZ)	/* after such a pause, first writes are counted anew */
@@ -17,7 +18,7 @@
 #define QUIET		HZ		/* without a request, until a volume counts as idle */
 #define MIN_QUICK	(SZ_16M >> SECTOR_SHIFT)	/* of dstb_fill.ahead, for quick zeroes */
 
-/* Counts first writes that continue no written piece. For the dispatcher. */
+/* Counts first writes that continue no written subextent. For the dispatcher. */
 void dstb_background_note(struct dstb_lanes *lanes, u32 nr_scattered)
 {
 	struct dstb_node_set *set = lanes->all[0].members->set;
@@ -109,14 +110,14 @@ bool dstb_background_collect(struct dstb_fill *fill)
 	fill->slow = is_slow(fill);
 	if (fill->slow && !is_due(bg, fill))
 		return false;
-	/* Each piece gets a bit. */
+	/* Each subextent gets a bit. */
 	budget = (u64)dstb_dirty_room(wi) << wi->shift;
 	if (!budget)
 		return false;
 	if (!fill->slow)
 		budget = min_t(u64, budget, fill->ahead);
 	while (bg->next < set->map.geo.nr_extents && fill->sectors < budget &&
-	       dstb_fill_add_ahead(fill, bg->next++, dstb_all_pieces(&set->map.geo)))
+	       dstb_fill_add_ahead(fill, bg->next++, dstb_all_subextents(&set->map.geo)))
 		cond_resched();
 	bg->batch_at = jiffies;
 	bg->sectors = fill->sectors;

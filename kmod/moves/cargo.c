@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A disk without a command for zeroes would write each new piece twice: zeroes, and then data. So
- * if the writes that wait for a batch cover most of it, its pieces get their data in place of these
- * zeroes. That data is the cargo of the batch. Its writes end with the commit, and so do writes of
- * zeroes.
+ * A disk without a command for zeroes would write each new subextent twice: zeroes, and then data.
+ * So if the writes that wait for a batch cover most of it, its subextents get their data in place
+ * of these zeroes. That data is the cargo of the batch. Its writes end with the commit, and so do
+ * writes of zeroes.
  *
  * This only saves time. Without memory, or after any error, the writes start again as usual.
  */
 #include <linux/slab.h>
 
 #include "lib/wait.h"
-#include "moves/pieces.h"
+#include "moves/subextents.h"
 
 #define MIN_SECTORS	(SZ_4M >> SECTOR_SHIFT)		/* less is not worth the memory */
 #define MAX_SECTORS	(SZ_128M >> SECTOR_SHIFT)
@@ -19,10 +19,10 @@
 /**
  * struct dstb_cargo - the writes that a batch carries
  * @fill:	has the batch
- * @bios:	the writes. Each lies wholly in its pieces
+ * @bios:	the writes. Each lies wholly in its subextents
  * @first:	for each extent of the batch, its first element of @data
  * @nr:		length of @data
- * @data:	for each piece of the batch, its new contents; NULL for zeroes
+ * @data:	for each subextent of the batch, its new contents; NULL for zeroes
  */
 struct dstb_cargo {
 	const struct dstb_fill *fill;
@@ -32,29 +32,33 @@ struct dstb_cargo {
 	void *data[];
 };
 
-/* Returns the element of cargo->data for a piece, or -1 if the batch does not have that. */
-static int find_piece(const struct dstb_cargo *cargo, u32 extent, u32 piece)
+/* Returns the element of cargo->data for a subextent, or -1 if the batch does not have that. */
+static int find_subextent(const struct dstb_cargo *cargo, u32 extent, u32 subextent)
 {
 	const struct dstb_fill *fill = cargo->fill;
 	u32 i;
 
 	for (i = 0; i < fill->nr; i++)
-		if (fill->switches[i].extent == extent && fill->pieces[i] & BIT(piece))
-			return cargo->first[i] + hweight32(fill->pieces[i] & (BIT(piece) - 1));
+		if (fill->switches[i].extent == extent && fill->subextents[i] & BIT(subextent))
+			return cargo->first[i] +
+			       hweight32(fill->subextents[i] & (BIT(subextent) - 1));
 	return -1;
 }
 
-/* Like find_piece(), for the start of @iter. @offset and @bytes get its place in that piece. */
+/*
+ * Like find_subextent(), for the start of @iter. @offset and @bytes get its place in that
+ * subextent.
+ */
 static int locate(const struct dstb_cargo *cargo, const struct bvec_iter *iter, u32 *offset,
 		  u32 *bytes)
 {
 	const struct dstb_geometry *geo = &cargo->fill->members->set->map.geo;
 	u64 run, address = dstb_address_of(geo, iter->bi_sector, &run);
-	u32 size = BIT(dstb_piece_shift(geo)), at = address & (size - 1);
+	u32 size = BIT(dstb_subextent_shift(geo)), at = address & (size - 1);
 
 	*offset = at << SECTOR_SHIFT;
 	*bytes = min_t(u64, min_t(u64, run, size - at) << SECTOR_SHIFT, iter->bi_size);
-	return find_piece(cargo, address >> geo->shift, dstb_piece_of(geo, address));
+	return find_subextent(cargo, address >> geo->shift, dstb_subextent_of(geo, address));
 }
 
 static bool fits(const struct dstb_cargo *cargo, const struct bio *bio)
@@ -85,7 +89,7 @@ static bool copy_bio(struct dstb_cargo *cargo, struct bio *bio)
 
 	for (; iter.bi_size; bio_advance_iter(bio, &iter, bytes)) {
 		data = &cargo->data[locate(cargo, &iter, &offset, &bytes)];
-		*data = *data ?: kvzalloc(SECTOR_SIZE << dstb_piece_shift(geo), GFP_CARGO);
+		*data = *data ?: kvzalloc(SECTOR_SIZE << dstb_subextent_shift(geo), GFP_CARGO);
 		if (!*data)
 			return false;
 		part = iter;
@@ -148,11 +152,11 @@ static bool any_write_behind(const struct dstb_fill *fill)
  * @fill:	has a batch of first writes
  *
  * Context: the work of @fill.
- * Return: the cargo, or NULL if all pieces are to get zeroes.
+ * Return: the cargo, or NULL if all subextents are to get zeroes.
  */
 struct dstb_cargo *dstb_cargo_load(const struct dstb_fill *fill)
 {
-	u32 nr = fill->sectors >> dstb_piece_shift(&fill->members->set->map.geo), i;
+	u32 nr = fill->sectors >> dstb_subextent_shift(&fill->members->set->map.geo), i;
 	struct dstb_cargo *cargo;
 	struct bio *bio;
 	u64 sectors;
@@ -164,7 +168,7 @@ struct dstb_cargo *dstb_cargo_load(const struct dstb_fill *fill)
 	if (!cargo)
 		return NULL;
 	cargo->fill = fill;
-	for (i = 0; i < fill->nr; cargo->nr += hweight32(fill->pieces[i++]))
+	for (i = 0; i < fill->nr; cargo->nr += hweight32(fill->subextents[i++]))
 		cargo->first[i] = cargo->nr;
 	sectors = take_writes(cargo);
 	ok = sectors >= MIN_SECTORS && sectors >= fill->sectors / 2;
@@ -176,10 +180,10 @@ struct dstb_cargo *dstb_cargo_load(const struct dstb_fill *fill)
 	return NULL;
 }
 
-/* Returns the new contents of a piece of the batch, or NULL for zeroes. @cargo may be NULL. */
-void *dstb_cargo_data(const struct dstb_cargo *cargo, u32 extent, u32 piece)
+/* Returns the new contents of a subextent of the batch, or NULL for zeroes. @cargo may be NULL. */
+void *dstb_cargo_data(const struct dstb_cargo *cargo, u32 extent, u32 subextent)
 {
-	return cargo ? cargo->data[find_piece(cargo, extent, piece)] : NULL;
+	return cargo ? cargo->data[find_subextent(cargo, extent, subextent)] : NULL;
 }
 
 /**

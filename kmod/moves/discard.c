@@ -6,7 +6,7 @@
  * batches, and have ended before a slot is reserved again.
  *
  * A node that returns may have missed any discard. So it gets them for all its free slots and
- * unwritten pieces. The gate of an extent keeps first writes away meanwhile. A full node gets
+ * unwritten subextents. The gate of an extent keeps first writes away meanwhile. A full node gets
  * them while it is out of service, because it can't return before it has room.
  *
  * Only memory has the slots that are left. What a stop forgets costs space, but no data.
@@ -154,7 +154,7 @@ static int discard_node(struct dstb_moves *moves, const struct dstb_plan *plan,
 	return 0;
 }
 
-/* ---- unwritten pieces ---- */
+/* ---- unwritten subextents ---- */
 
 /**
  * struct run - unwritten sectors that follow each other on a disk
@@ -180,27 +180,27 @@ static bool send_run(struct dstb_moves *moves, struct dstb_node *node, struct ru
 	return !run->failed;
 }
 
-/* Closes an extent, and adds its unwritten pieces. Returns false if it must be repeated. */
+/* Closes an extent, and adds its unwritten subextents. Returns false if it must be repeated. */
 static bool add_extent(struct dstb_moves *moves, struct dstb_node *node, struct run *run,
 		       u32 extent)
 {
 	const struct dstb_map *map = &node->set->map;
-	u64 length = BIT_ULL(dstb_piece_shift(&map->geo)), sector;
+	u64 length = BIT_ULL(dstb_subextent_shift(&map->geo)), sector;
 	struct dstb_extent entry;
-	u32 pieces;
+	u32 subextents;
 
-	if (dstb_map_written(map, extent) == dstb_all_pieces(&map->geo) ||
+	if (dstb_map_written(map, extent) == dstb_all_subextents(&map->geo) ||
 	    !dstb_map_holds(map, extent, node->index))
 		return true;
 	if (!dstb_gate_close(&moves->members->wi->gates, extent, DSTB_GATE_MOVE))
 		return false;
 	run->extents[run->nr++] = extent;
-	/* Requests that have passed the gate use only written pieces. */
+	/* Requests that have passed the gate use only written subextents. */
 	dstb_map_get(map, extent, &entry);
 	sector = dstb_slot_sector(&map->geo, entry.slots[dstb_extent_find(&entry, node->index)]);
-	for (pieces = dstb_all_pieces(&map->geo) & ~entry.written; pieces && !entry.flags;
-	     pieces >>= 1, sector += length) {
-		if (!(pieces & 1))
+	for (subextents = dstb_all_subextents(&map->geo) & ~entry.written;
+	     subextents && !entry.flags; subextents >>= 1, sector += length) {
+		if (!(subextents & 1))
 			continue;
 		if (sector != run->end && !send_run(moves, node, run))
 			return false;
@@ -211,7 +211,7 @@ static bool add_extent(struct dstb_moves *moves, struct dstb_node *node, struct 
 	return true;
 }
 
-/* Discards the unwritten pieces of the next extents. Returns false if it must be repeated. */
+/* Discards the unwritten subextents of the next extents. Returns false if it must be repeated. */
 static bool sweep_some(struct dstb_moves *moves, struct dstb_node *node)
 {
 	const struct dstb_geometry *geo = &node->set->map.geo;
@@ -316,7 +316,7 @@ bool dstb_discard_for_room(struct dstb_moves *moves, struct dstb_node *node)
 	again = !node->sync.to_sweep && dstb_room_may_be_made(node) &&
 		dstb_core_may_discard(set->core, node->index);
 	if (again)
-		node->disk.room.pieces = set->map.pieces[node->index];
+		node->disk.room.subextents = set->map.subextents[node->index];
 	spin_unlock_irq(&set->lock);
 	if (again)
 		note_all(node);

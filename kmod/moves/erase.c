@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Zeroes and discards pieces of slots, on all their holders at the same time. The caller keeps
- * everybody else away from these pieces. Memory reclaim may wait for this, so it needs no memory.
+ * Zeroes and discards subextents of slots, on all their holders at the same time. The caller keeps
+ * everybody else away from these subextents. Memory reclaim may wait for this, so it needs no
+ * memory.
  */
-#include "moves/pieces.h"
+#include "moves/subextents.h"
 
 static void note_failure(struct dstb_erase *e, const struct dstb_meta_io *mio)
 {
@@ -30,7 +31,9 @@ static void begin(struct dstb_erase *e, enum req_op op, struct dstb_deadline *de
 	bitmap_zero(e->failed, DSTB_MAX_NODES);
 }
 
-/* Neighbouring pieces often are neighbours on the disk. Returns true if a request got longer. */
+/*
+ * Neighbouring subextents often are neighbours on the disk. Returns true if a request got longer.
+ */
 static bool extend(struct dstb_erase *e, const struct dstb_node *node, u64 sector, u64 nr_sectors)
 {
 	struct dstb_meta_io *mio = e->mios + e->nr;
@@ -166,7 +169,7 @@ static void nothing_fn(void *arg)
 }
 
 /**
- * dstb_erase_batch() - zero or discard the pieces of a batch
+ * dstb_erase_batch() - zero or discard the subextents of a batch
  * @fill:	has the batch. Extents with an error are skipped, and others may get one from zeroes
  * @op:		REQ_OP_WRITE_ZEROES or REQ_OP_DISCARD
  *
@@ -175,7 +178,7 @@ static void nothing_fn(void *arg)
 void dstb_erase_batch(struct dstb_fill *fill, enum req_op op)
 {
 	struct dstb_erase *e = &fill->erase;
-	u32 shift = dstb_piece_shift(&e->set->map.geo), *left = fill->left, piece, i;
+	u32 shift = dstb_subextent_shift(&e->set->map.geo), *left = fill->left, subextent, i;
 	struct dstb_switch *s;
 	bool more;
 
@@ -184,13 +187,13 @@ void dstb_erase_batch(struct dstb_fill *fill, enum req_op op)
 	if (fill->background && fill->slow)
 		e->bulk.is_urgent = is_awaited;
 	for (i = 0; i < fill->nr; i++)
-		left[i] = fill->switches[i].err ? 0 : fill->pieces[i];
+		left[i] = fill->switches[i].err ? 0 : fill->subextents[i];
 	do {
 		for (i = 0, s = fill->switches, more = false; i < fill->nr; i++, s++) {
 			for (; left[i] && has_room(e, &s->to); left[i] &= left[i] - 1) {
-				piece = __ffs(left[i]);
-				add_holders(e, s, (u64)piece << shift, BIT_ULL(shift),
-					    dstb_cargo_data(fill->cargo, s->extent, piece));
+				subextent = __ffs(left[i]);
+				add_holders(e, s, (u64)subextent << shift, BIT_ULL(shift),
+					    dstb_cargo_data(fill->cargo, s->extent, subextent));
 			}
 			more |= !!left[i];
 		}
@@ -205,7 +208,9 @@ void dstb_erase_batch(struct dstb_fill *fill, enum req_op op)
 
 /* ---- the end of the volume ---- */
 
-/* Zeroes the written pieces of an extent from @address on. Their bits cover a crash in between. */
+/*
+ * Zeroes the written subextents of an extent from @address on. Their bits cover a crash in between.
+ */
 static int zero_rest(struct dstb_erase *e, struct dstb_write_intent *wi, u64 address)
 {
 	const struct dstb_map *map = &e->set->map;

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Switches the pieces that requests wait for. Before its first write, a piece is zeroed on all
- * holders. After a discard has made a piece unwritten, the holders get the discard.
+ * Switches the subextents that requests wait for. Before its first write, a subextent is zeroed on
+ * all holders. After a discard has made a subextent unwritten, the holders get the discard.
  *
  * A batch runs in a lane, and only its switch runs on the meta_wq. So a node may join while the
  * zeroes are written. The switch notices that by its baseline, and the batch is repeated.
  *
  * Memory reclaim may wait for this, so it needs no memory.
  */
-#include "moves/pieces.h"
+#include "moves/subextents.h"
 #include "node/account.h"
 #include "node/last_holders.h"
 
@@ -58,7 +58,9 @@ static bool zeroes_slowly(const struct dstb_node_set *set, const struct dstb_ext
 	return false;
 }
 
-/* A thin disk that can't discard a piece overwrites its old data, which a snapshot may share. */
+/*
+ * A thin disk that can't discard a subextent overwrites its old data, which a snapshot may share.
+ */
 static bool may_take_room(const struct dstb_node *node)
 {
 	if (dstb_node_is_thin(node))
@@ -107,12 +109,12 @@ static bool is_full(const struct dstb_fill *fill)
 	       fill->sectors >= (fill->slow ? MAX_SLOW : MAX_SECTORS / DSTB_MAX_FILLS * room);
 }
 
-/* Changes some @pieces of element @i of the batch. */
-static void flip(struct dstb_fill *fill, u32 i, u32 pieces)
+/* Changes some @subextents of element @i of the batch. */
+static void flip(struct dstb_fill *fill, u32 i, u32 subextents)
 {
-	fill->switches[i].to.written ^= pieces;
-	fill->pieces[i] |= pieces;
-	fill->sectors += dstb_pieces_sectors(gates_of(fill)->geo, pieces);
+	fill->switches[i].to.written ^= subextents;
+	fill->subextents[i] |= subextents;
+	fill->sectors += dstb_subextents_sectors(gates_of(fill)->geo, subextents);
 }
 
 /* Adds an extent to the batch. Its gate is closed, and has no users. Returns its element. */
@@ -120,7 +122,7 @@ static u32 append(struct dstb_fill *fill, u32 extent)
 {
 	fill->switches[fill->nr] = (struct dstb_switch) { .extent = extent };
 	dstb_map_get(&fill->members->set->map, extent, &fill->switches[fill->nr].to);
-	fill->pieces[fill->nr] = 0;
+	fill->subextents[fill->nr] = 0;
 	return fill->nr++;
 }
 
@@ -133,17 +135,20 @@ static void give_up(struct dstb_fill *fill, u32 extent, int err)
 		dstb_gate_set(gates_of(fill), extent, DSTB_GATE_OPEN, err == -EIO);
 }
 
-/* Returns how many runs of @pieces continue neither a written piece, nor another first write. */
-static u32 count_scattered(struct dstb_fill *fill, u32 extent, u32 pieces)
+/*
+ * Returns how many runs of @subextents continue neither a written subextent, nor another first
+ * write.
+ */
+static u32 count_scattered(struct dstb_fill *fill, u32 extent, u32 subextents)
 {
 	const struct dstb_map *map = &fill->members->set->map;
-	u32 before = (pieces | dstb_map_written(map, extent)) << 1;
+	u32 before = (subextents | dstb_map_written(map, extent)) << 1;
 	u32 last = extent - map->geo.columns;
 
 	if (extent < map->geo.columns || dstb_gate_closed(gates_of(fill), last) ||
-	    dstb_map_written(map, last) > dstb_all_pieces(&map->geo) >> 1)
+	    dstb_map_written(map, last) > dstb_all_subextents(&map->geo) >> 1)
 		before |= 1;
-	return hweight32(pieces & ~before);
+	return hweight32(subextents & ~before);
 }
 
 /* Looks at a gate that a request has closed for @why. Returns true if it has opened it. */
@@ -152,7 +157,7 @@ static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_closed why)
 	struct dstb_node_set *set = fill->members->set;
 	struct dstb_gates *gates = gates_of(fill);
 	struct dstb_extent entry;
-	u32 pieces;
+	u32 subextents;
 	int err;
 
 	dstb_map_get(&set->map, extent, &entry);
@@ -160,44 +165,47 @@ static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_closed why)
 	if (!err && (is_full(fill) || !dstb_gate_is_idle(gates, extent)))
 		return false;
 	/* The extent may have changed since the requests have looked at it. */
-	pieces = dstb_gate_wanted(gates, extent);
+	subextents = dstb_gate_wanted(gates, extent);
 	if (why == DSTB_GATE_TRIM)
-		pieces = dstb_trim_without_lost(fill->members->path, extent,
-						pieces & entry.written);
+		subextents = dstb_trim_without_lost(fill->members->path, extent,
+						    subextents & entry.written);
 	else
-		pieces &= ~entry.written;
-	if (err || !pieces) {
+		subextents &= ~entry.written;
+	if (err || !subextents) {
 		give_up(fill, extent, err);
 		return true;
 	}
-	flip(fill, append(fill, extent), pieces);
-	fill->nr_scattered += count_scattered(fill, extent, pieces);
+	flip(fill, append(fill, extent), subextents);
+	fill->nr_scattered += count_scattered(fill, extent, subextents);
 	fill->slow |= why == DSTB_GATE_FILL && zeroes_slowly(set, &entry);
 	return false;
 }
 
 /* ---- zeroing ahead ---- */
 
-/* Returns the written sectors of its column that lie right before @piece, up to about @most. */
-static u64 written_before(const struct dstb_map *map, u32 extent, u32 piece, u64 most)
+/* Returns the written sectors of its column that lie right before @subextent, up to about @most. */
+static u64 written_before(const struct dstb_map *map, u32 extent, u32 subextent, u64 most)
 {
 	u64 sectors = 0;
 
-	for (; sectors < most; sectors += BIT_ULL(dstb_piece_shift(&map->geo))) {
-		if (!piece && extent < dstb_journal_extents(&map->geo) + map->geo.columns)
+	for (; sectors < most; sectors += BIT_ULL(dstb_subextent_shift(&map->geo))) {
+		if (!subextent && extent < dstb_journal_extents(&map->geo) + map->geo.columns)
 			break;
-		if (!piece) {
+		if (!subextent) {
 			extent -= map->geo.columns;
-			piece = fls(dstb_all_pieces(&map->geo));
+			subextent = fls(dstb_all_subextents(&map->geo));
 		}
-		if (!(dstb_map_written(map, extent) & BIT(--piece)))
+		if (!(dstb_map_written(map, extent) & BIT(--subextent)))
 			break;
 	}
 	return sectors;
 }
 
-/* Adds the unwritten ones of @pieces, unless that must wait. Returns false if the batch is full. */
-bool dstb_fill_add_ahead(struct dstb_fill *fill, u32 extent, u32 pieces)
+/*
+ * Adds the unwritten ones of @subextents, unless that must wait. Returns false if the batch is
+ * full.
+ */
+bool dstb_fill_add_ahead(struct dstb_fill *fill, u32 extent, u32 subextents)
 {
 	struct dstb_node_set *set = fill->members->set;
 	struct dstb_gates *gates = gates_of(fill);
@@ -208,7 +216,7 @@ bool dstb_fill_add_ahead(struct dstb_fill *fill, u32 extent, u32 pieces)
 		i++;
 	if (i == fill->nr) {
 		dstb_map_get(&set->map, extent, &entry);
-		if (!(pieces & ~entry.written) || entry.flags & DST_DISK_EXTENT_LOST ||
+		if (!(subextents & ~entry.written) || entry.flags & DST_DISK_EXTENT_LOST ||
 		    is_full(fill) || (!fill->slow && zeroes_slowly(set, &entry)) ||
 		    check_holders(set, &entry, DSTB_GATE_FILL) ||
 		    (!fill->background && !dstb_fill_suits(fill, extent)) ||
@@ -220,7 +228,7 @@ bool dstb_fill_add_ahead(struct dstb_fill *fill, u32 extent, u32 pieces)
 		}
 		append(fill, extent);
 	}
-	flip(fill, i, pieces & ~fill->switches[i].to.written);
+	flip(fill, i, subextents & ~fill->switches[i].to.written);
 	return !is_full(fill);
 }
 
@@ -235,27 +243,27 @@ static u64 least_ahead(struct dstb_node_set *set)
 }
 
 /*
- * A writer that has filled the pieces before those of element @i will probably go on. So half as
- * many of the next ones join the batch, in all columns.
+ * A writer that has filled the subextents before those of element @i will probably go on. So half
+ * as many of the next ones join the batch, in all columns.
  */
-static void look_ahead(struct dstb_fill *fill, u32 i, u32 pieces, u64 least, u64 budget)
+static void look_ahead(struct dstb_fill *fill, u32 i, u32 subextents, u64 least, u64 budget)
 {
 	const struct dstb_map *map = &fill->members->set->map;
 	const struct dstb_geometry *geo = &map->geo;
-	u32 extent = fill->switches[i].extent, shift = dstb_piece_shift(geo);
-	u64 run = written_before(map, extent, __ffs(pieces), 2 * MAX_AHEAD / geo->columns);
+	u32 extent = fill->switches[i].extent, shift = dstb_subextent_shift(geo);
+	u64 run = written_before(map, extent, __ffs(subextents), 2 * MAX_AHEAD / geo->columns);
 	u64 row = dstb_geometry_capacity(geo, extent - extent % geo->columns);
-	u64 step = dstb_pieces_sectors(geo, 1) * geo->columns * dstb_holders_needed(geo);
+	u64 step = dstb_subextents_sectors(geo, 1) * geo->columns * dstb_holders_needed(geo);
 	u64 most = div_u64(budget - min(budget, fill->sectors), geo->columns);
 	u64 more = min(max(run / 2, least), most);
 	struct dstb_span span;
 
 	if (!run || fill->sectors >= budget || extent < dstb_journal_extents(geo))
 		return;
-	dstb_span_init(&span, geo, row + __ffs(pieces) * step,
-		       row + (fls(pieces) + (more >> shift)) * step);
+	dstb_span_init(&span, geo, row + __ffs(subextents) * step,
+		       row + (fls(subextents) + (more >> shift)) * step);
 	for (extent = span.first; extent < span.last && fill->sectors < budget; extent++)
-		dstb_fill_add_ahead(fill, extent, dstb_span_pieces(&span, extent, false));
+		dstb_fill_add_ahead(fill, extent, dstb_span_subextents(&span, extent, false));
 }
 
 static void look_ahead_all(struct dstb_fill *fill)
@@ -264,7 +272,7 @@ static void look_ahead_all(struct dstb_fill *fill)
 	u64 least = least_ahead(fill->members->set);
 	u32 wanted[DSTB_MAX_FILLS], i;
 
-	memcpy(wanted, fill->pieces, sizeof(wanted));
+	memcpy(wanted, fill->subextents, sizeof(wanted));
 	for (i = 0; i < fill->nr_wanted; i++)
 		look_ahead(fill, i, wanted[i], least, budget);
 }
@@ -488,7 +496,7 @@ static bool has_enough_copies(const struct dstb_fill *fill)
 }
 
 /*
- * An error of a disk counts for all its pieces in the batch. A write must not fail for those of
+ * An error of a disk counts for all its subextents in the batch. A write must not fail for those of
  * other extents, or for zeroes ahead. So such a batch is repeated, one extent at a time.
  */
 static void blame(struct dstb_fill *fill, bool alone)
@@ -508,11 +516,11 @@ static void blame(struct dstb_fill *fill, bool alone)
 	if (s->err != -EIO || dstb_nodes_write_error(fill->members->set) == BLK_STS_NOSPC ||
 	    s->extent < dstb_journal_extents(geo))
 		return;
-	for (left = fill->pieces[0]; left; left &= left - 1) {
-		address = dstb_piece_address(geo, s->extent, __ffs(left));
+	for (left = fill->subextents[0]; left; left &= left - 1) {
+		address = dstb_subextent_address(geo, s->extent, __ffs(left));
 		dstb_failures_add(&fill->members->wi->failures[WRITE],
 				  dstb_failure_at(geo, address, 0),
-				  dstb_pieces_sectors(geo, 1) * dstb_holders_needed(geo));
+				  dstb_subextents_sectors(geo, 1) * dstb_holders_needed(geo));
 	}
 }
 
@@ -609,6 +617,6 @@ void dstb_fill_init(struct dstb_fill *fill, struct dstb_members *members, u32 ro
 	fill->erase.set = members->set;
 	fill->room = room;
 	fill->switches = arrays;
-	fill->pieces = (u32 *)(fill->switches + room);
-	fill->left = fill->pieces + room;
+	fill->subextents = (u32 *)(fill->switches + room);
+	fill->left = fill->subextents + room;
 }

@@ -12,7 +12,7 @@
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
-#include "moves/pieces.h"
+#include "moves/subextents.h"
 
 #define STUCK	(HZ / 2)	/* zeroes are not waited for after so long without an answer */
 #define MEMORY	(2 * HZ)	/* a holder that was late counts as such for at least so long */
@@ -33,14 +33,17 @@ static bool shares_holder(const struct dstb_fill *lane, u32 extent)
 	return false;
 }
 
-/* The next pieces of a stream wait, because their data can replace the zeroes of a long batch. */
+/*
+ * The next subextents of a stream wait, because their data can replace the zeroes of a long batch.
+ */
 static bool may_pass(const struct dstb_fill *fill, const struct dstb_fill *lane, u32 extent)
 {
 	struct dstb_gates *gates = &fill->members->wi->gates;
 
 	return lane->sectors > DSTB_MAX_QUEUED &&
-	       fill->sectors + dstb_pieces_sectors(gates->geo, dstb_gate_wanted(gates, extent)) <=
-	       SMALL;
+	       fill->sectors + dstb_subextents_sectors(gates->geo,
+						       dstb_gate_wanted(gates, extent)) <=
+		       SMALL;
 }
 
 static bool waits_for_zeroes(struct dstb_fill *fill, u32 extent)

@@ -46,7 +46,7 @@ static int read_exclusive(struct dstb_copier *copier, u32 leg,
 	bool closes = dstb_gate_close(m->gates, m->s->extent, DSTB_GATE_MOVE);
 	int err = drain(m, jiffies + DRAIN);
 
-	/* A discard may have come first. A first write would make the piece stale again. */
+	/* A discard may have come first. A first write would make the subextent stale again. */
 	if (!err && dstb_map_has_data(&m->sync->set->map, copier->address)) {
 		dstb_sync_begin(copier);
 		err = read(copier, leg);
@@ -104,7 +104,7 @@ static const struct dstb_copy_kind move_kind = {
 	.exclusive = read_exclusive,
 };
 
-/* Begins to copy the parts that are stale now. An unwritten piece has nothing to copy. */
+/* Begins to copy the parts that are stale now. An unwritten subextent has nothing to copy. */
 static void copy_stale(struct dstb_move *m)
 {
 	const struct dstb_map *map = &m->sync->set->map;

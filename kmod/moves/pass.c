@@ -356,7 +356,7 @@ static void end_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 		dstb_discard_later(moves, &batch->from[i], &s->to);
 		__clear_bit(s->extent, pass->todo);
 		pass->moved = true;
-		copied += dstb_pieces_sectors(geo, s->to.written) *
+		copied += dstb_subextents_sectors(geo, s->to.written) *
 			  dstb_count_new(&batch->from[i], &s->to);
 	}
 	spin_lock_irq(&moves->lock);

@@ -275,7 +275,7 @@ static int move_at_once(struct dstb_plan *plan, u32 extent, struct dstb_forecast
 	dstb_map_set(plan->map, extent, &to);
 	dstb_plan_release(plan, &from, &to);
 	forecast->moves++;
-	forecast->to_copy += dstb_pieces_sectors(&plan->map->geo, from.written) *
+	forecast->to_copy += dstb_subextents_sectors(&plan->map->geo, from.written) *
 			     dstb_count_new(&from, &to);
 	return 0;
 }

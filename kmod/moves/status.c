@@ -2,7 +2,7 @@
 /*
  * What the operator sees of the moves of a volume, and what the policy sees of its nodes.
  */
-#include "moves/pieces.h"
+#include "moves/subextents.h"
 
 /* Tells the operator why extents wait, or stay where they are. Process context. */
 void dstb_moves_explain(struct dstb_moves *moves, const char *format, ...)

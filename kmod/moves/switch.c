@@ -48,7 +48,7 @@ static void flush_holders(struct dstb_switching *sw)
 					-EAGAIN;
 }
 
-/* Returns the pieces whose bits must be on the disks before the switch. */
+/* Returns the subextents whose bits must be on the disks before the switch. */
 static u32 needs_bits(struct dstb_node_set *set, const struct dstb_switch *s)
 {
 	struct dstb_extent from;
@@ -111,11 +111,12 @@ static void mark_rows(struct dstb_members *members, const struct dstb_switch *s)
 
 	guard(spinlock_irq)(&members->set->lock);
 	for (left = s->to.written & ~dstb_map_written(map, s->extent); left; left &= left - 1) {
-		address = dstb_piece_address(&map->geo, s->extent, __ffs(left));
+		address = dstb_subextent_address(&map->geo, s->extent, __ffs(left));
 		for (i = 0; i < s->to.nr; i++)
 			if (!dstb_node_is_awaited(holder(members, &s->to, i)))
 				dstb_rows_mark(members->wi, address,
-					       dstb_pieces_sectors(&map->geo, 1), s->to.shards[i]);
+					       dstb_subextents_sectors(&map->geo, 1),
+					       s->to.shards[i]);
 	}
 }
 
@@ -266,21 +267,21 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 		return -EIO;
 	left = dstb_core_switch_needs_bits(members->set->core, from, &s->to);
 	for (; left; left &= left - 1)
-		if (dstb_bitmap_is_bad(wi, dstb_piece_region(wi, s->extent, __ffs(left))))
+		if (dstb_bitmap_is_bad(wi, dstb_subextent_region(wi, s->extent, __ffs(left))))
 			return -EIO;
 	return 0;
 }
 
-/* A piece that is discarded or zeroed has new contents on all holders in service. */
-static void forget_pieces(struct dstb_write_intent *wi, u32 extent, u32 pieces)
+/* A subextent that is discarded or zeroed has new contents on all holders in service. */
+static void forget_subextents(struct dstb_write_intent *wi, u32 extent, u32 subextents)
 {
 	const struct dstb_geometry *geo = &wi->set->map.geo;
 	u64 address;
 
-	for (; pieces; pieces &= pieces - 1) {
-		address = dstb_piece_address(geo, extent, __ffs(pieces));
-		dstb_mismatch_end(wi, address, dstb_pieces_sectors(geo, 1));
-		dstb_erasures_drop(wi, address, dstb_pieces_sectors(geo, 1));
+	for (; subextents; subextents &= subextents - 1) {
+		address = dstb_subextent_address(geo, extent, __ffs(subextents));
+		dstb_mismatch_end(wi, address, dstb_subextents_sectors(geo, 1));
+		dstb_erasures_drop(wi, address, dstb_subextents_sectors(geo, 1));
 	}
 }
 
@@ -294,14 +295,15 @@ static void switch_one(struct dstb_members *members, const struct dstb_switch *s
 	if (!left)
 		dstb_gate_set(gates, s->extent, DSTB_GATE_SWITCHED, false);
 	dstb_core_switch_extent(set->core, from, &s->to, holders);
-	forget_pieces(members->wi, s->extent, s->to.written ^ from->written);
+	forget_subextents(members->wi, s->extent, s->to.written ^ from->written);
 	dstb_map_io_touch(members, s->extent);
 	dstb_map_set(&set->map, s->extent, &s->to);
-	/* A move may have passed the new pieces. Mask first: pairs with copy_stale(). */
+	/* A move may have passed the new subextents. Mask first: pairs with copy_stale(). */
 	smp_mb();
 	for (; left && dstb_gate_state(gates, s->extent) & DSTB_GATE_COPYING; left &= left - 1)
-		dstb_gate_mark_stale(gates, dstb_piece_address(gates->geo, s->extent, __ffs(left)),
-				     dstb_pieces_sectors(gates->geo, 1));
+		dstb_gate_mark_stale(gates,
+				     dstb_subextent_address(gates->geo, s->extent, __ffs(left)),
+				     dstb_subextents_sectors(gates->geo, 1));
 }
 
 /* Changes the entries that may change, and makes their record. Returns true if there are any. */

@@ -369,8 +369,8 @@ static bool rx_filled(struct dstb_conn *conn, size_t bytes)
 	conn->rx_left -= bytes;
 	if (!conn->rx_left)
 		rx_complete(conn);
-	else if (!iov_iter_count(&conn->rx_iter) && conn->ops->piece)
-		conn->ops->piece(conn);
+	else if (!iov_iter_count(&conn->rx_iter) && conn->ops->fragment)
+		conn->ops->fragment(conn);
 	return true;
 }
 

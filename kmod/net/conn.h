@@ -42,10 +42,10 @@ enum dstb_rx_verdict {
 
 /**
  * struct dstb_conn_ops - callbacks from a connection to its owner
- * @header:	a header has arrived. If a payload follows, it sets up rx_iter for the first piece.
- *		May run in softirq, and under the socket lock
- * @piece:	rx_iter is full, and it sets up the next piece of the payload. Context as @header.
- *		Optional if rx_iter always takes the whole payload
+ * @header:	a header has arrived. If a payload follows, it sets up rx_iter for the first
+ *		fragment. May run in softirq, and under the socket lock
+ * @fragment:	rx_iter is full, and it sets up the next fragment of the payload. Context as
+ *		@header. Optional if rx_iter always takes the whole payload
  * @message:	the whole message has arrived. Context as @header
  * @received:	a batch of messages has ended. Context as @header. Optional
  * @seal:	puts the checksum into the header of an unsealed @msg, before any of it is sent.
@@ -60,7 +60,7 @@ enum dstb_rx_verdict {
  */
 struct dstb_conn_ops {
 	enum dstb_rx_verdict (*header)(struct dstb_conn *conn, const struct dstb_wire_msg *msg);
-	void (*piece)(struct dstb_conn *conn);
+	void (*fragment)(struct dstb_conn *conn);
 	void (*message)(struct dstb_conn *conn, const struct dstb_wire_msg *msg);
 	void (*received)(struct dstb_conn *conn);
 	bool (*seal)(struct dstb_conn *conn, struct dstb_msg *msg);

@@ -418,7 +418,7 @@ bool dstb_node_filled(struct dstb_node *node, u32 extent, bool data)
 		return false;
 	if (!take_out(node, extent, DSTB_ON_REFUSED, DSTB_NO_SPACE))
 		return false;
-	node->disk.room.pieces = set->map.pieces[node->index];
+	node->disk.room.subextents = set->map.subextents[node->index];
 	WRITE_ONCE(node->disk.room.has_left, true);
 	return true;
 }

@@ -188,7 +188,7 @@ enum dstb_put_off {
  * @left:	a bit for each slot that moves/discard.c has still to discard; or NULL
  * @nr_left:	length of @left
  * @swept:	what dstb_node_gen() was when moves/discard.c last noted all its slots
- * @to_sweep:	so many extents at the end of the map still need discards for unwritten pieces
+ * @to_sweep:	so many extents at the end of the map still need discards for unwritten subextents
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced
  * @wrong:	sectors in which the last scrub has found this copy to be the wrong one

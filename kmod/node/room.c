@@ -101,7 +101,7 @@ bool dstb_room_is_awaited(const struct dstb_node *node)
 bool dstb_room_may_be_made(const struct dstb_node *node)
 {
 	return dstb_room_is_awaited(node) && dstb_node_max_erase(node, REQ_OP_DISCARD) &&
-	       node->set->map.pieces[node->index] < node->disk.room.pieces;
+	       node->set->map.subextents[node->index] < node->disk.room.subextents;
 }
 
 /**

@@ -26,7 +26,7 @@ struct dstb_refusal {
  * @lock:	protects the rest; irq-safe, nests inside all other locks
  * @full:	it has refused a write, and no test has found room since. Read anywhere
  * @has_left:	it has left the service for that, so its resync waits for room. Read anywhere
- * @pieces:	its written pieces when it left, or last got discards. Under set->lock
+ * @subextents:	its written subextents when it left, or last got discards. Under set->lock
  * @place:	for the test
  * @due:	jiffies of the next test. Read anywhere
  * @pause:	jiffies from a refusal to the next test
@@ -36,7 +36,7 @@ struct dstb_room {
 	spinlock_t lock; /* protects the rest */
 	bool full;
 	bool has_left;
-	u32 pieces;
+	u32 subextents;
 	struct dstb_refusal place;
 	unsigned long due;
 	unsigned long pause;

@@ -122,7 +122,7 @@ void dstb_journal_locate(struct dstb_coder *coder, u64 position, u32 nr, u32 wan
 }
 
 /* The journal begins unwritten, and a rescue may make it so again. All of it is zeroed at once. */
-static int want_pieces(struct dstb_parity *parity, u32 needed)
+static int want_subextents(struct dstb_parity *parity, u32 needed)
 {
 	struct dstb_gates *gates = &parity->path->wi->gates;
 	struct dstb_node_set *set = parity->path->set;
@@ -131,10 +131,10 @@ static int want_pieces(struct dstb_parity *parity, u32 needed)
 
 	if (dstb_gate_take_failure(gates, needed))
 		return blk_status_to_errno(dstb_nodes_write_error(set));
-	for (at = 0; at < dstb_journal_sectors(geo); at += dstb_pieces_sectors(geo, 1))
+	for (at = 0; at < dstb_journal_sectors(geo); at += dstb_subextents_sectors(geo, 1))
 		if (!dstb_map_has_data(&set->map, at))
 			dstb_gate_want(gates, at >> geo->shift, DSTB_GATE_FILL,
-				       BIT(dstb_piece_of(geo, at)));
+				       BIT(dstb_subextent_of(geo, at)));
 	if (dstb_gate_closed(gates, needed) == DSTB_GATE_FILL)
 		dstb_gates_kick(gates);
 	return -EAGAIN;
@@ -170,7 +170,7 @@ static int reserve(struct dstb_coder *coder)
 		return err;
 	dstb_for_each_stripe(log)
 		if (!stripe->want)
-			return want_pieces(parity, dstb_stripe_extent(log, stripe));
+			return want_subextents(parity, dstb_stripe_extent(log, stripe));
 	coder->position = journal->head;
 	coder->barrier = journal->barrier;
 	coder->stored = false;
@@ -297,7 +297,7 @@ void dstb_journal_stall(struct dstb_coder *coder, int err)
 
 /* ---- the tail ---- */
 
-/* Notes that pieces have become unwritten. @parity may be NULL. */
+/* Notes that subextents have become unwritten. @parity may be NULL. */
 void dstb_journal_note_discard(struct dstb_parity *parity)
 {
 	if (!parity)
@@ -310,7 +310,7 @@ void dstb_journal_note_discard(struct dstb_parity *parity)
  * dstb_journal_settle() - wait until the tail could pass the transactions from before a discard
  * @parity:	of the volume, or NULL
  *
- * A replay skips unwritten pieces. But it would bring their old data back after a first write.
+ * A replay skips unwritten subextents. But it would bring their old data back after a first write.
  *
  * Return: 0, or -EAGAIN after a second.
  */

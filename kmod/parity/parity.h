@@ -59,7 +59,7 @@ enum dstb_journal_phase {
  * @asked:	the position of the last tail that was given to a commit
  * @head:	of the next transaction, also in the replay
  * @barrier:	the end of the last transaction that was abandoned, or has ended erasures
- * @discarded:	@head when pieces last became unwritten
+ * @discarded:	@head when subextents last became unwritten
  * @open:	coders whose transactions are not finished, the oldest first
  * @stalled:	those of them that have no requests any more. @work tries them again
  * @err:	why they have stalled, or why the replay does not go on; or 0. Read anywhere

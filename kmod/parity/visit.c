@@ -23,7 +23,7 @@ static bool enter(struct dstb_visit *visit, struct dstb_write_intent *wi, u32 re
 /**
  * dstb_visit_begin() - pass the gates of stripes
  * @visit:	has no regions
- * @s:		the stripes. Those in no written piece want nothing afterwards
+ * @s:		the stripes. Those in no written subextent want nothing afterwards
  *
  * Return: 0, or -EAGAIN if a gate is closed. Call dstb_visit_end() in both cases.
  */

@@ -76,7 +76,7 @@ enum dstb_mark {
  * @data:	enum dstb_data_state. A witness is "in sync" until it is given up
  * @data_risk:	enum dstb_data_risk
  * @rank:	not 0 for a last holder: see last_holders.c
- * @uninvolved:	it is ready, and the records that it lacks take no slot and no piece from it,
+ * @uninvolved:	it is ready, and the records that it lacks take no slot and no subextent from it,
  *		and give it no slot. So no commit waits for it, unless that needs its vote
  * @quiesced:	dstb_label_is_quiesced() may be true of its disk
  * @marks:	enum dstb_mark
@@ -345,7 +345,7 @@ struct dstb_stale_copy {
 /**
  * struct dstb_remains - what the caller knows about the members that are there
  * @copies:	without parity: one for each member
- * @unmarked:	with parity: returns the pieces of @extent that have no bit in the bitmap
+ * @unmarked:	with parity: returns the subextents of @extent that have no bit in the bitmap
  * @rows:	with parity: the table of missed rows
  * @blank:	with parity: for each member, DST_DISK_NODE_BLANK
  * @replay:	with parity: enum dstb_replay

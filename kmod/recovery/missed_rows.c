@@ -98,7 +98,7 @@ static bool add_to_span(struct dst_disk_rows *sector, u32 first, u32 ways, __le6
  * @table:	the table
  * @geo:	the shape of the volume
  * @address:	of the write
- * @nr_sectors:	its length; it lies in one piece. 0 marks the span for a blank disk
+ * @nr_sectors:	its length; it lies in one subextent. 0 marks the span for a blank disk
  * @shard:	the number of the shard
  *
  * Return: true if the table has changed.

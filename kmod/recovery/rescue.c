@@ -30,36 +30,37 @@ static u64 quality(const struct dstb_core *core, const struct dstb_remains *rema
 }
 
 /*
- * Gets the pieces of an extent that the holder of @slot has. Its own map says which were written
- * when it left. Returns false if that slot has no version of the extent.
+ * Gets the subextents of an extent that the holder of @slot has. Its own map says which were
+ * written when it left. Returns false if that slot has no version of the extent.
  */
-static bool find_pieces(const struct dstb_remains *remains, u32 extent, u32 slot, u32 *pieces)
+static bool find_subextents(const struct dstb_remains *remains, u32 extent, u32 slot,
+			    u32 *subextents)
 {
 	const struct dstb_stale_copy *copy = &remains->copies[dstb_slot_node(slot)];
 	struct dstb_extent own;
 	u32 k;
 
-	*pieces = 0;
+	*subextents = 0;
 	if (!copy->map || extent >= copy->map->geo.nr_extents)
 		return copy->map;
 	dstb_map_get(copy->map, extent, &own);
 	k = dstb_extent_find(&own, copy->index);
 	if (own.written && (k == own.nr || dstb_slot_index(own.slots[k]) != dstb_slot_index(slot)))
 		return false;
-	*pieces = own.written;
+	*subextents = own.written;
 	return !(own.flags & DST_DISK_EXTENT_LOST);
 }
 
 /**
  * struct choice - the copy that an extent keeps
  * @member:	its holder, or DSTB_ANY_NODE if none is there
- * @pieces:	the written pieces that it has
+ * @subextents:	the written subextents that it has
  * @fresh:	it is current
  * @lost:	the extent has data, and that holder has no version of it
  */
 struct choice {
 	u32 member;
-	u32 pieces;
+	u32 subextents;
 	bool fresh;
 	bool lost;
 };
@@ -68,7 +69,7 @@ static struct choice choose_copy(const struct dstb_core *core, const struct dstb
 				 u32 extent, const struct dstb_extent *entry)
 {
 	struct choice best = { .member = DSTB_ANY_NODE, .lost = entry->written };
-	u32 pieces, i, k;
+	u32 subextents, i, k;
 	u64 most = 0, its;
 	bool usable;
 
@@ -79,14 +80,13 @@ static struct choice choose_copy(const struct dstb_core *core, const struct dstb
 		if (core->members[i].data_risk != DSTB_DATA_RISK_INVALID &&
 		    dstb_core_is_current(core, entry, i))
 			return (struct choice) { i, entry->written, true, false };
-		usable = find_pieces(remains, extent, entry->slots[k], &pieces);
+		usable = find_subextents(remains, extent, entry->slots[k], &subextents);
 		its = (u64)usable << 63 | quality(core, remains, i);
 		if (its <= most)
 			continue;
 		most = its;
-		best = (struct choice) {
-			i, usable ? pieces & entry->written : 0, false, entry->written && !usable
-		};
+		best = (struct choice){ i, usable ? subextents & entry->written : 0, false,
+					entry->written && !usable };
 	}
 	return best;
 }
@@ -161,7 +161,7 @@ static void trim(const struct dstb_core *core, const struct dstb_remains *remain
 	best = choose_copy(core, remains, extent, &from);
 	*to = from;
 	to->nr = 0;
-	to->written = best.pieces;
+	to->written = best.subextents;
 	if (best.lost)
 		to->flags |= DST_DISK_EXTENT_LOST;
 	if (from.written && !to->written)

@@ -96,16 +96,16 @@ static u64 count_lost(const struct dstb_core *core, const struct dstb_remains *r
 		      const struct dstb_extent *entry)
 {
 	const struct dstb_geometry *geo = &core->map->geo;
-	u32 clean = remains->unmarked(remains, extent), piece, shards, run;
+	u32 clean = remains->unmarked(remains, extent), subextent, shards, run;
 	u64 at = dstb_extent_sectors(geo, extent), lost = 0;
 
 	for (; at < dstb_extent_sectors(geo, extent + 1); at += run) {
-		piece = dstb_piece_of(geo, at);
-		shards = current_shards(core, remains, entry, !(clean & 1U << piece), at, &run);
-		if (run > dstb_piece_address(geo, extent, piece + 1) - at)
-			run = dstb_piece_address(geo, extent, piece + 1) - at;
-		if (entry->written & 1U << piece && dstb_count_pieces(shards) < geo->data)
-			lost += (u64)run * dstb_count_pieces(~shards & ((1U << geo->data) - 1));
+		subextent = dstb_subextent_of(geo, at);
+		shards = current_shards(core, remains, entry, !(clean & 1U << subextent), at, &run);
+		if (run > dstb_subextent_address(geo, extent, subextent + 1) - at)
+			run = dstb_subextent_address(geo, extent, subextent + 1) - at;
+		if (entry->written & 1U << subextent && dstb_count_subextents(shards) < geo->data)
+			lost += (u64)run * dstb_count_subextents(~shards & ((1U << geo->data) - 1));
 	}
 	return lost;
 }

@@ -39,7 +39,8 @@ bool dstb_core_may_fill(const struct dstb_core *core, u32 i)
 }
 
 /**
- * dstb_core_may_discard() - decide whether a member may lose its free slots and unwritten pieces
+ * dstb_core_may_discard() - decide whether a member may lose its free slots and unwritten
+ *		subextents
  * @core:	the core
  * @i:		the member
  *
@@ -126,13 +127,13 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 }
 
 /**
- * dstb_core_switch_needs_bits() - find the pieces that must be in the bitmap before a switch
+ * dstb_core_switch_needs_bits() - find the subextents that must be in the bitmap before a switch
  * @core:	the core
  * @from:	the entry now
  * @to:		the new entry
  *
- * Return: the pieces of a first write, because outdated holders have missed the zeroes. All written
- * ones if a new holder trails, because it may never store what it has got.
+ * Return: the subextents of a first write, because outdated holders have missed the zeroes. All
+ * written ones if a new holder trails, because it may never store what it has got.
  */
 u32 dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_extent *from,
 				const struct dstb_extent *to)
@@ -219,7 +220,7 @@ void dstb_core_new_switch(struct dstb_core *core, const bool *holders)
  * @i:		the holder
  * @gen:	of a record with the switch
  *
- * Return: true if it would get writes to pieces that its own map calls unwritten.
+ * Return: true if it would get writes to subextents that its own map calls unwritten.
  */
 bool dstb_core_is_storing(const struct dstb_core *core, u32 i, struct dstb_gen gen)
 {

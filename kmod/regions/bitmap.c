@@ -145,17 +145,17 @@ static void unmark_all(struct dstb_bitmap *map)
 }
 
 /*
- * Sets the bits of some pieces in memory, and marks their sectors for writing. Their gate must stay
- * closed until they are written, because a write treats a bit in memory as durable. Returns true if
- * any of them is new.
+ * Sets the bits of some subextents in memory, and marks their sectors for writing. Their gate must
+ * stay closed until they are written, because a write treats a bit in memory as durable. Returns
+ * true if any of them is new.
  */
-bool dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 pieces)
+bool dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 subextents)
 {
 	bool any = false;
 	u32 i;
 
-	for (; pieces; pieces &= pieces - 1) {
-		i = dstb_piece_region(wi, extent, __ffs(pieces));
+	for (; subextents; subextents &= subextents - 1) {
+		i = dstb_subextent_region(wi, extent, __ffs(subextents));
 		/* Atomic, because writes set other bits of the same word. */
 		any |= !test_and_set_bit(i, wi->bits);
 		clear_bit(i, wi->idle);

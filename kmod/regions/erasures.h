@@ -45,7 +45,7 @@ static inline u32 dstb_lost_run(struct dstb_write_intent *wi, u64 address, u32 s
 	return dstb_lost_extent(&wi->lost, dstb_erasure(address, shard), nr, is_lost);
 }
 
-/* Lets the next record leave out the erasures of whole pieces. Any context. */
+/* Lets the next record leave out the erasures of whole subextents. Any context. */
 static inline void dstb_erasures_drop(struct dstb_write_intent *wi, u64 address, u64 nr)
 {
 	dstb_lost_drop(&wi->lost, dstb_erasure(address, 0), dstb_erasures_span(nr));

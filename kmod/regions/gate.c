@@ -46,7 +46,7 @@ static void change(struct dstb_gates *gates, u32 extent, u32 clear, u32 set)
 	while (!atomic_try_cmpxchg(state, &old, (old & ~clear) | set))
 		;
 	if (clear & DSTB_GATE_CLOSED)
-		gates->array.all[extent].pieces = 0;
+		gates->array.all[extent].subextents = 0;
 	if (old & DSTB_GATE_CLOSED && !dstb_gate_closed(gates, extent))
 		WRITE_ONCE(gates->opened, gates->opened + 1);
 	if (set & DSTB_GATE_CLOSED && wq_has_sleeper(gates->closing))
@@ -86,20 +86,20 @@ void dstb_gate_set(struct dstb_gates *gates, u32 extent, enum dstb_closed why, b
 }
 
 /*
- * Asks for a switch of @pieces, unless the gate is busy with something else. The request waits in
- * any case, and asks again. dstb_gates_kick() must follow.
+ * Asks for a switch of @subextents, unless the gate is busy with something else. The request waits
+ * in any case, and asks again. dstb_gates_kick() must follow.
  *
- * The pieces are forgotten when the gate opens. So no write can come between a discard and its
+ * The subextents are forgotten when the gate opens. So no write can come between a discard and its
  * switch, even if the discard has failed meanwhile.
  */
-void dstb_gate_want(struct dstb_gates *gates, u32 extent, enum dstb_closed why, u32 pieces)
+void dstb_gate_want(struct dstb_gates *gates, u32 extent, enum dstb_closed why, u32 subextents)
 {
 	guard(spinlock_irqsave)(&gates->lock);
 	if (!dstb_gate_is_busy(gates, extent) &&
 	    !(dstb_gate_state(gates, extent) & DSTB_GATE_FAILED))
 		change(gates, extent, 0, FIELD_PREP(DSTB_GATE_CLOSED, why));
 	if (dstb_gate_closed(gates, extent) == why)
-		gates->array.all[extent].pieces |= pieces;
+		gates->array.all[extent].subextents |= subextents;
 }
 
 /* Opens a gate whose switch is not possible now. No request closes it until dstb_gate_resume(). */

@@ -22,8 +22,8 @@
 /* Why a gate is closed. */
 enum dstb_closed {
 	DSTB_GATE_OPEN,
-	DSTB_GATE_FILL,		/* a write waits for unwritten pieces */
-	DSTB_GATE_TRIM,		/* a discard of whole pieces waits */
+	DSTB_GATE_FILL,		/* a write waits for unwritten subextents */
+	DSTB_GATE_TRIM,		/* a discard of whole subextents waits */
 	DSTB_GATE_MOVE,
 	DSTB_GATE_SWITCHED,	/* the entry has changed, and that is not committed yet */
 };
@@ -38,14 +38,14 @@ enum dstb_closed {
 /**
  * struct dstb_gate - the gate of an extent
  * @state:	DSTB_GATE_*
- * @pieces:	that requests wait for, while it is closed for DSTB_GATE_FILL or DSTB_GATE_TRIM
+ * @subextents:	that requests wait for, while it is closed for DSTB_GATE_FILL or DSTB_GATE_TRIM
  * @epoch:	the epoch of its set when a write without FUA last ended, or 0. Flushes with a
  *		later one cover that write
  * @heat:	recent reads and writes. Concurrent requests may count as one
  */
 struct dstb_gate {
 	atomic_t state;
-	u32 pieces;
+	u32 subextents;
 	u32 epoch;
 	u16 heat[2];
 };
@@ -80,7 +80,7 @@ struct dstb_gate_array {
  * @closing:	woken when a gate closes
  * @work:	switches the extents that requests wait for; see moves/lanes.c
  * @kicked_at:	jiffies at which a request has last started it, while many gates were busy
- * @lock:	is held to close or open a gate, and protects its pieces; irq-safe
+ * @lock:	is held to close or open a gate, and protects its subextents; irq-safe
  * @nr_busy:	bits in array.busy. Under @lock
  * @first_busy:	none of them is lower. Likewise
  * @end_busy:	all of them are lower. Likewise
@@ -96,7 +96,7 @@ struct dstb_gates {
 	wait_queue_head_t *closing;
 	struct dstb_meta_work work;
 	unsigned long kicked_at;
-	spinlock_t lock; /* protects the reasons and pieces of the gates, and which are busy */
+	spinlock_t lock; /* protects the reasons and subextents of the gates, and which are busy */
 	u32 nr_busy;
 	u32 first_busy;
 	u32 end_busy;
@@ -110,7 +110,7 @@ void dstb_gates_kick(struct dstb_gates *gates);
 void dstb_gate_drained(struct dstb_gates *gates, u32 state);
 bool dstb_gate_close(struct dstb_gates *gates, u32 extent, enum dstb_closed why);
 void dstb_gate_set(struct dstb_gates *gates, u32 extent, enum dstb_closed why, bool failed);
-void dstb_gate_want(struct dstb_gates *gates, u32 extent, enum dstb_closed why, u32 pieces);
+void dstb_gate_want(struct dstb_gates *gates, u32 extent, enum dstb_closed why, u32 subextents);
 void dstb_gate_postpone(struct dstb_gates *gates, u32 extent);
 void dstb_gate_resume(struct dstb_gates *gates, u32 extent);
 bool dstb_gate_take_failure(struct dstb_gates *gates, u32 extent);
@@ -154,11 +154,11 @@ static inline bool dstb_gates_any_busy(const struct dstb_gates *gates)
 	return READ_ONCE(gates->nr_busy);
 }
 
-/* Returns the pieces that requests wait for. More may follow while the gate stays closed. */
+/* Returns the subextents that requests wait for. More may follow while the gate stays closed. */
 static inline u32 dstb_gate_wanted(struct dstb_gates *gates, u32 extent)
 {
 	guard(spinlock_irqsave)(&gates->lock);
-	return gates->array.all[extent].pieces;
+	return gates->array.all[extent].subextents;
 }
 
 /* Returns true if an extent has no users. If its gate is closed, it gets no new ones. */

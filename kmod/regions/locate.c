@@ -25,7 +25,7 @@ void dstb_locate(const struct dstb_map *map, u64 address, u32 nr_sectors,
 
 /*
  * Finds the next sectors of one extent whose copies could differ, as dstb_map_next_written() does.
- * The slots of unwritten pieces may have anything.
+ * The slots of unwritten subextents may have anything.
  */
 u32 dstb_next_to_compare(const struct dstb_map *map, u64 *address, u64 end, u32 most)
 {

@@ -316,10 +316,11 @@ static inline u32 dstb_extent_region(const struct dstb_write_intent *wi, u32 ext
 	return extent << (wi->set->map.geo.shift - wi->shift);
 }
 
-/* Returns the region in which a piece lies. No region is smaller than a piece. */
-static inline u32 dstb_piece_region(const struct dstb_write_intent *wi, u32 extent, u32 piece)
+/* Returns the region in which a subextent lies. No region is smaller than a subextent. */
+static inline u32 dstb_subextent_region(const struct dstb_write_intent *wi, u32 extent,
+					u32 subextent)
 {
-	return dstb_piece_address(&wi->set->map.geo, extent, piece) >> wi->shift;
+	return dstb_subextent_address(&wi->set->map.geo, extent, subextent) >> wi->shift;
 }
 
 static inline bool dstb_extent_is_unclean(const struct dstb_write_intent *wi, u32 extent)
@@ -362,7 +363,7 @@ static inline bool dstb_slots_are_low(const struct dstb_write_intent *wi)
 void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr);
 void dstb_bitmap_mark_extent(struct dstb_write_intent *wi, u32 extent,
 			     const struct dstb_extent *to);
-bool dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 pieces);
+bool dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 subextents);
 bool dstb_bitmap_is_bad(const struct dstb_write_intent *wi, u32 nr);
 bool dstb_bitmap_is_durable(const struct dstb_write_intent *wi, u32 nr);
 bool dstb_bitmap_is_on(const struct dstb_node *node, u32 nr);

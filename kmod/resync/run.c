@@ -60,9 +60,9 @@ static bool is_zero(const void *buf, u32 at, u32 nr_sectors, u32 unit)
 			   min(nr_sectors - at, unit) << SECTOR_SHIFT);
 }
 
-/* @mio says how. Without FUA, pieces of zeroes cross no link, and may take no space. */
-static int write_pieces(struct dstb_copier *copier, struct dstb_meta_io *mio,
-			const struct dstb_leg_addr *leg, u32 nr_sectors, void *buf)
+/* @mio says how. Without FUA, subextents of zeroes cross no link, and may take no space. */
+static int write_subextents(struct dstb_copier *copier, struct dstb_meta_io *mio,
+			    const struct dstb_leg_addr *leg, u32 nr_sectors, void *buf)
 {
 	u32 unit, at, end;
 	bool zero;
@@ -111,14 +111,14 @@ int dstb_run_write(struct dstb_copier *copier, struct dstb_leg_addr to, void *bu
 	bool keeps;
 
 	if (how == DSTB_WRITE_REVIVE || how == DSTB_WRITE_FILL)
-		return write_pieces(copier, &mio, &to, nr_sectors, buf);
+		return write_subextents(copier, &mio, &to, nr_sectors, buf);
 	for (at = 0; at < nr_sectors && !err; at += len, to.sector += len) {
 		len = dstb_lost_run(wi, sector + at, to.shard, nr_sectors - at, &keeps);
 		if (!keeps && how == DSTB_WRITE_RESYNC)
 			len = dstb_mismatch_extent(wi, wi->set->nodes[to.node], sector + at, len,
 						   &keeps);
 		if (!keeps)
-			err = write_pieces(copier, &mio, &to, len, buf + (at << SECTOR_SHIFT));
+			err = write_subextents(copier, &mio, &to, len, buf + (at << SECTOR_SHIFT));
 	}
 	return err;
 }

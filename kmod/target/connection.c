@@ -76,12 +76,12 @@ static enum dstb_rx_verdict tconn_header(struct dstb_conn *conn, const struct ds
 	return DSTB_RX_OK;
 }
 
-static void tconn_piece(struct dstb_conn *conn)
+static void tconn_fragment(struct dstb_conn *conn)
 {
 	struct dstb_tconn *tc = to_tconn(conn);
 
 	if (tc->login.state == DSTB_TCONN_LIVE)
-		dstb_export_io_piece(tc);
+		dstb_export_io_fragment(tc);
 }
 
 static void tconn_pong(struct dstb_tconn *tc, const struct dstb_wire_msg *ping)
@@ -319,7 +319,7 @@ static void tconn_broken(struct dstb_conn *conn)
 
 static const struct dstb_conn_ops tconn_ops = {
 	.header = tconn_header,
-	.piece = tconn_piece,
+	.fragment = tconn_fragment,
 	.message = tconn_message,
 	.received = tconn_received,
 	.seal = tconn_seal,

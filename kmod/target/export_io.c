@@ -397,7 +397,7 @@ enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct d
 	if (msg->op == DST_WIRE_WRITE) {
 		cmd->fill = NULL;
 		cmd->crc = 0;
-		dstb_export_io_piece(tc);
+		dstb_export_io_fragment(tc);
 	}
 	return DSTB_RX_OK;
 }
@@ -409,7 +409,7 @@ static void add_to_crc(struct dstb_cmd *cmd)
 }
 
 /* Sets up the next page for the payload of a WRITE. */
-void dstb_export_io_piece(struct dstb_tconn *tc)
+void dstb_export_io_fragment(struct dstb_tconn *tc)
 {
 	struct dstb_conn *conn = &tc->conn;
 	struct dstb_cmd *cmd = &tc->cmds[conn->rx_msg.tag];

@@ -220,7 +220,7 @@ void dstb_export_io_sent(struct dstb_msg *msg);
 void dstb_export_io_seal(struct dstb_msg *msg);
 u32 dstb_export_io_vecs(struct dstb_msg *msg, u32 off, struct bio_vec *vecs, u32 max);
 enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);
-void dstb_export_io_piece(struct dstb_tconn *tc);
+void dstb_export_io_fragment(struct dstb_tconn *tc);
 void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);
 void dstb_export_io_received(struct dstb_tconn *tc);
 void dstb_export_io_stop(struct dstb_tconn *tc);

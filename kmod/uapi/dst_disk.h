@@ -259,10 +259,10 @@ struct dst_disk_primary {
 	struct dst_disk_location location;
 } __attribute__((packed));
 
-/* An extent consists of at most 32 equal pieces, each of at least 1 MiB. */
-#define DST_DISK_PIECE_BITS	5
-#define DST_DISK_MIN_PIECE	11	/* log2 of sectors */
-#define DST_DISK_EXTENT_LOST	(1U << 0)	/* it has lost data: unwritten pieces, or markers */
+/* An extent consists of at most 32 equal subextents, each of at least 1 MiB. */
+#define DST_DISK_SUBEXTENT_BITS	5
+#define DST_DISK_MIN_SUBEXTENT	11	/* log2 of sectors */
+#define DST_DISK_EXTENT_LOST	(1U << 0) /* it has lost data: unwritten subextents, or markers */
 #define DST_DISK_EXTENT_SUSPECT	(1U << 1)	/* a copy may be wrong, or unreadable */
 #define DST_DISK_EXTENT_COPIED	(1U << 2)	/* copied in doubt: its copies are no fair vote */
 #define DST_DISK_EXTENT_OVERFLOW (1U << 3)	/* the list lacks some of its mismatched sectors */
@@ -273,8 +273,8 @@ struct dst_disk_primary {
 
 /**
  * struct dst_disk_extent - an entry of the extent map
- * @written:	bit n stands for piece n. Without it, the piece reads as zeroes, whatever the slots
- *		have
+ * @written:	bit n stands for subextent n. Without it, the subextent reads as zeroes, whatever
+ *		the slots have
  * @flags:	DST_DISK_EXTENT_*
  * @shards:	4 bits for each of the first 6 slots, the low ones first: its shard; 0 without
  *		parity. Those of further slots follow @slots, in as many words as they need

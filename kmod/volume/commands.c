@@ -124,7 +124,7 @@ u64 dstb_node_written(const struct dstb_node *node)
 {
 	const struct dstb_map *map = &node->set->map;
 
-	return READ_ONCE(map->pieces[node->index]) * dstb_pieces_sectors(&map->geo, 1);
+	return READ_ONCE(map->subextents[node->index]) * dstb_subextents_sectors(&map->geo, 1);
 }
 
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo)

@@ -56,7 +56,10 @@ static void set_erase_limits(struct queue_limits *lim)
 	lim->max_discard_sectors = MAX_DISCARD;
 	lim->max_write_zeroes_sectors = DSTB_MIN_ZEROES;
 	lim->max_secure_erase_sectors = 0;
-	/* The kernel splits a discard that is not aligned to this. Whole pieces must stay whole. */
+	/*
+	 * The kernel splits a discard that is not aligned to this. Whole subextents must stay
+	 * whole.
+	 */
 	lim->discard_granularity = gcd(lim->discard_granularity ?: lim->logical_block_size, SZ_1M);
 	lim->discard_alignment = 0;
 	dstb_limits_plain_zeroes(lim);

@@ -151,7 +151,7 @@ int dstb_relayout_assign(struct dstb_change *c)
 			to.shards[dstb_extent_find(&to, c->added)] =
 				from.shards[dstb_extent_find(&from, c->predecessor->index)];
 		dstb_map_set(c->map, extent, &to);
-		c->effect->to_copy += dstb_pieces_sectors(&c->map->geo, to.written);
+		c->effect->to_copy += dstb_subextents_sectors(&c->map->geo, to.written);
 	}
 	dstb_plan_end(plan);
 	return missing ? report_too_small(c, missing) : 0;

@@ -29,13 +29,13 @@ struct survey {
 static u32 find_unmarked(const struct dstb_remains *remains, u32 extent)
 {
 	const struct survey *survey = container_of(remains, struct survey, remains);
-	u32 shift = dstb_geometry_region_shift(survey->geo), pieces = 0, piece;
+	u32 shift = dstb_geometry_region_shift(survey->geo), subextents = 0, subextent;
 
-	for (piece = 0; piece < fls(dstb_all_pieces(survey->geo)); piece++)
-		if (!test_bit(dstb_piece_address(survey->geo, extent, piece) >> shift,
+	for (subextent = 0; subextent < fls(dstb_all_subextents(survey->geo)); subextent++)
+		if (!test_bit(dstb_subextent_address(survey->geo, extent, subextent) >> shift,
 			      survey->bits))
-			pieces |= BIT(piece);
-	return pieces;
+			    subextents |= BIT(subextent);
+	return subextents;
 }
 
 /* Adds the bitmap of a disk to @bits. A block that it can't read counts as marked. */

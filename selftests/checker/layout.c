@@ -79,7 +79,7 @@ void layout_rescue(struct dstb_core *core, const struct layout *layout,
 	for_each_extent() {
 		dstb_map_get(&copy.map, e, &extent);
 		entries[e].unwritten = !extent.written;
-		entries[e].lost = dstb_map_has_lost_pieces(&copy.map, e);
+		entries[e].lost = dstb_map_has_lost_subextents(&copy.map, e);
 		entries[e].erased = layout->entries[e].erased;
 		for (u32 k = 0; k < extent.nr; k++) {
 			u32 i = dstb_slot_node(extent.slots[k]);

@@ -122,9 +122,11 @@ static void shape(const u8 *data, size_t len, u8 flags)
 
 /* ---- the map ---- */
 
-#define PIECES	8	/* of an extent */
+#define SUBEXTENTS	8	/* of an extent */
 
-/* An entry has a word with its pieces, one with flags and shards, its slots, and more shards. */
+/*
+ * An entry has a word with its subextents, one with flags and shards, its slots, and more shards.
+ */
 static u32 words_of(const struct dstb_map *map)
 {
 	return 2 + map->geo.width + (map->geo.width > 6) + (map->geo.width > 14);
@@ -150,7 +152,7 @@ static bool is_valid_word(const struct dstb_map *map, u32 n, const u32 *slots, u
 	u32 words = words_of(map), word = word_of(map, n), node = word >> 24, k;
 
 	if (!(n % words))
-		return word < 1U << PIECES;
+		return word < 1U << SUBEXTENTS;
 	if (n % words == 1)
 		return !(word & 255 &
 			 ~(DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS | DSTB_SUSPECT_FLAGS)) &&
@@ -184,7 +186,7 @@ static void check_counts(const struct dstb_map *map)
 	for (i = 0; i < DST_DISK_MAX_NODES; i++)
 		used += map->used[i];
 	MUST(used == holders && again.nr_written == map->nr_written);
-	MUST(again.nr_pieces == map->nr_pieces && again.nr_lost == map->nr_lost);
+	MUST(again.nr_subextents == map->nr_subextents && again.nr_lost == map->nr_lost);
 	MUST(again.nr_suspect == map->nr_suspect);
 	MUST(!memcmp(again.entries, map->entries, bytes));
 	MUST(!memcmp(again.used, map->used, sizeof(map->used)));
@@ -228,7 +230,7 @@ static void decode_map(const u8 *data, size_t len)
 	memcpy(&head, data, sizeof(head));
 	memset(&map, 0xee, sizeof(map));
 	map.geo = (struct dstb_geometry) { .width = head.width % DST_DISK_MAX_WIDTH + 1 };
-	map.geo.shift = DST_DISK_MIN_PIECE + __builtin_ctz(PIECES);
+	map.geo.shift = DST_DISK_MIN_SUBEXTENT + __builtin_ctz(SUBEXTENTS);
 	if (head.parity % 3 && map.geo.width > head.parity % 3 + 2) {
 		map.geo.copies = map.geo.width - 1;
 		map.geo.data = map.geo.copies - head.parity % 3;

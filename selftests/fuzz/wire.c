@@ -189,7 +189,7 @@ static void check_payload(const struct dstb_wire_msg *msg, const u8 *data, size_
 	free(payload);
 }
 
-/* A checksum does not depend on the pieces, and a header stays valid when it gets one. */
+/* A checksum does not depend on the fragments, and a header stays valid when it gets one. */
 static void check_crc(struct dst_wire_hdr *hdr, const u8 *data, u32 len)
 {
 	u32 crc = dstb_wire_crc(dstb_wire_crc(0, data, len / 2), data + len / 2, len - len / 2);

@@ -95,7 +95,7 @@ any_size() {
 	consistent
 }
 
-@test "a discard frees whole pieces, and no replay brings their data back" {
+@test "a discard frees whole subextents, and no replay brings their data back" {
 	coded 2 1 3
 	blkdiscard -o 1M -l 3M /dev/dst/v
 	set_block 512

@@ -12,7 +12,7 @@ export BATS_TEST_TIMEOUT=1200
 
 export thin=1 reserves=1
 
-# sparse K M NODES: v has $old, and then 4 MiB in which each piece has had only a small write
+# sparse K M NODES: v has $old, and then 4 MiB in which each subextent has had only a small write
 sparse() {
 	size=20M mib=24 coded "$@" --param spare=0
 	[ ! "${away-}" ] || dstctl node suspend v "$away"
@@ -59,7 +59,7 @@ overwrites() { for _ in 1 2 3; do put "$new" /dev/dst/v 4; done && got "$new" /d
 	consistent
 }
 
-@test "a resync and a rebuild take the room for the zeroes in a piece" {
+@test "a resync and a rebuild take the room for the zeroes in a subextent" {
 	away=0 sparse 2 1 3
 	other=0 returns
 	mib=24 spare 3
@@ -70,7 +70,7 @@ overwrites() { for _ in 1 2 3; do put "$new" /dev/dst/v 4; done && got "$new" /d
 	dstctl status v
 }
 
-@test "a move takes the room for the zeroes in a piece" {
+@test "a move takes the room for the zeroes in a subextent" {
 	sparse 2 1 4
 	dstctl node remove v 0 --wait
 	fill_up 1 2 3

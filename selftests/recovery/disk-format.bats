@@ -56,7 +56,7 @@ scribble() { printf '%s' "$2" | dd of="$medium" bs=1 seek="$1" conv=notrunc stat
 	dumped '.super | [.extents, .extent_shift, .columns, .chunk, .width, .copies, .min_copies, .regions]' '[500,12,2,128,3,1,1,1000]'
 	dumped '.super | [.map_gen.index, .map_side, .moving, .paused]' '[3,1,true,false]'
 	dumped '[.side, [.sides[] | [.valid, .why, .sector]]]' '[1,[[false,"bad crc",1576],[true,null,1608]]]' --map
-	dumped '[.extents[0, 499] | [.unwritten, .pieces, .lost, .suspect, .nodes, .slots]]' '[[true,0,false,false,[0],[499]],[false,3,false,false,[0],[0]]]' --map
+	dumped '[.extents[0, 499] | [.unwritten, .subextents, .lost, .suspect, .nodes, .slots]]' '[[true,0,false,false,[0],[499]],[false,3,false,false,[0],[0]]]' --map
 	scribble $((1608 * 512 + 9999)) x
 	dumped '[.sides[1].why, .extents]' '["bad crc",null]' --map
 	truncate -s $((1608 * 512)) "$medium"

@@ -454,7 +454,7 @@ failed_soon() {
 # Guards against: the same as in the next test, for a discard.
 @test "a discard that fails on the only copy returns an I/O error, and the node stays in sync" {
 	policies linear
-	# A part of a piece gets zeroes, if the disk has a command for that.
+	# A part of a subextent gets zeroes, if the disk has a command for that.
 	local a
 	a=$(loop_disk a 17M)
 	dm_linear flaw "$a" > /dev/null

@@ -141,7 +141,7 @@ first_write_in() {
 	refused "extent map of node 0 is damaged: invalid holders" dstctl volume assemble v /dev/a
 	forge /dev/a 2 0
 	forge /dev/a 0 2
-	refused "extent map of node 0 is damaged: a piece is outside its extent" dstctl volume assemble v /dev/a
+	refused "extent map of node 0 is damaged: a subextent is outside its extent" dstctl volume assemble v /dev/a
 	forge /dev/a 0 0
 	forge /dev/a 1 128
 	refused "extent map of node 0 is damaged: unknown flag" dstctl volume assemble v /dev/a

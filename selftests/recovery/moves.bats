@@ -58,7 +58,7 @@ crash() {
 	history_check
 }
 
-@test "a write to a piece that was copied already is copied again" {
+@test "a write to a subextent that was copied already is copied again" {
 	leaving
 	window region_ms
 	dstctl node remove v 0

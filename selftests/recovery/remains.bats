@@ -81,7 +81,7 @@ salvages() {
 	from=$image has $1
 }
 
-@test "a new disk with more of an extent does not push out the piece of an old one" {
+@test "a new disk with more of an extent does not push out the subextent of an old one" {
 	warning_allow 'copies, and will keep only'
 	old_and_new 3
 	dstctl volume stop v --force

@@ -373,7 +373,7 @@ half_resynced() {
 	got "$old" /dev/dst/v
 }
 
-@test "a piece whose first write the stale copy has missed reads as zeroes" {
+@test "a subextent whose first write the stale copy has missed reads as zeroes" {
 	policies mirror
 	volume v --size 12M --grace 1 --policy mirror "$(dm_linear n0 "$(junk a)")" "$(junk b)" --overwrite
 	writes 0

@@ -133,7 +133,7 @@ scrubs_fast() {
 	dstctl volume scrub v --wait
 }
 
-@test "a move keeps many pieces under way" {
+@test "a move keeps many subextents under way" {
 	local began
 	export prefilled=1
 	virtual_time

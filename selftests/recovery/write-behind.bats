@@ -557,7 +557,7 @@ discards() { blkdiscard -f -o "$1M" -l 1M /dev/dst/v; }
 
 is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]]; }
 
-@test "an asynchronous copy has all pieces as soon as its disk says that its resync has ended" {
+@test "an asynchronous copy has all subextents as soon as its disk says that its resync has ended" {
 	two_sites 16
 	patterns 8
 	dstctl node suspend v 2

@@ -573,11 +573,11 @@ static void regions(void)
 	grown_to_power((1ULL << 54) - 1, 54);	/* 8 EiB less a sector */
 	for (power = 21; power <= 39; power++) {	/* 1 GiB to 256 TiB */
 		dstb_geometry_choose(&geo, dstb_geometry_default_limit(1ULL << power));
-		CHECK(geo.shift <= 17 && dstb_piece_shift(&geo) <= 12, "2^%u sectors", power);
+		CHECK(geo.shift <= 17 && dstb_subextent_shift(&geo) <= 12, "2^%u sectors", power);
 	}
 }
 
-/* Compares dstb_span_pieces() with the addresses of single chunks. */
+/* Compares dstb_span_subextents() with the addresses of single chunks. */
 static void spans(u16 columns, u8 shift)
 {
 	struct dstb_geometry geo = {
@@ -595,16 +595,17 @@ static void spans(u16 columns, u8 shift)
 		for (at = start; at < end; at += run) {
 			address = dstb_address_of(&geo, at, &run);
 			run = 256 - at % 256 < end - at ? 256 - at % 256 : end - at;
-			inside[address >> shift][dstb_piece_of(&geo, address)] += run;
+			inside[address >> shift][dstb_subextent_of(&geo, address)] += run;
 		}
 		dstb_span_init(&span, &geo, start, end);
 		for (e = 0; e < geo.nr_extents; e++) {
 			for (p = 0, touched = 0, whole = 0; p < 32; p++) {
 				touched |= (u32)!!inside[e][p] << p;
-				whole |= (u32)(inside[e][p] == dstb_pieces_sectors(&geo, 1)) << p;
+				whole |= (u32)(inside[e][p] == dstb_subextents_sectors(&geo, 1))
+					 << p;
 			}
-			CHECK(dstb_span_pieces(&span, e, false) == touched &&
-			      dstb_span_pieces(&span, e, true) == whole &&
+			CHECK(dstb_span_subextents(&span, e, false) == touched &&
+			      dstb_span_subextents(&span, e, true) == whole &&
 			      (!touched || (e >= span.first && e < span.last)),
 			      "%u columns, range %u, extent %u", columns, i, e);
 		}
@@ -713,7 +714,7 @@ static void put_map(u8 *meta)
 
 	dstb_map_init(&map, &good.geo, meta + dstb_geometry_map_sector(1, 0) * 512);
 	for (i = 0; i < map.geo.nr_extents; i++) {
-		entry.written = i ? dstb_all_pieces(&map.geo) : 0;
+		entry.written = i ? dstb_all_subextents(&map.geo) : 0;
 		entry.slots[0] = dstb_slot(0, map.geo.nr_extents - 1 - i);
 		dstb_map_set(&map, i, &entry);
 	}

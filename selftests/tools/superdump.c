@@ -301,7 +301,7 @@ static json_t *extents_json(const struct dstb_map *map)
 		}
 		json_array_append_new(extents, json_pack("{s:b, s:o, s:b, s:b, s:o, s:o, s:o*}",
 							 "unwritten", !entry.written,
-							 "pieces", number(entry.written),
+							 "subextents", number(entry.written),
 							 "lost", entry.flags & DST_DISK_EXTENT_LOST,
 							 "suspect",
 							 entry.flags & DST_DISK_EXTENT_SUSPECT,

@@ -33,13 +33,14 @@ static void must(bool ok, const char *claim)
 /* Half of the writes go to the last extent, so that many shards meet in a span. */
 static struct write random_write(void)
 {
-	u32 stripes = dstb_pieces_sectors(&geo, 1) / DST_DISK_STRIPE, first = random() % stripes;
-	u32 piece = random() % dstb_count_pieces(dstb_all_pieces(&geo));
+	u32 stripes = dstb_subextents_sectors(&geo, 1) / DST_DISK_STRIPE,
+	    first = random() % stripes;
+	u32 subextent = random() % dstb_count_subextents(dstb_all_subextents(&geo));
 	u32 extent = random() % 2 ? EXTENTS - 1 : random() % EXTENTS;
 	u32 nr = random() % 4 ? 1 : 1 + random() % (stripes - first);
 
 	return (struct write) {
-		dstb_piece_address(&geo, extent, piece) + first * DST_DISK_STRIPE,
+		dstb_subextent_address(&geo, extent, subextent) + first * DST_DISK_STRIPE,
 		nr * DST_DISK_STRIPE, random() % geo.copies,
 	};
 }

@@ -8,7 +8,7 @@
 
 #include "disk/image.h"
 
-#define SHIFT		12	/* two pieces in each extent */
+#define SHIFT		12	/* two subextents in each extent */
 #define EXTENTS		4
 #define SECTORS		(EXTENTS << SHIFT)
 #define OFFSET		DST_DISK_META_SECTORS

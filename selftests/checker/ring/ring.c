@@ -125,7 +125,7 @@ static bool discard(struct world *w, struct memory *m, u32 stripe)
 	return true;
 }
 
-/* The piece of a first write is zeroed. The zeroes count as a write, so that old data shows. */
+/* The subextent of a first write is zeroed. The zeroes count as a write, so that old data shows. */
 static bool zero(struct world *w, struct memory *m, u32 stripe)
 {
 	if (!(w->unwritten & 1 << stripe) || m->phase != OPEN || count(m, STALLED) ||

@@ -54,7 +54,7 @@ struct world {
 	struct line lines[LINES];
 	u8 stripes[STRIPES];
 	u8 readable[STRIPES];	/* a bit for each value that a read may return */
-	u8 unwritten;	/* a bit for each stripe whose piece is */
+	u8 unwritten;	/* a bit for each stripe whose subextent is */
 	u8 writes;
 	u8 faults;
 };

@@ -29,7 +29,7 @@ static struct stripe {
 	unsigned int nr_good; /* at the last look */
 	double written_at; /* its row */
 	double repair_by; /* or 0 */
-	bool unwritten; /* its piece may be */
+	bool unwritten; /* its subextent may be */
 	bool erased; /* it had too few shards at some time, so a rebuild may have skipped it */
 	bool damaged; /* a shard went bad or changed, in this round */
 	bool cleared; /* all that it has lost reads as zeroes */

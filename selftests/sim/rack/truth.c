@@ -362,9 +362,10 @@ void truth_watch(void)
 
 /*
  * The disk was away at the first write of the cell. Its resync may have brought that write, and not
- * the rest of the piece. A recovery may then go back to the zeroes that the disk had when it left.
+ * the rest of the subextent. A recovery may then go back to the zeroes that the disk had when it
+ * left.
  */
-static void accept_unfinished_piece(struct cell *cell, unsigned int disk)
+static void accept_unfinished_subextent(struct cell *cell, unsigned int disk)
 {
 	if (cell->zeroes || cell->filled_at <= in_sync_at[disk] || faults.unfinished & BIT(disk))
 		return;
@@ -406,7 +407,7 @@ static bool accept_copy(struct cell *cell, unsigned int disk, bool may_lack)
 
 /*
  * A copy may have missed the first write of a cell. A new disk that lacks older data is no copy. It
- * counts only if it is the last holder, and may have got another piece of the extent.
+ * counts only if it is the last holder, and may have got another subextent of the extent.
  */
 static bool may_lack(const struct cell *cell, unsigned int disk, unsigned int left)
 {
@@ -428,7 +429,7 @@ static void rescue_extent(unsigned int e, unsigned int left)
 		for_each_disk(disk, left) {
 			has_data |= accept_copy(cell, disk, may_lack(cell, disk, left)) &&
 				    !(faults.unfinished & BIT(disk));
-			accept_unfinished_piece(cell, disk);
+			accept_unfinished_subextent(cell, disk);
 		}
 		cell->ruined &= !is_kept(cell);
 	}

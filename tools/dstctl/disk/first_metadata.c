@@ -54,7 +54,7 @@ static u32 encode_map(const struct dstb_geometry *geo, u8 *entries, u8 *area)
 	dstb_map_init(&map, geo, entries);
 	dstb_span_init(&data, geo, 0, geo->capacity);
 	for (i = 0; i < geo->nr_extents; i++) {
-		entry.written = dstb_span_pieces(&data, i, false);
+		entry.written = dstb_span_subextents(&data, i, false);
 		entry.slots[0] = slot_of(geo, i);
 		dstb_map_set(&map, i, &entry);
 	}

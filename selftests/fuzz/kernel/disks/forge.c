@@ -247,7 +247,7 @@ static void forge_map(struct args a)
 	dstb_map_get(&map, extent, &entry);
 	switch (a.what % 6) {
 	case 0:
-		entry.written = a.value & dstb_all_pieces(&map.geo);
+		entry.written = a.value & dstb_all_subextents(&map.geo);
 		break;
 	case 1:
 		entry.flags = a.value % 32;

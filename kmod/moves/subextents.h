@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Makes pieces written and unwritten, for the requests that wait at their gates.
+ * Makes subextents written and unwritten, for the requests that wait at their gates.
  */
-#ifndef _DSTB_PIECES_H
-#define _DSTB_PIECES_H
+#ifndef _DSTB_SUBEXTENTS_H
+#define _DSTB_SUBEXTENTS_H
 
 #include "moves/moves.h"
 
@@ -60,8 +60,8 @@ struct dstb_erase {
  * @background:	no request has asked for the batch. Then it is not @prompt, and releases nothing
  * @nr:		extents in the batch
  * @nr_wanted:	the first so many of them have requests that wait
- * @nr_scattered: their first writes that continue no written piece
- * @sectors:	of its pieces
+ * @nr_scattered: their first writes that continue no written subextent
+ * @sectors:	of its subextents
  * @wanted:	so many of these have requests that wait
  * @slow:	a holder of the batch emulates zeroes
  * @singly:	the last zeroes have failed. So a batch has one extent, and nothing is zeroed ahead
@@ -69,7 +69,7 @@ struct dstb_erase {
  * @switching:	describes the batch for switch.c
  * @room:	length of the next three arrays
  * @switches:	the new entries
- * @pieces:	for each of them, the pieces that change
+ * @subextents:	for each of them, the subextents that change
  * @left:	and those that have not been erased yet
  * @erase:	their I/O
  */
@@ -99,7 +99,7 @@ struct dstb_fill {
 	struct dstb_switching switching;
 	u32 room;
 	struct dstb_switch *switches;
-	u32 *pieces;
+	u32 *subextents;
 	u32 *left;
 	struct dstb_erase erase;
 };
@@ -107,7 +107,7 @@ struct dstb_fill {
 /**
  * struct dstb_background - the state of background.c. Only for the dispatcher
  * @active:	the zeroing has begun. Read anywhere
- * @nr_scattered: first writes in a row that have continued no written piece
+ * @nr_scattered: first writes in a row that have continued no written subextent
  * @scattered_at: jiffies of the last one
  * @next:	the extent at which the next batch begins
  * @laps:	over the extents, with this one
@@ -134,7 +134,7 @@ struct dstb_background {
  * @late:	a bit for each node that was late for its last batch. Only for the dispatcher
  * @confirmed:	the nodes that were late since @forgotten
  * @forgotten:	jiffies when the others last left @late
- * @background: the zeroing of all unwritten pieces
+ * @background: the zeroing of all unwritten subextents
  */
 struct dstb_lanes {
 	struct dstb_fill all[DSTB_LANES];
@@ -155,7 +155,7 @@ bool dstb_background_collect(struct dstb_fill *fill);
 
 /* cargo.c */
 struct dstb_cargo *dstb_cargo_load(const struct dstb_fill *fill);
-void *dstb_cargo_data(const struct dstb_cargo *cargo, u32 extent, u32 piece);
+void *dstb_cargo_data(const struct dstb_cargo *cargo, u32 extent, u32 subextent);
 void dstb_cargo_end(struct dstb_cargo *cargo, bool stored);
 
 /* erase.c */
@@ -165,7 +165,7 @@ void dstb_erase_allow_discards(struct dstb_erase *e);
 /* fill.c */
 bool dstb_zeroes_take_no_room(struct dstb_node_set *set);
 bool dstb_fill_suits(const struct dstb_fill *fill, u32 extent);
-bool dstb_fill_add_ahead(struct dstb_fill *fill, u32 extent, u32 pieces);
+bool dstb_fill_add_ahead(struct dstb_fill *fill, u32 extent, u32 subextents);
 void dstb_fill_begin(struct dstb_fill *fill, bool background);
 bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_closed why,
 		       bool (*must_wait)(struct dstb_fill *fill, u32 extent));
@@ -174,4 +174,4 @@ void dstb_fill_resume_postponed(struct dstb_fill *fill);
 size_t dstb_fill_bytes(u32 room);
 void dstb_fill_init(struct dstb_fill *fill, struct dstb_members *members, u32 room, void *arrays);
 
-#endif /* _DSTB_PIECES_H */
+#endif /* _DSTB_SUBEXTENTS_H */

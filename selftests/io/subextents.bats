@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Large extents, of which only some pieces are written (kmod/moves/fill.c, kmod/io/trim.c). With --max-size 64T, an extent has 64 MiB,
-# a piece 2 MiB, and the data area begins at 64 MiB.
+# Large extents, of which only some subextents are written (kmod/moves/fill.c, kmod/io/trim.c). With --max-size 64T, an extent has 64 MiB,
+# a subextent 2 MiB, and the data area begins at 64 MiB.
 # shellcheck disable=SC2154 # the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes
@@ -27,7 +27,7 @@ alias_of_v() { dm_linear alias /dev/dst/v > /dev/null; }
 # on DISK MIB FILE: the data area of the disk has the file at that offset
 on() { raw=1 got "$3" "$1" $((64 + $2)); }
 
-@test "a first write zeroes one piece, and a write to another extent does not wait for that" {
+@test "a first write zeroes one subextent, and a write to another extent does not wait for that" {
 	local before first
 	hard_disk a 260
 	hard_disk b 260
@@ -130,7 +130,7 @@ hangs_in_first_write() {
 	large mirror "$a" "$b"
 	stop v
 	again v "$a" "$b"
-	# first MIB: writes there. The map has 1.6 MiB, and one piece 2 MiB.
+	# first MIB: writes there. The map has 1.6 MiB, and one subextent 2 MiB.
 	first() {
 		writes $(($1 << 20))
 		writes $((($1 + 1000000) << 20))
@@ -150,7 +150,7 @@ hangs_in_first_write() {
 	equal written "$(written)" 10
 }
 
-@test "resyncs, moves and scrubs leave unwritten pieces alone" {
+@test "resyncs, moves and scrubs leave unwritten subextents alone" {
 	local a b c d
 	patterns 2
 	a=$(loop_disk a 200M) b=$(loop_disk b 200M) c=$(loop_disk c 200M) d=$(loop_disk d 200M)
@@ -176,7 +176,7 @@ hangs_in_first_write() {
 	volume_is v scrub_errors 0
 }
 
-@test "a piece that is written for the first time during a move reaches the new holder" {
+@test "a subextent that is written for the first time during a move reaches the new holder" {
 	local a b
 	patterns 2
 	a=$(loop_disk a 200M) b=$(loop_disk b 200M)
@@ -196,7 +196,7 @@ hangs_in_first_write() {
 	got "$old" /dev/dst/v 10
 }
 
-@test "written pieces can be read while a first write or a discard of their extent waits for a node" {
+@test "written subextents can be read while a first write or a discard of their extent waits for a node" {
 	patterns 4
 	exported b "$(loop_disk b 200M)"
 	large mirror "$(loop_disk a 200M)" dst://127.0.0.1/b --grace 20
@@ -214,7 +214,7 @@ hangs_in_first_write() {
 	zeroes /dev/dst/v 66M 2M
 }
 
-@test "a discard makes whole pieces unwritten in each column of a stripe" {
+@test "a discard makes whole subextents unwritten in each column of a stripe" {
 	patterns 30
 	large stripe "$(loop_disk a 140M)" "$(loop_disk b 140M)" "$(loop_disk c 140M)"
 	put "$old" /dev/dst/v
@@ -227,7 +227,7 @@ hangs_in_first_write() {
 	cmp -i 25M -n 5M /dev/dst/v "$old"
 }
 
-@test "a piece across a place where the kernel splits a discard becomes unwritten" {
+@test "a subextent across a place where the kernel splits a discard becomes unwritten" {
 	large stripe "$(loop_disk a 4G)" "$(loop_disk b 4G)" "$(loop_disk c 4G)"
 	patterns 2
 	for at in 4095 8191; do put "$old" /dev/dst/v $at; done
@@ -258,7 +258,7 @@ hangs_in_first_write() {
 	done
 }
 
-@test "space that returns after a shrink reads as zeroes, and its unwritten pieces stay so" {
+@test "space that returns after a shrink reads as zeroes, and its unwritten subextents stay so" {
 	patterns 8
 	large mirror "$(loop_disk a 200M)" "$(loop_disk b 200M)"
 	put "$old" /dev/dst/v
@@ -306,7 +306,7 @@ stream() { dd if="$old" of="$1" conv=fsync,notrunc status=none "${@:2}"; }
 	for name in a b; do on /dev/$name 0 "$old"; done
 }
 
-# beside_stream: a mirror of two hard disks has a writer that keeps 128 MiB of new pieces waiting, for five seconds
+# beside_stream: a mirror of two hard disks has a writer that keeps 128 MiB of new subextents waiting, for five seconds
 beside_stream() {
 	local nr
 	requires module simdisk
