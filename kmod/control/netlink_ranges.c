@@ -43,10 +43,10 @@ static void put_block(struct listing *list, enum dst_range_kind kind,
 		      const struct dstb_geometry *geo, u64 first)
 {
 	if (first < geo->capacity)
-		put_range(list, kind, first, min_t(u64, DST_DISK_STRIPE, geo->capacity - first));
+		put_range(list, kind, first, min_t(u64, DST_DISK_ROW, geo->capacity - first));
 }
 
-/* Any block of a mismatched stripe may be the wrong one. */
+/* Any block of a mismatched row may be the wrong one. */
 static void put_blocks(struct listing *list, struct dstb_write_intent *wi)
 {
 	const struct dstb_geometry *geo = &wi->set->map.geo;
@@ -56,7 +56,7 @@ static void put_blocks(struct listing *list, struct dstb_write_intent *wi)
 	while (!list->full && dstb_erasures_next(wi, &at, &first))
 		put_block(list, DST_RANGE_KIND_LOST, geo, first);
 	for (at = DST_DISK_MISMATCHED; READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at);
-	     at += DST_DISK_STRIPE)
+	     at += DST_DISK_ROW)
 		for (i = 0; i < geo->data; i++)
 			put_block(list, DST_RANGE_KIND_DIFFER, geo,
 				  dstb_sector_in(geo, at - DST_DISK_MISMATCHED, i));
@@ -70,7 +70,7 @@ static void put_sectors(struct listing *list, enum dst_range_kind kind,
 
 	while (!list->full && READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at)) {
 		first = dstb_sector_of(geo, at - base);
-		/* In a stripe, the next chunk of an extent is elsewhere in the volume. */
+		/* In a row, the next chunk of an extent is elsewhere in the volume. */
 		for (nr = 1, at++; dstb_sector_of(geo, at - base) == first + nr; nr++, at++)
 			if (!dstb_lost_has(&wi->lost, at, 1))
 				break;

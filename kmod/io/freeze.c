@@ -56,7 +56,7 @@ int dstb_io_freeze(struct dstb_io_path *path, u32 ms)
 	spin_lock_irq(&path->lock);
 	path->entry = DSTB_ENTRY_FROZEN;
 	spin_unlock_irq(&path->lock);
-	dstb_wake_var(path->set); /* for dstb_stripes_must_yield() */
+	dstb_wake_var(path->set); /* for dstb_rows_must_yield() */
 	reinit_completion(&path->drained);
 	percpu_ref_kill(&path->inflight);
 	left = wait_for_completion_interruptible_timeout(&path->drained, msecs_to_jiffies(ms));

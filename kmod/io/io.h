@@ -80,8 +80,8 @@ struct dstb_io_coding {
  * @parked:	writes and flushes that wait for a commit. Under @lock
  * @park_fails:	parked and held requests fail: no quorum, and --no-wait. Under @lock
  * @hedge_credit: how many more reads are hedged, because one was late
- * @nr_queued:	requests that wait for their region, or that the coders have. May be below 0 for a
- *		moment
+ * @nr_queued:	requests that wait for their region, or that the parity workers have. May be below 0
+ *		for a moment
  */
 struct dstb_io_path {
 	struct dstb_node_set *set;

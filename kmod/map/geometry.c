@@ -133,7 +133,7 @@ void dstb_span_init(struct dstb_span *span, const struct dstb_geometry *geo, u64
 /* Returns how many sectors of an extent come before a @sector of the volume. */
 static u64 sectors_before(const struct dstb_geometry *geo, u32 extent, u64 sector)
 {
-	u64 row = dstb_geometry_capacity(geo, extent / geo->columns), offset = sector;
+	u64 stripe = dstb_geometry_capacity(geo, extent / geo->columns), offset = sector;
 	u64 size = dstb_extent_sectors(geo, dstb_holders_needed(geo));
 	u32 column = extent % geo->columns, at;
 	int bits;
@@ -144,9 +144,9 @@ static u64 sectors_before(const struct dstb_geometry *geo, u32 extent, u64 secto
 		if (column <= at)
 			offset += column < at ? geo->chunk : sector & (geo->chunk - 1);
 	}
-	if (offset < row)
+	if (offset < stripe)
 		return 0;
-	return offset - row > size ? size : offset - row;
+	return offset - stripe > size ? size : offset - stripe;
 }
 
 /**
@@ -192,7 +192,7 @@ u32 dstb_geometry_slots(const struct dstb_geometry *geo, u64 sectors)
  * @geo:	the shape of the volume
  * @capacity:	the size in sectors, not 0
  *
- * Return: the extents, in whole rows, and those of the journal.
+ * Return: the extents, in whole stripes, and those of the journal.
  */
 u64 dstb_geometry_extents(const struct dstb_geometry *geo, u64 capacity)
 {
@@ -237,18 +237,18 @@ u32 dstb_geometry_bitmap_sector(const struct dstb_geometry *geo)
 				      DST_DISK_BITMAP_SECTOR;
 }
 
-/* Returns the end of the room for the map and the table of missed rows. */
+/* Returns the end of the room for the map and the table of missed stripes. */
 static u32 tables_end(const struct dstb_geometry *geo)
 {
 	return has_huge_bitmap(geo) ? dstb_geometry_bitmap_sector(geo) : geo->data_offset;
 }
 
-/* Returns the entries of an extent in the table of missed rows. */
-static u32 row_entries(const struct dstb_geometry *geo)
+/* Returns the entries of an extent in the table of missed stripes. */
+static u32 stripe_entries(const struct dstb_geometry *geo)
 {
 	if (!dstb_has_parity(geo))
 		return 0;
-	return dstb_rows_ways(geo) << (geo->shift - dstb_rows_span_shift(geo));
+	return dstb_stripes_ways(geo) << (geo->shift - dstb_stripes_span_shift(geo));
 }
 
 /* Returns how many extents a volume can have if its map is narrow. */
@@ -263,31 +263,32 @@ static u32 most_extents(const struct dstb_geometry *geo)
 		return most;
 	narrow.width = geo->copies + 1;
 	fit = ((tables_end(geo) - DST_DISK_MAP_SECTOR) << 9) /
-	      (dstb_entries_bytes(&narrow, 2) + (row_entries(geo) << 9) / DST_DISK_ROWS + 1);
+	      (dstb_entries_bytes(&narrow, 2) + (stripe_entries(geo) << 9) / DST_DISK_STRIPES + 1);
 	return fit < most ? fit : most;
 }
 
 /**
- * dstb_geometry_rows_sectors() - measure the table of missed rows
+ * dstb_geometry_stripes_sectors() - measure the table of missed stripes
  * @geo:	the shape of the volume
  * @nr_extents:	for which the table is
  *
  * Return: its sectors, in whole blocks of 4 KiB; 0 without parity.
  */
-u32 dstb_geometry_rows_sectors(const struct dstb_geometry *geo, u32 nr_extents)
+u32 dstb_geometry_stripes_sectors(const struct dstb_geometry *geo, u32 nr_extents)
 {
-	return (nr_extents * row_entries(geo) + 8 * DST_DISK_ROWS - 1) / (8 * DST_DISK_ROWS) * 8;
+	return (nr_extents * stripe_entries(geo) + 8 * DST_DISK_STRIPES - 1) /
+	       (8 * DST_DISK_STRIPES) * 8;
 }
 
 /**
- * dstb_geometry_rows_sector() - find the table of missed rows on a disk
+ * dstb_geometry_stripes_sector() - find the table of missed stripes on a disk
  * @geo:	the shape of the volume
  *
  * Return: its first sector. The room for the map ends there.
  */
-u32 dstb_geometry_rows_sector(const struct dstb_geometry *geo)
+u32 dstb_geometry_stripes_sector(const struct dstb_geometry *geo)
 {
-	return tables_end(geo) - dstb_geometry_rows_sectors(geo, most_extents(geo));
+	return tables_end(geo) - dstb_geometry_stripes_sectors(geo, most_extents(geo));
 }
 
 /**
@@ -298,14 +299,15 @@ u32 dstb_geometry_rows_sector(const struct dstb_geometry *geo)
  */
 u32 dstb_geometry_max_granules(const struct dstb_geometry *geo)
 {
-	return (dstb_geometry_rows_sector(geo) - DST_DISK_MAP_SECTOR) / (2 * DST_DISK_MAP_GRANULE);
+	return (dstb_geometry_stripes_sector(geo) - DST_DISK_MAP_SECTOR) /
+	       (2 * DST_DISK_MAP_GRANULE);
 }
 
 /**
  * dstb_geometry_max_extents() - find out how far a volume can grow
  * @geo:	the shape of the volume
  *
- * Return: the most extents of its width that fit into the metadata area, in whole rows.
+ * Return: the most extents of its width that fit into the metadata area, in whole stripes.
  */
 u32 dstb_geometry_max_extents(const struct dstb_geometry *geo)
 {

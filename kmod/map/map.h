@@ -42,7 +42,7 @@
  * @data_offset: sector of each disk at which slot 0 begins
  * @nr_extents:	a multiple of @columns
  * @chunk:	sectors of a chunk, a power of two; may be 0 if @columns is 1
- * @columns:	so many extents form a row, and get its chunks in turn
+ * @columns:	so many extents form a stripe, and get its chunks in turn
  * @shift:	log2 of the sectors of an extent
  * @width:	the most holders that an extent can have; more than @copies
  * @copies:	holders that the policy wants
@@ -152,8 +152,8 @@ struct dstb_extent {
  * @geo:	the shape of the volume
  * @start:	its first sector
  * @end:	the sector after it
- * @first:	the first extent of the rows that it touches
- * @last:	the extent after these rows
+ * @first:	the first extent of the stripes that it touches
+ * @last:	the extent after these stripes
  */
 struct dstb_span {
 	const struct dstb_geometry *geo;
@@ -200,21 +200,25 @@ static inline u32 dstb_journal_extents(const struct dstb_geometry *geo)
 	return dstb_has_parity(geo) ? ((dstb_journal_sectors(geo) - 1ULL) >> geo->shift) + 1 : 0;
 }
 
-/* Returns log2 of the sectors of a span of missed rows: 64 rows, but 1 to 16 spans an extent. */
-static inline u32 dstb_rows_span_shift(const struct dstb_geometry *geo)
+/*
+ * Returns log2 of the sectors of a span of missed stripes: 64 stripes, but 1 to 16 spans an extent.
+ */
+static inline u32 dstb_stripes_span_shift(const struct dstb_geometry *geo)
 {
 	return geo->shift < 13 ? geo->shift : geo->shift > 17 ? geo->shift - 4 : 13;
 }
 
 /* Returns the entries of a span: one for each parity, if that takes at most 1.3 MiB for a TiB. */
-static inline u32 dstb_rows_ways(const struct dstb_geometry *geo)
+static inline u32 dstb_stripes_ways(const struct dstb_geometry *geo)
 {
 	return geo->data >= 4 ? geo->copies - geo->data : 1;
 }
 
 #define DSTB_PADDED_LIMIT	(16ULL << 31)	/* sectors: 16 TiB */
 
-/* Returns the limit for dstb_geometry_choose() that also has room for the table of missed rows. */
+/*
+ * Returns the limit for dstb_geometry_choose() that also has room for the table of missed stripes.
+ */
 static inline u64 dstb_geometry_pad_limit(const struct dstb_geometry *geo, u64 limit)
 {
 	return dstb_has_parity(geo) && limit > DSTB_PADDED_LIMIT ? 2 * limit : limit;
@@ -418,8 +422,8 @@ u64 dstb_geometry_extents(const struct dstb_geometry *geo, u64 capacity);
 u32 dstb_geometry_granules(const struct dstb_geometry *geo);
 u32 dstb_geometry_map_sector(u32 side, u32 granule);
 u32 dstb_geometry_bitmap_sector(const struct dstb_geometry *geo);
-u32 dstb_geometry_rows_sectors(const struct dstb_geometry *geo, u32 nr_extents);
-u32 dstb_geometry_rows_sector(const struct dstb_geometry *geo);
+u32 dstb_geometry_stripes_sectors(const struct dstb_geometry *geo, u32 nr_extents);
+u32 dstb_geometry_stripes_sector(const struct dstb_geometry *geo);
 u32 dstb_geometry_max_granules(const struct dstb_geometry *geo);
 u32 dstb_geometry_max_extents(const struct dstb_geometry *geo);
 u32 dstb_geometry_region_shift(const struct dstb_geometry *geo);

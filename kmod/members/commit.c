@@ -57,7 +57,7 @@ static bool count(struct dstb_members *members)
 	members->path->park_fails &= !quorum;
 	spin_unlock_irq(&members->path->lock);
 	if (!quorum)
-		dstb_wake_var(set); /* for dstb_stripes_must_yield() */
+		dstb_wake_var(set); /* for dstb_rows_must_yield() */
 	dstb_quiesce_publish(members);
 	return core->phase != phase;
 }

@@ -72,7 +72,7 @@ static int begin_resync(struct dstb_node *node, bool full)
 		   (!dstb_node_is_write_behind(node) || !node->sync.missed)) {
 		err = dstb_bitmap_merge(wi, node);
 	}
-	err = err ?: dstb_rows_join(wi, node, full) ?: dstb_missed_track(wi, node, full);
+	err = err ?: dstb_stripes_join(wi, node, full) ?: dstb_missed_track(wi, node, full);
 	if (err)
 		return err;
 	/*
@@ -328,8 +328,8 @@ bool dstb_join(struct dstb_node *node)
 		err = dstb_missed_track(members->wi, node, false);
 	/* Even a node that has missed nothing may lack the marks of other nodes (M2). */
 	if (!err && has_bitmap && !dstb_cond_is(cond, DSTB_COND_IN_SYNC) &&
-	    dstb_rows_store(members->wi) > node->sync.rows_version)
-		err = blk_status_to_errno(node->sync.rows_status) ?: -ENOLINK;
+	    dstb_stripes_store(members->wi) > node->sync.stripes_version)
+		err = blk_status_to_errno(node->sync.stripes_status) ?: -ENOLINK;
 	if (!err && has_bitmap)
 		err = dstb_bitmap_write_all(members->wi, node);
 	if (!err)

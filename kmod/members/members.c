@@ -35,7 +35,8 @@ static const struct dstb_write_intent_ops write_intent_ops = {
 	.unclean = kick_resync,
 };
 
-static const struct dstb_write_intent_ops coded_intent_ops = { .resume = dstb_coders_resume };
+static const struct dstb_write_intent_ops coded_intent_ops = { .resume =
+								       dstb_parity_workers_resume };
 
 struct lost_commit {
 	struct dstb_members *members;
@@ -82,11 +83,11 @@ static bool commit_hidden(struct dstb_node_set *set, u32 extent)
 {
 	struct dstb_sync *sync = dstb_members_of(set)->sync;
 
-	dstb_sync_note_differences(sync, DST_DISK_STRIPE);
+	dstb_sync_note_differences(sync, DST_DISK_ROW);
 	if (!dstb_sync_note_suspect(sync, extent, DST_DISK_EXTENT_COPIED))
 		return false;
 	/* Until the extent had its flag, a check could end the warning. */
-	dstb_sync_note_differences(sync, DST_DISK_STRIPE);
+	dstb_sync_note_differences(sync, DST_DISK_ROW);
 	return true;
 }
 

@@ -252,7 +252,7 @@ static void look_ahead(struct dstb_fill *fill, u32 i, u32 subextents, u64 least,
 	const struct dstb_geometry *geo = &map->geo;
 	u32 extent = fill->switches[i].extent, shift = dstb_subextent_shift(geo);
 	u64 run = written_before(map, extent, __ffs(subextents), 2 * MAX_AHEAD / geo->columns);
-	u64 row = dstb_geometry_capacity(geo, extent - extent % geo->columns);
+	u64 stripe = dstb_geometry_capacity(geo, extent - extent % geo->columns);
 	u64 step = dstb_subextents_sectors(geo, 1) * geo->columns * dstb_holders_needed(geo);
 	u64 most = div_u64(budget - min(budget, fill->sectors), geo->columns);
 	u64 more = min(max(run / 2, least), most);
@@ -260,8 +260,8 @@ static void look_ahead(struct dstb_fill *fill, u32 i, u32 subextents, u64 least,
 
 	if (!run || fill->sectors >= budget || extent < dstb_journal_extents(geo))
 		return;
-	dstb_span_init(&span, geo, row + __ffs(subextents) * step,
-		       row + (fls(subextents) + (more >> shift)) * step);
+	dstb_span_init(&span, geo, stripe + __ffs(subextents) * step,
+		       stripe + (fls(subextents) + (more >> shift)) * step);
 	for (extent = span.first; extent < span.last && fill->sectors < budget; extent++)
 		dstb_fill_add_ahead(fill, extent, dstb_span_subextents(&span, extent, false));
 }

@@ -178,9 +178,9 @@ static bool overwrite_run(struct dstb_moves *moves, struct dstb_node *node, u64 
 	dstb_sync_begin(copier);
 	for (i = 0; i < place->nr_legs && err; i++) {
 		source = dstb_run_node(copier, i);
-		if (copier->stripes && source == node)
+		if (copier->rows && source == node)
 			err = dstb_rebuild_leg(copier, i, 0, nr_sectors, copier->from);
-		else if (!copier->stripes && source != node && dstb_node_in_sync(source))
+		else if (!copier->rows && source != node && dstb_node_in_sync(source))
 			err = dstb_meta_io_one(source, REQ_OP_READ, place->legs[i].sector,
 					       nr_sectors, copier->from);
 	}
@@ -271,8 +271,8 @@ static bool can_read(struct dstb_moves *moves, u64 address, u32 shard, u32 nr_se
 		return true;
 	if (dstb_has_parity(&wi->set->map.geo)) {
 		copier = copier_for(moves, address, nr_sectors);
-		dstb_run_stripes(copier, 0, nr_sectors, BIT(shard));
-		return !dstb_run_read_stripes(copier);
+		dstb_run_rows(copier, 0, nr_sectors, BIT(shard));
+		return !dstb_run_read_rows(copier);
 	}
 	dstb_locate(&wi->set->map, address, nr_sectors, &place);
 	for (i = 0; i < place.nr_legs; i++)

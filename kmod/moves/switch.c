@@ -103,7 +103,7 @@ static void end_bitmap_seq(struct dstb_switching *sw)
 }
 
 /* With parity, the holders that are away miss the zeroes of a first write (M1). */
-static void mark_rows(struct dstb_members *members, const struct dstb_switch *s)
+static void mark_stripes(struct dstb_members *members, const struct dstb_switch *s)
 {
 	const struct dstb_map *map = &members->set->map;
 	u32 left, i;
@@ -114,14 +114,14 @@ static void mark_rows(struct dstb_members *members, const struct dstb_switch *s)
 		address = dstb_subextent_address(&map->geo, s->extent, __ffs(left));
 		for (i = 0; i < s->to.nr; i++)
 			if (!dstb_node_is_awaited(holder(members, &s->to, i)))
-				dstb_rows_mark(members->wi, address,
-					       dstb_subextents_sectors(&map->geo, 1),
-					       s->to.shards[i]);
+				dstb_stripes_mark(members->wi, address,
+						  dstb_subextents_sectors(&map->geo, 1),
+						  s->to.shards[i]);
 	}
 }
 
 /* The other holders need these marks, and a new holder needs all marks of its extent (M2). */
-static void store_rows(struct dstb_switching *sw)
+static void store_stripes(struct dstb_switching *sw)
 {
 	const struct dstb_node *node;
 	struct dstb_switch *s;
@@ -130,15 +130,15 @@ static void store_rows(struct dstb_switching *sw)
 
 	for (s = sw->all; s < sw->all + sw->nr; s++)
 		if (!s->err)
-			mark_rows(sw->members, s);
-	version = dstb_rows_store(sw->members->wi);
+			mark_stripes(sw->members, s);
+	version = dstb_stripes_store(sw->members->wi);
 	for (s = sw->all; s < sw->all + sw->nr; s++) {
 		for (i = 0; !s->err && has_new_data(sw->members, s) && i < s->to.nr; i++) {
 			node = holder(sw->members, &s->to, i);
-			if (!dstb_node_is_awaited(node) || node->sync.rows_version >= version)
+			if (!dstb_node_is_awaited(node) || node->sync.stripes_version >= version)
 				continue;
 			s->err = dstb_node_is_ready(node) &&
-				 node->sync.rows_status != BLK_STS_TRANSPORT ? -EIO : -EAGAIN;
+				 node->sync.stripes_status != BLK_STS_TRANSPORT ? -EIO : -EAGAIN;
 		}
 	}
 }
@@ -349,7 +349,7 @@ bool dstb_switch_all(struct dstb_switching *sw)
 	dstb_commit(sw->members);
 	end_bitmap_seq(sw);
 	if (sw->members->path->parity)
-		store_rows(sw);
+		store_stripes(sw);
 	if (!switch_locked(sw))
 		return false;
 	dstb_map_io_changed(sw->members, false);

@@ -194,8 +194,8 @@ enum dstb_put_off {
  * @wrong:	sectors in which the last scrub has found this copy to be the wrong one
  * @began_at:	jiffies when its resync began
  * @blank:	DST_DISK_NODE_BLANK
- * @rows_status: of its last write of the table of missed rows. Read anywhere
- * @rows_version: of that table, as far as it has stored it: regions/rows.c. Read anywhere
+ * @stripes_status: of its last write of the table of missed stripes. Read anywhere
+ * @stripes_version: of that table, as far as it has stored it: regions/stripes.c. Read anywhere
  * @newcomer:	it was just added, and has only been connecting or syncing so far. Read anywhere
  * @put_off:	enum dstb_put_off, as of its last try to join with this link. Read anywhere
  * @shunned:	jiffies at which it has last failed a write to a free slot, or 0
@@ -213,8 +213,8 @@ struct dstb_node_sync {
 	u64 wrong;
 	unsigned long began_at;
 	bool blank;
-	blk_status_t rows_status;
-	u64 rows_version;
+	blk_status_t stripes_status;
+	u64 stripes_version;
 	bool newcomer;
 	u8 put_off;
 	unsigned long shunned;

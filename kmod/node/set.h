@@ -43,7 +43,7 @@ struct dstb_shortage {
 	bool some_wait;
 };
 
-/* Which stripes of a volume with parity may be torn, although no request writes them. */
+/* Which rows of a volume with parity may be torn, although no request writes them. */
 enum dstb_torn {
 	DSTB_TORN_NONE,
 	DSTB_TORN_KNOWN,	/* those of stalled transactions */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What a coder does with a batch of requests, whose stripes are locked. For writes:
+ * What a parity worker does with a batch of requests, whose rows are locked. For writes:
  *
- * 1. Read the stripes that the requests do not cover. New parity would hide a wrong shard, so all
+ * 1. Read the rows that the requests do not cover. New parity would hide a wrong shard, so all
  *    shards are read, and compared.
  * 2. Copy the data of the requests over them, because its pages may change.
  * 3. Store the transaction in the journal.
@@ -17,43 +17,43 @@
 #define for_each_request(io, batch)	list_for_each_entry(io, batch, range_lock.wait)
 
 /**
- * struct part - the sectors of a request in one shard of one stripe
- * @first:	the first stripe of the request
+ * struct part - the sectors of a request in one shard of one row
+ * @first:	the first row of the request
  * @sector:	of the volume
  * @nr_sectors:	length
- * @stripe:	that has them
+ * @row:	that has them
  * @shard:	likewise
  */
 struct part {
-	struct dstb_stripe *first;
+	struct dstb_row *first;
 	u64 sector;
 	u32 nr_sectors;
-	struct dstb_stripe *stripe;
+	struct dstb_row *row;
 	u32 shard;
 };
 
 /* Advances @part, which is zero at first. Returns false at the end of the request. */
-static bool next_part(struct dstb_stripes *s, const struct dstb_io *io, struct part *part)
+static bool next_part(struct dstb_rows *s, const struct dstb_io *io, struct part *part)
 {
 	u64 end = bio_end_sector(io->req.bio), address, run;
 
 	if (!part->first) {
-		dstb_request_stripes(io, &address);
-		part->first = dstb_stripes_find(s, address, 1);
+		dstb_request_rows(io, &address);
+		part->first = dstb_rows_find(s, address, 1);
 		part->sector = io->req.bio->bi_iter.bi_sector;
 	}
 	part->sector += part->nr_sectors;
 	if (part->sector == end)
 		return false;
 	address = dstb_address_of(s->word.geo, part->sector, &run);
-	part->nr_sectors = min(end, round_up(part->sector + 1, DST_DISK_STRIPE)) - part->sector;
-	part->stripe = part->first + (address - part->first->address) / DST_DISK_STRIPE;
+	part->nr_sectors = min(end, round_up(part->sector + 1, DST_DISK_ROW)) - part->sector;
+	part->row = part->first + (address - part->first->address) / DST_DISK_ROW;
 	part->shard = dstb_column_of(s->word.geo, part->sector);
 	return true;
 }
 
-/* Copies between a request and its stripes, in the direction of its operation. */
-static void copy_data(struct dstb_stripes *s, const struct dstb_io *io)
+/* Copies between a request and its rows, in the direction of its operation. */
+static void copy_data(struct dstb_rows *s, const struct dstb_io *io)
 {
 	const struct bio *bio = io->req.bio;
 	struct bvec_iter iter = bio->bi_iter;
@@ -62,8 +62,8 @@ static void copy_data(struct dstb_stripes *s, const struct dstb_io *io)
 	void *at, *end;
 
 	while (next_part(s, io, &part)) {
-		at = dstb_stripe_data(s, part.stripe, part.shard) +
-		     (part.sector % DST_DISK_STRIPE << SECTOR_SHIFT);
+		at = dstb_row_data(s, part.row, part.shard) +
+		     (part.sector % DST_DISK_ROW << SECTOR_SHIFT);
 		end = at + (part.nr_sectors << SECTOR_SHIFT);
 		if (io->req.op == REQ_OP_WRITE_ZEROES) {
 			memset(at, 0, end - at);
@@ -84,13 +84,13 @@ static void copy_data(struct dstb_stripes *s, const struct dstb_io *io)
 /* ---- reads ---- */
 
 /* A marker fails a read with -ENODATA. After the operator has confirmed the loss, it is zeroes. */
-static int resolve_markers(struct dstb_stripes *s, const struct part *part, u8 flags)
+static int resolve_markers(struct dstb_rows *s, const struct part *part, u8 flags)
 {
-	void *block = dstb_stripe_data(s, part->stripe, part->shard), *data;
+	void *block = dstb_row_data(s, part->row, part->shard), *data;
 	u64 sector;
 
 	for (sector = part->sector; sector < part->sector + part->nr_sectors; sector++) {
-		data = block + (sector % DST_DISK_STRIPE << SECTOR_SHIFT);
+		data = block + (sector % DST_DISK_ROW << SECTOR_SHIFT);
 		if (!dstb_is_lost_marker(data, sector))
 			continue;
 		if (flags & DST_DISK_EXTENT_LOST)
@@ -100,7 +100,7 @@ static int resolve_markers(struct dstb_stripes *s, const struct part *part, u8 f
 	return 0;
 }
 
-static int read_error(struct dstb_stripes *s, const struct dstb_io *io)
+static int read_error(struct dstb_rows *s, const struct dstb_io *io)
 {
 	struct dstb_write_intent *wi = s->path->wi;
 	u8 flags = dstb_map_flags(&wi->set->map, io->extent);
@@ -108,48 +108,48 @@ static int read_error(struct dstb_stripes *s, const struct dstb_io *io)
 	int err;
 
 	while (next_part(s, io, &part)) {
-		if (part.stripe->valid & BIT(part.shard) &&
-		    !dstb_stripe_is_undecided(s, part.stripe)) {
+		if (part.row->valid & BIT(part.shard) &&
+		    !dstb_row_is_undecided(s, part.row)) {
 			if (flags & DST_DISK_EXTENT_MARKERS && resolve_markers(s, &part, flags))
 				return -ENODATA;
 			continue;
 		}
-		err = dstb_stripe_lack(s, part.stripe);
+		err = dstb_row_lack(s, part.row);
 		if (err != -EIO || READ_ONCE(wi->set->client.dead))
 			return err;
-		if (dstb_erased_shards(wi, part.stripe->address) & BIT(part.shard) ||
-		    (flags & DST_DISK_EXTENT_LOST && !part.stripe->bad))
+		if (dstb_erased_shards(wi, part.row->address) & BIT(part.shard) ||
+		    (flags & DST_DISK_EXTENT_LOST && !part.row->bad))
 			return -ENODATA;
-		dstb_failures_add(&wi->failures[READ], round_down(part.sector, DST_DISK_STRIPE),
-				  DST_DISK_STRIPE);
+		dstb_failures_add(&wi->failures[READ], round_down(part.sector, DST_DISK_ROW),
+				  DST_DISK_ROW);
 		return err;
 	}
 	return 0;
 }
 
-static void serve_reads(struct dstb_coder *coder, struct list_head *batch, u32 news)
+static void serve_reads(struct dstb_parity_worker *worker, struct list_head *batch, u32 news)
 {
-	struct dstb_stripes *s = &coder->data;
+	struct dstb_rows *s = &worker->data;
 	struct dstb_io *io, *next;
 	struct part part;
 	int err;
 
 	for_each_request(io, batch) {
 		for (part = (struct part) {}; next_part(s, io, &part);) {
-			part.stripe->want |= BIT(part.shard);
-			part.stripe->suspect |= io->suspect;
-			if (dstb_mismatch_has(s->path->wi, part.stripe->address, DST_DISK_STRIPE))
-				part.stripe->agreement = DSTB_SHARDS_COMPARED;
+			part.row->want |= BIT(part.shard);
+			part.row->suspect |= io->suspect;
+			if (dstb_mismatch_has(s->path->wi, part.row->address, DST_DISK_ROW))
+				part.row->agreement = DSTB_SHARDS_COMPARED;
 		}
 	}
-	dstb_stripes_read(s);
+	dstb_rows_read(s);
 	list_for_each_entry_safe(io, next, batch, range_lock.wait) {
 		err = read_error(s, io);
 		if (!err)
 			copy_data(s, io);
-		dstb_coders_end(io, err, news);
+		dstb_parity_workers_end(io, err, news);
 	}
-	dstb_coder_put(coder);
+	dstb_parity_worker_put(worker);
 }
 
 /* ---- writes ---- */
@@ -157,76 +157,76 @@ static void serve_reads(struct dstb_coder *coder, struct list_head *batch, u32 n
 /* The last block of the volume may be short. Its rest has zeroes. */
 static bool covers_block(const struct dstb_geometry *geo, const struct part *part)
 {
-	return !(part->sector % DST_DISK_STRIPE) &&
-	       (part->nr_sectors == DST_DISK_STRIPE ||
+	return !(part->sector % DST_DISK_ROW) &&
+	       (part->nr_sectors == DST_DISK_ROW ||
 		part->sector + part->nr_sectors == geo->capacity);
 }
 
-static void read_rest(struct dstb_stripes *s, struct list_head *batch)
+static void read_rest(struct dstb_rows *s, struct list_head *batch)
 {
 	struct dstb_io *io;
 	struct part part;
 
 	for_each_request(io, batch) {
 		for (part = (struct part) {}; next_part(s, io, &part);) {
-			part.stripe->changed |= BIT(part.shard);
+			part.row->changed |= BIT(part.shard);
 			if (!covers_block(s->word.geo, &part))
 				continue;
-			part.stripe->covered |= BIT(part.shard);
-			if (part.nr_sectors < DST_DISK_STRIPE)
-				dstb_stripe_clear(s, part.stripe, BIT(part.shard));
+			part.row->covered |= BIT(part.shard);
+			if (part.nr_sectors < DST_DISK_ROW)
+				dstb_row_clear(s, part.row, BIT(part.shard));
 		}
 	}
-	dstb_for_each_stripe(s) {
-		stripe->want = dstb_data_shards(s->word.geo) & ~stripe->covered;
-		stripe->agreement = DSTB_SHARDS_COMPARED;
+	dstb_for_each_row(s) {
+		row->want = dstb_data_shards(s->word.geo) & ~row->covered;
+		row->agreement = DSTB_SHARDS_COMPARED;
 	}
-	dstb_stripes_read(s);
+	dstb_rows_read(s);
 }
 
-static int write_error(struct dstb_stripes *s, const struct dstb_io *io, const s16 *refusals)
+static int write_error(struct dstb_rows *s, const struct dstb_io *io, const s16 *refusals)
 {
 	struct part part = {};
 
 	while (next_part(s, io, &part))
-		if (refusals[part.stripe - s->all])
-			return refusals[part.stripe - s->all];
+		if (refusals[part.row - s->all])
+			return refusals[part.row - s->all];
 	return 0;
 }
 
 /* Ends the batch if some of its writes can't be done. The others get a new one. */
-static bool sort_out(struct dstb_stripes *s, struct list_head *batch, u32 news)
+static bool sort_out(struct dstb_rows *s, struct list_head *batch, u32 news)
 {
-	s16 refusals[DSTB_MAX_STRIPES];
+	s16 refusals[DSTB_MAX_ROWS];
 	struct dstb_io *io, *next;
 	bool any = false;
 	int err;
 
-	dstb_for_each_stripe(s) {
-		refusals[stripe - s->all] = dstb_modify_refusal(s, stripe);
-		any |= refusals[stripe - s->all];
+	dstb_for_each_row(s) {
+		refusals[row - s->all] = dstb_modify_refusal(s, row);
+		any |= refusals[row - s->all];
 	}
 	if (!any)
 		return false;
 	list_for_each_entry_safe(io, next, batch, range_lock.wait) {
 		err = write_error(s, io, refusals);
 		if (err)
-			dstb_coders_end(io, err, news);
+			dstb_parity_workers_end(io, err, news);
 		else
-			dstb_coders_again(io);
+			dstb_parity_workers_again(io);
 	}
 	return true;
 }
 
-static int modify(struct dstb_coder *coder, struct list_head *batch)
+static int modify(struct dstb_parity_worker *worker, struct list_head *batch)
 {
-	int err = dstb_modify_begin(coder);
+	int err = dstb_modify_begin(worker);
 	struct dstb_io *io;
 
 	if (err)
 		return err;
 	for_each_request(io, batch)
-		copy_data(&coder->data, io);
+		copy_data(&worker->data, io);
 	return 0;
 }
 
@@ -234,100 +234,105 @@ static int modify(struct dstb_coder *coder, struct list_head *batch)
  * Each try of a write that erases parity commits the list, and each commit starts the held writes
  * again. So while the journal can't take that write, it would keep a CPU busy.
  */
-static void delay_next_try(struct dstb_stripes *s)
+static void delay_next_try(struct dstb_rows *s)
 {
-	dstb_for_each_stripe(s) {
-		if (dstb_erased_shards(s->path->wi, stripe->address)) {
+	dstb_for_each_row(s) {
+		if (dstb_erased_shards(s->path->wi, row->address)) {
 			schedule_timeout_idle(HZ / 10);
 			return;
 		}
 	}
 }
 
-/* Returns the result for the requests. The caller no longer has the coder then. */
-static int transact(struct dstb_coder *coder, struct list_head *batch)
+/* Returns the result for the requests. The caller no longer has the parity worker then. */
+static int transact(struct dstb_parity_worker *worker, struct list_head *batch)
 {
-	struct dstb_parity *parity = coder->parity;
-	int err = modify(coder, batch) ?: dstb_stripes_may_write(&coder->data) ?:
-		  dstb_transaction_erase_parity(coder) ?: dstb_journal_store(coder);
+	struct dstb_parity *parity = worker->parity;
+	int err = modify(worker, batch) ?: dstb_rows_may_write(&worker->data) ?:
+		  dstb_transaction_erase_parity(worker) ?: dstb_journal_store(worker);
 
 	if (err == -EAGAIN)
-		delay_next_try(&coder->data);
+		delay_next_try(&worker->data);
 	if (err) {
-		dstb_coder_put(coder);
+		dstb_parity_worker_put(worker);
 		return err;
 	}
-	err = dstb_transaction_end_mismatches(coder) ?: dstb_stripes_write(&coder->data);
+	err = dstb_transaction_end_mismatches(worker) ?: dstb_rows_write(&worker->data);
 	if (err) {
-		dstb_journal_stall(coder, err);
-		dstb_coders_refuse_writes(parity);
+		dstb_journal_stall(worker, err);
+		dstb_parity_workers_refuse_writes(parity);
 		parity->path->set->ops->changed(parity->path->set);
 		return err;
 	}
-	dstb_journal_finish(coder);
-	dstb_coder_put(coder);
+	dstb_journal_finish(worker);
+	dstb_parity_worker_put(worker);
 	return 0;
 }
 
-static void serve_writes(struct dstb_coder *coder, struct list_head *batch, u32 news)
+static void serve_writes(struct dstb_parity_worker *worker, struct list_head *batch, u32 news)
 {
-	struct dstb_node_set *set = coder->parity->path->set;
+	struct dstb_node_set *set = worker->parity->path->set;
 	struct dstb_io *io, *next;
 	int err;
 
-	read_rest(&coder->data, batch);
-	if (sort_out(&coder->data, batch, news)) {
-		dstb_coder_put(coder);
+	read_rest(&worker->data, batch);
+	if (sort_out(&worker->data, batch, news)) {
+		dstb_parity_worker_put(worker);
 		return;
 	}
-	err = transact(coder, batch);
+	err = transact(worker, batch);
 	/* A holder may have been given up meanwhile, and min_copies may need it (R1). */
 	list_for_each_entry_safe(io, next, batch, range_lock.wait)
-		dstb_coders_end(io, err ?: dstb_nodes_access(set, io->extent, true) ? -EAGAIN : 0,
-				news);
+		dstb_parity_workers_end(io,
+					err						 ?:
+						dstb_nodes_access(set, io->extent, true) ? -EAGAIN :
+											   0,
+					news);
 }
 
-/* The work of a coder. */
-static void coder_work_fn(struct work_struct *work)
+/* The work of a parity worker. */
+static void worker_work_fn(struct work_struct *work)
 {
-	struct dstb_coder *coder = container_of(work, struct dstb_coder, work);
-	u32 news = dstb_coders_news(coder->parity);
+	struct dstb_parity_worker *worker = container_of(work, struct dstb_parity_worker, work);
+	u32 news = dstb_parity_workers_news(worker->parity);
 	unsigned int noio = memalloc_noio_save();
 	LIST_HEAD(batch);
 
-	dstb_coders_take(coder, &batch);
+	dstb_parity_workers_take(worker, &batch);
 	if (list_empty(&batch))
-		dstb_coder_put(coder);
-	else if (coder->rw == READ)
-		serve_reads(coder, &batch, news);
+		dstb_parity_worker_put(worker);
+	else if (worker->rw == READ)
+		serve_reads(worker, &batch, news);
 	else
-		serve_writes(coder, &batch, news);
+		serve_writes(worker, &batch, news);
 	memalloc_noio_restore(noio);
 }
 
-/* Makes an idle coder for READ or WRITE. Returns false if there are too many, or no memory. */
-bool dstb_parity_add_coder(struct dstb_parity *parity, int rw)
+/*
+ * Makes an idle parity worker for READ or WRITE. Returns false if there are too many, or no memory.
+ */
+bool dstb_parity_add_worker(struct dstb_parity *parity, int rw)
 {
 	const struct dstb_geometry *geo = &parity->path->set->map.geo;
-	u32 room = dstb_stripes_room(geo) + 1, own = PAGE_ALIGN(sizeof(struct dstb_coder));
-	struct dstb_coder *coder;
+	u32 room = dstb_rows_room(geo) + 1, own = PAGE_ALIGN(sizeof(struct dstb_parity_worker));
+	struct dstb_parity_worker *worker;
 	void *memory;
 
-	if (parity->nr_coders == DSTB_MAX_CODERS)
+	if (parity->nr_workers == DSTB_MAX_PARITY_WORKERS)
 		return false;
-	memory = vmalloc(own + dstb_stripes_bytes(geo, room));
+	memory = vmalloc(own + dstb_rows_bytes(geo, room));
 	if (!memory)
 		return false;
-	coder = memory;
-	parity->coders[parity->nr_coders++] = coder;
-	memset(coder, 0, sizeof(*coder));
-	coder->parity = parity;
-	coder->rw = rw;
-	INIT_WORK(&coder->work, coder_work_fn);
-	INIT_LIST_HEAD(&coder->open);
-	dstb_stripes_init(&coder->log, parity->path, memory + own, room);
-	dstb_stripes_init(&coder->data, parity->path, memory + own, room);
-	coder->data.word.first += DSTB_STRIPE_BYTES;
-	dstb_coder_put(coder);
+	worker = memory;
+	parity->workers[parity->nr_workers++] = worker;
+	memset(worker, 0, sizeof(*worker));
+	worker->parity = parity;
+	worker->rw = rw;
+	INIT_WORK(&worker->work, worker_work_fn);
+	INIT_LIST_HEAD(&worker->open);
+	dstb_rows_init(&worker->log, parity->path, memory + own, room);
+	dstb_rows_init(&worker->data, parity->path, memory + own, room);
+	worker->data.word.first += DSTB_ROW_BYTES;
+	dstb_parity_worker_put(worker);
 	return true;
 }

@@ -13,7 +13,7 @@ static void *shard_of(const struct dstb_codeword *word, u32 shard)
 
 static void *scratch_of(const struct dstb_codeword *word, u32 i)
 {
-	return word->scratch + i * DSTB_STRIPE_BYTES;
+	return word->scratch + i * DSTB_ROW_BYTES;
 }
 
 static void list_shards(const struct dstb_codeword *word, void **shards)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The arithmetic of one stripe. P and Q are those of the kernel's RAID6 (Anvin, "The mathematics of
+ * The arithmetic of one row. P and Q are those of the kernel's RAID6 (Anvin, "The mathematics of
  * RAID-6", 2004).
  */
 #ifndef _DSTB_CODE_H
@@ -10,15 +10,15 @@
 
 #include "map/map.h"
 
-#define DSTB_STRIPE_BYTES	(DST_DISK_STRIPE << 9)	/* of each shard */
-#define DSTB_CODE_SCRATCH	(3 * DSTB_STRIPE_BYTES)
+#define DSTB_ROW_BYTES		(DST_DISK_ROW << 9)	/* of each shard */
+#define DSTB_CODE_SCRATCH	(3 * DSTB_ROW_BYTES)
 
 /**
  * struct dstb_codeword - the same bytes of all shards
  * @geo:	the shape of the volume
  * @first:	those of shard 0; aligned to a sector
  * @pitch:	bytes from there to those of the next shard
- * @bytes:	their length: whole sectors, at most DSTB_STRIPE_BYTES
+ * @bytes:	their length: whole sectors, at most DSTB_ROW_BYTES
  * @scratch:	DSTB_CODE_SCRATCH bytes, aligned likewise
  */
 struct dstb_codeword {

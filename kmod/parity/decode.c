@@ -1,34 +1,34 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Decides what the shards that were read say about a stripe. Data has no checksums, so only a spare
+ * Decides what the shards that were read say about a row. Data has no checksums, so only a spare
  * shard can show that another one is wrong. No shard is rebuilt from shards that are known to
  * differ: a read that fails is better than one that returns garbage.
  *
  * All functions need process context.
  */
-#include "parity/stripes.h"
+#include "parity/rows.h"
 #include "regions/erasures.h"
 
 /* Returns the shards of data that lie beyond the end of the volume. They have only zeroes. */
-u32 dstb_stripe_beyond_end(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
+u32 dstb_row_beyond_end(const struct dstb_rows *s, const struct dstb_row *row)
 {
 	const struct dstb_geometry *geo = s->word.geo;
 	u32 shards = 0, i;
 
-	for (i = geo->data; i-- && dstb_sector_in(geo, stripe->address, i) >= geo->capacity;)
+	for (i = geo->data; i-- && dstb_sector_in(geo, row->address, i) >= geo->capacity;)
 		shards |= BIT(i);
 	return shards;
 }
 
 /* Returns the bit of the shard whose holder the operator calls wrong, or 0. */
-static u32 find_blamed(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
+static u32 find_blamed(const struct dstb_rows *s, const struct dstb_row *row)
 {
 	struct dstb_holders h;
 	u32 i;
 
 	if (uuid_is_null(&s->blamed))
 		return 0;
-	dstb_holders_find(&h, s->path->wi, stripe->address);
+	dstb_holders_find(&h, s->path->wi, row->address);
 	for (i = 0; i < h.entry.nr; i++)
 		if (uuid_equal(&h.nodes[i]->disk.uuid, &s->blamed))
 			return BIT(h.entry.shards[i]);
@@ -36,101 +36,101 @@ static u32 find_blamed(const struct dstb_stripes *s, const struct dstb_stripe *s
 }
 
 /* Any k shards agree. So only what a scrub has found before can speak against them. */
-static enum dstb_agreement recall(const struct dstb_stripes *s, const struct dstb_stripe *stripe)
+static enum dstb_agreement recall(const struct dstb_rows *s, const struct dstb_row *row)
 {
 	struct dstb_write_intent *wi = s->path->wi;
 
-	if (!dstb_mismatch_has(wi, stripe->address, DST_DISK_STRIPE) ||
-	    find_blamed(s, stripe) & ~stripe->valid)
+	if (!dstb_mismatch_has(wi, row->address, DST_DISK_ROW) ||
+	    find_blamed(s, row) & ~row->valid)
 		return DSTB_SHARDS_COMPARED;
-	if (dstb_stripe_is_mismatched(wi, stripe->address))
+	if (dstb_row_is_mismatched(wi, row->address))
 		return DSTB_SHARDS_DIFFER;
-	return dstb_mismatch_has_overflow(wi, stripe->address) ? DSTB_SHARDS_SUSPECT :
-								 DSTB_SHARDS_COMPARED;
+	return dstb_mismatch_has_overflow(wi, row->address) ? DSTB_SHARDS_SUSPECT :
+							      DSTB_SHARDS_COMPARED;
 }
 
-static enum dstb_agreement compare(const struct dstb_stripes *s, struct dstb_stripe *stripe)
+static enum dstb_agreement compare(const struct dstb_rows *s, struct dstb_row *row)
 {
-	struct dstb_codeword word = dstb_stripe_word(s, stripe);
+	struct dstb_codeword word = dstb_row_word(s, row);
 
 	/* The journal has torn transactions, and their checksums find them. */
-	if (stripe->address < dstb_journal_sectors(word.geo))
+	if (row->address < dstb_journal_sectors(word.geo))
 		return DSTB_SHARDS_COMPARED;
-	if (hweight16(stripe->valid) == word.geo->data)
-		return recall(s, stripe);
-	stripe->mismatched = dstb_code_correct(&word, stripe->valid, find_blamed(s, stripe),
-					       stripe->wrong);
-	return stripe->mismatched ? DSTB_SHARDS_DIFFER : DSTB_SHARDS_COMPARED;
+	if (hweight16(row->valid) == word.geo->data)
+		return recall(s, row);
+	row->mismatched = dstb_code_correct(&word, row->valid, find_blamed(s, row),
+					    row->wrong);
+	return row->mismatched ? DSTB_SHARDS_DIFFER : DSTB_SHARDS_COMPARED;
 }
 
 /**
- * dstb_stripe_decode() - compare the shards of a stripe, and rebuild the missing ones
- * @s:		the stripes
- * @stripe:	has all shards that can be read. Afterwards all are valid, unless they are too few,
+ * dstb_row_decode() - compare the shards of a row, and rebuild the missing ones
+ * @s:		the rows
+ * @row:	has all shards that can be read. Afterwards all are valid, unless they are too few,
  *		or differ
  */
-void dstb_stripe_decode(struct dstb_stripes *s, struct dstb_stripe *stripe)
+void dstb_row_decode(struct dstb_rows *s, struct dstb_row *row)
 {
-	struct dstb_codeword word = dstb_stripe_word(s, stripe);
-	u32 zeroes = dstb_stripe_beyond_end(s, stripe) & ~stripe->valid;
+	struct dstb_codeword word = dstb_row_word(s, row);
+	u32 zeroes = dstb_row_beyond_end(s, row) & ~row->valid;
 
-	dstb_stripe_clear(s, stripe, zeroes);
-	stripe->valid |= zeroes;
-	if (hweight16(stripe->valid) < word.geo->data)
+	dstb_row_clear(s, row, zeroes);
+	row->valid |= zeroes;
+	if (hweight16(row->valid) < word.geo->data)
 		return;
-	dstb_code_complete(&word, stripe->valid);
-	stripe->agreement = compare(s, stripe);
-	if (stripe->agreement != DSTB_SHARDS_DIFFER)
-		stripe->valid = dstb_all_shards(word.geo);
+	dstb_code_complete(&word, row->valid);
+	row->agreement = compare(s, row);
+	if (row->agreement != DSTB_SHARDS_DIFFER)
+		row->valid = dstb_all_shards(word.geo);
 }
 
 /**
- * dstb_stripe_mark_lost() - put markers in place of the missing data, and compute new parity
- * @s:		the stripes
- * @stripe:	has fewer than k valid shards. Afterwards all are valid
+ * dstb_row_mark_lost() - put markers in place of the missing data, and compute new parity
+ * @s:		the rows
+ * @row:	has fewer than k valid shards. Afterwards all are valid
  *
- * A marker is ordinary data, except that a read does not return it. So the stripe gets its
+ * A marker is ordinary data, except that a read does not return it. So the row gets its
  * redundancy back, a write ends the loss, and no list has to hold the lost blocks.
  */
-void dstb_stripe_mark_lost(struct dstb_stripes *s, struct dstb_stripe *stripe)
+void dstb_row_mark_lost(struct dstb_rows *s, struct dstb_row *row)
 {
-	struct dstb_codeword word = dstb_stripe_word(s, stripe);
-	unsigned long missing = dstb_data_shards(word.geo) & ~stripe->valid;
+	struct dstb_codeword word = dstb_row_word(s, row);
+	unsigned long missing = dstb_data_shards(word.geo) & ~row->valid;
 	struct dst_disk_marker *marker;
 	u32 shard, i;
 	u64 first;
 
-	dstb_stripe_clear(s, stripe, missing);
+	dstb_row_clear(s, row, missing);
 	for_each_set_bit(shard, &missing, word.geo->data) {
-		first = dstb_sector_in(word.geo, stripe->address, shard);
-		for (i = 0; i < DST_DISK_STRIPE && first + i < word.geo->capacity; i++) {
-			marker = dstb_stripe_data(s, stripe, shard) + (i << SECTOR_SHIFT);
+		first = dstb_sector_in(word.geo, row->address, shard);
+		for (i = 0; i < DST_DISK_ROW && first + i < word.geo->capacity; i++) {
+			marker = dstb_row_data(s, row, shard) + (i << SECTOR_SHIFT);
 			strscpy(marker->magic, DST_DISK_MARKER);
 			marker->sector = cpu_to_le64(first + i);
 		}
 	}
 	dstb_code_complete(&word, dstb_data_shards(word.geo));
-	stripe->valid = dstb_all_shards(word.geo);
+	row->valid = dstb_all_shards(word.geo);
 }
 
 /**
- * dstb_stripe_stand_in() - invent the missing data of a stripe, so that it fits the valid parity
- * @s:		the stripes
- * @stripe:	has fewer than k valid shards. These do not change
+ * dstb_row_stand_in() - invent the missing data of a row, so that it fits the valid parity
+ * @s:		the rows
+ * @row:	has fewer than k valid shards. These do not change
  *
  * The code is linear. So if a valid shard of data changes, new parity from the invented data is
  * also right for the true data. That can still be rebuilt if another shard returns.
  *
  * Return: the shards of parity for which that holds.
  */
-u32 dstb_stripe_stand_in(struct dstb_stripes *s, struct dstb_stripe *stripe)
+u32 dstb_row_stand_in(struct dstb_rows *s, struct dstb_row *row)
 {
-	struct dstb_codeword word = dstb_stripe_word(s, stripe);
-	u32 given = stripe->valid;
+	struct dstb_codeword word = dstb_row_word(s, row);
+	u32 given = row->valid;
 
 	while (hweight32(given) < word.geo->data)
 		given |= BIT(ffz(given));
-	dstb_stripe_clear(s, stripe, given & ~stripe->valid);
+	dstb_row_clear(s, row, given & ~row->valid);
 	dstb_code_complete(&word, given);
-	return stripe->valid & dstb_parity_shards(word.geo);
+	return row->valid & dstb_parity_shards(word.geo);
 }

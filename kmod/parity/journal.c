@@ -3,7 +3,7 @@
  * The ring of the journal, and the order of its transactions. A transaction is open from when it
  * gets its position until it is in its place. The tail is the oldest open one.
  *
- * A transaction that can't be stored is abandoned. It leaves a hole, at which a replay would stop.
+ * A transaction that can't be stored is aborted. It leaves a hole, at which a replay would stop.
  * One that is stored must reach its place. If it can't do so now, it stalls.
  *
  * The functions may sleep, unless they say otherwise.
@@ -18,7 +18,7 @@
 
 static u32 ring_size(const struct dstb_parity *parity)
 {
-	return dstb_journal_sectors(&parity->path->set->map.geo) / DST_DISK_STRIPE;
+	return dstb_journal_sectors(&parity->path->set->map.geo) / DST_DISK_ROW;
 }
 
 static u64 oldest_open(const struct dstb_journal *journal)
@@ -26,7 +26,7 @@ static u64 oldest_open(const struct dstb_journal *journal)
 	lockdep_assert_held(&journal->lock);
 	if (list_empty(&journal->open))
 		return journal->head;
-	return list_first_entry(&journal->open, struct dstb_coder, open)->position;
+	return list_first_entry(&journal->open, struct dstb_parity_worker, open)->position;
 }
 
 /**
@@ -102,23 +102,23 @@ static int await_change(struct dstb_parity *parity, long timeout)
 
 	mutex_unlock(&journal->lock);
 	if (dstb_wait_var(parity->path->set,
-			  has_changed(journal, seen) || dstb_stripes_must_yield(parity->path),
+			  has_changed(journal, seen) || dstb_rows_must_yield(parity->path),
 			  TASK_IDLE, timeout))
 		dstb_wait_var(parity->path->set, has_changed(journal, seen), TASK_IDLE, GRACE);
 	mutex_lock(&journal->lock);
 	return dstb_journal_refusal(parity, WRITE) ?:
-	       journal->changes == seen ? dstb_stripes_must_yield(parity->path) : 0;
+	       journal->changes == seen ? dstb_rows_must_yield(parity->path) : 0;
 }
 
 /* ---- storing a transaction ---- */
 
-/* Makes coder->log stand for @nr stripes of the journal. Any context. */
-void dstb_journal_locate(struct dstb_coder *coder, u64 position, u32 nr, u32 want)
+/* Makes worker->log stand for @nr rows of the journal. Any context. */
+void dstb_journal_locate(struct dstb_parity_worker *worker, u64 position, u32 nr, u32 want)
 {
-	u32 mask = ring_size(coder->parity) - 1;
+	u32 mask = ring_size(worker->parity) - 1;
 
-	for (coder->log.nr = 0; nr--; position++)
-		dstb_stripes_add(&coder->log, (position & mask) * DST_DISK_STRIPE, 1, want);
+	for (worker->log.nr = 0; nr--; position++)
+		dstb_rows_add(&worker->log, (position & mask) * DST_DISK_ROW, 1, want);
 }
 
 /* The journal begins unwritten, and a rescue may make it so again. All of it is zeroed at once. */
@@ -140,65 +140,65 @@ static int want_subextents(struct dstb_parity *parity, u32 needed)
 	return -EAGAIN;
 }
 
-/* Stripes are only as safe as their journal. So min_copies holds for that, too. */
-static int check_copies(const struct dstb_stripes *log)
+/* Rows are only as safe as their journal. So min_copies holds for that, too. */
+static int check_copies(const struct dstb_rows *log)
 {
 	struct dstb_node_set *set = log->path->set;
 
-	if (dstb_nodes_access(set, dstb_stripe_extent(log, log->all), true) ||
-	    dstb_nodes_access(set, dstb_stripe_extent(log, &log->all[log->nr - 1]), true))
+	if (dstb_nodes_access(set, dstb_row_extent(log, log->all), true) ||
+	    dstb_nodes_access(set, dstb_row_extent(log, &log->all[log->nr - 1]), true))
 		return dstb_setting(set, DST_SET_NO_WAIT) ? -ENOLINK : -EAGAIN;
 	return 0;
 }
 
 /* Opens a transaction, and begins its visit. Needs the lock. */
-static int reserve(struct dstb_coder *coder)
+static int reserve(struct dstb_parity_worker *worker)
 {
-	struct dstb_parity *parity = coder->parity;
+	struct dstb_parity *parity = worker->parity;
 	struct dstb_journal *journal = &parity->journal;
 	int err = dstb_journal_refusal(parity, WRITE);
-	struct dstb_stripes *log = &coder->log;
-	u32 nr = coder->data.nr + 1;
+	struct dstb_rows *log = &worker->log;
+	u32 nr = worker->data.nr + 1;
 
 	/* A replay may begin at the committed tail, so only what lies before that is free. */
 	while (!err && journal->head + nr - journal->tail.position > ring_size(parity))
 		err = await_change(parity, MAX_SCHEDULE_TIMEOUT);
-	dstb_journal_locate(coder, journal->head, nr, dstb_all_shards(log->word.geo));
-	err = err ?: dstb_visit_begin(&coder->visit, log) ?: check_copies(log) ?:
-	      dstb_stripes_may_write(log);
+	dstb_journal_locate(worker, journal->head, nr, dstb_all_shards(log->word.geo));
+	err = err ?: dstb_visit_begin(&worker->visit, log) ?: check_copies(log) ?:
+	      dstb_rows_may_write(log);
 	if (err)
 		return err;
-	dstb_for_each_stripe(log)
-		if (!stripe->want)
-			return want_subextents(parity, dstb_stripe_extent(log, stripe));
-	coder->position = journal->head;
-	coder->barrier = journal->barrier;
-	coder->stored = false;
-	list_add_tail(&coder->open, &journal->open);
+	dstb_for_each_row(log)
+		if (!row->want)
+			return want_subextents(parity, dstb_row_extent(log, row));
+	worker->position = journal->head;
+	worker->barrier = journal->barrier;
+	worker->stored = false;
+	list_add_tail(&worker->open, &journal->open);
 	journal->head += nr;
 	return 0;
 }
 
 /* Returns true if a replay would get as far as a transaction. */
-static bool is_reachable(const struct dstb_coder *coder)
+static bool is_reachable(const struct dstb_parity_worker *worker)
 {
-	const struct dstb_journal *journal = &coder->parity->journal;
-	const struct dstb_coder *earlier = coder;
+	const struct dstb_journal *journal = &worker->parity->journal;
+	const struct dstb_parity_worker *earlier = worker;
 
 	list_for_each_entry_continue_reverse(earlier, &journal->open, open)
 		if (!earlier->stored)
 			return false;
-	return journal->tail.position >= coder->barrier;
+	return journal->tail.position >= worker->barrier;
 }
 
 /* Lets the tail pass a transaction. Needs the lock. */
-static void close_transaction(struct dstb_coder *coder)
+static void close_transaction(struct dstb_parity_worker *worker)
 {
-	struct dstb_parity *parity = coder->parity;
+	struct dstb_parity *parity = worker->parity;
 	struct dstb_journal *journal = &parity->journal;
 	u64 passed;
 
-	list_del_init(&coder->open);
+	list_del_init(&worker->open);
 	dstb_journal_changed(parity);
 	if (journal->phase != DSTB_JOURNAL_OPEN)
 		return;
@@ -208,86 +208,89 @@ static void close_transaction(struct dstb_coder *coder)
 	queue_delayed_work(parity->wq, &journal->work, HZ);
 }
 
-static void abandon(struct dstb_coder *coder)
+static void abort_transaction(struct dstb_parity_worker *worker)
 {
-	struct dstb_journal *journal = &coder->parity->journal;
-	u64 end = coder->position + coder->log.nr;
-	struct dstb_coder *later = coder;
+	struct dstb_journal *journal = &worker->parity->journal;
+	u64 end = worker->position + worker->log.nr;
+	struct dstb_parity_worker *later = worker;
 
 	list_for_each_entry_continue(later, &journal->open, open)
 		later->barrier = max(later->barrier, end);
 	journal->barrier = max(journal->barrier, end);
-	close_transaction(coder);
+	close_transaction(worker);
 }
 
 /**
  * dstb_journal_store() - write a transaction to the journal
- * @coder:	has the new data of its stripes, and gets their parity
+ * @worker:	has the new data of its rows, and gets their parity
  *
  * Return: 0 if each replay would find it. It must then be finished, or stall. Otherwise an error of
- * dstb_stripes_write(), and its stripes must stay as they are.
+ * dstb_rows_write(), and its rows must stay as they are.
  */
-int dstb_journal_store(struct dstb_coder *coder)
+int dstb_journal_store(struct dstb_parity_worker *worker)
 {
-	struct dstb_journal *journal = &coder->parity->journal;
+	struct dstb_journal *journal = &worker->parity->journal;
 	struct dstb_tail finished;
 	int err;
 
 	mutex_lock(&journal->lock);
-	err = reserve(coder);
+	err = reserve(worker);
 	finished = journal->tail;
 	/* A second replay may not get beyond a hole. So the first one must not begin there. */
 	if (finished.position >= journal->barrier)
 		finished.position = oldest_open(journal);
 	mutex_unlock(&journal->lock);
 	if (err) {
-		dstb_visit_end(&coder->visit, &coder->log);
+		dstb_visit_end(&worker->visit, &worker->log);
 		return err;
 	}
-	dstb_transaction_seal(coder, finished.id, finished.position);
-	err = dstb_visit_write(&coder->visit, &coder->log) ?: check_copies(&coder->log);
-	dstb_visit_end(&coder->visit, &coder->log);
+	dstb_transaction_seal(worker, finished.id, finished.position);
+	err = dstb_visit_write(&worker->visit, &worker->log) ?: check_copies(&worker->log);
+	dstb_visit_end(&worker->visit, &worker->log);
 
 	guard(mutex)(&journal->lock);
-	coder->stored = !err;
-	dstb_journal_changed(coder->parity);
-	while (!err && !is_reachable(coder))
-		err = await_change(coder->parity, MAX_SCHEDULE_TIMEOUT);
+	worker->stored = !err;
+	dstb_journal_changed(worker->parity);
+	while (!err && !is_reachable(worker))
+		err = await_change(worker->parity, MAX_SCHEDULE_TIMEOUT);
 	if (err)
-		abandon(coder);
+		abort_transaction(worker);
 	return err;
 }
 
-static bool ends_erasures(struct dstb_coder *coder)
+static bool ends_erasures(struct dstb_parity_worker *worker)
 {
-	dstb_for_each_stripe(&coder->data)
-		if (stripe->want & dstb_erased_shards(coder->parity->path->wi, stripe->address))
+	dstb_for_each_row(&worker->data)
+		if (row->want & dstb_erased_shards(worker->parity->path->wi, row->address))
 			return true;
 	return false;
 }
 
 /* Notes that a stored transaction is in its place. */
-void dstb_journal_finish(struct dstb_coder *coder)
+void dstb_journal_finish(struct dstb_parity_worker *worker)
 {
-	struct dstb_journal *journal = &coder->parity->journal;
-	bool needs_commit = ends_erasures(coder);
+	struct dstb_journal *journal = &worker->parity->journal;
+	bool needs_commit = ends_erasures(worker);
 
-	dstb_transaction_placed(coder);
+	dstb_transaction_placed(worker);
 	guard(mutex)(&journal->lock);
 	/* Until the list is committed, a replay must end them again. So no header may skip it. */
 	if (needs_commit)
-		journal->barrier = max(journal->barrier, coder->position + coder->log.nr);
-	list_del_init_careful(&coder->list);
-	close_transaction(coder);
+		journal->barrier = max(journal->barrier, worker->position + worker->log.nr);
+	list_del_init_careful(&worker->list);
+	close_transaction(worker);
 }
 
-/* Gives a stored transaction and its coder to the journal's work. Its stripes are still locked. */
-void dstb_journal_stall(struct dstb_coder *coder, int err)
+/*
+ * Gives a stored transaction and its parity worker to the journal's work. Its rows are still
+ * locked.
+ */
+void dstb_journal_stall(struct dstb_parity_worker *worker, int err)
 {
-	struct dstb_parity *parity = coder->parity;
+	struct dstb_parity *parity = worker->parity;
 
 	guard(mutex)(&parity->journal.lock);
-	list_add_tail(&coder->list, &parity->journal.stalled);
+	list_add_tail(&worker->list, &parity->journal.stalled);
 	dstb_journal_changed(parity);
 	if (!err)
 		return;
@@ -337,14 +340,14 @@ bool dstb_journal_has_discarded(struct dstb_parity *parity)
 	return parity->journal.asked < parity->journal.discarded;
 }
 
-/* Returns true if a replay could need the stripe at an @address of the journal. */
+/* Returns true if a replay could need the row at an @address of the journal. */
 bool dstb_journal_is_live(struct dstb_parity *parity, u64 address)
 {
 	struct dstb_journal *journal = &parity->journal;
 
 	guard(mutex)(&journal->lock);
 	return journal->phase != DSTB_JOURNAL_OPEN ||
-	       ((address / DST_DISK_STRIPE - journal->tail.position) & (ring_size(parity) - 1)) <
+	       ((address / DST_DISK_ROW - journal->tail.position) & (ring_size(parity) - 1)) <
 	       journal->head - journal->tail.position;
 }
 

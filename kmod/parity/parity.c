@@ -53,8 +53,8 @@ int dstb_parity_init(struct dstb_io_path *path, const struct dstb_parity_ops *op
 	init_journal(parity, tail);
 	path->parity = parity;
 	path->coding = &dstb_parity_coding;
-	for (i = 0; i < DSTB_READ_CODERS + DSTB_WRITE_CODERS; i++)
-		if (!dstb_parity_add_coder(parity, i < DSTB_READ_CODERS ? READ : WRITE))
+	for (i = 0; i < DSTB_PARITY_READERS + DSTB_PARITY_WRITERS; i++)
+		if (!dstb_parity_add_worker(parity, i < DSTB_PARITY_READERS ? READ : WRITE))
 			return -ENOMEM;
 	parity->wq = alloc_workqueue("dstb-parity", WQ_MEM_RECLAIM | WQ_UNBOUND, 0);
 	return parity->wq ? 0 : -ENOMEM;
@@ -87,8 +87,8 @@ void dstb_parity_exit(struct dstb_parity *parity)
 		parity->path->parity = NULL;
 	if (parity->wq)
 		destroy_workqueue(parity->wq);
-	for (i = 0; i < parity->nr_coders; i++)
-		vfree(parity->coders[i]);
+	for (i = 0; i < parity->nr_workers; i++)
+		vfree(parity->workers[i]);
 	xa_destroy(&parity->journal.latest);
 	kfree(parity);
 }

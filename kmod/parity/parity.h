@@ -3,33 +3,34 @@
  * The requests of a volume with parity. docs/dev/parity.md has the rules.
  *
  * A read of a healthy shard has one leg, and takes no lock. All other requests wait in a queue for
- * a coder. That takes a batch of them, locks their stripes, and serves them with synchronous I/O.
- * Its writes are one transaction: they go to the journal first, and then to their place.
+ * a parity worker. That takes a batch of them, locks their rows, and serves them with synchronous
+ * I/O. Its writes are one transaction: they go to the journal first, and then to their place.
  */
 #ifndef _DSTB_PARITY_H
 #define _DSTB_PARITY_H
 
-#include "parity/stripes.h"
+#include "parity/rows.h"
 
-#define DSTB_READ_CODERS	3
-#define DSTB_WRITE_CODERS	6
-#define DSTB_MAX_CODERS		64	/* a replay makes more if all have stalled */
+#define DSTB_PARITY_READERS	3
+#define DSTB_PARITY_WRITERS	6
+#define DSTB_MAX_PARITY_WORKERS	64	/* a replay makes more if all have stalled */
 
 /**
- * struct dstb_coder - serves one batch of reads or of writes at a time. It has all its memory
+ * struct dstb_parity_worker - serves one batch of reads or of writes at a time. It has all its
+ *		memory
  * @parity:	of its volume
  * @rw:		READ or WRITE
  * @work:	takes a batch, and serves it
- * @list:	among the idle coders, or the stalled ones
+ * @list:	among the idle parity workers, or the stalled ones
  * @open:	among the open transactions. The journal's lock protects it, and the next three
  * @position:	of its transaction in the journal
  * @barrier:	that goes to its place only when the committed tail has got here
  * @stored:	the journal has it. In the replay: it could be read
- * @data:	the stripes of the batch
+ * @data:	the rows of the batch
  * @log:	the same memory after a header, with addresses in the journal
- * @visit:	for the journal, and for stripes that have no requests any more
+ * @visit:	for the journal, and for rows that have no requests any more
  */
-struct dstb_coder {
+struct dstb_parity_worker {
 	struct dstb_parity *parity;
 	int rw;
 	struct work_struct work;
@@ -38,8 +39,8 @@ struct dstb_coder {
 	u64 position;
 	u64 barrier;
 	bool stored;
-	struct dstb_stripes data;
-	struct dstb_stripes log;
+	struct dstb_rows data;
+	struct dstb_rows log;
 	struct dstb_visit visit;
 };
 
@@ -52,21 +53,21 @@ enum dstb_journal_phase {
 };
 
 /**
- * struct dstb_journal - the journal of a volume. Positions count stripes
+ * struct dstb_journal - the journal of a volume. Positions count rows
  * @lock:	protects the rest. Nobody waits for I/O with it
  * @phase:	enum dstb_journal_phase. Read anywhere
  * @tail:	the committed one, while it is open. Else the one that records are to have
  * @asked:	the position of the last tail that was given to a commit
  * @head:	of the next transaction, also in the replay
- * @barrier:	the end of the last transaction that was abandoned, or has ended erasures
+ * @barrier:	the end of the last transaction that was aborted, or has ended erasures
  * @discarded:	@head when subextents last became unwritten
- * @open:	coders whose transactions are not finished, the oldest first
+ * @open:	parity workers whose transactions are not finished, the oldest first
  * @stalled:	those of them that have no requests any more. @work tries them again
  * @err:	why they have stalled, or why the replay does not go on; or 0. Read anywhere
  * @end:	of the transactions that the replay repeats. Only @work uses it and the next three
  * @unreadable:	jiffies since which the replay can't read a transaction, or 0
- * @latest:	for each of their stripes, the position of the last one that has it
- * @loaded:	the coder with the transaction that the replay stores again, or NULL
+ * @latest:	for each of their rows, the position of the last one that has it
+ * @loaded:	the parity worker with the transaction that the replay stores again, or NULL
  * @changes:	counts the changes of all this. Read anywhere; wait for the node set
  * @work:	replay.c
  */
@@ -84,18 +85,18 @@ struct dstb_journal {
 	u64 end;
 	unsigned long unreadable;
 	struct xarray latest;
-	struct dstb_coder *loaded;
+	struct dstb_parity_worker *loaded;
 	u32 changes;
 	struct delayed_work work;
 };
 
 /**
- * struct dstb_coder_queue - the reads or the writes that wait for a coder
+ * struct dstb_parity_worker_queue - the reads or the writes that wait for a parity worker
  * @requests:	the oldest first
- * @idle:	coders
- * @starting:	a coder is about to take a batch
+ * @idle:	parity workers
+ * @starting:	a parity worker is about to take a batch
  */
-struct dstb_coder_queue {
+struct dstb_parity_worker_queue {
 	struct list_head requests;
 	struct list_head idle;
 	bool starting;
@@ -119,14 +120,15 @@ struct dstb_parity_ops {
  * struct dstb_parity - what a volume with parity has besides its I/O path
  * @path:	that path
  * @ops:	callbacks to the owner
- * @wq:		runs the coders and the replay. None of them waits for one that has not begun
+ * @wq:		runs the parity workers and the replay. None of them waits for one that has not
+ *		begun
  * @journal:	its journal
  * @lock:	protects the next three; irq-safe. The range lock nests inside it
  * @queues:	for READ and WRITE
  * @admitted:	writes that count in their regions, or are about to
  * @waiting:	the other writes
- * @nr_coders:	length of @coders. Only the journal's work changes it
- * @coders:	all of them
+ * @nr_workers:	length of @workers. Only the journal's work changes it
+ * @workers:	all of them
  */
 struct dstb_parity {
 	struct dstb_io_path *path;
@@ -134,30 +136,30 @@ struct dstb_parity {
 	struct workqueue_struct *wq;
 	struct dstb_journal journal;
 	spinlock_t lock; /* protects queues, admitted, waiting */
-	struct dstb_coder_queue queues[2];
+	struct dstb_parity_worker_queue queues[2];
 	u32 admitted;
 	struct list_head waiting;
-	u32 nr_coders;
-	struct dstb_coder *coders[DSTB_MAX_CODERS];
+	u32 nr_workers;
+	struct dstb_parity_worker *workers[DSTB_MAX_PARITY_WORKERS];
 };
 
-/* Returns true if some stripes are whole only in memory and in the journal. Any context. */
+/* Returns true if some rows are whole only in memory and in the journal. Any context. */
 static inline bool dstb_journal_is_stalled(const struct dstb_parity *parity)
 {
 	return !list_empty_careful(&parity->journal.stalled);
 }
 
 /* batch.c */
-bool dstb_parity_add_coder(struct dstb_parity *parity, int rw);
+bool dstb_parity_add_worker(struct dstb_parity *parity, int rw);
 
 /* journal.c */
 int dstb_journal_refusal(const struct dstb_parity *parity, int rw);
 const char *dstb_journal_trouble(const struct dstb_parity *parity);
 void dstb_journal_changed(struct dstb_parity *parity);
-void dstb_journal_locate(struct dstb_coder *coder, u64 position, u32 nr, u32 want);
-int dstb_journal_store(struct dstb_coder *coder);
-void dstb_journal_finish(struct dstb_coder *coder);
-void dstb_journal_stall(struct dstb_coder *coder, int err);
+void dstb_journal_locate(struct dstb_parity_worker *worker, u64 position, u32 nr, u32 want);
+int dstb_journal_store(struct dstb_parity_worker *worker);
+void dstb_journal_finish(struct dstb_parity_worker *worker);
+void dstb_journal_stall(struct dstb_parity_worker *worker, int err);
 void dstb_journal_note_discard(struct dstb_parity *parity);
 int dstb_journal_settle(struct dstb_parity *parity);
 bool dstb_journal_has_discarded(struct dstb_parity *parity);
@@ -167,8 +169,8 @@ void dstb_journal_note_tail(struct dstb_parity *parity, struct dstb_tail *tail);
 void dstb_journal_committed(struct dstb_parity *parity, const struct dstb_tail *tail);
 
 /* modify.c */
-int dstb_modify_refusal(struct dstb_stripes *s, const struct dstb_stripe *stripe);
-int dstb_modify_begin(struct dstb_coder *coder);
+int dstb_modify_refusal(struct dstb_rows *s, const struct dstb_row *row);
+int dstb_modify_begin(struct dstb_parity_worker *worker);
 
 /* parity.c */
 int dstb_parity_init(struct dstb_io_path *path, const struct dstb_parity_ops *ops,
@@ -178,16 +180,16 @@ void dstb_parity_stop(struct dstb_parity *parity);
 void dstb_parity_exit(struct dstb_parity *parity);
 
 /* queue.c */
-u32 dstb_request_stripes(const struct dstb_io *io, u64 *address);
-u32 dstb_coders_news(const struct dstb_parity *parity);
-void dstb_coders_end(struct dstb_io *io, int err, u32 news);
-void dstb_coders_request(struct dstb_io *io);
-void dstb_coders_again(struct dstb_io *io);
-void dstb_coders_resume(struct dstb_intent *intent);
-void dstb_coders_refuse_writes(struct dstb_parity *parity);
-void dstb_coders_take(struct dstb_coder *coder, struct list_head *batch);
-struct dstb_coder *dstb_coder_get(struct dstb_parity *parity);
-void dstb_coder_put(struct dstb_coder *coder);
+u32 dstb_request_rows(const struct dstb_io *io, u64 *address);
+u32 dstb_parity_workers_news(const struct dstb_parity *parity);
+void dstb_parity_workers_end(struct dstb_io *io, int err, u32 news);
+void dstb_parity_workers_request(struct dstb_io *io);
+void dstb_parity_workers_again(struct dstb_io *io);
+void dstb_parity_workers_resume(struct dstb_intent *intent);
+void dstb_parity_workers_refuse_writes(struct dstb_parity *parity);
+void dstb_parity_workers_take(struct dstb_parity_worker *worker, struct list_head *batch);
+struct dstb_parity_worker *dstb_parity_worker_get(struct dstb_parity *parity);
+void dstb_parity_worker_put(struct dstb_parity_worker *worker);
 
 /* replay.c */
 void dstb_replay_end(struct dstb_parity *parity);
@@ -197,17 +199,19 @@ void dstb_replay_work_fn(struct work_struct *work);
 extern const struct dstb_io_coding dstb_parity_coding;
 
 /* scan.c */
-int dstb_scan_headers(struct dstb_coder *coder, u64 *start, u64 *last);
-int dstb_scan_load(struct dstb_coder *coder, u64 position);
+int dstb_scan_headers(struct dstb_parity_worker *worker, u64 *start, u64 *last);
+int dstb_scan_load(struct dstb_parity_worker *worker, u64 position);
 
 /* transaction.c */
-void dstb_transaction_seal(struct dstb_coder *coder, u64 id, u64 finished);
-const struct dst_disk_transaction *dstb_transaction_header(const struct dstb_coder *coder, u32 i,
-							   u64 id, u64 position);
-void dstb_transaction_list(struct dstb_coder *coder, const struct dst_disk_transaction *header);
-bool dstb_transaction_unpack(struct dstb_coder *coder, const struct dst_disk_transaction *header);
-int dstb_transaction_erase_parity(struct dstb_coder *coder);
-int dstb_transaction_end_mismatches(struct dstb_coder *coder);
-void dstb_transaction_placed(struct dstb_coder *coder);
+void dstb_transaction_seal(struct dstb_parity_worker *worker, u64 id, u64 finished);
+const struct dst_disk_transaction *dstb_transaction_header(const struct dstb_parity_worker *worker,
+							   u32 i, u64 id, u64 position);
+void dstb_transaction_list(struct dstb_parity_worker *worker,
+			   const struct dst_disk_transaction *header);
+bool dstb_transaction_unpack(struct dstb_parity_worker *worker,
+			     const struct dst_disk_transaction *header);
+int dstb_transaction_erase_parity(struct dstb_parity_worker *worker);
+int dstb_transaction_end_mismatches(struct dstb_parity_worker *worker);
+void dstb_transaction_placed(struct dstb_parity_worker *worker);
 
 #endif /* _DSTB_PARITY_H */

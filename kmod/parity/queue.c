@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The way of a request to a coder, and its end. It takes these in order: the gate of its extent;
- * for a write, its region; a coder; the lock of its stripes. So a coder waits for no other request,
- * and a resync that has locked a region finds only whole stripes.
+ * The way of a request to a parity worker, and its end. It takes these in order: the gate of its extent;
+ * for a write, its region; a parity worker; the lock of its rows. So a parity worker waits for no
+ * other request, and a resync that has locked a region finds only whole rows.
  *
  * The functions run in any context, unless they say otherwise.
  */
@@ -20,19 +20,19 @@ static struct dstb_io *first_of(struct list_head *requests)
 	return list_first_entry_or_null(requests, struct dstb_io, range_lock.wait);
 }
 
-/* Returns how many stripes a request touches. @address gets that of the first one. */
-u32 dstb_request_stripes(const struct dstb_io *io, u64 *address)
+/* Returns how many rows a request touches. @address gets that of the first one. */
+u32 dstb_request_rows(const struct dstb_io *io, u64 *address)
 {
 	const struct bio *bio = io->req.bio;
 	u64 run, last = dstb_address_of(&io->path->set->map.geo, bio_end_sector(bio) - 1, &run);
-	u32 unit = bio_sectors(bio) > DST_DISK_CHUNK ? DST_DISK_CHUNK : DST_DISK_STRIPE;
+	u32 unit = bio_sectors(bio) > DST_DISK_CHUNK ? DST_DISK_CHUNK : DST_DISK_ROW;
 
 	*address = round_down(io->address, unit);
-	return (round_up(last + 1, unit) - *address) / DST_DISK_STRIPE;
+	return (round_up(last + 1, unit) - *address) / DST_DISK_ROW;
 }
 
 /* Returns a number that changes when a request that has to wait may be able to go on. */
-u32 dstb_coders_news(const struct dstb_parity *parity)
+u32 dstb_parity_workers_news(const struct dstb_parity *parity)
 {
 	const struct dstb_io_path *path = parity->path;
 
@@ -40,36 +40,37 @@ u32 dstb_coders_news(const struct dstb_parity *parity)
 	       READ_ONCE(parity->journal.phase) + (dstb_journal_is_stalled(parity) << 16);
 }
 
-/* Only one coder starts at a time, so that it gets all requests that come meanwhile. */
-static void start_coder(struct dstb_parity *parity, struct dstb_coder_queue *queue)
+/* Only one parity worker starts at a time, so that it gets all requests that come meanwhile. */
+static void start_worker(struct dstb_parity *parity, struct dstb_parity_worker_queue *queue)
 {
-	struct dstb_coder *coder = list_first_entry_or_null(&queue->idle, struct dstb_coder, list);
+	struct dstb_parity_worker *worker =
+		list_first_entry_or_null(&queue->idle, struct dstb_parity_worker, list);
 
 	lockdep_assert_held(&parity->lock);
-	if (!coder || queue->starting || list_empty(&queue->requests))
+	if (!worker || queue->starting || list_empty(&queue->requests))
 		return;
 	queue->starting = true;
-	list_del_init(&coder->list);
-	queue_work(parity->wq, &coder->work);
+	list_del_init(&worker->list);
+	queue_work(parity->wq, &worker->work);
 }
 
 static void enqueue(struct dstb_io *io)
 {
 	struct dstb_parity *parity = io->path->parity;
 	int rw = op_is_write(io->req.op), err;
-	u32 news = dstb_coders_news(parity);
+	u32 news = dstb_parity_workers_news(parity);
 	unsigned long flags;
 
-	/* Under the lock: pairs with dstb_coders_refuse_writes(). */
+	/* Under the lock: pairs with dstb_parity_workers_refuse_writes(). */
 	spin_lock_irqsave(&parity->lock, flags);
 	err = dstb_journal_refusal(parity, rw);
 	if (!err) {
 		list_add_tail(&io->range_lock.wait, &parity->queues[rw].requests);
-		start_coder(parity, &parity->queues[rw]);
+		start_worker(parity, &parity->queues[rw]);
 	}
 	spin_unlock_irqrestore(&parity->lock, flags);
 	if (err)
-		dstb_coders_end(io, err, news);
+		dstb_parity_workers_end(io, err, news);
 }
 
 /* Returns as dstb_journal_refusal(). It also knows if the extent of a write has too few shards. */
@@ -93,12 +94,12 @@ static int write_refusal(const struct dstb_io *io)
 
 static void enter_region(struct dstb_io *io)
 {
-	u32 news = dstb_coders_news(io->path->parity);
+	u32 news = dstb_parity_workers_news(io->path->parity);
 	int err = io->intent.region ? 0 : write_refusal(io);
 
 	/* A rescue takes each bit for a write. So one that can't begin sets none. */
 	if (err) {
-		dstb_coders_end(io, err, news);
+		dstb_parity_workers_end(io, err, news);
 		return;
 	}
 	switch (dstb_write_intent_begin(io->path->wi, &io->intent, io->address, false)) {
@@ -106,14 +107,15 @@ static void enter_region(struct dstb_io *io)
 		enqueue(io);
 		break;
 	case DSTB_INTENT_WAITS:
-		break; /* dstb_coders_resume() goes on */
+		break; /* dstb_parity_workers_resume() goes on */
 	default:
-		dstb_coders_end(io, blk_status_to_errno(dstb_nodes_write_error(io->path->set)), 0);
+		dstb_parity_workers_end(
+			io, blk_status_to_errno(dstb_nodes_write_error(io->path->set)), 0);
 	}
 }
 
 /* The resume() of the bitmap of a volume with parity. */
-void dstb_coders_resume(struct dstb_intent *intent)
+void dstb_parity_workers_resume(struct dstb_intent *intent)
 {
 	if (intent->sleeper)
 		complete(intent->sleeper);
@@ -121,8 +123,8 @@ void dstb_coders_resume(struct dstb_intent *intent)
 		dstb_io_later(container_of(intent, struct dstb_io, intent), enter_region);
 }
 
-/* Gives a request to the coders. It has passed its gate. */
-void dstb_coders_request(struct dstb_io *io)
+/* Gives a request to the parity workers. It has passed its gate. */
+void dstb_parity_workers_request(struct dstb_io *io)
 {
 	struct dstb_parity *parity = io->path->parity;
 
@@ -149,7 +151,7 @@ static void resume_waiter(struct dstb_range_lock_entry *waiter)
 	enqueue(container_of(waiter, struct dstb_io, range_lock));
 }
 
-static void unlock_stripes(struct dstb_io *io)
+static void unlock_rows(struct dstb_io *io)
 {
 	if (io->range_locked)
 		dstb_range_lock_end(&io->path->range_lock, &io->range_lock, resume_waiter);
@@ -157,9 +159,9 @@ static void unlock_stripes(struct dstb_io *io)
 }
 
 /* Puts a request of a batch back into the queue. */
-void dstb_coders_again(struct dstb_io *io)
+void dstb_parity_workers_again(struct dstb_io *io)
 {
-	unlock_stripes(io);
+	unlock_rows(io);
 	enqueue(io);
 }
 
@@ -181,20 +183,20 @@ static void leave_region(struct dstb_io *io)
 }
 
 /**
- * dstb_coders_end() - end a request that was given to the coders
+ * dstb_parity_workers_end() - end a request that was given to the parity workers
  * @io:		the request, in no list
  * @err:	0; -EAGAIN to hold its bio, which then keeps nothing; or an error
- * @news:	for -EAGAIN: dstb_coders_news() before the reason was found
+ * @news:	for -EAGAIN: dstb_parity_workers_news() before the reason was found
  */
-void dstb_coders_end(struct dstb_io *io, int err, u32 news)
+void dstb_parity_workers_end(struct dstb_io *io, int err, u32 news)
 {
 	struct dstb_io_path *path = io->path;
 
 	atomic_dec(&path->nr_queued);
-	unlock_stripes(io);
+	unlock_rows(io);
 	if (op_is_write(io->req.op))
 		leave_region(io);
-	/* A move knows of the stripes already. dstb_io_free() would mark other addresses. */
+	/* A move knows of the rows already. dstb_io_free() would mark other addresses. */
 	dstb_gate_leave(&path->wi->gates, io->extent);
 	io->extent = DSTB_NO_EXTENT;
 	if (err != -EAGAIN) {
@@ -203,13 +205,16 @@ void dstb_coders_end(struct dstb_io *io, int err, u32 news)
 	}
 	percpu_ref_get(&path->inflight);
 	dstb_io_hold_request(io);
-	if (news != dstb_coders_news(path->parity))
+	if (news != dstb_parity_workers_news(path->parity))
 		dstb_io_kick_held(path);
 	percpu_ref_put(&path->inflight);
 }
 
-/* Ends the writes in the queue after a transaction has stalled. No coder may be left for them. */
-void dstb_coders_refuse_writes(struct dstb_parity *parity)
+/*
+ * Ends the writes in the queue after a transaction has stalled. No parity worker may be left for
+ * them.
+ */
+void dstb_parity_workers_refuse_writes(struct dstb_parity *parity)
 {
 	struct dstb_io *io, *next;
 	LIST_HEAD(requests);
@@ -221,69 +226,71 @@ void dstb_coders_refuse_writes(struct dstb_parity *parity)
 }
 
 /**
- * dstb_coders_take() - make a batch
- * @coder:	has just started. Gets the stripes of the batch, locked
- * @batch:	gets the requests; perhaps none. Those for the same stripes share them
+ * dstb_parity_workers_take() - make a batch
+ * @worker:	has just started. Gets the rows of the batch, locked
+ * @batch:	gets the requests; perhaps none. Those for the same rows share them
  *
- * Writes come in bursts. If each coder took the first write that it sees, the rest would wait for
- * a whole transaction. So a coder lets the burst arrive, and then takes about a quarter of it.
+ * Writes come in bursts. If each parity worker took the first write that it sees, the rest would
+ * wait for a whole transaction. So a parity worker lets the burst arrive, and then takes about a
+ * quarter of it.
  *
  * Context: process, may sleep.
  */
-void dstb_coders_take(struct dstb_coder *coder, struct list_head *batch)
+void dstb_parity_workers_take(struct dstb_parity_worker *worker, struct list_head *batch)
 {
-	struct dstb_parity *parity = coder->parity;
-	struct dstb_coder_queue *queue = &parity->queues[coder->rw];
-	struct dstb_stripes *s = &coder->data;
+	struct dstb_parity *parity = worker->parity;
+	struct dstb_parity_worker_queue *queue = &parity->queues[worker->rw];
+	struct dstb_rows *s = &worker->data;
 	u32 ranges = MAX_RANGES, nr;
 	struct dstb_io *io;
 	u64 address;
 
 	s->nr = 0;
 	/* A stale count only changes the size of one batch. */
-	if (coder->rw == WRITE && data_race(parity->admitted) > 1)
+	if (worker->rw == WRITE && data_race(parity->admitted) > 1)
 		usleep_range(GATHER_US, GATHER_US + 1);
 	guard(spinlock_irqsave)(&parity->lock);
-	if (coder->rw == WRITE)
+	if (worker->rw == WRITE)
 		ranges = clamp_t(u32, parity->admitted / 4, MIN_RANGES, MAX_RANGES);
 	while ((io = first_of(&queue->requests))) {
-		nr = dstb_request_stripes(io, &address);
-		if (dstb_stripes_find(s, address, nr)) {
+		nr = dstb_request_rows(io, &address);
+		if (dstb_rows_find(s, address, nr)) {
 			list_move_tail(&io->range_lock.wait, batch);
 			continue;
 		}
-		if (s->nr + nr > dstb_stripes_room(s->word.geo) || !ranges--)
+		if (s->nr + nr > dstb_rows_room(s->word.geo) || !ranges--)
 			break;
 		list_del(&io->range_lock.wait);
 		if (!dstb_range_lock_begin(&parity->path->range_lock, &io->range_lock, address,
-					   nr * DST_DISK_STRIPE))
+					   nr * DST_DISK_ROW))
 			continue; /* resume_waiter() goes on */
 		io->range_locked = true;
 		list_add_tail(&io->range_lock.wait, batch);
-		dstb_stripes_add(s, address, nr, 0);
+		dstb_rows_add(s, address, nr, 0);
 	}
 	queue->starting = false;
-	start_coder(parity, queue);
+	start_worker(parity, queue);
 }
 
-/* Returns a coder of writes for the replay, or NULL if all have stalled. */
-struct dstb_coder *dstb_coder_get(struct dstb_parity *parity)
+/* Returns a parity worker of writes for the replay, or NULL if all have stalled. */
+struct dstb_parity_worker *dstb_parity_worker_get(struct dstb_parity *parity)
 {
-	struct dstb_coder *coder;
+	struct dstb_parity_worker *worker;
 
 	guard(spinlock_irqsave)(&parity->lock);
-	coder = list_first_entry_or_null(&parity->queues[WRITE].idle, struct dstb_coder, list);
-	if (coder)
-		list_del_init(&coder->list);
-	return coder;
+	worker = list_first_entry_or_null(&parity->queues[WRITE].idle, struct dstb_parity_worker,
+					  list);
+	if (worker)
+		list_del_init(&worker->list);
+	return worker;
 }
 
-/* Lets a coder take the next batch. */
-void dstb_coder_put(struct dstb_coder *coder)
+/* Lets a parity worker take the next batch. */
+void dstb_parity_worker_put(struct dstb_parity_worker *worker)
 {
-	struct dstb_parity *parity = coder->parity;
+	struct dstb_parity *parity = worker->parity;
 
 	guard(spinlock_irqsave)(&parity->lock);
-	list_add(&coder->list, &parity->queues[coder->rw].idle);
-	start_coder(parity, &parity->queues[coder->rw]);
+	list_add(&worker->list, &parity->queues[worker->rw].idle);
+	start_worker(parity, &parity->queues[worker->rw]);
 }

@@ -15,30 +15,32 @@
 
 /* ---- stalled transactions ---- */
 
-static int place(struct dstb_coder *coder)
+static int place(struct dstb_parity_worker *worker)
 {
-	struct dstb_stripes *data = &coder->data;
-	int err = dstb_visit_begin(&coder->visit, data) ?: dstb_stripes_may_write(data) ?:
-		  dstb_transaction_erase_parity(coder) ?: dstb_transaction_end_mismatches(coder) ?:
-		  dstb_visit_write(&coder->visit, data);
+	struct dstb_rows *data = &worker->data;
+	int err = dstb_visit_begin(&worker->visit, data)	  ?:
+			  dstb_rows_may_write(data)		  ?:
+			  dstb_transaction_erase_parity(worker)	  ?:
+			  dstb_transaction_end_mismatches(worker) ?:
+			  dstb_visit_write(&worker->visit, data);
 
 	if (!err)
-		dstb_journal_finish(coder);
-	dstb_visit_end(&coder->visit, data);
+		dstb_journal_finish(worker);
+	dstb_visit_end(&worker->visit, data);
 	if (!err)
-		dstb_coder_put(coder);
+		dstb_parity_worker_put(worker);
 	return err;
 }
 
 static int place_stalled(struct dstb_parity *parity)
 {
-	struct dstb_coder *stalled[DSTB_MAX_CODERS], *coder;
+	struct dstb_parity_worker *stalled[DSTB_MAX_PARITY_WORKERS], *worker;
 	u32 nr = 0, i;
 	int err = 0;
 
 	scoped_guard(mutex, &parity->journal.lock)
-		list_for_each_entry(coder, &parity->journal.stalled, list)
-			stalled[nr++] = coder;
+		list_for_each_entry(worker, &parity->journal.stalled, list)
+			stalled[nr++] = worker;
 	for (i = 0; i < nr; i++)
 		err = place(stalled[i]) ?: err;
 	return err;
@@ -46,26 +48,26 @@ static int place_stalled(struct dstb_parity *parity)
 
 /* ---- the replay ---- */
 
-/* Notes the stripes of a transaction that the scan has read. Returns 0 or -ENOMEM. */
-static int note_stripes(struct dstb_coder *coder, u64 position)
+/* Notes the rows of a transaction that the scan has read. Returns 0 or -ENOMEM. */
+static int note_rows(struct dstb_parity_worker *worker, u64 position)
 {
-	dstb_for_each_stripe(&coder->data)
-		if (xa_is_err(xa_store(&coder->parity->journal.latest,
-				       stripe->address / DST_DISK_STRIPE,
+	dstb_for_each_row(&worker->data)
+		if (xa_is_err(xa_store(&worker->parity->journal.latest,
+				       row->address / DST_DISK_ROW,
 				       xa_mk_value(position & LONG_MAX), GFP_NOIO)))
 			return -ENOMEM;
 	return 0;
 }
 
-/* A stripe was whole before its next transaction began. So no stripe ever gets older data. */
-static void keep_latest(struct dstb_coder *coder, u64 position)
+/* A row was whole before its next transaction began. So no row ever gets older data. */
+static void keep_latest(struct dstb_parity_worker *worker, u64 position)
 {
-	dstb_for_each_stripe(&coder->data) {
-		if (xa_load(&coder->parity->journal.latest, stripe->address / DST_DISK_STRIPE) ==
+	dstb_for_each_row(&worker->data) {
+		if (xa_load(&worker->parity->journal.latest, row->address / DST_DISK_ROW) ==
 		    xa_mk_value(position & LONG_MAX))
 			continue;
-		stripe->want = 0;
-		stripe->valid = 0;
+		row->want = 0;
+		row->valid = 0;
 	}
 }
 
@@ -77,51 +79,51 @@ static void set_phase(struct dstb_parity *parity, enum dstb_journal_phase phase,
 	dstb_journal_changed(parity);
 }
 
-/* A disk that fails this write may fail it for ever. Its stripes are safest when they are whole. */
-static int store_again(struct dstb_coder *coder, u64 position)
+/* A disk that fails this write may fail it for ever. Its rows are safest when they are whole. */
+static int store_again(struct dstb_parity_worker *worker, u64 position)
 {
-	struct dstb_stripes *log = &coder->log;
+	struct dstb_rows *log = &worker->log;
 	int err;
 
-	dstb_journal_locate(coder, position, log->nr, dstb_all_shards(log->word.geo));
-	err = dstb_visit_begin(&coder->visit, log) ?: dstb_visit_write(&coder->visit, log);
-	dstb_visit_end(&coder->visit, log);
-	return err == -EIO || err == -ENOSPC ? dstb_stripes_must_yield(log->path) : err;
+	dstb_journal_locate(worker, position, log->nr, dstb_all_shards(log->word.geo));
+	err = dstb_visit_begin(&worker->visit, log) ?: dstb_visit_write(&worker->visit, log);
+	dstb_visit_end(&worker->visit, log);
+	return err == -EIO || err == -ENOSPC ? dstb_rows_must_yield(log->path) : err;
 }
 
 /*
  * Only some holders may have a header where the scan has ended. A later replay could find it, and
- * skip the transactions that this one has begun to repeat. So that stripe gets zeroes.
+ * skip the transactions that this one has begun to repeat. So that row gets zeroes.
  */
-static int seal_end(struct dstb_coder *coder, u64 end)
+static int seal_end(struct dstb_parity_worker *worker, u64 end)
 {
-	const struct dstb_geometry *geo = coder->log.word.geo;
-	u64 used = end - coder->parity->journal.tail.position;
+	const struct dstb_geometry *geo = worker->log.word.geo;
+	u64 used = end - worker->parity->journal.tail.position;
 
-	if (used >= dstb_journal_sectors(geo) / DST_DISK_STRIPE)
+	if (used >= dstb_journal_sectors(geo) / DST_DISK_ROW)
 		return 0;
-	coder->log.nr = 1;
-	dstb_stripe_clear(&coder->log, coder->log.all, dstb_all_shards(geo));
-	return store_again(coder, end);
+	worker->log.nr = 1;
+	dstb_row_clear(&worker->log, worker->log.all, dstb_all_shards(geo));
+	return store_again(worker, end);
 }
 
 /* Finds the transactions to repeat, and reads each once. */
 static int scan(struct dstb_parity *parity)
 {
-	struct dstb_coder *coder = dstb_coder_get(parity);
+	struct dstb_parity_worker *worker = dstb_parity_worker_get(parity);
 	u64 start = parity->journal.tail.position, end = start, position;
-	int found = dstb_scan_headers(coder, &start, &end) ?: dstb_scan_load(coder, start);
+	int found = dstb_scan_headers(worker, &start, &end) ?: dstb_scan_load(worker, start);
 	u32 nr = 0;
 
 	for (position = start; found > 0; nr++) {
-		found = note_stripes(coder, position);
-		position += coder->log.nr;
-		found = found ?: dstb_scan_load(coder, position);
+		found = note_rows(worker, position);
+		position += worker->log.nr;
+		found = found ?: dstb_scan_load(worker, position);
 	}
 	parity->journal.end = position;
 	if (!found && nr)
-		found = seal_end(coder, end);
-	dstb_coder_put(coder);
+		found = seal_end(worker, end);
+	dstb_parity_worker_put(worker);
 	if (found)
 		return found;
 	if (nr)
@@ -131,43 +133,46 @@ static int scan(struct dstb_parity *parity)
 	return 0;
 }
 
-/* Reads wait for the end of the replay. So stalled transactions must not use up its coders. */
-static struct dstb_coder *get_coder(struct dstb_parity *parity)
+/*
+ * Reads wait for the end of the replay. So stalled transactions must not use up its parity workers.
+ */
+static struct dstb_parity_worker *get_worker(struct dstb_parity *parity)
 {
-	struct dstb_coder *coder = dstb_coder_get(parity);
+	struct dstb_parity_worker *worker = dstb_parity_worker_get(parity);
 
-	return coder || !dstb_parity_add_coder(parity, WRITE) ? coder : dstb_coder_get(parity);
+	return worker || !dstb_parity_add_worker(parity, WRITE) ? worker :
+								  dstb_parity_worker_get(parity);
 }
 
 static int replay_next(struct dstb_parity *parity)
 {
 	struct dstb_journal *journal = &parity->journal;
-	struct dstb_coder *coder;
+	struct dstb_parity_worker *worker;
 	int found, err;
 
 	if (journal->head >= journal->end) {
 		set_phase(parity, DSTB_JOURNAL_REPLAYED, journal->head);
 		return 0;
 	}
-	coder = journal->loaded ?: get_coder(parity);
-	if (!coder)
+	worker = journal->loaded ?: get_worker(parity);
+	if (!worker)
 		return place_stalled(parity);
 	/* A disk that hangs may still read the memory of an earlier try. That must not change. */
-	found = journal->loaded ? 1 : dstb_scan_load(coder, journal->head);
+	found = journal->loaded ? 1 : dstb_scan_load(worker, journal->head);
 	if (found <= 0) {
-		dstb_coder_put(coder);
+		dstb_parity_worker_put(worker);
 		if (!found)
 			journal->end = journal->head;
 		return found;
 	}
-	err = coder->stored ? store_again(coder, journal->head) : 0;
-	journal->loaded = err ? coder : NULL;
+	err = worker->stored ? store_again(worker, journal->head) : 0;
+	journal->loaded = err ? worker : NULL;
 	if (err)
 		return err;
-	keep_latest(coder, journal->head);
-	set_phase(parity, DSTB_JOURNAL_REPLAYING, journal->head + coder->log.nr);
-	if (place(coder))
-		dstb_journal_stall(coder, 0);
+	keep_latest(worker, journal->head);
+	set_phase(parity, DSTB_JOURNAL_REPLAYING, journal->head + worker->log.nr);
+	if (place(worker))
+		dstb_journal_stall(worker, 0);
 	return 0;
 }
 
@@ -193,7 +198,7 @@ static int catch_up(struct dstb_parity *parity)
 	if (READ_ONCE(journal->phase) == DSTB_JOURNAL_SCANNING)
 		err = scan(parity);
 	while (!err && READ_ONCE(journal->phase) == DSTB_JOURNAL_REPLAYING)
-		err = dstb_stripes_must_yield(parity->path) ?: replay_next(parity);
+		err = dstb_rows_must_yield(parity->path) ?: replay_next(parity);
 	err = err ?: place_stalled(parity);
 	if (!err && READ_ONCE(journal->phase) == DSTB_JOURNAL_REPLAYED)
 		dstb_replay_end(parity);
@@ -220,7 +225,7 @@ void dstb_replay_work_fn(struct work_struct *work)
 	struct dstb_io_path *path = parity->path;
 	unsigned int noio = memalloc_noio_save();
 	u8 torn = READ_ONCE(path->set->torn);
-	int err = dstb_stripes_must_yield(path);
+	int err = dstb_rows_must_yield(path);
 
 	if (!err && !percpu_ref_tryget_live(&path->inflight))
 		err = -EAGAIN;

@@ -7,26 +7,27 @@
 #include "regions/erasures.h"
 
 /*
- * A row is one chunk of each shard of data. A write takes whole rows if it can, because these need
- * no reads. Otherwise it stays in its row, and a short one in its chunk.
+ * A stripe is one chunk of each shard of data. A write takes whole stripes if it can, because these
+ * need no reads. Otherwise it stays in its stripe, and a short one in its chunk.
  */
 static u32 cut(const struct dstb_io_path *path, const struct bio *bio, u64 address, u32 nr_sectors)
 {
 	const struct dstb_geometry *geo = &path->set->map.geo;
-	u32 in_chunk = DST_DISK_CHUNK - address % DST_DISK_CHUNK, row = geo->data * DST_DISK_CHUNK;
-	u32 in_row, most;
+	u32 in_chunk = DST_DISK_CHUNK - address % DST_DISK_CHUNK,
+	    stripe = geo->data * DST_DISK_CHUNK;
+	u32 in_stripe, most;
 
 	if (bio_op(bio) == REQ_OP_READ)
 		return min3(nr_sectors, in_chunk, READ_ONCE(path->set->max_sectors));
-	in_row = row - dstb_column_of(geo, bio->bi_iter.bi_sector) * DST_DISK_CHUNK -
-		 address % DST_DISK_CHUNK;
-	if (in_row < row || nr_sectors < row) {
-		nr_sectors = min(nr_sectors, in_row);
+	in_stripe = stripe - dstb_column_of(geo, bio->bi_iter.bi_sector) * DST_DISK_CHUNK -
+		    address % DST_DISK_CHUNK;
+	if (in_stripe < stripe || nr_sectors < stripe) {
+		nr_sectors = min(nr_sectors, in_stripe);
 		return nr_sectors > DST_DISK_CHUNK ? nr_sectors : min(nr_sectors, in_chunk);
 	}
-	most = min_t(u32, dstb_stripes_room(geo) * DST_DISK_STRIPE,
+	most = min_t(u32, dstb_rows_room(geo) * DST_DISK_ROW,
 		     DSTB_GRANULE - address % DSTB_GRANULE);
-	return min(rounddown(nr_sectors, row), most * geo->data);
+	return min(rounddown(nr_sectors, stripe), most * geo->data);
 }
 
 static void read_ended(struct dstb_leg *leg, blk_status_t status)
@@ -40,15 +41,17 @@ static void read_ended(struct dstb_leg *leg, blk_status_t status)
 		dstb_io_finish(io, BLK_STS_OK);
 		return;
 	}
-	/* A coder has pages that suit each disk, and may wait. */
+	/* A parity worker has pages that suit each disk, and may wait. */
 	if (!status || dstb_status_is_neutral(status))
 		io->suspect = 0;
 	else
 		atomic64_inc(&leg->node->ep->stats.errors);
-	dstb_coders_request(io);
+	dstb_parity_workers_request(io);
 }
 
-/* A local disk that hangs keeps the pages of a read. Those of a coder can be left behind. */
+/*
+ * A local disk that hangs keeps the pages of a read. Those of a parity worker can be left behind.
+ */
 static bool is_hedged(const struct dstb_io *io, const struct dstb_node *node)
 {
 	struct dstb_pick_leg leg;
@@ -81,7 +84,7 @@ static bool may_read(struct dstb_io *io, u32 slot)
 	       !is_hedged(io, node);
 }
 
-/* Returns false if a read needs a coder. */
+/* Returns false if a read needs a parity worker. */
 static bool read_shard(struct dstb_io *io)
 {
 	const struct dstb_map *map = &io->path->set->map;
@@ -109,7 +112,7 @@ static void start(struct dstb_io *io)
 {
 	io->suspect = 0;
 	if (io->req.op != REQ_OP_READ || !read_shard(io))
-		dstb_coders_request(io);
+		dstb_parity_workers_request(io);
 }
 
 const struct dstb_io_coding dstb_parity_coding = { .cut = cut, .start = start };

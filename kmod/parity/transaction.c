@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A transaction has all shards of data of some stripes, after a header. The journal is coded like
+ * A transaction has all shards of data of some rows, after a header. The journal is coded like
  * any extent, so the same parity serves there and in place.
  *
- * A stripe with lost sectors has invented data in their place, which is never written there.
+ * A row with lost sectors has invented data in their place, which is never written there.
  */
 #include <linux/crc32c.h>
 
@@ -55,19 +55,19 @@ static u64 xxh_blocks(const __le64 *words, u32 bytes, u64 seed)
  * A CRC would not do. It is the same for all blocks that end in their own CRC, as some metadata
  * does. A torn transaction with such a block of an older one would look whole.
  */
-static __le32 data_hash(const struct dstb_stripes *data, const struct dst_disk_transaction *header)
+static __le32 data_hash(const struct dstb_rows *data, const struct dst_disk_transaction *header)
 {
 	u64 hash = le64_to_cpu(header->journal);
 	u32 shard;
 
 	for (shard = 0; shard < data->word.geo->data; shard++)
-		hash = xxh_blocks(dstb_stripe_data(data, data->all, shard),
-				  data->nr * DSTB_STRIPE_BYTES, hash);
+		hash = xxh_blocks(dstb_row_data(data, data->all, shard),
+				  data->nr * DSTB_ROW_BYTES, hash);
 	return cpu_to_le32(lower_32_bits(hash));
 }
 
-/* Gives each shard the header, so that any one of them says which stripes may be torn. */
-static void encode(struct dstb_stripes *log, const void *header)
+/* Gives each shard the header, so that any one of them says which rows may be torn. */
+static void encode(struct dstb_rows *log, const void *header)
 {
 	const struct dstb_geometry *geo = log->word.geo;
 	u32 bytes = sizeof(struct dst_disk_transaction), shard;
@@ -75,51 +75,51 @@ static void encode(struct dstb_stripes *log, const void *header)
 	struct dstb_codeword word;
 
 	memmove(first, header, bytes);
-	memset(first + bytes, 0, DSTB_STRIPE_BYTES - bytes);
+	memset(first + bytes, 0, DSTB_ROW_BYTES - bytes);
 	for (shard = 1; shard < geo->data; shard++)
-		memcpy(dstb_stripe_data(log, log->all, shard), first, DSTB_STRIPE_BYTES);
+		memcpy(dstb_row_data(log, log->all, shard), first, DSTB_ROW_BYTES);
 	memcpy(first + DST_DISK_HEADER_AGAIN, first, bytes);
-	dstb_for_each_stripe(log) {
-		word = dstb_stripe_word(log, stripe);
+	dstb_for_each_row(log) {
+		word = dstb_row_word(log, row);
 		dstb_code_complete(&word, dstb_data_shards(geo));
 	}
 }
 
 /**
  * dstb_transaction_seal() - make the header and the parity of a transaction
- * @coder:	has the new data, and a position
+ * @worker:	has the new data, and a position
  * @id:		of the journal
  * @finished:	see struct dst_disk_transaction
  */
-void dstb_transaction_seal(struct dstb_coder *coder, u64 id, u64 finished)
+void dstb_transaction_seal(struct dstb_parity_worker *worker, u64 id, u64 finished)
 {
-	struct dst_disk_transaction *header = coder->log.word.first;
+	struct dst_disk_transaction *header = worker->log.word.first;
 	u32 i;
 
 	memset(header, 0, sizeof(*header));
 	header->journal = cpu_to_le64(id);
-	header->position = cpu_to_le64(coder->position);
+	header->position = cpu_to_le64(worker->position);
 	header->finished = cpu_to_le64(finished);
-	header->nr = cpu_to_le64(coder->data.nr);
-	for (i = 0; i < coder->data.nr; i++) {
-		header->addresses[i] = cpu_to_le64(coder->data.all[i].address);
-		header->shards[i] = cpu_to_le16(coder->data.all[i].valid);
+	header->nr = cpu_to_le64(worker->data.nr);
+	for (i = 0; i < worker->data.nr; i++) {
+		header->addresses[i] = cpu_to_le64(worker->data.all[i].address);
+		header->shards[i] = cpu_to_le16(worker->data.all[i].valid);
 	}
-	header->data_hash = data_hash(&coder->data, header);
+	header->data_hash = data_hash(&worker->data, header);
 	header->crc = header_crc(header);
-	encode(&coder->log, header);
+	encode(&worker->log, header);
 }
 
 static bool is_valid(const struct dst_disk_transaction *header, const struct dstb_geometry *geo)
 {
 	u64 nr = le64_to_cpu(header->nr), address;
 
-	if (header->crc != header_crc(header) || !nr || nr > dstb_stripes_room(geo) ||
+	if (header->crc != header_crc(header) || !nr || nr > dstb_rows_room(geo) ||
 	    le64_to_cpu(header->finished) > le64_to_cpu(header->position))
 		return false;
 	while (nr--) {
 		address = le64_to_cpu(header->addresses[nr]);
-		if (address % DST_DISK_STRIPE || address < dstb_journal_sectors(geo) ||
+		if (address % DST_DISK_ROW || address < dstb_journal_sectors(geo) ||
 		    le16_to_cpu(header->shards[nr]) > dstb_all_shards(geo))
 			return false;
 	}
@@ -127,28 +127,28 @@ static bool is_valid(const struct dst_disk_transaction *header, const struct dst
 }
 
 /**
- * dstb_transaction_header() - look for a header in a stripe that was read from the journal
- * @coder:	has read it
- * @i:		the index of the stripe
+ * dstb_transaction_header() - look for a header in a row that was read from the journal
+ * @worker:	has read it
+ * @i:		the index of the row
  * @id:		of the journal
- * @position:	of the stripe
+ * @position:	of the row
  *
  * Return: the header, if any shard has a valid one; else NULL.
  */
-const struct dst_disk_transaction *dstb_transaction_header(const struct dstb_coder *coder, u32 i,
-							   u64 id, u64 position)
+const struct dst_disk_transaction *dstb_transaction_header(const struct dstb_parity_worker *worker,
+							   u32 i, u64 id, u64 position)
 {
-	const struct dstb_stripes *log = &coder->log;
+	const struct dstb_rows *log = &worker->log;
 	const struct dst_disk_transaction *header;
 	unsigned long valid = log->all[i].valid;
 	u32 shard;
 
 	/* A hostile disk could invent headers for ever. */
-	if (position - coder->parity->journal.tail.position >=
-	    dstb_journal_sectors(log->word.geo) / DST_DISK_STRIPE)
+	if (position - worker->parity->journal.tail.position >=
+	    dstb_journal_sectors(log->word.geo) / DST_DISK_ROW)
 		return NULL;
 	for_each_set_bit(shard, &valid, log->word.geo->copies) {
-		header = dstb_stripe_data(log, &log->all[i], shard) +
+		header = dstb_row_data(log, &log->all[i], shard) +
 			 (shard < log->word.geo->data ? 0 : DST_DISK_HEADER_AGAIN);
 		if (le64_to_cpu(header->journal) == id &&
 		    le64_to_cpu(header->position) == position && is_valid(header, log->word.geo))
@@ -157,85 +157,87 @@ const struct dst_disk_transaction *dstb_transaction_header(const struct dstb_cod
 	return NULL;
 }
 
-/* Gives coder->data the stripes that a header names, with their shards. */
-void dstb_transaction_list(struct dstb_coder *coder, const struct dst_disk_transaction *header)
+/* Gives worker->data the rows that a header names, with their shards. */
+void dstb_transaction_list(struct dstb_parity_worker *worker,
+			   const struct dst_disk_transaction *header)
 {
-	struct dstb_stripes *data = &coder->data;
+	struct dstb_rows *data = &worker->data;
 	u32 i;
 
 	for (i = 0, data->nr = 0; i < le64_to_cpu(header->nr); i++) {
-		dstb_stripes_add(data, le64_to_cpu(header->addresses[i]), 1,
-				 le16_to_cpu(header->shards[i]));
+		dstb_rows_add(data, le64_to_cpu(header->addresses[i]), 1,
+			      le16_to_cpu(header->shards[i]));
 		data->all[i].valid = data->all[i].want;
 	}
 }
 
 /* Prepares a transaction that was read to be written again. Returns false if it is torn. */
-bool dstb_transaction_unpack(struct dstb_coder *coder, const struct dst_disk_transaction *header)
+bool dstb_transaction_unpack(struct dstb_parity_worker *worker,
+			     const struct dst_disk_transaction *header)
 {
-	dstb_transaction_list(coder, header);
-	if (coder->log.nr != coder->data.nr + 1 ||
-	    header->data_hash != data_hash(&coder->data, header))
+	dstb_transaction_list(worker, header);
+	if (worker->log.nr != worker->data.nr + 1 ||
+	    header->data_hash != data_hash(&worker->data, header))
 		return false;
-	encode(&coder->log, header);
+	encode(&worker->log, header);
 	return true;
 }
 
 /**
  * dstb_transaction_erase_parity() - commit that the parity which is not valid is of no use
- * @coder:	has a transaction, which has passed its gates
+ * @worker:	has a transaction, which has passed its gates
  *
  * Data that is not valid then has no redundancy, so the operator learns that it is lost.
  *
  * Return: 0; -EAGAIN; or -EIO if the list of lost sectors is full.
  */
-int dstb_transaction_erase_parity(struct dstb_coder *coder)
+int dstb_transaction_erase_parity(struct dstb_parity_worker *worker)
 {
-	struct dstb_write_intent *wi = coder->parity->path->wi;
+	struct dstb_write_intent *wi = worker->parity->path->wi;
 	const struct dstb_geometry *geo = &wi->set->map.geo;
 	bool any = false;
 
-	dstb_for_each_stripe(&coder->data) {
-		if (!stripe->want || !(dstb_parity_shards(geo) & ~stripe->valid))
+	dstb_for_each_row(&worker->data) {
+		if (!row->want || !(dstb_parity_shards(geo) & ~row->valid))
 			continue;
-		if (!dstb_erasures_void(wi, stripe->address,
-					dstb_parity_shards(geo) & ~stripe->valid))
+		if (!dstb_erasures_void(wi, row->address,
+					dstb_parity_shards(geo) & ~row->valid))
 			return -EIO;
-		dstb_erasures_add(wi, stripe->address, dstb_data_shards(geo) & ~stripe->valid);
+		dstb_erasures_add(wi, row->address, dstb_data_shards(geo) & ~row->valid);
 		any = true;
 	}
-	return !any || coder->parity->ops->commit_lost(wi->set) ? 0 : -EAGAIN;
+	return !any || worker->parity->ops->commit_lost(wi->set) ? 0 : -EAGAIN;
 }
 
 /**
- * dstb_transaction_end_mismatches() - commit that the stripes of a transaction are no longer
+ * dstb_transaction_end_mismatches() - commit that the rows of a transaction are no longer
  *		mismatched
- * @coder:	has stored it, and has not begun to place it
+ * @worker:	has stored it, and has not begun to place it
  *
- * A resync leaves a mismatched stripe as it is on its sector holders, so this comes before any
+ * A resync leaves a mismatched row as it is on its sector holders, so this comes before any
  * change. But only a stored transaction is sure to overwrite the wrong shard.
  *
  * Return: 0 or -EAGAIN.
  */
-int dstb_transaction_end_mismatches(struct dstb_coder *coder)
+int dstb_transaction_end_mismatches(struct dstb_parity_worker *worker)
 {
-	struct dstb_write_intent *wi = coder->parity->path->wi;
+	struct dstb_write_intent *wi = worker->parity->path->wi;
 	bool any = false;
 
-	dstb_for_each_stripe(&coder->data) {
-		if (!stripe->want ||
-		    !dstb_lost_has(&wi->lost, DST_DISK_MISMATCHED + stripe->address,
-				   DST_DISK_STRIPE))
+	dstb_for_each_row(&worker->data) {
+		if (!row->want ||
+		    !dstb_lost_has(&wi->lost, DST_DISK_MISMATCHED + row->address,
+				   DST_DISK_ROW))
 			continue;
-		dstb_mismatch_end(wi, stripe->address, DST_DISK_STRIPE);
+		dstb_mismatch_end(wi, row->address, DST_DISK_ROW);
 		any = true;
 	}
-	return !any || coder->parity->ops->commit_lost(wi->set) ? 0 : -EAGAIN;
+	return !any || worker->parity->ops->commit_lost(wi->set) ? 0 : -EAGAIN;
 }
 
 /* Ends the erasures of what a transaction has written. A replay would do so again. */
-void dstb_transaction_placed(struct dstb_coder *coder)
+void dstb_transaction_placed(struct dstb_parity_worker *worker)
 {
-	dstb_for_each_stripe(&coder->data)
-		dstb_erasures_end(coder->parity->path->wi, stripe->address, stripe->want);
+	dstb_for_each_row(&worker->data)
+		dstb_erasures_end(worker->parity->path->wi, row->address, row->want);
 }

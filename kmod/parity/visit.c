@@ -3,7 +3,7 @@
  * The journal and its replay have no request that passes gates and sets bits for them. A visit does
  * that. It never waits at a gate, because a move may be waiting for the gates of its caller.
  */
-#include "parity/stripes.h"
+#include "parity/rows.h"
 
 /* A second intent would wait for a resync that waits for the first. So each region counts once. */
 static bool enter(struct dstb_visit *visit, struct dstb_write_intent *wi, u32 region)
@@ -21,29 +21,29 @@ static bool enter(struct dstb_visit *visit, struct dstb_write_intent *wi, u32 re
 }
 
 /**
- * dstb_visit_begin() - pass the gates of stripes
+ * dstb_visit_begin() - pass the gates of rows
  * @visit:	has no regions
- * @s:		the stripes. Those in no written subextent want nothing afterwards
+ * @s:		the rows. Those in no written subextent want nothing afterwards
  *
  * Return: 0, or -EAGAIN if a gate is closed. Call dstb_visit_end() in both cases.
  */
-int dstb_visit_begin(struct dstb_visit *visit, struct dstb_stripes *s)
+int dstb_visit_begin(struct dstb_visit *visit, struct dstb_rows *s)
 {
 	struct dstb_write_intent *wi = s->path->wi;
 
-	dstb_for_each_stripe(s) {
-		if (stripe->address >= dstb_address_end(s->word.geo))
-			stripe->want = 0;
-		else if (!enter(visit, wi, dstb_write_intent_region(wi, stripe->address)))
+	dstb_for_each_row(s) {
+		if (row->address >= dstb_address_end(s->word.geo))
+			row->want = 0;
+		else if (!enter(visit, wi, dstb_write_intent_region(wi, row->address)))
 			return -EAGAIN;
-		else if (!dstb_map_has_data(&wi->set->map, stripe->address))
-			stripe->want = 0;
+		else if (!dstb_map_has_data(&wi->set->map, row->address))
+			row->want = 0;
 	}
 	return 0;
 }
 
-/* Sets the bits of the regions, and calls dstb_stripes_write(). Returns as that does. */
-int dstb_visit_write(struct dstb_visit *visit, struct dstb_stripes *s)
+/* Sets the bits of the regions, and calls dstb_rows_write(). Returns as that does. */
+int dstb_visit_write(struct dstb_visit *visit, struct dstb_rows *s)
 {
 	struct dstb_write_intent *wi = s->path->wi;
 	enum dstb_write_intent_verdict verdict;
@@ -61,11 +61,11 @@ int dstb_visit_write(struct dstb_visit *visit, struct dstb_stripes *s)
 		else
 			return blk_status_to_errno(dstb_nodes_write_error(wi->set));
 	}
-	return dstb_stripes_write(s);
+	return dstb_rows_write(s);
 }
 
 /* Leaves the regions and their gates. */
-void dstb_visit_end(struct dstb_visit *visit, struct dstb_stripes *s)
+void dstb_visit_end(struct dstb_visit *visit, struct dstb_rows *s)
 {
 	struct dstb_write_intent *wi = s->path->wi;
 

@@ -323,7 +323,7 @@ struct dstb_toll {
 	bool journal;
 };
 
-/* What stripes need of the journal. */
+/* What rows need of the journal. */
 enum dstb_replay {
 	DSTB_REPLAY_NONE,	/* nothing: all are whole */
 	DSTB_REPLAY_DUE,
@@ -346,14 +346,14 @@ struct dstb_stale_copy {
  * struct dstb_remains - what the caller knows about the members that are there
  * @copies:	without parity: one for each member
  * @unmarked:	with parity: returns the subextents of @extent that have no bit in the bitmap
- * @rows:	with parity: the table of missed rows
+ * @stripes:	with parity: the table of missed stripes
  * @blank:	with parity: for each member, DST_DISK_NODE_BLANK
  * @replay:	with parity: enum dstb_replay
  */
 struct dstb_remains {
 	struct dstb_stale_copy copies[DSTB_MAX_MEMBERS];
 	u32 (*unmarked)(const struct dstb_remains *remains, u32 extent);
-	const struct dst_disk_rows *rows;
+	const struct dst_disk_stripes *stripes;
 	bool blank[DSTB_MAX_MEMBERS];
 	u8 replay;
 };

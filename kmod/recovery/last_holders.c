@@ -61,7 +61,7 @@ bool dstb_core_serves(const struct dstb_core *core, const struct dstb_extent *en
  * @write:	the request changes data
  *
  * A holder in sync that is away is no obstacle here, because the legs of a request wait for it.
- * With parity, each stripe decides for itself whether it can be read.
+ * With parity, each row decides for itself whether it can be read.
  *
  * Return: the verdict.
  */

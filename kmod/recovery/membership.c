@@ -282,7 +282,7 @@ static bool has_source_for(const struct dstb_core *core, const struct dstb_exten
 			sources |= 1U << k;
 		in_sync |= (core->members[i].data == DSTB_DATA_IN_SYNC) << k;
 	}
-	/* The rows that a holder has not missed may complete their stripes. */
+	/* The stripes that a holder has not missed may complete their rows. */
 	if (dstb_has_parity(&core->map->geo) && core->phase == DSTB_COMMITTED)
 		return sources || !in_sync;
 	needs |= dstb_core_copies(core, entry, in_sync);

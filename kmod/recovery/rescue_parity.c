@@ -2,14 +2,14 @@
 /*
  * What the extents of a volume with parity keep in a rescue (rescue.c).
  *
- * Each current shard stays. A row with fewer than k of them loses its missing blocks, and its
+ * Each current shard stays. A stripe with fewer than k of them loses its missing blocks, and its
  * extent is flagged. The resync or the healing then gives these blocks markers (resync/rebuild.c).
  *
- * Without the journal, each extent with a dirty region may have torn stripes. Its shards of data
+ * Without the journal, each extent with a dirty region may have torn rows. Its shards of data
  * are still right, but it loses its parity.
  */
 #include "recovery/core.h"
-#include "recovery/missed_rows.h"
+#include "recovery/missed_stripes.h"
 
 static u32 find_in_sync(const struct dstb_core *core, const struct dstb_extent *entry)
 {
@@ -26,7 +26,7 @@ static u32 find_in_sync(const struct dstb_core *core, const struct dstb_extent *
 /* What a replay can get from the journal. */
 enum journal_state {
 	JOURNAL_WHOLE,
-	JOURNAL_HEADERS,	/* each shard has them, so one is enough to name the torn stripes */
+	JOURNAL_HEADERS,	/* each shard has them, so one is enough to name the torn rows */
 	JOURNAL_LOST,
 };
 
@@ -63,7 +63,7 @@ static void drop_holders(const struct dstb_core *core, struct dstb_extent *entry
 				continue;
 			if (journal == JOURNAL_LOST && from.shards[k] >= core->map->geo.data)
 				continue;
-			/* In a torn stripe, two holders of one shard may differ. */
+			/* In a torn row, two holders of one shard may differ. */
 			rivals = dstb_extent_shards(&core->map->geo, &from,
 						    in_sync & 1U << k ? taken : taken | in_sync);
 			if (journal != JOURNAL_WHOLE && rivals & 1U << from.shards[k])
@@ -78,14 +78,14 @@ static void drop_holders(const struct dstb_core *core, struct dstb_extent *entry
 static u32 current_shards(const struct dstb_core *core, const struct dstb_remains *remains,
 			  const struct dstb_extent *entry, bool dirty, u64 at, u32 *run)
 {
-	u32 in_span = dstb_rows_missed_span(remains->rows, &core->map->geo, at);
-	u32 in_row = dstb_rows_missed(remains->rows, &core->map->geo, at, run);
+	u32 in_span = dstb_stripes_missed_span(remains->stripes, &core->map->geo, at);
+	u32 in_stripe = dstb_stripes_missed(remains->stripes, &core->map->geo, at, run);
 	u32 holders = find_in_sync(core, entry), i, k;
 
 	for (k = 0; k < entry->nr; k++) {
 		i = dstb_slot_node(entry->slots[k]);
 		if (core->members[i].link && core->members[i].data_risk != DSTB_DATA_RISK_INVALID &&
-		    !(dirty && (remains->blank[i] ? in_span : in_row) & 1U << entry->shards[k]))
+		    !(dirty && (remains->blank[i] ? in_span : in_stripe) & 1U << entry->shards[k]))
 			holders |= 1U << k;
 	}
 	return dstb_extent_shards(&core->map->geo, entry, holders);

@@ -23,7 +23,7 @@ static bool may_clean(const struct dstb_write_intent *wi, u32 nr, const unsigned
 	u32 i;
 
 	dstb_map_get(&wi->set->map, dstb_region_extent(wi, nr), &entry);
-	/* If a journal is lost, only the bits say where stripes are torn. */
+	/* If a journal is lost, only the bits say where rows are torn. */
 	if (test_bit(nr, wi->unclean) || READ_ONCE(wi->set->torn) || dstb_region_is_hot(wi, nr) ||
 	    !dstb_core_may_clear_bits(wi->set->core, &entry))
 		return false;
@@ -101,7 +101,7 @@ static void begin_pass(struct dstb_write_intent *wi, unsigned long idle)
 	pass->more = dstb_slots_expire(wi, idle, note_idle);
 	if (READ_ONCE(wi->sweep)) {
 		pass->more |= collect_bits(wi);
-		dstb_rows_clean(wi);
+		dstb_stripes_clean(wi);
 	}
 	pass->region = find_first_bit(wi->idle, wi->nr_regions);
 	if (pass->region == wi->nr_regions)

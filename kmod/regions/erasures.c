@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Keeps erasures in the list of lost sectors. Each is for a whole stripe. All functions need
+ * Keeps erasures in the list of lost sectors. Each is for a whole row. All functions need
  * process context.
  */
 #include "regions/erasures.h"
@@ -38,8 +38,8 @@ bool dstb_erased_on(struct dstb_write_intent *wi, const struct dstb_node *node, 
 	return kept != DST_DISK_KEPT_UNREADABLE && kept != DST_DISK_KEPT_CURRENT;
 }
 
-/* Returns true if the list says that the shards of a stripe differ. */
-bool dstb_stripe_is_mismatched(struct dstb_write_intent *wi, u64 address)
+/* Returns true if the list says that the shards of a row differ. */
+bool dstb_row_is_mismatched(struct dstb_write_intent *wi, u64 address)
 {
 	bool listed = false;
 
@@ -48,8 +48,8 @@ bool dstb_stripe_is_mismatched(struct dstb_write_intent *wi, u64 address)
 	return listed;
 }
 
-/* Returns true if a stripe is mismatched, and a node has missed no write to it. */
-bool dstb_stripe_is_kept(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address)
+/* Returns true if a row is mismatched, and a node has missed no write to it. */
+bool dstb_row_is_kept(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address)
 {
 	bool keeps = false;
 
@@ -65,7 +65,7 @@ static enum dst_disk_kept find_kept(struct dstb_write_intent *wi, const struct d
 	if (is_listed(wi, address, shard))
 		return dstb_node_kept(wi, node, dstb_erasure(address, shard), 1);
 	if (dstb_node_has_region(node, dstb_write_intent_region(wi, address)) ||
-	    dstb_node_has_row(wi, node, address, shard))
+	    dstb_node_has_stripe(wi, node, address, shard))
 		return dstb_node_is_ready(node) ? DST_DISK_KEPT_UNREADABLE : DST_DISK_KEPT_CURRENT;
 	/* DST never reads an old block, but "node salvage" copies it. */
 	return READ_ONCE(node->sync.blank) || shard >= wi->set->map.geo.data ?
@@ -89,10 +89,10 @@ static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool k
 						   find_kept(wi, node, address, shard));
 	}
 	if (dstb_lost_prepare(&wi->lost) ||
-	    !dstb_lost_add(&wi->lost, erasure - low, (BIT_ULL(DST_DISK_STRIPE) - 1) << low,
+	    !dstb_lost_add(&wi->lost, erasure - low, (BIT_ULL(DST_DISK_ROW) - 1) << low,
 			   &sector_holders, wi->set->nr_nodes))
 		return false;
-	/* The stripes of an entry share its sector holders. So only those of all of them stay. */
+	/* The rows of an entry share its sector holders. So only those of all of them stay. */
 	for (i = 0; i < sector_holders.nr; i++)
 		sector_holders.all[i] =
 			dstb_sector_holder(sector_holders.all[i], DST_DISK_KEPT_NOTHING);
@@ -101,12 +101,12 @@ static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool k
 }
 
 /**
- * dstb_erasures_add() - note that some shards of a stripe can't be read or rebuilt
+ * dstb_erasures_add() - note that some shards of a row can't be read or rebuilt
  * @wi:		the bitmap of the volume
- * @address:	of the stripe. No write reaches it now
+ * @address:	of the row. No write reaches it now
  * @shards:	a bit for each of them. Their holders become sector holders
  *
- * The list must be committed before a holder that lacks the stripe counts as having it.
+ * The list must be committed before a holder that lacks the row counts as having it.
  *
  * Return: false if the list has no room.
  */
@@ -134,14 +134,14 @@ bool dstb_erasures_void(struct dstb_write_intent *wi, u64 address, unsigned long
 	return true;
 }
 
-/* Notes that each holder of some @shards has a stripe durably, or lacks its region. */
+/* Notes that each holder of some @shards has a row durably, or lacks its region. */
 void dstb_erasures_end(struct dstb_write_intent *wi, u64 address, unsigned long shards)
 {
 	u32 shard;
 
 	shards &= dstb_erased_shards(wi, address);
 	for_each_set_bit(shard, &shards, DST_DISK_MAX_SHARDS)
-		dstb_lost_drop(&wi->lost, dstb_erasure(address, shard), DST_DISK_STRIPE);
+		dstb_lost_drop(&wi->lost, dstb_erasure(address, shard), DST_DISK_ROW);
 	if (shards)
 		dstb_nodes_kick_commit(wi->set);
 }
@@ -150,7 +150,7 @@ void dstb_erasures_end(struct dstb_write_intent *wi, u64 address, unsigned long 
  * dstb_erasures_next() - visit the blocks of the volume that have an erasure, in no order
  * @wi:		the bitmap of the volume
  * @cursor:	0 to begin
- * @sector:	gets the first of DST_DISK_STRIPE sectors of the volume
+ * @sector:	gets the first of DST_DISK_ROW sectors of the volume
  *
  * Return: false at the end.
  */
@@ -162,7 +162,7 @@ bool dstb_erasures_next(struct dstb_write_intent *wi, u64 *cursor, u64 *sector)
 	while (READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, cursor)) {
 		shard = dstb_erasure_shard(*cursor);
 		*sector = dstb_sector_in(geo, dstb_erasure_address(*cursor), shard);
-		*cursor += DST_DISK_STRIPE;
+		*cursor += DST_DISK_ROW;
 		if (shard < geo->data && *sector < geo->capacity)
 			return true;
 	}
@@ -196,8 +196,8 @@ struct dstb_lost_summary dstb_erasures_summarize(struct dstb_write_intent *wi)
 	u32 len;
 
 	for (; dstb_erasures_next(wi, &cursor, &sector); summary->total += len) {
-		len = min_t(u64, DST_DISK_STRIPE, wi->set->map.geo.capacity - sector);
-		summary = &summaries[!can_be_written(wi, cursor - DST_DISK_STRIPE)];
+		len = min_t(u64, DST_DISK_ROW, wi->set->map.geo.capacity - sector);
+		summary = &summaries[!can_be_written(wi, cursor - DST_DISK_ROW)];
 		if (!summary->total || sector < summary->first) {
 			summary->first = sector;
 			summary->length = 0;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The lost sectors of a volume with parity. An erasure says that a shard of one stripe is invalid
+ * The lost sectors of a volume with parity. An erasure says that a shard of one row is invalid
  * on its holders, except on the sector holders. It counts like a sector that can't be read. So the
  * data is back as soon as k other shards can be read.
  */
@@ -51,7 +51,7 @@ static inline void dstb_erasures_drop(struct dstb_write_intent *wi, u64 address,
 	dstb_lost_drop(&wi->lost, dstb_erasure(address, 0), dstb_erasures_span(nr));
 }
 
-/* Likewise for all stripes from @address on. */
+/* Likewise for all rows from @address on. */
 static inline void dstb_erasures_drop_from(struct dstb_write_intent *wi, u64 address)
 {
 	u64 first = dstb_erasure(address, 0);
@@ -65,8 +65,8 @@ static inline void dstb_erasures_exclude(struct dstb_write_intent *wi, const str
 	dstb_lost_pass(&wi->lost, DST_DISK_ERASED, DST_DISK_ERASED, dstb_node_id(node), true);
 }
 
-bool dstb_stripe_is_mismatched(struct dstb_write_intent *wi, u64 address);
-bool dstb_stripe_is_kept(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address);
+bool dstb_row_is_mismatched(struct dstb_write_intent *wi, u64 address);
+bool dstb_row_is_kept(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address);
 u32 dstb_erased_shards(struct dstb_write_intent *wi, u64 address);
 bool dstb_erased_on(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
 		    u32 shard);

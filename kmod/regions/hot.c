@@ -7,7 +7,7 @@
  * the bitmap in memory afterwards. No write waits for that.
  *
  * A crash leaves all these regions to compare. So the operator limits them, and no word becomes hot
- * while a holder is away. With parity none does, because a rescue takes a bit for a torn stripe.
+ * while a holder is away. With parity none does, because a rescue takes a bit for a torn row.
  */
 #include <linux/slab.h>
 

@@ -58,10 +58,10 @@ int dstb_lost_prepare(struct dstb_lost *lost)
 	return lost->entries ? 0 : -ENOMEM;
 }
 
-/* A resync works on whole blocks, or stripes. Only a hostile disk lists a part of one. */
+/* A resync works on whole blocks, or rows. Only a hostile disk lists a part of one. */
 static u64 whole_blocks(const struct dstb_geometry *geo, u64 sectors)
 {
-	u32 nr = dstb_has_parity(geo) ? DST_DISK_STRIPE : geo->block_size >> 9;
+	u32 nr = dstb_has_parity(geo) ? DST_DISK_ROW : geo->block_size >> 9;
 	u64 block;
 
 	for (block = BIT_ULL(nr) - 1; block; block <<= nr)

@@ -8,7 +8,7 @@
  * list of lost ones, at their address plus DST_DISK_MISMATCHED: a write takes them out of the
  * record before it is acknowledged. Reads of them succeed.
  *
- * With parity, whole stripes are mismatched. No shard is rebuilt from them (parity/decode.c), so
+ * With parity, whole rows are mismatched. No shard is rebuilt from them (parity/decode.c), so
  * no wrong version spreads, and a holder that is no sector holder is not overwritten either.
  */
 #include "regions/regions.h"
@@ -60,7 +60,7 @@ bool dstb_mismatch_spreads(struct dstb_write_intent *wi, const struct dstb_node 
 }
 
 /**
- * dstb_mismatch_add() - note that the copies differ in a block, or the shards in a stripe
+ * dstb_mismatch_add() - note that the copies differ in a block, or the shards in a row
  * @wi:		the bitmap of the volume
  * @place:	the holders of the block
  * @legs:	a bit for each of them that has missed no write to it
@@ -73,7 +73,7 @@ bool dstb_mismatch_add(struct dstb_write_intent *wi, const struct dstb_placement
 		       unsigned long legs, u64 address)
 {
 	const struct dstb_geometry *geo = &wi->set->map.geo;
-	u32 nr = dstb_has_parity(geo) ? DST_DISK_STRIPE : geo->block_size >> SECTOR_SHIFT;
+	u32 nr = dstb_has_parity(geo) ? DST_DISK_ROW : geo->block_size >> SECTOR_SHIFT;
 	u64 first = DST_DISK_MISMATCHED + round_down(address, SPAN);
 	struct dstb_sector_holders sector_holders = {};
 	const struct dstb_node *node;

@@ -174,7 +174,8 @@ struct dstb_hot {
 };
 
 /**
- * struct dstb_rows - the table of missed rows: rows.c. Under set->lock; all zero without parity
+ * struct dstb_stripes - the table of missed stripes: stripes.c. Under set->lock; all zero without
+ *		parity
  * @table:	its sectors
  * @nr_blocks:	its size, in 4 KiB
  * @versions:	for each block, @version at its last change
@@ -182,13 +183,13 @@ struct dstb_hot {
  * @empty_version: the last one that is known to have no marks; meta_wq only
  * @io:		for writing it
  */
-struct dstb_rows {
-	struct dst_disk_rows *table;
+struct dstb_stripes {
+	struct dst_disk_stripes *table;
 	u32 nr_blocks;
 	u64 *versions;
 	u64 version;
 	u64 empty_version;
-	struct dstb_rows_io *io;
+	struct dstb_stripes_io *io;
 };
 
 /**
@@ -201,7 +202,7 @@ struct dstb_rows {
  * @unclean:	regions whose copies may differ although no node lacks them
  * @seen:	unclean regions that were read; the resync takes them first
  * @unchecked:	regions whose shards the worker is to compare: resync/check.c
- * @rows:	with parity, what the holders that are not in sync have missed
+ * @stripes:	with parity, what the holders that are not in sync have missed
  * @idle:	regions that have had no write and no lock since @pass began
  * @buckets:	hash table of the slots in use
  * @hash_bits:	log2 of the number of buckets
@@ -243,7 +244,7 @@ struct dstb_write_intent {
 	unsigned long *unclean;
 	unsigned long *seen;
 	unsigned long *unchecked;
-	struct dstb_rows rows;
+	struct dstb_stripes stripes;
 	unsigned long *idle;
 	struct dstb_write_intent_bucket *buckets;
 	u32 hash_bits;
@@ -481,21 +482,21 @@ bool dstb_rounds_owe(const struct dstb_node *node, u64 ticket);
 void dstb_rounds_drain(struct dstb_node *node);
 void dstb_rounds_drain_all(struct dstb_write_intent *wi);
 
-/* rows.c */
-void dstb_rows_mark(struct dstb_write_intent *wi, u64 address, u32 nr_sectors, u32 shard);
-u64 dstb_rows_version(const struct dstb_write_intent *wi, u64 address);
-bool dstb_node_has_row(const struct dstb_write_intent *wi, const struct dstb_node *node,
-		       u64 address, u32 shard);
-int dstb_rows_join(struct dstb_write_intent *wi, struct dstb_node *node, bool full);
-u32 dstb_rows_alike(const struct dstb_write_intent *wi, u64 address);
-u64 dstb_rows_store(struct dstb_write_intent *wi);
-void dstb_rows_clean(struct dstb_write_intent *wi);
-void dstb_rows_checkpoint(struct dstb_write_intent *wi);
-int dstb_rows_load(struct dstb_rows *rows, struct dstb_node *node, const struct dstb_core *core,
-		   const unsigned long *bits);
-int dstb_rows_alloc(struct dstb_rows *rows, const struct dstb_geometry *geo);
-void dstb_rows_grow(struct dstb_write_intent *wi, struct dstb_rows *larger);
-void dstb_rows_free(struct dstb_rows *rows);
+/* stripes.c */
+void dstb_stripes_mark(struct dstb_write_intent *wi, u64 address, u32 nr_sectors, u32 shard);
+u64 dstb_stripes_version(const struct dstb_write_intent *wi, u64 address);
+bool dstb_node_has_stripe(const struct dstb_write_intent *wi, const struct dstb_node *node,
+			  u64 address, u32 shard);
+int dstb_stripes_join(struct dstb_write_intent *wi, struct dstb_node *node, bool full);
+u32 dstb_stripes_alike(const struct dstb_write_intent *wi, u64 address);
+u64 dstb_stripes_store(struct dstb_write_intent *wi);
+void dstb_stripes_clean(struct dstb_write_intent *wi);
+void dstb_stripes_checkpoint(struct dstb_write_intent *wi);
+int dstb_stripes_load(struct dstb_stripes *stripes, struct dstb_node *node,
+		      const struct dstb_core *core, const unsigned long *bits);
+int dstb_stripes_alloc(struct dstb_stripes *stripes, const struct dstb_geometry *geo);
+void dstb_stripes_grow(struct dstb_write_intent *wi, struct dstb_stripes *larger);
+void dstb_stripes_free(struct dstb_stripes *stripes);
 
 /* write_intent.c */
 struct dstb_region *dstb_slot_find(const struct dstb_write_intent_bucket *bucket, u32 nr);

@@ -594,7 +594,7 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 	wi->buckets = kvcalloc(BIT(wi->hash_bits), sizeof(*wi->buckets), GFP_KERNEL);
 	wi->slots = vcalloc(wi->nr_slots, sizeof(*wi->slots));
 	if (!wi->bits || !wi->unclean || !wi->seen || !wi->unchecked || !wi->idle ||
-	    !wi->buckets || !wi->slots || dstb_rows_alloc(&wi->rows, &wi->set->map.geo))
+	    !wi->buckets || !wi->slots || dstb_stripes_alloc(&wi->stripes, &wi->set->map.geo))
 		return -ENOMEM;
 	for (i = 0; i < BIT(wi->hash_bits); i++)
 		spin_lock_init(&wi->buckets[i].lock);
@@ -661,7 +661,7 @@ void dstb_write_intent_exit(struct dstb_write_intent *wi)
 	kvfree(wi->slots);
 	kvfree(wi->buckets);
 	vfree(wi->idle);
-	dstb_rows_free(&wi->rows);
+	dstb_stripes_free(&wi->stripes);
 	vfree(wi->unchecked);
 	vfree(wi->seen);
 	vfree(wi->unclean);

@@ -3,7 +3,7 @@
  * With parity, the worker scrubs some regions by itself:
  *
  * - A read has met shards that differ.
- * - A stripe is mismatched, and a node is in sync again. Its shard may show which one is wrong.
+ * - A row is mismatched, and a node is in sync again. Its shard may show which one is wrong.
  * - The region was being written in a crash, or when a node left. A disk may have lost its last
  *   writes unnoticed. Its shards would then fit no others, and a rebuild would return garbage.
  *
@@ -18,13 +18,13 @@ void dstb_check_later(struct dstb_sync *sync, u64 address)
 		dstb_resync_kick(sync);
 }
 
-/* Likewise for all mismatched stripes, if the volume has parity. For the worker. */
+/* Likewise for all mismatched rows, if the volume has parity. For the worker. */
 void dstb_check_mismatched(struct dstb_sync *sync)
 {
 	u64 at = DST_DISK_MISMATCHED;
 
 	for (; sync->path->parity && READ_ONCE(sync->wi->lost.nr) &&
-	     dstb_lost_next(&sync->wi->lost, &at); at += DST_DISK_STRIPE)
+	     dstb_lost_next(&sync->wi->lost, &at); at += DST_DISK_ROW)
 		if (at - DST_DISK_MISMATCHED < dstb_address_end(&sync->set->map.geo))
 			dstb_check_later(sync, at - DST_DISK_MISMATCHED);
 }
@@ -62,7 +62,7 @@ static void end_region(struct dstb_copy *copy)
 static const struct dstb_copy_kind check_kind = {
 	.pace = DSTB_COPY_LIMITED,
 	.needs_two = true,
-	.run = dstb_check_stripes,
+	.run = dstb_check_rows,
 	.end = end_region,
 };
 

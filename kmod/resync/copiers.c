@@ -58,21 +58,21 @@ static void free_copier(struct dstb_copier *copier)
 		return;
 	flush_work(&copier->work);
 	vfree(copier->from);
-	vfree(copier->stripes);
+	vfree(copier->rows);
 	kfree(copier);
 }
 
-static bool add_stripes(struct dstb_copier *copier, gfp_t gfp)
+static bool add_rows(struct dstb_copier *copier, gfp_t gfp)
 {
 	const struct dstb_geometry *geo = &copier->sync->set->map.geo;
-	u32 own = PAGE_ALIGN(sizeof(struct dstb_stripes)), room = dstb_stripes_room(geo);
-	void *memory = __vmalloc(own + dstb_stripes_bytes(geo, room), gfp);
+	u32 own = PAGE_ALIGN(sizeof(struct dstb_rows)), room = dstb_rows_room(geo);
+	void *memory = __vmalloc(own + dstb_rows_bytes(geo, room), gfp);
 
 	if (!memory)
 		return false;
-	copier->stripes = memset(memory, 0, own);
-	copier->stripes->bulk = &copier->bulk;
-	dstb_stripes_init(copier->stripes, copier->sync->path, memory + own, room);
+	copier->rows = memset(memory, 0, own);
+	copier->rows->bulk = &copier->bulk;
+	dstb_rows_init(copier->rows, copier->sync->path, memory + own, room);
 	return true;
 }
 
@@ -88,7 +88,7 @@ static bool add_copier(struct dstb_sync *sync, gfp_t gfp)
 	copier->sync = sync;
 	copier->bulk.is_urgent = is_urgent;
 	copier->from = __vmalloc(2 * bytes + PAGE_SIZE, gfp);
-	if (!copier->from || (dstb_has_parity(geo) && !add_stripes(copier, gfp))) {
+	if (!copier->from || (dstb_has_parity(geo) && !add_rows(copier, gfp))) {
 		free_copier(copier);
 		return false;
 	}

@@ -47,8 +47,8 @@ static struct dstb_node *node_of(const struct damage *d, u32 leg)
 
 static u32 block_sectors(const struct damage *d)
 {
-	return d->copier->stripes ? DST_DISK_STRIPE :
-				    d->sync->set->map.geo.block_size >> SECTOR_SHIFT;
+	return d->copier->rows ? DST_DISK_ROW :
+				 d->sync->set->map.geo.block_size >> SECTOR_SHIFT;
 }
 
 static int read_part(const struct damage *d, u32 leg, u32 at, u32 len, void *buf)
@@ -75,7 +75,7 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 	int err, result = -EIO;
 	u32 i;
 
-	if (d->copier->stripes)
+	if (d->copier->rows)
 		return dstb_rebuild_leg(d->copier, d->leg, at, len, buf);
 	for (i = 0; i < d->place->nr_legs; i++) {
 		if (i == d->leg || !dstb_node_has_region(node_of(d, i), d->nr))
@@ -119,7 +119,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	struct dstb_node *node = node_of(d, d->leg);
 	int err;
 
-	if (!d->copier->stripes && dstb_mismatch_has(d->sync->wi, d->sector + at, len) &&
+	if (!d->copier->rows && dstb_mismatch_has(d->sync->wi, d->sector + at, len) &&
 	    !dstb_sync_note_suspect(d->sync, dstb_region_extent(d->sync->wi, d->nr),
 				    DST_DISK_EXTENT_COPIED))
 		return -EAGAIN;
@@ -161,7 +161,7 @@ static bool may_split_block(const struct damage *d)
 			return false;
 		others += i != d->leg;
 	}
-	return others && block_sectors(d) > 1 && !d->copier->stripes;
+	return others && block_sectors(d) > 1 && !d->copier->rows;
 }
 
 static int read_any(const struct damage *d, u32 at, u32 len, void *buf)
@@ -237,7 +237,7 @@ static int assemble_part(const struct damage *d, u32 at, u32 len, void *buf, boo
 {
 	int err = -EIO;
 
-	if (other || d->copier->stripes ||
+	if (other || d->copier->rows ||
 	    node_of(d, d->leg)->ep->disk.lim.physical_block_size >= DSTB_PART << SECTOR_SHIFT)
 		err = read_other(d, at, len, buf);
 	return err == -EIO ? read_blocks(d, at, len, buf) : err;
@@ -610,7 +610,7 @@ int dstb_run_read(struct dstb_copier *copier, bool first)
 {
 	int leg = find_source(copier, first), err;
 
-	if (copier->stripes)
+	if (copier->rows)
 		return dstb_rebuild_run(copier) ?: copier->place.nr_legs;
 	if (leg < 0)
 		return -EAGAIN;

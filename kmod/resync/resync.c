@@ -16,7 +16,7 @@
 #include "resync/resync.h"
 
 #define DEFER		(10 * HZ)	/* until a policy that has said "later" is asked again */
-#define CHECKPOINT	(5 * HZ)	/* until the table of missed rows shows the progress */
+#define CHECKPOINT	(5 * HZ)	/* until the table of missed stripes shows the progress */
 #define MAX_FAILED	16		/* regions, after which probably none has a source */
 
 /* Why a region is the next one. */
@@ -66,7 +66,7 @@ static int write_leg(struct dstb_copier *copier, struct region *region, u32 leg)
 	bool lacks = dstb_sync_lacks(node, copier->nr);
 	int err;
 
-	if (!gets_region(node, region) || (copier->stripes && !(copier->filled & BIT(leg))))
+	if (!gets_region(node, region) || (copier->rows && !(copier->filled & BIT(leg))))
 		return 0;
 	if (!lacks) {
 		err = dstb_run_read_leg(copier, leg, copier->to);
@@ -97,14 +97,14 @@ static int resync_run(struct dstb_copier *copier)
 	return err;
 }
 
-/* With parity, a run consists of rows that the same holders have missed. */
+/* With parity, a run consists of stripes that the same holders have missed. */
 static u32 cut_run(const struct dstb_copy *copy, u64 address, u32 nr_sectors, bool *skip)
 {
 	struct dstb_extent entry;
 
 	if (!copy->sync->path->parity)
 		return nr_sectors;
-	nr_sectors = min(nr_sectors, dstb_rows_alike(copy->sync->wi, address));
+	nr_sectors = min(nr_sectors, dstb_stripes_alike(copy->sync->wi, address));
 	*skip = !dstb_rebuild_holders(copy, address, &entry);
 	return nr_sectors;
 }
@@ -333,7 +333,7 @@ static void finish_nodes(struct dstb_sync *sync)
 	WRITE_ONCE(sync->resync.node_complete, false);
 	if (sync->resync.checkpoint) {
 		sync->resync.checkpoint = 0;
-		dstb_rows_checkpoint(sync->wi);
+		dstb_stripes_checkpoint(sync->wi);
 	}
 	for (i = 0; i < set->nr_data; i++) {
 		struct dstb_node *node = set->nodes[i];

@@ -136,7 +136,7 @@ struct dstb_baseline {
  * @to:		a run of another copy; also scratch memory for writes without FUA
  * @part:	a page to verify a repair
  * @filled:	with parity: dstb_rebuild_holders() for its run
- * @stripes:	with parity: all shards of the run; else NULL
+ * @rows:	with parity: all shards of the run; else NULL
  * @votes:	for each sector of a run that a scrub finds to differ
  */
 struct dstb_copier {
@@ -156,7 +156,7 @@ struct dstb_copier {
 	void *to;
 	void *part;
 	u32 filled;
-	struct dstb_stripes *stripes;
+	struct dstb_rows *rows;
 	u8 votes[DSTB_META_IO_SECTORS];
 };
 
@@ -315,7 +315,7 @@ struct dstb_sync {
 /* Returns the sectors that a buffer of a copier has. */
 static inline u32 dstb_copier_sectors(const struct dstb_geometry *geo)
 {
-	return dstb_has_parity(geo) ? dstb_stripes_room(geo) * DST_DISK_STRIPE :
+	return dstb_has_parity(geo) ? dstb_rows_room(geo) * DST_DISK_ROW :
 				      DSTB_META_IO_SECTORS;
 }
 
@@ -340,9 +340,9 @@ static inline struct dstb_node *dstb_run_node(const struct dstb_copier *copier, 
 /* Returns what dstb_run_read() has got for the holders of a shard. */
 static inline void *dstb_run_data(const struct dstb_copier *copier, u32 shard)
 {
-	const struct dstb_stripes *s = copier->stripes;
+	const struct dstb_rows *s = copier->rows;
 
-	return s ? dstb_stripe_data(s, s->all, shard) : copier->from;
+	return s ? dstb_row_data(s, s->all, shard) : copier->from;
 }
 
 /* Returns false if the worker's scrub was cancelled, or has ended. Needs sync->lock. */
@@ -405,12 +405,12 @@ bool dstb_sync_should_repair(struct dstb_sync *sync, struct dstb_node *node, u64
 int dstb_run_repair(struct dstb_copier *copier, u32 leg, bool unclean);
 
 /* rebuild.c */
-struct dstb_stripes *dstb_run_stripes(struct dstb_copier *copier, u32 at, u32 nr_sectors, u32 want);
-int dstb_run_read_stripes(struct dstb_copier *copier);
+struct dstb_rows *dstb_run_rows(struct dstb_copier *copier, u32 at, u32 nr_sectors, u32 want);
+int dstb_run_read_rows(struct dstb_copier *copier);
 int dstb_rebuild_leg(struct dstb_copier *copier, u32 leg, u32 at, u32 nr_sectors, void *buf);
 u32 dstb_rebuild_holders(const struct dstb_copy *copy, u64 address, struct dstb_extent *entry);
 int dstb_rebuild_run(struct dstb_copier *copier);
-int dstb_rebuild_write(struct dstb_copier *copier, const struct dstb_stripe *stripe, u32 nr,
+int dstb_rebuild_write(struct dstb_copier *copier, const struct dstb_row *row, u32 nr,
 		       u32 leg);
 bool dstb_rebuild_erased(struct dstb_copier *copier);
 
@@ -435,8 +435,8 @@ void dstb_revive_report(struct dstb_sync *sync);
 bool dstb_revive_next(struct dstb_sync *sync, u64 *next, u64 end, bool all);
 
 /* syndrome.c */
-int dstb_scrub_stripes(struct dstb_copier *copier);
-int dstb_check_stripes(struct dstb_copier *copier);
+int dstb_scrub_rows(struct dstb_copier *copier);
+int dstb_check_rows(struct dstb_copier *copier);
 
 /* vote.c */
 int dstb_scrub_run(struct dstb_copier *copier);

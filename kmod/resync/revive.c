@@ -142,10 +142,10 @@ static int revive_run(struct dstb_copier *copier)
 
 static const struct dstb_copy_kind revive_kind = { .pace = DSTB_COPY_AT_ONCE, .run = revive_run };
 
-static int revive_stripe(struct dstb_copier *copier)
+static int revive_row(struct dstb_copier *copier)
 {
 	bool all = container_of(copier->copy, struct revival, copy)->all;
-	const struct dstb_stripe *stripe = copier->stripes->all;
+	const struct dstb_row *row = copier->rows->all;
 	u64 began = ktime_get_ns();
 	u32 i;
 
@@ -157,31 +157,31 @@ static int revive_stripe(struct dstb_copier *copier)
 			return -EAGAIN;
 	copier->sync->revived += dstb_rebuild_erased(copier);
 	for (i = 0; i < copier->place.nr_legs; i++)
-		if ((stripe->bad | stripe->away) & BIT(i))
+		if ((row->bad | row->away) & BIT(i))
 			note_failure(dstb_run_node(copier, i), began, all);
 	return 0;
 }
 
-static const struct dstb_copy_kind stripe_kind = {
-	.pace = DSTB_COPY_AT_ONCE, .run = revive_stripe,
+static const struct dstb_copy_kind row_kind = {
+	.pace = DSTB_COPY_AT_ONCE, .run = revive_row,
 };
 
 /* Like dstb_revive_next(), for erasures. @next is a place in their list. */
-static bool revive_next_stripe(struct dstb_sync *sync, u64 *next, u64 end, bool all)
+static bool revive_next_row(struct dstb_sync *sync, u64 *next, u64 end, bool all)
 {
-	struct revival r = { .copy = { .sync = sync, .kind = &stripe_kind }, .all = all };
+	struct revival r = { .copy = { .sync = sync, .kind = &row_kind }, .all = all };
 	u64 erasure = *next, address;
 
 	if (!dstb_lost_next(&sync->wi->lost, &erasure) || dstb_erasure_address(erasure) >= end)
 		return false;
 	dstb_copies_finish(sync);
-	address = round_down(dstb_erasure_address(erasure), DST_DISK_STRIPE);
-	*next = round_up(erasure + 1, DST_DISK_STRIPE);
+	address = round_down(dstb_erasure_address(erasure), DST_DISK_ROW);
+	*next = round_up(erasure + 1, DST_DISK_ROW);
 	r.copy.nr = dstb_write_intent_region(sync->wi, address);
-	/* A shrink or a rescue may have taken the stripe away. */
+	/* A shrink or a rescue may have taken the row away. */
 	if (address < dstb_address_end(&sync->set->map.geo) &&
 	    dstb_map_has_data(&sync->set->map, address))
-		dstb_copy_locked(&r.copy, address, address + DST_DISK_STRIPE);
+		dstb_copy_locked(&r.copy, address, address + DST_DISK_ROW);
 	else
 		dstb_erasures_end(sync->wi, address, ~0U);
 	return true;
@@ -215,7 +215,7 @@ bool dstb_revive_next(struct dstb_sync *sync, u64 *next, u64 end, bool all)
 	u64 sector = *next, first;
 
 	if (dstb_has_parity(&sync->set->map.geo))
-		return revive_next_stripe(sync, next, end, all);
+		return revive_next_row(sync, next, end, all);
 	if (sector >= end || !dstb_lost_next(&wi->lost, &sector) || sector >= end) {
 		dstb_revive_report(sync);
 		return false;

@@ -69,7 +69,7 @@ static int begin_region(struct dstb_copy *copy)
 
 static int scrub_run(struct dstb_copier *copier)
 {
-	return copier->stripes ? dstb_scrub_stripes(copier) : dstb_scrub_run(copier);
+	return copier->rows ? dstb_scrub_rows(copier) : dstb_scrub_run(copier);
 }
 
 static const struct dstb_copy_kind scrub_kind = {

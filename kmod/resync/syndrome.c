@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Scrubs one run of a volume with parity, as vote.c does for copies. parity/decode.c compares the
- * shards. This file reports the result, repairs, and keeps the list of mismatched stripes.
+ * shards. This file reports the result, repairs, and keeps the list of mismatched rows.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 #include "regions/erasures.h"
@@ -15,11 +15,11 @@
  * @bad:	those with sectors that they can't read
  * @mismatched:	sectors in which the shards still disagree
  * @mended:	those that were overwritten
- * @missed:	a stripe was not compared on all holders
- * @unreadable:	a stripe has too few shards, and that is news
- * @compared:	a bit for each stripe that had a spare shard
+ * @missed:	a row was not compared on all holders
+ * @unreadable:	a row has too few shards, and that is news
+ * @compared:	a bit for each row that had a spare shard
  * @unheard:	a bit for each one whose wrong shard may be on a sector holder that was not read
- * @mismatched_rows: a bit for each one whose shards still disagree
+ * @mismatched_stripes: a bit for each one whose shards still disagree
  */
 struct findings {
 	struct dstb_copier *copier;
@@ -30,13 +30,13 @@ struct findings {
 	u32 mended;
 	bool missed;
 	bool unreadable;
-	DECLARE_BITMAP(compared, DSTB_MAX_STRIPES);
-	DECLARE_BITMAP(unheard, DSTB_MAX_STRIPES);
-	DECLARE_BITMAP(mismatched_rows, DSTB_MAX_STRIPES);
+	DECLARE_BITMAP(compared, DSTB_MAX_ROWS);
+	DECLARE_BITMAP(unheard, DSTB_MAX_ROWS);
+	DECLARE_BITMAP(mismatched_stripes, DSTB_MAX_ROWS);
 };
 
-/* Blames a holder for @nr sectors of a stripe, and repairs them. */
-static int blame(struct findings *f, const struct dstb_stripe *stripe, u32 leg, u32 nr)
+/* Blames a holder for @nr sectors of a row, and repairs them. */
+static int blame(struct findings *f, const struct dstb_row *row, u32 leg, u32 nr)
 {
 	struct dstb_sync *sync = f->copier->sync;
 	const struct dstb_geometry *geo = &sync->set->map.geo;
@@ -51,51 +51,51 @@ static int blame(struct findings *f, const struct dstb_stripe *stripe, u32 leg, 
 		else
 			sync->status.repaired++;
 	}
-	if (dstb_rebuild_write(f->copier, stripe, 1, leg))
+	if (dstb_rebuild_write(f->copier, row, 1, leg))
 		return -EAGAIN;
 	f->mended += nr;
 	pr_warn_ratelimited("volume %s: scrub: %u sectors of the %s sector %llu were wrong on node %u\n",
 			    sync->set->client.name, nr,
 			    shard < geo->data ? "block at" : "parity for",
-			    dstb_sector_in(geo, stripe->address, shard < geo->data ? shard : 0),
+			    dstb_sector_in(geo, row->address, shard < geo->data ? shard : 0),
 			    node->number);
 	return 0;
 }
 
-static bool has_sector_holder(const struct findings *f, const struct dstb_stripe *stripe,
+static bool has_sector_holder(const struct findings *f, const struct dstb_row *row,
 			      unsigned long holders)
 {
 	u32 i;
 
 	for_each_set_bit(i, &holders, f->h.entry.nr)
-		if (dstb_stripe_is_kept(f->copier->sync->wi, f->h.nodes[i], stripe->address))
+		if (dstb_row_is_kept(f->copier->sync->wi, f->h.nodes[i], row->address))
 			return true;
 	return false;
 }
 
-static int judge(struct findings *f, const struct dstb_stripe *stripe)
+static int judge(struct findings *f, const struct dstb_row *row)
 {
-	const struct dstb_stripes *s = f->copier->stripes;
+	const struct dstb_rows *s = f->copier->rows;
 	const struct dstb_extent *entry = &f->h.entry;
 	u32 before = f->mismatched, leg;
-	unsigned long read = stripe->done;
+	unsigned long read = row->done;
 	int err = 0;
 
-	if (!f->order && stripe->mismatched &&
-	    dstb_mismatch_has(s->path->wi, stripe->address, DST_DISK_STRIPE))
+	if (!f->order && row->mismatched &&
+	    dstb_mismatch_has(s->path->wi, row->address, DST_DISK_ROW))
 		return 0;
-	f->mismatched += stripe->mismatched;
-	if (stripe->mismatched)
-		pr_warn_ratelimited("volume %s: scrub: data and parity disagree in the stripe of sector %llu, and any shard may be wrong\n",
+	f->mismatched += row->mismatched;
+	if (row->mismatched)
+		pr_warn_ratelimited("volume %s: scrub: data and parity disagree in the row of sector %llu, and any shard may be wrong\n",
 				    s->path->set->client.name,
-				    dstb_sector_of(s->word.geo, stripe->address));
+				    dstb_sector_of(s->word.geo, row->address));
 	for_each_set_bit(leg, &read, entry->nr)
-		if (!err && stripe->wrong[entry->shards[leg]])
-			err = blame(f, stripe, leg, stripe->wrong[entry->shards[leg]]);
+		if (!err && row->wrong[entry->shards[leg]])
+			err = blame(f, row, leg, row->wrong[entry->shards[leg]]);
 	if (dstb_extent_copies(s->word.geo, entry, read) > 1)
-		__set_bit(stripe - s->all, f->compared);
+		__set_bit(row - s->all, f->compared);
 	if (f->mismatched != before)
-		__set_bit(stripe - s->all, f->mismatched_rows);
+		__set_bit(row - s->all, f->mismatched_stripes);
 	return err;
 }
 
@@ -104,29 +104,29 @@ static int scrub_with(struct findings *f, u32 holders)
 {
 	struct dstb_copier *copier = f->copier;
 	const struct dstb_geometry *geo = &copier->sync->set->map.geo;
-	struct dstb_stripes *s;
+	struct dstb_rows *s;
 	int err;
 
-	s = dstb_run_stripes(copier, 0, copier->place.nr_sectors, dstb_all_shards(geo));
+	s = dstb_run_rows(copier, 0, copier->place.nr_sectors, dstb_all_shards(geo));
 	s->prefer = holders;
 	s->repairs = true;
-	dstb_for_each_stripe(s)
-		stripe->agreement = DSTB_SHARDS_COMPARED;
-	err = dstb_run_read_stripes(copier) == -EAGAIN ? -EAGAIN : 0;
-	dstb_for_each_stripe(s) {
+	dstb_for_each_row(s)
+		row->agreement = DSTB_SHARDS_COMPARED;
+	err = dstb_run_read_rows(copier) == -EAGAIN ? -EAGAIN : 0;
+	dstb_for_each_row(s) {
 		if (err)
 			break;
-		if (dstb_stripe_error(s, stripe) && stripe->agreement != DSTB_SHARDS_DIFFER) {
-			f->unreadable |= !dstb_erased_shards(copier->sync->wi, stripe->address);
+		if (dstb_row_error(s, row) && row->agreement != DSTB_SHARDS_DIFFER) {
+			f->unreadable |= !dstb_erased_shards(copier->sync->wi, row->address);
 			continue;
 		}
-		f->bad |= dstb_stripe_error(s, stripe) ? 0 : stripe->bad;
-		f->missed |= holders & ~(stripe->done | stripe->bad) ||
-			     dstb_stripe_error(s, stripe);
-		if (!dstb_stripe_has_differed(stripe) &&
-		    has_sector_holder(f, stripe, holders & ~(stripe->done | stripe->bad)))
-			__set_bit(stripe - s->all, f->unheard);
-		err = judge(f, stripe);
+		f->bad |= dstb_row_error(s, row) ? 0 : row->bad;
+		f->missed |= holders & ~(row->done | row->bad) ||
+			     dstb_row_error(s, row);
+		if (!dstb_row_has_differed(row) &&
+		    has_sector_holder(f, row, holders & ~(row->done | row->bad)))
+			__set_bit(row - s->all, f->unheard);
+		err = judge(f, row);
 	}
 	return err;
 }
@@ -144,7 +144,7 @@ static u32 take_holders(const struct dstb_extent *entry, unsigned long *left)
 	return holders;
 }
 
-/* Lists the stripes that differ, and ends the mismatches about those that agree. */
+/* Lists the rows that differ, and ends the mismatches about those that agree. */
 static int note_mismatches(const struct findings *f)
 {
 	struct dstb_copier *copier = f->copier;
@@ -152,18 +152,18 @@ static int note_mismatches(const struct findings *f)
 	u32 extent = dstb_region_extent(sync->wi, copier->nr), current_legs = 0, i;
 	bool listed = true;
 
-	for_each_andnot_bit(i, f->compared, f->mismatched_rows, DSTB_MAX_STRIPES)
+	for_each_andnot_bit(i, f->compared, f->mismatched_stripes, DSTB_MAX_ROWS)
 		if (!test_bit(i, f->unheard))
-			dstb_mismatch_end(sync->wi, copier->address + i * DST_DISK_STRIPE,
-					  DST_DISK_STRIPE);
+			dstb_mismatch_end(sync->wi, copier->address + i * DST_DISK_ROW,
+					  DST_DISK_ROW);
 	if (!f->mismatched)
 		return 0;
 	dstb_sync_note_differences(sync, f->mismatched);
 	for (i = 0; i < f->h.entry.nr; i++)
 		current_legs |= dstb_node_has_region(f->h.nodes[i], copier->nr) << i;
-	for_each_set_bit(i, f->mismatched_rows, DSTB_MAX_STRIPES)
+	for_each_set_bit(i, f->mismatched_stripes, DSTB_MAX_ROWS)
 		listed &= dstb_mismatch_add(sync->wi, &copier->place, current_legs,
-					    copier->address + i * DST_DISK_STRIPE);
+					    copier->address + i * DST_DISK_ROW);
 	return dstb_sync_note_suspect(sync, extent, listed ? 0 : DST_DISK_EXTENT_OVERFLOW) &&
 	       sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
 }
@@ -217,7 +217,7 @@ static int scrub(struct dstb_copier *copier, const struct dstb_scrub_order *orde
 	for (left = BIT(f.h.entry.nr) - 1; left && !err;)
 		err = scrub_with(&f, take_holders(&f.h.entry, &left));
 	if (err)
-		bitmap_zero(f.compared, DSTB_MAX_STRIPES);
+		bitmap_zero(f.compared, DSTB_MAX_ROWS);
 	err = note_mismatches(&f) ?: err;
 	for_each_set_bit(i, &f.bad, f.h.entry.nr)
 		if (!err && dstb_run_read_leg(copier, i, copier->to) == -EAGAIN)
@@ -229,13 +229,13 @@ static int scrub(struct dstb_copier *copier, const struct dstb_scrub_order *orde
 }
 
 /* Like dstb_scrub_run(), for a volume with parity. */
-int dstb_scrub_stripes(struct dstb_copier *copier)
+int dstb_scrub_rows(struct dstb_copier *copier)
 {
 	return scrub(copier, &copier->sync->scrub.order);
 }
 
 /* Likewise for check.c. */
-int dstb_check_stripes(struct dstb_copier *copier)
+int dstb_check_rows(struct dstb_copier *copier)
 {
 	return scrub(copier, NULL);
 }

@@ -146,8 +146,8 @@ bool dstb_resync_is_running(struct dstb_sync *sync)
 }
 
 /*
- * With parity, each try reads all shards, and writes the rows that have enough of them again. The
- * other rows may wait for a disk for days. A node that returns kicks the worker.
+ * With parity, each try reads all shards, and writes the stripes that have enough of them again.
+ * The other stripes may wait for a disk for days. A node that returns kicks the worker.
  */
 static unsigned long retry_delay(const struct dstb_sync *sync)
 {

@@ -34,7 +34,7 @@
 /*
  * The rest of the metadata area has two sides, each for a whole extent map. Their granules
  * alternate, so a witness needs only as much room as the map has now. With parity, the table of
- * missed rows follows them: see dstb_geometry_rows_sector().
+ * missed stripes follows them: see dstb_geometry_stripes_sector().
  */
 #define DST_DISK_MAP_SECTOR	(DST_DISK_BITMAP_SECTOR + DST_DISK_BITMAP_SECTORS)
 #define DST_DISK_MAP_GRANULE	32U	/* sectors */
@@ -316,8 +316,8 @@ struct dst_disk_map {
 #define DST_DISK_MAX_PARITY	2
 #define DST_DISK_MAX_SHARDS	(DST_DISK_MAX_DATA + DST_DISK_MAX_PARITY)
 #define DST_DISK_CHUNK		128U	/* sectors that go to the shards of data in turn */
-#define DST_DISK_STRIPE		8U	/* sectors of each shard that are coded together */
-#define DST_DISK_MAX_STRIPES	128U	/* of a transaction */
+#define DST_DISK_ROW		8U	/* sectors of each shard that are coded together */
+#define DST_DISK_MAX_ROWS	128U	/* of a transaction */
 
 /**
  * struct dst_disk_parity - all zero for a volume with copies
@@ -325,7 +325,7 @@ struct dst_disk_map {
  * @journal:	the id that valid transactions have, random and odd; 0 if none needs a replay
  * @tail:	the position of the oldest transaction that may be unfinished
  *
- * The journal is a ring in the first extents. A position counts its stripes, and never wraps.
+ * The journal is a ring in the first extents. A position counts its rows, and never wraps.
  */
 struct dst_disk_parity {
 	__le64 data;
@@ -333,21 +333,21 @@ struct dst_disk_parity {
 	__le64 tail;
 } __attribute__((packed));
 
-#define DST_DISK_ROWS		50U
+#define DST_DISK_STRIPES	50U
 
 /**
- * struct dst_disk_rows - a sector of the table of missed rows, with DST_DISK_ROWS entries
- * @rows:	for each entry, a bit for each row of its span, least significant first
- * @shards:	for each entry, a bit for each shard that has missed these rows; 0 if it is free.
+ * struct dst_disk_stripes - a sector of the table of missed stripes, with DST_DISK_STRIPES entries
+ * @stripes:	for each entry, a bit for each stripe of its span, least significant first
+ * @shards:	for each entry, a bit for each shard that has missed these stripes; 0 if it is free.
  *		A holder with DST_DISK_NODE_BLANK lacks the whole span then
  * @reserved:	0
  * @crc:	crc32c of the preceding bytes, from 0 and not inverted. So zeroes are a valid sector
  *
- * The spans follow each other by address: see dstb_rows_span_shift() and dstb_rows_ways().
+ * The spans follow each other by address: see dstb_stripes_span_shift() and dstb_stripes_ways().
  */
-struct dst_disk_rows {
-	__le64 rows[DST_DISK_ROWS];
-	__le16 shards[DST_DISK_ROWS];
+struct dst_disk_stripes {
+	__le64 stripes[DST_DISK_STRIPES];
+	__le16 shards[DST_DISK_STRIPES];
 	__u8 reserved[8];
 	__le32 crc;
 };
@@ -368,14 +368,14 @@ struct dst_disk_marker {
 #define DST_DISK_HEADER_AGAIN	2048
 
 /**
- * struct dst_disk_transaction - each shard of data has this header, in the stripe before the data
+ * struct dst_disk_transaction - each shard of data has this header, in the row before the data
  * @crc:	crc32c of the rest of the header
- * @data_hash:	the low half of an XXH64 of the stripes that follow, one shard of data after the
+ * @data_hash:	the low half of an XXH64 of the rows that follow, one shard of data after the
  *		other. The seed of the first is @journal, and that of each next one is the result
  * @journal:	as in struct dst_disk_parity
  * @position:	of the header
  * @finished:	the transactions before this position need no replay
- * @nr:		stripes that follow: 1..DST_DISK_MAX_STRIPES
+ * @nr:		rows that follow: 1..DST_DISK_MAX_ROWS
  * @addresses:	where each of them belongs; the rest is 0
  * @shards:	for each of them, a bit for each shard to write there. Other parity is to be erased
  */
@@ -386,8 +386,8 @@ struct dst_disk_transaction {
 	__le64 position;
 	__le64 finished;
 	__le64 nr;
-	__le64 addresses[DST_DISK_MAX_STRIPES];
-	__le16 shards[DST_DISK_MAX_STRIPES];
+	__le64 addresses[DST_DISK_MAX_ROWS];
+	__le16 shards[DST_DISK_MAX_ROWS];
 };
 
 /* Each attached machine has the block device. Needs failover. */

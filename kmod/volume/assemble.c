@@ -610,7 +610,7 @@ static int read_bitmap(struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 	    !(dstb_node_in_sync(node) || (dstb_node_is_last_holder(node) && dstb_node_is_up(node))))
 		return 0;
 	err = dstb_bitmap_load(wi, node) ?:
-	      dstb_rows_load(&wi->rows, node, node->set->core, wi->bits);
+	      dstb_stripes_load(&wi->stripes, node, node->set->core, wi->bits);
 	if (err)
 		dstb_set_error_msg(errmsg, "can't read the bitmap of node %u (error %d)",
 				   node->number, -err);
@@ -624,7 +624,7 @@ static int read_bitmaps(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 	u32 i;
 
 	for (i = 0; i < vol->set.nr_data; i++)
-		vol->set.nodes[i]->sync.rows_version = wi->rows.version;
+		vol->set.nodes[i]->sync.stripes_version = wi->stripes.version;
 	err = dstb_step_all(&vol->set, read_bitmap, false, errmsg);
 	/* Writes were under way: their regions may differ between copies (R3). */
 	if (!(vol->set.core->record.flags & DST_DISK_CLEAN))

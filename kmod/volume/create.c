@@ -293,7 +293,7 @@ static int begin_tracking(struct dstb_volume *vol)
 		return err;
 	bitmap_set(written, 0, vol->set.nr_data);
 	dstb_bitmap_write_many(wi, written);
-	dstb_rows_store(wi);
+	dstb_stripes_store(wi);
 	for (i = 0; i < vol->set.nr_data && !err; i++)
 		if (!test_bit(i, written))
 			err = dstb_bitmap_write_all(wi, vol->set.nodes[i]);

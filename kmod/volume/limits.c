@@ -65,13 +65,13 @@ static void set_erase_limits(struct queue_limits *lim)
 	dstb_limits_plain_zeroes(lim);
 }
 
-/* All writes of shards have FUA, so a flush has nothing to do. Whole rows need no reads. */
+/* All writes of shards have FUA, so a flush has nothing to do. Whole stripes need no reads. */
 static void set_parity_limits(struct queue_limits *lim, const struct dstb_geometry *geo)
 {
 	if (!dstb_has_parity(geo))
 		return;
 	lim->features &= ~(BLK_FEAT_WRITE_CACHE | BLK_FEAT_FUA | BLK_FEAT_STABLE_WRITES);
-	lim->physical_block_size = max(lim->physical_block_size, DSTB_STRIPE_BYTES);
+	lim->physical_block_size = max(lim->physical_block_size, DSTB_ROW_BYTES);
 	lim->io_min = DST_DISK_CHUNK << SECTOR_SHIFT;
 	lim->io_opt = geo->data * lim->io_min;
 }
@@ -91,7 +91,7 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 	lim->physical_block_size = lim->logical_block_size;
 	lim->io_min = lim->logical_block_size;
 	lim->features |= BLK_FEAT_NOWAIT | BLK_FEAT_IO_STAT;
-	block = vol->path.parity ? DST_DISK_STRIPE : lim->logical_block_size >> SECTOR_SHIFT;
+	block = vol->path.parity ? DST_DISK_ROW : lim->logical_block_size >> SECTOR_SHIFT;
 	vol->set.max_sectors = DSTB_GRANULE;
 	vol->set.client.depth = 1;
 	for (i = 0; i < vol->set.nr_data; i++) {

@@ -122,7 +122,7 @@ static u64 table_bytes(const struct dstb_super *super)
 		bits += 2 * dstb_geometry_slots(geo, super->nodes[i].size);
 	return bits / BITS_PER_BYTE + dstb_entries_bytes(geo, geo->nr_extents) +
 	       geo->nr_extents * sizeof(struct dstb_gate) +
-	       dstb_geometry_rows_sectors(geo, geo->nr_extents) * SECTOR_SIZE;
+	       dstb_geometry_stripes_sectors(geo, geo->nr_extents) * SECTOR_SIZE;
 }
 
 /*

@@ -2,7 +2,7 @@
 /*
  * Gives the absent nodes of a volume up for good, in its assembly. recovery/rescue.c has the rules.
  * This reads what they need to know about the disks that are left: the own map of each stale copy,
- * or with parity the bitmap and the table of missed rows.
+ * or with parity the bitmap and the table of missed stripes.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -15,14 +15,14 @@
  * @remains:	for the recovery core
  * @geo:	of the volume
  * @bits:	with parity: the bitmaps of all disks together
- * @rows:	with parity: the table of missed rows
+ * @stripes:	with parity: the table of missed stripes
  * @maps:	without parity: the own map of each stale copy, or NULL
  */
 struct survey {
 	struct dstb_remains remains;
 	const struct dstb_geometry *geo;
 	unsigned long *bits;
-	struct dstb_rows rows;
+	struct dstb_stripes stripes;
 	struct dstb_map *maps[DSTB_MAX_MEMBERS];
 };
 
@@ -75,8 +75,8 @@ static int survey_shards(struct survey *survey, const struct assembly *as,
 		survey->remains.replay = risk & DSTB_RISK_NO_JOURNAL ? DSTB_REPLAY_FAILED :
 								       DSTB_REPLAY_DUE;
 	survey->bits = dstb_bitmap_alloc(dstb_disk_regions(survey->geo));
-	err = block && survey->bits ? dstb_rows_alloc(&survey->rows, survey->geo) : -ENOMEM;
-	survey->remains.rows = survey->rows.table;
+	err = block && survey->bits ? dstb_stripes_alloc(&survey->stripes, survey->geo) : -ENOMEM;
+	survey->remains.stripes = survey->stripes.table;
 	for (i = 0; i < as->vol->set.nr_data && !err; i++) {
 		survey->remains.blank[i] = as->best->super->nodes[i].blank;
 		if (!core->members[i].link || core->members[i].data_risk == DSTB_DATA_RISK_INVALID)
@@ -84,7 +84,7 @@ static int survey_shards(struct survey *survey, const struct assembly *as,
 		err = read_bits(nodes[i], survey->bits, block);
 		if (!err &&
 		    (core->members[i].data == DSTB_DATA_IN_SYNC || survey->remains.blank[i]))
-			err = dstb_rows_load(&survey->rows, nodes[i], core, survey->bits);
+			err = dstb_stripes_load(&survey->stripes, nodes[i], core, survey->bits);
 	}
 	return err;
 }
@@ -141,7 +141,7 @@ static void free_survey(struct survey *survey)
 			vfree(survey->maps[i]->entries);
 		kvfree(survey->maps[i]);
 	}
-	dstb_rows_free(&survey->rows);
+	dstb_stripes_free(&survey->stripes);
 	vfree(survey->bits);
 	kvfree(survey);
 }

@@ -31,7 +31,7 @@ struct resize {
 	bool fit;				/* the caller gives all disks the right size */
 	u32 nr_regions;				/* at the new size */
 	unsigned long *bitmaps[NR_BITMAPS];	/* new ones; after swap_bitmaps(), the old ones */
-	struct dstb_rows rows;			/* likewise */
+	struct dstb_stripes stripes;		/* likewise */
 	unsigned long *lacks[DSTB_MAX_NODES];	/* likewise */
 	u64 sizes[DSTB_MAX_NODES];		/* of the data areas */
 };
@@ -196,7 +196,7 @@ static bool has_lost_beyond(struct dstb_write_intent *wi, const struct dstb_geom
 	return dstb_lost_has(&wi->lost, end, dstb_address_end(&wi->set->map.geo) - end);
 }
 
-/* A later growth would have to zero a part of a stripe. So parity leaves no data beyond its end. */
+/* A later growth would have to zero a part of a row. So parity leaves no data beyond its end. */
 static int check_whole_extents(struct resize *z, const struct dstb_geometry *geo)
 {
 	u64 whole = dstb_geometry_capacity(geo, geo->nr_extents);
@@ -281,7 +281,7 @@ static int alloc_bitmaps(struct resize *z)
 		if (!z->lacks[i])
 			return -ENOMEM;
 	}
-	return z->bitmaps[0] ? dstb_rows_alloc(&z->rows, &z->c.map->geo) : 0;
+	return z->bitmaps[0] ? dstb_stripes_alloc(&z->stripes, &z->c.map->geo) : 0;
 }
 
 /* ---- on the meta_wq, without requests and resync ---- */
@@ -340,7 +340,7 @@ static int add_regions(struct resize *z)
 
 	dstb_rounds_drain_all(wi);
 	swap_bitmaps(z);
-	dstb_rows_grow(wi, &z->rows);
+	dstb_stripes_grow(wi, &z->stripes);
 	dstb_bitmap_set_regions(wi, z->nr_regions);
 	/* Go on after an error: a bit that is set in memory must be on each node in service. */
 	for (i = 0; i < vol->set.nr_data; i++) {
@@ -565,6 +565,6 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink, bool 
 		vfree(z->bitmaps[i]);
 	for (i = 0; i < DSTB_MAX_NODES; i++)
 		kvfree(z->lacks[i]);
-	dstb_rows_free(&z->rows);
+	dstb_stripes_free(&z->stripes);
 	return err;
 }

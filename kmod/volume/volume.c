@@ -574,7 +574,7 @@ static void volume_stop(struct dstb_volume *vol)
 	spin_lock_irq(&vol->path.lock);
 	vol->path.entry = DSTB_ENTRY_ENDED;
 	spin_unlock_irq(&vol->path.lock);
-	dstb_wake_var(&vol->set); /* for dstb_stripes_must_yield() */
+	dstb_wake_var(&vol->set); /* for dstb_rows_must_yield() */
 	reinit_completion(&vol->path.drained);
 	percpu_ref_kill(&vol->path.inflight);
 	/* A local disk that hangs sets no limit, and that is no hung task of ours. */

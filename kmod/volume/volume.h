@@ -57,7 +57,7 @@ enum dstb_stop {
  * @absent:	a bit for the number of each node with data that is absent
  * @abandons:	these are given up for good
  * @no_quorum:	the other nodes are no quorum
- * @torn:	with parity: the stripes of the last writes may lose blocks, besides @lost
+ * @torn:	with parity: the rows of the last writes may lose blocks, besides @lost
  * @old:	sectors of the extents that go back to a stale copy
  * @mixed:	those of them whose copy is not from one point in time
  * @lost:	sectors of the extents that have no copy left

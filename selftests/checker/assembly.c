@@ -160,7 +160,7 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 	memset(h->terms, h->core.committed, sizeof(h->terms));
 	if (PARITY) {
 		open_journal(h, &w->disks[election.winner]);
-		load_rows(w, h, &w->disks[election.winner]);
+		load_stripes(w, h, &w->disks[election.winner]);
 	}
 	if (PARITY && risk & DSTB_RISK_NO_JOURNAL)
 		spoil_journal(h);

@@ -88,7 +88,7 @@ bool switch_map(struct world *w, struct host *h, u32 unused)
 		begin_marking(h, bits, change->from | change->to.holders);
 		return true;
 	}
-	if (PARITY && !store_rows_for_switch(w, h, change->extent, change->to))
+	if (PARITY && !store_stripes_for_switch(w, h, change->extent, change->to))
 		return false;
 	change->to.erased = to.written ? map[change->extent].erased : 0;
 	map[change->extent] = change->to;

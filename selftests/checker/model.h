@@ -171,7 +171,7 @@ static inline u8 lacking(const struct host *h)
 
 static inline bool is_writing(const struct host *h, u32 e)
 {
-	return h->write && (h->extent == e || (PARITY && e == STRIPE));
+	return h->write && (h->extent == e || (PARITY && e == ROW));
 }
 
 static inline bool is_discarding(const struct host *h, u32 e)

@@ -24,7 +24,7 @@ void check_reads(const struct world *w, const struct host *h)
 	if (!h->lease || is_stopping(h))
 		return;
 	if (PARITY) {
-		check_stripe(w, h);
+		check_row(w, h);
 		return;
 	}
 	for_each_extent()

@@ -221,7 +221,7 @@ void reduce(struct world *w)
 	}
 	if (PARITY) {
 		renumber_places(w, !is_last_writer(w, w->hosts));
-		forget_rows(w, !is_last_writer(w, w->hosts));
+		forget_stripes(w, !is_last_writer(w, w->hosts));
 	}
 	if (is_last_writer(w, w->hosts))
 		forget_labels(w, w->hosts);

@@ -140,7 +140,7 @@ bool resync(struct world *w, struct host *h, u32 e)
 	if (!to || is_writing(h, e) || is_gated(h, e) || h->move.stage)
 		return false;
 	if (PARITY && !entry_of(h, e).unwritten)
-		return resync_row(w, h, e, to);
+		return resync_stripe(w, h, e, to);
 	if (!entry_of(h, e).unwritten && !copy_region(w, h, e, to))
 		return false;
 	if (h->unclean & BIT(e))
@@ -170,7 +170,7 @@ bool end_resync(struct world *w, struct host *h, u32 i)
 void begin_request(struct world *w, u32 e, u8 value)
 {
 	if (PARITY) {
-		if (e == STRIPE)
+		if (e == ROW)
 			allow_value(w, value);
 		return;
 	}

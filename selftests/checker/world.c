@@ -219,7 +219,7 @@ static bool join_as(struct world *w, struct host *h, u32 i, bool resync)
 	if (how != DSTB_JOIN_KEEP)
 		begin_resync(w, h, i, how);
 	if (PARITY && before.data != DSTB_DATA_IN_SYNC)
-		join_rows(w, h, i, how);
+		join_stripes(w, h, i, how);
 	for_each_extent()
 		if (h->unclean & BIT(e))
 			h->has[e] &= ~BIT(h->disks[i]);
@@ -603,9 +603,9 @@ static const struct rule {
 #if PARITY
 	{ begin_transaction, EXTENT | OPTIONAL, FAULTS, "begins a write to column %u" },
 	{ store_shard, LINKED, FAULTS, "member %u stores its shard" },
-	{ end_legs, 0, FAULTS, "marks the row, has stored the transaction, or has placed it" },
-	{ store_marks, LINKED | META, FAULTS, "member %u stores the missed rows" },
-	{ prune_rows, META, FAULTS, "prunes the missed rows" },
+	{ end_legs, 0, FAULTS, "marks the stripe, has stored the transaction, or has placed it" },
+	{ store_marks, LINKED | META, FAULTS, "member %u stores the missed stripes" },
+	{ prune_stripes, META, FAULTS, "prunes the missed stripes" },
 	{ rebuild_erased, META, FAULTS, "rebuilds the erased shards" },
 	{ yield, 0, FAULTS, "abandons the transaction, or lets it stall" },
 	{ replay, SCAN, FAULTS, "reads the journal from members %#x" },
@@ -809,7 +809,7 @@ void world_settle(struct world *w)
 			settle(w, h);
 	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
 		if (PARITY)
-			read_stripe(w, h);
+			read_row(w, h);
 		else
 			for_each_extent()
 				read_block(w, h, e);

@@ -112,8 +112,8 @@ struct disk {
 	u8 instant;	/* the quiesce of its record, from 1 on; or 0 */
 #if PARITY
 	u8 tail;	/* of the journal, in its record */
-	u8 blank;	/* likewise: rows.blank */
-	u8 marks[EXTENTS]; /* its table of missed rows */
+	u8 blank;	/* likewise: stripes.blank */
+	u8 marks[EXTENTS]; /* its table of missed stripes */
 #endif
 };
 
@@ -146,7 +146,7 @@ struct change {
 /* A place stands for an id of the journal and a position in it. 0 is none. */
 #define NEW_PLACE	15	/* an unused one, until the end of the step */
 
-struct stripe {
+struct row {
 	u8 values[2];	/* of its columns */
 	u8 place;	/* if it is a transaction */
 };
@@ -159,13 +159,13 @@ struct journal {
 	u8 tail;	/* the place in the last committed record */
 	u8 recorded;	/* in the latest record */
 	u8 next;	/* for the next record */
-	struct stripe stripe; /* the open transaction */
-	u8 want;	/* a bit for each of its shards that goes to the stripe */
+	struct row row; /* the open transaction */
+	u8 want;	/* a bit for each of its shards that goes to the row */
 	u8 stalled;
 };
 
-/* The table of missed rows, in memory. */
-struct rows {
+/* The table of missed stripes, in memory. */
+struct stripes {
 	u8 marks[EXTENTS];	/* a bit for each shard that has missed a write */
 	u8 unstored[EXTENTS];	/* a bit for each disk that lacks the last change of these */
 	u8 awaited;	/* the write under way ends only when its holders have the marks */
@@ -212,7 +212,7 @@ struct host {
 	struct change flip; /* a first write, or a discard */
 #if PARITY
 	struct journal journal;
-	struct rows rows;
+	struct stripes stripes;
 #endif
 };
 

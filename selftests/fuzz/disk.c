@@ -38,13 +38,16 @@ static struct dstb_super super, other;
 
 /* ---- the shape of a volume ---- */
 
-/* Chunks go to the extents of a row in turn. This is slower than the module's way, and plainer. */
+/*
+ * Chunks go to the extents of a stripe in turn. This is slower than the module's way, and plainer.
+ */
 static u64 wanted_address(const struct dstb_geometry *geo, u64 sector)
 {
-	u64 extent = 1ULL << geo->shift, row = extent * geo->columns, chunk = geo->chunk ?: extent;
-	u64 nr = sector % row / chunk;
+	u64 extent = 1ULL << geo->shift, stripe = extent * geo->columns,
+	    chunk = geo->chunk ?: extent;
+	u64 nr = sector % stripe / chunk;
 
-	return sector / row * row + nr % geo->columns * extent + nr / geo->columns * chunk +
+	return sector / stripe * stripe + nr % geo->columns * extent + nr / geo->columns * chunk +
 	       sector % chunk;
 }
 

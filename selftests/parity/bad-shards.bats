@@ -34,7 +34,7 @@ lose() {
 	status_says "begin at sector 8"
 }
 
-@test "a resync passes a stripe that it can't rebuild. Its blocks fail until each is written" {
+@test "a resync passes a row that it can't rebuild. Its blocks fail until each is written" {
 	lose
 	power_cut
 	again v "${disks[@]}"
@@ -129,7 +129,7 @@ lose() {
 	got "$old" /dev/dst/v
 }
 
-@test "a stripe that loses its parity shows in the status, and gets it back" {
+@test "a row that loses its parity shows in the status, and gets it back" {
 	coded 2 1 3
 	spoil_shard 0 1 bad
 	spoil_shard 0 2 bad

@@ -199,7 +199,7 @@ degraded_crash() {
 	again v /dev/sim{1,2}
 	retry 10 got "$old" /dev/dst/v
 }
-@test "otherwise it costs only the stripes of its transaction" {
+@test "otherwise it costs only the rows of its transaction" {
 	degraded_crash
 	for n in 1 2; do
 		shard 0 $n

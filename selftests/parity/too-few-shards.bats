@@ -11,7 +11,7 @@ load ../lib/parity
 export BATS_TEST_TIMEOUT=3000
 
 # second_failure: node $other has missed a write to block 0, and the other shard of data dies before the resync. So the
-# first row, with 32 blocks, has only its parity
+# first stripe, with 32 blocks, has only its parity
 second_failure() {
 	coded 2 1 3
 	spare 3

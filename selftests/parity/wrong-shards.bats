@@ -151,7 +151,7 @@ known() {
 	repaired --wrong "$wrong"
 }
 
-@test "a write to a mismatched stripe reaches a sector holder that was away" {
+@test "a write to a mismatched row reaches a sector holder that was away" {
 	garbled 2 1
 	not dstctl volume scrub v --wait
 	dstctl node suspend v "$wrong"
@@ -238,7 +238,7 @@ known() {
 	repaired --wrong "$wrong"
 }
 
-@test "two parities: while a shard is away, a stripe that differs is neither read nor written" {
+@test "two parities: while a shard is away, a row that differs is neither read nor written" {
 	mismatched 2
 	no_wrong "$old"
 	not set_block 0

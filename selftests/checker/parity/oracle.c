@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the worlds with parity promise about their stripe. world.readable is by column here. */
+/* What the worlds with parity promise about their row. world.readable is by column here. */
 #include "model.h"
 
 /* From now on, each column may have @value. */
@@ -21,10 +21,10 @@ static u8 valid_values(const struct world *w, u32 c)
 	return w->readable[c] | (w->lost_columns & BIT(c) ? BIT(MARKER) : 0);
 }
 
-static void add_values(u8 *values, struct stripe stripe, u8 columns)
+static void add_values(u8 *values, struct row row, u8 columns)
 {
 	for_each_column()
-		values[c] |= columns & BIT(c) ? BIT(stripe.values[c]) : 0;
+		values[c] |= columns & BIT(c) ? BIT(row.values[c]) : 0;
 }
 
 /* Reads each column from each of its holders, and if @rebuilds, from each pair. */
@@ -42,38 +42,38 @@ static void find_values(const struct world *w, const struct host *h, u8 *values)
 {
 	struct view view;
 
-	if (!h->lease || is_stopping(h) || is_gated(h, STRIPE))
+	if (!h->lease || is_stopping(h) || is_gated(h, ROW))
 		return;
-	view = view_of(w, h, STRIPE);
+	view = view_of(w, h, ROW);
 	if (view.entry.unwritten)
 		memset(values, BIT(ZEROES), COLUMNS);
 	else if (is_stalled(h))
-		add_values(values, h->journal.stripe, DATA_SHARDS);
+		add_values(values, h->journal.row, DATA_SHARDS);
 	else if (!is_replaying(h))
-		read_all(&view, !is_writing(h, STRIPE), values);
+		read_all(&view, !is_writing(h, ROW), values);
 }
 
 /* As read_block(). A write that has failed may still appear until the tail has passed it. */
-void read_stripe(struct world *w, struct host *h)
+void read_row(struct world *w, struct host *h)
 {
 	u8 values[COLUMNS] = {};
 
-	if (!is_journal_idle(h) || h->given_up || is_discarding(other_host(w, h), STRIPE))
+	if (!is_journal_idle(h) || h->given_up || is_discarding(other_host(w, h), ROW))
 		return;
 	find_values(w, h, values);
 	for_each_column()
 		w->readable[c] &= values[c] ?: ~0;
 }
 
-void check_stripe(const struct world *w, const struct host *h)
+void check_row(const struct world *w, const struct host *h)
 {
 	u8 values[COLUMNS] = {};
 
-	if (!are_enough(entry_of(h, STRIPE), IN_SYNC(h)) && !(w->excuses & (FORKED | DESTROYED)))
-		broken("the stripe has too few shards in sync, without a recovery");
-	if (h->lacks[STRIPE] && !is_replaying(h) && !entry_of(h, STRIPE).erased &&
-	    unmissed_holders(w, h, STRIPE) & READY(h) & ~view_of(w, h, STRIPE).sources)
-		broken("a shard does not count although its holder has not missed the row");
+	if (!are_enough(entry_of(h, ROW), IN_SYNC(h)) && !(w->excuses & (FORKED | DESTROYED)))
+		broken("the row has too few shards in sync, without a recovery");
+	if (h->lacks[ROW] && !is_replaying(h) && !entry_of(h, ROW).erased &&
+	    unmissed_holders(w, h, ROW) & READY(h) & ~view_of(w, h, ROW).sources)
+		broken("a shard does not count although its holder has not missed the stripe");
 	/* A shard that was rolled back unnoticed fits no other one. */
 	if (w->excuses & SET_BACK)
 		return;
@@ -124,21 +124,21 @@ static struct view elected_view(const struct world *w, const struct dstb_electio
 	    (view.sources != recorded || !(w->excuses & (FORKED | DESTROYED))))
 		broken("a record is elected without enough shards in sync");
 	/* A rescue may have the table of any one holder in sync. The replay asks no table. */
-	if (e == STRIPE)
+	if (e == ROW)
 		view.sources |= outdated & holders_of(view.entry, ~marks);
 	view.sources &= holders_of(view.entry, ~view.entry.erased);
 	return view;
 }
 
-/* Whichever shards its replay reads, it must find the transaction, or the stripe must be whole. */
+/* Whichever shards its replay reads, it must find the transaction, or the row must be whole. */
 static void check_election(const struct world *w, const struct dstb_election *election)
 {
 	struct view journal = elected_view(w, election, JOURNAL);
-	struct view stripe = elected_view(w, election, STRIPE);
+	struct view row = elected_view(w, election, ROW);
 	u8 tail = w->disks[election->winner].tail, values[COLUMNS] = {};
 	bool empty = !tail || journal.entry.unwritten, may_miss = empty;
 
-	if (stripe.entry.unwritten)
+	if (row.entry.unwritten)
 		return;
 	for (u32 set = 0; !empty && set <= journal.sources; set++) {
 		if (!is_pair(&journal, set))
@@ -149,10 +149,10 @@ static void check_election(const struct world *w, const struct dstb_election *el
 			may_miss = true;
 	}
 	if (may_miss)
-		read_all(&stripe, true, values);
+		read_all(&row, true, values);
 	for_each_column() {
 		if (values[c] & BIT(GARBAGE))
-			broken("R4: an assembly would find a torn stripe, and no transaction");
+			broken("R4: an assembly would find a torn row, and no transaction");
 		if (values[c] & ~valid_values(w, c) && !election->forced && !(w->excuses & FORKED))
 			broken("R1: an assembly would find an old value");
 	}
@@ -181,13 +181,13 @@ void check_recoveries(const struct world *w)
 		if (elect(w, set, ANY_LOSS, &election) || election.salvaged)
 			continue;
 		winner = &w->disks[election.winner];
-		entry = layout_by_id(winner->layout)->entries[STRIPE];
+		entry = layout_by_id(winner->layout)->entries[ROW];
 		for (u32 i = 0; i < winner->label.record.nr; i++) {
 			in_sync |= (election.found[i] >= DSTB_FOUND_BEHIND) << i;
 			if (!(winner->label.record.entries[i].flags & DST_DISK_NODE_ABANDONED))
 				missing |= (election.found[i] < DSTB_FOUND_INVALID) << i;
 		}
 		if (entry.holders & missing && !are_enough(entry, in_sync))
-			broken("R9: a recovery leaves the stripe waiting for a disk that is gone");
+			broken("R9: a recovery leaves the row waiting for a disk that is gone");
 	}
 }

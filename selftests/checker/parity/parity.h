@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The worlds with parity have two shards of data. Extent 0 is the journal, and has room for one
- * transaction. Extent 1 is one stripe. The other files call this folder only if PARITY is 1.
+ * transaction. Extent 1 is one row. The other files call this folder only if PARITY is 1.
  */
 #ifndef _CHECKER_PARITY_H
 #define _CHECKER_PARITY_H
 
 #define JOURNAL		0
-#define STRIPE		1
+#define ROW		1
 #define COLUMNS		2
 #define DATA_SHARDS	(BIT(COLUMNS) - 1)
 #define ALL_SHARDS	0xf
@@ -56,33 +56,33 @@ struct view {
 };
 
 /* shards.c */
-SLOT_DATA encode(u32 e, u32 shard, struct stripe stripe);
+SLOT_DATA encode(u32 e, u32 shard, struct row row);
 SLOT_DATA uniform_shard(struct entry entry, u32 e, u32 i, u8 value);
 struct view view_of(const struct world *w, const struct host *h, u32 e);
 bool is_pair(const struct view *view, u8 set);
 u8 first_pair(const struct view *view);
-struct stripe decode(const struct view *view, u8 set);
-void store_with_fua(struct world *w, struct host *h, u32 e, u32 i, struct stripe stripe);
+struct row decode(const struct view *view, u8 set);
+void store_with_fua(struct world *w, struct host *h, u32 e, u32 i, struct row row);
 bool deal_shards(struct entry from, struct entry *to);
 void renumber_places(struct world *w, bool elects);
 
-/* rows.c */
-struct dst_disk_rows unpack_marks(const struct host *h, const u8 *marks);
+/* stripes.c */
+struct dst_disk_stripes unpack_marks(const struct host *h, const u8 *marks);
 u8 blank_members(const struct host *h);
-u8 row_holders(const struct host *h, u32 e);
-void mark_row(struct world *w, struct host *h, u32 e, u8 set);
+u8 stripe_holders(const struct host *h, u32 e);
+void mark_stripe(struct world *w, struct host *h, u32 e, u8 set);
 u8 lacking_marks(const struct host *h, u32 e);
 bool store_table(struct world *w, struct host *h, u8 set);
 bool store_marks(struct world *w, struct host *h, u32 i);
-bool store_rows_for_switch(struct world *w, struct host *h, u32 e, struct entry to);
-void join_rows(struct world *w, struct host *h, u32 i, enum dstb_join how);
-void merge_marks(struct world *w, struct host *h, u32 i, struct dst_disk_rows *table);
+bool store_stripes_for_switch(struct world *w, struct host *h, u32 e, struct entry to);
+void join_stripes(struct world *w, struct host *h, u32 i, enum dstb_join how);
+void merge_marks(struct world *w, struct host *h, u32 i, struct dst_disk_stripes *table);
 void clear_blank(struct host *h, u32 i);
 void note_blank(struct host *h);
-void load_rows(struct world *w, struct host *h, const struct disk *winner);
+void load_stripes(struct world *w, struct host *h, const struct disk *winner);
 bool has_marks(const struct host *h);
-bool prune_rows(struct world *w, struct host *h, u32 unused);
-void forget_rows(struct world *w, bool elects);
+bool prune_stripes(struct world *w, struct host *h, u32 unused);
+void forget_stripes(struct world *w, bool elects);
 
 /* rebuild.c */
 enum progress { WAITS, ADVANCED, DONE };
@@ -91,7 +91,7 @@ bool awaits_source(const struct world *w, const struct host *h, u32 e);
 bool set_erasures(struct world *w, struct host *h, u8 shards);
 bool rebuild_erased(struct world *w, struct host *h, u32 unused);
 enum progress rebuild(struct world *w, struct host *h, u32 e, struct entry place, u8 to);
-bool resync_row(struct world *w, struct host *h, u32 e, u8 to);
+bool resync_stripe(struct world *w, struct host *h, u32 e, u8 to);
 
 /* transactions.c */
 bool is_replaying(const struct host *h);
@@ -119,8 +119,8 @@ void give_up_shards(struct world *w, struct host *h);
 /* oracle.c */
 void allow_value(struct world *w, u8 value);
 u8 unmissed_holders(const struct world *w, const struct host *h, u32 e);
-void read_stripe(struct world *w, struct host *h);
-void check_stripe(const struct world *w, const struct host *h);
+void read_row(struct world *w, struct host *h);
+void check_row(const struct world *w, const struct host *h);
 void check_recoveries(const struct world *w);
 void check_elections(const struct world *w);
 

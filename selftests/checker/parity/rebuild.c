@@ -8,35 +8,35 @@ bool awaits_source(const struct world *w, const struct host *h, u32 e)
 	return !can_reach(w, h, holders(h, e) & ((WRITTEN(h) & ~h->lacks[e]) | READY(h)));
 }
 
-/* Makes a record in which these @shards of the stripe have an erasure. */
+/* Makes a record in which these @shards of the row have an erasure. */
 bool set_erasures(struct world *w, struct host *h, u8 shards)
 {
-	struct entry map[EXTENTS] = { entry_of(h, JOURNAL), entry_of(h, STRIPE) };
+	struct entry map[EXTENTS] = { entry_of(h, JOURNAL), entry_of(h, ROW) };
 
-	if (is_busy(h) || is_gated(h, STRIPE) || !amend(w, h, 0))
+	if (is_busy(h) || is_gated(h, ROW) || !amend(w, h, 0))
 		return false;
-	map[STRIPE].erased = shards;
+	map[ROW].erased = shards;
 	h->core.map = &layout_with(map)->map;
 	return true;
 }
 
-static void store_durably(struct world *w, struct host *h, u8 set, struct stripe stripe)
+static void store_durably(struct world *w, struct host *h, u8 set, struct row row)
 {
 	for_each_member(h)
 		if (set & BIT(i))
-			store_with_fua(w, h, STRIPE, i, stripe);
+			store_with_fua(w, h, ROW, i, row);
 }
 
 /* Ends the erasures that can be rebuilt. In the module, a write ends them, too. */
 bool rebuild_erased(struct world *w, struct host *h, u32 unused)
 {
-	struct entry entry = entry_of(h, STRIPE);
+	struct entry entry = entry_of(h, ROW);
 	struct view view;
 	u8 shards;
 
 	if (!entry.erased || !is_journal_idle(h) || h->move.stage)
 		return false;
-	view = view_of(w, h, STRIPE);
+	view = view_of(w, h, ROW);
 	shards = entry.erased & ~shards_in(entry, ~READY(h) | dead_members(w, h));
 	if (!shards || !first_pair(&view))
 		return false;
@@ -45,34 +45,34 @@ bool rebuild_erased(struct world *w, struct host *h, u32 unused)
 }
 
 /* Returns the data that has a source, and markers for the rest. */
-static struct stripe fill_with_markers(const struct view *view)
+static struct row fill_with_markers(const struct view *view)
 {
-	struct stripe stripe = { { MARKER, MARKER } };
+	struct row row = { { MARKER, MARKER } };
 
 	for_each_column() {
 		u8 from = first_of(view->sources & holders_of(view->entry, BIT(c)));
 
 		if (from)
-			stripe.values[c] = decode(view, from).values[c];
+			row.values[c] = decode(view, from).values[c];
 	}
-	return stripe;
+	return row;
 }
 
-/* Returns the first holder of parity that has yet to get that of @stripe. */
-static u8 find_old_parity(const struct host *h, const struct view *view, struct stripe stripe)
+/* Returns the first holder of parity that has yet to get that of @row. */
+static u8 find_old_parity(const struct host *h, const struct view *view, struct row row)
 {
 	u8 set = holders_of(view->entry, PARITY_SHARDS) & ~MARKED(h, ABANDONED);
 
 	for_each_member(h)
 		if (set & BIT(i) &&
-		    view->data[i] != encode(STRIPE, shard_of(view->entry, i), stripe))
+		    view->data[i] != encode(ROW, shard_of(view->entry, i), row))
 			return BIT(i);
 	return 0;
 }
 
-/* Takes a step for a stripe with too few shards. If that is the last one, @stripe gets its data. */
+/* Takes a step for a row with too few shards. If that is the last one, @row gets its data. */
 static enum progress give_up_blocks(struct world *w, struct host *h, const struct view *view,
-				    u8 want, struct stripe *stripe)
+				    u8 want, struct row *row)
 {
 	struct entry entry = view->entry;
 	u8 missing = (want | DATA_SHARDS) & ~shards_in(entry, view->sources), old;
@@ -82,34 +82,34 @@ static enum progress give_up_blocks(struct world *w, struct host *h, const struc
 		return WAITS;
 	if (missing & DATA_SHARDS & ~w->lost_columns)
 		broken("a block is given up although its shard, or enough others, were current");
-	*stripe = fill_with_markers(view);
-	if (are_enough(entry, sources(h, STRIPE) | row_holders(h, STRIPE))) {
+	*row = fill_with_markers(view);
+	if (are_enough(entry, sources(h, ROW) | stripe_holders(h, ROW))) {
 		if (missing & ~entry.erased)
 			return set_erasures(w, h, entry.erased | missing) ? ADVANCED : WAITS;
 		return h->core.phase == DSTB_COMMITTED ? DONE : WAITS;
 	}
-	old = find_old_parity(h, view, *stripe);
-	store_durably(w, h, old, *stripe);
+	old = find_old_parity(h, view, *row);
+	store_durably(w, h, old, *row);
 	return old ? ADVANCED : DONE;
 }
 
 /* Gets the data for the shards in @want. */
 static enum progress read_shards(struct world *w, struct host *h, u32 e, u8 want,
-				 struct stripe *stripe)
+				 struct row *row)
 {
 	struct view view = view_of(w, h, e);
 
 	view.sources &= ~dead_members(w, h);
-	if (e == STRIPE && is_stalled(h))
-		*stripe = h->journal.stripe;
+	if (e == ROW && is_stalled(h))
+		*row = h->journal.row;
 	else if (first_pair(&view))
-		*stripe = decode(&view, first_pair(&view));
+		*row = decode(&view, first_pair(&view));
 	else if (!(want & ~shards_in(view.entry, view.sources)))
-		*stripe = decode(&view, first_of(view.sources));
+		*row = decode(&view, first_of(view.sources));
 	else if (awaits_source(w, h, e))
 		return WAITS;
-	else if (e == STRIPE)
-		return give_up_blocks(w, h, &view, want, stripe);
+	else if (e == ROW)
+		return give_up_blocks(w, h, &view, want, row);
 	else if (!is_journal_idle(h))
 		return WAITS;
 	return DONE;
@@ -118,26 +118,26 @@ static enum progress read_shards(struct world *w, struct host *h, u32 e, u8 want
 /* Gives the members in @to their shards of extent @e, for a resync or a move. */
 enum progress rebuild(struct world *w, struct host *h, u32 e, struct entry place, u8 to)
 {
-	struct stripe stripe = {};
+	struct row row = {};
 	enum progress progress;
 
 	if (!can_reach(w, h, to) || is_replaying(h))
 		return WAITS;
-	progress = to ? read_shards(w, h, e, shards_in(place, to), &stripe) : DONE;
+	progress = to ? read_shards(w, h, e, shards_in(place, to), &row) : DONE;
 	for_each_member(h)
 		if (progress == DONE && to & BIT(i))
-			store_data(w, h, place, i, encode(e, shard_of(place, i), stripe));
+			store_data(w, h, place, i, encode(e, shard_of(place, i), row));
 	return progress;
 }
 
-/* Of the holders in @to, a resync writes only to those that have missed the row (M3). */
-bool resync_row(struct world *w, struct host *h, u32 e, u8 to)
+/* Of the holders in @to, a resync writes only to those that have missed the stripe (M3). */
+bool resync_stripe(struct world *w, struct host *h, u32 e, u8 to)
 {
-	u8 stale = to & ~row_holders(h, e);
+	u8 stale = to & ~stripe_holders(h, e);
 	enum progress progress = rebuild(w, h, e, entry_of(h, e), stale);
 
 	if (progress != WAITS && stale & unmissed_holders(w, h, e))
-		broken("a resync recomputes a row that its holder has not missed");
+		broken("a resync recomputes a stripe that its holder has not missed");
 	if (progress == DONE)
 		h->lacks[e] &= ~to;
 	return progress != WAITS;

@@ -12,18 +12,18 @@ union cell {
 	};
 };
 
-static const struct stripe garbage = { { GARBAGE, GARBAGE } };
+static const struct row garbage = { { GARBAGE, GARBAGE } };
 
 /* Returns what a slot has if it holds this shard. In the journal, a checksum covers all columns. */
-SLOT_DATA encode(u32 e, u32 shard, struct stripe stripe)
+SLOT_DATA encode(u32 e, u32 shard, struct row row)
 {
 	union cell cell = {};
 
-	if (e == JOURNAL && !stripe.place)
+	if (e == JOURNAL && !row.place)
 		return GARBAGE;
-	cell.first = e == STRIPE && shard == 1 ? GARBAGE : stripe.values[0];
-	cell.second = e == STRIPE && shard == 0 ? GARBAGE : stripe.values[1];
-	cell.place = e == JOURNAL ? stripe.place : 0;
+	cell.first = e == ROW && shard == 1 ? GARBAGE : row.values[0];
+	cell.second = e == ROW && shard == 0 ? GARBAGE : row.values[1];
+	cell.place = e == JOURNAL ? row.place : 0;
 	cell.shard = shard;
 	cell.extent = e;
 	cell.valid = true;
@@ -33,7 +33,7 @@ SLOT_DATA encode(u32 e, u32 shard, struct stripe stripe)
 /* Returns what holder @i has if both columns have @value. */
 SLOT_DATA uniform_shard(struct entry entry, u32 e, u32 i, u8 value)
 {
-	return encode(e, shard_of(entry, i), (struct stripe) { { value, value } });
+	return encode(e, shard_of(entry, i), (struct row) { { value, value } });
 }
 
 /* Returns extent @e as a machine reads it. Dead disks count, which makes the checks stricter. */
@@ -42,7 +42,7 @@ struct view view_of(const struct world *w, const struct host *h, u32 e)
 	struct view view = { entry_of(h, e), e, sources(h, e) };
 
 	if (h->lacks[e])
-		view.sources |= row_holders(h, e);
+		view.sources |= stripe_holders(h, e);
 	if (view.entry.erased)
 		view.sources &= holders_of(view.entry, ~view.entry.erased);
 	for_each_member(h)
@@ -57,7 +57,7 @@ bool is_pair(const struct view *view, u8 set)
 	       are_enough(view->entry, set);
 }
 
-/* Returns such a set, or 0. check_stripe() makes sure that each other one has the same data. */
+/* Returns such a set, or 0. check_row() makes sure that each other one has the same data. */
 u8 first_pair(const struct view *view)
 {
 	for (u32 set = 0; set <= view->sources; set++)
@@ -66,20 +66,20 @@ u8 first_pair(const struct view *view)
 	return 0;
 }
 
-static struct stripe read_shard(const struct view *view, u32 i)
+static struct row read_shard(const struct view *view, u32 i)
 {
 	union cell cell = { view->data[i] };
 
 	if (!cell.valid || cell.extent != view->extent || cell.shard != shard_of(view->entry, i))
 		return garbage;
-	return (struct stripe) { { cell.first, cell.second }, cell.place };
+	return (struct row) { { cell.first, cell.second }, cell.place };
 }
 
 /* Reads a pair. Of one holder, returns what it knows. */
-struct stripe decode(const struct view *view, u8 set)
+struct row decode(const struct view *view, u8 set)
 {
 	u32 i = __builtin_ctz(set), k = 31 - __builtin_clz(set);
-	struct stripe a = read_shard(view, i), b = read_shard(view, k), both = a;
+	struct row a = read_shard(view, i), b = read_shard(view, k), both = a;
 
 	for_each_column()
 		if (shard_of(view->entry, i) == !c)
@@ -90,12 +90,12 @@ struct stripe decode(const struct view *view, u8 set)
 	return both;
 }
 
-/* Holder @i of extent @e gets its shard of @stripe. */
-void store_with_fua(struct world *w, struct host *h, u32 e, u32 i, struct stripe stripe)
+/* Holder @i of extent @e gets its shard of @row. */
+void store_with_fua(struct world *w, struct host *h, u32 e, u32 i, struct row row)
 {
 	struct slot *slot = slot_of(w, h, entry_of(h, e), i);
 
-	slot->data = encode(e, shard_of(entry_of(h, e), i), stripe);
+	slot->data = encode(e, shard_of(entry_of(h, e), i), row);
 	slot->stable = slot->data;
 }
 
@@ -143,7 +143,7 @@ void renumber_places(struct world *w, bool elects)
 		places[nr++] = &h->journal.tail;
 		places[nr++] = &h->journal.recorded;
 		places[nr++] = &h->journal.next;
-		places[nr++] = &h->journal.stripe.place;
+		places[nr++] = &h->journal.row.place;
 	}
 	for (struct disk *disk = w->disks; disk < w->disks + DISKS; disk++) {
 		disk->tail = elects ? disk->tail : 0;

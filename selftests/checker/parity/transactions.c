@@ -2,7 +2,7 @@
 /*
  * The steps that model kmod/parity/, with one transaction at a time. ring/ring.c has several.
  *
- * While host.write is set, the transaction has locked the stripe, and host.extent gets its legs.
+ * While host.write is set, the transaction has locked the row, and host.extent gets its legs.
  */
 #include "model.h"
 
@@ -22,14 +22,14 @@ bool is_replaying(const struct host *h)
 /* Returns true if the committed tail has passed all transactions. */
 bool is_journal_idle(const struct host *h)
 {
-	return h->journal.phase == OPEN && !h->journal.stripe.place &&
+	return h->journal.phase == OPEN && !h->journal.row.place &&
 	       h->journal.tail == h->journal.next;
 }
 
 /* The bit of the journal goes last. That is no rule of the module, but saves states. */
 bool keeps_bit(const struct host *h, u32 e)
 {
-	return is_replaying(h) || is_stalled(h) || (e == JOURNAL && h->bits & BIT(STRIPE));
+	return is_replaying(h) || is_stalled(h) || (e == JOURNAL && h->bits & BIT(ROW));
 }
 
 /* ---- the tail ---- */
@@ -59,7 +59,7 @@ void note_tail(struct host *h)
 void store_description(struct disk *disk, const struct host *h)
 {
 	disk->tail = h->journal.recorded;
-	disk->blank = h->rows.recorded_blank;
+	disk->blank = h->stripes.recorded_blank;
 }
 
 bool commit_tail(struct world *w, struct host *h, u32 unused)
@@ -81,10 +81,10 @@ static u8 unreached(const struct host *h)
 	return h->write && !entry.unwritten ? holders_of(entry, want) & ~h->done : 0;
 }
 
-/* With too few shards in sync, the stripe can't spare any holder that a rescue has left. */
+/* With too few shards in sync, the row can't spare any holder that a rescue has left. */
 static u8 last_holders(const struct host *h)
 {
-	if (h->extent != STRIPE || are_enough(entry_of(h, STRIPE), IN_SYNC(h)))
+	if (h->extent != ROW || are_enough(entry_of(h, ROW), IN_SYNC(h)))
 		return 0;
 	return ALL(h) & ~MARKED(h, ABANDONED);
 }
@@ -95,7 +95,7 @@ static u8 awaited_holders(const struct host *h)
 	u8 set = holders(h, h->extent) & (WRITTEN(h) | MARKED(h, RECORDED));
 
 	return (set | last_holders(h)) & unreached(h) ?:
-	       h->rows.awaited ? set & lacking_marks(h, h->extent) : 0;
+	       h->stripes.awaited ? set & lacking_marks(h, h->extent) : 0;
 }
 
 /* Returns true if a write must not wait for the holders in @set. */
@@ -110,14 +110,14 @@ static bool must_yield(const struct host *h, u8 set)
 /* The module sets the two bits one after the other. */
 static bool begin_legs(struct host *h, u32 e, u8 write)
 {
-	u8 bits = (BIT(e) | BIT(STRIPE)) & ~h->bits;
+	u8 bits = (BIT(e) | BIT(ROW)) & ~h->bits;
 
-	if (h->write || is_gated(h, e) || is_gated(h, STRIPE) || (bits && is_busy(h)))
+	if (h->write || is_gated(h, e) || is_gated(h, ROW) || (bits && is_busy(h)))
 		return false;
 	h->write = write;
 	h->extent = e;
 	if (bits)
-		begin_marking(h, bits, holders(h, e) | holders(h, STRIPE));
+		begin_marking(h, bits, holders(h, e) | holders(h, ROW));
 	return !must_yield(h, unreached(h));
 }
 
@@ -128,13 +128,13 @@ static void unlock(struct host *h)
 	h->write = 0;
 	h->extent = 0;
 	h->done = 0;
-	h->rows.awaited = false;
+	h->stripes.awaited = false;
 }
 
 /* Lets the tail pass the transaction. */
 static void close_transaction(struct journal *journal)
 {
-	journal->stripe = (struct stripe) {};
+	journal->row = (struct row) {};
 	journal->want = 0;
 	journal->stalled = false;
 	if (journal->phase == OPEN)
@@ -143,16 +143,16 @@ static void close_transaction(struct journal *journal)
 
 bool begin_transaction(struct world *w, struct host *h, u32 c)
 {
-	struct view view = view_of(w, h, STRIPE);
+	struct view view = view_of(w, h, ROW);
 	struct journal *journal = &h->journal;
 
 	if (w->writes == config.writes || !is_journal_idle(h) || view.entry.unwritten ||
-	    entry_of(h, JOURNAL).unwritten || !first_pair(&view) || !may_access(h, STRIPE, true) ||
+	    entry_of(h, JOURNAL).unwritten || !first_pair(&view) || !may_access(h, ROW, true) ||
 	    !are_enough(entry_of(h, JOURNAL), IN_SYNC(h)))
 		return false;
-	journal->stripe = decode(&view, first_pair(&view));
-	journal->stripe.values[c] = ++w->writes;
-	journal->stripe.place = journal->next;
+	journal->row = decode(&view, first_pair(&view));
+	journal->row.values[c] = ++w->writes;
+	journal->row.place = journal->next;
 	journal->want = ALL_SHARDS & ~BIT(!c);
 	w->readable[c] |= BIT(w->writes);
 	return begin_legs(h, JOURNAL, w->writes);
@@ -162,7 +162,7 @@ bool store_shard(struct world *w, struct host *h, u32 i)
 {
 	if (h->setting || !(unreached(h) & BIT(i)) || !can_reach(w, h, BIT(i)))
 		return false;
-	store_with_fua(w, h, h->extent, i, h->journal.stripe);
+	store_with_fua(w, h, h->extent, i, h->journal.row);
 	h->done |= BIT(i);
 	return true;
 }
@@ -170,12 +170,12 @@ bool store_shard(struct world *w, struct host *h, u32 i)
 static void acknowledge(struct world *w, const struct host *h)
 {
 	u32 c = __builtin_ctz(h->journal.want);
-	u8 shards = shards_in(entry_of(h, STRIPE), IN_SYNC(h) & MARKED(h, COMMITTED));
+	u8 shards = shards_in(entry_of(h, ROW), IN_SYNC(h) & MARKED(h, COMMITTED));
 
 	if (config.min_copies > 1 && __builtin_popcount(shards) < COLUMNS - 1 + config.min_copies)
 		broken("R1: a write is acknowledged with fewer shards than min_copies asks for");
 	w->readable[c] &= -BIT(h->write);
-	if (w->discards[STRIPE] < h->write && !h->given_up)
+	if (w->discards[ROW] < h->write && !h->given_up)
 		w->readable[c] &= ~BIT(ZEROES);
 }
 
@@ -185,8 +185,8 @@ static void skip_outdated(struct world *w, struct host *h, u8 missed)
 	for_each_member(h)
 		if (missed & BIT(i))
 			dstb_core_skip(&h->core, i);
-	mark_row(w, h, h->extent, missed);
-	h->rows.awaited = true;
+	mark_stripe(w, h, h->extent, missed);
+	h->stripes.awaited = true;
 	if (awaited_holders(h) && stores_at_once(w))
 		store_table(w, h, ALL(h));
 }
@@ -202,15 +202,15 @@ bool end_legs(struct world *w, struct host *h, u32 unused)
 		skip_outdated(w, h, missed);
 	if (awaited_holders(h))
 		return true;
-	if (e == STRIPE && write != NO_REQUEST && may_access(h, e, true))
+	if (e == ROW && write != NO_REQUEST && may_access(h, e, true))
 		acknowledge(w, h);
 	unlock(h);
-	if (e == STRIPE) {
+	if (e == ROW) {
 		close_transaction(&h->journal);
 		return true;
 	}
 	h->write = write;
-	h->extent = STRIPE;
+	h->extent = ROW;
 	if (h->journal.phase == REPLAYING)
 		h->journal.phase = REPLAYED;
 	return true;
@@ -219,7 +219,7 @@ bool end_legs(struct world *w, struct host *h, u32 unused)
 /* A stored transaction stalls, and a new one is abandoned. The replay keeps the one it has read. */
 static bool break_off(struct host *h)
 {
-	if (h->extent == STRIPE)
+	if (h->extent == ROW)
 		h->journal.stalled = true;
 	else if (h->journal.phase == OPEN)
 		close_transaction(&h->journal);
@@ -249,23 +249,23 @@ bool refuse_shard(struct world *w, struct host *h, u32 i)
 
 bool retry(struct world *w, struct host *h, u32 unused)
 {
-	return h->journal.stripe.place &&
-	       begin_legs(h, is_stalled(h) ? STRIPE : JOURNAL, NO_REQUEST);
+	return h->journal.row.place &&
+	       begin_legs(h, is_stalled(h) ? ROW : JOURNAL, NO_REQUEST);
 }
 
 /* A rescue has left only the header of a transaction. Its data may be in its place already. */
-static bool is_in_place(const struct world *w, const struct host *h, struct stripe found)
+static bool is_in_place(const struct world *w, const struct host *h, struct row found)
 {
-	struct view view = view_of(w, h, STRIPE);
+	struct view view = view_of(w, h, ROW);
 
 	return first_pair(&view) &&
 	       !memcmp(decode(&view, first_pair(&view)).values, found.values, COLUMNS);
 }
 
-/* Otherwise its stripe loses the parity. */
+/* Otherwise its row loses the parity. */
 static bool give_up_transaction(struct world *w, struct host *h)
 {
-	struct entry entry = entry_of(h, STRIPE);
+	struct entry entry = entry_of(h, ROW);
 
 	h->journal.phase = REPLAYED;
 	return entry.unwritten ||
@@ -277,7 +277,7 @@ bool replay(struct world *w, struct host *h, u32 set)
 {
 	struct view view = view_of(w, h, JOURNAL);
 	struct journal *journal = &h->journal;
-	struct stripe found = {};
+	struct row found = {};
 
 	if (journal->phase != SCANNING || must_yield(h, 0) || is_gated(h, JOURNAL))
 		return false;
@@ -294,9 +294,9 @@ bool replay(struct world *w, struct host *h, u32 set)
 	if (!are_several(set) && (first_pair(&view) || awaits_source(w, h, JOURNAL)))
 		return false;
 	if (!are_several(set) && !is_in_place(w, h, found))
-		return !awaits_source(w, h, STRIPE) && give_up_transaction(w, h);
+		return !awaits_source(w, h, ROW) && give_up_transaction(w, h);
 	journal->phase = REPLAYING;
-	journal->stripe = found;
+	journal->row = found;
 	journal->want = ALL_SHARDS;
 	return true;
 }
@@ -309,9 +309,9 @@ void settle_journal(struct world *w, struct host *h)
 	for (u32 i = 0; h->write && i < h->nodes && is_last_writer(w, h); i++)
 		store_shard(w, h, i);
 	if (stores_at_once(w))
-		prune_rows(w, h, 0);
+		prune_stripes(w, h, 0);
 	h->todo = unreached(h) & WRITTEN(h);
-	if (journal->phase == REPLAYED && !journal->stripe.place) {
+	if (journal->phase == REPLAYED && !journal->row.place) {
 		journal->phase = OPENING;
 		journal->next = NEW_PLACE;
 	}

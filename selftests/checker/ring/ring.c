@@ -3,7 +3,7 @@
  * checker WRITES FAULTS
  *
  * A model of the order of transactions in kmod/parity/journal.c and replay.c. It has no members and
- * no shards: ../parity/ has these. A fault is a crash, an abandoned transaction or a stalled one.
+ * no shards: ../parity/ has these. A fault is a crash, an aborted transaction or a stalled one.
  */
 #include <err.h>
 #include <stdlib.h>
@@ -11,99 +11,99 @@
 #include "ring/ring.h"
 
 /* Loops over c, in the memory m. */
-#define for_each_coder() \
-	for (typeof(m->coders + 0) c = m->coders; c < m->coders + CODERS && c->stage; c++)
+#define for_each_worker() \
+	for (typeof(m->workers + 0) c = m->workers; c < m->workers + WORKERS && c->stage; c++)
 
 static u32 most_writes, most_faults;
 
 static u8 oldest_open(const struct memory *m)
 {
-	return m->coders[0].stage ? m->coders[0].transaction.at.position : m->head;
+	return m->workers[0].stage ? m->workers[0].transaction.at.position : m->head;
 }
 
 static u32 count(const struct memory *m, enum stage stage)
 {
 	u32 nr = 0;
 
-	for (u32 i = 0; i < CODERS; i++)
-		nr += m->coders[i].stage == stage;
+	for (u32 i = 0; i < WORKERS; i++)
+		nr += m->workers[i].stage == stage;
 	return nr;
 }
 
-static bool is_locked(const struct memory *m, u32 stripe)
+static bool is_locked(const struct memory *m, u32 row)
 {
-	for_each_coder()
-		if (c->stage != STALLED && c->transaction.stripe == stripe)
+	for_each_worker()
+		if (c->stage != STALLED && c->transaction.row == row)
 			return true;
 	return false;
 }
 
 static void open_transaction(struct memory *m, struct transaction new, enum stage stage)
 {
-	m->coders[CODERS - count(m, IDLE)] = (struct coder) { new, stage, m->barrier };
+	m->workers[WORKERS - count(m, IDLE)] = (struct worker) { new, stage, m->barrier };
 	m->head++;
 }
 
 static bool close_transaction(struct memory *m, u32 i)
 {
-	memmove(m->coders + i, m->coders + i + 1, (CODERS - 1 - i) * sizeof(*m->coders));
-	m->coders[CODERS - 1] = (struct coder) {};
+	memmove(m->workers + i, m->workers + i + 1, (WORKERS - 1 - i) * sizeof(*m->workers));
+	m->workers[WORKERS - 1] = (struct worker) {};
 	return true;
 }
 
 /* ---- writes ---- */
 
-static bool reserve(struct world *w, struct memory *m, u32 stripe)
+static bool reserve(struct world *w, struct memory *m, u32 row)
 {
-	struct transaction new = { { w->tail.id, m->head }, w->tail.position, stripe, ++w->writes };
+	struct transaction new = { { w->tail.id, m->head }, w->tail.position, row, ++w->writes };
 
 	if (m->phase != OPEN || w->writes > most_writes || !count(m, IDLE) ||
-	    count(m, STALLED) || is_locked(m, stripe) || w->unwritten & 1 << stripe ||
+	    count(m, STALLED) || is_locked(m, row) || w->unwritten & 1 << row ||
 	    m->head - w->tail.position >= LINES)
 		return false;
 	if (new.finished >= m->barrier)
 		new.finished = oldest_open(m);
 	w->lines[m->head % LINES] = (struct line) { new };
-	w->readable[stripe] |= 1 << new.value;
+	w->readable[row] |= 1 << new.value;
 	open_transaction(m, new, STORING);
 	return true;
 }
 
 static bool store(struct world *w, struct memory *m, u32 i)
 {
-	if (m->coders[i].stage != STORING)
+	if (m->workers[i].stage != STORING)
 		return false;
-	w->lines[m->coders[i].transaction.at.position % LINES].whole = true;
-	m->coders[i].stage = STORED;
+	w->lines[m->workers[i].transaction.at.position % LINES].whole = true;
+	m->workers[i].stage = STORED;
 	return true;
 }
 
 static bool begin_placing(struct world *w, struct memory *m, u32 i)
 {
-	struct coder *coder = &m->coders[i];
+	struct worker *worker = &m->workers[i];
 
-	for_each_coder()
-		if (c < coder && c->stage == STORING)
+	for_each_worker()
+		if (c < worker && c->stage == STORING)
 			return false;
-	if (coder->stage != STORED || w->tail.position < coder->barrier)
+	if (worker->stage != STORED || w->tail.position < worker->barrier)
 		return false;
-	if (w->stripes[coder->transaction.stripe] != coder->transaction.value &&
-	    !(w->unwritten & 1 << coder->transaction.stripe))
-		w->stripes[coder->transaction.stripe] = TORN;
-	coder->stage = PLACING;
+	if (w->rows[worker->transaction.row] != worker->transaction.value &&
+	    !(w->unwritten & 1 << worker->transaction.row))
+		w->rows[worker->transaction.row] = TORN;
+	worker->stage = PLACING;
 	return true;
 }
 
 static bool finish(struct world *w, struct memory *m, u32 i)
 {
-	const struct transaction *placed = &m->coders[i].transaction;
+	const struct transaction *placed = &m->workers[i].transaction;
 
-	if (m->coders[i].stage < PLACING)
+	if (m->workers[i].stage < PLACING)
 		return false;
-	if (!(w->unwritten & 1 << placed->stripe))
-		w->stripes[placed->stripe] = placed->value;
-	if (m->coders[i].stage == PLACING && m->phase == OPEN)
-		w->readable[placed->stripe] = 1 << placed->value;
+	if (!(w->unwritten & 1 << placed->row))
+		w->rows[placed->row] = placed->value;
+	if (m->workers[i].stage == PLACING && m->phase == OPEN)
+		w->readable[placed->row] = 1 << placed->value;
 	return close_transaction(m, i);
 }
 
@@ -113,42 +113,42 @@ static bool commit_tail(struct world *w, struct memory *m, u32 steps)
 	return m->phase == OPEN && w->tail.position <= oldest_open(m);
 }
 
-static bool discard(struct world *w, struct memory *m, u32 stripe)
+static bool discard(struct world *w, struct memory *m, u32 row)
 {
-	if (w->unwritten & 1 << stripe || w->writes == most_writes || is_locked(m, stripe) ||
+	if (w->unwritten & 1 << row || w->writes == most_writes || is_locked(m, row) ||
 	    m->phase < (count(m, STALLED) ? REPLAYED : OPEN))
 		return false;
-	w->unwritten |= 1 << stripe;
-	w->stripes[stripe] = 0;
-	w->readable[stripe] = 0;
+	w->unwritten |= 1 << row;
+	w->rows[row] = 0;
+	w->readable[row] = 0;
 	m->discarded = m->head;
 	return true;
 }
 
 /* The subextent of a first write is zeroed. The zeroes count as a write, so that old data shows. */
-static bool zero(struct world *w, struct memory *m, u32 stripe)
+static bool zero(struct world *w, struct memory *m, u32 row)
 {
-	if (!(w->unwritten & 1 << stripe) || m->phase != OPEN || count(m, STALLED) ||
+	if (!(w->unwritten & 1 << row) || m->phase != OPEN || count(m, STALLED) ||
 	    ++w->writes > most_writes || oldest_open(m) < m->discarded)
 		return false;
 	if (w->tail.position < m->discarded)
 		w->tail.position = oldest_open(m);
-	w->unwritten &= ~(1 << stripe);
-	w->stripes[stripe] = w->writes;
-	w->readable[stripe] = 1 << w->writes;
+	w->unwritten &= ~(1 << row);
+	w->rows[row] = w->writes;
+	w->readable[row] = 1 << w->writes;
 	return true;
 }
 
 /* ---- faults ---- */
 
-static bool abandon(struct world *w, struct memory *m, u32 i)
+static bool abort_transaction(struct world *w, struct memory *m, u32 i)
 {
-	u8 end = m->coders[i].transaction.at.position + 1;
+	u8 end = m->workers[i].transaction.at.position + 1;
 
-	if (m->phase != OPEN || !m->coders[i].stage || m->coders[i].stage > STORED)
+	if (m->phase != OPEN || !m->workers[i].stage || m->workers[i].stage > STORED)
 		return false;
-	for_each_coder()
-		if (c > m->coders + i && c->barrier < end)
+	for_each_worker()
+		if (c > m->workers + i && c->barrier < end)
 			c->barrier = end;
 	if (m->barrier < end)
 		m->barrier = end;
@@ -157,9 +157,9 @@ static bool abandon(struct world *w, struct memory *m, u32 i)
 
 static bool stall(struct world *w, struct memory *m, u32 i)
 {
-	if (m->coders[i].stage != PLACING)
+	if (m->workers[i].stage != PLACING)
 		return false;
-	m->coders[i].stage = STALLED;
+	m->workers[i].stage = STALLED;
 	return true;
 }
 
@@ -206,24 +206,25 @@ static bool seal_end(struct world *w, struct memory *m, u32 unused)
 	return true;
 }
 
-static void supersede(struct memory *m, u32 stripe)
+static void supersede(struct memory *m, u32 row)
 {
-	for_each_coder()
-		if (c->transaction.stripe == stripe)
-			close_transaction(m, c - m->coders);
+	for_each_worker()
+		if (c->transaction.row == row)
+			close_transaction(m, c - m->workers);
 }
 
 static bool load(struct world *w, struct memory *m, u32 luck)
 {
 	const struct transaction *found = read_line(w, luck);
 
-	if (m->phase != REPLAYING || !count(m, IDLE) || count(m, IDLE) + count(m, STALLED) < CODERS)
+	if (m->phase != REPLAYING || !count(m, IDLE) ||
+	    count(m, IDLE) + count(m, STALLED) < WORKERS)
 		return false;
 	if (!found) {
 		m->phase = REPLAYED;
 		return true;
 	}
-	supersede(m, found->stripe);
+	supersede(m, found->row);
 	open_transaction(m, *found, STORING);
 	return true;
 }
@@ -245,19 +246,19 @@ static const struct rule {
 	enum { WORK, REQUEST, FAULT } kind;
 	const char *what;
 } rules[] = {
-	{ reserve, STRIPES, REQUEST, "begins a transaction for stripe %u" },
-	{ discard, STRIPES, REQUEST, "discards stripe %u" },
-	{ zero, STRIPES, REQUEST, "zeroes stripe %u for a first write" },
-	{ store, CODERS, WORK, "has stored open transaction %u" },
-	{ begin_placing, CODERS, WORK, "begins to place open transaction %u" },
-	{ finish, CODERS, WORK, "has placed open transaction %u" },
+	{ reserve, ROWS, REQUEST, "begins a transaction for row %u" },
+	{ discard, ROWS, REQUEST, "discards row %u" },
+	{ zero, ROWS, REQUEST, "zeroes row %u for a first write" },
+	{ store, WORKERS, WORK, "has stored open transaction %u" },
+	{ begin_placing, WORKERS, WORK, "begins to place open transaction %u" },
+	{ finish, WORKERS, WORK, "has placed open transaction %u" },
 	{ commit_tail, LINES, WORK, "commits a tail that is 1 + %u further" },
 	{ scan, 2, WORK, "reads a header; luck: %u" },
 	{ seal_end, 1, WORK, "zeroes the header at the end" },
 	{ load, 2, WORK, "reads a transaction; luck: %u" },
 	{ end_replay, 1, WORK, "commits a new id" },
-	{ abandon, CODERS, FAULT, "abandons open transaction %u" },
-	{ stall, CODERS, FAULT, "lets open transaction %u stall" },
+	{ abort_transaction, WORKERS, FAULT, "aborts open transaction %u" },
+	{ stall, WORKERS, FAULT, "lets open transaction %u stall" },
 	{ crash, 1, FAULT, "crashes, and assembles" },
 	{}
 };
@@ -267,19 +268,19 @@ static bool is_idle(const struct world *w)
 	return w->memory.phase == OPEN && w->tail.position == w->memory.head;
 }
 
-static void check_read(const struct world *w, u32 stripe)
+static void check_read(const struct world *w, u32 row)
 {
 	const struct memory *m = &w->memory;
-	u8 value = w->stripes[stripe];
+	u8 value = w->rows[row];
 
-	if (m->phase < REPLAYED || is_locked(m, stripe) || w->unwritten & 1 << stripe)
+	if (m->phase < REPLAYED || is_locked(m, row) || w->unwritten & 1 << row)
 		return;
-	for_each_coder()
-		if (c->transaction.stripe == stripe)
+	for_each_worker()
+		if (c->transaction.row == row)
 			value = c->transaction.value;
 	if (value == TORN)
-		broken("R4: a read rebuilds from a torn stripe");
-	if (!(w->readable[stripe] & 1 << value))
+		broken("R4: a read rebuilds from a torn row");
+	if (!(w->readable[row] & 1 << value))
 		broken("R1 or R3: a read returns an old value");
 }
 
@@ -287,8 +288,8 @@ void world_steps(const struct world *w)
 {
 	bool progress = false;
 
-	for (u32 stripe = 0; stripe < STRIPES; stripe++)
-		check_read(w, stripe);
+	for (u32 row = 0; row < ROWS; row++)
+		check_read(w, row);
 	for (const struct rule *rule = rules; rule->step; rule++) {
 		for (u32 which = 0; which < rule->arguments; which++) {
 			struct world next = *w;
@@ -307,8 +308,8 @@ void world_steps(const struct world *w)
 void world_settle(struct world *w)
 {
 	/* What a read returns now must stay. */
-	for (u32 stripe = 0; stripe < STRIPES && is_idle(w); stripe++)
-		w->readable[stripe] &= 1 << w->stripes[stripe];
+	for (u32 row = 0; row < ROWS && is_idle(w); row++)
+		w->readable[row] &= 1 << w->rows[row];
 	if (w->memory.phase == OPEN && w->tail.position >= w->memory.discarded)
 		w->memory.discarded = 0;
 	/* An id never returns. */

@@ -7,9 +7,9 @@
 #include "search.h"
 
 #define LINES	4	/* of the ring. Each takes one transaction */
-#define CODERS	3
-#define STRIPES	2
-#define TORN	7	/* other values of a stripe are the numbers of writes; 0 at the start */
+#define WORKERS	3
+#define ROWS	2
+#define TORN	7	/* other values of a row are the numbers of writes; 0 at the start */
 
 struct tail {
 	u8 id;
@@ -19,7 +19,7 @@ struct tail {
 struct transaction {
 	struct tail at;
 	u8 finished;	/* the position before which all were finished when this one began */
-	u8 stripe;
+	u8 row;
 	u8 value;
 };
 
@@ -30,7 +30,7 @@ struct line {
 
 enum stage { IDLE, STORING, STORED, PLACING, STALLED };
 
-struct coder {
+struct worker {
 	struct transaction transaction;
 	u8 stage;	/* enum stage */
 	u8 barrier;
@@ -40,7 +40,7 @@ enum phase { SCANNING, SCANNED, REPLAYING, REPLAYED, OPEN };
 
 /* What a crash takes away. */
 struct memory {
-	struct coder coders[CODERS]; /* the oldest first */
+	struct worker workers[WORKERS]; /* the oldest first */
 	u8 phase;	/* enum phase */
 	u8 head;
 	u8 start;	/* where the replay will begin */
@@ -52,9 +52,9 @@ struct world {
 	struct memory memory;
 	struct tail tail;	/* the committed one */
 	struct line lines[LINES];
-	u8 stripes[STRIPES];
-	u8 readable[STRIPES];	/* a bit for each value that a read may return */
-	u8 unwritten;	/* a bit for each stripe whose subextent is */
+	u8 rows[ROWS];
+	u8 readable[ROWS];	/* a bit for each value that a read may return */
+	u8 unwritten;	/* a bit for each row whose subextent is */
 	u8 writes;
 	u8 faults;
 };

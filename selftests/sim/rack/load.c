@@ -231,22 +231,22 @@ void load_discard(u64 offset, u64 bytes)
 	load_is_idle = was_idle;
 }
 
-void load_restore_row(const struct cell *member)
+void load_restore_stripe(const struct cell *member)
 {
 	u64 bytes = parity.data * CHUNK, offset = cell_offset(member) / bytes * bytes;
 	char *buf = memset(device_buffer(bytes), 0, bytes);
 	struct cell *cell;
 	pid_t pid;
 
-	say("    the row of %s is restored", cell_name(member));
+	say("    the stripe of %s is restored", cell_name(member));
 	for_each_cell(cell)
 		if (cell_offset(cell) - offset < bytes)
 			cell_begin_write(cell, buf + cell_offset(cell) - offset);
 	pid = fork();
 	if (!pid)
 		_exit(pwrite(device, buf, bytes, (off_t)offset) != (ssize_t)bytes);
-	if (!wait_for(pid, "a write of a row", false))
-		finding("a write of the whole row of %s fails", cell_name(member));
+	if (!wait_for(pid, "a write of a stripe", false))
+		finding("a write of the whole stripe of %s fails", cell_name(member));
 	for_each_cell(cell) {
 		if (cell_offset(cell) - offset >= bytes)
 			continue;

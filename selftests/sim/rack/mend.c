@@ -396,13 +396,13 @@ static bool recover_parity(void)
 }
 
 /* The operator writes only what DST can't repair, and repeats the writes that have failed. */
-static void restore_stripes(void)
+static void restore_rows(void)
 {
 	struct cell *cell;
 
 	for_each_cell(cell)
 		if (!cell_column(cell) && shards_need_backup(cell))
-			load_restore_row(cell);
+			load_restore_stripe(cell);
 	for_each_cell(cell)
 		if (cell->ruined || cell->oldest != cell->newest + cell->zeroes)
 			load_request(cell, true);
@@ -421,7 +421,7 @@ static bool mend_parity(u64 *random, unsigned int dead)
 	replace_all_dead(dead);
 	/* A node that may have the only good version of a shard leaves only after a repair. */
 	if (view.leaving && (view.info.mismatched || view.info.lost)) {
-		restore_stripes();
+		restore_rows();
 		dstctl(0, "volume scrub v --wait");
 	}
 	demand_copies();
@@ -430,13 +430,13 @@ static bool mend_parity(u64 *random, unsigned int dead)
 		load_run(5);
 	if (recovers) {
 		if (draw(random, 2))
-			restore_stripes();
+			restore_rows();
 		dstctl(0, "volume clear v --force --accept-data-loss");
 		truth_clear();
 		shards_note_clear();
 		read_all();
 	}
-	restore_stripes();
+	restore_rows();
 	has_word = false;
 	dstctl(0, "volume scrub v --wait");
 	shards_check_scrub();

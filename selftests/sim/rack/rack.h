@@ -14,10 +14,10 @@
 #define MOST_EXTENTS 48
 #define MOST_COLUMNS 4 /* of data, with parity */
 #define MOST_JOURNAL 8 /* extents */
-#define STRIPES 4 /* with parity: those of an extent that consist of cells */
-#define CHUNK 65536ULL /* with parity: the bytes that a shard has of a row */
-#define CELLS (parity.data ? STRIPES * parity.data : 8) /* in an extent */
-#define MOST_CELLS (STRIPES * MOST_COLUMNS)
+#define ROWS 4 /* with parity: those of an extent that consist of cells */
+#define CHUNK 65536ULL /* with parity: the bytes that a shard has of a stripe */
+#define CELLS (parity.data ? ROWS * parity.data : 8) /* in an extent */
+#define MOST_CELLS (ROWS * MOST_COLUMNS)
 #define CELL_SECTORS 8
 #define CELL_BYTES (CELL_SECTORS * SECTOR_SIZE)
 #define MIB 1048576ULL
@@ -236,12 +236,12 @@ void truth_rescue_shards(void);
 /* volume clear has made the lost extents unwritten. */
 void truth_clear(void);
 
-/* ---- shards.c: with parity, which shards of each stripe are good. truth.c asks it ---- */
+/* ---- shards.c: with parity, which shards of each row are good. truth.c asks it ---- */
 
 void shards_draw(u64 seed);
-/* Updates the account. Compares the disks with it: @all stripes, or those with damage. */
+/* Updates the account. Compares the disks with it: @all rows, or those with damage. */
 void shards_watch(bool all, bool excused);
-/* Returns true if a read must work, whatever other stripes lack. */
+/* Returns true if a read must work, whatever other rows lack. */
 bool shards_owe_read(const struct cell *cell);
 bool shards_may_fail(const struct cell *cell, bool write);
 /* Returns true if a silent change may show in the first sector of the cell. */
@@ -249,18 +249,18 @@ bool shards_may_mislead(const struct cell *cell);
 /* A write was acknowledged. */
 void shards_note_write(const struct cell *cell);
 void shards_note_discard(const struct cell *cell);
-/* Returns those of @disks that have a good shard of its stripe. */
+/* Returns those of @disks that have a good shard of its row. */
 unsigned int shards_sector_holders(const struct cell *cell, unsigned int disks);
 void shards_note_damage(const struct cell *damaged, unsigned int disk, bool silent);
 /* A scrub has read all shards. It must have repaired or reported each fault. */
 void shards_check_scrub(void);
 /* Returns true while DST owes the repair of a bad sector that it has met. */
 bool shards_await_repair(void);
-/* A recovery gives up the parity of stripes with too few shards, and of a @torn extent. */
+/* A recovery gives up the parity of rows with too few shards, and of a @torn extent. */
 void shards_rescue(unsigned int extent, bool torn);
 /* After volume clear, the blocks that a recovery has lost must not fail any more. */
 void shards_note_clear(void);
-/* Returns true if the shards of its stripe differ, and DST can't know which are right. */
+/* Returns true if the shards of its row differ, and DST can't know which are right. */
 bool shards_need_backup(const struct cell *cell);
 /* The repairs are over, so each shard must be good. */
 void shards_check_all(void);
@@ -280,8 +280,8 @@ void load_run(double seconds);
 void load_drain(void);
 /* Discards a range, and waits for that. */
 void load_discard(u64 offset, u64 bytes);
-/* With parity: writes the whole row of a cell in one request, and waits for that. */
-void load_restore_row(const struct cell *member);
+/* With parity: writes the whole stripe of a cell in one request, and waits for that. */
+void load_restore_stripe(const struct cell *member);
 /* Reads the MiB around each cell. All but the cells must be zeroes. */
 void load_check_gaps(void);
 /* Runs dstctl on a machine, while the load goes on. Returns true if it succeeded. */

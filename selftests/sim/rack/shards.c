@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sim: the oracle of a rack with parity. Each k cells are one stripe. The oracle keeps an account
- * of the good shards of each stripe, and compares the disks with that account.
+ * sim: the oracle of a rack with parity. Each k cells are one row. The oracle keeps an account
+ * of the good shards of each row, and compares the disks with that account.
  *
- * A shard is good unless a fault has damaged it, or its disk has missed a write to its row. A
- * stripe with k good shards is served and repaired. Otherwise only its missing blocks may fail.
+ * A shard is good unless a fault has damaged it, or its disk has missed a write to its stripe. A
+ * row with k good shards is served and repaired. Otherwise only its missing blocks may fail.
  */
 #include <errno.h>
 #include <string.h>
@@ -15,19 +15,19 @@
 #define REPLAY 3 /* seconds for which a replay may repeat a write */
 #define REPAIR 90 /* seconds from a failed read to the repair of its sector */
 
-static struct stripe {
+static struct row {
 	struct cell *cells; /* one for each column */
 	const struct place *place;
 	/* Sets of disks: */
 	unsigned int holders; /* at the last look */
-	unsigned int late; /* had a fault or were not in sync during a write to its row */
+	unsigned int late; /* had a fault or were not in sync during a write to its stripe */
 	unsigned int missed; /* need a rebuild: they were late and outdated, or are new */
 	unsigned int bad; /* can't read it */
 	unsigned int met; /* and a request has failed there */
 	unsigned int changed; /* a set of shards: those that have changed silently */
 	unsigned int readable; /* likewise: the good ones on disks that worked at the last look */
 	unsigned int nr_good; /* at the last look */
-	double written_at; /* its row */
+	double written_at; /* its stripe */
 	double repair_by; /* or 0 */
 	bool unwritten; /* its subextent may be */
 	bool erased; /* it had too few shards at some time, so a rebuild may have skipped it */
@@ -35,40 +35,40 @@ static struct stripe {
 	bool cleared; /* all that it has lost reads as zeroes */
 	bool reported; /* a scrub has found the change, and nothing was written since */
 	bool spread; /* DST may have used the change while no spare shard could correct it */
-} stripes[MOST_EXTENTS * STRIPES];
+} rows[MOST_EXTENTS * ROWS];
 
-#define for_each_stripe(s) \
-	for (unsigned int _s = 0; _s < view.nr_extents * STRIPES && ((s) = &stripes[_s]); _s++)
+#define for_each_row(s) \
+	for (unsigned int _s = 0; _s < view.nr_extents * ROWS && ((s) = &rows[_s]); _s++)
 #define for_each_column(cell, s) \
 	for (unsigned int _c = 0; _c < parity.data && ((cell) = &(s)->cells[_c]); _c++)
 
-/* The stripes of an extent lie in two of its MiB. Some share a row, but no two touch. */
+/* The rows of an extent lie in two of its MiB. Some share a stripe, but no two touch. */
 void shards_draw(u64 seed)
 {
-	u64 random = random_start(seed, 1101), mib = 0, row = 0, within;
-	struct stripe *s;
+	u64 random = random_start(seed, 1101), mib = 0, stripe = 0, within;
+	struct row *s;
 
-	for (unsigned int n = 0; n < ARRAY_SIZE(stripes); n++) {
-		if (!(n % STRIPES) || (n % STRIPES == STRIPES - 1 && draw(&random, 2)))
+	for (unsigned int n = 0; n < ARRAY_SIZE(rows); n++) {
+		if (!(n % ROWS) || (n % ROWS == ROWS - 1 && draw(&random, 2)))
 			mib = draw(&random, rack.extent_size / MIB);
 		if (draw(&random, 8))
-			row = draw(&random, MIB / CHUNK);
-		within = mib * MIB + row * CHUNK +
-			 (n % STRIPES * 4 + draw(&random, 3)) * CELL_BYTES;
-		s = &stripes[n];
-		s->cells = &fates[n / STRIPES].cells[n % STRIPES * parity.data];
-		s->place = &view.places[n / STRIPES];
+			stripe = draw(&random, MIB / CHUNK);
+		within = mib * MIB + stripe * CHUNK +
+			 (n % ROWS * 4 + draw(&random, 3)) * CELL_BYTES;
+		s = &rows[n];
+		s->cells = &fates[n / ROWS].cells[n % ROWS * parity.data];
+		s->place = &view.places[n / ROWS];
 		s->unwritten = true;
 		for (unsigned int column = 0; column < parity.data; column++)
 			s->cells[column] = (struct cell){
-				.extent = n / STRIPES, .within = within, .oldest = 1, .zeroes = true
+				.extent = n / ROWS, .within = within, .oldest = 1, .zeroes = true
 			};
 	}
 }
 
-static struct stripe *stripe_of(const struct cell *cell)
+static struct row *row_of(const struct cell *cell)
 {
-	return &stripes[cell->extent * STRIPES + cell_index(cell) / parity.data];
+	return &rows[cell->extent * ROWS + cell_index(cell) / parity.data];
 }
 
 /* ---- the account ---- */
@@ -79,30 +79,30 @@ static unsigned int present_disks(void)
 }
 
 /* Returns the set of good shards on these disks. */
-static unsigned int good_shards(const struct stripe *s, unsigned int disks)
+static unsigned int good_shards(const struct row *s, unsigned int disks)
 {
 	return place_shards(s->place, disks & ~(faults.dead | s->missed | s->bad)) & ~s->changed;
 }
 
 /* Returns by how many the good shards on these disks are more than k. */
-static int nr_spare(const struct stripe *s, unsigned int disks)
+static int nr_spare(const struct row *s, unsigned int disks)
 {
 	return (int)count(good_shards(s, disks)) - (int)parity.data;
 }
 
 static bool has_own_shard(const struct cell *cell, unsigned int disks)
 {
-	return good_shards(stripe_of(cell), disks) & BIT(cell_column(cell));
+	return good_shards(row_of(cell), disks) & BIT(cell_column(cell));
 }
 
 /* Returns true if these disks can't tell which shard has changed. */
-static bool is_undecided(const struct stripe *s, unsigned int disks)
+static bool is_undecided(const struct row *s, unsigned int disks)
 {
 	return s->changed && nr_spare(s, disks) < (int)count(s->changed);
 }
 
 /* Returns true if each cell has one possible version. A write that has failed may still arrive. */
-static bool is_settled(const struct stripe *s)
+static bool is_settled(const struct row *s)
 {
 	const struct cell *cell;
 
@@ -112,29 +112,29 @@ static bool is_settled(const struct stripe *s)
 	return true;
 }
 
-static u64 address_of(const struct stripe *s)
+static u64 address_of(const struct row *s)
 {
 	return (view.info.journal_extents + s->cells->extent) * rack.extent_size + s->cells->within;
 }
 
-static void note_writes(struct stripe *s)
+static void note_writes(struct row *s)
 {
-	struct stripe *other;
+	struct row *other;
 
 	if (!s->unwritten && is_settled(s))
 		return;
 	s->reported = false;
 	s->spread |= is_undecided(s, present_disks());
-	for_each_stripe(other)
+	for_each_row(other)
 		if (address_of(other) / CHUNK == address_of(s) / CHUNK)
-			other->written_at = now();
+		     other->written_at = now();
 }
 
-static void note_absence(struct stripe *s)
+static void note_absence(struct row *s)
 {
 	if (now() < s->written_at + REPLAY)
 		s->late |= s->place->holders & ~present_disks();
-	/* With few columns, two absent disks share the marks of their rows. */
+	/* With few columns, two absent disks share the marks of their stripes. */
 	if (parity.data < 4 && parity.spare == 2 && s->late)
 		s->late |= s->place->holders & ~view.in_sync;
 	s->missed |= (s->late & ~view.in_sync) | (s->place->holders & faults.unfinished);
@@ -150,8 +150,8 @@ static void note_absence(struct stripe *s)
 
 /* ---- the disks ---- */
 
-/* Computes all shards of a stripe that is settled. */
-static void encode(const struct stripe *s, u64 (*shards)[WORDS])
+/* Computes all shards of a row that is settled. */
+static void encode(const struct row *s, u64 (*shards)[WORDS])
 {
 	u64 *p = shards[parity.data], *q = shards[parity.data + 1];
 
@@ -163,8 +163,8 @@ static void encode(const struct stripe *s, u64 (*shards)[WORDS])
 	}
 }
 
-/* Reads the stripe on the disks. Returns the holders that can read it, and have something else. */
-static unsigned int find_wrong(struct stripe *s)
+/* Reads the row on the disks. Returns the holders that can read it, and have something else. */
+static unsigned int find_wrong(struct row *s)
 {
 	u64 shards[MOST_COLUMNS + 2][WORDS], buf[WORDS];
 	unsigned int wrong = 0, met = 0, disk;
@@ -186,7 +186,7 @@ static unsigned int find_wrong(struct stripe *s)
 }
 
 /* Returns those of the @wrong disks for which the account has no reason. */
-static unsigned int unexplained(const struct stripe *s, unsigned int wrong)
+static unsigned int unexplained(const struct row *s, unsigned int wrong)
 {
 	unsigned int disk;
 
@@ -197,7 +197,7 @@ static unsigned int unexplained(const struct stripe *s, unsigned int wrong)
 	return s->spread ? 0 : wrong;
 }
 
-static void compare(struct stripe *s)
+static void compare(struct row *s)
 {
 	unsigned int wrong = find_wrong(s), rebuilt = faults.sure & view.in_sync;
 	struct place before = *s->place;
@@ -215,7 +215,7 @@ static void compare(struct stripe *s)
 		wrong = find_wrong(s);
 	}
 	if (unexplained(s, wrong))
-		finding("disks %#x have wrong shards in the stripe of %s; shards %#x were good",
+		finding("disks %#x have wrong shards in the row of %s; shards %#x were good",
 			unexplained(s, wrong), cell_name(s->cells), good_shards(s, ~0U));
 	s->changed &= place_shards(s->place, wrong | s->bad | faults.dead);
 	/* A shard that a rebuild has skipped may be right by chance: both are zeroes. */
@@ -225,14 +225,14 @@ static void compare(struct stripe *s)
 }
 
 /* The account may call a right shard missed, so this asks the disks. */
-static bool is_destroyed(struct stripe *s)
+static bool is_destroyed(struct row *s)
 {
 	unsigned int wrong = find_wrong(s);
 
 	return count(place_shards(s->place, ~(wrong | s->bad | faults.dead))) < parity.data;
 }
 
-static void watch_holders(struct stripe *s, bool excused)
+static void watch_holders(struct row *s, bool excused)
 {
 	unsigned int holders = s->place->holders, disk;
 
@@ -241,14 +241,14 @@ static void watch_holders(struct stripe *s, bool excused)
 	excused |= has_word || s->bad != s->met || s->changed || s->spread || s->unwritten;
 	if (s->holders & ~holders & ~s->missed && s->nr_good >= parity.data &&
 	    nr_spare(s, ~0U) < 0 && !excused && is_destroyed(s))
-		finding("DST has given up a shard that the stripe of %s needs; it was on disks %#x",
+		finding("DST has given up a shard that the row of %s needs; it was on disks %#x",
 			cell_name(s->cells), s->holders);
 	s->holders = holders;
 	s->missed &= holders;
 	s->late &= holders;
 }
 
-static void watch_repair(struct stripe *s)
+static void watch_repair(struct row *s)
 {
 	if (!s->met || s->met & ~faults.sure || nr_spare(s, faults.sure) < 0 || s->changed ||
 	    s->spread || s->unwritten || !is_owed(s->cells->extent, view.info.min_copies))
@@ -258,13 +258,13 @@ static void watch_repair(struct stripe *s)
 			s->met, cell_name(s->cells));
 }
 
-static void note_loss(struct stripe *s)
+static void note_loss(struct row *s)
 {
 	unsigned int nr_good = count(good_shards(s, ~0U));
 	struct cell *cell;
 
 	if (nr_good < parity.data && nr_good != s->nr_good)
-		say("    the stripe of %s has only shards %#x", cell_name(s->cells),
+		say("    the row of %s has only shards %#x", cell_name(s->cells),
 		    good_shards(s, ~0U));
 	s->nr_good = nr_good;
 	s->readable = good_shards(s, ~faulty_disks());
@@ -275,12 +275,12 @@ static void note_loss(struct stripe *s)
 
 void shards_watch(bool all, bool excused)
 {
-	struct stripe *s;
+	struct row *s;
 	bool moved;
 
-	for_each_stripe(s)
+	for_each_row(s)
 		note_writes(s);
-	for_each_stripe(s) {
+	for_each_row(s) {
 		moved = s->holders != s->place->holders;
 		note_absence(s);
 		watch_holders(s, excused);
@@ -295,14 +295,14 @@ void shards_watch(bool all, bool excused)
 
 bool shards_owe_read(const struct cell *cell)
 {
-	const struct stripe *s = stripe_of(cell);
+	const struct row *s = row_of(cell);
 
 	return is_settled(s) && !s->changed && !s->spread && has_own_shard(cell, faults.sure);
 }
 
 bool shards_may_fail(const struct cell *cell, bool write)
 {
-	const struct stripe *s = stripe_of(cell);
+	const struct row *s = row_of(cell);
 	bool lacks_disk = s->place->holders & ~faults.sure;
 
 	if (s->cleared)
@@ -317,7 +317,7 @@ bool shards_may_fail(const struct cell *cell, bool write)
 
 bool shards_may_mislead(const struct cell *cell)
 {
-	const struct stripe *s = stripe_of(cell);
+	const struct row *s = row_of(cell);
 
 	if (s->changed & BIT(cell_column(cell)))
 		return true;
@@ -329,7 +329,7 @@ bool shards_may_mislead(const struct cell *cell)
 
 void shards_note_write(const struct cell *cell)
 {
-	struct stripe *s = stripe_of(cell);
+	struct row *s = row_of(cell);
 	unsigned int disk;
 
 	for_each_disk(disk, s->place->holders) {
@@ -343,14 +343,14 @@ void shards_note_write(const struct cell *cell)
 
 void shards_note_discard(const struct cell *cell)
 {
-	stripe_of(cell)->unwritten = true;
+	row_of(cell)->unwritten = true;
 }
 
 /* ---- events ---- */
 
 unsigned int shards_sector_holders(const struct cell *cell, unsigned int disks)
 {
-	const struct stripe *s = stripe_of(cell);
+	const struct row *s = row_of(cell);
 	unsigned int found = 0, disk;
 
 	for_each_disk(disk, is_settled(s) ? disks : 0)
@@ -361,10 +361,10 @@ unsigned int shards_sector_holders(const struct cell *cell, unsigned int disks)
 
 void shards_note_damage(const struct cell *damaged, unsigned int disk, bool silent)
 {
-	struct stripe *s = stripe_of(damaged);
+	struct row *s = row_of(damaged);
 	struct cell *cell;
 
-	say("    that is shard %u of its stripe", s->place->shards[disk]);
+	say("    that is shard %u of its row", s->place->shards[disk]);
 	s->changed |= silent ? BIT(s->place->shards[disk]) : 0;
 	s->bad |= silent ? 0 : BIT(disk);
 	s->reported &= !silent;
@@ -375,38 +375,38 @@ void shards_note_damage(const struct cell *damaged, unsigned int disk, bool sile
 
 void shards_check_scrub(void)
 {
-	struct stripe *s;
+	struct row *s;
 
 	load_run(10);
 	truth_survey(false);
-	for_each_stripe(s) {
+	for_each_row(s) {
 		if (s->spread || s->unwritten || !is_settled(s) || nr_spare(s, faults.sure) < 0)
 			continue;
 		s->reported = is_undecided(s, faults.sure);
 		if (s->reported && !view.info.scrub_errors)
 			finding("a scrub misses that the shards of %s differ", cell_name(s->cells));
 		if (!s->reported && (s->changed || s->bad || s->missed))
-			finding("a scrub leaves the stripe of %s with only shards %#x",
+			finding("a scrub leaves the row of %s with only shards %#x",
 				cell_name(s->cells), good_shards(s, ~0U));
 	}
 }
 
 bool shards_await_repair(void)
 {
-	struct stripe *s;
+	struct row *s;
 
-	for_each_stripe(s)
+	for_each_row(s)
 		if (s->repair_by)
-			return true;
+		     return true;
 	return false;
 }
 
 void shards_rescue(unsigned int extent, bool torn)
 {
-	struct stripe *s = &stripes[extent * STRIPES];
+	struct row *s = &rows[extent * ROWS];
 	unsigned int disk;
 
-	for (; s < &stripes[(extent + 1) * STRIPES]; s++) {
+	for (; s < &rows[(extent + 1) * ROWS]; s++) {
 		/* Only a holder in sync can vouch for the shards of the others. */
 		if (!(s->place->holders & view.in_sync & ~faults.dead))
 			s->missed = s->place->holders;
@@ -418,32 +418,32 @@ void shards_rescue(unsigned int extent, bool torn)
 
 void shards_note_clear(void)
 {
-	struct stripe *s;
+	struct row *s;
 
 	/* Blocks in the list of lost sectors need "clear --sectors", and the status says so. */
-	for_each_stripe(s)
+	for_each_row(s)
 		s->cleared = !s->damaged && !(s->erased && view.info.lost);
 }
 
 bool shards_need_backup(const struct cell *cell)
 {
-	const struct stripe *s = stripe_of(cell);
+	const struct row *s = row_of(cell);
 
 	return s->spread || is_undecided(s, ~0U);
 }
 
 void shards_check_all(void)
 {
-	struct stripe *s;
+	struct row *s;
 
-	for_each_stripe(s) {
+	for_each_row(s) {
 		s->spread = false;
 		s->damaged = false;
 		s->cleared = false;
 	}
 	truth_survey(false);
-	for_each_stripe(s)
+	for_each_row(s)
 		if (!s->unwritten && (s->changed || s->bad || s->missed))
-			finding("after all repairs, the stripe of %s has only shards %#x",
+			finding("after all repairs, the row of %s has only shards %#x",
 				cell_name(s->cells), good_shards(s, ~0U));
 }

@@ -539,7 +539,7 @@ static void difference_is_found(u64 seed, unsigned int id)
 }
 
 /* Writes one cell of most extents. */
-static void write_some_rows(u64 *random)
+static void write_some_stripes(u64 *random)
 {
 	struct cell *cell;
 
@@ -568,10 +568,10 @@ static bool machine_reboots(u64 seed, unsigned int id)
 		machine_leaves(&random, id);
 	if (!faults.cut)
 		disk_leaves(&random, id);
-	write_some_rows(&random);
+	write_some_stripes(&random);
 	if (draw(&random, 2)) {
 		restarted(&random, id);
-		write_some_rows(&random);
+		write_some_stripes(&random);
 	}
 	if (!draw(&random, 4))
 		kill_one(&random, id, ~faulty_disks());

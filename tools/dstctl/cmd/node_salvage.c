@@ -5,7 +5,7 @@
  * disk whose first resync has not ended. Such a disk does not know what it has got.
  *
  * It only reads the disks, and works without the kernel module. The volume may run: a stop would
- * lose the writes that wait in its memory, and with them the parity of their stripes.
+ * lose the writes that wait in its memory, and with them the parity of their rows.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -132,7 +132,7 @@ static bool copy_chunk(struct salvage *s, u64 sector, u64 address, u32 shard)
 	const struct dstb_geometry *geo = &s->image.map.geo;
 	u64 erased[DST_DISK_CHUNK / DST_DISK_LOST_SECTORS];
 	bool whole = read_sectors(s, sector, 0, DST_DISK_CHUNK);
-	u32 step = MIN(DST_DISK_STRIPE, geo->chunk ?: DST_DISK_STRIPE), at;
+	u32 step = MIN(DST_DISK_ROW, geo->chunk ?: DST_DISK_ROW), at;
 	u64 to, nr, skip;
 
 	find_erased(s, address, shard, erased);

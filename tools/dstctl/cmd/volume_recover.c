@@ -65,7 +65,7 @@ static void print_cost(const struct context *ctx, const struct dst_toll *toll)
 		printf("Lost: up to %s have no copy left\n", size_text(toll->lost, size));
 	if (toll->torn)
 		printf("Torn: the journal has too few shards. %s\n",
-		       "The stripes of the last writes may lose blocks, which the status then lists");
+		       "The rows of the last writes may lose blocks, which the status then lists");
 	if (!costs_data(toll))
 		puts("No data becomes old or lost, as far as these nodes know");
 	if (!toll->no_quorum)

@@ -282,25 +282,25 @@ static void forge_bitmap(struct args a)
 	put(bits, sector, sizeof(*bits));
 }
 
-static void forge_rows(struct args a)
+static void forge_stripes(struct args a)
 {
-	u32 sector = dstb_geometry_rows_sector(&map.geo) + (a.index >= 240) * 7;
-	struct dst_disk_rows *rows = (void *)block;
+	u32 sector = dstb_geometry_stripes_sector(&map.geo) + (a.index >= 240) * 7;
+	struct dst_disk_stripes *stripes = (void *)block;
 
-	if (!get(rows, sector, sizeof(*rows)))
+	if (!get(stripes, sector, sizeof(*stripes)))
 		return;
-	for (u32 i = a.index % 8; i < DST_DISK_ROWS; i += 1 + a.index / 8 % 4) {
-		change(&rows->rows[i], sizeof(*rows->rows), a);
-		rows->shards[i] = a.what * 0x101;
+	for (u32 i = a.index % 8; i < DST_DISK_STRIPES; i += 1 + a.index / 8 % 4) {
+		change(&stripes->stripes[i], sizeof(*stripes->stripes), a);
+		stripes->shards[i] = a.what * 0x101;
 	}
-	rows->crc = crc32c(0, rows, offsetof(struct dst_disk_rows, crc)) + (a.what >= 240);
-	put(rows, sector, sizeof(*rows));
+	stripes->crc = crc32c(0, stripes, offsetof(struct dst_disk_stripes, crc)) + (a.what >= 240);
+	put(stripes, sector, sizeof(*stripes));
 }
 
 /* Returns where the disk has a position of the journal, or 0. */
 static u64 journal_sector(u64 position)
 {
-	u64 address = position * DST_DISK_STRIPE % dstb_journal_sectors(&map.geo);
+	u64 address = position * DST_DISK_ROW % dstb_journal_sectors(&map.geo);
 	struct dstb_extent entry;
 	u32 i;
 
@@ -350,7 +350,7 @@ u64 forge(int disk, enum verb verb, struct args a)
 {
 	static void (*const others[])(struct args) = {
 		[SHAPE] = forge_shape, [MEMBERS] = forge_members, [LOST] = forge_lost,
-		[MAP] = forge_map, [BITMAP] = forge_bitmap, [ROWS] = forge_rows,
+		[MAP] = forge_map, [BITMAP] = forge_bitmap, [STRIPES] = forge_stripes,
 	};
 	u64 header;
 
@@ -359,7 +359,7 @@ u64 forge(int disk, enum verb verb, struct args a)
 		return 0;
 	if (verb == JOURNAL) {
 		header = forge_journal(a);
-		return header && a.what >= 192 ? header + DST_DISK_STRIPE : 0;
+		return header && a.what >= 192 ? header + DST_DISK_ROW : 0;
 	}
 	if (verb == SUPER)
 		change_one(super, super_fields, COUNT(super_fields), a);

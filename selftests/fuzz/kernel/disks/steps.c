@@ -202,7 +202,7 @@ static void change_disk(u32 disk, enum verb verb, struct args a)
 		bad = forge(fds[volume * NR_DISKS + disk], verb, a);
 	}
 	if (bad)
-		tell_disk(disk, "bad", bad, DST_DISK_STRIPE);
+		tell_disk(disk, "bad", bad, DST_DISK_ROW);
 }
 
 static void restore_disks(void)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# A node that returns gets only the rows that it has missed, and its other shards count: the rules M1 to M6.
+# A node that returns gets only the stripes that it has missed, and its other shards count: the rules M1 to M6.
 # shellcheck disable=SC2046,SC2154 # except prints several words; the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes
@@ -10,7 +10,7 @@ load ../lib/parity
 
 export BATS_TEST_TIMEOUT=1200
 
-# reboot_with FAULT [OPTION...]: the first row of 4+2 has that fault. Then the two nodes $away miss a write to the second row
+# reboot_with FAULT [OPTION...]: the first stripe of 4+2 has that fault. Then the two nodes $away miss a write to the second stripe
 reboot_with() {
 	dmesg_allow 'volume v: scrub: '
 	coded 4 2 6 "${@:2}"
@@ -92,7 +92,7 @@ both_return() { for n in "${away[@]}"; do dstctl node resume v "$n"; done; }
 	is_whole
 }
 
-@test "a damaged table counts all its rows as missed" {
+@test "a damaged table counts all its stripes as missed" {
 	coded 2 1 3
 	misses 0 0 32
 	stop v
@@ -102,7 +102,7 @@ both_return() { for n in "${away[@]}"; do dstctl node resume v "$n"; done; }
 	is_whole
 }
 
-@test "a recovery keeps the rows that an unfinished resync has brought, also in a busy region" {
+@test "a recovery keeps the stripes that an unfinished resync has brought, also in a busy region" {
 	coded 2 1 3
 	misses 0 0 0
 	for n in 0 4 8; do put "$old" /dev/dst/v $n; done
@@ -135,7 +135,7 @@ both_return() { for n in "${away[@]}"; do dstctl node resume v "$n"; done; }
 	got "$old" /dev/dst/v
 }
 
-@test "a node that has missed only rows of the journal replaces one that has vanished" {
+@test "a node that has missed only stripes of the journal replaces one that has vanished" {
 	coded 2 1 3
 	misses 0 0 16
 	sleep 3
