@@ -358,7 +358,8 @@ static bool remote_is_backed_up(const struct dstb_endpoint *ep)
 	guard(rcu)();
 	session = rcu_dereference(ep->session);
 	return session && !READ_ONCE(session->broken) &&
-	       !list_empty_careful(&ordered_queue(session)->pace.lanes[DSTB_LANE_ORDERED].waiting);
+	       !list_empty_careful(
+		       &ordered_queue(session)->pace.io_classes[DSTB_CLASS_ORDERED].waiting);
 }
 
 static u64 remote_instance(const struct dstb_endpoint *ep)

@@ -14,19 +14,19 @@
 #define DSTB_STREAM_BYTES	SZ_256K	/* below this size, it does not wait behind larger ones */
 
 /* Each kind of command has its own rate, because a link may be asymmetric. */
-enum dstb_lane_kind {
-	DSTB_LANE_READ,
-	DSTB_LANE_WRITE,
-	DSTB_LANE_SHORT_READ,
-	DSTB_LANE_SHORT_WRITE,
-	DSTB_LANE_ERASE,
-	DSTB_LANE_ORDERED,	/* also the small ones, which must not pass the large ones */
-	DSTB_LANES,
-	DSTB_LANE_NONE = DSTB_LANES,
+enum dstb_io_class_kind {
+	DSTB_CLASS_READ,
+	DSTB_CLASS_WRITE,
+	DSTB_CLASS_SHORT_READ,
+	DSTB_CLASS_SHORT_WRITE,
+	DSTB_CLASS_ERASE,
+	DSTB_CLASS_ORDERED,	/* also the small ones, which must not pass the large ones */
+	DSTB_CLASSES,
+	DSTB_CLASS_NONE = DSTB_CLASSES,
 };
 
 /* The paced legs of one kind. */
-struct dstb_lane {
+struct dstb_io_class {
 	struct list_head waiting;	/* legs that are not admitted yet, oldest first */
 	u32 used;			/* bytes of window that the admitted legs take */
 	u32 limit;			/* of @used */
@@ -34,11 +34,11 @@ struct dstb_lane {
 	u64 began_ns;			/* start of this round */
 };
 
-/* The lanes of a connection. Its queue's wait_lock protects them. */
+/* The I/O classes of a connection. Its queue's wait_lock protects them. */
 struct dstb_pace {
-	struct dstb_lane lanes[DSTB_LANES];
-	u32 turn;			/* the lane that is asked first */
-	u32 nr;				/* admitted legs of all lanes; also read without the lock */
+	struct dstb_io_class io_classes[DSTB_CLASSES];
+	u32 turn;			/* the I/O class that is asked first */
+	u32 nr; /* admitted legs of all I/O classes; also read without the lock */
 	u32 max_nr;			/* leaves tags for small commands */
 	u32 max_limit;			/* leaves window for small commands */
 	u32 erase_bytes;		/* of window, for a discard or write of zeroes */
@@ -51,19 +51,19 @@ static inline u32 dstb_leg_bytes(const struct dstb_leg *leg)
 	       leg->req->nr_sectors << SECTOR_SHIFT : 0;
 }
 
-static inline enum dstb_lane_kind dstb_lane_of(const struct dstb_request *req)
+static inline enum dstb_io_class_kind dstb_io_class_of(const struct dstb_request *req)
 {
 	bool stream = req->nr_sectors >= DSTB_STREAM_BYTES >> SECTOR_SHIFT;
 
 	if (unlikely(req->order))
-		return DSTB_LANE_ORDERED;
+		return DSTB_CLASS_ORDERED;
 	if (unlikely(req->op == REQ_OP_DISCARD || req->op == REQ_OP_WRITE_ZEROES))
-		return DSTB_LANE_ERASE;
+		return DSTB_CLASS_ERASE;
 	if (req->nr_sectors < DSTB_LARGE_BYTES >> SECTOR_SHIFT)
-		return DSTB_LANE_NONE;
+		return DSTB_CLASS_NONE;
 	if (req->op == REQ_OP_READ)
-		return stream ? DSTB_LANE_READ : DSTB_LANE_SHORT_READ;
-	return stream ? DSTB_LANE_WRITE : DSTB_LANE_SHORT_WRITE;
+		return stream ? DSTB_CLASS_READ : DSTB_CLASS_SHORT_READ;
+	return stream ? DSTB_CLASS_WRITE : DSTB_CLASS_SHORT_WRITE;
 }
 
 u32 dstb_pace_window(const struct dstb_pace *pace, const struct dstb_leg *leg);

@@ -76,7 +76,7 @@ static bool has_missed_cache(const struct dstb_leg *leg)
 /* Returns true if an extent needs the cache of a node, because it has too few other copies. */
 static bool needs_cache(struct dstb_io_path *path, const struct dstb_node *node, u32 extent)
 {
-	if (!dstb_gate_is_cached(&path->wi->gates, extent, READ_ONCE(node->disk.epoch)))
+	if (!dstb_extent_is_cached(&path->wi->locks, extent, READ_ONCE(node->disk.epoch)))
 		return false;
 	scoped_guard(spinlock_irq, &path->set->lock)
 		if (!dstb_map_holds(&path->set->map, extent, node->index))

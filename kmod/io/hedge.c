@@ -128,7 +128,7 @@ static void attempt_free(struct dstb_io *io)
 
 /*
  * A worker starts it, because a slow disk may make its submitter wait. Nobody uses its data,
- * so it passes no gate, and its extent may move meanwhile.
+ * so it passes no extent lock, and its extent may move meanwhile.
  */
 static void sample(const struct dstb_leg *leg)
 {
@@ -271,7 +271,7 @@ static void race_win(struct dstb_io *read, struct bio *data)
 		bio_copy_data(read->req.bio, data);
 	dstb_io_end_bio(read, lost ? BLK_STS_MEDIUM : BLK_STS_OK);
 	/* A move must not wait for the attempts that have lost. */
-	dstb_gate_leave(&read->path->wi->gates, read->extent);
+	dstb_extent_unlock_shared(&read->path->wi->locks, read->extent);
 	read->extent = DSTB_NO_EXTENT;
 }
 

@@ -46,8 +46,9 @@ static bool try_hold(struct dstb_io_path *path, struct bio *bio, enum dstb_permi
 }
 
 /*
- * Holds a bio until the lease is back, the pause ends, or the gate of @extent opens. With @copies,
- * until that extent has enough of them. Fails it if it may not wait. Drops its inflight reference.
+ * Holds a bio until the lease is back, the pause ends, or the extent lock of @extent opens. With
+ * @copies, until that extent has enough of them. Fails it if it may not wait. Drops its inflight
+ *		reference.
  */
 void dstb_io_hold(struct dstb_io_path *path, struct bio *bio, u32 extent, bool copies)
 {
@@ -61,7 +62,8 @@ void dstb_io_hold(struct dstb_io_path *path, struct bio *bio, u32 extent, bool c
 	if (copies)
 		waits = dstb_nodes_access(path->set, extent, write);
 	else
-		waits = extent != DSTB_NO_EXTENT && dstb_gate_is_busy(&path->wi->gates, extent);
+		waits = extent != DSTB_NO_EXTENT &&
+			dstb_extent_lock_is_busy(&path->wi->locks, extent);
 	if (!waits && !dstb_io_must_hold(path, op))
 		dstb_io_kick_held(path);
 	percpu_ref_put(&path->inflight);

@@ -39,7 +39,7 @@ struct dstb_io_path;
 /**
  * struct dstb_io_coding - serves the written subextents of a volume with parity. Process context
  * @cut:	returns how many of the first @nr_sectors of a bio one request can have
- * @start:	takes that request, which has passed its gate
+ * @start:	takes that request, which has passed its extent lock
  */
 struct dstb_io_coding {
 	u32 (*cut)(const struct dstb_io_path *path, const struct bio *bio, u64 address,
@@ -73,7 +73,8 @@ struct dstb_io_coding {
  * @entry:	what happens to a new bio. Under @lock
  * @added:	the block device exists, and lookups find the volume
  * @quorum:	the volume has a quorum. Under @lock
- * @held:	bios that wait for a gate, the lease, more copies, or a pause or freeze to end
+ * @held:	bios that wait for an extent lock, the lease, more copies, or a pause or freeze to
+ *		end
  * @nr_held:	bios in @held, plus those that are being resubmitted
  * @releasing:	tasks that resubmit them now
  * @held_work:	resubmits @held
@@ -128,7 +129,7 @@ struct dstb_io {
 	struct dstb_request req;	/* the part that nodes see */
 	struct dstb_io_path *path;
 	u64 address;			/* of its first sector */
-	u32 extent;			/* whose gate it has passed; DSTB_NO_EXTENT if none */
+	u32 extent; /* whose extent lock it has passed; DSTB_NO_EXTENT if none */
 	u32 suspect;			/* with parity: the holders that have failed this read */
 	unsigned long start_time;	/* for I/O accounting; 0 if that is off */
 	u64 started_ns;			/* for the meter; 0 if that is off */

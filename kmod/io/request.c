@@ -8,13 +8,13 @@
 
 static void leave_extent(struct dstb_io *io)
 {
-	struct dstb_gates *gates = &io->path->wi->gates;
+	struct dstb_extent_locks *locks = &io->path->wi->locks;
 
-	/* The legs have ended by an atomic operation, which pairs with dstb_gate_begin_copy(). */
+	/* The legs have ended by an atomic operation, which pairs with dstb_extent_begin_copy(). */
 	if (io->req.op != REQ_OP_READ &&
-	    unlikely(dstb_gate_state(gates, io->extent) & DSTB_GATE_COPYING))
-		dstb_gate_mark_stale(gates, io->address, io->req.nr_sectors);
-	dstb_gate_leave(gates, io->extent);
+	    unlikely(dstb_extent_lock_state(locks, io->extent) & DSTB_LOCK_COPYING))
+		dstb_extent_mark_stale(locks, io->address, io->req.nr_sectors);
+	dstb_extent_unlock_shared(locks, io->extent);
 }
 
 /* Frees a request whose bio has ended. Any context. */

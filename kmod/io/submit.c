@@ -128,7 +128,7 @@ static struct dstb_io *erase_alloc(struct dstb_io_path *path, struct bio *bio)
  * struct fragment - the start of a bio, as far as one request serves it
  * @address:	of its first sector
  * @nr_sectors:	its length
- * @extent:	whose gate it has passed, or DSTB_NO_EXTENT
+ * @extent:	whose extent lock it has passed, or DSTB_NO_EXTENT
  * @entry:	of that extent; NULL if no disk gets the request
  * @nr_legs:	the holders in @entry
  */
@@ -227,18 +227,18 @@ static noinline int want_subextents(struct dstb_io_path *path, const struct bio 
 			     ~dstb_map_written(map, extent);
 		if (!subextents || dstb_map_has_lost_subextents(map, extent))
 			continue;
-		dstb_gate_want(&path->wi->gates, extent, DSTB_GATE_FILL, subextents);
-		any |= dstb_gate_closed(&path->wi->gates, extent) == DSTB_GATE_FILL;
+		dstb_extent_lock_want(&path->wi->locks, extent, DSTB_LOCK_FILL, subextents);
+		any |= dstb_extent_lock_reason(&path->wi->locks, extent) == DSTB_LOCK_FILL;
 	}
 	if (any)
-		dstb_gates_kick(&path->wi->gates);
+		dstb_extent_locks_kick(&path->wi->locks);
 	return -EAGAIN;
 }
 
-/* Leaves the gate of an extent whose holders can't serve a request now. Returns -EBUSY. */
+/* Leaves the extent lock of an extent whose holders can't serve a request now. Returns -EBUSY. */
 static noinline int wait_for_copies(struct dstb_io_path *path, u32 extent)
 {
-	dstb_gate_leave(&path->wi->gates, extent);
+	dstb_extent_unlock_shared(&path->wi->locks, extent);
 	return -EBUSY;
 }
 
@@ -251,8 +251,8 @@ static noinline int find_unwritten(struct dstb_io_path *path, const struct bio *
 		return 0;
 	if (!lost && dstb_nodes_access(path->set, extent, true))
 		return wait_for_copies(path, extent);
-	failed = dstb_gate_take_failure(&path->wi->gates, extent);
-	dstb_gate_leave(&path->wi->gates, extent);
+	failed = dstb_extent_lock_take_failure(&path->wi->locks, extent);
+	dstb_extent_unlock_shared(&path->wi->locks, extent);
 	return lost ? -ENODATA : failed ? -EIO : want_subextents(path, bio);
 }
 
@@ -272,7 +272,7 @@ static noinline int look_up_shards(struct dstb_io_path *path, struct bio *bio,
 		return 0;
 	if (dstb_nodes_access(path->set, fragment->extent, write))
 		return wait_for_copies(path, fragment->extent);
-	dstb_gate_warm(&path->wi->gates, fragment->extent, write);
+	dstb_extent_count_access(&path->wi->locks, fragment->extent, write);
 	fragment->entry = dstb_map_entry(map, fragment->extent);
 	fragment->nr_sectors =
 		path->coding->cut(path, bio, fragment->address, fragment->nr_sectors);
@@ -280,14 +280,14 @@ static noinline int look_up_shards(struct dstb_io_path *path, struct bio *bio,
 }
 
 /*
- * Finds the first fragment of a bio. Returns 0; -EAGAIN if it must wait for the gate of
+ * Finds the first fragment of a bio. Returns 0; -EAGAIN if it must wait for the extent lock of
  * fragment->extent, or -EBUSY for its copies; -ENODATA if that extent is lost; or -EIO.
  */
 static __always_inline int look_up(struct dstb_io_path *path, struct bio *bio,
 				   struct fragment *fragment, bool coded)
 {
 	const struct dstb_map *map = &path->set->map;
-	struct dstb_gates *gates = &path->wi->gates;
+	struct dstb_extent_locks *locks = &path->wi->locks;
 	enum req_op op = bio_op(bio);
 	u64 run;
 
@@ -305,7 +305,7 @@ static __always_inline int look_up(struct dstb_io_path *path, struct bio *bio,
 	}
 	fragment->extent = fragment->address >> map->geo.shift;
 	fragment->nr_sectors = min_t(u64, bio_sectors(bio), run);
-	if (unlikely(!dstb_gate_enter(gates, fragment->extent)))
+	if (unlikely(!dstb_extent_trylock_shared(locks, fragment->extent)))
 		return want_subextents(path, bio);
 	if (coded)
 		return look_up_shards(path, bio, fragment);
@@ -318,7 +318,7 @@ static __always_inline int look_up(struct dstb_io_path *path, struct bio *bio,
 	if (unlikely(READ_ONCE(path->set->shortage.some_wait)) &&
 	    dstb_nodes_access(path->set, fragment->extent, op != REQ_OP_READ))
 		return wait_for_copies(path, fragment->extent);
-	dstb_gate_warm(gates, fragment->extent, op != REQ_OP_READ);
+	dstb_extent_count_access(locks, fragment->extent, op != REQ_OP_READ);
 	fragment->entry = dstb_map_entry(map, fragment->extent);
 	fragment->nr_legs = 1;
 	while (fragment->nr_legs < map->geo.width &&
@@ -375,7 +375,7 @@ static void fragment_fail(struct dstb_io_path *path, struct bio *bio,
 			  const struct fragment *fragment)
 {
 	if (fragment->extent != DSTB_NO_EXTENT)
-		dstb_gate_leave(&path->wi->gates, fragment->extent);
+		dstb_extent_unlock_shared(&path->wi->locks, fragment->extent);
 	dstb_bio_fail(path, bio, bio->bi_opf & REQ_NOWAIT ? BLK_STS_AGAIN : BLK_STS_IOERR);
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A discard makes the subextents unwritten that it covers. It closes their gates and waits.
+ * A discard makes the subextents unwritten that it covers. It closes their extent locks and waits.
  * moves/fill.c switches them, and passes the discard to the disks. The bio then starts again, and
  * finds only its edges left to do.
  */
@@ -117,14 +117,17 @@ static int trim_extent(struct dstb_io_path *path, const struct dstb_span *span, 
 {
 	u32 left = dstb_span_subextents(span, extent, false), whole;
 	u32 written = dstb_map_written(&path->set->map, extent);
-	struct dstb_gates *gates = &path->wi->gates;
+	struct dstb_extent_locks *locks = &path->wi->locks;
 	bool switched;
 
 	if (!left)
 		return 0;
-	/* Read the mask before the gate: it is committed unless the gate says otherwise. */
+	/*
+	 * Read the mask before the extent lock: it is committed unless the extent lock says
+	 * otherwise.
+	 */
 	smp_rmb();
-	switched = dstb_gate_closed(gates, extent) == DSTB_GATE_SWITCHED;
+	switched = dstb_extent_lock_reason(locks, extent) == DSTB_LOCK_SWITCHED;
 	if (!switched)
 		left &= written;
 	if (!left)
@@ -139,9 +142,9 @@ static int trim_extent(struct dstb_io_path *path, const struct dstb_span *span, 
 		return -EAGAIN;
 	if (dstb_nodes_access(path->set, extent, true))
 		return -EBUSY;
-	if (dstb_gate_take_failure(gates, extent))
+	if (dstb_extent_lock_take_failure(locks, extent))
 		return -EIO;
-	dstb_gate_want(gates, extent, DSTB_GATE_TRIM, whole);
+	dstb_extent_lock_want(locks, extent, DSTB_LOCK_TRIM, whole);
 	return -EAGAIN;
 }
 
@@ -153,8 +156,8 @@ static int trim_extent(struct dstb_io_path *path, const struct dstb_span *span, 
  *
  * Context: process.
  * Return: the sectors at its start that are done, because they are unwritten; 0 if it begins with
- * a part of a written subextent, and has no whole one; -EAGAIN to wait for the gate of @extent, or
- * -EBUSY for its copies; or -EIO.
+ * a part of a written subextent, and has no whole one; -EAGAIN to wait for the extent lock of
+ * @extent, or -EBUSY for its copies; or -EIO.
  */
 int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent)
 {
@@ -175,9 +178,9 @@ int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent)
 	}
 	/* If the switch is postponed, a kick would only start this bio again. */
 	if (result && result != -EBUSY &&
-	    !(dstb_gate_state(&path->wi->gates, *extent) & DSTB_GATE_POSTPONED))
-		dstb_gates_kick(&path->wi->gates);
+	    !(dstb_extent_lock_state(&path->wi->locks, *extent) & DSTB_LOCK_POSTPONED))
+		dstb_extent_locks_kick(&path->wi->locks);
 	else if (result)
-		dstb_meta_later(&path->wi->gates.work, HZ / 4);
+		dstb_meta_later(&path->wi->locks.work, HZ / 4);
 	return result != -EIO && done > start ? done - start : result;
 }

@@ -128,8 +128,8 @@ static void write_release(struct dstb_io *io)
 static void write_end(struct dstb_io *io, blk_status_t status)
 {
 	if (!status && !(io->req.opf & REQ_FUA))
-		dstb_gate_cached(&io->path->wi->gates, io->extent,
-				 atomic_read(&io->path->set->epoch));
+		dstb_extent_note_cached(&io->path->wi->locks, io->extent,
+					atomic_read(&io->path->set->epoch));
 	write_release(io);
 	dstb_io_finish(io, status);
 }

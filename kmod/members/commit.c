@@ -32,7 +32,9 @@ static void propose(struct dstb_members *members)
 	spin_unlock_irq(&set->lock);
 }
 
-/* Counts the writes, and opens or closes the gate for requests. Returns true after a commit. */
+/*
+ * Counts the writes, and opens or closes the extent lock for requests. Returns true after a commit.
+ */
 static bool count(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;
@@ -89,7 +91,7 @@ static bool commit_round(struct dstb_members *members)
 	if (members->set->core->phase == DSTB_COMMITTED && !dstb_description_differs(members))
 		committed |= dstb_description_committed(members);
 	if (members->set->core->phase == DSTB_COMMITTED)
-		dstb_gates_committed(&members->wi->gates);
+		dstb_extent_locks_committed(&members->wi->locks);
 	release_requests(members, committed);
 	if (committed && members->set->started)
 		dstb_write_intent_sweep(members->wi);

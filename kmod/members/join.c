@@ -262,7 +262,7 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 
 static void announce_join(struct dstb_members *members)
 {
-	dstb_gates_forget_failures(&members->wi->gates);
+	dstb_extent_locks_forget_failures(&members->wi->locks);
 	dstb_write_intent_kick(members->wi);
 	if (members->set->started)
 		dstb_write_intent_sweep(members->wi);

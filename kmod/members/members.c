@@ -74,7 +74,7 @@ static void replayed(struct dstb_node_set *set)
 		return;
 	set->ops->changed(set);
 	dstb_io_kick_held(members->path);
-	dstb_gates_kick(&members->wi->gates);
+	dstb_extent_locks_kick(&members->wi->locks);
 	dstb_write_intent_sweep(members->wi);
 	dstb_resync_kick(members->sync);
 }

@@ -77,7 +77,7 @@ struct dstb_store {
  * @tries:	attempts to connect since its last loss, and sessions that broke at once
  * @entering:	its admission waits for the meta_wq. Set by @connect_work
  * @obstructs:	for so many rounds of the watch, it has held up work on other nodes. Set there
- * @opened:	gates.opened at the last one. Likewise
+ * @opened:	locks.opened at the last one. Likewise
  * @lock:	held by whoever opens, inspects or closes the node, once the volume has started
  * @works:	how often the next two are queued or running
  * @connect_work: opens and admits it

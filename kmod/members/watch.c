@@ -11,7 +11,7 @@
 #include "members/members.h"
 
 #define LEASE_MS	5000	/* below DST_WIRE_LEASE_MS, because clocks differ */
-#define OBSTRUCTS	2	/* rounds of the watch in which no gate opens */
+#define OBSTRUCTS	2	/* rounds of the watch in which no extent lock opens */
 #define PATIENT		(600 * HZ)	/* after the volume has needed a slow sector of a disk */
 #define RETRY_FAILED	(10 * HZ)
 
@@ -125,14 +125,14 @@ struct dstb_report dstb_watch_standbys(const struct dstb_node_set *set)
 
 /* ---- silent nodes ---- */
 
-/* Returns true if the gate of an extent is closed that the node does not hold. */
-static bool others_wait(struct dstb_gates *gates, const struct dstb_node *node)
+/* Returns true if the extent lock of an extent is closed that the node does not hold. */
+static bool others_wait(struct dstb_extent_locks *locks, const struct dstb_node *node)
 {
 	u32 extent;
 
-	for (extent = 0; dstb_gates_next(gates, &extent); extent++) {
+	for (extent = 0; dstb_extent_locks_next(locks, &extent); extent++) {
 		guard(spinlock_irq)(&node->set->lock);
-		if (dstb_gate_closed(gates, extent) &&
+		if (dstb_extent_lock_reason(locks, extent) &&
 		    !dstb_map_holds(&node->set->map, extent, node->index))
 			return true;
 	}
@@ -154,13 +154,13 @@ static bool holds_up_worker(const struct dstb_members *members, const struct dst
 }
 
 /* Returns true if an extent is being zeroed ahead. That counts as a request, but has none. */
-static bool zeroes_ahead(struct dstb_gates *gates)
+static bool zeroes_ahead(struct dstb_extent_locks *locks)
 {
 	u32 extent;
 
-	for (extent = 0; dstb_gates_next(gates, &extent); extent++)
-		if (dstb_gate_closed(gates, extent) == DSTB_GATE_FILL &&
-		    !dstb_gate_wanted(gates, extent))
+	for (extent = 0; dstb_extent_locks_next(locks, &extent); extent++)
+		if (dstb_extent_lock_reason(locks, extent) == DSTB_LOCK_FILL &&
+		    !dstb_extent_lock_wanted(locks, extent))
 			return true;
 	return false;
 }
@@ -172,7 +172,7 @@ static bool zeroes_ahead(struct dstb_gates *gates)
 static bool holds_up_command(struct dstb_io_path *path, struct dstb_node *node)
 {
 	bool unflushed = dstb_endpoint_is_unflushed(node->ep);
-	bool ahead = zeroes_ahead(&path->wi->gates);
+	bool ahead = zeroes_ahead(&path->wi->locks);
 
 	guard(spinlock_irq)(&path->lock);
 	if (path->entry == DSTB_ENTRY_ENDED)
@@ -184,10 +184,10 @@ static bool holds_up_command(struct dstb_io_path *path, struct dstb_node *node)
 }
 
 /* A commit or a command may wait for a silent node. It then holds up requests to all others. */
-static void watch_gates(struct dstb_members *members)
+static void watch_extent_locks(struct dstb_members *members)
 {
-	struct dstb_gates *gates = &members->wi->gates;
-	u32 opened = READ_ONCE(gates->opened), i;
+	struct dstb_extent_locks *locks = &members->wi->locks;
+	u32 opened = READ_ONCE(locks->opened), i;
 	struct dstb_node *node;
 
 	guard(mutex)(&members->set->nodes_lock);
@@ -196,7 +196,7 @@ static void watch_gates(struct dstb_members *members)
 		if (holds_up_worker(members, node) ||
 		    (node->life->opened == opened &&
 		     node->ep->progress.silent_ms >= DSTB_SILENT_MS &&
-		     (others_wait(gates, node) || holds_up_command(members->path, node))))
+		     (others_wait(locks, node) || holds_up_command(members->path, node))))
 			node->life->obstructs++;
 		else
 			node->life->obstructs = 0;
@@ -404,7 +404,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 			dstb_endpoint_measure_silence(node->ep);
 	dstb_write_behind_watch(members);
 	dstb_standing_watch(members);
-	watch_gates(members);
+	watch_extent_locks(members);
 	mutex_lock(&members->set->nodes_lock);
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(members->set, i)); i++) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Background zeroing. Each scattered first write costs a commit, and often a subextent of real
- * zeroes. So after many of them, all unwritten subextents are zeroed in long batches, in the lane
- * of discards.
+ * zeroes. So after many of them, all unwritten subextents are zeroed in long batches, in the batch
+ * worker of discards.
  *
  * That needs all holders in sync, and none on which zeroes may take room. Slow zeroes wait until
  * the volume is idle. A discard ends the zeroing, and so does a stop.
@@ -19,10 +19,10 @@
 #define MIN_QUICK	(SZ_16M >> SECTOR_SHIFT)	/* of dstb_fill.ahead, for quick zeroes */
 
 /* Counts first writes that continue no written subextent. For the dispatcher. */
-void dstb_background_note(struct dstb_lanes *lanes, u32 nr_scattered)
+void dstb_background_note(struct dstb_batch_workers *batch_workers, u32 nr_scattered)
 {
-	struct dstb_node_set *set = lanes->all[0].members->set;
-	struct dstb_background *bg = &lanes->background;
+	struct dstb_node_set *set = batch_workers->all[0].members->set;
+	struct dstb_background *bg = &batch_workers->background;
 
 	if (!nr_scattered || bg->active)
 		return;
@@ -39,7 +39,7 @@ void dstb_background_note(struct dstb_lanes *lanes, u32 nr_scattered)
 	WRITE_ONCE(bg->active, true);
 }
 
-/* A command for zeroes may be as slow as a write. Both lanes have measured that. */
+/* A command for zeroes may be as slow as a write. Both batch workers have measured that. */
 static bool is_slow(const struct dstb_fill *fill)
 {
 	const struct dstb_node_set *set = fill->members->set;
@@ -48,7 +48,7 @@ static bool is_slow(const struct dstb_fill *fill)
 	for (i = 0; i < set->nr_data; i++)
 		if (READ_ONCE(set->map.used[i]) && dstb_node_zeroes_slowly(set->nodes[i]))
 			return true;
-	return max(fill->ahead, READ_ONCE(dstb_lanes_of(fill)->all[0].ahead)) < MIN_QUICK;
+	return max(fill->ahead, READ_ONCE(dstb_batch_workers_of(fill)->all[0].ahead)) < MIN_QUICK;
 }
 
 /* Returns true if the volume is idle, and the operator's limit allows the next slow batch. */
@@ -82,17 +82,17 @@ static bool has_ended(const struct dstb_background *bg, const struct dstb_fill *
 
 /**
  * dstb_background_collect() - make the next batch of the background zeroing
- * @fill:	a lane without one
+ * @fill:	a batch worker without one
  *
  * Context: the dispatcher.
  * Return: true if there is one. dstb_fill_run() must follow.
  */
 bool dstb_background_collect(struct dstb_fill *fill)
 {
-	struct dstb_background *bg = &dstb_lanes_of(fill)->background;
+	struct dstb_background *bg = &dstb_batch_workers_of(fill)->background;
 	struct dstb_write_intent *wi = fill->members->wi;
 	struct dstb_node_set *set = wi->set;
-	u32 opened = READ_ONCE(wi->gates.opened);
+	u32 opened = READ_ONCE(wi->locks.opened);
 	u64 budget;
 
 	if (bg->active && has_ended(bg, fill))
@@ -121,9 +121,9 @@ bool dstb_background_collect(struct dstb_fill *fill)
 		cond_resched();
 	bg->batch_at = jiffies;
 	bg->sectors = fill->sectors;
-	fill->why = fill->nr ? DSTB_GATE_FILL : DSTB_GATE_OPEN;
-	/* The gate of an extent that is in use was closed for a moment. */
-	if (!fill->nr && READ_ONCE(wi->gates.opened) != opened)
+	fill->why = fill->nr ? DSTB_LOCK_FILL : DSTB_LOCK_NONE;
+	/* The extent lock of an extent that is in use was closed for a moment. */
+	if (!fill->nr && READ_ONCE(wi->locks.opened) != opened)
 		dstb_io_kick_held(fill->members->path);
 	return fill->nr;
 }

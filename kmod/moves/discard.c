@@ -6,8 +6,8 @@
  * batches, and have ended before a slot is reserved again.
  *
  * A node that returns may have missed any discard. So it gets them for all its free slots and
- * unwritten subextents. The gate of an extent keeps first writes away meanwhile. A full node gets
- * them while it is out of service, because it can't return before it has room.
+ * unwritten subextents. The extent lock of an extent keeps first writes away meanwhile. A full node
+ * gets them while it is out of service, because it can't return before it has room.
  *
  * Only memory has the slots that are left. What a stop forgets costs space, but no data.
  */
@@ -15,7 +15,7 @@
 
 #include "moves/moves.h"
 
-#define MAX_RUN	64U	/* extents whose gates one discard keeps closed */
+#define MAX_RUN	64U	/* extents whose extent locks one discard keeps closed */
 #define TURN	HZ	/* after which other work comes first */
 
 /* Notes that slots of a node may have data that no extent needs. Without memory they keep it. */
@@ -192,10 +192,10 @@ static bool add_extent(struct dstb_moves *moves, struct dstb_node *node, struct 
 	if (dstb_map_written(map, extent) == dstb_all_subextents(&map->geo) ||
 	    !dstb_map_holds(map, extent, node->index))
 		return true;
-	if (!dstb_gate_close(&moves->members->wi->gates, extent, DSTB_GATE_MOVE))
+	if (!dstb_extent_trylock(&moves->members->wi->locks, extent, DSTB_LOCK_MOVE))
 		return false;
 	run->extents[run->nr++] = extent;
-	/* Requests that have passed the gate use only written subextents. */
+	/* Requests that have passed the extent lock use only written subextents. */
 	dstb_map_get(map, extent, &entry);
 	sector = dstb_slot_sector(&map->geo, entry.slots[dstb_extent_find(&entry, node->index)]);
 	for (subextents = dstb_all_subextents(&map->geo) & ~entry.written;
@@ -219,7 +219,7 @@ static bool sweep_some(struct dstb_moves *moves, struct dstb_node *node)
 	struct run run = {};
 	bool ok = true;
 
-	/* Requests wait at the gates, so a run ends with its first gap. */
+	/* Requests wait at the extent locks, so a run ends with its first gap. */
 	while (ok && extent < geo->nr_extents && run.nr < MAX_RUN &&
 	       dstb_extent_sectors(geo, run.nr) <= run.end - run.sector &&
 	       run.end - run.sector < SZ_1G >> SECTOR_SHIFT) {
@@ -232,8 +232,8 @@ static bool sweep_some(struct dstb_moves *moves, struct dstb_node *node)
 	else
 		ok = false;
 	while (run.nr)
-		dstb_gate_set(&moves->members->wi->gates, run.extents[--run.nr], DSTB_GATE_OPEN,
-			      false);
+		dstb_extent_lock_set(&moves->members->wi->locks, run.extents[--run.nr],
+				     DSTB_LOCK_NONE, false);
 	dstb_io_kick_held(moves->members->path);
 	return ok;
 }

@@ -52,7 +52,7 @@ static bool extend(struct dstb_erase *e, const struct dstb_node *node, u64 secto
 
 /*
  * Erases a range of a disk, or writes @data to it if that is not NULL. A missed deadline may open
- * the gate of @s. That has an error then, and must get no more requests.
+ * the extent lock of @s. That has an error then, and must get no more requests.
  */
 static void add(struct dstb_erase *e, const struct dstb_switch *s, struct dstb_node *node,
 		u64 sector, u64 nr_sectors, void *data)
@@ -156,7 +156,7 @@ static int result_of(struct dstb_erase *e, u32 extent, const struct dstb_extent 
 	return err;
 }
 
-/* Requests and freezes wait for the gates of a batch. */
+/* Requests and freezes wait for the extent locks of a batch. */
 static bool is_awaited(const struct dstb_bulk *bulk)
 {
 	struct dstb_io_path *path = container_of(bulk, struct dstb_fill, erase.bulk)->members->path;
@@ -193,7 +193,8 @@ void dstb_erase_batch(struct dstb_fill *fill, enum req_op op)
 			for (; left[i] && has_room(e, &s->to); left[i] &= left[i] - 1) {
 				subextent = __ffs(left[i]);
 				add_holders(e, s, (u64)subextent << shift, BIT_ULL(shift),
-					    dstb_cargo_data(fill->cargo, s->extent, subextent));
+					    dstb_first_write_data_find(fill->payload, s->extent,
+								       subextent));
 			}
 			more |= !!left[i];
 		}
@@ -244,7 +245,7 @@ static int zero_rest(struct dstb_erase *e, struct dstb_write_intent *wi, u64 add
 bool dstb_erase_beyond_end(struct dstb_moves *moves)
 {
 	struct dstb_write_intent *wi = moves->members->wi;
-	struct dstb_erase *e = &moves->lanes->all[0].erase;
+	struct dstb_erase *e = &moves->batch_workers->all[0].erase;
 	const struct dstb_geometry *geo = &wi->set->map.geo;
 	u64 sector = geo->capacity, len;
 	bool ok = true;

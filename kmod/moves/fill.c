@@ -3,8 +3,8 @@
  * Switches the subextents that requests wait for. Before its first write, a subextent is zeroed on
  * all holders. After a discard has made a subextent unwritten, the holders get the discard.
  *
- * A batch runs in a lane, and only its switch runs on the meta_wq. So a node may join while the
- * zeroes are written. The switch notices that by its baseline, and the batch is repeated.
+ * A batch runs in a batch worker, and only its switch runs on the meta_wq. So a node may join while
+ * the zeroes are written. The switch notices that by its baseline, and the batch is repeated.
  *
  * Memory reclaim may wait for this, so it needs no memory.
  */
@@ -19,9 +19,9 @@
 #define FREE_AHEAD	(SZ_64M >> SECTOR_SHIFT)	/* at once, if zeroes take no room */
 #define AHEAD_NS	(20 * NSEC_PER_MSEC)		/* for which the writer waits for that */
 
-static struct dstb_gates *gates_of(const struct dstb_fill *fill)
+static struct dstb_extent_locks *extent_locks_of(const struct dstb_fill *fill)
 {
-	return &fill->members->wi->gates;
+	return &fill->members->wi->locks;
 }
 
 /*
@@ -29,10 +29,10 @@ static struct dstb_gates *gates_of(const struct dstb_fill *fill)
  * needs no transaction, and may make the room for one that has stalled.
  */
 static int check_holders(struct dstb_node_set *set, const struct dstb_extent *entry,
-			 enum dstb_closed why)
+			 enum dstb_lock_reason why)
 {
 	int err = dstb_journal_refusal(dstb_members_of(set)->path->parity,
-				       why == DSTB_GATE_TRIM ? READ : WRITE);
+				       why == DSTB_LOCK_TRIM ? READ : WRITE);
 	const struct dstb_node *node;
 	u32 i;
 
@@ -98,7 +98,7 @@ bool dstb_fill_suits(const struct dstb_fill *fill, u32 extent)
 	struct dstb_extent entry;
 
 	dstb_map_get(&fill->members->set->map, extent, &entry);
-	return fill->prompt != has_holder_in(&entry, dstb_lanes_of(fill)->late);
+	return fill->prompt != has_holder_in(&entry, dstb_batch_workers_of(fill)->late);
 }
 
 static bool is_full(const struct dstb_fill *fill)
@@ -114,10 +114,10 @@ static void flip(struct dstb_fill *fill, u32 i, u32 subextents)
 {
 	fill->switches[i].to.written ^= subextents;
 	fill->subextents[i] |= subextents;
-	fill->sectors += dstb_subextents_sectors(gates_of(fill)->geo, subextents);
+	fill->sectors += dstb_subextents_sectors(extent_locks_of(fill)->geo, subextents);
 }
 
-/* Adds an extent to the batch. Its gate is closed, and has no users. Returns its element. */
+/* Adds an extent to the batch. Its extent lock is closed, and has no users. Returns its element. */
 static u32 append(struct dstb_fill *fill, u32 extent)
 {
 	fill->switches[fill->nr] = (struct dstb_switch) { .extent = extent };
@@ -126,13 +126,13 @@ static u32 append(struct dstb_fill *fill, u32 extent)
 	return fill->nr++;
 }
 
-/* Opens a gate without a switch. With -EAGAIN, requests that need none go on meanwhile. */
+/* Opens an extent lock without a switch. With -EAGAIN, requests that need none go on meanwhile. */
 static void give_up(struct dstb_fill *fill, u32 extent, int err)
 {
 	if (err == -EAGAIN)
-		dstb_gate_postpone(gates_of(fill), extent);
+		dstb_extent_lock_postpone(extent_locks_of(fill), extent);
 	else
-		dstb_gate_set(gates_of(fill), extent, DSTB_GATE_OPEN, err == -EIO);
+		dstb_extent_lock_set(extent_locks_of(fill), extent, DSTB_LOCK_NONE, err == -EIO);
 }
 
 /*
@@ -145,28 +145,28 @@ static u32 count_scattered(struct dstb_fill *fill, u32 extent, u32 subextents)
 	u32 before = (subextents | dstb_map_written(map, extent)) << 1;
 	u32 last = extent - map->geo.columns;
 
-	if (extent < map->geo.columns || dstb_gate_closed(gates_of(fill), last) ||
+	if (extent < map->geo.columns || dstb_extent_lock_reason(extent_locks_of(fill), last) ||
 	    dstb_map_written(map, last) > dstb_all_subextents(&map->geo) >> 1)
 		before |= 1;
 	return hweight32(subextents & ~before);
 }
 
-/* Looks at a gate that a request has closed for @why. Returns true if it has opened it. */
-static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_closed why)
+/* Looks at an extent lock that a request has closed for @why. Returns true if it has opened it. */
+static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_lock_reason why)
 {
 	struct dstb_node_set *set = fill->members->set;
-	struct dstb_gates *gates = gates_of(fill);
+	struct dstb_extent_locks *locks = extent_locks_of(fill);
 	struct dstb_extent entry;
 	u32 subextents;
 	int err;
 
 	dstb_map_get(&set->map, extent, &entry);
 	err = check_holders(set, &entry, why);
-	if (!err && (is_full(fill) || !dstb_gate_is_idle(gates, extent)))
+	if (!err && (is_full(fill) || !dstb_extent_lock_is_idle(locks, extent)))
 		return false;
 	/* The extent may have changed since the requests have looked at it. */
-	subextents = dstb_gate_wanted(gates, extent);
-	if (why == DSTB_GATE_TRIM)
+	subextents = dstb_extent_lock_wanted(locks, extent);
+	if (why == DSTB_LOCK_TRIM)
 		subextents = dstb_trim_without_lost(fill->members->path, extent,
 						    subextents & entry.written);
 	else
@@ -177,7 +177,7 @@ static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_closed why)
 	}
 	flip(fill, append(fill, extent), subextents);
 	fill->nr_scattered += count_scattered(fill, extent, subextents);
-	fill->slow |= why == DSTB_GATE_FILL && zeroes_slowly(set, &entry);
+	fill->slow |= why == DSTB_LOCK_FILL && zeroes_slowly(set, &entry);
 	return false;
 }
 
@@ -208,7 +208,7 @@ static u64 written_before(const struct dstb_map *map, u32 extent, u32 subextent,
 bool dstb_fill_add_ahead(struct dstb_fill *fill, u32 extent, u32 subextents)
 {
 	struct dstb_node_set *set = fill->members->set;
-	struct dstb_gates *gates = gates_of(fill);
+	struct dstb_extent_locks *locks = extent_locks_of(fill);
 	struct dstb_extent entry;
 	u32 i = fill->background ? fill->nr : 0;
 
@@ -218,11 +218,11 @@ bool dstb_fill_add_ahead(struct dstb_fill *fill, u32 extent, u32 subextents)
 		dstb_map_get(&set->map, extent, &entry);
 		if (!(subextents & ~entry.written) || entry.flags & DST_DISK_EXTENT_LOST ||
 		    is_full(fill) || (!fill->slow && zeroes_slowly(set, &entry)) ||
-		    check_holders(set, &entry, DSTB_GATE_FILL) ||
+		    check_holders(set, &entry, DSTB_LOCK_FILL) ||
 		    (!fill->background && !dstb_fill_suits(fill, extent)) ||
-		    !dstb_gate_close(gates, extent, DSTB_GATE_FILL))
+		    !dstb_extent_trylock(locks, extent, DSTB_LOCK_FILL))
 			return !is_full(fill);
-		if (!dstb_gate_is_idle(gates, extent)) {
+		if (!dstb_extent_lock_is_idle(locks, extent)) {
 			give_up(fill, extent, 0);
 			return true;
 		}
@@ -296,45 +296,45 @@ static void learn_speed(struct dstb_fill *fill, u64 zeroing_ns, u64 commit_ns)
 					MIN_AHEAD, max_t(u64, 4 * sectors, FREE_AHEAD)));
 }
 
-static bool has_extent(const struct dstb_fill *lane, u32 extent)
+static bool has_extent(const struct dstb_fill *worker, u32 extent)
 {
 	u32 i;
 
 	/* Its extents are many, and in order. Those in between wait with them. */
-	if (lane->background)
-		return extent >= lane->switches->extent &&
-		       extent <= lane->switches[lane->nr - 1].extent;
-	for (i = 0; i < lane->nr; i++)
-		if (lane->switches[i].extent == extent)
-			return !test_bit_acquire(i, lane->released);
+	if (worker->background)
+		return extent >= worker->switches->extent &&
+		       extent <= worker->switches[worker->nr - 1].extent;
+	for (i = 0; i < worker->nr; i++)
+		if (worker->switches[i].extent == extent)
+			return !test_bit_acquire(i, worker->released);
 	return false;
 }
 
-/* Returns true if no lane has an extent, and its gate is closed for @why. */
-static bool is_free_for(const struct dstb_fill *fill, u32 extent, enum dstb_closed why)
+/* Returns true if no batch worker has an extent, and its extent lock is closed for @why. */
+static bool is_free_for(const struct dstb_fill *fill, u32 extent, enum dstb_lock_reason why)
 {
-	const struct dstb_fill *lane = dstb_lanes_of(fill)->all;
+	const struct dstb_fill *worker = dstb_batch_workers_of(fill)->all;
 	u32 i;
 
-	for (i = 0; i < DSTB_LANES; i++)
-		if (lane[i].why && has_extent(&lane[i], extent))
+	for (i = 0; i < DSTB_BATCH_WORKERS; i++)
+		if (worker[i].why && has_extent(&worker[i], extent))
 			return false;
-	/* Only now: a lane may just have opened it. */
-	return dstb_gate_closed(gates_of(fill), extent) == why;
+	/* Only now: a batch worker may just have opened it. */
+	return dstb_extent_lock_reason(extent_locks_of(fill), extent) == why;
 }
 
 /* Full batches begin at one waiting extent after the other, so that a stream keeps none out. */
 static u32 first_extent(const struct dstb_fill *fill)
 {
-	struct dstb_gates *gates = gates_of(fill);
-	u32 skip = fill->turn % max(READ_ONCE(gates->nr_busy), 1U), extent = 0;
+	struct dstb_extent_locks *locks = extent_locks_of(fill);
+	u32 skip = fill->turn % max(READ_ONCE(locks->nr_busy), 1U), extent = 0;
 
-	while (skip-- && dstb_gates_next(gates, &extent))
+	while (skip-- && dstb_extent_locks_next(locks, &extent))
 		extent++;
 	return extent;
 }
 
-/* Empties the batch of a lane. For the dispatcher. */
+/* Empties the batch of a batch worker. For the dispatcher. */
 void dstb_fill_begin(struct dstb_fill *fill, bool background)
 {
 	fill->background = background;
@@ -351,36 +351,36 @@ void dstb_fill_begin(struct dstb_fill *fill, bool background)
 
 /**
  * dstb_fill_collect() - make a batch
- * @fill:	a lane without one
+ * @fill:	a batch worker without one
  * @why:	it takes the extents that are closed for this
  * @must_wait:	returns true for those that it must leave alone; may be NULL
  *
  * Context: the dispatcher.
  * Return: true if there is one. dstb_fill_run() must follow.
  */
-bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_closed why,
+bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_lock_reason why,
 		       bool (*must_wait)(struct dstb_fill *fill, u32 extent))
 {
-	struct dstb_gates *gates = gates_of(fill);
+	struct dstb_extent_locks *locks = extent_locks_of(fill);
 	u32 first = first_extent(fill), extent;
 	bool opened = false;
 
 	dstb_fill_begin(fill, false);
-	for (extent = first; dstb_gates_next(gates, &extent); extent++)
+	for (extent = first; dstb_extent_locks_next(locks, &extent); extent++)
 		if (is_free_for(fill, extent, why) && !(must_wait && must_wait(fill, extent)))
 			opened |= consider(fill, extent, why);
-	for (extent = 0; dstb_gates_next(gates, &extent) && extent < first; extent++)
+	for (extent = 0; dstb_extent_locks_next(locks, &extent) && extent < first; extent++)
 		if (is_free_for(fill, extent, why) && !(must_wait && must_wait(fill, extent)))
 			opened |= consider(fill, extent, why);
 	if (fill->nr)
 		fill->turn = is_full(fill) ? fill->turn + fill->nr : 0;
 	fill->nr_wanted = fill->nr;
 	fill->wanted = fill->sectors;
-	if (why == DSTB_GATE_FILL && !fill->slow && !fill->singly)
+	if (why == DSTB_LOCK_FILL && !fill->slow && !fill->singly)
 		look_ahead_all(fill);
 	if (opened)
 		dstb_io_kick_held(fill->members->path);
-	fill->why = fill->nr ? why : DSTB_GATE_OPEN;
+	fill->why = fill->nr ? why : DSTB_LOCK_NONE;
 	return fill->nr;
 }
 
@@ -403,8 +403,9 @@ static bool lacks_bits(const struct dstb_fill *fill, const struct dstb_switch *s
 }
 
 /*
- * When a prompt batch meets late @nodes, it opens the gates of the extents that these do not hold.
- * Their writes ask for another batch, unless they are switched already. A cargo can't be divided.
+ * When a prompt batch meets late @nodes, it opens the extent locks of the extents that these do not
+ * hold. Their writes ask for another batch, unless they are switched already. A first-write data
+ * can't be divided.
  */
 static void deadline_missed(struct dstb_deadline *deadline, const unsigned long *nodes)
 {
@@ -416,17 +417,17 @@ static void deadline_missed(struct dstb_deadline *deadline, const unsigned long 
 		set_bit(i, fill->late);
 	if (!fill->prompt || bitmap_empty(nodes, DSTB_MAX_NODES))
 		return;
-	for (i = 0; i < fill->nr && !fill->cargo; i++, s++) {
+	for (i = 0; i < fill->nr && !fill->payload; i++, s++) {
 		if (s->err || has_holder_in(&s->to, nodes) || lacks_bits(fill, s))
 			continue;
 		s->err = -ECANCELED;
 		give_up(fill, s->extent, 0);
-		smp_mb__before_atomic(); /* open the gate first: pairs with has_extent() */
+		smp_mb__before_atomic(); /* open the extent lock first: pairs with has_extent() */
 		set_bit(i, fill->released);
 	}
 	WRITE_ONCE(fill->prompt, false);
 	dstb_io_kick_held(fill->members->path);
-	dstb_meta_now(&gates_of(fill)->work);
+	dstb_meta_now(&extent_locks_of(fill)->work);
 }
 
 static void switch_fn(void *arg)
@@ -441,20 +442,26 @@ static void switch_fn(void *arg)
 		if (parity && !s->to.written)
 			s->to.flags &= ~(DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS);
 	}
-	if (fill->why == DSTB_GATE_TRIM)
+	if (fill->why == DSTB_LOCK_TRIM)
 		dstb_journal_note_discard(parity);
 	else if (dstb_journal_has_discarded(parity))
 		dstb_description_note_tail(fill->members);
 	fill->committed = dstb_switch_all(&fill->switching);
-	if (fill->why == DSTB_GATE_TRIM)
+	if (fill->why == DSTB_LOCK_TRIM)
 		dstb_erase_allow_discards(&fill->erase);
-	/* A commit that fails has waited for all nodes. So the next one may open the gates. */
+	/*
+	 * A commit that fails has waited for all nodes. So the next one may open the extent locks.
+	 */
 	for (i = 0, s = fill->switches; i < fill->nr; i++, s++)
-		if (fill->why == DSTB_GATE_FILL && !fill->committed && !s->err)
-			dstb_gate_set(gates_of(fill), s->extent, DSTB_GATE_SWITCHED, false);
+		if (fill->why == DSTB_LOCK_FILL && !fill->committed && !s->err)
+			dstb_extent_lock_set(extent_locks_of(fill), s->extent, DSTB_LOCK_SWITCHED,
+					     false);
 }
 
-/* Switches the batch, and opens the gates for which that fails. Returns true if there are none. */
+/*
+ * Switches the batch, and opens the extent locks for which that fails. Returns true if there are
+ * none.
+ */
 static bool switch_batch(struct dstb_fill *fill)
 {
 	bool none = true;
@@ -481,7 +488,8 @@ static void open_switched(struct dstb_fill *fill)
 	dstb_switch_wait_for_holders(&fill->switching);
 	for (s = fill->switches; s < fill->switches + fill->nr; s++)
 		if (!s->err)
-			dstb_gate_set(gates_of(fill), s->extent, DSTB_GATE_OPEN, false);
+			dstb_extent_lock_set(extent_locks_of(fill), s->extent, DSTB_LOCK_NONE,
+					     false);
 }
 
 /* Returns true if the writes that the batch has carried may be acknowledged. */
@@ -501,7 +509,7 @@ static bool has_enough_copies(const struct dstb_fill *fill)
  */
 static void blame(struct dstb_fill *fill, bool alone)
 {
-	const struct dstb_geometry *geo = gates_of(fill)->geo;
+	const struct dstb_geometry *geo = extent_locks_of(fill)->geo;
 	struct dstb_switch *s;
 	u64 address;
 	u32 left;
@@ -533,8 +541,8 @@ static void fill_batch(struct dstb_fill *fill)
 
 	for (i = 0; i < fill->nr; i++)
 		fill->switches[i].err = err;
-	fill->cargo = fill->slow && !fill->background && !fill->members->path->coding ?
-		      dstb_cargo_load(fill) : NULL;
+	fill->payload = fill->slow && !fill->background && !fill->members->path->coding ?
+			dstb_first_write_data_load(fill) : NULL;
 	began = ktime_get_ns();
 	WRITE_ONCE(fill->zeroing, jiffies ?: 1);
 	dstb_erase_batch(fill, REQ_OP_WRITE_ZEROES);
@@ -546,33 +554,36 @@ static void fill_batch(struct dstb_fill *fill)
 		open_switched(fill);
 	if (!fill->slow)
 		learn_speed(fill, zeroed - began, ktime_get_ns() - zeroed);
-	dstb_cargo_end(fill->cargo, all && fill->committed && has_enough_copies(fill));
+	dstb_first_write_data_end(fill->payload, all && fill->committed && has_enough_copies(fill));
 	dstb_io_kick_held(fill->members->path);
 }
 
-/* The gates open with the commit. But no move may give the slots away before their discards end. */
+/*
+ * The extent locks open with the commit. But no move may give the slots away before their discards
+ * end.
+ */
 static void trim_batch(struct dstb_fill *fill)
 {
 	u32 i;
 
 	for (i = 0; i < fill->nr; i++)
-		dstb_gate_stay(gates_of(fill), fill->switches[i].extent);
+		dstb_extent_add_user(extent_locks_of(fill), fill->switches[i].extent);
 	switch_batch(fill);
 	if (fill->committed)
 		dstb_erase_batch(fill, REQ_OP_DISCARD);
 	for (i = 0; i < fill->nr; i++)
-		dstb_gate_leave(gates_of(fill), fill->switches[i].extent);
+		dstb_extent_unlock_shared(extent_locks_of(fill), fill->switches[i].extent);
 }
 
-/* Carries out the batch of a lane. Sleeps. */
+/* Carries out the batch of a batch worker. Sleeps. */
 void dstb_fill_run(struct dstb_fill *fill)
 {
 	fill->switching = (struct dstb_switching) {
 		.members = fill->members, .baseline = &fill->baseline,
 		.all = fill->switches, .nr = fill->nr, .mios = fill->erase.mios,
-		.deadline = fill->why == DSTB_GATE_FILL ? &fill->deadline : NULL,
+		.deadline = fill->why == DSTB_LOCK_FILL ? &fill->deadline : NULL,
 	};
-	if (fill->why == DSTB_GATE_FILL)
+	if (fill->why == DSTB_LOCK_FILL)
 		fill_batch(fill);
 	else
 		trim_batch(fill);
@@ -582,33 +593,33 @@ void dstb_fill_run(struct dstb_fill *fill)
 void dstb_fill_resume_postponed(struct dstb_fill *fill)
 {
 	struct dstb_node_set *set = fill->members->set;
-	struct dstb_gates *gates = gates_of(fill);
+	struct dstb_extent_locks *locks = extent_locks_of(fill);
 	struct dstb_extent entry;
 	bool any = false;
 	u32 extent;
 
-	for (extent = 0; dstb_gates_next(gates, &extent); extent++) {
-		if (!(dstb_gate_state(gates, extent) & DSTB_GATE_POSTPONED))
+	for (extent = 0; dstb_extent_locks_next(locks, &extent); extent++) {
+		if (!(dstb_extent_lock_state(locks, extent) & DSTB_LOCK_POSTPONED))
 			continue;
-		/* A move may change the entry, because the gate is open. */
+		/* A move may change the entry, because the extent lock is open. */
 		scoped_guard(spinlock_irq, &set->lock)
 			dstb_map_get(&set->map, extent, &entry);
-		if (check_holders(set, &entry, DSTB_GATE_FILL) == -EAGAIN)
+		if (check_holders(set, &entry, DSTB_LOCK_FILL) == -EAGAIN)
 			continue;
-		dstb_gate_resume(gates, extent);
+		dstb_extent_lock_resume(locks, extent);
 		any = true;
 	}
 	if (any)
 		dstb_io_kick_held(fill->members->path);
 }
 
-/* Returns the size of the arrays of a lane for so many extents. */
+/* Returns the size of the arrays of a batch worker for so many extents. */
 size_t dstb_fill_bytes(u32 room)
 {
 	return room * (sizeof(struct dstb_switch) + 2 * sizeof(u32));
 }
 
-/* Prepares a lane for so many extents. @arrays has dstb_fill_bytes(), and is zeroed. */
+/* Prepares a batch worker for so many extents. @arrays has dstb_fill_bytes(), and is zeroed. */
 void dstb_fill_init(struct dstb_fill *fill, struct dstb_members *members, u32 room, void *arrays)
 {
 	fill->members = members;

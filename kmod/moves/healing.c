@@ -17,7 +17,7 @@ void dstb_healing_count_room(struct dstb_moves *moves)
 	    draft->layout.copies != set->map.geo.copies)
 		return;
 	dstb_moves_describe(set, draft);
-	if (dstb_shape_forecast(draft, &set->map, &moves->members->wi->gates, NULL, &forecast,
+	if (dstb_shape_forecast(draft, &set->map, &moves->members->wi->locks, NULL, &forecast,
 				NULL))
 		return;
 	scoped_guard(spinlock_irq, &moves->lock)

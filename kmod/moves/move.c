@@ -3,8 +3,8 @@
  * Moves a batch of extents to the slots that a plan has reserved:
  *
  * 1. Copy each extent while requests go on. A write that ends makes its parts stale again.
- * 2. Close the gates, wait for their users, and copy the rest.
- * 3. Switch the entries. The commit opens the gates.
+ * 2. Close the extent locks, wait for their users, and copy the rest.
+ * 3. Switch the entries. The commit opens the extent locks.
  *
  * A move that fails in any step is only cancelled. This runs in the resync's worker, so no resync,
  * scrub or repair changes a copy meanwhile.
@@ -12,38 +12,40 @@
 #include "lib/wait.h"
 #include "moves/moves.h"
 
-#define ROUNDS		3		/* in which stale parts are copied again with open gates */
-#define DRAIN		HZ		/* longest wait for the users of the gates */
+#define ROUNDS		3 /* in which stale parts are copied again with open extent locks */
+#define DRAIN		HZ		/* longest wait for the users of the extent locks */
 
 static bool is_closed(const struct dstb_move *m)
 {
-	return dstb_gate_closed(m->gates, m->s->extent) == DSTB_GATE_MOVE;
+	return dstb_extent_lock_reason(m->locks, m->s->extent) == DSTB_LOCK_MOVE;
 }
 
 static void reopen(const struct dstb_move *m)
 {
 	if (!is_closed(m))
 		return;
-	dstb_gate_set(m->gates, m->s->extent, DSTB_GATE_OPEN, false);
+	dstb_extent_lock_set(m->locks, m->s->extent, DSTB_LOCK_NONE, false);
 	dstb_io_kick_held(m->moves->members->path);
 }
 
-/* Returns 0 if the move has closed its gate, and no user is left by @end; else -EAGAIN. */
+/* Returns 0 if the move has closed its extent lock, and no user is left by @end; else -EAGAIN. */
 static int drain(const struct dstb_move *m, unsigned long end)
 {
 	long left = max_t(long, end - jiffies, 0);
 
-	return is_closed(m) && wait_event_idle_timeout(*m->gates->wait,
-						       dstb_gate_is_idle(m->gates, m->s->extent),
-						       left) ? 0 : -EAGAIN;
+	return is_closed(m) && wait_event_idle_timeout(
+				       *m->locks->wait,
+				       dstb_extent_lock_is_idle(m->locks, m->s->extent), left) ?
+		       0 :
+		       -EAGAIN;
 }
 
-/* Writes to a single copy pass the lock of a region. So a repair closes the gate. */
+/* Writes to a single copy pass the lock of a region. So a repair closes the extent lock. */
 static int read_exclusive(struct dstb_copier *copier, u32 leg,
 			  int (*read)(struct dstb_copier *copier, u32 leg))
 {
 	const struct dstb_move *m = container_of(copier->copy, struct dstb_move, copy);
-	bool closes = dstb_gate_close(m->gates, m->s->extent, DSTB_GATE_MOVE);
+	bool closes = dstb_extent_trylock(m->locks, m->s->extent, DSTB_LOCK_MOVE);
 	int err = drain(m, jiffies + DRAIN);
 
 	/* A discard may have come first. A first write would make the subextent stale again. */
@@ -134,12 +136,12 @@ static void copy_stale(struct dstb_move *m)
  */
 void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch)
 {
-	struct dstb_gates *gates = &moves->members->wi->gates;
+	struct dstb_extent_locks *locks = &moves->members->wi->locks;
 	u32 i = batch->nr++;
 	struct dstb_move *m = &batch->each[i];
 
 	*m = (struct dstb_move) {
-		.moves = moves, .sync = moves->members->sync, .gates = gates,
+		.moves = moves, .sync = moves->members->sync, .locks = locks,
 		.s = &batch->switches[i], .from = &batch->from[i],
 	};
 	if (!m->from->written)
@@ -153,12 +155,12 @@ void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch)
 		.sync = m->sync, .kind = &move_kind, .to = &m->s->to,
 		.nr = dstb_extent_region(m->sync->wi, m->s->extent),
 	};
-	m->copying = &gates->copying[batch->nr_copying++];
-	dstb_gate_begin_copy(gates, m->copying, m->s->extent);
+	m->copying = &locks->copying[batch->nr_copying++];
+	dstb_extent_begin_copy(locks, m->copying, m->s->extent);
 	copy_stale(m);
 }
 
-/* With its gate closed, it is certain whether the extent is written. */
+/* With its extent lock closed, it is certain whether the extent is written. */
 static void finish_copy(const struct dstb_move *m, unsigned long end)
 {
 	const struct dstb_geometry *geo = &m->sync->set->map.geo;
@@ -195,9 +197,9 @@ static void each_move(struct dstb_moves *moves, struct dstb_batch *batch,
 		batch->switches[i].err = batch->switches[i].err ?: batch->each[i].copy.err;
 }
 
-static void close_gate(struct dstb_move *m)
+static void lock_extent(struct dstb_move *m)
 {
-	if (!m->s->err && !dstb_gate_close(m->gates, m->s->extent, DSTB_GATE_MOVE))
+	if (!m->s->err && !dstb_extent_trylock(m->locks, m->s->extent, DSTB_LOCK_MOVE))
 		m->s->err = -EAGAIN;
 }
 
@@ -210,7 +212,7 @@ static void reopen_if_failed(struct dstb_move *m)
 static void end_move(struct dstb_move *m)
 {
 	if (m->copying)
-		dstb_gate_end_copy(m->gates, m->copying);
+		dstb_extent_end_copy(m->locks, m->copying);
 	else if (m->copy.err == -EIO)
 		dstb_suspect_mark(m->sync->wi, m->s->extent);
 	if (m->copying && !m->s->err)
@@ -239,7 +241,7 @@ void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
 		      READ_ONCE(moves->members->sync->stop), TASK_IDLE, MAX_SCHEDULE_TIMEOUT);
 	for (i = 0; i < ROUNDS; i++)
 		each_move(moves, batch, copy_stale);
-	each_move(moves, batch, close_gate);
+	each_move(moves, batch, lock_extent);
 	for (i = 0, end = jiffies + DRAIN; i < batch->nr; i++)
 		finish_copy(&batch->each[i], end);
 	each_move(moves, batch, reopen_if_failed);

@@ -119,7 +119,7 @@ static void minute_work_fn(struct work_struct *work)
 	u32 away = dstb_pass_count_away(members->set);
 
 	scoped_guard(mutex, &members->set->nodes_lock)
-		dstb_gates_cool(&members->wi->gates);
+		dstb_extent_locks_decay_heat(&members->wi->locks);
 	reverify(members);
 	if (away < READ_ONCE(moves->left_out)) {
 		/* The policy had to do without a node that is back now. */
@@ -182,8 +182,8 @@ int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 	members->sync->mover = &moves->mover;
 	spin_lock_init(&moves->lock);
 	INIT_DELAYED_WORK(&moves->minute_work, minute_work_fn);
-	moves->lanes = dstb_lanes_new(members);
-	return moves->lanes ? 0 : -ENOMEM;
+	moves->batch_workers = dstb_batch_workers_new(members);
+	return moves->batch_workers ? 0 : -ENOMEM;
 }
 
 /**
@@ -216,7 +216,7 @@ void dstb_moves_stop(struct dstb_moves *moves)
 	if (!moves->members)
 		return;
 	disable_delayed_work_sync(&moves->minute_work);
-	dstb_lanes_stop(moves->lanes);
+	dstb_batch_workers_stop(moves->batch_workers);
 	dstb_pass_drop(moves);
 }
 
@@ -228,5 +228,5 @@ void dstb_moves_stop(struct dstb_moves *moves)
  */
 void dstb_moves_exit(struct dstb_moves *moves)
 {
-	kvfree(moves->lanes);
+	kvfree(moves->batch_workers);
 }

@@ -15,7 +15,7 @@
 
 /**
  * struct dstb_switch - a change of one entry of the map
- * @extent:	its number; the gate is closed, and has no users
+ * @extent:	its number; the extent lock is closed, and has no users
  * @to:		the new entry
  * @err:	0, or why it is not switched: -EAGAIN for now, or -EIO
  */
@@ -51,7 +51,7 @@ struct dstb_switching {
  * struct dstb_move - one move of a batch, for move.c
  * @moves:	the moves of the volume
  * @sync:	its worker
- * @gates:	its gates
+ * @locks:	its extent locks
  * @s:		the new entry, and the first error
  * @from:	the old entry
  * @copy:	fills the new holders; without any, it verifies those that stay
@@ -60,7 +60,7 @@ struct dstb_switching {
 struct dstb_move {
 	struct dstb_moves *moves;
 	struct dstb_sync *sync;
-	struct dstb_gates *gates;
+	struct dstb_extent_locks *locks;
 	struct dstb_switch *s;
 	const struct dstb_extent *from;
 	struct dstb_copy copy;
@@ -126,7 +126,7 @@ struct dstb_move_status {
  * @needs_width: an extent can heal only if the map gets room for one more holder
  * @discard_all: all free slots are to be discarded
  * @recount:	the worker is to compute status.no_room
- * @lanes:	the first writes and discards
+ * @batch_workers: the first writes and discards
  * @minute_work: asks for passes, and lets the extents cool down
  * @lock:	protects the rest
  * @wanted:	enum dstb_pass_kind of the next pass
@@ -141,7 +141,7 @@ struct dstb_moves {
 	bool needs_width;
 	atomic_t discard_all;
 	atomic_t recount;
-	struct dstb_lanes *lanes;
+	struct dstb_batch_workers *batch_workers;
 	struct delayed_work minute_work;
 	spinlock_t lock; /* protects wanted, status */
 	u8 wanted;
@@ -184,9 +184,9 @@ bool dstb_erase_beyond_end(struct dstb_moves *moves);
 void dstb_healing_count_room(struct dstb_moves *moves);
 void dstb_healing_set_clocks(struct dstb_members *members);
 
-/* lanes.c */
-struct dstb_lanes *dstb_lanes_new(struct dstb_members *members);
-void dstb_lanes_stop(struct dstb_lanes *lanes);
+/* batch_workers.c */
+struct dstb_batch_workers *dstb_batch_workers_new(struct dstb_members *members);
+void dstb_batch_workers_stop(struct dstb_batch_workers *batch_workers);
 
 /* move.c */
 void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch);

@@ -114,7 +114,7 @@ static int extend(struct dstb_moves *moves, struct dstb_draft *draft, enum dstb_
 	for (extent = 0; extent < nr; extent++)
 		if (kind == DSTB_PASS_ALL || needs_healing(moves, extent))
 			__set_bit(extent, pass->todo);
-	err = dstb_shape_forecast(draft, &members->set->map, &members->wi->gates, pass->todo,
+	err = dstb_shape_forecast(draft, &members->set->map, &members->wi->locks, pass->todo,
 				  &forecast, NULL);
 	if (err)
 		return err;
@@ -506,7 +506,7 @@ static bool begin_turn(struct dstb_moves *moves)
 			moves->wanted = max(moves->wanted, kind);
 		return false;
 	}
-	batch->plan = dstb_plan_new(draft, &set->map, &moves->members->wi->gates);
+	batch->plan = dstb_plan_new(draft, &set->map, &moves->members->wi->locks);
 	if (!batch->plan)
 		return false;
 	batch->hides = is_healing(moves) && hide_useless_slots(set, draft);

@@ -19,12 +19,12 @@ static u32 bit_of(const struct dstb_plan *plan, u32 slot)
  * dstb_plan_new() - find the free slots of a map
  * @draft:	a layout for the nodes of @map. The plan changes its free_slots
  * @map:	the map
- * @gates:	for the heat of the extents that it has; or NULL
+ * @locks:	for the heat of the extents that it has; or NULL
  *
  * Return: the plan, or NULL without memory.
  */
 struct dstb_plan *dstb_plan_new(struct dstb_draft *draft, struct dstb_map *map,
-				const struct dstb_gates *gates)
+				const struct dstb_extent_locks *locks)
 {
 	struct dstb_plan *plan = kzalloc(sizeof(*plan), GFP_KERNEL);
 	struct dstb_extent entry;
@@ -34,7 +34,7 @@ struct dstb_plan *dstb_plan_new(struct dstb_draft *draft, struct dstb_map *map,
 		return NULL;
 	plan->draft = draft;
 	plan->map = map;
-	plan->gates = gates;
+	plan->locks = locks;
 	draft->layout.nr_extents = map->geo.nr_extents;
 	for (i = 0; i < draft->layout.nr_nodes; total += draft->nodes[i++].slots) {
 		plan->first[i] = total;
@@ -109,9 +109,9 @@ int dstb_plan_ask(struct dstb_plan *plan, u32 extent, const struct dstb_extent *
 	u32 i;
 
 	ctx->where = (struct dstb_place) { .extent = extent, .nr_holders = from->nr };
-	if (plan->gates && extent < plan->gates->geo->nr_extents) {
-		ctx->where.reads = READ_ONCE(plan->gates->array.all[extent].heat[0]);
-		ctx->where.writes = READ_ONCE(plan->gates->array.all[extent].heat[1]);
+	if (plan->locks && extent < plan->locks->geo->nr_extents) {
+		ctx->where.reads = READ_ONCE(plan->locks->array.all[extent].heat[0]);
+		ctx->where.writes = READ_ONCE(plan->locks->array.all[extent].heat[1]);
 	}
 	for (i = 0; i < from->nr; i++)
 		ctx->holders[i] = dstb_slot_node(from->slots[i]);

@@ -7,7 +7,7 @@
 #define _DSTB_PLAN_H
 
 #include "policy/policy.h"
-#include "regions/gate.h"
+#include "regions/extent_lock.h"
 
 #define DSTB_NO_NODE	U32_MAX
 
@@ -15,7 +15,7 @@
  * struct dstb_plan - the state for a series of questions to place()
  * @draft:	the layout; its free_slots follow the answers
  * @map:	has the present holders
- * @gates:	has the heat of the extents, or NULL
+ * @locks:	has the heat of the extents, or NULL
  * @use:	keeps the policy, between dstb_plan_begin() and dstb_plan_end()
  * @taken:	a bit for each slot of each node that is in use, or reserved
  * @first:	for each node, its first bit in @taken
@@ -26,7 +26,7 @@
 struct dstb_plan {
 	struct dstb_draft *draft;
 	struct dstb_map *map;
-	const struct dstb_gates *gates;
+	const struct dstb_extent_locks *locks;
 	struct dstb_policy_use use;
 	unsigned long *taken;
 	u32 first[DSTB_MAX_NODES];
@@ -69,7 +69,7 @@ struct dstb_shape {
 
 /* plan.c */
 struct dstb_plan *dstb_plan_new(struct dstb_draft *draft, struct dstb_map *map,
-				const struct dstb_gates *gates);
+				const struct dstb_extent_locks *locks);
 void dstb_plan_free(struct dstb_plan *plan);
 int dstb_plan_begin(struct dstb_plan *plan, struct dstb_errmsg *errmsg);
 void dstb_plan_end(struct dstb_plan *plan);
@@ -94,7 +94,7 @@ DEFINE_FREE(dstb_plan, struct dstb_plan *, dstb_plan_free(_T))
 int dstb_shape_copy(struct dstb_map *to, const struct dstb_geometry *geo,
 		    const struct dstb_map *from, u32 added, u32 removed);
 int dstb_shape_forecast(struct dstb_draft *draft, const struct dstb_map *map,
-			const struct dstb_gates *gates, const unsigned long *extents,
+			const struct dstb_extent_locks *locks, const unsigned long *extents,
 			struct dstb_forecast *forecast, struct dstb_errmsg *errmsg);
 int dstb_shape_size(const struct dstb_draft *draft, struct dstb_geometry *geo, u64 capacity,
 		    struct dstb_errmsg *errmsg);

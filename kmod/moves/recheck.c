@@ -4,8 +4,8 @@
  * ranges work in which requests have failed. Also rewrites what a silent disk could not read.
  *
  * A disk does not say if it has room, and only a write that needs room shows it. So a test reads
- * the place that has failed, and writes the same data back, while the gate of its extent is closed.
- * This runs in the resync's worker, so nothing else writes to that slot meanwhile.
+ * the place that has failed, and writes the same data back, while the extent lock of its extent is
+ * closed. This runs in the resync's worker, so nothing else writes to that slot meanwhile.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -13,7 +13,7 @@
 #include "node/last_holders.h"
 #include "regions/erasures.h"
 
-#define DRAIN	HZ	/* longest wait for the users of a gate */
+#define DRAIN	HZ	/* longest wait for the users of an extent lock */
 #define TURN	HZ	/* after which other work comes first */
 #define SHARE	20	/* a disk may need seconds for an error. Checks get this part of its time */
 
@@ -48,22 +48,22 @@ static int write_same(struct dstb_meta_io mio)
 	return err ?: dstb_node_is_write_behind(mio.node) ? transfer(mio, REQ_OP_READ) : 0;
 }
 
-static void open_gate(struct dstb_moves *moves, u32 extent)
+static void unlock_extent(struct dstb_moves *moves, u32 extent)
 {
-	dstb_gate_set(&moves->members->wi->gates, extent, DSTB_GATE_OPEN, false);
+	dstb_extent_lock_set(&moves->members->wi->locks, extent, DSTB_LOCK_NONE, false);
 	dstb_io_kick_held(moves->members->path);
 }
 
-/* Returns true if the gate is closed now, and has no users. */
-static bool close_gate(struct dstb_moves *moves, u32 extent)
+/* Returns true if the extent lock is closed now, and has no users. */
+static bool lock_extent(struct dstb_moves *moves, u32 extent)
 {
-	struct dstb_gates *gates = &moves->members->wi->gates;
+	struct dstb_extent_locks *locks = &moves->members->wi->locks;
 
-	if (!dstb_gate_close(gates, extent, DSTB_GATE_MOVE))
+	if (!dstb_extent_trylock(locks, extent, DSTB_LOCK_MOVE))
 		return false;
-	if (wait_event_idle_timeout(*gates->wait, dstb_gate_is_idle(gates, extent), DRAIN))
+	if (wait_event_idle_timeout(*locks->wait, dstb_extent_lock_is_idle(locks, extent), DRAIN))
 		return true;
-	open_gate(moves, extent);
+	unlock_extent(moves, extent);
 	return false;
 }
 
@@ -74,10 +74,10 @@ static int rewrite(struct dstb_moves *moves, u32 extent, struct dstb_meta_io mio
 
 	if (extent == DSTB_NO_EXTENT)
 		return write_same(mio);
-	if (!close_gate(moves, extent))
+	if (!lock_extent(moves, extent))
 		return -EAGAIN;
 	err = write_same(mio);
-	open_gate(moves, extent);
+	unlock_extent(moves, extent);
 	return err;
 }
 
@@ -163,8 +163,8 @@ static struct dstb_copier *copier_for(struct dstb_moves *moves, u64 address, u32
 }
 
 /*
- * Overwrites a run of @node from a copy in sync, if one can be read. Its gate is closed. Returns
- * false if the volume may need to read that run of @node.
+ * Overwrites a run of @node from a copy in sync, if one can be read. Its extent lock is closed.
+ * Returns false if the volume may need to read that run of @node.
  */
 static bool overwrite_run(struct dstb_moves *moves, struct dstb_node *node, u64 sector, u64 address,
 			  u32 nr_sectors)
@@ -213,7 +213,7 @@ static bool overwrite(struct dstb_moves *moves, struct dstb_node *node, struct d
 		 dstb_extent_sectors(geo, extent);
 	if (dstb_lost_has(&moves->members->wi->lost, read.sector - offset, read.nr_sectors))
 		return true;
-	if (!close_gate(moves, extent))
+	if (!lock_extent(moves, extent))
 		return false;
 	address = round_down(read.sector - offset, SZ_4K >> SECTOR_SHIFT);
 	end = min(round_up(read.sector - offset + read.nr_sectors, SZ_4K >> SECTOR_SHIFT),
@@ -222,7 +222,7 @@ static bool overwrite(struct dstb_moves *moves, struct dstb_node *node, struct d
 		settled += overwrite_run(moves, node, address + offset, address, len);
 		runs++;
 	}
-	open_gate(moves, extent);
+	unlock_extent(moves, extent);
 	return runs && settled == runs;
 }
 

@@ -59,7 +59,7 @@ int dstb_shape_copy(struct dstb_map *to, const struct dstb_geometry *geo,
  * dstb_shape_forecast() - find out what a pass would do, on a copy of a map
  * @draft:	the layout
  * @map:	the map
- * @gates:	for the heat of the extents, or NULL
+ * @locks:	for the heat of the extents, or NULL
  * @extents:	a bit for each extent of the pass; NULL for all
  * @forecast:	gets the result
  * @errmsg:	gets the error message
@@ -67,7 +67,7 @@ int dstb_shape_copy(struct dstb_map *to, const struct dstb_geometry *geo,
  * Return: as dstb_plan_run().
  */
 int dstb_shape_forecast(struct dstb_draft *draft, const struct dstb_map *map,
-			const struct dstb_gates *gates, const unsigned long *extents,
+			const struct dstb_extent_locks *locks, const unsigned long *extents,
 			struct dstb_forecast *forecast, struct dstb_errmsg *errmsg)
 {
 	struct dstb_map *copy __free(kfree) = kzalloc(sizeof(*copy), GFP_KERNEL);
@@ -77,7 +77,7 @@ int dstb_shape_forecast(struct dstb_draft *draft, const struct dstb_map *map,
 	if (!copy)
 		return -ENOMEM;
 	if (!dstb_shape_copy(copy, &map->geo, map, DSTB_NO_NODE, DSTB_NO_NODE))
-		plan = dstb_plan_new(draft, copy, gates);
+		plan = dstb_plan_new(draft, copy, locks);
 	err = plan ? dstb_plan_run(plan, extents, forecast, errmsg) : -ENOMEM;
 	vfree(copy->entries);
 	return err;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Makes subextents written and unwritten, for the requests that wait at their gates.
+ * Makes subextents written and unwritten, for the requests that wait at their extent locks.
  */
 #ifndef _DSTB_SUBEXTENTS_H
 #define _DSTB_SUBEXTENTS_H
@@ -9,12 +9,12 @@
 
 #define DSTB_MAX_FILLS	64U	/* extents whose first writes or discards share a commit */
 #define DSTB_MAX_ZEROED	1024U	/* the same for the background zeroing of a large volume */
-#define DSTB_LANES	5U	/* batches at a time. The last one: discards, background */
+#define DSTB_BATCH_WORKERS	5U	/* batches at a time. The last one: discards, background */
 
 /* Zeroes that are written like data. A request for another extent waits behind so many. */
 #define DSTB_MAX_QUEUED	(SZ_8M >> SECTOR_SHIFT)
 
-struct dstb_cargo;
+struct dstb_first_write_data;
 
 /**
  * struct dstb_erase - discards or writes of zeroes on their way
@@ -43,17 +43,18 @@ struct dstb_erase {
 };
 
 /**
- * struct dstb_fill - a lane, which runs one batch of first writes or discards at a time
+ * struct dstb_fill - a batch worker, which runs one batch of first writes or discards at a time
  * @members:	the membership of the volume
  * @work:	runs the batch. Until it has ended, others only read which extents that has
- * @why:	enum dstb_closed of its gates; DSTB_GATE_OPEN if it has none. Set by the dispatcher
+ * @why:	enum dstb_lock_reason of its extent locks; DSTB_LOCK_NONE if it has none. Set by the
+ *		dispatcher
  * @ended:	@work is done with the batch
  * @zeroing:	jiffies since which the batch writes its zeroes, or 0. Read anywhere
  * @prompt:	the batch has first writes, and none of its holders is known to be late. Likewise
  * @late:	a bit for each holder that was late for it. Likewise
- * @released:	a bit for each extent of the batch whose gate it has let go. Likewise
+ * @released:	a bit for each extent of the batch whose extent lock it has let go. Likewise
  * @deadline:	of its present step
- * @cargo:	the writes that it carries, or NULL
+ * @payload:	the writes that it carries, or NULL
  * @ahead:	sectors that may be zeroed ahead of a writer, at the last speed of the disks
  * @turn:	extents that it has taken since its last batch that was not full
  * @baseline:	from before the batch
@@ -83,7 +84,7 @@ struct dstb_fill {
 	DECLARE_BITMAP(late, DSTB_MAX_NODES);
 	DECLARE_BITMAP(released, DSTB_MAX_FILLS);
 	struct dstb_deadline deadline;
-	struct dstb_cargo *cargo;
+	struct dstb_first_write_data *payload;
 	u32 ahead;
 	u32 turn;
 	struct dstb_baseline baseline;
@@ -129,34 +130,36 @@ struct dstb_background {
 };
 
 /**
- * struct dstb_lanes - the first writes and discards of a volume. The arrays of the lanes follow it
- * @all:	the lanes
+ * struct dstb_batch_workers - the first writes and discards of a volume. The arrays of the batch
+ *		workers follow it
+ * @all:	the batch workers
  * @late:	a bit for each node that was late for its last batch. Only for the dispatcher
  * @confirmed:	the nodes that were late since @forgotten
  * @forgotten:	jiffies when the others last left @late
  * @background: the zeroing of all unwritten subextents
  */
-struct dstb_lanes {
-	struct dstb_fill all[DSTB_LANES];
+struct dstb_batch_workers {
+	struct dstb_fill all[DSTB_BATCH_WORKERS];
 	DECLARE_BITMAP(late, DSTB_MAX_NODES);
 	DECLARE_BITMAP(confirmed, DSTB_MAX_NODES);
 	unsigned long forgotten;
 	struct dstb_background background;
 };
 
-static inline struct dstb_lanes *dstb_lanes_of(const struct dstb_fill *fill)
+static inline struct dstb_batch_workers *dstb_batch_workers_of(const struct dstb_fill *fill)
 {
-	return fill->members->wi->gates.work.arg;
+	return fill->members->wi->locks.work.arg;
 }
 
 /* background.c */
-void dstb_background_note(struct dstb_lanes *lanes, u32 nr_scattered);
+void dstb_background_note(struct dstb_batch_workers *batch_workers, u32 nr_scattered);
 bool dstb_background_collect(struct dstb_fill *fill);
 
-/* cargo.c */
-struct dstb_cargo *dstb_cargo_load(const struct dstb_fill *fill);
-void *dstb_cargo_data(const struct dstb_cargo *cargo, u32 extent, u32 subextent);
-void dstb_cargo_end(struct dstb_cargo *cargo, bool stored);
+/* first_write_data.c */
+struct dstb_first_write_data *dstb_first_write_data_load(const struct dstb_fill *fill);
+void *dstb_first_write_data_find(const struct dstb_first_write_data *payload, u32 extent,
+				 u32 subextent);
+void dstb_first_write_data_end(struct dstb_first_write_data *payload, bool stored);
 
 /* erase.c */
 void dstb_erase_batch(struct dstb_fill *fill, enum req_op op);
@@ -167,7 +170,7 @@ bool dstb_zeroes_take_no_room(struct dstb_node_set *set);
 bool dstb_fill_suits(const struct dstb_fill *fill, u32 extent);
 bool dstb_fill_add_ahead(struct dstb_fill *fill, u32 extent, u32 subextents);
 void dstb_fill_begin(struct dstb_fill *fill, bool background);
-bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_closed why,
+bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_lock_reason why,
 		       bool (*must_wait)(struct dstb_fill *fill, u32 extent));
 void dstb_fill_run(struct dstb_fill *fill);
 void dstb_fill_resume_postponed(struct dstb_fill *fill);

@@ -289,21 +289,22 @@ static void switch_one(struct dstb_members *members, const struct dstb_switch *s
 		       const struct dstb_extent *from, bool *holders)
 {
 	struct dstb_node_set *set = members->set;
-	struct dstb_gates *gates = &members->wi->gates;
+	struct dstb_extent_locks *locks = &members->wi->locks;
 	u32 left = s->to.written & ~from->written;
 
 	if (!left)
-		dstb_gate_set(gates, s->extent, DSTB_GATE_SWITCHED, false);
+		dstb_extent_lock_set(locks, s->extent, DSTB_LOCK_SWITCHED, false);
 	dstb_core_switch_extent(set->core, from, &s->to, holders);
 	forget_subextents(members->wi, s->extent, s->to.written ^ from->written);
 	dstb_map_io_touch(members, s->extent);
 	dstb_map_set(&set->map, s->extent, &s->to);
 	/* A move may have passed the new subextents. Mask first: pairs with copy_stale(). */
 	smp_mb();
-	for (; left && dstb_gate_state(gates, s->extent) & DSTB_GATE_COPYING; left &= left - 1)
-		dstb_gate_mark_stale(gates,
-				     dstb_subextent_address(gates->geo, s->extent, __ffs(left)),
-				     dstb_subextents_sectors(gates->geo, 1));
+	for (; left && dstb_extent_lock_state(locks, s->extent) & DSTB_LOCK_COPYING;
+	     left &= left - 1)
+		dstb_extent_mark_stale(locks,
+				       dstb_subextent_address(locks->geo, s->extent, __ffs(left)),
+				       dstb_subextents_sectors(locks->geo, 1));
 }
 
 /* Changes the entries that may change, and makes their record. Returns true if there are any. */
@@ -338,8 +339,8 @@ static bool switch_locked(struct dstb_switching *sw)
  * dstb_switch_all() - change entries of the map, in one record
  * @sw:		the switches, after dstb_switch_prepare()
  *
- * The gates of moves and discards open with the commit, which may come later. The caller opens
- * those that are not switched, and those of first writes.
+ * The extent locks of moves and discards open with the commit, which may come later. The caller
+ * opens those that are not switched, and those of first writes.
  *
  * Context: the volume's meta_wq.
  * Return: true if extents were switched, and that is committed.
@@ -357,7 +358,7 @@ bool dstb_switch_all(struct dstb_switching *sw)
 }
 
 /**
- * dstb_switch_wait_for_holders() - wait until the gates of first writes may open
+ * dstb_switch_wait_for_holders() - wait until the extent locks of first writes may open
  * @sw:		their switches, which are committed. It has a deadline
  *
  * Context: process, may sleep; not on the meta_wq.

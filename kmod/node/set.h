@@ -58,8 +58,8 @@ enum dstb_torn {
  * @ops:	callbacks to the volume
  * @owner:	for @ops
  * @endpoints:	the disks of the nodes
- * @map:	where the data is. An entry changes on @meta_wq, under @lock, and while its gate is
- *		closed. The whole map is replaced like @nodes
+ * @map:	where the data is. An entry changes on @meta_wq, under @lock, and while its extent
+ *		lock is closed. The whole map is replaced like @nodes
  * @binding:	the policy
  * @nr_nodes:	entries in @nodes
  * @nr_data:	nodes that hold data; they come first, and the rest are witnesses

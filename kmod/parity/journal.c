@@ -124,19 +124,19 @@ void dstb_journal_locate(struct dstb_parity_worker *worker, u64 position, u32 nr
 /* The journal begins unwritten, and a rescue may make it so again. All of it is zeroed at once. */
 static int want_subextents(struct dstb_parity *parity, u32 needed)
 {
-	struct dstb_gates *gates = &parity->path->wi->gates;
+	struct dstb_extent_locks *locks = &parity->path->wi->locks;
 	struct dstb_node_set *set = parity->path->set;
-	const struct dstb_geometry *geo = gates->geo;
+	const struct dstb_geometry *geo = locks->geo;
 	u64 at;
 
-	if (dstb_gate_take_failure(gates, needed))
+	if (dstb_extent_lock_take_failure(locks, needed))
 		return blk_status_to_errno(dstb_nodes_write_error(set));
 	for (at = 0; at < dstb_journal_sectors(geo); at += dstb_subextents_sectors(geo, 1))
 		if (!dstb_map_has_data(&set->map, at))
-			dstb_gate_want(gates, at >> geo->shift, DSTB_GATE_FILL,
-				       BIT(dstb_subextent_of(geo, at)));
-	if (dstb_gate_closed(gates, needed) == DSTB_GATE_FILL)
-		dstb_gates_kick(gates);
+			dstb_extent_lock_want(locks, at >> geo->shift, DSTB_LOCK_FILL,
+					      BIT(dstb_subextent_of(geo, at)));
+	if (dstb_extent_lock_reason(locks, needed) == DSTB_LOCK_FILL)
+		dstb_extent_locks_kick(locks);
 	return -EAGAIN;
 }
 

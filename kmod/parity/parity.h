@@ -105,7 +105,8 @@ struct dstb_parity_worker_queue {
 /**
  * struct dstb_parity_ops - callbacks to the owner. They may sleep
  * @commit_lost: commits the list of lost sectors; returns false if that is not possible now
- * @commit_hidden: likewise, that new parity hides a difference. The caller has passed the gate
+ * @commit_hidden: likewise, that new parity hides a difference. The caller has passed the extent
+ *		lock
  * @check:	lets the worker compare the shards of the region that has @address
  * @replayed:	work that has waited for the journal may go on
  */

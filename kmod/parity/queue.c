@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The way of a request to a parity worker, and its end. It takes these in order: the gate of its extent;
+ * The way of a request to a parity worker, and its end. It takes these in order: the extent lock of its extent;
  * for a write, its region; a parity worker; the lock of its rows. So a parity worker waits for no
  * other request, and a resync that has locked a region finds only whole rows.
  *
@@ -36,7 +36,7 @@ u32 dstb_parity_workers_news(const struct dstb_parity *parity)
 {
 	const struct dstb_io_path *path = parity->path;
 
-	return READ_ONCE(path->wi->gates.opened) + atomic_read(&path->set->joins) +
+	return READ_ONCE(path->wi->locks.opened) + atomic_read(&path->set->joins) +
 	       READ_ONCE(parity->journal.phase) + (dstb_journal_is_stalled(parity) << 16);
 }
 
@@ -123,7 +123,7 @@ void dstb_parity_workers_resume(struct dstb_intent *intent)
 		dstb_io_later(container_of(intent, struct dstb_io, intent), enter_region);
 }
 
-/* Gives a request to the parity workers. It has passed its gate. */
+/* Gives a request to the parity workers. It has passed its extent lock. */
 void dstb_parity_workers_request(struct dstb_io *io)
 {
 	struct dstb_parity *parity = io->path->parity;
@@ -197,7 +197,7 @@ void dstb_parity_workers_end(struct dstb_io *io, int err, u32 news)
 	if (op_is_write(io->req.op))
 		leave_region(io);
 	/* A move knows of the rows already. dstb_io_free() would mark other addresses. */
-	dstb_gate_leave(&path->wi->gates, io->extent);
+	dstb_extent_unlock_shared(&path->wi->locks, io->extent);
 	io->extent = DSTB_NO_EXTENT;
 	if (err != -EAGAIN) {
 		dstb_io_finish(io, errno_to_blk_status(err == -ENOLINK ? -EIO : err));

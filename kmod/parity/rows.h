@@ -123,7 +123,7 @@ struct dstb_holders {
 /**
  * struct dstb_visit - the regions that rows use without a request: visit.c
  * @nr:		length of the arrays
- * @regions:	each has passed the gate of its extent
+ * @regions:	each has passed the extent lock of its extent
  * @intents:	for a write
  */
 struct dstb_visit {

@@ -185,7 +185,7 @@ bool dstb_transaction_unpack(struct dstb_parity_worker *worker,
 
 /**
  * dstb_transaction_erase_parity() - commit that the parity which is not valid is of no use
- * @worker:	has a transaction, which has passed its gates
+ * @worker:	has a transaction, which has passed its extent locks
  *
  * Data that is not valid then has no redundancy, so the operator learns that it is lost.
  *

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The journal and its replay have no request that passes gates and sets bits for them. A visit does
- * that. It never waits at a gate, because a move may be waiting for the gates of its caller.
+ * The journal and its replay have no request that passes extent locks and sets bits for them. A
+ * visit does that. It never waits at an extent lock, because a move may be waiting for the extent
+ * locks of its caller.
  */
 #include "parity/rows.h"
 
@@ -13,7 +14,7 @@ static bool enter(struct dstb_visit *visit, struct dstb_write_intent *wi, u32 re
 	for (i = 0; i < visit->nr; i++)
 		if (visit->regions[i] == region)
 			return true;
-	if (!dstb_gate_enter(&wi->gates, dstb_region_extent(wi, region)))
+	if (!dstb_extent_trylock_shared(&wi->locks, dstb_region_extent(wi, region)))
 		return false;
 	visit->intents[visit->nr] = (struct dstb_intent) {};
 	visit->regions[visit->nr++] = region;
@@ -21,11 +22,11 @@ static bool enter(struct dstb_visit *visit, struct dstb_write_intent *wi, u32 re
 }
 
 /**
- * dstb_visit_begin() - pass the gates of rows
+ * dstb_visit_begin() - pass the extent locks of rows
  * @visit:	has no regions
  * @s:		the rows. Those in no written subextent want nothing afterwards
  *
- * Return: 0, or -EAGAIN if a gate is closed. Call dstb_visit_end() in both cases.
+ * Return: 0, or -EAGAIN if an extent lock is closed. Call dstb_visit_end() in both cases.
  */
 int dstb_visit_begin(struct dstb_visit *visit, struct dstb_rows *s)
 {
@@ -64,7 +65,7 @@ int dstb_visit_write(struct dstb_visit *visit, struct dstb_rows *s)
 	return dstb_rows_write(s);
 }
 
-/* Leaves the regions and their gates. */
+/* Leaves the regions and their extent locks. */
 void dstb_visit_end(struct dstb_visit *visit, struct dstb_rows *s)
 {
 	struct dstb_write_intent *wi = s->path->wi;
@@ -72,6 +73,7 @@ void dstb_visit_end(struct dstb_visit *visit, struct dstb_rows *s)
 	while (visit->nr) {
 		if (visit->intents[--visit->nr].region)
 			dstb_write_intent_end(wi, &visit->intents[visit->nr]);
-		dstb_gate_leave(&wi->gates, dstb_region_extent(wi, visit->regions[visit->nr]));
+		dstb_extent_unlock_shared(&wi->locks,
+					  dstb_region_extent(wi, visit->regions[visit->nr]));
 	}
 }

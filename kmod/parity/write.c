@@ -198,16 +198,16 @@ static int write_all(struct dstb_rows *s)
  */
 int dstb_rows_write(struct dstb_rows *s)
 {
-	struct dstb_gates *gates = &s->path->wi->gates;
+	struct dstb_extent_locks *locks = &s->path->wi->locks;
 	int err;
 
 	begin(s);
 	smp_mb(); /* set the bits, then read the conditions: pairs with begin_resync() */
 	err = write_all(s);
-	smp_mb(); /* end the legs, then look: pairs with dstb_gate_begin_copy() */
+	smp_mb(); /* end the legs, then look: pairs with dstb_extent_begin_copy() */
 	dstb_for_each_row(s)
 		if (row->want &&
-		    dstb_gate_state(gates, dstb_row_extent(s, row)) & DSTB_GATE_COPYING)
-			dstb_gate_mark_stale(gates, row->address, DST_DISK_ROW);
+		    dstb_extent_lock_state(locks, dstb_row_extent(s, row)) & DSTB_LOCK_COPYING)
+			dstb_extent_mark_stale(locks, row->address, DST_DISK_ROW);
 	return err;
 }

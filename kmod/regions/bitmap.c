@@ -145,9 +145,9 @@ static void unmark_all(struct dstb_bitmap *map)
 }
 
 /*
- * Sets the bits of some subextents in memory, and marks their sectors for writing. Their gate must
- * stay closed until they are written, because a write treats a bit in memory as durable. Returns
- * true if any of them is new.
+ * Sets the bits of some subextents in memory, and marks their sectors for writing. Their extent
+ * lock must stay closed until they are written, because a write treats a bit in memory as durable.
+ * Returns true if any of them is new.
  */
 bool dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 subextents)
 {
@@ -598,5 +598,5 @@ void dstb_write_intent_kick(struct dstb_write_intent *wi)
 	/* Retry bad sectors soon: another node may be able to store them. */
 	WRITE_ONCE(wi->bad_pause, 1);
 	dstb_meta_now(&wi->intent_work);
-	dstb_meta_now(&wi->gates.work);
+	dstb_meta_now(&wi->locks.work);
 }

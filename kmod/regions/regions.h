@@ -14,7 +14,7 @@
 
 #include "node/meta_io.h"
 #include "regions/failures.h"
-#include "regions/gate.h"
+#include "regions/extent_lock.h"
 #include "regions/lost.h"
 
 /**
@@ -226,10 +226,11 @@ struct dstb_stripes {
  * @all_unclean_gen: counts the calls of dstb_write_intent_all_unclean(); written under set->lock
  * @needs_epoch: a write has ended since the last bitmap epoch began
  * @sweep:	regions without a slot may have bits that can be cleared
- * @wait:	the resync waits here for gates, and for the writes in the region that it locks
- * @gates:	the gates of the extents
+ * @wait:	the resync waits here for extent locks, and for the writes in the region that it
+ *		locks
+ * @locks:	the extent locks of the extents
  * @lost:	sectors that no copy can read
- * @verify:	gates.array.to_verify has a new bit
+ * @verify:	locks.array.to_verify has a new bit
  * @reverify:	the doubts that the map has may have ended
  * @verifying:	1 + the extent whose doubt is being verified, or 0
  * @failures:	where requests have failed, for READ and WRITE: dstb_failure_at()
@@ -269,7 +270,7 @@ struct dstb_write_intent {
 	bool needs_epoch;
 	bool sweep;
 	wait_queue_head_t wait;
-	struct dstb_gates gates;
+	struct dstb_extent_locks locks;
 	struct dstb_lost lost;
 	bool verify;
 	bool reverify;

@@ -20,22 +20,22 @@ static bool is_flagged(const struct dstb_write_intent *wi, u32 extent)
 static bool is_unverified(const struct dstb_write_intent *wi, u32 extent)
 {
 	/* The worker sets @verifying before it clears the bit, and may set the bit again. */
-	return test_bit_acquire(extent, wi->gates.array.to_verify) ||
+	return test_bit_acquire(extent, wi->locks.array.to_verify) ||
 	       smp_load_acquire(&wi->verifying) == extent + 1 || /* pairs with verify_extent() */
-	       test_bit_acquire(extent, wi->gates.array.to_verify);
+	       test_bit_acquire(extent, wi->locks.array.to_verify);
 }
 
 /* Notes that a holder of an extent could not be read. The caller kicks the worker, or is it. */
 void dstb_suspect_mark(struct dstb_write_intent *wi, u32 extent)
 {
-	if (!is_flagged(wi, extent) && !test_and_set_bit(extent, wi->gates.array.to_verify))
+	if (!is_flagged(wi, extent) && !test_and_set_bit(extent, wi->locks.array.to_verify))
 		WRITE_ONCE(wi->verify, true);
 }
 
 /* Verifies an extent that has got lost sectors. Their list says more exactly who must stay. */
 void dstb_suspect_verify_again(struct dstb_write_intent *wi, u32 extent)
 {
-	set_bit(extent, wi->gates.array.to_verify);
+	set_bit(extent, wi->locks.array.to_verify);
 	WRITE_ONCE(wi->verify, true);
 }
 

@@ -323,7 +323,7 @@ static bool is_quiet(struct dstb_write_intent *wi, u32 nr)
  *
  * Context: process, may sleep.
  * Return: true if the region is locked, and its extent stays where it is. False if the wait was
- * aborted, or the gate of the extent has stayed closed for a second.
+ * aborted, or the extent lock of the extent has stayed closed for a second.
  */
 bool dstb_write_intent_lock(struct dstb_write_intent *wi, struct dstb_region_lock *lock, u32 nr,
 			    const bool *stop)
@@ -332,8 +332,9 @@ bool dstb_write_intent_lock(struct dstb_write_intent *wi, struct dstb_region_loc
 	struct dstb_region *region;
 	bool quiet;
 
-	if (!wait_event_idle_timeout(wi->wait,
-				     dstb_gate_enter(&wi->gates, dstb_region_extent(wi, nr)), HZ))
+	if (!wait_event_idle_timeout(
+		    wi->wait, dstb_extent_trylock_shared(&wi->locks, dstb_region_extent(wi, nr)),
+		    HZ))
 		return false;
 	spin_lock_irq(&bucket->lock);
 	/* The caller may write to the region, so a flush that has begun does not count for it. */
@@ -376,7 +377,7 @@ void dstb_write_intent_unlock(struct dstb_write_intent *wi, struct dstb_region_l
 		hlist_del(&region->hash);
 	spin_unlock_irq(&bucket->lock);
 	dstb_write_intent_resume_all(wi, &waiters);
-	dstb_gate_leave(&wi->gates, dstb_region_extent(wi, nr));
+	dstb_extent_unlock_shared(&wi->locks, dstb_region_extent(wi, nr));
 }
 
 /* ---- setting bits ---- */
@@ -601,12 +602,14 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 	for (i = 0; i < wi->nr_slots; i++)
 		list_add_tail(&wi->slots[i].queue, &wi->free);
 	wi->nr_free = wi->nr_slots;
-	return dstb_bitmap_init(wi) ?: dstb_gates_init(&wi->gates, &wi->set->map.geo, &wi->wait,
-						       &wi->set->endpoints.bulk_wait);
+	return dstb_bitmap_init(wi) ?:
+				      dstb_extent_locks_init(&wi->locks, &wi->set->map.geo, &wi->wait,
+							     &wi->set->endpoints.bulk_wait);
 }
 
 /**
- * dstb_write_intent_init() - set up an empty bitmap, and open gates, for the map of the volume
+ * dstb_write_intent_init() - set up an empty bitmap, and open extent locks, for the map of the
+ *		volume
  * @wi:		zeroed, except for wi->set and wi->ops, and after dstb_clean_init()
  *
  * Context: process, may sleep.
@@ -655,7 +658,7 @@ void dstb_write_intent_stop(struct dstb_write_intent *wi)
 void dstb_write_intent_exit(struct dstb_write_intent *wi)
 {
 	dstb_bitmap_exit(wi);
-	dstb_gate_array_free(&wi->gates.array);
+	dstb_extent_lock_array_free(&wi->locks.array);
 	kvfree(wi->hot.words);
 	kvfree(wi->lost.entries);
 	kvfree(wi->slots);

@@ -26,7 +26,7 @@ static bool is_urgent(const struct dstb_bulk *bulk)
 	const struct dstb_sync *sync = copier->sync;
 
 	return READ_ONCE(sync->stop) || copier->extent == DSTB_NO_EXTENT ||
-	       dstb_gate_closed(&sync->wi->gates, copier->extent) ||
+	       dstb_extent_lock_reason(&sync->wi->locks, copier->extent) ||
 	       (copier->locked && !list_empty_careful(&copier->locked->waiters));
 }
 

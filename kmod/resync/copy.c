@@ -114,7 +114,8 @@ static bool takes_its_time(const struct dstb_copy *copy)
 	struct dstb_write_intent *wi = copy->sync->wi;
 
 	return copy->kind->pace == DSTB_COPY_LIMITED && !copy->lock.region &&
-	       dstb_gate_closed(&wi->gates, dstb_region_extent(wi, copy->nr)) != DSTB_GATE_MOVE;
+	       dstb_extent_lock_reason(&wi->locks, dstb_region_extent(wi, copy->nr)) !=
+		       DSTB_LOCK_MOVE;
 }
 
 /**

@@ -59,7 +59,8 @@ struct dstb_repair {
  * struct dstb_sync_ops - callbacks of the worker
  * @synced:	a syncing node has all regions, and was flushed
  * @commit_lost: commits the list of lost sectors; returns false if that is not possible now
- * @commit_suspect: likewise, sets DSTB_SUSPECT_FLAGS to @flags. The caller has passed the gate
+ * @commit_suspect: likewise, sets DSTB_SUSPECT_FLAGS to @flags. The caller has passed the extent
+ *		lock
  * @commit_bit:	likewise, lets a locked region change without its outdated holders
  */
 struct dstb_sync_ops {
@@ -128,7 +129,7 @@ struct dstb_baseline {
  * @address:	of the run
  * @nr:		its region
  * @place:	its length, and its holders
- * @extent:	its I/O is urgent while this gate is closed; always with DSTB_NO_EXTENT
+ * @extent:	its I/O is urgent while this extent lock is closed; always with DSTB_NO_EXTENT
  * @locked:	and while writes wait for this region; or NULL
  * @bulk:	the owner of its I/O
  * @baseline:	for dstb_sync_is_valid()

@@ -184,7 +184,7 @@ bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr)
 
 /*
  * Puts a suspect extent, with further DSTB_SUSPECT_FLAGS. Returns false if that can't be committed
- * now. Sleeps. The caller has passed or closed the gate of @extent.
+ * now. Sleeps. The caller has passed or closed the extent lock of @extent.
  */
 bool dstb_sync_note_suspect(struct dstb_sync *sync, u32 extent, u8 flags)
 {

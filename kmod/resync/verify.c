@@ -99,10 +99,10 @@ static bool commit_suspect(struct dstb_sync *sync, u32 extent, u8 flags)
 		if (dstb_node_is_ready(set->nodes[i]) &&
 		    READ_ONCE(set->nodes[i]->disk.failing) & BIT(WRITE))
 			return false;
-	if (!dstb_gate_enter(&sync->wi->gates, extent))
+	if (!dstb_extent_trylock_shared(&sync->wi->locks, extent))
 		return false;
 	done = sync->ops->commit_suspect(set, extent, flags);
-	dstb_gate_leave(&sync->wi->gates, extent);
+	dstb_extent_unlock_shared(&sync->wi->locks, extent);
 	return done;
 }
 
@@ -115,7 +115,7 @@ static bool is_read_by_move(const struct dstb_sync *sync, const struct dstb_exte
 /* A read that fails meanwhile raises the doubt again. Then it reads once more. */
 static void verify_extent(struct dstb_sync *sync, u32 extent)
 {
-	unsigned long *to_verify = sync->wi->gates.array.to_verify;
+	unsigned long *to_verify = sync->wi->locks.array.to_verify;
 	struct dstb_extent entry;
 	int tries, err = 0;
 
@@ -138,7 +138,7 @@ static void verify_extent(struct dstb_sync *sync, u32 extent)
 
 static bool is_due(struct dstb_sync *sync, u32 extent, bool all)
 {
-	unsigned long *to_verify = sync->wi->gates.array.to_verify;
+	unsigned long *to_verify = sync->wi->locks.array.to_verify;
 
 	if (dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_SUSPECT)
 		return (test_and_clear_bit(extent, to_verify) &&
@@ -187,7 +187,7 @@ static enum dstb_step verify_step(struct dstb_sync *sync)
 		begin_verification(sync);
 	for (extent = sync->next_suspect; extent < total; extent++) {
 		if (!sync->verifies_all_suspect)
-			extent = find_next_bit(wi->gates.array.to_verify, total, extent);
+			extent = find_next_bit(wi->locks.array.to_verify, total, extent);
 		if (extent < total && is_due(sync, extent, sync->verifies_all_suspect)) {
 			verify_extent(sync, extent);
 			sync->next_suspect = extent + 1;

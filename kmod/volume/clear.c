@@ -42,7 +42,7 @@ static void clear_some(struct dstb_members *members, u32 first)
 		dstb_nodes_publish(set);
 }
 
-/* The holders of an extent do not change, so its gate can stay open. */
+/* The holders of an extent do not change, so its extent lock can stay open. */
 static bool clear_extents(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;

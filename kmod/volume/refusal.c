@@ -121,7 +121,7 @@ static u64 table_bytes(const struct dstb_super *super)
 	for (i = 0; i < nr; i++)
 		bits += 2 * dstb_geometry_slots(geo, super->nodes[i].size);
 	return bits / BITS_PER_BYTE + dstb_entries_bytes(geo, geo->nr_extents) +
-	       geo->nr_extents * sizeof(struct dstb_gate) +
+	       geo->nr_extents * sizeof(struct dstb_extent_lock) +
 	       dstb_geometry_stripes_sectors(geo, geo->nr_extents) * SECTOR_SIZE;
 }
 

@@ -161,7 +161,7 @@ int dstb_relayout_assign(struct dstb_change *c)
 int dstb_relayout_plan_pass(struct dstb_change *c)
 {
 	struct dstb_forecast forecast;
-	int err = dstb_shape_forecast(c->draft, c->map, &c->vol->wi.gates, NULL, &forecast,
+	int err = dstb_shape_forecast(c->draft, c->map, &c->vol->wi.locks, NULL, &forecast,
 				      c->errmsg);
 
 	if (err)
@@ -188,7 +188,7 @@ int dstb_relayout_plan(struct dstb_change *c)
 int dstb_relayout_alloc(struct dstb_change *c)
 {
 	dstb_map_prepare(c->map);
-	return dstb_gate_array_alloc(&c->gates, c->map->geo.nr_extents) ?:
+	return dstb_extent_lock_array_alloc(&c->locks, c->map->geo.nr_extents) ?:
 	       dstb_io_pools_create(&c->pools, c->map->geo.width, c->draft->layout.nr_nodes);
 }
 
@@ -253,14 +253,14 @@ static void apply_node(struct dstb_node *node, struct dstb_super_node *entry,
 	WRITE_ONCE(node->config.zone, entry->zone);
 }
 
-/* Brings the new map and gates up to date. On the meta_wq in the freeze, with nodes_lock. */
+/* Brings the new map and extent locks up to date. On the meta_wq in the freeze, with nodes_lock. */
 void dstb_relayout_catch_up(struct dstb_change *c)
 {
 	const struct dstb_map *old = &c->vol->set.map;
 	u32 kept = min(old->geo.nr_extents, c->map->geo.nr_extents);
 
 	copy_flags(c->map, old, kept);
-	dstb_gates_copy(&c->vol->wi.gates, &c->gates, kept);
+	dstb_extent_locks_copy(&c->vol->wi.locks, &c->locks, kept);
 }
 
 /*
@@ -274,7 +274,7 @@ void dstb_relayout_apply(struct dstb_change *c)
 	u32 i;
 
 	exchange_maps(&set->map, c->map);
-	swap(vol->wi.gates.array, c->gates);
+	swap(vol->wi.locks.array, c->locks);
 	swap(vol->path.pools, c->pools);
 	set->nr_data = c->draft->layout.nr_nodes;
 	excuse_missing(c);
@@ -329,10 +329,10 @@ void dstb_relayout_end(struct dstb_change *c)
 		vfree(c->map->entries);
 	kfree(c->map);
 	kvfree(c->draft);
-	dstb_gate_array_free(&c->gates);
+	dstb_extent_lock_array_free(&c->locks);
 	dstb_io_pools_free(&c->pools);
 	c->draft = NULL;
 	c->map = NULL;
-	memset(&c->gates, 0, sizeof(c->gates));
+	memset(&c->locks, 0, sizeof(c->locks));
 	memset(&c->pools, 0, sizeof(c->pools));
 }

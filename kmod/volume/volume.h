@@ -256,7 +256,7 @@ struct dstb_effect {
  * @added:	index of the node that @draft has got, or DSTB_NO_NODE
  * @removed:	index of the one that it has lost, or DSTB_NO_NODE
  * @map:	the map for @draft, which is not used without one. After the switch, the old map
- * @gates:	likewise
+ * @locks:	likewise
  * @pools:	likewise, the request pools
  * @prepare:	optional: adapts what is no part of the description. On the meta_wq, in the freeze
  * @finish:	follows each @prepare that has succeeded, before the commit. Undoes it unless @made
@@ -281,7 +281,7 @@ struct dstb_change {
 	u32 added;
 	u32 removed;
 	struct dstb_map *map;
-	struct dstb_gate_array gates;
+	struct dstb_extent_lock_array locks;
 	struct dstb_io_pools pools;
 	int (*prepare)(struct dstb_change *c);
 	void (*finish)(struct dstb_change *c);

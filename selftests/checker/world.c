@@ -624,7 +624,7 @@ static const struct rule {
 	{ begin_move, PLACES | OPTIONAL, FAULTS, "begins a move: %#04x (extent, holders)" },
 	{ copy_extent, CHANGE, FAULTS, "copies the extent" },
 	{ prepare_move, CHANGE | META, FAULTS,
-	  "closes the gate, flushes and bitmap sequence numbers" },
+	  "closes the extent lock, flushes and bitmap sequence numbers" },
 	{ cancel_move, CHANGE, FAULTS, "cancels the move" },
 	{ zero_extent, EXTENT | OPTIONAL, FAULTS, "zeroes extent %u for its first write" },
 	{ prepare_first_write, CHANGE | META, FAULTS,

@@ -411,7 +411,7 @@ scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); don
 	done
 }
 
-@test "thousands of waiting first writes do not each cause a search of the gates" {
+@test "thousands of waiting first writes do not each cause a search of the extent locks" {
 	local works=/sys/kernel/tracing/events/workqueue/workqueue_execute_start/enable runs
 	policies linear
 	volume v --policy linear --overwrite "$(dm_linear slow "$(disk a 4000 memory_backed=0 max_sectors=2048)")"

@@ -166,7 +166,7 @@ static bool is_plain_write(const struct dstb_wire_msg *msg)
 static void give_to_threads(struct command *cmd)
 {
 	const struct session *sess = cmd->conn->session;
-	enum lane lane = sess->grant.right == DST_RIGHT_READ ? LANE_READERS : LANE_OTHER;
+	enum group group = sess->grant.right == DST_RIGHT_READ ? GROUP_READERS : GROUP_OTHER;
 	bool quick = !sess->export->store.is_block &&
 		     !dstb_wire_has_data_digest(&sess->grant.limits);
 
@@ -174,9 +174,9 @@ static void give_to_threads(struct command *cmd)
 		cmd->job.quick = read_quickly;
 	if (quick && is_plain_write(&cmd->msg)) {
 		cmd->job.quick = write_quickly;
-		lane = LANE_WRITES;
+		group = GROUP_WRITES;
 	}
-	workers_add(sess->export->workers, lane, &cmd->job);
+	workers_add(sess->export->workers, group, &cmd->job);
 }
 
 /* Starts the ordered commands whose turn has come. After a break, they are dropped instead. */

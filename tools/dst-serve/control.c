@@ -79,7 +79,7 @@ static void step_head(struct client *client, struct export *exp)
 		head->job = (struct job) { .run = read_head, .done = head_done };
 		head->busy = head->data;
 		if (head->busy)
-			workers_add(exp->workers, LANE_OTHER, &head->job);
+			workers_add(exp->workers, GROUP_OTHER, &head->job);
 		workers_start(exp->workers);
 	}
 	if (head->busy)

@@ -112,7 +112,7 @@ static void enter(struct export *exp, enum step step)
 		return;
 	exp->job = (struct job) { .run = run_job, .done = job_done };
 	exp->job_runs = true;
-	workers_add(exp->workers, LANE_OTHER, &exp->job);
+	workers_add(exp->workers, GROUP_OTHER, &exp->job);
 	workers_start(exp->workers);
 }
 

@@ -135,7 +135,7 @@ void login_continue_tls(struct conn *conn)
 	watch_set(&conn->watch, EPOLLONESHOT);
 	conn->handshake.job = (struct job) { .run = run_handshake, .done = handshake_done };
 	conn->running++;
-	workers_add(threads, LANE_READERS, &conn->handshake.job);
+	workers_add(threads, GROUP_READERS, &conn->handshake.job);
 	workers_start(threads);
 }
 

@@ -2,9 +2,9 @@
 /*
  * The threads of an export.
  *
- * To wake a thread costs more than most jobs. So one thread works through the queue of its lane,
- * and calls a second one only when it is about to wait for the disk. It also reports finished jobs
- * in batches.
+ * To wake a thread costs more than most jobs. So one thread works through the queue of its thread
+ * group, and calls a second one only when it is about to wait for the disk. It also reports
+ * finished jobs in batches.
  */
 #include <pthread.h>
 #include <semaphore.h>
@@ -17,7 +17,7 @@
 #define BATCH_BYTES	(512 << 10)	/* a thread reports at the latest after so much data */
 
 /**
- * struct queue - a lane of one export
+ * struct queue - a thread group of one export
  * @lock:	protects all that follows, except @added
  * @jobs:	that no thread has taken
  * @wake:	idle threads wait here
@@ -42,7 +42,7 @@ struct queue {
 };
 
 struct workers {
-	struct queue queues[NR_LANES];
+	struct queue queues[NR_GROUPS];
 };
 
 /* Finished jobs of one thread that it has not reported yet. */
@@ -181,22 +181,25 @@ static void *work(void *arg)
 	return NULL;
 }
 
-/* Each lane gets its first thread at once, so that a job can always run. Returns NULL if not. */
+/*
+ * Each thread group gets its first thread at once, so that a job can always run. Returns NULL if
+ * not.
+ */
 struct workers *workers_new(void)
 {
-	static const u32 limits[NR_LANES] = { 1, 4, NR_THREADS - 5 };
+	static const u32 limits[NR_GROUPS] = { 1, 4, NR_THREADS - 5 };
 	struct workers *workers = calloc(1, sizeof(*workers));
-	u32 first = 0, lane;
+	u32 first = 0, group;
 	bool ok = true;
 
-	for (lane = 0; workers && lane < NR_LANES; first += limits[lane++]) {
-		struct queue *queue = &workers->queues[lane];
+	for (group = 0; workers && group < NR_GROUPS; first += limits[group++]) {
+		struct queue *queue = &workers->queues[group];
 
 		pthread_mutex_init(&queue->lock, NULL);
 		INIT_LIST_HEAD(&queue->jobs);
 		sem_init(&queue->wake, 0, 0);
 		queue->first = first;
-		queue->limit = limits[lane];
+		queue->limit = limits[group];
 		pthread_mutex_lock(&queue->lock);
 		ok &= add_thread(queue);
 		pthread_mutex_unlock(&queue->lock);
@@ -208,9 +211,9 @@ struct workers *workers_new(void)
 }
 
 /* Queues a job. Call workers_start() after the last one of a batch. */
-void workers_add(struct workers *workers, enum lane lane, struct job *job)
+void workers_add(struct workers *workers, enum group group, struct job *job)
 {
-	struct queue *queue = &workers->queues[lane];
+	struct queue *queue = &workers->queues[group];
 
 	pthread_mutex_lock(&queue->lock);
 	list_add_tail(&job->list, &queue->jobs);
@@ -222,7 +225,7 @@ void workers_start(struct workers *workers)
 {
 	struct queue *queue;
 
-	for (queue = workers->queues; queue < workers->queues + NR_LANES; queue++) {
+	for (queue = workers->queues; queue < workers->queues + NR_GROUPS; queue++) {
 		if (!queue->added)
 			continue;
 		queue->added = false;
@@ -237,7 +240,7 @@ void workers_free(struct workers *workers)
 	struct queue *queue;
 	u32 i;
 
-	for (queue = workers->queues; queue < workers->queues + NR_LANES; queue++) {
+	for (queue = workers->queues; queue < workers->queues + NR_GROUPS; queue++) {
 		pthread_mutex_lock(&queue->lock);
 		queue->stop = true;
 		pthread_mutex_unlock(&queue->lock);

@@ -7,12 +7,12 @@
 
 #include "loop.h"
 
-/* Each lane has its own queue and threads, so that it does not wait for the others. */
-enum lane {
-	LANE_WRITES,	/* writes that only copy to the page cache */
-	LANE_READERS,	/* peers that may only read. They take no thread of a writer */
-	LANE_OTHER,
-	NR_LANES,
+/* Each thread group has its own queue and threads, so that it does not wait for the others. */
+enum group {
+	GROUP_WRITES,	/* writes that only copy to the page cache */
+	GROUP_READERS,	/* peers that may only read. They take no thread of a writer */
+	GROUP_OTHER,
+	NR_GROUPS,
 };
 
 #define NR_THREADS	13	/* of one export, at most. Each has a number below this */
@@ -37,7 +37,7 @@ struct workers;
 
 bool workers_init(void);
 struct workers *workers_new(void);
-void workers_add(struct workers *workers, enum lane lane, struct job *job);
+void workers_add(struct workers *workers, enum group group, struct job *job);
 void workers_start(struct workers *workers);
 void workers_free(struct workers *workers);
 

@@ -2,8 +2,8 @@
 /*
  * A disk without a command for zeroes would write each new subextent twice: zeroes, and then data.
  * So if the writes that wait for a batch cover most of it, its subextents get their data in place
- * of these zeroes. That data is the cargo of the batch. Its writes end with the commit, and so do
- * writes of zeroes.
+ * of these zeroes. That data is the first-write data of the batch. Its writes end with the commit,
+ * and so do writes of zeroes.
  *
  * This only saves time. Without memory, or after any error, the writes start again as usual.
  */
@@ -14,17 +14,17 @@
 
 #define MIN_SECTORS	(SZ_4M >> SECTOR_SHIFT)		/* less is not worth the memory */
 #define MAX_SECTORS	(SZ_128M >> SECTOR_SHIFT)
-#define GFP_CARGO	(GFP_KERNEL | __GFP_NORETRY | __GFP_NOWARN)
+#define GFP_FIRST_WRITE_DATA	(GFP_KERNEL | __GFP_NORETRY | __GFP_NOWARN)
 
 /**
- * struct dstb_cargo - the writes that a batch carries
+ * struct dstb_first_write_data - the writes that a batch carries
  * @fill:	has the batch
  * @bios:	the writes. Each lies wholly in its subextents
  * @first:	for each extent of the batch, its first element of @data
  * @nr:		length of @data
  * @data:	for each subextent of the batch, its new contents; NULL for zeroes
  */
-struct dstb_cargo {
+struct dstb_first_write_data {
 	const struct dstb_fill *fill;
 	struct bio_list bios;
 	u32 first[DSTB_MAX_FILLS];
@@ -32,15 +32,15 @@ struct dstb_cargo {
 	void *data[];
 };
 
-/* Returns the element of cargo->data for a subextent, or -1 if the batch does not have that. */
-static int find_subextent(const struct dstb_cargo *cargo, u32 extent, u32 subextent)
+/* Returns the element of payload->data for a subextent, or -1 if the batch does not have that. */
+static int find_subextent(const struct dstb_first_write_data *payload, u32 extent, u32 subextent)
 {
-	const struct dstb_fill *fill = cargo->fill;
+	const struct dstb_fill *fill = payload->fill;
 	u32 i;
 
 	for (i = 0; i < fill->nr; i++)
 		if (fill->switches[i].extent == extent && fill->subextents[i] & BIT(subextent))
-			return cargo->first[i] +
+			return payload->first[i] +
 			       hweight32(fill->subextents[i] & (BIT(subextent) - 1));
 	return -1;
 }
@@ -49,21 +49,21 @@ static int find_subextent(const struct dstb_cargo *cargo, u32 extent, u32 subext
  * Like find_subextent(), for the start of @iter. @offset and @bytes get its place in that
  * subextent.
  */
-static int locate(const struct dstb_cargo *cargo, const struct bvec_iter *iter, u32 *offset,
-		  u32 *bytes)
+static int locate(const struct dstb_first_write_data *payload, const struct bvec_iter *iter,
+		  u32 *offset, u32 *bytes)
 {
-	const struct dstb_geometry *geo = &cargo->fill->members->set->map.geo;
+	const struct dstb_geometry *geo = &payload->fill->members->set->map.geo;
 	u64 run, address = dstb_address_of(geo, iter->bi_sector, &run);
 	u32 size = BIT(dstb_subextent_shift(geo)), at = address & (size - 1);
 
 	*offset = at << SECTOR_SHIFT;
 	*bytes = min_t(u64, min_t(u64, run, size - at) << SECTOR_SHIFT, iter->bi_size);
-	return find_subextent(cargo, address >> geo->shift, dstb_subextent_of(geo, address));
+	return find_subextent(payload, address >> geo->shift, dstb_subextent_of(geo, address));
 }
 
-static bool fits(const struct dstb_cargo *cargo, const struct bio *bio)
+static bool fits(const struct dstb_first_write_data *payload, const struct bio *bio)
 {
-	const struct dstb_geometry *geo = &cargo->fill->members->set->map.geo;
+	const struct dstb_geometry *geo = &payload->fill->members->set->map.geo;
 	struct bvec_iter iter = bio->bi_iter;
 	u32 offset, bytes;
 
@@ -73,23 +73,25 @@ static bool fits(const struct dstb_cargo *cargo, const struct bio *bio)
 	    (iter.bi_sector << SECTOR_SHIFT | iter.bi_size) & (geo->block_size - 1))
 		return false;
 	for (; iter.bi_size; iter.bi_size -= bytes, iter.bi_sector += bytes >> SECTOR_SHIFT)
-		if (locate(cargo, &iter, &offset, &bytes) < 0)
+		if (locate(payload, &iter, &offset, &bytes) < 0)
 			return false;
 	return true;
 }
 
 /* Returns false without memory. If writes overlap, all holders still get the same data. */
-static bool copy_bio(struct dstb_cargo *cargo, struct bio *bio)
+static bool copy_bio(struct dstb_first_write_data *payload, struct bio *bio)
 {
-	const struct dstb_geometry *geo = &cargo->fill->members->set->map.geo;
+	const struct dstb_geometry *geo = &payload->fill->members->set->map.geo;
 	struct bvec_iter iter = bio->bi_iter, part, at;
 	u32 offset, bytes;
 	struct bio_vec vec;
 	void **data;
 
 	for (; iter.bi_size; bio_advance_iter(bio, &iter, bytes)) {
-		data = &cargo->data[locate(cargo, &iter, &offset, &bytes)];
-		*data = *data ?: kvzalloc(SECTOR_SIZE << dstb_subextent_shift(geo), GFP_CARGO);
+		data = &payload->data[locate(payload, &iter, &offset, &bytes)];
+		*data = *data ?:
+				kvzalloc(SECTOR_SIZE << dstb_subextent_shift(geo),
+					 GFP_FIRST_WRITE_DATA);
 		if (!*data)
 			return false;
 		part = iter;
@@ -109,9 +111,9 @@ static bool are_all_back(struct dstb_io_path *path)
 }
 
 /* Takes the held writes that fit. Returns their sectors. */
-static u64 take_writes(struct dstb_cargo *cargo)
+static u64 take_writes(struct dstb_first_write_data *payload)
 {
-	struct dstb_io_path *path = cargo->fill->members->path;
+	struct dstb_io_path *path = payload->fill->members->path;
 	struct bio_list held = BIO_EMPTY_LIST, others = BIO_EMPTY_LIST;
 	u64 sectors = 0;
 	struct bio *bio;
@@ -121,9 +123,9 @@ static u64 take_writes(struct dstb_cargo *cargo)
 	scoped_guard(spinlock_irq, &path->lock)
 		bio_list_merge_init(&held, &path->held);
 	while ((bio = bio_list_pop(&held))) {
-		bool take = fits(cargo, bio);
+		bool take = fits(payload, bio);
 
-		bio_list_add(take ? &cargo->bios : &others, bio);
+		bio_list_add(take ? &payload->bios : &others, bio);
 		sectors += take ? bio_sectors(bio) : 0;
 	}
 	scoped_guard(spinlock_irq, &path->lock)
@@ -148,57 +150,61 @@ static bool any_write_behind(const struct dstb_fill *fill)
 }
 
 /**
- * dstb_cargo_load() - take the writes that wait for a batch, and copy their data
+ * dstb_first_write_data_load() - take the writes that wait for a batch, and copy their data
  * @fill:	has a batch of first writes
  *
  * Context: the work of @fill.
- * Return: the cargo, or NULL if all subextents are to get zeroes.
+ * Return: the first-write data, or NULL if all subextents are to get zeroes.
  */
-struct dstb_cargo *dstb_cargo_load(const struct dstb_fill *fill)
+struct dstb_first_write_data *dstb_first_write_data_load(const struct dstb_fill *fill)
 {
 	u32 nr = fill->sectors >> dstb_subextent_shift(&fill->members->set->map.geo), i;
-	struct dstb_cargo *cargo;
+	struct dstb_first_write_data *payload;
 	struct bio *bio;
 	u64 sectors;
 	bool ok;
 
 	if (fill->sectors < MIN_SECTORS || fill->sectors > MAX_SECTORS || any_write_behind(fill))
 		return NULL;
-	cargo = kzalloc(struct_size(cargo, data, nr), GFP_CARGO);
-	if (!cargo)
+	payload = kzalloc(struct_size(payload, data, nr), GFP_FIRST_WRITE_DATA);
+	if (!payload)
 		return NULL;
-	cargo->fill = fill;
-	for (i = 0; i < fill->nr; cargo->nr += hweight32(fill->subextents[i++]))
-		cargo->first[i] = cargo->nr;
-	sectors = take_writes(cargo);
+	payload->fill = fill;
+	for (i = 0; i < fill->nr; payload->nr += hweight32(fill->subextents[i++]))
+		payload->first[i] = payload->nr;
+	sectors = take_writes(payload);
 	ok = sectors >= MIN_SECTORS && sectors >= fill->sectors / 2;
-	bio_list_for_each(bio, &cargo->bios)
-		ok = ok && (bio_op(bio) == REQ_OP_WRITE_ZEROES || copy_bio(cargo, bio));
+	bio_list_for_each(bio, &payload->bios)
+		ok = ok && (bio_op(bio) == REQ_OP_WRITE_ZEROES || copy_bio(payload, bio));
 	if (ok)
-		return cargo;
-	dstb_cargo_end(cargo, false);
+		return payload;
+	dstb_first_write_data_end(payload, false);
 	return NULL;
 }
 
-/* Returns the new contents of a subextent of the batch, or NULL for zeroes. @cargo may be NULL. */
-void *dstb_cargo_data(const struct dstb_cargo *cargo, u32 extent, u32 subextent)
+/*
+ * Returns the new contents of a subextent of the batch, or NULL for zeroes. @payload may be NULL.
+ */
+void *dstb_first_write_data_find(const struct dstb_first_write_data *payload, u32 extent,
+				 u32 subextent)
 {
-	return cargo ? cargo->data[find_subextent(cargo, extent, subextent)] : NULL;
+	return payload ? payload->data[find_subextent(payload, extent, subextent)] : NULL;
 }
 
 /**
- * dstb_cargo_end() - end the writes of a cargo, or hold them again. Then free it
- * @cargo:	the cargo, or NULL
+ * dstb_first_write_data_end() - end the writes of a first-write data, or hold them again. Then free
+ *		it
+ * @payload:	the first-write data, or NULL
  * @stored:	all extents of the batch were switched, and that is committed
  *
  * Context: the work of its batch.
  */
-void dstb_cargo_end(struct dstb_cargo *cargo, bool stored)
+void dstb_first_write_data_end(struct dstb_first_write_data *payload, bool stored)
 {
-	if (!cargo)
+	if (!payload)
 		return;
-	dstb_io_return_held(cargo->fill->members->path, &cargo->bios, stored);
-	while (cargo->nr)
-		kvfree(cargo->data[--cargo->nr]);
-	kfree(cargo);
+	dstb_io_return_held(payload->fill->members->path, &payload->bios, stored);
+	while (payload->nr)
+		kvfree(payload->data[--payload->nr]);
+	kfree(payload);
 }
