@@ -620,8 +620,8 @@ const char *dst_advice__name(uint32_t value)
 		return "force-demote";
 	case DST_ADVICE_FORCED_NODE:
 		return "forced-node";
-	case DST_ADVICE_IS_ENTRANCE:
-		return "is-entrance";
+	case DST_ADVICE_IS_FORWARD_EXPORT:
+		return "is-forward-export";
 	case DST_ADVICE_KILLED:
 		return "killed";
 	case DST_ADVICE_LAG:
@@ -678,8 +678,8 @@ const char *dst_advice__name(uint32_t value)
 		return "other-namespace";
 	case DST_ADVICE_OTHER_VOLUME:
 		return "other-volume";
-	case DST_ADVICE_PRIMARY_ENTRANCE:
-		return "primary-entrance";
+	case DST_ADVICE_PRIMARY_FORWARD_EXPORT:
+		return "primary-forward-export";
 	case DST_ADVICE_RAW_READ_ONLY:
 		return "raw-read-only";
 	case DST_ADVICE_SALVAGE:
@@ -696,8 +696,8 @@ const char *dst_advice__name(uint32_t value)
 		return "split-brain";
 	case DST_ADVICE_SPLIT_NODE:
 		return "split-node";
-	case DST_ADVICE_STANDBY_ENTRANCE:
-		return "standby-entrance";
+	case DST_ADVICE_STANDBY_FORWARD_EXPORT:
+		return "standby-forward-export";
 	case DST_ADVICE_STATUS:
 		return "status";
 	case DST_ADVICE_STILL_LEAVING:

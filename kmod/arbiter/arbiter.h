@@ -3,8 +3,8 @@
  * The rules of a target: who may connect, who gets a session, and which sessions must end for that.
  * The module and dst-serve compile the same files. They have no sockets, no disks and no locks.
  *
- * A connection begins as a login at a port. Its HELLO makes a claim at the arbiter of an export. A
- * claim that succeeds becomes a grant, which is a session as the rules know it.
+ * A connection begins as a login at a port. Its HELLO makes a session request at the arbiter of an
+ * export. A session request that succeeds becomes a grant, which is a session as the rules know it.
  *
  * The caller lets one function run at a time, except for those that say "any context".
  */
@@ -38,10 +38,10 @@
 #define DSTB_TARGET_RANGE	(64U << 11)
 #define DSTB_WHY_LEN		256		/* room for a reason, with its NUL */
 
-/* The claim is queued: decide it again when it is kicked. Never sent on the wire. */
-#define DSTB_CLAIM_WAIT	(~0U)
-/* A claim that has waited this long is refused. */
-#define DSTB_CLAIM_MS	60000U
+/* The session request is queued: decide it again when it is kicked. Never sent on the wire. */
+#define DSTB_SESSION_REQUEST_WAIT	(~0U)
+/* A session request that has waited this long is refused. */
+#define DSTB_SESSION_REQUEST_MS	60000U
 
 /* A suspend waits so long for initiators to leave; less, if no command has run for DSTB_IDLE_MS. */
 #define DSTB_LEAVE_MS	30000U
@@ -54,21 +54,24 @@ struct dstb_identity {
 };
 
 /* An initiator's request for a session. */
-struct dstb_claim {
-	struct list_head list;		/* in arbiter->claims, if @arbiter is set */
-	struct dstb_arbiter *arbiter;	/* NULL unless the claim is queued */
+struct dstb_session_request {
+	struct list_head list;		/* in arbiter->session_requests, if @arbiter is set */
+	struct dstb_arbiter *arbiter;	/* NULL unless the session request is queued */
 	struct dstb_identity ident;
 	struct dstb_peer peer;
 	u32 right;			/* enum dst_right, from the allow-list */
-	const char *volume;		/* name of the volume; outlives the claim */
+	const char *volume;		/* name of the volume; outlives the session request */
 	u32 release;			/* of the initiator, or 0 */
 	struct dstb_reservation wanted;
-	bool replaced;			/* by a newer claim of the same initiator */
+	bool replaced;			/* by a newer session request of the same initiator */
 	unsigned long since;		/* jiffies when it was queued */
-	void (*kick)(struct dstb_claim *claim); /* schedules a new decision */
+	void (*kick)(struct dstb_session_request *session_request); /* schedules a new decision */
 };
 
-/* A session, from the success of its claim until the device has completed all its commands. */
+/*
+ * A session, from the success of its session request until the device has completed all its
+ * commands.
+ */
 struct dstb_grant {
 	struct list_head list;		/* in arbiter->grants */
 	struct dstb_arbiter *arbiter;
@@ -100,14 +103,15 @@ struct dstb_grant {
  *		dstb_grant_close() yet
  * @check:	returns a status and its message, if the target has its own reason for a refusal
  * @is_broken:	returns true if a connection of the session is broken
- * @is_deaf:	returns true if no further command of a DST_WIRE_FORWARD session can arrive
+ * @is_closed:	returns true if no further command of a DST_WIRE_FORWARD session can arrive
  */
 struct dstb_arbiter_ops {
 	void (*end)(struct dstb_grant *grant, u32 status, const char *why);
-	u32 (*check)(const struct dstb_arbiter *arb, const struct dstb_claim *claim,
+	u32 (*check)(const struct dstb_arbiter *arb,
+		     const struct dstb_session_request *session_request,
 		     const struct dst_wire_hello *hello, char *text);
 	bool (*is_broken)(const struct dstb_grant *grant);
-	bool (*is_deaf)(const struct dstb_grant *grant);
+	bool (*is_closed)(const struct dstb_grant *grant);
 };
 
 /* An export as the rules know it. */
@@ -116,7 +120,7 @@ struct dstb_arbiter {
 	struct dstb_export_config config;
 	struct dstb_wire_limits limits;	/* of the device; each session starts from a copy */
 	struct list_head grants;
-	struct list_head claims;	/* waiting claims, oldest first */
+	struct list_head session_requests;	/* waiting session requests, oldest first */
 	bool suspended;			/* refuses sessions for now */
 	u64 denied;			/* connections without the key, TLS or right */
 	char last_denied[DSTB_WHY_LEN];	/* the address of the last one, and the reason */
@@ -154,7 +158,8 @@ struct dstb_login {
 	struct dst_wire_auth auth;	/* all zero without AUTH */
 	struct dstb_proofs proofs;	/* after a CHALLENGE */
 	struct dst_wire_hello hello;
-	struct dstb_claim claim;	/* the target sets kick(). Only connection 0 queues it */
+	/* the target sets kick(). Only connection 0 queues it */
+	struct dstb_session_request session_request;
 };
 
 /* For instances, epochs and session ids, where 0 means none. */
@@ -177,7 +182,7 @@ static inline u64 dstb_writer_id(const struct dstb_identity *ident, u8 role)
 /* Returns the milliseconds since a writer was heard, or DST_WIRE_RELEASED. Any context. */
 static inline u32 dstb_arbiter_silence(const struct dstb_arbiter *arb)
 {
-	/* A claim asks again, while nothing else runs. */
+	/* A session request asks again, while nothing else runs. */
 	struct dstb_silence now = data_race(arb->silence);
 	unsigned long silence;
 
@@ -200,15 +205,18 @@ static inline void dstb_grant_heard(const struct dstb_grant *grant)
 		WRITE_ONCE(*heard, now);
 }
 
-/* claims.c */
-bool dstb_claim_is_from(const struct dstb_claim *claim, const struct dstb_identity *ident,
-			const struct dstb_peer *peer, u32 right);
-void dstb_claim_kick_all(struct dstb_arbiter *arb);
-void dstb_claim_drop(struct dstb_claim *claim);
-u32 dstb_claim_decide(struct dstb_claim *claim, struct dstb_arbiter *arb,
-		      const struct dst_wire_hello *hello, char *text);
-u32 dstb_claim_probe(const struct dstb_claim *claim, const struct dstb_arbiter *arb,
-		     const struct dst_wire_hello *hello, char *text);
+/* session_requests.c */
+bool dstb_session_request_is_from(const struct dstb_session_request *session_request,
+				  const struct dstb_identity *ident, const struct dstb_peer *peer,
+				  u32 right);
+void dstb_session_request_kick_all(struct dstb_arbiter *arb);
+void dstb_session_request_drop(struct dstb_session_request *session_request);
+u32 dstb_session_request_decide(struct dstb_session_request *session_request,
+				struct dstb_arbiter *arb, const struct dst_wire_hello *hello,
+				char *text);
+u32 dstb_session_request_probe(const struct dstb_session_request *session_request,
+			       const struct dstb_arbiter *arb, const struct dst_wire_hello *hello,
+			       char *text);
 __printf(3, 4) u32 dstb_refuse(char *text, u32 status, const char *format, ...);
 
 /* exports.c */
@@ -216,7 +224,7 @@ void dstb_arbiter_init(struct dstb_arbiter *arb, const struct dstb_arbiter_ops *
 		       const struct dstb_export_config *config);
 void dstb_arbiter_grow(struct dstb_arbiter *arb, u64 sectors);
 void dstb_arbiter_end_all(struct dstb_arbiter *arb, u32 status, const char *why);
-struct dstb_grant *dstb_arbiter_find_barred(const struct dstb_arbiter *arb,
+struct dstb_grant *dstb_arbiter_find_denied(const struct dstb_arbiter *arb,
 					    const struct dstb_access *access);
 void dstb_arbiter_set_access(struct dstb_arbiter *arb, const struct dstb_access *access);
 const char *dstb_check_listen(const struct dstb_addr *addr, const struct dstb_access *access,
@@ -224,9 +232,9 @@ const char *dstb_check_listen(const struct dstb_addr *addr, const struct dstb_ac
 
 /* grants.c */
 const char *dstb_role_name(u32 role);
-void dstb_claim_kick(struct dstb_arbiter *arb);
+void dstb_session_request_kick(struct dstb_arbiter *arb);
 void dstb_grant_init(struct dstb_grant *grant, struct dstb_arbiter *arb,
-		     const struct dstb_claim *claim);
+		     const struct dstb_session_request *session_request);
 void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limits *device,
 			  const struct dst_wire_hello *hello, u32 max_conns);
 void dstb_grant_welcome(const struct dstb_grant *grant, struct dst_wire_welcome *w);

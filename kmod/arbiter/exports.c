@@ -17,7 +17,7 @@ void dstb_arbiter_init(struct dstb_arbiter *arb, const struct dstb_arbiter_ops *
 	arb->config = *config;
 	arb->config.max_sessions = config->max_sessions ?: DSTB_DEFAULT_SESSIONS;
 	INIT_LIST_HEAD(&arb->grants);
-	INIT_LIST_HEAD(&arb->claims);
+	INIT_LIST_HEAD(&arb->session_requests);
 }
 
 /* Follows a device that has @sectors now. Open sessions only grow, and a lost device has 0. */
@@ -58,7 +58,7 @@ static bool is_allowed(const struct dstb_grant *grant, const struct dstb_access 
 }
 
 /* Returns a live session that dstb_arbiter_set_access() would end, or NULL. */
-struct dstb_grant *dstb_arbiter_find_barred(const struct dstb_arbiter *arb,
+struct dstb_grant *dstb_arbiter_find_denied(const struct dstb_arbiter *arb,
 					    const struct dstb_access *access)
 {
 	struct dstb_grant *grant;
@@ -81,8 +81,8 @@ void dstb_arbiter_set_access(struct dstb_arbiter *arb, const struct dstb_access 
 		else
 			dstb_grant_end(grant, DST_WIRE_ESESSION, "the allow-list has changed");
 	}
-	/* A claim that waits is checked against the allow-list again. */
-	dstb_claim_kick_all(arb);
+	/* A session request that waits is checked against the allow-list again. */
+	dstb_session_request_kick_all(arb);
 }
 
 /* Returns true if only this machine can connect: to a loopback address, or a UNIX socket. */

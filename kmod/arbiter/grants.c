@@ -12,20 +12,20 @@ const char *dstb_role_name(u32 role)
 	return names[role];
 }
 
-/* Schedules a new decision about the first claim in the queue. */
-void dstb_claim_kick(struct dstb_arbiter *arb)
+/* Schedules a new decision about the first session request in the queue. */
+void dstb_session_request_kick(struct dstb_arbiter *arb)
 {
-	struct dstb_claim *first;
+	struct dstb_session_request *first;
 
-	if (list_empty(&arb->claims))
+	if (list_empty(&arb->session_requests))
 		return;
-	first = list_first_entry(&arb->claims, struct dstb_claim, list);
+	first = list_first_entry(&arb->session_requests, struct dstb_session_request, list);
 	first->kick(first);
 }
 
-/* Fills in a zeroed grant from a claim that has succeeded. */
+/* Fills in a zeroed grant from a session request that has succeeded. */
 void dstb_grant_init(struct dstb_grant *grant, struct dstb_arbiter *arb,
-		     const struct dstb_claim *claim)
+		     const struct dstb_session_request *session_request)
 {
 	const struct dstb_grant *other;
 
@@ -33,12 +33,12 @@ void dstb_grant_init(struct dstb_grant *grant, struct dstb_arbiter *arb,
 		grant->has_rival |= dstb_role_writes(other->held.role) && !other->dead;
 	grant->arbiter = arb;
 	grant->id = dstb_target_random_id();
-	grant->ident = claim->ident;
-	strscpy(grant->volume, claim->volume, sizeof(grant->volume));
-	grant->release = claim->release;
-	grant->peer = claim->peer;
-	grant->right = claim->right;
-	grant->held = claim->wanted;
+	grant->ident = session_request->ident;
+	strscpy(grant->volume, session_request->volume, sizeof(grant->volume));
+	grant->release = session_request->release;
+	grant->peer = session_request->peer;
+	grant->right = session_request->right;
+	grant->held = session_request->wanted;
 }
 
 /**
@@ -53,8 +53,8 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 {
 	u32 request = min(le32_to_cpu(hello->max_request), DST_WIRE_MAX_REQUEST);
 	/* A peer that may only read must not use up the memory of the writers. */
-	bool frugal = grant->right == DST_RIGHT_READ;
-	u32 window = frugal ? DSTB_TARGET_OWN : DST_WIRE_MAX_WINDOW;
+	bool small_reserve = grant->right == DST_RIGHT_READ;
+	u32 window = small_reserve ? DSTB_TARGET_OWN : DST_WIRE_MAX_WINDOW;
 	struct dstb_wire_limits *lim = &grant->limits;
 
 	*lim = *device;
@@ -65,7 +65,7 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 	lim->max_request = min(request & ~(DST_WIRE_UNIT - 1), grant->window);
 	lim->read_only |= grant->held.role == DST_WIRE_READER;
 	grant->nr_conns = min_t(u32, le16_to_cpu(hello->nr_conns), max_conns);
-	if (frugal)
+	if (small_reserve)
 		grant->nr_conns = min(grant->nr_conns, DSTB_READER_CONNS);
 }
 
@@ -202,5 +202,5 @@ void dstb_grant_close(struct dstb_grant *grant)
 				 grant->bye_flags & DST_WIRE_F_RELEASE);
 	atomic_add(-grant->ready, &arb->standbys);
 	set_notes(grant, 0);
-	dstb_claim_kick(arb);
+	dstb_session_request_kick(arb);
 }

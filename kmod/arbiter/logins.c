@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The checks that a peer must pass before it can claim an export: TLS, the key and the allow-list.
+ * The checks that a peer must pass before it can session request an export: TLS, the key and the
+ * allow-list.
  *
  * Until then a peer costs one connection, for a limited time. A peer is "unlisted" if no export at
  * the port allows its address. Unlisted peers have their own small limit, so they can't lock other
@@ -270,48 +271,52 @@ static u32 check_proof(const struct dstb_port *port, struct dstb_login *login, c
 	return DST_WIRE_OK;
 }
 
-/* Checks a HELLO against the allow-list, and stores the peer and its right in the claim. */
+/*
+ * Checks a HELLO against the allow-list, and stores the peer and its right in the session request.
+ */
 static u32 check_right(struct dstb_login *login, const struct dstb_access *access, char *text)
 {
 	const char *name = login->peer.name[0] ? login->peer.name : "the address";
-	struct dstb_claim *claim = &login->claim;
+	struct dstb_session_request *session_request = &login->session_request;
 
-	claim->peer = login->peer;
-	claim->right = dstb_access_right(access, &login->peer);
-	if (!claim->right && !login->peer.name[0])
+	session_request->peer = login->peer;
+	session_request->right = dstb_access_right(access, &login->peer);
+	if (!session_request->right && !login->peer.name[0])
 		return dstb_refuse(text, DST_WIRE_EACCES, "the export requires %s",
 				   dstb_access_names(access, "key:") ?
 				   "a key: append ?key=NAME to the address" :
 				   "TLS: connect with dst+tls://");
-	if (!claim->right)
+	if (!session_request->right)
 		return dstb_refuse(text, DST_WIRE_EACCES,
 				   "%s is not in the allow-list of the export", name);
-	if (claim->wanted.role != DST_WIRE_READER && claim->right < DST_RIGHT_WRITE)
+	if (session_request->wanted.role != DST_WIRE_READER &&
+	    session_request->right < DST_RIGHT_WRITE)
 		return dstb_refuse(text, DST_WIRE_EACCES,
 				   "the allow-list of the export lets %s read, but not write",
 				   name);
-	if (claim->wanted.flags & TAKES_OVER && claim->right < DST_RIGHT_TAKEOVER)
+	if (session_request->wanted.flags & TAKES_OVER &&
+	    session_request->right < DST_RIGHT_TAKEOVER)
 		return dstb_refuse(text, DST_WIRE_EACCES,
 				   "the allow-list of the export lets %s write, but not take over",
 				   name);
 	/* Such a peer still gets an export that is free. */
-	if (claim->right < DST_RIGHT_TAKEOVER)
-		claim->wanted.flags = 0;
+	if (session_request->right < DST_RIGHT_TAKEOVER)
+		session_request->wanted.flags = 0;
 	return DST_WIRE_OK;
 }
 
-static void fill_claim(struct dstb_login *login)
+static void fill_session_request(struct dstb_login *login)
 {
 	const struct dst_wire_hello *h = &login->hello;
-	struct dstb_claim *claim = &login->claim;
+	struct dstb_session_request *session_request = &login->session_request;
 
-	memcpy(claim->ident.client, h->client, sizeof(h->client));
-	claim->ident.instance = le64_to_cpu(h->instance);
-	claim->volume = h->volume;
-	claim->release = le32_to_cpu(h->release);
-	claim->wanted.role = h->role;
-	claim->wanted.flags = h->hello_flags;
-	claim->wanted.term = le64_to_cpu(h->term);
+	memcpy(session_request->ident.client, h->client, sizeof(h->client));
+	session_request->ident.instance = le64_to_cpu(h->instance);
+	session_request->volume = h->volume;
+	session_request->release = le32_to_cpu(h->release);
+	session_request->wanted.role = h->role;
+	session_request->wanted.flags = h->hello_flags;
+	session_request->wanted.term = le64_to_cpu(h->term);
 }
 
 /* Finds the session for a connection other than the first. */
@@ -327,7 +332,8 @@ static u32 find_grant(const struct dstb_login *login, const struct dstb_arbiter 
 	list_for_each_entry(grant, &arb->grants, list) {
 		if (grant->id != le64_to_cpu(login->hello.session) || grant->dead)
 			continue;
-		if (!dstb_claim_is_from(&login->claim, &grant->ident, &grant->peer, grant->right) ||
+		if (!dstb_session_request_is_from(&login->session_request, &grant->ident,
+						  &grant->peer, grant->right) ||
 		    index >= grant->nr_conns || grant->joined >> index & 1 ||
 		    login->hello.role != grant->held.role)
 			break;
@@ -346,10 +352,11 @@ static u32 find_grant(const struct dstb_login *login, const struct dstb_arbiter 
  * @grant:	gets the session that the connection may join. NULL means a new one, or a PROBE
  * @text:	gets the message of a refusal
  *
- * After DSTB_CLAIM_WAIT, call this again when the claim is kicked, and at least every few seconds.
- * Otherwise call dstb_claim_drop(), after dstb_login_join() if the connection gets a session.
+ * After DSTB_SESSION_REQUEST_WAIT, call this again when the session request is kicked, and at least
+ * every few seconds. Otherwise call dstb_session_request_drop(), after dstb_login_join() if the
+ * connection gets a session.
  *
- * Return: DST_WIRE_OK, DSTB_CLAIM_WAIT, or the status of a REJECT.
+ * Return: DST_WIRE_OK, DSTB_SESSION_REQUEST_WAIT, or the status of a REJECT.
  */
 u32 dstb_login_decide(struct dstb_port *port, struct dstb_login *login, struct dstb_arbiter **arb,
 		      struct dstb_grant **grant, char *text)
@@ -363,7 +370,7 @@ u32 dstb_login_decide(struct dstb_port *port, struct dstb_login *login, struct d
 		return dstb_refuse(text, DST_WIRE_EVERSION,
 				   "no common protocol version: the target has version %u",
 				   DST_WIRE_VERSION);
-	fill_claim(login);
+	fill_session_request(login);
 	status = find_export(port, login, h->export, arb, text) ?: check_proof(port, login, text) ?:
 		 check_right(login, &(*arb)->config.access, text);
 	if (status == DST_WIRE_EACCES)
@@ -371,10 +378,10 @@ u32 dstb_login_decide(struct dstb_port *port, struct dstb_login *login, struct d
 	if (status)
 		return status;
 	if (h->hello_flags & DST_WIRE_HELLO_PROBE)
-		return dstb_claim_probe(&login->claim, *arb, h, text);
+		return dstb_session_request_probe(&login->session_request, *arb, h, text);
 	if (h->conn)
 		return find_grant(login, *arb, grant, text);
-	return dstb_claim_decide(&login->claim, *arb, h, text);
+	return dstb_session_request_decide(&login->session_request, *arb, h, text);
 }
 
 /* Moves a connection from its port to a session that is open. */

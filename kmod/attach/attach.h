@@ -8,7 +8,7 @@
 #ifndef _DSTB_ATTACH_H
 #define _DSTB_ATTACH_H
 
-#include "attach/lookout.h"
+#include "attach/poller.h"
 #include "attach/proxy.h"
 #include "target/export.h"
 
@@ -27,14 +27,14 @@ enum dstb_request_bit {
  * @forward:	takes the requests of the standbys of a shared volume
  * @disk:	of the volume, with a reference
  * @contact:	jiffies at which it last had a quorum and a copy in sync
- * @unrivalled:	jiffies at which it last had all extents, or no standby was ready
+ * @last_complete_at: jiffies at which it last had all extents, or no standby was ready
  * @generation:	of the volume, when the attachment last copied its nodes
  */
 struct dstb_primary {
 	struct dstb_forward forward;
 	struct gendisk *disk;
 	unsigned long contact;
-	unsigned long unrivalled;
+	unsigned long last_complete_at;
 	u64 generation;
 };
 
@@ -44,7 +44,8 @@ struct dstb_primary {
  * @ready_since: jiffies since which it could claim; 0 if it can't
  * @tries:	claims that have failed in a row
  * @error:	why the last one has failed
- * @wary_until:	jiffies until which it waits for all nodes that answer, after such a failure; or 0
+ * @wait_all_until: jiffies until which it waits for all nodes that answer, after such a failure; or
+ *		0
  * @yields_to:	after a demote: it makes no claim while the latest record has this writer's term
  * @takes_back:	it does make one, if no successor has appeared in time
  * @stepped_down: it has stepped down for lack of nodes, so the other standbys go first
@@ -62,7 +63,7 @@ struct dstb_standby {
 	unsigned long ready_since;
 	u32 tries;
 	char error[DSTB_MSG_LEN];
-	unsigned long wary_until;
+	unsigned long wait_all_until;
 	u64 yields_to;
 	bool takes_back;
 	bool stepped_down;
@@ -92,7 +93,7 @@ struct dstb_standby {
  * @cfg:	the known nodes, and the options of this machine
  * @super:	the latest superblock that it has seen; NULL for a raw volume
  * @vol:	the volume with a reference, while this machine is the primary
- * @lookout:	while it is a standby
+ * @poller:	while it is a standby
  * @proxy:	the block device of a shared or raw volume
  * @reason:	why a standby could not take over, or empty
  * @since:	jiffies of the last change of its role, or of its connection if it is raw
@@ -115,7 +116,7 @@ struct dstb_attachment {
 	struct dstb_volume_config *cfg;
 	struct dstb_super *super;
 	struct dstb_volume *vol;
-	struct dstb_lookout *lookout;
+	struct dstb_poller *poller;
 	struct dstb_proxy *proxy;
 	char reason[DSTB_REASON_LEN];
 	unsigned long since;
@@ -178,11 +179,11 @@ void dstb_shared_hold(struct dstb_attachment *att);
 bool dstb_shared_open(struct dstb_attachment *att, struct block_device *bdev, u64 timeline);
 void dstb_shared_step(struct dstb_attachment *att);
 
-/* sight.c */
-int dstb_sight_first(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
-bool dstb_sight_update(struct dstb_attachment *att);
-void dstb_sight_close(struct dstb_attachment *att);
-const struct dstb_super *dstb_sight_super(const struct dstb_attachment *att, u32 i);
+/* view.c */
+int dstb_view_first(struct dstb_attachment *att, struct dstb_errmsg *errmsg);
+bool dstb_view_update(struct dstb_attachment *att);
+void dstb_view_close(struct dstb_attachment *att);
+const struct dstb_super *dstb_view_super(const struct dstb_attachment *att, u32 i);
 
 /* standby.c */
 unsigned long dstb_standby_step(struct dstb_attachment *att);

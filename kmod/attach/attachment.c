@@ -140,7 +140,7 @@ void dstb_attach_discard(struct dstb_attachment *att)
 		dstb_proxy_shut(proxy, DSTB_PROXY_FAILS);
 	if (att->vol)
 		dstb_primary_end(att, idle ? DSTB_STOP_CLEAN : DSTB_STOP_FORCE, NULL);
-	dstb_sight_close(att);
+	dstb_view_close(att);
 	mutex_lock(&att->lock);
 	att->proxy = NULL;
 	mutex_unlock(&att->lock);

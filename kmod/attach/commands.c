@@ -5,7 +5,7 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
-#include "attach/verdict.h"
+#include "attach/readiness.h"
 #include "lib/event.h"
 #include "lib/wait.h"
 
@@ -180,7 +180,7 @@ static void add_nodes(struct dstb_attachment *att, const struct dstb_volume_conf
 		    (!node->at.path[0] && dstb_addr_is_own(att->client.net, &node->at.addr) &&
 		     dstb_export_instance_of(att->client.net, node->at.export)))
 			continue;
-		dstb_sight_close(att);
+		dstb_view_close(att);
 		guard(mutex)(&att->lock);
 		att->cfg->nodes[att->cfg->nr_nodes++] = *node;
 	}
@@ -247,7 +247,7 @@ int dstb_attach_standby(struct net *net, struct dstb_volume_config *cfg,
 	if (!att)
 		return -ENOMEM;
 	strscpy(att->reason, "it has not heard from the nodes yet");
-	err = dstb_sight_first(att, errmsg) ?: check_client(att, cfg, errmsg) ?:
+	err = dstb_view_first(att, errmsg) ?: check_client(att, cfg, errmsg) ?:
 	      dstb_holder_add(&att->holder, NULL, errmsg);
 	strscpy(cfg->policy, att->super->policy);
 	if (!err)
@@ -389,7 +389,7 @@ static const char *offer(struct dstb_attachment *att, const char *to, bool force
 		return NULL;
 	if (xchg(&vol->members.wish.successor, id) != id)
 		dstb_nodes_kick_commit(&vol->set);
-	why = force ? NULL : dstb_verdict_heard(&vol->set);
+	why = force ? NULL : dstb_readiness_heard(&vol->set);
 	if (!why && to && !(dstb_watch_standbys(&vol->set).notes & wanted))
 		why = no_such_standby;
 	percpu_ref_put(&vol->users);
@@ -506,7 +506,7 @@ static int report_not_promoted(struct dstb_attachment *att, struct dstb_errmsg *
 		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_DEMOTE_THERE, "%s is the primary",
 				   *host ? host : "another machine");
 	if (*att->reason)
-		return dstb_advise(errmsg, -EAGAIN, dstb_verdict_advice(att),
+		return dstb_advise(errmsg, -EAGAIN, dstb_readiness_advice(att),
 				   "this machine can't take over: %s", att->reason);
 	return dstb_advise(errmsg, -ETIMEDOUT, DST_ADVICE_STATUS,
 			   "the primary has not released the volume, and has not been silent for the failover time");
@@ -532,8 +532,8 @@ int dstb_attach_promote(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 		return fail_on_signal(errmsg);
 	att->standby.yields_to = 0;
 	att->standby.next_claim = jiffies;
-	if (att->lookout)
-		dstb_lookout_ask(att->lookout, HZ);
+	if (att->poller)
+		dstb_poller_ask(att->poller, HZ);
 	refused = att->standby.has_primary && !att->super->shared;
 	mutex_unlock(&att->step_lock);
 	/* The primary may have released the volume a moment ago. */

@@ -5,7 +5,7 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
-#include "attach/verdict.h"
+#include "attach/readiness.h"
 #include "lib/event.h"
 
 #define POLL		(HZ / 4)
@@ -62,7 +62,7 @@ static void hand_over_fn(struct dstb_forward *forward)
 
 static void start_forward(struct dstb_attachment *att)
 {
-	if (dstb_locations_entrance(&att->vol->set, att->primary.forward.export))
+	if (dstb_locations_forward_export(&att->vol->set, att->primary.forward.export))
 		dstb_forward_start(&att->primary.forward);
 }
 
@@ -124,21 +124,21 @@ static int share(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
 		       struct dstb_errmsg *errmsg)
 {
-	struct dstb_lookout *lookout = att->lookout;
+	struct dstb_poller *poller = att->poller;
 	int err;
 
 	if (!percpu_ref_tryget_live(&vol->users))
 		return dstb_error(errmsg, -ENODEV, "the volume was stopped meanwhile");
 	kref_get(&vol->kref);
 	att->primary = (struct dstb_primary) {
-		.disk = vol->path.disk, .contact = jiffies, .unrivalled = jiffies,
+		.disk = vol->path.disk, .contact = jiffies, .last_complete_at = jiffies,
 	};
 	INIT_LIST_HEAD(&att->primary.forward.list);
 	INIT_LIST_HEAD(&att->primary.forward.sessions);
 	get_device(disk_to_dev(vol->path.disk));
 	mutex_lock(&att->lock);
 	att->vol = vol;
-	att->lookout = NULL;
+	att->poller = NULL;
 	att->since = jiffies;
 	att->standby = (struct dstb_standby) {
 		.next_claim = jiffies, .failures = att->standby.failures,
@@ -151,7 +151,7 @@ int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
 	percpu_ref_put(&vol->users);
 	clear_bit(DSTB_ASK_HAND_OVER, &att->requests);
 	clear_bit(DSTB_ASK_PROMOTE, &att->requests);
-	dstb_lookout_stop(lookout);
+	dstb_poller_stop(poller);
 	return err;
 }
 
@@ -224,12 +224,12 @@ static bool is_cut_off(struct dstb_attachment *att)
 	char home[DSTB_EXPORT_NAME_LEN] = "";
 
 	/* The operator has replaced or removed that node. */
-	dstb_locations_entrance(&att->vol->set, home);
+	dstb_locations_forward_export(&att->vol->set, home);
 	if (strcmp(home, forward->export)) {
 		dstb_forward_stop(forward);
 		forward->export[0] = 0;
 		start_forward(att);
-		WRITE_ONCE(att->vol->members.wish.find_entrance, true);
+		WRITE_ONCE(att->vol->members.wish.find_forward_export, true);
 		dstb_nodes_kick_commit(&att->vol->set);
 	}
 	return !*home && has_willing_standby(att) && jiffies - att->since > 10 * HZ;
@@ -273,8 +273,8 @@ static bool has_enough_data(struct dstb_attachment *att)
 	if (!serves_any(set))
 		return false;
 	if (alone || !misses_current(set) || !dstb_core_count_unavailable(set->core))
-		att->primary.unrivalled = jiffies;
-	return jiffies - att->primary.unrivalled < 2 * DSTB_READ_AGAIN;
+		att->primary.last_complete_at = jiffies;
+	return jiffies - att->primary.last_complete_at < 2 * DSTB_READ_AGAIN;
 }
 
 /* Returns why the primary must step down, or NULL. The volume is held. */

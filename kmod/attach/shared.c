@@ -116,7 +116,7 @@ static bool may_be_primary(struct dstb_attachment *att, u32 i)
 					node->at.export))
 			return false;
 	k = dstb_record_find(record, node->id);
-	return !node->at.path[0] && dstb_lookout_silence(att->lookout, i) != DSTB_NO_ANSWER &&
+	return !node->at.path[0] && dstb_poller_silence(att->poller, i) != DSTB_NO_ANSWER &&
 	       k < record->nr && !dstb_record_is_witness(record, k);
 }
 
@@ -133,29 +133,29 @@ static void try_route(struct dstb_attachment *att, const struct dstb_location *t
 }
 
 /* A dead address costs seconds. So the nodes that name it must hear its writer now. */
-static bool is_entrance_agreed(struct dstb_attachment *att)
+static bool is_forward_export_agreed(struct dstb_attachment *att)
 {
 	const struct dst_disk_location *at = &att->super->primary_at;
 	const struct dstb_super *super;
 	u32 credit = 0, i;
 
-	guard(mutex)(&att->lookout->lock);
-	for (i = 0; i < att->lookout->nr; i++) {
-		super = dstb_sight_super(att, i);
+	guard(mutex)(&att->poller->lock);
+	for (i = 0; i < att->poller->nr; i++) {
+		super = dstb_view_super(att, i);
 		if (super && super->label.promised == super->label.record.gen.term &&
-		    !READ_ONCE(att->lookout->nodes[i].was_silent) &&
+		    !READ_ONCE(att->poller->nodes[i].was_silent) &&
 		    !memcmp(&super->primary_at, at, sizeof(*at)))
-			credit += dstb_credit(att->cfg, att->lookout->nr, i);
+			credit += dstb_credit(att->cfg, att->poller->nr, i);
 	}
 	return at->transport && credit >= DSTB_CREDIBLE;
 }
 
-/* The record names the entrance, also if that has no disk, or one that hangs. */
-static void try_entrance(struct dstb_attachment *att)
+/* The record names the forward export, also if that has no disk, or one that hangs. */
+static void try_forward_export(struct dstb_attachment *att)
 {
 	struct dstb_location *to __free(kfree) = kzalloc(sizeof(*to), GFP_KERNEL);
 
-	if (!to || !att->standby.has_primary || !is_entrance_agreed(att))
+	if (!to || !att->standby.has_primary || !is_forward_export_agreed(att))
 		return;
 	dstb_discover_addr(att->client.net, att->cfg, &att->super->primary_at, &to->addr);
 	strscpy(to->export, att->super->primary_at.export);
@@ -181,7 +181,7 @@ void dstb_shared_step(struct dstb_attachment *att)
 		if (may_be_primary(att, i))
 			try_route(att, &att->cfg->nodes[i].at);
 	if (proxy->mode == DSTB_PROXY_HOLDS)
-		try_entrance(att);
+		try_forward_export(att);
 	if (dstb_proxy_is_open(proxy))
 		dstb_shared_show(att, &errmsg);
 }

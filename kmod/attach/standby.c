@@ -9,7 +9,7 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 
-#include "attach/verdict.h"
+#include "attach/readiness.h"
 
 #define POLL		(HZ / 4)
 #define POLL_FAST	(HZ / 25)
@@ -19,7 +19,7 @@
 #define TURN		(RANK_DELAY / 4)
 #define NOTICE		(HZ + POLL) /* a standby learns of a release with its next PING */
 #define LAST		(3 * HZ) /* for a standby that goes after all others */
-#define REREAD		(3 * HZ / 2) /* until the lookout reads a node that has fallen silent */
+#define REREAD		(3 * HZ / 2) /* until the poller reads a node that has fallen silent */
 #define HAND_OVER_LIMIT	(DSTB_HAND_OVER_WAIT + HZ / 4) /* then the primary has not released */
 
 /* Returns true if the primary may have left just now, so that it pays to ask all nodes at once. */
@@ -27,8 +27,8 @@ static bool has_hint(struct dstb_attachment *att)
 {
 	u32 i;
 
-	for (i = 0; i < att->lookout->nr; i++)
-		if (dstb_lookout_silence(att->lookout, i) == DST_WIRE_RELEASED)
+	for (i = 0; i < att->poller->nr; i++)
+		if (dstb_poller_silence(att->poller, i) == DST_WIRE_RELEASED)
 			return true;
 	return att->proxy && !dstb_proxy_is_open(att->proxy);
 }
@@ -42,7 +42,7 @@ static void back_off(struct dstb_attachment *att, const char *why)
 	if (strcmp(standby->error, why))
 		pr_warn("volume %s: can't take over: %s\n", att->client.name, why);
 	strscpy(standby->error, why);
-	standby->wary_until = (jiffies + 6 * msecs_to_jiffies(att->super->failover_ms)) ?: 1;
+	standby->wait_all_until = (jiffies + 6 * msecs_to_jiffies(att->super->failover_ms)) ?: 1;
 	standby->next_claim = jiffies + msecs_to_jiffies(get_random_u32_inclusive(ms / 4, ms));
 }
 
@@ -86,11 +86,11 @@ static void wait_for_rivals(struct dstb_attachment *att)
 	u32 ms = att->super->failover_ms, i;
 	s64 silence;
 
-	if (!standby->wary_until ||
+	if (!standby->wait_all_until ||
 	    time_after(jiffies, standby->ready_since + msecs_to_jiffies(2 * ms)))
 		return;
-	for (i = 0; i < att->lookout->nr; i++) {
-		silence = dstb_lookout_silence(att->lookout, i);
+	for (i = 0; i < att->poller->nr; i++) {
+		silence = dstb_poller_silence(att->poller, i);
 		if (silence != DSTB_NO_ANSWER && silence < ms &&
 		    time_before(standby->next_claim, jiffies + REREAD))
 			standby->next_claim = jiffies + REREAD;
@@ -121,7 +121,7 @@ static void consider(struct dstb_attachment *att, struct dstb_poll *s)
 {
 	struct dstb_standby *standby = &att->standby;
 
-	dstb_verdict_poll(att, s, att->super->failover_ms, false);
+	dstb_readiness_poll(att, s, att->super->failover_ms, false);
 	if (s->outcome != DSTB_ELECTED) {
 		standby->ready_since = 0;
 		return;
@@ -152,8 +152,8 @@ static bool ask_primary(struct dstb_attachment *att, struct dstb_poll *s)
 	    time_before(jiffies, standby->next_claim))
 		return false;
 	/* The primary stays alive, so its nodes count. */
-	dstb_verdict_poll(att, s, 0, false);
-	if (s->outcome != DSTB_ELECTED || dstb_verdict_abstains(att))
+	dstb_readiness_poll(att, s, 0, false);
+	if (s->outcome != DSTB_ELECTED || dstb_readiness_abstains(att))
 		return false;
 	dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 	if (!dstb_proxy_drain(proxy, DSTB_HAND_OVER_WAIT / 2)) {
@@ -172,25 +172,25 @@ unsigned long dstb_standby_step(struct dstb_attachment *att)
 	struct dstb_poll *s __free(kfree) = kzalloc(sizeof(*s), GFP_KERNEL);
 	bool hurry = test_bit(DSTB_ASK_PROMOTE, &att->requests);
 
-	if (!s || !dstb_sight_update(att) || dstb_shared_prepare(att))
+	if (!s || !dstb_view_update(att) || dstb_shared_prepare(att))
 		return HZ;
 	/* A time in the past must not wrap around into the future. */
 	if (time_after(jiffies, att->standby.next_claim))
 		att->standby.next_claim = jiffies;
-	if (time_after(jiffies, att->standby.wary_until))
-		att->standby.wary_until = 0;
-	if (dstb_verdict_make(att, s))
+	if (time_after(jiffies, att->standby.wait_all_until))
+		att->standby.wait_all_until = 0;
+	if (dstb_readiness_update(att, s))
 		consider(att, s);
-	if (att->vol || !att->lookout)
+	if (att->vol || !att->poller)
 		return 0;
 	if (att->proxy && !ask_primary(att, s))
 		dstb_shared_step(att);
 	/* A former primary must read the record of its successor, to name it and to be ready. */
 	if (att->standby.has_primary &&
 	    (att->standby.yields_to || time_in_range(jiffies, att->since, att->since + 3 * HZ)))
-		dstb_lookout_ask(att->lookout, HZ / 2);
+		dstb_poller_ask(att->poller, HZ / 2);
 	else if (hurry || has_hint(att))
-		dstb_lookout_ask(att->lookout, 2 * HZ);
+		dstb_poller_ask(att->poller, 2 * HZ);
 	/* An outage that lasts is not worth a quick answer. */
 	if (hurry || att->standby.ready_since || (!att->standby.has_primary && !*att->reason))
 		return POLL_FAST;

@@ -4,7 +4,7 @@
  */
 #include <net/sock.h>
 
-#include "attach/verdict.h"
+#include "attach/readiness.h"
 #include "control/netlink.h"
 
 /* Returns the attachment that a request names, or NULL. */
@@ -112,7 +112,7 @@ static int put_attached(struct sk_buff *skb, const struct dstb_attachment *att)
 	       nla_put_string(skb, DST_A_VOLUME_KEY, att->cfg->key);
 }
 
-static int put_verdict(struct sk_buff *skb, const char *why, u16 notes)
+static int put_readiness(struct sk_buff *skb, const char *why, u16 notes)
 {
 	return nla_put_string(skb, DST_A_VOLUME_NO_FAILOVER, why ?: "") ?:
 	       put_flag(skb, DST_A_VOLUME_NO_ROUTE, notes & DST_WIRE_NOTE_NO_ROUTE) ?:
@@ -138,7 +138,7 @@ static int put_standbys(struct sk_buff *skb, struct dstb_node_set *set)
 	return nla_put_u32(skb, DST_A_VOLUME_STANDBYS, heard.standbys) ?:
 	       put_flag(skb, DST_A_VOLUME_HAS_STANDBY, heard.notes & ~DSTB_PRIMARY_NOTES) ?:
 	       dstb_netlink_put_release(skb, DST_A_VOLUME_STANDBY_RELEASE, heard.oldest) ?:
-	       put_verdict(skb, dstb_verdict_heard(set), heard.notes);
+	       put_readiness(skb, dstb_readiness_heard(set), heard.notes);
 }
 
 /* Puts the device that users see, the releases, and all about failover. The volume is held. */
@@ -195,8 +195,8 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 
 	return nla_put_u32(skb, DST_A_VOLUME_STATE, DST_VOLUME_STATE_STANDBY) ?:
 	       nla_put_string(skb, DST_A_VOLUME_REASON, att->reason) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_ADVICE, dstb_verdict_advice(att)) ?:
-	       put_verdict(skb, att->reason, att->standby.notes) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_ADVICE, dstb_readiness_advice(att)) ?:
+	       put_readiness(skb, att->reason, att->standby.notes) ?:
 	       nla_put_string(skb, DST_A_VOLUME_POLICY, super->policy) ?:
 	       dstb_netlink_put_settings(skb, super->settings, super->geo.copies) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, super->geo.capacity) ?:
@@ -360,7 +360,7 @@ static u32 latest_state(const struct dstb_attachment *att, u64 id)
 	u32 k;
 
 	for (k = 0; k < att->cfg->nr_nodes; k++) {
-		super = dstb_sight_super(att, k);
+		super = dstb_view_super(att, k);
 		if (super &&
 		    dstb_record_relate(&super->label.record, &latest->label.record) == DSTB_LEADS &&
 		    dstb_record_find(&super->label.record, id) < super->label.record.nr)
@@ -370,7 +370,7 @@ static u32 latest_state(const struct dstb_attachment *att, u64 id)
 }
 
 /* Puts where member @i is, and its state. One that this machine can't reach is reconnecting. */
-static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32 i)
+static int put_view(struct sk_buff *skb, const struct dstb_attachment *att, u32 i)
 {
 	const struct dstb_record *record = &att->super->label.record;
 	const struct dstb_volume_config *cfg = att->cfg;
@@ -381,15 +381,15 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 		if (cfg->nodes[k].id != record->entries[i].id)
 			continue;
 		found = k;
-		release = att->lookout ? dstb_endpoint_release(att->lookout->nodes[k].ep) : 0;
-		advice = att->lookout ? READ_ONCE(att->lookout->nodes[k].advice) : advice;
-		why = att->lookout ? att->lookout->nodes[k].why : "";
-		if (att->lookout && dstb_sight_super(att, k))
-			why = dstb_lookout_silence(att->lookout, k) == DSTB_NO_ANSWER ?
+		release = att->poller ? dstb_endpoint_release(att->poller->nodes[k].ep) : 0;
+		advice = att->poller ? READ_ONCE(att->poller->nodes[k].advice) : advice;
+		why = att->poller ? att->poller->nodes[k].why : "";
+		if (att->poller && dstb_view_super(att, k))
+			why = dstb_poller_silence(att->poller, k) == DSTB_NO_ANSWER ?
 			      "no answer" : NULL;
 	}
 	state = why ? DST_NODE_STATE_RECONNECTING : latest_state(att, record->entries[i].id);
-	if (!why && dstb_record_relate(&dstb_sight_super(att, found)->label.record, record) ==
+	if (!why && dstb_record_relate(&dstb_view_super(att, found)->label.record, record) ==
 		    DSTB_DIVERGED) {
 		state = DST_NODE_STATE_REJECTED;
 		why = "split brain: it was written independently of the other nodes";
@@ -408,11 +408,11 @@ static int put_member(struct sk_buff *skb, const struct dstb_attachment *att, u3
 	const struct dstb_super_node *node = &att->super->nodes[i];
 	int err;
 
-	if (att->lookout)
-		mutex_lock(&att->lookout->lock);
-	err = put_sight(skb, att, i);
-	if (att->lookout)
-		mutex_unlock(&att->lookout->lock);
+	if (att->poller)
+		mutex_lock(&att->poller->lock);
+	err = put_view(skb, att, i);
+	if (att->poller)
+		mutex_unlock(&att->poller->lock);
 	return err ?: nla_put(skb, DST_A_NODE_UUID, UUID_SIZE, node->uuid) ?:
 	       nla_put_u32(skb, DST_A_NODE_WEIGHT, node->weight) ?:
 	       nla_put_u32(skb, DST_A_NODE_ZONE, node->zone) ?:

@@ -113,7 +113,7 @@ struct dstb_owner_ops {
 };
 
 /**
- * struct dstb_endpoints - the group of endpoints of a volume, a lookout or a proxy
+ * struct dstb_endpoints - the group of endpoints of a volume, a poller or a proxy
  * @ops:	callbacks to that owner
  * @client:	identifies it
  * @opts:	how it uses them

@@ -34,9 +34,9 @@ static void note_roles(struct dstb_members *members)
 {
 	members->super->successor = READ_ONCE(members->wish.successor);
 	dstb_locations_note_own(members);
-	if (!READ_ONCE(members->wish.find_entrance))
+	if (!READ_ONCE(members->wish.find_forward_export))
 		return;
-	WRITE_ONCE(members->wish.find_entrance, false);
+	WRITE_ONCE(members->wish.find_forward_export, false);
 	dstb_locations_update(members);
 }
 

@@ -52,7 +52,8 @@ static bool get_own_export(const struct dstb_node_set *set, u32 i, char *name)
 }
 
 /**
- * dstb_locations_entrance() - find the export at which a primary takes the requests of standbys
+ * dstb_locations_forward_export() - find the export at which a primary takes the requests of
+ *		standbys
  * @set:	the nodes of a shared volume
  * @name:	gets its name, or ""; DSTB_EXPORT_NAME_LEN bytes
  *
@@ -62,7 +63,7 @@ static bool get_own_export(const struct dstb_node_set *set, u32 i, char *name)
  * Context: process, may sleep.
  * Return: true if there is one.
  */
-bool dstb_locations_entrance(const struct dstb_node_set *set, char *name)
+bool dstb_locations_forward_export(const struct dstb_node_set *set, char *name)
 {
 	u32 i;
 
@@ -75,14 +76,14 @@ bool dstb_locations_entrance(const struct dstb_node_set *set, char *name)
 	return false;
 }
 
-static void locate_entrance(struct dstb_members *members, const struct in6_addr *own)
+static void locate_forward_export(struct dstb_members *members, const struct in6_addr *own)
 {
 	const struct dstb_node_set *set = members->set;
 	struct dstb_super *super = members->super;
 	struct dst_disk_location at = {};
 	char name[DSTB_EXPORT_NAME_LEN];
 
-	if (super->shared && dstb_locations_entrance(set, name))
+	if (super->shared && dstb_locations_forward_export(set, name))
 		dstb_export_locate(set->client.net, name, own, &at);
 	super->primary_at = at;
 }
@@ -148,7 +149,7 @@ void dstb_locations_update(struct dstb_members *members)
 		*stored = at;
 	}
 	dstb_machines_update(set);
-	locate_entrance(members, &own);
+	locate_forward_export(members, &own);
 	dstb_locations_note_own(members);
 }
 

@@ -155,11 +155,11 @@ struct dstb_map_io {
 /**
  * struct dstb_wish - what the attachment of a primary asks for
  * @successor:	see struct dst_disk_primary
- * @find_entrance: look for the entrance again
+ * @find_forward_export: look for the forward export again
  */
 struct dstb_wish {
 	u32 successor;
-	bool find_entrance;
+	bool find_forward_export;
 };
 
 /**
@@ -340,7 +340,7 @@ void dstb_link_queue(struct dstb_life *life, struct work_struct *work);
 void dstb_link_wait_for_disk(struct dstb_node *node);
 
 /* locations.c */
-bool dstb_locations_entrance(const struct dstb_node_set *set, char *name);
+bool dstb_locations_forward_export(const struct dstb_node_set *set, char *name);
 void dstb_locations_note_own(struct dstb_members *members);
 void dstb_locations_update(struct dstb_members *members);
 void dstb_locations_set_primary(struct dstb_members *members, const char *host);

@@ -3,14 +3,14 @@
  * A connection at the target, from accept to close.
  *
  * hello_work answers a HELLO with WELCOME or REJECT. If other sessions must end first, it parks the
- * connection and is queued again later (arbiter/claims.c).
+ * connection and is queued again later (arbiter/session_requests.c).
  *
  * Any context may call dstb_conn_fail(), which queues close_work. Only close_work tears a
  * connection down, in this order:
  * 1. Stop the timer and the handshake.
  * 2. Close the socket, so that no more commands arrive.
  * 3. Wait until the device has completed all commands, and discard their replies. Free the pages.
- * 4. Remove the claim from the export's queue.
+ * 4. Remove the session request from the export's queue.
  * 5. Leave the listener or the session. The other connections of the session then end too.
  * 6. Free the connection.
  */
@@ -257,9 +257,10 @@ static void hello_work_fn(struct work_struct *work)
 	memalloc_noio_restore(noio);
 }
 
-static void claim_kick(struct dstb_claim *claim)
+static void session_request_kick(struct dstb_session_request *session_request)
 {
-	queue_work(dstb_wq, &container_of(claim, struct dstb_tconn, login.claim)->hello_work);
+	queue_work(dstb_wq, &container_of(session_request, struct dstb_tconn, login.session_request)
+				     ->hello_work);
 }
 
 /* ---- setup and teardown ---- */
@@ -290,13 +291,13 @@ static void close_work_fn(struct work_struct *work)
 	disable_work_sync(&tc->hello_work);
 	dstb_tls_end(&tc->tls);
 	dstb_conn_close(&tc->conn);
-	smp_store_release(&tc->deaf, true); /* pairs with is_deaf() */
+	smp_store_release(&tc->socket_closed, true); /* pairs with is_closed() */
 	dstb_export_io_stop(tc);
 	dstb_conn_drain(&tc->conn);
 	dstb_export_io_exit(tc);
 
 	guard(mutex)(&dstb_target_lock);
-	dstb_claim_drop(&tc->login.claim);
+	dstb_session_request_drop(&tc->login.session_request);
 	count_rejected(tc);
 	list_del(tc->session ? &tc->list : &tc->login.list);
 	if (tc->session)
@@ -361,7 +362,7 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 	INIT_DELAYED_WORK(&tc->tick, tick_fn);
 	INIT_WORK(&tc->close_work, close_work_fn);
 	tc->listener = listener;
-	tc->login.claim.kick = claim_kick;
+	tc->login.session_request.kick = session_request_kick;
 	list_add_tail(&tc->login.list, &listener->port.logins);
 	dstb_tconn_expect(tc, DSTB_TCONN_HELLO);
 	dstb_conn_start(&tc->conn, sock);

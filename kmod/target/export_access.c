@@ -22,7 +22,7 @@
 int dstb_export_set_access(struct net *net, const char *name, struct dstb_access *access,
 			   bool keep_tls, bool force, struct dstb_errmsg *errmsg)
 {
-	struct dstb_grant *barred;
+	struct dstb_grant *denied;
 	struct dstb_export *exp;
 	const char *state, *why;
 	bool tls, open;
@@ -41,13 +41,13 @@ int dstb_export_set_access(struct net *net, const char *name, struct dstb_access
 		return dstb_error(errmsg, -EINVAL, "%s", why);
 	/* A typing error in an address must not take a disk away from a volume. */
 	access->tls = false; /* a peer with a key connects again, with TLS */
-	barred = force ? NULL : dstb_arbiter_find_barred(&exp->arb, access);
+	denied = force ? NULL : dstb_arbiter_find_denied(&exp->arb, access);
 	access->tls = tls;
-	if (barred)
+	if (denied)
 		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_BARS_USER,
 				   "volume '%s' at %s uses the export, and the new allow-list does not let it",
-				   barred->volume,
-				   container_of(barred, struct dstb_tsession, grant)->address);
+				   denied->volume,
+				   container_of(denied, struct dstb_tsession, grant)->address);
 	dstb_arbiter_set_access(&exp->arb, access);
 	state = exp->arb.suspended ? "suspended" : "added";
 	dstb_event_export(net, name, state, state, "the allow-list has changed");

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Local sessions: a volume of this kernel uses an export without a socket. So a disk that is both a
- * local node and exported to a peer has one owner. The same claims exclude, replace and fence local
- * and remote sessions.
+ * local node and exported to a peer has one owner. The same session requests exclude, replace and
+ * fence local and remote sessions.
  *
  * The volume submits bios directly to the export's device, so only the volume knows when they have
  * completed. The export asks it to leave. The volume then stops, waits for its bios, and detaches.
@@ -15,9 +15,10 @@
 
 #include "target/target.h"
 
-static void claim_kick(struct dstb_claim *claim)
+static void session_request_kick(struct dstb_session_request *session_request)
 {
-	struct dstb_local_session *ls = container_of(claim, struct dstb_local_session, claim);
+	struct dstb_local_session *ls =
+		container_of(session_request, struct dstb_local_session, session_request);
 
 	WRITE_ONCE(ls->kicked, true);
 	dstb_wake_var(ls->client);
@@ -33,11 +34,12 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 	long left;
 
 	while (!exp->removed || !exp->added) {
-		u32 status = dstb_claim_decide(&ls->claim, &exp->arb, hello, text);
+		u32 status =
+			dstb_session_request_decide(&ls->session_request, &exp->arb, hello, text);
 
 		if (!status)
 			return 0;
-		if (status != DSTB_CLAIM_WAIT)
+		if (status != DSTB_SESSION_REQUEST_WAIT)
 			return dstb_error(errmsg, dstb_wire_errno(status), "%s", text);
 		/* A remote initiator waits just as long. The other nodes may be enough. */
 		if (time_after_eq(jiffies, end))
@@ -67,27 +69,27 @@ static int attach(struct dstb_local_session *ls, struct dstb_export *exp,
 	guard(mutex)(&dstb_target_lock);
 	err = wait_granted(ls, exp, client, hello, errmsg);
 	if (!err) {
-		dstb_tsession_init(&ls->sess, exp, &ls->claim, hello);
+		dstb_tsession_init(&ls->sess, exp, &ls->session_request, hello);
 		ls->sess.local = ls;
 		strscpy(ls->sess.address, "local", sizeof(ls->sess.address));
 		dstb_tsession_opened(&ls->sess);
 	}
-	dstb_claim_drop(&ls->claim);
+	dstb_session_request_drop(&ls->session_request);
 	return err;
 }
 
-static void claim_fill(struct dstb_claim *claim, const struct dstb_client *client, u32 role,
-		       u8 flags)
+static void session_request_fill(struct dstb_session_request *session_request,
+				 const struct dstb_client *client, u32 role, u8 flags)
 {
-	claim->kick = claim_kick;
-	export_uuid(claim->ident.client, &client->uuid);
-	claim->ident.instance = client->instance;
-	claim->right = DST_RIGHT_TAKEOVER;
-	claim->volume = client->name;
-	claim->release = dstb_release();
-	claim->wanted.role = role;
-	claim->wanted.flags = flags;
-	claim->wanted.term = READ_ONCE(client->term);
+	session_request->kick = session_request_kick;
+	export_uuid(session_request->ident.client, &client->uuid);
+	session_request->ident.instance = client->instance;
+	session_request->right = DST_RIGHT_TAKEOVER;
+	session_request->volume = client->name;
+	session_request->release = dstb_release();
+	session_request->wanted.role = role;
+	session_request->wanted.flags = flags;
+	session_request->wanted.term = READ_ONCE(client->term);
 }
 
 /**
@@ -126,7 +128,7 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client,
 
 	if (!ls || !hello)
 		return ERR_PTR(-ENOMEM);
-	claim_fill(&ls->claim, client, role, flags);
+	session_request_fill(&ls->session_request, client, role, flags);
 	client->fill_stacking(client, hello);
 	hello->failover_ms = cpu_to_le32(client->silence_ms);
 	ls->client = (void *)client;

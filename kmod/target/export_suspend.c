@@ -129,7 +129,7 @@ static int suspend(struct dstb_export *exp, struct dstb_errmsg *errmsg)
 	exp->step = DSTB_SUSPEND_WAITING;
 	exp->unflushed = false;
 	dstb_event_export(exp->net, name, "added", "suspended", "");
-	dstb_claim_kick_all(&exp->arb);
+	dstb_session_request_kick_all(&exp->arb);
 	ask_to_leave(exp);
 	wait_for_leave(exp);
 	err = end_sessions(exp);
@@ -175,7 +175,7 @@ int dstb_export_suspend(struct net *net, const char *name, struct dstb_errmsg *e
 	if (exp->arb.suspended)
 		return dstb_error(errmsg, -EALREADY, "export '%s' is suspended already", name);
 	if (dstb_forward_find(exp, NULL))
-		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_IS_ENTRANCE,
+		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_IS_FORWARD_EXPORT,
 				   "the standbys of a shared volume send their requests to export '%s'",
 				   name);
 	/* The export was resumed, but the previous suspend command has not noticed it yet. */

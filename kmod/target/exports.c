@@ -242,7 +242,7 @@ static void export_close(struct dstb_export *exp)
 	lockdep_assert_held(&dstb_target_lock);
 	exp->removed = true;
 	wake_up_all(&exp->gone);
-	dstb_claim_kick_all(&exp->arb);
+	dstb_session_request_kick_all(&exp->arb);
 	dstb_arbiter_end_all(&exp->arb, DST_WIRE_EGONE, "the export was removed");
 	mutex_unlock(&dstb_target_lock);
 	/* A disk that hangs sets no limit, and that is no hung task of ours. */

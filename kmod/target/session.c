@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Sessions at the target. A session opens when the claim of a HELLO is granted, and closes with its
- * last connection. All functions except dstb_tsession_hello() need dstb_target_lock.
+ * Sessions at the target. A session opens when the session request of a HELLO is granted, and
+ * closes with its last connection. All functions except dstb_tsession_hello() need
+ * dstb_target_lock.
  */
 #include <linux/blkdev.h>
 #include <linux/slab.h>
@@ -21,13 +22,13 @@ static DEFINE_MUTEX(hello_lock);
 /* Connections of sessions whose work runs on each CPU. Under dstb_target_lock. */
 static DEFINE_PER_CPU(u32, cpu_conns);
 
-static bool is_deaf(const struct dstb_grant *grant)
+static bool is_closed(const struct dstb_grant *grant)
 {
 	const struct dstb_tsession *sess = container_of(grant, struct dstb_tsession, grant);
 	const struct dstb_tconn *tc;
 
 	list_for_each_entry(tc, &sess->tconns, list)
-		if (!smp_load_acquire(&tc->deaf)) /* pairs with close_work_fn() */
+		if (!smp_load_acquire(&tc->socket_closed)) /* pairs with close_work_fn() */
 			return false;
 	return grant->dead;
 }
@@ -43,22 +44,23 @@ static u32 check_forward(const struct dstb_export *exp, const u8 *volume, char *
 	/* A standby that was away may not have read the setting yet. */
 	if (READ_ONCE(forward->client->rollback))
 		return dstb_refuse(text, DST_WIRE_EBUSY, "a rollback of the volume is unfinished");
-	/* The claims of this export do not know these sessions (R6). */
+	/* The session requests of this export do not know these sessions (R6). */
 	list_for_each_entry(sess, &forward->sessions, in_forward)
-		if (sess->export != exp && !is_deaf(&sess->grant))
+		if (sess->export != exp && !is_closed(&sess->grant))
 			return dstb_refuse(text, DST_WIRE_EBUSY,
 					   "the primary still receives requests at its former export");
 	return DST_WIRE_OK;
 }
 
-static u32 check_claim(const struct dstb_arbiter *arb, const struct dstb_claim *claim,
-		       const struct dst_wire_hello *hello, char *text)
+static u32 check_session_request(const struct dstb_arbiter *arb,
+				 const struct dstb_session_request *session_request,
+				 const struct dst_wire_hello *hello, char *text)
 {
 	const struct dstb_export *exp = container_of(arb, struct dstb_export, arb);
 	char above[DSTB_VOLUME_NAME_LEN];
 
-	if (claim->wanted.role == DST_WIRE_FORWARD)
-		return check_forward(exp, claim->ident.client, text);
+	if (session_request->wanted.role == DST_WIRE_FORWARD)
+		return check_forward(exp, session_request->ident.client, text);
 	if (!exp->bdev)
 		return dstb_refuse(text, DST_WIRE_ENOENT,
 				   "export '%s' has no disk. It is only for the standbys of a shared volume",
@@ -83,23 +85,25 @@ static bool is_broken(const struct dstb_grant *grant)
 
 const struct dstb_arbiter_ops dstb_target_ops = {
 	.end = dstb_tsession_end,
-	.check = check_claim,
+	.check = check_session_request,
 	.is_broken = is_broken,
-	.is_deaf = is_deaf,
+	.is_closed = is_closed,
 };
 
-/* Fills in a zeroed session from a granted claim and its validated HELLO. */
+/* Fills in a zeroed session from a granted session request and its validated HELLO. */
 void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
-			const struct dstb_claim *claim, const struct dst_wire_hello *hello)
+			const struct dstb_session_request *session_request,
+			const struct dst_wire_hello *hello)
 {
 	INIT_LIST_HEAD(&sess->tconns);
 	sess->export = exp;
-	if (claim->wanted.role == DST_WIRE_FORWARD)
-		sess->forward = dstb_forward_find(exp, claim->ident.client);
+	if (session_request->wanted.role == DST_WIRE_FORWARD)
+		sess->forward = dstb_forward_find(exp, session_request->ident.client);
 	sess->bdev = sess->forward ? sess->forward->bdev : exp->bdev;
-	dstb_grant_init(&sess->grant, &exp->arb, claim);
+	dstb_grant_init(&sess->grant, &exp->arb, session_request);
 	/* A reader can't be a part of a cycle, so its chain must not keep a new node out. */
-	sess->chain_len = dstb_role_writes(claim->wanted.role) ? le16_to_cpu(hello->chain_len) : 0;
+	sess->chain_len =
+		dstb_role_writes(session_request->wanted.role) ? le16_to_cpu(hello->chain_len) : 0;
 	memcpy(sess->chain, hello->chain, sizeof(sess->chain));
 }
 
@@ -155,7 +159,7 @@ static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_expo
 
 	if (!sess)
 		return NULL;
-	dstb_tsession_init(sess, exp, &tc->login.claim, &tc->login.hello);
+	dstb_tsession_init(sess, exp, &tc->login.session_request, &tc->login.hello);
 	dstb_transport_peer_text(tc->conn.sock, sess->address, sizeof(sess->address));
 	if (!sess->forward)
 		dstb_arbiter_grow(&exp->arb, bdev_nr_sectors(exp->bdev));
@@ -244,7 +248,9 @@ static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	tc->session = sess;
 	per_cpu(cpu_conns, tc->conn.cpu)++;
 	fill_welcome(tc, sess);
-	/* The peer was silent while its claim waited. That must not count as a timeout. */
+	/*
+	 * The peer was silent while its session request waited. That must not count as a timeout.
+	 */
 	WRITE_ONCE(tc->conn.rx_stamp, jiffies);
 	/* Publishes the session. Pairs with tconn_header() and tconn_broken(). */
 	smp_store_release(&tc->login.state, DSTB_TCONN_LIVE);
@@ -270,7 +276,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
 	u32 status, max_request = 0;
 
 	status = dstb_login_decide(&tc->listener->port, &tc->login, &arb, &grant, tc->ctl->text);
-	if (status == DSTB_CLAIM_WAIT)
+	if (status == DSTB_SESSION_REQUEST_WAIT)
 		WRITE_ONCE(tc->login.state, DSTB_TCONN_PARKED);
 	else if (status)
 		dstb_tconn_answer(tc, status);
@@ -313,7 +319,9 @@ again:
 	WRITE_ONCE(tc->login.state, DSTB_TCONN_DECIDING);
 	max_request = hello_locked(tc);
 	if (max_request) {
-		/* The allocation may be slow. A queued claim keeps its place meanwhile. */
+		/*
+		 * The allocation may be slow. A queued session request keeps its place meanwhile.
+		 */
 		mutex_unlock(&dstb_target_lock);
 		if (!dstb_export_io_init(tc, max_request))
 			goto again;
@@ -321,7 +329,7 @@ again:
 		report_no_memory(tc);
 	}
 	if (tc->login.state != DSTB_TCONN_PARKED)
-		dstb_claim_drop(&tc->login.claim);
+		dstb_session_request_drop(&tc->login.session_request);
 unlock:
 	/* The second decision may differ from the first. Only a live connection keeps memory. */
 	if (tc->login.state != DSTB_TCONN_LIVE)

@@ -5,7 +5,7 @@
  *
  * dstb_target_lock protects the lists of all these objects except commands, and their entries. The
  * I/O path never takes it. Never wait for a device or a peer under this lock. An initiator that
- * must wait for other sessions to end has a claim in the export's queue instead.
+ * must wait for other sessions to end has a session request in the export's queue instead.
  */
 #ifndef _DSTB_TARGET_H
 #define _DSTB_TARGET_H
@@ -76,7 +76,7 @@ struct dstb_export {
 	struct dstb_listener *listeners[DSTB_MAX_LISTEN]; /* one for each address */
 	u64 instance;			/* random, not 0; changes if cached writes may be lost */
 	enum dstb_suspend_step step;
-	bool refuses_zeroes;		/* the device claims WRITE_ZEROES, but has refused it */
+	bool refuses_zeroes; /* the device session requests WRITE_ZEROES, but has refused it */
 	bool unflushed;			/* the suspend did not flush the device */
 	bool removed;			/* refuses sessions; also set while it is being added */
 	bool added;			/* was set up completely; else only its name is reserved */
@@ -107,9 +107,9 @@ struct dstb_tsession {
 struct dstb_local_session {
 	struct rcu_head rcu;		/* first, because kfree_rcu() needs a small offset */
 	struct dstb_tsession sess;
-	struct dstb_claim claim;
-	void *client;			/* the claim waits for this address */
-	bool kicked;			/* by claim.kick */
+	struct dstb_session_request session_request;
+	void *client;			/* the session request waits for this address */
+	bool kicked;			/* by session_request.kick */
 	void (*leave)(void *arg, u32 status, const char *why);
 	void *arg;
 };
@@ -176,7 +176,7 @@ struct dstb_tconn {
 	unsigned long pong_busy;	/* bit 0: @pong is being sent */
 	unsigned long suspending_busy;	/* bit 0: @suspending is being sent */
 	bool answered;			/* @answer was queued; the handshake is over */
-	bool deaf;			/* its socket is closed */
+	bool socket_closed;		/* its socket is closed */
 	bool rejecting;			/* @answer is a REJECT */
 
 	u32 depth;			/* length of @cmds */
@@ -254,7 +254,8 @@ struct dstb_arbiter *dstb_export_next_at(const struct dstb_port *port, struct ds
 /* session.c */
 extern const struct dstb_arbiter_ops dstb_target_ops;
 void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
-			const struct dstb_claim *claim, const struct dst_wire_hello *hello);
+			const struct dstb_session_request *session_request,
+			const struct dst_wire_hello *hello);
 void dstb_tsession_opened(struct dstb_tsession *sess);
 void dstb_tsession_closed(struct dstb_tsession *sess, const char *why);
 void dstb_tsession_hello(struct dstb_tconn *tc);

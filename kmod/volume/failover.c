@@ -33,7 +33,7 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 			struct dstb_errmsg *errmsg)
 {
 	const struct dstb_node_set *set = &vol->set;
-	char entrance[DSTB_EXPORT_NAME_LEN];
+	char forward_export[DSTB_EXPORT_NAME_LEN];
 	int err = 0;
 	u32 i;
 
@@ -50,8 +50,8 @@ int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
 				  set->nr_nodes);
 	for (i = 0; i < set->nr_nodes && !err; i++)
 		err = check_export(&set->nodes[i]->ep->at, READ_ONCE(set->started), errmsg);
-	if (!err && shared && !dstb_locations_entrance(set, entrance))
-		err = dstb_advise(errmsg, -EINVAL, DST_ADVICE_PRIMARY_ENTRANCE,
+	if (!err && shared && !dstb_locations_forward_export(set, forward_export))
+		err = dstb_advise(errmsg, -EINVAL, DST_ADVICE_PRIMARY_FORWARD_EXPORT,
 				  "standbys must reach the primary of a shared volume");
 	return err;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Fuzzes the handshake, the claims and the sessions of dst-serve. After a byte of START_* flags,
- * the input is a list of struct event. handshake_oracle.c has the checks.
+ * Fuzzes the handshake, the session requests and the sessions of dst-serve. After a byte of START_*
+ * flags, the input is a list of struct event. handshake_oracle.c has the checks.
  */
 #include <unistd.h>
 
@@ -177,7 +177,7 @@ static void forge(const struct link *from, u8 which)
 /* There are few volumes, instances and terms, so that they meet. */
 static void say_hello(struct link *link, const struct event *e)
 {
-	static const u8 claims[][2] = {
+	static const u8 session_requests[][2] = {
 		{ DST_WIRE_WRITER },
 		{ DST_WIRE_WRITER, DST_WIRE_HELLO_TAKEOVER },
 		{ DST_WIRE_WRITER, DST_WIRE_HELLO_IF_SILENT },
@@ -188,12 +188,13 @@ static void say_hello(struct link *link, const struct event *e)
 		{ DST_WIRE_SHARED },
 		{ DST_WIRE_FORWARD },
 	};
-	const u8 *claim = claims[e->a % (sizeof(claims) / sizeof(*claims))];
+	const u8 *session_request =
+		session_requests[e->a % (sizeof(session_requests) / sizeof(*session_requests))];
 	struct dst_wire_hello hello = {
 		.version_min = DST_WIRE_VERSION,
 		.version_max = DST_WIRE_VERSION,
-		.role = claim[0],
-		.hello_flags = claim[1],
+		.role = session_request[0],
+		.hello_flags = session_request[1],
 		.nr_conns = cpu_to_le16(e->c & 1 ? 8 : 2),
 		.depth = cpu_to_le16(e->c & 2 ? 2 : 200),
 		.chain_len = cpu_to_le16(1),
@@ -296,7 +297,7 @@ static void pass_time(const struct event *e)
 {
 	static const u32 times[] = {
 		2, DSTB_IDLE_MS, DST_WIRE_PING_MS, DST_WIRE_HANDSHAKE_MS, DST_WIRE_LEASE_MS,
-		DST_WIRE_DEAD_MS, DSTB_LEAVE_MS, DSTB_CLAIM_MS,
+		DST_WIRE_DEAD_MS, DSTB_LEAVE_MS, DSTB_SESSION_REQUEST_MS,
 	};
 
 	target_pass_time(times[e->a % 8] + (e->b + 1) % 3 - 1);
@@ -423,7 +424,7 @@ int main(int argc, char **argv)
 	}, trouble[] = {
 		E(HELLO, .a = 7), E(HANG), E(COMMAND), E(RUN_JOB), E(REPORT_JOB), E(HANG),
 		E(LOSE_CACHE), E(COMMAND, .a = 2), E(TIME, .a = 2), E(HELLO), E(SUSPEND),
-	}, barred[] = {
+	}, denied[] = {
 		E(HELLO), E(JOIN, .a = 1), E(RIGHTS, .a = DST_RIGHT_TAKEOVER << 2), E(COMMAND),
 	}, tls[] = {
 		E(RIGHTS, .b = 1), E(CONNECT), E(STARTTLS), E(LATE_HELLO),
@@ -436,7 +437,7 @@ int main(int argc, char **argv)
 	fuzz_seed(argv[1], "takeover", 0, takeover, sizeof(takeover));
 	fuzz_seed(argv[1], "failover", 0, failover, sizeof(failover));
 	fuzz_seed(argv[1], "trouble", START_SHARED, trouble, sizeof(trouble));
-	fuzz_seed(argv[1], "barred", 0, barred, sizeof(barred));
+	fuzz_seed(argv[1], "denied", 0, denied, sizeof(denied));
 	fuzz_seed(argv[1], "keyed", START_KEYED, takeover, sizeof(takeover));
 	fuzz_seed(argv[1], "intruders", START_KEYED, intruders, sizeof(intruders));
 	fuzz_seed(argv[1], "tls", 0, tls, sizeof(tls));

@@ -130,13 +130,13 @@ static bool is_open(const struct link *link)
 	return got > 0 || (got < 0 && errno == EAGAIN);
 }
 
-static bool is_silent_for(const struct link *claim)
+static bool is_silent_for(const struct link *session_request)
 {
 	const struct link *last = past.writer;
 
 	return (last && last->released && last->may_release &&
 		last->hello.role == DST_WIRE_WRITER) ||
-	       elapsed_ms - past.heard_at >= le32_to_cpu(claim->hello.failover_ms);
+	       elapsed_ms - past.heard_at >= le32_to_cpu(session_request->hello.failover_ms);
 }
 
 /* ---- WELCOME ---- */
@@ -211,18 +211,18 @@ static void take_welcome(struct link *link)
 
 /* ---- the messages of a session ---- */
 
-static bool may_fence(const struct link *claim, const struct link *session)
+static bool may_fence(const struct link *session_request, const struct link *session)
 {
-	if (right_of(claim) != DST_RIGHT_TAKEOVER || !writes(session))
+	if (right_of(session_request) != DST_RIGHT_TAKEOVER || !writes(session))
 		return false;
-	switch (claim->hello.hello_flags) {
+	switch (session_request->hello.hello_flags) {
 	case DST_WIRE_HELLO_TAKEOVER:
 		return true;
 	case DST_WIRE_HELLO_IF_OLDER:
-		return same_volume(claim, session) &&
-		       le64_to_cpu(claim->hello.term) > le64_to_cpu(session->hello.term);
+		return same_volume(session_request, session) &&
+		       le64_to_cpu(session_request->hello.term) > le64_to_cpu(session->hello.term);
 	case DST_WIRE_HELLO_IF_SILENT:
-		return same_volume(claim, session) && is_silent_for(claim);
+		return same_volume(session_request, session) && is_silent_for(session_request);
 	default:
 		return false;
 	}
@@ -244,18 +244,20 @@ static bool is_barred(const struct link *session)
 /* Returns true if the target has a reason to end a session with this status. */
 static bool is_explained(const struct link *session, u32 status)
 {
-	const struct link *claim;
+	const struct link *session_request;
 
 	if (status == DST_WIRE_ESUSPENDED)
 		return settings.suspended;
 	if (status == DST_WIRE_ESESSION && (session->lost || is_barred(session)))
 		return true;
-	for (claim = links; claim < links + nr_links; claim++) {
-		if (!claim->has_hello || claim->answered || claim->hello.conn ||
-		    claim->hello.hello_flags & DST_WIRE_HELLO_PROBE || !is_allowed(claim))
+	for (session_request = links; session_request < links + nr_links; session_request++) {
+		if (!session_request->has_hello || session_request->answered ||
+		    session_request->hello.conn ||
+		    session_request->hello.hello_flags & DST_WIRE_HELLO_PROBE ||
+		    !is_allowed(session_request))
 			continue;
-		if ((status == DST_WIRE_EFENCED && may_fence(claim, session)) ||
-		    (status == DST_WIRE_ESESSION && may_act_for(claim, session)))
+		if ((status == DST_WIRE_EFENCED && may_fence(session_request, session)) ||
+		    (status == DST_WIRE_ESESSION && may_act_for(session_request, session)))
 			return true;
 	}
 	return false;

@@ -90,7 +90,7 @@ static bool is_secure(void)
 }
 
 /* What a standby knows of the nodes. */
-struct sight {
+struct view {
 	unsigned int members; /* addresses of present members */
 	unsigned int strangers; /* other addresses */
 	bool lacks_address;
@@ -98,16 +98,16 @@ struct sight {
 
 static int see_node(const struct dst_node_info *info, void *arg)
 {
-	struct sight *sight = arg;
+	struct view *view = arg;
 	size_t len = strlen(info->where);
 
 	/* The names of all disks end in their number. */
 	if (!len)
-		sight->lacks_address = true;
+		view->lacks_address = true;
 	else if (volume_members() & BIT(info->where[len - 1] - '0'))
-		sight->members++;
+		view->members++;
 	else
-		sight->strangers++;
+		view->strangers++;
 	return 0;
 }
 
@@ -116,19 +116,19 @@ static const char *why_blind(unsigned int m, const struct status *status)
 {
 	bool miscabled = claims[m].miscabled && !volume.status.there;
 	bool alone = volume.probed && !status->info.has_primary;
-	struct sight sight = { 0 };
+	struct view view = { 0 };
 
 	if (!claims[m].stands_by || !home_is_possible(m) || !(miscabled || alone))
 		return NULL;
-	dst_node__for_each(machines[m].dst, VOLUME, see_node, &sight);
-	if (miscabled && sight.lacks_address)
+	dst_node__for_each(machines[m].dst, VOLUME, see_node, &view);
+	if (miscabled && view.lacks_address)
 		return "has lost the address of a disk that was swapped";
-	if (alone && sight.members < sight.strangers)
+	if (alone && view.members < view.strangers)
 		return "has missed too many changes of the nodes";
 	return NULL;
 }
 
-static void mend_sight(unsigned int m, const struct status *status)
+static void mend_view(unsigned int m, const struct status *status)
 {
 	const char *why = why_blind(m, status);
 
@@ -167,7 +167,7 @@ static void watch_machine(unsigned int m, bool secure)
 	claim->runs = false;
 	claim->stands_by = status.info.attached && !status.there;
 	claim->steps_down = claim->stands_by && status.info.state != DST_VOLUME_STATE_STANDBY;
-	mend_sight(m, &status);
+	mend_view(m, &status);
 	if (machines[m].on && !status.info.attached && !status.there && !volume.by_hand &&
 	    machine_exports(m) && !operator_runs_on(m, ATTACH) && home_is_possible(m))
 		operator_does(m, ATTACH, attach, m, 0);

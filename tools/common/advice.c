@@ -24,7 +24,7 @@ static const char *const texts[] = {
 	[DST_ADVICE_FORCE_DEMOTE] = ". See 'dstctl status @' on each machine, or use --force",
 	[DST_ADVICE_FORCED_NODE] =
 		". Give the nodes of the side that counts to 'dstctl volume recover'. The volume then lacks all writes of the other side",
-	[DST_ADVICE_IS_ENTRANCE] = ". Run 'dstctl volume promote' on one of them first",
+	[DST_ADVICE_IS_FORWARD_EXPORT] = ". Run 'dstctl volume promote' on one of them first",
 	[DST_ADVICE_KILLED] = ". 'dstctl status' shows the result",
 	[DST_ADVICE_LAG] = ". Try again when 'dstctl status' shows less lag",
 	[DST_ADVICE_LAST_COPY] =
@@ -66,7 +66,7 @@ static const char *const texts[] = {
 	[DST_ADVICE_OTHER_NAMESPACE] = ": stop it there, or use --force, which fails its requests",
 	[DST_ADVICE_OTHER_VOLUME] =
 		". 'dstctl volume assemble' starts that volume. --overwrite destroys its data on this disk",
-	[DST_ADVICE_PRIMARY_ENTRANCE] =
+	[DST_ADVICE_PRIMARY_FORWARD_EXPORT] =
 		". Give one node as export:NAME, or run 'dstctl export add @ none' with --listen and --allow",
 	[DST_ADVICE_RAW_READ_ONLY] = ": use it with --raw --read-only",
 	[DST_ADVICE_SALVAGE] =
@@ -80,7 +80,7 @@ static const char *const texts[] = {
 		". Give the nodes of one side to 'dstctl volume recover'. The volume then lacks all writes of the other side",
 	[DST_ADVICE_SPLIT_NODE] =
 		". Run 'dstctl volume recover @' with the nodes of the side that counts",
-	[DST_ADVICE_STANDBY_ENTRANCE] =
+	[DST_ADVICE_STANDBY_FORWARD_EXPORT] =
 		". Run 'dstctl export add VOLUME none --listen ADDRESS --allow key:NAME', or attach with --client",
 	[DST_ADVICE_STATUS] = ". See 'dstctl status @'",
 	[DST_ADVICE_STILL_LEAVING] = ". Wait for that, or use 'dstctl volume rebalance @ --cancel'",

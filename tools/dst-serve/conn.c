@@ -78,7 +78,7 @@ static void find_ends(struct dstb_login *login, int fd, u32 port)
 	memcpy(login->ends.initiator, &login->peer.address, sizeof(own.address));
 }
 
-static void kick_claim(struct dstb_claim *claim)
+static void kick_session_request(struct dstb_session_request *session_request)
 {
 	loop_changed();
 }
@@ -106,7 +106,7 @@ void conn_new(struct listener *listener, int fd, const struct sockaddr_storage *
 	conn->login.peer = peer;
 	conn->login.unlisted = unlisted;
 	conn->login.state = DSTB_TCONN_HELLO;
-	conn->login.claim.kick = kick_claim;
+	conn->login.session_request.kick = kick_session_request;
 	conn->since = jiffies;
 	describe(conn, port);
 	find_ends(&conn->login, fd, port);
@@ -126,7 +126,7 @@ static void conn_free(struct conn *conn)
 		session_part(conn);
 	} else {
 		conn->listener->rejected += conn->rejected;
-		dstb_claim_drop(&conn->login.claim);
+		dstb_session_request_drop(&conn->login.session_request);
 		list_del(&conn->login.list);
 		loop_changed();
 	}
@@ -143,7 +143,10 @@ static bool has_ended(struct conn *conn)
 	       loop_due(conn->since + DST_WIRE_HANDSHAKE_MS);
 }
 
-/* Frees the connections that have ended, so that no claim waits for them. Then decides the rest. */
+/*
+ * Frees the connections that have ended, so that no session request waits for them. Then decides
+ * the rest.
+ */
 void conns_step(void)
 {
 	struct conn *conn, *next;

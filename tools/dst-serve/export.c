@@ -106,7 +106,7 @@ static void enter(struct export *exp, enum step step)
 	exp->since = jiffies;
 	exp->busy_at = exp->since;
 	exp->arb.suspended = step != STEP_SERVING;
-	dstb_claim_kick_all(&exp->arb);
+	dstb_session_request_kick_all(&exp->arb);
 	loop_changed();
 	if (step != STEP_OPENING && step != STEP_FLUSHING && step != STEP_CLOSING)
 		return;

@@ -186,14 +186,14 @@ static void decide(struct conn *conn)
 	u32 status;
 
 	status = dstb_login_decide(&conn->listener->port, &conn->login, &arb, &grant, conn->text);
-	if (status == DSTB_CLAIM_WAIT) {
+	if (status == DSTB_SESSION_REQUEST_WAIT) {
 		conn->login.state = DSTB_TCONN_PARKED;
-		if (loop_due(conn->login.claim.since + DSTB_CLAIM_MS))
+		if (loop_due(conn->login.session_request.since + DSTB_SESSION_REQUEST_MS))
 			loop_changed();
 		return;
 	}
 	answer(conn, status ?: admit(conn, container_of(arb, struct export, arb), grant));
-	dstb_claim_drop(&conn->login.claim);
+	dstb_session_request_drop(&conn->login.session_request);
 }
 
 /* Takes the next step of an open connection without a session. */

@@ -30,10 +30,11 @@ static void end_session(struct dstb_grant *grant, u32 status, const char *why)
 	conn_fail(list_first_entry(&sess->conns, struct conn, sibling), why);
 }
 
-static u32 check_claim(const struct dstb_arbiter *arb, const struct dstb_claim *claim,
-		       const struct dst_wire_hello *hello, char *text)
+static u32 check_session_request(const struct dstb_arbiter *arb,
+				 const struct dstb_session_request *session_request,
+				 const struct dst_wire_hello *hello, char *text)
 {
-	if (claim->wanted.role != DST_WIRE_FORWARD)
+	if (session_request->wanted.role != DST_WIRE_FORWARD)
 		return DST_WIRE_OK;
 	return dstb_refuse(text, DST_WIRE_ENOTPRIMARY, "the primary is not at export '%s'",
 			   arb->config.name);
@@ -46,7 +47,7 @@ static bool is_broken(const struct dstb_grant *grant)
 
 const struct dstb_arbiter_ops session_ops = {
 	.end = end_session,
-	.check = check_claim,
+	.check = check_session_request,
 	.is_broken = is_broken,
 };
 
@@ -67,7 +68,7 @@ struct session *session_new(struct conn *conn, struct export *exp)
 		  conn->tls ? "dst+tls" : schemes[conn->listener->addr.transport], conn->address);
 	if (!exp->store.nbd)
 		dstb_arbiter_grow(&exp->arb, file_sectors(&exp->store));
-	dstb_grant_init(&sess->grant, &exp->arb, &conn->login.claim);
+	dstb_grant_init(&sess->grant, &exp->arb, &conn->login.session_request);
 	dstb_grant_negotiate(&sess->grant, &exp->arb.limits, &conn->login.hello, MAX_CONNS);
 	return sess;
 }

@@ -117,12 +117,12 @@ definitions:
     type: enum
     doc: Names the next step after a refusal. The module knows no program, so user space puts that step into words.
     entries: [none, bars-user, catch-up, comparing, demote-there, demoted, disk-busy, disk-read-only, export-node, few-votes,
-              fewer-copies, force-demote, forced-node, is-entrance, killed, lag, last-copy, max-size, name-in-use,
+              fewer-copies, force-demote, forced-node, is-forward-export, killed, lag, last-copy, max-size, name-in-use,
               name-wrong, newer, no-digests, no-failover, no-failover-there, no-key, no-majority, no-parameter,
               no-policy, no-quorum, no-successor, no-such-standby, not-blank, not-given, not-running, old-copy,
               old-shards, only-copy, only-version, open-to-all, other-key, other-namespace, other-volume,
-              primary-entrance, raw-read-only, salvage, shrink, slow-connect, slow-copy, small-disk, split-brain,
-              split-node, standby-entrance, status, still-leaving, why-rejected, unnamed-key]
+              primary-forward-export, raw-read-only, salvage, shrink, slow-connect, slow-copy, small-disk, split-brain,
+              split-node, standby-forward-export, status, still-leaving, why-rejected, unnamed-key]
 
 attribute-sets:
   -
@@ -366,7 +366,7 @@ attribute-sets:
     doc: A block device that is offered to other machines.
     attributes:
       - { name: name, type: string, checks: { max-len: 63 } }
-      - { name: path, type: string, checks: { max-len: 255 }, doc: "the block device, or none for the entrance of a shared volume" }
+      - { name: path, type: string, checks: { max-len: 255 }, doc: "the block device, or none for the forward export of a shared volume" }
       - { name: listen, type: nest, nested-attributes: addr, multi-attr: true, doc: "1 to 8 addresses" }
       - { name: read-only, type: flag }
       - { name: shared, type: flag, doc: "more than one writer at a time" }

@@ -409,7 +409,10 @@ struct dst_map_info {
 struct dst_export_info {
 	size_t sz;
 	const char *name;
-	const char *device; /* the block device, or none for the entrance of a shared volume */
+	/*
+	 * the block device, or none for the forward export of a shared volume
+	 */
+	const char *device;
 	const char *const *listen; /* 1 to 8 addresses */
 	uint32_t nr_listen;
 	bool read_only;

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Each node has a work of its own, so a dead one delays nobody. What a lookout finds only starts a
+ * Each node has a work of its own, so a dead one delays nobody. What a poller finds only starts a
  * claim. The claim reads the superblocks again, and the targets check their silence again.
  */
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 
-#include "attach/lookout.h"
+#include "attach/poller.h"
 
 #define POLL		HZ
 #define FRESH		(3 * HZ) /* an older report says nothing */
 
-static struct dstb_lookout *lookout_of(const struct dstb_endpoint *ep)
+static struct dstb_poller *poller_of(const struct dstb_endpoint *ep)
 {
-	return container_of(ep->group, struct dstb_lookout, endpoints);
+	return container_of(ep->group, struct dstb_poller, endpoints);
 }
 
 static void get_report(struct dstb_endpoint *ep, bool ask, struct dstb_report *report)
@@ -24,19 +24,19 @@ static void get_report(struct dstb_endpoint *ep, bool ask, struct dstb_report *r
 }
 
 /**
- * dstb_lookout_silence() - ask for how long a node has heard no writer
- * @lookout:	the lookout
+ * dstb_poller_silence() - ask for how long a node has heard no writer
+ * @poller:	the poller
  * @i:		the node
  *
  * Context: any.
  * Return: milliseconds, at most DST_WIRE_RELEASED; or DSTB_NO_ANSWER.
  */
-s64 dstb_lookout_silence(struct dstb_lookout *lookout, u32 i)
+s64 dstb_poller_silence(struct dstb_poller *poller, u32 i)
 {
 	struct dstb_report report;
 	unsigned long age;
 
-	get_report(lookout->nodes[i].ep, false, &report);
+	get_report(poller->nodes[i].ep, false, &report);
 	age = jiffies - report.time;
 	if (!report.time || (long)age > FRESH)
 		return DSTB_NO_ANSWER;
@@ -47,14 +47,14 @@ s64 dstb_lookout_silence(struct dstb_lookout *lookout, u32 i)
 }
 
 /* Returns the DST_WIRE_NOTE_* that any node has reported lately. Any context. */
-u16 dstb_lookout_notes(struct dstb_lookout *lookout)
+u16 dstb_poller_notes(struct dstb_poller *poller)
 {
 	struct dstb_report report;
 	u16 notes = 0;
 	u32 i;
 
-	for (i = 0; i < lookout->nr; i++) {
-		get_report(lookout->nodes[i].ep, false, &report);
+	for (i = 0; i < poller->nr; i++) {
+		get_report(poller->nodes[i].ep, false, &report);
 		if (time_before_eq(jiffies, report.time + FRESH))
 			notes |= report.notes;
 	}
@@ -62,24 +62,24 @@ u16 dstb_lookout_notes(struct dstb_lookout *lookout)
 }
 
 /* Makes all targets report soon, and reads each superblock that is older than @age. Any context. */
-void dstb_lookout_ask(struct dstb_lookout *lookout, unsigned long age)
+void dstb_poller_ask(struct dstb_poller *poller, unsigned long age)
 {
 	struct dstb_report report;
 	struct dstb_watched *w;
 	s64 silence;
 	u32 i;
 
-	for (i = 0; i < lookout->nr; i++) {
-		w = &lookout->nodes[i];
+	for (i = 0; i < poller->nr; i++) {
+		w = &poller->nodes[i];
 		get_report(w->ep, true, &report);
-		silence = dstb_lookout_silence(lookout, i);
+		silence = dstb_poller_silence(poller, i);
 		if (silence == DSTB_NO_ANSWER)
 			continue;
 		if (jiffies - READ_ONCE(w->read_time) > age)
 			WRITE_ONCE(w->read_time, jiffies - DSTB_READ_AGAIN);
 		else if ((silence >= DSTB_QUIET_MS) == READ_ONCE(w->was_silent))
 			continue;
-		mod_delayed_work(lookout->endpoints.workers->connect, &w->work, 0);
+		mod_delayed_work(poller->endpoints.workers->connect, &w->work, 0);
 	}
 }
 
@@ -99,14 +99,14 @@ static int reopen(struct dstb_watched *w, enum dstb_open_mode mode, struct dstb_
 /* Takes @super, which may be NULL. */
 static void publish(struct dstb_watched *w, struct dstb_super *super, const char *why)
 {
-	struct dstb_lookout *lookout = lookout_of(w->ep);
+	struct dstb_poller *poller = poller_of(w->ep);
 
-	mutex_lock(&lookout->lock);
+	mutex_lock(&poller->lock);
 	swap(w->super, super);
 	strscpy(w->why, why);
-	mutex_unlock(&lookout->lock);
+	mutex_unlock(&poller->lock);
 	kvfree(super);
-	complete(lookout->news);
+	complete(poller->news);
 }
 
 static void read_super(struct dstb_watched *w)
@@ -137,18 +137,18 @@ static void read_super(struct dstb_watched *w)
  */
 static void store_fork(struct dstb_watched *w, s64 silence)
 {
-	struct dstb_lookout *lookout = lookout_of(w->ep);
+	struct dstb_poller *poller = poller_of(w->ep);
 	struct dstb_errmsg errmsg = {};
 	struct dstb_seen_fork fork;
 
-	scoped_guard(mutex, &lookout->lock)
-		fork = lookout->fork;
-	if (!w->super || silence < lookout->client.failover_ms ||
+	scoped_guard(mutex, &poller->lock)
+		fork = poller->fork;
+	if (!w->super || silence < poller->client.failover_ms ||
 	    !dstb_label_lacks_fork(&w->super->label, fork) ||
 	    (w->store_time && jiffies - w->store_time < DSTB_READ_AGAIN))
 		return;
 	w->store_time = jiffies ?: 1;
-	WRITE_ONCE(lookout->client.bye_flags, DST_WIRE_F_RELEASE);
+	WRITE_ONCE(poller->client.bye_flags, DST_WIRE_F_RELEASE);
 	if (!reopen(w, DSTB_OPEN_IF_SILENT, &errmsg))
 		dstb_super_store_fork(w->ep, fork);
 	if (!reopen(w, DSTB_OPEN_INSPECT, &errmsg))
@@ -176,11 +176,11 @@ static bool stay_connected(struct dstb_watched *w)
 static void watch_fn(struct work_struct *work)
 {
 	struct dstb_watched *w = container_of(to_delayed_work(work), struct dstb_watched, work);
-	struct dstb_lookout *lookout = lookout_of(w->ep);
+	struct dstb_poller *poller = poller_of(w->ep);
 	unsigned int noio = memalloc_noio_save();
 
 	if (stay_connected(w)) {
-		s64 silence = dstb_lookout_silence(lookout, w - lookout->nodes);
+		s64 silence = dstb_poller_silence(poller, w - poller->nodes);
 		bool silent = silence >= DSTB_QUIET_MS;
 
 		/* A writer that has gone has left its last record. A new one has made its first. */
@@ -190,12 +190,12 @@ static void watch_fn(struct work_struct *work)
 		store_fork(w, silence);
 	}
 	memalloc_noio_restore(noio);
-	queue_delayed_work(lookout->endpoints.workers->connect, &w->work, POLL);
+	queue_delayed_work(poller->endpoints.workers->connect, &w->work, POLL);
 }
 
 static void node_suspending(struct dstb_endpoint *ep)
 {
-	struct dstb_watched *w = &lookout_of(ep)->nodes[ep->number];
+	struct dstb_watched *w = &poller_of(ep)->nodes[ep->number];
 
 	WRITE_ONCE(w->lost, true);
 	/* A session that ends at once must not be opened again at once. */
@@ -213,7 +213,7 @@ static void fill_stacking(const struct dstb_client *client, struct dst_wire_hell
 	dstb_stacking_fill_disk(client, NULL, hello);
 }
 
-static const struct dstb_owner_ops lookout_ops = {
+static const struct dstb_owner_ops poller_ops = {
 	.session.suspending = node_suspending,
 	.session.lost = node_lost,
 	.session.requeue = dstb_leg_unreachable,
@@ -221,86 +221,86 @@ static const struct dstb_owner_ops lookout_ops = {
 };
 
 /* A local disk that hangs keeps sessions open for long. No primary may count on them meanwhile. */
-static void withdraw(struct dstb_lookout *lookout)
+static void withdraw(struct dstb_poller *poller)
 {
 	struct dstb_report report;
 	u32 i;
 
-	WRITE_ONCE(lookout->client.ping_flags, 0);
-	WRITE_ONCE(lookout->client.notes, 0);
-	for (i = 0; i < lookout->nr && lookout->nodes[i].ep; i++)
-		get_report(lookout->nodes[i].ep, true, &report);
+	WRITE_ONCE(poller->client.ping_flags, 0);
+	WRITE_ONCE(poller->client.notes, 0);
+	for (i = 0; i < poller->nr && poller->nodes[i].ep; i++)
+		get_report(poller->nodes[i].ep, true, &report);
 }
 
 /**
- * dstb_lookout_stop() - close the sessions, and free a lookout
- * @lookout:	the lookout, or NULL
+ * dstb_poller_stop() - close the sessions, and free a poller
+ * @poller:	the poller, or NULL
  *
  * Context: process, may sleep.
  */
-void dstb_lookout_stop(struct dstb_lookout *lookout)
+void dstb_poller_stop(struct dstb_poller *poller)
 {
 	struct dstb_watched *w;
 
-	if (!lookout)
+	if (!poller)
 		return;
-	withdraw(lookout);
-	dstb_client_kill(&lookout->client);
-	for (w = lookout->nodes; w < lookout->nodes + lookout->nr && w->ep; w++)
+	withdraw(poller);
+	dstb_client_kill(&poller->client);
+	for (w = poller->nodes; w < poller->nodes + poller->nr && w->ep; w++)
 		if (dstb_endpoint_is_remote(w->ep) && dstb_endpoint_busy(w->ep))
-			dstb_endpoint_abort(w->ep, "stopped", false);
-	for (w = lookout->nodes; w < lookout->nodes + lookout->nr && w->ep; w++) {
+		       dstb_endpoint_abort(w->ep, "stopped", false);
+	for (w = poller->nodes; w < poller->nodes + poller->nr && w->ep; w++) {
 		disable_delayed_work_sync(&w->work);
 		dstb_endpoint_free(w->ep);
 		kvfree(w->super);
 	}
-	dstb_endpoints_exit(&lookout->endpoints);
-	kvfree(lookout);
+	dstb_endpoints_exit(&poller->endpoints);
+	kvfree(poller);
 }
 
 /**
- * dstb_lookout_start() - begin to watch nodes
+ * dstb_poller_start() - begin to watch nodes
  * @like:	has the name, the uuid, the namespace and a failover time
  * @cfg:	the nodes, all of which are exports
  * @news:	is completed after each change
  *
  * Context: process, may sleep.
- * Return: the lookout, or NULL without memory.
+ * Return: the poller, or NULL without memory.
  */
-struct dstb_lookout *dstb_lookout_start(const struct dstb_client *like,
-					const struct dstb_volume_config *cfg,
-					struct completion *news)
+struct dstb_poller *dstb_poller_start(const struct dstb_client *like,
+				      const struct dstb_volume_config *cfg,
+				      struct completion *news)
 {
-	struct dstb_lookout *lookout =
-		kvzalloc(struct_size(lookout, nodes, cfg->nr_nodes), GFP_KERNEL);
+	struct dstb_poller *poller =
+		kvzalloc(struct_size(poller, nodes, cfg->nr_nodes), GFP_KERNEL);
 	static const struct dstb_options opts = { .use = DSTB_USE_STANDBY, .connections = 1 };
 	int err;
 	u32 i;
 
-	if (!lookout)
+	if (!poller)
 		return NULL;
-	lookout->nr = cfg->nr_nodes;
-	lookout->news = news;
-	mutex_init(&lookout->lock);
-	dstb_device_init(&lookout->device);
-	dstb_client_init_like(&lookout->client, like);
-	lookout->client.fill_stacking = fill_stacking;
-	lookout->endpoints = (struct dstb_endpoints) {
-		.ops = &lookout_ops, .client = &lookout->client, .opts = &opts,
-		.device = &lookout->device,
+	poller->nr = cfg->nr_nodes;
+	poller->news = news;
+	mutex_init(&poller->lock);
+	dstb_device_init(&poller->device);
+	dstb_client_init_like(&poller->client, like);
+	poller->client.fill_stacking = fill_stacking;
+	poller->endpoints = (struct dstb_endpoints) {
+		.ops = &poller_ops, .client = &poller->client, .opts = &opts,
+		.device = &poller->device,
 	};
-	err = dstb_endpoints_init(&lookout->endpoints);
-	for (i = 0; !err && i < lookout->nr; i++) {
-		INIT_DELAYED_WORK(&lookout->nodes[i].work, watch_fn);
-		lookout->nodes[i].ep =
-			dstb_endpoint_alloc(&lookout->endpoints, &cfg->nodes[i].at, i);
-		err = lookout->nodes[i].ep ? 0 : -ENOMEM;
+	err = dstb_endpoints_init(&poller->endpoints);
+	for (i = 0; !err && i < poller->nr; i++) {
+		INIT_DELAYED_WORK(&poller->nodes[i].work, watch_fn);
+		poller->nodes[i].ep =
+			dstb_endpoint_alloc(&poller->endpoints, &cfg->nodes[i].at, i);
+		err = poller->nodes[i].ep ? 0 : -ENOMEM;
 	}
 	if (err) {
-		dstb_lookout_stop(lookout);
+		dstb_poller_stop(poller);
 		return NULL;
 	}
-	for (i = 0; i < lookout->nr; i++)
-		queue_delayed_work(lookout->endpoints.workers->connect, &lookout->nodes[i].work, 0);
-	return lookout;
+	for (i = 0; i < poller->nr; i++)
+		queue_delayed_work(poller->endpoints.workers->connect, &poller->nodes[i].work, 0);
+	return poller;
 }

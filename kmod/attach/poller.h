@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A lookout watches the nodes of a volume for a standby. It has a reader's session with each.
+ * A poller watches the nodes of a volume for a standby. It has a reader's session with each.
  */
-#ifndef _DSTB_LOOKOUT_H
-#define _DSTB_LOOKOUT_H
+#ifndef _DSTB_POLLER_H
+#define _DSTB_POLLER_H
 
 #include "volume/volume.h"
 
@@ -36,7 +36,7 @@ struct dstb_watched {
 };
 
 /**
- * struct dstb_lookout - the nodes under watch
+ * struct dstb_poller - the nodes under watch
  * @client:	identifies the standby
  * @endpoints:	of @nodes
  * @device:	for @endpoints; never added
@@ -46,7 +46,7 @@ struct dstb_watched {
  * @nr:		length of @nodes
  * @nodes:	in the order of the configuration
  */
-struct dstb_lookout {
+struct dstb_poller {
 	struct dstb_client client;
 	struct dstb_endpoints endpoints;
 	struct dstb_device device;
@@ -63,12 +63,12 @@ struct dstb_lookout {
 #define DSTB_OVERDUE	(DSTB_READ_AGAIN + 5 * HZ) /* a disk that was not read for so long hangs */
 #define DSTB_NO_ANSWER	(-1LL)	/* in place of a silence */
 
-struct dstb_lookout *dstb_lookout_start(const struct dstb_client *like,
-					const struct dstb_volume_config *cfg,
-					struct completion *news);
-void dstb_lookout_stop(struct dstb_lookout *lookout);
-s64 dstb_lookout_silence(struct dstb_lookout *lookout, u32 i);
-u16 dstb_lookout_notes(struct dstb_lookout *lookout);
-void dstb_lookout_ask(struct dstb_lookout *lookout, unsigned long age);
+struct dstb_poller *dstb_poller_start(const struct dstb_client *like,
+				      const struct dstb_volume_config *cfg,
+				      struct completion *news);
+void dstb_poller_stop(struct dstb_poller *poller);
+s64 dstb_poller_silence(struct dstb_poller *poller, u32 i);
+u16 dstb_poller_notes(struct dstb_poller *poller);
+void dstb_poller_ask(struct dstb_poller *poller, unsigned long age);
 
-#endif /* _DSTB_LOOKOUT_H */
+#endif /* _DSTB_POLLER_H */

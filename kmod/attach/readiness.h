@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The verdict on failover. Each standby makes it, and the primary repeats it.
+ * The readiness on failover. Each standby makes it, and the primary repeats it.
  */
-#ifndef _DSTB_VERDICT_H
-#define _DSTB_VERDICT_H
+#ifndef _DSTB_READINESS_H
+#define _DSTB_READINESS_H
 
 #include "attach/attach.h"
 
@@ -11,7 +11,7 @@
 #define DSTB_PRIMARY_NOTES	(DSTB_COPY_NOTES | DST_WIRE_NOTE_CHOOSES)
 
 /**
- * struct dstb_poll - what the lookout has found
+ * struct dstb_poll - what the poller has found
  * @readable:	the labels of the nodes that answer, else NULL
  * @labels:	those of the nodes that count
  * @election:	among them
@@ -32,13 +32,13 @@ struct dstb_poll {
 	bool has_rival;
 };
 
-void dstb_verdict_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms, bool without);
-const char *dstb_verdict_abstains(struct dstb_attachment *att);
-bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s);
-enum dst_advice dstb_verdict_advice(const struct dstb_attachment *att);
+void dstb_readiness_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms, bool without);
+const char *dstb_readiness_abstains(struct dstb_attachment *att);
+bool dstb_readiness_update(struct dstb_attachment *att, struct dstb_poll *s);
+enum dst_advice dstb_readiness_advice(const struct dstb_attachment *att);
 u32 dstb_successor_id(const char *machine);
 bool dstb_is_successor(const struct dstb_attachment *att);
 u16 dstb_primary_notes(struct dstb_node_set *set, enum dstb_others others);
-const char *dstb_verdict_heard(struct dstb_node_set *set);
+const char *dstb_readiness_heard(struct dstb_node_set *set);
 
-#endif /* _DSTB_VERDICT_H */
+#endif /* _DSTB_READINESS_H */

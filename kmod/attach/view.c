@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * What a standby knows about its volume: the latest superblock, and where the nodes are. Nodes
- * come and go while it stands by, so it learns from the superblocks that its lookout reads.
+ * come and go while it stands by, so it learns from the superblocks that its poller reads.
  */
 #include <linux/slab.h>
 
@@ -9,10 +9,10 @@
 
 #define FIRST_LOOK	msecs_to_jiffies(3 * DST_WIRE_HANDSHAKE_MS)
 
-/* Returns the superblock of node @i, if that belongs to the volume. Needs the lookout's lock. */
-const struct dstb_super *dstb_sight_super(const struct dstb_attachment *att, u32 i)
+/* Returns the superblock of node @i, if that belongs to the volume. Needs the poller's lock. */
+const struct dstb_super *dstb_view_super(const struct dstb_attachment *att, u32 i)
 {
-	const struct dstb_super *super = att->lookout->nodes[i].super;
+	const struct dstb_super *super = att->poller->nodes[i].super;
 
 	if (!super)
 		return NULL;
@@ -35,7 +35,7 @@ static bool is_confirmed(const struct dstb_volume_config *cfg,
 
 static bool has_writer(const struct dstb_attachment *att, u32 i)
 {
-	s64 silence = dstb_lookout_silence(att->lookout, i);
+	s64 silence = dstb_poller_silence(att->poller, i);
 
 	return silence != DSTB_NO_ANSWER && silence < DSTB_QUIET_MS;
 }
@@ -88,7 +88,7 @@ static bool is_obsolete(const struct dstb_attachment *att, const struct dstb_sup
 
 	if (supers[i] && !dstb_gen_before(supers[i]->label.record.gen, record->gen))
 		return false;
-	for (k = 0; k < att->lookout->nr; k++) {
+	for (k = 0; k < att->poller->nr; k++) {
 		if (k != i && id && !supers[i] && supers[k] && supers[k]->label.id == id)
 			return true;
 		others += k != i && dstb_record_find(record, cfg->nodes[k].id) < record->nr;
@@ -144,56 +144,56 @@ static bool learn_nodes(struct dstb_attachment *att, const struct dstb_super *co
 
 static const struct dstb_super **list_supers(const struct dstb_attachment *att)
 {
-	const struct dstb_super **supers = kcalloc(att->lookout->nr, sizeof(*supers), GFP_KERNEL);
+	const struct dstb_super **supers = kcalloc(att->poller->nr, sizeof(*supers), GFP_KERNEL);
 	u32 i;
 
-	for (i = 0; supers && i < att->lookout->nr; i++)
-		supers[i] = dstb_sight_super(att, i);
+	for (i = 0; supers && i < att->poller->nr; i++)
+		supers[i] = dstb_view_super(att, i);
 	return supers;
 }
 
-/* Stops the lookout, if there is one. Sleeps. */
-void dstb_sight_close(struct dstb_attachment *att)
+/* Stops the poller, if there is one. Sleeps. */
+void dstb_view_close(struct dstb_attachment *att)
 {
-	struct dstb_lookout *lookout = att->lookout;
+	struct dstb_poller *poller = att->poller;
 
 	mutex_lock(&att->lock);
-	att->lookout = NULL;
+	att->poller = NULL;
 	mutex_unlock(&att->lock);
-	dstb_lookout_stop(lookout);
+	dstb_poller_stop(poller);
 }
 
-static bool open_lookout(struct dstb_attachment *att)
+static bool open_poller(struct dstb_attachment *att)
 {
-	struct dstb_lookout *lookout = dstb_lookout_start(&att->client, att->cfg, &att->news);
+	struct dstb_poller *poller = dstb_poller_start(&att->client, att->cfg, &att->news);
 
 	guard(mutex)(&att->lock);
-	att->lookout = lookout;
-	return lookout;
+	att->poller = poller;
+	return poller;
 }
 
-/* Reads the superblocks. Returns true if the attachment has a lookout for its known nodes. */
-bool dstb_sight_update(struct dstb_attachment *att)
+/* Reads the superblocks. Returns true if the attachment has a poller for its known nodes. */
+bool dstb_view_update(struct dstb_attachment *att)
 {
-	struct dstb_lookout *old = att->lookout;
+	struct dstb_poller *old = att->poller;
 	const struct dstb_super **supers;
 	bool changed;
 
 	if (!old)
-		return open_lookout(att);
+		return open_poller(att);
 	mutex_lock(&att->lock);
 	mutex_lock(&old->lock);
 	supers = list_supers(att);
 	changed = supers && learn_nodes(att, supers);
 	mutex_unlock(&old->lock);
 	if (changed)
-		att->lookout = NULL;
+		att->poller = NULL;
 	mutex_unlock(&att->lock);
 	kfree(supers);
 	if (!changed)
 		return true;
-	dstb_lookout_stop(old);
-	return open_lookout(att);
+	dstb_poller_stop(old);
+	return open_poller(att);
 }
 
 /* A clone has the disk and the configuration of its original, but another address. */
@@ -210,7 +210,7 @@ static int check_not_clone(struct dstb_attachment *att, const struct dstb_super 
 			  dstb_super_number(super), att->cfg->nodes[i].at.path);
 }
 
-/* Returns -EAGAIN while the nodes that have answered do not tell. Needs the lookout's lock. */
+/* Returns -EAGAIN while the nodes that have answered do not tell. Needs the poller's lock. */
 static int identify(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_super *super, *found = NULL;
@@ -219,13 +219,13 @@ static int identify(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	const char *why = "";
 	u32 i;
 
-	for (i = 0; i < att->lookout->nr; i++) {
-		const struct dstb_watched *w = &att->lookout->nodes[i];
+	for (i = 0; i < att->poller->nr; i++) {
+		const struct dstb_watched *w = &att->poller->nodes[i];
 
 		if (!w->super && !w->why[0] && att->cfg->nodes[i].at.path[0])
 			return -EAGAIN;
 		waits |= !w->super && !w->why[0];
-		super = dstb_sight_super(att, i);
+		super = dstb_view_super(att, i);
 		if (super && check_not_clone(att, super, i, errmsg))
 			return -EREMCHG;
 		if (!super && !newer) {
@@ -254,19 +254,19 @@ static int identify(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 }
 
 /* Reads the first superblock of a new standby. Sleeps until a node has answered, or none can. */
-int dstb_sight_first(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
+int dstb_view_first(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 {
 	unsigned long end = jiffies + FIRST_LOOK;
 	int err;
 
-	if (!open_lookout(att))
+	if (!open_poller(att))
 		return -ENOMEM;
 	do {
 		if (wait_for_completion_killable_timeout(&att->news, dstb_time_left(end)) < 0)
 			return -EINTR;
-		mutex_lock(&att->lookout->lock);
+		mutex_lock(&att->poller->lock);
 		err = identify(att, errmsg);
-		mutex_unlock(&att->lookout->lock);
+		mutex_unlock(&att->poller->lock);
 	} while (err == -EAGAIN && time_before(jiffies, end));
 	return err == -EAGAIN ? dstb_error(errmsg, -ENODEV, "no node is available") : err;
 }

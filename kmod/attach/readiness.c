@@ -8,7 +8,7 @@
 #include <linux/inet.h>
 #include <net/ipv6.h>
 
-#include "attach/verdict.h"
+#include "attach/readiness.h"
 #include "policy/policy.h"
 
 #define TAKE_BACK	(8 * HZ)	/* after a demote that has found no successor */
@@ -35,17 +35,17 @@ static bool is_useless(const struct dstb_super *super, u64 id)
 }
 
 /* A disk may hang behind a target that answers. So it must have been read since it fell silent. */
-static bool is_silent(struct dstb_lookout *lookout, u32 i, s64 ms)
+static bool is_silent(struct dstb_poller *poller, u32 i, s64 ms)
 {
-	return dstb_lookout_silence(lookout, i) >= ms &&
-	       (!ms || READ_ONCE(lookout->nodes[i].was_silent));
+	return dstb_poller_silence(poller, i) >= ms &&
+	       (!ms || READ_ONCE(poller->nodes[i].was_silent));
 }
 
 /* Returns true if a claim could use node @i, which must be silent for @ms. */
-static bool is_usable(struct dstb_lookout *lookout, u32 i, s64 ms)
+static bool is_usable(struct dstb_poller *poller, u32 i, s64 ms)
 {
-	return is_silent(lookout, i, ms) &&
-	       jiffies - READ_ONCE(lookout->nodes[i].answered) < DSTB_OVERDUE;
+	return is_silent(poller, i, ms) &&
+	       jiffies - READ_ONCE(poller->nodes[i].answered) < DSTB_OVERDUE;
 }
 
 static void note_copy(const struct dstb_attachment *att, struct dstb_poll *s,
@@ -65,17 +65,17 @@ static void note_copy(const struct dstb_attachment *att, struct dstb_poll *s,
 }
 
 /* Elects among the nodes that are silent for @ms. If @without is set, the primary's don't count. */
-void dstb_verdict_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms, bool without)
+void dstb_readiness_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms, bool without)
 {
 	const struct dstb_super *super;
-	u32 nr = att->lookout->nr, i, k;
+	u32 nr = att->poller->nr, i, k;
 
-	guard(mutex)(&att->lookout->lock);
+	guard(mutex)(&att->poller->lock);
 	s->complete = true;
 	for (i = 0; i < nr; i++) {
-		super = dstb_sight_super(att, i);
+		super = dstb_view_super(att, i);
 		s->readable[i] = super ? &super->label : NULL;
-		s->labels[i] = super && is_usable(att->lookout, i, ms) ? &super->label : NULL;
+		s->labels[i] = super && is_usable(att->poller, i, ms) ? &super->label : NULL;
 		if (super && without && is_useless(att->super, super->label.id))
 			s->labels[i] = NULL;
 		for (k = 0; k < i && s->labels[i]; k++)
@@ -87,7 +87,7 @@ void dstb_verdict_poll(struct dstb_attachment *att, struct dstb_poll *s, s64 ms,
 	}
 	s->outcome = dstb_elect_standby(&s->election, &att->standby.fork, s->readable, s->labels,
 					nr);
-	att->lookout->fork = att->standby.fork;
+	att->poller->fork = att->standby.fork;
 }
 
 /* Counts the members that have heard a writer just now. */
@@ -98,8 +98,8 @@ static struct dstb_votes count_hearing(struct dstb_attachment *att)
 	s64 silence;
 	u32 i, k;
 
-	for (k = 0; k < att->lookout->nr; k++) {
-		silence = dstb_lookout_silence(att->lookout, k);
+	for (k = 0; k < att->poller->nr; k++) {
+		silence = dstb_poller_silence(att->poller, k);
 		i = dstb_record_find(record, att->cfg->nodes[k].id);
 		if (i < record->nr && silence != DSTB_NO_ANSWER && silence < DSTB_QUIET_MS)
 			dstb_votes_add(&hearing, record, i);
@@ -123,8 +123,8 @@ bool dstb_is_successor(const struct dstb_attachment *att)
 	u32 i;
 
 	guard(rcu)();
-	for (i = 0; i < att->lookout->nr; i++) {
-		session = rcu_dereference(att->lookout->nodes[i].ep->session);
+	for (i = 0; i < att->poller->nr; i++) {
+		session = rcu_dereference(att->poller->nodes[i].ep->session);
 		if (!session)
 			continue;
 		if (ipv6_addr_v4mapped(&session->own))
@@ -151,12 +151,13 @@ static bool is_penalized(const struct dstb_standby *standby)
 	return standby->failures && time_before(jiffies + 10 * HZ, standby->next_claim);
 }
 
-#define NO_ENTRANCE "no export of this machine has a copy, so other standbys could not reach it"
+#define NO_FORWARD_EXPORT \
+	"no export of this machine has a copy, so other standbys could not reach it"
 #define DEMOTED "it was demoted"
 #define NEEDS_NEWER "the volume needs a newer DST"
 
-/* As for dstb_locations_entrance(), the disk of a copy need not work. */
-static bool has_entrance(const struct dstb_attachment *att)
+/* As for dstb_locations_forward_export(), the disk of a copy need not work. */
+static bool has_forward_export(const struct dstb_attachment *att)
 {
 	const struct dstb_record *record = &att->super->label.record;
 	const struct dstb_node_config *node;
@@ -172,7 +173,7 @@ static bool has_entrance(const struct dstb_attachment *att)
 }
 
 /* Returns why this machine makes no claim, whatever the nodes say; or NULL. */
-const char *dstb_verdict_abstains(struct dstb_attachment *att)
+const char *dstb_readiness_abstains(struct dstb_attachment *att)
 {
 	struct dstb_standby *standby = &att->standby;
 
@@ -191,8 +192,8 @@ const char *dstb_verdict_abstains(struct dstb_attachment *att)
 		return DEMOTED;
 	if (is_penalized(standby))
 		return "a service has failed here lately";
-	if (att->super->shared && !has_entrance(att))
-		return NO_ENTRANCE;
+	if (att->super->shared && !has_forward_export(att))
+		return NO_FORWARD_EXPORT;
 	return NULL;
 }
 
@@ -210,10 +211,10 @@ static bool reaches_copies(struct dstb_attachment *att, bool without, u32 copies
 	u32 missing = 0, elsewhere = 0, stale = 0, i;
 	const struct dstb_super *super;
 
-	guard(mutex)(&att->lookout->lock);
-	for (i = 0; i < att->lookout->nr; i++) {
-		super = dstb_sight_super(att, i);
-		if (super && is_usable(att->lookout, i, 0))
+	guard(mutex)(&att->poller->lock);
+	for (i = 0; i < att->poller->nr; i++) {
+		super = dstb_view_super(att, i);
+		if (super && is_usable(att->poller, i, 0))
 			__set_bit(dstb_record_find(record, super->label.id), reached);
 	}
 	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++) {
@@ -258,12 +259,12 @@ static u16 find_obstacle(struct dstb_attachment *att, const struct dstb_poll *s,
 	}
 }
 
-static bool sees_newer_disk(const struct dstb_lookout *lookout)
+static bool sees_newer_disk(const struct dstb_poller *poller)
 {
 	u32 i;
 
-	for (i = 0; i < lookout->nr; i++)
-		if (READ_ONCE(lookout->nodes[i].newer))
+	for (i = 0; i < poller->nr; i++)
+		if (READ_ONCE(poller->nodes[i].newer))
 			return true;
 	return false;
 }
@@ -275,11 +276,11 @@ static bool sees_two_timelines(struct dstb_attachment *att)
 	const struct dstb_label *label;
 	u32 i;
 
-	guard(mutex)(&att->lookout->lock);
-	for (i = 0; i < att->lookout->nr; i++) {
-		super = dstb_sight_super(att, i);
+	guard(mutex)(&att->poller->lock);
+	for (i = 0; i < att->poller->nr; i++) {
+		super = dstb_view_super(att, i);
 		label = super ? &super->label : NULL;
-		if (!is_silent(att->lookout, i, DSTB_QUIET_MS) &&
+		if (!is_silent(att->poller, i, DSTB_QUIET_MS) &&
 		    !dstb_find_foreign(&att->super->label.record, &label, 1))
 			return true;
 	}
@@ -311,27 +312,27 @@ static u16 describe(struct dstb_attachment *att, u16 obstacle, bool hears, bool 
 	return notes;
 }
 
-static void tell(struct dstb_lookout *lookout, u16 flags, u16 notes)
+static void tell(struct dstb_poller *poller, u16 flags, u16 notes)
 {
-	struct dstb_client *client = &lookout->client;
+	struct dstb_client *client = &poller->client;
 
 	if (client->ping_flags == flags && client->notes == notes)
 		return;
 	WRITE_ONCE(client->ping_flags, flags);
 	WRITE_ONCE(client->notes, notes);
-	dstb_lookout_ask(lookout, DSTB_READ_AGAIN);
+	dstb_poller_ask(poller, DSTB_READ_AGAIN);
 }
 
 /* News from the primary means that it has made a record. */
 static void track_primary(struct dstb_attachment *att, bool has_primary)
 {
 	struct dstb_standby *standby = &att->standby;
-	u16 heard = dstb_lookout_notes(att->lookout);
+	u16 heard = dstb_poller_notes(att->poller);
 
 	if ((heard ^ standby->heard) & DSTB_PRIMARY_NOTES)
-		dstb_lookout_ask(att->lookout, 0);
+		dstb_poller_ask(att->poller, 0);
 	else if (heard & DST_WIRE_NOTE_CHOOSES)
-		dstb_lookout_ask(att->lookout, HZ / 2);
+		dstb_poller_ask(att->poller, HZ / 2);
 	standby->heard = heard;
 	if (!has_primary)
 		return;
@@ -344,7 +345,7 @@ static void track_primary(struct dstb_attachment *att, bool has_primary)
 }
 
 /* Tells the operator and the primary whether this machine could take over. True if it would try. */
-bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s)
+bool dstb_readiness_update(struct dstb_attachment *att, struct dstb_poll *s)
 {
 	struct dstb_votes hearing = count_hearing(att);
 	bool has_primary = dstb_votes_commit(&hearing, &att->super->label.record);
@@ -352,19 +353,19 @@ bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s)
 	u16 obstacle, notes;
 
 	track_primary(att, has_primary);
-	dstb_verdict_poll(att, s, 0, has_primary);
+	dstb_readiness_poll(att, s, 0, has_primary);
 	if (sees_two_timelines(att))
 		s->outcome = DSTB_SPLIT_BRAIN;
-	why = dstb_verdict_abstains(att);
+	why = dstb_readiness_abstains(att);
 	obstacle = why ? DST_WIRE_NOTE_ABSTAINS : find_obstacle(att, s, has_primary, &text);
 	if (!has_primary && hearing.members && !s->complete && obstacle != DST_WIRE_NOTE_FOREIGN) {
 		text = "it reaches only some nodes, and one of them still hears a primary";
 		obstacle = obstacle ?: DST_WIRE_NOTE_CUT_OFF;
 	}
-	if (text && sees_newer_disk(att->lookout))
+	if (text && sees_newer_disk(att->poller))
 		text = NEEDS_NEWER;
 	notes = describe(att, obstacle, hearing.members, has_primary);
-	tell(att->lookout, obstacle ? 0 : DST_WIRE_F_READY, notes);
+	tell(att->poller, obstacle ? 0 : DST_WIRE_F_READY, notes);
 	guard(mutex)(&att->lock);
 	att->standby.has_primary = has_primary;
 	att->standby.notes = notes;
@@ -373,10 +374,10 @@ bool dstb_verdict_make(struct dstb_attachment *att, struct dstb_poll *s)
 }
 
 /* Returns the next step for the reason of a standby. Needs the lock of the attachment. */
-enum dst_advice dstb_verdict_advice(const struct dstb_attachment *att)
+enum dst_advice dstb_readiness_advice(const struct dstb_attachment *att)
 {
-	if (!strcmp(att->reason, NO_ENTRANCE))
-		return DST_ADVICE_STANDBY_ENTRANCE;
+	if (!strcmp(att->reason, NO_FORWARD_EXPORT))
+		return DST_ADVICE_STANDBY_FORWARD_EXPORT;
 	if (!strcmp(att->reason, DEMOTED))
 		return DST_ADVICE_DEMOTED;
 	return strcmp(att->reason, NEEDS_NEWER) ? DST_ADVICE_NONE : DST_ADVICE_NEWER;
@@ -400,13 +401,13 @@ u16 dstb_primary_notes(struct dstb_node_set *set, enum dstb_others others)
 }
 
 /**
- * dstb_verdict_heard() - repeat the verdict of the standbys
+ * dstb_readiness_heard() - repeat the readiness of the standbys
  * @set:	the nodes of a volume that runs here
  *
  * Context: process.
  * Return: NULL if a standby could take over, or why none could.
  */
-const char *dstb_verdict_heard(struct dstb_node_set *set)
+const char *dstb_readiness_heard(struct dstb_node_set *set)
 {
 	struct dstb_report heard = dstb_watch_standbys(set);
 
