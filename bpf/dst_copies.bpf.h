@@ -2,7 +2,7 @@
 /*
  * The parameters and callbacks that all of DST's policies with copies share. To get them, include
  * this file, call dstb_copies_layout() in layout(), and put DSTB_COPIES_PARAMETERS and
- * DSTB_COPIES_CALLBACKS into DSTB_POLICY(). Its judge() calls dstb_copies_judge().
+ * DSTB_COPIES_CALLBACKS into DSTB_POLICY(). Its assess() calls dstb_copies_assess().
  * mirror.bpf.c does no more than that.
  */
 #ifndef _DST_COPIES_BPF_H
@@ -71,11 +71,12 @@ static __always_inline int dstb_copies_layout(struct dstb_layout_args *args)
 	return 0;
 }
 
-/* For judge(): returns the verdict that DST proposes, on the terms of the parameter slow. */
-static __always_inline int dstb_copies_judge(struct dstb_layout *layout, struct dstb_judge *judge)
+/* For assess(): returns the verdict that DST proposes, on the terms of the parameter slow. */
+static __always_inline int dstb_copies_assess(struct dstb_layout *layout,
+					      struct dstb_assess *assess)
 {
-	judge->copies = layout->priv[DSTB_PRIV_SLOW];
-	return judge->proposed;
+	assess->copies = layout->priv[DSTB_PRIV_SLOW];
+	return assess->proposed;
 }
 
 /* Leaves the choice of the copy to DST, and only sets the hedge. */

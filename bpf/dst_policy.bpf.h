@@ -262,7 +262,7 @@ static __always_inline typeof(name(0)) _dstb_##name(args)
 #define _DSTB_SEC_place		"struct_ops/place"
 #define _DSTB_SEC_pick_read	"struct_ops/pick_read"
 #define _DSTB_SEC_resync_next	"struct_ops/resync_next"
-#define _DSTB_SEC_judge		"struct_ops/judge"
+#define _DSTB_SEC_assess	"struct_ops/assess"
 #define _DSTB_SEC_io_error	"struct_ops/io_error"
 #define _DSTB_SEC_arbitrate	"struct_ops/arbitrate"
 #define _DSTB_SEC_tick		"struct_ops/tick"

@@ -22,9 +22,9 @@ int DSTB_PROG(place, mirror_place, struct dstb_layout *layout, struct dstb_place
 	return dstb_mirror_place(layout, where);
 }
 
-int DSTB_PROG(judge, mirror_judge, struct dstb_layout *layout, struct dstb_judge *judge)
+int DSTB_PROG(assess, mirror_assess, struct dstb_layout *layout, struct dstb_assess *assess)
 {
-	return dstb_copies_judge(layout, judge);
+	return dstb_copies_assess(layout, assess);
 }
 
 DSTB_POLICY(mirror,
@@ -33,4 +33,4 @@ DSTB_POLICY(mirror,
 	    DSTB_COPIES_CALLBACKS,
 	    .layout = (void *)mirror_layout,
 	    .place = (void *)mirror_place,
-	    .judge = (void *)mirror_judge);
+	    .assess = (void *)mirror_assess);

@@ -67,13 +67,14 @@ int DSTB_PROG(write_behind, sites_write_behind, struct dstb_layout *layout,
 	return DSTB_WRITE_BEHIND_ASYNC;
 }
 
-int DSTB_PROG(judge, sites_judge, struct dstb_layout *layout, struct dstb_judge *judge)
+int DSTB_PROG(assess, sites_assess, struct dstb_layout *layout, struct dstb_assess *assess)
 {
-	int verdict = dstb_copies_judge(layout, judge);
+	int verdict = dstb_copies_assess(layout, assess);
 
 	/* A distant copy is always slow. If it does not trail, there is a reason to wait for it. */
-	if (verdict == DSTB_JUDGE_SLOW && (layout->priv[SYNC] || !is_at_home(layout, judge->node)))
-		judge->copies = 0;
+	if (verdict == DSTB_ASSESS_SLOW &&
+	    (layout->priv[SYNC] || !is_at_home(layout, assess->node)))
+		assess->copies = 0;
 	return verdict;
 }
 
@@ -86,5 +87,5 @@ DSTB_POLICY(sites,
 	    DSTB_COPIES_CALLBACKS,
 	    .layout = (void *)sites_layout,
 	    .place = (void *)sites_place,
-	    .judge = (void *)sites_judge,
+	    .assess = (void *)sites_assess,
 	    .write_behind = (void *)sites_write_behind);

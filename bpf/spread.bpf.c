@@ -38,8 +38,16 @@ enum {
 enum spare { NO_SPARE, DISK, MACHINE, MOST };
 /* CROWDED is added to a lower rank, if the machine has a copy already; again for two shards. */
 enum rank {
-	SETTLED, LAGGING, BELOW_SHARE, ABOVE_SHARE, HAS_ROOM, RETIRED, RETIRED_ROOM, CROWDED,
-	GONE = 3 * CROWDED, UNFIT
+	SETTLED,
+	LAGGING,
+	BELOW_SHARE,
+	ABOVE_SHARE,
+	HAS_ROOM,
+	WANTS_REPLACEMENT,
+	REPLACED_ROOM,
+	CROWDED,
+	GONE = 3 * CROWDED,
+	UNFIT
 };
 
 static __always_inline __u64 share_of(struct dstb_layout_node node, bool weighted)
@@ -226,8 +234,8 @@ static __always_inline enum rank rank_of(struct dstb_layout *layout, struct dstb
 
 	if (node->flags & DSTB_VIEW_LEAVING)
 		return UNFIT;
-	if (node->flags & DSTB_VIEW_RETIRED && !node->absent_ms)
-		return holds ? RETIRED : node->free_slots ? RETIRED_ROOM : UNFIT;
+	if (node->flags & DSTB_VIEW_WANTS_REPLACEMENT && !node->absent_ms)
+		return holds ? WANTS_REPLACEMENT : node->free_slots ? REPLACED_ROOM : UNFIT;
 	if (holds && node->flags & DSTB_VIEW_IN_SYNC)
 		return healthy && used > share ? ABOVE_SHARE : SETTLED;
 	if (holds)
@@ -302,7 +310,7 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 		i = dstb_place_holder(where, k);
 		dstb_set_add(holds, i);
 		if (!(dstb_node(nodes, i)->flags & DSTB_VIEW_IN_SYNC) ||
-		    dstb_node(nodes, i)->flags & (DSTB_VIEW_LEAVING | DSTB_VIEW_RETIRED))
+		    dstb_node(nodes, i)->flags & (DSTB_VIEW_LEAVING | DSTB_VIEW_WANTS_REPLACEMENT))
 			healthy = false;
 	}
 	bpf_for(k, 0, layout->copies) {
@@ -328,12 +336,13 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 	return DSTB_PLACE_NAMED;
 }
 
-int DSTB_PROG(judge, spread_judge, struct dstb_layout *layout, struct dstb_judge *judge)
+int DSTB_PROG(assess, spread_assess, struct dstb_layout *layout, struct dstb_assess *assess)
 {
 	__u64 limit = layout->priv[RETIRE];
 
-	judge->retired = limit && (judge->retired || judge->errors + judge->strikes >= limit);
-	return dstb_copies_judge(layout, judge);
+	assess->wants_replacement =
+		limit && (assess->wants_replacement || assess->errors + assess->penalties >= limit);
+	return dstb_copies_assess(layout, assess);
 }
 
 DSTB_POLICY(spread,
@@ -349,4 +358,4 @@ DSTB_POLICY(spread,
 	    DSTB_COPIES_CALLBACKS,
 	    .layout = (void *)spread_layout,
 	    .place = (void *)spread_place,
-	    .judge = (void *)spread_judge);
+	    .assess = (void *)spread_assess);

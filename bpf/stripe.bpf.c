@@ -122,9 +122,9 @@ int DSTB_PROG(place, stripe_place, struct dstb_layout *layout, struct dstb_place
 	return DSTB_PLACE_NAMED;
 }
 
-int DSTB_PROG(judge, stripe_judge, struct dstb_layout *layout, struct dstb_judge *judge)
+int DSTB_PROG(assess, stripe_assess, struct dstb_layout *layout, struct dstb_assess *assess)
 {
-	return dstb_copies_judge(layout, judge);
+	return dstb_copies_assess(layout, assess);
 }
 
 DSTB_POLICY(stripe,
@@ -136,4 +136,4 @@ DSTB_POLICY(stripe,
 	    DSTB_COPIES_CALLBACKS,
 	    .layout = (void *)stripe_layout,
 	    .place = (void *)stripe_place,
-	    .judge = (void *)stripe_judge);
+	    .assess = (void *)stripe_assess);

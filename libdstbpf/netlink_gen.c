@@ -53,7 +53,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_EMULATES_ZEROES, "emulates-zeroes", NULL },
 	{ DST_A_NODE_FLAPPING, "flapping", NULL },
 	{ DST_A_NODE_SLOW, "slow", NULL },
-	{ DST_A_NODE_RETIRED, "retired", NULL },
+	{ DST_A_NODE_WANTS_REPLACEMENT, "wants-replacement", NULL },
 	{ DST_A_NODE_WAITS_FOR_ROOM, "waits-for-room", NULL },
 	{ DST_A_NODE_USED, "used", NULL },
 	{ DST_A_NODE_LEAVING, "leaving", NULL },
@@ -1204,8 +1204,8 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 		case DST_A_NODE_SLOW:
 			info->slow = true;
 			break;
-		case DST_A_NODE_RETIRED:
-			info->retired = true;
+		case DST_A_NODE_WANTS_REPLACEMENT:
+			info->wants_replacement = true;
 			break;
 		case DST_A_NODE_WAITS_FOR_ROOM:
 			info->waits_for_room = true;

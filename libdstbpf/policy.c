@@ -631,7 +631,7 @@ int dst_policy__unload(struct dst_handle *handle, const char *name,
 const char *dst_policy__callback_name(unsigned int n)
 {
 	static const char *const names[] = {
-		"layout", "place", "pick_read", "resync_next", "judge", "io_error",
+		"layout", "place", "pick_read", "resync_next", "assess", "io_error",
 		"arbitrate", "tick", "write_behind",
 	};
 

@@ -87,7 +87,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_PROVISIONING + 1] = {
 	[DST_A_NODE_EMULATES_ZEROES] = { .type = NLA_FLAG, },
 	[DST_A_NODE_FLAPPING] = { .type = NLA_FLAG, },
 	[DST_A_NODE_SLOW] = { .type = NLA_FLAG, },
-	[DST_A_NODE_RETIRED] = { .type = NLA_FLAG, },
+	[DST_A_NODE_WANTS_REPLACEMENT] = { .type = NLA_FLAG, },
 	[DST_A_NODE_WAITS_FOR_ROOM] = { .type = NLA_FLAG, },
 	[DST_A_NODE_USED] = { .type = NLA_U64, },
 	[DST_A_NODE_LEAVING] = { .type = NLA_FLAG, },

@@ -45,7 +45,7 @@
  * @active:	windows with chunks in flight
  * @bulk_ns:	when a chunk last ended
  * @request_ns:	when a timed request last began
- * @judged_ns:	when a request last counted for @round
+ * @assessed_ns: when a request last counted for @round
  * @rate:	bytes a second for bulk I/O, while the machine is busy
  * @turn_ns:	when the next chunk may be sent, at that rate
  * @hold_ns:	when the next hold is due
@@ -59,7 +59,7 @@ struct dstb_machine {
 	u32 active;
 	u64 bulk_ns;
 	u64 request_ns;
-	u64 judged_ns;
+	u64 assessed_ns;
 	u64 rate;
 	u64 turn_ns;
 	u64 hold_ns;
@@ -155,14 +155,14 @@ void dstb_throttle_sample_begins(const struct dstb_leg *leg, const struct dstb_s
 }
 
 /* A request has taken @ratio times its usual latency, beside bulk I/O. */
-static void judge(const struct dstb_throttle *throttle, u64 ratio, u64 now)
+static void assess(const struct dstb_throttle *throttle, u64 ratio, u64 now)
 {
 	struct dstb_machine *machine = READ_ONCE(throttle->machine);
 	struct dstb_mean *round = &machine->round;
 	unsigned long flags;
 
 	spin_lock_irqsave(&machine->lock, flags);
-	machine->judged_ns = now;
+	machine->assessed_ns = now;
 	if (throttle->sample->began_ns >= round->since_ns) {
 		round->sum += min_t(u64, ratio, 8 * ONE);
 		/* A new rate shows its effect only after a round trip. */
@@ -197,7 +197,7 @@ static void measure(struct dstb_throttle *throttle, const struct dstb_request *r
 		WRITE_ONCE(throttle->usual_ns[class_of(req)],
 			   usual ? usual - usual / 4 + min(took, 4 * usual) / 4 : took);
 	else if (usual)
-		judge(throttle, div64_u64(took * ONE, usual), now);
+		assess(throttle, div64_u64(took * ONE, usual), now);
 }
 
 /* The leg that it follows has ended after @ns. @flatters: DSTB_SAMPLE_FLATTERS. Any context. */
@@ -417,7 +417,7 @@ static void count_bytes(struct dstb_machine *machine, u32 bytes, u64 least_ns, u
 	machine->counted = 0;
 	machine->counted_ns = now;
 	/* Requests are too rare to be measured. The rate then grows until the link is full. */
-	if (!is_recent(machine->judged_ns, now, 2 * round_ns))
+	if (!is_recent(machine->assessed_ns, now, 2 * round_ns))
 		machine->rate = max(machine->rate, machine->achieved + machine->achieved / 2);
 }
 

@@ -171,7 +171,7 @@ bool dstb_admit_new_disk(struct dstb_node *node)
 {
 	uuid_t old = node->disk.uuid;
 
-	dstb_standing_forgive(node);
+	dstb_assessment_reset(node);
 	dstb_meta_call(node->set->meta_wq, replace_disk, node);
 	return !uuid_equal(&old, &node->disk.uuid);
 }

@@ -28,7 +28,7 @@ u32 dstb_recovery_flags(const struct dstb_node *node)
 	return dstb_node_pick_leg(node).flags | (dstb_node_is_up(node) ? DSTB_VIEW_HERE : 0) |
 	       (node->config.witness ? DSTB_VIEW_WITNESS : 0) |
 	       (dstb_node_has_mark(node, DSTB_MARK_ABANDONED) ? DSTB_VIEW_ABANDONED : 0) |
-	       (dstb_node_is_retired(node) ? DSTB_VIEW_RETIRED : 0) |
+	       (dstb_node_wants_replacement(node) ? DSTB_VIEW_WANTS_REPLACEMENT : 0) |
 	       (READ_ONCE(node->config.leaving) ? DSTB_VIEW_LEAVING : 0);
 }
 

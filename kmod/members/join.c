@@ -214,7 +214,7 @@ static enum dstb_join decide(struct dstb_node *node)
 	WRITE_ONCE(node->sync.put_off, by);
 	stranded = has_dead_source(node);
 	how = dstb_core_join(members->set->core, node->index,
-			     !by && !stranded && !dstb_standing_delays_resync(node) &&
+			     !by && !stranded && !dstb_assessment_delays_resync(node) &&
 			     !waits_for_room(node), &loss);
 	/* Under the lock, because the core has forgotten it now: has_unreported_loss(). */
 	if (loss)
@@ -372,7 +372,7 @@ void dstb_join_explain(struct dstb_node *node)
 	else if (!dstb_node_in_sync(node) && dstb_node_is_slow(node))
 		strscpy(reason, "connected; it is slow, so its resync waits until it is fast");
 	else if (!dstb_node_in_sync(node) && dstb_node_flaps(node) &&
-		 dstb_standing_delays_resync(node))
+		 dstb_assessment_delays_resync(node))
 		strscpy(reason,
 			"connected; it has stalled writes repeatedly, so its resync waits until it is steady");
 	else if (node->sync.put_off == DSTB_PUT_OFF_OPERATOR)

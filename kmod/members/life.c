@@ -182,7 +182,7 @@ static void lost(struct dstb_life *life)
 /* A node that keeps failing stays out of service. Its outages must still raise an alert. */
 static void lost_again(struct dstb_life *life)
 {
-	if (READ_ONCE(life->node->health.standing.verdict))
+	if (READ_ONCE(life->node->health.assessment.verdict))
 		lost(life);
 	else
 		reconnect(life);
@@ -266,7 +266,7 @@ static void suspend(struct dstb_life *life)
 static void resume(struct dstb_life *life)
 {
 	life->tries = 0;
-	dstb_standing_forgive(life->node);
+	dstb_assessment_reset(life->node);
 	dstb_room_found(life->node, NULL);
 	wait_for_node(life);
 	connect_node(life);

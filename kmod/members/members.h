@@ -386,12 +386,12 @@ unsigned long dstb_quiesce_left(struct dstb_members *members);
 void dstb_relocate(struct dstb_node *node, const struct dstb_location *to);
 bool dstb_relocate_if_own(struct dstb_node *node, const struct dstb_location *to);
 
-/* standing.c */
-u32 dstb_standing_rate_sample(const struct dstb_leg *leg);
-void dstb_standing_watch(struct dstb_members *members);
-bool dstb_standing_delays_resync(const struct dstb_node *node);
-void dstb_standing_new_policy(struct dstb_node_set *set);
-void dstb_standing_forgive(struct dstb_node *node);
+/* assessment.c */
+u32 dstb_assessment_rate_sample(const struct dstb_leg *leg);
+void dstb_assessment_watch(struct dstb_members *members);
+bool dstb_assessment_delays_resync(const struct dstb_node *node);
+void dstb_assessment_new_policy(struct dstb_node_set *set);
+void dstb_assessment_reset(struct dstb_node *node);
 
 /* store.c */
 bool dstb_store_records(struct dstb_members *members);

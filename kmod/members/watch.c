@@ -359,7 +359,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	if (READ_ONCE(node->sync.put_off) == DSTB_PUT_OFF_POLICY ||
 	    dstb_node_has_mark(node, DSTB_MARK_PARTIAL))
 		dstb_nodes_kick_commit(node->set);
-	flaps = READ_ONCE(node->health.standing.conduct.stalls) && dstb_node_is_ready(node) &&
+	flaps = READ_ONCE(node->health.assessment.history.stalls) && dstb_node_is_ready(node) &&
 		dstb_node_flaps(node);
 	hangs = (disk_ms >= limit && !(timeout_ms && remote)) || flaps;
 	hangs &= disk_ms >= DSTB_HUNG_MS || !node->ep->patient;
@@ -403,7 +403,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 		for (i = 0; (node = dstb_nodes_at(members->set, i)); i++)
 			dstb_endpoint_measure_silence(node->ep);
 	dstb_write_behind_watch(members);
-	dstb_standing_watch(members);
+	dstb_assessment_watch(members);
 	watch_extent_locks(members);
 	mutex_lock(&members->set->nodes_lock);
 	rcu_read_lock();

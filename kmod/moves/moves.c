@@ -67,7 +67,7 @@ static bool needs_healing(struct dstb_node_set *set)
 	for (i = 0; i < set->nr_data; i++)
 		if (set->map.used[i] &&
 		    (!dstb_node_keeps_up(set->nodes[i]) || set->nodes[i]->config.leaving ||
-		     dstb_node_is_retired(set->nodes[i])))
+		     dstb_node_wants_replacement(set->nodes[i])))
 			needs = true;
 	spin_unlock_irq(&set->lock);
 	return needs;

@@ -80,7 +80,7 @@ static bool needs_healing(const struct dstb_moves *moves, u32 extent)
 		node = holder(moves, &entry, i);
 		kept = (!works(node) || entry.nr > map->geo.copies) && entry.written &&
 		       dstb_suspect_needs_holder(moves->members->wi, extent, node->index);
-		if ((!works(node) || dstb_node_is_retired(node)) && !kept)
+		if ((!works(node) || dstb_node_wants_replacement(node)) && !kept)
 			return true;
 		spare += !kept;
 	}
@@ -234,7 +234,7 @@ static void put_off(struct dstb_moves *moves, u32 extent, struct dstb_node *node
 	}
 	moves->pass->waits = true;
 	if (dstb_node_is_slow(node))
-		WRITE_ONCE(node->health.standing.holds_pass, true);
+		WRITE_ONCE(node->health.assessment.holds_pass, true);
 	dstb_moves_explain(moves, "extents wait until node %u is in sync%s",
 			   node->number,
 			   dstb_node_is_async_copy(node) ?

@@ -11,7 +11,7 @@
 static bool slows_writes(const struct dstb_node *node)
 {
 	/* An old value only costs one sample. */
-	return data_race(node->health.standing.conduct.slowed_ms) && !dstb_node_in_sync(node);
+	return data_race(node->health.assessment.history.slowed_ms) && !dstb_node_in_sync(node);
 }
 
 /* A backlog sends a copy of the heartbeat's leg. */

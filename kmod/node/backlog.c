@@ -282,7 +282,7 @@ static bool must_wait(const struct dstb_backlog *backlog, const struct dstb_leg 
 	if (backlog->mode != DSTB_BACKLOG_ON)
 		return backlog->mode == DSTB_BACKLOG_DRAINING;
 	if (req->op == REQ_OP_READ)
-		return backlog->retired < leg->after;
+		return backlog->wants_replacement < leg->after;
 	/* The resync has waited for room before it locked its region, but that may be large. */
 	return req->internal && !req->unmapped && is_data(leg) && !slows_writes(leg->node) &&
 	       backlog->bytes > READ_ONCE(backlog->limit) / 4 * 3;
@@ -543,7 +543,7 @@ static bool retire_one(struct dstb_backlog *backlog)
 	if (entry && entry->ended) {
 		list_del(&entry->list);
 		backlog->nr_sent--;
-		backlog->retired++;
+		backlog->wants_replacement++;
 		backlog->advanced = jiffies;
 		count_drained(&backlog->drain, &entry->req);
 		WRITE_ONCE(backlog->bytes, backlog->bytes - entry->bytes);
@@ -839,7 +839,7 @@ static void drop_all(struct dstb_node *node)
 		list_splice_init(&backlog->entries, &backlog->dropped);
 		backlog->next = NULL;
 		backlog->nr_sent = 0;
-		backlog->retired = backlog->added;
+		backlog->wants_replacement = backlog->added;
 		WRITE_ONCE(backlog->bytes, 0);
 		WRITE_ONCE(backlog->meta_bytes, 0);
 		kick(backlog);

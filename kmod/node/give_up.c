@@ -334,9 +334,9 @@ static bool fail_member(struct dstb_node *node, u32 extent)
 		return false;
 	/* It returns at once, for its last copies. It must not hold up the other extents again. */
 	if (!spare) {
-		dstb_judge_distrust(&node->health.standing.conduct);
-		WRITE_ONCE(node->health.standing.verdict, DSTB_JUDGE_FLAPS);
-		node->health.standing.on_probation = true;
+		dstb_assess_mark_flapping(&node->health.assessment.history);
+		WRITE_ONCE(node->health.assessment.verdict, DSTB_ASSESS_FLAPS);
+		node->health.assessment.in_hold_down = true;
 	}
 	return true;
 }

@@ -21,7 +21,7 @@
 #include "node/space.h"
 #include "node/write_behind.h"
 #include "node/unanswered.h"
-#include "policy/judge.h"
+#include "policy/assess.h"
 
 struct dstb_life;
 struct dstb_node;
@@ -137,25 +137,25 @@ struct dstb_heartbeat {
 };
 
 /**
- * struct dstb_standing - how a node is judged: members/standing.c. Under set->lock
- * @conduct:	its history
- * @verdict:	enum dstb_judge_verdict. Read anywhere
- * @on_probation: its resync waits
+ * struct dstb_node_assessment - how a node is judged: members/assessment.c. Under set->lock
+ * @history:	its history
+ * @verdict:	enum dstb_assess_verdict. Read anywhere
+ * @in_hold_down: its resync waits
  * @holds_pass:	the operator's pass has waited for it while it was slow. Any context
  * @slows_writes: it is slow, and writes wait for it all the same. Read anywhere
- * @retired:	the policy expects its disk to die. Read anywhere
- * @forgiven:	its errors that no longer count
- * @judged:	jiffies of the last verdict; 0 before the first
+ * @wants_replacement: the policy expects its disk to die. Read anywhere
+ * @ignored_errors: its errors that no longer count
+ * @assessed:	jiffies of the last verdict; 0 before the first
  */
-struct dstb_standing {
-	struct dstb_conduct conduct;
+struct dstb_node_assessment {
+	struct dstb_fault_history history;
 	u8 verdict;
-	bool on_probation;
+	bool in_hold_down;
 	bool holds_pass;
 	bool slows_writes;
-	bool retired;
-	u32 forgiven;
-	unsigned long judged;
+	bool wants_replacement;
+	u32 ignored_errors;
+	unsigned long assessed;
 };
 
 /**
@@ -163,13 +163,13 @@ struct dstb_standing {
  * @absent_since: jiffies at which it last stopped being ready. Under set->lock
  * @behind_ms:	its earlier absences since it was last in sync. Under set->lock
  * @outages:	how often it was lost while in service or flapping. Counted by its worker
- * @standing:	what follows from all that
+ * @assessment:	what follows from all that
  */
 struct dstb_node_health {
 	unsigned long absent_since;
 	u64 behind_ms;
 	u32 outages;
-	struct dstb_standing standing;
+	struct dstb_node_assessment assessment;
 };
 
 /* Who keeps a whole copy from its resync. */
@@ -486,19 +486,19 @@ static inline bool dstb_room_is_due(const struct dstb_node *node)
 /* Returns true if the node is given up, or is about to be, because it is slow. Any context. */
 static inline bool dstb_node_is_slow(const struct dstb_node *node)
 {
-	return READ_ONCE(node->health.standing.verdict) == DSTB_JUDGE_SLOW;
+	return READ_ONCE(node->health.assessment.verdict) == DSTB_ASSESS_SLOW;
 }
 
 /* Returns true if the node has held up writes so often that they no longer wait for it. */
 static inline bool dstb_node_flaps(const struct dstb_node *node)
 {
-	return READ_ONCE(node->health.standing.verdict) == DSTB_JUDGE_FLAPS;
+	return READ_ONCE(node->health.assessment.verdict) == DSTB_ASSESS_FLAPS;
 }
 
 /* Returns true if the policy expects the disk of the node to die. Any context. */
-static inline bool dstb_node_is_retired(const struct dstb_node *node)
+static inline bool dstb_node_wants_replacement(const struct dstb_node *node)
 {
-	return READ_ONCE(node->health.standing.retired);
+	return READ_ONCE(node->health.assessment.wants_replacement);
 }
 
 /* Returns true if the legs of the node go through its backlog. */

@@ -80,7 +80,7 @@ struct dstb_drain {
  * @next:	the first entry that was not sent, or NULL
  * @nr_sent:	entries before @next
  * @added:	counts the entries that were added
- * @retired:	counts those that have left it
+ * @wants_replacement: counts those that have left it
  * @bytes:	memory of the entries
  * @meta_bytes:	the part of @bytes that has not waited for room
  * @limit:	the most that @bytes may be. Set by the watch
@@ -106,7 +106,7 @@ struct dstb_backlog {
 	struct dstb_backlog_entry *next;
 	u32 nr_sent;
 	u64 added;
-	u64 retired;
+	u64 wants_replacement;
 	u64 bytes;
 	u64 meta_bytes;
 	u64 limit;

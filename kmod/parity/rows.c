@@ -69,8 +69,8 @@ static bool is_retry(const struct dstb_rows *s, const struct dstb_row_leg *leg)
 }
 
 /* Returns 0; -EAGAIN if the node has left, or may have; or the error of its disk. */
-static int judge_leg(struct dstb_rows *s, const struct dstb_meta_io *mio,
-		     const struct dstb_row_leg *leg)
+static int assess_leg(struct dstb_rows *s, const struct dstb_meta_io *mio,
+		      const struct dstb_row_leg *leg)
 {
 	if (mio->status == BLK_STS_TRANSPORT || mio->status == BLK_STS_RESOURCE)
 		return -EAGAIN;
@@ -91,7 +91,7 @@ static void end_leg(struct dstb_rows *s, const struct dstb_meta_io *mio,
 {
 	u32 nr = mio->nr_sectors / DST_DISK_ROW, holder = BIT(leg->holder);
 	struct dstb_row *row = &s->all[leg->first], *end = row + nr;
-	int err = judge_leg(s, mio, leg);
+	int err = assess_leg(s, mio, leg);
 
 	for (; row < end; row++) {
 		if (!err) {

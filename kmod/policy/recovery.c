@@ -86,30 +86,30 @@ int dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *
 }
 
 /**
- * dstb_ask_judge() - ask whether writes wait for a node
+ * dstb_ask_assess() - ask whether writes wait for a node
  * @binding:	the binding
  * @question:	describes the node. Its outputs are preset, and are valid afterwards
  *
  * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
  * Return: the verdict of the policy, or the proposed one.
  */
-enum dstb_judge_verdict dstb_ask_judge(struct dstb_binding *binding, struct dstb_judge *question)
+enum dstb_assess_verdict dstb_ask_assess(struct dstb_binding *binding, struct dstb_assess *question)
 {
-	const struct dstb_judge preset = *question;
+	const struct dstb_assess preset = *question;
 	struct dstb_draft *live;
 	int answer = -1;
 
 	rcu_read_lock();
 	live = rcu_dereference(binding->live);
-	if (live && live->ops->judge)
-		answer = live->ops->judge(&live->layout, question);
+	if (live && live->ops->assess)
+		answer = live->ops->assess(&live->layout, question);
 	rcu_read_unlock();
-	if (answer > DSTB_JUDGE_SLOW)
-		dstb_recovery_fault(binding, "judge", answer, "no verdict");
+	if (answer > DSTB_ASSESS_SLOW)
+		dstb_recovery_fault(binding, "assess", answer, "no verdict");
 	else if (question->copies > DSTB_MAX_LEGS)
-		dstb_recovery_fault(binding, "judge", question->copies, "too many copies");
-	else if (question->probation_ms > DSTB_PROBATION_MAX)
-		dstb_recovery_fault(binding, "judge", question->probation_ms,
+		dstb_recovery_fault(binding, "assess", question->copies, "too many copies");
+	else if (question->hold_down_ms > DSTB_HOLD_DOWN_MAX)
+		dstb_recovery_fault(binding, "assess", question->hold_down_ms,
 				    "a time that is too long");
 	else
 		return answer >= 0 ? answer : preset.proposed;

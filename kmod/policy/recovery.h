@@ -15,7 +15,8 @@ void dstb_recovery_fault(struct dstb_binding *binding, const char *callback, s64
 			 const char *wrong);
 bool dstb_has_callback(struct dstb_binding *binding, size_t offset);
 int dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *next);
-enum dstb_judge_verdict dstb_ask_judge(struct dstb_binding *binding, struct dstb_judge *question);
+enum dstb_assess_verdict dstb_ask_assess(struct dstb_binding *binding,
+					 struct dstb_assess *question);
 int dstb_ask_io_error(struct dstb_binding *binding, struct dstb_io_error *error);
 bool dstb_ask_arbitrate(struct dstb_binding *binding, struct dstb_arbitrate *question);
 enum dstb_write_behind_verdict dstb_ask_write_behind(struct dstb_binding *binding,

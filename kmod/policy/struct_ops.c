@@ -28,13 +28,13 @@
 #define IN_PLACE	BIT(1)
 #define IN_PICK_READ	BIT(2)
 #define IN_RESYNC_NEXT	BIT(3)
-#define IN_JUDGE	BIT(4)
+#define IN_ASSESS	BIT(4)
 #define IN_IO_ERROR	BIT(5)
 #define IN_ARBITRATE	BIT(6)
 #define IN_TICK		BIT(7)
 #define IN_WRITE_BEHIND	BIT(8)
 
-#define IN_RECOVERY	(IN_RESYNC_NEXT | IN_JUDGE | IN_IO_ERROR | IN_ARBITRATE | IN_TICK | \
+#define IN_RECOVERY	(IN_RESYNC_NEXT | IN_ASSESS | IN_IO_ERROR | IN_ARBITRATE | IN_TICK | \
 			 IN_WRITE_BEHIND)
 
 static const struct callback {
@@ -46,7 +46,7 @@ static const struct callback {
 	{ MEMBER(place),	IN_PLACE },
 	{ MEMBER(pick_read),	IN_PICK_READ },
 	{ MEMBER(resync_next),	IN_RESYNC_NEXT },
-	{ MEMBER(judge),	IN_JUDGE },
+	{ MEMBER(assess),	IN_ASSESS },
 	{ MEMBER(io_error),	IN_IO_ERROR },
 	{ MEMBER(arbitrate),	IN_ARBITRATE },
 	{ MEMBER(tick),		IN_TICK },
@@ -66,7 +66,7 @@ BTF_ID_LIST_SINGLE(layout_args_id, struct, dstb_layout_args)
 BTF_ID_LIST_SINGLE(pick_id, struct, dstb_pick)
 BTF_ID_LIST_SINGLE(tick_id, struct, dstb_tick)
 BTF_ID_LIST_SINGLE(resync_next_id, struct, dstb_resync_next)
-BTF_ID_LIST_SINGLE(judge_id, struct, dstb_judge)
+BTF_ID_LIST_SINGLE(assess_id, struct, dstb_assess)
 BTF_ID_LIST_SINGLE(io_error_id, struct, dstb_io_error)
 BTF_ID_LIST_SINGLE(write_behind_id, struct, dstb_write_behind)
 
@@ -397,9 +397,9 @@ static int struct_access(struct bpf_verifier_log *log, const struct bpf_reg_stat
 	else if (id == resync_next_id[0])
 		writable = inside(off, size, offsetof(struct dstb_resync_next, region),
 				  offsetofend(struct dstb_resync_next, pause_ms));
-	else if (id == judge_id[0])
-		writable = inside(off, size, offsetof(struct dstb_judge, copies),
-				  offsetofend(struct dstb_judge, retired));
+	else if (id == assess_id[0])
+		writable = inside(off, size, offsetof(struct dstb_assess, copies),
+				  offsetofend(struct dstb_assess, wants_replacement));
 	else if (id == io_error_id[0])
 		writable = inside(off, size, offsetof(struct dstb_io_error, retry_ms),
 				  offsetofend(struct dstb_io_error, retry_ms));
@@ -590,7 +590,7 @@ static int dstb_policy_ops__resync_next(struct dstb_layout *layout, struct dstb_
 	return 0;
 }
 
-static int dstb_policy_ops__judge(struct dstb_layout *layout, struct dstb_judge *judge)
+static int dstb_policy_ops__assess(struct dstb_layout *layout, struct dstb_assess *assess)
 {
 	return 0;
 }
@@ -620,7 +620,7 @@ static struct dstb_policy_ops stubs = {
 	.place = dstb_policy_ops__place,
 	.pick_read = dstb_policy_ops__pick_read,
 	.resync_next = dstb_policy_ops__resync_next,
-	.judge = dstb_policy_ops__judge,
+	.assess = dstb_policy_ops__assess,
 	.io_error = dstb_policy_ops__io_error,
 	.arbitrate = dstb_policy_ops__arbitrate,
 	.tick = dstb_policy_ops__tick,

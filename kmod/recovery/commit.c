@@ -187,7 +187,7 @@ static bool has_source(const struct dstb_core *core)
 	u32 i;
 
 	for (i = 0; i < core->record.nr; i++)
-		if (dstb_record_standing(&core->record, i) && core->members[i].link)
+		if (dstb_record_rank(&core->record, i) && core->members[i].link)
 			return true;
 	return false;
 }
@@ -346,7 +346,7 @@ static void count_promises(struct dstb_core *core)
 		if (m->marks & DSTB_MARK_PROMISED)
 			dstb_votes_add(&votes, &core->record, i);
 		/* Another writer respects a survivor only if its disk says that it is one. */
-		if (dstb_record_standing(&core->record, i) && !(m->marks & DSTB_MARK_SURVIVOR))
+		if (dstb_record_rank(&core->record, i) && !(m->marks & DSTB_MARK_SURVIVOR))
 			on_disk &= !dstb_gen_before(m->gen, core->record.gen);
 		if (m->marks & DSTB_MARK_PROMISED || dstb_record_is_witness(&core->record, i))
 			continue;

@@ -159,11 +159,11 @@ static bool has_copy(struct dstb_election *e, const struct dstb_record *record,
 	u32 top = 0, all = 0, there = 0, i, k;
 
 	for (k = 0; k < entry->nr; k++)
-		if (dstb_record_standing(record, dstb_slot_node(entry->slots[k])) > top)
-			top = dstb_record_standing(record, dstb_slot_node(entry->slots[k]));
+		if (dstb_record_rank(record, dstb_slot_node(entry->slots[k])) > top)
+			top = dstb_record_rank(record, dstb_slot_node(entry->slots[k]));
 	for (k = entry->nr; top && k--;) {
 		i = dstb_slot_node(entry->slots[k]);
-		if (dstb_record_standing(record, i) != top)
+		if (dstb_record_rank(record, i) != top)
 			continue;
 		all |= 1U << k;
 		if (e->found[i] >= DSTB_FOUND_VOTER)
@@ -187,7 +187,7 @@ static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_r
 	for (i = record->nr; i--;) {
 		there[i] = e->found[i] >= DSTB_FOUND_BEHIND ||
 			   (!map && record->entries[i].rank && e->found[i] == DSTB_FOUND_VOTER);
-		if (!there[i] && dstb_record_standing(record, i))
+		if (!there[i] && dstb_record_rank(record, i))
 			e->culprit = i;
 	}
 	if (covers(map, there, record->nr, DSTB_ANY_NODE))

@@ -13,19 +13,19 @@
  */
 #include "recovery/core.h"
 
-static u32 standing(const struct dstb_core *core, u32 i)
+static u32 effective_rank(const struct dstb_core *core, u32 i)
 {
 	return core->members[i].data == DSTB_DATA_IN_SYNC ? DSTB_RANK_IN_SYNC :
 							    core->members[i].rank;
 }
 
-static u32 top_standing(const struct dstb_core *core, const struct dstb_extent *entry)
+static u32 top_effective_rank(const struct dstb_core *core, const struct dstb_extent *entry)
 {
 	u32 top = 0, k;
 
 	for (k = 0; k < entry->nr; k++)
-		if (standing(core, dstb_slot_node(entry->slots[k])) > top)
-			top = standing(core, dstb_slot_node(entry->slots[k]));
+		if (effective_rank(core, dstb_slot_node(entry->slots[k])) > top)
+			top = effective_rank(core, dstb_slot_node(entry->slots[k]));
 	return top;
 }
 
@@ -39,7 +39,8 @@ static u32 top_standing(const struct dstb_core *core, const struct dstb_extent *
  */
 bool dstb_core_is_current(const struct dstb_core *core, const struct dstb_extent *entry, u32 i)
 {
-	return standing(core, i) && standing(core, i) == top_standing(core, entry);
+	return effective_rank(core, i) &&
+	       effective_rank(core, i) == top_effective_rank(core, entry);
 }
 
 /* Returns true if holder @i is not in sync, but has the last current copy of an extent. */

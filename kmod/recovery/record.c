@@ -123,7 +123,7 @@ void dstb_votes_add(struct dstb_votes *votes, const struct dstb_record *record, 
 	votes->members++;
 	votes->all += record->entries[i].votes;
 	votes->old += record->entries[i].votes_before;
-	votes->current_data += !!dstb_record_standing(record, i);
+	votes->current_data += !!dstb_record_rank(record, i);
 }
 
 /* Counts all members, and the one that a pending change has removed. */

@@ -187,7 +187,7 @@ static inline bool dstb_record_quiesces(const struct dstb_record *record, u32 i)
 #define DSTB_RANK_IN_SYNC	0x100U
 
 /* Among the holders of an extent, those with the highest result have its current data. 0: none. */
-static inline u32 dstb_record_standing(const struct dstb_record *record, u32 i)
+static inline u32 dstb_record_rank(const struct dstb_record *record, u32 i)
 {
 	return dstb_record_in_sync(record, i) ? DSTB_RANK_IN_SYNC : record->entries[i].rank;
 }

@@ -61,7 +61,7 @@ bool dstb_core_needs_vote_of(const struct dstb_core *core, u32 leaving)
  */
 bool dstb_core_may_change(const struct dstb_core *core, u32 leaving)
 {
-	if (leaving < core->record.nr && dstb_record_standing(&core->record, leaving))
+	if (leaving < core->record.nr && dstb_record_rank(&core->record, leaving))
 		return false;
 	return core->phase == DSTB_COMMITTED && !core->record.nr_before &&
 	       !dstb_core_sync_changed(core) && !dstb_core_votes_missing(core, leaving) &&

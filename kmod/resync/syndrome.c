@@ -73,7 +73,7 @@ static bool has_sector_holder(const struct findings *f, const struct dstb_row *r
 	return false;
 }
 
-static int judge(struct findings *f, const struct dstb_row *row)
+static int assess(struct findings *f, const struct dstb_row *row)
 {
 	const struct dstb_rows *s = f->copier->rows;
 	const struct dstb_extent *entry = &f->h.entry;
@@ -126,7 +126,7 @@ static int scrub_with(struct findings *f, u32 holders)
 		if (!dstb_row_has_differed(row) &&
 		    has_sector_holder(f, row, holders & ~(row->done | row->bad)))
 			__set_bit(row - s->all, f->unheard);
-		err = judge(f, row);
+		err = assess(f, row);
 	}
 	return err;
 }

@@ -130,7 +130,7 @@ static bool was_stopped(struct dstb_sync *sync)
 }
 
 /* Blames a copy for its sectors that lost against @quorum votes, and repairs them if asked to. */
-static int judge_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
+static int assess_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
 {
 	struct dstb_node *node = node_of(run, leg);
 	struct dstb_sync *sync = run->sync;
@@ -243,7 +243,7 @@ static int resolve(const struct run *run)
 	err = source < 0 ? find_candidates(run) : read_copy(run, source, run->copier->from);
 	err = err ?: count_votes(run);
 	for_each_copy(leg, run)
-		err = err ?: judge_copy(run, leg, quorum, repair);
+		err = err ?: assess_copy(run, leg, quorum, repair);
 	err = err ?: note_mismatches(run, quorum, repair);
 	if (!err)
 		count_differences(run, quorum, repair);

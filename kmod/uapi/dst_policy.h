@@ -31,7 +31,7 @@
 #define DSTB_VIEW_LEAVING	(1U << 4)	/* is being removed, and must get no extent */
 #define DSTB_VIEW_ABANDONED	(1U << 5)	/* the operator has given it up; it has no data */
 #define DSTB_VIEW_FAR		(1U << 6)	/* much farther away than the nearest copy */
-#define DSTB_VIEW_RETIRED	(1U << 7)	/* judge() expects its disk to die */
+#define DSTB_VIEW_WANTS_REPLACEMENT	(1U << 7)	/* assess() expects its disk to die */
 
 /**
  * struct dstb_layout_node - a node in the layout
@@ -245,63 +245,64 @@ struct dstb_resync_next {
 	__u64 time;
 };
 
-#define DSTB_PROBATION_MAX	3600000	/* ms */
+#define DSTB_HOLD_DOWN_MAX	3600000	/* ms */
 
-/* The result of judge(). */
-enum dstb_judge_verdict {
-	DSTB_JUDGE_WAIT = 0,	/* writes wait for the node; if it is lost, for its grace time */
-	DSTB_JUDGE_FLAPS = 1,	/* it is given up at its next stall or loss, even in a pair */
-	DSTB_JUDGE_SLOW = 2,	/* it is given up now, and gets only a test write each second */
+/* The result of assess(). */
+enum dstb_assess_verdict {
+	DSTB_ASSESS_WAIT = 0,	/* writes wait for the node; if it is lost, for its grace time */
+	DSTB_ASSESS_FLAPS = 1,	/* it is given up at its next stall or loss, even in a pair */
+	DSTB_ASSESS_SLOW = 2,	/* it is given up now, and gets only a test write each second */
 };
 
-#define DSTB_JUDGE_CONNECTED	(1U << 0)	/* its link is up, and it answers */
-#define DSTB_JUDGE_SERVES	(1U << 1)	/* it gets the writes */
-#define DSTB_JUDGE_HOLDS	(1U << 2)	/* it has extents */
-#define DSTB_JUDGE_WHOLE	(1U << 3)	/* its copy is in sync, or only old */
-#define DSTB_JUDGE_STALLS	(1U << 4)	/* it has been silent or lost for seconds */
-#define DSTB_JUDGE_UNREACHABLE	(1U << 5)	/* its link is down, or PINGs get no answer */
+#define DSTB_ASSESS_CONNECTED	(1U << 0)	/* its link is up, and it answers */
+#define DSTB_ASSESS_SERVES	(1U << 1)	/* it gets the writes */
+#define DSTB_ASSESS_HOLDS	(1U << 2)	/* it has extents */
+#define DSTB_ASSESS_WHOLE	(1U << 3)	/* its copy is in sync, or only old */
+#define DSTB_ASSESS_STALLS	(1U << 4)	/* it has been silent or lost for seconds */
+#define DSTB_ASSESS_UNREACHABLE	(1U << 5)	/* its link is down, or PINGs get no answer */
 
 /**
- * struct dstb_judge - the argument of judge(): how well a node keeps up, and its history
+ * struct dstb_assess - the argument of assess(): how well a node keeps up, and its history
  * @node:	in: index of the node
  * @nr_nodes:	in: nodes of the volume, witnesses included
  * @write_ns:	in: moving average of the time that its writes take, or its flushes if that is more
  * @waiting_ns:	in: for how long it has now kept a request waiting without progress, or 0
  * @others_ns:	in: the larger of these two for the second fastest other copy in sync; or, if that
  *		is more, for the second fastest of those that have got writes as lately as this node
- * @flags:	in: DSTB_JUDGE_CONNECTED and those after it
- * @strikes:	in: how often it has lately stalled writes, or has become slow
+ * @flags:	in: DSTB_ASSESS_CONNECTED and those after it
+ * @penalties:	in: how often it has lately stalled writes, or has become slow
  * @errors:	in: errors of its disk since the volume has started, or the node was last resumed
  * @steady_ms:	in: for how long it has shown no trouble
- * @verdict:	in: the enum dstb_judge_verdict that it has now
+ * @verdict:	in: the enum dstb_assess_verdict that it has now
  * @proposed:	in: the one that DST would give it
- * @copies:	out: DSTB_JUDGE_SLOW holds only while each of its extents has so many other copies
+ * @copies:	out: DSTB_ASSESS_SLOW holds only while each of its extents has so many other copies
  *		in sync: 1..DSTB_MAX_LEGS, or 0 for never. Preset to 2
- * @probation_ms: out: with DSTB_JUDGE_FLAPS, its resync waits until @steady_ms has reached this:
- *		0..DSTB_PROBATION_MAX. Preset to what its strikes call for
- * @retired:	out: not 0 gives it DSTB_VIEW_RETIRED. It stays in service, DST tells the operator,
- *		and asks place() about its extents each minute. Preset to the last answer
+ * @hold_down_ms: out: with DSTB_ASSESS_FLAPS, its resync waits until @steady_ms has reached this:
+ *		0..DSTB_HOLD_DOWN_MAX. Preset to what its penalties call for
+ * @wants_replacement: out: not 0 gives it DSTB_VIEW_WANTS_REPLACEMENT. It stays in service, DST
+ *		tells the operator, and asks place() about its extents each minute. Preset to the
+ *		last answer
  * @reserved:	0
  * @delay_ns:	in: @write_ns, but at most what a write or a flush has waited for it since the last
  *		call. So 0 while the volume is idle. Just @write_ns if the node gets no writes
  *
  * dstb_member_view() describes a node, including the latency of its reads.
  */
-struct dstb_judge {
+struct dstb_assess {
 	__u32 node;
 	__u32 nr_nodes;
 	__u64 write_ns;
 	__u64 waiting_ns;
 	__u64 others_ns;
 	__u32 flags;
-	__u32 strikes;
+	__u32 penalties;
 	__u32 errors;
 	__u32 steady_ms;
 	__u32 verdict;
 	__u32 proposed;
 	__u32 copies;
-	__u32 probation_ms;
-	__u32 retired;
+	__u32 hold_down_ms;
+	__u32 wants_replacement;
 	__u32 reserved;
 	__u64 delay_ns;
 };
@@ -478,13 +479,14 @@ struct dstb_policy_ops {
 	 */
 	int (*resync_next)(struct dstb_layout *layout, struct dstb_resync_next *next);
 	/**
-	 * @judge: Has the last word on a slow or flapping node. Called about once a second for each
+	 * @assess: Has the last word on a slow or flapping node. Called about once a second for
+	 *		each
 	 * node with data, unless it trails. DST waits for a node all the same while the volume
 	 * needs its vote or its copy.
-	 * Return: enum dstb_judge_verdict, or a negative number for the proposed one. The outputs
+	 * Return: enum dstb_assess_verdict, or a negative number for the proposed one. The outputs
 	 * count in both cases.
 	 */
-	int (*judge)(struct dstb_layout *layout, struct dstb_judge *judge);
+	int (*assess)(struct dstb_layout *layout, struct dstb_assess *assess);
 	/**
 	 * @io_error: Decides how to handle a disk error.
 	 *

@@ -107,7 +107,7 @@ bool dstb_leave_out_heard(struct assembly *as, u32 ms)
 }
 
 /* Returns the error of an attempt that has failed with @err, given the nodes that it left out. */
-int dstb_judge_refusal(const struct assembly *as, int err, struct dstb_errmsg *errmsg)
+int dstb_assess_refusal(const struct assembly *as, int err, struct dstb_errmsg *errmsg)
 {
 	u32 i;
 

@@ -586,7 +586,7 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 	as.labels = kcalloc(as.nr, sizeof(*as.labels), GFP_KERNEL);
 	err = as.labels && error ? assemble(&as, cfg, errmsg) : -ENOMEM;
 	if (err)
-		err = dstb_judge_refusal(&as, err, errmsg);
+		err = dstb_assess_refusal(&as, err, errmsg);
 	if (err && as.best && !cfg->rescue.dry_run)
 		dstb_store_later_forks(&as);
 	kfree(as.labels);

@@ -90,8 +90,8 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 	/* The last copy stays in service although its disk fails. It may need a new open. */
 	if (dstb_node_is_ready(node) && READ_ONCE(node->disk.failing))
 		dstb_life_suspend(node);
-	if (dstb_node_is_ready(node) && dstb_node_is_retired(node)) {
-		dstb_standing_forgive(node);
+	if (dstb_node_is_ready(node) && dstb_node_wants_replacement(node)) {
+		dstb_assessment_reset(node);
 		return 0;
 	}
 	if (dstb_node_is_ready(node))

@@ -238,7 +238,7 @@ static void excuse_missing(struct dstb_change *c)
 		c->vol->members.super->nodes[i].excused = begins && i != c->added &&
 			!dstb_node_is_whole(node) &&
 			(!dstb_node_is_up(node) || c->added != DSTB_NO_NODE ||
-			 READ_ONCE(node->health.standing.verdict));
+			 READ_ONCE(node->health.assessment.verdict));
 	}
 }
 
@@ -289,7 +289,7 @@ void dstb_relayout_applied(struct dstb_change *c)
 	struct dstb_super *super = vol->members.super;
 
 	if (c->map && strcmp(super->policy, c->draft->policy))
-		dstb_standing_new_policy(&vol->set);
+		dstb_assessment_new_policy(&vol->set);
 	WRITE_ONCE(super->mode,
 		   (super->mode & ~DST_DISK_MOVING) | (c->moving ? DST_DISK_MOVING : 0));
 	if (c->map) {

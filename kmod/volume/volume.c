@@ -320,7 +320,7 @@ static const struct dstb_owner_ops endpoints_ops = {
 	.tracker.may_outlive = may_outlive,
 	.hung = dstb_member_hung,
 	.lets_start = dstb_node_lets_start,
-	.rate = dstb_standing_rate_sample,
+	.rate = dstb_assessment_rate_sample,
 };
 
 static const struct dstb_node_set_ops nodes_ops = {

@@ -53,7 +53,7 @@ verifier_says() {
 	verifier_says 'dstb_member_view' wrong_view
 	verifier_says 'dstblk: the member at offset 8 is read-only' wrong_out
 	local name
-	for name in resync:resync_next judges:judge errs:io_error sides:arbitrate ticks:tick lags:write_behind; do
+	for name in resync:resync_next judges:assess errs:io_error sides:arbitrate ticks:tick lags:write_behind; do
 		loaded "${name%:*}"
 		equal callbacks "$(dstctl policy show "${name%:*}" --json | jq -r '.callbacks | join(" ")')" "layout place ${name#*:}"
 	done
@@ -136,7 +136,7 @@ has_mib() { dd if="$1" bs=1M skip="$2" count=1 status=none | cmp -s - <(dd if=/d
 # ---- judge
 
 # judged LEVEL DISK...: creates a mirror over the local disk a, the remote disk b, and more disks, with the policy judges
-judged() {
+assessed() {
 	far
 	disks 8 a b
 	remote b /dev/b
@@ -147,8 +147,8 @@ judged() {
 	sleep 2
 }
 
-@test "judge() can give a lost node up at once and choose its probation, but can't give up the last copy" {
-	judged 1
+@test "assess() can give a lost node up at once and choose its hold-down time, but can't give up the last copy" {
+	assessed 1
 	cut
 	within 10 writes 0
 	heal
@@ -165,9 +165,9 @@ judged() {
 	faults_are 0
 }
 
-@test "judge() can wait for a node that DST would give up" {
+@test "assess() can wait for a node that DST would give up" {
 	export prefilled=1
-	judged 3 "$(disk c 8)"
+	assessed 3 "$(disk c 8)"
 	cut
 	background writes 0
 	sleep 12
@@ -178,9 +178,9 @@ judged() {
 	heal
 }
 
-@test "judge() can't stop the volume, and its invalid answers change nothing" {
+@test "assess() can't stop the volume, and its invalid answers change nothing" {
 	local level before
-	judged 0 "$(disk c 8)"
+	assessed 0 "$(disk c 8)"
 	for level in 4 5 6; do
 		before=$(faults)
 		switched judges $level

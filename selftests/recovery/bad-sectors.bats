@@ -43,7 +43,7 @@ healthy() { dstctl status v > /dev/null; }
 	bad 0 17; bad 0 2100
 	dstctl volume scrub v --wait
 	sleep 2
-	node_is v 0 retired false
+	node_is v 0 wants_replacement false
 	dstctl volume set v --param retire=2
 	sleep 75
 	node_is v 0 used 0
@@ -52,7 +52,7 @@ healthy() { dstctl status v > /dev/null; }
 	got "$old" /dev/dst/v
 	dstctl node resume v 0
 	sleep 2
-	node_is v 0 retired false
+	node_is v 0 wants_replacement false
 }
 
 @test "a disk is not retired under another policy" {
@@ -61,10 +61,10 @@ healthy() { dstctl status v > /dev/null; }
 	policies mirror
 	bad 0 17; bad 0 2100
 	dstctl volume scrub v --wait
-	retry 5 node_is v 0 retired true
+	retry 5 node_is v 0 wants_replacement true
 	dstctl volume policy v mirror
 	sleep 2
-	node_is v 0 retired false
+	node_is v 0 wants_replacement false
 }
 
 @test "a blank disk in the place of a retired one is not retired" {
@@ -75,14 +75,14 @@ healthy() { dstctl status v > /dev/null; }
 	again v dst://127.0.0.1/e /dev/sim{1,2}
 	bad 0 17; bad 0 2100
 	dstctl volume scrub v --wait
-	retry 5 node_is v 0 retired true
+	retry 5 node_is v 0 wants_replacement true
 	dstctl export remove e --force
 	retry 20 state_is 0 outdated
 	simdisk 0 blank
 	dstctl export add e /dev/sim0 --listen 127.0.0.1 --allow any
 	in_sync v
 	sleep 2
-	node_is v 0 retired false
+	node_is v 0 wants_replacement false
 }
 
 @test "a block of 4 KiB is repaired although each copy has another bad sector in it" {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# The probation of a node whose machine reboots again and again.
+# The hold-down time of a node whose machine reboots again and again.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
@@ -41,7 +41,7 @@ timed() {
 	done
 	echo "six stalls in $((SECONDS - begin)) s"
 	((SECONDS - begin > 150))
-	# Without a reboot, all its strikes count.
+	# Without a reboot, all its penalties count.
 	cut_link far init
 	writes 0
 	heal
@@ -62,7 +62,7 @@ timed() {
 	done
 }
 
-@test "a reboot does not shorten the probation that a slow resync has earned" {
+@test "a reboot does not shorten the hold-down time that a slow resync has earned" {
 	local begin resyncs
 	# The second resync is so short that a poll of the state could miss it.
 	count_resyncs() { dmesg_since | grep -c 'node 2 syncing'; }

@@ -15,7 +15,7 @@
 #define NOTICE 60 /* seconds in which a dead disk must be noticed */
 #define STALLS 6 /* so often a link that flaps may stall writes */
 #define SCRUBS 8 /* in a row, at most */
-#define PROBATION 480 /* the longest time for which DST keeps an unsteady node out */
+#define HOLD_DOWN 480 /* the longest time for which DST keeps an unsteady node out */
 
 /* Waits for the commands that no fault can hold up. operator.c limits their time. */
 static void wait_for_commands(void)
@@ -145,7 +145,7 @@ static void wait_for_healthy_nodes(void)
 
 	while ((late = oracle_healthy() & ~volume.status.complete & ~volume.status.distant) &&
 	       !oracle_may_refuse()) {
-		if (now() > begin + 300 + PROBATION)
+		if (now() > begin + 300 + HOLD_DOWN)
 			finding("disks %#x are healthy, and do not get in sync", late);
 		repair_nodes(false);
 		pass_time(now() > begin + 60 ? 2 : STEP);
@@ -226,7 +226,7 @@ static void tend_until_in_sync(bool may_end)
 	for (pass_time(0); !is_in_sync(&volume.status); pass_time(now() > begin + 60 ? 2 : STEP)) {
 		if (may_end && !volume.status.there)
 			break;
-		if (now() > begin + 300 + PROBATION)
+		if (now() > begin + 300 + HOLD_DOWN)
 			finding("the volume does not %s, although all faults have ended",
 				volume.status.complete == volume_members() && volume.moves ?
 					"end its pass" : "get in sync");

@@ -545,7 +545,7 @@ static bool ended(struct load *l)
 	return true;
 }
 
-static void judge_loss(void)
+static void assess_loss(void)
 {
 	say("the volume reports lost writes");
 	if (!volume.errors || parity.data)
@@ -557,7 +557,7 @@ static void judge_loss(void)
 void volume_confirm_loss(void)
 {
 	if (!dst_volume__clear(machines[volume.home].dst, VOLUME))
-		judge_loss();
+		assess_loss();
 }
 
 void volume_begin_stop(void)
@@ -567,7 +567,7 @@ void volume_begin_stop(void)
 	load_leave();
 	/* A stop makes the volume forget the loss. If a load still writes, ended() logs it. */
 	if (!load_runs_on(m) && volume_status(m).info.writes_lost)
-		judge_loss();
+		assess_loss();
 	operator_does(m, STOP, volume_stop, 0, 0);
 }
 

@@ -16,7 +16,7 @@ groups:
           description: "Run 'dstctl status {{ $labels.volume }}' there. It says why, and what to do."
 
       - alert: DstNodeFailed
-        expr: dst_node_state{state="failed"} == 1 or dst_node_retired == 1
+        expr: dst_node_state{state="failed"} == 1 or dst_node_wants_replacement == 1
         labels: {severity: critical}
         annotations:
           summary: "Disk {{ $labels.address }} of volume {{ $labels.volume }} on {{ $labels.instance }} has failed"

@@ -188,7 +188,7 @@ attribute-sets:
       - { name: emulates-zeroes, type: flag, doc: "zeroes cost its disk as much as data, because it has no command for them" }
       - { name: flapping, type: flag, doc: "it has stalled writes so often that they no longer wait for it" }
       - { name: slow, type: flag, doc: "its writes take far longer than those of the others. Unless it is in sync, it gets none until it has been fast for a while" }
-      - { name: retired, type: flag, doc: "the policy expects its disk to die, and may move its data away" }
+      - { name: wants-replacement, type: flag, doc: "the policy expects its disk to die, and may move its data away" }
       - { name: waits-for-room, type: flag, doc: "it is full, and that is the only reason why it is not in sync" }
       - { name: used, type: u64, doc: "bytes of its slots that hold extents" }
       - { name: leaving, type: flag, doc: "DST removes it when other nodes have its data" }

@@ -318,7 +318,7 @@ struct dst_node_info {
 	 * until it has been fast for a while
 	 */
 	bool slow;
-	bool retired; /* the policy expects its disk to die, and may move its data away */
+	bool wants_replacement; /* the policy expects its disk to die, and may move its data away */
 	bool waits_for_room; /* it is full, and that is the only reason why it is not in sync */
 	uint64_t used; /* bytes of its slots that hold extents */
 	bool leaving; /* DST removes it when other nodes have its data */

@@ -83,20 +83,20 @@ int DSTB_PROG(write_behind, random_write_behind, struct dstb_layout *layout,
 	return layout->priv[0] && dice / 4 % 8 < 2 ? DSTB_WRITE_BEHIND_ASYNC : DSTB_WRITE_BEHIND_NO;
 }
 
-int DSTB_PROG(judge, random_judge, struct dstb_layout *layout, struct dstb_judge *judge)
+int DSTB_PROG(assess, random_assess, struct dstb_layout *layout, struct dstb_assess *assess)
 {
-	__u64 dice = throw_dice(judge->node);
+	__u64 dice = throw_dice(assess->node);
 
-	judge->copies = layout->priv[1];
+	assess->copies = layout->priv[1];
 	if (!layout->priv[0] || !layout->priv[1])
 		return -1;
-	judge->copies = dice / 4 % 8 == 3 ? 0 : dice % 4 ? 1 : 2;
-	return dice / 4 % 8 == 2 ? DSTB_JUDGE_SLOW : -1;
+	assess->copies = dice / 4 % 8 == 3 ? 0 : dice % 4 ? 1 : 2;
+	return dice / 4 % 8 == 2 ? DSTB_ASSESS_SLOW : -1;
 }
 
 DSTB_POLICY(random,
 	    .layout = (void *)random_layout,
 	    .place = (void *)random_place,
 	    .tick = (void *)random_tick,
-	    .judge = (void *)random_judge,
+	    .assess = (void *)random_assess,
 	    .write_behind = (void *)random_write_behind);

@@ -114,7 +114,7 @@ static void end_request(struct request *request, long long result)
 		if (parity.data)
 			shards_note_write(cell);
 	} else {
-		wrong = cell_judge(cell, request->buf, request->may_be_garbled);
+		wrong = cell_assess(cell, request->buf, request->may_be_garbled);
 		if (wrong)
 			finding("%s reads as %s", cell_name(cell), wrong);
 	}

@@ -219,7 +219,7 @@ void cell_begin_write(struct cell *cell, void *buf);
 /* It has its newest version now, or zeroes, and no damage. */
 void cell_renew(struct cell *cell, bool zeroes);
 /* Returns NULL if the cell may hold @buf, and else what is wrong. */
-const char *cell_judge(const struct cell *cell, const void *buf, bool allow_garbled);
+const char *cell_assess(const struct cell *cell, const void *buf, bool allow_garbled);
 /* Returns those of @disks that hold the cell, and can read what it must have. */
 unsigned int cell_sector_holders(const struct cell *cell, unsigned int disks);
 /* Checks that DST has given no data up. With @excused, a fault or the operator has done that. */

@@ -156,7 +156,7 @@ static bool is_own(const struct cell *cell, unsigned int i, const struct content
 	       content->sector == (cell_offset(cell) >> SECTOR_SHIFT) + i;
 }
 
-const char *cell_judge(const struct cell *cell, const void *buf, bool allow_garbled)
+const char *cell_assess(const struct cell *cell, const void *buf, bool allow_garbled)
 {
 	static char text[256];
 	struct content content;
@@ -188,7 +188,7 @@ static bool keeps(const struct cell *cell, unsigned int disk)
 {
 	u64 buf[CELL_BYTES / sizeof(u64)];
 
-	return !bay_peek(disk, cell_sector(cell, disk), buf) && !cell_judge(cell, buf, false);
+	return !bay_peek(disk, cell_sector(cell, disk), buf) && !cell_assess(cell, buf, false);
 }
 
 unsigned int cell_sector_holders(const struct cell *cell, unsigned int disks)

@@ -150,7 +150,7 @@ void add_exported_volumes(json_t *volumes, const json_t *exports)
 	}
 }
 
-static int judge_departure(const json_t *export, bool force)
+static int assess_departure(const json_t *export, bool force)
 {
 	const char *name = json_text(export, "name"), *volume = json_text(export, "volume");
 	bool last = json_flag(export, "last_copy"), used = json_flag(export, "primary_connected");
@@ -186,7 +186,7 @@ int check_last_copy(const struct context *ctx, const char *name)
 
 	/* Otherwise the command itself reports the error. */
 	if (json_array_size(exports))
-		status = judge_departure(json_array_get(exports, 0), option(ctx, "force"));
+		status = assess_departure(json_array_get(exports, 0), option(ctx, "force"));
 	json_decref(exports);
 	return status;
 }

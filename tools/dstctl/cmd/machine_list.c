@@ -159,7 +159,7 @@ static void add_volumes(json_t *volumes, const struct machine *m)
 }
 
 /* If no machine misses the primary, it runs on a machine that was not asked. */
-static void judge_unseen(struct cluster *cluster, json_t *volume)
+static void assess_unseen(struct cluster *cluster, json_t *volume)
 {
 	const struct machine *m;
 	const json_t *there;
@@ -285,7 +285,7 @@ int machine_list(struct context *ctx)
 		json_array_append_new(machines, machine_json(&cluster, m, notes));
 	}
 	json_array_foreach(volumes, i, volume)
-		judge_unseen(&cluster, volume);
+		assess_unseen(&cluster, volume);
 	if (!json_array_size(machines))
 		return refuse_with(ENOENT, "this machine knows no pool. Name a machine with --on");
 	return report(ctx, machines, volumes);

@@ -122,7 +122,7 @@ static const struct metric node_metrics[] = {
 	METRIC("slow", "slow", "1 if its writes take far longer than those of the others"),
 	METRIC("packet_loss_ratio", "packet_loss", "Share of its packets that were lost lately",
 	       .divisor = 100),
-	METRIC("retired", "retired", "1 if the policy expects its disk to die"),
+	METRIC("wants_replacement", "wants_replacement", "1 if the policy expects its disk to die"),
 	METRIC("asynchronous", "asynchronous", "1 if the policy means it to trail"),
 	METRIC("lag_bytes", "lag", "Its backlog, while it trails"),
 	METRIC("lag_seconds", "lag_ms", "Age of the oldest write in its backlog", .divisor = 1e3),

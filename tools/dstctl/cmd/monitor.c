@@ -192,7 +192,7 @@ static void add_node_alerts(const struct monitor *monitor, const json_t *volume,
 	size_t i;
 
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
-		if (json_is(node, "state", "failed") || json_flag(node, "retired") ||
+		if (json_is(node, "state", "failed") || json_flag(node, "wants_replacement") ||
 		    (json_flag(node, "needed") && json_flag(node, "failing")))
 			add_alert(alerts, before, "node-failed", json_text(node, "where"), 0);
 	for (i = 0; (node = json_array_get(nodes, i)); i++)

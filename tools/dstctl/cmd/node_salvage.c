@@ -209,7 +209,7 @@ static uint64_t find_recency(const struct dstb_super *own, const struct dstb_sup
 }
 
 /* A disk that has dropped out calls itself in sync. Only the @latest superblock knows better. */
-static void judge_disk(struct salvage *s, const struct dstb_super *latest)
+static void assess_disk(struct salvage *s, const struct dstb_super *latest)
 {
 	const struct dstb_record *record = &latest->label.record;
 	const struct dstb_label *label = &s->image.super.label;
@@ -257,7 +257,7 @@ static int open_disks(struct salvage *all, int nr, char *const *paths, off_t *si
 	}
 	*size = (off_t)latest->geo.capacity * SECTOR;
 	for (i = 0; i < nr; i++)
-		judge_disk(&all[i], latest);
+		assess_disk(&all[i], latest);
 	qsort(all, (size_t)nr, sizeof(*all), compare_trust);
 	return 0;
 }

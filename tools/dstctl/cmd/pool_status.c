@@ -52,7 +52,7 @@ static json_t *add_spared(json_t *problems, const json_t *copy)
 /* The machine that should run the volume may be lost, or may have lost its pool. */
 static json_t *add_no_primary(json_t *problems, const json_t *copy, const struct dstb_super *super)
 {
-	/* judge_async_copy() says how to start such a copy. */
+	/* assess_async_copy() says how to start such a copy. */
 	if (disk_is_async(super))
 		return add_problem(problems, "no-primary", "no primary uses its copy here. %s",
 				   "'dstctl machine list' shows whether the volume runs");
@@ -208,7 +208,7 @@ static void check_copies(const struct context *ctx, json_t *volumes, json_t *poo
 		check_copy(ctx, volumes, pool, copy, glance);
 		advise_failback(json_find(volumes, "uuid", json_text(copy, "uuid")));
 		if (glance && glance->is_node && disk_is_async(&glance->super))
-			judge_async_copy(ctx, pool, copy, &glance->super);
+			assess_async_copy(ctx, pool, copy, &glance->super);
 		child_free(&probes[i].child);
 	}
 	free(probes);
@@ -257,7 +257,7 @@ json_t *pool_status_with_copies(const struct context *ctx, json_t *volumes, cons
 	pool = pool_watch();
 	if (!pool)
 		return NULL;
-	judge_pool(pool);
+	assess_pool(pool);
 	check_notes(pool);
 	json_object_set_new(pool, "unready_copies", number_json(0));
 	json_object_set_new(pool, "async_copies", json_array());

@@ -139,8 +139,8 @@ int report_created(struct pooled *vol, json_t *standbys, bool empty);
 /* second_site.c */
 bool has_writer(const struct context *ctx, const json_t *copy);
 int take_first_snapshot(struct pooled *vol, struct machine *machine);
-void judge_async_copy(const struct context *ctx, json_t *pool, const json_t *copy,
-		      const struct dstb_super *super);
+void assess_async_copy(const struct context *ctx, json_t *pool, const json_t *copy,
+		       const struct dstb_super *super);
 const char *auto_snapshot_advice(const char *volume);
 
 #endif /* DSTCTL_POOLED_H */

@@ -68,7 +68,7 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 	}
 	add_move_problems(report->json);
 	advise_for_pools(report->json);
-	judge_volume(report->json);
+	assess_volume(report->json);
 	return json_array_append_new(report->volumes, report->json) ? -ENOMEM : 0;
 }
 

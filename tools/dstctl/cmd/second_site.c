@@ -90,7 +90,7 @@ static json_t *add_overdue(json_t *problems, const json_t *copy, const json_t *s
 }
 
 /**
- * judge_async_copy() - add an asynchronous copy to "async_copies" of its pool, and its problem
+ * assess_async_copy() - add an asynchronous copy to "async_copies" of its pool, and its problem
  * @ctx:	the command line
  * @pool:	the status of the pool, with "snapshots"
  * @copy:	the copy
@@ -98,8 +98,8 @@ static json_t *add_overdue(json_t *problems, const json_t *copy, const json_t *s
  *
  * The monitor calls this for ever, so it uses nothing of pool/words.c.
  */
-void judge_async_copy(const struct context *ctx, json_t *pool, const json_t *copy,
-		      const struct dstb_super *super)
+void assess_async_copy(const struct context *ctx, json_t *pool, const json_t *copy,
+		       const struct dstb_super *super)
 {
 	const json_t *snapshot = auto_snapshot_of(json_object_get(pool, "snapshots"), copy);
 	bool whole = !disk_why_no_instant(super), fed = has_writer(ctx, copy), overdue;

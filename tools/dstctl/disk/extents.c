@@ -32,8 +32,8 @@ static bool take_side(struct dstb_map *map, const struct dstb_super *super, cons
 	return valid;
 }
 
-static void judge(const struct dstb_map *map, const struct dstb_super *super,
-		  struct holdings *holdings)
+static void assess(const struct dstb_map *map, const struct dstb_super *super,
+		   struct holdings *holdings)
 {
 	const struct dstb_record *record = &super->label.record;
 	bool others[DST_DISK_MAX_NODES];
@@ -73,7 +73,7 @@ struct holdings disk_read_holdings(const char *path, const struct dstb_super *su
 	struct dstb_map map;
 
 	if (disk_read_map(path, super, &map) >= 0)
-		judge(&map, super, &holdings);
+		assess(&map, super, &holdings);
 	free(map.entries);
 	return holdings;
 }

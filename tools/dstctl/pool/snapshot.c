@@ -149,8 +149,8 @@ int snapshot_read(const struct pool *pool, const json_t *snapshot, struct image 
 }
 
 /* Adds the tags of a ready snapshot to @tags. Returns NULL, or why it is not one instant. */
-static const char *judge(const json_t *snapshot, const struct dstb_super *super, bool whole,
-			 json_t *tags)
+static const char *assess(const json_t *snapshot, const struct dstb_super *super, bool whole,
+			  json_t *tags)
 {
 	uintmax_t generation = super->label.record.gen.index;
 	char timeline[TIMELINE_SIZE];
@@ -213,7 +213,7 @@ int snapshot_accept(const struct pool *pool, const json_t *snapshot, bool whole)
 	if (activate(pool, snapshot))
 		return EXIT_REFUSED;
 	why = read_new(json_text(snapshot, "device"), &image);
-	why = why ?: judge(snapshot, &image.super, whole, tags);
+	why = why ?: assess(snapshot, &image.super, whole, tags);
 	image_free(&image);
 	json_object_set_new(tags, "mapped", json_sprintf("%ju", (uintmax_t)thin_mapped(snapshot)));
 	if (deactivate(pool, snapshot))

@@ -10,7 +10,7 @@
 
 static const char *const health_names[] = { "healthy", "degraded", "down" };
 
-/* Returns the health of a volume that judge_volume() has judged. */
+/* Returns the health of a volume that assess_volume() has judged. */
 enum health health_of(const json_t *volume)
 {
 	enum health health = HEALTHY;
@@ -139,7 +139,7 @@ static bool has_standby_problem(const json_t *volume)
 	       has_problem(volume, "standby-lacks-copies");
 }
 
-static enum health judge(const json_t *volume, const struct tally *tally)
+static enum health assess(const json_t *volume, const struct tally *tally)
 {
 	bool degraded = json_is(volume, "state", "degraded");
 
@@ -244,10 +244,10 @@ const char *kind_of(const json_t *volume)
  * Adds "health", "tolerated_failures", "summary" and "layout" to a volume. @volume is from
  * volume_json(), with its "nodes".
  */
-void judge_volume(json_t *volume)
+void assess_volume(json_t *volume)
 {
 	struct tally tally = count_nodes(volume);
-	enum health health = judge(volume, &tally);
+	enum health health = assess(volume, &tally);
 	int64_t tolerated = health == DOWN ? 0 : tolerated_failures(volume, &tally);
 
 	json_object_set_new(volume, "health", json_string(health_names[health]));

@@ -169,7 +169,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "emulates_zeroes", json_boolean(info->emulates_zeroes));
 	json_object_set_new(json, "flapping", json_boolean(info->flapping));
 	json_object_set_new(json, "slow", json_boolean(info->slow));
-	json_object_set_new(json, "retired", json_boolean(info->retired));
+	json_object_set_new(json, "wants_replacement", json_boolean(info->wants_replacement));
 	json_object_set_new(json, "waits_for_room", json_boolean(info->waits_for_room));
 	json_object_set_new(json, "used", number_json(info->used));
 	json_object_set_new(json, "leaving", json_boolean(info->leaving));

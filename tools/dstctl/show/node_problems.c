@@ -408,9 +408,9 @@ static void add_lossy_link(json_t *problems, const struct dst_node_info *node)
 	add_advice(problem, "If all links of this machine lose packets, move the volume away");
 }
 
-static void add_retired_node(json_t *problems, const struct dst_node_info *node)
+static void add_node_to_replace(json_t *problems, const struct dst_node_info *node)
 {
-	json_t *problem = add_problem(problems, "node-retired",
+	json_t *problem = add_problem(problems, "node-wants-replacement",
 				      "node %u (%s): the policy expects its disk to die. %s",
 				      node->index, node->where,
 				      node->used ? "It still holds data" : "It holds no data now");
@@ -444,8 +444,8 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 			add_advice(problem, "That was repaired, but its disk may be bad");
 		json_object_set_new(problem, "node", json_integer(node->index));
 	}
-	if (node->retired && node->state == DST_NODE_STATE_IN_SYNC)
-		add_retired_node(problems, node);
+	if (node->wants_replacement && node->state == DST_NODE_STATE_IN_SYNC)
+		add_node_to_replace(problems, node);
 	if (node->packet_loss >= PACKET_LOSS)
 		add_lossy_link(problems, node);
 	if (node->slow && (node->state == DST_NODE_STATE_WRITE_BEHIND ||

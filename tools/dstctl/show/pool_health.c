@@ -119,10 +119,10 @@ static json_t *summarize(const json_t *pool)
 }
 
 /**
- * judge_pool() - give a pool the keys that each entry of the status has, and "filling"
+ * assess_pool() - give a pool the keys that each entry of the status has, and "filling"
  * @pool:	from pool_watch()
  */
-void judge_pool(json_t *pool)
+void assess_pool(json_t *pool)
 {
 	json_t *problems = json_array();
 	bool down = add_fault(pool, problems), filling = !down && add_warnings(pool, problems);

@@ -49,7 +49,7 @@ bool can_compare(const json_t *volume);
 int64_t working_copies(const json_t *volume);
 uint64_t missing_copies(const json_t *volume);
 const char *kind_of(const json_t *volume);
-void judge_volume(json_t *volume);
+void assess_volume(json_t *volume);
 
 /* json.c */
 json_t *policy_json(const struct dst_policy_info *info);
@@ -92,7 +92,7 @@ const char *space_text(const json_t *volume, char buf[static 64]);
 const char *shard_name(const json_t *volume, uint32_t shard, char buf[static 32]);
 
 /* pool_health.c */
-void judge_pool(json_t *pool);
+void assess_pool(json_t *pool);
 void advise_for_pools(json_t *volume);
 
 /* node_problems.c */

@@ -244,7 +244,7 @@ void print_problem(FILE *out, const json_t *problem, int columns)
 		fprintf(out, "      %s\n", json_string_value(json_array_get(commands, i)));
 }
 
-/* Prints a volume that judge_volume() has judged, with its "problems". Or a pool. */
+/* Prints a volume that assess_volume() has judged, with its "problems". Or a pool. */
 void print_status(FILE *out, const json_t *volume, const struct terminal *terminal)
 {
 	const json_t *problems = json_object_get(volume, "problems");

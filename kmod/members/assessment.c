@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Gives each node its verdict: measures it, asks the judge (policy/judge.c) and then the policy,
+ * Gives each node its verdict: measures it, asks the judge (policy/assess.c) and then the policy,
  * and checks that the volume can do without it.
  *
  * A slow node is given up as if it were lost. It connects again at once, so it still votes. But its
@@ -74,7 +74,7 @@ static bool holds_up_requests(const struct dstb_node *node)
 }
 
 /* The rate() of the endpoints of a volume. */
-u32 dstb_standing_rate_sample(const struct dstb_leg *leg)
+u32 dstb_assessment_rate_sample(const struct dstb_leg *leg)
 {
 	return dstb_node_rate_sample(leg) | (holds_up_requests(leg->node) ? DSTB_SAMPLE_FELT : 0);
 }
@@ -86,7 +86,7 @@ static bool stalls(const struct dstb_node *node, u32 silent_ms)
 
 	if (dstb_node_is_ready(node) ? silent_ms < limit : !lost_ms(node))
 		return false;
-	return (dstb_node_is_ready(node) || node->health.standing.conduct.stalls ||
+	return (dstb_node_is_ready(node) || node->health.assessment.history.stalls ||
 		lost_ms(node) >= STALL_MS) &&
 	       dstb_core_is_spare(node->set->core, node->index, DSTB_OTHERS_READY);
 }
@@ -94,8 +94,8 @@ static bool stalls(const struct dstb_node *node, u32 silent_ms)
 /* Returns true if the node is out of service, and has not been judged since it left. */
 static bool has_just_left(const struct dstb_node *node)
 {
-	return !dstb_node_is_ready(node) && node->health.standing.judged &&
-	       time_after_eq(node->health.absent_since, node->health.standing.judged);
+	return !dstb_node_is_ready(node) && node->health.assessment.assessed &&
+	       time_after_eq(node->health.absent_since, node->health.assessment.assessed);
 }
 
 static u32 silence_of(const struct dstb_node *node)
@@ -107,36 +107,40 @@ static u32 silence_of(const struct dstb_node *node)
  * A node in service is blamed only for what requests wait for. Otherwise a scrub of any volume
  * would make it slow, by filling its link. A node that gets no writes is judged by its tests.
  */
-static struct dstb_judge measure(const struct dstb_node *node)
+static struct dstb_assess measure(const struct dstb_node *node)
 {
 	bool tested = !dstb_node_is_awaited(node), waits = tested || holds_up_requests(node);
 	u64 write_ns = dstb_endpoint_write_latency(node->ep);
 	u64 felt_ns = dstb_endpoint_take_delay(node->ep, waits);
 	const struct dstb_node_set *set = node->set;
 	u32 silent_ms = silence_of(node);
-	struct dstb_judge figures = {
-		.node = node->index, .nr_nodes = set->nr_nodes,
-		.verdict = node->health.standing.verdict,
-		.write_ns = write_ns, .delay_ns = tested ? write_ns : felt_ns,
+	struct dstb_assess figures = {
+		.node = node->index,
+		.nr_nodes = set->nr_nodes,
+		.verdict = node->health.assessment.verdict,
+		.write_ns = write_ns,
+		.delay_ns = tested ? write_ns : felt_ns,
 		.waiting_ns = waits ? waiting_ns(node) : 0,
-		.others_ns = others_delay(node), .retired = node->health.standing.retired,
-		.errors = atomic64_read(&node->ep->stats.errors) - node->health.standing.forgiven,
+		.others_ns = others_delay(node),
+		.wants_replacement = node->health.assessment.wants_replacement,
+		.errors = atomic64_read(&node->ep->stats.errors) -
+			  node->health.assessment.ignored_errors,
 	};
 
 	lockdep_assert_held(&set->lock);
 	if (dstb_node_is_ready(node) ||
 	    (dstb_node_is_up(node) && silent_ms < DSTB_SILENT_MS && !has_just_left(node)))
-		figures.flags |= DSTB_JUDGE_CONNECTED;
+		figures.flags |= DSTB_ASSESS_CONNECTED;
 	if (dstb_node_is_ready(node))
-		figures.flags |= DSTB_JUDGE_SERVES;
+		figures.flags |= DSTB_ASSESS_SERVES;
 	if (set->map.used[node->index])
-		figures.flags |= DSTB_JUDGE_HOLDS;
+		figures.flags |= DSTB_ASSESS_HOLDS;
 	if (dstb_node_in_sync(node) || dstb_core_is_old_copy(set->core, node->index))
-		figures.flags |= DSTB_JUDGE_WHOLE;
+		figures.flags |= DSTB_ASSESS_WHOLE;
 	if (!dstb_node_is_up(node) || dstb_endpoint_quiet_ms(node->ep) >= QUIET_MS)
-		figures.flags |= DSTB_JUDGE_UNREACHABLE;
+		figures.flags |= DSTB_ASSESS_UNREACHABLE;
 	if (stalls(node, waits ? silent_ms : 0))
-		figures.flags |= DSTB_JUDGE_STALLS;
+		figures.flags |= DSTB_ASSESS_STALLS;
 	return figures;
 }
 
@@ -148,7 +152,7 @@ static bool change_needs(const struct dstb_node *node)
 	const struct dstb_node_set *set = node->set;
 	u32 i;
 
-	if (READ_ONCE(node->health.standing.holds_pass))
+	if (READ_ONCE(node->health.assessment.holds_pass))
 		return true;
 	if (node->config.leaving || dstb_members_of(set)->super->nodes[node->index].excused)
 		return false;
@@ -161,7 +165,7 @@ static bool change_needs(const struct dstb_node *node)
 static bool is_prompt_copy(const struct dstb_node *node)
 {
 	return !node->config.witness && dstb_node_serves_all(node) &&
-	       !node->health.standing.conduct.slow_ms;
+	       !node->health.assessment.history.slow_ms;
 }
 
 /*
@@ -187,7 +191,7 @@ static bool failover_needs(const struct dstb_node *node, enum dstb_others others
 }
 
 /* A slow resync is costly. So a node that is away does not return while another one reconnects. */
-static bool is_needed(const struct dstb_node *node, const struct dstb_judge *figures)
+static bool is_needed(const struct dstb_node *node, const struct dstb_assess *figures)
 {
 	enum dstb_others others = DSTB_OTHERS_EXPECTED;
 	const struct dstb_node_set *set = node->set;
@@ -201,59 +205,60 @@ static bool is_needed(const struct dstb_node *node, const struct dstb_judge *fig
 	}
 	return !figures->copies || failover_needs(node, others) ||
 	       !dstb_core_has_other_copies(set->core, node->index, figures->copies, others) ||
-	       (change_needs(node) && !dstb_judge_hangs(figures));
+	       (change_needs(node) && !dstb_assess_hangs(figures));
 }
 
 /* ---- the verdict ---- */
 
-static void judge(struct dstb_node *node)
+static void assess(struct dstb_node *node)
 {
-	struct dstb_standing *standing = &node->health.standing;
+	struct dstb_node_assessment *assessment = &node->health.assessment;
 	struct dstb_node_set *set = node->set;
 	unsigned long now = jiffies ?: 1;
-	enum dstb_judge_verdict verdict;
-	struct dstb_judge figures;
+	enum dstb_assess_verdict verdict;
+	struct dstb_assess figures;
 	bool waited;
 
 	spin_lock_irq(&set->lock);
 	figures = measure(node);
-	dstb_judge_note_machine(&standing->conduct, READ_ONCE(node->ep->disk.target.machine_id));
-	dstb_judge_propose(&standing->conduct, &figures,
-			   standing->judged ? jiffies_to_msecs(now - standing->judged) : 0);
+	dstb_assess_note_machine(&assessment->history, READ_ONCE(node->ep->disk.target.machine_id));
+	dstb_assess_propose(&assessment->history, &figures,
+			    assessment->assessed ? jiffies_to_msecs(now - assessment->assessed) :
+						   0);
 	spin_unlock_irq(&set->lock);
-	verdict = dstb_ask_judge(&set->binding, &figures);
+	verdict = dstb_ask_assess(&set->binding, &figures);
 
 	guard(spinlock_irq)(&set->lock);
-	verdict = dstb_judge_settle(&standing->conduct, &figures, verdict,
-				    verdict == DSTB_JUDGE_SLOW && is_needed(node, &figures));
-	waited = standing->on_probation || !standing->judged || has_just_left(node);
-	WRITE_ONCE(standing->verdict, verdict);
-	WRITE_ONCE(standing->retired, figures.retired);
-	WRITE_ONCE(standing->slows_writes,
-		   dstb_node_in_sync(node) && dstb_judge_stays_slow(&standing->conduct));
-	standing->judged = now;
-	standing->on_probation = verdict == DSTB_JUDGE_SLOW ||
-		(verdict == DSTB_JUDGE_FLAPS && figures.steady_ms < figures.probation_ms);
-	if (verdict == DSTB_JUDGE_SLOW)
+	verdict = dstb_assess_settle(&assessment->history, &figures, verdict,
+				     verdict == DSTB_ASSESS_SLOW && is_needed(node, &figures));
+	waited = assessment->in_hold_down || !assessment->assessed || has_just_left(node);
+	WRITE_ONCE(assessment->verdict, verdict);
+	WRITE_ONCE(assessment->wants_replacement, figures.wants_replacement);
+	WRITE_ONCE(assessment->slows_writes,
+		   dstb_node_in_sync(node) && dstb_assess_stays_slow(&assessment->history));
+	assessment->assessed = now;
+	assessment->in_hold_down = verdict == DSTB_ASSESS_SLOW ||
+		(verdict == DSTB_ASSESS_FLAPS && figures.steady_ms < figures.hold_down_ms);
+	if (verdict == DSTB_ASSESS_SLOW)
 		node->heartbeat.due = jiffies;
 	if (dstb_node_waits_to_join(node) &&
-	    ((waited && !standing->on_probation) || verdict != figures.verdict))
+	    ((waited && !assessment->in_hold_down) || verdict != figures.verdict))
 		dstb_nodes_kick_commit(set);
 }
 
-static void acquit(struct dstb_node *node)
+static void reset_history(struct dstb_node *node)
 {
-	struct dstb_standing *standing = &node->health.standing;
+	struct dstb_node_assessment *assessment = &node->health.assessment;
 
 	lockdep_assert_held(&node->set->lock);
-	if (dstb_node_waits_to_join(node) && (standing->verdict || !standing->judged))
+	if (dstb_node_waits_to_join(node) && (assessment->verdict || !assessment->assessed))
 		dstb_nodes_kick_commit(node->set);
-	WRITE_ONCE(standing->verdict, DSTB_JUDGE_WAIT);
-	WRITE_ONCE(standing->retired, false);
-	WRITE_ONCE(standing->slows_writes, false);
-	standing->forgiven = atomic64_read(&node->ep->stats.errors);
-	standing->on_probation = false;
-	standing->judged = jiffies ?: 1;
+	WRITE_ONCE(assessment->verdict, DSTB_ASSESS_WAIT);
+	WRITE_ONCE(assessment->wants_replacement, false);
+	WRITE_ONCE(assessment->slows_writes, false);
+	assessment->ignored_errors = atomic64_read(&node->ep->stats.errors);
+	assessment->in_hold_down = false;
+	assessment->assessed = jiffies ?: 1;
 }
 
 /* Returns true if the test writes of an asynchronous copy are fast, apart from its distance. */
@@ -268,23 +273,24 @@ static bool passes_tests(struct dstb_node *node)
  * Writes wait for an asynchronous copy only while its backlog is full. If that drains far too
  * slowly, the copy is given up like any slow one. Its resync waits, so it stays whole.
  */
-static void judge_asynchronous(struct dstb_node *node)
+static void assess_asynchronous(struct dstb_node *node)
 {
-	struct dstb_standing *standing = &node->health.standing;
+	struct dstb_node_assessment *assessment = &node->health.assessment;
 	enum dstb_drain_rate rate = dstb_backlog_measure(node);
 	bool passes = passes_tests(node), away;
 
 	guard(spinlock_irq)(&node->set->lock);
-	away = standing->verdict == DSTB_JUDGE_SLOW;
-	if (!dstb_judge_asynchronous(&standing->conduct, away, rate == DSTB_DRAIN_FAULTY, passes,
-				     jiffies_to_msecs(jiffies - (standing->judged ?: jiffies)))) {
-		acquit(node);
-		WRITE_ONCE(standing->slows_writes, rate == DSTB_DRAIN_SLOW);
+	away = assessment->verdict == DSTB_ASSESS_SLOW;
+	if (!dstb_assess_asynchronous(
+		    &assessment->history, away, rate == DSTB_DRAIN_FAULTY, passes,
+		    jiffies_to_msecs(jiffies - (assessment->assessed ?: jiffies)))) {
+		reset_history(node);
+		WRITE_ONCE(assessment->slows_writes, rate == DSTB_DRAIN_SLOW);
 		return;
 	}
-	WRITE_ONCE(standing->verdict, DSTB_JUDGE_SLOW);
-	standing->on_probation = true;
-	standing->judged = jiffies ?: 1;
+	WRITE_ONCE(assessment->verdict, DSTB_ASSESS_SLOW);
+	assessment->in_hold_down = true;
+	assessment->assessed = jiffies ?: 1;
 	node->heartbeat.due = jiffies;
 }
 
@@ -300,12 +306,12 @@ static void leave_behind(struct dstb_node *node)
 }
 
 /**
- * dstb_standing_watch() - judge the nodes with data, and give the slow ones up
+ * dstb_assessment_watch() - judge the nodes with data, and give the slow ones up
  * @members:	the membership of the volume
  *
  * Context: the watch; sleeps, but does not wait for I/O.
  */
-void dstb_standing_watch(struct dstb_members *members)
+void dstb_assessment_watch(struct dstb_members *members)
 {
 	u32 mode = READ_ONCE(members->super->mode), i;
 	struct dstb_node_set *set = members->set;
@@ -315,18 +321,18 @@ void dstb_standing_watch(struct dstb_members *members)
 	for (i = 0; i < set->nr_data && !READ_ONCE(set->client.dead); i++) {
 		node = set->nodes[i];
 		if (!(mode & DST_DISK_MOVING) || dstb_setting(set, DST_SET_PAUSED))
-			WRITE_ONCE(node->health.standing.holds_pass, false);
+			WRITE_ONCE(node->health.assessment.holds_pass, false);
 		if (node->write_behind.verdict || READ_ONCE(node->backlog.mode) == DSTB_BACKLOG_ON)
-			judge_asynchronous(node);
+			assess_asynchronous(node);
 		else
-			judge(node);
+			assess(node);
 		if (dstb_node_is_slow(node) && dstb_node_is_awaited(node))
 			leave_behind(node);
 	}
 }
 
 /**
- * dstb_standing_delays_resync() - ask whether a node must first show that it is steady
+ * dstb_assessment_delays_resync() - ask whether a node must first show that it is steady
  * @node:	a node whose link is up
  *
  * An assembly has timed its writes, but comes before the first verdict.
@@ -334,40 +340,41 @@ void dstb_standing_watch(struct dstb_members *members)
  * Context: with the lock of the node set.
  * Return: true if its resync must wait. Not if writes wait for more copies anyway.
  */
-bool dstb_standing_delays_resync(const struct dstb_node *node)
+bool dstb_assessment_delays_resync(const struct dstb_node *node)
 {
-	struct dstb_judge figures;
+	struct dstb_assess figures;
 
 	if (node->config.witness || dstb_io_lacks_copies(dstb_members_of(node->set)->path))
 		return false;
-	if (node->health.standing.judged || !dstb_core_is_old_copy(node->set->core, node->index))
-		return node->health.standing.on_probation ||
+	if (node->health.assessment.assessed ||
+	    !dstb_core_is_old_copy(node->set->core, node->index))
+		return node->health.assessment.in_hold_down ||
 		       (dstb_node_flaps(node) && has_just_left(node));
 	figures = measure(node);
-	return dstb_judge_is_slow(&figures);
+	return dstb_assess_is_slow(&figures);
 }
 
 /* Only the policy that has retired a node would take that back. Needs set->nodes_lock. */
-void dstb_standing_new_policy(struct dstb_node_set *set)
+void dstb_assessment_new_policy(struct dstb_node_set *set)
 {
 	u32 i;
 
 	guard(spinlock_irq)(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
-		WRITE_ONCE(set->nodes[i]->health.standing.retired, false);
+		WRITE_ONCE(set->nodes[i]->health.assessment.wants_replacement, false);
 }
 
 /**
- * dstb_standing_forgive() - forget the history of a node that is resumed, or gets a new disk
+ * dstb_assessment_reset() - forget the history of a node that is resumed, or gets a new disk
  * @node:	the node
  *
  * Context: process; takes set->nodes_lock.
  */
-void dstb_standing_forgive(struct dstb_node *node)
+void dstb_assessment_reset(struct dstb_node *node)
 {
 	guard(mutex)(&node->set->nodes_lock);
 	dstb_endpoint_set_write_latency(node->ep, 0);
 	guard(spinlock_irq)(&node->set->lock);
-	node->health.standing.conduct = (struct dstb_conduct) {};
-	acquit(node);
+	node->health.assessment.history = (struct dstb_fault_history) {};
+	reset_history(node);
 }
