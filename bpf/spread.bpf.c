@@ -36,7 +36,7 @@ enum {
 };
 
 enum spare { NO_SPARE, DISK, MACHINE, MOST };
-/* CROWDED is added to a lower rank, if the machine has a copy already; again for two shards. */
+/* COLOCATED is added to a lower rank, if the machine has a copy already; again for two shards. */
 enum rank {
 	SETTLED,
 	LAGGING,
@@ -45,8 +45,8 @@ enum rank {
 	HAS_ROOM,
 	WANTS_REPLACEMENT,
 	REPLACED_ROOM,
-	CROWDED,
-	GONE = 3 * CROWDED,
+	COLOCATED,
+	GONE = 3 * COLOCATED,
 	UNFIT
 };
 
@@ -261,13 +261,13 @@ struct chosen {
 	__u8 twice[DSTB_MAX_NODES / 8];	/* with MAY_PAIR: machines with two */
 };
 
-static __always_inline __u64 crowding(struct dstb_layout *layout, const struct chosen *chosen,
-				      __u32 i, __u32 machine)
+static __always_inline __u64 colocation(struct dstb_layout *layout, const struct chosen *chosen,
+					__u32 i, __u32 machine)
 {
 	__u64 shares = dstb_set_has(chosen->near, i);
 
 	shares |= dstb_set_has(chosen->once, machine);
-	return ((shares & ~layout->priv[PAIRS]) + dstb_set_has(chosen->twice, machine)) * CROWDED;
+	return ((shares & ~layout->priv[PAIRS]) + dstb_set_has(chosen->twice, machine)) * COLOCATED;
 }
 
 static __always_inline void choose(struct dstb_layout *layout, struct dstb_place *where,
@@ -322,8 +322,8 @@ int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place
 			__u64 rank = rank_of(layout, where, node, dstb_set_has(holds, i), healthy);
 			__u64 load = load_of(node, i, where->extent);
 
-			if (rank < CROWDED)
-				rank += crowding(layout, &chosen, i, node->machine);
+			if (rank < COLOCATED)
+				rank += colocation(layout, &chosen, i, node->machine);
 			if (!dstb_set_has(chosen.taken, i))
 				best = dstb_min(best, rank << RANK | load << 8 | i);
 		}

@@ -57,17 +57,17 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_WAITS_FOR_ROOM, "waits-for-room", NULL },
 	{ DST_A_NODE_USED, "used", NULL },
 	{ DST_A_NODE_LEAVING, "leaving", NULL },
-	{ DST_A_NODE_PLAIN, "plain", NULL },
+	{ DST_A_NODE_CONTIGUOUS, "contiguous", NULL },
 	{ DST_A_NODE_HEALS, "heals", NULL },
 	{ DST_A_NODE_WRITE_LATENCY_NS, "write-latency-ns", NULL },
 	{ DST_A_NODE_LAG, "lag", NULL },
 	{ DST_A_NODE_LAG_MS, "lag-ms", NULL },
 	{ DST_A_NODE_ASYNCHRONOUS, "asynchronous", NULL },
-	{ DST_A_NODE_RESYNC_PUT_OFF, "resync-put-off", NULL },
+	{ DST_A_NODE_RESYNC_POSTPONED, "resync-postponed", NULL },
 	{ DST_A_NODE_HEDGED, "hedged", NULL },
 	{ DST_A_NODE_HEAL_LEFT_MS, "heal-left-ms", NULL },
 	{ DST_A_NODE_IRREPLACEABLE, "irreplaceable", NULL },
-	{ DST_A_NODE_KEEPS_LOST, "keeps-lost", NULL },
+	{ DST_A_NODE_MAY_RESTORE_LOST, "may-restore-lost", NULL },
 	{ DST_A_NODE_FULL, "full", NULL },
 	{ DST_A_NODE_LAST_HOLDER, "last-holder", NULL },
 	{ DST_A_NODE_ABANDONED, "abandoned", NULL },
@@ -76,7 +76,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_VOTES, "votes", NULL },
 	{ DST_A_NODE_MACHINE_NEEDED, "machine-needed", NULL },
 	{ DST_A_NODE_ZONE_NEEDED, "zone-needed", NULL },
-	{ DST_A_NODE_CREDIBLE, "credible", NULL },
+	{ DST_A_NODE_TRUSTED, "trusted", NULL },
 	{ DST_A_NODE_RELEASE, "release", NULL },
 	{ DST_A_NODE_NEEDS_RESUME, "needs-resume", NULL },
 	{ DST_A_NODE_PACKET_LOSS, "packet-loss", NULL },
@@ -195,7 +195,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_HAS_VOTES, "has-votes", NULL },
 	{ DST_A_VOLUME_SPARE_VOTES, "spare-votes", NULL },
 	{ DST_A_VOLUME_ROOM_FOR_MACHINE, "room-for-machine", NULL },
-	{ DST_A_VOLUME_CROWDED, "crowded", NULL },
+	{ DST_A_VOLUME_COLOCATED, "colocated", NULL },
 	{ DST_A_VOLUME_NO_FAILOVER, "no-failover", NULL },
 	{ DST_A_VOLUME_HAS_STANDBY, "has-standby", NULL },
 	{ DST_A_VOLUME_NO_ROUTE, "no-route", NULL },
@@ -206,7 +206,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_PASS_DUE, "pass-due", NULL },
 	{ DST_A_VOLUME_SUCCESSOR, "successor", NULL },
 	{ DST_A_VOLUME_QUIESCE_MS, "quiesce-ms", NULL },
-	{ DST_A_VOLUME_INSTANT, "instant", NULL },
+	{ DST_A_VOLUME_QUIESCED_NODES, "quiesced-nodes", NULL },
 	{ DST_A_VOLUME_DATA_SHARDS, "data-shards", NULL },
 	{ DST_A_VOLUME_JOURNAL_EXTENTS, "journal-extents", NULL },
 	{ DST_A_VOLUME_WRONG, "wrong", NULL },
@@ -1016,8 +1016,8 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_ROOM_FOR_MACHINE:
 			info->room_for_machine = true;
 			break;
-		case DST_A_VOLUME_CROWDED:
-			info->crowded = dsti_u64(attr);
+		case DST_A_VOLUME_COLOCATED:
+			info->colocated = dsti_u64(attr);
 			break;
 		case DST_A_VOLUME_NO_FAILOVER:
 			info->no_failover = dsti_str(attr);
@@ -1216,8 +1216,8 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 		case DST_A_NODE_LEAVING:
 			info->leaving = true;
 			break;
-		case DST_A_NODE_PLAIN:
-			info->plain = true;
+		case DST_A_NODE_CONTIGUOUS:
+			info->contiguous = true;
 			break;
 		case DST_A_NODE_HEALS:
 			info->heals = true;
@@ -1234,8 +1234,8 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 		case DST_A_NODE_ASYNCHRONOUS:
 			info->asynchronous = true;
 			break;
-		case DST_A_NODE_RESYNC_PUT_OFF:
-			info->resync_put_off = true;
+		case DST_A_NODE_RESYNC_POSTPONED:
+			info->resync_postponed = true;
 			break;
 		case DST_A_NODE_HEDGED:
 			info->hedged = dsti_u64(attr);
@@ -1246,8 +1246,8 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 		case DST_A_NODE_IRREPLACEABLE:
 			info->irreplaceable = true;
 			break;
-		case DST_A_NODE_KEEPS_LOST:
-			info->keeps_lost = true;
+		case DST_A_NODE_MAY_RESTORE_LOST:
+			info->may_restore_lost = true;
 			break;
 		case DST_A_NODE_FULL:
 			info->full = true;

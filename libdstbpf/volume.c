@@ -14,7 +14,7 @@ struct node_spec {
 	struct dsti_place place;
 	uint32_t weight;
 	uint32_t zone;
-	bool credible;
+	bool trusted;
 	bool witness;
 };
 
@@ -83,7 +83,7 @@ int dst_volume_spec__add_node(struct dst_volume_spec *spec, const char *where,
 	node->weight = known.weight;
 	node->zone = known.zone;
 	node->witness = known.witness;
-	node->credible = known.credible;
+	node->trusted = known.trusted;
 	spec->nr_nodes++;
 	return 0;
 }
@@ -131,7 +131,7 @@ static bool put_node(struct nlmsghdr *nlh, size_t size, const struct node_spec *
 		return false;
 	if ((node->weight && !mnl_attr_put_u32_check(nlh, size, DST_A_NODE_WEIGHT, node->weight)) ||
 	    (node->zone && !mnl_attr_put_u32_check(nlh, size, DST_A_NODE_ZONE, node->zone)) ||
-	    (node->credible && !mnl_attr_put_check(nlh, size, DST_A_NODE_CREDIBLE, 0, NULL)) ||
+	    (node->trusted && !mnl_attr_put_check(nlh, size, DST_A_NODE_TRUSTED, 0, NULL)) ||
 	    (node->witness && !mnl_attr_put_check(nlh, size, DST_A_NODE_WITNESS, 0, NULL)))
 		return false;
 	mnl_attr_nest_end(nlh, nest);
@@ -311,24 +311,24 @@ static void offer_policy(struct dst_handle *handle, const char *policy)
 		strcpy(handle->warning, before);
 }
 
-static void take_toll(const struct dsti_answer *answer, struct dst_toll *toll)
+static void take_recovery_cost(const struct dsti_answer *answer, struct dst_recovery_cost *cost)
 {
 	const struct nlattr *tb[DST_A_VOLUME_MAX + 1] = { 0 }, *absent;
 
-	if (!toll || toll->sz < sizeof(*toll))
+	if (!cost || cost->sz < sizeof(*cost))
 		return;
 	if (answer->len)
 		dsti_parse(tb, DST_A_VOLUME_MAX, (void *)answer->buf);
 	absent = tb[DST_A_VOLUME_ABSENT];
-	memset(toll->absent, 0, sizeof(toll->absent));
-	if (absent && mnl_attr_get_payload_len(absent) == sizeof(toll->absent))
-		memcpy(toll->absent, mnl_attr_get_payload(absent), sizeof(toll->absent));
-	toll->old = dsti_u64(tb[DST_A_VOLUME_OLD_EXTENTS]);
-	toll->lost = dsti_u64(tb[DST_A_VOLUME_LOST_EXTENTS]);
-	toll->mixed = dsti_u64(tb[DST_A_VOLUME_MIXED_EXTENTS]);
-	toll->torn = tb[DST_A_VOLUME_WITHOUT_JOURNAL];
-	toll->abandons = tb[DST_A_VOLUME_ABANDONS];
-	toll->no_quorum = tb[DST_A_VOLUME_FORCE_QUORUM];
+	memset(cost->absent, 0, sizeof(cost->absent));
+	if (absent && mnl_attr_get_payload_len(absent) == sizeof(cost->absent))
+		memcpy(cost->absent, mnl_attr_get_payload(absent), sizeof(cost->absent));
+	cost->old = dsti_u64(tb[DST_A_VOLUME_OLD_EXTENTS]);
+	cost->lost = dsti_u64(tb[DST_A_VOLUME_LOST_EXTENTS]);
+	cost->mixed = dsti_u64(tb[DST_A_VOLUME_MIXED_EXTENTS]);
+	cost->torn = tb[DST_A_VOLUME_WITHOUT_JOURNAL];
+	cost->abandons = tb[DST_A_VOLUME_ABANDONS];
+	cost->no_quorum = tb[DST_A_VOLUME_FORCE_QUORUM];
 }
 
 static int assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
@@ -338,7 +338,7 @@ static int assemble(struct dst_handle *handle, const struct dst_volume_spec *spe
 	int err = make(handle, DST_CMD_VOLUME_ASSEMBLE, spec, opts, &answer);
 
 	if (!err) {
-		take_toll(&answer, opts->toll);
+		take_recovery_cost(&answer, opts->cost);
 		offer_policy(handle, named_policy(&answer));
 	}
 	free(answer.buf);
@@ -417,22 +417,22 @@ int dst_volume__demote(struct dst_handle *handle, const char *name,
 	return dsti_talk(handle, nlh, NULL);
 }
 
-static void take_instant(const struct dsti_answer *answer, struct dst_instant *instant)
+static void take_quiesce_point(const struct dsti_answer *answer, struct dst_quiesce_point *point)
 {
 	const struct nlattr *tb[DST_A_VOLUME_MAX + 1] = { 0 }, *copies;
 
-	if (!instant || instant->sz < sizeof(*instant) || !answer->len)
+	if (!point || point->sz < sizeof(*point) || !answer->len)
 		return;
 	dsti_parse(tb, DST_A_VOLUME_MAX, (void *)answer->buf);
-	copies = tb[DST_A_VOLUME_INSTANT];
-	if (copies && mnl_attr_get_payload_len(copies) == sizeof(instant->copies))
-		memcpy(instant->copies, mnl_attr_get_payload(copies), sizeof(instant->copies));
-	instant->generation = dsti_u64(tb[DST_A_VOLUME_GENERATION]);
-	instant->ms = dsti_u32(tb[DST_A_VOLUME_QUIESCE_MS]);
+	copies = tb[DST_A_VOLUME_QUIESCED_NODES];
+	if (copies && mnl_attr_get_payload_len(copies) == sizeof(point->copies))
+		memcpy(point->copies, mnl_attr_get_payload(copies), sizeof(point->copies));
+	point->generation = dsti_u64(tb[DST_A_VOLUME_GENERATION]);
+	point->ms = dsti_u32(tb[DST_A_VOLUME_QUIESCE_MS]);
 }
 
 static int change_quiesce(struct dst_handle *handle, uint8_t cmd, const char *name, uint32_t ms,
-			  uint64_t generation, struct dst_instant *instant)
+			  uint64_t generation, struct dst_quiesce_point *point)
 {
 	int err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
 	struct dsti_answer answer = { 0 };
@@ -450,21 +450,21 @@ static int change_quiesce(struct dst_handle *handle, uint8_t cmd, const char *na
 		mnl_attr_put_u64(nlh, DST_A_VOLUME_GENERATION, generation);
 	err = dsti_talk(handle, nlh, &answer);
 	if (!err)
-		take_instant(&answer, instant);
+		take_quiesce_point(&answer, point);
 	free(answer.buf);
 	return err;
 }
 
 int dst_volume__quiesce(struct dst_handle *handle, const char *name, uint32_t ms,
-			struct dst_instant *instant)
+			struct dst_quiesce_point *point)
 {
-	return change_quiesce(handle, DST_CMD_VOLUME_QUIESCE, name, ms, 0, instant);
+	return change_quiesce(handle, DST_CMD_VOLUME_QUIESCE, name, ms, 0, point);
 }
 
 int dst_volume__resume(struct dst_handle *handle, const char *name, uint64_t generation,
-		       struct dst_instant *instant)
+		       struct dst_quiesce_point *point)
 {
-	return change_quiesce(handle, DST_CMD_VOLUME_RESUME, name, 0, generation, instant);
+	return change_quiesce(handle, DST_CMD_VOLUME_RESUME, name, 0, generation, point);
 }
 
 int dst_volume__clear(struct dst_handle *handle, const char *name)

@@ -147,7 +147,7 @@ static bool is_forward_export_agreed(struct dstb_attachment *att)
 		    !memcmp(&super->primary_at, at, sizeof(*at)))
 			credit += dstb_credit(att->cfg, att->poller->nr, i);
 	}
-	return at->transport && credit >= DSTB_CREDIBLE;
+	return at->transport && credit >= DSTB_TRUSTED;
 }
 
 /* The record names the forward export, also if that has no disk, or one that hangs. */

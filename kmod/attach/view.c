@@ -30,7 +30,7 @@ static bool is_confirmed(const struct dstb_volume_config *cfg,
 	for (i = 0; i < cfg->nr_nodes; i++)
 		if (supers[i] && !dstb_gen_before(supers[i]->label.record.gen, gen))
 			credit += dstb_credit(cfg, cfg->nr_nodes, i);
-	return credit >= DSTB_CREDIBLE;
+	return credit >= DSTB_TRUSTED;
 }
 
 static bool has_writer(const struct dstb_attachment *att, u32 i)
@@ -51,7 +51,7 @@ static bool is_left_behind(const struct dstb_attachment *att,
 		    dstb_record_yields_to(&supers[i]->label.record, &supers[k]->label.record) &&
 		    has_writer(att, k))
 			credit += dstb_credit(att->cfg, att->cfg->nr_nodes, k);
-	return credit >= DSTB_CREDIBLE && !has_writer(att, i);
+	return credit >= DSTB_TRUSTED && !has_writer(att, i);
 }
 
 /* What a standby knows may never have been committed. But only most nodes can show that. */

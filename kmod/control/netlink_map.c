@@ -137,7 +137,7 @@ int dstb_netlink_put_slots(struct sk_buff *skb, struct dstb_node *node)
 	      dstb_netlink_put_bytes(skb, DST_A_NODE_USED,
 				     dstb_extent_sectors(&map->geo, map->used[node->index])) ?:
 	      put_flag(skb, DST_A_NODE_LEAVING, node->config.leaving) ?:
-	      put_flag(skb, DST_A_NODE_PLAIN, dstb_map_is_plain(map, node->index)) ?:
+	      put_flag(skb, DST_A_NODE_CONTIGUOUS, dstb_map_is_contiguous(map, node->index)) ?:
 	      put_healing(skb, node) ?: dstb_netlink_put_domains(skb, node);
 	spin_unlock_irqrestore(&node->set->lock, flags);
 	return err;

@@ -19,9 +19,9 @@
 #define PLACE (BIT(DST_A_NODE_PATH) | BIT(DST_A_NODE_ADDR) | BIT(DST_A_NODE_EXPORT))
 #define SETTINGS (BIT(DST_A_NODE_WEIGHT) | BIT(DST_A_NODE_ZONE))
 #define LAYOUT (SETTINGS | BIT(DST_A_NODE_WITNESS))
-#define CREDIBLE BIT_ULL(DST_A_NODE_CREDIBLE)
+#define TRUSTED BIT_ULL(DST_A_NODE_TRUSTED)
 #define INDEX BIT(DST_A_NODE_INDEX)
-static_assert(DST_A_NODE_CREDIBLE < 64);
+static_assert(DST_A_NODE_TRUSTED < 64);
 
 /* Parses a node, and refuses attributes outside @allowed. @index is for the error message. */
 static int parse_attrs(const struct nlattr *nest, u32 index, u64 allowed, struct nlattr **tb,
@@ -77,7 +77,7 @@ static void parse_layout(struct nlattr **tb, struct dstb_node_config *node)
 	node->settings.weight = dstb_netlink_u32(tb[DST_A_NODE_WEIGHT], 100);
 	node->settings.zone = dstb_netlink_u32(tb[DST_A_NODE_ZONE], 0);
 	node->settings.witness = nla_get_flag(tb[DST_A_NODE_WITNESS]);
-	node->settings.credible = nla_get_flag(tb[DST_A_NODE_CREDIBLE]);
+	node->settings.trusted = nla_get_flag(tb[DST_A_NODE_TRUSTED]);
 }
 
 static int parse_node(const struct nlattr *nest, u64 allowed, struct dstb_volume_config *cfg,
@@ -114,7 +114,7 @@ int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume
 		if (cfg->nr_nodes == DSTB_MAX_NODES)
 			return dstb_attr_error(msg_of(info), attr, -E2BIG, "more than %u nodes",
 					       DSTB_MAX_NODES);
-		err = parse_node(attr, PLACE | (assemble ? CREDIBLE : LAYOUT), cfg, msg_of(info));
+		err = parse_node(attr, PLACE | (assemble ? TRUSTED : LAYOUT), cfg, msg_of(info));
 		if (err)
 			return err;
 		cfg->nr_nodes++;
@@ -394,7 +394,7 @@ static bool is_needed(const struct dstb_node *node)
 	return !dstb_node_is_spare(node, DSTB_OTHERS_READY);
 }
 
-static bool keeps_lost(const struct dstb_node *node)
+static bool may_restore_lost(const struct dstb_node *node)
 {
 	return dstb_node_kept(dstb_members_of(node->set)->wi, node, 0, DST_DISK_MISMATCHED) >=
 	       DST_DISK_KEPT_CURRENT;
@@ -464,11 +464,11 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	    (dstb_node_zeroes_slowly(node) && nla_put_flag(skb, DST_A_NODE_EMULATES_ZEROES)) ||
 	    nla_put_u32(skb, DST_A_NODE_PROVISIONING, dstb_endpoint_provisioning(node->ep)) ||
 	    (dstb_member_forget_cost(node, false) && nla_put_flag(skb, DST_A_NODE_IRREPLACEABLE)) ||
-	    (keeps_lost(node) && nla_put_flag(skb, DST_A_NODE_KEEPS_LOST)) ||
+	    (may_restore_lost(node) && nla_put_flag(skb, DST_A_NODE_MAY_RESTORE_LOST)) ||
 	    (dstb_node_is_last_holder(node) && nla_put_flag(skb, DST_A_NODE_LAST_HOLDER)) ||
 	    (dstb_node_has_mark(node, DSTB_MARK_ABANDONED) &&
 	     nla_put_flag(skb, DST_A_NODE_ABANDONED)) ||
-	    (READ_ONCE(node->sync.put_off) && nla_put_flag(skb, DST_A_NODE_RESYNC_PUT_OFF)) ||
+	    (READ_ONCE(node->sync.postponed) && nla_put_flag(skb, DST_A_NODE_RESYNC_POSTPONED)) ||
 	    (is_needed(node) && nla_put_flag(skb, DST_A_NODE_NEEDED)) ||
 	    (dstb_node_has_mark(node, DSTB_MARK_RECORDED) &&
 	     nla_put_flag(skb, DST_A_NODE_IN_SYNC)) ||

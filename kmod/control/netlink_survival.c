@@ -99,7 +99,7 @@ static u32 count_places(const struct dstb_node_set *set, const u16 *machines)
 }
 
 /* Returns the extents that have too many holders on one machine, although another could help. */
-static u32 count_crowded(const struct dstb_node_set *set)
+static u32 count_colocated(const struct dstb_node_set *set)
 {
 	const struct dstb_geometry *geo = &set->map.geo;
 	u16 machines[DSTB_MAX_NODES];
@@ -112,7 +112,7 @@ static u32 count_crowded(const struct dstb_node_set *set)
 	if (nr < 2 || nr == set->nr_data)
 		return 0;
 	if (!dstb_has_parity(geo))
-		return dstb_map_count_crowded(&set->map, machines, min_t(u32, nr, geo->copies));
+		return dstb_map_count_colocated(&set->map, machines, min_t(u32, nr, geo->copies));
 	if (count_places(set, machines) < geo->copies)
 		return 0;
 	return dstb_map_count_exposed(&set->map, machines);
@@ -124,8 +124,8 @@ int dstb_netlink_put_survival(struct sk_buff *skb, const struct dstb_node_set *s
 
 	return put_flag(skb, DST_A_VOLUME_ROOM_TO_HEAL, has_room_to_heal(set, false)) ?:
 	       put_flag(skb, DST_A_VOLUME_ROOM_FOR_MACHINE, has_room_to_heal(set, true)) ?:
-	       dstb_netlink_put_data(skb, DST_A_VOLUME_CROWDED, &set->map.geo,
-				     count_crowded(set)) ?:
+	       dstb_netlink_put_data(skb, DST_A_VOLUME_COLOCATED, &set->map.geo,
+				     count_colocated(set)) ?:
 	       put_flag(skb, DST_A_VOLUME_HAS_VOTES, has_votes) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_SPARE_VOTES, dstb_core_spare_votes(set->core));
 }

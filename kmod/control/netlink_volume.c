@@ -346,15 +346,17 @@ int dstb_nl_volume_stop_doit(struct sk_buff *skb, struct genl_info *info)
 	return err;
 }
 
-static int put_instant(struct sk_buff *skb, const struct dstb_instant *instant, bool begins)
+static int put_quiesce_point(struct sk_buff *skb, const struct dstb_quiesce_point *point,
+			     bool begins)
 {
-	if (begins && nla_put(skb, DST_A_VOLUME_INSTANT, sizeof(instant->copies), instant->copies))
+	if (begins &&
+	    nla_put(skb, DST_A_VOLUME_QUIESCED_NODES, sizeof(point->copies), point->copies))
 		return -EMSGSIZE;
-	return nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, instant->generation, 0) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_QUIESCE_MS, instant->ms);
+	return nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, point->generation, 0) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_QUIESCE_MS, point->ms);
 }
 
-static int change_quiesce(struct genl_info *info, struct dstb_instant *instant, bool begins)
+static int change_quiesce(struct genl_info *info, struct dstb_quiesce_point *point, bool begins)
 {
 	struct dstb_volume *vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	struct sk_buff *reply;
@@ -364,27 +366,28 @@ static int change_quiesce(struct genl_info *info, struct dstb_instant *instant, 
 		return PTR_ERR(vol);
 	reply = dstb_netlink_reply_new(info);
 	if (reply)
-		err = begins ? dstb_volume_quiesce(vol, instant, msg_of(info)) :
-			       dstb_volume_resume(vol, instant, msg_of(info));
+		err = begins ? dstb_volume_quiesce(vol, point, msg_of(info)) :
+			       dstb_volume_resume(vol, point, msg_of(info));
 	dstb_netlink_put_volume(vol);
-	return dstb_netlink_reply_end(reply, info, err ?: put_instant(reply, instant, begins));
+	return dstb_netlink_reply_end(reply, info, err ?: put_quiesce_point(reply, point, begins));
 }
 
 int dstb_nl_volume_quiesce_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	struct dstb_instant instant = {
+	struct dstb_quiesce_point point = {
 		.ms = dstb_netlink_u32(info->attrs[DST_A_VOLUME_QUIESCE_MS], 10 * MSEC_PER_SEC),
 	};
 
-	return change_quiesce(info, &instant, true);
+	return change_quiesce(info, &point, true);
 }
 
 int dstb_nl_volume_resume_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	const struct nlattr *generation = info->attrs[DST_A_VOLUME_GENERATION];
-	struct dstb_instant instant = { .generation = generation ? nla_get_u64(generation) : 0 };
+	struct dstb_quiesce_point point = { .generation = generation ? nla_get_u64(generation) :
+								       0 };
 
-	return change_quiesce(info, &instant, false);
+	return change_quiesce(info, &point, false);
 }
 
 int dstb_nl_volume_clear_doit(struct sk_buff *skb, struct genl_info *info)

@@ -425,16 +425,16 @@ bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, 
 }
 
 /**
- * dstb_map_count_crowded() - count the extents whose holders are in too few failure domains
+ * dstb_map_count_colocated() - count the extents whose holders are in too few failure domains
  * @map:	the map
  * @domains:	a number for each node
  * @wanted:	different numbers among the holders of an extent, if it has so many holders
  *
  * Return: the extents.
  */
-u32 dstb_map_count_crowded(const struct dstb_map *map, const u16 *domains, u32 wanted)
+u32 dstb_map_count_colocated(const struct dstb_map *map, const u16 *domains, u32 wanted)
 {
-	u32 crowded = 0, found, cursor, nr, i, j;
+	u32 colocated = 0, found, cursor, nr, i, j;
 	struct dstb_extent entry;
 
 	for (cursor = 0; (nr = dstb_map_next_group(map, &cursor, &entry));) {
@@ -445,9 +445,9 @@ u32 dstb_map_count_crowded(const struct dstb_map *map, const u16 *domains, u32 w
 			found += j == i;
 		}
 		if (found < wanted && found < entry.nr)
-			crowded += nr;
+			colocated += nr;
 	}
-	return crowded;
+	return colocated;
 }
 
 /* Returns a bit for each holder of an extent that is in @domain. */
@@ -491,13 +491,13 @@ bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 
 }
 
 /**
- * dstb_map_is_plain() - check whether a disk can be read without DST
+ * dstb_map_is_contiguous() - check whether a disk can be read without DST
  * @map:	the map
  * @node:	the index of its node
  *
  * Return: true if it has each extent n in slot n, and the volume has no stripes or parity.
  */
-bool dstb_map_is_plain(const struct dstb_map *map, u32 node)
+bool dstb_map_is_contiguous(const struct dstb_map *map, u32 node)
 {
 	return map->geo.columns == 1 && !dstb_has_parity(&map->geo) &&
 	       map->in_place[node] == map->geo.nr_extents;

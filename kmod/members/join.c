@@ -111,18 +111,18 @@ static int begin_partial(struct dstb_node *node)
 }
 
 /* A resync makes a whole copy useless until it ends. So it does not begin only to wait. */
-static enum dstb_put_off put_off(struct dstb_node *node)
+static enum dstb_postponed postponed(struct dstb_node *node)
 {
 	bool whole;
 
 	/* Shards count only after their node has joined. */
 	if (dstb_has_parity(&node->set->map.geo))
-		return DSTB_PUT_OFF_NO;
+		return DSTB_POSTPONED_NO;
 	spin_lock_irq(&node->set->lock);
 	whole = dstb_core_is_old_copy(node->set->core, node->index);
 	spin_unlock_irq(&node->set->lock);
-	return whole ? dstb_resync_put_off(dstb_members_of(node->set)->sync, node) :
-		       DSTB_PUT_OFF_NO;
+	return whole ? dstb_resync_postponed(dstb_members_of(node->set)->sync, node) :
+		       DSTB_POSTPONED_NO;
 }
 
 /* A disk that only fails writes is still a source. That may be the last chance for its data. */
@@ -204,14 +204,14 @@ static bool waits_for_room(const struct dstb_node *node)
 static enum dstb_join decide(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
-	enum dstb_put_off by = put_off(node);
+	enum dstb_postponed by = postponed(node);
 	bool loss, stranded;
 	enum dstb_join how;
 
 	if (!dstb_node_in_sync(node) && !node->config.witness && !dstb_node_is_ready(node))
 		test_sources(members->set);
 	spin_lock_irq(&members->set->lock);
-	WRITE_ONCE(node->sync.put_off, by);
+	WRITE_ONCE(node->sync.postponed, by);
 	stranded = has_dead_source(node);
 	how = dstb_core_join(members->set->core, node->index,
 			     !by && !stranded && !dstb_assessment_delays_resync(node) &&
@@ -375,9 +375,9 @@ void dstb_join_explain(struct dstb_node *node)
 		 dstb_assessment_delays_resync(node))
 		strscpy(reason,
 			"connected; it has stalled writes repeatedly, so its resync waits until it is steady");
-	else if (node->sync.put_off == DSTB_PUT_OFF_OPERATOR)
+	else if (node->sync.postponed == DSTB_POSTPONED_OPERATOR)
 		strscpy(reason, "connected; its resync is paused");
-	else if (node->sync.put_off == DSTB_PUT_OFF_POLICY)
+	else if (node->sync.postponed == DSTB_POSTPONED_POLICY)
 		strscpy(reason, "connected; its resync waits for the policy");
 	if (*reason && dstb_node_waits_to_join(node))
 		dstb_events_post(&node->events, DSTB_ON_WAITS, reason);

@@ -356,7 +356,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	dstb_heartbeat_tick(node, disk_ms >= limit);
 	retry_if_missed(node);
 	/* The policy may have changed its mind, and a last holder may be ready for its resync. */
-	if (READ_ONCE(node->sync.put_off) == DSTB_PUT_OFF_POLICY ||
+	if (READ_ONCE(node->sync.postponed) == DSTB_POSTPONED_POLICY ||
 	    dstb_node_has_mark(node, DSTB_MARK_PARTIAL))
 		dstb_nodes_kick_commit(node->set);
 	flaps = READ_ONCE(node->health.assessment.history.stalls) && dstb_node_is_ready(node) &&

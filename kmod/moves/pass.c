@@ -220,7 +220,7 @@ static bool keep_holders(struct dstb_moves *moves, u32 extent, const struct dstb
 }
 
 /* Leaves an extent for later, because its move must wait for a @node. */
-static void put_off(struct dstb_moves *moves, u32 extent, struct dstb_node *node)
+static void postponed(struct dstb_moves *moves, u32 extent, struct dstb_node *node)
 {
 	if (dstb_node_is_full(node)) {
 		moves->pass->waits = true;
@@ -293,7 +293,7 @@ static int consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 exte
 	dstb_plan_release(batch->plan, &s->to, from);
 	if (committing)
 		return -EAGAIN;
-	put_off(moves, extent, set->nodes[obstacle]);
+	postponed(moves, extent, set->nodes[obstacle]);
 	return 0;
 }
 

@@ -51,7 +51,7 @@ static void publish_member(struct dstb_node *node, const struct dstb_member *m, 
 	bool outcome = given_up || (needed && !dstb_cond_is(old, DSTB_COND_NEEDED));
 
 	if (!dstb_cond_waits_to_join(cond))
-		WRITE_ONCE(node->sync.put_off, DSTB_PUT_OFF_NO);
+		WRITE_ONCE(node->sync.postponed, DSTB_POSTPONED_NO);
 	if (cond.word == old.word)
 		return;
 	if (dstb_cond_is_present(old) != dstb_cond_is_present(cond))

@@ -31,14 +31,14 @@ struct dstb_errmsg;
 
 /**
  * struct dstb_node_settings - what the operator says about a node
- * @credible:	the operator knows it as a copy, so its word on the other nodes needs no second one
+ * @trusted:	the operator knows it as a copy, so its word on the other nodes needs no second one
  * @weight:	relative share of data
  * @zone:	failure domain
  * @witness:	votes, holds no data; such nodes come last
  * @leaving:	it is removed when other nodes have its data
  */
 struct dstb_node_settings {
-	bool credible;
+	bool trusted;
 	u32 weight;
 	u32 zone;
 	bool witness;
@@ -173,10 +173,10 @@ struct dstb_node_health {
 };
 
 /* Who keeps a whole copy from its resync. */
-enum dstb_put_off {
-	DSTB_PUT_OFF_NO,
-	DSTB_PUT_OFF_OPERATOR,
-	DSTB_PUT_OFF_POLICY,
+enum dstb_postponed {
+	DSTB_POSTPONED_NO,
+	DSTB_POSTPONED_OPERATOR,
+	DSTB_POSTPONED_POLICY,
 };
 
 /**
@@ -197,9 +197,9 @@ enum dstb_put_off {
  * @stripes_status: of its last write of the table of missed stripes. Read anywhere
  * @stripes_version: of that table, as far as it has stored it: regions/stripes.c. Read anywhere
  * @newcomer:	it was just added, and has only been connecting or syncing so far. Read anywhere
- * @put_off:	enum dstb_put_off, as of its last try to join with this link. Read anywhere
+ * @postponed:	enum dstb_postponed, as of its last try to join with this link. Read anywhere
  * @shunned:	jiffies at which it has last failed a write to a free slot, or 0
- * @revive_ns:	until when its failed reads of lost sectors use its share of time
+ * @restore_ns:	until when its failed reads of lost sectors use its share of time
  */
 struct dstb_node_sync {
 	unsigned long *lacks;
@@ -216,9 +216,9 @@ struct dstb_node_sync {
 	blk_status_t stripes_status;
 	u64 stripes_version;
 	bool newcomer;
-	u8 put_off;
+	u8 postponed;
 	unsigned long shunned;
-	u64 revive_ns;
+	u64 restore_ns;
 };
 
 /**

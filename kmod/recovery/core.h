@@ -306,7 +306,7 @@ static inline bool dstb_core_resume(struct dstb_core *core)
 /* ---- rescue.c ---- */
 
 /**
- * struct dstb_toll - what it costs to give the absent members up
+ * struct dstb_rescue_cost - what it costs to give the absent members up
  * @old:	extents that have data, and only a stale copy
  * @mixed:	those of them whose copy is not from one point in time
  * @lost:	extents that have data, and no copy
@@ -314,7 +314,7 @@ static inline bool dstb_core_resume(struct dstb_core *core)
  * @torn:	with parity: the replay may have to give the last transactions up
  * @journal:	with parity: the journal can't be replayed any more
  */
-struct dstb_toll {
+struct dstb_rescue_cost {
 	u32 old;
 	u32 mixed;
 	u32 lost;
@@ -343,30 +343,30 @@ struct dstb_stale_copy {
 };
 
 /**
- * struct dstb_remains - what the caller knows about the members that are there
+ * struct dstb_stale_copies - what the caller knows about the members that are there
  * @copies:	without parity: one for each member
  * @unmarked:	with parity: returns the subextents of @extent that have no bit in the bitmap
  * @stripes:	with parity: the table of missed stripes
  * @blank:	with parity: for each member, DST_DISK_NODE_BLANK
  * @replay:	with parity: enum dstb_replay
  */
-struct dstb_remains {
+struct dstb_stale_copies {
 	struct dstb_stale_copy copies[DSTB_MAX_MEMBERS];
-	u32 (*unmarked)(const struct dstb_remains *remains, u32 extent);
+	u32 (*unmarked)(const struct dstb_stale_copies *stale, u32 extent);
 	const struct dst_disk_stripes *stripes;
 	bool blank[DSTB_MAX_MEMBERS];
 	u8 replay;
 };
 
-void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_remains *remains,
-			       struct dstb_toll *toll);
+void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_stale_copies *stale,
+			       struct dstb_rescue_cost *cost);
 void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
-		      const struct dstb_remains *remains);
+		      const struct dstb_stale_copies *stale);
 
 /* ---- rescue_parity.c ---- */
 
 void dstb_shards_rescue(const struct dstb_core *core, struct dstb_map *map,
-			const struct dstb_remains *remains, struct dstb_toll *toll);
+			const struct dstb_stale_copies *stale, struct dstb_rescue_cost *cost);
 
 /* ---- bitmap_seq.c ---- */
 

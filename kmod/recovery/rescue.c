@@ -18,25 +18,25 @@ static bool is_absent(const struct dstb_core *core, u32 i)
 }
 
 /* Returns a number that is higher for a better member; 0 if it is not there. */
-static u64 quality(const struct dstb_core *core, const struct dstb_remains *remains, u32 i)
+static u64 quality(const struct dstb_core *core, const struct dstb_stale_copies *stale, u32 i)
 {
 	const struct dstb_member *m = &core->members[i];
-	u64 kind = !remains->copies[i].map		  ? EMPTY :
+	u64 kind = !stale->copies[i].map		  ? EMPTY :
 		   m->data_risk == DSTB_DATA_RISK_INVALID ? INVALID :
 		   m->marks & DSTB_MARK_INCONSISTENT	  ? UNFINISHED :
 							    WHOLE;
 
-	return m->link ? kind << 32 | (remains->copies[i].outdated ?: ~0U) : 0;
+	return m->link ? kind << 32 | (stale->copies[i].outdated ?: ~0U) : 0;
 }
 
 /*
  * Gets the subextents of an extent that the holder of @slot has. Its own map says which were
  * written when it left. Returns false if that slot has no version of the extent.
  */
-static bool find_subextents(const struct dstb_remains *remains, u32 extent, u32 slot,
+static bool find_subextents(const struct dstb_stale_copies *stale, u32 extent, u32 slot,
 			    u32 *subextents)
 {
-	const struct dstb_stale_copy *copy = &remains->copies[dstb_slot_node(slot)];
+	const struct dstb_stale_copy *copy = &stale->copies[dstb_slot_node(slot)];
 	struct dstb_extent own;
 	u32 k;
 
@@ -65,8 +65,9 @@ struct choice {
 	bool lost;
 };
 
-static struct choice choose_copy(const struct dstb_core *core, const struct dstb_remains *remains,
-				 u32 extent, const struct dstb_extent *entry)
+static struct choice choose_copy(const struct dstb_core *core,
+				 const struct dstb_stale_copies *stale, u32 extent,
+				 const struct dstb_extent *entry)
 {
 	struct choice best = { .member = DSTB_ANY_NODE, .lost = entry->written };
 	u32 subextents, i, k;
@@ -80,8 +81,8 @@ static struct choice choose_copy(const struct dstb_core *core, const struct dstb
 		if (core->members[i].data_risk != DSTB_DATA_RISK_INVALID &&
 		    dstb_core_is_current(core, entry, i))
 			return (struct choice) { i, entry->written, true, false };
-		usable = find_subextents(remains, extent, entry->slots[k], &subextents);
-		its = (u64)usable << 63 | quality(core, remains, i);
+		usable = find_subextents(stale, extent, entry->slots[k], &subextents);
+		its = (u64)usable << 63 | quality(core, stale, i);
 		if (its <= most)
 			continue;
 		most = its;
@@ -94,29 +95,29 @@ static struct choice choose_copy(const struct dstb_core *core, const struct dstb
 /**
  * dstb_core_forecast_rescue() - find out what dstb_core_rescue() would cost
  * @core:	the core
- * @remains:	what the stale copies have
- * @toll:	gets the result
+ * @stale:	what the stale copies have
+ * @cost:	gets the result
  */
-void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_remains *remains,
-			       struct dstb_toll *toll)
+void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_stale_copies *stale,
+			       struct dstb_rescue_cost *cost)
 {
 	struct dstb_extent entry;
 	struct choice best;
 	u32 extent;
 
-	memset(toll, 0, sizeof(*toll));
+	memset(cost, 0, sizeof(*cost));
 	if (dstb_has_parity(&core->map->geo)) {
-		dstb_shards_rescue(core, NULL, remains, toll);
+		dstb_shards_rescue(core, NULL, stale, cost);
 		return;
 	}
 	for (extent = 0; extent < core->map->geo.nr_extents; extent++) {
 		dstb_map_get(core->map, extent, &entry);
-		best = choose_copy(core, remains, extent, &entry);
-		toll->lost += best.lost;
+		best = choose_copy(core, stale, extent, &entry);
+		cost->lost += best.lost;
 		if (best.lost || best.fresh || !entry.written)
 			continue;
-		toll->old++;
-		toll->mixed += !!(core->members[best.member].marks & DSTB_MARK_INCONSISTENT);
+		cost->old++;
+		cost->mixed += !!(core->members[best.member].marks & DSTB_MARK_INCONSISTENT);
 	}
 }
 
@@ -127,10 +128,10 @@ struct takers {
 };
 
 /* Returns true if accept_all() takes member @i before member @other. */
-static bool comes_first(const struct dstb_core *core, const struct dstb_remains *remains, u32 i,
+static bool comes_first(const struct dstb_core *core, const struct dstb_stale_copies *stale, u32 i,
 			u32 other)
 {
-	u64 its = quality(core, remains, i), theirs = quality(core, remains, other);
+	u64 its = quality(core, stale, i), theirs = quality(core, stale, other);
 
 	return its > theirs || (its == theirs && i < other);
 }
@@ -139,26 +140,26 @@ static bool comes_first(const struct dstb_core *core, const struct dstb_remains 
  * Returns true if the bitmap says how holder @i differs from the best copy, and that one will be
  * the source. So @i can stay, and may still have a sector that the best copy can't read.
  */
-static bool may_stay(const struct dstb_core *core, const struct dstb_remains *remains,
+static bool may_stay(const struct dstb_core *core, const struct dstb_stale_copies *stale,
 		     const struct takers *t, u32 i, u32 best, bool fresh)
 {
 	if (t->takes[i] && (core->members[i].data_risk == DSTB_DATA_RISK_INVALID ||
-			    (!fresh && comes_first(core, remains, i, best))))
+			    (!fresh && comes_first(core, stale, i, best))))
 		return false;
 	return fresh ||
 	       (core->members[best].data_risk != DSTB_DATA_RISK_INVALID && !core->members[i].rank);
 }
 
 /* Makes the entry that an extent gets. The absent holders stay, and need a full resync. */
-static void trim(const struct dstb_core *core, const struct dstb_remains *remains, struct takers *t,
-		 u32 extent, struct dstb_extent *to)
+static void trim(const struct dstb_core *core, const struct dstb_stale_copies *stale,
+		 struct takers *t, u32 extent, struct dstb_extent *to)
 {
 	struct dstb_extent from;
 	u32 there = 0, i, k;
 	struct choice best;
 
 	dstb_map_get(core->map, extent, &from);
-	best = choose_copy(core, remains, extent, &from);
+	best = choose_copy(core, stale, extent, &from);
 	*to = from;
 	to->nr = 0;
 	to->written = best.subextents;
@@ -169,7 +170,7 @@ static void trim(const struct dstb_core *core, const struct dstb_remains *remain
 	for (k = 0; k < from.nr; k++) {
 		i = dstb_slot_node(from.slots[k]);
 		if (i != best.member && core->members[i].link &&
-		    !may_stay(core, remains, t, i, best.member, best.fresh))
+		    !may_stay(core, stale, t, i, best.member, best.fresh))
 			continue;
 		there += !!core->members[i].link;
 		dstb_extent_add(to, from.slots[k], 0);
@@ -179,7 +180,7 @@ static void trim(const struct dstb_core *core, const struct dstb_remains *remain
 }
 
 static void trim_all(const struct dstb_core *core, struct dstb_map *map,
-		     const struct dstb_remains *remains, struct takers *t)
+		     const struct dstb_stale_copies *stale, struct takers *t)
 {
 	struct dstb_extent to;
 	struct choice best;
@@ -187,12 +188,12 @@ static void trim_all(const struct dstb_core *core, struct dstb_map *map,
 
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
 		dstb_map_get(map, extent, &to);
-		best = choose_copy(core, remains, extent, &to);
+		best = choose_copy(core, stale, extent, &to);
 		if (best.member != DSTB_ANY_NODE && !best.fresh)
 			t->takes[best.member] = true;
 	}
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
-		trim(core, remains, t, extent, &to);
+		trim(core, stale, t, extent, &to);
 		dstb_map_set(map, extent, &to);
 	}
 }
@@ -221,14 +222,15 @@ static void accept_stale(struct dstb_core *core, u32 i, bool shares)
  * Each gets a lower rank than the one before. So the best copy of an extent becomes its last
  * holder.
  */
-static void accept_all(struct dstb_core *core, const struct dstb_remains *remains, struct takers *t)
+static void accept_all(struct dstb_core *core, const struct dstb_stale_copies *stale,
+		       struct takers *t)
 {
 	u32 best, i;
 
 	for (;;) {
 		for (i = 0, best = core->record.nr; i < core->record.nr; i++)
 			if (t->takes[i] &&
-			    (best == core->record.nr || comes_first(core, remains, i, best)))
+			    (best == core->record.nr || comes_first(core, stale, i, best)))
 				best = i;
 		if (best == core->record.nr)
 			return;
@@ -250,25 +252,25 @@ static void abandon(struct dstb_member *m)
  * dstb_core_rescue() - give the absent members up for good
  * @core:	the core, right after dstb_core_assemble()
  * @map:	core->map, which is changed
- * @remains:	as for dstb_core_forecast_rescue()
+ * @stale:	as for dstb_core_forecast_rescue()
  */
 void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
-		      const struct dstb_remains *remains)
+		      const struct dstb_stale_copies *stale)
 {
 	struct takers t = {};
 	u32 i;
 
 	if (dstb_has_parity(&map->geo))
-		dstb_shards_rescue(core, map, remains, &(struct dstb_toll) {});
+		dstb_shards_rescue(core, map, stale, &(struct dstb_rescue_cost) {});
 	else
-		trim_all(core, map, remains, &t);
+		trim_all(core, map, stale, &t);
 	for (i = 0; i < core->record.nr; i++) {
 		if (is_absent(core, i))
 			abandon(&core->members[i]);
 		else if (!t.takes[i] && core->members[i].data_risk == DSTB_DATA_RISK_INVALID)
 			core->members[i].rank = 0;
 	}
-	accept_all(core, remains, &t);
+	accept_all(core, stale, &t);
 	dstb_core_settle_ranks(core);
 	/* The first record of the term has this map. */
 	core->record.map_gen = (struct dstb_gen) { core->term, core->record.gen.index + 1 };

@@ -31,7 +31,7 @@ enum journal_state {
 };
 
 static enum journal_state inspect_journal(const struct dstb_core *core,
-					  const struct dstb_remains *remains)
+					  const struct dstb_stale_copies *stale)
 {
 	enum journal_state state = JOURNAL_WHOLE;
 	struct dstb_extent entry;
@@ -44,7 +44,7 @@ static enum journal_state inspect_journal(const struct dstb_core *core,
 		if (entry.written && !dstb_core_copies(core, &entry, find_in_sync(core, &entry)))
 			state = JOURNAL_HEADERS;
 	}
-	return remains->replay == DSTB_REPLAY_FAILED ? JOURNAL_LOST : state;
+	return stale->replay == DSTB_REPLAY_FAILED ? JOURNAL_LOST : state;
 }
 
 /* Drops the holders whose shards DST can't vouch for, unless they get a full resync anyway. */
@@ -75,33 +75,33 @@ static void drop_holders(const struct dstb_core *core, struct dstb_extent *entry
 }
 
 /* Returns the current shards of @run sectors from @at on. @dirty comes from the bitmap. */
-static u32 current_shards(const struct dstb_core *core, const struct dstb_remains *remains,
+static u32 current_shards(const struct dstb_core *core, const struct dstb_stale_copies *stale,
 			  const struct dstb_extent *entry, bool dirty, u64 at, u32 *run)
 {
-	u32 in_span = dstb_stripes_missed_span(remains->stripes, &core->map->geo, at);
-	u32 in_stripe = dstb_stripes_missed(remains->stripes, &core->map->geo, at, run);
+	u32 in_span = dstb_stripes_missed_span(stale->stripes, &core->map->geo, at);
+	u32 in_stripe = dstb_stripes_missed(stale->stripes, &core->map->geo, at, run);
 	u32 holders = find_in_sync(core, entry), i, k;
 
 	for (k = 0; k < entry->nr; k++) {
 		i = dstb_slot_node(entry->slots[k]);
 		if (core->members[i].link && core->members[i].data_risk != DSTB_DATA_RISK_INVALID &&
-		    !(dirty && (remains->blank[i] ? in_span : in_stripe) & 1U << entry->shards[k]))
+		    !(dirty && (stale->blank[i] ? in_span : in_stripe) & 1U << entry->shards[k]))
 			holders |= 1U << k;
 	}
 	return dstb_extent_shards(&core->map->geo, entry, holders);
 }
 
 /* Returns the sectors of the volume that an extent can neither read nor rebuild. */
-static u64 count_lost(const struct dstb_core *core, const struct dstb_remains *remains, u32 extent,
-		      const struct dstb_extent *entry)
+static u64 count_lost(const struct dstb_core *core, const struct dstb_stale_copies *stale,
+		      u32 extent, const struct dstb_extent *entry)
 {
 	const struct dstb_geometry *geo = &core->map->geo;
-	u32 clean = remains->unmarked(remains, extent), subextent, shards, run;
+	u32 clean = stale->unmarked(stale, extent), subextent, shards, run;
 	u64 at = dstb_extent_sectors(geo, extent), lost = 0;
 
 	for (; at < dstb_extent_sectors(geo, extent + 1); at += run) {
 		subextent = dstb_subextent_of(geo, at);
-		shards = current_shards(core, remains, entry, !(clean & 1U << subextent), at, &run);
+		shards = current_shards(core, stale, entry, !(clean & 1U << subextent), at, &run);
 		if (run > dstb_subextent_address(geo, extent, subextent + 1) - at)
 			run = dstb_subextent_address(geo, extent, subextent + 1) - at;
 		if (entry->written & 1U << subextent && dstb_count_subextents(shards) < geo->data)
@@ -114,31 +114,31 @@ static u64 count_lost(const struct dstb_core *core, const struct dstb_remains *r
  * dstb_shards_rescue() - the part of a rescue that deals with the extents
  * @core:	the core
  * @map:	core->map, which is changed; NULL for a forecast
- * @remains:	what the outdated holders have
- * @toll:	zeroed; gets the cost
+ * @stale:	what the outdated holders have
+ * @cost:	zeroed; gets the cost
  */
 void dstb_shards_rescue(const struct dstb_core *core, struct dstb_map *map,
-			const struct dstb_remains *remains, struct dstb_toll *toll)
+			const struct dstb_stale_copies *stale, struct dstb_rescue_cost *cost)
 {
-	enum journal_state journal = inspect_journal(core, remains);
+	enum journal_state journal = inspect_journal(core, stale);
 	const struct dstb_geometry *geo = &core->map->geo;
 	struct dstb_extent entry;
 	u32 extent;
 	bool torn;
 	u64 lost;
 
-	toll->journal = journal == JOURNAL_LOST;
+	cost->journal = journal == JOURNAL_LOST;
 	for (extent = dstb_journal_extents(geo); extent < geo->nr_extents; extent++) {
 		dstb_map_get(core->map, extent, &entry);
 		if (!entry.written)
 			continue;
-		torn = remains->replay && entry.written & ~remains->unmarked(remains, extent);
-		toll->torn |= torn && journal == JOURNAL_HEADERS;
+		torn = stale->replay && entry.written & ~stale->unmarked(stale, extent);
+		cost->torn |= torn && journal == JOURNAL_HEADERS;
 		drop_holders(core, &entry, torn ? journal : JOURNAL_WHOLE);
 		lost = dstb_core_copies(core, &entry, find_in_sync(core, &entry)) ? 0 :
-		       count_lost(core, remains, extent, &entry);
-		toll->lost += !!lost;
-		toll->sectors += lost;
+		       count_lost(core, stale, extent, &entry);
+		cost->lost += !!lost;
+		cost->sectors += lost;
 		entry.flags |= lost ? DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_MARKERS : 0;
 		if (map)
 			dstb_map_set(map, extent, &entry);

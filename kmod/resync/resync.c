@@ -579,25 +579,25 @@ static bool policy_says_later(struct dstb_sync *sync)
 }
 
 /**
- * dstb_resync_put_off() - ask whether a whole copy would have to wait for its resync
+ * dstb_resync_postponed() - ask whether a whole copy would have to wait for its resync
  * @sync:	the worker
  * @node:	an outdated node
  *
  * Context: the volume's meta_wq, or while the volume is made.
  * Return: who lets it wait. Nobody does if it has missed nothing.
  */
-enum dstb_put_off dstb_resync_put_off(struct dstb_sync *sync, const struct dstb_node *node)
+enum dstb_postponed dstb_resync_postponed(struct dstb_sync *sync, const struct dstb_node *node)
 {
 	bool paused = dstb_setting(sync->set, DST_SET_PAUSED);
 
 	if (!paused && (writes_wait(sync) || !dstb_policy_has(&sync->set->binding, resync_next)))
-		return DSTB_PUT_OFF_NO;
+		return DSTB_POSTPONED_NO;
 	/* Each commit asks again, so do not count the regions each time. */
-	if (!READ_ONCE(node->sync.put_off) && !dstb_node_missing_sectors(sync->wi, node))
-		return DSTB_PUT_OFF_NO;
+	if (!READ_ONCE(node->sync.postponed) && !dstb_node_missing_sectors(sync->wi, node))
+		return DSTB_POSTPONED_NO;
 	if (paused)
-		return DSTB_PUT_OFF_OPERATOR;
-	return policy_says_later(sync) ? DSTB_PUT_OFF_POLICY : DSTB_PUT_OFF_NO;
+		return DSTB_POSTPONED_OPERATOR;
+	return policy_says_later(sync) ? DSTB_POSTPONED_POLICY : DSTB_POSTPONED_NO;
 }
 
 /* Returns true if the policy lets a resync wait, before it has begun or later. Any context. */
@@ -608,7 +608,7 @@ bool dstb_resync_is_deferred(const struct dstb_sync *sync)
 
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(sync->set, i)); i++)
-		if (READ_ONCE(node->sync.put_off) == DSTB_PUT_OFF_POLICY)
+		if (READ_ONCE(node->sync.postponed) == DSTB_POSTPONED_POLICY)
 			return true;
 	return READ_ONCE(sync->deferred);
 }

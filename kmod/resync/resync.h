@@ -75,7 +75,7 @@ enum dstb_urgency {
 	DSTB_URGENCY_REPAIR,
 	DSTB_URGENCY_VERIFY,	/* moves and commands wait for it */
 	DSTB_URGENCY_RECHECK,
-	DSTB_URGENCY_REVIVE,
+	DSTB_URGENCY_RESTORE,
 	DSTB_URGENCY_COPIES,	/* data that lacks a copy; add the copies that it has left */
 	DSTB_URGENCY_MOVE = DSTB_URGENCY_COPIES + DST_DISK_MAX_WIDTH + 1,
 	DSTB_URGENCY_CHECK,
@@ -223,7 +223,7 @@ struct dstb_copy {
 enum dstb_run_write {
 	DSTB_WRITE_RESYNC,	/* spares lost and mismatched sectors; the region's bit covers it */
 	DSTB_WRITE_REPAIR,	/* spares lost sectors; with FUA, because the bit may be clear */
-	DSTB_WRITE_REVIVE,	/* spares nothing; with FUA */
+	DSTB_WRITE_RESTORE,	/* spares nothing; with FUA */
 	DSTB_WRITE_FILL,	/* to a slot that is still free. An error there fails no node */
 };
 
@@ -294,7 +294,7 @@ struct dstb_sync {
 	u64 next_lost;			/* this round has tried the lost sectors before it */
 	u32 next_check;			/* check.c goes on at this region */
 	bool check_failed;		/* it has put a region off since it last began */
-	u32 revived;			/* pages that are not reported yet */
+	u32 restored;			/* pages that are not reported yet */
 	u32 next_suspect;		/* the next extent of the verification under way */
 	bool verifies_all_suspect;	/* it includes the doubts of the map */
 	const struct dstb_node *going;	/* a verification leaves this node out; or NULL */
@@ -424,16 +424,16 @@ void dstb_resync_drop_repairs(struct dstb_sync *sync, const struct dstb_node *go
 /* resync.c */
 extern const struct dstb_job dstb_resync_job;
 bool dstb_resync_must_wait(const struct dstb_sync *sync, const struct dstb_node *node);
-enum dstb_put_off dstb_resync_put_off(struct dstb_sync *sync, const struct dstb_node *node);
+enum dstb_postponed dstb_resync_postponed(struct dstb_sync *sync, const struct dstb_node *node);
 bool dstb_resync_is_deferred(const struct dstb_sync *sync);
 bool dstb_resync_is_due(struct dstb_sync *sync);
 bool dstb_resync_awaits(const struct dstb_sync *sync, u32 nr);
 void dstb_resync_forget_policy(struct dstb_sync *sync);
 
-/* revive.c */
-extern const struct dstb_job dstb_revive_job;
-void dstb_revive_report(struct dstb_sync *sync);
-bool dstb_revive_next(struct dstb_sync *sync, u64 *next, u64 end, bool all);
+/* restore_lost.c */
+extern const struct dstb_job dstb_restore_lost_job;
+void dstb_restore_lost_report(struct dstb_sync *sync);
+bool dstb_restore_lost_next(struct dstb_sync *sync, u64 *next, u64 end, bool all);
 
 /* syndrome.c */
 int dstb_scrub_rows(struct dstb_copier *copier);

@@ -101,7 +101,7 @@ int dstb_run_write(struct dstb_copier *copier, struct dstb_leg_addr to, void *bu
 		   enum dstb_run_write how)
 {
 	struct dstb_meta_io mio = {
-		.fua = how == DSTB_WRITE_REPAIR || how == DSTB_WRITE_REVIVE,
+		.fua = how == DSTB_WRITE_REPAIR || how == DSTB_WRITE_RESTORE,
 		.unmapped = how == DSTB_WRITE_FILL,
 	};
 	struct dstb_write_intent *wi = copier->sync->wi;
@@ -110,7 +110,7 @@ int dstb_run_write(struct dstb_copier *copier, struct dstb_leg_addr to, void *bu
 	int err = 0;
 	bool keeps;
 
-	if (how == DSTB_WRITE_REVIVE || how == DSTB_WRITE_FILL)
+	if (how == DSTB_WRITE_RESTORE || how == DSTB_WRITE_FILL)
 		return write_subextents(copier, &mio, &to, nr_sectors, buf);
 	for (at = 0; at < nr_sectors && !err; at += len, to.sector += len) {
 		len = dstb_lost_run(wi, sector + at, to.shard, nr_sectors - at, &keeps);

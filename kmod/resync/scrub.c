@@ -185,8 +185,8 @@ static enum dstb_step scrub_step(struct dstb_sync *sync)
 		return DSTB_STEP_LATER;
 	}
 	if (kfifo_is_empty(&scrub->again) &&
-	    dstb_revive_next(sync, &scrub->next_lost, (scrub->next + 1ULL) << sync->wi->shift,
-			     true))
+	    dstb_restore_lost_next(sync, &scrub->next_lost, (scrub->next + 1ULL) << sync->wi->shift,
+				   true))
 		return DSTB_STEP_MORE;
 	if (!start_region(sync))
 		return DSTB_STEP_LATER;
@@ -200,7 +200,7 @@ static enum dstb_step scrub_step(struct dstb_sync *sync)
 }
 
 const struct dstb_job dstb_scrub_job = {
-	.urgency = scrub_urgency, .step = scrub_step, .end_turn = dstb_revive_report,
+	.urgency = scrub_urgency, .step = scrub_step, .end_turn = dstb_restore_lost_report,
 };
 
 /* ---- the operator ---- */
@@ -213,7 +213,7 @@ static void forget_findings(const struct dstb_node_set *set)
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++) {
 		WRITE_ONCE(node->sync.wrong, 0);
-		WRITE_ONCE(node->sync.revive_ns, 0);
+		WRITE_ONCE(node->sync.restore_ns, 0);
 	}
 }
 

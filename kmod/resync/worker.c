@@ -105,7 +105,7 @@ static bool run_jobs(struct dstb_sync *sync)
 {
 	struct entry entries[] = {
 		{ &dstb_repair_job }, { &dstb_verify_job }, { sync->mover->recheck },
-		{ &dstb_revive_job }, { &dstb_resync_job }, { sync->mover->move },
+		{ &dstb_restore_lost_job }, { &dstb_resync_job }, { sync->mover->move },
 		{ &dstb_check_job }, { &dstb_scrub_job }, {}
 	};
 	struct schedule s = { .sync = sync, .entries = entries };

@@ -21,7 +21,7 @@ static bool is_agreed(const struct dstb_volume_config *cfg, const struct dstb_su
 		    !memcmp(&supers[k]->nodes[i].location, at, sizeof(*at)))
 			votes += dstb_credit(cfg, nr, k);
 	}
-	return votes >= DSTB_CREDIBLE;
+	return votes >= DSTB_TRUSTED;
 }
 
 static bool is_found(const struct dstb_super *const *supers, u32 nr, u64 id)

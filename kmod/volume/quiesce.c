@@ -54,7 +54,7 @@ static int check_copies(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 
 struct call {
 	struct dstb_volume *vol;
-	struct dstb_instant *instant;
+	struct dstb_quiesce_point *point;
 	struct dstb_errmsg *errmsg;
 	int err;
 };
@@ -72,25 +72,25 @@ static bool flush_copies(struct dstb_volume *vol)
 }
 
 /* Returns true if the quiesce lasts, and each copy in sync has its record. */
-static bool describe(struct dstb_node_set *set, struct dstb_instant *instant)
+static bool describe(struct dstb_node_set *set, struct dstb_quiesce_point *point)
 {
 	const struct dstb_core *core = set->core;
 	u32 number, i;
 
 	guard(spinlock_irq)(&set->lock);
-	instant->generation = core->record.gen.index;
+	point->generation = core->record.gen.index;
 	for (i = 0; i < set->nr_data; i++) {
 		if (!dstb_record_in_sync(&core->record, i))
 			continue;
 		if (dstb_gen_before(core->members[i].gen, core->record.gen))
 			return false;
 		number = set->nodes[i]->number;
-		instant->copies[number / BITS_PER_BYTE] |= BIT(number % BITS_PER_BYTE);
+		point->copies[number / BITS_PER_BYTE] |= BIT(number % BITS_PER_BYTE);
 	}
 	return dstb_core_is_quiesced(core);
 }
 
-static int store_instant(struct call *call)
+static int store_quiesce_point(struct call *call)
 {
 	struct dstb_volume *vol = call->vol;
 	bool ok = dstb_commit_may_amend(&vol->members) && flush_copies(vol);
@@ -100,7 +100,7 @@ static int store_instant(struct call *call)
 		return err;
 	scoped_guard(spinlock_irq, &vol->set.lock)
 		ok = ok && dstb_core_quiesce(vol->set.core);
-	if (ok && dstb_commit(&vol->members) && describe(&vol->set, call->instant))
+	if (ok && dstb_commit(&vol->members) && describe(&vol->set, call->point))
 		return 0;
 	dstb_quiesce_end(&vol->members);
 	return dstb_error(call->errmsg, -EAGAIN,
@@ -114,12 +114,12 @@ static void quiesce_fn(void *arg)
 	struct dstb_members *members = &call->vol->members;
 
 	dstb_description_note_tail(members); /* or its record would end the quiesce */
-	call->err = store_instant(call);
+	call->err = store_quiesce_point(call);
 	spin_lock_irq(&members->set->lock);
 	members->quiesce.begins = false;
 	if (!call->err) {
-		members->quiesce.generation = call->instant->generation;
-		members->quiesce.deadline = jiffies + msecs_to_jiffies(call->instant->ms);
+		members->quiesce.generation = call->point->generation;
+		members->quiesce.deadline = jiffies + msecs_to_jiffies(call->point->ms);
 	}
 	spin_unlock_irq(&members->set->lock);
 	dstb_commit(members);
@@ -173,16 +173,16 @@ static int hold_writes(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 /**
  * dstb_volume_quiesce() - hold the writes, and mark the copies in sync as one instant
  * @vol:	the volume
- * @instant:	has the time limit, and is zero otherwise. Gets the rest
+ * @point:	has the time limit, and is zero otherwise. Gets the rest
  * @errmsg:	gets the error message
  *
  * Context: process; sleeps.
  * Return: 0, or a negative errno if no quiesce has begun.
  */
-int dstb_volume_quiesce(struct dstb_volume *vol, struct dstb_instant *instant,
+int dstb_volume_quiesce(struct dstb_volume *vol, struct dstb_quiesce_point *point,
 			struct dstb_errmsg *errmsg)
 {
-	struct call call = { vol, instant, errmsg };
+	struct call call = { vol, point, errmsg };
 	int err;
 
 	if (dstb_wait_var(&vol->set, check_copies(vol, NULL) != -EAGAIN, TASK_INTERRUPTIBLE,
@@ -199,7 +199,7 @@ int dstb_volume_quiesce(struct dstb_volume *vol, struct dstb_instant *instant,
 	return err ?: call.err;
 }
 
-static int end_own(struct dstb_volume *vol, struct dstb_instant *instant, ktime_t *since,
+static int end_own(struct dstb_volume *vol, struct dstb_quiesce_point *point, ktime_t *since,
 		   struct dstb_errmsg *errmsg)
 {
 	const struct dstb_quiesce *q = &vol->members.quiesce;
@@ -210,11 +210,11 @@ static int end_own(struct dstb_volume *vol, struct dstb_instant *instant, ktime_
 		return dstb_error(errmsg, -ESTALE,
 				  "volume '%s' is not quiesced. If it was, its time limit or a change has ended that: take the snapshots again",
 				  set->client.name);
-	if (instant->generation && instant->generation != q->generation)
+	if (point->generation && point->generation != q->generation)
 		return dstb_error(errmsg, -ESTALE,
 				  "the quiesce at generation %llu has ended before: take its snapshots again. The one at %llu goes on",
-				  instant->generation, q->generation);
-	instant->generation = q->generation;
+				  point->generation, q->generation);
+	point->generation = q->generation;
 	*since = q->since;
 	dstb_core_resume(set->core);
 	return 0;
@@ -223,7 +223,7 @@ static int end_own(struct dstb_volume *vol, struct dstb_instant *instant, ktime_
 /**
  * dstb_volume_resume() - end a quiesce, and wait until writes go on
  * @vol:	the volume
- * @instant:	has the generation of that quiesce, or 0 for any. Gets it, and the time
+ * @point:	has the generation of that quiesce, or 0 for any. Gets it, and the time
  * @errmsg:	gets the error message
  *
  * Only the next commit shows that no other machine has taken the volume over meanwhile.
@@ -231,20 +231,20 @@ static int end_own(struct dstb_volume *vol, struct dstb_instant *instant, ktime_
  * Context: process; sleeps.
  * Return: 0; -ESTALE if that quiesce has ended before; -EINPROGRESS if writes still wait.
  */
-int dstb_volume_resume(struct dstb_volume *vol, struct dstb_instant *instant,
+int dstb_volume_resume(struct dstb_volume *vol, struct dstb_quiesce_point *point,
 		       struct dstb_errmsg *errmsg)
 {
 	struct dstb_quiesce *q = &vol->members.quiesce;
 	ktime_t since = 0;
-	int err = end_own(vol, instant, &since, errmsg);
+	int err = end_own(vol, point, &since, errmsg);
 
 	if (err)
 		return err;
 	dstb_nodes_kick_commit(&vol->set);
-	wait_var_event_timeout(q, READ_ONCE(q->released) >= instant->generation ||
+	wait_var_event_timeout(q, READ_ONCE(q->released) >= point->generation ||
 			       !READ_ONCE(vol->path.quorum), RELEASE);
-	instant->ms = ktime_ms_delta(ktime_get(), since);
-	if (READ_ONCE(q->released) >= instant->generation)
+	point->ms = ktime_ms_delta(ktime_get(), since);
+	if (READ_ONCE(q->released) >= point->generation)
 		return 0;
 	return dstb_error(errmsg, -EINPROGRESS,
 			  "the nodes of volume '%s' have not stored the end of the quiesce. Writes go on when they have. Are they full, or away?",

@@ -11,29 +11,29 @@
 #include "volume/assembly.h"
 
 /**
- * struct survey - what the disks that are left have
- * @remains:	for the recovery core
+ * struct scan - what the disks that are left have
+ * @stale:	for the recovery core
  * @geo:	of the volume
  * @bits:	with parity: the bitmaps of all disks together
  * @stripes:	with parity: the table of missed stripes
  * @maps:	without parity: the own map of each stale copy, or NULL
  */
-struct survey {
-	struct dstb_remains remains;
+struct scan {
+	struct dstb_stale_copies stale;
 	const struct dstb_geometry *geo;
 	unsigned long *bits;
 	struct dstb_stripes stripes;
 	struct dstb_map *maps[DSTB_MAX_MEMBERS];
 };
 
-static u32 find_unmarked(const struct dstb_remains *remains, u32 extent)
+static u32 find_unmarked(const struct dstb_stale_copies *stale, u32 extent)
 {
-	const struct survey *survey = container_of(remains, struct survey, remains);
-	u32 shift = dstb_geometry_region_shift(survey->geo), subextents = 0, subextent;
+	const struct scan *scan = container_of(stale, struct scan, stale);
+	u32 shift = dstb_geometry_region_shift(scan->geo), subextents = 0, subextent;
 
-	for (subextent = 0; subextent < fls(dstb_all_subextents(survey->geo)); subextent++)
-		if (!test_bit(dstb_subextent_address(survey->geo, extent, subextent) >> shift,
-			      survey->bits))
+	for (subextent = 0; subextent < fls(dstb_all_subextents(scan->geo)); subextent++)
+		if (!test_bit(dstb_subextent_address(scan->geo, extent, subextent) >> shift,
+			      scan->bits))
 			    subextents |= BIT(subextent);
 	return subextents;
 }
@@ -62,35 +62,35 @@ static int read_bits(struct dstb_node *node, unsigned long *bits, struct dst_dis
 	return 0;
 }
 
-static int survey_shards(struct survey *survey, const struct assembly *as,
-			 const struct dstb_core *core, enum dstb_risk risk)
+static int scan_shards(struct scan *scan, const struct assembly *as,
+		       const struct dstb_core *core, enum dstb_risk risk)
 {
 	void *block __free(kfree) = kmalloc(PAGE_SIZE, GFP_KERNEL);
 	struct dstb_node **nodes = as->vol->set.nodes;
 	int err;
 	u32 i;
 
-	survey->remains.unmarked = find_unmarked;
+	scan->stale.unmarked = find_unmarked;
 	if (as->best->super->journal.id)
-		survey->remains.replay = risk & DSTB_RISK_NO_JOURNAL ? DSTB_REPLAY_FAILED :
-								       DSTB_REPLAY_DUE;
-	survey->bits = dstb_bitmap_alloc(dstb_disk_regions(survey->geo));
-	err = block && survey->bits ? dstb_stripes_alloc(&survey->stripes, survey->geo) : -ENOMEM;
-	survey->remains.stripes = survey->stripes.table;
+		scan->stale.replay = risk & DSTB_RISK_NO_JOURNAL ? DSTB_REPLAY_FAILED :
+								   DSTB_REPLAY_DUE;
+	scan->bits = dstb_bitmap_alloc(dstb_disk_regions(scan->geo));
+	err = block && scan->bits ? dstb_stripes_alloc(&scan->stripes, scan->geo) : -ENOMEM;
+	scan->stale.stripes = scan->stripes.table;
 	for (i = 0; i < as->vol->set.nr_data && !err; i++) {
-		survey->remains.blank[i] = as->best->super->nodes[i].blank;
+		scan->stale.blank[i] = as->best->super->nodes[i].blank;
 		if (!core->members[i].link || core->members[i].data_risk == DSTB_DATA_RISK_INVALID)
 			continue;
-		err = read_bits(nodes[i], survey->bits, block);
+		err = read_bits(nodes[i], scan->bits, block);
 		if (!err &&
-		    (core->members[i].data == DSTB_DATA_IN_SYNC || survey->remains.blank[i]))
-			err = dstb_stripes_load(&survey->stripes, nodes[i], core, survey->bits);
+		    (core->members[i].data == DSTB_DATA_IN_SYNC || scan->stale.blank[i]))
+			err = dstb_stripes_load(&scan->stripes, nodes[i], core, scan->bits);
 	}
 	return err;
 }
 
 /* A damaged map is no error: that disk counts for nothing. */
-static int read_own_map(struct survey *survey, const struct assembly *as,
+static int read_own_map(struct scan *scan, const struct assembly *as,
 			const struct dstb_candidate *c, struct dstb_errmsg *errmsg)
 {
 	struct dstb_map *map = kvzalloc(sizeof(*map), GFP_KERNEL);
@@ -99,19 +99,19 @@ static int read_own_map(struct survey *survey, const struct assembly *as,
 
 	if (!map)
 		return -ENOMEM;
-	survey->maps[c->index] = map;
+	scan->maps[c->index] = map;
 	if (dstb_assembly_alloc_map(as, c - as->all, map, errmsg))
 		return -ENOMEM;
 	err = dstb_map_read(c->ep, c->super, c->super->map_side, map, &why);
 	if (!err) {
-		survey->remains.copies[c->index].map = map;
-		survey->remains.copies[c->index].index = c->super->index;
+		scan->stale.copies[c->index].map = map;
+		scan->stale.copies[c->index].index = c->super->index;
 	}
 	return err == -ENOLINK || err == -ENOMEM ? err : 0;
 }
 
-static int survey_copies(struct survey *survey, const struct assembly *as,
-			 struct dstb_errmsg *errmsg)
+static int scan_copies(struct scan *scan, const struct assembly *as,
+		       struct dstb_errmsg *errmsg)
 {
 	const struct dstb_super_node *entry;
 	const struct dstb_candidate *c;
@@ -121,29 +121,29 @@ static int survey_copies(struct survey *survey, const struct assembly *as,
 		if (!c->node || !c->valid || c->excluded || c->node->config.witness)
 			continue;
 		entry = &as->best->super->nodes[c->index];
-		survey->remains.copies[c->index] = (struct dstb_stale_copy) {
+		scan->stale.copies[c->index] = (struct dstb_stale_copy) {
 			.index = c->index, .outdated = entry->outdated,
 		};
 		if (as->election.found[c->index] >= DSTB_FOUND_BEHIND)
-			survey->remains.copies[c->index].map = as->map;
+			scan->stale.copies[c->index].map = as->map;
 		else if (!entry->blank && !c->super->nodes[c->super->index].blank)
-			err = read_own_map(survey, as, c, errmsg);
+			err = read_own_map(scan, as, c, errmsg);
 	}
 	return err;
 }
 
-static void free_survey(struct survey *survey)
+static void free_scan(struct scan *scan)
 {
 	u32 i;
 
 	for (i = 0; i < DSTB_MAX_MEMBERS; i++) {
-		if (survey->maps[i])
-			vfree(survey->maps[i]->entries);
-		kvfree(survey->maps[i]);
+		if (scan->maps[i])
+			vfree(scan->maps[i]->entries);
+		kvfree(scan->maps[i]);
 	}
-	dstb_stripes_free(&survey->stripes);
-	vfree(survey->bits);
-	kvfree(survey);
+	dstb_stripes_free(&scan->stripes);
+	vfree(scan->bits);
+	kvfree(scan);
 }
 
 static u64 sectors_of(const struct dstb_geometry *geo, u32 extents)
@@ -152,18 +152,18 @@ static u64 sectors_of(const struct dstb_geometry *geo, u32 extents)
 }
 
 static void count_sectors(struct dstb_rescue *rescue, const struct dstb_geometry *geo,
-			  const struct dstb_toll *toll)
+			  const struct dstb_rescue_cost *cost)
 {
-	rescue->torn = toll->torn;
-	rescue->old = sectors_of(geo, toll->old);
-	rescue->mixed = sectors_of(geo, toll->mixed);
-	rescue->lost = sectors_of(geo, toll->lost);
+	rescue->torn = cost->torn;
+	rescue->old = sectors_of(geo, cost->old);
+	rescue->mixed = sectors_of(geo, cost->mixed);
+	rescue->lost = sectors_of(geo, cost->lost);
 	if (dstb_has_parity(geo))
-		rescue->lost = min(toll->sectors, geo->capacity);
+		rescue->lost = min(cost->sectors, geo->capacity);
 }
 
 /* The stale copy that now counts may have left during a rollback. Needs set->lock. */
-static void inherit_rollback(const struct assembly *as, const struct survey *survey)
+static void inherit_rollback(const struct assembly *as, const struct scan *scan)
 {
 	struct dstb_node_set *set = &as->vol->set;
 	const struct dstb_candidate *c;
@@ -171,22 +171,22 @@ static void inherit_rollback(const struct assembly *as, const struct survey *sur
 
 	dstb_map_get(&set->map, 0, &first);
 	for (c = as->all; c < as->all + as->nr && !dstb_setting(set, DST_SET_ROLLBACK); c++)
-		if (c->node && c->valid && !c->excluded && survey->maps[c->index] &&
+		if (c->node && c->valid && !c->excluded && scan->maps[c->index] &&
 		    dstb_core_is_current(set->core, &first, c->index))
 			WRITE_ONCE(set->settings.of[DST_SET_ROLLBACK],
 				   c->super->settings.of[DST_SET_ROLLBACK]);
 }
 
 static void give_up(const struct assembly *as, const struct dstb_rescue *rescue,
-		    const struct survey *survey, const struct dstb_toll *toll)
+		    const struct scan *scan, const struct dstb_rescue_cost *cost)
 {
 	struct dstb_volume *vol = as->vol;
 
 	scoped_guard(spinlock_irq, &vol->set.lock) {
-		dstb_core_rescue(vol->set.core, &vol->set.map, &survey->remains);
-		inherit_rollback(as, survey);
+		dstb_core_rescue(vol->set.core, &vol->set.map, &scan->stale);
+		inherit_rollback(as, scan);
 	}
-	if (toll->journal)
+	if (cost->journal)
 		vol->members.super->journal = (struct dstb_tail) {};
 	dstb_map_io_changed(&vol->members, true);
 	pr_warn("volume %s: its absent nodes are given up. Up to %llu MiB are old, and up to %llu MiB are lost\n",
@@ -223,25 +223,25 @@ static void note_absent(struct dstb_rescue *rescue, const struct assembly *as,
 int dstb_assembly_rescue(struct assembly *as, struct dstb_volume_config *cfg,
 			 const struct dstb_core *core, struct dstb_errmsg *errmsg)
 {
-	struct survey *survey;
-	struct dstb_toll toll;
+	struct scan *scan;
+	struct dstb_rescue_cost cost;
 	int err;
 
 	note_absent(&cfg->rescue, as, core);
 	if (!as->election.salvaged)
 		return 0;
-	survey = kvzalloc(sizeof(*survey), GFP_KERNEL);
-	if (!survey)
+	scan = kvzalloc(sizeof(*scan), GFP_KERNEL);
+	if (!scan)
 		return -ENOMEM;
-	survey->geo = &as->map->geo;
-	err = dstb_has_parity(survey->geo) ? survey_shards(survey, as, core, cfg->risk) :
-					     survey_copies(survey, as, errmsg);
+	scan->geo = &as->map->geo;
+	err = dstb_has_parity(scan->geo) ? scan_shards(scan, as, core, cfg->risk) :
+					   scan_copies(scan, as, errmsg);
 	if (!err) {
-		dstb_core_forecast_rescue(core, &survey->remains, &toll);
-		count_sectors(&cfg->rescue, survey->geo, &toll);
+		dstb_core_forecast_rescue(core, &scan->stale, &cost);
+		count_sectors(&cfg->rescue, scan->geo, &cost);
 		if (!cfg->rescue.dry_run)
-			give_up(as, &cfg->rescue, survey, &toll);
+			give_up(as, &cfg->rescue, scan, &cost);
 	}
-	free_survey(survey);
+	free_scan(scan);
 	return err;
 }

@@ -190,12 +190,12 @@ struct dstb_volume {
 };
 
 /**
- * struct dstb_instant - a quiesce, as its commands report it
+ * struct dstb_quiesce_point - a quiesce, as its commands report it
  * @generation:	index of its record
  * @ms:		how long writes may wait; after its end, how long they did
  * @copies:	a bit for the number of each node that has its data
  */
-struct dstb_instant {
+struct dstb_quiesce_point {
 	u64 generation;
 	u32 ms;
 	u8 copies[DSTB_MAX_NODES / BITS_PER_BYTE];
@@ -309,7 +309,7 @@ static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *clien
 	return container_of(client, struct dstb_volume, set.client);
 }
 
-#define DSTB_CREDIBLE	2
+#define DSTB_TRUSTED	2
 
 /*
  * Returns what the word of node @i counts among @nr known ones. A disk of this machine is credible.
@@ -320,7 +320,7 @@ static inline u32 dstb_credit(const struct dstb_volume_config *cfg, u32 nr, u32 
 {
 	const struct dstb_node_config *node = &cfg->nodes[i];
 
-	return nr <= 2 || node->at.path[0] || node->settings.credible ? DSTB_CREDIBLE : 1;
+	return nr <= 2 || node->at.path[0] || node->settings.trusted ? DSTB_TRUSTED : 1;
 }
 
 /* Describes a node with data to the policy. */
@@ -469,9 +469,9 @@ int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 			const struct dstb_location *to, struct dstb_errmsg *errmsg);
 
 /* quiesce.c */
-int dstb_volume_quiesce(struct dstb_volume *vol, struct dstb_instant *instant,
+int dstb_volume_quiesce(struct dstb_volume *vol, struct dstb_quiesce_point *point,
 			struct dstb_errmsg *errmsg);
-int dstb_volume_resume(struct dstb_volume *vol, struct dstb_instant *instant,
+int dstb_volume_resume(struct dstb_volume *vol, struct dstb_quiesce_point *point,
 		       struct dstb_errmsg *errmsg);
 
 /* rebalance.c */

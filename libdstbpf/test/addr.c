@@ -181,7 +181,7 @@ static void check_padding(void)
 	ENDS_WITH(dst_volume_upgrade_opts, reserved, 7);
 	ENDS_WITH(dst_node_opts, reserved, sizeof(size_t) - 3);
 	ENDS_WITH(dst_volume_assemble_opts, reserved, 5);
-	ENDS_WITH(dst_toll, reserved, sizeof(size_t) - 3);
+	ENDS_WITH(dst_recovery_cost, reserved, sizeof(size_t) - 3);
 	ENDS_WITH(dst_volume_attach_opts, reserved, sizeof(size_t) - 1);
 	ENDS_WITH(dst_volume_demote_opts, reserved, 5);
 	ENDS_WITH(dst_volume_scrub_opts, reserved, 1);

@@ -274,7 +274,7 @@ slow_target() {
 	disks 4 c d
 	volume v --policy mirror /dev/a /dev/b --max-size 1T
 	filled 2
-	equal plain "$(dstctl map v | grep -c 'plain from offset 64M$')" 2
+	equal plain "$(dstctl map v | grep -c 'contiguous from offset 64M$')" 2
 	stop v
 	offset=$(dstctl node probe /dev/b --offset)
 	cmp -n $((2 << 20)) "$BATS_TEST_TMPDIR/data" /dev/b 0 "$offset"

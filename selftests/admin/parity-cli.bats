@@ -187,7 +187,7 @@ rack() {
 	tells d 'survives any 2 disks, or any 1 machine.*enough for the data of any one node'
 	on a export remove a1 --force
 	retry 300 node_is v 0 used 0
-	shows '.[0] | .survives.machine == "any" and .least_copies == 3 and .crowded == 0' on d status v
+	shows '.[0] | .survives.machine == "any" and .least_copies == 3 and .colocated == 0' on d status v
 	# The third shard of a machine is better than none, and goes back when it can.
 	on a export remove a2 --force
 	retry 300 node_is v 1 used 0

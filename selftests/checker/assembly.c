@@ -63,7 +63,7 @@ static u8 current_holders(const struct host *h, u32 e)
 /* Only the extents without a current copy may change, and only those without any copy be lost. */
 static void give_up_absent(struct world *w, struct host *h, bool accepts_any)
 {
-	struct dstb_remains equally_old = {};
+	struct dstb_stale_copies equally_old = {};
 	u8 current[EXTENTS] = {}, there[EXTENTS] = {}, written = 0;
 
 	if (PARITY) {

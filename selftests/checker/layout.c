@@ -67,7 +67,7 @@ const struct layout *layout_with(const struct entry *entries)
 
 /* Gives the absent members of a core up. */
 void layout_rescue(struct dstb_core *core, const struct layout *layout,
-		   const struct dstb_remains *remains)
+		   const struct dstb_stale_copies *stale)
 {
 	struct entry entries[EXTENTS] = {};
 	struct layout copy = *layout;
@@ -75,7 +75,7 @@ void layout_rescue(struct dstb_core *core, const struct layout *layout,
 
 	copy.map.entries = copy.encoded;
 	core->map = &copy.map;
-	dstb_core_rescue(core, &copy.map, remains);
+	dstb_core_rescue(core, &copy.map, stale);
 	for_each_extent() {
 		dstb_map_get(&copy.map, e, &extent);
 		entries[e].unwritten = !extent.written;

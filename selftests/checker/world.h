@@ -268,7 +268,7 @@ extern struct config config;
 /* layout.c */
 const struct layout *layout_with(const struct entry *entries);
 void layout_rescue(struct dstb_core *core, const struct layout *layout,
-		   const struct dstb_remains *remains);
+		   const struct dstb_stale_copies *stale);
 const struct layout *layout_by_id(u16 id);
 struct dstb_extent extent_of(struct entry entry);
 

@@ -74,7 +74,7 @@ export real_size=1
 	done
 	defer _all_stopped
 	on a volume create v export:a2 export:a3 "${six[@]:2}" --policy spread --param spare=0
-	equal crowded "$(on a volume show v --json | jq .crowded)" 0
+	equal colocated "$(on a volume show v --json | jq .colocated)" 0
 }
 
 @test "two servers behave like a pair, however many disks each has" {

@@ -10,12 +10,12 @@ _toll() { jq -c '[.absent, .old / 1048576, .lost / 1048576]'; }
 would_cost() { equal "dry run" "$(dstctl volume recover v --json "${@:2}" | _toll)" "$1"; }
 # costs TOLL [NODE...]: likewise, and then the recovery. Without nodes, v runs, and is stopped first
 costs() {
-	local toll=$1
+	local cost=$1
 	shift
 	# shellcheck disable=SC2154 # set by stop_rest
 	if [ $# = 0 ]; then stop_rest && set -- "${rest[@]}"; fi
-	would_cost "$toll" "$@"
-	equal recovery "$(recovered v --json "$@" | _toll)" "$toll"
+	would_cost "$cost" "$@"
+	equal recovery "$(recovered v --json "$@" | _toll)" "$cost"
 	defer _volume_gone v init
 }
 # junk NAME: prints a disk that has been used before

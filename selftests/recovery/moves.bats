@@ -44,7 +44,7 @@ crash() {
 	}
 	step "16 0" node add v "${where[1]}"
 	step "16 16" volume policy v mirror
-	node_is v 1 plain true
+	node_is v 1 contiguous true
 	step "16 16 16" node add v "${where[2]}"
 	step any volume policy v spread --param copies=2
 	step "8 8 8 8" node add v "${where[3]}"

@@ -124,7 +124,7 @@ only_lost() {
 }
 
 # crowded MIB: like spread, but six disks of that size have the 12 extents. Then $x and $y die, and are given up
-crowded() {
+colocated() {
 	mib=$1 over 6 spread --param spare=0
 	x=${on[0]:0:1} y=${on[0]:1:1}
 	dies "$x" "$y"
@@ -132,7 +132,7 @@ crowded() {
 }
 
 @test "lost extents without room are not cleared, and the commands of the status lead to a healthy volume" {
-	crowded 5
+	colocated 5
 	sleep 100
 	status_says 'DEGRADED: some data is lost'
 	not status_says 'volume clear' > /dev/null

@@ -265,7 +265,7 @@ stays_whole() {
 	put "$new" /dev/dst/v 8
 	blkdiscard -f -l 4M /dev/dst/v
 	sleep 20
-	node_is v 1 resync_put_off true
+	node_is v 1 resync_postponed true
 	run dstctl status
 	[[ $output != *"node replace"* ]]
 	stop v

@@ -32,15 +32,15 @@ void behind_restart(void)
 
 static int assemble_clone(struct dst_handle *dst)
 {
-	DST_OPTS(dst_toll, toll);
+	DST_OPTS(dst_recovery_cost, cost);
 	DST_OPTS(dst_volume_assemble_opts, opts, .force_quorum = true, .accept_data_loss = true,
-		 .toll = &toll);
+		 .cost = &cost);
 	const char *device = stack_start(dst, CLONE);
 	struct dst_volume_spec *spec = NULL;
 
 	return dst_volume_spec__new(dst, VOLUME, NULL, NULL, &spec) ?:
 	       dst_volume_spec__add_node(spec, device, NULL) ?:
-	       dst_volume__assemble(dst, spec, &opts) ?: toll.mixed || toll.lost;
+	       dst_volume__assemble(dst, spec, &opts) ?: cost.mixed || cost.lost;
 }
 
 /* Runs in a process of its own. With @whole, DST has said that the copy is not inconsistent. */

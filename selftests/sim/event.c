@@ -553,13 +553,13 @@ static bool moved(struct event *e)
 /* Writes to the copy, so that the check notices if DST merges it silently. */
 static int fork_copy(struct dst_handle *dst, unsigned int m, unsigned int disk)
 {
-	DST_OPTS(dst_toll, toll);
+	DST_OPTS(dst_recovery_cost, cost);
 	DST_OPTS(dst_volume_assemble_opts, opts, .force_quorum = true, .accept_data_loss = true,
-		 .dry_run = true, .toll = &toll);
+		 .dry_run = true, .cost = &cost);
 	int err = assemble_disks(dst, m, BIT(disk), &opts), fd;
 	struct status status;
 
-	if (err || toll.mixed || toll.lost)
+	if (err || cost.mixed || cost.lost)
 		return err ?: -ENODATA;
 	opts.dry_run = false;
 	err = assemble_disks(dst, m, BIT(disk), &opts);

@@ -24,7 +24,7 @@
 
 /* The last quiesce. The process of its command sets this. */
 static struct {
-	struct dst_instant instant; /* generation 0: there is nothing to check */
+	struct dst_quiesce_point instant; /* generation 0: there is nothing to check */
 	bool flushed; /* writes that were not flushed may have been lost before */
 	unsigned int taken; /* disks that have a snapshot since then */
 	double next; /* time of the next snapshots */
@@ -54,7 +54,7 @@ void snapshots_init(u64 seed)
 
 static int quiesce(struct dst_handle *dst, unsigned int ms, unsigned int unused)
 {
-	DST_OPTS(dst_instant, instant);
+	DST_OPTS(dst_quiesce_point, instant);
 	int err = dst_volume__quiesce(dst, VOLUME, ms, &instant);
 	bool flushed = history_is_flushed_only();
 	struct status status;
@@ -143,7 +143,7 @@ static void check_clone(struct dst_handle *dst, unsigned int disks)
 }
 
 /* Checks the clone of all copies of the instant, if each has a snapshot that belongs to it. */
-static void check_together(struct dst_handle *dst, const struct dst_instant *instant,
+static void check_together(struct dst_handle *dst, const struct dst_quiesce_point *instant,
 			   unsigned int taken)
 {
 	unsigned int disks = 0, copies = 0, disk, n;

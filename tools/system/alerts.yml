@@ -33,7 +33,7 @@ groups:
       - alert: DstNodeMissing
         expr: >-
           sum without (state) (dst_node_state{state!~"in-sync|syncing|write-behind|failed"}) == 1
-          unless dst_node_resync_put_off == 1
+          unless dst_node_resync_postponed == 1
           unless dst_node_full == 1
           unless dst_node_slow == 1
           unless on (instance, volume) dst_volume_state{state="standby"} == 1
@@ -64,7 +64,7 @@ groups:
       - alert: DstNoFailover
         expr: >-
           dst_volume_failover_blocked == 1 unless on (instance, volume) dst_node_state{state="syncing"} == 1
-          unless on (instance, volume) dst_node_resync_put_off == 1
+          unless on (instance, volume) dst_node_resync_postponed == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -111,7 +111,7 @@ groups:
           dst_node_missing_bytes >= dst_node_missing_bytes offset 15m and ignoring (state) dst_node_state{state="syncing"} == 1
           unless on (instance, volume) dst_volume_state{state="standby"} == 1
           unless on (instance, volume) dst_volume_resync_deferred == 1
-          or dst_node_resync_put_off == 1 and on (instance, volume) dst_volume_resync_paused == 1
+          or dst_node_resync_postponed == 1 and on (instance, volume) dst_volume_resync_paused == 1
         for: 15m
         labels: {severity: warning}
         annotations:

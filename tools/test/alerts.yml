@@ -18,7 +18,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'dst_node_state{volume="v",node="1",state="outdated"}', values: 1x40}
-      - {series: 'dst_node_resync_put_off{volume="v",node="1"}', values: 1x40}
+      - {series: 'dst_node_resync_postponed{volume="v",node="1"}', values: 1x40}
       - {series: 'dst_volume_resync_paused{volume="v"}', values: 0x20 1x20}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})

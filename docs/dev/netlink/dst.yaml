@@ -192,17 +192,17 @@ attribute-sets:
       - { name: waits-for-room, type: flag, doc: "it is full, and that is the only reason why it is not in sync" }
       - { name: used, type: u64, doc: "bytes of its slots that hold extents" }
       - { name: leaving, type: flag, doc: "DST removes it when other nodes have its data" }
-      - { name: plain, type: flag, doc: "it holds the whole volume in order, from data-offset on" }
+      - { name: contiguous, type: flag, doc: "it holds the whole volume in order, from data-offset on" }
       - { name: heals, type: flag, doc: "it is lost, and the policy gives its extents to other nodes: now, or after heal-left-ms" }
       - { name: write-latency-ns, type: u64, doc: "moving average of the time that its writes take, or its flushes if that is more" }
       - { name: lag, type: u64, doc: "bytes in its backlog, while it trails" }
       - { name: lag-ms, type: u32, doc: "age of the oldest write in its backlog" }
       - { name: asynchronous, type: flag, doc: "the policy means it to trail" }
-      - { name: resync-put-off, type: flag, doc: "it is connected, outdated and whole, and a pause or the policy lets its resync wait" }
+      - { name: resync-postponed, type: flag, doc: "it is connected, outdated and whole, and a pause or the policy lets its resync wait" }
       - { name: hedged, type: u64, doc: "reads that were late on it, and were also sent to another node" }
       - { name: heal-left-ms, type: u64, doc: "time until then. The pass begins within another minute" }
       - { name: irreplaceable, type: flag, doc: "it may have data that no other node in service has. Only accept-data-loss lets it be replaced or removed" }
-      - { name: keeps-lost, type: flag, doc: "it may have lost sectors. If it is in sync, its version of them may be old" }
+      - { name: may-restore-lost, type: flag, doc: "it may have lost sectors. If it is in sync, its version of them may be old" }
       - { name: full, type: flag, doc: "its disk has refused a write for lack of space, and DST has found no room since" }
       - { name: last-holder, type: flag, doc: "it is not in sync, but has the last current copy of some extent" }
       - { name: abandoned, type: flag, doc: "the operator has given it up for good" }
@@ -211,7 +211,7 @@ attribute-sets:
       - { name: votes, type: u32, doc: "its parts of a vote. A whole one has 55440" }
       - { name: machine-needed, type: flag, doc: "the volume would stop without the nodes of its machine" }
       - { name: zone-needed, type: flag, doc: "the volume would stop without the nodes of its zone, which is not 0" }
-      - { name: credible, type: flag, doc: "assemble, attach: it was a copy, so its word on where the others are is enough" }
+      - { name: trusted, type: flag, doc: "assemble, attach: it was a copy, so its word on where the others are is enough" }
       - { name: release, type: string, doc: "of DST on its machine, when it last answered; empty if that is not known" }
       - { name: needs-resume, type: flag, doc: "the export of this raw volume has restarted. Requests wait until node-resume" }
       - { name: packet-loss, type: u32, doc: "percentage of the packets to it that TCP has lately sent again" }
@@ -330,7 +330,7 @@ attribute-sets:
       - { name: has-votes, type: flag, doc: "the nodes that can be reached have enough votes for a commit" }
       - { name: spare-votes, type: u32, doc: "how many of them may fail, whichever they are, before that ends" }
       - { name: room-for-machine, type: flag, doc: "like room-to-heal, for all nodes of a machine, and with copies on different machines" }
-      - { name: crowded, type: u64, doc: "bytes that have two copies on one machine, although another machine has none. With parity: more shards than parities, although there are enough machines and disks" }
+      - { name: colocated, type: u64, doc: "bytes that have two copies on one machine, although another machine has none. With parity: more shards than parities, although there are enough machines and disks" }
       - { name: no-failover, type: string, doc: "why no standby could take over; on a standby, why this one could not. Empty if one could" }
       - { name: has-standby, type: flag, doc: "on the primary: a machine stands by, ready or not" }
       - { name: no-route, type: flag, doc: "the requests of a standby of a shared volume do not reach the primary" }
@@ -341,7 +341,7 @@ attribute-sets:
       - { name: pass-due, type: flag, doc: "a pass has done without a node. Another one follows when that is back" }
       - { name: successor, type: string, checks: { max-len: 64 }, doc: "demote: the host name or address of the standby that is to take over" }
       - { name: quiesce-ms, type: u32, checks: { min: 1000, max: 60000 }, doc: "the time that its quiesce has left; 0 if it is not quiesced" }
-      - { name: instant, type: binary, checks: { exact-len: 32 }, doc: "quiesce: bit n % 8 of byte n / 8 says that node n has its data" }
+      - { name: quiesced-nodes, type: binary, checks: { exact-len: 32 }, doc: "quiesce: bit n % 8 of byte n / 8 says that node n has its data" }
       - { name: data-shards, type: u32, doc: "so many shards of an extent are data, and the others of copies are parity; 0 without parity" }
       - { name: journal-extents, type: u32, doc: "with parity: so many extents are the journal. Those of the data follow" }
       - { name: wrong, type: u32, checks: { max: 255 }, doc: "scrub: with repair and parity, the number of the node that is wrong" }
@@ -559,7 +559,7 @@ operations:
         request:
           attributes: [name, quiesce-ms]
         reply:
-          attributes: [generation, quiesce-ms, instant]
+          attributes: [generation, quiesce-ms, quiesced-nodes]
     -
       name: volume-resume
       doc: |
@@ -657,7 +657,7 @@ operations:
                        least-copies, policy-missing, room-to-heal, moving, move-done, move-total, move-reason,
                        no-room, resync-limit, resync-paused, resync-deferred, suspect, maybe-wrong, mismatch-overflow, lost-full,
                        failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
-                       lost-unplaced, has-votes, spare-votes, room-for-machine, crowded, no-failover, no-route, split-brain,
+                       lost-unplaced, has-votes, spare-votes, room-for-machine, colocated, no-failover, no-route, split-brain,
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
                        data-shards, journal-extents, journal-trouble, client, format, upgradable, release, primary-release,
                        standby-release, removing, advice, zeroing, dirty-limit, scan-contents, rollback]

@@ -361,7 +361,7 @@ struct dst_node_opts {
 	bool may_be_absent;	/* for dst_volume__assemble(): if this absolute path does not exist
 				 * yet, the node is used when it appears
 				 */
-	bool credible;		/* for dst_volume__attach(): it is known to have been a copy, so its
+	bool trusted;		/* for dst_volume__attach(): it is known to have been a copy, so its
 				 * word on where the other nodes are needs no second one
 				 */
 	bool reserved[sizeof(size_t) - 3];
@@ -407,8 +407,8 @@ void dst_volume_spec__free(struct dst_volume_spec *spec);
  */
 int dst_volume__create(struct dst_handle *handle, const struct dst_volume_spec *spec);
 
-/** struct dst_toll - what a start without the absent nodes costs. Define it with DST_OPTS() */
-struct dst_toll {
+/** struct dst_recovery_cost - what a start without the absent nodes costs. Define it with DST_OPTS() */
+struct dst_recovery_cost {
 	size_t sz;
 	uint64_t old;		/* bytes of the extents that go back to a stale copy */
 	uint64_t mixed;		/* those of them whose copy is not from one point in time */
@@ -423,13 +423,14 @@ struct dst_toll {
 /** struct dst_volume_assemble_opts - options of dst_volume__assemble() */
 struct dst_volume_assemble_opts {
 	size_t sz;
-	struct dst_toll *toll; /* with @force_quorum or @accept_data_loss: gets the cost; or NULL */
+	/* with @force_quorum or @accept_data_loss: gets the cost; or NULL */
+	struct dst_recovery_cost *cost;
 	uint32_t if_silent_ms; /* use only exports that have heard no writer for so long; or 0 */
 	bool force_quorum; /* also without a quorum. No other machine may use the absent nodes */
 	bool takeover;	/* end the access of the machine that has the volume now */
 	bool accept_data_loss; /* if only absent nodes have some data, give them up for good */
 	bool unattended; /* only if this machine was the last primary, as at boot */
-	bool dry_run;	/* only fill in @toll. With @if_silent_ms: only check */
+	bool dry_run;	/* only fill in @cost. With @if_silent_ms: only check */
 	bool without_journal; /* with @accept_data_loss and parity: give the journal up */
 	bool discover;	/* ask the nodes that the superblocks name, whatever else is given */
 	bool reserved[5];
@@ -541,8 +542,8 @@ struct dst_volume_demote_opts {
 int dst_volume__demote(struct dst_handle *handle, const char *name,
 		       const struct dst_volume_demote_opts *opts);
 
-/** struct dst_instant - a quiesce. Define it with DST_OPTS() */
-struct dst_instant {
+/** struct dst_quiesce_point - a quiesce. Define it with DST_OPTS() */
+struct dst_quiesce_point {
 	size_t sz;
 	uint64_t generation;	/* the snapshots of its copies show this one */
 	uint64_t ms;		/* how long writes may wait; after the resume, how long they did */
@@ -554,7 +555,7 @@ struct dst_instant {
  * @handle:	the handle
  * @name:	the volume
  * @ms:		it ends by itself after 1000 to 60000 milliseconds; 0 for 10000
- * @instant:	gets the quiesce; may be NULL
+ * @point:	gets the quiesce; may be NULL
  *
  * Reads go on. Any other change of the superblocks ends the quiesce, such as the loss of a copy.
  *
@@ -562,20 +563,20 @@ struct dst_instant {
  * quorum is missing. No quiesce has begun then.
  */
 int dst_volume__quiesce(struct dst_handle *handle, const char *name, uint32_t ms,
-			struct dst_instant *instant);
+			struct dst_quiesce_point *point);
 
 /**
  * dst_volume__resume() - end a quiesce
  * @handle:	the handle
  * @name:	the volume
  * @generation:	from dst_volume__quiesce(); 0 ends any quiesce
- * @instant:	gets its generation and time; may be NULL
+ * @point:	gets its generation and time; may be NULL
  *
  * Return: 0 if it has lasted until now. Otherwise a negative errno: -ESTALE if it has ended before,
  * -EINPROGRESS if writes still wait, because the nodes have not stored its end.
  */
 int dst_volume__resume(struct dst_handle *handle, const char *name, uint64_t generation,
-		       struct dst_instant *instant);
+		       struct dst_quiesce_point *point);
 
 /**
  * dst_volume__clear() - confirm that a volume has lost writes or extents

@@ -208,7 +208,7 @@ struct dst_volume_info {
 	 * bytes that have two copies on one machine, although another machine has none. With
 	 * parity: more shards than parities, although there are enough machines and disks
 	 */
-	uint64_t crowded;
+	uint64_t colocated;
 	/*
 	 * why no standby could take over; on a standby, why this one could not. Empty if one could
 	 */
@@ -322,7 +322,7 @@ struct dst_node_info {
 	bool waits_for_room; /* it is full, and that is the only reason why it is not in sync */
 	uint64_t used; /* bytes of its slots that hold extents */
 	bool leaving; /* DST removes it when other nodes have its data */
-	bool plain; /* it holds the whole volume in order, from data-offset on */
+	bool contiguous; /* it holds the whole volume in order, from data-offset on */
 	/*
 	 * it is lost, and the policy gives its extents to other nodes: now, or after heal-left-ms
 	 */
@@ -337,7 +337,7 @@ struct dst_node_info {
 	/*
 	 * it is connected, outdated and whole, and a pause or the policy lets its resync wait
 	 */
-	bool resync_put_off;
+	bool resync_postponed;
 	uint64_t hedged; /* reads that were late on it, and were also sent to another node */
 	uint64_t heal_left_ms; /* time until then. The pass begins within another minute */
 	/*
@@ -348,7 +348,7 @@ struct dst_node_info {
 	/*
 	 * it may have lost sectors. If it is in sync, its version of them may be old
 	 */
-	bool keeps_lost;
+	bool may_restore_lost;
 	/*
 	 * its disk has refused a write for lack of space, and DST has found no room since
 	 */

@@ -2,14 +2,14 @@
 /* A recovery in the worlds with parity. kmod/recovery/rescue_parity.c decides. */
 #include "model.h"
 
-struct survey {
-	struct dstb_remains remains;
+struct scan {
+	struct dstb_stale_copies stale;
 	u8 bits;
 };
 
-static u32 find_unmarked(const struct dstb_remains *remains, u32 extent)
+static u32 find_unmarked(const struct dstb_stale_copies *stale, u32 extent)
 {
-	return ((const struct survey *)remains)->bits & BIT(extent) ? 0 : ~0U;
+	return ((const struct scan *)stale)->bits & BIT(extent) ? 0 : ~0U;
 }
 
 /* The journal has bad sectors. */
@@ -20,7 +20,7 @@ void spoil_journal(struct host *h)
 }
 
 /* Returns the shards of the row that are there, and are known to be current. */
-static u8 find_current(const struct world *w, const struct host *h, const struct survey *survey)
+static u8 find_current(const struct world *w, const struct host *h, const struct scan *scan)
 {
 	u8 set = holders(h, ROW) & LINKED_COPIES(h), shards;
 
@@ -28,11 +28,11 @@ static u8 find_current(const struct world *w, const struct host *h, const struct
 		set &= ~((h->core.members[i].data_risk == DSTB_DATA_RISK_INVALID) << i);
 	if (!(set & IN_SYNC(h)))
 		return 0;
-	if (survey->bits & BIT(ROW))
+	if (scan->bits & BIT(ROW))
 		set &= IN_SYNC(h) | unmissed_holders(w, h, ROW);
 	shards = shards_in(entry_of(h, ROW), set) & ~entry_of(h, ROW).erased;
-	if (!survey->remains.replay || !(survey->bits & BIT(ROW)) ||
-	    (survey->remains.replay == DSTB_REPLAY_DUE &&
+	if (!scan->stale.replay || !(scan->bits & BIT(ROW)) ||
+	    (scan->stale.replay == DSTB_REPLAY_DUE &&
 	     are_enough(entry_of(h, JOURNAL), IN_SYNC(h))))
 		return shards;
 	/* The row may be torn. */
@@ -40,12 +40,12 @@ static u8 find_current(const struct world *w, const struct host *h, const struct
 }
 
 /* The forecast does not read the journal, nor the erasures. */
-static bool is_foreseeable(const struct host *h, const struct survey *survey)
+static bool is_foreseeable(const struct host *h, const struct scan *scan)
 {
 	struct entry row = entry_of(h, ROW);
 
 	return !row.unwritten && !row.erased &&
-	       (survey->remains.replay != DSTB_REPLAY_DUE || !(holders(h, JOURNAL) & IN_SYNC(h)) ||
+	       (scan->stale.replay != DSTB_REPLAY_DUE || !(holders(h, JOURNAL) & IN_SYNC(h)) ||
 		are_enough(entry_of(h, JOURNAL), IN_SYNC(h)));
 }
 
@@ -67,31 +67,31 @@ static void forget_journal(struct journal *journal)
 /* Gives the absent members up. */
 void give_up_shards(struct world *w, struct host *h)
 {
-	struct survey survey = {
+	struct scan scan = {
 		{ .unmarked = find_unmarked, .replay = find_need(&h->journal) }, h->bits,
 	};
 	struct dst_disk_stripes table = unpack_marks(h, h->stripes.marks);
-	struct dstb_toll toll;
+	struct dstb_rescue_cost cost;
 	u8 current;
 
-	survey.remains.stripes = &table;
+	scan.stale.stripes = &table;
 	for_each_member(h) {
-		survey.remains.blank[i] = blank_members(h) & BIT(i);
+		scan.stale.blank[i] = blank_members(h) & BIT(i);
 		if (!(LINKED_COPIES(h) & BIT(i)) ||
 		    h->core.members[i].data_risk == DSTB_DATA_RISK_INVALID)
 			continue;
-		survey.bits |= disk_of(w, h, i)->bits;
-		if (survey.remains.blank[i])
+		scan.bits |= disk_of(w, h, i)->bits;
+		if (scan.stale.blank[i])
 			merge_marks(w, h, i, &table);
 	}
-	current = find_current(w, h, &survey);
-	dstb_core_forecast_rescue(&h->core, &survey.remains, &toll);
-	if (are_several(current) && toll.lost)
+	current = find_current(w, h, &scan);
+	dstb_core_forecast_rescue(&h->core, &scan.stale, &cost);
+	if (are_several(current) && cost.lost)
 		broken("a recovery loses a row although enough current shards are there");
-	if (!are_several(current) && !toll.lost && is_foreseeable(h, &survey))
+	if (!are_several(current) && !cost.lost && is_foreseeable(h, &scan))
 		broken("a recovery loses blocks, and does not say so");
-	layout_rescue(&h->core, layout_of(h), &survey.remains);
-	if (toll.journal)
+	layout_rescue(&h->core, layout_of(h), &scan.stale);
+	if (cost.journal)
 		forget_journal(&h->journal);
 	note_tail(h);
 	if (!are_several(current)) {

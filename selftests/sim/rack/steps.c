@@ -582,7 +582,7 @@ static bool machine_reboots(u64 seed, unsigned int id)
 }
 
 /* Returns true if one machine has more disks than one copy of the volume needs. */
-static bool has_crowded_machine(void)
+static bool has_colocated_machine(void)
 {
 	unsigned int nr_disks[MACHINES] = { 0 }, disk;
 
@@ -606,7 +606,7 @@ static void make_volume(void)
 		       bay_names(BIT(rack.nr_nodes) - 1, true), rack.policy,
 		       policy_params(rack.policy, rack.copies, rack.min_copies),
 		       rack.nr_extents * extent_bytes(), limit)) {
-		if (!dstctl_said("has room for") || !has_crowded_machine() ||
+		if (!dstctl_said("has room for") || !has_colocated_machine() ||
 		    grown++ == rack.nr_extents)
 			finding("there is no volume");
 		for (disk = 0; disk < BAYS; disk++)

@@ -35,9 +35,9 @@ const char *config_check(const json_t *all);
 /* config_start.c. Each start_*() returns 0, or -1 after an error. */
 int start_policy(const struct context *ctx, struct saved *item);
 int start_export(const struct context *ctx, struct saved *item);
-int start_volume(const struct context *ctx, struct saved *item, const struct survey *survey);
+int start_volume(const struct context *ctx, struct saved *item, const struct inventory *inventory);
 bool volume_runs(const struct context *ctx, const struct saved *item);
-bool disks_are_in_place(const struct saved *item, const struct survey *survey);
+bool disks_are_in_place(const struct saved *item, const struct inventory *inventory);
 
 /* config_save.c */
 int write_config(const json_t *all, const char *path);

@@ -23,7 +23,7 @@ static const char *const kind_names[] = { "policy", "export", "volume" };
 
 enum state {
 	WAITING,	/* for the objects below it */
-	SCANNING,	/* a volume waits for the survey of the disks */
+	SCANNING,	/* a volume waits for the inventory of the disks */
 	STARTING,	/* the process of a volume runs */
 	FAILED,		/* in this round */
 	GIVEN_UP,	/* another round would not help, and the error was printed */
@@ -49,8 +49,8 @@ struct item {
  * @ctx:	the command line
  * @nr:		number of objects
  * @items:	the policies, then the exports, then the volumes
- * @survey:	the disks of this machine
- * @stale:	a volume needs an update of @survey
+ * @inventory:	the disks of this machine
+ * @stale:	a volume needs an update of @inventory
  * @progress:	this round has started a volume
  * @status:	exit status for errors that belong to no object
  */
@@ -58,7 +58,7 @@ struct plan {
 	const struct context *ctx;
 	size_t nr;
 	struct item *items;
-	struct survey survey;
+	struct inventory inventory;
 	bool stale;
 	bool progress;
 	int status;
@@ -132,7 +132,7 @@ static bool must_wait(const struct plan *plan, const struct item *item)
 
 /* ---- a round ---- */
 
-static bool needs_survey(const struct item *item)
+static bool needs_inventory(const struct item *item)
 {
 	return !json_flag(item->saved.json, "raw") && !json_flag(item->saved.json, "attached");
 }
@@ -156,7 +156,7 @@ static void begin(struct plan *plan, struct item *item)
 	case VOLUME:
 		item->state = volume_runs(plan->ctx, &item->saved) ? DONE : SCANNING;
 		child_free(&item->child);
-		plan->stale |= item->state == SCANNING && needs_survey(item);
+		plan->stale |= item->state == SCANNING && needs_inventory(item);
 		break;
 	}
 }
@@ -191,7 +191,7 @@ static int run_job(void *arg)
 	ctx.dst = dst_handle__new();
 	if (!ctx.dst)
 		return EXIT_REFUSED;
-	if (!start_volume(&ctx, &volume, &job->plan->survey)) {
+	if (!start_volume(&ctx, &volume, &job->plan->inventory)) {
 		if (has_device(&volume))
 			wait_for_udev(volume.name);
 		return 0;
@@ -199,7 +199,7 @@ static int run_job(void *arg)
 	return volume.why ? refuse("volume %s: %s", volume.name, volume.why) : EXIT_REFUSED;
 }
 
-/* Starts a process for each volume whose disks are known. @complete: the survey is complete. */
+/* Starts a process for each volume whose disks are known. @complete: the inventory is complete. */
 static void start_jobs(struct plan *plan, bool complete)
 {
 	struct item *item;
@@ -210,8 +210,8 @@ static void start_jobs(struct plan *plan, bool complete)
 
 		if (item->state != SCANNING)
 			continue;
-		if (!complete && needs_survey(item) &&
-		    !disks_are_in_place(&item->saved, &plan->survey))
+		if (!complete && needs_inventory(item) &&
+		    !disks_are_in_place(&item->saved, &plan->inventory))
 			continue;
 		err = child_start(&item->child, run_job, &job);
 		item->state = err ? FAILED : STARTING;
@@ -262,14 +262,16 @@ static bool advance(struct plan *plan)
 	struct item *item;
 	int timeout_ms;
 
-	/* Exports come first: the survey must not take their disks for unused nodes. */
+	/* Exports come first: the inventory must not take their disks for unused nodes. */
 	while (begin_ready(plan))
 		;
-	/* The survey opens disks exclusively, so it comes before the assemblies that need them. */
+	/*
+	 * The inventory opens disks exclusively, so it comes before the assemblies that need them.
+	 */
 	if (plan->stale)
-		plan->status |= survey_update(&plan->survey);
+		plan->status |= inventory_update(&plan->inventory);
 	plan->stale = false;
-	timeout_ms = survey_check(&plan->survey);
+	timeout_ms = inventory_check(&plan->inventory);
 	start_jobs(plan, timeout_ms < 0);
 	if (finish_jobs(plan))
 		return true;
@@ -292,7 +294,7 @@ static bool run_round(struct plan *plan)
 	for (item = plan->items; item < plan->items + plan->nr; item++)
 		if (item->state == FAILED)
 			item->state = WAITING;
-	survey_forget_answers(&plan->survey);
+	inventory_forget_answers(&plan->inventory);
 	plan->progress = false;
 	while (advance(plan))
 		;
@@ -399,7 +401,7 @@ static int restore(struct context *ctx, bool catches_up)
 		return refuse("%s, line %d: %s", path, error.line, error.text);
 	if (!ctx->nargs)
 		plan.status = restore_pool(all);
-	plan.survey.config = all;
+	plan.inventory.config = all;
 	status = make_plan(&plan, all);
 	if (!status) {
 		status = load_keys(ctx, NULL);
@@ -415,7 +417,7 @@ static int restore(struct context *ctx, bool catches_up)
 		free(plan.items[i].saved.why);
 		child_free(&plan.items[i].child);
 	}
-	survey_free(&plan.survey);
+	inventory_free(&plan.inventory);
 	free(plan.items);
 	json_decref(all);
 	return status;

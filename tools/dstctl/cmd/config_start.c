@@ -212,7 +212,7 @@ static size_t missing_of(const json_t *nodes, const struct scan *scan)
  * the saved paths of missing nodes, in the saved order. DST identifies nodes that can't be reached
  * by this order, and the others by their superblocks.
  */
-static int find_nodes(const struct saved *item, const struct survey *survey,
+static int find_nodes(const struct saved *item, const struct inventory *inventory,
 		      const struct scan *scan, struct dst_volume_spec *spec)
 {
 	const json_t *nodes = json_object_get(item->json, "nodes");
@@ -228,7 +228,8 @@ static int find_nodes(const struct saved *item, const struct survey *survey,
 		if (!*where || was_removed(nodes, i, scan))
 			continue;
 		if (is_device_path(where)) {
-			if (!missing || is_found(scan, where) || survey_timed_out(survey, where) ||
+			if (!missing || is_found(scan, where) ||
+			    inventory_timed_out(inventory, where) ||
 			    !may_be_node(where, json_text(item->json, "uuid")))
 				continue;
 			missing--;
@@ -270,7 +271,7 @@ static void drop_copies(const json_t *nodes, struct scan *scan)
 			scan->found[nr++] = scan->found[i];
 			continue;
 		}
-		/* The export itself may have taken the disk after the survey. */
+		/* The export itself may have taken the disk after the inventory. */
 		if (!disk_is_busy(scan->found[i].path))
 			warn("warning: %s is left out: it is a copy of another node",
 			     scan->found[i].path);
@@ -302,10 +303,11 @@ static int lacks_nodes(const struct context *ctx, struct saved *item)
 }
 
 /* Finds the disks of this machine that belong to the volume. */
-static int find_disks(const struct saved *item, const struct survey *survey, struct scan *scan)
+static int find_disks(const struct saved *item, const struct inventory *inventory,
+		      struct scan *scan)
 {
 	const char *uuid = json_text(item->json, "uuid");
-	int status = survey_pick(survey, uuid, scan);
+	int status = inventory_pick(inventory, uuid, scan);
 
 	if (status)
 		return status;
@@ -313,22 +315,22 @@ static int find_disks(const struct saved *item, const struct survey *survey, str
 	return scan_sort(uuid, scan);
 }
 
-static int assemble(const struct context *ctx, struct saved *item, const struct survey *survey,
-		    const struct dst_volume_opts *opts)
+static int assemble(const struct context *ctx, struct saved *item,
+		    const struct inventory *inventory, const struct dst_volume_opts *opts)
 {
 	DST_OPTS(dst_volume_assemble_opts, how, .unattended = true);
 	struct dst_volume_spec *spec;
 	struct scan scan;
 	int err;
 
-	if (find_disks(item, survey, &scan)) {
+	if (find_disks(item, inventory, &scan)) {
 		/* find_disks() has printed the error. */
 		scan_free(&scan);
 		return -1;
 	}
 	err = dst_volume_spec__new(ctx->dst, item->name, NULL, opts, &spec);
 	if (!err) {
-		err = find_nodes(item, survey, &scan, spec);
+		err = find_nodes(item, inventory, &scan, spec);
 		if (!err)
 			err = dst_volume__assemble(ctx->dst, spec, &how);
 		how.force_quorum = err == -EAGAIN && are_current_half(item->name, &scan) &&
@@ -389,7 +391,7 @@ static int attach(const struct context *ctx, struct saved *item, const struct ds
 	json_decref(own);
 	for (i = 0; i < json_array_size(nodes); i++) {
 		DST_OPTS(dst_node_opts, saved,
-			 .credible = !json_flag(json_array_get(nodes, i), "witness"));
+			 .trusted = !json_flag(json_array_get(nodes, i), "witness"));
 
 		if (*saved_place(nodes, i) && !is_device_path(saved_place(nodes, i)))
 			dst_volume_spec__add_node(spec, saved_place(nodes, i), &saved);
@@ -410,10 +412,11 @@ bool volume_runs(const struct context *ctx, const struct saved *item)
 }
 
 /*
- * Returns true if the volume need not wait for the rest of the survey: each local node has answered
- * at its saved path. A disk at another path may be a copy of a node that is slow to answer.
+ * Returns true if the volume need not wait for the rest of the inventory: each local node has
+ * answered at its saved path. A disk at another path may be a copy of a node that is slow to
+ * answer.
  */
-bool disks_are_in_place(const struct saved *item, const struct survey *survey)
+bool disks_are_in_place(const struct saved *item, const struct inventory *inventory)
 {
 	const json_t *nodes = json_object_get(item->json, "nodes");
 	uint8_t uuid[16] = { 0 };
@@ -422,13 +425,13 @@ bool disks_are_in_place(const struct saved *item, const struct survey *survey)
 	for (i = 0; i < json_array_size(nodes); i++)
 		if (is_device_path(saved_place(nodes, i)) &&
 		    (!parse_uuid(json_text(json_array_get(nodes, i), "uuid"), uuid) ||
-		     !survey_has_node(survey, uuid, saved_place(nodes, i))))
+		     !inventory_has_node(inventory, uuid, saved_place(nodes, i))))
 			return false;
 	return true;
 }
 
 /* Some errors are printed, and then @item has no reason. */
-int start_volume(const struct context *ctx, struct saved *item, const struct survey *survey)
+int start_volume(const struct context *ctx, struct saved *item, const struct inventory *inventory)
 {
 	uint8_t uuid[16] = { 0 };
 
@@ -450,5 +453,5 @@ int start_volume(const struct context *ctx, struct saved *item, const struct sur
 	opts.client = json_flag(item->json, "client");
 	opts.key = *json_text(item->json, "key") ? json_text(item->json, "key") : NULL;
 	return json_flag(item->json, "attached") ? attach(ctx, item, &opts) :
-						   assemble(ctx, item, survey, &opts);
+						   assemble(ctx, item, inventory, &opts);
 }

@@ -19,25 +19,25 @@ static enum copy_state state_of(const struct dstb_record *record, uint32_t i)
 }
 
 /* Returns true if some data has no copy in sync without this node. Without the map: if it may. */
-static bool is_last_copy(const struct glance *glance)
+static bool is_last_copy(const struct disk_start *disk_start)
 {
-	const struct dstb_super *super = &glance->super;
+	const struct dstb_super *super = &disk_start->super;
 	const struct dstb_record *record = &super->label.record;
 	uint32_t missing = 1, i;
 
 	if (state_of(record, super->index) != COPY_IN_SYNC)
 		return false;
-	if (glance->holdings.known)
-		return glance->holdings.alone;
+	if (disk_start->holdings.known)
+		return disk_start->holdings.alone;
 	for (i = 0; i < record->nr; i++)
 		missing += !dstb_record_is_witness(record, i) && !dstb_record_in_sync(record, i);
 	/* A pass may still have to make the copies that the policy wants. */
 	return missing >= dstb_full_copies(&super->geo) || super->mode & DST_DISK_MOVING;
 }
 
-static void add_copy(json_t *export, const struct glance *glance)
+static void add_copy(json_t *export, const struct disk_start *disk_start)
 {
-	const struct dstb_super *super = &glance->super;
+	const struct dstb_super *super = &disk_start->super;
 	const struct dstb_record *record = &super->label.record;
 	char timeline[TIMELINE_SIZE];
 
@@ -50,9 +50,9 @@ static void add_copy(json_t *export, const struct glance *glance)
 	json_object_set_new(export, "copy",
 			    json_string(copy_state_name(state_of(record, super->index))));
 	json_object_set_new(export, "async", json_boolean(disk_is_async(super)));
-	json_object_set_new(export, "whole", json_boolean(!disk_why_no_instant(super)));
+	json_object_set_new(export, "whole", json_boolean(!disk_why_not_quiesced(super)));
 	json_object_set_new(export, "rollback", number_json(super->settings.of[DST_SET_ROLLBACK]));
-	json_object_set_new(export, "last_copy", json_boolean(is_last_copy(glance)));
+	json_object_set_new(export, "last_copy", json_boolean(is_last_copy(disk_start)));
 	json_object_set_new(export, "data_shards", number_json(super->geo.data));
 	json_object_set_new(export, "primary", json_string(super->primary_host));
 }
@@ -66,18 +66,18 @@ static void add_newer(json_t *export, const struct dstb_super *head)
 							  dstb_disk_newer_text(head, &text)));
 }
 
-/* @glance is NULL if the device has not answered. */
-static void add_role(json_t *export, const struct glance *glance)
+/* @disk_start is NULL if the device has not answered. */
+static void add_role(json_t *export, const struct disk_start *disk_start)
 {
 	const json_t *writer = json_find(json_object_get(export, "sessions"), "role", "writer");
 
-	json_object_set_new(export, "answers", json_boolean(glance));
-	if (glance && glance->is_newer)
-		add_newer(export, &glance->super);
-	else if (glance && !glance->is_node)
+	json_object_set_new(export, "answers", json_boolean(disk_start));
+	if (disk_start && disk_start->is_newer)
+		add_newer(export, &disk_start->super);
+	else if (disk_start && !disk_start->is_node)
 		return;
-	else if (glance)
-		add_copy(export, glance);
+	else if (disk_start)
+		add_copy(export, disk_start);
 	json_object_set_new(export, "primary_connected", json_boolean(writer));
 	json_object_set_new(export, "primary_peer", json_string(json_text(writer, "peer")));
 }
@@ -91,14 +91,14 @@ static json_t *add_copies(json_t *exports)
 
 	for (i = 0; probes && (export = json_array_get(exports, i)); i++) {
 		if (is_served(export))
-			served_glance_start(&probes[i], export);
+			served_disk_start_read(&probes[i], export);
 		else
-			glance_start(&probes[i], json_text(export, "device"));
+			disk_start_read(&probes[i], json_text(export, "device"));
 		/* Collect the replies so far, so that few processes and pipes exist at once. */
 		children_wait(0);
 	}
 	for (i = 0; probes && i < nr; i++) {
-		add_role(json_array_get(exports, i), glance_wait(&probes[i]));
+		add_role(json_array_get(exports, i), disk_start_wait(&probes[i]));
 		child_free(&probes[i].child);
 	}
 	free(probes);

@@ -69,7 +69,7 @@ static void progress(const struct evacuation *e, const char *text)
 /* ---- which volumes, and which machines ---- */
 
 /* DST does not know where a machine is. One with asynchronous copies may be far away. */
-static int survey(struct evacuation *e, const char *name)
+static int inventory(struct evacuation *e, const char *name)
 {
 	const json_t *to = split(option(&e->ctx, "to"), ",");
 	struct cluster *cluster = &e->vol.cluster;
@@ -100,7 +100,9 @@ static int survey(struct evacuation *e, const char *name)
 	return target_of(e, e->from)->allowed ? refuse("--to can't name %s itself", name) : 0;
 }
 
-/* Returns true if the survey shows, or can't rule out, that a volume has a node on the machine. */
+/*
+ * Returns true if the inventory shows, or can't rule out, that a volume has a node on the machine.
+ */
 static bool may_have_node(struct evacuation *e, const char *uuid)
 {
 	const struct machine *m;
@@ -497,7 +499,7 @@ int machine_evacuate(struct context *ctx)
 	e.ctx = *ctx;
 	e.ctx.args = args;
 	e.dry_run = option(ctx, "dry-run");
-	if (survey(&e, ctx->args[0]))
+	if (inventory(&e, ctx->args[0]))
 		return EXIT_REFUSED;
 	entries = list_volumes(&e);
 	json_array_foreach(entries, i, e.entry) {

@@ -158,8 +158,8 @@ static void print_node(const json_t *volume, const json_t *node)
 		printf(", %s", json_text(node, "state"));
 	if (json_flag(node, "leaving"))
 		fputs(", leaving", stdout);
-	if (json_flag(node, "plain"))
-		printf(", plain from offset %s",
+	if (json_flag(node, "contiguous"))
+		printf(", contiguous from offset %s",
 		       size_text(json_number(volume, "data_offset"), text[1]));
 	putchar('\n');
 }

@@ -162,7 +162,7 @@ static bool is_flapping(json_t *links, const json_t *node)
 /* Returns true if the resync of a node runs, or waits for a pause or the policy. */
 static bool is_in_resync(const json_t *node)
 {
-	return json_is(node, "state", "syncing") || json_flag(node, "resync_put_off");
+	return json_is(node, "state", "syncing") || json_flag(node, "resync_postponed");
 }
 
 static bool has_resync(const json_t *nodes)

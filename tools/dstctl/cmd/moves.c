@@ -167,7 +167,7 @@ static void print_nothing_to_copy(const struct context *ctx, const char *name)
 	char why[MESSAGE_SIZE];
 
 	printf("%s: nothing to copy\n", name);
-	if (explain_crowded(json_array_get(volumes, 0), why))
+	if (explain_colocated(json_array_get(volumes, 0), why))
 		warn("warning: %s", why);
 	json_decref(volumes);
 }

@@ -56,7 +56,7 @@ static int move_to(const struct context *ctx, const struct member *member, const
  */
 static bool has_left(const struct member *member)
 {
-	const struct glance *glance;
+	const struct disk_start *disk_start;
 	struct probe probe = { 0 };
 	char size[32];
 	bool left;
@@ -64,31 +64,31 @@ static bool has_left(const struct member *member)
 	device_attribute(member->where, "size", size, sizeof(size));
 	if (!*size || !strcmp(size, "0"))
 		return true;
-	glance_start(&probe, member->where);
-	glance = glance_wait(&probe);
-	left = glance && glance->readable &&
-	       (!(glance->is_node || glance->is_newer) ||
-		memcmp(glance->super.node, member->uuid, 16));
+	disk_start_read(&probe, member->where);
+	disk_start = disk_start_wait(&probe);
+	left = disk_start && disk_start->readable &&
+	       (!(disk_start->is_node || disk_start->is_newer) ||
+		memcmp(disk_start->super.node, member->uuid, 16));
 	child_free(&probe.child);
 	return left;
 }
 
 static int relocate_device(const struct context *ctx, const struct member *member, bool *relocated)
 {
-	struct survey survey = { 0 };
+	struct inventory inventory = { 0 };
 	const char *path, *second;
 	size_t next = 0;
-	int status = survey_update(&survey);
+	int status = inventory_update(&inventory);
 
-	path = survey_next_node(&survey, member->uuid, &next);
-	second = survey_next_node(&survey, member->uuid, &next);
+	path = inventory_next_node(&inventory, member->uuid, &next);
+	second = inventory_next_node(&inventory, member->uuid, &next);
 	if (!status && second)
 		status = refuse("%s and %s are copies of node %u. %s", path, second, member->number,
 				"Name the right one with 'dstctl node replace'");
 	else if (!status && path && move_to(ctx, member, path))
 		status = refused(ctx);
 	*relocated = path && !status;
-	survey_free(&survey);
+	inventory_free(&inventory);
 	return status;
 }
 

@@ -17,25 +17,25 @@
 static bool volume_of_copy(const json_t *copy, json_t **volume)
 {
 	const char *name = json_text(copy, "name");
-	const struct glance *glance;
+	const struct disk_start *disk_start;
 	struct probe probe = { 0 };
 	bool readable;
 
 	*volume = NULL;
-	glance_start(&probe, json_text(copy, "device"));
+	disk_start_read(&probe, json_text(copy, "device"));
 	probe.end_ms = now_ms() + BOOT_READ_MS;
-	glance = glance_wait(&probe);
-	readable = glance && glance->readable;
-	if (readable && glance->is_newer)
+	disk_start = disk_start_wait(&probe);
+	readable = disk_start && disk_start->readable;
+	if (readable && disk_start->is_newer)
 		warn("warning: the copy %s needs a newer DST, and starts no volume", name);
-	if (readable && glance->is_node && runs_here(&glance->super))
+	if (readable && disk_start->is_node && runs_here(&disk_start->super))
 		*volume = json_pack("{s:s, s:o, s:s, s:b, s:[{s:o, s:o}]}",
 				    "name", json_text(copy, "volume"),
-				    "uuid", uuid_json(glance->super.volume),
-				    "policy", glance->super.policy,
-				    "attached", !!glance->super.failover_ms,
+				    "uuid", uuid_json(disk_start->super.volume),
+				    "policy", disk_start->super.policy,
+				    "attached", !!disk_start->super.failover_ms,
 				    "nodes", "where", json_sprintf("export:%s", name),
-				    "uuid", uuid_json(glance->super.node));
+				    "uuid", uuid_json(disk_start->super.node));
 	json_object_set_new(*volume, "prefer", json_boolean(json_is(copy, "prefer", "yes")));
 	json_object_set_new(*volume, "connections", number_json(lvm_number(copy, "connections")));
 	child_free(&probe.child);
@@ -152,7 +152,7 @@ int export_pool(const struct context *ctx, struct pool *pool)
 
 int copy_start(struct context *ctx)
 {
-	const struct survey no_disks = { 0 };
+	const struct inventory no_disks = { 0 };
 	struct saved item = { 0 };
 	json_t *volume = NULL;
 	const json_t *copy;

@@ -65,7 +65,7 @@ static json_t *add_no_primary(json_t *problems, const json_t *copy, const struct
 
 /* Returns a new problem if the copy of a volume that does not run here has one. */
 static json_t *add_idle(const struct context *ctx, json_t *problems, const json_t *copy,
-			const struct glance *glance)
+			const struct disk_start *disk_start)
 {
 	const char *name = json_text(copy, "name");
 	struct dstb_newer_text newer;
@@ -74,21 +74,23 @@ static json_t *add_idle(const struct context *ctx, json_t *problems, const json_
 	if (!json_flag(copy, "active"))
 		problem = add_problem(problems, "copy-inactive",
 				      "the copy %s is not active. To start it", name);
-	else if (glance && glance->is_newer)
+	else if (disk_start && disk_start->is_newer)
 		return add_problem(problems, "copy-newer", "the copy %s %s%s", name,
-				   dstb_disk_newer_text(&glance->super, &newer),
+				   dstb_disk_newer_text(&disk_start->super, &newer),
 				   advice_for(DST_ADVICE_NEWER, ""));
-	else if (!glance || !glance->is_node)
-		return add_problem(problems, "copy-unreadable", "the copy %s %s. %s", name,
-				   !glance ? "does not answer" :
-				   glance->readable ? "has no valid superblock" : "can't be read",
-				   "See the kernel's log, and the status on the volume's other machines");
-	else if (runs_here(&glance->super))
+	else if (!disk_start || !disk_start->is_node)
+		return add_problem(
+			problems, "copy-unreadable", "the copy %s %s. %s", name,
+			!disk_start	     ? "does not answer" :
+			disk_start->readable ? "has no valid superblock" :
+					       "can't be read",
+			"See the kernel's log, and the status on the volume's other machines");
+	else if (runs_here(&disk_start->super))
 		problem = add_problem(problems, "not-running",
 				      "its copy %s is in the pool, but it does not run. To start it",
 				      name);
 	else if (!has_writer(ctx, copy))
-		return add_no_primary(problems, copy, &glance->super);
+		return add_no_primary(problems, copy, &disk_start->super);
 	else
 		return NULL;
 	add_command(problem, "dstctl config restore");
@@ -115,16 +117,17 @@ static json_t *add_replaced(const struct context *ctx, json_t *problems, const j
 }
 
 /* A volume that need not run here is down, unless it is seen to run elsewhere. */
-static bool is_missed(const struct context *ctx, const json_t *copy, const struct glance *glance)
+static bool is_missed(const struct context *ctx, const json_t *copy,
+		      const struct disk_start *disk_start)
 {
-	if (glance && glance->is_node && runs_here(&glance->super))
+	if (disk_start && disk_start->is_node && runs_here(&disk_start->super))
 		return true;
 	return !json_is(copy, "state", "new") && !has_writer(ctx, copy);
 }
 
 /* Gives the problem of a copy to its volume. If the status has no such entry, the pool gets it. */
 static void check_copy(const struct context *ctx, json_t *volumes, json_t *pool, const json_t *copy,
-		       const struct glance *glance)
+		       const struct disk_start *disk_start)
 {
 	json_t *entry = json_find(volumes, "uuid", json_text(copy, "uuid"));
 	const char *name = json_text(copy, "volume");
@@ -136,20 +139,20 @@ static void check_copy(const struct context *ctx, json_t *volumes, json_t *pool,
 	} else if (add_spared(problems, copy)) {
 		summary = "it was deleted on other machines";
 	} else if (!(entry ? add_replaced(ctx, problems, copy, entry) :
-			     add_idle(ctx, problems, copy, glance))) {
+			     add_idle(ctx, problems, copy, disk_start))) {
 		json_decref(problems);
 		return;
 	}
 	/* Metrics and alerts know a volume by its name. */
-	if (!entry && !json_find(volumes, "name", name) && is_missed(ctx, copy, glance)) {
+	if (!entry && !json_find(volumes, "name", name) && is_missed(ctx, copy, disk_start)) {
 		bool unused = json_find(problems, "code", "no-primary");
 
 		summary = unused ? "no primary is connected to this machine" : "not running";
 		json_array_append_new(volumes, stopped_status(name, copy, summary));
 		entry = json_find(volumes, "name", name);
 		json_object_set_new(entry, "copy_unused", json_boolean(unused));
-		if (glance && glance->is_node)
-			json_object_set_new(entry, "policy", json_string(glance->super.policy));
+		if (disk_start && disk_start->is_node)
+			json_object_set_new(entry, "policy", json_string(disk_start->super.policy));
 	}
 	if (entry && health_of(entry) == HEALTHY)
 		json_object_set_new(entry, "summary", json_string(summary));
@@ -190,7 +193,7 @@ static void check_copies(const struct context *ctx, json_t *volumes, json_t *poo
 {
 	json_t *all = json_object_get(pool, "copies"), *copies = json_array(), *copy;
 	struct probe *probes = calloc(json_array_size(all) + 1, sizeof(*probes));
-	const struct glance *glance;
+	const struct disk_start *disk_start;
 	const json_t *entry;
 	size_t i;
 
@@ -200,15 +203,15 @@ static void check_copies(const struct context *ctx, json_t *volumes, json_t *poo
 	for (i = 0; probes && (copy = json_array_get(copies, i)); i++) {
 		entry = json_find(volumes, "uuid", json_text(copy, "uuid"));
 		if (json_flag(copy, "active") && (!entry || json_is(entry, "policy", "sites")))
-			glance_start(&probes[i], json_text(copy, "device"));
+			disk_start_read(&probes[i], json_text(copy, "device"));
 		children_wait(0);
 	}
 	for (i = 0; probes && (copy = json_array_get(copies, i)); i++) {
-		glance = glance_wait(&probes[i]);
-		check_copy(ctx, volumes, pool, copy, glance);
+		disk_start = disk_start_wait(&probes[i]);
+		check_copy(ctx, volumes, pool, copy, disk_start);
 		advise_failback(json_find(volumes, "uuid", json_text(copy, "uuid")));
-		if (glance && glance->is_node && disk_is_async(&glance->super))
-			assess_async_copy(ctx, pool, copy, &glance->super);
+		if (disk_start && disk_start->is_node && disk_is_async(&disk_start->super))
+			assess_async_copy(ctx, pool, copy, &disk_start->super);
 		child_free(&probes[i].child);
 	}
 	free(probes);

@@ -70,7 +70,7 @@ static int renew(const struct context *ctx, struct pool *pool, const json_t *cop
 	bool fed;
 
 	if (disk_read_super(json_text(copy, "device"), &super) != DSTB_DISK_VALID ||
-	    disk_why_no_instant(&super) || super.settings.of[DST_SET_ROLLBACK])
+	    disk_why_not_quiesced(&super) || super.settings.of[DST_SET_ROLLBACK])
 		return 0;
 	if (*best && !json_is(*best, "timeline", timeline_text(&super, timeline)) &&
 	    keep_for_good(pool, best))

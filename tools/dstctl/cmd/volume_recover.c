@@ -12,31 +12,31 @@
 #include "disk/disk.h"
 #include "pool/words.h"
 
-static json_t *absent_nodes(const struct dst_toll *toll)
+static json_t *absent_nodes(const struct dst_recovery_cost *cost)
 {
 	json_t *nodes = json_array();
 	unsigned int i;
 
-	for (i = 0; i < 8 * sizeof(toll->absent); i++)
-		if (toll->absent[i / 8] >> i % 8 & 1)
+	for (i = 0; i < 8 * sizeof(cost->absent); i++)
+		if (cost->absent[i / 8] >> i % 8 & 1)
 			json_array_append_new(nodes, json_integer(i));
 	return nodes;
 }
 
-static void print_absent(const struct context *ctx, const struct dst_toll *toll)
+static void print_absent(const struct context *ctx, const struct dst_recovery_cost *cost)
 {
-	json_t *nodes = kept(absent_nodes(toll));
+	json_t *nodes = kept(absent_nodes(cost));
 	size_t i;
 
 	if (!json_array_size(nodes)) {
 		puts("No node with data is absent");
 		return;
 	}
-	fputs(toll->abandons ? "Nodes to give up for good:" : "Absent nodes:", stdout);
+	fputs(cost->abandons ? "Nodes to give up for good:" : "Absent nodes:", stdout);
 	for (i = 0; i < json_array_size(nodes); i++)
 		printf("%s %d", i ? "," : "", (int)json_integer_value(json_array_get(nodes, i)));
 	puts(ctx->nargs > 1 ? " (only the nodes that you have named were asked)" : "");
-	if (toll->abandons)
+	if (cost->abandons)
 		return;
 	if (ctx->nargs > 1)
 		puts("To bring one back that you have not named, use 'dstctl node replace'");
@@ -44,72 +44,73 @@ static void print_absent(const struct context *ctx, const struct dst_toll *toll)
 		puts("They rejoin by themselves, unless they have writes of their own");
 }
 
-static bool costs_data(const struct dst_toll *toll)
+static bool costs_data(const struct dst_recovery_cost *cost)
 {
-	return toll->old || toll->lost || toll->torn;
+	return cost->old || cost->lost || cost->torn;
 }
 
-static void print_cost(const struct context *ctx, const struct dst_toll *toll)
+static void print_cost(const struct context *ctx, const struct dst_recovery_cost *cost)
 {
 	char size[32];
 
-	print_absent(ctx, toll);
-	if (toll->old)
+	print_absent(ctx, cost);
+	if (cost->old)
 		printf("Old: up to %s go back to a stale copy, and may lack writes\n",
-		       size_text(toll->old, size));
-	if (toll->mixed)
+		       size_text(cost->old, size));
+	if (cost->mixed)
 		printf("Mixed: up to %s of these are from an unfinished resync. %s\n",
-		       size_text(toll->mixed, size),
+		       size_text(cost->mixed, size),
 		       "They may mix old data, new data and former contents of the disk");
-	if (toll->lost)
-		printf("Lost: up to %s have no copy left\n", size_text(toll->lost, size));
-	if (toll->torn)
+	if (cost->lost)
+		printf("Lost: up to %s have no copy left\n", size_text(cost->lost, size));
+	if (cost->torn)
 		printf("Torn: the journal has too few shards. %s\n",
 		       "The rows of the last writes may lose blocks, which the status then lists");
-	if (!costs_data(toll))
+	if (!costs_data(cost))
 		puts("No data becomes old or lost, as far as these nodes know");
-	if (!toll->no_quorum)
+	if (!cost->no_quorum)
 		return;
 	puts("No quorum: if the absent nodes went on alone, ALL WRITES SINCE THEN ARE LOST");
 	puts("THE OLD PRIMARY MUST BE OFF. Otherwise two machines write, and their data differs");
 }
 
-static int print_cost_json(const char *name, const struct dst_toll *toll, bool dry_run)
+static int print_cost_json(const char *name, const struct dst_recovery_cost *cost, bool dry_run)
 {
 	return print_json(json_pack("{s:s, s:o, s:o, s:b, s:o, s:o, s:o, s:b, s:b, s:b}", "volume",
 				    name, "device", json_sprintf("/dev/dst/%s", name), "absent",
-				    absent_nodes(toll), "abandons", toll->abandons, "old",
-				    number_json(toll->old), "mixed", number_json(toll->mixed),
-				    "lost", number_json(toll->lost), "no_quorum", toll->no_quorum,
-				    "torn", toll->torn, "dry_run", dry_run));
+				    absent_nodes(cost), "abandons", cost->abandons, "old",
+				    number_json(cost->old), "mixed", number_json(cost->mixed),
+				    "lost", number_json(cost->lost), "no_quorum", cost->no_quorum,
+				    "torn", cost->torn, "dry_run", dry_run));
 }
 
-static int report_dry_run(const struct context *ctx, const char *name, const struct dst_toll *toll)
+static int report_dry_run(const struct context *ctx, const char *name,
+			  const struct dst_recovery_cost *cost)
 {
-	const char *snapshot = toll->mixed || toll->lost ? auto_snapshot_advice(name) : NULL;
+	const char *snapshot = cost->mixed || cost->lost ? auto_snapshot_advice(name) : NULL;
 
 	if (ctx->json)
-		return print_cost_json(name, toll, true);
-	print_cost(ctx, toll);
+		return print_cost_json(name, cost, true);
+	print_cost(ctx, cost);
 	if (snapshot)
 		printf("Consider this instead: %s\n", snapshot);
-	if (costs_data(toll))
+	if (costs_data(cost))
 		puts("The disks may have more. Copy it first: 'dstctl node salvage DEV... FILE'");
 	printf("Nothing was changed. To go on, add --accept-data-loss%s\n",
-	       toll->no_quorum ? " --force-quorum" : "");
+	       cost->no_quorum ? " --force-quorum" : "");
 	return 0;
 }
 
 static int report_recovered(const struct context *ctx, const char *name,
-			    const struct dst_toll *toll)
+			    const struct dst_recovery_cost *cost)
 {
 	if (wait_for_link(name))
 		return EXIT_REFUSED;
 	if (ctx->json)
-		return print_cost_json(name, toll, false);
-	print_cost(ctx, toll);
+		return print_cost_json(name, cost, false);
+	print_cost(ctx, cost);
 	printf("/dev/dst/%s runs%s. See 'dstctl status %s'\n", name,
-	       costs_data(toll) ? ". Check its contents" : "", name);
+	       costs_data(cost) ? ". Check its contents" : "", name);
 	return 0;
 }
 
@@ -159,10 +160,10 @@ static int not_recovered(const struct context *ctx, int err)
 
 static int recover(struct context *ctx, const char *name, const struct dst_volume_spec *spec)
 {
-	DST_OPTS(dst_toll, toll);
+	DST_OPTS(dst_recovery_cost, cost);
 	DST_OPTS(dst_volume_assemble_opts, how, .force_quorum = true, .accept_data_loss = true,
 		 .takeover = option(ctx, "takeover"), .discover = ctx->nargs < 2,
-		 .without_journal = option(ctx, "without-journal"), .dry_run = true, .toll = &toll);
+		 .without_journal = option(ctx, "without-journal"), .dry_run = true, .cost = &cost);
 	int err = dst_volume__assemble(ctx->dst, spec, &how);
 
 	if (err)
@@ -172,9 +173,9 @@ static int recover(struct context *ctx, const char *name, const struct dst_volum
 	if (!option(ctx, "accept-data-loss")) {
 		if (ctx->nargs > 1)
 			warn_of_other_disks(ctx);
-		return report_dry_run(ctx, name, &toll);
+		return report_dry_run(ctx, name, &cost);
 	}
-	if (toll.no_quorum && !option(ctx, "force-quorum"))
+	if (cost.no_quorum && !option(ctx, "force-quorum"))
 		return refuse_with(EAGAIN, "the nodes that are left are no quorum. %s",
 				   "Make sure that the old primary is off, and add --force-quorum");
 	if (forget_current_disks(name))
@@ -182,7 +183,7 @@ static int recover(struct context *ctx, const char *name, const struct dst_volum
 	how.dry_run = false;
 	how.force_quorum = option(ctx, "force-quorum");
 	err = dst_volume__assemble(ctx->dst, spec, &how);
-	return err ? not_recovered(ctx, err) : report_recovered(ctx, name, &toll);
+	return err ? not_recovered(ctx, err) : report_recovered(ctx, name, &cost);
 }
 
 static int is_no_standby(const struct dst_volume_info *info, void *arg)

@@ -283,7 +283,7 @@ static int refuse_write(const struct cloning *c)
 
 static int rewrite(struct cloning *c, int fd)
 {
-	const char *why = disk_why_no_instant(&c->old);
+	const char *why = disk_why_not_quiesced(&c->old);
 	int side;
 
 	if (why)

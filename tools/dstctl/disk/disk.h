@@ -66,7 +66,7 @@ struct holdings disk_read_holdings(const char *path, const struct dstb_super *su
 #define TIMELINE_SIZE	17
 const char *disk_state(const struct dstb_super *super);
 const char *timeline_text(const struct dstb_super *super, char buf[static TIMELINE_SIZE]);
-const char *disk_why_no_instant(const struct dstb_super *super);
+const char *disk_why_not_quiesced(const struct dstb_super *super);
 const char *disk_why_not_whole(const char *path, const struct dstb_super *super);
 bool disk_is_async(const struct dstb_super *super);
 
@@ -147,14 +147,14 @@ const void *probe_reply(const struct probe *probe);
 bool probe_with_timeout(const char *path, probe_fn fn, void *reply, size_t size);
 
 /**
- * struct glance - the start of a block device
+ * struct disk_start - the start of a block device
  * @readable:	it can be read
  * @is_node:	@super is valid
  * @is_newer:	it has the head of a disk that needs a later release
  * @holdings:	from its map, which dst-serve does not tell
  * @super:	its superblock
  */
-struct glance {
+struct disk_start {
 	bool readable;
 	bool is_node;
 	bool is_newer;
@@ -162,39 +162,41 @@ struct glance {
 	struct dstb_super super;
 };
 
-/* glance.c */
-void glance_set_state(struct glance *glance, enum dstb_disk_state state);
-void glance_start(struct probe *probe, const char *path);
-const struct glance *glance_wait(struct probe *probe);
+/* disk_start.c */
+void disk_start_set_state(struct disk_start *disk_start, enum dstb_disk_state state);
+void disk_start_read(struct probe *probe, const char *path);
+const struct disk_start *disk_start_wait(struct probe *probe);
 
 /* served.c */
 bool served_any(void);
 json_t *served_exports(const char *name);
 bool is_served(const json_t *export);
 int served_change(const json_t *export, const char *verb);
-void served_glance_start(struct probe *probe, const json_t *export);
+void served_disk_start_read(struct probe *probe, const json_t *export);
 
 /**
- * struct survey - the block devices of this machine, which are all read at once
+ * struct inventory - the block devices of this machine, which are all read at once
  * @nr:		number of devices
  * @devices:	the devices
  * @config:	a saved configuration, or NULL. Only the opaque devices that it names are read
  */
-struct survey {
+struct inventory {
 	size_t nr;
-	struct surveyed **devices;
+	struct inventory_device **devices;
 	const json_t *config;
 };
 
-/* survey.c */
-int survey_update(struct survey *survey);
-int survey_check(struct survey *survey);
-bool survey_timed_out(const struct survey *survey, const char *path);
-bool survey_has_node(const struct survey *survey, const uint8_t node[16], const char *path);
-const char *survey_next_node(const struct survey *survey, const uint8_t node[16], size_t *next);
-int survey_pick(const struct survey *survey, const char *volume, struct scan *scan);
-void survey_forget_answers(struct survey *survey);
-void survey_free(struct survey *survey);
+/* inventory.c */
+int inventory_update(struct inventory *inventory);
+int inventory_check(struct inventory *inventory);
+bool inventory_timed_out(const struct inventory *inventory, const char *path);
+bool inventory_has_node(const struct inventory *inventory, const uint8_t node[16],
+			const char *path);
+const char *inventory_next_node(const struct inventory *inventory, const uint8_t node[16],
+				size_t *next);
+int inventory_pick(const struct inventory *inventory, const char *volume, struct scan *scan);
+void inventory_forget_answers(struct inventory *inventory);
+void inventory_free(struct inventory *inventory);
 
 /* scan.c */
 int scan_all(const char *volume, struct scan *scan);

@@ -42,7 +42,7 @@ static void assess(const struct dstb_map *map, const struct dstb_super *super,
 	for (i = 0; i < record->nr; i++)
 		others[i] = i != super->index && dstb_record_in_sync(record, i);
 	holdings->known = true;
-	holdings->plain = dstb_map_is_plain(map, super->index);
+	holdings->plain = dstb_map_is_contiguous(map, super->index);
 	holdings->alone = !dstb_map_covers(map, others, record->nr, super->index);
 }
 

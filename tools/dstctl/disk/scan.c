@@ -79,19 +79,19 @@ static int check_scan(const char *volume, const struct scan *scan)
 	return status;
 }
 
-/* Like survey_pick(), with a new and complete survey. */
+/* Like inventory_pick(), with a new and complete inventory. */
 int scan_all(const char *volume, struct scan *scan)
 {
 	json_t *config = json_load_file(CONFIG_FILE, 0, NULL);
-	struct survey survey = { .config = config };
-	int status = survey_update(&survey), left;
+	struct inventory inventory = { .config = config };
+	int status = inventory_update(&inventory), left;
 
 	memset(scan, 0, sizeof(*scan));
-	while (!status && (left = survey_check(&survey)) >= 0)
+	while (!status && (left = inventory_check(&inventory)) >= 0)
 		children_wait(left);
 	if (!status)
-		status = survey_pick(&survey, volume, scan);
-	survey_free(&survey);
+		status = inventory_pick(&inventory, volume, scan);
+	inventory_free(&inventory);
 	json_decref(config);
 	return status;
 }

@@ -303,24 +303,24 @@ int served_change(const json_t *export, const char *verb)
 static bool read_head(const char *where, void *reply)
 {
 	char socket_name[64] = "", name[DST_EXPORT_NAME_MAX + 1] = "", *head;
-	struct glance *glance = reply;
+	struct disk_start *disk_start = reply;
 	const char *why;
 	size_t len = 0;
 
 	if (sscanf(where, "%63s %63s", socket_name, name) != 2)
 		return false;
 	head = ask(socket_name, "head", name, &len);
-	glance->readable = head && len;
+	disk_start->readable = head && len;
 	if (head && len == CONTROL_HEAD_BYTES)
-		glance_set_state(glance, dstb_disk_pick(head, &glance->super, &why));
+		disk_start_set_state(disk_start, dstb_disk_pick(head, &disk_start->super, &why));
 	free(head);
 	return true;
 }
 
-/* Like glance_start(), for an export from served_exports(). */
-void served_glance_start(struct probe *probe, const json_t *export)
+/* Like disk_start_read(), for an export from served_exports(). */
+void served_disk_start_read(struct probe *probe, const json_t *export)
 {
-	static struct glance reply;
+	static struct disk_start reply;
 	char where[128];
 
 	snprintf(where, sizeof(where), "%s %s", json_text(export, "socket"),

@@ -31,7 +31,7 @@ const char *timeline_text(const struct dstb_super *super, char buf[static TIMELI
 }
 
 /* Returns why the disk has no data from one point in time, or NULL. */
-const char *disk_why_no_instant(const struct dstb_super *super)
+const char *disk_why_not_quiesced(const struct dstb_super *super)
 {
 	if (dstb_record_is_witness(&super->label.record, super->index))
 		return "it is a witness, and has no data";
@@ -45,7 +45,7 @@ const char *disk_why_no_instant(const struct dstb_super *super)
 /* Returns why a volume can't start from this disk alone, or NULL. */
 const char *disk_why_not_whole(const char *path, const struct dstb_super *super)
 {
-	const char *why = disk_why_no_instant(super);
+	const char *why = disk_why_not_quiesced(super);
 	struct dstb_map map;
 
 	if (why)

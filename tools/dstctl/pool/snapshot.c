@@ -171,7 +171,7 @@ static const char *assess(const json_t *snapshot, const struct dstb_super *super
 		return "the volume was not quiesced, or this copy was not in sync";
 	if (*json_text(snapshot, "generation") && lvm_number(snapshot, "generation") != generation)
 		return "it is from another instant";
-	return disk_why_no_instant(super);
+	return disk_why_not_quiesced(super);
 }
 
 /* Returns NULL, or what is wrong. A disk with shards is of use, although it is no image. */

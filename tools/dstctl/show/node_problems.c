@@ -68,7 +68,7 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 				advice_for(node->advice, node->volume));
 		if (node->state == DST_NODE_STATE_RECONNECTING)
 			describe_reconnecting(volume, node, out);
-		else if ((node->connections || node->resync_put_off) &&
+		else if ((node->connections || node->resync_postponed) &&
 			 node->state == DST_NODE_STATE_OUTDATED)
 			describe_absent(node, "its resync can begin", out);
 		else
@@ -169,7 +169,7 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 	} else if (node->flapping && node->connections) {
 		add_advice(problem, "Check its link and its disk. After a repair, end the wait");
 		advise_resume(problem, node);
-	} else if (!node->resync_put_off) { /* else add_resync_problem() has the advice */
+	} else if (!node->resync_postponed) { /* else add_resync_problem() has the advice */
 		advise_replace(problem, node, "If it is lost for good, replace it");
 	}
 }
@@ -178,7 +178,7 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 static bool advise_empty(json_t *problem, const struct dst_volume_info *volume,
 			 const struct dst_node_info *node)
 {
-	if (node->used || node->witness || node->resync_put_off || node->abandoned ||
+	if (node->used || node->witness || node->resync_postponed || node->abandoned ||
 	    (node->state != DST_NODE_STATE_OUTDATED && node->state != DST_NODE_STATE_FAILED))
 		return false;
 	/* Failover may need its vote, and then it can't be removed. */

@@ -15,7 +15,7 @@ static bool waives(const json_t *volume, const char *param)
 	return value && !json_integer_value(value);
 }
 
-static const char *crowd_of(const json_t *volume)
+static const char *colocated_text(const json_t *volume)
 {
 	return has_parity(volume) ? "more shards than parities" : "two copies";
 }
@@ -24,31 +24,34 @@ void add_placement_problem(json_t *volume)
 {
 	char size[32];
 
-	if (!json_number(volume, "crowded") || waives(volume, "machines"))
+	if (!json_number(volume, "colocated") || waives(volume, "machines"))
 		return;
 	if (is_moving(volume) || json_flag(volume, "pass_due")) {
 		add_problem(json_object_get(volume, "problems"), "copies-moving-apart",
 			    "%s have %s on the same machine, until the data has moved",
-			    size_text(json_number(volume, "crowded"), size), crowd_of(volume));
+			    size_text(json_number(volume, "colocated"), size),
+			    colocated_text(volume));
 		return;
 	}
 	add_command(add_problem(json_object_get(volume, "problems"), "copies-together",
 				"%s have %s on the same machine. %s. Then run",
-				size_text(json_number(volume, "crowded"), size), crowd_of(volume),
+				size_text(json_number(volume, "colocated"), size),
+				colocated_text(volume),
 				"If the other machines have too few disks for them, add one"),
 		    "dstctl volume rebalance %s", json_text(volume, "name"));
 }
 
 /* Says why a rebalance that copies nothing leaves copies together. Returns false if none are. */
-bool explain_crowded(const json_t *volume, char buf[static MESSAGE_SIZE])
+bool explain_colocated(const json_t *volume, char buf[static MESSAGE_SIZE])
 {
 	char size[32];
 
 	snprintf(buf, MESSAGE_SIZE,
 		 "%s keep %s on one machine: policy %s finds no better place on these nodes, or no room to swap them. Add disks to the other machines, or choose another policy. --param machines=0 accepts it",
-		 size_text(json_number(volume, "crowded"), size), crowd_of(volume),
+		 size_text(json_number(volume, "colocated"), size), colocated_text(volume),
 		 json_text(volume, "policy"));
-	return json_number(volume, "crowded") && !waives(volume, "machines") && !is_moving(volume);
+	return json_number(volume, "colocated") && !waives(volume, "machines") &&
+	       !is_moving(volume);
 }
 
 /* Returns the room of the machine of @node, if no node gets more than @most. */
@@ -161,7 +164,7 @@ static void print_shards(const json_t *volume)
 		if (is_first_of(volume, node, "machine"))
 			places += MIN(room_of(volume, node, 1), most);
 	printf("Its shards take %s.\n", space_text(volume, text));
-	if (places < json_number(volume, "copies") || json_number(volume, "crowded"))
+	if (places < json_number(volume, "copies") || json_number(volume, "colocated"))
 		printf("It does not survive a machine. For that, none may have more than %ju %s.\n",
 		       (uintmax_t)most, "of the shards of an extent");
 }
@@ -179,7 +182,7 @@ void print_machine_advice(const json_t *volume, bool has_full_size)
 	if (has_parity(volume))
 		print_shards(volume);
 	else if (data_nodes(volume) > copies &&
-		 (machines < copies || json_number(volume, "crowded")))
+		 (machines < copies || json_number(volume, "colocated")))
 		printf("Some copies are on the same machine, on different disks.\n");
 	if (spread && has_full_size)
 		print_costs(volume);

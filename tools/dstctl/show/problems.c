@@ -331,7 +331,7 @@ void advise_last_copies(json_t *volume)
 	for (i = 0; (node = json_array_get(nodes, i)); i++) {
 		if (has_parity(volume) && json_flag(node, "abandoned"))
 			continue;
-		if (json_flag(node, "keeps_lost"))
+		if (json_flag(node, "may_restore_lost"))
 			sector_holder = node;
 		if ((json_flag(node, "irreplaceable") ||
 		     (has_parity(volume) && json_number(node, "used"))) &&

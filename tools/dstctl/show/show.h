@@ -128,7 +128,7 @@ void print_status(FILE *out, const json_t *volume, const struct terminal *termin
 
 /* placement.c */
 void add_placement_problem(json_t *volume);
-bool explain_crowded(const json_t *volume, char buf[static MESSAGE_SIZE]);
+bool explain_colocated(const json_t *volume, char buf[static MESSAGE_SIZE]);
 bool explain_spare(const json_t *volume, char buf[static MESSAGE_SIZE]);
 void print_machine_advice(const json_t *volume, bool has_full_size);
 

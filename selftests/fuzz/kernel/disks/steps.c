@@ -44,8 +44,8 @@ static int start(struct dst_handle *dst, const struct job *job)
 {
 	u8 flags = job->args.what;
 
-	DST_OPTS(dst_toll, toll);
-	DST_OPTS(dst_volume_assemble_opts, opts, .toll = &toll, .force_quorum = flags & 1,
+	DST_OPTS(dst_recovery_cost, cost);
+	DST_OPTS(dst_volume_assemble_opts, opts, .cost = &cost, .force_quorum = flags & 1,
 		 .accept_data_loss = flags & 2, .dry_run = flags & 4,
 		 .without_journal = (flags & 10) == 10, .unattended = flags >= 240);
 	struct dst_volume_spec *spec;

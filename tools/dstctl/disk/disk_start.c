@@ -27,29 +27,29 @@ static void wait_for_turn(const char *path)
 }
 
 /* Notes the result of dstb_disk_pick(). */
-void glance_set_state(struct glance *glance, enum dstb_disk_state state)
+void disk_start_set_state(struct disk_start *disk_start, enum dstb_disk_state state)
 {
-	glance->is_node = state == DSTB_DISK_VALID;
-	glance->is_newer = state == DSTB_DISK_NEWER;
+	disk_start->is_node = state == DSTB_DISK_VALID;
+	disk_start->is_newer = state == DSTB_DISK_NEWER;
 }
 
 static bool read_super(const char *path, void *reply)
 {
-	struct glance *glance = reply;
+	struct disk_start *disk_start = reply;
 
 	wait_for_turn(path);
-	glance_set_state(glance, disk_read_super(path, &glance->super));
-	glance->readable = glance->is_node || disk_is_readable(path);
-	if (glance->is_node &&
-	    !dstb_record_is_witness(&glance->super.label.record, glance->super.index))
-		glance->holdings = disk_read_holdings(path, &glance->super);
+	disk_start_set_state(disk_start, disk_read_super(path, &disk_start->super));
+	disk_start->readable = disk_start->is_node || disk_is_readable(path);
+	if (disk_start->is_node &&
+	    !dstb_record_is_witness(&disk_start->super.label.record, disk_start->super.index))
+		disk_start->holdings = disk_read_holdings(path, &disk_start->super);
 	return true;
 }
 
 /* Begins to read a device. @probe is zeroed. The caller frees its child with child_free(). */
-void glance_start(struct probe *probe, const char *path)
+void disk_start_read(struct probe *probe, const char *path)
 {
-	static struct glance reply;
+	static struct disk_start reply;
 	char blocked[8];
 
 	/* A read would keep such a volume open, so that it could not be stopped. */
@@ -60,8 +60,10 @@ void glance_start(struct probe *probe, const char *path)
 	probe->end_ms = now_ms() + PROMPT_MS;
 }
 
-/* Waits for the result of glance_start(). Returns NULL if the device does not answer promptly. */
-const struct glance *glance_wait(struct probe *probe)
+/*
+ * Waits for the result of disk_start_read(). Returns NULL if the device does not answer promptly.
+ */
+const struct disk_start *disk_start_wait(struct probe *probe)
 {
 	int64_t left;
 

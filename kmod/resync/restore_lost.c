@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Revives lost sectors from a copy that has their data and can read it now: one that could not
+ * Restores lost sectors from a copy that has their data and can read it now: one that could not
  * read it before, or one that was away and has missed nothing in their region. A copy that has
  * missed writes there may have an old version. It counts only if a repair names it as its source.
  *
@@ -15,7 +15,7 @@
 #define SHARE	60			/* failed tries get this part of the time of a disk */
 #define BURST	(SHARE * NSEC_PER_SEC)	/* so they may take a second in a row */
 
-struct revival {
+struct restoration {
 	struct dstb_copy copy;
 	bool all;	/* it is for a scrub */
 };
@@ -43,19 +43,19 @@ static bool has_data(struct dstb_sync *sync, const struct dstb_node *node, u64 s
  */
 static bool may_try(const struct dstb_node *node, u64 now, bool all)
 {
-	u64 busy = READ_ONCE(node->sync.revive_ns);
+	u64 busy = READ_ONCE(node->sync.restore_ns);
 
 	return busy != U64_MAX && (all || busy <= now + BURST);
 }
 
 static void note_failure(struct dstb_node *node, u64 began, bool all)
 {
-	u64 busy = READ_ONCE(node->sync.revive_ns);
+	u64 busy = READ_ONCE(node->sync.restore_ns);
 
 	if (READ_ONCE(node->disk.unanswered.collects))
-		WRITE_ONCE(node->sync.revive_ns, U64_MAX);
+		WRITE_ONCE(node->sync.restore_ns, U64_MAX);
 	else if (!all)
-		WRITE_ONCE(node->sync.revive_ns,
+		WRITE_ONCE(node->sync.restore_ns,
 			   max(busy, began) + SHARE * (ktime_get_ns() - began));
 }
 
@@ -114,9 +114,9 @@ static bool find_targets(const struct dstb_sync *sync, const struct dstb_placeme
 }
 
 /* Gives a page to all copies in service. Then its sectors are no longer lost. */
-static int revive_run(struct dstb_copier *copier)
+static int restore_run(struct dstb_copier *copier)
 {
-	bool all = container_of(copier->copy, struct revival, copy)->all;
+	bool all = container_of(copier->copy, struct restoration, copy)->all;
 	const struct dstb_placement *place = &copier->place;
 	struct dstb_sync *sync = copier->sync;
 	u32 nr = copier->nr, legs, i;
@@ -132,19 +132,19 @@ static int revive_run(struct dstb_copier *copier)
 		return -EAGAIN;
 	for (i = 0; i < place->nr_legs; i++)
 		if (i != from && legs & BIT(i) &&
-		    dstb_run_write(copier, place->legs[i], copier->from, DSTB_WRITE_REVIVE))
+		    dstb_run_write(copier, place->legs[i], copier->from, DSTB_WRITE_RESTORE))
 			return -EAGAIN;
 	if (!dstb_sync_is_valid(copier))
 		return -EAGAIN;
-	sync->revived += dstb_lost_written(&sync->wi->lost, sector, place->nr_sectors);
+	sync->restored += dstb_lost_written(&sync->wi->lost, sector, place->nr_sectors);
 	return 0;
 }
 
-static const struct dstb_copy_kind revive_kind = { .pace = DSTB_COPY_AT_ONCE, .run = revive_run };
+static const struct dstb_copy_kind restore_kind = { .pace = DSTB_COPY_AT_ONCE, .run = restore_run };
 
-static int revive_row(struct dstb_copier *copier)
+static int restore_row(struct dstb_copier *copier)
 {
-	bool all = container_of(copier->copy, struct revival, copy)->all;
+	bool all = container_of(copier->copy, struct restoration, copy)->all;
 	const struct dstb_row *row = copier->rows->all;
 	u64 began = ktime_get_ns();
 	u32 i;
@@ -155,7 +155,7 @@ static int revive_row(struct dstb_copier *copier)
 	for (i = 0; i < copier->place.nr_legs; i++)
 		if (!may_try(dstb_run_node(copier, i), began, all))
 			return -EAGAIN;
-	copier->sync->revived += dstb_rebuild_erased(copier);
+	copier->sync->restored += dstb_rebuild_erased(copier);
 	for (i = 0; i < copier->place.nr_legs; i++)
 		if ((row->bad | row->away) & BIT(i))
 			note_failure(dstb_run_node(copier, i), began, all);
@@ -163,13 +163,13 @@ static int revive_row(struct dstb_copier *copier)
 }
 
 static const struct dstb_copy_kind row_kind = {
-	.pace = DSTB_COPY_AT_ONCE, .run = revive_row,
+	.pace = DSTB_COPY_AT_ONCE, .run = restore_row,
 };
 
-/* Like dstb_revive_next(), for erasures. @next is a place in their list. */
-static bool revive_next_row(struct dstb_sync *sync, u64 *next, u64 end, bool all)
+/* Like dstb_restore_lost_next(), for erasures. @next is a place in their list. */
+static bool restore_next_row(struct dstb_sync *sync, u64 *next, u64 end, bool all)
 {
-	struct revival r = { .copy = { .sync = sync, .kind = &row_kind }, .all = all };
+	struct restoration r = { .copy = { .sync = sync, .kind = &row_kind }, .all = all };
 	u64 erasure = *next, address;
 
 	if (!dstb_lost_next(&sync->wi->lost, &erasure) || dstb_erasure_address(erasure) >= end)
@@ -188,36 +188,36 @@ static bool revive_next_row(struct dstb_sync *sync, u64 *next, u64 end, bool all
 }
 
 /* Reports the pages that have come back, and lets the list of lost sectors be committed. */
-void dstb_revive_report(struct dstb_sync *sync)
+void dstb_restore_lost_report(struct dstb_sync *sync)
 {
-	if (!sync->revived)
+	if (!sync->restored)
 		return;
 	pr_info("volume %s: lost sectors in %u pages could be read again, and were repaired\n",
-		sync->set->client.name, sync->revived);
-	sync->revived = 0;
+		sync->set->client.name, sync->restored);
+	sync->restored = 0;
 	dstb_nodes_kick_commit(sync->set);
 }
 
 /**
- * dstb_revive_next() - try the next page with lost sectors
+ * dstb_restore_lost_next() - try the next page with lost sectors
  * @sync:	the worker
  * @next:	the search starts at this address. Gets the end of the page
  * @end:	the search ends here
  * @all:	try it although that keeps a disk busy
  *
- * Context: the worker; sleeps. Call dstb_revive_report() at the end of the turn.
+ * Context: the worker; sleeps. Call dstb_restore_lost_report() at the end of the turn.
  * Return: false if no such page is left.
  */
-bool dstb_revive_next(struct dstb_sync *sync, u64 *next, u64 end, bool all)
+bool dstb_restore_lost_next(struct dstb_sync *sync, u64 *next, u64 end, bool all)
 {
-	struct revival r = { .copy = { .sync = sync, .kind = &revive_kind }, .all = all };
+	struct restoration r = { .copy = { .sync = sync, .kind = &restore_kind }, .all = all };
 	struct dstb_write_intent *wi = sync->wi;
 	u64 sector = *next, first;
 
 	if (dstb_has_parity(&sync->set->map.geo))
-		return revive_next_row(sync, next, end, all);
+		return restore_next_row(sync, next, end, all);
 	if (sector >= end || !dstb_lost_next(&wi->lost, &sector) || sector >= end) {
-		dstb_revive_report(sync);
+		dstb_restore_lost_report(sync);
 		return false;
 	}
 	dstb_copies_finish(sync);
@@ -235,18 +235,18 @@ bool dstb_revive_next(struct dstb_sync *sync, u64 *next, u64 end, bool all)
 }
 
 /* While the resync still finds sectors that no copy can read, their disks have not recovered. */
-static enum dstb_urgency revive_urgency(struct dstb_sync *sync)
+static enum dstb_urgency restore_urgency(struct dstb_sync *sync)
 {
-	return READ_ONCE(sync->wi->lost.nr) && !sync->status.stuck ? DSTB_URGENCY_REVIVE :
+	return READ_ONCE(sync->wi->lost.nr) && !sync->status.stuck ? DSTB_URGENCY_RESTORE :
 								     DSTB_URGENCY_NONE;
 }
 
-static enum dstb_step revive_step(struct dstb_sync *sync)
+static enum dstb_step restore_step(struct dstb_sync *sync)
 {
-	return dstb_revive_next(sync, &sync->next_lost, U64_MAX, false) ? DSTB_STEP_MORE :
-									  DSTB_STEP_DONE;
+	return dstb_restore_lost_next(sync, &sync->next_lost, U64_MAX, false) ? DSTB_STEP_MORE :
+										DSTB_STEP_DONE;
 }
 
-const struct dstb_job dstb_revive_job = {
-	.urgency = revive_urgency, .step = revive_step, .end_turn = dstb_revive_report,
+const struct dstb_job dstb_restore_lost_job = {
+	.urgency = restore_urgency, .step = restore_step, .end_turn = dstb_restore_lost_report,
 };

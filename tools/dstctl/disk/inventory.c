@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Reads the superblocks of all unused block devices of this machine. All devices are read at once,
- * so devices that do not answer share one timeout. One survey serves any number of volumes.
+ * so devices that do not answer share one timeout. One inventory serves any number of volumes.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -15,13 +15,13 @@
 #define BLOCK	"/sys/class/block"
 
 /**
- * struct surveyed - a block device
+ * struct inventory_device - a block device
  * @name:	its name in sysfs
  * @path:	its path
  * @only:	if it is opaque: the uuid of the only volume whose node it may be
  * @probe:	replies with a struct unused_node if the device is one
  */
-struct surveyed {
+struct inventory_device {
 	char *name;
 	char *path;
 	const char *only;
@@ -112,7 +112,7 @@ static bool read_node(const char *path, void *reply)
 	return true;
 }
 
-static void free_device(struct surveyed *device)
+static void free_device(struct inventory_device *device)
 {
 	child_free(&device->probe.child);
 	free(device->name);
@@ -121,41 +121,41 @@ static void free_device(struct surveyed *device)
 }
 
 /* Returns the uuid of the saved volume that has the device as a node, or NULL. */
-static const char *saved_user(const struct survey *survey, const char *path)
+static const char *saved_user(const struct inventory *inventory, const char *path)
 {
 	const json_t *volume, *node;
 	size_t i, k;
 
-	json_array_foreach(json_object_get(survey->config, "volumes"), i, volume)
+	json_array_foreach(json_object_get(inventory->config, "volumes"), i, volume)
 		json_array_foreach(json_object_get(volume, "nodes"), k, node)
 			if (same_device(json_text(node, "where"), path))
 				return json_text(volume, "uuid");
 	return NULL;
 }
 
-static bool may_read(const struct survey *survey, struct surveyed *device)
+static bool may_read(const struct inventory *inventory, struct inventory_device *device)
 {
 	if (is_slow(device->path) || is_held(device->name))
 		return false;
 	if (!disk_is_opaque(device->path))
 		return true;
-	device->only = saved_user(survey, device->path);
+	device->only = saved_user(inventory, device->path);
 	return device->only;
 }
 
-/* Starts to read a device, unless the survey has it already. Returns an exit status. */
-static int add_device(struct survey *survey, const char *name)
+/* Starts to read a device, unless the inventory has it already. Returns an exit status. */
+static int add_device(struct inventory *inventory, const char *name)
 {
 	static struct unused_node reply;
-	struct surveyed *device, **all;
+	struct inventory_device *device, **all;
 	size_t i;
 
-	for (i = 0; i < survey->nr; i++)
-		if (!strcmp(survey->devices[i]->name, name))
+	for (i = 0; i < inventory->nr; i++)
+		if (!strcmp(inventory->devices[i]->name, name))
 			return 0;
-	all = reallocarray(survey->devices, survey->nr + 1, sizeof(*all));
+	all = reallocarray(inventory->devices, inventory->nr + 1, sizeof(*all));
 	if (all)
-		survey->devices = all;
+		inventory->devices = all;
 	device = all ? calloc(1, sizeof(*device)) : NULL;
 	if (!device)
 		return refuse("out of memory");
@@ -165,8 +165,8 @@ static int add_device(struct survey *survey, const char *name)
 		free_device(device);
 		return refuse("out of memory");
 	}
-	all[survey->nr++] = device;
-	if (may_read(survey, device))
+	all[inventory->nr++] = device;
+	if (may_read(inventory, device))
 		probe_start(&device->probe, device->path, read_node, &reply, sizeof(reply));
 	/* Collect the replies so far, so that few processes and pipes exist at once. */
 	children_wait(0);
@@ -174,12 +174,12 @@ static int add_device(struct survey *survey, const char *name)
 }
 
 /*
- * Reads the devices that the survey does not have yet. Returns when they have answered, or after
- * PROMPT_MS. Slower devices are still read then: see survey_check(). Returns an exit status.
+ * Reads the devices that the inventory does not have yet. Returns when they have answered, or after
+ * PROMPT_MS. Slower devices are still read then: see inventory_check(). Returns an exit status.
  */
-int survey_update(struct survey *survey)
+int inventory_update(struct inventory *inventory)
 {
-	size_t next = survey->nr;
+	size_t next = inventory->nr;
 	struct dirent **entries;
 	int nr, i, status = 0;
 	int64_t end, left;
@@ -189,13 +189,13 @@ int survey_update(struct survey *survey)
 		return refuse("can't look for block devices: %s: %s", BLOCK, strerror(errno));
 	for (i = 0; i < nr; i++) {
 		if (!status && entries[i]->d_name[0] != '.')
-			status = add_device(survey, entries[i]->d_name);
+			status = add_device(inventory, entries[i]->d_name);
 		free(entries[i]);
 	}
 	free(entries);
 	end = now_ms() + PROMPT_MS;
-	while (next < survey->nr && (left = end - now_ms()) > 0) {
-		if (survey->devices[next]->probe.child.pid)
+	while (next < inventory->nr && (left = end - now_ms()) > 0) {
+		if (inventory->devices[next]->probe.child.pid)
 			children_wait((int)left);
 		else
 			next++;
@@ -205,63 +205,64 @@ int survey_update(struct survey *survey)
 
 /*
  * Gives up devices whose time is up. Returns the milliseconds until the next timeout, for
- * children_wait(). Returns -1 if the survey is complete.
+ * children_wait(). Returns -1 if the inventory is complete.
  */
-int survey_check(struct survey *survey)
+int inventory_check(struct inventory *inventory)
 {
 	int left = -1;
 	size_t i;
 
 	/* The oldest probe comes first. */
-	for (i = 0; left < 0 && i < survey->nr; i++)
-		left = probe_check(&survey->devices[i]->probe, survey->devices[i]->path);
+	for (i = 0; left < 0 && i < inventory->nr; i++)
+		left = probe_check(&inventory->devices[i]->probe, inventory->devices[i]->path);
 	return left;
 }
 
 /* Returns true if the device did not answer. */
-bool survey_timed_out(const struct survey *survey, const char *path)
+bool inventory_timed_out(const struct inventory *inventory, const char *path)
 {
 	size_t i;
 
-	for (i = 0; i < survey->nr; i++)
-		if (survey->devices[i]->probe.timed_out &&
-		    same_device(survey->devices[i]->path, path))
+	for (i = 0; i < inventory->nr; i++)
+		if (inventory->devices[i]->probe.timed_out &&
+		    same_device(inventory->devices[i]->path, path))
 			return true;
 	return false;
 }
 
-static const struct unused_node *node_at(const struct survey *survey, size_t i)
+static const struct unused_node *node_at(const struct inventory *inventory, size_t i)
 {
-	const struct unused_node *node = probe_reply(&survey->devices[i]->probe);
-	const char *only = survey->devices[i]->only;
+	const struct unused_node *node = probe_reply(&inventory->devices[i]->probe);
+	const char *only = inventory->devices[i]->only;
 
 	return node && (!only || matches(&node->super, only)) ? node : NULL;
 }
 
 /* Returns true if the device at @path has answered with a superblock of the node. */
-bool survey_has_node(const struct survey *survey, const uint8_t node[16], const char *path)
+bool inventory_has_node(const struct inventory *inventory, const uint8_t node[16], const char *path)
 {
 	size_t i;
 
-	for (i = 0; i < survey->nr; i++) {
-		const struct unused_node *found = node_at(survey, i);
+	for (i = 0; i < inventory->nr; i++) {
+		const struct unused_node *found = node_at(inventory, i);
 
 		if (found && !memcmp(found->super.node, node, 16) &&
-		    same_device(survey->devices[i]->path, path))
+		    same_device(inventory->devices[i]->path, path))
 			return true;
 	}
 	return false;
 }
 
 /* Returns the next device that has answered with a superblock of the node, or NULL. */
-const char *survey_next_node(const struct survey *survey, const uint8_t node[16], size_t *next)
+const char *inventory_next_node(const struct inventory *inventory, const uint8_t node[16],
+				size_t *next)
 {
 	const struct unused_node *found;
 
-	while (*next < survey->nr) {
-		found = node_at(survey, (*next)++);
+	while (*next < inventory->nr) {
+		found = node_at(inventory, (*next)++);
 		if (found && !found->is_inside && !memcmp(found->super.node, node, 16))
-			return survey->devices[*next - 1]->path;
+			return inventory->devices[*next - 1]->path;
 	}
 	return NULL;
 }
@@ -291,7 +292,7 @@ static int add_found(struct scan *scan, const char *path, const struct unused_no
 }
 
 /* A disk that has missed a rename has the old name, so another disk may identify its volume. */
-static bool is_wanted(const struct survey *survey, const struct dstb_super *super,
+static bool is_wanted(const struct inventory *inventory, const struct dstb_super *super,
 		      const char *volume)
 {
 	const struct unused_node *other;
@@ -302,8 +303,8 @@ static bool is_wanted(const struct survey *survey, const struct dstb_super *supe
 	/* @volume is too long for a name, so it is a uuid. */
 	if (strlen(volume) >= sizeof(super->name))
 		return false;
-	for (i = 0; i < survey->nr; i++) {
-		other = node_at(survey, i);
+	for (i = 0; i < inventory->nr; i++) {
+		other = node_at(inventory, i);
 		if (other && !memcmp(other->super.volume, super->volume, sizeof(super->volume)) &&
 		    matches(&other->super, volume))
 			return true;
@@ -315,41 +316,41 @@ static bool is_wanted(const struct survey *survey, const struct dstb_super *supe
  * Finds the disks with a superblock of a volume. @volume is its name or uuid. scan_sort() removes
  * disks that are no longer nodes. Returns an exit status. The caller calls scan_free() in any case.
  */
-int survey_pick(const struct survey *survey, const char *volume, struct scan *scan)
+int inventory_pick(const struct inventory *inventory, const char *volume, struct scan *scan)
 {
 	int status = 0;
 	size_t i;
 
 	memset(scan, 0, sizeof(*scan));
-	for (i = 0; !status && i < survey->nr; i++) {
-		const struct unused_node *node = node_at(survey, i);
+	for (i = 0; !status && i < inventory->nr; i++) {
+		const struct unused_node *node = node_at(inventory, i);
 
-		if (node && is_wanted(survey, &node->super, volume))
-			status = add_found(scan, survey->devices[i]->path, node);
+		if (node && is_wanted(inventory, &node->super, volume))
+			status = add_found(scan, inventory->devices[i]->path, node);
 	}
 	return status;
 }
 
-/* Makes survey_update() read the devices again, except for those that have not answered. */
-void survey_forget_answers(struct survey *survey)
+/* Makes inventory_update() read the devices again, except for those that have not answered. */
+void inventory_forget_answers(struct inventory *inventory)
 {
 	size_t i, nr = 0;
 
-	for (i = 0; i < survey->nr; i++) {
-		struct surveyed *device = survey->devices[i];
+	for (i = 0; i < inventory->nr; i++) {
+		struct inventory_device *device = inventory->devices[i];
 
 		if (device->probe.child.pid || device->probe.timed_out)
-			survey->devices[nr++] = device;
+			inventory->devices[nr++] = device;
 		else
 			free_device(device);
 	}
-	survey->nr = nr;
+	inventory->nr = nr;
 }
 
-void survey_free(struct survey *survey)
+void inventory_free(struct inventory *inventory)
 {
-	while (survey->nr)
-		free_device(survey->devices[--survey->nr]);
-	free(survey->devices);
-	survey->devices = NULL;
+	while (inventory->nr)
+		free_device(inventory->devices[--inventory->nr]);
+	free(inventory->devices);
+	inventory->devices = NULL;
 }
