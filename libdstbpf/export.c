@@ -155,7 +155,7 @@ int dst_export__add(struct dst_handle *handle, const struct dst_export_spec *spe
 		mnl_attr_put(nlh, DST_A_EXPORT_TLS, 0, NULL);
 	for (i = 0; i < spec->nr_rules; i++)
 		dsti_put_rule(nlh, &spec->rules[i]);
-	err = dsti_talk(handle, nlh, NULL);
+	err = dsti_call(handle, nlh, NULL);
 	if (err == -EADDRINUSE)
 		name_holder(handle, spec);
 	return err;
@@ -186,7 +186,7 @@ int dst_export__set(struct dst_handle *handle, const char *name,
 		mnl_attr_put(nlh, known.tls ? DST_A_EXPORT_TLS : DST_A_EXPORT_NO_TLS, 0, NULL);
 	if (known.force)
 		mnl_attr_put(nlh, DST_A_EXPORT_FORCE, 0, NULL);
-	return dsti_talk(handle, nlh, NULL);
+	return dsti_call(handle, nlh, NULL);
 }
 
 int dst_export__remove(struct dst_handle *handle, const char *name)

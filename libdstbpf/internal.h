@@ -72,10 +72,10 @@ int dsti_connect(struct dst_handle *handle);
 int dsti_module_lacks(struct dst_handle *handle, const char *what);
 int dsti_find_family(struct dst_handle *handle);
 struct nlmsghdr *dsti_request(struct dst_handle *handle, uint8_t cmd, uint16_t flags, size_t *size);
-int dsti_talk(struct dst_handle *handle, struct nlmsghdr *request, struct dsti_answer *answer);
+int dsti_call(struct dst_handle *handle, struct nlmsghdr *request, struct dsti_answer *answer);
 int dsti_simple(struct dst_handle *handle, uint8_t cmd, uint16_t attr, const char *name,
 		uint16_t flag);
-int dsti_talk_each(struct dst_handle *handle, struct nlmsghdr *request, dsti_visit_fn visit,
+int dsti_call_each(struct dst_handle *handle, struct nlmsghdr *request, dsti_visit_fn visit,
 		   void *arg);
 int dsti_get(struct dst_handle *handle, uint8_t cmd, bool dump, uint16_t attr, const char *name,
 	     dsti_visit_fn visit, void *arg);
@@ -119,7 +119,7 @@ uint32_t dsti_provisioning(const char *path);
 bool dsti_is_empty(const char *path);
 
 /* volume.c */
-int dsti_talk_plan(struct dst_handle *handle, struct nlmsghdr *request, struct dst_plan *plan);
+int dsti_call_plan(struct dst_handle *handle, struct nlmsghdr *request, struct dst_plan *plan);
 void dsti_take_plan(const struct dsti_answer *answer, struct dst_plan *plan);
 
 #define DSTI_MAX_NODES	256

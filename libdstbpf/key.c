@@ -22,7 +22,7 @@ int dst_key__set(struct dst_handle *handle, const char *name, const void *secret
 	mnl_attr_put_strz(nlh, DST_A_KEY_NAME, name);
 	if (nr)
 		mnl_attr_put(nlh, DST_A_KEY_SECRETS, nr * DST_KEY_SECRET_BYTES, secrets);
-	return dsti_talk(handle, nlh, NULL);
+	return dsti_call(handle, nlh, NULL);
 }
 
 struct key_call {

@@ -176,8 +176,8 @@ static int take(struct dst_handle *handle, const struct nlmsghdr *request,
 }
 
 /* The kernel answers a request while it is sent, or never: that is so after a signal. */
-static int talk_once(struct dst_handle *handle, struct nlmsghdr *request,
-		     struct dsti_answer *answer)
+static int try_request(struct dst_handle *handle, struct nlmsghdr *request,
+		       struct dsti_answer *answer)
 {
 	char *buf = malloc(RECEIVE_SIZE);
 	int err = 1;
@@ -208,12 +208,13 @@ static int talk_once(struct dst_handle *handle, struct nlmsghdr *request,
 }
 
 /* Sends a request. Repeats a dump if objects were added or removed during it. */
-static int talk(struct dst_handle *handle, struct nlmsghdr *request, struct dsti_answer *answer)
+static int send_request(struct dst_handle *handle, struct nlmsghdr *request,
+			struct dsti_answer *answer)
 {
 	int tries = 0, err;
 
 	do {
-		err = talk_once(handle, request, answer);
+		err = try_request(handle, request, answer);
 	} while (!err && answer && answer->disturbed && ++tries < DUMP_TRIES);
 	return err;
 }
@@ -222,8 +223,8 @@ static int talk(struct dst_handle *handle, struct nlmsghdr *request, struct dsti
  * Called after -ENOENT. If the module was loaded again, its netlink family has a new number. Then
  * this repeats the request with the new number.
  */
-static int talk_anew(struct dst_handle *handle, struct nlmsghdr *request,
-		     struct dsti_answer *answer)
+static int call_on_new_socket(struct dst_handle *handle, struct nlmsghdr *request,
+			      struct dsti_answer *answer)
 {
 	uint32_t advice = handle->advice;
 	char error[sizeof(handle->error)];
@@ -239,16 +240,16 @@ static int talk_anew(struct dst_handle *handle, struct nlmsghdr *request,
 		return -ENOENT;
 	}
 	request->nlmsg_type = handle->family;
-	return talk(handle, request, answer);
+	return send_request(handle, request, answer);
 }
 
 /* Sends a request and waits for the whole answer. Frees the request. */
-int dsti_talk(struct dst_handle *handle, struct nlmsghdr *request, struct dsti_answer *answer)
+int dsti_call(struct dst_handle *handle, struct nlmsghdr *request, struct dsti_answer *answer)
 {
-	int err = talk(handle, request, answer);
+	int err = send_request(handle, request, answer);
 
 	if (err == -ENOENT && request->nlmsg_type != GENL_ID_CTRL)
-		err = talk_anew(handle, request, answer);
+		err = call_on_new_socket(handle, request, answer);
 	free(request);
 	if (!err)
 		handle->error[0] = '\0';
@@ -296,7 +297,7 @@ int dsti_find_family(struct dst_handle *handle)
 	if (!request)
 		return dsti_error(handle, -ENOMEM, "out of memory");
 	mnl_attr_put_strz(request, CTRL_ATTR_FAMILY_NAME, DST_FAMILY_NAME);
-	err = dsti_talk(handle, request, &answer);
+	err = dsti_call(handle, request, &answer);
 	if (!err && answer.len)
 		parse_family(handle, (void *)answer.buf);
 	free(answer.buf);
@@ -365,11 +366,11 @@ int dsti_simple(struct dst_handle *handle, uint8_t cmd, uint16_t attr, const cha
 	mnl_attr_put_strz(nlh, attr, name);
 	if (flag)
 		mnl_attr_put(nlh, flag, 0, NULL);
-	return dsti_talk(handle, nlh, NULL);
+	return dsti_call(handle, nlh, NULL);
 }
 
 /**
- * dsti_talk_each() - send a request, and call a function for each message of the answer
+ * dsti_call_each() - send a request, and call a function for each message of the answer
  * @handle:	the handle
  * @request:	the request, which this frees
  * @visit:	decodes the message into the pool, and calls the program's callback
@@ -379,11 +380,11 @@ int dsti_simple(struct dst_handle *handle, uint8_t cmd, uint16_t attr, const cha
  *
  * Return: 0, what @visit returned, or a negative errno.
  */
-int dsti_talk_each(struct dst_handle *handle, struct nlmsghdr *request, dsti_visit_fn visit,
+int dsti_call_each(struct dst_handle *handle, struct nlmsghdr *request, dsti_visit_fn visit,
 		   void *arg)
 {
 	struct dsti_answer answer = { 0 };
-	int err = dsti_talk(handle, request, &answer), len = (int)answer.len;
+	int err = dsti_call(handle, request, &answer), len = (int)answer.len;
 	const struct nlmsghdr *nlh = (void *)answer.buf;
 
 	for (; !err && mnl_nlmsg_ok(nlh, len); nlh = mnl_nlmsg_next(nlh, &len)) {
@@ -396,7 +397,7 @@ int dsti_talk_each(struct dst_handle *handle, struct nlmsghdr *request, dsti_vis
 	return err;
 }
 
-/* Like dsti_talk_each(), for a request about all objects (@dump) or one. @name may be NULL. */
+/* Like dsti_call_each(), for a request about all objects (@dump) or one. @name may be NULL. */
 int dsti_get(struct dst_handle *handle, uint8_t cmd, bool dump, uint16_t attr, const char *name,
 	     dsti_visit_fn visit, void *arg)
 {
@@ -406,5 +407,5 @@ int dsti_get(struct dst_handle *handle, uint8_t cmd, bool dump, uint16_t attr, c
 		return -handle->err;
 	if (name)
 		mnl_attr_put_strz(nlh, attr, name);
-	return dsti_talk_each(handle, nlh, visit, arg);
+	return dsti_call_each(handle, nlh, visit, arg);
 }

@@ -119,7 +119,7 @@ static int change_node(struct dst_handle *handle, uint8_t cmd, const char *volum
 		mnl_attr_put(nlh, DST_A_VOLUME_ACCEPT_DATA_LOSS, 0, NULL);
 	if (opts && opts->dry_run)
 		mnl_attr_put(nlh, DST_A_VOLUME_DRY_RUN, 0, NULL);
-	return dsti_talk_plan(handle, nlh, opts ? opts->plan : NULL);
+	return dsti_call_plan(handle, nlh, opts ? opts->plan : NULL);
 }
 
 int dst_node__suspend(struct dst_handle *handle, const char *volume, uint32_t number)
@@ -183,7 +183,7 @@ static int change_place(struct dst_handle *handle, uint8_t cmd, const char *volu
 			mnl_attr_put(nlh, DST_A_VOLUME_ACCEPT_DATA_LOSS, 0, NULL);
 		if (opts->dry_run)
 			mnl_attr_put(nlh, DST_A_VOLUME_DRY_RUN, 0, NULL);
-		err = dsti_talk(handle, nlh, answer);
+		err = dsti_call(handle, nlh, answer);
 	}
 	dst_addr__free(place.addr);
 	return err;
@@ -263,7 +263,7 @@ int dst_node__set(struct dst_handle *handle, const char *volume, uint32_t number
 	mnl_attr_nest_end(nlh, nest);
 	if (known.dry_run)
 		mnl_attr_put(nlh, DST_A_VOLUME_DRY_RUN, 0, NULL);
-	return dsti_talk_plan(handle, nlh, known.plan);
+	return dsti_call_plan(handle, nlh, known.plan);
 }
 
 int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t number,

@@ -33,5 +33,5 @@ int dst_range__for_each(struct dst_handle *handle, const char *name,
 	if (!nlh)
 		return -handle->err;
 	mnl_attr_put_strz(nlh, DST_A_RANGE_VOLUME, name);
-	return dsti_talk_each(handle, nlh, visit_range, &call);
+	return dsti_call_each(handle, nlh, visit_range, &call);
 }

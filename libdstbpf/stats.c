@@ -36,7 +36,7 @@ int dst_stats__for_each(struct dst_handle *handle, const char *volume, uint32_t 
 		mnl_attr_put_strz(nlh, DST_A_STATS_VOLUME, volume);
 	if (count_ms)
 		mnl_attr_put_u32(nlh, DST_A_STATS_COUNT_MS, count_ms);
-	err = dsti_talk_each(handle, nlh, visit_stats, &call);
+	err = dsti_call_each(handle, nlh, visit_stats, &call);
 	if (err == -ENOENT && volume)
 		dsti_not_running(handle, volume);
 	return err;

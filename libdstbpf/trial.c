@@ -109,5 +109,5 @@ int dst_trial__run(struct dst_trial *trial, uint64_t size,
 	dsti_put_params(nlh, room, DST_A_TRIAL_PARAM, &trial->params);
 	for (i = 0; i < nr_nodes; i++)
 		put_node(nlh, &trial->nodes[i]);
-	return dsti_talk_each(trial->handle, nlh, visit_trial, &call);
+	return dsti_call_each(trial->handle, nlh, visit_trial, &call);
 }

@@ -245,7 +245,7 @@ static int make(struct dst_handle *handle, uint8_t cmd, const struct dst_volume_
 		free(nlh);
 		return dsti_error(handle, -E2BIG, "the description of the volume is too long");
 	}
-	return dsti_talk(handle, nlh, answer);
+	return dsti_call(handle, nlh, answer);
 }
 
 int dst_volume__create(struct dst_handle *handle, const struct dst_volume_spec *spec)
@@ -414,7 +414,7 @@ int dst_volume__demote(struct dst_handle *handle, const char *name,
 	known.to[sizeof(known.to) - 1] = '\0';
 	if (*known.to)
 		mnl_attr_put_strz(nlh, DST_A_VOLUME_SUCCESSOR, known.to);
-	return dsti_talk(handle, nlh, NULL);
+	return dsti_call(handle, nlh, NULL);
 }
 
 static void take_quiesce_point(const struct dsti_answer *answer, struct dst_quiesce_point *point)
@@ -448,7 +448,7 @@ static int change_quiesce(struct dst_handle *handle, uint8_t cmd, const char *na
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_QUIESCE_MS, ms);
 	if (generation)
 		mnl_attr_put_u64(nlh, DST_A_VOLUME_GENERATION, generation);
-	err = dsti_talk(handle, nlh, &answer);
+	err = dsti_call(handle, nlh, &answer);
 	if (!err)
 		take_quiesce_point(&answer, point);
 	free(answer.buf);
@@ -473,10 +473,10 @@ int dst_volume__clear(struct dst_handle *handle, const char *name)
 }
 
 /* Sends a request that changes a volume, and gives the reply to @plan, unless that is NULL. */
-int dsti_talk_plan(struct dst_handle *handle, struct nlmsghdr *request, struct dst_plan *plan)
+int dsti_call_plan(struct dst_handle *handle, struct nlmsghdr *request, struct dst_plan *plan)
 {
 	struct dsti_answer answer = { 0 };
-	int err = dsti_talk(handle, request, &answer);
+	int err = dsti_call(handle, request, &answer);
 
 	if (!err)
 		dsti_take_plan(&answer, plan);
@@ -520,7 +520,7 @@ int dst_volume__resize(struct dst_handle *handle, const char *name,
 	put_flag(nlh, DST_A_VOLUME_SHRINK, known.shrink);
 	put_flag(nlh, DST_A_VOLUME_FORCE, known.fit_disks);
 	put_flag(nlh, DST_A_VOLUME_DRY_RUN, known.dry_run);
-	return dsti_talk_plan(handle, nlh, known.plan);
+	return dsti_call_plan(handle, nlh, known.plan);
 }
 
 int dst_volume__rebalance(struct dst_handle *handle, const char *name,
@@ -542,7 +542,7 @@ int dst_volume__rebalance(struct dst_handle *handle, const char *name,
 	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
 	put_flag(nlh, DST_A_VOLUME_END, known.end);
 	put_flag(nlh, DST_A_VOLUME_DRY_RUN, known.dry_run);
-	return dsti_talk_plan(handle, nlh, known.plan);
+	return dsti_call_plan(handle, nlh, known.plan);
 }
 
 int dst_volume__upgrade(struct dst_handle *handle, const char *name,
@@ -643,7 +643,7 @@ int dst_volume__set(struct dst_handle *handle, const char *name,
 	for (i = 0; !err && i < known.nr_params; i++)
 		err = put_param_text(handle, nlh, known.params[i]);
 	if (!err)
-		return dsti_talk_plan(handle, nlh, known.plan);
+		return dsti_call_plan(handle, nlh, known.plan);
 	free(nlh);
 	return err;
 }
@@ -679,7 +679,7 @@ int dst_volume__scrub(struct dst_handle *handle, const char *name,
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_SOURCE, known.source);
 	if (known.has_wrong)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_WRONG, known.wrong);
-	return dsti_talk(handle, nlh, NULL);
+	return dsti_call(handle, nlh, NULL);
 }
 
 int dst_volume__stop(struct dst_handle *handle, const char *name,
@@ -747,7 +747,7 @@ int dst_volume__map(struct dst_handle *handle, const char *name, uint64_t sector
 		return -handle->err;
 	mnl_attr_put_strz(nlh, DST_A_MAP_VOLUME, name);
 	mnl_attr_put_u64(nlh, DST_A_MAP_SECTOR, sector);
-	return dsti_talk_each(handle, nlh, visit_map, &call);
+	return dsti_call_each(handle, nlh, visit_map, &call);
 }
 
 struct lost_call {
@@ -780,7 +780,7 @@ int dst_lost_extent__for_each(struct dst_handle *handle, const char *name,
 		mnl_attr_put_strz(nlh, DST_A_MAP_VOLUME, name);
 		mnl_attr_put_u32(nlh, DST_A_MAP_EXTENT, first);
 		put_flag(nlh, DST_A_MAP_LOST, true);
-		err = dsti_talk_each(handle, nlh, visit_map, &call);
+		err = dsti_call_each(handle, nlh, visit_map, &call);
 		if (lost.next == first)
 			return err == -ENODATA ? 0 : err;
 	}

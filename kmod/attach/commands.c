@@ -387,7 +387,7 @@ static const char *offer(struct dstb_attachment *att, const char *to, bool force
 	vol = att->vol;
 	if (!vol || !percpu_ref_tryget_live(&vol->users))
 		return NULL;
-	if (xchg(&vol->members.wish.successor, id) != id)
+	if (xchg(&vol->members.request.successor, id) != id)
 		dstb_nodes_kick_commit(&vol->set);
 	why = force ? NULL : dstb_readiness_heard(&vol->set);
 	if (!why && to && !(dstb_watch_standbys(&vol->set).notes & wanted))

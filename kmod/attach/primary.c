@@ -19,7 +19,7 @@ static void tell_standbys(struct dstb_volume *vol, bool committed)
 
 	if (committed)
 		notes = dstb_primary_notes(&vol->set, DSTB_OTHERS_ANY);
-	if (READ_ONCE(vol->members.wish.successor))
+	if (READ_ONCE(vol->members.request.successor))
 		notes |= DST_WIRE_NOTE_CHOOSES;
 	WRITE_ONCE(vol->set.client.notes, notes);
 }
@@ -229,7 +229,7 @@ static bool is_cut_off(struct dstb_attachment *att)
 		dstb_forward_stop(forward);
 		forward->export[0] = 0;
 		start_forward(att);
-		WRITE_ONCE(att->vol->members.wish.find_forward_export, true);
+		WRITE_ONCE(att->vol->members.request.find_forward_export, true);
 		dstb_nodes_kick_commit(&att->vol->set);
 	}
 	return !*home && has_willing_standby(att) && jiffies - att->since > 10 * HZ;

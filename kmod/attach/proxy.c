@@ -266,7 +266,7 @@ static const struct dstb_owner_ops proxy_ops = {
 	.session.requeue = dstb_leg_unreachable,
 };
 
-static const char *misfit(const struct dstb_proxy *proxy)
+static const char *why_incompatible(const struct dstb_proxy *proxy)
 {
 	const struct dstb_endpoint_disk *disk = &proxy->ep->disk;
 	const struct request_queue *queue = proxy->disk->queue;
@@ -312,7 +312,7 @@ int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_location *to,
 		WRITE_ONCE(proxy->fenced, true);
 	if (err)
 		return err;
-	why = proxy->disk ? misfit(proxy) : NULL;
+	why = proxy->disk ? why_incompatible(proxy) : NULL;
 	if (!why && ep->disk.read_only && proxy->opts.role != DST_ROLE_READER)
 		why = "is read-only";
 	if (!why)

@@ -11,7 +11,7 @@
 #include "lib/leg.h"
 
 struct dstb_machine;
-struct dstb_stopwatch;
+struct dstb_latency_timer;
 
 /**
  * struct dstb_bulk - the owner of bulk I/O
@@ -75,7 +75,8 @@ struct dstb_window {
 
 /**
  * struct dstb_throttle - the bulk I/O of an endpoint, and the requests that it may delay
- * @sample:	the stopwatch whose result it waits for, or NULL. That owns the next five members
+ * @sample:	the latency timer whose result it waits for, or NULL. That owns the next five
+ *		members
  * @jiffy:	in which it began. It takes at most one sample in a jiffy
  * @quiet:	the machine had no bulk I/O then
  * @least:	the least latency of recent reads and writes: a round trip, and the disk
@@ -86,7 +87,7 @@ struct dstb_window {
  * @windows:	by enum dstb_bulk_kind
  */
 struct dstb_throttle {
-	const struct dstb_stopwatch *sample;
+	const struct dstb_latency_timer *sample;
 	unsigned long jiffy;
 	bool quiet;
 	struct minmax least;

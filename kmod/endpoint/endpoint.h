@@ -93,8 +93,8 @@ struct dstb_needs {
 
 /* What only the owner knows about the time that one of its own legs has taken. */
 #define DSTB_SAMPLE_ALONE	BIT(0)	/* all earlier samples are old */
-#define DSTB_SAMPLE_FLATTERS	BIT(1)	/* the disk is much slower for data */
-#define DSTB_SAMPLE_FELT	BIT(2)	/* a request of a user may have waited for it */
+#define DSTB_SAMPLE_TOO_FAST	BIT(1)	/* the disk is much slower for data */
+#define DSTB_SAMPLE_USER_WAITED	BIT(2)	/* a request of a user may have waited for it */
 
 /**
  * struct dstb_owner_ops - what an endpoint tells and asks its owner
@@ -146,7 +146,7 @@ struct dstb_endpoints {
  * @start:	starts a leg. One call of dstb_leg_end() or dstb_leg_give_back() follows, now or
  *		later, in any context. Process context; may sleep only on preallocated pools
  * @abort:	reports the link as lost, and gives the legs in flight back: a session all of them
- *		soon, a local disk at once what dstb_tracker_abandon() can. Process context
+ *		soon, a local disk at once what dstb_tracker_time_out() can. Process context
  * @oldest:	finds the oldest requests that the disk has. Process context, under RCU
  * @close:	the reverse of @open; does nothing if the endpoint is closed. May sleep
  * @connections: returns the number of working connections. NULL for a local disk
@@ -270,23 +270,24 @@ struct dstb_progress {
 #define DSTB_TIMES_FLUSH	((__force u32)REQ_OP_FLUSH)
 
 /**
- * struct dstb_stopwatch - times one leg of an endpoint at a time, and about one in a jiffy
+ * struct dstb_latency_timer - times one leg of an endpoint at a time, and about one in a jiffy
  * @leg:	the leg that is being timed, or NULL. Its submitter owns the other members
  * @jiffy:	in which it began
  * @began_ns:	when it began, or 0. Read anywhere
  * @counts:	it counts for the next members. A read never does: see struct dstb_read_timing
  * @last_ns:	the time that limits the next sample: without_outlier()
  * @mean_ns:	the moving average. A single slow leg does not count
- * @felt_ns:	the longest sample that a user has waited for. dstb_endpoint_take_delay() clears it
+ * @user_wait_ns: the longest sample that a user has waited for. dstb_endpoint_take_delay() clears
+ *		it
  */
-struct dstb_stopwatch {
+struct dstb_latency_timer {
 	const struct dstb_leg *leg;
 	unsigned long jiffy;
 	u64 began_ns;
 	bool counts;
 	u64 last_ns;
 	u64 mean_ns;
-	u64 felt_ns;
+	u64 user_wait_ns;
 };
 
 /**
@@ -317,7 +318,7 @@ struct dstb_distance {
 
 /**
  * struct dstb_endpoint_timing - how long the requests of an endpoint take: timing.c
- * @stopwatches: by REQ_OP_READ, REQ_OP_WRITE and REQ_OP_FLUSH
+ * @latency_timers: by REQ_OP_READ, REQ_OP_WRITE and REQ_OP_FLUSH
  * @sectors:	length of the last write of the volume that was timed
  * @written:	jiffies at which that write began
  * @streamed:	jiffies at which it last took a stream of writes
@@ -326,7 +327,7 @@ struct dstb_distance {
  * @distance:	how far away it is
  */
 struct dstb_endpoint_timing {
-	struct dstb_stopwatch stopwatches[DSTB_TIMES_FLUSH + 1];
+	struct dstb_latency_timer latency_timers[DSTB_TIMES_FLUSH + 1];
 	u32 sectors;
 	unsigned long written;
 	unsigned long streamed;
@@ -575,9 +576,10 @@ int dstb_stacking_check(const struct dstb_endpoints *group, struct block_device 
 
 /* throttle.c */
 bool dstb_throttle_wants(const struct dstb_leg *leg, bool queued);
-void dstb_throttle_sample_begins(const struct dstb_leg *leg, const struct dstb_stopwatch *watch);
+void dstb_throttle_sample_begins(const struct dstb_leg *leg,
+				 const struct dstb_latency_timer *watch);
 void dstb_throttle_sample_ended(const struct dstb_leg *leg, blk_status_t status, u64 ns,
-				bool flatters);
+				bool too_fast);
 void dstb_throttle_queue(struct dstb_throttle_waiter *waiter, enum dstb_bulk_kind kind,
 			 u32 nr_sectors);
 struct dstb_chunk dstb_throttle_next_chunk(struct dstb_throttle_waiter *waiter, u32 least,

@@ -31,7 +31,7 @@
 #define GFP_OPTIONAL	(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN)
 
 /* The bios that one CPU has made for a disk. */
-struct shelf {
+struct cpu_bios {
 	struct llist_head idle;
 	spinlock_t idle_lock;		/* serializes taking from idle */
 	spinlock_t lock;		/* protects all, nr_pooled, and abandoning; irq-safe */
@@ -55,13 +55,13 @@ struct dstb_tracker {
 	struct work_struct release_work;
 	void (*release)(void *arg);	/* closes the disk */
 	void *arg;
-	struct shelf shelves[];		/* one for each possible CPU */
+	struct cpu_bios per_cpu_bios[];	/* one for each possible CPU */
 };
 
 struct tracked {
 	struct list_head list;
 	struct llist_node idle;
-	struct shelf *shelf;
+	struct cpu_bios *cpu_bios;
 	struct dstb_leg *leg;	/* NULL if idle or abandoned; xchg() decides who ends it */
 	struct bio *retry;	/* the read of an application, once abandoned */
 	struct bio *lender;	/* the write of an application that must not end before this one */
@@ -110,33 +110,33 @@ static noinline void copy_bounced(struct tracked *io, const struct dstb_request 
 		bio_copy_data(&io->bio, req->data);
 }
 
-static noinline struct tracked *new_io(struct shelf *shelf, u32 nr_vecs)
+static noinline struct tracked *new_io(struct cpu_bios *cpu_bios, u32 nr_vecs)
 {
 	struct tracked *io;
 
 	io = kzalloc(struct_size(io, vecs, max_t(u32, nr_vecs, POOL_VECS)), GFP_OPTIONAL);
 	if (!io)
 		return NULL;
-	io->shelf = shelf;
-	spin_lock_irq(&shelf->lock);
-	list_add(&io->list, &shelf->all);
-	io->pooled = nr_vecs <= POOL_VECS && shelf->nr_pooled < POOL_SIZE;
-	shelf->nr_pooled += io->pooled;
-	spin_unlock_irq(&shelf->lock);
+	io->cpu_bios = cpu_bios;
+	spin_lock_irq(&cpu_bios->lock);
+	list_add(&io->list, &cpu_bios->all);
+	io->pooled = nr_vecs <= POOL_VECS && cpu_bios->nr_pooled < POOL_SIZE;
+	cpu_bios->nr_pooled += io->pooled;
+	spin_unlock_irq(&cpu_bios->lock);
 	return io;
 }
 
 static __always_inline struct tracked *get_io(struct dstb_tracker *tracker, u32 nr_vecs)
 {
-	struct shelf *shelf = &tracker->shelves[raw_smp_processor_id()];
+	struct cpu_bios *cpu_bios = &tracker->per_cpu_bios[raw_smp_processor_id()];
 	struct llist_node *idle = NULL;
 
 	if (likely(nr_vecs <= POOL_VECS)) {
-		spin_lock(&shelf->idle_lock);
-		idle = llist_del_first(&shelf->idle);
-		spin_unlock(&shelf->idle_lock);
+		spin_lock(&cpu_bios->idle_lock);
+		idle = llist_del_first(&cpu_bios->idle);
+		spin_unlock(&cpu_bios->idle_lock);
 	}
-	return likely(idle) ? llist_entry(idle, struct tracked, idle) : new_io(shelf, nr_vecs);
+	return likely(idle) ? llist_entry(idle, struct tracked, idle) : new_io(cpu_bios, nr_vecs);
 }
 
 static __always_inline void put_io(struct tracked *io)
@@ -148,12 +148,12 @@ static __always_inline void put_io(struct tracked *io)
 		io->bounced = false;
 	}
 	if (likely(io->pooled)) {
-		llist_add(&io->idle, &io->shelf->idle);
+		llist_add(&io->idle, &io->cpu_bios->idle);
 		return;
 	}
-	spin_lock_irqsave(&io->shelf->lock, flags);
+	spin_lock_irqsave(&io->cpu_bios->lock, flags);
 	list_del(&io->list);
-	spin_unlock_irqrestore(&io->shelf->lock, flags);
+	spin_unlock_irqrestore(&io->cpu_bios->lock, flags);
 	kfree(io);
 }
 
@@ -165,15 +165,15 @@ static void queue_io(struct dstb_tracker *tracker, struct tracked *io)
 	queue_work(tracker->workers->io, &tracker->submit_work);
 }
 
-/* Ends an abandoned bio. Returns its leg instead, if abandon_one() has put that back. */
-static noinline struct dstb_leg *end_abandoned(struct dstb_tracker *tracker, struct tracked *io)
+/* Ends an abandoned bio. Returns its leg instead, if time_out_one() has put that back. */
+static noinline struct dstb_leg *end_timed_out(struct dstb_tracker *tracker, struct tracked *io)
 {
 	struct dstb_leg *leg;
 	unsigned long flags;
 
-	spin_lock_irqsave(&io->shelf->lock, flags);
+	spin_lock_irqsave(&io->cpu_bios->lock, flags);
 	leg = xchg(&io->leg, NULL);
-	spin_unlock_irqrestore(&io->shelf->lock, flags);
+	spin_unlock_irqrestore(&io->cpu_bios->lock, flags);
 	if (leg)
 		return leg;
 	if (io->retry)
@@ -204,7 +204,7 @@ static void tracked_end_io(struct bio *bio)
 	struct dstb_leg *leg;
 
 	bio_uninit(bio);
-	leg = xchg(&io->leg, NULL) ?: end_abandoned(tracker, io);
+	leg = xchg(&io->leg, NULL) ?: end_timed_out(tracker, io);
 	if (unlikely(!leg))
 		return;
 	if (unlikely(io->bounced) && leg->req->op == REQ_OP_READ && !status)
@@ -345,7 +345,7 @@ static __always_inline void track(struct dstb_tracker *tracker, struct bio *bio,
 	bio->bi_private = tracker;
 	bio->bi_end_io = tracked_end_io;
 	WRITE_ONCE(io->sent, jiffies);
-	smp_store_release(&io->leg, leg); /* after the vectors: pairs with abandon_one() */
+	smp_store_release(&io->leg, leg); /* after the vectors: pairs with time_out_one() */
 }
 
 /* Sends @bio to the disk. @leg ends with it, unless it is abandoned. May sleep as submit_bio(). */
@@ -373,15 +373,16 @@ void dstb_tracker_submit_thin(struct dstb_tracker *tracker, struct bio *bio, str
 void dstb_tracker_oldest(struct dstb_tracker *tracker, struct dstb_oldest *oldest)
 {
 	const struct tracked *io;
-	struct shelf *shelf;
+	struct cpu_bios *cpu_bios;
 
-	for (shelf = tracker->shelves; shelf < tracker->shelves + nr_cpu_ids; shelf++) {
-		spin_lock_irq(&shelf->lock);
-		list_for_each_entry(io, &shelf->all, list) {
+	for (cpu_bios = tracker->per_cpu_bios; cpu_bios < tracker->per_cpu_bios + nr_cpu_ids;
+	     cpu_bios++) {
+		spin_lock_irq(&cpu_bios->lock);
+		list_for_each_entry(io, &cpu_bios->all, list) {
 			if (smp_load_acquire(&io->leg)) /* pairs with dstb_tracker_submit() */
 				dstb_oldest_add(oldest, READ_ONCE(io->sent));
 		}
-		spin_unlock_irq(&shelf->lock);
+		spin_unlock_irq(&cpu_bios->lock);
 	}
 }
 
@@ -406,7 +407,7 @@ static bool add_redo(struct dstb_tracker *tracker, struct tracked *io, const str
 	if (!redo || !add_bounce_pages(redo, leg->req))
 		return false;
 	INIT_LIST_HEAD(&redo->list);
-	redo->shelf = io->shelf;
+	redo->cpu_bios = io->cpu_bios;
 	redo->bio.bi_opf |= REQ_SYNC | REQ_FUA;
 	redo->bio.bi_iter.bi_sector = leg->sector;
 	redo->bio.bi_private = tracker;
@@ -440,8 +441,8 @@ static int release_leg(struct dstb_tracker *tracker, struct tracked *io, const s
 }
 
 /* Takes the leg from a bio, and adds it to @legs. Needs the lock of its shelf. Returns an errno. */
-static int abandon_one(struct dstb_tracker *tracker, struct tracked *io, bool outdated,
-		       struct list_head *legs)
+static int time_out_one(struct dstb_tracker *tracker, struct tracked *io, bool outdated,
+			struct list_head *legs)
 {
 	struct dstb_leg *leg = xchg(&io->leg, NULL);
 	int err;
@@ -462,19 +463,19 @@ static int abandon_one(struct dstb_tracker *tracker, struct tracked *io, bool ou
 }
 
 /* Interrupts are off, so this copies only one write. Returns true if it must be called again. */
-static bool abandon_some(struct dstb_tracker *tracker, struct shelf *shelf, bool outdated,
-			 struct list_head *legs)
+static bool time_out_some(struct dstb_tracker *tracker, struct cpu_bios *cpu_bios, bool outdated,
+			  struct list_head *legs)
 {
 	struct tracked *io;
 	int err;
 
-	guard(spinlock_irq)(&shelf->lock);
-	list_for_each_entry(io, &shelf->all, list) {
-		err = abandon_one(tracker, io, outdated, legs);
+	guard(spinlock_irq)(&cpu_bios->lock);
+	list_for_each_entry(io, &cpu_bios->all, list) {
+		err = time_out_one(tracker, io, outdated, legs);
 		if (err == -ENOMEM)
 			outdated = false;
 		if (!err && io->redo) {
-			list_rotate_to_front(&io->list, &shelf->all);
+			list_rotate_to_front(&io->list, &cpu_bios->all);
 			return true;
 		}
 	}
@@ -482,7 +483,7 @@ static bool abandon_some(struct dstb_tracker *tracker, struct shelf *shelf, bool
 }
 
 /**
- * dstb_tracker_abandon() - take back the legs that a disk has not answered
+ * dstb_tracker_time_out() - take back the legs that a disk has not answered
  * @tracker:	of that disk
  * @outdated:	the disk will be resynced, so it may miss writes, or have other data for a moment
  *
@@ -490,14 +491,15 @@ static bool abandon_some(struct dstb_tracker *tracker, struct shelf *shelf, bool
  *
  * Context: process, under RCU.
  */
-void dstb_tracker_abandon(struct dstb_tracker *tracker, bool outdated)
+void dstb_tracker_time_out(struct dstb_tracker *tracker, bool outdated)
 {
 	struct dstb_leg *leg, *next;
-	struct shelf *shelf;
+	struct cpu_bios *cpu_bios;
 	LIST_HEAD(legs);
 
-	for (shelf = tracker->shelves; shelf < tracker->shelves + nr_cpu_ids; shelf++)
-		while (abandon_some(tracker, shelf, outdated, &legs))
+	for (cpu_bios = tracker->per_cpu_bios; cpu_bios < tracker->per_cpu_bios + nr_cpu_ids;
+	     cpu_bios++)
+		while (time_out_some(tracker, cpu_bios, outdated, &legs))
 			;
 	list_for_each_entry_safe(leg, next, &legs, wait)
 		tracker->ops->requeue(leg);
@@ -519,16 +521,17 @@ static void release_work_fn(struct work_struct *work)
 {
 	struct dstb_tracker *tracker = container_of(work, struct dstb_tracker, release_work);
 	struct tracked *io, *next;
-	struct shelf *shelf;
+	struct cpu_bios *cpu_bios;
 	LIST_HEAD(all);
 
 	cancel_work_sync(&tracker->submit_work);
 	cancel_work_sync(&tracker->thin.work);
 	dstb_workers_put(tracker->workers);
-	for (shelf = tracker->shelves; shelf < tracker->shelves + nr_cpu_ids; shelf++) {
-		spin_lock_irq(&shelf->lock);
-		list_splice_init(&shelf->all, &all);
-		spin_unlock_irq(&shelf->lock);
+	for (cpu_bios = tracker->per_cpu_bios; cpu_bios < tracker->per_cpu_bios + nr_cpu_ids;
+	     cpu_bios++) {
+		spin_lock_irq(&cpu_bios->lock);
+		list_splice_init(&cpu_bios->all, &all);
+		spin_unlock_irq(&cpu_bios->lock);
 	}
 	list_for_each_entry_safe(io, next, &all, list)
 		kfree(io);
@@ -545,16 +548,17 @@ struct dstb_tracker *dstb_tracker_open(struct block_device *bdev, struct dstb_wo
 				       const struct dstb_tracker_ops *ops, dstb_tracker_end_fn *end)
 {
 	struct dstb_tracker *tracker;
-	struct shelf *shelf;
+	struct cpu_bios *cpu_bios;
 
-	tracker = kzalloc(struct_size(tracker, shelves, nr_cpu_ids), GFP_KERNEL);
+	tracker = kzalloc(struct_size(tracker, per_cpu_bios, nr_cpu_ids), GFP_KERNEL);
 	if (!tracker)
 		return NULL;
 	__module_get(THIS_MODULE);
-	for (shelf = tracker->shelves; shelf < tracker->shelves + nr_cpu_ids; shelf++) {
-		spin_lock_init(&shelf->idle_lock);
-		spin_lock_init(&shelf->lock);
-		INIT_LIST_HEAD(&shelf->all);
+	for (cpu_bios = tracker->per_cpu_bios; cpu_bios < tracker->per_cpu_bios + nr_cpu_ids;
+	     cpu_bios++) {
+		spin_lock_init(&cpu_bios->idle_lock);
+		spin_lock_init(&cpu_bios->lock);
+		INIT_LIST_HEAD(&cpu_bios->all);
 	}
 	spin_lock_init(&tracker->lock);
 	INIT_WORK(&tracker->release_work, release_work_fn);

@@ -37,7 +37,7 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 void dstb_tracker_submit_thin(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg,
 			      bool absorbed);
 void dstb_tracker_oldest(struct dstb_tracker *tracker, struct dstb_oldest *oldest);
-void dstb_tracker_abandon(struct dstb_tracker *tracker, bool outdated);
+void dstb_tracker_time_out(struct dstb_tracker *tracker, bool outdated);
 bool dstb_disk_hangs(dev_t dev);
 
 #endif /* _DSTB_HUNG_DISK_H */

@@ -106,8 +106,8 @@ void dstb_bdev_oldest(const struct dstb_endpoint *ep, struct dstb_oldest *oldest
 		dstb_tracker_oldest(tracker, oldest);
 }
 
-/* Takes the legs back from a silent local disk, as dstb_tracker_abandon(). Process context. */
-static void abandon(struct dstb_endpoint *ep, bool outdated)
+/* Takes the legs back from a silent local disk, as dstb_tracker_time_out(). Process context. */
+static void time_out(struct dstb_endpoint *ep, bool outdated)
 {
 	struct dstb_tracker *tracker;
 
@@ -117,7 +117,7 @@ static void abandon(struct dstb_endpoint *ep, bool outdated)
 		return;
 	WRITE_ONCE(ep->local.silent_since,
 		   jiffies - msecs_to_jiffies(READ_ONCE(ep->progress.silent_ms)));
-	dstb_tracker_abandon(tracker, outdated);
+	dstb_tracker_time_out(tracker, outdated);
 }
 
 /* The abort() of local disks and local exports. */
@@ -125,7 +125,7 @@ void dstb_bdev_abort(struct dstb_endpoint *ep, const char *why, bool outdated)
 {
 	if (ep->group->ops->hung)
 		ep->group->ops->hung(ep, why);
-	abandon(ep, outdated);
+	time_out(ep, outdated);
 }
 
 /*
@@ -136,7 +136,7 @@ void dstb_bdev_drain(struct dstb_endpoint *ep)
 {
 	WRITE_ONCE(ep->local.bdev, NULL);
 	while (!dstb_endpoint_wait_idle(ep, DRAIN))
-		abandon(ep, false);
+		time_out(ep, false);
 	flush_work(&ep->local.zero_work);
 	dstb_device_unlink(ep->group->device, &ep->local.link);
 }

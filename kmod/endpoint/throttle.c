@@ -132,7 +132,7 @@ static void become_busy(struct dstb_machine *machine, u64 now)
 }
 
 /* Follows a leg that @watch has begun to time, unless it follows another one. Any context. */
-void dstb_throttle_sample_begins(const struct dstb_leg *leg, const struct dstb_stopwatch *watch)
+void dstb_throttle_sample_begins(const struct dstb_leg *leg, const struct dstb_latency_timer *watch)
 {
 	struct dstb_throttle *throttle = &leg->ep->throttle;
 	struct dstb_machine *machine = READ_ONCE(throttle->machine);
@@ -184,12 +184,12 @@ static void note_least(struct dstb_throttle *throttle, u32 ns)
 }
 
 static void measure(struct dstb_throttle *throttle, const struct dstb_request *req, u64 ns,
-		    bool flatters)
+		    bool too_fast)
 {
 	u64 now = throttle->sample->began_ns + ns, took = max(ns, LEAST_NS);
 	u64 usual = READ_ONCE(throttle->usual_ns[class_of(req)]);
 
-	if (req->op != REQ_OP_FLUSH && !flatters)
+	if (req->op != REQ_OP_FLUSH && !too_fast)
 		note_least(throttle, min_t(u64, took, U32_MAX));
 	if (req->internal)
 		return;
@@ -200,14 +200,14 @@ static void measure(struct dstb_throttle *throttle, const struct dstb_request *r
 		assess(throttle, div64_u64(took * ONE, usual), now);
 }
 
-/* The leg that it follows has ended after @ns. @flatters: DSTB_SAMPLE_FLATTERS. Any context. */
+/* The leg that it follows has ended after @ns. @too_fast: DSTB_SAMPLE_TOO_FAST. Any context. */
 void dstb_throttle_sample_ended(const struct dstb_leg *leg, blk_status_t status, u64 ns,
-				bool flatters)
+				bool too_fast)
 {
 	struct dstb_throttle *throttle = &leg->ep->throttle;
 
 	if (!status)
-		measure(throttle, leg->req, ns, flatters);
+		measure(throttle, leg->req, ns, too_fast);
 	smp_store_release(&throttle->sample, NULL); /* pairs with dstb_throttle_sample_begins() */
 }
 

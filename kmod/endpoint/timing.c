@@ -20,10 +20,10 @@ static bool shows_write_latency(const struct dstb_request *req, bool queued)
 	return !req->internal || req->op == REQ_OP_FLUSH || req->opf & REQ_FUA;
 }
 
-/* Times a leg for dstb_endpoint_leg_begins(), if its stopwatch is free. Any context. */
-void dstb_stopwatch_start(const struct dstb_leg *leg, bool queued)
+/* Times a leg for dstb_endpoint_leg_begins(), if its latency timer is free. Any context. */
+void dstb_latency_timer_start(const struct dstb_leg *leg, bool queued)
 {
-	struct dstb_stopwatch *watch = dstb_leg_stopwatch(leg);
+	struct dstb_latency_timer *watch = dstb_leg_latency_timer(leg);
 	const struct dstb_request *req = leg->req;
 	bool counts = shows_write_latency(req, queued);
 	bool throttles = dstb_throttle_wants(leg, queued);
@@ -67,8 +67,8 @@ static bool is_behind_stream(const struct dstb_leg *leg, u64 took)
 /* Replaces what is known about the writes and the flushes of an endpoint. Any context. */
 void dstb_endpoint_set_write_latency(struct dstb_endpoint *ep, u64 ns)
 {
-	WRITE_ONCE(ep->timing.stopwatches[DSTB_TIMES_WRITE].mean_ns, ns);
-	WRITE_ONCE(ep->timing.stopwatches[DSTB_TIMES_FLUSH].mean_ns, ns);
+	WRITE_ONCE(ep->timing.latency_timers[DSTB_TIMES_WRITE].mean_ns, ns);
+	WRITE_ONCE(ep->timing.latency_timers[DSTB_TIMES_FLUSH].mean_ns, ns);
 }
 
 /*
@@ -77,7 +77,7 @@ void dstb_endpoint_set_write_latency(struct dstb_endpoint *ep, u64 ns)
  */
 static u64 without_outlier(const struct dstb_leg *leg, u64 took)
 {
-	struct dstb_stopwatch *watch = dstb_leg_stopwatch(leg);
+	struct dstb_latency_timer *watch = dstb_leg_latency_timer(leg);
 	u64 before = watch->last_ns;
 
 	if (!leg->req->internal || took > before ||
@@ -87,44 +87,44 @@ static u64 without_outlier(const struct dstb_leg *leg, u64 took)
 }
 
 /* The leg that is being timed has ended. Any context. */
-void dstb_stopwatch_stop(const struct dstb_leg *leg, blk_status_t status)
+void dstb_latency_timer_stop(const struct dstb_leg *leg, blk_status_t status)
 {
 	u32 rating = leg->node && leg->req->internal ? leg->ep->group->ops->rate(leg) : 0;
-	struct dstb_stopwatch *watch = dstb_leg_stopwatch(leg);
+	struct dstb_latency_timer *watch = dstb_leg_latency_timer(leg);
 	u64 took = ktime_get_ns() - watch->began_ns, mean = watch->mean_ns;
 
 	if (READ_ONCE(leg->ep->throttle.sample) == watch)
-		dstb_throttle_sample_ended(leg, status, took, rating & DSTB_SAMPLE_FLATTERS);
+		dstb_throttle_sample_ended(leg, status, took, rating & DSTB_SAMPLE_TOO_FAST);
 	if (watch->counts && !status && !is_behind_stream(leg, took)) {
 		u64 sample = without_outlier(leg, took);
 
 		WRITE_ONCE(watch->mean_ns, mean - (mean >> 2) + (sample >> 2));
-		if ((!leg->req->internal || rating & DSTB_SAMPLE_FELT) &&
-		    sample > READ_ONCE(watch->felt_ns))
-			WRITE_ONCE(watch->felt_ns, sample);
+		if ((!leg->req->internal || rating & DSTB_SAMPLE_USER_WAITED) &&
+		    sample > READ_ONCE(watch->user_wait_ns))
+			WRITE_ONCE(watch->user_wait_ns, sample);
 		if (rating & DSTB_SAMPLE_ALONE)
 			dstb_endpoint_set_write_latency(leg->ep, sample);
 		dstb_distance_note(leg, took, mean);
 	}
 	WRITE_ONCE(watch->began_ns, 0);
-	smp_store_release(&watch->leg, NULL); /* pairs with dstb_stopwatch_start() */
+	smp_store_release(&watch->leg, NULL); /* pairs with dstb_latency_timer_start() */
 }
 
 /* Returns the nanoseconds that the endpoint's writes take, or its flushes if they take longer. */
 u64 dstb_endpoint_write_latency(const struct dstb_endpoint *ep)
 {
-	return max(READ_ONCE(ep->timing.stopwatches[DSTB_TIMES_WRITE].mean_ns),
-		   READ_ONCE(ep->timing.stopwatches[DSTB_TIMES_FLUSH].mean_ns));
+	return max(READ_ONCE(ep->timing.latency_timers[DSTB_TIMES_WRITE].mean_ns),
+		   READ_ONCE(ep->timing.latency_timers[DSTB_TIMES_FLUSH].mean_ns));
 }
 
-static u64 take_delay(struct dstb_stopwatch *watch, bool running)
+static u64 take_delay(struct dstb_latency_timer *watch, bool running)
 {
-	u64 felt = READ_ONCE(watch->felt_ns), began = READ_ONCE(watch->began_ns);
+	u64 user_wait = READ_ONCE(watch->user_wait_ns), began = READ_ONCE(watch->began_ns);
 
 	if (running && began)
-		felt = max_t(s64, felt, ktime_get_ns() - began);
-	WRITE_ONCE(watch->felt_ns, 0);
-	return min(felt, READ_ONCE(watch->mean_ns));
+		user_wait = max_t(s64, user_wait, ktime_get_ns() - began);
+	WRITE_ONCE(watch->user_wait_ns, 0);
+	return min(user_wait, READ_ONCE(watch->mean_ns));
 }
 
 /**
@@ -141,9 +141,9 @@ static u64 take_delay(struct dstb_stopwatch *watch, bool running)
 u64 dstb_endpoint_take_delay(struct dstb_endpoint *ep, bool waits)
 {
 	bool running = waits && !takes_stream(ep);
-	u64 writes = take_delay(&ep->timing.stopwatches[DSTB_TIMES_WRITE], running);
+	u64 writes = take_delay(&ep->timing.latency_timers[DSTB_TIMES_WRITE], running);
 
-	return max(writes, take_delay(&ep->timing.stopwatches[DSTB_TIMES_FLUSH], running));
+	return max(writes, take_delay(&ep->timing.latency_timers[DSTB_TIMES_FLUSH], running));
 }
 
 /* A single slow read does not count, or each hiccup would drive the reads away for a second. */

@@ -9,22 +9,22 @@
 
 #include "endpoint/endpoint.h"
 
-void dstb_stopwatch_start(const struct dstb_leg *leg, bool queued);
+void dstb_latency_timer_start(const struct dstb_leg *leg, bool queued);
 void dstb_endpoint_set_write_latency(struct dstb_endpoint *ep, u64 ns);
-void dstb_stopwatch_stop(const struct dstb_leg *leg, blk_status_t status);
+void dstb_latency_timer_stop(const struct dstb_leg *leg, blk_status_t status);
 u64 dstb_endpoint_write_latency(const struct dstb_endpoint *ep);
 u64 dstb_endpoint_take_delay(struct dstb_endpoint *ep, bool waits);
 bool dstb_endpoint_read_ended(const struct dstb_leg *leg);
 void dstb_endpoint_sampled(const struct dstb_leg *leg);
 
-static inline bool dstb_leg_has_stopwatch(const struct dstb_leg *leg)
+static inline bool dstb_leg_is_timed(const struct dstb_leg *leg)
 {
-	return (__force u32)leg->req->op < ARRAY_SIZE(leg->ep->timing.stopwatches);
+	return (__force u32)leg->req->op < ARRAY_SIZE(leg->ep->timing.latency_timers);
 }
 
-static inline struct dstb_stopwatch *dstb_leg_stopwatch(const struct dstb_leg *leg)
+static inline struct dstb_latency_timer *dstb_leg_latency_timer(const struct dstb_leg *leg)
 {
-	return &leg->ep->timing.stopwatches[(__force u32)leg->req->op];
+	return &leg->ep->timing.latency_timers[(__force u32)leg->req->op];
 }
 
 /* Times a read that is about to be sent, and that could have used another copy. */
@@ -41,9 +41,9 @@ static __always_inline void dstb_endpoint_leg_begins(struct dstb_endpoint *ep, s
 						     bool queued)
 {
 	leg->ep = ep;
-	if (dstb_leg_has_stopwatch(leg) &&
-	    unlikely(jiffies - READ_ONCE(dstb_leg_stopwatch(leg)->jiffy)))
-		dstb_stopwatch_start(leg, queued);
+	if (dstb_leg_is_timed(leg) &&
+	    unlikely(jiffies - READ_ONCE(dstb_leg_latency_timer(leg)->jiffy)))
+		dstb_latency_timer_start(leg, queued);
 	if (leg->req->op == REQ_OP_FLUSH) {
 		leg->cached = dstb_endpoint_cover_cache(ep);
 		leg->unflushed = dstb_endpoint_is_unflushed(ep);
@@ -86,8 +86,8 @@ static __always_inline void dstb_endpoint_leg_ended(const struct dstb_leg *leg, 
 
 	if (static_branch_unlikely(&dstb_metering) && !status)
 		dstb_meter_count(&ep->stats.meter, leg->req, leg->started_ns);
-	if (dstb_leg_has_stopwatch(leg) && unlikely(READ_ONCE(dstb_leg_stopwatch(leg)->leg) == leg))
-		dstb_stopwatch_stop(leg, status);
+	if (dstb_leg_is_timed(leg) && unlikely(READ_ONCE(dstb_leg_latency_timer(leg)->leg) == leg))
+		dstb_latency_timer_stop(leg, status);
 	if (leg->req->op != REQ_OP_READ)
 		dstb_endpoint_note_write(leg, status);
 	/* All CPUs share this, so write it only once in a jiffy. */

@@ -23,19 +23,19 @@ struct last_discard {
 	u64 end;
 };
 
-struct seam {
+struct split_discard {
 	struct bio bio;
 	struct bio *parents[2];
 };
 
-static void seam_end(struct bio *bio)
+static void split_discard_end(struct bio *bio)
 {
-	struct seam *seam = container_of(bio, struct seam, bio);
+	struct split_discard *split_discard = container_of(bio, struct split_discard, bio);
 
 	bio_uninit(bio);
-	bio_endio(seam->parents[0]);
-	bio_endio(seam->parents[1]);
-	kfree(seam);
+	bio_endio(split_discard->parents[0]);
+	bio_endio(split_discard->parents[1]);
+	kfree(split_discard);
 }
 
 static void unplug(struct blk_plug_cb *cb, bool from_schedule)
@@ -48,24 +48,26 @@ static void unplug(struct blk_plug_cb *cb, bool from_schedule)
 }
 
 /* Discards the @row sectors that @before and @bio share. If that fails, they only stay written. */
-static void sew(struct dstb_io_path *path, struct bio *before, struct bio *bio, u64 start, u64 row)
+static void join_split_discard(struct dstb_io_path *path, struct bio *before, struct bio *bio,
+			       u64 start, u64 row)
 {
-	struct seam *seam = kzalloc(sizeof(*seam), GFP_NOWAIT | __GFP_NOWARN);
+	struct split_discard *split_discard =
+		kzalloc(sizeof(*split_discard), GFP_NOWAIT | __GFP_NOWARN);
 
-	if (!seam)
+	if (!split_discard)
 		return;
-	bio_init(&seam->bio, path->disk->part0, NULL, 0, REQ_OP_DISCARD);
-	seam->bio.bi_iter.bi_sector = start;
-	seam->bio.bi_iter.bi_size = min(row, bio_end_sector(bio) - start) << SECTOR_SHIFT;
-	seam->bio.bi_end_io = seam_end;
-	seam->parents[0] = before;
-	seam->parents[1] = bio;
+	bio_init(&split_discard->bio, path->disk->part0, NULL, 0, REQ_OP_DISCARD);
+	split_discard->bio.bi_iter.bi_sector = start;
+	split_discard->bio.bi_iter.bi_size = min(row, bio_end_sector(bio) - start) << SECTOR_SHIFT;
+	split_discard->bio.bi_end_io = split_discard_end;
+	split_discard->parents[0] = before;
+	split_discard->parents[1] = bio;
 	bio_inc_remaining(before);
 	bio_inc_remaining(bio);
-	dstb_io_resubmit(path, &seam->bio);
+	dstb_io_resubmit(path, &split_discard->bio);
 }
 
-static void watch_seams(struct dstb_io_path *path, struct bio *bio)
+static void track_split_discards(struct dstb_io_path *path, struct bio *bio)
 {
 	const struct dstb_geometry *geo = &path->set->map.geo;
 	u64 row = dstb_subextents_sectors(geo, 1) * geo->columns * dstb_holders_needed(geo), rest;
@@ -78,7 +80,7 @@ static void watch_seams(struct dstb_io_path *path, struct bio *bio)
 	before = last->bio;
 	last->bio = NULL;
 	if (before && last->end == bio->bi_iter.bi_sector)
-		sew(path, before, bio, last->start, row);
+		join_split_discard(path, before, bio, last->start, row);
 	div64_u64_rem(bio_end_sector(bio), row, &rest);
 	if (rest && bio_sectors(bio) > row) {
 		bio_inc_remaining(bio);
@@ -167,7 +169,7 @@ int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent)
 	int result = 0, err;
 	u32 i;
 
-	watch_seams(path, bio);
+	track_split_discards(path, bio);
 	/* The last subextents may reach beyond the volume. */
 	dstb_span_init(&span, geo, start, done == geo->capacity ? U64_MAX : done);
 	for (i = span.first; i < span.last && result != -EIO; i++) {

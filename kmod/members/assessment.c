@@ -76,7 +76,8 @@ static bool holds_up_requests(const struct dstb_node *node)
 /* The rate() of the endpoints of a volume. */
 u32 dstb_assessment_rate_sample(const struct dstb_leg *leg)
 {
-	return dstb_node_rate_sample(leg) | (holds_up_requests(leg->node) ? DSTB_SAMPLE_FELT : 0);
+	return dstb_node_rate_sample(leg) |
+	       (holds_up_requests(leg->node) ? DSTB_SAMPLE_USER_WAITED : 0);
 }
 
 /* Returns true if writes wait for seconds, only because of this node. */
@@ -111,7 +112,7 @@ static struct dstb_assess measure(const struct dstb_node *node)
 {
 	bool tested = !dstb_node_is_awaited(node), waits = tested || holds_up_requests(node);
 	u64 write_ns = dstb_endpoint_write_latency(node->ep);
-	u64 felt_ns = dstb_endpoint_take_delay(node->ep, waits);
+	u64 user_wait_ns = dstb_endpoint_take_delay(node->ep, waits);
 	const struct dstb_node_set *set = node->set;
 	u32 silent_ms = silence_of(node);
 	struct dstb_assess figures = {
@@ -119,7 +120,7 @@ static struct dstb_assess measure(const struct dstb_node *node)
 		.nr_nodes = set->nr_nodes,
 		.verdict = node->health.assessment.verdict,
 		.write_ns = write_ns,
-		.delay_ns = tested ? write_ns : felt_ns,
+		.delay_ns = tested ? write_ns : user_wait_ns,
 		.waiting_ns = waits ? waiting_ns(node) : 0,
 		.others_ns = others_delay(node),
 		.wants_replacement = node->health.assessment.wants_replacement,

@@ -32,11 +32,11 @@ static void note_node(struct dstb_super *super, const struct dstb_node *node)
 /* Notes what the standbys must know about this machine. */
 static void note_roles(struct dstb_members *members)
 {
-	members->super->successor = READ_ONCE(members->wish.successor);
+	members->super->successor = READ_ONCE(members->request.successor);
 	dstb_locations_note_own(members);
-	if (!READ_ONCE(members->wish.find_forward_export))
+	if (!READ_ONCE(members->request.find_forward_export))
 		return;
-	WRITE_ONCE(members->wish.find_forward_export, false);
+	WRITE_ONCE(members->request.find_forward_export, false);
 	dstb_locations_update(members);
 }
 
@@ -93,7 +93,7 @@ static u64 hash_description(const struct dstb_members *members)
  */
 bool dstb_description_differs(const struct dstb_members *members)
 {
-	return hash_description(members) != members->said.hash;
+	return hash_description(members) != members->last_written.hash;
 }
 
 /* A rescue takes the copy that has left last. So a copy that leaves now gets a later second. */
@@ -128,21 +128,22 @@ static void note_outdated(struct dstb_members *members)
 }
 
 /**
- * dstb_description_say() - note that disks are about to get the latest record
+ * dstb_description_encode() - note that disks are about to get the latest record
  * @members:	the membership of the volume
  *
  * A disk that gets a record late may get it with a newer description. A new record must follow
  * then, even if the description changes back.
  */
-void dstb_description_say(struct dstb_members *members)
+void dstb_description_encode(struct dstb_members *members)
 {
 	struct dstb_gen gen = members->set->core->record.gen;
 
-	if (dstb_gen_before(members->said.gen, gen)) {
+	if (dstb_gen_before(members->last_written.gen, gen)) {
 		note_outdated(members);
-		members->said = (struct dstb_said) { gen, hash_description(members) };
+		members->last_written =
+			(struct dstb_last_written){ gen, hash_description(members) };
 	} else if (dstb_description_differs(members)) {
-		members->said.hash = 0;
+		members->last_written.hash = 0;
 	}
 }
 
@@ -165,6 +166,6 @@ bool dstb_description_committed(struct dstb_members *members)
 /* Asks for a record although nothing differs, for the bitmap sequence numbers that it has. */
 void dstb_description_renew(struct dstb_members *members)
 {
-	members->said.hash = 0;
+	members->last_written.hash = 0;
 	dstb_nodes_kick_commit(members->set);
 }

@@ -7,14 +7,14 @@
 static const char suspended[] = "its export is suspended";
 
 /**
- * dstb_member_enlist() - send the legs and the news of a disk through its node from now on
+ * dstb_member_add_to_table() - send the legs and the news of a disk through its node from now on
  * @node:	the node, which has just entered the table of the recovery core
  *
  * Its session may have broken before. The caller must find that out afterwards.
  *
  * Context: any, with the lock of the node set.
  */
-void dstb_member_enlist(struct dstb_node *node)
+void dstb_member_add_to_table(struct dstb_node *node)
 {
 	lockdep_assert_held(&node->set->lock);
 	node->ep->node = node;

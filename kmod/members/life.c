@@ -500,14 +500,14 @@ void dstb_life_suspend(struct dstb_node *node)
 }
 
 /**
- * dstb_life_dismiss() - suspend a node that is to be removed or replaced, and give it up
+ * dstb_life_remove() - suspend a node that is to be removed or replaced, and give it up
  * @node:	the node
  * @errmsg:	gets the error message
  *
  * Context: process. Sleeps until the other copies have shown that they work.
  * Return: 0, or -EBUSY if they can't. The node may then be suspended.
  */
-int dstb_life_dismiss(struct dstb_node *node, struct dstb_errmsg *errmsg)
+int dstb_life_remove(struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	if (dstb_node_is_spare(node, DSTB_OTHERS_READY)) {
 		suspend_and_close(node, "it is to be removed or replaced");

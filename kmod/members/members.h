@@ -153,21 +153,21 @@ struct dstb_map_io {
 };
 
 /**
- * struct dstb_wish - what the attachment of a primary asks for
+ * struct dstb_record_request - what the attachment of a primary asks for
  * @successor:	see struct dst_disk_primary
  * @find_forward_export: look for the forward export again
  */
-struct dstb_wish {
+struct dstb_record_request {
 	u32 successor;
 	bool find_forward_export;
 };
 
 /**
- * struct dstb_said - the last record that was written to any disk: see description.c
+ * struct dstb_last_written - the last record that was written to any disk: see description.c
  * @gen:	its generation
  * @hash:	of the description that it was written with; 0 matches none
  */
-struct dstb_said {
+struct dstb_last_written {
 	struct dstb_gen gen;
 	u64 hash;
 };
@@ -197,7 +197,7 @@ struct dstb_quiesce {
  * @super:	the content of the superblocks. After the start, only the meta_wq changes it
  * @kept:	NULL, or see dstb_super_keep()
  * @kept_lock:	protects @kept
- * @said:	what the disks have got of it. Only the meta_wq uses this
+ * @last_written: what the disks have got of it. Only the meta_wq uses this
  * @stored:	the settings that a quorum is known to have. Under the lock of @set
  * @super_bufs:	DSTB_SUPER_BUF_SECTORS for work on the meta_wq
  * @map_io:	writes the extent map
@@ -208,7 +208,7 @@ struct dstb_quiesce {
  * @write_behind_later: a command relies on the nodes that are in sync. Under set->nodes_lock
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
- * @wish:	what the attachment wants of the next record. Any task sets it
+ * @request:	what the attachment wants of the next record. Any task sets it
  * @quiesce:	its latest quiesce
  * @assembled:	the volume was assembled, not created
  * @fenced:	why the volume is fenced, or empty. Under the lock of @path
@@ -226,7 +226,7 @@ struct dstb_members {
 	struct dstb_super *super;
 	struct dstb_super *kept;
 	struct mutex kept_lock; /* protects kept */
-	struct dstb_said said;
+	struct dstb_last_written last_written;
 	struct dstb_settings stored;
 	void *super_bufs;
 	struct dstb_map_io map_io;
@@ -237,7 +237,7 @@ struct dstb_members {
 	bool write_behind_later;
 	u64 generation;
 	u32 votes;
-	struct dstb_wish wish;
+	struct dstb_record_request request;
 	struct dstb_quiesce quiesce;
 	bool assembled;
 	char fenced[DSTB_REASON_LEN];
@@ -294,7 +294,7 @@ void dstb_commit_clean(struct dstb_members *members);
 /* description.c */
 void dstb_description_update(struct dstb_members *members);
 bool dstb_description_differs(const struct dstb_members *members);
-void dstb_description_say(struct dstb_members *members);
+void dstb_description_encode(struct dstb_members *members);
 void dstb_description_note_tail(struct dstb_members *members);
 void dstb_description_renew(struct dstb_members *members);
 bool dstb_description_committed(struct dstb_members *members);
@@ -316,7 +316,7 @@ void dstb_join_explain(struct dstb_node *node);
 void dstb_member_synced(struct dstb_node *node);
 
 /* leave.c */
-void dstb_member_enlist(struct dstb_node *node);
+void dstb_member_add_to_table(struct dstb_node *node);
 void dstb_member_lost(struct dstb_endpoint *ep, u32 bye, const char *reason);
 void dstb_member_hung(struct dstb_endpoint *ep, const char *reason);
 void dstb_member_suspending(struct dstb_endpoint *ep);
@@ -331,7 +331,7 @@ void dstb_life_start(struct dstb_node *node);
 void dstb_life_stop(struct dstb_node *node);
 void dstb_life_command(struct dstb_node *node, enum dstb_life_event event, const char *reason);
 void dstb_life_suspend(struct dstb_node *node);
-int dstb_life_dismiss(struct dstb_node *node, struct dstb_errmsg *errmsg);
+int dstb_life_remove(struct dstb_node *node, struct dstb_errmsg *errmsg);
 
 /* link.c */
 void dstb_link_connect_fn(struct work_struct *work);

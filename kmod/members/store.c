@@ -124,7 +124,7 @@ static void start_records(struct dstb_members *members, struct dstb_meta_io *mio
 		if (mios[i].node->disk.map.unsure)
 			mios[i].status = dstb_super_promise(mios[i].node);
 	}
-	dstb_description_say(members);
+	dstb_description_encode(members);
 	for (i = 0; i < nr; i++)
 		start_record(mios[i].node, mios[i].status);
 }

@@ -68,7 +68,7 @@ static int write_run(struct dstb_copier *copier, const struct dstb_move *m,
 	if (!err || err == -ENOLINK)
 		return err ? -EAGAIN : 0;
 	atomic64_inc(&node->ep->stats.errors);
-	WRITE_ONCE(node->sync.shunned, jiffies | 1);
+	WRITE_ONCE(node->sync.free_slot_failed_at, jiffies | 1);
 	if (err == -ENOSPC)
 		dstb_moves_explain(m->moves, "node %u: " DSTB_NO_SPACE, node->number);
 	else

@@ -18,7 +18,7 @@
 #define MAX_BATCH_TIME	(10UL * HZ)
 #define SETTLE_MS	10000		/* for which a node that is away delays the questions */
 #define MAX_PAUSE	(10UL * HZ)	/* between two sweeps that only wait */
-#define SHUNNED		(180 * HZ)	/* healing avoids a node so long after a write error */
+#define AVOID_TIME	(180 * HZ)	/* healing avoids a node so long after a write error */
 
 /**
  * struct dstb_pass - a pass under way
@@ -452,14 +452,15 @@ static bool awaits_node(struct dstb_node_set *set)
 /* Healing must not wait for a disk that can't store data, if the policy finds another one. */
 static bool hide_useless_slots(const struct dstb_node_set *set, struct dstb_draft *draft)
 {
-	unsigned long shunned;
+	unsigned long free_slot_failed_at;
 	bool any = false;
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++) {
-		shunned = READ_ONCE(set->nodes[i]->sync.shunned);
+		free_slot_failed_at = READ_ONCE(set->nodes[i]->sync.free_slot_failed_at);
 		if (!dstb_node_is_full(set->nodes[i]) &&
-		    !(shunned && time_before(jiffies, shunned + SHUNNED)))
+		    !(free_slot_failed_at &&
+		      time_before(jiffies, free_slot_failed_at + AVOID_TIME)))
 			continue;
 		draft->nodes[i].free_slots = 0;
 		any = true;

@@ -198,7 +198,8 @@ static bool overwrite_run(struct dstb_moves *moves, struct dstb_node *node, u64 
  * Overwrites whole physical blocks, because a disk can't write a part of one that it can't read.
  * Returns as overwrite_run().
  */
-static bool overwrite(struct dstb_moves *moves, struct dstb_node *node, struct dstb_stretch read)
+static bool overwrite(struct dstb_moves *moves, struct dstb_node *node,
+		      struct dstb_unanswered_read read)
 {
 	const struct dstb_geometry *geo = &node->set->map.geo;
 	u64 index = (read.sector - geo->data_offset) >> geo->shift, offset, address, end;
@@ -226,7 +227,8 @@ static bool overwrite(struct dstb_moves *moves, struct dstb_node *node, struct d
 	return runs && settled == runs;
 }
 
-static bool reads_again(struct dstb_moves *moves, struct dstb_node *node, struct dstb_stretch read)
+static bool reads_again(struct dstb_moves *moves, struct dstb_node *node,
+			struct dstb_unanswered_read read)
 {
 	struct dstb_leg_addr at = { .node = node->index, .sector = read.sector };
 	u32 left, len;
@@ -243,7 +245,7 @@ static bool reads_again(struct dstb_moves *moves, struct dstb_node *node, struct
 static void repair_unanswered(struct dstb_moves *moves, struct dstb_node *node)
 {
 	struct dstb_unanswered *list = &node->disk.unanswered;
-	struct dstb_stretch read;
+	struct dstb_unanswered_read read;
 
 	while (dstb_node_is_ready(node) && !READ_ONCE(moves->members->sync->stop) &&
 	       dstb_unanswered_next(list, &read)) {

@@ -27,7 +27,7 @@ u32 dstb_node_rate_sample(const struct dstb_leg *leg)
 	const struct dstb_node *node = leg->node;
 
 	return (is_heartbeat(leg) && dstb_node_is_slow(node) ? DSTB_SAMPLE_ALONE : 0) |
-	       (slows_writes(node) ? DSTB_SAMPLE_FLATTERS : 0);
+	       (slows_writes(node) ? DSTB_SAMPLE_TOO_FAST : 0);
 }
 
 /* A node that is out of service may have dropped its cache before. */

@@ -152,7 +152,7 @@ static void start_chunks(struct dstb_node_set *set, struct dstb_meta_io *whole,
 }
 
 /* No watch runs before the volume has started. A disk that hangs must not hang the command. */
-static void abandon_silent(struct dstb_meta_io *mios, u32 nr)
+static void time_out_silent(struct dstb_meta_io *mios, u32 nr)
 {
 	u32 i;
 
@@ -213,7 +213,7 @@ void dstb_meta_io_run_by(struct dstb_node_set *set, struct dstb_meta_io *mios, u
 		return;
 	}
 	while (!wait_for_completion_timeout(&batch.done, dstb_endpoints_patience(&set->endpoints)))
-		abandon_silent(mios, nr);
+		time_out_silent(mios, nr);
 }
 
 /* The same without a deadline. */

@@ -198,7 +198,7 @@ enum dstb_postponed {
  * @stripes_version: of that table, as far as it has stored it: regions/stripes.c. Read anywhere
  * @newcomer:	it was just added, and has only been connecting or syncing so far. Read anywhere
  * @postponed:	enum dstb_postponed, as of its last try to join with this link. Read anywhere
- * @shunned:	jiffies at which it has last failed a write to a free slot, or 0
+ * @free_slot_failed_at: jiffies at which it has last failed a write to a free slot, or 0
  * @restore_ns:	until when its failed reads of lost sectors use its share of time
  */
 struct dstb_node_sync {
@@ -217,7 +217,7 @@ struct dstb_node_sync {
 	u64 stripes_version;
 	bool newcomer;
 	u8 postponed;
-	unsigned long shunned;
+	unsigned long free_slot_failed_at;
 	u64 restore_ns;
 };
 

@@ -26,7 +26,7 @@ struct dstb_node *dstb_nodes_find(const struct dstb_node_set *set, u32 number)
  * @ep:		its disk, which it frees in the end. NULL makes this fail
  * @settings:	its settings
  *
- * Until dstb_member_enlist(), the node gets no leg and no event.
+ * Until dstb_member_add_to_table(), the node gets no leg and no event.
  * Context: process, may sleep.
  * Return: the node, with outdated data; NULL without memory.
  */

@@ -12,7 +12,7 @@
 
 #define FIRST_PAUSE	(10UL * HZ)
 #define LONGEST_PAUSE	(160UL * HZ)
-#define RELAPSE		(600 * HZ)	/* full again within this time: there was little room */
+#define FULL_AGAIN_TIME	(600 * HZ)	/* full again within this time: there was little room */
 
 /**
  * dstb_room_refused() - note that a disk has had no space for a leg
@@ -30,7 +30,7 @@ void dstb_room_refused(const struct dstb_leg *leg)
 	spin_lock_irqsave(&room->lock, flags);
 	news = !room->full;
 	if (news) {
-		room->pause = jiffies - room->found < RELAPSE ? 2 * room->pause : 0;
+		room->pause = jiffies - room->found < FULL_AGAIN_TIME ? 2 * room->pause : 0;
 		room->pause = clamp(room->pause, FIRST_PAUSE, LONGEST_PAUSE);
 		room->place.nr_sectors = 0;
 	}

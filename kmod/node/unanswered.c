@@ -7,7 +7,7 @@
 #include "node/unanswered.h"
 
 /* Adds a read to the list, if that has room. Any context. */
-void dstb_unanswered_add(struct dstb_unanswered *list, struct dstb_stretch read)
+void dstb_unanswered_add(struct dstb_unanswered *list, struct dstb_unanswered_read read)
 {
 	guard(spinlock_irqsave)(&list->lock);
 	if (list->nr == ARRAY_SIZE(list->reads))
@@ -22,11 +22,12 @@ void dstb_unanswered_note(struct dstb_unanswered *list, const struct dstb_leg *l
 	if (leg->req->op != REQ_OP_READ || (leg->req->internal && !leg->req->bulk) ||
 	    !READ_ONCE(list->collects))
 		return;
-	dstb_unanswered_add(list, (struct dstb_stretch) { leg->sector, leg->req->nr_sectors });
+	dstb_unanswered_add(list,
+			    (struct dstb_unanswered_read){ leg->sector, leg->req->nr_sectors });
 }
 
 /* Takes a read from the list, or returns false. */
-bool dstb_unanswered_next(struct dstb_unanswered *list, struct dstb_stretch *read)
+bool dstb_unanswered_next(struct dstb_unanswered *list, struct dstb_unanswered_read *read)
 {
 	guard(spinlock_irq)(&list->lock);
 	if (!list->nr)

@@ -13,7 +13,7 @@
 struct dstb_leg;
 
 /* A read that a disk has not answered. */
-struct dstb_stretch {
+struct dstb_unanswered_read {
 	u64 sector;
 	u32 nr_sectors;
 	bool twice;	/* nor its repetition */
@@ -32,12 +32,12 @@ struct dstb_unanswered {
 	unsigned long needed_at;
 	spinlock_t lock; /* protects the members below */
 	u32 nr;
-	struct dstb_stretch reads[64];
+	struct dstb_unanswered_read reads[64];
 };
 
-void dstb_unanswered_add(struct dstb_unanswered *list, struct dstb_stretch read);
+void dstb_unanswered_add(struct dstb_unanswered *list, struct dstb_unanswered_read read);
 void dstb_unanswered_note(struct dstb_unanswered *list, const struct dstb_leg *leg);
-bool dstb_unanswered_next(struct dstb_unanswered *list, struct dstb_stretch *read);
+bool dstb_unanswered_next(struct dstb_unanswered *list, struct dstb_unanswered_read *read);
 
 /* Notes that no other copy can give such a place. The disk then gets time to read it. */
 static inline void dstb_unanswered_need(struct dstb_unanswered *list)

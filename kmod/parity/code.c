@@ -8,7 +8,7 @@
 
 static void *shard_of(const struct dstb_codeword *word, u32 shard)
 {
-	return word->first + shard * word->pitch;
+	return word->first + shard * word->shard_stride;
 }
 
 static void *scratch_of(const struct dstb_codeword *word, u32 i)

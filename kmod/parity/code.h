@@ -17,14 +17,14 @@
  * struct dstb_codeword - the same bytes of all shards
  * @geo:	the shape of the volume
  * @first:	those of shard 0; aligned to a sector
- * @pitch:	bytes from there to those of the next shard
+ * @shard_stride: bytes from there to those of the next shard
  * @bytes:	their length: whole sectors, at most DSTB_ROW_BYTES
  * @scratch:	DSTB_CODE_SCRATCH bytes, aligned likewise
  */
 struct dstb_codeword {
 	const struct dstb_geometry *geo;
 	void *first;
-	u32 pitch;
+	u32 shard_stride;
 	u32 bytes;
 	void *scratch;
 };

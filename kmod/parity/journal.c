@@ -164,7 +164,7 @@ static int reserve(struct dstb_parity_worker *worker)
 	while (!err && journal->head + nr - journal->tail.position > ring_size(parity))
 		err = await_change(parity, MAX_SCHEDULE_TIMEOUT);
 	dstb_journal_locate(worker, journal->head, nr, dstb_all_shards(log->word.geo));
-	err = err ?: dstb_visit_begin(&worker->visit, log) ?: check_copies(log) ?:
+	err = err ?: dstb_row_access_begin(&worker->access, log) ?: check_copies(log) ?:
 	      dstb_rows_may_write(log);
 	if (err)
 		return err;
@@ -241,12 +241,12 @@ int dstb_journal_store(struct dstb_parity_worker *worker)
 		finished.position = oldest_open(journal);
 	mutex_unlock(&journal->lock);
 	if (err) {
-		dstb_visit_end(&worker->visit, &worker->log);
+		dstb_row_access_end(&worker->access, &worker->log);
 		return err;
 	}
 	dstb_transaction_seal(worker, finished.id, finished.position);
-	err = dstb_visit_write(&worker->visit, &worker->log) ?: check_copies(&worker->log);
-	dstb_visit_end(&worker->visit, &worker->log);
+	err = dstb_row_access_write(&worker->access, &worker->log) ?: check_copies(&worker->log);
+	dstb_row_access_end(&worker->access, &worker->log);
 
 	guard(mutex)(&journal->lock);
 	worker->stored = !err;

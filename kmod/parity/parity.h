@@ -28,7 +28,7 @@
  * @stored:	the journal has it. In the replay: it could be read
  * @data:	the rows of the batch
  * @log:	the same memory after a header, with addresses in the journal
- * @visit:	for the journal, and for rows that have no requests any more
+ * @access:	for the journal, and for rows that have no requests any more
  */
 struct dstb_parity_worker {
 	struct dstb_parity *parity;
@@ -41,7 +41,7 @@ struct dstb_parity_worker {
 	bool stored;
 	struct dstb_rows data;
 	struct dstb_rows log;
-	struct dstb_visit visit;
+	struct dstb_row_access access;
 };
 
 enum dstb_journal_phase {

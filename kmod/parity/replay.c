@@ -18,15 +18,15 @@
 static int place(struct dstb_parity_worker *worker)
 {
 	struct dstb_rows *data = &worker->data;
-	int err = dstb_visit_begin(&worker->visit, data)	  ?:
+	int err = dstb_row_access_begin(&worker->access, data)	  ?:
 			  dstb_rows_may_write(data)		  ?:
 			  dstb_transaction_erase_parity(worker)	  ?:
 			  dstb_transaction_end_mismatches(worker) ?:
-			  dstb_visit_write(&worker->visit, data);
+			  dstb_row_access_write(&worker->access, data);
 
 	if (!err)
 		dstb_journal_finish(worker);
-	dstb_visit_end(&worker->visit, data);
+	dstb_row_access_end(&worker->access, data);
 	if (!err)
 		dstb_parity_worker_put(worker);
 	return err;
@@ -86,8 +86,9 @@ static int store_again(struct dstb_parity_worker *worker, u64 position)
 	int err;
 
 	dstb_journal_locate(worker, position, log->nr, dstb_all_shards(log->word.geo));
-	err = dstb_visit_begin(&worker->visit, log) ?: dstb_visit_write(&worker->visit, log);
-	dstb_visit_end(&worker->visit, log);
+	err = dstb_row_access_begin(&worker->access, log) ?:
+		      dstb_row_access_write(&worker->access, log);
+	dstb_row_access_end(&worker->access, log);
 	return err == -EIO || err == -ENOSPC ? dstb_rows_must_yield(log->path) : err;
 }
 

@@ -17,7 +17,7 @@ void dstb_rows_init(struct dstb_rows *s, struct dstb_io_path *path, void *buf, u
 	s->path = path;
 	s->word = (struct dstb_codeword) {
 		.geo = &path->set->map.geo, .scratch = buf, .first = buf + DSTB_CODE_SCRATCH,
-		.pitch = room * DSTB_ROW_BYTES, .bytes = DSTB_ROW_BYTES,
+		.shard_stride = room * DSTB_ROW_BYTES, .bytes = DSTB_ROW_BYTES,
 	};
 }
 

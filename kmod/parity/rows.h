@@ -121,12 +121,12 @@ struct dstb_holders {
 };
 
 /**
- * struct dstb_visit - the regions that rows use without a request: visit.c
+ * struct dstb_row_access - the regions that rows use without a request: row_access.c
  * @nr:		length of the arrays
  * @regions:	each has passed the extent lock of its extent
  * @intents:	for a write
  */
-struct dstb_visit {
+struct dstb_row_access {
 	u32 nr;
 	u32 regions[DSTB_MAX_ROWS];
 	struct dstb_intent intents[DSTB_MAX_ROWS];
@@ -153,7 +153,7 @@ static inline u32 dstb_rows_room(const struct dstb_geometry *geo)
 static inline void *dstb_row_data(const struct dstb_rows *s, const struct dstb_row *row,
 				  u32 shard)
 {
-	return s->word.first + shard * s->word.pitch + (row - s->all) * DSTB_ROW_BYTES;
+	return s->word.first + shard * s->word.shard_stride + (row - s->all) * DSTB_ROW_BYTES;
 }
 
 static inline struct dstb_codeword dstb_row_word(const struct dstb_rows *s,
@@ -227,9 +227,9 @@ int dstb_rows_must_yield(const struct dstb_io_path *path);
 int dstb_rows_may_write(struct dstb_rows *s);
 int dstb_rows_write(struct dstb_rows *s);
 
-/* visit.c */
-int dstb_visit_begin(struct dstb_visit *visit, struct dstb_rows *s);
-int dstb_visit_write(struct dstb_visit *visit, struct dstb_rows *s);
-void dstb_visit_end(struct dstb_visit *visit, struct dstb_rows *s);
+/* row_access.c */
+int dstb_row_access_begin(struct dstb_row_access *access, struct dstb_rows *s);
+int dstb_row_access_write(struct dstb_row_access *access, struct dstb_rows *s);
+void dstb_row_access_end(struct dstb_row_access *access, struct dstb_rows *s);
 
 #endif /* _DSTB_ROWS_H */

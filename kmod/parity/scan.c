@@ -29,13 +29,13 @@ static void distrust(struct dstb_rows *log, u32 shards)
 /* The rows get their own results. Those that are unwritten have no valid shard, and no error. */
 static int read_visited(struct dstb_parity_worker *worker, struct dstb_rows *s, u32 distrusted)
 {
-	int err = dstb_visit_begin(&worker->visit, s);
+	int err = dstb_row_access_begin(&worker->access, s);
 
 	if (!err) {
 		distrust(s, distrusted);
 		dstb_rows_read(s);
 	}
-	dstb_visit_end(&worker->visit, s);
+	dstb_row_access_end(&worker->access, s);
 	return err;
 }
 
@@ -74,9 +74,9 @@ static const struct dst_disk_transaction *read_header(struct dstb_parity_worker 
 static void peek(struct dstb_parity_worker *worker, u64 position, u32 nr)
 {
 	dstb_journal_locate(worker, position, nr, dstb_data_shards(worker->log.word.geo));
-	if (!dstb_visit_begin(&worker->visit, &worker->log))
+	if (!dstb_row_access_begin(&worker->access, &worker->log))
 		dstb_rows_peek(&worker->log);
-	dstb_visit_end(&worker->visit, &worker->log);
+	dstb_row_access_end(&worker->access, &worker->log);
 }
 
 /**
@@ -182,7 +182,7 @@ static int give_up(struct dstb_parity_worker *worker, const struct dst_disk_tran
 	dstb_transaction_list(worker, header);
 	pr_warn("volume %s: a transaction of its journal can't be read. Its %u rows lose their parity\n",
 		wi->set->client.name, data->nr);
-	err = dstb_visit_begin(&worker->visit, data);
+	err = dstb_row_access_begin(&worker->access, data);
 	dstb_for_each_row(data) {
 		if (!err && row->want &&
 		    !dstb_erasures_void(wi, row->address, dstb_parity_shards(data->word.geo)))
@@ -192,7 +192,7 @@ static int give_up(struct dstb_parity_worker *worker, const struct dst_disk_tran
 	}
 	if (!err && !worker->parity->ops->commit_lost(wi->set))
 		err = -EAGAIN;
-	dstb_visit_end(&worker->visit, data);
+	dstb_row_access_end(&worker->access, data);
 	return err ?: 1;
 }
 

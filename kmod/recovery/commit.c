@@ -193,7 +193,7 @@ static bool has_source(const struct dstb_core *core)
 }
 
 /* Marks as many whole copies as inconsistent as a commit needs. Returns true if there are any. */
-static bool enlist_votes(struct dstb_core *core)
+static bool gain_votes(struct dstb_core *core)
 {
 	bool voters[DSTB_MAX_MEMBERS] = {}, any = false;
 	struct dstb_member *m = core->members;
@@ -241,7 +241,7 @@ bool dstb_core_propose(struct dstb_core *core)
 		news |= changed_flags(core, i) & ~ignored ||
 			core->members[i].rank != record->entries[i].rank;
 	if (news || core->phase != DSTB_COMMITTED)
-		news |= enlist_votes(core);
+		news |= gain_votes(core);
 	else if (has_source(core))
 		news = dstb_core_revote(core);
 	if (news)

@@ -434,7 +434,7 @@ void dstb_core_resize(struct dstb_core *core);
 
 /* ---- votes.c ---- */
 
-void dstb_core_deal_votes(const struct dstb_core *core, DSTB_SHARE *votes);
+void dstb_core_assign_votes(const struct dstb_core *core, DSTB_SHARE *votes);
 bool dstb_core_keeps_old_map(const struct dstb_core *core, u32 i);
 bool dstb_core_has_prompt_quorum(const struct dstb_core *core, u32 without);
 bool dstb_core_revote(struct dstb_core *core);

@@ -169,7 +169,7 @@ static bool has_copy(struct dstb_election *e, const struct dstb_record *record,
 		if (e->found[i] >= DSTB_FOUND_VOTER)
 			there |= 1U << k;
 		else
-			e->culprit = i;
+			e->failed_member = i;
 	}
 	if (dstb_extent_copies(geo, entry, all))
 		return dstb_extent_copies(geo, entry, there);
@@ -188,7 +188,7 @@ static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_r
 		there[i] = e->found[i] >= DSTB_FOUND_BEHIND ||
 			   (!map && record->entries[i].rank && e->found[i] == DSTB_FOUND_VOTER);
 		if (!there[i] && dstb_record_rank(record, i))
-			e->culprit = i;
+			e->failed_member = i;
 	}
 	if (covers(map, there, record->nr, DSTB_ANY_NODE))
 		return DSTB_ELECTED;

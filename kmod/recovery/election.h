@@ -23,7 +23,7 @@ enum dstb_outcome {
 	DSTB_NO_LABEL,
 	DSTB_NO_QUORUM,
 	DSTB_SPLIT_BRAIN,
-	DSTB_NO_COPY,	/* no copy of some data is there; member @culprit had one */
+	DSTB_NO_COPY,	/* no copy of some data is there; member @failed_member had one */
 };
 
 /* What the operator accepts, as flags. */
@@ -38,7 +38,7 @@ enum dstb_risk {
  * struct dstb_election - the result of an election
  * @winner:	the label whose record counts
  * @votes:	how many members follow that record
- * @culprit:	see enum dstb_outcome
+ * @failed_member: see enum dstb_outcome
  * @promised:	the highest term that one of them has promised
  * @bitmap_epoch: the latest bitmap epoch of a copy in sync
  * @unanimous:	the nodes that a rescue has left are all there, but are no quorum
@@ -50,7 +50,7 @@ enum dstb_risk {
 struct dstb_election {
 	u32 winner;
 	u32 votes;
-	u32 culprit;
+	u32 failed_member;
 	DSTB_COUNTER promised;
 	DSTB_COUNTER bitmap_epoch;
 	bool unanimous;

@@ -25,7 +25,7 @@ void dstb_core_create(struct dstb_core *core, DSTB_COUNTER owner)
 		core->members[i].link = DSTB_LINK_UP;
 		core->members[i].data = DSTB_DATA_IN_SYNC;
 	}
-	dstb_core_deal_votes(core, votes);
+	dstb_core_assign_votes(core, votes);
 	for (i = 0; i < core->record.nr; i++)
 		core->record.entries[i].votes = votes[i];
 }

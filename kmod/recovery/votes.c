@@ -12,11 +12,11 @@
 #include "recovery/core.h"
 
 /**
- * struct ballot - the voters of a volume
+ * struct voter_list - the voters of a volume
  * @core:	the core
  * @by_machine:	several machines have data
  */
-struct ballot {
+struct voter_list {
 	const struct dstb_core *core;
 	bool by_machine;
 };
@@ -50,7 +50,7 @@ static bool has_several_machines(const struct dstb_core *core)
 	return false;
 }
 
-static bool is_same_voter(const struct ballot *b, u32 i, u32 k)
+static bool is_same_voter(const struct voter_list *b, u32 i, u32 k)
 {
 	const struct dstb_record *record = &b->core->record;
 
@@ -59,7 +59,7 @@ static bool is_same_voter(const struct ballot *b, u32 i, u32 k)
 }
 
 /* Returns true if member @i is the first one of its voter that gets a part of the vote. */
-static bool leads(const struct ballot *b, const bool *shares, u32 i)
+static bool leads(const struct voter_list *b, const bool *shares, u32 i)
 {
 	u32 k;
 
@@ -70,7 +70,7 @@ static bool leads(const struct ballot *b, const bool *shares, u32 i)
 }
 
 /* A disk that was given up leaves its part to the other disks of its machine. */
-static bool has_share(const struct ballot *b, u32 i)
+static bool has_share(const struct voter_list *b, u32 i)
 {
 	u32 k;
 
@@ -81,7 +81,8 @@ static bool has_share(const struct ballot *b, u32 i)
 }
 
 /* Splits @amount among the nodes of the voter that member @i leads. */
-static void split(const struct ballot *b, const bool *shares, u32 i, u32 amount, DSTB_SHARE *votes)
+static void split(const struct voter_list *b, const bool *shares, u32 i, u32 amount,
+		  DSTB_SHARE *votes)
 {
 	u32 nr = 0, k;
 
@@ -95,7 +96,7 @@ static void split(const struct ballot *b, const bool *shares, u32 i, u32 amount,
 	}
 }
 
-static bool has_current_data(const struct ballot *b, u32 i)
+static bool has_current_data(const struct voter_list *b, u32 i)
 {
 	u32 k;
 
@@ -110,7 +111,7 @@ static bool has_current_data(const struct ballot *b, u32 i)
  * A single disk should not keep the other machine from starting. But the machine of a writer that
  * runs needs half of the votes, to outlast the other one.
  */
-static bool may_outvote(const struct ballot *b, u32 i)
+static bool may_outvote(const struct voter_list *b, u32 i)
 {
 	return b->by_machine && (b->core->wanted & DST_DISK_CLEAN ||
 				 (b->core->home &&
@@ -118,7 +119,7 @@ static bool may_outvote(const struct ballot *b, u32 i)
 }
 
 /* Of two voters, the one that member @i leads may count less. Then the other can start alone. */
-static void break_tie(const struct ballot *b, const bool *shares, u32 i, u32 other,
+static void break_tie(const struct voter_list *b, const bool *shares, u32 i, u32 other,
 		      DSTB_SHARE *votes)
 {
 	/* The other one has all current data, like the survivor of a pair. */
@@ -129,13 +130,13 @@ static void break_tie(const struct ballot *b, const bool *shares, u32 i, u32 oth
 }
 
 /**
- * dstb_core_deal_votes() - compute the votes that the members should have now
+ * dstb_core_assign_votes() - compute the votes that the members should have now
  * @core:	the core
  * @votes:	gets them, in parts of DSTB_VOTE
  */
-void dstb_core_deal_votes(const struct dstb_core *core, DSTB_SHARE *votes)
+void dstb_core_assign_votes(const struct dstb_core *core, DSTB_SHARE *votes)
 {
-	const struct ballot b = { core, has_several_machines(core) };
+	const struct voter_list b = { core, has_several_machines(core) };
 	u32 nr = core->record.nr, voters = 0, leaders[2] = {}, i;
 	bool shares[DSTB_MAX_MEMBERS];
 
@@ -209,7 +210,7 @@ bool dstb_core_revote(struct dstb_core *core)
 	u32 total = 0, prompt = 0, i;
 	bool differ = false;
 
-	dstb_core_deal_votes(core, votes);
+	dstb_core_assign_votes(core, votes);
 	for (i = 0; i < record->nr; i++) {
 		differ |= votes[i] != record->entries[i].votes;
 		total += votes[i];

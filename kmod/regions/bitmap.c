@@ -109,22 +109,22 @@ static int read_blocks(struct dstb_write_intent *wi, const struct reader *reader
 }
 
 /* Returns a wish for the block with the bit of region @nr, but not for other bad sectors in it. */
-struct dstb_round_wish dstb_bitmap_wish(const struct dstb_write_intent *wi, u32 nr)
+struct dstb_round_request dstb_bitmap_request(const struct dstb_write_intent *wi, u32 nr)
 {
 	u32 sector = nr / DST_DISK_BITS, block = round_down(sector, BLOCK_SECTORS);
 	u32 end = block + BLOCK_SECTORS, len = BLOCK_SECTORS;
 
 	if (find_next_bit(wi->map->bad, end, block) < end)
 		len = unit_of(wi->set);
-	return (struct dstb_round_wish) { .first = round_down(sector, len), .nr = len };
+	return (struct dstb_round_request) { .first = round_down(sector, len), .nr = len };
 }
 
 /* Marks those sectors for writing. */
 void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr)
 {
-	struct dstb_round_wish wish = dstb_bitmap_wish(wi, nr);
+	struct dstb_round_request request = dstb_bitmap_request(wi, nr);
 
-	bitmap_set(wi->map->marked, wish.first, wish.nr);
+	bitmap_set(wi->map->marked, request.first, request.nr);
 	dstb_region_holders(wi, nr, wi->map->holders);
 }
 
@@ -245,7 +245,7 @@ static bool try_all_nodes(struct dstb_write_intent *wi, u8 flags)
 	bitmap_zero(map->holders, DSTB_MAX_NODES);
 	if (bitmap_empty(map->marked, MAX_SECTORS))
 		return true;
-	dstb_rounds_run(wi, &(struct dstb_round_wish) { .sectors = map->marked, .flags = flags });
+	dstb_rounds_run(wi, &(struct dstb_round_request){ .sectors = map->marked, .flags = flags });
 	for_each_set_bit(sector, map->marked, MAX_SECTORS) {
 		err = result_of(wi->set, sector);
 		if (err == -EIO && !(flags & DSTB_ROUND_SINGLY) && !test_bit(sector, map->bad))
@@ -268,11 +268,11 @@ static bool write_to_all(struct dstb_write_intent *wi)
 
 static u64 send_marked(struct dstb_write_intent *wi, const unsigned long *nodes, u8 flags)
 {
-	struct dstb_round_wish wish = { nodes, wi->map->marked, .flags = flags };
+	struct dstb_round_request request = { nodes, wi->map->marked, .flags = flags };
 	u64 ticket;
 
 	spin_lock_irq(&wi->set->lock);
-	ticket = dstb_rounds_ask(wi, &wish);
+	ticket = dstb_rounds_ask(wi, &request);
 	spin_unlock_irq(&wi->set->lock);
 	unmark_all(wi->map);
 	return ticket;
@@ -309,10 +309,11 @@ bool dstb_bitmap_end_write(struct dstb_write_intent *wi)
 /* Does both, and waits for the holders in between. */
 bool dstb_bitmap_write(struct dstb_write_intent *wi)
 {
-	struct dstb_round_wish wish = { .nodes = wi->map->holders, .sectors = wi->map->marked };
+	struct dstb_round_request request = { .nodes = wi->map->holders,
+					      .sectors = wi->map->marked };
 
-	if (!bitmap_empty(wish.sectors, MAX_SECTORS))
-		dstb_rounds_run(wi, &wish);
+	if (!bitmap_empty(request.sectors, MAX_SECTORS))
+		dstb_rounds_run(wi, &request);
 	return dstb_bitmap_end_write(wi);
 }
 
@@ -357,10 +358,10 @@ bool dstb_bitmap_retry(struct dstb_write_intent *wi)
 }
 
 /* Returns a wish for the whole bitmap of some joining @nodes. */
-static struct dstb_round_wish wish_all(const struct dstb_write_intent *wi,
-				       const unsigned long *nodes)
+static struct dstb_round_request request_all(const struct dstb_write_intent *wi,
+					     const unsigned long *nodes)
 {
-	return (struct dstb_round_wish) {
+	return (struct dstb_round_request) {
 		.nodes = nodes, .nr = nr_blocks(wi) * BLOCK_SECTORS, .flags = DSTB_ROUND_JOIN,
 	};
 }
@@ -371,7 +372,7 @@ static int find_bad_sectors(struct dstb_write_intent *wi, const struct dstb_roun
 {
 	u32 sector;
 
-	dstb_rounds_run(wi, &(struct dstb_round_wish) {
+	dstb_rounds_run(wi, &(struct dstb_round_request) {
 		.nodes = one, .sectors = rounds->refused,
 		.flags = DSTB_ROUND_JOIN | DSTB_ROUND_SINGLY,
 	});
@@ -396,14 +397,14 @@ static int find_bad_sectors(struct dstb_write_intent *wi, const struct dstb_roun
 int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 {
 	DECLARE_BITMAP(one, DSTB_MAX_NODES) = {};
-	struct dstb_round_wish wish = wish_all(wi, one);
+	struct dstb_round_request request = request_all(wi, one);
 	int err = dstb_rounds_prepare(wi, node);
 
 	if (err)
 		return err;
 	node->disk.regions = 0;
 	__set_bit(node->index, one);
-	dstb_rounds_run(wi, &wish);
+	dstb_rounds_run(wi, &request);
 	err = blk_status_to_errno(node->disk.rounds->failure);
 	if (!is_disk_error(err))
 		return err;
@@ -412,7 +413,7 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 	 * it.
 	 */
 	if (dstb_node_has_mark(node, DSTB_MARK_PARTIAL)) {
-		dstb_rounds_run(wi, &(struct dstb_round_wish) { .nr = wish.nr });
+		dstb_rounds_run(wi, &(struct dstb_round_request) { .nr = request.nr });
 		return 0;
 	}
 	if (dstb_node_is_last_holder(node) || dstb_node_is_spare(node, DSTB_OTHERS_EXPECTED))
@@ -430,13 +431,13 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
  */
 void dstb_bitmap_write_many(struct dstb_write_intent *wi, unsigned long *nodes)
 {
-	struct dstb_round_wish wish = wish_all(wi, nodes);
+	struct dstb_round_request request = request_all(wi, nodes);
 	u32 i;
 
 	for_each_set_bit(i, nodes, wi->set->nr_data)
 		if (dstb_rounds_prepare(wi, wi->set->nodes[i]))
 			__clear_bit(i, nodes);
-	dstb_rounds_run(wi, &wish);
+	dstb_rounds_run(wi, &request);
 	for_each_set_bit(i, nodes, wi->set->nr_data)
 		if (wi->set->nodes[i]->disk.rounds->failure)
 			__clear_bit(i, nodes);

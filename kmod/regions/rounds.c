@@ -245,20 +245,20 @@ static bool is_among(const unsigned long *nodes, u32 i)
 	return !nodes || test_bit(i, nodes);
 }
 
-/* The sectors of @wish go to a node. The rest of it counts only if it names that node. */
-static void add_wish(struct dstb_rounds *rounds, const struct dstb_round_wish *wish)
+/* The sectors of @request go to a node. The rest of it counts only if it names that node. */
+static void add_request(struct dstb_rounds *rounds, const struct dstb_round_request *request)
 {
 	struct dstb_round *next = &rounds->next;
 
 	next->ticket = rounds->wi->tickets.last;
-	if (wish->sectors)
-		bitmap_or(next->sectors, next->sectors, wish->sectors, MAX_SECTORS);
-	bitmap_set(next->sectors, wish->first, wish->nr);
-	if (is_among(wish->nodes, rounds->node->index)) {
-		next->flags |= wish->flags;
-		next->gain_ns = max(next->gain_ns, wish->gain_ns);
+	if (request->sectors)
+		bitmap_or(next->sectors, next->sectors, request->sectors, MAX_SECTORS);
+	bitmap_set(next->sectors, request->first, request->nr);
+	if (is_among(request->nodes, rounds->node->index)) {
+		next->flags |= request->flags;
+		next->gain_ns = max(next->gain_ns, request->gain_ns);
 	}
-	if (wish->flags & DSTB_ROUND_JOIN)
+	if (request->flags & DSTB_ROUND_JOIN)
 		rounds->failure = BLK_STS_OK;
 	dstb_meta_now(&rounds->work);
 }
@@ -277,7 +277,7 @@ bool dstb_rounds_next_bitmap_epoch(struct dstb_write_intent *wi)
  * Only a new bitmap epoch shows after a crash that a disk was set back to before this wish. So one
  * wish in some seconds begins one, and goes to the other nodes, too. Nobody waits for them.
  */
-static void widen_wish(struct dstb_write_intent *wi, const struct dstb_round_wish *wish)
+static void widen_request(struct dstb_write_intent *wi, const struct dstb_round_request *request)
 {
 	struct dstb_node_set *set = wi->set;
 	u32 i;
@@ -285,38 +285,38 @@ static void widen_wish(struct dstb_write_intent *wi, const struct dstb_round_wis
 	if (jiffies - wi->tickets.widened < IDLE || !dstb_rounds_next_bitmap_epoch(wi))
 		return;
 	wi->tickets.widened = jiffies;
-	for_each_clear_bit(i, wish->nodes, set->nr_data)
+	for_each_clear_bit(i, request->nodes, set->nr_data)
 		if (dstb_node_is_ready(set->nodes[i]))
-			add_wish(set->nodes[i]->disk.rounds, wish);
+			add_request(set->nodes[i]->disk.rounds, request);
 }
 
 /**
  * dstb_rounds_ask() - let some nodes write sectors of the bitmap
  * @wi:		the bitmap of the volume
- * @wish:	what they are to do. If it names all nodes that are ready, it tries to begin a
+ * @request:	what they are to do. If it names all nodes that are ready, it tries to begin a
  *		bitmap epoch
  *
  * Context: any, with the lock of the node set.
  * Return: the ticket.
  */
-u64 dstb_rounds_ask(struct dstb_write_intent *wi, const struct dstb_round_wish *wish)
+u64 dstb_rounds_ask(struct dstb_write_intent *wi, const struct dstb_round_request *request)
 {
-	bool join = wish->flags & DSTB_ROUND_JOIN, all = true;
+	bool join = request->flags & DSTB_ROUND_JOIN, all = true;
 	struct dstb_node_set *set = wi->set;
 	u32 i;
 
 	lockdep_assert_held(&set->lock);
 	wi->tickets.last++;
 	for (i = 0; i < set->nr_data; i++) {
-		if (!is_among(wish->nodes, i))
+		if (!is_among(request->nodes, i))
 			all = all && !dstb_node_is_ready(set->nodes[i]);
 		else if (join || dstb_node_is_ready(set->nodes[i]))
-			add_wish(set->nodes[i]->disk.rounds, wish);
+			add_request(set->nodes[i]->disk.rounds, request);
 	}
 	if (!join && all)
 		dstb_rounds_next_bitmap_epoch(wi);
 	else if (!join)
-		widen_wish(wi, wish);
+		widen_request(wi, request);
 	return wi->tickets.last;
 }
 
@@ -340,15 +340,15 @@ bool dstb_rounds_have_ended(struct dstb_node_set *set, const unsigned long *node
 	return true;
 }
 
-/* Like dstb_rounds_ask(), but takes the lock, and waits for the nodes of @wish. */
-void dstb_rounds_run(struct dstb_write_intent *wi, const struct dstb_round_wish *wish)
+/* Like dstb_rounds_ask(), but takes the lock, and waits for the nodes of @request. */
+void dstb_rounds_run(struct dstb_write_intent *wi, const struct dstb_round_request *request)
 {
 	u64 ticket;
 
 	spin_lock_irq(&wi->set->lock);
-	ticket = dstb_rounds_ask(wi, wish);
+	ticket = dstb_rounds_ask(wi, request);
 	spin_unlock_irq(&wi->set->lock);
-	wait_event_idle(wi->tickets.wait, dstb_rounds_have_ended(wi->set, wish->nodes, ticket));
+	wait_event_idle(wi->tickets.wait, dstb_rounds_have_ended(wi->set, request->nodes, ticket));
 }
 
 /* Waits until the worker of a node has served all wishes so far. Sleeps. */

@@ -29,7 +29,7 @@ enum dstb_round_flags {
 };
 
 /**
- * struct dstb_round_wish - what the next round of some nodes is to do
+ * struct dstb_round_request - what the next round of some nodes is to do
  * @nodes:	a bit for each of them; NULL for all. Those that are not ready are left out
  * @sectors:	NULL, or a bit for each sector of the bitmap that it writes
  * @first:	the first of some more sectors
@@ -37,7 +37,7 @@ enum dstb_round_flags {
  * @flags:	enum dstb_round_flags
  * @gain_ns:	not 0 if writes are to follow it: dstb_follow_gain()
  */
-struct dstb_round_wish {
+struct dstb_round_request {
 	const unsigned long *nodes;
 	const unsigned long *sectors;
 	u32 first;
@@ -124,16 +124,16 @@ static inline bool dstb_rounds_stored(const struct dstb_node *node, u32 sector)
 }
 
 /* bitmap.c */
-struct dstb_round_wish dstb_bitmap_wish(const struct dstb_write_intent *wi, u32 nr);
+struct dstb_round_request dstb_bitmap_request(const struct dstb_write_intent *wi, u32 nr);
 bool dstb_bitmap_has_reached(const struct dstb_node_set *set, const unsigned long *nodes,
 			     u32 sector);
 u64 dstb_bitmap_send(struct dstb_write_intent *wi, u8 flags);
 
 /* rounds.c */
 bool dstb_rounds_next_bitmap_epoch(struct dstb_write_intent *wi);
-u64 dstb_rounds_ask(struct dstb_write_intent *wi, const struct dstb_round_wish *wish);
+u64 dstb_rounds_ask(struct dstb_write_intent *wi, const struct dstb_round_request *request);
 bool dstb_rounds_have_ended(struct dstb_node_set *set, const unsigned long *nodes, u64 ticket);
-void dstb_rounds_run(struct dstb_write_intent *wi, const struct dstb_round_wish *wish);
+void dstb_rounds_run(struct dstb_write_intent *wi, const struct dstb_round_request *request);
 int dstb_rounds_prepare(struct dstb_write_intent *wi, struct dstb_node *node);
 
 #endif /* _DSTB_ROUNDS_H */

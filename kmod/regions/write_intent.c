@@ -135,21 +135,21 @@ static bool wait_for_holder(struct dstb_node_set *set, const unsigned long *hold
 /* Sends the bit of a region to its holders. advance() goes on. */
 static void ask_holders(struct dstb_write_intent *wi, struct dstb_region *region)
 {
-	struct dstb_round_wish wish = dstb_bitmap_wish(wi, region->nr);
+	struct dstb_round_request request = dstb_bitmap_request(wi, region->nr);
 	DECLARE_BITMAP(holders, DSTB_MAX_NODES) = {};
 	unsigned long flags;
 	bool waits;
 
 	spin_lock_irqsave(&wi->set->lock, flags);
 	dstb_region_holders(wi, region->nr, holders);
-	wish.nodes = holders;
-	wish.flags = DSTB_ROUND_AWAITED;
+	request.nodes = holders;
+	request.flags = DSTB_ROUND_AWAITED;
 	if (bitmap_full(holders, wi->set->nr_data))
-		wish.flags |= DSTB_ROUND_TO_ALL;
-	wish.gain_ns = dstb_follow_gain(wi, holders);
-	region->leads = wish.gain_ns;
+		request.flags |= DSTB_ROUND_TO_ALL;
+	request.gain_ns = dstb_follow_gain(wi, holders);
+	region->leads = request.gain_ns;
 	region->joins = atomic_read(&wi->set->joins);
-	region->ticket = dstb_rounds_ask(wi, &wish);
+	region->ticket = dstb_rounds_ask(wi, &request);
 	waits = wait_for_holder(wi->set, holders, region);
 	spin_unlock_irqrestore(&wi->set->lock, flags);
 	if (!waits)

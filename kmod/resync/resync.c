@@ -433,7 +433,7 @@ static bool may_have_last_copies(struct dstb_node_set *set)
 /* Returns a region that is due and has one copy left, or nr_regions. One search for each round. */
 static u32 next_last_copy(struct dstb_sync *sync)
 {
-	u32 total = sync->wi->nr_regions, *nr = &sync->resync.scout;
+	u32 total = sync->wi->nr_regions, *nr = &sync->resync.single_copy_cursor;
 
 	if (*nr >= total || !may_have_last_copies(sync->set))
 		return total;
@@ -492,7 +492,7 @@ static enum dstb_step start_region(struct dstb_sync *sync, u32 next, enum choice
 	if (region->choice == IN_ORDER)
 		sync->resync.cursor = next + 1;
 	else if (region->choice == ONE_COPY)
-		sync->resync.scout = next + 1;
+		sync->resync.single_copy_cursor = next + 1;
 	dstb_baseline_take(sync, &region->baseline);
 	dstb_copy_start(&region->copy);
 	if (pause_ms || dstb_fault_slows_regions(&sync->set->faults))

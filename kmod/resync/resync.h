@@ -233,7 +233,7 @@ struct dstb_resync {
 	u32 unreadable;			/* regions before @cursor that have no readable copy */
 	u32 failed;			/* regions that have failed since the last rest */
 	bool node_complete;		/* a node has got its last region */
-	u32 scout;			/* the search for a region with one copy starts here */
+	u32 single_copy_cursor;		/* the search for a region with one copy starts here */
 	u32 seen_after;			/* the search in wi->seen starts here */
 	unsigned long checkpoint;	/* with parity: jiffies at which one is due; or 0 */
 	unsigned long failing_since;	/* jiffies since which all regions have failed; or 0 */

@@ -49,7 +49,7 @@ static void begin_round(struct schedule *s)
 		e->state = DSTB_STEP_MORE;
 	s->retry = 0;
 	s->sync->next_lost = 0;
-	s->sync->resync.scout = 0;
+	s->sync->resync.single_copy_cursor = 0;
 }
 
 /* A resync and a healing can both take days. Among equals, the one that has had less time wins. */

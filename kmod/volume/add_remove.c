@@ -406,7 +406,7 @@ static int draft_removal(struct dstb_change *c, bool unread)
 static int remove_node(struct dstb_change *c, bool unread)
 {
 	int err = dstb_change_check(c) ?: c->leaves->config.witness ? 0 : draft_removal(c, unread);
-	struct dstb_node_memo memo;
+	struct dstb_node_saved_state saved;
 
 	if (err < 0 || c->effect->dry_run)
 		return min(err, 0);
@@ -414,12 +414,12 @@ static int remove_node(struct dstb_change *c, bool unread)
 		c->leaves = NULL;
 		return dstb_change_commit(c);
 	}
-	dstb_node_remember(c->leaves, &memo);
+	dstb_node_save_state(c->leaves, &saved);
 	WRITE_ONCE(c->vol->releasing, true);
-	err = dstb_life_dismiss(c->leaves, c->errmsg) ?: dstb_change_commit(c);
+	err = dstb_life_remove(c->leaves, c->errmsg) ?: dstb_change_commit(c);
 	if (err) {
 		WRITE_ONCE(c->vol->releasing, false);
-		dstb_node_restore(c->leaves, &memo);
+		dstb_node_restore(c->leaves, &saved);
 		return err;
 	}
 	release_node(c);

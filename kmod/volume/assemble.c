@@ -513,7 +513,7 @@ static int start_core(struct assembly *as, struct dstb_volume_config *cfg,
 	spin_lock_irq(&vol->set.lock);
 	dstb_core_assemble(core, &as->election, as->labels, as->nr, vol->set.client.instance);
 	for (i = 0; i < vol->set.nr_nodes; i++) {
-		dstb_member_enlist(vol->set.nodes[i]);
+		dstb_member_add_to_table(vol->set.nodes[i]);
 		vol->set.nodes[i]->sync.blank = as->best->super->nodes[i].blank;
 	}
 	spin_unlock_irq(&vol->set.lock);

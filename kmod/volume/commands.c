@@ -127,22 +127,22 @@ u64 dstb_node_written(const struct dstb_node *node)
 	return READ_ONCE(map->subextents[node->index]) * dstb_subextents_sectors(&map->geo, 1);
 }
 
-void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo)
+void dstb_node_save_state(struct dstb_node *node, struct dstb_node_saved_state *saved)
 {
 	spin_lock_irq(&node->lock);
-	memo->suspended = dstb_life_state(node) == DSTB_LIFE_SUSPENDED;
-	memo->failed = dstb_life_state(node) == DSTB_LIFE_FAILED && !node->ep->ops->connections;
-	strscpy(memo->reason, node->reason);
+	saved->suspended = dstb_life_state(node) == DSTB_LIFE_SUSPENDED;
+	saved->failed = dstb_life_state(node) == DSTB_LIFE_FAILED && !node->ep->ops->connections;
+	strscpy(saved->reason, node->reason);
 	spin_unlock_irq(&node->lock);
 }
 
 /* Takes back the suspension by a command that was refused. An export is judged anew. */
-void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo)
+void dstb_node_restore(struct dstb_node *node, const struct dstb_node_saved_state *saved)
 {
-	if (memo->suspended || dstb_life_state(node) != DSTB_LIFE_SUSPENDED)
+	if (saved->suspended || dstb_life_state(node) != DSTB_LIFE_SUSPENDED)
 		return;
-	if (memo->failed) {
-		dstb_life_command(node, DSTB_ON_RESTORE, memo->reason);
+	if (saved->failed) {
+		dstb_life_command(node, DSTB_ON_RESTORE, saved->reason);
 	} else {
 		refresh_dev(node);
 		dstb_life_command(node, DSTB_ON_RESUME, "");

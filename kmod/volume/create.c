@@ -188,7 +188,7 @@ static void start_core(struct dstb_node_set *set)
 		record->entries[i].flags = DST_DISK_NODE_WITNESS;
 	dstb_core_create(set->core, set->client.instance);
 	for (i = 0; i < set->nr_nodes; i++)
-		dstb_member_enlist(set->nodes[i]);
+		dstb_member_add_to_table(set->nodes[i]);
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 }

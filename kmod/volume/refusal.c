@@ -171,7 +171,7 @@ static int report_no_quorum(const struct assembly *as, struct dstb_errmsg *errms
 
 static int report_no_copy(const struct assembly *as, struct dstb_errmsg *errmsg)
 {
-	u32 index = as->election.culprit, number = as->best->super->nodes[index].number;
+	u32 index = as->election.failed_member, number = as->best->super->nodes[index].number;
 	const char *error = first_error(as);
 
 	if (as->election.found[index] == DSTB_FOUND_INVALID)

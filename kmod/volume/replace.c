@@ -96,7 +96,7 @@ static int give_up_node(struct dstb_node *node, struct dstb_errmsg *errmsg)
 	if (dstb_node_is_spare(node, DSTB_OTHERS_READY) &&
 	    dstb_commit_check_votes(node->set, node, errmsg))
 		return -EAGAIN;
-	return dstb_life_dismiss(node, errmsg);
+	return dstb_life_remove(node, errmsg);
 }
 
 static bool works(const struct dstb_node *node)
@@ -196,7 +196,7 @@ int dstb_node_replace(struct dstb_volume *vol, u32 number,
 		      const struct dstb_location *cfg, enum dstb_accept accept,
 		      struct dstb_effect *effect, struct dstb_errmsg *errmsg)
 {
-	struct dstb_node_memo memo;
+	struct dstb_node_saved_state saved;
 	struct dstb_node *node;
 	int err;
 
@@ -207,14 +207,14 @@ int dstb_node_replace(struct dstb_volume *vol, u32 number,
 	err = dstb_failover_check_node(vol, cfg, errmsg);
 	if (err)
 		return err;
-	dstb_node_remember(node, &memo);
+	dstb_node_save_state(node, &saved);
 	effect->capacity = vol->set.map.geo.capacity;
 	if (accept == DSTB_ACCEPT_OWN)
 		err = effect->dry_run ? 0 : replace_location(node, cfg, errmsg);
 	else
 		err = replace_disk(node, cfg, accept == DSTB_ACCEPT_ANY, effect, errmsg);
 	if (err)
-		dstb_node_restore(node, &memo);
+		dstb_node_restore(node, &saved);
 	else if (accept != DSTB_ACCEPT_OWN && !effect->dry_run)
 		err = dstb_commit_check_stored(&vol->set, errmsg);
 	return err;

@@ -19,7 +19,7 @@ static const char * const state_names[] = {
 };
 
 /* A volume never returns to a state with a lower number. The other states have 0. */
-static const u8 finality[ARRAY_SIZE(state_names)] = {
+static const u8 state_order[ARRAY_SIZE(state_names)] = {
 	[DST_VOLUME_STATE_FENCED] = 1,
 	[DST_VOLUME_STATE_STOPPED] = 2,
 };
@@ -39,7 +39,7 @@ const char *dstb_volume_state_name(u32 state)
 static bool change_state(struct dstb_volume *vol, u32 state, const char *reason)
 {
 	lockdep_assert_held(&vol->path.lock);
-	if (state == vol->state || finality[state] < finality[vol->state])
+	if (state == vol->state || state_order[state] < state_order[vol->state])
 		return false;
 	strscpy(vol->reason, reason, sizeof(vol->reason));
 	WRITE_ONCE(vol->state, state);

@@ -112,7 +112,7 @@ void dstb_table_add(struct dstb_change *c)
 	smp_store_release(&vol->set.nr_nodes, vol->set.nr_nodes + 1);
 	dstb_core_add(vol->set.core, node->index, dstb_disk_id(entry->uuid), node->config.witness);
 	vol->set.core->record.entries[node->index].machine = node->disk.machine;
-	dstb_member_enlist(node);
+	dstb_member_add_to_table(node);
 }
 
 /* Likewise. The node is suspended and closed, so neither its worker nor its disk has any news. */

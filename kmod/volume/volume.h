@@ -293,12 +293,12 @@ struct dstb_change {
 #define DSTB_MAJORITY	U32_MAX		/* for dstb_volume_scrub() */
 
 /**
- * struct dstb_node_memo - how a node was before a command suspended it
+ * struct dstb_node_saved_state - how a node was before a command suspended it
  * @suspended:	the operator had suspended it
  * @failed:	it was a local disk that had failed
  * @reason:	why
  */
-struct dstb_node_memo {
+struct dstb_node_saved_state {
 	bool suspended;
 	bool failed;
 	char reason[DSTB_REASON_LEN];
@@ -366,8 +366,8 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number,
 			       struct dstb_errmsg *errmsg);
 int dstb_node_check_not_last_holder(const struct dstb_node *node, struct dstb_errmsg *errmsg);
 u64 dstb_node_written(const struct dstb_node *node);
-void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo);
-void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo);
+void dstb_node_save_state(struct dstb_node *node, struct dstb_node_saved_state *saved);
+void dstb_node_restore(struct dstb_node *node, const struct dstb_node_saved_state *saved);
 int dstb_node_suspend(struct dstb_volume *vol, u32 number,
 		      struct dstb_errmsg *errmsg);
 int dstb_node_resume(struct dstb_volume *vol, u32 number,

@@ -24,7 +24,7 @@ struct client {
 };
 
 static struct list_head clients = { &clients, &clients };
-static struct watch door;
+static struct watch control_socket;
 
 /* Takes @answer. Without one, the client gets nothing. */
 static void finish(struct client *client, char *answer, size_t len)
@@ -206,7 +206,7 @@ static bool is_trusted(int fd)
 }
 
 /* The socket is edge-triggered, so that a lack of files does not make the loop spin. */
-static void door_ready(struct watch *watch, u32 events)
+static void control_socket_ready(struct watch *watch, u32 events)
 {
 	struct client *client;
 	int fd;
@@ -235,8 +235,9 @@ bool control_init(char *error)
 	len += (size_t)snprintf(addr.sun_path + 1, sizeof(addr.sun_path) - 1,
 				CONTROL_PREFIX "%016jx",
 				(uintmax_t)get_random_u64());
-	if (!watch_add(&door, fd, EPOLLIN | EPOLLET, door_ready) ||
-	    bind(door.fd, (void *)&addr, (socklen_t)len) || listen(door.fd, MAX_CLIENTS))
+	if (!watch_add(&control_socket, fd, EPOLLIN | EPOLLET, control_socket_ready) ||
+	    bind(control_socket.fd, (void *)&addr, (socklen_t)len) ||
+	    listen(control_socket.fd, MAX_CLIENTS))
 		return fail(error, "can't make the socket for dstctl: %s", strerror(errno));
 	return true;
 }

@@ -53,7 +53,7 @@ struct batch {
 
 static pthread_mutex_t finished_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct list_head finished = { &finished, &finished };
-static struct watch bell;
+static struct watch wakeup;
 
 static struct job *take_first(struct list_head *jobs)
 {
@@ -84,11 +84,11 @@ static void report(struct batch *batch)
 	pthread_mutex_unlock(&finished_lock);
 	batch->bytes = 0;
 	if (first)
-		eventfd_write(bell.fd, 1);
+		eventfd_write(wakeup.fd, 1);
 }
 
 /* The bell is edge-triggered, so nobody has to read its counter. */
-static void bell_ready(struct watch *watch, u32 events)
+static void wakeup_ready(struct watch *watch, u32 events)
 {
 	struct list_head jobs = { &jobs, &jobs };
 	struct job *job;
@@ -102,7 +102,7 @@ static void bell_ready(struct watch *watch, u32 events)
 
 bool workers_init(void)
 {
-	return watch_add(&bell, eventfd(0, EFD_CLOEXEC), EPOLLIN | EPOLLET, bell_ready);
+	return watch_add(&wakeup, eventfd(0, EFD_CLOEXEC), EPOLLIN | EPOLLET, wakeup_ready);
 }
 
 static void *work(void *arg);

@@ -236,7 +236,7 @@ static int grow_volume(struct rollback *r, uint64_t *mark)
 	program_start(&resize,
 		      WORDS("/proc/self/exe", "volume", "resize", vol->name, "--size", size), -1);
 	/* An agent ends if it hears nothing. */
-	while (!program_wait(&resize, PULSE_MS))
+	while (!program_wait(&resize, KEEPALIVE_MS))
 		cluster_wait(&vol->cluster);
 	if (resize.status)
 		return refuse("volume %s can't grow to the size of the snapshot: %s", vol->name,

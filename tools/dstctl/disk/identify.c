@@ -224,7 +224,7 @@ bool disk_is_readable(const char *path)
 /* Gets the path of the disk that has this partition, or "" if it is not a partition. */
 static void disk_of(const char *path, char disk[static PATH_MAX])
 {
-	char link[64], folder[PATH_MAX], *bang;
+	char link[64], folder[PATH_MAX], *separator;
 	struct stat st;
 
 	*disk = '\0';
@@ -238,8 +238,8 @@ static void disk_of(const char *path, char disk[static PATH_MAX])
 		return;
 	/* .../sdb/sdb1/partition */
 	snprintf(disk, PATH_MAX, "/dev/%s", basename(dirname(dirname(folder))));
-	while ((bang = strchr(disk, '!')))
-		*bang = '/';
+	while ((separator = strchr(disk, '!')))
+		*separator = '/';
 }
 
 /*

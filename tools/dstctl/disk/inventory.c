@@ -46,12 +46,12 @@ struct unused_node {
 /* Returns the path of a device. Mapped devices and volumes have one that survives a reboot. */
 static char *device_path(const char *name)
 {
-	char *path, *lasting, *bang, mapped[256];
+	char *path, *lasting, *separator, mapped[256];
 
 	if (asprintf(&path, "/dev/%s", name) < 0)
 		return NULL;
-	while ((bang = strchr(path, '!')))
-		*bang = '/';
+	while ((separator = strchr(path, '!')))
+		*separator = '/';
 	device_attribute(path, "dm/name", mapped, sizeof(mapped));
 	if (!*mapped || asprintf(&lasting, "/dev/mapper/%s", mapped) < 0)
 		lasting = volume_link(path);

@@ -121,7 +121,7 @@ static void run(const struct context *ctx, json_t *command, bool text)
 	}
 	json_array_extend(all, command);
 	program_start(&program, all, -1);
-	while (!program_wait(&program, PULSE_MS))
+	while (!program_wait(&program, KEEPALIVE_MS))
 		lines_send(STDOUT_FILENO, NULL);
 	reply(program.status,
 	      text ? json_string(program.output) : json_loads(program.output, 0, NULL),

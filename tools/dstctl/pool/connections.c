@@ -83,7 +83,7 @@ static void await_replies(struct cluster *cluster)
 			if (!m->away && files[i].fd < 0)
 				lines_send(m->lines.fd, NULL);
 		}
-		if (!due || poll(files, cluster->nr, PULSE_MS) < 0)
+		if (!due || poll(files, cluster->nr, KEEPALIVE_MS) < 0)
 			continue;
 		for (i = 0, m = cluster->all; i < cluster->nr; i++, m++) {
 			if (files[i].fd < 0)

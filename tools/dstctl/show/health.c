@@ -28,7 +28,7 @@ bool node_works(const json_t *node)
 }
 
 /* What the nodes of a volume add up to. */
-struct tally {
+struct node_counts {
 	int64_t missing;	/* nodes with data that do not work */
 	int64_t joining;	/* those of them that hold none, and are connecting or syncing */
 	int64_t working;	/* nodes that hold data, and work */
@@ -39,10 +39,10 @@ struct tally {
 	bool full;		/* a node has no space left */
 };
 
-static struct tally count_nodes(const json_t *volume)
+static struct node_counts count_nodes(const json_t *volume)
 {
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
-	struct tally tally = { 0 };
+	struct node_counts node_counts = { 0 };
 	bool here, serves_last_copies;
 	size_t i;
 
@@ -50,21 +50,21 @@ static struct tally count_nodes(const json_t *volume)
 		here = node_works(node);
 		serves_last_copies = json_flag(node, "last_holder") &&
 				     json_is(node, "state", "syncing");
-		tally.witnesses += json_flag(node, "witness");
-		tally.missing += !here && !json_flag(node, "witness") &&
-				 !(json_is(node, "state", "write-behind") &&
-				   json_flag(node, "asynchronous"));
-		tally.joining += !json_flag(node, "witness") && !json_number(node, "used") &&
-				 (json_is(node, "state", "connecting") ||
-				  json_is(node, "state", "syncing"));
-		tally.working += (here || serves_last_copies) && json_number(node, "used");
-		tally.suspect += !here && json_number(node, "used") &&
-				 json_is(node, "state", "in-sync");
-		tally.full |= json_flag(node, "full");
-		tally.needs_one |= json_flag(node, "needed");
-		tally.lacks_one |= json_flag(node, "needed") && !here && !serves_last_copies;
+		node_counts.witnesses += json_flag(node, "witness");
+		node_counts.missing += !here && !json_flag(node, "witness") &&
+				       !(json_is(node, "state", "write-behind") &&
+					 json_flag(node, "asynchronous"));
+		node_counts.joining += !json_flag(node, "witness") && !json_number(node, "used") &&
+				       (json_is(node, "state", "connecting") ||
+					json_is(node, "state", "syncing"));
+		node_counts.working += (here || serves_last_copies) && json_number(node, "used");
+		node_counts.suspect += !here && json_number(node, "used") &&
+				       json_is(node, "state", "in-sync");
+		node_counts.full |= json_flag(node, "full");
+		node_counts.needs_one |= json_flag(node, "needed");
+		node_counts.lacks_one |= json_flag(node, "needed") && !here && !serves_last_copies;
 	}
-	return tally;
+	return node_counts;
 }
 
 /* Returns how many nodes with data are not in sync. */
@@ -85,38 +85,39 @@ bool can_compare(const json_t *volume)
 }
 
 /* Returns how many working copies each extent has for sure. */
-static int64_t least_copies(const json_t *volume, const struct tally *tally)
+static int64_t least_copies(const json_t *volume, const struct node_counts *node_counts)
 {
 	if (json_flag(volume, "raw"))
-		return !tally->missing;
-	return (int64_t)json_number(volume, "least_copies") - tally->suspect;
+		return !node_counts->missing;
+	return (int64_t)json_number(volume, "least_copies") - node_counts->suspect;
 }
 
 int64_t working_copies(const json_t *volume)
 {
-	struct tally tally = count_nodes(volume);
+	struct node_counts node_counts = count_nodes(volume);
 
-	return least_copies(volume, &tally);
+	return least_copies(volume, &node_counts);
 }
 
 /* Returns true if some extent has too few working copies for sure. */
-static bool lacks_copies(const json_t *volume, const struct tally *tally)
+static bool lacks_copies(const json_t *volume, const struct node_counts *node_counts)
 {
 	uint64_t wanted = json_number(volume, "min_copies");
 
 	if (json_flag(volume, "raw"))
-		return tally->missing;
+		return node_counts->missing;
 	return json_number(volume, "least_copies") < wanted ||
-	       (uint64_t)tally->working + 1 < wanted + holders_needed(volume);
+	       (uint64_t)node_counts->working + 1 < wanted + holders_needed(volume);
 }
 
 /*
  * Returns how many nodes may fail, whichever they are. A running volume needs min_copies of each
  * extent, and half of the votes.
  */
-static int64_t tolerated_failures(const json_t *volume, const struct tally *tally)
+static int64_t tolerated_failures(const json_t *volume, const struct node_counts *node_counts)
 {
-	int64_t copies = least_copies(volume, tally) - (int64_t)json_number(volume, "min_copies");
+	int64_t copies =
+		least_copies(volume, node_counts) - (int64_t)json_number(volume, "min_copies");
 	int64_t votes = (int64_t)json_number(volume, "spare_votes");
 
 	if (json_flag(volume, "metadata") && votes < copies)
@@ -124,7 +125,7 @@ static int64_t tolerated_failures(const json_t *volume, const struct tally *tall
 	/* A standby knows only whether the primary may fail. */
 	if (json_is(volume, "state", "standby"))
 		return !*json_text(volume, "reason");
-	return tally->needs_one || copies < 0 ? 0 : copies;
+	return node_counts->needs_one || copies < 0 ? 0 : copies;
 }
 
 static bool has_problem(const json_t *volume, const char *code)
@@ -139,7 +140,7 @@ static bool has_standby_problem(const json_t *volume)
 	       has_problem(volume, "standby-lacks-copies");
 }
 
-static enum health assess(const json_t *volume, const struct tally *tally)
+static enum health assess(const json_t *volume, const struct node_counts *node_counts)
 {
 	bool degraded = json_is(volume, "state", "degraded");
 
@@ -147,19 +148,19 @@ static enum health assess(const json_t *volume, const struct tally *tally)
 		return DOWN;
 	if (json_is(volume, "state", "standby"))
 		return !json_flag(volume, "has_primary") ? DOWN :
-		       has_standby_problem(volume) || tally->missing ||
+		       has_standby_problem(volume) || node_counts->missing ||
 		       has_problem(volume, "requests-failed") ? DEGRADED : HEALTHY;
 	/* A degraded volume may have a quorum, but no copy of some sectors. */
-	if ((!degraded && !json_is(volume, "state", "active")) || tally->lacks_one ||
-	    lacks_copies(volume, tally) || json_flag(volume, "writes_lost") ||
+	if ((!degraded && !json_is(volume, "state", "active")) || node_counts->lacks_one ||
+	    lacks_copies(volume, node_counts) || json_flag(volume, "writes_lost") ||
 	    json_number(volume, "unavailable") || *json_text(volume, "journal_trouble"))
 		return DOWN;
 	if (json_number(volume, "mismatched") || json_number(volume, "unreadable") ||
-	    json_number(volume, "failed_writes") || tally->full ||
+	    json_number(volume, "failed_writes") || node_counts->full ||
 	    json_number(volume, "lost_extents") || has_standby_problem(volume) ||
 	    has_problem(volume, "copies-moving-apart"))
 		return DEGRADED;
-	return degraded || tally->missing > tally->joining ? DEGRADED : HEALTHY;
+	return degraded || node_counts->missing > node_counts->joining ? DEGRADED : HEALTHY;
 }
 
 static json_t *summarize(const json_t *volume, enum health health, int64_t tolerated)
@@ -220,9 +221,9 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 	return json_sprintf("one%s failure can stop it", more);
 }
 
-static json_t *describe_layout(const json_t *volume, const struct tally *tally)
+static json_t *describe_layout(const json_t *volume, const struct node_counts *node_counts)
 {
-	int copies = (int)json_number(volume, "copies"), witnesses = (int)tally->witnesses;
+	int copies = (int)json_number(volume, "copies"), witnesses = (int)node_counts->witnesses;
 	int nodes = (int)json_number(volume, "nr_nodes") - witnesses;
 	char spread[32] = "", votes[32] = "", text[64];
 
@@ -246,9 +247,9 @@ const char *kind_of(const json_t *volume)
  */
 void assess_volume(json_t *volume)
 {
-	struct tally tally = count_nodes(volume);
-	enum health health = assess(volume, &tally);
-	int64_t tolerated = health == DOWN ? 0 : tolerated_failures(volume, &tally);
+	struct node_counts node_counts = count_nodes(volume);
+	enum health health = assess(volume, &node_counts);
+	int64_t tolerated = health == DOWN ? 0 : tolerated_failures(volume, &node_counts);
 
 	json_object_set_new(volume, "health", json_string(health_names[health]));
 	json_object_set_new(volume, "tolerated_failures", json_integer(tolerated));
@@ -256,7 +257,7 @@ void assess_volume(json_t *volume)
 			    json_boolean(json_number(volume, "failover_ms") &&
 					 has_standby_problem(volume)));
 	if (!json_is(volume, "state", "standby"))
-		add_survival(volume, tolerated, !tally.suspect);
+		add_survival(volume, tolerated, !node_counts.suspect);
 	json_object_set_new(volume, "summary", summarize(volume, health, tolerated));
-	json_object_set_new(volume, "layout", describe_layout(volume, &tally));
+	json_object_set_new(volume, "layout", describe_layout(volume, &node_counts));
 }
