@@ -2,8 +2,8 @@
 /*
  * sites: a mirror that is synchronous in the zone of the primary, and asynchronous in the others.
  *
- * Use it for a copy at another site. Writes wait for that copy only if its backlog is full. It
- * trails, and always holds a state that a crash could have left, unless it is in a resync. Give
+ * Use it for a copy at another site. Writes wait for that copy only if its backlog is full. It lags
+ * behind, and always holds a state that a crash could have left, unless it is in a resync. Give
  * each site its own zone.
  *
  * The zone of the primary is that of its first local node, or else that of the nearest nodes. If
@@ -71,7 +71,10 @@ int DSTB_PROG(assess, sites_assess, struct dstb_layout *layout, struct dstb_asse
 {
 	int verdict = dstb_copies_assess(layout, assess);
 
-	/* A distant copy is always slow. If it does not trail, there is a reason to wait for it. */
+	/*
+	 * A distant copy is always slow. If it is not write-behind, there is a reason to wait for
+	 * it.
+	 */
 	if (verdict == DSTB_ASSESS_SLOW &&
 	    (layout->priv[SYNC] || !is_at_home(layout, assess->node)))
 		assess->copies = 0;

@@ -64,7 +64,8 @@ static __always_inline bool same_zone(struct dstb_layout_args *args, struct dstb
 
 /*
  * Sets the value of each node to the share of its zone, with FIRST for one node of the zone. With a
- * @spare, that is unweighted, and the bits from REST on have what is left after such a loss.
+ * @spare, that is unweighted, and the bits from REST on have what is left after the loss of that
+ * disk or machine.
  */
 static __always_inline void sum_zones(struct dstb_layout_args *args, enum spare spare)
 {
@@ -89,7 +90,10 @@ static __always_inline void sum_zones(struct dstb_layout_args *args, enum spare 
 	}
 }
 
-/* Returns true if the zones can hold all copies of @size; with @spare, also after any such loss. */
+/*
+ * Returns true if the zones can hold all copies of @size; with @spare, also after the loss that
+ * sum_zones() has assumed.
+ */
 static __always_inline bool zones_hold(struct dstb_layout_args *args, __u64 size, bool spare)
 {
 	__u64 room = 0, worst = 0, most = size << args->priv[PAIRS];

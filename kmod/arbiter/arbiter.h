@@ -4,7 +4,7 @@
  * The module and dst-serve compile the same files. They have no sockets, no disks and no locks.
  *
  * A connection begins as a login at a port. Its HELLO makes a session request at the arbiter of an
- * export. A session request that succeeds becomes a grant, which is a session as the rules know it.
+ * export. A request that succeeds becomes a grant: the arbiter's part of a session.
  *
  * The caller lets one function run at a time, except for those that say "any context".
  */
@@ -68,10 +68,7 @@ struct dstb_session_request {
 	void (*kick)(struct dstb_session_request *session_request); /* schedules a new decision */
 };
 
-/*
- * A session, from the success of its session request until the device has completed all its
- * commands.
- */
+/* A session, from the success of its request until the device has completed all its commands. */
 struct dstb_grant {
 	struct list_head list;		/* in arbiter->grants */
 	struct dstb_arbiter *arbiter;
@@ -114,19 +111,19 @@ struct dstb_arbiter_ops {
 	bool (*is_closed)(const struct dstb_grant *grant);
 };
 
-/* An export as the rules know it. */
+/* The arbiter's part of an export. */
 struct dstb_arbiter {
 	const struct dstb_arbiter_ops *ops;
 	struct dstb_export_config config;
 	struct dstb_wire_limits limits;	/* of the device; each session starts from a copy */
 	struct list_head grants;
-	struct list_head session_requests;	/* waiting session requests, oldest first */
+	struct list_head session_requests;	/* those that wait, oldest first */
 	bool suspended;			/* refuses sessions for now */
 	u64 denied;			/* connections without the key, TLS or right */
 	char last_denied[DSTB_WHY_LEN];	/* the address of the last one, and the reason */
 	struct dstb_silence silence;	/* in jiffies */
 	atomic_t standbys;		/* sessions that are ready */
-	u32 oldest_standby;		/* its release, or 0. Read it in any context */
+	u32 oldest_standby;		/* the oldest release of a standby, or 0. Any context */
 	atomic_t notes[DST_WIRE_NOTES];	/* sessions with each note */
 	u64 last_writer;		/* dstb_writer_id(); 0: none since the export has started */
 };
@@ -182,7 +179,7 @@ static inline u64 dstb_writer_id(const struct dstb_identity *ident, u8 role)
 /* Returns the milliseconds since a writer was heard, or DST_WIRE_RELEASED. Any context. */
 static inline u32 dstb_arbiter_silence(const struct dstb_arbiter *arb)
 {
-	/* A session request asks again, while nothing else runs. */
+	/* A race is harmless: a session request is decided while nothing else runs. */
 	struct dstb_silence now = data_race(arb->silence);
 	unsigned long silence;
 
@@ -195,7 +192,7 @@ static inline u32 dstb_arbiter_silence(const struct dstb_arbiter *arb)
 
 /*
  * Reports that a PING or commands have arrived: on a full link, a PING waits behind the data. Any
- * context. The connections of a session share the line of the cache, so this writes it once a tick.
+ * context. The connections of a session share a cache line, so this writes it once a tick.
  */
 static inline void dstb_grant_heard(const struct dstb_grant *grant)
 {

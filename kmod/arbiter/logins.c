@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The checks that a peer must pass before it can session request an export: TLS, the key and the
+ * The checks that a peer must pass before it can request a session: TLS, the key and the
  * allow-list.
  *
  * Until then a peer costs one connection, for a limited time. A peer is "unlisted" if no export at
@@ -123,7 +123,7 @@ const char *dstb_login_header(struct dstb_login *login, const struct dstb_wire_m
 	return msg->length == sizeof(login->hello) ? NULL : "malformed HELLO";
 }
 
-/* Likewise when the whole message is there. If it is valid, the login gets its next state. */
+/* Checks a whole message, like dstb_login_header(). A valid one sets the login's next state. */
 const char *dstb_login_message(struct dstb_login *login, const struct dstb_wire_msg *msg)
 {
 	bool tls = msg->op == DST_WIRE_STARTTLS, auth = msg->op == DST_WIRE_AUTH;
@@ -214,7 +214,7 @@ static u32 check_auth(const struct dstb_login *login, const struct dstb_access *
 	if (!dstb_access_right(access, &peer))
 		return dstb_refuse(text, DST_WIRE_EACCES,
 				   "%s is not in the allow-list of the export", peer.name);
-	/* Whoever has taken the port of another target could pass both proofs on. */
+	/* An attacker who listens on the port of another target could relay both proofs. */
 	if (le32_to_cpu(login->auth.tls) != login->peer.tls ||
 	    (memcmp(&login->auth.ends, &login->ends, sizeof(login->ends)) &&
 	     !dstb_access_allows_nat(access, &peer)))
@@ -249,7 +249,7 @@ u32 dstb_login_auth(struct dstb_port *port, struct dstb_login *login,
 		return status;
 	dstb_proofs_compute(&secret, &login->auth, (u8 *)nonce, &login->proofs);
 	memzero_explicit(&secret, sizeof(secret));
-	/* Without a proof in the clear, nobody on the path can keep the initiator from TLS. */
+	/* Send no proof without TLS, so that an attacker can't downgrade the connection. */
 	if (arb->config.access.tls && !login->peer.tls)
 		return dstb_refuse(text, DST_WIRE_ETLS, "the export requires TLS");
 	memcpy(challenge->nonce, nonce, DST_WIRE_SECRET);
@@ -271,9 +271,7 @@ static u32 check_proof(const struct dstb_port *port, struct dstb_login *login, c
 	return DST_WIRE_OK;
 }
 
-/*
- * Checks a HELLO against the allow-list, and stores the peer and its right in the session request.
- */
+/* Checks a HELLO against the allow-list, and stores the peer and its right in the request. */
 static u32 check_right(struct dstb_login *login, const struct dstb_access *access, char *text)
 {
 	const char *name = login->peer.name[0] ? login->peer.name : "the address";
@@ -299,7 +297,7 @@ static u32 check_right(struct dstb_login *login, const struct dstb_access *acces
 		return dstb_refuse(text, DST_WIRE_EACCES,
 				   "the allow-list of the export lets %s write, but not take over",
 				   name);
-	/* Such a peer still gets an export that is free. */
+	/* A peer that may not take over still gets an export that is free. */
 	if (session_request->right < DST_RIGHT_TAKEOVER)
 		session_request->wanted.flags = 0;
 	return DST_WIRE_OK;

@@ -4,14 +4,14 @@
  * for two initiators is in recovery/reservation.c.
  *
  * A session begins only after the device has completed the commands of the session that it replaces
- * (R6 in docs/dev/recovery.md), and of the writers that it fences (R5). Meanwhile its session
- * request waits in the export's queue, and occupies no worker. The session request is decided again
- * when a session closes, when the session request ahead is decided, when the export is suspended or
- * removed, and periodically.
+ * (R6 in docs/dev/recovery.md), and of the writers that it fences (R5). Meanwhile its request waits
+ * in the export's queue, and occupies no worker. The request is decided again when a session
+ * closes, when the request ahead is decided, when the export is suspended or removed, and
+ * periodically.
  *
- * Each decision starts from scratch, so a spurious kick is harmless. The first session request
- * waits only for sessions that are ending. The others also wait for session requests ahead whose
- * role excludes theirs. So the queue always makes progress, and the later of two takeovers wins.
+ * Each decision starts from scratch, so a spurious kick is harmless. The first request waits only
+ * for sessions that are ending. The others also wait for requests ahead whose role excludes theirs.
+ * So the queue always makes progress, and the later of two takeovers wins.
  */
 #include "arbiter/arbiter.h"
 
@@ -50,10 +50,7 @@ static void unqueue(struct dstb_session_request *session_request)
 	session_request->arbiter = NULL;
 }
 
-/*
- * Empties the queue of a suspended or removed export. The next decision refuses each session
- * request.
- */
+/* Empties the queue of a suspended or removed export. The next decision refuses each request. */
 void dstb_session_request_kick_all(struct dstb_arbiter *arb)
 {
 	struct dstb_session_request *session_request, *next;
@@ -64,7 +61,7 @@ void dstb_session_request_kick_all(struct dstb_arbiter *arb)
 	}
 }
 
-/* Ends a session request that was granted, refused or abandoned. It is not kicked after this. */
+/* Ends a session request that was granted, refused or withdrawn. It is not kicked after this. */
 void dstb_session_request_drop(struct dstb_session_request *session_request)
 {
 	struct dstb_arbiter *arb = session_request->arbiter;
@@ -133,10 +130,7 @@ u32 dstb_refuse(char *text, u32 status, const char *format, ...)
 	return status;
 }
 
-/*
- * The sessions and session requests that count against the limits of a session request: all, and
- * those of its peer.
- */
+/* The sessions and requests that count against the limits of a request: all, and its peer's. */
 struct usage {
 	u32 all;
 	u32 own;
@@ -216,9 +210,8 @@ static u32 check_export(const struct dstb_session_request *session_request,
 }
 
 /*
- * Returns true if the session request should wait for a session instead of being refused. That is
- * so if the initiator has sent BYE, or if it is a dead session of an earlier instance of the same
- * volume.
+ * Returns true if a request should wait for a session to end, instead of being refused: the
+ * session's initiator has sent BYE, or the session is a dead one of the same volume.
  */
 static bool is_ending(const struct dstb_grant *grant,
 		      const struct dstb_session_request *session_request)
@@ -237,10 +230,7 @@ static bool is_predecessor(const struct dstb_grant *grant,
 	       grant->arbiter->ops->is_broken(grant);
 }
 
-/*
- * Checks a session request against the sessions and earlier session requests. Sets @wait if some
- * must end first.
- */
+/* Checks a request against the sessions and earlier requests. Sets @wait if some must end first. */
 static u32 check_others(struct dstb_session_request *session_request, struct dstb_arbiter *arb,
 			bool *wait, char *text)
 {
@@ -253,7 +243,7 @@ static u32 check_others(struct dstb_session_request *session_request, struct dst
 		if (dstb_session_request_is_from(session_request, &grant->ident, &grant->peer,
 						 grant->right) ||
 		    is_predecessor(grant, session_request)) {
-			/* A shared volume orders the writes that it has, and a read may hang. */
+			/* Don't wait: the volume orders received writes, and a read may hang. */
 			if (grant->held.role == DST_WIRE_FORWARD &&
 			    session_request->wanted.role == DST_WIRE_FORWARD &&
 			    arb->ops->is_closed(grant))
@@ -315,9 +305,8 @@ static void end_others(const struct dstb_session_request *session_request, struc
  * is validated, and has the chain of stacked volumes.
  *
  * Returns DST_WIRE_OK, DSTB_SESSION_REQUEST_WAIT, or the status of a refusal with its message in
- * @text (DST_WIRE_TEXT bytes). Unless the session request waits, the caller must call
- *		dstb_session_request_drop(), after it
- * has added the new session to the export.
+ * @text (DST_WIRE_TEXT bytes). Unless the request waits, the caller must call
+ * dstb_session_request_drop(), after it has added the new session to the export.
  */
 u32 dstb_session_request_decide(struct dstb_session_request *session_request,
 				struct dstb_arbiter *arb, const struct dst_wire_hello *hello,

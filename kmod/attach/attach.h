@@ -44,14 +44,14 @@ struct dstb_primary {
  * @ready_since: jiffies since which it could claim; 0 if it can't
  * @tries:	claims that have failed in a row
  * @error:	why the last one has failed
- * @wait_all_until: jiffies until which it waits for all nodes that answer, after such a failure; or
+ * @wait_all_until: jiffies until which it waits for all nodes that answer, after a failed claim; or
  *		0
  * @yields_to:	after a demote: it makes no claim while the latest record has this writer's term
- * @takes_back:	it does make one, if no successor has appeared in time
+ * @takes_back:	it claims despite @yields_to, if no successor has appeared in time
  * @stepped_down: it has stepped down for lack of nodes, so the other standbys go first
  * @fork:	see dstb_elect_standby()
  * @heard:	the DST_WIRE_NOTE_* that the nodes have reported
- * @notes:	its own
+ * @notes:	the DST_WIRE_NOTE_* that it sends
  * @routed:	jiffies at which its requests last had a route, or no primary was heard
  * @failures:	demotes in a row because a service had failed
  * @failed:	jiffies of the last one
@@ -97,9 +97,10 @@ struct dstb_standby {
  * @proxy:	the block device of a shared or raw volume
  * @reason:	why a standby could not take over, or empty
  * @since:	jiffies of the last change of its role, or of its connection if it is raw
- * @timeline:	that the users of a shared volume have seen, plus 1; or 0. Needs only @step_lock
+ * @timeline:	the one that the users of a shared volume have seen, plus 1; or 0. Needs only
+ *		@step_lock
  * @primary:	needs only @step_lock
- * @standby:	likewise, except for @standby.has_primary and @standby.notes
+ * @standby:	needs only @step_lock, except for @standby.has_primary and @standby.notes
  */
 struct dstb_attachment {
 	struct dstb_holder holder;
@@ -125,7 +126,7 @@ struct dstb_attachment {
 	struct dstb_standby standby;
 };
 
-/* So long may requests take to end before a hand-over. If they take longer, it is tried again. */
+/* The time that requests get to end before a hand-over. If they take longer, it is tried again. */
 #define DSTB_HAND_OVER_WAIT	(HZ / 2)
 
 static inline void dstb_attach_ask(struct dstb_attachment *att, enum dstb_request_bit request)

@@ -107,7 +107,7 @@ struct dstb_attachment *dstb_attach_new(struct net *net, const struct dstb_volum
 	if (uuid_is_null(&att->client.uuid))
 		uuid_gen(&att->client.uuid);
 	att->client.net = net;
-	att->client.failover_ms = raw ? 0 : DST_DISK_MIN_FAILOVER; /* its sessions only need one */
+	att->client.failover_ms = raw ? 0 : DST_DISK_MIN_FAILOVER; /* any value but 0 will do */
 	att->holder.client = &att->client;
 	att->holder.news = &att->news;
 	att->since = jiffies;

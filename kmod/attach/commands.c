@@ -86,8 +86,8 @@ static bool is_known(const struct dstb_volume_config *cfg, const struct dstb_nod
 }
 
 /*
- * A forced assembly asks only the given nodes. But this one must find the others when they return:
- * they could elect a second primary, or have one.
+ * A forced assembly asks only the given nodes. But this machine must find the others when they
+ * return: they could elect a second primary, or have one.
  */
 static void add_absent(const struct dstb_attachment *att, struct dstb_volume_config *cfg)
 {

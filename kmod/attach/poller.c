@@ -132,8 +132,8 @@ static void read_super(struct dstb_watched *w)
 }
 
 /*
- * That needs a session as a writer, for a moment. It ends like a claim that has failed, so that no
- * standby takes it for a primary.
+ * Stores the latest fork on a node of an earlier timeline. That needs a session as a writer, for a
+ * moment. The session ends like a claim that has failed, so that no standby takes it for a primary.
  */
 static void store_fork(struct dstb_watched *w, s64 silence)
 {

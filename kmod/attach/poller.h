@@ -59,7 +59,7 @@ struct dstb_poller {
 
 /* A primary sends a PING every second. One that is silent for so long is in trouble. */
 #define DSTB_QUIET_MS	2500U
-#define DSTB_READ_AGAIN	(10UL * HZ) /* each superblock */
+#define DSTB_READ_AGAIN	(10UL * HZ) /* the interval for reading each superblock */
 #define DSTB_OVERDUE	(DSTB_READ_AGAIN + 5 * HZ) /* a disk that was not read for so long hangs */
 #define DSTB_NO_ANSWER	(-1LL)	/* in place of a silence */
 

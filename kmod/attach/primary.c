@@ -71,7 +71,10 @@ static void open_device(struct dstb_attachment *att)
 	dstb_shared_open(att, att->primary.forward.bdev, att->primary.forward.timeline);
 }
 
-/* The operator has started a timeline on this machine, from disks that have all that it knows. */
+/*
+ * Lets the users of a shared device go on in a timeline that the operator has started on this
+ * machine, if that timeline includes the last record that they have seen.
+ */
 static void adopt_own_fork(struct dstb_attachment *att, struct dstb_node_set *set)
 {
 	const struct dstb_record *known = &att->super->label.record;
@@ -304,7 +307,7 @@ unsigned long dstb_primary_step(struct dstb_attachment *att)
 	bool hand_over = false;
 	const char *why;
 
-	/* A command stops the volume. That may wait for requests, which only this can end. */
+	/* A command stops the volume. It may wait for requests that only a forced stop can end. */
 	if (!percpu_ref_tryget_live(&vol->users)) {
 		long left = dstb_time_left(att->primary.contact +
 					   msecs_to_jiffies(vol->set.client.failover_ms));

@@ -2,8 +2,8 @@
 /*
  * The requests and the block device of a proxy.
  *
- * A request is repeated only on a route that began after the old one had given it back. The other
- * end sees to it that the first attempt can't land later (R6).
+ * A request is repeated only on a route that began after the old one had given it back. The target
+ * or the primary ensures that the first attempt can't land later (R6).
  */
 #include <linux/module.h>
 #include <linux/slab.h>

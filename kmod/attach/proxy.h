@@ -35,7 +35,7 @@ struct dstb_proxy_failure {
  * @disk:	the block device; NULL before dstb_proxy_add()
  * @ep:		the route to an export; closed while that is not the route
  * @bdev:	the route to a volume, or NULL
- * @arrivals:	of the writes to @bdev. Those of standbys take part
+ * @arrivals:	orders the writes to @bdev, together with those that standbys forward
  * @news:	completed when the route breaks
  * @pool:	of requests
  * @inflight:	a reference for each request on the route; live only while it is open
@@ -47,7 +47,7 @@ struct dstb_proxy_failure {
  * @needs_resume: the export has restarted, so another writer may have had it
  * @lost_writes: the export has lost its cache, and the operator has not confirmed that yet (R7)
  * @outages:	how often a raw volume has lost its export
- * @why:	why it has, or why there is none
+ * @why:	why it has lost the export, or why there is no route
  * @failed:	the last READ and the last WRITE that a route has failed
  * @held:	bios that wait for a route
  * @nr_held:	their number

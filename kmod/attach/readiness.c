@@ -2,7 +2,7 @@
 /*
  * Could a standby take over if the primary's machine failed now? Only the standby knows which nodes
  * it reaches, so it decides. It has no map, so the primary tells it whether other machines have all
- * data. Both speak through the PINGs of the targets.
+ * data. Both send notes in their PINGs, and the targets pass them on.
  */
 #include <linux/crc32c.h>
 #include <linux/inet.h>
@@ -339,7 +339,7 @@ static void track_primary(struct dstb_attachment *att, bool has_primary)
 	standby->error[0] = 0;
 	standby->tries = 0;
 	standby->stepped_down &= jiffies - att->since < ROUTE_TIME;
-	/* A pause was to let another machine claim the volume, and one has done so. */
+	/* End the pause between claims: it was to let another machine claim, and one has. */
 	if (!standby->has_primary && !is_penalized(standby))
 		standby->next_claim = jiffies;
 }
@@ -401,7 +401,7 @@ u16 dstb_primary_notes(struct dstb_node_set *set, enum dstb_others others)
 }
 
 /**
- * dstb_readiness_heard() - repeat the readiness of the standbys
+ * dstb_readiness_heard() - report what the standbys say about their readiness
  * @set:	the nodes of a volume that runs here
  *
  * Context: process.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The readiness on failover. Each standby makes it, and the primary repeats it.
+ * Whether a standby could take over. Each standby decides that, and the primary reports it.
  */
 #ifndef _DSTB_READINESS_H
 #define _DSTB_READINESS_H
@@ -19,7 +19,7 @@
  * @complete:	all nodes count
  * @own_index:	of a node of this machine in the record, or 0
  * @own_in_sync: that copy is in sync
- * @has_rival:	so is a copy on a machine other than this one and the primary
+ * @has_rival:	a copy on a machine other than this one and the primary is in sync
  */
 struct dstb_poll {
 	const struct dstb_label *readable[DSTB_MAX_NODES];

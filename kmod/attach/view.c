@@ -21,7 +21,10 @@ const struct dstb_super *dstb_view_super(const struct dstb_attachment *att, u32 
 	return memcmp(super->volume, &att->cfg->uuid, UUID_SIZE) ? NULL : super;
 }
 
-/* One hostile node must not change what a standby knows. So credible nodes must be that far. */
+/*
+ * One hostile node must not change what a standby knows. So trusted nodes must have reached
+ * generation @gen.
+ */
 static bool is_confirmed(const struct dstb_volume_config *cfg,
 			 const struct dstb_super *const *supers, struct dstb_gen gen)
 {
@@ -54,7 +57,10 @@ static bool is_left_behind(const struct dstb_attachment *att,
 	return credit >= DSTB_TRUSTED && !has_writer(att, i);
 }
 
-/* What a standby knows may never have been committed. But only most nodes can show that. */
+/*
+ * What a standby knows may never have been committed. But it goes back to an older record only if
+ * at least half of the nodes answer.
+ */
 static const struct dstb_super *find_latest(const struct dstb_attachment *att,
 					    const struct dstb_super *const *supers)
 {

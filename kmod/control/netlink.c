@@ -82,7 +82,11 @@ void dstb_nl_do_end(const struct genl_split_ops *ops, struct sk_buff *skb, struc
 
 	if (*text)
 		NL_SET_ERR_MSG_FMT(info->extack, "%.*s", NETLINK_MAX_FMTMSG_LEN - 1, text);
-	/* Netlink refuses an unknown attribute in the same way, but sends no such message. */
+	/*
+	 * Send the whole text if the ACK has no room for it, or if there is advice. Also send it
+	 * for a bad attribute: without it, the library would take the attribute for one that is
+	 * unknown here.
+	 */
 	if (strlen(text) >= NETLINK_MAX_FMTMSG_LEN ||
 	    (*text && (info->extack->bad_attr || msg_of(info)->advice)))
 		send_message(info, msg_of(info));

@@ -353,7 +353,7 @@ static enum dst_node_state recorded_state(const struct dstb_super *super, u32 i)
 						       DST_NODE_STATE_OUTDATED;
 }
 
-/* One node alone may know that a copy has missed writes. The operator must see that. */
+/* Uses the latest record of any node: a single node may know that a copy has missed writes. */
 static u32 latest_state(const struct dstb_attachment *att, u64 id)
 {
 	const struct dstb_super *latest = att->super, *super;

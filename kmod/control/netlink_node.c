@@ -235,7 +235,7 @@ static int run_job(struct genl_info *info,
 	refcount_set(&job->refs, 2);
 	job->change = change;
 	job->cmd = info->genlhdr->cmd;
-	/* For the other commands, info->attrs is too short for these indexes. */
+	/* Only a replace and a remove take these flags. */
 	job->effect.dry_run = !change && info->attrs[DST_A_VOLUME_DRY_RUN];
 	job->effect.accept_loss = !change && info->attrs[DST_A_VOLUME_ACCEPT_DATA_LOSS];
 	if (replace)
@@ -357,7 +357,7 @@ static enum dst_rejection rejection_of(const struct dstb_node *node)
 	return READ_ONCE(node->life->rejection);
 }
 
-/* A full node may also be unreachable, or have failed. Its reason says so then. Needs its lock. */
+/* Returns true if a full node is neither unreachable nor failed. Needs its lock. */
 static bool waits_for_room(const struct dstb_node *node)
 {
 	return dstb_node_is_full(node) && strstr(node->reason, DSTB_NO_SPACE) &&
@@ -400,7 +400,7 @@ static bool may_restore_lost(const struct dstb_node *node)
 	       DST_DISK_KEPT_CURRENT;
 }
 
-/* A failed read may be one bad sector. A heartbeat that is overdue shows as silence instead. */
+/* Only failed writes count. A failed read may be a single bad sector. */
 static bool is_failing(const struct dstb_node *node)
 {
 	return READ_ONCE(node->disk.failing) & BIT(WRITE);

@@ -70,7 +70,7 @@ static void put_sectors(struct listing *list, enum dst_range_kind kind,
 
 	while (!list->full && READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at)) {
 		first = dstb_sector_of(geo, at - base);
-		/* In a row, the next chunk of an extent is elsewhere in the volume. */
+		/* With several columns, the next chunk of an extent is elsewhere in the volume. */
 		for (nr = 1, at++; dstb_sector_of(geo, at - base) == first + nr; nr++, at++)
 			if (!dstb_lost_has(&wi->lost, at, 1))
 				break;
@@ -97,7 +97,7 @@ static void put_waiting(struct listing *list, struct dstb_volume *vol)
 	}
 }
 
-/* Lists the extents that were copied in doubt. */
+/* Lists the extents that may be wrong, because they were copied while their copies differed. */
 static void put_maybe_wrong(struct listing *list, struct dstb_node_set *set)
 {
 	const struct dstb_geometry *geo = &set->map.geo;

@@ -48,7 +48,6 @@ int dstb_netlink_settings(struct genl_info *info, bool shared, struct dstb_given
 
 	*settings = (struct dstb_given_settings) { DSTB_DEFAULT_SETTINGS };
 	for (i = 0; i < DST_NR_SETTINGS; i++) {
-		/* info->attrs ends with the last attribute that this command accepts. */
 		attr = nlmsg_find_attr(info->nlhdr, GENL_HDRLEN, attrs[i].attr);
 		if (!attr)
 			continue;

@@ -130,7 +130,10 @@ int dstb_netlink_put_survival(struct sk_buff *skb, const struct dstb_node_set *s
 	       nla_put_u32(skb, DST_A_VOLUME_SPARE_VOTES, dstb_core_spare_votes(set->core));
 }
 
-/* A node without a zone is in that of its machine. If that has none, a witness may be in any. */
+/*
+ * A node without a zone is in the zone of its machine. If no node of that machine has a zone or
+ * data, a witness counts as in every zone.
+ */
 static bool is_in_zone(const struct dstb_node_set *set, u32 i, u32 zone)
 {
 	const struct dstb_node *node = set->nodes[i];

@@ -283,7 +283,7 @@ static int make_volume(struct genl_info *info, bool assemble)
 		err = dstb_attach_make(genl_info_net(info), cfg, assemble, &vol, msg_of(info));
 	if (err == -ECANCELED && cfg->rescue.dry_run)
 		err = 0;
-	/* The reply has room for that. */
+	/* This can't fail, because the reply is still empty. */
 	if (!err && cfg->risk)
 		put_rescue(reply, &cfg->rescue);
 	dstb_netlink_reply_end(reply, info, err ?: vol ? put_made(reply, vol) : 0);
@@ -560,7 +560,10 @@ static int put_failures(struct sk_buff *skb, struct dstb_volume *vol, int rw, in
 	       dstb_netlink_put_bytes(skb, offset, dstb_failure_sector(&vol->set.map.geo, first));
 }
 
-/* Until the worker has read them after a start, doubts without a difference count as unreadable. */
+/*
+ * Returns the sectors of the suspect extents, which count as unreadable until their first
+ * verification after a start. Returns 0 if a scrub has found mismatches, which explain them.
+ */
 static u64 count_unverified(const struct dstb_volume *vol, const struct dstb_scrub_status *scrub)
 {
 	const struct dstb_sync *sync = vol->members.sync;

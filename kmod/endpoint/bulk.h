@@ -15,8 +15,8 @@ struct dstb_latency_timer;
 
 /**
  * struct dstb_bulk - the owner of bulk I/O
- * @is_urgent:	returns true if somebody waits for the owner. Its I/O is sent at once then.
- *		Who makes that true wakes dstb_endpoints.bulk_wait
+ * @is_urgent:	returns true if somebody waits for the owner. Its I/O is sent at once then. Whoever
+ *		makes it true must wake dstb_endpoints.bulk_wait
  */
 struct dstb_bulk {
 	bool (*is_urgent)(const struct dstb_bulk *bulk);
@@ -51,7 +51,7 @@ struct dstb_mean {
  * @in_flight:	bytes
  * @size:	the bytes that keep the link and the disk busy
  * @limit:	@size, or less for the sake of requests
- * @epoch:	in which @base_ns was measured
+ * @epoch:	the period of about 4 s in which @base_ns was measured
  * @base_ns:	the least mean latency of a round; 0: not known
  * @used_ns:	when a chunk last began or ended
  * @round:	latencies of the chunks
@@ -70,14 +70,14 @@ struct dstb_window {
 	u64 round_bytes;
 };
 
-/* Requests are compared only with their like: flushes, and short and long reads and writes. */
+/* Requests are compared only within a class: flushes, and short and long reads and writes. */
 #define DSTB_THROTTLE_CLASSES	5
 
 /**
  * struct dstb_throttle - the bulk I/O of an endpoint, and the requests that it may delay
- * @sample:	the latency timer whose result it waits for, or NULL. That owns the next five
- *		members
- * @jiffy:	in which it began. It takes at most one sample in a jiffy
+ * @sample:	the latency timer whose result the throttle waits for, or NULL. That timer owns the
+ *		next five members
+ * @jiffy:	in which the last sample began. There is at most one in a jiffy
  * @quiet:	the machine had no bulk I/O then
  * @least:	the least latency of recent reads and writes: a round trip, and the disk
  * @least_ns:	its value; 0: not known

@@ -4,9 +4,9 @@
  * Then it pays to give the disk more work, and save a round trip.
  *
  * While a volume gets a flush after every few writes, a distant endpoint gets these writes with
- * FUA. So the flush has nothing to send there. Each flush allows as many of them as take the disk
- * one round trip. If more come, they go to the cache, and the flushes must show again that they are
- * frequent.
+ * FUA. So the flush has nothing to send there. Each flush allows as many FUA writes as the disk can
+ * do in one round trip. Further writes go to the cache. FUA is then used again only after FREQUENT
+ * flushes have come in time.
  */
 #include "endpoint/endpoint.h"
 

@@ -50,10 +50,10 @@ struct dstb_location {
 enum dstb_open_mode {
 	DSTB_OPEN_INSPECT,	/* as a reader, which disturbs no writer */
 	DSTB_OPEN_IF_FREE,	/* in the role of the volume */
-	DSTB_OPEN_IF_OLDER,	/* likewise; end the session of an earlier writer of it */
-	DSTB_OPEN_TAKEOVER,	/* likewise; end the session of any writer */
-	DSTB_OPEN_IF_SILENT,	/* likewise; only if all writers have been silent for long enough */
-	DSTB_OPEN_IF_LAST,	/* likewise; only if no other writer has had it meanwhile */
+	DSTB_OPEN_IF_OLDER,	/* the same; ends the session of an earlier term */
+	DSTB_OPEN_TAKEOVER,	/* the same; ends the session of any writer */
+	DSTB_OPEN_IF_SILENT,	/* the same; only if all writers were silent for long enough */
+	DSTB_OPEN_IF_LAST,	/* the same; only if no other writer has had it meanwhile */
 };
 
 /* What the endpoints of a group are for. */
@@ -100,7 +100,7 @@ struct dstb_needs {
  * struct dstb_owner_ops - what an endpoint tells and asks its owner
  * @session:	events of a session. A local export calls them, too, and all kinds call its requeue
  * @tracker:	for local disks that hang
- * @hung:	the legs of a local disk are about to be abandoned. Process context. Optional
+ * @hung:	the legs of a local disk are about to time out. Process context. Optional
  * @lets_start:	returns true if a leg of a node may use the session that is open now. Under RCU
  * @rate:	returns DSTB_SAMPLE_* for an internal leg of a node. Any context
  */
@@ -223,14 +223,14 @@ struct dstb_endpoint_disk {
 /**
  * struct dstb_endpoint_local - a disk or an export of this kernel
  * @dev:	the device number, for a reopen. Since Linux 7.0, kernel threads can't look up paths
- * @holder:	identifies the exclusive claim on the disk; points to nothing
+ * @holder:	the holder for the exclusive open of the disk; points to nothing
  * @file:	the open disk; NULL for a local export
  * @bdev:	the disk; NULL while the endpoint is closed
  * @link:	shows @bdev below the volume in sysfs
- * @tracker:	the I/O that can be abandoned, or NULL; freed after an RCU grace period
- * @silent_since: jiffies since which it had been silent when its I/O was abandoned
+ * @tracker:	the I/O that can time out, or NULL; freed after an RCU grace period
+ * @silent_since: jiffies since which it had been silent when its I/O timed out
  * @attached:	the session with a local export
- * @holes:	those of that export, or NULL
+ * @holes:	the unwritten ranges of that export, or NULL
  * @ended:	the local export has ended that session
  * @unzeroed:	legs whose WRITE_ZEROES has failed. Under the lock of the endpoint
  * @zero_work:	sends @unzeroed again, as writes
@@ -274,7 +274,7 @@ struct dstb_progress {
  * @leg:	the leg that is being timed, or NULL. Its submitter owns the other members
  * @jiffy:	in which it began
  * @began_ns:	when it began, or 0. Read anywhere
- * @counts:	it counts for the next members. A read never does: see struct dstb_read_timing
+ * @counts:	the leg counts for the next members. A read never does: see struct dstb_read_timing
  * @last_ns:	the time that limits the next sample: without_outlier()
  * @mean_ns:	the moving average. A single slow leg does not count
  * @user_wait_ns: the longest sample that a user has waited for. dstb_endpoint_take_delay() clears
@@ -307,7 +307,7 @@ struct dstb_read_timing {
  * @last_ns:	what the last flush or write with FUA has taken, with its round trip
  * @durable_ns:	the shorter one of the last two
  * @left:	writes that may come before the next flush of the volume
- * @in_time:	how many flushes in a row have come while some were left
+ * @in_time:	how many consecutive flushes have come before @left ran out
  */
 struct dstb_distance {
 	u64 last_ns;
@@ -321,9 +321,9 @@ struct dstb_distance {
  * @latency_timers: by REQ_OP_READ, REQ_OP_WRITE and REQ_OP_FLUSH
  * @sectors:	length of the last write of the volume that was timed
  * @written:	jiffies at which that write began
- * @streamed:	jiffies at which it last took a stream of writes
+ * @streamed:	jiffies at which the disk was last busy with a stream of writes
  * @reads:	the samples of its reads
- * @best_trip_ns: its shortest round trip, which slowly forgets; or 0. Also set by a new session
+ * @best_trip_ns: its shortest round trip, in which old values fade; or 0. Also set by a new session
  * @distance:	how far away it is
  */
 struct dstb_endpoint_timing {
@@ -345,7 +345,7 @@ struct dstb_endpoint_timing {
  * @in_service:	the owner lets all legs start, and does not wait for it to be idle. Read anywhere
  * @recalled:	its target has asked for the end of this session. The owner notes that
  * @hurry:	see struct dstb_session_config
- * @patient:	likewise. The watch sets it
+ * @patient:	see struct dstb_session_config. The watch sets it
  * @number:	messages call it the node with this number
  * @mode:	how it was last opened
  * @lock:	protects @parked and local.unzeroed; irq-safe, nests inside the locks of the owner

@@ -8,7 +8,7 @@
 #include "endpoint/endpoint.h"
 #include "target/target.h"
 
-/* A PING that came after the end of its session would count that standby for ever. */
+/* Keeps ping() from running after the end of its session, which would count a standby for ever. */
 static DEFINE_SPINLOCK(ping_lock);
 
 static const char *export_name(const struct dstb_endpoint *ep)
@@ -101,7 +101,10 @@ int dstb_endpoint_enter_export(struct dstb_endpoint *ep, struct dstb_export *exp
 	err = attach(ep, exp, errmsg);
 	if (err)
 		return err;
-	/* This is no restart. But a loss of the cache that is not noticed yet must still show. */
+	/*
+	 * The export has a new instance number, but the disk has not restarted. Adjust the known
+	 * number, so that only a loss of the cache that is not noticed yet still shows.
+	 */
 	if (ep->disk.instance)
 		WRITE_ONCE(ep->disk.instance,
 			   ep->disk.instance - exp->bdev->bd_disk->diskseq + exp->instance);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The block layer can't cancel a bio. So each leg of a mirror on a local disk has a bio that can
- * outlive it. If the disk hangs, that bio is abandoned, and its pages must stay valid:
+ * outlive it. If the disk hangs, that bio times out: its leg goes on without it. Its pages must
+ * stay valid:
  *
  * - A write has its own list of pages, and takes references on them. Their owner may fill them with
  *   other data before the disk reads them. So a copy of the true data is written afterwards.
@@ -13,7 +14,7 @@
  * - A dead volume can't record that the disk is outdated. So a write of an application keeps
  *   waiting too, and its pages stay as they are. Its request ends, so that the volume can stop.
  *
- * The disk stays open until it has ended all abandoned bios, and no node may use it before (R6).
+ * The disk stays open until it has ended all timed-out bios, and no node may use it before (R6).
  */
 #include <linux/llist.h>
 #include <linux/module.h>
@@ -34,7 +35,7 @@
 struct cpu_bios {
 	struct llist_head idle;
 	spinlock_t idle_lock;		/* serializes taking from idle */
-	spinlock_t lock;		/* protects all, nr_pooled, and abandoning; irq-safe */
+	spinlock_t lock;		/* protects all, nr_pooled, and timeouts; irq-safe */
 	struct list_head all;
 	u32 nr_pooled;
 } ____cacheline_aligned_in_smp;
@@ -48,7 +49,7 @@ struct dstb_tracker {
 	struct dstb_workers *workers;	/* of the volume that has opened it */
 	const struct dstb_tracker_ops *ops;
 	dstb_tracker_end_fn *end;
-	refcount_t refs;		/* one until it is closed, one for each abandoned bio */
+	refcount_t refs;		/* one until it is closed, one for each timed-out bio */
 	struct block_device *bdev;	/* open until release() */
 	dev_t dev;
 	struct list_head closed;	/* in closed_disks */
@@ -62,10 +63,10 @@ struct tracked {
 	struct list_head list;
 	struct llist_node idle;
 	struct cpu_bios *cpu_bios;
-	struct dstb_leg *leg;	/* NULL if idle or abandoned; xchg() decides who ends it */
-	struct bio *retry;	/* the read of an application, once abandoned */
+	struct dstb_leg *leg;	/* NULL if idle or timed out; xchg() decides who ends it */
+	struct bio *retry;	/* the read of an application, once timed out */
 	struct bio *lender;	/* the write of an application that must not end before this one */
-	struct tracked *redo;	/* follows an abandoned write, with a copy of its data */
+	struct tracked *redo;	/* follows a timed-out write, with a copy of its data */
 	unsigned long sent;	/* jiffies */
 	u32 queued;		/* for submit_work; xchg() decides whether the disk gets it */
 	u32 nr_vecs;
@@ -165,7 +166,7 @@ static void queue_io(struct dstb_tracker *tracker, struct tracked *io)
 	queue_work(tracker->workers->io, &tracker->submit_work);
 }
 
-/* Ends an abandoned bio. Returns its leg instead, if time_out_one() has put that back. */
+/* Ends a timed-out bio. Returns its leg instead, if time_out_one() has put that back. */
 static noinline struct dstb_leg *end_timed_out(struct dstb_tracker *tracker, struct tracked *io)
 {
 	struct dstb_leg *leg;
@@ -311,7 +312,8 @@ static void submit_work_fn(struct work_struct *work)
  * volume, and the submitter of a write would hold back its legs for other disks. So a write needs
  * REQ_NOWAIT, and starts again in a worker if it would have to wait. The writeback throttle ignores
  * that flag, and md takes it for a disk error. So throttled writes, and writes to any disk without
- * blk-mq, always go to submit_work. So do hedged reads, whose reader must not wait for this disk.
+ * blk-mq, always go to submit_work. Hedged reads go there too, because their reader must not wait
+ * for this disk.
  */
 static bool may_submit_here(struct bio *bio, bool scratch)
 {
@@ -348,7 +350,7 @@ static __always_inline void track(struct dstb_tracker *tracker, struct bio *bio,
 	smp_store_release(&io->leg, leg); /* after the vectors: pairs with time_out_one() */
 }
 
-/* Sends @bio to the disk. @leg ends with it, unless it is abandoned. May sleep as submit_bio(). */
+/* Sends @bio to the disk. @leg ends with it, unless it times out. May sleep as submit_bio(). */
 void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg)
 {
 	track(tracker, bio, leg);
@@ -358,7 +360,7 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 		queue_io(tracker, container_of(bio, struct tracked, bio));
 }
 
-/* The same with dstb_thin_submit(). If holes have @absorbed the bio, it only ends. */
+/* Like dstb_tracker_submit(), for a thin disk. A bio that is @absorbed by holes ends at once. */
 void dstb_tracker_submit_thin(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg,
 			      bool absorbed)
 {
@@ -369,7 +371,7 @@ void dstb_tracker_submit_thin(struct dstb_tracker *tracker, struct bio *bio, str
 		dstb_thin_submit(&tracker->thin, bio);
 }
 
-/* Adds the bios that are in flight, and not abandoned, to @oldest. Process context. */
+/* Adds the bios that are in flight, and not timed out, to @oldest. Process context. */
 void dstb_tracker_oldest(struct dstb_tracker *tracker, struct dstb_oldest *oldest)
 {
 	const struct tracked *io;
@@ -387,9 +389,10 @@ void dstb_tracker_oldest(struct dstb_tracker *tracker, struct dstb_oldest *oldes
 }
 
 /*
- * Returns true if a leg stays with a disk that may return in sync. The pages of a write could
- * change once it has ended. A read would lose its error, and could go to this disk forever.
- * A backlog has pages of its own. No map names what an abandoned move or first write has written.
+ * Returns true if a leg can time out only when its disk is outdated. The pages of a write could
+ * change once it has ended. A read would lose its error, and could go to this disk forever. Some
+ * internal I/O is exempt: a backlog has pages of its own, and no map names the slots that a
+ * cancelled move or first write has written.
  */
 static bool needs_outdated(const struct tracked *io, const struct dstb_request *req)
 {
@@ -398,7 +401,7 @@ static bool needs_outdated(const struct tracked *io, const struct dstb_request *
 	return req->op == REQ_OP_READ || (io->nr_vecs && req->data == req->bio);
 }
 
-/* Prepares the second write of a leg, which is abandoned from its start. False without memory. */
+/* Prepares the bio that repeats a timed-out write. It has no leg. Returns false without memory. */
 static bool add_redo(struct dstb_tracker *tracker, struct tracked *io, const struct dstb_leg *leg)
 {
 	u32 nr_vecs = PFN_UP(leg->req->data->bi_iter.bi_size);
@@ -440,7 +443,7 @@ static int release_leg(struct dstb_tracker *tracker, struct tracked *io, const s
 	return 0;
 }
 
-/* Takes the leg from a bio, and adds it to @legs. Needs the lock of its shelf. Returns an errno. */
+/* Takes the leg from a bio, and adds it to @legs. Needs io->cpu_bios->lock. Returns an errno. */
 static int time_out_one(struct dstb_tracker *tracker, struct tracked *io, bool outdated,
 			struct list_head *legs)
 {
@@ -505,7 +508,7 @@ void dstb_tracker_time_out(struct dstb_tracker *tracker, bool outdated)
 		tracker->ops->requeue(leg);
 }
 
-/* Returns true if a disk was closed, and still has abandoned bios. May sleep. */
+/* Returns true if a disk was closed, and still has timed-out bios. May sleep. */
 bool dstb_disk_hangs(dev_t dev)
 {
 	const struct dstb_tracker *tracker;
@@ -575,7 +578,7 @@ struct dstb_tracker *dstb_tracker_open(struct block_device *bdev, struct dstb_wo
 }
 
 /*
- * Closes a disk without legs by calling @release: now, or when it has ended its abandoned bios.
+ * Closes a disk without legs by calling @release: now, or when it has ended its timed-out bios.
  * @tracker may be NULL. May sleep.
  */
 void dstb_tracker_close(struct dstb_tracker *tracker, void (*release)(void *arg), void *arg)

@@ -13,7 +13,7 @@ struct dstb_workers;
 typedef void dstb_tracker_end_fn(struct dstb_leg *leg, enum req_op op, blk_status_t status);
 
 /**
- * struct dstb_tracker_ops - takes over abandoned I/O; all are called in any context
+ * struct dstb_tracker_ops - takes over timed-out I/O; all are called in any context
  * @requeue:	gets a leg back
  * @detach:	frees the request of a read without ending its bio
  * @resubmit:	gets that bio once the disk has ended the read. The volume may have stopped

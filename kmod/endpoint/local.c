@@ -129,8 +129,8 @@ void dstb_bdev_abort(struct dstb_endpoint *ep, const char *why, bool outdated)
 }
 
 /*
- * Stops new legs, and sleeps until the disk has none. The module's own I/O is abandoned after a
- * while. For the rest, only the timeouts of the disk limit the wait.
+ * Stops new legs, and sleeps until the disk has none. The module's own I/O times out after a while.
+ * For the rest, only the timeouts of the disk limit the wait.
  */
 void dstb_bdev_drain(struct dstb_endpoint *ep)
 {
@@ -157,7 +157,10 @@ static void local_close(struct dstb_endpoint *ep)
 	dstb_tracker_close(xchg(&ep->local.tracker, NULL), release_file, file);
 }
 
-/* Only a write shows whether the disk is at fault. The leg stays in flight meanwhile. */
+/*
+ * Repeats a failed WRITE_ZEROES as a write: only that shows whether the disk is faulty. The leg
+ * stays in flight meanwhile.
+ */
 static noinline void zero_again(struct dstb_leg *leg, blk_status_t status)
 {
 	struct dstb_endpoint *ep = leg->ep;
@@ -182,7 +185,7 @@ static void end_leg(struct dstb_leg *leg, enum req_op op, blk_status_t status)
 	dstb_leg_end(leg, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
 }
 
-/* Makes it possible to abandon I/O on a disk that has just been opened. May sleep. */
+/* Makes it possible to time out I/O on a disk that has just been opened. May sleep. */
 void dstb_bdev_track(struct dstb_endpoint *ep)
 {
 	ep->local.dev = ep->local.bdev->bd_dev;
@@ -239,7 +242,7 @@ static int check_bdev(const struct dstb_endpoint *ep, const struct dstb_needs *n
 	return dstb_error(errmsg, -EMEDIUMTYPE, "%s %s", ep->at.path, why);
 }
 
-/* A disk that an earlier endpoint has left with abandoned I/O is faulty, not in use. */
+/* A disk that an earlier endpoint has left with timed-out I/O is faulty, not in use. */
 static int check_hangs(const struct dstb_endpoint *ep, dev_t dev, struct dstb_errmsg *errmsg)
 {
 	if (!dstb_disk_hangs(dev))
@@ -271,7 +274,7 @@ static int local_open(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 	struct file *file;
 	int err = 0;
 
-	/* The disk is the exclusive holder, so other disks of the volume are kept out too. */
+	/* Each endpoint has its own holder, which also keeps other endpoints of the volume out. */
 	if (ep->local.dev) {
 		err = same_twice(ep, ep->local.dev, errmsg) ?:
 		      check_hangs(ep, ep->local.dev, errmsg);

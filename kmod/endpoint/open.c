@@ -47,8 +47,9 @@ static const struct dstb_endpoint_ops *ops_of(const struct dstb_location *at)
 }
 
 /*
- * A claim on a disk can outlast its endpoint: the disk hangs, or an export has taken it over. So
- * the holder is not the address of the endpoint, but a new odd number, which no object has.
+ * The exclusive open of a disk can outlast its endpoint: the disk hangs, or an export has taken it
+ * over. So the holder is not the address of the endpoint, but a new odd number, which no object
+ * has.
  */
 static void *new_holder(void)
 {

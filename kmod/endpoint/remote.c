@@ -329,7 +329,7 @@ static void remote_report(const struct dstb_endpoint *ep, bool ask, struct dstb_
 
 	if (!session || READ_ONCE(session->broken))
 		return;
-	/* A torn report only starts a claim, or delays one. */
+	/* A torn report is harmless: a claim is only tried too early, or delayed. */
 	*report = data_race(session->report);
 	if (ask)
 		dstb_session_ask(session);

@@ -37,7 +37,7 @@
 #define BUSY_NS		(2ULL * NSEC_PER_SEC)	/* for so long after a request, the rate applies */
 #define SLACK_NS	(50ULL * NSEC_PER_USEC)	/* a turn may begin so much later */
 #define EPOCH_SHIFT	32			/* of nanoseconds: about 4 s */
-#define LEAST_SPAN	(8 * HZ)		/* the least latency is that of so long */
+#define LEAST_SPAN	(8 * HZ)		/* the least latency is kept for so long */
 
 /**
  * struct dstb_machine - what the endpoints on one machine share
@@ -131,7 +131,7 @@ static void become_busy(struct dstb_machine *machine, u64 now)
 	machine->round = (struct dstb_mean) { .since_ns = now };
 }
 
-/* Follows a leg that @watch has begun to time, unless it follows another one. Any context. */
+/* Takes the leg that @watch times as the sample, unless there is one already. Any context. */
 void dstb_throttle_sample_begins(const struct dstb_leg *leg, const struct dstb_latency_timer *watch)
 {
 	struct dstb_throttle *throttle = &leg->ep->throttle;
@@ -175,7 +175,9 @@ static void assess(const struct dstb_throttle *throttle, u64 ratio, u64 now)
 	spin_unlock_irqrestore(&machine->lock, flags);
 }
 
-/* The route may become longer, so old latencies expire. The holds keep queues out of the rest. */
+/*
+ * The route may become longer, so old latencies expire. hold() lets the queues drain for new ones.
+ */
 static void note_least(struct dstb_throttle *throttle, u32 ns)
 {
 	WRITE_ONCE(throttle->least_ns, throttle->least_ns ?
@@ -200,7 +202,7 @@ static void measure(struct dstb_throttle *throttle, const struct dstb_request *r
 		assess(throttle, div64_u64(took * ONE, usual), now);
 }
 
-/* The leg that it follows has ended after @ns. @too_fast: DSTB_SAMPLE_TOO_FAST. Any context. */
+/* The sampled leg has ended after @ns. @too_fast: DSTB_SAMPLE_TOO_FAST. Any context. */
 void dstb_throttle_sample_ended(const struct dstb_leg *leg, blk_status_t status, u64 ns,
 				bool too_fast)
 {
@@ -495,7 +497,7 @@ void dstb_throttle_locate(struct dstb_endpoint *ep)
 	memset(ep->throttle.usual_ns, 0, sizeof(ep->throttle.usual_ns));
 }
 
-/* Prepares the pace of a new endpoint, which has its configuration. */
+/* Prepares the throttle of a new endpoint, which has its configuration. */
 void dstb_throttle_init(struct dstb_endpoint *ep)
 {
 	u32 i;

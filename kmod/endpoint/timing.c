@@ -10,7 +10,10 @@
 #define STREAM_NS	32			/* a stream takes less for each byte */
 #define WRITING		(10 * HZ)		/* data is being written, if it was so recently */
 
-/* Only this disk gets the long writes of its resync. And a backlog takes no time. */
+/*
+ * Returns true if a leg is comparable with those of other disks. The long writes of a resync are
+ * not, because only this disk gets them. Neither are writes that end at once in a backlog.
+ */
 static bool shows_write_latency(const struct dstb_request *req, bool queued)
 {
 	if (req->op == REQ_OP_READ)
@@ -30,7 +33,7 @@ void dstb_latency_timer_start(const struct dstb_leg *leg, bool queued)
 
 	if (!counts && !throttles)
 		return;
-	/* Data follows its bit, often in the same jiffy, and must be timed too. */
+	/* Data often follows the write of its bitmap bit in the same jiffy. Time it too. */
 	if (queued || !req->internal || !(req->opf & REQ_FUA))
 		WRITE_ONCE(watch->jiffy, jiffies);
 	if (counts && !req->internal && req->op == REQ_OP_WRITE) {
@@ -73,7 +76,8 @@ void dstb_endpoint_set_write_latency(struct dstb_endpoint *ep, u64 ns)
 
 /*
  * Returns the shorter of @took and the sample before it, so that a single slow leg does not count.
- * A disk may be fast only for metadata. So that excuses no write while data is being written.
+ * A disk may be fast only for metadata. So while data is being written, a fast internal leg does
+ * not count as the sample before.
  */
 static u64 without_outlier(const struct dstb_leg *leg, u64 took)
 {
@@ -128,7 +132,7 @@ static u64 take_delay(struct dstb_latency_timer *watch, bool running)
 }
 
 /**
- * dstb_endpoint_take_delay() - ask how much of its latency writes have felt since the last call
+ * dstb_endpoint_take_delay() - get the delay that a disk has caused writes since the last call
  * @ep:		the endpoint
  * @waits:	a request waits for it now. So the legs that are still being timed count, too
  *

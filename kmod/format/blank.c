@@ -74,7 +74,7 @@ int dstb_check_blank(const struct dstb_reader *reader, u64 size, u64 *sector)
 	u64 start = DST_DISK_LARGE_META_SECTORS, tail = size - DST_DISK_TAIL_SECTORS;
 	u32 extents = DST_DISK_LARGE_EXTENTS;
 
-	/* A disk that is not much larger than a metadata area has hardly had one. */
+	/* Skip metadata areas above a 16th of the disk: it is unlikely to have had one so large. */
 	for (; extents <= DST_DISK_MAX_EXTENTS && 16 * start <= size; extents *= 2) {
 		err = err ?: blank_range(reader, start, BLANK_SECTORS, sector);
 		start *= 2;

@@ -355,7 +355,7 @@ const char *dstb_wire_check_auth(const struct dstb_wire_msg *msg, const struct d
 	return NULL;
 }
 
-/* Likewise for the header of the answer to an AUTH. */
+/* Checks the header of the answer to an AUTH. Returns NULL, or a description of the error. */
 const char *dstb_wire_check_challenge(const struct dstb_wire_msg *msg)
 {
 	return msg->op == DST_WIRE_CHALLENGE &&

@@ -50,7 +50,7 @@ enum dstb_tconn_state {
 	DSTB_TCONN_TLS_FAILED,	/* it counts as a handshake until its next tick */
 	DSTB_TCONN_AUTH,	/* a worker handles AUTH; then HELLO again */
 	DSTB_TCONN_DECIDING,	/* a worker handles HELLO */
-	DSTB_TCONN_PARKED,	/* its claim waits until other sessions have ended */
+	DSTB_TCONN_PARKED,	/* its request waits until other sessions have ended */
 	DSTB_TCONN_LIVE,
 };
 

@@ -131,8 +131,8 @@ void dstb_flush_done(struct dstb_io *io)
 }
 
 /*
- * The writes to a disk that was opened without a cache were not all counted, if it has one by now.
- * A backlog needs each flush for its order.
+ * Never true for a disk that was opened without a cache: it may have one by now, and not all its
+ * writes were counted. Nor for a write-behind node: its backlog needs each flush for its order.
  */
 static bool has_nothing_to_flush(const struct dstb_node *node)
 {

@@ -2,8 +2,8 @@
 /*
  * Reads with several copies, and the extra reads that keep them fast: hedges and samples.
  *
- * No disk can take a read back. So each read that may be left behind is an attempt: a request with
- * one leg and scratch pages. An attempt never waits for a lost node, and is never repeated.
+ * A read can't be cancelled. So each read that may be left behind is an attempt: a request with one
+ * leg and scratch pages. An attempt never waits for a lost node, and is never repeated.
  *
  * - A hedged read is a race of attempts. Another one starts whenever the last one is late or fails.
  *   The first good one is copied to the reader. If none is good, the read goes on as usual.
@@ -127,8 +127,8 @@ static void attempt_free(struct dstb_io *io)
 /* ---- samples ---- */
 
 /*
- * A worker starts it, because a slow disk may make its submitter wait. Nobody uses its data,
- * so it passes no extent lock, and its extent may move meanwhile.
+ * A worker starts it, because a slow disk may make its submitter wait. Nobody uses its data, so it
+ * takes no extent lock, and its extent may move meanwhile.
  */
 static void sample(const struct dstb_leg *leg)
 {
@@ -163,7 +163,7 @@ static noinline void sample_others(struct dstb_io *io, const struct dstb_leg *ch
 
 /* ---- races ---- */
 
-/* Only the error of a disk counts. The other legs are tried again, and may then wait. */
+/* No attempt has succeeded. Each leg without a disk error is tried again, and may then wait. */
 static void race_lose(struct dstb_io *read)
 {
 	u32 i;
@@ -316,7 +316,10 @@ void dstb_attempt_done(struct dstb_io *io)
 	race_put(race);
 }
 
-/* Returns true if a read was late a short while ago, and counts this one. Some may not count. */
+/*
+ * Returns true if a read was late a short while ago, and charges this read to hedge_credit. Without
+ * a lock, a charge may get lost.
+ */
 static bool take_credit(struct dstb_io *io)
 {
 	int credit = READ_ONCE(io->path->hedge_credit);

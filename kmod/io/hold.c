@@ -46,9 +46,8 @@ static bool try_hold(struct dstb_io_path *path, struct bio *bio, enum dstb_permi
 }
 
 /*
- * Holds a bio until the lease is back, the pause ends, or the extent lock of @extent opens. With
- * @copies, until that extent has enough of them. Fails it if it may not wait. Drops its inflight
- *		reference.
+ * Holds a bio until the lease is back, the pause ends, or @extent is unlocked. With @copies, until
+ * that extent has enough copies. Fails the bio if it may not wait. Drops its inflight reference.
  */
 void dstb_io_hold(struct dstb_io_path *path, struct bio *bio, u32 extent, bool copies)
 {
@@ -85,7 +84,7 @@ void dstb_io_hold_flush(struct dstb_io *io)
 		percpu_ref_put(&path->inflight);
 }
 
-/* Likewise for a request that waits for shards. */
+/* As dstb_io_hold_flush(), for a request that waits for shards. */
 void dstb_io_hold_request(struct dstb_io *io)
 {
 	struct dstb_io_path *path = io->path;

@@ -39,7 +39,7 @@ struct dstb_io_path;
 /**
  * struct dstb_io_coding - serves the written subextents of a volume with parity. Process context
  * @cut:	returns how many of the first @nr_sectors of a bio one request can have
- * @start:	takes that request, which has passed its extent lock
+ * @start:	takes that request, which holds its extent lock shared
  */
 struct dstb_io_coding {
 	u32 (*cut)(const struct dstb_io_path *path, const struct bio *bio, u64 address,
@@ -129,7 +129,7 @@ struct dstb_io {
 	struct dstb_request req;	/* the part that nodes see */
 	struct dstb_io_path *path;
 	u64 address;			/* of its first sector */
-	u32 extent; /* whose extent lock it has passed; DSTB_NO_EXTENT if none */
+	u32 extent; /* whose extent lock it holds shared; DSTB_NO_EXTENT if none */
 	u32 suspect;			/* with parity: the holders that have failed this read */
 	unsigned long start_time;	/* for I/O accounting; 0 if that is off */
 	u64 started_ns;			/* for the meter; 0 if that is off */
@@ -145,7 +145,7 @@ struct dstb_io {
 	atomic_t refused;		/* legs that a healthy node rejected: is_refusal() */
 	blk_status_t status;		/* the last error */
 	u16 ioprio;			/* of a read, for its attempts */
-	struct dstb_race *race;		/* of a hedged read and its attempts */
+	struct dstb_race *race;		/* links a hedged read and its attempts */
 	struct work_struct work;	/* calls @later in process context */
 	void (*later)(struct dstb_io *io);
 	struct dstb_leg legs[];		/* one for each copy; in a flush, for each data node */

@@ -8,7 +8,7 @@
 #include "lib/trace.h"
 #include "node/account.h"
 
-#define HEDGED_READS	4096	/* after a late one */
+#define HEDGED_READS	4096	/* reads that are hedged after a late one */
 
 /*
  * Returns true if the node was lost after the read chose it. It may have returned without the data

@@ -136,7 +136,10 @@ static noinline void read_failed(struct dstb_io *io)
 		return;
 	}
 	dstb_failures_add(&wi->failures[READ], io->address, io->req.nr_sectors);
-	/* With one copy, no repair has done that. The worker comes when the failure is due. */
+	/*
+	 * With several copies, the repair marks the extent as suspect. With one copy it is marked
+	 * here, and the watch wakes the worker when the failed read is due for a recheck.
+	 */
 	if (io->req.nr_legs == 1)
 		dstb_suspect_mark(wi, io->address >> wi->set->map.geo.shift);
 	read_end(io, io->status);

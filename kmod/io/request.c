@@ -45,7 +45,7 @@ static __always_inline void end_bio(struct dstb_io *io, blk_status_t status)
 	bio_endio(bio);
 }
 
-/* Ends the bio of a request that lasts longer. Any context. */
+/* Ends the bio of a request, but does not free the request. Any context. */
 void dstb_io_end_bio(struct dstb_io *io, blk_status_t status)
 {
 	end_bio(io, status);
@@ -177,7 +177,10 @@ static bool may_repair(const struct dstb_leg *leg)
 	       (io->whole.bi_size || io->path->repair(leg->node, io->address, io->req.nr_sectors));
 }
 
-/* Returns true for a write to a part of a thin chunk. A resync writes all: dstb_node_chunk(). */
+/*
+ * Returns true for a write to a part of a thin chunk. It may fail because the disk can't read the
+ * rest. A resync writes whole chunks, and so repairs that: dstb_node_chunk().
+ */
 static bool may_have_read(const struct dstb_leg *leg)
 {
 	u32 chunk = dstb_node_chunk(leg->node);

@@ -21,7 +21,7 @@
 #define POOL_MIN	64	/* requests in reserve */
 #define MAX_WORKERS	16	/* a burst of requests must not start a thread for each */
 #define MAX_ERASING	1024	/* discards and writes of zeroes in flight */
-#define MAX_WANTED	(SZ_64M >> SECTOR_SHIFT)	/* of a bio, are zeroed at a time */
+#define MAX_WANTED	(SZ_64M >> SECTOR_SHIFT)	/* most of a bio to zero at a time */
 #define CACHE_BYTES	struct_size_t(struct dstb_io, legs, 4)
 
 static_assert(DSTB_GRANULE <= DSTB_MIN_ZEROES);
@@ -128,7 +128,7 @@ static struct dstb_io *erase_alloc(struct dstb_io_path *path, struct bio *bio)
  * struct fragment - the start of a bio, as far as one request serves it
  * @address:	of its first sector
  * @nr_sectors:	its length
- * @extent:	whose extent lock it has passed, or DSTB_NO_EXTENT
+ * @extent:	whose extent lock it holds shared, or DSTB_NO_EXTENT
  * @entry:	of that extent; NULL if no disk gets the request
  * @nr_legs:	the holders in @entry
  */
@@ -209,7 +209,8 @@ static bool needs_slots(const struct dstb_io_path *path, const struct bio *bio)
 }
 
 /*
- * Asks for all unwritten subextents of a bio that must wait, so that they share a commit. -EAGAIN.
+ * Asks for all unwritten subextents of a bio that must wait, so that they share a commit. Returns
+ * -EAGAIN.
  */
 static noinline int want_subextents(struct dstb_io_path *path, const struct bio *bio)
 {
@@ -235,7 +236,7 @@ static noinline int want_subextents(struct dstb_io_path *path, const struct bio 
 	return -EAGAIN;
 }
 
-/* Leaves the extent lock of an extent whose holders can't serve a request now. Returns -EBUSY. */
+/* Releases the lock of an extent whose holders can't serve a request now. Returns -EBUSY. */
 static noinline int wait_for_copies(struct dstb_io_path *path, u32 extent)
 {
 	dstb_extent_unlock_shared(&path->wi->locks, extent);

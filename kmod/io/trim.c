@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A discard makes the subextents unwritten that it covers. It closes their extent locks and waits.
- * moves/fill.c switches them, and passes the discard to the disks. The bio then starts again, and
- * finds only its edges left to do.
+ * A discard makes the subextents unwritten that it covers. It locks their extents exclusively, and
+ * waits. moves/fill.c switches them, and passes the discard to the disks. The bio then starts
+ * again, and finds only its edges left to do.
  */
 #include <linux/blkdev.h>
 
 #include "io/io.h"
 #include "node/last_holders.h"
 
-/* ---- seams ---- */
+/* ---- split discards ---- */
 
 /*
  * The kernel splits a long discard into bios without regard to subextents, and submits them under
  * one plug. So a bio that ends within a subextent is kept from ending until the next one has come.
- * One more discard then covers the seam between them, and both end after it.
+ * One more discard then covers the subextent that the two share, and both bios end after it.
  */
 struct last_discard {
 	struct blk_plug_cb cb;
 	struct bio *bio;	/* NULL if there is none */
-	u64 start;		/* of its last row of subextents */
+	u64 start;		/* of its last subextents, one in each column */
 	u64 end;
 };
 
@@ -96,7 +96,7 @@ static void track_split_discards(struct dstb_io_path *path, struct bio *bio)
 
 /*
  * Returns those of @subextents that have no lost sectors. Only a write takes sectors out of the
- * list of lost ones, so the other subextents get an ordinary one.
+ * list of lost ones, so the other subextents get an ordinary write of zeroes.
  */
 u32 dstb_trim_without_lost(struct dstb_io_path *path, u32 extent, u32 subextents)
 {
@@ -124,10 +124,7 @@ static int trim_extent(struct dstb_io_path *path, const struct dstb_span *span, 
 
 	if (!left)
 		return 0;
-	/*
-	 * Read the mask before the extent lock: it is committed unless the extent lock says
-	 * otherwise.
-	 */
+	/* Read the mask, then the lock: the mask is committed unless that is DSTB_LOCK_SWITCHED. */
 	smp_rmb();
 	switched = dstb_extent_lock_reason(locks, extent) == DSTB_LOCK_SWITCHED;
 	if (!switched)

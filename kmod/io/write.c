@@ -187,7 +187,7 @@ static noinline void handle_trouble(struct dstb_io *io)
 		dstb_io_later(io, send_again);
 		return;
 	}
-	/* Ask again: a node that was skipped just now may have become a last holder before. */
+	/* Ask again: a node may have become a last holder just before this write skipped it. */
 	restart = restart || (!status && must_restart(io, &status));
 	/* The copies in service may differ now. */
 	if ((status || restart) && io->intent.region)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A volume as targets, events and other volumes know it.
+ * The part of a volume that targets, events and other volumes see.
  */
 #ifndef _DSTB_CLIENT_H
 #define _DSTB_CLIENT_H
@@ -29,9 +29,10 @@
  * @depth:	height of the stack of local volumes that has this one on top
  * @dead:	it was stopped by force, or fenced: requests and handshakes fail
  * @halted:	it is being stopped, and opens no more sessions
- * @emulates_zeroes: one of its nodes does, so a volume on top of it must not send zeroes lightly
+ * @emulates_zeroes: one of its nodes emulates zeroes, so they are also slow for a volume above it
  * @scan_contents: the host may act on what its block device holds
- * @rollback:	a rollback is unfinished, so only @sole_opener may open its block device
+ * @rollback:	a rollback to a snapshot is unfinished, so only @sole_opener may open its block
+ *		device
  * @sole_opener: from dstb_process_id(), or 0
  * @fill_stacking: lists the volume, and the volumes stacked on it, in a HELLO. May sleep
  * @is_blocked:	returns true if a request to its block device may have to wait. Any context

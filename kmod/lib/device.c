@@ -144,7 +144,7 @@ static void release_net(struct dstb_device *device)
  * file system does not lose its device.
  *
  * Context: process.
- * Return: 0, or -ENXIO during a stop or a rollback. After -EBUSY, udev would run no rules.
+ * Return: 0, or -ENXIO during a stop or a rollback. Not -EBUSY: udev would run no rules.
  */
 int dstb_device_open(struct dstb_device *device, const struct dstb_client *client)
 {

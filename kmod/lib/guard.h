@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Sparse does not see that guard() unlocks, and reports each such function as unbalanced. So it
- * does not see the lock either, as the kernel arranges for guard(rcu). Other locks are checked.
+ * Sparse does not see that guard() unlocks, and reports each such function as unbalanced. So this
+ * hides the lock from it too, as the kernel does for guard(rcu). Other locks are checked.
  */
 #ifndef _DSTB_GUARD_H
 #define _DSTB_GUARD_H

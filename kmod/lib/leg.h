@@ -23,7 +23,7 @@ enum dstb_reach {
 enum dstb_turn {
 	DSTB_TURN_ANY,
 	DSTB_TURN_ORDERED,	/* the node takes these as they were started */
-	DSTB_TURN_BARRIER,	/* likewise, and no other ordered one runs beside it */
+	DSTB_TURN_BARRIER,	/* in order, and no other ordered one runs beside it */
 };
 
 /**
@@ -91,7 +91,7 @@ static inline bool dstb_request_is_background(const struct dstb_request *req)
  * @may_wait:	the leg waits if its node is not ready, instead of failing
  * @bio:	local nodes: the bio for the disk
  * @wait:	in a list of legs that wait for their node, or for a free command
- * @after:	for a read that waits in a backlog: how many entries must retire first
+ * @after:	for a read that waits in a backlog: how many entries must end first
  */
 struct dstb_leg {
 	struct dstb_request *req;

@@ -35,7 +35,7 @@ void dstb_holes_pause(struct dstb_holes *holes, struct block_device *bdev)
 		holes->written = part_stat_read(bdev, sectors[STAT_WRITE]);
 }
 
-/* A writer comes. An exclusive open keeps no dd away, so forget all if something was written. */
+/* A writer opens the disk. Forget all holes if a program like dd has written to it meanwhile. */
 void dstb_holes_resume(struct dstb_holes *holes, struct block_device *bdev)
 {
 	if (holes && (holes->written != part_stat_read(bdev, sectors[STAT_WRITE]) ||
@@ -156,8 +156,8 @@ static bool write_part(struct bio *bio, u32 bytes)
 }
 
 /*
- * Passes one step of a write, or returns false. What can't be read is written: dm-thin replaces a
- * whole chunk without reading it.
+ * Compares and writes up to STEP sectors. Returns false without memory. What can't be read is
+ * written: dm-thin replaces a whole chunk without reading it.
  */
 static bool write_step(struct contents *old, struct bio *bio, u32 unit)
 {

@@ -28,7 +28,7 @@ struct dstb_thin {
 };
 
 /**
- * struct dstb_holes - where a thin disk that was empty still is. Zeroes there need no I/O
+ * struct dstb_holes - the unwritten ranges of a new thin disk, where zeroes need no I/O
  * @shift:	log2 of the sectors of a unit
  * @nr:		length of @bits; 0 after a program has written to the disk
  * @written:	the disk's count of written sectors, when DST last had no writer for it

@@ -231,8 +231,8 @@ static int call_fn(void *arg)
  * @fn:		gets @arg, and the number of an object. It can't rely on the mounts of the caller
  * @arg:	for @fn
  *
- * Each call has a thread, so that their round trips and timeouts pass at the same time. Without
- * memory, the calls are made one after the other.
+ * Each call has a thread, so that their round trips and timeouts overlap. Without memory, the calls
+ * are made one after the other.
  *
  * Context: process, sleeps. Memory reclaim must not depend on the caller.
  */

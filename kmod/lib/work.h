@@ -48,7 +48,7 @@ static inline void dstb_meta_now(struct dstb_meta_work *work)
 	queue_work(work->wq, &work->now);
 }
 
-/* Queues an item after @delay jiffies, unless it runs before, or has a delay. Any context. */
+/* Queues an item after @delay jiffies, unless it runs earlier or is delayed. Any context. */
 static inline void dstb_meta_later(struct dstb_meta_work *work, unsigned long delay)
 {
 	queue_delayed_work(work->wq, &work->later, delay);

@@ -12,7 +12,7 @@
 
 /* The longest write of zeroes, in sectors. */
 #define DSTB_MAX_ZEROES		((u32)SZ_64M >> SECTOR_SHIFT)
-/* Every node takes so many. One that emulates them gets no more, so it is as quick as a write. */
+/* Each node takes this many. One that emulates zeroes gets no more, to stay as quick as a write. */
 #define DSTB_MIN_ZEROES		((u32)SZ_1M >> SECTOR_SHIFT)
 
 /* Returns true if zeroes cost an open disk as much as data. */

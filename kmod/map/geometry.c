@@ -180,7 +180,10 @@ u32 dstb_span_subextents(const struct dstb_span *span, u32 extent, bool whole)
  */
 u32 dstb_geometry_slots(const struct dstb_geometry *geo, u64 sectors)
 {
-	/* Without the last one, no slot is DST_DISK_NO_SLOT, and those of all nodes fit a u32. */
+	/*
+	 * Leave out the highest slot number. Then no slot equals DST_DISK_NO_SLOT, and the slots of
+	 * all nodes can be counted in a u32.
+	 */
 	u32 most = planned_extents(geo) - (planned_extents(geo) >> DST_DISK_SLOT_BITS);
 
 	sectors >>= geo->shift;

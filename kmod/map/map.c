@@ -69,7 +69,7 @@ static u32 kind_of(const struct dstb_extent *entry)
 	       (entry->flags & DST_DISK_EXTENT_LOST ? DSTB_KIND_LOST : 0);
 }
 
-/* Shards rotate. So a group does not know them, but only which holders have the same one. */
+/* The shards of a node vary by extent. So a group notes only which holders have the same shard. */
 static struct dstb_group group_of(const struct dstb_geometry *geo, const struct dstb_extent *entry)
 {
 	struct dstb_group group = {};

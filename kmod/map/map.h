@@ -6,8 +6,8 @@
  * An extent consists of subextents. A subextent is unwritten until all holders have got zeroes for
  * it. Until then it reads as zeroes, and nothing reads its part of the slots.
  *
- * A stripe only permutes the sectors of the volume. The result is called an address. Everything
- * below the block device uses addresses, so a region of the bitmap lies in one extent.
+ * Striping (RAID 0) only permutes the sectors of the volume. The result is called an address.
+ * Everything below the block device uses addresses, so a region of the bitmap lies in one extent.
  *
  * With parity, each holder has a shard in place of a copy: one of k columns of data, P or Q. An
  * address then stands for the same sector in all slots of its extent.
@@ -201,7 +201,8 @@ static inline u32 dstb_journal_extents(const struct dstb_geometry *geo)
 }
 
 /*
- * Returns log2 of the sectors of a span of missed stripes: 64 stripes, but 1 to 16 spans an extent.
+ * Returns log2 of the sectors of a span in the table of missed stripes. A span has 64 stripes,
+ * except that an extent always has 1 to 16 spans.
  */
 static inline u32 dstb_stripes_span_shift(const struct dstb_geometry *geo)
 {
@@ -216,9 +217,7 @@ static inline u32 dstb_stripes_ways(const struct dstb_geometry *geo)
 
 #define DSTB_PADDED_LIMIT	(16ULL << 31)	/* sectors: 16 TiB */
 
-/*
- * Returns the limit for dstb_geometry_choose() that also has room for the table of missed stripes.
- */
+/* Returns a limit for dstb_geometry_choose() that leaves room for the table of missed stripes. */
 static inline u64 dstb_geometry_pad_limit(const struct dstb_geometry *geo, u64 limit)
 {
 	return dstb_has_parity(geo) && limit > DSTB_PADDED_LIMIT ? 2 * limit : limit;

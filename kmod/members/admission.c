@@ -176,7 +176,10 @@ bool dstb_admit_new_disk(struct dstb_node *node)
 	return !uuid_equal(&old, &node->disk.uuid);
 }
 
-/* Space that only reads as zeroes may change when its neighbour is written. */
+/*
+ * A blank disk is wiped, too: space that only reads as zeroes may change when its neighbour is
+ * written.
+ */
 static void wipe_and_admit(struct dstb_node *node)
 {
 	int err = dstb_super_wipe(node->ep);
@@ -187,7 +190,9 @@ static void wipe_and_admit(struct dstb_node *node)
 		dstb_admit_new_disk(node);
 }
 
-/* With a new id, the old disk could never return. It may only be in the wrong place. */
+/*
+ * Once the node has a new id, its old disk can never return. But that disk may only be misplaced.
+ */
 static bool may_forget_disk(const struct dstb_node *node)
 {
 	dstb_member_verify(node);
@@ -269,7 +274,10 @@ static void fence(struct dstb_node *node, const struct dstb_label *theirs, bool 
 	dstb_member_fence(dstb_members_of(node->set), theirs, forked ? HAS_SUCCESSOR : reason);
 }
 
-/* Takes a disk from the writer of an earlier timeline, which is fenced when it has it again. */
+/*
+ * Takes a disk from the writer of an earlier timeline, and stores our fork there. That writer is
+ * fenced when it reconnects and reads the fork.
+ */
 static void stop_predecessor(struct dstb_node *node, const struct dstb_label *theirs, u64 timeline)
 {
 	struct dstb_seen_fork own = { .timeline = timeline };

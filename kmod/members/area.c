@@ -13,8 +13,7 @@
 /**
  * dstb_super_read_bitmap_seq() - find the highest bitmap sequence number in the bitmap of a node
  * @node:	the node, open
- * @super:	its superblock. Gets the bitmap sequence number, if the node has a bitmap and all of
- *		it is intact
+ * @super:	its superblock. Gets that number, if the node has a bitmap and all of it is intact
  *
  * Context: process, may sleep.
  * Return: 0, -ENOLINK or -ENOMEM.

@@ -11,7 +11,10 @@
 #define BLOCK		4096U
 #define BLOCK_SECTORS	(BLOCK >> SECTOR_SHIFT)
 
-/* For the own buffers of a write. Memory reclaim may wait for it, so it can do without them. */
+/*
+ * For the private buffers of a metadata write. Memory reclaim may wait for that write, so the
+ * allocation may fail. The write then uses shared buffers.
+ */
 #define GFP_STORE	(GFP_NOIO | __GFP_NORETRY | __GFP_NOMEMALLOC | __GFP_NOWARN)
 
 #endif /* _DSTB_AREA_H */

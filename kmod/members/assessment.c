@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Gives each node its verdict: measures it, asks the judge (policy/assess.c) and then the policy,
- * and checks that the volume can do without it.
+ * Gives each node its verdict: measures it, asks the built-in rules (policy/assess.c) and then the
+ * policy, and checks that the volume can do without it.
  *
  * A slow node is given up as if it were lost. It connects again at once, so it still votes. But its
  * resync waits, so its copy stays whole. Heartbeats show when it is fast again.
@@ -92,7 +92,7 @@ static bool stalls(const struct dstb_node *node, u32 silent_ms)
 	       dstb_core_is_spare(node->set->core, node->index, DSTB_OTHERS_READY);
 }
 
-/* Returns true if the node is out of service, and has not been judged since it left. */
+/* Returns true if the node is out of service, and has not been assessed since it left. */
 static bool has_just_left(const struct dstb_node *node)
 {
 	return !dstb_node_is_ready(node) && node->health.assessment.assessed &&
@@ -106,7 +106,8 @@ static u32 silence_of(const struct dstb_node *node)
 
 /*
  * A node in service is blamed only for what requests wait for. Otherwise a scrub of any volume
- * would make it slow, by filling its link. A node that gets no writes is judged by its tests.
+ * would make it slow, by filling its link. A node that gets no writes is assessed by its
+ * heartbeats.
  */
 static struct dstb_assess measure(const struct dstb_node *node)
 {
@@ -147,7 +148,10 @@ static struct dstb_assess measure(const struct dstb_node *node)
 
 /* ---- what the volume needs ---- */
 
-/* A distant node never gets fast. So the operator's pass, or a node that leaves, must not wait. */
+/*
+ * Returns true if the operator's pass, or the removal of another node, needs this node. Neither may
+ * wait until it is fast, because a distant node never is.
+ */
 static bool change_needs(const struct dstb_node *node)
 {
 	const struct dstb_node_set *set = node->set;
@@ -191,7 +195,10 @@ static bool failover_needs(const struct dstb_node *node, enum dstb_others others
 	return !dstb_core_keeps_data(set->core, lost, others, 1);
 }
 
-/* A slow resync is costly. So a node that is away does not return while another one reconnects. */
+/*
+ * Returns true if a slow node must be in service. The resync of a slow node is costly. So a node
+ * that is out of service is not needed just because another one is reconnecting.
+ */
 static bool is_needed(const struct dstb_node *node, const struct dstb_assess *figures)
 {
 	enum dstb_others others = DSTB_OTHERS_EXPECTED;
@@ -295,7 +302,7 @@ static void assess_asynchronous(struct dstb_node *node)
 	node->heartbeat.due = jiffies;
 }
 
-/* A disk that hangs may be judged before its timeout. The operator must not take it for slow. */
+/* A disk that hangs may be assessed as slow before its timeout. Show the operator that it hangs. */
 static void leave_behind(struct dstb_node *node)
 {
 	char reason[64] = "it is slow, so writes do not wait for it";
@@ -307,7 +314,7 @@ static void leave_behind(struct dstb_node *node)
 }
 
 /**
- * dstb_assessment_watch() - judge the nodes with data, and give the slow ones up
+ * dstb_assessment_watch() - assess the nodes with data, and give the slow ones up
  * @members:	the membership of the volume
  *
  * Context: the watch; sleeps, but does not wait for I/O.
@@ -336,7 +343,7 @@ void dstb_assessment_watch(struct dstb_members *members)
  * dstb_assessment_delays_resync() - ask whether a node must first show that it is steady
  * @node:	a node whose link is up
  *
- * An assembly has timed its writes, but comes before the first verdict.
+ * During an assembly there is no verdict yet. The times of the assembly's own writes decide then.
  *
  * Context: with the lock of the node set.
  * Return: true if its resync must wait. Not if writes wait for more copies anyway.
@@ -355,7 +362,10 @@ bool dstb_assessment_delays_resync(const struct dstb_node *node)
 	return dstb_assess_is_slow(&figures);
 }
 
-/* Only the policy that has retired a node would take that back. Needs set->nodes_lock. */
+/*
+ * Clears wants_replacement, because a new policy would not withdraw what the old one has set. Needs
+ * set->nodes_lock.
+ */
 void dstb_assessment_new_policy(struct dstb_node_set *set)
 {
 	u32 i;

@@ -33,7 +33,8 @@ static void propose(struct dstb_members *members)
 }
 
 /*
- * Counts the writes, and opens or closes the extent lock for requests. Returns true after a commit.
+ * Counts the stored superblocks, and tells the requests whether there is a quorum. Returns true
+ * after a commit.
  */
 static bool count(struct dstb_members *members)
 {
@@ -87,7 +88,7 @@ static bool commit_round(struct dstb_members *members)
 	propose(members);
 	progress = dstb_store_records(members);
 	committed = count(members);
-	/* An entry that no record ever had goes without a new record. */
+	/* A lost-sector entry that no record ever had is removed without a new record. */
 	if (members->set->core->phase == DSTB_COMMITTED && !dstb_description_differs(members))
 		committed |= dstb_description_committed(members);
 	if (members->set->core->phase == DSTB_COMMITTED)
@@ -352,7 +353,7 @@ static void end_write_behind(struct dstb_members *members)
 		dstb_commit(members);
 }
 
-/* The next assembly may be unable to read the journal. So it must know if that has nothing. */
+/* Records that the journal is empty, because the next assembly may be unable to read it. */
 static void close_journal(struct dstb_members *members)
 {
 	if (!members->path->parity || dstb_journal_refusal(members->path->parity, WRITE))

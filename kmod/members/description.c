@@ -69,7 +69,10 @@ void dstb_description_note_tail(struct dstb_members *members)
 	dstb_journal_note_tail(members->path->parity, &members->super->journal);
 }
 
-/* A copy would take 100 KiB. The key is random, and the result is never 0. */
+/*
+ * A hash, because a copy to compare with would take 100 KiB. The key is random, and the result is
+ * never 0.
+ */
 static u64 hash_description(const struct dstb_members *members)
 {
 	const struct dstb_record *record = &members->set->core->record;
@@ -78,7 +81,7 @@ static u64 hash_description(const struct dstb_members *members)
 	const void *start = (const void *)super + offsetof(struct dstb_super, name);
 	u32 i;
 
-	/* The core does not count another machine as news. */
+	/* The core makes no new record when the machine of a node changes, so hash that here. */
 	for (i = 0; i < record->nr; i++)
 		key.key[1] = siphash_1u32(record->entries[i].machine, &key);
 	key.key[1] = siphash(start, (const void *)(super->nodes + record->nr) - start, &key);
@@ -163,7 +166,7 @@ bool dstb_description_committed(struct dstb_members *members)
 	return dstb_lost_committed(&members->wi->lost, members->super);
 }
 
-/* Asks for a record although nothing differs, for the bitmap sequence numbers that it has. */
+/* Asks for a record although nothing differs, to store the latest bitmap sequence numbers. */
 void dstb_description_renew(struct dstb_members *members)
 {
 	members->last_written.hash = 0;

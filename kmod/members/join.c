@@ -53,7 +53,8 @@ static int prepare_lacks(struct dstb_node *node)
 
 /*
  * The node's own bitmap may have regions that it has not seen cleared, or that others never set. A
- * read would wait for a backlog, so a node that trails is asked only at its first join.
+ * read would wait for a backlog, so the bitmap of a write-behind node is read only at its first
+ * join.
  */
 static int begin_resync(struct dstb_node *node, bool full)
 {
@@ -110,7 +111,10 @@ static int begin_partial(struct dstb_node *node)
 	return dstb_bitmap_merge(wi, node);
 }
 
-/* A resync makes a whole copy useless until it ends. So it does not begin only to wait. */
+/*
+ * Returns who postpones the resync of a whole copy. A resync makes the copy inconsistent until it
+ * ends, so it must not begin only to wait.
+ */
 static enum dstb_postponed postponed(struct dstb_node *node)
 {
 	bool whole;
@@ -216,7 +220,7 @@ static enum dstb_join decide(struct dstb_node *node)
 	how = dstb_core_join(members->set->core, node->index,
 			     !by && !stranded && !dstb_assessment_delays_resync(node) &&
 			     !waits_for_room(node), &loss);
-	/* Under the lock, because the core has forgotten it now: has_unreported_loss(). */
+	/* Under the lock, because the core has just forgotten the loss: has_unreported_loss(). */
 	if (loss)
 		dstb_node_report_loss(node);
 	dstb_nodes_publish(members->set);
@@ -271,8 +275,8 @@ static void announce_join(struct dstb_members *members)
 }
 
 /*
- * Brings the copies of a volume that is being made into service, all in one round trip. It leaves
- * those that are in doubt or fail to dstb_join(). Returns true if any has joined.
+ * Brings the copies of a volume that is being made into service, all in one round trip. Copies that
+ * may have lost data, or that fail, are left to dstb_join(). Returns true if any has joined.
  */
 bool dstb_join_together(struct dstb_members *members)
 {
@@ -326,7 +330,10 @@ bool dstb_join(struct dstb_node *node)
 		err = begin_resync(node, how == DSTB_JOIN_FULL_RESYNC);
 	else if (!err && has_bitmap)
 		err = dstb_missed_track(members->wi, node, false);
-	/* Even a node that has missed nothing may lack the marks of other nodes (M2). */
+	/*
+	 * Even a node that has missed nothing may lack the marks of other nodes' missed stripes
+	 * (M2).
+	 */
 	if (!err && has_bitmap && !dstb_cond_is(cond, DSTB_COND_IN_SYNC) &&
 	    dstb_stripes_store(members->wi) > node->sync.stripes_version)
 		err = blk_status_to_errno(node->sync.stripes_status) ?: -ENOLINK;
@@ -384,7 +391,9 @@ void dstb_join_explain(struct dstb_node *node)
 	spin_unlock_irq(&set->lock);
 }
 
-/* Marks a syncing node as in sync, or as whole if it trails. Call this after its last region. */
+/*
+ * Marks a syncing node as in sync, or a write-behind one as whole. Call this after its last region.
+ */
 void dstb_member_synced(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);

@@ -79,7 +79,10 @@ void dstb_member_suspending(struct dstb_endpoint *ep)
 		dstb_events_post(&node->events, DSTB_ON_PAUSE, suspended);
 }
 
-/* A writer that does not know a returning node copies all regions of its bitmap to it. */
+/*
+ * Clears the hot bits before nodes are paused. Otherwise a later writer, which does not know what a
+ * returning node has missed, would resync all those regions.
+ */
 void dstb_member_recall_work_fn(struct work_struct *work)
 {
 	struct dstb_members *members = container_of(work, struct dstb_members, recall_work);

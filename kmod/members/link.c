@@ -28,7 +28,10 @@ static void flush_last_copy(struct dstb_node *node)
 	if (dstb_node_wait_given_up(node, HZ) || !dstb_endpoint_is_unflushed(node->ep) ||
 	    dstb_endpoint_is_inspected(node->ep))
 		return;
-	/* The node would count as flushed, so a flush of the volume would succeed without it. */
+	/*
+	 * After a flush here, the node would count as flushed. That would hide the loss: a flush of
+	 * the volume would succeed without it.
+	 */
 	if (has_unreported_loss(node))
 		return;
 	err = dstb_meta_io_disk(node->ep, REQ_OP_FLUSH, 0, 0, NULL);
@@ -110,8 +113,8 @@ void dstb_link_close_fn(struct work_struct *work)
  * dstb_link_wait_for_disk() - wait while a work of a node waits for requests at its disk
  * @node:	the node
  *
- * A local disk that hangs sets no limit, and that is no hung task of ours. But the kernel reports a
- * task that waits for such a work, or for life->lock, in one subextent. So call this first.
+ * A local disk may hang without a time limit. If a task waits that long for one of these works, or
+ * for life->lock, in a single sleep, the kernel reports it as hung. So call this first.
  *
  * Context: process, sleeps. Not in these works.
  */

@@ -169,7 +169,10 @@ void dstb_locations_set_primary(struct dstb_members *members, const char *host)
 	strscpy_pad(super->primary_host, host);
 	super->primary_node = 0;
 	while (i--) {
-		/* The operator has chosen a side. Finding the other would block assemblies. */
+		/*
+		 * The operator has chosen a side. Forget the other side: finding it would block
+		 * assemblies.
+		 */
 		if (set->core->forced && !dstb_endpoint_has_location(set->nodes[i]->ep))
 			super->nodes[i].location = (struct dst_disk_location) {};
 	}

@@ -508,7 +508,7 @@ void dstb_map_io_init(struct dstb_members *members)
 	io->whole = 1;
 }
 
-/* Goes on with that when the volume has its map. */
+/* The second step after dstb_map_io_init(), once the volume has its map. */
 int dstb_map_io_track(struct dstb_members *members)
 {
 	struct dstb_map_io *io = &members->map_io;

@@ -86,7 +86,7 @@ static bool commit_hidden(struct dstb_node_set *set, u32 extent)
 	dstb_sync_note_differences(sync, DST_DISK_ROW);
 	if (!dstb_sync_note_suspect(sync, extent, DST_DISK_EXTENT_COPIED))
 		return false;
-	/* Until the extent had its flag, a check could end the warning. */
+	/* Again, because a check may have ended the warning before the extent had its flag. */
 	dstb_sync_note_differences(sync, DST_DISK_ROW);
 	return true;
 }

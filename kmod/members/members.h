@@ -37,7 +37,7 @@ struct dstb_side_write {
  * struct dstb_store - what is on its way to the metadata of one disk: see store.c
  * @work:	writes it, on set->store_wq
  * @busy:	@work owns this object, and disk.map of the node. Under set->lock
- * @borrows:	it reads what the meta_wq owns, so that must wait for it
+ * @borrows:	@work reads data that the meta_wq owns, so the meta_wq must wait for it
  * @what:	enum dstb_write. With DSTB_WRITE_NOTHING, it has only @sides
  * @gen:	of its record
  * @map_gen:	of that record
@@ -76,10 +76,10 @@ struct dstb_store {
  * @retry_due:	jiffies at which the last attempt is or was due
  * @tries:	attempts to connect since its last loss, and sessions that broke at once
  * @entering:	its admission waits for the meta_wq. Set by @connect_work
- * @obstructs:	for so many rounds of the watch, it has held up work on other nodes. Set there
- * @opened:	locks.opened at the last one. Likewise
+ * @obstructs:	rounds of the watch in which it has held up work on other nodes. Set by the watch
+ * @opened:	locks.opened in the last round of the watch, which sets this
  * @lock:	held by whoever opens, inspects or closes the node, once the volume has started
- * @works:	how often the next two are queued or running
+ * @works:	how often @connect_work and @close_work are queued or running
  * @connect_work: opens and admits it
  * @close_work:	closes it
  * @store:	writes its records
@@ -141,7 +141,7 @@ static inline bool dstb_life_is_returning(const struct dstb_node *node)
  * @version:	counts the changes of the map since the volume has started, from 1
  * @whole:	the version in which all of the map has last changed
  * @changed:	for each block, the version in which it has last changed
- * @old_shares:	of the checksum, of the granules that the next version changes
+ * @old_shares:	XOR of the old checksum shares of the granules that the next version changes
  * @work:	brings the second side of each disk up to date
  */
 struct dstb_map_io {
@@ -178,7 +178,7 @@ struct dstb_last_written {
  * @since:	when writes began to wait
  * @deadline:	jiffies at which it ends by itself
  * @generation:	index of its record
- * @released:	that of the last one whose end the nodes have stored
+ * @released:	@generation of the last quiesce whose end the nodes have stored
  */
 struct dstb_quiesce {
 	bool begins;
@@ -197,13 +197,13 @@ struct dstb_quiesce {
  * @super:	the content of the superblocks. After the start, only the meta_wq changes it
  * @kept:	NULL, or see dstb_super_keep()
  * @kept_lock:	protects @kept
- * @last_written: what the disks have got of it. Only the meta_wq uses this
+ * @last_written: what the disks have got of @super. Only the meta_wq uses this
  * @stored:	the settings that a quorum is known to have. Under the lock of @set
  * @super_bufs:	DSTB_SUPER_BUF_SECTORS for work on the meta_wq
  * @map_io:	writes the extent map
- * @recall_work: lets the nodes go whose exports are being suspended, after hot bits have gone
+ * @recall_work: clears the hot bits, and then pauses the nodes whose exports are being suspended
  * @commit_work: runs dstb_commit() on the meta_wq
- * @write_behind_work: looks after the nodes that trail, on the meta_wq
+ * @write_behind_work: looks after the write-behind nodes, on the meta_wq
  * @write_behind_forbidden: how many callers need all nodes in sync. Under set->nodes_lock
  * @write_behind_later: a command relies on the nodes that are in sync. Under set->nodes_lock
  * @generation:	index of the last committed record

@@ -67,7 +67,7 @@ static void store_fn(void *arg)
 	if (store->what)
 		report(node);
 	spin_lock_irq(&set->lock);
-	/* A commit may have passed the node by. */
+	/* A commit may have skipped the node while it was busy. */
 	if (!store->status && !store->borrows && lacks_record(node))
 		dstb_nodes_kick_commit(set);
 	WRITE_ONCE(store->busy, false);

@@ -123,15 +123,16 @@ static bool takes_writes(struct dstb_endpoint *ep, struct dstb_meta_io mio)
 }
 
 /*
- * Returns true if another write must follow. A place that can't be written is left out, but not on
- * a disk that fails all writes. Such a disk must not tear its only good superblock. Nor does it
- * count with the first one alone, because the second one may stay valid, with an older record.
+ * Returns true if another write must follow. A place that can't be written is skipped, unless the
+ * disk fails all writes. Then the other place is not tried, because that could tear the only good
+ * superblock. And if only the first write has succeeded, the disk does not count: the second
+ * superblock may stay valid, with an older record.
  */
 static bool end_write(struct store *store, const struct dstb_meta_io *write)
 {
 	if (!write->status) {
 		store->sequence++;
-		/* A torn write stands for a crash. */
+		/* An injected torn write simulates a crash, so no second write follows. */
 		store->stored += write->nr_sectors < store->mio->nr_sectors ? DST_DISK_COPIES : 1;
 		return store->stored < DST_DISK_COPIES;
 	}
@@ -172,7 +173,7 @@ static u32 bytes_of(const struct dstb_super *super)
 	return round_up(dstb_super_bytes(super), BLOCK);
 }
 
-/* Prepares a write of @super. It fails if no disk could be read with that superblock. */
+/* Prepares a write of @super. The write fails if a reader would reject that superblock. */
 static struct dstb_meta_io encode(struct dstb_node *node, const struct dstb_super *super, void *buf)
 {
 	memset(buf, 0, bytes_of(super));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Stores the doubts of the worker, and decides whether the disk of a node may be forgotten.
+ * Commits the suspect marks of the resync's worker, and decides whether the disk of a node may be
+ * forgotten.
  */
 #include "lib/wait.h"
 #include "members/members.h"
@@ -46,7 +47,10 @@ bool dstb_member_commit_suspect(struct dstb_node_set *set, u32 extent, u8 flags)
 	return call.done;
 }
 
-/* No election may choose a holder that misses the change, and it must get it when it returns. */
+/*
+ * Lets a region change without its outdated holders. No election may choose a holder that misses
+ * the change, and that holder must get the region when it returns.
+ */
 static void commit_bit_fn(void *arg)
 {
 	struct call *call = arg;
@@ -83,14 +87,17 @@ enum dstb_forget_cost dstb_member_forget_cost(const struct dstb_node *node, bool
 	return dstb_node_forget_cost(dstb_members_of(node->set)->wi, node, unverified);
 }
 
-/* Tries to end the doubts that keep a node from going. Sleeps. The worker must not be paused. */
+/*
+ * Tries to verify the suspect extents that block the removal of a node. Sleeps. The worker must not
+ * be paused.
+ */
 void dstb_member_verify(const struct dstb_node *node)
 {
 	struct dstb_sync *sync = dstb_members_of(node->set)->sync;
 	unsigned long end = jiffies + SEARCH_WAIT;
 	int nr;
 
-	/* A copier whose read has failed raises its doubt only when it has found the sector. */
+	/* A copier whose read has failed marks the extent only after finding the sector. */
 	while (sync && (nr = atomic_read_acquire(&sync->searches)) && time_before(jiffies, end) &&
 	       !dstb_member_forget_cost(node, true))
 		dstb_wait_var(&sync->searches, atomic_read(&sync->searches) != nr, TASK_IDLE,

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The watch runs once a second. It renews the lease for reads, looks for silent nodes, has all
- * nodes judged, asks which of them trail, sends the regular heartbeats, and times a quiesce.
+ * The watch runs once a second. It renews the lease for reads, looks for silent nodes, assesses all
+ * nodes, asks which of them are to be write-behind, sends the regular heartbeats, and times a
+ * quiesce.
  *
  * A target answers a PING only while the session is valid. So an answer proves that no other writer
  * had claimed that node when the PING was sent (Gray and Cheriton, "Leases", 1989).
@@ -11,7 +12,7 @@
 #include "members/members.h"
 
 #define LEASE_MS	5000	/* below DST_WIRE_LEASE_MS, because clocks differ */
-#define OBSTRUCTS	2	/* rounds of the watch in which no extent lock opens */
+#define OBSTRUCTS	2	/* rounds of the watch in which no extent is unlocked */
 #define PATIENT		(600 * HZ)	/* after the volume has needed a slow sector of a disk */
 #define RETRY_FAILED	(10 * HZ)
 
@@ -125,7 +126,7 @@ struct dstb_report dstb_watch_standbys(const struct dstb_node_set *set)
 
 /* ---- silent nodes ---- */
 
-/* Returns true if the extent lock of an extent is closed that the node does not hold. */
+/* Returns true if an extent that the node does not hold is locked exclusively. */
 static bool others_wait(struct dstb_extent_locks *locks, const struct dstb_node *node)
 {
 	u32 extent;
@@ -140,8 +141,8 @@ static bool others_wait(struct dstb_extent_locks *locks, const struct dstb_node 
 }
 
 /*
- * One worker does all moves, and begins none during a commit. Both can wait for a late answer, but
- * not for ever.
+ * Returns true if a node has hung for DSTB_HUNG_MS while the resync's worker or a commit is busy.
+ * That one worker does all moves, and begins none during a commit, so it must not wait for ever.
  */
 static bool holds_up_worker(const struct dstb_members *members, const struct dstb_node *node)
 {
@@ -153,7 +154,10 @@ static bool holds_up_worker(const struct dstb_members *members, const struct dst
 	return node->set->core->phase != DSTB_COMMITTED;
 }
 
-/* Returns true if an extent is being zeroed ahead. That counts as a request, but has none. */
+/*
+ * Returns true if an extent is being zeroed ahead. That holds an inflight reference, like a
+ * request.
+ */
 static bool zeroes_ahead(struct dstb_extent_locks *locks)
 {
 	u32 extent;
@@ -231,7 +235,7 @@ static bool may_lose(const struct dstb_node *node, enum dstb_others others)
 }
 
 /*
- * The metadata I/O of a silent local disk is abandoned at once, which lets the meta_wq go on. Data
+ * The metadata I/O of a silent local disk is timed out at once, which lets the meta_wq go on. Data
  * follows when a commit calls the disk outdated. Before that, an election could choose the disk
  * with pages that were changed (R10). The writes to the last copies of a last holder start again,
  * so they keep their pages, unless they may not wait.
@@ -292,7 +296,7 @@ static bool is_set_aside(const struct dstb_node *node)
 
 /*
  * Returns true if a local disk that was set aside is being closed, and has requests left. One that
- * is only slow may end them: an abandoned write could spoil its copy until it is written again.
+ * is only slow may end them: a timed-out write could spoil its copy until it is written again.
  */
 static bool holds_up_closing(struct dstb_node *node)
 {
@@ -320,7 +324,10 @@ static bool may_have_last_copy(const struct dstb_node *node)
 	       !dstb_node_is_spare(node, DSTB_OTHERS_READY);
 }
 
-/* A read that has cost the last copy its link would do so each time that the disk returns. */
+/*
+ * Gives the last copy a longer timeout after a read has cost it its link. Otherwise the same read
+ * would do that each time that the disk returns.
+ */
 static void update_patience(struct dstb_node *node, u32 disk_ms)
 {
 	struct dstb_unanswered *list = &node->disk.unanswered;
@@ -410,7 +417,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 	for (i = 0; (node = dstb_nodes_at(members->set, i)); i++) {
 		watch_node(node, &aborted);
 		recheck |= dstb_room_is_due(node);
-		/* Writes wait until its requests can be abandoned. */
+		/* Writes wait until its requests can be timed out. */
 		if (is_set_aside(node) && jiffies - READ_ONCE(node->health.absent_since) < HZ)
 			delay = HZ / 10;
 	}

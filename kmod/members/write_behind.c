@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Decides which nodes are asynchronous copies, and so trail. The policy chooses, and the
- * recovery core has the last word.
+ * Decides which nodes are asynchronous copies, and so in write-behind mode. The policy chooses, and
+ * the recovery core has the last word.
  *
- * A node begins to trail as if it were lost. It returns at once, with a backlog and a
- * resync of what it has missed. That resync does not end while the node trails.
+ * A node that enters write-behind mode is first given up, as if it were lost. It returns at once,
+ * with a backlog and a resync of what it has missed. That resync does not end while the node is in
+ * this mode.
  */
 #include <linux/wait_bit.h>
 
@@ -13,8 +14,8 @@
 
 #define DOUBLINGS	6U
 #define CATCH_UP	(3 * HZ / 2)	/* requests wait so long for a backlog at first */
-#define MAX_REPEATED	(16U << 11)	/* sectors in the resync of a copy that begins to trail */
-#define FORGETTING	(30 * HZ)	/* it waits so long for fewer */
+#define MAX_REPEATED	(16U << 11)	/* sectors to resync when a copy becomes write-behind */
+#define FORGETTING	(30 * HZ)	/* longest wait until they are no more than that */
 #define EQUALIZING	(30 * HZ)	/* a catch-up waits so long for unclean regions */
 #define SETTLE		(5 * HZ)		/* between records that only store barrier acks */
 
@@ -55,9 +56,10 @@ static bool serves_unclean(const struct dstb_node *node)
 }
 
 /*
- * A copy in sync is not whole for a while when it begins to trail. So that waits during a resize,
- * while another copy is in a resync or about to begin one, and for a while if its own resync would
- * be long. Any copy waits while reads depend on it, and during a quiesce. Needs set->lock.
+ * Returns true if the node must not enter write-behind mode yet. A copy in sync is not whole for a
+ * while after it has entered. So it waits during a resize, while another copy is in a resync or
+ * about to begin one, and for a while if its own resync would be long. Any copy waits while reads
+ * depend on it, and during a quiesce. Needs set->lock.
  */
 static bool is_bad_time(const struct dstb_node *node)
 {
@@ -97,7 +99,7 @@ static enum dstb_write_behind_verdict decide(struct dstb_node *node)
 	};
 	enum dstb_write_behind_verdict verdict = dstb_ask_write_behind(&set->binding, &question);
 
-	/* A node that is to catch up keeps its terms, or its backlog could overflow just then. */
+	/* A node that is to catch up keeps its limits, or its backlog could overflow just then. */
 	if (verdict || !dstb_node_is_write_behind(node)) {
 		WRITE_ONCE(node->backlog.limit, question.limit);
 		WRITE_ONCE(node->backlog.slows, verdict && !question.resync);
@@ -121,7 +123,7 @@ static void note_verdict(struct dstb_node *node, enum dstb_write_behind_verdict 
 }
 
 /**
- * dstb_write_behind_watch() - ask which nodes are to trail, and stop waiting for them
+ * dstb_write_behind_watch() - ask which nodes are to be write-behind, and stop waiting for them
  * @members:	the membership of the volume
  *
  * Context: the watch; sleeps, but does not wait for I/O.
@@ -159,14 +161,17 @@ static bool is_any_catching_up(struct dstb_node_set *set)
 	return false;
 }
 
-/* While @later, no node in sync begins to trail. Needs the volume's control_lock. May sleep. */
+/*
+ * While @later, no node in sync enters write-behind mode. Needs the volume's control_lock. May
+ * sleep.
+ */
 void dstb_write_behind_postpone(struct dstb_members *members, bool later)
 {
 	guard(mutex)(&members->set->nodes_lock);
 	members->write_behind_later = later;
 }
 
-/* Lets no node begin or go on to trail, until dstb_write_behind_allow(). May sleep. */
+/* Forbids write-behind mode for all nodes, until dstb_write_behind_allow(). May sleep. */
 void dstb_write_behind_forbid(struct dstb_members *members)
 {
 	guard(mutex)(&members->set->nodes_lock);
@@ -181,7 +186,7 @@ void dstb_write_behind_allow(struct dstb_members *members)
 }
 
 /*
- * After dstb_write_behind_forbid(), waits some seconds at most until the nodes that trailed are in
+ * After dstb_write_behind_forbid(), waits some seconds at most until the write-behind nodes are in
  * sync.
  */
 void dstb_write_behind_wait(struct dstb_members *members)
@@ -189,7 +194,7 @@ void dstb_write_behind_wait(struct dstb_members *members)
 	wait_var_event_timeout(members->set, !is_any_catching_up(members->set), 4 * CATCH_UP);
 }
 
-/* ---- nodes that trail ---- */
+/* ---- write-behind nodes ---- */
 
 /*
  * Returns true if the node would take the reads of an unclean region from another copy (R3), and
@@ -209,9 +214,7 @@ static bool should_catch_up(struct dstb_node *node)
 		!would_change_reads(node));
 }
 
-/*
- * Each try adds a barrier ack, which a very slow disk may not even end in time. So they get longer.
- */
+/* The timeout doubles: each try adds a barrier ack, which a very slow disk may not end in time. */
 static bool catch_up(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
@@ -230,8 +233,7 @@ static bool catch_up(struct dstb_node *node)
 }
 
 /**
- * dstb_write_behind_end_all() - let all nodes that trail catch up, because a commit needs their
- *		votes
+ * dstb_write_behind_end_all() - let all write-behind nodes catch up, for their votes in a commit
  * @members:	the membership of the volume
  *
  * Context: the volume's meta_wq; sleeps for 1.5 s for each node, and up to 96 s at later tries.
@@ -249,11 +251,11 @@ bool dstb_write_behind_end_all(struct dstb_members *members)
 }
 
 /**
- * dstb_write_behind_stop() - bring a node into sync if it trails, because the volume stops
+ * dstb_write_behind_stop() - bring a write-behind node into sync, because the volume stops
  * @node:	the node, after dstb_write_behind_forbid(); no request or resync runs
  *
  * Context: process; sleeps for up to ten seconds.
- * Return: true if it has trailed, so that a commit must follow.
+ * Return: true if it was in write-behind mode, so that a commit must follow.
  */
 bool dstb_write_behind_stop(struct dstb_node *node)
 {
@@ -333,7 +335,7 @@ void dstb_write_behind_work_fn(void *arg)
 }
 
 /**
- * dstb_write_behind_link_up() - let a node trail if it is meant to
+ * dstb_write_behind_link_up() - put a node into write-behind mode if it is meant to be
  * @node:	the node, whose link has just come up
  *
  * Context: the volume's meta_wq, with the lock of the node set.

@@ -10,9 +10,9 @@
 #include "moves/subextents.h"
 #include "node/account.h"
 
-#define BURST_GAP	(2 * HZ)	/* after such a pause, first writes are counted anew */
+#define BURST_GAP	(2 * HZ)	/* after a pause this long, first writes are counted anew */
 #define MIN_SCATTERED	128
-/* And one more for so many sectors. mkfs.ext4 writes to one place in each 2 GiB. */
+/* The threshold grows by one for so many sectors. mkfs.ext4 writes to one place in each 2 GiB. */
 #define SECTORS_EACH	(3 * (SZ_256M >> SECTOR_SHIFT))
 #define MAX_LAPS	8		/* over the extents, because some may be in use */
 #define QUIET		HZ		/* without a request, until a volume counts as idle */
@@ -39,7 +39,10 @@ void dstb_background_note(struct dstb_batch_workers *batch_workers, u32 nr_scatt
 	WRITE_ONCE(bg->active, true);
 }
 
-/* A command for zeroes may be as slow as a write. Both batch workers have measured that. */
+/*
+ * A command for zeroes may be as slow as a write. This batch worker and the first one have measured
+ * their speed.
+ */
 static bool is_slow(const struct dstb_fill *fill)
 {
 	const struct dstb_node_set *set = fill->members->set;
@@ -122,7 +125,7 @@ bool dstb_background_collect(struct dstb_fill *fill)
 	bg->batch_at = jiffies;
 	bg->sectors = fill->sectors;
 	fill->why = fill->nr ? DSTB_LOCK_FILL : DSTB_LOCK_NONE;
-	/* The extent lock of an extent that is in use was closed for a moment. */
+	/* An extent that is in use was locked for a moment, so bios may be held. */
 	if (!fill->nr && READ_ONCE(wi->locks.opened) != opened)
 		dstb_io_kick_held(fill->members->path);
 	return fill->nr;

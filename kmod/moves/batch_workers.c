@@ -3,11 +3,11 @@
  * Decides when a batch of first writes or discards begins. Each batch runs in a batch worker.
  *
  * Discards share a batch worker with the background zeroing. First writes usually take turns,
- * because a longer batch saves commits. But those with a late holder have batches beside the prompt
- * one.
+ * because a longer batch saves commits. But those with a late holder get batches of their own,
+ * beside the one "prompt" batch, which has no late holder.
  *
- * Among them, a batch whose zeroes take long holds up only the extents on its own disks, and small
- * first writes pass it even there. If it gets no answers, it holds up none.
+ * Among the late batches, one whose zeroes take long holds up only the extents on its own disks,
+ * and small first writes overtake it even there. If it gets no answers, it holds up none.
  */
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
@@ -18,7 +18,7 @@
 #define STUCK	(HZ / 2)	/* zeroes are not waited for after so long without an answer */
 #define MEMORY	(2 * HZ)	/* a holder that was late counts as such for at least so long */
 #define RETRY	(HZ / 4)
-#define SMALL	(SZ_4M >> SECTOR_SHIFT)	/* a batch that passes another one has at most so much */
+#define SMALL	(SZ_4M >> SECTOR_SHIFT)	/* the largest batch that may overtake another one */
 
 static bool shares_holder(const struct dstb_fill *worker, u32 extent)
 {
@@ -35,7 +35,8 @@ static bool shares_holder(const struct dstb_fill *worker, u32 extent)
 }
 
 /*
- * The next subextents of a stream wait, because their data can replace the zeroes of a long batch.
+ * Only small first writes overtake a long batch. The next subextents of a sequential writer wait,
+ * because in a long batch their data can replace the zeroes.
  */
 static bool may_pass(const struct dstb_fill *fill, const struct dstb_fill *worker, u32 extent)
 {
@@ -54,10 +55,7 @@ static bool waits_for_zeroes(struct dstb_fill *fill, u32 extent)
 
 	if (!dstb_fill_suits(fill, extent))
 		return true;
-	/*
-	 * The first batch worker takes any extent. Otherwise two batches could keep one out by
-	 * turns.
-	 */
+	/* The first batch worker takes any extent. Or two alternating batches could starve one. */
 	for (i = 0; i < DSTB_BATCH_WORKERS - 1 && fill != worker && !fill->prompt; i++)
 		if (worker[i].why == DSTB_LOCK_FILL && !READ_ONCE(worker[i].prompt) &&
 		    shares_holder(&worker[i], extent) &&
@@ -134,7 +132,10 @@ static void start_last_batch_worker(struct dstb_batch_workers *batch_workers,
 	start(worker);
 }
 
-/* Notes the holders that are late for a batch. When that has @ended, the others no longer are. */
+/*
+ * Notes the holders that are late for a batch. Once the batch has @ended, its other holders no
+ * longer count as late.
+ */
 static void note_late(struct dstb_batch_workers *batch_workers, const struct dstb_fill *worker,
 		      bool ended)
 {
@@ -154,7 +155,10 @@ static void note_late(struct dstb_batch_workers *batch_workers, const struct dst
 		}
 }
 
-/* While a late batch hangs, the other late holders get none that could show that they are well. */
+/*
+ * Forgets the holders that were not late for a while. While a late batch hangs, the other late
+ * holders get no batch that could show that they are fast again.
+ */
 static void forget_late(struct dstb_batch_workers *batch_workers)
 {
 	if (jiffies - batch_workers->forgotten < MEMORY)
@@ -193,7 +197,7 @@ static bool dispatch(struct dstb_batch_workers *batch_workers)
 	return any;
 }
 
-/* The work of the extent locks. It waits for nothing. */
+/* The dispatcher, which runs as dstb_extent_locks.work. It waits for nothing. */
 static void work_fn(void *arg)
 {
 	struct dstb_batch_workers *batch_workers = arg;
@@ -237,10 +241,7 @@ struct dstb_batch_workers *dstb_batch_workers_new(struct dstb_members *members)
 	return batch_workers;
 }
 
-/*
- * Ends the work of the extent locks for good. Nodes may still try to queue it. @batch_workers may
- * be NULL.
- */
+/* Ends the dispatcher for good. Nodes may still try to queue it. @batch_workers may be NULL. */
 void dstb_batch_workers_stop(struct dstb_batch_workers *batch_workers)
 {
 	u32 i;

@@ -6,8 +6,8 @@
  * batches, and have ended before a slot is reserved again.
  *
  * A node that returns may have missed any discard. So it gets them for all its free slots and
- * unwritten subextents. The extent lock of an extent keeps first writes away meanwhile. A full node
- * gets them while it is out of service, because it can't return before it has room.
+ * unwritten subextents. The extent lock keeps first writes away meanwhile. A full node gets them
+ * while it is out of service, because it can't return before it has room.
  *
  * Only memory has the slots that are left. What a stop forgets costs space, but no data.
  */
@@ -15,7 +15,7 @@
 
 #include "moves/moves.h"
 
-#define MAX_RUN	64U	/* extents whose extent locks one discard keeps closed */
+#define MAX_RUN	64U	/* extents that one discard keeps locked */
 #define TURN	HZ	/* after which other work comes first */
 
 /* Notes that slots of a node may have data that no extent needs. Without memory they keep it. */
@@ -162,7 +162,7 @@ static int discard_node(struct dstb_moves *moves, const struct dstb_plan *plan,
  * @end:	the one after the last
  * @failed:	a discard was not sent, or was not answered
  * @nr:		length of @extents
- * @extents:	those that are closed for it
+ * @extents:	those that are locked for it
  */
 struct run {
 	u64 sector;
@@ -180,7 +180,7 @@ static bool send_run(struct dstb_moves *moves, struct dstb_node *node, struct ru
 	return !run->failed;
 }
 
-/* Closes an extent, and adds its unwritten subextents. Returns false if it must be repeated. */
+/* Locks an extent, and adds its unwritten subextents. Returns false if it must be repeated. */
 static bool add_extent(struct dstb_moves *moves, struct dstb_node *node, struct run *run,
 		       u32 extent)
 {
@@ -195,7 +195,7 @@ static bool add_extent(struct dstb_moves *moves, struct dstb_node *node, struct 
 	if (!dstb_extent_trylock(&moves->members->wi->locks, extent, DSTB_LOCK_MOVE))
 		return false;
 	run->extents[run->nr++] = extent;
-	/* Requests that have passed the extent lock use only written subextents. */
+	/* Requests that already hold the extent lock shared use only written subextents. */
 	dstb_map_get(map, extent, &entry);
 	sector = dstb_slot_sector(&map->geo, entry.slots[dstb_extent_find(&entry, node->index)]);
 	for (subextents = dstb_all_subextents(&map->geo) & ~entry.written;

@@ -51,8 +51,8 @@ static bool extend(struct dstb_erase *e, const struct dstb_node *node, u64 secto
 }
 
 /*
- * Erases a range of a disk, or writes @data to it if that is not NULL. A missed deadline may open
- * the extent lock of @s. That has an error then, and must get no more requests.
+ * Erases a range of a disk, or writes @data to it if that is not NULL. A missed deadline may unlock
+ * the extent of @s. Then @s has an error, and must get no more requests.
  */
 static void add(struct dstb_erase *e, const struct dstb_switch *s, struct dstb_node *node,
 		u64 sector, u64 nr_sectors, void *data)
@@ -156,7 +156,7 @@ static int result_of(struct dstb_erase *e, u32 extent, const struct dstb_extent 
 	return err;
 }
 
-/* Requests and freezes wait for the extent locks of a batch. */
+/* Returns true if requests or a freeze may be waiting for the extent locks of the batch. */
 static bool is_awaited(const struct dstb_bulk *bulk)
 {
 	struct dstb_io_path *path = container_of(bulk, struct dstb_fill, erase.bulk)->members->path;
@@ -199,7 +199,7 @@ void dstb_erase_batch(struct dstb_fill *fill, enum req_op op)
 			more |= !!left[i];
 		}
 		run(e);
-		/* A commit has several steps. Each one would wait behind another round. */
+		/* Let a running commit end, or each of its steps waits behind another round. */
 		if (more)
 			dstb_meta_call(e->set->meta_wq, nothing_fn, NULL);
 	} while (more);
@@ -234,7 +234,8 @@ static int zero_rest(struct dstb_erase *e, struct dstb_write_intent *wi, u64 add
 }
 
 /**
- * dstb_erase_beyond_end() - zero the part of the last row that lies beyond the size of the volume
+ * dstb_erase_beyond_end() - zero the part of the last extents that lies beyond the size of the
+ *		volume
  * @moves:	the moves of a volume that is about to grow. All its nodes are in sync
  *
  * That part has old data if the volume was larger once.
@@ -251,7 +252,7 @@ bool dstb_erase_beyond_end(struct dstb_moves *moves)
 	bool ok = true;
 	u32 i;
 
-	/* The next chunks are one in each extent of the row. */
+	/* The next chunks are one in the last extent of each column. */
 	for (i = 0; ok && i < geo->columns && sector < dstb_address_end(geo); i++, sector += len)
 		ok = !zero_rest(e, wi, dstb_address_of(geo, sector, &len));
 	if (i && !(ok && dstb_write_intent_flush(wi, NULL))) {

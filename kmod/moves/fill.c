@@ -17,7 +17,7 @@
 #define MIN_AHEAD	(SZ_4M >> SECTOR_SHIFT)		/* zeroed ahead of a sequential writer */
 #define MAX_AHEAD	(SZ_256M >> SECTOR_SHIFT)
 #define FREE_AHEAD	(SZ_64M >> SECTOR_SHIFT)	/* at once, if zeroes take no room */
-#define AHEAD_NS	(20 * NSEC_PER_MSEC)		/* for which the writer waits for that */
+#define AHEAD_NS	(20 * NSEC_PER_MSEC)		/* time allowed for zeroing ahead */
 
 static struct dstb_extent_locks *extent_locks_of(const struct dstb_fill *fill)
 {
@@ -58,9 +58,7 @@ static bool zeroes_slowly(const struct dstb_node_set *set, const struct dstb_ext
 	return false;
 }
 
-/*
- * A thin disk that can't discard a subextent overwrites its old data, which a snapshot may share.
- */
+/* Zeroes on a thin disk that can't discard overwrite old data, which a snapshot may share. */
 static bool may_take_room(const struct dstb_node *node)
 {
 	if (dstb_node_is_thin(node))
@@ -117,7 +115,7 @@ static void flip(struct dstb_fill *fill, u32 i, u32 subextents)
 	fill->sectors += dstb_subextents_sectors(extent_locks_of(fill)->geo, subextents);
 }
 
-/* Adds an extent to the batch. Its extent lock is closed, and has no users. Returns its element. */
+/* Adds an extent to the batch. It is locked exclusively, and has no users. Returns its element. */
 static u32 append(struct dstb_fill *fill, u32 extent)
 {
 	fill->switches[fill->nr] = (struct dstb_switch) { .extent = extent };
@@ -126,7 +124,7 @@ static u32 append(struct dstb_fill *fill, u32 extent)
 	return fill->nr++;
 }
 
-/* Opens an extent lock without a switch. With -EAGAIN, requests that need none go on meanwhile. */
+/* Unlocks an extent without a switch. With -EAGAIN, requests that need none go on meanwhile. */
 static void give_up(struct dstb_fill *fill, u32 extent, int err)
 {
 	if (err == -EAGAIN)
@@ -151,7 +149,10 @@ static u32 count_scattered(struct dstb_fill *fill, u32 extent, u32 subextents)
 	return hweight32(subextents & ~before);
 }
 
-/* Looks at an extent lock that a request has closed for @why. Returns true if it has opened it. */
+/*
+ * Adds an extent that a request has locked for @why to the batch, if possible. Returns true if it
+ * has unlocked the extent instead.
+ */
 static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_lock_reason why)
 {
 	struct dstb_node_set *set = fill->members->set;
@@ -310,7 +311,7 @@ static bool has_extent(const struct dstb_fill *worker, u32 extent)
 	return false;
 }
 
-/* Returns true if no batch worker has an extent, and its extent lock is closed for @why. */
+/* Returns true if no batch worker has an extent, and it is locked for @why. */
 static bool is_free_for(const struct dstb_fill *fill, u32 extent, enum dstb_lock_reason why)
 {
 	const struct dstb_fill *worker = dstb_batch_workers_of(fill)->all;
@@ -319,11 +320,11 @@ static bool is_free_for(const struct dstb_fill *fill, u32 extent, enum dstb_lock
 	for (i = 0; i < DSTB_BATCH_WORKERS; i++)
 		if (worker[i].why && has_extent(&worker[i], extent))
 			return false;
-	/* Only now: a batch worker may just have opened it. */
+	/* Only now: a batch worker may just have unlocked it. */
 	return dstb_extent_lock_reason(extent_locks_of(fill), extent) == why;
 }
 
-/* Full batches begin at one waiting extent after the other, so that a stream keeps none out. */
+/* Rotates the first extent of full batches, so that a sequential writer starves no other. */
 static u32 first_extent(const struct dstb_fill *fill)
 {
 	struct dstb_extent_locks *locks = extent_locks_of(fill);
@@ -352,7 +353,7 @@ void dstb_fill_begin(struct dstb_fill *fill, bool background)
 /**
  * dstb_fill_collect() - make a batch
  * @fill:	a batch worker without one
- * @why:	it takes the extents that are closed for this
+ * @why:	it takes the extents that are locked for this reason
  * @must_wait:	returns true for those that it must leave alone; may be NULL
  *
  * Context: the dispatcher.
@@ -403,8 +404,8 @@ static bool lacks_bits(const struct dstb_fill *fill, const struct dstb_switch *s
 }
 
 /*
- * When a prompt batch meets late @nodes, it opens the extent locks of the extents that these do not
- * hold. Their writes ask for another batch, unless they are switched already. A first-write data
+ * When a prompt batch meets late @nodes, it unlocks the extents that these nodes do not hold. Their
+ * writes ask for another batch, unless they are switched already. A batch with first-write data
  * can't be divided.
  */
 static void deadline_missed(struct dstb_deadline *deadline, const unsigned long *nodes)
@@ -422,7 +423,7 @@ static void deadline_missed(struct dstb_deadline *deadline, const unsigned long 
 			continue;
 		s->err = -ECANCELED;
 		give_up(fill, s->extent, 0);
-		smp_mb__before_atomic(); /* open the extent lock first: pairs with has_extent() */
+		smp_mb__before_atomic(); /* unlock the extent first: pairs with has_extent() */
 		set_bit(i, fill->released);
 	}
 	WRITE_ONCE(fill->prompt, false);
@@ -449,19 +450,14 @@ static void switch_fn(void *arg)
 	fill->committed = dstb_switch_all(&fill->switching);
 	if (fill->why == DSTB_LOCK_TRIM)
 		dstb_erase_allow_discards(&fill->erase);
-	/*
-	 * A commit that fails has waited for all nodes. So the next one may open the extent locks.
-	 */
+	/* A commit that fails has waited for all nodes. So the next one may unlock the extents. */
 	for (i = 0, s = fill->switches; i < fill->nr; i++, s++)
 		if (fill->why == DSTB_LOCK_FILL && !fill->committed && !s->err)
 			dstb_extent_lock_set(extent_locks_of(fill), s->extent, DSTB_LOCK_SWITCHED,
 					     false);
 }
 
-/*
- * Switches the batch, and opens the extent locks for which that fails. Returns true if there are
- * none.
- */
+/* Switches the batch, and unlocks the extents that fail. Returns true if none has failed. */
 static bool switch_batch(struct dstb_fill *fill)
 {
 	bool none = true;
@@ -505,7 +501,8 @@ static bool has_enough_copies(const struct dstb_fill *fill)
 
 /*
  * An error of a disk counts for all its subextents in the batch. A write must not fail for those of
- * other extents, or for zeroes ahead. So such a batch is repeated, one extent at a time.
+ * other extents, or for zeroes ahead. So a larger batch that fails is repeated, one extent at a
+ * time.
  */
 static void blame(struct dstb_fill *fill, bool alone)
 {
@@ -559,8 +556,8 @@ static void fill_batch(struct dstb_fill *fill)
 }
 
 /*
- * The extent locks open with the commit. But no move may give the slots away before their discards
- * end.
+ * The commit unlocks the extents. They stay locked shared until their discards end, so that no move
+ * gives their slots away before.
  */
 static void trim_batch(struct dstb_fill *fill)
 {
@@ -601,7 +598,7 @@ void dstb_fill_resume_postponed(struct dstb_fill *fill)
 	for (extent = 0; dstb_extent_locks_next(locks, &extent); extent++) {
 		if (!(dstb_extent_lock_state(locks, extent) & DSTB_LOCK_POSTPONED))
 			continue;
-		/* A move may change the entry, because the extent lock is open. */
+		/* A move may change the entry, because the extent is not locked. */
 		scoped_guard(spinlock_irq, &set->lock)
 			dstb_map_get(&set->map, extent, &entry);
 		if (check_holders(set, &entry, DSTB_LOCK_FILL) == -EAGAIN)

@@ -135,7 +135,7 @@ static u64 take_writes(struct dstb_first_write_data *payload)
 	return sectors;
 }
 
-/* Data would fill the backlog of a node that trails, and zeroes don't. */
+/* Data would fill the backlog of a write-behind node, and zeroes don't. */
 static bool any_write_behind(const struct dstb_fill *fill)
 {
 	const struct dstb_node_set *set = fill->members->set;
@@ -192,8 +192,7 @@ void *dstb_first_write_data_find(const struct dstb_first_write_data *payload, u3
 }
 
 /**
- * dstb_first_write_data_end() - end the writes of a first-write data, or hold them again. Then free
- *		it
+ * dstb_first_write_data_end() - end the carried writes, or hold them again. Then free their data
  * @payload:	the first-write data, or NULL
  * @stored:	all extents of the batch were switched, and that is committed
  *

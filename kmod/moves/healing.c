@@ -26,7 +26,8 @@ void dstb_healing_count_room(struct dstb_moves *moves)
 
 /*
  * Takes from the record for how long each node has been outdated, so that neither a restart nor a
- * failover sets its clock back. That of an asynchronous copy has not run. Process context.
+ * failover sets its clock back. An asynchronous copy was not absent, so it is skipped. Process
+ * context.
  */
 void dstb_healing_set_clocks(struct dstb_members *members)
 {

@@ -3,8 +3,8 @@
  * Moves a batch of extents to the slots that a plan has reserved:
  *
  * 1. Copy each extent while requests go on. A write that ends makes its parts stale again.
- * 2. Close the extent locks, wait for their users, and copy the rest.
- * 3. Switch the entries. The commit opens the extent locks.
+ * 2. Lock the extents exclusively, wait for their users, and copy the rest.
+ * 3. Switch the entries. The commit unlocks the extents.
  *
  * A move that fails in any step is only cancelled. This runs in the resync's worker, so no resync,
  * scrub or repair changes a copy meanwhile.
@@ -12,7 +12,7 @@
 #include "lib/wait.h"
 #include "moves/moves.h"
 
-#define ROUNDS		3 /* in which stale parts are copied again with open extent locks */
+#define ROUNDS		3 /* in which stale parts are copied again before the extents are locked */
 #define DRAIN		HZ		/* longest wait for the users of the extent locks */
 
 static bool is_closed(const struct dstb_move *m)
@@ -28,7 +28,7 @@ static void reopen(const struct dstb_move *m)
 	dstb_io_kick_held(m->moves->members->path);
 }
 
-/* Returns 0 if the move has closed its extent lock, and no user is left by @end; else -EAGAIN. */
+/* Returns 0 if the move has locked its extent, and no user is left by @end; else -EAGAIN. */
 static int drain(const struct dstb_move *m, unsigned long end)
 {
 	long left = max_t(long, end - jiffies, 0);
@@ -40,7 +40,7 @@ static int drain(const struct dstb_move *m, unsigned long end)
 		       -EAGAIN;
 }
 
-/* Writes to a single copy pass the lock of a region. So a repair closes the extent lock. */
+/* Writes to a single copy bypass the region lock. So a repair locks the extent exclusively. */
 static int read_exclusive(struct dstb_copier *copier, u32 leg,
 			  int (*read)(struct dstb_copier *copier, u32 leg))
 {
@@ -160,7 +160,7 @@ void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch)
 	copy_stale(m);
 }
 
-/* With its extent lock closed, it is certain whether the extent is written. */
+/* Only while the extent is locked exclusively is it certain whether it is written. */
 static void finish_copy(const struct dstb_move *m, unsigned long end)
 {
 	const struct dstb_geometry *geo = &m->sync->set->map.geo;

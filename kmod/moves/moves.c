@@ -85,7 +85,10 @@ static bool has_left_slots(struct dstb_node_set *set)
 	return has;
 }
 
-/* A disk may need seconds to fail a read. So a doubt that is in nobody's way is verified rarely. */
+/*
+ * A disk may need seconds to fail a read. So suspect extents are verified only once an hour, unless
+ * the volume needs healing.
+ */
 static void reverify(struct dstb_members *members)
 {
 	if (!needs_healing(members->set) &&

@@ -15,7 +15,7 @@
 
 /**
  * struct dstb_switch - a change of one entry of the map
- * @extent:	its number; the extent lock is closed, and has no users
+ * @extent:	its number; the extent is locked exclusively, and has no users
  * @to:		the new entry
  * @err:	0, or why it is not switched: -EAGAIN for now, or -EIO
  */
@@ -70,7 +70,7 @@ struct dstb_move {
 /**
  * struct dstb_batch - moves that share a commit
  * @plan:	has reserved their slots
- * @hides:	it gives no slots on disks that can't store data
+ * @hides:	its plan offers no slots on disks that can't store data
  * @baseline:	from before the first one
  * @nr:		length of the arrays
  * @nr_copying:	how many of them copy data
@@ -127,7 +127,7 @@ struct dstb_move_status {
  * @discard_all: all free slots are to be discarded
  * @recount:	the worker is to compute status.no_room
  * @batch_workers: the first writes and discards
- * @minute_work: asks for passes, and lets the extents cool down
+ * @minute_work: asks for passes, and lets the heat of the extents decay
  * @lock:	protects the rest
  * @wanted:	enum dstb_pass_kind of the next pass
  * @status:	for the operator

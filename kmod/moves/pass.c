@@ -29,7 +29,8 @@
  * @resume:	jiffies before which it does not go on
  * @pause:	the last such pause
  * @switching:	jiffies that the end of the last batch has taken
- * @wrong:	describes the last wrong answer of the policy, or one that a doubt forbids; or empty
+ * @wrong:	describes the last wrong answer of the policy, or one that a suspect extent forbids;
+ *		or empty
  * @todo:	a bit for each extent that is left
  */
 struct dstb_pass {
@@ -66,7 +67,10 @@ static u32 count_working(const struct dstb_moves *moves, const struct dstb_exten
 	return nr;
 }
 
-/* A holder that a doubt keeps counts only while it works. When the doubt ends, it can go. */
+/*
+ * A holder that is kept because its extent is suspect counts as a copy only while it works. It can
+ * go when a verification has cleared the extent.
+ */
 static bool needs_healing(const struct dstb_moves *moves, u32 extent)
 {
 	const struct dstb_map *map = &moves->members->set->map;
@@ -478,7 +482,10 @@ static bool has_lost_holder(const struct dstb_node_set *set)
 	return false;
 }
 
-/* The operator's pass waits for such a disk, except in its sweeps for extents that lack copies. */
+/*
+ * The operator's pass waits for a disk that can't store data, except in its sweeps for extents that
+ * lack copies.
+ */
 static bool is_healing(struct dstb_moves *moves)
 {
 	struct dstb_node_set *set = moves->members->set;

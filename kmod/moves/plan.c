@@ -64,7 +64,8 @@ void dstb_plan_free(struct dstb_plan *plan)
 }
 
 /*
- * Keeps the policy for questions. Its unload waits meanwhile, so no I/O may follow. 0 or -ENOPKG.
+ * Takes a reference on the policy, for questions. Its unload waits meanwhile, so the caller must do
+ * no I/O. Returns 0 or -ENOPKG.
  */
 int dstb_plan_begin(struct dstb_plan *plan, struct dstb_errmsg *errmsg)
 {
@@ -129,7 +130,7 @@ int dstb_plan_ask(struct dstb_plan *plan, u32 extent, const struct dstb_extent *
 	       hweight32(dstb_extent_shards(&plan->map->geo, from, ~0U)) < from->nr;
 }
 
-/* The slot with the number of another holder's slot keeps the disks of a mirror plain. */
+/* Prefers the slot number of the first holder, which keeps the disks of a mirror contiguous. */
 static u32 take_slot(struct dstb_plan *plan, u32 node, const struct dstb_extent *from)
 {
 	u32 first = plan->first[node], slots = plan->draft->nodes[node].slots;
@@ -231,7 +232,8 @@ void dstb_plan_release(struct dstb_plan *plan, const struct dstb_extent *gone,
 
 /*
  * Shows the policy the slots as free that a move will leave: @moves is 1 when it begins, and -1
- * when it ends. Else a policy that balances would take a batch from a node with one too many.
+ * when it ends. Otherwise a policy that balances would move a whole batch off a node that has only
+ * one extent too many.
  */
 void dstb_plan_expect(struct dstb_plan *plan, const struct dstb_extent *from,
 		      const struct dstb_extent *to, int moves)

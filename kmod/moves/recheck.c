@@ -4,8 +4,8 @@
  * ranges work in which requests have failed. Also rewrites what a silent disk could not read.
  *
  * A disk does not say if it has room, and only a write that needs room shows it. So a test reads
- * the place that has failed, and writes the same data back, while the extent lock of its extent is
- * closed. This runs in the resync's worker, so nothing else writes to that slot meanwhile.
+ * the place that has failed, and writes the same data back, while its extent is locked exclusively.
+ * This runs in the resync's worker, so nothing else writes to that slot meanwhile.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -54,7 +54,7 @@ static void unlock_extent(struct dstb_moves *moves, u32 extent)
 	dstb_io_kick_held(moves->members->path);
 }
 
-/* Returns true if the extent lock is closed now, and has no users. */
+/* Returns true if the extent is locked exclusively now, and has no users. */
 static bool lock_extent(struct dstb_moves *moves, u32 extent)
 {
 	struct dstb_extent_locks *locks = &moves->members->wi->locks;
@@ -125,7 +125,7 @@ static int test_place(struct dstb_moves *moves, struct dstb_node *node,
 	return err;
 }
 
-/* After another error of its disk, the node has another problem. Its next write shows that. */
+/* Any disk error but ENOSPC also ends the state of being full. The next write shows that error. */
 static void test_room(struct dstb_moves *moves, struct dstb_node *node)
 {
 	struct dstb_refusal place = dstb_room_begin_test(node);
@@ -163,8 +163,8 @@ static struct dstb_copier *copier_for(struct dstb_moves *moves, u64 address, u32
 }
 
 /*
- * Overwrites a run of @node from a copy in sync, if one can be read. Its extent lock is closed.
- * Returns false if the volume may need to read that run of @node.
+ * Overwrites a run of @node from a copy in sync, if one can be read. Its extent is locked
+ * exclusively. Returns false if the volume may need to read that run of @node.
  */
 static bool overwrite_run(struct dstb_moves *moves, struct dstb_node *node, u64 sector, u64 address,
 			  u32 nr_sectors)
@@ -284,7 +284,7 @@ static bool can_read(struct dstb_moves *moves, u64 address, u32 shard, u32 nr_se
 	return false;
 }
 
-/* Likewise for a write. */
+/* As can_read(), for a write. */
 static bool can_write(struct dstb_moves *moves, u64 address, u32 nr_sectors)
 {
 	struct dstb_write_intent *wi = moves->members->wi;
@@ -358,7 +358,7 @@ static void check_failures(struct dstb_moves *moves, int rw)
 		works = check_range(moves, rw, &range, began + TURN);
 		dstb_failures_checked(failures, first, range.first);
 	}
-	/* The doubts of these ranges end, or the next bad sector shows. */
+	/* Verify the suspect extents again: that clears them, or finds the next bad sector. */
 	if (works && rw == READ)
 		WRITE_ONCE(moves->members->wi->reverify, true);
 	WRITE_ONCE(failures->due, jiffies + max(DSTB_RECHECK, SHARE * (jiffies - began)));

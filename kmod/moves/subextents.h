@@ -8,7 +8,7 @@
 #include "moves/moves.h"
 
 #define DSTB_MAX_FILLS	64U	/* extents whose first writes or discards share a commit */
-#define DSTB_MAX_ZEROED	1024U	/* the same for the background zeroing of a large volume */
+#define DSTB_MAX_ZEROED	1024U	/* that limit for the background zeroing of a large volume */
 #define DSTB_BATCH_WORKERS	5U	/* batches at a time. The last one: discards, background */
 
 /* Zeroes that are written like data. A request for another extent waits behind so many. */
@@ -50,9 +50,10 @@ struct dstb_erase {
  *		dispatcher
  * @ended:	@work is done with the batch
  * @zeroing:	jiffies since which the batch writes its zeroes, or 0. Read anywhere
- * @prompt:	the batch has first writes, and none of its holders is known to be late. Likewise
- * @late:	a bit for each holder that was late for it. Likewise
- * @released:	a bit for each extent of the batch whose extent lock it has let go. Likewise
+ * @prompt:	the batch has first writes, and none of its holders is known to be late. Read
+ *		anywhere
+ * @late:	a bit for each holder that was late for it. Read anywhere
+ * @released:	a bit for each extent of the batch that it has unlocked early. Read anywhere
  * @deadline:	of its present step
  * @payload:	the writes that it carries, or NULL
  * @ahead:	sectors that may be zeroed ahead of a writer, at the last speed of the disks
@@ -71,7 +72,7 @@ struct dstb_erase {
  * @room:	length of the next three arrays
  * @switches:	the new entries
  * @subextents:	for each of them, the subextents that change
- * @left:	and those that have not been erased yet
+ * @left:	for each of them, the subextents that have not been erased yet
  * @erase:	their I/O
  */
 struct dstb_fill {
@@ -111,7 +112,7 @@ struct dstb_fill {
  * @nr_scattered: first writes in a row that have continued no written subextent
  * @scattered_at: jiffies of the last one
  * @next:	the extent at which the next batch begins
- * @laps:	over the extents, with this one
+ * @laps:	scans over all extents, including this one
  * @requests:	dstb_nodes_count_requests() at the last look
  * @requested_at: jiffies at which that had changed
  * @batch_at:	jiffies at which the last batch began
@@ -135,7 +136,7 @@ struct dstb_background {
  * @all:	the batch workers
  * @late:	a bit for each node that was late for its last batch. Only for the dispatcher
  * @confirmed:	the nodes that were late since @forgotten
- * @forgotten:	jiffies when the others last left @late
+ * @forgotten:	jiffies at which the nodes outside @confirmed were last removed from @late
  * @background: the zeroing of all unwritten subextents
  */
 struct dstb_batch_workers {

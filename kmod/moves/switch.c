@@ -159,9 +159,7 @@ static void find_holders(const struct dstb_switching *sw, unsigned long *nodes)
 	}
 }
 
-/*
- * Drops those @nodes that are done with their bitmap sequence number. Returns true if none is left.
- */
+/* Drops the @nodes that have stored their bitmap sequence number. Returns true if none is left. */
 static bool have_bitmap_seq(const struct dstb_switching *sw, unsigned long *nodes)
 {
 	struct dstb_node_set *set = sw->members->set;
@@ -174,7 +172,7 @@ static bool have_bitmap_seq(const struct dstb_switching *sw, unsigned long *node
 	return bitmap_empty(nodes, DSTB_MAX_NODES);
 }
 
-/* Likewise for the record. */
+/* As have_bitmap_seq(), for the record. */
 static bool have_record(const struct dstb_switching *sw, unsigned long *nodes)
 {
 	struct dstb_node_set *set = sw->members->set;
@@ -252,8 +250,8 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 	if (!new_data && !is_unchanged(members, baseline, &s->to))
 		return -EAGAIN;
 	/*
-	 * Only the bitmap sequence number has tested the holders. A record that none stores would
-	 * hold all I/O.
+	 * Without new data, only the write of the bitmap has tested the holders. If that has
+	 * failed, do not switch: a record that no holder can store would hold all I/O.
 	 */
 	if (!new_data)
 		return dstb_bitmap_is_bad(wi, dstb_extent_region(wi, s->extent)) ? -EIO : 0;
@@ -298,7 +296,7 @@ static void switch_one(struct dstb_members *members, const struct dstb_switch *s
 	forget_subextents(members->wi, s->extent, s->to.written ^ from->written);
 	dstb_map_io_touch(members, s->extent);
 	dstb_map_set(&set->map, s->extent, &s->to);
-	/* A move may have passed the new subextents. Mask first: pairs with copy_stale(). */
+	/* A move may have skipped the new subextents. Mask first: pairs with copy_stale(). */
 	smp_mb();
 	for (; left && dstb_extent_lock_state(locks, s->extent) & DSTB_LOCK_COPYING;
 	     left &= left - 1)
@@ -339,8 +337,8 @@ static bool switch_locked(struct dstb_switching *sw)
  * dstb_switch_all() - change entries of the map, in one record
  * @sw:		the switches, after dstb_switch_prepare()
  *
- * The extent locks of moves and discards open with the commit, which may come later. The caller
- * opens those that are not switched, and those of first writes.
+ * The commit, which may come later, unlocks the extents of moves and discards. The caller unlocks
+ * those that are not switched, and those of first writes.
  *
  * Context: the volume's meta_wq.
  * Return: true if extents were switched, and that is committed.
@@ -358,7 +356,7 @@ bool dstb_switch_all(struct dstb_switching *sw)
 }
 
 /**
- * dstb_switch_wait_for_holders() - wait until the extent locks of first writes may open
+ * dstb_switch_wait_for_holders() - wait until the extents of first writes may be unlocked
  * @sw:		their switches, which are committed. It has a deadline
  *
  * Context: process, may sleep; not on the meta_wq.

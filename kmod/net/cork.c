@@ -46,7 +46,7 @@ static u32 send_all(struct dstb_uncorker *uncorker)
 	raw_spin_lock_irqsave(&uncorker->lock, flags);
 	list_for_each_entry_safe(cork, next, &uncorker->corks, entry) {
 		list_del(&cork->entry);
-		/* Whoever has still seen the uncorker has queued its message before this. */
+		/* A task that still saw cork->uncorker set has queued its message before this. */
 		xchg(&cork->uncorker, NULL);
 		dstb_conn_send_later(cork->conn);
 	}

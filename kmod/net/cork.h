@@ -15,7 +15,7 @@ struct dstb_cork {
 	struct dstb_conn *conn;
 	struct dstb_uncorker *uncorker;	/* of the CPU on which they wait, or NULL */
 	struct list_head entry;		/* in its list */
-	unsigned long burst;		/* names the last submitter, until that sleeps */
+	unsigned long burst;		/* identifies the last submitter, until it sleeps */
 	u32 length;			/* of that burst, in calls of dstb_cork() */
 	unsigned long was_long;		/* jiffies of the last long burst */
 };

@@ -221,7 +221,7 @@ bool dstb_addr_same_host(const struct dstb_addr *a, const struct dstb_addr *b)
 	return split(a, &x) && split(b, &y) && ipv6_addr_equal(&x, &y);
 }
 
-/* Returns what the exports of a namespace call their machine; not 0. Any context. */
+/* Returns the machine id that the exports of a namespace report; not 0. Any context. */
 u64 dstb_machine_id(const struct net *net)
 {
 	static siphash_aligned_key_t key;

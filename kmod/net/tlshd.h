@@ -17,7 +17,7 @@ struct socket;
 /**
  * struct dstb_tls - a handshake and its result
  * @method:	enum dst_wire_tls; set before it begins
- * @secret_id:	at the initiator: of the pre-shared key; likewise
+ * @secret_id:	at the initiator: of the pre-shared key; set before it begins
  * @notify:	called in the process of tlshd, just before @done is completed. Optional
  * @sock:	its socket, from a successful begin until dstb_tls_end()
  * @done:	tlshd has reported the result

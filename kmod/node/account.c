@@ -6,7 +6,8 @@
 
 /*
  * Returns true if the resync of the node slows the writes. Its disk may still be fast for metadata.
- * That latency would allow only one short chunk at a time, and the resync would hardly end.
+ * Pacing by that low latency would allow only one short chunk at a time, and the resync would
+ * hardly end.
  */
 static bool slows_writes(const struct dstb_node *node)
 {
@@ -14,7 +15,7 @@ static bool slows_writes(const struct dstb_node *node)
 	return data_race(node->health.assessment.history.slowed_ms) && !dstb_node_in_sync(node);
 }
 
-/* A backlog sends a copy of the heartbeat's leg. */
+/* Goes by the sector, because a backlog sends a copy of the heartbeat's leg. */
 static bool is_heartbeat(const struct dstb_leg *leg)
 {
 	return leg->req->op == REQ_OP_WRITE &&
@@ -30,14 +31,14 @@ u32 dstb_node_rate_sample(const struct dstb_leg *leg)
 	       (slows_writes(node) ? DSTB_SAMPLE_TOO_FAST : 0);
 }
 
-/* A node that is out of service may have dropped its cache before. */
+/* The flush of a node out of service does not count: it may have dropped its cache before. */
 static void note_flush(const struct dstb_leg *leg)
 {
 	if (dstb_node_is_ready(leg->node))
 		WRITE_ONCE(leg->node->disk.epoch, leg->epoch);
 }
 
-/* The last copy stays in sync although its disk fails, so its state does not tell the operator. */
+/* Tracks disk.failing for the operator: a last copy stays in sync even if its disk fails. */
 static void note_result(const struct dstb_leg *leg, blk_status_t status)
 {
 	enum req_op op = leg->req->op;

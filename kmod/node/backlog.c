@@ -7,8 +7,9 @@
  * Flushes, writes with FUA, and writes that overlap an earlier one are barriers. So the disk always
  * holds a state that a crash could have left. After any error, nothing more is sent.
  *
- * Unless the policy objects, a full backlog slows the writes, as long as its entries end. So does a
- * shortage of memory. Metadata and flushes pass the writes that wait, which are not acknowledged.
+ * Unless the policy objects, a full backlog slows the writes, as long as its entries end. A
+ * shortage of memory slows them, too. Metadata and flushes pass the writes that wait, which are not
+ * acknowledged.
  *
  * Otherwise a node whose backlog is full loses its link, and returns with a resync. In a resync its
  * copy is inconsistent anyway, so there it skips writes instead, and lacks their regions.
@@ -22,7 +23,7 @@
 #include "node/node.h"
 
 #define MAX_SENT	1024	/* entries that are on their way at a time */
-/* Memory reclaim may wait for this volume, so a copy must not insist. */
+/* Memory reclaim may wait for this volume, so the allocation for a copy must be able to fail. */
 #define GFP_COPY	(GFP_NOIO | __GFP_NORETRY | __GFP_NOMEMALLOC | __GFP_NOWARN)
 /* If writes wait for the backlog, its metadata and its first bytes may use the kernel's reserve. */
 #define GFP_NEEDED	(GFP_NOIO | __GFP_NORETRY | __GFP_HIGH | __GFP_NOWARN)
@@ -220,7 +221,7 @@ bool dstb_backlog_has_room(const struct dstb_node *node, u64 bytes)
 	       READ_ONCE(node->backlog.bytes) + min(bytes, half / 2) <= half;
 }
 
-/* A copy in a resync has nothing to lose. */
+/* An inconsistent copy never slows writes: it can skip them, and leave them to its resync. */
 static bool slows_writes(const struct dstb_node *node)
 {
 	return READ_ONCE(node->backlog.slows) && !dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT);
@@ -374,7 +375,7 @@ static struct dstb_backlog_entry *copy_leg(const struct dstb_leg *leg, bool slow
 
 	if (!is_meta && dstb_fault_starves(&leg->node->set->faults, bytes))
 		return NULL;
-	/* This allocates what the same call needs later, when it is too late to wait. */
+	/* Allocate the xarray entries now: when take_write() calls this again, it can't wait. */
 	if (slows && !note_unsettled(leg))
 		return NULL;
 	entry = new_entry(leg->node, leg->req, leg->sector,
@@ -772,10 +773,10 @@ void dstb_backlog_watch(struct dstb_node *node)
 /**
  * dstb_backlog_drain() - let the node catch up, and switch its backlog off
  * @node:	the node
- * @timeout:	jiffies for which new legs may wait meanwhile. Then the node trails again
+ * @timeout:	jiffies for which new legs may wait meanwhile. Then it stays write-behind
  *
  * Context: the volume's meta_wq; sleeps.
- * Return: true if the node no longer trails, and still has its link.
+ * Return: true if the node has left write-behind mode, and still has its link.
  */
 bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout)
 {

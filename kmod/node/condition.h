@@ -20,7 +20,7 @@ enum dstb_cond_bit {
 	DSTB_COND_NEEDED = 1 << 21,	/* dstb_core_is_needed() */
 	/* The core does not know these two: see dstb_cond_with(). */
 	DSTB_COND_FAILS_FAST = 1 << 22,	/* it is in sync and not ready, and no leg waits for it */
-	DSTB_COND_WHOLE = 1 << 23,	/* it trails, and a barrier ack has shown a whole copy */
+	DSTB_COND_WHOLE = 1 << 23,	/* write-behind, and a barrier ack shows a whole copy */
 };
 
 /**
@@ -103,13 +103,16 @@ static inline bool dstb_cond_holds_writes(struct dstb_cond cond)
 	return dstb_cond_is(cond, DSTB_COND_IN_SYNC) && !dstb_cond_is(cond, DSTB_COND_FAILS_FAST);
 }
 
-/* Returns the condition in which the reads and copies in flight do not count. */
+/*
+ * Returns the condition with the next dstb_cond_gen(), which invalidates the reads and copies that
+ * are in flight.
+ */
 static inline struct dstb_cond dstb_cond_next_gen(struct dstb_cond cond)
 {
 	return (struct dstb_cond) { cond.word + (1ULL << 32) };
 }
 
-/* Returns the condition with those of @bits that the core does not know, and that can hold now. */
+/* Adds DSTB_COND_FAILS_FAST and DSTB_COND_WHOLE from @bits, if the condition allows them. */
 static inline struct dstb_cond dstb_cond_with(struct dstb_cond cond, u32 bits)
 {
 	/* A write fails if it skips a node in sync. One that skips a joining node would succeed. */
@@ -132,7 +135,7 @@ static inline struct dstb_cond dstb_cond_next(struct dstb_cond old, const struct
 		   (m->rank ? DSTB_COND_LAST_HOLDER : 0) | (needed ? DSTB_COND_NEEDED : 0);
 	struct dstb_cond cond = { (u64)dstb_cond_gen(old) << 32 | bits };
 
-	/* A copy or a switch that is under way has left a partial node out. */
+	/* Also when a node stops being partial: copies and switches under way have left it out. */
 	if (((old.word ^ bits) & service && !(bits & DSTB_COND_READY)) ||
 	    old.word & ~bits & DSTB_MARK_PARTIAL)
 		cond = dstb_cond_next_gen(cond);

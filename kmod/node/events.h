@@ -50,7 +50,7 @@ enum dstb_life_event {
  * @nr:		length of @order
  * @order:	enum dstb_life_event, oldest first. An event that is posted again moves to the end
  * @reasons:	for each kind of event, its text for the operator
- * @conds:	likewise, the node's condition at that time. So a late worker skips no state
+ * @conds:	for each kind, the node's condition at that time, so a late worker skips no state
  * @work:	handles them. It is disabled until the node is a member of a running volume
  */
 struct dstb_events {

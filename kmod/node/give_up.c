@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Reports to the recovery core that nodes leave, and publishes its decisions to the requests. A
- * node goes out of service at once, from any context. The evidence follows (heartbeat.c), and then
- * the commit (members/commit.c).
+ * node goes out of service at once, from any context. Then the other copies show that they work
+ * (heartbeat.c), and a commit records the change (members/commit.c).
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -332,7 +332,9 @@ static bool fail_member(struct dstb_node *node, u32 extent)
 		dstb_map_get(&set->map, extent, &entry);
 	if (!dstb_core_fail(set->core, node->index, extent != DSTB_NO_EXTENT ? &entry : NULL))
 		return false;
-	/* It returns at once, for its last copies. It must not hold up the other extents again. */
+	/*
+	 * It has last copies, so it rejoins at once. As a flapping node it stalls no other extent.
+	 */
 	if (!spare) {
 		dstb_assess_mark_flapping(&node->health.assessment.history);
 		WRITE_ONCE(node->health.assessment.verdict, DSTB_ASSESS_FLAPS);
@@ -376,7 +378,7 @@ bool dstb_node_failed(struct dstb_node *node, u32 extent, const char *reason)
 	guard(spinlock_irqsave)(&node->set->lock);
 	if (take_out(node, extent, DSTB_ON_FAILED, reason))
 		return true;
-	/* Rebuilds ask for repairs on it until a heartbeat has failed. */
+	/* Test it now: parity rebuilds keep asking for repairs on it until a heartbeat fails. */
 	if (dstb_has_parity(&node->set->map.geo))
 		node->heartbeat.due = jiffies;
 	return false;

@@ -31,7 +31,10 @@ static void end_leg(struct dstb_leg *leg, blk_status_t status)
 	spin_unlock_irqrestore(&leg->node->lock, flags);
 }
 
-/* A thin link is fast for a short write. So the test of a slow node is as long as its last one. */
+/*
+ * A link with little bandwidth is still fast for a short write. So the heartbeat of a slow node is
+ * as long as its last timed write.
+ */
 static u32 count_blocks(const struct dstb_node *node)
 {
 	u32 sectors = dstb_node_is_slow(node) ? READ_ONCE(node->ep->timing.sectors) : 0;

@@ -3,7 +3,7 @@
  * Asks the recovery core about single extents, for requests and the resync:
  * recovery/last_holders.c.
  *
- * The caller has passed the extent lock of the extent, or keeps the map from being replaced.
+ * The caller holds the extent lock shared, or keeps the map from being replaced.
  */
 #include "node/last_holders.h"
 

@@ -216,7 +216,7 @@ void dstb_meta_io_run_by(struct dstb_node_set *set, struct dstb_meta_io *mios, u
 		time_out_silent(mios, nr);
 }
 
-/* The same without a deadline. */
+/* As dstb_meta_io_run_by(), without a deadline. */
 void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr)
 {
 	dstb_meta_io_run_by(set, mios, nr, NULL);

@@ -25,8 +25,7 @@
  * @status:	gets the result
  * @nr_sectors:	length, at most DSTB_META_IO_SECTORS; without data, dstb_node_max_erase()
  * @sector:	from the start of the disk
- * @buf:	data, or NULL; kernel memory in whole pages, or
- *		from vmalloc()
+ * @buf:	data, or NULL; kernel memory in whole pages, or from vmalloc()
  * @failed:	NULL, or is called as soon as it has failed, in any context
  * @arg:	for @failed
  */

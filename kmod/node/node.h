@@ -31,7 +31,8 @@ struct dstb_errmsg;
 
 /**
  * struct dstb_node_settings - what the operator says about a node
- * @trusted:	the operator knows it as a copy, so its word on the other nodes needs no second one
+ * @trusted:	the operator knows it as a copy, so the locations that it gives for other nodes need
+ *		no confirmation by a second node
  * @weight:	relative share of data
  * @zone:	failure domain
  * @witness:	votes, holds no data; such nodes come last
@@ -137,8 +138,8 @@ struct dstb_heartbeat {
 };
 
 /**
- * struct dstb_node_assessment - how a node is judged: members/assessment.c. Under set->lock
- * @history:	its history
+ * struct dstb_node_assessment - how a node is assessed: members/assessment.c. Under set->lock
+ * @history:	its stalls, penalties and hold-down time
  * @verdict:	enum dstb_assess_verdict. Read anywhere
  * @in_hold_down: its resync waits
  * @holds_pass:	the operator's pass has waited for it while it was slow. Any context
@@ -163,7 +164,7 @@ struct dstb_node_assessment {
  * @absent_since: jiffies at which it last stopped being ready. Under set->lock
  * @behind_ms:	its earlier absences since it was last in sync. Under set->lock
  * @outages:	how often it was lost while in service or flapping. Counted by its worker
- * @assessment:	what follows from all that
+ * @assessment:	whether it counts as slow or flapping
  */
 struct dstb_node_health {
 	unsigned long absent_since;
@@ -172,7 +173,7 @@ struct dstb_node_health {
 	struct dstb_node_assessment assessment;
 };
 
-/* Who keeps a whole copy from its resync. */
+/* Who has postponed the resync of a whole copy. */
 enum dstb_postponed {
 	DSTB_POSTPONED_NO,
 	DSTB_POSTPONED_OPERATOR,
@@ -199,7 +200,7 @@ enum dstb_postponed {
  * @newcomer:	it was just added, and has only been connecting or syncing so far. Read anywhere
  * @postponed:	enum dstb_postponed, as of its last try to join with this link. Read anywhere
  * @free_slot_failed_at: jiffies at which it has last failed a write to a free slot, or 0
- * @restore_ns:	until when its failed reads of lost sectors use its share of time
+ * @restore_ns:	until this time, its failed reads of lost sectors have used up their time budget
  */
 struct dstb_node_sync {
 	unsigned long *lacks;
@@ -247,8 +248,8 @@ struct dstb_pending {
  * @data_sectors: size of the data area that the layout may use; a replacement disk does not change
  *		it
  * @health:	how well it answers
- * @write_behind: whether it is to trail
- * @backlog:	its writes while it trails
+ * @write_behind: whether it is to be in write-behind mode
+ * @backlog:	its queued writes in write-behind mode
  * @heartbeat:	tests its disk
  * @events:	what has happened to it
  * @life_state:	enum dstb_life_state. Its worker changes it; read anywhere
@@ -291,7 +292,7 @@ static inline struct dstb_cond dstb_node_cond(const struct dstb_node *node)
 	return (struct dstb_cond) { atomic64_read(&node->condition) };
 }
 
-/* Likewise, for those who then read sync.lacks: pairs with dstb_node_set_cond(). */
+/* As dstb_node_cond(), for those who then read sync.lacks: pairs with dstb_node_set_cond(). */
 static inline struct dstb_cond dstb_node_cond_acquire(const struct dstb_node *node)
 {
 	return (struct dstb_cond) { atomic64_read_acquire(&node->condition) };
@@ -351,7 +352,7 @@ static inline bool dstb_node_fails_fast(const struct dstb_node *node)
 	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_FAILS_FAST);
 }
 
-/* Returns true if the node trails, and its disk has a whole copy. */
+/* Returns true if the node is in write-behind mode, and its disk has a whole copy. */
 static inline bool dstb_node_is_whole_write_behind(const struct dstb_node *node)
 {
 	return dstb_cond_is(dstb_node_cond(node), DSTB_COND_WHOLE);
@@ -507,23 +508,23 @@ static inline bool dstb_node_is_write_behind(const struct dstb_node *node)
 	return dstb_node_has_mark(node, DSTB_MARK_WRITE_BEHIND);
 }
 
-/* Returns true if the node is meant to trail, and its disk has a whole copy. */
+/* Returns true if the node is meant to be an asynchronous copy, and its disk has a whole copy. */
 static inline bool dstb_node_is_async_copy(const struct dstb_node *node)
 {
 	return READ_ONCE(node->write_behind.verdict) == DSTB_WRITE_BEHIND_ASYNC &&
 	       dstb_node_is_whole_write_behind(node);
 }
 
-/* Returns true if the node is in sync, or trails with a whole copy. So it needs no resync. */
+/* Returns true if the node needs no resync: it is in sync, or a whole write-behind copy. */
 static inline bool dstb_node_is_whole(const struct dstb_node *node)
 {
 	return dstb_cond_is_any(dstb_node_cond(node), DSTB_COND_IN_SYNC | DSTB_COND_WHOLE);
 }
 
 /*
- * Returns the clock of healing: for how many milliseconds a node that is away has been out of
- * service since it was last in sync. A resync stops this clock, and only its end resets it.
- * Nobody waits for a node that was given up for good.
+ * For self-healing: returns for how many milliseconds a node that is away has been out of service
+ * since it was last in sync. A resync stops this clock, and only its end resets it. Nobody waits
+ * for an abandoned node.
  */
 static inline u64 dstb_node_absent_ms(const struct dstb_node *node)
 {
@@ -561,7 +562,10 @@ static inline bool dstb_cond_has_region(struct dstb_cond cond, const struct dstb
 		!dstb_cond_is(cond, DSTB_MARK_WRITE_BEHIND) && !test_bit(region, node->sync.lacks));
 }
 
-/* Returns true if the node has valid data in @region. One that trails may have it only later. */
+/*
+ * Returns true if the node has valid data in @region. A write-behind node does not count: the data
+ * may still be in its backlog.
+ */
 static inline bool dstb_node_has_region(const struct dstb_node *node, u32 region)
 {
 	return dstb_cond_has_region(dstb_node_cond_acquire(node), node, region);

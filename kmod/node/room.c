@@ -49,7 +49,7 @@ void dstb_room_refused(const struct dstb_leg *leg)
 }
 
 /**
- * dstb_room_begin_test() - get the place that a full node has refused last
+ * dstb_room_begin_test() - get the place of the last write that a full node has refused
  * @node:	the node
  *
  * Context: process.

@@ -58,8 +58,8 @@ enum dstb_torn {
  * @ops:	callbacks to the volume
  * @owner:	for @ops
  * @endpoints:	the disks of the nodes
- * @map:	where the data is. An entry changes on @meta_wq, under @lock, and while its extent
- *		lock is closed. The whole map is replaced like @nodes
+ * @map:	where the data is. An entry changes on @meta_wq, under @lock, and while the extent
+ *		is locked exclusively. The whole map is replaced like @nodes
  * @binding:	the policy
  * @nr_nodes:	entries in @nodes
  * @nr_data:	nodes that hold data; they come first, and the rest are witnesses
@@ -69,7 +69,7 @@ enum dstb_torn {
  * @max_sectors: longest request that every node takes, in sectors
  * @started:	the volume runs, so nodes may come and go
  * @paused:	writes wait, for a quorum or a quiesce. Under @lock
- * @quiesced:	a quiesce begins or lasts, so work that leads to a commit waits. Likewise
+ * @quiesced:	a quiesce begins or lasts, so work that leads to a commit waits. Under @lock
  * @torn:	enum dstb_torn
  * @shortage:	whether some extents lack copies
  * @write_through: each write of a user has FUA, so no cache can lose it. True for a shared volume,
@@ -86,8 +86,8 @@ enum dstb_torn {
  * @mios:	one entry for each node; only works on @meta_wq use them
  * @meta_pool:	requests for the module's own I/O
  * @meta_bios:	bios for the module's own I/O
- * @bulk_pool:	likewise for data, so that metadata never waits for a node that hangs
- * @bulk_bios:	likewise
+ * @bulk_pool:	requests for data, so that metadata never waits for a node that hangs
+ * @bulk_bios:	bios for data
  * @faults:	fault injection for tests
  */
 struct dstb_node_set {
@@ -132,8 +132,8 @@ static_assert(offsetof(struct dstb_node_set, client) == 0);
 
 /*
  * Returns node @i, or NULL past the end. The caller holds rcu_read_lock(), or has interrupts off.
- * The table may change meanwhile, so a loop may see a node twice or miss it. Who asks the core
- * about the node needs a lock that keeps the table.
+ * The table may change meanwhile, so a loop may see a node twice or miss it. To ask the core about
+ * the node, the caller needs a lock that keeps the table.
  */
 static inline struct dstb_node *dstb_nodes_at(const struct dstb_node_set *set, u32 i)
 {

@@ -115,7 +115,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 	/* The partition scan of a new volume must not wait: no node is reconnected yet. */
 	if (leg->req->op == REQ_OP_READ && !READ_ONCE(node->set->started))
 		wait = false;
-	/* Such a read does not end with the link. */
+	/* A read of the only copy waits here, so dstb_node_leg_ended() does not note it. */
 	if (wait && leg->req->nr_legs == 1)
 		dstb_unanswered_note(&node->disk.unanswered, leg);
 	if (wait) {

@@ -16,7 +16,7 @@ void dstb_unanswered_add(struct dstb_unanswered *list, struct dstb_unanswered_re
 	WRITE_ONCE(list->nr, list->nr + 1);
 }
 
-/* Notes a leg that has failed, if its disk was lost. Only reads of programs and copiers count. */
+/* Notes a failed leg, if its disk was lost. Only reads of users and bulk reads count. */
 void dstb_unanswered_note(struct dstb_unanswered *list, const struct dstb_leg *leg)
 {
 	if (leg->req->op != REQ_OP_READ || (leg->req->internal && !leg->req->bulk) ||

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The state of a node that trails. members/write_behind.c decides whether it does, and backlog.c
- * keeps its writes.
+ * The state of a write-behind node. members/write_behind.c decides which nodes are in that mode,
+ * and backlog.c queues their writes.
  */
 #ifndef _DSTB_WRITE_BEHIND_H
 #define _DSTB_WRITE_BEHIND_H
@@ -46,14 +46,15 @@ enum dstb_drain_rate {
 /**
  * struct dstb_drain - how fast a backlog drains
  * @since:	jiffies at which the present measurement began
- * @entries:	that have retired since
+ * @entries:	entries that have ended and were removed since then
  * @written:	the bytes of the writes among them
  * @erased:	those of the zeroes and discards
  * @best_entries: the most that it has ever drained in a second
  * @best_bytes:	likewise
  * @rate:	the result of the last measurement
  * @waited:	jiffies at which a write has last stopped waiting for room
- * @sharers:	if writes waited for it at the last look: counts such backlogs of its machine
+ * @sharers:	counts the backlogs of its machine that hold up writes; NULL if this one held up
+ *		none at the last measurement
  */
 struct dstb_drain {
 	unsigned long since;
@@ -80,18 +81,19 @@ struct dstb_drain {
  * @next:	the first entry that was not sent, or NULL
  * @nr_sent:	entries before @next
  * @added:	counts the entries that were added
- * @wants_replacement: counts those that have left it
+ * @wants_replacement: counts the entries that were removed
  * @bytes:	memory of the entries
  * @meta_bytes:	the part of @bytes that has not waited for room
  * @limit:	the most that @bytes may be. Set by the watch
- * @advanced:	jiffies at which an entry last retired, or the backlog last had nothing to do
+ * @advanced:	jiffies at which an ended entry was last removed, or the backlog last had nothing to
+ *		do
  * @drain:	its rate
  * @held:	legs that wait for their turn, for room, or until it is off
  * @slowed:	writes that wait for room because of @slows, oldest first
  * @dropped:	entries that @work frees
  * @regions:	for each region of the disk whose last write is not settled, the bitmap sequence
  *		number at that time
- * @work:	sends and retires entries, and starts @held and @slowed
+ * @work:	sends entries, removes those that have ended, and starts @held and @slowed
  * @empty:	woken when @entries becomes empty
  */
 struct dstb_backlog {
@@ -121,12 +123,12 @@ struct dstb_backlog {
 };
 
 /**
- * struct dstb_node_write_behind - whether a node is to trail: members/write_behind.c
+ * struct dstb_node_write_behind - whether a node is write-behind: members/write_behind.c
  * @verdict:	enum dstb_write_behind_verdict. The watch sets it; read anywhere
  * @since:	jiffies of its last change
  * @asked:	the last barrier ack in its backlog. Only the meta_wq uses this
- * @tries:	to catch up, which have failed in a row. Likewise
- * @recorded:	jiffies at which a record was last made for its barrier acks. Likewise
+ * @tries:	attempts to catch up that have failed in a row. Only the meta_wq uses this
+ * @recorded:	jiffies at which a record was last made for its barrier acks. Only on the meta_wq
  */
 struct dstb_node_write_behind {
 	u8 verdict;

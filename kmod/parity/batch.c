@@ -308,9 +308,7 @@ static void worker_work_fn(struct work_struct *work)
 	memalloc_noio_restore(noio);
 }
 
-/*
- * Makes an idle parity worker for READ or WRITE. Returns false if there are too many, or no memory.
- */
+/* Adds an idle worker for READ or WRITE. Returns false if there are too many, or no memory. */
 bool dstb_parity_add_worker(struct dstb_parity *parity, int rw)
 {
 	const struct dstb_geometry *geo = &parity->path->set->map.geo;

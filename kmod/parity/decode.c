@@ -35,7 +35,7 @@ static u32 find_blamed(const struct dstb_rows *s, const struct dstb_row *row)
 	return 0;
 }
 
-/* Any k shards agree. So only what a scrub has found before can speak against them. */
+/* Any k shards agree. So only an earlier finding of a scrub can show that one is wrong. */
 static enum dstb_agreement recall(const struct dstb_rows *s, const struct dstb_row *row)
 {
 	struct dstb_write_intent *wi = s->path->wi;

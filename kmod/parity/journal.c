@@ -81,7 +81,10 @@ void dstb_journal_changed(struct dstb_parity *parity)
 	u8 torn = dstb_journal_is_stalled(parity) ? DSTB_TORN_KNOWN : DSTB_TORN_NONE;
 
 	lockdep_assert_held(&journal->lock);
-	/* Until it is open, a torn transaction may still appear (R3). But a stall may last. */
+	/*
+	 * Until the journal is open, a torn transaction may still appear (R3). But a stall may last
+	 * for long, so reads go on after the replay even then.
+	 */
 	if (journal->phase == DSTB_JOURNAL_OPEN ||
 	    (journal->phase == DSTB_JOURNAL_REPLAYED && torn))
 		smp_store_release(&set->torn, torn); /* pairs with dstb_journal_refusal() */
@@ -151,7 +154,7 @@ static int check_copies(const struct dstb_rows *log)
 	return 0;
 }
 
-/* Opens a transaction, and begins its visit. Needs the lock. */
+/* Opens a transaction, and begins its row access. Needs the lock. */
 static int reserve(struct dstb_parity_worker *worker)
 {
 	struct dstb_parity *parity = worker->parity;
@@ -281,10 +284,7 @@ void dstb_journal_finish(struct dstb_parity_worker *worker)
 	close_transaction(worker);
 }
 
-/*
- * Gives a stored transaction and its parity worker to the journal's work. Its rows are still
- * locked.
- */
+/* Gives a stored transaction and its worker to the journal's work. Its rows are still locked. */
 void dstb_journal_stall(struct dstb_parity_worker *worker, int err)
 {
 	struct dstb_parity *parity = worker->parity;
@@ -331,7 +331,7 @@ int dstb_journal_settle(struct dstb_parity *parity)
 	return err ? -EAGAIN : 0;
 }
 
-/* Returns true if the record of a first write needs a new tail for that. @parity may be NULL. */
+/* Returns true if a first write must commit a tail past the last discard. @parity may be NULL. */
 bool dstb_journal_has_discarded(struct dstb_parity *parity)
 {
 	if (!parity)

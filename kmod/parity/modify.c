@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What a write does to the rest of its row, if shards are wrong or can't be read. It keeps each
- * chance that they have, as far as it can. All functions run in a parity worker, after its read.
+ * What a write does to the rest of its row, if shards are wrong or can't be read. As far as it can,
+ * the write leaves these shards recoverable. All functions run in a parity worker, after its read.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 #include "parity/parity.h"
@@ -29,7 +29,7 @@ static bool can_follow(const struct dstb_rows *s, const struct dstb_row *row)
  * @s:		the rows
  * @row:	one of them
  *
- * Parity that can't follow the write is erased. That ends the last chance of unknown data. Bad
+ * Parity that can't follow the write is erased. Unknown data can never be rebuilt after that. Bad
  * sectors probably stay bad, but a missing shard is rebuilt as soon as the others can be read.
  *
  * Return: 0, or the error of dstb_row_error().
@@ -71,7 +71,7 @@ static u32 report_wrong(const struct dstb_rows *s, const struct dstb_row *row)
 	return shards & dstb_data_shards(geo);
 }
 
-/* New parity agrees with a wrong shard. So the extent has a doubt until the operator ends it. */
+/* New parity agrees with a wrong shard. So the extent stays suspect until it is accepted. */
 static bool commit_hidden(struct dstb_parity *parity, const struct dstb_rows *s,
 			  const struct dstb_row *row)
 {

@@ -3,8 +3,9 @@
  * The requests of a volume with parity. docs/dev/parity.md has the rules.
  *
  * A read of a healthy shard has one leg, and takes no lock. All other requests wait in a queue for
- * a parity worker. That takes a batch of them, locks their rows, and serves them with synchronous
- * I/O. Its writes are one transaction: they go to the journal first, and then to their place.
+ * a parity worker. The worker takes a batch of them, locks their rows, and serves them with
+ * synchronous I/O. Its writes are one transaction: they go to the journal first, and then to their
+ * place.
  */
 #ifndef _DSTB_PARITY_H
 #define _DSTB_PARITY_H
@@ -16,16 +17,15 @@
 #define DSTB_MAX_PARITY_WORKERS	64	/* a replay makes more if all have stalled */
 
 /**
- * struct dstb_parity_worker - serves one batch of reads or of writes at a time. It has all its
- *		memory
+ * struct dstb_parity_worker - serves one batch of reads or of writes, in preallocated memory
  * @parity:	of its volume
  * @rw:		READ or WRITE
  * @work:	takes a batch, and serves it
  * @list:	among the idle parity workers, or the stalled ones
  * @open:	among the open transactions. The journal's lock protects it, and the next three
  * @position:	of its transaction in the journal
- * @barrier:	that goes to its place only when the committed tail has got here
- * @stored:	the journal has it. In the replay: it could be read
+ * @barrier:	the transaction goes to its place only when the committed tail has got here
+ * @stored:	the journal has the transaction. In the replay: it could be read
  * @data:	the rows of the batch
  * @log:	the same memory after a header, with addresses in the journal
  * @access:	for the journal, and for rows that have no requests any more
@@ -105,8 +105,7 @@ struct dstb_parity_worker_queue {
 /**
  * struct dstb_parity_ops - callbacks to the owner. They may sleep
  * @commit_lost: commits the list of lost sectors; returns false if that is not possible now
- * @commit_hidden: likewise, that new parity hides a difference. The caller has passed the extent
- *		lock
+ * @commit_hidden: likewise, that new parity hides a difference. The caller holds the extent lock
  * @check:	lets the worker compare the shards of the region that has @address
  * @replayed:	work that has waited for the journal may go on
  */
@@ -121,8 +120,7 @@ struct dstb_parity_ops {
  * struct dstb_parity - what a volume with parity has besides its I/O path
  * @path:	that path
  * @ops:	callbacks to the owner
- * @wq:		runs the parity workers and the replay. None of them waits for one that has not
- *		begun
+ * @wq:		runs the parity workers and the replay. None waits for one that has not begun
  * @journal:	its journal
  * @lock:	protects the next three; irq-safe. The range lock nests inside it
  * @queues:	for READ and WRITE

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The way of a request to a parity worker, and its end. It takes these in order: the extent lock of its extent;
+ * The way of a request to a parity worker, and its end. It takes these in order: its extent lock;
  * for a write, its region; a parity worker; the lock of its rows. So a parity worker waits for no
  * other request, and a resync that has locked a region finds only whole rows.
  *
@@ -97,7 +97,7 @@ static void enter_region(struct dstb_io *io)
 	u32 news = dstb_parity_workers_news(io->path->parity);
 	int err = io->intent.region ? 0 : write_refusal(io);
 
-	/* A rescue takes each bit for a write. So one that can't begin sets none. */
+	/* To a rescue, each bit means a write. So a write that can't begin sets no bit. */
 	if (err) {
 		dstb_parity_workers_end(io, err, news);
 		return;
@@ -123,7 +123,7 @@ void dstb_parity_workers_resume(struct dstb_intent *intent)
 		dstb_io_later(container_of(intent, struct dstb_io, intent), enter_region);
 }
 
-/* Gives a request to the parity workers. It has passed its extent lock. */
+/* Gives a request to the parity workers. It holds its extent lock. */
 void dstb_parity_workers_request(struct dstb_io *io)
 {
 	struct dstb_parity *parity = io->path->parity;
@@ -210,10 +210,7 @@ void dstb_parity_workers_end(struct dstb_io *io, int err, u32 news)
 	percpu_ref_put(&path->inflight);
 }
 
-/*
- * Ends the writes in the queue after a transaction has stalled. No parity worker may be left for
- * them.
- */
+/* Ends the queued writes after a transaction has stalled: there may be no worker left for them. */
 void dstb_parity_workers_refuse_writes(struct dstb_parity *parity)
 {
 	struct dstb_io *io, *next;

@@ -18,8 +18,8 @@ static bool has_row(const struct dstb_rows *s, const struct dstb_row *row,
 	    READ_ONCE(wi->set->torn) == DSTB_TORN_ANY)
 		return false;
 	/*
-	 * A write ends a mismatch first. So its sector holders have the row, even in a missed
-	 * stripe.
+	 * A write ends the mismatch of a row before it changes the row. So while a row is
+	 * mismatched, its sector holders have it, even in a missed stripe.
 	 */
 	return dstb_node_has_stripe(wi, h->nodes[i], row->address, h->entry.shards[i]) ||
 	       dstb_row_is_kept(wi, h->nodes[i], row->address);
@@ -250,7 +250,7 @@ bool dstb_row_disks_work(struct dstb_rows *s, const struct dstb_row *row, u32 *t
 	return true;
 }
 
-/* Likewise for all rows that have failed. */
+/* Like dstb_row_disks_work(), for all rows that have failed. */
 bool dstb_rows_disks_work(struct dstb_rows *s)
 {
 	u32 extent = DSTB_NO_EXTENT, tested = 0;

@@ -79,7 +79,10 @@ static void set_phase(struct dstb_parity *parity, enum dstb_journal_phase phase,
 	dstb_journal_changed(parity);
 }
 
-/* A disk that fails this write may fail it for ever. Its rows are safest when they are whole. */
+/*
+ * Writes the rows of worker->log to the journal again (J9). An error of a disk does not stop the
+ * replay: the disk may fail this write for ever, and the rows are safer whole than torn.
+ */
 static int store_again(struct dstb_parity_worker *worker, u64 position)
 {
 	struct dstb_rows *log = &worker->log;
@@ -134,9 +137,7 @@ static int scan(struct dstb_parity *parity)
 	return 0;
 }
 
-/*
- * Reads wait for the end of the replay. So stalled transactions must not use up its parity workers.
- */
+/* Reads wait for the end of the replay. So add a worker if stalled transactions have all others. */
 static struct dstb_parity_worker *get_worker(struct dstb_parity *parity)
 {
 	struct dstb_parity_worker *worker = dstb_parity_worker_get(parity);

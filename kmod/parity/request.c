@@ -50,7 +50,8 @@ static void read_ended(struct dstb_leg *leg, blk_status_t status)
 }
 
 /*
- * A local disk that hangs keeps the pages of a read. Those of a parity worker can be left behind.
+ * Returns true if the policy hedges this read of a local disk. It then goes to a parity worker: a
+ * disk that hangs keeps the pages of a read, and only those of a worker can be left to it.
  */
 static bool is_hedged(const struct dstb_io *io, const struct dstb_node *node)
 {

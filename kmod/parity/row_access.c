@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The journal and its replay have no request that passes extent locks and sets bits for them. A
- * visit does that. It never waits at an extent lock, because a move may be waiting for the extent
- * locks of its caller.
+ * The journal and its replay have no request that takes extent locks and sets bits for them. A row
+ * access does that. It never waits for an extent lock, because a move may be waiting for the locks
+ * that its caller holds.
  */
 #include "parity/rows.h"
 
@@ -22,11 +22,11 @@ static bool enter(struct dstb_row_access *access, struct dstb_write_intent *wi, 
 }
 
 /**
- * dstb_row_access_begin() - pass the extent locks of rows
+ * dstb_row_access_begin() - take the extent locks of rows, shared
  * @access:	has no regions
  * @s:		the rows. Those in no written subextent want nothing afterwards
  *
- * Return: 0, or -EAGAIN if an extent lock is closed. Call dstb_row_access_end() in both cases.
+ * Return: 0, or -EAGAIN if an extent is locked. Call dstb_row_access_end() in both cases.
  */
 int dstb_row_access_begin(struct dstb_row_access *access, struct dstb_rows *s)
 {
@@ -65,7 +65,7 @@ int dstb_row_access_write(struct dstb_row_access *access, struct dstb_rows *s)
 	return dstb_rows_write(s);
 }
 
-/* Leaves the regions and their extent locks. */
+/* Leaves the regions, and releases their extent locks. */
 void dstb_row_access_end(struct dstb_row_access *access, struct dstb_rows *s)
 {
 	struct dstb_write_intent *wi = s->path->wi;

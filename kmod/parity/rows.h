@@ -18,7 +18,7 @@
 enum dstb_agreement {
 	DSTB_SHARDS_UNASKED,	/* only the wanted ones are read, if that is possible */
 	DSTB_SHARDS_COMPARED,	/* all are read. They agree, if need be after a correction */
-	DSTB_SHARDS_SUSPECT,	/* only k count, and there is a reason to doubt them */
+	DSTB_SHARDS_SUSPECT,	/* only k count, and a scrub has found differences nearby */
 	DSTB_SHARDS_DIFFER,	/* any of them may be wrong, so none is rebuilt */
 };
 
@@ -79,7 +79,7 @@ struct dstb_row_leg {
  * @blamed:	the disk that the operator calls wrong, or null
  * @repairs:	the caller itself repairs what a read finds
  * @stripes_version: that the holders must store before a write ends, or 0: regions/stripes.c
- * @err:	the last error that more rounds can't mend
+ * @err:	the last error that more rounds can't overcome
  * @awaited:	a node for which a write must wait, or NULL
  * @seen:	its condition then
  * @nr:		length of @all
@@ -123,7 +123,7 @@ struct dstb_holders {
 /**
  * struct dstb_row_access - the regions that rows use without a request: row_access.c
  * @nr:		length of the arrays
- * @regions:	each has passed the extent lock of its extent
+ * @regions:	for each, the extent lock is held shared
  * @intents:	for a write
  */
 struct dstb_row_access {

@@ -70,7 +70,7 @@ static const struct dst_disk_transaction *read_header(struct dstb_parity_worker 
 	return err ? ERR_PTR(err) : first_header(worker, position);
 }
 
-/* Reads ahead. That may reach sectors that no replay needs, so it never insists. */
+/* Reads ahead. That may reach sectors that no replay needs, so it ignores errors. */
 static void peek(struct dstb_parity_worker *worker, u64 position, u32 nr)
 {
 	dstb_journal_locate(worker, position, nr, dstb_data_shards(worker->log.word.geo));

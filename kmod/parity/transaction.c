@@ -185,7 +185,7 @@ bool dstb_transaction_unpack(struct dstb_parity_worker *worker,
 
 /**
  * dstb_transaction_erase_parity() - commit that the parity which is not valid is of no use
- * @worker:	has a transaction, which has passed its extent locks
+ * @worker:	has a transaction, and holds its extent locks
  *
  * Data that is not valid then has no redundancy, so the operator learns that it is lost.
  *
@@ -210,8 +210,7 @@ int dstb_transaction_erase_parity(struct dstb_parity_worker *worker)
 }
 
 /**
- * dstb_transaction_end_mismatches() - commit that the rows of a transaction are no longer
- *		mismatched
+ * dstb_transaction_end_mismatches() - commit the end of the mismatches in a transaction's rows
  * @worker:	has stored it, and has not begun to place it
  *
  * A resync leaves a mismatched row as it is on its sector holders, so this comes before any

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Judges a node from its figures and its history. This is pure code: no locks, no clock, no I/O.
+ * Assesses a node from its figures and its history. This is pure code: no locks, no clock, no I/O.
  * members/assessment.c measures, asks the policy, and carries the verdict out.
  *
  * A node gets a penalty each time that it holds up writes. Each penalty doubles its hold-down time:
@@ -16,14 +16,14 @@
 #define SLOWER		8			/* nor do those within this factor of the others */
 #define HANGS_NS	(DSTB_HANGS_MS * NSEC_PER_MSEC)
 #define LASTING_MS	5000U			/* a queue can make a node look slow for so long */
-#define FADING		16U			/* that time runs back so much more slowly */
+#define FADING		16U			/* idle time undoes slow time this much slower */
 #define FLAPPING	3U			/* penalties */
 #define HOLD_DOWN_MS	3750U			/* after the first penalty; 15 s after the third */
 #define DOUBLINGS	7U
 #define REBOOTED_MS	30000U			/* so at most five crashes stall writes in 150 s */
 #define RESET_MS	120000			/* of steady service after the hold-down time */
-#define REMEMBERED_MS	900000			/* the same for an asynchronous copy */
-#define FAST_TO_SLOW	4U			/* writes get so much more fast than slow time */
+#define REMEMBERED_MS	900000			/* RESET_MS for an asynchronous copy */
+#define FAST_TO_SLOW	4U			/* hold-down time per time of slowed writes */
 
 static bool takes_longer(const struct dstb_assess *figures, u64 least_ns)
 {
@@ -48,7 +48,8 @@ bool dstb_assess_hangs(const struct dstb_assess *figures)
  * dstb_assess_is_slow() - decide whether a node is too slow to wait for
  * @figures:	its times and flags
  *
- * A copy is useless in the middle of a resync. So it may end that, unless it hangs.
+ * A copy is useless in the middle of a resync. So a slow node may finish its resync, unless it
+ * hangs.
  *
  * Return: true if it is.
  */
@@ -93,7 +94,7 @@ static void observe(struct dstb_fault_history *history, const struct dstb_assess
 	history->stalls = stalls;
 }
 
-/* A look at which no write was timed proves little. So only a long idle time clears a node. */
+/* A round in which no write was timed proves little. So only a long idle time clears a node. */
 static void count_slow_time(struct dstb_fault_history *history, const struct dstb_assess *figures,
 			    u32 elapsed_ms)
 {
@@ -134,9 +135,9 @@ static enum dstb_assess_verdict by_penalties(const struct dstb_fault_history *hi
  * @history:	its history
  * @machine:	identifies the machine and its boot; constant if that is not known
  *
- * A crash explains a stall, and a reboot is how a machine gets mended. A long hold-down time would
+ * A crash explains a stall, and a reboot often repairs the machine. A long hold-down time would
  * then only cost redundancy. The penalties stay, so the next loss of a flapping node has no grace
- * time. The respite stays too, because a disk that was slow may still be so.
+ * time. min_hold_down_ms stays too, because a disk that was slow may still be so.
  */
 void dstb_assess_note_machine(struct dstb_fault_history *history, u64 machine)
 {
@@ -212,8 +213,7 @@ enum dstb_assess_verdict dstb_assess_settle(struct dstb_fault_history *history,
 }
 
 /**
- * dstb_assess_mark_flapping() - give a node a penalty, and at least as many as make it a flapping
- *		one
+ * dstb_assess_mark_flapping() - give a node a penalty, or as many as make it a flapping one
  * @history:	its history
  */
 void dstb_assess_mark_flapping(struct dstb_fault_history *history)
@@ -224,14 +224,14 @@ void dstb_assess_mark_flapping(struct dstb_fault_history *history)
 }
 
 /**
- * dstb_assess_asynchronous() - bring the history of an asynchronous copy up to date, and judge it
+ * dstb_assess_asynchronous() - update the history of an asynchronous copy, and assess it
  * @history:	its history
  * @away:	it was given up as slow
  * @faulty:	its backlog holds up writes, and drains far too slowly
  * @passes:	its test writes are fast
  * @elapsed_ms:	since the last call
  *
- * A sick disk may pass its tests, and its backlog needs time to fill. So its penalties stay for
+ * A faulty disk may pass its tests, and its backlog needs time to fill. So its penalties stay for
  * long.
  *
  * Return: true if it must be given up, or stay so.

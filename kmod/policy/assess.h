@@ -19,7 +19,7 @@
  * @hold_down_ms: what @steady_ms must reach after its last penalty
  * @slow_ms:	for how long it has been slow without a break
  * @slowed_ms:	for how long its resyncs have slowed the writes since it was last given up for that
- * @min_hold_down_ms: the least hold-down time that its slow resyncs had earned it then
+ * @min_hold_down_ms: the least hold-down time, from its slow resyncs before it was last given up
  * @stalls:	it had DSTB_ASSESS_STALLS at the last look
  */
 struct dstb_fault_history {

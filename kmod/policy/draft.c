@@ -60,7 +60,9 @@ static int use_program(const struct dstb_draft *draft, u64 program, struct dstb_
 	return dstb_draft_missing(draft, errmsg);
 }
 
-/* Keeps the program that has made @draft until dstb_policy_unuse(). 0 or -ENOPKG. Sleeps. */
+/*
+ * Keeps the program that has made @draft until dstb_policy_unuse(). Sleeps. Returns 0 or -ENOPKG.
+ */
 int dstb_draft_use(const struct dstb_draft *draft, struct dstb_policy_use *use,
 		   struct dstb_errmsg *errmsg)
 {

@@ -18,7 +18,7 @@ static noinline void choice_fault(struct dstb_binding *binding, const char *call
 			    binding->volume, callback, binding->draft->policy, answer, nr_legs);
 }
 
-/* A policy that names a leg has its reasons. No other leg serves the read, unless it says so. */
+/* If the policy names a leg, the read is hedged only if the policy also sets hedge_us. */
 static u32 check_hedge(struct dstb_binding *binding, u32 hedge_us, bool named)
 {
 	if (unlikely(hedge_us > DSTB_HEDGE_MAX && hedge_us != DSTB_HEDGE_NEVER)) {

@@ -2,15 +2,19 @@
 /*
  * Bitmap sequence numbers show that a disk was rolled back.
  *
- * Each write of the bitmap gives a disk a higher bitmap sequence number. The writer and the record
- * remember it. That needs no other disk, so a bit may go to the holders of its region alone.
+ * Each write of the bitmap gives a disk a higher sequence number. The writer and the record
+ * remember that number. This check needs no other disk, so a bit may go to the holders of its
+ * region alone.
  *
- * After a crash, the record may be old. So the high bits of a bitmap sequence number are its bitmap
- * epoch, which all copies share. An election compares their bitmap epochs.
+ * After a crash, the record may be old. So the high bits of a sequence number are its bitmap epoch,
+ * which all copies share. An election compares the epochs of the copies.
  */
 #include "recovery/core.h"
 
-/* Returns true if a record may call member @i stamped: one that could be elected, or the next. */
+/*
+ * Returns true if member @i must take part in each epoch, because a record that could be elected,
+ * or the next one, may call it in sync or syncing.
+ */
 static bool keeps_step(const struct dstb_core *core, u32 i)
 {
 	const struct dstb_member *m = &core->members[i];
@@ -23,13 +27,13 @@ static bool keeps_step(const struct dstb_core *core, u32 i)
 }
 
 /**
- * dstb_core_next_bitmap_epoch() - begin a bitmap epoch, if all copies in sync or in a resync have
- *		the last one
+ * dstb_core_next_bitmap_epoch() - begin a bitmap epoch, if all copies have the current one
  * @core:	the core
  *
- * So such a copy that is more than one bitmap epoch behind another was rolled back.
+ * Only copies in sync or in a resync count. If one of them is ever more than one epoch behind
+ * another, it was rolled back.
  *
- * Return: true if it has begun. Each member that is ready should get a bitmap sequence number then.
+ * Return: true if it has begun. Each member that is ready should get a sequence number then.
  */
 bool dstb_core_next_bitmap_epoch(struct dstb_core *core)
 {
@@ -50,7 +54,7 @@ bool dstb_core_next_bitmap_epoch(struct dstb_core *core)
  * @core:	the core
  * @i:		the member. It gets one such write at a time
  *
- * Return: the bitmap sequence number. It is a new one, unless the member trails, or the bitmap
+ * Return: the sequence number. It is a new one, unless the member is in write-behind mode, or the
  * epoch has none left.
  */
 DSTB_COUNTER dstb_core_next_bitmap_seq(const struct dstb_core *core, u32 i)
@@ -69,7 +73,7 @@ DSTB_COUNTER dstb_core_next_bitmap_seq(const struct dstb_core *core, u32 i)
  * dstb_core_bitmap_seq_stored() - report that a write of the bitmap has succeeded
  * @core:	the core
  * @i:		the member. It has got no new link since dstb_core_next_bitmap_seq()
- * @bitmap_seq:	from there
+ * @bitmap_seq:	the result of dstb_core_next_bitmap_seq()
  */
 void dstb_core_bitmap_seq_stored(struct dstb_core *core, u32 i, DSTB_COUNTER bitmap_seq)
 {
@@ -84,8 +88,8 @@ void dstb_core_bitmap_seq_stored(struct dstb_core *core, u32 i, DSTB_COUNTER bit
  *
  * A copy that is one bitmap epoch behind gets only the regions that the bitmap marks.
  *
- * Return: true if a disk from that bitmap epoch gets all data, beside one with the next bitmap
- * sequence number.
+ * Return: true if a disk that was rolled back to @bitmap_epoch gets a full resync, once another
+ * disk has stored a sequence number of the current epoch.
  */
 bool dstb_core_has_outlived(const struct dstb_core *core, DSTB_COUNTER bitmap_epoch)
 {
@@ -99,7 +103,7 @@ bool dstb_core_has_outlived(const struct dstb_core *core, DSTB_COUNTER bitmap_ep
  *
  * Return: false while an election could bring back a removed member, which lacks these regions.
  * Also false while it would not notice that a holder has lost them in a rollback, and while it
- * could choose an earlier map. For members that trail, see dstb_core_settled_bitmap_epoch().
+ * could choose an earlier map. For write-behind members, see dstb_core_settled_bitmap_epoch().
  */
 bool dstb_core_may_clear_bits(const struct dstb_core *core, const struct dstb_extent *entry)
 {

@@ -131,8 +131,7 @@ static u8 changed_flags(const struct dstb_core *core, u32 i)
 }
 
 /**
- * dstb_core_sync_changed() - compare the members in sync, and the last holders, with the latest
- *		record
+ * dstb_core_sync_changed() - compare the members in sync and the ranks with the latest record
  * @core:	the core
  *
  * Return: true if they differ.
@@ -192,7 +191,10 @@ static bool has_source(const struct dstb_core *core)
 	return false;
 }
 
-/* Marks as many whole copies as inconsistent as a commit needs. Returns true if there are any. */
+/*
+ * Outdated copies with an old map store no record. If a commit needs their votes, this marks enough
+ * of them as inconsistent, so that they do. Returns true if it has marked any.
+ */
 static bool gain_votes(struct dstb_core *core)
 {
 	bool voters[DSTB_MAX_MEMBERS] = {}, any = false;
@@ -234,7 +236,10 @@ bool dstb_core_propose(struct dstb_core *core)
 		dstb_record_end_change(record);
 		news = true;
 	}
-	/* A resync without a source is no news: after a forced quorum it would be a split brain. */
+	/*
+	 * Without a source, make no record only for a change of SYNCING. After a forced quorum,
+	 * that record would count as a split brain.
+	 */
 	if (has_source(core))
 		ignored = 0;
 	for (i = 0; i < record->nr; i++)
@@ -285,7 +290,7 @@ enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i)
 	if (core->record.gen.term != core->term || !dstb_gen_before(m->gen, core->record.gen) ||
 	    dstb_core_keeps_old_map(core, i))
 		return DSTB_WRITE_NOTHING;
-	/* Only its old superblock may show that its data is bad. Keep it until our record does. */
+	/* Its old superblock may be the only sign of bad data. Keep it until our record says so. */
 	if (data_flags(core, i) & changed_flags(core, i) &
 	    (DST_DISK_NODE_INVALID | DST_DISK_NODE_INCONSISTENT))
 		return DSTB_WRITE_NOTHING;
@@ -350,7 +355,10 @@ static void count_promises(struct dstb_core *core)
 			on_disk &= !dstb_gen_before(m->gen, core->record.gen);
 		if (m->marks & DSTB_MARK_PROMISED || dstb_record_is_witness(&core->record, i))
 			continue;
-		/* It must promise too, or the last writer could change the bitmap that we read. */
+		/*
+		 * A copy in sync must promise too, or the last writer could change the bitmap that
+		 * we read.
+		 */
 		if (m->data == DSTB_DATA_IN_SYNC && !(m->marks & DSTB_MARK_COMMITTED))
 			return;
 		copy_left = true;

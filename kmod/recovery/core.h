@@ -24,7 +24,7 @@ enum dstb_data_state {
 	DSTB_DATA_IN_SYNC,	/* gets all writes, and serves all reads */
 };
 
-/* Why a member may lack data although it has missed no write. A higher value is worse. */
+/* Why a member may have lost data although it has missed no write. A higher value is worse. */
 enum dstb_data_risk {
 	DSTB_DATA_RISK_NONE,
 	DSTB_DATA_RISK_RESTARTED,	/* its export or disk has restarted */
@@ -48,7 +48,7 @@ enum dstb_mark {
 	DSTB_MARK_OUTDATING = 32,
 	/* A heartbeat is on its way to it, and was sent after the last member began to leave. */
 	DSTB_MARK_PROVING = 64,
-	/* It has stored such a heartbeat. */
+	/* It has stored a heartbeat that was sent with DSTB_MARK_PROVING. */
 	DSTB_MARK_PROVEN = 128,
 	/* Its last heartbeat has failed, or is overdue. */
 	DSTB_MARK_FAILING = 256,
@@ -58,7 +58,7 @@ enum dstb_mark {
 	DSTB_MARK_INCONSISTENT = 1024,
 	/* Since its link last came up, all writes to it go to a backlog. */
 	DSTB_MARK_WRITE_BEHIND = 2048,
-	/* The latest record is in that backlog, or has passed it. */
+	/* The latest record has entered its backlog. Its disk may not have the record yet. */
 	DSTB_MARK_SENT = 4096,
 	/* It has a rank, or has one in a record that could win an election. */
 	DSTB_MARK_LAST_HOLDER = 8192,
@@ -104,7 +104,7 @@ enum dstb_phase {
  * struct dstb_core - the state of a volume's writer
  * @term:	its term
  * @committed:	the term of its last commit; before that, @term. Its sessions carry this term
- * @bitmap_epoch: of the bitmap sequence numbers that writes of the bitmap carry now
+ * @bitmap_epoch: the epoch that writes of the bitmap carry now
  * @phase:	enum dstb_phase
  * @wanted:	flags that the latest record should have
  * @forced:	one vote is a quorum, by force, until a real quorum has stored a record
@@ -202,7 +202,9 @@ bool dstb_core_promote(struct dstb_core *core, u32 i);
 
 /* ---- outdating.c ---- */
 
-/* Which other copies in sync count, if a member is to be spared. Each level is stricter. */
+/*
+ * Which other copies in sync count if the volume is to do without a member. Each level is stricter.
+ */
 enum dstb_others {
 	DSTB_OTHERS_ANY,
 	DSTB_OTHERS_EXPECTED,	/* those not outdating, and not failing heartbeats or records */
@@ -233,7 +235,7 @@ static inline void dstb_core_begin_heartbeat(struct dstb_core *core, u32 i)
 	core->members[i].marks |= DSTB_MARK_PROVING;
 }
 
-/* That write is overdue. It still counts if it ends well. */
+/* The heartbeat is overdue. It still counts if it ends well. */
 static inline void dstb_core_late_heartbeat(struct dstb_core *core, u32 i)
 {
 	core->members[i].marks |= DSTB_MARK_FAILING;
@@ -261,9 +263,9 @@ enum dstb_join {
 	DSTB_JOIN_NOTHING,
 	DSTB_JOIN_AGAIN,	/* there is news: ask again after the commit */
 	DSTB_JOIN_KEEP,		/* write the bitmap to it, then call dstb_core_ready() */
-	DSTB_JOIN_PARTIAL,	/* the same, but first add its bitmap to ours. No resync follows */
-	DSTB_JOIN_RESYNC,	/* likewise, with a resync. A last holder may be ready already */
-	DSTB_JOIN_FULL_RESYNC,	/* the same, but first set all bits */
+	DSTB_JOIN_PARTIAL,	/* as KEEP, but first add its bitmap to ours. No resync follows */
+	DSTB_JOIN_RESYNC,	/* as PARTIAL, with a resync. A last holder may be ready */
+	DSTB_JOIN_FULL_RESYNC,	/* as RESYNC, but first set all bits */
 };
 
 void dstb_core_create(struct dstb_core *core, DSTB_COUNTER owner);
@@ -310,7 +312,7 @@ static inline bool dstb_core_resume(struct dstb_core *core)
  * @old:	extents that have data, and only a stale copy
  * @mixed:	those of them whose copy is not from one point in time
  * @lost:	extents that have data, and no copy
- * @sectors:	with parity: the sectors of the volume that these lose
+ * @sectors:	with parity: the sectors of the volume that the extents of @lost lose
  * @torn:	with parity: the replay may have to give the last transactions up
  * @journal:	with parity: the journal can't be replayed any more
  */
@@ -323,11 +325,11 @@ struct dstb_rescue_cost {
 	bool journal;
 };
 
-/* What rows need of the journal. */
+/* Whether the journal must be replayed to make all rows whole. */
 enum dstb_replay {
-	DSTB_REPLAY_NONE,	/* nothing: all are whole */
+	DSTB_REPLAY_NONE,	/* no row is torn */
 	DSTB_REPLAY_DUE,
-	DSTB_REPLAY_FAILED,	/* it can't be read */
+	DSTB_REPLAY_FAILED,	/* the journal can't be read */
 };
 
 /**

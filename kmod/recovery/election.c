@@ -73,7 +73,7 @@ static bool covers(const struct dstb_map *map, const bool *members, u32 nr, u32 
 	return map ? dstb_map_covers(map, members, nr, of) : !!memchr(members, true, nr);
 }
 
-/* A crash leaves bitmap sequence numbers at most one bitmap epoch apart. */
+/* A crash leaves the copies at most one bitmap epoch apart. An older one was rolled back. */
 static void compare_bitmap_seq(struct dstb_election *e, u32 i, DSTB_COUNTER bitmap_seq,
 			       bool is_needed)
 {
@@ -152,7 +152,7 @@ static enum dstb_outcome check_votes(struct dstb_election *e, const struct dstb_
 	return dstb_votes_elect(&votes, record) ? DSTB_ELECTED : DSTB_NO_QUORUM;
 }
 
-/* Returns true if an extent has a current copy that is there, or needs none. Sets the culprit. */
+/* Returns true if a current copy of an extent is there, or none is needed. Sets failed_member. */
 static bool has_copy(struct dstb_election *e, const struct dstb_record *record,
 		     const struct dstb_geometry *geo, const struct dstb_extent *entry)
 {
@@ -241,7 +241,7 @@ static bool rescue_is_stuck(const struct dstb_election *e, const struct dstb_rec
 	return false;
 }
 
-/* Takes whatever is there. */
+/* The operator accepts data loss: elect with the copies that are there. A rescue must follow. */
 static enum dstb_outcome salvage(struct dstb_election *e, const struct dstb_label *const *labels,
 				 u32 nr, const struct dstb_map *map)
 {

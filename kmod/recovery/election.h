@@ -13,7 +13,7 @@ enum dstb_found {
 	DSTB_FOUND_DIVERGED,
 	DSTB_FOUND_INVALID,	/* needs a full resync */
 	DSTB_FOUND_VOTER,	/* an outdated copy, or a witness */
-	/* in sync, but has no bitmap sequence number of the latest bitmap epoch */
+	/* in sync, but one bitmap epoch behind the latest copy */
 	DSTB_FOUND_BEHIND,
 	DSTB_FOUND_IN_SYNC,
 };
@@ -39,12 +39,13 @@ enum dstb_risk {
  * @winner:	the label whose record counts
  * @votes:	how many members follow that record
  * @failed_member: see enum dstb_outcome
- * @promised:	the highest term that one of them has promised
+ * @promised:	the highest term that a member has promised
  * @bitmap_epoch: the latest bitmap epoch of a copy in sync
  * @unanimous:	the nodes that a rescue has left are all there, but are no quorum
- * @forced:	the election has succeeded only because of that, or of a forced quorum
+ * @forced:	the election has succeeded only because of @unanimous, or of a forced quorum
  * @salvaged:	dstb_core_rescue() must follow dstb_core_assemble()
- * @alone:	the only label is that of a disk that lacks current data. Implies the two above
+ * @alone:	the only label is that of a disk that lacks current data. Implies @forced and
+ *		@salvaged
  * @found:	enum dstb_found of each member
  */
 struct dstb_election {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The rule that keeps the only good version of a sector.
+ * The rule for dropping a holder: it stays while it may have the only good version of a sector.
  */
 #ifndef _DSTB_FORGET_H
 #define _DSTB_FORGET_H

@@ -212,7 +212,7 @@ void dstb_core_rank_last_copies(struct dstb_core *core, const bool *leave)
 }
 
 /**
- * dstb_core_promote() - put a returning last holder before those that have left together with it
+ * dstb_core_promote() - rank a returning last holder above those that left together with it
  * @core:	the core
  * @i:		the last holder
  *

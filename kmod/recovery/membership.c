@@ -43,10 +43,7 @@ static void apply_found(struct dstb_core *core, u32 i, const struct dstb_electio
 		core->bitmap_epoch = dstb_bitmap_epoch_of(m->bitmap_seq);
 	if (dstb_record_in_sync(record, i))
 		m->marks = DSTB_MARK_RECORDED;
-	/*
-	 * A missing copy that got the bitmap sequence numbers was at most one bitmap epoch behind
-	 * the others.
-	 */
+	/* A missing copy in sync or in a resync was at most one epoch behind the others. */
 	if (dstb_record_has_bitmap_seq(record, i) &&
 	    m->bitmap_seq + DSTB_BITMAP_EPOCH < election->bitmap_epoch)
 		m->bitmap_seq = election->bitmap_epoch - DSTB_BITMAP_EPOCH;
@@ -60,7 +57,10 @@ static void apply_found(struct dstb_core *core, u32 i, const struct dstb_electio
 		m->data_risk = DSTB_DATA_RISK_INVALID;
 }
 
-/* A missing copy in sync may have last copies only before dstb_core_rescue(), which needs that. */
+/*
+ * Takes the ranks from the record. In a rescue, the missing copies in sync also get a rank, so that
+ * dstb_core_rescue() sees which extents had their current data only there.
+ */
 static void apply_ranks(struct dstb_core *core, const struct dstb_election *election)
 {
 	const struct dstb_record *record = &core->record;
@@ -119,7 +119,10 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	apply_ranks(core, election);
 	if (election->forced)
 		dstb_core_fork(core);
-	/* An outdated copy stores records without their data. So it continues no timeline. */
+	/*
+	 * An outdated copy stores records without their data. So forget the earlier timelines: each
+	 * other disk then counts as diverged.
+	 */
 	if (election->alone) {
 		memset(record->forks, 0, sizeof(record->forks));
 		record->forks[0].timeline = core->term;
@@ -129,7 +132,7 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 /* ---- returning ---- */
 
 /**
- * dstb_core_inspect() - judge the disk of a member that has reconnected
+ * dstb_core_inspect() - check the disk of a member that has reconnected
  * @core:	the core
  * @i:		the member
  * @label:	what its disk says; it has the member's id
@@ -204,7 +207,11 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 	return true;
 }
 
-/* A flush can report a lost cache. Nothing could report a rollback, so that wait has no limit. */
+/*
+ * Returns true if member @than should wait for the copy on member @k. After a lost cache, it waits
+ * only while @k is expected back, because a failed flush can report that loss. Nothing could report
+ * a rollback, so a member that is behind waits without a limit.
+ */
 static bool is_better(const struct dstb_core *core, u32 k, u32 than)
 {
 	const struct dstb_member *m = core->members;
@@ -314,9 +321,7 @@ bool dstb_core_has_source(const struct dstb_core *core, u32 i)
 	return true;
 }
 
-/*
- * Returns true if a member that has left together with last holder @i is back, and has lost less.
- */
+/* Returns true if last holder @i has lost its cache, and one of its rank is back that has not. */
 static bool has_better_peer(const struct dstb_core *core, u32 i)
 {
 	const struct dstb_member *m = core->members;
@@ -331,7 +336,8 @@ static bool has_better_peer(const struct dstb_core *core, u32 i)
 
 /*
  * A last holder serves its last copies at once, whatever else it lacks. Like any last copy, it does
- * so even if it can't store a record. No election may choose another last holder by then.
+ * so even if it can't store a record. But it waits until no election could choose another last
+ * holder.
  */
 static enum dstb_join join_last_holder(struct dstb_core *core, u32 i, bool *loss)
 {
@@ -390,7 +396,7 @@ static enum dstb_join join_outdated(struct dstb_core *core, u32 i)
  * dstb_core_join() - ask how to bring a member whose link is up into service, or into its resync
  * @core:	the core, between two rounds of writes
  * @i:		the member
- * @resync:	false puts the resync of an outdated member off. A last holder then gets only its
+ * @resync:	false postpones the resync of an outdated member. A last holder then gets only its
  *		extents
  * @loss:	gets true if the volume goes on with a copy that has lost its cache. Flushes
  *		must fail then, and all regions in the bitmap may differ
@@ -454,7 +460,7 @@ bool dstb_core_ready(struct dstb_core *core, u32 i)
  * @core:	the core
  * @i:		the member
  *
- * Return: true if it was syncing, and is in sync now. One that trails only becomes whole.
+ * Return: true if it was syncing, and is in sync now. A write-behind member only becomes whole.
  */
 bool dstb_core_synced(struct dstb_core *core, u32 i)
 {

@@ -6,8 +6,8 @@
  * A span of 64 stripes has one or two entries. If more shards miss writes there, some share an
  * entry. So the table may call a current shard missed, but never the reverse.
  *
- * A blank disk lacks each span in which an entry names its shard. So it needs no stripes there, and
- * costs the other shards of that entry nothing.
+ * A blank disk lacks each span in which an entry names its shard. So it sets no bits for stripes
+ * there, which would also count against the other shards of that entry.
  */
 #include "recovery/missed_stripes.h"
 #include "recovery/record.h"
@@ -79,9 +79,7 @@ static __le64 stripes_of(const struct dstb_geometry *geo, u64 address, u32 nr_se
 	return cpu_to_le64(nr_sectors ? (2ULL << last) - (1ULL << first) : 0);
 }
 
-/*
- * Uses the entry of a span that has the @shards already, else one without stripes, else the last.
- */
+/* Uses the span's entry that has the @shards already, else one without stripes, else the last. */
 static bool add_to_span(struct dst_disk_stripes *sector, u32 first, u32 ways, __le64 stripes,
 			__le16 shards)
 {
@@ -143,10 +141,7 @@ static u32 outdated_shards(const struct dstb_map *map, const struct dstb_record 
 	dstb_map_get(map, address >> map->geo.shift, &entry);
 	for (k = 0; k < entry.nr; k++) {
 		i = dstb_slot_node(entry.slots[k]);
-		/*
-		 * An election compares the bitmap sequence number of a member only if the record
-		 * says so.
-		 */
+		/* Progress counts only if an election would notice a rollback of the member. */
 		if (!dstb_record_in_sync(record, i) &&
 		    !(progress && dstb_record_has_bitmap_seq(record, i) &&
 		      progress->has_region(progress, i, address)))

@@ -111,8 +111,7 @@ static bool others_have_data(const struct dstb_core *core, u32 i, enum dstb_othe
 }
 
 /**
- * dstb_core_may_leave_with_last_copies() - decide whether a member that is not spare may be given
- *		up
+ * dstb_core_may_leave_with_last_copies() - decide whether a member may leave as a last holder
  * @core:	the core
  * @i:		the member
  * @others:	which other members count
@@ -242,7 +241,7 @@ static bool may_leave(const struct dstb_core *core, u32 i, enum dstb_others othe
 	return core->members[i].marks & DSTB_MARK_OUTDATING && dstb_core_is_spare(core, i, others);
 }
 
-/* Returns true if those in @leave would leave an extent to a holder that has shown nothing. */
+/* Returns true if those in @leave would leave an extent to a holder without enough evidence. */
 static bool rests_on_unproven(const struct dstb_core *core, const struct dstb_extent *entry,
 			      const bool *leave, enum dstb_others others)
 {
@@ -280,10 +279,7 @@ static bool may_all_leave(const struct dstb_core *core, enum dstb_others others,
 	return any;
 }
 
-/*
- * Who was given up earlier, but has missed nothing, is as good a last holder as those who leave
- * now.
- */
+/* Members that were given up earlier, but have missed nothing, get the same rank as these. */
 static void leave_together(struct dstb_core *core)
 {
 	const struct dstb_member *m = core->members;

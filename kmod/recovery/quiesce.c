@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * A quiesce is one record with DST_DISK_QUIESCED. A copy in sync gets no write while its disk may
- * have that record. So a snapshot of the disk says by itself whether it has the data of that
- * instant. docs/dev/recovery.md lists the rules Q1 to Q9.
+ * have that record. So a snapshot of the disk says by itself whether it has the data of that point
+ * in time. docs/dev/recovery.md lists the rules Q1 to Q9.
  */
 #include "recovery/core.h"
 

@@ -20,10 +20,7 @@
 #define DSTB_MAX_LEAD		(1ULL << (16 + DSTB_OWNER_BITS)) /* 2^16 claims */
 #endif
 
-/*
- * The bitmap sequence number of a disk that has no bitmap, or whose bitmap can't be read
- * completely.
- */
+/* The bitmap_seq of a disk that has no bitmap, or whose bitmap can't be read completely. */
 #define DSTB_NO_BITMAP_SEQ	((DSTB_COUNTER)~0ULL)
 /* So many bitmap sequence numbers are one bitmap epoch: see bitmap_seq.c. */
 #define DSTB_BITMAP_EPOCH	((DSTB_COUNTER)1 << DSTB_BITMAP_EPOCH_BITS)
@@ -94,7 +91,7 @@ struct dstb_record {
 };
 
 /**
- * struct dstb_seen_fork - a timeline that a machine has read
+ * struct dstb_seen_fork - a timeline that was found on another disk
  * @member:	the id of a member that has it; 0 if its writer has stored this itself
  * @timeline:	its first term; 0 for none
  */
@@ -144,16 +141,13 @@ static inline bool dstb_gen_before(struct dstb_gen a, struct dstb_gen b)
 	return a.term != b.term ? a.term < b.term : a.index < b.index;
 }
 
-/*
- * Returns the bitmap epoch of a bitmap sequence number. A bitmap epoch is known by its first bitmap
- * sequence number.
- */
+/* Returns the epoch of a bitmap sequence number. An epoch is known by its first number. */
 static inline DSTB_COUNTER dstb_bitmap_epoch_of(DSTB_COUNTER bitmap_seq)
 {
 	return bitmap_seq & -DSTB_BITMAP_EPOCH;
 }
 
-/* Returns true if no series of claims leads to @term. To outbid it would use up terms. */
+/* Returns true if @term is too high to come from real claims. Outbidding it would waste terms. */
 static inline bool dstb_term_is_far_ahead(DSTB_COUNTER term, DSTB_COUNTER from)
 {
 	return term > from && term - from > DSTB_MAX_LEAD;
@@ -192,7 +186,7 @@ static inline u32 dstb_record_rank(const struct dstb_record *record, u32 i)
 	return dstb_record_in_sync(record, i) ? DSTB_RANK_IN_SYNC : record->entries[i].rank;
 }
 
-/* Returns true if the member gets a bitmap sequence number of each bitmap epoch. */
+/* Returns true if the member must store a sequence number in each bitmap epoch. */
 static inline bool dstb_record_has_bitmap_seq(const struct dstb_record *record, u32 i)
 {
 	return record->entries[i].flags & (DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_SYNCING);

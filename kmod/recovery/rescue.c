@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The operator gives up the members whose links are down, for good. Each extent whose current
- * copies were all there goes to its best copy that is left, or is lost. That happens only in an
- * assembly, before its first record.
+ * copies are all on these members goes to its best copy that is left, or is lost. That happens only
+ * in an assembly, before its first record.
  *
  * A whole copy goes before an unfinished one, and a newer before an older. A new disk whose first
  * resync has not ended counts for nothing.
@@ -121,7 +121,7 @@ void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_s
 	}
 }
 
-/* What the members that are there have become. */
+/* What the rescue does with each member that is there. */
 struct takers {
 	bool takes[DSTB_MAX_MEMBERS];	/* its stale copy of some extent is the best one */
 	bool shares[DSTB_MAX_MEMBERS];	/* it holds an extent with another one that is there */
@@ -219,8 +219,8 @@ static void accept_stale(struct dstb_core *core, u32 i, bool shares)
 }
 
 /*
- * Each gets a lower rank than the one before. So the best copy of an extent becomes its last
- * holder.
+ * Accepts the chosen stale copies, the best first. Each gets a lower rank than the one before, so
+ * the best copy of an extent becomes its last holder.
  */
 static void accept_all(struct dstb_core *core, const struct dstb_stale_copies *stale,
 		       struct takers *t)

@@ -26,7 +26,7 @@ static u32 find_in_sync(const struct dstb_core *core, const struct dstb_extent *
 /* What a replay can get from the journal. */
 enum journal_state {
 	JOURNAL_WHOLE,
-	JOURNAL_HEADERS,	/* each shard has them, so one is enough to name the torn rows */
+	JOURNAL_HEADERS,	/* only the headers, which each shard has: they name torn rows */
 	JOURNAL_LOST,
 };
 
@@ -47,7 +47,7 @@ static enum journal_state inspect_journal(const struct dstb_core *core,
 	return stale->replay == DSTB_REPLAY_FAILED ? JOURNAL_LOST : state;
 }
 
-/* Drops the holders whose shards DST can't vouch for, unless they get a full resync anyway. */
+/* Drops the holders whose shards may be stale or torn, unless they get a full resync anyway. */
 static void drop_holders(const struct dstb_core *core, struct dstb_extent *entry,
 			 enum journal_state journal)
 {

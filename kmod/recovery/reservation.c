@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The rule by which a target chooses between two initiators. target/claims.c applies it.
+ * The rule by which a target chooses between two initiators. arbiter/session_requests.c applies it.
  */
 #include "recovery/reservation.h"
 

@@ -4,7 +4,7 @@
  *
  * A target orders the writers of one volume by the terms of their sessions. It remembers no term
  * after the session: a claimant that has died would otherwise lock the running writer out. So a
- * writer that is turned away has only lost a link. Only a later record on a disk ends it.
+ * writer that is turned away has only lost a link. Only a later record on a disk fences it.
  */
 #ifndef _DSTB_RESERVATION_H
 #define _DSTB_RESERVATION_H

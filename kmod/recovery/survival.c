@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What a running volume survives. The status promises that, so it follows from the same votes and
- * the same map that decide after the failure.
+ * Which failures a running volume survives. The status shows this as a promise, so it is computed
+ * from the same votes and the same map that decide after the failure.
  */
 #include "recovery/core.h"
 

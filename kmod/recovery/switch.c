@@ -27,9 +27,9 @@ static bool is_write_behind(const struct dstb_core *core, u32 i)
  * @core:	the core
  * @i:		the member
  *
- * Return: true if no record that could count, not even the member's own, still uses these slots.
- * A member that trails stores the latest record before these writes. An uninvolved node has the
- * same slots in its own record.
+ * Return: true if no record that could count, not even the member's own, still uses these slots. A
+ * write-behind member stores the latest record before these writes. An uninvolved node has the same
+ * slots in its own record.
  */
 bool dstb_core_may_fill(const struct dstb_core *core, u32 i)
 {
@@ -39,12 +39,12 @@ bool dstb_core_may_fill(const struct dstb_core *core, u32 i)
 }
 
 /**
- * dstb_core_may_discard() - decide whether a member may lose its free slots and unwritten
- *		subextents
+ * dstb_core_may_discard() - decide whether a member's free and unwritten space may be discarded
  * @core:	the core
  * @i:		the member
  *
- * It need not be in sync. But an outdated copy that keeps an old map also keeps the data of that.
+ * It need not be in sync. But an outdated copy that keeps an old map must also keep the data which
+ * that map names.
  *
  * Return: true if no record that could count, not even the member's own, has data there.
  */
@@ -95,9 +95,9 @@ enum dstb_forget_cost dstb_core_forget_cost(const struct dstb_core *core,
  * @from:	the entry now
  * @to:		the new entry
  *
- * Return: true if each holder that requests would wait for is ready, each new one is in sync or
- * trails, those that go may be forgotten, and the copies in sync do not get fewer, except down to
- * what the policy wants.
+ * Return: true if each holder that requests would wait for is ready, each new one is in sync or in
+ * write-behind mode, those that go may be forgotten, and the copies in sync do not get fewer,
+ * except down to what the policy wants.
  */
 bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb_extent *from,
 				 const struct dstb_extent *to)
@@ -133,7 +133,7 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
  * @to:		the new entry
  *
  * Return: the subextents of a first write, because outdated holders have missed the zeroes. All
- * written ones if a new holder trails, because it may never store what it has got.
+ * written ones if a new holder is in write-behind mode, because it may never store what it has got.
  */
 u32 dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_extent *from,
 				const struct dstb_extent *to)
@@ -163,7 +163,7 @@ void dstb_core_switch_extent(struct dstb_core *core, const struct dstb_extent *f
 	u32 k;
 
 	if (to->written & ~from->written) {
-		/* It has zeroed the slots, but not those of outdated holders. */
+		/* The first write has zeroed the slots, but not those of outdated holders. */
 		for (k = 0; k < to->nr; k++)
 			dstb_core_skip(core, dstb_slot_node(to->slots[k]));
 		return;

@@ -6,8 +6,8 @@
  * stores the later fork on the disks of the earlier one. So these disks don't start by themselves,
  * even if all machines reboot, and the other side is away.
  *
- * A writer of the earlier side may no longer read any disk of the later one. So the writer of that
- * takes a disk from it, and stores its own fork there.
+ * A writer of the earlier side may no longer read any disk of the later one. So the later writer
+ * takes a disk from the earlier one, and stores its own fork there.
  */
 #include "recovery/election.h"
 
@@ -63,8 +63,8 @@ static bool is_later(struct dstb_seen_fork fork, const struct dstb_record *recor
  * @labels:	as for dstb_find_foreign()
  * @nr:		length of @labels
  *
- * What a disk has stored about a member counts only while that member can't be read. It ends with
- * the next record, because that needs a person's decision.
+ * What a disk has stored about a member counts only while that member can't be read. The next
+ * record clears it, because only the operator can let this side go on.
  *
  * Return: the latest such fork; its timeline is 0 if there is none.
  */

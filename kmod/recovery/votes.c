@@ -180,7 +180,7 @@ static bool is_prompt(const struct dstb_core *core, u32 i)
 	       !(core->members[i].marks & (DSTB_MARK_WRITE_BEHIND | DSTB_MARK_MISSED));
 }
 
-/* Returns true if such members are a quorum, also @without that one; record.nr for none. */
+/* Returns true if the prompt members are a quorum, except member @without (record.nr: none). */
 bool dstb_core_has_prompt_quorum(const struct dstb_core *core, u32 without)
 {
 	struct dstb_votes votes = {};
@@ -199,7 +199,8 @@ bool dstb_core_has_prompt_quorum(const struct dstb_core *core, u32 without)
  * dstb_core_revote() - begin to change the votes, if they are not as they should be
  * @core:	the core. Everything is committed, and there is no other news
  *
- * Requests wait for that commit. So it begins only if no late or whole old copy is needed for it.
+ * Requests wait for that commit. So it begins only if the members that store a record at once are a
+ * quorum, by the old and by the new votes.
  *
  * Return: true if the caller must make a record.
  */

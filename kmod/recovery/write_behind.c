@@ -19,7 +19,7 @@
  * @i:		the member
  * @copies:	how many other copies in sync each of its extents must have; at least min_copies
  *
- * Return: true if it has them, and the members that do not trail are a quorum.
+ * Return: true if it has them, and the other members that store a record at once are a quorum.
  */
 bool dstb_core_may_write_behind(const struct dstb_core *core, u32 i, u32 copies)
 {
@@ -32,11 +32,12 @@ bool dstb_core_may_write_behind(const struct dstb_core *core, u32 i, u32 copies)
 }
 
 /**
- * dstb_core_set_write_behind() - let a member trail, right after dstb_core_link_up()
+ * dstb_core_set_write_behind() - enter write-behind mode, right after dstb_core_link_up()
  * @core:	the core
  * @i:		the member
  *
- * Return: true if it trails now. It does so until dstb_core_caught_up(), or its next link.
+ * Return: true if it is in write-behind mode now. That lasts until dstb_core_caught_up(), or its
+ * next link.
  */
 bool dstb_core_set_write_behind(struct dstb_core *core, u32 i)
 {
@@ -69,8 +70,7 @@ struct dstb_barrier_ack dstb_core_barrier_ack(const struct dstb_core *core, u32 
 }
 
 /**
- * dstb_core_confirm() - report that the disk of a write-behind member has flushed all before a
- *		barrier ack
+ * dstb_core_confirm() - report that a write-behind member has flushed up to a barrier ack
  * @core:	the core
  * @i:		the member. Its link has been up since dstb_core_barrier_ack()
  * @barrier_ack: the barrier ack
@@ -104,7 +104,7 @@ DSTB_COUNTER dstb_core_settled_bitmap_epoch(const struct dstb_core *core, u32 i)
 }
 
 /**
- * dstb_core_caught_up() - report that a member no longer trails
+ * dstb_core_caught_up() - report that a member leaves write-behind mode
  * @core:	the core, between two rounds of writes
  * @i:		the member. Its backlog is empty, and has ended with a barrier ack
  */

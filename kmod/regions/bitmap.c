@@ -108,7 +108,7 @@ static int read_blocks(struct dstb_write_intent *wi, const struct reader *reader
 	return 0;
 }
 
-/* Returns a wish for the block with the bit of region @nr, but not for other bad sectors in it. */
+/* Returns a round request for the block with the bit of region @nr, without other bad sectors. */
 struct dstb_round_request dstb_bitmap_request(const struct dstb_write_intent *wi, u32 nr)
 {
 	u32 sector = nr / DST_DISK_BITS, block = round_down(sector, BLOCK_SECTORS);
@@ -119,7 +119,7 @@ struct dstb_round_request dstb_bitmap_request(const struct dstb_write_intent *wi
 	return (struct dstb_round_request) { .first = round_down(sector, len), .nr = len };
 }
 
-/* Marks those sectors for writing. */
+/* Marks the sectors of dstb_bitmap_request() for writing, and notes the holders of region @nr. */
 void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr)
 {
 	struct dstb_round_request request = dstb_bitmap_request(wi, nr);
@@ -146,7 +146,7 @@ static void unmark_all(struct dstb_bitmap *map)
 
 /*
  * Sets the bits of some subextents in memory, and marks their sectors for writing. Their extent
- * lock must stay closed until they are written, because a write treats a bit in memory as durable.
+ * must stay locked until they are written, because a write treats a bit in memory as durable.
  * Returns true if any of them is new.
  */
 bool dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 subextents)
@@ -194,7 +194,7 @@ bool dstb_bitmap_is_on(const struct dstb_node *node, u32 nr)
 	return dstb_rounds_stored(node, nr / DST_DISK_BITS);
 }
 
-/* Returns true if all of these @nodes that get writes have stored @sector, and that is enough. */
+/* Returns true if all of these @nodes that get writes have stored @sector, and one is a source. */
 bool dstb_bitmap_has_reached(const struct dstb_node_set *set, const unsigned long *nodes,
 			     u32 sector)
 {
@@ -306,7 +306,7 @@ bool dstb_bitmap_end_write(struct dstb_write_intent *wi)
 	return write_to_all(wi);
 }
 
-/* Does both, and waits for the holders in between. */
+/* Like dstb_bitmap_begin_write() and dstb_bitmap_end_write(), with the wait in between. */
 bool dstb_bitmap_write(struct dstb_write_intent *wi)
 {
 	struct dstb_round_request request = { .nodes = wi->map->holders,
@@ -357,7 +357,7 @@ bool dstb_bitmap_retry(struct dstb_write_intent *wi)
 	return dstb_bitmap_any_bad(wi);
 }
 
-/* Returns a wish for the whole bitmap of some joining @nodes. */
+/* Returns a round request for the whole bitmap of some joining @nodes. */
 static struct dstb_round_request request_all(const struct dstb_write_intent *wi,
 					     const unsigned long *nodes)
 {
@@ -408,10 +408,7 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 	err = blk_status_to_errno(node->disk.rounds->failure);
 	if (!is_disk_error(err))
 		return err;
-	/*
-	 * A last holder serves its last copies despite errors. The other nodes keep its bits for
-	 * it.
-	 */
+	/* A last holder serves despite errors. The other nodes store its bits for it. */
 	if (dstb_node_has_mark(node, DSTB_MARK_PARTIAL)) {
 		dstb_rounds_run(wi, &(struct dstb_round_request) { .nr = request.nr });
 		return 0;
@@ -464,7 +461,7 @@ static void add_blocks(struct dstb_write_intent *wi, unsigned long *theirs, u32 
 		return;
 	bitmap_set(wi->map->marked, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
 	write_to_all(wi);
-	smp_store_release(&wi->map->merging, false); /* after the bad sectors: likewise */
+	smp_store_release(&wi->map->merging, false); /* after the bad sectors; pairs as above */
 	/* Retry bad sectors even if the node then fails to join. */
 	if (dstb_bitmap_any_bad(wi))
 		dstb_write_intent_kick(wi);
@@ -481,7 +478,7 @@ static int merge(struct dstb_write_intent *wi, const struct reader *reader, bool
 		if (err)
 			return err;
 		add_blocks(wi, reader->bits, first, nr, store);
-		/* No resync mends the last writes that a holder of shards has lost unnoticed. */
+		/* It may have lost its last writes unnoticed. So compare the shards there. */
 		if (store && dstb_has_parity(&wi->set->map.geo))
 			for_each_set_bit(bit, reader->bits, regions_in(wi, first, nr))
 				set_bit(first * BLOCK_BITS + bit, wi->unchecked);

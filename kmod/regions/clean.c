@@ -42,7 +42,7 @@ static bool is_worth_a_pass(const struct dstb_write_intent *wi, u32 nr)
 	       (may_clean(wi, nr, NULL) || dstb_missed_may_forget(wi, nr));
 }
 
-/* ---- the begin of a pass ---- */
+/* ---- the start of a pass ---- */
 
 static void note_idle(struct dstb_write_intent *wi, u32 nr)
 {
@@ -114,12 +114,9 @@ static void begin_pass(struct dstb_write_intent *wi, unsigned long idle)
 	pass->awaited = pass->flush;
 }
 
-/* ---- its end ---- */
+/* ---- the end of a pass ---- */
 
-/*
- * Finds the nodes that the pass has flushed, and those of them that have a new bitmap sequence
- * number since.
- */
+/* Finds the nodes that the pass has flushed, and those with a new sequence number since. */
 static void find_flushed(struct dstb_write_intent *wi, unsigned long *flushed,
 			 unsigned long *seq_stored)
 {
@@ -164,9 +161,9 @@ static void end_pass(struct dstb_write_intent *wi, bool clear)
 }
 
 /*
- * Goes on when all nodes have ended their rounds. The first ones may only have caught a node up. If
- * no bitmap epoch can begin, the bits stay: the commit or the join that changes this asks for a
- * sweep.
+ * Goes on when all nodes have ended their rounds. The first rounds may only have brought a node to
+ * the current epoch, so the pass asks a second time if it must. If no bitmap epoch can begin, the
+ * bits stay: the commit or the join that changes this asks for a sweep.
  */
 static void continue_pass(struct dstb_write_intent *wi)
 {
@@ -187,7 +184,7 @@ static void continue_pass(struct dstb_write_intent *wi)
 	}
 }
 
-/* ---- when ---- */
+/* ---- scheduling ---- */
 
 /* Begins a bitmap epoch after data was written, so that a rollback shows even if no bit changes. */
 static void renew_bitmap_seq(struct dstb_write_intent *wi)

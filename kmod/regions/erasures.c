@@ -92,7 +92,7 @@ static bool add_one(struct dstb_write_intent *wi, u64 address, u32 shard, bool k
 	    !dstb_lost_add(&wi->lost, erasure - low, (BIT_ULL(DST_DISK_ROW) - 1) << low,
 			   &sector_holders, wi->set->nr_nodes))
 		return false;
-	/* The rows of an entry share its sector holders. So only those of all of them stay. */
+	/* The rows of an entry share its sector holders. So keep only those that fit all rows. */
 	for (i = 0; i < sector_holders.nr; i++)
 		sector_holders.all[i] =
 			dstb_sector_holder(sector_holders.all[i], DST_DISK_KEPT_NOTHING);
@@ -122,7 +122,8 @@ bool dstb_erasures_add(struct dstb_write_intent *wi, u64 address, unsigned long 
 }
 
 /*
- * Likewise for parity that does not fit the data any more. It has no sector holders, and a reserve.
+ * Like dstb_erasures_add(), for parity that no longer fits the data. These erasures have no sector
+ * holders, and may use the reserved quarter of the list.
  */
 bool dstb_erasures_void(struct dstb_write_intent *wi, u64 address, unsigned long shards)
 {

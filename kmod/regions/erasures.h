@@ -51,7 +51,7 @@ static inline void dstb_erasures_drop(struct dstb_write_intent *wi, u64 address,
 	dstb_lost_drop(&wi->lost, dstb_erasure(address, 0), dstb_erasures_span(nr));
 }
 
-/* Likewise for all rows from @address on. */
+/* Like dstb_erasures_drop(), for all rows from @address on. */
 static inline void dstb_erasures_drop_from(struct dstb_write_intent *wi, u64 address)
 {
 	u64 first = dstb_erasure(address, 0);

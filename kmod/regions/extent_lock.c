@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Closes and opens the extent locks of extents, and tracks the writes to extents that are being
- * copied. The functions run in any context, unless they say otherwise. The caller keeps the map
- * from being replaced, and resubmits the held bios after it has opened an extent lock.
+ * Locks and unlocks extents, and tracks the writes to extents that are being copied. The functions
+ * run in any context, unless they say otherwise. The caller keeps the map from being replaced, and
+ * resubmits the held bios after it has unlocked an extent.
  */
 #include <linux/jiffies.h>
 #include <linux/slab.h>
@@ -14,7 +14,7 @@
 
 /*
  * Starts locks->work for a request. That looks at all busy extent locks, and thousands of requests
- * may ask in a row. So while many are busy, it starts once in a tick.
+ * may ask at once. So while many are busy, it starts once in a tick.
  */
 void dstb_extent_locks_kick(struct dstb_extent_locks *locks)
 {
@@ -61,7 +61,7 @@ static void change(struct dstb_extent_locks *locks, u32 extent, u32 clear, u32 s
 	}
 }
 
-/* Closes an open extent lock. Returns false if it is closed already. */
+/* Locks an extent exclusively, but waits for no user. Returns false if it is locked already. */
 bool dstb_extent_trylock(struct dstb_extent_locks *locks, u32 extent, enum dstb_lock_reason why)
 {
 	guard(spinlock_irqsave)(&locks->lock);
@@ -71,7 +71,7 @@ bool dstb_extent_trylock(struct dstb_extent_locks *locks, u32 extent, enum dstb_
 	return true;
 }
 
-/* Opens an extent lock that the caller has closed, or gives it another reason. */
+/* Unlocks an extent that the caller has locked (DSTB_LOCK_NONE), or changes the reason. */
 void dstb_extent_lock_set(struct dstb_extent_locks *locks, u32 extent, enum dstb_lock_reason why,
 			  bool failed)
 {
@@ -90,7 +90,7 @@ void dstb_extent_lock_set(struct dstb_extent_locks *locks, u32 extent, enum dstb
  * Asks for a switch of @subextents, unless the extent lock is busy with something else. The request
  * waits in any case, and asks again. dstb_extent_locks_kick() must follow.
  *
- * The subextents are forgotten when the extent lock opens. So no write can come between a discard
+ * The subextents are forgotten when the extent is unlocked. So no write can come between a discard
  * and its switch, even if the discard has failed meanwhile.
  */
 void dstb_extent_lock_want(struct dstb_extent_locks *locks, u32 extent, enum dstb_lock_reason why,
@@ -105,7 +105,7 @@ void dstb_extent_lock_want(struct dstb_extent_locks *locks, u32 extent, enum dst
 }
 
 /*
- * Opens an extent lock whose switch is not possible now. No request closes it until
+ * Unlocks an extent whose switch is not possible now. No request locks it again until
  * dstb_extent_lock_resume().
  */
 void dstb_extent_lock_postpone(struct dstb_extent_locks *locks, u32 extent)
@@ -122,8 +122,9 @@ void dstb_extent_lock_resume(struct dstb_extent_locks *locks, u32 extent)
 }
 
 /*
- * Returns true once after a switch of the extent has failed. Other requests try it again. So does
- * one that comes much later: the request that asked may have failed in another of its extents.
+ * Returns true once after a switch of the extent has failed. Other requests try the switch again. A
+ * failure also expires after FAILURE_LASTS, because the request that asked may have failed in
+ * another of its extents.
  */
 bool dstb_extent_lock_take_failure(struct dstb_extent_locks *locks, u32 extent)
 {
@@ -160,10 +161,7 @@ bool dstb_extent_locks_next(struct dstb_extent_locks *locks, u32 *extent)
 	return *extent < end;
 }
 
-/*
- * Opens the extent locks that have waited for a commit. Returns true if there were any. On the
- * meta_wq.
- */
+/* Unlocks the extents that have waited for a commit. Returns true if any did. On the meta_wq. */
 bool dstb_extent_locks_committed(struct dstb_extent_locks *locks)
 {
 	bool any = false;
@@ -194,7 +192,7 @@ void dstb_extent_end_copy(struct dstb_extent_locks *locks, struct dstb_copying *
 	WRITE_ONCE(copying->extent, U32_MAX);
 }
 
-/* Notes that sectors of one extent have changed. The caller still uses it, or keeps it closed. */
+/* Notes that sectors of one extent have changed. The caller still uses it, or keeps it locked. */
 void dstb_extent_mark_stale(struct dstb_extent_locks *locks, u64 address, u64 nr_sectors)
 {
 	u32 extent = address >> locks->geo->shift, shift = dstb_part_shift(locks->geo), i;
@@ -222,7 +220,9 @@ void dstb_extent_locks_decay_heat(struct dstb_extent_locks *locks)
 				WRITE_ONCE(lock->heat[i], READ_ONCE(lock->heat[i]) / 2);
 }
 
-/* Allocates open extent locks. May sleep. Call dstb_extent_lock_array_free() after -ENOMEM, too. */
+/*
+ * Allocates the locks, unlocked. May sleep. Call dstb_extent_lock_array_free() after -ENOMEM, too.
+ */
 int dstb_extent_lock_array_alloc(struct dstb_extent_lock_array *array, u32 nr_extents)
 {
 	array->all = kvcalloc(nr_extents, sizeof(*array->all), GFP_KERNEL);
@@ -238,10 +238,7 @@ void dstb_extent_lock_array_free(struct dstb_extent_lock_array *array)
 	kvfree(array->to_verify);
 }
 
-/*
- * Gives @array the state of the first @nr_kept extent locks, before it replaces them. Without
- * users.
- */
+/* Copies the first @nr_kept locks, which have no users, to the @array that will replace them. */
 void dstb_extent_locks_copy(struct dstb_extent_locks *locks, struct dstb_extent_lock_array *array,
 			    u32 nr_kept)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Each extent has an extent lock: a count of its users, and a reason to hold new ones. Requests,
- * resync, scrub and repair all pass it. The entry of an extent changes only while its extent lock
- * is closed and has no users. So a write never has extra legs, and no request outlives its slots.
+ * Each extent has an extent lock. Requests, resync, scrub and repair take it shared, and count as
+ * its users. A switch locks the extent exclusively: new users wait, and the old ones drain. The
+ * entry of an extent changes only while it is locked and has no users. So a write never has extra
+ * legs, and no request outlives its slots.
  */
 #ifndef _DSTB_EXTENT_LOCK_H
 #define _DSTB_EXTENT_LOCK_H
@@ -19,7 +20,7 @@
 #define DSTB_MAX_COPYING	64	/* extents whose writes are tracked at a time */
 #define DSTB_PARTS		1024U	/* of an extent, at most; each has at least 64 KiB */
 
-/* Why an extent lock is closed. */
+/* Why an extent is locked exclusively. */
 enum dstb_lock_reason {
 	DSTB_LOCK_NONE,
 	DSTB_LOCK_FILL,		/* a write waits for unwritten subextents */
@@ -36,11 +37,11 @@ enum dstb_lock_reason {
 #define DSTB_LOCK_POSTPONED	BIT(30)		/* only requests that need a switch wait */
 
 /**
- * struct dstb_extent_lock - the extent lock of an extent
- * @state:	DSTB_EXTENT_LOCK_*
- * @subextents:	that requests wait for, while it is closed for DSTB_LOCK_FILL or DSTB_LOCK_TRIM
- * @epoch:	the epoch of its set when a write without FUA last ended, or 0. Flushes with a
- *		later one cover that write
+ * struct dstb_extent_lock - the lock and the counters of one extent
+ * @state:	DSTB_LOCK_USERS, DSTB_LOCK_REASON and the flags after them
+ * @subextents:	that requests wait for, while it is locked for DSTB_LOCK_FILL or DSTB_LOCK_TRIM
+ * @epoch:	the flush epoch of the node set when a write without FUA last ended, or 0. Flushes
+ *		with a later one cover that write
  * @heat:	recent reads and writes. Concurrent requests may count as one
  */
 struct dstb_extent_lock {
@@ -63,7 +64,7 @@ struct dstb_copying {
 /**
  * struct dstb_extent_lock_array - the memory that depends on the number of extents
  * @all:	one extent lock for each extent
- * @busy:	a bit for each extent lock that is closed, or whose switch is postponed
+ * @busy:	a bit for each extent that is locked, or whose switch is postponed
  * @to_verify:	a bit for each extent whose holders are to be verified: suspect.c
  */
 struct dstb_extent_lock_array {
@@ -76,15 +77,15 @@ struct dstb_extent_lock_array {
  * struct dstb_extent_locks - the extent locks of a volume
  * @array:	is replaced together with the map
  * @geo:	the shape of the volume
- * @wait:	woken when an extent lock opens, or a closed one loses its last user
- * @closing:	woken when an extent lock closes
+ * @wait:	woken when an extent is unlocked, or a locked one loses its last user
+ * @closing:	woken when an extent is locked
  * @work:	switches the extents that requests wait for; see moves/batch_workers.c
  * @kicked_at:	jiffies at which a request has last started it, while many extent locks were busy
- * @lock:	is held to close or open an extent lock, and protects its subextents; irq-safe
+ * @lock:	is held to lock or unlock an extent, and protects its subextents; irq-safe
  * @nr_busy:	bits in array.busy. Under @lock
- * @first_busy:	none of them is lower. Likewise
- * @end_busy:	all of them are lower. Likewise
- * @opened:	counts the extent locks that were opened. Likewise; read anywhere
+ * @first_busy:	no busy extent is lower. Under @lock
+ * @end_busy:	all busy extents are lower. Under @lock
+ * @opened:	counts how often an extent was unlocked. Under @lock; read anywhere
  * @failed:	an extent lock may have DSTB_LOCK_FAILED
  * @failed_at:	jiffies at which one has last got it
  * @copying:	the extents that are being copied
@@ -160,23 +161,20 @@ static inline bool dstb_extent_locks_any_busy(const struct dstb_extent_locks *lo
 	return READ_ONCE(locks->nr_busy);
 }
 
-/*
- * Returns the subextents that requests wait for. More may follow while the extent lock stays
- * closed.
- */
+/* Returns the subextents that requests wait for. More may follow while the extent is locked. */
 static inline u32 dstb_extent_lock_wanted(struct dstb_extent_locks *locks, u32 extent)
 {
 	guard(spinlock_irqsave)(&locks->lock);
 	return locks->array.all[extent].subextents;
 }
 
-/* Returns true if an extent has no users. If its extent lock is closed, it gets no new ones. */
+/* Returns true if an extent has no users. While it is locked, it gets no new ones. */
 static inline bool dstb_extent_lock_is_idle(const struct dstb_extent_locks *locks, u32 extent)
 {
 	return !(dstb_extent_lock_state(locks, extent) & DSTB_LOCK_USERS);
 }
 
-/* Stops using an extent. Any context. */
+/* Releases a shared extent lock. Any context. */
 static inline void dstb_extent_unlock_shared(struct dstb_extent_locks *locks, u32 extent)
 {
 	u32 state = atomic_dec_return(&locks->array.all[extent].state);
@@ -185,7 +183,7 @@ static inline void dstb_extent_unlock_shared(struct dstb_extent_locks *locks, u3
 		dstb_extent_lock_drained(locks, state);
 }
 
-/* Begins to use an extent. Returns false if its extent lock is closed. Any context. */
+/* Takes an extent lock shared. Returns false if the extent is locked exclusively. Any context. */
 static inline bool dstb_extent_trylock_shared(struct dstb_extent_locks *locks, u32 extent)
 {
 	atomic_t *state = &locks->array.all[extent].state;
@@ -198,7 +196,7 @@ static inline bool dstb_extent_trylock_shared(struct dstb_extent_locks *locks, u
 	return true;
 }
 
-/* Begins to use an extent whose extent lock the caller keeps closed. */
+/* Takes an extent lock shared, while the caller keeps the extent locked exclusively. */
 static inline void dstb_extent_add_user(struct dstb_extent_locks *locks, u32 extent)
 {
 	atomic_inc(&locks->array.all[extent].state);

@@ -8,7 +8,7 @@
 #include "lib/guard.h"
 #include "regions/failures.h"
 
-/* Notes a failed request. A list that is full shows the trouble without it. Any context. */
+/* Notes a failed request. A full list drops it: the status shows errors anyway. Any context. */
 void dstb_failures_add(struct dstb_failures *failures, u64 address, u32 nr_sectors)
 {
 	struct dstb_failure *range = failures->ranges;
@@ -37,7 +37,7 @@ bool dstb_failures_next(struct dstb_failures *failures, struct dstb_failure *ran
 	return failures->nr;
 }
 
-/* The next range works from @first until @reached. Its rest comes last. Process context. */
+/* The first range works from @first to @reached. Its rest goes to the end. Process context. */
 void dstb_failures_checked(struct dstb_failures *failures, u64 first, u64 reached)
 {
 	struct dstb_failure range;

@@ -76,7 +76,7 @@ void dstb_write_intent_flush_failed(struct dstb_write_intent *wi)
 	dstb_nodes_kick_commit(wi->set);
 }
 
-/* This can't wait for other nodes. The next flush of this one may succeed, and hide the loss. */
+/* Runs as soon as a flush fails: the next flush of the node may succeed, and hide the loss. */
 static void handle_failure(const struct dstb_meta_io *mio)
 {
 	dstb_node_error(mio->node, mio->status, "a flush");
@@ -138,7 +138,7 @@ bool dstb_write_intent_flush_by(struct dstb_write_intent *wi, unsigned long *nod
 	return ok && !READ_ONCE(wi->flush_failed);
 }
 
-/* The same on the volume's meta_wq, or after dstb_write_intent_stop(). */
+/* Like dstb_write_intent_flush_by(). On the meta_wq, or after dstb_write_intent_stop(). */
 bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes)
 {
 	return dstb_write_intent_flush_by(wi, nodes, wi->set->mios, DSTB_MAX_NODES, NULL);

@@ -7,8 +7,9 @@
  * gets the bit as a barrier, and the data as an ordered command. The other nodes have stored the
  * bit before any data is sent.
  *
- * That order holds only for one session. So such a leg is never sent again by itself. When its
- * write has ended all legs, it waits for the outcome of the bit, and goes on like any other write.
+ * That order holds only for one session. So a leg that follows its bit is never sent again by
+ * itself. When its write has ended all legs, it waits for the outcome of the bit, and goes on like
+ * any other write.
  */
 #include "node/account.h"
 #include "regions/rounds.h"
@@ -31,7 +32,7 @@ u64 dstb_follow_gain(const struct dstb_write_intent *wi, const unsigned long *ho
 			return 0;
 		if (dstb_node_is_write_behind(node) || !dstb_endpoint_distance(node->ep))
 			continue;
-		/* The bits would wait behind a stream. */
+		/* The connection is backed up, so the bit would wait behind bulk data. */
 		ops = READ_ONCE(node->ep->ops);
 		if (ops->is_backed_up && ops->is_backed_up(node->ep))
 			return 0;

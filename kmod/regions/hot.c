@@ -7,7 +7,8 @@
  * the bitmap in memory afterwards. No write waits for that.
  *
  * A crash leaves all these regions to compare. So the operator limits them, and no word becomes hot
- * while a holder is away. With parity none does, because a rescue takes a bit for a torn row.
+ * while a holder is away. With parity no word does, because a rescue assumes that each region with
+ * a bit may have torn rows.
  */
 #include <linux/slab.h>
 
@@ -128,7 +129,7 @@ static void end_storing(struct dstb_write_intent *wi)
 	hot->ticket = 0;
 }
 
-/* A word that has got no new region in this period cools down. All do beyond the limit. */
+/* A word that has got no new region in this period cools down. Above the dirty limit, all do. */
 static void end_period(struct dstb_write_intent *wi)
 {
 	struct dstb_hot *hot = &wi->hot;
@@ -180,7 +181,7 @@ static void work_fn(void *arg)
 		dstb_meta_later(&hot->work, max_t(long, hot->period_began + PERIOD - jiffies, 1));
 }
 
-/* Returns true if hardly a region without a slot has a bit. */
+/* Returns true if only few regions without a slot still have a bit. */
 static bool has_cooled(const struct dstb_write_intent *wi)
 {
 	return !READ_ONCE(wi->hot.must_cool) &&

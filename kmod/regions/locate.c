@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Looks regions up in the extent map. The caller has passed the extent lock of the extent, or keeps
- * the map from changing in another way. Any context.
+ * Looks regions up in the extent map. The caller holds the extent lock, or keeps the map from
+ * changing in another way. Any context.
  */
 #include "regions/regions.h"
 

@@ -136,7 +136,7 @@ static void set_kept(struct dstb_lost_entry *entry, u64 id, enum dst_disk_kept k
 		*least = dstb_sector_holder(id, kept);
 }
 
-/* An entry says the same of all its sectors. Nothing is trusted that may hold for only some. */
+/* An entry says the same of all its sectors. So trust no holder that is current for only some. */
 static void add_sector_holders(struct dstb_lost_entry *entry,
 			       const struct dstb_sector_holders *sector_holders)
 {
@@ -155,9 +155,7 @@ static void add_sector_holders(struct dstb_lost_entry *entry,
 	}
 }
 
-/*
- * A resync can't end without room for lost sectors. So mismatched ones get only half of the list.
- */
+/* A resync can't end without room for lost sectors. So mismatched ones get only half the list. */
 static bool has_room(const struct dstb_lost *lost, u64 first, u32 nr_nodes)
 {
 	u32 mismatched = lost->entries + lost->nr - entry_from(lost, DST_DISK_MISMATCHED);
@@ -221,7 +219,7 @@ static u64 next_unwritten(const struct dstb_lost *lost, u64 sector)
 }
 
 /**
- * dstb_lost_extent() - measure sectors in a row that are all lost, or all have data
+ * dstb_lost_extent() - measure consecutive sectors that are all lost, or all have data
  * @lost:	the list
  * @sector:	the first one. Its region is locked
  * @nr:		the most to look at
@@ -252,7 +250,7 @@ static bool has_unwritten(const struct dstb_lost_entry *entry, u64 sector, u64 n
 	return entry->sectors & ~entry->durable & mask_of(entry, sector, nr);
 }
 
-/* Returns the most that the node with this id has of the lost ones of @nr sectors. Any context. */
+/* Returns the highest enum dst_disk_kept of node @id among @nr sectors. Any context. */
 enum dst_disk_kept dstb_lost_kept(struct dstb_lost *lost, u64 sector, u64 nr, u64 id)
 {
 	enum dst_disk_kept kept = DST_DISK_KEPT_NOTHING;
@@ -268,7 +266,7 @@ enum dst_disk_kept dstb_lost_kept(struct dstb_lost *lost, u64 sector, u64 nr, u6
 }
 
 /**
- * dstb_lost_pass() - note that a node gets the data around lost sectors, but not their own
+ * dstb_lost_pass() - note that a node gets the data around lost sectors, but none for them
  * @lost:	the list
  * @sector:	the first sector of that data
  * @nr:		its length
@@ -339,7 +337,10 @@ void dstb_lost_drop(struct dstb_lost *lost, u64 sector, u64 nr)
 	}
 }
 
-/* Advances @sector to a lost one, or among the mismatched ones. Returns false if none is left. */
+/*
+ * Advances @sector to the next lost sector. From DST_DISK_MISMATCHED on, it finds mismatched
+ * sectors instead. Returns false if none is left.
+ */
 bool dstb_lost_next(struct dstb_lost *lost, u64 *sector)
 {
 	u64 end = round_up(*sector + 1, DST_DISK_MISMATCHED);

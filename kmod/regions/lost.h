@@ -48,7 +48,7 @@ struct dstb_lost {
  * struct dstb_lost_summary - what the operator is told; all in sectors
  * @total:	how many are lost
  * @first:	the address of the lowest of them
- * @length:	how many are lost in a row from there
+ * @length:	how many are lost without a gap from there
  */
 struct dstb_lost_summary {
 	u64 total;

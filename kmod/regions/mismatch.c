@@ -86,10 +86,7 @@ bool dstb_mismatch_add(struct dstb_write_intent *wi, const struct dstb_placement
 	dstb_lost_extent(&wi->lost, DST_DISK_MISMATCHED + address, 1, &is_listed);
 	for (i = 0; i < place->nr_legs; i++) {
 		node = wi->set->nodes[place->legs[i].node];
-		/*
-		 * The sectors of an entry share its sector holders, and this one may lack the
-		 * block.
-		 */
+		/* An entry has one list of sector holders, and this node may lack the block. */
 		if (!(legs & BIT(i)) && !is_listed && dstb_node_kept(wi, node, first, SPAN))
 			return false;
 		if (legs & BIT(i))
@@ -144,11 +141,11 @@ static bool find_holders(struct dstb_write_intent *wi, u64 address,
 }
 
 /**
- * dstb_mismatch_update_sector_holders() - make each holder that has mismatched sectors their sector
- *		holder
+ * dstb_mismatch_update_sector_holders() - list the holders that have got mismatched sectors
  * @wi:		the bitmap of the volume
  *
- * A move or a resync has given it a version, and has flushed that. It may outlive its source.
+ * A holder becomes a sector holder when a move or a resync has given it a version, and has flushed
+ * that. Its source may be removed later, and then it has the only copy of that version.
  *
  * Context: that of dstb_commit(), before each record.
  * Return: true if more sector holders may follow, without any other reason for a record.
@@ -167,7 +164,7 @@ bool dstb_mismatch_update_sector_holders(struct dstb_write_intent *wi)
 	return more;
 }
 
-/* Ends the mismatch about @nr sectors, with the next record. Any context. */
+/* Takes @nr sectors out of the list of mismatched ones, with the next record. Any context. */
 void dstb_mismatch_end(struct dstb_write_intent *wi, u64 address, u64 nr)
 {
 	dstb_lost_drop(&wi->lost, DST_DISK_MISMATCHED + address, nr);

@@ -76,9 +76,7 @@ static bool could_forget(const struct dstb_node *node, u32 nr)
 	       dstb_node_has_region(node, nr);
 }
 
-/*
- * Returns true if a flush and a new bitmap sequence number would let some node forget region @nr.
- */
+/* Returns true if a flush and a new sequence number would let some node forget region @nr. */
 bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr)
 {
 	bool any = false;

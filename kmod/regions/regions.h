@@ -55,7 +55,7 @@ struct dstb_region {
 	struct hlist_node hash;
 	struct list_head queue;		/* in wi->free, wi->pending or the rounds of a holder */
 	u64 ticket;			/* of the rounds that write its bit */
-	u32 joins;			/* set->joins when it got that */
+	u32 joins;			/* set->joins when it got that ticket */
 	bool leads;			/* its writes are to follow the bit */
 	u32 nr;
 	u8 state;			/* enum region_state */
@@ -104,10 +104,10 @@ struct dstb_write_intent;
 
 /**
  * struct dstb_tickets - what the rounds of all nodes share: rounds.c. Under set->lock
- * @last:	the ticket of the last wish
+ * @last:	the ticket of the last round request
  * @seq_stored:	jiffies at which all nodes were last asked for a bitmap sequence number. Read
  *		anywhere
- * @widened:	jiffies at which a wish for only some nodes has last begun a bitmap epoch
+ * @widened:	jiffies at which a round request for only some nodes has last begun a bitmap epoch
  * @wait:	is woken when a round ends
  * @advance:	gets each region that has waited for a node, when that has made progress
  */
@@ -174,9 +174,8 @@ struct dstb_hot {
 };
 
 /**
- * struct dstb_stripes - the table of missed stripes: stripes.c. Under set->lock; all zero without
- *		parity
- * @table:	its sectors
+ * struct dstb_stripes - the table of missed stripes: stripes.c. Under set->lock
+ * @table:	its sectors. Without parity, this and all other members are zero
  * @nr_blocks:	its size, in 4 KiB
  * @versions:	for each block, @version at its last change
  * @version:	counts the changes
@@ -220,7 +219,7 @@ struct dstb_stripes {
  * @clean_work:	clears bits, on the volume's meta_wq
  * @pass:	the state of @clean_work
  * @hot:	the words whose bits stay
- * @tickets:	numbers the wishes for writes of the bitmap
+ * @tickets:	numbers the requests for writes of the bitmap
  * @flush_failed: a flush has failed, so a call of dstb_write_intent_all_unclean() is due
  * @flush_failed_at: jiffies when @flush_failed was last handled; meta_wq only
  * @all_unclean_gen: counts the calls of dstb_write_intent_all_unclean(); written under set->lock
@@ -228,11 +227,11 @@ struct dstb_stripes {
  * @sweep:	regions without a slot may have bits that can be cleared
  * @wait:	the resync waits here for extent locks, and for the writes in the region that it
  *		locks
- * @locks:	the extent locks of the extents
+ * @locks:	the extent locks
  * @lost:	sectors that no copy can read
  * @verify:	locks.array.to_verify has a new bit
- * @reverify:	the doubts that the map has may have ended
- * @verifying:	1 + the extent whose doubt is being verified, or 0
+ * @reverify:	the extents that the map calls suspect are to be verified again
+ * @verifying:	1 + the suspect extent that is being verified, or 0
  * @failures:	where requests have failed, for READ and WRITE: dstb_failure_at()
  * @map:	state of bitmap.c
  */
@@ -403,7 +402,7 @@ bool dstb_mismatch_update_sector_holders(struct dstb_write_intent *wi);
 void dstb_mismatch_end(struct dstb_write_intent *wi, u64 address, u64 nr);
 void dstb_mismatch_exclude(struct dstb_write_intent *wi, const struct dstb_node *node);
 
-/* Returns the most that a node has of the lost ones among @nr sectors. */
+/* Returns the highest enum dst_disk_kept of a node for the lost ones among @nr sectors. */
 static inline enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi,
 						const struct dstb_node *node, u64 address, u64 nr)
 {

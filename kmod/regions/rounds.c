@@ -4,7 +4,8 @@
  * one disk never overlap, and a slow disk delays only those who ask for its round.
  *
  * A caller changes bits in memory, and then asks some nodes to write their sectors. It gets a
- * ticket. The next round of a node serves all wishes so far, with the bits that are in memory then.
+ * ticket. The next round of a node serves all round requests so far, with the bits that are in
+ * memory then.
  */
 #include <linux/delay.h>
 #include <linux/vmalloc.h>
@@ -76,8 +77,8 @@ static u64 next_bitmap_seq(const struct dstb_node *node)
 }
 
 /*
- * Returns the bitmap sequence number. A bit that is cleared must not reach the disk with an earlier
- * bitmap epoch.
+ * Encodes the runs, and returns their sequence number. Repeats if that changes meanwhile: a cleared
+ * bit must not reach the disk with an epoch from before it was cleared.
  */
 static u64 encode_runs(const struct dstb_rounds *rounds, u32 nr)
 {
@@ -125,8 +126,8 @@ static bool is_followed(const struct dstb_rounds *rounds)
 }
 
 /*
- * The bitmap grows before the map. If that fails, nobody reads the bitmap sequence numbers of its
- * new blocks.
+ * The bitmap grows before the map. If that fails, nobody reads the sequence numbers in the new
+ * blocks of the bitmap, so these must not count as stored.
  */
 static bool is_beyond_map(const struct dstb_rounds *rounds, const struct dstb_meta_io *mio)
 {
@@ -238,7 +239,7 @@ static void round_fn(void *arg)
 		gather_writes((ktime_get_ns() - began) >> 5);
 }
 
-/* ---- wishes ---- */
+/* ---- round requests ---- */
 
 static bool is_among(const unsigned long *nodes, u32 i)
 {
@@ -263,7 +264,7 @@ static void add_request(struct dstb_rounds *rounds, const struct dstb_round_requ
 	dstb_meta_now(&rounds->work);
 }
 
-/* Returns true if a bitmap epoch has begun. A wish for all nodes must follow. Needs set->lock. */
+/* Returns true if a bitmap epoch has begun. A round of all nodes must follow. Needs set->lock. */
 bool dstb_rounds_next_bitmap_epoch(struct dstb_write_intent *wi)
 {
 	if (!dstb_core_next_bitmap_epoch(wi->set->core))
@@ -274,8 +275,9 @@ bool dstb_rounds_next_bitmap_epoch(struct dstb_write_intent *wi)
 }
 
 /*
- * Only a new bitmap epoch shows after a crash that a disk was set back to before this wish. So one
- * wish in some seconds begins one, and goes to the other nodes, too. Nobody waits for them.
+ * After a crash, only a new bitmap epoch shows that a disk was rolled back to before this request.
+ * So every few seconds, one request begins an epoch, and goes to the other nodes, too. Nobody waits
+ * for these nodes.
  */
 static void widen_request(struct dstb_write_intent *wi, const struct dstb_round_request *request)
 {
@@ -320,7 +322,7 @@ u64 dstb_rounds_ask(struct dstb_write_intent *wi, const struct dstb_round_reques
 	return wi->tickets.last;
 }
 
-/* Returns true if a node has not ended all wishes up to @ticket. Needs set->lock. */
+/* Returns true if a node has not ended all round requests up to @ticket. Needs set->lock. */
 bool dstb_rounds_owe(const struct dstb_node *node, u64 ticket)
 {
 	const struct dstb_rounds *rounds = node->disk.rounds;
@@ -328,7 +330,7 @@ bool dstb_rounds_owe(const struct dstb_node *node, u64 ticket)
 	return rounds && rounds->done < min(ticket, rounds->next.ticket);
 }
 
-/* Returns true if some @nodes, or all for NULL, have ended the wishes up to @ticket. */
+/* Returns true if some @nodes, or all for NULL, have ended the round requests up to @ticket. */
 bool dstb_rounds_have_ended(struct dstb_node_set *set, const unsigned long *nodes, u64 ticket)
 {
 	u32 i;
@@ -351,7 +353,7 @@ void dstb_rounds_run(struct dstb_write_intent *wi, const struct dstb_round_reque
 	wait_event_idle(wi->tickets.wait, dstb_rounds_have_ended(wi->set, request->nodes, ticket));
 }
 
-/* Waits until the worker of a node has served all wishes so far. Sleeps. */
+/* Waits until the worker of a node has served all round requests so far. Sleeps. */
 void dstb_rounds_drain(struct dstb_node *node)
 {
 	if (node->disk.rounds)

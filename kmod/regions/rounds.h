@@ -47,7 +47,7 @@ struct dstb_round_request {
 };
 
 /**
- * struct dstb_round - all wishes that one round serves
+ * struct dstb_round - all round requests that one round serves
  * @ticket:	of the last one
  * @gain_ns:	the highest one
  * @flags:	enum dstb_round_flags
@@ -72,7 +72,7 @@ struct dstb_round {
  * @flushed:	ticket of the last round whose flush has succeeded
  * @flushed_at:	the bitmap sequence number of the node at that time
  * @regions:	those that wait for one of its rounds
- * @failure:	the first error since the last wish with DSTB_ROUND_JOIN
+ * @failure:	the first error since the last round request with DSTB_ROUND_JOIN
  * @unstored:	sectors whose last write has failed
  * @refused:	those of them for which the disk has reported an error
  * @mios:	the writes of @now

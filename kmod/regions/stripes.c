@@ -92,7 +92,7 @@ bool dstb_node_has_stripe(const struct dstb_write_intent *wi, const struct dstb_
 	return !(dstb_stripes_missed(wi->stripes.table, geo, address, &run) & BIT(shard));
 }
 
-/* Returns for how many sectors from @address on that answer is the same. Process context. */
+/* Returns for how many sectors dstb_node_has_stripe() gives the same answer. Process context. */
 u32 dstb_stripes_alike(const struct dstb_write_intent *wi, u64 address)
 {
 	u32 run;
@@ -219,9 +219,7 @@ static void prune(struct dstb_write_intent *wi, const struct dstb_stripes_progre
 		dstb_stripes_store(wi);
 }
 
-/*
- * Forgets the marks of the shards whose holders are all in sync. Context: as dstb_stripes_store().
- */
+/* Forgets the marks of shards whose holders are all in sync. Context: as dstb_stripes_store(). */
 void dstb_stripes_clean(struct dstb_write_intent *wi)
 {
 	prune(wi, NULL);
@@ -416,7 +414,7 @@ int dstb_stripes_alloc(struct dstb_stripes *stripes, const struct dstb_geometry 
 	return 0;
 }
 
-/* Exchanges the table for a @larger one, unless it is not. On the meta_wq, in a freeze. */
+/* Exchanges the table for @larger, if that has more blocks. On the meta_wq, in a freeze. */
 void dstb_stripes_grow(struct dstb_write_intent *wi, struct dstb_stripes *larger)
 {
 	struct dstb_stripes *stripes = &wi->stripes;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Knows which holders may have the only good version of a sector, and asks recovery/forget.c about
- * them. There are three reasons for doubt:
+ * them. There are three reasons why a holder may have it:
  *
  * - A read has failed, and resync/verify.c has not read the holders since. Only memory has that.
  * - The map has DST_DISK_EXTENT_SUSPECT: a holder stays unreadable, or a scrub found a difference.
@@ -16,7 +16,7 @@ static bool is_flagged(const struct dstb_write_intent *wi, u32 extent)
 	return dstb_map_flags(&wi->set->map, extent) & DST_DISK_EXTENT_SUSPECT;
 }
 
-/* Look at the map after this: a doubt that is confirmed is there before it is gone here. */
+/* Call this before is_flagged(): the worker sets the flag in the map before this turns false. */
 static bool is_unverified(const struct dstb_write_intent *wi, u32 extent)
 {
 	/* The worker sets @verifying before it clears the bit, and may set the bit again. */
@@ -25,7 +25,7 @@ static bool is_unverified(const struct dstb_write_intent *wi, u32 extent)
 	       test_bit_acquire(extent, wi->locks.array.to_verify);
 }
 
-/* Notes that a holder of an extent could not be read. The caller kicks the worker, or is it. */
+/* Notes that a holder of an extent could not be read. Other callers than the worker kick it. */
 void dstb_suspect_mark(struct dstb_write_intent *wi, u32 extent)
 {
 	if (!is_flagged(wi, extent) && !test_and_set_bit(extent, wi->locks.array.to_verify))
@@ -49,7 +49,7 @@ static enum dst_disk_kept kept_at_loss(struct dstb_node_set *set, u32 slot, u32 
 	if (dstb_node_has_region(node, region))
 		return DST_DISK_KEPT_UNREADABLE;
 	if (!test_bit(region, node->sync.lacks))
-		return DST_DISK_KEPT_CURRENT; /* it trails, so nobody has asked it */
+		return DST_DISK_KEPT_CURRENT; /* write-behind: it was not read */
 	return READ_ONCE(node->sync.blank) ? DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD;
 }
 
@@ -97,7 +97,7 @@ bool dstb_suspect_needs_holder(struct dstb_write_intent *wi, u32 extent, u32 nod
 	       dstb_node_kept(wi, wi->set->nodes[node], first, nr) >= DST_DISK_KEPT_CURRENT;
 }
 
-/* Whether the holders of @to serve is a question for the switch. */
+/* Returns true if @to lacks a holder that must stay. The switch checks that the others serve. */
 static bool must_stay(struct dstb_write_intent *wi, u32 extent, u32 slot,
 		      const struct dstb_extent *to)
 {
@@ -122,7 +122,7 @@ bool dstb_suspect_forbids_switch(struct dstb_write_intent *wi, u32 extent,
 	return false;
 }
 
-/* Adds such holders to @to, as extra ones. Returns false if the map has no room for them. */
+/* Adds the holders that must stay to @to, as extra ones. Returns false if the map has no room. */
 bool dstb_suspect_keep_holders(struct dstb_write_intent *wi, u32 extent,
 			       const struct dstb_extent *from, struct dstb_extent *to)
 {
@@ -148,7 +148,7 @@ static bool has_got_nothing(const struct dstb_member *m)
  * dstb_node_forget_cost() - find out what the volume could lose with the disk of a node
  * @wi:		the bitmap of the volume
  * @node:	the node
- * @unverified:	also count the doubts that the worker has not looked into yet
+ * @unverified:	also count the suspect extents that the worker has not verified yet
  *
  * Context: process; takes the lock of the node set. Without @unverified, it rarely scans the map.
  * Return: the worst answer of dstb_cost_of_forgetting() for its extents.

@@ -323,7 +323,7 @@ static bool is_quiet(struct dstb_write_intent *wi, u32 nr)
  *
  * Context: process, may sleep.
  * Return: true if the region is locked, and its extent stays where it is. False if the wait was
- * aborted, or the extent lock of the extent has stayed closed for a second.
+ * aborted, or the extent has stayed locked exclusively for a second.
  */
 bool dstb_write_intent_lock(struct dstb_write_intent *wi, struct dstb_region_lock *lock, u32 nr,
 			    const bool *stop)
@@ -427,7 +427,7 @@ static bool drop_region(struct dstb_write_intent *wi, struct dstb_region *region
 
 enum progress { BIT_WAITS, BIT_SENT, BIT_STORED, BIT_MISSING };
 
-/* Finds out how far the bit of a region has got. With BIT_WAITS, a holder has taken the region. */
+/* Finds out how far the bit of a region has got. With BIT_WAITS, it is queued at a holder. */
 static enum progress check_holders(struct dstb_write_intent *wi, struct dstb_region *region)
 {
 	DECLARE_BITMAP(holders, DSTB_MAX_NODES) = {};
@@ -608,8 +608,7 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 }
 
 /**
- * dstb_write_intent_init() - set up an empty bitmap, and open extent locks, for the map of the
- *		volume
+ * dstb_write_intent_init() - set up an empty bitmap and the extent locks of a volume
  * @wi:		zeroed, except for wi->set and wi->ops, and after dstb_clean_init()
  *
  * Context: process, may sleep.

@@ -18,7 +18,7 @@ void dstb_check_later(struct dstb_sync *sync, u64 address)
 		dstb_resync_kick(sync);
 }
 
-/* Likewise for all mismatched rows, if the volume has parity. For the worker. */
+/* Asks for a check of all mismatched rows, if the volume has parity. For the worker. */
 void dstb_check_mismatched(struct dstb_sync *sync)
 {
 	u64 at = DST_DISK_MISMATCHED;

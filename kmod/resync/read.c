@@ -94,7 +94,7 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 
 /*
  * Returns -EIO unless the damaged copy has @buf now. The block layer may merge a read with that of
- * a bad sector beside it, and then fails both. So one error does not prove that.
+ * a bad sector beside it, and then fails both. So a read that fails is tried a second time.
  */
 static int read_back(const struct damage *d, u32 at, u32 len, const void *buf)
 {
@@ -194,7 +194,7 @@ static void report_unreadable(const struct damage *d, u32 at)
 		return;
 	pr_warn_ratelimited("volume %s: sector %llu can't be read from any copy\n",
 			    d->sync->set->client.name, dstb_failure_sector(geo, failure));
-	/* A program may have met this block before the volume was last stopped. */
+	/* The list of failed reads is only in memory. A verification refills it after a restart. */
 	if (!ends_beyond(d, at, block_sectors(d)) && READ_ONCE(d->sync->wi->verifying))
 		dstb_failures_add(&d->sync->wi->failures[READ], failure, block_sectors(d));
 }
@@ -345,7 +345,7 @@ bool dstb_sync_should_repair(struct dstb_sync *sync, struct dstb_node *node, u64
 
 /*
  * Reads the run from copy @leg alone, as dstb_sync_read() does. A disk may need long to fail at a
- * lost sector, and the copies differ there. So these are left out.
+ * lost sector, and the copies differ there. So lost sectors are not read, and count as zeroes.
  */
 int dstb_run_read_plain(struct dstb_copier *copier, u32 leg, void *buf)
 {
@@ -383,7 +383,7 @@ int dstb_run_read_leg(struct dstb_copier *copier, u32 leg, void *buf)
 	damage.repair = dstb_sync_should_repair(sync, node, damage.sector,
 						copier->place.nr_sectors);
 	err = dstb_node_is_ready(node) ? read_damaged(&damage, buf) : -EAGAIN;
-	/* Not if the data was found: a move that passes lost sectors would cancel itself. */
+	/* Mark only if no copy has the data. Else a move past lost sectors would cancel itself. */
 	if (err == -EIO)
 		dstb_suspect_mark(sync->wi, dstb_region_extent(sync->wi, copier->nr));
 	atomic_dec_return_release(&sync->searches); /* pairs with dstb_member_verify() */
@@ -580,7 +580,7 @@ static int read_beside_writes(struct dstb_copier *copier, u32 leg)
 	return copier->copy->kind->exclusive(copier, leg, read_or_lose);
 }
 
-/* The nodes that get the run get no data for its lost sectors. No election may forget that. */
+/* The nodes that get the run get no data for its lost sectors. So commit the list first. */
 static bool pass_lost(struct dstb_copier *copier)
 {
 	const struct dstb_copy *copy = copier->copy;

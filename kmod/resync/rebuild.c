@@ -52,7 +52,10 @@ int dstb_run_read_rows(struct dstb_copier *copier)
 	return err == -ENOLINK ? -EAGAIN : err;
 }
 
-/* What was rebuilt from a wrong shard agrees with it. No scrub may take that for a proof. */
+/*
+ * A shard that is rebuilt from a wrong one agrees with it, so no scrub could find the error. So the
+ * extent gets DST_DISK_EXTENT_COPIED if any row comes from shards that may be wrong.
+ */
 static int report_suspects(struct dstb_copier *copier, int err)
 {
 	struct dstb_rows *s = copier->rows;
@@ -173,7 +176,7 @@ static int replace_parity(struct dstb_copier *copier, const struct dstb_row *fir
 	return 0;
 }
 
-/* Completes these rows with markers. No write reaches their extent. Returns as rebuild(). */
+/* Puts markers into the given-up rows. No write reaches their extent. Returns as rebuild(). */
 static int mark_lost(struct dstb_copier *copier)
 {
 	struct dstb_rows *s = copier->rows;

@@ -13,7 +13,7 @@
 #include "resync/resync.h"
 
 #define SHARE	60			/* failed tries get this part of the time of a disk */
-#define BURST	(SHARE * NSEC_PER_SEC)	/* so they may take a second in a row */
+#define BURST	(SHARE * NSEC_PER_SEC)	/* so they may take one second at a time */
 
 struct restoration {
 	struct dstb_copy copy;
@@ -39,7 +39,7 @@ static bool has_data(struct dstb_sync *sync, const struct dstb_node *node, u64 s
 
 /*
  * Each error may take seconds, and other work waits meanwhile. So only a scrub (@all) tries each
- * page. A disk that loses its link here waits for the next one.
+ * page. A disk that loses its link here is not tried again until the next scrub.
  */
 static bool may_try(const struct dstb_node *node, u64 now, bool all)
 {

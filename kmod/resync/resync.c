@@ -249,7 +249,7 @@ static bool is_under_way(const struct dstb_sync *sync, u32 nr)
 	return false;
 }
 
-/* Returns true if min_copies makes writes wait for a resync. No policy may put it off then. */
+/* Returns true if min_copies makes writes wait for a resync. No policy may postpone it then. */
 static bool writes_wait(const struct dstb_sync *sync)
 {
 	return READ_ONCE(sync->set->shortage.below_min);

@@ -27,7 +27,7 @@
  * @errors:	sectors that differed
  * @mended:	those of @errors that were overwritten with the right data
  * @unreadable:	sectors of the regions in which it has found data that no copy can read
- * @stuck:	the same for the last pass of the resync
+ * @stuck:	like @unreadable, for the last pass of the resync
  * @repaired:	reads that were repaired from another copy
  * @last:	what all scrubs have found; only the end of a scrub takes a finding back
  */
@@ -59,8 +59,7 @@ struct dstb_repair {
  * struct dstb_sync_ops - callbacks of the worker
  * @synced:	a syncing node has all regions, and was flushed
  * @commit_lost: commits the list of lost sectors; returns false if that is not possible now
- * @commit_suspect: likewise, sets DSTB_SUSPECT_FLAGS to @flags. The caller has passed the extent
- *		lock
+ * @commit_suspect: likewise, sets DSTB_SUSPECT_FLAGS to @flags. The caller holds the extent lock
  * @commit_bit:	likewise, lets a locked region change without its outdated holders
  */
 struct dstb_sync_ops {
@@ -129,7 +128,8 @@ struct dstb_baseline {
  * @address:	of the run
  * @nr:		its region
  * @place:	its length, and its holders
- * @extent:	its I/O is urgent while this extent lock is closed; always with DSTB_NO_EXTENT
+ * @extent:	its I/O is urgent while this extent is locked exclusively; always with
+ *		DSTB_NO_EXTENT
  * @locked:	and while writes wait for this region; or NULL
  * @bulk:	the owner of its I/O
  * @baseline:	for dstb_sync_is_valid()
@@ -237,14 +237,14 @@ struct dstb_resync {
 	u32 seen_after;			/* the search in wi->seen starts here */
 	unsigned long checkpoint;	/* with parity: jiffies at which one is due; or 0 */
 	unsigned long failing_since;	/* jiffies since which all regions have failed; or 0 */
-	unsigned long ahead_from;	/* jiffies from which these two kinds come first again */
+	unsigned long ahead_from;	/* jiffies from which both searches come first again */
 };
 
 /* What the operator has asked of a scrub. */
 struct dstb_scrub_order {
 	u32 id;				/* changes with each start */
 	bool repair;			/* overwrite differences */
-	bool accept;			/* the data that was copied in doubt has been checked */
+	bool accept;			/* the data that may be wrong has been checked */
 	uuid_t source;			/* the right disk, or null */
 	uuid_t wrong;			/* with parity: the wrong disk, or null */
 };
@@ -256,7 +256,7 @@ struct dstb_scrub {
 	u64 next_lost;			/* it has tried the lost sectors before this address */
 	bool source_missed;		/* the source was not compared in some run that it holds */
 	bool failed;			/* a region has failed since the last rest */
-	DECLARE_KFIFO(again, u32, 2 * DSTB_MAX_COPIERS);	/* such regions */
+	DECLARE_KFIFO(again, u32, 2 * DSTB_MAX_COPIERS);	/* the failed regions */
 };
 
 /* The scrub of one region. Its copiers change the findings under sync->lock. */
@@ -288,20 +288,20 @@ struct dstb_sync {
 	struct list_head copies;	/* the regions under way; @work only */
 	struct xarray unreadable;	/* for dstb_copy.nr: since when no holder can read it */
 	struct mutex damage_lock;	/* one copier at a time keeps writes away, to repair */
-	struct mutex suspect_lock;	/* one copier at a time changes the doubts of the map */
+	struct mutex suspect_lock;	/* one copier at a time changes DSTB_SUSPECT_FLAGS */
 	struct dstb_resync resync;
 	struct dstb_scrub scrub;
 	u64 next_lost;			/* this round has tried the lost sectors before it */
 	u32 next_check;			/* check.c goes on at this region */
-	bool check_failed;		/* it has put a region off since it last began */
+	bool check_failed;		/* it has postponed a region since it last began */
 	u32 restored;			/* pages that are not reported yet */
 	u32 next_suspect;		/* the next extent of the verification under way */
-	bool verifies_all_suspect;	/* it includes the doubts of the map */
+	bool verifies_all_suspect;	/* it includes the suspect extents of the map */
 	const struct dstb_node *going;	/* a verification leaves this node out; or NULL */
-	unsigned long verified;		/* jiffies when the doubts of the map were last verified */
+	unsigned long verified;		/* jiffies when it has last included them */
 	u32 verifications;		/* is odd while one is under way */
-	atomic_t searches;		/* failed reads that may yet raise a doubt */
-	atomic64_t asked;		/* count_requests() when the policy was last asked */
+	atomic_t searches;		/* failed reads that may yet make an extent suspect */
+	atomic64_t asked;		/* the count of requests at the last call of the policy */
 	spinlock_t lock; /* protects the members below; irq-safe */
 	struct list_head idle_copiers;
 	struct list_head running_copiers;

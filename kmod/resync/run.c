@@ -60,7 +60,10 @@ static bool is_zero(const void *buf, u32 at, u32 nr_sectors, u32 unit)
 			   min(nr_sectors - at, unit) << SECTOR_SHIFT);
 }
 
-/* @mio says how. Without FUA, subextents of zeroes cross no link, and may take no space. */
+/*
+ * @mio says how. Without FUA, zeroes go as WRITE_ZEROES, which sends no data, and may take no
+ * space.
+ */
 static int write_subextents(struct dstb_copier *copier, struct dstb_meta_io *mio,
 			    const struct dstb_leg_addr *leg, u32 nr_sectors, void *buf)
 {
@@ -183,8 +186,8 @@ bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr)
 }
 
 /*
- * Puts a suspect extent, with further DSTB_SUSPECT_FLAGS. Returns false if that can't be committed
- * now. Sleeps. The caller has passed or closed the extent lock of @extent.
+ * Marks an extent as suspect in the map, and adds @flags from DSTB_SUSPECT_FLAGS. Returns false if
+ * that can't be committed now. Sleeps. The caller holds the extent lock, shared or exclusively.
  */
 bool dstb_sync_note_suspect(struct dstb_sync *sync, u32 extent, u8 flags)
 {
@@ -237,7 +240,7 @@ bool dstb_copy_has_failed_for_long(const struct dstb_copy *copy)
 	return xa_is_value(since) && now - xa_to_value(since) > PATIENCE;
 }
 
-/* Stops that clock, because all runs of a copy have succeeded. */
+/* Stops the clock of dstb_copy_has_failed_for_long(), because all runs of a copy have succeeded. */
 void dstb_copy_was_readable(const struct dstb_copy *copy)
 {
 	xa_erase(&copy->sync->unreadable, copy->nr);

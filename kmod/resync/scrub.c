@@ -82,7 +82,7 @@ static const struct dstb_copy_kind scrub_kind = {
 
 /*
  * With skipped sectors, a scrub can't prove that known differences are gone. Copies of a mismatched
- * version may agree on wrong data, so only the operator ends the doubt about these.
+ * version may agree on wrong data, so only the operator can accept them.
  */
 static bool settles_differences(struct dstb_sync *sync)
 {
@@ -102,7 +102,7 @@ static bool settles_differences(struct dstb_sync *sync)
 		dstb_mismatch_end(sync->wi, 0, DST_DISK_MISMATCHED);
 	if (!dstb_verify_accept(sync, equal ? NULL : &source, DST_DISK_EXTENT_OVERFLOW) && equal)
 		return false;
-	/* To call one shard wrong does not mend what was computed from it. */
+	/* Naming the wrong shard does not repair what was computed from it. */
 	if (sync->path->parity)
 		source = uuid_null;
 	return complete &&
@@ -277,7 +277,7 @@ void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status
 		return;
 	spin_lock_irq(&sync->lock);
 	*status = sync->status;
-	/* Whoever sees that all is done expects the result. */
+	/* Show all as done only when the result is there, too. */
 	if (sync->scrubbing)
 		status->done = min(status->done, status->total - 1);
 	spin_unlock_irq(&sync->lock);

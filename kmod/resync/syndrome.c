@@ -144,7 +144,7 @@ static u32 take_holders(const struct dstb_extent *entry, unsigned long *left)
 	return holders;
 }
 
-/* Lists the rows that differ, and ends the mismatches about those that agree. */
+/* Lists the rows that differ, and takes those that agree out of the list. */
 static int note_mismatches(const struct findings *f)
 {
 	struct dstb_copier *copier = f->copier;
@@ -234,7 +234,7 @@ int dstb_scrub_rows(struct dstb_copier *copier)
 	return scrub(copier, &copier->sync->scrub.order);
 }
 
-/* Likewise for check.c. */
+/* Like dstb_scrub_rows(), for check.c. It reports only new findings. */
 int dstb_check_rows(struct dstb_copier *copier)
 {
 	return scrub(copier, NULL);

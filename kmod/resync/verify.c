@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Ends doubts. A verification reads all of an extent from each holder in service, and repairs what
- * it can't read. If that succeeds, no other holder has anything better. Otherwise the map gets the
- * doubt, and the verification is repeated later: also after each start, so that the status shows
- * the sectors again that no copy can read.
+ * Verifies suspect extents. A verification reads all of an extent from each holder in service, and
+ * repairs what it can't read. If that succeeds, no other holder has anything better. Otherwise the
+ * map marks the extent as suspect, and the verification is repeated later: also after each start,
+ * so that the status shows the sectors again that no copy can read.
  *
- * It compares nothing. So a doubt of the map stays while scrubs know of any difference.
+ * It compares nothing. So an extent stays suspect in the map while scrubs know of any difference.
  */
 #include "resync/resync.h"
 
@@ -33,7 +33,7 @@ static int verify_run(struct dstb_copier *copier)
 	return 0;
 }
 
-/* It takes no lock, because that would wait for the writes to a node that hangs. */
+/* A verification locks no region, because that would wait for the writes to a node that hangs. */
 static const struct dstb_copy_kind verify_kind = {
 	.pace = DSTB_COPY_PACED,
 	.skips_lost = true,
@@ -87,7 +87,10 @@ static int read_holders(struct dstb_sync *sync, u32 extent, const struct dstb_ex
 	return copy.err;
 }
 
-/* A record that no disk can store would hold all requests. A dead disk fails reads, too. */
+/*
+ * The read may have failed because the disk is dead, and a record that no disk can store would hold
+ * all requests. So this first tests the disks with a heartbeat.
+ */
 static bool commit_suspect(struct dstb_sync *sync, u32 extent, u8 flags)
 {
 	struct dstb_node_set *set = sync->set;
@@ -112,7 +115,7 @@ static bool is_read_by_move(const struct dstb_sync *sync, const struct dstb_exte
 	return entry->nr == 1 && sync->set->nodes[dstb_slot_node(entry->slots[0])]->config.leaving;
 }
 
-/* A read that fails meanwhile raises the doubt again. Then it reads once more. */
+/* If another read fails meanwhile, the extent is marked again, and is read a second time. */
 static void verify_extent(struct dstb_sync *sync, u32 extent)
 {
 	unsigned long *to_verify = sync->wi->locks.array.to_verify;
@@ -160,7 +163,7 @@ static enum dstb_urgency verify_urgency(struct dstb_sync *sync)
 	return DSTB_URGENCY_VERIFY;
 }
 
-/* It takes the extents with a new doubt; with wi->reverify, also those of the map. */
+/* Takes the newly suspect extents; with wi->reverify, also those that the map calls suspect. */
 static void begin_verification(struct dstb_sync *sync)
 {
 	struct dstb_write_intent *wi = sync->wi;
@@ -217,10 +220,10 @@ static bool is_held_by(const struct dstb_node_set *set, u32 extent, const uuid_t
 }
 
 /**
- * dstb_verify_accept() - accept the data of a disk in the extents that have a flag of doubt
+ * dstb_verify_accept() - accept the data of a disk in the extents that have a flag
  * @sync:	the worker, whose scrub has just ended
  * @source:	the disk that the operator has called right; a null uuid for none. NULL for any
- * @flag:	DST_DISK_EXTENT_COPIED or _UNLISTED. The extents of @source lose it
+ * @flag:	DST_DISK_EXTENT_COPIED or _OVERFLOW. The extents of @source lose it
  *
  * Context: the worker; sleeps.
  * Return: true if no extent with @flag is left.
@@ -243,7 +246,7 @@ bool dstb_verify_accept(struct dstb_sync *sync, const uuid_t *source, u8 flag)
 }
 
 /**
- * dstb_verify_now() - let the worker look into all doubts, and wait for some seconds
+ * dstb_verify_now() - let the worker verify all suspect extents, and wait for some seconds
  * @sync:	the worker
  * @going:	a node that is about to be forgotten. It is not read, because it may hang
  *

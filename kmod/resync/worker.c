@@ -129,7 +129,10 @@ static bool run_jobs(struct dstb_sync *sync)
 	return false;
 }
 
-/* Returns the new state. The worker does not begin in a stop, a quiesce or a replay. */
+/*
+ * Returns the new value of sync->running. The worker does not begin in a stop, a quiesce or a
+ * replay.
+ */
 static bool set_running(struct dstb_sync *sync, bool running)
 {
 	guard(spinlock_irq)(&sync->lock);

@@ -186,7 +186,10 @@ static void note_error(struct dstb_tconn *tc, const struct bio *bio)
 		dstb_disk_note_loss(tc->session->bdev);
 }
 
-/* Only a write shows whether the device is at fault. The command keeps its turn meanwhile. */
+/*
+ * Repeats a failed WRITE_ZEROES as a write: only that shows whether the device is faulty. An
+ * ordered command keeps its turn meanwhile.
+ */
 static noinline void zero_again(struct dstb_cmd *cmd, struct bio *bio)
 {
 	struct dstb_tconn *tc = cmd->tc;
@@ -449,7 +452,10 @@ static void start_forwarded(struct dstb_arrival *turn)
 	cmd_submit(container_of(turn, struct dstb_cmd, arrival), false);
 }
 
-/* Its machine may die now. No later write of another one may pass it. Returns true if it waits. */
+/*
+ * Orders a forwarded write as soon as it has arrived. Its standby may die now, and a later write of
+ * another machine must not overtake it. Returns true if it must wait.
+ */
 static noinline bool waits_for_turn(struct dstb_cmd *cmd)
 {
 	u32 nr = cmd->op == DST_WIRE_WRITE ? cmd->length >> SECTOR_SHIFT : cmd->length;
@@ -510,7 +516,7 @@ void dstb_export_io_stop(struct dstb_tconn *tc)
 	else
 		drop_waiting(tc);
 	bios_put(tc);
-	/* A disk that hangs sets no limit, and that is no hung task of ours. */
+	/* A hung disk may take for ever. TASK_IDLE avoids the hung task warning. */
 	wait_for_completion_state(&tc->idle, TASK_IDLE);
 	cancel_work_sync(&tc->zero_work);
 	disable_work_sync(&tc->submit_work);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Local sessions: a volume of this kernel uses an export without a socket. So a disk that is both a
- * local node and exported to a peer has one owner. The same session requests exclude, replace and
- * fence local and remote sessions.
+ * local node and exported to a peer has one owner. The arbiter excludes, replaces and fences local
+ * and remote sessions by the same rules.
  *
  * The volume submits bios directly to the export's device, so only the volume knows when they have
  * completed. The export asks it to leave. The volume then stops, waits for its bios, and detaches.

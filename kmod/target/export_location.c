@@ -17,7 +17,7 @@ static const char *key_of(const struct dstb_export *exp)
 	return NULL;
 }
 
-/* Copies that name to @key, if the export has one; DST_WIRE_KEY_NAME bytes. May sleep. */
+/* Copies key_of() an export to @key, if there is one; DST_WIRE_KEY_NAME bytes. May sleep. */
 void dstb_export_key(struct net *net, const char *name, char *key)
 {
 	const struct dstb_export *exp;

@@ -245,7 +245,7 @@ static void export_close(struct dstb_export *exp)
 	dstb_session_request_kick_all(&exp->arb);
 	dstb_arbiter_end_all(&exp->arb, DST_WIRE_EGONE, "the export was removed");
 	mutex_unlock(&dstb_target_lock);
-	/* A disk that hangs sets no limit, and that is no hung task of ours. */
+	/* A hung disk may take for ever. An idle wait avoids the hung task warning. */
 	wait_event_idle(exp->gone, !READ_ONCE(exp->disk_sessions));
 	mutex_lock(&dstb_target_lock);
 	for (i = 0; i < exp->arb.config.nr_listen; i++) {
@@ -278,7 +278,7 @@ static int export_open(struct dstb_export *exp, void *holder, struct dstb_errmsg
 			return err;
 		read_limits(exp);
 	}
-	/* Only now is the disk safe from an earlier export of it, which may have heard a writer. */
+	/* Silence counts only from now: until the open, an earlier export may have had a writer. */
 	dstb_silence_begin(&exp->arb.silence, jiffies, false);
 	err = bioset_init(&exp->bios, BIO_POOL_SIZE, 0, BIOSET_NEED_BVECS);
 	if (err)

@@ -4,8 +4,8 @@
  * FORWARD, and their commands go to the volume instead of the export's disk.
  *
  * The volume orders the writes that it has received. So a new session of a standby begins only when
- * its old one receives no more (R6). Only one export offers a volume, and its session requests see
- * to that. If another export takes its place, that waits for all sessions of the first.
+ * its old one receives no more (R6). Only one export offers a volume, and its arbiter enforces that
+ * rule. If another export takes its place, the new one waits for all sessions of the first.
  */
 #include <linux/wait_bit.h>
 #include <net/net_namespace.h>

@@ -13,7 +13,7 @@
  * the pool takes all of them from the reserve, or its connection stops reading until it is its
  * turn. The reserve is never lent to a socket, so its pages are free again when the socket has
  * taken the reply. Their command waits only for its own data, for the disk, and for earlier
- * commands, which have their pages. No other session has a part in that. So a peer can stall only
+ * commands, which have their pages. It depends on no other session. So a peer can stall only
  * itself, and stacked exports do not wait for each other.
  */
 #include <linux/mm.h>
@@ -26,7 +26,7 @@
 #define OWN_PAGES	(DSTB_TARGET_OWN / PAGE_SIZE)
 #define RETRY_MS	20	/* a pool that waits for the reserve also tries to grow again */
 
-/* The last pages of a session. */
+/* The pages that a session can always get. */
 struct dstb_reserve {
 	spinlock_t lock;		/* protects the rest; irq-safe */
 	struct list_head pages;

@@ -44,7 +44,7 @@ static u32 check_forward(const struct dstb_export *exp, const u8 *volume, char *
 	/* A standby that was away may not have read the setting yet. */
 	if (READ_ONCE(forward->client->rollback))
 		return dstb_refuse(text, DST_WIRE_EBUSY, "a rollback of the volume is unfinished");
-	/* The session requests of this export do not know these sessions (R6). */
+	/* The arbiter of this export does not know the sessions of a former export (R6). */
 	list_for_each_entry(sess, &forward->sessions, in_forward)
 		if (sess->export != exp && !is_closed(&sess->grant))
 			return dstb_refuse(text, DST_WIRE_EBUSY,
@@ -248,9 +248,7 @@ static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	tc->session = sess;
 	per_cpu(cpu_conns, tc->conn.cpu)++;
 	fill_welcome(tc, sess);
-	/*
-	 * The peer was silent while its session request waited. That must not count as a timeout.
-	 */
+	/* The peer was silent while its request waited. That must not count as a timeout. */
 	WRITE_ONCE(tc->conn.rx_stamp, jiffies);
 	/* Publishes the session. Pairs with tconn_header() and tconn_broken(). */
 	smp_store_release(&tc->login.state, DSTB_TCONN_LIVE);
@@ -319,9 +317,7 @@ again:
 	WRITE_ONCE(tc->login.state, DSTB_TCONN_DECIDING);
 	max_request = hello_locked(tc);
 	if (max_request) {
-		/*
-		 * The allocation may be slow. A queued session request keeps its place meanwhile.
-		 */
+		/* The allocation may be slow. A queued request keeps its place meanwhile. */
 		mutex_unlock(&dstb_target_lock);
 		if (!dstb_export_io_init(tc, max_request))
 			goto again;

@@ -76,7 +76,7 @@ struct dstb_export {
 	struct dstb_listener *listeners[DSTB_MAX_LISTEN]; /* one for each address */
 	u64 instance;			/* random, not 0; changes if cached writes may be lost */
 	enum dstb_suspend_step step;
-	bool refuses_zeroes; /* the device session requests WRITE_ZEROES, but has refused it */
+	bool refuses_zeroes; /* the device offers WRITE_ZEROES, but has refused it */
 	bool unflushed;			/* the suspend did not flush the device */
 	bool removed;			/* refuses sessions; also set while it is being added */
 	bool added;			/* was set up completely; else only its name is reserved */
@@ -108,7 +108,7 @@ struct dstb_local_session {
 	struct rcu_head rcu;		/* first, because kfree_rcu() needs a small offset */
 	struct dstb_tsession sess;
 	struct dstb_session_request session_request;
-	void *client;			/* the session request waits for this address */
+	void *client;			/* the volume; wait_granted() waits on this address */
 	bool kicked;			/* by session_request.kick */
 	void (*leave)(void *arg, u32 status, const char *why);
 	void *arg;

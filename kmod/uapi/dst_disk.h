@@ -15,8 +15,8 @@
 #define DST_DISK_VERSION	14		/* of all releases 1.x */
 #define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */
 /*
- * That of a volume that can grow beyond 4 GiB. It has room for DST_DISK_LARGE_EXTENTS. For more of
- * them it doubles, up to DST_DISK_MAX_EXTENTS.
+ * The data_offset of a volume that can grow beyond 4 GiB. It has room for DST_DISK_LARGE_EXTENTS.
+ * For more of them it doubles, up to DST_DISK_MAX_EXTENTS.
  */
 #define DST_DISK_LARGE_META_SECTORS 131072U
 /* Never used for data, because md, GPT and ZFS look for their signatures at the end of a disk. */
@@ -95,9 +95,9 @@ struct dst_disk_seen_fork {
 /* The operator has given it up for good. Its disk may have writes that the volume lacks. */
 #define DST_DISK_NODE_ABANDONED	(1U << 6)
 #define DST_DISK_NODE_LEAVING	(1U << 8)	/* is removed when others have its data */
-/* It trails as an asynchronous copy, and needs no resync. This is only for the operator. */
+/* It is an asynchronous copy, and needs no resync. This is only for the operator. */
 #define DST_DISK_NODE_ASYNC	(1U << 9)
-/* It was missing before another node began to leave. So that node does not wait for it. */
+/* It was missing before another node began to leave. So that removal does not wait for it. */
 #define DST_DISK_NODE_EXCUSED	(1U << 10)
 /* Its disk is new, and its first resync has not ended. */
 #define DST_DISK_NODE_BLANK	(1U << 11)
@@ -221,14 +221,12 @@ enum dst_disk_kept {
 
 #define DST_DISK_KEPT_MASK	3U
 #define DST_DISK_SECTOR_HOLDERS	8
-/*
- * In dst_disk_lost.first: the sectors can be read, but the sector holders have different versions.
- */
+/* In dst_disk_lost.first: the sectors can be read, but differ between the sector holders. */
 #define DST_DISK_MISMATCHED	(1ULL << 62)
 /*
- * Likewise: only the sector holders have these sectors of one shard. The other bits are the address
- * times DST_DISK_MAX_SHARDS, plus the shard times DST_DISK_LOST_SECTORS. Parity has no plain
- * entries.
+ * In dst_disk_lost.first: only the sector holders have these sectors of one shard. The other bits
+ * are the address times DST_DISK_MAX_SHARDS, plus the shard times DST_DISK_LOST_SECTORS. With
+ * parity, each entry has this bit or DST_DISK_MISMATCHED.
  */
 #define DST_DISK_ERASED		(1ULL << 61)
 
@@ -264,7 +262,7 @@ struct dst_disk_primary {
 #define DST_DISK_MIN_SUBEXTENT	11	/* log2 of sectors */
 #define DST_DISK_EXTENT_LOST	(1U << 0) /* it has lost data: unwritten subextents, or markers */
 #define DST_DISK_EXTENT_SUSPECT	(1U << 1)	/* a copy may be wrong, or unreadable */
-#define DST_DISK_EXTENT_COPIED	(1U << 2)	/* copied in doubt: its copies are no fair vote */
+#define DST_DISK_EXTENT_COPIED	(1U << 2)	/* was copied while its copies differed */
 #define DST_DISK_EXTENT_OVERFLOW (1U << 3)	/* the list lacks some of its mismatched sectors */
 /* Only with parity: it may have a struct dst_disk_marker. Without LOST, that reads as zeroes. */
 #define DST_DISK_EXTENT_MARKERS	(1U << 4)
@@ -296,7 +294,7 @@ struct dst_disk_extent {
  * @side:	0 or 1: the side of this disk that has the map. The other one may have it, too
  * @extent_shift: log2 of the sectors of an extent
  * @width:	slots in each entry: more than the copies, and at most DST_DISK_MAX_WIDTH
- * @columns:	so many extents in a row get the chunks of the volume in turn; 1 without stripes
+ * @columns:	so many consecutive extents get the chunks of the volume in turn; 1 without stripes
  * @chunk:	sectors of a chunk, a power of two; may be 0 if @columns is 1
  * @min_copies:	writes wait while an extent has fewer copies in sync
  */
@@ -399,7 +397,7 @@ enum dst_setting {
 	DST_SET_IO_TIMEOUT_MS,	/* a request that takes longer fails its node; 0: the default */
 	DST_SET_GRACE_MS,	/* how long a lost node is waited for; or DST_GRACE_DEFAULT */
 	DST_SET_RESYNC_LIMIT,	/* bytes a second for resyncs, moves and scrubs; 0: no limit */
-	DST_SET_PAUSED,		/* they wait. Repairs and unclean regions go on */
+	DST_SET_PAUSED,		/* these three wait. Repairs and unclean regions go on */
 	DST_SET_NO_WAIT,	/* requests that would wait for a node or a quorum fail */
 	DST_SET_DATA_DIGEST,	/* the payload to and from remote nodes has a checksum */
 	DST_SET_DIRTY_LIMIT,	/* bytes that may have bits which no write needs; 0: the default */
@@ -521,7 +519,7 @@ struct dst_disk_super {
 	struct dst_disk_node nodes[];
 } __attribute__((packed, aligned(8)));
 
-/* 16 bytes. Whoever does not know an adoption sees a damaged superblock, and leaves the disk. */
+/* 16 bytes. A reader that does not know this mark sees a damaged superblock, and stops there. */
 #define DST_DISK_ADOPTING	DST_DISK_MAGIC "ADOPTING"
 
 /**

@@ -49,7 +49,7 @@ enum dst_volume_state {
  *   missed
  * @DST_NODE_STATE_REJECTED: the node can't be used; the reason says why
  * @DST_NODE_STATE_WRITE_BEHIND: the node gets all writes later, in their
- *   order; nothing waits for it
+ *   order; no request waits for it
  */
 enum dst_node_state {
 	DST_NODE_STATE_CONNECTING,
@@ -86,7 +86,7 @@ enum dst_rejection {
 
 /**
  * enum dst_provisioning - How a disk gets its space.
- * @DST_PROVISIONING_UNKNOWN: it may be thin, and DST relies on nothing else
+ * @DST_PROVISIONING_UNKNOWN: it may be thin or thick, so DST relies on neither
  * @DST_PROVISIONING_THICK: it has all its space, so zeroes take no room
  * @DST_PROVISIONING_THIN: it allocates chunks when they are written, and fills
  *   the rest of each with zeroes
@@ -167,8 +167,8 @@ enum dst_range_kind {
 };
 
 /*
- * Names the next step after a refusal. The module knows no program, so user
- * space puts that step into words.
+ * Names the next step after a refusal. User space words that step, because the
+ * module's messages name no program.
  */
 enum dst_advice {
 	DST_ADVICE_NONE,

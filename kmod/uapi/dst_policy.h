@@ -72,7 +72,7 @@ struct dstb_layout_node {
  * @capacity:	out: how many extents fit. Counts only when the volume is created or resized
  * @copies:	out: holders of each extent: 1..DSTB_MAX_LEGS
  * @min_copies:	out: writes and flushes wait while fewer copies are in sync: 1..copies
- * @columns:	out: so many extents in a row get the chunks of the volume in turn: 1..nr_nodes
+ * @columns:	out: so many consecutive extents get the chunks of the volume in turn: 1..nr_nodes
  * @chunk:	out: sectors of a chunk; a power of two, at least a block. 0 without stripes
  * @heal_ms:	out: place() replaces a holder with a larger absent_ms. Preset to DSTB_NEVER_HEALS
  * @data:	out: 2..14 of the holders have shards of data, and the other 1 or 2 have parity.
@@ -376,14 +376,13 @@ enum dstb_write_behind_verdict {
 };
 
 /**
- * struct dstb_write_behind - the argument of write_behind(): a node that could be an asynchronous
- *		copy
+ * struct dstb_write_behind - the argument of write_behind(): a possible asynchronous copy
  * @node:	in: index of the node
  * @nr_nodes:	in: nodes of the volume, witnesses included
  * @backlog:	in: bytes of memory that wait for it
  * @lag_ms:	in: age of the oldest write in its backlog
- * @copies:	out: it trails only while each of its extents has so many other copies in sync:
- *		1..DSTB_MAX_LEGS. Preset to 2
+ * @copies:	out: it is asynchronous only while each of its extents has so many other copies in
+ *		sync: 1..DSTB_MAX_LEGS. Preset to 2
  * @limit:	out: most bytes in its backlog: DSTB_BACKLOG_MIN..DSTB_BACKLOG_MAX. Preset to
  *		DSTB_BACKLOG_DEFAULT
  * @resync:	out: 0 (preset) lets a full backlog slow the writes. Otherwise it costs a resync
@@ -468,21 +467,20 @@ struct dstb_policy_ops {
 	 * pace that leaves room for requests.
 	 * A region that no node lacks is a wrong answer, and so is a pause above the maximum.
 	 *
-	 * After DSTB_RESYNC_LATER, nodes get no regions for ten seconds. Then DST asks again.
-	 * DST also asks before the resync of a whole copy begins, and then uses only that answer:
-	 * the node stays outdated, and DST asks again within a second. Such a call may run beside
-	 * another one, and dstb_resync_lacked() finds the regions that any node may lack.
-	 * Copies that a crash or a failed write may have left different are still made equal.
-	 * That answer is ignored while writes wait, because too few copies are in sync.
+	 * After DSTB_RESYNC_LATER, nodes get no regions for ten seconds. Then DST asks again. DST
+	 * also asks before the resync of a whole copy begins, and then uses only that answer: the
+	 * node stays outdated, and DST asks again within a second. Such a call may run beside
+	 * another one, and dstb_resync_lacked() finds the regions that any node may lack. Copies
+	 * that a crash or a failed write may have left different are still made equal.
+	 * DSTB_RESYNC_LATER is ignored while writes wait, because too few copies are in sync.
 	 * Return: 0 to use the outputs in @next, DSTB_RESYNC_LATER, or a negative number for the
 	 * default.
 	 */
 	int (*resync_next)(struct dstb_layout *layout, struct dstb_resync_next *next);
 	/**
 	 * @assess: Has the last word on a slow or flapping node. Called about once a second for
-	 *		each
-	 * node with data, unless it trails. DST waits for a node all the same while the volume
-	 * needs its vote or its copy.
+	 * each node with data, unless it is in write-behind mode. DST waits for a node all the same
+	 * while the volume needs its vote or its copy.
 	 * Return: enum dstb_assess_verdict, or a negative number for the proposed one. The outputs
 	 * count in both cases.
 	 */
@@ -518,9 +516,8 @@ struct dstb_policy_ops {
 	char parameters[DSTB_POLICY_TEXT_LEN];
 	/**
 	 * @write_behind: Chooses the asynchronous copies. Called about once a second for each node
-	 *		with
-	 * data. Such a copy gets all writes later, in their order. DST waits for it all the same
-	 * while it needs its vote, or its copy for min_copies.
+	 * with data. An asynchronous copy gets all writes later, in their order. DST waits for it
+	 * all the same while it needs its vote, or its copy for min_copies.
 	 * Return: enum dstb_write_behind_verdict, or a negative number for the default,
 	 * DSTB_WRITE_BEHIND_NO.
 	 */

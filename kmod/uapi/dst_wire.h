@@ -97,7 +97,7 @@ enum dst_wire_tls {
 #define DST_WIRE_NOTE_NO_POLICY	(1U << 6)	/* it lacks the policy */
 #define DST_WIRE_NOTE_NO_ROUTE	(1U << 7)	/* its requests do not reach the primary */
 #define DST_WIRE_NOTE_CHOSEN	(1U << 8)	/* it is ready, and the record's successor */
-#define DST_WIRE_NOTE_NAMED	(1U << 9)	/* it is willing, and that successor */
+#define DST_WIRE_NOTE_NAMED	(1U << 9)	/* it is willing, and the record's successor */
 #define DST_WIRE_NOTE_PREFERRED	(1U << 10)	/* it goes before the others */
 #define DST_WIRE_NOTE_NO_WRITES	(1U << 11)	/* it is ready, but would lack min_copies */
 /* From the primary: */

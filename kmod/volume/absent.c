@@ -12,7 +12,7 @@
 
 /*
  * Goes on without a node. The others may be enough. If they are not, the error message says why
- * this one is missing. If they are, admission judges the node when the volume runs.
+ * this one is missing. If they are, the running volume checks the node when it returns.
  */
 void dstb_leave_out(struct assembly *as, struct dstb_candidate *c, const char *format, ...)
 {
@@ -39,8 +39,9 @@ static int be_patient(const struct assembly *as)
 }
 
 /*
- * A copy in sync that is left out misses writes, so it is worth waiting for. But a claim on silent
- * nodes expects a dead machine. Returns 0 or -ERESTART, after an election.
+ * A copy in sync that is left out misses writes, so it is worth waiting for. But 'assemble
+ * --if-silent' expects a dead machine, and does not wait. Returns 0 or -ERESTART, after an
+ * election.
  */
 int dstb_check_late(const struct assembly *as, const struct dstb_volume_config *cfg)
 {
@@ -71,9 +72,10 @@ static struct dstb_report report_of(const struct dstb_endpoint *ep, bool ask)
 /**
  * dstb_leave_out_heard() - go on only with the nodes that are silent, or released
  * @as:		the assembly. Its nodes are open for reading
- * @ms:		the silence
+ * @ms:		for how long a node must have heard no writer
  *
- * The targets check that again. But a claim on a minority would fence a healthy primary there.
+ * Each target checks its silence again at the claim. But if only a minority is silent, the claim
+ * would fence a healthy primary on these nodes, and then fail.
  *
  * Return: true if a node was left out.
  */

@@ -75,7 +75,7 @@ static void admit_fn(void *arg)
 		dstb_admit_added(c->joins);
 }
 
-/* A node that is a little smaller than the others may use the room that it would leave. */
+/* A node that is a little smaller than the others may do without the safety margin at its end. */
 static int set_data_size(struct dstb_change *c)
 {
 	const struct dstb_node_set *set = &c->vol->set;
@@ -165,7 +165,7 @@ static int join(struct dstb_change *c, bool overwrite)
 	return err;
 }
 
-/* Nodes with data come before witnesses. The successor of @old comes right after that. */
+/* Nodes with data come before witnesses. The successor of @old comes right after @old. */
 static int add_node(struct dstb_volume *vol, const struct dstb_node_config *cfg,
 		    struct dstb_node *old, bool overwrite, struct dstb_effect *effect,
 		    struct dstb_errmsg *errmsg)
@@ -311,7 +311,7 @@ static bool is_excused(const struct dstb_node *node)
 }
 
 /*
- * Returns true if the extents of node @of have so many other copies that need no resync. A copy
+ * Returns true if the extents of node @of have @copies other copies that need no resync. A copy
  * that was missing before @of began to leave counts, too.
  */
 static bool has_other_copies(const struct dstb_node_set *set, u32 of, u32 copies)
@@ -326,7 +326,7 @@ static bool has_other_copies(const struct dstb_node_set *set, u32 of, u32 copies
 	return dstb_map_has_copies(&set->map, counts, set->nr_data, of, copies);
 }
 
-/* Returns true if a node in service would leave too few copies in sync, and a resync adds some. */
+/* Returns true if the removal would leave too few copies in sync until a resync has ended. */
 static bool must_await_resync(const struct dstb_node *node, u32 copies)
 {
 	struct dstb_node_set *set = node->set;
@@ -347,8 +347,8 @@ static bool must_await_resync(const struct dstb_node *node, u32 copies)
 }
 
 /*
- * The layout does not count a leaving node. So another one would leave too few copies, unless it is
- * lost anyway. A new node that is lost was meant to take the place of the leaving one.
+ * Refuses a removal while another node is leaving, because too few copies would remain. A node that
+ * is lost anyway may be removed, unless it is new: it was meant to replace the leaving one.
  */
 static int check_none_leaving(const struct dstb_change *c)
 {
@@ -367,8 +367,9 @@ static int check_none_leaving(const struct dstb_change *c)
 }
 
 /*
- * Drafts the layout without the node. Returns 1 if its extents must first get other holders, or are
- * @unread on those that they have. Then the draft only has it as leaving.
+ * Drafts the layout without the node. Returns 1 if the removal must wait: its extents need other
+ * holders first, or their other copies are not verified (@unread). The draft then only marks the
+ * node as leaving.
  */
 static int draft_removal(struct dstb_change *c, bool unread)
 {
@@ -438,7 +439,7 @@ bool dstb_volume_is_removing(struct dstb_volume *vol)
 	return READ_ONCE(vol->releasing);
 }
 
-/* Returns true if a pass takes the extents from a leaving node that could still repair them. */
+/* Returns true if a pass is emptying a leaving node that still works, and can serve repairs. */
 static bool is_being_emptied(const struct dstb_node *node)
 {
 	return node->config.leaving && dstb_node_serves_all(node) &&

@@ -8,8 +8,9 @@
  * volume is claimed.
  *
  * If a node fails one of these later steps, the attempt ends with -ERESTART. The next attempt
- * leaves that node out. An attempt also ends so if the superblocks name nodes that were not given.
- * So the elected record never changes within an attempt: the map and the nodes are made for it.
+ * leaves that node out. An attempt also ends with -ERESTART if the superblocks name nodes that were
+ * not given. So the elected record never changes within an attempt: the map and the nodes are made
+ * for it.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -18,7 +19,7 @@
 
 #include "volume/assembly.h"
 
-#define MAX_CHANGES	3 /* so often a takeover begins again if the old writer commits meanwhile */
+#define MAX_CHANGES	3 /* restarts of a takeover, if the old writer commits meanwhile */
 
 /* ---- reading ---- */
 
@@ -40,7 +41,7 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 		c->ep = dstb_endpoint_alloc(&as->vol->set.endpoints, &cfg->nodes[i].at, i);
 		if (!c->super || !c->ep)
 			return -ENOMEM;
-		/* Who accepts a risk needs each node. A standby names only those that answer. */
+		/* A forced assembly needs each node. A standby names only nodes that answer. */
 		c->ep->hurry = !cfg->left_out[i].awaited && !cfg->risk &&
 			       !dstb_is_standby_claim(cfg);
 	}
@@ -48,7 +49,7 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
 		c->ep->hurry = false;
 		as->left_out[i].late |= c->err == -ETIME;
-		/* -EBUSY would mean that another machine has the volume, so a takeover helps. */
+		/* A local disk is in use. -EBUSY would tell the caller that a takeover helps. */
 		if (c->err == -EBUSY && cfg->nodes[i].at.path[0])
 			return dstb_error(errmsg, -ETXTBSY, "%s", c->message);
 		if (c->err == -EEXIST || c->err == -ENOMEM)
@@ -78,7 +79,7 @@ static bool has_name(const struct assembly *as, const struct dstb_candidate *c)
 	return false;
 }
 
-/* A node that has missed a rename has the old name. Either name starts the volume, and stays. */
+/* A node that missed a rename has the old name. Either name works, and the given one is stored. */
 static bool is_wanted(const struct assembly *as, const struct dstb_candidate *c, const uuid_t *uuid)
 {
 	if (!uuid_is_null(uuid))
@@ -195,7 +196,7 @@ static int read_map(struct assembly *as, bool owned, struct dstb_errmsg *errmsg)
 	}
 	if (as->map || !owned)
 		return 0;
-	/* The winner is among these, even if it is excluded. Or it would win each attempt. */
+	/* Leave the winner out even if it is excluded. Otherwise it would win each attempt. */
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->valid && has_same_map(c->super, super))
 			dstb_leave_out(as, c, "the extent map of node %u is damaged: %s",
@@ -211,7 +212,7 @@ static u32 expected_index(const struct dstb_record *record, const unsigned long 
 	return index < record->nr && !test_bit(index, taken) ? index : record->nr;
 }
 
-/* If the command names all nodes, their order is the best guess. With more, one is no member. */
+/* If the command names all members, guess by its order. If it names more, don't guess. */
 static u32 guessed_index(const struct dstb_record *record, const unsigned long *taken, u32 i,
 			 u32 given)
 {
@@ -410,7 +411,7 @@ static bool is_at(const struct dstb_node *node, const struct dstb_location *plac
 	       (place->path[0] || dstb_addr_equal(&node->ep->at.addr, &place->addr));
 }
 
-/* Returns -ERESTART if the attempt may have failed with @err because of some nodes. */
+/* Leaves out the nodes that have failed in this attempt. Returns -ERESTART if any, else @err. */
 static int leave_out_failed(struct dstb_volume *vol, const struct dstb_volume_config *cfg, int err)
 {
 	char reason[DSTB_REASON_LEN];

@@ -14,7 +14,7 @@ struct assembly {
 	struct dstb_candidate *best;			/* has the elected record */
 	const struct dstb_label **labels;	/* NULL for a node without a valid superblock */
 	struct dstb_left_out *left_out;		/* in the order of the command */
-	const struct dstb_node_config *nodes;	/* likewise */
+	const struct dstb_node_config *nodes;	/* also in that order */
 	char *error;				/* DSTB_MSG_LEN bytes for error_of() */
 	struct dstb_election election;
 	const struct dstb_map *map;		/* of the elected record; NULL until it is read */

@@ -110,7 +110,7 @@ int dstb_change_draft(struct dstb_change *c)
  * dstb_change_check() - check the difference between a change and its volume
  * @c:		the change
  *
- * dstb_change_commit() does that. A command may also do it earlier, before a step that costs much.
+ * dstb_change_commit() calls this. A command may also do it earlier, before a step that costs much.
  *
  * Context: process; may sleep.
  * Return: 0 or a negative errno.
@@ -295,7 +295,7 @@ int dstb_change_end(struct dstb_change *c, int err)
 	dstb_relayout_end(c);
 	if (err || !c->made || c->stored)
 		return err;
-	/* Such a command goes on for a while, and the quorum may have returned. */
+	/* Adding or removing a node takes a while. The quorum may have returned meanwhile. */
 	if (changes_table(c))
 		return dstb_commit_check_stored(&c->vol->set, c->errmsg);
 	return dstb_commit_report_unstored(&c->vol->set, c->errmsg);

@@ -42,7 +42,7 @@ static void clear_some(struct dstb_members *members, u32 first)
 		dstb_nodes_publish(set);
 }
 
-/* The holders of an extent do not change, so its extent lock can stay open. */
+/* The holders of an extent do not change, so the extent need not be locked. */
 static bool clear_extents(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;
@@ -55,7 +55,7 @@ static bool clear_extents(struct dstb_members *members)
 			return false;
 		dstb_core_new_map(set->core);
 	}
-	/* Only this queue gives that record to the disks. */
+	/* Only the meta_wq writes records, so no disk gets the new map before it is complete. */
 	for (extent = 0; set->map.nr_lost; extent += DSTB_SCAN_STEP) {
 		clear_some(members, extent);
 		cond_resched();

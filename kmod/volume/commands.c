@@ -28,7 +28,7 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number, struct dstb_
 	if (!node)
 		return ERR_PTR(dstb_error(errmsg, -ENOENT, "volume %s has no node %u",
 					  vol->set.client.name, number));
-	/* A node shows as in sync a moment before the commit that lets it replace another. */
+	/* A node shows as in sync shortly before that is committed. Wait for the commit. */
 	wait_var_event_timeout(&vol->set, is_settled(&vol->set), 2 * HZ);
 	return node;
 }
@@ -104,9 +104,7 @@ int dstb_node_resume(struct dstb_volume *vol, u32 number,
 	return 0;
 }
 
-/*
- * Only a rescue gives a last holder up, because its extents need another copy. Returns 0 or -EBUSY.
- */
+/* Returns -EBUSY for a last holder, else 0. Only a rescue may drop the last current copy. */
 int dstb_node_check_not_last_holder(const struct dstb_node *node, struct dstb_errmsg *errmsg)
 {
 	if (!dstb_node_is_last_holder(node))
@@ -136,7 +134,7 @@ void dstb_node_save_state(struct dstb_node *node, struct dstb_node_saved_state *
 	spin_unlock_irq(&node->lock);
 }
 
-/* Takes back the suspension by a command that was refused. An export is judged anew. */
+/* Takes back the suspension by a command that was refused. A failed export is tried again. */
 void dstb_node_restore(struct dstb_node *node, const struct dstb_node_saved_state *saved)
 {
 	if (saved->suspended || dstb_life_state(node) != DSTB_LIFE_SUSPENDED)
@@ -230,7 +228,10 @@ void dstb_volume_thaw(struct dstb_volume *vol)
 	dstb_resync_resume(vol->members.sync);
 }
 
-/* A resync may wait for the repair. Its node counts in the regions that it has. */
+/*
+ * If mismatches overflow the list, a resync waits for the repair. Its node may be the source, in
+ * the regions that it has.
+ */
 static bool may_be_source(const struct dstb_node *node)
 {
 	if (READ_ONCE(node->sync.blank))
@@ -239,7 +240,7 @@ static bool may_be_source(const struct dstb_node *node)
 	       dstb_node_in_sync(node) || dstb_node_is_async_copy(node);
 }
 
-/* Gets the uuid of the disk that the operator names for a repair. A wrong one may be dead. */
+/* Gets the uuid of the disk that a repair names. Only a @source must be in service. */
 static int find_named(struct dstb_volume *vol, u32 number, bool source, uuid_t *disk,
 		      struct dstb_errmsg *errmsg)
 {
@@ -278,7 +279,7 @@ static int plan_repair(struct dstb_volume *vol, u32 source, u32 wrong,
 	       find_named(vol, wrong, false, &order->wrong, errmsg);
 }
 
-/* A scrub takes findings back, and tries bad sectors again. A single copy needs that, too. */
+/* A scrub also clears old findings, and retries bad sectors. That helps even with a single copy. */
 static bool has_findings(struct dstb_volume *vol)
 {
 	struct dstb_scrub_status status;
@@ -293,7 +294,8 @@ static bool has_findings(struct dstb_volume *vol)
  * @vol:	the volume
  * @order:	what to do; gets the disks of the named nodes. NULL stops the running scrub
  * @source:	number of the node that is right; DSTB_MAJORITY to let the copies vote
- * @wrong:	with parity, number of the node that is wrong; DSTB_MAJORITY to let two decide
+ * @wrong:	with parity, number of the node that is wrong; DSTB_MAJORITY to let two parities
+ *		decide
  * @errmsg:	gets the error message
  *
  * Context: process, may sleep.

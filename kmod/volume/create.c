@@ -62,7 +62,10 @@ static bool leads_to(struct net *net, const struct dstb_location *remote,
 	return dstb_export_is_at(net, &at);
 }
 
-/* The second session of such an export would wait for the first, until its handshake times out. */
+/*
+ * Refuses an export of this machine that is given both as export:NAME and by its address. Its
+ * second session would wait for the first, until the handshake times out.
+ */
 static int check_own_exports(struct net *net, const struct dstb_volume_config *cfg,
 			     struct dstb_errmsg *errmsg)
 {

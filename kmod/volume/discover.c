@@ -2,8 +2,8 @@
 /*
  * Completes a list of nodes from the locations in their superblocks.
  *
- * A location counts only if the nodes that name it are credible. Otherwise a hostile witness
- * could name its own host as a copy.
+ * A location counts only if the nodes that name it are trusted. Otherwise a hostile witness could
+ * name its own host as a copy.
  */
 #include "target/export.h"
 #include "volume/volume.h"
@@ -109,7 +109,7 @@ static void add(struct net *net, struct dstb_volume_config *cfg, u64 id,
  * @net:	as for dstb_discover()
  * @cfg:	the known nodes
  * @supers:	as for dstb_discover()
- * @latest:	likewise
+ * @latest:	as for dstb_discover()
  *
  * Context: process, may sleep.
  */

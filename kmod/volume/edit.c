@@ -32,7 +32,7 @@ static int merge_params(struct dstb_param *params, u32 *nr, const struct dstb_ed
 	return 0;
 }
 
-/* All writes would wait until the pass has copied the last extent. */
+/* Refuses a min_copies that some extents lack. Their writes would wait until a pass ends. */
 static int check_min_copies(const struct dstb_change *c, const struct dstb_geometry *geo)
 {
 	struct dstb_node_set *set = &c->vol->set;
@@ -124,7 +124,10 @@ static int draft_layout(struct dstb_change *c, const struct dstb_edit *edit)
 	       dstb_relayout_plan_pass(c);
 }
 
-/* An outdated copy may have half a rollback. With its old map, it also keeps its old settings. */
+/*
+ * Makes a new map at the end of a rollback to a snapshot. An outdated copy may have only half of
+ * the rollback. It gets no record with a later map, so its superblock keeps DST_SET_ROLLBACK.
+ */
 static int renew_map(struct dstb_change *c)
 {
 	struct dstb_geometry geo;

@@ -3,9 +3,9 @@
  * Exports a disk that a running volume has open. Its node becomes export:NAME, and stays in
  * service: its requests go straight to the same disk before and after.
  *
- * The disk has one writer at all times (R5). The export shares the volume's claim on the device, so
- * no other program can get in between. And it stays closed to peers until the volume has its
- * session as the writer. From then on, the usual rules fence the volume.
+ * The disk has one writer at all times (R5). The export shares the volume's exclusive open of the
+ * device, so no other program can get in between. And it stays closed to peers until the volume has
+ * its session as the writer. From then on, the usual rules fence the volume.
  */
 #include <linux/blkdev.h>
 #include <linux/sched/mm.h>
@@ -39,7 +39,7 @@ static struct dstb_node *find_node(const struct dstb_volume *vol, dev_t dev)
 	return node;
 }
 
-/* Returns the volume with such a node, with a reference and one of vol->users; or NULL. */
+/* Returns the volume that has @dev as a local disk, with a reference and vol->users; or NULL. */
 static struct dstb_volume *find_volume(struct net *net, dev_t dev)
 {
 	struct dstb_volume *vol;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Opens and reads the nodes of an assembly or of a new volume. Each node has a thread, so that
- * round trips and the timeouts of dead nodes pass at the same time.
+ * round trips and the timeouts of dead nodes overlap.
  */
 #include <linux/sched/signal.h>
 #include <linux/slab.h>

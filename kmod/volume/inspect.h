@@ -16,7 +16,7 @@ typedef int dstb_step_fn(struct dstb_candidate *c, struct dstb_errmsg *errmsg);
  * @ep:		the disk; NULL once an election has shown that it is no member
  * @node:	its node, once an election has shown that it is one
  * @super:	its superblock
- * @valid:	@super holds it. If @err is -ENOEXEC, @super has the head of a newer one
+ * @valid:	@super is valid. If @err is -ENOEXEC, @super has the head of a newer format
  * @index:	in the elected record; record.nr if it is not a member
  * @excluded:	it has diverged, or is no longer a member
  * @why:	why it is left out, or empty; DSTB_MSG_LEN bytes that outlast the attempt

@@ -42,7 +42,7 @@ static struct dstb_volume *find(struct net *net, const char *name)
 	return NULL;
 }
 
-/* Returns the network namespace of the volume or the holder that has @name, or NULL. */
+/* Returns the network namespace of the volume or the name owner that has @name, or NULL. */
 static struct net *find_net(struct net *net, const char *name)
 {
 	const struct dstb_volume *vol = find(net, name);
@@ -57,7 +57,7 @@ static struct net *find_net(struct net *net, const char *name)
 	return NULL;
 }
 
-/* Returns a holder other than @own that has @name, or the uuid of @client. */
+/* Returns a name owner other than @own that has @name, or the uuid of @client. */
 static const struct dstb_holder *find_holder(const struct dstb_client *client, const char *name,
 					     const struct dstb_holder *own)
 {
@@ -314,7 +314,7 @@ int dstb_holder_add(struct dstb_holder *holder, const struct dstb_volume *vol,
 	return err;
 }
 
-/* Tells the holder of a volume, if it has one, that the volume has stopped. May sleep. */
+/* Tells the attachment of a volume, if any, that the volume has stopped or changed. May sleep. */
 void dstb_holder_notify(const struct dstb_volume *vol)
 {
 	const struct dstb_holder *holder;

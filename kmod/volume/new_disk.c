@@ -21,7 +21,7 @@ static int check_not_member(struct dstb_node *node, bool overwrite, struct dstb_
 	u32 i;
 
 	err = theirs ? dstb_super_read(node->ep, theirs, &state, &why) : -ENOMEM;
-	/* Such a disk is useless as a member, and overwriting it may repair the bad sector. */
+	/* An unreadable superblock is useless to a member, and overwriting may repair it. */
 	if (err == -EIO || err == -ENODATA)
 		return 0;
 	if (err)
@@ -70,7 +70,7 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct dstb_errm
 	return err;
 }
 
-/* Gets the instance number of the export at @to, or 0 for a plain local disk. */
+/* Gets the instance number of the export at @to, or 0 for a disk that is not exported. */
 static int find_instance(struct dstb_node_set *set, const struct dstb_location *to,
 			 u64 *instance, struct dstb_errmsg *errmsg)
 {

@@ -15,7 +15,7 @@ static bool has_unclean(const struct dstb_write_intent *wi)
 	return !bitmap_empty(wi->unclean, wi->nr_regions);
 }
 
-/* Returns 0 if the copies in sync have one state of all data; -EAGAIN if they may soon. */
+/* Returns 0 if the copies in sync have all data, and are equal; -EAGAIN if they may soon. */
 static int check_copies(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 {
 	struct dstb_node_set *set = &vol->set;
@@ -64,7 +64,7 @@ static bool flush_copies(struct dstb_volume *vol)
 	DECLARE_BITMAP(copies, DSTB_MAX_NODES) = {};
 	u32 i;
 
-	/* Snapshots whose bitmap sequence numbers are a bitmap epoch apart would need a resync. */
+	/* Snapshots of the copies would need a resync if their bitmap epochs differed. */
 	dstb_rounds_drain_all(&vol->wi);
 	for (i = 0; i < vol->set.nr_data; i++)
 		__assign_bit(i, copies, dstb_node_in_sync(vol->set.nodes[i]));
@@ -113,7 +113,7 @@ static void quiesce_fn(void *arg)
 	struct call *call = arg;
 	struct dstb_members *members = &call->vol->members;
 
-	dstb_description_note_tail(members); /* or its record would end the quiesce */
+	dstb_description_note_tail(members); /* a later record for it would end the quiesce */
 	call->err = store_quiesce_point(call);
 	spin_lock_irq(&members->set->lock);
 	members->quiesce.begins = false;
@@ -134,7 +134,7 @@ static void set_begins(struct dstb_volume *vol, bool begins)
 	dstb_quiesce_publish(&vol->members);
 }
 
-/* A freeze holds reads, too. So it begins only when no write waits for a distant link. */
+/* A freeze holds reads, too. So it begins only when no backlog slows the writes. */
 static int drain_writes(struct dstb_volume *vol)
 {
 	long left = dstb_wait_var(&vol->set, !dstb_backlogs_slow_writes(&vol->set),
@@ -171,7 +171,7 @@ static int hold_writes(struct dstb_volume *vol, struct dstb_errmsg *errmsg)
 }
 
 /**
- * dstb_volume_quiesce() - hold the writes, and mark the copies in sync as one instant
+ * dstb_volume_quiesce() - hold the writes, and mark a point in time on all copies in sync
  * @vol:	the volume
  * @point:	has the time limit, and is zero otherwise. Gets the rest
  * @errmsg:	gets the error message

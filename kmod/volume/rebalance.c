@@ -32,7 +32,7 @@ static int cancel(struct dstb_change *c)
 				  "volume '%s' moves no data, so nothing was cancelled",
 				  c->vol->set.client.name);
 	c->moving = false;
-	/* Without a new map this needs no policy and no freeze, which may be the problem. */
+	/* Make no new map, so that cancelling works even if the policy or a freeze fails. */
 	if (!leaving)
 		return 0;
 	return dstb_relayout_ask(c, &geo) ?: dstb_relayout_copy(c, &geo);

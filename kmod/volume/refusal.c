@@ -126,9 +126,9 @@ static u64 table_bytes(const struct dstb_super *super)
 }
 
 /*
- * Gives @map the shape that disk @i names, and memory. Returns 0 or -ENOMEM. Any disk can claim
- * tables of gigabytes, and vmalloc() would kill processes for them. A change of the layout needs
- * them twice. Small volumes are not checked, so they still start while memory is short.
+ * Gives @map the shape that disk @i names, and memory. Returns 0 or -ENOMEM. Any superblock can ask
+ * for tables of gigabytes, and vmalloc() would kill processes for them. A change of the layout
+ * needs them twice. Small volumes are not checked, so they still start while memory is short.
  */
 int dstb_assembly_alloc_map(const struct assembly *as, u32 i, struct dstb_map *map,
 			    struct dstb_errmsg *errmsg)
@@ -191,8 +191,9 @@ static int report_no_copy(const struct assembly *as, struct dstb_errmsg *errmsg)
 }
 
 /*
- * Old shards fit no current one, so a rescue would overwrite them. Returns -EMEDIUMTYPE if the
- * disks that were set back have enough shards of each extent, and so may have all data of a time.
+ * The shards of a disk that was rolled back don't fit the current ones, so a rescue would overwrite
+ * them. Returns -EMEDIUMTYPE if such disks have enough shards of each extent: they may be a
+ * complete older version of the volume.
  */
 static int check_old_shards(const struct assembly *as, struct dstb_errmsg *errmsg)
 {

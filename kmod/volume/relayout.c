@@ -38,7 +38,7 @@ void dstb_relayout_add(struct dstb_change *c)
 
 	memmove(at + 1, at, (c->draft->layout.nr_nodes++ - index) * sizeof(*at));
 	*at = dstb_node_layout(node);
-	/* So it will be when the pass begins. */
+	/* The node will be connected and in sync when the pass begins. */
 	at->flags = DSTB_VIEW_HERE | DSTB_VIEW_IN_SYNC | (node->ep->at.path[0] ? DSTB_VIEW_LOCAL :
 							  0);
 	c->added = index;
@@ -125,8 +125,9 @@ static bool serves_last_copies(const struct dstb_change *c, const struct dstb_ex
 }
 
 /*
- * Makes the new node one more holder of the extents of its predecessor. Without one, of those for
- * which the policy wants just that. It is not in sync yet, so its full resync fills these slots.
+ * Makes the new node one more holder of the extents of its predecessor. Without a predecessor, it
+ * gets the extents for which the policy wants only this additional holder. It is not in sync yet,
+ * so its full resync fills these slots.
  */
 int dstb_relayout_assign(struct dstb_change *c)
 {
@@ -175,7 +176,7 @@ int dstb_relayout_plan_pass(struct dstb_change *c)
 	return err;
 }
 
-/* All steps before the switch, for a command that needs no say in them. */
+/* Runs all steps before the switch, for a command that does not adjust the geometry. */
 int dstb_relayout_plan(struct dstb_change *c)
 {
 	struct dstb_geometry geo;
@@ -219,8 +220,9 @@ static void exchange_maps(struct dstb_map *a, struct dstb_map *b)
 }
 
 /*
- * A node that begins to leave stays until the copies are as many as now. So it does not wait for
- * nodes that are missing already. Without a successor, it waits for the resyncs under way.
+ * When a node begins to leave, marks the nodes that it need not wait for. It stays only until the
+ * data has as many copies as now, so it does not wait for nodes that are missing already. Without a
+ * successor, it waits for the resyncs under way.
  */
 static void excuse_missing(struct dstb_change *c)
 {
@@ -305,7 +307,10 @@ static int reserve_on(struct dstb_node *node, const struct dstb_geometry *geo)
 	return dstb_node_is_ready(node) ? dstb_map_io_reserve(node, geo) : 0;
 }
 
-/* The commit meets each other error again. A node that the volume can do without leaves then. */
+/*
+ * Reserves room for the new map on each disk. Fails only if a disk that the volume needs is full.
+ * The commit meets any other error again, and handles it.
+ */
 int dstb_relayout_reserve(struct dstb_change *c)
 {
 	struct dstb_node_set *set = &c->vol->set;

@@ -75,7 +75,7 @@ static int replace_location(struct dstb_node *node, const struct dstb_location *
 	if (has_address(node, cfg))
 		return dstb_error(errmsg, -EALREADY, "node %u has that address already",
 				  node->number);
-	/* The last copy stays in service although its disk fails. No first write shows that. */
+	/* The last copy stays in service even if its disk fails. A heartbeat finds that out. */
 	if (dstb_node_is_ready(node) && strcmp(node->ep->at.path, cfg->path))
 		dstb_heartbeat_all(node->set);
 	if (dstb_node_is_up(node) && (READ_ONCE(node->disk.failing) || is_pulled_out(node)))

@@ -38,7 +38,7 @@ static u32 find_unmarked(const struct dstb_stale_copies *stale, u32 extent)
 	return subextents;
 }
 
-/* Adds the bitmap of a disk to @bits. A block that it can't read counts as marked. */
+/* Adds the bitmap of a disk to @bits. A block that can't be read counts as marked. */
 static int read_bits(struct dstb_node *node, unsigned long *bits, struct dst_disk_bits *block)
 {
 	const struct dstb_geometry *geo = &node->set->map.geo;
@@ -162,7 +162,10 @@ static void count_sectors(struct dstb_rescue *rescue, const struct dstb_geometry
 		rescue->lost = min(cost->sectors, geo->capacity);
 }
 
-/* The stale copy that now counts may have left during a rollback. Needs set->lock. */
+/*
+ * If the stale copy that is current now has left during a rollback to a snapshot, marks that
+ * rollback as unfinished again. Needs set->lock.
+ */
 static void inherit_rollback(const struct assembly *as, const struct scan *scan)
 {
 	struct dstb_node_set *set = &as->vol->set;

@@ -5,7 +5,8 @@
  * The command first measures the disks, and lets the policy place the new extents. In a freeze
  * (change.c), it takes three steps:
  *
- * 1. It zeroes the rest of the last row, and writes the larger bitmap to the nodes in service.
+ * 1. It zeroes the last extents beyond the old end, and writes the larger bitmap to the nodes in
+ *    service.
  * 2. It commits the new map.
  * 3. It changes the size of the block device.
  *
@@ -43,7 +44,10 @@ static bool is_given_up(const struct dstb_node *node)
 	return dstb_cond_is_given_up(dstb_node_cond(node));
 }
 
-/* A node that is away can't be measured. Nothing may wait for it, or be in its backlog. */
+/*
+ * Returns true if the size may change although this node is not in sync. A node that is away can't
+ * be measured, so it needs z->fit. No request may wait for the node, or be in its backlog.
+ */
 static bool may_be_outdated(const struct resize *z, const struct dstb_node *node)
 {
 	if (dstb_node_is_last_holder(node) ||
@@ -53,8 +57,9 @@ static bool may_be_outdated(const struct resize *z, const struct dstb_node *node
 }
 
 /*
- * Each new extent needs a copy in sync, wherever the policy places it. The present size only gives
- * enlarged disks more slots. The healing of a missing node may wait for just that.
+ * Each new extent needs a copy in sync, wherever the policy places it. A resize to the present size
+ * is exempt. It only gives enlarged disks more slots, which may be needed to rebuild the copies of
+ * a missing node.
  */
 static int check_nodes(const struct resize *z, bool may_write_behind)
 {
@@ -213,7 +218,7 @@ static int check_shrink(struct resize *z, const struct dstb_geometry *geo)
 	if (!z->shrink)
 		return dstb_advise(z->c.errmsg, -EINVAL, DST_ADVICE_SHRINK,
 				   "volume '%s' is larger than that", z->c.vol->set.client.name);
-	/* Its users on other machines would learn of that too late. */
+	/* Its users on other machines would learn the new size too late. */
 	if (z->c.vol->members.super->shared)
 		return dstb_error(z->c.errmsg, -EOPNOTSUPP, "a shared volume can't shrink");
 	if (dstb_has_parity(geo))
@@ -321,10 +326,7 @@ static void swap_bitmaps(struct resize *z)
 	}
 }
 
-/*
- * Gives each disk its highest bitmap sequence number in the block that the bitmaps of all sizes
- * have.
- */
+/* Stores the latest bitmap sequence number in the first block, which no resize cuts off. */
 static void write_seq_to_first_block(struct dstb_write_intent *wi)
 {
 	dstb_bitmap_mark(wi, 0);
@@ -498,7 +500,10 @@ static bool any_write_behind(const struct dstb_node_set *set)
 	return false;
 }
 
-/* A node that has caught up needs a resync to trail again. So first see that the size fits. */
+/*
+ * Write-behind nodes must catch up for a resize, and need a resync to enter write-behind mode
+ * again. So check first that the new size fits.
+ */
 static int resize_in_sync(struct resize *z)
 {
 	struct dstb_members *members = &z->c.vol->members;

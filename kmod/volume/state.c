@@ -76,7 +76,7 @@ u32 dstb_volume_count_in_sync(const struct dstb_volume *vol)
 	return nr;
 }
 
-/* An asynchronous copy is as it should be. So is a new node without extents while it joins. */
+/* Neither an asynchronous copy nor a new node without extents makes the volume degraded. */
 static bool need_not_be_in_sync(const struct dstb_node *node, u32 index)
 {
 	return dstb_node_is_async_copy(node) ||

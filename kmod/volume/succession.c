@@ -15,7 +15,10 @@ static bool was_rolled_back(const struct assembly *as, const struct dstb_candida
 	       !(record->entries[c->index].flags & DST_DISK_NODE_INVALID);
 }
 
-/* Who names only snapshots wants their data. The nodes that they name would overwrite it. */
+/*
+ * Refuses if all given disks are snapshots. The operator wants their data, but the current nodes,
+ * which their superblocks name, would overwrite it.
+ */
 static int check_not_snapshots(const struct assembly *as, const struct dstb_volume_config *cfg,
 			       struct dstb_errmsg *errmsg)
 {
@@ -67,7 +70,7 @@ static bool was_last_primary(const struct assembly *as, const char *host)
 	return home && home->valid ? !was_passed(as, home) : !strcmp(super->primary_host, host);
 }
 
-/* A former primary and a clone have a saved configuration, too. Only a person can tell. */
+/* A former primary or a clone also has a saved configuration. It must not start unattended. */
 static int check_last_primary(const struct assembly *as, const struct dstb_volume_config *cfg,
 			      struct dstb_errmsg *errmsg)
 {
@@ -80,7 +83,10 @@ static int check_last_primary(const struct assembly *as, const struct dstb_volum
 			  *host ? " (" : "", host, *host ? ")" : "");
 }
 
-/* A boot may force half of a mirror that it knows to be current. Less could be outvoted later. */
+/*
+ * An unattended assembly may force the quorum only with at least half of the nodes. Fewer could be
+ * outvoted later.
+ */
 static int check_half(const struct assembly *as, const struct dstb_volume_config *cfg,
 		      struct dstb_errmsg *errmsg)
 {
@@ -93,8 +99,8 @@ static int check_half(const struct assembly *as, const struct dstb_volume_config
 }
 
 /*
- * Makes the checks that need the bitmap sequence numbers, so no other writer is left. Returns 0 or
- * an errno.
+ * Makes the checks that need the bitmap sequence numbers. Call this when no other writer is left.
+ * Returns 0 or an errno.
  */
 int dstb_check_succession(const struct assembly *as, const struct dstb_volume_config *cfg,
 			  struct dstb_errmsg *errmsg)
@@ -103,7 +109,10 @@ int dstb_check_succession(const struct assembly *as, const struct dstb_volume_co
 	       check_not_snapshots(as, cfg, errmsg);
 }
 
-/* Only a person may go on beside another timeline, and nobody beside the writer of a later one. */
+/*
+ * Checks for nodes of another timeline. If there are any, only the operator may start the volume.
+ * Nobody may while a later timeline still has a writer.
+ */
 int dstb_check_timelines(const struct assembly *as, const struct dstb_volume_config *cfg,
 			 struct dstb_errmsg *errmsg)
 {

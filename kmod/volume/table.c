@@ -5,7 +5,7 @@
  */
 #include "volume/volume.h"
 
-/* Numbers go round, so that a late command or an old graph does not meet another node. */
+/* Numbers are reused as late as possible, so that old commands and metrics meet no other node. */
 u32 dstb_table_free_number(const struct dstb_volume *vol)
 {
 	u32 number = vol->members.super->next_number, i;
@@ -60,7 +60,7 @@ int dstb_table_check(const struct dstb_change *c)
 {
 	struct dstb_node_set *set = &c->vol->set;
 
-	/* After a rescue without a quorum, removing the abandoned nodes brings a real one back. */
+	/* After a rescue without a quorum, removing the abandoned nodes restores the quorum. */
 	if (READ_ONCE(set->core->forced) &&
 	    !(c->leaves && dstb_node_has_mark(c->leaves, DSTB_MARK_ABANDONED)))
 		return dstb_error(c->errmsg, -EAGAIN,
@@ -115,7 +115,7 @@ void dstb_table_add(struct dstb_change *c)
 	dstb_member_add_to_table(node);
 }
 
-/* Likewise. The node is suspended and closed, so neither its worker nor its disk has any news. */
+/* Context as dstb_table_add(). The node is suspended and closed, so it causes no more events. */
 void dstb_table_remove(struct dstb_change *c)
 {
 	struct dstb_volume *vol = c->vol;

@@ -35,7 +35,7 @@ static int check_machines(const struct dstb_change *c)
  * @effect:	of the command
  * @errmsg:	gets the error message
  *
- * That is one record. Older releases refuse each disk that has it.
+ * The upgrade is one record. Older releases refuse each disk that has it.
  *
  * Context: process; sleeps. The caller holds a reference of vol->users.
  * Return: as dstb_change_end(). -EAGAIN if a node is away, -ENOEXEC if a machine is too old.

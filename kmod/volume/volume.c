@@ -302,7 +302,10 @@ static void requeue(struct dstb_leg *leg)
 		dstb_leg_unreachable(leg);
 }
 
-/* The primary of a shared volume must get its bios back, and is no standby before that. */
+/*
+ * Returns true if the volume may stop before the bio of @leg ends. The primary of a shared volume
+ * may not: it must get its bios back before it becomes a standby.
+ */
 static bool may_outlive(const struct dstb_leg *leg)
 {
 	const struct dstb_volume *vol = dstb_volume_of(leg->ep->group->client);
@@ -484,7 +487,7 @@ static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assem
 	mutex_unlock(&vol->control_lock);
 	dstb_tick_start(&vol->members);
 	dstb_volume_update(vol);
-	/* A disk may hang in these reads. Only now the watch and a forced stop can end them. */
+	/* A disk may hang in these reads. Only now can the watch or a forced stop end them. */
 	scan_partitions(vol, cfg->opts.open_mode == DSTB_OPEN_IF_SILENT ? HZ : 30 * HZ);
 	*volp = vol;
 	return 0;
@@ -577,7 +580,7 @@ static void volume_stop(struct dstb_volume *vol)
 	dstb_wake_var(&vol->set); /* for dstb_rows_must_yield() */
 	reinit_completion(&vol->path.drained);
 	percpu_ref_kill(&vol->path.inflight);
-	/* A local disk that hangs sets no limit, and that is no hung task of ours. */
+	/* A hung local disk may take for ever. TASK_IDLE avoids the hung task warning. */
 	wait_for_completion_state(&vol->path.drained, TASK_IDLE);
 	mutex_lock(&vol->control_lock);
 	vol->drained_once = true;
@@ -592,7 +595,8 @@ static void volume_stop(struct dstb_volume *vol)
 
 /*
  * Fails the requests that another task's stop waits for. The control_lock keeps that task from
- * tearing the volume down meanwhile. If that has begun, the watch gives the silent nodes up.
+ * tearing the volume down meanwhile. If the teardown has begun, the watch gives the silent nodes
+ * up.
  */
 static void escalate_stop(struct dstb_volume *vol)
 {

@@ -17,7 +17,7 @@ struct seq_file;
  * @why:	the reason; empty if the node is not left out
  * @advice:	goes with @why
  * @unreachable: no export has answered at its address
- * @late:	it has not answered in a hurry
+ * @late:	it could not be connected within DSTB_HURRY_MS
  * @awaited:	it was late, and is needed, so it gets the usual time
  * @heard:	it has heard a writer lately
  * @unnamed:	the operator has left it out of a forced assembly, so @why is no error
@@ -33,10 +33,10 @@ struct dstb_left_out {
 };
 
 /**
- * struct dstb_holder - keeps a name from all volumes but its own
- * @list:	in the list of all holders
+ * struct dstb_holder - reserves the name and the uuid of a volume for an attachment
+ * @list:	in the list of all name owners
  * @client:	has the name, the uuid and the network namespace
- * @news:	is completed when its volume has stopped
+ * @news:	is completed when its volume has stopped, or has changed who may use its device
  */
 struct dstb_holder {
 	struct list_head list;
@@ -55,7 +55,7 @@ enum dstb_stop {
  * @dry_run:	in: only fill in the rest
  * @named_only: in: the nodes that the superblocks name are not asked
  * @absent:	a bit for the number of each node with data that is absent
- * @abandons:	these are given up for good
+ * @abandons:	the absent nodes are given up for good
  * @no_quorum:	the other nodes are no quorum
  * @torn:	with parity: the rows of the last writes may lose blocks, besides @lost
  * @old:	sectors of the extents that go back to a stale copy
@@ -90,7 +90,7 @@ struct dstb_rescue {
  * @host:	the name of this machine; valid or empty
  * @key:	for nodes with TLS that the superblocks name: the pre-shared key, or empty
  * @capacity:	for a creation: see struct dstb_shape
- * @limit:	likewise
+ * @limit:	for a creation: see struct dstb_shape
  * @block_size:	for a creation: in bytes; 0 for the largest of the nodes
  * @compatible:	for a creation: a release that must be able to run the volume, or 0
  * @failover_ms: for a creation: see struct dst_disk_super
@@ -256,12 +256,12 @@ struct dstb_effect {
  * @added:	index of the node that @draft has got, or DSTB_NO_NODE
  * @removed:	index of the one that it has lost, or DSTB_NO_NODE
  * @map:	the map for @draft, which is not used without one. After the switch, the old map
- * @locks:	likewise
- * @pools:	likewise, the request pools
+ * @locks:	the extent locks for @map; after the switch, the old ones
+ * @pools:	the request pools for @map; after the switch, the old ones
  * @prepare:	optional: adapts what is no part of the description. On the meta_wq, in the freeze
  * @finish:	follows each @prepare that has succeeded, before the commit. Undoes it unless @made
  * @made:	the volume has the new description
- * @stored:	so has a quorum of its nodes
+ * @stored:	a quorum of its nodes has stored the new description
  */
 struct dstb_change {
 	struct dstb_volume *vol;
@@ -296,7 +296,7 @@ struct dstb_change {
  * struct dstb_node_saved_state - how a node was before a command suspended it
  * @suspended:	the operator had suspended it
  * @failed:	it was a local disk that had failed
- * @reason:	why
+ * @reason:	the reason of its state
  */
 struct dstb_node_saved_state {
 	bool suspended;
@@ -312,9 +312,9 @@ static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *clien
 #define DSTB_TRUSTED	2
 
 /*
- * Returns what the word of node @i counts among @nr known ones. A disk of this machine is credible.
- * So is one that this machine has saved as a copy. Any other node needs a second one, unless there
- * are only two.
+ * Returns the weight of the locations that node @i names, among @nr known nodes. A disk of this
+ * machine is trusted alone, as is a node that this machine has saved as a copy. Any other node
+ * needs a second one that agrees, unless there are only two.
  */
 static inline u32 dstb_credit(const struct dstb_volume_config *cfg, u32 nr, u32 i)
 {

@@ -45,7 +45,7 @@ definitions:
       - name: rejected
         doc: the node can't be used; the reason says why
       - name: write-behind
-        doc: the node gets all writes later, in their order; nothing waits for it
+        doc: the node gets all writes later, in their order; no request waits for it
   -
     name: rejection
     type: enum
@@ -69,7 +69,7 @@ definitions:
     doc: How a disk gets its space.
     entries:
       - name: unknown
-        doc: it may be thin, and DST relies on nothing else
+        doc: it may be thin or thick, so DST relies on neither
       - name: thick
         doc: it has all its space, so zeroes take no room
       - name: thin
@@ -115,7 +115,7 @@ definitions:
   -
     name: advice
     type: enum
-    doc: Names the next step after a refusal. The module knows no program, so user space puts that step into words.
+    doc: Names the next step after a refusal. User space words that step, because the module's messages name no program.
     entries: [none, bars-user, catch-up, comparing, demote-there, demoted, disk-busy, disk-read-only, export-node, few-votes,
               fewer-copies, force-demote, forced-node, is-forward-export, killed, lag, last-copy, max-size, name-in-use,
               name-wrong, newer, no-digests, no-failover, no-failover-there, no-key, no-majority, no-parameter,
@@ -182,7 +182,7 @@ attribute-sets:
       - { name: needed, type: flag, doc: "no other node is known to have its data, so the volume can't go on without it" }
       - { name: silent-ms, type: u32, doc: "how long it has had requests, and has answered none" }
       - { name: failing, type: flag, doc: "its disk has failed the last heartbeat, write or flush" }
-      - { name: outages, type: u32, doc: "how often it was lost while in service or flapping" }
+      - { name: outages, type: u32, doc: "how often it was lost while it was in service, or was flapping" }
       - { name: wrong, type: u64, doc: "bytes in which the last scrub of this assembly has found this copy to be the wrong one" }
       - { name: digest-errors, type: u64, doc: "how often a wrong data digest has broken a connection to it" }
       - { name: emulates-zeroes, type: flag, doc: "zeroes cost its disk as much as data, because it has no command for them" }
@@ -193,25 +193,25 @@ attribute-sets:
       - { name: used, type: u64, doc: "bytes of its slots that hold extents" }
       - { name: leaving, type: flag, doc: "DST removes it when other nodes have its data" }
       - { name: contiguous, type: flag, doc: "it holds the whole volume in order, from data-offset on" }
-      - { name: heals, type: flag, doc: "it is lost, and the policy gives its extents to other nodes: now, or after heal-left-ms" }
+      - { name: heals, type: flag, doc: "it is lost, and the policy rebuilds its copies on other nodes: now, or after heal-left-ms" }
       - { name: write-latency-ns, type: u64, doc: "moving average of the time that its writes take, or its flushes if that is more" }
-      - { name: lag, type: u64, doc: "bytes in its backlog, while it trails" }
+      - { name: lag, type: u64, doc: "bytes in its backlog, in write-behind mode" }
       - { name: lag-ms, type: u32, doc: "age of the oldest write in its backlog" }
-      - { name: asynchronous, type: flag, doc: "the policy means it to trail" }
-      - { name: resync-postponed, type: flag, doc: "it is connected, outdated and whole, and a pause or the policy lets its resync wait" }
+      - { name: asynchronous, type: flag, doc: "the policy has made it an asynchronous copy, which runs in write-behind mode" }
+      - { name: resync-postponed, type: flag, doc: "it is connected and outdated, but consistent. A pause or the policy has postponed its resync" }
       - { name: hedged, type: u64, doc: "reads that were late on it, and were also sent to another node" }
-      - { name: heal-left-ms, type: u64, doc: "time until then. The pass begins within another minute" }
+      - { name: heal-left-ms, type: u64, doc: "time until its copies are rebuilt on other nodes. The pass begins within another minute" }
       - { name: irreplaceable, type: flag, doc: "it may have data that no other node in service has. Only accept-data-loss lets it be replaced or removed" }
-      - { name: may-restore-lost, type: flag, doc: "it may have lost sectors. If it is in sync, its version of them may be old" }
+      - { name: may-restore-lost, type: flag, doc: "it may still have a copy of some lost sectors. If it is in sync, that copy may be old" }
       - { name: full, type: flag, doc: "its disk has refused a write for lack of space, and DST has found no room since" }
       - { name: last-holder, type: flag, doc: "it is not in sync, but has the last current copy of some extent" }
       - { name: abandoned, type: flag, doc: "the operator has given it up for good" }
       - { name: machine, type: u32, doc: "a number from 1 on, the same for all nodes of one machine" }
-      - { name: here, type: flag, doc: "that is the machine of the primary" }
-      - { name: votes, type: u32, doc: "its parts of a vote. A whole one has 55440" }
+      - { name: here, type: flag, doc: "it is on the machine of the primary" }
+      - { name: votes, type: u32, doc: "its share of a vote. A whole vote is 55440" }
       - { name: machine-needed, type: flag, doc: "the volume would stop without the nodes of its machine" }
       - { name: zone-needed, type: flag, doc: "the volume would stop without the nodes of its zone, which is not 0" }
-      - { name: trusted, type: flag, doc: "assemble, attach: it was a copy, so its word on where the others are is enough" }
+      - { name: trusted, type: flag, doc: "assemble, attach: it was a copy, so the addresses in its superblock need no second node that agrees" }
       - { name: release, type: string, doc: "of DST on its machine, when it last answered; empty if that is not known" }
       - { name: needs-resume, type: flag, doc: "the export of this raw volume has restarted. Requests wait until node-resume" }
       - { name: packet-loss, type: u32, doc: "percentage of the packets to it that TCP has lately sent again" }
@@ -258,13 +258,13 @@ attribute-sets:
       - { name: repair, type: flag, doc: "scrub: overwrite sectors that differ from the source, or from the majority" }
       - { name: scrub-done, type: u64, doc: "bytes that the current or last scrub has processed" }
       - { name: scrub-total, type: u64, doc: "total bytes of that scrub; 0 if none has run since the volume was started" }
-      - { name: scrub-errors, type: u64, doc: "bytes that differed" }
+      - { name: scrub-errors, type: u64, doc: "bytes in which that scrub has found the copies to differ" }
       - { name: repaired, type: u64, doc: "reads that failed on one copy and were repaired from another" }
       - { name: end, type: flag, doc: "scrub: stop the running scrub" }
       - { name: scrub-skipped, type: u64, doc: "bytes of scrub-done that were skipped because a copy was missing or the scrub was stopped" }
       - { name: last-scrub-time, type: u64, doc: "when the last scrub came to its end, in seconds since 1970; 0 if none has" }
-      - { name: last-scrub-repaired, type: u64, doc: "bytes that it has overwritten, because they differed" }
-      - { name: last-scrub-skipped, type: u64, doc: "bytes that it has not compared on all copies" }
+      - { name: last-scrub-repaired, type: u64, doc: "bytes that the last scrub has overwritten, because they differed" }
+      - { name: last-scrub-skipped, type: u64, doc: "bytes that the last scrub has not compared on all copies" }
       - { name: mismatched, type: u64, doc: "bytes in which scrubs have found the copies to differ, and that were not repaired" }
       - { name: unverified, type: u64, doc: "bytes that DST still has to compare, as after a creation or a crash" }
       - { name: new-name, type: string, checks: { max-len: 27 } }
@@ -273,11 +273,11 @@ attribute-sets:
       - { name: too-few-copies, type: flag, doc: "min-copies is above 1, and fewer copies are in sync" }
       - { name: writes-lost, type: flag, doc: "acknowledged writes may be gone with a cache; flushes fail until volume-clear" }
       - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the number of the node that is right; not with parity" }
-      - { name: without-journal, type: flag, doc: "assemble, with accept-data-loss: give the journal of a volume with parity up. In the reply: its last transactions may be lost" }
+      - { name: without-journal, type: flag, doc: "assemble, with accept-data-loss: discard the journal of a volume with parity. In the reply: its last transactions may be lost" }
       - { name: data-digest, type: u8, doc: "the data to and from remote nodes has a checksum" }
       - { name: lost, type: u64, doc: "bytes that no copy could read in a resync. Reads of them fail until they are written" }
-      - { name: lost-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
-      - { name: lost-length, type: u64, doc: "bytes that are lost in a row from there" }
+      - { name: lost-offset, type: u64, doc: "offset of the first lost sector in the volume, in bytes" }
+      - { name: lost-length, type: u64, doc: "length of the lost range at lost-offset, in bytes" }
       - { name: same-disk, type: flag, doc: "accept only the node's own disk, under another name or address. Overrules overwrite" }
       - { name: unattended, type: flag, doc: "assemble only if this machine was the last primary" }
       - { name: key, type: string, checks: { max-len: 31 }, doc: "the key for the nodes that the superblocks name" }
@@ -289,7 +289,7 @@ attribute-sets:
       - { name: standbys, type: u32, doc: "on the primary: how many standbys could take over" }
       - { name: has-primary, type: flag, doc: "some machine is the primary now" }
       - { name: primary, type: string, doc: "host name of the current or last primary; may be empty" }
-      - { name: failed, type: flag, doc: "demote: a service has failed, so this machine abstains for a minute or more" }
+      - { name: failed, type: flag, doc: "demote: a service has failed, so this machine does not take over again for a minute or more" }
       - { name: max-size, type: u64, doc: "bytes to which it can grow" }
       - { name: dry-run, type: flag, doc: "only check the command, and report what it would copy" }
       - { name: shrink, type: flag, doc: "resize: allow a smaller size. The data beyond it is lost" }
@@ -302,23 +302,23 @@ attribute-sets:
       - { name: least-copies, type: u32, doc: "the fewest current copies in service that any extent has, unless it is lost. With parity, data-shards shards count as one copy, and each further shard as another" }
       - { name: policy-missing, type: flag, doc: "the policy is not loaded, or has refused the volume. No data moves" }
       - { name: room-to-heal, type: flag, doc: "whichever node is lost, the others have enough free slots for its extents" }
-      - { name: moving, type: flag, doc: "a pass is under way, or paused" }
+      - { name: moving, type: flag, doc: "a pass that moves extents is under way, or paused" }
       - { name: move-done, type: u64, doc: "bytes that the current or last pass has copied" }
-      - { name: move-total, type: u64, doc: "bytes that it has to copy in all; an estimate" }
+      - { name: move-total, type: u64, doc: "bytes that the current or last pass has to copy in all; an estimate" }
       - { name: move-reason, type: string, doc: "why extents wait, or stay where they are; or why the policy has refused. May be empty" }
       - { name: no-room, type: u64, doc: "bytes of the extents for which the last pass has found no room, for example to heal" }
       - { name: resync-limit, type: u64, doc: "bytes a second for resyncs, moves and scrubs; 0 for no limit" }
       - { name: resync-paused, type: u8, doc: "the operator has paused resyncs, moves and scrubs" }
-      - { name: resync-deferred, type: flag, doc: "the policy lets the resync of nodes wait" }
+      - { name: resync-deferred, type: flag, doc: "the policy has postponed the resync of nodes" }
       - { name: accept-data-loss, type: flag, doc: "assemble: also if some data is old or lost. replace, remove: also if data may be lost with the node. set: also if the data gets fewer copies" }
       - { name: suspect, type: u64, doc: "bytes of the extents that keep all their holders, because a copy is unreadable or differs" }
-      - { name: maybe-wrong, type: u64, doc: "bytes of suspect that were copied while copies differed, so they may agree on wrong data" }
-      - { name: mismatch-overflow, type: u64, doc: "bytes of suspect that differ in too many places to remember. Their resync waits for a repair" }
+      - { name: maybe-wrong, type: u64, doc: "bytes of the suspect extents that were copied while their copies differed. All copies may be wrong" }
+      - { name: mismatch-overflow, type: u64, doc: "bytes of the suspect extents whose mismatches overflow the list. Their resync waits for a repair" }
       - { name: lost-full, type: flag, doc: "the list of lost sectors is full, so a resync or a move waits at further ones" }
       - { name: failed-reads, type: u64, doc: "bytes in which the disks have failed reads of programs, and that no test has read since. A standby and a raw volume give only the last such read, for ten minutes" }
-      - { name: failed-read-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
+      - { name: failed-read-offset, type: u64, doc: "offset of the first failed read in the volume, in bytes" }
       - { name: failed-writes, type: u64, doc: "like failed-reads, for writes. A lack of space counts only on a standby and in a raw volume" }
-      - { name: failed-write-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
+      - { name: failed-write-offset, type: u64, doc: "offset of the first failed write in the volume, in bytes" }
       - { name: unavailable, type: u64, doc: "bytes of the extents that no node serves now. Requests for them wait" }
       - { name: lost-extents, type: u64, doc: "bytes of the extents of which no copy is left. Requests for them fail until volume-clear" }
       - { name: old-extents, type: u64, doc: "assemble: bytes of the extents that go back to a stale copy" }
@@ -328,39 +328,39 @@ attribute-sets:
       - { name: absent, type: binary, checks: { exact-len: 32 }, doc: "assemble: bit n % 8 of byte n / 8 says that node n has data, and is absent" }
       - { name: lost-unplaced, type: u64, doc: "bytes of lost-extents that lack nodes in service. After volume-clear, writes to them would wait" }
       - { name: has-votes, type: flag, doc: "the nodes that can be reached have enough votes for a commit" }
-      - { name: spare-votes, type: u32, doc: "how many of them may fail, whichever they are, before that ends" }
+      - { name: spare-votes, type: u32, doc: "how many more nodes may fail, whichever they are, without a loss of the quorum" }
       - { name: room-for-machine, type: flag, doc: "like room-to-heal, for all nodes of a machine, and with copies on different machines" }
       - { name: colocated, type: u64, doc: "bytes that have two copies on one machine, although another machine has none. With parity: more shards than parities, although there are enough machines and disks" }
       - { name: no-failover, type: string, doc: "why no standby could take over; on a standby, why this one could not. Empty if one could" }
-      - { name: has-standby, type: flag, doc: "on the primary: a machine stands by, ready or not" }
+      - { name: has-standby, type: flag, doc: "on the primary: a standby is attached, ready or not" }
       - { name: no-route, type: flag, doc: "the requests of a standby of a shared volume do not reach the primary" }
       - { name: split-brain, type: flag, doc: "a standby has found a node of another timeline" }
       - { name: standby-lacks-policy, type: flag, doc: "a standby has not loaded the policy" }
       - { name: standby-lacks-copies, type: flag, doc: "after a failover to a standby, writes would wait for min-copies" }
       - { name: users-outdated, type: flag, doc: "shared: its users have seen another timeline. Requests fail until they close it" }
-      - { name: pass-due, type: flag, doc: "a pass has done without a node. Another one follows when that is back" }
+      - { name: pass-due, type: flag, doc: "a pass has left out a node. Another pass follows when that node is back" }
       - { name: successor, type: string, checks: { max-len: 64 }, doc: "demote: the host name or address of the standby that is to take over" }
       - { name: quiesce-ms, type: u32, checks: { min: 1000, max: 60000 }, doc: "the time that its quiesce has left; 0 if it is not quiesced" }
-      - { name: quiesced-nodes, type: binary, checks: { exact-len: 32 }, doc: "quiesce: bit n % 8 of byte n / 8 says that node n has its data" }
-      - { name: data-shards, type: u32, doc: "so many shards of an extent are data, and the others of copies are parity; 0 without parity" }
-      - { name: journal-extents, type: u32, doc: "with parity: so many extents are the journal. Those of the data follow" }
+      - { name: quiesced-nodes, type: binary, checks: { exact-len: 32 }, doc: "quiesce: bit n % 8 of byte n / 8 says that node n has the data of this point in time" }
+      - { name: data-shards, type: u32, doc: "the number of data shards of an extent; copies minus this is the number of parities. 0 without parity" }
+      - { name: journal-extents, type: u32, doc: "with parity: the number of extents of the journal. The extents of the data follow them" }
       - { name: wrong, type: u32, checks: { max: 255 }, doc: "scrub: with repair and parity, the number of the node that is wrong" }
       - { name: journal-trouble, type: string, doc: "with parity: why the journal holds up all writes, or all requests; else empty" }
-      - { name: accept, type: flag, doc: "scrub: end the warning about data that was copied in doubt" }
+      - { name: accept, type: flag, doc: "scrub: accept the data in maybe-wrong, and end the warning about it" }
       - { name: if-silent-ms, type: u32, checks: { min: 10000, max: 3600000 }, doc: "assemble only from exports that have heard no writer for so long" }
-      - { name: advice, type: u32, enum: advice, doc: "on a standby: the next step for its reason" }
+      - { name: advice, type: u32, enum: advice, doc: "on a standby: the next step for the problem that reason names" }
       - { name: client, type: flag, doc: "this machine uses a shared volume, and never takes over" }
       - { name: compatible, type: u32, doc: "create: a release that must be able to run the volume, as major * 65536 + minor * 256" }
       - { name: format, type: string, doc: "the oldest release that can run the volume, such as 1.0" }
       - { name: upgradable, type: flag, doc: "the module of this machine knows a newer format" }
       - { name: release, type: string, doc: "of the module of this machine, such as 1.0.2" }
-      - { name: primary-release, type: string, doc: "on a standby: that of the current or last primary" }
-      - { name: standby-release, type: string, doc: "on the primary: the oldest one among the standbys; empty without any" }
+      - { name: primary-release, type: string, doc: "on a standby: the release of the current or last primary" }
+      - { name: standby-release, type: string, doc: "on the primary: the oldest release among the standbys; empty without any" }
       - { name: removing, type: flag, doc: "a node is leaving, or has left and its disk is not yet free" }
       - { name: zeroing, type: flag, doc: "its unwritten space is being zeroed in the background. written shows the progress" }
       - { name: dirty-limit, type: u64, doc: "bytes that may stay dirty to save writes of the bitmap. In a request, 0 is the default" }
       - { name: scan-contents, type: u8, doc: "the host looks for partitions, labels and the like in the volume" }
-      - { name: rollback, type: u64, doc: "not 0: a rollback is unfinished. Only the process that has set this last can open the device" }
+      - { name: rollback, type: u64, doc: "not 0: a rollback to a snapshot is unfinished. Only the process that has set this last can open the device" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -380,7 +380,7 @@ attribute-sets:
       - { name: tls, type: flag, doc: "peers must use TLS" }
       - { name: allow, type: nest, nested-attributes: rule, multi-attr: true, doc: "the allow-list, up to 16 rules" }
       - { name: denied, type: u64, doc: "connections that lacked the key, TLS or the right" }
-      - { name: last-denied, type: string, doc: "the address of the last one, and why" }
+      - { name: last-denied, type: string, doc: "the address of the last denied connection, and the reason" }
       - { name: force, type: flag, doc: "end the sessions that the new allow-list does not allow" }
       - { name: silence-ms, type: u32, doc: "for how long it has heard no writer; 0 if it is released" }
       - { name: released, type: flag, doc: "its last writer has stopped cleanly, so the next one need not wait" }
@@ -398,7 +398,7 @@ attribute-sets:
       - { name: connections, type: u32 }
       - { name: in-flight, type: u32 }
       - { name: peer, type: string, doc: "address of its first connection" }
-      - { name: peer-name, type: string, doc: "what it has proven: key:NAME or cert:NAME" }
+      - { name: peer-name, type: string, doc: "the identity that the peer has proven: key:NAME or cert:NAME" }
       - { name: release, type: string, doc: "of the initiator's DST; empty if that is not known" }
   -
     name: policy
@@ -418,7 +418,7 @@ attribute-sets:
       - { name: node, type: u32 }
       - { name: sector, type: u64, doc: "in the data area of the node" }
       - { name: in-sync, type: flag }
-      - { name: shard, type: u32, doc: "with parity: from 0 on the data, then P and Q" }
+      - { name: shard, type: u32, doc: "with parity: its number. The data shards begin at 0, and P and Q follow" }
   -
     name: map
     doc: Where sectors of a volume are stored.
@@ -505,7 +505,7 @@ attribute-sets:
     doc: A pre-shared key of the network namespace.
     attributes:
       - { name: name, type: string, checks: { max-len: 31 } }
-      - { name: secrets, type: binary, checks: { max-len: 256 }, doc: "32 bytes each. Volumes prove the first one, and exports accept each" }
+      - { name: secrets, type: binary, checks: { max-len: 256 }, doc: "32 bytes each. Volumes use the first secret, and exports accept all of them" }
 
 operations:
   enum-model: unified
@@ -549,7 +549,7 @@ operations:
     -
       name: volume-quiesce
       doc: |
-        Hold the writes, and mark the copies in sync as one instant, for snapshots of their disks. Reads go on.
+        Hold the writes, and mark one point in time on all copies in sync, for snapshots of their disks. Reads go on.
         It ends with volume-resume, with any other change of the superblocks, or after quiesce-ms (default 10000).
       attribute-set: volume
       flags: [admin-perm]
@@ -823,7 +823,7 @@ operations:
       name: volume-set
       doc: |
         Change settings of a running volume. What is not given stays. A parameter without a value is removed. After a refusal
-        nothing has changed, except for EINPROGRESS: too few nodes have stored the change yet. Another policy gets the parameters that
+        nothing has changed, except for EINPROGRESS: too few nodes have stored the change yet. A new policy gets the parameters that
         are given, and inherits the copies. A change of the policy or its parameters starts a pass.
       attribute-set: volume
       flags: [admin-perm]
@@ -880,7 +880,7 @@ operations:
           attributes: [name]
     -
       name: volume-demote
-      doc: Make the primary a standby, which abstains until another machine has taken over. ENOLINK means that none could.
+      doc: Make the primary a standby, which does not take over again until another machine has done so. ENOLINK means that no standby could take over.
       attribute-set: volume
       flags: [admin-perm]
       do:

@@ -62,7 +62,7 @@ struct dst_volume_info {
 	 * total bytes of that scrub; 0 if none has run since the volume was started
 	 */
 	uint64_t scrub_total;
-	uint64_t scrub_errors; /* bytes that differed */
+	uint64_t scrub_errors; /* bytes in which that scrub has found the copies to differ */
 	uint64_t repaired; /* reads that failed on one copy and were repaired from another */
 	/*
 	 * bytes of scrub-done that were skipped because a copy was missing or the scrub was
@@ -73,8 +73,11 @@ struct dst_volume_info {
 	 * when the last scrub came to its end, in seconds since 1970; 0 if none has
 	 */
 	uint64_t last_scrub_time;
-	uint64_t last_scrub_repaired; /* bytes that it has overwritten, because they differed */
-	uint64_t last_scrub_skipped; /* bytes that it has not compared on all copies */
+	/*
+	 * bytes that the last scrub has overwritten, because they differed
+	 */
+	uint64_t last_scrub_repaired;
+	uint64_t last_scrub_skipped; /* bytes that the last scrub has not compared on all copies */
 	/*
 	 * bytes in which scrubs have found the copies to differ, and that were not repaired
 	 */
@@ -98,8 +101,8 @@ struct dst_volume_info {
 	 * bytes that no copy could read in a resync. Reads of them fail until they are written
 	 */
 	uint64_t lost;
-	uint64_t lost_offset; /* where the first of them is in the volume, in bytes */
-	uint64_t lost_length; /* bytes that are lost in a row from there */
+	uint64_t lost_offset; /* offset of the first lost sector in the volume, in bytes */
+	uint64_t lost_length; /* length of the lost range at lost-offset, in bytes */
 	bool data_digest; /* the data to and from remote nodes has a checksum */
 	/*
 	 * a standby takes over when the primary has been silent for so long; 0: never
@@ -141,9 +144,12 @@ struct dst_volume_info {
 	 * whichever node is lost, the others have enough free slots for its extents
 	 */
 	bool room_to_heal;
-	bool moving; /* a pass is under way, or paused */
+	bool moving; /* a pass that moves extents is under way, or paused */
 	uint64_t move_done; /* bytes that the current or last pass has copied */
-	uint64_t move_total; /* bytes that it has to copy in all; an estimate */
+	/*
+	 * bytes that the current or last pass has to copy in all; an estimate
+	 */
+	uint64_t move_total;
 	/*
 	 * why extents wait, or stay where they are; or why the policy has refused. May be empty
 	 */
@@ -154,19 +160,20 @@ struct dst_volume_info {
 	uint64_t no_room;
 	uint64_t resync_limit; /* bytes a second for resyncs, moves and scrubs; 0 for no limit */
 	bool resync_paused; /* the operator has paused resyncs, moves and scrubs */
-	bool resync_deferred; /* the policy lets the resync of nodes wait */
+	bool resync_deferred; /* the policy has postponed the resync of nodes */
 	/*
 	 * bytes of the extents that keep all their holders, because a copy is unreadable or
 	 * differs
 	 */
 	uint64_t suspect;
 	/*
-	 * bytes of suspect that were copied while copies differed, so they may agree on wrong data
+	 * bytes of the suspect extents that were copied while their copies differed. All copies
+	 * may be wrong
 	 */
 	uint64_t maybe_wrong;
 	/*
-	 * bytes of suspect that differ in too many places to remember. Their resync waits for a
-	 * repair
+	 * bytes of the suspect extents whose mismatches overflow the list. Their resync waits for
+	 * a repair
 	 */
 	uint64_t mismatch_overflow;
 	/*
@@ -178,13 +185,13 @@ struct dst_volume_info {
 	 * A standby and a raw volume give only the last such read, for ten minutes
 	 */
 	uint64_t failed_reads;
-	uint64_t failed_read_offset; /* where the first of them is in the volume, in bytes */
+	uint64_t failed_read_offset; /* offset of the first failed read in the volume, in bytes */
 	/*
 	 * like failed-reads, for writes. A lack of space counts only on a standby and in a raw
 	 * volume
 	 */
 	uint64_t failed_writes;
-	uint64_t failed_write_offset; /* where the first of them is in the volume, in bytes */
+	uint64_t failed_write_offset; /* offset of the first failed write in the volume, in bytes */
 	/*
 	 * bytes of the extents that no node serves now. Requests for them wait
 	 */
@@ -199,7 +206,10 @@ struct dst_volume_info {
 	 */
 	uint64_t lost_unplaced;
 	bool has_votes; /* the nodes that can be reached have enough votes for a commit */
-	uint32_t spare_votes; /* how many of them may fail, whichever they are, before that ends */
+	/*
+	 * how many more nodes may fail, whichever they are, without a loss of the quorum
+	 */
+	uint32_t spare_votes;
 	/*
 	 * like room-to-heal, for all nodes of a machine, and with copies on different machines
 	 */
@@ -216,7 +226,7 @@ struct dst_volume_info {
 	bool no_route; /* the requests of a standby of a shared volume do not reach the primary */
 	bool split_brain; /* a standby has found a node of another timeline */
 	bool standby_lacks_policy; /* a standby has not loaded the policy */
-	bool has_standby; /* on the primary: a machine stands by, ready or not */
+	bool has_standby; /* on the primary: a standby is attached, ready or not */
 	/*
 	 * after a failover to a standby, writes would wait for min-copies
 	 */
@@ -225,15 +235,15 @@ struct dst_volume_info {
 	 * shared: its users have seen another timeline. Requests fail until they close it
 	 */
 	bool users_outdated;
-	bool pass_due; /* a pass has done without a node. Another one follows when that is back */
+	bool pass_due; /* a pass has left out a node. Another pass follows when that node is back */
 	uint32_t quiesce_ms; /* the time that its quiesce has left; 0 if it is not quiesced */
 	/*
-	 * so many shards of an extent are data, and the others of copies are parity; 0 without
-	 * parity
+	 * the number of data shards of an extent; copies minus this is the number of parities. 0
+	 * without parity
 	 */
 	uint32_t data_shards;
 	/*
-	 * with parity: so many extents are the journal. Those of the data follow
+	 * with parity: the number of extents of the journal. The extents of the data follow them
 	 */
 	uint32_t journal_extents;
 	/*
@@ -244,13 +254,16 @@ struct dst_volume_info {
 	const char *format; /* the oldest release that can run the volume, such as 1.0 */
 	bool upgradable; /* the module of this machine knows a newer format */
 	const char *release; /* of the module of this machine, such as 1.0.2 */
-	const char *primary_release; /* on a standby: that of the current or last primary */
+	const char *primary_release; /* on a standby: the release of the current or last primary */
 	/*
-	 * on the primary: the oldest one among the standbys; empty without any
+	 * on the primary: the oldest release among the standbys; empty without any
 	 */
 	const char *standby_release;
 	bool removing; /* a node is leaving, or has left and its disk is not yet free */
-	uint32_t advice; /* enum dst_advice; on a standby: the next step for its reason */
+	/*
+	 * enum dst_advice; on a standby: the next step for the problem that reason names
+	 */
+	uint32_t advice;
 	/*
 	 * its unwritten space is being zeroed in the background. written shows the progress
 	 */
@@ -261,8 +274,8 @@ struct dst_volume_info {
 	uint64_t dirty_limit;
 	bool scan_contents; /* the host looks for partitions, labels and the like in the volume */
 	/*
-	 * not 0: a rollback is unfinished. Only the process that has set this last can open the
-	 * device
+	 * not 0: a rollback to a snapshot is unfinished. Only the process that has set this last
+	 * can open the device
 	 */
 	uint64_t rollback;
 };
@@ -302,7 +315,7 @@ struct dst_node_info {
 	bool needed;
 	uint32_t silent_ms; /* how long it has had requests, and has answered none */
 	bool failing; /* its disk has failed the last heartbeat, write or flush */
-	uint32_t outages; /* how often it was lost while in service or flapping */
+	uint32_t outages; /* how often it was lost while it was in service, or was flapping */
 	/*
 	 * bytes in which the last scrub of this assembly has found this copy to be the wrong one
 	 */
@@ -324,29 +337,37 @@ struct dst_node_info {
 	bool leaving; /* DST removes it when other nodes have its data */
 	bool contiguous; /* it holds the whole volume in order, from data-offset on */
 	/*
-	 * it is lost, and the policy gives its extents to other nodes: now, or after heal-left-ms
+	 * it is lost, and the policy rebuilds its copies on other nodes: now, or after heal-left-
+	 * ms
 	 */
 	bool heals;
 	/*
 	 * moving average of the time that its writes take, or its flushes if that is more
 	 */
 	uint64_t write_latency_ns;
-	uint64_t lag; /* bytes in its backlog, while it trails */
+	uint64_t lag; /* bytes in its backlog, in write-behind mode */
 	uint32_t lag_ms; /* age of the oldest write in its backlog */
-	bool asynchronous; /* the policy means it to trail */
 	/*
-	 * it is connected, outdated and whole, and a pause or the policy lets its resync wait
+	 * the policy has made it an asynchronous copy, which runs in write-behind mode
+	 */
+	bool asynchronous;
+	/*
+	 * it is connected and outdated, but consistent. A pause or the policy has postponed its
+	 * resync
 	 */
 	bool resync_postponed;
 	uint64_t hedged; /* reads that were late on it, and were also sent to another node */
-	uint64_t heal_left_ms; /* time until then. The pass begins within another minute */
+	/*
+	 * time until its copies are rebuilt on other nodes. The pass begins within another minute
+	 */
+	uint64_t heal_left_ms;
 	/*
 	 * it may have data that no other node in service has. Only accept-data-loss lets it be
 	 * replaced or removed
 	 */
 	bool irreplaceable;
 	/*
-	 * it may have lost sectors. If it is in sync, its version of them may be old
+	 * it may still have a copy of some lost sectors. If it is in sync, that copy may be old
 	 */
 	bool may_restore_lost;
 	/*
@@ -356,8 +377,8 @@ struct dst_node_info {
 	bool last_holder; /* it is not in sync, but has the last current copy of some extent */
 	bool abandoned; /* the operator has given it up for good */
 	uint32_t machine; /* a number from 1 on, the same for all nodes of one machine */
-	bool here; /* that is the machine of the primary */
-	uint32_t votes; /* its parts of a vote. A whole one has 55440 */
+	bool here; /* it is on the machine of the primary */
+	uint32_t votes; /* its share of a vote. A whole vote is 55440 */
 	bool machine_needed; /* the volume would stop without the nodes of its machine */
 	bool zone_needed; /* the volume would stop without the nodes of its zone, which is not 0 */
 	/*
@@ -388,7 +409,10 @@ struct dst_leg_info {
 	uint32_t node;
 	uint64_t sector; /* in the data area of the node */
 	bool in_sync;
-	uint32_t shard; /* with parity: from 0 on the data, then P and Q */
+	/*
+	 * with parity: its number. The data shards begin at 0, and P and Q follow
+	 */
+	uint32_t shard;
 };
 
 /* Where sectors of a volume are stored. */
@@ -427,7 +451,7 @@ struct dst_export_info {
 	const char *const *allow; /* the allow-list, up to 16 rules */
 	uint32_t nr_allow;
 	uint64_t denied; /* connections that lacked the key, TLS or the right */
-	const char *last_denied; /* the address of the last one, and why */
+	const char *last_denied; /* the address of the last denied connection, and the reason */
 	uint32_t silence_ms; /* for how long it has heard no writer; 0 if it is released */
 	bool released; /* its last writer has stopped cleanly, so the next one need not wait */
 	uint32_t provisioning; /* enum dst_provisioning; of the block device */
@@ -444,7 +468,7 @@ struct dst_session_info {
 	uint32_t connections;
 	uint32_t in_flight;
 	const char *peer; /* address of its first connection */
-	const char *peer_name; /* what it has proven: key:NAME or cert:NAME */
+	const char *peer_name; /* the identity that the peer has proven: key:NAME or cert:NAME */
 	const char *release; /* of the initiator's DST; empty if that is not known */
 };
 
