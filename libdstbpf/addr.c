@@ -94,7 +94,10 @@ static int parse_port(struct dst_handle *handle, const struct parts *parts, unsi
 	return 0;
 }
 
-/* Keeps the name of a host, so that it can be looked up again. TLS may have set another one. */
+/*
+ * Keeps the name of a host, so that it can be looked up again. It does not replace another name
+ * that TLS expects in the certificate.
+ */
 static void keep_name(const char *host, struct dst_addr *addr)
 {
 	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST }, *found;
@@ -248,7 +251,7 @@ static void add_scope(const struct sockaddr_in6 *in6, char *host, size_t size)
 		snprintf(host + len, size - len, "%%%u", in6->sin6_scope_id);
 }
 
-/* @host is the one in the text so far. */
+/* Appends "?key=" or "?name=" to addr->text, if needed. @host is the host in that text. */
 static void add_query(struct dst_addr *addr, const char *host)
 {
 	size_t len = strlen(addr->text);

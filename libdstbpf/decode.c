@@ -14,7 +14,7 @@ struct dsti_block {
 	uint64_t data[];
 };
 
-/* Returns memory that lasts until dsti_pool_free(). Returns NULL and sets pool->err without any. */
+/* Returns memory that lasts until dsti_pool_free(). Out of memory: NULL, with pool->err set. */
 void *dsti_pool_alloc(struct dsti_pool *pool, size_t size)
 {
 	struct dsti_block *block = malloc(sizeof(*block) + size);

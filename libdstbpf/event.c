@@ -37,8 +37,8 @@ static int join(const struct dst_events *events, uint32_t group)
 }
 
 /*
- * Joins the group that reports the end of a family before it looks up the family. Otherwise an
- * unload of the module could be missed, because the group of events ends silently.
+ * Joins the group that reports the removal of a netlink family before it looks up the family.
+ * Otherwise an unload of the module could be missed: the group of events does not report it.
  */
 static int join_groups(struct dst_events *events)
 {

@@ -96,7 +96,7 @@ static void find_unix(const struct sockaddr_un *addr, struct holder *holder)
 
 	if (!sockets)
 		return;
-	/* State 01 leaves the connections out. */
+	/* Only state 01, unconnected: accepted connections have the path of their listener. */
 	while (fgets(row, sizeof(row), sockets))
 		if (sscanf(row, "%*s %*s %*s %*s %*s 01 %lu %107[^\n]", &inode, path) == 2 &&
 		    !strcmp(path, addr->sun_path) && !stat(path, &st))
@@ -123,7 +123,7 @@ static long find_process(unsigned long inode)
 	return pid;
 }
 
-/* A process chooses its own name, and that reaches terminals and JSON. */
+/* Replaces unprintable characters: a process chooses its name, which ends up on terminals. */
 static const char *process_name(long pid, char name[static 16])
 {
 	size_t len = 0, i;

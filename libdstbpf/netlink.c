@@ -47,7 +47,7 @@ static void attr_path(const struct nlmsghdr *request, uint32_t at, char *path, s
 	}
 }
 
-/* An ACK has only the beginning of a long text. */
+/* An ACK truncates a long text, so prefer the full one from DST_CMD_MESSAGE. */
 static const char *message_of(const struct dst_handle *handle, const struct nlattr **tb)
 {
 	return *handle->message ? handle->message : dsti_str(tb[NLMSGERR_ATTR_MSG]);
@@ -175,7 +175,10 @@ static int take(struct dst_handle *handle, const struct nlmsghdr *request,
 	return 1;
 }
 
-/* The kernel answers a request while it is sent, or never: that is so after a signal. */
+/*
+ * The kernel queues its answer before the send returns. So the socket does not block, and EAGAIN
+ * means that a signal has interrupted the request.
+ */
 static int try_request(struct dst_handle *handle, struct nlmsghdr *request,
 		       struct dsti_answer *answer)
 {

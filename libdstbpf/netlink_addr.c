@@ -94,7 +94,7 @@ const char *dsti_rule_text(struct dsti_pool *pool, const struct nlattr *nest)
 	struct dsti_rule rule;
 
 	dsti_parse_nest(tb, DST_A_RULE_MAX, nest);
-	/* It has 16 bytes, like a uuid. */
+	/* The prefix has 16 bytes, like a uuid. */
 	dsti_uuid(tb[DST_A_RULE_PREFIX], rule.prefix.s6_addr);
 	rule.prefix_len = dsti_u32(tb[DST_A_RULE_PREFIX_LEN]);
 	rule.nat = tb[DST_A_RULE_NAT];

@@ -302,7 +302,7 @@ static int report_refusal(const struct dst_policy_info *info, void *arg)
 			  load->path, info->refusal);
 }
 
-/* A trial must not disturb the volumes of a loaded policy with that name, so it takes another. */
+/* If a loaded policy has the same name, a trial gets another one, and disturbs no volume. */
 static void rename_for_trial(struct loading *load)
 {
 	char *name = find_member(load, "name", sizeof(load->name));
@@ -341,7 +341,10 @@ static int pin_policy(struct loading *load, int link, const char *pin)
 	return dsti_error(load->handle, -errno, "can't pin policy %s at %s: %m", load->name, pin);
 }
 
-/* An attach that has failed for its name has filled the map. So the old link can take it. */
+/*
+ * The attach of the new program has failed, because the name is in use. But it has filled the
+ * struct_ops map, so the link of the loaded policy can switch to that map.
+ */
 static int replace_program(struct loading *load, const char *pin)
 {
 	uint32_t id = 0;
@@ -578,7 +581,10 @@ static void await_removal(struct dst_handle *handle, const char *name)
 	}
 }
 
-/* Provides a policy, and gets its @name. One from a file stays loaded only as long as *@link. */
+/*
+ * Makes sure that the policy @what is loaded, and sets @name. A policy from a file stays loaded
+ * only as long as *@link exists.
+ */
 int dsti_borrow_policy(struct dst_handle *handle, const char *what,
 		       char name[static DST_POLICY_NAME_MAX + 1], struct bpf_link **link)
 {

@@ -11,7 +11,7 @@
 
 #define LINE_SIZE	200
 
-/* What an author has to do about the most common verdicts. */
+/* What an author has to do about the most common errors of the verifier. */
 static const struct {
 	const char *verdict;
 	const char *hint;
@@ -64,7 +64,7 @@ static void find_source(const char *log, const char *end, char *text, size_t siz
 	}
 }
 
-/* The verdict is the last line before the statistics, or before the long report of new kernels. */
+/* The error is the last line before the statistics, or before the long report of new kernels. */
 static int explain_verdict(struct dst_handle *handle, const char *path, int err, const char *end)
 {
 	char verdict[LINE_SIZE], source[LINE_SIZE + 8];
@@ -72,7 +72,7 @@ static int explain_verdict(struct dst_handle *handle, const char *path, int err,
 	size_t i;
 
 	end = find_last(handle->log, end, "\nVerification failed:") ?: end;
-	/* The states at both ends of a loop follow that verdict. */
+	/* After "infinite loop", the verifier prints the states at both ends of the loop. */
 	end = find_last(handle->log, end, "\ncur state:") ?: end;
 	copy_line(handle->log, end, verdict);
 	find_source(handle->log, end, source, sizeof(source));

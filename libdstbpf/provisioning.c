@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1 OR BSD-2-Clause
 /*
  * Finds out how a block device is provisioned. Its queue limits do not tell: a thin volume has
- * those of a SATA disk. In any doubt the answer is DST_PROVISIONING_UNKNOWN. An operator who knows
+ * those of a SATA disk. If unsure, the answer is DST_PROVISIONING_UNKNOWN. An operator who knows
  * better sets the udev property DST_PROVISIONING.
  */
 #include <fcntl.h>
@@ -37,7 +37,7 @@ struct table {
 	char data[65536];
 };
 
-/* Reads the first line of the file FOLDER/NAME, where NAME is a pattern. It is empty if none is. */
+/* Reads the first line of FOLDER/NAME, where NAME is a pattern. Returns "" if no file matches. */
 static const char *read_line(const char *folder, const char *name, char text[TEXT_LEN])
 {
 	char pattern[PATH_MAX];
@@ -96,7 +96,7 @@ static int given_for(dev_t dev)
 
 /* ---- the device mapper ---- */
 
-/* The table of dm-crypt may have its key. */
+/* Wipes the table first: that of a dm-crypt device may contain the key. */
 static void free_table(struct table *table)
 {
 	if (table)
@@ -104,7 +104,7 @@ static void free_table(struct table *table)
 	free(table);
 }
 
-/* Opening the control device would load the module of the device mapper. */
+/* Asks sysfs, because opening the control device would load the module of the device mapper. */
 static bool is_mapped(dev_t dev)
 {
 	char folder[TEXT_LEN], name[TEXT_LEN];
@@ -160,7 +160,7 @@ static const char *parameters_of(const struct table *table, const char *type)
 	return (const char *)(next_target(table, NULL) + 1);
 }
 
-/* Likewise for a volume of dm-thin without an external origin, which would be the third word. */
+/* Returns the parameters of a dm-thin volume, or NULL if a third word names an external origin. */
 static const char *thin_parameters(const struct table *table)
 {
 	const char *text = parameters_of(table, "thin");
@@ -268,7 +268,7 @@ static bool is_thick(dev_t dev, unsigned int depth)
 	return thick;
 }
 
-/* Returns the enum dst_provisioning of the block device at @path. It does not open that. */
+/* Returns the enum dst_provisioning of the block device at @path, without opening the device. */
 uint32_t dsti_provisioning(const char *path)
 {
 	dev_t dev = *path == '/' ? dev_of(path) : 0;

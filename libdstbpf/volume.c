@@ -22,7 +22,7 @@ struct dst_volume_spec {
 	struct dst_handle *handle;
 	char name[DST_VOLUME_NAME_MAX + 1];
 	char policy[DST_POLICY_NAME_MAX + 1];	/* empty for dst_volume__assemble() */
-	struct dst_volume_opts opts;	/* its pointers lead to the next two */
+	struct dst_volume_opts opts;	/* its pointers point to @uuid and @key */
 	uint8_t uuid[16];
 	char key[DST_KEY_NAME_MAX + 1];
 	struct dsti_params params;

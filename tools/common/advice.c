@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The module says what is wrong, and knows no program. If there is a next step, it names that with
- * an enum dst_advice. This file puts the step into words.
+ * The messages of the module say what is wrong, but name no command or option. If there is a next
+ * step, the module adds an enum dst_advice. This file has the text for each.
  */
 #include <stdio.h>
 #include <string.h>

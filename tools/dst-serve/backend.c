@@ -97,7 +97,7 @@ u32 store_execute(struct store *store, const struct dstb_wire_msg *msg, void *da
 	if (!err)
 		err = msg->op == DST_WIRE_WRITE_ZEROES ? write_zeroes(store, msg, thread) :
 							 execute(store, msg, data, thread);
-	/* The error of a sync is never one of a missing feature: the data is not durable. */
+	/* After a failed sync, never reply ENOTSUPP: the initiator must see an I/O error. */
 	if (store->lost)
 		err = is_no_space(store->lost) ? ENOSPC : EIO;
 	return status_of(err);

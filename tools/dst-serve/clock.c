@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The time and the random numbers of the rules. The fuzzer has its own.
+ * The clock and the random numbers for the code from kmod/. The fuzzer replaces this file.
  */
 #include <stdlib.h>
 #include <time.h>
@@ -8,7 +8,7 @@
 
 #include "lib/user_kernel.h"
 
-/* This clock stands while the machine sleeps, so a silence never seems longer than it was. */
+/* This clock stops while the machine sleeps, so that time does not count as a writer's silence. */
 unsigned long dstb_user_clock(void)
 {
 	struct timespec now;
@@ -17,7 +17,7 @@ unsigned long dstb_user_clock(void)
 	return (unsigned long)now.tv_sec * 1000 + (unsigned long)now.tv_nsec / 1000000;
 }
 
-/* An instance that repeats would hide lost writes. So there is no fallback. */
+/* No fallback: if an export's instance id repeated, initiators would not notice lost writes. */
 u64 get_random_u64(void)
 {
 	u64 value;

@@ -45,7 +45,7 @@ static void run(struct job *job, u32 thread)
 	bool checksums = dstb_wire_has_data_digest(&sess->grant.limits);
 	const struct dstb_wire_msg *msg = &cmd->msg;
 
-	/* Nobody would get this data, and the session can't end before its commands. */
+	/* Skip a read for a closed connection. It would only delay the end of the session. */
 	if (cmd->conn->closed && reply_bytes(msg))
 		return;
 	if (checksums && msg->op == DST_WIRE_WRITE &&
@@ -179,7 +179,10 @@ static void give_to_threads(struct command *cmd)
 	workers_add(sess->export->workers, group, &cmd->job);
 }
 
-/* Starts the ordered commands whose turn has come. After a break, they are dropped instead. */
+/*
+ * Starts the ordered commands whose turn has come. Cancels them instead if an earlier one has
+ * failed, or if the connection has closed without a BYE.
+ */
 static void take_turns(struct conn *conn)
 {
 	struct command *cmd;
@@ -261,7 +264,7 @@ void commands_free(struct conn *conn)
 	set_window(conn, 0);
 }
 
-/* Gives the memory of streams that have ended back to the kernel. */
+/* Returns free memory to the kernel, once no connection uses the shared budget any more. */
 void commands_trim(void)
 {
 	if (!has_grown || charged)

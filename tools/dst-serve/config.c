@@ -182,7 +182,7 @@ bool config_parse(struct config *config, json_t *json, char *error)
 			return false;
 		has_keys |= dstb_access_names(&config->specs[i].config.access, "key:");
 	}
-	/* The default folder is root's, and must not stop a user who needs no key. */
+	/* Only root can read the default folder. So read no keys unless an export needs one. */
 	if (!has_keys)
 		files->keys = NULL;
 	return true;

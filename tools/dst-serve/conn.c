@@ -144,8 +144,8 @@ static bool has_ended(struct conn *conn)
 }
 
 /*
- * Frees the connections that have ended, so that no session request waits for them. Then decides
- * the rest.
+ * Frees the connections that have ended, so that no session request waits for them. Then lets each
+ * other connection take its next step.
  */
 void conns_step(void)
 {

@@ -3,7 +3,7 @@
  * The life of an export. The operator sets its goal, and the export takes steps towards it.
  *
  * A store that may have lost writes is never used again. The export ends all sessions, closes the
- * store, and starts anew with another instance. So each initiator learns of the loss.
+ * store, and opens it with a new instance id, from which each initiator learns of the loss.
  */
 #include <stdlib.h>
 
@@ -162,7 +162,10 @@ static void end_opening(struct export *exp)
 	}
 	exp->instance = dstb_target_random_id();
 	exp->arb.limits = exp->store.limits;
-	/* Only now is the store safe from an earlier process, which may have heard a writer. */
+	/*
+	 * The silence begins only now: until this open, an earlier process may have served a
+	 * writer.
+	 */
 	dstb_silence_begin(&exp->arb.silence, jiffies, false);
 	say("export %s: %s, %ju bytes, on %s%s", exp->spec.config.name, exp->spec.store.path,
 	    (uintmax_t)exp->arb.limits.size << 9, exp->spec.listen[0],

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Files, through the page cache, and block devices, past it. The cache of a device would take
+ * Files use the page cache, and block devices O_DIRECT. On a device, the page cache would accept
  * writes that a thin disk has no room for, and hide bad sectors.
  *
  * If the kernel can't write a cached page, it drops the new data. It reports that once for each
  * open file, to the next sync. If two threads shared an open file, one of them could get the error,
- * and the other one could acknowledge a flush. So each thread has its own.
+ * and the other one could acknowledge a flush. So each thread opens the file itself.
  */
 #include <fcntl.h>
 #include <libgen.h>
@@ -62,7 +62,7 @@ static int open_locked(const struct store *store)
 	return -1;
 }
 
-/* A flush does not cover the name of a file. It may be new, whoever has made it. */
+/* Makes the file's directory entry durable. A flush does not, and the file may be new. */
 static int sync_folder(const char *path)
 {
 	char copy[sizeof(((struct store_config *)NULL)->path)];
@@ -77,7 +77,7 @@ static int sync_folder(const char *path)
 	return err;
 }
 
-/* There check_cache() sees no error, because the pages belong to the file below. */
+/* On overlayfs, check_cache() sees no error, because the pages belong to the file below. */
 static void warn_of_overlay(int fd, const char *path)
 {
 	struct statfs fs;
@@ -87,7 +87,7 @@ static void warn_of_overlay(int fd, const char *path)
 		    "In a container, put it into a volume");
 }
 
-/* Each user who can read the file could hold its lock at the next start. */
+/* Any user who can read the file could take its lock, and so block the next start. */
 static void close_to_others(int fd, const struct stat *st, const char *path)
 {
 	if (st->st_mode & 0007 && !fchmod(fd, st->st_mode & 07770))
@@ -307,7 +307,7 @@ static int transfer(int fd, const struct dstb_wire_msg *msg, void *data, int fla
 	return 0;
 }
 
-/* A block device allows these only to the open file that has O_EXCL. */
+/* Discards or zeroes a range. A block device allows that only on fds[0], which has O_EXCL. */
 static int change_range(const struct store *store, const struct dstb_wire_msg *msg)
 {
 	u64 range[] = { msg->sector << 9, command_bytes(msg) };
@@ -323,7 +323,10 @@ static int change_range(const struct store *store, const struct dstb_wire_msg *m
 	return err;
 }
 
-/* The error of a sync may be about any earlier write, and the next sync would succeed. */
+/*
+ * A failed sync may have dropped any earlier write, and the next one would succeed. So the store
+ * counts as lost.
+ */
 static int sync_all(struct store *store, int fd)
 {
 	int err = fdatasync(fd) ? errno : 0;
@@ -342,7 +345,10 @@ static int write_durably(struct store *store, int fd, const struct dstb_wire_msg
 		return transfer(fd, msg, data, 0) ?: sync_all(store, fd);
 	/* Unlike fdatasync(), RWF_DSYNC does not wait for the other dirty pages. */
 	err = transfer(fd, msg, data, RWF_DSYNC);
-	/* Without space, nothing is lost, unless the error is that of the sync. */
+	/*
+	 * ENOSPC from the write itself loses nothing. A sync of the spare descriptor tells whether
+	 * the error came from writeback instead.
+	 */
 	if (err && (!is_no_space(err) || fdatasync(store->witness)))
 		store->lost = err;
 	return err;
@@ -359,7 +365,7 @@ int file_execute(struct store *store, const struct dstb_wire_msg *msg, void *dat
 	case DST_WIRE_WRITE:
 		err = command_syncs(msg) ? write_durably(store, fd, msg, data) :
 					   transfer(fd, msg, data, 0);
-		/* A disk that was pulled has no sectors. A write beyond its end gets ENOSPC. */
+		/* A disk that was removed has size 0, so writes get ENOSPC. Report EIO. */
 		return err && store->is_block && msg->sector >= file_sectors(store) ? EIO : err;
 	case DST_WIRE_FLUSH:
 		return sync_all(store, fd);

@@ -10,7 +10,7 @@
 #define HEADER_BYTES	((u32)sizeof(struct dst_wire_hdr))
 #define LOGIN_BYTES	512	/* of the buffer, for a peer that has no session */
 #define MAX_READS	16	/* for one connection, before the others get a turn */
-#define MAX_PONGS	4096	/* an initiator must wait for each reply anyway */
+#define MAX_PONGS	4096	/* unsent replies. An initiator must wait for each one */
 
 static bool is_open(const struct conn *conn)
 {

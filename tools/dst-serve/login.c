@@ -53,7 +53,7 @@ static void answer(struct conn *conn, u32 status)
 
 /* ---- TLS ---- */
 
-/* The login still counts as a handshake for some time. So a peer can't try again and again. */
+/* The failed login keeps its place among the handshakes for a while, which limits retries. */
 static void fail_tls(struct conn *conn, const char *why)
 {
 	dstb_port_deny(&conn->listener->port, NULL, &conn->login.peer, why);
@@ -119,7 +119,10 @@ static void handshake_done(struct job *job)
 	enter(conn, DSTB_TCONN_HELLO);
 }
 
-/* The socket is ready. A peer without credentials chooses the cost, so a thread does the work. */
+/*
+ * The socket is ready. A thread runs the TLS handshake, because a peer that is not authenticated
+ * yet can make it expensive.
+ */
 void login_continue_tls(struct conn *conn)
 {
 	static struct workers *threads;

@@ -34,7 +34,7 @@ static struct config config;
 static struct watch signals;
 static enum { STARTING, RUNNING, STOPPING } phase;
 static int exit_status;
-static u64 failed_before;	/* last flushes, before the end has begun */
+static u64 failed_before;	/* exports_failed_last_flushes() when stop() began */
 
 /* The options of the command line replace those in the file. */
 static json_t *read_settings(char *error)
@@ -188,9 +188,9 @@ static void settle(void)
 	conns_send();
 	while (loop_take_change()) {
 		start_exports();
-		/* An old address may be in the way of a new one. */
+		/* Close unused listeners first: their address may conflict with a new one. */
 		listeners_step();
-		/* A store that has failed must not begin another session. */
+		/* Exports come before connections, so that a failed store gets no new session. */
 		exports_step();
 		conns_step();
 		control_step();

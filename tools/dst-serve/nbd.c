@@ -72,7 +72,7 @@ bool server_open(struct store *store, char *error)
 	lim->block_size = (u32)max_t(int64_t, least, 512);
 	lim->size = (u64)max_t(int64_t, nbd_get_size(store->nbd), 0) / lim->block_size *
 		    (lim->block_size >> 9);
-	/* A block device refuses these to the server, because dst-serve has it with O_EXCL. */
+	/* The server can't discard or zero a block device, because dst-serve has it with O_EXCL. */
 	if (!store->is_block && nbd_can_trim(store->nbd) == 1)
 		lim->max_discard = DSTB_TARGET_RANGE;
 	store->emulates_zeroes = store->is_block || nbd_can_zero(store->nbd) != 1;
@@ -101,7 +101,10 @@ static int send_command(struct nbd_handle *nbd, const struct dstb_wire_msg *msg,
 	}
 }
 
-/* Returns true if a write that was to be durable has failed before its sync, for lack of space. */
+/*
+ * A durable write has failed for lack of space. This repeats it without FUA, and returns true if it
+ * fails the same way. Then the write was refused, and not its sync, so no earlier write is lost.
+ */
 static bool was_refused(struct nbd_handle *nbd, const struct dstb_wire_msg *msg, void *data)
 {
 	return msg->op == DST_WIRE_WRITE &&

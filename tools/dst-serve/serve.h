@@ -2,8 +2,8 @@
 /*
  * dst-serve: a target in user space. These are its objects. kmod/arbiter/ has its rules.
  *
- * The main thread owns all of them, and all sockets. So it answers no PING of a writer after it has
- * admitted another one. It never waits for a disk: the threads of workers.c do.
+ * The main thread owns all objects and sockets. So once a new writer is admitted, no PING renews
+ * the old writer's lease. The main thread never waits for a disk: the threads of workers.c do.
  *
  * The files are listed from the lowest to the highest. Each calls only those before it.
  */
@@ -44,8 +44,8 @@ enum step {
 	STEP_SERVING,
 	STEP_SUSPENDING,	/* the initiators were asked to leave */
 	STEP_DRAINING,	/* their sessions were ended, but commands may still run */
-	STEP_FLUSHING,	/* then RESTING again */
-	STEP_CLOSING,	/* then CLOSED again */
+	STEP_FLUSHING,	/* then STEP_RESTING again */
+	STEP_CLOSING,	/* then STEP_CLOSED again */
 };
 
 /* A read of the first bytes of an export, for dstctl. */
@@ -118,7 +118,7 @@ struct command {
 	struct dstb_wire_msg msg;
 	u8 *data;
 	u32 status;			/* the thread's result: enum dst_wire_status */
-	u32 crc;			/* likewise, of the payload of the reply */
+	u32 crc;			/* the thread's checksum of the payload of the reply */
 	struct message reply;
 };
 
@@ -145,7 +145,7 @@ struct conn {
 	struct list_head sibling;	/* in session->conns */
 	struct list_head unsent;	/* in the list of those with new output, or empty */
 	struct watch watch;		/* closed when the connection has failed */
-	atomic_bool closed;		/* the same, for the threads */
+	atomic_bool closed;		/* @watch is closed; the threads may read this */
 	struct dstb_login login;
 	struct listener *listener;	/* NULL once it has a session */
 	struct session *session;	/* NULL until then */
@@ -166,7 +166,7 @@ struct conn {
 	u32 pongs;			/* PINGs whose reply is not sent yet */
 	struct command *commands;
 	u32 window;			/* bytes that the commands take of the window */
-	u32 running;			/* jobs of it that the threads have, or in @ordered */
+	u32 running;			/* its jobs in the threads or in @ordered */
 	struct list_head ordered;	/* jobs of the commands that wait for their turn */
 	struct dstb_order order;
 	struct input input;		/* last, because it is not cleared */

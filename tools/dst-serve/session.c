@@ -8,7 +8,10 @@
 
 #include "serve.h"
 
-/* Returns true if a line about this session may go to the log. Readers can't silence a writer. */
+/*
+ * Returns true if a line about this session may go to the log. Readers have their own rate limit,
+ * so that they can't suppress the lines about a writer.
+ */
 bool session_may_log(const struct session *sess)
 {
 	return rate_allows(&sess->export->logs[sess->grant.right == DST_RIGHT_READ], 60, 60 * HZ);

@@ -87,7 +87,7 @@ static void report(struct batch *batch)
 		eventfd_write(wakeup.fd, 1);
 }
 
-/* The bell is edge-triggered, so nobody has to read its counter. */
+/* The eventfd is edge-triggered, so nobody has to read its counter. */
 static void wakeup_ready(struct watch *watch, u32 events)
 {
 	struct list_head jobs = { &jobs, &jobs };
@@ -182,8 +182,8 @@ static void *work(void *arg)
 }
 
 /*
- * Each thread group gets its first thread at once, so that a job can always run. Returns NULL if
- * not.
+ * Each thread group gets its first thread at once, so that a job can always run. Returns NULL
+ * without memory or threads.
  */
 struct workers *workers_new(void)
 {

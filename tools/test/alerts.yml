@@ -14,7 +14,7 @@ tests:
         exp_samples: [{labels: '{alertname="DstVolumeDown"}', value: 1}]
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6m
-  - name: a resync that is put off needs a person only if it is paused
+  - name: a postponed resync needs a person only if it is paused
     interval: 1m
     input_series:
       - {series: 'dst_node_state{volume="v",node="1",state="outdated"}', values: 1x40}

@@ -102,8 +102,8 @@ const char *dst_handle__error(const struct dst_handle *handle);
  * dst_handle__warning() - get what the kernel has said about a call that succeeded
  * @handle:	the handle
  *
- * dst_volume__assemble() has a warning if it has used a copy that is not in sync. It and
- * dst_volume__attach() have one if they can't load the policy.
+ * dst_volume__assemble() warns if it has used a copy that is not in sync. Both
+ * dst_volume__assemble() and dst_volume__attach() warn if they can't load the policy.
  *
  * Return: a sentence without a full stop, or an empty string. It is valid until the next call.
  */
@@ -361,8 +361,8 @@ struct dst_node_opts {
 	bool may_be_absent;	/* for dst_volume__assemble(): if this absolute path does not exist
 				 * yet, the node is used when it appears
 				 */
-	bool trusted;		/* for dst_volume__attach(): it is known to have been a copy, so its
-				 * word on where the other nodes are needs no second one
+	bool trusted;		/* for dst_volume__attach(): the node is known to have been a copy,
+				 * so no second node must confirm the addresses that it names
 				 */
 	bool reserved[sizeof(size_t) - 3];
 };
@@ -416,7 +416,7 @@ struct dst_recovery_cost {
 	uint8_t absent[32];	/* bit n % 8 of byte n / 8: node n has data, and is absent */
 	bool abandons;		/* these nodes are given up for good */
 	bool no_quorum;		/* the nodes that stay are too few to rule out another writer */
-	bool torn;		/* with parity: stripes of the last writes may lose blocks, too */
+	bool torn;		/* with parity: rows of the last writes may lose blocks, too */
 	bool reserved[sizeof(size_t) - 3];
 };
 
@@ -551,7 +551,7 @@ struct dst_quiesce_point {
 };
 
 /**
- * dst_volume__quiesce() - hold the writes, so that snapshots of the nodes are one instant
+ * dst_volume__quiesce() - hold writes, so that snapshots of the nodes show one point in time
  * @handle:	the handle
  * @name:	the volume
  * @ms:		it ends by itself after 1000 to 60000 milliseconds; 0 for 10000
@@ -572,8 +572,8 @@ int dst_volume__quiesce(struct dst_handle *handle, const char *name, uint32_t ms
  * @generation:	from dst_volume__quiesce(); 0 ends any quiesce
  * @point:	gets its generation and time; may be NULL
  *
- * Return: 0 if it has lasted until now. Otherwise a negative errno: -ESTALE if it has ended before,
- * -EINPROGRESS if writes still wait, because the nodes have not stored its end.
+ * Return: 0 if the quiesce has lasted until now. Otherwise a negative errno: -ESTALE if it has
+ * ended before, -EINPROGRESS if writes still wait, because the nodes have not stored its end.
  */
 int dst_volume__resume(struct dst_handle *handle, const char *name, uint64_t generation,
 		       struct dst_quiesce_point *point);
@@ -617,7 +617,7 @@ struct dst_plan {
 	size_t sz;
 	uint64_t to_copy;	/* bytes that DST writes to other nodes, in the background */
 	uint64_t size;		/* of the volume, in bytes; 0 if the change does not tell */
-	uint64_t copies;	/* that the policy wants then; likewise */
+	uint64_t copies;	/* that the policy wants then; 0 if the change does not tell */
 };
 
 /** struct dst_volume_resize_opts - options of dst_volume__resize() */
@@ -627,7 +627,7 @@ struct dst_volume_resize_opts {
 	struct dst_plan *plan;	/* gets the result; or NULL */
 	bool dry_run;		/* only check the change, and fill in the plan */
 	bool shrink;		/* allow a smaller size: the data beyond it is lost */
-	bool fit_disks;		/* the caller fits each disk to the size, also one that is away */
+	bool fit_disks;		/* the caller resizes each disk to fit, also one that is away */
 	bool reserved[5];
 };
 
@@ -693,7 +693,7 @@ struct dst_volume_settings {
 	bool accept_data_loss;		/* also if the data gets fewer copies */
 	uint8_t paused;			/* enum dst_switch: resyncs, moves and scrubs wait */
 	uint8_t no_wait;		/* enum dst_switch; see struct dst_volume_opts */
-	uint8_t data_digest;		/* likewise */
+	uint8_t data_digest;		/* enum dst_switch; see struct dst_volume_opts */
 	bool has_dirty_limit;		/* use dirty_limit */
 	uint8_t scan_contents;		/* enum dst_switch; see struct dst_volume_opts */
 	bool has_rollback;		/* use rollback */
@@ -726,7 +726,7 @@ struct dst_volume_scrub_opts {
 	uint8_t source;	/* its number */
 	bool has_wrong;	/* with repair and parity: one node is wrong, and the others are right */
 	uint8_t wrong;	/* its number */
-	bool accept;	/* end the warning about data that was copied in doubt */
+	bool accept;	/* end the warning about data that may be wrong */
 	bool reserved;
 };
 

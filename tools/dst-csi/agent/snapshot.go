@@ -127,7 +127,7 @@ func (a *Agent) takeSnapshot(ctx context.Context, s *api.DstSnapshot) error {
 func (a *Agent) awaitHolders(ctx context.Context, s *api.DstSnapshot, attempt api.Attempt) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, holdersWait+2*time.Second)
 	defer cancel()
-	// The last attempt may have become ready just now, and someone may rely on its instant.
+	// The last attempt may have become ready just now, and someone may rely on its point in time.
 	if err := api.PatchStatusOnce(ctx, a.client, s, api.Fields{"attempt": attempt}); err != nil {
 		return nil, err
 	}

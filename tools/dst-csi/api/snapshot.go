@@ -119,7 +119,7 @@ func (s *DstSnapshot) LacksRoomOn(machine string) bool {
 	return s.StateOn(machine) == PartFailed && s.Status.Parts[machine].NoRoom
 }
 
-// IsReady returns true if the snapshot has its instant. That never changes again.
+// IsReady returns true if the snapshot's point in time is fixed. That never changes again.
 func (s *DstSnapshot) IsReady() bool {
 	return s.MayBecomeReady() && !slices.ContainsFunc(s.takers(), func(m string) bool {
 		return s.StateOn(m) != PartReady && s.StateOn(m) != PartLost

@@ -68,7 +68,7 @@ func (s *server) checkTaken(ctx context.Context, snapshot *api.DstSnapshot) erro
 	return status.Errorf(codes.FailedPrecondition, "%s. Delete older snapshots, or add a disk there with 'dstctl pool add'", why)
 }
 
-// CreateSnapshot succeeds only when the instant is fixed: the user may then thaw a database.
+// CreateSnapshot succeeds only when the point in time is fixed: the user may then thaw a database.
 func (s *server) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotRequest) (*csi.CreateSnapshotResponse, error) {
 	if r.GetName() == "" || r.GetSourceVolumeId() == "" {
 		return nil, rpc.Missing("name, or no source volume ID")

@@ -69,7 +69,7 @@ func TestFileSystemIsChecked(t *testing.T) {
 	e.grow(s, 400*mib)
 	e.has(s, records)
 	s.leave(e)
-	// The guide's repair, around damage that only a person may mend.
+	// The guide's repair, around damage that only a person may repair.
 	byHand := func(command string) {
 		e.sh("on n1 dstctl volume assemble %s; sleep 20; device=$(device_of n1 %[1]s); %s; on n1 dstctl volume stop %[1]s", c.id, command)
 	}

@@ -126,7 +126,7 @@ bool take_node_options(const struct context *ctx, char *node, uint32_t *weight, 
 	return true;
 }
 
-/* Splits KEY=VALUE. A key that is too long is cut, but stays too long. */
+/* Splits KEY=VALUE. A long key is cut to one character too many, so the library refuses it. */
 bool parse_param(const struct context *ctx, const char *text,
 		 char name[static DST_PARAM_NAME_MAX + 2], uint64_t *value)
 {

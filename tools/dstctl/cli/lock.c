@@ -26,7 +26,7 @@ int lock_path(const char *path, bool wait)
 	return -1;
 }
 
-/* Likewise, for something in the pool or in /etc/dst. @name may come from another machine. */
+/* Like lock_path(), for a lock in LOCK_FOLDER. @name may come from another machine. */
 int lock_file(const char *name, bool wait)
 {
 	char path[PATH_MAX];

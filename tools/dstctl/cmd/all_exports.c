@@ -112,7 +112,7 @@ static bool reaches(const struct dst_addr *node, const struct dst_addr *listen)
 	       is_own_address(to, len);
 }
 
-/* dst-serve gives no host names. Whoever pretends to be one must not make root look names up. */
+/* dst-serve reports only numeric addresses. An impostor must not make root do DNS lookups. */
 static bool is_numeric(const char *uri)
 {
 	char host[INET6_ADDRSTRLEN] = "";
@@ -160,8 +160,9 @@ bool is_served_here(const struct context *ctx, const char *where)
 }
 
 /*
- * To free memory, the kernel writes dirty pages of the volume. dst-serve needs memory for that, so
- * both can wait for ever. Refuses such a node for data. Returns an exit status.
+ * Refuses a dst-serve on this machine as a data node. To free memory, the kernel writes dirty pages
+ * of the volume, but dst-serve needs memory to serve those writes: a deadlock. Returns an exit
+ * status.
  */
 int check_not_served_here(const struct context *ctx, const char *where)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Applies notes (pool/notes.c) to the pools that can be reached. Only a note deletes something: it
- * is never a reason that other machines lack a copy or a snapshot.
+ * Applies notes (pool/notes.c) to the pools that can be reached. A copy or snapshot is deleted only
+ * if a note says so, never just because other machines lack it.
  */
 #include <string.h>
 #include <sys/param.h>
@@ -45,7 +45,7 @@ static bool is_due(const struct work *w, const struct machine *machine)
 	       json_object_get(machine->view, "pool");
 }
 
-/* From here on, a function that takes steps returns true if it has done its work. */
+/* From here on, a function that runs commands on machines returns true on success. */
 static bool run(const struct work *w, struct machine *machine, json_t *command)
 {
 	return !machine_run(w->cluster, machine, command);
@@ -72,7 +72,7 @@ static bool remove_lv(const struct work *w, struct machine *machine, const json_
 
 /* ---- snapshots ---- */
 
-/* A repeated rollback takes its snapshot again with the same id, so the time counts, too. */
+/* Ignores a snapshot newer than the note: a repeated rollback reuses the same snapshot id. */
 static const json_t *snapshot_of(const json_t *note, const struct machine *machine)
 {
 	const json_t *snapshot = json_find(json_object_get(machine->view, "snapshots"), "name",
@@ -109,7 +109,10 @@ static bool has_unseen_writes(const json_t *superblock, const json_t *seen)
 			      !json_is(superblock, "timeline", json_text(seen, "timeline")));
 }
 
-/* If one copy must stay, the others stay, too: the volume needs their votes. */
+/*
+ * If any copy may have writes that the delete did not see, all copies stay, and are only tagged:
+ * the volume needs their votes to start.
+ */
 static bool delete_volume(struct work *w, struct machine *machine)
 {
 	const json_t *copy = machine_copy(machine, w->uuid);
@@ -146,8 +149,10 @@ static const json_t *current_superblock(const struct work *w)
 }
 
 /*
- * A machine that has the device goes on without its copy. Only the primary of a shared volume needs
- * the export, for its standbys. Without failover, no other machine starts the volume at boot.
+ * Prepares a machine for the removal of its former copy. Returns false if the copy must stay. A
+ * standby is stopped unless its device is open. The primary of a shared volume still needs the
+ * export, for its standbys. Without failover, the primary saves the volume in its configuration,
+ * because no other machine starts it at boot.
  */
 static bool release_copy(const struct work *w, struct machine *machine)
 {
@@ -199,7 +204,7 @@ static bool has_later_name(const struct work *w, const struct machine *machine)
 	return last_serial(machine, VOLUME_SERIAL) > json_number(w->note, "serial");
 }
 
-/* The module renames only a volume without failover while it runs. */
+/* The module can't rename a running volume that has failover. */
 static bool must_restart(const struct work *w, const struct machine *machine)
 {
 	const json_t *volume = machine_volume(machine, w->uuid);
@@ -208,7 +213,7 @@ static bool must_restart(const struct work *w, const struct machine *machine)
 	       !json_is(volume, "name", json_text(w->note, "volume"));
 }
 
-/* Otherwise a standby would take over under the old name. */
+/* Stops the standbys before a rename, or one would take over under the old name. */
 static bool stop_standbys(struct work *w)
 {
 	struct machine *m;
@@ -228,7 +233,7 @@ static bool rename_volume(struct work *w, struct machine *machine)
 
 	if (has_later_name(w, machine))
 		return true;
-	/* A boot that is under way may have read the old name, and would start the volume so. */
+	/* A ready copy without an export: the machine is booting, and may use the old name. */
 	if (json_is(copy, "state", "ready") && !json_object_get(copy, "export"))
 		return false;
 	if ((restarts && !stop_volume(w, machine)) ||
@@ -249,7 +254,10 @@ static const char *address_of(const struct machine *machine, const json_t *copy)
 			    json_text(copy, "key"));
 }
 
-/* Another primary may reach the copy at an address of its own choice, for example through NAT. */
+/*
+ * Returns true if the superblock has an old address of the pool. A remote primary that is connected
+ * may use another address on purpose, for example through NAT.
+ */
 static bool has_moved(const struct work *w, const struct machine *machine)
 {
 	const json_t *copy = machine_copy(machine, w->uuid);
@@ -340,7 +348,10 @@ static bool update_standby(struct work *w, struct machine *machine)
 	return false;
 }
 
-/* A copy that is too small has no vote. So it must grow even if there is no primary. */
+/*
+ * Returns the size that the copy should have. A copy that is too small has no vote, so without a
+ * primary this takes the size from the superblocks.
+ */
 static uint64_t due_size(const struct work *w, const struct machine *machine)
 {
 	const char *id = json_text(superblock_of(machine_copy(machine, w->uuid)), "node");
@@ -433,7 +444,7 @@ static bool apply_on(struct work *w, struct machine *machine)
  * @cluster:	has locked the volume, and has current views of it. They are out of date afterwards
  * @note:	loses the pools that are done, and is stored
  *
- * Return: false if one of these pools is still pending. A step that has failed has said why.
+ * Return: false if one of these pools is still pending. A failed step has printed its error.
  */
 bool note_apply(struct cluster *cluster, json_t *note)
 {
@@ -489,7 +500,7 @@ static bool concerns(struct cluster *cluster, const json_t *note, const char *vo
 	return json_is(note, "volume", volume) || json_is(note, "former_name", volume);
 }
 
-/* A deleted snapshot stays while it is in use, or while its pool takes no changes. */
+/* Drops a deleted snapshot from the views. Its LV may still exist: in use, or in a stuck pool. */
 static void hide_deleted(struct cluster *cluster, const json_t *note)
 {
 	const json_t *deleted, *snapshot;
@@ -557,7 +568,7 @@ void warn_of_pending(struct cluster *cluster, const json_t *note)
 		     note_text(note), json_text(note, "volume"));
 }
 
-/* Makes a rename later than each one that the views show in @tag, whatever the clocks say. */
+/* Raises the serial of a rename note above each @tag in the views, in case clocks are wrong. */
 void note_supersede(struct cluster *cluster, json_t *note, const char *tag)
 {
 	const struct machine *m;

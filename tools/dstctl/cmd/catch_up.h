@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The kinds of notes, and the work that they stand for. Each int is an exit status.
+ * A note (pool/notes.c) records work that some pools still have to do. These are the kinds of
+ * notes, with their JSON members. Each int is an exit status.
  */
 #ifndef DSTCTL_CATCH_UP_H
 #define DSTCTL_CATCH_UP_H
@@ -8,11 +9,11 @@
 #include "pool/cluster.h"
 
 #define NOTE_DELETE_SNAPSHOT	"delete-snapshot" /* "snapshot": its name in the pools; "time" */
-#define NOTE_RENAME_SNAPSHOT	"rename-snapshot" /* likewise, and the user's new "name" */
+#define NOTE_RENAME_SNAPSHOT	"rename-snapshot" /* "snapshot", "time", and the new "name" */
 #define NOTE_DELETE_VOLUME	"delete-volume"	/* the last "term" and "timeline", if known */
 #define NOTE_RENAME_VOLUME	"rename-volume"	/* "volume" is the new name; "former_name" */
-#define NOTE_DEPARTURE		"departure"	/* remove the copy as soon as it is not a node */
-#define NOTE_UPDATE		"update"	/* another size or address, or a standby */
+#define NOTE_DEPARTURE		"departure"	/* remove the copy once it is no longer a node */
+#define NOTE_UPDATE		"update"	/* apply a new size, address or standby role */
 
 /* These tags have the serial of the last rename, so that an older note changes nothing. */
 #define SNAPSHOT_SERIAL		"snapshot_renamed"

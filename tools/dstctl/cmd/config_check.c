@@ -3,7 +3,8 @@
  * Checks the keys and types of the configuration. A key that is unknown or has a wrong type may be
  * a restriction, such as "readonly". So its object must not start.
  *
- * A later release saves a new key only if it is not the default. So this one can read its files.
+ * A later release saves a new key only if its value is not the default, so that this release can
+ * still read the file.
  */
 #include <string.h>
 
@@ -77,7 +78,7 @@ static const char *check_keys(const json_t *object, const struct key *keys)
 	return NULL;
 }
 
-/* With such an error, nothing of the file can start. */
+/* Checks the version, the arrays and the names. If this fails, nothing in the file can start. */
 const char *config_check_frame(const json_t *all)
 {
 	const json_t *array, *json;

@@ -262,7 +262,7 @@ static bool advance(struct plan *plan)
 	struct item *item;
 	int timeout_ms;
 
-	/* Exports come first: the inventory must not take their disks for unused nodes. */
+	/* Exports start first, or the inventory would mistake their disks for unused nodes. */
 	while (begin_ready(plan))
 		;
 	/*
@@ -378,8 +378,9 @@ static int report_failures(const struct plan *plan)
 }
 
 /*
- * The volumes do not wait for ssh, so the machine catches up after their start. If that has changed
- * something, this returns -EAGAIN without a report: a volume that has failed may be deleted now.
+ * Volumes must not wait for ssh, so pending notes are applied after they have started. If a note
+ * had work to do, this returns -EAGAIN without a report: a volume that has failed to start may be
+ * deleted now.
  */
 static int restore(struct context *ctx, bool catches_up)
 {

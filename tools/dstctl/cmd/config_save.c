@@ -260,7 +260,7 @@ static void keep_places(const json_t *all, const json_t *before)
 	}
 }
 
-/* A volume may have another name now. */
+/* Also matches by uuid, because a volume may have been renamed. */
 static bool has(const json_t *array, const json_t *former)
 {
 	const char *uuid = json_text(former, "uuid");

@@ -291,7 +291,7 @@ static int needs_person(const struct context *ctx, struct saved *item, const cha
 	return -1;
 }
 
-/* Another try does not help if the nodes are dead. */
+/* Adds advice to the error, because a retry does not help if the nodes are dead. */
 static int lacks_nodes(const struct context *ctx, struct saved *item)
 {
 	free(item->why);
@@ -430,7 +430,7 @@ bool disks_are_in_place(const struct saved *item, const struct inventory *invent
 	return true;
 }
 
-/* Some errors are printed, and then @item has no reason. */
+/* Some errors are printed at once. Then @item->why is not set. */
 int start_volume(const struct context *ctx, struct saved *item, const struct inventory *inventory)
 {
 	uint8_t uuid[16] = { 0 };

@@ -18,7 +18,7 @@ static enum copy_state state_of(const struct dstb_record *record, uint32_t i)
 	return record->entries[i].flags & DST_DISK_NODE_SYNCING ? COPY_SYNCING : COPY_OUTDATED;
 }
 
-/* Returns true if some data has no copy in sync without this node. Without the map: if it may. */
+/* Returns true if this node has the only copy in sync of some data. Without a map: if it may. */
 static bool is_last_copy(const struct disk_start *disk_start)
 {
 	const struct dstb_super *super = &disk_start->super;
@@ -171,7 +171,7 @@ static int assess_departure(const json_t *export, bool force)
 	if (used && last)
 		warn("warning: export %s has %s of volume %s. Requests on %s %s", name, what,
 		     volume, primary_text(export, primary), "wait until the export is back");
-	/* The command that has suspended it has warned already. */
+	/* For a suspended export, "export suspend" has warned already. */
 	else if (last && !json_flag(export, "volume_clean") && !json_flag(export, "suspended"))
 		warn("warning: export %s has %s of volume %s. %s", name, what, volume,
 		     "No primary is connected, but one may be waiting for it");
@@ -184,7 +184,7 @@ int check_last_copy(const struct context *ctx, const char *name)
 	json_t *exports = exports_with_copies(ctx, name);
 	int status = 0;
 
-	/* Otherwise the command itself reports the error. */
+	/* If the export was not found, the caller reports the error. */
 	if (json_array_size(exports))
 		status = assess_departure(json_array_get(exports, 0), option(ctx, "force"));
 	json_decref(exports);

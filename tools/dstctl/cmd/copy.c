@@ -117,13 +117,13 @@ static int make_lv(const struct pool *pool, const char *name, uint64_t size, jso
 				   name);
 	if (!json_flag(copy, "active") && lvm(pool, WORDS("lvchange", "-ay", pool_lv(pool, name))))
 		return EXIT_REFUSED;
-	/* Another command may have left it. */
+	/* An unfinished copy may be left from another command, with other tags. */
 	if (json_is(copy, "state", "new") && set_tags(pool, copy, tags))
 		return EXIT_REFUSED;
 	return grow_lv(pool, copy, size);
 }
 
-/* The tag "origin" tells a repetition from another request. */
+/* The tag "origin" distinguishes a repeated command from a clone of another snapshot. */
 static int clone_lv(const struct context *ctx, const struct pool *pool, const char *name,
 		    json_t *tags)
 {
@@ -237,7 +237,10 @@ static int remove_snapshot(const struct context *ctx)
 	return !snapshot || snapshot_remove(&pool, snapshot) || done(ctx, "removed", ctx->args[0]);
 }
 
-/* The boot would wait for a deleted volume, and its services would start on the next one. */
+/*
+ * Removes a deleted volume from the configuration, or the next boot would wait for it. Also removes
+ * its services, or they would start on the next volume with this name.
+ */
 static int forget_volume(const struct context *ctx, const json_t *copy)
 {
 	const char *volume = json_text(copy, "volume");

@@ -48,7 +48,7 @@ int diff_here(const struct context *ctx, const char *old_name, const char *new_n
 	new = old || !old_name ? ready_snapshot(&pool, new_name) : NULL;
 	if (!new || snapshot_changes(&pool, old, new, &changes))
 		return EXIT_REFUSED;
-	/* The reader may be slow. */
+	/* Unlock before printing: the reader of the output may be slow. */
 	pool_unlock();
 	print_diff(ctx, new, !old, &changes);
 	free(changes.all);

@@ -34,7 +34,7 @@ static int check_lvs(const struct context *ctx, const json_t *lvs)
 	return 0;
 }
 
-/* @old is the name so far. */
+/* @old is the current name of the volume. */
 static int check_users(const struct context *ctx, const char *old)
 {
 	const json_t *other = json_array_get(kept(running_status(ctx, ctx->args[0])), 0);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl copy rollback: the steps of a rollback on the primary. Without --from, it changes the mark
- * of the volume, and stops or starts its services. With --from, it writes some ranges.
+ * dstctl copy rollback: the steps of a rollback on the primary. Without --from, it changes the
+ * rollback mark (show/rollback.h) of the volume, and stops or starts its services. With --from, it
+ * writes some ranges.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -19,7 +20,7 @@ static const json_t *status_of(const struct context *ctx, const char *name)
 	return json_array_get(kept(running_status(ctx, name)), 0);
 }
 
-/* Also makes this process the one that can open the device. */
+/* While the mark is set, only the process that has stored it last can open the device. */
 static int store_mark(const struct context *ctx, uint64_t mark)
 {
 	DST_OPTS(dst_volume_settings, settings, .has_rollback = true, .rollback = mark);
@@ -133,7 +134,7 @@ static int write_from(const char *path, const json_t *volume, struct update *upd
 	return update->target < 0;
 }
 
-/* Leaves the snapshot open only if it was. The pool is not locked during the writes. */
+/* Closes the snapshot afterwards, unless it was open. The pool is unlocked during the writes. */
 static int write_from_snapshot(const char *name, const json_t *volume, struct update *update)
 {
 	struct pool pool;

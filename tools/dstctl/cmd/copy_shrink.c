@@ -31,7 +31,10 @@ static int is_unused(void *arg)
 	       cut->size;
 }
 
-/* A thin LV keeps the chunks beyond its end. And old data in the tail may look like a signature. */
+/*
+ * A shrunk thin LV keeps the chunks beyond its new end allocated, so discard them first. Also
+ * discard the new tail, where old data could look like a signature.
+ */
 static int discard_end(const struct cut *cut, uint64_t old_size)
 {
 	uint64_t range[2] = { cut->size - TAIL_BYTES, old_size - cut->size + TAIL_BYTES };

@@ -3,8 +3,8 @@
  * Lets a mirror of local disks start at boot with half of them, but never with the older half.
  *
  * Half of the disks can't start without the other half, unless that is forced. So a disk whose last
- * record is a clean stop is current, unless a forced start has left it out. A note in NOTES lists
- * the disks of which this machine knows that none has. Each forced start removes it first.
+ * record is a clean stop is current, unless a forced start has left it out. A file in NOTES lists
+ * the disks that this machine knows were not left out. Each forced start removes the file first.
  *
  * After a crash, a disk can't tell whether the volume had gone on without it.
  */
@@ -45,7 +45,10 @@ static json_t *current_nodes(const json_t *volume, json_t *before)
 	return NULL;
 }
 
-/* Writes the note of a running volume, or of all. Without it, a start only needs a person. */
+/*
+ * Writes the note of a running volume, or of all. Errors are ignored: without the note, a start
+ * with half of the disks just needs the operator.
+ */
 void note_current_disks(const struct context *ctx, const char *name)
 {
 	json_t *volumes = running_status(ctx, name), *uuids, *before;

@@ -32,7 +32,7 @@ int export_add(struct context *ctx)
 
 	if (!option_number(ctx, "max-sessions", 1, 1024, &max_sessions))
 		return EXIT_USAGE;
-	/* Whoever makes it a node can't see the fstab of this machine. */
+	/* The machine that will overwrite the disk as a node can't check this machine's fstab. */
 	if (!option(ctx, "read-only") && is_block(ctx->args[1]) &&
 	    check_not_used_at_boot(ctx->args[1]))
 		return EXIT_REFUSED;
@@ -179,7 +179,7 @@ int export_show(struct context *ctx)
 	return status;
 }
 
-/* Returns true if sessions stay. One whose volume was just stopped is about to end. */
+/* Returns true if sessions remain after a second. That of a stopped volume takes a moment. */
 static bool stays_in_use(const struct context *ctx)
 {
 	const struct timespec pause = { .tv_nsec = 50 * 1000 * 1000 };

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * dstctl export probe: tells udev that other machines write to a disk. At boot, udev sees the disk
- * before its export runs and before its links exist. So it gives all future paths of the disk.
+ * before its export runs and before its links exist. So udev passes all future paths of the disk.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "cmd/config.h"
 
-/* An export with such a path needs udev to look into its disk. */
+/* Returns true for a link that udev can only make if it probes the contents of the disk. */
 static bool depends_on_contents(const char *path)
 {
 	return strstr(path, "/by-uuid/") || strstr(path, "/by-label/") ||

@@ -3,8 +3,9 @@
  * dstctl volume failback: brings a volume back from its second site, which is this machine. It
  * destroys the old copies at the first site, makes new ones, and moves the primary there.
  *
- * Only the old copies know how the volume was. So before they go, the copy here gets that in its
- * tag "failback", as COPIES:WITNESSES:FAILOVER:MIN_COPIES[:MACHINE+TAG+VALUE]...
+ * Only the old copies know the former layout and settings. So before they are destroyed, the copy
+ * here stores these in its tag "failback", as
+ * COPIES:WITNESSES:FAILOVER:MIN_COPIES[:MACHINE+TAG+VALUE]...
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -17,8 +18,8 @@
 /**
  * struct failback - a volume on its way back
  * @vol:	the volume. At first, its cluster has the views of the old one
- * @copy:	its copy here, from the beginning
- * @status:	its status here, likewise; or NULL
+ * @copy:	its copy here, as read when the command began
+ * @status:	its status here at that time, or NULL
  * @on:		the machines that get copies. The first one becomes the primary
  * @witnesses:	those that get witnesses
  * @failover:	in seconds, or 0 for no change
@@ -68,7 +69,7 @@ static json_t *first_site(const struct failback *f)
 
 /* ---- the plan ---- */
 
-/* Returns true for one more asynchronous copy of the first site. */
+/* Returns true if the machine has a copy at a third site: another asynchronous copy. */
 static bool is_elsewhere(const struct failback *f, const struct machine *machine)
 {
 	const json_t *export = json_object_get(any_copy(machine), "export");
@@ -111,7 +112,7 @@ static bool plan_as_before(struct failback *f)
 			json_array_insert_new(f->on, json_is(m->hello, "host", primary) ? 0 :
 					      json_array_size(f->on), json_string(m->name));
 	}
-	/* Without old copies, zone 0 may well be the first site itself. */
+	/* No old copy was found, and this machine is in zone 0: it may be at the first site. */
 	if (!latest && is_primary_status(f->status) &&
 	    !json_number(machine_node(cluster->all, f->status, true), "zone"))
 		return false;

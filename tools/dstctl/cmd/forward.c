@@ -20,7 +20,7 @@ bool needs_other_machine(const struct context *ctx)
 	       !is_primary_status(json_array_get(kept(running_status(ctx, ctx->args[0])), 0));
 }
 
-/* The command may wait for hours, so the name is not locked meanwhile. */
+/* The command may wait for hours, so the volume's lock is released first. */
 int forward_to_primary(struct context *ctx)
 {
 	json_t *command = WORDS(ctx->command->object, ctx->command->verb);

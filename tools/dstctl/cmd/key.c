@@ -26,7 +26,7 @@ static int load_key(const struct context *ctx, const char *name, json_t *loaded)
 	return 0;
 }
 
-/* Loads all files. Appends each key to the array @loaded, or NULL. Returns an exit status. */
+/* Loads all key files, and appends each key to @loaded unless NULL. Returns an exit status. */
 int load_keys(const struct context *ctx, json_t *loaded)
 {
 	struct dirent **entries = NULL;

@@ -75,7 +75,10 @@ int announce_address(struct pool *pool)
 	return 0;
 }
 
-/* The timer uses no ssh without a note, and asks only the pending machines until one is back. */
+/*
+ * Returns true if the timer has nothing to do. Without a note it uses no ssh. With notes it
+ * contacts only the pending machines, until one of them is back.
+ */
 static bool is_idle(struct cluster *cluster)
 {
 	const json_t *notes, *note;
@@ -95,7 +98,10 @@ static bool is_idle(struct cluster *cluster)
 	return true;
 }
 
-/* Another machine may have taken the address. */
+/*
+ * Returns true if ssh can't reach the machine, although its pool accepts connections. False if a
+ * reachable machine has taken over that address.
+ */
 static bool lacks_only_ssh(struct cluster *cluster, const struct machine *m)
 {
 	return m->away && accepts_connections(m->listen) &&
@@ -108,7 +114,10 @@ static int refuse_living(const struct machine *m)
 			   m->away);
 }
 
-/* The timer has no ssh agent. This is no failure, because another machine may do the work. */
+/*
+ * Logs the pending machines that run, but that ssh can't reach: the timer has no ssh agent. This is
+ * not a failure, because another machine may do the work.
+ */
 static int log_missing_ssh(struct cluster *cluster)
 {
 	const json_t *notes = cluster_notes(cluster), *note;
@@ -180,7 +189,7 @@ int machine_rename(struct context *ctx)
 	return 0;
 }
 
-/* Only hints and notes go. A volume that still has a node there goes on naming its address. */
+/* Removes only ssh hints and notes. A volume with a node there still has its address. */
 int machine_forget(struct context *ctx)
 {
 	json_t *changes = kept(json_object()), *hints, *hint, *notes, *note;

@@ -10,7 +10,7 @@
 
 /**
  * struct target - what an evacuation knows of a machine
- * @status:	its "machine list --local" from the beginning, or NULL
+ * @status:	its "machine list --local" when the command began, or NULL
  * @allowed:	it may get nodes
  * @tried:	it was offered the node of the current volume
  * @planned:	the bytes that a dry run has given it so far
@@ -68,7 +68,10 @@ static void progress(const struct evacuation *e, const char *text)
 
 /* ---- which volumes, and which machines ---- */
 
-/* DST does not know where a machine is. One with asynchronous copies may be far away. */
+/*
+ * Reads the status of all machines, and chooses those that may get nodes. Without --to, a machine
+ * with asynchronous copies gets none, because it may be at another site.
+ */
 static int inventory(struct evacuation *e, const char *name)
 {
 	const json_t *to = split(option(&e->ctx, "to"), ",");
@@ -190,7 +193,7 @@ static void report_primary(struct evacuation *e)
 	progress(e, textf("%s is the primary now", e->vol.primary->name));
 }
 
-/* Any standby may take over. One without the services would leave them stopped. */
+/* Refuses if a standby lacks the services: it may take over, and would leave them stopped. */
 static int check_services(struct evacuation *e)
 {
 	struct pooled *vol = &e->vol;
@@ -212,7 +215,7 @@ static int check_services(struct evacuation *e)
 	return 0;
 }
 
-/* Does nothing if the volume can't leave now. */
+/* Moves the primary off the machine. Does nothing if that is not possible now. */
 static int hand_over(struct evacuation *e)
 {
 	struct pooled *vol = &e->vol;
@@ -279,7 +282,7 @@ static int begin(struct evacuation *e, struct move *move)
 	if (!best_target(e))
 		return refuse("no known machine can take the node of volume %s. %s", vol->name,
 			      "With --to, name one that has a pool, and no node of this volume");
-	/* The present standbys have the services. If none takes over, the copy can still move. */
+	/* Hand over first: the old standbys have the services. If that fails, move anyway. */
 	if (hand_over(e) && reopen(vol))
 		return EXIT_REFUSED;
 	while (vol->primary && best_target(e)) {
@@ -324,7 +327,7 @@ static int move_node(struct evacuation *e)
 			   WORDS("copy", "set", vol->copy, "--tag=evacuates=-"));
 }
 
-/* Ends the role that the machine has without a node. */
+/* After its node has moved, ends the machine's role as primary or standby. */
 static int detach(struct evacuation *e)
 {
 	struct pooled *vol = &e->vol;

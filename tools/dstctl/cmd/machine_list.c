@@ -65,7 +65,7 @@ static void add_absence(json_t *entry, const struct machine *m)
 			    textf("'dstctl machine forget %s'", m->name));
 }
 
-/* A standby can't know that it would take over, and then mount and start nothing. */
+/* Reports a standby that lacks the services of another machine. Its own status can't see that. */
 static void check_services(struct cluster *cluster, json_t *volume)
 {
 	const struct machine *m;
@@ -121,7 +121,7 @@ static json_t *machine_json(struct cluster *cluster, const struct machine *m, co
 	return entry;
 }
 
-/* A volume is down until a machine says otherwise. */
+/* Finds or adds the entry of a volume. It is "down" until a primary reports its health. */
 static json_t *volume_entry(json_t *volumes, const char *name, const char *uuid)
 {
 	size_t i = 0;
@@ -158,7 +158,7 @@ static void add_volumes(json_t *volumes, const struct machine *m)
 	}
 }
 
-/* If no machine misses the primary, it runs on a machine that was not asked. */
+/* No primary was found. If no machine reports it missing, it runs on one that was not asked. */
 static void assess_unseen(struct cluster *cluster, json_t *volume)
 {
 	const struct machine *m;

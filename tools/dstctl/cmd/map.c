@@ -34,7 +34,7 @@ static bool extend_range(json_t *range, const struct dst_map_info *info, uint64_
 	return true;
 }
 
-/* An extent of a stripe has "count" runs, one every "stride" sectors. */
+/* An extent of a striped volume has "count" runs, one every "stride" sectors. */
 static int add_runs(const struct dst_map_info *info, json_t *volume)
 {
 	uint64_t columns = json_number(volume, "columns");

@@ -272,7 +272,7 @@ static void print_volume_info(FILE *out, const json_t *volumes)
 	}
 }
 
-/* Each dst-serve chooses its own names. Prometheus refuses a file with a series twice. */
+/* Two dst-serve processes may use the same export name. Prometheus refuses duplicate series. */
 static void drop_repeated_names(json_t *exports)
 {
 	size_t i = json_array_size(exports);
@@ -303,7 +303,7 @@ static void print_export_info(FILE *out, const json_t *exports)
 	}
 }
 
-/* After an error it prints only that it has failed, so that no old value counts as current. */
+/* After an error, prints no metrics of objects, so that no old value counts as current. */
 static int print_metrics(const struct context *ctx, FILE *out)
 {
 	json_t *volumes = full_status(ctx, NULL), *nodes = json_array();
@@ -345,7 +345,7 @@ static int print_metrics(const struct context *ctx, FILE *out)
 	return status;
 }
 
-/* The node exporter may read at any time, so the file is replaced at once. */
+/* The node exporter may read at any time, so the file is replaced atomically. */
 static int write_metrics(const struct context *ctx, const char *path)
 {
 	char new[PATH_MAX + 8];

@@ -13,7 +13,7 @@
 /* The hook of the kernel's package leaves a file here for each kernel that it installs. */
 #define NEW_KERNELS	"/run/dst/new-kernels"
 
-/* A request would load the module. A command that only watches must not undo an rmmod. */
+/* A netlink request would load the module, and a read-only command must not undo an rmmod. */
 bool module_is_loaded(void)
 {
 	return path_exists("/sys/module/dstblk");

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl monitor: runs a command when a volume or the pool needs a person.
+ * dstctl monitor: runs a command when a volume or the pool needs the operator.
  *
  * It looks at states, not at events: an event only makes it look sooner. So it also reports what
- * happened before it started, and a lost event loses no alert. An alert is one cause to call a
- * person, such as a failed node. A report tells all alerts that the volume has at that time.
+ * happened before it started, and a lost event loses no alert. An alert is one reason to call the
+ * operator, such as a failed node. A report includes all alerts that the volume has at that time.
  */
 #include <poll.h>
 #include <signal.h>
@@ -28,7 +28,7 @@
  * struct monitor - the state of the monitor
  * @ctx:	the command line
  * @delay_ms:	how long a problem must last that may end by itself
- * @repeat_ms:	after which an alert is told again
+ * @repeat_ms:	after which an alert is reported again
  * @volumes:	by uuid: an object with "alerts", "links", "remind_at" and "retry_at". The
  *		alerts are by name, each with "event", "due_at" and "told". "remind_at" is 0 until a
  *		report. The links are by address: is_flapping()
@@ -127,7 +127,7 @@ static bool report_volume(const struct context *ctx, const char *event, const js
 	return told;
 }
 
-/* Adds an alert to @alerts. One that is in @before goes on. */
+/* Adds an alert to @alerts. One that is already in @before keeps its state. */
 static void add_alert(json_t *alerts, const json_t *before, const char *event, const char *detail,
 		      int64_t delay_ms)
 {
@@ -222,7 +222,7 @@ static void add_node_alerts(const struct monitor *monitor, const json_t *volume,
 	}
 }
 
-/* The code of each problem is an event. A pool that goes on filling is told again. */
+/* The code of each problem is an event. A pool is reported again at URGENT_PERCENT. */
 static void add_pool_alerts(const struct monitor *monitor, const json_t *pool, const json_t *before,
 			    json_t *alerts)
 {
@@ -236,7 +236,7 @@ static void add_pool_alerts(const struct monitor *monitor, const json_t *pool, c
 		code = json_text(problem, "code");
 		if (strncmp(code, "pool-", 5))
 			continue;
-		/* It is not active early in a boot, and LVM may be slow for a moment. */
+		/* The pool is not active early in a boot, and LVM may be slow for a moment. */
 		add_alert(alerts, before, code, "",
 			  json_flag(pool, "active") ? 0 : monitor->delay_ms);
 		if (urgent)
@@ -244,7 +244,7 @@ static void add_pool_alerts(const struct monitor *monitor, const json_t *pool, c
 	}
 }
 
-/* Returns the alerts of a volume, the worst first. A node that is syncing needs nobody. */
+/* Returns the alerts of a volume, the worst first. A node that is syncing raises none. */
 static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, json_t *state)
 {
 	const json_t *before = json_object_get(state, "alerts");
@@ -269,7 +269,7 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 		add_alert(alerts, before, "module-missing", "", monitor->delay_ms);
 	if (json_flag(volume, "policy_missing"))
 		add_alert(alerts, before, "policy-missing", "", monitor->delay_ms);
-	/* Each progress makes it a new alert, whose delay begins again. */
+	/* The progress is part of the alert's name, so any progress restarts the delay. */
 	snprintf(moved, sizeof(moved), "%ju", (uintmax_t)json_number(volume, "move_done"));
 	if (json_flag(volume, "moves_stuck"))
 		add_alert(alerts, before, "moves-stuck", moved, monitor->delay_ms);
@@ -338,7 +338,7 @@ static int check_volumes(struct monitor *monitor)
 		key = json_text(volume, is_volume(volume) ? "uuid" : "name");
 		state = json_incref(json_object_get(monitor->volumes, key));
 		state = state ? state : json_pack("{s:{}}", "links");
-		/* The primary has got another policy. If this fails, the alert follows. */
+		/* Load the primary's new policy. If that fails, an alert follows. */
 		if (json_is(volume, "state", "standby") &&
 		    json_flag(volume, "standby_lacks_policy"))
 			dst_policy__load(monitor->ctx->dst, json_text(volume, "policy"), NULL);
@@ -351,7 +351,7 @@ static int check_volumes(struct monitor *monitor)
 	return 0;
 }
 
-/* The module may come and go. */
+/* Waits for an event, or POLL_MS. The module may be loaded or unloaded at any time. */
 static void wait_for_news(const struct context *ctx, struct dst_events **events)
 {
 	struct pollfd more = { .events = POLLIN };

@@ -13,9 +13,9 @@
  * struct move - a node that a volume is to get
  * @vol:	the volume
  * @to:		the machine of the new node
- * @old:	the node that it replaces, or NULL
- * @witness:	it has no data
- * @async:	it is at another site than the primary
+ * @old:	the node that the new one replaces, or NULL
+ * @witness:	the new node has no data
+ * @async:	the new node is at another site than the primary
  * @returns:	the primary will move to that site
  * @tag:	one more KEY=VALUE for its copy, or NULL
  */

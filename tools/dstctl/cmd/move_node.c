@@ -59,7 +59,7 @@ static int on_primary(struct pooled *vol, json_t *command)
 	return machine_run(&vol->cluster, vol->primary, command);
 }
 
-/* Each status has its own objects, so only the numbers can be compared. */
+/* Compares node numbers, because @node may come from an earlier status. */
 static bool is_on(const struct pooled *vol, const json_t *node, const struct machine *machine)
 {
 	return node && !strcmp(number_of(node), number_of(node_on(vol, machine)));
@@ -178,7 +178,7 @@ static bool is_complete(const struct pooled *vol, const struct machine *to)
 	       (!to || is_current(node_on(vol, to)));
 }
 
-/* This can take hours, so the name is not locked meanwhile. */
+/* This can take hours, so the volume's lock is released first. */
 static int await_data(struct pooled *vol, const struct machine *to)
 {
 	int64_t print_at = now_ms() + PRINT_MS;
@@ -221,8 +221,9 @@ static int await_data(struct pooled *vol, const struct machine *to)
 }
 
 /*
- * Waits until no data is left to copy, locks the name, and looks again. An asynchronous copy is
- * outdated for a moment when it begins to trail. If that is just then, the wait goes on.
+ * Waits until no data is left to copy, locks the volume, and reads its state again. An asynchronous
+ * copy is outdated for a moment when it enters write-behind mode. If the new state shows that
+ * moment, the wait goes on.
  */
 static int lock_when_complete(struct pooled *vol, const struct machine *to)
 {
@@ -235,7 +236,10 @@ static int lock_when_complete(struct pooled *vol, const struct machine *to)
 
 /* ---- the node that leaves ---- */
 
-/* Without failover, only the primary starts the volume at boot. It may have no copy for that. */
+/*
+ * Without failover, only the primary starts the volume at boot, normally from its own copy. If that
+ * copy changes, or the primary has none, this updates the primary's saved configuration.
+ */
 static int keep_startable(struct pooled *vol, bool own_changes, const char *next)
 {
 	if (json_number(vol->volume, "failover_ms") || (!own_changes && node_on(vol, vol->primary)))
@@ -243,7 +247,10 @@ static int keep_startable(struct pooled *vol, bool own_changes, const char *next
 	return save_on(vol, vol->primary, next);
 }
 
-/* The standbys of a shared volume reach its primary through the export of its copy. */
+/*
+ * Demotes the primary of a shared volume before its node leaves, because the standbys reach the
+ * primary through the export of that node.
+ */
 static int free_export(struct pooled *vol, const json_t *node)
 {
 	if (!json_flag(vol->volume, "shared") || !is_on(vol, node, vol->primary))
@@ -262,7 +269,7 @@ static int prepare_departure(struct pooled *vol, const json_t *node, const char 
 	return keep_startable(vol, is_on(vol, node, vol->primary), next);
 }
 
-/* After a refusal, lets the notes clean up. A node that has begun to leave goes on with that. */
+/* After a refusal, applies the notes, which remove unused copies. A leaving node still leaves. */
 static int undo(struct pooled *vol, const json_t *node)
 {
 	if (!reopen(vol) && !is_moving(vol->volume))
@@ -277,7 +284,7 @@ static json_t *with_accepted_loss(const struct pooled *vol, json_t *command)
 	return command;
 }
 
-/* Removes a node and its copy, and waits for that. With @force, also the third vote. */
+/* Removes a node and its copy, and waits. @force: even if failover then lacks its third vote. */
 int remove_node(struct pooled *vol, const json_t *node, bool force)
 {
 	json_t *command = WORDS("node", "remove", vol->name, number_of(node), "--local",
@@ -385,7 +392,7 @@ static int make_copy(const struct move *move)
 	       check_runs(vol);
 }
 
-/* No note removes a blank copy at the address of a node. */
+/* Removes a blank copy at the address of the old node. A note would take it for that node. */
 static void remove_unused(const struct move *move)
 {
 	struct pooled *vol = move->vol;

@@ -11,7 +11,7 @@ int reopen(struct pooled *vol)
 }
 
 /**
- * save_on() - let the next boot of a machine start a volume if it runs there now, and else not
+ * save_on() - make a machine start a volume at boot if and only if it runs there now
  * @vol:	the volume
  * @machine:	whose pool may have no copy to start it from
  * @next:	a node that the volume has after the copy in that pool has left; or NULL

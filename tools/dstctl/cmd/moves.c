@@ -98,7 +98,7 @@ void announce_fewer_copies(const struct context *ctx, const struct dst_plan *pla
 		     option(ctx, "dry-run") ? "would keep" : "will keep", (uintmax_t)plan->copies);
 }
 
-/* Tells what a command that copies nothing has made of the volume: it may have fewer copies. */
+/* Prints the new layout after a command that copies no data: it may have fewer copies. */
 void print_layout(const struct context *ctx, const char *name, const struct dst_plan *plan)
 {
 	const json_t *volume;
@@ -208,7 +208,7 @@ static int copy_size(const struct dst_volume_info *info, void *size)
 	return 0;
 }
 
-/* Returns how the volume grows into its room to heal, or NULL. */
+/* Returns advice on how to grow into the space that is reserved for self-healing, or NULL. */
 static const char *spare_advice(const struct context *ctx)
 {
 	json_t *volumes = running_status(ctx, ctx->args[0]);

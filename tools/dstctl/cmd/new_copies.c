@@ -119,7 +119,7 @@ int undo_creation(struct pooled *vol)
 	int status = cluster_look(cluster, vol->name);
 	struct machine *m;
 
-	/* The copies here lead a repetition to a machine that was lost meanwhile. */
+	/* If a machine was lost meanwhile, keep all copies: a repeated command finds it by them. */
 	for (m = cluster->all; m < cluster_end(cluster); m++)
 		status |= m->away && *m->id;
 	if (!status && vol->primary && running_on(vol, vol->primary))

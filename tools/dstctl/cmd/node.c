@@ -62,7 +62,7 @@ static int done(const struct context *ctx, const char *what, uint32_t number)
 	return ctx->json ? print_json(result(ctx, what, number)) : 0;
 }
 
-/* The operator may want that, as for the only disk. But it must not come as a surprise. */
+/* Suspending may stop the volume, for example with its only disk. That is allowed, but warn. */
 static void warn_if_down(const struct context *ctx)
 {
 	json_t *volumes = running_status(ctx, ctx->args[0]);

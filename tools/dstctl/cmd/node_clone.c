@@ -16,7 +16,7 @@ static bool names_disk(const json_t *array, const char *key, const char *path)
 	return false;
 }
 
-/* After a crash in a quiesce, only the configuration tells a real disk from its snapshot. */
+/* After a crash in a quiesce, a real disk looks like a snapshot. So check the configuration. */
 static bool starts_at_boot(const char *path)
 {
 	const json_t *config = kept(json_load_file(CONFIG_FILE, 0, NULL)), *volume;

@@ -130,7 +130,7 @@ int relocate_node(const struct context *ctx, const char *volume, uint32_t number
 	return 0;
 }
 
-/* A relocation would resume a suspended or failed node. Only a person may do that. */
+/* Excludes suspended and failed nodes: a relocation resumes a node, and only the operator may. */
 static bool is_sought(const json_t *node)
 {
 	return has_host_name(json_text(node, "where")) &&
@@ -215,7 +215,7 @@ static int has_path(const struct dst_node_info *info, void *path)
 	return same_device(info->where, path);
 }
 
-/* An opaque device is read only if a node has its path. */
+/* An opaque device (see disk_is_opaque()) is read only if a node already has its path. */
 static bool may_rejoin(const struct context *ctx, const char *path)
 {
 	if (!module_is_loaded())
@@ -224,7 +224,7 @@ static bool may_rejoin(const struct context *ctx, const char *path)
 	       dst_node__for_each(ctx->dst, NULL, has_path, (void *)path) > 0;
 }
 
-/* udev runs this. So it respects a node that a person has suspended, or left out of an assembly. */
+/* udev runs this, so it leaves alone a node that was suspended, or left out of an assembly. */
 int node_rejoin(struct context *ctx)
 {
 	const char *path = ctx->args[0];
@@ -235,7 +235,7 @@ int node_rejoin(struct context *ctx)
 		return refuse("'%s' is not a block device", path);
 	if (may_rejoin(ctx, path) && find_member(ctx, NULL, path, &member) && *member.where &&
 	    is_device_path(member.where) && member.state != DST_NODE_STATE_SUSPENDED) {
-		/* A name in /dev/disk/by-id is the better one. */
+		/* Keep the node's own path, which may be a stable one in /dev/disk/by-id. */
 		if (same_device(member.where, path))
 			err = move_to(ctx, &member, member.where);
 		else if (!disk_is_opaque(path) && has_left(&member))

@@ -2,7 +2,7 @@
 /*
  * dstctl node salvage: copies what some disks still have into an image of their volume. That may be
  * more than "volume recover" keeps: the chunks of data among too few shards, or the data of a new
- * disk whose first resync has not ended. Such a disk does not know what it has got.
+ * disk whose first resync has not ended. That disk has no record of which parts it has received.
  *
  * It only reads the disks, and works without the kernel module. The volume may run: a stop would
  * lose the writes that wait in its memory, and with them the parity of their rows.
@@ -28,10 +28,10 @@
  * @range:	what is copied
  * @current:	it is in sync
  * @old_blocks:	with parity: it has old versions of lost blocks
- * @recency:	with copies, of a disk that is not: higher if its data is newer
+ * @recency:	without parity: orders the disks that are not in sync; higher is newer
  * @chunk:	memory for DST_DISK_CHUNK sectors
  * @disk:	its descriptor
- * @file:	that of the image
+ * @file:	the descriptor of the output file
  * @copied:	bytes
  * @unreadable:	bytes that are lost, or that the disk can't read
  */
@@ -197,8 +197,8 @@ static bool is_rolled_back(struct dstb_gen own, struct dstb_gen latest)
 }
 
 /*
- * Last holders have left after all others. A disk in a resync has garbage where that has not got
- * to, so a whole one goes before it, and a new one comes last.
+ * Ranks a disk that is not in sync. Last holders come first, because they left last. Then come
+ * whole disks, then those in a resync, which have garbage where it has not arrived, then new ones.
  */
 static uint64_t find_recency(const struct dstb_super *own, const struct dstb_super *latest, u32 i)
 {

@@ -49,8 +49,8 @@ static int add_if_node(const struct dst_export_info *info, void *arg)
 
 /*
  * Returns the exports of this machine that are nodes of @volume, as an array of "export:NAME". With
- * @original, each must have the name that its disk has stored, which a snapshot does not. Returns
- * NULL after an error of the library.
+ * @original, the name of each must be the one in its superblock, which excludes exported snapshots.
+ * Returns NULL after an error of the library.
  */
 json_t *own_exports(const struct context *ctx, const char *volume, bool original)
 {
@@ -85,7 +85,7 @@ static int refuse_if_held(const struct dst_export_info *info, void *path)
 			   (const char *)path, info->name);
 }
 
-/* An export holds its disk, so a volume can't open that, too. Returns an exit status. */
+/* Refuses an exported disk, which the export has open exclusively. Returns an exit status. */
 int check_not_exported(const struct context *ctx, const char *node)
 {
 	/* If the exports can't be listed, the command itself reports the reason. */

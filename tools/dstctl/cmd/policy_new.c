@@ -42,7 +42,7 @@ int policy_new(struct context *ctx)
 {
 	char source[DST_POLICY_NAME_MAX + sizeof(".bpf.c")], *name = ctx->args[0];
 
-	/* The name is also that of a variable. */
+	/* The name is also used as a C identifier. */
 	if (!isalpha((unsigned char)*name) || name[strspn(name, NAME_CHARS)] ||
 	    strlen(name) > DST_POLICY_NAME_MAX)
 		return usage_error(ctx, "name '%s' must begin with a letter, and have up to %d %s",

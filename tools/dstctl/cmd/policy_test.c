@@ -30,7 +30,7 @@ struct test {
 	json_t *report;
 };
 
-/* Cuts ",machine=N" out of @text. Only a node that does not exist has that option. */
+/* Cuts ",machine=N" out of @text. Only the simulated nodes of this command have that option. */
 static int take_machine(const struct context *ctx, char *text, uint16_t *machine)
 {
 	char *start = strstr(text, ",machine="), *end;
@@ -216,7 +216,7 @@ static int report_change(const struct dst_trial_info *info, void *change)
 	uint64_t least = 0;
 	uint32_t i;
 
-	/* No pass can reach the same result with less than the nodes have gained. */
+	/* The bytes that the nodes have gained are the least that any pass must copy. */
 	for (i = 0; i < info->nr_nodes; i++)
 		if (info->nodes[i]->used_after > info->nodes[i]->used_before)
 			least += info->nodes[i]->used_after - info->nodes[i]->used_before;

@@ -43,11 +43,11 @@ static int take_thin_pool(const char *name, struct pool *pool)
 		return refuse("'%s' is neither a disk, nor GROUP/NAME of a thin pool", name);
 	if (!pool_read(pool))
 		return refuse("%s", pool->error);
-	/* A pool that is in use must still get a new allow-list. */
+	/* Skip the check for an existing pool, so that its allow-list can always be changed. */
 	return repeated ? 0 : check_chunks(pool);
 }
 
-/* If it is repeated, it completes the pool, and gives it the new settings. */
+/* If the command is repeated, it completes the pool, and applies the new settings. */
 int pool_create(struct context *ctx)
 {
 	bool exists = ctx->nargs == 1 && *ctx->args[0] != '/' && !is_block(ctx->args[0]);
@@ -87,7 +87,7 @@ int pool_create(struct context *ctx)
 	return provide_pool_keys(ctx, &pool) || announce_address(&pool) || print_pool(ctx, &pool);
 }
 
-/* Without a disk, it only forgets the pool. So this loses nothing, even if its disks return. */
+/* Without a disk argument, this only removes POOL_FILE. No data is lost, even on absent disks. */
 int pool_remove(struct context *ctx)
 {
 	struct pool pool;
@@ -199,8 +199,7 @@ static void add_details(const struct context *ctx, json_t *copy)
 	add_superblock(copy);
 }
 
-/* With a name and --json, it also succeeds without a pool: the volume may run here all the same. */
-/* A program can tell a disk that hangs by the code. */
+/* The error code ETIMEDOUT tells a calling program that a disk hangs. */
 static int refuse_unreadable(const struct pool *pool)
 {
 	const char *hangs = why_pool_hangs(pool);
@@ -208,6 +207,7 @@ static int refuse_unreadable(const struct pool *pool)
 	return hangs ? refuse_with(ETIMEDOUT, "%s", hangs) : refuse("%s", pool->error);
 }
 
+/* With a name and --json, this also succeeds without a pool: the volume may still run here. */
 int pool_show(struct context *ctx)
 {
 	json_t *copies = kept(json_array()), *copy, *volume = NULL;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Who gets into a pool. Each copy is exported only with the key that its tag names: that of the
- * first pool of its volume. The pool adds its list of addresses, and may require TLS.
+ * Access control of a pool. Each copy is exported only with the key that its tag names: the key of
+ * the first pool of its volume. The pool adds its list of addresses, and may require TLS.
  */
 #include <errno.h>
 #include <string.h>

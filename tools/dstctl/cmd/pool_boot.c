@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the pool of this machine runs. The tags and the superblocks say that, so "config save"
- * leaves it out, and "config restore" adds it to what was saved.
+ * Starts the exports and volumes of this machine's pool. LVM tags and superblocks describe them, so
+ * "config save" leaves them out, and "config restore" adds them to what was saved.
  */
 #include <string.h>
 #include <unistd.h>
@@ -48,7 +48,7 @@ static int activate_copy(const struct pool *pool, const json_t *copy)
 	       lvm(pool, WORDS("lvchange", "-ay", pool_lv(pool, json_text(copy, "name"))));
 }
 
-/* A volume with a new copy is incomplete, so its command starts it when it is repeated. */
+/* A copy in the state "new" starts no volume. The operator must repeat the command that made it. */
 static int restore_copy(const struct pool *pool, const json_t *copy, json_t *config)
 {
 	json_t *volumes = json_object_get(config, "volumes"), *volume;
@@ -77,7 +77,7 @@ static int restore_copy(const struct pool *pool, const json_t *copy, json_t *con
 	return 0;
 }
 
-/* A command that still runs has the lock. */
+/* Cleans up after interrupted commands. Does nothing if a running command has the pool's lock. */
 static int prepare_metadata(const struct pool *pool)
 {
 	int lock = lock_file("pool", false), status;
@@ -103,14 +103,14 @@ int restore_pool(json_t *config)
 		return 0;
 	if (!pool_load(&pool))
 		return refuse("%s", pool.error);
-	/* Its disks have other names now. Otherwise each status would search all devices. */
+	/* Store changed device names of the disks, or each status would search all devices. */
 	if (!json_equal(pool.config, kept(json_load_file(POOL_FILE, 0, NULL))))
 		write_json(pool.config, POOL_FILE);
-	/* LVM must not go on with a move that nobody checks. */
+	/* LVM must not resume a pvmove that no dstctl supervises. */
 	if (lvm(&pool, WORDS("lvchange", "-ay", "--poll", "n", pool_name(&pool))) ||
 	    (!lvm_number(pool.thin, "lv_active_locally") && pool_abort_move(&pool)))
 		return EXIT_REFUSED;
-	/* If this fails, the copies still start, and get real zeroes. */
+	/* If this fails, the copies still start, but zeroes must be written to them in full. */
 	status = pool_require_zeroing(&pool);
 	status |= prepare_metadata(&pool);
 	json_array_foreach(pool.copies, i, copy)

@@ -38,7 +38,7 @@ static uintmax_t sector_size(const char *path)
 	       device_number(path, "../queue/logical_block_size");
 }
 
-/* Each copy gets the largest sectors of the pool's disks, and would then fail smaller requests. */
+/* LVs inherit the largest sector size of the pool's disks, and would fail smaller requests. */
 static int check_sectors(const struct pool *pool, const char *path)
 {
 	const char *first = word_at(json_object_get(pool->config, "disks"), 0);
@@ -139,7 +139,7 @@ static uint64_t free_on_disks(const struct context *ctx, struct pool *pool)
 	return bytes;
 }
 
-/* In a group with other users, the thin pool takes these disks at once, and no other space. */
+/* If the volume group has other users, the thin pool takes all of these disks now, and no more. */
 static int use_disks(const struct context *ctx, struct pool *pool)
 {
 	json_t *paths = word_list((const char *const *)ctx->args);
@@ -171,7 +171,7 @@ static json_t *new_group_name(void)
 	return json_sprintf("dst_%.24s", host.nodename);
 }
 
-/* The name of the machine keeps the groups apart if disks move to another one. */
+/* The group's name has the host name, to avoid a clash if disks move to another machine. */
 int make_from_disks(const struct context *ctx, struct pool *pool)
 {
 	json_t *fresh = kept(json_array()), *command;

@@ -13,7 +13,7 @@
 
 /**
  * struct removal - a disk that is being emptied
- * @move:	the range that moves now. The first member, for print_progress()
+ * @move:	the range that moves now. Must be first: print_progress() casts it
  * @ctx:	the command line: the disk, and perhaps its replacement
  * @total:	bytes that were allocated on the disk at the start of this command
  * @left:	those that still are
@@ -124,7 +124,7 @@ static int check_space(struct pool *pool, const json_t *old, const json_t *fresh
 			   path, (uintmax_t)((lacks + area) / MIB));
 }
 
-/* pvmove would record its move first, and the pool could then not start. */
+/* Without dm-mirror, pvmove would still record its move, and the pool could then not start. */
 static int check_kernel(const json_t *old)
 {
 	struct program dmsetup;
@@ -136,7 +136,7 @@ static int check_kernel(const json_t *old)
 	return dmsetup.status ? refuse("moving data needs the kernel module dm-mirror") : 0;
 }
 
-/* A partition without allocated space does not make its disk busy. */
+/* Returns true if a partition of @path is in the pool. An empty one does not make @path busy. */
 static bool has_pool_partition(const struct pool *pool, const char *path)
 {
 	const json_t *disks = json_object_get(pool->config, "disks");
@@ -152,7 +152,7 @@ static bool has_pool_partition(const struct pool *pool, const char *path)
 	return false;
 }
 
-/* Leaves the group with the new disk, and without the old one. */
+/* Adds the new disk to the volume group, empties the old disk, and takes it out. */
 static int reduce_group(const struct context *ctx, struct pool *pool)
 {
 	json_t *reduce = WORDS("vgreduce", json_text(pool->config, "group"), ctx->args[0]);

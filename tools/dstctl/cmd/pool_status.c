@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Adds the pool to the status, and compares its copies with the volumes that run. Also has
- * "dstctl pool list". The monitor calls this for ever, so it uses nothing of pool/words.c.
+ * Adds the pool to the status, and compares its copies with the volumes that run. Also has "dstctl
+ * pool list". The monitor calls this in a loop, so it must not use pool/words.c, which does not
+ * free its memory.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -97,7 +98,7 @@ static json_t *add_idle(const struct context *ctx, json_t *problems, const json_
 	return problem;
 }
 
-/* A standby needs no copy, so it is healthy although its own has been replaced. */
+/* Reports a standby's copy that was replaced. A standby needs no copy, so it looks healthy. */
 static json_t *add_replaced(const struct context *ctx, json_t *problems, const json_t *copy,
 			    const json_t *volume)
 {
@@ -116,7 +117,7 @@ static json_t *add_replaced(const struct context *ctx, json_t *problems, const j
 	return problem;
 }
 
-/* A volume that need not run here is down, unless it is seen to run elsewhere. */
+/* Returns true if the volume counts as down: it should run here, or no primary uses its copy. */
 static bool is_missed(const struct context *ctx, const json_t *copy,
 		      const struct disk_start *disk_start)
 {
@@ -218,7 +219,10 @@ static void check_copies(const struct context *ctx, json_t *volumes, json_t *poo
 	json_decref(copies);
 }
 
-/* A departure lasts as long as the data moves, and a former copy has a problem of its own. */
+/*
+ * Reports an overdue note. Skips NOTE_DEPARTURE, which is pending as long as the data moves: a
+ * former copy is reported as a problem of its own.
+ */
 static void check_notes(json_t *pool)
 {
 	json_t *file = json_load_file(CLUSTER_FILE, 0, NULL), *note;
@@ -241,7 +245,7 @@ static void check_notes(json_t *pool)
 }
 
 /**
- * pool_status_with_copies() - judge the pool of this machine, and its copies
+ * pool_status_with_copies() - assess the pool of this machine, and its copies
  * @ctx:	the command line
  * @volumes:	from full_status(). Gets the problems of the copies, and the volumes that should run
  * @name:	of the wanted volume, or NULL for all
@@ -274,7 +278,7 @@ json_t *pool_status_with_copies(const struct context *ctx, json_t *volumes, cons
 	return NULL;
 }
 
-/* Likewise, without the list "copies". */
+/* Like pool_status_with_copies(), without the list "copies". */
 json_t *pool_status(const struct context *ctx, json_t *volumes, const char *name)
 {
 	json_t *pool = pool_status_with_copies(ctx, volumes, name);

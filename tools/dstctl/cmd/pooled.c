@@ -28,7 +28,7 @@ const json_t *copy_on(const struct pooled *vol, const struct machine *machine)
 	return machine_copy(machine, vol->uuid ?: "");
 }
 
-/* Returns the export of that copy, with what its superblock says; or NULL. */
+/* Returns the export of the copy on a machine, with what its superblock says; or NULL. */
 const json_t *export_on(const struct pooled *vol, const struct machine *machine)
 {
 	return json_object_get(copy_on(vol, machine), "export");
@@ -75,7 +75,10 @@ int check_not_namesake(struct pooled *vol, const json_t *machines)
 	return 0;
 }
 
-/* A machine that was away during a delete has the copy of an earlier volume with this name. */
+/*
+ * Takes the uuid from the first copy found, beginning here. Another machine may still have the copy
+ * of an earlier volume with this name, if it was away during the delete.
+ */
 static int choose_uuid(struct pooled *vol)
 {
 	const struct machine *m;
@@ -104,7 +107,7 @@ int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *mac
 	return open_and_catch_up(&vol->cluster, ctx->args[0], machines) || pooled_read(vol, ctx);
 }
 
-/* Likewise, for a volume that must be unused. udev opens it for a moment after each change. */
+/* Like pooled_open(), but retries once if the volume is open: udev opens it after each change. */
 int pooled_open_settled(struct pooled *vol, const struct context *ctx, const json_t *machines)
 {
 	int status = pooled_open(vol, ctx, machines) || check_not_namesake(vol, machines);
@@ -115,7 +118,7 @@ int pooled_open_settled(struct pooled *vol, const struct context *ctx, const jso
 	return pooled_open(vol, ctx, NULL);
 }
 
-/* Takes that state from the views of its cluster, which is open. */
+/* Fills @vol from the views of its cluster, which must be open. */
 int pooled_read(struct pooled *vol, const struct context *ctx)
 {
 	const json_t *volume;
@@ -236,7 +239,7 @@ json_t *create_words(const struct pooled *vol, uint64_t disk_size, bool witness,
 		     textf("machines=%s", join(machines, "+")), witness ? "--witness" : NULL);
 }
 
-/* Waits for changes of tags. A pool on a dying disk takes none, and then counts as absent. */
+/* Waits for changes of tags. A pool that fails one, as on a dying disk, then counts as absent. */
 int await_tags(struct pooled *vol)
 {
 	bool asked[MAX_MACHINES];
@@ -280,7 +283,7 @@ int tag_copies(struct pooled *vol, const char *tag)
 	return await_tags(vol);
 }
 
-/* The status of the primary knows only its own copy. So that is ready only while all others are. */
+/* Marks the primary's copy as ready last, because the status there checks only that copy. */
 int make_ready(struct pooled *vol)
 {
 	ask_tag(vol, false, "state=ready");
@@ -302,14 +305,14 @@ int note_update(struct pooled *vol, const struct machine *machine)
 	return note_once(&vol->cluster, NOTE_UPDATE, vol->name, vol->uuid, machine);
 }
 
-/* Before pooled_open(), adds the machines whose former copies no superblock names. */
+/* Call before pooled_open(). Adds the machines with former copies, which no superblock names. */
 int reach_departures(struct pooled *vol, const char *name)
 {
 	return cluster_reach(&vol->cluster, NULL) ||
 	       cluster_try(&vol->cluster, pending_pools(&vol->cluster, NOTE_DEPARTURE, name));
 }
 
-/* Refuses if a machine that is not in the cluster is attached. It watches each export. */
+/* Refuses if a standby outside the cluster is attached. A standby reads each export. */
 int check_no_other_standby(struct pooled *vol)
 {
 	const struct machine *m;

@@ -49,7 +49,7 @@ static const char *shared_word(const struct cloning *c)
 	return option(ctx, "shared") ? textf("--shared=%s", option(ctx, "failover")) : NULL;
 }
 
-/* All copies have this in their tag "clone", so that only the same request can go on. */
+/* Returns the value of the tag "clone". Only the same request may resume an unfinished clone. */
 static const char *request_of(const struct cloning *c)
 {
 	return textf("%s:%s:%zu%s", json_text(c->snapshot, "id"), join(c->nodes, "+"), c->nr_data,
@@ -119,7 +119,7 @@ static int choose_sources(struct cloning *c)
 	return check_shards(c);
 }
 
-/* A snapshot may be all that is left of a volume, so it also starts in a pool that it fills. */
+/* A snapshot may be all that is left of a volume, so its clone may start in a nearly full pool. */
 static int check_space(struct cloning *c, size_t i)
 {
 	const struct machine *m = machine_at(c, i);
@@ -130,7 +130,7 @@ static int check_space(struct cloning *c, size_t i)
 	       check_promise(json_object_get(m->view, "pool"), m->name, disk_size(c, i));
 }
 
-/* A clone that was completed may have other data by now. So it is an error, too. */
+/* Also refuses to repeat a clone that was completed, because it may have other data by now. */
 static int check_machines(struct cloning *c)
 {
 	bool unfinished = false, other = false, begun = c->vol.primary;
@@ -215,7 +215,10 @@ static int start(struct cloning *c)
 	       look_again(vol);
 }
 
-/* "linear" would use a further copy for more room, and "sites" might let it trail. */
+/*
+ * Switches to "mirror" before it adds copies: "linear" would use a new node for more room, and
+ * "sites" might make it an asynchronous copy.
+ */
 static int add_nodes(struct cloning *c)
 {
 	struct pooled *vol = &c->vol;
@@ -244,8 +247,8 @@ static uintmax_t fitting(const struct cloning *c, const char *tag)
 }
 
 /*
- * The clone has begun with only the copies that have the snapshot. Writes would wait for the others
- * if min_copies were raised now.
+ * The clone has begun with only the copies that have the snapshot, so restore the parameter
+ * "copies". For min_copies, only warn: if it were raised now, writes would wait for the resyncs.
  */
 static int restore_copies(struct cloning *c)
 {

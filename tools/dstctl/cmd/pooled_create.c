@@ -110,8 +110,9 @@ static int take_options(const struct context *ctx, struct creation *c)
 }
 
 /*
- * A small volume may be the template of large ones. Their metadata area is thin, but takes 64 MiB
- * of a pool's promises. So only pools that could not hold a larger volume keep the small limit.
+ * A small volume may be cloned into large ones, so it gets LARGE_LIMIT as its maximum size. The
+ * larger metadata area is thin, but counts as 64 MiB of the space that a pool has promised. So the
+ * small limit stays if no pool could hold a larger volume.
  */
 static void choose_limit(struct creation *c)
 {
@@ -146,7 +147,7 @@ static bool is_far(const struct creation *c, size_t i)
 	return i >= c->nr_near && i < c->nr_data;
 }
 
-/* Copies that exist must come from this same command. It makes all before it writes to any. */
+/* Existing copies must come from this same command, which makes all before it writes to any. */
 static int check_machines(struct creation *c)
 {
 	bool missing = false, ready = true, other = false;
@@ -300,7 +301,7 @@ int report_created(struct pooled *vol, json_t *standbys, bool empty)
 	if (machine_run(&vol->cluster, vol->primary, WORDS("pool", "show", vol->name)))
 		return EXIT_REFUSED;
 	volume = json_object_get(vol->primary->result, "volume");
-	/* A script would go on with mkfs. */
+	/* A repeated create must fail if the volume has data: a script would run mkfs next. */
 	if (empty && json_number(volume, "written"))
 		return refuse_name(vol, "and has data");
 	if (vol->ctx->json)

@@ -36,8 +36,8 @@ static bool has_copy_in(struct pooled *vol, const char *state)
 }
 
 /*
- * A machine that is cut off hears no primary, although the volume may be in use. And each standby
- * of a shared volume may have it open.
+ * Refuses if the volume may be in use on a machine that is away. That machine may be the primary,
+ * if this one is cut off. It may also be a standby that has a shared volume open.
  */
 static int check_not_elsewhere(struct pooled *vol)
 {
@@ -95,7 +95,7 @@ static int check_not_left_behind(struct pooled *vol)
 			   vol->copy, "DESTROYS only the copy here");
 }
 
-/* An automatic snapshot goes with its copy. */
+/* Automatic snapshots are deleted with their copy, so they must be closed first. */
 static int close_auto_snapshots(struct pooled *vol)
 {
 	const json_t *last;
@@ -112,7 +112,7 @@ static int close_auto_snapshots(struct pooled *vol)
 	return 0;
 }
 
-/* A volume that someone has opened after it was marked must start again at the next boot. */
+/* Takes back the tag "state=deleting" after a refusal, so that the next boot starts the volume. */
 static int unmark(struct pooled *vol)
 {
 	make_ready(vol);
@@ -120,7 +120,10 @@ static int unmark(struct pooled *vol)
 		      "To keep it, run 'dstctl config restore' on its standbys");
 }
 
-/* After the loss of the first site, an automatic snapshot may be all that is left. */
+/*
+ * With --force and no primary, turns automatic snapshots into ordinary ones, which are not deleted.
+ * After the loss of the first site, they may be all that is left.
+ */
 static int keep_auto_snapshots(struct pooled *vol)
 {
 	json_t *snapshots;
@@ -154,7 +157,7 @@ static int stop(struct pooled *vol)
 	return unmark(vol);
 }
 
-/* A clean stop also marks a copy that is in a resync. */
+/* The flag "clean" is not enough, because a clean stop also sets it on a copy in a resync. */
 static bool has_final_data(struct pooled *vol, const json_t *latest)
 {
 	const struct machine *m;
@@ -167,9 +170,9 @@ static bool has_final_data(struct pooled *vol, const json_t *latest)
 }
 
 /*
- * The command has seen all writes if it has stopped a working primary, or has the data of a clean
- * stop; and if the other nodes are too few to start it. Otherwise the note has no term, and so
- * deletes no copy with data.
+ * Stores the last term in the note if no absent copy can have later writes. For that, the command
+ * must have stopped a working primary, or see the data of a clean stop; and the absent nodes must
+ * be too few to start the volume. A note without a term deletes no copy with data.
  */
 static void note_last_term(struct pooled *vol, json_t *note)
 {
@@ -246,7 +249,7 @@ int volume_delete(struct context *ctx)
 	    keep_auto_snapshots(&vol) || close_auto_snapshots(&vol) ||
 	    tag_copies(&vol, "state=deleting") || stop(&vol) || note_absent(&vol, note))
 		return EXIT_REFUSED;
-	/* The copy that has led to the others goes last, so that a repetition finds them, too. */
+	/* The copy here goes last, because a repeated command finds the other copies through it. */
 	for (i = vol.cluster.nr; i--;) {
 		m = &vol.cluster.all[i];
 		if (!copy_on(&vol, m) &&

@@ -42,7 +42,7 @@ static int report_rest(struct pooled *vol)
 
 /* ---- a witness becomes a copy, or back ---- */
 
-/* The other nodes must be able to accept the new one, and must have all data. */
+/* While the machine has no node, the others must have all data, and a quorum to add the new one. */
 static int check_may_pause(const struct move *move, const json_t *there)
 {
 	const json_t *volume = move->vol->volume, *node, *absent = NULL;

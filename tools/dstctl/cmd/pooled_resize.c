@@ -82,7 +82,7 @@ static int grow_copies(struct pooled *vol, uint64_t disk_size)
 	return cluster_wait(&vol->cluster);
 }
 
-/* Cuts each copy to the size that the primary has for it now. That also undoes a refused growth. */
+/* Cuts each copy to the size that the primary has for it now. This also undoes a refused growth. */
 static int shrink_copies(struct pooled *vol)
 {
 	struct machine *m;
@@ -101,7 +101,10 @@ static int shrink_copies(struct pooled *vol)
 	return cluster_wait(&vol->cluster);
 }
 
-/* Another standby that is cut off from the primary gets the size with its next connection. */
+/*
+ * Waits until the standbys of a shared volume have the new size. Skips remote ones that are cut off
+ * from the primary: they get it when they reconnect.
+ */
 static int await_devices(struct pooled *vol, uint64_t size)
 {
 	const json_t *volume;

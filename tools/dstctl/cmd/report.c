@@ -111,7 +111,7 @@ static int ignore_export(const struct dst_export_info *info, void *arg)
 	return 0;
 }
 
-/* An export that should run takes the place of a volume in the status, the metrics and alerts. */
+/* A saved export that does not run is listed like a volume in the status, metrics and alerts. */
 static void add_missing_exports(const struct context *ctx, json_t *volumes, const json_t *config)
 {
 	char name[DST_EXPORT_NAME_MAX + sizeof("export:")];
@@ -148,7 +148,7 @@ static bool needs_module(const json_t *config)
 	       json_array_size(json_object_get(config, "exports")) || path_exists(POOL_FILE);
 }
 
-/* The file takes the place of its volumes in the status and in alerts. */
+/* A broken configuration file is listed like a volume in the status and in alerts. */
 static json_t *broken_config(const char *summary, const char *why)
 {
 	json_t *volume = stopped_status(CONFIG_FILE, NULL, summary);

@@ -17,9 +17,9 @@
  * @snapshot:	its source
  * @mark:	the setting "rollback" that the volume has now; see show/rollback.h
  * @ranges:	whole chunks in which the volume may differ from @snapshot
- * @needs:	bytes of them that may take new room in a pool; 0 if that is not known
+ * @needs:	bytes of @ranges that may allocate new space in a pool; 0 if unknown
  * @cloned:	a temporary clone may exist
- * @changed:	bytes that have differed
+ * @changed:	bytes that differed from @snapshot
  */
 struct rollback {
 	struct pooled *vol;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Keeps other commands from the snapshots of a volume whose rollback is unfinished.
+ * Protects the snapshots of a volume from other commands while its rollback is unfinished.
  */
 #include <errno.h>
 

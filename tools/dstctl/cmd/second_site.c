@@ -96,7 +96,7 @@ static json_t *add_overdue(json_t *problems, const json_t *copy, const json_t *s
  * @copy:	the copy
  * @super:	its superblock
  *
- * The monitor calls this for ever, so it uses nothing of pool/words.c.
+ * The monitor calls this in a loop, so it must not use pool/words.c, which does not free memory.
  */
 void assess_async_copy(const struct context *ctx, json_t *pool, const json_t *copy,
 		       const struct dstb_super *super)

@@ -49,7 +49,10 @@ static int take(struct pool *pool, const json_t *copy, bool fed, const json_t **
 	return 0;
 }
 
-/* After a recovery the copy may mix old and new data. Only a person may give the snapshot up. */
+/*
+ * Renames the automatic snapshot after a forced start, so that only the operator can delete it. The
+ * copy may now mix old and new data.
+ */
 static int keep_for_good(struct pool *pool, const json_t **best)
 {
 	const char *name = textf("before-forced-start-%s", json_text(*best, "id"));
@@ -80,7 +83,7 @@ static int renew(const struct context *ctx, struct pool *pool, const json_t *cop
 			*best = NULL;
 		return 0;
 	}
-	/* Without a primary, one more snapshot is enough. So its age is that of the data. */
+	/* Without a primary, take only one more snapshot, so that its age is that of the data. */
 	fed = has_writer(ctx, copy);
 	if (!fed && json_is(*best, "fed", "no") &&
 	    lvm_number(*best, "generation") == record->gen.index)
@@ -88,20 +91,20 @@ static int renew(const struct context *ctx, struct pool *pool, const json_t *cop
 	return take(pool, copy, fed, best);
 }
 
-/* Adds the snapshot that the copy then has to the array @result. */
+/* Renews the automatic snapshot of a copy, and adds the one that it keeps to the array @result. */
 static int protect(const struct context *ctx, struct pool *pool, const json_t *copy, json_t *result)
 {
 	const json_t *best = auto_snapshot_of(pool->snapshots, copy);
 	int lock = -1, status = 0;
 
-	/* A command that has locked the name may have chosen the old snapshot. */
+	/* A command that has locked the volume may be about to use the old snapshot. */
 	if (best)
 		lock = lock_file(textf("volume-%s", json_text(copy, "volume")), false);
 	if (!best || (lock >= 0 && !json_flag(best, "open") && !*json_text(best, "cloning"))) {
 		const json_t *old = best;
 
 		status = renew(ctx, pool, copy, &best);
-		/* An interrupted run may have left data in the spare. */
+		/* An interrupted run may have left data in the spare LV (pool/spare.c). */
 		if (best && best == old && spare_of(pool, copy))
 			status |= thin_empty(pool, spare_of(pool, copy));
 		status |= remove_auto_snapshots(pool, copy, best);

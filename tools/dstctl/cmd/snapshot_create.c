@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * dstctl snapshot create: quiesces the volume, takes a snapshot of each copy in sync, and resumes
- * the volume. Then each machine checks that its snapshot has the instant of that quiesce.
+ * the volume. Then each machine checks that its snapshot was taken during that quiesce.
  */
 #include <errno.h>
 #include <sys/param.h>
@@ -23,7 +23,7 @@ static int run_on_holders(struct taking *t, json_t *command)
 	return cluster_wait(&t->vol.cluster);
 }
 
-/* Completes a snapshot that exists. That is an error, because the caller expects a fresh one. */
+/* Refuses a name that is taken, but first completes that snapshot where it is not ready yet. */
 static int check_name_is_free(struct taking *t)
 {
 	struct cluster *cluster = &t->vol.cluster;
@@ -98,7 +98,7 @@ int choose_holders(struct taking *t)
 	for (m = cluster->all; m < cluster_end(cluster); m++) {
 		if (!is_holder(&t->vol, m))
 			continue;
-		/* A repeated command first removes what it has left. Each machine checks then. */
+		/* A repeated command first removes its leftovers, so the room is checked later. */
 		if (!is_repeated(t, m) &&
 		    check_snapshot_room(json_object_get(m->view, "pool"), m->name,
 					json_number(copy_on(&t->vol, m), "snapshot_needs"),
@@ -129,7 +129,10 @@ static const char *default_seconds(struct cluster *cluster)
 	return textf("%ju", MIN(QUIESCE_SECONDS + lvs / LVS_PER_SECOND, MAX_QUIESCE_SECONDS));
 }
 
-/* With the tags of its copy, a holder need not read its pool, and does not check the room. */
+/*
+ * Passes the tags of each copy along, so that its machine need not read its pool or check the room
+ * while writes wait.
+ */
 static int take_on_holders(struct taking *t, json_t *command)
 {
 	json_t *words, *tags, *value;

@@ -3,9 +3,9 @@
  * dstctl snapshot rollback: writes the data of a snapshot through the volume. So the volume keeps
  * its identity, and each copy gets the rollback like any other write.
  *
- * First the volume gets a mark, with which nobody else can open it. Then its state is saved as a
- * snapshot. Up to here, a failure takes the mark back. With ROLLBACK_WRITES in the mark, the data
- * changes, and only the end of a rollback or --abort removes the mark.
+ * First the volume gets a mark (show/rollback.h), which keeps all others from opening it. Then its
+ * state is saved as a snapshot. Up to here, a failure removes the mark. Once ROLLBACK_WRITES is in
+ * the mark, the data changes, and only the end of a rollback or --abort removes the mark.
  */
 #include <errno.h>
 #include <signal.h>
@@ -62,7 +62,7 @@ static uint64_t choose_mark(struct rollback *r)
 	return mark | (uint32_t)strtoul(json_text(r->snapshot, "id"), NULL, 16);
 }
 
-/* Waits until a machine knows if there is a mark. Its status is then in @machine->result. */
+/* Waits until a machine sees that the mark is set, or removed. Its status is then in ->result. */
 static int await_mark(struct rollback *r, struct machine *machine)
 {
 	int64_t end = now_ms() + STANDBY_MS;
@@ -111,7 +111,7 @@ static int check_unused_on(struct rollback *r, struct machine *machine)
 	return EXIT_REFUSED;
 }
 
-/* A user of a shared volume that is not seen would go on with a cache of the old data. */
+/* A machine that can't be asked may have the shared volume open, and would keep a stale cache. */
 static int check_users_are_known(struct pooled *vol)
 {
 	const struct machine *m;
@@ -235,7 +235,7 @@ static int grow_volume(struct rollback *r, uint64_t *mark)
 		return EXIT_REFUSED;
 	program_start(&resize,
 		      WORDS("/proc/self/exe", "volume", "resize", vol->name, "--size", size), -1);
-	/* An agent ends if it hears nothing. */
+	/* Send keepalives, or the agents on the other machines would exit. */
 	while (!program_wait(&resize, KEEPALIVE_MS))
 		cluster_wait(&vol->cluster);
 	if (resize.status)
@@ -258,7 +258,7 @@ static int prepare(struct rollback *r, uint64_t mark)
 	return start_rollback_clone(r, NULL);
 }
 
-/* Ends a rollback that has not changed the data. So the snapshot from before is of no use. */
+/* Ends a rollback that has not changed the data, and deletes its "before-rollback" snapshot. */
 static int take_back(struct rollback *r)
 {
 	const char *id = textf("%08x", rollback_before_id(r->mark));

@@ -16,7 +16,7 @@ static const json_t *snapshots_on(const struct machine *machine)
 	return json_object_get(machine->view, "snapshots");
 }
 
-/* Returns them by their names. The view keeps this index, because there may be thousands. */
+/* Returns a machine's snapshots by name. The view caches this index: there may be thousands. */
 static const json_t *index_on(const struct machine *machine)
 {
 	json_t *index = json_object_get(machine->view, "by_name"), *lv;
@@ -37,7 +37,7 @@ const json_t *snapshot_on(const struct machine *machine, const json_t *snapshot)
 	return json_object_get(index_on(machine), json_text(snapshot, "name"));
 }
 
-/* Likewise, if it is ready. */
+/* Like snapshot_on(), but returns NULL unless the LV is ready. */
 const json_t *ready_on(const struct machine *machine, const json_t *snapshot)
 {
 	const json_t *lv = snapshot_on(machine, snapshot);
@@ -178,7 +178,7 @@ json_t *snapshot_note(struct cluster *cluster, const char *kind, const json_t *s
 	return note;
 }
 
-/* Stores and applies that note. It is an error if no machine could do the work. */
+/* Stores and applies a note from snapshot_note(). Fails if no machine could do the work. */
 int change_snapshot(struct cluster *cluster, json_t *note)
 {
 	size_t holders = json_array_size(json_object_get(note, "pending"));

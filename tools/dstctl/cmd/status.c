@@ -29,7 +29,7 @@ static void print_page(const struct context *ctx, const json_t *volumes, const j
 		fputs("no volumes or exports here\n", out);
 }
 
-/* Sets @pool and @exports, too. A volume that runs here needs no exports. NULL: an error. */
+/* Returns the volumes, or NULL after an error. Sets @pool, and @exports unless the volume runs. */
 static json_t *collect(const struct context *ctx, json_t **pool, json_t **exports)
 {
 	const char *name = ctx->nargs ? ctx->args[0] : NULL;

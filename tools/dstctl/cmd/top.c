@@ -25,8 +25,8 @@ struct top {
 	bool histogram;
 	json_t *volumes;	/* their status now */
 	json_t *first;		/* by identity of a row: its first counters */
-	json_t *last;		/* likewise, the counters of the last sample */
-	json_t *now;		/* likewise, those of this sample */
+	json_t *last;		/* by identity: the counters of the last sample */
+	json_t *now;		/* by identity: the counters of this sample */
 	json_t *rows;
 };
 

@@ -57,7 +57,7 @@ static json_t *volume_under(const json_t *volumes, const char *device)
 	return NULL;
 }
 
-/* Takes @exports. */
+/* Takes ownership of @exports. */
 static void add_exports(struct tree *tree, json_t *exports)
 {
 	json_t *export, *volume;

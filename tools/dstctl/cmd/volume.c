@@ -249,7 +249,7 @@ int volume_stop(struct context *ctx)
 		return refused(ctx);
 	if (update_links())
 		return EXIT_REFUSED;
-	/* The next step may ask the primary whether it is healthy, so it must know by then. */
+	/* Give the primary time to notice that this standby is gone, before a script asks it. */
 	if (stands_by)
 		usleep(NOTICE_MS * 1000);
 	return ctx->json ? print_json(json_pack("{s:s}", "stopped", ctx->args[0])) : 0;

@@ -89,7 +89,7 @@ static int check_signatures(const struct adoption *a, const struct contents *fou
 				      a->path, (uintmax_t)found->offsets[i],
 				      (uintmax_t)(front_bytes(&a->geo) / MIB),
 				      "move. 'wipefs' lists the signatures. With --max-size 4T, 64 MiB move");
-	/* The end of an enlarged disk hides what the end of the volume would show. */
+	/* Metadata at the old end of an enlarged disk would be found again at the volume's end. */
 	if (contents_read(a->path, a->geo.capacity << 9, &inside))
 		return EXIT_REFUSED;
 	if (*inside.member)
@@ -98,7 +98,7 @@ static int check_signatures(const struct adoption *a, const struct contents *fou
 	return 0;
 }
 
-/* If no format confirms --size, data behind it is the only sign of a mistake. */
+/* If no known format confirms --size, data beyond that size is the only sign that it is wrong. */
 static int check_behind(const struct request *r, const struct adoption *a,
 			const struct contents *found)
 {
@@ -125,7 +125,10 @@ static int begin(const struct request *r, struct adoption *a)
 	return adoption_begin(a, &found) ?: adoption_finish(a, r->name);
 }
 
-/* After the commit nothing recognizes the disk, unless fsck has used a spare superblock. */
+/*
+ * Once the adoption is committed, the disk has no signature. If it has one again, it was formatted,
+ * or fsck has repaired it from a backup superblock.
+ */
 static int check_not_revived(const struct adoption *a)
 {
 	struct contents found;
@@ -156,7 +159,10 @@ static int resume(const struct request *r, struct adoption *a)
 	return adoption_undo(a) ?: begin(r, a);
 }
 
-/* The last attempt may have ended just before the assembly. But mkfs can leave a superblock. */
+/*
+ * Accepts a disk whose adoption ended just before the assembly. Refuses one that was formatted
+ * since: mkfs can leave the DST superblock in place.
+ */
 static int check_adopted(const struct request *r, struct adoption *a,
 			 const struct dstb_super *super)
 {
@@ -251,7 +257,7 @@ static int adopt(const struct request *r, const struct dst_volume_spec *spec)
 			return refuse_with(EEXIST, "volume name '%s' is taken", r->name);
 		return report_started(ctx, r->name);
 	}
-	/* This also shows that the module works, before the data needs it. */
+	/* This call also proves that the module works, before the disk is changed. */
 	err = dst_export__for_each(ctx->dst, NULL, check_export, (void *)r->path);
 	err = err < 0 ? refused(ctx) : err ?: convert(r, &super);
 	if (err || option(ctx, "dry-run"))

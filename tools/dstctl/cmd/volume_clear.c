@@ -12,7 +12,7 @@
 
 #include "cmd/pooled.h"
 
-#define PLACE_MS	20000	/* in which healing gives lost extents nodes, if there is room */
+#define PLACE_MS	20000	/* for self-healing to give lost extents new holders */
 
 static int copy_unplaced(const struct dst_volume_info *info, void *bytes)
 {

@@ -303,7 +303,7 @@ static int not_assembled(const struct context *ctx, int err)
 	const char *advice = err == -ENODATA ? auto_snapshot_advice(ctx->args[0]) : NULL;
 	const char *why = textf("%s", error_text(ctx));
 
-	/* A program asks, and must not pass a risk on to its users. A key needs no recovery. */
+	/* No recovery advice for --if-silent, which programs use, or if only a key is wrong. */
 	if (option(ctx, "if-silent") || is_key_advice(dst_handle__advice(ctx->dst)))
 		return refuse_with(-err, "%s", why);
 	if (advice)

@@ -46,7 +46,7 @@ static int has_primary(void *arg)
 	return read_role(role) ? json_flag(role->volume, "has_primary") : -refused(role->ctx);
 }
 
-/* A failover would make it a node of a volume on its own machine. */
+/* Warns of each node that is a dst-serve on this machine: after a failover, it could deadlock. */
 static void warn_of_own_servers(const struct context *ctx, const json_t *volume)
 {
 	const json_t *node;

@@ -221,10 +221,10 @@ static char *join_units(const json_t *units, size_t nr, char separator)
 }
 
 /*
- * A unit requires the previous one, so it never starts without that. It wants the next one, so a
- * stop and a start by hand leave none behind. It comes after each earlier one, because systemd
- * knows no order through a unit that has failed. A process that blocks an unmount must not keep the
- * file system of a lost device in place.
+ * Each unit requires the previous one, so it never starts without it. It wants the next one, so a
+ * manual stop and start brings the later units back. It is ordered after all earlier ones, because
+ * systemd does not order through a failed unit. Mounts get LazyUnmount, so that a process can't
+ * keep the file system of a lost device mounted.
  */
 static int write_unit(const struct services *s, size_t i)
 {

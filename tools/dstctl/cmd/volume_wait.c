@@ -60,7 +60,7 @@ struct growth {
 	uint64_t size;
 };
 
-/* A device that does not exist yet will begin with the right size. */
+/* A device that does not exist yet counts as grown: it will appear with the right size. */
 static int has_size(const struct dst_volume_info *info, void *arg)
 {
 	const struct growth *growth = arg;

@@ -205,7 +205,7 @@ int adoption_begin(struct adoption *a, const struct contents *found)
 	return put_mark(a, 0);
 }
 
-/* Takes step 2 back. The first block comes last. */
+/* Undoes step 2. The first block comes last. */
 int adoption_undo(const struct adoption *a)
 {
 	uint64_t at = front_bytes(&a->geo);

@@ -34,7 +34,10 @@ static bool has_partition_tag(const char *path, const char *tag, const char *wan
 	return has;
 }
 
-/* The UUID and the label of the contents no longer lead to a disk that DST has taken. */
+/*
+ * Returns true if @name will still lead to the disk after DST has taken it. The UUID and the label
+ * of its present contents will not.
+ */
 static bool is_lasting_name(const char *name, const char *path)
 {
 	char *tag, *value, link[PATH_MAX];
@@ -72,7 +75,7 @@ static int check_table(const char *file, bool second, const char *path)
 
 	if (!table)
 		return 0;
-	/* The source of a bind mount may lie on a volume that hangs. */
+	/* Skip bind mounts: stat() of their source could wait for a volume that hangs. */
 	while (!status && (entry = getmntent(table)))
 		if (!hasmntopt(entry, "bind") && !hasmntopt(entry, "rbind"))
 			status = check_name(file, second ? entry->mnt_dir : entry->mnt_fsname,

@@ -89,7 +89,10 @@ static int choose_nodes(struct cloning *c)
 	return 0;
 }
 
-/* A real disk that is unused has the flag of a quiesce only after a failure during that. */
+/*
+ * Takes the flag of a quiesce as proof that the disk is a snapshot. A real node that is unused has
+ * that flag only if it has failed during a quiesce.
+ */
 static int check_is_snapshot(const struct cloning *c)
 {
 	if (dstb_label_is_quiesced(&c->old.label) || c->request->force)
@@ -101,7 +104,10 @@ static int check_is_snapshot(const struct cloning *c)
 
 /* ---- the new metadata ---- */
 
-/* Snapshots of another instant, or with other partners, get other ids. So they are no members. */
+/*
+ * Derives the new uuid of node @i. It depends on the generation and on the set of cloned nodes. So
+ * a snapshot from another point in time, or one cloned with other --nodes, is no member.
+ */
 static void derive_uuid(const struct cloning *c, u32 i, uuid_t uuid)
 {
 	const struct dstb_gen *gen = &c->old.label.record.gen;
@@ -151,7 +157,7 @@ static void make_record(struct cloning *c)
 			add_node(c, i);
 	/* Several copies may differ where the bitmap says so, for example after a failed write. */
 	record->flags = record->nr == 1 ? DST_DISK_CLEAN : 0;
-	/* Otherwise "sites" would let each node trail that is added without a zone. */
+	/* Otherwise "sites" would make each node that is added without a zone asynchronous. */
 	if (record->nr == 1)
 		c->new.nodes[0].zone = 0;
 	c->new.index = c->index[c->old.index];
@@ -233,7 +239,10 @@ static u32 new_sector_holder(const struct cloning *c, u32 sector_holder)
 	return 0;
 }
 
-/* This names what the clone keeps. So a new member of the superblock can't lead to the origin. */
+/*
+ * Copies only the fields that are listed here. So a field that the superblock gains later can't
+ * refer to the origin by accident.
+ */
 static void make_super(struct cloning *c)
 {
 	struct dstb_super *new = &c->new, *old = &c->old;
@@ -246,13 +255,13 @@ static void make_super(struct cloning *c)
 	new->geo = old->geo;
 	new->journal = old->journal;
 	new->settings = old->settings;
-	/* A clone has the labels and the volume groups of its origin. */
+	/* The host must not scan a clone: it has the labels and volume groups of its origin. */
 	new->settings.of[DST_SET_SCAN_CONTENTS] = 0;
 	new->failover_ms = c->request->shared_ms;
 	new->shared = c->request->shared_ms;
 	if (new->shared)
 		new->settings.of[DST_SET_NO_WAIT] = 0;
-	/* A rollback sets this before it takes its snapshot. */
+	/* The snapshot that a rollback takes has the rollback's mark. Its clone must not. */
 	new->settings.of[DST_SET_ROLLBACK] = 0;
 	new->nr_params = old->nr_params;
 	memcpy(new->params, old->params, sizeof(new->params));

@@ -121,7 +121,7 @@ int contents_read(const char *path, uint64_t bytes, struct contents *found)
 		blkid_reset_probe(probe);
 		while (found->nr < MAX_SIGNATURES && !(result = blkid_do_probe(probe))) {
 			note_signature(probe, found);
-			/* Only in memory. It uncovers a second header of the same format. */
+			/* This wipes only in memory, to find a second header of the format. */
 			blkid_do_wipe(probe, true);
 		}
 	}

@@ -52,7 +52,7 @@ void disk_start_read(struct probe *probe, const char *path)
 	static struct disk_start reply;
 	char blocked[8];
 
-	/* A read would keep such a volume open, so that it could not be stopped. */
+	/* The device may be a volume whose requests wait. A read would keep it from stopping. */
 	device_attribute(path, "dst/blocked", blocked, sizeof(blocked));
 	if (*blocked && strcmp(blocked, "0"))
 		return;
@@ -60,9 +60,7 @@ void disk_start_read(struct probe *probe, const char *path)
 	probe->end_ms = now_ms() + PROMPT_MS;
 }
 
-/*
- * Waits for the result of disk_start_read(). Returns NULL if the device does not answer promptly.
- */
+/* Waits for the result of disk_start_read(). Returns NULL if it takes more than PROMPT_MS. */
 const struct disk_start *disk_start_wait(struct probe *probe)
 {
 	int64_t left;

@@ -130,8 +130,8 @@ static enum dstb_disk_state read_super(int fd, uint64_t size, struct dstb_super 
 }
 
 /*
- * The uuid of an inner device of LVM has a suffix. A thin pool is one. It begins with the first
- * chunk that was written, which may be the superblock of any of its volumes.
+ * Returns true for an internal device of LVM, such as a thin pool. Its uuid has a suffix. A thin
+ * pool begins with the first chunk that was written, which may be the superblock of any of its LVs.
  */
 static bool is_inner_device(const char *path)
 {
@@ -389,7 +389,10 @@ bool is_device_path(const char *where)
 	return !strstr(where, "://") && strncmp(where, "export:", 7);
 }
 
-/* Such a disk looks like a damaged node, but has all its data. Returns an exit status. */
+/*
+ * Refuses a disk whose adoption was interrupted. It looks like a damaged node, but has all its
+ * data. Returns an exit status.
+ */
 int check_not_half_adopted(const char *path)
 {
 	void *block = aligned_alloc(4096, 4096);
@@ -412,7 +415,7 @@ int refuse_newer(const char *path, const struct dstb_super *head)
 			   dstb_disk_newer_text(head, &text), advice_for(DST_ADVICE_NEWER, ""));
 }
 
-/* Refuses a disk of a later release. A command does so before it advises anything else. */
+/* Refuses a disk of a later release. Call this before any other advice about the disk. */
 int check_not_newer(const char *path)
 {
 	static struct dstb_super head;

@@ -12,7 +12,7 @@
 #define UNWRITTEN	UINT64_MAX
 #define NOWHERE		(UINT64_MAX - 1)	/* lost, or beyond the end */
 
-/* Appends a range, or extends the last one. A list with a gap would do harm, so this may exit. */
+/* Appends a range, or extends the last one. Exits without memory: no range may be missing. */
 void ranges_add(struct ranges *ranges, uint64_t start, uint64_t end, bool zero)
 {
 	size_t nr = ranges->nr;
@@ -57,7 +57,7 @@ static bool is_lost(const struct dstb_super *super, uint64_t sector, uint64_t *e
 {
 	const struct dstb_super_lost *lost;
 
-	/* Mismatched sectors can be read. Their flag puts them beyond each volume. */
+	/* Entries for mismatched sectors never match: their flag puts them beyond any volume. */
 	for (lost = super->lost; lost < super->lost + super->nr_lost; lost++) {
 		if (sector < lost->first) {
 			*end = MIN(*end, lost->first);

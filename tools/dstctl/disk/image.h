@@ -8,7 +8,7 @@
 #include "disk/disk.h"
 
 /**
- * struct image - the metadata of such a disk. It is too large for the stack
+ * struct image - the metadata of one such disk. It is too large for the stack
  * @super:	its superblock
  * @map:	its extent map
  */
@@ -18,7 +18,7 @@ struct image {
 };
 
 /**
- * struct range - some sectors in a row
+ * struct range - consecutive sectors
  * @start:	the first one
  * @end:	the one after the last
  * @zero:	they are known to read as zeroes

@@ -120,7 +120,7 @@ static char *ask(const char *socket_name, const char *verb, const char *export, 
 	return call.answer;
 }
 
-/* The texts reach terminals and the metrics. */
+/* Any user can send these texts, and they end up on terminals and in the metrics. */
 static void replace_control_characters(json_t *json)
 {
 	char *text = json_is_string(json) ? strdup(json_string_value(json)) : NULL, *at;
@@ -164,7 +164,7 @@ static bool is_trusted(uid_t uid)
 	return service && service->pw_uid == uid;
 }
 
-/* Returns true if the user of the last call has had a full share in the calls before. */
+/* Returns true if the user of call @last is not trusted, and has USER_SHARE earlier calls. */
 static bool exceeds_share(const struct call *calls, size_t last)
 {
 	size_t count = 0, i;
@@ -205,7 +205,7 @@ static size_t call_all(struct call *calls, bool *complete)
 	size_t nr = 0;
 
 	while (nr < MAX_SERVERS) {
-		/* A process whose queue is full has no user yet. All those have one share. */
+		/* The user is unknown until connect() succeeds. All such calls share one limit. */
 		calls[nr] = (struct call){ .uid = (uid_t)-1 };
 		if (!next_socket(sockets, calls[nr].socket))
 			break;

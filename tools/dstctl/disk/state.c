@@ -60,7 +60,10 @@ const char *disk_why_not_whole(const char *path, const struct dstb_super *super)
 	return why;
 }
 
-/* Without a node on the machine of the primary, the policy decides by distance. That is unknown. */
+/*
+ * Returns the zone of the primary's own node. If it has none, the policy decides by distance, which
+ * the superblock does not tell. The result is the lowest zone then.
+ */
 static u32 home_zone(const struct dstb_super *super)
 {
 	const struct dstb_record *record = &super->label.record;
@@ -76,8 +79,8 @@ static u32 home_zone(const struct dstb_super *super)
 }
 
 /*
- * Returns true if the policy "sites" wants the disk to trail. Unlike DST_DISK_NODE_ASYNC, this also
- * holds in a resync, and while the volume is stopped.
+ * Returns true if the policy "sites" wants the disk in write-behind mode. Unlike
+ * DST_DISK_NODE_ASYNC, this also holds in a resync, and while the volume is stopped.
  */
 bool disk_is_async(const struct dstb_super *super)
 {

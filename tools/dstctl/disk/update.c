@@ -54,7 +54,7 @@ static bool wants_zeroes(const struct block *b)
 	return !*b->wanted && !memcmp(b->wanted, b->wanted + 1, b->len - 1);
 }
 
-/* Finds the next chunks in a row that pass @test, from *@pos on. Returns false at the end. */
+/* Finds the next run of chunks that pass @test, from *@pos on. Returns false at the end. */
 static bool next_run(const struct block *b, chunk_test *test, size_t *pos, struct block *run)
 {
 	struct block chunk;

@@ -12,7 +12,7 @@
 /**
  * struct update - the work, and its result. All sizes are in bytes
  * @source:	a device that is open with O_DIRECT. Beyond its end, it counts as zeroes
- * @target:	likewise, also for writing
+ * @target:	a device that is open with O_DIRECT, for reading and writing
  * @ranges:	each begins at a multiple of UPDATE_CHUNK. What lies beyond @target is left out
  * @block:	@target can free an aligned block of this size; a multiple of UPDATE_CHUNK
  * @changed:	gets how much differed

@@ -18,7 +18,7 @@ int disk_open_unused(const char *path)
 {
 	int err, fd = open(path, O_RDWR | O_CLOEXEC | O_EXCL);
 
-	/* The kernel writes below the page cache, so that may be old. dst-serve locks its files. */
+	/* Drop a device's page cache, which the module bypasses. Lock a file as dst-serve does. */
 	if (fd < 0 || !(is_block(path) ? ioctl(fd, BLKFLSBUF) : flock(fd, LOCK_EX | LOCK_NB)))
 		return fd;
 	err = errno == EWOULDBLOCK ? EBUSY : errno;

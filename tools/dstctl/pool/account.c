@@ -16,7 +16,10 @@
 
 #include "pool/pool.h"
 
-/* A mapping in a node that is a third full, and a reference count in one that is half full. */
+/*
+ * Metadata for one chunk in dm-thin's B-trees: a mapping in a block that is a third full, and a
+ * reference count in a block that is half full.
+ */
 #define MAPPING_BYTES	(3 * 16 + 2 * 12)
 
 /**
@@ -164,7 +167,9 @@ static void count(const struct pool *pool, struct account *a)
 	a->reserves = kept(json_object());
 	a->pinning = kept(json_object());
 	a->unshared = kept(json_object());
-	/* Later, the automatic snapshot itself keeps the reserve. */
+	/*
+	 * A new asynchronous copy has no automatic snapshot yet, so reserve the room for it here.
+	 */
 	json_array_foreach(pool->copies, i, copy)
 		if (json_is(copy, "async", "yes") && json_is(copy, "state", "new"))
 			raise_to(a->reserves, json_text(copy, "uuid"), json_number(copy, "size"));
@@ -240,7 +245,8 @@ static void add_limits(const struct pool *pool, json_t *json)
  * A hundredth of the pool is not promised: the kernel takes a new chunk before it frees the old
  * one, and an automatic snapshot is renewed before the old one goes.
  *
- * Shared shards suspend the overcommit. An overwrite without room would stall their journal.
+ * A snapshot or a clone with parity turns the overcommit off: an overwrite that finds no room would
+ * stall the journal of the volume.
  */
 void add_account(const struct pool *pool, json_t *json)
 {

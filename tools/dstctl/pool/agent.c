@@ -103,7 +103,7 @@ static void lock_names(const json_t *volumes)
 		if (held[nr] < 0)
 			return;
 	}
-	/* The last holder of the lock may have changed the notes. */
+	/* Send the file again: the command that had the lock may have changed the notes. */
 	lines_send(STDOUT_FILENO,
 		   kept(json_pack("{s:i, s:O*}", "status", 0, "file", nr ? own_file() : NULL)));
 }

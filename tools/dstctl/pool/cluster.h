@@ -71,7 +71,7 @@ int pool_serve(struct context *ctx);
  * @file:	its CLUSTER_FILE, or NULL
  * @agent:	"dstctl pool serve", or the ssh that runs it
  * @lines:	the connection to it
- * @asked:	its reply is due
+ * @asked:	a request was sent, and its reply was not reported yet
  * @reply:	the last one, until it was reported
  * @result:	the JSON that its last command has printed
  * @view:	its "pool show VOL --json", read while the name was locked

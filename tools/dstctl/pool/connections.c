@@ -52,7 +52,7 @@ void machine_ask(struct machine *machine, json_t *command)
 	machine_request(machine, json_pack("{s:O}", "run", command));
 }
 
-/* Likewise, merges @changes into a @part of its CLUSTER_FILE, unless that has them already. */
+/* Like machine_ask(), but merges @changes into a @part of the machine's CLUSTER_FILE, if new. */
 void machine_store(struct machine *machine, const char *part, json_t *changes)
 {
 	json_t *all = kept(json_pack("{s:O}", part, changes)), *entry;
@@ -282,7 +282,10 @@ int cluster_connect(struct cluster *cluster, const json_t *names)
 	return status;
 }
 
-/* Locks @volume on each machine that answers; "" unlocks. All commands keep the same order. */
+/*
+ * Locks @volume on each machine that answers; "" unlocks. All commands take the machines and the
+ * names in the same order, so they can't deadlock.
+ */
 int cluster_lock(struct cluster *cluster, const char *volume)
 {
 	struct machine *m, *next;

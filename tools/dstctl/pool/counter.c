@@ -7,7 +7,7 @@
 
 #define RESET_FROM	(THIN_LIMIT / 8)
 
-/* Returns the name that LVM will give to the old metadata, or NULL if there are such LVs. */
+/* Returns the name that LVM will give to the old metadata; NULL if an LV POOL_metaN exists. */
 static const char *backup_lv(const struct pool *pool)
 {
 	struct pool group = { .config = pool->config };

@@ -89,7 +89,7 @@ int pool_abort_move(const struct pool *pool)
 		return EXIT_REFUSED;
 	if (!pool_find_mirror(&view))
 		return 0;
-	/* LVM aborts only an active move. No boot activates that of the metadata's spare. */
+	/* LVM aborts only an active move, and a boot does not activate a move of the spare LV. */
 	lvm_start(pool, WORDS("pvmove", "--atomic", PVMOVE_NO_POLL,
 			      json_text(pool->leaving, "pv_name")), &resume);
 	while (!program_wait(&resume, 1000)) {

@@ -2,7 +2,7 @@
 /*
  * Finds a machine with ssh. Each machine keeps a hint for each pool that it has met: the "name" for
  * ssh, the "host" name, and the address to "listen" on. A hint may be out of date. So only the
- * agent's own word says which machine ssh has reached.
+ * hello of the agent says which machine ssh has reached.
  *
  * A key stands for a machine. It is a name, the address of a pool or a node, or the id of a pool.
  */
@@ -115,7 +115,7 @@ static void add_candidates(struct cluster *cluster, const char *key, bool all, j
 		if (!all)
 			return;
 		json_array_extend(names, WORDS(json_text(hint, "host")));
-		/* A dead machine would cost a second timeout. */
+		/* Skip the address if the name has it: a dead machine would time out twice. */
 		if (!resolves_to(json_text(hint, "name"), address_in(hint)))
 			json_array_extend(names, WORDS(address_in(hint)));
 	}

@@ -33,7 +33,10 @@ static const char *progress_of(const char *disk, enum direction direction)
 		     direction == WRITES ? field_of(disk, "stat", STAT_DISCARDS) : "");
 }
 
-/* Only the first step that meets a hung disk waits. The file @verdict tells the later ones. */
+/*
+ * Only the first command that finds a hung disk waits for HUNG_MS. It stores the disk's counters in
+ * the file @verdict, so that later commands see at once that they have not changed.
+ */
 static bool is_hung(const char *disk, enum direction direction, int verdict)
 {
 	const char *first = progress_of(disk, direction);

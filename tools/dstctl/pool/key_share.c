@@ -164,7 +164,10 @@ static int check_complete(struct cluster *cluster, const char *name, bool force)
 
 	for (m = cluster->all; m < cluster_end(cluster); m++)
 		json_array_extend(away, WORDS(m->away ? textf("%s (%s)", m->name, m->away) : NULL));
-	/* The others run, so the new secret would lock these machines out. */
+	/*
+	 * Most machines are out of reach, but one still uses the key. A new secret would lock out
+	 * the machines that get it, so --force does not help.
+	 */
 	is_minority = 2 * json_array_size(away) > cluster->nr &&
 		      find_stranger(cluster, "connected");
 	if (json_array_size(away) && (!force || is_minority))

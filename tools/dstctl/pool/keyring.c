@@ -44,7 +44,7 @@ static key_serial_t open_keyring(void)
 	return ring < 0 || keyctl_link(ring, KEY_SPEC_PROCESS_KEYRING) ? -1 : ring;
 }
 
-/* An entry that is right stays, because a handshake may have its number. */
+/* A correct entry is not replaced, because a running handshake may use its serial number. */
 static bool put_psk(key_serial_t ring, const char *type, const char *name,
 		    const struct dstb_secret *secret)
 {

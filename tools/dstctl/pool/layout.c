@@ -54,7 +54,10 @@ bool pool_owns_group(const struct pool *pool)
 	return has_word(split(json_text(pool->thin, "vg_tags"), ","), OWN_TAG);
 }
 
-/* Returns the size that the metadata can get from that reserve. Another's group has none. */
+/*
+ * Returns the size to which the metadata can grow. Only a group that DST has made has a reserve for
+ * that: see metadata_reserve_for().
+ */
 uint64_t metadata_limit(const struct pool *pool)
 {
 	uint64_t now = lvm_number(pool->thin, "lv_metadata_size");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The connection between a command and its agents: one JSON value in each line. Other lines are
- * skipped, such as the pulses, and what a login shell prints.
+ * skipped, such as the empty keepalive lines, and what a login shell prints.
  */
 #include <signal.h>
 #include <stdlib.h>
@@ -12,13 +12,13 @@
 
 #define READ_SIZE	65536
 
-/* Sends @json, or a pulse if it is NULL. If the connection has broken, the next read notices. */
+/* Sends @json, or a keepalive if it is NULL. The next read notices a broken connection. */
 void lines_send(int fd, const json_t *json)
 {
 	char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
 
 	signal(SIGPIPE, SIG_IGN);
-	/* A text that is not UTF-8 can't be sent. The other end refuses the empty value. */
+	/* JSON that is not UTF-8 can't be sent. Send {} then, which the other end refuses. */
 	dprintf(fd, "\n%s\n", text ?: json ? "{}" : "");
 	free(text);
 }

@@ -31,8 +31,8 @@ static int watch_lock = -1;
 /**
  * lvm_only_watch() - from now on, do not wait for LVM's locks. The caller must change nothing
  *
- * A program that reads a hung disk can't be killed. So those who watch take turns. The program has
- * their lock as its standard input, and holds it even if dstctl has given up.
+ * A program that reads a hung disk can't be killed. So the callers share one lock, and at most one
+ * program hangs. It has the lock as its standard input, and keeps it even if dstctl has given up.
  */
 void lvm_only_watch(void)
 {
@@ -82,7 +82,7 @@ int lvm(const struct pool *pool, json_t *command)
 	return refuse("%s has failed: %s", word_at(command, 0), program_error(&program));
 }
 
-/* Returns a row of @fields for each "lv" or "pv". After an error, returns NULL and sets it. */
+/* Returns a row of @fields for each "lv" or "pv"; or NULL, with @pool->error set. */
 json_t *lvm_report(struct pool *pool, const char *kind, const char *fields)
 {
 	struct program program;

@@ -37,7 +37,8 @@ const json_t *machine_volume(const struct machine *machine, const char *uuid)
  * @volume:	the status on the primary, or NULL
  * @is_primary:	@machine is the primary
  *
- * The primary may know the node by another address. But a copy that is blank or lost has no uuid.
+ * This looks for the node's uuid first, because the primary may know it by another address. A copy
+ * that is blank or lost has no uuid, so the address is the fallback.
  *
  * Return: the node, or NULL.
  */
@@ -226,7 +227,10 @@ int check_volume_name(const char *volume)
 	return 0;
 }
 
-/* This machine need not be on the network of the pools. So another primary's word counts, too. */
+/*
+ * Returns true if a machine that ssh can't reach still runs. This machine may not be on the network
+ * of the pools, so it also counts if a primary on another machine is connected to its node.
+ */
 static bool is_alive(struct cluster *cluster, const struct machine *machine)
 {
 	const json_t *volume, *node;
@@ -241,7 +245,7 @@ static bool is_alive(struct cluster *cluster, const struct machine *machine)
 	return accepts_connections(machine->listen);
 }
 
-/* A machine that runs could use or take over what the command changes. */
+/* Refuses if a machine runs, but ssh can't reach it: it could use what the command changes. */
 static int check_absent_are_down(struct cluster *cluster)
 {
 	const struct machine *m;

@@ -4,7 +4,7 @@
  * machine that a command reaches keeps the note, until no pool is "pending" any more. A note has
  * an "id", a "kind", the name and the "uuid" of its "volume", and a "serial" that orders all notes.
  *
- * A machine that was away can bring a finished note back. So applying a note twice does no harm.
+ * A machine that was away can bring a finished note back. So each note must be idempotent.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -121,7 +121,7 @@ bool pool_read(struct pool *pool)
 	return !pool->error;
 }
 
-/* Returns NULL, or what is wrong with the keys of POOL_FILE. Such a pool is not lost. */
+/* Returns NULL, or what is wrong with the fields of POOL_FILE. The pool itself may be intact. */
 const char *pool_check_config(const struct pool *pool)
 {
 	json_error_t error;
@@ -154,7 +154,7 @@ bool pool_load(struct pool *pool)
 	return !pool->error && (pool_read(pool) || (lvm_find_disks(pool) && pool_read(pool)));
 }
 
-/* A copy leaves its zeroes to the pool. Otherwise a new chunk could show another volume's data. */
+/* DST relies on the pool to zero new chunks. Otherwise they could show another volume's data. */
 int pool_require_zeroing(const struct pool *pool)
 {
 	if (!json_is(pool->thin, "zero", "0"))
@@ -421,7 +421,7 @@ uint64_t disk_size_for(uint64_t size, uint64_t data_offset, uint64_t extent_size
 	return size + (size / 999 / MIB + 1) * MIB;
 }
 
-/* Likewise for a volume that does not exist yet, with @data shards or 0. @max_size may be 0. */
+/* Like disk_size_for(), for a new volume with @data shards or 0. @max_size may be 0. */
 uint64_t new_disk_size(uint64_t size, uint64_t max_size, uint8_t data, bool witness)
 {
 	struct dstb_geometry geo = { .columns = 1, .data = data };

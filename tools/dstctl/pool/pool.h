@@ -16,7 +16,7 @@
 #define POOL_FILE	"/etc/dst/pool.json"
 #define POOL_ID_PREFIX	"id:"	/* no host name begins like this */
 #define LV_PREFIX	"dst-"	/* an LV has the name of its export after this */
-#define SPARE_PREFIX	"dst.spare."	/* likewise: see spare.c */
+#define SPARE_PREFIX	"dst.spare."	/* a spare LV has the name of its copy after this */
 #define HOST_OWNER	"host"	/* the owner of the copies that dstctl itself starts and deletes */
 #define MIB		1048576ULL
 #define THIN_LIMIT	0x1000000ULL	/* of thin ids, and of thin_counter() */
@@ -29,8 +29,8 @@
  * @ended:	a file that becomes readable when it has ended
  * @files:	collect its output and its errors
  * @status:	its exit status, when it has ended
- * @output:	what it wrote to stdout, likewise
- * @errors:	what it wrote to stderr, likewise
+ * @output:	what it wrote to stdout, when it has ended
+ * @errors:	what it wrote to stderr, when it has ended
  */
 struct program {
 	pid_t pid;
@@ -55,12 +55,12 @@ const char *program_run(const json_t *command);
  *		"overcommit"
  * @error:	why it can't be used, or NULL
  * @thin:	what LVM reports about the thin pool
- * @lvs:	likewise about each thin LV in it
+ * @lvs:	what LVM reports about each thin LV in it
  * @promised:	bytes of all its thin LVs, except @snapshots
  * @unallocated: bytes of its disks into which the thin pool can still grow
  * @leaving:	the row of pool_disks() for a disk that is being taken out, or NULL
  * @copies:	an object for each copy: "name", "device", "size", "active", and its tags
- * @snapshots:	likewise, also with "thin_id", "open", and in "cloning" an incomplete clone
+ * @snapshots:	like @copies, with "thin_id", "open", and "cloning": the name of an incomplete clone
  */
 struct pool {
 	json_t *config;

@@ -88,7 +88,7 @@ void program_start_with(struct program *program, const json_t *command, int inpu
 	program->errors = textf("can't run %s: %s", word_at(command, 0), strerror(-err));
 }
 
-/* Likewise, with @socket as both files. */
+/* Like program_start_with(), with @socket as both input and output. */
 void program_start(struct program *program, const json_t *command, int socket)
 {
 	program_start_with(program, command, socket, socket);

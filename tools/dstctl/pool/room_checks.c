@@ -101,7 +101,10 @@ static int check_bytes(const json_t *pool, const char *machine, uint64_t bytes, 
 				      ADD_DISK);
 }
 
-/* Checks a clone of so many bytes. It may be all that is left, so the fill does not count. */
+/*
+ * Checks the room for a clone of so many bytes. Unlike check_room(), this accepts a pool that is
+ * nearly full, because the clone may be all that is left of a volume.
+ */
 int check_promise(const json_t *pool, const char *machine, uint64_t bytes)
 {
 	return check_bytes(pool, machine, bytes, "") || check_new_lv(pool, machine);
@@ -150,7 +153,7 @@ int check_pinning(const json_t *pool, const char *machine, uint64_t bytes, bool 
 			   "Run fstrim, delete snapshots, or add a disk with 'dstctl pool add'");
 }
 
-/* Likewise, with all other checks for a snapshot that does not exist yet. */
+/* Like check_pinning(), with all other checks for a snapshot that does not exist yet. */
 int check_snapshot_room(const json_t *pool, const char *machine, uint64_t bytes, bool parity)
 {
 	return check_fault(pool, machine) || check_pinning(pool, machine, bytes, parity) ||

@@ -148,7 +148,7 @@ int snapshot_read(const struct pool *pool, const json_t *snapshot, struct image 
 	return deactivate(pool, snapshot) || status;
 }
 
-/* Adds the tags of a ready snapshot to @tags. Returns NULL, or why it is not one instant. */
+/* Adds the tags of a ready snapshot to @tags. Returns NULL, or why it is not consistent. */
 static const char *assess(const json_t *snapshot, const struct dstb_super *super, bool whole,
 			  json_t *tags)
 {
@@ -174,7 +174,7 @@ static const char *assess(const json_t *snapshot, const struct dstb_super *super
 	return disk_why_not_quiesced(super);
 }
 
-/* Returns NULL, or what is wrong. A disk with shards is of use, although it is no image. */
+/* Returns NULL, or what is wrong. Unlike image_read(), this accepts a disk with shards. */
 static const char *read_new(const char *path, struct image *image)
 {
 	if (disk_read_super(path, &image->super) != DSTB_DISK_VALID ||
@@ -257,7 +257,7 @@ int snapshot_map(const struct pool *pool, const json_t *snapshot)
 	return status;
 }
 
-/* Removes that device, unless it is in use. */
+/* Removes snapshot_device(), unless it is in use. */
 int snapshot_unmap(const struct pool *pool, const json_t *snapshot)
 {
 	const char *device = snapshot_device(pool, snapshot);
@@ -286,7 +286,7 @@ int snapshot_remove(const struct pool *pool, const json_t *snapshot)
 	       lvm(pool, WORDS("lvremove", "--yes", lv_of(pool, snapshot)));
 }
 
-/* Removes the automatic snapshots of a copy, @but this one. If that is NULL, also the spare. */
+/* Removes the automatic snapshots of a copy, except @but. If @but is NULL, also the spare. */
 int remove_auto_snapshots(const struct pool *pool, const json_t *copy, const json_t *but)
 {
 	bool needs_spare = but && !spare_of(pool, copy);
@@ -325,7 +325,7 @@ static int remove_unfinished(const struct pool *pool, const char *volume)
  * @snapshot:	a ready one
  * @tags:	of the copy, with "volume" and "uuid"
  * @nodes:	as for disk_clone()
- * @shared_ms:	likewise
+ * @shared_ms:	as for disk_clone()
  *
  * The LV gets the name of a copy only after it has got its new identity. So nothing can export it
  * while it could be taken for a node of the origin.

@@ -29,7 +29,7 @@ enum subject {
  * @words:	its object and its verb
  * @subject:	what it works on
  * @nodes:	the index of the first argument that is a node, or 0
- * @options:	those that it may have. It must have "local", or it would use ssh itself
+ * @options:	those that it may have. If "local" is one, it is required: it prevents ssh
  */
 struct step {
 	const char *words;
@@ -169,7 +169,10 @@ static json_t *saved(const char *kind)
 	return json_object_get(kept(json_load_file(CONFIG_FILE, 0, NULL)), kind);
 }
 
-/* A namesake would get the mounts of the volume, and its deletion would remove what was saved. */
+/*
+ * Refuses the name or the uuid of a saved volume outside the pools. The new volume would get its
+ * mounts, and deleting the new one would remove the saved entry.
+ */
 static const char *why_taken(const char *name, const char *uuid)
 {
 	const json_t *volumes = saved("volumes"), *volume;

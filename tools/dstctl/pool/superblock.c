@@ -75,7 +75,7 @@ void add_superblock(json_t *copy)
 		json_object_set_new(copy, "superblock", superblock_json(&reading.super));
 }
 
-/* Returns that object, or NULL. @copy may be NULL. */
+/* Returns the "superblock" that add_superblock() has set, or NULL. @copy may be NULL. */
 const json_t *superblock_of(const json_t *copy)
 {
 	return json_object_get(copy, "superblock");

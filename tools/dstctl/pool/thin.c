@@ -69,7 +69,7 @@ static const char *target_status(const char *path)
 	return err ? "" : textf("%s", io.text);
 }
 
-/* A reader that was killed leaves its view of the metadata. That keeps room, also after a boot. */
+/* Releases the metadata snapshot. If a reader was killed, it takes room even after a boot. */
 void thin_release_metadata(const struct pool *pool)
 {
 	try_program(message(pool, "release_metadata_snap"));
@@ -184,7 +184,10 @@ int thin_empty(const struct pool *pool, const json_t *lv)
 	return !program_run(message(pool, textf("create_thin %s", delete_device(pool, lv))));
 }
 
-/* Replaces them by a snapshot of an active copy. The shell resumes that even if dstctl dies. */
+/*
+ * Replaces the contents of an inactive LV by a snapshot of an active copy. A shell suspends the
+ * copy, and resumes it even if dstctl dies.
+ */
 int thin_snapshot_into(const struct pool *pool, const json_t *lv, const json_t *copy)
 {
 	const char *create = textf("create_snap %s %s", delete_device(pool, lv),

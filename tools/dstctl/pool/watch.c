@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Reads the pool for commands that must answer soon, and that may run for ever. A child process
- * asks LVM. So it can be given up, and what words.c keeps ends with it.
+ * asks LVM. So a timeout can kill it, and the memory that words.c keeps is freed with it.
  */
 #include <stdlib.h>
 #include <sys/stat.h>

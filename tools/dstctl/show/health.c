@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Judges a volume: is it healthy, degraded or down, and how many more failures can it take?
+ * Assesses a volume: is it healthy, degraded or down, and how many more failures can it take?
  */
 #include <stdio.h>
 
@@ -10,7 +10,7 @@
 
 static const char *const health_names[] = { "healthy", "degraded", "down" };
 
-/* Returns the health of a volume that assess_volume() has judged. */
+/* Returns the health of a volume, after assess_volume(). */
 enum health health_of(const json_t *volume)
 {
 	enum health health = HEALTHY;
@@ -20,7 +20,10 @@ enum health health_of(const json_t *volume)
 	return health;
 }
 
-/* Returns true if a node is in sync, and its disk works. The last copy stays in sync without. */
+/*
+ * Returns true if a node is in sync, and its disk works. The last copy stays in sync even if its
+ * disk fails.
+ */
 bool node_works(const json_t *node)
 {
 	return json_is(node, "state", "in-sync") && json_number(node, "silent_ms") < SILENT_MS &&
@@ -35,7 +38,7 @@ struct node_counts {
 	int64_t suspect;	/* nodes that count for least_copies, but are silent or fail */
 	int64_t witnesses;
 	bool needs_one;		/* the volume can't go on without a certain node */
-	bool lacks_one;		/* such a node is not there */
+	bool lacks_one;		/* a node that the volume needs does not work */
 	bool full;		/* a node has no space left */
 };
 

@@ -8,7 +8,7 @@
 
 #include "show/show.h"
 
-/* Returns the extents that hold some of the volume's sectors, in whole rows. */
+/* Returns how many extents hold the volume's sectors, rounded up to a multiple of its columns. */
 uint64_t count_extents(const json_t *volume)
 {
 	uint64_t columns = json_number(volume, "columns");
@@ -77,7 +77,10 @@ static bool needs_healing(const json_t *volume)
 	return false;
 }
 
-/* Returns the slots of a node that is not lost; for the first one of a zone, those of all. */
+/*
+ * Returns the usable slots of a node that is not lost. The first node of a zone stands for the
+ * whole zone, and its other nodes count 0.
+ */
 static uint64_t working_slots(const json_t *volume, const json_t *node, uint64_t extents)
 {
 	uint64_t zone = json_number(node, "zone"), slots = 0;
@@ -221,7 +224,7 @@ void add_move_problems(json_t *volume)
 	} else if (!json_flag(volume, "metadata") || json_is(volume, "state", "standby")) {
 		return;
 	} else if (json_flag(volume, "resync_paused")) {
-		/* Nothing is stuck that has not been tried. */
+		/* No move is tried during a pause, so none counts as stuck. */
 	} else if (json_number(volume, "no_room") && !json_flag(volume, "moving")) {
 		add_room_problem(problems, volume);
 		stuck = is_moving(volume) || lacks_copies(volume);

@@ -196,7 +196,7 @@ static bool advise_empty(json_t *problem, const struct dst_volume_info *volume,
 	return true;
 }
 
-/* Only a rescue gives a last holder up: add_rescue_problem(). Returns true if it is one. */
+/* Returns true for a last holder. Only a rescue can give it up: see add_rescue_problem(). */
 static bool advise_last_holder(json_t *problem, const struct dst_node_info *node)
 {
 	if (!node->last_holder)
@@ -217,7 +217,10 @@ static bool advise_abandoned(json_t *problem, const struct dst_node_info *node)
 	return true;
 }
 
-/* No command may be advised that forgets such a node. Returns true if it is one. */
+/*
+ * Returns true if the node may have the only copy of some data. Then the problem gets no command
+ * that would replace or remove it.
+ */
 static bool advise_irreplaceable(json_t *problem, const struct dst_volume_info *volume,
 				 const struct dst_node_info *node)
 {
@@ -233,7 +236,7 @@ static bool advise_irreplaceable(json_t *problem, const struct dst_volume_info *
 	return true;
 }
 
-/* Other problems say why nothing heals: add_move_problems(). */
+/* Says when the node's data is rebuilt elsewhere. If it is not, add_move_problems() says why. */
 static void announce_healing(json_t *problem, const struct dst_volume_info *volume,
 			     const struct dst_node_info *node)
 {
@@ -339,7 +342,7 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 	}
 }
 
-/* A full disk has no defect, and another blank one of its pool would be as full. */
+/* Advises no replacement: the disk has no defect, and another one in its pool would be as full. */
 static void add_full_node(json_t *problems, const struct dst_volume_info *volume,
 			  const struct dst_node_info *node)
 {

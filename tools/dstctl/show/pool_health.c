@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Judges a pool: does it work, and is it about to run out of space? Also fits advice to pools.
+ * Assesses a pool: does it work, and is it about to run out of space? Also adapts advice to pools.
  */
 #include <string.h>
 
@@ -160,7 +160,7 @@ static void advise_catch_up(json_t *problems)
 		json_array_remove(problems, json_array_size(problems) - 1);
 }
 
-/* A volume in pools gets a new node from a machine, not from a disk. Changes its advice so. */
+/* A volume in pools gets a new node with --on MACHINE. Puts that into its advised commands. */
 void advise_for_pools(json_t *volume)
 {
 	const json_t *node, *problem;

@@ -207,7 +207,10 @@ static bool misses_holder(const json_t *nodes, bool needed)
 	return false;
 }
 
-/* A holder of shards stays in sync if it is needed. Requests always wait for a suspended one. */
+/*
+ * Returns true if requests for unavailable data fail, and false if they wait. With parity, they
+ * wait for a needed node that is suspended, even with --no-wait.
+ */
 static bool fails_fast(const json_t *volume)
 {
 	const json_t *node;
@@ -274,7 +277,7 @@ static void add_journal_problem(json_t *volume)
 	add_advice(problem, "If only the journal can't be read, add --without-journal");
 }
 
-/* A write would end the chance to get the data back. */
+/* @node may still have the sectors of the problem @code, and a write would destroy that chance. */
 static void advise_against_writing(json_t *volume, const char *code, const json_t *node)
 {
 	json_t *problem = json_find(json_object_get(volume, "problems"), "code", code);
@@ -403,7 +406,10 @@ static void add_lost_sectors(json_t *problems, const struct dst_volume_info *vol
 	add_command(problem, "dstctl volume clear %s --sectors --accept-data-loss", volume->name);
 }
 
-/* A standby and a raw volume only pass requests on, so they know neither the cause nor its end. */
+/*
+ * Reports failed requests of a standby or a raw volume. These only forward requests, so they know
+ * neither the cause nor whether it has ended.
+ */
 void add_passed_failures(json_t *problems, const struct dst_volume_info *volume)
 {
 	json_t *problem;

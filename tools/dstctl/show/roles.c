@@ -45,7 +45,7 @@ static void add_common_problems(json_t *volume, const char *who)
 	json_t *problems = json_object_get(volume, "problems");
 	const char *name = json_text(volume, "name");
 
-	/* A witness has no shards, and two machines seldom have enough of them each. */
+	/* With parity, advise a node with data: one of two machines seldom has enough shards. */
 	if (*json_text(volume, "no_failover") && count_machines(volume, true) < 3)
 		add_command(add_problem(problems, "no-witness", "%s. On the primary, run",
 					"failover needs nodes on three machines"),
@@ -79,7 +79,7 @@ static void add_common_problems(json_t *volume, const char *who)
 void add_primary_problems(json_t *volume)
 {
 	const char *why = json_text(volume, "no_failover");
-	/* A standby that was attached returns with its machine. */
+	/* Advise no new standby while a node is missing: its machine may have had one. */
 	bool alone = *why && !json_flag(volume, "has_standby") && !missing_copies(volume);
 	json_t *problem = NULL;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Prints the status of a volume as text: the verdict, a line for each node, then the problems.
+ * Prints the status of a volume as text: its health, a line for each node, then the problems.
  */
 #include <ctype.h>
 #include <stdlib.h>
@@ -244,7 +244,7 @@ void print_problem(FILE *out, const json_t *problem, int columns)
 		fprintf(out, "      %s\n", json_string_value(json_array_get(commands, i)));
 }
 
-/* Prints a volume that assess_volume() has judged, with its "problems". Or a pool. */
+/* Prints a volume after assess_volume(), with its "problems"; or a pool after assess_pool(). */
 void print_status(FILE *out, const json_t *volume, const struct terminal *terminal)
 {
 	const json_t *problems = json_object_get(volume, "problems");

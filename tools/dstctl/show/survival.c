@@ -59,8 +59,8 @@ static bool has_this_machine(const json_t *volume, const json_t *node, const cha
 }
 
 /*
- * Appends the machines or zones to @needed that the volume can't lose. Returns "any" if there are
- * none, "other" if that leaves out the primary's own, and else "none".
+ * Appends to @needed the machines or zones (@domain) that the volume can't lose. Returns whose loss
+ * it survives: "any", "other" (any but the primary's own), or "none".
  */
 static const char *inventory(const json_t *volume, const char *domain, json_t *needed)
 {

@@ -25,7 +25,7 @@ struct terminal standard_terminal(void)
 
 /*
  * Prints an indented paragraph in lines of at most @columns; 0: no limit. A line ends only between
- * words, so an address stays in one piece.
+ * words, so an address is never split.
  */
 void print_wrapped(FILE *out, const char *text, int columns)
 {
