@@ -267,14 +267,14 @@ slow_target() {
 	dstctl map s --json | jq -e '[.nodes[].picture] == ["++++", "++++"]'
 }
 
-@test "a plain disk can be read from the offset that dstctl names, and another one has none" {
+@test "a contiguous disk can be read from the offset that dstctl names, and another one has none" {
 	local offset
 	policies mirror linear
 	disks 80 a b
 	disks 4 c d
 	volume v --policy mirror /dev/a /dev/b --max-size 1T
 	filled 2
-	equal plain "$(dstctl map v | grep -c 'contiguous from offset 64M$')" 2
+	equal contiguous "$(dstctl map v | grep -c 'contiguous from offset 64M$')" 2
 	stop v
 	offset=$(dstctl node probe /dev/b --offset)
 	cmp -n $((2 << 20)) "$BATS_TEST_TMPDIR/data" /dev/b 0 "$offset"

@@ -88,7 +88,7 @@ probed() { dstctl node probe "/dev/$1" | sed -n "s/^DST_$2=//p"; }
 	done
 }
 
-@test "snapshots of one quiesce make a clone, also without one of three, and those of two instants do not" {
+@test "snapshots of one quiesce make a clone, also without one of three, and those of two quiesces do not" {
 	local name before
 	disks a b c sb sc later
 	volume v --policy spread --param spare=0 /dev/a /dev/b /dev/c

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* The steps with which a machine of the checker's world gets the volume, or lets a standby. */
+/* The steps of the checker's world that assemble the volume, also by the claim of a standby. */
 #include "model.h"
 
 void find_disks(struct world *w, struct host *h)

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The steps of the checker's world for a member that trails. kmod/recovery/write_behind.c decides.
+ * The steps of the checker's world for a write-behind member. kmod/recovery/write_behind.c decides.
  *
- * The machine writes to a copy of the disk. At any moment the disk may become that copy, and a
- * broken link drops the copy. So a run can leave the disk with any first part of the backlog.
+ * The machine writes to backlog.ahead, an image of the disk. At any moment the disk may become
+ * equal to that image, and a broken link drops the image. So a run can leave the disk with any
+ * first part of the backlog.
  */
 #include "model.h"
 
@@ -14,7 +15,7 @@ void open_backlog(struct world *w, struct host *h, u32 i)
 		w->backlog = (struct backlog) { *real_disk(w, h, i), .wanted = w->backlog.wanted };
 }
 
-/* Returns true if no member that trails can still lose a write to extent @e. */
+/* Returns true if no write-behind member can still lose a write to extent @e. */
 bool is_settled(const struct world *w, const struct host *h, u32 e)
 {
 	u8 set = WRITE_BEHIND_COPIES(h) & holders(h, e);

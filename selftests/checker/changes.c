@@ -26,7 +26,7 @@ static bool may_switch(const struct host *h, const struct change *change)
 }
 
 /*
- * Closes the extent lock, and flushes the holders if the extent will have data. Except for a
+ * Locks the extent, and flushes the holders if the extent will have data. Except for a
  * discard, then begins to write the bitmap.
  */
 static bool prepare(struct world *w, struct host *h, struct change *change)
@@ -177,7 +177,7 @@ bool copy_extent(struct world *w, struct host *h, u32 unused)
 	return true;
 }
 
-/* To copy the rest behind the closed extent lock is the same as to copy just before it closes. */
+/* Copying the rest while the extent is locked is the same as copying just before it is locked. */
 bool prepare_move(struct world *w, struct host *h, u32 unused)
 {
 	struct change *move = &h->move;
@@ -214,7 +214,7 @@ static bool begin_flip(struct world *w, struct host *h, u32 e, bool unwritten)
 	return true;
 }
 
-/* The write itself is an ordinary one, after the extent lock has opened. */
+/* The write itself is an ordinary one, after the extent is unlocked. */
 bool zero_extent(struct world *w, struct host *h, u32 e)
 {
 	if (!begin_flip(w, h, e, false))

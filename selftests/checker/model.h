@@ -179,7 +179,7 @@ static inline bool is_discarding(const struct host *h, u32 e)
 	return h->flip.stage && h->flip.extent == e && h->flip.to.unwritten;
 }
 
-/* Returns true if requests and the resync wait at the extent lock of extent @e. */
+/* Returns true if requests and the resync wait because extent @e is locked. */
 static inline bool is_gated(const struct host *h, u32 e)
 {
 	return (h->flip.stage && h->flip.extent == e) ||

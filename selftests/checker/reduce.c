@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* Many states differ only in what no later step can see. They are made equal, and visited once. */
+/* Makes states equal that differ only in what no later step can see, so they are visited once. */
 #include "model.h"
 
 /* Returns true if the machine keeps the volume for ever, in its current term. */
@@ -125,8 +125,8 @@ static void renumber(struct world *w)
 }
 
 /*
- * The bitmap sequence numbers within a bitmap epoch only show more rollbacks. So only worlds with
- * RECENT have them.
+ * Sequence numbers within one bitmap epoch only reveal more rollbacks. So only worlds with RECENT
+ * keep them.
  */
 static void keep_only_bitmap_epochs(struct world *w)
 {

@@ -40,11 +40,11 @@ static void check_snapshot(const struct disk *disk, const struct instant *instan
 
 		if (map[e].holders & BIT(i) &&
 		    !(instant->values[e] & BIT(map[e].unwritten ? ZEROES : value)))
-			broken("a snapshot has other data than its instant");
+			broken("a snapshot has other data than the volume had at its quiesce");
 	}
 	if (bitmap_seq != DSTB_NO_BITMAP_SEQ &&
 	    dstb_bitmap_epoch_of(bitmap_seq) > instant->bitmap_epoch + DSTB_BITMAP_EPOCH)
-		broken("an earlier snapshot of the same instant counts as rolled back");
+		broken("an earlier snapshot of the same quiesce counts as rolled back");
 }
 
 void check_snapshots(const struct world *w)
@@ -58,7 +58,7 @@ void check_snapshots(const struct world *w)
 	}
 }
 
-/* Forgets the instants that no record has any more. */
+/* Forgets the quiesces that no record has any more. */
 void settle_instants(struct world *w)
 {
 	u8 used = BIT(w->backlog.ahead.instant);

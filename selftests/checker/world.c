@@ -206,10 +206,7 @@ static bool join_as(struct world *w, struct host *h, u32 i, bool resync)
 	how = dstb_core_join(&h->core, i, resync, &loss);
 	if (how < DSTB_JOIN_KEEP)
 		return how == DSTB_JOIN_AGAIN || h->core.members[i].marks != before.marks;
-	/*
-	 * It is one bitmap sequence number behind, and needed for one extent. So it is trusted with
-	 * both.
-	 */
+	/* It is one bitmap epoch behind, and needed for one extent. So it is trusted with both. */
 	if (how == DSTB_JOIN_KEEP && before.data_risk == DSTB_DATA_RISK_BEHIND &&
 	    w->excuses & ROLLED_BACK && holders(h, 0) & holders(h, 1) & BIT(i) &&
 	    holders(h, 0) != holders(h, 1))
@@ -607,7 +604,7 @@ static const struct rule {
 	{ store_marks, LINKED | META, FAULTS, "member %u stores the missed stripes" },
 	{ prune_stripes, META, FAULTS, "prunes the missed stripes" },
 	{ rebuild_erased, META, FAULTS, "rebuilds the erased shards" },
-	{ yield, 0, FAULTS, "abandons the transaction, or lets it stall" },
+	{ yield, 0, FAULTS, "aborts the transaction, or lets it stall" },
 	{ replay, SCAN, FAULTS, "reads the journal from members %#x" },
 	{ retry, 0, FAULTS, "writes the transaction again" },
 	{ commit_tail, META, FAULTS, "makes a record with the new tail" },
@@ -624,11 +621,11 @@ static const struct rule {
 	{ begin_move, PLACES | OPTIONAL, FAULTS, "begins a move: %#04x (extent, holders)" },
 	{ copy_extent, CHANGE, FAULTS, "copies the extent" },
 	{ prepare_move, CHANGE | META, FAULTS,
-	  "closes the extent lock, flushes and bitmap sequence numbers" },
+	  "locks the extent, flushes, and begins to write the bitmap" },
 	{ cancel_move, CHANGE, FAULTS, "cancels the move" },
 	{ zero_extent, EXTENT | OPTIONAL, FAULTS, "zeroes extent %u for its first write" },
 	{ prepare_first_write, CHANGE | META, FAULTS,
-	  "flushes the zeroes, and begins a bitmap sequence number" },
+	  "flushes the zeroes, and begins to write the bitmap" },
 	{ begin_discard, EXTENT | META | OPTIONAL, FAULTS, "begins to discard extent %u" },
 	{ switch_map, CHANGE, FAULTS, "switches the map, or cancels" },
 	{ store_backlog, BACKLOG | LINKED | OPTIONAL, FAULTS, "member %u stores its backlog" },
@@ -849,7 +846,7 @@ static void begin_write_behind(struct world *w, struct host *h, u32 i)
 	end_resync(w, h, i);
 	commit(w, h);
 	if (!ask_barrier_ack(w, h, i) || !get_barrier_ack(w, h, i) || !(READY(h) & BIT(i)))
-		broken("a copy that could trail does not");
+		broken("a copy does not enter write-behind mode although it could");
 }
 
 void world_init(struct world *w)

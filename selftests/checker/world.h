@@ -53,7 +53,7 @@ enum fault {
 	FORWARD,	/* is_forwarding() */
 	DISCARD,	/* a request may be a discard of an extent */
 	PEEK,		/* check_degraded() */
-	WRITE_BEHIND,	/* the last copy trails, also after each loss, until it catches up */
+	WRITE_BEHIND,	/* the last copy is write-behind, also after a loss, until it catches up */
 	RECENT,		/* a bitmap epoch has begun just before the first step, and the snapshot */
 	LATE, /* rounds of the bitmap, and records of uninvolved nodes, overlap other work */
 	BRISK,		/* all disks store a record or the bitmap in one step: far fewer states */
@@ -184,7 +184,7 @@ struct host {
 	u8 cached;	/* a bit for each extent that was written since the last flush */
 	u8 given_up;	/* a bit for each extent whose data the operator has given up elsewhere */
 	u8 started;	/* its assembly has ended */
-	u8 joined;	/* a bit for the disk that is to trail, if it has been in service here */
+	u8 joined;	/* a bit for the write-behind disk, if it has been in service here */
 	u8 round;	/* members whose superblock is being written */
 	u8 late;	/* the member that has stored a record, and has not answered yet */
 	struct dstb_gen late_gen; /* of that record */
@@ -216,12 +216,12 @@ struct host {
 #endif
 };
 
-/* The one member that may trail: backlog.c. */
+/* The one member that may be in write-behind mode: backlog.c. */
 struct backlog {
 	struct disk ahead;	/* what its disk will be when it has stored the whole backlog */
 	struct dstb_barrier_ack barrier_ack; /* one that its disk has answered; term 0: none */
 	u8 unsettled[EXTENTS];	/* for each slot: 1 + the bitmap epoch at its last write, or 0 */
-	u8 wanted;	/* a bit for the disk that the policy wants to trail */
+	u8 wanted;	/* a bit for the disk that the policy wants in write-behind mode */
 };
 
 struct world {
@@ -238,7 +238,7 @@ struct world {
 	u8 discards[EXTENTS];	/* the number of the last one, among the writes */
 	struct instant instants[QUIESCES];
 	u8 quiesces;
-	u8 snapshots;	/* some record has an instant */
+	u8 snapshots;	/* some record belongs to a quiesce */
 	u8 writes;
 	u8 moves;
 	u8 assemblies;

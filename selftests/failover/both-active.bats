@@ -300,7 +300,7 @@ survives_blackout() {
 	survives_blackout
 }
 
-@test "a discard mends the lost sectors of a shared volume for good" {
+@test "a discard repairs the lost sectors of a shared volume for good" {
 	on_sim_disks
 	on a node suspend v 1
 	dd if=/dev/urandom of="$(device a)" bs=1M count=4 oflag=direct status=none

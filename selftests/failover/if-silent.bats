@@ -164,7 +164,7 @@ takes() {
 	all_well a b
 }
 
-@test "a discard on a shared volume frees its pieces, from each machine" {
+@test "a discard on a shared volume frees its subextents, from each machine" {
 	warning_allow 'is shared'
 	size=160 cluster --shared
 	written() { on a volume show v --json | jq '.written / 1048576'; }

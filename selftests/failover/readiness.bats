@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# There is one verdict on failover, and a shared volume depends on no one disk of its primary.
+# Primary and standby report the same readiness for a failover, and a shared volume depends on no single disk of its primary.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
@@ -21,7 +21,7 @@ export real_size=1
 	all_well a b
 }
 
-@test "the primary repeats the verdict of the standby, and demote obeys it" {
+@test "the primary reports the readiness of the standby, and demote obeys it" {
 	cluster
 	cut_link b w
 	sleep 15
@@ -132,13 +132,13 @@ after_change() {
 	tells b "DEGRADED: can't take over"
 }
 
-@test "the verdict knows the disk that has replaced the primary's" {
+@test "the readiness check knows the disk that has replaced the primary's" {
 	cluster
 	more a2
 	after_change node replace v 0 export:a2
 }
 
-@test "the verdict knows the disk that the primary has left after a removal" {
+@test "the readiness check knows the disk that the primary has left after a removal" {
 	warning_allow 'copies, and will keep only'
 	cluster
 	more a2
@@ -146,7 +146,7 @@ after_change() {
 	after_change node remove v 0
 }
 
-@test "the verdict does not count on a witness that takes no writes" {
+@test "the readiness check does not count on a witness that takes no writes" {
 	dm=1 cluster
 	modprobe dm_flakey
 	dm_table w "0 $(sectors /dev/w) flakey /dev/w 0 0 600 1 error_writes"

@@ -399,7 +399,7 @@ xfs() { file_system xfs --unsupported -f -s size=512 -b size=4096 -l size=16m; }
 	exported middle /dev/dst/middle --listen "dst+unix:///?socket=$BATS_TEST_TMPDIR/socket"
 	volume v --policy mirror "dst+unix:///middle?socket=$BATS_TEST_TMPDIR/socket" /dev/b
 	verified /dev/dst/v 2 8
-	# The copies of a discarded piece may differ.
+	# The copies of a discarded subextent may differ.
 	file_system ext4 -E nodiscard
 	stop v
 	no_exports middle

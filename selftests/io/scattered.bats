@@ -110,7 +110,7 @@ written_ssds() { ssds "$1" && scatter 400 && retry 60 is_written && quiet v; }
 	between written "$(mib_of written)" 50 1500
 }
 
-@test "a stream gets long batches from its second piece on" {
+@test "a stream gets long batches from its second subextent on" {
 	local before
 	ssds 100
 	before=$(volume_field v generation)

@@ -6,9 +6,9 @@ warning_allow 'is a node of volume v, too' 'did not answer in 20 seconds'
 
 dies() { for node; do dm_fail "n$node"; done; }
 _toll() { jq -c '[.absent, .old / 1048576, .lost / 1048576]'; }
-# would_cost TOLL NODE...: a dry run with these nodes says so. TOLL has the absent nodes, the old MiB and the lost MiB
+# would_cost COST NODE...: a dry run with these nodes reports COST, which has the absent nodes, the old MiB and the lost MiB
 would_cost() { equal "dry run" "$(dstctl volume recover v --json "${@:2}" | _toll)" "$1"; }
-# costs TOLL [NODE...]: likewise, and then the recovery. Without nodes, v runs, and is stopped first
+# costs COST [NODE...]: a dry run and then the recovery report COST. Without nodes, v runs, and is stopped first
 costs() {
 	local cost=$1
 	shift

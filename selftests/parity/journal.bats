@@ -34,7 +34,7 @@ torn() {
 	dmesg_since | grep "replays 1 transactions"
 }
 
-@test "the replay mends a shard of the journal that has changed silently" {
+@test "the replay repairs a shard of the journal that has changed silently" {
 	coded 2 1 3
 	torn
 	for n in 0 1 2; do

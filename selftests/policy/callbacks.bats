@@ -133,9 +133,9 @@ has_mib() { dd if="$1" bs=1M skip="$2" count=1 status=none | cmp -s - <(dd if=/d
 	stopped_equal /dev/a /dev/b
 }
 
-# ---- judge
+# ---- assess
 
-# judged LEVEL DISK...: creates a mirror over the local disk a, the remote disk b, and more disks, with the policy judges
+# assessed LEVEL DISK...: creates a mirror over the local disk a, the remote disk b, and more disks, with the policy judges
 assessed() {
 	far
 	disks 8 a b
@@ -199,9 +199,9 @@ assessed() {
 	legs_equal v /dev/{a,b,c}
 }
 
-# ---- trail
+# ---- write_behind
 
-# write_behind_nodes_are NUMBER: true if so many nodes of v trail
+# write_behind_nodes_are NUMBER: true if so many nodes of v are in write-behind mode
 write_behind_nodes_are() { [ "$(dstctl node show v --json | jq 'map(select(.state == "write-behind")) | length')" = "$1" ]; }
 
 @test "write_behind() can't take the quorum away, and its invalid answers change nothing" {
@@ -228,7 +228,7 @@ write_behind_nodes_are() { [ "$(dstctl node show v --json | jq 'map(select(.stat
 	legs_equal v /dev/{a,b,c}
 }
 
-@test "no copy begins to trail in the middle of a resize" {
+@test "no copy enters write-behind mode in the middle of a resize" {
 	disks 16 a b c
 	loaded lags
 	volume v --size 4M --policy lags /dev/a /dev/b /dev/c

@@ -55,7 +55,7 @@ def follow_advice(statuses):
 
 
 def await_health():
-    """Returns the statuses, when all are 0. DST first gets some time to mend itself."""
+    """Returns the statuses, when all are 0. DST first gets some time to recover by itself."""
     for attempt in range(TRIES + 2 * len(volumes)):
         statuses = read_statuses()
         if not any(status.status for status in statuses.values()):

@@ -55,7 +55,7 @@ healthy() { dstctl status v > /dev/null; }
 	node_is v 0 wants_replacement false
 }
 
-@test "a disk is not retired under another policy" {
+@test "a change of the policy clears wants_replacement" {
 	warning_allow 'this drops --param'
 	on_sims spread 3 --size 4M --param retire=1
 	policies mirror
@@ -67,7 +67,7 @@ healthy() { dstctl status v > /dev/null; }
 	node_is v 0 wants_replacement false
 }
 
-@test "a blank disk in the place of a retired one is not retired" {
+@test "a blank disk does not inherit wants_replacement from its predecessor" {
 	on_sims spread 3 --size 4M --param retire=1
 	stop v
 	defer dstctl export remove e --force

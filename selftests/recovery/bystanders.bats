@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# A write waits only for its holders. The other nodes are uninvolved nodes.
+# A write waits only for its holders. The other nodes are uninvolved.
 # shellcheck disable=SC2154 # the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes

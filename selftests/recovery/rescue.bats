@@ -123,7 +123,7 @@ only_lost() {
 	got "$old" /dev/dst/v
 }
 
-# crowded MIB: like spread, but six disks of that size have the 12 extents. Then $x and $y die, and are given up
+# colocated MIB: like spread, but six disks of that size have the 12 extents. Then $x and $y die, and are given up
 colocated() {
 	mib=$1 over 6 spread --param spare=0
 	x=${on[0]:0:1} y=${on[0]:1:1}

@@ -362,7 +362,7 @@ stays_whole() {
 }
 
 # Guards against: the resync waits for the backlog while it has a region locked.
-@test "no write waits for the resync of a slow node that trails" {
+@test "no write waits for the resync of a slow write-behind node" {
 	local slowest
 	virtual_time
 	policies sites

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# No request waits for a slow copy, or for one at another site. The first is given up. The second trails: it gets all writes later.
+# No request waits for a slow copy, or for one at another site. The first is given up. The second is in write-behind mode: it
+# gets all writes later.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
@@ -593,7 +594,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	spoil /dev/c 8192 512
 	not dstctl volume scrub v --wait
 	remote d "$(disk d 16)"
-	# It must trail before its resync ends.
+	# It must enter write-behind mode before its resync ends.
 	dstctl volume set v --resync pause
 	dstctl node add v "dst://$far/d,zone=1"
 	sleep 10
@@ -609,7 +610,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	got "$old" /dev/d
 }
 
-@test "a stop brings an asynchronous copy into sync, and an assembly lets it trail again" {
+@test "a stop brings an asynchronous copy into sync, and an assembly puts it back in write-behind mode" {
 	two_sites 16
 	patterns 4
 	put "$new" /dev/dst/v
@@ -711,7 +712,7 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 }
 
 # Guards against: the reads go to another copy, and return older data than before (R3).
-@test "a copy does not begin to trail while it alone has data that was read" {
+@test "a copy does not enter write-behind mode while it alone has data that was read" {
 	policies sites
 	far
 	remote c "$(disk c 16)"
@@ -733,7 +734,8 @@ is_inconsistent() { [[ $("$superdump" "/dev/$1") =~ \"inconsistent\":\ *true ]];
 	got "$new" /dev/dst/v
 }
 
-# only_on_first [OPTION...]: node 0 trails, and alone has $new, because that write has failed. The resync is slow, and reads get $old.
+# only_on_first [OPTION...]: node 0 is in write-behind mode, and alone has $new, because that write has failed. The resync is slow,
+# and reads get $old.
 only_on_first() {
 	policies sites
 	far

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sim: a copy that trails must always hold a state that a crash could have left, unless it is
- * inconsistent. So must a copy that has trailed, and has lost its primary, and a slow one.
+ * sim: a write-behind copy must always hold a state that a crash could have left, unless it is
+ * inconsistent. The same holds after it has lost its primary, and for a copy given up as slow.
  *
- * To cut the power of such a copy and to assemble it alone would end its part in the scenario. So
- * this happens to a clone of its disk, on a machine of its own, while the scenario goes on.
+ * Cutting the power of the copy and assembling it alone would end its part in the scenario. So the
+ * check uses a clone of its disk, on a machine of its own, while the scenario goes on.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -13,13 +13,13 @@
 
 #include "sim.h"
 
-#define EVERY 6 /* seconds between two checks of a copy that goes on write-behind */
+#define EVERY 6 /* seconds between two checks of a copy that stays in write-behind mode */
 #define LOG HISTORY_LOG ".clone"
 
 static double began; /* of the history */
-static unsigned int reached; /* disks that have trailed, and got all from before that */
+static unsigned int reached; /* were write-behind, and got all writes from before the history */
 static unsigned int current; /* were in sync in this history, and have not been slow since */
-static unsigned int unchecked; /* have trailed since their last check, and are not in sync */
+static unsigned int unchecked; /* were write-behind since their last check, and are not in sync */
 
 static struct side_check check;
 
@@ -54,7 +54,7 @@ static void check_clone(bool whole)
 	if (assemble_clone(dst)) {
 		say("    the clone of disk %u: %s", cloned, dst_handle__error(dst));
 		if (whole)
-			finding("disk %u trails, and can't be assembled alone", cloned);
+			finding("write-behind disk %u can't be assembled alone", cloned);
 	} else {
 		status = status_of(dst, VOLUME);
 		opt = (struct options){ .device = volume_device(&status), .logs = &log,

@@ -108,7 +108,7 @@ static void draw_sites(u64 random)
 		link_update(m, far);
 		link_update(far, m);
 	}
-	say("copies trail; machine %u is %u ms away", far, ms);
+	say("with write-behind copies; machine %u is %u ms away", far, ms);
 }
 
 void change_draw(u64 seed)
@@ -142,7 +142,7 @@ static bool has_just_lost_copy(struct dst_handle *dst)
 	       status.asynchronous & volume.status.in_sync;
 }
 
-/* The node is the last one in sync, and the other copies trail. The refusal says what to do. */
+/* The node is the last one in sync, and the others are write-behind. The refusal has advice. */
 static bool leaves_only_write_behind(struct dst_handle *dst)
 {
 	return dst_handle__advice(dst) == DST_ADVICE_CATCH_UP && volume.status.write_behind;

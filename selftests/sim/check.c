@@ -582,7 +582,7 @@ static bool check_with_faults(void)
 	return true;
 }
 
-/* A scrub leaves a copy out that begins to trail meanwhile. The operator then starts another. */
+/* A scrub skips a copy that enters write-behind mode meanwhile. The operator then scrubs again. */
 static void repair_spots(void)
 {
 	unsigned int left = volume.write_behind ? SCRUBS : 1;

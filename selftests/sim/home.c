@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sim: which machine has the volume. The operator assembles it on its home until that succeeds. A
- * machine that wins a takeover becomes the home.
+ * sim: the "home" is the machine that is to run the volume. The operator assembles the volume there
+ * until that succeeds. A machine that wins a takeover becomes the home.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -195,7 +195,7 @@ static void read_write_behind(struct status *status, const struct status *old)
 
 	for (disk = 0; disk < SHARED; disk++) {
 		if (status->write_behind & ~old->write_behind & BIT(disk))
-			say("    disk %u trails", disk);
+			say("    disk %u is in write-behind mode", disk);
 		if (status->slow & ~old->slow & BIT(disk))
 			say("    disk %u counts as slow", disk);
 		if (links[volume.home][machine_of(disk)].distance_ms)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sim: machines. One is a network namespace with disks of its own. When its power goes, nothing
- * that it says reaches anybody, and its disks have lost their caches; only then is what it had in
- * the kernel taken apart.
+ * sim: machines. Each is a network namespace with disks of its own. When it loses power, its
+ * packets are dropped first, and its disks lose their caches. Only then are its objects in the
+ * kernel removed.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sim: the extent map, as the home reports it. That map may not be committed, and a writer that
- * crashes may have changed it since. So each extent also has what all possible maps agree on.
+ * sim: the extent map, as the volume's home (home.c) reports it. That map may not be committed, and
+ * a writer that crashes may have changed it since. So the simulator also keeps, for each extent,
+ * what all possible maps agree on.
  */
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sim: the oracle knows the faults, and derives from them what DST owes.
+ * sim: the oracle knows the faults, and derives from them what DST must do.
  *
  * Its main question is which copy of an extent has all data. A copy may be given up only for one
- * that can store a write. So the last copy in sync is always among the "sector holders" of the
- * extent: its holders that were surely in sync, and all that could store something since. map.c
- * knows the holders, in each map that an assembly could find. With parity, a copy is any k shards.
+ * that can store a write. So the last copy in sync is always among the "candidates" of the extent:
+ * its holders that were surely in sync, and all that could store something since. map.c knows the
+ * holders, in each map that an assembly could find. With parity, a copy is any k shards.
  *
  * The oracle believes DST in two things. A copy is sure if DST has called it in sync for some
- * seconds without a fault. A copy that DST does not call in sync is not sure, but remains a sector
- * holder.
+ * seconds without a fault. A copy that DST does not call in sync is not sure, but remains a
+ * candidate.
  */
 #include <string.h>
 
 #include "sim.h"
 
 #define SETTLE 4 /* seconds after which DST has noticed a silent node, and has ended a commit */
-#define BITMAP_EPOCH 7 /* seconds after which a bitmap sequence number tells of a write */
+#define BITMAP_EPOCH 7 /* seconds after which a write has begun a new bitmap epoch */
 #define BOTH_SUPERBLOCKS (ROT_SUPER_0 | ROT_SUPER_1)
 
 /* Sets of disks. */
@@ -131,7 +131,7 @@ static bool is_among(const bool *sets, unsigned int disks)
 	return sets[disks % BIT(SHARED)];
 }
 
-/* Returns the sector holders of the extents that may have no holder among @disks. */
+/* Returns the candidates of the extents that may have no holder among @disks. */
 static unsigned int sector_holders_beside(unsigned int disks)
 {
 	unsigned int found = 0, e;
@@ -188,7 +188,7 @@ void oracle_roll_back(unsigned int disk)
 {
 	oracle_ruin(disk);
 	set.rolled_back |= BIT(disk);
-	/* A write with one leg sets no bit, so no bitmap sequence number tells of it. */
+	/* A write with one leg sets no bit, so no bitmap sequence number changes. */
 	if (!map_has(~BIT(disk), 1))
 		accept_loss("a rollback of the only holder of an extent");
 	if (parity.data && saved_at && volume_copies() & BIT(disk) &&
@@ -265,7 +265,7 @@ static void settle(const struct status *status)
 {
 	unsigned int steady = status->steady | status->write_behind, disk, e;
 
-	/* A copy that trails is never sure. But DST has accepted its disk, and has resynced it. */
+	/* A write-behind copy is never sure. But DST has accepted its disk, and has resynced it. */
 	steady &= healthy((unsigned int)volume.home);
 	set.torn &= ~steady;
 	for (disk = 0; disk < DISKS; disk++) {
@@ -280,10 +280,7 @@ static void settle(const struct status *status)
 	set.sure = status->recorded & ~without_superblock();
 	map_settle();
 	watch_votes(status, true);
-	/*
-	 * An extent without a holder in sync must have a last holder among the sector holders that
-	 * it had.
-	 */
+	/* An extent without a holder in sync must have a last holder among its old candidates. */
 	for (e = 0; e < map.nr; e++)
 		set.sector_holders[e] = (status->recorded & map.extents[e].holders) ?:
 						set.sector_holders[e];

@@ -324,7 +324,7 @@ static unsigned int compare_extent(unsigned int e, u64 *buf)
 	return wrong;
 }
 
-/* The journal is left out: a crash tears its last transactions, and nothing mends them. */
+/* The journal is left out: a crash tears its last transactions, and nothing repairs them. */
 int parity_compare(void)
 {
 	u64 *buf = device_buffer(3 * SLOT);

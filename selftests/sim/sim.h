@@ -149,7 +149,7 @@ struct status {
 	unsigned int recorded; /* a superblock may call them copies in sync */
 	unsigned int outdated; /* their state is outdated, syncing or write-behind */
 	unsigned int write_behind;
-	unsigned int asynchronous; /* the policy means them to trail */
+	unsigned int asynchronous; /* the policy wants them in write-behind mode */
 	unsigned int lagging; /* their backlog is not empty */
 	unsigned int slow; /* connected, and given up as slow */
 	unsigned int distant; /* slow, and far from the home. Only in volume.status */
@@ -311,7 +311,7 @@ command_fn connections_break;
 struct volume {
 	const char *policy; /* at first */
 	bool moves; /* the scenario has policies and commands that move extents */
-	bool write_behind; /* the scenario has policies and events that let copies trail */
+	bool write_behind; /* the scenario has policies and events for write-behind copies */
 	bool zones; /* each machine is a zone */
 	unsigned int far; /* a bit for the machine at the other site, if there is one */
 	unsigned int copies; /* the parameter at first; 0: none */
@@ -497,7 +497,7 @@ bool standby_may_be_primary(unsigned int m);
 /* Attaches the machines, and finds the home. */
 void standby_watch(void);
 
-/* ---- oracle.c: what DST owes, given the faults so far ---- */
+/* ---- oracle.c: what DST must do, given the faults so far ---- */
 
 enum { ROT_SUPER_0 = 1, ROT_SUPER_1 = 2, ROT_BITMAP = 4 };
 
@@ -520,7 +520,7 @@ void oracle_watch(void);
 const char *oracle_may_refuse(void);
 /* Returns the documented limit that allows wrong data, or NULL. */
 const char *oracle_excuse(void);
-/* Returns true if all members are healthy, and surely in sync or meant to trail. */
+/* Returns true if all members are healthy, and surely in sync or asynchronous. */
 bool oracle_is_perfect(void);
 /* Returns true if the data is surely complete, so that some command must start the volume. */
 bool oracle_has_data(void);
@@ -549,7 +549,7 @@ void repair_sharing(void);
 /* Assembles the volume with a forced start or a recovery. Ends the scenario if no copy is left. */
 void repair_volume(void);
 
-/* ---- behind.c: the promise of a copy that trails ---- */
+/* ---- behind.c: the promise of a write-behind copy ---- */
 
 /* The history begins again, with what the volume holds now. */
 void behind_restart(void);
@@ -623,7 +623,7 @@ bool on_home(const char *what, command_fn *fn, unsigned int a);
 
 extern bool pass_cancelled; /* since the volume was last complete */
 
-/* Draws the nodes and the policy of a scenario with moves, or with copies that trail. */
+/* Draws the nodes and the policy of a scenario with moves, or with write-behind copies. */
 void change_draw(u64 seed);
 /* @a is 0 to start a pass or to go on, or one of these: */
 command_fn volume_rebalance;

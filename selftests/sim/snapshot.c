@@ -96,7 +96,7 @@ void quiesce_ends(struct event *e)
 
 static char devices[MAX_DISKS][32];
 
-/* Gives a snapshot a device that can be written. Returns true if it belongs to the instant. */
+/* Gives a snapshot a device that can be written. Returns true if it belongs to the quiesce. */
 static bool restore(struct dst_handle *dst, unsigned int disk, u64 generation)
 {
 	disk_command(RESTORED(disk), "off 0");
@@ -137,12 +137,12 @@ static void check_clone(struct dst_handle *dst, unsigned int disks)
 	status = status_of(dst, NAME);
 	opt.device = volume_device(&status);
 	if (!holds_history())
-		finding("the snapshots of disks %#x do not hold their instant", disks);
-	say("    the snapshots of disks %#x hold their instant", disks);
+		finding("the snapshots of disks %#x lack the data of their quiesce", disks);
+	say("    the snapshots of disks %#x have the data of their quiesce", disks);
 	stop_by_force(dst, NAME);
 }
 
-/* Checks the clone of all copies of the instant, if each has a snapshot that belongs to it. */
+/* Checks the clone of all copies of the quiesce, if each has a snapshot that belongs to it. */
 static void check_together(struct dst_handle *dst, const struct dst_quiesce_point *instant,
 			   unsigned int taken)
 {

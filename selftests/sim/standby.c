@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * sim: a volume with failover. The operator only attaches each machine, and never types a takeover.
- * The home is the machine that became the primary last. Without a primary, it is one that owes it.
+ * The home is the machine that became the primary last. Without a primary, it is a machine that
+ * ought to take over.
  */
 #include <errno.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* What the worlds with parity promise about their row. world.readable is by column here. */
+/* The promises of the worlds with parity. Here, the index of world.readable is a column. */
 #include "model.h"
 
 /* From now on, each column may have @value. */

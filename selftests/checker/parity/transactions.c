@@ -216,7 +216,7 @@ bool end_legs(struct world *w, struct host *h, u32 unused)
 	return true;
 }
 
-/* A stored transaction stalls, and a new one is abandoned. The replay keeps the one it has read. */
+/* A stored transaction stalls, and a new one is aborted. The replay keeps the one it has read. */
 static bool break_off(struct host *h)
 {
 	if (h->extent == ROW)

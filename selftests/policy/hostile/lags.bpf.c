@@ -2,7 +2,7 @@
 /*
  * lags: the switch selects what write_behind() does.
  * 0: uses the default
- * 1: lets all nodes trail, down to one copy
+ * 1: puts all nodes in write-behind mode, down to one copy in sync
  * 2: likewise, but down to no copy
  * 3: likewise, with a backlog that is too large
  * 4: returns an invalid value

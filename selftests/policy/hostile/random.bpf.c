@@ -2,12 +2,12 @@
 /*
  * random: place() names valid holders at random, and tick() asks for a pass each minute. So data
  * moves all the time, if the nodes have free slots. Parameters: copies (2, or 1 on a single node),
- * or data and parity; min_copies. The capacity is what fits with any luck. With trail=1, nodes also
- * trail or count as slow at random. With slow=0, none counts as slow.
+ * or data and parity; min_copies. The capacity is what fits with any luck. With write_behind=1,
+ * nodes also enter write-behind mode or count as slow at random. With slow=0, none counts as slow.
  */
 #include "hostile.h"
 
-#define TURN_NS 13000000000ULL /* for so long a node keeps its verdict */
+#define TURN_NS 13000000000ULL /* for so long a node keeps its assessment */
 
 int DSTB_PROG(layout, random_layout, struct dstb_layout_args *args)
 {
@@ -64,7 +64,7 @@ void DSTB_PROG(tick, random_tick, struct dstb_layout *layout, struct dstb_tick *
 	tick->pass = 1;	/* DST begins one each minute */
 }
 
-/* The verdicts of the nodes change at different times. */
+/* The assessments of the nodes change at different times. */
 static __always_inline __u64 throw_dice(__u32 node)
 {
 	__u64 turn = (bpf_ktime_get_ns() + node * TURN_NS / 3) / TURN_NS;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sim: the oracle of a rack with parity. Each k cells are one row. The oracle keeps an account
- * of the good shards of each row, and compares the disks with that account.
+ * sim: the oracle of a rack with parity. Each k cells are one row. The oracle tracks which shards
+ * of each row are good, and compares the disks with that.
  *
  * A shard is good unless a fault has damaged it, or its disk has missed a write to its stripe. A
  * row with k good shards is served and repaired. Otherwise only its missing blocks may fail.

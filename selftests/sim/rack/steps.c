@@ -330,7 +330,7 @@ static void restarted(u64 *random, unsigned int id)
 		finding("the volume can't be assembled, although it has a copy of each extent");
 }
 
-/* A discard of whole rows must give zeroes. A shorter one may. */
+/* A discard of whole rows of extents must give zeroes. A shorter one may. */
 static void range_trimmed(u64 *random, unsigned int id)
 {
 	unsigned int columns = view.info.columns, e;
@@ -552,7 +552,7 @@ static void write_some_stripes(u64 *random)
 	load_run(30);
 }
 
-/* With parity: a machine misses a few rows, while others have old faults. False if it does not. */
+/* With parity: a machine misses a few stripes, while others have old faults. False if skipped. */
 static bool machine_reboots(u64 seed, unsigned int id)
 {
 	u64 random = random_start(seed, 10000 + id);

@@ -2,8 +2,9 @@
 /*
  * sim: the oracle of a rack. It knows what each cell must hold, and looks at the disks themselves.
  *
- * Its rule: some holder of a cell can read its data. A fault may end that, and so may the word of
- * the operator. DST may not, unless it has relied on a copy whose damage nothing had found.
+ * Its rule: some holder of a cell can read its data. A fault may break this rule, and so may a
+ * loss that the operator accepts. DST may not, unless it has relied on a copy whose damage nothing
+ * had found.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -23,7 +24,7 @@ static double disturbed = -CALM;
 static double in_sync_at[BAYS]; /* when each disk was last in sync, and could be reached */
 static u64 stale; /* a bit for each extent that a recovery gives an old copy */
 static u64 going_back; /* a bit for each extent in which a recovery may drop a first write */
-static unsigned int surveyed[MOST_EXTENTS]; /* the holders of each extent at its last survey */
+static unsigned int surveyed[MOST_EXTENTS]; /* the holders of each extent at its last scan */
 
 /*
  * The cells of an extent lie in two of its MiB, so that most of a large extent stays unwritten. No
@@ -242,7 +243,7 @@ static const char *find_excuse(const struct cell *cell)
 		return "its last holder in sync has died between its write and the answer";
 	if (cell->was_abandoned &&
 	    !(view.places[cell->extent].holders & view.in_sync & ~faults.dead))
-		return "an outdated disk had it only because an abandoned write shared its buffer";
+		return "an outdated disk had it only because a timed-out write shared its buffer";
 	if (cell->latent)
 		return "nothing had found the bad sector of another copy";
 	if (cell->garbled && !cell->reported)
