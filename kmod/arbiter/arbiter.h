@@ -65,7 +65,7 @@ struct dstb_session_request {
 	struct dstb_reservation wanted;
 	bool replaced;			/* by a newer session request of the same initiator */
 	unsigned long since;		/* jiffies when it was queued */
-	void (*kick)(struct dstb_session_request *session_request); /* schedules a new decision */
+	void (*kick)(struct dstb_session_request *req); /* schedules a new decision */
 };
 
 /* A session, from the success of its request until the device has completed all its commands. */
@@ -105,7 +105,7 @@ struct dstb_grant {
 struct dstb_arbiter_ops {
 	void (*end)(struct dstb_grant *grant, u32 status, const char *why);
 	u32 (*check)(const struct dstb_arbiter *arb,
-		     const struct dstb_session_request *session_request,
+		     const struct dstb_session_request *req,
 		     const struct dst_wire_hello *hello, char *text);
 	bool (*is_broken)(const struct dstb_grant *grant);
 	bool (*is_closed)(const struct dstb_grant *grant);
@@ -156,7 +156,7 @@ struct dstb_login {
 	struct dstb_proofs proofs;	/* after a CHALLENGE */
 	struct dst_wire_hello hello;
 	/* the target sets kick(). Only connection 0 queues it */
-	struct dstb_session_request session_request;
+	struct dstb_session_request req;
 };
 
 /* For instances, epochs and session ids, where 0 means none. */
@@ -203,15 +203,15 @@ static inline void dstb_grant_heard(const struct dstb_grant *grant)
 }
 
 /* session_requests.c */
-bool dstb_session_request_is_from(const struct dstb_session_request *session_request,
+bool dstb_session_request_is_from(const struct dstb_session_request *req,
 				  const struct dstb_identity *ident, const struct dstb_peer *peer,
 				  u32 right);
 void dstb_session_request_kick_all(struct dstb_arbiter *arb);
-void dstb_session_request_drop(struct dstb_session_request *session_request);
-u32 dstb_session_request_decide(struct dstb_session_request *session_request,
+void dstb_session_request_drop(struct dstb_session_request *req);
+u32 dstb_session_request_decide(struct dstb_session_request *req,
 				struct dstb_arbiter *arb, const struct dst_wire_hello *hello,
 				char *text);
-u32 dstb_session_request_probe(const struct dstb_session_request *session_request,
+u32 dstb_session_request_probe(const struct dstb_session_request *req,
 			       const struct dstb_arbiter *arb, const struct dst_wire_hello *hello,
 			       char *text);
 __printf(3, 4) u32 dstb_refuse(char *text, u32 status, const char *format, ...);
@@ -231,7 +231,7 @@ const char *dstb_check_listen(const struct dstb_addr *addr, const struct dstb_ac
 const char *dstb_role_name(u32 role);
 void dstb_session_request_kick(struct dstb_arbiter *arb);
 void dstb_grant_init(struct dstb_grant *grant, struct dstb_arbiter *arb,
-		     const struct dstb_session_request *session_request);
+		     const struct dstb_session_request *req);
 void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limits *device,
 			  const struct dst_wire_hello *hello, u32 max_conns);
 void dstb_grant_welcome(const struct dstb_grant *grant, struct dst_wire_welcome *w);

@@ -25,7 +25,7 @@ void dstb_session_request_kick(struct dstb_arbiter *arb)
 
 /* Fills in a zeroed grant from a session request that has succeeded. */
 void dstb_grant_init(struct dstb_grant *grant, struct dstb_arbiter *arb,
-		     const struct dstb_session_request *session_request)
+		     const struct dstb_session_request *req)
 {
 	const struct dstb_grant *other;
 
@@ -33,12 +33,12 @@ void dstb_grant_init(struct dstb_grant *grant, struct dstb_arbiter *arb,
 		grant->has_rival |= dstb_role_writes(other->held.role) && !other->dead;
 	grant->arbiter = arb;
 	grant->id = dstb_target_random_id();
-	grant->ident = session_request->ident;
-	strscpy(grant->volume, session_request->volume, sizeof(grant->volume));
-	grant->release = session_request->release;
-	grant->peer = session_request->peer;
-	grant->right = session_request->right;
-	grant->held = session_request->wanted;
+	grant->ident = req->ident;
+	strscpy(grant->volume, req->volume, sizeof(grant->volume));
+	grant->release = req->release;
+	grant->peer = req->peer;
+	grant->right = req->right;
+	grant->held = req->wanted;
 }
 
 /**
@@ -53,8 +53,8 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 {
 	u32 request = min(le32_to_cpu(hello->max_request), DST_WIRE_MAX_REQUEST);
 	/* A peer that may only read must not use up the memory of the writers. */
-	bool small_reserve = grant->right == DST_RIGHT_READ;
-	u32 window = small_reserve ? DSTB_TARGET_OWN : DST_WIRE_MAX_WINDOW;
+	bool reads_only = grant->right == DST_RIGHT_READ;
+	u32 window = reads_only ? DSTB_TARGET_OWN : DST_WIRE_MAX_WINDOW;
 	struct dstb_wire_limits *lim = &grant->limits;
 
 	*lim = *device;
@@ -65,7 +65,7 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 	lim->max_request = min(request & ~(DST_WIRE_UNIT - 1), grant->window);
 	lim->read_only |= grant->held.role == DST_WIRE_READER;
 	grant->nr_conns = min_t(u32, le16_to_cpu(hello->nr_conns), max_conns);
-	if (small_reserve)
+	if (reads_only)
 		grant->nr_conns = min(grant->nr_conns, DSTB_READER_CONNS);
 }
 

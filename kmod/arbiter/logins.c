@@ -81,16 +81,16 @@ static bool is_same_source(const struct dstb_peer *a, const struct dstb_peer *b)
 /* Returns false if a new connection exceeds a limit and must be closed at once. Sets @unlisted. */
 bool dstb_port_has_room(struct dstb_port *port, const struct dstb_peer *peer, bool *unlisted)
 {
-	u32 all = 0, same = 0, nr_overflow = 0;
+	u32 all = 0, same = 0, nr_unlisted = 0;
 	const struct dstb_login *login;
 
 	*unlisted = port->next(port, NULL) && !is_expected(port, peer, DST_RIGHT_NONE, false);
 	list_for_each_entry(login, &port->logins, list) {
 		all++;
 		same += is_same_source(&login->peer, peer);
-		nr_overflow += login->unlisted;
+		nr_unlisted += login->unlisted;
 	}
-	if (*unlisted && nr_overflow >= MAX_UNLISTED) {
+	if (*unlisted && nr_unlisted >= MAX_UNLISTED) {
 		dstb_port_deny(port, NULL, peer, not_listed);
 		return false;
 	}
@@ -275,46 +275,46 @@ static u32 check_proof(const struct dstb_port *port, struct dstb_login *login, c
 static u32 check_right(struct dstb_login *login, const struct dstb_access *access, char *text)
 {
 	const char *name = login->peer.name[0] ? login->peer.name : "the address";
-	struct dstb_session_request *session_request = &login->session_request;
+	struct dstb_session_request *req = &login->req;
 
-	session_request->peer = login->peer;
-	session_request->right = dstb_access_right(access, &login->peer);
-	if (!session_request->right && !login->peer.name[0])
+	req->peer = login->peer;
+	req->right = dstb_access_right(access, &login->peer);
+	if (!req->right && !login->peer.name[0])
 		return dstb_refuse(text, DST_WIRE_EACCES, "the export requires %s",
 				   dstb_access_names(access, "key:") ?
 				   "a key: append ?key=NAME to the address" :
 				   "TLS: connect with dst+tls://");
-	if (!session_request->right)
+	if (!req->right)
 		return dstb_refuse(text, DST_WIRE_EACCES,
 				   "%s is not in the allow-list of the export", name);
-	if (session_request->wanted.role != DST_WIRE_READER &&
-	    session_request->right < DST_RIGHT_WRITE)
+	if (req->wanted.role != DST_WIRE_READER &&
+	    req->right < DST_RIGHT_WRITE)
 		return dstb_refuse(text, DST_WIRE_EACCES,
 				   "the allow-list of the export lets %s read, but not write",
 				   name);
-	if (session_request->wanted.flags & TAKES_OVER &&
-	    session_request->right < DST_RIGHT_TAKEOVER)
+	if (req->wanted.flags & TAKES_OVER &&
+	    req->right < DST_RIGHT_TAKEOVER)
 		return dstb_refuse(text, DST_WIRE_EACCES,
 				   "the allow-list of the export lets %s write, but not take over",
 				   name);
 	/* A peer that may not take over still gets an export that is free. */
-	if (session_request->right < DST_RIGHT_TAKEOVER)
-		session_request->wanted.flags = 0;
+	if (req->right < DST_RIGHT_TAKEOVER)
+		req->wanted.flags = 0;
 	return DST_WIRE_OK;
 }
 
 static void fill_session_request(struct dstb_login *login)
 {
 	const struct dst_wire_hello *h = &login->hello;
-	struct dstb_session_request *session_request = &login->session_request;
+	struct dstb_session_request *req = &login->req;
 
-	memcpy(session_request->ident.client, h->client, sizeof(h->client));
-	session_request->ident.instance = le64_to_cpu(h->instance);
-	session_request->volume = h->volume;
-	session_request->release = le32_to_cpu(h->release);
-	session_request->wanted.role = h->role;
-	session_request->wanted.flags = h->hello_flags;
-	session_request->wanted.term = le64_to_cpu(h->term);
+	memcpy(req->ident.client, h->client, sizeof(h->client));
+	req->ident.instance = le64_to_cpu(h->instance);
+	req->volume = h->volume;
+	req->release = le32_to_cpu(h->release);
+	req->wanted.role = h->role;
+	req->wanted.flags = h->hello_flags;
+	req->wanted.term = le64_to_cpu(h->term);
 }
 
 /* Finds the session for a connection other than the first. */
@@ -330,7 +330,7 @@ static u32 find_grant(const struct dstb_login *login, const struct dstb_arbiter 
 	list_for_each_entry(grant, &arb->grants, list) {
 		if (grant->id != le64_to_cpu(login->hello.session) || grant->dead)
 			continue;
-		if (!dstb_session_request_is_from(&login->session_request, &grant->ident,
+		if (!dstb_session_request_is_from(&login->req, &grant->ident,
 						  &grant->peer, grant->right) ||
 		    index >= grant->nr_conns || grant->joined >> index & 1 ||
 		    login->hello.role != grant->held.role)
@@ -376,10 +376,10 @@ u32 dstb_login_decide(struct dstb_port *port, struct dstb_login *login, struct d
 	if (status)
 		return status;
 	if (h->hello_flags & DST_WIRE_HELLO_PROBE)
-		return dstb_session_request_probe(&login->session_request, *arb, h, text);
+		return dstb_session_request_probe(&login->req, *arb, h, text);
 	if (h->conn)
 		return find_grant(login, *arb, grant, text);
-	return dstb_session_request_decide(&login->session_request, *arb, h, text);
+	return dstb_session_request_decide(&login->req, *arb, h, text);
 }
 
 /* Moves a connection from its port to a session that is open. */

@@ -24,78 +24,78 @@
  * matches only if it could take over anyway. It never matches a peer that may only read, so that it
  * never has to wait for one. A name can have another right at another address.
  */
-bool dstb_session_request_is_from(const struct dstb_session_request *session_request,
+bool dstb_session_request_is_from(const struct dstb_session_request *req,
 				  const struct dstb_identity *ident, const struct dstb_peer *peer,
 				  u32 right)
 {
-	return session_request->ident.instance == ident->instance &&
-	       dstb_same_volume(&session_request->ident, ident) &&
-	       ((session_request->right == DST_RIGHT_TAKEOVER && right > DST_RIGHT_READ) ||
-		(session_request->right == right && dstb_peer_equal(&session_request->peer, peer)));
+	return req->ident.instance == ident->instance &&
+	       dstb_same_volume(&req->ident, ident) &&
+	       ((req->right == DST_RIGHT_TAKEOVER && right > DST_RIGHT_READ) ||
+		(req->right == right && dstb_peer_equal(&req->peer, peer)));
 }
 
-static enum dstb_conflict conflict(const struct dstb_session_request *session_request,
+static enum dstb_conflict conflict(const struct dstb_session_request *req,
 				   const struct dstb_identity *holder,
 				   const struct dstb_reservation *held)
 {
-	return dstb_reservation_decide(&session_request->wanted, held,
-				       dstb_same_volume(&session_request->ident, holder));
+	return dstb_reservation_decide(&req->wanted, held,
+				       dstb_same_volume(&req->ident, holder));
 }
 
 /* ---- the queue ---- */
 
-static void unqueue(struct dstb_session_request *session_request)
+static void unqueue(struct dstb_session_request *req)
 {
-	list_del(&session_request->list);
-	session_request->arbiter = NULL;
+	list_del(&req->list);
+	req->arbiter = NULL;
 }
 
 /* Empties the queue of a suspended or removed export. The next decision refuses each request. */
 void dstb_session_request_kick_all(struct dstb_arbiter *arb)
 {
-	struct dstb_session_request *session_request, *next;
+	struct dstb_session_request *req, *next;
 
-	list_for_each_entry_safe(session_request, next, &arb->session_requests, list) {
-		unqueue(session_request);
-		session_request->kick(session_request);
+	list_for_each_entry_safe(req, next, &arb->session_requests, list) {
+		unqueue(req);
+		req->kick(req);
 	}
 }
 
 /* Ends a session request that was granted, refused or withdrawn. It is not kicked after this. */
-void dstb_session_request_drop(struct dstb_session_request *session_request)
+void dstb_session_request_drop(struct dstb_session_request *req)
 {
-	struct dstb_arbiter *arb = session_request->arbiter;
+	struct dstb_arbiter *arb = req->arbiter;
 
 	if (!arb)
 		return;
-	unqueue(session_request);
+	unqueue(req);
 	dstb_session_request_kick(arb);
 }
 
-static void enqueue(struct dstb_session_request *session_request, struct dstb_arbiter *arb)
+static void enqueue(struct dstb_session_request *req, struct dstb_arbiter *arb)
 {
-	if (session_request->arbiter)
+	if (req->arbiter)
 		return;
-	session_request->arbiter = arb;
-	session_request->since = jiffies;
-	list_add_tail(&session_request->list, &arb->session_requests);
+	req->arbiter = arb;
+	req->since = jiffies;
+	list_add_tail(&req->list, &arb->session_requests);
 }
 
 /* A newer session request of the same initiator gets the place of the older one in the queue. */
-static void replace_older(struct dstb_session_request *session_request, struct dstb_arbiter *arb)
+static void replace_older(struct dstb_session_request *req, struct dstb_arbiter *arb)
 {
 	struct dstb_session_request *old;
 
-	if (session_request->arbiter)
+	if (req->arbiter)
 		return;
 	list_for_each_entry(old, &arb->session_requests, list) {
-		if (!dstb_session_request_is_from(session_request, &old->ident, &old->peer,
+		if (!dstb_session_request_is_from(req, &old->ident, &old->peer,
 						  old->right))
 			continue;
-		list_add_tail(&session_request->list, &old->list);
+		list_add_tail(&req->list, &old->list);
 		unqueue(old);
-		session_request->arbiter = arb;
-		session_request->since = jiffies;
+		req->arbiter = arb;
+		req->since = jiffies;
 		old->replaced = true;
 		old->kick(old);
 		return;
@@ -104,7 +104,7 @@ static void replace_older(struct dstb_session_request *session_request, struct d
 
 /* ---- fencing ---- */
 
-static void fence(struct dstb_grant *grant, const struct dstb_session_request *session_request)
+static void fence(struct dstb_grant *grant, const struct dstb_session_request *req)
 {
 	struct dstb_arbiter *arb = grant->arbiter;
 	char why[DSTB_WHY_LEN];
@@ -113,7 +113,7 @@ static void fence(struct dstb_grant *grant, const struct dstb_session_request *s
 		return;
 	grant->fenced = true;
 	scnprintf(why, sizeof(why), "fenced: volume '%s' has taken export '%s' over from '%s'",
-		  session_request->volume, arb->config.name, grant->volume);
+		  req->volume, arb->config.name, grant->volume);
 	dstb_grant_end(grant, DST_WIRE_EFENCED, why);
 }
 
@@ -141,20 +141,20 @@ struct usage {
  * that may only read don't count against the readers of peers that may write. Standbys have their
  * own limit too, or one would keep out its own takeover.
  */
-static void count(struct usage *usage, const struct dstb_session_request *session_request,
+static void count(struct usage *usage, const struct dstb_session_request *req,
 		  const struct dstb_reservation *other, u32 right, const struct dstb_peer *peer)
 {
-	if (other->role != session_request->wanted.role ||
-	    (other->flags ^ session_request->wanted.flags) & DST_WIRE_HELLO_STANDBY ||
-	    (right == DST_RIGHT_READ && session_request->right > DST_RIGHT_READ))
+	if (other->role != req->wanted.role ||
+	    (other->flags ^ req->wanted.flags) & DST_WIRE_HELLO_STANDBY ||
+	    (right == DST_RIGHT_READ && req->right > DST_RIGHT_READ))
 		return;
 	usage->all++;
 	/* All machines of a volume may share one key. */
 	usage->own +=
 		other->role != DST_WIRE_WRITER && !dstb_peer_is_local(peer) &&
-		dstb_peer_equal(peer, &session_request->peer) &&
+		dstb_peer_equal(peer, &req->peer) &&
 		(right == DST_RIGHT_READ ||
-		 !memcmp(&peer->address, &session_request->peer.address, sizeof(peer->address)));
+		 !memcmp(&peer->address, &req->peer.address, sizeof(peer->address)));
 }
 
 static u32 check_room(const struct usage *usage, const struct dstb_arbiter *arb, char *text)
@@ -171,42 +171,42 @@ static u32 check_room(const struct usage *usage, const struct dstb_arbiter *arb,
 }
 
 /* Checks the reasons for a refusal that don't depend on other sessions. */
-static u32 check_export(const struct dstb_session_request *session_request,
+static u32 check_export(const struct dstb_session_request *req,
 			const struct dstb_arbiter *arb, const struct dst_wire_hello *hello,
 			char *text)
 {
 	const char *name = arb->config.name;
 
 	/* A suspend is about the disk, which the standbys of a shared volume do not use. */
-	if (arb->suspended && session_request->wanted.role != DST_WIRE_FORWARD)
+	if (arb->suspended && req->wanted.role != DST_WIRE_FORWARD)
 		return dstb_refuse(text, DST_WIRE_ESUSPENDED,
 				   "export '%s' is suspended: try again later", name);
-	if (session_request->replaced)
+	if (req->replaced)
 		return dstb_refuse(text, DST_WIRE_ESESSION,
 				   "volume '%s' has opened a newer session with export '%s'",
-				   session_request->volume, name);
-	if (arb->config.read_only && session_request->wanted.role != DST_WIRE_READER)
+				   req->volume, name);
+	if (arb->config.read_only && req->wanted.role != DST_WIRE_READER)
 		return dstb_refuse(text, DST_WIRE_EROFS,
 				   "export '%s' is read-only", name);
 	if (hello->hello_flags & DST_WIRE_HELLO_IF_LAST && !arb->last_writer &&
-	    session_request->wanted.role != DST_WIRE_SHARED)
+	    req->wanted.role != DST_WIRE_SHARED)
 		return dstb_refuse(text, DST_WIRE_ERESTARTED,
 				   "export '%s' has restarted, and another writer may have used it",
 				   name);
 	if (hello->hello_flags & DST_WIRE_HELLO_IF_LAST && arb->last_writer &&
 	    arb->last_writer !=
-		    dstb_writer_id(&session_request->ident, session_request->wanted.role))
+		    dstb_writer_id(&req->ident, req->wanted.role))
 		return dstb_refuse(text, DST_WIRE_EFENCED,
 				   "another writer has used export '%s' meanwhile", name);
 	/* This is checked again when the fenced session has ended. It may have sent a last PING. */
-	if (session_request->wanted.flags & DST_WIRE_HELLO_IF_SILENT &&
+	if (req->wanted.flags & DST_WIRE_HELLO_IF_SILENT &&
 	    dstb_arbiter_silence(arb) < le32_to_cpu(hello->failover_ms))
 		return dstb_refuse(text, DST_WIRE_EBUSY,
 				   "export '%s' has heard another writer lately", name);
-	if (session_request->wanted.role == DST_WIRE_SHARED && !arb->config.shared)
+	if (req->wanted.role == DST_WIRE_SHARED && !arb->config.shared)
 		return dstb_refuse(text, DST_WIRE_EBUSY,
 				   "export '%s' is not shared: it allows only one writer", name);
-	return arb->ops->check(arb, session_request, hello, text);
+	return arb->ops->check(arb, req, hello, text);
 }
 
 /*
@@ -214,24 +214,24 @@ static u32 check_export(const struct dstb_session_request *session_request,
  * session's initiator has sent BYE, or the session is a dead one of the same volume.
  */
 static bool is_ending(const struct dstb_grant *grant,
-		      const struct dstb_session_request *session_request)
+		      const struct dstb_session_request *req)
 {
 	return READ_ONCE(grant->left) ||
-	       (grant->dead && dstb_same_volume(&grant->ident, &session_request->ident));
+	       (grant->dead && dstb_same_volume(&grant->ident, &req->ident));
 }
 
 /* A standby that has restarted has a new instance. Its old writes must not land after new ones. */
 static bool is_predecessor(const struct dstb_grant *grant,
-			   const struct dstb_session_request *session_request)
+			   const struct dstb_session_request *req)
 {
 	return grant->held.role == DST_WIRE_FORWARD &&
-	       session_request->wanted.role == DST_WIRE_FORWARD &&
-	       dstb_peer_equal(&grant->peer, &session_request->peer) &&
+	       req->wanted.role == DST_WIRE_FORWARD &&
+	       dstb_peer_equal(&grant->peer, &req->peer) &&
 	       grant->arbiter->ops->is_broken(grant);
 }
 
 /* Checks a request against the sessions and earlier requests. Sets @wait if some must end first. */
-static u32 check_others(struct dstb_session_request *session_request, struct dstb_arbiter *arb,
+static u32 check_others(struct dstb_session_request *req, struct dstb_arbiter *arb,
 			bool *wait, char *text)
 {
 	struct dstb_session_request *before;
@@ -240,25 +240,25 @@ static u32 check_others(struct dstb_session_request *session_request, struct dst
 	struct usage stay = {};
 
 	list_for_each_entry(grant, &arb->grants, list) {
-		if (dstb_session_request_is_from(session_request, &grant->ident, &grant->peer,
+		if (dstb_session_request_is_from(req, &grant->ident, &grant->peer,
 						 grant->right) ||
-		    is_predecessor(grant, session_request)) {
+		    is_predecessor(grant, req)) {
 			/* Don't wait: the volume orders received writes, and a read may hang. */
 			if (grant->held.role == DST_WIRE_FORWARD &&
-			    session_request->wanted.role == DST_WIRE_FORWARD &&
+			    req->wanted.role == DST_WIRE_FORWARD &&
 			    arb->ops->is_closed(grant))
-				count(&stay, session_request, &grant->held, grant->right,
+				count(&stay, req, &grant->held, grant->right,
 				      &grant->peer);
 			else
 				*wait = true;
 			continue;
 		}
-		verdict = conflict(session_request, &grant->ident, &grant->held);
+		verdict = conflict(req, &grant->ident, &grant->held);
 		if (verdict == DSTB_CONFLICT_NONE) {
-			count(&stay, session_request, &grant->held, grant->right, &grant->peer);
+			count(&stay, req, &grant->held, grant->right, &grant->peer);
 			continue;
 		}
-		if (verdict == DSTB_CONFLICT_REFUSED && !is_ending(grant, session_request))
+		if (verdict == DSTB_CONFLICT_REFUSED && !is_ending(grant, req))
 			return dstb_refuse(text, DST_WIRE_EBUSY,
 					   "export '%s' is busy: volume '%s' uses it as %s",
 					   arb->config.name, grant->volume,
@@ -266,10 +266,10 @@ static u32 check_others(struct dstb_session_request *session_request, struct dst
 		*wait = true;
 	}
 	list_for_each_entry(before, &arb->session_requests, list) {
-		if (before == session_request)
+		if (before == req)
 			break;
-		count(&stay, session_request, &before->wanted, before->right, &before->peer);
-		verdict = conflict(session_request, &before->ident, &before->wanted);
+		count(&stay, req, &before->wanted, before->right, &before->peer);
+		verdict = conflict(req, &before->ident, &before->wanted);
 		if (verdict == DSTB_CONFLICT_NONE)
 			continue;
 		if (verdict == DSTB_CONFLICT_REFUSED)
@@ -283,19 +283,19 @@ static u32 check_others(struct dstb_session_request *session_request, struct dst
 	return check_room(&stay, arb, text);
 }
 
-static void end_others(const struct dstb_session_request *session_request, struct dstb_arbiter *arb)
+static void end_others(const struct dstb_session_request *req, struct dstb_arbiter *arb)
 {
 	struct dstb_grant *grant;
 
 	list_for_each_entry(grant, &arb->grants, list) {
-		if (dstb_session_request_is_from(session_request, &grant->ident, &grant->peer,
+		if (dstb_session_request_is_from(req, &grant->ident, &grant->peer,
 						 grant->right)) {
 			if (!grant->dead)
 				dstb_grant_end(grant, DST_WIRE_ESESSION,
 					       "a new session of the same volume replaces it");
-		} else if (conflict(session_request, &grant->ident, &grant->held) ==
+		} else if (conflict(req, &grant->ident, &grant->held) ==
 			   DSTB_CONFLICT_WON) {
-			fence(grant, session_request);
+			fence(grant, req);
 		}
 	}
 }
@@ -308,26 +308,26 @@ static void end_others(const struct dstb_session_request *session_request, struc
  * @text (DST_WIRE_TEXT bytes). Unless the request waits, the caller must call
  * dstb_session_request_drop(), after it has added the new session to the export.
  */
-u32 dstb_session_request_decide(struct dstb_session_request *session_request,
+u32 dstb_session_request_decide(struct dstb_session_request *req,
 				struct dstb_arbiter *arb, const struct dst_wire_hello *hello,
 				char *text)
 {
 	bool wait = false;
 	u32 status;
 
-	status = check_export(session_request, arb, hello, text);
+	status = check_export(req, arb, hello, text);
 	if (status)
 		return status;
-	replace_older(session_request, arb);
-	status = check_others(session_request, arb, &wait, text);
+	replace_older(req, arb);
+	status = check_others(req, arb, &wait, text);
 	if (status)
 		return status;
-	end_others(session_request, arb);
+	end_others(req, arb);
 	if (!wait)
 		return DST_WIRE_OK;
-	enqueue(session_request, arb);
+	enqueue(req, arb);
 	if (time_before(jiffies,
-			session_request->since + msecs_to_jiffies(DSTB_SESSION_REQUEST_MS)))
+			req->since + msecs_to_jiffies(DSTB_SESSION_REQUEST_MS)))
 		return DSTB_SESSION_REQUEST_WAIT;
 	/* Not EBUSY, which would mean that another volume uses the export. */
 	return dstb_refuse(text, DST_WIRE_ETIMEDOUT,
@@ -339,7 +339,7 @@ u32 dstb_session_request_decide(struct dstb_session_request *session_request,
  * Like dstb_session_request_decide(), but for a PROBE: it ends no session, never waits, and ignores
  * conflicts of roles. Sessions of the same volume don't count against the limits.
  */
-u32 dstb_session_request_probe(const struct dstb_session_request *session_request,
+u32 dstb_session_request_probe(const struct dstb_session_request *req,
 			       const struct dstb_arbiter *arb, const struct dst_wire_hello *hello,
 			       char *text)
 {
@@ -347,7 +347,7 @@ u32 dstb_session_request_probe(const struct dstb_session_request *session_reques
 	struct usage others = {};
 
 	list_for_each_entry(grant, &arb->grants, list)
-		if (!dstb_same_volume(&grant->ident, &session_request->ident))
-			count(&others, session_request, &grant->held, grant->right, &grant->peer);
-	return check_export(session_request, arb, hello, text) ?: check_room(&others, arb, text);
+		if (!dstb_same_volume(&grant->ident, &req->ident))
+			count(&others, req, &grant->held, grant->right, &grant->peer);
+	return check_export(req, arb, hello, text) ?: check_room(&others, arb, text);
 }

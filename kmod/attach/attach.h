@@ -103,7 +103,7 @@ struct dstb_standby {
  * @standby:	needs only @step_lock, except for @standby.has_primary and @standby.notes
  */
 struct dstb_attachment {
-	struct dstb_holder holder;
+	struct dstb_name_owner holder;
 	struct list_head list;
 	u64 serial;
 	struct kref kref;

@@ -148,7 +148,7 @@ void dstb_attach_discard(struct dstb_attachment *att)
 	mutex_lock(&attachments_lock);
 	list_del_init(&att->list);
 	mutex_unlock(&attachments_lock);
-	dstb_holder_remove(&att->holder);
+	dstb_name_owner_remove(&att->holder);
 }
 
 /* Returns the jiffies until the next step. */

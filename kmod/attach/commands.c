@@ -14,7 +14,7 @@
 #define RELEASE_WAIT	(HZ * 6 / 10)	/* until a standby sees a release */
 #define NEVER		(jiffies + MAX_JIFFY_OFFSET)
 #define PENALTY		(60UL * HZ)	/* without a claim, after a service has failed */
-#define FORGIVEN	(3600UL * HZ)
+#define PENALTY_AGE	(3600UL * HZ)
 
 DEFINE_FREE(attachment, struct dstb_attachment *, dstb_attach_put(_T))
 
@@ -68,7 +68,7 @@ int dstb_attach_volume(struct dstb_volume *vol, const struct dstb_volume_config 
 	att->client.uuid = vol->set.client.uuid;
 	att->cfg->uuid = vol->set.client.uuid;
 	mutex_lock(&att->step_lock);
-	err = dstb_holder_add(&att->holder, vol, errmsg) ?: dstb_primary_begin(att, vol, errmsg);
+	err = dstb_name_owner_add(&att->holder, vol, errmsg) ?: dstb_primary_begin(att, vol, errmsg);
 	mutex_unlock(&att->step_lock);
 	return run_or_discard(att, err, errmsg);
 }
@@ -248,7 +248,7 @@ int dstb_attach_standby(struct net *net, struct dstb_volume_config *cfg,
 		return -ENOMEM;
 	strscpy(att->reason, "it has not heard from the nodes yet");
 	err = dstb_view_first(att, errmsg) ?: check_client(att, cfg, errmsg) ?:
-	      dstb_holder_add(&att->holder, NULL, errmsg);
+	      dstb_name_owner_add(&att->holder, NULL, errmsg);
 	strscpy(cfg->policy, att->super->policy);
 	if (!err)
 		dstb_event_volume(&att->client, "", "standby", "");
@@ -280,7 +280,7 @@ int dstb_attach_raw(struct net *net, const struct dstb_volume_config *cfg,
 
 	if (!att)
 		return -ENOMEM;
-	err = dstb_holder_add(&att->holder, NULL, errmsg) ?: dstb_raw_begin(att, errmsg);
+	err = dstb_name_owner_add(&att->holder, NULL, errmsg) ?: dstb_raw_begin(att, errmsg);
 	err = run_or_discard(att, err, errmsg);
 	while (!err && scans_partitions(att) && await_step(att, &seen, NEVER, TASK_KILLABLE))
 		;
@@ -376,7 +376,7 @@ static bool wait_for_role(struct dstb_attachment *att, bool primary, int request
 static const char no_such_standby[] = "no standby that is ready has that name";
 
 /* Names the successor in the record; NULL for any. Returns why it could not take over, or NULL. */
-static const char *offer(struct dstb_attachment *att, const char *to, bool force)
+static const char *name_successor(struct dstb_attachment *att, const char *to, bool force)
 {
 	u16 wanted = force ? DST_WIRE_NOTE_NAMED : DST_WIRE_NOTE_CHOSEN;
 	u32 id = to ? dstb_successor_id(to) : 0;
@@ -404,7 +404,8 @@ static int find_successor(struct dstb_attachment *att, const char *to, bool forc
 	u32 seen = steps_of(att);
 	const char *why;
 
-	while ((why = offer(att, to, force)) && await_step(att, &seen, end, TASK_INTERRUPTIBLE))
+	while ((why = name_successor(att, to, force)) &&
+	       await_step(att, &seen, end, TASK_INTERRUPTIBLE))
 		;
 	if (why && signal_pending(current))
 		return fail_on_signal(errmsg);
@@ -432,7 +433,7 @@ static int begin_demote(struct dstb_attachment *att, bool force, bool failed,
 		standby->takes_back = !force;
 		return 0;
 	}
-	if (jiffies - standby->failed > FORGIVEN)
+	if (jiffies - standby->failed > PENALTY_AGE)
 		standby->failures = 0;
 	standby->failed = jiffies;
 	standby->next_claim = jiffies + (PENALTY << min(standby->failures++, 5U));
@@ -489,7 +490,7 @@ int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed, con
 
 	err = err ?: demote(att, force, failed, errmsg);
 	if (err)
-		offer(att, NULL, true);
+		name_successor(att, NULL, true);
 	return err;
 }
 

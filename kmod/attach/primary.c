@@ -25,7 +25,7 @@ static void tell_standbys(struct dstb_volume *vol, bool committed)
 }
 
 /* Copies what a standby needs to know. The volume is held. */
-static void remember(struct dstb_attachment *att)
+static void copy_volume_state(struct dstb_attachment *att)
 {
 	struct dstb_volume_config *cfg = att->cfg;
 	struct dstb_volume *vol = att->vol;
@@ -149,7 +149,7 @@ int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
 	};
 	mutex_unlock(&att->lock);
 	adopt_own_fork(att, &vol->set);
-	remember(att);
+	copy_volume_state(att);
 	err = share(att, errmsg);
 	percpu_ref_put(&vol->users);
 	clear_bit(DSTB_ASK_HAND_OVER, &att->requests);
@@ -317,7 +317,7 @@ unsigned long dstb_primary_step(struct dstb_attachment *att)
 		dstb_primary_end(att, DSTB_STOP_FORCE, "it was demoted");
 		return 0;
 	}
-	remember(att);
+	copy_volume_state(att);
 	why = check(att);
 	if (att->proxy && !why) {
 		if (att->proxy->mode == DSTB_PROXY_FAILS)

@@ -71,7 +71,7 @@ int dstb_raw_begin(struct dstb_attachment *att, struct dstb_errmsg *errmsg)
 	lim.max_secure_erase_sectors = 0;
 	/* The limits of a node are made for stacking. Linux 6.12 refuses this one without zones. */
 	lim.max_zone_append_sectors = 0;
-	dstb_limits_plain_zeroes(&lim);
+	dstb_limits_no_unmap_zeroes(&lim);
 	att->proxy->client.emulates_zeroes = dstb_endpoint_emulates_zeroes(ep);
 	err = dstb_proxy_add(att->proxy, &lim, ep->disk.size, errmsg);
 	if (!err)

@@ -287,7 +287,7 @@ static bool sees_two_timelines(struct dstb_attachment *att)
 	return false;
 }
 
-static u16 describe(struct dstb_attachment *att, u16 obstacle, bool hears, bool has_primary)
+static u16 standby_notes(struct dstb_attachment *att, u16 obstacle, bool hears, bool has_primary)
 {
 	struct dstb_standby *standby = &att->standby;
 	u16 notes = obstacle;
@@ -312,7 +312,7 @@ static u16 describe(struct dstb_attachment *att, u16 obstacle, bool hears, bool 
 	return notes;
 }
 
-static void tell(struct dstb_poller *poller, u16 flags, u16 notes)
+static void publish_notes(struct dstb_poller *poller, u16 flags, u16 notes)
 {
 	struct dstb_client *client = &poller->client;
 
@@ -364,8 +364,8 @@ bool dstb_readiness_update(struct dstb_attachment *att, struct dstb_poll *s)
 	}
 	if (text && sees_newer_disk(att->poller))
 		text = NEEDS_NEWER;
-	notes = describe(att, obstacle, hearing.members, has_primary);
-	tell(att->poller, obstacle ? 0 : DST_WIRE_F_READY, notes);
+	notes = standby_notes(att, obstacle, hearing.members, has_primary);
+	publish_notes(att->poller, obstacle ? 0 : DST_WIRE_F_READY, notes);
 	guard(mutex)(&att->lock);
 	att->standby.has_primary = has_primary;
 	att->standby.notes = notes;

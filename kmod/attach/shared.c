@@ -145,7 +145,7 @@ static bool is_forward_export_agreed(struct dstb_attachment *att)
 		if (super && super->label.promised == super->label.record.gen.term &&
 		    !READ_ONCE(att->poller->nodes[i].was_silent) &&
 		    !memcmp(&super->primary_at, at, sizeof(*at)))
-			credit += dstb_credit(att->cfg, att->poller->nr, i);
+			credit += dstb_trust_of(att->cfg, att->poller->nr, i);
 	}
 	return at->transport && credit >= DSTB_TRUSTED;
 }

@@ -23,7 +23,7 @@
 #define HAND_OVER_LIMIT	(DSTB_HAND_OVER_WAIT + HZ / 4) /* then the primary has not released */
 
 /* Returns true if the primary may have left just now, so that it pays to ask all nodes at once. */
-static bool has_hint(struct dstb_attachment *att)
+static bool primary_may_be_gone(struct dstb_attachment *att)
 {
 	u32 i;
 
@@ -111,7 +111,7 @@ static unsigned long find_delay(struct dstb_attachment *att, const struct dstb_p
 		return s->own_in_sync ? delay : delay + RANK_DELAY;
 	/* The standbys of a shared volume lose their sessions, so they all look at once. */
 	if (att->standby.heard & DST_WIRE_NOTE_PREFERRED ||
-	    (s->has_rival && !att->proxy && has_hint(att)))
+	    (s->has_rival && !att->proxy && primary_may_be_gone(att)))
 		delay += NOTICE;
 	return delay + RANK_DELAY * (s->own_in_sync ? 1 : 2);
 }
@@ -189,10 +189,10 @@ unsigned long dstb_standby_step(struct dstb_attachment *att)
 	if (att->standby.has_primary &&
 	    (att->standby.yields_to || time_in_range(jiffies, att->since, att->since + 3 * HZ)))
 		dstb_poller_ask(att->poller, HZ / 2);
-	else if (hurry || has_hint(att))
+	else if (hurry || primary_may_be_gone(att))
 		dstb_poller_ask(att->poller, 2 * HZ);
 	/* An outage that lasts is not worth a quick answer. */
 	if (hurry || att->standby.ready_since || (!att->standby.has_primary && !*att->reason))
 		return POLL_FAST;
-	return has_hint(att) ? POLL / 3 : POLL;
+	return primary_may_be_gone(att) ? POLL / 3 : POLL;
 }

@@ -32,7 +32,7 @@ static bool is_confirmed(const struct dstb_volume_config *cfg,
 
 	for (i = 0; i < cfg->nr_nodes; i++)
 		if (supers[i] && !dstb_gen_before(supers[i]->label.record.gen, gen))
-			credit += dstb_credit(cfg, cfg->nr_nodes, i);
+			credit += dstb_trust_of(cfg, cfg->nr_nodes, i);
 	return credit >= DSTB_TRUSTED;
 }
 
@@ -53,7 +53,7 @@ static bool is_left_behind(const struct dstb_attachment *att,
 		if (supers[k] &&
 		    dstb_record_yields_to(&supers[i]->label.record, &supers[k]->label.record) &&
 		    has_writer(att, k))
-			credit += dstb_credit(att->cfg, att->cfg->nr_nodes, k);
+			credit += dstb_trust_of(att->cfg, att->cfg->nr_nodes, k);
 	return credit >= DSTB_TRUSTED && !has_writer(att, i);
 }
 
@@ -135,7 +135,7 @@ static bool learn_nodes(struct dstb_attachment *att, const struct dstb_super *co
 	if (memcmp(&latest->label.record.gen, &att->super->label.record.gen,
 		   sizeof(struct dstb_gen)))
 		*att->super = *latest;
-	dstb_recognize(att->client.net, cfg, supers, latest);
+	dstb_identify_nodes(att->client.net, cfg, supers, latest);
 	if (dstb_discover(att->client.net, cfg, supers, latest) || make_local(att, latest))
 		return true;
 	for (i = 0; latest != att->super && i < cfg->nr_nodes; i++) {

@@ -78,7 +78,7 @@ static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
 		      nla_put_u32(skb, DST_A_VOLUME_CHUNK, geo->chunk << SECTOR_SHIFT)		  ?:
 		      dstb_netlink_put_bytes(skb, DST_A_VOLUME_WRITTEN, count_written(&set->map)) ?:
 		      dstb_netlink_put_data(skb, DST_A_VOLUME_SUSPECT, geo, set->map.nr_suspect)  ?:
-		      dstb_netlink_put_data(skb, DST_A_VOLUME_MAYBE_WRONG, geo, set->map.nr_copied) ?:
+		      dstb_netlink_put_data(skb, DST_A_VOLUME_MAYBE_WRONG, geo, set->map.nr_maybe_wrong) ?:
 		      dstb_netlink_put_data(skb, DST_A_VOLUME_MISMATCH_OVERFLOW, geo, set->map.nr_overflow) ?:
 		      dstb_netlink_put_data(skb, DST_A_VOLUME_UNAVAILABLE, geo, dstb_core_count_unavailable(set->core)) ?:
 		      dstb_netlink_put_data(skb, DST_A_VOLUME_LOST_EXTENTS, geo, set->map.nr_lost) ?:

@@ -104,11 +104,11 @@ static void put_maybe_wrong(struct listing *list, struct dstb_node_set *set)
 	u64 first, last;
 	u32 extent;
 
-	for (extent = 0; READ_ONCE(set->map.nr_copied) && !list->full; extent++) {
+	for (extent = 0; READ_ONCE(set->map.nr_maybe_wrong) && !list->full; extent++) {
 		guard(spinlock_irq)(&set->lock);
 		if (!set->started || extent >= geo->nr_extents)
 			return;
-		if (!(dstb_map_flags(&set->map, extent) & DST_DISK_EXTENT_COPIED))
+		if (!(dstb_map_flags(&set->map, extent) & DST_DISK_EXTENT_MAYBE_WRONG))
 			continue;
 		first = dstb_sector_of(geo, dstb_extent_sectors(geo, extent));
 		last = dstb_extent_sectors(geo, extent + 1) - 1;

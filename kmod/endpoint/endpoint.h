@@ -522,7 +522,7 @@ int dstb_endpoint_enter_export(struct dstb_endpoint *ep, struct dstb_export *exp
 			       struct dstb_errmsg *errmsg);
 
 /* io.c */
-unsigned long dstb_endpoints_patience(const struct dstb_endpoints *group);
+unsigned long dstb_endpoints_timeout(const struct dstb_endpoints *group);
 void dstb_bio_add_buffer(struct bio *bio, void *buf, u32 bytes);
 void dstb_endpoint_io_start(struct dstb_io_batch *batch, struct dstb_endpoint *ep, enum req_op op,
 			    u64 sector, u32 nr_sectors, void *buf, blk_status_t *status);
@@ -577,7 +577,7 @@ int dstb_stacking_check(const struct dstb_endpoints *group, struct block_device 
 /* throttle.c */
 bool dstb_throttle_wants(const struct dstb_leg *leg, bool queued);
 void dstb_throttle_sample_begins(const struct dstb_leg *leg,
-				 const struct dstb_latency_timer *watch);
+				 const struct dstb_latency_timer *timer);
 void dstb_throttle_sample_ended(const struct dstb_leg *leg, blk_status_t status, u64 ns,
 				bool too_fast);
 void dstb_throttle_queue(struct dstb_throttle_waiter *waiter, enum dstb_bulk_kind kind,

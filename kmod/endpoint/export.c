@@ -49,7 +49,7 @@ static void export_close(struct dstb_endpoint *ep)
 }
 
 /* The second session of a volume would take the place of the first. */
-static bool same_twice(const struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
+static bool check_duplicate(const struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_endpoint *other;
 
@@ -118,7 +118,7 @@ static int export_open(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 	struct dstb_export *exp;
 	int err;
 
-	if (same_twice(ep, errmsg))
+	if (check_duplicate(ep, errmsg))
 		return -EEXIST;
 	exp = dstb_export_get(group->client->net, export_name(ep));
 	if (!exp)

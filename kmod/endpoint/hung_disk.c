@@ -65,7 +65,7 @@ struct tracked {
 	struct cpu_bios *cpu_bios;
 	struct dstb_leg *leg;	/* NULL if idle or timed out; xchg() decides who ends it */
 	struct bio *retry;	/* the read of an application, once timed out */
-	struct bio *lender;	/* the write of an application that must not end before this one */
+	struct bio *held_write;	/* the write of an application that must not end before this one */
 	struct tracked *redo;	/* follows a timed-out write, with a copy of its data */
 	unsigned long sent;	/* jiffies */
 	u32 queued;		/* for submit_work; xchg() decides whether the disk gets it */
@@ -82,7 +82,7 @@ static DEFINE_MUTEX(closed_lock);
 enum page_action { CHECK, GET, PUT };
 
 /* Returns false if a page has no reference count, as those of the slab allocator. */
-static bool visit_pages(const struct tracked *io, enum page_action action)
+static bool walk_pages(const struct tracked *io, enum page_action action)
 {
 	const struct bio_vec *vec;
 	unsigned long i;
@@ -145,7 +145,7 @@ static __always_inline void put_io(struct tracked *io)
 	unsigned long flags;
 
 	if (unlikely(io->bounced)) {
-		visit_pages(io, PUT);
+		walk_pages(io, PUT);
 		io->bounced = false;
 	}
 	if (likely(io->pooled)) {
@@ -179,8 +179,8 @@ static noinline struct dstb_leg *end_timed_out(struct dstb_tracker *tracker, str
 		return leg;
 	if (io->retry)
 		tracker->ops->resubmit(io->retry);
-	if (io->lender)
-		bio_endio(no_free_ptr(io->lender));
+	if (io->held_write)
+		bio_endio(no_free_ptr(io->held_write));
 	if (io->bio.bi_status && op_is_write(bio_op(&io->bio)))
 		dstb_disk_note_loss(tracker->bdev);
 	if (io->redo) {
@@ -188,7 +188,7 @@ static noinline struct dstb_leg *end_timed_out(struct dstb_tracker *tracker, str
 		queue_io(tracker, no_free_ptr(io->redo));
 	}
 	if (!io->bounced)
-		visit_pages(io, PUT);
+		walk_pages(io, PUT);
 	put_io(io);
 	if (refcount_dec_and_test(&tracker->refs))
 		queue_work(dstb_wq, &tracker->release_work);
@@ -226,7 +226,7 @@ static bool add_bounce_pages(struct tracked *io, const struct dstb_request *req)
 	for (io->nr_vecs = 0; left; left -= io->vecs[io->nr_vecs++].bv_len) {
 		page = alloc_page(GFP_OPTIONAL);
 		if (!page) {
-			visit_pages(io, PUT);
+			walk_pages(io, PUT);
 			return false;
 		}
 		bvec_set_page(&io->vecs[io->nr_vecs], page, min_t(u32, left, PAGE_SIZE), 0);
@@ -427,18 +427,18 @@ static int release_leg(struct dstb_tracker *tracker, struct tracked *io, const s
 	bool waits = lent && !outdated;
 
 	if ((waits && (leg->req->internal || !tracker->ops->may_outlive(leg))) ||
-	    !visit_pages(io, CHECK))
+	    !walk_pages(io, CHECK))
 		return -EBUSY;
 	if (waits && leg->req->op == REQ_OP_WRITE) {
-		io->lender = leg->req->bio;
-		bio_inc_remaining(io->lender);
+		io->held_write = leg->req->bio;
+		bio_inc_remaining(io->held_write);
 	}
 	/* A write that the disk has not got yet is dropped, and needs no copy. */
 	if (lent && outdated && leg->req->op == REQ_OP_WRITE && !xchg(&io->queued, false) &&
 	    !add_redo(tracker, io, leg))
 		return -ENOMEM;
 	if (!io->bounced)
-		visit_pages(io, GET);
+		walk_pages(io, GET);
 	refcount_inc(&tracker->refs);
 	return 0;
 }

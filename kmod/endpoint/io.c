@@ -21,7 +21,7 @@ struct endpoint_io {
 };
 
 /* Returns the jiffies after which a disk that nobody watches counts as hung. Any context. */
-unsigned long dstb_endpoints_patience(const struct dstb_endpoints *group)
+unsigned long dstb_endpoints_timeout(const struct dstb_endpoints *group)
 {
 	u32 ms = READ_ONCE(group->settings->of[DST_SET_IO_TIMEOUT_MS]);
 
@@ -96,6 +96,6 @@ void dstb_endpoint_io_start(struct dstb_io_batch *batch, struct dstb_endpoint *e
 void dstb_endpoint_io_wait(struct dstb_io_batch *batch, struct dstb_endpoint *ep)
 {
 	dstb_io_batch_put(batch);
-	while (!wait_for_completion_timeout(&batch->done, dstb_endpoints_patience(ep->group)))
+	while (!wait_for_completion_timeout(&batch->done, dstb_endpoints_timeout(ep->group)))
 		dstb_endpoint_abort(ep, "its disk stopped responding", false);
 }

@@ -16,7 +16,7 @@
 	(REQ_POLLED | REQ_ALLOC_CACHE | REQ_PREFLUSH | REQ_RAHEAD | REQ_FAILFAST_MASK | \
 	 DSTB_REQ_COMPARE)
 
-static int same_twice(const struct dstb_endpoint *ep, dev_t dev, struct dstb_errmsg *errmsg)
+static int check_duplicate(const struct dstb_endpoint *ep, dev_t dev, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_endpoint *other;
 
@@ -161,7 +161,7 @@ static void local_close(struct dstb_endpoint *ep)
  * Repeats a failed WRITE_ZEROES as a write: only that shows whether the disk is faulty. The leg
  * stays in flight meanwhile.
  */
-static noinline void zero_again(struct dstb_leg *leg, blk_status_t status)
+static noinline void retry_as_write(struct dstb_leg *leg, blk_status_t status)
 {
 	struct dstb_endpoint *ep = leg->ep;
 	unsigned long flags;
@@ -178,7 +178,7 @@ static noinline void zero_again(struct dstb_leg *leg, blk_status_t status)
 static void end_leg(struct dstb_leg *leg, enum req_op op, blk_status_t status)
 {
 	if (unlikely(status) && op == REQ_OP_WRITE_ZEROES && status != BLK_STS_AGAIN) {
-		zero_again(leg, status);
+		retry_as_write(leg, status);
 		return;
 	}
 	/* BLK_STS_TRANSPORT would mean that DST reconnects the disk. Here the disk has failed. */
@@ -261,7 +261,7 @@ static int open_path(struct dstb_endpoint *ep, blk_mode_t mode, struct file **fi
 
 	/* If the lookup fails, the open reports the error. */
 	if (!lookup_bdev(ep->at.path, &dev))
-		err = same_twice(ep, dev, errmsg) ?: check_hangs(ep, dev, errmsg);
+		err = check_duplicate(ep, dev, errmsg) ?: check_hangs(ep, dev, errmsg);
 	if (!err)
 		*file = bdev_file_open_by_path(ep->at.path, mode, ep->local.holder, NULL);
 	dstb_paths_end(own);
@@ -276,7 +276,7 @@ static int local_open(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 
 	/* Each endpoint has its own holder, which also keeps other endpoints of the volume out. */
 	if (ep->local.dev) {
-		err = same_twice(ep, ep->local.dev, errmsg) ?:
+		err = check_duplicate(ep, ep->local.dev, errmsg) ?:
 		      check_hangs(ep, ep->local.dev, errmsg);
 		if (err)
 			return err;
@@ -334,7 +334,7 @@ static void local_end_io(struct bio *bio)
 }
 
 /* Prepares a bio that may need more than a submission. Returns true if it has taken it over. */
-static noinline bool divert(struct dstb_leg *leg, struct bio *bio, bool failed)
+static noinline bool handle_special(struct dstb_leg *leg, struct bio *bio, bool failed)
 {
 	struct dstb_endpoint *ep = leg->ep;
 	bool absorbed = ep->local.holes && dstb_holes_absorb(ep->local.holes, bio);
@@ -391,7 +391,7 @@ static __always_inline void submit_leg(struct dstb_leg *leg, bool failed)
 		bio->bi_iter.bi_sector = leg->sector;
 		if (unlikely(req->op == REQ_OP_WRITE_ZEROES ||
 			     dstb_endpoint_provisioning(leg->ep) == DST_PROVISIONING_THIN) &&
-		    divert(leg, bio, failed))
+		    handle_special(leg, bio, failed))
 			return;
 	}
 	if (bio != &leg->bio) {

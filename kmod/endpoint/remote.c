@@ -108,7 +108,7 @@ static void install_session(struct dstb_endpoint *ep, struct dstb_session *sessi
 	rcu_assign_pointer(ep->session, session);
 }
 
-static int same_twice(const struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
+static int check_duplicate(const struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 {
 	const struct dstb_endpoint *other;
 
@@ -127,7 +127,7 @@ static int same_twice(const struct dstb_endpoint *ep, struct dstb_errmsg *errmsg
 
 static int remote_open(struct dstb_endpoint *ep, struct dstb_errmsg *errmsg)
 {
-	int err = dstb_addr_check(&ep->at.addr, errmsg) ?: same_twice(ep, errmsg);
+	int err = dstb_addr_check(&ep->at.addr, errmsg) ?: check_duplicate(ep, errmsg);
 	struct dstb_session *session;
 
 	if (err)

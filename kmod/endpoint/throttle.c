@@ -31,7 +31,7 @@
 #define MAX_RATE	((u64)SZ_1G << 8)
 #define LEAST_NS	(20ULL * NSEC_PER_USEC)	/* shorter latencies count as this */
 #define QUIET_NS	(10ULL * NSEC_PER_MSEC)	/* bulk I/O delays no request after so long */
-#define HOLD_NS		(50ULL * NSEC_PER_MSEC)	/* see hold() */
+#define PAUSE_NS	(50ULL * NSEC_PER_MSEC)	/* see pause_bulk() */
 #define ROUND_NS	(100ULL * NSEC_PER_MSEC)
 #define STALE_NS	(2ULL * NSEC_PER_SEC)	/* after so long, bulk I/O starts slowly again */
 #define BUSY_NS		(2ULL * NSEC_PER_SEC)	/* for so long after a request, the rate applies */
@@ -45,10 +45,10 @@
  * @active:	windows with chunks in flight
  * @bulk_ns:	when a chunk last ended
  * @request_ns:	when a timed request last began
- * @assessed_ns: when a request last counted for @round
+ * @sampled_ns: when a request last counted for @round
  * @rate:	bytes a second for bulk I/O, while the machine is busy
  * @turn_ns:	when the next chunk may be sent, at that rate
- * @hold_ns:	when the next hold is due
+ * @pause_ns:	when the next hold is due
  * @round:	ratios of the latencies of requests to their usual ones
  * @achieved:	bytes a second of the bulk I/O before @counted_ns
  * @counted_ns:	since when @counted counts
@@ -59,10 +59,10 @@ struct dstb_machine {
 	u32 active;
 	u64 bulk_ns;
 	u64 request_ns;
-	u64 assessed_ns;
+	u64 sampled_ns;
 	u64 rate;
 	u64 turn_ns;
-	u64 hold_ns;
+	u64 pause_ns;
 	struct dstb_mean round;
 	u64 achieved;
 	u64 counted_ns;
@@ -131,18 +131,18 @@ static void become_busy(struct dstb_machine *machine, u64 now)
 	machine->round = (struct dstb_mean) { .since_ns = now };
 }
 
-/* Takes the leg that @watch times as the sample, unless there is one already. Any context. */
-void dstb_throttle_sample_begins(const struct dstb_leg *leg, const struct dstb_latency_timer *watch)
+/* Takes the leg that @timer times as the sample, unless there is one already. Any context. */
+void dstb_throttle_sample_begins(const struct dstb_leg *leg, const struct dstb_latency_timer *timer)
 {
 	struct dstb_throttle *throttle = &leg->ep->throttle;
 	struct dstb_machine *machine = READ_ONCE(throttle->machine);
-	u64 now = watch->began_ns;
+	u64 now = timer->began_ns;
 	unsigned long flags;
 
 	if (!(jiffies - READ_ONCE(throttle->jiffy)))
 		return;
 	WRITE_ONCE(throttle->jiffy, jiffies);
-	if (READ_ONCE(throttle->sample) || cmpxchg(&throttle->sample, NULL, watch))
+	if (READ_ONCE(throttle->sample) || cmpxchg(&throttle->sample, NULL, timer))
 		return;
 	spin_lock_irqsave(&machine->lock, flags);
 	throttle->quiet = !machine->active && !is_recent(machine->bulk_ns, now, QUIET_NS);
@@ -155,14 +155,14 @@ void dstb_throttle_sample_begins(const struct dstb_leg *leg, const struct dstb_l
 }
 
 /* A request has taken @ratio times its usual latency, beside bulk I/O. */
-static void assess(const struct dstb_throttle *throttle, u64 ratio, u64 now)
+static void adjust_rate(const struct dstb_throttle *throttle, u64 ratio, u64 now)
 {
 	struct dstb_machine *machine = READ_ONCE(throttle->machine);
 	struct dstb_mean *round = &machine->round;
 	unsigned long flags;
 
 	spin_lock_irqsave(&machine->lock, flags);
-	machine->assessed_ns = now;
+	machine->sampled_ns = now;
 	if (throttle->sample->began_ns >= round->since_ns) {
 		round->sum += min_t(u64, ratio, 8 * ONE);
 		/* A new rate shows its effect only after a round trip. */
@@ -176,7 +176,8 @@ static void assess(const struct dstb_throttle *throttle, u64 ratio, u64 now)
 }
 
 /*
- * The route may become longer, so old latencies expire. hold() lets the queues drain for new ones.
+ * The route may become longer, so old latencies expire. pause_bulk() lets the queues drain for new
+ * ones.
  */
 static void note_least(struct dstb_throttle *throttle, u32 ns)
 {
@@ -199,7 +200,7 @@ static void measure(struct dstb_throttle *throttle, const struct dstb_request *r
 		WRITE_ONCE(throttle->usual_ns[class_of(req)],
 			   usual ? usual - usual / 4 + min(took, 4 * usual) / 4 : took);
 	else if (usual)
-		assess(throttle, div64_u64(took * ONE, usual), now);
+		adjust_rate(throttle, div64_u64(took * ONE, usual), now);
 }
 
 /* The sampled leg has ended after @ns. @too_fast: DSTB_SAMPLE_TOO_FAST. Any context. */
@@ -266,12 +267,12 @@ static u32 find_room(const struct dstb_throttle_waiter *waiter)
 }
 
 /* Holds bulk I/O back for a twentieth of the time, so that requests show their usual latency. */
-static void hold(struct dstb_machine *machine, u64 least_ns, u64 now)
+static void pause_bulk(struct dstb_machine *machine, u64 least_ns, u64 now)
 {
-	u64 ns = HOLD_NS + 2 * least_ns;
+	u64 ns = PAUSE_NS + 2 * least_ns;
 
 	machine->turn_ns = max(machine->turn_ns, now) + ns;
-	machine->hold_ns = now + 20 * ns;
+	machine->pause_ns = now + 20 * ns;
 	machine->round = (struct dstb_mean) { .since_ns = machine->turn_ns + least_ns };
 }
 
@@ -283,8 +284,8 @@ static u64 book_turn(const struct dstb_throttle *throttle, u32 bytes)
 
 	spin_lock_irq(&machine->lock);
 	if (is_recent(machine->request_ns, now, BUSY_NS)) {
-		if (now >= machine->hold_ns && has_requests(machine, throttle, now))
-			hold(machine, least_latency(throttle), now);
+		if (now >= machine->pause_ns && has_requests(machine, throttle, now))
+			pause_bulk(machine, least_latency(throttle), now);
 		ns = div64_u64((u64)bytes * NSEC_PER_SEC, machine->rate);
 		/* A chunk that is a little late does not delay the next one. */
 		turn = max(machine->turn_ns + ns, now) - ns;
@@ -419,7 +420,7 @@ static void count_bytes(struct dstb_machine *machine, u32 bytes, u64 least_ns, u
 	machine->counted = 0;
 	machine->counted_ns = now;
 	/* Requests are too rare to be measured. The rate then grows until the link is full. */
-	if (!is_recent(machine->assessed_ns, now, 2 * round_ns))
+	if (!is_recent(machine->sampled_ns, now, 2 * round_ns))
 		machine->rate = max(machine->rate, machine->achieved + machine->achieved / 2);
 }
 

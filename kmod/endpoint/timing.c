@@ -26,7 +26,7 @@ static bool shows_write_latency(const struct dstb_request *req, bool queued)
 /* Times a leg for dstb_endpoint_leg_begins(), if its latency timer is free. Any context. */
 void dstb_latency_timer_start(const struct dstb_leg *leg, bool queued)
 {
-	struct dstb_latency_timer *watch = dstb_leg_latency_timer(leg);
+	struct dstb_latency_timer *timer = dstb_leg_latency_timer(leg);
 	const struct dstb_request *req = leg->req;
 	bool counts = shows_write_latency(req, queued);
 	bool throttles = dstb_throttle_wants(leg, queued);
@@ -35,17 +35,17 @@ void dstb_latency_timer_start(const struct dstb_leg *leg, bool queued)
 		return;
 	/* Data often follows the write of its bitmap bit in the same jiffy. Time it too. */
 	if (queued || !req->internal || !(req->opf & REQ_FUA))
-		WRITE_ONCE(watch->jiffy, jiffies);
+		WRITE_ONCE(timer->jiffy, jiffies);
 	if (counts && !req->internal && req->op == REQ_OP_WRITE) {
 		WRITE_ONCE(leg->ep->timing.sectors, req->nr_sectors);
 		WRITE_ONCE(leg->ep->timing.written, jiffies);
 	}
-	if (READ_ONCE(watch->leg) || cmpxchg(&watch->leg, NULL, leg))
+	if (READ_ONCE(timer->leg) || cmpxchg(&timer->leg, NULL, leg))
 		return;
-	WRITE_ONCE(watch->began_ns, ktime_get_ns());
-	watch->counts = counts;
+	WRITE_ONCE(timer->began_ns, ktime_get_ns());
+	timer->counts = counts;
 	if (throttles)
-		dstb_throttle_sample_begins(leg, watch);
+		dstb_throttle_sample_begins(leg, timer);
 }
 
 static bool takes_stream(const struct dstb_endpoint *ep)
@@ -81,12 +81,12 @@ void dstb_endpoint_set_write_latency(struct dstb_endpoint *ep, u64 ns)
  */
 static u64 without_outlier(const struct dstb_leg *leg, u64 took)
 {
-	struct dstb_latency_timer *watch = dstb_leg_latency_timer(leg);
-	u64 before = watch->last_ns;
+	struct dstb_latency_timer *timer = dstb_leg_latency_timer(leg);
+	u64 before = timer->last_ns;
 
 	if (!leg->req->internal || took > before ||
 	    jiffies - READ_ONCE(leg->ep->timing.written) > WRITING)
-		watch->last_ns = took;
+		timer->last_ns = took;
 	return min(took, before);
 }
 
@@ -94,24 +94,24 @@ static u64 without_outlier(const struct dstb_leg *leg, u64 took)
 void dstb_latency_timer_stop(const struct dstb_leg *leg, blk_status_t status)
 {
 	u32 rating = leg->node && leg->req->internal ? leg->ep->group->ops->rate(leg) : 0;
-	struct dstb_latency_timer *watch = dstb_leg_latency_timer(leg);
-	u64 took = ktime_get_ns() - watch->began_ns, mean = watch->mean_ns;
+	struct dstb_latency_timer *timer = dstb_leg_latency_timer(leg);
+	u64 took = ktime_get_ns() - timer->began_ns, mean = timer->mean_ns;
 
-	if (READ_ONCE(leg->ep->throttle.sample) == watch)
+	if (READ_ONCE(leg->ep->throttle.sample) == timer)
 		dstb_throttle_sample_ended(leg, status, took, rating & DSTB_SAMPLE_TOO_FAST);
-	if (watch->counts && !status && !is_behind_stream(leg, took)) {
+	if (timer->counts && !status && !is_behind_stream(leg, took)) {
 		u64 sample = without_outlier(leg, took);
 
-		WRITE_ONCE(watch->mean_ns, mean - (mean >> 2) + (sample >> 2));
+		WRITE_ONCE(timer->mean_ns, mean - (mean >> 2) + (sample >> 2));
 		if ((!leg->req->internal || rating & DSTB_SAMPLE_USER_WAITED) &&
-		    sample > READ_ONCE(watch->user_wait_ns))
-			WRITE_ONCE(watch->user_wait_ns, sample);
+		    sample > READ_ONCE(timer->user_wait_ns))
+			WRITE_ONCE(timer->user_wait_ns, sample);
 		if (rating & DSTB_SAMPLE_ALONE)
 			dstb_endpoint_set_write_latency(leg->ep, sample);
 		dstb_distance_note(leg, took, mean);
 	}
-	WRITE_ONCE(watch->began_ns, 0);
-	smp_store_release(&watch->leg, NULL); /* pairs with dstb_latency_timer_start() */
+	WRITE_ONCE(timer->began_ns, 0);
+	smp_store_release(&timer->leg, NULL); /* pairs with dstb_latency_timer_start() */
 }
 
 /* Returns the nanoseconds that the endpoint's writes take, or its flushes if they take longer. */
@@ -121,14 +121,14 @@ u64 dstb_endpoint_write_latency(const struct dstb_endpoint *ep)
 		   READ_ONCE(ep->timing.latency_timers[DSTB_TIMES_FLUSH].mean_ns));
 }
 
-static u64 take_delay(struct dstb_latency_timer *watch, bool running)
+static u64 take_delay(struct dstb_latency_timer *timer, bool running)
 {
-	u64 user_wait = READ_ONCE(watch->user_wait_ns), began = READ_ONCE(watch->began_ns);
+	u64 user_wait = READ_ONCE(timer->user_wait_ns), began = READ_ONCE(timer->began_ns);
 
 	if (running && began)
 		user_wait = max_t(s64, user_wait, ktime_get_ns() - began);
-	WRITE_ONCE(watch->user_wait_ns, 0);
-	return min(user_wait, READ_ONCE(watch->mean_ns));
+	WRITE_ONCE(timer->user_wait_ns, 0);
+	return min(user_wait, READ_ONCE(timer->mean_ns));
 }
 
 /**

@@ -20,8 +20,8 @@
 #include "recovery/reservation.h"
 
 /* For how long a handshake is repeated if the target has no room for it, and the longest pause. */
-#define COLOCATED_MS	10000
-#define COLOCATED_PAUSE_MS 400
+#define TARGET_FULL_MS	10000
+#define TARGET_FULL_PAUSE_MS 400
 
 static atomic_t nr_handshakes = ATOMIC_INIT(0); /* in progress on this machine */
 
@@ -47,7 +47,7 @@ struct handshake {
 	struct dstb_tls tls;		/* unused without TLS */
 	bool tls_ended;			/* tlshd has reported a result */
 	bool answered;			/* the target has sent a header */
-	bool colocated;			/* the target may have too many handshakes in progress */
+	bool target_full;		/* the target may have too many handshakes in progress */
 };
 
 static u32 wanted_features(const struct dstb_session_config *cfg)
@@ -103,7 +103,7 @@ static int transfer(const struct handshake *hs, void *buf, size_t len, bool send
 		if (ret < 0 && ret != -EAGAIN)
 			return ret;
 		done += max(ret, 0);
-		if (done < len && dstb_client_gives_up(hs->cfg->client))
+		if (done < len && dstb_client_is_ending(hs->cfg->client))
 			return -ECANCELED;
 		if (done < len && time_after(jiffies, hs->deadline))
 			return -ETIMEDOUT;
@@ -176,7 +176,7 @@ static int exchange(struct handshake *hs, void *request, size_t len,
 	int err;
 
 	err = transfer(hs, request, len, true) ?: transfer(hs, &hdr, sizeof(hdr), false);
-	hs->colocated = !hs->answered && is_reset(err);
+	hs->target_full = !hs->answered && is_reset(err);
 	if (err)
 		return io_failed(hs, err);
 	hs->answered = true;
@@ -233,7 +233,7 @@ static int run_tls(struct handshake *hs)
 	err = dstb_tls_begin(&hs->tls, &hs->sock, hs->cfg->addr);
 	if (!err)
 		dstb_wait_var((void *)client,
-			      READ_ONCE(hs->tls_ended) || dstb_client_gives_up(client),
+			      READ_ONCE(hs->tls_ended) || dstb_client_is_ending(client),
 			      TASK_KILLABLE, (long)msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS));
 	err = err ?: dstb_tls_end(&hs->tls);
 	hs->deadline = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
@@ -251,7 +251,7 @@ static int start_tls(struct handshake *hs)
 	dstb_wire_encode(&hdr, &msg);
 	/* This answer is not authenticated. So its status must not suspend anything. */
 	if (exchange(hs, &hdr, sizeof(hdr), &msg)) {
-		hs->colocated |= msg.op == DST_WIRE_REJECT && msg.status == DST_WIRE_ELIMIT;
+		hs->target_full |= msg.op == DST_WIRE_REJECT && msg.status == DST_WIRE_ELIMIT;
 		return -EACCES;
 	}
 	if (msg.op != DST_WIRE_STARTTLS || msg.flags != DST_WIRE_F_REPLY)
@@ -348,7 +348,7 @@ static int attempt(struct handshake *hs, struct hello_msg *hello, struct dst_wir
 				     cfg->hurry ? DSTB_HURRY_MS : DST_WIRE_HANDSHAKE_MS,
 				     cfg->client, &hs->sock);
 	if (err) {
-		hs->colocated = is_reset(err);
+		hs->target_full = is_reset(err);
 		dstb_set_error_msg(hs->errmsg, "%s: %s", hs->target, connect_error(err));
 		return cfg->hurry && err == -ETIMEDOUT ? -ETIME : err;
 	}
@@ -371,7 +371,7 @@ static int attempt(struct handshake *hs, struct hello_msg *hello, struct dst_wir
 static int attempt_until_room(struct handshake *hs, struct hello_msg *hello,
 			      struct dst_wire_welcome *welcome)
 {
-	unsigned long end = jiffies + msecs_to_jiffies(COLOCATED_MS);
+	unsigned long end = jiffies + msecs_to_jiffies(TARGET_FULL_MS);
 	bool others;
 	int err;
 
@@ -380,10 +380,10 @@ static int attempt_until_room(struct handshake *hs, struct hello_msg *hello,
 		others = atomic_read(&nr_handshakes) > 1;
 		err = attempt(hs, hello, welcome);
 		others |= atomic_read(&nr_handshakes) > 1;
-		if (!hs->colocated || !others || time_after(jiffies, end))
+		if (!hs->target_full || !others || time_after(jiffies, end))
 			break;
-		msleep(get_random_u32_inclusive(20, COLOCATED_PAUSE_MS));
-		if (dstb_client_gives_up(hs->cfg->client) || fatal_signal_pending(current))
+		msleep(get_random_u32_inclusive(20, TARGET_FULL_PAUSE_MS));
+		if (dstb_client_is_ending(hs->cfg->client) || fatal_signal_pending(current))
 			break;
 		if (hs->errmsg)
 			hs->errmsg->text[0] = 0;

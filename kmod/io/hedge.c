@@ -142,7 +142,7 @@ static void sample(const struct dstb_leg *leg)
 	dstb_io_later(io, attempt_start);
 }
 
-static bool may_probe(struct dstb_leg *leg)
+static bool may_sample(struct dstb_leg *leg)
 {
 	struct dstb_cond cond = dstb_node_cond_acquire(leg->node);
 
@@ -157,7 +157,7 @@ static noinline void sample_others(struct dstb_io *io, const struct dstb_leg *ch
 	io->ioprio = io->req.bio->bi_ioprio;
 	for (leg = io->legs; leg < io->legs + io->req.nr_legs; leg++)
 		if (leg != chosen && dstb_endpoint_unread_for(leg->node->ep) > SAMPLE_AFTER &&
-		    may_probe(leg))
+		    may_sample(leg))
 			sample(leg);
 }
 

@@ -6,7 +6,7 @@
 #include "lib/trace.h"
 #include "node/account.h"
 
-static void leave_extent(struct dstb_io *io)
+static void unlock_extent(struct dstb_io *io)
 {
 	struct dstb_extent_locks *locks = &io->path->wi->locks;
 
@@ -23,7 +23,7 @@ void dstb_io_free(struct dstb_io *io)
 	struct dstb_io_path *path = io->path;
 
 	if (io->extent != DSTB_NO_EXTENT)
-		leave_extent(io);
+		unlock_extent(io);
 	if (io->erases)
 		up(&path->erasing);
 	mempool_free(io, io->flush ? path->pools.flush : path->pools.io);
@@ -181,7 +181,7 @@ static bool may_repair(const struct dstb_leg *leg)
  * Returns true for a write to a part of a thin chunk. It may fail because the disk can't read the
  * rest. A resync writes whole chunks, and so repairs that: dstb_node_chunk().
  */
-static bool may_have_read(const struct dstb_leg *leg)
+static bool is_partial_thin_write(const struct dstb_leg *leg)
 {
 	u32 chunk = dstb_node_chunk(leg->node);
 
@@ -208,7 +208,7 @@ bool dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 		return dstb_node_filled(leg->node, extent, req->op != REQ_OP_FLUSH);
 	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)", op_name(req->op),
 		  leg->sector, -blk_status_to_errno(status));
-	if (may_have_read(leg))
+	if (is_partial_thin_write(leg))
 		return dstb_node_refused(leg->node, extent, reason);
 	return dstb_node_failed(leg->node, extent, reason);
 }

@@ -47,9 +47,9 @@ static void unplug(struct blk_plug_cb *cb, bool from_schedule)
 	kfree(last);
 }
 
-/* Discards the @row sectors that @before and @bio share. If that fails, they only stay written. */
+/* Discards the @unit sectors that @before and @bio share. If that fails, they only stay written. */
 static void join_split_discard(struct dstb_io_path *path, struct bio *before, struct bio *bio,
-			       u64 start, u64 row)
+			       u64 start, u64 unit)
 {
 	struct split_discard *split_discard =
 		kzalloc(sizeof(*split_discard), GFP_NOWAIT | __GFP_NOWARN);
@@ -58,7 +58,7 @@ static void join_split_discard(struct dstb_io_path *path, struct bio *before, st
 		return;
 	bio_init(&split_discard->bio, path->disk->part0, NULL, 0, REQ_OP_DISCARD);
 	split_discard->bio.bi_iter.bi_sector = start;
-	split_discard->bio.bi_iter.bi_size = min(row, bio_end_sector(bio) - start) << SECTOR_SHIFT;
+	split_discard->bio.bi_iter.bi_size = min(unit, bio_end_sector(bio) - start) << SECTOR_SHIFT;
 	split_discard->bio.bi_end_io = split_discard_end;
 	split_discard->parents[0] = before;
 	split_discard->parents[1] = bio;
@@ -70,19 +70,19 @@ static void join_split_discard(struct dstb_io_path *path, struct bio *before, st
 static void track_split_discards(struct dstb_io_path *path, struct bio *bio)
 {
 	const struct dstb_geometry *geo = &path->set->map.geo;
-	u64 row = dstb_subextents_sectors(geo, 1) * geo->columns * dstb_holders_needed(geo), rest;
+	u64 unit = dstb_subextents_sectors(geo, 1) * geo->columns * dstb_holders_needed(geo), rest;
 	struct blk_plug_cb *cb = blk_check_plugged(unplug, path, sizeof(struct last_discard));
 	struct last_discard *last = container_of(cb, struct last_discard, cb);
 	struct bio *before;
 
-	if (!cb || last->bio == bio || row > UINT_MAX >> SECTOR_SHIFT)
+	if (!cb || last->bio == bio || unit > UINT_MAX >> SECTOR_SHIFT)
 		return;
 	before = last->bio;
 	last->bio = NULL;
 	if (before && last->end == bio->bi_iter.bi_sector)
-		join_split_discard(path, before, bio, last->start, row);
-	div64_u64_rem(bio_end_sector(bio), row, &rest);
-	if (rest && bio_sectors(bio) > row) {
+		join_split_discard(path, before, bio, last->start, unit);
+	div64_u64_rem(bio_end_sector(bio), unit, &rest);
+	if (rest && bio_sectors(bio) > unit) {
 		bio_inc_remaining(bio);
 		last->bio = bio;
 		last->end = bio_end_sector(bio);

@@ -91,7 +91,7 @@ static blk_status_t write_status(struct dstb_io *io)
 }
 
 /* Returns the error for a write that has failed with BLK_STS_IOERR. A disk may be the cause. */
-static blk_status_t blame_disk(struct dstb_io *io)
+static blk_status_t disk_write_error(struct dstb_io *io)
 {
 	const struct dstb_leg *leg;
 
@@ -105,7 +105,7 @@ static blk_status_t blame_disk(struct dstb_io *io)
 	return BLK_STS_IOERR;
 }
 
-static blk_status_t blame_bitmap(struct dstb_io *io)
+static blk_status_t bitmap_write_error(struct dstb_io *io)
 {
 	return dstb_io_write_failed(io->path, io->address, io->req.nr_sectors,
 				    dstb_nodes_write_error(io->path->set));
@@ -168,7 +168,7 @@ static bool must_restart(struct dstb_io *io, blk_status_t *status)
 	return restart;
 }
 
-static noinline void handle_trouble(struct dstb_io *io)
+static noinline void end_slow_path(struct dstb_io *io)
 {
 	blk_status_t status = write_status(io);
 	bool restart;
@@ -196,7 +196,7 @@ static noinline void handle_trouble(struct dstb_io *io)
 		write_release(io);
 		dstb_io_again(io);
 	} else {
-		write_end(io, status == BLK_STS_IOERR ? blame_disk(io) : status);
+		write_end(io, status == BLK_STS_IOERR ? disk_write_error(io) : status);
 	}
 }
 
@@ -226,7 +226,7 @@ static noinline void confirm_bit(struct dstb_io *io)
 	atomic_dec(&io->path->nr_queued);
 	if (verdict == DSTB_INTENT_FAILS) {
 		dstb_write_intent_unclean(io->path->wi, &io->intent);
-		write_end(io, blame_bitmap(io));
+		write_end(io, bitmap_write_error(io));
 		return;
 	}
 	io->req.order = DSTB_TURN_ANY;
@@ -245,7 +245,7 @@ void dstb_write_done(struct dstb_io *io)
 	else if (likely(went_well(io)))
 		write_end(io, BLK_STS_OK);
 	else
-		handle_trouble(io);
+		end_slow_path(io);
 }
 
 /* ---- submission ---- */
@@ -350,7 +350,7 @@ void dstb_write_go(struct dstb_io *io)
 		write_end(io, BLK_STS_AGAIN);
 		break;
 	case DSTB_INTENT_FAILS:
-		write_end(io, blame_bitmap(io));
+		write_end(io, bitmap_write_error(io));
 		break;
 	}
 }

@@ -84,7 +84,7 @@ static inline void dstb_client_kill(struct dstb_client *client)
 }
 
 /* Returns true if a handshake is of no use any more. Any context. */
-static inline bool dstb_client_gives_up(const struct dstb_client *client)
+static inline bool dstb_client_is_ending(const struct dstb_client *client)
 {
 	return READ_ONCE(client->dead) || READ_ONCE(client->halted);
 }

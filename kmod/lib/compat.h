@@ -51,7 +51,7 @@ static inline void *dstb_sockaddr(struct sockaddr_storage *ss)
 }
 
 /* 6.17 added a limit for zeroes that unmap. It must be 0 or equal max_write_zeroes_sectors. */
-static inline void dstb_limits_plain_zeroes(struct queue_limits *lim)
+static inline void dstb_limits_no_unmap_zeroes(struct queue_limits *lim)
 {
 #ifdef DSTB_HAS_UNMAP_ZEROES
 	lim->max_hw_wzeroes_unmap_sectors = 0;

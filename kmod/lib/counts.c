@@ -45,7 +45,7 @@ u64 dstb_counts_done(const struct dstb_leg_counts *all, int direction)
 }
 
 /* Updates what one CPU knows about the others. */
-void dstb_counts_look(const struct dstb_leg_counts *all, struct dstb_leg_counts *own)
+void dstb_counts_refresh(const struct dstb_leg_counts *all, struct dstb_leg_counts *own)
 {
 	WRITE_ONCE(own->looked, jiffies);
 	WRITE_ONCE(own->others, in_flight_without(all, own));

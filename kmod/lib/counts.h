@@ -32,7 +32,7 @@ struct dstb_leg_counts {
 u32 dstb_counts_in_flight(const struct dstb_leg_counts *all);
 bool dstb_counts_have_foreground(const struct dstb_leg_counts *all);
 u64 dstb_counts_done(const struct dstb_leg_counts *all, int direction);
-void dstb_counts_look(const struct dstb_leg_counts *all, struct dstb_leg_counts *own);
+void dstb_counts_refresh(const struct dstb_leg_counts *all, struct dstb_leg_counts *own);
 
 static inline u32 dstb_counts_of_cpu(const struct dstb_leg_counts *counts)
 {
@@ -53,7 +53,7 @@ static inline u32 dstb_counts_load(struct dstb_leg_counts *all)
 	struct dstb_leg_counts *own = dstb_counts_own(all);
 
 	if (unlikely(jiffies - READ_ONCE(own->looked)))
-		dstb_counts_look(all, own);
+		dstb_counts_refresh(all, own);
 	return dstb_counts_of_cpu(own) + READ_ONCE(own->others);
 }
 

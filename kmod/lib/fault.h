@@ -117,7 +117,7 @@ static inline u32 dstb_fault_tear(const struct dstb_faults *faults, u32 nr)
 }
 
 /* Returns true if a backlog of @bytes gets no more memory for data. */
-static inline bool dstb_fault_starves(const struct dstb_faults *faults, u64 bytes)
+static inline bool dstb_fault_backlog_full(const struct dstb_faults *faults, u64 bytes)
 {
 	return bytes >= (READ_ONCE(faults->backlog_bytes) ?: U64_MAX);
 }
@@ -156,7 +156,7 @@ static inline u32 dstb_fault_tear(const struct dstb_faults *faults, u32 nr)
 	return nr;
 }
 
-static inline bool dstb_fault_starves(const struct dstb_faults *faults, u64 bytes)
+static inline bool dstb_fault_backlog_full(const struct dstb_faults *faults, u64 bytes)
 {
 	return false;
 }

@@ -158,7 +158,7 @@ static void count(struct dstb_map *map, u32 extent, const struct dstb_extent *en
 	map->nr_subextents += dstb_count_subextents(entry->written) * by;
 	map->nr_lost += entry->flags & DST_DISK_EXTENT_LOST ? by : 0;
 	map->nr_suspect += entry->flags & DST_DISK_EXTENT_SUSPECT ? by : 0;
-	map->nr_copied += entry->flags & DST_DISK_EXTENT_COPIED ? by : 0;
+	map->nr_maybe_wrong += entry->flags & DST_DISK_EXTENT_MAYBE_WRONG ? by : 0;
 	map->nr_overflow += entry->flags & DST_DISK_EXTENT_OVERFLOW ? by : 0;
 	map->nr_with[entry->nr] += by;
 	map->nr_distinct[dstb_count_subextents(dstb_extent_shards(&map->geo, entry, ~0U))] += by;
@@ -624,7 +624,7 @@ const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *
 	map->nr_subextents = 0;
 	map->nr_lost = 0;
 	map->nr_suspect = 0;
-	map->nr_copied = 0;
+	map->nr_maybe_wrong = 0;
 	map->nr_overflow = 0;
 	memset(map->nr_with, 0, sizeof(map->nr_with));
 	memset(map->nr_distinct, 0, sizeof(map->nr_distinct));

@@ -31,7 +31,7 @@
 #define DSTB_ANY_NODE		(~0U)
 #define DSTB_MAX_BLOCK		4096U	/* metadata is written in blocks of this size */
 #define DSTB_NO_EXTENT		(~0U)
-#define DSTB_SUSPECT_FLAGS	(DST_DISK_EXTENT_SUSPECT | DST_DISK_EXTENT_COPIED | \
+#define DSTB_SUSPECT_FLAGS	(DST_DISK_EXTENT_SUSPECT | DST_DISK_EXTENT_MAYBE_WRONG | \
 				 DST_DISK_EXTENT_OVERFLOW)
 #define DSTB_MAP_GRANULE	(DST_DISK_MAP_GRANULE << 9)	/* bytes */
 
@@ -106,7 +106,7 @@ struct dstb_groups {
  * @nr_subextents: written subextents
  * @nr_lost:	extents with DST_DISK_EXTENT_LOST
  * @nr_suspect:	extents with DST_DISK_EXTENT_SUSPECT
- * @nr_copied:	extents with DST_DISK_EXTENT_COPIED
+ * @nr_maybe_wrong: extents with DST_DISK_EXTENT_MAYBE_WRONG
  * @nr_overflow: extents with DST_DISK_EXTENT_OVERFLOW
  * @nr_with:	for each number of holders, how many extents have so many
  * @nr_distinct: likewise, if holders with the same shard count as one
@@ -122,7 +122,7 @@ struct dstb_map {
 	u32 nr_subextents;
 	u32 nr_lost;
 	u32 nr_suspect;
-	u32 nr_copied;
+	u32 nr_maybe_wrong;
 	u32 nr_overflow;
 	u32 nr_with[DST_DISK_MAX_WIDTH + 1];
 	u32 nr_distinct[DST_DISK_MAX_WIDTH + 1];

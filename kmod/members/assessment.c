@@ -12,7 +12,7 @@
 
 #define STALL_MS	2000	/* a node that is lost for so long has stalled writes */
 #define QUIET_MS	1300	/* a target that works answers a PING each second */
-#define LIMP_NS		(100 * NSEC_PER_MSEC)	/* no healthy disk needs so long for a test write */
+#define FAULTY_NS	(100 * NSEC_PER_MSEC)	/* no healthy disk needs so long for a test write */
 
 /* ---- the figures ---- */
 
@@ -274,7 +274,7 @@ static bool passes_tests(struct dstb_node *node)
 {
 	return dstb_node_is_up(node) && dstb_backlog_lag_ms(node) < STALL_MS &&
 	       dstb_endpoint_write_latency(node->ep) <
-	       LIMP_NS + 2 * READ_ONCE(node->ep->timing.best_trip_ns);
+	       FAULTY_NS + 2 * READ_ONCE(node->ep->timing.best_trip_ns);
 }
 
 /*
@@ -303,7 +303,7 @@ static void assess_asynchronous(struct dstb_node *node)
 }
 
 /* A disk that hangs may be assessed as slow before its timeout. Show the operator that it hangs. */
-static void leave_behind(struct dstb_node *node)
+static void give_up_slow(struct dstb_node *node)
 {
 	char reason[64] = "it is slow, so writes do not wait for it";
 	u32 silent_ms = silence_of(node);
@@ -335,7 +335,7 @@ void dstb_assessment_watch(struct dstb_members *members)
 		else
 			assess(node);
 		if (dstb_node_is_slow(node) && dstb_node_is_awaited(node))
-			leave_behind(node);
+			give_up_slow(node);
 	}
 }
 

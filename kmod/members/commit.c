@@ -36,7 +36,7 @@ static void propose(struct dstb_members *members)
  * Counts the stored superblocks, and tells the requests whether there is a quorum. Returns true
  * after a commit.
  */
-static bool count(struct dstb_members *members)
+static bool count_stored(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;
 	struct dstb_core *core = set->core;
@@ -87,7 +87,7 @@ static bool commit_round(struct dstb_members *members)
 
 	propose(members);
 	progress = dstb_store_records(members);
-	committed = count(members);
+	committed = count_stored(members);
 	/* A lost-sector entry that no record ever had is removed without a new record. */
 	if (members->set->core->phase == DSTB_COMMITTED && !dstb_description_differs(members))
 		committed |= dstb_description_committed(members);
@@ -389,5 +389,5 @@ void dstb_commit_clean(struct dstb_members *members)
 	do {
 		propose(members);
 		dstb_store_records(members);
-	} while (count(members));
+	} while (count_stored(members));
 }

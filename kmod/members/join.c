@@ -209,23 +209,23 @@ static enum dstb_join decide(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 	enum dstb_postponed by = postponed(node);
-	bool loss, stranded;
+	bool loss, dead_source;
 	enum dstb_join how;
 
 	if (!dstb_node_in_sync(node) && !node->config.witness && !dstb_node_is_ready(node))
 		test_sources(members->set);
 	spin_lock_irq(&members->set->lock);
 	WRITE_ONCE(node->sync.postponed, by);
-	stranded = has_dead_source(node);
+	dead_source = has_dead_source(node);
 	how = dstb_core_join(members->set->core, node->index,
-			     !by && !stranded && !dstb_assessment_delays_resync(node) &&
+			     !by && !dead_source && !dstb_assessment_delays_resync(node) &&
 			     !waits_for_room(node), &loss);
 	/* Under the lock, because the core has just forgotten the loss: has_unreported_loss(). */
 	if (loss)
 		dstb_node_report_loss(node);
 	dstb_nodes_publish(members->set);
 	spin_unlock_irq(&members->set->lock);
-	if (stranded)
+	if (dead_source)
 		dstb_meta_later(&members->commit_work, HZ);
 	if (loss) {
 		dstb_write_intent_all_unclean(members->wi);

@@ -84,7 +84,7 @@ static bool commit_hidden(struct dstb_node_set *set, u32 extent)
 	struct dstb_sync *sync = dstb_members_of(set)->sync;
 
 	dstb_sync_note_differences(sync, DST_DISK_ROW);
-	if (!dstb_sync_note_suspect(sync, extent, DST_DISK_EXTENT_COPIED))
+	if (!dstb_sync_note_suspect(sync, extent, DST_DISK_EXTENT_MAYBE_WRONG))
 		return false;
 	/* Again, because a check may have ended the warning before the extent had its flag. */
 	dstb_sync_note_differences(sync, DST_DISK_ROW);

@@ -77,7 +77,7 @@ struct dstb_store {
  * @tries:	attempts to connect since its last loss, and sessions that broke at once
  * @entering:	its admission waits for the meta_wq. Set by @connect_work
  * @obstructs:	rounds of the watch in which it has held up work on other nodes. Set by the watch
- * @opened:	locks.opened in the last round of the watch, which sets this
+ * @unlocks:	locks.unlocks in the last round of the watch, which sets this
  * @lock:	held by whoever opens, inspects or closes the node, once the volume has started
  * @works:	how often @connect_work and @close_work are queued or running
  * @connect_work: opens and admits it
@@ -101,7 +101,7 @@ struct dstb_life {
 	u32 tries;
 	bool entering;
 	u32 obstructs;
-	u32 opened;
+	u32 unlocks;
 	struct mutex lock; /* serializes opening, inspecting and closing */
 	atomic_t works;
 	struct work_struct connect_work;

@@ -191,20 +191,20 @@ static bool holds_up_command(struct dstb_io_path *path, struct dstb_node *node)
 static void watch_extent_locks(struct dstb_members *members)
 {
 	struct dstb_extent_locks *locks = &members->wi->locks;
-	u32 opened = READ_ONCE(locks->opened), i;
+	u32 unlocks = READ_ONCE(locks->unlocks), i;
 	struct dstb_node *node;
 
 	guard(mutex)(&members->set->nodes_lock);
 	for (i = 0; i < members->set->nr_data; i++) {
 		node = members->set->nodes[i];
 		if (holds_up_worker(members, node) ||
-		    (node->life->opened == opened &&
+		    (node->life->unlocks == unlocks &&
 		     node->ep->progress.silent_ms >= DSTB_SILENT_MS &&
 		     (others_wait(locks, node) || holds_up_command(members->path, node))))
 			node->life->obstructs++;
 		else
 			node->life->obstructs = 0;
-		node->life->opened = opened;
+		node->life->unlocks = unlocks;
 	}
 }
 
@@ -240,7 +240,7 @@ static bool may_lose(const struct dstb_node *node, enum dstb_others others)
  * with pages that were changed (R10). The writes to the last copies of a last holder start again,
  * so they keep their pages, unless they may not wait.
  */
-static bool may_abandon_data(const struct dstb_node *node)
+static bool may_time_out_data(const struct dstb_node *node)
 {
 	struct dstb_cond cond = dstb_node_cond(node);
 
@@ -252,7 +252,7 @@ static bool may_abandon_data(const struct dstb_node *node)
 /* The abort of a session takes effect later. So only one of them is aborted in a round. */
 static void lose_disk(struct dstb_node *node, const char *reason, u32 *aborted)
 {
-	bool later = dstb_endpoint_is_remote(node->ep), outdated = may_abandon_data(node);
+	bool later = dstb_endpoint_is_remote(node->ep), outdated = may_time_out_data(node);
 
 	if (!may_lose(node, later ? DSTB_OTHERS_READY : DSTB_OTHERS_ANY) || (later && (*aborted)++))
 		return;
@@ -260,7 +260,7 @@ static void lose_disk(struct dstb_node *node, const char *reason, u32 *aborted)
 	dstb_endpoint_abort(node->ep, reason, outdated);
 }
 
-static void note_trouble(struct dstb_node *node, const char *reason)
+static void post_reason(struct dstb_node *node, const char *reason)
 {
 	bool news;
 
@@ -357,7 +357,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 		strscpy(reason, DSTB_NO_SPACE);
 	else if (READ_ONCE(node->disk.one_super))
 		strscpy(reason, "one of its two superblocks can't be written");
-	note_trouble(node, reason);
+	post_reason(node, reason);
 	measure_link(node);
 	update_patience(node, disk_ms);
 	dstb_heartbeat_tick(node, disk_ms >= limit);

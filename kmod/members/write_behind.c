@@ -14,9 +14,9 @@
 
 #define DOUBLINGS	6U
 #define CATCH_UP	(3 * HZ / 2)	/* requests wait so long for a backlog at first */
-#define MAX_REPEATED	(16U << 11)	/* sectors to resync when a copy becomes write-behind */
-#define FORGETTING	(30 * HZ)	/* longest wait until they are no more than that */
-#define EQUALIZING	(30 * HZ)	/* a catch-up waits so long for unclean regions */
+#define MAX_RESYNC	(16U << 11)	/* sectors to resync when a copy becomes write-behind */
+#define SHRINK_WAIT	(30 * HZ)	/* longest wait until they are no more than that */
+#define UNCLEAN_WAIT	(30 * HZ)	/* a catch-up waits so long for unclean regions */
 #define SETTLE		(5 * HZ)		/* between records that only store barrier acks */
 
 /* ---- the decision ---- */
@@ -61,7 +61,7 @@ static bool serves_unclean(const struct dstb_node *node)
  * about to begin one, and for a while if its own resync would be long. Any copy waits while reads
  * depend on it, and during a quiesce. Needs set->lock.
  */
-static bool is_bad_time(const struct dstb_node *node)
+static bool must_wait_to_enter(const struct dstb_node *node)
 {
 	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
 	const struct dstb_node *other;
@@ -85,8 +85,8 @@ static bool is_bad_time(const struct dstb_node *node)
 	}
 	guard(rcu)(); /* resize.c replaces the bitmaps */
 	missed = READ_ONCE(node->sync.missed);
-	return missed && jiffies - node->write_behind.since < FORGETTING &&
-	       (u64)bitmap_weight_and(missed, wi->bits, wi->nr_regions) << wi->shift > MAX_REPEATED;
+	return missed && jiffies - node->write_behind.since < SHRINK_WAIT &&
+	       (u64)bitmap_weight_and(missed, wi->bits, wi->nr_regions) << wi->shift > MAX_RESYNC;
 }
 
 static enum dstb_write_behind_verdict decide(struct dstb_node *node)
@@ -105,7 +105,7 @@ static enum dstb_write_behind_verdict decide(struct dstb_node *node)
 		WRITE_ONCE(node->backlog.slows, verdict && !question.resync);
 	}
 	guard(spinlock_irq)(&set->lock);
-	if (verdict && (is_bad_time(node) || dstb_members_of(set)->write_behind_forbidden ||
+	if (verdict && (must_wait_to_enter(node) || dstb_members_of(set)->write_behind_forbidden ||
 			!dstb_core_may_write_behind(set->core, node->index, question.copies)))
 		return DSTB_WRITE_BEHIND_NO;
 	return verdict;
@@ -210,7 +210,7 @@ static bool would_change_reads(struct dstb_node *node)
 static bool should_catch_up(struct dstb_node *node)
 {
 	return !smp_load_acquire(&node->write_behind.verdict) && /* pairs with note_verdict() */
-	       (jiffies - READ_ONCE(node->write_behind.since) >= EQUALIZING ||
+	       (jiffies - READ_ONCE(node->write_behind.since) >= UNCLEAN_WAIT ||
 		!would_change_reads(node));
 }
 

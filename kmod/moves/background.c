@@ -14,15 +14,15 @@
 #define MIN_SCATTERED	128
 /* The threshold grows by one for so many sectors. mkfs.ext4 writes to one place in each 2 GiB. */
 #define SECTORS_EACH	(3 * (SZ_256M >> SECTOR_SHIFT))
-#define MAX_LAPS	8		/* over the extents, because some may be in use */
+#define MAX_SCANS	8		/* over the extents, because some may be in use */
 #define QUIET		HZ		/* without a request, until a volume counts as idle */
 #define MIN_QUICK	(SZ_16M >> SECTOR_SHIFT)	/* of dstb_fill.ahead, for quick zeroes */
 
 /* Counts first writes that continue no written subextent. For the dispatcher. */
-void dstb_background_note(struct dstb_batch_workers *batch_workers, u32 nr_scattered)
+void dstb_background_note(struct dstb_batch_workers *workers, u32 nr_scattered)
 {
-	struct dstb_node_set *set = batch_workers->all[0].members->set;
-	struct dstb_background *bg = &batch_workers->background;
+	struct dstb_node_set *set = workers->all[0].members->set;
+	struct dstb_background *bg = &workers->background;
 
 	if (!nr_scattered || bg->active)
 		return;
@@ -35,7 +35,7 @@ void dstb_background_note(struct dstb_batch_workers *batch_workers, u32 nr_scatt
 		return;
 	bg->nr_scattered = 0;
 	bg->next = 0;
-	bg->laps = 1;
+	bg->scans = 1;
 	WRITE_ONCE(bg->active, true);
 }
 
@@ -79,7 +79,7 @@ static bool has_ended(const struct dstb_background *bg, const struct dstb_fill *
 {
 	struct dstb_node_set *set = fill->members->set;
 
-	return fill->singly || !dstb_zeroes_take_no_room(set) || bg->laps > MAX_LAPS ||
+	return fill->singly || !dstb_zeroes_take_no_room(set) || bg->scans > MAX_SCANS ||
 	       READ_ONCE(set->map.nr_written) == set->map.geo.nr_extents;
 }
 
@@ -95,7 +95,7 @@ bool dstb_background_collect(struct dstb_fill *fill)
 	struct dstb_background *bg = &dstb_batch_workers_of(fill)->background;
 	struct dstb_write_intent *wi = fill->members->wi;
 	struct dstb_node_set *set = wi->set;
-	u32 opened = READ_ONCE(wi->locks.opened);
+	u32 unlocks = READ_ONCE(wi->locks.unlocks);
 	u64 budget;
 
 	if (bg->active && has_ended(bg, fill))
@@ -107,7 +107,7 @@ bool dstb_background_collect(struct dstb_fill *fill)
 		if (jiffies - bg->batch_at < QUIET)
 			return false;
 		bg->next = 0;
-		bg->laps++;
+		bg->scans++;
 	}
 	dstb_fill_begin(fill, true);
 	fill->slow = is_slow(fill);
@@ -126,7 +126,7 @@ bool dstb_background_collect(struct dstb_fill *fill)
 	bg->sectors = fill->sectors;
 	fill->why = fill->nr ? DSTB_LOCK_FILL : DSTB_LOCK_NONE;
 	/* An extent that is in use was locked for a moment, so bios may be held. */
-	if (!fill->nr && READ_ONCE(wi->locks.opened) != opened)
+	if (!fill->nr && READ_ONCE(wi->locks.unlocks) != unlocks)
 		dstb_io_kick_held(fill->members->path);
 	return fill->nr;
 }

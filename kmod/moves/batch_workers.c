@@ -16,7 +16,7 @@
 #include "moves/subextents.h"
 
 #define STUCK	(HZ / 2)	/* zeroes are not waited for after so long without an answer */
-#define MEMORY	(2 * HZ)	/* a holder that was late counts as such for at least so long */
+#define LATE_TIME	(2 * HZ) /* a holder that was late counts as such for at least so long */
 #define RETRY	(HZ / 4)
 #define SMALL	(SZ_4M >> SECTOR_SHIFT)	/* the largest batch that may overtake another one */
 
@@ -38,7 +38,7 @@ static bool shares_holder(const struct dstb_fill *worker, u32 extent)
  * Only small first writes overtake a long batch. The next subextents of a sequential writer wait,
  * because in a long batch their data can replace the zeroes.
  */
-static bool may_pass(const struct dstb_fill *fill, const struct dstb_fill *worker, u32 extent)
+static bool may_overtake(const struct dstb_fill *fill, const struct dstb_fill *worker, u32 extent)
 {
 	struct dstb_extent_locks *locks = &fill->members->wi->locks;
 
@@ -60,19 +60,19 @@ static bool waits_for_zeroes(struct dstb_fill *fill, u32 extent)
 		if (worker[i].why == DSTB_LOCK_FILL && !READ_ONCE(worker[i].prompt) &&
 		    shares_holder(&worker[i], extent) &&
 		    time_before(jiffies, READ_ONCE(worker[i].erase.sent) + STUCK) &&
-		    !may_pass(fill, &worker[i], extent))
+		    !may_overtake(fill, &worker[i], extent))
 			return true;
 	return false;
 }
 
 /* Returns the batch worker for the next batch of first writes, or NULL if that must wait. */
-static struct dstb_fill *find_batch_worker(struct dstb_batch_workers *batch_workers, bool prompt)
+static struct dstb_fill *find_batch_worker(struct dstb_batch_workers *workers, bool prompt)
 {
 	struct dstb_fill *idle = NULL, *worker;
 	unsigned long since;
 	u32 alike = 0;
 
-	for (worker = batch_workers->all; worker < batch_workers->all + DSTB_BATCH_WORKERS - 1;
+	for (worker = workers->all; worker < workers->all + DSTB_BATCH_WORKERS - 1;
 	     worker++) {
 		if (!worker->why)
 			idle = idle ?: worker;
@@ -108,25 +108,25 @@ static void start(struct dstb_fill *worker)
 	queue_work(worker->members->set->workers->submit, &worker->work);
 }
 
-static void start_first_writes(struct dstb_batch_workers *batch_workers, bool prompt)
+static void start_first_writes(struct dstb_batch_workers *workers, bool prompt)
 {
-	struct dstb_fill *worker = find_batch_worker(batch_workers, prompt);
+	struct dstb_fill *worker = find_batch_worker(workers, prompt);
 
 	if (!worker)
 		return;
 	worker->prompt = prompt;
 	if (!dstb_fill_collect(worker, DSTB_LOCK_FILL, waits_for_zeroes))
 		return;
-	dstb_background_note(batch_workers, worker->nr_scattered);
+	dstb_background_note(workers, worker->nr_scattered);
 	start(worker);
 }
 
 /* Whoever discards wants the space to stay unwritten. */
-static void start_last_batch_worker(struct dstb_batch_workers *batch_workers,
+static void start_last_batch_worker(struct dstb_batch_workers *workers,
 				    struct dstb_fill *worker)
 {
 	if (dstb_fill_collect(worker, DSTB_LOCK_TRIM, NULL))
-		WRITE_ONCE(batch_workers->background.active, false);
+		WRITE_ONCE(workers->background.active, false);
 	else if (!dstb_background_collect(worker))
 		return;
 	start(worker);
@@ -136,7 +136,7 @@ static void start_last_batch_worker(struct dstb_batch_workers *batch_workers,
  * Notes the holders that are late for a batch. Once the batch has @ended, its other holders no
  * longer count as late.
  */
-static void note_late(struct dstb_batch_workers *batch_workers, const struct dstb_fill *worker,
+static void note_late(struct dstb_batch_workers *workers, const struct dstb_fill *worker,
 		      bool ended)
 {
 	const struct dstb_switch *s;
@@ -147,10 +147,10 @@ static void note_late(struct dstb_batch_workers *batch_workers, const struct dst
 		for (i = 0; i < s->to.nr; i++) {
 			node = dstb_slot_node(s->to.slots[i]);
 			if (test_bit(node, worker->late)) {
-				__set_bit(node, batch_workers->late);
-				__set_bit(node, batch_workers->confirmed);
+				__set_bit(node, workers->late);
+				__set_bit(node, workers->confirmed);
 			} else if (ended) {
-				__clear_bit(node, batch_workers->late);
+				__clear_bit(node, workers->late);
 			}
 		}
 }
@@ -159,40 +159,40 @@ static void note_late(struct dstb_batch_workers *batch_workers, const struct dst
  * Forgets the holders that were not late for a while. While a late batch hangs, the other late
  * holders get no batch that could show that they are fast again.
  */
-static void forget_late(struct dstb_batch_workers *batch_workers)
+static void forget_late(struct dstb_batch_workers *workers)
 {
-	if (jiffies - batch_workers->forgotten < MEMORY)
+	if (jiffies - workers->forgotten < LATE_TIME)
 		return;
-	batch_workers->forgotten = jiffies;
-	bitmap_and(batch_workers->late, batch_workers->late, batch_workers->confirmed,
+	workers->forgotten = jiffies;
+	bitmap_and(workers->late, workers->late, workers->confirmed,
 		   DSTB_MAX_NODES);
-	bitmap_zero(batch_workers->confirmed, DSTB_MAX_NODES);
+	bitmap_zero(workers->confirmed, DSTB_MAX_NODES);
 }
 
 /* Returns true if first writes are under way. */
-static bool dispatch(struct dstb_batch_workers *batch_workers)
+static bool dispatch(struct dstb_batch_workers *workers)
 {
-	struct dstb_fill *trims = &batch_workers->all[DSTB_BATCH_WORKERS - 1], *worker;
+	struct dstb_fill *trims = &workers->all[DSTB_BATCH_WORKERS - 1], *worker;
 	bool any = false;
 
-	for (worker = batch_workers->all; worker <= trims; worker++) {
+	for (worker = workers->all; worker <= trims; worker++) {
 		if (!smp_load_acquire(&worker->ended)) /* pairs with batch_worker_work_fn() */
 			continue;
 		if (worker != trims)
-			note_late(batch_workers, worker, true);
+			note_late(workers, worker, true);
 		worker->ended = false;
 		worker->why = DSTB_LOCK_NONE;
 	}
 	dstb_fill_resume_postponed(trims);
-	for (worker = batch_workers->all; worker < trims; worker++)
-		note_late(batch_workers, worker, false);
-	forget_late(batch_workers);
-	if (!bitmap_empty(batch_workers->late, DSTB_MAX_NODES))
-		start_first_writes(batch_workers, false);
-	start_first_writes(batch_workers, true);
+	for (worker = workers->all; worker < trims; worker++)
+		note_late(workers, worker, false);
+	forget_late(workers);
+	if (!bitmap_empty(workers->late, DSTB_MAX_NODES))
+		start_first_writes(workers, false);
+	start_first_writes(workers, true);
 	if (!trims->why)
-		start_last_batch_worker(batch_workers, trims);
-	for (worker = batch_workers->all; worker < trims; worker++)
+		start_last_batch_worker(workers, trims);
+	for (worker = workers->all; worker < trims; worker++)
 		any |= worker->why;
 	return any;
 }
@@ -200,21 +200,21 @@ static bool dispatch(struct dstb_batch_workers *batch_workers)
 /* The dispatcher, which runs as dstb_extent_locks.work. It waits for nothing. */
 static void work_fn(void *arg)
 {
-	struct dstb_batch_workers *batch_workers = arg;
-	struct dstb_io_path *path = batch_workers->all[0].members->path;
+	struct dstb_batch_workers *workers = arg;
+	struct dstb_io_path *path = workers->all[0].members->path;
 	struct dstb_extent_locks *locks = &path->wi->locks;
 	bool soon = false;
 
 	if (READ_ONCE(path->set->client.dead) ||
-	    (!dstb_extent_locks_any_busy(locks) && !batch_workers->background.active))
+	    (!dstb_extent_locks_any_busy(locks) && !workers->background.active))
 		return;
 	if (dstb_backlogs_delay_switches(path->set)) {
 		soon = true;
 	} else if (percpu_ref_tryget_live(&path->inflight)) {
-		soon = dispatch(batch_workers);
+		soon = dispatch(workers);
 		percpu_ref_put(&path->inflight);
 	}
-	if (dstb_extent_locks_any_busy(locks) || batch_workers->background.active)
+	if (dstb_extent_locks_any_busy(locks) || workers->background.active)
 		dstb_meta_later(&locks->work, soon ? DSTB_LATE : RETRY);
 }
 
@@ -224,31 +224,31 @@ struct dstb_batch_workers *dstb_batch_workers_new(struct dstb_members *members)
 	bool large = members->set->map.geo.data_offset > DST_DISK_META_SECTORS;
 	/* Under load, commits are what the background zeroing of a large volume costs. */
 	u32 last = large ? DSTB_MAX_ZEROED : DSTB_MAX_FILLS, i;
-	struct dstb_batch_workers *batch_workers =
-		vzalloc(sizeof(*batch_workers) +
+	struct dstb_batch_workers *workers =
+		vzalloc(sizeof(*workers) +
 			dstb_fill_bytes((DSTB_BATCH_WORKERS - 1) * DSTB_MAX_FILLS + last));
 
-	if (!batch_workers)
+	if (!workers)
 		return NULL;
 	for (i = 0; i < DSTB_BATCH_WORKERS; i++) {
-		dstb_fill_init(&batch_workers->all[i], members,
+		dstb_fill_init(&workers->all[i], members,
 			       i == DSTB_BATCH_WORKERS - 1 ? last : DSTB_MAX_FILLS,
-			       (void *)(batch_workers + 1) + dstb_fill_bytes(i * DSTB_MAX_FILLS));
-		INIT_WORK(&batch_workers->all[i].work, batch_worker_work_fn);
+			       (void *)(workers + 1) + dstb_fill_bytes(i * DSTB_MAX_FILLS));
+		INIT_WORK(&workers->all[i].work, batch_worker_work_fn);
 	}
 	dstb_meta_work_init(&members->wi->locks.work, members->set->workers->submit, work_fn,
-			    batch_workers);
-	return batch_workers;
+			    workers);
+	return workers;
 }
 
-/* Ends the dispatcher for good. Nodes may still try to queue it. @batch_workers may be NULL. */
-void dstb_batch_workers_stop(struct dstb_batch_workers *batch_workers)
+/* Ends the dispatcher for good. Nodes may still try to queue it. @workers may be NULL. */
+void dstb_batch_workers_stop(struct dstb_batch_workers *workers)
 {
 	u32 i;
 
-	if (!batch_workers)
+	if (!workers)
 		return;
-	dstb_meta_disable(&batch_workers->all[0].members->wi->locks.work);
+	dstb_meta_disable(&workers->all[0].members->wi->locks.work);
 	for (i = 0; i < DSTB_BATCH_WORKERS; i++)
-		flush_work(&batch_workers->all[i].work);
+		flush_work(&workers->all[i].work);
 }

@@ -19,7 +19,7 @@
 #define TURN	HZ	/* after which other work comes first */
 
 /* Notes that slots of a node may have data that no extent needs. Without memory they keep it. */
-static void note(struct dstb_node *node, u32 first, u32 nr)
+static void note_unused(struct dstb_node *node, u32 first, u32 nr)
 {
 	u32 slots = dstb_geometry_slots(&node->set->map.geo, node->data_sectors);
 	struct dstb_node_sync *sync = &node->sync;
@@ -56,7 +56,8 @@ void dstb_discard_later(struct dstb_moves *moves, const struct dstb_extent *gone
 	for (i = 0; i < gone->nr && (gone->written || kept->written); i++) {
 		node = dstb_slot_node(gone->slots[i]);
 		if (dstb_extent_find(kept, node) == kept->nr)
-			note(moves->members->set->nodes[node], dstb_slot_index(gone->slots[i]), 1);
+			note_unused(moves->members->set->nodes[node],
+				    dstb_slot_index(gone->slots[i]), 1);
 	}
 }
 
@@ -76,7 +77,7 @@ bool dstb_discard_is_left(const struct dstb_node *node)
 static void note_all(struct dstb_node *node)
 {
 	WRITE_ONCE(node->sync.swept, dstb_node_gen(node));
-	note(node, 0, U32_MAX);
+	note_unused(node, 0, U32_MAX);
 	if (dstb_node_max_erase(node, REQ_OP_DISCARD))
 		WRITE_ONCE(node->sync.to_sweep, node->set->map.geo.nr_extents);
 }

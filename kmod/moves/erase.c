@@ -246,7 +246,7 @@ static int zero_rest(struct dstb_erase *e, struct dstb_write_intent *wi, u64 add
 bool dstb_erase_beyond_end(struct dstb_moves *moves)
 {
 	struct dstb_write_intent *wi = moves->members->wi;
-	struct dstb_erase *e = &moves->batch_workers->all[0].erase;
+	struct dstb_erase *e = &moves->workers->all[0].erase;
 	const struct dstb_geometry *geo = &wi->set->map.geo;
 	u64 sector = geo->capacity, len;
 	bool ok = true;

@@ -125,7 +125,7 @@ static u32 append(struct dstb_fill *fill, u32 extent)
 }
 
 /* Unlocks an extent without a switch. With -EAGAIN, requests that need none go on meanwhile. */
-static void give_up(struct dstb_fill *fill, u32 extent, int err)
+static void cancel_switch(struct dstb_fill *fill, u32 extent, int err)
 {
 	if (err == -EAGAIN)
 		dstb_extent_lock_postpone(extent_locks_of(fill), extent);
@@ -153,7 +153,7 @@ static u32 count_scattered(struct dstb_fill *fill, u32 extent, u32 subextents)
  * Adds an extent that a request has locked for @why to the batch, if possible. Returns true if it
  * has unlocked the extent instead.
  */
-static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_lock_reason why)
+static bool try_add(struct dstb_fill *fill, u32 extent, enum dstb_lock_reason why)
 {
 	struct dstb_node_set *set = fill->members->set;
 	struct dstb_extent_locks *locks = extent_locks_of(fill);
@@ -173,7 +173,7 @@ static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_lock_reason w
 	else
 		subextents &= ~entry.written;
 	if (err || !subextents) {
-		give_up(fill, extent, err);
+		cancel_switch(fill, extent, err);
 		return true;
 	}
 	flip(fill, append(fill, extent), subextents);
@@ -224,7 +224,7 @@ bool dstb_fill_add_ahead(struct dstb_fill *fill, u32 extent, u32 subextents)
 		    !dstb_extent_trylock(locks, extent, DSTB_LOCK_FILL))
 			return !is_full(fill);
 		if (!dstb_extent_lock_is_idle(locks, extent)) {
-			give_up(fill, extent, 0);
+			cancel_switch(fill, extent, 0);
 			return true;
 		}
 		append(fill, extent);
@@ -364,22 +364,22 @@ bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_lock_reason why,
 {
 	struct dstb_extent_locks *locks = extent_locks_of(fill);
 	u32 first = first_extent(fill), extent;
-	bool opened = false;
+	bool unlocked = false;
 
 	dstb_fill_begin(fill, false);
 	for (extent = first; dstb_extent_locks_next(locks, &extent); extent++)
 		if (is_free_for(fill, extent, why) && !(must_wait && must_wait(fill, extent)))
-			opened |= consider(fill, extent, why);
+			unlocked |= try_add(fill, extent, why);
 	for (extent = 0; dstb_extent_locks_next(locks, &extent) && extent < first; extent++)
 		if (is_free_for(fill, extent, why) && !(must_wait && must_wait(fill, extent)))
-			opened |= consider(fill, extent, why);
+			unlocked |= try_add(fill, extent, why);
 	if (fill->nr)
 		fill->turn = is_full(fill) ? fill->turn + fill->nr : 0;
 	fill->nr_wanted = fill->nr;
 	fill->wanted = fill->sectors;
 	if (why == DSTB_LOCK_FILL && !fill->slow && !fill->singly)
 		look_ahead_all(fill);
-	if (opened)
+	if (unlocked)
 		dstb_io_kick_held(fill->members->path);
 	fill->why = fill->nr ? why : DSTB_LOCK_NONE;
 	return fill->nr;
@@ -422,7 +422,7 @@ static void deadline_missed(struct dstb_deadline *deadline, const unsigned long 
 		if (s->err || has_holder_in(&s->to, nodes) || lacks_bits(fill, s))
 			continue;
 		s->err = -ECANCELED;
-		give_up(fill, s->extent, 0);
+		cancel_switch(fill, s->extent, 0);
 		smp_mb__before_atomic(); /* unlock the extent first: pairs with has_extent() */
 		set_bit(i, fill->released);
 	}
@@ -468,8 +468,8 @@ static bool switch_batch(struct dstb_fill *fill)
 	for (i = 0; i < fill->nr; i++) {
 		if (!fill->switches[i].err || (!fill->background && test_bit(i, fill->released)))
 			continue;
-		give_up(fill, fill->switches[i].extent,
-			i < fill->nr_wanted ? fill->switches[i].err : 0);
+		cancel_switch(fill, fill->switches[i].extent,
+			      i < fill->nr_wanted ? fill->switches[i].err : 0);
 		none = false;
 	}
 	if (!none)
@@ -477,7 +477,7 @@ static bool switch_batch(struct dstb_fill *fill)
 	return none;
 }
 
-static void open_switched(struct dstb_fill *fill)
+static void unlock_switched(struct dstb_fill *fill)
 {
 	struct dstb_switch *s;
 
@@ -504,7 +504,7 @@ static bool has_enough_copies(const struct dstb_fill *fill)
  * other extents, or for zeroes ahead. So a larger batch that fails is repeated, one extent at a
  * time.
  */
-static void blame(struct dstb_fill *fill, bool alone)
+static void attribute_errors(struct dstb_fill *fill, bool alone)
 {
 	const struct dstb_geometry *geo = extent_locks_of(fill)->geo;
 	struct dstb_switch *s;
@@ -545,10 +545,10 @@ static void fill_batch(struct dstb_fill *fill)
 	dstb_erase_batch(fill, REQ_OP_WRITE_ZEROES);
 	WRITE_ONCE(fill->zeroing, 0);
 	zeroed = ktime_get_ns();
-	blame(fill, fill->nr == 1 && fill->sectors == fill->wanted);
+	attribute_errors(fill, fill->nr == 1 && fill->sectors == fill->wanted);
 	all = switch_batch(fill);
 	if (fill->committed)
-		open_switched(fill);
+		unlock_switched(fill);
 	if (!fill->slow)
 		learn_speed(fill, zeroed - began, ktime_get_ns() - zeroed);
 	dstb_first_write_data_end(fill->payload, all && fill->committed && has_enough_copies(fill));

@@ -15,14 +15,14 @@
 #define ROUNDS		3 /* in which stale parts are copied again before the extents are locked */
 #define DRAIN		HZ		/* longest wait for the users of the extent locks */
 
-static bool is_closed(const struct dstb_move *m)
+static bool is_locked(const struct dstb_move *m)
 {
 	return dstb_extent_lock_reason(m->locks, m->s->extent) == DSTB_LOCK_MOVE;
 }
 
-static void reopen(const struct dstb_move *m)
+static void unlock_extent(const struct dstb_move *m)
 {
-	if (!is_closed(m))
+	if (!is_locked(m))
 		return;
 	dstb_extent_lock_set(m->locks, m->s->extent, DSTB_LOCK_NONE, false);
 	dstb_io_kick_held(m->moves->members->path);
@@ -33,7 +33,7 @@ static int drain(const struct dstb_move *m, unsigned long end)
 {
 	long left = max_t(long, end - jiffies, 0);
 
-	return is_closed(m) && wait_event_idle_timeout(
+	return is_locked(m) && wait_event_idle_timeout(
 				       *m->locks->wait,
 				       dstb_extent_lock_is_idle(m->locks, m->s->extent), left) ?
 		       0 :
@@ -45,7 +45,7 @@ static int read_exclusive(struct dstb_copier *copier, u32 leg,
 			  int (*read)(struct dstb_copier *copier, u32 leg))
 {
 	const struct dstb_move *m = container_of(copier->copy, struct dstb_move, copy);
-	bool closes = dstb_extent_trylock(m->locks, m->s->extent, DSTB_LOCK_MOVE);
+	bool locked_here = dstb_extent_trylock(m->locks, m->s->extent, DSTB_LOCK_MOVE);
 	int err = drain(m, jiffies + DRAIN);
 
 	/* A discard may have come first. A first write would make the subextent stale again. */
@@ -53,8 +53,8 @@ static int read_exclusive(struct dstb_copier *copier, u32 leg,
 		dstb_sync_begin(copier);
 		err = read(copier, leg);
 	}
-	if (closes)
-		reopen(m);
+	if (locked_here)
+		unlock_extent(m);
 	return err;
 }
 
@@ -203,10 +203,10 @@ static void lock_extent(struct dstb_move *m)
 		m->s->err = -EAGAIN;
 }
 
-static void reopen_if_failed(struct dstb_move *m)
+static void unlock_if_failed(struct dstb_move *m)
 {
 	if (m->s->err)
-		reopen(m);
+		unlock_extent(m);
 }
 
 static void end_move(struct dstb_move *m)
@@ -217,7 +217,7 @@ static void end_move(struct dstb_move *m)
 		dstb_suspect_mark(m->sync->wi, m->s->extent);
 	if (m->copying && !m->s->err)
 		dstb_copy_was_readable(&m->copy);
-	reopen(m);
+	unlock_extent(m);
 }
 
 /**
@@ -244,9 +244,9 @@ void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
 	each_move(moves, batch, lock_extent);
 	for (i = 0, end = jiffies + DRAIN; i < batch->nr; i++)
 		finish_copy(&batch->each[i], end);
-	each_move(moves, batch, reopen_if_failed);
+	each_move(moves, batch, unlock_if_failed);
 	each_move(moves, batch, copy_stale);
-	each_move(moves, batch, reopen_if_failed);
+	each_move(moves, batch, unlock_if_failed);
 	dstb_switch_prepare(&sw);
 	dstb_meta_call(moves->members->set->meta_wq, switch_fn, &sw);
 	each_move(moves, batch, end_move);

@@ -99,7 +99,7 @@ static void reverify(struct dstb_members *members)
 }
 
 /* Asks for what the state of the volume calls for. */
-static void look_after(struct dstb_moves *moves)
+static void request_due_work(struct dstb_moves *moves)
 {
 	struct dstb_node_set *set = moves->members->set;
 	bool too_few;
@@ -132,7 +132,7 @@ static void minute_work_fn(struct work_struct *work)
 		WRITE_ONCE(members->pass_wanted, false);
 		dstb_moves_want(moves, DSTB_PASS_ALL);
 	} else {
-		look_after(moves);
+		request_due_work(moves);
 	}
 	queue_delayed_work(dstb_watch_wq, &moves->minute_work, MINUTE);
 }
@@ -185,8 +185,8 @@ int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 	members->sync->mover = &moves->mover;
 	spin_lock_init(&moves->lock);
 	INIT_DELAYED_WORK(&moves->minute_work, minute_work_fn);
-	moves->batch_workers = dstb_batch_workers_new(members);
-	return moves->batch_workers ? 0 : -ENOMEM;
+	moves->workers = dstb_batch_workers_new(members);
+	return moves->workers ? 0 : -ENOMEM;
 }
 
 /**
@@ -197,7 +197,7 @@ int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
  */
 void dstb_moves_start(struct dstb_moves *moves)
 {
-	look_after(moves);
+	request_due_work(moves);
 	if (READ_ONCE(moves->members->wi->reverify))
 		dstb_resync_kick(moves->members->sync);
 	if (dstb_moves_have(moves, DST_DISK_MOVING)) {
@@ -219,7 +219,7 @@ void dstb_moves_stop(struct dstb_moves *moves)
 	if (!moves->members)
 		return;
 	disable_delayed_work_sync(&moves->minute_work);
-	dstb_batch_workers_stop(moves->batch_workers);
+	dstb_batch_workers_stop(moves->workers);
 	dstb_pass_drop(moves);
 }
 
@@ -231,5 +231,5 @@ void dstb_moves_stop(struct dstb_moves *moves)
  */
 void dstb_moves_exit(struct dstb_moves *moves)
 {
-	kvfree(moves->batch_workers);
+	kvfree(moves->workers);
 }

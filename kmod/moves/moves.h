@@ -126,7 +126,7 @@ struct dstb_move_status {
  * @needs_width: an extent can heal only if the map gets room for one more holder
  * @discard_all: all free slots are to be discarded
  * @recount:	the worker is to compute status.no_room
- * @batch_workers: the first writes and discards
+ * @workers: the first writes and discards
  * @minute_work: asks for passes, and lets the heat of the extents decay
  * @lock:	protects the rest
  * @wanted:	enum dstb_pass_kind of the next pass
@@ -141,7 +141,7 @@ struct dstb_moves {
 	bool needs_width;
 	atomic_t discard_all;
 	atomic_t recount;
-	struct dstb_batch_workers *batch_workers;
+	struct dstb_batch_workers *workers;
 	struct delayed_work minute_work;
 	spinlock_t lock; /* protects wanted, status */
 	u8 wanted;
@@ -186,7 +186,7 @@ void dstb_healing_set_clocks(struct dstb_members *members);
 
 /* batch_workers.c */
 struct dstb_batch_workers *dstb_batch_workers_new(struct dstb_members *members);
-void dstb_batch_workers_stop(struct dstb_batch_workers *batch_workers);
+void dstb_batch_workers_stop(struct dstb_batch_workers *workers);
 
 /* move.c */
 void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch);

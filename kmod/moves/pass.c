@@ -224,7 +224,7 @@ static bool keep_holders(struct dstb_moves *moves, u32 extent, const struct dstb
 }
 
 /* Leaves an extent for later, because its move must wait for a @node. */
-static void postponed(struct dstb_moves *moves, u32 extent, struct dstb_node *node)
+static void postpone(struct dstb_moves *moves, u32 extent, struct dstb_node *node)
 {
 	if (dstb_node_is_full(node)) {
 		moves->pass->waits = true;
@@ -249,7 +249,7 @@ static void postponed(struct dstb_moves *moves, u32 extent, struct dstb_node *no
  * Asks the policy about an extent. Returns 1 if its move is the next element of the batch; -EAGAIN
  * to ask again after the commit that is under way; or 0.
  */
-static int consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 extent)
+static int plan_move(struct dstb_moves *moves, struct dstb_batch *batch, u32 extent)
 {
 	struct dstb_switch *s = &batch->switches[batch->nr];
 	struct dstb_extent *from = &batch->from[batch->nr];
@@ -297,7 +297,7 @@ static int consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 exte
 	dstb_plan_release(batch->plan, &s->to, from);
 	if (committing)
 		return -EAGAIN;
-	postponed(moves, extent, set->nodes[obstacle]);
+	postpone(moves, extent, set->nodes[obstacle]);
 	return 0;
 }
 
@@ -326,7 +326,7 @@ static int next_move(struct dstb_moves *moves, struct dstb_batch *batch)
 			break;
 		dstb_map_get(map, pass->cursor, &batch->from[batch->nr]);
 		if (is_due(moves, &batch->from[batch->nr]))
-			found = consider(moves, batch, pass->cursor);
+			found = plan_move(moves, batch, pass->cursor);
 		pass->cursor += found != -EAGAIN;
 	}
 	dstb_plan_end(batch->plan);

@@ -161,8 +161,8 @@ static u32 missing_shard(const struct dstb_geometry *geo, const struct dstb_exte
  * A policy does not know the shards, so it may keep two holders of one, and let another one go.
  * The holder of that shard then stays in place of the second of them.
  */
-static void replace_twins(const struct dstb_geometry *geo, const struct dstb_extent *from,
-			  struct dstb_extent *to)
+static void replace_duplicates(const struct dstb_geometry *geo, const struct dstb_extent *from,
+			       struct dstb_extent *to)
 {
 	const struct dstb_extent wanted = *to;
 	u32 k;
@@ -204,7 +204,7 @@ int dstb_plan_reserve(struct dstb_plan *plan, const struct dstb_extent *from, co
 			dstb_extent_add(to, from->slots[k], from->shards[k]);
 	}
 	if (dstb_has_parity(geo) && nr == geo->copies)
-		replace_twins(geo, from, to);
+		replace_duplicates(geo, from, to);
 	for (i = 0; i < nr; i++) {
 		if (dstb_extent_find(from, nodes[i]) < from->nr)
 			continue;

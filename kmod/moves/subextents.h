@@ -112,7 +112,7 @@ struct dstb_fill {
  * @nr_scattered: first writes in a row that have continued no written subextent
  * @scattered_at: jiffies of the last one
  * @next:	the extent at which the next batch begins
- * @laps:	scans over all extents, including this one
+ * @scans:	scans over all extents, including this one
  * @requests:	dstb_nodes_count_requests() at the last look
  * @requested_at: jiffies at which that had changed
  * @batch_at:	jiffies at which the last batch began
@@ -123,7 +123,7 @@ struct dstb_background {
 	u32 nr_scattered;
 	unsigned long scattered_at;
 	u32 next;
-	u32 laps;
+	u32 scans;
 	u64 requests;
 	unsigned long requested_at;
 	unsigned long batch_at;
@@ -153,7 +153,7 @@ static inline struct dstb_batch_workers *dstb_batch_workers_of(const struct dstb
 }
 
 /* background.c */
-void dstb_background_note(struct dstb_batch_workers *batch_workers, u32 nr_scattered);
+void dstb_background_note(struct dstb_batch_workers *workers, u32 nr_scattered);
 bool dstb_background_collect(struct dstb_fill *fill);
 
 /* first_write_data.c */

@@ -167,7 +167,7 @@ static bool have_bitmap_seq(const struct dstb_switching *sw, unsigned long *node
 
 	guard(spinlock_irq)(&set->lock);
 	for_each_set_bit(i, nodes, set->nr_data)
-		if (!dstb_rounds_owe(set->nodes[i], sw->ticket))
+		if (!dstb_rounds_pending(set->nodes[i], sw->ticket))
 			__clear_bit(i, nodes);
 	return bitmap_empty(nodes, DSTB_MAX_NODES);
 }

@@ -23,7 +23,7 @@
 /* A program that sleeps after so many requests waits for the link, and not for the CPU. */
 #define SHORT_BURST	8
 /* For so many jiffies, a program is expected to behave as before. */
-#define MEMORY		(HZ / 20)
+#define HISTORY_JIFFIES	(HZ / 20)
 
 struct dstb_uncorker {
 	raw_spinlock_t lock;		/* protects corks and added; irq-safe */
@@ -69,7 +69,7 @@ static enum hrtimer_restart timer_fn(struct hrtimer *timer)
 
 static bool is_recent(unsigned long stamp)
 {
-	return jiffies - stamp < MEMORY;
+	return jiffies - stamp < HISTORY_JIFFIES;
 }
 
 /*

@@ -407,7 +407,7 @@ int dstb_transport_connect(struct net *net, const struct dstb_addr *addr, unsign
 		/* The next call continues the same attempt. */
 		if (err != -EINPROGRESS && err != -EALREADY && err != -EAGAIN)
 			break;
-		err = dstb_client_gives_up(client) ? -ECANCELED : -ETIMEDOUT;
+		err = dstb_client_is_ending(client) ? -ECANCELED : -ETIMEDOUT;
 	} while (err != -ECANCELED && time_before(jiffies, end));
 	if (err)
 		sock_release(*sockp);

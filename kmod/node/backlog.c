@@ -28,7 +28,7 @@
 /* If writes wait for the backlog, its metadata and its first bytes may use the kernel's reserve. */
 #define GFP_NEEDED	(GFP_NOIO | __GFP_NORETRY | __GFP_HIGH | __GFP_NOWARN)
 #define NEEDED_BYTES	SZ_1M
-#define PATIENCE	(5 * HZ)	/* writes stop waiting if no entry ends for so long */
+#define STALL_TIME	(5 * HZ)	/* writes stop waiting if no entry ends for so long */
 #define SLOWER		16		/* others may take all but this part of a link or disk */
 #define USUAL_ENTRIES	400		/* a second, if the copy has never shown more */
 #define USUAL_BYTES	SZ_1M		/* likewise */
@@ -283,7 +283,7 @@ static bool must_wait(const struct dstb_backlog *backlog, const struct dstb_leg 
 	if (backlog->mode != DSTB_BACKLOG_ON)
 		return backlog->mode == DSTB_BACKLOG_DRAINING;
 	if (req->op == REQ_OP_READ)
-		return backlog->wants_replacement < leg->after;
+		return backlog->removed < leg->after;
 	/* The resync has waited for room before it locked its region, but that may be large. */
 	return req->internal && !req->unmapped && is_data(leg) && !slows_writes(leg->node) &&
 	       backlog->bytes > READ_ONCE(backlog->limit) / 4 * 3;
@@ -345,7 +345,7 @@ static bool has_room_for(const struct dstb_leg *leg)
 }
 
 /* Returns true if a write waits now, because there is no room, or others wait for it. */
-static bool queue_up(struct dstb_leg *leg)
+static bool wait_for_room(struct dstb_leg *leg)
 {
 	struct dstb_backlog *backlog = &leg->node->backlog;
 	bool wait;
@@ -373,7 +373,7 @@ static struct dstb_backlog_entry *copy_leg(const struct dstb_leg *leg, bool slow
 	bool is_meta = !can_be_slowed(leg);
 	struct dstb_backlog_entry *entry;
 
-	if (!is_meta && dstb_fault_starves(&leg->node->set->faults, bytes))
+	if (!is_meta && dstb_fault_backlog_full(&leg->node->set->faults, bytes))
 		return NULL;
 	/* Allocate the xarray entries now: when take_write() calls this again, it can't wait. */
 	if (slows && !note_unsettled(leg))
@@ -395,7 +395,7 @@ static bool take_write(struct dstb_leg *leg, bool its_turn)
 	bool slows = slows_writes(leg->node), on, ok, wait;
 	struct dstb_backlog_entry *entry;
 
-	if (slows && can_be_slowed(leg) && !its_turn && queue_up(leg))
+	if (slows && can_be_slowed(leg) && !its_turn && wait_for_room(leg))
 		return true;
 	entry = copy_leg(leg, slows);
 	spin_lock_irq(&backlog->lock);
@@ -453,7 +453,7 @@ static bool take_leg(struct dstb_leg *leg, bool its_turn)
 	return true;
 }
 
-static void take_leg_for_sure(struct dstb_leg *leg, bool its_turn)
+static void take_leg_retrying(struct dstb_leg *leg, bool its_turn)
 {
 	while (!take_leg(leg, its_turn))
 		;
@@ -467,7 +467,7 @@ static void add_leg(struct dstb_leg *leg)
 	spin_lock_irq(&backlog->lock);
 	leg->after = backlog->added;
 	spin_unlock_irq(&backlog->lock);
-	take_leg_for_sure(leg, false);
+	take_leg_retrying(leg, false);
 }
 
 /* Returns false without memory. */
@@ -510,7 +510,7 @@ static struct dstb_backlog_entry *oldest(struct dstb_backlog *backlog)
 	return list_first_entry_or_null(&backlog->entries, struct dstb_backlog_entry, list);
 }
 
-static void confirm(struct dstb_node *node, const struct dstb_barrier_ack *barrier_ack)
+static void report_barrier_ack(struct dstb_node *node, const struct dstb_barrier_ack *barrier_ack)
 {
 	dstb_core_confirm(node->set->core, node->index, barrier_ack);
 	if (!barrier_ack->whole || dstb_node_is_whole_write_behind(node))
@@ -533,7 +533,7 @@ static void count_drained(struct dstb_drain *drain, const struct dstb_request *r
 }
 
 /* Removes the oldest entry if it has ended, and returns true. */
-static bool retire_one(struct dstb_backlog *backlog)
+static bool remove_ended(struct dstb_backlog *backlog)
 {
 	struct dstb_node *node = node_of(backlog);
 	struct dstb_backlog_entry *entry;
@@ -544,7 +544,7 @@ static bool retire_one(struct dstb_backlog *backlog)
 	if (entry && entry->ended) {
 		list_del(&entry->list);
 		backlog->nr_sent--;
-		backlog->wants_replacement++;
+		backlog->removed++;
 		backlog->advanced = jiffies;
 		count_drained(&backlog->drain, &entry->req);
 		WRITE_ONCE(backlog->bytes, backlog->bytes - entry->bytes);
@@ -555,7 +555,7 @@ static bool retire_one(struct dstb_backlog *backlog)
 	}
 	spin_unlock(&backlog->lock);
 	if (entry && entry->is_barrier_ack)
-		confirm(node, &entry->barrier_ack);
+		report_barrier_ack(node, &entry->barrier_ack);
 	spin_unlock_irq(&node->set->lock);
 	if (entry)
 		free_entry(entry);
@@ -653,7 +653,7 @@ static void work_fn(struct work_struct *work)
 	struct blk_plug plug;
 	LIST_HEAD(held);
 
-	while (retire_one(backlog))
+	while (remove_ended(backlog))
 		cond_resched();
 	blk_start_plug(&plug);
 	while (send_one(backlog))
@@ -666,9 +666,9 @@ static void work_fn(struct work_struct *work)
 		wake_up(&backlog->empty);
 	spin_unlock_irq(&backlog->lock);
 	list_for_each_entry_safe(leg, next, &held, wait)
-		take_leg_for_sure(leg, false);
+		take_leg_retrying(leg, false);
 	while ((leg = next_slowed(backlog))) {
-		take_leg_for_sure(leg, true);
+		take_leg_retrying(leg, true);
 		cond_resched();
 	}
 	free_dropped(backlog);
@@ -729,7 +729,7 @@ enum dstb_drain_rate dstb_backlog_measure(struct dstb_node *node)
 		     (holds_up_writes(backlog) || jiffies - drain->waited < HZ));
 	if (!drain->sharers)
 		drain->rate = DSTB_DRAIN_USUAL;
-	if (took < (drain->sharers ? PATIENCE : HZ))
+	if (took < (drain->sharers ? STALL_TIME : HZ))
 		return drain->rate;
 	entries = DIV_ROUND_UP_ULL((u64)drain->entries * HZ, took);
 	if (drain->sharers)
@@ -761,7 +761,7 @@ void dstb_backlog_watch(struct dstb_node *node)
 	awaited = holds_up_writes(backlog);
 	if (empty && !awaited)
 		backlog->advanced = jiffies;
-	stuck = awaited && time_after(jiffies, backlog->advanced + PATIENCE);
+	stuck = awaited && time_after(jiffies, backlog->advanced + STALL_TIME);
 	/* There may be memory again, or another limit. */
 	if (awaited)
 		kick(backlog);
@@ -840,7 +840,7 @@ static void drop_all(struct dstb_node *node)
 		list_splice_init(&backlog->entries, &backlog->dropped);
 		backlog->next = NULL;
 		backlog->nr_sent = 0;
-		backlog->wants_replacement = backlog->added;
+		backlog->removed = backlog->added;
 		WRITE_ONCE(backlog->bytes, 0);
 		WRITE_ONCE(backlog->meta_bytes, 0);
 		kick(backlog);

@@ -344,8 +344,8 @@ static bool fail_member(struct dstb_node *node, u32 extent)
 }
 
 /* Returns as fail_member(). */
-static bool take_out(struct dstb_node *node, u32 extent, enum dstb_life_event event,
-		     const char *reason)
+static bool take_out_of_service(struct dstb_node *node, u32 extent, enum dstb_life_event event,
+				const char *reason)
 {
 	struct dstb_node_set *set = node->set;
 	struct dstb_cond old = dstb_node_cond(node);
@@ -376,7 +376,7 @@ static bool take_out(struct dstb_node *node, u32 extent, enum dstb_life_event ev
 bool dstb_node_failed(struct dstb_node *node, u32 extent, const char *reason)
 {
 	guard(spinlock_irqsave)(&node->set->lock);
-	if (take_out(node, extent, DSTB_ON_FAILED, reason))
+	if (take_out_of_service(node, extent, DSTB_ON_FAILED, reason))
 		return true;
 	/* Test it now: parity rebuilds keep asking for repairs on it until a heartbeat fails. */
 	if (dstb_has_parity(&node->set->map.geo))
@@ -395,8 +395,9 @@ bool dstb_node_refused(struct dstb_node *node, u32 extent, const char *reason)
 	disk->refused_at = jiffies;
 	/* Several writes may fail at once. */
 	disk->refusals += dstb_node_is_ready(node);
-	return take_out(node, extent,
-			disk->refusals > MAX_REFUSALS ? DSTB_ON_FAILED : DSTB_ON_REFUSED, reason);
+	return take_out_of_service(node, extent,
+				   disk->refusals > MAX_REFUSALS ? DSTB_ON_FAILED : DSTB_ON_REFUSED,
+				   reason);
 }
 
 /**
@@ -418,7 +419,7 @@ bool dstb_node_filled(struct dstb_node *node, u32 extent, bool data)
 	if (data && least > 1 && dstb_node_in_sync(node) &&
 	    !dstb_nodes_have_data(set, node->index, DSTB_LINK_DOWN, least))
 		return false;
-	if (!take_out(node, extent, DSTB_ON_REFUSED, DSTB_NO_SPACE))
+	if (!take_out_of_service(node, extent, DSTB_ON_REFUSED, DSTB_NO_SPACE))
 		return false;
 	node->disk.room.subextents = set->map.subextents[node->index];
 	WRITE_ONCE(node->disk.room.has_left, true);

@@ -13,7 +13,7 @@
 
 #define INTERVAL	(30 * HZ)
 #define RETRY		HZ	/* the interval for a disk that fails its heartbeats */
-#define PATIENCE	(15 * HZ) /* for the heartbeats of a command */
+#define COMMAND_WAIT	(15 * HZ) /* for the heartbeats of a command */
 #define PLACES		2	/* one bad sector must not fail the disk */
 #define BYTES		4096U
 #define PENDING		(-1)
@@ -183,11 +183,11 @@ static bool has_ended(struct dstb_node *node)
  * dstb_heartbeat_all() - find out now which nodes in service have died
  * @set:	the nodes; their table does not change meanwhile
  *
- * Context: process; sleeps for up to PATIENCE.
+ * Context: process; sleeps for up to COMMAND_WAIT.
  */
 void dstb_heartbeat_all(struct dstb_node_set *set)
 {
-	unsigned long end = jiffies + PATIENCE;
+	unsigned long end = jiffies + COMMAND_WAIT;
 	u32 i;
 
 	spin_lock_irq(&set->lock);

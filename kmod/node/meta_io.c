@@ -212,7 +212,7 @@ void dstb_meta_io_run_by(struct dstb_node_set *set, struct dstb_meta_io *mios, u
 		wait_for_completion_state(&batch.done, TASK_IDLE);
 		return;
 	}
-	while (!wait_for_completion_timeout(&batch.done, dstb_endpoints_patience(&set->endpoints)))
+	while (!wait_for_completion_timeout(&batch.done, dstb_endpoints_timeout(&set->endpoints)))
 		time_out_silent(mios, nr);
 }
 

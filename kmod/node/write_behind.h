@@ -81,7 +81,7 @@ struct dstb_drain {
  * @next:	the first entry that was not sent, or NULL
  * @nr_sent:	entries before @next
  * @added:	counts the entries that were added
- * @wants_replacement: counts the entries that were removed
+ * @removed: counts the entries that were removed
  * @bytes:	memory of the entries
  * @meta_bytes:	the part of @bytes that has not waited for room
  * @limit:	the most that @bytes may be. Set by the watch
@@ -108,7 +108,7 @@ struct dstb_backlog {
 	struct dstb_backlog_entry *next;
 	u32 nr_sent;
 	u64 added;
-	u64 wants_replacement;
+	u64 removed;
 	u64 bytes;
 	u64 meta_bytes;
 	u64 limit;

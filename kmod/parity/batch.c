@@ -114,7 +114,7 @@ static int read_error(struct dstb_rows *s, const struct dstb_io *io)
 				return -ENODATA;
 			continue;
 		}
-		err = dstb_row_lack(s, part.row);
+		err = dstb_row_failure(s, part.row);
 		if (err != -EIO || READ_ONCE(wi->set->client.dead))
 			return err;
 		if (dstb_erased_shards(wi, part.row->address) & BIT(part.shard) ||
@@ -127,7 +127,7 @@ static int read_error(struct dstb_rows *s, const struct dstb_io *io)
 	return 0;
 }
 
-static void serve_reads(struct dstb_parity_worker *worker, struct list_head *batch, u32 news)
+static void serve_reads(struct dstb_parity_worker *worker, struct list_head *batch, u32 events)
 {
 	struct dstb_rows *s = &worker->data;
 	struct dstb_io *io, *next;
@@ -147,7 +147,7 @@ static void serve_reads(struct dstb_parity_worker *worker, struct list_head *bat
 		err = read_error(s, io);
 		if (!err)
 			copy_data(s, io);
-		dstb_parity_workers_end(io, err, news);
+		dstb_parity_workers_end(io, err, events);
 	}
 	dstb_parity_worker_put(worker);
 }
@@ -195,7 +195,7 @@ static int write_error(struct dstb_rows *s, const struct dstb_io *io, const s16 
 }
 
 /* Ends the batch if some of its writes can't be done. The others get a new one. */
-static bool sort_out(struct dstb_rows *s, struct list_head *batch, u32 news)
+static bool end_refused(struct dstb_rows *s, struct list_head *batch, u32 events)
 {
 	s16 refusals[DSTB_MAX_ROWS];
 	struct dstb_io *io, *next;
@@ -211,7 +211,7 @@ static bool sort_out(struct dstb_rows *s, struct list_head *batch, u32 news)
 	list_for_each_entry_safe(io, next, batch, range_lock.wait) {
 		err = write_error(s, io, refusals);
 		if (err)
-			dstb_parity_workers_end(io, err, news);
+			dstb_parity_workers_end(io, err, events);
 		else
 			dstb_parity_workers_again(io);
 	}
@@ -269,14 +269,14 @@ static int transact(struct dstb_parity_worker *worker, struct list_head *batch)
 	return 0;
 }
 
-static void serve_writes(struct dstb_parity_worker *worker, struct list_head *batch, u32 news)
+static void serve_writes(struct dstb_parity_worker *worker, struct list_head *batch, u32 events)
 {
 	struct dstb_node_set *set = worker->parity->path->set;
 	struct dstb_io *io, *next;
 	int err;
 
 	read_rest(&worker->data, batch);
-	if (sort_out(&worker->data, batch, news)) {
+	if (end_refused(&worker->data, batch, events)) {
 		dstb_parity_worker_put(worker);
 		return;
 	}
@@ -287,14 +287,14 @@ static void serve_writes(struct dstb_parity_worker *worker, struct list_head *ba
 					err						 ?:
 						dstb_nodes_access(set, io->extent, true) ? -EAGAIN :
 											   0,
-					news);
+					events);
 }
 
 /* The work of a parity worker. */
 static void worker_work_fn(struct work_struct *work)
 {
 	struct dstb_parity_worker *worker = container_of(work, struct dstb_parity_worker, work);
-	u32 news = dstb_parity_workers_news(worker->parity);
+	u32 events = dstb_parity_event_count(worker->parity);
 	unsigned int noio = memalloc_noio_save();
 	LIST_HEAD(batch);
 
@@ -302,9 +302,9 @@ static void worker_work_fn(struct work_struct *work)
 	if (list_empty(&batch))
 		dstb_parity_worker_put(worker);
 	else if (worker->rw == READ)
-		serve_reads(worker, &batch, news);
+		serve_reads(worker, &batch, events);
 	else
-		serve_writes(worker, &batch, news);
+		serve_writes(worker, &batch, events);
 	memalloc_noio_restore(noio);
 }
 

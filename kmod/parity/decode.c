@@ -36,7 +36,7 @@ static u32 find_blamed(const struct dstb_rows *s, const struct dstb_row *row)
 }
 
 /* Any k shards agree. So only an earlier finding of a scrub can show that one is wrong. */
-static enum dstb_agreement recall(const struct dstb_rows *s, const struct dstb_row *row)
+static enum dstb_agreement check_history(const struct dstb_rows *s, const struct dstb_row *row)
 {
 	struct dstb_write_intent *wi = s->path->wi;
 
@@ -57,7 +57,7 @@ static enum dstb_agreement compare(const struct dstb_rows *s, struct dstb_row *r
 	if (row->address < dstb_journal_sectors(word.geo))
 		return DSTB_SHARDS_COMPARED;
 	if (hweight16(row->valid) == word.geo->data)
-		return recall(s, row);
+		return check_history(s, row);
 	row->mismatched = dstb_code_correct(&word, row->valid, find_blamed(s, row),
 					    row->wrong);
 	return row->mismatched ? DSTB_SHARDS_DIFFER : DSTB_SHARDS_COMPARED;
@@ -114,7 +114,7 @@ void dstb_row_mark_lost(struct dstb_rows *s, struct dstb_row *row)
 }
 
 /**
- * dstb_row_stand_in() - invent the missing data of a row, so that it fits the valid parity
+ * dstb_row_invent_data() - invent the missing data of a row, so that it fits the valid parity
  * @s:		the rows
  * @row:	has fewer than k valid shards. These do not change
  *
@@ -123,7 +123,7 @@ void dstb_row_mark_lost(struct dstb_rows *s, struct dstb_row *row)
  *
  * Return: the shards of parity for which that holds.
  */
-u32 dstb_row_stand_in(struct dstb_rows *s, struct dstb_row *row)
+u32 dstb_row_invent_data(struct dstb_rows *s, struct dstb_row *row)
 {
 	struct dstb_codeword word = dstb_row_word(s, row);
 	u32 given = row->valid;

@@ -42,7 +42,7 @@ int dstb_modify_refusal(struct dstb_rows *s, const struct dstb_row *row)
 	/* The operator can still name the wrong shard. The write would destroy what that needs. */
 	if (dstb_row_is_undecided(s, row) ||
 	    (unknown && row->agreement == DSTB_SHARDS_DIFFER))
-		return dstb_row_lack(s, row);
+		return dstb_row_failure(s, row);
 	if (!unknown)
 		return 0;
 	if (err != -EIO || row->changed & (unknown | ~row->held))
@@ -89,7 +89,7 @@ static void prepare(struct dstb_rows *s, struct dstb_row *row)
 
 	row->changed |= report_wrong(s, row);
 	if (unknown && can_follow(s, row)) {
-		parity = dstb_row_stand_in(s, row);
+		parity = dstb_row_invent_data(s, row);
 	} else {
 		dstb_row_clear(s, row, row->want ? missing_data(s, row) : 0);
 		parity = unknown ? 0 : parity;

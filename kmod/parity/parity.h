@@ -180,8 +180,8 @@ void dstb_parity_exit(struct dstb_parity *parity);
 
 /* queue.c */
 u32 dstb_request_rows(const struct dstb_io *io, u64 *address);
-u32 dstb_parity_workers_news(const struct dstb_parity *parity);
-void dstb_parity_workers_end(struct dstb_io *io, int err, u32 news);
+u32 dstb_parity_event_count(const struct dstb_parity *parity);
+void dstb_parity_workers_end(struct dstb_io *io, int err, u32 events);
 void dstb_parity_workers_request(struct dstb_io *io);
 void dstb_parity_workers_again(struct dstb_io *io);
 void dstb_parity_workers_resume(struct dstb_intent *intent);

@@ -32,11 +32,11 @@ u32 dstb_request_rows(const struct dstb_io *io, u64 *address)
 }
 
 /* Returns a number that changes when a request that has to wait may be able to go on. */
-u32 dstb_parity_workers_news(const struct dstb_parity *parity)
+u32 dstb_parity_event_count(const struct dstb_parity *parity)
 {
 	const struct dstb_io_path *path = parity->path;
 
-	return READ_ONCE(path->wi->locks.opened) + atomic_read(&path->set->joins) +
+	return READ_ONCE(path->wi->locks.unlocks) + atomic_read(&path->set->joins) +
 	       READ_ONCE(parity->journal.phase) + (dstb_journal_is_stalled(parity) << 16);
 }
 
@@ -58,7 +58,7 @@ static void enqueue(struct dstb_io *io)
 {
 	struct dstb_parity *parity = io->path->parity;
 	int rw = op_is_write(io->req.op), err;
-	u32 news = dstb_parity_workers_news(parity);
+	u32 events = dstb_parity_event_count(parity);
 	unsigned long flags;
 
 	/* Under the lock: pairs with dstb_parity_workers_refuse_writes(). */
@@ -70,7 +70,7 @@ static void enqueue(struct dstb_io *io)
 	}
 	spin_unlock_irqrestore(&parity->lock, flags);
 	if (err)
-		dstb_parity_workers_end(io, err, news);
+		dstb_parity_workers_end(io, err, events);
 }
 
 /* Returns as dstb_journal_refusal(). It also knows if the extent of a write has too few shards. */
@@ -94,12 +94,12 @@ static int write_refusal(const struct dstb_io *io)
 
 static void enter_region(struct dstb_io *io)
 {
-	u32 news = dstb_parity_workers_news(io->path->parity);
+	u32 events = dstb_parity_event_count(io->path->parity);
 	int err = io->intent.region ? 0 : write_refusal(io);
 
 	/* To a rescue, each bit means a write. So a write that can't begin sets no bit. */
 	if (err) {
-		dstb_parity_workers_end(io, err, news);
+		dstb_parity_workers_end(io, err, events);
 		return;
 	}
 	switch (dstb_write_intent_begin(io->path->wi, &io->intent, io->address, false)) {
@@ -186,9 +186,9 @@ static void leave_region(struct dstb_io *io)
  * dstb_parity_workers_end() - end a request that was given to the parity workers
  * @io:		the request, in no list
  * @err:	0; -EAGAIN to hold its bio, which then keeps nothing; or an error
- * @news:	for -EAGAIN: dstb_parity_workers_news() before the reason was found
+ * @events:	for -EAGAIN: dstb_parity_event_count() before the reason was found
  */
-void dstb_parity_workers_end(struct dstb_io *io, int err, u32 news)
+void dstb_parity_workers_end(struct dstb_io *io, int err, u32 events)
 {
 	struct dstb_io_path *path = io->path;
 
@@ -205,7 +205,7 @@ void dstb_parity_workers_end(struct dstb_io *io, int err, u32 news)
 	}
 	percpu_ref_get(&path->inflight);
 	dstb_io_hold_request(io);
-	if (news != dstb_parity_workers_news(path->parity))
+	if (events != dstb_parity_event_count(path->parity))
 		dstb_io_kick_held(path);
 	percpu_ref_put(&path->inflight);
 }

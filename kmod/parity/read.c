@@ -119,7 +119,7 @@ static void take_stalled(struct dstb_rows *s)
 /* Returns the result of dstb_rows_read() for one row. */
 int dstb_row_error(const struct dstb_rows *s, const struct dstb_row *row)
 {
-	return row->want & ~row->valid ? dstb_row_lack(s, row) : 0;
+	return row->want & ~row->valid ? dstb_row_failure(s, row) : 0;
 }
 
 /* If the queue of repairs is full, a check follows. A disk that fails so many requests leaves. */

@@ -193,7 +193,7 @@ static inline bool dstb_row_is_undecided(const struct dstb_rows *s,
 }
 
 /* Returns the error for a row whose read has left too few shards: see dstb_rows_read(). */
-static inline int dstb_row_lack(const struct dstb_rows *s, const struct dstb_row *row)
+static inline int dstb_row_failure(const struct dstb_rows *s, const struct dstb_row *row)
 {
 	return row->away ? s->err ?: -EAGAIN : -EIO;
 }
@@ -213,7 +213,7 @@ bool dstb_rows_round(struct dstb_rows *s, enum req_op op,
 u32 dstb_row_beyond_end(const struct dstb_rows *s, const struct dstb_row *row);
 void dstb_row_decode(struct dstb_rows *s, struct dstb_row *row);
 void dstb_row_mark_lost(struct dstb_rows *s, struct dstb_row *row);
-u32 dstb_row_stand_in(struct dstb_rows *s, struct dstb_row *row);
+u32 dstb_row_invent_data(struct dstb_rows *s, struct dstb_row *row);
 
 /* read.c */
 int dstb_row_error(const struct dstb_rows *s, const struct dstb_row *row);

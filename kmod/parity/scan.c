@@ -8,7 +8,7 @@
 #include "regions/erasures.h"
 
 #define SHORT		8		/* the scan reads ahead after so few rows */
-#define PATIENCE	(60 * HZ)	/* until a transaction that can't be read is given up */
+#define GIVE_UP_AFTER	(60 * HZ)	/* until a transaction that can't be read is given up */
 
 /* Makes a read rebuild some @shards, as if their holders had failed. */
 static void distrust(struct dstb_rows *log, u32 shards)
@@ -27,7 +27,7 @@ static void distrust(struct dstb_rows *log, u32 shards)
 }
 
 /* The rows get their own results. Those that are unwritten have no valid shard, and no error. */
-static int read_visited(struct dstb_parity_worker *worker, struct dstb_rows *s, u32 distrusted)
+static int read_with_access(struct dstb_parity_worker *worker, struct dstb_rows *s, u32 distrusted)
 {
 	int err = dstb_row_access_begin(&worker->access, s);
 
@@ -42,7 +42,7 @@ static int read_visited(struct dstb_parity_worker *worker, struct dstb_rows *s, 
 static int read_log(struct dstb_parity_worker *worker, u64 position, u32 nr, u32 distrusted)
 {
 	dstb_journal_locate(worker, position, nr, dstb_data_shards(worker->log.word.geo));
-	return read_visited(worker, &worker->log, distrusted);
+	return read_with_access(worker, &worker->log, distrusted);
 }
 
 static int error_at(const struct dstb_parity_worker *worker, u32 i)
@@ -130,7 +130,7 @@ static int read_from_place(struct dstb_parity_worker *worker,
 			    dstb_data_shards(data->word.geo) : 0;
 		row->valid = 0;
 	}
-	err = read_visited(worker, data, 0);
+	err = read_with_access(worker, data, 0);
 	dstb_for_each_row(data)
 		if (dstb_row_error(data, row) != -EIO)
 			err = err ?: dstb_row_error(data, row);
@@ -165,7 +165,7 @@ static bool stays_unreadable(struct dstb_parity_worker *worker)
 	    hweight16(worker->log.all->held) < worker->log.word.geo->data)
 		return true;
 	journal->unreadable = journal->unreadable ?: jiffies | 1;
-	return time_after(jiffies, journal->unreadable + PATIENCE) &&
+	return time_after(jiffies, journal->unreadable + GIVE_UP_AFTER) &&
 	       dstb_rows_disks_work(&worker->log);
 }
 
@@ -185,7 +185,7 @@ static int give_up(struct dstb_parity_worker *worker, const struct dst_disk_tran
 	err = dstb_row_access_begin(&worker->access, data);
 	dstb_for_each_row(data) {
 		if (!err && row->want &&
-		    !dstb_erasures_void(wi, row->address, dstb_parity_shards(data->word.geo)))
+		    !dstb_erase_parity(wi, row->address, dstb_parity_shards(data->word.geo)))
 			err = -ENODATA;
 		row->want = 0;
 		row->valid = 0;

@@ -200,8 +200,8 @@ int dstb_transaction_erase_parity(struct dstb_parity_worker *worker)
 	dstb_for_each_row(&worker->data) {
 		if (!row->want || !(dstb_parity_shards(geo) & ~row->valid))
 			continue;
-		if (!dstb_erasures_void(wi, row->address,
-					dstb_parity_shards(geo) & ~row->valid))
+		if (!dstb_erase_parity(wi, row->address,
+				       dstb_parity_shards(geo) & ~row->valid))
 			return -EIO;
 		dstb_erasures_add(wi, row->address, dstb_data_shards(geo) & ~row->valid);
 		any = true;

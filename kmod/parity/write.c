@@ -35,8 +35,8 @@ static void await(struct dstb_rows *s, const struct dstb_holders *h, u32 i)
 }
 
 /* After a rescue, a row may need an outdated holder. So the replay stalls until that joins. */
-static bool is_last_holder(const struct dstb_rows *s, const struct dstb_row *row,
-			   const struct dstb_holders *h, u32 i)
+static bool is_needed_outdated(const struct dstb_rows *s, const struct dstb_row *row,
+			       const struct dstb_holders *h, u32 i)
 {
 	u32 in_sync = 0, k;
 
@@ -61,7 +61,7 @@ static u32 choose(struct dstb_rows *s, struct dstb_row *row, const struct dstb_h
 		else if (dstb_cond_is_awaited(h->conds[i]) ||
 			 dstb_cond_is(h->conds[i], DSTB_MARK_RECORDED))
 			await(s, h, i);
-		else if (is_last_holder(s, row, h, i))
+		else if (is_needed_outdated(s, row, h, i))
 			s->err = s->err ?: -EAGAIN;
 	}
 	row->away = 0;

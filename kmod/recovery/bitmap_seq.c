@@ -15,7 +15,7 @@
  * Returns true if member @i must take part in each epoch, because a record that could be elected,
  * or the next one, may call it in sync or syncing.
  */
-static bool keeps_step(const struct dstb_core *core, u32 i)
+static bool needs_each_epoch(const struct dstb_core *core, u32 i)
 {
 	const struct dstb_member *m = &core->members[i];
 
@@ -43,7 +43,7 @@ bool dstb_core_next_bitmap_epoch(struct dstb_core *core)
 	if (dstb_core_holds_writes(core))
 		return false;
 	for (i = 0; i < core->record.nr; i++)
-		if (keeps_step(core, i) && core->members[i].bitmap_seq < core->bitmap_epoch)
+		if (needs_each_epoch(core, i) && core->members[i].bitmap_seq < core->bitmap_epoch)
 			return false;
 	core->bitmap_epoch += DSTB_BITMAP_EPOCH;
 	return true;
@@ -82,7 +82,7 @@ void dstb_core_bitmap_seq_stored(struct dstb_core *core, u32 i, DSTB_COUNTER bit
 }
 
 /**
- * dstb_core_has_outlived() - decide whether the writes of a bitmap epoch can do without their bits
+ * dstb_core_epoch_expired() - decide whether the writes of a bitmap epoch can do without their bits
  * @core:	the core
  * @bitmap_epoch: the bitmap epoch
  *
@@ -91,7 +91,7 @@ void dstb_core_bitmap_seq_stored(struct dstb_core *core, u32 i, DSTB_COUNTER bit
  * Return: true if a disk that was rolled back to @bitmap_epoch gets a full resync, once another
  * disk has stored a sequence number of the current epoch.
  */
-bool dstb_core_has_outlived(const struct dstb_core *core, DSTB_COUNTER bitmap_epoch)
+bool dstb_core_epoch_expired(const struct dstb_core *core, DSTB_COUNTER bitmap_epoch)
 {
 	return bitmap_epoch + DSTB_BITMAP_EPOCH < core->bitmap_epoch;
 }

@@ -375,7 +375,7 @@ void dstb_shards_rescue(const struct dstb_core *core, struct dstb_map *map,
 bool dstb_core_next_bitmap_epoch(struct dstb_core *core);
 DSTB_COUNTER dstb_core_next_bitmap_seq(const struct dstb_core *core, u32 i);
 void dstb_core_bitmap_seq_stored(struct dstb_core *core, u32 i, DSTB_COUNTER bitmap_seq);
-bool dstb_core_has_outlived(const struct dstb_core *core, DSTB_COUNTER bitmap_epoch);
+bool dstb_core_epoch_expired(const struct dstb_core *core, DSTB_COUNTER bitmap_epoch);
 bool dstb_core_may_clear_bits(const struct dstb_core *core, const struct dstb_extent *entry);
 
 /* ---- survival.c ---- */

@@ -242,8 +242,9 @@ static bool rescue_is_stuck(const struct dstb_election *e, const struct dstb_rec
 }
 
 /* The operator accepts data loss: elect with the copies that are there. A rescue must follow. */
-static enum dstb_outcome salvage(struct dstb_election *e, const struct dstb_label *const *labels,
-				 u32 nr, const struct dstb_map *map)
+static enum dstb_outcome elect_for_rescue(struct dstb_election *e,
+					  const struct dstb_label *const *labels, u32 nr,
+					  const struct dstb_map *map)
 {
 	const struct dstb_label *label = labels[e->winner];
 	u32 given = 0, i;
@@ -252,7 +253,7 @@ static enum dstb_outcome salvage(struct dstb_election *e, const struct dstb_labe
 		given += !!labels[i];
 	if (!holds_any(e, &label->record, map) || (map && given < map->geo.data))
 		return DSTB_NO_COPY;
-	e->salvaged = true;
+	e->needs_rescue = true;
 	e->alone = given == 1;
 	e->forced |= e->alone;
 	if (e->alone && label->bitmap_seq != DSTB_NO_BITMAP_SEQ)
@@ -292,12 +293,12 @@ enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_l
 		return votes;
 	election->forced = votes;
 	if (check_data(election, record, map))
-		return risk & DSTB_RISK_DATA_LOSS ? salvage(election, labels, nr, map) :
+		return risk & DSTB_RISK_DATA_LOSS ? elect_for_rescue(election, labels, nr, map) :
 						    DSTB_NO_COPY;
 	if (!map || !dstb_has_parity(&map->geo))
 		return DSTB_ELECTED;
 	if (risk & DSTB_RISK_DATA_LOSS && rescue_is_stuck(election, record, map))
-		return salvage(election, labels, nr, map);
-	election->salvaged = risk & DSTB_RISK_NO_JOURNAL;
+		return elect_for_rescue(election, labels, nr, map);
+	election->needs_rescue = risk & DSTB_RISK_NO_JOURNAL;
 	return DSTB_ELECTED;
 }

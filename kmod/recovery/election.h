@@ -43,9 +43,9 @@ enum dstb_risk {
  * @bitmap_epoch: the latest bitmap epoch of a copy in sync
  * @unanimous:	the nodes that a rescue has left are all there, but are no quorum
  * @forced:	the election has succeeded only because of @unanimous, or of a forced quorum
- * @salvaged:	dstb_core_rescue() must follow dstb_core_assemble()
+ * @needs_rescue: dstb_core_rescue() must follow dstb_core_assemble()
  * @alone:	the only label is that of a disk that lacks current data. Implies @forced and
- *		@salvaged
+ *		@needs_rescue
  * @found:	enum dstb_found of each member
  */
 struct dstb_election {
@@ -56,7 +56,7 @@ struct dstb_election {
 	DSTB_COUNTER bitmap_epoch;
 	bool unanimous;
 	bool forced;
-	bool salvaged;
+	bool needs_rescue;
 	bool alone;
 	u8 found[DSTB_MAX_MEMBERS];
 };

@@ -162,21 +162,21 @@ static u32 top_rank(const struct dstb_core *core)
  */
 void dstb_core_settle_ranks(struct dstb_core *core)
 {
-	u32 open = 0, cursor, rank, i, k;
+	u32 undecided = 0, cursor, rank, i, k;
 	bool last_holder[DSTB_MAX_MEMBERS] = {};
 	struct dstb_extent entry;
 
 	for (i = 0; i < core->record.nr; i++)
-		open += !!core->members[i].rank;
-	if (!open)
+		undecided += !!core->members[i].rank;
+	if (!undecided)
 		return;
-	for (cursor = 0; open && dstb_map_next_group(core->map, &cursor, &entry);) {
+	for (cursor = 0; undecided && dstb_map_next_group(core->map, &cursor, &entry);) {
 		for (k = 0; k < entry.nr; k++) {
 			i = dstb_slot_node(entry.slots[k]);
 			if (last_holder[i] || !dstb_core_is_last_holder(core, &entry, i))
 				continue;
 			last_holder[i] = true;
-			open--;
+			undecided--;
 		}
 	}
 	for (i = 0; i < core->record.nr; i++) {

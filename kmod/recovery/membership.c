@@ -72,10 +72,10 @@ static void apply_ranks(struct dstb_core *core, const struct dstb_election *elec
 			     election->found[i] < DSTB_FOUND_BEHIND;
 		if (record->entries[i].rank)
 			core->members[i].marks |= DSTB_MARK_LAST_HOLDER;
-		if (election->salvaged || election->found[i] != DSTB_FOUND_INVALID)
+		if (election->needs_rescue || election->found[i] != DSTB_FOUND_INVALID)
 			core->members[i].rank = record->entries[i].rank;
 	}
-	if (election->salvaged && !dstb_has_parity(&core->map->geo))
+	if (election->needs_rescue && !dstb_has_parity(&core->map->geo))
 		dstb_core_rank_last_copies(core, missing);
 	for (i = 0; i < record->nr; i++)
 		core->members[i].marks &= ~DSTB_MARK_CURRENT;

@@ -47,15 +47,15 @@ u32 dstb_stripes_missed(const struct dst_disk_stripes *table, const struct dstb_
 	u32 offset = offset_in_span(geo, address), bit = offset / bit_sectors(geo);
 	u32 first = first_entry(geo, address), end = 1U << dstb_stripes_span_shift(geo), shards = 0,
 	    i;
-	u64 stripes, mismatched = 0;
+	u64 stripes, changes = 0;
 
 	for (i = first; i < first + dstb_stripes_ways(geo); i++) {
 		stripes = le64_to_cpu(sector->stripes[i]) >> bit;
 		shards |= stripes & 1 ? le16_to_cpu(sector->shards[i]) : 0;
-		mismatched |= stripes & 1 ? ~stripes : stripes;
+		changes |= stripes & 1 ? ~stripes : stripes;
 	}
-	if (mismatched && (bit + __builtin_ctzll(mismatched)) * bit_sectors(geo) < end)
-		end = (bit + __builtin_ctzll(mismatched)) * bit_sectors(geo);
+	if (changes && (bit + __builtin_ctzll(changes)) * bit_sectors(geo) < end)
+		end = (bit + __builtin_ctzll(changes)) * bit_sectors(geo);
 	*run = end - offset;
 	return shards;
 }

@@ -122,7 +122,7 @@ void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_s
 }
 
 /* What the rescue does with each member that is there. */
-struct takers {
+struct rescue_plan {
 	bool takes[DSTB_MAX_MEMBERS];	/* its stale copy of some extent is the best one */
 	bool shares[DSTB_MAX_MEMBERS];	/* it holds an extent with another one that is there */
 };
@@ -141,7 +141,7 @@ static bool comes_first(const struct dstb_core *core, const struct dstb_stale_co
  * the source. So @i can stay, and may still have a sector that the best copy can't read.
  */
 static bool may_stay(const struct dstb_core *core, const struct dstb_stale_copies *stale,
-		     const struct takers *t, u32 i, u32 best, bool fresh)
+		     const struct rescue_plan *t, u32 i, u32 best, bool fresh)
 {
 	if (t->takes[i] && (core->members[i].data_risk == DSTB_DATA_RISK_INVALID ||
 			    (!fresh && comes_first(core, stale, i, best))))
@@ -151,8 +151,8 @@ static bool may_stay(const struct dstb_core *core, const struct dstb_stale_copie
 }
 
 /* Makes the entry that an extent gets. The absent holders stay, and need a full resync. */
-static void trim(const struct dstb_core *core, const struct dstb_stale_copies *stale,
-		 struct takers *t, u32 extent, struct dstb_extent *to)
+static void rescue_entry(const struct dstb_core *core, const struct dstb_stale_copies *stale,
+			 struct rescue_plan *t, u32 extent, struct dstb_extent *to)
 {
 	struct dstb_extent from;
 	u32 there = 0, i, k;
@@ -179,8 +179,8 @@ static void trim(const struct dstb_core *core, const struct dstb_stale_copies *s
 		t->shares[dstb_slot_node(to->slots[k])] = true;
 }
 
-static void trim_all(const struct dstb_core *core, struct dstb_map *map,
-		     const struct dstb_stale_copies *stale, struct takers *t)
+static void rescue_entries(const struct dstb_core *core, struct dstb_map *map,
+			   const struct dstb_stale_copies *stale, struct rescue_plan *t)
 {
 	struct dstb_extent to;
 	struct choice best;
@@ -193,7 +193,7 @@ static void trim_all(const struct dstb_core *core, struct dstb_map *map,
 			t->takes[best.member] = true;
 	}
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
-		trim(core, stale, t, extent, &to);
+		rescue_entry(core, stale, t, extent, &to);
 		dstb_map_set(map, extent, &to);
 	}
 }
@@ -223,7 +223,7 @@ static void accept_stale(struct dstb_core *core, u32 i, bool shares)
  * the best copy of an extent becomes its last holder.
  */
 static void accept_all(struct dstb_core *core, const struct dstb_stale_copies *stale,
-		       struct takers *t)
+		       struct rescue_plan *t)
 {
 	u32 best, i;
 
@@ -257,13 +257,13 @@ static void abandon(struct dstb_member *m)
 void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 		      const struct dstb_stale_copies *stale)
 {
-	struct takers t = {};
+	struct rescue_plan t = {};
 	u32 i;
 
 	if (dstb_has_parity(&map->geo))
 		dstb_shards_rescue(core, map, stale, &(struct dstb_rescue_cost) {});
 	else
-		trim_all(core, map, stale, &t);
+		rescue_entries(core, map, stale, &t);
 	for (i = 0; i < core->record.nr; i++) {
 		if (is_absent(core, i))
 			abandon(&core->members[i]);

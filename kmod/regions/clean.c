@@ -168,15 +168,15 @@ static void end_pass(struct dstb_write_intent *wi, bool clear)
 static void continue_pass(struct dstb_write_intent *wi)
 {
 	struct dstb_clean_pass *pass = &wi->pass;
-	bool outlived;
+	bool expired;
 
 	spin_lock_irq(&wi->set->lock);
 	dstb_rounds_next_bitmap_epoch(wi);
-	outlived = dstb_core_has_outlived(wi->set->core, pass->bitmap_epoch);
+	expired = dstb_core_epoch_expired(wi->set->core, pass->bitmap_epoch);
 	spin_unlock_irq(&wi->set->lock);
 	dstb_bitmap_mark(wi, pass->region);
-	if (outlived || pass->retried) {
-		end_pass(wi, outlived);
+	if (expired || pass->retried) {
+		end_pass(wi, expired);
 		dstb_bitmap_send(wi, 0);
 	} else {
 		pass->retried = true;

@@ -10,7 +10,7 @@ static bool is_listed(struct dstb_write_intent *wi, u64 address, u32 shard)
 	bool listed = false;
 
 	if (READ_ONCE(wi->lost.nr))
-		dstb_lost_extent(&wi->lost, dstb_erasure(address, shard), 1, &listed);
+		dstb_lost_measure(&wi->lost, dstb_erasure(address, shard), 1, &listed);
 	return listed;
 }
 
@@ -44,7 +44,7 @@ bool dstb_row_is_mismatched(struct dstb_write_intent *wi, u64 address)
 	bool listed = false;
 
 	if (READ_ONCE(wi->lost.nr))
-		dstb_lost_extent(&wi->lost, DST_DISK_MISMATCHED + address, 1, &listed);
+		dstb_lost_measure(&wi->lost, DST_DISK_MISMATCHED + address, 1, &listed);
 	return listed;
 }
 
@@ -54,7 +54,7 @@ bool dstb_row_is_kept(struct dstb_write_intent *wi, const struct dstb_node *node
 	bool keeps = false;
 
 	if (READ_ONCE(wi->lost.nr))
-		dstb_mismatch_extent(wi, node, address, 1, &keeps);
+		dstb_mismatch_run(wi, node, address, 1, &keeps);
 	return keeps;
 }
 
@@ -125,7 +125,7 @@ bool dstb_erasures_add(struct dstb_write_intent *wi, u64 address, unsigned long 
  * Like dstb_erasures_add(), for parity that no longer fits the data. These erasures have no sector
  * holders, and may use the reserved quarter of the list.
  */
-bool dstb_erasures_void(struct dstb_write_intent *wi, u64 address, unsigned long shards)
+bool dstb_erase_parity(struct dstb_write_intent *wi, u64 address, unsigned long shards)
 {
 	u32 shard;
 

@@ -35,14 +35,14 @@ static inline bool dstb_erasures_near(struct dstb_write_intent *wi, u64 address,
 			     dstb_erasures_span(low + nr));
 }
 
-/* Like dstb_lost_extent(), for the addresses of one shard, or of a copy. */
+/* Like dstb_lost_measure(), for the addresses of one shard, or of a copy. */
 static inline u32 dstb_lost_run(struct dstb_write_intent *wi, u64 address, u32 shard, u32 nr,
 				bool *is_lost)
 {
 	if (!dstb_has_parity(&wi->set->map.geo) || !dstb_erasures_near(wi, address, nr))
-		return dstb_lost_extent(&wi->lost, address, nr, is_lost);
+		return dstb_lost_measure(&wi->lost, address, nr, is_lost);
 	nr = min_t(u32, nr, DST_DISK_LOST_SECTORS - address % DST_DISK_LOST_SECTORS);
-	return dstb_lost_extent(&wi->lost, dstb_erasure(address, shard), nr, is_lost);
+	return dstb_lost_measure(&wi->lost, dstb_erasure(address, shard), nr, is_lost);
 }
 
 /* Lets the next record leave out the erasures of whole subextents. Any context. */
@@ -71,7 +71,7 @@ u32 dstb_erased_shards(struct dstb_write_intent *wi, u64 address);
 bool dstb_erased_on(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
 		    u32 shard);
 bool dstb_erasures_add(struct dstb_write_intent *wi, u64 address, unsigned long shards);
-bool dstb_erasures_void(struct dstb_write_intent *wi, u64 address, unsigned long shards);
+bool dstb_erase_parity(struct dstb_write_intent *wi, u64 address, unsigned long shards);
 void dstb_erasures_end(struct dstb_write_intent *wi, u64 address, unsigned long shards);
 bool dstb_erasures_next(struct dstb_write_intent *wi, u64 *cursor, u64 *sector);
 struct dstb_lost_summary dstb_erasures_summarize(struct dstb_write_intent *wi);

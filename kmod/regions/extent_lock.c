@@ -48,9 +48,9 @@ static void change(struct dstb_extent_locks *locks, u32 extent, u32 clear, u32 s
 	if (clear & DSTB_LOCK_REASON)
 		locks->array.all[extent].subextents = 0;
 	if (old & DSTB_LOCK_REASON && !dstb_extent_lock_reason(locks, extent))
-		WRITE_ONCE(locks->opened, locks->opened + 1);
-	if (set & DSTB_LOCK_REASON && wq_has_sleeper(locks->closing))
-		wake_up(locks->closing);
+		WRITE_ONCE(locks->unlocks, locks->unlocks + 1);
+	if (set & DSTB_LOCK_REASON && wq_has_sleeper(locks->locking))
+		wake_up(locks->locking);
 	if (!dstb_extent_lock_is_busy(locks, extent)) {
 		if (test_and_clear_bit(extent, locks->array.busy))
 			WRITE_ONCE(locks->nr_busy, locks->nr_busy - 1);
@@ -250,13 +250,13 @@ void dstb_extent_locks_copy(struct dstb_extent_locks *locks, struct dstb_extent_
 
 /* Sets up zeroed extent locks, except for their work. May sleep. */
 int dstb_extent_locks_init(struct dstb_extent_locks *locks, const struct dstb_geometry *geo,
-			   wait_queue_head_t *wait, wait_queue_head_t *closing)
+			   wait_queue_head_t *wait, wait_queue_head_t *locking)
 {
 	u32 i;
 
 	locks->geo = geo;
 	locks->wait = wait;
-	locks->closing = closing;
+	locks->locking = locking;
 	spin_lock_init(&locks->lock);
 	for (i = 0; i < DSTB_MAX_COPYING; i++)
 		locks->copying[i].extent = U32_MAX;

@@ -78,14 +78,14 @@ struct dstb_extent_lock_array {
  * @array:	is replaced together with the map
  * @geo:	the shape of the volume
  * @wait:	woken when an extent is unlocked, or a locked one loses its last user
- * @closing:	woken when an extent is locked
+ * @locking:	woken when an extent is locked
  * @work:	switches the extents that requests wait for; see moves/batch_workers.c
  * @kicked_at:	jiffies at which a request has last started it, while many extent locks were busy
  * @lock:	is held to lock or unlock an extent, and protects its subextents; irq-safe
  * @nr_busy:	bits in array.busy. Under @lock
  * @first_busy:	no busy extent is lower. Under @lock
  * @end_busy:	all busy extents are lower. Under @lock
- * @opened:	counts how often an extent was unlocked. Under @lock; read anywhere
+ * @unlocks:	counts how often an extent was unlocked. Under @lock; read anywhere
  * @failed:	an extent lock may have DSTB_LOCK_FAILED
  * @failed_at:	jiffies at which one has last got it
  * @copying:	the extents that are being copied
@@ -94,7 +94,7 @@ struct dstb_extent_locks {
 	struct dstb_extent_lock_array array;
 	const struct dstb_geometry *geo;
 	wait_queue_head_t *wait;
-	wait_queue_head_t *closing;
+	wait_queue_head_t *locking;
 	struct dstb_meta_work work;
 	unsigned long kicked_at;
 	/* protects the reasons and subextents of the extent locks, and which are busy */
@@ -102,7 +102,7 @@ struct dstb_extent_locks {
 	u32 nr_busy;
 	u32 first_busy;
 	u32 end_busy;
-	u32 opened;
+	u32 unlocks;
 	atomic_t failed;
 	unsigned long failed_at;
 	struct dstb_copying copying[DSTB_MAX_COPYING];
@@ -131,7 +131,7 @@ void dstb_extent_lock_array_free(struct dstb_extent_lock_array *array);
 void dstb_extent_locks_copy(struct dstb_extent_locks *locks, struct dstb_extent_lock_array *array,
 			    u32 nr_kept);
 int dstb_extent_locks_init(struct dstb_extent_locks *locks, const struct dstb_geometry *geo,
-			   wait_queue_head_t *wait, wait_queue_head_t *closing);
+			   wait_queue_head_t *wait, wait_queue_head_t *locking);
 
 /* Returns log2 of the sectors of a part: the unit in which a move tracks writes. */
 static inline u32 dstb_part_shift(const struct dstb_geometry *geo)

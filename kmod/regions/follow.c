@@ -52,7 +52,7 @@ struct dstb_node *dstb_follow_obstacle(const struct dstb_node_set *set,
 	u32 i;
 
 	for_each_set_bit(i, holders, set->nr_data)
-		if (dstb_rounds_owe(set->nodes[i], region->ticket) &&
+		if (dstb_rounds_pending(set->nodes[i], region->ticket) &&
 		    set->nodes[i]->disk.rounds->sent < region->ticket)
 			return set->nodes[i];
 	return NULL;

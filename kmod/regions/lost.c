@@ -219,7 +219,7 @@ static u64 next_unwritten(const struct dstb_lost *lost, u64 sector)
 }
 
 /**
- * dstb_lost_extent() - measure consecutive sectors that are all lost, or all have data
+ * dstb_lost_measure() - measure consecutive sectors that are all lost, or all have data
  * @lost:	the list
  * @sector:	the first one. Its region is locked
  * @nr:		the most to look at
@@ -228,7 +228,7 @@ static u64 next_unwritten(const struct dstb_lost *lost, u64 sector)
  * Context: process.
  * Return: their number.
  */
-u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost)
+u32 dstb_lost_measure(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost)
 {
 	const struct dstb_lost_entry *entry;
 	u64 next, others;

@@ -77,7 +77,7 @@ int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super);
 bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u64 nr, bool written);
 bool dstb_lost_add(struct dstb_lost *lost, u64 first, u64 sectors,
 		   const struct dstb_sector_holders *sector_holders, u32 nr_nodes);
-u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost);
+u32 dstb_lost_measure(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost);
 enum dst_disk_kept dstb_lost_kept(struct dstb_lost *lost, u64 sector, u64 nr, u64 id);
 void dstb_lost_pass(struct dstb_lost *lost, u64 sector, u64 nr, u64 id, bool blank);
 void dstb_lost_set_holders(struct dstb_lost *lost, u64 sector,

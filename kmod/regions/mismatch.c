@@ -15,11 +15,11 @@
 
 #define SPAN	DST_DISK_LOST_SECTORS
 
-/* Like dstb_lost_extent(), for the sectors of which a node keeps a version of its own. */
-u32 dstb_mismatch_extent(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
-			 u32 nr, bool *keeps)
+/* Like dstb_lost_measure(), for the sectors of which a node keeps a version of its own. */
+u32 dstb_mismatch_run(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
+		      u32 nr, bool *keeps)
 {
-	nr = dstb_lost_extent(&wi->lost, DST_DISK_MISMATCHED + address, nr, keeps);
+	nr = dstb_lost_measure(&wi->lost, DST_DISK_MISMATCHED + address, nr, keeps);
 	*keeps = *keeps && dstb_node_kept(wi, node, DST_DISK_MISMATCHED + address, nr);
 	return nr;
 }
@@ -51,8 +51,8 @@ bool dstb_mismatch_spreads(struct dstb_write_intent *wi, const struct dstb_node 
 	if (dstb_mismatch_has_overflow(wi, address))
 		return true;
 	for (; READ_ONCE(wi->lost.nr) && address < end; address += len) {
-		len = dstb_lost_extent(&wi->lost, DST_DISK_MISMATCHED + address,
-				       min_t(u64, end - address, INT_MAX), &mismatched);
+		len = dstb_lost_measure(&wi->lost, DST_DISK_MISMATCHED + address,
+					min_t(u64, end - address, INT_MAX), &mismatched);
 		if (mismatched && !dstb_node_kept(wi, node, DST_DISK_MISMATCHED + address, len))
 			return true;
 	}
@@ -83,7 +83,7 @@ bool dstb_mismatch_add(struct dstb_write_intent *wi, const struct dstb_placement
 	/* Without a bit, the holders that are away have missed no write either. */
 	if (!test_bit(dstb_write_intent_region(wi, address), wi->bits))
 		legs = BIT(place->nr_legs) - 1;
-	dstb_lost_extent(&wi->lost, DST_DISK_MISMATCHED + address, 1, &is_listed);
+	dstb_lost_measure(&wi->lost, DST_DISK_MISMATCHED + address, 1, &is_listed);
 	for (i = 0; i < place->nr_legs; i++) {
 		node = wi->set->nodes[place->legs[i].node];
 		/* An entry has one list of sector holders, and this node may lack the block. */
@@ -102,7 +102,7 @@ bool dstb_mismatch_add(struct dstb_write_intent *wi, const struct dstb_placement
 /* Returns the flags for an extent whose new holder, which @entry has, gets a mismatched version. */
 u8 dstb_mismatch_new_copy_flags(const struct dstb_extent *entry)
 {
-	return DST_DISK_EXTENT_COPIED |
+	return DST_DISK_EXTENT_MAYBE_WRONG |
 	       (entry->nr > DST_DISK_SECTOR_HOLDERS ? DST_DISK_EXTENT_OVERFLOW : 0);
 }
 

@@ -61,7 +61,7 @@ struct dstb_region {
 	u8 state;			/* enum region_state */
 	u32 count;			/* running writes */
 	bool locked;			/* by the resync; new writes wait */
-	unsigned long bitmap_seq;	/* jiffies when the last write ended */
+	unsigned long last_write;	/* jiffies when the last write ended */
 	struct list_head waiters;	/* waiting writes, oldest first */
 };
 
@@ -212,7 +212,7 @@ struct dstb_stripes {
  * @free:	unused slots
  * @nr_free:	length of @free
  * @pending:	regions whose bit must go to all nodes
- * @bad_bitmap_seq: jiffies of the last retry of bad sectors; meta_wq only
+ * @bad_retried_at: jiffies of the last retry of bad sectors; meta_wq only
  * @bad_pause:	jiffies until the next retry; 0 while no sector is bad
  * @starved:	requests that wait for a slot
  * @intent_work: writes the bits of @pending, on the volume's meta_wq
@@ -255,7 +255,7 @@ struct dstb_write_intent {
 	struct list_head free;
 	u32 nr_free;
 	struct list_head pending;
-	unsigned long bad_bitmap_seq;
+	unsigned long bad_retried_at;
 	unsigned long bad_pause;
 	struct list_head starved;
 	struct dstb_meta_work intent_work;
@@ -390,8 +390,8 @@ void dstb_write_intent_clean_now(struct dstb_write_intent *wi);
 void dstb_clean_init(struct dstb_write_intent *wi);
 
 /* mismatch.c */
-u32 dstb_mismatch_extent(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
-			 u32 nr, bool *keeps);
+u32 dstb_mismatch_run(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
+		      u32 nr, bool *keeps);
 bool dstb_mismatch_has_overflow(const struct dstb_write_intent *wi, u64 address);
 bool dstb_mismatch_has(struct dstb_write_intent *wi, u64 address, u64 nr);
 bool dstb_mismatch_spreads(struct dstb_write_intent *wi, const struct dstb_node *node, u32 nr);
@@ -478,7 +478,7 @@ void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, const unsigned lon
 u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node);
 
 /* rounds.c */
-bool dstb_rounds_owe(const struct dstb_node *node, u64 ticket);
+bool dstb_rounds_pending(const struct dstb_node *node, u64 ticket);
 void dstb_rounds_drain(struct dstb_node *node);
 void dstb_rounds_drain_all(struct dstb_write_intent *wi);
 

@@ -323,7 +323,7 @@ u64 dstb_rounds_ask(struct dstb_write_intent *wi, const struct dstb_round_reques
 }
 
 /* Returns true if a node has not ended all round requests up to @ticket. Needs set->lock. */
-bool dstb_rounds_owe(const struct dstb_node *node, u64 ticket)
+bool dstb_rounds_pending(const struct dstb_node *node, u64 ticket)
 {
 	const struct dstb_rounds *rounds = node->disk.rounds;
 
@@ -337,7 +337,7 @@ bool dstb_rounds_have_ended(struct dstb_node_set *set, const unsigned long *node
 
 	guard(spinlock_irq)(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
-		if (is_among(nodes, i) && dstb_rounds_owe(set->nodes[i], ticket))
+		if (is_among(nodes, i) && dstb_rounds_pending(set->nodes[i], ticket))
 			return false;
 	return true;
 }

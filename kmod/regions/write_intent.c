@@ -71,7 +71,7 @@ static void region_init(struct dstb_region *region, u32 nr, u8 state)
 	region->state = state;
 	region->count = 0;
 	region->locked = false;
-	region->bitmap_seq = jiffies;
+	region->last_write = jiffies;
 	INIT_LIST_HEAD(&region->waiters);
 }
 
@@ -112,7 +112,7 @@ static void queue_pending(struct dstb_write_intent *wi, struct dstb_region *regi
 }
 
 /* Returns true if a node may have got its bitmap without the bit of @region, or a new session. */
-static bool has_met_join(const struct dstb_write_intent *wi, const struct dstb_region *region)
+static bool has_joined_since(const struct dstb_write_intent *wi, const struct dstb_region *region)
 {
 	return (u32)atomic_read(&wi->set->joins) != region->joins;
 }
@@ -125,7 +125,7 @@ static bool wait_for_holder(struct dstb_node_set *set, const unsigned long *hold
 	u32 i;
 
 	for_each_set_bit(i, holders, set->nr_data)
-		if (!node && dstb_rounds_owe(set->nodes[i], region->ticket))
+		if (!node && dstb_rounds_pending(set->nodes[i], region->ticket))
 			node = set->nodes[i];
 	if (node)
 		list_add_tail(&region->queue, &node->disk.rounds->regions);
@@ -175,7 +175,7 @@ static enum dstb_write_intent_verdict enter(const struct dstb_write_intent *wi,
 	if (nowait)
 		return DSTB_INTENT_AGAIN;
 	if (region->state == REGION_SENT && !region->locked && intent->may_follow &&
-	    !has_met_join(wi, region)) {
+	    !has_joined_since(wi, region)) {
 		region->count++;
 		intent->region = region;
 		return DSTB_INTENT_FOLLOWS;
@@ -274,7 +274,7 @@ void dstb_write_intent_end(struct dstb_write_intent *wi, struct dstb_intent *int
 	if (!READ_ONCE(wi->needs_epoch))
 		WRITE_ONCE(wi->needs_epoch, true);
 	spin_lock_irqsave(&bucket->lock, flags);
-	region->bitmap_seq = jiffies;
+	region->last_write = jiffies;
 	wake = !--region->count && region->locked;
 	spin_unlock_irqrestore(&bucket->lock, flags);
 	intent->region = NULL;
@@ -432,15 +432,15 @@ static enum progress check_holders(struct dstb_write_intent *wi, struct dstb_reg
 {
 	DECLARE_BITMAP(holders, DSTB_MAX_NODES) = {};
 	struct dstb_node_set *set = wi->set;
-	bool well;
+	bool ok;
 
 	guard(spinlock_irq)(&set->lock);
 	dstb_region_holders(wi, region->nr, holders);
-	well = !has_met_join(wi, region) && !dstb_bitmap_is_bad(wi, region->nr) &&
-	       dstb_bitmap_has_reached(set, holders, region->nr / DST_DISK_BITS);
+	ok = !has_joined_since(wi, region) && !dstb_bitmap_is_bad(wi, region->nr) &&
+	     dstb_bitmap_has_reached(set, holders, region->nr / DST_DISK_BITS);
 	if (!wait_for_holder(set, holders, region))
-		return well ? BIT_STORED : BIT_MISSING;
-	if (!well || !region->leads || dstb_follow_obstacle(set, holders, region))
+		return ok ? BIT_STORED : BIT_MISSING;
+	if (!ok || !region->leads || dstb_follow_obstacle(set, holders, region))
 		return BIT_WAITS;
 	list_del(&region->queue);
 	region->leads = false;
@@ -503,7 +503,7 @@ static void retry_bad(struct dstb_write_intent *wi)
 		WRITE_ONCE(wi->bad_pause, 0);
 		return;
 	}
-	if (jiffies - wi->bad_bitmap_seq >= pause) {
+	if (jiffies - wi->bad_retried_at >= pause) {
 		/* Set the pause first, so that a kick during the retry can shorten it. */
 		WRITE_ONCE(wi->bad_pause, clamp(2 * pause, (unsigned long)HZ, BAD_MAX));
 		/* If the pause is 0, the sector has only just failed. */
@@ -511,9 +511,9 @@ static void retry_bad(struct dstb_write_intent *wi)
 			WRITE_ONCE(wi->bad_pause, 0);
 			return;
 		}
-		wi->bad_bitmap_seq = jiffies;
+		wi->bad_retried_at = jiffies;
 	}
-	due = wi->bad_bitmap_seq + READ_ONCE(wi->bad_pause);
+	due = wi->bad_retried_at + READ_ONCE(wi->bad_pause);
 	dstb_meta_later(&wi->intent_work, time_after(due, jiffies) ? due - jiffies : 1);
 }
 
@@ -543,7 +543,7 @@ static u32 expire_bucket(struct dstb_write_intent *wi, struct dstb_write_intent_
 	spin_lock_irq(&bucket->lock);
 	hlist_for_each_entry_safe(region, next, &bucket->regions, hash) {
 		if (region->state != REGION_SET || region->count || region->locked ||
-		    time_before(jiffies, region->bitmap_seq + idle))
+		    time_before(jiffies, region->last_write + idle))
 			continue;
 		hlist_del(&region->hash);
 		list_add_tail(&region->queue, &unused);

@@ -37,11 +37,11 @@ static void review_differences(struct dstb_sync *sync)
 	if (!dstb_sync_knows_differences(sync) || !sync->ops->commit_lost(sync->set))
 		return;
 	scoped_guard(spinlock_irq, &sync->lock) {
-		if (READ_ONCE(map->nr_copied) || READ_ONCE(map->nr_overflow) ||
+		if (READ_ONCE(map->nr_maybe_wrong) || READ_ONCE(map->nr_overflow) ||
 		    dstb_lost_has(&sync->wi->lost, DST_DISK_MISMATCHED, DST_DISK_MISMATCHED))
 			return;
 		sync->status.last.mismatched = 0;
-		sync->status.mended = sync->status.errors;
+		sync->status.corrected = sync->status.errors;
 	}
 	WRITE_ONCE(sync->wi->reverify, true);
 	dstb_nodes_kick_commit(sync->set);

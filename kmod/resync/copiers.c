@@ -141,7 +141,7 @@ void dstb_copiers_exit(struct dstb_sync *sync)
 /* ---- running copiers ---- */
 
 /* Without memory, a copier may get no thread. Requests may wait for it, so the worker runs it. */
-static void help_out(struct dstb_sync *sync)
+static void run_pending_copier(struct dstb_sync *sync)
 {
 	struct dstb_copier *copier, *found = NULL;
 
@@ -158,7 +158,7 @@ static void wait_for_fewer(struct dstb_sync *sync, u32 nr)
 {
 	while (!wait_event_idle_timeout(sync->copier_ended, READ_ONCE(sync->nr_running) < nr,
 					HZ / 10))
-		help_out(sync);
+		run_pending_copier(sync);
 	smp_rmb(); /* read the count before the results: pairs with the lock in run_copier() */
 }
 

@@ -76,7 +76,7 @@ static u32 next_run(const struct dstb_copy *copy, u64 *address, u64 end)
 					      dstb_map_next_written(map, address, end, most);
 		len = min_t(u32, len, DSTB_META_IO_SECTORS - (u32)*address % DSTB_META_IO_SECTORS);
 		if (len && copy->kind->skips_lost)
-			len = dstb_lost_extent(&copy->sync->wi->lost, *address, len, &skip);
+			len = dstb_lost_measure(&copy->sync->wi->lost, *address, len, &skip);
 		if (len && copy->kind->cut)
 			len = copy->kind->cut(copy, *address, len, &skip);
 		if (!len || !skip)
@@ -109,7 +109,7 @@ static void start_run(struct dstb_copy *copy, u64 address, u32 nr_sectors)
 }
 
 /* Returns true if a copy waits between its runs. It must not while it holds writes up. */
-static bool takes_its_time(const struct dstb_copy *copy)
+static bool may_pause(const struct dstb_copy *copy)
 {
 	struct dstb_write_intent *wi = copy->sync->wi;
 
@@ -133,13 +133,13 @@ void dstb_copy_range(struct dstb_copy *copy, u64 address, u64 end)
 	u32 len;
 
 	for (; !READ_ONCE(copy->err) && (len = next_run(copy, &address, end)); address += len) {
-		if (takes_its_time(copy)) {
+		if (may_pause(copy)) {
 			dstb_sync_obey_limit(sync);
 			while (!READ_ONCE(sync->stop) && !dstb_copy_wait_for_room(copy, len))
 				;
 		}
 		start_run(copy, address, len);
-		if (dstb_fault_slows_regions(faults) && takes_its_time(copy)) {
+		if (dstb_fault_slows_regions(faults) && may_pause(copy)) {
 			dstb_copiers_drain(sync);
 			if (copy->err != -EAGAIN)
 				dstb_fault_wait(faults, &faults->region_ms);

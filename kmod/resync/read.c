@@ -16,7 +16,7 @@
 #include "resync/resync.h"
 
 #define MAX_LOCKED	(5 * HZ)	/* after this time, a repair yields to waiting writes */
-#define JUMPS	4	/* tries that find_control() makes in any case */
+#define JUMPS	4	/* tries that find_readable() makes in any case */
 #define STRIDE	3209	/* a prime that is larger than the number of blocks in a run */
 
 /* A run that can't be read from one of its copies. */
@@ -121,7 +121,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 
 	if (!d->copier->rows && dstb_mismatch_has(d->sync->wi, d->sector + at, len) &&
 	    !dstb_sync_note_suspect(d->sync, dstb_region_extent(d->sync->wi, d->nr),
-				    DST_DISK_EXTENT_COPIED))
+				    DST_DISK_EXTENT_MAYBE_WRONG))
 		return -EAGAIN;
 	err = dstb_meta_io_one(node, REQ_OP_WRITE, leg->sector + at, len, buf);
 	if (err == -ENOLINK || err == -ENOMEM)
@@ -347,7 +347,7 @@ bool dstb_sync_should_repair(struct dstb_sync *sync, struct dstb_node *node, u64
  * Reads the run from copy @leg alone, as dstb_sync_read() does. A disk may need long to fail at a
  * lost sector, and the copies differ there. So lost sectors are not read, and count as zeroes.
  */
-int dstb_run_read_plain(struct dstb_copier *copier, u32 leg, void *buf)
+int dstb_run_read_only(struct dstb_copier *copier, u32 leg, void *buf)
 {
 	u32 nr_sectors = copier->place.nr_sectors, at, len;
 	bool is_lost;
@@ -373,7 +373,7 @@ int dstb_run_read_leg(struct dstb_copier *copier, u32 leg, void *buf)
 {
 	struct dstb_node *node = dstb_run_node(copier, leg);
 	struct damage damage = damage_of(copier, leg);
-	int err = dstb_run_read_plain(copier, leg, buf);
+	int err = dstb_run_read_only(copier, leg, buf);
 	struct dstb_sync *sync = copier->sync;
 
 	if (err != -EIO)
@@ -438,7 +438,7 @@ static bool time_is_up(const struct search *s)
  * Finds a block that the source can read: in the run; or else in its metadata, because all of the
  * run may be bad. Bad blocks are often neighbours, so it jumps around in the run.
  */
-static int find_control(struct search *s)
+static int find_readable(struct search *s)
 {
 	u32 len = block_sectors(&s->d), blocks = s->d.place->nr_sectors / len, i;
 	const struct dstb_leg_addr *run = &s->d.place->legs[s->d.leg];
@@ -509,13 +509,13 @@ static void find_bad_blocks(struct search *s)
  * MAX_LOCKED, the remaining blocks are left to the next call. Returns true if it has added any,
  * and has time left.
  */
-static bool lose_bad_blocks(struct dstb_copier *copier, u32 leg)
+static bool list_lost_blocks(struct dstb_copier *copier, u32 leg)
 {
 	struct search s = { .d = damage_of(copier, leg), .end = jiffies + MAX_LOCKED };
 	const struct dstb_node_set *set = copier->sync->set;
 	u32 first, end;
 
-	if (!find_control(&s))
+	if (!find_readable(&s))
 		find_bad_blocks(&s);
 	for_each_set_bitrange(first, end, s.lost, copier->place.nr_sectors)
 		pr_err("volume %s: sectors %llu to %llu are lost: reads of them fail until they are written\n",
@@ -557,7 +557,7 @@ static int read_or_lose(struct dstb_copier *copier, u32 leg)
 	int err = dstb_run_read_leg(copier, leg, copier->from);
 
 	if (err == -EIO && dstb_copy_has_failed_for_long(copier->copy) &&
-	    lose_bad_blocks(copier, leg))
+	    list_lost_blocks(copier, leg))
 		err = dstb_run_read_leg(copier, leg, copier->from);
 	return err;
 }

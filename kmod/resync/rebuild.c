@@ -54,7 +54,7 @@ int dstb_run_read_rows(struct dstb_copier *copier)
 
 /*
  * A shard that is rebuilt from a wrong one agrees with it, so no scrub could find the error. So the
- * extent gets DST_DISK_EXTENT_COPIED if any row comes from shards that may be wrong.
+ * extent gets DST_DISK_EXTENT_MAYBE_WRONG if any row comes from shards that may be wrong.
  */
 static int report_suspects(struct dstb_copier *copier, int err)
 {
@@ -74,7 +74,7 @@ static int report_suspects(struct dstb_copier *copier, int err)
 		return err;
 	dstb_sync_note_differences(sync, sectors);
 	return dstb_sync_note_suspect(sync, dstb_region_extent(sync->wi, copier->nr),
-				      DST_DISK_EXTENT_COPIED) ? err : -EAGAIN;
+				      DST_DISK_EXTENT_MAYBE_WRONG) ? err : -EAGAIN;
 }
 
 static int rebuild(struct dstb_copier *copier)

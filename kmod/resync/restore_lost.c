@@ -128,7 +128,8 @@ static int restore_run(struct dstb_copier *copier)
 	if (from < 0 || !find_targets(sync, place, nr, &legs) || !dstb_sync_is_valid(copier))
 		return -EAGAIN;
 	if (dstb_mismatch_has(sync->wi, sector, place->nr_sectors) &&
-	    !dstb_sync_note_suspect(sync, dstb_region_extent(sync->wi, nr), DST_DISK_EXTENT_COPIED))
+	    !dstb_sync_note_suspect(sync, dstb_region_extent(sync->wi, nr),
+				    DST_DISK_EXTENT_MAYBE_WRONG))
 		return -EAGAIN;
 	for (i = 0; i < place->nr_legs; i++)
 		if (i != from && legs & BIT(i) &&

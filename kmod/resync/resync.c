@@ -134,7 +134,7 @@ static bool note_spreading(struct dstb_sync *sync, struct dstb_copy *copy)
 		    !dstb_mismatch_spreads(sync->wi, node, copy->nr))
 			continue;
 		flags |= READ_ONCE(node->sync.blank) ? dstb_mismatch_new_copy_flags(&entry) :
-						       DST_DISK_EXTENT_COPIED;
+						       DST_DISK_EXTENT_MAYBE_WRONG;
 	}
 	return !flags || dstb_sync_note_suspect(sync, extent, flags);
 }

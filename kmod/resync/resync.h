@@ -25,7 +25,7 @@
  * @skipped:	sectors of @done that were not compared on all copies
  * @total:	sectors to process; 0 if no scrub has run
  * @errors:	sectors that differed
- * @mended:	those of @errors that were overwritten with the right data
+ * @corrected:	those of @errors that were overwritten with the right data
  * @unreadable:	sectors of the regions in which it has found data that no copy can read
  * @stuck:	like @unreadable, for the last pass of the resync
  * @repaired:	reads that were repaired from another copy
@@ -36,7 +36,7 @@ struct dstb_scrub_status {
 	u64 skipped;
 	u64 total;
 	u64 errors;
-	u64 mended;
+	u64 corrected;
 	u64 unreadable;
 	u64 stuck;
 	u64 repaired;
@@ -263,7 +263,7 @@ struct dstb_scrub {
 struct dstb_scrub_copy {
 	struct dstb_copy copy;
 	u64 mismatched;			/* sectors that still differ */
-	u64 mended;			/* sectors that were overwritten with the right data */
+	u64 corrected;			/* sectors that were overwritten with the right data */
 	bool missed;			/* a holder is missing, or can't be read */
 	bool unreadable;		/* it has data that no holder can read */
 };
@@ -398,7 +398,7 @@ void dstb_copies_reap(struct dstb_sync *sync);
 void dstb_copies_finish(struct dstb_sync *sync);
 
 /* read.c */
-int dstb_run_read_plain(struct dstb_copier *copier, u32 leg, void *buf);
+int dstb_run_read_only(struct dstb_copier *copier, u32 leg, void *buf);
 int dstb_run_read_leg(struct dstb_copier *copier, u32 leg, void *buf);
 int dstb_run_read(struct dstb_copier *copier, bool first);
 bool dstb_sync_should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,

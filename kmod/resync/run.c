@@ -7,7 +7,7 @@
 #include "resync/resync.h"
 
 #define MIN_UNIT	128U	/* sectors that count as zeroes only together */
-#define PATIENCE	60	/* seconds until sectors that no copy can read count as lost */
+#define LOST_AFTER	60	/* seconds until sectors that no copy can read count as lost */
 
 /* Returns true if @node is syncing and still needs region @nr. */
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
@@ -64,8 +64,8 @@ static bool is_zero(const void *buf, u32 at, u32 nr_sectors, u32 unit)
  * @mio says how. Without FUA, zeroes go as WRITE_ZEROES, which sends no data, and may take no
  * space.
  */
-static int write_subextents(struct dstb_copier *copier, struct dstb_meta_io *mio,
-			    const struct dstb_leg_addr *leg, u32 nr_sectors, void *buf)
+static int write_sparse(struct dstb_copier *copier, struct dstb_meta_io *mio,
+			const struct dstb_leg_addr *leg, u32 nr_sectors, void *buf)
 {
 	u32 unit, at, end;
 	bool zero;
@@ -114,14 +114,14 @@ int dstb_run_write(struct dstb_copier *copier, struct dstb_leg_addr to, void *bu
 	bool keeps;
 
 	if (how == DSTB_WRITE_RESTORE || how == DSTB_WRITE_FILL)
-		return write_subextents(copier, &mio, &to, nr_sectors, buf);
+		return write_sparse(copier, &mio, &to, nr_sectors, buf);
 	for (at = 0; at < nr_sectors && !err; at += len, to.sector += len) {
 		len = dstb_lost_run(wi, sector + at, to.shard, nr_sectors - at, &keeps);
 		if (!keeps && how == DSTB_WRITE_RESYNC)
-			len = dstb_mismatch_extent(wi, wi->set->nodes[to.node], sector + at, len,
-						   &keeps);
+			len = dstb_mismatch_run(wi, wi->set->nodes[to.node], sector + at, len,
+						&keeps);
 		if (!keeps)
-			err = write_subextents(copier, &mio, &to, len, buf + (at << SECTOR_SHIFT));
+			err = write_sparse(copier, &mio, &to, len, buf + (at << SECTOR_SHIFT));
 	}
 	return err;
 }
@@ -210,7 +210,7 @@ void dstb_sync_note_differences(struct dstb_sync *sync, u64 nr_sectors)
 bool dstb_sync_knows_differences(struct dstb_sync *sync)
 {
 	guard(spinlock_irq)(&sync->lock);
-	return sync->status.last.mismatched || sync->status.errors > sync->status.mended;
+	return sync->status.last.mismatched || sync->status.errors > sync->status.corrected;
 }
 
 /* A cache may have the test block of a dead disk. So a read counts only if this write succeeds. */
@@ -237,7 +237,7 @@ bool dstb_copy_has_failed_for_long(const struct dstb_copy *copy)
 	void *since = xa_cmpxchg(&copy->sync->unreadable, copy->nr, NULL, xa_mk_value(now),
 				 GFP_NOWAIT | __GFP_NOWARN);
 
-	return xa_is_value(since) && now - xa_to_value(since) > PATIENCE;
+	return xa_is_value(since) && now - xa_to_value(since) > LOST_AFTER;
 }
 
 /* Stops the clock of dstb_copy_has_failed_for_long(), because all runs of a copy have succeeded. */

@@ -16,7 +16,7 @@ static bool note_findings(struct dstb_sync *sync)
 	bool first = status->unreadable && !status->last.unreadable;
 
 	lockdep_assert_held(&sync->lock);
-	status->last.mismatched = max(status->last.mismatched, status->errors - status->mended);
+	status->last.mismatched = max(status->last.mismatched, status->errors - status->corrected);
 	status->last.unreadable = max(status->last.unreadable, status->unreadable);
 	return first;
 }
@@ -28,8 +28,8 @@ static void count_region(struct dstb_scrub_status *status, const struct dstb_scr
 	u64 first = min((u64)region->copy.nr << shift, status->total);
 	u64 nr_sectors = min(BIT_ULL(shift), status->total - first);
 
-	status->errors += region->mended;
-	status->mended += region->mended;
+	status->errors += region->corrected;
+	status->corrected += region->corrected;
 	if (region->copy.err)
 		return;
 	status->errors += region->mismatched;
@@ -96,7 +96,7 @@ static bool settles_differences(struct dstb_sync *sync)
 			 sync->path->parity ? sync->order.wrong : sync->order.source;
 		accept = sync->order.accept;
 		complete = !sync->status.skipped;
-		equal = complete && sync->status.errors == sync->status.mended;
+		equal = complete && sync->status.errors == sync->status.corrected;
 	}
 	if (equal)
 		dstb_mismatch_end(sync->wi, 0, DST_DISK_MISMATCHED);
@@ -106,7 +106,7 @@ static bool settles_differences(struct dstb_sync *sync)
 	if (sync->path->parity)
 		source = uuid_null;
 	return complete &&
-	       dstb_verify_accept(sync, accept ? NULL : &source, DST_DISK_EXTENT_COPIED);
+	       dstb_verify_accept(sync, accept ? NULL : &source, DST_DISK_EXTENT_MAYBE_WRONG);
 }
 
 static void finish_scrub(struct dstb_sync *sync)
@@ -120,10 +120,10 @@ static void finish_scrub(struct dstb_sync *sync)
 		WRITE_ONCE(sync->scrubbing, false);
 		status->done = status->total;
 		if (settles)
-			status->last.mismatched = status->errors - status->mended;
+			status->last.mismatched = status->errors - status->corrected;
 		status->last.unreadable = status->unreadable;
 		status->last.time = ktime_get_real_seconds();
-		status->last.repaired = status->mended;
+		status->last.repaired = status->corrected;
 		status->last.skipped = status->skipped;
 		result = status->errors ? "differs" : status->skipped ? "incomplete" : "same";
 	}
@@ -243,7 +243,7 @@ int dstb_resync_scrub(struct dstb_sync *sync, const struct dstb_scrub_order *ord
 		sync->order.source = order->source;
 		sync->order.wrong = order->wrong;
 		WRITE_ONCE(sync->order.id, sync->order.id + 1);
-		sync->status.mended = 0;
+		sync->status.corrected = 0;
 		forget_findings(sync->set);
 		sync->status.done = 0;
 		sync->status.skipped = 0;

@@ -14,12 +14,12 @@
  * @h:		its holders
  * @bad:	those with sectors that they can't read
  * @mismatched:	sectors in which the shards still disagree
- * @mended:	those that were overwritten
+ * @corrected:	those that were overwritten
  * @missed:	a row was not compared on all holders
  * @unreadable:	a row has too few shards, and that is news
  * @compared:	a bit for each row that had a spare shard
- * @unheard:	a bit for each one whose wrong shard may be on a sector holder that was not read
- * @mismatched_stripes: a bit for each one whose shards still disagree
+ * @holder_unread: a bit for each one whose wrong shard may be on a sector holder that was not read
+ * @mismatched_rows: a bit for each one whose shards still disagree
  */
 struct findings {
 	struct dstb_copier *copier;
@@ -27,12 +27,12 @@ struct findings {
 	struct dstb_holders h;
 	unsigned long bad;
 	u32 mismatched;
-	u32 mended;
+	u32 corrected;
 	bool missed;
 	bool unreadable;
 	DECLARE_BITMAP(compared, DSTB_MAX_ROWS);
-	DECLARE_BITMAP(unheard, DSTB_MAX_ROWS);
-	DECLARE_BITMAP(mismatched_stripes, DSTB_MAX_ROWS);
+	DECLARE_BITMAP(holder_unread, DSTB_MAX_ROWS);
+	DECLARE_BITMAP(mismatched_rows, DSTB_MAX_ROWS);
 };
 
 /* Blames a holder for @nr sectors of a row, and repairs them. */
@@ -53,7 +53,7 @@ static int blame(struct findings *f, const struct dstb_row *row, u32 leg, u32 nr
 	}
 	if (dstb_rebuild_write(f->copier, row, 1, leg))
 		return -EAGAIN;
-	f->mended += nr;
+	f->corrected += nr;
 	pr_warn_ratelimited("volume %s: scrub: %u sectors of the %s sector %llu were wrong on node %u\n",
 			    sync->set->client.name, nr,
 			    shard < geo->data ? "block at" : "parity for",
@@ -95,7 +95,7 @@ static int assess(struct findings *f, const struct dstb_row *row)
 	if (dstb_extent_copies(s->word.geo, entry, read) > 1)
 		__set_bit(row - s->all, f->compared);
 	if (f->mismatched != before)
-		__set_bit(row - s->all, f->mismatched_stripes);
+		__set_bit(row - s->all, f->mismatched_rows);
 	return err;
 }
 
@@ -125,7 +125,7 @@ static int scrub_with(struct findings *f, u32 holders)
 			     dstb_row_error(s, row);
 		if (!dstb_row_has_differed(row) &&
 		    has_sector_holder(f, row, holders & ~(row->done | row->bad)))
-			__set_bit(row - s->all, f->unheard);
+			__set_bit(row - s->all, f->holder_unread);
 		err = assess(f, row);
 	}
 	return err;
@@ -152,8 +152,8 @@ static int note_mismatches(const struct findings *f)
 	u32 extent = dstb_region_extent(sync->wi, copier->nr), current_legs = 0, i;
 	bool listed = true;
 
-	for_each_andnot_bit(i, f->compared, f->mismatched_stripes, DSTB_MAX_ROWS)
-		if (!test_bit(i, f->unheard))
+	for_each_andnot_bit(i, f->compared, f->mismatched_rows, DSTB_MAX_ROWS)
+		if (!test_bit(i, f->holder_unread))
 			dstb_mismatch_end(sync->wi, copier->address + i * DST_DISK_ROW,
 					  DST_DISK_ROW);
 	if (!f->mismatched)
@@ -161,7 +161,7 @@ static int note_mismatches(const struct findings *f)
 	dstb_sync_note_differences(sync, f->mismatched);
 	for (i = 0; i < f->h.entry.nr; i++)
 		current_legs |= dstb_node_has_region(f->h.nodes[i], copier->nr) << i;
-	for_each_set_bit(i, f->mismatched_stripes, DSTB_MAX_ROWS)
+	for_each_set_bit(i, f->mismatched_rows, DSTB_MAX_ROWS)
 		listed &= dstb_mismatch_add(sync->wi, &copier->place, current_legs,
 					    copier->address + i * DST_DISK_ROW);
 	return dstb_sync_note_suspect(sync, extent, listed ? 0 : DST_DISK_EXTENT_OVERFLOW) &&
@@ -174,7 +174,7 @@ static void report(const struct findings *f)
 
 	guard(spinlock_irq)(&f->copier->sync->lock);
 	region->mismatched += f->mismatched;
-	region->mended += f->mended;
+	region->corrected += f->corrected;
 	region->missed |= f->missed;
 	region->unreadable |= f->unreadable;
 }

@@ -9,7 +9,7 @@
  */
 #include "resync/resync.h"
 
-#define PATIENCE	(10 * HZ)	/* of a command that waits for a verification */
+#define MAX_WAIT	(10 * HZ)	/* of a command that waits for a verification */
 
 static int repair_leg(struct dstb_copier *copier, u32 leg)
 {
@@ -22,11 +22,11 @@ static int verify_run(struct dstb_copier *copier)
 	int err;
 
 	for_each_set_bit(leg, &copier->copy->legs, DST_DISK_MAX_WIDTH) {
-		err = dstb_run_read_plain(copier, leg, copier->from);
+		err = dstb_run_read_only(copier, leg, copier->from);
 		/* A policy may forbid the repair, so only the second read counts. */
 		if (err == -EIO)
 			err = dstb_run_locked(copier, leg, repair_leg) ?:
-			      dstb_run_read_plain(copier, leg, copier->from);
+			      dstb_run_read_only(copier, leg, copier->from);
 		if (err)
 			return err;
 	}
@@ -223,7 +223,7 @@ static bool is_held_by(const struct dstb_node_set *set, u32 extent, const uuid_t
  * dstb_verify_accept() - accept the data of a disk in the extents that have a flag
  * @sync:	the worker, whose scrub has just ended
  * @source:	the disk that the operator has called right; a null uuid for none. NULL for any
- * @flag:	DST_DISK_EXTENT_COPIED or _OVERFLOW. The extents of @source lose it
+ * @flag:	DST_DISK_EXTENT_MAYBE_WRONG or _OVERFLOW. The extents of @source lose it
  *
  * Context: the worker; sleeps.
  * Return: true if no extent with @flag is left.
@@ -262,7 +262,7 @@ bool dstb_verify_now(struct dstb_sync *sync, const struct dstb_node *going)
 	dstb_resync_kick(sync);
 	wait_event_idle_timeout(sync->wi->wait,
 				(s32)(READ_ONCE(sync->verifications) - end) >= 0 ||
-				READ_ONCE(sync->stop), PATIENCE);
+				READ_ONCE(sync->stop), MAX_WAIT);
 	WRITE_ONCE(sync->going, NULL);
 	return (s32)(READ_ONCE(sync->verifications) - end) >= 0 && !READ_ONCE(sync->stop);
 }

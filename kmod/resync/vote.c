@@ -49,10 +49,10 @@ static void copy_sector(void *to, const void *from, u32 i)
 }
 
 /*
- * Returns 0 if all copies are equal, 1 if not, or a negative errno. With @mend, pages that can't be
- * read are repaired from another copy. Otherwise such a copy leaves the vote.
+ * Returns 0 if all copies are equal, 1 if not, or a negative errno. With @repair_unreadable, pages
+ * that can't be read are repaired from another copy. Otherwise such a copy leaves the vote.
  */
-static int compare(struct run *run, bool mend)
+static int compare(struct run *run, bool repair_unreadable)
 {
 	u32 nr = run->place->nr_sectors, leg;
 	void *buf = run->copier->from;
@@ -60,8 +60,9 @@ static int compare(struct run *run, bool mend)
 	int err;
 
 	for_each_copy(leg, run) {
-		err = mend ? read_copy(run, leg, buf) : dstb_run_read_plain(run->copier, leg, buf);
-		if (err == -EIO && !mend) {
+		err = repair_unreadable ? read_copy(run, leg, buf) :
+					  dstb_run_read_only(run->copier, leg, buf);
+		if (err == -EIO && !repair_unreadable) {
 			run->legs &= ~BIT(leg);
 			continue;
 		}
@@ -163,21 +164,21 @@ static int assess_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
 
 static void count_differences(const struct run *run, u32 quorum, bool repair)
 {
-	u32 copies = hweight_long(run->legs), mismatched = 0, open = 0, first = 0, i;
+	u32 copies = hweight_long(run->legs), mismatched = 0, undecided = 0, first = 0, i;
 	struct dstb_sync *sync = run->sync;
 
 	for (i = 0; i < run->place->nr_sectors; i++) {
 		mismatched += run->copier->votes[i] < copies;
-		if (run->copier->votes[i] < quorum && !open++)
+		if (run->copier->votes[i] < quorum && !undecided++)
 			first = i;
 	}
-	if (open)
+	if (undecided)
 		pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu differ, and no data has a majority\n",
-				    sync->set->client.name, open,
+				    sync->set->client.name, undecided,
 				    dstb_sector_of(&sync->set->map.geo, run->sector + first));
 	spin_lock_irq(&sync->lock);
-	run->region->mismatched += repair ? open : mismatched;
-	run->region->mended += repair ? mismatched - open : 0;
+	run->region->mismatched += repair ? undecided : mismatched;
+	run->region->corrected += repair ? mismatched - undecided : 0;
 	spin_unlock_irq(&sync->lock);
 }
 
@@ -226,7 +227,7 @@ static u32 votes_needed(const struct run *run)
 	u32 extent = dstb_region_extent(run->sync->wi, run->nr);
 	u32 copies = hweight_long(run->current_legs);
 
-	if (dstb_map_flags(&run->sync->set->map, extent) & DST_DISK_EXTENT_COPIED)
+	if (dstb_map_flags(&run->sync->set->map, extent) & DST_DISK_EXTENT_MAYBE_WRONG)
 		return copies;
 	return copies / 2 + 1;
 }

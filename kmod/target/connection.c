@@ -257,9 +257,9 @@ static void hello_work_fn(struct work_struct *work)
 	memalloc_noio_restore(noio);
 }
 
-static void session_request_kick(struct dstb_session_request *session_request)
+static void session_request_kick(struct dstb_session_request *req)
 {
-	queue_work(dstb_wq, &container_of(session_request, struct dstb_tconn, login.session_request)
+	queue_work(dstb_wq, &container_of(req, struct dstb_tconn, login.req)
 				     ->hello_work);
 }
 
@@ -297,7 +297,7 @@ static void close_work_fn(struct work_struct *work)
 	dstb_export_io_exit(tc);
 
 	guard(mutex)(&dstb_target_lock);
-	dstb_session_request_drop(&tc->login.session_request);
+	dstb_session_request_drop(&tc->login.req);
 	count_rejected(tc);
 	list_del(tc->session ? &tc->list : &tc->login.list);
 	if (tc->session)
@@ -362,7 +362,7 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 	INIT_DELAYED_WORK(&tc->tick, tick_fn);
 	INIT_WORK(&tc->close_work, close_work_fn);
 	tc->listener = listener;
-	tc->login.session_request.kick = session_request_kick;
+	tc->login.req.kick = session_request_kick;
 	list_add_tail(&tc->login.list, &listener->port.logins);
 	dstb_tconn_expect(tc, DSTB_TCONN_HELLO);
 	dstb_conn_start(&tc->conn, sock);

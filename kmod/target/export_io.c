@@ -190,7 +190,7 @@ static void note_error(struct dstb_tconn *tc, const struct bio *bio)
  * Repeats a failed WRITE_ZEROES as a write: only that shows whether the device is faulty. An
  * ordered command keeps its turn meanwhile.
  */
-static noinline void zero_again(struct dstb_cmd *cmd, struct bio *bio)
+static noinline void retry_as_write(struct dstb_cmd *cmd, struct bio *bio)
 {
 	struct dstb_tconn *tc = cmd->tc;
 
@@ -210,7 +210,7 @@ static void cmd_end_io(struct bio *bio)
 	u32 status = wire_status(cmd, bio->bi_status);
 
 	if (unlikely(status) && bio_op(bio) == REQ_OP_WRITE_ZEROES) {
-		zero_again(cmd, bio);
+		retry_as_write(cmd, bio);
 		return;
 	}
 	if (unlikely(status))
@@ -249,7 +249,7 @@ static blk_opf_t cmd_opf(const struct dstb_cmd *cmd)
 }
 
 /* Submits the bio of a WRITE_ZEROES or a comparison, in the way that suits the device. */
-static noinline void divert(const struct dstb_cmd *cmd, struct bio *bio, bool failed)
+static noinline void handle_special(const struct dstb_cmd *cmd, struct bio *bio, bool failed)
 {
 	const struct dstb_tsession *sess = cmd->tc->session;
 
@@ -298,7 +298,7 @@ static void cmd_submit(struct dstb_cmd *cmd, bool failed)
 	    dstb_holes_absorb(sess->export->holes, bio))
 		bio_endio(bio);
 	else if (unlikely(cmd->op == DST_WIRE_WRITE_ZEROES || cmd->flags & DST_WIRE_F_COMPARE))
-		divert(cmd, bio, failed);
+		handle_special(cmd, bio, failed);
 	else
 		submit_bio(bio);
 }

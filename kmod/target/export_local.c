@@ -15,10 +15,10 @@
 
 #include "target/target.h"
 
-static void session_request_kick(struct dstb_session_request *session_request)
+static void session_request_kick(struct dstb_session_request *req)
 {
 	struct dstb_local_session *ls =
-		container_of(session_request, struct dstb_local_session, session_request);
+		container_of(req, struct dstb_local_session, req);
 
 	WRITE_ONCE(ls->kicked, true);
 	dstb_wake_var(ls->client);
@@ -35,7 +35,7 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 
 	while (!exp->removed || !exp->added) {
 		u32 status =
-			dstb_session_request_decide(&ls->session_request, &exp->arb, hello, text);
+			dstb_session_request_decide(&ls->req, &exp->arb, hello, text);
 
 		if (!status)
 			return 0;
@@ -69,27 +69,27 @@ static int attach(struct dstb_local_session *ls, struct dstb_export *exp,
 	guard(mutex)(&dstb_target_lock);
 	err = wait_granted(ls, exp, client, hello, errmsg);
 	if (!err) {
-		dstb_tsession_init(&ls->sess, exp, &ls->session_request, hello);
+		dstb_tsession_init(&ls->sess, exp, &ls->req, hello);
 		ls->sess.local = ls;
 		strscpy(ls->sess.address, "local", sizeof(ls->sess.address));
 		dstb_tsession_opened(&ls->sess);
 	}
-	dstb_session_request_drop(&ls->session_request);
+	dstb_session_request_drop(&ls->req);
 	return err;
 }
 
-static void session_request_fill(struct dstb_session_request *session_request,
+static void session_request_fill(struct dstb_session_request *req,
 				 const struct dstb_client *client, u32 role, u8 flags)
 {
-	session_request->kick = session_request_kick;
-	export_uuid(session_request->ident.client, &client->uuid);
-	session_request->ident.instance = client->instance;
-	session_request->right = DST_RIGHT_TAKEOVER;
-	session_request->volume = client->name;
-	session_request->release = dstb_release();
-	session_request->wanted.role = role;
-	session_request->wanted.flags = flags;
-	session_request->wanted.term = READ_ONCE(client->term);
+	req->kick = session_request_kick;
+	export_uuid(req->ident.client, &client->uuid);
+	req->ident.instance = client->instance;
+	req->right = DST_RIGHT_TAKEOVER;
+	req->volume = client->name;
+	req->release = dstb_release();
+	req->wanted.role = role;
+	req->wanted.flags = flags;
+	req->wanted.term = READ_ONCE(client->term);
 }
 
 /**
@@ -128,7 +128,7 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client,
 
 	if (!ls || !hello)
 		return ERR_PTR(-ENOMEM);
-	session_request_fill(&ls->session_request, client, role, flags);
+	session_request_fill(&ls->req, client, role, flags);
 	client->fill_stacking(client, hello);
 	hello->failover_ms = cpu_to_le32(client->silence_ms);
 	ls->client = (void *)client;

@@ -53,14 +53,14 @@ static u32 check_forward(const struct dstb_export *exp, const u8 *volume, char *
 }
 
 static u32 check_session_request(const struct dstb_arbiter *arb,
-				 const struct dstb_session_request *session_request,
+				 const struct dstb_session_request *req,
 				 const struct dst_wire_hello *hello, char *text)
 {
 	const struct dstb_export *exp = container_of(arb, struct dstb_export, arb);
 	char above[DSTB_VOLUME_NAME_LEN];
 
-	if (session_request->wanted.role == DST_WIRE_FORWARD)
-		return check_forward(exp, session_request->ident.client, text);
+	if (req->wanted.role == DST_WIRE_FORWARD)
+		return check_forward(exp, req->ident.client, text);
 	if (!exp->bdev)
 		return dstb_refuse(text, DST_WIRE_ENOENT,
 				   "export '%s' has no disk. It is only for the standbys of a shared volume",
@@ -92,18 +92,18 @@ const struct dstb_arbiter_ops dstb_target_ops = {
 
 /* Fills in a zeroed session from a granted session request and its validated HELLO. */
 void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
-			const struct dstb_session_request *session_request,
+			const struct dstb_session_request *req,
 			const struct dst_wire_hello *hello)
 {
 	INIT_LIST_HEAD(&sess->tconns);
 	sess->export = exp;
-	if (session_request->wanted.role == DST_WIRE_FORWARD)
-		sess->forward = dstb_forward_find(exp, session_request->ident.client);
+	if (req->wanted.role == DST_WIRE_FORWARD)
+		sess->forward = dstb_forward_find(exp, req->ident.client);
 	sess->bdev = sess->forward ? sess->forward->bdev : exp->bdev;
-	dstb_grant_init(&sess->grant, &exp->arb, session_request);
+	dstb_grant_init(&sess->grant, &exp->arb, req);
 	/* A reader can't be a part of a cycle, so its chain must not keep a new node out. */
 	sess->chain_len =
-		dstb_role_writes(session_request->wanted.role) ? le16_to_cpu(hello->chain_len) : 0;
+		dstb_role_writes(req->wanted.role) ? le16_to_cpu(hello->chain_len) : 0;
 	memcpy(sess->chain, hello->chain, sizeof(sess->chain));
 }
 
@@ -159,7 +159,7 @@ static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_expo
 
 	if (!sess)
 		return NULL;
-	dstb_tsession_init(sess, exp, &tc->login.session_request, &tc->login.hello);
+	dstb_tsession_init(sess, exp, &tc->login.req, &tc->login.hello);
 	dstb_transport_peer_text(tc->conn.sock, sess->address, sizeof(sess->address));
 	if (!sess->forward)
 		dstb_arbiter_grow(&exp->arb, bdev_nr_sectors(exp->bdev));
@@ -325,7 +325,7 @@ again:
 		report_no_memory(tc);
 	}
 	if (tc->login.state != DSTB_TCONN_PARKED)
-		dstb_session_request_drop(&tc->login.session_request);
+		dstb_session_request_drop(&tc->login.req);
 unlock:
 	/* The second decision may differ from the first. Only a live connection keeps memory. */
 	if (tc->login.state != DSTB_TCONN_LIVE)

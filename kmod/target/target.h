@@ -107,9 +107,9 @@ struct dstb_tsession {
 struct dstb_local_session {
 	struct rcu_head rcu;		/* first, because kfree_rcu() needs a small offset */
 	struct dstb_tsession sess;
-	struct dstb_session_request session_request;
+	struct dstb_session_request req;
 	void *client;			/* the volume; wait_granted() waits on this address */
-	bool kicked;			/* by session_request.kick */
+	bool kicked;			/* by req.kick */
 	void (*leave)(void *arg, u32 status, const char *why);
 	void *arg;
 };
@@ -254,7 +254,7 @@ struct dstb_arbiter *dstb_export_next_at(const struct dstb_port *port, struct ds
 /* session.c */
 extern const struct dstb_arbiter_ops dstb_target_ops;
 void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
-			const struct dstb_session_request *session_request,
+			const struct dstb_session_request *req,
 			const struct dst_wire_hello *hello);
 void dstb_tsession_opened(struct dstb_tsession *sess);
 void dstb_tsession_closed(struct dstb_tsession *sess, const char *why);

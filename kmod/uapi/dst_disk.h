@@ -262,7 +262,7 @@ struct dst_disk_primary {
 #define DST_DISK_MIN_SUBEXTENT	11	/* log2 of sectors */
 #define DST_DISK_EXTENT_LOST	(1U << 0) /* it has lost data: unwritten subextents, or markers */
 #define DST_DISK_EXTENT_SUSPECT	(1U << 1)	/* a copy may be wrong, or unreadable */
-#define DST_DISK_EXTENT_COPIED	(1U << 2)	/* was copied while its copies differed */
+#define DST_DISK_EXTENT_MAYBE_WRONG	(1U << 2)	/* was copied while its copies differed */
 #define DST_DISK_EXTENT_OVERFLOW (1U << 3)	/* the list lacks some of its mismatched sectors */
 /* Only with parity: it may have a struct dst_disk_marker. Without LOST, that reads as zeroes. */
 #define DST_DISK_EXTENT_MARKERS	(1U << 4)

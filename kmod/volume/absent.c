@@ -28,7 +28,7 @@ void dstb_leave_out(struct assembly *as, struct dstb_candidate *c, const char *f
 }
 
 /* The next attempt asks the late nodes again, and gives them the usual time. */
-static int be_patient(const struct assembly *as)
+static int retry_late_nodes(const struct assembly *as)
 {
 	u32 i;
 
@@ -54,7 +54,7 @@ int dstb_check_late(const struct assembly *as, const struct dstb_volume_config *
 		index = dstb_record_find(record, cfg->nodes[i].id);
 		if (index == record->nr ||
 		    (!dstb_record_is_witness(record, index) && dstb_record_in_sync(record, index)))
-			return be_patient(as);
+			return retry_late_nodes(as);
 	}
 	return 0;
 }
@@ -109,7 +109,7 @@ bool dstb_leave_out_heard(struct assembly *as, u32 ms)
 }
 
 /* Returns the error of an attempt that has failed with @err, given the nodes that it left out. */
-int dstb_assess_refusal(const struct assembly *as, int err, struct dstb_errmsg *errmsg)
+int dstb_assembly_error(const struct assembly *as, int err, struct dstb_errmsg *errmsg)
 {
 	u32 i;
 
@@ -124,6 +124,6 @@ int dstb_assess_refusal(const struct assembly *as, int err, struct dstb_errmsg *
 	}
 	for (i = 0; i < as->nr; i++)
 		if (as->left_out[i].late)
-			return be_patient(as);
+			return retry_late_nodes(as);
 	return err;
 }

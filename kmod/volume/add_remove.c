@@ -22,7 +22,8 @@
 #include "volume/volume.h"
 
 #define RETRY	(5 * HZ)	/* after the removal of a leaving node has failed */
-#define QUICK	(SZ_1G >> SECTOR_SHIFT)	/* the most that a removal reads while its command waits */
+/* the most that a removal reads while its command waits */
+#define MAX_VERIFY_SECTORS	(SZ_1G >> SECTOR_SHIFT)
 
 /* ---- adding ---- */
 
@@ -460,7 +461,7 @@ static bool read_other_copies(struct dstb_change *c)
 		   !c->leaves->config.witness && !c->leaves->config.leaving &&
 		   has_other_holders(set, c->leaves->index, copies) &&
 		   !dstb_member_forget_cost(c->leaves, false);
-	bool quick = !all || dstb_node_written(c->leaves) <= QUICK;
+	bool quick = !all || dstb_node_written(c->leaves) <= MAX_VERIFY_SECTORS;
 
 	if (all && quick && !c->effect->dry_run)
 		for (extent = 0; extent < set->map.geo.nr_extents; extent++)
@@ -510,7 +511,7 @@ static bool is_covered(struct dstb_node_set *set, u32 i)
 }
 
 /* Returns a leaving node whose extents have enough other copies in service; or NULL. */
-static struct dstb_node *find_needless(struct dstb_node_set *set)
+static struct dstb_node *find_removable(struct dstb_node_set *set)
 {
 	u32 i;
 
@@ -522,14 +523,14 @@ static struct dstb_node *find_needless(struct dstb_node_set *set)
 }
 
 /* Removes a leaving node, if it is no longer needed. The caller holds the control_lock. */
-static void remove_needless(struct dstb_volume *vol)
+static void remove_if_empty(struct dstb_volume *vol)
 {
 	struct dstb_errmsg errmsg = {};
 	struct dstb_effect effect = {};
 	struct dstb_node *node;
 	struct dstb_change c;
 
-	node = READ_ONCE(vol->set.client.dead) ? NULL : find_needless(&vol->set);
+	node = READ_ONCE(vol->set.client.dead) ? NULL : find_removable(&vol->set);
 	if (!node)
 		return;
 	dstb_change_begin(&c, vol, &effect, &errmsg);
@@ -553,7 +554,7 @@ void dstb_layout_work_fn(struct work_struct *work)
 	mutex_lock(&vol->control_lock);
 	dstb_volume_show_size(vol);
 	if (!READ_ONCE(vol->set.quiesced)) {
-		remove_needless(vol);
+		remove_if_empty(vol);
 		if (READ_ONCE(vol->moves.needs_width))
 			dstb_volume_widen(vol);
 	}

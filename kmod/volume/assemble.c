@@ -153,7 +153,7 @@ static int discover(struct assembly *as, struct dstb_volume_config *cfg)
 		return 0;
 	for (i = 0; i < as->nr; i++)
 		supers[i] = as->all[i].valid ? as->all[i].super : NULL;
-	dstb_recognize(as->vol->set.client.net, cfg, supers, supers[as->election.winner]);
+	dstb_identify_nodes(as->vol->set.client.net, cfg, supers, supers[as->election.winner]);
 	if (cfg->rescue.named_only)
 		return 0;
 	return dstb_discover(as->vol->set.client.net, cfg, supers, supers[as->election.winner]) ?
@@ -560,7 +560,7 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	      dstb_check_succession(as, cfg, errmsg) ?: start_core(as, cfg, errmsg);
 	if (err)
 		return err;
-	if (as->election.salvaged)
+	if (as->election.needs_rescue)
 		report_old_copy(as, errmsg);
 	err = dstb_volume_check_links(vol, errmsg);
 	return err ? leave_out_failed(vol, cfg, err) : 0;
@@ -587,7 +587,7 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 	as.labels = kcalloc(as.nr, sizeof(*as.labels), GFP_KERNEL);
 	err = as.labels && error ? assemble(&as, cfg, errmsg) : -ENOMEM;
 	if (err)
-		err = dstb_assess_refusal(&as, err, errmsg);
+		err = dstb_assembly_error(&as, err, errmsg);
 	if (err && as.best && !cfg->rescue.dry_run)
 		dstb_store_later_forks(&as);
 	kfree(as.labels);

@@ -34,7 +34,7 @@ __printf(3, 4)
 void dstb_leave_out(struct assembly *as, struct dstb_candidate *c, const char *format, ...);
 int dstb_check_late(const struct assembly *as, const struct dstb_volume_config *cfg);
 bool dstb_leave_out_heard(struct assembly *as, u32 ms);
-int dstb_assess_refusal(const struct assembly *as, int err, struct dstb_errmsg *errmsg);
+int dstb_assembly_error(const struct assembly *as, int err, struct dstb_errmsg *errmsg);
 
 /* refusal.c */
 const char *dstb_name_of(const struct assembly *as, u32 i, struct disk_name *name);

@@ -133,10 +133,10 @@ int dstb_change_check(const struct dstb_change *c)
 /* ---- on the meta_wq ---- */
 
 /* Commits all that is pending, and checks that the record of this change may follow. */
-static int settle(struct dstb_change *c)
+static int commit_pending(struct dstb_change *c)
 {
 	if (changes_table(c))
-		return dstb_table_settle(c);
+		return dstb_table_prepare(c);
 	if (dstb_commit_may_amend(&c->vol->members))
 		return 0;
 	return dstb_error(c->errmsg, -EAGAIN,
@@ -175,7 +175,7 @@ static int switch_nodes_and_map(struct dstb_change *c)
 	return 0;
 }
 
-static int make(struct dstb_change *c)
+static int apply_change(struct dstb_change *c)
 {
 	struct dstb_super *super = c->vol->members.super;
 	bool rename = renames(c);
@@ -212,10 +212,10 @@ static void store_fn(void *arg)
 	struct call *call = arg;
 	struct dstb_change *c = call->change;
 
-	call->err = dstb_relayout_reserve(c) ?: settle(c) ?: c->prepare ? c->prepare(c) : 0;
+	call->err = dstb_relayout_reserve(c) ?: commit_pending(c) ?: c->prepare ? c->prepare(c) : 0;
 	if (call->err)
 		return;
-	call->err = make(c);
+	call->err = apply_change(c);
 	if (c->finish)
 		c->finish(c);
 	c->stored = c->made && dstb_commit_description(&c->vol->members);

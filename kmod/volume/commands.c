@@ -10,7 +10,7 @@
 
 /* ---- nodes ---- */
 
-static bool is_settled(struct dstb_node_set *set)
+static bool is_committed(struct dstb_node_set *set)
 {
 	bool settled;
 
@@ -29,7 +29,7 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, u32 number, struct dstb_
 		return ERR_PTR(dstb_error(errmsg, -ENOENT, "volume %s has no node %u",
 					  vol->set.client.name, number));
 	/* A node shows as in sync shortly before that is committed. Wait for the commit. */
-	wait_var_event_timeout(&vol->set, is_settled(&vol->set), 2 * HZ);
+	wait_var_event_timeout(&vol->set, is_committed(&vol->set), 2 * HZ);
 	return node;
 }
 

@@ -19,7 +19,7 @@ static bool is_agreed(const struct dstb_volume_config *cfg, const struct dstb_su
 		i = dstb_record_find(&supers[k]->label.record, id);
 		if (i < supers[k]->label.record.nr &&
 		    !memcmp(&supers[k]->nodes[i].location, at, sizeof(*at)))
-			votes += dstb_credit(cfg, nr, k);
+			votes += dstb_trust_of(cfg, nr, k);
 	}
 	return votes >= DSTB_TRUSTED;
 }
@@ -105,7 +105,8 @@ static void add(struct net *net, struct dstb_volume_config *cfg, u64 id,
 }
 
 /**
- * dstb_recognize() - give each known node the id of the member that is there, or is expected there
+ * dstb_identify_nodes() - give each known node the id of the member that is there, or is expected
+ *		there
  * @net:	as for dstb_discover()
  * @cfg:	the known nodes
  * @supers:	as for dstb_discover()
@@ -113,8 +114,8 @@ static void add(struct net *net, struct dstb_volume_config *cfg, u64 id,
  *
  * Context: process, may sleep.
  */
-void dstb_recognize(struct net *net, struct dstb_volume_config *cfg,
-		    const struct dstb_super *const *supers, const struct dstb_super *latest)
+void dstb_identify_nodes(struct net *net, struct dstb_volume_config *cfg,
+			 const struct dstb_super *const *supers, const struct dstb_super *latest)
 {
 	struct dstb_node_config *node;
 	u32 i;
@@ -135,7 +136,7 @@ void dstb_recognize(struct net *net, struct dstb_volume_config *cfg,
 /**
  * dstb_discover() - add the members that were not found, at the locations that superblocks name
  * @net:	the network namespace; its own exports are used without a socket
- * @cfg:	the known nodes, after dstb_recognize()
+ * @cfg:	the known nodes, after dstb_identify_nodes()
  * @supers:	for each known node, its superblock of this volume, or NULL
  * @latest:	the one with the latest record
  *

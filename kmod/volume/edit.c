@@ -47,7 +47,7 @@ static int check_min_copies(const struct dstb_change *c, const struct dstb_geome
 			  geo->min_copies);
 }
 
-static bool gives(const struct dstb_edit *edit, const char *name)
+static bool sets_param(const struct dstb_edit *edit, const char *name)
 {
 	u32 i;
 
@@ -78,7 +78,7 @@ static int keep_copies(struct dstb_change *c, const struct dstb_edit *edit, bool
 		       struct dstb_geometry *geo)
 {
 	const struct dstb_geometry *old = &c->vol->set.map.geo;
-	bool copies = !gives(edit, "copies"), least = !gives(edit, "min_copies");
+	bool copies = !sets_param(edit, "copies"), least = !sets_param(edit, "min_copies");
 	int err = 0;
 
 	if (new_policy && copies && geo->copies < old->copies)

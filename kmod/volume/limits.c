@@ -62,7 +62,7 @@ static void set_erase_limits(struct queue_limits *lim)
 	 */
 	lim->discard_granularity = gcd(lim->discard_granularity ?: lim->logical_block_size, SZ_1M);
 	lim->discard_alignment = 0;
-	dstb_limits_plain_zeroes(lim);
+	dstb_limits_no_unmap_zeroes(lim);
 }
 
 /* All writes of shards have FUA, so a flush has nothing to do. Whole stripes need no reads. */

@@ -13,7 +13,7 @@
 #define ENDING_WAIT	(10 * HZ)	/* for a volume whose network namespace is ending */
 
 static LIST_HEAD(volumes);
-static LIST_HEAD(holders);
+static LIST_HEAD(name_owners);
 /* Protects both lists. The teardown of a volume frees its nodes only after it has left the list. */
 static DEFINE_MUTEX(volumes_lock);
 static u64 last_serial;
@@ -46,11 +46,11 @@ static struct dstb_volume *find(struct net *net, const char *name)
 static struct net *find_net(struct net *net, const char *name)
 {
 	const struct dstb_volume *vol = find(net, name);
-	const struct dstb_holder *holder;
+	const struct dstb_name_owner *holder;
 
 	if (vol)
 		return vol->set.client.net;
-	list_for_each_entry(holder, &holders, list)
+	list_for_each_entry(holder, &name_owners, list)
 		if (!strcmp(holder->client->name, name) &&
 		    (!dstb_fault_machines || net_eq(holder->client->net, net)))
 			return holder->client->net;
@@ -58,13 +58,13 @@ static struct net *find_net(struct net *net, const char *name)
 }
 
 /* Returns a name owner other than @own that has @name, or the uuid of @client. */
-static const struct dstb_holder *find_holder(const struct dstb_client *client, const char *name,
-					     const struct dstb_holder *own)
+static const struct dstb_name_owner *find_owner(const struct dstb_client *client, const char *name,
+						const struct dstb_name_owner *own)
 {
-	const struct dstb_holder *holder;
+	const struct dstb_name_owner *holder;
 
 	lockdep_assert_held(&volumes_lock);
-	list_for_each_entry(holder, &holders, list)
+	list_for_each_entry(holder, &name_owners, list)
 		if (holder != own &&
 		    (!dstb_fault_machines || net_eq(holder->client->net, client->net)) &&
 		    (!strcmp(holder->client->name, name) ||
@@ -80,10 +80,10 @@ static int name_taken(const struct dstb_client *client, const struct dstb_client
 			  net_eq(other->net, client->net) ? "" : " in another network namespace");
 }
 
-static int check_holders(const struct dstb_client *client, const char *name,
-			 const struct dstb_holder *own, struct dstb_errmsg *errmsg)
+static int check_owners(const struct dstb_client *client, const char *name,
+			const struct dstb_name_owner *own, struct dstb_errmsg *errmsg)
 {
-	const struct dstb_holder *holder = find_holder(client, name, own);
+	const struct dstb_name_owner *holder = find_owner(client, name, own);
 
 	if (!holder)
 		return 0;
@@ -247,7 +247,7 @@ static const struct gendisk *disk_of(const u8 *uuid)
 }
 
 /* Like find(), but waits for a volume of a dying namespace to stop. Drops the lock meanwhile. */
-static struct dstb_volume *find_lasting(struct net *net, const char *name)
+static struct dstb_volume *find_after_wait(struct net *net, const char *name)
 {
 	unsigned long end = jiffies + ENDING_WAIT;
 	struct net *its;
@@ -275,16 +275,16 @@ static int check_name(const struct dstb_client *client, const char *name,
 }
 
 /* Reserves the name and UUID until dstb_volume_unlist(), so that the slow build needs no lock. */
-int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_holder *holder,
+int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_name_owner *holder,
 			struct dstb_errmsg *errmsg)
 {
 	const struct dstb_client *client = &vol->set.client;
 	int err;
 
 	guard(mutex)(&volumes_lock);
-	err = check_name(client, client->name, find_lasting(client->net, client->name),
+	err = check_name(client, client->name, find_after_wait(client->net, client->name),
 			 errmsg) ?:
-	      check_holders(client, client->name, holder, errmsg) ?:
+	      check_owners(client, client->name, holder, errmsg) ?:
 	      check_uuid(client->net, &client->uuid, errmsg);
 	if (err)
 		return err;
@@ -296,36 +296,36 @@ int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_holder *holde
 	return 0;
 }
 
-/* Reserves a name until dstb_holder_remove(). @vol is NULL, or the volume that has it now. */
-int dstb_holder_add(struct dstb_holder *holder, const struct dstb_volume *vol,
-		    struct dstb_errmsg *errmsg)
+/* Reserves a name until dstb_name_owner_remove(). @vol is NULL, or the volume that has it now. */
+int dstb_name_owner_add(struct dstb_name_owner *holder, const struct dstb_volume *vol,
+			struct dstb_errmsg *errmsg)
 {
 	const struct dstb_client *client = holder->client;
 	int err;
 
 	guard(mutex)(&volumes_lock);
 	err = vol ? 0 :
-		    check_name(client, client->name, find_lasting(client->net, client->name),
+		    check_name(client, client->name, find_after_wait(client->net, client->name),
 			       errmsg) ?:
 		    check_uuid(client->net, &client->uuid, errmsg);
-	err = err ?: check_holders(client, client->name, NULL, errmsg);
+	err = err ?: check_owners(client, client->name, NULL, errmsg);
 	if (!err)
-		list_add(&holder->list, &holders);
+		list_add(&holder->list, &name_owners);
 	return err;
 }
 
 /* Tells the attachment of a volume, if any, that the volume has stopped or changed. May sleep. */
-void dstb_holder_notify(const struct dstb_volume *vol)
+void dstb_name_owner_notify(const struct dstb_volume *vol)
 {
-	const struct dstb_holder *holder;
+	const struct dstb_name_owner *holder;
 
 	guard(mutex)(&volumes_lock);
-	holder = find_holder(&vol->set.client, vol->set.client.name, NULL);
+	holder = find_owner(&vol->set.client, vol->set.client.name, NULL);
 	if (holder)
 		complete(holder->news);
 }
 
-void dstb_holder_remove(struct dstb_holder *holder)
+void dstb_name_owner_remove(struct dstb_name_owner *holder)
 {
 	guard(mutex)(&volumes_lock);
 	list_del_init(&holder->list);
@@ -338,11 +338,11 @@ int dstb_volume_take_name(struct dstb_volume *vol, const char *name, struct dstb
 	int err;
 
 	guard(mutex)(&volumes_lock);
-	if (find_holder(&vol->set.client, vol->set.client.name, NULL))
+	if (find_owner(&vol->set.client, vol->set.client.name, NULL))
 		return dstb_advise(errmsg, -EBUSY, DST_ADVICE_NAME_IN_USE,
 				   "standbys and services know the volume by its name");
 	err = check_name(&vol->set.client, name, find(vol->set.client.net, name), errmsg) ?:
-	      check_holders(&vol->set.client, name, NULL, errmsg);
+	      check_owners(&vol->set.client, name, NULL, errmsg);
 	if (err)
 		return err;
 	dstb_client_set_name(&vol->set.client, name);

@@ -72,7 +72,7 @@ static bool flush_copies(struct dstb_volume *vol)
 }
 
 /* Returns true if the quiesce lasts, and each copy in sync has its record. */
-static bool describe(struct dstb_node_set *set, struct dstb_quiesce_point *point)
+static bool fill_point(struct dstb_node_set *set, struct dstb_quiesce_point *point)
 {
 	const struct dstb_core *core = set->core;
 	u32 number, i;
@@ -100,7 +100,7 @@ static int store_quiesce_point(struct call *call)
 		return err;
 	scoped_guard(spinlock_irq, &vol->set.lock)
 		ok = ok && dstb_core_quiesce(vol->set.core);
-	if (ok && dstb_commit(&vol->members) && describe(&vol->set, call->point))
+	if (ok && dstb_commit(&vol->members) && fill_point(&vol->set, call->point))
 		return 0;
 	dstb_quiesce_end(&vol->members);
 	return dstb_error(call->errmsg, -EAGAIN,
@@ -199,8 +199,8 @@ int dstb_volume_quiesce(struct dstb_volume *vol, struct dstb_quiesce_point *poin
 	return err ?: call.err;
 }
 
-static int end_own(struct dstb_volume *vol, struct dstb_quiesce_point *point, ktime_t *since,
-		   struct dstb_errmsg *errmsg)
+static int end_quiesce(struct dstb_volume *vol, struct dstb_quiesce_point *point, ktime_t *since,
+		       struct dstb_errmsg *errmsg)
 {
 	const struct dstb_quiesce *q = &vol->members.quiesce;
 	struct dstb_node_set *set = &vol->set;
@@ -236,7 +236,7 @@ int dstb_volume_resume(struct dstb_volume *vol, struct dstb_quiesce_point *point
 {
 	struct dstb_quiesce *q = &vol->members.quiesce;
 	ktime_t since = 0;
-	int err = end_own(vol, point, &since, errmsg);
+	int err = end_quiesce(vol, point, &since, errmsg);
 
 	if (err)
 		return err;

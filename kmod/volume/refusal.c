@@ -244,9 +244,9 @@ static int elect(struct assembly *as, enum dstb_risk risk, struct dstb_errmsg *e
 	switch (outcome) {
 	case DSTB_ELECTED:
 		/* Another node that was given may have newer data, and be only unreachable. */
-		if (as->election.salvaged && error)
+		if (as->election.needs_rescue && error)
 			return dstb_error(errmsg, -EHOSTDOWN, "%s", error);
-		return as->election.salvaged ? check_old_shards(as, errmsg) : 0;
+		return as->election.needs_rescue ? check_old_shards(as, errmsg) : 0;
 	case DSTB_NO_LABEL:
 		if (error)
 			dstb_set_error_msg(errmsg, "no node is available; %s", error);

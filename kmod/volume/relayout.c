@@ -113,8 +113,8 @@ static bool wants_added(const struct dstb_change *c, struct dstb_plan *plan, u32
 	return true;
 }
 
-static bool serves_last_copies(const struct dstb_change *c, const struct dstb_extent *from,
-			       struct dstb_place_ctx *ctx)
+static bool replaces_holder(const struct dstb_change *c, const struct dstb_extent *from,
+			    struct dstb_place_ctx *ctx)
 {
 	for (ctx->nr_wanted = 0; ctx->nr_wanted < from->nr; ctx->nr_wanted++)
 		ctx->wanted[ctx->nr_wanted] = dstb_slot_node(from->slots[ctx->nr_wanted]);
@@ -141,7 +141,7 @@ int dstb_relayout_assign(struct dstb_change *c)
 		return err;
 	for (extent = 0; extent < c->map->geo.nr_extents; extent++) {
 		dstb_map_get(c->map, extent, &from);
-		if (c->predecessor ? !serves_last_copies(c, &from, &ctx) :
+		if (c->predecessor ? !replaces_holder(c, &from, &ctx) :
 				     !wants_added(c, plan, extent, &from, &ctx))
 			continue;
 		if (dstb_plan_reserve(plan, &from, ctx.wanted, ctx.nr_wanted, &to)) {

@@ -99,7 +99,7 @@ static int give_up_node(struct dstb_node *node, struct dstb_errmsg *errmsg)
 	return dstb_life_remove(node, errmsg);
 }
 
-static bool works(const struct dstb_node *node)
+static bool is_working_copy(const struct dstb_node *node)
 {
 	return (dstb_node_in_sync(node) || dstb_node_is_async_copy(node)) &&
 	       !node->config.witness && dstb_node_is_ready(node) &&
@@ -113,7 +113,7 @@ static bool blocks_commits(const struct dstb_node *node)
 
 	for (i = 0; i < node->set->nr_data; i++)
 		if (i != node->index && dstb_node_in_sync(node->set->nodes[i]) &&
-		    works(node->set->nodes[i]))
+		    is_working_copy(node->set->nodes[i]))
 			return false;
 	return dstb_node_has_mark(node, DSTB_MARK_FAILING);
 }
@@ -134,14 +134,14 @@ static int replace_disk(struct dstb_node *node, const struct dstb_location *cfg,
 	if (err || (!overwrite && !effect->dry_run && try_relocate(node, cfg)))
 		return err;
 	/* A witness leaves at once. An idle volume may not know that another disk has died. */
-	if (works(node) || (node->config.witness && dstb_node_is_ready(node)))
+	if (is_working_copy(node) || (node->config.witness && dstb_node_is_ready(node)))
 		dstb_heartbeat_all(node->set);
-	if (works(node) && blocks_commits(node))
+	if (is_working_copy(node) && blocks_commits(node))
 		return dstb_advise(errmsg, -EIO, DST_ADVICE_STATUS,
 				   "node %u has the last copy, and its disk fails writes, so it can't store the change",
 				   node->number);
 	/* A disk can't be its own successor. */
-	if (works(node) && !dstb_check_location(vol, NULL, cfg, NULL))
+	if (is_working_copy(node) && !dstb_check_location(vol, NULL, cfg, NULL))
 		return dstb_node_add_successor(node, cfg, overwrite, effect, errmsg);
 	if (dstb_node_is_only_holder(node))
 		return dstb_error(errmsg, -EINVAL,

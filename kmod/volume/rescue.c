@@ -203,7 +203,7 @@ static void note_absent(struct dstb_rescue *rescue, const struct assembly *as,
 
 	*rescue = (struct dstb_rescue) {
 		.dry_run = rescue->dry_run, .named_only = rescue->named_only,
-		.abandons = as->election.salvaged,
+		.abandons = as->election.needs_rescue,
 		.no_quorum = as->election.forced && !as->election.unanimous,
 	};
 	for (i = 0; i < as->vol->set.nr_data; i++) {
@@ -231,7 +231,7 @@ int dstb_assembly_rescue(struct assembly *as, struct dstb_volume_config *cfg,
 	int err;
 
 	note_absent(&cfg->rescue, as, core);
-	if (!as->election.salvaged)
+	if (!as->election.needs_rescue)
 		return 0;
 	scan = kvzalloc(sizeof(*scan), GFP_KERNEL);
 	if (!scan)

@@ -42,7 +42,7 @@ static int check_not_snapshots(const struct assembly *as, const struct dstb_volu
 }
 
 /* Returns true if a disk of this machine shows that the volume has gone on without it. */
-static bool was_passed(const struct assembly *as, const struct dstb_candidate *c)
+static bool was_superseded(const struct assembly *as, const struct dstb_candidate *c)
 {
 	const struct dstb_record *record = &as->best->super->label.record;
 	const struct dstb_label *label = &c->super->label;
@@ -67,7 +67,7 @@ static bool was_last_primary(const struct assembly *as, const char *host)
 		return true;
 	if (home && !home->ep->at.path[0])
 		return false;
-	return home && home->valid ? !was_passed(as, home) : !strcmp(super->primary_host, host);
+	return home && home->valid ? !was_superseded(as, home) : !strcmp(super->primary_host, host);
 }
 
 /* A former primary or a clone also has a saved configuration. It must not start unattended. */

@@ -71,7 +71,7 @@ int dstb_table_check(const struct dstb_change *c)
 }
 
 /* Commits all that is pending, and makes the last checks. On the meta_wq, in a freeze. */
-int dstb_table_settle(struct dstb_change *c)
+int dstb_table_prepare(struct dstb_change *c)
 {
 	struct dstb_volume *vol = c->vol;
 	int err;

@@ -453,7 +453,7 @@ void dstb_volume_rescan(struct dstb_volume *vol)
 	WRITE_ONCE(vol->device.scanned, false);
 	percpu_ref_get(&vol->users);
 	scan_partitions(vol, HZ);
-	dstb_holder_notify(vol);
+	dstb_name_owner_notify(vol);
 }
 
 static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assemble,
@@ -589,7 +589,7 @@ static void volume_stop(struct dstb_volume *vol)
 	if (vol->stop == DSTB_STOP_QUICK)
 		dstb_client_kill(&vol->set.client);
 	dstb_volume_set_stopped(vol, force ? "stopped by force" : "");
-	dstb_holder_notify(vol);
+	dstb_name_owner_notify(vol);
 	volume_destroy(vol, true, release);
 }
 
@@ -628,7 +628,7 @@ static int force_stop(struct net *net, struct dstb_volume *vol, struct dstb_errm
 }
 
 /* Succeeds for only one caller. Without @force, the device must not be open. */
-static int volume_claim_stop(struct dstb_volume *vol, bool force, struct dstb_errmsg *errmsg)
+static int volume_begin_stop(struct dstb_volume *vol, bool force, struct dstb_errmsg *errmsg)
 {
 	int err = dstb_device_close(&vol->device, force);
 
@@ -667,7 +667,7 @@ int dstb_volume_stop(struct net *net, const char *name, bool force, struct dstb_
 
 	if (!vol)
 		return dstb_error(errmsg, -ENOENT, "no volume %s runs on this machine", name);
-	err = volume_claim_stop(vol, force, errmsg);
+	err = volume_begin_stop(vol, force, errmsg);
 	if (!err) {
 		vol->stop = force ? DSTB_STOP_FORCE : DSTB_STOP_CLEAN;
 		kref_get(&vol->kref);
@@ -689,7 +689,7 @@ int dstb_volume_stop(struct net *net, const char *name, bool force, struct dstb_
  */
 bool dstb_volume_end(struct dstb_volume *vol, enum dstb_stop how)
 {
-	int err = volume_claim_stop(vol, how == DSTB_STOP_FORCE, NULL);
+	int err = volume_begin_stop(vol, how == DSTB_STOP_FORCE, NULL);
 
 	if (err == -EINPROGRESS)
 		escalate_stop(vol);

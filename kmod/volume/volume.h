@@ -33,12 +33,12 @@ struct dstb_left_out {
 };
 
 /**
- * struct dstb_holder - reserves the name and the uuid of a volume for an attachment
+ * struct dstb_name_owner - reserves the name and the uuid of a volume for an attachment
  * @list:	in the list of all name owners
  * @client:	has the name, the uuid and the network namespace
  * @news:	is completed when its volume has stopped, or has changed who may use its device
  */
-struct dstb_holder {
+struct dstb_name_owner {
 	struct list_head list;
 	const struct dstb_client *client;
 	struct completion *news;
@@ -128,7 +128,7 @@ struct dstb_volume_config {
 	bool shared;
 	bool prefer;
 	bool client;
-	const struct dstb_holder *holder;
+	const struct dstb_name_owner *holder;
 	DECLARE_BITMAP(absent, DSTB_MAX_NODES);
 	u32 nr_params;
 	struct dstb_param params[DSTB_MAX_PARAMS];
@@ -316,7 +316,7 @@ static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *clien
  * machine is trusted alone, as is a node that this machine has saved as a copy. Any other node
  * needs a second one that agrees, unless there are only two.
  */
-static inline u32 dstb_credit(const struct dstb_volume_config *cfg, u32 nr, u32 i)
+static inline u32 dstb_trust_of(const struct dstb_volume_config *cfg, u32 nr, u32 i)
 {
 	const struct dstb_node_config *node = &cfg->nodes[i];
 
@@ -393,8 +393,8 @@ int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_confi
 void dstb_create_undo(struct dstb_volume *vol);
 
 /* discover.c */
-void dstb_recognize(struct net *net, struct dstb_volume_config *cfg,
-		    const struct dstb_super *const *supers, const struct dstb_super *latest);
+void dstb_identify_nodes(struct net *net, struct dstb_volume_config *cfg,
+			 const struct dstb_super *const *supers, const struct dstb_super *latest);
 void dstb_discover_addr(struct net *net, const struct dstb_volume_config *cfg,
 			const struct dst_disk_location *at, struct dstb_addr *addr);
 bool dstb_discover_is_own(struct net *net, const struct dst_disk_location *at,
@@ -447,12 +447,12 @@ u32 dstb_volume_generation(void);
 void dstb_volume_for_each(struct seq_file *m,
 			  void (*show)(struct seq_file *m, struct dstb_volume *vol));
 void dstb_volume_changed(void);
-int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_holder *holder,
+int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_name_owner *holder,
 			struct dstb_errmsg *errmsg);
-int dstb_holder_add(struct dstb_holder *holder, const struct dstb_volume *vol,
-		    struct dstb_errmsg *errmsg);
-void dstb_holder_notify(const struct dstb_volume *vol);
-void dstb_holder_remove(struct dstb_holder *holder);
+int dstb_name_owner_add(struct dstb_name_owner *holder, const struct dstb_volume *vol,
+			struct dstb_errmsg *errmsg);
+void dstb_name_owner_notify(const struct dstb_volume *vol);
+void dstb_name_owner_remove(struct dstb_name_owner *holder);
 int dstb_volume_take_name(struct dstb_volume *vol, const char *name,
 			  struct dstb_errmsg *errmsg);
 int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct dstb_errmsg *errmsg);
@@ -534,7 +534,7 @@ void dstb_volume_set_stopped(struct dstb_volume *vol, const char *reason);
 /* table.c */
 u32 dstb_table_free_number(const struct dstb_volume *vol);
 int dstb_table_check(const struct dstb_change *c);
-int dstb_table_settle(struct dstb_change *c);
+int dstb_table_prepare(struct dstb_change *c);
 void dstb_table_add(struct dstb_change *c);
 void dstb_table_remove(struct dstb_change *c);
 

@@ -143,7 +143,7 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 			return false;
 	/* The operator takes no more risk than is needed. */
 	if ((risk == DSTB_RISK_NO_QUORUM && !elect(w, set, DSTB_RISK_NONE, &election)) ||
-	    elect(w, set, risk, &election) || (risk == ANY_LOSS && !election.salvaged))
+	    elect(w, set, risk, &election) || (risk == ANY_LOSS && !election.needs_rescue))
 		return false;
 	find_labels(w, set, labels);
 	for (u32 d = 0; d < DISKS; d++)
@@ -164,7 +164,7 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 	}
 	if (PARITY && risk & DSTB_RISK_NO_JOURNAL)
 		spoil_journal(h);
-	if (election.salvaged)
+	if (election.needs_rescue)
 		give_up_absent(w, h, !is_whole_copy(w, set));
 	for_each_member(h)
 		if (IN_SYNC(h) & BIT(i))

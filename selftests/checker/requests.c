@@ -79,7 +79,7 @@ bool clear_bit(struct world *w, struct host *h, u32 e)
 	flush(w, h, READY(h));
 	for (u32 step = 0; step < 3; step++) {
 		dstb_core_next_bitmap_epoch(&h->core);
-		if (dstb_core_has_outlived(&h->core, bitmap_epoch))
+		if (dstb_core_epoch_expired(&h->core, bitmap_epoch))
 			h->bits &= ~BIT(e);
 		store_bits(w, h, READY(h));
 		if (!(h->bits & BIT(e)))

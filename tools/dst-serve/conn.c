@@ -78,7 +78,7 @@ static void find_ends(struct dstb_login *login, int fd, u32 port)
 	memcpy(login->ends.initiator, &login->peer.address, sizeof(own.address));
 }
 
-static void kick_session_request(struct dstb_session_request *session_request)
+static void kick_session_request(struct dstb_session_request *req)
 {
 	loop_changed();
 }
@@ -106,7 +106,7 @@ void conn_new(struct listener *listener, int fd, const struct sockaddr_storage *
 	conn->login.peer = peer;
 	conn->login.unlisted = unlisted;
 	conn->login.state = DSTB_TCONN_HELLO;
-	conn->login.session_request.kick = kick_session_request;
+	conn->login.req.kick = kick_session_request;
 	conn->since = jiffies;
 	describe(conn, port);
 	find_ends(&conn->login, fd, port);
@@ -126,7 +126,7 @@ static void conn_free(struct conn *conn)
 		session_part(conn);
 	} else {
 		conn->listener->rejected += conn->rejected;
-		dstb_session_request_drop(&conn->login.session_request);
+		dstb_session_request_drop(&conn->login.req);
 		list_del(&conn->login.list);
 		loop_changed();
 	}

@@ -191,12 +191,12 @@ static void decide(struct conn *conn)
 	status = dstb_login_decide(&conn->listener->port, &conn->login, &arb, &grant, conn->text);
 	if (status == DSTB_SESSION_REQUEST_WAIT) {
 		conn->login.state = DSTB_TCONN_PARKED;
-		if (loop_due(conn->login.session_request.since + DSTB_SESSION_REQUEST_MS))
+		if (loop_due(conn->login.req.since + DSTB_SESSION_REQUEST_MS))
 			loop_changed();
 		return;
 	}
 	answer(conn, status ?: admit(conn, container_of(arb, struct export, arb), grant));
-	dstb_session_request_drop(&conn->login.session_request);
+	dstb_session_request_drop(&conn->login.req);
 }
 
 /* Takes the next step of an open connection without a session. */

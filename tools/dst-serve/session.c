@@ -34,10 +34,10 @@ static void end_session(struct dstb_grant *grant, u32 status, const char *why)
 }
 
 static u32 check_session_request(const struct dstb_arbiter *arb,
-				 const struct dstb_session_request *session_request,
+				 const struct dstb_session_request *req,
 				 const struct dst_wire_hello *hello, char *text)
 {
-	if (session_request->wanted.role != DST_WIRE_FORWARD)
+	if (req->wanted.role != DST_WIRE_FORWARD)
 		return DST_WIRE_OK;
 	return dstb_refuse(text, DST_WIRE_ENOTPRIMARY, "the primary is not at export '%s'",
 			   arb->config.name);
@@ -71,7 +71,7 @@ struct session *session_new(struct conn *conn, struct export *exp)
 		  conn->tls ? "dst+tls" : schemes[conn->listener->addr.transport], conn->address);
 	if (!exp->store.nbd)
 		dstb_arbiter_grow(&exp->arb, file_sectors(&exp->store));
-	dstb_grant_init(&sess->grant, &exp->arb, &conn->login.session_request);
+	dstb_grant_init(&sess->grant, &exp->arb, &conn->login.req);
 	dstb_grant_negotiate(&sess->grant, &exp->arb.limits, &conn->login.hello, MAX_CONNS);
 	return sess;
 }

@@ -178,7 +178,7 @@ void check_recoveries(const struct world *w)
 		u8 in_sync = 0, missing = 0;
 		struct entry entry;
 
-		if (elect(w, set, ANY_LOSS, &election) || election.salvaged)
+		if (elect(w, set, ANY_LOSS, &election) || election.needs_rescue)
 			continue;
 		winner = &w->disks[election.winner];
 		entry = layout_by_id(winner->layout)->entries[ROW];

@@ -30,9 +30,9 @@ STORIES += [(1, f"shape 012 block_size 255 bit 12, lost 012 2 170 bit 63, lost 0
 FOUND = {
     "two-winners": (0, "fault 0, assemble 03 dry"),
     "abandoned-winner": (1, "node 0 node.flags 0 flip 6, super 0 gen.index 0 add, super 0 map.crc 0 add, assemble 012 recover"),
-    "stripe-beyond-end": (3, "journal 012 192 240 bit 36, assemble 012, wait - 0 0 0 255, use"),
+    "row-beyond-end": (3, "journal 012 192 240 bit 36, assemble 012, wait - 0 0 0 255, use"),
     "write-spins": (3, "members 0123 249 185 9 152, shape 03 7 18 79 94, shape 0123 136 39 49 12, map 0123 169 87 246 31, "
-                    f"members 03 249 175 1 10, rows 0123 255 121 189 44, lost 0123 161 97 54 164, map 12 216 106 238 235, assemble 01 recover, {SETTLE}"),
+                    f"members 03 249 175 1 10, stripes 0123 255 121 189 44, lost 0123 161 97 54 164, map 12 216 106 238 235, assemble 01 recover, {SETTLE}"),
     "huge-map": (1, "members 0, shape 0 data_offset 0 bit 21, shape 0 capacity 0 bit 35, assemble 0 recover"),
 }
 
@@ -45,5 +45,5 @@ def step(verb, disks="", *args):
 for name, (volume, text) in [*enumerate(STORIES), *FOUND.items()]:
     steps = [step(*words.split()) for words in text.split(",")]
     Path(sys.argv[1], str(name)).write_bytes(bytes([volume, 0, 4, 0, 0, 0, 0, 0]) + b"".join(steps))
-print("dstb_core_forecast_rescue", "dstb_core_rescue", "dstb_shards_rescue", "dstb_transaction_unpack", "dstb_rows_merge",
-      "dstb_erasures_void", "dstb_bitmap_merge", "dstb_elect_standby", sep="\n")
+print("dstb_core_forecast_rescue", "dstb_core_rescue", "dstb_shards_rescue", "dstb_transaction_unpack", "dstb_stripes_merge",
+      "dstb_erase_parity", "dstb_bitmap_merge", "dstb_elect_standby", sep="\n")
