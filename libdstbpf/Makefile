@@ -29,7 +29,7 @@ ifeq ($(WERROR),1)
   override CFLAGS += -Werror
 endif
 
-sources := handle.c error.c netlink.c netlink_addr.c netlink_gen.c decode.c addr.c policy.c policy_log.c trial.c volume.c node.c provisioning.c export.c key.c rule.c event.c stats.c range.c holder.c
+sources := handle.c error.c netlink.c netlink_addr.c netlink_gen.c decode.c addr.c policy.c policy_log.c trial.c volume.c node.c provisioning.c export.c key.c rule.c event.c stats.c range.c port_owner.c
 headers := include/dst/dst.h include/dst/dst_events.h include/dst/dst_export.h include/dst/dst_node.h include/dst/dst_trial.h include/dst/dst_info.h ../kmod/uapi/dst_netlink.h ../kmod/uapi/dst_policy.h
 shared := $(sources:%.c=build/%.pic.o)
 static := $(sources:%.c=build/%.o)

@@ -108,17 +108,17 @@ void dst_export_spec__free(struct dst_export_spec *spec)
 }
 
 /* Adds to the kernel's error who holds an address. */
-static void name_holder(struct dst_handle *handle, const struct dst_export_spec *spec)
+static void name_owner(struct dst_handle *handle, const struct dst_export_spec *spec)
 {
 	size_t len = strlen(handle->error);
-	char holder[DSTI_HOLDER_TEXT];
+	char owner[DSTI_OWNER_TEXT];
 	bool named = false;
 	uint32_t i;
 
 	for (i = 0; !named && i < spec->nr_listen; i++) {
-		named = dsti_name_holder(&spec->listen[i]->ss, holder);
-		if (*holder)
-			snprintf(handle->error + len, sizeof(handle->error) - len, "%s", holder);
+		named = dsti_name_owner(&spec->listen[i]->ss, owner);
+		if (*owner)
+			snprintf(handle->error + len, sizeof(handle->error) - len, "%s", owner);
 	}
 }
 
@@ -157,7 +157,7 @@ int dst_export__add(struct dst_handle *handle, const struct dst_export_spec *spe
 		dsti_put_rule(nlh, &spec->rules[i]);
 	err = dsti_call(handle, nlh, NULL);
 	if (err == -EADDRINUSE)
-		name_holder(handle, spec);
+		name_owner(handle, spec);
 	return err;
 }
 

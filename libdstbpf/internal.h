@@ -143,9 +143,9 @@ bool dsti_put_params(struct nlmsghdr *nlh, size_t size, uint16_t type,
 struct bpf_link;
 
 /* policy.c */
-int dsti_borrow_policy(struct dst_handle *handle, const char *what,
-		       char name[static DST_POLICY_NAME_MAX + 1], struct bpf_link **link);
-void dsti_return_policy(struct dst_handle *handle, const char *name, struct bpf_link *link);
+int dsti_hold_policy(struct dst_handle *handle, const char *what,
+		     char name[static DST_POLICY_NAME_MAX + 1], struct bpf_link **link);
+void dsti_release_policy(struct dst_handle *handle, const char *name, struct bpf_link *link);
 int dsti_require_policy(struct dst_handle *handle, const char *name);
 
 /* policy_log.c */

@@ -81,9 +81,9 @@ int dsti_check_name(struct dst_handle *handle, const char *what, const char *nam
 int dsti_parse_listen(struct dst_handle *handle, const char *text, struct dst_addr **addr);
 void dsti_make_text(struct dst_addr *addr);
 
-/* holder.c */
-#define DSTI_HOLDER_TEXT	160
-bool dsti_name_holder(const struct sockaddr_storage *addr, char text[static DSTI_HOLDER_TEXT]);
+/* port_owner.c */
+#define DSTI_OWNER_TEXT		160
+bool dsti_name_owner(const struct sockaddr_storage *addr, char text[static DSTI_OWNER_TEXT]);
 
 /* rule.c */
 int dsti_parse_rule(struct dst_handle *handle, const char *text, struct dsti_rule *rule);

@@ -563,7 +563,7 @@ static int copy_pin(const struct dst_policy_info *info, void *arg)
 }
 
 /* Returns 1 if no volume uses the policy. After an unload, the kernel then removes it soon. */
-static int lingers(const struct dst_policy_info *info, void *arg)
+static int is_unused(const struct dst_policy_info *info, void *arg)
 {
 	(void)arg;
 	return !info->volumes;
@@ -575,7 +575,7 @@ static void await_removal(struct dst_handle *handle, const char *name)
 	int tries;
 
 	for (tries = 0; tries < 200; tries++) {
-		if (dst_policy__for_each(handle, name, lingers, NULL) != 1)
+		if (dst_policy__for_each(handle, name, is_unused, NULL) != 1)
 			break;
 		usleep(10000);
 	}
@@ -585,8 +585,8 @@ static void await_removal(struct dst_handle *handle, const char *name)
  * Makes sure that the policy @what is loaded, and sets @name. A policy from a file stays loaded
  * only as long as *@link exists.
  */
-int dsti_borrow_policy(struct dst_handle *handle, const char *what,
-		       char name[static DST_POLICY_NAME_MAX + 1], struct bpf_link **link)
+int dsti_hold_policy(struct dst_handle *handle, const char *what,
+		     char name[static DST_POLICY_NAME_MAX + 1], struct bpf_link **link)
 {
 	struct loading load = { .handle = handle };
 	int err;
@@ -602,7 +602,7 @@ int dsti_borrow_policy(struct dst_handle *handle, const char *what,
 	return err;
 }
 
-void dsti_return_policy(struct dst_handle *handle, const char *name, struct bpf_link *link)
+void dsti_release_policy(struct dst_handle *handle, const char *name, struct bpf_link *link)
 {
 	bpf_link__destroy(link);
 	await_removal(handle, name);

@@ -13,7 +13,7 @@
 
 /* What an author has to do about the most common errors of the verifier. */
 static const struct {
-	const char *verdict;
+	const char *error;
 	const char *hint;
 } hints[] = {
 	{ "_or_null", "Check the pointer for NULL first" },
@@ -65,21 +65,21 @@ static void find_source(const char *log, const char *end, char *text, size_t siz
 }
 
 /* The error is the last line before the statistics, or before the long report of new kernels. */
-static int explain_verdict(struct dst_handle *handle, const char *path, int err, const char *end)
+static int explain_verifier(struct dst_handle *handle, const char *path, int err, const char *end)
 {
-	char verdict[LINE_SIZE], source[LINE_SIZE + 8];
+	char error[LINE_SIZE], source[LINE_SIZE + 8];
 	const char *hint = NULL;
 	size_t i;
 
 	end = find_last(handle->log, end, "\nVerification failed:") ?: end;
 	/* After "infinite loop", the verifier prints the states at both ends of the loop. */
 	end = find_last(handle->log, end, "\ncur state:") ?: end;
-	copy_line(handle->log, end, verdict);
+	copy_line(handle->log, end, error);
 	find_source(handle->log, end, source, sizeof(source));
 	for (i = 0; i < ARRAY_SIZE(hints) && !hint; i++)
-		if (strstr(verdict, hints[i].verdict))
+		if (strstr(error, hints[i].error))
 			hint = hints[i].hint;
-	return dsti_error(handle, err, "the kernel refuses '%s': %s%s%s%s", path, verdict, source,
+	return dsti_error(handle, err, "the kernel refuses '%s': %s%s%s%s", path, error, source,
 			  hint ? " -- " : "", hint ?: "");
 }
 
@@ -125,6 +125,6 @@ int dsti_explain_load(struct dst_handle *handle, const char *path, int err)
 				  "'%s': no callback of DSTB_POLICY() is the function %s. Add it there, or remove it",
 				  path, word);
 	if (end)
-		return explain_verdict(handle, path, err, end);
+		return explain_verifier(handle, path, err, end);
 	return dsti_error(handle, err, "the kernel refuses '%s': %s", path, strerror(-err));
 }

@@ -25,7 +25,7 @@ int dst_trial__new(struct dst_handle *handle, const char *what, struct dst_trial
 	if (!trial)
 		return dsti_error(handle, -ENOMEM, "out of memory");
 	trial->handle = handle;
-	err = dsti_borrow_policy(handle, what, trial->policy, &trial->link);
+	err = dsti_hold_policy(handle, what, trial->policy, &trial->link);
 	if (err)
 		free(trial);
 	else
@@ -36,7 +36,7 @@ int dst_trial__new(struct dst_handle *handle, const char *what, struct dst_trial
 void dst_trial__free(struct dst_trial *trial)
 {
 	if (trial && trial->link)
-		dsti_return_policy(trial->handle, trial->policy, trial->link);
+		dsti_release_policy(trial->handle, trial->policy, trial->link);
 	free(trial);
 }
 

@@ -217,8 +217,8 @@ static bool put_spec(struct nlmsghdr *nlh, size_t size, const struct dst_volume_
 	return true;
 }
 
-static int make(struct dst_handle *handle, uint8_t cmd, const struct dst_volume_spec *spec,
-		const struct dst_volume_assemble_opts *opts, struct dsti_answer *answer)
+static int send_spec(struct dst_handle *handle, uint8_t cmd, const struct dst_volume_spec *spec,
+		     const struct dst_volume_assemble_opts *opts, struct dsti_answer *answer)
 {
 	struct nlmsghdr *nlh;
 	size_t size;
@@ -258,14 +258,14 @@ int dst_volume__create(struct dst_handle *handle, const struct dst_volume_spec *
 	err = dsti_connect(handle);
 	if (!err && !spec->opts.raw)
 		err = dsti_require_policy(handle, spec->policy);
-	return err ? err : make(handle, DST_CMD_VOLUME_CREATE, spec, &none, NULL);
+	return err ? err : send_spec(handle, DST_CMD_VOLUME_CREATE, spec, &none, NULL);
 }
 
 /*
  * Returns why the description is not valid for assemble, or NULL. The superblocks have most
  * settings.
  */
-static const char *too_much(const struct dst_volume_spec *spec)
+static const char *why_invalid(const struct dst_volume_spec *spec)
 {
 	uint32_t i;
 
@@ -299,7 +299,7 @@ static const char *named_policy(const struct dsti_answer *answer)
 }
 
 /* Loads the policy of a volume that has started. A failure only adds to the kernel's warning. */
-static void offer_policy(struct dst_handle *handle, const char *policy)
+static void load_or_warn(struct dst_handle *handle, const char *policy)
 {
 	char before[sizeof(handle->warning)];
 
@@ -335,11 +335,11 @@ static int assemble(struct dst_handle *handle, const struct dst_volume_spec *spe
 		    const struct dst_volume_assemble_opts *opts)
 {
 	struct dsti_answer answer = { 0 };
-	int err = make(handle, DST_CMD_VOLUME_ASSEMBLE, spec, opts, &answer);
+	int err = send_spec(handle, DST_CMD_VOLUME_ASSEMBLE, spec, opts, &answer);
 
 	if (!err) {
 		take_recovery_cost(&answer, opts->cost);
-		offer_policy(handle, named_policy(&answer));
+		load_or_warn(handle, named_policy(&answer));
 	}
 	free(answer.buf);
 	return err;
@@ -349,7 +349,7 @@ int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec
 			 const struct dst_volume_assemble_opts *opts)
 {
 	struct dst_volume_assemble_opts known;
-	const char *why = too_much(spec);
+	const char *why = why_invalid(spec);
 	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_volume_assemble_opts));
 
 	if (err)
@@ -366,7 +366,7 @@ int dst_volume__attach(struct dst_handle *handle, const struct dst_volume_spec *
 {
 	struct dst_volume_attach_opts known;
 	struct dsti_answer answer = { 0 };
-	const char *why = too_much(spec);
+	const char *why = why_invalid(spec);
 	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_volume_attach_opts));
 
 	if (err)
@@ -374,10 +374,11 @@ int dst_volume__attach(struct dst_handle *handle, const struct dst_volume_spec *
 	if (why)
 		return dsti_error(handle, -EINVAL, "can't attach volume %s with these options: %s",
 				  spec->name, why);
-	err = make(handle, DST_CMD_VOLUME_ATTACH, spec,
-		   &(struct dst_volume_assemble_opts){ .unattended = known.unattended }, &answer);
+	err = send_spec(handle, DST_CMD_VOLUME_ATTACH, spec,
+			&(struct dst_volume_assemble_opts){ .unattended = known.unattended },
+			&answer);
 	if (!err)
-		offer_policy(handle, named_policy(&answer));
+		load_or_warn(handle, named_policy(&answer));
 	free(answer.buf);
 	return err;
 }

@@ -194,8 +194,7 @@ static u32 check_export(const struct dstb_session_request *req,
 				   "export '%s' has restarted, and another writer may have used it",
 				   name);
 	if (hello->hello_flags & DST_WIRE_HELLO_IF_LAST && arb->last_writer &&
-	    arb->last_writer !=
-		    dstb_writer_id(&req->ident, req->wanted.role))
+	    arb->last_writer != dstb_writer_id(&req->ident, req->wanted.role))
 		return dstb_refuse(text, DST_WIRE_EFENCED,
 				   "another writer has used export '%s' meanwhile", name);
 	/* This is checked again when the fenced session has ended. It may have sent a last PING. */
@@ -293,8 +292,7 @@ static void end_others(const struct dstb_session_request *req, struct dstb_arbit
 			if (!grant->dead)
 				dstb_grant_end(grant, DST_WIRE_ESESSION,
 					       "a new session of the same volume replaces it");
-		} else if (conflict(req, &grant->ident, &grant->held) ==
-			   DSTB_CONFLICT_WON) {
+		} else if (conflict(req, &grant->ident, &grant->held) == DSTB_CONFLICT_WON) {
 			fence(grant, req);
 		}
 	}

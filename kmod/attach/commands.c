@@ -68,7 +68,8 @@ int dstb_attach_volume(struct dstb_volume *vol, const struct dstb_volume_config 
 	att->client.uuid = vol->set.client.uuid;
 	att->cfg->uuid = vol->set.client.uuid;
 	mutex_lock(&att->step_lock);
-	err = dstb_name_owner_add(&att->holder, vol, errmsg) ?: dstb_primary_begin(att, vol, errmsg);
+	err = dstb_name_owner_add(&att->holder, vol, errmsg) ?:
+	      dstb_primary_begin(att, vol, errmsg);
 	mutex_unlock(&att->step_lock);
 	return run_or_discard(att, err, errmsg);
 }

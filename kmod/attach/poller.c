@@ -292,8 +292,7 @@ struct dstb_poller *dstb_poller_start(const struct dstb_client *like,
 	err = dstb_endpoints_init(&poller->endpoints);
 	for (i = 0; !err && i < poller->nr; i++) {
 		INIT_DELAYED_WORK(&poller->nodes[i].work, watch_fn);
-		poller->nodes[i].ep =
-			dstb_endpoint_alloc(&poller->endpoints, &cfg->nodes[i].at, i);
+		poller->nodes[i].ep = dstb_endpoint_alloc(&poller->endpoints, &cfg->nodes[i].at, i);
 		err = poller->nodes[i].ep ? 0 : -ENOMEM;
 	}
 	if (err) {

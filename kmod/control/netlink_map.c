@@ -65,26 +65,29 @@ static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
 	int err;
 
 	spin_lock_irq(&set->lock);
-	err = dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, geo->capacity)			?:
-		      nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, geo->block_size)		?:
-		      nla_put_u32(skb, DST_A_VOLUME_COPIES, geo->copies)			?:
-		      nla_put_u32(skb, DST_A_VOLUME_DATA_SHARDS, geo->data)			?:
-		      nla_put_u32(skb, DST_A_VOLUME_JOURNAL_EXTENTS, dstb_journal_extents(geo)) ?:
-		      nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, geo->min_copies)		?:
-		      dstb_netlink_put_bytes(skb, DST_A_VOLUME_MAX_SIZE, dstb_geometry_capacity(geo, dstb_geometry_max_extents(geo))) ?:
-		      dstb_netlink_put_bytes(skb, DST_A_VOLUME_EXTENT_SIZE, dstb_extent_sectors(geo, 1)) ?:
-		      dstb_netlink_put_bytes(skb, DST_A_VOLUME_DATA_OFFSET, geo->data_offset)	  ?:
-		      nla_put_u32(skb, DST_A_VOLUME_COLUMNS, geo->columns)			  ?:
-		      nla_put_u32(skb, DST_A_VOLUME_CHUNK, geo->chunk << SECTOR_SHIFT)		  ?:
-		      dstb_netlink_put_bytes(skb, DST_A_VOLUME_WRITTEN, count_written(&set->map)) ?:
-		      dstb_netlink_put_data(skb, DST_A_VOLUME_SUSPECT, geo, set->map.nr_suspect)  ?:
-		      dstb_netlink_put_data(skb, DST_A_VOLUME_MAYBE_WRONG, geo, set->map.nr_maybe_wrong) ?:
-		      dstb_netlink_put_data(skb, DST_A_VOLUME_MISMATCH_OVERFLOW, geo, set->map.nr_overflow) ?:
-		      dstb_netlink_put_data(skb, DST_A_VOLUME_UNAVAILABLE, geo, dstb_core_count_unavailable(set->core)) ?:
-		      dstb_netlink_put_data(skb, DST_A_VOLUME_LOST_EXTENTS, geo, set->map.nr_lost) ?:
-		      dstb_netlink_put_data(skb, DST_A_VOLUME_LOST_UNPLACED, geo, count_unplaced(set)) ?:
-		      nla_put_u32(skb, DST_A_VOLUME_LEAST_COPIES, count_least_copies(set)) ?:
-		      dstb_netlink_put_survival(skb, set);
+	err = dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, geo->capacity) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, geo->block_size) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_COPIES, geo->copies) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_DATA_SHARDS, geo->data) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_JOURNAL_EXTENTS, dstb_journal_extents(geo)) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, geo->min_copies) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_MAX_SIZE,
+				     dstb_geometry_capacity(geo, dstb_geometry_max_extents(geo))) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_EXTENT_SIZE, dstb_extent_sectors(geo, 1)) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_DATA_OFFSET, geo->data_offset) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_COLUMNS, geo->columns) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_CHUNK, geo->chunk << SECTOR_SHIFT) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_WRITTEN, count_written(&set->map)) ?:
+	      dstb_netlink_put_data(skb, DST_A_VOLUME_SUSPECT, geo, set->map.nr_suspect) ?:
+	      dstb_netlink_put_data(skb, DST_A_VOLUME_MAYBE_WRONG, geo, set->map.nr_maybe_wrong) ?:
+	      dstb_netlink_put_data(skb, DST_A_VOLUME_MISMATCH_OVERFLOW, geo,
+				    set->map.nr_overflow) ?:
+	      dstb_netlink_put_data(skb, DST_A_VOLUME_UNAVAILABLE, geo,
+				    dstb_core_count_unavailable(set->core)) ?:
+	      dstb_netlink_put_data(skb, DST_A_VOLUME_LOST_EXTENTS, geo, set->map.nr_lost) ?:
+	      dstb_netlink_put_data(skb, DST_A_VOLUME_LOST_UNPLACED, geo, count_unplaced(set)) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_LEAST_COPIES, count_least_copies(set)) ?:
+	      dstb_netlink_put_survival(skb, set);
 	spin_unlock_irq(&set->lock);
 	return err;
 }

@@ -30,12 +30,12 @@ struct split_discard {
 
 static void split_discard_end(struct bio *bio)
 {
-	struct split_discard *split_discard = container_of(bio, struct split_discard, bio);
+	struct split_discard *split = container_of(bio, struct split_discard, bio);
 
 	bio_uninit(bio);
-	bio_endio(split_discard->parents[0]);
-	bio_endio(split_discard->parents[1]);
-	kfree(split_discard);
+	bio_endio(split->parents[0]);
+	bio_endio(split->parents[1]);
+	kfree(split);
 }
 
 static void unplug(struct blk_plug_cb *cb, bool from_schedule)
@@ -51,20 +51,19 @@ static void unplug(struct blk_plug_cb *cb, bool from_schedule)
 static void join_split_discard(struct dstb_io_path *path, struct bio *before, struct bio *bio,
 			       u64 start, u64 unit)
 {
-	struct split_discard *split_discard =
-		kzalloc(sizeof(*split_discard), GFP_NOWAIT | __GFP_NOWARN);
+	struct split_discard *split = kzalloc(sizeof(*split), GFP_NOWAIT | __GFP_NOWARN);
 
-	if (!split_discard)
+	if (!split)
 		return;
-	bio_init(&split_discard->bio, path->disk->part0, NULL, 0, REQ_OP_DISCARD);
-	split_discard->bio.bi_iter.bi_sector = start;
-	split_discard->bio.bi_iter.bi_size = min(unit, bio_end_sector(bio) - start) << SECTOR_SHIFT;
-	split_discard->bio.bi_end_io = split_discard_end;
-	split_discard->parents[0] = before;
-	split_discard->parents[1] = bio;
+	bio_init(&split->bio, path->disk->part0, NULL, 0, REQ_OP_DISCARD);
+	split->bio.bi_iter.bi_sector = start;
+	split->bio.bi_iter.bi_size = min(unit, bio_end_sector(bio) - start) << SECTOR_SHIFT;
+	split->bio.bi_end_io = split_discard_end;
+	split->parents[0] = before;
+	split->parents[1] = bio;
 	bio_inc_remaining(before);
 	bio_inc_remaining(bio);
-	dstb_io_resubmit(path, &split_discard->bio);
+	dstb_io_resubmit(path, &split->bio);
 }
 
 static void track_split_discards(struct dstb_io_path *path, struct bio *bio)

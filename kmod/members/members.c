@@ -35,8 +35,9 @@ static const struct dstb_write_intent_ops write_intent_ops = {
 	.unclean = kick_resync,
 };
 
-static const struct dstb_write_intent_ops coded_intent_ops = { .resume =
-								       dstb_parity_workers_resume };
+static const struct dstb_write_intent_ops coded_intent_ops = {
+	.resume = dstb_parity_workers_resume,
+};
 
 struct lost_commit {
 	struct dstb_members *members;

@@ -126,7 +126,7 @@ struct dstb_move_status {
  * @needs_width: an extent can heal only if the map gets room for one more holder
  * @discard_all: all free slots are to be discarded
  * @recount:	the worker is to compute status.no_room
- * @workers: the first writes and discards
+ * @workers:	the first writes and discards
  * @minute_work: asks for passes, and lets the heat of the extents decay
  * @lock:	protects the rest
  * @wanted:	enum dstb_pass_kind of the next pass

@@ -603,8 +603,8 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 		list_add_tail(&wi->slots[i].queue, &wi->free);
 	wi->nr_free = wi->nr_slots;
 	return dstb_bitmap_init(wi) ?:
-				      dstb_extent_locks_init(&wi->locks, &wi->set->map.geo, &wi->wait,
-							     &wi->set->endpoints.bulk_wait);
+	       dstb_extent_locks_init(&wi->locks, &wi->set->map.geo, &wi->wait,
+				      &wi->set->endpoints.bulk_wait);
 }
 
 /**

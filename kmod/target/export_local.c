@@ -17,8 +17,7 @@
 
 static void session_request_kick(struct dstb_session_request *req)
 {
-	struct dstb_local_session *ls =
-		container_of(req, struct dstb_local_session, req);
+	struct dstb_local_session *ls = container_of(req, struct dstb_local_session, req);
 
 	WRITE_ONCE(ls->kicked, true);
 	dstb_wake_var(ls->client);
@@ -34,8 +33,7 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 	long left;
 
 	while (!exp->removed || !exp->added) {
-		u32 status =
-			dstb_session_request_decide(&ls->req, &exp->arb, hello, text);
+		u32 status = dstb_session_request_decide(&ls->req, &exp->arb, hello, text);
 
 		if (!status)
 			return 0;

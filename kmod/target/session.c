@@ -102,8 +102,7 @@ void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 	sess->bdev = sess->forward ? sess->forward->bdev : exp->bdev;
 	dstb_grant_init(&sess->grant, &exp->arb, req);
 	/* A reader can't be a part of a cycle, so its chain must not keep a new node out. */
-	sess->chain_len =
-		dstb_role_writes(req->wanted.role) ? le16_to_cpu(hello->chain_len) : 0;
+	sess->chain_len = dstb_role_writes(req->wanted.role) ? le16_to_cpu(hello->chain_len) : 0;
 	memcpy(sess->chain, hello->chain, sizeof(sess->chain));
 }
 

@@ -34,8 +34,8 @@ static bool prepare(struct world *w, struct host *h, struct change *change)
 	struct dstb_extent from = extent_of(entry_of(h, change->extent));
 	struct dstb_extent to = extent_of(change->to);
 	u8 bits = !!dstb_core_switch_needs_bits(&h->core, &from, &to) << change->extent;
-	u8 sector_holders = change->to.holders & WRITTEN(h) &
-			    (~change->from | receivers(h, change->extent));
+	u8 next_holders = change->to.holders & WRITTEN(h) &
+			  (~change->from | receivers(h, change->extent));
 
 	if (is_writing(h, change->extent) || !may_switch(h, change))
 		return false;
@@ -43,13 +43,13 @@ static bool prepare(struct world *w, struct host *h, struct change *change)
 	if (is_discarding(h, change->extent))
 		return true;
 	if (!change->to.unwritten) {
-		flush(w, h, sector_holders & ~change->from);
-		flush(w, h, sector_holders & change->from);
+		flush(w, h, next_holders & ~change->from);
+		flush(w, h, next_holders & change->from);
 	}
 	if (bits)
 		h->has[change->extent] = 0;
 	begin_marking(h, bits, change->from | change->to.holders);
-	return can_reach(w, h, sector_holders);
+	return can_reach(w, h, next_holders);
 }
 
 /* Returns a bit for the value that a read of extent @e gets from a disk, or 0. */
@@ -182,7 +182,7 @@ bool prepare_move(struct world *w, struct host *h, u32 unused)
 {
 	struct change *move = &h->move;
 
-	if (move->stage != FILLING || is_gated(h, move->extent) ||
+	if (move->stage != FILLING || is_extent_locked(h, move->extent) ||
 	    move->to.holders & ~move->from & ~move->filled)
 		return false;
 	move->to.unwritten = entry_of(h, move->extent).unwritten;
@@ -203,7 +203,7 @@ static bool begin_flip(struct world *w, struct host *h, u32 e, bool unwritten)
 {
 	struct entry to = entry_of(h, e);
 
-	if (w->writes == config.writes || h->flip.stage || is_gated(h, e) ||
+	if (w->writes == config.writes || h->flip.stage || is_extent_locked(h, e) ||
 	    to.unwritten == unwritten || to.lost || !dstb_core_has_quorum(&h->core) ||
 	    !may_access(h, e, true) || holds_writes(h))
 		return false;

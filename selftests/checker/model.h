@@ -180,7 +180,7 @@ static inline bool is_discarding(const struct host *h, u32 e)
 }
 
 /* Returns true if requests and the resync wait because extent @e is locked. */
-static inline bool is_gated(const struct host *h, u32 e)
+static inline bool is_extent_locked(const struct host *h, u32 e)
 {
 	return (h->flip.stage && h->flip.extent == e) ||
 	       (h->moved.stage && h->moved.extent == e) ||
@@ -339,7 +339,7 @@ void settle_changes(struct world *w, struct host *h);
 bool quiesce(struct world *w, struct host *h, u32 unused);
 bool resume(struct world *w, struct host *h, u32 unused);
 void check_snapshots(const struct world *w);
-void settle_instants(struct world *w);
+void forget_old_quiesces(struct world *w);
 
 /* promises.c. Each calls broken() if the state breaks a promise. */
 void check_reads(const struct world *w, const struct host *h);

@@ -28,7 +28,7 @@ void check_reads(const struct world *w, const struct host *h)
 		return;
 	}
 	for_each_extent()
-		if (!is_gated(h, e) && !entry_of(h, e).lost)
+		if (!is_extent_locked(h, e) && !entry_of(h, e).lost)
 			check_extent(w, h, e);
 }
 

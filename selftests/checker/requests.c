@@ -137,7 +137,7 @@ bool resync(struct world *w, struct host *h, u32 e)
 {
 	u8 to = receivers(h, e) & (h->unclean & BIT(e) ? ALL(h) : h->lacks[e] & READY(h));
 
-	if (!to || is_writing(h, e) || is_gated(h, e) || h->move.stage)
+	if (!to || is_writing(h, e) || is_extent_locked(h, e) || h->move.stage)
 		return false;
 	if (PARITY && !entry_of(h, e).unwritten)
 		return resync_stripe(w, h, e, to);
@@ -195,7 +195,7 @@ bool begin_write(struct world *w, struct host *h, u32 e)
 	bool marks = are_several(holders(h, e)) && !(h->bits & BIT(e));
 
 	if (h->write || (w->writes == config.writes && !w->pending) || (is_forwarding() && e) ||
-	    is_gated(h, e) || entry_of(h, e).unwritten || !dstb_core_has_quorum(&h->core) ||
+	    is_extent_locked(h, e) || entry_of(h, e).unwritten || !dstb_core_has_quorum(&h->core) ||
 	    !(READY(h) & ((IN_SYNC(h) & holders(h, e)) | last_holders(h, e))) || holds_writes(h) ||
 	    !may_access(h, e, true) || (marks && is_busy(h) && !(config.kinds & BIT(LATE))))
 		return false;
@@ -305,9 +305,9 @@ void read_block(struct world *w, struct host *h, u32 e)
 {
 	const struct host *other = other_host(w, h);
 
-	if (!h->started || is_stopping(h) || !h->lease || is_gated(h, e) || is_writing(h, e) ||
-	    is_writing(other, e) || is_discarding(other, e) || entry_of(h, e).lost ||
-	    h->given_up & BIT(e))
+	if (!h->started || is_stopping(h) || !h->lease || is_extent_locked(h, e) ||
+	    is_writing(h, e) || is_writing(other, e) || is_discarding(other, e) ||
+	    entry_of(h, e).lost || h->given_up & BIT(e))
 		return;
 	if (entry_of(h, e).unwritten)
 		w->readable[e] &= BIT(ZEROES);

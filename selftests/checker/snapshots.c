@@ -59,7 +59,7 @@ void check_snapshots(const struct world *w)
 }
 
 /* Forgets the quiesces that no record has any more. */
-void settle_instants(struct world *w)
+void forget_old_quiesces(struct world *w)
 {
 	u8 used = BIT(w->backlog.ahead.instant);
 

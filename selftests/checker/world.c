@@ -569,7 +569,7 @@ enum {
 	CHANGE = 1024,	/* only while the map is being changed */
 	BACKLOG = 2048,	/* only in worlds with WRITE_BEHIND */
 	STANDBY = 4096,	/* for each disk, in worlds with FAILOVER */
-	INSTANT = 8192,	/* only in worlds with a quiesce */
+	NEEDS_QUIESCE = 8192,	/* only in worlds with a quiesce */
 	SCAN = 16384,	/* for each set of members, before the replay has ended */
 };
 
@@ -634,8 +634,8 @@ static const struct rule {
 	{ get_barrier_ack, BACKLOG | LINKED, FAULTS, "gets the barrier ack of member %u" },
 	{ settle_writes, BACKLOG | LINKED | META | OPTIONAL, FAULTS, "settles member %u" },
 	{ catch_up, BACKLOG | LINKED | META, FAULTS, "member %u catches up" },
-	{ quiesce, INSTANT | META | OPTIONAL, FAULTS, "quiesces the volume" },
-	{ resume, INSTANT, FAULTS, "ends the quiesce" },
+	{ quiesce, NEEDS_QUIESCE | META | OPTIONAL, FAULTS, "quiesces the volume" },
+	{ resume, NEEDS_QUIESCE, FAULTS, "ends the quiesce" },
 	{ remove_member, DOWN | META | OPTIONAL, FAULTS, "removes member %u" },
 	{ replace_member, DOWN | META | OPTIONAL, FAULTS, "replaces member %u" },
 	{ clear_lost, EXTENT | META | OPTIONAL, FAULTS, "clears extent %u" },
@@ -681,7 +681,7 @@ static u32 arguments(const struct world *w, const struct host *h, const struct r
 		return 0;
 	if (rule->flags & BACKLOG && !(config.kinds & BIT(WRITE_BEHIND)))
 		return 0;
-	if (rule->flags & INSTANT && !config.quiesces)
+	if (rule->flags & NEEDS_QUIESCE && !config.quiesces)
 		return 0;
 	/* The machines are alike, so the second one runs only beside the first. */
 	if (!h->core.term && h == w->hosts)
@@ -814,7 +814,7 @@ void world_settle(struct world *w)
 		w->moments[v] |= w->readable[0] & BIT(v) ? w->readable[1] : 0;
 	settle_backlog(w);
 	if (config.quiesces)
-		settle_instants(w);
+		forget_old_quiesces(w);
 	reduce(w);
 }
 

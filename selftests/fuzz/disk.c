@@ -261,7 +261,7 @@ static void decode_map(const u8 *data, size_t len)
 
 /* ---- superblocks ---- */
 
-static void mend(void *buf, size_t len)
+static void fix_checksum(void *buf, size_t len)
 {
 	struct dst_disk_super *disk = buf;
 	u32 bytes;
@@ -293,7 +293,7 @@ static void check_same(const u8 *from)
 	}
 	wanted->bytes = cpu_to_le32(bytes);
 	wanted->writer = cpu_to_le64(dstb_release());
-	mend(wanted, bytes);
+	fix_checksum(wanted, bytes);
 	MUST(again);
 	MUST(dstb_disk_encode(&super, again) == bytes);
 	MUST(!memcmp(wanted, again, bytes));
@@ -337,7 +337,7 @@ static void decode(const u8 *data, size_t len, u8 flags)
 	void *copy = fuzz_copy(data, len);
 
 	if (flags & FUZZ_MEND)
-		mend(copy, len);
+		fix_checksum(copy, len);
 	if (!fuzz_refused(dstb_disk_decode(copy, len, &super))) {
 		check_same(copy);
 		check_taken();
@@ -409,7 +409,7 @@ static void pick(const u8 *data, size_t len, u8 flags)
 	if (flags & FUZZ_MEND)
 		for (n = 0; n < DST_DISK_COPIES; n++)
 			if (!all_zero(area + n * COPY_BYTES, 8))
-				mend(area + n * COPY_BYTES, COPY_BYTES);
+				fix_checksum(area + n * COPY_BYTES, COPY_BYTES);
 	check_pick(area);
 	free(area);
 }

@@ -179,7 +179,7 @@ void __wrap_say(const char *format, ...)
 
 /* ---- the main loop ---- */
 
-/* Handles one batch of events, and then does what settle() in main.c does. */
+/* Handles one batch of events, and then does what run_steps() in main.c does. */
 void target_turn(void)
 {
 	u32 passes = 0, i;

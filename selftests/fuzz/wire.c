@@ -53,7 +53,7 @@ static struct dstb_wire_limits grant(const struct limits *from)
 	return lim;
 }
 
-static void mend(struct dst_wire_hdr *hdr)
+static void fix_checksum(struct dst_wire_hdr *hdr)
 {
 	u32 crc;
 
@@ -215,7 +215,7 @@ int fuzz_one(const uint8_t *data, size_t len)
 	lim = grant(&limits);
 	hdr = fuzz_copy(data + 1 + sizeof(limits), sizeof(*hdr));
 	if (data[0] & FUZZ_MEND)
-		mend(hdr);
+		fix_checksum(hdr);
 	if (!fuzz_refused(dstb_wire_decode(hdr, &msg))) {
 		dstb_wire_encode(&again, &msg);
 		MUST(!memcmp(hdr, &again, sizeof(again)));

@@ -53,7 +53,7 @@ verifier_says() {
 	verifier_says 'dstb_member_view' wrong_view
 	verifier_says 'dstblk: the member at offset 8 is read-only' wrong_out
 	local name
-	for name in resync:resync_next judges:assess errs:io_error sides:arbitrate ticks:tick lags:write_behind; do
+	for name in resync:resync_next assesses:assess errs:io_error sides:arbitrate ticks:tick lags:write_behind; do
 		loaded "${name%:*}"
 		equal callbacks "$(dstctl policy show "${name%:*}" --json | jq -r '.callbacks | join(" ")')" "layout place ${name#*:}"
 	done
@@ -135,15 +135,15 @@ has_mib() { dd if="$1" bs=1M skip="$2" count=1 status=none | cmp -s - <(dd if=/d
 
 # ---- assess
 
-# assessed LEVEL DISK...: creates a mirror over the local disk a, the remote disk b, and more disks, with the policy judges
+# assessed LEVEL DISK...: creates a mirror over the local disk a, the remote disk b, and more disks, with the policy assesses
 assessed() {
 	far
 	disks 8 a b
 	remote b /dev/b
-	loaded judges
-	volume v --policy judges --grace 600 /dev/a "dst://$far/b" "${@:2}"
+	loaded assesses
+	volume v --policy assesses --grace 600 /dev/a "dst://$far/b" "${@:2}"
 	quiet v
-	switched judges "$1"
+	switched assesses "$1"
 	sleep 2
 }
 
@@ -172,7 +172,7 @@ assessed() {
 	background writes 0
 	sleep 12
 	state_is 1 reconnecting
-	switched judges 0
+	switched assesses 0
 	retry 3 state_is 1 outdated
 	wait "$background"
 	heal
@@ -183,16 +183,16 @@ assessed() {
 	assessed 0 "$(disk c 8)"
 	for level in 4 5 6; do
 		before=$(faults)
-		switched judges $level
+		switched assesses $level
 		retry 5 at_least_faults $((before + 4))
 		in_sync v 1
 	done
 	history_start /dev/dst/v --pause 50
-	switched judges 2
+	switched assesses 2
 	because 0 outdated slow
 	sleep 5
 	history_goes_on
-	switched judges 0
+	switched assesses 0
 	in_sync v
 	history_stop
 	history_check

@@ -22,7 +22,7 @@
 /* Sets of disks. */
 static struct {
 	unsigned int sure; /* each of these is in sync */
-	unsigned int sector_holders[MAX_EXTENTS]; /* one of these has the extent, and is in sync */
+	unsigned int candidates[MAX_EXTENTS]; /* one of these has the extent, and is in sync */
 	unsigned int held[MAX_EXTENTS]; /* its possible holders at the last watch */
 	unsigned int stored; /* could store something at the last watch, or in this move */
 	unsigned int intact; /* may be outdated, but have missed no write */
@@ -43,7 +43,7 @@ static struct {
 static double calm_since;
 static double saved_at; /* the state to which a disk is rolled back */
 static double stored_at[MAX_DISKS]; /* when each disk could last store a write */
-static bool suspect; /* the last copy in sync may have been ruined */
+static bool maybe_ruined; /* the last copy in sync may have been ruined */
 static bool contested; /* a node may have promised a term to another machine */
 static bool changing; /* the disks may disagree about the members */
 static bool bare_spot; /* a sector may have had no readable copy */
@@ -132,13 +132,13 @@ static bool is_among(const bool *sets, unsigned int disks)
 }
 
 /* Returns the candidates of the extents that may have no holder among @disks. */
-static unsigned int sector_holders_beside(unsigned int disks)
+static unsigned int candidates_beside(unsigned int disks)
 {
 	unsigned int found = 0, e;
 
 	for (e = 0; e < map.nr; e++)
 		if (!map_extent_has(e, disks, 1))
-			found |= set.sector_holders[e];
+			found |= set.candidates[e];
 	return found;
 }
 
@@ -174,7 +174,7 @@ void oracle_ruin(unsigned int disk)
 {
 	set.sure &= ~BIT(disk);
 	set.intact &= ~BIT(disk);
-	suspect |= sector_holders_beside(set.sure) & BIT(disk);
+	maybe_ruined |= candidates_beside(set.sure) & BIT(disk);
 	set.ruined |= BIT(disk);
 	calm_since = now();
 }
@@ -220,8 +220,8 @@ void oracle_power_cut(unsigned int disk)
 
 	/* A primary that dies has no time to give the others up for its own disks. */
 	for (e = 0; e < map.nr && parity.data; e++)
-		if (map_extent_has(e, set.sure & set.sector_holders[e] & ~off, 1))
-			set.sector_holders[e] &= ~off;
+		if (map_extent_has(e, set.sure & set.candidates[e] & ~off, 1))
+			set.candidates[e] &= ~off;
 	set.intact &= ~BIT(disk);
 	set.torn |= BIT(disk);
 	/* The power may have gone while the other superblock was written. */
@@ -251,11 +251,11 @@ void oracle_forced(unsigned int disks)
 {
 	unsigned int e;
 
-	if (suspect || changing || sector_holders_beside(0) & ~disks || set.ruined & disks)
+	if (maybe_ruined || changing || candidates_beside(0) & ~disks || set.ruined & disks)
 		accept_loss("an assembly without the last copy in sync");
 	set.ruined |= volume_members() & ~disks;
 	for (e = 0; e < map.nr; e++)
-		set.sector_holders[e] |= disks;
+		set.candidates[e] |= disks;
 	oracle_change();
 }
 
@@ -282,15 +282,15 @@ static void settle(const struct status *status)
 	watch_votes(status, true);
 	/* An extent without a holder in sync must have a last holder among its old candidates. */
 	for (e = 0; e < map.nr; e++)
-		set.sector_holders[e] = (status->recorded & map.extents[e].holders) ?:
-						set.sector_holders[e];
+		set.candidates[e] = (status->recorded & map.extents[e].holders) ?:
+					    set.candidates[e];
 	set.intact = status->info.dirty ? 0 : set.sure;
 	set.survivor = count(volume_members()) == 2 && count(status->recorded) == 1 ? set.sure : 0;
 	set.ruined &= ~steady;
 	set.rolled_back &= ~steady & volume_members();
 	set.forked &= ~steady & volume_members();
 	set.failed &= ~steady;
-	suspect &= !map_has(set.sure, 1);
+	maybe_ruined &= !map_has(set.sure, 1);
 	contested &= steady != volume_members();
 	changing &= !is_among(quorums.most, steady) || operator_runs(CHANGE);
 }
@@ -322,7 +322,7 @@ static void watch_limits(unsigned int m)
 
 	if (!misleading)
 		return;
-	if (assembles && (suspect || volume_members() & ~misleading & ~healthy(m) ||
+	if (assembles && (maybe_ruined || volume_members() & ~misleading & ~healthy(m) ||
 			  set.ruined & volume_members() & ~misleading || count(misleading) > 1))
 		accept_loss("an assembly finds a rolled back or forked disk, and misses others");
 	if (!assembles && (int)m != volume.home && set.rolled_back & storing(m))
@@ -390,19 +390,19 @@ static void watch_intact(unsigned int stores)
 		set.intact = 0;
 }
 
-static void check_sector_holders(const struct status *status)
+static void check_candidates(const struct status *status)
 {
 	/* A copy that has missed nothing is in sync again before a quorum can record that. */
 	unsigned int kept = ((status->recorded | status->in_sync | status->needed) &
 			     ~status->outdated) | status->last_holders, e;
 
-	if (!status->there || home_is_claimed() || suspect || changing || excuse ||
+	if (!status->there || home_is_claimed() || maybe_ruined || changing || excuse ||
 	    volume.unplaced)
 		return;
 	for (e = 0; e < map.nr; e++)
-		if (!extent_copies(&map.extents[e], set.sector_holders[e] & kept))
+		if (!extent_copies(&map.extents[e], set.candidates[e] & kept))
 			finding("DST gave up disks %#x, the last writable copies of extent %u",
-				set.sector_holders[e], e);
+				set.candidates[e], e);
 }
 
 /*
@@ -436,7 +436,7 @@ static unsigned int joint_last_holders(unsigned int e)
 {
 	unsigned int last_holders = volume.status.last_holders & map.extents[e].holders, disk;
 
-	if (!(last_holders & set.sector_holders[e]))
+	if (!(last_holders & set.candidates[e]))
 		return 0;
 	for (disk = 0; disk < SHARED; disk++)
 		if (disk_has(disk, FAIL_READS) || disk_has(disk, HANG_READS) ||
@@ -445,7 +445,7 @@ static unsigned int joint_last_holders(unsigned int e)
 	return last_holders;
 }
 
-static void watch_sector_holders(unsigned int stores)
+static void watch_candidates(unsigned int stores)
 {
 	static unsigned int changes;
 	unsigned int holders, e;
@@ -453,11 +453,11 @@ static void watch_sector_holders(unsigned int stores)
 	for (e = 0; e < map.nr; e++) {
 		holders = map_may_hold(e);
 		if (map_extent_has(e, set.sure, 1))
-			set.sector_holders[e] = set.sure & holders;
+			set.candidates[e] = set.sure & holders;
 		/* A new extent, or one that has moved to a disk that has failed since. */
-		set.sector_holders[e] |= (stores | set.stored) & holders & ~set.held[e];
-		set.sector_holders[e] |= (stores & holders) | joint_last_holders(e);
-		set.sector_holders[e] = set.sector_holders[e] ?: holders;
+		set.candidates[e] |= (stores | set.stored) & holders & ~set.held[e];
+		set.candidates[e] |= (stores & holders) | joint_last_holders(e);
+		set.candidates[e] = set.candidates[e] ?: holders;
 		set.held[e] = holders;
 	}
 	/* A move has tested its new holders some time before its commit shows the new map. */
@@ -497,18 +497,18 @@ void oracle_watch(void)
 		if (stores & BIT(disk))
 			stored_at[disk] = now();
 	watch_unseen(status, stores);
-	watch_sector_holders(stores);
+	watch_candidates(stores);
 	/* An assembly may find that a copy is behind another one. */
 	if (home_is_claimed())
 		set.sure = 0;
 	if (stores & ~set.survivor)
 		set.survivor = 0;
-	suspect |= sector_holders_beside(set.sure) & without_superblock();
+	maybe_ruined |= candidates_beside(set.sure) & without_superblock();
 	watch_errors();
 	watch_intact(stores);
 	if (operator_runs(FORK))
 		calm_since = now();
-	check_sector_holders(status);
+	check_candidates(status);
 }
 
 /* ---- the answers ---- */
@@ -557,7 +557,7 @@ const char *oracle_may_refuse(void)
 		return "this machine can't be the primary";
 	if (volume.shared && !runs && lacks_own_copy())
 		return "this machine can't read its own copy of a shared volume";
-	if (suspect)
+	if (maybe_ruined)
 		return "the last copy in sync may be destroyed";
 	if (changing || excuse)
 		return "the disks may disagree about the members";
@@ -567,7 +567,7 @@ const char *oracle_may_refuse(void)
 	    !(runs && !contested && is_among(quorums.half, votes)) &&
 	    !(votes & set.survivor))
 		return "too few nodes are healthy";
-	if (sector_holders_beside(set.sure | (set.intact & works)) & ~works)
+	if (candidates_beside(set.sure | (set.intact & works)) & ~works)
 		return "the last copy in sync may be faulty";
 	if (oracle_holding_reads() & volume.status.in_sync & volume_copies())
 		return "a read may wait for a local disk that hangs (docs/user/limits.md)";

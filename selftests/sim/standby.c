@@ -129,7 +129,7 @@ static const char *why_blind(unsigned int m, const struct status *status)
 	return NULL;
 }
 
-static void mend_view(unsigned int m, const struct status *status)
+static void repair_view(unsigned int m, const struct status *status)
 {
 	const char *why = why_blind(m, status);
 
@@ -168,7 +168,7 @@ static void watch_machine(unsigned int m, bool secure)
 	claim->runs = false;
 	claim->stands_by = status.info.attached && !status.there;
 	claim->steps_down = claim->stands_by && status.info.state != DST_VOLUME_STATE_STANDBY;
-	mend_view(m, &status);
+	repair_view(m, &status);
 	if (machines[m].on && !status.info.attached && !status.there && !volume.by_hand &&
 	    machine_exports(m) && !operator_runs_on(m, ATTACH) && home_is_possible(m))
 		operator_does(m, ATTACH, attach, m, 0);

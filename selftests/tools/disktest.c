@@ -116,7 +116,7 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 }
 
 /* Corrects the crc after a change. */
-static void mend(void *buf)
+static void fix_checksum(void *buf)
 {
 	struct dst_disk_super *disk = buf;
 
@@ -150,7 +150,7 @@ static void format(void)
 	CHECK(!memcmp(image.bytes, "DSTSUPER\16\0\0\0\160\10\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
-	mend(image.bytes);
+	fix_checksum(image.bytes);
 	CHECK(disk->crc == bytes, "crc");
 }
 
@@ -237,7 +237,7 @@ static void damaged_fields(void)
 		memcpy(area.bytes, image.bytes, COPY_BYTES);
 		inflict(damage);
 		if (le32_to_cpu(disk->bytes) <= COPY_BYTES)
-			mend(area.bytes);
+			fix_checksum(area.bytes);
 		why = dstb_disk_decode(area.bytes, COPY_BYTES, &seen);
 		CHECK(why ? damage->why && !strcmp(why, damage->why) : !damage->why,
 		      "'%s' or %llx at byte %zu, wanted %s: %s", damage->text ?: "",
@@ -274,12 +274,12 @@ static void damaged_bits(void)
 		image.bytes[bit / 8] ^= 1 << bit % 8;
 		if (le32_to_cpu(((struct dst_disk_super *)image.bytes)->bytes) > bytes)
 			continue;
-		mend(image.bytes);
+		fix_checksum(image.bytes);
 		if (dstb_disk_decode(image.bytes, bytes, &seen))
 			continue;
 		taken++;
 		((struct dst_disk_super *)image.bytes)->writer = cpu_to_le64(dstb_release());
-		mend(image.bytes);
+		fix_checksum(image.bytes);
 		dstb_disk_encode(&seen, image.bytes + COPY_BYTES);
 		CHECK(!memcmp(image.bytes, image.bytes + COPY_BYTES, bytes),
 		      "bit %u of byte %u does not round trip", bit % 8, bit / 8);
@@ -437,7 +437,7 @@ static void choices(void)
 	picks(DSTB_DISK_CORRUPT, "bad crc", 0, "both corrupt");
 	two(6, 5);
 	copy(0)->copies = 0;
-	mend(copy(0));
+	fix_checksum(copy(0));
 	memset(copy(1), 0, 512);
 	picks(DSTB_DISK_CORRUPT, "number of copies out of bounds", 0, "copy 0 invalid");
 	two(5, 7);
@@ -455,7 +455,7 @@ static void needs_newer(void)
 
 	two(6, 5);
 	copy(0)->format = cpu_to_le64(next);
-	mend(copy(0));
+	fix_checksum(copy(0));
 	picks(DSTB_DISK_NEWER, "needs a newer DST", 0, "the latest is newer");
 	CHECK(!strcmp(seen.name, good.name) && !memcmp(seen.volume, good.volume, 16) &&
 	      !memcmp(seen.node, good.node, 16) && seen.format == next, "its head");
@@ -463,21 +463,21 @@ static void needs_newer(void)
 	copy(0)->flags = cpu_to_le32(1U << 20);
 	copy(0)->writer = cpu_to_le64(dstb_release() + 1);
 	strcpy(copy(0)->name, "\033[2J");
-	mend(copy(0));
+	fix_checksum(copy(0));
 	picks(DSTB_DISK_NEWER, "needs a newer DST", 0, "a later release has set a new flag");
 	CHECK(!strcmp(seen.name, "?"), "its name is not fit for a terminal");
 	two(6, 5);
 	copy(0)->version = cpu_to_le32(DST_DISK_VERSION + 1);
-	mend(copy(0));
+	fix_checksum(copy(0));
 	picks(DSTB_DISK_NEWER, "needs a newer DST", 0, "the latest is of the next version");
 	copy(0)->bytes = cpu_to_le32(offsetof(struct dst_disk_super, index));
-	mend(copy(0));
+	fix_checksum(copy(0));
 	picks(DSTB_DISK_NEWER, "needs a newer DST", 0, "the next version has only the head");
 	copy(0)->sequence ^= cpu_to_le64(8);
 	picks(DSTB_DISK_VALID, NULL, 5, "the latest is newer, and torn");
 	two(6, 5);
 	copy(1)->format = cpu_to_le64(next);
-	mend(copy(1));
+	fix_checksum(copy(1));
 	picks(DSTB_DISK_VALID, NULL, 6, "the one before is newer");
 	copy(0)->capacity ^= 1;
 	picks(DSTB_DISK_NEWER, "needs a newer DST", 0, "one newer, one torn");
@@ -493,7 +493,7 @@ static struct dst_disk_extension *extend(u16 type, u16 flags, u32 bytes)
 					     cpu_to_le32(bytes) };
 	memset(new->data, type, (bytes + 7) / 8 * 8);
 	copy(0)->bytes = cpu_to_le32(at + sizeof(*new) + (bytes + 7) / 8 * 8);
-	mend(copy(0));
+	fix_checksum(copy(0));
 	return new;
 }
 
@@ -515,7 +515,7 @@ static void extensions(void)
 	CHECK(!memcmp(image.bytes, area.bytes, le32_to_cpu(copy(0)->bytes)), "kept and dropped");
 	for (u32 bytes = 1905; bytes; bytes = bytes == 1905 ? ~0U - 8 : bytes + 1) {
 		last->bytes = cpu_to_le32(bytes);
-		mend(copy(0));
+		fix_checksum(copy(0));
 		why = dstb_disk_decode(area.bytes, COPY_BYTES, &seen);
 		CHECK(why && strstr(why, "extension"), "%u bytes: %s", bytes, or_none(why));
 	}
@@ -720,7 +720,7 @@ static void put_map(u8 *meta)
 	}
 	for (i = 0; i < DST_DISK_COPIES; i++) {
 		copy(i)->map.crc = cpu_to_le32(dstb_map_crc(&map));
-		mend(copy(i));
+		fix_checksum(copy(i));
 	}
 }
 

@@ -32,7 +32,7 @@ endif
 
 # The module's own codec and rules, and the library's parsers.
 shared := $(addprefix kmod/,format/proof.c format/wire.c format/subject.c net/access.c recovery/reservation.c recovery/silence.c) \
-	$(patsubst $(top)/%,%,$(wildcard $(top)/kmod/arbiter/*.c)) $(addprefix libdstbpf/,addr.c rule.c error.c holder.c) tools/common/key_file.c \
+	$(patsubst $(top)/%,%,$(wildcard $(top)/kmod/arbiter/*.c)) $(addprefix libdstbpf/,addr.c rule.c error.c port_owner.c) tools/common/key_file.c \
 	tools/common/advice.c
 objects := $(patsubst %.c,build/%.o,$(sort $(addprefix tools/dst-serve/,$(wildcard *.c)) $(shared)))
 installed := bin/dst-serve share/man/man8/dst-serve.8 lib/systemd/system/dst-serve.service lib/sysusers.d/dst-serve.conf \

@@ -157,7 +157,7 @@ static void answer(struct command *cmd)
 }
 
 /* Returns true if a write only copies to the page cache. A part of a page must be read first. */
-static bool is_plain_write(const struct dstb_wire_msg *msg)
+static bool is_cached_write(const struct dstb_wire_msg *msg)
 {
 	return msg->op == DST_WIRE_WRITE && !command_syncs(msg) &&
 	       !((msg->sector << 9 | msg->length) % DST_WIRE_UNIT);
@@ -172,7 +172,7 @@ static void give_to_threads(struct command *cmd)
 
 	if (quick && cmd->msg.op == DST_WIRE_READ)
 		cmd->job.quick = read_quickly;
-	if (quick && is_plain_write(&cmd->msg)) {
+	if (quick && is_cached_write(&cmd->msg)) {
 		cmd->job.quick = write_quickly;
 		group = GROUP_WRITES;
 	}
@@ -183,7 +183,7 @@ static void give_to_threads(struct command *cmd)
  * Starts the ordered commands whose turn has come. Cancels them instead if an earlier one has
  * failed, or if the connection has closed without a BYE.
  */
-static void take_turns(struct conn *conn)
+static void start_ordered(struct conn *conn)
 {
 	struct command *cmd;
 
@@ -209,7 +209,7 @@ static void done(struct job *job)
 
 	answer(cmd);
 	if (cmd->msg.flags & DST_WIRE_F_ORDERED && dstb_order_end(&conn->order, cmd->status)) {
-		take_turns(conn);
+		start_ordered(conn);
 		workers_start(conn->session->export->workers);
 	}
 }
@@ -247,7 +247,7 @@ void command_submit(struct conn *conn)
 	conn->running++;
 	if (cmd->msg.flags & DST_WIRE_F_ORDERED) {
 		list_add_tail(&cmd->job.list, &conn->ordered);
-		take_turns(conn);
+		start_ordered(conn);
 	} else {
 		give_to_threads(cmd);
 	}

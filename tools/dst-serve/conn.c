@@ -123,7 +123,7 @@ static void conn_free(struct conn *conn)
 {
 	commands_free(conn);
 	if (conn->session) {
-		session_part(conn);
+		session_drop_conn(conn);
 	} else {
 		conn->listener->rejected += conn->rejected;
 		dstb_session_request_drop(&conn->login.req);

@@ -110,7 +110,7 @@ static void step_suspend(struct client *client, struct export *exp)
 		refuse(client, ECANCELED, "export '%s' was resumed meanwhile");
 	else if (exp->losses != client->losses)
 		refuse(client, EIO, "export '%s' is suspended, but can't be flushed");
-	else if (exp->step == STEP_CLOSED || (exp->step == STEP_RESTING && !exp->store.lost))
+	else if (exp->step == STEP_CLOSED || (exp->step == STEP_IDLE && !exp->store.lost))
 		finish_json(client, json_object());
 }
 

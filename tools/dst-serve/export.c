@@ -68,7 +68,7 @@ const char *export_error(const struct export *exp)
 /* Returns true if a job may use the store. */
 bool export_is_open(const struct export *exp)
 {
-	return exp->step >= STEP_RESTING && exp->step <= STEP_FLUSHING;
+	return exp->step >= STEP_IDLE && exp->step <= STEP_FLUSHING;
 }
 
 /* Returns how many exports have ended with a flush that has failed. */
@@ -170,14 +170,14 @@ static void end_opening(struct export *exp)
 	say("export %s: %s, %ju bytes, on %s%s", exp->spec.config.name, exp->spec.store.path,
 	    (uintmax_t)exp->arb.limits.size << 9, exp->spec.listen[0],
 	    exp->spec.config.nr_listen > 1 ? " and other addresses" : "");
-	enter(exp, STEP_RESTING);
+	enter(exp, STEP_IDLE);
 }
 
-static void rest(struct export *exp)
+static void step_idle(struct export *exp)
 {
 	if (!exp->store.lost && exp->goal == GOAL_SERVE)
 		enter(exp, STEP_SERVING);
-	if (exp->head.busy || exp->step != STEP_RESTING ||
+	if (exp->head.busy || exp->step != STEP_IDLE ||
 	    (!exp->store.lost && exp->goal < GOAL_LEAVE))
 		return;
 	if (exp->store.lost) {
@@ -248,8 +248,8 @@ static void take_step(struct export *exp)
 	case STEP_OPENING:
 		end_opening(exp);
 		break;
-	case STEP_RESTING:
-		rest(exp);
+	case STEP_IDLE:
+		step_idle(exp);
 		break;
 	case STEP_SERVING:
 	case STEP_SUSPENDING:
@@ -260,7 +260,7 @@ static void take_step(struct export *exp)
 			enter(exp, STEP_FLUSHING);
 		break;
 	case STEP_FLUSHING:
-		enter(exp, STEP_RESTING);
+		enter(exp, STEP_IDLE);
 		break;
 	case STEP_CLOSING:
 		enter(exp, STEP_CLOSED);

@@ -207,7 +207,7 @@ bool file_open(struct store *store, char *error)
 
 	for (i = 0; i < NR_THREADS; i++)
 		store->fds[i] = -1;
-	store->witness = -1;
+	store->error_fd = -1;
 	if (!open_first(store, &first, error))
 		return false;
 	/*
@@ -221,15 +221,15 @@ bool file_open(struct store *store, char *error)
 	for (i = 1; i < NR_THREADS; i++)
 		if (!open_again(store, &first, &store->fds[i], error))
 			return false;
-	return open_again(store, &first, &store->witness, error) && read_limits(store, error);
+	return open_again(store, &first, &store->error_fd, error) && read_limits(store, error);
 }
 
 void file_close(struct store *store)
 {
 	int i = NR_THREADS;
 
-	if (store->witness >= 0)
-		close(store->witness);
+	if (store->error_fd >= 0)
+		close(store->error_fd);
 	while (i--)
 		if (store->fds[i] >= 0)
 			close(store->fds[i]);
@@ -349,7 +349,7 @@ static int write_durably(struct store *store, int fd, const struct dstb_wire_msg
 	 * ENOSPC from the write itself loses nothing. A sync of the spare descriptor tells whether
 	 * the error came from writeback instead.
 	 */
-	if (err && (!is_no_space(err) || fdatasync(store->witness)))
+	if (err && (!is_no_space(err) || fdatasync(store->error_fd)))
 		store->lost = err;
 	return err;
 }

@@ -176,10 +176,10 @@ struct listener *listener_find(const struct dstb_addr *addr)
 
 static void refuse_held(const struct dstb_addr *addr, const char *text, char *error)
 {
-	char holder[DSTI_HOLDER_TEXT];
+	char owner[DSTI_OWNER_TEXT];
 
-	dsti_name_holder(&addr->ss, holder);
-	fail(error, "can't listen on %s: it is in use%s. %s", text, holder,
+	dsti_name_owner(&addr->ss, owner);
+	fail(error, "can't listen on %s: it is in use%s. %s", text, owner,
 	     "With --config, one dst-serve serves several exports at one address");
 }
 

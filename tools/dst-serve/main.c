@@ -183,7 +183,7 @@ static void check_start(void)
 }
 
 /* Takes all steps that are possible now. */
-static void settle(void)
+static void run_steps(void)
 {
 	conns_send();
 	while (loop_take_change()) {
@@ -233,7 +233,7 @@ static bool set_up(char *error)
 static int run(void)
 {
 	loop_changed();
-	for (settle(); !list_empty(&exports) || (options.file && phase != STOPPING); settle())
+	for (run_steps(); !list_empty(&exports) || (options.file && phase != STOPPING); run_steps())
 		loop_wait(true);
 	return exports_failed_last_flushes() != failed_before ? EXIT_FAILURE : exit_status;
 }

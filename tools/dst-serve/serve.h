@@ -40,11 +40,11 @@ enum goal {
 enum step {
 	STEP_CLOSED,
 	STEP_OPENING,
-	STEP_RESTING,	/* the store is open and flushed, and there is no session */
+	STEP_IDLE,	/* the store is open and flushed, and there is no session */
 	STEP_SERVING,
 	STEP_SUSPENDING,	/* the initiators were asked to leave */
 	STEP_DRAINING,	/* their sessions were ended, but commands may still run */
-	STEP_FLUSHING,	/* then STEP_RESTING again */
+	STEP_FLUSHING,	/* then STEP_IDLE again */
 	STEP_CLOSING,	/* then STEP_CLOSED again */
 };
 
@@ -191,7 +191,7 @@ void session_welcome(const struct session *sess, struct dst_wire_welcome *welcom
 void session_join(struct session *sess, struct conn *conn);
 void session_ask_to_leave(struct session *sess);
 u32 session_running(const struct session *sess);
-void session_part(struct conn *conn);
+void session_drop_conn(struct conn *conn);
 
 /* command.c */
 bool command_begin(struct conn *conn);

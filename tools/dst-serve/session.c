@@ -147,7 +147,7 @@ u32 session_running(const struct session *sess)
 }
 
 /* Removes a closed connection whose commands have ended. The last one closes the session. */
-void session_part(struct conn *conn)
+void session_drop_conn(struct conn *conn)
 {
 	struct session *sess = conn->session;
 

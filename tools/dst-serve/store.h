@@ -32,7 +32,7 @@ struct store_config {
  * struct store - an open store
  * @config:	stays the same while it is open
  * @fds:	the file, opened once for each thread: see file.c. The first one has the lock
- * @witness:	a spare descriptor. It sees each writeback error, even one that a thread has seen
+ * @error_fd:	a spare descriptor. It sees each writeback error, even one that a thread has seen
  * @limits:	its size and what it supports. The epoch and what a session negotiates are 0
  * @physical_block_size: in bytes
  * @is_block:	it is a block device
@@ -44,7 +44,7 @@ struct store_config {
 struct store {
 	const struct store_config *config;
 	int fds[NR_THREADS];
-	int witness;
+	int error_fd;
 	struct dstb_wire_limits limits;
 	u32 physical_block_size;
 	bool is_block;

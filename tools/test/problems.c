@@ -217,7 +217,7 @@ static void health(int copies, int least, const char *nodes, const char *want)
 	json_t *volume = make_volume(copies, least, nodes);
 	char got[MESSAGE_SIZE];
 
-	judge_volume(volume);
+	assess_volume(volume);
 	snprintf(got, sizeof(got), "%s, %s: %s", json_text(volume, "layout"),
 		 json_text(volume, "health"), json_text(volume, "summary"));
 	check(got, want);

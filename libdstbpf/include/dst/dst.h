@@ -407,7 +407,7 @@ void dst_volume_spec__free(struct dst_volume_spec *spec);
  */
 int dst_volume__create(struct dst_handle *handle, const struct dst_volume_spec *spec);
 
-/** struct dst_recovery_cost - what a start without the absent nodes costs. Define it with DST_OPTS() */
+/** struct dst_recovery_cost - the cost of a start without absent nodes. Use DST_OPTS() */
 struct dst_recovery_cost {
 	size_t sz;
 	uint64_t old;		/* bytes of the extents that go back to a stale copy */

@@ -42,7 +42,7 @@ static void find_values(const struct world *w, const struct host *h, u8 *values)
 {
 	struct view view;
 
-	if (!h->lease || is_stopping(h) || is_gated(h, ROW))
+	if (!h->lease || is_stopping(h) || is_extent_locked(h, ROW))
 		return;
 	view = view_of(w, h, ROW);
 	if (view.entry.unwritten)

@@ -13,7 +13,7 @@ bool set_erasures(struct world *w, struct host *h, u8 shards)
 {
 	struct entry map[EXTENTS] = { entry_of(h, JOURNAL), entry_of(h, ROW) };
 
-	if (is_busy(h) || is_gated(h, ROW) || !amend(w, h, 0))
+	if (is_busy(h) || is_extent_locked(h, ROW) || !amend(w, h, 0))
 		return false;
 	map[ROW].erased = shards;
 	h->core.map = &layout_with(map)->map;

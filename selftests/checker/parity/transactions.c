@@ -112,7 +112,7 @@ static bool begin_legs(struct host *h, u32 e, u8 write)
 {
 	u8 bits = (BIT(e) | BIT(ROW)) & ~h->bits;
 
-	if (h->write || is_gated(h, e) || is_gated(h, ROW) || (bits && is_busy(h)))
+	if (h->write || is_extent_locked(h, e) || is_extent_locked(h, ROW) || (bits && is_busy(h)))
 		return false;
 	h->write = write;
 	h->extent = e;
@@ -279,7 +279,7 @@ bool replay(struct world *w, struct host *h, u32 set)
 	struct journal *journal = &h->journal;
 	struct row found = {};
 
-	if (journal->phase != SCANNING || must_yield(h, 0) || is_gated(h, JOURNAL))
+	if (journal->phase != SCANNING || must_yield(h, 0) || is_extent_locked(h, JOURNAL))
 		return false;
 	if (!view.entry.unwritten) {
 		if (!set || set & (~view.sources | dead_members(w, h)) ||

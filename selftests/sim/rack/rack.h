@@ -168,7 +168,7 @@ struct cell {
 	bool foreign; /* a recovery may show what a disk had before its resync */
 	bool cold; /* the load leaves it alone */
 	bool was_garbled; /* ever */
-	bool was_abandoned; /* ever: DST has stopped waiting for a local disk to write it */
+	bool has_timed_out; /* ever: DST has stopped waiting for a local disk to write it */
 	bool busy; /* it has a request */
 };
 
@@ -221,9 +221,9 @@ void cell_renew(struct cell *cell, bool zeroes);
 /* Returns NULL if the cell may hold @buf, and else what is wrong. */
 const char *cell_assess(const struct cell *cell, const void *buf, bool allow_garbled);
 /* Returns those of @disks that hold the cell, and can read what it must have. */
-unsigned int cell_sector_holders(const struct cell *cell, unsigned int disks);
+unsigned int cell_good_disks(const struct cell *cell, unsigned int disks);
 /* Checks that DST has given no data up. With @excused, a fault or the operator has done that. */
-void truth_survey(bool excused);
+void truth_scan(bool excused);
 void truth_note_death(unsigned int disk);
 /* The same for the extents that have other holders or damage. Call this often. */
 void truth_watch(void);
@@ -250,7 +250,7 @@ bool shards_may_mislead(const struct cell *cell);
 void shards_note_write(const struct cell *cell);
 void shards_note_discard(const struct cell *cell);
 /* Returns those of @disks that have a good shard of its row. */
-unsigned int shards_sector_holders(const struct cell *cell, unsigned int disks);
+unsigned int shards_good_disks(const struct cell *cell, unsigned int disks);
 void shards_note_damage(const struct cell *damaged, unsigned int disk, bool silent);
 /* A scrub has read all shards. It must have repaired or reported each fault. */
 void shards_check_scrub(void);
@@ -291,7 +291,7 @@ bool dstctl_said(const char *text);
 /* Returns the MiB of the size that follows this text there, or 0. */
 double dstctl_said_mib(const char *text);
 
-/* ---- mend.c: the operator ---- */
+/* ---- repair.c: the operator ---- */
 
 void disk_export(unsigned int disk);
 void disk_unexport(unsigned int disk);

@@ -348,7 +348,7 @@ void shards_note_discard(const struct cell *cell)
 
 /* ---- events ---- */
 
-unsigned int shards_sector_holders(const struct cell *cell, unsigned int disks)
+unsigned int shards_good_disks(const struct cell *cell, unsigned int disks)
 {
 	const struct row *s = row_of(cell);
 	unsigned int found = 0, disk;
@@ -378,7 +378,7 @@ void shards_check_scrub(void)
 	struct row *s;
 
 	load_run(10);
-	truth_survey(false);
+	truth_scan(false);
 	for_each_row(s) {
 		if (s->spread || s->unwritten || !is_settled(s) || nr_spare(s, faults.sure) < 0)
 			continue;
@@ -441,7 +441,7 @@ void shards_check_all(void)
 		s->damaged = false;
 		s->cleared = false;
 	}
-	truth_survey(false);
+	truth_scan(false);
 	for_each_row(s)
 		if (!s->unwritten && (s->changed || s->bad || s->missed))
 			finding("after all repairs, the row of %s has only shards %#x",

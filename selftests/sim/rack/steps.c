@@ -26,7 +26,7 @@ static unsigned int partners(void)
 
 	for_each_cell(cell) {
 		if (cell->spoiled || cell->garbled)
-			found |= cell_sector_holders(cell, view.members);
+			found |= cell_good_disks(cell, view.members);
 		else if (view.places[cell->extent].holders & absent_members())
 			found |= view.places[cell->extent].holders;
 	}
@@ -55,9 +55,9 @@ static struct cell *draw_copy(u64 *random, unsigned int *disk)
 		if (!cell_has_data(cell) || cell->busy || cell->oldest != cell->newest ||
 		    (tries < 20 && !(view.places[cell->extent].holders & absent_members())))
 			continue;
-		disks = cell_sector_holders(cell, view.in_sync & ~faulty_disks());
+		disks = cell_good_disks(cell, view.in_sync & ~faulty_disks());
 		if (disks) {
-			truth_survey(false);
+			truth_scan(false);
 			*disk = draw_disk(random, disks);
 			return cell;
 		}
@@ -122,9 +122,9 @@ static void kill_one(u64 *random, unsigned int id, unsigned int among)
 	    !(view.members & ~faults.dead & ~faults.unfinished & ~view.leaving & ~BIT(disk)))
 		return;
 	say("%u: disk %u dies", id, disk);
-	truth_survey(false);
+	truth_scan(false);
 	faults.dead |= BIT(disk);
-	truth_survey(true);
+	truth_scan(true);
 	truth_note_death(disk);
 	switch_off(random, disk);
 }
@@ -160,7 +160,7 @@ static void sector_goes_bad(u64 *random, unsigned int id)
 	cell->cold = draw(random, 4);
 	if (parity.data)
 		shards_note_damage(cell, disk, false);
-	truth_survey(true);
+	truth_scan(true);
 }
 
 static void data_changes(u64 *random, unsigned int id)
@@ -178,7 +178,7 @@ static void data_changes(u64 *random, unsigned int id)
 	cell->cold = true;
 	if (parity.data)
 		shards_note_damage(cell, disk, true);
-	truth_survey(true);
+	truth_scan(true);
 }
 
 static void place_gets_slow(u64 *random, unsigned int id)
@@ -191,7 +191,7 @@ static void place_gets_slow(u64 *random, unsigned int id)
 	say("%u: disk %u needs 20 s for a write of %s", id, disk, cell_name(cell));
 	disk_command(disk, "slow %llu %u 20000", cell_sector(cell, disk), CELL_SECTORS);
 	faults.slow |= BIT(disk);
-	cell->was_abandoned |= !rack.bays[disk].machine;
+	cell->has_timed_out |= !rack.bays[disk].machine;
 	truth_disturb();
 	load_request(cell, true);
 }
@@ -219,7 +219,7 @@ static void pool_fills(u64 *random, unsigned int id)
 /* A cell that two copies in sync hold in different ways must be found. */
 static void scrubbed(u64 *random, unsigned int id)
 {
-	unsigned int sector_holders;
+	unsigned int good_disks;
 	struct cell *cell;
 
 	(void)random;
@@ -236,9 +236,9 @@ static void scrubbed(u64 *random, unsigned int id)
 	for_each_cell(cell) {
 		if (!cell->garbled || cell->spoiled || cell->busy || !cell_has_data(cell))
 			continue;
-		sector_holders = cell_sector_holders(cell, view.members);
-		cell->reported = sector_holders &&
-				 sector_holders != view.places[cell->extent].holders;
+		good_disks = cell_good_disks(cell, view.members);
+		cell->reported = good_disks &&
+				 good_disks != view.places[cell->extent].holders;
 		if (cell->reported && !view.info.scrub_errors)
 			finding("a scrub misses that the copies of %s differ", cell_name(cell));
 	}
@@ -480,7 +480,7 @@ static void run_step(u64 seed, unsigned int id)
 	probe(&random);
 	if (!draw(&random, 3))
 		time_passes(&random, id);
-	truth_survey(false);
+	truth_scan(false);
 	has_word &= view.info.moving;
 }
 
@@ -577,12 +577,12 @@ static bool machine_reboots(u64 seed, unsigned int id)
 		kill_one(&random, id, ~faulty_disks());
 	fault_ends(&random, id);
 	load_run(45);
-	truth_survey(false);
+	truth_scan(false);
 	return true;
 }
 
 /* Returns true if one machine has more disks than one copy of the volume needs. */
-static bool has_colocated_machine(void)
+static bool has_oversized_machine(void)
 {
 	unsigned int nr_disks[MACHINES] = { 0 }, disk;
 
@@ -606,7 +606,7 @@ static void make_volume(void)
 		       bay_names(BIT(rack.nr_nodes) - 1, true), rack.policy,
 		       policy_params(rack.policy, rack.copies, rack.min_copies),
 		       rack.nr_extents * extent_bytes(), limit)) {
-		if (!dstctl_said("has room for") || !has_colocated_machine() ||
+		if (!dstctl_said("has room for") || !has_oversized_machine() ||
 		    grown++ == rack.nr_extents)
 			finding("there is no volume");
 		for (disk = 0; disk < BAYS; disk++)

@@ -24,7 +24,7 @@ static double disturbed = -CALM;
 static double in_sync_at[BAYS]; /* when each disk was last in sync, and could be reached */
 static u64 stale; /* a bit for each extent that a recovery gives an old copy */
 static u64 going_back; /* a bit for each extent in which a recovery may drop a first write */
-static unsigned int surveyed[MOST_EXTENTS]; /* the holders of each extent at its last scan */
+static unsigned int scanned_holders[MOST_EXTENTS]; /* the holders of each extent at its last scan */
 
 /*
  * The cells of an extent lie in two of its MiB, so that most of a large extent stays unwritten. No
@@ -145,7 +145,7 @@ void cell_renew(struct cell *cell, bool zeroes)
 		.discarded = zeroes ? cell->newest : cell->discarded,
 		.doomed = cell->doomed,
 		.was_garbled = cell->was_garbled,
-		.was_abandoned = cell->was_abandoned,
+		.has_timed_out = cell->has_timed_out,
 		.filled_at = cell->zeroes ? now() : cell->filled_at,
 	};
 }
@@ -192,12 +192,12 @@ static bool keeps(const struct cell *cell, unsigned int disk)
 	return !bay_peek(disk, cell_sector(cell, disk), buf) && !cell_assess(cell, buf, false);
 }
 
-unsigned int cell_sector_holders(const struct cell *cell, unsigned int disks)
+unsigned int cell_good_disks(const struct cell *cell, unsigned int disks)
 {
 	unsigned int found = 0, disk;
 
 	if (parity.data)
-		return shards_sector_holders(cell, disks);
+		return shards_good_disks(cell, disks);
 	for_each_disk(disk, disks & view.places[cell->extent].holders & ~faults.dead)
 		if (keeps(cell, disk))
 			found |= BIT(disk);
@@ -225,7 +225,7 @@ static void watch_damage(struct cell *cell)
 	cell->latent = false;
 	for_each_disk(disk, view.places[cell->extent].holders & ~faults.dead)
 		cell->latent |= bay_peek(disk, cell_sector(cell, disk), buf) == ENODATA;
-	cell->stranded |= !cell_sector_holders(cell, faults.sure & view.in_sync);
+	cell->stranded |= !cell_good_disks(cell, faults.sure & view.in_sync);
 	cell->forgotten |= cell->stranded && fate->written_at > fate->whole_at - DIRTY;
 }
 
@@ -241,7 +241,7 @@ static const char *find_excuse(const struct cell *cell)
 		return "only an unfinished disk had it, and a recovery has reported the loss";
 	if (cell->doomed == cell->oldest)
 		return "its last holder in sync has died between its write and the answer";
-	if (cell->was_abandoned &&
+	if (cell->has_timed_out &&
 	    !(view.places[cell->extent].holders & view.in_sync & ~faults.dead))
 		return "an outdated disk had it only because a timed-out write shared its buffer";
 	if (cell->latent)
@@ -251,7 +251,7 @@ static const char *find_excuse(const struct cell *cell)
 	return NULL;
 }
 
-static void survey_cell(struct cell *cell, bool excused)
+static void scan_cell(struct cell *cell, bool excused)
 {
 	const char *why;
 
@@ -264,7 +264,7 @@ static void survey_cell(struct cell *cell, bool excused)
 		why = excused ? NULL : find_excuse(cell);
 		if (!excused && !why)
 			finding("DST has given up the last good copy of %s; it was on disks %#x",
-				cell_name(cell), surveyed[cell->extent]);
+				cell_name(cell), scanned_holders[cell->extent]);
 		if (why)
 			say("    %s is lost: %s", cell_name(cell), why);
 		cell->ruined = true;
@@ -273,22 +273,22 @@ static void survey_cell(struct cell *cell, bool excused)
 		watch_damage(cell);
 }
 
-static void survey_extent(unsigned int e, bool excused)
+static void scan_extent(unsigned int e, bool excused)
 {
 	unsigned int i;
 
 	for (i = 0; i < CELLS; i++)
-		survey_cell(&fates[e].cells[i], excused);
-	surveyed[e] = view.places[e].holders;
+		scan_cell(&fates[e].cells[i], excused);
+	scanned_holders[e] = view.places[e].holders;
 }
 
-void truth_survey(bool excused)
+void truth_scan(bool excused)
 {
 	unsigned int e;
 
 	view_update(true);
 	for (e = 0; e < view.nr_extents; e++)
-		survey_extent(e, excused);
+		scan_extent(e, excused);
 	if (parity.data)
 		shards_watch(true, excused);
 }
@@ -345,16 +345,16 @@ void truth_watch(void)
 	for (e = 0; e < view.nr_extents; e++) {
 		if (!(view.places[e].holders & ~faults.sure))
 			fates[e].whole_at = now();
-		if (surveyed[e] == view.places[e].holders)
+		if (scanned_holders[e] == view.places[e].holders)
 			continue;
-		if (surveyed[e])
-			say("    extent %u goes from disks %#x to %#x", e, surveyed[e],
+		if (scanned_holders[e])
+			say("    extent %u goes from disks %#x to %#x", e, scanned_holders[e],
 			    view.places[e].holders);
-		survey_extent(e, false);
+		scan_extent(e, false);
 	}
 	for_each_cell(cell)
 		if (cell->spoiled)
-			survey_cell(cell, false);
+			scan_cell(cell, false);
 	if (parity.data)
 		shards_watch(false, false);
 }

@@ -182,8 +182,8 @@ static enum verdict changed(u64 sector, const struct content *content, const str
 	return GOOD;
 }
 
-static enum verdict judge(u64 sector, const struct content *content,
-			  const struct seen *seen, const struct write **wanted)
+static enum verdict classify(u64 sector, const struct content *content,
+			     const struct seen *seen, const struct write **wanted)
 {
 	const struct write *w;
 
@@ -252,7 +252,7 @@ static void find_latest(u64 sector, const struct content *content)
 static void check_sector(u64 sector, const struct content *content)
 {
 	const struct write *wanted;
-	enum verdict verdict = judge(sector, content, NULL, &wanted);
+	enum verdict verdict = classify(sector, content, NULL, &wanted);
 
 	if (verdict)
 		violation(verdict, sector, content, wanted, NULL);
@@ -321,8 +321,7 @@ static void check_seen(void)
 
 	for (i = 0; i < past.nr_seen; i++) {
 		const struct seen *seen = past.seen + i;
-		enum verdict verdict =
-			judge(seen->sector, &seen->content, seen, &wanted);
+		enum verdict verdict = classify(seen->sector, &seen->content, seen, &wanted);
 
 		if (verdict)
 			violation(verdict, seen->sector, &seen->content, wanted,

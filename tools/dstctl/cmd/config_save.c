@@ -261,7 +261,7 @@ static void keep_places(const json_t *all, const json_t *before)
 }
 
 /* Also matches by uuid, because a volume may have been renamed. */
-static bool has(const json_t *array, const json_t *former)
+static bool has_entry(const json_t *array, const json_t *former)
 {
 	const char *uuid = json_text(former, "uuid");
 
@@ -284,8 +284,8 @@ static size_t warn_dropped(const json_t *all, const json_t *before, const char *
 		array = json_object_get(before, kinds[i][0]);
 		for (j = 0; j < json_array_size(array); j++) {
 			name = json_text(json_array_get(array, j), "name");
-			if (has(json_object_get(all, kinds[i][0]), json_array_get(array, j)))
-				continue;
+			if (has_entry(json_object_get(all, kinds[i][0]), json_array_get(array, j)))
+				      continue;
 			warn("warning: %s %s is not running and is left out of %s. Old file: %s",
 			     kinds[i][1], name, path, kept);
 			nr++;

@@ -281,7 +281,7 @@ static void drop_copies(const json_t *nodes, struct scan *scan)
 	scan->nr = nr;
 }
 
-static int needs_person(const struct context *ctx, struct saved *item, const char *verb)
+static int advise_manual_start(const struct context *ctx, struct saved *item, const char *verb)
 {
 	free(item->why);
 	if (asprintf(&item->why, "%s. To use it here, run 'dstctl volume %s %s'. %s",
@@ -292,7 +292,7 @@ static int needs_person(const struct context *ctx, struct saved *item, const cha
 }
 
 /* Adds advice to the error, because a retry does not help if the nodes are dead. */
-static int lacks_nodes(const struct context *ctx, struct saved *item)
+static int advise_recover(const struct context *ctx, struct saved *item)
 {
 	free(item->why);
 	if (asprintf(&item->why, "%s. If nodes are lost for good, 'dstctl volume recover %s' %s",
@@ -345,9 +345,9 @@ static int assemble(const struct context *ctx, struct saved *item,
 	if (!err)
 		note_current_disks(ctx, item->name);
 	if (err == -EREMCHG)
-		return needs_person(ctx, item, "assemble");
+		return advise_manual_start(ctx, item, "assemble");
 	if (err == -EAGAIN || err == -ENODATA)
-		return lacks_nodes(ctx, item);
+		return advise_recover(ctx, item);
 	return err ? failed(ctx, item) : 0;
 }
 
@@ -399,7 +399,7 @@ static int attach(const struct context *ctx, struct saved *item, const struct ds
 	err = dst_volume__attach(ctx->dst, spec, &how);
 	dst_volume_spec__free(spec);
 	if (err == -EREMCHG)
-		return needs_person(ctx, item, "attach");
+		return advise_manual_start(ctx, item, "attach");
 	return err ? failed(ctx, item) : 0;
 }
 

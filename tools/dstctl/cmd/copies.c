@@ -50,7 +50,7 @@ static void add_copy(json_t *export, const struct disk_start *disk_start)
 	json_object_set_new(export, "copy",
 			    json_string(copy_state_name(state_of(record, super->index))));
 	json_object_set_new(export, "async", json_boolean(disk_is_async(super)));
-	json_object_set_new(export, "whole", json_boolean(!disk_why_not_quiesced(super)));
+	json_object_set_new(export, "whole", json_boolean(!disk_why_inconsistent(super)));
 	json_object_set_new(export, "rollback", number_json(super->settings.of[DST_SET_ROLLBACK]));
 	json_object_set_new(export, "last_copy", json_boolean(is_last_copy(disk_start)));
 	json_object_set_new(export, "data_shards", number_json(super->geo.data));
@@ -150,7 +150,7 @@ void add_exported_volumes(json_t *volumes, const json_t *exports)
 	}
 }
 
-static int assess_departure(const json_t *export, bool force)
+static int check_removal(const json_t *export, bool force)
 {
 	const char *name = json_text(export, "name"), *volume = json_text(export, "volume");
 	bool last = json_flag(export, "last_copy"), used = json_flag(export, "primary_connected");
@@ -186,7 +186,7 @@ int check_last_copy(const struct context *ctx, const char *name)
 
 	/* If the export was not found, the caller reports the error. */
 	if (json_array_size(exports))
-		status = assess_departure(json_array_get(exports, 0), option(ctx, "force"));
+		status = check_removal(json_array_get(exports, 0), option(ctx, "force"));
 	json_decref(exports);
 	return status;
 }

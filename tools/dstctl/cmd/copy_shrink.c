@@ -20,7 +20,7 @@ struct cut {
 };
 
 /* Until a change is complete, an election may still choose the old size. */
-static int is_unused(void *arg)
+static int tail_is_unused(void *arg)
 {
 	static struct dstb_super super;
 	const struct cut *cut = arg;
@@ -61,7 +61,7 @@ static int shrink_lv(const struct context *ctx, struct pool *pool, const json_t 
 	cut.size = (size + unit - 1) / unit * unit;
 	if (cut.size >= json_number(copy, "size"))
 		return 0;
-	if (wait_until(ctx, now_ms() + JOIN_MS, is_unused, &cut) <= 0)
+	if (wait_until(ctx, now_ms() + JOIN_MS, tail_is_unused, &cut) <= 0)
 		return refuse_with(EBUSY, "the copy %s may have data beyond %s. %s", ctx->args[0],
 				   sized(cut.size),
 				   "It can shrink when it has joined a smaller volume");

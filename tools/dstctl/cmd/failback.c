@@ -70,7 +70,7 @@ static json_t *first_site(const struct failback *f)
 /* ---- the plan ---- */
 
 /* Returns true if the machine has a copy at a third site: another asynchronous copy. */
-static bool is_elsewhere(const struct failback *f, const struct machine *machine)
+static bool is_at_third_site(const struct failback *f, const struct machine *machine)
 {
 	const json_t *export = json_object_get(any_copy(machine), "export");
 
@@ -99,7 +99,7 @@ static bool plan_as_before(struct failback *f)
 	for (m = cluster->all + 1; m < cluster_end(cluster); m++) {
 		copy = old_copy(f, m) ?: copy_on(&f->vol, m);
 		found += !!copy;
-		if (!copy || is_elsewhere(f, m))
+		if (!copy || is_at_third_site(f, m))
 			continue;
 		if (is_later(superblock_of(old_copy(f, m)), latest))
 			latest = superblock_of(copy);
@@ -274,7 +274,7 @@ static const json_t *vacant_node(struct failback *f, bool witness)
 
 	for_each_node(vol->volume, i, node) {
 		if (json_flag(node, "witness") != witness || json_number(node, "connections") ||
-		    (!witness && !is_far(vol, node)))
+		    (!witness && !is_async(vol, node)))
 			continue;
 		for (k = 0; word_at(names, k); k++)
 			if (node_on(vol, cluster_find(&vol->cluster, word_at(names, k))) == node)

@@ -108,7 +108,7 @@ static bool lacks_only_ssh(struct cluster *cluster, const struct machine *m)
 	       cluster_locate(cluster, m->listen)->away;
 }
 
-static int refuse_living(const struct machine *m)
+static int refuse_no_ssh(const struct machine *m)
 {
 	return refuse_with(EHOSTUNREACH, "%s is running, but ssh can't reach it: %s", m->name,
 			   m->away);
@@ -128,7 +128,7 @@ static int log_missing_ssh(struct cluster *cluster)
 		cluster_require(cluster, json_object_get(note, "pending"));
 	for (m = cluster->all; m < cluster_end(cluster); m++)
 		if (lacks_only_ssh(cluster, m))
-			refuse_living(m);
+			refuse_no_ssh(m);
 	return 0;
 }
 
@@ -208,7 +208,7 @@ int machine_forget(struct context *ctx)
 		if (m && !m->away)
 			continue;
 		if (m && lacks_only_ssh(&cluster, m))
-			return refuse_living(m);
+			return refuse_no_ssh(m);
 		json_object_set(changes, json_text(hint, "pool"), json_null());
 		json_array_foreach(notes, k, note)
 			note_drop_pool(note, json_text(hint, "pool"));

@@ -146,7 +146,7 @@ static json_t *list_volumes(struct evacuation *e)
 
 static uint64_t room_of(struct evacuation *e, const struct machine *machine)
 {
-	return done_of(json_number(json_object_get(machine->view, "pool"), "free"),
+	return sub_sat(json_number(json_object_get(machine->view, "pool"), "free"),
 		       target_of(e, machine)->planned);
 }
 
@@ -276,7 +276,7 @@ static int begin(struct evacuation *e, struct move *move)
 
 	if (!node)
 		return 0;
-	if (is_far(vol, node) && !option(&e->ctx, "to"))
+	if (is_async(vol, node) && !option(&e->ctx, "to"))
 		return refuse("%s has the asynchronous copy of volume %s. %s", e->from->name,
 			      vol->name, "Name a machine at that site with --to");
 	if (!best_target(e))

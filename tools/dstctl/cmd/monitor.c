@@ -41,7 +41,7 @@ struct monitor {
 };
 
 /* Unlike SIG_IGN, a handler is not inherited by the command. */
-static void survive(int number)
+static void ignore_signal(int number)
 {
 	(void)number;
 }
@@ -352,7 +352,7 @@ static int check_volumes(struct monitor *monitor)
 }
 
 /* Waits for an event, or POLL_MS. The module may be loaded or unloaded at any time. */
-static void wait_for_news(const struct context *ctx, struct dst_events **events)
+static void wait_for_event(const struct context *ctx, struct dst_events **events)
 {
 	struct pollfd more = { .events = POLLIN };
 	int64_t end;
@@ -385,13 +385,13 @@ int run_monitor(struct context *ctx)
 		return EXIT_USAGE;
 	monitor.delay_ms = (int64_t)delay * 1000;
 	monitor.repeat_ms = (int64_t)repeat * 1000;
-	signal(SIGPIPE, survive);
+	signal(SIGPIPE, ignore_signal);
 	if (option(ctx, "test") && !option(ctx, "run"))
 		return usage_error(ctx, "--test needs --run, with the command to test");
 	if (option(ctx, "test"))
 		return !report(ctx, "test", "", "this is a test", "Alerts of DST come this way.\n");
 	while (!(status = check_volumes(&monitor)))
-		wait_for_news(ctx, &events);
+		wait_for_event(ctx, &events);
 	dst_events__close(events);
 	json_decref(monitor.volumes);
 	return status;

@@ -42,7 +42,7 @@ int demote_primary(struct pooled *vol);
 /* move_node.c */
 const char *number_of(const json_t *node);
 bool is_current(const json_t *node);
-bool is_far(const struct pooled *vol, const json_t *node);
+bool is_async(const struct pooled *vol, const json_t *node);
 struct move replacement_of(struct pooled *vol, const json_t *node, struct machine *to);
 uint64_t move_size(const struct move *move);
 int move_check(const struct move *move);

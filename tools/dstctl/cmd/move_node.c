@@ -39,7 +39,7 @@ static uint64_t home_zone(const struct pooled *vol)
 }
 
 /* Returns true if a node is a copy at another site than the primary, even while it is away. */
-bool is_far(const struct pooled *vol, const json_t *node)
+bool is_async(const struct pooled *vol, const json_t *node)
 {
 	return json_is(vol->volume, "policy", "sites") && !json_flag(node, "witness") &&
 	       json_number(node, "zone") != home_zone(vol);
@@ -50,7 +50,7 @@ struct move replacement_of(struct pooled *vol, const json_t *node, struct machin
 {
 	return (struct move){
 		.vol = vol, .to = to, .old = node, .witness = json_flag(node, "witness"),
-		.async = is_far(vol, node),
+		.async = is_async(vol, node),
 	};
 }
 
@@ -147,7 +147,7 @@ int move_check_copy(const struct move *move)
 	if (!move->witness && check_sectors(vol, move->to))
 		return EXIT_REFUSED;
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++)
-		if (m == vol->primary || (is_peer(move, m) && !is_far(vol, node_on(vol, m)) &&
+		if (m == vol->primary || (is_peer(move, m) && !is_async(vol, node_on(vol, m)) &&
 					  !json_flag(node_on(vol, m), "witness")))
 			ask_probe(vol, m, WORDS(move->to->name));
 	return cluster_wait(&vol->cluster);

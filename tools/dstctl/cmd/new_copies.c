@@ -78,15 +78,15 @@ void ask_probe(struct pooled *vol, struct machine *from, const json_t *names)
  * check_links() - refuse a new volume if a machine that may run it can't reach each node
  * @vol:	has all its copies
  * @names:	its machines
- * @nr_near:	the number of the first ones, which have synchronous copies
+ * @nr_sync:	the number of the first ones, which have synchronous copies
  *
  * Return: an exit status.
  */
-int check_links(struct pooled *vol, const json_t *names, size_t nr_near)
+int check_links(struct pooled *vol, const json_t *names, size_t nr_sync)
 {
 	size_t i;
 
-	for (i = 0; i < nr_near; i++)
+	for (i = 0; i < nr_sync; i++)
 		ask_probe(vol, cluster_find(&vol->cluster, word_at(names, i)), names);
 	return cluster_wait(&vol->cluster);
 }

@@ -39,7 +39,7 @@ static int print_offset(const struct context *ctx, const struct dstb_super *supe
 
 	if (!holdings.known)
 		return refuse("the extent map of '%s' can't be read", ctx->args[0]);
-	if (!holdings.plain)
+	if (!holdings.contiguous)
 		return refuse("'%s' does not have all data of volume %s in order. %s", ctx->args[0],
 			      super->name, "Assemble the volume to read it");
 	if (!dstb_record_in_sync(&super->label.record, super->index))

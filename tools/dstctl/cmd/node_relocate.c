@@ -12,7 +12,7 @@
 #include "disk/disk.h"
 
 #define LOOKUP_PAUSE_MS		10000
-#define LOOKUP_PATIENCE_MS	60000
+#define LOOKUP_TIMEOUT_MS	60000
 
 /* A node of a running volume. The search is by @uuid if that is set, else by @number. */
 struct member {
@@ -131,7 +131,7 @@ int relocate_node(const struct context *ctx, const char *volume, uint32_t number
 }
 
 /* Excludes suspended and failed nodes: a relocation resumes a node, and only the operator may. */
-static bool is_sought(const json_t *node)
+static bool needs_lookup(const json_t *node)
 {
 	return has_host_name(json_text(node, "where")) &&
 	       (json_is(node, "state", "connecting") || json_is(node, "state", "reconnecting") ||
@@ -149,14 +149,14 @@ static int look_up(void *node)
 					 json_text(node, "where"), &opts);
 }
 
-static json_t *sought_nodes(const json_t *volumes)
+static json_t *nodes_to_look_up(const json_t *volumes)
 {
 	json_t *sought = json_array(), *volume, *node;
 	size_t i, j;
 
 	for (i = 0; (volume = json_array_get(volumes, i)); i++)
 		for (j = 0; (node = json_array_get(json_object_get(volume, "nodes"), j)); j++)
-			if (!json_is(volume, "state", "standby") && is_sought(node))
+			if (!json_is(volume, "state", "standby") && needs_lookup(node))
 				json_array_append(sought, node);
 	return sought;
 }
@@ -172,12 +172,12 @@ void relocate_hosts(const json_t *volumes)
 
 	children_wait(0);
 	for (i = 0; i < nr; i++)
-		if (now_ms() - began < (children[i].pid ? LOOKUP_PATIENCE_MS : LOOKUP_PAUSE_MS))
+		if (now_ms() - began < (children[i].pid ? LOOKUP_TIMEOUT_MS : LOOKUP_PAUSE_MS))
 			return;
 	while (nr)
 		child_free(&children[--nr]);
 	free(children);
-	nodes = sought_nodes(volumes);
+	nodes = nodes_to_look_up(volumes);
 	children = calloc(json_array_size(nodes), sizeof(*children));
 	for (; children && nr < json_array_size(nodes); nr++)
 		child_start(&children[nr], look_up, json_array_get(nodes, nr));

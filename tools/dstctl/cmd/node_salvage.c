@@ -52,7 +52,7 @@ struct salvage {
 /* Returns how many sectors from @first up to @end are in @range. */
 static u64 overlap(const struct range *range, u64 first, u64 end)
 {
-	return done_of(MIN(end, range->end), MAX(first, range->start));
+	return sub_sat(MIN(end, range->end), MAX(first, range->start));
 }
 
 static u64 volume_sector(const struct dstb_geometry *geo, u64 address, u32 shard)
@@ -139,7 +139,7 @@ static bool copy_chunk(struct salvage *s, u64 sector, u64 address, u32 shard)
 	for (at = 0; at < DST_DISK_CHUNK; at += step) {
 		to = volume_sector(geo, address + at, shard);
 		nr = overlap(s->range, to, MIN(to + step, geo->capacity));
-		skip = done_of(s->range->start, to);
+		skip = sub_sat(s->range->start, to);
 		if (!nr)
 			continue;
 		if (erased[at / DST_DISK_LOST_SECTORS] >> at % DST_DISK_LOST_SECTORS &

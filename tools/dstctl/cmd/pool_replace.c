@@ -37,7 +37,7 @@ static void print_progress(struct extent_move *move, uint64_t done)
 
 	if (r->ctx->json || now_ms() < r->print_ms)
 		return;
-	done += done_of(r->total, r->left);
+	done += sub_sat(r->total, r->left);
 	progress_text(done, r->total, done / (uint64_t)(now_ms() - r->start_ms) * 1000, text);
 	printf(live ? "\033[Kmoving %s: %s\r" : "moving %s: %s\n", move->from, text);
 	fflush(stdout);
@@ -113,7 +113,7 @@ static int check_space(struct pool *pool, const json_t *old, const json_t *fresh
 	uint64_t room = lvm_number(pool->thin, "vg_free") - lvm_number(old, "pv_free");
 	uint64_t area = (strtoull(metadata_area_for(pool), NULL, 10) / MIB + 1) * MIB;
 	const char *path = json_text(old, "pv_name"), *new = word_at(fresh, 0);
-	uint64_t lacks = done_of(lvm_number(old, "pv_used"), room);
+	uint64_t lacks = sub_sat(lvm_number(old, "pv_used"), room);
 
 	if (!lacks || (new && device_number(new, "size") << 9 >= lacks + area))
 		return 0;

@@ -37,7 +37,7 @@ static json_t *add_unfinished(json_t *problems, const json_t *copy)
 	return problem;
 }
 
-static json_t *add_spared(json_t *problems, const json_t *copy)
+static json_t *add_deleted_elsewhere(json_t *problems, const json_t *copy)
 {
 	json_t *problem;
 
@@ -118,8 +118,8 @@ static json_t *add_replaced(const struct context *ctx, json_t *problems, const j
 }
 
 /* Returns true if the volume counts as down: it should run here, or no primary uses its copy. */
-static bool is_missed(const struct context *ctx, const json_t *copy,
-		      const struct disk_start *disk_start)
+static bool counts_as_down(const struct context *ctx, const json_t *copy,
+			   const struct disk_start *disk_start)
 {
 	if (disk_start && disk_start->is_node && runs_here(&disk_start->super))
 		return true;
@@ -137,7 +137,7 @@ static void check_copy(const struct context *ctx, json_t *volumes, json_t *pool,
 
 	if (add_unfinished(problems, copy)) {
 		summary = "it will not start at boot";
-	} else if (add_spared(problems, copy)) {
+	} else if (add_deleted_elsewhere(problems, copy)) {
 		summary = "it was deleted on other machines";
 	} else if (!(entry ? add_replaced(ctx, problems, copy, entry) :
 			     add_idle(ctx, problems, copy, disk_start))) {
@@ -145,7 +145,7 @@ static void check_copy(const struct context *ctx, json_t *volumes, json_t *pool,
 		return;
 	}
 	/* Metrics and alerts know a volume by its name. */
-	if (!entry && !json_find(volumes, "name", name) && is_missed(ctx, copy, disk_start)) {
+	if (!entry && !json_find(volumes, "name", name) && counts_as_down(ctx, copy, disk_start)) {
 		bool unused = json_find(problems, "code", "no-primary");
 
 		summary = unused ? "no primary is connected to this machine" : "not running";

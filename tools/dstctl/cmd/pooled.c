@@ -61,7 +61,7 @@ const json_t *node_on(const struct pooled *vol, const struct machine *machine)
 }
 
 /* Refuses if a machine of --on has another volume with this name. The operator may mean that. */
-int check_not_namesake(struct pooled *vol, const json_t *machines)
+int check_same_volume(struct pooled *vol, const json_t *machines)
 {
 	const struct machine *m;
 	size_t i;
@@ -110,7 +110,7 @@ int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *mac
 /* Like pooled_open(), but retries once if the volume is open: udev opens it after each change. */
 int pooled_open_settled(struct pooled *vol, const struct context *ctx, const json_t *machines)
 {
-	int status = pooled_open(vol, ctx, machines) || check_not_namesake(vol, machines);
+	int status = pooled_open(vol, ctx, machines) || check_same_volume(vol, machines);
 
 	if (status || !json_number(vol->volume, "open"))
 		return status;

@@ -108,7 +108,7 @@ bool goes_to_pools(const struct context *ctx);
 int pooled_open(struct pooled *vol, const struct context *ctx, const json_t *machines);
 int pooled_open_settled(struct pooled *vol, const struct context *ctx, const json_t *machines);
 int pooled_read(struct pooled *vol, const struct context *ctx);
-int check_not_namesake(struct pooled *vol, const json_t *machines);
+int check_same_volume(struct pooled *vol, const json_t *machines);
 int check_exists(const struct pooled *vol);
 int check_runs(struct pooled *vol);
 const json_t *copy_on(const struct pooled *vol, const struct machine *machine);

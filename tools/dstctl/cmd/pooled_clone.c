@@ -239,7 +239,7 @@ static int add_nodes(struct cloning *c)
 	return 0;
 }
 
-static uintmax_t fitting(const struct cloning *c, const char *tag)
+static uintmax_t capped_copies(const struct cloning *c, const char *tag)
 {
 	uint64_t wanted = lvm_number(c->snapshot, tag);
 
@@ -252,7 +252,7 @@ static uintmax_t fitting(const struct cloning *c, const char *tag)
  */
 static int restore_copies(struct cloning *c)
 {
-	uintmax_t copies = fitting(c, "copies"), least = fitting(c, "min_copies");
+	uintmax_t copies = capped_copies(c, "copies"), least = capped_copies(c, "min_copies");
 	const json_t *params = json_object_get(c->vol.volume, "params");
 	struct pooled *vol = &c->vol;
 

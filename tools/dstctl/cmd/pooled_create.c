@@ -18,7 +18,7 @@
  * @names:	its machines, first those with data
  * @nr:		their number
  * @nr_data:	the number of those with data
- * @nr_near:	the number of the first ones, whose copies are synchronous
+ * @nr_sync:	the number of the first ones, whose copies are synchronous
  * @size:	in bytes
  * @max_size:	in bytes, or 0
  * @data:	its shards of data; 0 without parity
@@ -29,7 +29,7 @@ struct creation {
 	json_t *names;
 	size_t nr;
 	size_t nr_data;
-	size_t nr_near;
+	size_t nr_sync;
 	uint64_t size;
 	uint64_t max_size;
 	uint8_t data;
@@ -86,12 +86,12 @@ static int take_options(const struct context *ctx, struct creation *c)
 			return usage_error(ctx, "--%s can't be combined with --on%s", name,
 					   strcmp(name, "witness") ? "" : ". Use --witness-on");
 	c->names = split(option(ctx, "on"), ",");
-	c->nr_near = json_array_size(c->names);
+	c->nr_sync = json_array_size(c->names);
 	json_array_extend(c->names, split(option(ctx, "async-on"), ","));
 	c->nr_data = json_array_size(c->names);
 	json_array_extend(c->names, split(option(ctx, "witness-on"), ","));
 	c->nr = json_array_size(c->names);
-	if (ctx->nargs > 1 || !c->nr_near)
+	if (ctx->nargs > 1 || !c->nr_sync)
 		return usage_error(ctx, "give either nodes, or --on MACHINE,MACHINE");
 	if (!option_size(ctx, "size", &c->size) || !option_size(ctx, "max-size", &c->max_size))
 		return EXIT_USAGE;
@@ -101,7 +101,7 @@ static int take_options(const struct context *ctx, struct creation *c)
 		return EXIT_USAGE;
 	if (option(ctx, "async-on") && strcmp(option(ctx, "policy") ?: "sites", "sites"))
 		return usage_error(ctx, "--async-on needs the policy sites. Leave --policy out");
-	if (2 * (c->nr_data - c->nr_near) > c->nr)
+	if (2 * (c->nr_data - c->nr_sync) > c->nr)
 		return usage_error(ctx, "writes would wait for the votes of --async-on. %s",
 				   "Add a machine to --on, or --witness-on");
 	if (option(ctx, "failover") && c->nr < 3)
@@ -142,9 +142,9 @@ static const char *request_of(const struct creation *c)
 	return textf("%08x", crc32c(0, options, strlen(options)));
 }
 
-static bool is_far(const struct creation *c, size_t i)
+static bool is_async_at(const struct creation *c, size_t i)
 {
-	return i >= c->nr_near && i < c->nr_data;
+	return i >= c->nr_sync && i < c->nr_data;
 }
 
 /* Existing copies must come from this same command, which makes all before it writes to any. */
@@ -173,7 +173,7 @@ static int check_machines(struct creation *c)
 				return refuse("the machine %s is given twice", m->name);
 		if (check_fits(vol, m, 0) ||
 		    check_copy_room(json_object_get(m->view, "pool"), m->name, copy_on(vol, m),
-				    disk_size(c, i), is_far(c, i)))
+				    disk_size(c, i), is_async_at(c, i)))
 			return EXIT_REFUSED;
 		copy = copy_on(vol, m);
 		missing |= !copy;
@@ -199,7 +199,7 @@ static int make_copies(struct creation *c, bool here)
 		json_array_extend(command,
 				  WORDS(textf("--tag=first_size=%ju", (uintmax_t)c->size),
 					textf("--tag=request=%s", request_of(c))));
-		if (is_far(c, i))
+		if (is_async_at(c, i))
 			json_array_extend(command, WORDS("--tag=async=yes"));
 		if (!i && option(c->vol.ctx, "prefer"))
 			json_array_extend(command, WORDS("--tag=prefer=yes"));
@@ -217,12 +217,12 @@ static const char *node_word(struct creation *c, size_t i)
 
 	if (i >= c->nr_data)
 		return textf("--witness=%s", place);
-	return i < c->nr_near ? place : textf("%s,zone=1", place);
+	return i < c->nr_sync ? place : textf("%s,zone=1", place);
 }
 
 static const char *default_policy(const struct creation *c)
 {
-	if (c->nr_near < c->nr_data)
+	if (c->nr_sync < c->nr_data)
 		return "sites";
 	if (c->data)
 		return "spread";
@@ -257,7 +257,7 @@ static int start(struct creation *c)
 		return machine_run(&vol->cluster, vol->primary,
 				   WORDS("volume", "assemble", vol->name,
 					 place_on(vol, vol->primary)));
-	return check_links(vol, c->names, c->nr_near) ||
+	return check_links(vol, c->names, c->nr_sync) ||
 	       machine_run(&vol->cluster, vol->primary, command);
 }
 
@@ -267,7 +267,7 @@ static int attach_standbys(struct creation *c, json_t *standbys)
 	struct machine *m;
 	size_t i;
 
-	for (i = 0; option(c->vol.ctx, "failover") && i < c->nr_near; i++) {
+	for (i = 0; option(c->vol.ctx, "failover") && i < c->nr_sync; i++) {
 		m = machine_at(c, i);
 		if (m == c->vol.primary)
 			continue;
@@ -284,9 +284,9 @@ static int take_first_snapshots(struct creation *c)
 {
 	size_t i;
 
-	if (c->nr_near < c->nr_data && cluster_look(&c->vol.cluster, c->vol.name))
+	if (c->nr_sync < c->nr_data && cluster_look(&c->vol.cluster, c->vol.name))
 		return EXIT_REFUSED;
-	for (i = c->nr_near; i < c->nr_data; i++)
+	for (i = c->nr_sync; i < c->nr_data; i++)
 		if (take_first_snapshot(&c->vol, machine_at(c, i)))
 			return EXIT_REFUSED;
 	return 0;

@@ -67,7 +67,7 @@ static bool was_replaced(struct pooled *vol)
 }
 
 /* Returns why the copy on this machine no longer belongs with the others, or NULL. */
-static const char *why_apart(struct pooled *vol)
+static const char *why_copy_is_stale(struct pooled *vol)
 {
 	const char *ours = json_text(export_on(vol, vol->cluster.all), "timeline"), *theirs;
 	const struct machine *m;
@@ -82,10 +82,10 @@ static const char *why_apart(struct pooled *vol)
 }
 
 /* On a machine that has returned, the operator may mean only its old copy. */
-static int check_not_left_behind(struct pooled *vol)
+static int check_copy_not_stale(struct pooled *vol)
 {
 	const struct machine *here = vol->cluster.all;
-	const char *why = why_apart(vol);
+	const char *why = why_copy_is_stale(vol);
 
 	if (!why || here == vol->primary || !json_is(copy_on(vol, here), "state", "ready"))
 		return 0;
@@ -245,7 +245,7 @@ int volume_delete(struct context *ctx)
 	if (check_exists(&vol) || check_unused(&vol))
 		return has_copy_in(&vol, "deleting") ? unmark(&vol) : EXIT_REFUSED;
 	note = note_new(&vol.cluster, NOTE_DELETE_VOLUME, vol.name, vol.uuid);
-	if (check_not_left_behind(&vol) || check_not_elsewhere(&vol) ||
+	if (check_copy_not_stale(&vol) || check_not_elsewhere(&vol) ||
 	    keep_auto_snapshots(&vol) || close_auto_snapshots(&vol) ||
 	    tag_copies(&vol, "state=deleting") || stop(&vol) || note_absent(&vol, note))
 		return EXIT_REFUSED;

@@ -43,7 +43,7 @@ static int report_rest(struct pooled *vol)
 /* ---- a witness becomes a copy, or back ---- */
 
 /* While the machine has no node, the others must have all data, and a quorum to add the new one. */
-static int check_may_pause(const struct move *move, const json_t *there)
+static int check_role_change(const struct move *move, const json_t *there)
 {
 	const json_t *volume = move->vol->volume, *node, *absent = NULL;
 	size_t working = 0, copies = 0, i;
@@ -78,7 +78,7 @@ static int change_role(const struct move *move, const json_t *there)
 	struct pooled *vol = move->vol;
 	const struct move back = { .vol = vol, .to = move->to, .witness = true };
 
-	if (check_may_pause(move, there) || move_check(move) ||
+	if (check_role_change(move, there) || move_check(move) ||
 	    (copy_on(vol, move->to) && move_check_copy(move)))
 		return EXIT_REFUSED;
 	if (move->witness)

@@ -50,7 +50,7 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 		json_object_set_new(report->json, "services", services_of(info->name));
 	add_rollback_problem(report->json);
 	if (standby)
-		add_passed_failures(json_object_get(report->json, "problems"), info);
+		add_forwarded_failures(json_object_get(report->json, "problems"), info);
 	else
 		add_volume_problems(json_object_get(report->json, "problems"), info);
 	err = dst_node__for_each(report->ctx->dst, info->name, check_node, report);

@@ -102,7 +102,7 @@ void assess_async_copy(const struct context *ctx, json_t *pool, const json_t *co
 		       const struct dstb_super *super)
 {
 	const json_t *snapshot = auto_snapshot_of(json_object_get(pool, "snapshots"), copy);
-	bool whole = !disk_why_not_quiesced(super), fed = has_writer(ctx, copy), overdue;
+	bool whole = !disk_why_inconsistent(super), fed = has_writer(ctx, copy), overdue;
 	json_t *problems = json_object_get(pool, "problems"), *problem = NULL;
 
 	/* While the volume is stopped, its last snapshot has all data. */

@@ -73,7 +73,7 @@ static int renew(const struct context *ctx, struct pool *pool, const json_t *cop
 	bool fed;
 
 	if (disk_read_super(json_text(copy, "device"), &super) != DSTB_DISK_VALID ||
-	    disk_why_not_quiesced(&super) || super.settings.of[DST_SET_ROLLBACK])
+	    disk_why_inconsistent(&super) || super.settings.of[DST_SET_ROLLBACK])
 		return 0;
 	if (*best && !json_is(*best, "timeline", timeline_text(&super, timeline)) &&
 	    keep_for_good(pool, best))
@@ -92,7 +92,7 @@ static int renew(const struct context *ctx, struct pool *pool, const json_t *cop
 }
 
 /* Renews the automatic snapshot of a copy, and adds the one that it keeps to the array @result. */
-static int protect(const struct context *ctx, struct pool *pool, const json_t *copy, json_t *result)
+static int rotate(const struct context *ctx, struct pool *pool, const json_t *copy, json_t *result)
 {
 	const json_t *best = auto_snapshot_of(pool->snapshots, copy);
 	int lock = -1, status = 0;
@@ -137,7 +137,7 @@ int snapshot_auto(struct context *ctx)
 		if (!pool.error && json_is(copy, "owner", HOST_OWNER) &&
 		    !json_is(copy, "state", "deleting") &&
 		    (!volume || json_is(copy, "volume", volume)))
-			status |= protect(ctx, &pool, copy, result);
+			status |= rotate(ctx, &pool, copy, result);
 	if (ctx->json)
 		return status || print_json(json_incref(result));
 	/* The timer would fill the log. */

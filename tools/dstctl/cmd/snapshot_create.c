@@ -14,7 +14,7 @@
 #define LVS_PER_SECOND		200
 #define MAX_QUIESCE_SECONDS	60
 
-static int run_on_holders(struct taking *t, json_t *command)
+static int run_on_holders(struct snapshot_job *t, json_t *command)
 {
 	size_t i;
 
@@ -24,7 +24,7 @@ static int run_on_holders(struct taking *t, json_t *command)
 }
 
 /* Refuses a name that is taken, but first completes that snapshot where it is not ready yet. */
-static int check_name_is_free(struct taking *t)
+static int check_name_is_free(struct snapshot_job *t)
 {
 	struct cluster *cluster = &t->vol.cluster;
 	const json_t *old = json_array_get(snapshots_called(cluster, t->name, "ready"), 0);
@@ -66,7 +66,7 @@ static bool is_holder(const struct pooled *vol, const struct machine *machine)
 }
 
 /* Each node in sync whose pool does not answer may cost an extent one more shard. */
-static bool has_enough_shards(const struct taking *t)
+static bool has_enough_shards(const struct snapshot_job *t)
 {
 	uint64_t in_sync = 0;
 	const json_t *node;
@@ -77,7 +77,7 @@ static bool has_enough_shards(const struct taking *t)
 	return json_array_size(t->holders) + json_number(t->vol.volume, "least_copies") > in_sync;
 }
 
-static bool is_repeated(const struct taking *t, const struct machine *machine)
+static bool is_repeated(const struct snapshot_job *t, const struct machine *machine)
 {
 	return json_find(json_object_get(machine->view, "snapshots"), "snapshot", t->name);
 }
@@ -88,7 +88,7 @@ static int check_not_full(const struct machine *machine)
 }
 
 /* Chooses the machines that get the snapshot, and checks their room. Changes nothing. */
-int choose_holders(struct taking *t)
+int choose_holders(struct snapshot_job *t)
 {
 	struct cluster *cluster = &t->vol.cluster;
 	const struct machine *m;
@@ -133,7 +133,7 @@ static const char *default_seconds(struct cluster *cluster)
  * Passes the tags of each copy along, so that its machine need not read its pool or check the room
  * while writes wait.
  */
-static int take_on_holders(struct taking *t, json_t *command)
+static int take_on_holders(struct snapshot_job *t, json_t *command)
 {
 	json_t *words, *tags, *value;
 	struct machine *m;
@@ -153,7 +153,7 @@ static int take_on_holders(struct taking *t, json_t *command)
 }
 
 /* All connections are open, so writes wait only for LVM. */
-static int take(struct taking *t)
+static int take(struct snapshot_job *t)
 {
 	struct pooled *vol = &t->vol;
 	const char *generation;
@@ -175,7 +175,7 @@ static int take(struct taking *t)
 	       run_on_holders(t, WORDS("copy", "accept", textf("%s+%s", vol->copy, t->id)));
 }
 
-static int give_up(struct taking *t)
+static int remove_failed(struct snapshot_job *t)
 {
 	struct cluster *cluster = &t->vol.cluster;
 
@@ -189,15 +189,15 @@ static int give_up(struct taking *t)
 }
 
 /* Takes the snapshot on the holders that were chosen. A failure leaves nothing of it. */
-int take_snapshot(struct taking *t)
+int take_snapshot(struct snapshot_job *t)
 {
 	struct cluster *cluster = &t->vol.cluster;
 
 	return remove_snapshots(cluster, snapshots_called(cluster, t->name, "new")) ||
-	       (take(t) && give_up(t));
+	       (take(t) && remove_failed(t));
 }
 
-static int report(struct taking *t)
+static int report(struct snapshot_job *t)
 {
 	size_t nr = json_array_size(t->holders);
 	uint64_t wanted = 0;
@@ -220,7 +220,7 @@ static int report(struct taking *t)
 
 int snapshot_create(struct context *ctx)
 {
-	static struct taking t;
+	static struct snapshot_job t;
 	struct cluster *cluster = &t.vol.cluster;
 	uint64_t seconds;
 

@@ -19,7 +19,7 @@
 #define BEFORE		"before-rollback-%08x"
 
 /* The snapshot with the state before the rollback. */
-static struct taking before;
+static struct snapshot_job before;
 
 static int open_volume(struct rollback *r, const struct context *ctx)
 {
@@ -176,7 +176,7 @@ static int check_room_for_writes(struct rollback *r)
 
 	for (m = vol->cluster.all; m < cluster_end(&vol->cluster); m++) {
 		pool = json_object_get(m->view, "pool");
-		room = done_of(json_number(pool, "size"), json_number(pool, "used"));
+		room = sub_sat(json_number(pool, "size"), json_number(pool, "used"));
 		if (json_is(copy_on(vol, m), "role", "data") && r->needs > room)
 			return refuse_with(ENOSPC, "the pool of %s has %s left, and %s %s. %s",
 					   m->name, sized(room), "the rollback may write",
@@ -259,7 +259,7 @@ static int prepare(struct rollback *r, uint64_t mark)
 }
 
 /* Ends a rollback that has not changed the data, and deletes its "before-rollback" snapshot. */
-static int take_back(struct rollback *r)
+static int cancel_rollback(struct rollback *r)
 {
 	const char *id = textf("%08x", rollback_before_id(r->mark));
 	struct cluster *cluster = &r->vol->cluster;
@@ -315,7 +315,7 @@ static int roll_back(struct rollback *r, const struct context *ctx)
 		remove_rollback_clone(r);
 		return refuse_unfinished(r);
 	}
-	take_back(r);
+	cancel_rollback(r);
 	return EXIT_REFUSED;
 }
 
@@ -333,7 +333,7 @@ static int abort_rollback(struct rollback *r, const struct context *ctx)
 		return refuse("volume %s has A MIX OF OLD AND NEW DATA. %s %s'. %s", name,
 			      "Roll back to any snapshot in 'dstctl snapshot list", name,
 			      "Or add --accept-data-loss to use the volume as it is");
-	if (mixed ? remove_mark(r) : take_back(r))
+	if (mixed ? remove_mark(r) : cancel_rollback(r))
 		return EXIT_REFUSED;
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:b}", "aborted", name, "mixed", mixed));

@@ -19,7 +19,7 @@ int copy_rollback(struct context *ctx);
 int volume_clone(struct context *ctx);
 
 /**
- * struct taking - a snapshot to take
+ * struct snapshot_job - a snapshot to take
  * @vol:	its volume
  * @name:	the user's name for it
  * @id:		its id
@@ -28,7 +28,7 @@ int volume_clone(struct context *ctx);
  * @pools:	the ids of their pools
  * @waited_ms:	how long writes have waited
  */
-struct taking {
+struct snapshot_job {
 	struct pooled vol;
 	const char *name;
 	const char *id;
@@ -40,8 +40,8 @@ struct taking {
 
 /* snapshot_create.c */
 int await_resume(struct pooled *vol);
-int choose_holders(struct taking *t);
-int take_snapshot(struct taking *t);
+int choose_holders(struct snapshot_job *t);
+int take_snapshot(struct snapshot_job *t);
 
 /* rollback_guard.c */
 int check_no_rollback(struct cluster *cluster, const char *volume, const json_t *snapshot);

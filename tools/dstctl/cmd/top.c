@@ -38,16 +38,16 @@ static json_t *op_of(const json_t *counters, uint32_t op)
 static json_t *op_rates(const struct dst_op_stats_info *now, const json_t *last,
 			const json_t *first, double seconds)
 {
-	double requests = (double)done_of(now->requests, json_number(last, "requests"));
-	double bytes = (double)done_of(now->bytes, json_number(last, "bytes"));
-	double busy = (double)done_of(now->busy_ns, json_number(last, "busy_ns"));
+	double requests = (double)sub_sat(now->requests, json_number(last, "requests"));
+	double bytes = (double)sub_sat(now->bytes, json_number(last, "bytes"));
+	double busy = (double)sub_sat(now->busy_ns, json_number(last, "busy_ns"));
 	json_t *histogram = json_array(), *base = json_object_get(first, "histogram");
 	uint64_t before;
 	uint32_t i;
 
 	for (i = 0; i < now->nr_histogram; i++) {
 		before = (uint64_t)json_integer_value(json_array_get(base, i));
-		json_array_append_new(histogram, number_json(done_of(now->histogram[i], before)));
+		json_array_append_new(histogram, number_json(sub_sat(now->histogram[i], before)));
 	}
 	return json_pack("{s:f, s:f, s:I, s:o}", "requests_per_s", requests / seconds,
 			 "bytes_per_s", bytes / seconds, "latency_ns",

@@ -129,7 +129,7 @@ static int begin(const struct request *r, struct adoption *a)
  * Once the adoption is committed, the disk has no signature. If it has one again, it was formatted,
  * or fsck has repaired it from a backup superblock.
  */
-static int check_not_revived(const struct adoption *a)
+static int check_not_reformatted(const struct adoption *a)
 {
 	struct contents found;
 
@@ -150,7 +150,7 @@ static int resume(const struct request *r, struct adoption *a)
 	if (r->size && r->size != a->geo.capacity << 9)
 		return refuse("the adoption of %s has begun with --size %ju. Repeat it with that",
 			      a->path, (uintmax_t)a->geo.capacity << 9);
-	if (!option(r->ctx, "force") && (check_not_revived(a) || adoption_check_copy(a)))
+	if (!option(r->ctx, "force") && (check_not_reformatted(a) || adoption_check_copy(a)))
 		return EXIT_REFUSED;
 	if (option(r->ctx, "dry-run"))
 		return 0;

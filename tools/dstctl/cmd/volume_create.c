@@ -105,7 +105,7 @@ int report_started(const struct context *ctx, const char *name)
 	return print_started(ctx, name);
 }
 
-static int is_there(const struct dst_policy_info *info, void *arg)
+static int ignore_policy(const struct dst_policy_info *info, void *arg)
 {
 	(void)info;
 	(void)arg;
@@ -118,7 +118,7 @@ int no_such_policy(const struct context *ctx, const char *policy)
 			    !strcmp(policy, "raid0") ? "stripe" : NULL;
 	char choices[MESSAGE_SIZE];
 
-	if (!dst_policy__for_each(ctx->dst, policy, is_there, NULL))
+	if (!dst_policy__for_each(ctx->dst, policy, ignore_policy, NULL))
 		return refuse_with(EAGAIN, "policy %s has just got a program. Repeat the command",
 				   policy);
 	if (meant)

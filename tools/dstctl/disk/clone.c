@@ -292,7 +292,7 @@ static int refuse_write(const struct cloning *c)
 
 static int rewrite(struct cloning *c, int fd)
 {
-	const char *why = disk_why_not_quiesced(&c->old);
+	const char *why = disk_why_inconsistent(&c->old);
 	int side;
 
 	if (why)

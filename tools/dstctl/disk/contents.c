@@ -43,7 +43,7 @@ static uint64_t field_at(blkid_probe probe, uint64_t offset)
 	return field;
 }
 
-static void reaches(struct contents *found, uint64_t end)
+static void extend_to(struct contents *found, uint64_t end)
 {
 	if (end > found->least)
 		found->least = end;
@@ -66,12 +66,12 @@ static void note_size(blkid_probe probe, const char *type, uint64_t magic, struc
 	bool xfs = !strcmp(type, "xfs");
 
 	/* FSSIZE would leave out the log of XFS. */
-	reaches(found, value_of(probe, "FSLASTBLOCK") * value_of(probe, "FSBLOCKSIZE"));
+	extend_to(found, value_of(probe, "FSLASTBLOCK") * value_of(probe, "FSBLOCKSIZE"));
 	if (!strcmp(type, "LVM2_member"))
-		reaches(found, le64toh(field_at(probe, magic + LVM_DEVICE_SIZE)));
+		extend_to(found, le64toh(field_at(probe, magic + LVM_DEVICE_SIZE)));
 	if (!strcmp(type, "gpt"))
-		reaches(found, (le64toh(field_at(probe, magic + GPT_OTHER_HEADER)) + 1) *
-			       blkid_probe_get_sectorsize(probe));
+		extend_to(found, (le64toh(field_at(probe, magic + GPT_OTHER_HEADER)) + 1) *
+				 blkid_probe_get_sectorsize(probe));
 	if (ext && le64toh(field_at(probe, magic + EXT_INCOMPAT)) & EXT_NEEDS_RECOVERY)
 		found->unclean = true;
 	if (xfs && xfs_has_grown(probe))
@@ -100,8 +100,8 @@ static void note_partitions(blkid_probe probe, struct contents *found)
 	int i;
 
 	for (i = 0; list && (part = blkid_partlist_get_partition(list, i)); i++)
-		reaches(found, (uint64_t)(blkid_partition_get_start(part) +
-					  blkid_partition_get_size(part)) << 9);
+		extend_to(found, (uint64_t)(blkid_partition_get_start(part) +
+					    blkid_partition_get_size(part)) << 9);
 }
 
 /* Looks at a disk as if it ended after @bytes, unless that is 0. Returns an exit status. */

@@ -49,12 +49,12 @@ int check_may_overwrite(const struct context *ctx, const char *where, enum disk_
 /**
  * struct holdings - what the extent map of a disk says about that disk
  * @known:	the map could be read
- * @plain:	the disk has the whole volume in order
+ * @contiguous:	the disk has the whole volume in order
  * @alone:	it has an extent that no other node in sync has
  */
 struct holdings {
 	bool known;
-	bool plain;
+	bool contiguous;
 	bool alone;
 };
 
@@ -66,7 +66,7 @@ struct holdings disk_read_holdings(const char *path, const struct dstb_super *su
 #define TIMELINE_SIZE	17
 const char *disk_state(const struct dstb_super *super);
 const char *timeline_text(const struct dstb_super *super, char buf[static TIMELINE_SIZE]);
-const char *disk_why_not_quiesced(const struct dstb_super *super);
+const char *disk_why_inconsistent(const struct dstb_super *super);
 const char *disk_why_not_whole(const char *path, const struct dstb_super *super);
 bool disk_is_async(const struct dstb_super *super);
 

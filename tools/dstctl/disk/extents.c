@@ -32,8 +32,8 @@ static bool take_side(struct dstb_map *map, const struct dstb_super *super, cons
 	return valid;
 }
 
-static void assess(const struct dstb_map *map, const struct dstb_super *super,
-		   struct holdings *holdings)
+static void fill_holdings(const struct dstb_map *map, const struct dstb_super *super,
+			  struct holdings *holdings)
 {
 	const struct dstb_record *record = &super->label.record;
 	bool others[DST_DISK_MAX_NODES];
@@ -42,7 +42,7 @@ static void assess(const struct dstb_map *map, const struct dstb_super *super,
 	for (i = 0; i < record->nr; i++)
 		others[i] = i != super->index && dstb_record_in_sync(record, i);
 	holdings->known = true;
-	holdings->plain = dstb_map_is_contiguous(map, super->index);
+	holdings->contiguous = dstb_map_is_contiguous(map, super->index);
 	holdings->alone = !dstb_map_covers(map, others, record->nr, super->index);
 }
 
@@ -73,7 +73,7 @@ struct holdings disk_read_holdings(const char *path, const struct dstb_super *su
 	struct dstb_map map;
 
 	if (disk_read_map(path, super, &map) >= 0)
-		assess(&map, super, &holdings);
+		fill_holdings(&map, super, &holdings);
 	free(map.entries);
 	return holdings;
 }

@@ -81,7 +81,7 @@ static bool is_held(const char *name)
 }
 
 /* It takes seconds to read floppy disks and CDs. */
-static bool is_slow(const char *path)
+static bool is_floppy_or_cd(const char *path)
 {
 	char number[32];
 
@@ -135,7 +135,7 @@ static const char *saved_user(const struct inventory *inventory, const char *pat
 
 static bool may_read(const struct inventory *inventory, struct inventory_device *device)
 {
-	if (is_slow(device->path) || is_held(device->name))
+	if (is_floppy_or_cd(device->path) || is_held(device->name))
 		return false;
 	if (!disk_is_opaque(device->path))
 		return true;

@@ -38,7 +38,7 @@ struct call {
 	size_t len;
 };
 
-static void hang_up(struct call *call)
+static void end_call(struct call *call)
 {
 	if (call->fd >= 0)
 		close(call->fd);
@@ -47,7 +47,7 @@ static void hang_up(struct call *call)
 }
 
 /* Connects and sends @line. If the queue of the socket is full, the call stays as it was. */
-static void dial(struct call *call, const char *line)
+static void start_call(struct call *call, const char *line)
 {
 	struct sockaddr_un addr = { .sun_family = AF_UNIX };
 	size_t len = offsetof(struct sockaddr_un, sun_path) + 1 + strlen(call->socket);
@@ -64,7 +64,7 @@ static void dial(struct call *call, const char *line)
 		return;
 	}
 	full = errno == EAGAIN;
-	hang_up(call);
+	end_call(call);
 	call->ended = !full;
 }
 
@@ -76,7 +76,7 @@ static void read_more(struct call *call)
 	if (len > 0 && call->len < MAX_ANSWER)
 		more = realloc(call->answer, call->len + (size_t)len);
 	if (!more) {
-		hang_up(call);
+		end_call(call);
 		return;
 	}
 	memcpy(more + call->len, buf, (size_t)len);
@@ -93,7 +93,7 @@ static bool finish_calls(struct call *calls, size_t nr, const char *line, int64_
 	do {
 		for (i = 0, open = 0; i < nr; i++) {
 			if (!calls[i].ended && calls[i].fd < 0)
-				dial(&calls[i], line);
+				start_call(&calls[i], line);
 			fds[i] = (struct pollfd){ .fd = calls[i].fd, .events = POLLIN };
 			open += !calls[i].ended;
 		}
@@ -103,7 +103,7 @@ static bool finish_calls(struct call *calls, size_t nr, const char *line, int64_
 					read_more(&calls[i]);
 	} while (open && (!end_ms || now_ms() < end_ms));
 	for (i = 0; i < nr; i++)
-		hang_up(&calls[i]);
+		end_call(&calls[i]);
 	return !open;
 }
 
@@ -209,12 +209,12 @@ static size_t call_all(struct call *calls, bool *complete)
 		calls[nr] = (struct call){ .uid = (uid_t)-1 };
 		if (!next_socket(sockets, calls[nr].socket))
 			break;
-		dial(&calls[nr], "list\n");
+		start_call(&calls[nr], "list\n");
 		if (!exceeds_share(calls, nr)) {
 			nr++;
 			continue;
 		}
-		hang_up(&calls[nr]);
+		end_call(&calls[nr]);
 		*complete = false;
 	}
 	if (sockets)

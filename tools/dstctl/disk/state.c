@@ -31,7 +31,7 @@ const char *timeline_text(const struct dstb_super *super, char buf[static TIMELI
 }
 
 /* Returns why the disk has no data from one point in time, or NULL. */
-const char *disk_why_not_quiesced(const struct dstb_super *super)
+const char *disk_why_inconsistent(const struct dstb_super *super)
 {
 	if (dstb_record_is_witness(&super->label.record, super->index))
 		return "it is a witness, and has no data";
@@ -45,7 +45,7 @@ const char *disk_why_not_quiesced(const struct dstb_super *super)
 /* Returns why a volume can't start from this disk alone, or NULL. */
 const char *disk_why_not_whole(const char *path, const struct dstb_super *super)
 {
-	const char *why = disk_why_not_quiesced(super);
+	const char *why = disk_why_inconsistent(super);
 	struct dstb_map map;
 
 	if (why)
@@ -64,7 +64,7 @@ const char *disk_why_not_whole(const char *path, const struct dstb_super *super)
  * Returns the zone of the primary's own node. If it has none, the policy decides by distance, which
  * the superblock does not tell. The result is the lowest zone then.
  */
-static u32 home_zone(const struct dstb_super *super)
+static u32 primary_zone(const struct dstb_super *super)
 {
 	const struct dstb_record *record = &super->label.record;
 	u32 own = dstb_record_find(record, super->primary_node), lowest = ~0U, i;
@@ -91,5 +91,5 @@ bool disk_is_async(const struct dstb_super *super)
 			return false;
 	return !strcmp(super->policy, "sites") &&
 	       !dstb_record_is_witness(&super->label.record, super->index) &&
-	       super->nodes[super->index].zone != home_zone(super);
+	       super->nodes[super->index].zone != primary_zone(super);
 }

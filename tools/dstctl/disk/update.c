@@ -71,7 +71,7 @@ static bool next_run(const struct block *b, chunk_test *test, size_t *pos, struc
 
 static bool read_source(const struct job *job, const struct block *b)
 {
-	size_t len = (size_t)MIN(b->len, done_of(job->source_size, b->at));
+	size_t len = (size_t)MIN(b->len, sub_sat(job->source_size, b->at));
 
 	memset(b->wanted + len, 0, b->len - len);
 	return pread(job->update->source, b->wanted, len, (off_t)b->at) == (ssize_t)len;

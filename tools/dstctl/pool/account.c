@@ -154,7 +154,7 @@ static void count_filled(const struct pool *pool, struct account *a)
 		mapped = thin_mapped(copy);
 		raise_to(a->unshared, family_of(copy), MIN(mapped, json_number(copy, "used")));
 	}
-	a->shareable = done_of(filled, sum_of(a->unshared));
+	a->shareable = sub_sat(filled, sum_of(a->unshared));
 	a->counted = MIN(a->counted, a->shareable);
 	a->pinned = MIN(a->pinned, a->shareable);
 }
@@ -232,7 +232,7 @@ static void add_limits(const struct pool *pool, json_t *json)
 		id = MAX(id, lvm_number(row, "thin_id"));
 	set_number(json, "lvs", json_array_size(pool->lvs));
 	set_number(json, "lvm_area_percent",
-		   100 * done_of(area, lvm_number(pool->thin, "vg_mda_free")) / area);
+		   100 * sub_sat(area, lvm_number(pool->thin, "vg_mda_free")) / area);
 	set_number(json, "thin_ids_percent", 100 * (id + 1) / THIN_LIMIT);
 	set_number(json, "snapshot_counter_percent", 100 * thin_counter(pool) / THIN_LIMIT);
 }
@@ -265,7 +265,7 @@ void add_account(const struct pool *pool, json_t *json)
 	set_number(json, "reserved", demand - pool->promised);
 	set_number(json, "demand", demand);
 	set_number(json, "limit", limit);
-	set_number(json, "free", done_of(limit, demand));
+	set_number(json, "free", sub_sat(limit, demand));
 	json_object_set_new(json, "can_fill", json_boolean(demand > size - pool->unallocated));
 	/* After an interrupted command, the thin pool may fill although space is unallocated. */
 	if (pool->unallocated && json_flag(json, "active") && !json_flag(json, "can_fill"))

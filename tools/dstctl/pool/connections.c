@@ -29,7 +29,7 @@ struct machine *cluster_find(struct cluster *cluster, const char *name)
 	return &cluster->all[json_number(cluster->names, name)];
 }
 
-static void hang_up(struct machine *machine)
+static void disconnect(struct machine *machine)
 {
 	close(machine->lines.fd);
 	program_end(&machine->agent, PROMPT_MS);
@@ -92,7 +92,7 @@ static void await_replies(struct cluster *cluster)
 					       now_ms() < m->lines.heard_ms + SILENCE_MS)
 				m->reply = lines_take(&m->lines);
 			else
-				hang_up(m);
+				disconnect(m);
 		}
 	} while (due);
 }
@@ -223,7 +223,7 @@ static void admit_new(struct cluster *cluster, size_t first)
 			cluster->all[cluster->nr++] = *new;
 			take_hello(cluster, m);
 		} else {
-			hang_up(new);
+			disconnect(new);
 		}
 		m->ssh = m->ssh ?: name;
 		cluster_alias(cluster, name, m);

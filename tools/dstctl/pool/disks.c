@@ -58,7 +58,7 @@ void pool_read_disks(struct pool *pool)
 	}
 	planned = 2 * metadata_for(all, chunk) + metadata_reserve_for(all, chunk);
 	if (pool_owns_group(pool))
-		pool->unallocated = done_of(all, data + (planned > metadata ? planned : metadata));
+		pool->unallocated = sub_sat(all, data + (planned > metadata ? planned : metadata));
 }
 
 /* Returns the device of the mirror, or NULL. LVM's lock delays this while pvmove sets it up. */

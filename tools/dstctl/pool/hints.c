@@ -214,18 +214,18 @@ int cluster_reach_all(struct cluster *cluster)
 	return cluster_require(cluster, known_pools(cluster));
 }
 
-/* Returns the hint that @holder should have for a machine. Its own name for ssh stays. */
-static json_t *current_hint(struct cluster *cluster, const struct machine *holder,
+/* Returns the hint that @receiver should have for a machine. Its own name for ssh stays. */
+static json_t *current_hint(struct cluster *cluster, const struct machine *receiver,
 			    const struct machine *machine, bool renamed)
 {
-	json_t *own = json_object_get(hints_of(holder), machine->pool);
+	json_t *own = json_object_get(hints_of(receiver), machine->pool);
 	json_t *old = own ?: json_array_get(hints_for(cluster, machine->pool), 0);
 	const char *name = old ? json_text(old, "name") : machine->name;
 
 	if (!machine->hello)
 		return old;
 	if (machine->ssh && (renamed || !own ||
-			     (holder == cluster->all && !is_ip_address(machine->ssh))))
+			     (receiver == cluster->all && !is_ip_address(machine->ssh))))
 		name = machine->ssh;
 	return kept(json_pack("{s:s, s:s, s:s, s:s}", "pool", machine->pool, "name", name, "host",
 			      json_text(machine->hello, "host"), "listen", machine->listen));
@@ -240,20 +240,20 @@ static json_t *current_hint(struct cluster *cluster, const struct machine *holde
  */
 void share_hints(struct cluster *cluster, const struct machine *renamed)
 {
-	struct machine *holder, *m;
+	struct machine *receiver, *m;
 	json_t *changes, *hint;
 	const char *id;
 
-	for (holder = cluster->all; holder < cluster_end(cluster); holder++) {
+	for (receiver = cluster->all; receiver < cluster_end(cluster); receiver++) {
 		changes = kept(json_object());
 		for (m = cluster->all; m < cluster_end(cluster); m++)
 			if (*m->pool)
 				json_object_set(changes, m->pool,
-						current_hint(cluster, holder, m, m == renamed));
-		json_object_foreach(hints_of(holder), id, hint)
+						current_hint(cluster, receiver, m, m == renamed));
+		json_object_foreach(hints_of(receiver), id, hint)
 			if (pool_is_gone(cluster, id))
 				json_object_set(changes, id, json_null());
-		machine_store(holder, "machines", changes);
+		machine_store(receiver, "machines", changes);
 	}
 	cluster_wait(cluster);
 }

@@ -35,9 +35,9 @@ static const char *progress_of(const char *disk, enum direction direction)
 
 /*
  * Only the first command that finds a hung disk waits for HUNG_MS. It stores the disk's counters in
- * the file @verdict, so that later commands see at once that they have not changed.
+ * the file @record_fd, so that later commands see at once that they have not changed.
  */
-static bool is_hung(const char *disk, enum direction direction, int verdict)
+static bool is_hung(const char *disk, enum direction direction, int record_fd)
 {
 	const char *first = progress_of(disk, direction);
 	int64_t end = now_ms() + HUNG_MS;
@@ -46,29 +46,29 @@ static bool is_hung(const char *disk, enum direction direction, int verdict)
 
 	if (!*first)
 		return false;
-	if (pread(verdict, known, sizeof(known) - 1, 0) > 0 && !strcmp(known, first))
+	if (pread(record_fd, known, sizeof(known) - 1, 0) > 0 && !strcmp(known, first))
 		return true;
 	for (; now_ms() < end; pause_ms *= pause_ms < MAX_PAUSE_MS ? 2 : 1) {
 		usleep(pause_ms * 1000);
 		if (strcmp(first, progress_of(disk, direction)))
 			return false;
 	}
-	return pwrite(verdict, first, strlen(first) + 1, 0);
+	return pwrite(record_fd, first, strlen(first) + 1, 0);
 }
 
 /* Returns an error if a disk of the pool hangs, else NULL. Waits for up to HUNG_MS a disk. */
 const char *why_pool_hangs(const struct pool *pool)
 {
 	const json_t *disks = json_object_get(pool->config, "disks");
-	int verdict = lock_file("hung-disk", true);
+	int record_fd = lock_file("hung-disk", true);
 	const char *disk;
 	size_t i;
 
-	if (verdict < 0)
+	if (record_fd < 0)
 		return NULL;
 	for (i = 0; (disk = word_at(disks, i)); i++)
-		if (is_hung(disk, WRITES, verdict) || is_hung(disk, READS, verdict))
+		if (is_hung(disk, WRITES, record_fd) || is_hung(disk, READS, record_fd))
 			break;
-	close(verdict);
+	close(record_fd);
 	return disk ? textf("the pool's disk %s hangs. See the kernel's log", disk) : NULL;
 }

@@ -135,7 +135,7 @@ int key_restore(const char *name)
 }
 
 /* Returns one of the "peers", or of the "connected" ones, that no agent runs on; or NULL. */
-static const char *find_stranger(struct cluster *cluster, const char *kind)
+static const char *find_unreached(struct cluster *cluster, const char *kind)
 {
 	json_t *addresses = kept(json_array()), *peers = kept(json_array());
 	struct machine *m;
@@ -157,7 +157,7 @@ static const char *find_stranger(struct cluster *cluster, const char *kind)
 /* Refuses if a machine that uses the key would not get the new secret. */
 static int check_complete(struct cluster *cluster, const char *name, bool force)
 {
-	const char *stranger = find_stranger(cluster, "peers");
+	const char *unreached = find_unreached(cluster, "peers");
 	json_t *away = kept(json_array());
 	struct machine *m;
 	bool is_minority;
@@ -169,13 +169,13 @@ static int check_complete(struct cluster *cluster, const char *name, bool force)
 	 * the machines that get it, so --force does not help.
 	 */
 	is_minority = 2 * json_array_size(away) > cluster->nr &&
-		      find_stranger(cluster, "connected");
+		      find_unreached(cluster, "connected");
 	if (json_array_size(away) && (!force || is_minority))
 		return refuse_with(EHOSTUNREACH, "can't reach %s. %s%s", join(away, ", "),
 				   "Nothing was changed. Run this on a machine that reaches all with ssh",
 				   is_minority ? "" : ". --force locks out those that are lost");
-	if (stranger && !force)
-		return refuse_with(EBUSY, "%s uses the key %s, too. %s", stranger, name,
+	if (unreached && !force)
+		return refuse_with(EBUSY, "%s uses the key %s, too. %s", unreached, name,
 				   "Add that machine to --on, and all others that use the key. --force locks them out");
 	return 0;
 }

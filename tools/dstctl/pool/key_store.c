@@ -76,7 +76,7 @@ const char *key_generate(const char *name, bool replace)
 }
 
 /* A container can damage the keyring. That must not stop the volumes without TLS. */
-static const char *publish(const struct context *ctx, const struct dstb_key *key)
+static const char *load_key(const struct context *ctx, const struct dstb_key *key)
 {
 	uint8_t secrets[DSTB_MAX_SECRETS][DST_WIRE_SECRET];
 	const char *warning = keyring_update(key);
@@ -96,7 +96,7 @@ const char *key_activate(const struct context *ctx, const char *name, struct dst
 {
 	int lock = lock_file("keys", true);
 	char why[MESSAGE_SIZE];
-	const char *error = read_key(KEY_FOLDER, name, key, why, sizeof(why)) ? publish(ctx, key) :
+	const char *error = read_key(KEY_FOLDER, name, key, why, sizeof(why)) ? load_key(ctx, key) :
 										textf("%s", why);
 
 	if (lock >= 0)
@@ -112,7 +112,7 @@ const char *key_revoke_if_removed(const struct context *ctx, const char *name)
 	const char *error;
 
 	snprintf(key.name, sizeof(key.name), "%s", name);
-	error = path_exists(key_path(name)) ? NULL : publish(ctx, &key);
+	error = path_exists(key_path(name)) ? NULL : load_key(ctx, &key);
 	if (lock >= 0)
 		close(lock);
 	return error;

@@ -63,7 +63,7 @@ uint64_t metadata_limit(const struct pool *pool)
 	uint64_t now = lvm_number(pool->thin, "lv_metadata_size");
 	uint64_t room = lvm_number(pool->thin, "vg_free") / 2 / EXTENT * EXTENT;
 	uint64_t size = lvm_number(pool->thin, "lv_size") + pool->unallocated;
-	uint64_t more = done_of(metadata_for(3 * size, lvm_number(pool->thin, "chunk_size")), now);
+	uint64_t more = sub_sat(metadata_for(3 * size, lvm_number(pool->thin, "chunk_size")), now);
 
 	if (!pool_owns_group(pool))
 		return now;
@@ -91,7 +91,7 @@ int make_thin_pool(struct pool *pool)
 	while (size / chunk > MAX_CHUNKS && chunk < MAX_CHUNK)
 		chunk *= 2;
 	metadata = metadata_for(size, chunk);
-	data = done_of(size, 2 * metadata + metadata_reserve_for(size, chunk));
+	data = sub_sat(size, 2 * metadata + metadata_reserve_for(size, chunk));
 	if (!data)
 		return refuse("%s", pool->error ?: "the disks are too small for a pool");
 	return lvm(pool, WORDS("lvcreate", "--thinpool", pool_name(pool), "-L", textf("%jub", data),

@@ -68,7 +68,7 @@ static uint64_t metadata_demand(const json_t *pool, uint64_t bytes)
 /* Under a snapshot, scattered writes duplicate all mappings of a copy. */
 static int check_metadata(const json_t *pool, const char *machine, uint64_t bytes)
 {
-	uint64_t lacks = done_of(metadata_demand(pool, bytes), json_number(pool, "metadata_limit"));
+	uint64_t lacks = sub_sat(metadata_demand(pool, bytes), json_number(pool, "metadata_limit"));
 
 	if (!lacks || overcommits(pool))
 		return 0;
@@ -129,7 +129,7 @@ int check_room(const json_t *pool, const char *machine, uint64_t bytes)
 int check_copy_room(const json_t *pool, const char *machine, const json_t *copy, uint64_t size,
 		    bool async)
 {
-	uint64_t bytes = done_of(size, json_number(copy, "size"));
+	uint64_t bytes = sub_sat(size, json_number(copy, "size"));
 
 	if (!bytes)
 		return 0;
@@ -143,7 +143,7 @@ int check_copy_room(const json_t *pool, const char *machine, const json_t *copy,
 int check_pinning(const json_t *pool, const char *machine, uint64_t bytes, bool parity)
 {
 	uint64_t limit = json_number(pool, parity && overcommits(pool) ? "size" : "limit");
-	uint64_t lacks = done_of(json_number(pool, "demand") + bytes, limit);
+	uint64_t lacks = sub_sat(json_number(pool, "demand") + bytes, limit);
 
 	if (!lacks)
 		return check_metadata(pool, machine, 0);

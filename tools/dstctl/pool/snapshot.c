@@ -149,8 +149,8 @@ int snapshot_read(const struct pool *pool, const json_t *snapshot, struct image 
 }
 
 /* Adds the tags of a ready snapshot to @tags. Returns NULL, or why it is not consistent. */
-static const char *assess(const json_t *snapshot, const struct dstb_super *super, bool whole,
-			  json_t *tags)
+static const char *add_ready_tags(const json_t *snapshot, const struct dstb_super *super,
+				  bool whole, json_t *tags)
 {
 	uintmax_t generation = super->label.record.gen.index;
 	char timeline[TIMELINE_SIZE];
@@ -171,7 +171,7 @@ static const char *assess(const json_t *snapshot, const struct dstb_super *super
 		return "the volume was not quiesced, or this copy was not in sync";
 	if (*json_text(snapshot, "generation") && lvm_number(snapshot, "generation") != generation)
 		return "it is from another instant";
-	return disk_why_not_quiesced(super);
+	return disk_why_inconsistent(super);
 }
 
 /* Returns NULL, or what is wrong. Unlike image_read(), this accepts a disk with shards. */
@@ -213,7 +213,7 @@ int snapshot_accept(const struct pool *pool, const json_t *snapshot, bool whole)
 	if (activate(pool, snapshot))
 		return EXIT_REFUSED;
 	why = read_new(json_text(snapshot, "device"), &image);
-	why = why ?: assess(snapshot, &image.super, whole, tags);
+	why = why ?: add_ready_tags(snapshot, &image.super, whole, tags);
 	image_free(&image);
 	json_object_set_new(tags, "mapped", json_sprintf("%ju", (uintmax_t)thin_mapped(snapshot)));
 	if (deactivate(pool, snapshot))

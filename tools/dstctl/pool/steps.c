@@ -87,7 +87,7 @@ static const struct step steps[] = {
 };
 
 /* Each function why_*() returns NULL if all is well. */
-static const char *why_not_plain(const char *word)
+static const char *why_not_name(const char *word)
 {
 	if (strspn(word, LETTERS) && !word[strspn(word, LETTERS ".+-=:,")])
 		return NULL;
@@ -312,7 +312,7 @@ static const char *why_refused(const struct context *ctx, const struct step *ste
 		if (step->nodes && i >= step->nodes)
 			json_array_extend(nodes, WORDS(ctx->args[i]));
 		else
-			why = why_not_plain(ctx->args[i]);
+			why = why_not_name(ctx->args[i]);
 	}
 	for (opt = ctx->opts; !why && opt < ctx->opts + ctx->nopts; opt++) {
 		if (!has_word(allowed, opt->def->name))
@@ -320,7 +320,7 @@ static const char *why_refused(const struct context *ctx, const struct step *ste
 		else if (opt->def->arg && !strcmp(opt->def->arg, "NODE"))
 			json_array_extend(nodes, WORDS(opt->value));
 		else if (opt->def->arg)
-			why = why_not_plain(opt->value);
+			why = why_not_name(opt->value);
 	}
 	if (!why && has_word(allowed, "local") && !option(ctx, "local"))
 		return "it needs --local";

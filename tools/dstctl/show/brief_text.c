@@ -8,7 +8,7 @@
 #include "show/show.h"
 
 /* Returns true if print_export_status() has only good news about a node. */
-static bool export_is_well(const json_t *export)
+static bool export_is_healthy(const json_t *export)
 {
 	return json_flag(export, "primary_connected") && !strcmp(export_state(export), "offered") &&
 	       (json_is(export, "copy", "in-sync") || json_is(export, "copy", "witness")) &&
@@ -16,14 +16,14 @@ static bool export_is_well(const json_t *export)
 	       !json_number(export, "denied");
 }
 
-static bool is_well(const json_t *volume)
+static bool is_healthy(const json_t *volume)
 {
 	const json_t *exports = json_object_get(volume, "exports"), *export;
 	bool elsewhere = json_is(volume, "state", "exported");
 	size_t i;
 
 	json_array_foreach(exports, i, export)
-		if (!export_is_well(export) || (elsewhere && json_flag(export, "last_copy")))
+		if (!export_is_healthy(export) || (elsewhere && json_flag(export, "last_copy")))
 			return false;
 	if (elsewhere)
 		return json_array_size(exports) == 1;
@@ -45,7 +45,7 @@ static void print_line(FILE *out, const json_t *volume, int width, const struct 
 	fprintf(out, "%5s  %-7s  ", size_text(json_number(volume, "size"), text),
 		json_flag(volume, "raw") ? "raw" :
 		json_is(volume, "state", "standby") ? "standby" : "primary");
-	print_verdict(out, volume, terminal);
+	print_health(out, volume, terminal);
 	print_bars(out, volume);
 }
 
@@ -63,16 +63,16 @@ void print_brief_status(FILE *out, const json_t *volumes, const json_t *exports,
 	size_t width = 0, i;
 
 	json_array_foreach(volumes, i, volume)
-		if (is_well(volume) && strlen(json_text(volume, "name")) > width)
+		if (is_healthy(volume) && strlen(json_text(volume, "name")) > width)
 			width = strlen(json_text(volume, "name"));
 	json_array_foreach(volumes, i, volume)
-		if (is_well(volume))
+		if (is_healthy(volume))
 			print_line(out, volume, (int)width, terminal);
 	json_array_foreach(volumes, i, volume)
-		if (!is_well(volume) && !json_is(volume, "state", "exported"))
+		if (!is_healthy(volume) && !json_is(volume, "state", "exported"))
 			print_status(out, volume, terminal);
 	json_array_foreach(exports, i, export)
 		if (!*json_text(export, "volume_uuid") ||
-		    !is_well(json_find(volumes, "uuid", json_text(export, "volume_uuid"))))
+		    !is_healthy(json_find(volumes, "uuid", json_text(export, "volume_uuid"))))
 			print_export_status(out, export, terminal->columns);
 }

@@ -35,7 +35,7 @@ struct node_counts {
 	int64_t missing;	/* nodes with data that do not work */
 	int64_t joining;	/* those of them that hold none, and are connecting or syncing */
 	int64_t working;	/* nodes that hold data, and work */
-	int64_t suspect;	/* nodes that count for least_copies, but are silent or fail */
+	int64_t failing;	/* nodes that count for least_copies, but are silent or fail */
 	int64_t witnesses;
 	bool needs_one;		/* the volume can't go on without a certain node */
 	bool lacks_one;		/* a node that the volume needs does not work */
@@ -61,7 +61,7 @@ static struct node_counts count_nodes(const json_t *volume)
 				       (json_is(node, "state", "connecting") ||
 					json_is(node, "state", "syncing"));
 		node_counts.working += (here || serves_last_copies) && json_number(node, "used");
-		node_counts.suspect += !here && json_number(node, "used") &&
+		node_counts.failing += !here && json_number(node, "used") &&
 				       json_is(node, "state", "in-sync");
 		node_counts.full |= json_flag(node, "full");
 		node_counts.needs_one |= json_flag(node, "needed");
@@ -92,7 +92,7 @@ static int64_t least_copies(const json_t *volume, const struct node_counts *node
 {
 	if (json_flag(volume, "raw"))
 		return !node_counts->missing;
-	return (int64_t)json_number(volume, "least_copies") - node_counts->suspect;
+	return (int64_t)json_number(volume, "least_copies") - node_counts->failing;
 }
 
 int64_t working_copies(const json_t *volume)
@@ -260,7 +260,7 @@ void assess_volume(json_t *volume)
 			    json_boolean(json_number(volume, "failover_ms") &&
 					 has_standby_problem(volume)));
 	if (!json_is(volume, "state", "standby"))
-		add_survival(volume, tolerated, !node_counts.suspect);
+		add_survival(volume, tolerated, !node_counts.failing);
 	json_object_set_new(volume, "summary", summarize(volume, health, tolerated));
 	json_object_set_new(volume, "layout", describe_layout(volume, &node_counts));
 }

@@ -54,7 +54,7 @@ const char *copying_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 	else if (node)
 		snprintf(buf, MESSAGE_SIZE, "syncing node %ju  %s",
 			 (uintmax_t)json_number(node, "index"),
-			 bar_text(done_of(total, json_number(node, "dirty")), total,
+			 bar_text(sub_sat(total, json_number(node, "dirty")), total,
 				  json_number(node, "sync_rate"), bar));
 	return buf;
 }

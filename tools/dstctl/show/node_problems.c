@@ -53,7 +53,7 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 		break;
 	case DST_NODE_STATE_SYNCING:
 		fprintf(out, "syncing, %s",
-			progress_text(done_of(node->sync_total, node->dirty), node->sync_total,
+			progress_text(sub_sat(node->sync_total, node->dirty), node->sync_total,
 				      node->sync_rate, text));
 		break;
 	case DST_NODE_STATE_WRITE_BEHIND:

@@ -8,7 +8,7 @@
 
 #include "show/show.h"
 
-static bool waives(const json_t *volume, const char *param)
+static bool param_is_0(const json_t *volume, const char *param)
 {
 	const json_t *value = json_object_get(json_object_get(volume, "params"), param);
 
@@ -24,7 +24,7 @@ void add_placement_problem(json_t *volume)
 {
 	char size[32];
 
-	if (!json_number(volume, "colocated") || waives(volume, "machines"))
+	if (!json_number(volume, "colocated") || param_is_0(volume, "machines"))
 		return;
 	if (is_moving(volume) || json_flag(volume, "pass_due")) {
 		add_problem(json_object_get(volume, "problems"), "copies-moving-apart",
@@ -33,7 +33,7 @@ void add_placement_problem(json_t *volume)
 			    colocated_text(volume));
 		return;
 	}
-	add_command(add_problem(json_object_get(volume, "problems"), "copies-together",
+	add_command(add_problem(json_object_get(volume, "problems"), "copies-colocated",
 				"%s have %s on the same machine. %s. Then run",
 				size_text(json_number(volume, "colocated"), size),
 				colocated_text(volume),
@@ -50,7 +50,7 @@ bool explain_colocated(const json_t *volume, char buf[static MESSAGE_SIZE])
 		 "%s keep %s on one machine: policy %s finds no better place on these nodes, or no room to swap them. Add disks to the other machines, or choose another policy. --param machines=0 accepts it",
 		 size_text(json_number(volume, "colocated"), size), colocated_text(volume),
 		 json_text(volume, "policy"));
-	return json_number(volume, "colocated") && !waives(volume, "machines") &&
+	return json_number(volume, "colocated") && !param_is_0(volume, "machines") &&
 	       !is_moving(volume);
 }
 
@@ -84,7 +84,7 @@ static uint64_t capacity(const json_t *volume, uint64_t together)
 		if (total / json_number(volume, "copies") >= size + bit)
 			size += bit;
 	}
-	return done_of(size, node_share(volume, 0)) * holders_needed(volume);
+	return sub_sat(size, node_share(volume, 0)) * holders_needed(volume);
 }
 
 /* Returns the size with spare=0. With zones or weights, other things limit it, and this is 0. */
@@ -97,7 +97,7 @@ static uint64_t size_without_spare(const json_t *volume)
 	for_each_node(volume, i, node)
 		if (json_number(node, "zone") || json_number(node, "weight") != 100)
 			return 0;
-	apart = waives(volume, "machines") ? 0 :
+	apart = param_is_0(volume, "machines") ? 0 :
 		capacity(volume, 1) ?: capacity(volume, most_together(volume));
 	return apart ?: capacity(volume, json_number(volume, "copies"));
 }
@@ -111,8 +111,8 @@ bool explain_spare(const json_t *volume, char buf[static MESSAGE_SIZE])
 	snprintf(buf, MESSAGE_SIZE,
 		 "Policy spread keeps room to heal. After 'dstctl volume set %s --param spare=0', the volume can grow %s%s, but then stays degraded until a lost disk is replaced",
 		 json_text(volume, "name"), whole ? "by about " : "into that room",
-		 whole ? size_text(done_of(whole, size), text) : "");
-	return json_is(volume, "policy", "spread") && !waives(volume, "spare") &&
+		 whole ? size_text(sub_sat(whole, size), text) : "");
+	return json_is(volume, "policy", "spread") && !param_is_0(volume, "spare") &&
 	       data_nodes(volume) > json_number(volume, "copies") &&
 	       (whole ? size < whole : json_flag(volume, "room_to_heal"));
 }

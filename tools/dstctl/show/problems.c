@@ -107,7 +107,7 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 }
 
 /* Returns true if a recovery could use the disk of a node, although it may not be in sync. */
-static bool is_left(const json_t *node)
+static bool is_usable(const json_t *node)
 {
 	if (json_is(node, "state", "outdated"))
 		return !json_flag(node, "abandoned") && *json_text(node, "where") &&
@@ -126,7 +126,7 @@ static void advise_dry_run(json_t *problem, const json_t *volume)
 
 	json_array_foreach(json_object_get(volume, "nodes"), i, node) {
 		where = json_text(node, "where");
-		if (is_left(node) && len < sizeof(places))
+		if (is_usable(node) && len < sizeof(places))
 			len += (size_t)snprintf(places + len, sizeof(places) - len, " %s%s%s",
 						shell_quote(where), where, shell_quote(where));
 	}
@@ -240,7 +240,7 @@ static void add_rescue_problem(json_t *volume)
 	json_t *problems = json_object_get(volume, "problems");
 	const json_t *nodes = json_object_get(volume, "nodes");
 	uint64_t unavailable = json_number(volume, "unavailable");
-	const char *fate = fails_fast(volume) ? "fail" : "wait";
+	const char *outcome = fails_fast(volume) ? "fail" : "wait";
 	char size[32];
 
 	size_text(unavailable, size);
@@ -248,15 +248,15 @@ static void add_rescue_problem(json_t *volume)
 		advise_dry_run(add_problem(problems, "no-copy-in-sync",
 					   "%s have %s in sync, so requests for them %s. Bring their nodes back",
 					   size, has_parity(volume) ? "too few shards" : "no copy",
-					   fate), volume);
+					   outcome), volume);
 	else if (unavailable && has_parity(volume))
 		add_problem(problems, "no-holder",
 			    "%s have too few shards in sync. Writes to them %s until a resync or healing has rebuilt enough",
-			    size, fate);
+			    size, outcome);
 	else if (unavailable)
 		add_problem(problems, "no-holder",
 			    "%s are unwritten, and have no node in service. Writes to them %s until they have one",
-			    size, fate);
+			    size, outcome);
 	else if (misses_holder(nodes, true) && !json_find(problems, "code", "no-copy-left"))
 		add_bad_disks_problem(volume);
 }
@@ -410,7 +410,7 @@ static void add_lost_sectors(json_t *problems, const struct dst_volume_info *vol
  * Reports failed requests of a standby or a raw volume. These only forward requests, so they know
  * neither the cause nor whether it has ended.
  */
-void add_passed_failures(json_t *problems, const struct dst_volume_info *volume)
+void add_forwarded_failures(json_t *problems, const struct dst_volume_info *volume)
 {
 	json_t *problem;
 
@@ -433,7 +433,7 @@ static void add_failed_requests(json_t *problems, const struct dst_volume_info *
 	char size[32];
 
 	if (volume->raw) {
-		add_passed_failures(problems, volume);
+		add_forwarded_failures(problems, volume);
 		return;
 	}
 	if (volume->failed_reads) {

@@ -110,7 +110,7 @@ const char *wait_or_fail(const struct dst_volume_info *volume);
 void advise_no_quorum(json_t *volume);
 void advise_rescue(json_t *volume);
 void advise_last_copies(json_t *volume);
-void add_passed_failures(json_t *problems, const struct dst_volume_info *volume);
+void add_forwarded_failures(json_t *problems, const struct dst_volume_info *volume);
 void add_volume_problems(json_t *problems, const struct dst_volume_info *volume);
 
 /* roles.c */
@@ -121,7 +121,7 @@ void add_standby_problems(json_t *volume);
 
 /* status_text.c */
 const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
-void print_verdict(FILE *out, const json_t *volume, const struct terminal *terminal);
+void print_health(FILE *out, const json_t *volume, const struct terminal *terminal);
 void print_problem(FILE *out, const json_t *problem, int columns);
 void print_bars(FILE *out, const json_t *volume);
 void print_status(FILE *out, const json_t *volume, const struct terminal *terminal);
@@ -165,7 +165,7 @@ void print_top_histograms(FILE *out, const json_t *rows, bool nodes);
 void print_trial(const json_t *report);
 
 /* units.c */
-uint64_t done_of(uint64_t total, uint64_t left);
+uint64_t sub_sat(uint64_t total, uint64_t left);
 const char *shell_quote(const char *word);
 const char *size_text(uint64_t bytes, char buf[static 32]);
 const char *uuid_text(const uint8_t uuid[16], char buf[static 37]);

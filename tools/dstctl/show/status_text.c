@@ -10,7 +10,7 @@
 #include "show/show.h"
 
 /* Ends a line with the health and the summary. */
-void print_verdict(FILE *out, const json_t *volume, const struct terminal *terminal)
+void print_health(FILE *out, const json_t *volume, const struct terminal *terminal)
 {
 	static const char *const colours[] = { "\033[32m", "\033[33m", "\033[31m" };
 	const char *health = json_text(volume, "health");
@@ -33,7 +33,7 @@ static void print_headline(FILE *out, const json_t *volume, const struct termina
 				  kind_of(volume), json_text(volume, "layout"));
 	column += (int)(strlen("  : ") + strlen(health) + strlen(summary));
 	fputs(terminal->columns && column > terminal->columns ? "\n  " : "  ", out);
-	print_verdict(out, volume, terminal);
+	print_health(out, volume, terminal);
 }
 
 static const char *node_detail(const json_t *volume, const json_t *node, char buf[static 256])
@@ -57,7 +57,7 @@ static const char *node_detail(const json_t *volume, const json_t *node, char bu
 	else if (json_is(node, "state", "rejected") && json_is(volume, "state", "standby"))
 		strcpy(buf, "split brain");
 	else if (json_is(node, "state", "syncing") && total)
-		bar_text(done_of(total, json_number(node, "dirty")), total,
+		bar_text(sub_sat(total, json_number(node, "dirty")), total,
 			 json_number(node, "sync_rate"), buf);
 	else if (node_works(node) && ns)
 		snprintf(buf, 96, "reads take %.2f ms", (double)ns / 1e6);
@@ -127,7 +127,7 @@ const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 
 	if (!end)
 		return strcpy(buf, "never");
-	len = sprintf(buf, "%s ago", duration_text(done_of(now, end) * 1000, text));
+	len = sprintf(buf, "%s ago", duration_text(sub_sat(now, end) * 1000, text));
 	if (repaired)
 		len += sprintf(buf + len, ", %s were repaired", size_text(repaired, text));
 	if (mismatched)
@@ -158,7 +158,7 @@ void print_bars(FILE *out, const json_t *volume)
 		return;
 	if (left)
 		fprintf(out, "  comparing the copies  %s\n",
-			bar_text(done_of(size, left), size, 0, bar));
+			bar_text(sub_sat(size, left), size, 0, bar));
 	if (done < total)
 		fprintf(out, "  scrubbing  %s\n", bar_text(done, total, 0, bar));
 }

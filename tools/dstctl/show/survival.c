@@ -62,7 +62,7 @@ static bool has_this_machine(const json_t *volume, const json_t *node, const cha
  * Appends to @needed the machines or zones (@domain) that the volume can't lose. Returns whose loss
  * it survives: "any", "other" (any but the primary's own), or "none".
  */
-static const char *inventory(const json_t *volume, const char *domain, json_t *needed)
+static const char *find_needed(const json_t *volume, const char *domain, json_t *needed)
 {
 	bool zones = !strcmp(domain, "zone"), own = false, stops = false;
 	size_t before = json_array_size(needed), others = 0, i;
@@ -97,8 +97,8 @@ static const char *inventory(const json_t *volume, const char *domain, json_t *n
 void add_survival(json_t *volume, int64_t disks, bool sure)
 {
 	json_t *needed = json_array();
-	const char *machine = inventory(volume, "machine", needed);
-	const char *zone = inventory(volume, "zone", needed);
+	const char *machine = find_needed(volume, "machine", needed);
+	const char *zone = find_needed(volume, "zone", needed);
 
 	json_object_set_new(volume, "survives",
 			    json_pack("{s:I, s:s, s:s, s:o}", "disks", (json_int_t)disks,

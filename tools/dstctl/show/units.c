@@ -108,7 +108,7 @@ const char *bar_text(uint64_t done, uint64_t total, uint64_t rate, char buf[stat
 }
 
 /* Returns @total - @left, or 0 if @left is larger. */
-uint64_t done_of(uint64_t total, uint64_t left)
+uint64_t sub_sat(uint64_t total, uint64_t left)
 {
 	return left < total ? total - left : 0;
 }

@@ -20,7 +20,7 @@
 #include "parse.h"
 
 /* The socket that has the address. Its inode is 0 if none was found. */
-struct holder {
+struct owner {
 	unsigned long inode;
 	uid_t uid;
 };
@@ -44,7 +44,7 @@ static bool includes(const struct in6_addr *a, const struct in6_addr *b)
 }
 
 static void note_socket(const struct inet_diag_msg *sock, const struct sockaddr_storage *addr,
-			struct holder *holder)
+			struct owner *owner)
 {
 	const struct sockaddr_in6 *in6 = (const void *)addr;
 	const struct sockaddr_in *in = (const void *)addr;
@@ -55,12 +55,12 @@ static void note_socket(const struct inet_diag_msg *sock, const struct sockaddr_
 	/* The port is at the same place in both families. */
 	if (sock->id.idiag_sport == in->sin_port &&
 	    (includes(&its, &ours) || includes(&ours, &its)) &&
-	    (!holder->inode || sock->idiag_state == TCP_LISTEN))
-		*holder = (struct holder){ sock->idiag_inode, sock->idiag_uid };
+	    (!owner->inode || sock->idiag_state == TCP_LISTEN))
+		*owner = (struct owner){ sock->idiag_inode, sock->idiag_uid };
 }
 
 /* Unlike /proc/net/tcp, this also finds a socket that is only bound. */
-static void find_tcp(uint8_t family, const struct sockaddr_storage *addr, struct holder *holder)
+static void find_tcp(uint8_t family, const struct sockaddr_storage *addr, struct owner *owner)
 {
 	struct {
 		struct nlmsghdr head;
@@ -81,13 +81,13 @@ static void find_tcp(uint8_t family, const struct sockaddr_storage *addr, struct
 		for (at = buf; more && NLMSG_OK(at, len); at = NLMSG_NEXT(at, len)) {
 			more = at->nlmsg_type == SOCK_DIAG_BY_FAMILY;
 			if (more)
-				note_socket(NLMSG_DATA(at), addr, holder);
+				note_socket(NLMSG_DATA(at), addr, owner);
 		}
 	}
 	close(fd);
 }
 
-static void find_unix(const struct sockaddr_un *addr, struct holder *holder)
+static void find_unix(const struct sockaddr_un *addr, struct owner *owner)
 {
 	FILE *sockets = fopen("/proc/net/unix", "re");
 	char row[256], path[108];
@@ -100,7 +100,7 @@ static void find_unix(const struct sockaddr_un *addr, struct holder *holder)
 	while (fgets(row, sizeof(row), sockets))
 		if (sscanf(row, "%*s %*s %*s %*s %*s 01 %lu %107[^\n]", &inode, path) == 2 &&
 		    !strcmp(path, addr->sun_path) && !stat(path, &st))
-			*holder = (struct holder){ inode, st.st_uid };
+			*owner = (struct owner){ inode, st.st_uid };
 	fclose(sockets);
 }
 
@@ -144,32 +144,32 @@ static const char *process_name(long pid, char name[static 16])
 }
 
 /* Sets @text to ". " and who holds @addr, or to "". Returns true if it names a process. */
-bool dsti_name_holder(const struct sockaddr_storage *addr, char text[static DSTI_HOLDER_TEXT])
+bool dsti_name_owner(const struct sockaddr_storage *addr, char text[static DSTI_OWNER_TEXT])
 {
 	char buf[1024], user[33], name[16];
-	struct holder holder = { 0 };
+	struct owner owner = { 0 };
 	struct passwd entry, *found;
 	long pid;
 
 	*text = '\0';
 	if (addr->ss_family == AF_UNIX)
-		find_unix((const void *)addr, &holder);
+		find_unix((const void *)addr, &owner);
 	if (addr->ss_family == AF_INET || addr->ss_family == AF_INET6) {
-		find_tcp(AF_INET6, addr, &holder);
-		find_tcp(AF_INET, addr, &holder);
+		find_tcp(AF_INET6, addr, &owner);
+		find_tcp(AF_INET, addr, &owner);
 	}
-	if (!holder.inode)
+	if (!owner.inode)
 		return false;
-	if (!getpwuid_r(holder.uid, &entry, buf, sizeof(buf), &found) && found)
+	if (!getpwuid_r(owner.uid, &entry, buf, sizeof(buf), &found) && found)
 		snprintf(user, sizeof(user), "%s", found->pw_name);
 	else
-		snprintf(user, sizeof(user), "%u", holder.uid);
-	pid = find_process(holder.inode);
+		snprintf(user, sizeof(user), "%u", owner.uid);
+	pid = find_process(owner.inode);
 	if (pid)
-		snprintf(text, DSTI_HOLDER_TEXT, ". Process %ld (%s) of user %s holds it. %s", pid,
+		snprintf(text, DSTI_OWNER_TEXT, ". Process %ld (%s) of user %s holds it. %s", pid,
 			 process_name(pid, name), user, "End that process, or use another address");
 	else
-		snprintf(text, DSTI_HOLDER_TEXT, ". A process of user %s%s holds it. %s", user,
-			 holder.uid ? "" : " or an export of the module", "Run 'ss -anp' as root");
+		snprintf(text, DSTI_OWNER_TEXT, ". A process of user %s%s holds it. %s", user,
+			 owner.uid ? "" : " or an export of the module", "Run 'ss -anp' as root");
 	return pid;
 }

@@ -118,7 +118,7 @@ void disk_renew(unsigned int disk)
 
 void rack_stop(bool force)
 {
-	truth_survey(false);
+	truth_scan(false);
 	faults.sure = 0;
 	truth_disturb();
 	if (!force)
@@ -238,7 +238,7 @@ static bool give_dead_up(void)
 {
 	unsigned int mib;
 
-	truth_survey(false);
+	truth_scan(false);
 	mib = truth_rescue();
 	rack_stop(true);
 	if (!rack_start("recover", " --force-quorum --accept-data-loss")) {
@@ -253,7 +253,7 @@ static bool give_dead_up(void)
 		mib = 0;
 	if (dstctl_said_mib("Old: up to ") + dstctl_said_mib("Lost: up to ") < mib)
 		finding("%u extents go back to zeroes somewhere, and the dry run says less", mib);
-	truth_survey(false);
+	truth_scan(false);
 	has_word = false;
 	demand_nodes();
 	read_all();
@@ -369,7 +369,7 @@ static void check_holders(void)
 	for_each_cell(cell) {
 		for (tries = 0; tries < 2; tries++, view_update(true)) {
 			lacking = view.places[cell->extent].holders & view.in_sync &
-				  ~cell_sector_holders(cell, view.in_sync);
+				  ~cell_good_disks(cell, view.in_sync);
 			if (!lacking || (cell->zeroes && view_is_unwritten(cell_offset(cell))))
 				break;
 		}
@@ -409,7 +409,7 @@ static void restore_rows(void)
 	load_drain();
 }
 
-static bool mend_parity(u64 *random, unsigned int dead)
+static bool repair_parity(u64 *random, unsigned int dead)
 {
 	bool recovers = dead && (!has_all_extents() || !draw(random, 4));
 	struct cell *cell;
@@ -460,7 +460,7 @@ bool rack_mend(u64 random)
 		wait_for_nodes(4 * TEND_EVERY);
 	}
 	if (parity.data)
-		return mend_parity(&random, dead);
+		return repair_parity(&random, dead);
 	if (dead && !has_all_extents()) {
 		if (!give_dead_up())
 			return false;

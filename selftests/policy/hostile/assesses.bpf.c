@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * judges: the switch selects what assess() does.
+ * assesses: the switch selects what assess() does.
  * 0: uses the default
  * 1: calls each node flapping, with a hold-down time of 20 seconds
  * 2: calls each node slow, down to one copy
@@ -11,11 +11,11 @@
  */
 #include "hostile.h"
 
-HOSTILE_SWITCH(judges);
+HOSTILE_SWITCH(assesses);
 
-int DSTB_PROG(assess, judges_assess, struct dstb_layout *layout, struct dstb_assess *assess)
+int DSTB_PROG(assess, assesses_assess, struct dstb_layout *layout, struct dstb_assess *assess)
 {
-	__u32 level = hostile_switch(&k_judges);
+	__u32 level = hostile_switch(&k_assesses);
 
 	if (!level)
 		return -1;
@@ -26,4 +26,4 @@ int DSTB_PROG(assess, judges_assess, struct dstb_layout *layout, struct dstb_ass
 	return level == 3 ? DSTB_ASSESS_WAIT : DSTB_ASSESS_SLOW + (level == 6);
 }
 
-HOSTILE_RECOVERY(judges, .assess = (void *)judges_assess);
+HOSTILE_RECOVERY(assesses, .assess = (void *)assesses_assess);
