@@ -343,6 +343,8 @@ static const char *check_unused(const struct dst_disk_super *disk)
 						 DST_DISK_NODE_INCONSISTENT |
 						 DST_DISK_NODE_ABANDONED))
 			return "unknown flag of a node";
+		if (!is_zero(node->reserved, sizeof(node->reserved)))
+			return "unknown field of a node";
 		if (le16_to_cpu(node->rank) > 0xff ||
 		    (node->rank &&
 		     le16_to_cpu(node->flags) & (DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS)))

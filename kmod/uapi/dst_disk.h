@@ -12,7 +12,7 @@
 #include <linux/types.h>
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	14		/* of all releases 1.x */
+#define DST_DISK_VERSION	15		/* of all releases 1.x */
 #define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */
 /*
  * The data_offset of a volume that can grow beyond 4 GiB. It has room for DST_DISK_LARGE_EXTENTS.
@@ -149,6 +149,7 @@ struct dst_disk_location {
  * @votes_before: the same before a change that may not be committed yet; else 0
  * @machine:	1..DST_DISK_MAX_NODES, and the same for all nodes of one machine; 0: not known
  * @number:	by which the operator knows it; unique, and below DST_DISK_MAX_NODES
+ * @reserved:	0. A later format may put new fields here
  * @location:	where the primary has last found it
  */
 struct dst_disk_node {
@@ -165,6 +166,7 @@ struct dst_disk_node {
 	__le16 votes_before;
 	__le16 machine;
 	__le16 number;
+	__u8 reserved[8];
 	struct dst_disk_location location;
 } __attribute__((packed));
 

@@ -174,15 +174,15 @@ scattered() {
 	cmp <(sector 129) <(dd if="$new" bs=512 skip=129 count=1 status=none)
 }
 
-@test "a full list of lost sectors leaves room for 56 nodes" {
+@test "a full list of lost sectors leaves room for 54 nodes" {
 	scattered 1024
 	in_sync v 300
-	for nr in {2..56}; do disk "w$nr" 2 > /dev/null; done
+	for nr in {2..54}; do disk "w$nr" 2 > /dev/null; done
 	defer _volume_gone v init
-	for nr in {2..55}; do dstctl node add v "/dev/w$nr" --witness; done
-	refused "no room for another node" dstctl node add v /dev/w56 --witness
+	for nr in {2..53}; do dstctl node add v "/dev/w$nr" --witness; done
+	refused "no room for another node" dstctl node add v /dev/w54 --witness
 	for nr in {1..7}; do zero $((nr * 64)); done
-	dstctl node add v /dev/w56 --witness
+	dstctl node add v /dev/w54 --witness
 }
 
 @test "lost sectors on a disk with slow errors do not hold up other work" {

@@ -222,6 +222,8 @@ static const struct damage damages[] = {
 	{ AT(nodes[2].flags), 4, DST_DISK_NODE_WITNESS | DST_DISK_NODE_LEAVING, NULL,
 	  "a witness is leaving" },
 	{ AT(nodes[2].flags), 4, 1U << 15, NULL, "unknown flag of a node" },
+	{ AT(nodes[0].reserved[0]), 1, 1, NULL, "unknown field of a node" },
+	{ AT(nodes[2].reserved[7]), 1, 1, NULL, "unknown field of a node" },
 	{ AT(nodes[1].outdated), 4, ~0U, NULL, NULL },
 	{ AT(nodes[0].flags), 4, DST_DISK_NODE_BLANK, NULL, NULL },
 	{ AT(nodes[0].flags), 4, DST_DISK_NODE_UNWRITABLE, NULL, NULL },

@@ -13,7 +13,7 @@
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
 #define HEAD_BYTES	1712
-#define NODE_BYTES	224
+#define NODE_BYTES	232
 #define ARRAY_SIZE(a)	(sizeof(a) / sizeof((a)[0]))
 
 #include "damages.h"
@@ -141,13 +141,13 @@ static void format(void)
 	for (nr = 1; nr <= DST_DISK_MAX_NODES; nr++)
 		CHECK(dstb_disk_bytes(nr, dstb_disk_max_lost(nr)) + DST_DISK_EXTENSION_BYTES <=
 		      COPY_BYTES, "no room");
-	CHECK(dstb_disk_max_lost(56) == DST_DISK_MAX_LOST, "%u", dstb_disk_max_lost(56));
-	CHECK(dstb_disk_max_lost(256) == 92, "%u", dstb_disk_max_lost(256));
+	CHECK(dstb_disk_max_lost(54) == DST_DISK_MAX_LOST, "%u", dstb_disk_max_lost(54));
+	CHECK(dstb_disk_max_lost(256) == 49, "%u", dstb_disk_max_lost(256));
 
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
 	CHECK(bytes == HEAD_BYTES + 2 * NODE_BYTES, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\16\0\0\0\160\10\0\0", 16), "head");
+	CHECK(!memcmp(image.bytes, "DSTSUPER\17\0\0\0\200\10\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	fix_checksum(image.bytes);
@@ -466,6 +466,11 @@ static void needs_newer(void)
 	fix_checksum(copy(0));
 	picks(DSTB_DISK_NEWER, "needs a newer DST", 0, "a later release has set a new flag");
 	CHECK(!strcmp(seen.name, "?"), "its name is not fit for a terminal");
+	two(6, 5);
+	copy(0)->nodes[0].reserved[0] = 1;
+	copy(0)->writer = cpu_to_le64(dstb_release() + 1);
+	fix_checksum(copy(0));
+	picks(DSTB_DISK_NEWER, "needs a newer DST", 0, "a later release has added to a node");
 	two(6, 5);
 	copy(0)->version = cpu_to_le32(DST_DISK_VERSION + 1);
 	fix_checksum(copy(0));
