@@ -215,7 +215,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_IF_SILENT_MS, "if-silent-ms", NULL },
 	{ DST_A_VOLUME_ADVICE, "advice", NULL },
 	{ DST_A_VOLUME_CLIENT, "client", NULL },
-	{ DST_A_VOLUME_COMPATIBLE, "compatible", NULL },
+	{ DST_A_VOLUME_NEWEST_FORMAT, "newest-format", NULL },
 	{ DST_A_VOLUME_FORMAT, "format", NULL },
 	{ DST_A_VOLUME_UPGRADABLE, "upgradable", NULL },
 	{ DST_A_VOLUME_RELEASE, "release", NULL },
@@ -752,6 +752,7 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 	info->move_reason = "";
 	info->no_failover = "";
 	info->journal_trouble = "";
+	info->newest_format = "";
 	info->format = "";
 	info->release = "";
 	info->primary_release = "";
@@ -1057,6 +1058,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_CLIENT:
 			info->client = true;
+			break;
+		case DST_A_VOLUME_NEWEST_FORMAT:
+			info->newest_format = dsti_str(attr);
 			break;
 		case DST_A_VOLUME_FORMAT:
 			info->format = dsti_str(attr);

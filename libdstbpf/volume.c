@@ -37,7 +37,7 @@ int dst_volume_spec__new(struct dst_handle *handle, const char *name, const char
 	struct dst_volume_spec *spec;
 	int err;
 
-	err = dsti_opts(handle, opts, &known, sizeof(known));
+	err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_volume_opts));
 	if (!err)
 		err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
 	if (!err && policy)
@@ -183,8 +183,6 @@ static void put_opts(struct nlmsghdr *nlh, const struct dst_volume_opts *opts)
 		mnl_attr_put_u64(nlh, DST_A_VOLUME_MAX_SIZE, opts->max_size);
 	if (opts->block_size)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_BLOCK_SIZE, opts->block_size);
-	if (opts->compatible)
-		mnl_attr_put_u32(nlh, DST_A_VOLUME_COMPATIBLE, opts->compatible);
 	put_flag(nlh, DST_A_VOLUME_PREFER, opts->prefer);
 	put_flag(nlh, DST_A_VOLUME_CLIENT, opts->client);
 	put_flag(nlh, DST_A_VOLUME_OVERWRITE, opts->overwrite);
@@ -279,8 +277,6 @@ static const char *why_invalid(const struct dst_volume_spec *spec)
 		return "its sizes are in the superblocks";
 	if (spec->opts.overwrite)
 		return "overwrite is for a new volume";
-	if (spec->opts.compatible)
-		return "its format is in the superblocks";
 	for (i = 0; i < spec->nr_nodes; i++)
 		if (spec->nodes[i].weight || spec->nodes[i].zone || spec->nodes[i].witness)
 			return "weights, zones and witnesses are in the superblocks";

@@ -123,10 +123,12 @@ static int put_readiness(struct sk_buff *skb, const char *why, u16 notes)
 
 static int put_format(struct sk_buff *skb, u32 format)
 {
+	u32 newest = dstb_newest_format();
 	struct dstb_release_text text;
 
 	return nla_put_string(skb, DST_A_VOLUME_FORMAT, dstb_format_text(format, &text)) ?:
-	       put_flag(skb, DST_A_VOLUME_UPGRADABLE, format < dstb_format_of(dstb_release()));
+	       nla_put_string(skb, DST_A_VOLUME_NEWEST_FORMAT, dstb_format_text(newest, &text)) ?:
+	       put_flag(skb, DST_A_VOLUME_UPGRADABLE, format < newest);
 }
 
 static int put_standbys(struct sk_buff *skb, struct dstb_node_set *set)

@@ -167,7 +167,6 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_SCAN_CO
 	[DST_A_VOLUME_BLOCK_SIZE] = { .type = NLA_U32, },
 	[DST_A_VOLUME_MAX_SIZE] = { .type = NLA_U64, },
 	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
-	[DST_A_VOLUME_COMPATIBLE] = { .type = NLA_U32, },
 	[DST_A_VOLUME_SCAN_CONTENTS] = { .type = NLA_U8, },
 };
 

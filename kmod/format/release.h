@@ -3,7 +3,8 @@
  * Releases of DST as numbers, and the formats that they know. Also compiled in user space.
  *
  * A volume of format N may use all that release 1.N has added to the disks. So that release and
- * each later one can run it, and no earlier one. docs/dev/compatibility.md has the rules.
+ * each later one can run it, and no earlier one. A release that adds nothing has no format of its
+ * own. docs/dev/compatibility.md has the rules.
  */
 #ifndef _DSTB_RELEASE_H
 #define _DSTB_RELEASE_H
@@ -20,13 +21,15 @@
 #include "version.h"
 
 #define DSTB_RELEASE(major, minor)	((major) << 16 | (minor) << 8)
+#define DSTB_NEWEST_FORMAT		0
 #define DSTB_MAX_FORMAT			255
 
 #ifdef DSTB_FAULT_POINTS
-/* The module pretends to be so many minor releases later. */
-extern u8 dstb_fault_releases;
+/* The module pretends to be so many minor releases later, and to know this later format. */
+extern u8 dstb_fault_releases, dstb_fault_format;
 #else
 #define dstb_fault_releases		0
+#define dstb_fault_format		0
 #endif
 
 /* Returns this release: a byte each for the major, minor and patch number. */
@@ -42,18 +45,16 @@ static inline u32 dstb_release(void)
 	return release + number + DSTB_RELEASE(0, dstb_fault_releases);
 }
 
-/* Returns the newest format that a release knows. */
-static inline u32 dstb_format_of(u32 release)
+/* Returns the newest format that this release knows. */
+static inline u32 dstb_newest_format(void)
 {
-	if (release >= DSTB_RELEASE(2, 0))
-		return DSTB_MAX_FORMAT;
-	return release < DSTB_RELEASE(1, 0) ? 0 : release >> 8 & 0xff;
+	return dstb_fault_format ?: DSTB_NEWEST_FORMAT;
 }
 
 /* Returns true if a release is known, and too old for a format. */
 static inline bool dstb_release_lacks(u32 release, u32 format)
 {
-	return release && dstb_format_of(release) < format;
+	return release && release < DSTB_RELEASE(1, format);
 }
 
 /* Returns the older one of two releases. 0 stands for none, or for a program that is not DST. */

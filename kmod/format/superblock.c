@@ -293,7 +293,7 @@ static const char *check_frame(const struct dst_disk_super *disk)
 	u32 bytes = le32_to_cpu(disk->bytes), nr_nodes;
 
 	if (le32_to_cpu(disk->version) > DST_DISK_VERSION || disk->reserved ||
-	    le64_to_cpu(disk->format) > dstb_format_of(dstb_release()))
+	    le64_to_cpu(disk->format) > dstb_newest_format())
 		return needs_newer;
 	if (le32_to_cpu(disk->version) != DST_DISK_VERSION)
 		return "written by a DST before 1.0, whose format is not supported";
@@ -734,8 +734,8 @@ const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 const char *dstb_disk_newer_text(const struct dstb_super *head, struct dstb_newer_text *buf)
 {
 	u32 own = dstb_release();
-	u32 needed = head->format > dstb_format_of(own) ? DSTB_RELEASE(1, head->format) :
-							  head->writer;
+	u32 needed = head->format > dstb_newest_format() ? DSTB_RELEASE(1, head->format) :
+							   head->writer;
 	struct dstb_release_text a, b;
 
 	snprintf(buf->text, sizeof(buf->text), "%s than %s%s%s", needs_newer,

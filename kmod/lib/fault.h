@@ -69,8 +69,8 @@ extern bool dstb_fault_machines;
 /* Background zeroing begins, and words of the bitmap become hot, under the lightest load. */
 extern bool dstb_fault_eager;
 
-/* See dstb_release(). */
-extern u8 dstb_fault_releases;
+/* See dstb_release() and dstb_newest_format(). */
+extern u8 dstb_fault_releases, dstb_fault_format;
 
 /* The pools of the target can't grow, as if there were no free memory. */
 extern bool dstb_target_no_pages;

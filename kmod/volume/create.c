@@ -249,16 +249,6 @@ void dstb_super_fill_params(struct dstb_super *super, const struct dstb_draft *d
 	}
 }
 
-/* Returns the newest format that this machine, all targets, and the release @compatible know. */
-static u32 first_format(const struct dstb_node_set *set, u32 compatible)
-{
-	u32 oldest = dstb_older_release(dstb_release(), compatible), i;
-
-	for (i = 0; i < set->nr_nodes; i++)
-		oldest = dstb_older_release(oldest, dstb_endpoint_release(set->nodes[i]->ep));
-	return dstb_format_of(oldest);
-}
-
 static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config *cfg)
 {
 	struct dstb_super *super = vol->members.super;
@@ -266,7 +256,6 @@ static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config 
 
 	export_uuid(super->volume, &vol->set.client.uuid);
 	strscpy(super->name, vol->set.client.name, sizeof(super->name));
-	super->format = first_format(&vol->set, cfg->compatible);
 	super->failover_ms = cfg->failover_ms;
 	super->next_number = vol->set.nr_nodes % DSTB_MAX_NODES;
 	super->shared = cfg->shared;

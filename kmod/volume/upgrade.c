@@ -30,7 +30,7 @@ static int check_machines(const struct dstb_change *c)
 }
 
 /**
- * dstb_volume_upgrade() - give a running volume the format of this release
+ * dstb_volume_upgrade() - give a running volume the newest format that this release knows
  * @vol:	the volume
  * @effect:	of the command
  * @errmsg:	gets the error message
@@ -49,8 +49,8 @@ int dstb_volume_upgrade(struct dstb_volume *vol, struct dstb_effect *effect,
 	if (err)
 		return err;
 	dstb_change_begin(&c, vol, effect, errmsg);
-	if (c.format < dstb_format_of(dstb_release())) {
-		c.format = dstb_format_of(dstb_release());
+	if (c.format < dstb_newest_format()) {
+		c.format = dstb_newest_format();
 		err = check_machines(&c) ?: dstb_change_commit(&c);
 	}
 	err = dstb_change_end(&c, err);

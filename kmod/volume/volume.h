@@ -92,7 +92,6 @@ struct dstb_rescue {
  * @capacity:	for a creation: see struct dstb_shape
  * @limit:	for a creation: see struct dstb_shape
  * @block_size:	for a creation: in bytes; 0 for the largest of the nodes
- * @compatible:	for a creation: a release that must be able to run the volume, or 0
  * @failover_ms: for a creation: see struct dst_disk_super
  * @shared:	for a creation: each attached machine has the block device
  * @prefer:	as a standby, this machine claims the volume before the others
@@ -123,7 +122,6 @@ struct dstb_volume_config {
 	u64 capacity;
 	u64 limit;
 	u32 block_size;
-	u32 compatible;
 	u32 failover_ms;
 	bool shared;
 	bool prefer;

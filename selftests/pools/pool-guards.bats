@@ -46,7 +46,7 @@ restrict_key() {
 	pools a b w
 	restrict_key
 	on w volume create v --size 8M --max-size 1G --on a,b --witness-on w --failover 10 --prefer --connections 1 --grace 6 \
-		--io-timeout 20 --no-wait --data-digest --block-size 4k --compatible 1.0 --policy mirror --param min_copies=1
+		--io-timeout 20 --no-wait --data-digest --block-size 4k --policy mirror --param min_copies=1
 	fill a
 	on w volume resize v --size 12M
 	on b snapshot create v one --for 20

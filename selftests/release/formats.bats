@@ -28,7 +28,7 @@ upgraded() {
 	stop v
 	later
 	again v /dev/a /dev/b
-	status_says "keeps format $this_format"
+	status_says "keeps format 1.0"
 	dstctl status v
 	dstctl metrics | grep -x 'dst_volume_upgradable{volume="v"} 1'
 	dstctl node add v "$(disk c 32)"
@@ -78,22 +78,42 @@ upgraded() {
 	history_check "$(device b)"
 }
 
-@test "a new volume gets the format that all its machines know" {
+@test "a new volume gets the oldest format, so the earlier release can run it" {
+	later
+	filled_mirror
+	volume_is v format 1.0
+	volume_is v newest_format "$next_format"
+	stop v
+	earlier
+	again v /dev/a /dev/b
+	intact
+}
+
+@test "a release without a new format has nothing to upgrade" {
+	local before
+	filled_mirror
+	before=$(dstctl volume upgrade v --json | jq -r .format)
+	later_without_format
+	volume_is v upgradable false
+	dstctl volume upgrade v | grep "has format $before, the newest one"
+	dstctl volume set v --grace 9
+	stop v
+	earlier
+	again v /dev/a /dev/b
+	intact
+}
+
+@test "a machine with the earlier release can join a new volume, but not an upgraded one" {
 	policies mirror
 	target=serve exported b "$(disk b 8)"
 	later
 	volume v --policy mirror "$(disk a 8)" dst://127.0.0.1/b --same-machine
-	volume_is v format "$this_format"
 	node_is v 1 release "$this_release"
 	refused "the machine of node 1 runs DST $this_release" dstctl volume upgrade v
 	volume w --policy mirror "$(disk c 8)"
-	volume_is w format "$next_format"
+	dstctl volume upgrade w
 	target=serve exported e "$(disk e 8)" --listen dst://127.0.0.1:7701
 	refused "the machine of the new disk runs DST $this_release" dstctl node add w dst://127.0.0.1:7701/e --same-machine
-	volume x --policy mirror "$(disk d 8)" --compatible "$this_release"
-	volume_is x format "$this_format"
-	run -2 dstctl volume create y --policy mirror /dev/null --compatible 2
-	[[ $output == *"'2' is not a version of 1.x"* ]]
 }
 
 @test "a standby that is too old for the volume does not count, and both machines say why" {

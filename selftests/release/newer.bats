@@ -8,13 +8,14 @@ load ../lib/recovery
 load ../lib/members
 load ../lib/releases
 
-# from_later DISK...: a later release has made the mirror v of them, and has written $old
+# from_later DISK...: a later release has made the mirror v of them, has upgraded it, and has written $old
 from_later() {
 	local name
 	policies mirror
 	for name; do disk "$name" 8 > /dev/null; done
 	later
 	volume v --policy mirror "${@/#//dev/}"
+	dstctl volume upgrade v
 	patterns 2
 	put "$old" /dev/dst/v
 	stop v

@@ -68,7 +68,7 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 	super->label.record.flags = DST_DISK_CLEAN;
 	super->sequence = sequence;
 	super->writer = dstb_release();
-	super->format = dstb_format_of(dstb_release());
+	super->format = dstb_newest_format();
 	memset(super->volume, 0x55, sizeof(super->volume));
 	strcpy(super->name, "a_volume-1.x");
 	super->index = nr_nodes - 1;
@@ -451,7 +451,7 @@ static void choices(void)
 /* If a newer DST wrote the latest copy, the older copy must not be used instead. */
 static void needs_newer(void)
 {
-	u32 next = dstb_format_of(dstb_release()) + 1;
+	u32 next = dstb_newest_format() + 1;
 
 	two(6, 5);
 	copy(0)->format = cpu_to_le64(next);

@@ -113,7 +113,7 @@ func runController(ctx context.Context, flags *flag.FlagSet) error {
 	flags.StringVar(&c.Namespace, "namespace", "dst", "the namespace of the driver")
 	flags.StringVar(&c.Socket, "socket", "/csi/csi.sock", "where to serve CSI")
 	flags.DurationVar(&c.RebuildAfter, "rebuild-after", 10*time.Minute, "rebuild a copy that has not worked for so long")
-	flags.StringVar(&c.Format, "format", "1.0", "the format of all volumes. A later one upgrades them, once all machines have that release")
+	flags.StringVar(&c.Format, "format", "1.0", "each volume gets the newest format of this release, once all machines run it")
 	flags.StringVar(&c.Secret, "secret", "", "generate a key in this Secret, if it has none (default: a person provides the key)")
 	flags.StringVar(&c.Deployment, "deployment", "", "its own; owns the pods that hold up drains (default: there are none)")
 	address := flags.String("metrics", "0", "serve /metrics/dst at this address")

@@ -350,7 +350,7 @@ attribute-sets:
       - { name: if-silent-ms, type: u32, checks: { min: 10000, max: 3600000 }, doc: "assemble only from exports that have heard no writer for so long" }
       - { name: advice, type: u32, enum: advice, doc: "on a standby: the next step for the problem that reason names" }
       - { name: client, type: flag, doc: "this machine uses a shared volume, and never takes over" }
-      - { name: compatible, type: u32, doc: "create: a release that must be able to run the volume, as major * 65536 + minor * 256" }
+      - { name: newest-format, type: string, doc: "the newest format that the module of this machine knows" }
       - { name: format, type: string, doc: "the oldest release that can run the volume, such as 1.0" }
       - { name: upgradable, type: flag, doc: "the module of this machine knows a newer format" }
       - { name: release, type: string, doc: "of the module of this machine, such as 1.0.2" }
@@ -521,7 +521,7 @@ operations:
         request:
           attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms,
                        data-digest, failover-ms, shared, raw, prefer, key, size, block-size, max-size,
-                       resync-limit, compatible, scan-contents]
+                       resync-limit, scan-contents]
         reply:
           attributes: [name, uuid, major, minor, size]
     -
@@ -659,7 +659,7 @@ operations:
                        failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
                        lost-unplaced, has-votes, spare-votes, room-for-machine, colocated, no-failover, no-route, split-brain,
                        standby-lacks-policy, has-standby, standby-lacks-copies, users-outdated, pass-due, quiesce-ms,
-                       data-shards, journal-extents, journal-trouble, client, format, upgradable, release, primary-release,
+                       data-shards, journal-extents, journal-trouble, client, newest-format, format, upgradable, release, primary-release,
                        standby-release, removing, advice, zeroing, dirty-limit, scan-contents, rollback]
       dump:
         pre: dst-nl-dump-admin
@@ -945,7 +945,7 @@ operations:
     -
       name: volume-upgrade
       doc: |
-        Give a running volume the format of this release, so that older ones refuse it. EAGAIN means that a node is away,
+        Give a running volume the newest format, so that releases before that format refuse it. EAGAIN means that a node is away,
         ENOEXEC that the machine of a node or a standby has an older release.
       attribute-set: volume
       flags: [admin-perm]

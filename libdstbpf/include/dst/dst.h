@@ -69,9 +69,6 @@ const char *dst_version(void);
  */
 const char *dst_module_version(struct dst_handle *handle);
 
-/* A release as a number, for dst_volume_opts.compatible. */
-#define DST_RELEASE(major, minor)	((uint32_t)(major) << 16 | (uint32_t)(minor) << 8)
-
 /* Handles */
 
 /**
@@ -334,9 +331,7 @@ struct dst_volume_opts {
 	uint64_t max_size;	/* of a new volume: it can grow to so many bytes; 0: the default */
 	uint64_t resync_limit;	/* as in struct dst_volume_settings */
 	uint32_t block_size;	/* of a new volume, in bytes; 0: the largest one of its disks */
-	uint32_t compatible;	/* of a new volume: DST_RELEASE() of the oldest release that must
-				 * be able to run it; 0: that of the oldest machine of its nodes
-				 */
+	bool reserved[4];
 };
 
 /**
@@ -599,7 +594,7 @@ struct dst_volume_upgrade_opts {
 };
 
 /**
- * dst_volume__upgrade() - give a running volume the format of the running module
+ * dst_volume__upgrade() - give a running volume the newest format that the module knows
  * @handle:	the handle
  * @name:	the volume
  * @opts:	options, or NULL

@@ -251,6 +251,7 @@ struct dst_volume_info {
 	 */
 	const char *journal_trouble;
 	bool client; /* this machine uses a shared volume, and never takes over */
+	const char *newest_format; /* the newest format that the module of this machine knows */
 	const char *format; /* the oldest release that can run the volume, such as 1.0 */
 	bool upgradable; /* the module of this machine knows a newer format */
 	const char *release; /* of the module of this machine, such as 1.0.2 */

@@ -110,7 +110,7 @@ VALUES = {
     "path": "/dev/sim8 /dev/sim10 /dev/sim8 /dev/sim10 /dev/sim7 /dev/sim9 /dev/dst0", "size": [2 << 20, 4 << 20, 1 << 30, 1 << 62],
     "sockaddr": [struct.pack("<H", socket.AF_INET) + struct.pack(">HI8x", port, 0x7F000001) for port in (7700, 7700, 7702)],
     "prefix": [bytes(10) + b"\xff\xff\x7f\0\0\1"], "prefix-len": [128], "right": [1, 2], "key.name": "k new", "secrets": [bytes(n) for n in (32, 64, 256)],
-    "block-size": [512, 4096], "sector": [0, 8, 4095], "nr-sectors": [8], "compatible": [0x10000], "absent": [bytes([n]).ljust(32, b"\0") for n in (1, 2)],
+    "block-size": [512, 4096], "sector": [0, 8, 4095], "nr-sectors": [8], "absent": [bytes([n]).ljust(32, b"\0") for n in (1, 2)],
 }
 # A nest has the attributes of one of these lines, and perhaps others.
 NESTS = {"node": ["index", "index", "path", "path", "index path", "addr export", "export"], "addr": ["transport sockaddr", "transport sockaddr key"], "param": ["name value"],

@@ -210,7 +210,7 @@ func (a *Agent) create(v *api.DstVolume) error {
 	if v.Spec.Source == nil {
 		args := []string{"--uuid", v.Spec.UUID, "--policy", "mirror",
 			"--size", number(v.Spec.Size), "--max-size", number(v.Spec.MaxSize),
-			"--block-size", number(v.Spec.BlockSize), "--compatible", v.Spec.Format}
+			"--block-size", number(v.Spec.BlockSize)}
 		if v.Spec.Shared {
 			args = append(args, "--shared", "--failover", silence)
 		}

@@ -52,7 +52,7 @@ func nextCommand(v *api.DstVolume, live *dstctl.Volume, r *api.Report, place fun
 		}
 	}
 	// The command gives the volume the newest format that this machine knows.
-	if to := v.Status.Upgrade; to == api.FormatOf(live.Release) && to != r.Format && v.IsSettled(r) {
+	if live.Upgradable && v.Status.Upgrade == api.MinorRelease(live.Release) && v.IsSettled(r) {
 		return []string{"volume", "upgrade", v.Name}
 	}
 	if !r.Busy && v.ScrubIsDue(r, now) {
@@ -117,6 +117,9 @@ func (a *Agent) members(v *api.DstVolume, live *dstctl.Volume) []api.Member {
 func (a *Agent) reportOf(v *api.DstVolume, live *dstctl.Volume) *api.Report {
 	r := &api.Report{Primary: a.Machine, Format: live.Format, Generation: live.Generation, Size: live.Size, Health: live.Health,
 		Members: a.members(v, live), Busy: live.Moving || live.ScrubDone < live.ScrubTotal, Scrubbed: live.LastScrub}
+	if !live.Upgradable {
+		r.NewestFor = api.MinorRelease(live.Release)
+	}
 	if len(live.Problems) > 0 && (r.Health != "healthy" || r.Busy) {
 		r.Problem = dstctl.FirstSentence(live.Problems[0].Text)
 	}

@@ -50,8 +50,6 @@ type VolumeSpec struct {
 	Nodes []Node `json:"nodes"`
 	// Source is the snapshot that a clone begins with.
 	Source *Source `json:"source,omitempty"`
-	// Format is the newest one that a new volume may get, such as "1.0".
-	Format string `json:"format,omitempty"`
 	// Recovered says that the object was made from the disks, which may have data.
 	Recovered bool `json:"recovered,omitempty"`
 	// Destroy erases all data. Only DeleteVolume sets it, or a creation that gives up.
@@ -151,7 +149,7 @@ type VolumeStatus struct {
 	Suspect bool `json:"suspect,omitempty"`
 	// Keeper is the machine that the controller has chosen to run an unused volume.
 	Keeper string `json:"keeper,omitempty"`
-	// Upgrade is set by the controller while the volume is to get this newer format.
+	// Upgrade is set by the controller while the volume is to get the newest format of this release.
 	Upgrade string `json:"upgrade,omitempty"`
 	// Shown is the controller's summary for people.
 	Shown Shown `json:"shown,omitzero"`
@@ -186,6 +184,8 @@ type Report struct {
 	Stopped bool `json:"stopped"`
 	// Format is the oldest release that can run the volume, such as "1.0".
 	Format string `json:"format"`
+	// NewestFor is the primary's release, such as "1.2", if that knows no newer format.
+	NewestFor string `json:"newestFor,omitempty"`
 	// Generation is that of the record. It orders the reports of different primaries.
 	Generation int64 `json:"generation"`
 	// Size is in bytes.
@@ -323,8 +323,8 @@ func (v *DstVolume) ScrubIsDue(r *Report, now time.Time) bool {
 		now.Sub(time.Unix(max(r.Scrubbed, v.Spec.Time), 0)) > scrubPeriod
 }
 
-// FormatOf returns the newest format that a release knows: "1.2" for "1.2.3".
-func FormatOf(release string) string {
+// MinorRelease returns "1.2" for "1.2.3".
+func MinorRelease(release string) string {
 	parts := strings.SplitN(release, ".", 3)
 	return strings.Join(parts[:min(len(parts), 2)], ".")
 }

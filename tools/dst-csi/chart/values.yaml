@@ -16,8 +16,8 @@ sidecars:
 key: ""
 # In place of that, the name of your own Secret in the driver's namespace, with the entry "key".
 existingSecret: ""
-# The format of all volumes: the oldest release that can run them. A later one upgrades each volume,
-# once all machines run that release. That can't be undone.
+# A release, such as "1.1". Once all machines run it, each volume gets the newest format that it knows.
+# That can't be undone.
 volumeFormat: "1.0"
 # Runs tlshd beside each agent. Pools with --tls need it on all machines.
 tlshd: false

@@ -41,7 +41,7 @@ type Config struct {
 	Socket       string        // for CSI
 	RebuildAfter time.Duration // for so long, a node may not work before it is replaced
 	Deployment   string        // its own, which owns the guards and has their image; empty for no guards
-	Format       string        // of all volumes, such as "1.0"
+	Format       string        // the release whose newest format all volumes get, such as "1.0"
 	Secret       string        // gets a generated key; empty if a person provides the key
 }
 

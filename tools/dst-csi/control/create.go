@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -81,7 +80,7 @@ func (s *server) specFor(ctx context.Context, r *csi.CreateVolumeRequest) (*api.
 			class.Claim.Class, class.Claim.Access = *claim.Spec.StorageClassName, string(claim.Spec.AccessModes[0])
 		}
 	}
-	return &api.VolumeSpec{Identity: class, Format: s.Format}, nil
+	return &api.VolumeSpec{Identity: class}, nil
 }
 
 func originOf(r *csi.CreateVolumeRequest) string {
@@ -194,12 +193,6 @@ func (c *cluster) complete(spec *api.VolumeSpec, r *csi.CreateVolumeRequest, sou
 		return err
 	}
 	spec.UUID, spec.Time = string(uuid.NewUUID()), c.now.Unix()
-	// Its pod may go to any machine.
-	for _, m := range c.machines {
-		if format := api.FormatOf(m.Version); format != "" && !m.deleted && minor(format) < minor(spec.Format) {
-			spec.Format = format
-		}
-	}
 	spec.MaxSize = max(leastMaxSize, 8*min(spec.Size, 1<<50))
 	if source != nil {
 		if err := c.placeCloned(spec, source, preferred); err != nil {
@@ -216,12 +209,6 @@ func (c *cluster) complete(spec *api.VolumeSpec, r *csi.CreateVolumeRequest, sou
 		spec.BlockSize = c.blockSize(spec)
 	}
 	return nil
-}
-
-// minor returns 2 for the format "1.2".
-func minor(format string) int {
-	n, _ := strconv.Atoi(strings.TrimPrefix(format, "1."))
-	return n
 }
 
 // blockSize returns that of a new volume. Raw block gets the smallest, because guests may expect 512.

@@ -60,19 +60,19 @@ func (c *cluster) keeper(v *api.DstVolume) string {
 	return slices.MinFunc(nodes, func(x, y api.Node) int { return score(x) - score(y) }).Machine
 }
 
-// upgrade returns the format that a volume is to get now, or "". All machines must know that format,
-// because a pod may move to any of them. None may know a later one, which the volume would get instead.
-func (c *cluster) upgrade(v *api.DstVolume, format string) string {
+// upgrade returns the release whose newest format a volume is to get now, or "". All machines must have
+// that release, because a pod may move to any of them. A later one might give the volume a later format.
+func (c *cluster) upgrade(v *api.DstVolume, release string) string {
 	r := v.Status.Report
-	if r == nil || r.Format == format || !v.IsSettled(r) {
+	if r == nil || r.Format == release || r.NewestFor == release || !v.IsSettled(r) {
 		return ""
 	}
 	for _, m := range c.machines {
-		if m.Version != "" && !m.deleted && api.FormatOf(m.Version) != format {
+		if m.Version != "" && !m.deleted && api.MinorRelease(m.Version) != release {
 			return ""
 		}
 	}
-	return format
+	return release
 }
 
 // fails returns true if the node on a machine may not work, whatever the last report says.

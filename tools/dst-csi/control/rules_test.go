@@ -326,3 +326,21 @@ func TestDrainWaitsForASilentUser(t *testing.T) {
 		t.Fatal("the drain trusts a report that may be old")
 	}
 }
+
+func TestUpgradeEndsIfTheReleaseHasNoFormat(t *testing.T) {
+	c := clusterOf(0, 0)
+	v := &api.DstVolume{}
+	v.Status.Report = &api.Report{Format: "1.0", NewestFor: "1.0"}
+	expect := func(wanted, when string) {
+		t.Helper()
+		if got := c.upgrade(v, "1.2"); got != wanted {
+			t.Fatalf("%s, the upgrade is to %q instead of %q", when, got, wanted)
+		}
+	}
+	c.machines["n0"].Version, c.machines["n1"].Version = "1.2.0", "1.0.3"
+	expect("", "while a machine is older")
+	c.machines["n1"].Version = "1.2.1"
+	expect("1.2", "when all machines have the release")
+	v.Status.Report = &api.Report{Format: "1.1", NewestFor: "1.2"}
+	expect("", "when the volume has the newest format of the release")
+}

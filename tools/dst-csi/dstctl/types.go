@@ -30,6 +30,7 @@ type Volume struct {
 	LastScrub    int64 `json:"last_scrub_time"`
 	Nodes        []Node
 	Format       string
+	Upgradable   bool
 	Release      string // of the module here
 	Health       string
 	Problems     []struct{ Text string }

@@ -156,7 +156,7 @@ func TestFormatIsUpgraded(t *testing.T) {
 		e.clear()
 		volumeFormat = "1.0"
 		kill(controller)
-		e.sh("echo 0 > /sys/kernel/debug/dst/releases; for m in n1 n2 n3 n4 n5; do on $m umount /sys/module/dstblk/version || :; done")
+		e.sh("echo 0 | tee /sys/kernel/debug/dst/{releases,format}; for m in n1 n2 n3 n4 n5; do on $m umount /sys/module/dstblk/version || :; done")
 		e.restore()
 	})
 	claims := []*claim{e.provision(claim{name: "used"}), e.provision(claim{name: "idle"}), e.provision(claim{name: "shared", fs: "shared"})}
@@ -166,7 +166,7 @@ func TestFormatIsUpgraded(t *testing.T) {
 	}
 	upgradeHosts := func(names ...string) {
 		e.sh("pretend_release 1 %s", strings.Join(names, " "))
-		e.reports(names, func(s api.MachineStatus) bool { return api.FormatOf(s.Version) == "1.1" })
+		e.reports(names, func(s api.MachineStatus) bool { return api.MinorRelease(s.Version) == "1.1" })
 	}
 	// The exports name their release when a session begins.
 	upgradeHosts(machines[:4]...)

@@ -264,7 +264,7 @@ static int copy_json(const struct dst_volume_info *info, void *json)
 int volume_upgrade(struct context *ctx)
 {
 	DST_OPTS(dst_volume_upgrade_opts, opts, .dry_run = option(ctx, "dry-run"));
-	const char *name = ctx->args[0], *release, *format;
+	const char *name = ctx->args[0], *format;
 	json_t *before = NULL;
 	bool changes;
 
@@ -272,8 +272,7 @@ int volume_upgrade(struct context *ctx)
 	    dst_volume__upgrade(ctx->dst, name, &opts))
 		return refused(ctx);
 	changes = json_flag(before, "upgradable");
-	release = json_text(before, "release");
-	format = textf("%.*s", (int)((strrchr(release, '.') ?: release) - release), release);
+	format = json_text(before, "newest_format");
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:s, s:b, s:b}", "volume", name, "format",
 					    format, "upgraded", changes, "dry_run", opts.dry_run));

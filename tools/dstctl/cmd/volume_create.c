@@ -133,7 +133,7 @@ static int check_raw(const struct context *ctx)
 {
 	static const char *const others[] = {
 		"policy", "param", "witness", "overwrite", "failover", "prefer", "grace",
-		"size", "max-size", "block-size", "compatible", NULL,
+		"size", "max-size", "block-size", NULL,
 	};
 	const char *const *name;
 
@@ -186,23 +186,6 @@ static bool size_options(const struct context *ctx, struct dst_volume_opts *opts
 	return true;
 }
 
-static bool compatible_option(const struct context *ctx, uint32_t *release)
-{
-	const char *text = option(ctx, "compatible");
-	unsigned int minor;
-	int len = 0;
-
-	if (!text)
-		return true;
-	if (sscanf(text, "1.%3u%n.%*u%n", &minor, &len, &len) != 1 || text[len] ||
-	    minor > DSTB_MAX_FORMAT) {
-		usage_error(ctx, "--compatible: '%s' is not a version of 1.x, such as 1.0", text);
-		return false;
-	}
-	*release = DST_RELEASE(1, minor);
-	return true;
-}
-
 static int refuse_creation(const struct context *ctx, const char *policy)
 {
 	int err = dst_handle__errno(ctx->dst);
@@ -227,8 +210,7 @@ int volume_create(struct context *ctx)
 		 .shared = option(ctx, "shared"), .raw = option(ctx, "raw"),
 		 .overwrite = option(ctx, "overwrite"));
 	if (!volume_options(ctx, &opts) || !option_number(ctx, "failover", 10, 3600, &failover) ||
-	    !size_options(ctx, &opts) || !compatible_option(ctx, &opts.compatible) ||
-	    check_kind(ctx))
+	    !size_options(ctx, &opts) || check_kind(ctx))
 		return EXIT_USAGE;
 	if (option(ctx, "on"))
 		return pooled_create(ctx);

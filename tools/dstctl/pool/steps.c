@@ -58,7 +58,7 @@ static const struct step steps[] = {
 	{ "copy rollback", RUNS, 0, "mark from" },
 	{ "snapshot auto", POOL, 0, "" },
 	{ "volume create", STARTS, 1,
-	  "policy param uuid size max-size block-size compatible failover shared prefer overwrite witness connections io-timeout no-wait grace data-digest scan-contents",
+	  "policy param uuid size max-size block-size failover shared prefer overwrite witness connections io-timeout no-wait grace data-digest scan-contents",
 	},
 	{ "volume assemble", STARTS, 1, "no-wait" },
 	{ "volume attach", STARTS, 1, "connections" },

@@ -117,6 +117,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "journal_extents", number_json(info->journal_extents));
 	json_object_set_new(json, "journal_trouble", text_json(info->journal_trouble));
 	json_object_set_new(json, "client", json_boolean(info->client));
+	json_object_set_new(json, "newest_format", text_json(info->newest_format));
 	json_object_set_new(json, "format", text_json(info->format));
 	json_object_set_new(json, "upgradable", json_boolean(info->upgradable));
 	json_object_set_new(json, "release", text_json(info->release));

@@ -98,10 +98,6 @@ spec:
                 description: Destroy erases all data. Only DeleteVolume sets it, or
                   a creation that gives up.
                 type: boolean
-              format:
-                description: Format is the newest one that a new volume may get, such
-                  as "1.0".
-                type: string
               maxSize:
                 description: MaxSize is the size to which it can grow, in bytes.
                 format: int64
@@ -280,6 +276,10 @@ spec:
                       - witness
                       type: object
                     type: array
+                  newestFor:
+                    description: NewestFor is the primary's release, such as "1.2",
+                      if that knows no newer format.
+                    type: string
                   primary:
                     type: string
                   problem:
@@ -336,7 +336,7 @@ spec:
                 type: boolean
               upgrade:
                 description: Upgrade is set by the controller while the volume is
-                  to get this newer format.
+                  to get the newest format of this release.
                 type: string
               users:
                 additionalProperties:
