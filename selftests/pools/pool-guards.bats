@@ -35,6 +35,32 @@ load ../lib/pools
 	intact a
 }
 
+@test "a machine with another pool protocol gets no request, and the error names both versions" {
+	local release command
+	read -r _ release < <(dstctl --version)
+	pools a b w
+	pair
+	fill a
+	cat > "$BATS_TEST_TMPDIR/ssh" <<-S
+	[ "\$1" = b ] || [ "\$1" = ${ip[b]} ] || exec ssh "\$@"
+	echo '{"id": "b", "protocol": 2, "release": "2.0.1"}'
+	exec cat >> $BATS_TEST_TMPDIR/requests
+	S
+	export DST_SSH="sh $BATS_TEST_TMPDIR/ssh"
+	for command in 'volume create x --size 8M --on a,b' 'volume resize v --size 30M' 'volume delete v --force' 'machine list'; do
+		# shellcheck disable=SC2086 # a list of words
+		refused "b has DST 2.0.1 with pool protocol 2, but this machine has DST $release with pool protocol 1. Install" on a $command
+	done
+	equal copies "$(holders)" "a b w"
+	# The volume starts at boot nevertheless.
+	crash a b w
+	restore a b w
+	all_well a b w
+	has_role a primary || on b volume demote v
+	intact a
+	not grep . "$BATS_TEST_TMPDIR/requests"
+}
+
 # restrict_key: gives root's key the options of pools.md
 restrict_key() {
 	defer cp /root/.ssh/{id_ed25519.pub,authorized_keys}

@@ -57,7 +57,8 @@ static void send_hello(void)
 
 	uname(&host);
 	lines_send(STDOUT_FILENO,
-		   kept(json_pack("{s:s, s:o*, s:s, s:s, s:O, s:O*}", "id", machine_id(),
+		   kept(json_pack("{s:s, s:i, s:s, s:o*, s:s, s:s, s:O, s:O*}", "id", machine_id(),
+				  "protocol", POOL_PROTOCOL, "release", dst_version(),
 				  "host", json_string(host.nodename),
 				  "pool", json_text(config, "id"),
 				  "listen", json_text(config, "listen"),

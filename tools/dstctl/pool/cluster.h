@@ -12,6 +12,7 @@
 
 #define CLUSTER_FILE	"/etc/dst/cluster.json"
 #define STEP_VARIABLE	"DST_IS_STEP"	/* is set for the steps of an agent, which use no ssh */
+#define POOL_PROTOCOL	1	/* of "dstctl pool serve" in all releases 1.x */
 #define MAX_MACHINES	128
 #define KEEPALIVE_MS	5000	/* both ends of a connection send an empty line so often */
 #define SILENCE_MS	60000	/* and give the other end up after so long */

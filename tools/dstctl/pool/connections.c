@@ -201,16 +201,33 @@ static void take_hello(struct cluster *cluster, struct machine *machine)
 	cluster_alias(cluster, machine->pool, machine);
 }
 
+/* Refuses the command if an agent has another protocol. That agent gets no request. */
+static int check_protocol(struct machine *machine)
+{
+	uintmax_t protocol = json_number(machine->reply, "protocol");
+
+	if (machine->away || protocol == POOL_PROTOCOL)
+		return 0;
+	disconnect(machine);
+	machine->away = "it has another pool protocol";
+	return refuse("%s has DST %s with pool protocol %ju, but this machine has DST %s with %s",
+		      machine->name, json_text(machine->reply, "release"), protocol, dst_version(),
+		      textf("pool protocol %d. %s", POOL_PROTOCOL,
+			    "Install the same release on both, and repeat the command"));
+}
+
 /* Of the machines from @first on, keeps those that answer, and that the cluster does not have. */
-static void admit_new(struct cluster *cluster, size_t first)
+static int admit_new(struct cluster *cluster, size_t first)
 {
 	struct machine *end = cluster_end(cluster), *new, *m;
 	const char *name;
+	int status = 0;
 
 	await_replies(cluster);
 	cluster->nr = first;
 	for (new = cluster_end(cluster); new < end; new++) {
 		name = new->name;
+		status |= check_protocol(new);
 		if (new->away) {
 			json_object_set_new(cluster->failures, name,
 					    json_string_nocheck(new->away));
@@ -228,6 +245,7 @@ static void admit_new(struct cluster *cluster, size_t first)
 		m->ssh = m->ssh ?: name;
 		cluster_alias(cluster, name, m);
 	}
+	return status;
 }
 
 /* This machine needs no ssh under its host name. */
@@ -278,7 +296,7 @@ int cluster_connect(struct cluster *cluster, const json_t *names)
 								  "dstctl", "pool", "serve"));
 	}
 	if (first < cluster->nr)
-		admit_new(cluster, first);
+		status |= admit_new(cluster, first);
 	return status;
 }
 
