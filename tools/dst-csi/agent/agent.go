@@ -75,7 +75,7 @@ type volume struct {
 
 	reachedSince time.Time // claims have reached a quorum since then,
 	reachedLast  time.Time // and last then
-	seed         string    // the node that has led to the volume last
+	seed         string    // the replica that has led to the volume last
 	stalledSince time.Time // it has had no quorum here since then; or zero
 	changedAt    time.Time // when its report last had news
 

@@ -21,9 +21,9 @@ import (
 // volume recover or --overwrite.
 
 const (
-	silence = "10" // seconds for which most nodes must have heard no writer
-	// After an outage of the network, all nodes are silent. A primary that lives is back within
-	// a second or two. So a claim that would fence it must first have reached the nodes for longer.
+	silence = "10" // seconds for which most replicas must have heard no writer
+	// After an outage of the network, all replicas are silent. A primary that lives is back within
+	// a second or two. So a claim that would fence it must first have reached the replicas for longer.
 	steadyTime = 6 * time.Second
 )
 
@@ -60,7 +60,7 @@ func (a *Agent) halt(name string, options ...string) error {
 	return err
 }
 
-// place returns how this machine names a node of the volume; empty if it has no export.
+// place returns how this machine names a replica of the volume; empty if it has no export.
 func (a *Agent) place(v *api.DstVolume, machine string) string {
 	c := v.Status.Copies[machine]
 	if c.Address == "" || c.Gone {
@@ -72,43 +72,43 @@ func (a *Agent) place(v *api.DstVolume, machine string) string {
 	return c.Address
 }
 
-// seeds returns the nodes, the likeliest to answer first. One is enough: it names the others.
+// seeds returns the replicas, the likeliest to answer first. One is enough: it names the others.
 func (a *Agent) seeds(vol *volume, v *api.DstVolume) (places []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	rank := func(n api.Node) int {
-		_, used := v.Status.Users[n.Machine]
+	rank := func(replica api.Replica) int {
+		_, used := v.Status.Users[replica.Machine]
 		var m api.DstMachine
 		switch {
-		case a.client.Get(ctx, client.ObjectKey{Name: n.Machine}, &m) == nil && m.Status.PoolFailed:
+		case a.client.Get(ctx, client.ObjectKey{Name: replica.Machine}, &m) == nil && m.Status.PoolFailed:
 			return 4
-		case a.place(v, n.Machine) == vol.seed:
+		case a.place(v, replica.Machine) == vol.seed:
 			return 0
-		case n.Machine == a.Machine:
+		case replica.Machine == a.Machine:
 			return 1
-		case !used && v.Status.Report.IsInSync(n.Machine):
+		case !used && v.Status.Report.IsInSync(replica.Machine):
 			return 2
 		}
 		return 3
 	}
-	for _, n := range slices.SortedStableFunc(slices.Values(v.Spec.Nodes), func(x, y api.Node) int { return rank(x) - rank(y) }) {
-		if place := a.place(v, n.Machine); place != "" && n.Phase != api.Removed {
+	for _, replica := range slices.SortedStableFunc(slices.Values(v.Spec.Replicas), func(x, y api.Replica) int { return rank(x) - rank(y) }) {
+		if place := a.place(v, replica.Machine); place != "" && replica.Phase != api.Removed {
 			places = append(places, place)
 		}
 	}
 	return places
 }
 
-// withSeed runs a command of dstctl that needs a node of the volume, with each until one leads there.
+// withSeed runs a command of dstctl that needs a replica of the volume, with each until one leads there.
 func (a *Agent) withSeed(vol *volume, v *api.DstVolume, run func(seed string) error) error {
-	var first error = &dstctl.Error{Code: dstctl.NoNode, Text: "no agent has reported a node"}
+	var first error = &dstctl.Error{Code: dstctl.NoNode, Text: "no agent has reported a replica"}
 	for _, seed := range a.seeds(vol, v) {
 		err := run(seed)
 		if err == nil || dstctl.Code(err) == dstctl.Busy {
 			vol.seed = seed
 			return err
 		}
-		// A blank node or a former member says nothing about the volume.
+		// A blank replica or a former member says nothing about the volume.
 		if dstctl.Code(first) == dstctl.NoNode {
 			first = err
 		}
@@ -167,8 +167,8 @@ func (a *Agent) claim(vol *volume, v *api.DstVolume, delay time.Duration) (api.F
 func (a *Agent) explain(v *api.DstVolume, err error) error {
 	others := slices.DeleteFunc(v.Writers(), func(m string) bool { return m == a.Machine })
 	var machines []string
-	for _, n := range v.Spec.Nodes {
-		machines = append(machines, n.Machine)
+	for _, replica := range v.Spec.Replicas {
+		machines = append(machines, replica.Machine)
 	}
 	where := strings.Join(machines, ", ")
 	switch dstctl.Code(err) {
@@ -194,13 +194,13 @@ func (a *Agent) explain(v *api.DstVolume, err error) error {
 // exists by now, however old the object is that this agent has read.
 func (a *Agent) create(v *api.DstVolume) error {
 	var copies, all []string
-	for _, n := range v.Spec.Nodes {
-		place := a.place(v, n.Machine)
+	for _, replica := range v.Spec.Replicas {
+		place := a.place(v, replica.Machine)
 		switch {
-		case v.Spec.Source != nil && !n.Cloned:
+		case v.Spec.Source != nil && !replica.Cloned:
 		case place == "":
 			return errWaiting
-		case n.Witness:
+		case replica.Witness:
 			copies, all = append(copies, "--witness="+place), append(all, place)
 		default:
 			copies, all = append(copies, place), append(all, place)
@@ -218,7 +218,7 @@ func (a *Agent) create(v *api.DstVolume) error {
 			return nil
 		}
 	}
-	// Cloned nodes know no addresses yet. And an earlier try may have come far enough.
+	// Cloned replicas know no addresses yet. And an earlier try may have come far enough.
 	if second := a.launch("assemble", v.Name, all...); second == nil || err == nil {
 		return second
 	}

@@ -41,7 +41,7 @@ func (a *Agent) tendCopies(ctx context.Context, pool *poolState, failures map[st
 	if a.client.List(ctx, &all, client.UnsafeDisableDeepCopy) != nil {
 		return false
 	}
-	volumes := slices.DeleteFunc(all.Items, func(v api.DstVolume) bool { return v.NodeOn(a.Machine) == nil })
+	volumes := slices.DeleteFunc(all.Items, func(v api.DstVolume) bool { return v.ReplicaOn(a.Machine) == nil })
 	// The DstMachine says that the pool can't be read.
 	if pool.err != nil && pool.err != errNoPool {
 		a.suspendHungExports(pool, volumes)
@@ -89,7 +89,7 @@ func (a *Agent) suspendHungExports(pool *poolState, volumes []api.DstVolume) {
 
 // While a volume is down, a copy that was replaced may be all that is left of it.
 func (a *Agent) isToBeErased(v *api.DstVolume) bool {
-	return v.Spec.Destroy || (v.NodeOn(a.Machine).Phase == api.Removed && v.Status.Shown.Health != "down")
+	return v.Spec.Destroy || (v.ReplicaOn(a.Machine).Phase == api.Removed && v.Status.Shown.Health != "down")
 }
 
 // plan returns the next step for each copy that needs one. Exports come first, also those of copies
@@ -98,7 +98,7 @@ func (a *Agent) plan(ctx context.Context, pool *poolState, volumes []api.DstVolu
 	erased := map[string]bool{}
 	for i := range volumes {
 		v := &volumes[i]
-		name, node := api.CopyName(v.Name, v.Spec.UUID), v.NodeOn(a.Machine)
+		name, replica := api.CopyName(v.Name, v.Spec.UUID), v.ReplicaOn(a.Machine)
 		lv := dstctl.Find(pool.Copies, name)
 		erased[name] = a.isToBeErased(v)
 		switch {
@@ -106,11 +106,11 @@ func (a *Agent) plan(ctx context.Context, pool *poolState, volumes []api.DstVolu
 		case erased[name] && lv != nil:
 			// This is the only place that erases a copy. dstctl refuses while a writer uses it.
 			steps = append(steps, step{name, func() error { return a.Host.Run("copy", "remove", name, "--accept-data-loss") }})
-		case erased[name] || node.Phase == api.Removed:
-		case lv == nil && (node.Phase == api.Wanted || (node.Temporary && !v.Created())):
+		case erased[name] || replica.Phase == api.Removed:
+		case lv == nil && (replica.Phase == api.Wanted || (replica.Temporary && !v.Created())):
 			steps = append(steps, step{name, func() error { return a.makeCopy(ctx, v.DeepCopy()) }})
-		case lv != nil && pool.isExported(name) && len(missingTags(v, node, lv)) > 0:
-			steps = append(steps, step{name, func() error { return a.updateCopy(v, node, lv) }})
+		case lv != nil && pool.isExported(name) && len(missingTags(v, replica, lv)) > 0:
+			steps = append(steps, step{name, func() error { return a.updateCopy(v, replica, lv) }})
 		}
 	}
 	for _, lv := range pool.Copies {
@@ -135,7 +135,7 @@ func (a *Agent) reportCopy(ctx context.Context, pool *poolState, v *api.DstVolum
 		report.Address, report.Size = pool.AddressOf(lv), lv.Number("bytes")
 	}
 	if lv == nil && pool.err == nil && v.Status.Report.IsInSync(a.Machine) {
-		failed = cmp.Or(failed, errors.New("its pool has lost its node"))
+		failed = cmp.Or(failed, errors.New("its pool has lost its replica"))
 	}
 	if err := cmp.Or(failed, pool.err); err != nil && !report.Gone {
 		report.Error = err.Error()
@@ -189,7 +189,7 @@ func (a *Agent) admitLoss(ctx context.Context, v *api.DstVolume) error {
 		return err
 	}
 	r := v.Status.Report.DeepCopy()
-	r.Member(a.Machine).State, r.Health, r.Problem = "blank", "degraded", "the pool of "+a.Machine+" has lost its node"
+	r.Member(a.Machine).State, r.Health, r.Problem = "blank", "degraded", "the pool of "+a.Machine+" has lost its replica"
 	return api.PatchStatusOnce(ctx, a.client, v, api.Fields{"report": r})
 }
 
@@ -198,13 +198,13 @@ func (a *Agent) makeCopy(ctx context.Context, v *api.DstVolume) error {
 	if problem := a.key.Load().problem; problem != "" {
 		return errors.New(problem)
 	}
-	node, tags := *v.NodeOn(a.Machine), tagsOf(&v.Spec.Identity)
-	if node.Cloned && !v.Created() {
-		return a.cloneCopy(v, node, tags)
+	replica, tags := *v.ReplicaOn(a.Machine), tagsOf(&v.Spec.Identity)
+	if replica.Cloned && !v.Created() {
+		return a.cloneCopy(v, replica, tags)
 	}
 	args := []string{"copy", "create", v.Name, "--uuid", v.Spec.UUID,
 		"--size", number(v.Spec.Size), "--max-size", number(v.Spec.MaxSize), "--tag=state=ready"}
-	if node.Witness {
+	if replica.Witness {
 		args = append(args, "--witness")
 	}
 	if err := a.admitLoss(ctx, v.DeepCopy()); err != nil {
@@ -216,12 +216,12 @@ func (a *Agent) makeCopy(ctx context.Context, v *api.DstVolume) error {
 	return fault.create
 }
 
-func (a *Agent) cloneCopy(v *api.DstVolume, node api.Node, tags map[string]string) error {
+func (a *Agent) cloneCopy(v *api.DstVolume, replica api.Replica, tags map[string]string) error {
 	args := []string{"copy", "clone", v.Spec.Source.Copy, v.Name, "--uuid", v.Spec.UUID, "--nodes", v.Spec.Source.Numbers}
 	if v.Spec.Shared {
 		args = append(args, "--shared", silence)
 	}
-	if node.Temporary {
+	if replica.Temporary {
 		tags["temporary"] = "yes"
 	}
 	delete(tags, "bytes") // it has the size of its snapshot
@@ -230,8 +230,8 @@ func (a *Agent) cloneCopy(v *api.DstVolume, node api.Node, tags map[string]strin
 
 // missingTags returns the options of dstctl for the tags that a copy should have, and lacks. A
 // temporary copy stays as it is. While a clone is not ready, dstctl keeps its snapshot.
-func missingTags(v *api.DstVolume, node *api.Node, lv dstctl.Copy) []string {
-	if node.Temporary {
+func missingTags(v *api.DstVolume, replica *api.Replica, lv dstctl.Copy) []string {
+	if replica.Temporary {
 		return nil
 	}
 	tags := tagsOf(&v.Spec.Identity)
@@ -242,12 +242,12 @@ func missingTags(v *api.DstVolume, node *api.Node, lv dstctl.Copy) []string {
 }
 
 // updateCopy enlarges a copy. Only then its tags get the new size.
-func (a *Agent) updateCopy(v *api.DstVolume, node *api.Node, lv dstctl.Copy) error {
-	if !node.Witness && lv.Number("bytes") < v.Spec.Size {
+func (a *Agent) updateCopy(v *api.DstVolume, replica *api.Replica, lv dstctl.Copy) error {
+	if !replica.Witness && lv.Number("bytes") < v.Spec.Size {
 		err := a.Host.Run("copy", "grow", lv.Text("name"), "--size", number(v.Spec.Size), "--max-size", number(v.Spec.MaxSize))
 		if err != nil {
 			return err
 		}
 	}
-	return a.Host.Run(append([]string{"copy", "set", lv.Text("name")}, missingTags(v, node, lv)...)...)
+	return a.Host.Run(append([]string{"copy", "set", lv.Text("name")}, missingTags(v, replica, lv)...)...)
 }

@@ -127,7 +127,7 @@ func (a *Agent) findOrphans(ctx context.Context, pool *dstctl.Pool) (copies []ap
 		if err := a.client.Get(ctx, client.ObjectKey{Name: lv.Text("volume")}, &v); client.IgnoreNotFound(err) != nil {
 			return nil, nil, err
 		}
-		if v.Spec.UUID != lv.Text("uuid") || v.NodeOn(a.Machine) == nil {
+		if v.Spec.UUID != lv.Text("uuid") || v.ReplicaOn(a.Machine) == nil {
 			copies = append(copies, api.Orphan{Volume: lv.Text("volume"),
 				Witness: lv.Text("role") == "witness", Temporary: lv.Text("temporary") == "yes", Identity: identityOf(lv)})
 		}

@@ -45,7 +45,7 @@ type poolFault struct {
 	writtenAt time.Time
 }
 
-// problem returns why the pool gets no new nodes, or "". failed says that its copies do not work.
+// problem returns why the pool gets no new replicas, or "". failed says that its copies do not work.
 func (p *poolState) problem(fault *poolFault) (text string, failed bool) {
 	const advice = ". See 'dstctl status' and the kernel's log on this machine"
 	switch pool := p.Pool.Pool; {

@@ -70,7 +70,7 @@ func nextChange(v *api.DstVolume, live *dstctl.Volume, r *api.Report, place func
 		}
 		staying++
 		// After "recover", a member without a machine may only lack the report of its agent.
-		if m.Machine == "" && slices.ContainsFunc(v.Spec.Nodes, func(n api.Node) bool { return n.Phase == api.Wanted && place(n.Machine) == "" }) {
+		if m.Machine == "" && slices.ContainsFunc(v.Spec.Replicas, func(replica api.Replica) bool { return replica.Phase == api.Wanted && place(replica.Machine) == "" }) {
 			continue
 		}
 		// Of two, the one that does not work goes first.
@@ -78,18 +78,18 @@ func nextChange(v *api.DstVolume, live *dstctl.Volume, r *api.Report, place func
 			surplus = strconv.Itoa(live.Nodes[i].Index)
 		}
 	}
-	for _, n := range v.Spec.Nodes {
-		if n.Witness != witness || n.Phase != api.Wanted || r.Member(n.Machine) != nil ||
-			place(n.Machine) == "" || v.Status.Copies[n.Machine].Size < v.Spec.Size {
+	for _, replica := range v.Spec.Replicas {
+		if replica.Witness != witness || replica.Phase != api.Wanted || r.Member(replica.Machine) != nil ||
+			place(replica.Machine) == "" || v.Status.Copies[replica.Machine].Size < v.Spec.Size {
 			continue
 		}
 		switch {
 		case surplus != "":
-			return []string{"node", "replace", v.Name, surplus, place(n.Machine)}
+			return []string{"node", "replace", v.Name, surplus, place(replica.Machine)}
 		case staying < v.Spec.Count(witness) && witness:
-			return []string{"node", "add", v.Name, place(n.Machine), "--witness"}
+			return []string{"node", "add", v.Name, place(replica.Machine), "--witness"}
 		case staying < v.Spec.Count(witness):
-			return []string{"node", "add", v.Name, place(n.Machine)}
+			return []string{"node", "add", v.Name, place(replica.Machine)}
 		}
 	}
 	if surplus != "" && v.IsComplete(r) {
@@ -104,9 +104,9 @@ func (a *Agent) members(v *api.DstVolume, live *dstctl.Volume) []api.Member {
 	for i, node := range live.Nodes {
 		members[i] = api.Member{Witness: node.Witness, State: node.State}
 		where, _, _ := strings.Cut(node.Where, "?")
-		for _, n := range v.Spec.Nodes {
-			if place, _, _ := strings.Cut(a.place(v, n.Machine), "?"); place != "" && place == where {
-				members[i].Machine = n.Machine
+		for _, replica := range v.Spec.Replicas {
+			if place, _, _ := strings.Cut(a.place(v, replica.Machine), "?"); place != "" && place == where {
+				members[i].Machine = replica.Machine
 			}
 		}
 	}

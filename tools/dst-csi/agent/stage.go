@@ -54,7 +54,7 @@ func (a *Agent) acquire(ctx context.Context, vol *volume, v *api.DstVolume, path
 	if err := os.WriteFile(a.stageFile(v.Name), nil, 0o600); err != nil {
 		return nil, err
 	}
-	// A keeper gives the volume up when it sees this.
+	// An idle primary gives the volume up when it sees this.
 	if err := api.PatchStatus(ctx, a.client, v, api.Fields{"users": api.Fields{a.Machine: api.Use{}}}); err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	watchPeriod = 5 * time.Second // between two looks at a volume that waits for its nodes
+	watchPeriod = 5 * time.Second // between two looks at a volume that waits for its replicas
 	idlePeriod  = time.Minute     // likewise for any other volume here, unless the module has an event
 	claimPeriod = time.Second / 2
 	stallTime   = time.Minute // without a quorum; then other machines may fence this one
@@ -41,7 +41,7 @@ func (a *Agent) reconcileVolume(ctx context.Context, request reconcile.Request) 
 		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
 	_, listed := v.Status.Users[a.Machine]
-	if v.NodeOn(a.Machine) == nil && !listed && a.use(v.Name) == nil && !a.hasStarted(v.Name) && !a.isReportedPrimary(v) {
+	if v.ReplicaOn(a.Machine) == nil && !listed && a.use(v.Name) == nil && !a.hasStarted(v.Name) && !a.isReportedPrimary(v) {
 		return reconcile.Result{}, nil
 	}
 	// Without the API server, a fenced volume must still be stopped in time.
@@ -83,7 +83,7 @@ func (a *Agent) tendRole(ctx context.Context, vol *volume, v *api.DstVolume) (ti
 	case use != nil && !v.IsFenced(a.Machine):
 	case live == nil && v.Status.Suspect && !v.Spec.Destroy && a.place(v, a.Machine) != "":
 		return claimPeriod, a.fence(ctx, vol, v)
-	case !a.keeps(v):
+	case !a.isIdlePrimary(v):
 		if live != nil && use == nil && (a.hasStarted(v.Name) || v.Spec.Destroy) {
 			return 0, a.stop(ctx, vol, v, live)
 		}
@@ -108,10 +108,10 @@ func (a *Agent) isReportedPrimary(v *api.DstVolume) bool {
 	return r != nil && r.Primary == a.Machine && !r.Stopped && !v.Spec.Destroy
 }
 
-// keeps returns true if this machine is to run the volume for its upkeep. Any user goes first,
+// isIdlePrimary returns true if this machine is to run the volume for its upkeep. Any user goes first,
 // and an agent without the API server would not hear of one.
-func (a *Agent) keeps(v *api.DstVolume) bool {
-	return v.Status.Keeper == a.Machine && len(v.Users()) == 0 && !v.Spec.Destroy &&
+func (a *Agent) isIdlePrimary(v *api.DstVolume) bool {
+	return v.Status.IdlePrimary == a.Machine && len(v.Users()) == 0 && !v.Spec.Destroy &&
 		time.Since(*a.renewed.Load()) < 5*leasePeriod
 }
 
@@ -121,7 +121,7 @@ func (a *Agent) start(vol *volume, v *api.DstVolume) error {
 	}
 	began := time.Now()
 	_, err := a.claim(vol, v, 0)
-	// Another keeper is about to stop, or an export has just started.
+	// Another idle primary is about to stop, or an export has just started.
 	if dstctl.Code(err) == dstctl.Busy && !vol.isSteady(err, began, 3*steadyTime) {
 		return errWaiting
 	}
@@ -161,15 +161,15 @@ func (a *Agent) noteError(ctx context.Context, v *api.DstVolume, err error) erro
 	return errors.Join(err, api.PatchStatus(ctx, a.client, v, api.Fields{"error": text}))
 }
 
-// fence takes the volume from its user for a moment, if the kernel agrees. Each machine with a node
+// fence takes the volume from its user for a moment, if the kernel agrees. Each machine with a replica
 // tries that, since any of them may be cut off, too. They take turns, so that they do not collide.
 func (a *Agent) fence(ctx context.Context, vol *volume, v *api.DstVolume) error {
 	writers := v.Writers()
 	if len(writers) == 0 || slices.Contains(writers, a.Machine) {
 		return nil
 	}
-	others := slices.DeleteFunc(slices.Clone(v.Spec.Nodes), func(n api.Node) bool { return slices.Contains(writers, n.Machine) })
-	turn := slices.IndexFunc(others, func(n api.Node) bool { return n.Machine == a.Machine })
+	others := slices.DeleteFunc(slices.Clone(v.Spec.Replicas), func(replica api.Replica) bool { return slices.Contains(writers, replica.Machine) })
+	turn := slices.IndexFunc(others, func(replica api.Replica) bool { return replica.Machine == a.Machine })
 	fenced, err := a.claim(vol, v, time.Duration(turn)*2*time.Second)
 	if err != nil {
 		return nil // it is still in use, or has no quorum. The controller's summary says so
@@ -218,8 +218,8 @@ func (a *Agent) tendUse(ctx context.Context, vol *volume, v *api.DstVolume, live
 
 // standsBy returns true if this machine has a copy of a shared volume, and so may be its primary.
 func (a *Agent) standsBy(v *api.DstVolume) bool {
-	node := v.NodeOn(a.Machine)
-	return node != nil && !node.Witness && node.Phase != api.Removed && a.place(v, a.Machine) != "" &&
+	replica := v.ReplicaOn(a.Machine)
+	return replica != nil && !replica.Witness && replica.Phase != api.Removed && a.place(v, a.Machine) != "" &&
 		v.Created() && !v.Spec.Destroy && (v.Status.Report == nil || v.Status.Report.Member(a.Machine) != nil)
 }
 

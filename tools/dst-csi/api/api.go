@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 
 // Package api has the objects through which the controller and the agents talk. A machine is a
-// Kubernetes node here, and a node is a disk of a volume.
+// Kubernetes Node, and a replica is the copy or the witness that a volume has on a machine.
 //
 // The controller writes each spec. Each field of a status has one writer, which its comment names.
 // The superblocks alone say which copy is good, so no object here can make two writers.

@@ -54,7 +54,7 @@ type MachineStatus struct {
 	Key string `json:"key,omitempty"`
 	// NewKey is that of the Secret, until a replacement ends.
 	NewKey string `json:"newKey,omitempty"`
-	// Problem is why it gets no new nodes.
+	// Problem is why it gets no new replicas.
 	Problem string `json:"problem,omitempty"`
 	// PoolFailed says that the copies in the pool do not work either, or can't be reached.
 	PoolFailed bool `json:"poolFailed,omitempty"`

@@ -22,7 +22,7 @@ import (
 // +kubebuilder:printcolumn:name=Size,type=string,JSONPath=`.status.shown.size`
 // +kubebuilder:printcolumn:name=Health,type=string,JSONPath=`.status.shown.health`
 // +kubebuilder:printcolumn:name=Used on,type=string,JSONPath=`.status.shown.users`
-// +kubebuilder:printcolumn:name=Nodes,type=string,JSONPath=`.status.shown.nodes`
+// +kubebuilder:printcolumn:name=Replicas,type=string,JSONPath=`.status.shown.replicas`
 // +kubebuilder:printcolumn:name=Format,type=string,JSONPath=`.status.report.format`,priority=1
 // +kubebuilder:printcolumn:name=Problem,type=string,JSONPath=`.status.shown.problem`
 type DstVolume struct {
@@ -46,8 +46,8 @@ type DstVolumeList struct {
 type VolumeSpec struct {
 	Identity `json:",inline"`
 
-	// Nodes are the machines with a copy or a witness.
-	Nodes []Node `json:"nodes"`
+	// Replicas are the machines with a copy or a witness.
+	Replicas []Replica `json:"replicas"`
 	// Source is the snapshot that a clone begins with.
 	Source *Source `json:"source,omitempty"`
 	// Recovered says that the object was made from the disks, which may have data.
@@ -74,7 +74,7 @@ type Identity struct {
 	Copies int `json:"copies"`
 	// Shared says that several machines may use it at once.
 	Shared bool `json:"shared,omitempty"`
-	// Pool is the name of the thin pools that may have its nodes; empty for any.
+	// Pool is the name of the thin pools that may have its replicas; empty for any.
 	Pool string `json:"pool,omitempty"`
 	// ZoneKey is the label of a Node that names its zone.
 	ZoneKey string `json:"zoneKey,omitempty"`
@@ -96,24 +96,24 @@ type Claim struct {
 	Access string `json:"access,omitempty"`
 }
 
-// Phase says how far a node is on its way out of a volume.
+// Phase says how far a replica is on its way out of a volume.
 // +kubebuilder:validation:Enum=Leaving;Removed
 type Phase string
 
-// The phases of a node, in their order.
+// The phases of a replica, in their order.
 const (
 	Wanted  Phase = ""
-	Leaving Phase = "Leaving" // another node replaces it
+	Leaving Phase = "Leaving" // another replica replaces it
 	Removed Phase = "Removed" // it is no member, and the others are in sync. Its agent erases it
 )
 
-// Node is a copy or a witness.
-type Node struct {
+// Replica is a copy or a witness.
+type Replica struct {
 	Machine string `json:"machine"`
 	Witness bool   `json:"witness,omitempty"`
 	// Cloned says that it begins with the snapshot on that machine.
 	Cloned bool `json:"cloned,omitempty"`
-	// Temporary says that the cloned node only fills the other copies, because its pool has no room
+	// Temporary says that the cloned replica only fills the other copies, because its pool has no room
 	// for the volume. It is never wanted, and no pod gets the volume while it is a member.
 	Temporary bool  `json:"temporary,omitempty"`
 	Phase     Phase `json:"phase,omitempty"`
@@ -125,7 +125,7 @@ type Source struct {
 	Snapshot string `json:"snapshot"`
 	// Copy is its name in the pools.
 	Copy string `json:"copy"`
-	// Numbers are those of the cloned nodes in the origin, such as "0,1".
+	// Numbers are the node numbers of the cloned replicas in the origin, such as "0,1".
 	Numbers string `json:"numbers"`
 	// Origin is what the request has named: a snapshot or a volume.
 	Origin string `json:"origin"`
@@ -135,11 +135,11 @@ type Source struct {
 type VolumeStatus struct {
 	// Report is the last one of a primary. The first one says that the volume exists.
 	Report *Report `json:"report,omitempty"`
-	// Error is why the primary or the keeper can't do its work.
+	// Error is why the primary or the idle primary can't do its work.
 	Error string `json:"error,omitempty"`
 	// Formatted is set by an agent before the first use.
 	Formatted bool `json:"formatted,omitempty"`
-	// Copies has an entry from the agent of each node.
+	// Copies has an entry from the agent of each replica.
 	Copies map[string]Copy `json:"copies,omitempty"`
 	// Users has an entry from each agent that stages the volume.
 	Users map[string]Use `json:"users,omitempty"`
@@ -147,15 +147,15 @@ type VolumeStatus struct {
 	Fenced map[string]string `json:"fenced,omitempty"`
 	// Suspect is set by the controller while the agents are to fence the user.
 	Suspect bool `json:"suspect,omitempty"`
-	// Keeper is the machine that the controller has chosen to run an unused volume.
-	Keeper string `json:"keeper,omitempty"`
+	// IdlePrimary is the machine that the controller has chosen to run an unused volume.
+	IdlePrimary string `json:"idlePrimary,omitempty"`
 	// Upgrade is set by the controller while the volume is to get the newest format of this release.
 	Upgrade string `json:"upgrade,omitempty"`
 	// Shown is the controller's summary for people.
 	Shown Shown `json:"shown,omitzero"`
 }
 
-// Copy is the logical volume of a node.
+// Copy is the logical volume of a replica.
 type Copy struct {
 	// Address is that of its export; empty until it has had one.
 	Address string `json:"address"`
@@ -218,11 +218,11 @@ const (
 
 // Shown has the columns of "kubectl get".
 type Shown struct {
-	Size    string `json:"size"`
-	Health  string `json:"health"`
-	Users   string `json:"users"`
-	Nodes   string `json:"nodes"`
-	Problem string `json:"problem"`
+	Size     string `json:"size"`
+	Health   string `json:"health"`
+	Users    string `json:"users"`
+	Replicas string `json:"replicas"`
+	Problem  string `json:"problem"`
 }
 
 // CopyName returns the name of each copy of a volume, in its pool and as an export.
@@ -231,19 +231,19 @@ func CopyName(volume, uuid string) string { return volume + "-" + uuid[:min(8, l
 // Created returns true if the volume exists on its disks, and so may have data.
 func (v *DstVolume) Created() bool { return v.Status.Report != nil || v.Spec.Recovered }
 
-// NodeOn returns the node of a machine, or nil.
-func (v *DstVolume) NodeOn(machine string) *Node {
-	i := slices.IndexFunc(v.Spec.Nodes, func(n Node) bool { return n.Machine == machine })
+// ReplicaOn returns the replica of a machine, or nil.
+func (v *DstVolume) ReplicaOn(machine string) *Replica {
+	i := slices.IndexFunc(v.Spec.Replicas, func(replica Replica) bool { return replica.Machine == machine })
 	if i < 0 {
 		return nil
 	}
-	return &v.Spec.Nodes[i]
+	return &v.Spec.Replicas[i]
 }
 
-// Wants returns true if a machine has a node that is to stay.
+// Wants returns true if a machine has a replica that is to stay.
 func (v *DstVolume) Wants(machine string) bool {
-	n := v.NodeOn(machine)
-	return n != nil && n.Phase == Wanted
+	replica := v.ReplicaOn(machine)
+	return replica != nil && replica.Phase == Wanted
 }
 
 // Count returns the number of witnesses, or of copies, that the volume is to have.
@@ -283,17 +283,17 @@ func (r *Report) Copies() (n int) {
 // Works returns true if the member, which may be nil, is in sync or syncing.
 func (m *Member) Works() bool { return m != nil && (m.State == InSync || m.State == Syncing) }
 
-// IsSettled returns true if each wanted node is in sync. The volume may still lack nodes.
+// IsSettled returns true if each wanted replica is in sync. The volume may still lack replicas.
 func (v *DstVolume) IsSettled(r *Report) bool {
-	return !slices.ContainsFunc(v.Spec.Nodes, func(n Node) bool { return n.Phase == Wanted && !r.IsInSync(n.Machine) })
+	return !slices.ContainsFunc(v.Spec.Replicas, func(replica Replica) bool { return replica.Phase == Wanted && !r.IsInSync(replica.Machine) })
 }
 
-// IsComplete returns true if the volume has all the nodes that it is to have, each in sync.
+// IsComplete returns true if the volume has all the replicas that it is to have, each in sync.
 func (v *DstVolume) IsComplete(r *Report) bool {
 	found := map[bool]int{}
-	for _, n := range v.Spec.Nodes {
-		if n.Phase == Wanted && r.IsInSync(n.Machine) {
-			found[n.Witness]++
+	for _, replica := range v.Spec.Replicas {
+		if replica.Phase == Wanted && r.IsInSync(replica.Machine) {
+			found[replica.Witness]++
 		}
 	}
 	return found[false] >= v.Spec.Count(false) && found[true] >= v.Spec.Count(true)

@@ -64,7 +64,7 @@ func (c *cluster) volume(name string) *api.DstVolume {
 	return nil
 }
 
-// footprint returns at least the bytes that a node takes from its pool. The pool has the last word.
+// footprint returns at least the bytes that a replica takes from its pool. The pool has the last word.
 func footprint(size int64, witness bool) int64 {
 	metadata := 72<<20 + size/512
 	if witness {
@@ -73,27 +73,27 @@ func footprint(size int64, witness bool) int64 {
 	return size + metadata
 }
 
-// room returns what each machine can still promise, beside the nodes that it has yet to make.
+// room returns what each machine can still promise, beside the replicas that it has yet to make.
 func (c *cluster) room() map[string]int64 {
 	room := map[string]int64{}
 	for name, m := range c.machines {
 		room[name] = m.Free
 	}
 	for _, v := range c.volumes {
-		for _, n := range v.Spec.Nodes {
-			switch has := v.Status.Copies[n.Machine]; {
-			case v.Spec.Destroy || n.Phase != api.Wanted:
+		for _, replica := range v.Spec.Replicas {
+			switch has := v.Status.Copies[replica.Machine]; {
+			case v.Spec.Destroy || replica.Phase != api.Wanted:
 			case has.Address == "":
-				room[n.Machine] -= footprint(v.Spec.Size, n.Witness)
-			case !n.Witness:
-				room[n.Machine] -= max(v.Spec.Size-has.Size, 0)
+				room[replica.Machine] -= footprint(v.Spec.Size, replica.Witness)
+			case !replica.Witness:
+				room[replica.Machine] -= max(v.Spec.Size-has.Size, 0)
 			}
 		}
 	}
 	return room
 }
 
-// hosts returns the machines that take new nodes in a pool, or in any. They are in order.
+// hosts returns the machines that take new replicas in a pool, or in any. They are in order.
 func (c *cluster) hosts(pool string) (hosts []*machine) {
 	for _, name := range slices.Sorted(maps.Keys(c.machines)) {
 		m := c.machines[name]
@@ -111,13 +111,13 @@ func rank(worse bool) int {
 	return 0
 }
 
-// choose returns the best machine for one more node of a volume, or "". The machine of its pod goes
+// choose returns the best machine for one more replica of a volume, or "". The machine of its pod goes
 // first, if there is one. Then come new zones, and then the emptiest pools.
 func (c *cluster) choose(spec *api.VolumeSpec, witness bool, preferred string, allowed func(string) bool) string {
 	room, zones, used := c.room(), map[string]int{}, map[string]bool{}
-	for _, n := range spec.Nodes {
-		used[n.Machine] = true
-		zones[c.machine(n.Machine).labels[spec.ZoneKey]] += rank(n.Phase == api.Wanted)
+	for _, replica := range spec.Replicas {
+		used[replica.Machine] = true
+		zones[c.machine(replica.Machine).labels[spec.ZoneKey]] += rank(replica.Phase == api.Wanted)
 	}
 	hosts := slices.DeleteFunc(c.hosts(spec.Pool), func(m *machine) bool {
 		return used[m.name] || room[m.name] < footprint(spec.Size, witness) || (allowed != nil && !allowed(m.name)) ||
@@ -135,9 +135,9 @@ func (c *cluster) choose(spec *api.VolumeSpec, witness bool, preferred string, a
 	}).name
 }
 
-func count(nodes []api.Node, witness bool) (n int) {
-	for _, node := range nodes {
-		n += rank(node.Witness == witness && node.Phase == api.Wanted)
+func count(replicas []api.Replica, witness bool) (n int) {
+	for _, replica := range replicas {
+		n += rank(replica.Witness == witness && replica.Phase == api.Wanted)
 	}
 	return n
 }
@@ -148,18 +148,18 @@ func (c *cluster) leastCopies(class *api.Identity) int {
 	return min(class.Copies, max(2, len(c.hosts(class.Pool))))
 }
 
-// place gives a new volume as many of its nodes as it can. It returns false if they are too few.
+// place gives a new volume as many of its replicas as it can. It returns false if they are too few.
 func (c *cluster) place(spec *api.VolumeSpec, preferred string) bool {
 	for _, witness := range []bool{false, true} {
-		for count(spec.Nodes, witness) < spec.Count(witness) {
+		for count(spec.Replicas, witness) < spec.Count(witness) {
 			name := c.choose(spec, witness, preferred, nil)
 			if name == "" {
 				break
 			}
-			spec.Nodes = append(spec.Nodes, api.Node{Machine: name, Witness: witness})
+			spec.Replicas = append(spec.Replicas, api.Replica{Machine: name, Witness: witness})
 		}
 	}
-	return count(spec.Nodes, false) >= c.leastCopies(&spec.Identity)
+	return count(spec.Replicas, false) >= c.leastCopies(&spec.Identity)
 }
 
 // capacity returns the size of the largest volume that can be placed.

@@ -39,13 +39,13 @@ import (
 type Config struct {
 	Namespace    string        // of the Leases and the guards
 	Socket       string        // for CSI
-	RebuildAfter time.Duration // for so long, a node may not work before it is replaced
+	RebuildAfter time.Duration // for so long, a replica may not work before it is replaced
 	Deployment   string        // its own, which owns the guards and has their image; empty for no guards
 	Format       string        // the release whose newest format all volumes get, such as "1.0"
 	Secret       string        // gets a generated key; empty if a person provides the key
 }
 
-// Controller is one replica. All serve CSI and watch the Leases; only the leader acts.
+// Controller is one instance. All serve CSI and watch the Leases; only the leader acts.
 type Controller struct {
 	Config
 	client   client.Client // reads from a cache
@@ -84,7 +84,7 @@ func Add(mgr manager.Manager, config Config) error {
 		mgr.AddMetricsServerExtraHandler("/metrics/dst", c))
 }
 
-// campaign runs the leader's jobs whenever this replica is the leader. A manager's own election would
+// campaign runs the leader's jobs whenever this instance is the leader. A manager's own election would
 // end the process in each pause of the API server.
 func (c *Controller) campaign(ctx context.Context, clients kubernetes.Interface) error {
 	host, _ := os.Hostname()
@@ -145,8 +145,8 @@ func (c *Controller) observe(ctx context.Context) error {
 	}
 	renewals := map[string]time.Time{}
 	for _, v := range volumes.Items {
-		for _, n := range v.Spec.Nodes {
-			renewals[n.Machine] = time.Time{}
+		for _, replica := range v.Spec.Replicas {
+			renewals[replica.Machine] = time.Time{}
 		}
 		for name := range v.Status.Users {
 			renewals[name] = time.Time{}
@@ -199,8 +199,8 @@ func (c *Controller) assignRoles(ctx context.Context, state *cluster) (err error
 		if suspect := state.isSuspect(v); suspect != v.Status.Suspect {
 			patch["suspect"] = suspect
 		}
-		if keeper := state.keeper(v); keeper != v.Status.Keeper {
-			patch["keeper"], patch["error"] = keeper, nil
+		if idlePrimary := state.idlePrimary(v); idlePrimary != v.Status.IdlePrimary {
+			patch["idlePrimary"], patch["error"] = idlePrimary, nil
 		}
 		if format := state.upgrade(v, c.Format); format != v.Status.Upgrade {
 			patch["upgrade"] = format
@@ -277,14 +277,14 @@ func (c *Controller) remove(ctx context.Context, object client.Object) error {
 }
 
 func (c *Controller) tendVolume(ctx context.Context, state *cluster, v *api.DstVolume) error {
-	if v.Spec.Destroy && !slices.ContainsFunc(v.Spec.Nodes, func(n api.Node) bool {
-		return !v.Status.Copies[n.Machine].Gone && !state.machine(n.Machine).isGone()
+	if v.Spec.Destroy && !slices.ContainsFunc(v.Spec.Replicas, func(replica api.Replica) bool {
+		return !v.Status.Copies[replica.Machine].Gone && !state.machine(replica.Machine).isGone()
 	}) {
 		return c.remove(ctx, v)
 	}
-	// A machine may get a node again. What it has said of the last one must not count then.
+	// A machine may get a replica again. What it has said of the last one must not count then.
 	for name := range v.Status.Copies {
-		if v.NodeOn(name) == nil {
+		if v.ReplicaOn(name) == nil {
 			return api.PatchStatusOnce(ctx, c.client, v, api.Fields{"copies": api.Fields{name: nil}})
 		}
 	}
@@ -348,8 +348,8 @@ func (c *Controller) tendSnapshot(ctx context.Context, state *cluster, s *api.Ds
 
 // needsSnapshot returns true while a clone is made from its snapshot.
 func needsSnapshot(v *api.DstVolume) bool {
-	return !v.Spec.Destroy && (!v.Created() || slices.ContainsFunc(v.Spec.Nodes, func(n api.Node) bool {
-		return n.Temporary && v.Status.Report.Member(n.Machine) != nil
+	return !v.Spec.Destroy && (!v.Created() || slices.ContainsFunc(v.Spec.Replicas, func(replica api.Replica) bool {
+		return replica.Temporary && v.Status.Report.Member(replica.Machine) != nil
 	}))
 }
 

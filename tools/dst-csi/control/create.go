@@ -49,7 +49,7 @@ func (s *server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 		AccessibleTopology: []*csi.Topology{{Segments: map[string]string{api.AgentKey: "true"}}}}}, nil
 }
 
-// specFor checks a request, and returns the spec that it asks for, without nodes and sizes.
+// specFor checks a request, and returns the spec that it asks for, without replicas and sizes.
 func (s *server) specFor(ctx context.Context, r *csi.CreateVolumeRequest) (*api.VolumeSpec, error) {
 	capabilities := r.GetVolumeCapabilities()
 	if r.GetName() == "" || len(capabilities) == 0 {
@@ -171,7 +171,7 @@ func (s *server) sourceOf(ctx context.Context, r *csi.CreateVolumeRequest, hash 
 	return snapshot, nil
 }
 
-// complete gives the spec of a new volume its identity, its sizes and its nodes.
+// complete gives the spec of a new volume its identity, its sizes and its replicas.
 func (c *cluster) complete(spec *api.VolumeSpec, r *csi.CreateVolumeRequest, source *api.DstSnapshot) (err error) {
 	var least int64
 	preferred := ""
@@ -217,9 +217,9 @@ func (c *cluster) blockSize(spec *api.VolumeSpec) int64 {
 	if spec.Claim.FSType != "" {
 		size = fsBlockSize
 	}
-	for _, n := range spec.Nodes {
-		if !n.Witness {
-			size = max(size, c.machine(n.Machine).BlockSize)
+	for _, replica := range spec.Replicas {
+		if !replica.Witness {
+			size = max(size, c.machine(replica.Machine).BlockSize)
 		}
 	}
 	return size
@@ -251,41 +251,41 @@ func (c *cluster) placeCloned(spec *api.VolumeSpec, source *api.DstSnapshot, pre
 		return status.Errorf(codes.ResourceExhausted, "the snapshot is on %s. None of them answers, and has a pool that works",
 			strings.Join(source.Status.Attempt.Holders, ", "))
 	}
-	for len(spec.Nodes) < spec.Copies {
+	for len(spec.Replicas) < spec.Copies {
 		name := c.choose(spec, false, preferred, func(name string) bool { return slices.Contains(holders, name) })
 		if name == "" {
 			break
 		}
-		spec.Nodes = append(spec.Nodes, api.Node{Machine: name, Cloned: true})
+		spec.Replicas = append(spec.Replicas, api.Replica{Machine: name, Cloned: true})
 	}
-	if len(spec.Nodes) == 0 {
+	if len(spec.Replicas) == 0 {
 		best := slices.MinFunc(holders, func(x, y string) int { return rank(c.machine(x).Problem != "") - rank(c.machine(y).Problem != "") })
-		spec.Nodes = []api.Node{{Machine: best, Cloned: true, Temporary: true, Phase: api.Leaving}}
+		spec.Replicas = []api.Replica{{Machine: best, Cloned: true, Temporary: true, Phase: api.Leaving}}
 	}
 	var numbers []string
-	for _, n := range spec.Nodes {
-		numbers = append(numbers, source.Status.Parts[n.Machine].Node)
+	for _, replica := range spec.Replicas {
+		numbers = append(numbers, source.Status.Parts[replica.Machine].Node)
 	}
 	slices.Sort(numbers)
 	spec.Source = &api.Source{Snapshot: source.Name, Copy: source.CopyName(), Numbers: strings.Join(numbers, ",")}
 	return nil
 }
 
-// whyStuck returns why the creation of a volume can't end with these nodes, or "".
+// whyStuck returns why the creation of a volume can't end with these replicas, or "".
 func (s *server) whyStuck(ctx context.Context, v *api.DstVolume) string {
 	patience := 4 * lateTime
 	if v.Created() {
 		patience = s.RebuildAfter // hours of copying may be done
 	}
-	for _, n := range v.Spec.Nodes {
-		switch m, text := s.machine(ctx, n.Machine), v.Status.Copies[n.Machine].Error; {
-		case v.Created() && !n.Temporary && (n.Witness || v.Status.Report.Member(n.Machine) != nil): // heal replaces it
+	for _, replica := range v.Spec.Replicas {
+		switch m, text := s.machine(ctx, replica.Machine), v.Status.Copies[replica.Machine].Error; {
+		case v.Created() && !replica.Temporary && (replica.Witness || v.Status.Report.Member(replica.Machine) != nil): // heal replaces it
 		case text != "":
-			return n.Machine + ": " + text
+			return replica.Machine + ": " + text
 		case m.PoolFailed:
-			return n.Machine + ": " + m.Problem
+			return replica.Machine + ": " + m.Problem
 		case m.silence > patience:
-			return "no word from " + n.Machine
+			return "no word from " + replica.Machine
 		}
 	}
 	if age := time.Since(time.Unix(v.Spec.Time, 0)); !v.Created() && (age > queueTime || (age > creationTime && v.Status.Error != "")) {
@@ -299,7 +299,7 @@ func (s *server) checkCreated(ctx context.Context, v *api.DstVolume) error {
 	if v.Spec.Destroy {
 		return status.Errorf(codes.NotFound, "volume %s is being deleted", v.Name)
 	}
-	// A clone gets its other nodes afterwards. Its second copy must be a member, but need not be in sync.
+	// A clone gets its other replicas afterwards. Its second copy must be a member, but need not be in sync.
 	if r := v.Status.Report; r != nil && !needsSnapshot(v) && r.Copies() >= min(v.Spec.Copies, 2) {
 		if r.Size < v.Spec.Size {
 			return waiting("volume %s gets its size. %s", v.Name, v.Status.Shown.Problem)

@@ -40,19 +40,19 @@ func (c *cluster) silenceText(v *api.DstVolume, names []string) string {
 // causes returns what the agents know to be wrong with a volume, and the members that it can't count on.
 func (c *cluster) causes(v *api.DstVolume) (texts, absent []string) {
 	var silent []string
-	for _, n := range v.Spec.Nodes {
-		m, isMember := c.machine(n.Machine), v.Status.Report.Member(n.Machine) != nil
-		switch text := v.Status.Copies[n.Machine].Error; {
-		case !isMember && n.Phase != api.Wanted:
+	for _, replica := range v.Spec.Replicas {
+		m, isMember := c.machine(replica.Machine), v.Status.Report.Member(replica.Machine) != nil
+		switch text := v.Status.Copies[replica.Machine].Error; {
+		case !isMember && replica.Phase != api.Wanted:
 		case m.mayBeAway():
-			if v.Status.Report != nil && c.isUnheard(v, n.Machine) {
-				silent = append(silent, n.Machine)
+			if v.Status.Report != nil && c.isUnheard(v, replica.Machine) {
+				silent = append(silent, replica.Machine)
 			}
 		case m.PoolFailed || (m.Address == "" && isMember):
-			texts = append(texts, n.Machine+": "+cmp.Or(m.Problem, "it has no pool"))
-			absent = append(absent, n.Machine)
-		case text != "" && n.Phase == api.Wanted:
-			texts = append(texts, n.Machine+": "+text)
+			texts = append(texts, replica.Machine+": "+cmp.Or(m.Problem, "it has no pool"))
+			absent = append(absent, replica.Machine)
+		case text != "" && replica.Phase == api.Wanted:
+			texts = append(texts, replica.Machine+": "+text)
 		}
 	}
 	if v.Status.Error != "" {
@@ -64,12 +64,12 @@ func (c *cluster) causes(v *api.DstVolume) (texts, absent []string) {
 	return texts, append(absent, silent...)
 }
 
-// lackText says which node of its class a volume has no machine for; empty if none.
+// lackText says which replica of its class a volume has no machine for; empty if none.
 func lackText(spec *api.VolumeSpec) string {
 	switch {
-	case count(spec.Nodes, false) < spec.Count(false):
+	case count(spec.Replicas, false) < spec.Count(false):
 		return "it lacks a copy, until another machine has a pool with room"
-	case count(spec.Nodes, true) < spec.Count(true):
+	case count(spec.Replicas, true) < spec.Count(true):
 		return "it lacks its witness, until a third machine has a pool with room"
 	}
 	return ""
@@ -106,23 +106,23 @@ func (c *cluster) judge(v *api.DstVolume) (health, problem string) {
 
 // show returns the summary of a volume.
 func (c *cluster) show(v *api.DstVolume, patience time.Duration) api.Shown {
-	var nodes []string
+	var replicas []string
 	s := api.Shown{Size: quantity(v.Spec.Size), Users: strings.Join(v.Writers(), ",")}
 	s.Health, s.Problem = c.judge(v)
-	for _, n := range v.Spec.Nodes {
+	for _, replica := range v.Spec.Replicas {
 		switch {
-		case n.Phase != api.Wanted:
-			nodes = append(nodes, n.Machine+"(leaving)")
-		case n.Witness:
-			nodes = append(nodes, n.Machine+"(witness)")
+		case replica.Phase != api.Wanted:
+			replicas = append(replicas, replica.Machine+"(leaving)")
+		case replica.Witness:
+			replicas = append(replicas, replica.Machine+"(witness)")
 		default:
-			nodes = append(nodes, n.Machine)
+			replicas = append(replicas, replica.Machine)
 		}
-		if s.Health == "degraded" && n.Phase == api.Wanted && c.whyLeaves(v, n, patience) != "" && c.choose(&v.Spec, n.Witness, "", nil) == "" {
-			s.Problem += "; no other machine can take the node of " + n.Machine
+		if s.Health == "degraded" && replica.Phase == api.Wanted && c.whyLeaves(v, replica, patience) != "" && c.choose(&v.Spec, replica.Witness, "", nil) == "" {
+			s.Problem += "; no other machine can take the replica of " + replica.Machine
 		}
 	}
-	s.Nodes = strings.Join(nodes, ",")
+	s.Replicas = strings.Join(replicas, ",")
 	return s
 }
 

@@ -32,7 +32,7 @@ func Recover(ctx context.Context, c client.Client, out io.Writer) error {
 	var err error
 	for _, m := range machines.Items {
 		for _, orphan := range m.Status.Orphans {
-			err = errors.Join(err, recoverNode(ctx, c, m.Name, orphan))
+			err = errors.Join(err, recoverReplica(ctx, c, m.Name, orphan))
 		}
 	}
 	err = errors.Join(err, recoverSnapshots(ctx, c, machines.Items, out))
@@ -50,26 +50,26 @@ func Recover(ctx context.Context, c client.Client, out io.Writer) error {
 	return err
 }
 
-func recoverNode(ctx context.Context, c client.Client, machine string, orphan api.Orphan) error {
-	node := api.Node{Machine: machine, Witness: orphan.Witness, Temporary: orphan.Temporary}
-	if node.Temporary {
-		node.Phase = api.Leaving
+func recoverReplica(ctx context.Context, c client.Client, machine string, orphan api.Orphan) error {
+	replica := api.Replica{Machine: machine, Witness: orphan.Witness, Temporary: orphan.Temporary}
+	if replica.Temporary {
+		replica.Phase = api.Leaving
 	}
 	for {
 		v := new(api.DstVolume)
 		err := c.Get(ctx, client.ObjectKey{Name: orphan.Volume}, v)
 		if apierrors.IsNotFound(err) {
 			v.Name, v.Labels = orphan.Volume, map[string]string{requestKey: nameFor("k", orphan.Identity.Request)}
-			v.Spec = api.VolumeSpec{Identity: orphan.Identity, Nodes: []api.Node{node}, Recovered: true}
+			v.Spec = api.VolumeSpec{Identity: orphan.Identity, Replicas: []api.Replica{replica}, Recovered: true}
 			return c.Create(ctx, v)
 		}
-		if err != nil || !v.Spec.Recovered || v.Spec.Destroy || v.NodeOn(machine) != nil {
+		if err != nil || !v.Spec.Recovered || v.Spec.Destroy || v.ReplicaOn(machine) != nil {
 			return err
 		}
 		if v.Spec.UUID != orphan.Identity.UUID {
 			return fmt.Errorf("%s has a copy of another volume that is called %s, too. See 'dstctl pool show' there", machine, v.Name)
 		}
-		v.Spec.Nodes = append(v.Spec.Nodes, node)
+		v.Spec.Replicas = append(v.Spec.Replicas, replica)
 		v.Spec.Size = max(v.Spec.Size, orphan.Identity.Size)
 		if err := c.Update(ctx, v); !apierrors.IsConflict(err) {
 			return err
@@ -127,8 +127,8 @@ func recoverClaim(ctx context.Context, c client.Client, v *api.DstVolume, out io
 	err = errors.Join(client.IgnoreAlreadyExists(c.Create(ctx, &core.Namespace{ObjectMeta: metav1.ObjectMeta{Name: claim.Namespace}})),
 		client.IgnoreAlreadyExists(c.Create(ctx, claim)))
 	if err == nil {
-		fmt.Fprintf(out, "%s: back, %s, with %d of its %d nodes\n", claimName(v), quantity(v.Spec.Size),
-			len(v.Spec.Nodes), v.Spec.Count(false)+v.Spec.Count(true))
+		fmt.Fprintf(out, "%s: back, %s, with %d of its %d replicas\n", claimName(v), quantity(v.Spec.Size),
+			len(v.Spec.Replicas), v.Spec.Count(false)+v.Spec.Count(true))
 	}
 	return err
 }

@@ -8,7 +8,7 @@ import (
 	"dst.internal/csi/api"
 )
 
-const keeperSeconds = 20 // for the turn of a keeper that fails
+const idlePrimarySeconds = 20 // for the turn of an idle primary that fails
 
 // isSuspect returns true if the agents are to fence the user of a volume. Nothing fences a shared one.
 func (c *cluster) isSuspect(v *api.DstVolume) bool {
@@ -23,8 +23,8 @@ func (c *cluster) needsWork(v *api.DstVolume) bool {
 	if r == nil || r.Busy || r.Size < v.Spec.Size || v.ScrubIsDue(r, c.now) || v.Status.Upgrade != "" {
 		return true
 	}
-	for _, n := range v.Spec.Nodes {
-		if n.Phase == api.Wanted && !c.machine(n.Machine).isAway() && !r.IsInSync(n.Machine) {
+	for _, replica := range v.Spec.Replicas {
+		if replica.Phase == api.Wanted && !c.machine(replica.Machine).isAway() && !r.IsInSync(replica.Machine) {
 			return true
 		}
 	}
@@ -34,30 +34,30 @@ func (c *cluster) needsWork(v *api.DstVolume) bool {
 	return slices.ContainsFunc(c.snapshots, func(s api.DstSnapshot) bool { return s.Spec.Volume == v.Name && s.IsPending() })
 }
 
-// keeper returns the machine that is to run a volume without a user, or "".
-func (c *cluster) keeper(v *api.DstVolume) string {
+// idlePrimary returns the machine that is to run a volume without a user, or "".
+func (c *cluster) idlePrimary(v *api.DstVolume) string {
 	if v.Spec.Destroy || len(v.Users()) > 0 || (v.Spec.Shared && v.Created()) || !c.needsWork(v) {
 		return ""
 	}
-	if old := v.Status.Keeper; old != "" && !c.machine(old).isAway() && v.Status.Error == "" &&
-		v.NodeOn(old) != nil && v.NodeOn(old).Phase != api.Removed {
+	if old := v.Status.IdlePrimary; old != "" && !c.machine(old).isAway() && v.Status.Error == "" &&
+		v.ReplicaOn(old) != nil && v.ReplicaOn(old).Phase != api.Removed {
 		return old
 	}
-	score := func(n api.Node) int {
-		hasData := v.Status.Report.IsInSync(n.Machine) || (n.Cloned && !v.Created())
-		return 4*rank(!hasData || c.fails(v, n.Machine)) + 2*rank(n.Witness) + rank(n.Phase != api.Wanted)
+	score := func(replica api.Replica) int {
+		hasData := v.Status.Report.IsInSync(replica.Machine) || (replica.Cloned && !v.Created())
+		return 4*rank(!hasData || c.fails(v, replica.Machine)) + 2*rank(replica.Witness) + rank(replica.Phase != api.Wanted)
 	}
-	nodes := slices.DeleteFunc(slices.Clone(v.Spec.Nodes), func(n api.Node) bool {
-		return n.Phase == api.Removed || c.machine(n.Machine).isAway()
+	replicas := slices.DeleteFunc(slices.Clone(v.Spec.Replicas), func(replica api.Replica) bool {
+		return replica.Phase == api.Removed || c.machine(replica.Machine).isAway()
 	})
-	if len(nodes) == 0 {
+	if len(replicas) == 0 {
 		return ""
 	}
-	// The fault may be that of the keeper's links. So all machines take turns.
+	// The fault may be that of the idle primary's links. So all machines take turns.
 	if v.Status.Error != "" {
-		return nodes[int(c.now.Unix()/keeperSeconds)%len(nodes)].Machine
+		return replicas[int(c.now.Unix()/idlePrimarySeconds)%len(replicas)].Machine
 	}
-	return slices.MinFunc(nodes, func(x, y api.Node) int { return score(x) - score(y) }).Machine
+	return slices.MinFunc(replicas, func(x, y api.Replica) int { return score(x) - score(y) }).Machine
 }
 
 // upgrade returns the release whose newest format a volume is to get now, or "". All machines must have
@@ -75,7 +75,7 @@ func (c *cluster) upgrade(v *api.DstVolume, release string) string {
 	return release
 }
 
-// fails returns true if the node on a machine may not work, whatever the last report says.
+// fails returns true if the replica on a machine may not work, whatever the last report says.
 func (c *cluster) fails(v *api.DstVolume, name string) bool {
 	m := c.machine(name)
 	return m.mayBeAway() || !m.hasPool() || v.Status.Copies[name].Error != ""
@@ -87,8 +87,8 @@ func (c *cluster) runs(v *api.DstVolume) bool {
 	return r != nil && !r.Stopped && !c.machine(r.Primary).mayBeAway() && !v.IsFenced(r.Primary)
 }
 
-// isUnheard returns true if nothing shows that the machine of a node lives. If only its agent is down,
-// a primary still sees the node work.
+// isUnheard returns true if nothing shows that the machine of a replica lives. If only its agent is down,
+// a primary still sees the replica work.
 func (c *cluster) isUnheard(v *api.DstVolume, name string) bool {
 	return c.machine(name).mayBeAway() && !(c.runs(v) && v.Status.Report.Member(name).Works())
 }
@@ -97,7 +97,7 @@ func (c *cluster) isUnheard(v *api.DstVolume, name string) bool {
 func survives(v *api.DstVolume, absent func(string) bool) bool {
 	votes, copies := 0, 0
 	for _, m := range v.Status.Report.Members {
-		// A node that has just returned votes at once. But one whose disk has failed does not.
+		// A replica that has just returned votes at once. But one whose disk has failed does not.
 		if m.Machine != "" && !absent(m.Machine) && m.Works() {
 			votes++
 			copies += rank(!m.Witness && m.State == api.InSync)
@@ -110,7 +110,7 @@ func survives(v *api.DstVolume, absent func(string) bool) bool {
 func (c *cluster) endangered(name string, released map[string]bool) (claims []string) {
 	for i := range c.volumes {
 		v := &c.volumes[i]
-		if v.Spec.Destroy || v.NodeOn(name) == nil || !v.Created() {
+		if v.Spec.Destroy || v.ReplicaOn(name) == nil || !v.Created() {
 			continue
 		}
 		absent := func(m string) bool { return m == name || released[m] || c.fails(v, m) }

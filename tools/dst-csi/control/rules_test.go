@@ -89,7 +89,7 @@ func (c *cluster) add(machines ...string) *api.DstVolume {
 	v.Name, v.CreationTimestamp.Time = fmt.Sprint("v", len(c.volumes)), c.now
 	v.Status.Report, v.Status.Copies = &api.Report{Health: "healthy", Size: v.Spec.Size}, map[string]api.Copy{}
 	for i, name := range machines {
-		v.Spec.Nodes = append(v.Spec.Nodes, api.Node{Machine: name, Witness: i == 2})
+		v.Spec.Replicas = append(v.Spec.Replicas, api.Replica{Machine: name, Witness: i == 2})
 		v.Status.Copies[name] = api.Copy{Address: name, Size: v.Spec.Size}
 		v.Status.Report.Members = append(v.Status.Report.Members, api.Member{Machine: name, Witness: i == 2, State: api.InSync})
 	}
@@ -130,12 +130,12 @@ func TestOldCopyStaysUntilTheNewOneIsInSync(t *testing.T) {
 	c.machines["n0"].evacuate = true
 	c.healAll()
 	v.Status.Report.Members[0] = api.Member{Machine: "n3", State: "syncing"}
-	if c.healAll(); v.NodeOn("n0").Phase != api.Leaving {
-		t.Fatal("during the resync, the old copy is", v.NodeOn("n0").Phase)
+	if c.healAll(); v.ReplicaOn("n0").Phase != api.Leaving {
+		t.Fatal("during the resync, the old copy is", v.ReplicaOn("n0").Phase)
 	}
 	v.Status.Report.Members[0].State = api.InSync
-	if c.healAll(); v.NodeOn("n0").Phase != api.Removed {
-		t.Fatal("after the resync, the old copy is", v.NodeOn("n0").Phase)
+	if c.healAll(); v.ReplicaOn("n0").Phase != api.Removed {
+		t.Fatal("after the resync, the old copy is", v.ReplicaOn("n0").Phase)
 	}
 }
 
@@ -203,7 +203,7 @@ func TestOldReportDoesNotMakeHealthy(t *testing.T) {
 	}
 }
 
-// pass lets time pass while the controller heals, and returns true if the node on n0 is replaced.
+// pass lets time pass while the controller heals, and returns true if the replica on n0 is replaced.
 func (c *cluster) pass(v *api.DstVolume, state string, span time.Duration) bool {
 	v.Status.Report.Members[0].State = state
 	for end := c.now.Add(span); c.now.Before(end); c.now = c.now.Add(time.Second) {
@@ -212,7 +212,7 @@ func (c *cluster) pass(v *api.DstVolume, state string, span time.Duration) bool 
 	return !v.Wants("n0")
 }
 
-func TestNodeThatStaysBadIsReplaced(t *testing.T) {
+func TestReplicaThatStaysBadIsReplaced(t *testing.T) {
 	for name, test := range map[string]struct {
 		story    func(c *cluster, v *api.DstVolume) bool
 		replaced bool
@@ -260,15 +260,15 @@ func TestNodeThatStaysBadIsReplaced(t *testing.T) {
 func TestLeastCopies(t *testing.T) {
 	const large, small = 1 << 40, 1 << 20
 	for _, test := range []struct {
-		free          []int64
-		copies, nodes int
+		free             []int64
+		copies, replicas int
 	}{
 		{[]int64{large}, 1, 1}, {[]int64{large}, 2, 0}, {[]int64{large, small, small}, 2, 0}, {[]int64{large, large}, 2, 2},
 		{[]int64{large, large, small}, 2, 2}, {[]int64{large, large}, 3, 2}, {[]int64{large, large, small}, 3, 0},
 	} {
 		spec := api.VolumeSpec{Identity: api.Identity{Copies: test.copies, Size: 1 << 30}}
-		if nodes := rank(clusterOf(test.free...).place(&spec, "")) * len(spec.Nodes); nodes != test.nodes {
-			t.Errorf("%d copies in %v: %d nodes", test.copies, test.free, nodes)
+		if replicas := rank(clusterOf(test.free...).place(&spec, "")) * len(spec.Replicas); replicas != test.replicas {
+			t.Errorf("%d copies in %v: %d replicas", test.copies, test.free, replicas)
 		}
 	}
 }
@@ -310,10 +310,10 @@ func TestLostVolumesDelayNoRebuild(t *testing.T) {
 func TestOldCopyStaysWhileANewOneIsBad(t *testing.T) {
 	c := clusterOf(1<<40, 1<<40, 1<<40, 1<<40)
 	v := c.add("n0", "n1", "n2")
-	v.Spec.Nodes = append(v.Spec.Nodes, api.Node{Machine: "n3", Phase: api.Leaving})
+	v.Spec.Replicas = append(v.Spec.Replicas, api.Replica{Machine: "n3", Phase: api.Leaving})
 	c.machines["n0"].PoolFailed = true
-	if c.healAll(); v.NodeOn("n3").Phase != api.Leaving {
-		t.Fatal("the old copy is", v.NodeOn("n3").Phase)
+	if c.healAll(); v.ReplicaOn("n3").Phase != api.Leaving {
+		t.Fatal("the old copy is", v.ReplicaOn("n3").Phase)
 	}
 }
 

@@ -222,10 +222,10 @@ func (s *server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 func (s *server) awaitErased(ctx context.Context, v *api.DstVolume) error {
 	return await(ctx, s, v, func() error {
 		left := false
-		for _, n := range v.Spec.Nodes {
-			c := v.Status.Copies[n.Machine]
-			if !c.Gone && s.canErase(ctx, n.Machine) {
-				return waiting("%s has not erased its copy yet. %s", n.Machine, c.Error)
+		for _, replica := range v.Spec.Replicas {
+			c := v.Status.Copies[replica.Machine]
+			if !c.Gone && s.canErase(ctx, replica.Machine) {
+				return waiting("%s has not erased its copy yet. %s", replica.Machine, c.Error)
 			}
 			left = left || !c.Gone
 		}
@@ -277,11 +277,11 @@ func (s *server) setSize(ctx context.Context, name string, size int64) error {
 		return err
 	}
 	room, more := state.room(), size-v.Spec.Size
-	if i := slices.IndexFunc(v.Spec.Nodes, func(n api.Node) bool {
-		return !n.Witness && n.Phase == api.Wanted && room[n.Machine] < more+more/512
+	if i := slices.IndexFunc(v.Spec.Replicas, func(replica api.Replica) bool {
+		return !replica.Witness && replica.Phase == api.Wanted && room[replica.Machine] < more+more/512
 	}); i >= 0 {
 		return status.Errorf(codes.ResourceExhausted, "the pool of %s has no room for %s more. Add a disk there with 'dstctl pool add'",
-			v.Spec.Nodes[i].Machine, quantity(more))
+			v.Spec.Replicas[i].Machine, quantity(more))
 	}
 	v.Spec.Size = size
 	if err := s.client.Update(ctx, v); err != nil {

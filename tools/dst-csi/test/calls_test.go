@@ -103,22 +103,22 @@ func (e *test) volume(c *claim) *api.DstVolume {
 	return v
 }
 
-// shows waits until "kubectl get" has this health, and returns the machines of the nodes: copies first.
-func (e *test) shows(c *claim, health string, limit time.Duration) (nodes []string) {
+// shows waits until "kubectl get" has this health, and returns the machines of the replicas: copies first.
+func (e *test) shows(c *claim, health string, limit time.Duration) (replicas []string) {
 	e.Helper()
 	var v *api.DstVolume
 	e.until(limit, c.name+" is "+health, func() bool {
 		v = e.volume(c)
-		return v.Status.Shown.Health == health && (health != "healthy" || (v.Status.Keeper == "" && !strings.Contains(v.Status.Shown.Nodes, "leaving")))
+		return v.Status.Shown.Health == health && (health != "healthy" || (v.Status.IdlePrimary == "" && !strings.Contains(v.Status.Shown.Replicas, "leaving")))
 	})
 	for _, witness := range []bool{false, true} {
-		for _, n := range v.Spec.Nodes {
-			if n.Witness == witness {
-				nodes = append(nodes, n.Machine)
+		for _, replica := range v.Spec.Replicas {
+			if replica.Witness == witness {
+				replicas = append(replicas, replica.Machine)
 			}
 		}
 	}
-	return nodes
+	return replicas
 }
 
 // refused checks the code of an error, and a part of its text. It must not advise a risk.

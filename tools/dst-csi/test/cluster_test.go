@@ -64,7 +64,7 @@ func TestAgentRestartsAreQuiet(t *testing.T) {
 	start("n1")
 	for _, c := range claims[:2] {
 		if e.shows(c, "healthy", time.Minute); !e.volume(c).Wants("n1") {
-			t.Fatal("a copy in sync was replaced:", e.volume(c).Status.Shown.Nodes)
+			t.Fatal("a copy in sync was replaced:", e.volume(c).Status.Shown.Replicas)
 		}
 	}
 	e.must(e.end(remote))

@@ -59,7 +59,7 @@ func (e *test) faultyDisk() func(command string) {
 	return tell
 }
 
-// leaves waits until a volume has all its nodes in sync, and none of them on a machine.
+// leaves waits until a volume has all its replicas in sync, and none of them on a machine.
 func (e *test) leaves(c *claim, machine string, limit time.Duration) {
 	e.Helper()
 	e.until(limit, c.name+" is healthy without "+machine, func() bool {
@@ -80,7 +80,7 @@ func (e *test) survivesDisk(fault string) {
 	e.hasEvent("idle", "degraded: n1: ")
 	e.hasEvent("used", "degraded: n1: ")
 	if c := e.provision(claim{name: "new"}); slices.Contains(e.shows(c, "healthy", time.Minute), "n1") {
-		e.Fatal("a new claim has a node on the bad disk")
+		e.Fatal("a new claim has a replica on the bad disk")
 	}
 	e.leaves(used.claim, "n1", 2*rebuildAfter)
 	e.leaves(idle.claim, "n1", rebuildAfter)
@@ -149,8 +149,8 @@ func TestUnreachablePoolGetsNoCopies(t *testing.T) {
 	for _, firewall := range []string{"storage", "port"} {
 		e.sh("cut_off %s n4", firewall)
 		e.reports([]string{"n4"}, func(s api.MachineStatus) bool { return strings.Contains(s.Problem, "firewall") })
-		if nodes := e.shows(e.provision(claim{name: firewall, near: "n4"}), "healthy", time.Minute); slices.Contains(nodes, "n4") {
-			t.Fatal("placed on", nodes)
+		if replicas := e.shows(e.provision(claim{name: firewall, near: "n4"}), "healthy", time.Minute); slices.Contains(replicas, "n4") {
+			t.Fatal("placed on", replicas)
 		}
 		e.sh("mend")
 		e.reports([]string{"n4"}, func(s api.MachineStatus) bool { return s.Problem == "" })
@@ -166,7 +166,7 @@ func TestMachineWithLargeSectors(t *testing.T) {
 	e.replacePool("n4", "loop_disk $m 8G -b 4096")
 	e.powerOff("n1")
 	e.leaves(files.claim, "n1", 2*rebuildAfter)
-	e.hasEvent("raw", "no other machine can take the node of n1")
+	e.hasEvent("raw", "no other machine can take the replica of n1")
 	e.has(files, records)
 	e.fill(raw)
 	large := e.use(e.provision(claim{name: "large", fs: "block", near: "n4"}), "n5")

@@ -146,24 +146,24 @@ func TestLostMachineIsRebuilt(t *testing.T) {
 	e.powerOff("n1")
 	e.shows(idle.claim, "degraded", 10*time.Second)
 	time.Sleep(rebuildAfter - 20*time.Second)
-	if len(e.volume(idle.claim).Spec.Nodes) != 3 {
+	if len(e.volume(idle.claim).Spec.Replicas) != 3 {
 		t.Fatal("the rebuild has begun too early")
 	}
 	for _, c := range []*claim{idle.claim, used.claim} {
-		e.until(time.Minute, "it has all nodes without n1", func() bool {
+		e.until(time.Minute, "it has all replicas without n1", func() bool {
 			v := e.volume(c)
-			return v.NodeOn("n1").Phase == api.Removed && v.Status.Shown.Health == "healthy"
+			return v.ReplicaOn("n1").Phase == api.Removed && v.Status.Shown.Health == "healthy"
 		})
 	}
-	e.hasEvent("idle", "n1 is lost, so its node is rebuilt on")
+	e.hasEvent("idle", "n1 is lost, so its replica is rebuilt on")
 	e.restore()
-	nodes := e.shows(idle.claim, "healthy", time.Minute)
+	replicas := e.shows(idle.claim, "healthy", time.Minute)
 	e.shows(used.claim, "healthy", time.Minute)
 	if left := e.sh("on n1 dstctl pool show --json | jq '.copies | length'"); left != "0" {
 		t.Fatal("n1 still has copies:", left)
 	}
 	// Only the new copy is left.
-	e.powerOff(nodes[0])
+	e.powerOff(replicas[0])
 	e.has(e.use(idle.claim, "n5"), records)
 	e.goesOn(w)
 }
@@ -171,13 +171,13 @@ func TestLostMachineIsRebuilt(t *testing.T) {
 func TestUnusedVolumeIsResynced(t *testing.T) {
 	e := begin(t)
 	c := e.provision(claim{name: "a"})
-	s, nodes := e.use(c, "n5"), e.shows(c, "healthy", 20*time.Second)
-	e.powerOff(nodes[0])
+	s, replicas := e.use(c, "n5"), e.shows(c, "healthy", 20*time.Second)
+	e.powerOff(replicas[0])
 	records := e.fill(s)
 	s.leave(e)
 	e.restore()
 	e.shows(c, "healthy", time.Minute)
-	e.powerOff(nodes[1])
+	e.powerOff(replicas[1])
 	e.has(e.use(c, "n5"), records)
 }
 
@@ -214,28 +214,28 @@ func (e *test) drain(name, neededBy string) {
 func TestSecondDrainWaits(t *testing.T) {
 	e := begin(t)
 	c := e.provision(claim{name: "a"})
-	w, nodes := e.write(e.use(c, "n5")), e.shows(c, "healthy", 20*time.Second)
-	e.drain(nodes[0], "")
-	e.drain(nodes[1], "default/a")
-	e.hasEvent(nodes[1], "default/a")
-	e.drain(machines[slices.IndexFunc(machines, func(m string) bool { return !slices.Contains(nodes, m) })], "")
-	e.powerOff(nodes[0])
+	w, replicas := e.write(e.use(c, "n5")), e.shows(c, "healthy", 20*time.Second)
+	e.drain(replicas[0], "")
+	e.drain(replicas[1], "default/a")
+	e.hasEvent(replicas[1], "default/a")
+	e.drain(machines[slices.IndexFunc(machines, func(m string) bool { return !slices.Contains(replicas, m) })], "")
+	e.powerOff(replicas[0])
 	e.goesOn(w)
-	e.patchNode(nodes[0], `{"spec": {"unschedulable": false}}`)
+	e.patchNode(replicas[0], `{"spec": {"unschedulable": false}}`)
 	// A gap in its own Lease does not let the last copy go.
-	kill(nodes[1])
+	kill(replicas[1])
 	time.Sleep(8 * time.Second)
-	e.drain(nodes[1], "default/a")
-	start(nodes[1])
+	e.drain(replicas[1], "default/a")
+	start(replicas[1])
 	e.sh("mend")
-	start(nodes[0])
-	e.drain(nodes[1], "")
+	start(replicas[0])
+	e.drain(replicas[1], "")
 	if text := e.sh("on n5 dstctl status"); !strings.Contains(text, "HEALTHY") {
 		t.Fatal("the drain went on too early:", text)
 	}
 	// A machine may be cordoned long before it is drained.
-	e.powerOff(nodes[2])
-	e.drain(nodes[1], "default/a")
+	e.powerOff(replicas[2])
+	e.drain(replicas[1], "default/a")
 	e.must(e.end(w))
 }
 
@@ -245,44 +245,44 @@ func TestLostCopyOfUnusedVolume(t *testing.T) {
 	s := e.use(c, "n5")
 	records := e.fill(s)
 	s.leave(e)
-	nodes := e.shows(c, "healthy", time.Minute)
-	kill(nodes[0])
-	e.sh("on %s dstctl copy remove %s --accept-data-loss", nodes[0], api.CopyName(c.id, e.volume(c).Spec.UUID))
-	start(nodes[0])
-	e.hasEvent("a", "has lost its node")
+	replicas := e.shows(c, "healthy", time.Minute)
+	kill(replicas[0])
+	e.sh("on %s dstctl copy remove %s --accept-data-loss", replicas[0], api.CopyName(c.id, e.volume(c).Spec.UUID))
+	start(replicas[0])
+	e.hasEvent("a", "has lost its replica")
 	e.shows(c, "healthy", time.Minute)
-	e.powerOff(nodes[1])
+	e.powerOff(replicas[1])
 	e.has(e.use(c, "n5"), records)
 }
 
-func TestKeeperThatIsCutOff(t *testing.T) {
+func TestIdlePrimaryThatIsCutOff(t *testing.T) {
 	e := begin(t)
 	c := e.provision(claim{name: "a", fs: "block"})
-	nodes := e.shows(c, "healthy", time.Minute)
-	e.sh("cut_off storage %s", nodes[0])
+	replicas := e.shows(c, "healthy", time.Minute)
+	e.sh("cut_off storage %s", replicas[0])
 	e.snapshot(c, "one")
-	// The copy can't be resynced, so a keeper runs the volume.
-	keeper := e.volume(c).Status.Keeper
-	e.sh("on %s dstctl volume show %s; cut_off api %[1]s", keeper, c.id)
+	// The copy can't be resynced, so an idle primary runs the volume.
+	idlePrimary := e.volume(c).Status.IdlePrimary
+	e.sh("on %s dstctl volume show %s; cut_off api %[1]s", idlePrimary, c.id)
 	e.fill(e.use(c, "n5"))
 }
 
 func TestRebuildGoesBack(t *testing.T) {
 	e := begin(t)
 	c := e.provision(claim{name: "a"})
-	s, nodes := e.use(c, "n5"), e.shows(c, "healthy", time.Minute)
+	s, replicas := e.use(c, "n5"), e.shows(c, "healthy", time.Minute)
 	w := e.write(s)
-	spare := machines[slices.IndexFunc(machines, func(m string) bool { return !slices.Contains(nodes, m) })]
+	spare := machines[slices.IndexFunc(machines, func(m string) bool { return !slices.Contains(replicas, m) })]
 	// The new copy never gets its data.
 	e.sh("on n5 dstctl volume set %s --resync pause", c.id)
-	e.powerOff(nodes[0])
+	e.powerOff(replicas[0])
 	e.until(2*rebuildAfter, "the rebuild begins", func() bool { return e.volume(c).Status.Report.Member(spare) != nil })
 	e.powerOff(spare)
 	e.sh("mend; cut_off all %s; on n5 dstctl volume set %s --resync resume", spare, c.id)
-	start(nodes[0])
+	start(replicas[0])
 	e.until(3*rebuildAfter, "the old machine has a copy again", func() bool {
 		v := e.volume(c)
-		return v.IsComplete(v.Status.Report) && v.Wants(nodes[0])
+		return v.IsComplete(v.Status.Report) && v.Wants(replicas[0])
 	})
 	e.must(e.end(w))
 }

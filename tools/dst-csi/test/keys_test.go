@@ -104,13 +104,13 @@ func TestKeyIsReplaced(t *testing.T) {
 	start("n5")
 	e.endsWith(machines, secret)
 	e.goesOn(w)
-	nodes := e.shows(c, "healthy", time.Minute)
+	replicas := e.shows(c, "healthy", time.Minute)
 	longest := time.Duration(w.longest.Load())
 	if t.Log("the longest write took", longest); e.end(w) != nil || longest > 5*time.Second {
 		t.Fatal("a write has failed, or has waited too long")
 	}
 	s.leave(e)
-	for _, machine := range nodes {
+	for _, machine := range replicas {
 		e.answers(e.volume(c).Status.Copies[machine].Address, old, "differs from")
 	}
 	e.has(e.use(c, "n1"), w.acked.Load())

@@ -48,14 +48,14 @@ func TestFilledPoolIsHealthy(t *testing.T) {
 	e := begin(t)
 	e.replacePool("n4", "")
 	c := e.provision(claim{name: "a", fs: "block"})
-	nodes := e.shows(c, "healthy", time.Minute)
+	replicas := e.shows(c, "healthy", time.Minute)
 	e.overwrite(e.use(c, "n1"), 64*mib)
 	e.overwrite(e.use(e.provision(claim{name: "large", fs: "block", copies: 1, size: 3724 * mib}), "n1"), 3724*mib)
 	e.sh("on n1 dstctl pool show --json | jq -e '.pool.data_percent >= 95'")
 	time.Sleep(75 * time.Second)
 	e.reports([]string{"n1"}, func(s api.MachineStatus) bool { return s.Problem == "" })
 	e.shows(c, "healthy", time.Second)
-	e.drain(nodes[1], "")
+	e.drain(replicas[1], "")
 }
 
 func TestDeletedFilesGiveRoomBack(t *testing.T) {
@@ -119,8 +119,8 @@ func TestClaimsWhileOneOfThreeIsDown(t *testing.T) {
 	e.refused((&claim{name: "alone"}).create(), codes.ResourceExhausted, "2 machines need a pool")
 	e.restore()
 	for _, c := range claims {
-		if nodes := e.shows(c, "healthy", 3*time.Minute); len(nodes) != 3 {
-			t.Fatal(c.name, "has its nodes on", nodes)
+		if replicas := e.shows(c, "healthy", 3*time.Minute); len(replicas) != 3 {
+			t.Fatal(c.name, "has its replicas on", replicas)
 		}
 	}
 	// With its third vote, the shared volume survives the loss of a copy.

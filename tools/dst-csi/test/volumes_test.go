@@ -29,8 +29,8 @@ func TestClaimIsPlacedAndMoves(t *testing.T) {
 	t.Log("from the claim to the mount:", time.Since(began))
 	records := e.fill(s)
 	// n1 shares its zone with n4.
-	if nodes := e.shows(c, "healthy", 20*time.Second); nodes[0] != "n4" || len(nodes) != 3 || slices.Contains(nodes, "n1") {
-		t.Fatal("placed on", nodes)
+	if replicas := e.shows(c, "healthy", 20*time.Second); replicas[0] != "n4" || len(replicas) != 3 || slices.Contains(replicas, "n1") {
+		t.Fatal("placed on", replicas)
 	}
 	if text := metrics("10.9.1.4:9473"); !strings.Contains(text, fmt.Sprintf(`dst_volume_down{volume=%q,claim_namespace="default",claim="a"} 0`, c.id)) {
 		t.Fatal("the metrics lack the claim:", text)
@@ -105,10 +105,10 @@ func TestExpansion(t *testing.T) {
 func TestExpansionWaitsForAllCopies(t *testing.T) {
 	e := begin(t)
 	c := e.provision(claim{name: "a"})
-	s, nodes := e.use(c, "n1"), e.shows(c, "healthy", 20*time.Second)
-	e.powerOff(nodes[1])
-	e.refused(c.expand(400*mib), codes.Aborted, "no word from "+nodes[1])
-	e.hasEvent("a", "degraded: no word from "+nodes[1])
+	s, replicas := e.use(c, "n1"), e.shows(c, "healthy", 20*time.Second)
+	e.powerOff(replicas[1])
+	e.refused(c.expand(400*mib), codes.Aborted, "no word from "+replicas[1])
+	e.hasEvent("a", "degraded: no word from "+replicas[1])
 	records := e.fill(s)
 	e.restore()
 	e.grow(s, 400*mib)
@@ -195,12 +195,12 @@ func TestSnapshotsAtOnce(t *testing.T) {
 func TestSnapshotGoesOnWithoutAnAgent(t *testing.T) {
 	e := begin(t)
 	c := e.provision(claim{name: "a"})
-	s, nodes := e.use(c, "n5"), e.shows(c, "healthy", 20*time.Second)
+	s, replicas := e.use(c, "n5"), e.shows(c, "healthy", 20*time.Second)
 	w := e.write(s)
-	kill(nodes[0])
+	kill(replicas[0])
 	records := w.acked.Load()
 	snapshot := e.snapshot(c, "one")
-	start(nodes[0])
+	start(replicas[0])
 	e.has(e.use(e.provision(claim{name: "b", source: snapshot}), "n5"), records)
 	e.must(e.end(w))
 }
@@ -209,9 +209,9 @@ func TestSnapshotGoesOnWithoutAnAgent(t *testing.T) {
 func TestSnapshotIsRepeatedAfterAShortQuiesce(t *testing.T) {
 	e := begin(t)
 	c := e.provision(claim{name: "a"})
-	records, nodes := e.fill(e.use(c, "n5")), e.shows(c, "healthy", 20*time.Second)
+	records, replicas := e.fill(e.use(c, "n5")), e.shows(c, "healthy", 20*time.Second)
 	signalHolders := func(signal syscall.Signal) {
-		for _, name := range nodes {
+		for _, name := range replicas {
 			e.must(processes[name].Process.Signal(signal))
 		}
 	}
@@ -314,20 +314,20 @@ func TestRecover(t *testing.T) {
 func TestShared(t *testing.T) {
 	e := begin(t)
 	c := e.provision(claim{name: "a", fs: "shared"})
-	nodes := e.shows(c, "healthy", 30*time.Second)
-	first := e.use(c, nodes[1])
-	e.until(30*time.Second, "the only user is the primary", func() bool { return e.volume(c).Status.Report.Primary == nodes[1] })
+	replicas := e.shows(c, "healthy", 30*time.Second)
+	first := e.use(c, replicas[1])
+	e.until(30*time.Second, "the only user is the primary", func() bool { return e.volume(c).Status.Report.Primary == replicas[1] })
 	second := e.use(c, "n5")
 	e.has(second, e.fill(first))
 	e.sh("on n5 dstctl status")
 	e.grow(second, 128*mib)
 	e.sh("on n5 blkdiscard -f %s", second.target())
-	if written := e.sh("on %s dstctl volume show %s --json | jq .written", nodes[1], c.id); written != "0" {
+	if written := e.sh("on %s dstctl volume show %s --json | jq .written", replicas[1], c.id); written != "0" {
 		t.Fatal("after a discard, written:", written)
 	}
-	w, pod := e.write(second), e.pod("p", nodes[1], c)
+	w, pod := e.write(second), e.pod("p", replicas[1], c)
 	e.snapshot(c, "one")
-	e.powerOff(nodes[1])
+	e.powerOff(replicas[1])
 	time.Sleep(20 * time.Second)
 	if e.goesOn(w); isGone(pod) {
 		t.Fatal("a pod with a shared volume was deleted by force")
@@ -335,7 +335,7 @@ func TestShared(t *testing.T) {
 	e.restore()
 	e.shows(c, "healthy", time.Minute)
 	e.must(e.end(w))
-	e.has(e.use(c, nodes[1]), w.acked.Load())
+	e.has(e.use(c, replicas[1]), w.acked.Load())
 	mounted := claim{name: "b", fs: "shared", copies: 1}
 	e.refused(mounted.create(), codes.InvalidArgument, "2 or 3 copies")
 }

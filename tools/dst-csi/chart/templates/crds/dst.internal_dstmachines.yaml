@@ -210,7 +210,7 @@ spec:
                           type: integer
                         pool:
                           description: Pool is the name of the thin pools that may
-                            have its nodes; empty for any.
+                            have its replicas; empty for any.
                           type: string
                         request:
                           description: 'Request is the name that CreateVolume was
@@ -264,7 +264,7 @@ spec:
                   either, or can't be reached.
                 type: boolean
               problem:
-                description: Problem is why it gets no new nodes.
+                description: Problem is why it gets no new replicas.
                 type: string
               shownFree:
                 description: ShownFree is the same, for people.

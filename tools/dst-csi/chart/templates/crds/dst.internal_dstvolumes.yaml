@@ -31,8 +31,8 @@ spec:
     - jsonPath: .status.shown.users
       name: Used on
       type: string
-    - jsonPath: .status.shown.nodes
-      name: Nodes
+    - jsonPath: .status.shown.replicas
+      name: Replicas
       type: string
     - jsonPath: .status.report.format
       name: Format
@@ -102,10 +102,18 @@ spec:
                 description: MaxSize is the size to which it can grow, in bytes.
                 format: int64
                 type: integer
-              nodes:
-                description: Nodes are the machines with a copy or a witness.
+              pool:
+                description: Pool is the name of the thin pools that may have its
+                  replicas; empty for any.
+                type: string
+              recovered:
+                description: Recovered says that the object was made from the disks,
+                  which may have data.
+                type: boolean
+              replicas:
+                description: Replicas are the machines with a copy or a witness.
                 items:
-                  description: Node is a copy or a witness.
+                  description: Replica is a copy or a witness.
                   properties:
                     cloned:
                       description: Cloned says that it begins with the snapshot on
@@ -114,15 +122,15 @@ spec:
                     machine:
                       type: string
                     phase:
-                      description: Phase says how far a node is on its way out of
-                        a volume.
+                      description: Phase says how far a replica is on its way out
+                        of a volume.
                       enum:
                       - Leaving
                       - Removed
                       type: string
                     temporary:
                       description: |-
-                        Temporary says that the cloned node only fills the other copies, because its pool has no room
+                        Temporary says that the cloned replica only fills the other copies, because its pool has no room
                         for the volume. It is never wanted, and no pod gets the volume while it is a member.
                       type: boolean
                     witness:
@@ -131,14 +139,6 @@ spec:
                   - machine
                   type: object
                 type: array
-              pool:
-                description: Pool is the name of the thin pools that may have its
-                  nodes; empty for any.
-                type: string
-              recovered:
-                description: Recovered says that the object was made from the disks,
-                  which may have data.
-                type: boolean
               request:
                 description: 'Request is the name that CreateVolume was given: that
                   of the PersistentVolume.'
@@ -157,8 +157,8 @@ spec:
                     description: Copy is its name in the pools.
                     type: string
                   numbers:
-                    description: Numbers are those of the cloned nodes in the origin,
-                      such as "0,1".
+                    description: Numbers are the node numbers of the cloned replicas
+                      in the origin, such as "0,1".
                     type: string
                   origin:
                     description: 'Origin is what the request has named: a snapshot
@@ -186,7 +186,7 @@ spec:
             required:
             - copies
             - maxSize
-            - nodes
+            - replicas
             - request
             - size
             - time
@@ -197,7 +197,7 @@ spec:
             properties:
               copies:
                 additionalProperties:
-                  description: Copy is the logical volume of a node.
+                  description: Copy is the logical volume of a replica.
                   properties:
                     address:
                       description: Address is that of its export; empty until it has
@@ -220,10 +220,11 @@ spec:
                   - gone
                   - size
                   type: object
-                description: Copies has an entry from the agent of each node.
+                description: Copies has an entry from the agent of each replica.
                 type: object
               error:
-                description: Error is why the primary or the keeper can't do its work.
+                description: Error is why the primary or the idle primary can't do
+                  its work.
                 type: string
               fenced:
                 additionalProperties:
@@ -234,8 +235,8 @@ spec:
               formatted:
                 description: Formatted is set by an agent before the first use.
                 type: boolean
-              keeper:
-                description: Keeper is the machine that the controller has chosen
+              idlePrimary:
+                description: IdlePrimary is the machine that the controller has chosen
                   to run an unused volume.
                 type: string
               report:
@@ -315,9 +316,9 @@ spec:
                 properties:
                   health:
                     type: string
-                  nodes:
-                    type: string
                   problem:
+                    type: string
+                  replicas:
                     type: string
                   size:
                     type: string
@@ -325,8 +326,8 @@ spec:
                     type: string
                 required:
                 - health
-                - nodes
                 - problem
+                - replicas
                 - size
                 - users
                 type: object
