@@ -73,11 +73,11 @@ type volume struct {
 	name string
 	lock chan struct{} // holds a value while someone works on the volume
 
-	reachedSince time.Time // claims have reached a quorum since then,
-	reachedLast  time.Time // and last then
-	seed         string    // the replica that has led to the volume last
-	stalledSince time.Time // it has had no quorum here since then; or zero
-	changedAt    time.Time // when its report last had news
+	quorumSince    time.Time // claims have reached a quorum since then,
+	quorumLastSeen time.Time // and last then
+	seed           string    // the replica that has led to the volume last
+	stalledSince   time.Time // it has had no quorum here since then; or zero
+	changedAt      time.Time // when its report last had news
 
 	endTrim atomic.Pointer[context.CancelFunc] // needs no lock
 }
@@ -133,7 +133,7 @@ func Add(mgr manager.Manager, config Config) (*Agent, error) {
 		mgr.Add(manager.RunnableFunc(a.renewLease)),
 		mgr.Add(manager.RunnableFunc(a.watchModule)),
 		mgr.Add(manager.RunnableFunc(a.reportMachine)),
-		mgr.Add(manager.RunnableFunc(a.tendPool)),
+		mgr.Add(manager.RunnableFunc(a.runPoolLoop)),
 		mgr.Add(manager.RunnableFunc(a.probePools)),
 		mgr.Add(manager.RunnableFunc(a.trimVolumes)),
 		mgr.AddMetricsServerExtraHandler("/metrics/dst", a))
@@ -144,8 +144,8 @@ func (a *Agent) Serve(ctx context.Context) error {
 	return rpc.Serve(ctx, a.Socket, func(s *grpc.Server) { csi.RegisterNodeServer(s, newNodeServer(a)) })
 }
 
-// look makes the agent look at a volume soon.
-func (a *Agent) look(name string) {
+// enqueue makes the agent look at a volume soon.
+func (a *Agent) enqueue(name string) {
 	v := &api.DstVolume{}
 	v.Name = name
 	select {
@@ -160,7 +160,7 @@ func (a *Agent) watchModule(ctx context.Context) error {
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		err := a.Host.Watch(ctx, func(name string) {
 			if _, known := a.volumes.Load(name); known {
-				a.look(name)
+				a.enqueue(name)
 			}
 		})
 		slog.Info("the events of the module have ended", "error", err)

@@ -34,9 +34,9 @@ type failure struct {
 	at  time.Time
 }
 
-// tendCopies reports each copy of this machine, and takes some of the steps that are due. It returns
+// reconcileCopies reports each copy of this machine, and takes some of the steps that are due. It returns
 // true if it has taken any. failures has those of earlier steps, by the name of the copy.
-func (a *Agent) tendCopies(ctx context.Context, pool *poolState, failures map[string]failure) bool {
+func (a *Agent) reconcileCopies(ctx context.Context, pool *poolState, failures map[string]failure) bool {
 	var all api.DstVolumeList
 	if a.client.List(ctx, &all, client.UnsafeDisableDeepCopy) != nil {
 		return false
@@ -51,7 +51,7 @@ func (a *Agent) tendCopies(ctx context.Context, pool *poolState, failures map[st
 	slices.SortFunc(volumes, func(x, y api.DstVolume) int {
 		return cmp.Or(cmp.Compare(x.Spec.Time, y.Spec.Time), cmp.Compare(x.Name, y.Name))
 	})
-	steps := a.plan(ctx, pool, volumes)
+	steps := a.planSteps(ctx, pool, volumes)
 	maps.DeleteFunc(failures, func(name string, _ failure) bool {
 		return !slices.ContainsFunc(steps, func(s step) bool { return s.copy == name })
 	})
@@ -92,9 +92,9 @@ func (a *Agent) isToBeErased(v *api.DstVolume) bool {
 	return v.Spec.Destroy || (v.ReplicaOn(a.Machine).Phase == api.Removed && v.Status.Shown.Health != "down")
 }
 
-// plan returns the next step for each copy that needs one. Exports come first, also those of copies
+// planSteps returns the next step for each copy that needs one. Exports come first, also those of copies
 // without a DstVolume: their volumes may run, and wait for them.
-func (a *Agent) plan(ctx context.Context, pool *poolState, volumes []api.DstVolume) (steps []step) {
+func (a *Agent) planSteps(ctx context.Context, pool *poolState, volumes []api.DstVolume) (steps []step) {
 	erased := map[string]bool{}
 	for i := range volumes {
 		v := &volumes[i]
@@ -161,7 +161,7 @@ func (a *Agent) testWrite(pool *poolState, volumes []api.DstVolume, suspected bo
 	}
 	fault.write = nil
 	if i := slices.IndexFunc(pool.Copies, func(lv dstctl.Copy) bool { return lv.Text("owner") == owner }); i >= 0 {
-		fault.write = a.Host.Run("copy", "set", pool.Copies[i].Text("name"), "--tag=tested="+number(time.Now().Unix()))
+		fault.write = a.Host.Run("copy", "set", pool.Copies[i].Text("name"), "--tag=tested="+decimal(time.Now().Unix()))
 	}
 	fault.writtenAt = time.Now()
 	a.poolFault.Store(&fault)
@@ -171,15 +171,15 @@ func (a *Agent) testWrite(pool *poolState, volumes []api.DstVolume, suspected bo
 // export activates and exports a copy that exists.
 func (a *Agent) export(lv dstctl.Copy) error {
 	args := []string{"copy", "create", lv.Text("volume"), "--uuid", lv.Text("uuid"),
-		"--size", number(lv.Number("size")), "--tag=owner=" + owner}
+		"--size", decimal(lv.Number("size")), "--tag=owner=" + owner}
 	if lv.Text("role") == "witness" {
 		args = append(args, "--witness")
 	}
 	return a.Host.Run(args...)
 }
 
-// admitLoss corrects the report of a volume that may run nowhere, before a blank copy hides the loss.
-func (a *Agent) admitLoss(ctx context.Context, v *api.DstVolume) error {
+// reportLostCopy corrects the report of a volume that may run nowhere, before a blank copy hides the loss.
+func (a *Agent) reportLostCopy(ctx context.Context, v *api.DstVolume) error {
 	if !v.Status.Report.IsInSync(a.Machine) {
 		return nil
 	}
@@ -203,11 +203,11 @@ func (a *Agent) makeCopy(ctx context.Context, v *api.DstVolume) error {
 		return a.cloneCopy(v, replica, tags)
 	}
 	args := []string{"copy", "create", v.Name, "--uuid", v.Spec.UUID,
-		"--size", number(v.Spec.Size), "--max-size", number(v.Spec.MaxSize), "--tag=state=ready"}
+		"--size", decimal(v.Spec.Size), "--max-size", decimal(v.Spec.MaxSize), "--tag=state=ready"}
 	if replica.Witness {
 		args = append(args, "--witness")
 	}
-	if err := a.admitLoss(ctx, v.DeepCopy()); err != nil {
+	if err := a.reportLostCopy(ctx, v.DeepCopy()); err != nil {
 		return err
 	}
 	fault := *a.poolFault.Load()
@@ -219,7 +219,7 @@ func (a *Agent) makeCopy(ctx context.Context, v *api.DstVolume) error {
 func (a *Agent) cloneCopy(v *api.DstVolume, replica api.Replica, tags map[string]string) error {
 	args := []string{"copy", "clone", v.Spec.Source.Copy, v.Name, "--uuid", v.Spec.UUID, "--nodes", v.Spec.Source.Numbers}
 	if v.Spec.Shared {
-		args = append(args, "--shared", silence)
+		args = append(args, "--shared", silenceSeconds)
 	}
 	if replica.Temporary {
 		tags["temporary"] = "yes"
@@ -244,7 +244,7 @@ func missingTags(v *api.DstVolume, replica *api.Replica, lv dstctl.Copy) []strin
 // updateCopy enlarges a copy. Only then its tags get the new size.
 func (a *Agent) updateCopy(v *api.DstVolume, replica *api.Replica, lv dstctl.Copy) error {
 	if !replica.Witness && lv.Number("bytes") < v.Spec.Size {
-		err := a.Host.Run("copy", "grow", lv.Text("name"), "--size", number(v.Spec.Size), "--max-size", number(v.Spec.MaxSize))
+		err := a.Host.Run("copy", "grow", lv.Text("name"), "--size", decimal(v.Spec.Size), "--max-size", decimal(v.Spec.MaxSize))
 		if err != nil {
 			return err
 		}

@@ -45,8 +45,8 @@ func mayHaveData(v *api.DstVolume, live *dstctl.Volume) bool {
 	return live.Written > 0 && (v.Status.Formatted || v.Spec.Recovered || v.Spec.Source != nil)
 }
 
-// prepare gives a volume its file system, if it never had data. fsType is empty for raw block.
-func (a *Agent) prepare(ctx context.Context, v *api.DstVolume, live *dstctl.Volume, device, fsType string) error {
+// formatIfBlank gives a volume its file system, if it never had data. fsType is empty for raw block.
+func (a *Agent) formatIfBlank(ctx context.Context, v *api.DstVolume, live *dstctl.Volume, device, fsType string) error {
 	if fsType != "" {
 		found, err := signature(device)
 		switch {

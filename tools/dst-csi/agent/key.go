@@ -123,13 +123,13 @@ func (c *Config) syncKey(loaded []string, machines []api.DstMachine) (*keyState,
 	case own[0] != wanted:
 		s.problem = fmt.Sprintf("this machine has the key %s, but the driver's Secret has %s. %s", s.key, checksum(wanted), keyAdvice)
 	default:
-		s.problem = newcomerProblem(machines, s.key)
+		s.problem = missingOldKeyProblem(machines, s.key)
 	}
 	return s, nil
 }
 
 // A machine that joins during a replacement has only the new secret, so the others can't reach it yet.
-func newcomerProblem(machines []api.DstMachine, sum string) string {
+func missingOldKeyProblem(machines []api.DstMachine, sum string) string {
 	late := findWithout(machines, sum)
 	for _, m := range machines {
 		if late != "" && m.Status.NewKey == sum && m.Status.Key != sum {
@@ -140,8 +140,8 @@ func newcomerProblem(machines []api.DstMachine, sum string) string {
 	return ""
 }
 
-// tendKey follows the Secret. The next report of the machine has the result.
-func (a *Agent) tendKey(ctx context.Context) {
+// reconcileKey follows the Secret. The next report of the machine has the result.
+func (a *Agent) reconcileKey(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, leasePeriod)
 	defer cancel()
 	var machines api.DstMachineList

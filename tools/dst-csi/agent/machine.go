@@ -55,7 +55,7 @@ func (a *Agent) renewLease(ctx context.Context) error {
 // reportMachine follows the Secret, and keeps the DstMachine true. It never waits for LVM.
 func (a *Agent) reportMachine(ctx context.Context) error {
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
-		a.tendKey(ctx)
+		a.reconcileKey(ctx)
 		a.publish(ctx)
 	}, publishPeriod)
 	return nil
@@ -74,7 +74,7 @@ func (a *Agent) publish(ctx context.Context) {
 	}
 }
 
-func (a *Agent) describe(ctx context.Context, pool *poolState) (s api.MachineStatus, err error) {
+func (a *Agent) machineStatus(ctx context.Context, pool *poolState) (s api.MachineStatus, err error) {
 	key := a.key.Load()
 	s.Problem, s.PoolFailed = pool.problem(a.poolFault.Load())
 	s.Key, s.NewKey, s.Problem = key.key, key.newKey, cmp.Or(s.Problem, key.problem)
@@ -96,7 +96,7 @@ func (a *Agent) describe(ctx context.Context, pool *poolState) (s api.MachineSta
 }
 
 func (a *Agent) updateMachine(ctx context.Context, pool *poolState) error {
-	status, err := a.describe(ctx, pool)
+	status, err := a.machineStatus(ctx, pool)
 	if err != nil {
 		return err
 	}

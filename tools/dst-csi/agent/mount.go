@@ -75,9 +75,9 @@ func (a *Agent) flush(live *dstctl.Volume, name string) (err error) {
 }
 
 const (
-	trimPeriod    = time.Minute
-	maxTrimPeriod = 24 * time.Hour
-	trimShare     = 100 // the pause after a trim is so many times its duration
+	trimPeriod      = time.Minute
+	maxTrimPeriod   = 24 * time.Hour
+	trimPauseFactor = 100 // the pause after a trim is so many times its duration
 )
 
 // trim is the last trim of a file system.
@@ -104,7 +104,7 @@ func (a *Agent) trimVolumes(ctx context.Context) error {
 				last.next = time.Now() // not in the pod's first minute
 			} else if writes != last.writes && time.Now().After(last.next) {
 				took := a.trim(ctx, file.Name(), path)
-				last = trim{writes, time.Now().Add(min(trimShare*took, maxTrimPeriod))}
+				last = trim{writes, time.Now().Add(min(trimPauseFactor*took, maxTrimPeriod))}
 			}
 			trims[file.Name()] = last
 		}

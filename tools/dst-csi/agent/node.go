@@ -51,8 +51,8 @@ func (n *nodeServer) NodeGetCapabilities(context.Context, *csi.NodeGetCapabiliti
 	return reply, nil
 }
 
-// begin checks the fields that all calls have, and locks the volume.
-func (n *nodeServer) begin(ctx context.Context, name, path string) (*volume, error) {
+// checkAndLock checks the fields that all calls have, and locks the volume.
+func (n *nodeServer) checkAndLock(ctx context.Context, name, path string) (*volume, error) {
 	if name == "" || path == "" {
 		return nil, rpc.Missing("volume ID, or no path")
 	}
@@ -69,7 +69,7 @@ func (n *nodeServer) running(name string) (*dstctl.Volume, string, error) {
 		return nil, "", err
 	}
 	if live == nil || live.State == "fenced" {
-		return nil, "", lost(name)
+		return nil, "", lostVolumeError(name)
 	}
 	device, err := live.Device()
 	return live, device, err
@@ -79,12 +79,12 @@ func (n *nodeServer) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolume
 	if r.GetVolumeCapability() == nil {
 		return nil, rpc.Missing("volume capability")
 	}
-	vol, err := n.begin(ctx, r.GetVolumeId(), r.GetStagingTargetPath())
+	vol, err := n.checkAndLock(ctx, r.GetVolumeId(), r.GetStagingTargetPath())
 	if err != nil {
 		return nil, err
 	}
 	defer vol.unlock()
-	defer n.look(vol.name)
+	defer n.enqueue(vol.name)
 	mounted, err := isMounted(r.GetStagingTargetPath())
 	if err == nil && mounted {
 		_, _, err = n.running(vol.name)
@@ -119,7 +119,7 @@ func (n *nodeServer) stage(ctx context.Context, vol *volume, r *csi.NodeStageVol
 		return err
 	}
 	fsType, path := rpc.FSType(r.GetVolumeCapability()), r.GetStagingTargetPath()
-	if err := n.prepare(ctx, v, live, device, fsType); err != nil || fsType == "" {
+	if err := n.formatIfBlank(ctx, v, live, device, fsType); err != nil || fsType == "" {
 		return err
 	}
 	options := append(r.GetVolumeCapability().GetMount().GetMountFlags(), netdev)
@@ -174,7 +174,7 @@ func (n *nodeServer) NodePublishVolume(ctx context.Context, r *csi.NodePublishVo
 	if r.GetVolumeCapability() == nil || r.GetStagingTargetPath() == "" {
 		return nil, rpc.Missing("volume capability, or no staging path")
 	}
-	vol, err := n.begin(ctx, r.GetVolumeId(), r.GetTargetPath())
+	vol, err := n.checkAndLock(ctx, r.GetVolumeId(), r.GetTargetPath())
 	if err != nil {
 		return nil, err
 	}

@@ -103,7 +103,7 @@ func (a *Agent) recentPool(ctx context.Context) *poolState {
 	return a.readPool(ctx)
 }
 
-// wakePool makes tendPool look at all copies soon.
+// wakePool makes runPoolLoop look at all copies soon.
 func (a *Agent) wakePool() {
 	select {
 	case a.poolWake <- struct{}{}:
@@ -111,11 +111,11 @@ func (a *Agent) wakePool() {
 	}
 }
 
-// tendPool is the only loop that changes copies. No mount and no fence ever waits for it.
-func (a *Agent) tendPool(ctx context.Context) error {
+// runPoolLoop is the only loop that changes copies. No mount and no fence ever waits for it.
+func (a *Agent) runPoolLoop(ctx context.Context) error {
 	failures := map[string]failure{}
 	for ctx.Err() == nil {
-		if a.tendCopies(ctx, a.recentPool(ctx), failures) {
+		if a.reconcileCopies(ctx, a.recentPool(ctx), failures) {
 			a.readPool(ctx)
 			continue
 		}

@@ -16,8 +16,8 @@ import (
 
 // The agent of the primary brings the volume to what its spec says, and reports it.
 
-// lead takes the next step of a primary, and returns when to look again.
-func (a *Agent) lead(ctx context.Context, vol *volume, v *api.DstVolume, live *dstctl.Volume) (time.Duration, error) {
+// reconcilePrimary takes the next step of a primary, and returns when to look again.
+func (a *Agent) reconcilePrimary(ctx context.Context, vol *volume, v *api.DstVolume, live *dstctl.Volume) (time.Duration, error) {
 	r := a.reportOf(v, live)
 	// A primary that is cut off may not know that it has a successor.
 	if old := v.Status.Report; old != nil && old.Generation > r.Generation && !live.Serves() {
@@ -30,24 +30,24 @@ func (a *Agent) lead(ctx context.Context, vol *volume, v *api.DstVolume, live *d
 	if !slices.Equal(r.Members, a.members(v, live)) {
 		return time.Second / 10, nil
 	}
-	if command := nextCommand(v, live, r, func(machine string) string { return a.place(v, machine) }, time.Now()); command != nil {
-		return time.Second / 10, a.noteError(ctx, v, a.Host.Run(command...))
+	if command := nextCommand(v, live, r, func(machine string) string { return a.locationOf(v, machine) }, time.Now()); command != nil {
+		return time.Second / 10, a.reportError(ctx, v, a.Host.Run(command...))
 	}
 	// One change often follows another, and not each has an event.
-	return min(max(time.Since(vol.changedAt), time.Second), idlePeriod), a.noteError(ctx, v, nil)
+	return min(max(time.Since(vol.changedAt), time.Second), idlePeriod), a.reportError(ctx, v, nil)
 }
 
 // nextCommand returns the arguments of dstctl for the next change of a volume, or nil. The report is
 // that of live. None of these commands accepts a loss: DST refuses each that would cost data.
-func nextCommand(v *api.DstVolume, live *dstctl.Volume, r *api.Report, place func(string) string, now time.Time) []string {
+func nextCommand(v *api.DstVolume, live *dstctl.Volume, r *api.Report, location func(string) string, now time.Time) []string {
 	small := func(m api.Member) bool {
 		return !m.Witness && (m.State != api.InSync || v.Status.Copies[m.Machine].Size < v.Spec.Size)
 	}
 	if live.Size < v.Spec.Size && !slices.ContainsFunc(r.Members, small) {
-		return []string{"volume", "resize", v.Name, "--local", "--size", number(v.Spec.Size)}
+		return []string{"volume", "resize", v.Name, "--local", "--size", decimal(v.Spec.Size)}
 	}
 	for _, witness := range []bool{false, true} {
-		if command := nextChange(v, live, r, place, witness); command != nil {
+		if command := nextMemberChange(v, live, r, location, witness); command != nil {
 			return command
 		}
 	}
@@ -61,8 +61,8 @@ func nextCommand(v *api.DstVolume, live *dstctl.Volume, r *api.Report, place fun
 	return nil
 }
 
-// nextChange returns the next command that changes the witnesses, or the copies; or nil.
-func nextChange(v *api.DstVolume, live *dstctl.Volume, r *api.Report, place func(string) string, witness bool) []string {
+// nextMemberChange returns the next command that changes the witnesses, or the copies; or nil.
+func nextMemberChange(v *api.DstVolume, live *dstctl.Volume, r *api.Report, location func(string) string, witness bool) []string {
 	staying, surplus := 0, ""
 	for i, m := range r.Members {
 		if m.Witness != witness || live.Nodes[i].Leaving {
@@ -70,7 +70,7 @@ func nextChange(v *api.DstVolume, live *dstctl.Volume, r *api.Report, place func
 		}
 		staying++
 		// After "recover", a member without a machine may only lack the report of its agent.
-		if m.Machine == "" && slices.ContainsFunc(v.Spec.Replicas, func(replica api.Replica) bool { return replica.Phase == api.Wanted && place(replica.Machine) == "" }) {
+		if m.Machine == "" && slices.ContainsFunc(v.Spec.Replicas, func(replica api.Replica) bool { return replica.Phase == api.Wanted && location(replica.Machine) == "" }) {
 			continue
 		}
 		// Of two, the one that does not work goes first.
@@ -80,16 +80,16 @@ func nextChange(v *api.DstVolume, live *dstctl.Volume, r *api.Report, place func
 	}
 	for _, replica := range v.Spec.Replicas {
 		if replica.Witness != witness || replica.Phase != api.Wanted || r.Member(replica.Machine) != nil ||
-			place(replica.Machine) == "" || v.Status.Copies[replica.Machine].Size < v.Spec.Size {
+			location(replica.Machine) == "" || v.Status.Copies[replica.Machine].Size < v.Spec.Size {
 			continue
 		}
 		switch {
 		case surplus != "":
-			return []string{"node", "replace", v.Name, surplus, place(replica.Machine)}
+			return []string{"node", "replace", v.Name, surplus, location(replica.Machine)}
 		case staying < v.Spec.Count(witness) && witness:
-			return []string{"node", "add", v.Name, place(replica.Machine), "--witness"}
+			return []string{"node", "add", v.Name, location(replica.Machine), "--witness"}
 		case staying < v.Spec.Count(witness):
-			return []string{"node", "add", v.Name, place(replica.Machine)}
+			return []string{"node", "add", v.Name, location(replica.Machine)}
 		}
 	}
 	if surplus != "" && v.IsComplete(r) {
@@ -105,7 +105,7 @@ func (a *Agent) members(v *api.DstVolume, live *dstctl.Volume) []api.Member {
 		members[i] = api.Member{Witness: node.Witness, State: node.State}
 		where, _, _ := strings.Cut(node.Where, "?")
 		for _, replica := range v.Spec.Replicas {
-			if place, _, _ := strings.Cut(a.place(v, replica.Machine), "?"); place != "" && place == where {
+			if location, _, _ := strings.Cut(a.locationOf(v, replica.Machine), "?"); location != "" && location == where {
 				members[i].Machine = replica.Machine
 			}
 		}

@@ -29,11 +29,11 @@ const (
 	probeTime   = 4 * time.Second
 )
 
-// answers returns false if a pool's address is one of TCP, and its machine does not answer there. A pool
+// probeAddress returns false if a pool's address is one of TCP, and its machine does not answer there. A pool
 // without copies does not listen, so a TCP reset counts as an answer. A firewall's ICMP error does not,
 // although connect reports both as ECONNREFUSED. Only the socket's error queue tells them apart; see
 // IP_RECVERR in ip(7).
-func answers(ctx context.Context, address string) bool {
+func probeAddress(ctx context.Context, address string) bool {
 	u, err := url.Parse(address)
 	if err != nil || u.Port() == "" || strings.Contains(u.Scheme, "vsock") {
 		return true
@@ -82,7 +82,7 @@ func (a *Agent) probePools(ctx context.Context) error {
 		for i, m := range machines.Items {
 			if m.Name != a.Machine && (all || slices.Contains(before, m.Name)) {
 				probes.Go(func() {
-					if !answers(ctx, m.Status.Address) {
+					if !probeAddress(ctx, m.Status.Address) {
 						silent[i] = m.Name
 					}
 				})

@@ -50,7 +50,7 @@ func (a *Agent) reconcileSnapshot(ctx context.Context, request reconcile.Request
 		a.snapshots.Delete(request.Name)
 		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
-	if err := a.tendPart(ctx, s); err != nil {
+	if err := a.reconcilePart(ctx, s); err != nil {
 		return reconcile.Result{}, err
 	}
 	if !s.IsPending() {
@@ -83,7 +83,7 @@ func (a *Agent) takeSnapshot(ctx context.Context, s *api.DstSnapshot) error {
 	if live.QuiesceMS > 0 {
 		// If the last agent was killed in an attempt, writes still wait for it.
 		if old := s.Status.Attempt; old != nil && !old.Closed && last.ended.IsZero() {
-			_ = a.Host.Run("volume", "resume", v.Name, "--generation", number(old.Generation))
+			_ = a.Host.Run("volume", "resume", v.Name, "--generation", decimal(old.Generation))
 		}
 		return nil
 	}
@@ -113,14 +113,14 @@ func (a *Agent) takeSnapshot(ctx context.Context, s *api.DstSnapshot) error {
 	}
 	attempt.Generation = quiesce.Generation
 	began := time.Now()
-	takers, err := a.awaitHolders(ctx, s, attempt)
-	_ = a.Host.Run("volume", "resume", v.Name, "--generation", number(attempt.Generation))
+	succeeded, err := a.awaitHolders(ctx, s, attempt)
+	_ = a.Host.Run("volume", "resume", v.Name, "--generation", decimal(attempt.Generation))
 	pause := max(minPause, 2*last.pause, 2*time.Since(began))
 	a.snapshots.Store(s.Name, backoff{ended: time.Now(), pause: min(pause, maxPause)})
 	if err != nil {
 		return err
 	}
-	return api.PatchStatus(ctx, a.client, s, api.Fields{"attempt": api.Fields{"holders": takers, "closed": true}})
+	return api.PatchStatus(ctx, a.client, s, api.Fields{"attempt": api.Fields{"holders": succeeded, "closed": true}})
 }
 
 // awaitHolders announces an attempt, and returns the machines that take it in time.
@@ -132,30 +132,30 @@ func (a *Agent) awaitHolders(ctx context.Context, s *api.DstSnapshot, attempt ap
 		return nil, err
 	}
 	if slices.Contains(attempt.Holders, a.Machine) {
-		if err := a.takePart(ctx, s); err != nil {
+		if err := a.createPart(ctx, s); err != nil {
 			return nil, err
 		}
 	}
-	var takers []string
+	var succeeded []string
 	err := rpc.Poll(ctx, holdersWait, time.Second/50, func() (bool, error) {
 		seen := new(api.DstSnapshot)
 		err := a.client.Get(ctx, client.ObjectKeyFromObject(s), seen)
 		answers := 0
-		takers = []string{}
+		succeeded = []string{}
 		for _, machine := range attempt.Holders {
 			if part := seen.Status.Parts[machine]; part.ID == attempt.ID {
 				answers++
 				if part.State != api.PartFailed {
-					takers = append(takers, machine)
+					succeeded = append(succeeded, machine)
 				}
 			}
 		}
 		return err != nil || answers == len(attempt.Holders), err
 	})
-	return takers, err
+	return succeeded, err
 }
 
-func (a *Agent) sendPart(ctx context.Context, s *api.DstSnapshot, state api.PartState, node string, err error) error {
+func (a *Agent) reportPart(ctx context.Context, s *api.DstSnapshot, state api.PartState, node string, err error) error {
 	part := api.Part{ID: s.Status.Attempt.ID, State: state, Node: node}
 	if err != nil {
 		part.State, part.Error, part.NoRoom = api.PartFailed, err.Error(), dstctl.Code(err) == dstctl.NoRoom
@@ -166,13 +166,13 @@ func (a *Agent) sendPart(ctx context.Context, s *api.DstSnapshot, state api.Part
 	return api.PatchStatus(ctx, a.client, s, api.Fields{"parts": api.Fields{a.Machine: part}})
 }
 
-func (a *Agent) takePart(ctx context.Context, s *api.DstSnapshot) error {
+func (a *Agent) createPart(ctx context.Context, s *api.DstSnapshot) error {
 	args := []string{"copy", "snapshot", api.CopyName(s.Spec.Volume, s.Spec.UUID), s.Name, "--id", s.Status.Attempt.ID}
-	return a.sendPart(ctx, s, api.PartTaken, "", a.Host.Run(append(args, tagOptions(snapshotTags(s), nil)...)...))
+	return a.reportPart(ctx, s, api.PartTaken, "", a.Host.Run(append(args, tagOptions(snapshotTags(s), nil)...)...))
 }
 
-// tendPart takes, checks or erases the snapshot of this machine's copy.
-func (a *Agent) tendPart(ctx context.Context, s *api.DstSnapshot) error {
+// reconcilePart takes, checks or erases the snapshot of this machine's copy.
+func (a *Agent) reconcilePart(ctx context.Context, s *api.DstSnapshot) error {
 	attempt := s.Status.Attempt
 	_, listed := s.Status.Parts[a.Machine]
 	holds := attempt != nil && slices.Contains(attempt.Holders, a.Machine)
@@ -182,7 +182,7 @@ func (a *Agent) tendPart(ctx context.Context, s *api.DstSnapshot) error {
 	}
 	holds = holds && !s.Spec.Destroy
 	if holds && !attempt.Closed && s.StateOn(a.Machine) == "" {
-		if err := a.takePart(ctx, s); err != nil {
+		if err := a.createPart(ctx, s); err != nil {
 			return err
 		}
 	}
@@ -205,7 +205,7 @@ func (a *Agent) tendPart(ctx context.Context, s *api.DstSnapshot) error {
 		return errors.Join(err, pool.err)
 	}
 	if !holds {
-		return a.sendPart(ctx, s, api.PartGone, "", nil)
+		return a.reportPart(ctx, s, api.PartGone, "", nil)
 	}
 	return a.checkPart(ctx, s, dstctl.Find(pool.Snapshots, s.CopyName()))
 }
@@ -215,18 +215,18 @@ func (a *Agent) checkPart(ctx context.Context, s *api.DstSnapshot, lv dstctl.Cop
 	case state == api.PartFailed || (lv == nil && state == api.PartLost):
 		return nil
 	case lv == nil && state == api.PartReady:
-		return a.sendPart(ctx, s, api.PartLost, "", nil)
+		return a.reportPart(ctx, s, api.PartLost, "", nil)
 	case lv == nil:
-		return a.sendPart(ctx, s, "", "", errors.New("the pool does not have it"))
+		return a.reportPart(ctx, s, "", "", errors.New("the pool does not have it"))
 	case lv.Text("state") == "ready":
-		return a.sendPart(ctx, s, api.PartReady, lv.Text("node"), nil)
+		return a.reportPart(ctx, s, api.PartReady, lv.Text("node"), nil)
 	}
 	if err := a.Host.Run("copy", "accept", s.CopyName()); err != nil {
-		return a.sendPart(ctx, s, "", "", err)
+		return a.reportPart(ctx, s, "", "", err)
 	}
 	pool := a.readPool(ctx)
 	if pool.err != nil {
 		return pool.err
 	}
-	return a.sendPart(ctx, s, api.PartReady, dstctl.Find(pool.Snapshots, s.CopyName()).Text("node"), nil)
+	return a.reportPart(ctx, s, api.PartReady, dstctl.Find(pool.Snapshots, s.CopyName()).Text("node"), nil)
 }

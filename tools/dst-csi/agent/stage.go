@@ -36,7 +36,7 @@ func (a *Agent) getVolume(ctx context.Context, name string) (*api.DstVolume, err
 	return v, err
 }
 
-func lost(name string) error {
+func lostVolumeError(name string) error {
 	return status.Errorf(codes.FailedPrecondition,
 		"this machine has lost volume %s. Delete all its pods here, so that it is staged again", name)
 }
@@ -47,7 +47,7 @@ func (a *Agent) acquire(ctx context.Context, vol *volume, v *api.DstVolume, path
 	if use := a.use(v.Name); use != nil && use.Running {
 		live, err := a.Host.Show(v.Name)
 		if err == nil && (live == nil || live.State == "fenced") {
-			err = lost(v.Name)
+			err = lostVolumeError(v.Name)
 		}
 		return live, err
 	}
@@ -60,20 +60,20 @@ func (a *Agent) acquire(ctx context.Context, vol *volume, v *api.DstVolume, path
 	}
 	var live *dstctl.Volume
 	fenced := api.Fields{}
-	err := rpc.Poll(ctx, stageTime, claimPeriod/2, func() (done bool, err error) {
+	err := rpc.Poll(ctx, stageTime, assemblePeriod/2, func() (done bool, err error) {
 		if live, err = a.Host.Show(v.Name); err != nil || (live != nil && live.State == "fenced") {
-			return err != nil, errors.Join(err, a.stop(ctx, vol, nil, live), lost(v.Name))
+			return err != nil, errors.Join(err, a.stop(ctx, vol, nil, live), lostVolumeError(v.Name))
 		}
 		// It runs here already: for its upkeep, or because an agent was killed after its claim.
 		if live.Serves() {
-			fenced = a.rivals(v)
+			fenced = a.otherWriterTokens(v)
 		}
 		if live == nil {
-			if fenced, err = a.obtain(ctx, vol, v); err != nil {
+			if fenced, err = a.tryAcquire(ctx, vol, v); err != nil {
 				return false, status.Errorf(codes.FailedPrecondition, "can't get volume %s: %v", v.Name, err)
 			}
 			if live, err = a.Host.Show(v.Name); err != nil || live == nil {
-				return false, errors.Join(err, lost(v.Name))
+				return false, errors.Join(err, lostVolumeError(v.Name))
 			}
 		}
 		_, err = live.Device()
@@ -90,8 +90,8 @@ func (a *Agent) acquire(ctx context.Context, vol *volume, v *api.DstVolume, path
 	return live, os.WriteFile(a.stageFile(v.Name), []byte(use.Token+"\n"+path), 0o600)
 }
 
-// obtain is one try of acquire, with the latest news of the other machines.
-func (a *Agent) obtain(ctx context.Context, vol *volume, v *api.DstVolume) (api.Fields, error) {
+// tryAcquire is one try of acquire, with the latest news of the other machines.
+func (a *Agent) tryAcquire(ctx context.Context, vol *volume, v *api.DstVolume) (api.Fields, error) {
 	latest, err := a.getVolume(ctx, v.Name)
 	if err != nil {
 		return nil, err
@@ -100,14 +100,14 @@ func (a *Agent) obtain(ctx context.Context, vol *volume, v *api.DstVolume) (api.
 	if v.Spec.Shared {
 		return api.Fields{}, a.attach(vol, v)
 	}
-	fenced, err := a.claim(vol, v, 0)
-	return fenced, a.explain(v, err)
+	fenced, err := a.tryAssemble(vol, v, 0)
+	return fenced, a.explainRefusal(v, err)
 }
 
 // release undoes acquire. Nothing may be mounted. With force, it also takes the volume from other
 // programs of the machine. It needs no API server.
 func (a *Agent) release(ctx context.Context, vol *volume, force bool) error {
-	defer a.look(vol.name)
+	defer a.enqueue(vol.name)
 	if a.use(vol.name) == nil {
 		return nil
 	}
@@ -115,21 +115,21 @@ func (a *Agent) release(ctx context.Context, vol *volume, force bool) error {
 	if err != nil {
 		return err
 	}
-	soon, cancel := context.WithTimeout(ctx, time.Second)
+	shortCtx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	v := new(api.DstVolume)
-	if a.client.Get(soon, client.ObjectKey{Name: vol.name}, v) != nil {
+	if a.client.Get(shortCtx, client.ObjectKey{Name: vol.name}, v) != nil {
 		v = nil
 	}
 	// A machine with a copy of a shared volume stays attached.
 	if live != nil && (!live.Shared || live.Client) {
-		err := rpc.Poll(ctx, closeTime, claimPeriod, func() (bool, error) {
+		err := rpc.Poll(ctx, closeTime, assemblePeriod, func() (bool, error) {
 			err := a.stop(ctx, vol, v, live)
 			return dstctl.Code(err) != dstctl.Busy, err
 		})
 		// All pods have left, and their writes are stored. Whatever else has the volume open loses it.
 		if dstctl.Code(err) == dstctl.Busy && force {
-			err = a.halt(vol.name, "--force")
+			err = a.runStopCommand(vol.name, "--force")
 		}
 		if err != nil {
 			return err
@@ -142,9 +142,9 @@ func (a *Agent) release(ctx context.Context, vol *volume, force bool) error {
 		return err
 	}
 	if v != nil {
-		soon, cancel := context.WithTimeout(ctx, 2*time.Second)
+		shortCtx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
-		_ = api.PatchStatus(soon, a.client, v, api.Fields{"users": api.Fields{a.Machine: nil}}) // else later
+		_ = api.PatchStatus(shortCtx, a.client, v, api.Fields{"users": api.Fields{a.Machine: nil}}) // else later
 	}
 	return nil
 }

@@ -17,13 +17,13 @@ import (
 // LVM takes only these characters. All names of Kubernetes' objects and labels fit.
 var isTag = regexp.MustCompile(`^[A-Za-z0-9_.+/-]{1,512}$`)
 
-func number(n int64) string { return strconv.FormatInt(n, 10) }
+func decimal(n int64) string { return strconv.FormatInt(n, 10) }
 
 func tagsOf(i *api.Identity) map[string]string {
 	tags := map[string]string{
-		"owner": owner, "key": keyName, "pv": i.Request, "bytes": number(i.Size), "max_size": number(i.MaxSize),
+		"owner": owner, "key": keyName, "pv": i.Request, "bytes": decimal(i.Size), "max_size": decimal(i.MaxSize),
 		"copies": strconv.Itoa(i.Copies), "shared": strconv.FormatBool(i.Shared), "pool": i.Pool,
-		"block_size": number(i.BlockSize), "zone_key": i.ZoneKey, "made": number(i.Time), "namespace": i.Claim.Namespace,
+		"block_size": decimal(i.BlockSize), "zone_key": i.ZoneKey, "made": decimal(i.Time), "namespace": i.Claim.Namespace,
 		"claim": i.Claim.Name, "class": i.Claim.Class, "fs": i.Claim.FSType, "access": i.Claim.Access,
 	}
 	maps.DeleteFunc(tags, func(_, value string) bool { return !isTag.MatchString(value) })
@@ -51,8 +51,8 @@ func tagOptions(tags map[string]string, lv dstctl.Copy) (options []string) {
 }
 
 func snapshotTags(s *api.DstSnapshot) map[string]string {
-	return map[string]string{"generation": number(s.Status.Attempt.Generation), "time": number(s.Status.Attempt.Time),
-		"max_size": number(s.Spec.MaxSize), "block_size": number(s.Spec.BlockSize), "for_clone": s.Spec.Clone}
+	return map[string]string{"generation": decimal(s.Status.Attempt.Generation), "time": decimal(s.Status.Attempt.Time),
+		"max_size": decimal(s.Spec.MaxSize), "block_size": decimal(s.Spec.BlockSize), "for_clone": s.Spec.Clone}
 }
 
 func orphanSnapshot(lv dstctl.Copy, machine string) api.OrphanSnapshot {

@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	watchPeriod = 5 * time.Second // between two looks at a volume that waits for its replicas
-	idlePeriod  = time.Minute     // likewise for any other volume here, unless the module has an event
-	claimPeriod = time.Second / 2
-	stallTime   = time.Minute // without a quorum; then other machines may fence this one
+	watchPeriod    = 5 * time.Second // between two looks at a volume that waits for its replicas
+	idlePeriod     = time.Minute     // likewise for any other volume here, unless the module has an event
+	assemblePeriod = time.Second / 2
+	stallTime      = time.Minute // without a quorum; then other machines may fence this one
 )
 
 // errWaiting says that another agent has the next step. Its report wakes this one.
@@ -29,11 +29,11 @@ var errWaiting = errors.New("waiting for another machine")
 // reconcileVolume takes the next step for a volume. Without its object, all stays as it is.
 func (a *Agent) reconcileVolume(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	a.wakePool()
-	soon, cancel := context.WithTimeout(ctx, claimPeriod)
+	shortCtx, cancel := context.WithTimeout(ctx, assemblePeriod)
 	defer cancel()
-	vol, err := a.lock(soon, request.Name)
+	vol, err := a.lock(shortCtx, request.Name)
 	if err != nil {
-		return reconcile.Result{RequeueAfter: claimPeriod}, nil
+		return reconcile.Result{RequeueAfter: assemblePeriod}, nil
 	}
 	defer vol.unlock()
 	v := new(api.DstVolume)
@@ -47,15 +47,15 @@ func (a *Agent) reconcileVolume(ctx context.Context, request reconcile.Request) 
 	// Without the API server, a fenced volume must still be stopped in time.
 	ctx, cancel = context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	next, err := a.tendRole(ctx, vol, v)
+	next, err := a.reconcileRole(ctx, vol, v)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
 	return reconcile.Result{RequeueAfter: next}, nil
 }
 
-// tendRole starts or stops the volume on this machine. It returns when to look again; 0 for never.
-func (a *Agent) tendRole(ctx context.Context, vol *volume, v *api.DstVolume) (time.Duration, error) {
+// reconcileRole starts or stops the volume on this machine. It returns when to look again; 0 for never.
+func (a *Agent) reconcileRole(ctx context.Context, vol *volume, v *api.DstVolume) (time.Duration, error) {
 	live, err := a.Host.Show(v.Name)
 	if err != nil {
 		return 0, err
@@ -63,7 +63,7 @@ func (a *Agent) tendRole(ctx context.Context, vol *volume, v *api.DstVolume) (ti
 	if live != nil && live.UUID != v.Spec.UUID {
 		return 0, errors.New("another volume of this machine has that name")
 	}
-	if live, err = a.tendUse(ctx, vol, v, live); err != nil {
+	if live, err = a.reconcileUse(ctx, vol, v, live); err != nil {
 		return 0, err
 	}
 	// The command of an agent that was killed may still start the volume.
@@ -79,19 +79,19 @@ func (a *Agent) tendRole(ctx context.Context, vol *volume, v *api.DstVolume) (ti
 	use := a.use(v.Name)
 	switch {
 	case v.Spec.Shared && v.Created() && !v.Spec.Destroy:
-		err = a.tendShared(vol, v, live, use != nil)
+		err = a.reconcileShared(vol, v, live, use != nil)
 	case use != nil && !v.IsFenced(a.Machine):
-	case live == nil && v.Status.Suspect && !v.Spec.Destroy && a.place(v, a.Machine) != "":
-		return claimPeriod, a.fence(ctx, vol, v)
+	case live == nil && v.Status.Suspect && !v.Spec.Destroy && a.locationOf(v, a.Machine) != "":
+		return assemblePeriod, a.fence(ctx, vol, v)
 	case !a.isIdlePrimary(v):
 		if live != nil && use == nil && (a.hasStarted(v.Name) || v.Spec.Destroy) {
 			return 0, a.stop(ctx, vol, v, live)
 		}
 	case live == nil:
-		return claimPeriod, a.noteError(ctx, v, a.start(vol, v))
+		return assemblePeriod, a.reportError(ctx, v, a.startAsIdlePrimary(vol, v))
 	}
 	if err == nil && live.IsPrimary() {
-		return a.lead(ctx, vol, v, live)
+		return a.reconcilePrimary(ctx, vol, v, live)
 	}
 	if live == nil && !(v.Spec.Shared && a.standsBy(v)) {
 		return 0, err
@@ -115,17 +115,17 @@ func (a *Agent) isIdlePrimary(v *api.DstVolume) bool {
 		time.Since(*a.renewed.Load()) < 5*leasePeriod
 }
 
-func (a *Agent) start(vol *volume, v *api.DstVolume) error {
+func (a *Agent) startAsIdlePrimary(vol *volume, v *api.DstVolume) error {
 	if !v.Created() {
 		return a.create(v)
 	}
 	began := time.Now()
-	_, err := a.claim(vol, v, 0)
+	_, err := a.tryAssemble(vol, v, 0)
 	// Another idle primary is about to stop, or an export has just started.
-	if dstctl.Code(err) == dstctl.Busy && !vol.isSteady(err, began, 3*steadyTime) {
+	if dstctl.Code(err) == dstctl.Busy && !vol.hasStableQuorum(err, began, 3*stableQuorumTime) {
 		return errWaiting
 	}
-	return a.explain(v, err)
+	return a.explainRefusal(v, err)
 }
 
 // stop ends the volume here. The controller first gets its last report, if that is possible.
@@ -134,21 +134,21 @@ func (a *Agent) stop(ctx context.Context, vol *volume, v *api.DstVolume, live *d
 		return nil
 	}
 	if v != nil && live.Serves() && !v.Spec.Destroy {
-		soon, cancel := context.WithTimeout(ctx, 2*time.Second)
+		shortCtx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		r := a.reportOf(v, live)
 		r.Stopped = true
-		_ = a.sendReport(soon, vol, v, r)
+		_ = a.sendReport(shortCtx, vol, v, r)
 		cancel()
 	}
 	// Without a quorum it can't store that it is clean. Its users are gone, so nothing is lost.
 	if live.State == "fenced" || (live.IsPrimary() && !live.Serves()) {
-		return a.halt(vol.name, "--force")
+		return a.runStopCommand(vol.name, "--force")
 	}
-	return a.halt(vol.name)
+	return a.runStopCommand(vol.name)
 }
 
-// noteError tells the users why the upkeep of a volume does not go on.
-func (a *Agent) noteError(ctx context.Context, v *api.DstVolume, err error) error {
+// reportError tells the users why the upkeep of a volume does not go on.
+func (a *Agent) reportError(ctx context.Context, v *api.DstVolume, err error) error {
 	text := ""
 	if err == errWaiting {
 		err = nil
@@ -170,7 +170,7 @@ func (a *Agent) fence(ctx context.Context, vol *volume, v *api.DstVolume) error 
 	}
 	others := slices.DeleteFunc(slices.Clone(v.Spec.Replicas), func(replica api.Replica) bool { return slices.Contains(writers, replica.Machine) })
 	turn := slices.IndexFunc(others, func(replica api.Replica) bool { return replica.Machine == a.Machine })
-	fenced, err := a.claim(vol, v, time.Duration(turn)*2*time.Second)
+	fenced, err := a.tryAssemble(vol, v, time.Duration(turn)*2*time.Second)
 	if err != nil {
 		return nil // it is still in use, or has no quorum. The controller's summary says so
 	}
@@ -182,8 +182,8 @@ func (a *Agent) fence(ctx context.Context, vol *volume, v *api.DstVolume) error 
 	return errors.Join(err, a.stop(ctx, vol, v, live))
 }
 
-// tendUse ends a volume that this machine has lost, and reports its stage. It returns what runs then.
-func (a *Agent) tendUse(ctx context.Context, vol *volume, v *api.DstVolume, live *dstctl.Volume) (*dstctl.Volume, error) {
+// reconcileUse ends a volume that this machine has lost, and reports its stage. It returns what runs then.
+func (a *Agent) reconcileUse(ctx context.Context, vol *volume, v *api.DstVolume, live *dstctl.Volume) (*dstctl.Volume, error) {
 	use := a.use(v.Name)
 	old, listed := v.Status.Users[a.Machine]
 	if live == nil || live.Serves() {
@@ -219,25 +219,25 @@ func (a *Agent) tendUse(ctx context.Context, vol *volume, v *api.DstVolume, live
 // standsBy returns true if this machine has a copy of a shared volume, and so may be its primary.
 func (a *Agent) standsBy(v *api.DstVolume) bool {
 	replica := v.ReplicaOn(a.Machine)
-	return replica != nil && !replica.Witness && replica.Phase != api.Removed && a.place(v, a.Machine) != "" &&
+	return replica != nil && !replica.Witness && replica.Phase != api.Removed && a.locationOf(v, a.Machine) != "" &&
 		v.Created() && !v.Spec.Destroy && (v.Status.Report == nil || v.Status.Report.Member(a.Machine) != nil)
 }
 
 func (a *Agent) attach(vol *volume, v *api.DstVolume) error {
 	return a.withSeed(vol, v, func(seed string) error {
 		if a.standsBy(v) {
-			return a.launch("attach", v.Name, seed)
+			return a.runStartCommand("attach", v.Name, seed)
 		}
-		return a.launch("attach", v.Name, seed, "--client")
+		return a.runStartCommand("attach", v.Name, seed, "--client")
 	})
 }
 
-// tendShared keeps the machines with copies attached. DST itself chooses the primary among them.
-func (a *Agent) tendShared(vol *volume, v *api.DstVolume, live *dstctl.Volume, staged bool) error {
+// reconcileShared keeps the machines with copies attached. DST itself chooses the primary among them.
+func (a *Agent) reconcileShared(vol *volume, v *api.DstVolume, live *dstctl.Volume, staged bool) error {
 	standsBy := a.standsBy(v)
 	switch {
 	case live != nil && !standsBy && !staged:
-		return a.halt(v.Name)
+		return a.runStopCommand(v.Name)
 	case (live == nil && standsBy) || (live != nil && live.Client == standsBy):
 		return a.attach(vol, v)
 	case live != nil && !live.IsPrimary() && standsBy && v.Wants(a.Machine) &&

@@ -109,8 +109,8 @@ func (s *DstSnapshot) StateOn(machine string) PartState {
 	return ""
 }
 
-// takers returns the holders of the last attempt, without those whose pool has no room for it.
-func (s *DstSnapshot) takers() []string {
+// holdersWithRoom returns the holders of the last attempt, without those whose pool has no room for it.
+func (s *DstSnapshot) holdersWithRoom() []string {
 	return slices.DeleteFunc(slices.Clone(s.Status.Attempt.Holders), s.LacksRoomOn)
 }
 
@@ -121,7 +121,7 @@ func (s *DstSnapshot) LacksRoomOn(machine string) bool {
 
 // IsReady returns true if the snapshot's point in time is fixed. That never changes again.
 func (s *DstSnapshot) IsReady() bool {
-	return s.MayBecomeReady() && !slices.ContainsFunc(s.takers(), func(m string) bool {
+	return s.MayBecomeReady() && !slices.ContainsFunc(s.holdersWithRoom(), func(m string) bool {
 		return s.StateOn(m) != PartReady && s.StateOn(m) != PartLost
 	})
 }
@@ -129,8 +129,8 @@ func (s *DstSnapshot) IsReady() bool {
 // MayBecomeReady returns true if the last attempt has ended, and no holder has found it unusable.
 func (s *DstSnapshot) MayBecomeReady() bool {
 	a := s.Status.Attempt
-	return a != nil && a.Closed && len(s.takers()) > 0 &&
-		!slices.ContainsFunc(s.takers(), func(m string) bool { return s.StateOn(m) == PartFailed })
+	return a != nil && a.Closed && len(s.holdersWithRoom()) > 0 &&
+		!slices.ContainsFunc(s.holdersWithRoom(), func(m string) bool { return s.StateOn(m) == PartFailed })
 }
 
 // IsPending returns true if a primary is still to take the snapshot.

@@ -16,20 +16,20 @@ import (
 // machine is what the controller knows of one.
 type machine struct {
 	api.MachineStatus
-	name     string
-	labels   map[string]string
-	silence  time.Duration
-	quiet    bool // see liveness.isQuiet
-	heard    bool // this controller has seen its agent renew the Lease
-	deleted  bool // it has no Node
-	cordoned bool
-	evacuate bool
+	name       string
+	labels     map[string]string
+	silence    time.Duration
+	staleLease bool // see liveness.hasStaleLease
+	heard      bool // this controller has seen its agent renew the Lease
+	deleted    bool // it has no Node
+	cordoned   bool
+	evacuate   bool
 }
 
 func (m *machine) isAway() bool { return m.silence >= lateTime }
 
 // mayBeAway is also true while so many machines are silent that none of them counts as away.
-func (m *machine) mayBeAway() bool { return m.isAway() || m.quiet }
+func (m *machine) mayBeAway() bool { return m.isAway() || m.staleLease }
 
 // isGone returns true if a machine will never answer.
 func (m *machine) isGone() bool { return m.deleted && m.isAway() }
@@ -104,20 +104,20 @@ func (c *cluster) hosts(pool string) (hosts []*machine) {
 	return hosts
 }
 
-func rank(worse bool) int {
+func boolToInt(worse bool) int {
 	if worse {
 		return 1
 	}
 	return 0
 }
 
-// choose returns the best machine for one more replica of a volume, or "". The machine of its pod goes
+// chooseMachine returns the best machine for one more replica of a volume, or "". The machine of its pod goes
 // first, if there is one. Then come new zones, and then the emptiest pools.
-func (c *cluster) choose(spec *api.VolumeSpec, witness bool, preferred string, allowed func(string) bool) string {
+func (c *cluster) chooseMachine(spec *api.VolumeSpec, witness bool, preferred string, allowed func(string) bool) string {
 	room, zones, used := c.room(), map[string]int{}, map[string]bool{}
 	for _, replica := range spec.Replicas {
 		used[replica.Machine] = true
-		zones[c.machine(replica.Machine).labels[spec.ZoneKey]] += rank(replica.Phase == api.Wanted)
+		zones[c.machine(replica.Machine).labels[spec.ZoneKey]] += boolToInt(replica.Phase == api.Wanted)
 	}
 	hosts := slices.DeleteFunc(c.hosts(spec.Pool), func(m *machine) bool {
 		return used[m.name] || room[m.name] < footprint(spec.Size, witness) || (allowed != nil && !allowed(m.name)) ||
@@ -128,16 +128,16 @@ func (c *cluster) choose(spec *api.VolumeSpec, witness bool, preferred string, a
 	}
 	return slices.MinFunc(hosts, func(x, y *machine) int {
 		return cmp.Or(
-			rank(api.MachineLabel(x.name) != preferred)-rank(api.MachineLabel(y.name) != preferred),
+			boolToInt(api.MachineLabel(x.name) != preferred)-boolToInt(api.MachineLabel(y.name) != preferred),
 			zones[x.labels[spec.ZoneKey]]-zones[y.labels[spec.ZoneKey]],
-			rank(x.cordoned)-rank(y.cordoned),
+			boolToInt(x.cordoned)-boolToInt(y.cordoned),
 			cmp.Compare(room[y.name], room[x.name]))
 	}).name
 }
 
-func count(replicas []api.Replica, witness bool) (n int) {
+func countWanted(replicas []api.Replica, witness bool) (n int) {
 	for _, replica := range replicas {
-		n += rank(replica.Witness == witness && replica.Phase == api.Wanted)
+		n += boolToInt(replica.Witness == witness && replica.Phase == api.Wanted)
 	}
 	return n
 }
@@ -151,15 +151,15 @@ func (c *cluster) leastCopies(class *api.Identity) int {
 // place gives a new volume as many of its replicas as it can. It returns false if they are too few.
 func (c *cluster) place(spec *api.VolumeSpec, preferred string) bool {
 	for _, witness := range []bool{false, true} {
-		for count(spec.Replicas, witness) < spec.Count(witness) {
-			name := c.choose(spec, witness, preferred, nil)
+		for countWanted(spec.Replicas, witness) < spec.Count(witness) {
+			name := c.chooseMachine(spec, witness, preferred, nil)
 			if name == "" {
 				break
 			}
 			spec.Replicas = append(spec.Replicas, api.Replica{Machine: name, Witness: witness})
 		}
 	}
-	return count(spec.Replicas, false) >= c.leastCopies(&spec.Identity)
+	return countWanted(spec.Replicas, false) >= c.leastCopies(&spec.Identity)
 }
 
 // capacity returns the size of the largest volume that can be placed.

@@ -55,7 +55,7 @@ type Controller struct {
 	placing  sync.Mutex // so that two volumes do not get the same room
 	leading  sync.Mutex // so that the jobs of one term end before those of the next begin
 	pods     podTimers
-	// These belong to tendObjects.
+	// These belong to reconcileObjects.
 	downtimes map[string]downtimes
 	problems  map[string]string // by machine: that of its last Event
 }
@@ -80,13 +80,13 @@ func Add(mgr manager.Manager, config Config) error {
 		mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
 			return rpc.Serve(ctx, c.Socket, func(s *grpc.Server) { csi.RegisterControllerServer(s, &server{Controller: c}) })
 		})),
-		mgr.Add(manager.RunnableFunc(func(ctx context.Context) error { return c.campaign(ctx, clients) })),
+		mgr.Add(manager.RunnableFunc(func(ctx context.Context) error { return c.runElections(ctx, clients) })),
 		mgr.AddMetricsServerExtraHandler("/metrics/dst", c))
 }
 
-// campaign runs the leader's jobs whenever this instance is the leader. A manager's own election would
+// runElections runs the leader's jobs whenever this instance is the leader. A manager's own election would
 // end the process in each pause of the API server.
-func (c *Controller) campaign(ctx context.Context, clients kubernetes.Interface) error {
+func (c *Controller) runElections(ctx context.Context, clients kubernetes.Interface) error {
 	host, _ := os.Hostname()
 	lock := &resourcelock.LeaseLock{LeaseMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: leaderLease},
 		Client: clients.CoordinationV1(), LockConfig: resourcelock.ResourceLockConfig{Identity: host + "_" + string(uuid.NewUUID())}}
@@ -94,19 +94,19 @@ func (c *Controller) campaign(ctx context.Context, clients kubernetes.Interface)
 		leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{Lock: lock, ReleaseOnCancel: true,
 			// The leader may die with the machine of a pod, so this time adds to that of a failover.
 			LeaseDuration: 6 * time.Second, RenewDeadline: 5 * time.Second, RetryPeriod: time.Second / 2,
-			Callbacks: leaderelection.LeaderCallbacks{OnStartedLeading: c.lead, OnStoppedLeading: func() {}}})
+			Callbacks: leaderelection.LeaderCallbacks{OnStartedLeading: c.runLeaderJobs, OnStoppedLeading: func() {}}})
 	}
 	return nil
 }
 
-// lead runs the leader's jobs until ctx ends. A slow call to the API server in one must not delay a fence.
-func (c *Controller) lead(ctx context.Context) {
+// runLeaderJobs runs the leader's jobs until ctx ends. A slow call to the API server in one must not delay a fence.
+func (c *Controller) runLeaderJobs(ctx context.Context) {
 	c.leading.Lock()
 	defer c.leading.Unlock()
 	c.downtimes, c.problems = map[string]downtimes{}, map[string]string{}
 	var jobs sync.WaitGroup
 	for _, job := range []manager.RunnableFunc{c.job(period, c.assignRoles), c.job(period, c.replacePods),
-		c.job(2*period, c.tendObjects), c.job(2*period, c.guardDrains), repeat(keyPeriod, c.provideKey)} {
+		c.job(2*period, c.reconcileObjects), c.job(2*period, c.guardDrains), repeat(keyPeriod, c.provideKey)} {
 		jobs.Go(func() { _ = job(ctx) })
 	}
 	jobs.Wait()
@@ -127,7 +127,7 @@ func repeat(period time.Duration, step func(context.Context) error) manager.Runn
 
 func (c *Controller) job(period time.Duration, step func(context.Context, *cluster) error) manager.RunnableFunc {
 	return repeat(period, func(ctx context.Context) error {
-		state, err := c.read(ctx)
+		state, err := c.readCluster(ctx)
 		if err != nil {
 			return err
 		}
@@ -165,8 +165,8 @@ func (c *Controller) observe(ctx context.Context) error {
 	return nil
 }
 
-// read returns the cluster as the cache has it. The caller may change it.
-func (c *Controller) read(ctx context.Context) (*cluster, error) {
+// readCluster returns the cluster as the cache has it. The caller may change it.
+func (c *Controller) readCluster(ctx context.Context) (*cluster, error) {
 	var nodes core.NodeList
 	var machines api.DstMachineList
 	var volumes api.DstVolumeList
@@ -177,7 +177,7 @@ func (c *Controller) read(ctx context.Context) (*cluster, error) {
 	known := func(name string) *machine {
 		if state.machines[name] == nil {
 			state.machines[name] = &machine{name: name, deleted: true, silence: c.liveness.silence(name),
-				quiet: c.liveness.isQuiet(name), heard: c.liveness.wasHeard(name)}
+				staleLease: c.liveness.hasStaleLease(name), heard: c.liveness.wasHeard(name)}
 		}
 		return state.machines[name]
 	}
@@ -202,7 +202,7 @@ func (c *Controller) assignRoles(ctx context.Context, state *cluster) (err error
 		if idlePrimary := state.idlePrimary(v); idlePrimary != v.Status.IdlePrimary {
 			patch["idlePrimary"], patch["error"] = idlePrimary, nil
 		}
-		if format := state.upgrade(v, c.Format); format != v.Status.Upgrade {
+		if format := state.upgradeTarget(v, c.Format); format != v.Status.Upgrade {
 			patch["upgrade"] = format
 		}
 		// A machine that returns says again that it is a user.
@@ -219,21 +219,21 @@ func (c *Controller) assignRoles(ctx context.Context, state *cluster) (err error
 	return err
 }
 
-// tendObjects heals volumes, shows their health, and removes the objects of what is gone.
-func (c *Controller) tendObjects(ctx context.Context, state *cluster) (err error) {
-	if !c.liveness.isWarm() {
+// reconcileObjects heals volumes, shows their health, and removes the objects of what is gone.
+func (c *Controller) reconcileObjects(ctx context.Context, state *cluster) (err error) {
+	if !c.liveness.hasWatchedEnough() {
 		return nil
 	}
 	state.downtimes = c.downtimes
 	maps.DeleteFunc(c.downtimes, func(name string, _ downtimes) bool { return state.volume(name) == nil })
 	for i := range state.volumes {
-		err = errors.Join(err, c.tendVolume(ctx, state, &state.volumes[i]))
+		err = errors.Join(err, c.reconcileVolume(ctx, state, &state.volumes[i]))
 	}
 	for i := range state.snapshots {
-		err = errors.Join(err, c.tendSnapshot(ctx, state, &state.snapshots[i]))
+		err = errors.Join(err, c.reconcileSnapshot(ctx, state, &state.snapshots[i]))
 	}
 	for _, m := range state.machines {
-		err = errors.Join(err, c.tendMachine(ctx, m))
+		err = errors.Join(err, c.reconcileMachine(ctx, m))
 	}
 	return err
 }
@@ -241,8 +241,8 @@ func (c *Controller) tendObjects(ctx context.Context, state *cluster) (err error
 // agentTime is for how long an agent may be silent before pods keep away. A restart takes less.
 const agentTime = 30 * time.Second
 
-// tendMachine shows on a Node whether its agent runs, and what is wrong with its pool.
-func (c *Controller) tendMachine(ctx context.Context, m *machine) error {
+// reconcileMachine shows on a Node whether its agent runs, and what is wrong with its pool.
+func (c *Controller) reconcileMachine(ctx context.Context, m *machine) error {
 	if m.deleted {
 		delete(c.problems, m.name)
 		if m.silence <= time.Minute {
@@ -276,7 +276,7 @@ func (c *Controller) remove(ctx context.Context, object client.Object) error {
 	return client.IgnoreNotFound(c.client.Delete(ctx, object, client.Preconditions{UID: &uid}))
 }
 
-func (c *Controller) tendVolume(ctx context.Context, state *cluster, v *api.DstVolume) error {
+func (c *Controller) reconcileVolume(ctx context.Context, state *cluster, v *api.DstVolume) error {
 	if v.Spec.Destroy && !slices.ContainsFunc(v.Spec.Replicas, func(replica api.Replica) bool {
 		return !v.Status.Copies[replica.Machine].Gone && !state.machine(replica.Machine).isGone()
 	}) {
@@ -288,29 +288,29 @@ func (c *Controller) tendVolume(ctx context.Context, state *cluster, v *api.DstV
 			return api.PatchStatusOnce(ctx, c.client, v, api.Fields{"copies": api.Fields{name: nil}})
 		}
 	}
-	if news := state.heal(v, c.RebuildAfter); news != "" {
+	if change := state.heal(v, c.RebuildAfter); change != "" {
 		if err := c.client.Update(ctx, v); err != nil {
 			return err
 		}
-		c.tell(ctx, v, core.EventTypeNormal, "Rebuild", news)
+		c.recordEvent(ctx, v, core.EventTypeNormal, "Rebuild", change)
 	}
-	old, shown := v.Status.Shown, state.show(v, c.RebuildAfter)
+	old, shown := v.Status.Shown, state.summarize(v, c.RebuildAfter)
 	if shown == old {
 		return nil
 	}
 	if err := api.PatchStatus(ctx, c.client, v, api.Fields{"shown": shown}); err != nil {
 		return client.IgnoreNotFound(err)
 	}
-	if isAlarming(shown) && (shown.Health != old.Health || !api.SameProblem(shown.Problem, old.Problem)) {
-		c.tell(ctx, v, core.EventTypeWarning, "VolumeProblem", "the volume is "+shown.Health+": "+shown.Problem)
-	} else if shown.Health == "healthy" && isAlarming(old) {
-		c.tell(ctx, v, core.EventTypeNormal, "VolumeHealthy", "the volume is healthy again")
+	if needsWarning(shown) && (shown.Health != old.Health || !api.SameProblem(shown.Problem, old.Problem)) {
+		c.recordEvent(ctx, v, core.EventTypeWarning, "VolumeProblem", "the volume is "+shown.Health+": "+shown.Problem)
+	} else if shown.Health == "healthy" && needsWarning(old) {
+		c.recordEvent(ctx, v, core.EventTypeNormal, "VolumeHealthy", "the volume is healthy again")
 	}
 	return nil
 }
 
-// tell makes an Event on the claim of a volume, or else on the volume.
-func (c *Controller) tell(ctx context.Context, v *api.DstVolume, kind, reason, text string) {
+// recordEvent makes an Event on the claim of a volume, or else on the volume.
+func (c *Controller) recordEvent(ctx context.Context, v *api.DstVolume, kind, reason, text string) {
 	var about client.Object = &core.PersistentVolumeClaim{}
 	if c.fresh.Get(ctx, client.ObjectKey{Namespace: v.Spec.Claim.Namespace, Name: v.Spec.Claim.Name}, about) != nil {
 		about = v
@@ -319,14 +319,14 @@ func (c *Controller) tell(ctx context.Context, v *api.DstVolume, kind, reason, t
 	c.events.Event(about, kind, reason, text)
 }
 
-func (c *Controller) tendSnapshot(ctx context.Context, state *cluster, s *api.DstSnapshot) error {
+func (c *Controller) reconcileSnapshot(ctx context.Context, state *cluster, s *api.DstSnapshot) error {
 	var holders []string
 	if s.Status.Attempt != nil {
 		holders = slices.Clone(s.Status.Attempt.Holders)
 	}
 	copies := 0
 	for _, name := range holders {
-		copies += rank(s.StateOn(name) == api.PartReady && state.machine(name).hasPool())
+		copies += boolToInt(s.StateOn(name) == api.PartReady && state.machine(name).hasPool())
 	}
 	for name := range s.Status.Parts {
 		holders = append(holders, name)
@@ -336,7 +336,7 @@ func (c *Controller) tendSnapshot(ctx context.Context, state *cluster, s *api.Ds
 	}) {
 		return c.remove(ctx, s)
 	}
-	if !s.Spec.Destroy && state.isSpent(s) {
+	if !s.Spec.Destroy && state.isObsolete(s) {
 		s.Spec.Destroy = true
 		return c.client.Update(ctx, s)
 	}
@@ -353,8 +353,8 @@ func needsSnapshot(v *api.DstVolume) bool {
 	}))
 }
 
-// isSpent returns true if a snapshot was taken only for a clone, which does not need it any more.
-func (c *cluster) isSpent(s *api.DstSnapshot) bool {
+// isObsolete returns true if a snapshot was taken only for a clone, which does not need it any more.
+func (c *cluster) isObsolete(s *api.DstSnapshot) bool {
 	if s.Spec.Clone == "" {
 		return false
 	}

@@ -88,17 +88,17 @@ func originOf(r *csi.CreateVolumeRequest) string {
 	return cmp.Or(source.GetSnapshot().GetSnapshotId(), source.GetVolume().GetVolumeId())
 }
 
-// fits returns true if a volume that exists is what a request asks for.
-func fits(v *api.DstVolume, r *csi.CreateVolumeRequest, spec *api.VolumeSpec) bool {
+// matchesRequest returns true if a volume that exists is what a request asks for.
+func matchesRequest(v *api.DstVolume, r *csi.CreateVolumeRequest, spec *api.VolumeSpec) bool {
 	size := r.GetCapacityRange()
 	return v.Spec.Copies == spec.Copies && v.Spec.Shared == spec.Shared && v.Spec.Pool == spec.Pool &&
 		v.Spec.Size >= size.GetRequiredBytes() && (size.GetLimitBytes() == 0 || v.Spec.Size <= size.GetLimitBytes()) &&
 		(v.Spec.Recovered || originOf(r) == cmp.Or(v.Spec.Source, &api.Source{}).Origin)
 }
 
-// earlier returns the objects that were made for a request. A repeated call usually finds its volume
+// volumesOfRequest returns the objects that were made for a request. A repeated call usually finds its volume
 // in the cache, and then reads only that object from the API server.
-func (s *server) earlier(ctx context.Context, hash string) ([]api.DstVolume, error) {
+func (s *server) volumesOfRequest(ctx context.Context, hash string) ([]api.DstVolume, error) {
 	var all api.DstVolumeList
 	if err := s.client.List(ctx, &all, client.MatchingLabels{requestKey: hash}); err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func (s *server) earlier(ctx context.Context, hash string) ([]api.DstVolume, err
 // findOrPlace returns the volume of a request. It makes the object if there is none.
 func (s *server) findOrPlace(ctx context.Context, r *csi.CreateVolumeRequest, spec *api.VolumeSpec) (*api.DstVolume, error) {
 	hash := nameFor("k", r.GetName())
-	earlier, err := s.earlier(ctx, hash)
+	earlier, err := s.volumesOfRequest(ctx, hash)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +126,7 @@ func (s *server) findOrPlace(ctx context.Context, r *csi.CreateVolumeRequest, sp
 		v.Name = fmt.Sprintf("%s%d", hash, n)
 	}
 	for i := range earlier {
-		if old := &earlier[i]; !old.Spec.Destroy && fits(old, r, spec) {
+		if old := &earlier[i]; !old.Spec.Destroy && matchesRequest(old, r, spec) {
 			return old, nil
 		} else if !old.Spec.Destroy {
 			return nil, status.Errorf(codes.AlreadyExists, "volume %s exists for this name, with other settings", old.Name)
@@ -138,16 +138,16 @@ func (s *server) findOrPlace(ctx context.Context, r *csi.CreateVolumeRequest, sp
 	}
 	s.placing.Lock()
 	defer s.placing.Unlock()
-	state, err := s.read(ctx)
+	state, err := s.readCluster(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := state.complete(spec, r, source); err != nil {
+	if err := state.completeSpec(spec, r, source); err != nil {
 		return nil, err
 	}
 	v.Spec = *spec
 	if err := s.client.Create(ctx, v); err != nil {
-		return nil, waiting("can't make the DstVolume: %v", err)
+		return nil, retryLater("can't make the DstVolume: %v", err)
 	}
 	return v, s.awaitCache(ctx, v)
 }
@@ -171,8 +171,8 @@ func (s *server) sourceOf(ctx context.Context, r *csi.CreateVolumeRequest, hash 
 	return snapshot, nil
 }
 
-// complete gives the spec of a new volume its identity, its sizes and its replicas.
-func (c *cluster) complete(spec *api.VolumeSpec, r *csi.CreateVolumeRequest, source *api.DstSnapshot) (err error) {
+// completeSpec gives the spec of a new volume its identity, its sizes and its replicas.
+func (c *cluster) completeSpec(spec *api.VolumeSpec, r *csi.CreateVolumeRequest, source *api.DstSnapshot) (err error) {
 	var least int64
 	preferred := ""
 	if topologies := r.GetAccessibilityRequirements().GetPreferred(); len(topologies) > 0 {
@@ -252,14 +252,16 @@ func (c *cluster) placeCloned(spec *api.VolumeSpec, source *api.DstSnapshot, pre
 			strings.Join(source.Status.Attempt.Holders, ", "))
 	}
 	for len(spec.Replicas) < spec.Copies {
-		name := c.choose(spec, false, preferred, func(name string) bool { return slices.Contains(holders, name) })
+		name := c.chooseMachine(spec, false, preferred, func(name string) bool { return slices.Contains(holders, name) })
 		if name == "" {
 			break
 		}
 		spec.Replicas = append(spec.Replicas, api.Replica{Machine: name, Cloned: true})
 	}
 	if len(spec.Replicas) == 0 {
-		best := slices.MinFunc(holders, func(x, y string) int { return rank(c.machine(x).Problem != "") - rank(c.machine(y).Problem != "") })
+		best := slices.MinFunc(holders, func(x, y string) int {
+			return boolToInt(c.machine(x).Problem != "") - boolToInt(c.machine(y).Problem != "")
+		})
 		spec.Replicas = []api.Replica{{Machine: best, Cloned: true, Temporary: true, Phase: api.Leaving}}
 	}
 	var numbers []string
@@ -273,9 +275,9 @@ func (c *cluster) placeCloned(spec *api.VolumeSpec, source *api.DstSnapshot, pre
 
 // whyStuck returns why the creation of a volume can't end with these replicas, or "".
 func (s *server) whyStuck(ctx context.Context, v *api.DstVolume) string {
-	patience := 4 * lateTime
+	maxSilence := 4 * lateTime
 	if v.Created() {
-		patience = s.RebuildAfter // hours of copying may be done
+		maxSilence = s.RebuildAfter // hours of copying may be done
 	}
 	for _, replica := range v.Spec.Replicas {
 		switch m, text := s.machine(ctx, replica.Machine), v.Status.Copies[replica.Machine].Error; {
@@ -284,7 +286,7 @@ func (s *server) whyStuck(ctx context.Context, v *api.DstVolume) string {
 			return replica.Machine + ": " + text
 		case m.PoolFailed:
 			return replica.Machine + ": " + m.Problem
-		case m.silence > patience:
+		case m.silence > maxSilence:
 			return "no word from " + replica.Machine
 		}
 	}
@@ -302,18 +304,18 @@ func (s *server) checkCreated(ctx context.Context, v *api.DstVolume) error {
 	// A clone gets its other replicas afterwards. Its second copy must be a member, but need not be in sync.
 	if r := v.Status.Report; r != nil && !needsSnapshot(v) && r.Copies() >= min(v.Spec.Copies, 2) {
 		if r.Size < v.Spec.Size {
-			return waiting("volume %s gets its size. %s", v.Name, v.Status.Shown.Problem)
+			return retryLater("volume %s gets its size. %s", v.Name, v.Status.Shown.Problem)
 		}
 		return nil
 	}
 	why := s.whyStuck(ctx, v)
 	if why == "" || v.Spec.Recovered || v.Status.Formatted {
-		return waiting("the agents make volume %s. %s", v.Name, v.Status.Shown.Problem)
+		return retryLater("the agents make volume %s. %s", v.Name, v.Status.Shown.Problem)
 	}
 	// This fails if the volume was reported meanwhile.
 	v.Spec.Destroy = true
 	if err := s.client.Update(ctx, v); err != nil {
-		return waiting("volume %s has changed: %v", v.Name, err)
+		return retryLater("volume %s has changed: %v", v.Name, err)
 	}
 	_ = s.awaitErased(ctx, v)
 	return status.Errorf(codes.ResourceExhausted, "the volume is given up, and will be placed again: %s", why)

@@ -41,7 +41,7 @@ func (c *cluster) planDrains(progress map[string]int) map[string][]string {
 	slices.SortStableFunc(names, func(x, y string) int { return progress[y] - progress[x] })
 	for _, name := range names {
 		if c.machines[name].cordoned {
-			needed[name] = c.endangered(name, absent)
+			needed[name] = c.claimsNeeding(name, absent)
 			absent[name] = len(needed[name]) == 0 || progress[name] == evicted
 		}
 	}
@@ -49,7 +49,7 @@ func (c *cluster) planDrains(progress map[string]int) map[string][]string {
 }
 
 func (c *Controller) guardDrains(ctx context.Context, state *cluster) (err error) {
-	if c.Deployment == "" || !c.liveness.isWarm() {
+	if c.Deployment == "" || !c.liveness.hasWatchedEnough() {
 		return nil
 	}
 	var budgets policy.PodDisruptionBudgetList
@@ -89,7 +89,7 @@ func (c *Controller) guardDrains(ctx context.Context, state *cluster) (err error
 // guard brings the budget and the pod of a machine to what the plan says.
 func (c *Controller) guard(ctx context.Context, m *machine, claims []string) error {
 	key := client.ObjectKey{Namespace: c.Namespace, Name: "guard-" + m.name}
-	least := intstr.FromInt(rank(!m.cordoned || len(claims) > 0))
+	least := intstr.FromInt(boolToInt(!m.cordoned || len(claims) > 0))
 	slices.Sort(claims)
 	text := strings.Join(claims[:min(len(claims), 10)], ", ")
 	budget, pod := new(policy.PodDisruptionBudget), new(core.Pod)

@@ -23,10 +23,10 @@ type downtimes struct {
 	of        map[string]time.Duration // by machine
 }
 
-// isBad returns true if a replica is neither in sync nor syncing.
-func (c *cluster) isBad(v *api.DstVolume, name string) bool {
+// isFaulty returns true if a replica is neither in sync nor syncing.
+func (c *cluster) isFaulty(v *api.DstVolume, name string) bool {
 	r, m := v.Status.Report, c.machine(name)
-	if c.isUnheard(v, name) || (!m.mayBeAway() && c.fails(v, name)) {
+	if c.mayBeDown(v, name) || (!m.mayBeAway() && c.mayHaveFailed(v, name)) {
 		return true
 	}
 	// A new replica may have to wait until another one has its data.
@@ -35,10 +35,10 @@ func (c *cluster) isBad(v *api.DstVolume, name string) bool {
 
 // canChange returns false if a volume lacks the quorum, the copy or the agent for a change of its replicas.
 func (c *cluster) canChange(v *api.DstVolume) bool {
-	if c.runs(v) {
+	if c.hasCurrentReport(v) {
 		return v.Status.Report.Health != "down"
 	}
-	return !c.isSuspect(v) && survives(v, func(name string) bool { return c.fails(v, name) })
+	return !c.isSuspect(v) && staysAvailable(v, func(name string) bool { return c.mayHaveFailed(v, name) })
 }
 
 // countDowntimes adds the time since its last call. An outage of the whole volume, or of many machines,
@@ -52,10 +52,10 @@ func (c *cluster) countDowntimes(v *api.DstVolume) {
 		d = downtimes{c.now, map[string]time.Duration{}}
 	}
 	maps.DeleteFunc(d.of, func(name string, _ time.Duration) bool {
-		return !v.Wants(name) || (v.Status.Report.IsInSync(name) && !c.isBad(v, name))
+		return !v.Wants(name) || (v.Status.Report.IsInSync(name) && !c.isFaulty(v, name))
 	})
 	for _, replica := range v.Spec.Replicas {
-		if replica.Phase == api.Wanted && c.isBad(v, replica.Machine) && c.canChange(v) && c.mayRebuild() {
+		if replica.Phase == api.Wanted && c.isFaulty(v, replica.Machine) && c.canChange(v) && c.mayRebuild() {
 			d.of[replica.Machine] += c.now.Sub(d.countedAt)
 		}
 	}
@@ -68,31 +68,31 @@ func (c *cluster) mayRebuild() bool {
 	for _, m := range c.machines {
 		if (m.Address != "" || m.PoolFailed) && !m.deleted {
 			all++
-			away += rank(m.isAway())
+			away += boolToInt(m.isAway())
 		}
 	}
 	return 3*away <= all
 }
 
-// rebuilds returns the number of copies that a machine is being given.
-func (c *cluster) rebuilds(machine string) (n int) {
+// countRebuilds returns the number of copies that a machine is being given.
+func (c *cluster) countRebuilds(machine string) (n int) {
 	for i := range c.volumes {
 		v := &c.volumes[i]
 		replica := v.ReplicaOn(machine)
-		n += rank(v.Status.Report != nil && !v.Spec.Destroy && v.Wants(machine) && !replica.Witness &&
+		n += boolToInt(v.Status.Report != nil && !v.Spec.Destroy && v.Wants(machine) && !replica.Witness &&
 			!v.Status.Report.IsInSync(machine) && c.canChange(v))
 	}
 	return n
 }
 
-// whyLeaves returns why a wanted replica is to be replaced, or "".
-func (c *cluster) whyLeaves(v *api.DstVolume, replica api.Replica, patience time.Duration) string {
+// whyReplace returns why a wanted replica is to be replaced, or "".
+func (c *cluster) whyReplace(v *api.DstVolume, replica api.Replica, rebuildAfter time.Duration) string {
 	switch m := c.machine(replica.Machine); {
 	case m.isGone():
 		return "was deleted"
 	case m.evacuate && (v.IsSettled(v.Status.Report) || !v.Status.Report.IsInSync(replica.Machine)):
 		return "is being evacuated"
-	case !c.isBad(v, replica.Machine) || max(m.silence, c.downtimes[v.Name].of[replica.Machine]) < patience:
+	case !c.isFaulty(v, replica.Machine) || max(m.silence, c.downtimes[v.Name].of[replica.Machine]) < rebuildAfter:
 		return ""
 	case m.isAway():
 		return "is lost"
@@ -101,32 +101,32 @@ func (c *cluster) whyLeaves(v *api.DstVolume, replica api.Replica, patience time
 }
 
 // heal takes one step of a change of the replicas, in the spec of v. It returns what it has done, or "".
-func (c *cluster) heal(v *api.DstVolume, patience time.Duration) string {
+func (c *cluster) heal(v *api.DstVolume, rebuildAfter time.Duration) string {
 	if v.Status.Report == nil || v.Spec.Destroy {
 		return ""
 	}
 	c.countDowntimes(v)
-	if news := c.retire(v); news != "" || !c.mayRebuild() || !c.canChange(v) {
-		return news
+	if change := c.advanceRemoval(v); change != "" || !c.mayRebuild() || !c.canChange(v) {
+		return change
 	}
 	for i, replica := range v.Spec.Replicas {
-		if why := c.whyLeaves(v, replica, patience); replica.Phase == api.Wanted && why != "" {
+		if why := c.whyReplace(v, replica, rebuildAfter); replica.Phase == api.Wanted && why != "" {
 			v.Spec.Replicas[i].Phase = api.Leaving
 			if to := c.addReplica(v, replica.Witness); to != "" {
 				return fmt.Sprintf("%s %s, so its replica is rebuilt on %s", replica.Machine, why, to)
 			}
 			v.Spec.Replicas[i].Phase = api.Wanted
-			if news := c.recall(v, i); news != "" {
-				return news
+			if change := c.reinstateReplica(v, i); change != "" {
+				return change
 			}
 		}
 	}
 	// After "recover", the agent of a missing replica may only be late.
-	if v.Spec.Recovered && c.now.Sub(v.CreationTimestamp.Time) <= patience {
+	if v.Spec.Recovered && c.now.Sub(v.CreationTimestamp.Time) <= rebuildAfter {
 		return ""
 	}
 	for _, witness := range []bool{false, true} {
-		if count(v.Spec.Replicas, witness) < v.Spec.Count(witness) {
+		if countWanted(v.Spec.Replicas, witness) < v.Spec.Count(witness) {
 			if to := c.addReplica(v, witness); to != "" {
 				return fmt.Sprintf("%s gets a replica that the volume lacks", to)
 			}
@@ -135,22 +135,22 @@ func (c *cluster) heal(v *api.DstVolume, patience time.Duration) string {
 	return ""
 }
 
-// canSpare returns true if a volume needs no former member: it has two copies or all, and each replica works.
-func (c *cluster) canSpare(v *api.DstVolume) bool {
-	return v.IsSettled(v.Status.Report) && count(v.Spec.Replicas, false) >= min(v.Spec.Copies, 2) &&
-		!slices.ContainsFunc(v.Spec.Replicas, func(replica api.Replica) bool { return replica.Phase == api.Wanted && c.isBad(v, replica.Machine) })
+// canEraseOldReplicas returns true if a volume needs no former member: it has two copies or all, and each replica works.
+func (c *cluster) canEraseOldReplicas(v *api.DstVolume) bool {
+	return v.IsSettled(v.Status.Report) && countWanted(v.Spec.Replicas, false) >= min(v.Spec.Copies, 2) &&
+		!slices.ContainsFunc(v.Spec.Replicas, func(replica api.Replica) bool { return replica.Phase == api.Wanted && c.isFaulty(v, replica.Machine) })
 }
 
-// retire takes a replica that is no member one step out of the spec. It returns what it has done, or "".
-func (c *cluster) retire(v *api.DstVolume) string {
+// advanceRemoval takes a replica that is no member one step out of the spec. It returns what it has done, or "".
+func (c *cluster) advanceRemoval(v *api.DstVolume) string {
 	r := v.Status.Report
 	for i := range v.Spec.Replicas {
 		switch replica := &v.Spec.Replicas[i]; {
 		case replica.Phase == api.Removed && (v.Status.Copies[replica.Machine].Gone || c.machine(replica.Machine).isGone()):
-			news := fmt.Sprintf("%s has left the volume", replica.Machine)
+			change := fmt.Sprintf("%s has left the volume", replica.Machine)
 			v.Spec.Replicas = slices.Delete(v.Spec.Replicas, i, i+1)
-			return news
-		case replica.Phase == api.Leaving && r.Member(replica.Machine) == nil && c.canSpare(v):
+			return change
+		case replica.Phase == api.Leaving && r.Member(replica.Machine) == nil && c.canEraseOldReplicas(v):
 			replica.Phase = api.Removed
 			return fmt.Sprintf("the replica on %s is no longer needed", replica.Machine)
 		case replica.Phase == api.Wanted && r.Member(replica.Machine) == nil && v.IsComplete(r):
@@ -161,12 +161,12 @@ func (c *cluster) retire(v *api.DstVolume) string {
 	return ""
 }
 
-// recall lets a machine that was given up, and has returned, take the place of the replica with index
+// reinstateReplica lets a machine that was given up, and has returned, take the place of the replica with index
 // lost. It returns what it has done, or "".
-func (c *cluster) recall(v *api.DstVolume, lost int) string {
+func (c *cluster) reinstateReplica(v *api.DstVolume, lost int) string {
 	for i := range v.Spec.Replicas {
 		replica := &v.Spec.Replicas[i]
-		if replica.Phase != api.Leaving || replica.Temporary || replica.Witness != v.Spec.Replicas[lost].Witness || c.fails(v, replica.Machine) ||
+		if replica.Phase != api.Leaving || replica.Temporary || replica.Witness != v.Spec.Replicas[lost].Witness || c.mayHaveFailed(v, replica.Machine) ||
 			c.machine(replica.Machine).evacuate {
 			continue
 		}
@@ -175,7 +175,7 @@ func (c *cluster) recall(v *api.DstVolume, lost int) string {
 			return fmt.Sprintf("%s has returned, and keeps its replica", replica.Machine)
 		}
 		// It is no member any more. Once it is erased, its machine can get a new one.
-		if survives(v, func(m string) bool { return c.fails(v, m) }) {
+		if staysAvailable(v, func(m string) bool { return c.mayHaveFailed(v, m) }) {
 			replica.Phase = api.Removed
 			return fmt.Sprintf("%s has returned, and makes room for a new replica", replica.Machine)
 		}
@@ -184,7 +184,7 @@ func (c *cluster) recall(v *api.DstVolume, lost int) string {
 }
 
 func (c *cluster) addReplica(v *api.DstVolume, witness bool) string {
-	to := c.choose(&v.Spec, witness, "", func(name string) bool { return witness || c.rebuilds(name) < rebuildsPerMachine })
+	to := c.chooseMachine(&v.Spec, witness, "", func(name string) bool { return witness || c.countRebuilds(name) < rebuildsPerMachine })
 	if to != "" {
 		v.Spec.Replicas = append(v.Spec.Replicas, api.Replica{Machine: to, Witness: witness})
 	}

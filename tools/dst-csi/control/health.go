@@ -20,8 +20,8 @@ const (
 	restarting = "waiting for the agent of "
 )
 
-// isAlarming returns true if a summary is worth a warning on the claim.
-func isAlarming(s api.Shown) bool {
+// needsWarning returns true if a summary is worth a warning on the claim.
+func needsWarning(s api.Shown) bool {
 	return s.Problem != "" && !strings.HasPrefix(s.Problem, restarting)
 }
 
@@ -37,15 +37,15 @@ func (c *cluster) silenceText(v *api.DstVolume, names []string) string {
 	return "no word from " + strings.Join(names, ", ")
 }
 
-// causes returns what the agents know to be wrong with a volume, and the members that it can't count on.
-func (c *cluster) causes(v *api.DstVolume) (texts, absent []string) {
+// knownProblems returns what the agents know to be wrong with a volume, and the members that it can't count on.
+func (c *cluster) knownProblems(v *api.DstVolume) (texts, absent []string) {
 	var silent []string
 	for _, replica := range v.Spec.Replicas {
 		m, isMember := c.machine(replica.Machine), v.Status.Report.Member(replica.Machine) != nil
 		switch text := v.Status.Copies[replica.Machine].Error; {
 		case !isMember && replica.Phase != api.Wanted:
 		case m.mayBeAway():
-			if v.Status.Report != nil && c.isUnheard(v, replica.Machine) {
+			if v.Status.Report != nil && c.mayBeDown(v, replica.Machine) {
 				silent = append(silent, replica.Machine)
 			}
 		case m.PoolFailed || (m.Address == "" && isMember):
@@ -64,21 +64,21 @@ func (c *cluster) causes(v *api.DstVolume) (texts, absent []string) {
 	return texts, append(absent, silent...)
 }
 
-// lackText says which replica of its class a volume has no machine for; empty if none.
-func lackText(spec *api.VolumeSpec) string {
+// missingReplicaText says which replica of its class a volume has no machine for; empty if none.
+func missingReplicaText(spec *api.VolumeSpec) string {
 	switch {
-	case count(spec.Replicas, false) < spec.Count(false):
+	case countWanted(spec.Replicas, false) < spec.Count(false):
 		return "it lacks a copy, until another machine has a pool with room"
-	case count(spec.Replicas, true) < spec.Count(true):
+	case countWanted(spec.Replicas, true) < spec.Count(true):
 		return "it lacks its witness, until a third machine has a pool with room"
 	}
 	return ""
 }
 
-// judge returns the health of a volume, and its problems. A report may be older than an outage.
-func (c *cluster) judge(v *api.DstVolume) (health, problem string) {
-	r, lack := v.Status.Report, lackText(&v.Spec)
-	texts, absent := c.causes(v)
+// assessHealth returns the health of a volume, and its problems. A report may be older than an outage.
+func (c *cluster) assessHealth(v *api.DstVolume) (health, problem string) {
+	r, missing := v.Status.Report, missingReplicaText(&v.Spec)
+	texts, absent := c.knownProblems(v)
 	problem = strings.Join(texts, "; ")
 	switch {
 	case v.Spec.Destroy:
@@ -87,28 +87,28 @@ func (c *cluster) judge(v *api.DstVolume) (health, problem string) {
 		return "unknown", problem
 	case r == nil:
 		return "creating", problem
-	case r.Health == "down" || (len(absent) > 0 && !c.runs(v) && !survives(v, func(m string) bool { return slices.Contains(absent, m) })) ||
+	case r.Health == "down" || (len(absent) > 0 && !c.hasCurrentReport(v) && !staysAvailable(v, func(m string) bool { return slices.Contains(absent, m) })) ||
 		!slices.ContainsFunc(r.Members, func(m api.Member) bool { return !m.Witness && m.State == api.InSync }):
 		return "down", cmp.Or(problem, r.Problem)
-	case problem == "" && r.Health != "healthy" && lack != "":
-		return "degraded", strings.TrimSuffix(lack+"; "+r.Problem, "; ")
+	case problem == "" && r.Health != "healthy" && missing != "":
+		return "degraded", strings.TrimSuffix(missing+"; "+r.Problem, "; ")
 	case problem != "" || r.Health != "healthy":
 		return "degraded", cmp.Or(problem, r.Problem)
 	case c.isSuspect(v):
 		return "degraded", c.silenceText(v, v.Writers())
-	case lack != "":
-		return "degraded", lack
+	case missing != "":
+		return "degraded", missing
 	case !v.IsComplete(r):
 		return "degraded", cmp.Or(r.Problem, "a new copy or witness is not in sync yet")
 	}
 	return r.Health, ""
 }
 
-// show returns the summary of a volume.
-func (c *cluster) show(v *api.DstVolume, patience time.Duration) api.Shown {
+// summarize returns the summary of a volume.
+func (c *cluster) summarize(v *api.DstVolume, rebuildAfter time.Duration) api.Shown {
 	var replicas []string
 	s := api.Shown{Size: quantity(v.Spec.Size), Users: strings.Join(v.Writers(), ",")}
-	s.Health, s.Problem = c.judge(v)
+	s.Health, s.Problem = c.assessHealth(v)
 	for _, replica := range v.Spec.Replicas {
 		switch {
 		case replica.Phase != api.Wanted:
@@ -118,7 +118,7 @@ func (c *cluster) show(v *api.DstVolume, patience time.Duration) api.Shown {
 		default:
 			replicas = append(replicas, replica.Machine)
 		}
-		if s.Health == "degraded" && replica.Phase == api.Wanted && c.whyLeaves(v, replica, patience) != "" && c.choose(&v.Spec, replica.Witness, "", nil) == "" {
+		if s.Health == "degraded" && replica.Phase == api.Wanted && c.whyReplace(v, replica, rebuildAfter) != "" && c.chooseMachine(&v.Spec, replica.Witness, "", nil) == "" {
 			s.Problem += "; no other machine can take the replica of " + replica.Machine
 		}
 	}

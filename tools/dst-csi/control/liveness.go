@@ -21,16 +21,16 @@ const (
 type liveness struct {
 	mu       sync.Mutex
 	last     time.Time
-	leader   pulse         // of the controllers' own Lease
+	leader   leaseState    // of the controllers' own Lease
 	watched  time.Duration // in which any Lease has changed
-	machines map[string]*pulse
+	machines map[string]*leaseState
 }
 
-type pulse struct {
+type leaseState struct {
 	renewal time.Time     // as its Lease says
 	heard   time.Time     // when that has changed
 	silence time.Duration // that counts
-	quiet   time.Duration // since then, whether the other agents were heard or not
+	age     time.Duration // since then, whether the other agents were heard or not
 }
 
 // observe takes the time of renewal of each machine's Lease; zero if it has none. Call it
@@ -42,9 +42,9 @@ func (l *liveness) observe(now time.Time, renewals map[string]time.Time) {
 	passed := min(now.Sub(l.last), time.Second)
 	l.last = now
 	if l.machines == nil {
-		l.machines = map[string]*pulse{}
+		l.machines = map[string]*leaseState{}
 	}
-	maps.DeleteFunc(l.machines, func(name string, _ *pulse) bool {
+	maps.DeleteFunc(l.machines, func(name string, _ *leaseState) bool {
 		_, known := renewals[name]
 		return !known
 	})
@@ -52,11 +52,11 @@ func (l *liveness) observe(now time.Time, renewals map[string]time.Time) {
 	for name, renewal := range renewals {
 		p := l.machines[name]
 		if p == nil {
-			p = &pulse{renewal: renewal}
+			p = &leaseState{renewal: renewal}
 			l.machines[name] = p
 		}
 		if !p.renewal.Equal(renewal) {
-			*p = pulse{renewal: renewal, heard: now}
+			*p = leaseState{renewal: renewal, heard: now}
 		}
 		switch {
 		case now.Sub(p.heard) < heardTime:
@@ -72,7 +72,7 @@ func (l *liveness) observe(now time.Time, renewals map[string]time.Time) {
 	}
 	l.watched += passed
 	for _, p := range l.machines {
-		p.quiet += passed
+		p.age += passed
 		if now.Sub(p.heard) < heardTime {
 			p.silence = now.Sub(p.heard)
 		} else if heard > 0 && 2*heard >= others-1 {
@@ -86,24 +86,24 @@ func (l *liveness) observeLeader(now, renewal time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.leader.renewal.Equal(renewal) {
-		l.leader = pulse{renewal: renewal, heard: now}
+		l.leader = leaseState{renewal: renewal, heard: now}
 	}
 }
 
-// isWarm returns false while a machine that died before this controller began may still seem to live.
-func (l *liveness) isWarm() bool {
+// hasWatchedEnough returns false while a machine that died before this controller began may still seem to live.
+func (l *liveness) hasWatchedEnough() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.watched > 2*lateTime
 }
 
-// isQuiet returns true if a Lease is old, also in an outage of most machines. That is no reason to act against its
+// hasStaleLease returns true if a Lease is old, also in an outage of most machines. That is no reason to act against its
 // machine. But nothing may be called healthy that depends on it.
-func (l *liveness) isQuiet(machine string) bool {
+func (l *liveness) hasStaleLease(machine string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.machines[machine]
-	return p != nil && p.quiet >= 2*lateTime
+	return p != nil && p.age >= 2*lateTime
 }
 
 // wasHeard returns true if this controller has seen a renewal of the machine's Lease.

@@ -27,8 +27,8 @@ const (
 
 // podTimers belongs to replacePods.
 type podTimers struct {
-	fenced map[string]string    // by machine: its fenced volumes at the last look
-	looked map[string]time.Time // by machine: the time of that look
+	fenced    map[string]string    // by machine: its fenced volumes at the last look
+	checkedAt map[string]time.Time // by machine: the time of that look
 }
 
 func (c *Controller) replacePods(ctx context.Context, state *cluster) (err error) {
@@ -48,18 +48,18 @@ func (c *Controller) replacePods(ctx context.Context, state *cluster) (err error
 			}
 		}
 		slices.Sort(names)
-		fenced, since := strings.Join(names, " "), state.now.Sub(c.pods.looked[node.Name])
+		fenced, since := strings.Join(names, " "), state.now.Sub(c.pods.checkedAt[node.Name])
 		if fenced == "" && since > taintTime && !state.machine(node.Name).isAway() {
 			err = errors.Join(err, c.setTaint(ctx, node, false))
 		}
 		if fenced == "" || (fenced == c.pods.fenced[node.Name] && since < podPeriod) {
 			continue
 		}
-		if failed := c.clearMachine(ctx, state, node); failed != nil {
+		if failed := c.deleteFencedPods(ctx, state, node); failed != nil {
 			err = errors.Join(err, failed)
 			continue
 		}
-		c.pods.fenced[node.Name], c.pods.looked[node.Name] = fenced, state.now
+		c.pods.fenced[node.Name], c.pods.checkedAt[node.Name] = fenced, state.now
 	}
 	return err
 }
@@ -77,8 +77,8 @@ func (c *Controller) setTaint(ctx context.Context, cached *core.Node, on bool) e
 	return c.client.Patch(ctx, node, client.MergeFromWithOptions(cached, client.MergeFromWithOptimisticLock{}))
 }
 
-// clearMachine deletes the pods of a machine whose volumes are fenced.
-func (c *Controller) clearMachine(ctx context.Context, state *cluster, node *core.Node) (err error) {
+// deleteFencedPods deletes the pods of a machine whose volumes are fenced.
+func (c *Controller) deleteFencedPods(ctx context.Context, state *cluster, node *core.Node) (err error) {
 	// Kubernetes still calls the machine Ready, and could put the new pod there.
 	if err := c.setTaint(ctx, node, true); err != nil {
 		return err
@@ -134,7 +134,7 @@ func (c *Controller) replacePod(ctx context.Context, state *cluster, pod *core.P
 	}
 	for _, v := range fenced {
 		if err == nil {
-			c.tell(ctx, v, core.EventTypeWarning, "VolumeFenced",
+			c.recordEvent(ctx, v, core.EventTypeWarning, "VolumeFenced",
 				fmt.Sprintf("%s has lost the volume, so the pod %s is deleted", pod.Spec.NodeName, pod.Name))
 		}
 	}

@@ -45,7 +45,7 @@ func (c *cluster) idlePrimary(v *api.DstVolume) string {
 	}
 	score := func(replica api.Replica) int {
 		hasData := v.Status.Report.IsInSync(replica.Machine) || (replica.Cloned && !v.Created())
-		return 4*rank(!hasData || c.fails(v, replica.Machine)) + 2*rank(replica.Witness) + rank(replica.Phase != api.Wanted)
+		return 4*boolToInt(!hasData || c.mayHaveFailed(v, replica.Machine)) + 2*boolToInt(replica.Witness) + boolToInt(replica.Phase != api.Wanted)
 	}
 	replicas := slices.DeleteFunc(slices.Clone(v.Spec.Replicas), func(replica api.Replica) bool {
 		return replica.Phase == api.Removed || c.machine(replica.Machine).isAway()
@@ -60,9 +60,9 @@ func (c *cluster) idlePrimary(v *api.DstVolume) string {
 	return slices.MinFunc(replicas, func(x, y api.Replica) int { return score(x) - score(y) }).Machine
 }
 
-// upgrade returns the release whose newest format a volume is to get now, or "". All machines must have
+// upgradeTarget returns the release whose newest format a volume is to get now, or "". All machines must have
 // that release, because a pod may move to any of them. A later one might give the volume a later format.
-func (c *cluster) upgrade(v *api.DstVolume, release string) string {
+func (c *cluster) upgradeTarget(v *api.DstVolume, release string) string {
 	r := v.Status.Report
 	if r == nil || r.Format == release || r.NewestFor == release || !v.IsSettled(r) {
 		return ""
@@ -75,47 +75,47 @@ func (c *cluster) upgrade(v *api.DstVolume, release string) string {
 	return release
 }
 
-// fails returns true if the replica on a machine may not work, whatever the last report says.
-func (c *cluster) fails(v *api.DstVolume, name string) bool {
+// mayHaveFailed returns true if the replica on a machine may not work, whatever the last report says.
+func (c *cluster) mayHaveFailed(v *api.DstVolume, name string) bool {
 	m := c.machine(name)
 	return m.mayBeAway() || !m.hasPool() || v.Status.Copies[name].Error != ""
 }
 
-// runs returns true if the report of a volume is current: its primary runs it, and has an agent.
-func (c *cluster) runs(v *api.DstVolume) bool {
+// hasCurrentReport returns true if the report of a volume is current: its primary runs it, and has an agent.
+func (c *cluster) hasCurrentReport(v *api.DstVolume) bool {
 	r := v.Status.Report
 	return r != nil && !r.Stopped && !c.machine(r.Primary).mayBeAway() && !v.IsFenced(r.Primary)
 }
 
-// isUnheard returns true if nothing shows that the machine of a replica lives. If only its agent is down,
+// mayBeDown returns true if nothing shows that the machine of a replica lives. If only its agent is down,
 // a primary still sees the replica work.
-func (c *cluster) isUnheard(v *api.DstVolume, name string) bool {
-	return c.machine(name).mayBeAway() && !(c.runs(v) && v.Status.Report.Member(name).Works())
+func (c *cluster) mayBeDown(v *api.DstVolume, name string) bool {
+	return c.machine(name).mayBeAway() && !(c.hasCurrentReport(v) && v.Status.Report.Member(name).Works())
 }
 
-// survives returns true if a volume has a quorum and a copy in sync without the absent machines.
-func survives(v *api.DstVolume, absent func(string) bool) bool {
+// staysAvailable returns true if a volume has a quorum and a copy in sync without the absent machines.
+func staysAvailable(v *api.DstVolume, absent func(string) bool) bool {
 	votes, copies := 0, 0
 	for _, m := range v.Status.Report.Members {
 		// A replica that has just returned votes at once. But one whose disk has failed does not.
 		if m.Machine != "" && !absent(m.Machine) && m.Works() {
 			votes++
-			copies += rank(!m.Witness && m.State == api.InSync)
+			copies += boolToInt(!m.Witness && m.State == api.InSync)
 		}
 	}
 	return copies > 0 && 2*votes > len(v.Status.Report.Members)
 }
 
-// endangered returns the claims that need a machine, if the released ones go away as well.
-func (c *cluster) endangered(name string, released map[string]bool) (claims []string) {
+// claimsNeeding returns the claims that need a machine, if the released ones go away as well.
+func (c *cluster) claimsNeeding(name string, released map[string]bool) (claims []string) {
 	for i := range c.volumes {
 		v := &c.volumes[i]
 		if v.Spec.Destroy || v.ReplicaOn(name) == nil || !v.Created() {
 			continue
 		}
-		absent := func(m string) bool { return m == name || released[m] || c.fails(v, m) }
+		absent := func(m string) bool { return m == name || released[m] || c.mayHaveFailed(v, m) }
 		// A user without an agent goes on writing, and its report says nothing about that.
-		if r := v.Status.Report; r == nil || (r.Member(name) != nil && (c.isSuspect(v) || !survives(v, absent))) {
+		if r := v.Status.Report; r == nil || (r.Member(name) != nil && (c.isSuspect(v) || !staysAvailable(v, absent))) {
 			claims = append(claims, claimName(v))
 		}
 	}

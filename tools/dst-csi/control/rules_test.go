@@ -99,7 +99,7 @@ func (c *cluster) add(machines ...string) *api.DstVolume {
 
 func (c *cluster) healAll() (begun int) {
 	for i := range c.volumes {
-		begun += rank(c.heal(&c.volumes[i], time.Minute) != "")
+		begun += boolToInt(c.heal(&c.volumes[i], time.Minute) != "")
 	}
 	return begun
 }
@@ -184,9 +184,9 @@ func TestOutageOfMostMachinesIsNotHealthy(t *testing.T) {
 	}{{func(string) bool { return true }, "healthy"}, {func(name string) bool { return name == "n3" }, "down"}} {
 		play(&l, &c.now, 10*time.Second, renewals, phase.renews)
 		for name, m := range c.machines {
-			m.silence, m.quiet = l.silence(name), l.isQuiet(name)
+			m.silence, m.staleLease = l.silence(name), l.hasStaleLease(name)
 		}
-		if health, _ := c.judge(v); health != phase.health {
+		if health, _ := c.assessHealth(v); health != phase.health {
 			t.Fatalf("it is %s, not %s", health, phase.health)
 		}
 	}
@@ -196,7 +196,7 @@ func TestOldReportDoesNotMakeHealthy(t *testing.T) {
 	c := clusterOf(1, 1, 1)
 	v := c.add("n0", "n1", "n2")
 	for i, wanted := range []string{"healthy", "degraded", "down"} {
-		if health, _ := c.judge(v); health != wanted {
+		if health, _ := c.assessHealth(v); health != wanted {
 			t.Fatalf("without %d machines it is %s", i, health)
 		}
 		c.machines[fmt.Sprint("n", i)].silence = lateTime
@@ -267,7 +267,7 @@ func TestLeastCopies(t *testing.T) {
 		{[]int64{large, large, small}, 2, 2}, {[]int64{large, large}, 3, 2}, {[]int64{large, large, small}, 3, 0},
 	} {
 		spec := api.VolumeSpec{Identity: api.Identity{Copies: test.copies, Size: 1 << 30}}
-		if replicas := rank(clusterOf(test.free...).place(&spec, "")) * len(spec.Replicas); replicas != test.replicas {
+		if replicas := boolToInt(clusterOf(test.free...).place(&spec, "")) * len(spec.Replicas); replicas != test.replicas {
 			t.Errorf("%d copies in %v: %d replicas", test.copies, test.free, replicas)
 		}
 	}
@@ -277,13 +277,13 @@ func TestPauseOfTheAPIServerChangesNothing(t *testing.T) {
 	var l liveness
 	now := time.Unix(1e9, 0)
 	renewals := map[string]time.Time{"dead": now.Add(-time.Hour), "a": now, "b": now}
-	for !l.isWarm() {
+	for !l.hasWatchedEnough() {
 		play(&l, &now, period, renewals, func(name string) bool { return name != "dead" })
 	}
-	if !l.isQuiet("dead") {
+	if !l.hasStaleLease("dead") {
 		t.Fatal("a new controller trusts a dead machine")
 	}
-	if play(&l, &now, time.Hour, renewals, func(string) bool { return false }); l.isQuiet("a") {
+	if play(&l, &now, time.Hour, renewals, func(string) bool { return false }); l.hasStaleLease("a") {
 		t.Fatal("a pause of the API server counts against a machine")
 	}
 	// Now only the controller's own Lease is renewed, so all agents are down.
@@ -291,7 +291,7 @@ func TestPauseOfTheAPIServerChangesNothing(t *testing.T) {
 		l.observeLeader(now, now)
 		play(&l, &now, period, renewals, func(string) bool { return false })
 	}
-	if !l.isQuiet("a") {
+	if !l.hasStaleLease("a") {
 		t.Fatal("an outage of all agents goes unnoticed")
 	}
 }
@@ -333,7 +333,7 @@ func TestUpgradeEndsIfTheReleaseHasNoFormat(t *testing.T) {
 	v.Status.Report = &api.Report{Format: "1.0", NewestFor: "1.0"}
 	expect := func(wanted, when string) {
 		t.Helper()
-		if got := c.upgrade(v, "1.2"); got != wanted {
+		if got := c.upgradeTarget(v, "1.2"); got != wanted {
 			t.Fatalf("%s, the upgrade is to %q instead of %q", when, got, wanted)
 		}
 	}

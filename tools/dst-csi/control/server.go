@@ -47,7 +47,9 @@ func nameFor(prefix, request string) string {
 	return fmt.Sprintf("%s%.10x", prefix, sha256.Sum256([]byte(request)))
 }
 
-func waiting(format string, args ...any) error { return status.Errorf(codes.Aborted, format, args...) }
+func retryLater(format string, args ...any) error {
+	return status.Errorf(codes.Aborted, format, args...)
+}
 
 // get reads an object from the API server. Its name may be any text.
 func (s *server) get(ctx context.Context, name string, object client.Object) error {
@@ -165,7 +167,7 @@ func (s *server) GetCapacity(ctx context.Context, r *csi.GetCapacityRequest) (*c
 	if err != nil {
 		return nil, err
 	}
-	state, err := s.read(ctx)
+	state, err := s.readCluster(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -225,7 +227,7 @@ func (s *server) awaitErased(ctx context.Context, v *api.DstVolume) error {
 		for _, replica := range v.Spec.Replicas {
 			c := v.Status.Copies[replica.Machine]
 			if !c.Gone && s.canErase(ctx, replica.Machine) {
-				return waiting("%s has not erased its copy yet. %s", replica.Machine, c.Error)
+				return retryLater("%s has not erased its copy yet. %s", replica.Machine, c.Error)
 			}
 			left = left || !c.Gone
 		}
@@ -256,7 +258,7 @@ func (s *server) ControllerExpandVolume(ctx context.Context, r *csi.ControllerEx
 			size = report.Size
 			return nil
 		}
-		return waiting("the volume grows when all its copies are enlarged, and in sync. %s", v.Status.Shown.Problem)
+		return retryLater("the volume grows when all its copies are enlarged, and in sync. %s", v.Status.Shown.Problem)
 	})
 	// The standbys of a shared volume follow by themselves, but only the agent knows when they have.
 	return &csi.ControllerExpandVolumeResponse{CapacityBytes: size, NodeExpansionRequired: true}, err
@@ -272,7 +274,7 @@ func (s *server) setSize(ctx context.Context, name string, size int64) error {
 	if size > v.Spec.MaxSize {
 		return status.Errorf(codes.OutOfRange, "the volume can't grow beyond %s", quantity(v.Spec.MaxSize))
 	}
-	state, err := s.read(ctx)
+	state, err := s.readCluster(ctx)
 	if err != nil {
 		return err
 	}

@@ -30,13 +30,13 @@ func (s *server) snapshot(ctx context.Context, name, volume, clone string) (*api
 		snapshot.Name = name
 		snapshot.Spec = api.SnapshotSpec{Volume: volume, UUID: v.Spec.UUID, MaxSize: v.Spec.MaxSize, BlockSize: v.Spec.BlockSize, Clone: clone}
 		if err := s.client.Create(ctx, snapshot); err != nil {
-			return nil, waiting("can't make the DstSnapshot: %v", err)
+			return nil, retryLater("can't make the DstSnapshot: %v", err)
 		}
 	} else if err != nil {
 		return nil, err
 	}
 	if snapshot.Spec.Destroy {
-		return nil, waiting("an earlier snapshot with this name is being deleted")
+		return nil, retryLater("an earlier snapshot with this name is being deleted")
 	}
 	if snapshot.Spec.Volume != volume {
 		return nil, status.Errorf(codes.AlreadyExists, "snapshot %s exists for this name, of volume %s", name, snapshot.Spec.Volume)
@@ -57,12 +57,12 @@ func (s *server) checkTaken(ctx context.Context, snapshot *api.DstSnapshot) erro
 	}
 	if !noRoom || !snapshot.Status.Attempt.Closed || slices.ContainsFunc(snapshot.Status.Attempt.Holders,
 		func(machine string) bool { return !snapshot.LacksRoomOn(machine) }) {
-		return waiting("the agents take snapshot %s. %s", snapshot.Name, why)
+		return retryLater("the agents take snapshot %s. %s", snapshot.Name, why)
 	}
 	// This fails if another attempt has begun meanwhile.
 	snapshot.Spec.Destroy = true
 	if err := s.client.Update(ctx, snapshot); err != nil {
-		return waiting("snapshot %s has changed: %v", snapshot.Name, err)
+		return retryLater("snapshot %s has changed: %v", snapshot.Name, err)
 	}
 	// After RESOURCE_EXHAUSTED, the snapshotter would not let the user delete the VolumeSnapshot.
 	return status.Errorf(codes.FailedPrecondition, "%s. Delete older snapshots, or add a disk there with 'dstctl pool add'", why)
@@ -115,13 +115,13 @@ func (s *server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotReques
 
 // checkErased returns nil if the object stays only for machines that can't erase their part now.
 func (s *server) checkErased(ctx context.Context, snapshot *api.DstSnapshot) error {
-	err := waiting("snapshot %s is being deleted", snapshot.Name)
+	err := retryLater("snapshot %s is being deleted", snapshot.Name)
 	for machine := range snapshot.Status.Parts {
 		if snapshot.StateOn(machine) == api.PartGone {
 			continue
 		}
 		if s.canErase(ctx, machine) {
-			return waiting("%s has not erased snapshot %s yet", machine, snapshot.Name)
+			return retryLater("%s has not erased snapshot %s yet", machine, snapshot.Name)
 		}
 		err = nil
 	}

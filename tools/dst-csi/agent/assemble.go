@@ -21,13 +21,13 @@ import (
 // volume recover or --overwrite.
 
 const (
-	silence = "10" // seconds for which most replicas must have heard no writer
+	silenceSeconds = "10" // seconds for which most replicas must have heard no writer
 	// After an outage of the network, all replicas are silent. A primary that lives is back within
 	// a second or two. So a claim that would fence it must first have reached the replicas for longer.
-	steadyTime = 6 * time.Second
+	stableQuorumTime = 6 * time.Second
 )
 
-var errNotSteady = &dstctl.Error{Code: dstctl.Busy, Text: "its last user may still return"}
+var errQuorumNotStable = &dstctl.Error{Code: dstctl.Busy, Text: "its last user may still return"}
 
 // Another file in the host's /run says that the agent has started a volume. The agent stops no other
 // volume, because a person may have started it for a repair.
@@ -38,8 +38,8 @@ func (a *Agent) hasStarted(name string) bool {
 	return err == nil
 }
 
-// launch runs a command of "dstctl volume" that starts a volume here.
-func (a *Agent) launch(verb, name string, args ...string) error {
+// runStartCommand runs a command of "dstctl volume" that starts a volume here.
+func (a *Agent) runStartCommand(verb, name string, args ...string) error {
 	had := a.hasStarted(name)
 	if err := os.WriteFile(a.startFile(name), nil, 0o600); err != nil {
 		return err
@@ -51,8 +51,8 @@ func (a *Agent) launch(verb, name string, args ...string) error {
 	return err
 }
 
-// halt runs "dstctl volume stop".
-func (a *Agent) halt(name string, options ...string) error {
+// runStopCommand runs "dstctl volume stop".
+func (a *Agent) runStopCommand(name string, options ...string) error {
 	err := a.Host.Run(append([]string{"volume", "stop", name}, options...)...)
 	if err == nil {
 		_ = os.Remove(a.startFile(name))
@@ -60,8 +60,8 @@ func (a *Agent) halt(name string, options ...string) error {
 	return err
 }
 
-// place returns how this machine names a replica of the volume; empty if it has no export.
-func (a *Agent) place(v *api.DstVolume, machine string) string {
+// locationOf returns how this machine names a replica of the volume; empty if it has no export.
+func (a *Agent) locationOf(v *api.DstVolume, machine string) string {
 	c := v.Status.Copies[machine]
 	if c.Address == "" || c.Gone {
 		return ""
@@ -73,7 +73,7 @@ func (a *Agent) place(v *api.DstVolume, machine string) string {
 }
 
 // seeds returns the replicas, the likeliest to answer first. One is enough: it names the others.
-func (a *Agent) seeds(vol *volume, v *api.DstVolume) (places []string) {
+func (a *Agent) seeds(vol *volume, v *api.DstVolume) (locations []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	rank := func(replica api.Replica) int {
@@ -82,7 +82,7 @@ func (a *Agent) seeds(vol *volume, v *api.DstVolume) (places []string) {
 		switch {
 		case a.client.Get(ctx, client.ObjectKey{Name: replica.Machine}, &m) == nil && m.Status.PoolFailed:
 			return 4
-		case a.place(v, replica.Machine) == vol.seed:
+		case a.locationOf(v, replica.Machine) == vol.seed:
 			return 0
 		case replica.Machine == a.Machine:
 			return 1
@@ -92,11 +92,11 @@ func (a *Agent) seeds(vol *volume, v *api.DstVolume) (places []string) {
 		return 3
 	}
 	for _, replica := range slices.SortedStableFunc(slices.Values(v.Spec.Replicas), func(x, y api.Replica) int { return rank(x) - rank(y) }) {
-		if place := a.place(v, replica.Machine); place != "" && replica.Phase != api.Removed {
-			places = append(places, place)
+		if location := a.locationOf(v, replica.Machine); location != "" && replica.Phase != api.Removed {
+			locations = append(locations, location)
 		}
 	}
-	return places
+	return locations
 }
 
 // withSeed runs a command of dstctl that needs a replica of the volume, with each until one leads there.
@@ -116,23 +116,23 @@ func (a *Agent) withSeed(vol *volume, v *api.DstVolume, run func(seed string) er
 	return first
 }
 
-// isSteady notes the result of a claim or a dry run that has just ended, and returns true if they have
+// hasStableQuorum notes the result of a claim or a dry run that has just ended, and returns true if they have
 // reached a quorum for long. One that waits for a hung disk is no gap.
-func (vol *volume) isSteady(err error, began time.Time, span time.Duration) bool {
+func (vol *volume) hasStableQuorum(err error, began time.Time, span time.Duration) bool {
 	now := time.Now()
 	if err != nil && dstctl.Code(err) != dstctl.Busy {
-		vol.reachedLast = time.Time{}
+		vol.quorumLastSeen = time.Time{}
 		return false
 	}
-	if began.Sub(vol.reachedLast) > steadyTime {
-		vol.reachedSince = now
+	if began.Sub(vol.quorumLastSeen) > stableQuorumTime {
+		vol.quorumSince = now
 	}
-	vol.reachedLast = now
-	return now.Sub(vol.reachedSince) >= span
+	vol.quorumLastSeen = now
+	return now.Sub(vol.quorumSince) >= span
 }
 
-// rivals returns the tokens of the other machines that have got a volume which is not shared.
-func (a *Agent) rivals(v *api.DstVolume) api.Fields {
+// otherWriterTokens returns the tokens of the other machines that have got a volume which is not shared.
+func (a *Agent) otherWriterTokens(v *api.DstVolume) api.Fields {
 	tokens := api.Fields{}
 	for _, machine := range v.Writers() {
 		if machine != a.Machine && !v.Spec.Shared {
@@ -142,16 +142,16 @@ func (a *Agent) rivals(v *api.DstVolume) api.Fields {
 	return tokens
 }
 
-// claim tries once to assemble a volume here. If that would fence a machine, it first waits for
-// steadyTime and delay, across calls. It returns the tokens that are fenced now, for the status.
-func (a *Agent) claim(vol *volume, v *api.DstVolume, delay time.Duration) (api.Fields, error) {
-	fenced := a.rivals(v)
+// tryAssemble tries once to assemble a volume here. If that would fence a machine, it first waits for
+// stableQuorumTime and delay, across calls. It returns the tokens that are fenced now, for the status.
+func (a *Agent) tryAssemble(vol *volume, v *api.DstVolume, delay time.Duration) (api.Fields, error) {
+	fenced := a.otherWriterTokens(v)
 	if began := time.Now(); len(fenced) > 0 {
 		err := a.withSeed(vol, v, func(seed string) error {
-			return a.Host.Query(nil, "volume", "assemble", v.Name, seed, "--if-silent", silence, "--dry-run")
+			return a.Host.Query(nil, "volume", "assemble", v.Name, seed, "--if-silent", silenceSeconds, "--dry-run")
 		})
-		if !vol.isSteady(err, began, steadyTime+delay) && err == nil {
-			err = errNotSteady
+		if !vol.hasStableQuorum(err, began, stableQuorumTime+delay) && err == nil {
+			err = errQuorumNotStable
 		}
 		if err != nil {
 			return nil, err
@@ -159,12 +159,12 @@ func (a *Agent) claim(vol *volume, v *api.DstVolume, delay time.Duration) (api.F
 	}
 	vol.stalledSince = time.Time{}
 	return fenced, a.withSeed(vol, v, func(seed string) error {
-		return a.launch("assemble", v.Name, seed, "--if-silent", silence)
+		return a.runStartCommand("assemble", v.Name, seed, "--if-silent", silenceSeconds)
 	})
 }
 
-// explain returns the refusal of a claim in the words of the driver's guide.
-func (a *Agent) explain(v *api.DstVolume, err error) error {
+// explainRefusal returns the refusal of a claim in the words of the driver's guide.
+func (a *Agent) explainRefusal(v *api.DstVolume, err error) error {
 	others := slices.DeleteFunc(v.Writers(), func(m string) bool { return m == a.Machine })
 	var machines []string
 	for _, replica := range v.Spec.Replicas {
@@ -195,31 +195,31 @@ func (a *Agent) explain(v *api.DstVolume, err error) error {
 func (a *Agent) create(v *api.DstVolume) error {
 	var copies, all []string
 	for _, replica := range v.Spec.Replicas {
-		place := a.place(v, replica.Machine)
+		location := a.locationOf(v, replica.Machine)
 		switch {
 		case v.Spec.Source != nil && !replica.Cloned:
-		case place == "":
+		case location == "":
 			return errWaiting
 		case replica.Witness:
-			copies, all = append(copies, "--witness="+place), append(all, place)
+			copies, all = append(copies, "--witness="+location), append(all, location)
 		default:
-			copies, all = append(copies, place), append(all, place)
+			copies, all = append(copies, location), append(all, location)
 		}
 	}
 	var err error
 	if v.Spec.Source == nil {
 		args := []string{"--uuid", v.Spec.UUID, "--policy", "mirror",
-			"--size", number(v.Spec.Size), "--max-size", number(v.Spec.MaxSize),
-			"--block-size", number(v.Spec.BlockSize)}
+			"--size", decimal(v.Spec.Size), "--max-size", decimal(v.Spec.MaxSize),
+			"--block-size", decimal(v.Spec.BlockSize)}
 		if v.Spec.Shared {
-			args = append(args, "--shared", "--failover", silence)
+			args = append(args, "--shared", "--failover", silenceSeconds)
 		}
-		if err = a.launch("create", v.Name, append(args, copies...)...); err == nil {
+		if err = a.runStartCommand("create", v.Name, append(args, copies...)...); err == nil {
 			return nil
 		}
 	}
 	// Cloned replicas know no addresses yet. And an earlier try may have come far enough.
-	if second := a.launch("assemble", v.Name, all...); second == nil || err == nil {
+	if second := a.runStartCommand("assemble", v.Name, all...); second == nil || err == nil {
 		return second
 	}
 	return err
